@@ -16,7 +16,7 @@ func (b *builder) serverKeys() []key {
 	return []key{
 		{name: "raft_protocol", to: &b.raftProtocol, def: 3, flag: "raft-protocol", shown: "RaftProtocol",
 			help: "Version of the Raft protocol: 3."},
-		{name: "performance.raft_multiplier", to: &b.raftMultiplier, def: when(b.dev, 1, 5),
+		{name: "performance.raft_multiplier", to: &b.raftMultiplier, def: when(b.dev, 1, node.DefaultRaftMultiplier),
 			help: "Timing of Raft: 1 for good networks, up to 10."},
 		{name: "performance.leave_drain_time", to: &n.LeaveTimeout, def: 5 * time.Second, shown: "LeaveDrainTime",
 			help: "Longest time that each step of leaving may take."},
@@ -37,7 +37,7 @@ func (b *builder) serverKeys() []key {
 			help: "How long another machine may take to introduce itself at the server port."},
 		{name: "limits.rpc_max_conns_per_client", to: &r.ConnsPerClient, def: 100, shown: "RPCMaxConnsPerClient",
 			help: "Most connections from one address to the server port. Beyond that, silent ones are closed."},
-		{name: "limits.rpc_client_timeout", to: &b.rpcTimeout, def: time.Minute, shown: "RPCClientTimeout",
+		{name: "limits.rpc_client_timeout", to: &b.rpcTimeout, def: node.DefaultRPCTimeout, shown: "RPCClientTimeout",
 			help: "Longest time that a request waits for the servers, if it does not wait for a change."},
 		{name: "limits.rpc_rate", to: &r.Rate, def: unlimited, shown: "RPCRateLimit",
 			help: "Requests a second that a client agent sends to the servers; -1: no limit."},

@@ -24,7 +24,8 @@ type actor interface {
 // workloads make the actors of a datacenter. A new workload is a file of its own, and a line here.
 var workloads = [...]func(*World) []actor{clients, watchers, eventSenders, keyRotators, scenarios, lockClients,
 	ttlWriters, queryClients, permissionActors, tokenIssuers, authorityCreators, loginClients, changeReaders,
-	entryWriters, peeringClients, impatientWriters, onOffWriters, foreignPools, secondaryWriters}
+	entryWriters, peeringClients, impatientWriters, onOffWriters, foreignPools, secondaryWriters,
+	bulkWriters}
 
 // makeActors makes the actors of all datacenters.
 func (w *Timeline) makeActors() {

@@ -88,8 +88,18 @@ func (n *nemesis) hit(f Fault) *nemesis {
 	return n.w.worlds[n.w.rng.Fork(f.label()+"/datacenter").IntN(len(n.w.worlds))].nemesis
 }
 
-// stop ends the faults and repairs everything.
+// stop ends the faults and the conditions of the network, and repairs everything.
 func (n *nemesis) stop() {
+	for _, end := range n.w.conditions {
+		end()
+	}
+	n.w.conditions = nil
+	n.repair()
+	n.w.logf("all faults end")
+}
+
+// repair ends the faults of the schedule.
+func (n *nemesis) repair() {
 	for _, f := range n.heal {
 		f()
 	}
@@ -102,7 +112,6 @@ func (n *nemesis) stop() {
 			h.resume()
 		}
 	}
-	n.w.logf("all faults end")
 }
 
 // lasts repairs a fault after a while, or when the faults end.

@@ -78,6 +78,9 @@ func (n *nemesis) pause(r *prng.Rand) string {
 }
 
 func (h *Host) resume() {
+	if h.abandoned {
+		return
+	}
 	h.w.logf("%s goes on", h.name)
 	h.endSpan("paused")
 	h.state = hostUp

@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"time"
-
 	"concord/catalog"
 	"concord/internal/prng"
 	"concord/node"
@@ -26,13 +24,9 @@ func (n *nemesis) impostor(r *prng.Rand) string {
 	return "what " + victim.name + " sends to " + server.name + " gets to a stranger"
 }
 
-// ackTimeout is how long a machine keeps a connection whose other end acknowledges nothing (AckTimeout of
-// transport/tcp).
-const ackTimeout = 5 * time.Second
-
 // swallow loses a message over a silent connection, and makes the stranger answer a write.
 func (n *network) swallow(from, to *Host, e transport.Envelope) {
-	n.broken(from, to, e.Class, ackTimeout)
+	n.broken(from, to, e.Class, tcpConfig.AckTimeout)
 	if e.Class != transport.RPC || len(e.Payload) == 0 {
 		return
 	}

@@ -154,13 +154,8 @@ func (n *nemesis) slowLink(r *prng.Rand) string {
 		return ""
 	}
 	l, by := link{a.index, b.index}, r.Duration(10*ms, 400*ms)
-	n.w.net.slow[l] += by
 	text := fmt.Sprintf("%s to %s by %v", a.name, b.name, by)
-	end := n.w.span("network", "slow", text)
-	n.lasts(r, 500*ms, 5*second, func() {
-		n.w.net.slow[l] -= by
-		end()
-	})
+	n.during(r, 500*ms, 5*second, text, n.w.net.slowDown(l, by))
 	return text
 }
 
@@ -179,7 +174,7 @@ func (n *nemesis) slowReader(r *prng.Rand) string {
 
 // silentReader makes a host ask as ever, and read no answer until later.
 func (n *nemesis) silentReader(r *prng.Rand) string {
-	h, d := n.any(r), r.Duration(second, writeTimeout*3/2)
+	h, d := n.any(r), r.Duration(second, tcpConfig.WriteTimeout*3/2)
 	n.w.net.readsFrom[h.index] = max(n.w.net.readsFrom[h.index], n.w.now+d)
 	n.heal = append(n.heal, func() { delete(n.w.net.readsFrom, h.index) })
 	text := fmt.Sprintf("%s for %v", h.name, d)

@@ -40,26 +40,28 @@ type Host struct {
 	rpc        transport.Addr
 	rng        *prng.Rand
 
-	state     hostState
-	born      time.Duration // when this life began
-	epoch     int           // counts the node's lives: requests of an earlier life get no answer
-	drift     int64
-	clock     clock
-	slow      time.Duration // how long each input takes
-	busy      time.Duration // until then it works on earlier inputs
-	doomed    bool          // its disk was corrupted and it has not started from it since
-	leaving   bool          // on its way out of the cluster
-	copied    bool          // another machine with its ID runs
-	replayed  bool          // it heard recordings of messages to a former life
-	node      *node.Node
-	disk      *disk
-	role      roleView
-	inherited uint64 // commit index when it came to lead
-	points    faultPoints
-	view      node.ReadView
-	trusts    transport.Credentials
-	services  map[string]local.ServiceDefinition // on its disk
-	ends      map[string]func()                  // of the spans under way
+	state      hostState
+	born       time.Duration // when this life began
+	epoch      int           // counts the node's lives: requests of an earlier life get no answer
+	drift      int64
+	clock      clock
+	slow       time.Duration // how long each input takes
+	busy       time.Duration // until then it works on earlier inputs
+	doomed     bool          // its disk was corrupted and it has not started from it since
+	leaving    bool          // on its way out of the cluster
+	copied     bool          // another machine with its ID runs
+	replayed   bool          // it heard recordings of messages to a former life
+	abandoned  bool          // outside the core of liveness mode: if it is down or paused, it stays so
+	replicated int           // bytes of large Raft messages that were sent to it
+	node       *node.Node
+	disk       *disk
+	role       roleView
+	inherited  uint64 // commit index when it came to lead
+	points     faultPoints
+	view       node.ReadView
+	trusts     transport.Credentials
+	services   map[string]local.ServiceDefinition // on its disk
+	ends       map[string]func()                  // of the spans under way
 
 	wake    time.Duration // of the tick that is scheduled
 	held    []func()      // inputs that came while paused
@@ -137,6 +139,10 @@ func (h *Host) config() node.Config {
 	c.Agent.Tokens.Replication = catalog.Fingerprint(managementSecret)
 	c.FaultPoints = h.faultPoint
 	c.Coordinates = node.CoordinateConfig{Interval: time.Second, Period: 500 * time.Millisecond, BatchSize: 2, MaxBatches: 1}
+	if o.RaftMultiplier > 0 {
+		c.Raft, c.RequestTimeout = node.RaftTiming(o.RaftMultiplier), node.DefaultRPCTimeout
+		return c
+	}
 	c.Autopilot.CleanupDeadServers = true
 	c.Autopilot.ServerStabilizationTime = 2 * time.Second
 	c.Autopilot.LastContactThreshold = 500 * time.Millisecond
@@ -147,7 +153,7 @@ func (h *Host) config() node.Config {
 // restart starts the node if it is down. A server that finds its disk corrupt stays down, and a new one replaces it, as
 // its message tells the operator.
 func (h *Host) restart() {
-	if h.state != hostDown {
+	if h.state != hostDown || h.abandoned {
 		return
 	}
 	err := h.boot()
@@ -198,6 +204,9 @@ func (h *Host) boot() error {
 		if o != h && (o.server || h.w.Options.Servers == 0 && o.index < 3) {
 			seeds = append(seeds, netip.MustParseAddrPort(o.gossip))
 		}
+	}
+	if h.w.Options.Network.NoUDP && !h.server && h.epoch == 1 { // the other servers must hear of it without datagrams
+		seeds = seeds[h.index%len(seeds):][:1]
 	}
 	h.input(func() { h.join(seeds, h.node.Join) })
 	if wan := h.w.wanSeeds(h); len(wan) > 0 {

@@ -49,6 +49,9 @@ func Run(o Options, log func(format string, args ...any)) Report {
 	}
 	w.nemesis.start()
 	w.runUntil(w.now + o.Duration)
+	if w.failure == nil && o.Liveness > 0 {
+		w.keepLive()
+	}
 	if w.failure == nil {
 		for _, d := range w.worlds {
 			d.nemesis.stop()
@@ -142,6 +145,7 @@ func newDatacenter(t *Timeline, o Options, name string, rng *prng.Rand) *World {
 }
 
 func (w *World) boot() {
+	w.impose()
 	r := w.rng.Fork("boot")
 	for _, h := range w.hosts {
 		w.after(r.Duration(0, 500*time.Millisecond), "boot", h.index, h.restart)

@@ -20,6 +20,14 @@ type Options struct {
 	// Pebble runs the servers on Pebble over a crashable file system instead of memstore.
 	Pebble bool   `json:"pebble,omitempty"`
 	Faults Faults `json:"faults"`
+	// RaftMultiplier gives the nodes the product's timing, as performance.raft_multiplier does. With 0 they have a
+	// faster one, which packs more elections into a run.
+	RaftMultiplier int     `json:"raft_multiplier,omitempty"`
+	Network        Network `json:"network,omitzero"`
+	// Bulk is the size of the large values that four more clients write; 0: there are none.
+	Bulk int `json:"bulk,omitempty"`
+	// Liveness is how long a connected majority must make progress while the other faults stay; 0: no such phase.
+	Liveness time.Duration `json:"liveness_ns,omitempty"`
 	// Encrypted makes gossip encrypted, with keys that change, and adds a stranger without a key who attacks.
 	Encrypted bool `json:"encrypted,omitempty"`
 	// ACLs makes servers ask for permissions, which change all the time.
@@ -57,6 +65,22 @@ type Faults struct {
 	FaultPoints uint64 `json:"fault_points_percent,omitempty"`
 	// Every is the mean time between two faults of a kind.
 	Every map[string]time.Duration `json:"every,omitempty"`
+}
+
+// Network has the model of connections, and the conditions that last from the start until everything is repaired.
+type Network struct {
+	// TCP makes streams behave like those of transport/tcp on Linux. Otherwise they break at once, and both ends hear of
+	// it. Loss and bandwidth apply to streams only with TCP.
+	TCP bool `json:"tcp,omitempty"`
+	// LossPercent of all packets are lost.
+	LossPercent uint64 `json:"loss_percent,omitempty"`
+	// NoUDP drops all datagrams. Client agents first join through one server.
+	NoUDP bool `json:"no_udp,omitempty"`
+	// Far is added to each packet between two servers.
+	Far time.Duration `json:"far_ns,omitempty"`
+	// Thin is how many servers are behind a link of Bandwidth, in bytes per second.
+	Thin      int `json:"thin,omitempty"`
+	Bandwidth int `json:"bandwidth,omitempty"`
 }
 
 // Remote is the second of two datacenters, connected by a WAN pool of the servers of both.

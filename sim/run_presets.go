@@ -15,6 +15,9 @@ var presets = map[string]func(seed uint64) Options{
 	"calm": calm, "lite": lite, "swarm": Swarm, "torture": torture, "scale": scale, "wan": wan, "foreign": foreign,
 }
 
+// pending are presets that still find faults of the product.
+var pending = map[string]func(seed uint64) Options{"real": realistic, "liveness": liveness}
+
 // Presets lists the names that Preset knows.
 func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 
@@ -27,8 +30,13 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	scale    many client agents and clients, five or seven servers
 //	wan      two datacenters, and faults between them and within each
 //	foreign  Consul's own agents, servers that do not hear them, and hosts that change their agent
+//	real     the shipped timing, TCP, and the faults of real networks among the others
+//	liveness the same network, and only a majority is repaired, which must make progress
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]
+	if !ok {
+		draw, ok = pending[name]
+	}
 	if !ok {
 		return Options{}, fmt.Errorf("unknown preset %q; there are %s", name, strings.Join(Presets(), ", "))
 	}

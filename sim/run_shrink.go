@@ -117,6 +117,8 @@ func (s *shrinker) knobs() {
 		func(o *Options) { o.Faults.DupPercent = 0 },
 		func(o *Options) { o.Faults.ReorderPercent = 0 },
 		func(o *Options) { o.Faults.DriftPercent = 0 },
+		func(o *Options) { o.Network = Network{TCP: o.Network.TCP} },
+		func(o *Options) { o.Bulk = 0 },
 		func(o *Options) { o.Watchers = 0 },
 		func(o *Options) { o.Agents = 0 },
 		func(o *Options) { o.Agents = min(o.Agents, 1) },

@@ -24,6 +24,8 @@ type World struct {
 	base           int // index of the first host
 	faults         Faults
 	nemesis        *nemesis
+	conditions     []func() // each ends a fault that outlasts those of the schedule
+	bulkBytes      int      // that bulk writers asked to write
 	checks         checkers
 	keys           *keyRotator
 	foreign        *foreignPool // nil: there are none of Consul's agents

@@ -11,7 +11,7 @@ import (
 )
 
 // network is the virtual network. It may lose, double and reorder datagrams. Streams keep their order. Partitions and
-// crashes cut them, and the sender learns of it as a real one does.
+// crashes break them at once, and both ends soon hear of it. With Network.TCP they stall and time out (world_tcp.go).
 type network struct {
 	w       *World
 	rng     *prng.Rand
@@ -25,6 +25,14 @@ type network struct {
 	lines   map[flow]connectedLives // connections of gossip
 
 	readsFrom map[int]time.Duration // until then a host reads no answer
+
+	thin  map[int]*thinLink // by host
+	lossy map[int]uint64    // percent of the packets to a host that are lost
+	noUDP map[int]uint64    // number of firewalls that drop a host's datagrams
+
+	peers map[peerKey]*peer
+	conns map[uint64]*conn // by Envelope.Conn
+	open  []*conn
 }
 
 // connectedLives are those in which two hosts have a connection.
@@ -39,13 +47,19 @@ type filter struct {
 
 type flow struct {
 	link
-	class transport.Class
+	lane
 }
+
+// lane tells which messages between two hosts share a connection.
+type lane struct{ class transport.Class }
+
+func laneOf(e transport.Envelope) lane { return lane{e.Class} }
 
 func newNetwork(w *World) *network {
 	return &network{w: w, rng: w.rng.Fork("network"), blocked: map[link]int{}, last: map[flow]time.Duration{},
 		slow: map[link]time.Duration{}, reading: map[int]time.Duration{}, silent: map[link]int{}, filters: map[filter]int{}, resets: map[int]int{},
-		lines: map[flow]connectedLives{}, readsFrom: map[int]time.Duration{}}
+		lines: map[flow]connectedLives{}, readsFrom: map[int]time.Duration{}, thin: map[int]*thinLink{},
+		lossy: map[int]uint64{}, noUDP: map[int]uint64{}, peers: map[peerKey]*peer{}, conns: map[uint64]*conn{}}
 }
 
 func (n *network) latency() time.Duration {
@@ -61,6 +75,16 @@ func (n *network) latency() time.Duration {
 func (n *network) send(from *Host, e transport.Envelope) {
 	w := n.w
 	to := w.byAddr[string(e.To)]
+	if to != nil && e.Class == transport.Raft && len(e.Payload) >= largeMessage {
+		to.replicated += len(e.Payload)
+	}
+	if w.run.Network.TCP && !e.Class.Datagram() {
+		w.stats.Messages++
+		if to == nil || !n.intercepted(from, to, e) {
+			n.sendTCP(from, e)
+		}
+		return
+	}
 	if to == nil {
 		if !e.Class.Datagram() { // nobody answers at an address without a machine
 			n.tell(from, e.To, e.Class, transport.Unreachable, n.rng.Duration(second, 3*second), e.Payload)
@@ -77,7 +101,7 @@ func (n *network) send(from *Host, e transport.Envelope) {
 		n.tell(from, e.To, e.Class, transport.Refused, 2*n.latency(), e.Payload)
 		return
 	}
-	if n.blocked[l] > 0 || n.blocked[link{l.to, l.from}] > 0 {
+	if !n.connected(l) {
 		// TCP gives up only after a while.
 		n.broken(from, to, e.Class, n.rng.Duration(200*time.Millisecond, time.Second))
 		return
@@ -90,32 +114,47 @@ func (n *network) send(from *Host, e transport.Envelope) {
 		n.tell(from, e.To, e.Class, transport.Unreachable, 2*n.latency(), e.Payload)
 		return
 	}
-	if n.silent[l] > 0 && (e.Class == transport.Raft || e.Class == transport.RPC) {
+	if !n.intercepted(from, to, e) {
+		n.stream(l, from, to, e)
+	}
+}
+
+// intercepted tells whether an impostor or a filter has taken a message.
+func (n *network) intercepted(from, to *Host, e transport.Envelope) bool {
+	if n.silent[link{from.index, to.index}] > 0 && (e.Class == transport.Raft || e.Class == transport.RPC) {
 		n.swallow(from, to, e)
-		return
+		return true
 	}
 	if n.filtered(to, e) {
-		w.stats.Dropped++
-		return
+		n.w.stats.Dropped++
+		return true
 	}
-	n.stream(l, from, to, e)
+	return false
+}
+
+// readingTime is how long a slow reader takes for an answer.
+func (n *network) readingTime(h *Host, e transport.Envelope) time.Duration {
+	if e.Class != transport.RPC || len(e.Payload) < largeAnswer {
+		return 0
+	}
+	return n.reading[h.index] * time.Duration(len(e.Payload)) / 1024
 }
 
 // stream sends a message over a connection that is open.
 func (n *network) stream(l link, from, to *Host, e transport.Envelope) {
-	w, f, size := n.w, flow{l, e.Class}, len(e.Payload)
+	w, f, size := n.w, flow{l, laneOf(e)}, len(e.Payload)
 	answer := e.Class == transport.RPC && size > 0 && e.Payload[0] == answerMark
-	arrive := max(w.now+n.latency()+n.slow[l], n.last[f]+time.Nanosecond)
-	if answer && n.readsFrom[to.index] > w.now+writeTimeout {
-		n.broken(from, to, e.Class, writeTimeout)
+	arrive := max(w.now+n.delay(l), n.last[f]+time.Nanosecond)
+	if answer && n.readsFrom[to.index] > w.now+tcpConfig.WriteTimeout {
+		n.broken(from, to, e.Class, tcpConfig.WriteTimeout)
 		w.cover("a connection whose answers nobody read")
 		return
 	}
 	if answer {
 		arrive = max(arrive, n.readsFrom[to.index])
 	}
-	if n.reading[to.index] > 0 && answer && size >= largeAnswer {
-		arrive += n.reading[to.index] * time.Duration(size) / 1024
+	if d := n.readingTime(to, e); answer && d > 0 {
+		arrive += d
 		w.cover("a large answer that others went past")
 	} else {
 		n.last[f] = arrive
@@ -138,8 +177,6 @@ const (
 	largeAnswer = 512
 	// answerMark is the first byte of an answer to another node (node/call.go).
 	answerMark = 2
-	// writeTimeout is how long a node waits for a peer that reads nothing, as in transport/tcp.
-	writeTimeout = 10 * second
 )
 
 // mayTalk tells whether two hosts accept a connection between them. If one of them requires a secret, both must have
@@ -172,7 +209,7 @@ func (h *Host) endpoint(class transport.Class) transport.Addr {
 func (n *network) datagram(l link, from, to *Host, e transport.Envelope) {
 	f := n.w.faults
 	copies := 1
-	if n.rng.Chance(f.LossPercent, 100) {
+	if n.rng.Chance(f.LossPercent, 100) || n.noUDP[l.from]+n.noUDP[l.to] > 0 || n.loses(l) || n.congested(l) {
 		copies = 0
 	} else if n.rng.Chance(f.DupPercent, 100) {
 		copies = 2
@@ -181,7 +218,7 @@ func (n *network) datagram(l link, from, to *Host, e transport.Envelope) {
 		n.w.stats.Dropped++
 	}
 	for range copies {
-		d := n.latency() + n.slow[l]
+		d := n.enqueue(l, len(e.Payload)) - n.w.now + n.delay(l)
 		if n.rng.Chance(f.ReorderPercent, 100) {
 			d += n.rng.Duration(0, 20*f.Latency)
 		}
@@ -208,6 +245,10 @@ func (n *network) tell(h *Host, peer transport.Addr, class transport.Class, what
 // hostDied tells the peers of a host that crashed, as the kernel does for a killed process: it resets connections and
 // refuses new ones. Peers that are cut off notice it by keepalives, but not with gossip, which is silent for minutes.
 func (n *network) hostDied(dead *Host) {
+	if n.w.run.Network.TCP {
+		n.resetTCP(dead)
+		return
+	}
 	for _, h := range n.w.all() {
 		if h == dead || h.state == hostDown {
 			continue
@@ -220,7 +261,7 @@ func (n *network) hostDied(dead *Host) {
 			n.tell(h, dead.rpc, class, what, after)
 		}
 		for _, class := range []transport.Class{transport.GossipStream, transport.WANGossipStream} {
-			open := n.lines[flow{link{h.index, dead.index}, class}] == connectedLives{h.epoch, dead.epoch - 1}
+			open := n.lines[flow{link{h.index, dead.index}, lane{class: class}}] == connectedLives{h.epoch, dead.epoch - 1}
 			if open && what == transport.Refused {
 				n.tell(h, dead.endpoint(class), class, what, after)
 			}
@@ -232,6 +273,12 @@ func (n *network) hostDied(dead *Host) {
 func (n *network) cut(l link) func() {
 	n.blocked[l]++
 	return func() { n.blocked[l]-- }
+}
+
+// slowDown adds to the latency of a link until the returned function is called.
+func (n *network) slowDown(l link, by time.Duration) func() {
+	n.slow[l] += by
+	return func() { n.slow[l] -= by }
 }
 
 // hinders tells whether something blocks or delays a host's traffic.
@@ -248,7 +295,10 @@ func (n *network) hinders(host int) bool {
 			return true
 		}
 	}
-	return n.reading[host] > 0 || n.readsFrom[host] > n.w.now
+	if slices.ContainsFunc(n.open, func(c *conn) bool { return c.hinders(host) }) {
+		return true
+	}
+	return n.thin[host] != nil || n.lossy[host]+n.noUDP[host] > 0 || n.reading[host] > 0 || n.readsFrom[host] > n.w.now
 }
 
 // filtered tells whether the message is of a type that is being lost.
@@ -262,6 +312,10 @@ func (n *network) filtered(to *Host, e transport.Envelope) bool {
 
 // reset breaks the connections of a host. Messages under way are lost, and both ends notice.
 func (n *network) reset(h *Host) {
+	if n.w.run.Network.TCP {
+		n.resetTCP(h)
+		return
+	}
 	n.resets[h.index]++
 	for _, o := range n.w.all() {
 		if o == h || o.state == hostDown || h.state == hostDown {

@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"strconv"
+
+	"concord/catalog"
+	"concord/wire"
+)
+
+// bulkWriter writes values of Options.Bulk bytes at the leader, one after the other.
+type bulkWriter struct {
+	loop
+	key   string
+	value []byte
+}
+
+const bulkWriterCount = 4
+
+// bulkWriters are the workload of the phase with faults. A run in liveness mode starts its own.
+func bulkWriters(w *World) []actor {
+	if w.Options.Liveness > 0 {
+		return nil
+	}
+	return newBulkWriters(w)
+}
+
+func newBulkWriters(w *World) (all []actor) {
+	if w.Options.Bulk == 0 {
+		return nil
+	}
+	value := make([]byte, w.Options.Bulk)
+	copy(value, "bulk.")
+	for id := range bulkWriterCount {
+		x := &bulkWriter{key: "bulk/" + strconv.Itoa(id), value: value}
+		x.loop = w.newLoop("bulk", x.key, 100*ms, second, x.next)
+		all = append(all, x)
+	}
+	return all
+}
+
+func (x *bulkWriter) next() {
+	leader := x.w.leader()
+	if leader == nil || leader.state != hostUp {
+		x.later()
+		return
+	}
+	x.w.bulkBytes += len(x.value)
+	leader.request(command(&catalog.KVWrite{Op: catalog.KVSet, Key: x.key, Value: x.value}), func(resp *wire.Response) {
+		if resp.Code == wire.OK {
+			x.w.cover("a large value written")
+		}
+		x.later()
+	})
+}

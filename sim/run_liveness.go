@@ -1,0 +1,100 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"concord/internal/prng"
+	"concord/raft"
+)
+
+// Liveness mode, after TigerBeetle's simulator. A cluster that is healed as a whole hides each dependency on a single
+// link or server. So this phase repairs only a core: a majority of the servers, and one link of each client agent to
+// one of them. All other faults stay, more are added, and the core must make progress (check_progress.go).
+
+// keepLive runs the phase. Afterwards nemesis.stop repairs the rest.
+func (w *World) keepLive() {
+	r := w.rng.Fork("liveness")
+	core := w.pickCore(r)
+	w.freezeFaults(r, core)
+	w.nemesis.repair()
+	for _, h := range w.hosts[w.Options.Servers:] {
+		if r.Chance(1, 3) && !w.Options.Network.NoUDP { // a restart would make it join all servers
+			h.crash("restarts")
+			h.later(r.Duration(0, 10*second), "restart", h.restart)
+		}
+	}
+	var names []string
+	for _, h := range core {
+		names = append(names, h.name)
+	}
+	w.logf("liveness mode: the core is %s", strings.Join(names, " "))
+	w.demandProgress(slices.Concat(core, w.hosts[w.Options.Servers:]))
+}
+
+// pickCore draws servers until they can elect a leader, and perhaps more.
+func (w *World) pickCore(r *prng.Rand) (core []*Host) {
+	for _, i := range permutation(r, w.Options.Servers) {
+		if !w.canElect(core) || r.Chance(1, 4) {
+			core = append(core, w.hosts[i])
+		}
+	}
+	return core
+}
+
+// canElect tells whether servers are a quorum of the committed configuration, and of the one proposed last.
+func (w *World) canElect(servers []*Host) bool {
+	for _, config := range []raft.Configuration{w.checks.change.Newest(), w.checks.proposed} {
+		votes := 0
+		for _, h := range servers {
+			if _, lost := w.checks.lost[h.raftID()]; config.HasVoter(h.raftID()) && !lost && !h.doomed && !h.leaving {
+				votes++
+			}
+		}
+		if votes <= config.Voters()/2 {
+			return false
+		}
+	}
+	return true
+}
+
+// freezeFaults makes the faults outside the core permanent, and cuts more of the links that the core does not need.
+func (w *World) freezeFaults(r *prng.Rand, core []*Host) {
+	needed := map[link]bool{}
+	for i, h := range w.hosts {
+		switch {
+		case slices.Contains(core, h):
+			for _, o := range core {
+				needed[link{h.index, o.index}] = true
+			}
+		case i >= w.Options.Servers:
+			l := link{h.index, core[r.IntN(len(core))].index}
+			needed[l], needed[l.reverse()] = true, true
+		default:
+			h.abandoned = true
+			w.conditions = append(w.conditions, func() { h.abandoned = false })
+		}
+	}
+	more := r.Uint64N(4) // of four
+	for _, l := range w.nemesis.between(func(a, b int) bool { return a < b }) {
+		if needed[l] {
+			continue
+		}
+		cut := r.Chance(more, 4)
+		for _, l := range []link{l, l.reverse()} {
+			if cut || w.net.blocked[l] > 0 {
+				w.logf("stays cut: %s to %s", w.hosts[l.from-w.base].name, w.hosts[l.to-w.base].name)
+				w.conditions = append(w.conditions, w.net.cut(l))
+			}
+		}
+	}
+}
+
+// queueTime bounds how long a write waits on thin links, behind one value of each bulk writer for each follower.
+func (o Options) queueTime() time.Duration {
+	if o.Network.Thin == 0 {
+		return 0
+	}
+	return time.Duration(o.Bulk*bulkWriterCount*(o.Servers-1)) * second / time.Duration(o.Network.Bandwidth)
+}
