@@ -34,14 +34,17 @@ type Config struct {
 	// MaxAppendBytes and MaxAppendEntries bound one MsgAppend; it carries at least one entry.
 	MaxAppendBytes   int
 	MaxAppendEntries int
-	// MaxInflight is how many MsgAppend with entries may be on their way to one follower.
+	// MaxInflight is how many messages with entries or chunks may be on their way to one follower.
 	MaxInflight int
+	// MaxInflightBytes bounds the entries or chunks on their way to one follower; the last message may exceed it. Below
+	// that, the leader adapts to the link. It also bounds the chunks that a follower buffers. The default is 32 MiB.
+	MaxInflightBytes int
 	// MaxUncommittedBytes bounds the entries that a leader accepts and has not committed yet.
 	MaxUncommittedBytes int
 	// CacheBytes is how much of the log stays in memory. Entries that are not yet committed, applied and on disk stay
 	// besides.
 	CacheBytes int
-	// SnapshotTimeout is how long a chunk may go unanswered before the leader sends it again.
+	// SnapshotTimeout is how long a chunk may go unanswered before the leader probes whether it was lost.
 	SnapshotTimeout time.Duration
 	// FaultPoints makes rare paths common, in the simulator; nil in the product.
 	FaultPoints FaultPoints
@@ -62,6 +65,7 @@ func (c Config) WithDefaults() Config {
 	setDefault(&c.MaxAppendBytes, 1<<20)
 	setDefault(&c.MaxAppendEntries, 4096)
 	setDefault(&c.MaxInflight, 64)
+	setDefault(&c.MaxInflightBytes, 32<<20)
 	setDefault(&c.MaxUncommittedBytes, 64<<20)
 	setDefault(&c.CacheBytes, 8<<20)
 	setDefault(&c.SnapshotTimeout, 2*time.Second)
@@ -91,6 +95,7 @@ func (c Config) Validate() error {
 	need(c.MaxAppendBytes > 0, "MaxAppendBytes must be positive, is %d", c.MaxAppendBytes)
 	need(c.MaxAppendEntries > 0, "MaxAppendEntries must be positive, is %d", c.MaxAppendEntries)
 	need(c.MaxInflight > 0, "MaxInflight must be positive, is %d", c.MaxInflight)
+	need(c.MaxInflightBytes >= 0, "MaxInflightBytes must not be negative, is %d", c.MaxInflightBytes)
 	need(c.MaxUncommittedBytes > 0, "MaxUncommittedBytes must be positive, is %d", c.MaxUncommittedBytes)
 	need(c.CacheBytes > 0, "CacheBytes must be positive, is %d", c.CacheBytes)
 	need(c.SnapshotTimeout > 0, "SnapshotTimeout must be positive, is %v", c.SnapshotTimeout)

@@ -8,6 +8,9 @@ var (
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrNoLeader: no leader is known, or it was lost; try again after an election.
 	ErrNoLeader = errors.New("raft: no leader known")
+	// ErrReadTimeout: the leader is heard, but has not confirmed a read in five election timeouts. To errors.Is it is
+	// also ErrNoLeader, because the remedy is the same.
+	ErrReadTimeout error = readTimeout{}
 	// ErrTooMuchUncommitted: the bound on uncommitted bytes is reached; wait for
 	// commits and try again.
 	ErrTooMuchUncommitted = errors.New("raft: too many bytes are waiting to be committed; try again later")
@@ -32,3 +35,8 @@ var (
 	// ErrNotVoter: leadership can only be transferred to another voter.
 	ErrNotVoter = errors.New("raft: leadership can only be transferred to another voter")
 )
+
+type readTimeout struct{}
+
+func (readTimeout) Error() string        { return "raft: the leader does not respond to reads; try again" }
+func (readTimeout) Is(target error) bool { return target == ErrNoLeader }

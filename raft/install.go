@@ -14,6 +14,9 @@ type incoming struct {
 	writing bool          // a ChunkWrite is outstanding
 	last    *ChunkWrite   // the final chunk, held back until nothing else is under way
 	lastMsg Message       // to be answered when the chunk is written; without its data
+
+	queue  []Message // the chunks that follow the one being written
+	queued int       // their bytes
 }
 
 // installing tells whether the driver is replacing the state and the log.
@@ -31,7 +34,8 @@ func (n *Node) onSnapshot(m *Message) {
 	}
 	in := n.incoming
 	if in != nil && (in.writing || in.last != nil) {
-		return // its answer is coming
+		n.queueChunk(in, m)
+		return
 	}
 	in.goOn(m)
 	if n.covers(m.Snapshot) {
@@ -52,6 +56,35 @@ func (n *Node) onSnapshot(m *Message) {
 		n.replySnapshot(m, Message{Next: in.cursor}) // repeated, so that the leader goes on from here
 		return
 	}
+	n.writeChunk(in, m)
+}
+
+// queueChunk buffers a chunk that follows those before it without a gap. Other messages get no response now, because it
+// would overtake those to earlier chunks.
+func (n *Node) queueChunk(in *incoming, m *Message) {
+	tail := &in.lastMsg
+	if k := len(in.queue); k > 0 {
+		tail = &in.queue[k-1]
+	}
+	same := in.term == m.Term && in.meta.Index == m.Snapshot.Index && in.meta.Term == m.Snapshot.Term
+	if same && !tail.Done && bytes.Equal(tail.Next, m.Cursor) && in.queued < n.cfg.MaxInflightBytes {
+		in.queue, in.queued = append(in.queue, *m), in.queued+len(m.Chunk)+entryOverhead
+	}
+}
+
+// nextChunk writes the oldest buffered chunk. A server that has begun to campaign must not install a snapshot.
+func (n *Node) nextChunk(in *incoming) {
+	if len(in.queue) == 0 || n.role != Follower || in.term != n.hs.Term {
+		in.queue, in.queued = nil, 0
+		return
+	}
+	m := in.queue[0]
+	in.queue[0] = Message{}
+	in.queue, in.queued = in.queue[1:], in.queued-len(m.Chunk)-entryOverhead
+	n.writeChunk(in, &m)
+}
+
+func (n *Node) writeChunk(in *incoming, m *Message) {
 	w := &ChunkWrite{Meta: in.meta, Leader: in.term, Cursor: m.Cursor, Chunk: m.Chunk, Next: m.Next, Done: m.Done}
 	in.lastMsg = *m
 	in.lastMsg.Chunk = nil
@@ -87,7 +120,7 @@ func (n *Node) overtaken(s *SnapshotMeta) bool {
 
 func (n *Node) replySnapshot(m *Message, r Message) {
 	r.Type, r.To, r.SentAt, r.Round, r.Snapshot = MsgSnapshotReply, m.From, m.SentAt, m.Round, m.Snapshot
-	r.Cursor = m.Cursor
+	r.Cursor, r.HintIndex = m.Cursor, min(uint64(n.cfg.MaxInflightBytes), maxNumber-1)
 	n.reply(r)
 }
 
@@ -143,6 +176,9 @@ func (n *Node) chunkWritten(in *incoming, w ChunkWrite, err error) {
 	}
 	if in.term == n.hs.Term {
 		n.replySnapshot(&in.lastMsg, reply)
+	}
+	if n.incoming == in {
+		n.nextChunk(in)
 	}
 }
 

@@ -39,11 +39,15 @@ type follower struct {
 	ackedAt     time.Duration // newest time of the leader's that it echoed
 	round       uint64        // newest read round that it echoed
 	clock       time.Duration // its own time when it answered last
-	lastNews    time.Duration // when Match last rose, or when sending began again after a pause
+	lastNews    time.Duration // when Match last rose, sending began again after a pause, or it was probed
 	matchedAt   time.Duration // when Match last rose
 	sentCommit  uint64        // the last commit index sent to it, as far as its log reaches
 
-	known   entryID  // an entry below the cache, whose term came with a LogRead
+	// known is the last entry that was sent or read for it, and probed the one before the last probe. The cache may no
+	// longer have their terms.
+	known, probed entryID
+
+	flow    flow
 	reading *LogRead // outstanding
 	snap    *outgoing
 }
@@ -219,11 +223,13 @@ func (n *Node) commitTo(index uint64) {
 	}
 }
 
-// heartbeatTimeout sends heartbeats, and then looks for followers that wait for a lost message.
+// heartbeatTimeout sends heartbeats, and looks for snapshots that stand still.
 func (n *Node) heartbeatTimeout() {
 	n.timers.Set(timerHeartbeat, n.now+n.cfg.HeartbeatInterval)
 	for _, f := range n.lead.followers {
-		n.unstick(f)
+		if f.snap != nil {
+			n.retrySnapshot(f)
+		}
 		n.sendHeartbeat(f)
 	}
 	if f := n.follower(n.lead.transferee); f != nil {
@@ -241,11 +247,7 @@ func (n *Node) heartbeats() {
 // sendHeartbeat sends an AppendEntries without entries. The follower answers it at once, whatever its disk does. It
 // tells of no higher commit index than the follower's log is known to match.
 func (n *Node) sendHeartbeat(f *follower) {
-	// If the follower said that it received more, ask about that: its answer to those entries may have been lost.
-	prev := f.Match
-	if f.State() == progress.Replicate {
-		prev = max(prev, min(f.Received, f.Next-1))
-	}
+	prev := f.Match // it may overtake later entries, so it cannot ask about them
 	term, ok := n.prevTerm(f, prev)
 	if !ok {
 		prev, term = 0, 0
@@ -306,12 +308,15 @@ func (n *Node) checkQuorum() {
 }
 
 // PeerUnreachable tells that messages to the given server are being lost. The leader stops pipelining to it until it
-// answers again.
+// answers again, and then resends what it lacks. A driver need not report losses; the leader then finds them later.
 func (n *Node) PeerUnreachable(now time.Duration, id ID) {
 	n.advance(now)
-	if f := n.follower(id); f != nil && f.State() == progress.Replicate && f.Inflight() > 0 {
-		f.BecomeProbe()
-		f.SentEntries(f.Next - 1) // an answer to a heartbeat lets it go on
+	switch f := n.follower(id); {
+	case f == nil:
+	case f.Inflight() > 0:
+		n.suspend(f)
+	case f.snap != nil && len(f.snap.inflight) > 0:
+		f.snap.retryAt = n.now
 	}
 	n.checkInvariants()
 }

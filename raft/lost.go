@@ -36,8 +36,8 @@ func (n *Node) refuseAsLost(m *Message) bool {
 // it nothing until the next heartbeat.
 func (n *Node) lostData(f *follower) {
 	f.Progress = progress.New(n.log.last()+1, n.cfg.MaxInflight)
-	f.SentEntries(n.log.last())
-	f.snap, f.reading, f.known, f.sentCommit = nil, nil, entryID{}, 0
+	n.suspend(f)
+	f.snap, f.reading, f.known, f.sentCommit = nil, nil, entryID{n.log.last(), n.log.lastTerm()}, 0
 	f.ackedAt = longAgo
 	if !slices.Contains(n.out.lost, f.id) {
 		n.out.lost = append(n.out.lost, f.id)

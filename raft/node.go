@@ -15,7 +15,7 @@ const (
 	timerHeartbeat        // leader: send heartbeats
 	timerQuorum           // leader: step down if no quorum was heard from
 	timerTransfer         // leader: give up handing over
-	timerReads            // others: give up waiting for a read index
+	timerReads            // others: ask for a read index again
 	timerCount
 )
 
@@ -134,7 +134,7 @@ func (n *Node) Tick(now time.Duration) {
 		n.abortTransfer()
 	}
 	if n.timers.Fired(timerReads, n.now) {
-		n.failAskedReads()
+		n.askAgain()
 	}
 	n.checkInvariants()
 }
@@ -201,7 +201,7 @@ func (n *Node) becomeFollower(term uint64, leader ID) {
 		n.timers.Clear(timerTransfer)
 	}
 	if leader == "" || leader != n.leader {
-		n.failAskedReads()
+		n.failAskedReads(ErrNoLeader)
 	}
 	n.role, n.leader = Follower, leader
 	n.resetElectionTimer()

@@ -342,8 +342,8 @@ func TestReadsFailWithTheLeader(t *testing.T) {
 	s.n.ReadIndex(s.now, 2, false)
 	s.step(raft.Message{Type: raft.MsgAppend, From: "c", Term: 3, PrevIndex: 1, PrevTerm: 1})
 	s.n.ReadIndex(s.now, 3, false)
-	s.now += 600 * time.Millisecond
-	s.n.Tick(s.now) // the answer was lost
+	s.now += 1200 * time.Millisecond
+	s.n.Tick(s.now) // nothing more was heard of the leader
 	s.pump()
 	require.Equal(t, []raft.ReadState{{ID: 1, Err: raft.ErrNoLeader}, {ID: 2, Err: raft.ErrNoLeader}, {ID: 3, Err: raft.ErrNoLeader}}, s.reads)
 }

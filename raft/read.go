@@ -27,7 +27,12 @@ type asking struct {
 	running []uint64 // reads that the present question is for; its ReadID is the first of them
 	queued  []uint64 // came later, wait for the next question
 	strict  bool     // a queued read needs more than the leader's lease
+	lease   bool     // the lease will do for the present question
+	tries   int      // how often it was sent
 }
+
+// maxAsks is how often a follower sends a question, an election timeout apart, before its reads fail.
+const maxAsks = 5
 
 // ReadIndex asks for an index. A state machine that has applied it contains every write that was acknowledged before
 // the call. The answer, or an error, comes in Ready.Reads with the given id, which must be unique. A follower asks its
@@ -55,9 +60,21 @@ func (n *Node) ask() {
 		return
 	}
 	a.running, a.queued = a.queued, a.running[:0]
+	a.lease, a.strict, a.tries = !a.strict, false, 0
+	n.askAgain()
+}
+
+// askAgain sends the present question. It may have been lost, or the leader is far away. The response to any copy will
+// do, because all were sent after the reads began.
+func (n *Node) askAgain() {
+	a := &n.asking
+	if a.tries == maxAsks {
+		n.failAskedReads(ErrReadTimeout)
+		return
+	}
+	a.tries++
 	n.timers.Set(timerReads, n.now+n.cfg.ElectionTimeout)
-	n.send(Message{Type: MsgReadIndex, To: n.leader, Term: n.hs.Term, ReadID: a.running[0], Lease: !a.strict})
-	a.strict = false
+	n.send(Message{Type: MsgReadIndex, To: n.leader, Term: n.hs.Term, ReadID: a.running[0], Lease: a.lease})
 }
 
 func (n *Node) answerRead(s ReadState) { n.out.reads = append(n.out.reads, s) }
@@ -132,22 +149,21 @@ func (n *Node) onReadIndexReply(m *Message) {
 		return
 	}
 	if m.Reject {
-		n.failAskedReads()
+		n.failAskedReads(ErrNoLeader)
 		return
 	}
 	for _, id := range a.running {
 		n.answerRead(ReadState{ID: id, Index: m.Index})
 	}
-	a.running = a.running[:0]
+	a.running, a.lease, a.tries = a.running[:0], false, 0
 	n.timers.Clear(timerReads)
 	n.ask()
 }
 
-// failAskedReads answers all reads that wait for the leader with an error: the leader, the question or its answer was
-// lost.
-func (n *Node) failAskedReads() {
+// failAskedReads answers all reads that wait for the leader with an error.
+func (n *Node) failAskedReads(err error) {
 	for _, id := range slices.Concat(n.asking.running, n.asking.queued) {
-		n.answerRead(ReadState{ID: id, Err: ErrNoLeader})
+		n.answerRead(ReadState{ID: id, Err: err})
 	}
 	n.asking = asking{}
 	n.timers.Clear(timerReads)

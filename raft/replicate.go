@@ -10,7 +10,7 @@ import (
 func (n *Node) flush() {
 	n.lead.due = false
 	for _, f := range n.lead.followers {
-		for !f.Paused() && (f.Next <= n.log.last() || f.State() == progress.Probe) {
+		for n.mayAppend(f) && (f.Next <= n.log.last() || f.State() == progress.Probe) {
 			if !n.sendAppend(f) {
 				break
 			}
@@ -42,13 +42,16 @@ func (n *Node) sendAppend(f *follower) bool {
 	if n.cfg.FaultPoints.Fire("raft/one-entry-at-a-time") {
 		most = 1
 	}
-	n.sendEntries(f, prev, term, n.log.limited(f.Next, most, n.cfg.MaxAppendBytes))
+	n.sendEntries(f, prev, term, n.log.limited(f.Next, most, n.appendBytes(f)))
 	return true
 }
 
 func (n *Node) prevTerm(f *follower, index uint64) (uint64, bool) {
 	if term, ok := n.log.term(index); ok {
 		return term, true
+	}
+	if f.probed.index == index {
+		return f.probed.term, true
 	}
 	return f.known.term, f.known.index == index
 }
@@ -58,7 +61,17 @@ func (n *Node) sendEntries(f *follower, prev, prevTerm uint64, entries []Entry) 
 	if f.Inflight() == 0 {
 		f.lastNews = n.now
 	}
-	f.SentEntries(last)
+	size := 0
+	for i := range entries {
+		size += entrySize(&entries[i])
+	}
+	if f.State() == progress.Probe {
+		f.probed = entryID{prev, prevTerm}
+	}
+	if len(entries) > 0 {
+		f.known = entryID{last, entries[len(entries)-1].Term}
+	}
+	f.Sent(last, size)
 	f.sentCommit = min(last, n.log.committed)
 	n.sendAsLeader(Message{Type: MsgAppend, To: f.id, PrevIndex: prev, PrevTerm: prevTerm, Entries: entries, Commit: n.log.committed})
 }
@@ -68,7 +81,7 @@ func (n *Node) readLog(f *follower, lo uint64) {
 	if f.reading != nil || !n.recent(f) {
 		return
 	}
-	f.reading = &LogRead{For: f.id, Lo: lo, Hi: n.log.base, MaxBytes: n.cfg.MaxAppendBytes}
+	f.reading = &LogRead{For: f.id, Lo: lo, Hi: n.log.base, MaxBytes: n.appendBytes(f)}
 	n.out.logReads = append(n.out.logReads, *f.reading)
 }
 
@@ -97,7 +110,7 @@ func (n *Node) gotEntries(f *follower, entries []Entry) {
 		f.known = entryID{entries[0].Index, entries[0].Term}
 		entries = entries[1:]
 	}
-	if len(entries) == 0 || entries[0].Index != f.Next || f.Paused() {
+	if len(entries) == 0 || entries[0].Index != f.Next || !n.mayAppend(f) {
 		return // flush asks again for what is wanted now
 	}
 	term, ok := n.prevTerm(f, f.Next-1)
@@ -105,24 +118,30 @@ func (n *Node) gotEntries(f *follower, entries []Entry) {
 		return
 	}
 	n.sendEntries(f, f.Next-1, term, entries)
-	last := entries[len(entries)-1]
-	f.known = entryID{last.Index, last.Term}
 }
 
-// unstick looks, once per heartbeat, for a follower that waits for a lost message.
-func (n *Node) unstick(f *follower) {
-	switch f.State() {
-	case progress.Replicate:
-		// Entries that the follower has not received were lost. If it seems to have them, its disk is slow, its answer was
-		// lost, or it has other entries in their place. A heartbeat finds out, unless the leader no longer knows the term to
-		// ask about.
-		_, askable := n.prevTerm(f, f.Next-1)
-		if f.Inflight() > 0 && (f.Received < f.Next-1 || !askable) && n.now-f.lastNews > 2*n.cfg.HeartbeatInterval {
-			f.BecomeProbe()
-		}
-	case progress.Snapshot:
-		n.unstickSnapshot(f)
+// probeIfStalled takes a response without news. If the follower has acknowledged nothing for a heartbeat interval, the
+// entries in flight are lost or only slow. A heartbeat cannot tell, because it may overtake them. So the leader sends
+// an empty append that queues behind them, and resends them only if that is rejected.
+func (n *Node) probeIfStalled(f *follower, m *Message) {
+	waits := f.Inflight() > 0 || f.State() == progress.Probe && f.Paused()
+	if !waits || m.SentAt < f.lastNews+n.cfg.HeartbeatInterval {
+		return
 	}
+	f.lastNews = n.now
+	prev := f.Next - 1
+	term, ok := n.prevTerm(f, prev)
+	if !ok {
+		f.BecomeProbe()
+		return
+	}
+	n.sendAsLeader(Message{Type: MsgAppend, To: f.id, PrevIndex: prev, PrevTerm: term, LastIndex: prev, Commit: n.log.committed})
+}
+
+// suspend sends f no entries until a probe has shown which it has. The response to the next heartbeat causes that probe.
+func (n *Node) suspend(f *follower) {
+	f.Suspend()
+	f.lastNews = n.now - n.cfg.HeartbeatInterval
 }
 
 // onAppendReply is the leader's half of AppendEntries (section 5.3).
@@ -149,9 +168,13 @@ func (n *Node) onAppendReply(m *Message) {
 	}
 	f.Received = m.HintIndex
 	n.lead.due = true
-	if f.Accepted(m.Match) {
-		f.lastNews, f.matchedAt = n.now, n.now
-		n.tryTransfer(f)
-		n.maybeCommit()
+	inflight := f.InflightBytes()
+	if !f.Accepted(m.Match) {
+		n.probeIfStalled(f, m)
+		return
 	}
+	f.flow.update(n, inflight-f.InflightBytes())
+	f.lastNews, f.matchedAt = n.now, n.now
+	n.tryTransfer(f)
+	n.maybeCommit()
 }

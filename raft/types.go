@@ -131,7 +131,8 @@ type Message struct {
 	// pre-candidate would campaign in.
 	Term uint64
 
-	// MsgPreVote, MsgVote: the candidate's last entry (section 5.4.1).
+	// MsgPreVote, MsgVote: the candidate's last entry (section 5.4.1). A MsgAppend without entries has a LastIndex if
+	// it probes whether the entries up to there have arrived.
 	LastIndex, LastTerm uint64
 	// Transfer, of MsgVote: the leader asked for this election, so leases do not delay it. Of MsgAppend and MsgSnapshot:
 	// the leader is handing over, and asks for no lease.
@@ -158,7 +159,8 @@ type Message struct {
 	Reject bool
 	Match  uint64 // MsgAppendReply: highest index where the log on disk matches the leader's
 	// HintIndex and HintTerm, of a rejected MsgAppendReply: where to look next (end of section 5.3). Of an accepted one:
-	// HintIndex is the last index received, on disk or not.
+	// HintIndex is the last index received, on disk or not. Of a MsgSnapshotReply: HintIndex is how many bytes of chunks
+	// the follower buffers; earlier releases buffer none.
 	HintIndex, HintTerm uint64
 
 	// Voter, of MsgAppend and MsgSnapshot: servers may count on the receiver. Lost, of a rejected MsgAppendReply: the
@@ -182,7 +184,7 @@ type Message struct {
 type ReadState struct {
 	ID    uint64
 	Index uint64 // serve once this index is applied
-	Err   error  // ErrNotLeader or ErrNoLeader: ask again, or elsewhere
+	Err   error  // ErrNotLeader, ErrNoLeader or ErrReadTimeout: ask again, or elsewhere
 }
 
 // LogRead asks the driver for entries that the core no longer has in memory. The driver answers with Node.LogRead:

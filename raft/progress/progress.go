@@ -34,7 +34,7 @@ func (s State) String() string {
 type Progress struct {
 	// Match is the highest index where the follower's disk is known to match the leader's log.
 	Match uint64
-	// Received is the last index that the follower said it received, on disk or not.
+	// Next is the index of the next entry to send.
 	Next uint64
 	// Received is the follower's last index as it last told, on disk or not.
 	Received uint64
@@ -42,6 +42,7 @@ type Progress struct {
 	state     State
 	inflight  window
 	probeSent bool
+	probe     flight // the entries that went with it
 }
 
 // New returns a follower of which nothing is known, and guesses that its log ends just before next. At most maxInflight
@@ -55,6 +56,9 @@ func (p *Progress) State() State { return p.state }
 
 // Inflight returns how many messages with entries are not answered yet.
 func (p *Progress) Inflight() int { return p.inflight.len() }
+
+// InflightBytes returns the size of the entries that are not acknowledged yet, as far as Sent was told it.
+func (p *Progress) InflightBytes() int { return p.inflight.bytes + p.probe.bytes }
 
 // Paused tells whether no entries may be sent now.
 func (p *Progress) Paused() bool {
@@ -70,13 +74,16 @@ func (p *Progress) Paused() bool {
 
 // SentEntries notes that entries up to last were sent, or a probe without entries when
 // last is Next-1.
-func (p *Progress) SentEntries(last uint64) {
+func (p *Progress) SentEntries(last uint64) { p.Sent(last, 0) }
+
+// Sent is SentEntries with the size of the entries.
+func (p *Progress) Sent(last uint64, bytes int) {
 	switch p.state {
 	case Probe:
-		p.probeSent = true
+		p.probeSent, p.probe = true, flight{last, bytes}
 	case Replicate:
 		if last >= p.Next {
-			p.inflight.add(last)
+			p.inflight.add(flight{last, bytes})
 			p.Next = last + 1
 		}
 	case Snapshot:
@@ -85,17 +92,14 @@ func (p *Progress) SentEntries(last uint64) {
 }
 
 // Accepted notes an answer: the logs match up to match. It tells whether that was news. If the leader was probing, it
-// has found where the logs agree, and begins to pipeline.
+// has found where the logs agree, and begins to pipeline. A lower match answers a heartbeat, not the probe.
 func (p *Progress) Accepted(match uint64) bool {
 	news := match > p.Match
 	p.Match = max(p.Match, match)
 	p.Next = max(p.Next, p.Match+1)
 	p.inflight.ackTo(match)
-	if p.state == Probe { // an old answer does not end a snapshot; only BecomeProbe does
-		p.probeSent = false
-		if match+1 >= p.Next {
-			p.replicate()
-		}
+	if p.state == Probe && match+1 >= p.Next { // an old answer does not end a snapshot; only BecomeProbe does
+		p.replicate()
 	}
 	return news
 }
@@ -103,44 +107,38 @@ func (p *Progress) Accepted(match uint64) bool {
 // Rejected notes that the follower does not have the entry at prev; next is where to try instead. It returns false for
 // an answer that is older than the present knowledge.
 func (p *Progress) Rejected(prev, next uint64) bool {
-	switch p.state {
-	case Replicate:
-		if prev <= p.Match {
-			return false
-		}
-		p.BecomeProbe()
+	if p.state == Replicate && prev > p.Match || p.state == Probe && prev == p.Next-1 {
+		p.become(Probe)
+		p.Next = max(min(prev, next), p.Match+1)
 		return true
-	case Probe:
-		if p.Next-1 != prev {
-			return false
-		}
-		p.Next = max(min(prev, next), p.Match+1, 1)
-		p.probeSent = false
-		return true
-	default:
-		return false
 	}
+	return false
 }
 
 // BecomeProbe starts again, one message at a time, behind the last index that is known to match.
 func (p *Progress) BecomeProbe() {
-	p.state = Probe
+	p.become(Probe)
 	p.Next = p.Match + 1
-	p.probeSent = false
-	p.inflight.reset()
+}
+
+// Suspend stops sending until the follower accepts or rejects the entry at Next-1. Messages may have been lost.
+func (p *Progress) Suspend() {
+	p.become(Probe)
+	p.probeSent = true
 }
 
 // BecomeSnapshot stops sending entries until BecomeProbe.
-func (p *Progress) BecomeSnapshot() {
-	p.state = Snapshot
-	p.probeSent = false
-	p.inflight.reset()
+func (p *Progress) BecomeSnapshot() { p.become(Snapshot) }
+
+// replicate begins to pipeline. The entries of the probe may still be on their way.
+func (p *Progress) replicate() {
+	probe := p.probe
+	p.become(Replicate)
+	p.Sent(probe.last, probe.bytes)
 }
 
-func (p *Progress) replicate() {
-	p.state = Replicate
-	p.Next = p.Match + 1
-	p.probeSent = false
+func (p *Progress) become(s State) {
+	p.state, p.probeSent, p.probe = s, false, flight{}
 	p.inflight.reset()
 }
 

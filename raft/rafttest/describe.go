@@ -19,6 +19,8 @@ func Describe(m *raft.Message) string {
 		put("prev=%d/%d commit=%d", m.PrevIndex, m.PrevTerm, m.Commit)
 		if k := len(m.Entries); k > 0 {
 			put("entries=%s", describeEntries(m.Entries))
+		} else if !m.Urgent() {
+			put("probe")
 		}
 	case raft.MsgAppendReply:
 		if m.Reject {

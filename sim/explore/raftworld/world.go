@@ -115,6 +115,8 @@ func (w *world) Irrelevant() []explore.Field {
 		{Name: "raft.outbox.id"}, {Name: "raft.write.id"}, {Name: "raft.Ready.ID"},
 		// These only tell a driver how stale a follower is.
 		{Name: "raft.promise.news"}, {Name: "raft.follower.clock"}, {Name: "raft.Message.Clock"}, {Name: "raft.Message.Sure"},
+		// These only count with logs that are larger than any scenario's.
+		{Name: "raft.follower.flow"}, {Name: "raft.follower.known"}, {Name: "raft.follower.probed"},
 		// These are left over, and are written before they are read again.
 		{Name: "raft.Node.votes", If: campaignOver},
 		{Name: "progress.window.ring", If: empty}, {Name: "progress.window.start", If: empty},
