@@ -42,6 +42,9 @@ type Config struct {
 	// Random gives the numbers of sessions. In the product it is crypto/rand's Reader. Only a pool with a Keyring needs
 	// it.
 	Random io.Reader
+	// Admit, if not nil, sees each authenticated packet first, and tells whether the pool takes it in. It may call the
+	// pool.
+	Admit func(p *swim.Packet, stream bool) bool
 }
 
 // Reasons for which Receive drops a message, besides those of package seal and of the codec.
@@ -65,6 +68,7 @@ type Pool struct {
 	now     time.Duration // of the last input that the pool itself saw
 	keys    keyState
 	notices []swim.Notice
+	id      uint64 // that its packets carry
 }
 
 // Send is a message to be sent.
@@ -124,6 +128,10 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Pool, error) {
 	return p, nil
 }
 
+// SetID makes all further packets carry an ID of the pool (swim.Packet.Pool), by which Config.Admit of other members
+// tells pools apart. Unlike a label, members without one still accept it.
+func (p *Pool) SetID(id uint64) { p.id = id }
+
 // Keyring are the pool's keys, nil if it is not encrypted.
 func (p *Pool) Keyring() *Keyring { return p.cfg.Keyring }
 
@@ -165,6 +173,9 @@ func (p *Pool) ReceiveOver(now time.Duration, from netip.AddrPort, conn uint64, 
 		return err
 	}
 	packet.Addr, packet.Conn = from, conn
+	if p.cfg.Admit != nil && !p.cfg.Admit(&packet, stream) {
+		return nil
+	}
 	if stream {
 		p.HandleStream(now, packet)
 	} else {
@@ -297,6 +308,7 @@ func (p *Pool) notice(level swim.NoticeLevel, format string, args ...any) {
 // nothing may leave unsealed that should be sealed.
 func (p *Pool) pack(sends []Send, packet *swim.Packet, stream bool) []Send {
 	s := Send{To: packet.Addr, Stream: stream, Conn: packet.Conn}
+	packet.Pool = p.id
 	plain := wire.AppendPacket(nil, packet)
 	switch {
 	case p.Encrypted():

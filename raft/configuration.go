@@ -85,7 +85,7 @@ func (c Configuration) With(ch Change) (Configuration, error) {
 			next.Servers[i].Suffrage = Nonvoter
 		}
 	case NameCluster:
-		if c.Cluster != "" || ch.Cluster == "" {
+		if c.Cluster != "" && c.Cluster[0] != '/' || ch.Cluster == "" {
 			return Configuration{}, ErrNoChange
 		}
 		next.Cluster = ch.Cluster

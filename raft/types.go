@@ -56,7 +56,7 @@ type Server struct {
 type Configuration struct {
 	Servers []Server
 	// Cluster is the cluster's name, which no other one has. NameCluster gives it once, and it never changes; empty: not
-	// yet.
+	// yet. A name that begins with a slash is incomplete, and NameCluster replaces it.
 	Cluster string
 }
 
@@ -154,6 +154,9 @@ type Message struct {
 	// Sure, of MsgAppend: what was committed before this time of the leader has an index of at most Commit. 0: the leader
 	// cannot tell, or Commit is not all that it knows of.
 	Sure time.Duration
+
+	// Cluster is for the driver, which may name the sender's cluster and drop messages of others. Raft ignores it.
+	Cluster string
 
 	// Replies.
 	Reject bool

@@ -128,6 +128,8 @@ type Packet struct {
 	Clocks  Clocks
 	Events  []UserEvent
 	Queries []QueryCast
+	// Pool is for the driver, which may name the sender's pool and drop packets of others; 0: none. The core ignores it.
+	Pool uint64
 }
 
 // Clocks are the latest Lamport times of user events and queries that a member knows; 0: none.

@@ -89,6 +89,7 @@ var genRequest = rapid.Custom(func(t *rapid.T) Request {
 	if draw(t, genBool) {
 		q.Until = time.Duration(draw(t, rapid.Int64Min(1)))
 	}
+	q.Cluster = draw(t, genText)
 	switch draw(t, rapid.IntRange(0, 3)) {
 	case 0:
 		q.Command = draw(t, genBytes)
@@ -148,7 +149,7 @@ var genRaft = rapid.Custom(func(t *rapid.T) raft.Message {
 		LastIndex: draw(t, genUint), LastTerm: draw(t, genUint), Transfer: draw(t, genBool), PrevIndex: draw(t, genUint), PrevTerm: draw(t, genUint),
 		Commit: draw(t, genUint), SentAt: genSeconds(t), Round: draw(t, genUint), Reject: draw(t, genBool), Match: draw(t, genUint),
 		HintIndex: draw(t, genUint), HintTerm: draw(t, genUint), ReadID: draw(t, genUint), Index: draw(t, genUint),
-		Lease: draw(t, genBool), Clock: genSeconds(t), Sure: genSeconds(t)}
+		Lease: draw(t, genBool), Clock: genSeconds(t), Sure: genSeconds(t), Cluster: draw(t, genText)}
 	if entries := draw(t, genList(genEntry)); len(entries) > 0 {
 		m.Entries = entries
 	}
@@ -201,7 +202,7 @@ func genFew[T any](g *rapid.Generator[T]) *rapid.Generator[[]T] {
 }
 
 var genPacket = rapid.Custom(func(t *rapid.T) swim.Packet {
-	return swim.Packet{Updates: draw(t, genUpdates), Message: swim.Message{Type: swim.MessageType(draw(t, rapid.Byte())), Seq: draw(t, genUint),
+	return swim.Packet{Pool: draw(t, genUint), Updates: draw(t, genUpdates), Message: swim.Message{Type: swim.MessageType(draw(t, rapid.Byte())), Seq: draw(t, genUint),
 		Target: draw(t, genText), Addr: draw(t, genAddrPort), From: draw(t, genText), Join: draw(t, genBool), Refused: draw(t, genBool), TargetID: draw(t, genText), Members: draw(t, genUpdates),
 		Digest: swim.Digest{Members: draw(t, genUint), Events: draw(t, genUint), EventsFrom: draw(t, genUint)}, Buckets: draw(t, genFew(genUint)),
 		Answer: draw(t, genOptional(genReply)), Coordinate: draw(t, genBytes)},

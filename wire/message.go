@@ -32,6 +32,9 @@ func AppendRequest(dst []byte, q *Request) []byte {
 	if q.Until != 0 {
 		fields = 14
 	}
+	if q.Cluster != "" {
+		fields = 15
+	}
 	p := msgpack.AppendArray(append(dst, Version), fields)
 	p = msgpack.AppendUint(p, q.ID)
 	p = msgpack.AppendUint(p, uint64(q.Hops))
@@ -62,6 +65,9 @@ func AppendRequest(dst []byte, q *Request) []byte {
 	if fields > 13 {
 		p = msgpack.AppendInt(p, int64(q.Until))
 	}
+	if fields > 14 {
+		p = msgpack.AppendString(p, q.Cluster)
+	}
 	return p
 }
 
@@ -82,6 +88,7 @@ func DecodeRequest(p []byte) (Request, error) {
 	q.Seen = added(r, &more, (*reader).Uint)
 	q.Wait = time.Duration(added(r, &more, (*reader).Int))
 	q.Until = time.Duration(added(r, &more, (*reader).Int))
+	q.Cluster = added(r, &more, (*reader).string)
 	r.Skip(more)
 	if q.Command != nil && q.Read != nil || q.Procedure != nil && (q.Command != nil || q.Read != nil) {
 		r.Fail("a request for several things")

@@ -208,6 +208,8 @@ type Reply struct {
 	// is as the command set it.
 	Servers []RaftServer
 	Index   uint64
+	// Cluster answers WhoAreYou, too: the ID of the server's cluster.
+	Cluster string
 	// Health answers AutopilotHealth.
 	Health *autopilot.Health
 	// Datacenters answers Datacenters.

@@ -10,9 +10,11 @@ import (
 
 // AppendRaft appends an encoded message to dst.
 func AppendRaft(dst []byte, m *raft.Message) []byte {
-	fields, clocks := 22, m.Clock != 0 || m.Sure != 0 // earlier versions did not know what follows
+	fields := 22 // earlier versions did not know what follows
 	switch {
-	case clocks:
+	case m.Cluster != "":
+		fields = 26
+	case m.Clock != 0 || m.Sure != 0:
 		fields = 25
 	case m.Lease:
 		fields = 23
@@ -45,8 +47,11 @@ func AppendRaft(dst []byte, m *raft.Message) []byte {
 	if fields > 22 {
 		p = msgpack.AppendBool(p, m.Lease)
 	}
-	if clocks {
+	if fields > 23 {
 		p = msgpack.AppendInt(msgpack.AppendInt(p, int64(m.Clock)), int64(m.Sure))
+	}
+	if fields > 25 {
+		p = msgpack.AppendString(p, m.Cluster)
 	}
 	return p
 }
@@ -138,6 +143,7 @@ func DecodeRaft(p []byte) (raft.Message, error) {
 	m.Voter, m.Lost = r.Bool(), r.Bool()
 	m.Lease = added(r, &more, (*reader).Bool)
 	m.Clock, m.Sure = added(r, &more, readDuration), added(r, &more, readDuration)
+	m.Cluster = added(r, &more, (*reader).string)
 	r.Skip(more)
 	if err := r.end(); err != nil {
 		return raft.Message{}, err

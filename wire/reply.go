@@ -26,6 +26,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	field.List(c, &r.Links, field.Value)
 	c.Rare()
 	c.Uint64(&r.Version)
+	c.Rare()
+	c.String(&r.Cluster)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.

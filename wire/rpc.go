@@ -58,6 +58,8 @@ type Request struct {
 	Wait time.Duration
 	// Until is when it is too late to begin with a request that is to be done once, by the receiver's clock. 0: never.
 	Until time.Duration
+	// Cluster is the ID of the cluster that the request is meant for. Servers of others refuse it. Empty: any.
+	Cluster string
 	// Trusted tells that this program asks for itself, so permissions do not matter. It is not sent: others have to prove
 	// what they may do.
 	Trusted bool

@@ -29,6 +29,7 @@ const (
 	packetQueries
 	packetRefused
 	packetTargetID
+	packetPool
 )
 
 // AppendPacket appends an encoded gossip packet to dst, without its address, which the receiver learns from the
@@ -51,7 +52,7 @@ func packetFields(p *swim.Packet) int {
 		packetClocks: p.Clocks != swim.Clocks{}, packetDigest: m.Digest != swim.Digest{}, packetAddr: m.Addr.IsValid(), packetJoin: m.Join,
 		packetMembers: len(m.Members) > 0, packetBuckets: len(m.Buckets) > 0, packetAnswer: m.Answer != nil,
 		packetEvents: len(p.Events) > 0, packetQueries: len(p.Queries) > 0, packetRefused: m.Refused,
-		packetTargetID: m.TargetID != "",
+		packetTargetID: m.TargetID != "", packetPool: p.Pool != 0,
 	} {
 		if has {
 			last = field
@@ -97,6 +98,8 @@ func appendPacketField(b []byte, p *swim.Packet, field int) []byte {
 		return msgpack.AppendBool(b, m.Refused)
 	case packetTargetID:
 		return msgpack.AppendString(b, m.TargetID)
+	case packetPool:
+		return msgpack.AppendUint(b, p.Pool)
 	}
 	return b
 }
@@ -219,6 +222,8 @@ func (r *reader) packetField(p *swim.Packet, field int, claims *Claims) {
 		m.Refused = r.Bool()
 	case packetTargetID:
 		m.TargetID = r.string()
+	case packetPool:
+		p.Pool = r.Uint()
 	default:
 		r.Skip(1)
 	}

@@ -126,6 +126,10 @@ func wholeRaft(m raft.Message) []byte {
 	for ; p[3] < 25; p[3]++ {
 		p = msgpack.AppendInt(p, 0)
 	}
+	if p[3] < 26 {
+		p[3]++
+		p = msgpack.AppendString(p, "")
+	}
 	return p
 }
 
@@ -141,6 +145,10 @@ func wholeRequest(q Request) []byte {
 	}
 	for ; p[1]&15 < 14; p[1]++ {
 		p = msgpack.AppendUint(p, 0)
+	}
+	if p[1]&15 < 15 {
+		p[1]++
+		p = msgpack.AppendString(p, "")
 	}
 	return p
 }
@@ -399,8 +407,8 @@ func TestAnswersKeepTheirShape(t *testing.T) {
 
 // wholePacket is a packet with its empty fields, as a release writes it that knows a further one.
 func wholePacket(p swim.Packet) []byte {
-	b := msgpack.AppendArray([]byte{Version}, packetTargetID+1)
-	for field := range packetTargetID + 1 {
+	b := msgpack.AppendArray([]byte{Version}, packetPool+1)
+	for field := range packetPool + 1 {
 		b = appendPacketField(b, &p, field)
 	}
 	return b
