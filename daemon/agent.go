@@ -36,6 +36,7 @@ import (
 	"concord/node/login"
 	"concord/node/runner"
 	"concord/transport/certs"
+	"concord/transport/network"
 	"concord/wire"
 )
 
@@ -96,7 +97,7 @@ func Start(cfg Config) (*Agent, error) {
 	a.cfg.TLS.Enroll = cfg.TLS.Enroll || cfg.Introduction != nil
 	a.limits.leads = func() bool { return a.runner.Leads() }
 	a.debug.Store(&cfg.Debug)
-	a.ctx, a.cancel = context.WithCancel(context.Background())
+	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
 	a.cache = httpapi.NewCache(a.ctx, cmp.Or(cfg.Cache.FetchRate, math.MaxFloat64), cfg.Cache.FetchBurst)
 	if s := descriptors.Own(); s.Limit < descriptors.Enough {
 		a.log.Warn("agent: the limit of open files is low, and few clients can connect at once: raise it, "+
@@ -227,7 +228,7 @@ func (a *Agent) openNode() error {
 	seed := prng.New(uint64(time.Now().UnixNano())).Fork(a.id).Uint64()
 	a.runner, err = runner.New(cfg, runner.Options{Disk: a.disk, Files: a.files, Host: a.tasks, Log: a.log, Seed: seed,
 		Restore: restore, Event: a.onEvent, Certify: a.certify, Foreign: a.foreign.take,
-		Prove: (&login.Verifier{Datacenter: a.cfg.Node.Datacenter, Log: loglimit.New(a.log)}).Check})
+		Prove: (&login.Verifier{Datacenter: a.cfg.Node.Datacenter, Network: a.cfg.Network, Log: loglimit.New(a.log)}).Check})
 	if err != nil {
 		return err
 	}

@@ -33,11 +33,11 @@ func (a *Agent) openAuthority() error {
 			Domains: []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}, Provider: c.Provider, Settings: c.Settings,
 			Leads:   func() bool { return a.runner.Leads() },
 			Token:   asker{a, func(t *Tokens) string { return t.Replication }}.fingerprint,
-			Changed: a.trustAuthority, Datacenters: a.knownDatacenters, Log: a.log}, a)
+			Changed: a.trustAuthority, Datacenters: a.knownDatacenters, Network: a.cfg.Network, Log: a.log}, a)
 	}
 	if a.keeper != nil && a.cfg.HTTP.Peering {
 		a.peers = peering.New(a.ctx, peering.Config{Datacenter: a.cfg.Node.Datacenter, Sign: a.keeper.SignServer,
-			Leads: func() bool { return a.runner.Leads() }, Addresses: a.peerAddresses, Log: a.log}, a)
+			Leads: func() bool { return a.runner.Leads() }, Addresses: a.peerAddresses, Network: a.cfg.Network, Log: a.log}, a)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -166,7 +165,8 @@ func (a *Agent) introduce(ctx context.Context, first bool) (*Certified, error) {
 func (a *Agent) introduceTo(ctx context.Context, server, token string, first bool) (*Certified, error) {
 	ctx, cancel := context.WithTimeout(ctx, enrollTimeout)
 	defer cancel()
-	d := tls.Dialer{Config: a.certs.Introduction()}
+	d := a.dialer()
+	d.TLS = a.certs.Introduction()
 	c, err := d.DialContext(ctx, "tcp", server)
 	if err != nil {
 		return nil, err

@@ -241,7 +241,7 @@ func (a *Agent) askServers() (time.Duration, error) {
 func (a *Agent) askServer(server transport.Addr) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(a.ctx, enrollTimeout)
 	defer cancel()
-	c, err := tcp.Visit(ctx, server, a.certs.Visit(), a.runner.Credentials())
+	c, err := tcp.VisitWith(ctx, a.dialer(), server, a.certs.Visit(), a.runner.Credentials())
 	if err != nil {
 		return 0, err
 	}

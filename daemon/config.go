@@ -18,6 +18,7 @@ import (
 	"concord/node"
 	"concord/node/local"
 	"concord/transport/certs"
+	"concord/transport/network"
 )
 
 // Config has everything that an agent needs to start.
@@ -37,6 +38,9 @@ type Config struct {
 
 	// RejoinAgeMax is how long a server may be away before it does not start any more; 0: any time.
 	RejoinAgeMax time.Duration
+
+	// Network has all sockets and host names of the agent; nil: the operating system.
+	Network network.Network
 
 	// Bind is the address that server RPC listens on. Advertise is the address that others hear of.
 	Bind, Advertise netip.Addr

@@ -38,7 +38,7 @@ func (a *Agent) openDNS() error {
 // dnsConfig completes a configuration with what the agent knows. The domains stay as they were at the start.
 func (a *Agent) dnsConfig(cfg dnsapi.Config) (dnsapi.Config, error) {
 	shares, listeners := descriptors.Own(), max(1, len(a.cfg.DNSAddrs))
-	cfg.Datacenter, cfg.NodeName = a.cfg.Node.Datacenter, a.cfg.Node.Name
+	cfg.Datacenter, cfg.NodeName, cfg.Network = a.cfg.Node.Datacenter, a.cfg.Node.Name, a.cfg.Network
 	cfg.Domain, cfg.AltDomain, cfg.TranslateWAN = a.cfg.DNS.Domain, a.cfg.DNS.AltDomain, a.cfg.DNS.TranslateWAN
 	cfg.MaxConns, cfg.MaxRecursions = shares.DNS/listeners, shares.Recursions/listeners
 	var err error
@@ -85,7 +85,7 @@ func (a *Agent) recursors(written []string) (out []string, err error) {
 		if err != nil {
 			host, port = addr, "53"
 		}
-		ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		ips, err := a.network().LookupIP(ctx, host)
 		if err != nil {
 			return nil, fmt.Errorf("Invalid recursor address: %w", err)
 		}

@@ -14,6 +14,7 @@ import (
 	"concord/node"
 	"concord/swim"
 	"concord/transport/certs"
+	"concord/transport/network"
 )
 
 // foreignAgents lets agents that speak another protocol use a server, at its usual ports.
@@ -109,6 +110,8 @@ func (h host) Enrolls() bool            { return h.enrolls() }
 func (h host) HandshakeTimeout() time.Duration { return h.cfg.RPC.HandshakeTimeout }
 
 func (h host) NewRelay() *httpapi.Relay { return httpapi.NewRelay(h.httpConfig(), h.Agent, h.log) }
+
+func (h host) Dialer() network.Dialer { return h.dialer() }
 
 func (h host) SendDatagram(p []byte, to netip.AddrPort) error {
 	return h.sockets.lan.SendForeign(p, to)

@@ -11,8 +11,8 @@ import (
 	dnsapi "concord/api/dns"
 	grpcapi "concord/api/grpc"
 	"concord/internal/descriptors"
-	"concord/internal/loopback"
 	"concord/mesh/peering"
+	"concord/transport/network"
 	"concord/wire"
 )
 
@@ -42,7 +42,7 @@ func (a *Agent) listenGRPC() error {
 	}{{&a.cfg.GRPC, "grpc", nil}, {&a.cfg.GRPCTLS, "grpc-tls", a.secureGRPC()}} {
 		var open []net.Listener
 		for _, addr := range d.at.Addrs {
-			l, err := net.Listen(loopback.Network("tcp", addr), addr)
+			l, err := a.network().Listen(addr, network.Options{})
 			if err == nil {
 				a.onClose(func() error { l.Close(); return nil }) // the server may have closed it
 				open = append(open, l)

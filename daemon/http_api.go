@@ -11,8 +11,8 @@ import (
 	httpapi "concord/api/http"
 	"concord/api/tracing"
 	"concord/internal/descriptors"
-	"concord/internal/loopback"
 	"concord/node"
+	"concord/transport/network"
 )
 
 // httpAPI is the HTTP API with its listeners.
@@ -28,7 +28,7 @@ func (a *Agent) httpConfig() httpapi.Config {
 	cfg.Datacenter, cfg.NodeName, cfg.DisableCoordinates = n.Datacenter, n.Name, !n.LAN.Swim.Coordinates
 	cfg.Domains = []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}
 	cfg.MaxConns, cfg.TempDir, cfg.Cache = descriptors.Own().HTTP, a.cfg.DataDir, a.cache
-	cfg.DownPolicy = string(a.cfg.ACL.Down)
+	cfg.DownPolicy, cfg.Network = string(a.cfg.ACL.Down), a.cfg.Network
 	return cfg
 }
 
@@ -73,7 +73,7 @@ func (d *httpAPI) open(addrs, paths []string, secure *tls.Config) error {
 		name, flag = "HTTPS", "-https-port"
 	}
 	for _, addr := range addrs {
-		l, err := net.Listen(loopback.Network("tcp", addr), addr)
+		l, err := d.agent.network().Listen(addr, network.Options{})
 		if err != nil {
 			advice := listenAdvice(err, "choose another port with "+flag+", or -1 for none")
 			return fmt.Errorf("cannot listen for %s on %s: %w: %s", name, addr, err, advice)

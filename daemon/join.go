@@ -98,7 +98,7 @@ func (a *Agent) join(ctx context.Context, seeds []netip.AddrPort, wan bool) (joi
 	}
 	switch {
 	case joined == 0:
-		return 0, 0, errors.Join(causes(ctx, failed), err)
+		return 0, 0, errors.Join(a.causes(ctx, failed), err)
 	case others == 0:
 		a.log.Info("agent: (" + poolName(wan) + ") reached only this agent itself")
 	default:
@@ -115,7 +115,7 @@ const (
 )
 
 // causes asks the operating system once more why there was no connection: refused, no route, or no answer.
-func causes(ctx context.Context, failed []swim.JoinResult) error {
+func (a *Agent) causes(ctx context.Context, failed []swim.JoinResult) error {
 	ctx, cancel := context.WithTimeout(ctx, causeTimeout)
 	defer cancel()
 	errs := make([]error, len(failed))
@@ -126,7 +126,7 @@ func causes(ctx context.Context, failed []swim.JoinResult) error {
 			continue
 		}
 		all.Go(func() {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", r.Addr.String())
+			conn, err := a.dialer().DialContext(ctx, "tcp", r.Addr.String())
 			if err != nil {
 				errs[i] = fmt.Errorf("Failed to join %s: %w", r.Addr, err)
 				return
@@ -147,18 +147,18 @@ func (a *Agent) resolve(ctx context.Context, addrs []string, usual int) ([]netip
 	found, errs := make([][]netip.AddrPort, len(addrs)), make([]error, len(addrs))
 	var all errgroup.Group
 	all.SetLimit(maxLookups)
-	for i, a := range addrs {
+	for i, addr := range addrs {
 		all.Go(func() error {
-			host, port, err := splitHost(a, usual)
+			host, port, err := splitHost(addr, usual)
 			if err == nil {
 				var ips []netip.Addr
-				ips, err = net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+				ips, err = a.network().LookupIP(ctx, host)
 				for _, ip := range ips {
 					found[i] = append(found[i], netip.AddrPortFrom(ip.Unmap(), port))
 				}
 			}
 			if err != nil {
-				errs[i] = fmt.Errorf("Failed to resolve %s: %w", a, err)
+				errs[i] = fmt.Errorf("Failed to resolve %s: %w", addr, err)
 			}
 			return nil
 		})
@@ -270,7 +270,7 @@ func (a *Agent) discover(ctx context.Context, log hclog.Logger, lines []string) 
 			out = append(out, line)
 			continue
 		}
-		found, err := discover.Addresses(ctx, line)
+		found, err := discover.Addresses(ctx, a.cfg.Network, line)
 		if len(found) == 0 {
 			log.Error("agent: Cannot discover address", "error", err)
 			continue

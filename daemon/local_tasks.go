@@ -25,7 +25,8 @@ type localTasks struct {
 }
 
 func newLocalTasks(a *Agent) *localTasks {
-	return &localTasks{agent: a, checks: checks.New(checks.Config{TLS: a.certs.Check, Metadata: a.cfg.MetadataChecks}),
+	return &localTasks{agent: a, checks: checks.New(checks.Config{TLS: a.certs.Check, Metadata: a.cfg.MetadataChecks,
+		Network: a.cfg.Network}),
 		unsaved: map[local.Record]*definitions.SaveError{}}
 }
 

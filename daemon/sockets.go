@@ -16,6 +16,7 @@ import (
 	"concord/node/runner"
 	"concord/swim"
 	"concord/transport"
+	"concord/transport/network"
 	"concord/transport/tcp"
 	"concord/transport/udp"
 )
@@ -50,6 +51,11 @@ func (s *sockets) close() error {
 	return errors.Join(errs...)
 }
 
+func (a *Agent) network() network.Network { return network.Or(a.cfg.Network) }
+
+// dialer opens connections to other agents.
+func (a *Agent) dialer() network.Dialer { return network.Dialer{Network: a.cfg.Network} }
+
 func (a *Agent) openSockets() error {
 	a.onClose(a.sockets.close)
 	admit, err := a.openGatekeeper()
@@ -63,7 +69,7 @@ func (a *Agent) openSockets() error {
 		return err
 	}
 	rpc := tcp.Config{Advertise: transport.Addr("node:" + a.id), Log: a.log, MaxConns: descriptors.Own().Server,
-		HelloTimeout: a.cfg.RPC.HandshakeTimeout, MaxConnsPerIP: a.cfg.RPC.ConnsPerClient,
+		Network: a.cfg.Network, HelloTimeout: a.cfg.RPC.HandshakeTimeout, MaxConnsPerIP: a.cfg.RPC.ConnsPerClient,
 		Credentials: func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs}
 	if a.enrolls() {
 		rpc.Guests = newEnroller(a).serve
@@ -106,12 +112,12 @@ func (a *Agent) warnOfStrangers() {
 func (a *Agent) openGossip(name string, bind netip.Addr, advertise netip.AddrPort, packets,
 	streams transport.Class, joiners func(net.Conn)) error {
 	listen := netip.AddrPortFrom(bind, advertise.Port()).String()
-	u, err := udp.New(listen, packets, a.log)
+	u, err := udp.NewOn(a.cfg.Network, listen, packets, a.log)
 	if err != nil {
 		return portError(name, int(advertise.Port()), err)
 	}
 	a.sockets.add(u, packets)
-	cfg := tcp.Config{Listen: listen, Advertise: transport.Addr(advertise.String()),
+	cfg := tcp.Config{Network: a.cfg.Network, Listen: listen, Advertise: transport.Addr(advertise.String()),
 		MaxConns: descriptors.Own().Gossip, Joiners: joiners, Log: a.log}
 	if packets == transport.Gossip && a.cfg.Node.Server {
 		a.sockets.lan, cfg.Foreign = u, a.foreign.gossipConn

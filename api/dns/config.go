@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"concord/transport/network"
 	"concord/wire"
 )
 
@@ -25,6 +26,9 @@ const MaxUDPAnswers = 8
 
 // Config has the settings of the front door. Durations are whole seconds where DNS counts in seconds.
 type Config struct {
+	// Network has the sockets of the server, and leads to the recursors; nil: the operating system.
+	Network network.Network
+
 	Domain     string // "consul."
 	AltDomain  string // a second name of it, or empty
 	Datacenter string

@@ -120,6 +120,12 @@ type datagrams struct {
 	buffer, answer []byte
 }
 
+// ReadPacketConn is for sockets that are not the operating system's. Each question goes to the library.
+func (d *datagrams) ReadPacketConn(conn net.PacketConn, _ time.Duration) ([]byte, net.Addr, error) {
+	n, from, err := conn.ReadFrom(d.buffer)
+	return bytes.Clone(d.buffer[:n]), from, err
+}
+
 // ReadUDP returns the next question without an answer. It has no deadline: the library ends it when the server closes.
 func (d *datagrams) ReadUDP(conn *net.UDPConn, _ time.Duration) ([]byte, *dns.SessionUDP, error) {
 	for {

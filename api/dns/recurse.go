@@ -108,14 +108,13 @@ func askRecursors(cfg *Config, network string, req *dns.Msg) (*dns.Msg, error) {
 		recursors = slices.Clone(recursors)
 		rand.Shuffle(len(recursors), func(i, j int) { recursors[i], recursors[j] = recursors[j], recursors[i] })
 	}
-	c := &dns.Client{Net: network, Timeout: cfg.RecursorTimeout}
 	var failed error // in one line, for the log
 	for _, addr := range recursors {
 		if _, _, err := net.SplitHostPort(addr); err != nil {
 			addr = net.JoinHostPort(addr, "53")
 		}
 		req.Id = dns.Id()
-		resp, _, err := c.Exchange(req, addr)
+		resp, err := exchange(cfg, network, req, addr)
 		if err == nil && (resp.Rcode == dns.RcodeSuccess || resp.Rcode == dns.RcodeNameError) {
 			return resp, nil
 		}

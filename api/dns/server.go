@@ -15,8 +15,8 @@ import (
 
 	"concord/internal/descriptors"
 	"concord/internal/loglimit"
-	"concord/internal/loopback"
 	"concord/internal/telemetry"
+	"concord/transport/network"
 )
 
 const (
@@ -63,11 +63,12 @@ func (s *Server) Reload(cfg Config) {
 
 // Listen opens UDP and TCP sockets at the address and begins to answer.
 func (s *Server) Listen(addr string) error {
-	l, err := net.Listen(loopback.Network("tcp", addr), addr)
+	n := network.Or(s.cfg.Load().Network)
+	l, err := n.Listen(addr, network.Options{})
 	if err != nil {
 		return err
 	}
-	p, err := net.ListenPacket(loopback.Network("udp", addr), l.Addr().String())
+	p, err := n.ListenPacket(l.Addr().String())
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}

@@ -12,6 +12,7 @@ import (
 // of the next ones.
 type workers struct {
 	tasks  chan *task
+	free   sync.Pool // of *task
 	stop   chan struct{}
 	end    sync.Once
 	lasted atomic.Int64 // how many wait for tasks, or do one
@@ -25,14 +26,15 @@ type task struct {
 	done chan struct{}
 }
 
-var tasks = sync.Pool{New: func() any { return &task{done: make(chan struct{}, 1)} }}
-
-func newWorkers() *workers { return &workers{tasks: make(chan *task), stop: make(chan struct{})} }
+func newWorkers() *workers {
+	return &workers{tasks: make(chan *task), stop: make(chan struct{}),
+		free: sync.Pool{New: func() any { return &task{done: make(chan struct{}, 1)} }}}
+}
 
 // run returns when f is done. A caller that had to do it itself becomes a worker, and returns later.
 func (w *workers) run(f func()) {
-	t := tasks.Get().(*task)
-	defer tasks.Put(t)
+	t := w.free.Get().(*task)
+	defer w.free.Put(t)
 	t.do = f
 	select {
 	case w.tasks <- t:

@@ -21,6 +21,7 @@ import (
 	"concord/api/audit"
 	"concord/internal/loglimit"
 	"concord/internal/telemetry"
+	"concord/transport/network"
 )
 
 // Config has the settings of the front door.
@@ -103,6 +104,8 @@ type Config struct {
 	MaxValue, MaxTxn int64
 	// SessionTTLMin is the shortest TTL that a session may have; 0: 10 s.
 	SessionTTLMin time.Duration
+	// Network leads to the server of metrics; nil: the operating system.
+	Network network.Network
 	// TempDir has snapshots for a while; empty: the system's folder for such files.
 	TempDir string
 }
@@ -126,6 +129,7 @@ type Server struct {
 	conns   conns
 	held    holdings
 	guard   *guard
+	metrics *http.Transport // of the metrics proxy
 	// archives is held while a request saves or restores a snapshot, because each is on disk for a while.
 	archives chan struct{}
 	pages    chan struct{} // is held while a page of a list is on its way
@@ -145,7 +149,7 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 	cfg.DefaultWait, cfg.MaxWait = cmp.Or(cfg.DefaultWait, 5*time.Minute), cmp.Or(cfg.MaxWait, 10*time.Minute)
 	s := &Server{cfg: cfg, backend: backend, log: log, guard: newGuard(cfg.Headers), archives: make(chan struct{}, maxArchives),
 		monitors: make(chan struct{}, maxMonitors), pages: make(chan struct{}, maxPages),
-		held: newHoldings()}
+		held: newHoldings(), metrics: metricsTransport(cfg.Network)}
 	s.conns = conns{handshake: cmp.Or(cfg.HandshakeTimeout, patience), limit: cfg.MaxConnsPerClient, total: cfg.MaxConns,
 		header: cmp.Or(cfg.HeaderTimeout, patience), idle: cmp.Or(cfg.IdleTimeout, usualIdle), read: cfg.ReadTimeout,
 		write: cfg.WriteTimeout, patience: patience, log: loglimit.New(log),

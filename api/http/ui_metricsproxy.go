@@ -8,6 +8,8 @@ import (
 	"path"
 	"slices"
 	"time"
+
+	"concord/transport/network"
 )
 
 // MetricsProxy lets the web UI read from a server of metrics, which browsers may not be able to reach.
@@ -24,8 +26,10 @@ type ProxyHeader struct{ Name, Value string }
 // metricsTimeout bounds how long the server of metrics may take to begin its answer.
 const metricsTimeout = 30 * time.Second
 
-var metricsTransport = &http.Transport{ResponseHeaderTimeout: metricsTimeout, MaxIdleConnsPerHost: 4,
-	IdleConnTimeout: time.Minute}
+func metricsTransport(n network.Network) *http.Transport {
+	return &http.Transport{DialContext: network.Dialer{Network: n}.DialContext, ForceAttemptHTTP2: true,
+		ResponseHeaderTimeout: metricsTimeout, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute}
+}
 
 // metricsProxy passes a request on. The other server gets nothing of the client but its question and what it accepts:
 // neither a token, wherever it was, nor a cookie.
@@ -50,7 +54,7 @@ func metricsProxy(q *request) (any, error) {
 		q.w.WriteHeader(http.StatusForbidden)
 		return alreadyAnswered{}, nil
 	}
-	proxy := httputil.ReverseProxy{Transport: metricsTransport, Rewrite: func(p *httputil.ProxyRequest) {
+	proxy := httputil.ReverseProxy{Transport: q.s.metrics, Rewrite: func(p *httputil.ProxyRequest) {
 		accepted := p.Out.Header["Accept"]
 		p.Out.URL, p.Out.Host, p.Out.Header = target, "", http.Header{"Accept": accepted, "User-Agent": {""}}
 		for _, h := range cfg.Headers {

@@ -78,13 +78,13 @@ func TestInTheMiddle(t *testing.T) {
 		json.NewEncoder(in).Encode(&answer{Verdict: welcome, Proof: q.Proof, Member: &Member{GossipKey: "of the attacker"}})
 	})
 	q := question{Node: "n"}
-	a, err := ask(t.Context(), real, secret, q)
+	a, err := ask(t.Context(), nil, real, secret, q)
 	require.NoError(t, err)
 	require.Equal(t, "host", a.ID)
-	_, err = ask(t.Context(), relay, secret, q)
+	_, err = ask(t.Context(), nil, relay, secret, q)
 	require.ErrorIs(t, err, errProof)
 	require.Equal(t, answer{Verdict: stranger}, <-got)
-	_, err = ask(t.Context(), real, newSecret(), q)
+	_, err = ask(t.Context(), nil, real, newSecret(), q)
 	require.ErrorIs(t, err, reasons[stranger])
 }
 
@@ -252,7 +252,7 @@ func TestAdmission(t *testing.T) {
 		"a name without end":          {in(true, time.Minute), question{Node: long, Datacenter: "dc1"}, reasons[stranger]},
 	} {
 		require.NoError(t, cfg.Folder.Invite(test.invitation))
-		a, err := ask(t.Context(), c.addrs[0], c.secret, test.q)
+		a, err := ask(t.Context(), nil, c.addrs[0], c.secret, test.q)
 		require.ErrorIs(t, err, test.want, name)
 		if test.want != nil {
 			continue
@@ -261,7 +261,7 @@ func TestAdmission(t *testing.T) {
 		require.Equal(t, !test.q.Server, a.Member.Token == "token of c", name)
 	}
 	require.NoError(t, os.WriteFile(cfg.Folder.invitation(), []byte("{"), 0o600))
-	_, err = ask(t.Context(), c.addrs[0], c.secret, question{Node: "c", Datacenter: "dc1"})
+	_, err = ask(t.Context(), nil, c.addrs[0], c.secret, question{Node: "c", Datacenter: "dc1"})
 	require.ErrorIs(t, err, reasons[closed])
 }
 
@@ -294,7 +294,7 @@ func TestSilentStrangersBeforeTheCluster(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), exchangeTimeout/2) // sooner than the strangers' time is over
 	defer cancel()
-	a, err := ask(ctx, c.addrs[0], c.secret, question{Node: "n", Datacenter: "dc1"})
+	a, err := ask(ctx, nil, c.addrs[0], c.secret, question{Node: "n", Datacenter: "dc1"})
 	require.NoError(t, err)
 	require.Equal(t, "first", a.ID)
 }
@@ -339,7 +339,7 @@ func TestSilentStrangers(t *testing.T) {
 		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close() })
 	}
-	a, err := ask(t.Context(), c.addrs[0], c.secret, question{Node: "n", Datacenter: "dc1"})
+	a, err := ask(t.Context(), nil, c.addrs[0], c.secret, question{Node: "n", Datacenter: "dc1"})
 	require.NoError(t, err)
 	require.Equal(t, welcome, a.Verdict)
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"net/url"
 	"os"
@@ -20,7 +19,7 @@ import (
 	"concord/internal/descriptors"
 	"concord/internal/durable"
 	"concord/internal/loglimit"
-	"concord/internal/loopback"
+	"concord/transport/network"
 )
 
 // Config says how an agent becomes a member.
@@ -36,7 +35,9 @@ type Config struct {
 	Advertise netip.Addr
 	// Join returns the addresses of the agents to ask, in the same order on all servers.
 	Join func(context.Context) ([]string, error)
-	Log  hclog.Logger
+	// Network has the sockets; nil: the operating system.
+	Network network.Network
+	Log     hclog.Logger
 }
 
 const (
@@ -104,7 +105,7 @@ func (e *entry) round(ctx context.Context) (*Member, error) {
 		if i == 0 {
 			q.Leader = e.leader
 		}
-		a, err := ask(ctx, addr, e.Secret, q)
+		a, err := ask(ctx, e.Network, addr, e.Secret, q)
 		switch {
 		case err != nil:
 			errs = append(errs, fmt.Errorf("%s: %w", addr, err))
@@ -167,7 +168,7 @@ func (e *entry) listen(ctx context.Context) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := new(net.ListenConfig).Listen(ctx, loopback.Network("tcp", e.Listen), e.Listen)
+	l, err := network.Or(e.Network).Listen(e.Listen, network.Options{})
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"concord/ca"
+	"concord/transport/network"
 )
 
 // An exchange is one question and one answer, in JSON over TLS 1.3. The certificate of the side that answers proves
@@ -108,11 +109,11 @@ func proves(proof []byte, s Secret, side string, c tls.ConnectionState) bool {
 }
 
 // ask asks the agent at an address to let this one in.
-func ask(ctx context.Context, addr string, s Secret, q question) (*answer, error) {
+func ask(ctx context.Context, n network.Network, addr string, s Secret, q question) (*answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	// Proofs take the place of a certificate.
-	d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS13,
+	d := network.Dialer{Network: n, TLS: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS13,
 		NextProtos: []string{protocol}}}
 	nc, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {

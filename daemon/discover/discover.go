@@ -11,6 +11,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"concord/transport/network"
 )
 
 // maxAddresses bounds what a provider may answer. The first members that an agent reaches tell it of all others.
@@ -22,7 +24,7 @@ type provider struct {
 	any   bool     // it takes others, too
 	need  string   // the one that must be given
 	check func(arguments) error
-	find  func(context.Context, arguments) ([]string, error)
+	find  func(context.Context, network.Network, arguments) ([]string, error)
 }
 
 var providers = map[string]provider{
@@ -37,7 +39,7 @@ var providers = map[string]provider{
 func Add(name string, find func(args map[string]string) ([]string, error)) {
 	if _, known := providers[name]; !known {
 		providers[name] = provider{any: true,
-			find: func(_ context.Context, args arguments) ([]string, error) { return find(args) }}
+			find: func(_ context.Context, _ network.Network, args arguments) ([]string, error) { return find(args) }}
 	}
 }
 
@@ -58,12 +60,12 @@ func Check(line string) error {
 }
 
 // Addresses returns the addresses that a line stands for now. An error beside addresses tells what is left out.
-func Addresses(ctx context.Context, line string) ([]string, error) {
+func Addresses(ctx context.Context, n network.Network, line string) ([]string, error) {
 	p, args, err := parse(line)
 	if err != nil {
 		return nil, err
 	}
-	found, err := p.find(ctx, args)
+	found, err := p.find(ctx, n, args)
 	if err == nil && len(found) == 0 {
 		err = errors.New("it finds no addresses")
 	}

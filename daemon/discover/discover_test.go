@@ -51,7 +51,7 @@ func TestAdd(t *testing.T) {
 	for _, name := range []string{"venus", "file"} {
 		Add(name, func(args map[string]string) ([]string, error) { return []string{args["at"]}, nil })
 	}
-	found, err := Addresses(t.Context(), "provider=venus at=10.0.0.1")
+	found, err := Addresses(t.Context(), nil, "provider=venus at=10.0.0.1")
 	require.NoError(t, err)
 	require.Equal(t, []string{"10.0.0.1"}, found)
 	require.ErrorContains(t, Check("provider=file at=10.0.0.1"), "does not take")
@@ -72,13 +72,13 @@ func TestFile(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "peers")
 	line := "provider=file path=" + path
-	_, err := Addresses(t.Context(), line)
+	_, err := Addresses(t.Context(), nil, line)
 	require.ErrorIs(t, err, os.ErrNotExist)
 	require.NoError(t, os.WriteFile(path, []byte("# nobody yet\n"), 0o600))
-	_, err = Addresses(t.Context(), line)
+	_, err = Addresses(t.Context(), nil, line)
 	require.EqualError(t, err, "provider=file: it finds no addresses")
 	require.NoError(t, os.WriteFile(path, []byte("10.0.0.1 # first\n\n10.0.0.2:8301 server3\n"), 0o600))
-	found, err := Addresses(t.Context(), line)
+	found, err := Addresses(t.Context(), nil, line)
 	require.NoError(t, err)
 	require.Equal(t, []string{"10.0.0.1", "10.0.0.2:8301", "server3"}, found)
 }
@@ -106,7 +106,7 @@ func TestDNS(t *testing.T) {
 	defer server.Shutdown()
 	for line, want := range map[string]string{"name=_consul._tcp.test": "s1.test:8301", "name=s.test": "10.0.0.1",
 		"name=s.test port=8301": "10.0.0.1:8301"} {
-		found, err := Addresses(t.Context(), "provider=dns resolver="+conn.LocalAddr().String()+" "+line)
+		found, err := Addresses(t.Context(), nil, "provider=dns resolver="+conn.LocalAddr().String()+" "+line)
 		require.NoError(t, err)
 		require.Equal(t, []string{want}, found)
 	}
@@ -156,27 +156,27 @@ users: [{name: u, user: {%s}}]`, server.URL, ca, user), 0o600))
 		return path
 	}
 	line := `provider=k8s namespace=prod label_selector="app=consul" kubeconfig=` + config("token: t0ken")
-	found, err := Addresses(t.Context(), line)
+	found, err := Addresses(t.Context(), nil, line)
 	require.ErrorContains(t, err, `of the pod odd is "mistyped", but the pod has no such port`)
 	require.Equal(t, []string{"10.1.0.1", "10.1.0.3:8301"}, found)
 	require.Equal(t, "/api/v1/namespaces/prod/pods?labelSelector=app%3Dconsul&limit=500", asked)
-	found, err = Addresses(t.Context(), line+" host_network=true")
+	found, err = Addresses(t.Context(), nil, line+" host_network=true")
 	require.ErrorContains(t, err, "no such hostPort")
 	require.Equal(t, []string{"192.168.0.1", "192.168.0.3:9301"}, found)
-	found, err = Addresses(t.Context(), "provider=k8s kubeconfig="+config("token: t0ken"))
+	found, err = Addresses(t.Context(), nil, "provider=k8s kubeconfig="+config("token: t0ken"))
 	require.NoError(t, err)
 	require.Equal(t, []string{"10.1.0.5"}, found, "clusters in other namespaces are strangers")
-	_, err = Addresses(t.Context(), "provider=k8s namespace=endless kubeconfig="+config("token: t0ken"))
+	_, err = Addresses(t.Context(), nil, "provider=k8s namespace=endless kubeconfig="+config("token: t0ken"))
 	require.ErrorContains(t, err, "choose fewer")
-	_, err = Addresses(t.Context(), "provider=k8s namespace=empty kubeconfig="+config("token: t0ken"))
+	_, err = Addresses(t.Context(), nil, "provider=k8s namespace=empty kubeconfig="+config("token: t0ken"))
 	require.ErrorContains(t, err, "no pod that runs in the namespace empty")
-	_, err = Addresses(t.Context(), "provider=k8s kubeconfig="+config("token: wrong"))
+	_, err = Addresses(t.Context(), nil, "provider=k8s kubeconfig="+config("token: wrong"))
 	require.ErrorContains(t, err, "(ann cannot list): the agent's account must be allowed to list pods in the "+
 		"namespace default")
 	require.NotContains(t, err.Error(), "wrong")
 
 	for _, user := range users(t) {
-		_, err = Addresses(t.Context(), "provider=k8s kubeconfig="+config(user))
+		_, err = Addresses(t.Context(), nil, "provider=k8s kubeconfig="+config(user))
 		require.NoError(t, err, user)
 	}
 }

@@ -15,6 +15,8 @@ import (
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"concord/transport/network"
 )
 
 const (
@@ -53,7 +55,7 @@ type page struct {
 
 // fromKubernetes returns the addresses of running pods, or those of their hosts. A pod with a wrong annotation must not
 // hide the others: it is left out, and the error names the first such pod.
-func fromKubernetes(ctx context.Context, args arguments) (out []string, err error) {
+func fromKubernetes(ctx context.Context, n network.Network, args arguments) (out []string, err error) {
 	onHost := false
 	if text := args["host_network"]; text != "" {
 		if onHost, err = strconv.ParseBool(text); err != nil {
@@ -61,7 +63,7 @@ func fromKubernetes(ctx context.Context, args arguments) (out []string, err erro
 		}
 	}
 	var wrong error
-	err = list(ctx, args, func(pods []pod) bool {
+	err = list(ctx, n, args, func(pods []pod) bool {
 		for _, p := range pods {
 			addr, err := p.address(onHost)
 			if wrong = cmp.Or(wrong, err); addr != "" {
@@ -97,12 +99,15 @@ func server(path string) (*rest.Config, error) {
 }
 
 // list asks for the pods that the arguments select, page by page, as long as take wants more.
-func list(ctx context.Context, args arguments, take func([]pod) (more bool)) error {
+func list(ctx context.Context, n network.Network, args arguments, take func([]pod) (more bool)) error {
 	c, err := server(args["kubeconfig"])
 	if err != nil {
 		return err
 	}
 	c.Timeout = askTime
+	if n != nil { // the library shares its transports only without a dialer
+		c.Dial = network.Dialer{Network: n}.DialContext
+	}
 	client, err := rest.HTTPClientFor(c)
 	if err != nil {
 		return fmt.Errorf("kubeconfig: %w", err)

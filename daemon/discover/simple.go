@@ -10,13 +10,15 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"concord/transport/network"
 )
 
 // maxFile bounds a file of addresses, in bytes.
 const maxFile = 1 << 20
 
 // fromFile reads a file with an address in each line. What follows a # is a comment.
-func fromFile(_ context.Context, args arguments) ([]string, error) {
+func fromFile(_ context.Context, _ network.Network, args arguments) ([]string, error) {
 	f, err := os.Open(args["path"])
 	if err != nil {
 		return nil, err
@@ -67,16 +69,13 @@ func checkDNS(args arguments) error {
 
 // fromDNS asks the resolver of this machine, or another one. SRV records have the port of each member, and addresses do
 // not.
-func fromDNS(ctx context.Context, args arguments) (out []string, err error) {
-	resolver := &net.Resolver{}
+func fromDNS(ctx context.Context, n network.Network, args arguments) (out []string, err error) {
+	var resolver network.Resolver = network.Or(n)
 	if server := args["resolver"]; server != "" {
-		resolver.PreferGo = true
-		resolver.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, network, server)
-		}
+		resolver = network.NameServer(n, server)
 	}
 	if !service(args) {
-		ips, err := resolver.LookupNetIP(ctx, "ip", args["name"])
+		ips, err := resolver.LookupIP(ctx, args["name"])
 		for _, ip := range ips {
 			if addr := ip.Unmap().String(); args["port"] == "" {
 				out = append(out, addr)
@@ -86,7 +85,7 @@ func fromDNS(ctx context.Context, args arguments) (out []string, err error) {
 		}
 		return out, err
 	}
-	_, records, err := resolver.LookupSRV(ctx, "", "", args["name"])
+	records, err := resolver.LookupSRV(ctx, args["name"])
 	for _, r := range records {
 		out = append(out, net.JoinHostPort(strings.TrimSuffix(r.Target, "."), strconv.Itoa(int(r.Port))))
 	}

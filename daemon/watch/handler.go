@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"strconv"
 	"time"
 
 	"concord/internal/subprocess"
+	"concord/transport/network"
 )
 
 // Handler hears of new values.
@@ -121,7 +123,8 @@ func (p *parameters) address(settings map[string]any) Handler {
 	if err != nil || timeout <= 0 {
 		s.fail("http_handler_config: timeout must be a duration such as 10s")
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport := &http.Transport{DialContext: dial, Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true,
+		IdleConnTimeout: 90 * time.Second, TLSHandshakeTimeout: 10 * time.Second}
 	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: s.boolean("tls_skip_verify")}
 	a.client = &http.Client{Transport: transport, Timeout: timeout}
 	for name := range s.rest {
@@ -131,6 +134,11 @@ func (p *parameters) address(settings map[string]any) Handler {
 		p.fail("%w", s.err)
 	}
 	return a
+}
+
+// dial uses the network of the agent that runs the watch.
+func dial(ctx context.Context, protocol, address string) (net.Conn, error) {
+	return network.Dialer{Network: network.FromContext(ctx), Timeout: 30 * time.Second}.DialContext(ctx, protocol, address)
 }
 
 // Handle sends the value as a body.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"syscall"
 )
 
 var services = []netip.Prefix{
@@ -47,14 +46,10 @@ func within(list []netip.Prefix, address netip.Addr) bool {
 	return slices.ContainsFunc(list, func(p netip.Prefix) bool { return p.Contains(address) })
 }
 
-// Refuse is for net.Dialer.Control. It sees the address after the name was resolved, so no name gets around it.
-func Refuse(_, address string, _ syscall.RawConn) error {
-	to, err := netip.ParseAddrPort(address)
-	if err != nil {
-		return fmt.Errorf("cannot connect to %q: %w", address, err)
-	}
-	if Is(to.Addr()) {
-		return fmt.Errorf("%s may belong to the metadata service of a cloud, so agents do not connect to it", to.Addr())
+// Refuse is for network.Options.Allow, which sees the address after the name was resolved.
+func Refuse(to netip.Addr) error {
+	if Is(to) {
+		return fmt.Errorf("%s may belong to the metadata service of a cloud, so agents do not connect to it", to)
 	}
 	return nil
 }

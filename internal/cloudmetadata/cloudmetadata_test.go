@@ -1,6 +1,7 @@
 package cloudmetadata
 
 import (
+	"net/netip"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,12 +20,8 @@ func TestRefuse(t *testing.T) {
 		"[::ffff:0:169.254.169.254]": true, "[64:ff9b::a9fe:a9fe]": true, "[64:ff9b:1::a9fe:a9fe]": true,
 		"[64:ff9b::7f00:1]": false, "[::ffff:10.0.0.1]": false,
 		"127.0.0.1": false, "10.0.0.1": false, "[::1]": false, "[fd00::1]": false, "[::]": false,
-		// The dialer gives addresses only. What is none would need another look.
-		"metadata": true, "2852039166": true, "0xa9fea9fe": true, "0251.0376.0251.0376": true, "169.254.169.254.": true,
-		"127.0.0.1.": true, "": true,
 	} {
-		require.Equal(t, refused, Refuse("tcp", address+":80", nil) != nil, address)
+		require.Equal(t, refused, Refuse(netip.MustParseAddrPort(address+":80").Addr()) != nil, address)
 	}
-	require.ErrorContains(t, Refuse("tcp", "169.254.169.254:80", nil), "metadata service of a cloud")
-	require.ErrorContains(t, Refuse("tcp", "169.254.169.254", nil), "cannot connect")
+	require.ErrorContains(t, Refuse(netip.MustParseAddr("169.254.169.254")), "metadata service of a cloud")
 }

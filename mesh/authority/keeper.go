@@ -24,6 +24,7 @@ import (
 	"concord/catalog"
 	"concord/internal/loglimit"
 	"concord/internal/sleep"
+	"concord/transport/network"
 	"concord/wire"
 )
 
@@ -50,6 +51,8 @@ type Config struct {
 	Token func() string
 	// Changed is called when the authority has changed, and may fail.
 	Changed func(*catalog.Authority) error
+	// Network leads to Vault; nil: the operating system.
+	Network network.Network
 	Log     hclog.Logger
 }
 

@@ -315,8 +315,8 @@ func TestVaultRenewsToken(t *testing.T) {
 	t.Parallel()
 	f, address := startFakeVault(t)
 	f.tokens["short"] = 1
-	client, err := vault.New(vault.Config{Address: address, Token: "short", RootPKIPath: "a", IntermediatePKIPath: "b"},
-		nil)
+	client, err := vault.New(nil, vault.Config{Address: address, Token: "short", RootPKIPath: "a",
+		IntermediatePKIPath: "b"}, nil)
 	require.NoError(t, err)
 	renewed := func() int {
 		f.mu.Lock()

@@ -14,6 +14,7 @@ import (
 	"concord/ca"
 	"concord/catalog"
 	"concord/internal/sleep"
+	"concord/transport/network"
 )
 
 // errEnded says that the other cluster has deleted the peering.
@@ -78,7 +79,7 @@ func (k *Keeper) call(ctx context.Context, p *catalog.Peering, secret string) (c
 	for _, pem := range p.PeerCAPems {
 		roots.AppendCertsFromPEM([]byte(pem))
 	}
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: callTime}, Config: &tls.Config{RootCAs: roots,
+	d := network.Dialer{Network: k.cfg.Network, Timeout: callTime, TLS: &tls.Config{RootCAs: roots,
 		ServerName: p.PeerServerName, NextProtos: []string{Protocol}, MinVersion: tls.VersionTLS13}}
 	err = errors.New("the address of no server is known")
 	for again, round := true, 0; again && round < rounds; round++ {
@@ -95,7 +96,7 @@ func (k *Keeper) call(ctx context.Context, p *catalog.Peering, secret string) (c
 	return nil, nil, err
 }
 
-func (k *Keeper) hello(ctx context.Context, d *tls.Dialer, address string, hello *frame) (*wire, *frame, error) {
+func (k *Keeper) hello(ctx context.Context, d *network.Dialer, address string, hello *frame) (*wire, *frame, error) {
 	timed, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	raw, err := d.DialContext(timed, "tcp", address)

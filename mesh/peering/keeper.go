@@ -23,6 +23,7 @@ import (
 	"concord/internal/loglimit"
 	"concord/internal/sleep"
 	"concord/mesh/authority"
+	"concord/transport/network"
 	messages "concord/wire"
 )
 
@@ -47,7 +48,9 @@ type Config struct {
 	Beat time.Duration
 	// Retry is the pause after a failure. It grows with each further one.
 	Retry time.Duration
-	Log   hclog.Logger
+	// Network leads to the other clusters; nil: the operating system.
+	Network network.Network
+	Log     hclog.Logger
 }
 
 // Keeper looks after the connections to other clusters at a server. Only that of the leader has any.

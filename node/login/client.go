@@ -2,16 +2,17 @@ package login
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"sync"
 	"time"
 
 	"concord/internal/cloudmetadata"
+	"concord/transport/network"
 )
 
 const (
@@ -23,18 +24,21 @@ const (
 )
 
 // dialer looks at each address itself, so that no name leads to the metadata service of a cloud.
-var dialer = &net.Dialer{Timeout: patience, Control: cloudmetadata.Refuse}
+func dialer(ctx context.Context) network.Dialer {
+	return network.Dialer{Network: network.FromContext(ctx), Timeout: patience,
+		Options: network.Options{Allow: cloudmetadata.Refuse}}
+}
 
 // client makes the requests of one auth method to servers that have a certificate of ca; empty: of the system's CAs.
-func client(ca string) *http.Client {
+func client(ctx context.Context, ca string) *http.Client {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {
 		config.RootCAs = x509.NewCertPool()
 		config.RootCAs.AppendCertsFromPEM([]byte(ca))
 	}
 	return &http.Client{Timeout: patience, Transport: &bounded{under: &http.Transport{Proxy: http.ProxyFromEnvironment,
-		DialContext: dialer.DialContext, TLSClientConfig: config, TLSHandshakeTimeout: patience, ForceAttemptHTTP2: true,
-		MaxIdleConnsPerHost: 2, IdleConnTimeout: time.Minute}}}
+		DialContext: dialer(ctx).DialContext, TLSClientConfig: config, TLSHandshakeTimeout: patience,
+		ForceAttemptHTTP2: true, MaxIdleConnsPerHost: 2, IdleConnTimeout: time.Minute}}}
 }
 
 // bounded refuses answers that are too long. It keeps the last answer to a GET without credentials for a while.

@@ -94,7 +94,8 @@ func (s *jwtSettings) reach(ctx context.Context) error {
 
 // published are the keys at JWKSURL.
 func (s *jwtSettings) published(ctx context.Context) *fetchedKeys {
-	return &fetchedKeys{oidc.NewRemoteKeySet(oidc.ClientContext(ctx, client(s.JWKSCACert)), s.JWKSURL), s.JWTSupportedAlgs}
+	ctx = oidc.ClientContext(ctx, client(ctx, s.JWKSCACert))
+	return &fetchedKeys{oidc.NewRemoteKeySet(ctx, s.JWKSURL), s.JWTSupportedAlgs}
 }
 
 func (s *jwtSettings) open(ctx context.Context, _ *memory) (method, error) {

@@ -24,8 +24,8 @@ type kubernetesMethod struct {
 // reach asks nobody: the API server may come up later.
 func (*kubernetesSettings) reach(context.Context) error { return nil }
 
-func (s *kubernetesSettings) open(context.Context, *memory) (method, error) {
-	return &kubernetesMethod{s, client(s.CACert)}, nil
+func (s *kubernetesSettings) open(ctx context.Context, _ *memory) (method, error) {
+	return &kubernetesMethod{s, client(ctx, s.CACert)}, nil
 }
 
 // serviceName is the annotation of a service account whose pods belong to a service with another name.

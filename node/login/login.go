@@ -18,6 +18,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/loglimit"
+	"concord/transport/network"
 	"concord/wire"
 )
 
@@ -49,6 +50,8 @@ type Verifier struct {
 	Datacenter string
 	// Log hears of binding rules in doubt; nil: nobody does.
 	Log *loglimit.Log
+	// Network leads to the servers of auth methods; nil: the operating system.
+	Network network.Network
 	// Now is the clock; nil: time.Now.
 	Now func() time.Time
 

@@ -81,7 +81,7 @@ type provider struct {
 }
 
 func discover(ctx context.Context, issuer, ca string, algorithms []string) (*provider, error) {
-	p := &provider{client: client(ca), issuer: issuer}
+	p := &provider{client: client(ctx, ca), issuer: issuer}
 	with := oidc.ClientContext(ctx, p.client)
 	found, err := oidc.NewProvider(with, issuer)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
@@ -135,7 +136,7 @@ func TestPublishedKeys(t *testing.T) {
 		es := signer{jose.PS256, first.key, "first"}
 		require.ErrorContains(t, try(es, i.URL), "unexpected signature algorithm", kind)
 	}
-	require.ErrorContains(t, dialer.Control("tcp", "169.254.169.254:443", nil), "metadata service of a cloud")
+	require.ErrorContains(t, dialer(t.Context()).Allow(netip.MustParseAddr("169.254.169.254")), "metadata service")
 }
 
 // A person logs in with a browser. The provider tells who it is.

@@ -6,11 +6,13 @@ import (
 
 	"concord/catalog"
 	"concord/node"
+	"concord/transport/network"
 	"concord/wire"
 )
 
 // Check carries out a task of a server.
 func (v *Verifier) Check(ctx context.Context, t node.ProofTask) *node.ProofDone {
+	ctx = network.NewContext(ctx, v.Network)
 	done := &node.ProofDone{Number: t.Number}
 	var err error
 	switch {

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,8 +24,6 @@ type result struct {
 	read *node.ReadTask
 }
 
-var waiters = sync.Pool{New: func() any { return &waiter{reply: make(chan result, 1)} }}
-
 // Do sends a request to a server that can answer it, and returns the answer, which is never nil. Callers share answers
 // and must not change them.
 func (r *Runner) Do(ctx context.Context, req *wire.Request) *wire.Response {
@@ -36,7 +33,10 @@ func (r *Runner) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	if req.Once() && r.pauses.gone(ctx, r.now()) {
 		return abandoned()
 	}
-	w := waiters.Get().(*waiter)
+	w, _ := r.idle.Get().(*waiter)
+	if w == nil {
+		w = &waiter{reply: make(chan result, 1)}
+	}
 	w.req = req
 	if !r.inbox.put(event{request: w}) {
 		return &wire.Response{Code: wire.Failed, Err: ErrStopped.Error()}
@@ -44,7 +44,7 @@ func (r *Runner) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	select {
 	case res := <-w.reply:
 		w.req = nil
-		waiters.Put(w)
+		r.idle.Put(w)
 		return r.finish(res)
 	case <-ctx.Done():
 		return r.abandon(w)

@@ -70,6 +70,7 @@ type Runner struct {
 	hosts   *mailbox[hostJob]
 	saves   *mailbox[save]
 	waiters map[uint64]*waiter // of the loop only
+	idle    sync.Pool          // of *waiter; not global, since a channel must stay in its synctest bubble
 	token   uint64
 	called  []chan struct{} // calls whose effects are not carried out yet
 

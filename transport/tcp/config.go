@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/transport"
+	"concord/transport/network"
 )
 
 // Encryption says which connections use TLS. Its answers may change: a connection outlives them.
@@ -28,6 +29,8 @@ type Encryption interface {
 
 // Config is how a Transport listens, and its bounds. Zero means the default.
 type Config struct {
+	// Network has the sockets; nil: the operating system.
+	Network network.Network
 	// Listen is the address to listen at; empty: only connections that this side opens.
 	Listen string
 	// Advertise is this side's own address as others see it; a label if there is no listener.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"concord/transport"
+	"concord/transport/network"
 )
 
 // conn is an open connection.
@@ -198,6 +199,9 @@ func (t *Transport) hold(c *conn, n int) {
 }
 
 func (t *Transport) tune(c net.Conn) {
+	if c, ok := c.(network.AckTimeouter); ok {
+		c.SetAckTimeout(t.cfg.AckTimeout)
+	}
 	if tcp, ok := c.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
 			setAckTimeout(raw, t.cfg.AckTimeout)

@@ -20,8 +20,8 @@ import (
 
 	"concord/internal/descriptors"
 	"concord/internal/loglimit"
-	"concord/internal/loopback"
 	"concord/transport"
+	"concord/transport/network"
 )
 
 // Stats counts what happened since the start.
@@ -46,7 +46,7 @@ type Transport struct {
 	cfg     Config
 	handler transport.Handler
 	ln      net.Listener
-	dialer  net.Dialer
+	dialer  network.Dialer
 	count   counters
 	log     *loglimit.Log
 	start   time.Time
@@ -76,14 +76,14 @@ type key struct {
 func New(cfg Config) (*Transport, error) {
 	cfg = cfg.WithDefaults()
 	t := &Transport{cfg: cfg, peers: map[key]*peer{}, conns: map[*conn]bool{}, inbound: map[uint64]*conn{}, perIP: map[netip.Addr]map[*conn]bool{},
-		dialer: net.Dialer{KeepAlive: cfg.KeepAlive}, log: loglimit.New(cfg.Log), start: time.Now()}
+		log: loglimit.New(cfg.Log), start: time.Now()}
+	t.dialer = network.Dialer{Network: cfg.Network, Options: network.Options{KeepAlive: cfg.KeepAlive}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	if cfg.Listen == "" {
 		return t, nil
 	}
 	var err error
-	listen := net.ListenConfig{KeepAlive: cfg.KeepAlive}
-	if t.ln, err = listen.Listen(t.ctx, loopback.Network("tcp", cfg.Listen), cfg.Listen); err != nil {
+	if t.ln, err = network.Or(cfg.Network).Listen(cfg.Listen, t.dialer.Options); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
 	return t, nil

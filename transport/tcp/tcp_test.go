@@ -10,7 +10,6 @@ import (
 	"os"
 	"runtime"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 
 	"concord/internal/freeport"
 	"concord/transport"
+	"concord/transport/network"
 )
 
 type sink struct {
@@ -429,16 +429,23 @@ func TestAReaderThatNeverReads(t *testing.T) {
 	require.Equal(t, transport.Event{Type: transport.Unreachable, Class: transport.RPC, Peer: deaf}, e)
 }
 
+// unanswered is a network on which nobody answers. It tells of the first attempt to connect.
+type unanswered struct {
+	network.Network
+	dialing chan struct{}
+}
+
+func (u unanswered) Dial(ctx context.Context, _, _ string, _ network.Options) (net.Conn, error) {
+	close(u.dialing)
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
 // Close does not wait for a machine that does not answer.
 func TestCloseWhileDialing(t *testing.T) {
 	t.Parallel()
-	a, _, addr := open(t, Config{DialTimeout: time.Hour})
 	dialing := make(chan struct{})
-	a.dialer.ControlContext = func(ctx context.Context, _, _ string, _ syscall.RawConn) error {
-		close(dialing)
-		<-ctx.Done()
-		return ctx.Err()
-	}
+	a, _, addr := open(t, Config{DialTimeout: time.Hour, Network: unanswered{network.Or(nil), dialing}})
 	a.Send(transport.Envelope{To: addr, Class: transport.RPC, Payload: []byte("x")})
 	<-dialing
 	closed := make(chan error)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"concord/transport"
+	"concord/transport/network"
 )
 
 // clientHello is the first byte of a connection with TLS. No version of this protocol begins with it.
@@ -107,12 +108,18 @@ func (t *Transport) meetSecurely(c *conn, raw net.Conn, cfg *tls.Config) (hello,
 // Visit connects to a server as a guest: without a certificate, to ask for one.
 func Visit(ctx context.Context, server transport.Addr, secure *tls.Config, own transport.Credentials) (net.Conn,
 	error) {
-	return visit(ctx, oldest, server, secure, own)
+	return VisitWith(ctx, network.Dialer{}, server, secure, own)
 }
 
-func visit(ctx context.Context, version byte, server transport.Addr, secure *tls.Config,
+// VisitWith is Visit with a dialer, which must be one without TLS.
+func VisitWith(ctx context.Context, d network.Dialer, server transport.Addr, secure *tls.Config,
 	own transport.Credentials) (net.Conn, error) {
-	nc, err := new(net.Dialer).DialContext(ctx, "tcp", string(server))
+	return visit(ctx, d, oldest, server, secure, own)
+}
+
+func visit(ctx context.Context, d network.Dialer, version byte, server transport.Addr, secure *tls.Config,
+	own transport.Credentials) (net.Conn, error) {
+	nc, err := d.DialContext(ctx, "tcp", string(server))
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +132,7 @@ func visit(ctx context.Context, version byte, server transport.Addr, secure *tls
 	}
 	if older, ok := inCommon(version, err); ok {
 		nc.Close()
-		return visit(ctx, older, server, secure, own)
+		return visit(ctx, d, older, server, secure, own)
 	}
 	if err != nil {
 		return nil, errors.Join(err, nc.Close())

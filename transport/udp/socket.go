@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/internal/loglimit"
-	"concord/internal/loopback"
 	"concord/transport"
+	"concord/transport/network"
 )
 
 // magic tells Concord's datagrams from others'.
@@ -42,9 +42,9 @@ type Stats struct {
 // Socket sends and receives datagrams in the caller's goroutines. So a loop can wait for datagrams itself, and needs no
 // other goroutine. One goroutine at a time may receive, and one send.
 type Socket struct {
-	conn   *net.UDPConn
-	direct direct
-	log    *loglimit.Log
+	conn network.PacketConn
+	try  func([]byte, netip.AddrPort) (int, error) // sends without waiting
+	log  *loglimit.Log
 	// foreign is that of Transport.Share; nil: the port is not shared.
 	foreign *func(datagram []byte, from netip.AddrPort) bool
 
@@ -52,19 +52,22 @@ type Socket struct {
 }
 
 // Listen returns a socket at the address.
-func Listen(listen string, log hclog.Logger) (*Socket, error) {
-	addr, err := net.ResolveUDPAddr("udp", listen)
+func Listen(listen string, log hclog.Logger) (*Socket, error) { return ListenOn(nil, listen, log) }
+
+// ListenOn is Listen on a network; nil: that of the operating system.
+func ListenOn(n network.Network, listen string, log hclog.Logger) (*Socket, error) {
+	conn, err := network.Or(n).ListenPacket(listen)
 	if err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
-	conn, err := net.ListenUDP(loopback.Network("udp", addr.String()), addr)
-	if err != nil {
-		return nil, fmt.Errorf("transport: %w", err)
-	}
-	conn.SetReadBuffer(2 << 20) // bursts, when all members answer at once; the kernel's limit may be lower
-	s := &Socket{conn: conn, log: loglimit.New(log)}
-	if err := s.direct.open(conn); err != nil {
-		return nil, errors.Join(fmt.Errorf("transport: %w", err), conn.Close())
+	s := &Socket{conn: conn, try: conn.WriteToUDPAddrPort, log: loglimit.New(log)}
+	if socket, ok := conn.(*net.UDPConn); ok {
+		socket.SetReadBuffer(2 << 20) // bursts, when all members answer at once; the kernel's limit may be lower
+		d := new(direct)
+		if err := d.open(socket); err != nil {
+			return nil, errors.Join(fmt.Errorf("transport: %w", err), conn.Close())
+		}
+		s.try = d.send
 	}
 	return s, nil
 }
@@ -115,7 +118,7 @@ func (s *Socket) Send(buf []byte, to netip.AddrPort, payload []byte) error {
 
 // TrySend sends a datagram if the system takes it at once. It overwrites buf.
 func (s *Socket) TrySend(buf []byte, to netip.AddrPort, payload []byte) error {
-	return s.transmit(buf, to, payload, s.direct.send)
+	return s.transmit(buf, to, payload, s.try)
 }
 
 func (s *Socket) transmit(buf []byte, to netip.AddrPort, payload []byte, write func([]byte, netip.AddrPort) (int, error)) error {

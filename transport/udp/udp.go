@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/transport"
+	"concord/transport/network"
 )
 
 // queueLen is how many datagrams may wait for the system to take them.
@@ -32,7 +33,12 @@ type Transport struct {
 // New returns a transport that listens at the address, but neither delivers nor sends before Start. Its datagrams have
 // the class.
 func New(listen string, class transport.Class, log hclog.Logger) (*Transport, error) {
-	s, err := Listen(listen, log)
+	return NewOn(nil, listen, class, log)
+}
+
+// NewOn is New on a network; nil: that of the operating system.
+func NewOn(n network.Network, listen string, class transport.Class, log hclog.Logger) (*Transport, error) {
+	s, err := ListenOn(n, listen, log)
 	if err != nil {
 		return nil, err
 	}

@@ -45,10 +45,7 @@ func New(o Options) (*Client, error) {
 	// Connections of its own. Each test server that ends closes those of http.DefaultTransport, and must not break
 	// requests of this client.
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = secure
-	if dial != nil {
-		transport.DialContext = dial
-	}
+	transport.TLSClientConfig, transport.DialContext = secure, dial
 	c := &Client{base: base, token: token, query: url.Values{},
 		http: &http.Client{Transport: transport, Timeout: 2 * time.Minute}}
 	c.user, c.password, _ = strings.Cut(o.Auth, ":")

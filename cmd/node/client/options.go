@@ -13,6 +13,9 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
+
+	"concord/transport/network"
 )
 
 // Options say which agent to talk to, and how. Empty ones come from the environment, under Consul's names.
@@ -28,6 +31,9 @@ type Options struct {
 	Datacenter            string
 	Namespace, Partition  string // of Consul Enterprise: the agent decides about them
 	Stale                 bool
+
+	// Network leads to the agent; nil: the operating system.
+	Network network.Network
 
 	problem error
 }
@@ -85,7 +91,7 @@ func (o Options) withEnvironment() Options {
 
 type dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// address is the beginning of requests' URLs. A socket in the file system also needs a dialer.
+// address is the beginning of requests' URLs, with the dialer for them.
 func (o Options) address() (string, dialer, error) {
 	if o.problem != nil {
 		return "", nil, o.problem
@@ -99,7 +105,8 @@ func (o Options) address() (string, dialer, error) {
 		if o.SSL {
 			scheme = "https"
 		}
-		return scheme + "://" + strings.TrimSuffix(rest, "/"), nil, nil
+		d := network.Dialer{Network: o.Network, Timeout: 30 * time.Second}
+		return scheme + "://" + strings.TrimSuffix(rest, "/"), d.DialContext, nil
 	case "unix":
 		return "http://localhost", func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", rest)

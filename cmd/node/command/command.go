@@ -18,6 +18,7 @@ import (
 	"concord/cmd/node/client"
 	"concord/internal/typo"
 	"concord/internal/version"
+	"concord/transport/network"
 )
 
 // verb is a command: its name, its description, its flags, and its work.
@@ -70,9 +71,10 @@ func (e exit) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
 // runner is a verb as a cli.Command.
 type runner struct {
-	v     verb
-	ui    cli.UI
-	stdin io.Reader
+	v       verb
+	ui      cli.UI
+	stdin   io.Reader
+	network network.Network
 }
 
 func (r *runner) Synopsis() string { return r.v.synopsis }
@@ -87,7 +89,7 @@ func (r *runner) flagSet() (*flag.FlagSet, *finding, func(*call) error) {
 	fs := flag.NewFlagSet(r.v.name, flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
 	run := r.v.setup(fs)
-	var f finding
+	f := finding{http: client.Options{Network: r.network}}
 	switch {
 	case r.v.gossip:
 		f.rpc.flags(fs)
@@ -289,14 +291,17 @@ var allVerbs = [][]verb{
 }
 
 // Commands returns the commands by name.
-func Commands(ui cli.UI) cli.Commands {
+func Commands(ui cli.UI) cli.Commands { return CommandsOn(nil, ui) }
+
+// CommandsOn is Commands for a host that reaches the HTTP API over a network; nil: that of the operating system.
+func CommandsOn(n network.Network, ui cli.UI) cli.Commands {
 	out := cli.Commands{}
 	for i := range groups {
 		out[groups[i].name] = &groups[i]
 	}
 	for _, vs := range allVerbs {
 		for _, v := range vs {
-			out[v.name] = &runner{v: v, ui: screen{ui}, stdin: os.Stdin}
+			out[v.name] = &runner{v: v, ui: screen{ui}, stdin: os.Stdin, network: n}
 		}
 	}
 	return out

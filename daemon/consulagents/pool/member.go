@@ -84,7 +84,7 @@ type member struct {
 
 func (p *Pool) newMember() (*member, error) {
 	own := p.own.Load()
-	m := &member{pool: p, port: newPort(p.cfg.LAN.Swim.Addr, p.server.SendDatagram), ended: make(chan struct{})}
+	m := &member{pool: p, port: newPort(p.cfg.LAN.Swim.Addr, p.server), ended: make(chan struct{})}
 	var err error
 	if m.ring, err = keyring(own.keys); err != nil {
 		return nil, err

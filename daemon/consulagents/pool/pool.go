@@ -22,6 +22,7 @@ import (
 	"concord/raft"
 	"concord/swim"
 	"concord/transport/certs"
+	"concord/transport/network"
 )
 
 // Server is the agent that is a member.
@@ -30,6 +31,8 @@ type Server interface {
 	Certs() *certs.Store
 	// Call runs f on the node's loop.
 	Call(ctx context.Context, f func(*node.Node)) error
+	// Dialer opens connections to other agents.
+	Dialer() network.Dialer
 	// SendDatagram sends from the port of LAN gossip.
 	SendDatagram(p []byte, to netip.AddrPort) error
 	// Marked are the nodes that the catalog of this server has as those of Consul's agents. Their ports are 0.

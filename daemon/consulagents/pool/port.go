@@ -21,7 +21,7 @@ const (
 // port is memberlist's share of the port of LAN gossip.
 type port struct {
 	addr    netip.AddrPort
-	send    func([]byte, netip.AddrPort) error
+	server  Server
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	turns   chan struct{}
@@ -29,9 +29,9 @@ type port struct {
 	cancel  context.CancelFunc
 }
 
-func newPort(addr netip.AddrPort, send func([]byte, netip.AddrPort) error) *port {
-	p := &port{addr: addr, send: send, packets: make(chan *memberlist.Packet, maxPackets), streams: make(chan net.Conn),
-		turns: make(chan struct{}, maxStreams)}
+func newPort(addr netip.AddrPort, server Server) *port {
+	p := &port{addr: addr, server: server, packets: make(chan *memberlist.Packet, maxPackets),
+		streams: make(chan net.Conn), turns: make(chan struct{}, maxStreams)}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -85,13 +85,15 @@ func (p *port) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 func (p *port) WriteTo(b []byte, addr string) (time.Time, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err == nil {
-		err = p.send(b, to)
+		err = p.server.SendDatagram(b, to)
 	}
 	return time.Now(), err
 }
 
 func (p *port) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	c, err := (&net.Dialer{Timeout: timeout}).DialContext(p.ctx, "tcp", addr)
+	d := p.server.Dialer()
+	d.Timeout = timeout
+	c, err := d.DialContext(p.ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

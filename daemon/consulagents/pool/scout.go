@@ -20,6 +20,7 @@ import (
 
 	"concord/node"
 	"concord/swim"
+	"concord/transport/network"
 )
 
 // A scout asks one member for its list of members, and tells nothing itself. A join would tell the member of this
@@ -66,14 +67,17 @@ func (r *report) has(name string) bool {
 const dialTime, scoutTime = time.Second, 2 * time.Second
 
 type scout struct {
-	ctx  context.Context
-	conn net.Conn // to read from; nil: it dials
+	ctx    context.Context
+	dialer network.Dialer
+	conn   net.Conn // to read from; nil: it dials
 	report
 }
 
 var errMalformed = errors.New("its list of members is malformed")
 
-func (p *Pool) scout(addr netip.AddrPort) report { return p.send(&scout{}, addr) }
+func (p *Pool) scout(addr netip.AddrPort) report {
+	return p.send(&scout{dialer: p.server.Dialer()}, addr)
+}
 
 // screen lets a scout read a stream first, and returns it as it came. If gossip needs no key, a stranger could
 // otherwise send a list of members that ends the process: memberlist reads it on a goroutine of its own.
@@ -152,7 +156,8 @@ func (s *scout) DialTimeout(addr string, _ time.Duration) (net.Conn, error) {
 	if s.conn != nil {
 		return s.conn, nil
 	}
-	c, err := (&net.Dialer{Timeout: dialTime}).DialContext(s.ctx, "tcp", addr)
+	s.dialer.Timeout = dialTime
+	c, err := s.dialer.DialContext(s.ctx, "tcp", addr)
 	if err != nil {
 		s.err, s.ended = err, errors.Is(err, syscall.ECONNREFUSED)
 		return nil, err

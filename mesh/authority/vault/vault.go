@@ -13,6 +13,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"concord/transport/network"
 )
 
 // Client talks to one Vault. It is safe for concurrent use.
@@ -35,7 +37,7 @@ const (
 )
 
 // New returns a client. It does not connect yet. files are those that the server's own configuration names for logins.
-func New(c Config, files []string) (*Client, error) {
+func New(n network.Network, c Config, files []string) (*Client, error) {
 	if err := c.Check(); err != nil {
 		return nil, err
 	}
@@ -44,7 +46,8 @@ func New(c Config, files []string) (*Client, error) {
 		return nil, err
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, MaxConnsPerHost: maxConns,
-		MaxIdleConnsPerHost: maxConns, IdleConnTimeout: time.Minute, ForceAttemptHTTP2: true}
+		MaxIdleConnsPerHost: maxConns, IdleConnTimeout: time.Minute, ForceAttemptHTTP2: true,
+		DialContext: network.Dialer{Network: n}.DialContext}
 	return &Client{cfg: c, files: files, turn: make(chan struct{}, 1), http: &http.Client{Transport: transport,
 		Timeout: timeout, CheckRedirect: sameSafety}}, nil
 }

@@ -57,7 +57,8 @@ const maxReply = 64 << 10
 
 func newDocker(def *local.CheckDefinition, cfg *Config) probe {
 	p := &dockerProbe{def: def, base: "http://docker"}
-	transport := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeaderBytes}
+	transport := &http.Transport{DialContext: cfg.plain().DialContext, DisableKeepAlives: true,
+		MaxResponseHeaderBytes: maxHeaderBytes}
 	switch scheme, at, _ := strings.Cut(cfg.DockerHost, "://"); scheme {
 	case "unix":
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {

@@ -2,9 +2,9 @@ package checks
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"golang.org/x/net/http2"
@@ -25,10 +25,11 @@ const maxMessage = 1024
 type grpcProbe struct {
 	target, addr, service string
 	options               []grpc.DialOption
+	dial                  dialFunc
 }
 
 func newGRPC(def *local.CheckDefinition, cfg *Config) probe {
-	p := &grpcProbe{target: def.GRPC}
+	p := &grpcProbe{target: def.GRPC, dial: cfg.plain().DialContext}
 	p.addr, p.service, _ = strings.Cut(def.GRPC, "/")
 	security := insecure.NewCredentials()
 	if def.GRPCUseTLS {
@@ -41,7 +42,8 @@ func newGRPC(def *local.CheckDefinition, cfg *Config) probe {
 }
 
 func (p *grpcProbe) run(ctx context.Context) (status, output string) {
-	conn, err := grpc.NewClient("passthrough:///"+p.addr, p.options...)
+	dial := func(ctx context.Context, addr string) (net.Conn, error) { return p.dial(ctx, "tcp", addr) }
+	conn, err := grpc.NewClient("passthrough:///"+p.addr, append(slices.Clip(p.options), grpc.WithContextDialer(dial))...)
 	if err != nil {
 		return catalog.HealthCritical, err.Error()
 	}
@@ -63,12 +65,12 @@ type pingProbe struct {
 }
 
 func newPing(def *local.CheckDefinition, cfg *Config) probe {
-	if !def.H2PingUseTLS {
-		return &pingProbe{def.H2PING, new(net.Dialer).DialContext}
+	d := cfg.plain()
+	if def.H2PingUseTLS {
+		d.TLS = tlsConfig(def, cfg)
+		d.TLS.NextProtos = []string{http2.NextProtoTLS}
 	}
-	secure := tlsConfig(def, cfg)
-	secure.NextProtos = []string{http2.NextProtoTLS}
-	return &pingProbe{def.H2PING, (&tls.Dialer{Config: secure}).DialContext}
+	return &pingProbe{def.H2PING, d.DialContext}
 }
 
 func (p *pingProbe) run(ctx context.Context) (status, output string) {

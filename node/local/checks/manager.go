@@ -14,6 +14,7 @@ import (
 
 	"concord/catalog"
 	"concord/node/local"
+	"concord/transport/network"
 )
 
 const (
@@ -43,6 +44,8 @@ type Config struct {
 	// TLS is the configuration for checks that use the agent's certificate: their service may have a name, and any
 	// certificate if believe is true. It returns nil if checks do not use it; without the function they never do.
 	TLS func(name string, believe bool) *tls.Config
+	// Network leads to the services; nil: the operating system.
+	Network network.Network
 	// Metadata lets HTTP checks ask the metadata services of clouds.
 	Metadata bool
 	// Barred tells the addresses that they do not ask otherwise. It is set by tests.

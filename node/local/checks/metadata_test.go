@@ -23,10 +23,10 @@ func TestMetadata(t *testing.T) {
 		if err != nil { // a zone that is not there
 			continue
 		}
-		err = dialer(&Config{}).Control("tcp", addr.String(), nil)
+		err = dialer(&Config{}).Allow(addr.AddrPort().Addr())
 		require.Equal(t, refused, err != nil, "%s: %v", address, err)
 	}
-	require.Nil(t, dialer(&Config{Metadata: true}).Control)
+	require.Nil(t, dialer(&Config{Metadata: true}).Allow)
 }
 
 // The check does not follow a name to such an address either. Here the address of a real server counts as one, so that

@@ -13,6 +13,7 @@ import (
 	"concord/catalog"
 	"concord/internal/subprocess"
 	"concord/node/local"
+	"concord/transport/network"
 )
 
 const (
@@ -132,10 +133,13 @@ type tcpProbe struct {
 
 type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 
+// plain opens connections to any address, without TLS.
+func (c *Config) plain() network.Dialer { return network.Dialer{Network: c.Network} }
+
 func newTCP(def *local.CheckDefinition, cfg *Config) probe {
-	dialer := &net.Dialer{}
+	dialer := cfg.plain()
 	if def.TCPUseTLS {
-		return &tcpProbe{def.TCP, (&tls.Dialer{NetDialer: dialer, Config: tlsConfig(def, cfg)}).DialContext}
+		dialer.TLS = tlsConfig(def, cfg)
 	}
 	return &tcpProbe{def.TCP, dialer.DialContext}
 }
@@ -151,12 +155,17 @@ func (p *tcpProbe) run(ctx context.Context) (status, output string) {
 
 // udpProbe sends an empty datagram and waits for any answer
 // (https://developer.hashicorp.com/consul/docs/services/usage/checks#udp-checks).
-type udpProbe struct{ addr string }
+type udpProbe struct {
+	addr string
+	dial dialFunc
+}
 
-func newUDP(def *local.CheckDefinition, _ *Config) probe { return udpProbe{def.UDP} }
+func newUDP(def *local.CheckDefinition, cfg *Config) probe {
+	return udpProbe{def.UDP, cfg.plain().DialContext}
+}
 
 func (p udpProbe) run(ctx context.Context) (status, output string) {
-	conn, err := new(net.Dialer).DialContext(ctx, "udp", p.addr)
+	conn, err := p.dial(ctx, "udp", p.addr)
 	if err != nil {
 		return catalog.HealthCritical, err.Error()
 	}

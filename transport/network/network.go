@@ -1,0 +1,62 @@
+// Package network is the one way to sockets and host names. A program that takes a [Network] runs on the sockets of the
+// operating system, or on a network in memory in the virtual time of testing/synctest.
+package network
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+)
+
+// Network is a host's access to a network. Wherever one is asked for, nil means that of the operating system.
+//
+// Addresses are "host:port", and errors are those of package net. Connections and sockets report their addresses as
+// *net.TCPAddr and *net.UDPAddr.
+type Network interface {
+	// Listen accepts TCP connections. Of the options only KeepAlive applies.
+	Listen(address string, o Options) (net.Listener, error)
+	// ListenPacket opens a UDP socket.
+	ListenPacket(address string) (PacketConn, error)
+	// Dial connects over "tcp" or "udp". A connection over UDP is also a net.PacketConn.
+	Dial(ctx context.Context, protocol, address string, o Options) (net.Conn, error)
+	Resolver
+}
+
+// Resolver looks names up.
+type Resolver interface {
+	// LookupIP resolves a host name. An IP address resolves to itself.
+	LookupIP(ctx context.Context, host string) ([]netip.Addr, error)
+	// LookupSRV returns the SRV records of a name.
+	LookupSRV(ctx context.Context, name string) ([]*net.SRV, error)
+}
+
+// Options are those of a connection.
+type Options struct {
+	// From is the local address. If it is zero or unspecified, the routes decide.
+	From netip.Addr
+	// KeepAlive is how long a connection may be idle before it is probed; 0: 15 s; negative: never.
+	KeepAlive time.Duration
+	// Allow may refuse a destination. It sees each address after the name was resolved, so no name gets around it.
+	Allow func(netip.Addr) error
+}
+
+// PacketConn is a UDP socket, such as a *net.UDPConn.
+type PacketConn interface {
+	net.PacketConn
+	ReadFromUDPAddrPort(b []byte) (n int, from netip.AddrPort, err error)
+	WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
+}
+
+// AckTimeouter is a connection that has no socket, but behaves as one with TCP_USER_TIMEOUT (RFC 5482).
+type AckTimeouter interface {
+	SetAckTimeout(time.Duration)
+}
+
+// Or returns n, or the network of the operating system if n is nil.
+func Or(n Network) Network {
+	if n == nil {
+		return system{resolver{net.DefaultResolver}}
+	}
+	return n
+}

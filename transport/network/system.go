@@ -1,0 +1,55 @@
+package network
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"syscall"
+
+	"concord/internal/loopback"
+)
+
+// system is the network of the operating system. It returns the types of package net unwrapped, so callers can set
+// socket options and use faster system calls.
+type system struct{ resolver }
+
+func (system) Listen(address string, o Options) (net.Listener, error) {
+	l := net.ListenConfig{KeepAlive: o.KeepAlive}
+	return l.Listen(context.Background(), loopback.Network("tcp", address), address)
+}
+
+func (system) ListenPacket(address string) (PacketConn, error) {
+	at, err := net.ResolveUDPAddr("udp", address)
+	if err != nil {
+		return nil, err
+	}
+	c, err := net.ListenUDP(loopback.Network("udp", at.String()), at)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+func (system) Dial(ctx context.Context, protocol, address string, o Options) (net.Conn, error) {
+	d := net.Dialer{KeepAlive: o.KeepAlive}
+	if from := netip.AddrPortFrom(o.From, 0); o.From.IsValid() && !o.From.IsUnspecified() {
+		if d.LocalAddr = net.TCPAddrFromAddrPort(from); strings.HasPrefix(protocol, "udp") {
+			d.LocalAddr = net.UDPAddrFromAddrPort(from)
+		}
+	}
+	if o.Allow != nil {
+		d.Control = o.control
+	}
+	return d.DialContext(ctx, protocol, address)
+}
+
+// control asks Allow about the address that a socket is about to connect to. What is no address is refused.
+func (o Options) control(_, address string, _ syscall.RawConn) error {
+	to, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return fmt.Errorf("cannot connect to %q: %w", address, err)
+	}
+	return o.Allow(to.Addr())
+}
