@@ -72,7 +72,7 @@ func (t *target) send(r request, op *lin.Op) {
 	}
 	resp, err := t.http.Do(req)
 	if err != nil {
-		if never(err) {
+		if unsent(err) {
 			op.Outcome = lin.Failed
 		}
 		return
@@ -87,8 +87,8 @@ func (t *target) send(r request, op *lin.Op) {
 	}
 }
 
-// never tells that a request did not reach the server, because there was no connection.
-func never(err error) bool {
+// unsent tells that a request did not reach the server, because there was no connection.
+func unsent(err error) bool {
 	var dial *net.OpError
 	return errors.As(err, &dial) && dial.Op == "dial"
 }

@@ -38,7 +38,7 @@ type test struct {
 
 func newTest(o options, dir string, p program, n *network) (*test, error) {
 	t := &test{options: o, program: p, dir: dir, network: n, watch: newWatch(), tally: newTally(), rng: prng.New(o.seed)}
-	t.workload = &workload{watch: t.watch, tally: t.tally, history: &lin.History{}}
+	t.workload = &workload{watch: t.watch, tally: t.tally, history: &lin.History{}, think: maxThink}
 	for i := range o.servers {
 		s, err := newServer(i, filepath.Join(dir, fmt.Sprintf("server-%d", i+1)), p, n, t.watch, t.hostile())
 		if err != nil {
@@ -188,15 +188,22 @@ func (t *test) judge(stuck error, report string) (*result, error) {
 	if r.report == "" {
 		return r, nil
 	}
-	f, err := os.Create(r.report)
-	if err != nil {
-		return nil, fmt.Errorf("report: %w", err)
-	}
-	if err := errors.Join(t.page(r, spans).WriteHTML(f), f.Close()); err != nil {
-		return nil, fmt.Errorf("report: %w", err)
+	if err := t.writeReport(r, spans, r.report); err != nil {
+		return nil, err
 	}
 	fmt.Println("report:", r.report)
 	return r, nil
+}
+
+func (t *test) writeReport(r *result, spans []lin.Span, path string) error {
+	f, err := os.Create(path)
+	if err == nil {
+		err = errors.Join(t.page(r, spans).WriteHTML(f), f.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("report: %w", err)
+	}
+	return nil
 }
 
 // omitted is what the run could not do.

@@ -109,6 +109,13 @@ func (s *server) start() error {
 	return nil
 }
 
+// mayStop says that it is no crash if the present process ends.
+func (s *server) mayStop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ended[s.cmd] = true
+}
+
 // kill ends the process at once, like a power failure.
 func (s *server) kill() { s.end(syscall.SIGKILL) }
 
@@ -122,9 +129,7 @@ func (s *server) end(signal syscall.Signal) {
 	if s.state == down {
 		return
 	}
-	s.mu.Lock()
-	s.ended[s.cmd] = true
-	s.mu.Unlock()
+	s.mayStop()
 	s.cmd.Process.Signal(signal)
 	if s.state == paused {
 		s.cmd.Process.Signal(syscall.SIGCONT)

@@ -39,6 +39,14 @@ const usage = `Usage: sim torture [options]
 
       $ go run ./cmd/sim torture -program=/usr/bin/consul -program=concord
 
+  With -network, agents with default settings run on network namespaces, and meet one fault in each scenario:
+  broken links, loss, thin links, a NAT that forgets, new addresses. A table in Markdown has what was measured, beside
+  Concord's aims. It needs root and /dev/net/tun. It exits with 6 if Concord misses an aim.
+
+      $ go run ./cmd/sim torture -network -list
+      $ go run ./cmd/sim torture -network -scenario=one-link,thin-link
+      $ go run ./cmd/sim torture -network -scenario=aims -runs=3 -program=concord -program=/usr/bin/consul
+
 Options:
 `
 
@@ -50,6 +58,7 @@ const (
 	exitCrash
 	exitNotConverged
 	exitUndecided
+	exitAimMissed
 )
 
 type options struct {
@@ -60,6 +69,7 @@ type options struct {
 	programs         []string
 	keep, hostile    bool
 	parent           string // folder of data and logs, "" for the machine's folder of temporary files
+	net              networkOptions
 }
 
 // Main runs "sim torture" with the arguments that follow these words and returns the exit code.
@@ -81,7 +91,7 @@ func parse(args []string) (options, error) {
 	fs := flag.NewFlagSet("sim torture", flag.ContinueOnError)
 	fs.IntVar(&o.servers, "servers", 3, "how many servers")
 	fs.IntVar(&o.clients, "clients", 8, "how many clients")
-	fs.DurationVar(&o.duration, "duration", time.Minute, "how long faults last")
+	fs.DurationVar(&o.duration, "duration", time.Minute, "how long faults last (with -network: 20s)")
 	fs.Uint64Var(&o.seed, "seed", uint64(time.Now().UnixNano())%1_000_000, "what clients and faults are drawn from; the machine's timing is not")
 	fs.StringVar(&o.html, "html", "",
 		"write a report to this file (with -program or after a failure: torture-<seed>.html if this is empty)")
@@ -95,10 +105,11 @@ func parse(args []string) (options, error) {
 		})
 	fs.BoolVar(&o.hostile, "hostile", false, "let a stranger attack all ports of the servers meanwhile")
 	fs.BoolVar(&o.keep, "keep", false, "keep data and logs of the servers even if all is well")
+	o.net.define(fs)
 	if err := arguments.Parse(fs, usage, args); err != nil {
 		return o, err
 	}
-	var bad []error
+	bad := o.settleNetwork(fs)
 	if o.servers < 1 || o.servers > maxServers {
 		bad = append(bad, fmt.Errorf("-servers must be 1 to %d", maxServers))
 	}
@@ -126,6 +137,9 @@ const (
 func (o options) args() []string {
 	out := []string{fmt.Sprintf("-servers=%d", o.servers), fmt.Sprintf("-clients=%d", o.clients), fmt.Sprintf("-duration=%v", o.duration),
 		fmt.Sprintf("-seed=%d", o.seed)}
+	if o.net.on {
+		out = append(o.net.args(), out[2:]...)
+	}
 	if o.html != "" {
 		out = append(out, "-html="+o.html)
 	}
@@ -146,6 +160,9 @@ func (o options) args() []string {
 
 // run gets programs and network ready and tortures.
 func (o options) run() (int, error) {
+	if o.net.on {
+		return o.runNetwork(os.Stdout)
+	}
 	// Servers end with the thread that started them (see server.start), so this thread must not end before.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -21,6 +21,7 @@ type watch struct {
 	open    map[string]lin.Span // what still lasts
 	spans   []lin.Span
 	leader  string // the server that last became leader
+	elected int    // how often a server became leader
 	crashes []string
 	crash   chan struct{} // closed with the first crash
 	strange []string      // answers that the API may not give
@@ -40,6 +41,7 @@ func (w *watch) role(server, kind, text string) {
 	defer w.mu.Unlock()
 	if kind == "leader" {
 		w.leader = server
+		w.elected++
 	} else if w.leader == server {
 		w.leader = ""
 	}
@@ -84,6 +86,13 @@ func (w *watch) leading() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.leader
+}
+
+// elections counts how often a server entered the leader state.
+func (w *watch) elections() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.elected
 }
 
 // crashed notes that a process did something that it must never do.

@@ -52,6 +52,7 @@ type workload struct {
 	strong  lin.History // without the default reads
 	tally   *tally
 	epochs  epochs
+	think   time.Duration // the longest pause between the operations of a client
 
 	mu     sync.Mutex
 	nextID int
@@ -108,7 +109,7 @@ func (c *client) run(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		think := maxThink
+		think := c.w.think
 		if c.do(c.draw()) == lin.Failed {
 			think = thinkAfterFailure
 		}
