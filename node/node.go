@@ -88,7 +88,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	n.now, n.wall = env.Clocks()
 	n.clock = clock.New(rng.Fork("clock"))
 	cfg.LAN.Swim.Refuse, cfg.WAN.Swim.Refuse = n.refuseFromLAN, n.refuseFromWAN
-	cfg.LAN.Swim.Keeper = hasToKnow
+	cfg.LAN.Swim.Keeper, cfg.LAN.Swim.Witnesses = hasToKnow, n.witnesses
 	if name := disk.cluster(); cfg.Server && name != "" {
 		// From its first word on, so that no other cluster takes it for a new server.
 		cfg.LAN.Swim.Tags = cfg.tagsIn(name)

@@ -638,10 +638,12 @@ func TestGoldenDigest(t *testing.T) {
 	w.run(10 * time.Second)
 	w.loss = 100 // streams go through: only the first is told of the new member
 	w.join(w.add(3, Config{}), w.peers[0])
-	w.run(3 * time.Second)
+	w.run(10 * time.Millisecond)
+	w.peers[0].queue.clear() // as if all its gossip was lost
+	w.peers[3].queue.clear()
 	w.loss = 0
 	b := traced(w)
-	w.run(1700 * time.Millisecond)
+	w.run(3500 * time.Millisecond)
 	require.True(t, w.agree(0)())
 	golden(t, "digest.txt", b.String())
 }

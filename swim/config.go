@@ -82,6 +82,9 @@ type Config struct {
 	Refuse func(*Update) error
 	// Keeper, if not nil, tells whether a member keeps records of the others. Leave waits for all keepers.
 	Keeper func(*Update) bool
+	// Witnesses, if not nil, names the members that may ask a silent member on behalf of Prove. Their word counts as that
+	// member's own, so the driver must trust them for a reason other than gossip.
+	Witnesses func() []string
 
 	// Coordinates: keep a network coordinate, from the round trips of probes.
 	Coordinates bool

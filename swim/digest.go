@@ -78,7 +78,7 @@ func (n *Node) newsCame() {
 // dueDigest returns the digest for the next ping, or none if it is not due.
 func (n *Node) dueDigest() (d Digest) {
 	switch {
-	case n.checks.due:
+	case n.checks.due || n.isolated(): // gossip of those that have datagrams misses an isolated member
 		n.checks.due = false
 	case n.checks.left > 0 && n.now >= n.checks.settled:
 		n.checks.left--

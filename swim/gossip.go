@@ -18,6 +18,9 @@ func (n *Node) emit(p Packet) {
 	n.stats.PacketsSent++
 	p.Clocks = n.clocks()
 	n.out.Packets = append(n.out.Packets, p)
+	if n.needsStream(p.Addr) {
+		n.copyToStream(p)
+	}
 }
 
 // sendStream sends a message over a connection, with tell if it is not nil.
@@ -38,6 +41,12 @@ func (n *Node) sendStream(to netip.AddrPort, m Message, tell *Update) {
 		p.Events = n.recentEvents()
 	}
 	n.out.Streams = append(n.out.Streams, p)
+}
+
+// sendLoaded is sendStream for a member that gets no datagrams: the message takes news along.
+func (n *Node) sendLoaded(to netip.AddrPort, m Message, tell *Update) {
+	n.sendStream(to, m, nil)
+	n.load(&n.out.Streams[len(n.out.Streams)-1], tell)
 }
 
 // load fills the rest of a packet with updates, user events and queries.

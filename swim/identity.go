@@ -96,14 +96,7 @@ func (n *Node) admits(m *Message) bool {
 }
 
 // claimOf is the claim about a member in a full state, nil if there is none.
-func (m *Message) claimOf(name string) *Update {
-	for _, u := range m.Members {
-		if u.Name == name {
-			return u
-		}
-	}
-	return nil
-}
+func (m *Message) claimOf(name string) *Update { return claimIn(m.Members, name) }
 
 // twinOf is the claim of the live member that has the same ID or the same name, nil if there is none.
 func (n *Node) twinOf(u *Update) *Update {

@@ -24,6 +24,7 @@ type network struct {
 	loss    uint64                         // of 100 datagrams
 	latency [2]time.Duration               // of datagrams and streams
 	cut     func(a, b *peer) bool          // no traffic from a to b
+	noUDP   func(a, b *peer) bool          // no datagrams from a to b
 	delay   func(a, b *peer) time.Duration // instead of latency, between running nodes
 	packets int
 	bytes   int
@@ -216,6 +217,9 @@ func (w *network) post(from *peer, q Packet, stream bool) {
 	}
 	delay := w.rng.Duration(w.latency[0], w.latency[1])
 	if !stream && w.rng.Chance(w.loss, 100) {
+		return
+	}
+	if p := w.byAddr[q.Addr]; p != nil && !stream && w.noUDP != nil && w.noUDP(from, p) {
 		return
 	}
 	if p := w.byAddr[q.Addr]; p != nil && w.delay != nil {

@@ -46,6 +46,7 @@ type Node struct {
 	locator   *locator
 	health    awareness
 	guards    guards
+	fallback  fallback
 	pingers   callers       // by datagrams
 	guardians callers       // over connections
 	hurried   time.Duration // when a round of gossip was brought forward last
@@ -235,15 +236,30 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 	if p.Conn == 0 {
 		n.lineAnswers(p.Addr)
 	}
+	m := &p.Message
+	if n.table.get(m.From) == nil && !bringsEvents(m) {
+		p.Events = nil // as in a datagram
+	}
 	n.hear(&p) // its events and its members are in one Output, the members first
 	n.learnAll(p.Updates)
-	m := &p.Message
 	switch m.Type {
 	case MsgPing:
 		n.guardians.note(m.From)
-		n.onPing(&p, n.sendStream)
+		send := n.sendStream
+		if m.Digest != (Digest{}) {
+			send = n.sendLoaded
+		}
+		n.onPing(&p, send)
+	case MsgPingReq:
+		n.onPingReq(&p)
 	case MsgAck:
 		n.onAck(&p, true)
+		n.compare(&p)
+	case MsgNack:
+		n.onNack(m)
+	case MsgAnswer:
+		n.onAnswer(m)
+	case MsgGossip:
 	case MsgPushPull:
 		n.onPushPull(&p)
 	case MsgPushPullReply:

@@ -23,6 +23,8 @@ type probe struct {
 	streamed bool // was also tried over a stream
 	refused  bool // over the stream: it is suspected already
 
+	datagramAck, streamAck bool // which acks came, also after the first
+
 	repeats   int           // pings that are still to be repeated
 	repeatSeq uint64        // of those, 0 if none; an ack may answer any of them, so it shows no distance
 	pause     time.Duration // between two of them
@@ -40,6 +42,21 @@ type relay struct {
 	expires time.Duration
 	nacked  bool
 	refuser netip.AddrPort // a connection to there was tried as well; zero: none was
+	over    asker          // the stream that the request came over; zero: it was a datagram
+	member  bool           // the origin is the address of a member
+	about   string         // the member whose correction the origin wants; empty: none
+}
+
+// report sends the origin of a relay an ack or a nack, the way that its request came.
+func (n *Node) report(r *relay, m Message, tell *Update) {
+	m.Seq, m.From = r.theirs, n.cfg.Name
+	if r.over == (asker{}) {
+		n.send(r.origin, m, tell)
+		return
+	}
+	defer func(a asker) { n.asker = a }(n.asker)
+	n.asker = r.over
+	n.sendStream(r.origin, m, tell)
 }
 
 // maxRelays bounds the probes for others under way.
@@ -76,6 +93,7 @@ func (n *Node) arm(timer int, lo, hi time.Duration) {
 // startProbe begins a protocol period: "Mi selects a random member [...] and a ping message is sent to it" (SWIM
 // section 3.1). It selects round-robin (section 4.3).
 func (n *Node) startProbe() {
+	n.countMiss()
 	m := n.table.next(n.rng)
 	if m == nil || n.leaving() {
 		return
@@ -118,7 +136,11 @@ func (n *Node) probeIndirectly() {
 	}
 	n.probe.helpers, n.probe.streamed = len(n.targets), true
 	n.stats.IndirectProbes += uint64(len(n.targets))
-	n.sendStream(m.claim.Addr, n.ping(m), n.buddyNotice(m))
+	ping := n.ping(m)
+	if n.probe.digest {
+		ping.Digest = n.ownDigest()
+	}
+	n.sendStream(m.claim.Addr, ping, n.buddyNotice(m))
 	n.planRepeats()
 	if n.probe.digest && n.cfg.has(Repeats) {
 		n.checks.left = newsChecks // where packets are lost, gossip misses more members, and so do digests
@@ -211,7 +233,7 @@ func (n *Node) relayRefusal(addr netip.AddrPort) {
 		if r := &n.relays[i]; r.refuser == addr && !r.nacked {
 			r.nacked = true
 			n.stats.NacksSent++
-			n.send(r.origin, Message{Type: MsgNack, Seq: r.theirs, From: n.cfg.Name, Refused: true}, nil)
+			n.report(r, Message{Type: MsgNack, Refused: true}, nil)
 		}
 	}
 	n.armRelays()
@@ -270,22 +292,31 @@ func (n *Node) onPingReq(p *Packet) {
 	}
 	n.stats.Relayed++
 	n.seq++
-	n.relays = append(n.relays, relay{
-		seq: n.seq, origin: p.Addr, theirs: m.Seq,
+	r := relay{
+		seq: n.seq, origin: p.Addr, theirs: m.Seq, over: n.asker,
 		nackAt: n.now + n.patience()*4/5, expires: n.now + n.cfg.ProbeTimeout, nacked: !n.cfg.has(Nacks),
-	})
+	}
+	origin, target := n.table.get(m.From), n.table.get(m.Target)
+	r.member = origin != nil && origin.claim.Addr == p.Addr
+	ping, tell := Message{Type: MsgPing, Seq: n.seq, Target: m.Target, From: n.cfg.Name}, n.buddyNotice(target)
+	if claim := m.claimOf(m.Target); claim != nil && claim.Validate() == nil { // this member is a witness
+		tell, r.about, r.nacked = claim, m.Target, true
+	}
+	// Streams go only to the address of a member: no stranger may learn which other ports are open.
+	known := target != nil && target.claim.Addr == m.Addr
+	if m.Refused && known && !target.isGone() {
+		r.refuser = m.Addr
+	}
+	n.relays = append(n.relays, r)
 	n.armRelays()
-	target := n.table.get(m.Target)
-	ping := Message{Type: MsgPing, Seq: n.seq, Target: m.Target, From: n.cfg.Name}
-	n.send(m.Addr, ping, n.buddyNotice(target))
-	// Only at the address of a member: no stranger may learn which other ports are open.
-	if m.Refused && target != nil && target.claim.Addr == m.Addr && !target.isGone() {
-		n.relays[len(n.relays)-1].refuser = m.Addr
-		if g := &n.guards; g.refuser == m.Addr && n.now < g.refusedAt+pressEvery {
-			n.relayRefusal(m.Addr) // the transport would not try again so soon
-		} else {
-			n.sendStream(m.Addr, ping, n.buddyNotice(target))
-		}
+	switch g := &n.guards; {
+	case r.refuser.IsValid() && g.refuser == m.Addr && n.now < g.refusedAt+pressEvery:
+		n.send(m.Addr, ping, tell)
+		n.relayRefusal(m.Addr) // the transport would not try again so soon
+	case r.refuser.IsValid() || known && r.over != (asker{}):
+		n.sendBoth(m.Addr, ping, tell)
+	default:
+		n.send(m.Addr, ping, tell)
 	}
 }
 
@@ -299,17 +330,15 @@ func (n *Node) patience() time.Duration {
 // onAck ends the probe under way, or passes the answer on to the member that asked for it.
 func (n *Node) onAck(p *Packet, stream bool) {
 	m := &p.Message
+	if own := &n.probe; own.asked(m.Seq) {
+		own.datagramAck, own.streamAck = own.datagramAck || !stream, own.streamAck || stream
+	}
 	if n.probe.active && n.probe.asked(m.Seq) {
 		n.probe.active = false
 		n.timers.Clear(timerIndirect)
 		n.timers.Clear(timerRepeat)
 		n.health.add(-1)
 		n.locate(m, stream)
-		if stream {
-			n.stats.FallbackAcks++
-			n.notice(Warn, n.probe.target.claim.Name, "%s answers over TCP but not over UDP; check firewalls and the network",
-				n.probe.target.claim.Name)
-		}
 		return
 	}
 	if n.rival.claim != nil && m.Seq == n.rival.seq {
@@ -329,7 +358,10 @@ func (n *Node) onAck(p *Packet, stream bool) {
 	r := n.relays[i]
 	n.relays = slices.Delete(n.relays, i, i+1)
 	n.armRelays()
-	n.send(r.origin, Message{Type: MsgAck, Seq: r.theirs, From: n.cfg.Name}, nil)
+	if stream && r.member && r.over == (asker{}) {
+		r.over.addr = r.origin // a datagram would tell the origin that the target gets datagrams
+	}
+	n.report(&r, Message{Type: MsgAck}, claimIn(p.Updates, r.about))
 }
 
 // onNack notes that a helper is well but got no answer from the target.
@@ -351,7 +383,7 @@ func (n *Node) expireRelays() {
 		if n.now >= r.nackAt && !r.nacked {
 			r.nacked = true
 			n.stats.NacksSent++
-			n.send(r.origin, Message{Type: MsgNack, Seq: r.theirs, From: n.cfg.Name}, nil)
+			n.report(&r, Message{Type: MsgNack}, nil)
 		}
 		if n.now < r.expires {
 			keep = append(keep, r)

@@ -73,16 +73,21 @@ func (n *Node) Prove(now time.Duration, name string) Proof {
 	return Unproven
 }
 
-// inquire asks a member, over a stream as well if press is set.
+// inquire asks a member. With press it does so over a stream as well, and from the second time on through witnesses.
 func (n *Node) inquire(q inquiry, m *member, press bool) {
+	again := q.until != 0
 	q.tries++
 	q.until = n.now + n.cfg.ProbeTimeout
 	n.inquiries = append(n.inquiries, q)
 	n.timers.Set(timerProof, n.inquiries[0].until)
 	ping := Message{Type: MsgPing, Seq: q.seq, Target: m.claim.Name, From: n.cfg.Name}
-	n.send(q.claim.Addr, ping, n.statement(m))
-	if press {
-		n.sendStream(q.claim.Addr, ping, n.statement(m))
+	if !press {
+		n.send(q.claim.Addr, ping, n.statement(m))
+		return
+	}
+	n.sendBoth(q.claim.Addr, ping, n.statement(m))
+	if again {
+		n.askWitnesses(&q, m)
 	}
 }
 
@@ -113,10 +118,8 @@ func (n *Node) proved(p *Packet) bool {
 // confirms tells whether a member's answer agrees with the present claim about it. By answering, the member refutes
 // that it is gone, unless it says so itself.
 func confirms(answer []*Update, believed *Update) bool {
-	for _, u := range answer {
-		if u.Name == believed.Name {
-			return sameStatement(u, believed) || u.State == StateLeft && believed.State == StateLeft
-		}
+	if u := claimIn(answer, believed.Name); u != nil {
+		return sameStatement(u, believed) || u.State == StateLeft && believed.State == StateLeft
 	}
 	return isLive(believed)
 }

@@ -91,6 +91,7 @@ type Message struct {
 	From   string         // sender's name
 	// MsgPushPull and its reply. In MsgPing, Join asks another node with the sender's ID or name which of them was first.
 	// In MsgAck, Join says that the sender is new; to a node of its name, it also has its own claim in Members.
+	// In MsgPingReq, Members has the claim that the target is to confirm or correct.
 	Join    bool
 	Members []*Update
 	// MsgAnswer: Target is the asker. With Addr, the receiver passes it on to there.

@@ -26,6 +26,8 @@ type Host struct {
 	Tags map[string]string
 	// Walled tells that a firewall rejects connections and datagrams from outside. Answers come in.
 	Walled bool
+	// NoUDP tells that a firewall drops all its datagrams, in both directions.
+	NoUDP bool
 
 	w        *World
 	index    int

@@ -166,7 +166,7 @@ func (w *World) retransmission() (d time.Duration) {
 func (w *World) arrived(i int32) {
 	m := &w.letters.all[i]
 	from, to := w.Hosts[m.from], w.hostAt(m.to)
-	cut := to != nil && (w.blocked(from, to) || m.stream && w.blocked(to, from))
+	cut := to != nil && (w.blocked(from, to) || m.stream && w.blocked(to, from) || !m.stream && (from.NoUDP || to.NoUDP))
 	walled := to != nil && !cut && w.walled(from, to, m)
 	here := to != nil && to.up() && !cut && !walled
 	if here && !m.ended {

@@ -14,8 +14,8 @@ import (
 // peace returns the tests of a healed pool, one after the other. From the first one on, no healthy member may be taken
 // for dead.
 func (t *Trial) peace() []func() {
-	return []func(){t.quiet, t.events, t.brokenLink, t.slowness, t.reunion, t.firewall, t.restart, t.failure,
-		t.lostRestart, t.slander, t.exodus, t.departure, t.forgetting}
+	return []func(){t.quiet, t.events, t.brokenLink, t.witnesses, t.withoutUDP, t.slowness, t.reunion, t.firewall,
+		t.restart, t.failure, t.lostRestart, t.slander, t.exodus, t.departure, t.forgetting}
 }
 
 // quiet waits until slow members have recovered. Then nothing else may happen: members probe in rounds, and send no

@@ -98,6 +98,7 @@ func newTrial(seed uint64, log func(format string, args ...any)) *Trial {
 	}
 	c := newChecks(o.Swim, o.Hosts)
 	t := &Trial{rng: rng, checks: c, bounds: own.Bounds{Swim: o.Swim, N: o.Hosts}, met: map[string]int{}}
+	o.Swim.Witnesses = t.seedNames
 	t.w = New(o, c, log)
 	c.w = t.w
 	t.seeds = t.w.Hosts[:min(3, o.Hosts)]
