@@ -259,6 +259,7 @@ func (n *Node) sendOn(c *call, target transport.Addr) {
 
 func (n *Node) sendRequest(to transport.Addr, req *wire.Request) {
 	e := transport.Envelope{To: to, Class: transport.RPC, Payload: wire.AppendRequest([]byte{rpcRequest}, req)}
+	e.Lane = requestLane(req, len(e.Payload))
 	if n.server != nil && n.forOtherDatacenter(req) { // a client agent sends it to a server of its own datacenter
 		e.Datacenter = req.Datacenter
 	}

@@ -265,7 +265,7 @@ func (s *server) send(m *raft.Message) {
 	if to == "" {
 		return // nobody knows where it is; gossip will tell
 	}
-	s.n.env.Send(transport.Envelope{To: to, Class: transport.Raft, Payload: wire.AppendRaft(nil, m)})
+	s.n.env.Send(transport.Envelope{To: to, Class: transport.Raft, Lane: raftLane(m), Payload: wire.AppendRaft(nil, m)})
 }
 
 func (s *server) onFetched(d *FetchDone) {

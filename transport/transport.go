@@ -42,6 +42,19 @@ const MaxDatagram = 1400
 // MaxStream is the largest payload of a stream envelope in bytes.
 const MaxStream = 16 << 20
 
+// Lane is one of the connections of a class to a peer. A message never waits behind those of another lane. It may
+// overtake them.
+type Lane uint8
+
+const (
+	// Ordinary is the default.
+	Ordinary Lane = iota
+	// Urgent is for small messages with a deadline, such as heartbeats.
+	Urgent
+	// Bulk is for large messages that would hold up the ordinary ones.
+	Bulk
+)
+
 // Envelope is a message under way.
 type Envelope struct {
 	From, To Addr
@@ -52,6 +65,8 @@ type Envelope struct {
 	Conn    uint64
 	Class   Class
 	Payload []byte
+	// Lane is the connection that a stream envelope takes, unless it is a response. It is not set on arrival.
+	Lane Lane
 	// Datacenter is that of To, if it is not the sender's own: with TLS, To has to prove that it is there.
 	Datacenter string
 	// Sender is what a peer has proven that opened the connection. It means nothing for messages that leave.
@@ -113,8 +128,8 @@ type Handler interface {
 // Transport sends envelopes. Send never blocks: it queues. If the peer's queue is full, it drops the envelope, counts
 // that, and for streams sends an Unreachable event. The payload belongs to the transport then.
 //
-// Delivery is not guaranteed. Messages of one class to one peer arrive in order, except where a new connection replaces
-// another.
+// Delivery is not guaranteed. Messages of one class and lane to one peer arrive in order, except where one connection
+// replaces another.
 type Transport interface {
 	Send(Envelope)
 	Close() error

@@ -1,0 +1,30 @@
+package node
+
+import (
+	"concord/raft"
+	"concord/transport"
+	"concord/wire"
+)
+
+// bulkRequest is the size in bytes above which a request would hold up others: a quarter of a second at 1 Mbit/s.
+const bulkRequest = 32 << 10
+
+// raftLane keeps heartbeats, votes, read indexes and responses from waiting behind entries and snapshots.
+func raftLane(m *raft.Message) transport.Lane {
+	if m.Urgent() {
+		return transport.Urgent
+	}
+	return transport.Ordinary
+}
+
+// requestLane keeps small requests from waiting behind large ones, and renewals also from waiting behind large
+// responses. Most agents need only the ordinary connection.
+func requestLane(req *wire.Request, size int) transport.Lane {
+	if _, renews := req.Procedure.(*wire.RenewSession); renews {
+		return transport.Urgent
+	}
+	if size > bulkRequest {
+		return transport.Bulk
+	}
+	return transport.Ordinary
+}
