@@ -63,6 +63,7 @@ type loop struct {
 	least, most time.Duration // of a pause
 	next        func()
 	over        bool
+	steady      bool // it keeps its pace when the others slow down
 }
 
 // newLoop takes the names of the loop's events in the trace, and of its stream of randomness. They are part of what a
@@ -75,11 +76,24 @@ func (l *loop) start() { l.later() }
 func (l *loop) stop()  { l.over = true }
 
 func (l *loop) later() {
-	l.w.after(l.rng.Duration(l.least, l.most), l.event, -1, func() {
+	pause := l.rng.Duration(l.least, l.most)
+	if !l.steady {
+		pause = l.w.paced(pause)
+	}
+	l.w.after(pause, l.event, -1, func() {
 		if !l.over {
 			l.next()
 		}
 	})
+}
+
+// paced stretches a client's pause. Clients wait for the end of a quiet phase. They also slow down some seconds after
+// the faults have ended, because load finds little in a sound cluster, and costs most of a run's time.
+func (w *Timeline) paced(pause time.Duration) time.Duration {
+	if w.healed > 0 && w.now > w.healed+3*second {
+		return 4 * pause
+	}
+	return pause + max(0, w.quietUntil-w.now)
 }
 
 // askAny sends a request to any agent. If that is down, it is certain that nothing happened.

@@ -33,6 +33,7 @@ func newBulkWriters(w *World) (all []actor) {
 	for id := range bulkWriterCount {
 		x := &bulkWriter{key: "bulk/" + strconv.Itoa(id), value: value}
 		x.loop = w.newLoop("bulk", x.key, 100*ms, second, x.next)
+		x.steady = w.Options.Liveness > 0
 		all = append(all, x)
 	}
 	return all

@@ -26,6 +26,9 @@ type changeReader struct {
 	rule  invariants.Copies
 	index uint64
 	copy  map[string]string // elements as JSON, by their names
+
+	noted     any // the list that noteState saw last
+	notedText string
 }
 
 // nameEnd follows a key or a node in the name of an element.
@@ -47,7 +50,7 @@ func changeReaders(w *World) (all []actor) {
 func (c *changeReader) start() { c.later(time.Second) }
 
 func (c *changeReader) later(most time.Duration) {
-	c.w.after(c.rng.Duration(0, most), "copier", -1, c.ask)
+	c.w.after(c.w.paced(c.rng.Duration(0, most)), "copier", -1, c.ask)
 }
 
 func (c *changeReader) ask() {
@@ -82,7 +85,7 @@ func (c *changeReader) learn(resp *wire.Response) {
 	}
 	maps.Copy(c.copy, elements(changes.Changed))
 	c.index = resp.Applied
-	c.w.checks.verify("copies", c.rule.Has(c.index, fmt.Sprint(c.copy)))
+	c.w.checks.verify("copies", c.rule.Has(c.index, listText(c.copy)))
 }
 
 // elements are those of a list, as JSON, by their names.
@@ -92,7 +95,8 @@ func elements(list any) map[string]string {
 		name := ""
 		switch e := all.Index(i).Interface().(type) {
 		case string:
-			name = e + nameEnd
+			out[e+nameEnd] = e
+			continue
 		case *catalog.DirEntry:
 			name = e.Key + nameEnd
 		case *catalog.Node:
@@ -120,9 +124,17 @@ func (c *changeReader) noteState(h *Host) {
 	}
 	answer, index, err := h.disk.machine.Read(c.query)
 	c.w.checks.verify("storage", err)
-	if err == nil {
-		c.rule.Was(index, fmt.Sprint(elements(answer.Value)))
+	if err != nil {
+		return
 	}
+	if !reflect.DeepEqual(answer.Value, c.noted) { // most entries change another list
+		c.noted, c.notedText = answer.Value, listText(elements(answer.Value))
+	}
+	c.rule.Was(index, c.notedText)
+}
+
+func listText(elements map[string]string) string {
+	return strings.Join(slices.Sorted(maps.Values(elements)), " ")
 }
 
 // missed compares the copy with the leader's state.

@@ -36,7 +36,7 @@ func (x *eventSender) next() {
 	if h := x.w.hosts[x.rng.IntN(len(x.w.hosts))]; h.state == hostUp {
 		x.fire(h)
 	}
-	x.w.after(x.rng.Duration(10*ms, 2*time.Second), "herald", -1, x.next)
+	x.w.after(x.w.paced(x.rng.Duration(10*ms, 2*time.Second)), "herald", -1, x.next)
 }
 
 // fire fires an event at a host and returns its ID.

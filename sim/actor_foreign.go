@@ -63,6 +63,7 @@ func foreignPools(w *World) []actor {
 	}
 	x := &foreignPool{ears: map[*Host]*ear{}}
 	x.loop = w.newLoop("serf", "serf", 100*ms, 400*ms, x.step)
+	x.steady = true
 	add := func(name, id, addr string, state foreignState, h *Host) {
 		m := swim.Member{Update: swim.Update{Name: name, ID: id, Addr: netip.MustParseAddrPort(addr)}}
 		x.agents = append(x.agents, &foreignAgent{member: m, host: h})

@@ -46,7 +46,7 @@ func (c *client) start() { c.pause(c.rng.Fork("start"), c.next) }
 func (c *client) stop()  { c.over = true }
 
 func (c *client) pause(r *prng.Rand, f func()) {
-	c.w.after(r.Duration(time.Millisecond, c.w.Options.Think), "client", -1, f)
+	c.w.after(c.w.paced(r.Duration(time.Millisecond, c.w.Options.Think)), "client", -1, f)
 }
 
 // next begins an operation. Each has its own stream of randomness, so that leaving one out does not change the others.

@@ -40,7 +40,9 @@ func impatientWriters(w *World) (all []actor) {
 
 func (x *impatientWriter) start() { x.later() }
 func (x *impatientWriter) stop()  { x.over = true }
-func (x *impatientWriter) later() { x.w.after(x.rng.Duration(10*ms, 500*ms), "hurried", -1, x.next) }
+func (x *impatientWriter) later() {
+	x.w.after(x.w.paced(x.rng.Duration(10*ms, 500*ms)), "hurried", -1, x.next)
+}
 
 func (x *impatientWriter) next() {
 	h := x.w.hosts[x.rng.IntN(len(x.w.hosts))]

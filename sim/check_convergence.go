@@ -14,6 +14,7 @@ import (
 
 // converge waits until a healed cluster comes to rest. It fails if that takes longer than Options.Settle.
 func (w *World) converge() {
+	w.healed = w.now
 	end := w.now + w.Options.Settle
 	for w.failure == nil {
 		stuck := w.wanStuck()
@@ -33,6 +34,7 @@ func (w *World) converge() {
 			w.fail("liveness", "not converged %v after the last fault: %s", w.Options.Settle, stuck)
 			return
 		}
+		w.logf("not converged: %s", stuck)
 		w.runUntil(w.now + 500*time.Millisecond)
 	}
 }

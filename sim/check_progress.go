@@ -16,7 +16,7 @@ const (
 	// maxElections bounds the leaders that are elected once the core has had maxLeaderless to find one.
 	maxElections = 1
 	// maxGap is how long an operation may keep failing at a host that has a path to the leader.
-	maxGap = 20 * second
+	maxGap = 15 * second
 	// maxUnhealthy is how long such a host may take until its serfHealth passes.
 	maxUnhealthy = 90 * second
 	// maxAmplification bounds the bytes that a follower is sent, in percent of the bytes written.
@@ -36,7 +36,7 @@ type progress struct {
 	leader    *Host
 	led       time.Duration           // when there last was one
 	elections uint64                  // until maxLeaderless had passed
-	unhealthy map[*Host]time.Duration // since when; a host that was seen passing is removed
+	unhealthy map[*Host]time.Duration // since when; a host that passes at the end is removed
 }
 
 // demandProgress runs for Options.Liveness, and then until each host has been healthy.
@@ -45,7 +45,12 @@ func (w *World) demandProgress(hosts []*Host) {
 	actors := newBulkWriters(w)
 	for _, h := range hosts {
 		p.unhealthy[h], h.replicated = w.now, 0
-		for _, x := range newProbes(h) {
+		probes := newProbes(h)
+		if w.Options.Quiet {
+			first := w.rng.Fork("probes/"+h.name).IntN(2*len(probes)) - len(probes) // more often than not, writes
+			probes = probes[max(0, first):][:1]
+		}
+		for _, x := range probes {
 			p.probes, actors = append(p.probes, x), append(actors, x)
 		}
 	}
@@ -116,8 +121,10 @@ func (p *progress) checkHealth() {
 		case !waits:
 		case !p.hasPath(h):
 			p.unhealthy[h] = w.now
-		case w.now >= p.began+w.Options.Liveness && w.health(h) == "passing":
-			delete(p.unhealthy, h)
+		case w.health(h) == "passing":
+			if p.unhealthy[h] = w.now; w.now >= p.began+w.Options.Liveness {
+				delete(p.unhealthy, h)
+			}
 		case w.now > since+maxUnhealthy:
 			w.fail("reachable is healthy", "serfHealth of %s is %q after %v with a path to the leader %s", h.name,
 				w.health(h), maxUnhealthy, p.leader.name)
@@ -163,6 +170,7 @@ func newProbes(h *Host) (all []*probe) {
 	add := func(what string, request func() *wire.Request, done func(*wire.Response)) {
 		x := &probe{host: h, what: what, request: request, done: done, succeeded: h.w.now}
 		x.loop = h.w.newLoop("probe", "probe/"+h.name+"/"+what, second, 2*second, x.next)
+		x.steady = true
 		all = append(all, x)
 	}
 	key, index := "probe/"+h.name, uint64(1)

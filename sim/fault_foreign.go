@@ -67,7 +67,7 @@ func (n *nemesis) switchAgent(r *prng.Rand) string {
 	if h == nil || h.state != hostUp || h.leaving {
 		return ""
 	}
-	leaves := r.Chance(1, 2)
+	leaves, epoch := r.Chance(1, 2), h.epoch
 	if n.w.checks.identity.Left(h.name); leaves {
 		h.leave()
 	} else {
@@ -82,6 +82,9 @@ func (n *nemesis) switchAgent(r *prng.Rand) string {
 	n.lasts(r, 10*second, 30*second, func() {
 		if over = true; leaves && a.state == foreignRuns {
 			x.set(a, foreignLeft)
+		}
+		if h.epoch == epoch { // the faults end while it is still leaving
+			h.crash("left")
 		}
 		h.restart()
 	})

@@ -19,6 +19,9 @@ func (w *World) keepLive() {
 	core := w.pickCore(r)
 	w.freezeFaults(r, core)
 	w.nemesis.repair()
+	if w.Options.Quiet {
+		w.quietUntil = w.now + w.Options.Liveness
+	}
 	for _, h := range w.hosts[w.Options.Servers:] {
 		if r.Chance(1, 3) && !w.Options.Network.NoUDP { // a restart would make it join all servers
 			h.crash("restarts")
@@ -76,12 +79,15 @@ func (w *World) freezeFaults(r *prng.Rand, core []*Host) {
 			w.conditions = append(w.conditions, func() { h.abandoned = false })
 		}
 	}
-	more := r.Uint64N(4) // of four
+	betweenServers, ofAgents := r.Uint64N(5), r.Uint64N(2)*r.Uint64N(5) // so many of four links are cut
 	for _, l := range w.nemesis.between(func(a, b int) bool { return a < b }) {
 		if needed[l] {
 			continue
 		}
-		cut := r.Chance(more, 4)
+		cut := r.Chance(ofAgents, 4)
+		if l.to-w.base < w.Options.Servers {
+			cut = r.Chance(betweenServers, 4)
+		}
 		for _, l := range []link{l, l.reverse()} {
 			if cut || w.net.blocked[l] > 0 {
 				w.logf("stays cut: %s to %s", w.hosts[l.from-w.base].name, w.hosts[l.to-w.base].name)

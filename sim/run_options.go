@@ -28,6 +28,9 @@ type Options struct {
 	Bulk int `json:"bulk,omitempty"`
 	// Liveness is how long a connected majority must make progress while the other faults stay; 0: no such phase.
 	Liveness time.Duration `json:"liveness_ns,omitempty"`
+	// Quiet leaves that phase to the checks of progress, and each host to one kind of operation. Otherwise one kind may
+	// clear the way for another.
+	Quiet bool `json:"quiet,omitempty"`
 	// Encrypted makes gossip encrypted, with keys that change, and adds a stranger without a key who attacks.
 	Encrypted bool `json:"encrypted,omitempty"`
 	// ACLs makes servers ask for permissions, which change all the time.

@@ -58,7 +58,9 @@ var conditions = [...]func(*Options, *prng.Rand){
 		o.RaftMultiplier, o.Network.Far = 1, r.Duration(95*ms, 120*ms)
 	},
 	4: func(o *Options, _ *prng.Rand) { o.Network.NoUDP = true },
-	5: func(o *Options, r *prng.Rand) { o.Network.LossPercent = 10 + r.Uint64N(11) },
+	5: func(o *Options, r *prng.Rand) {
+		o.Network.LossPercent, o.Liveness, o.Quiet = 15+r.Uint64N(6), 180*second, true
+	},
 }
 
 func liveness(seed uint64) Options {
@@ -72,6 +74,7 @@ func liveness(seed uint64) Options {
 	}
 	o.makeReal(r)
 	o.Duration, o.Liveness, o.Bulk = r.Duration(10*second, 30*second), 60*second, 0
+	o.Quiet = r.Fork("quiet").Chance(2, 3)
 	conditions[seed%uint64(len(conditions))](&o, r)
 	if o.Bulk > 0 {
 		o.ChunkBytes, o.FlushBytes, o.TrailingLogs = 64<<10, 1<<20, 100<<r.IntN(7)

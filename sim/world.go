@@ -48,6 +48,8 @@ type Timeline struct {
 	actors     []actor          // in all of them
 	byAddr     map[string]*Host // of every endpoint
 	net        *network
+	quietUntil time.Duration   // clients begin nothing before
+	healed     time.Duration   // when all faults ended; 0: not yet
 	twins      int             // made so far
 	operations map[string]bool // of Options.Operations
 	begun      []string        // operations

@@ -32,6 +32,7 @@ type stream struct {
 	round   int           // counts losses; flights of an earlier round are void
 	rto     time.Duration // 0: not stalled
 	stalled time.Duration // since when
+	resend  int           // until then only the bytes up to here are sent, again and again
 }
 
 type frame struct {
@@ -65,6 +66,9 @@ func (s *stream) pump() {
 func (s *stream) transmit() {
 	n, l, w := s.n, s.link(), s.n.w
 	size, left := s.written-s.sent, w.now
+	if s.rto > 0 {
+		size = s.resend - s.sent
+	}
 	if n.isThin(l) {
 		size = min(size, flightBytes)
 		left, s.queued = n.enqueue(l, size), true
@@ -129,7 +133,7 @@ func (s *stream) deliver(e transport.Envelope) {
 func (s *stream) stall(left time.Duration) {
 	w := s.n.w
 	if s.rto == 0 {
-		s.stalled, s.rto = left, minRTO+s.n.roundTrip(s.link())
+		s.stalled, s.resend, s.rto = left, s.sent, minRTO+s.n.roundTrip(s.link())
 		w.cover("a stream stalls")
 	} else {
 		s.rto *= 2
