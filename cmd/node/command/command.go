@@ -18,7 +18,6 @@ import (
 	"concord/cmd/node/client"
 	"concord/internal/typo"
 	"concord/internal/version"
-	"concord/transport/network"
 )
 
 // verb is a command: its name, its description, its flags, and its work.
@@ -71,10 +70,10 @@ func (e exit) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
 // runner is a verb as a cli.Command.
 type runner struct {
-	v       verb
-	ui      cli.UI
-	stdin   io.Reader
-	network network.Network
+	v      verb
+	ui     cli.UI
+	stdin  io.Reader
+	preset client.Options
 }
 
 func (r *runner) Synopsis() string { return r.v.synopsis }
@@ -89,12 +88,13 @@ func (r *runner) flagSet() (*flag.FlagSet, *finding, func(*call) error) {
 	fs := flag.NewFlagSet(r.v.name, flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
 	run := r.v.setup(fs)
-	f := finding{http: client.Options{Network: r.network}}
+	var f finding
 	switch {
 	case r.v.gossip:
 		f.rpc.flags(fs)
 	case !r.v.offline:
 		f.http.Flags(fs)
+		f.http.Network, f.http.Token = r.preset.Network, r.preset.Token
 	}
 	return fs, &f, run
 }
@@ -291,17 +291,17 @@ var allVerbs = [][]verb{
 }
 
 // Commands returns the commands by name.
-func Commands(ui cli.UI) cli.Commands { return CommandsOn(nil, ui) }
+func Commands(ui cli.UI) cli.Commands { return CommandsFor(client.Options{}, ui) }
 
-// CommandsOn is Commands for a host that reaches the HTTP API over a network; nil: that of the operating system.
-func CommandsOn(n network.Network, ui cli.UI) cli.Commands {
+// CommandsFor is Commands with a preset Network and Token, for tests that run several hosts in one process.
+func CommandsFor(preset client.Options, ui cli.UI) cli.Commands {
 	out := cli.Commands{}
 	for i := range groups {
 		out[groups[i].name] = &groups[i]
 	}
 	for _, vs := range allVerbs {
 		for _, v := range vs {
-			out[v.name] = &runner{v: v, ui: screen{ui}, stdin: os.Stdin, network: n}
+			out[v.name] = &runner{v: v, ui: screen{ui}, stdin: os.Stdin, preset: preset}
 		}
 	}
 	return out

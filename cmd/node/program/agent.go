@@ -137,15 +137,7 @@ func (c *agentCommand) enter(rt config.Runtime, args []string, signals <-chan os
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
 	done := make(chan error, 1)
-	go func() {
-		cfg := rt.Agent
-		cfg.Log = log
-		if rt.Introduce {
-			done <- daemon.Introduce(ctx, &cfg)
-			return
-		}
-		done <- daemon.Enter(ctx, &cfg, *rt.JoinSecret)
-	}()
+	go func() { done <- rt.Enter(ctx, log) }()
 	var err error
 	for waits := true; waits; {
 		select {
@@ -322,12 +314,8 @@ func readAgain(running config.Runtime, args []string, log hclog.Logger) (daemon.
 	for _, w := range warnings {
 		log.Warn("agent: " + w)
 	}
-	out := daemon.Reloaded{Services: again.Agent.Services, Checks: again.Agent.Checks,
-		Watches: again.Agent.Watches, LogLevel: again.Log.Level,
-		Meta: again.Agent.Node.Meta, Debug: again.Agent.Debug, TLS: again.Agent.TLS,
-		Tokens: again.Agent.ACL.Tokens, DNS: again.Agent.DNS, DiscardOutput: again.Agent.Node.Agent.DiscardOutput}
 	if keys := config.NeedRestart(running, again); len(keys) > 0 {
 		log.Warn("agent: some of what has changed in the configuration needs a restart", "settings", keys)
 	}
-	return out, nil
+	return again.Reloaded(), nil
 }

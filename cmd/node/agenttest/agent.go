@@ -1,0 +1,170 @@
+package agenttest
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/config"
+	"concord/daemon"
+	"concord/internal/logging"
+	"concord/sim/memnet"
+	"concord/transport/network"
+)
+
+// Agent is a host with an agent, which may be stopped and started again. Changes of Name, IP, DataDir and Config count
+// from the next start, and those of Config also from the next reload.
+type Agent struct {
+	Name    string
+	Host    *memnet.Host
+	IP      netip.Addr // bind_addr
+	DataDir string
+	// Config has pieces of HCL, as for the flag -hcl. Later ones win, and all else has the shipped defaults.
+	Config []string
+	// Token is sent with all requests and commands.
+	Token string
+	// HTTP makes requests from the agent's host.
+	HTTP *http.Client
+
+	w   *World
+	who string // in the log
+
+	mu      sync.Mutex
+	process *daemon.Agent // nil: it was never started
+	stop    func()
+	ended   chan struct{}
+}
+
+// NewAgent adds a host with an agent that is not started yet.
+func (w *World) NewAgent(name string, hcl ...string) *Agent {
+	a := &Agent{w: w, Name: name, IP: w.NewIP(), Config: hcl}
+	a.Host, a.who = w.Net.Host(a.IP), fmt.Sprintf("%s/%s", name, a.IP)
+	a.DataDir = filepath.Join(w.dir, a.IP.String())
+	a.HTTP = &http.Client{Transport: withToken{a, &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 8,
+		IdleConnTimeout: time.Minute, DialContext: network.Dialer{Network: a.Host}.DialContext}}}
+	w.agents = append(w.agents, a)
+	return a
+}
+
+func (a *Agent) load() (config.Runtime, error) {
+	args := []string{"-node", a.Name, "-bind", a.IP.String(), "-data-dir", a.DataDir}
+	for _, piece := range a.Config {
+		args = append(args, "-hcl", piece)
+	}
+	rt, _, err := config.Load(args)
+	rt.Agent.Network = a.Host
+	rt.Agent.Log = logging.New(rt.Log.Level, rt.Log.JSON, logWriter{&a.w.log, a.who})
+	return rt, err
+}
+
+// Start starts the agent. It does not wait for a cluster.
+func (a *Agent) Start() *Agent {
+	a.w.Helper()
+	require.NoError(a.w, a.TryStart(), a.Name)
+	return a
+}
+
+// entryTimeout bounds how long a new agent waits to be let into a closed cluster.
+const entryTimeout = 10 * time.Minute
+
+// TryStart is Start for an agent that may refuse to.
+func (a *Agent) TryStart() error {
+	if a.Running() {
+		return fmt.Errorf("%s is running already", a.Name)
+	}
+	rt, err := a.load()
+	if err == nil && (rt.Introduce || rt.JoinSecret != nil) {
+		ctx, cancel := context.WithTimeout(context.Background(), entryTimeout)
+		defer cancel()
+		if err = rt.Enter(ctx, rt.Agent.Log); err == nil {
+			rt, err = a.load()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	rt.Agent.Reload = func() (daemon.Reloaded, error) {
+		again, err := a.load()
+		return again.Reloaded(), err
+	}
+	p, err := daemon.Start(rt.Agent)
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.process, a.stop, a.ended = p, stop, ended
+	go func() {
+		defer close(ended)
+		select {
+		case <-p.Done():
+		case <-ctx.Done():
+		}
+		if err := p.Close(); err != nil {
+			rt.Agent.Log.Error("agent: failed to close", "error", err)
+		}
+	}()
+	return nil
+}
+
+// Running tells whether the agent was started, and has neither been stopped nor ended by itself.
+func (a *Agent) Running() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	select {
+	case <-a.ended:
+		return false
+	default:
+		return a.process != nil
+	}
+}
+
+// Process is the agent of the last start, for its ID or exit code.
+func (a *Agent) Process() *daemon.Agent {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.process
+}
+
+// Stop ends the agent without leaving the cluster. Its peers see their connections close.
+func (a *Agent) Stop() {
+	a.mu.Lock()
+	stop, ended := a.stop, a.ended
+	a.mu.Unlock()
+	if stop != nil {
+		stop()
+		<-ended
+	}
+}
+
+// Crash ends the agent without a packet, as a reboot does, so its peers keep half-open connections. New ones are
+// refused, unless the test cuts the host off. The disk loses nothing.
+func (a *Agent) Crash() {
+	defer a.w.Net.Cut(a.Host, nil)()
+	a.Stop()
+	a.Host.ForgetConnections()
+}
+
+// Restart stops the agent if it runs, and starts it.
+func (a *Agent) Restart() {
+	a.w.Helper()
+	a.Stop()
+	a.Start()
+}
+
+// Move gives the host another address, which may have been another host's. The agent binds to it at its next start.
+func (a *Agent) Move(to netip.Addr) {
+	a.IP = to
+	a.Host.SetAddrs(to)
+}
+
+// Log is what the agent has logged, in all its runs.
+func (a *Agent) Log() string { return a.w.log.of(a.who) }

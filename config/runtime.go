@@ -1,0 +1,27 @@
+package config
+
+import (
+	"context"
+
+	"github.com/hashicorp/go-hclog"
+
+	"concord/daemon"
+)
+
+// Enter lets the agent become a member of a closed cluster, or introduce itself to its servers. It is for a
+// configuration with JoinSecret or Introduce, which has to be loaded again afterwards.
+func (r Runtime) Enter(ctx context.Context, log hclog.Logger) error {
+	r.Agent.Log = log
+	if r.Introduce {
+		return daemon.Introduce(ctx, &r.Agent)
+	}
+	return daemon.Enter(ctx, &r.Agent, *r.JoinSecret)
+}
+
+// Reloaded is the part of the configuration that a running agent takes over.
+func (r Runtime) Reloaded() daemon.Reloaded {
+	a := &r.Agent
+	return daemon.Reloaded{Services: a.Services, Checks: a.Checks, Watches: a.Watches, LogLevel: r.Log.Level,
+		Meta: a.Node.Meta, Debug: a.Debug, TLS: a.TLS, Tokens: a.ACL.Tokens, DNS: a.DNS,
+		DiscardOutput: a.Node.Agent.DiscardOutput}
+}
