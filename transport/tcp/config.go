@@ -75,6 +75,9 @@ type Config struct {
 	// (RFC 5482, where the system has it). Without it, a connection would stay silent after a healed partition until the
 	// next retransmission, and the time between those has doubled all along.
 	AckTimeout time.Duration
+	// StallTimeout is how long a connection with unacknowledged data may be silent before another one is tried in its
+	// place (on Linux).
+	StallTimeout time.Duration
 	// HelloTimeout bounds how long a stranger may take to introduce itself, and then to say something.
 	HelloTimeout time.Duration
 	// FrameTimeout is how long the rest of a frame that has begun may take to arrive.
@@ -101,6 +104,7 @@ func (c Config) WithDefaults() Config {
 	def(&c.BackoffMax, 250*time.Millisecond)
 	def(&c.WriteTimeout, 10*time.Second)
 	def(&c.AckTimeout, 5*time.Second)
+	def(&c.StallTimeout, 500*time.Millisecond)
 	def(&c.HelloTimeout, 5*time.Second)
 	def(&c.FrameTimeout, 30*time.Second)
 	def(&c.IdleTimeout, 5*time.Minute)

@@ -27,6 +27,8 @@ type conn struct {
 	old, retired atomic.Bool
 	// gateway is the one that this side dialled, and name is what it asked for there; empty: it dialled the peer.
 	gateway, name string
+	used          chan struct{} // holds a token when the side that dialled has written
+	heavyUntil    atomic.Int64  // until when large frames are expected, since the start of the transport
 
 	// Only for connections that another side opened.
 	// introduced tells that frames may be written. asks tells that one has to ask for another connection.
@@ -135,7 +137,7 @@ func (t *Transport) goodbye(c *conn, within time.Duration) {
 
 // keep registers a connection that this side opened, or closes it because the transport is closed.
 func (t *Transport) keep(nc net.Conn) *conn {
-	c := &conn{Conn: nc, opened: t.now()}
+	c := &conn{Conn: nc, opened: t.now(), used: make(chan struct{}, 1)}
 	c.heard.Store(c.opened)
 	t.mu.Lock()
 	ok := !t.closed
@@ -202,11 +204,27 @@ func (t *Transport) tune(c net.Conn) {
 	if c, ok := c.(network.AckTimeouter); ok {
 		c.SetAckTimeout(t.cfg.AckTimeout)
 	}
+	if c, ok := c.(interface{ SetThinLinearTimeouts() }); ok { // it has no socket
+		c.SetThinLinearTimeouts()
+	}
 	if tcp, ok := c.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
-			setAckTimeout(raw, t.cfg.AckTimeout)
+			setOptions(raw, t.cfg.AckTimeout)
 		}
 	}
+}
+
+// progress returns how many segments a connection has received, and whether data that it sent is unacknowledged.
+func progress(c net.Conn) (segments uint64, unacked bool) {
+	switch c := c.(type) {
+	case interface{ Progress() (uint64, bool) }: // it has no socket
+		return c.Progress()
+	case *net.TCPConn:
+		if raw, err := c.SyscallConn(); err == nil {
+			return socketProgress(raw)
+		}
+	}
+	return 0, false
 }
 
 func ipOf(a net.Addr) netip.Addr {

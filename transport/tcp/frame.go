@@ -60,7 +60,7 @@ func writeFrames(c net.Conn, frames [][]byte, timeout time.Duration) error {
 }
 
 // stride is how much of a large frame a slow peer must accept within the timeout.
-const stride = 256 << 10
+const stride = 64 << 10
 
 func writeAll(c net.Conn, p []byte, timeout time.Duration) error {
 	for len(p) > 0 {
@@ -81,6 +81,7 @@ type patient struct {
 	idle, frame time.Duration
 	hold        func(bytes int) // counts the memory that a frame takes before it is complete
 	renew       func()          // the other side asks for another connection
+	heavy       func()          // a large frame or a part begins; may be nil
 	parts       bool            // answers may come in parts
 }
 
@@ -123,6 +124,9 @@ func readFrames(c *patient, buffer, limit int, idle func() bool, deliver func([]
 		if n == renewal {
 			c.renew()
 			continue
+		}
+		if n > heavyFrame && c.heavy != nil {
+			c.heavy()
 		}
 		if n&aPart != 0 && c.parts {
 			payload, err := large.read(r, n)

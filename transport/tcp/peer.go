@@ -27,12 +27,16 @@ type peer struct {
 	busy  bool  // it is being written to
 	wrote time.Time
 	probe bool // the connection broke: find out whether the peer is there
+	// stalled are connections that overtake has replaced, until the goroutine has stopped writing to them.
+	stalled []*conn
 
+	ping    atomic.Bool  // a ping is to be written
 	telling atomic.Int32 // events under way to the handler
 
 	// Only the goroutine uses these.
 	failures int
 	retryAt  time.Time
+	shareTo  time.Time // until then the lane takes the connection of another
 }
 
 func newPeer(t *Transport, k key) *peer { return &peer{t: t, key: k, queue: newQueue(&t.cfg)} }
@@ -89,6 +93,7 @@ func (p *peer) run() {
 		if len(frames) > 0 {
 			p.flush(c, frames)
 		}
+		p.tend(c)
 		p.end(len(frames) > 0)
 		p.queue.done(frames)
 		if timeout && p.retire() {
@@ -134,6 +139,9 @@ func (p *peer) flush(c *conn, frames [][]byte) {
 
 // open opens a connection for sending, unless that failed so recently that it is no use to try.
 func (p *peer) open(frames [][]byte) *conn {
+	if len(frames) > 0 && time.Now().Before(p.shareTo) && p.share(frames) {
+		return nil
+	}
 	if !dialable(p.key.addr) || time.Now().Before(p.retryAt) {
 		p.tell(transport.Unreachable, frames...)
 		return nil
@@ -157,18 +165,25 @@ func (p *peer) dial(frames [][]byte) *conn {
 	if errors.Is(err, errEnded) {
 		return nil
 	}
+	if err != nil && len(frames) > 0 && turnedAway(err) && p.share(frames) {
+		p.shareTo = time.Now().Add(shareFor)
+		return nil
+	}
 	if err != nil {
 		p.failed(err, frames)
 		return nil
 	}
 	p.failures, p.retryAt = 0, time.Time{}
-	p.use(c)
+	p.use(c, nil)
 	return c
 }
 
 // use lets a new connection take the place of the present one, if there is any.
-func (p *peer) use(c *conn) {
+func (p *peer) use(c, old *conn) {
 	p.mu.Lock()
+	if p.conn != nil && p.conn != old { // overtake was quicker
+		p.stalled = append(p.stalled, p.conn)
+	}
 	p.conn, p.wrote = c, time.Now()
 	p.mu.Unlock()
 	p.t.run(func() { p.read(c) })
@@ -237,21 +252,25 @@ func (p *peer) failed(err error, unsent [][]byte) {
 
 // read delivers what comes over the connection until it ends. If the end was not planned, it has the peer checked.
 func (p *peer) read(c *conn) {
+	ctx, stop := context.WithCancel(p.t.ctx)
+	defer stop()
+	p.t.run(func() { p.watchProgress(ctx, c) })
 	if c.gateway != "" {
-		ctx, stop := context.WithCancel(p.t.ctx)
-		defer stop()
 		p.t.run(func() { p.watch(ctx, c) })
 	}
 	err := p.t.read(c, p.key.addr, p.key.class, func() bool { return p.idle(c) })
 	p.t.drop(c)
 	meant := errors.Is(err, errIdle) || errors.Is(err, errGoodbye)
 	p.mu.Lock()
+	if slices.Contains(p.stalled, c) {
+		c.retired.Store(true)
+	}
 	if p.conn == c {
 		p.conn, p.probe = nil, !meant
 		p.queue.signal()
 	}
 	p.mu.Unlock()
-	if (meant || c.retired.Load()) && p.unanswered(c) {
+	if (meant || c.retired.Load()) && p.unanswered(c) || p.lostMessages(c, err) {
 		p.tell(transport.Unreachable)
 	}
 }
@@ -271,7 +290,9 @@ func (p *peer) idle(c *conn) bool {
 		p.mu.Unlock()
 		return false
 	}
-	p.conn = nil
+	if p.conn == c {
+		p.conn = nil
+	}
 	p.mu.Unlock()
 	p.t.goodbye(c, p.t.cfg.HelloTimeout)
 	return true
@@ -293,6 +314,7 @@ func (p *peer) retire() bool {
 // write writes frames to a connection, or closes it.
 func (t *Transport) write(c *conn, frames [][]byte) bool {
 	c.sent.Add(int64(len(frames)))
+	c.markUsed()
 	if err := writeFrames(c, frames, t.cfg.WriteTimeout); err != nil {
 		t.count.dropped.Add(uint64(len(frames)))
 		c.Close()

@@ -68,7 +68,7 @@ func (p *peer) replace(old *conn) *conn {
 		p.retryAt = time.Now().Add(p.t.cfg.BackoffMax)
 		return old
 	}
-	p.use(c)
+	p.use(c, old)
 	old.retired.Store(true)
 	p.t.finish(old, p.key.class)
 	return c

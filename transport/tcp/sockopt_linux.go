@@ -3,14 +3,31 @@ package tcp
 import (
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// tcpUserTimeout is TCP_USER_TIMEOUT of linux/tcp.h, which package syscall lacks.
-const tcpUserTimeout = 18
+// unsentBytes bounds what waits in a socket beyond the data in flight. Otherwise megabytes wait there: small responses
+// queue behind them, and on a slow link the writer sees no progress for longer than WriteTimeout.
+const unsentBytes = 128 << 10
 
-// setAckTimeout sets how long the system waits for an acknowledgement before it gives up a connection (RFC 5482).
-func setAckTimeout(raw syscall.RawConn, d time.Duration) {
+// setOptions tunes a socket. A kernel that lacks an option keeps its default.
+func setOptions(raw syscall.RawConn, ackTimeout time.Duration) {
 	raw.Control(func(fd uintptr) {
-		syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, int(d.Milliseconds()))
+		set := func(option, value int) { unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, option, value) }
+		set(unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds())) // RFC 5482
+		// With few segments in flight only a timeout finds a loss. The first six then do not double.
+		set(unix.TCP_THIN_LINEAR_TIMEOUTS, 1)
+		set(unix.TCP_NOTSENT_LOWAT, unsentBytes)
 	})
+}
+
+// socketProgress is progress for a socket. Kernels before 4.2 do not count segments.
+func socketProgress(raw syscall.RawConn) (segments uint64, unacked bool) {
+	raw.Control(func(fd uintptr) {
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			segments, unacked = uint64(info.Segs_in), info.Unacked > 0 && info.Segs_in > 0
+		}
+	})
+	return segments, unacked
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"concord/transport"
 )
@@ -25,7 +26,7 @@ func TestAckTimeout(t *testing.T) {
 			raw, err := c.Conn.(*net.TCPConn).SyscallConn()
 			require.NoError(t, err)
 			require.NoError(t, raw.Control(func(fd uintptr) {
-				ms, err := syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout)
+				ms, err := syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
 				require.NoError(t, err)
 				require.Equal(t, 1234, ms)
 			}))

@@ -1,6 +1,6 @@
 // Package tcp is the transport for streams: Raft, RPC and the large messages of gossip.
 //
-// Each class has a connection of its own, so that a heartbeat never waits behind a large answer. The sender of a
+// Each class and lane has a connection of its own, so a heartbeat never waits behind a large message. The sender of a
 // message opens the connection, to the address where it believes its peer to be. The other side only receives over it,
 // and answers requests. So a node cannot get messages for another one by claiming to be that one. After the
 // introduction (hello.go) come frames: a length of four bytes and a payload.
@@ -33,12 +33,14 @@ type Stats struct {
 	Malformed, Rejected uint64
 	// Dials are attempts to open a connection, Refused those that found no process listening.
 	Dials, Refused uint64
+	// Stalls are connections that were replaced because they made no progress.
+	Stalls uint64
 	// Inbound are the connections now open that others opened; Conns are all.
 	Inbound, Conns int
 }
 
 type counters struct {
-	sent, received, dropped, sentBytes, receivedBytes, malformed, rejected, dials, refused atomic.Uint64
+	sent, received, dropped, sentBytes, receivedBytes, malformed, rejected, dials, refused, stalls atomic.Uint64
 }
 
 // Transport is a transport.Transport over TCP.
@@ -62,6 +64,7 @@ type Transport struct {
 	inbound map[uint64]*conn
 	perIP   map[netip.Addr]map[*conn]bool // inbound
 	lastID  uint64
+	pinged  time.Time // when pingAll did so last
 	closed  bool
 }
 
@@ -69,6 +72,7 @@ type Transport struct {
 type key struct {
 	addr  transport.Addr
 	class transport.Class
+	lane  transport.Lane
 	dc    string // of the address, if it is another one
 }
 
@@ -142,7 +146,8 @@ func (t *Transport) Stats() Stats {
 	defer t.mu.Unlock()
 	return Stats{Sent: c.sent.Load(), Received: c.received.Load(), Dropped: c.dropped.Load(),
 		SentBytes: c.sentBytes.Load(), ReceivedBytes: c.receivedBytes.Load(), Malformed: c.malformed.Load(), Rejected: c.rejected.Load(),
-		Dials: c.dials.Load(), Refused: c.refused.Load(), Inbound: len(t.inbound), Conns: len(t.conns)}
+		Dials: c.dials.Load(), Refused: c.refused.Load(), Stalls: c.stalls.Load(),
+		Inbound: len(t.inbound), Conns: len(t.conns)}
 }
 
 // credentials are those in force now.
@@ -163,7 +168,7 @@ func (t *Transport) Send(e transport.Envelope) {
 		t.tooLarge(e)
 		return
 	}
-	for p := t.peer(key{e.To, e.Class, e.Datacenter}); p != nil && !p.push(e.Payload); {
+	for p := t.peer(t.keyOf(&e)); p != nil && !p.push(e.Payload); {
 		p = t.peer(p.key) // it was retired meanwhile
 	}
 }
@@ -320,7 +325,8 @@ func (t *Transport) serve(c *conn) {
 // read delivers the frames of a connection until it ends, and tells why it did.
 func (t *Transport) read(c *conn, from transport.Addr, class transport.Class, idle func() bool) error {
 	in := &patient{Conn: c, idle: t.cfg.IdleTimeout, frame: t.cfg.FrameTimeout, hold: func(n int) { t.hold(c, n) },
-		renew: func() { t.renewal(c) }, parts: c.parts && c.id == 0}
+		renew: func() { t.renewal(c) }, parts: c.parts && c.id == 0,
+		heavy: func() { c.heavyUntil.Store(t.now() + int64(heavyFor)) }}
 	if c.id != 0 {
 		in.idle = t.cfg.HelloTimeout // the side that connects speaks first
 	}
