@@ -51,8 +51,9 @@ var poolsOnly = []Mutant{
 		Old: "	if m == nil || m.claim.State == StateAlive || !n.cfg.has(Buddy) {\n", New: "	if m == nil || m.claim != nil {\n"},
 	{Name: "proof-needs-direct-link", What: "no witness is asked about a member that does not answer", File: "swim/proof.go",
 		Preset: Pools, Old: "	if again {\n", New: "	if again && !press {\n"},
-	{Name: "news-needs-udp", What: "gossip never falls back to streams", File: "swim/fallback.go", Preset: Pools,
-		Old: "	case p.streamAck:\n", New: "	case p.streamAck && p.datagramAck:\n"},
+	{Name: "news-needs-udp", What: "gossip and digests count only in datagrams", File: "swim/node.go", Preset: Pools,
+		Old: "	n.stats.StreamsReceived++\n",
+		New: "	if p.Message.Digest = (Digest{}); p.Message.Type == MsgGossip {\n		return\n	}\n"},
 	{Name: "same-incarnation-again", What: "a member restarts with its old incarnation", File: "swim/node.go", Preset: Pools,
 		Old: "	n.raise(n.cfg.Incarnation, StateAlive)\n", New: "	n.raise(0, StateAlive)\n	n.self.claim.Incarnation = max(1, cfg.Incarnation)\n"},
 }
