@@ -17,7 +17,7 @@ func (b *builder) addressKeys() []key {
 	p := &b.out.Agent
 	return []key{
 		{name: "bind_addr", to: &p.Bind, def: netip.MustParseAddr(when(b.dev, "127.0.0.1", "0.0.0.0")), flag: "bind",
-			shown: "BindAddr", help: "Address to listen on for gossip and server RPC."},
+			shown: "BindAddr", help: "Address to listen on for gossip and server RPC. Connections to other agents leave from it."},
 		{name: "advertise_addr", to: &p.Advertise, flag: "advertise", shown: "AdvertiseAddrLAN",
 			help: "Address that others are told."},
 		{name: "client_addr", to: &b.client, def: []netip.Addr{netip.MustParseAddr("127.0.0.1")}, flag: "client",

@@ -49,7 +49,8 @@ func Enter(ctx context.Context, cfg *Config, secret admission.Secret) error {
 	a := &Agent{cfg: *cfg, log: cfg.Log}
 	return admission.Enter(ctx, admission.Config{Folder: admission.In(cfg.DataDir), Secret: secret, Node: cfg.Node.Name,
 		Datacenter: cfg.Node.Datacenter, Domain: cfg.DNS.Domain, Server: cfg.Node.Server, Expect: expect,
-		Listen: net.JoinHostPort(cfg.BindLAN.String(), port), Advertise: cfg.Advertise, Log: cfg.Log, Network: cfg.Network,
+		Listen: net.JoinHostPort(cfg.BindLAN.String(), port), Advertise: cfg.Advertise, Log: cfg.Log,
+		Network: a.leavingFrom(cfg.BindLAN),
 		Join: func(ctx context.Context) (out []string, err error) {
 			for _, one := range cfg.LAN.Retry {
 				found, err := a.resolve(ctx, []string{one}, cfg.SerfPort)

@@ -54,7 +54,7 @@ func (s *sockets) close() error {
 func (a *Agent) network() network.Network { return network.Or(a.cfg.Network) }
 
 // dialer opens connections to other agents.
-func (a *Agent) dialer() network.Dialer { return network.Dialer{Network: a.cfg.Network} }
+func (a *Agent) dialer() network.Dialer { return network.Dialer{Network: a.leavingFrom(a.cfg.Bind)} }
 
 func (a *Agent) openSockets() error {
 	a.onClose(a.sockets.close)
@@ -69,7 +69,7 @@ func (a *Agent) openSockets() error {
 		return err
 	}
 	rpc := tcp.Config{Advertise: transport.Addr("node:" + a.id), Log: a.log, MaxConns: descriptors.Own().Server,
-		Network: a.cfg.Network, HelloTimeout: a.cfg.RPC.HandshakeTimeout, MaxConnsPerIP: a.cfg.RPC.ConnsPerClient,
+		Network: a.leavingFrom(a.cfg.Bind), HelloTimeout: a.cfg.RPC.HandshakeTimeout, MaxConnsPerIP: a.cfg.RPC.ConnsPerClient,
 		Credentials: func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs}
 	if a.enrolls() {
 		rpc.Guests = newEnroller(a).serve
@@ -117,7 +117,7 @@ func (a *Agent) openGossip(name string, bind netip.Addr, advertise netip.AddrPor
 		return portError(name, int(advertise.Port()), err)
 	}
 	a.sockets.add(u, packets)
-	cfg := tcp.Config{Network: a.cfg.Network, Listen: listen, Advertise: transport.Addr(advertise.String()),
+	cfg := tcp.Config{Network: a.leavingFrom(bind), Listen: listen, Advertise: transport.Addr(advertise.String()),
 		MaxConns: descriptors.Own().Gossip, Joiners: joiners, Log: a.log}
 	if packets == transport.Gossip && a.cfg.Node.Server {
 		a.sockets.lan, cfg.Foreign = u, a.foreign.gossipConn
