@@ -30,9 +30,10 @@ type network struct {
 	lossy map[int]uint64    // percent of the packets to a host that are lost
 	noUDP map[int]uint64    // number of firewalls that drop a host's datagrams
 
-	peers map[peerKey]*peer
-	conns map[uint64]*conn // by Envelope.Conn
-	open  []*conn
+	peers  map[peerKey]*peer
+	conns  map[uint64]*conn // by Envelope.Conn
+	open   []*conn
+	pinged map[int]time.Duration // when a host last probed all its connections
 }
 
 // connectedLives are those in which two hosts have a connection.
@@ -51,15 +52,19 @@ type flow struct {
 }
 
 // lane tells which messages between two hosts share a connection.
-type lane struct{ class transport.Class }
+type lane struct {
+	class transport.Class
+	lane  transport.Lane
+}
 
-func laneOf(e transport.Envelope) lane { return lane{e.Class} }
+func laneOf(e transport.Envelope) lane { return lane{e.Class, e.Lane} }
 
 func newNetwork(w *World) *network {
 	return &network{w: w, rng: w.rng.Fork("network"), blocked: map[link]int{}, last: map[flow]time.Duration{},
 		slow: map[link]time.Duration{}, reading: map[int]time.Duration{}, silent: map[link]int{}, filters: map[filter]int{}, resets: map[int]int{},
 		lines: map[flow]connectedLives{}, readsFrom: map[int]time.Duration{}, thin: map[int]*thinLink{},
-		lossy: map[int]uint64{}, noUDP: map[int]uint64{}, peers: map[peerKey]*peer{}, conns: map[uint64]*conn{}}
+		lossy: map[int]uint64{}, noUDP: map[int]uint64{}, peers: map[peerKey]*peer{}, conns: map[uint64]*conn{},
+		pinged: map[int]time.Duration{}}
 }
 
 func (n *network) latency() time.Duration {

@@ -19,7 +19,8 @@ const (
 	// synTimeout is when the kernel repeats the first packet of a connection.
 	synTimeout = second
 	// minBackoff is the pause after the first failed dial. It doubles with each.
-	minBackoff = 10 * ms
+	minBackoff   = 10 * ms
+	stallTimeout = 500 * ms
 )
 
 type peerKey struct {
@@ -42,11 +43,12 @@ type peer struct {
 
 // conn is a connection that was established.
 type conn struct {
-	id        uint64
-	peer      *peer
-	out, back stream        // from the dialler, and to it
-	heard     time.Duration // when the dialler last got a packet
-	forgotten bool          // by a NAT, which drops its packets
+	id         uint64
+	peer       *peer
+	out, back  stream        // from the dialler, and to it
+	heard      time.Duration // when the dialler last got a packet
+	unanswered int           // requests
+	forgotten  bool          // by a NAT, which drops its packets
 }
 
 // sendTCP queues an envelope as Transport.Send does.
@@ -71,6 +73,8 @@ func (p *peer) send(e transport.Envelope) {
 	case p.conn != nil:
 		if !p.conn.out.write(e) {
 			p.tell(transport.Unreachable, e)
+		} else if e.Class == transport.RPC {
+			p.conn.unanswered++
 		}
 	case p.dialling && len(p.waiting) < tcpConfig.QueueLen:
 		p.waiting = append(p.waiting, e)
@@ -78,7 +82,7 @@ func (p *peer) send(e transport.Envelope) {
 		p.tell(transport.Unreachable, e)
 	default:
 		p.waiting = append(p.waiting, e)
-		p.dial(p.n.w.now+tcpConfig.DialTimeout, false)
+		p.dial(false)
 	}
 }
 
@@ -94,10 +98,32 @@ func (p *peer) tell(what transport.EventType, unsent ...transport.Envelope) {
 // later calls f after a while, unless the dialler crashes before.
 func (p *peer) later(d time.Duration, f func()) { p.host.later(d, "dial", f) }
 
-// dial tries to connect until a deadline. broke tells that messages may have been lost with an earlier connection.
-func (p *peer) dial(deadline time.Duration, broke bool) {
-	n, to := p.n, p.n.w.byAddr[string(p.to)]
+// dial opens the connection for what waits. broke tells that messages may have been lost with an earlier one.
+func (p *peer) dial(broke bool) {
 	p.dialling = true
+	p.handshake(p.n.w.now+tcpConfig.DialTimeout, func(to *Host, failure transport.EventType) {
+		waiting := p.waiting
+		p.dialling, p.waiting = false, nil
+		if to == nil {
+			pause := min(minBackoff<<min(p.failures, 20), tcpConfig.BackoffMax)
+			p.failures++
+			p.retryAt = p.n.w.now + p.n.rng.Duration(pause/2, pause)
+			p.tell(failure, waiting...)
+			return
+		}
+		p.establish(to)
+		if broke {
+			p.tell(transport.Unreachable)
+		}
+		for _, e := range waiting {
+			p.send(e)
+		}
+	})
+}
+
+// handshake tries to connect until a deadline. done gets the host that accepted, or nil and the reason.
+func (p *peer) handshake(deadline time.Duration, done func(*Host, transport.EventType)) {
+	n, to := p.n, p.n.w.byAddr[string(p.to)]
 	var l link
 	if to != nil {
 		l = link{p.from, to.index}
@@ -105,54 +131,92 @@ func (p *peer) dial(deadline time.Duration, broke bool) {
 	switch {
 	case to == nil || to.state == hostPaused || !n.connected(l) || n.loses(l) || n.loses(l.reverse()):
 		if left := deadline - n.w.now; left <= synTimeout {
-			p.later(left, func() { p.failed(transport.Unreachable) })
+			p.later(left, func() { done(nil, transport.Unreachable) })
 		} else {
-			p.later(synTimeout, func() { p.dial(deadline, broke) })
+			p.later(synTimeout, func() { p.handshake(deadline, done) })
 		}
 	case to.state == hostDown || string(p.to) == to.outside:
-		p.later(n.roundTrip(l), func() { p.failed(transport.Refused) })
+		p.later(n.roundTrip(l), func() { done(nil, transport.Refused) })
 	default:
-		epoch := to.epoch
-		p.later(n.roundTrip(l)+n.roundTrip(l), func() { // the handshake, and the hello
-			if to.epoch != epoch || !mayTalk(p.host, to, p.lane.class) {
-				p.failed(transport.Unreachable)
+		epoch, took := to.epoch, n.roundTrip(l)+n.roundTrip(l) // the second one is the hello's
+		for rto := minRTO; took < tcpConfig.HelloTimeout && (n.loses(l) || n.loses(l.reverse())); rto *= 2 {
+			took += rto
+		}
+		p.later(min(took, tcpConfig.HelloTimeout), func() {
+			if to.epoch != epoch || took >= tcpConfig.HelloTimeout || !mayTalk(p.host, to, p.lane.class) {
+				done(nil, transport.Unreachable)
 				return
 			}
-			p.established(to, broke)
+			done(to, 0)
 		})
 	}
 }
 
-func (p *peer) failed(what transport.EventType) {
-	pause := min(minBackoff<<min(p.failures, 20), tcpConfig.BackoffMax)
-	p.failures++
-	p.retryAt = p.n.w.now + p.n.rng.Duration(pause/2, pause)
-	p.tell(what, p.waiting...)
-	p.dialling, p.waiting = false, nil
-}
-
-func (p *peer) established(to *Host, broke bool) {
+// establish makes a new connection the one that the peer writes to.
+func (p *peer) establish(to *Host) {
 	n := p.n
 	c := &conn{id: uint64(len(n.conns) + 1), peer: p, heard: n.w.now}
 	c.out = stream{n: n, conn: c, from: p.host, to: to, other: &c.back}
 	c.back = stream{n: n, conn: c, from: to, to: p.host, other: &c.out}
 	n.conns[c.id], n.open = c, append(n.open, c)
-	waiting := p.waiting
-	p.conn, p.dialling, p.waiting, p.failures = c, false, nil, 0
-	if broke {
-		p.tell(transport.Unreachable)
-	}
-	for _, e := range waiting {
-		p.send(e)
-	}
+	p.conn, p.failures = c, 0
 	c.keepAlive(false)
 }
 
-// lost dials again after a connection has ended, to find out whether the other process is there.
-func (p *peer) lost() {
-	p.conn = nil
-	if p.host.epoch == p.epoch {
-		p.dial(p.n.w.now+tcpConfig.DialTimeout, true)
+// broke is the dialler's reaction to the end of a connection. It dials again to find out whether the peer is there.
+func (c *conn) broke() {
+	switch p := c.peer; {
+	case p.host.epoch != p.epoch:
+	case p.conn == c:
+		p.conn = nil
+		p.dial(true)
+	case c.unanswered > 0 || p.lane.class != transport.RPC && p.lane.lane != transport.Urgent:
+		p.tell(transport.Unreachable)
+	}
+}
+
+// overtake replaces a stalled connection if it stays silent during the handshake of a new one. The old one stays open,
+// so its messages may arrive after newer ones.
+func (c *conn) overtake() {
+	p, n, heard := c.peer, c.peer.n, c.heard
+	stalled := func() bool { return p.conn == c && c.out.rto > 0 && c.heard == heard }
+	due := max(heard, c.out.stalled) + n.rng.Duration(stallTimeout, stallTimeout*3/2)
+	p.later(max(due-n.w.now, stallTimeout/2), func() {
+		if !stalled() {
+			return
+		}
+		p.handshake(n.w.now+tcpConfig.DialTimeout, func(to *Host, _ transport.EventType) {
+			switch {
+			case !stalled():
+			case to == nil:
+				c.overtake()
+			default:
+				n.w.cover("a stalled connection replaced")
+				p.establish(to)
+				n.pingAll(p.host)
+			}
+		})
+	})
+}
+
+// pingAll writes to each connection that a host opened, so that all that are stalled are found at once.
+func (n *network) pingAll(h *Host) {
+	if n.w.now < n.pinged[h.index]+tcpConfig.AckTimeout/2 {
+		return
+	}
+	n.pinged[h.index] = n.w.now
+	for _, s := range n.endsAt(h) {
+		if s == &s.conn.out {
+			s.written += frameOverhead
+			s.pump()
+		}
+	}
+}
+
+// finish closes a replaced connection that has nothing left to carry.
+func (c *conn) finish() {
+	if c.peer.conn != c && c.unanswered <= 0 && c.out.arrived == c.out.written {
+		c.out.closed, c.back.closed = true, true
 	}
 }
 

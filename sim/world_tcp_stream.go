@@ -9,6 +9,9 @@ import (
 const (
 	// minRTO is the least retransmission timeout, as in Linux.
 	minRTO = 200 * ms
+	// A stream with fewer than thinStream bytes under way retries linearRetries times before its timeout doubles
+	// (TCP_THIN_LINEAR_TIMEOUTS, which transport/tcp sets).
+	thinStream, linearRetries = 4 * transport.MaxDatagram, 6
 	// flightBytes is how much of one stream waits at a bottleneck. So streams share a thin link in turns.
 	flightBytes = 16 << 10
 	// frameOverhead stands for the headers of a message and of its packets.
@@ -32,7 +35,8 @@ type stream struct {
 	round   int           // counts losses; flights of an earlier round are void
 	rto     time.Duration // 0: not stalled
 	stalled time.Duration // since when
-	resend  int           // until then only the bytes up to here are sent, again and again
+	retries int
+	resend  int // until then only the bytes up to here are sent, again and again
 }
 
 type frame struct {
@@ -112,6 +116,7 @@ func (s *stream) arrive(end int, left time.Duration) {
 		return
 	}
 	s.conn.heard, s.rto = n.w.now, 0
+	s.conn.finish()
 	s.pump()
 }
 
@@ -122,6 +127,7 @@ func (s *stream) deliver(e transport.Envelope) {
 		return
 	}
 	e.Conn = 0
+	s.conn.unanswered--
 	if wait := max(0, s.n.readsFrom[s.to.index]-s.n.w.now) + s.n.readingTime(s.to, e); wait > 0 {
 		s.to.later(wait, "stream", func() { s.to.deliver(s.from, e) })
 		return
@@ -135,7 +141,10 @@ func (s *stream) stall(left time.Duration) {
 	if s.rto == 0 {
 		s.stalled, s.resend, s.rto = left, s.sent, minRTO+s.n.roundTrip(s.link())
 		w.cover("a stream stalls")
-	} else {
+		if s.retries = 0; s == &s.conn.out {
+			s.conn.overtake()
+		}
+	} else if s.retries++; s.retries >= linearRetries || s.resend-s.arrived >= thinStream {
 		s.rto *= 2
 	}
 	s.round++
@@ -160,7 +169,7 @@ func (s *stream) close() {
 	}
 	s.closed = true
 	if s == &s.conn.out {
-		s.conn.peer.lost()
+		s.conn.broke()
 	}
 }
 
