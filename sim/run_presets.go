@@ -101,6 +101,12 @@ func Swarm(seed uint64) Options {
 	if wr := r.Fork("remote"); wr.Chance(1, 10) {
 		o.drawRemote(wr)
 	}
+	switch nr := r.Fork("network"); nr.IntN(8) {
+	case 0, 1:
+		o.makeReal(nr)
+	case 2:
+		o.useTCP(nr)
+	}
 	return o
 }
 

@@ -5,13 +5,19 @@ import (
 	"concord/node"
 )
 
-// makeReal gives a run the shipped timing, TCP and its faults. Elections take longer, so the schedule is stretched.
+// makeReal gives a run the shipped timing and TCP. Elections take longer, so the schedule is stretched.
 func (o *Options) makeReal(r *prng.Rand) {
-	o.RaftMultiplier, o.Network.TCP = node.DefaultRaftMultiplier, true
-	o.Duration, o.Think, o.Settle = 3*o.Duration, 3*o.Think, max(o.Settle, 180*second)
+	o.RaftMultiplier = node.DefaultRaftMultiplier
+	o.Duration, o.Think = 2*o.Duration, 3*o.Think
 	for kind := range o.Faults.Every {
-		o.Faults.Every[kind] *= 4
+		o.Faults.Every[kind] *= 3
 	}
+	o.useTCP(r)
+}
+
+// useTCP gives a run the model of TCP, about half of its faults, and perhaps large values.
+func (o *Options) useTCP(r *prng.Rand) {
+	o.Network.TCP, o.Settle = true, max(o.Settle, 180*second)
 	for _, k := range pathFaultKinds {
 		if kr := r.Fork(k.name); kr.Chance(1, 2) {
 			o.Faults.Every[k.name] = kr.Duration(k.lo, k.hi)
@@ -35,7 +41,7 @@ func realistic(seed uint64) Options {
 		o.drawRemote(wr)
 	}
 	o.makeReal(r)
-	o.Duration += r.Duration(0, 45*second) // for partitions that outlast all timeouts
+	o.Duration += r.Duration(0, 60*second) // for partitions that outlast all timeouts
 	o.Network.NoUDP = r.Chance(1, 10)
 	if r.Chance(1, 5) {
 		o.Network.Far = r.Duration(10*ms, 80*ms)
