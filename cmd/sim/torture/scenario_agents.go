@@ -92,7 +92,8 @@ func sessions(l *lab) {
 	c, used, leader := l.clients[0], l.followerInUse(), l.leader()
 	var ids []string
 	var holders []func(context.Context)
-	for _, ttl := range []time.Duration{10 * time.Second, 15 * time.Second} {
+	var slowest [2]time.Duration
+	for i, ttl := range []time.Duration{10 * time.Second, 15 * time.Second} {
 		var session struct{ ID string }
 		created := c.must("PUT", "/v1/session/create", encode(map[string]string{"TTL": ttl.String()}))
 		l.must(json.Unmarshal([]byte(created.body), &session))
@@ -100,18 +101,23 @@ func sessions(l *lab) {
 		// As Consul's Go client does: a renewal after half the TTL, and a second after an error.
 		holders = append(holders, func(ctx context.Context) {
 			for pause := ttl / 2; sleep.For(ctx, pause); {
-				if pause = ttl / 2; c.call("PUT", "/v1/session/renew/"+session.ID, "", time.Minute).seconds() == never {
+				begin := time.Now()
+				renewal := c.call("PUT", "/v1/session/renew/"+session.ID, "", 30*time.Second)
+				if pause = ttl / 2; renewal.status != http.StatusOK {
 					pause = time.Second
 				}
+				slowest[i] = max(slowest[i], time.Since(begin))
 			}
 		})
 	}
-	l.meanwhile(holders...)
+	stop := l.meanwhile(holders...)
 	l.sleep(time.Second)
 	l.cut([]*agent{used}, []*agent{leader})
 	l.sleep(35 * time.Second) // a session may last twice its TTL
 	alive := func(id string) bool { return leader.must("GET", "/v1/session/info/"+id, "").body != "[]" }
 	l.record(count("sessions lost, of 2", 0), float64(len(slices.DeleteFunc(ids, alive))))
+	stop()
+	l.record(seconds("the slowest renewal", 5), max(slowest[0], slowest[1]).Seconds())
 }
 
 func lateWrite(l *lab) {

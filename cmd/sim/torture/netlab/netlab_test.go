@@ -6,10 +6,12 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/need"
@@ -158,16 +160,29 @@ func TestProcessesRunInsideAndEndWithTheNetwork(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrClosed)
 }
 
-// The router must be faster than what it measures.
+// The router must be faster than what it measures. With delay, TCP's slow start and windows limit each connection.
 func BenchmarkTransfer(b *testing.B) {
+	const size = 50 << 20
 	for _, roundTrip := range []time.Duration{0, 100 * time.Millisecond} {
-		b.Run(roundTrip.String(), func(b *testing.B) {
-			_, from, to := pair(b)
-			to.SetDelay(roundTrip / 2)
-			b.SetBytes(50 << 20)
-			for b.Loop() {
-				require.NotEmpty(b, call(dial(b, from), 50<<20, never))
-			}
-		})
+		for _, connections := range []int{1, 8} {
+			b.Run(fmt.Sprintf("%v/connections=%d", roundTrip, connections), func(b *testing.B) {
+				_, from, to := pair(b)
+				to.SetDelay(roundTrip / 2)
+				b.SetBytes(size)
+				for b.Loop() {
+					b.StopTimer()
+					conns := make([]net.Conn, connections)
+					for i := range conns {
+						conns[i] = dial(b, from)
+					}
+					b.StartTimer()
+					var wg sync.WaitGroup
+					for _, conn := range conns {
+						wg.Go(func() { assert.NotEmpty(b, call(conn, size/connections, never)) })
+					}
+					wg.Wait()
+				}
+			})
+		}
 	}
 }
