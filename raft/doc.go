@@ -52,6 +52,7 @@
 //
 // Entries replace those on the disk from the first one's index on. After a failed write the server must stop. The
 // network may lose, repeat and reorder messages, but must not change them. Package concord/wire/raftwire encodes them.
+// On slow links, give those that are [Message.Urgent] a connection of their own.
 //
 // This loop waits for its disk. A faster one gives steps 2 and 3 to another goroutine, which syncs all waiting Readys
 // at once. Meanwhile the node goes on sending heartbeats.

@@ -2,8 +2,9 @@ package raft
 
 import "time"
 
-// minWindow is how many bytes may be in flight to a follower whose link is unknown: two seconds at 1 Mbit/s.
-const minWindow = 256 << 10
+// minWindow is how many bytes may be in flight to a follower whose link is unknown: half a second at 1 Mbit/s.
+// All followers may share that link.
+const minWindow = 64 << 10
 
 // flow bounds the bytes in flight to one follower by what it has acknowledged lately. So the window doubles with each
 // round trip until the link is full, and then holds about half an election timeout of the link's bandwidth.

@@ -41,6 +41,7 @@ type follower struct {
 	clock       time.Duration // its own time when it answered last
 	lastNews    time.Duration // when Match last rose, sending began again after a pause, or it was probed
 	matchedAt   time.Duration // when Match last rose
+	rewoundAt   time.Duration // when a rejection last set Next back
 	sentCommit  uint64        // the last commit index sent to it, as far as its log reaches
 
 	// known is the last entry that was sent or read for it, and probed the one before the last probe. The cache may no
@@ -83,7 +84,7 @@ func (n *Node) memberships() {
 			if n.cfg.FaultPoints.Fire("raft/guess-too-low") {
 				next = max(n.log.first, n.log.committed-min(n.log.committed, 5))
 			}
-			f = &follower{Progress: progress.New(next, n.cfg.MaxInflight), id: s.ID, lastContact: n.now, ackedAt: longAgo, lastNews: n.now, matchedAt: n.now}
+			f = &follower{Progress: progress.New(next, n.cfg.MaxInflight), id: s.ID, lastContact: n.now, ackedAt: longAgo, rewoundAt: longAgo, lastNews: n.now, matchedAt: n.now}
 		}
 		f.voter = s.Suffrage == Voter
 		l.followers = append(l.followers, f)

@@ -129,6 +129,22 @@ func TestBrokenConnectionResendsOnlyWhatItLost(t *testing.T) {
 	})
 }
 
+// All messages behind a lost one are rejected. Only the first of those rejections is news.
+func TestOneGapCausesOneResend(t *testing.T) {
+	t.Parallel()
+	eachSource(t, link{bandwidth: 10 * mbit, delay: 10 * time.Millisecond}, 20*mB, func(t *testing.T, p *pair) {
+		p.until(func() bool { return p.sent > 5*mB })
+		p.drop = func(m *raft.Message) bool {
+			if len(m.Entries) > 0 || len(m.Chunk) > 0 {
+				p.drop = nil
+			}
+			return p.drop == nil
+		}
+		p.catchUp()
+		require.Less(t, p.sent, 23*mB, "one window is sent again")
+	})
+}
+
 // Each chunk takes longer than SnapshotTimeout, on the link or at the disk, and the leader goes on writing.
 func TestSlowSnapshotIsSentOnce(t *testing.T) {
 	t.Parallel()

@@ -138,7 +138,7 @@ func (n *Node) probeIfStalled(f *follower, m *Message) {
 	n.sendAsLeader(Message{Type: MsgAppend, To: f.id, PrevIndex: prev, PrevTerm: term, LastIndex: prev, Commit: n.log.committed})
 }
 
-// suspend sends f no entries until a probe has shown which it has. The response to the next heartbeat causes that probe.
+// suspend sends f no entries until a probe has shown which it has. The response to the next heartbeat causes it.
 func (n *Node) suspend(f *follower) {
 	f.Suspend()
 	f.lastNews = n.now - n.cfg.HeartbeatInterval
@@ -161,8 +161,9 @@ func (n *Node) onAppendReply(m *Message) {
 	n.heard(f, m)
 	if m.Reject {
 		index, _ := n.log.lastNotAfter(m.HintIndex, m.HintTerm)
-		if f.Rejected(m.PrevIndex, index+1) {
-			n.lead.due = true
+		// Each message behind a gap is rejected. Those from before the resend show the same gap.
+		if m.SentAt >= f.rewoundAt && f.Rejected(m.PrevIndex, index+1) {
+			n.lead.due, f.rewoundAt = true, n.now
 		}
 		return
 	}
