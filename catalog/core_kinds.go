@@ -65,6 +65,8 @@ var commands = numbered("command", []Command{
 	47:         nil, // sinceConsul2: Token.Name, the entry rate-limit, and auth methods with assertions
 
 	48: new(SetVirtualRanges),
+
+	SinceWriteIDs: nil,
 }, typeOf)
 
 const (
@@ -74,6 +76,9 @@ const (
 	sincePorts         = 46
 	sinceConsul2       = 47
 )
+
+// SinceWriteIDs is known to the servers that keep the receipts of writes. No entry needs it: others skip a write's ID.
+const SinceWriteIDs = 49
 
 // needsSince ends a command whose content, and not a field, needs a number.
 func needsSince(c *field.Coder, number uint8, needs bool) {

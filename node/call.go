@@ -16,36 +16,51 @@ type call struct {
 	origin   Origin
 	done     func(*wire.Response) // of a request that this node makes for itself
 	req      *wire.Request
-	begun    time.Duration
-	until    time.Duration // when another node's call comes too late; 0: never
+	write    wire.Write    // in place of that of req
+	arrived  time.Duration // by elapsed
+	until    time.Duration // when a relayed write comes too late, by elapsed; 0: never
 	deadline time.Duration
 	hold     time.Duration // how long it may wait for a leader
 	blocked  time.Duration // until when a blocking read waits for a change
 	term     uint64        // in which this server decided it as the leader; 0: it did not
+	onBehalf *call         // the write that such a command completes, or nil
+	repeats  []*call       // attempts of the same write, which wait for this one
 
-	sentAs uint64 // the number under which it was sent on to target, or 0
-	target transport.Addr
-	sent   time.Duration // when
-	timer  *tick.Item[*call]
-	tries  int           // at servers of another datacenter
-	sure   time.Duration // when it is clear that its client is still there; 0: it is
-	doubt  doubt
-	trail  *trail
+	sentAs   uint64 // the number under which it was sent on to target, or 0
+	target   transport.Addr
+	sent     time.Duration // when
+	overdue  time.Duration // when the response is; 0: never
+	bytes    int           // of the command, which may be on their way
+	timer    *tick.Item[*call]
+	tries    int           // at servers of another datacenter
+	silences int           // how many targets gave no response
+	sure     time.Duration // when it is clear that its client is still there; 0: it is
+	doubt    string        // why an earlier attempt may have been applied; empty: none was
+	parkedIn string        // wire.Response.Parked
+	trail    *trail
 
-	wasLate   bool // a target has said so
-	atHome    bool // this server found that its command belongs in this datacenter
-	toPrimary bool // or that it belongs in the primary
+	relayed    bool // its client asked another agent
+	abandoned  bool // its client no longer waits
+	running    bool // see dedup
+	short      bool // the next attempt may leave out a long command
+	wasLate    bool // a target has said so
+	leaderless bool // a target had no leader
+	atHome     bool // this server found that its command belongs in this datacenter
+	toPrimary  bool // or that it belongs in the primary
 }
 
 // calls are the requests that wait for another node, or for a leader.
 type calls struct {
-	last  uint64
-	sent  map[uint64]*call
-	held  []*call
-	retry time.Duration // when to try the held ones again, whatever happens
-	doubt time.Duration // when to ask for calls without an answer
-	queue tick.Queue[*call]
-	local map[uint64]*call // those of callers on this machine, by token
+	last    uint64
+	ids     *prng.Rand // draws those of writes
+	sent    map[uint64]*call
+	bytes   int // of their commands
+	held    []*call
+	retry   time.Duration // when to try the held ones again, whatever happens
+	overdue time.Duration // when to look for calls without a response
+	queue   tick.Queue[*call]
+	local   map[uint64]*call // those of callers on this machine, by token
+	parking parking
 }
 
 // retryInterval is the pause before a request is tried again that came to a server that does not lead.
@@ -72,15 +87,20 @@ func hopsLeft(req *wire.Request) bool {
 // newCalls begins to number requests at a random place. So an answer to an earlier life of this node never looks like
 // one to a new request.
 func newCalls(rng *prng.Rand) *calls {
-	return &calls{last: rng.Uint64(), sent: map[uint64]*call{}, retry: never, doubt: never, local: map[uint64]*call{}}
+	return &calls{last: rng.Uint64(), sent: map[uint64]*call{}, retry: never, overdue: never, local: map[uint64]*call{},
+		ids: rng.Fork("writes"), parking: parking{writes: map[parkedAs]parked{}, sweep: never}}
 }
 
-func (cs *calls) nextDeadline() time.Duration { return min(cs.queue.Next(), cs.retry, cs.doubt) }
+func (cs *calls) nextDeadline() time.Duration {
+	return min(cs.queue.Next(), cs.retry, cs.overdue, cs.parking.sweep)
+}
 
 // cancel forgets a request whose caller no longer waits.
 func (cs *calls) cancel(token uint64) {
 	if c := cs.local[token]; c != nil {
 		cs.forget(c)
+		delete(cs.local, token)
+		c.abandoned = true
 	}
 }
 
@@ -90,26 +110,26 @@ func (cs *calls) forget(c *call) {
 	c.timer = nil
 	if c.sentAs != 0 {
 		delete(cs.sent, c.sentAs)
-		c.sentAs = 0
+		c.sentAs, cs.bytes = 0, cs.bytes-c.bytes
 	}
 	if i := slices.Index(cs.held, c); i >= 0 {
 		cs.held = slices.Delete(cs.held, i, i+1)
 	}
-	if c.origin.Token != 0 {
+	if c.origin.Token != 0 && !c.req.Once() {
 		delete(cs.local, c.origin.Token)
 	}
 }
 
 func (cs *calls) wait(c *call, until time.Duration) {
 	c.timer = cs.queue.Add(until, c)
-	if c.origin.Token != 0 {
+	if c.origin.Token != 0 && !c.req.Once() {
 		cs.local[c.origin.Token] = c
 	}
 }
 
 // startCall takes a request, whatever its origin.
 func (n *Node) startCall(o Origin, req *wire.Request) {
-	n.start(&call{origin: o, req: req})
+	n.start(&call{origin: o, req: req, relayed: o.Peer != ""})
 }
 
 // ask makes a request by this node itself.
@@ -132,10 +152,14 @@ func (n *Node) start(c *call) {
 		c.blocked = n.now + *wait
 		timeout += *wait
 	}
-	c.begun, c.deadline = n.clock.Counted(n.now), n.now+timeout
+	c.write, c.arrived, c.deadline = c.req.Write, n.elapsed(), n.now+timeout
 	if c.origin.Peer != "" {
-		c.until = c.req.Until
+		n.receiveWrite(c)
 	}
+	if c.origin.Token != 0 && c.req.Once() { // until it is answered: it may be retried from anywhere
+		n.calls.local[c.origin.Token] = c
+	}
+	n.identify(c)
 	n.renewHold(c)
 	if c.origin.Peer != "" && asksForSecret(c.req) {
 		n.answer(c, &wire.Response{Code: wire.Denied, Err: "Permission denied: only a server itself may read that"})
@@ -187,6 +211,12 @@ func busy() *wire.Response {
 
 // route serves the call here, sends it to a node that can serve it, or holds it until there is one.
 func (n *Node) route(c *call) {
+	if n.stopRunning(c); c.abandoned {
+		return
+	}
+	if c.write.HasID() && n.server != nil && n.server.leads() && !n.forOtherDatacenter(c.req) && n.server.dedup.takes(c) {
+		return
+	}
 	if !n.inTime(c) {
 		return
 	}
@@ -202,7 +232,7 @@ func (n *Node) route(c *call) {
 		n.server.serve(c)
 		return
 	}
-	if !hopsLeft(c.req) || c.req.Once() && n.fromServer(c) {
+	if !hopsLeft(c.req) || c.req.Once() && !c.write.HasID() && n.fromServer(c) {
 		n.answer(c, &wire.Response{Code: wire.NotLeader, Err: "this server does not lead"})
 		return
 	}
@@ -214,7 +244,7 @@ func (n *Node) route(c *call) {
 		n.holdAndRetry(c)
 		return
 	}
-	target := cmp.Or(transport.Addr(c.req.At), n.target())
+	target := cmp.Or(transport.Addr(c.req.At), n.target(c))
 	if n.cfg.FaultPoints.Fire("node/hold-request") {
 		target = ""
 		n.calls.retry = min(n.calls.retry, n.now+retryInterval)
@@ -227,14 +257,18 @@ func (n *Node) route(c *call) {
 }
 
 // target is the node for a request that is not served here.
-func (n *Node) target() transport.Addr {
+func (n *Node) target(c *call) transport.Addr {
 	if n.server != nil {
-		return n.server.leaderAddr()
+		return n.server.detour.target(c)
 	}
 	return n.router.Pick(n.now)
 }
 
 func (n *Node) sendOn(c *call, target transport.Addr) {
+	if c.write.HasID() && !n.knowIDs(c) {
+		n.withoutID(c)
+		return
+	}
 	c.trail.end("route", n.now)
 	n.calls.last++
 	c.sentAs, c.target, c.sent = n.calls.last, target, n.now
@@ -245,11 +279,13 @@ func (n *Node) sendOn(c *call, target transport.Addr) {
 	req.Timeout = c.deadline - max(n.now, c.blocked)
 	req.Timeout -= req.Timeout / hopShare
 	if req.Once() {
-		req.Until = n.latestStart(c, target)
-		n.expectAnswer(c, req.Until)
-	} else {
-		n.expectSign(c)
+		n.prepareWrite(c, &req)
 	}
+	if c.bytes = len(req.Command); c.parkedIn != "" { // it may have another link before it
+		c.bytes = len(c.req.Command)
+	}
+	n.calls.bytes += c.bytes
+	n.expectResponse(c)
 	req.Read = n.passOn(req.Read)
 	if wait := waitOf(&req); wait != nil {
 		*wait = max(0, c.blocked-n.now)
@@ -266,70 +302,9 @@ func (n *Node) sendRequest(to transport.Addr, req *wire.Request) {
 	n.env.Send(e)
 }
 
-// hold keeps a call until there is a leader, as Consul does for rpc_hold_timeout.
-func (n *Node) hold(c *call) {
-	until := c.hold
-	if n.server == nil {
-		until = min(until, n.router.WaitUntil(n.cfg.HoldTimeout))
-	}
-	if n.now >= until {
-		n.answer(c, n.noServer(c))
-		return
-	}
-	if c.until != 0 {
-		until = min(until, n.now+c.until-n.elapsed())
-	}
-	n.calls.wait(c, until)
-	n.calls.held = append(n.calls.held, c)
-}
-
-// renewHold gives a call the whole time to wait for a leader.
-func (n *Node) renewHold(c *call) { c.hold = min(c.deadline, n.now+n.cfg.HoldTimeout) }
-
-// tryAgain holds a call that did not find the leader where it looked. If the call was served for a while before, it may
-// wait its whole time again.
-func (n *Node) tryAgain(c *call) {
-	if c.blocked != 0 {
-		n.renewHold(c)
-	}
-	n.holdAndRetry(c)
-}
-
-// holdAndRetry holds a call for the rest of its time, and tries it again soon.
-func (n *Node) holdAndRetry(c *call) {
-	n.hold(c)
-	n.calls.retry = min(n.calls.retry, n.now+retryInterval)
-}
-
-// noServer is the answer to a call that no node could serve.
-func (n *Node) noServer(c *call) *wire.Response {
-	if n.late(c) {
-		return tooLate()
-	}
-	if n.server != nil && n.forOtherDatacenter(c.req) {
-		return noPath()
-	}
-	if n.server == nil && n.target() == "" {
-		return &wire.Response{Code: wire.Failed, Err: "No known Consul servers"}
-	}
-	return noLeader()
-}
-
-func noLeader() *wire.Response { return &wire.Response{Code: wire.NoLeader, Err: "No cluster leader"} }
-
-// releaseHeld tries the held calls again.
-func (n *Node) releaseHeld() {
-	n.calls.retry = never
-	held := n.calls.held
-	n.calls.held = nil
-	for _, c := range held {
-		n.calls.forget(c)
-		n.route(c)
-	}
-}
-
 func (n *Node) expireCalls() {
-	n.askForOverdue()
+	n.retryOverdue()
+	n.calls.parking.expire(n.now)
 	if n.calls.retry <= n.now {
 		n.releaseHeld()
 	}
@@ -351,11 +326,11 @@ func (n *Node) expireCalls() {
 
 // noAnswer is for a call whose target has been silent for too long.
 func noAnswer(c *call) *wire.Response {
-	why := "no answer from " + c.target + " in time"
+	why := "no answer from " + string(c.target) + " in time"
 	if c.req.Once() {
 		return unknown(why)
 	}
-	return &wire.Response{Code: wire.Failed, Err: string(why)}
+	return &wire.Response{Code: wire.Failed, Err: why}
 }
 
 // The first byte of an RPC payload says what follows.
@@ -403,36 +378,53 @@ func (n *Node) onResponse(e *transport.Envelope, resp *wire.Response) {
 	c.trail.nest(resp.Trace, n.now)
 	if resp.Now != 0 {
 		n.clock.Learn(from, resp.Now, n.now)
+		n.clock.Measure(from, c.sent, n.now, resp.Took)
 	}
-	if resp.Code == wire.Late {
-		n.sendInTime(c)
-		return
+	if resp.Code == wire.NotLeader || resp.Code == wire.NoLeader {
+		n.targetFailed(from) // another server may know more
+		c.leaderless = resp.Err == noLeader().Err
 	}
-	if resp.Code == wire.NotLeader && n.now < c.hold {
-		n.targetFailed(from)
-		n.sendAgain(c)
-		return
-	}
-	if resp.Code == wire.NoLeader {
-		n.targetFailed(from) // it waited for one; another server may know more
-	}
-	n.answer(c, resp)
+	n.follow(c, resp)
 }
 
-// answer ends a call.
+// follow does what the response to an attempt calls for.
+func (n *Node) follow(c *call, resp *wire.Response) {
+	switch {
+	case resp.Code == wire.Late:
+		n.sendInTime(c, resp)
+	case resp.Code == wire.Missing && c.req.Command != nil:
+		c.short, c.parkedIn = false, ""
+		n.route(c)
+	case resp.Code == wire.Refused && resp.Err == wire.NothingAsked && c.write.HasID():
+		n.withoutID(c)
+	case resp.Code == wire.NotLeader && n.now < c.hold:
+		n.sendAgain(c)
+	case resp.Code == wire.NotLeader && c.leaderless:
+		n.answer(c, noLeader())
+	default:
+		n.answer(c, resp)
+	}
+}
+
+// answer ends a call, unless it is a write that can be retried.
 func (n *Node) answer(c *call, resp *wire.Response) {
-	resp = c.trail.on(resp)
+	n.stopRunning(c)
+	if n.retried(c, resp) {
+		return
+	}
+	resp = c.trail.on(inDoubt(c, resp))
 	switch {
 	case c.done != nil:
 		c.done(resp)
 	case c.origin.Token != 0:
+		delete(n.calls.local, c.origin.Token)
 		n.env.Reply(c.origin.Token, resp)
 	case c.origin.Peer != "":
+		told := *resp
 		if c.until != 0 {
-			told := *resp
-			told.Now, resp = n.elapsed(), &told
+			told.Now, told.Took = n.elapsed(), n.elapsed()-c.arrived
 		}
-		n.env.Send(ResponseEnvelope(c.origin, resp))
+		n.env.Send(ResponseEnvelope(c.origin, &told))
 	}
 }
 

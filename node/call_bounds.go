@@ -23,6 +23,7 @@ const (
 // boundTimes limits the times in another node's request.
 func boundTimes(req *wire.Request) {
 	req.Timeout = min(max(req.Timeout, 0), maxTimeout)
+	req.Write.Age = min(max(req.Write.Age, 0), 2*maxTimeout)
 	req.Wait = min(max(req.Wait, 0), maxWait)
 	if req.Read != nil {
 		req.Read.Wait = min(max(req.Read.Wait, 0), maxWait)
@@ -55,6 +56,9 @@ var errReset = errors.New("Permission denied: ACLs are bootstrapped again only t
 func acceptable(c *call, sessionTTLMin time.Duration) error {
 	if c.origin.Peer == "" {
 		return nil
+	}
+	if _, stamped := wire.StampOf(c.req.Command); stamped {
+		return errors.New("only the leader stamps a command")
 	}
 	if wire.IsRestore(c.req.Command) {
 		_, err := wire.DecodeRestore(c.req.Command)

@@ -1,39 +1,60 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"concord/node/clock"
-	"concord/transport"
 	"concord/wire"
 )
 
-// Whose client gives up on a write may write something else through another agent. The first write must not come after
-// the second one, and undo it. But a server that stood still wakes with writes that waited, and others wait for a
-// leader. So each write on its way has a time until which a server may begin with it. Later, servers refuse it. The
-// agent that the client asked sends it again, if the client still waits.
+// A client that gives up on a write may write something else through another agent. The first write must not come after
+// the second one, and undo it. So each attempt has a time until which a server may begin with it. Later, servers refuse
+// it, and the agent that the client asked sends it again, if the client still waits.
 //
-// The time is that of the receiver's clock, which its answers tell (see package clock).
+// The time is that of the receiver's clock, which its responses tell (see package clock).
 
-// promptly is how long a write may be on its way at first. Each further time it is as long as its client has waited. So
-// a busy cluster gets few requests twice.
+// promptly is how long an attempt may be on its way, besides the usual round trips of its links.
 const promptly = 500 * time.Millisecond
 
-// latestStart is when it is too late for a node to begin with a call, by its clock. If that is not known, it refuses
-// the call, and tells.
-func (n *Node) latestStart(c *call, target transport.Addr) time.Duration {
-	until, now := c.until, n.elapsed()
+// prepareWrite completes the next attempt of a write. If the target's clock is not known, the attempt is late, and the
+// response tells the clock.
+func (n *Node) prepareWrite(c *call, req *wire.Request) {
+	left, way := promptly, n.clock.RoundTrip(c.target)
+	if req.Write = c.write; n.ageOf(c) > 0 {
+		req.Write.Age = n.ageOf(c) + way
+	}
+	if c.short = c.short && c.write.HasID() && len(req.Command) >= longWrite; c.short {
+		req.Command = nil
+	}
+	if c.short && n.server == nil { // without the command no server knows that it belongs in the primary datacenter
+		req.Datacenter = cmp.Or(c.parkedIn, req.Datacenter)
+	}
 	switch {
-	case c.origin.Peer == "":
-		until = now + min(max(promptly, n.clock.Counted(n.now)-c.begun), clock.MaxAhead/2)
-	case until == 0: // an earlier release sent it
-		return 0
+	case c.relayed && c.until == 0: // an earlier release sent it
+		return
+	case c.relayed:
+		left = c.until - n.elapsed()
+	case !c.write.HasID(): // no server parks it
+		left += slowLink * time.Duration(len(req.Command))
 	}
-	if theirs := n.clock.Of(target, n.now); theirs != 0 {
-		return theirs + until - now
+	if req.Until = 1; n.clock.Of(c.target, n.now) != 0 {
+		req.Until = n.clock.Of(c.target, n.now) + left + way
 	}
-	return 1
+}
+
+// receiveWrite takes in what another node says of a write. The time that it gave for the way is none to wait here.
+func (n *Node) receiveWrite(c *call) {
+	if c.until = c.req.Until; !c.write.HasID() {
+		return
+	}
+	if !clock.Over(c.until, c.arrived) {
+		c.until = min(c.until, c.arrived+promptly)
+	}
+	if c.req.Command == nil && c.req.Procedure == nil {
+		n.calls.parking.unpark(c)
+	}
 }
 
 // stoodStill is how late a timer has to be for the machine to have stood still.
@@ -52,7 +73,7 @@ func (n *Node) noteWakeUp() {
 func (n *Node) inTime(c *call) bool {
 	switch {
 	case n.late(c):
-		n.answer(c, tooLate())
+		n.answer(c, n.tooLate(c))
 	case c.sure == 0 && n.now < n.wakingUntil && c.origin.Token != 0 && c.req.Once():
 		c.sure = n.now + retryInterval
 		n.renewHold(c)
@@ -71,16 +92,19 @@ func (n *Node) late(c *call) bool {
 	return c.until != 0 && (clock.Over(c.until, n.elapsed()) || c.until-promptly < n.woke)
 }
 
-func tooLate() *wire.Response {
-	return &wire.Response{Code: wire.Late, Err: "the request waited for too long on its way"}
+func (n *Node) tooLate(c *call) *wire.Response {
+	return &wire.Response{Code: wire.Late, Err: "the request waited for too long on its way", Parked: n.park(c)}
 }
 
 // sendInTime repeats a call that came too late. It has all the time again that calls have to find a leader, because the
 // one that it waited for may have stood still. A node that only passes the call on tries that once, because it may not
 // have known the clock. Only the client's own agent knows whether the client still waits.
-func (n *Node) sendInTime(c *call) {
-	if c.until != 0 && c.wasLate {
-		n.answer(c, tooLate())
+func (n *Node) sendInTime(c *call, late *wire.Response) {
+	if late.Parked != "" {
+		c.short, c.parkedIn = true, late.Parked
+	}
+	if c.relayed && c.wasLate {
+		n.answer(c, n.tooLate(c))
 		return
 	}
 	c.wasLate = true
@@ -90,9 +114,9 @@ func (n *Node) sendInTime(c *call) {
 	n.route(c)
 }
 
-// fromServer tells whether another server of this datacenter sent a call. One that sends a write here takes this server
-// for the leader, and asks the next one itself, if its client still waits. This server may have been paused, and others
-// may have written since.
+// fromServer tells whether another server of this datacenter sent a call. One that sends a write without an ID takes
+// this server for the leader, and asks the next one itself, if its client still waits. This server may have been
+// paused, and others may have written since.
 func (n *Node) fromServer(c *call) bool {
 	return n.server != nil && c.origin.Peer != "" &&
 		slices.ContainsFunc(n.servers(), func(s serverInfo) bool { return s.Addr == c.origin.Peer })

@@ -2,7 +2,6 @@ package node
 
 import (
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 
 	"concord/catalog"
 	"concord/node/clock"
-	"concord/raft"
 	"concord/transport"
 	"concord/wire"
 )
@@ -59,8 +57,8 @@ func TestWritesFromBeforeAWakeUp(t *testing.T) {
 	require.EqualValues(t, 2, answer.Value.(*catalog.DirEntry).Flags)
 }
 
-// An agent sends a write again that came too late, while its client waits: first with little time, then with as much as
-// the client has waited.
+// An agent sends a write again that came too late, while its client waits: each time with the same half
+// second.
 func TestLateWritesAreSentAgain(t *testing.T) {
 	t.Parallel()
 	n, w := border(t, 1)
@@ -71,7 +69,7 @@ func TestLateWritesAreSentAgain(t *testing.T) {
 	require.Equal(t, time.Minute+promptly, w.request(1).Until)
 	w.now += 20 * time.Second
 	w.respond(n, w.sent[1], &wire.Response{Code: wire.Late, Now: time.Minute + 20*time.Second})
-	require.Equal(t, time.Minute+40*time.Second, w.request(2).Until)
+	require.Equal(t, time.Minute+20*time.Second+promptly, w.request(2).Until)
 	n.OnCancel(1)
 	w.respond(n, w.sent[2], &wire.Response{Code: wire.Late, Now: 2 * time.Minute})
 	require.Len(t, w.sent, 3, "its client does not wait any more")
@@ -104,109 +102,4 @@ func TestWritesOnABusyMachine(t *testing.T) {
 		n.OnTick()
 		require.Empty(t, w.answers)
 	}
-}
-
-// A client need not wait for a server that stands still. Its agent asks another one for the write.
-func TestWritesWithoutAnAnswer(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		found wire.Response // what the leader says
-		again bool
-		codes []wire.Code
-	}{
-		"it did not take effect": {found: wire.Response{Reply: &wire.Reply{}}, again: true},
-		"the key is as it set it": {found: wire.Response{Reply: &wire.Reply{Index: 7}, Result: &catalog.Result{OK: true}},
-			codes: []wire.Code{wire.OK}},
-		"it did, or an equal one of others": {found: wire.Response{Reply: &wire.Reply{Index: 7}},
-			codes: []wire.Code{wire.Unknown}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			n, w := border(t, 2)
-			write := *remoteWrite
-			write.Command = wire.AppendCommand(nil, &catalog.KVWrite{Op: catalog.KVSet, Key: "k"})
-			n.OnRequest(1, &write)
-			w.respond(n, w.sent[0], &wire.Response{Code: wire.Late, Now: time.Minute})
-			silent, written := w.sent[1].To, func() (all []transport.Envelope) {
-				for i, e := range w.sent[2:] {
-					if w.request(2+i).Command != nil {
-						all = append(all, e)
-					}
-				}
-				return all
-			}
-			for asked := len(w.sent); len(written()) == 0 && len(w.answers) == 0; {
-				w.now = n.NextDeadline()
-				require.Less(t, w.now, 10*time.Second)
-				n.OnTick()
-				for ; asked < len(w.sent); asked++ {
-					find, asks := w.request(asked).Procedure.(*wire.FindWrite)
-					switch {
-					case !asks || w.sent[asked].To == silent:
-					case w.request(asked).Until == 1:
-						w.respond(n, w.sent[asked], &wire.Response{Code: wire.Late, Now: time.Hour})
-					default:
-						require.Equal(t, wire.CommandDigest(write.Command), find.Digest)
-						require.Equal(t, "k", find.Key)
-						require.GreaterOrEqual(t, w.now, promptly, "the silent server may still begin with it")
-						w.respond(n, w.sent[asked], &test.found)
-					}
-				}
-			}
-			require.Equal(t, test.again, len(written()) == 1)
-			var codes []wire.Code
-			for _, a := range w.answers {
-				codes = append(codes, a.Code)
-			}
-			require.Equal(t, test.codes, codes)
-		})
-	}
-}
-
-// A client may write the same as before. Then the leader finds the former write, and says whether it still counts.
-func TestEqualWrites(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, 0)
-	on := wire.AppendCommand(nil, &catalog.KVWrite{Op: catalog.KVSet, Key: "k", Value: []byte("on")})
-	find := &wire.Request{Procedure: &wire.FindWrite{Digest: wire.CommandDigest(on), Key: "k"}}
-	require.Zero(t, c.boss().ask(find).Reply.Index)
-	written := c.boss().ask(&wire.Request{Command: on}).Result
-	found := c.boss().ask(find)
-	require.Equal(t, written.Index, found.Reply.Index)
-	require.Equal(t, written, found.Result)
-	c.boss().put("k")
-	found = c.boss().ask(find)
-	require.Equal(t, written.Index, found.Reply.Index)
-	require.Nil(t, found.Result)
-}
-
-// The leader finds the last writes, and says so if it does not know as far back.
-func TestRecentWrites(t *testing.T) {
-	t.Parallel()
-	r := recentWrites{since: 5}
-	entry := func(index uint64) raft.Entry {
-		write := &catalog.KVWrite{Key: strconv.FormatUint(index, 10)}
-		return raft.Entry{Type: raft.EntryCommand, Index: index, Data: wire.AppendCommand(nil, write)}
-	}
-	find := func(index uint64, since time.Duration) (uint64, bool) {
-		return r.find(wire.CommandDigest(entry(index).Data), since)
-	}
-	r.applied(10, []raft.Entry{entry(1), entry(2)}, []catalog.Result{{OK: true}, {}})
-	for _, test := range []struct {
-		index, found uint64
-		since        time.Duration
-		known        bool
-	}{{1, 1, 10, true}, {1, 0, 11, true}, {1, 0, 4, false}, {2, 0, 5, true}} {
-		found, known := find(test.index, test.since)
-		require.Equal(t, test.found, found, test)
-		require.Equal(t, test.known, known, test)
-	}
-	for i := range uint64(2 * maxRecent) {
-		r.applied(time.Duration(20+i), []raft.Entry{entry(100 + i)}, []catalog.Result{{OK: true}})
-	}
-	require.LessOrEqual(t, len(r.writes), 2*maxRecent)
-	_, known := find(1, 10)
-	require.False(t, known)
-	found, known := find(99+2*maxRecent, r.since)
-	require.True(t, known)
-	require.Equal(t, uint64(99+2*maxRecent), found)
 }

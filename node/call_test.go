@@ -56,14 +56,14 @@ func TestServicesAreToldToTheFirstServer(t *testing.T) {
 	c := newCluster(t, 1, 1)
 	server, client := c.hosts[0], c.hosts[1]
 	server.crash()
-	c.until("the agent knows no server", func() bool { return client.target() == "" })
+	c.until("the agent knows no server", func() bool { return client.target(nil) == "" })
 	client.WithAgent(func(now time.Duration, a *local.State) {
 		require.NoError(t, a.AddService(now, local.ServiceDefinition{ID: "late", Name: "late"}))
 	})
 	client.Drain()
 	c.pass(time.Minute)
 	server.restart()
-	c.until("there is a server", func() bool { return client.target() != "" && c.boss() != nil })
+	c.until("there is a server", func() bool { return client.target(nil) != "" && c.boss() != nil })
 	c.pass(time.Second)
 	a, _, err := server.machine.Read(&catalog.ServiceNodesQuery{Service: "late"})
 	require.NoError(t, err)

@@ -32,6 +32,8 @@ type cluster struct {
 	events []func() // happen at once, one after the other
 	// testify answers the questions for foreign agents; nil: there is no answer.
 	testify func([]swim.Member) *Testimony
+	// intercept takes a message off the network if it returns true. It may deliver it later; nil: all arrive at once.
+	intercept func(from, to *host, e transport.Envelope) bool
 }
 
 // states are the stores of a machine: the current one, and one that a snapshot is written to.
@@ -286,7 +288,9 @@ func (h *host) Send(e transport.Envelope) {
 		}
 		if !to.down {
 			e.From = h.endpoint(e.Class)
-			to.later(func() { to.OnMessage(e) })
+			if h.c.intercept == nil || !h.c.intercept(h, to, e) {
+				to.later(func() { to.OnMessage(e) })
+			}
 			return
 		}
 	}

@@ -70,7 +70,7 @@ func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 		}
 		st = l.State()
 	}
-	d := Disk{Applied: applied, Promise: l.Promise()}
+	d := Disk{Applied: applied, Promise: l.Promise(), Receipts: m.Receipts()}
 	d.Raft = raft.InitialState{
 		HardState: st.HardState, Snapshot: st.Meta, Applied: applied.Index, AppliedTerm: applied.Term,
 		Config: applied.Config, ConfigIndex: applied.ConfigIndex, FirstIndex: st.FirstIndex, Receiving: m.Receiving(),

@@ -64,6 +64,7 @@ type duties struct {
 	replyWaiters *replyWaiters
 	guests       *guests
 	ranges       *rangeKeeper
+	detour       *detour
 
 	list []duty
 }
@@ -91,12 +92,13 @@ func newDuties(s *server, disk Disk) duties {
 		replyWaiters: newReplyWaiters(s),
 		guests:       newGuests(s),
 		ranges:       newRangeKeeper(s),
+		detour:       newDetour(s),
 	}
 	only := func(led leaderDuty) duty { return leaderOnly{s, led} }
 	d.list = []duty{d.bootstrap, only(d.reconcile), only(d.autopilot), d.transfer, only(d.coordinates), d.diskWatch,
 		d.quorum, only(d.sessions), only(d.delays), only(d.keys), only(d.tokens), only(d.aclStart),
 		only(d.aclCopy), only(d.configStart), only(d.configCopy), only(d.gateways),
-		d.claims, d.replyWaiters, only(d.guests), only(d.ranges)}
+		d.claims, d.replyWaiters, only(d.guests), only(d.ranges), d.detour}
 	return d
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/catalog"
 	"concord/node/route"
 	"concord/swim"
 	"concord/transport"
@@ -182,7 +183,7 @@ func (n *Node) servers() []serverInfo {
 // lanRoutes are the servers that a client agent may ask.
 func (n *Node) lanRoutes() (out []route.Server) {
 	for _, s := range n.servers() {
-		out = append(out, route.Server{Addr: s.Addr, Live: s.State.IsLive()})
+		out = append(out, route.Server{Addr: s.Addr, Live: s.State.IsLive(), KnowsIDs: s.commands >= catalog.SinceWriteIDs})
 	}
 	return out
 }

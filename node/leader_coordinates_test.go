@@ -23,7 +23,7 @@ func (silent) Log(Level, string, string, ...any) {}
 func leading(c CoordinateConfig) leadership {
 	n := &Node{cfg: Config{Coordinates: c.withDefaults(), MaxRequests: 100, RequestTimeout: time.Second}, env: silent{},
 		calls: newCalls(prng.New(1))}
-	s := &server{n: n, role: raft.Leader}
+	s := &server{n: n, role: raft.Leader, term: 1}
 	s.proposals, s.coordinates = newProposals(s), newCoordinateWriter(s)
 	n.server = s
 	l, _ := s.leadership()

@@ -74,16 +74,19 @@ func (d *ProofDone) tell(n *Node) {
 	case c == nil:
 	case d.Response != nil:
 		n.answer(c, d.Response)
-	case !leads: // the next leader checks the proof itself
+	case !leads || !l.dedup.mayPropose(c): // the next leader checks the proof itself
 		n.tryAgain(c)
 	case isIntroduction(c):
 		l.admitAgent(c, d.Login)
 	default:
-		l.propose(d.Login, func(resp *wire.Response) {
-			if resp.Code == wire.OK && resp.Result.Err != "" {
-				resp = refused(resp.Result.Err)
-			}
-			n.answer(c, resp)
-		})
+		l.proposeFor(c, d.Login, func(resp *wire.Response) { n.answer(c, loginOutcome(resp)) })
 	}
+}
+
+// loginOutcome is the response to a login or an introduction, given that to its command.
+func loginOutcome(resp *wire.Response) *wire.Response {
+	if resp.Code == wire.OK && resp.Result.Err != "" {
+		return final(refused(resp.Result.Err))
+	}
+	return resp
 }

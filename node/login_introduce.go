@@ -102,11 +102,8 @@ func (l leadership) admitAgent(c *call, checked *catalog.Login) {
 			l.n.answer(c, resp)
 			return
 		}
-		l.propose(&catalog.WriteToken{Token: *t, Create: true}, func(resp *wire.Response) {
-			if resp.Code == wire.OK && resp.Result.Err != "" {
-				resp = refused(resp.Result.Err)
-			}
-			l.n.answer(c, resp)
+		l.proposeFor(c, &catalog.WriteToken{Token: *t, Create: true}, func(resp *wire.Response) {
+			l.n.answer(c, loginOutcome(resp))
 		})
 	})
 }

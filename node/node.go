@@ -30,6 +30,8 @@ import (
 type Disk struct {
 	Raft    raft.InitialState
 	Applied machine.Applied
+	// Receipts are those of its state. The node only looks into them.
+	Receipts *machine.Receipts
 	// Promise is the bootstrap promise that it gave before, if any.
 	Promise string
 }

@@ -45,16 +45,16 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 		reply[*wire.ReplicationStatus](atLeader, free, func(s *server) *wire.Reply {
 			return &wire.Reply{Replication: s.aclCopy.describe()}
 		}),
-		reply[*wire.WhoAreYou](atReceiver, free, func(s *server) *wire.Reply {
-			return &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}}}
-		}),
+		handle(atReceiver, free, (*server).whoAreYou),
 		certify[*wire.SignLeaf](signsLeaf),
 		certify[*wire.SignAuthority](always(acl.Operator, acl.Write)),
 		certify[*wire.ConfigureAuthority](always(acl.Operator, acl.Write)),
 		certify[*wire.MakePeeringToken](always(acl.Peering, acl.Write)),
 		certify[*wire.EstablishPeering](always(acl.Peering, acl.Write)),
 		certify[*wire.PeerLinks](always(acl.Peering, acl.Read)),
-		lead(free, leadership.findWrite),
+		handle(atAnyServer, free, func(s *server, c *call, _ *wire.FindWrite) { // so an older agent sends no write again
+			s.n.answer(c, refused("this server finds writes only by their ID"))
+		}),
 		lead(free, func(l leadership, c *call, _ *wire.UnknownProcedure) {
 			l.n.answer(c, refused("unknown operator request: the servers run an older version"))
 		}),

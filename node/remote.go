@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/catalog"
 	"concord/node/route"
 	"concord/swim"
 	"concord/wire"
@@ -17,7 +18,7 @@ func routesTo(members []swim.Member) (out []route.Server) {
 	for _, m := range members {
 		if s, ok := serverAt(m); ok {
 			out = append(out, route.Server{Name: m.Name, Datacenter: m.Tags[tagDatacenter], Addr: s.Addr,
-				Live: m.State.IsLive()})
+				Live: m.State.IsLive(), KnowsIDs: s.commands >= catalog.SinceWriteIDs})
 		}
 	}
 	return out

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 
 	"concord/catalog"
@@ -26,6 +27,8 @@ func (s *server) sendHome(c *call) bool {
 	case home == catalog.HomePrimaryOnly, c.req.Trusted: // trust does not reach another datacenter
 		n.answer(c, &wire.Response{Code: wire.Denied, Err: fmt.Sprintf("Permission denied: %q is a secondary datacenter, "+
 			"and only the primary may do this: send the request to an agent in %q", n.cfg.Datacenter, n.cfg.ACL.Primary)})
+	case home == catalog.HomeOfToken && !c.running && (c.write.Key != nil || n.ageOf(c) > 0):
+		return false // the leader looks for its receipt first: an earlier attempt may have deleted a local token
 	case home == catalog.HomeOfToken:
 		s.findToken(c, catalog.TokenOf(cmd, c.req.Token), func(t *catalog.Token) { s.sendToHomeOf(c, t) })
 	default:
@@ -70,8 +73,13 @@ func (l leadership) changeStray(c *call, t *catalog.Token) {
 		return
 	}
 	req := &wire.Request{Command: c.req.Command, Token: c.req.Token, Datacenter: l.n.cfg.ACL.Primary,
-		Timeout: c.deadline - l.n.now}
-	l.n.ask(req, func(resp *wire.Response) {
+		Timeout: c.deadline - l.n.now, Write: c.write}
+	req.Write.Age = l.n.ageOf(c)
+	l.n.start(&call{req: req, relayed: true, until: cmp.Or(c.until, l.n.elapsed()+promptly), done: func(resp *wire.Response) {
+		if !c.relayed && (resp.Code == wire.Late || resp.Err == wire.NothingAsked) {
+			l.n.follow(c, resp)
+			return
+		}
 		if resp.Code != wire.OK || resp.Result == nil || resp.Result.Err != "" {
 			l.n.answer(c, resp)
 			return
@@ -86,5 +94,5 @@ func (l leadership) changeStray(c *call, t *catalog.Token) {
 			}
 			l.n.answer(c, removed)
 		})
-	})
+	}})
 }

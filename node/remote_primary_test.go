@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"reflect"
@@ -102,14 +103,14 @@ func (f *federation) waysToSecondary() (all []way) {
 
 // logsWith names the datacenters whose logs get a command while do runs.
 func (f *federation) logsWith(cmd catalog.Command, do func()) (found []string) {
-	digest, before := wire.CommandDigest(wire.AppendCommand(nil, cmd)), map[string]int{}
+	fields, before := wire.AppendCommand(nil, cmd)[2:], map[string]int{}
 	for dc := range f.in {
 		before[dc] = len(f.leader(dc).commands)
 	}
 	do()
 	for dc := range f.in {
 		for _, applied := range f.leader(dc).commands[before[dc]:] {
-			if wire.CommandDigest(applied) == digest {
+			if bytes.Contains(applied, fields) {
 				found = append(found, dc)
 			}
 		}

@@ -80,7 +80,8 @@ func border(t *testing.T, n int) (*Node, *world) {
 func remoteMembers(n int) (out []swim.Member) {
 	for i := range n {
 		u := swim.Update{State: swim.StateAlive, Name: fmt.Sprintf("s%d.dc2", i), Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 2, 0, byte(i)}), 8302),
-			Tags: map[string]string{tagRole: roleServer, tagDatacenter: "dc2", tagID: fmt.Sprint("id", i), tagPort: "8300"}}
+			Tags: map[string]string{tagRole: roleServer, tagDatacenter: "dc2", tagID: fmt.Sprint("id", i), tagPort: "8300",
+				TagCommands: ownCommands()}}
 		out = append(out, swim.Member{Update: u})
 	}
 	return out
@@ -104,14 +105,14 @@ func TestForwardedToOtherDatacenter(t *testing.T) {
 	require.Equal(t, wire.OK, w.lastAnswer().Code)
 }
 
-// A write that may have arrived is not sent again. A write that never left this machine is, and so is a read. Each
-// server gets its turn.
+// An event that may have arrived is not sent again. A write and a read are. Each server gets its turn.
 func TestRemoteServerDies(t *testing.T) {
 	t.Parallel()
 	n, w := border(t, 3)
-	n.OnRequest(1, remoteWrite)
+	n.OnRequest(1, &wire.Request{Procedure: &wire.FireEvent{}, Datacenter: "dc2"})
 	first := w.take()[0]
 	n.OnPeerEvent(transport.Event{Type: transport.Unreachable, Class: transport.RPC, Peer: first.To})
+	n.releaseHeld()
 	require.Empty(t, w.sent)
 	require.Equal(t, wire.Unknown, w.lastAnswer().Code)
 

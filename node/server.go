@@ -27,7 +27,7 @@ type server struct {
 
 	log     logWriter
 	applied uint64
-	recent  recentWrites
+	dedup   *dedup
 	replay  replay
 	compact compaction
 
@@ -46,7 +46,7 @@ func newServer(n *Node, disk Disk) (*server, error) {
 	s := &server{n: n, role: raft.Follower, term: disk.Raft.HardState.Term, applied: disk.Raft.Applied}
 	s.addrs, s.replay = map[raft.ID]transport.Addr{}, newReplay(disk, n.now+n.cfg.HoldTimeout)
 	s.compact.s = s
-	s.recent.forget(n.elapsed())
+	s.dedup = newDedup(s, disk.Receipts)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), &reads{s: s}, newWatches(s), newDuties(s, disk)
 	r, err := raft.New(n.cfg.Raft, disk.Raft, n.rng.Fork("raft"), n.now)
 	if err != nil {
@@ -151,6 +151,7 @@ func (s *server) onRaft(e transport.Envelope) {
 	}
 	if m.From == s.leader {
 		s.lostLeader = ""
+		s.detour.heardLeader()
 	}
 	if s.leader == "" && s.config.HasVoter(m.From) {
 		s.quorum.heard[m.From] = s.n.now
@@ -184,7 +185,7 @@ func (s *server) serves(c *call) bool {
 		return true
 	}
 	if r := c.req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 &&
-		s.leader != "" && !s.log.isSlow(s.n) {
+		s.leader != "" && !s.log.isSlow(s.n) && !s.detour.cutOff() {
 		return true // its index comes from the leader, its answer from here
 	}
 	return s.leads() || c.req.Procedure != nil && procedureOf(c.req).at != atLeader
@@ -195,7 +196,7 @@ func (s *server) serve(c *call) {
 		s.n.answer(c, &wire.Response{Code: wire.Denied, Err: err.Error()})
 		return
 	}
-	switch {
+	switch s.dedup.begin(c); {
 	case s.sendHome(c):
 	case c.req.Command != nil:
 		d := demand{}
@@ -208,7 +209,7 @@ func (s *server) serve(c *call) {
 	case c.req.Procedure != nil:
 		procedureOf(c.req).do(s, c)
 	default:
-		s.n.answer(c, refused("the request asks for nothing"))
+		s.n.answer(c, refused(wire.NothingAsked))
 	}
 }
 
@@ -323,6 +324,9 @@ func (s *server) onRole(c raft.RoleChange) {
 		s.n.log(Info, "raft", "election won", "term", c.Term)
 		s.n.log(Info, "server", "cluster leadership acquired")
 		s.gainedLeadership()
+	}
+	if c.Leader != "" && c.Role != raft.Leader {
+		s.detour.heardLeader()
 	}
 	if c.Leader != "" {
 		s.n.releaseHeld()

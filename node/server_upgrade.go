@@ -31,6 +31,11 @@ func (s *server) allCanApply(command []byte) error {
 	if kind <= untoldCommands {
 		return nil
 	}
+	return s.allKnow(kind)
+}
+
+// allKnow names a server that does not know the number of a command.
+func (s *server) allKnow(kind uint8) error {
 	for _, v := range s.config.Servers {
 		m := s.n.roster.server(string(v.ID))
 		if v.ID != s.n.cfg.Raft.ID && m.ID != "" && kind > m.commands {

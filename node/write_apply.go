@@ -27,7 +27,7 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 	invariant.Check(entries[0].Index == s.applied+1, "applied entry %d after %d", entries[0].Index, s.applied)
 	s.hasApplied(last.Index, last.Term)
 	s.raft.Applied(s.n.now, last.Index)
-	s.recent.applied(s.n.elapsed(), entries, d.Outcome.Results)
+	s.dedup.applied(last.Term, d.Outcome.Stamped)
 	s.proposals.applied(entries, &d.Outcome)
 	s.watches.touched(d.Outcome.Topics)
 	s.noteTopics(d.Outcome.Topics)
@@ -46,7 +46,6 @@ func (s *server) onRestored() {
 	s.watches.all()
 	s.noteTopics([]catalog.Topic{{Kind: catalog.TopicAutopilot}, {Kind: catalog.TopicLockDelays},
 		{Kind: catalog.TopicKeyTTLs}, {Kind: catalog.TopicTokens}, {Kind: catalog.TopicConfigEntries, Name: entry.Bound}})
-	s.recent.forget(s.n.elapsed())
 	s.sessions.replaced()
 	s.reconcile.soon()
 	s.aclStart.restored()
@@ -75,7 +74,7 @@ func (s *server) onChunkWritten(d *ApplyDone) {
 	s.persist(PersistTask{Reset: &meta}, logWrite{then: func() {
 		s.n.log(Info, "raft", "installed remote snapshot", "index", meta.Index, "term", meta.Term)
 		s.compact.since = 0
-		s.recent.forget(s.n.elapsed())
+		s.dedup.applied(meta.Term, true)
 		s.hasApplied(meta.Index, meta.Term)
 		s.raft.ChunkWritten(s.n.now, w, nil)
 		s.learnAddresses()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -48,12 +49,17 @@ func (p *proposals) add(c *call) {
 
 // propose makes a command that this server decided on as the leader. No other leader gets it: that one may know better.
 func (l leadership) propose(cmd catalog.Command, done func(*wire.Response)) {
+	l.proposeFor(nil, cmd, done)
+}
+
+// proposeFor does so with the command that completes a client's procedure. Its result is the receipt of that call.
+func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Response)) {
 	data := wire.AppendCommand(nil, cmd)
 	if len(data) > maxOwnCommand {
 		done(refused(fmt.Sprintf("%T is too large for the log: %d bytes", cmd, len(data))))
 		return
 	}
-	l.n.start(&call{done: done, req: &wire.Request{Trusted: true, Command: data}, term: l.term})
+	l.n.start(&call{done: done, req: &wire.Request{Trusted: true, Command: data}, term: l.term, onBehalf: c})
 }
 
 // maxOwnCommand bounds what a leader proposes by itself. An entry that is larger than a message never gets to the
@@ -68,17 +74,22 @@ func (p *proposals) flush() {
 	if len(p.queue) == 0 || n.cfg.FaultPoints.Fire("node/late-proposal") {
 		return
 	}
-	calls := slices.DeleteFunc(p.queue, func(c *call) bool {
-		late := n.late(c) // because a permission took long
-		if late {
-			n.answer(c, tooLate())
-		}
-		return late
-	})
+	queue := p.queue
 	p.queue = nil
-	data := make([][]byte, len(calls))
-	for i, c := range calls {
-		data[i] = n.entry(c)
+	calls, data := queue[:0], make([][]byte, 0, len(queue))
+	for _, c := range queue {
+		switch write := cmp.Or(c.onBehalf, c); {
+		case write.abandoned:
+			n.answer(c, final(unknown("the client no longer waits")))
+		case n.late(c): // because a permission took long
+			n.answer(c, n.tooLate(c))
+		case !p.s.dedup.mayPropose(write) && c.onBehalf != nil:
+			n.answer(c, leadershipLost())
+		case !p.s.dedup.mayPropose(write):
+			n.tryAgain(c)
+		default:
+			calls, data = append(calls, c), append(data, p.s.dedup.stamp(write, n.entry(c)))
+		}
 	}
 	first, term, err := p.s.raft.Propose(n.now, data...)
 	for i, c := range calls {
@@ -140,7 +151,7 @@ func (p *proposals) resolve(e *raft.Entry, out *machine.Outcome, i int) {
 	}
 	was.call.trail.end("apply", p.s.n.now)
 	result := out.Results[i]
-	p.s.n.answer(was.call, outcome(&result))
+	p.s.n.answer(was.call, final(outcome(&result)))
 }
 
 // outcome is the answer to a command with a result.
@@ -154,6 +165,7 @@ func outcome(result *catalog.Result) *wire.Response {
 // giveUp answers calls whose outcome this server can no longer know. The next leader may still commit them.
 func (p *proposals) giveUp() {
 	clear(p.trails)
+	clear(p.s.dedup.running)
 	p.dropFrom(0, math.MaxUint64)
 	for _, index := range slices.Sorted(maps.Keys(p.changes)) {
 		for _, c := range p.changes[index] {

@@ -25,7 +25,8 @@ type actor interface {
 var workloads = [...]func(*World) []actor{clients, watchers, eventSenders, keyRotators, scenarios, lockClients,
 	ttlWriters, queryClients, permissionActors, tokenIssuers, authorityCreators, loginClients, changeReaders,
 	entryWriters, peeringClients, impatientWriters, onOffWriters, foreignPools, secondaryWriters,
-	bulkWriters}
+	bulkWriters,
+	forwardedWriters}
 
 // makeActors makes the actors of all datacenters.
 func (w *Timeline) makeActors() {

@@ -198,7 +198,7 @@ func writtenValue(cmd catalog.Command) (string, bool) {
 			return cmd.Datacenter, true
 		}
 	}
-	return "", false
+	return valueIn(cmd)
 }
 
 // finish records how an operation ended.

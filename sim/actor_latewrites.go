@@ -25,7 +25,7 @@ type impatientWriter struct {
 
 const (
 	impatientPrefix = "hurried/"
-	// patience is how long it waits for an answer.
+	// patience is how long it waits for an answer at least, and then how long until its next write.
 	patience = 700 * ms
 	older    = "older"
 	newer    = "newer"
@@ -56,7 +56,7 @@ func (x *impatientWriter) next() {
 	x.round++
 	key, answered := fmt.Sprintf("%s%d/%d", impatientPrefix, x.id, x.round), false
 	giveUp := h.request(set(key, older), func(*wire.Response) { answered = true })
-	x.w.after(patience, "hurried", -1, func() {
+	x.w.after(patience*time.Duration(1+x.rng.IntN(2)*x.rng.IntN(5)), "hurried", -1, func() {
 		if answered {
 			x.later()
 			return

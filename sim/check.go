@@ -41,6 +41,7 @@ type checkers struct {
 	identity     invariants.Identity
 	names        invariants.Names
 	locks        invariants.Locks
+	once         invariants.Once
 	permissions  invariants.Permissions
 	namesakes    []*namesake
 	readers      []*changeReader
@@ -178,6 +179,7 @@ func (c *checkers) committedOne(h *Host, e *raft.Entry) {
 	if d, ok := cmd.(*catalog.Deregister); ok {
 		c.deregisters(d)
 	}
+	c.checkOnce(cmd, e.Data, e.Index)
 	if v, ok := writtenValue(cmd); ok {
 		c.placed[v] = e.Index
 		c.verify("datacenter", c.datacenter.Written(c.w.Datacenter, c.w.datacenterOf(v)))

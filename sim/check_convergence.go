@@ -2,11 +2,13 @@ package sim
 
 import (
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"time"
 
 	"concord/catalog"
+	"concord/node/machine"
 	"concord/raft"
 	"concord/sim/trace"
 	"concord/swim"
@@ -162,7 +164,13 @@ func (h *Host) contents() (index uint64, hash string, err error) {
 		if err != nil {
 			return 0, "", err
 		}
-		t.Bytes(chunk)
+		for rest := chunk[:len(chunk)-crc32.Size]; len(rest) > 0; {
+			var k, v []byte
+			if k, v, rest, _ = catalog.CutRecord(rest); !machine.IsReceipts(k) {
+				t.Bytes(k)
+				t.Bytes(v)
+			}
+		}
 		if done {
 			return meta.Index, t.String(), nil
 		}

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"hash/crc32"
 	"slices"
 	"time"
 
@@ -63,21 +62,6 @@ func CommandKind(p []byte) uint8 {
 		return 0
 	}
 	return kind
-}
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// CommandDigest is a number that tells encoded commands apart, almost surely. That of a catalog.Guarded is that of the
-// command in it.
-func CommandDigest(p []byte) uint64 {
-	r := begin(p)
-	body := r.P
-	r.fields(1)
-	if r.small() == kindGuarded {
-		r.Skip(2)
-		body = r.P
-	}
-	return uint64(crc32.Checksum(body, castagnoli))<<32 | uint64(uint32(len(body)))
 }
 
 // IsKVWrite tells whether an encoded command is a catalog.KVWrite.

@@ -79,6 +79,10 @@ var genProcedure = rapid.Custom(func(t *rapid.T) Procedure {
 	return p
 })
 
+var genKey = rapid.Custom(func(t *rapid.T) Key {
+	return Key{Digest: [32]byte{31: draw(t, rapid.Byte())}, Nonce: [16]byte{draw(t, rapid.Byte())}}
+})
+
 var genRequest = rapid.Custom(func(t *rapid.T) Request {
 	q := Request{ID: draw(t, genUint), Hops: draw(t, rapid.Byte()), Timeout: genSeconds(t), Datacenter: draw(t, genText),
 		Token: "t" + draw(t, genText), Prepared: draw(t, genText), Agent: draw(t, genText),
@@ -98,6 +102,9 @@ var genRequest = rapid.Custom(func(t *rapid.T) Request {
 	case 2:
 		q.Procedure = draw(t, genProcedure)
 	}
+	if q.Read == nil && (q.Procedure == nil || q.Logged()) && draw(t, genBool) {
+		q.Write = Write{ID: WriteID{1, draw(t, rapid.Byte())}, Age: genSeconds(t), Key: draw(t, genOptional(genKey))}
+	}
 	return q
 })
 
@@ -112,7 +119,7 @@ var (
 )
 
 var genResponse = rapid.Custom(func(t *rapid.T) Response {
-	s := Response{ID: draw(t, genUint), Code: Code(draw(t, rapid.ByteRange(0, uint8(Late)))), Err: draw(t, genText), Leader: draw(t, genText),
+	s := Response{ID: draw(t, genUint), Code: Code(draw(t, rapid.ByteRange(0, uint8(Conflict)))), Err: draw(t, genText), Leader: draw(t, genText),
 		Consistency: Consistency(draw(t, rapid.ByteRange(0, 2))), KnownLeader: draw(t, genBool), Applied: draw(t, genUint), LastContact: genSeconds(t),
 		Result: draw(t, genOptional(genResult)), Reply: draw(t, genOptional(genProcedureReply))}
 	if draw(t, genBool) {
@@ -123,6 +130,7 @@ var genResponse = rapid.Custom(func(t *rapid.T) Response {
 	}
 	if draw(t, genBool) {
 		s.Now = time.Duration(draw(t, rapid.Int64Min(1)))
+		s.Took, s.Final, s.Parked, s.Nonce = genSeconds(t), draw(t, genBool), draw(t, genText), []byte{1}
 	}
 	return s
 })

@@ -12,7 +12,7 @@ import (
 
 // AppendRequest appends an encoded request to dst.
 func AppendRequest(dst []byte, q *Request) []byte {
-	dst = slices.Grow(dst, 48+len(q.Command))
+	dst = slices.Grow(dst, 128+len(q.Command))
 	fields := 7
 	if q.Token != "" {
 		fields = 8
@@ -35,17 +35,17 @@ func AppendRequest(dst []byte, q *Request) []byte {
 	if q.Cluster != "" {
 		fields = 15
 	}
+	asked := q
+	if q.Write.HasID() {
+		fields, asked = 16, &Request{}
+	}
 	p := msgpack.AppendArray(append(dst, Version), fields)
 	p = msgpack.AppendUint(p, q.ID)
 	p = msgpack.AppendUint(p, uint64(q.Hops))
 	p = msgpack.AppendInt(p, int64(q.Timeout))
-	p = msgpack.AppendBytes(p, q.Command)
+	p = msgpack.AppendBytes(p, asked.Command)
 	p = appendOptional(p, q.Read, appendRead)
-	if q.Procedure == nil {
-		p = append(p, msgpack.CodeNil)
-	} else {
-		p = appendProcedure(p, q.Procedure)
-	}
+	p = appendProcedure(p, asked.Procedure)
 	p = msgpack.AppendString(p, q.Datacenter)
 	if fields > 7 {
 		p = msgpack.AppendString(p, q.Token)
@@ -63,10 +63,13 @@ func AppendRequest(dst []byte, q *Request) []byte {
 		p = msgpack.AppendInt(msgpack.AppendUint(p, q.Seen), int64(q.Wait))
 	}
 	if fields > 13 {
-		p = msgpack.AppendInt(p, int64(q.Until))
+		p = msgpack.AppendInt(p, int64(asked.Until))
 	}
 	if fields > 14 {
 		p = msgpack.AppendString(p, q.Cluster)
+	}
+	if fields > 15 {
+		p = appendWrite(p, q)
 	}
 	return p
 }
@@ -89,6 +92,7 @@ func DecodeRequest(p []byte) (Request, error) {
 	q.Wait = time.Duration(added(r, &more, (*reader).Int))
 	q.Until = time.Duration(added(r, &more, (*reader).Int))
 	q.Cluster = added(r, &more, (*reader).string)
+	q.Write = added(r, &more, func(r *reader) Write { return r.write(&q) })
 	r.Skip(more)
 	if q.Command != nil && q.Read != nil || q.Procedure != nil && (q.Command != nil || q.Read != nil) {
 		r.Fail("a request for several things")
@@ -142,6 +146,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if s.Now != 0 {
 		fields = 13
 	}
+	if s.Took != 0 || s.Final || s.Parked != "" || s.Nonce != nil {
+		fields = 17
+	}
 	p := msgpack.AppendArray(append(slices.Grow(dst, size), Version), fields)
 	p = msgpack.AppendUint(p, s.ID)
 	p = msgpack.AppendUint(p, uint64(s.Code))
@@ -160,6 +167,10 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if fields > 12 {
 		p = msgpack.AppendInt(p, int64(s.Now))
 	}
+	if fields > 13 {
+		p = msgpack.AppendBool(msgpack.AppendInt(p, int64(s.Took)), s.Final)
+		p = msgpack.AppendBytes(msgpack.AppendString(p, s.Parked), s.Nonce)
+	}
 	return p
 }
 
@@ -173,6 +184,8 @@ func DecodeResponse(p []byte) (Response, error) {
 		Reply: readOptional(r, readRecord[Reply])}
 	s.Trace = added(r, &more, func(r *reader) []Span { return readList(r, leastSpan, (*reader).span) })
 	s.Now = time.Duration(added(r, &more, (*reader).Int))
+	s.Took, s.Final = added(r, &more, readDuration), added(r, &more, (*reader).Bool)
+	s.Parked, s.Nonce = added(r, &more, (*reader).string), added(r, &more, (*reader).Bytes)
 	r.Skip(more)
 	if err := r.end(); err != nil {
 		return Response{}, err
@@ -184,7 +197,7 @@ func DecodeResponse(p []byte) (Response, error) {
 // changed.
 func (r *reader) code() Code {
 	c := Code(r.small())
-	if c > Late {
+	if c > Conflict {
 		return Unknown
 	}
 	return c

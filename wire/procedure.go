@@ -7,6 +7,7 @@ import (
 	"concord/catalog"
 	"concord/catalog/userevent"
 	"concord/internal/field"
+	"concord/internal/msgpack"
 	"concord/raft/autopilot"
 )
 
@@ -127,8 +128,7 @@ type (
 	// PeerLinks asks the leader how the connections to other clusters are.
 	PeerLinks struct{ none }
 
-	// FindWrite asks the leader whether a command with a CommandDigest took effect, which was sent to a server at an Age
-	// before this question. Key is the one that it sets, if it does nothing else.
+	// FindWrite is how agents of an earlier release ask whether a write took effect. Servers refuse it.
 	FindWrite struct {
 		Digest uint64
 		Age    time.Duration
@@ -204,8 +204,6 @@ func (l *PeerLink) Fields(c *field.Coder) {
 // Reply is the answer to a Procedure, each of which fills in its own fields.
 type Reply struct {
 	// Servers and Index answer RaftConfiguration, RaftConfigurationHere and RemovePeer. Servers alone answers WhoAreYou.
-	// Index alone answers FindWrite: that of the last such command, or 0. The answer has the Result, too, if the key still
-	// is as the command set it.
 	Servers []RaftServer
 	Index   uint64
 	// Cluster answers WhoAreYou, too: the ID of the server's cluster.
@@ -325,6 +323,9 @@ func (c *columns) Fields(f *field.Coder) {
 }
 
 func appendProcedure(dst []byte, p Procedure) []byte {
+	if p == nil {
+		return append(dst, msgpack.CodeNil)
+	}
 	if u, ok := p.(*UnknownProcedure); ok {
 		return append(dst, u.encoded...)
 	}

@@ -60,6 +60,8 @@ type Request struct {
 	Until time.Duration
 	// Cluster is the ID of the cluster that the request is meant for. Servers of others refuse it. Empty: any.
 	Cluster string
+	// Write has the ID of a write. A request with nothing else asks for the outcome of earlier attempts.
+	Write Write
 	// Trusted tells that this program asks for itself, so permissions do not matter. It is not sent: others have to prove
 	// what they may do.
 	Trusted bool
@@ -69,11 +71,18 @@ type Request struct {
 	At string
 }
 
-// Once tells that the request changes something, and that doing it twice is not the same as doing it once. So it must
-// not be sent again while it may be under way. A login that came a second time would bring back a token after its end.
+// Once tells that the request changes something, and that doing it twice is not the same as doing it once. So it is not
+// sent again while it may be under way, unless it has an ID.
 func (r *Request) Once() bool {
+	_, event := r.Procedure.(*FireEvent)
+	return event || r.Logged() || r.Write.HasID()
+}
+
+// Logged tells that the request ends in an entry of the log, so it can have an ID. A login that came a second time
+// would bring back a token after its end.
+func (r *Request) Logged() bool {
 	switch r.Procedure.(type) {
-	case *Login, *Introduce, *FireEvent, *FindWrite:
+	case *Login, *Introduce:
 		return true
 	}
 	return r.Command != nil
@@ -104,6 +113,10 @@ const (
 	Denied
 	// Late: it was Request.Until already. Nothing was changed.
 	Late
+	// Missing: the request had a write's ID alone, and the leader does not know that write. Nothing was changed.
+	Missing
+	// Conflict: the idempotency key was used for another request. Nothing was changed.
+	Conflict
 )
 
 // ErrBusy is wrapped by errors that stand for a Response with the code Busy.
@@ -130,6 +143,14 @@ type Response struct {
 	Trace []Span
 	// Now is the sender's clock, if the request had an Until.
 	Now time.Duration
+	// Took is how long the sender had such a request.
+	Took time.Duration
+	// Final tells that this is the outcome of a write, and not only that of one attempt.
+	Final bool
+	// Parked is the datacenter that a Late write was for, if a server keeps its command for the next attempt.
+	Parked string
+	// Nonce is the Key.Nonce of the request that was applied, if the response comes from its receipt.
+	Nonce []byte
 	// From is the address of the server that sent the response; empty: it comes from this node. It is not sent.
 	From string
 }

@@ -136,6 +136,9 @@ func wholeRaft(m raft.Message) []byte {
 // wholeRequest writes the last fields even if they are empty.
 func wholeRequest(q Request) []byte {
 	p := AppendRequest(nil, &q)
+	if q.Write.HasID() {
+		return p
+	}
 	for ; p[1]&15 < 10; p[1]++ {
 		p = msgpack.AppendString(p, "")
 	}
@@ -150,12 +153,15 @@ func wholeRequest(q Request) []byte {
 		p[1]++
 		p = msgpack.AppendString(p, "")
 	}
-	return p
+	return append(append(msgpack.AppendArray([]byte{Version}, 16), p[2:]...), msgpack.CodeNil)
 }
 
 // wholeResponse writes the last fields even if they are empty.
 func wholeResponse(s Response) []byte {
 	p := AppendResponse(nil, &s)
+	if p[1] == msgpack.CodeArray16 {
+		return p
+	}
 	if p[1]&15 < 12 {
 		p[1]++
 		p = append(p, msgpack.CodeNil)
@@ -164,7 +170,8 @@ func wholeResponse(s Response) []byte {
 		p[1]++
 		p = msgpack.AppendInt(p, 0)
 	}
-	return p
+	p = append(msgpack.AppendArray([]byte{Version}, 17), p[2:]...)
+	return append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil)
 }
 
 // wholeCommand writes the last field of a command even if it is empty.
@@ -475,7 +482,7 @@ func TestRefused(t *testing.T) {
 	freshness := AppendRequest(nil, &Request{Read: &Read{Query: &catalog.AutopilotQuery{}, Consistency: 3}})
 	_, err = DecodeRequest(freshness)
 	require.ErrorIs(t, err, ErrMalformed)
-	r, err := DecodeResponse(AppendResponse(nil, &Response{Code: Late + 1}))
+	r, err := DecodeResponse(AppendResponse(nil, &Response{Code: Conflict + 1}))
 	require.NoError(t, err)
 	require.Equal(t, Unknown, r.Code, "what a newer release alone knows may have changed something")
 	noNode := AppendResponse(nil, &Response{Answer: &catalog.Answer{Value: []string{"a"}}})

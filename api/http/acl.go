@@ -110,6 +110,7 @@ func bootstrapACL(q *request) (any, error) {
 	}
 	if body.BootstrapSecret == "" {
 		body.BootstrapSecret = uuid.NewString()
+		q.key = nil // the client has no token, so whoever guessed the key would get the secret
 	}
 	c := &catalog.BootstrapACL{Reset: q.resetIndex(), Token: catalog.Token{AccessorID: uuid.NewString(),
 		SecretID: body.BootstrapSecret, CreateTime: time.Now().UTC(), Description: "Bootstrap Token (Global Management)"}}

@@ -219,7 +219,11 @@ func (q *request) prove(p *wire.Proof) (any, error) {
 
 // callToLogin calls a procedure. Consul answers wrong proofs with 500.
 func (q *request) callToLogin(p wire.Procedure) (*wire.Response, error) {
-	resp := q.do(&wire.Request{Procedure: p})
+	do, req := q.do, &wire.Request{Procedure: p}
+	if req.Logged() {
+		do = q.doOnce
+	}
+	resp := do(req)
 	if resp.Code == wire.Refused {
 		return nil, &userError{resp.Err}
 	}

@@ -194,6 +194,9 @@ func cloneToken(q *request) (any, error) {
 	}
 	old, err := q.findToken(&catalog.TokensQuery{Accessor: q.arg})
 	if err != nil {
+		if first, _ := q.firstResult(); first != nil && first.Record != nil { // the original was deleted since
+			return first.Record.Value.([]*catalog.Token)[0], nil
+		}
 		return nil, err
 	}
 	if old.AuthMethod != "" {

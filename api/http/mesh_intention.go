@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/mesh/envoy"
@@ -229,7 +227,10 @@ func (q *request) editIntentions(destination string, change func(*entry.ServiceI
 	q.dc = ""
 	q.inDatacenter(q.s.cfg.PrimaryDatacenter)
 	for range maxEdits {
-		done, err := q.editOnce(destination, change)
+		done, err := q.editedBefore()
+		if !done && err == nil {
+			done, err = q.editOnce(destination, change)
+		}
 		var denied *status
 		if errors.As(err, &denied) && denied.code == http.StatusForbidden && denied.text != catalog.ErrNoToken.Error() {
 			return errForbidden
@@ -276,8 +277,9 @@ func (q *request) editOnce(destination string, change func(*entry.ServiceIntenti
 		e.ModifyIndex = index
 		write = &catalog.WriteConfigEntry{Entry: *e, CAS: true}
 	}
-	result, err := q.write(write) // even with nothing to delete, because the servers check the permission
-	return err == nil && (result.OK || index == 0 && len(all.Sources) == 0), err
+	nothing := index == 0 && len(all.Sources) == 0
+	result, err := q.writeEdit(write, nothing) // even with nothing to delete, because the servers check the permission
+	return err == nil && (result.OK || nothing), err
 }
 
 // sameSource finds two sources whose names differ in capitals only; nil: there are none.
@@ -425,11 +427,12 @@ func createIntention(q *request) (any, error) {
 	if err := cmp.Or(q.checkNames(body.SourceName, body.DestinationName), body.check()); err != nil {
 		return nil, err
 	}
-	id := uuid.NewString()
-	return intentionID{id}, q.editIntentions(body.DestinationName, func(all *entry.ServiceIntentions) error {
+	id := q.newID()
+	err = q.editIntentions(body.DestinationName, func(all *entry.ServiceIntentions) error {
 		all.Sources = append(all.Sources, body.source(id, nil))
 		return nil
 	})
+	return intentionID{q.createdID(id)}, err
 }
 
 // wrongIntentionID tells why something cannot be the ID of an intention; "" if it can.
@@ -451,6 +454,9 @@ func (q *request) editByID(verb string, change func(all *entry.ServiceIntentions
 	}
 	if wrong := wrongIntentionID(q.arg); wrong != "" {
 		return &userError{"Intention lookup failed: " + wrong}
+	}
+	if done, err := q.editedBefore(); done || err != nil {
+		return err
 	}
 	gone := &userError{fmt.Sprintf("Cannot %s non-existent intention: '%s'", verb, q.arg)}
 	found, err := q.oneIntention(&catalog.IntentionsQuery{ID: q.arg})

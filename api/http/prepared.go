@@ -29,8 +29,9 @@ func createQuery(q *request) (any, error) {
 	if c.Query.ID != "" {
 		return nil, serverError("ID must be empty when creating a new prepared query")
 	}
-	c.Query.ID = uuid.NewString()
-	return struct{ ID string }{c.Query.ID}, q.sessionWrite(&c)
+	c.Query.ID = q.newID()
+	err := q.sessionWrite(&c)
+	return struct{ ID string }{q.createdID(c.Query.ID)}, err
 }
 
 func updateQuery(q *request) (any, error) {

@@ -62,7 +62,8 @@ type request struct {
 	bound    time.Duration // of the parameter max_stale
 	minIndex uint64
 	wait     time.Duration
-	trace    *trace // nil: nobody wants to know the path of the request
+	key      *idempotency // nil: the client sent no key
+	trace    *trace       // nil: nobody wants to know the path of the request
 }
 
 // status is an error with its HTTP status.
@@ -92,6 +93,7 @@ type alreadyAnswered struct{}
 
 // parse reads the parameters of all endpoints, and refuses those that this method does not have.
 func (q *request) parse(e *endpoint, m *method) error {
+	q.noteKey()
 	err := q.checkPlace()
 	if err == nil && q.r.Header["Cache-Control"] != nil && m.name == http.MethodGet {
 		q.freshness, err = parseFreshness(q.r.Header)
@@ -328,6 +330,8 @@ func responseError(resp *wire.Response) error {
 		return &status{http.StatusInternalServerError, "No cluster leader"}
 	case wire.Denied:
 		return &status{http.StatusForbidden, resp.Err}
+	case wire.Conflict:
+		return &status{http.StatusUnprocessableEntity, resp.Err}
 	case wire.Busy:
 		return &status{http.StatusTooManyRequests, resp.Err}
 	case wire.Overloaded:
@@ -344,7 +348,11 @@ func (q *request) write(c catalog.Command) (*catalog.Result, error) {
 	if err := catalog.Prepare(c); err != nil {
 		return nil, &userError{err.Error()}
 	}
-	resp := q.do(&wire.Request{Command: wire.AppendCommand(nil, c)})
+	return resultOf(q.doOnce(&wire.Request{Command: wire.AppendCommand(nil, c)}))
+}
+
+// resultOf is the result of a command, or why it has none.
+func resultOf(resp *wire.Response) (*catalog.Result, error) {
 	if err := responseError(resp); err != nil {
 		return nil, err
 	}

@@ -40,6 +40,35 @@ func TestReference(t *testing.T) {
 	golden.File(t, "../../docs/api.md", reference())
 }
 
+// keysReference has apostrophes in place of backticks.
+const keysReference = `
+## Idempotency keys
+
+A write that timed out may have been applied. With the header 'Idempotency-Key' you can safely send it again, to any
+agent. The servers apply it once, and return the first result, such as the same session ID or the same failed 'cas'.
+Use a new random value for each write: 1 to 255 printable ASCII characters, with or without quotes.
+
+A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys.
+The servers keep a key for at least 10 minutes, also across restarts and leader changes. A 403 is kept for a shorter time.
+
+| status | 'Idempotency-Status' | meaning |
+|---|---|---|
+| as usual | 'applied' | this request was applied |
+| as the first time | 'replayed' | an earlier request was applied, and this is its result. If that is still running, this one waits for it |
+| as usual | 'ignored' | the key had no effect: the request was invalid, or the endpoint does not support keys |
+| 400 | | the key is empty, too long, or sent twice |
+| 422 | | the key was used with another method, path, query or body |
+| 429 | | keys and their results fill 64 MiB, about 400,000 small writes. No key is dropped early: try again later |
+| 503 | | a server runs a release without keys, and nothing was written. Try again after the upgrade |
+| 500 | | the outcome is unknown: try again. Or the text says that the write was applied, but its result is over 1 MiB |
+
+Keys work for keys and values, transactions, the catalog, creating and destroying sessions, prepared queries, ACLs and
+logins, configuration entries, intentions, the settings of autopilot, and deleting a peering. '/v1/acl/bootstrap' supports
+them only with a 'BootstrapSecret'. Other endpoints, such as '/v1/agent/' and '/v1/event/', run each request and respond
+with 'ignored', because some proxies add the header to all requests. An agent of an earlier release sends no
+'Idempotency-Status', and ignores the key.
+`
+
 func reference() string {
 	var b strings.Builder
 	b.WriteString(`# HTTP API
@@ -55,7 +84,7 @@ Without one, a request is refused with 403, or its list leaves out what the toke
 Parameters that an endpoint does not know are ignored, with two exceptions: it refuses writes with one that looks like a
 condition, such as ` + "`cas`" + `. It also refuses reads with one that would leave out a part of the answer. The log
 names the parameters that a write ignored.
-`)
+` + strings.ReplaceAll(keysReference, "'", "`"))
 	group := ""
 	for _, r := range routes {
 		method, path, params := r.parts()

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"concord/catalog"
 	"concord/internal/telemetry"
 	"concord/wire"
@@ -64,7 +62,7 @@ func createSession(q *request) (any, error) {
 			return nil, err
 		}
 	}
-	s := catalog.Session{ID: uuid.NewString(), Name: body.Name, Node: body.Node, Behavior: string(body.Behavior),
+	s := catalog.Session{ID: q.newID(), Name: body.Name, Node: body.Node, Behavior: string(body.Behavior),
 		TTL: body.TTL, LockDelay: time.Duration(body.LockDelay), NodeChecks: body.NodeChecks,
 		ServiceChecks: body.ServiceChecks}
 	if s.Behavior == "" {
@@ -82,7 +80,7 @@ func createSession(q *request) (any, error) {
 	if err := q.sessionWrite(&catalog.CreateSession{Session: s}); err != nil {
 		return nil, err
 	}
-	return struct{ ID string }{s.ID}, nil
+	return struct{ ID string }{q.createdID(s.ID)}, nil
 }
 
 // serfChecks is what sessions depend on that name no checks.

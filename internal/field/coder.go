@@ -158,6 +158,9 @@ func (c *Coder) Later() {
 		return
 	case c.mode == readDisk && len(c.raw.P) == 0:
 		c.n = 0
+	case c.mode == readWire && c.n == 1 && len(c.raw.P) > 0 && c.raw.P[0] == msgpack.CodeExt8:
+		c.raw.Skip(1) // an extension is no field: it follows the last one that its writer knew
+		c.n = 0
 	}
 	c.later = true
 }

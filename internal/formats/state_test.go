@@ -95,6 +95,28 @@ func TestSnapshots(t *testing.T) {
 	described(t, "state/content.txt", contents(t, to))
 }
 
+// TestReceipts: the stamps of writes in the log, and their receipts in the state.
+func TestReceipts(t *testing.T) {
+	t.Parallel()
+	from, to := memory(t), memory(t)
+	stamps := []*wire.Stamp{{ID: wire.WriteID{1}, Owner: 7, Tick: 300}, filled(&wire.Stamp{})}
+	var log []raft.Entry
+	for i, c := range []catalog.Command{&catalog.KVWrite{Op: catalog.KVSet, Key: "k"}, &catalog.Deregister{Node: "n"}} {
+		data := frozen(t, fmt.Sprint("state/stamped-", i), wire.Stamped(wire.AppendCommand(nil, c), stamps[i]))
+		log = append(log, raft.Entry{Index: uint64(i + 1), Term: 1, Type: raft.EntryCommand, Data: data})
+	}
+	out, err := from.Machine.Apply(log)
+	require.NoError(t, err)
+	sent := send(t, from)
+	sent.Chunk = frozen(t, "state/receipts", sent.Chunk)
+	require.NoError(t, to.Machine.WriteChunk(sent))
+	for i, stamp := range stamps {
+		found, _, err := to.Machine.Receipts().Find(&wire.Write{ID: stamp.ID})
+		require.NoError(t, err)
+		require.Equal(t, &wire.Receipt{Stamp: *stamp, Result: &out.Results[i]}, found)
+	}
+}
+
 // cluster answers as a cluster of one server would.
 type cluster struct {
 	t    *testing.T

@@ -20,7 +20,7 @@ const (
 	CodeBin8    = 0xc4
 	codeBin16   = 0xc5
 	codeBin32   = 0xc6
-	codeExt8    = 0xc7
+	CodeExt8    = 0xc7
 	codeExt32   = 0xc9
 	codeFloat32 = 0xca
 	CodeFloat64 = 0xcb

@@ -199,8 +199,8 @@ func (r *Reader) skipHead() (elements uint64) {
 		r.Take(uint64(c & 31))
 	case c >= CodeBin8 && c <= codeBin32:
 		r.Take(r.number(1 << (c - CodeBin8)))
-	case c >= codeExt8 && c <= codeExt32:
-		r.Take(r.number(1<<(c-codeExt8)) + 1) // its type
+	case c >= CodeExt8 && c <= codeExt32:
+		r.Take(r.number(1<<(c-CodeExt8)) + 1) // its type
 	case c == codeFloat32 || c == CodeFloat64:
 		r.Take(4 << (c - codeFloat32))
 	case c >= codeUint8 && c <= codeUint64:

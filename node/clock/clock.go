@@ -24,7 +24,11 @@ type Clock struct {
 }
 
 // reading is what another node told of its clock, and when that arrived. Both are by Elapsed.
-type reading struct{ theirs, ours time.Duration }
+type reading struct {
+	theirs, ours time.Duration
+	trips        [3]time.Duration // the last round trips, none of which overlap
+	measured     time.Duration    // when the last one ended
+}
 
 const (
 	// Slack is how far the two clocks may drift apart in a window, besides MaxDrift.
@@ -35,6 +39,7 @@ const (
 	// MaxAhead is how far in the future a time of this life can be.
 	MaxAhead = 10 * time.Minute
 
+	maxRoundTrip = time.Second
 	// window is for how long Jumped compares. A slow drift does not matter: raft's MaxClockDriftPercent allows for it.
 	window = time.Second
 	// readingTime is how long reading both clocks may take. If it takes longer, this process had to wait for a
@@ -70,9 +75,24 @@ func (c *Clock) Of(peer transport.Addr, now time.Duration) time.Duration {
 
 // Learn keeps what a node told, unless it took longer to get here than what is known of the same life.
 func (c *Clock) Learn(peer transport.Addr, theirs, now time.Duration) {
-	if Over(c.Of(peer, now), theirs) {
-		c.peers[peer] = reading{theirs, c.Elapsed(now)}
+	if r := c.peers[peer]; Over(c.Of(peer, now), theirs) {
+		r.theirs, r.ours = theirs, c.Elapsed(now)
+		c.peers[peer] = r
 	}
+}
+
+// Measure notes a request to a known node that was sent and answered at these times. The node had it for a while.
+func (c *Clock) Measure(peer transport.Addr, sent, now, had time.Duration) {
+	if r, known := c.peers[peer]; known && sent >= r.measured {
+		r.trips, r.measured = [...]time.Duration{r.trips[1], r.trips[2], max(0, now-sent-had)}, now
+		c.peers[peer] = r
+	}
+}
+
+// RoundTrip is how long the way to a node and back takes at least. A single stall does not change it.
+func (c *Clock) RoundTrip(peer transport.Addr) time.Duration {
+	t := c.peers[peer].trips
+	return min(t[0], t[1], t[2], maxRoundTrip)
 }
 
 // Forget is for a node that may have started again.

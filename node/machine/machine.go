@@ -74,6 +74,8 @@ type Machine struct {
 	lists   lists
 	receive receiver
 
+	receipts Receipts
+
 	chunkBytes int                     // of snapshots
 	index      atomic.Uint64           // applied.Index, for readers
 	readers    atomic.Pointer[lineage] // line, for readers
@@ -93,6 +95,9 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 		return nil, errors.Join(err, st.Close())
 	}
 	if m.newest, err = readNewest(st); err != nil {
+		return nil, errors.Join(err, st.Close())
+	}
+	if err := m.receipts.load(st, m.applied.Index); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	if err := m.receive.resume(stores, m.applied.Index); err != nil {
@@ -131,6 +136,8 @@ type Outcome struct {
 	Restored bool
 	// Foreign tells that a node was marked as that of one of Consul's agents.
 	Foreign bool
+	// Stamped tells that there are new receipts.
+	Stamped bool
 }
 
 // Apply applies entries as one batch. They must follow directly on the last applied one. An error means that the store
@@ -158,12 +165,19 @@ func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
 				return out, fmt.Errorf("apply entry %d: %w", e.Index, err)
 			}
 			newest = max(newest, wire.CommandKind(e.Data))
+			if stamp, ok := wire.StampOf(e.Data); ok {
+				m.receipts.add(&stamp, &out.Results[i])
+				out.Stamped = true
+			}
 		}
 	}
 	if newest > m.newest {
 		if err := batch.Set(keyNewest, []byte{newest}); err != nil {
 			return out, err
 		}
+	}
+	if err := m.receipts.save(batch, next.Index, out.Restored); err != nil {
+		return out, err
 	}
 	if err := batch.Set(keyApplied, encodeApplied(*next, line)); err != nil {
 		return out, err

@@ -162,7 +162,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 	m.cache.clear(line.index(a.Index))
 	m.journal.reset(line.index(a.Index))
 	m.known.Reset()
-	return nil
+	return m.receipts.load(st, a.Index)
 }
 
 // loadChunk writes a chunk's records and what else is to be in the same batch.

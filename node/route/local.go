@@ -16,6 +16,7 @@ type Server struct {
 	Name, Datacenter string
 	Addr             transport.Addr
 	Live             bool
+	KnowsIDs         bool // of writes
 }
 
 // Local has the servers that a client agent may ask, in a shuffled order. A server that fails goes to the end. The
@@ -25,6 +26,7 @@ type Local struct {
 	known   map[transport.Addr]bool
 	order   []transport.Addr // the first is asked
 	shuffle time.Duration    // when to shuffle next
+	older   bool             // a live server does not know write IDs
 	alone   time.Duration    // since when it knows no server; without meaning while it knows one
 }
 
@@ -56,8 +58,12 @@ func (l *Local) Update(now time.Duration, servers []Server) (found bool) {
 		}
 	}
 	l.known = live
+	l.older = slices.ContainsFunc(servers, func(s Server) bool { return s.Live && !s.KnowsIDs })
 	return before == 0 && len(l.order) > 0
 }
+
+// KnowIDs tells whether all live servers know write IDs.
+func (l *Local) KnowIDs() bool { return !l.older }
 
 // WaitUntil is when calls stop waiting for a server. An agent without any waits only once, and not for each call: so
 // resolvers and programs can ask another agent at once.

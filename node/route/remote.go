@@ -29,7 +29,8 @@ type candidate struct {
 	name string // in the WAN pool
 	addr transport.Addr
 	// chance orders servers at the same distance, differently at each node, so that they share the load.
-	chance uint64
+	chance   uint64
+	knowsIDs bool
 }
 
 const (
@@ -65,13 +66,18 @@ func (r *Remote) Update(own string, servers []Server) {
 			chance = r.rng.Uint64()
 		}
 		live[s.Addr] = true
-		r.servers[dc] = append(r.servers[dc], candidate{name: s.Name, addr: s.Addr, chance: chance})
+		r.servers[dc] = append(r.servers[dc], candidate{name: s.Name, addr: s.Addr, chance: chance, knowsIDs: s.KnowsIDs})
 	}
 	maps.DeleteFunc(r.failures, func(a transport.Addr, _ failure) bool { return !live[a] })
 }
 
 // Count is how many live servers a datacenter has.
 func (r *Remote) Count(dc string) int { return len(r.servers[dc]) }
+
+// KnowIDs tells whether all live servers of a datacenter know write IDs.
+func (r *Remote) KnowIDs(dc string) bool {
+	return !slices.ContainsFunc(r.servers[dc], func(c candidate) bool { return !c.knowsIDs })
+}
 
 // Failed puts a server behind the others of its datacenter for a while.
 func (r *Remote) Failed(now time.Duration, a transport.Addr) {

@@ -1,0 +1,153 @@
+package httpapi
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"hash"
+	"io"
+	"maps"
+	"net/http"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"concord/catalog"
+	"concord/wire"
+)
+
+// A client may name a write with an idempotency key, and repeat it at any agent. The handler runs each time. Its write
+// gets an ID that is derived from the key, so the leader applies it once, and returns the first result again.
+
+const (
+	keyHeader = "Idempotency-Key"
+	// keyStatusHeader tells what came of the key: ignored, applied or replayed.
+	keyStatusHeader = "Idempotency-Status"
+	maxKeyLength    = 255
+)
+
+// idempotency is the state of a request with a key.
+type idempotency struct {
+	values []string  // of the header
+	body   hash.Hash // of all that the handler has read
+	nonce  uuid.UUID // of this request
+	first  uuid.UUID // the nonce of the request that was applied
+	// step numbers the writes of a handler that may need several.
+	step int
+}
+
+// noteKey prepares a request that may change something.
+func (q *request) noteKey() {
+	values := q.r.Header[keyHeader]
+	if values == nil || q.r.Method == http.MethodGet {
+		return
+	}
+	q.key = &idempotency{values: values, body: sha256.New(), nonce: uuid.New()}
+	q.w.Header().Set(keyStatusHeader, "ignored")
+	q.r.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.TeeReader(q.r.Body, q.key.body), q.r.Body}
+}
+
+// keyedWrite is the identity of the request's write.
+func (q *request) keyedWrite() (w wire.Write, ok bool) {
+	key := q.key.values[0]
+	if len(key) >= 2 && key[0] == '"' && key[len(key)-1] == '"' { // the IETF draft has quotes, most clients have none
+		key = key[1 : len(key)-1]
+	}
+	if len(q.key.values) > 1 || key == "" || len(key) > maxKeyLength || strings.ContainsFunc(key, notASCII) {
+		return w, false
+	}
+	params := maps.Clone(q.params)
+	params.Del("token")
+	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", q.agent().Token(), key, q.key.step))
+	digest := sha256.Sum256(q.key.body.Sum(fmt.Appendf(nil, "%q %q %q ", q.r.Method, q.r.URL.Path, params.Encode())))
+	return wire.Write{ID: wire.WriteID(id[:]), Key: &wire.Key{Digest: digest, Nonce: q.key.nonce}}, true
+}
+
+func notASCII(r rune) bool { return r < ' ' || r > '~' }
+
+// doOnce is do for a write. An empty request only asks for the first result.
+func (q *request) doOnce(req *wire.Request) *wire.Response {
+	if q.key == nil {
+		return q.do(req)
+	}
+	var ok bool
+	if req.Write, ok = q.keyedWrite(); !ok {
+		return &wire.Response{Code: wire.Refused, Err: fmt.Sprintf(
+			"Invalid %s: send one header with 1 to %d printable ASCII characters, such as a UUID", keyHeader, maxKeyLength)}
+	}
+	resp := q.do(req)
+	q.key.first = q.key.nonce
+	switch h := q.w.Header(); {
+	case len(resp.Nonce) == len(q.key.nonce) && uuid.UUID(resp.Nonce) != q.key.nonce:
+		q.key.first = uuid.UUID(resp.Nonce)
+		h.Set(keyStatusHeader, "replayed")
+	case resp.Code == wire.OK || resp.Code == wire.Denied && resp.Final:
+		h.Set(keyStatusHeader, "applied")
+	case resp.Code != wire.Missing:
+		h.Del(keyStatusHeader)
+	}
+	return resp
+}
+
+// firstResult returns that of an earlier request with the same key; nil: there is none. It is for handlers that read
+// before they write, and would trip over their own earlier write.
+func (q *request) firstResult() (*catalog.Result, error) {
+	if q.key == nil {
+		return nil, nil
+	}
+	resp := q.doOnce(&wire.Request{})
+	if resp.Code == wire.Missing {
+		return nil, nil
+	}
+	return resultOf(resp)
+}
+
+// nothingToDelete is the step of an edit of intentions that ends although its condition fails.
+const nothingToDelete = -1
+
+// writeEdit is write for an edit of intentions.
+func (q *request) writeEdit(c catalog.Command, deletesNothing bool) (*catalog.Result, error) {
+	if q.key != nil && deletesNothing {
+		q.key.step = nothingToDelete
+	}
+	return q.write(c)
+}
+
+// editedBefore tells whether an earlier request with the same key has edited intentions. Each check-and-set that lost
+// against another client was a step of its own. If there was no other, it leaves step at the next one.
+func (q *request) editedBefore() (bool, error) {
+	if q.key == nil {
+		return false, nil
+	}
+	defer func(asked string) { q.dc = asked }(q.dc)
+	q.dc = ""
+	q.inDatacenter(q.s.cfg.PrimaryDatacenter)
+	for step := nothingToDelete; ; step++ {
+		q.key.step = step
+		result, err := q.firstResult()
+		switch {
+		case err != nil || result != nil && (result.OK || step == nothingToDelete):
+			return err == nil, err
+		case result == nil && step != nothingToDelete:
+			return false, nil
+		}
+	}
+}
+
+// newID draws the ID of what the request creates.
+func (q *request) newID() string {
+	if q.key == nil {
+		return uuid.NewString()
+	}
+	return q.key.nonce.String()
+}
+
+// createdID is the ID that was written, given that of newID.
+func (q *request) createdID(drawn string) string {
+	if q.key == nil {
+		return drawn
+	}
+	return q.key.first.String()
+}

@@ -1,0 +1,146 @@
+package node
+
+import (
+	"hash/crc64"
+	"time"
+
+	"concord/catalog"
+	"concord/node/clock"
+	"concord/node/machine"
+	"concord/wire"
+)
+
+// dedup keeps a leader from proposing a write twice (DESIGN.md). A write is running here, or has a receipt, or is new.
+type dedup struct {
+	s        *server
+	receipts *machine.Receipts
+	running  map[wire.WriteID]*call // in this term
+	term     uint64                 // of the last applied entry
+	stamped  time.Duration          // when this server made or applied the last stamp, by Clock.Counted
+}
+
+func newDedup(s *server, receipts *machine.Receipts) *dedup {
+	if receipts == nil {
+		receipts = new(machine.Receipts)
+	}
+	return &dedup{s: s, receipts: receipts, running: map[wire.WriteID]*call{}, stamped: s.n.clock.Counted(s.n.now)}
+}
+
+// ready tells whether this server leads, and has the receipts of all earlier terms.
+func (d *dedup) ready() bool { return d.s.leadsIn(d.term) }
+
+// applied notes the term of the last applied entry, and whether the receipts have new stamps.
+func (d *dedup) applied(term uint64, stamps bool) {
+	was := d.ready()
+	if d.term = term; stamps && !was {
+		d.stamped = d.s.n.clock.Counted(d.s.n.now)
+	}
+	if !was && d.ready() {
+		d.s.n.calls.retry = d.s.n.now
+	}
+}
+
+func (d *dedup) sinceStamp() time.Duration { return max(0, d.s.n.clock.Counted(d.s.n.now)-d.stamped) }
+
+// takes answers a write that is not new, or lets it wait. It reports false if the write may begin.
+func (d *dedup) takes(c *call) bool {
+	n := d.s.n
+	if !d.ready() {
+		n.hold(c)
+		return true
+	}
+	if first := d.running[c.write.ID]; first != nil {
+		first.repeats = append(first.repeats, c)
+		n.calls.wait(c, c.deadline)
+		return true
+	}
+	receipt, covered, err := d.receipts.Find(&c.write)
+	covered += d.sinceStamp()
+	switch age := n.ageOf(c); {
+	case err != nil:
+		n.answer(c, unknown(err.Error()))
+	case receipt != nil:
+		n.answer(c, firstOutcome(c, receipt))
+	case c.req.Command == nil && c.req.Procedure == nil:
+		n.answer(c, &wire.Response{Code: wire.Missing, Err: "this server has not seen the write"})
+	case c.write.Key != nil && d.s.allKnow(catalog.SinceWriteIDs) != nil: // a follower would not keep it
+		n.answer(c, noKeys())
+	case c.write.Key != nil && !d.receipts.TakesKeys(d.sinceStamp()):
+		n.answer(c, &wire.Response{Code: wire.Busy,
+			Err: "the servers have no room for more idempotency keys: try again later, or without a key"})
+	case c.write.Key == nil && age > 0 && covered-covered/clock.MaxDrift*2-promptly < age:
+		n.answer(c, final(unknown("the servers do not remember writes as old as this one")))
+	default:
+		return false
+	}
+	return true
+}
+
+// firstOutcome is the response to a write that has a receipt.
+func firstOutcome(c *call, r *wire.Receipt) *wire.Response {
+	key := c.write.Key
+	switch {
+	case r.Owner != ownerOf(c) || (key == nil) != (r.Key == nil):
+		return final(unknown("the write came before with another token"))
+	case key != nil && key.Digest != r.Key.Digest:
+		return final(&wire.Response{Code: wire.Conflict,
+			Err: "the idempotency key was used for another request: use a new key for each request"})
+	case r.Result == nil:
+		return final(&wire.Response{Code: wire.Unknown, Err: "the write was applied, but its result is too large to keep"})
+	}
+	resp := final(outcome(r.Result))
+	if c.req.Procedure != nil {
+		resp = loginOutcome(resp)
+	}
+	if key != nil {
+		resp.Nonce = r.Key.Nonce[:]
+	}
+	return resp
+}
+
+func final(resp *wire.Response) *wire.Response {
+	resp.Final = true
+	return resp
+}
+
+var ownerTable = crc64.MakeTable(crc64.ECMA)
+
+func ownerOf(c *call) uint64 {
+	if c.req.Token == "" {
+		return 0
+	}
+	return crc64.Checksum([]byte(c.req.Token), ownerTable)
+}
+
+// begin notes that the leader works on a write, until end.
+func (d *dedup) begin(c *call) {
+	if c.write.HasID() && d.ready() {
+		d.running[c.write.ID], c.running = c, true
+	}
+}
+
+// end lets the repetitions of a write look again.
+func (d *dedup) end(c *call) {
+	if c.running = false; d.running[c.write.ID] == c {
+		delete(d.running, c.write.ID)
+	}
+	for _, r := range c.repeats {
+		if cs := d.s.n.calls; r.timer != nil {
+			cs.held, cs.retry = append(cs.held, r), d.s.n.now
+		}
+	}
+	c.repeats = nil
+}
+
+// mayPropose tells whether a write is still known to be new. It is not if this server has lost its leadership since.
+func (d *dedup) mayPropose(c *call) bool { return !c.write.HasID() || d.running[c.write.ID] == c }
+
+// stamp adds the ID of a write to its entry.
+func (d *dedup) stamp(c *call, entry []byte) []byte {
+	if !c.write.HasID() {
+		return entry
+	}
+	tick := d.sinceStamp()
+	d.stamped += tick
+	return wire.Stamped(entry, &wire.Stamp{ID: c.write.ID, Owner: ownerOf(c), Tick: tick, Key: c.write.Key})
+}

@@ -1,0 +1,88 @@
+package wire
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"concord/catalog"
+	"concord/internal/field"
+)
+
+// A stamp changes nothing else about a command.
+func TestStamps(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		plain := AppendCommand(nil, draw(t, genCommand))
+		_, has := StampOf(plain)
+		require.False(t, has)
+		stamp := Stamp{ID: WriteID{7}, Owner: draw(t, genUint), Tick: time.Second, Key: draw(t, genOptional(genKey))}
+		stamped := Stamped(plain, &stamp)
+		found, _ := StampOf(stamped)
+		require.Equal(t, stamp, found)
+		require.Equal(t, CommandKind(plain), CommandKind(stamped))
+		cmd, err := DecodeCommand(stamped)
+		require.NoError(t, err)
+		require.Equal(t, plain, AppendCommand(nil, cmd))
+	})
+}
+
+// grown is a command of a later release, which has one more field.
+type grown struct {
+	catalog.AnyCommand
+	more string
+}
+
+func (g *grown) Fields(c *field.Coder) {
+	g.AnyCommand.Fields(c)
+	c.Rare()
+	c.String(&g.more)
+}
+
+// A later release does not take the stamp for a field that it has added.
+func TestStampIsNoLaterField(t *testing.T) {
+	t.Parallel()
+	stamped := Stamped(AppendCommand(nil, &catalog.DestroySession{ID: "x"}), &Stamp{ID: WriteID{1}})
+	g, err := decodeMessage[grown](stamped)
+	require.NoError(t, err)
+	require.Equal(t, grown{AnyCommand: catalog.AnyCommand{Command: &catalog.DestroySession{ID: "x"}}}, g)
+}
+
+// A release without write IDs skips the last field, and finds nothing to do.
+func TestEarlierReleasesSeeNoWrite(t *testing.T) {
+	t.Parallel()
+	for _, q := range []*Request{{Command: []byte("x")}, {Procedure: &Login{}}} {
+		q.Until, q.Write.ID[0] = time.Second, 1
+		p := AppendRequest(nil, q)
+		p = p[:len(p)-len(appendWrite(nil, q))]
+		p[3]-- // the number of fields
+		older, err := DecodeRequest(p)
+		require.NoError(t, err)
+		require.Equal(t, Request{}, older)
+	}
+}
+
+func TestOnlyWritesHaveIDs(t *testing.T) {
+	t.Parallel()
+	for _, q := range []*Request{{Procedure: &Peers{}}, {Read: &Read{Query: &catalog.NodesQuery{}}}} {
+		q.Write.ID[0] = 1
+		_, err := DecodeRequest(AppendRequest(nil, q))
+		require.ErrorIs(t, err, ErrMalformed)
+	}
+}
+
+func FuzzStamp(f *testing.F) {
+	stamp := &Stamp{ID: WriteID{1}, Key: &Key{}}
+	f.Add(Stamped(AppendCommand(nil, &catalog.KVWrite{}), stamp))
+	f.Add(AppendReceipt(nil, stamp, &catalog.Result{Err: "no", Denied: true}))
+	f.Fuzz(func(t *testing.T, in []byte) {
+		StampOf(Stamped(in, stamp))
+		if r, err := DecodeReceipt(in); err == nil && r.Result != nil {
+			again, err := DecodeReceipt(AppendReceipt(nil, &r.Stamp, r.Result))
+			require.NoError(t, err)
+			require.Equal(t, r.Stamp, again.Stamp)
+		}
+	})
+}
