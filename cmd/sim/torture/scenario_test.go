@@ -44,7 +44,9 @@ func TestOnNamespaces(t *testing.T) {
 		})
 		l.record(count("leader changes", never), elections)
 	}}}
-	b := plan([]program{{Name: ours, Path: testcluster.Program(t)}}, selected, 1, o.parent)
+	named, err := selectScenarios("second-address")
+	require.NoError(t, err)
+	b := plan([]program{{Name: ours, Path: testcluster.Program(t)}}, append(selected, named...), 1, o.parent)
 	o.playAll(t.Context(), b)
 	for _, trial := range b.trials {
 		require.NoError(t, trial.result.failure(), trial.scenario.name)
