@@ -57,7 +57,12 @@ type lane struct {
 	lane  transport.Lane
 }
 
-func laneOf(e transport.Envelope) lane { return lane{e.Class, e.Lane} }
+func laneOf(e transport.Envelope) lane {
+	if e.Class == transport.RPC && e.Lane == transport.Urgent { // it has its own only beside large answers
+		return lane{class: e.Class}
+	}
+	return lane{e.Class, e.Lane}
+}
 
 func newNetwork(w *World) *network {
 	return &network{w: w, rng: w.rng.Fork("network"), blocked: map[link]int{}, last: map[flow]time.Duration{},

@@ -19,8 +19,7 @@ const (
 	// synTimeout is when the kernel repeats the first packet of a connection.
 	synTimeout = second
 	// minBackoff is the pause after the first failed dial. It doubles with each.
-	minBackoff   = 10 * ms
-	stallTimeout = 500 * ms
+	minBackoff = 10 * ms
 )
 
 type peerKey struct {
@@ -161,6 +160,23 @@ func (p *peer) establish(to *Host) {
 	n.conns[c.id], n.open = c, append(n.open, c)
 	p.conn, p.failures = c, 0
 	c.keepAlive(false)
+	if p.lane.class == transport.RPC {
+		c.pingWhileWaiting()
+	}
+}
+
+// pingWhileWaiting pings a connection on which a request waits, sooner than the kernel would.
+func (c *conn) pingWhileWaiting() {
+	written := c.out.written
+	c.peer.later(tcpConfig.KeepAlive/2, func() {
+		if c.peer.conn != c {
+			return
+		}
+		if c.unanswered > 0 && c.out.written == written {
+			c.out.ping()
+		}
+		c.pingWhileWaiting()
+	})
 }
 
 // broke is the dialler's reaction to the end of a connection. It dials again to find out whether the peer is there.
@@ -180,8 +196,8 @@ func (c *conn) broke() {
 func (c *conn) overtake() {
 	p, n, heard := c.peer, c.peer.n, c.heard
 	stalled := func() bool { return p.conn == c && c.out.rto > 0 && c.heard == heard }
-	due := max(heard, c.out.stalled) + n.rng.Duration(stallTimeout, stallTimeout*3/2)
-	p.later(max(due-n.w.now, stallTimeout/2), func() {
+	due := max(heard, c.out.stalled) + n.rng.Duration(tcpConfig.StallTimeout, tcpConfig.StallTimeout*3/2)
+	p.later(max(due-n.w.now, tcpConfig.StallTimeout/2), func() {
 		if !stalled() {
 			return
 		}
@@ -207,8 +223,7 @@ func (n *network) pingAll(h *Host) {
 	n.pinged[h.index] = n.w.now
 	for _, s := range n.endsAt(h) {
 		if s == &s.conn.out {
-			s.written += frameOverhead
-			s.pump()
+			s.ping()
 		}
 	}
 }

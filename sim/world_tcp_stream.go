@@ -9,9 +9,6 @@ import (
 const (
 	// minRTO is the least retransmission timeout, as in Linux.
 	minRTO = 200 * ms
-	// A stream with fewer than thinStream bytes under way retries linearRetries times before its timeout doubles
-	// (TCP_THIN_LINEAR_TIMEOUTS, which transport/tcp sets).
-	thinStream, linearRetries = 4 * transport.MaxDatagram, 6
 	// flightBytes is how much of one stream waits at a bottleneck. So streams share a thin link in turns.
 	flightBytes = 16 << 10
 	// frameOverhead stands for the headers of a message and of its packets.
@@ -35,8 +32,7 @@ type stream struct {
 	round   int           // counts losses; flights of an earlier round are void
 	rto     time.Duration // 0: not stalled
 	stalled time.Duration // since when
-	retries int
-	resend  int // until then only the bytes up to here are sent, again and again
+	resend  int           // until then only the bytes up to here are sent, again and again
 }
 
 type frame struct {
@@ -58,6 +54,12 @@ func (s *stream) write(e transport.Envelope) bool {
 	s.queue = append(s.queue, frame{e, s.written})
 	s.pump()
 	return true
+}
+
+// ping writes a frame that only needs to be acknowledged.
+func (s *stream) ping() {
+	s.written += frameOverhead
+	s.pump()
 }
 
 func (s *stream) pump() {
@@ -141,10 +143,10 @@ func (s *stream) stall(left time.Duration) {
 	if s.rto == 0 {
 		s.stalled, s.resend, s.rto = left, s.sent, minRTO+s.n.roundTrip(s.link())
 		w.cover("a stream stalls")
-		if s.retries = 0; s == &s.conn.out {
+		if s == &s.conn.out {
 			s.conn.overtake()
 		}
-	} else if s.retries++; s.retries >= linearRetries || s.resend-s.arrived >= thinStream {
+	} else {
 		s.rto *= 2
 	}
 	s.round++
