@@ -138,8 +138,9 @@ func (h *Host) config() node.Config {
 		CopyTokens: true}
 	c.Agent.Tokens.Replication = catalog.Fingerprint(managementSecret)
 	c.FaultPoints = h.faultPoint
-	if o.Liveness == 0 { // frequent updates would move an agent away from a bad server, and hide that its clients do not
-		c.Coordinates = node.CoordinateConfig{Interval: time.Second, Period: 500 * time.Millisecond, BatchSize: 2, MaxBatches: 1}
+	c.Coordinates = node.CoordinateConfig{Interval: time.Second, Period: 500 * time.Millisecond, BatchSize: 2, MaxBatches: 1}
+	if o.Liveness > 0 { // frequent updates would move an agent away from a bad server, and hide that its clients do not
+		c.Coordinates = node.CoordinateConfig{Interval: 40 * time.Second}
 	}
 	if o.RaftMultiplier > 0 {
 		c.Raft, c.RequestTimeout = node.RaftTiming(o.RaftMultiplier), node.DefaultRPCTimeout

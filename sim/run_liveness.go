@@ -36,9 +36,13 @@ func (w *World) keepLive() {
 	w.demandProgress(slices.Concat(core, w.hosts[w.Options.Servers:]))
 }
 
-// pickCore draws servers until they can elect a leader, and perhaps more.
+// pickCore draws servers until they can elect a leader, and perhaps more. It tries to leave out one that is in use.
 func (w *World) pickCore(r *prng.Rand) (core []*Host) {
-	for _, i := range permutation(r, w.Options.Servers) {
+	order := permutation(r, w.Options.Servers)
+	if at := slices.IndexFunc(order, func(i int) bool { return w.hosts[i] == w.asked }); at >= 0 {
+		order[at], order[len(order)-1] = order[len(order)-1], order[at]
+	}
+	for _, i := range order {
 		if !w.canElect(core) || r.Chance(1, 4) {
 			core = append(core, w.hosts[i])
 		}
@@ -48,7 +52,11 @@ func (w *World) pickCore(r *prng.Rand) (core []*Host) {
 
 // canElect tells whether servers are a quorum of the committed configuration, and of the one proposed last.
 func (w *World) canElect(servers []*Host) bool {
-	for _, config := range []raft.Configuration{w.checks.change.Newest(), w.checks.proposed} {
+	configs := []raft.Configuration{w.checks.change.Newest()}
+	if w.checks.proposed.Voters() > 0 { // no leader proposes the first one
+		configs = append(configs, w.checks.proposed)
+	}
+	for _, config := range configs {
 		votes := 0
 		for _, h := range servers {
 			if _, lost := w.checks.lost[h.raftID()]; config.HasVoter(h.raftID()) && !lost && !h.doomed && !h.leaving {
@@ -75,6 +83,7 @@ func (w *World) freezeFaults(r *prng.Rand, core []*Host) {
 			l := link{h.index, core[r.IntN(len(core))].index}
 			needed[l], needed[l.reverse()] = true, true
 		default:
+			w.cover("a server outside the core")
 			h.abandoned = true
 			w.conditions = append(w.conditions, func() { h.abandoned = false })
 		}

@@ -25,6 +25,7 @@ type World struct {
 	faults         Faults
 	nemesis        *nemesis
 	conditions     []func() // each ends a fault that outlasts those of the schedule
+	asked          *Host    // the server that a client agent asked last
 	bulkBytes      int      // that bulk writers asked to write
 	checks         checkers
 	keys           *keyRotator

@@ -85,6 +85,9 @@ func (n *network) latency() time.Duration {
 func (n *network) send(from *Host, e transport.Envelope) {
 	w := n.w
 	to := w.byAddr[string(e.To)]
+	if e.Class == transport.RPC && !from.server {
+		from.w.asked = to
+	}
 	if to != nil && e.Class == transport.Raft && len(e.Payload) >= largeMessage {
 		to.replicated += len(e.Payload)
 	}

@@ -19,7 +19,9 @@ func connection(t *testing.T) (*World, *conn) {
 	e := transport.Envelope{To: transport.Addr(w.hosts[1].gossip), Class: transport.RPC}
 	w.net.send(w.hosts[0], e)
 	w.runUntil(2 * second)
-	return w, w.net.peers[peerKey{0, 1, e.To, laneOf(e)}].conn
+	c := w.net.peers[peerKey{0, 1, e.To, laneOf(e)}].conn
+	c.unanswered = 0
+	return w, c
 }
 
 func (s *stream) writeBytes(n int) {
