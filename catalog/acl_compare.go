@@ -11,6 +11,8 @@ import (
 type ACLComparison struct {
 	// Index is that of the state of the primary datacenter.
 	Index uint64
+	// Differing counts the records that must be written or deleted.
+	Differing int
 
 	theirs, mine aclPages
 	changes      ACLChanges
@@ -101,9 +103,11 @@ func (c *ACLComparison) compare() {
 
 // differs notes a record that is not the same on both sides; nil: it is not there.
 func (c *ACLComparison) differs(table byte, theirs, mine []byte) {
-	switch {
-	case table == tableTokens:
+	if table == tableTokens {
 		c.token(part[Token](c, theirs), part[Token](c, mine), len(theirs))
+		return
+	}
+	switch c.Differing++; {
 	case theirs == nil: // There does not have it
 	case table == tablePolicies:
 		if p := part[Policy](c, theirs); p != nil {
@@ -119,6 +123,9 @@ func (c *ACLComparison) differs(table byte, theirs, mine []byte) {
 func (c *ACLComparison) token(theirs, mine *Token, size int) {
 	there := theirs != nil && !theirs.Local
 	here := mine != nil && !mine.Local && mine.AccessorID != AnonymousID
+	if there || here {
+		c.Differing++
+	}
 	switch {
 	case there && here:
 		c.changed = append(c.changed, Fingerprint(mine.SecretID))

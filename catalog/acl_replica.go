@@ -46,6 +46,9 @@ type ACLChangesQuery struct {
 	Tokens bool // tokens, too, with their secrets
 	// Brief asks for the tokens that are gone, and not for those that are there. There can be hundreds of thousands.
 	Brief bool
+	// Digest asks for Answer.Digest. It leaves out the tokens that expire until Expiring, in nanoseconds since 1970.
+	Digest   bool
+	Expiring int64
 }
 
 func (q *ACLChangesQuery) Fields(c *field.Coder) {
@@ -53,6 +56,9 @@ func (q *ACLChangesQuery) Fields(c *field.Coder) {
 	c.Bool(&q.Tokens)
 	c.Rare()
 	c.Bool(&q.Brief)
+	c.Rare()
+	c.Bool(&q.Digest)
+	c.Int64(&q.Expiring)
 }
 
 func (*ACLChangesQuery) topics() []Topic {
@@ -81,7 +87,11 @@ func (q *ACLChangesQuery) run(r *reader) Answer {
 	case q.Tokens:
 		changed(r, q.Since, tableTokens, c, &c.Tokens, func(t *Token) bool { return !t.Local })
 	}
-	return r.answer(q, c)
+	a := r.answer(q, c)
+	if q.Digest {
+		a.Digest = q.digest(r)
+	}
+	return a
 }
 
 // changedTokens finds the tokens that are new, different or gone since an index; false: there are too many, or nobody

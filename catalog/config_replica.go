@@ -23,9 +23,16 @@ func (c *ConfigChanges) Fields(f *field.Coder) {
 func (c *ConfigChanges) weight() int { return 4*len(c.Entries) + len(c.There)/16 }
 
 // ConfigChangesQuery finds what has changed since an index: *ConfigChanges.
-type ConfigChangesQuery struct{ Since uint64 }
+type ConfigChangesQuery struct {
+	Since  uint64
+	Digest bool // asks for Answer.Digest
+}
 
-func (q *ConfigChangesQuery) Fields(c *field.Coder) { c.Uint64(&q.Since) }
+func (q *ConfigChangesQuery) Fields(c *field.Coder) {
+	c.Uint64(&q.Since)
+	c.Rare()
+	c.Bool(&q.Digest)
+}
 
 func (*ConfigChangesQuery) topics() []Topic { return []Topic{{Kind: TopicConfigEntries}} }
 func (*ConfigChangesQuery) effort() Effort  { return Heavy }
@@ -53,7 +60,11 @@ func (q *ConfigChangesQuery) run(r *reader) Answer {
 		}
 		return r.err == nil
 	})
-	return r.answer(q, c)
+	a := r.answer(q, c)
+	if q.Digest {
+		a.Digest = q.digest(r)
+	}
+	return a
 }
 
 // maxCopiedEntries bounds the entries in one command, in bytes.
@@ -62,8 +73,7 @@ const maxCopiedEntries = 1 << 20
 // Commands take over the changes. The first one also removes what the primary datacenter does not have any more. They
 // neither write nor remove the secondary's own exports.
 func (c *ConfigChanges) Commands() []*CopyConfigEntries {
-	keep := append(slices.Clip(c.There), string(entryKey(kindExported, "default")))
-	list, size := []*CopyConfigEntries{{ConfigChanges: ConfigChanges{There: keep}}}, 0
+	list, size := []*CopyConfigEntries{{ConfigChanges: ConfigChanges{There: c.kept()}}}, 0
 	for _, e := range c.Entries {
 		if homeOfEntry(e.Kind) == HomeHere {
 			continue
@@ -75,6 +85,11 @@ func (c *ConfigChanges) Commands() []*CopyConfigEntries {
 		last.Entries = append(last.Entries, e)
 	}
 	return list
+}
+
+// kept are the keys of the entries that a replica may have.
+func (c *ConfigChanges) kept() []string {
+	return append(slices.Clip(c.There), string(entryKey(kindExported, "default")))
 }
 
 // CopyConfigEntries makes the configuration entries of a datacenter those of the primary one, which has checked them

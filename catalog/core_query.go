@@ -51,6 +51,10 @@ type Answer struct {
 	Filtered bool
 	// Next is the key with which the next page of a list begins; empty: there is none (KVListQuery.View).
 	Next string
+	// Epoch is that of the state that was read. Run leaves it to the server.
+	Epoch Epoch
+	// Digest is a hash of all records that the query is about, if it asks for one; empty from earlier releases.
+	Digest string
 	// Ends is when the client's token expires, so that nobody may give it the answer later; zero: never. It stays here.
 	Ends time.Time
 	// Copies has encoded copies of the value, if other clients may get the same one; nil: it does not last.
@@ -91,6 +95,10 @@ func (a *Answer) Fields(c *field.Coder) {
 	c.Bool(&a.Filtered)
 	c.Rare()
 	c.String(&a.Next)
+	c.Rare()
+	a.Epoch.fields(c)
+	c.Rare()
+	c.String(&a.Digest)
 }
 
 // Weight is about how many records an answer has.

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,8 +18,17 @@ type Imported struct {
 	Peer, Service string
 	Instances     []*CheckServiceNode
 	RaftIndex
-	// Size is that of the record. It is only in answers, which then lack the instances.
-	Size int
+	// Size is that of the record, and Digest its Sum. They are only in answers, which then lack the instances.
+	Size   int
+	Digest string
+}
+
+// Sum is a hash of the instances.
+func (i *Imported) Sum() string {
+	w := field.Writer(field.Wire, nil)
+	w.Record((*instancesOf)(i))
+	sum := sha256.Sum256(w.Written())
+	return string(sum[:])
 }
 
 func (i *Imported) Fields(c *field.Coder) {
@@ -29,6 +39,8 @@ func (i *Imported) Fields(c *field.Coder) {
 		i.indexes(c)
 		c.Rare()
 		c.Int(&i.Size)
+		c.Rare()
+		c.String(&i.Digest)
 		return
 	}
 	// The records in a list could not grow on disk, so they are there as in messages.
@@ -180,7 +192,7 @@ func (*ImportedQuery) redact(s *redactor, v any) any { return s.demand(v, acl.Pe
 func (q *ImportedQuery) run(r *reader) Answer {
 	list := r.imported(q.Peer, nil)
 	for _, i := range list {
-		i.Size = len(encode(i))
+		i.Size, i.Digest = len(encode(i)), i.Sum()
 		i.Instances = nil
 	}
 	return r.answer(q, list)

@@ -32,7 +32,9 @@ var (
 		"Members that this agent began to suspect, by its own probes or what others say.")
 	deaths     = telemetry.NewCounter("memberlist.msg.dead", "Members that this agent declared dead.")
 	candidates = telemetry.NewCounter("raft.state.candidate", "Elections in which this server was a candidate.")
-	loopLoad   = telemetry.NewTimer("raft.thread.main.saturation",
+	repaired   = telemetry.NewCounter("leader.replication.repaired",
+		"Replicated records that this server corrected after a restore, or found to differ from the primary datacenter's.")
+	loopLoad = telemetry.NewTimer("raft.thread.main.saturation",
 		"Part of the time in which the main thread of the agent worked, from 0 to 1.")
 	applyLoad = telemetry.NewTimer("raft.thread.fsm.saturation",
 		"Part of the time in which the state machine applied entries, from 0 to 1.")
@@ -101,6 +103,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	r.raft(set, st, now)
 	proposed.Add(int(load.Proposed - r.load.Proposed))
 	candidates.Add(int(load.Campaigns - r.load.Campaigns))
+	repaired.Add(int(load.Repaired - r.load.Repaired))
 	r.load = load
 	others := func(reads int) float64 { return float64(max(reads-1, 0)) } // one is that of followRateLimit
 	set("rpc.queries_blocking", "Blocking queries that wait for a change at this server.", others(load.Waiting))

@@ -143,6 +143,7 @@ func (n *Node) askAt(server transport.Addr, p wire.Procedure, timeout time.Durat
 }
 
 func (n *Node) start(c *call) {
+	c.req = n.inEpoch(c.req)
 	c.trail = n.newTrail(c.req)
 	timeout := c.req.Timeout
 	if timeout <= 0 {
@@ -375,6 +376,7 @@ func (n *Node) onResponse(e *transport.Envelope, resp *wire.Response) {
 	}
 	n.calls.forget(c)
 	resp.From = string(from)
+	n.noteEpoch(c.req, resp)
 	c.trail.nest(resp.Trace, n.now)
 	if resp.Now != 0 {
 		n.clock.Learn(from, resp.Now, n.now)

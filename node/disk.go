@@ -183,6 +183,7 @@ func ReadFrom(m *machine.Machine, t *ReadTask) {
 		t.Response.Code, t.Response.Err = wire.Failed, err.Error()
 		return
 	}
+	a.Epoch = m.EpochAt(applied)
 	t.Response.Answer, t.Response.Applied = &a, applied
 }
 

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"concord/catalog"
 	"concord/wire"
 )
@@ -12,7 +14,9 @@ import (
 type aclReplica struct{ primaryCopy }
 
 func newACLReplica(s *server) *aclReplica {
-	return &aclReplica{newPrimaryCopy(s, "replication.acl", "ACL replication error (will retry if still leader)")}
+	r := &aclReplica{}
+	r.primaryCopy = newPrimaryCopy(s, r, "replication.acl", "ACL replication error (will retry if still leader)")
+	return r
 }
 
 // copiesACLs tells whether this datacenter has its policies from another one.
@@ -20,26 +24,44 @@ func (c *Config) copiesACLs() bool { return c.ACL.Enabled && c.copiesEntries() }
 
 func (r *aclReplica) lead(leadership) { r.begin(r.s.n.cfg.copiesACLs()) }
 
-func (r *aclReplica) tick(l leadership) {
-	tokens := r.s.n.cfg.ACL.CopyTokens
-	r.at = never
-	if tokens && r.since == 0 {
-		r.compare(l, &catalog.ACLComparison{}, l.n.newUUID())
-		return
+func (r *aclReplica) paged() bool { return r.s.n.cfg.ACL.CopyTokens }
+
+// expiryMargin keeps tokens out of digests that either datacenter may end while the two are computed.
+const expiryMargin = time.Minute
+
+func (r *aclReplica) changes(since uint64, digestAt time.Duration) catalog.Query {
+	q := &catalog.ACLChangesQuery{Since: since, Tokens: r.paged(), Brief: true}
+	if digestAt != 0 {
+		q.Digest, q.Expiring = true, int64(digestAt+expiryMargin)
 	}
-	r.changes(l, &catalog.ACLChangesQuery{Since: r.since, Tokens: tokens, Brief: true},
-		func(l leadership, a *catalog.Answer) {
-			changes := a.Value.(*catalog.ACLChanges)
-			if changes.TooMany {
-				r.since, r.at = 0, l.n.now
-				return
-			}
-			take(&r.primaryCopy, l, []*catalog.CopyACL{{ACLChanges: *changes}}, a.Index)
-		})
+	return q
 }
 
-// compare reads the next page of a snapshot here or there. Once it has all, it takes over what differs.
-func (r *aclReplica) compare(l leadership, c *catalog.ACLComparison, id string) {
+func (r *aclReplica) write(l leadership, a *catalog.Answer, then func(leadership)) {
+	changes := a.Value.(*catalog.ACLChanges)
+	if changes.TooMany {
+		r.compare(l)
+		return
+	}
+	take(&r.primaryCopy, l, []*catalog.CopyACL{{ACLChanges: *changes}}, then)
+}
+
+// compare reads pages only for tokens, because that needs the permission to write ACLs.
+func (r *aclReplica) compare(l leadership) {
+	if r.paged() {
+		r.comparePages(l, &catalog.ACLComparison{}, l.n.newUUID(), nil)
+		return
+	}
+	r.askBoth(l, func(l leadership, theirs, own *catalog.Answer) {
+		changes := *theirs.Value.(*catalog.ACLChanges)
+		differing := changes.Subtract(own.Value.(*catalog.ACLChanges))
+		repair(&r.primaryCopy, l, []*catalog.CopyACL{{ACLChanges: changes}}, differing, theirs)
+	})
+}
+
+// comparePages reads the next page of a snapshot here or there. Once it has all, it takes over what differs. last is
+// the primary's last page so far.
+func (r *aclReplica) comparePages(l leadership, c *catalog.ACLComparison, id string, last *catalog.Answer) {
 	theirs, cursor, more := c.Wants()
 	if !more {
 		commands, err := c.Commands()
@@ -47,20 +69,19 @@ func (r *aclReplica) compare(l leadership, c *catalog.ACLComparison, id string) 
 			r.failed(err.Error())
 			return
 		}
-		take(&r.primaryCopy, l, commands, c.Index)
+		repair(&r.primaryCopy, l, commands, c.Differing, last)
 		return
 	}
-	q := &catalog.SnapshotQuery{ID: id, Cursor: cursor, ACLs: true}
-	add := func(l leadership, a *catalog.Answer) {
-		c.Add(theirs, a.Value.(*catalog.SnapshotPage))
-		r.compare(l, c, id)
-	}
+	ask := r.askOwn
 	if theirs {
-		r.ask(l, &wire.Read{Query: q}, add)
-		return
+		ask = r.ask
 	}
-	own := r.answered(l, add)
-	l.reads.own(nil, q, func(t *ReadTask) { own(t.Response) })
+	ask(l, &catalog.SnapshotQuery{ID: id, Cursor: cursor, ACLs: true}, func(l leadership, resp *wire.Response) {
+		if c.Add(theirs, resp.Answer.Value.(*catalog.SnapshotPage)); theirs {
+			last = resp.Answer
+		}
+		r.comparePages(l, c, id, last)
+	})
 }
 
 // describe tells how the copy is getting on; nil: there is nothing to copy.

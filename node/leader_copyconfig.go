@@ -1,12 +1,18 @@
 package node
 
-import "concord/catalog"
+import (
+	"time"
+
+	"concord/catalog"
+)
 
 // configReplica copies the configuration entries of the primary datacenter.
 type configReplica struct{ primaryCopy }
 
 func newConfigReplica(s *server) *configReplica {
-	return &configReplica{newPrimaryCopy(s, "replication.config_entry", "replication error (will retry if still leader)")}
+	r := &configReplica{}
+	r.primaryCopy = newPrimaryCopy(s, r, "replication.config_entry", "replication error (will retry if still leader)")
+	return r
 }
 
 // copiesEntries tells whether this datacenter has its configuration entries from another one.
@@ -14,9 +20,20 @@ func (c *Config) copiesEntries() bool { return c.ACL.Primary != "" && c.ACL.Prim
 
 func (r *configReplica) lead(leadership) { r.begin(r.s.n.cfg.copiesEntries()) }
 
-func (r *configReplica) tick(l leadership) {
-	r.at = never
-	r.changes(l, &catalog.ConfigChangesQuery{Since: r.since}, func(l leadership, a *catalog.Answer) {
-		take(&r.primaryCopy, l, a.Value.(*catalog.ConfigChanges).Commands(), a.Index)
+func (*configReplica) paged() bool { return false }
+
+func (*configReplica) changes(since uint64, digestAt time.Duration) catalog.Query {
+	return &catalog.ConfigChangesQuery{Since: since, Digest: digestAt != 0}
+}
+
+func (r *configReplica) write(l leadership, a *catalog.Answer, then func(leadership)) {
+	take(&r.primaryCopy, l, a.Value.(*catalog.ConfigChanges).Commands(), then)
+}
+
+func (r *configReplica) compare(l leadership) {
+	r.askBoth(l, func(l leadership, theirs, own *catalog.Answer) {
+		changes := *theirs.Value.(*catalog.ConfigChanges)
+		differing := changes.Subtract(own.Value.(*catalog.ConfigChanges))
+		repair(&r.primaryCopy, l, changes.Commands(), differing, theirs)
 	})
 }

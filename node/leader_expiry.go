@@ -25,7 +25,8 @@ type expiry struct {
 	newer  map[string]bool               // the records that have changed since a look began; nil: all may have
 	ends   map[string]*tick.Item[ending] // by name; nil: the end is proposed, and nothing can stop it
 	// created is when the records appeared that no look has found yet. Their time runs from then.
-	created map[string]time.Duration
+	created  map[string]time.Duration
+	restores int // in this leadership
 }
 
 // ending is how a record ends.
@@ -130,7 +131,11 @@ func (e *expiry) full(x ending) time.Duration {
 // look brings the list of ends in line with the table.
 func (e *expiry) look(l leadership) {
 	e.lookAt, e.looked, e.newer = never, l.n.now, map[string]bool{}
+	restores := e.restores
 	l.read(e.query, func(l leadership, resp *wire.Response) {
+		if e.restores != restores {
+			return
+		}
 		if resp.Code != wire.OK {
 			e.changed()
 			return
@@ -217,21 +222,20 @@ func (e *expiry) touched(name string) {
 	}
 }
 
-// replaced notes that there may be other records now.
+// replaced starts again as a new leader does. A restore brings records back that have ended, or other versions of them.
 func (e *expiry) replaced() {
-	e.newer = nil
-	for _, item := range e.ends {
-		if item != nil {
-			item.Value.record = nil
-		}
+	if l, leads := e.s.leadership(); leads {
+		restores := e.restores + 1
+		e.lead(l)
+		e.restores = restores
 	}
-	e.changed()
 }
 
 func (e *expiry) end(l leadership, x ending) {
 	e.ends[x.name] = nil
+	restores := e.restores
 	l.propose(x.by, l.still(func(l leadership, resp *wire.Response) {
-		if resp.Code != wire.OK {
+		if resp.Code != wire.OK && e.restores == restores {
 			e.queue.Add(l.n.now+expiryRetry, x)
 			e.by(e.queue.Next())
 		}

@@ -22,6 +22,7 @@ type guests struct {
 	refusals map[string]refusal
 	pause    copyPause
 	hashes   map[string]string // of the guests at the last look, as the primary datacenter has them
+	again    bool              // the next look comes at once, and does not trust hashes
 	// begun is when the last look began, and reached when the primary datacenter last said anything about a token.
 	begun, reached time.Duration
 	silent         refusal // for clients, after the primary datacenter did not answer
@@ -221,9 +222,20 @@ func (g *guests) lead(l leadership) {
 
 func (g *guests) follow() { g.at = never }
 
+// recheck asks for a look at all guests, because the state here or in the primary datacenter was replaced.
+func (g *guests) recheck() {
+	clear(g.refusals)
+	if g.again = true; g.at != never {
+		g.by(g.s.n.now)
+	}
+}
+
 // tick looks at all guests. The anonymous token is one, too, unless this datacenter gave it permissions of its own.
 func (g *guests) tick(l leadership) {
 	g.at, g.begun = never, l.n.now
+	if g.again {
+		g.hashes, g.again = nil, false
+	}
 	l.read(&catalog.TokensQuery{Accessor: catalog.AnonymousID}, func(l leadership, anonymous *wire.Response) {
 		l.read(&catalog.TokensQuery{Expiring: true}, func(l leadership, expiring *wire.Response) {
 			var list []*catalog.Token
@@ -256,6 +268,9 @@ func (g *guests) interval() time.Duration {
 func (g *guests) look(l leadership, list []*catalog.Token, hashes map[string]string) {
 	if len(list) == 0 {
 		g.hashes, g.pause, g.at = hashes, 0, max(g.begun+g.interval(), l.n.now+MinGuestTTL/2)
+		if g.again {
+			g.at = l.n.now
+		}
 		return
 	}
 	old := list[0]

@@ -68,6 +68,7 @@ type Node struct {
 	router      *route.Local
 	// remotes are the servers of the other datacenters.
 	remotes    *route.Remote
+	epochs     epochs
 	calls      *calls
 	coordinate coordinateSender
 	server     *server // nil: a client agent

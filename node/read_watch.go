@@ -160,6 +160,7 @@ func (w *watches) settle(g *group, waiters ...*waiter) {
 		if g.dirty && !wt.round {
 			continue // it asked after a change that the answer may not show
 		}
+		wt.late = wt.late || ofOtherCluster(wt.call.req.Read, g.answer)
 		if g.answer.Index > wt.call.req.Read.MinIndex || wt.late {
 			t.add(wt)
 		}

@@ -41,6 +41,8 @@ type Load struct {
 	Campaigns uint64
 	// Lease tells whether this server may answer reads by itself at the moment.
 	Lease bool
+	// Repaired counts the replicated records that this server corrected by comparing them with the primary's.
+	Repaired uint64
 }
 
 // Load is what this server has to do; nothing on a client agent.
@@ -49,7 +51,8 @@ func (n *Node) Load() Load {
 		return Load{}
 	}
 	s := n.server
-	return Load{s.proposals.made, s.watches.queue.Len(), len(s.watches.groups), s.campaigns, n.now < s.view.Until}
+	return Load{s.proposals.made, s.watches.queue.Len(), len(s.watches.groups), s.campaigns, n.now < s.view.Until,
+		s.aclCopy.repaired + s.configCopy.repaired}
 }
 
 // Servers lists the addresses of the servers that gossip takes for alive.

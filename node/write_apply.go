@@ -44,9 +44,12 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 func (s *server) onRestored() {
 	s.n.log(Warn, "server", "the state was replaced by that of a snapshot")
 	s.watches.all()
-	s.noteTopics([]catalog.Topic{{Kind: catalog.TopicAutopilot}, {Kind: catalog.TopicLockDelays},
-		{Kind: catalog.TopicKeyTTLs}, {Kind: catalog.TopicTokens}, {Kind: catalog.TopicConfigEntries, Name: entry.Bound}})
-	s.sessions.replaced()
+	s.noteTopics([]catalog.Topic{{Kind: catalog.TopicAutopilot}, {Kind: catalog.TopicConfigEntries, Name: entry.Bound}})
+	for _, e := range []*expiry{s.sessions, s.delays, s.keys, s.tokens} {
+		e.replaced()
+	}
+	s.aclCopy.restored()
+	s.configCopy.restored()
 	s.reconcile.soon()
 	s.aclStart.restored()
 	s.n.local.ServerUp(s.n.now)

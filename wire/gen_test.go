@@ -99,6 +99,7 @@ var genRequest = rapid.Custom(func(t *rapid.T) Request {
 		q.Command = draw(t, genBytes)
 	case 1:
 		q.Read = &Read{Query: draw(t, genQuery), Consistency: Consistency(draw(t, rapid.ByteRange(0, 2))), MinIndex: draw(t, genUint), Wait: genSeconds(t)}
+		q.Read.Cluster = draw(t, genUint)
 	case 2:
 		q.Procedure = draw(t, genProcedure)
 	}

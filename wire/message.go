@@ -112,15 +112,24 @@ func RequestID(p []byte) (uint64, bool) {
 }
 
 func appendRead(p []byte, q *Read) []byte {
-	p = AppendQuery(msgpack.AppendArray(p, 4), q.Query)
+	fields := 4
+	if q.Cluster != 0 {
+		fields = 5
+	}
+	p = AppendQuery(msgpack.AppendArray(p, fields), q.Query)
 	p = msgpack.AppendUint(p, uint64(q.Consistency))
 	p = msgpack.AppendUint(p, q.MinIndex)
-	return msgpack.AppendInt(p, int64(q.Wait))
+	p = msgpack.AppendInt(p, int64(q.Wait))
+	if fields > 4 {
+		p = msgpack.AppendUint(p, q.Cluster)
+	}
+	return p
 }
 
 func (r *reader) read() *Read {
 	more := r.fields(4)
 	q := &Read{Query: r.query(), Consistency: r.consistency(), MinIndex: r.Uint(), Wait: time.Duration(r.Int())}
+	q.Cluster = added(r, &more, func(r *reader) uint64 { return r.Uint() })
 	r.Skip(more)
 	return q
 }

@@ -24,8 +24,11 @@ func (r *reader) query() catalog.Query {
 const kindDirEntry = 7
 
 func appendAnswer(p []byte, a *catalog.Answer) []byte {
-	if e, ok := a.Value.(*catalog.DirEntry); ok && !a.Filtered && a.Next == "" { // as its fields say, but faster
-		return appendOptional(append(msgpack.AppendUint(msgpack.AppendArray(p, 3), a.Index), kindDirEntry), e, appendDirEntry)
+	if e, ok := a.Value.(*catalog.DirEntry); ok && !a.Filtered && a.Next == "" && a.Digest == "" && a.Epoch.Known() {
+		// As its fields say, but faster.
+		p = appendOptional(append(msgpack.AppendUint(msgpack.AppendArray(p, 7), a.Index), kindDirEntry), e, appendDirEntry)
+		p = msgpack.AppendString(msgpack.AppendBool(p, false), "")
+		return msgpack.AppendUint(msgpack.AppendUint(p, a.Epoch.Cluster), a.Epoch.Restore)
 	}
 	return appendRecord(p, a)
 }
@@ -44,7 +47,7 @@ func appendDirEntry(p []byte, e *catalog.DirEntry) []byte {
 
 // answerSize is about how long an encoded answer gets, for types that can tell quickly.
 func answerSize(a *catalog.Answer) int {
-	size := 16
+	size := 40
 	switch v := a.Value.(type) {
 	case *catalog.SnapshotPage:
 		size += len(v.Records) + len(v.Next) + 32

@@ -29,6 +29,8 @@ type Read struct {
 	// MinIndex, if not 0, blocks the read until the answer's index is greater, or Wait is over.
 	MinIndex uint64
 	Wait     time.Duration
+	// Cluster is the catalog.Epoch.Cluster that MinIndex is of; 0: unknown. Another cluster answers at once.
+	Cluster uint64
 }
 
 // Request is a request of one node to another. Exactly one of Command, Read and Procedure is set.

@@ -359,7 +359,9 @@ func TestOfLaterReleases(t *testing.T) {
 		case *catalog.OverviewQuery:
 			return q.Bare
 		case *catalog.ACLChangesQuery:
-			return q.Brief
+			return q.Expiring != 0
+		case *catalog.ConfigChangesQuery:
+			return q.Digest
 		case *catalog.MeshGatewaysQuery:
 			return q.Whole
 		case *catalog.SnapshotQuery:
@@ -373,12 +375,12 @@ func TestOfLaterReleases(t *testing.T) {
 	})
 	extended(t, "query", whole, AppendQuery, (*reader).query)
 	filtered := rapid.Map(genAnswer, func(a *catalog.Answer) *catalog.Answer { // else its last field is left out
-		a.Next = "next"
+		a.Digest = "digest"
 		return a
 	})
 	extended(t, "answer", filtered, appendAnswer, (*reader).answer)
 	locked := rapid.Map(genTxnWritten, func(r *catalog.Result) *catalog.Result { // else its last field is left out
-		r.LockIndex, r.Record = 1, &catalog.Answer{Value: []*catalog.Role{}, Next: "next"}
+		r.LockIndex, r.Record = 1, &catalog.Answer{Value: []*catalog.Role{}, Digest: "digest"}
 		return r
 	})
 	extended(t, "result", locked, appendResult, (*reader).result)

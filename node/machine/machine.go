@@ -79,6 +79,7 @@ type Machine struct {
 	chunkBytes int                     // of snapshots
 	index      atomic.Uint64           // applied.Index, for readers
 	readers    atomic.Pointer[lineage] // line, for readers
+	epoch      atomic.Pointer[catalog.Epoch]
 }
 
 // Open opens the state in stores.
@@ -108,6 +109,7 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 	m.noting.Note = m.journal.add
 	m.index.Store(m.applied.Index)
 	m.setLine(m.line)
+	m.setEpoch(m.applied.Config, m.line)
 	return m, nil
 }
 
@@ -184,6 +186,9 @@ func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
 	}
 	if out.Restored {
 		m.journal.reset(line.index(next.Index))
+	}
+	if out.Restored || next.ConfigIndex != m.applied.ConfigIndex {
+		m.setEpoch(next.Config, line)
 	}
 	m.cache.begin()
 	if err := batch.Commit(store.NoSync); err != nil {

@@ -157,6 +157,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 		return errors.Join(fmt.Errorf("install snapshot: %w", err), m.receive.abandon())
 	}
 	m.receive, m.st, m.applied, m.newest = receiver{}, st, a, newest
+	m.setEpoch(a.Config, line)
 	m.index.Store(a.Index)
 	m.setLine(line)
 	m.cache.clear(line.index(a.Index))
