@@ -26,11 +26,15 @@ var workloads = [...]func(*World) []actor{clients, watchers, eventSenders, keyRo
 	ttlWriters, queryClients, permissionActors, tokenIssuers, authorityCreators, loginClients, changeReaders,
 	entryWriters, peeringClients, impatientWriters, onOffWriters, foreignPools, secondaryWriters,
 	bulkWriters,
-	forwardedWriters}
+	forwardedWriters, replicaCheckers}
 
 // makeActors makes the actors of all datacenters.
 func (w *Timeline) makeActors() {
-	for _, workload := range workloads {
+	all := workloads[:]
+	if w.run.Restores {
+		all = restoreWorkloads
+	}
+	for _, workload := range all {
 		for _, d := range w.worlds {
 			w.actors = append(w.actors, workload(d)...)
 		}

@@ -74,7 +74,7 @@ func (c *client) next() {
 	least := c.w.checks.index.Asked(query)
 	h.request(req, func(resp *wire.Response) {
 		op.Return = c.w.now
-		if resp.Code == wire.OK && resp.Answer != nil && !stale {
+		if resp.Code == wire.OK && resp.Answer != nil && !stale && !c.w.rebuiltSince(op.Call) {
 			c.w.checks.verify("query index", c.w.checks.index.Answered(query, resp.Answer.Index, least))
 		}
 		c.finish(&op, resp, stale)
@@ -100,6 +100,9 @@ func (w *Timeline) wanted(label string) bool {
 func (c *client) draw(r *prng.Rand, h *Host) (lin.Op, *wire.Request) {
 	value := fmt.Sprintf("%d.%d", c.id, c.count)
 	key := "k" + strconv.Itoa(r.IntN(c.w.Options.Keys))
+	if c.w.run.Faults.Every["rebuild"] > 0 {
+		clear(c.seen) // in another cluster the same ModifyIndex may belong to another value
+	}
 	instance := service + "s" + strconv.Itoa(r.IntN(3))
 	switch r.IntN(14) {
 	case 0:
@@ -242,7 +245,9 @@ func (c *client) done(op *lin.Op, resp *wire.Response) {
 			op.Swapped = len(t.Errors) == 0
 		}
 		c.w.stats.Writes++
-		c.w.checks.acknowledged(op.Index)
+		if !c.w.rebuiltSince(op.Call) {
+			c.w.checks.acknowledged(c.w.past.entry(op.Index))
+		}
 		return
 	}
 	c.w.stats.Reads++

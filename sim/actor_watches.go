@@ -24,6 +24,7 @@ type watcher struct {
 	host  *Host
 	rule  invariants.Watch
 	index uint64
+	since time.Duration // when it asked for that index
 }
 
 // watchFor is how long a watcher waits for a change: longer than a run may take to converge.
@@ -60,7 +61,9 @@ func (x *watcher) ask() {
 
 func (x *watcher) answered(asked time.Duration, min uint64, resp *wire.Response) {
 	if resp.Code != wire.OK {
-		x.host = nil
+		if x.host = nil; x.w.Options.Restores {
+			x.index = 0 // as package client does: the next agent may be of another cluster
+		}
 		x.w.after(x.rng.Duration(20*ms, 200*ms), "watcher", -1, x.ask)
 		return
 	}
@@ -69,8 +72,11 @@ func (x *watcher) answered(asked time.Duration, min uint64, resp *wire.Response)
 		x.w.cover("watcher woken from another datacenter")
 	}
 	early := min > 0 && x.w.now < asked+watchFor
+	if x.w.rebuiltSince(x.since) {
+		x.rule, early = invariants.Watch{}, false
+	}
 	x.w.checks.verify("watch", x.rule.Answered(resp.Answer.Index, min, early))
-	x.index = resp.Answer.Index
+	x.index, x.since = resp.Answer.Index, asked
 	x.w.after(x.rng.Duration(0, 10*ms), "watcher", -1, x.ask)
 }
 

@@ -51,6 +51,10 @@ type checkers struct {
 	termStart    map[uint64]uint64    // index of the first entry of each term
 }
 
+func newCheckers(w *World) checkers {
+	return checkers{w: w, lost: map[raft.ID]logTerms{}, placed: map[string]uint64{}, termStart: map[uint64]uint64{}}
+}
+
 func (c *checkers) verify(name string, err error) {
 	if err != nil {
 		c.w.fail(name, "%v", err)
@@ -226,6 +230,7 @@ func (c *checkers) applied(h *Host, d *node.ApplyDone) {
 	for i := range d.Task.Entries {
 		c.encoded = wire.AppendResponse(c.encoded[:0], &wire.Response{Result: &d.Outcome.Results[i]})
 		c.verify("same outcome", c.outcome.Applied(h.name, d.Task.Entries[i].Index, string(c.encoded)))
+		c.w.past.applied(&d.Task.Entries[i], &d.Outcome.Results[i])
 		c.permitted(&d.Task.Entries[i], &d.Outcome.Results[i])
 	}
 	for _, x := range c.readers {

@@ -49,7 +49,7 @@ func schedule(o Options, rng *prng.Rand) []Fault {
 }
 
 func kindOf(name string) *faultKind {
-	for _, kinds := range [][]faultKind{faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds} {
+	for _, kinds := range [][]faultKind{faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds} {
 		for i := range kinds {
 			if kinds[i].name == name {
 				return &kinds[i]

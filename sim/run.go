@@ -6,7 +6,6 @@ import (
 	"concord/internal/prng"
 	lin "concord/linearizability"
 	"concord/node"
-	"concord/raft"
 	"concord/sim/trace"
 )
 
@@ -132,7 +131,7 @@ func newDatacenter(t *Timeline, o Options, name string, rng *prng.Rand) *World {
 	w := &World{Timeline: t, Options: o, Datacenter: name, rng: rng, faults: o.Faults, history: &lin.History{}}
 	w.base = len(t.all())
 	t.worlds = append(t.worlds, w)
-	w.checks = checkers{w: w, lost: map[raft.ID]logTerms{}, placed: map[string]uint64{}, termStart: map[uint64]uint64{}}
+	w.checks = newCheckers(w)
 	w.nemesis = &nemesis{w: w}
 	w.keys = newKeyRotator(w)
 	if t.net == nil {
@@ -173,11 +172,18 @@ func (w *Timeline) all() (hosts []*Host) {
 const searchTimeout = time.Minute
 
 func (w *World) checkHistory() {
-	ops := w.history.Ops()
-	placed := func(value string) uint64 { return w.checks.placed[value] }
+	w.checks.verify("locks", lin.Locks(w.lockOps, searchTimeout))
+	if w.Options.Restores {
+		w.checkEpochs()
+		return
+	}
+	w.checkOps(w.history.Ops(), w.stale, func(value string) uint64 { return w.checks.placed[value] })
+}
+
+func (w *World) checkOps(ops, stale []lin.Op, placed func(value string) uint64) {
 	err := lin.Witness(ops, placed)
 	if err == nil {
-		err = lin.WitnessStale(ops, w.stale, placed)
+		err = lin.WitnessStale(ops, stale, placed)
 	}
 	if err == nil {
 		err = lin.Gated(lin.Place(ops, placed), searchTimeout)
@@ -185,7 +191,6 @@ func (w *World) checkHistory() {
 	if err == nil {
 		err = lin.BlackBox(ops, 100, searchTimeout)
 	}
-	w.checks.verify("locks", lin.Locks(w.lockOps, searchTimeout))
 	if err != nil {
 		w.unlinearizable = true
 		w.fail("linearizability", "%w", err)

@@ -37,6 +37,8 @@ type Options struct {
 	ACLs bool `json:"acls,omitempty"`
 	// Foreign is how many of Consul's own client agents there are.
 	Foreign int `json:"foreign,omitempty"`
+	// Restores leaves out the workloads that take an acknowledged write for final, so that archives can be restored.
+	Restores bool `json:"restores,omitempty"`
 	// Remote is a second datacenter, if it has servers.
 	Remote Remote `json:"remote,omitzero"`
 

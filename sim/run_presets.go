@@ -13,6 +13,7 @@ import (
 // presets draw the options of a seed, from quiet to wild.
 var presets = map[string]func(seed uint64) Options{
 	"calm": calm, "lite": lite, "swarm": Swarm, "torture": torture, "scale": scale, "wan": wan, "foreign": foreign,
+	"restore": restoring,
 }
 
 // pending are presets that still find faults of the product.
@@ -32,6 +33,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	foreign  Consul's own agents, servers that do not hear them, and hosts that change their agent
 //	real     the shipped timing, TCP, and the faults of real networks among the others
 //	liveness the same network, and only a majority is repaired, which must make progress
+//	restore  two datacenters that are restored from archives, and a primary that is rebuilt empty
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]
 	if !ok {

@@ -32,6 +32,7 @@ type World struct {
 	foreign        *foreignPool // nil: there are none of Consul's agents
 	wiretap        wiretap
 	history        *lin.History
+	past           past
 	lockOps        []lin.LockOp // what lock clients did
 	unlinearizable bool         // as the checkers found
 	stale          []lin.Op     // reads that only promise some state that once was

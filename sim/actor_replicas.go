@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"concord/acl"
+	"concord/catalog"
+	"concord/wire"
+)
+
+// replicaChecker sees that a secondary datacenter ends with the entries, policies, roles and tokens of the primary. If
+// there are restores, it also writes some. It changes each rarely, so that no later write hides a difference.
+type replicaChecker struct {
+	loop
+	count int
+}
+
+func replicaCheckers(w *World) []actor {
+	if w != w.worlds[0] || w.other() == nil {
+		return nil
+	}
+	x := &replicaChecker{}
+	x.loop = w.newLoop("replica", "replica", 20*ms, 400*ms, x.next)
+	return []actor{x}
+}
+
+func (x *replicaChecker) next() {
+	if x.w.Options.Restores && !x.w.nemesis.over {
+		x.w.askAny(x.rng, commandBy(managementSecret, x.command()), func(*wire.Response) { x.later() })
+	}
+}
+
+// command creates, changes or deletes one of a few records. The servers refuse some.
+func (x *replicaChecker) command() catalog.Command {
+	x.count++
+	number, text := x.rng.IntN(4), fmt.Sprint("version ", x.count)
+	id, name := fmt.Sprintf("20000000-0000-4000-8000-%012d", number), fmt.Sprint("replica-", number)
+	create, grants := x.rng.Chance(1, 2), catalog.Grants{Policies: []catalog.Link{{ID: id}}}
+	if x.rng.Chance(1, 2) {
+		grants = catalog.Grants{}
+	}
+	e := catalog.ConfigEntry{Kind: "service-defaults", Name: name}
+	e.Text = fmt.Sprintf(`{"Kind":%q,"Name":%q,"Meta":{"text":%q}}`, e.Kind, name, text)
+	all := [][2]catalog.Command{
+		{&catalog.WriteConfigEntry{Entry: e}, &catalog.DeleteConfigEntry{Kind: e.Kind, Name: name}},
+		{&catalog.WritePolicy{Create: create, Policy: catalog.Policy{ID: id, Name: name, Description: text,
+			Compiled: acl.NewRules()}}, &catalog.DeletePolicy{ID: id}},
+		{&catalog.WriteRole{Create: create, Role: catalog.Role{ID: id, Name: name, Description: text, Grants: grants}},
+			&catalog.DeleteRole{ID: id}},
+		{&catalog.WriteToken{Create: create, Token: catalog.Token{AccessorID: id, SecretID: "3" + id[1:],
+			Description: text, Grants: grants}}, &catalog.DeleteToken{AccessorID: id}},
+	}
+	if !x.w.Options.ACLs {
+		all = all[:1]
+	}
+	return all[x.rng.IntN(len(all))][x.rng.IntN(4)/3]
+}
+
+func (x *replicaChecker) missed() string {
+	for _, w := range x.w.worlds {
+		if slices.ContainsFunc(w.past.restores, func(r *restore) bool { return !r.over }) {
+			return "a restore is under way in " + w.Datacenter
+		}
+	}
+	return ""
+}
+
+// rest compares both datacenters when the last writes have had time to arrive. That is too soon for the periodic
+// comparison, which must never find anything here: it would hide a change that replication has lost.
+func (x *replicaChecker) rest() {
+	x.w.after(19*second, "replica", -1, func() {
+		theirs, own := x.w.replicated(), x.w.other().replicated()
+		if !slices.Equal(theirs, own) {
+			x.w.fail("replicas", "only the primary has %q, and only the secondary %q", without(theirs, own), without(own, theirs))
+		}
+		for what := range x.w.stats.Coverage {
+			if strings.Contains(what, "repaired a replica") {
+				x.w.fail("replicas", "replication lost a change, which only the periodic comparison found")
+			}
+		}
+	})
+}
+
+func without(list, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(others, s) })
+}
+
+// replicated describes the records that secondary datacenters replicate, as clients read them.
+func (w *World) replicated() (all []string) {
+	read := func(q catalog.Query) any {
+		answer, err := w.readLeader(q)
+		if err != nil {
+			w.fail("liveness", "%s: %v", w.Datacenter, err)
+		}
+		return answer.Value
+	}
+	entries, _ := read(&catalog.ConfigEntriesQuery{}).([]*catalog.ConfigEntry)
+	for _, e := range entries {
+		if e.Kind != "exported-services" {
+			all = append(all, e.Text)
+		}
+	}
+	policies, _ := read(&catalog.PoliciesQuery{}).([]*catalog.Policy)
+	for _, p := range policies {
+		all = append(all, fmt.Sprint("policy ", p.ID, " ", p.Description))
+	}
+	roles, _ := read(&catalog.RolesQuery{}).([]*catalog.Role)
+	for _, r := range roles {
+		all = append(all, fmt.Sprint("role ", r.ID, " ", r.Description, r.Policies))
+	}
+	tokens, _ := read(&catalog.TokensQuery{}).([]*catalog.Token)
+	for _, t := range tokens {
+		if !t.Local && t.ExpirationTime.IsZero() { // each datacenter ends the others by its own clock
+			all = append(all, fmt.Sprint("token ", t.AccessorID, " ", t.Description, t.Policies))
+		}
+	}
+	return all
+}

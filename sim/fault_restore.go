@@ -1,0 +1,111 @@
+package sim
+
+import (
+	"fmt"
+
+	"concord/catalog"
+	"concord/internal/prng"
+	"concord/node/machine/machinetest"
+	"concord/wire"
+)
+
+// restoreFaultKinds replace the whole state of a datacenter.
+var restoreFaultKinds = []faultKind{
+	{"save", 2 * second, 5 * second, (*nemesis).save},
+	{"restore", 4 * second, 12 * second, (*nemesis).restore},
+	{"rebuild", 15 * second, 30 * second, (*nemesis).rebuild},
+}
+
+// restoreWorkloads are the workloads whose checks know that a restore undoes acknowledged writes.
+var restoreWorkloads = []func(*World) []actor{clients, watchers, entryWriters, replicaCheckers}
+
+// restoring is the preset with two datacenters that operators restore and rebuild.
+func restoring(seed uint64) Options {
+	r := prng.New(seed).Fork("options/restore")
+	o := base("restore", seed, r)
+	o.Servers, o.Duration, o.Think, o.Restores = 3, r.Duration(20*second, 40*second), 400*ms, true
+	o.Faults.LossPercent, o.ACLs = r.Uint64N(4), r.Chance(2, 3)
+	o.drawRemote(r.Fork("remote"))
+	if r.Chance(1, 2) { // replication compares everything after a failure, which would hide a restore that it missed
+		clear(o.Faults.Every)
+	}
+	for _, k := range restoreFaultKinds {
+		if every := r.Duration(k.lo, k.hi); k.name != "rebuild" || r.Chance(1, 2) {
+			o.Faults.Every[k.name] = every
+		}
+	}
+	for _, kind := range []string{"crash", "crash-leader", "crash-writing", "power-loss", "partition", "pause",
+		"transfer", "disk-stall", "wipe"} {
+		if every := r.Duration(8*second, 20*second); r.Chance(1, 4) {
+			o.Faults.Every[kind] = every
+		}
+	}
+	return o
+}
+
+// save takes an archive from any server, as `snapshot save -stale` does.
+func (n *nemesis) save(r *prng.Rand) string {
+	h := n.anyServer(r)
+	if h.state != hostUp || h.disk.machine.Index() == 0 {
+		return ""
+	}
+	a, err := machinetest.Save(h.disk.machine)
+	if err != nil {
+		n.w.fail("storage", "%s cannot save an archive: %v", h.name, err)
+		return ""
+	}
+	n.w.saved(a)
+	return fmt.Sprintf("%s at index %d", h.name, a.Index)
+}
+
+// restore restores one of the datacenter's archives, perhaps for the second time, or one from before a rebuild.
+func (n *nemesis) restore(r *prng.Rand) string {
+	past := &n.w.past
+	if len(past.archives) == 0 {
+		return ""
+	}
+	a := past.archives[r.IntN(len(past.archives))]
+	x := &restore{id: fmt.Sprint("restore-", len(past.restores)), archive: a}
+	past.restores = append(past.restores, x)
+	n.restoreSteps(r, x, a.Commands(x.id))
+	return fmt.Sprintf("%s to index %d", n.w.Datacenter, a.Index)
+}
+
+// restoreSteps repeats each step until it has an outcome.
+func (n *nemesis) restoreSteps(r *prng.Rand, x *restore, steps [][]byte) {
+	req := &wire.Request{Command: steps[0], Token: catalog.Fingerprint(managementSecret)}
+	n.w.askAny(r, req, func(resp *wire.Response) {
+		switch {
+		case resp.Code == wire.Denied, resp.Code == wire.OK && !resp.Result.OK: // no tokens yet, or another one has begun
+			x.over = true
+		case resp.Code != wire.OK:
+			n.w.after(200*ms, "restore", -1, func() { n.restoreSteps(r, x, steps) })
+		case len(steps) > 1:
+			n.restoreSteps(r, x, steps[1:])
+		default:
+			x.over, x.acknowledged = true, n.w.now
+		}
+	})
+}
+
+// rebuild deletes the data of all agents of the primary datacenter. They come back as a new cluster, with their names
+// and IDs or with new ones. Often an operator then restores an archive.
+func (n *nemesis) rebuild(r *prng.Rand) string {
+	w, renamed := n.w.worlds[0], r.Chance(1, 3)
+	for _, h := range w.hosts {
+		h.crash("rebuilt")
+	}
+	w.rebuilt()
+	for _, h := range w.hosts {
+		if renamed {
+			h.renew()
+		}
+		h.disk = newDisk(h)
+		clear(h.services)
+		w.nemesis.lasts(r, second, 3*second, h.restart)
+	}
+	if r.Chance(1, 2) {
+		w.nemesis.lasts(r, 3*second, 10*second, func() { w.nemesis.restore(r) })
+	}
+	return w.Datacenter
+}

@@ -1,0 +1,13 @@
+package mutants
+
+var restores = []Mutant{
+	{Name: "own-restore-ignored", What: "a secondary that was restored goes on from the index that it had copied",
+		Preset: "restore", File: "node/write_apply.go", Old: "	s.aclCopy.restored()\n	s.configCopy.restored()\n", New: ""},
+	{Name: "restore-keeps-epoch", What: "a secondary does not notice that the primary was restored",
+		Preset: "restore", File: "node/machine/epoch.go", Old: "catalog.Epoch{Restore: l.floor}", New: "catalog.Epoch{}"},
+	{Name: "rebuild-keeps-epoch", What: "a blocking read waits at a rebuilt cluster with an index of the former one",
+		Preset: "restore", File: "node/machine/epoch.go", Old: "max(1, sum.Sum64())", New: "1"},
+	{Name: "restore-merges", What: "a restore keeps the records of the state before the last one",
+		Preset: "restore", File: "node/machine/restore.go", Old: "	return b.DeleteRange(lo, hi)\n",
+		New: "	_, _ = lo, hi\n	return nil\n"},
+}
