@@ -53,6 +53,7 @@ type resolver struct {
 type resolved struct {
 	rights *catalog.Rights
 	at     time.Time
+	epoch  catalog.Epoch
 }
 
 var everything = catalog.NewRights("", true)
@@ -73,7 +74,7 @@ func (r *resolver) rights(ctx context.Context, token string) (*catalog.Rights, e
 		return recoveryRights(cfg.Node.Name, cfg.Node.ACL.Open), nil
 	}
 	if cfg.Node.Server {
-		rights, err := r.ask(ctx, token)
+		rights, _, err := r.ask(ctx, token)
 		if errors.Is(err, errDown) && cfg.ACL.Down == DownDeny {
 			return r.whileDown(nil)
 		}
@@ -81,7 +82,9 @@ func (r *resolver) rights(ctx context.Context, token string) (*catalog.Rights, e
 	}
 	defer resolving.Since(telemetry.Now())
 	known := r.recall(token)
-	if known != nil && (time.Since(known.at) < cfg.ACL.TTL || cfg.ACL.Down == AsyncCache) {
+	// After a restore or a recovery, what it knows only counts while no server answers.
+	if known != nil && !r.agent.runner.Epoch().Replaces(known.epoch) &&
+		(time.Since(known.at) < cfg.ACL.TTL || cfg.ACL.Down == AsyncCache) {
 		tokenHits.Add(1)
 		if time.Since(known.at) >= cfg.ACL.TTL {
 			r.refresh(token)
@@ -134,9 +137,9 @@ func (r *resolver) recall(token string) *resolved {
 // refresh asks a server, once for all who want to know.
 func (r *resolver) refresh(token string) <-chan singleflight.Result {
 	return r.asking.DoChan(token, func() (any, error) {
-		rights, err := r.ask(r.agent.ctx, token)
+		rights, epoch, err := r.ask(r.agent.ctx, token)
 		if !errors.Is(err, errDown) {
-			r.learn(token, rights)
+			r.learn(token, rights, epoch)
 		}
 		return rights, err
 	})
@@ -144,7 +147,7 @@ func (r *resolver) refresh(token string) <-chan singleflight.Result {
 
 // learn remembers what a token allows; nil: it is gone. Unknown tokens are not remembered, because a stranger could
 // fill the memory with them.
-func (r *resolver) learn(token string, rights *catalog.Rights) {
+func (r *resolver) learn(token string, rights *catalog.Rights, epoch catalog.Epoch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if rights == nil {
@@ -154,7 +157,7 @@ func (r *resolver) learn(token string, rights *catalog.Rights) {
 	if r.known == nil || len(r.known) >= maxRights {
 		r.known = map[string]*resolved{}
 	}
-	r.known[token] = &resolved{rights, time.Now()}
+	r.known[token] = &resolved{rights, time.Now(), epoch}
 }
 
 // confirming bounds how long a token that one server does not know waits for the leader's word.
@@ -162,20 +165,21 @@ const confirming = time.Second
 
 // ask asks the state of this server, or any server. Only the leader can tell that there is no such token: others may
 // lack one that was just made.
-func (r *resolver) ask(ctx context.Context, token string) (*catalog.Rights, error) {
-	rights, err := r.askAt(ctx, token, wire.Stale)
+func (r *resolver) ask(ctx context.Context, token string) (*catalog.Rights, catalog.Epoch, error) {
+	rights, epoch, err := r.askAt(ctx, token, wire.Stale)
 	if !errors.Is(err, catalog.ErrNoToken) {
-		return rights, err
+		return rights, epoch, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirming)
 	defer cancel()
-	if rights, err = r.askAt(ctx, token, wire.Default); errors.Is(err, errDown) {
-		return nil, catalog.ErrNoToken
+	if rights, epoch, err = r.askAt(ctx, token, wire.Default); errors.Is(err, errDown) {
+		return nil, epoch, catalog.ErrNoToken
 	}
-	return rights, err
+	return rights, epoch, err
 }
 
-func (r *resolver) askAt(ctx context.Context, token string, at wire.Consistency) (*catalog.Rights, error) {
+func (r *resolver) askAt(ctx context.Context, token string, at wire.Consistency) (_ *catalog.Rights,
+	epoch catalog.Epoch, _ error) {
 	n := &r.agent.cfg.Node
 	query := &catalog.RightsQuery{Client: catalog.Client{Token: token, Datacenter: n.Datacenter, Open: n.ACL.Open,
 		ListKeys: n.ACL.ListKeys}}
@@ -185,13 +189,13 @@ func (r *resolver) askAt(ctx context.Context, token string, at wire.Consistency)
 	switch resp.Code {
 	case wire.OK:
 		rights := resp.Answer.Value.(*catalog.Rights)
-		return rights, rights.Valid(time.Now())
+		return rights, resp.Answer.Epoch, rights.Valid(time.Now())
 	case wire.Denied:
-		return nil, catalog.ErrNoToken
+		return nil, epoch, catalog.ErrNoToken
 	case wire.Busy:
-		return nil, fmt.Errorf("%w: %w: %s", errDown, wire.ErrBusy, resp.Err)
+		return nil, epoch, fmt.Errorf("%w: %w: %s", errDown, wire.ErrBusy, resp.Err)
 	}
-	return nil, fmt.Errorf("%w: %s", errDown, resp.Err)
+	return nil, epoch, fmt.Errorf("%w: %s", errDown, resp.Err)
 }
 
 // recoveryRights are those of the agent's recovery token, which needs no server: to manage the agent, and to see the

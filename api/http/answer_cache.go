@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"concord/catalog"
 	"concord/wire"
 )
 
@@ -84,6 +85,7 @@ func (c *Cache) Read(ctx context.Context, from servers, sees string, req *wire.R
 		ctx, cancel = context.WithTimeout(ctx, req.Read.Wait)
 		defer cancel()
 	}
+	var before catalog.Epoch // the index may be lower in the next one
 	for waiting := true; waiting; {
 		c.mu.Lock()
 		changed := k.changed
@@ -92,8 +94,11 @@ func (c *Cache) Read(ctx context.Context, from servers, sees string, req *wire.R
 			age = time.Since(k.at)
 		}
 		c.mu.Unlock()
-		if resp != nil && (resp.Code != wire.OK || resp.Answer.Index > req.Read.MinIndex) {
-			break
+		if resp != nil {
+			if resp.Code != wire.OK || resp.Answer.Index > req.Read.MinIndex || resp.Answer.Epoch.Replaces(before) {
+				break
+			}
+			before = resp.Answer.Epoch
 		}
 		select {
 		case <-changed:
@@ -171,6 +176,7 @@ func (c *Cache) follow(ctx context.Context, k *cachedAnswer, from servers, req w
 		}
 		if resp.Code == wire.OK {
 			read.MinIndex, read.Consistency, retry = resp.Answer.Index, wire.Stale, firstRetry
+			read.Cluster = resp.Answer.Epoch.Cluster
 			continue
 		}
 		select {

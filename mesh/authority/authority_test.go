@@ -58,7 +58,9 @@ func newCluster(t *testing.T, cfg Config, other *cluster, records ...catalog.Por
 	require.NoError(t, err)
 	c := &cluster{m: m, changed: make(chan struct{}), other: other}
 	cfg.Leads, cfg.Token = func() bool { return true }, func() string { return "" }
-	cfg.Changed = func(*catalog.Authority) error { return nil }
+	if cfg.Changed == nil {
+		cfg.Changed = func(*catalog.Authority) error { return nil }
+	}
 	if cfg.Log == nil {
 		cfg.Log = hclog.NewNullLogger()
 	}
@@ -299,10 +301,7 @@ func TestSecondaryDatacenter(t *testing.T) {
 	requireTrusted(t, leaf, old...)
 
 	require.NoError(t, first.configure(t, `{"PrivateKeyBits": 384}`))
-	a, _, err := second.keeper.read(t.Context(), 0, 0)
-	require.NoError(t, err)
-	require.NoError(t, second.keeper.follow(t.Context(), a))
-	require.Equal(t, activeOf(first.roots(t)).ID, activeOf(second.roots(t)).ID)
+	second.follows(t, first)
 	next, _, err := second.leafs(t).Get(t.Context(), "", "web", 0, 0)
 	require.NoError(t, err)
 	requireTrusted(t, next, old...)

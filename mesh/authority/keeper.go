@@ -90,14 +90,19 @@ var errNone = errors.New("the cluster has no certificate authority yet: try agai
 
 // Run looks after the authority until the context ends.
 func (k *Keeper) Run(ctx context.Context) {
-	pause, wait := retry, retry
+	pause, wait, primary := retry, retry, make(chan struct{}, 1)
+	if k.cfg.Primary != k.cfg.Datacenter {
+		var watching sync.WaitGroup
+		defer watching.Wait()
+		watching.Go(func() { k.watchPrimary(ctx, primary) })
+	}
 	for index := uint64(0); ctx.Err() == nil; {
-		a, next, err := k.read(ctx, index, wait)
+		a, next, err := k.readUnless(ctx, primary, index, wait)
 		if wait = k.patience(); err == nil && a == nil {
 			wait = retry // this server may lead by then, and has to create it
 		}
 		if err == nil && a != nil {
-			err = k.tell(a)
+			err = k.tell(ctx)
 		}
 		if err == nil && k.cfg.Leads() {
 			err = k.tend(ctx, a)
@@ -120,16 +125,16 @@ func (k *Keeper) Run(ctx context.Context) {
 }
 
 // tell calls Changed once for each state of the authority. Sign does so first, because a server must trust what it has
-// signed before the agent comes back with that.
-func (k *Keeper) tell(a *catalog.Authority) error {
+// signed before the agent comes back with that. It goes by the index of a read, since a restored record keeps its own.
+func (k *Keeper) tell(ctx context.Context) error {
 	k.telling.Lock()
 	defer k.telling.Unlock()
-	if a.ModifyIndex <= k.told {
-		return nil
+	a, index, err := k.read(ctx, 0, 0)
+	if a == nil || index <= k.told {
+		return err
 	}
-	err := k.cfg.Changed(a)
-	if err == nil {
-		k.told = a.ModifyIndex
+	if err = k.cfg.Changed(a); err == nil {
+		k.told = index
 	}
 	return err
 }

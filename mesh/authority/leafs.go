@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -105,8 +106,12 @@ func (l *Leafs) fresh(ctx context.Context, token, service string) (h held, chang
 	l.mu.Lock()
 	if old := l.known[service]; old != nil {
 		if old.root != active.ID {
-			old.root = active.ID
-			if soon := time.Now().Add(rand.N(rootSpread)); soon.Before(old.renewAt) {
+			soon := time.Now()
+			// After a restore its root may be gone, so that nobody trusts the certificate.
+			if slices.ContainsFunc(roots.List, func(r *catalog.Root) bool { return r.ID == old.root }) {
+				soon = soon.Add(rand.N(rootSpread))
+			}
+			if old.root = active.ID; soon.Before(old.renewAt) {
 				old.renewAt = soon
 			}
 		}

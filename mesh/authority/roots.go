@@ -28,6 +28,7 @@ type RootList struct {
 	List  []*catalog.Root
 	Index uint64 // 0: none are known
 	At    time.Time
+	epoch catalog.Epoch
 }
 
 // NewRoots returns the roots as an agent knows them.
@@ -55,15 +56,16 @@ func (r *Roots) Now(ctx context.Context) (RootList, <-chan struct{}, error) {
 	}
 }
 
-// Get returns the roots once their index is greater than after, or after a time.
+// Get returns the roots once their index is greater than after, in a new epoch, or after a time.
 func (r *Roots) Get(ctx context.Context, after uint64, wait time.Duration) (RootList, error) {
 	end := time.NewTimer(wait)
 	defer end.Stop()
-	for {
+	for before := (catalog.Epoch{}); ; {
 		known, changed, err := r.Now(ctx)
-		if err != nil || after == 0 || known.Index > after {
+		if err != nil || after == 0 || known.Index > after || known.epoch.Replaces(before) {
 			return known, err
 		}
+		before = known.epoch
 		select {
 		case <-changed:
 		case <-end.C:
@@ -84,7 +86,7 @@ func (r *Roots) follow() {
 		resp := r.servers.Do(r.ctx, &wire.Request{Read: read})
 		if resp.Code == wire.OK {
 			list := resp.Answer.Value.([]*catalog.Root)
-			r.tell(RootList{list, resp.Answer.Index, time.Now()}, nil)
+			r.tell(RootList{list, resp.Answer.Index, time.Now(), resp.Answer.Epoch}, nil)
 			if pause = retry; len(list) > 0 {
 				continue
 			}
@@ -103,7 +105,7 @@ func (r *Roots) tell(next RootList, err error) {
 	if err != nil && r.known.Index > 0 {
 		return
 	}
-	same := next.Index == r.known.Index && r.err == nil && err == nil
+	same := next.Index == r.known.Index && next.epoch == r.known.epoch && r.err == nil && err == nil
 	if r.known, r.err = next, err; same {
 		return
 	}

@@ -146,7 +146,7 @@ func (k *Keeper) sign(ctx context.Context, request []byte, leaf func(domain stri
 	defer done()
 	p, err := k.provider(s)
 	if err == nil {
-		err = k.tell(a)
+		err = k.tell(ctx)
 	}
 	if err != nil {
 		return "", err

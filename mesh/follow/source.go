@@ -62,10 +62,10 @@ func (s *source) follow(ctx context.Context, changed func()) {
 			pause = min(2*pause, lastRetry)
 			continue
 		}
+		if s.take(value) { // a rebuilt cluster may have another value at the same index
+			changed()
+		}
 		if pause = firstRetry; index != at || index == 0 {
-			if s.take(value) {
-				changed()
-			}
 			sleep.For(ctx, betweenReads)
 		}
 		at = index

@@ -221,12 +221,13 @@ func (k *Keeper) about() (*frame, error) {
 func (k *Keeper) TLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	k.signing.Lock()
 	defer k.signing.Unlock()
-	if c := k.cert; c == nil || time.Since(c.Leaf.NotBefore) > c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/2 {
+	if c := k.cert; c == nil || time.Since(c.Leaf.NotBefore) > c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/2 ||
+		!k.certifies(hello.Context(), c) {
 		cert, err := k.newCertificate(hello.Context())
 		if err != nil {
 			return nil, err
 		}
-		k.cert = cert
+		k.cert, k.verified = cert, ""
 	}
 	return &tls.Config{Certificates: []tls.Certificate{*k.cert}, NextProtos: []string{Protocol},
 		MinVersion: tls.VersionTLS13}, nil

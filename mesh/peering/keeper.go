@@ -66,8 +66,9 @@ type Keeper struct {
 	failed map[string]string
 	work   sync.WaitGroup
 
-	signing sync.Mutex
-	cert    *tls.Certificate
+	signing  sync.Mutex
+	cert     *tls.Certificate
+	verified string // the trust domain and roots that cert was last found to lead to
 }
 
 // maxPending bounds the connections that did not say yet who they are.
@@ -117,24 +118,24 @@ func (k *Keeper) lead() {
 	defer k.work.Wait()
 	defer k.hangUp()
 	defer end()
-	dialing := map[string]string{} // name of the peering -> key
+	var dialing sync.Map // of names and keys of peerings; a restore may bring one back whose dialling has ended
 	for l := (look{}); ctx.Err() == nil && k.cfg.Leads(); {
 		all, ok := l.next(k)
 		if !ok {
 			continue
 		}
-		wanted := map[string]string{}
-		for _, p := range all {
-			if p.Dials() && p.State != catalog.PeeringTerminated {
-				wanted[p.Name] = p.Key
+		for _, p := range all { // those that are gone notice it themselves, and tell the other cluster
+			if !p.Dials() || p.State == catalog.PeeringTerminated {
+				continue
+			}
+			id := [2]string{p.Name, p.Key}
+			if _, dials := dialing.LoadOrStore(id, true); !dials {
+				k.work.Go(func() {
+					defer dialing.Delete(id)
+					k.dial(ctx, p.Name, p.Key)
+				})
 			}
 		}
-		for name, key := range wanted {
-			if dialing[name] != key {
-				k.work.Go(func() { k.dial(ctx, name, key) })
-			}
-		}
-		dialing = wanted // the others notice it themselves, and tell the other cluster
 	}
 }
 
@@ -153,18 +154,27 @@ const (
 	longest = 60              // times Config.Retry is the longest pause
 )
 
-// read asks the state at this server, once the index of the answer is greater than after, or after a time.
-func read[T any](ctx context.Context, k *Keeper, q catalog.Query, after uint64, wait time.Duration) (v T, index uint64,
-	err error) {
+// ask asks the state at this server, once the index of the answer is greater than after, or after a time.
+func (k *Keeper) ask(ctx context.Context, q catalog.Query, after uint64, wait time.Duration) (*catalog.Answer, error) {
 	r := &messages.Read{Query: q, MinIndex: after, Wait: wait, Consistency: messages.Stale}
 	if after == 0 && k.cfg.Leads() {
 		r.Consistency = messages.Default // a new leader may not have applied everything yet
 	}
 	resp := k.servers.Do(ctx, &messages.Request{Trusted: true, Read: r})
 	if resp.Code != messages.OK {
-		return v, 0, errors.New(cmp.Or(resp.Err, "no answer"))
+		return nil, errors.New(cmp.Or(resp.Err, "no answer"))
 	}
-	return resp.Answer.Value.(T), max(1, resp.Answer.Index), nil
+	return resp.Answer, nil
+}
+
+// read is ask for the value and its index.
+func read[T any](ctx context.Context, k *Keeper, q catalog.Query, after uint64, wait time.Duration) (v T, index uint64,
+	err error) {
+	a, err := k.ask(ctx, q, after, wait)
+	if err != nil {
+		return v, 0, err
+	}
+	return a.Value.(T), max(1, a.Index), nil
 }
 
 func (k *Keeper) peerings(ctx context.Context, name string, after uint64, wait time.Duration) ([]*catalog.Peering,

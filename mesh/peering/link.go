@@ -31,6 +31,7 @@ type link struct {
 	name, id, key string
 	dials         bool
 	peering       catalog.Peering // as it was written last; only greet uses it
+	epoch         catalog.Epoch   // of this cluster when the link began
 	forgotten     atomic.Bool     // the peering was deleted here
 
 	mu     sync.Mutex
@@ -57,8 +58,12 @@ var (
 func (k *Keeper) converse(ctx context.Context, conn *wire, p *catalog.Peering, hello *frame) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	now, err := k.ask(ctx, &catalog.PeeringsQuery{Name: p.Name}, 0, 0)
+	if err != nil {
+		return err
+	}
 	l := &link{k: k, conn: conn, stop: stop, done: make(chan struct{}), name: p.Name, id: p.ID, key: p.Key,
-		dials:   p.Dials(),
+		dials: p.Dials(), epoch: now.Epoch,
 		peering: *p, status: messages.PeerLink{Name: p.Name, Connected: true}}
 	defer close(l.done)
 	k.enter(l)
@@ -74,7 +79,7 @@ func (k *Keeper) converse(ctx context.Context, conn *wire, p *catalog.Peering, h
 	}
 	g.Go(func() error { return l.export(all, g) })
 	context.AfterFunc(all, func() { conn.Close() })
-	err := g.Wait()
+	err = g.Wait()
 	switch why := context.Cause(ctx); {
 	case l.forgotten.Load():
 		return nil
@@ -212,13 +217,15 @@ func (l *link) trust(ctx context.Context, s *shown, f *frame) error {
 	return nil
 }
 
-// watch ends the connection with the peering, and tells the other side.
+// watch ends the connection with the peering, and tells the other side. A restore ends it, too, because archives have
+// no imported services.
 func (l *link) watch(ctx context.Context) error {
 	for index := uint64(0); ; {
-		all, next, err := l.k.peerings(ctx, l.name, index, idle)
-		switch {
-		case err != nil:
+		a, err := l.k.ask(ctx, &catalog.PeeringsQuery{Name: l.name, Secrets: true}, index, idle)
+		if err != nil {
 			return err
+		}
+		switch all := a.Value.([]*catalog.Peering); {
 		case len(all) == 0:
 			l.forgotten.Store(true)
 			if l.send(&frame{Ended: true}) == nil {
@@ -227,8 +234,10 @@ func (l *link) watch(ctx context.Context) error {
 			return errForgotten
 		case all[0].ID != l.id, all[0].Key != l.key:
 			return errReplaced
+		case a.Epoch.Restore != l.epoch.Restore:
+			return errRestored
 		}
-		index = next
+		index = max(1, a.Index)
 	}
 }
 
@@ -318,7 +327,9 @@ func (l *link) fit(service string, list []*catalog.CheckServiceNode) *frame {
 
 // shown is what this cluster keeps of the other one.
 type shown struct {
-	services map[string]int // in lower case -> bytes
+	services map[string]int    // in lower case -> bytes
+	digests  map[string]string // in lower case -> Imported.Sum
+	compared time.Time
 	listed   map[string]bool
 	limit    *rate.Limiter
 	trust    catalog.Trust
@@ -330,9 +341,11 @@ func (l *link) receive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := &shown{services: map[string]int{}, listed: map[string]bool{}, limit: rate.NewLimiter(changes, atOnce)}
+	s := &shown{services: map[string]int{}, listed: map[string]bool{}, limit: rate.NewLimiter(changes, atOnce),
+		digests: map[string]string{}, compared: time.Now()}
 	for _, i := range kept {
-		s.services[strings.ToLower(i.Service)] = i.Size
+		name := strings.ToLower(i.Service)
+		s.services[name], s.digests[name] = i.Size, i.Digest
 	}
 	for {
 		f, err := l.conn.receive(maxFrame+maxHello, 3*l.k.cfg.Beat)
@@ -352,6 +365,9 @@ func (l *link) receive(ctx context.Context) error {
 		}
 		if err == nil && f.TrustDomain != "" {
 			err = l.trust(ctx, s, f)
+		}
+		if err == nil {
+			err = l.compare(ctx, s)
 		}
 		if err != nil && !l.deleted(ctx) {
 			return err
@@ -417,8 +433,11 @@ func (l *link) put(ctx context.Context, s *shown, i *catalog.Imported) error {
 	}
 	err := l.k.writeImported(ctx, &catalog.WriteImported{PeeringID: l.id, Imported: catalog.Imported{Peer: l.name,
 		Service: i.Service, Instances: i.Instances}})
-	if err == nil && len(i.Instances) == 0 {
-		delete(s.services, strings.ToLower(i.Service))
+	if name := strings.ToLower(i.Service); err == nil && len(i.Instances) == 0 {
+		delete(s.services, name)
+		delete(s.digests, name)
+	} else if err == nil {
+		s.digests[name] = i.Sum()
 	}
 	return err
 }

@@ -43,6 +43,7 @@ type cluster struct {
 	authority *ca.Authority
 	domain    string
 	address   string
+	beat      time.Duration
 	keeper    *Keeper
 	stop      func()
 
@@ -55,7 +56,8 @@ func newCluster(t *testing.T, name string) *cluster {
 	t.Helper()
 	m, err := machine.Open(memory{})
 	require.NoError(t, err)
-	c := &cluster{t: t, name: name, domain: name + "-id", m: m, changed: make(chan struct{})}
+	c := &cluster{t: t, name: name, domain: name + "-id", m: m, changed: make(chan struct{}),
+		beat: 50 * time.Millisecond}
 	var pair ca.Pair
 	c.authority, pair, err = ca.New(ca.Root{CommonName: name, Valid: ca.Day,
 		URI: &url.URL{Scheme: "spiffe", Host: c.domain + ".consul"}}, time.Now())
@@ -97,10 +99,12 @@ func (c *cluster) listen(now func() *Keeper) (address string) {
 
 // server makes a keeper for a server of the cluster.
 func (c *cluster) server(ctx context.Context, leads bool) *Keeper {
-	return New(ctx, Config{Datacenter: c.name, Leads: func() bool { return leads }, Beat: 50 * time.Millisecond,
+	return New(ctx, Config{Datacenter: c.name, Leads: func() bool { return leads }, Beat: c.beat,
 		Retry: 5 * time.Millisecond,
 		Log:   hclog.NewNullLogger(), Addresses: func(context.Context) ([]string, error) { return []string{c.address}, nil },
 		Sign: func(_ context.Context, request []byte, leaf func(string) ca.Leaf) (string, error) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
 			l := leaf(c.domain + ".consul")
 			l.Valid = ca.Day
 			cert, err := c.authority.Sign(request, l, time.Now())
@@ -133,10 +137,13 @@ func (c *cluster) now() *Keeper {
 }
 
 func (c *cluster) apply(cmd catalog.Command) *catalog.Result {
+	return c.applyText(messages.AppendCommand(nil, cmd))
+}
+
+func (c *cluster) applyText(cmd []byte) *catalog.Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	entry := raft.Entry{Index: c.m.Applied().Index + 1, Term: 1, Type: raft.EntryCommand,
-		Data: messages.AppendCommand(nil, cmd)}
+	entry := raft.Entry{Index: c.m.Applied().Index + 1, Term: 1, Type: raft.EntryCommand, Data: cmd}
 	out, err := c.m.Apply([]raft.Entry{entry})
 	require.NoError(c.t, err)
 	if !out.Results[0].OK {
@@ -170,7 +177,8 @@ func (c *cluster) Do(ctx context.Context, req *messages.Request) *messages.Respo
 			}
 		}
 		c.mu.Lock()
-		a, _, err := c.m.Read(req.Read.Query)
+		a, applied, err := c.m.Read(req.Read.Query)
+		a.Epoch = c.m.EpochAt(applied)
 		changed := c.changed
 		c.mu.Unlock()
 		if err != nil {
