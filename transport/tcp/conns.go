@@ -89,7 +89,7 @@ func (t *Transport) admit(nc net.Conn) *conn {
 		t.count.rejected.Add(1)
 		t.run(func() { t.goodbye(worst, farewell); worst.Close() })
 	}
-	t.tune(nc)
+	t.tune(nc, unsentResponses)
 	return c
 }
 
@@ -200,7 +200,15 @@ func (t *Transport) hold(c *conn, n int) {
 	}
 }
 
-func (t *Transport) tune(c net.Conn) {
+// These bound what waits in a socket beyond the data in flight. Otherwise megabytes wait there, and on a slow link the
+// writer sees no progress for longer than WriteTimeout. Small responses queue behind those bytes. Entries and snapshots
+// have a lane of their own, and need more to keep a fast link busy while the writer waits for a processor.
+const (
+	unsentResponses = 128 << 10
+	unsentMessages  = 1 << 20
+)
+
+func (t *Transport) tune(c net.Conn, unsent int) {
 	if c, ok := c.(network.AckTimeouter); ok {
 		c.SetAckTimeout(t.cfg.AckTimeout)
 	}
@@ -209,7 +217,7 @@ func (t *Transport) tune(c net.Conn) {
 	}
 	if tcp, ok := c.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
-			setOptions(raw, t.cfg.AckTimeout)
+			setOptions(raw, t.cfg.AckTimeout, unsent)
 		}
 	}
 }

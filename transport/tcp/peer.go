@@ -213,7 +213,7 @@ func (p *peer) connectAt(address, name string, version byte) (*conn, error) {
 	if c == nil {
 		return nil, errEnded
 	}
-	p.t.tune(nc)
+	p.t.tune(nc, unsentMessages)
 	h := hello{version: version, class: p.key.class, from: p.t.cfg.Advertise, to: cmp.Or(transport.Addr(name), p.key.addr)}
 	if err = p.t.encrypt(c, p.key.dc, name); err == nil {
 		err = introduce(c, h, p.t.credentials(), p.t.cfg.HelloTimeout)

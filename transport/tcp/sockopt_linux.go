@@ -7,18 +7,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unsentBytes bounds what waits in a socket beyond the data in flight. Otherwise megabytes wait there: small responses
-// queue behind them, and on a slow link the writer sees no progress for longer than WriteTimeout.
-const unsentBytes = 128 << 10
-
 // setOptions tunes a socket. A kernel that lacks an option keeps its default.
-func setOptions(raw syscall.RawConn, ackTimeout time.Duration) {
+func setOptions(raw syscall.RawConn, ackTimeout time.Duration, unsent int) {
 	raw.Control(func(fd uintptr) {
 		set := func(option, value int) { unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, option, value) }
 		set(unix.TCP_USER_TIMEOUT, int(ackTimeout.Milliseconds())) // RFC 5482
-		// With few segments in flight only a timeout finds a loss. The first six then do not double.
+		// With few segments in flight only a timeout finds a loss. The first six then do not double, except with BBR.
 		set(unix.TCP_THIN_LINEAR_TIMEOUTS, 1)
-		set(unix.TCP_NOTSENT_LOWAT, unsentBytes)
+		set(unix.TCP_NOTSENT_LOWAT, unsent)
 	})
 }
 

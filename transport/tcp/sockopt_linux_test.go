@@ -33,3 +33,21 @@ func TestAckTimeout(t *testing.T) {
 		}
 	}
 }
+
+// The kernel's counters are what tells a stalled connection from a working one.
+func TestSocketProgress(t *testing.T) {
+	t.Parallel()
+	a, gotA, _ := open(t, Config{})
+	b, got, addr := open(t, Config{})
+	var before uint64
+	for range 2 {
+		a.Send(transport.Envelope{To: addr, Class: transport.RPC, Payload: []byte("x")})
+		b.Send(transport.Envelope{Conn: got.next(t).Conn, Class: transport.RPC, Payload: []byte("y")})
+		gotA.next(t)
+		_, c := a.connected(key{addr: addr, class: transport.RPC})
+		segments, unacked := progress(c.Conn)
+		require.False(t, unacked, "the response acknowledged the request")
+		require.Greater(t, segments, before)
+		before = segments
+	}
+}
