@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"concord/transport"
 )
 
@@ -89,7 +91,7 @@ func (p *peer) overtake(old *conn, seen uint64) bool {
 	}
 	p.t.run(func() { p.read(c) })
 	p.t.count.stalls.Add(1)
-	p.t.cfg.Log.Debug("transport: replaced a stalled connection", "to", string(p.key.addr))
+	p.t.log.Hint(hclog.Debug, "stalled", "transport: replaced a stalled connection", "to", string(p.key.addr))
 	p.queue.signal()
 	p.t.pingAll()
 	return true
