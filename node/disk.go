@@ -152,7 +152,7 @@ func ApplyTo(m *machine.Machine, t ApplyTask) *ApplyDone {
 
 // Flush begins an ApplyTask that makes the state durable. The function that it returns ends it, while others go on.
 func Flush(m *machine.Machine, t ApplyTask) func() *ApplyDone {
-	end := m.Flush()
+	end := m.Flush(t.Sending...)
 	return func() *ApplyDone {
 		d := &ApplyDone{Task: t}
 		d.Applied, d.Err = end()

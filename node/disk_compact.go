@@ -5,6 +5,7 @@ import (
 
 	"concord/node/machine"
 	"concord/raft"
+	"concord/raft/progress"
 )
 
 // compaction makes the state durable now and then, and drops the part of the log that the state contains.
@@ -26,7 +27,20 @@ func (c *compaction) maybeFlush() {
 		return
 	}
 	c.flushing, c.since, c.entries, c.last = true, 0, 0, n.now
-	n.env.Apply(ApplyTask{Flush: true})
+	n.env.Apply(ApplyTask{Flush: true, Sending: c.sending()})
+}
+
+// sending are the followers that are receiving a snapshot. On a thin link, many flushes may pass between two chunks.
+func (c *compaction) sending() (ids []raft.ID) {
+	if !c.s.leads() {
+		return nil
+	}
+	for _, f := range c.s.raft.Status().Followers {
+		if f.State == progress.Snapshot && c.s.n.now-f.LastContact <= catchUpContact {
+			ids = append(ids, f.ID)
+		}
+	}
+	return ids
 }
 
 // flushed compacts the log up to the durable state, but keeps some trailing entries.

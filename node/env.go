@@ -153,12 +153,14 @@ type PersistTask struct {
 // Persisted tells that all PersistTasks up to this Seq are durable.
 type Persisted uint64
 
-// ApplyTask changes the state machine. Exactly one field is set.
+// ApplyTask changes the state machine. It has either Entries, or Chunk, or Flush.
 type ApplyTask struct {
 	Entries []raft.Entry
 	Chunk   *raft.ChunkWrite
 	// Flush makes all earlier changes durable.
 	Flush bool
+	// Sending, with Flush, are the followers whose snapshots must stay open.
+	Sending []raft.ID
 }
 
 // ApplyDone is the result of an ApplyTask.

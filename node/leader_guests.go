@@ -111,9 +111,9 @@ func (g *guests) find(c *call, client *catalog.Client) {
 			g.release(token, resp)
 			return
 		}
-		known := &call{req: &wire.Request{Trusted: true, Read: read}, done: func(*wire.Response) { g.release(token, nil) }}
-		g.s.reads.applying = append(g.s.reads.applying, waitingRead{resp.Applied, known})
-		g.s.reads.release()
+		known := &call{req: &wire.Request{Trusted: true, Read: read}, deadline: n.now + lookupTimeout,
+			done: func(resp *wire.Response) { g.release(token, resp) }}
+		g.s.reads.fromUntil(known, resp.Applied, known.deadline)
 	})
 }
 

@@ -208,6 +208,7 @@ func (n *Node) OnCancel(token uint64) {
 	n.begin()
 	if n.server != nil {
 		n.server.watches.cancel(token)
+		n.server.reads.cancel(token)
 		n.server.replyWaiters.cancel(token)
 	}
 	n.calls.cancel(token)

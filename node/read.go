@@ -3,8 +3,10 @@ package node
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"concord/catalog"
+	"concord/internal/tick"
 	"concord/raft"
 	"concord/wire"
 )
@@ -12,9 +14,21 @@ import (
 // reads are the reads that wait until they may be served.
 type reads struct {
 	s        *server
-	confirm  tickets[*call]           // wait for Raft to confirm leadership, by ReadIndex number
-	applying []waitingRead            // wait until an index is applied
+	confirm  tickets[*parkedRead]     // wait for Raft to confirm leadership, by ReadIndex number
+	applying []*parkedRead            // wait until an index is applied
 	internal tickets[func(*ReadTask)] // what happens with the answers to reads of this server itself
+
+	timers       tick.Queue[*parkedRead]
+	tokens       map[uint64]*parkedRead // those of callers on this machine
+	forwardUntil time.Duration          // until then a follower sends reads to the leader
+}
+
+// newReads begins to number reads at a random place. So the leader's response to an earlier life of this server never
+// confirms a new read.
+func newReads(s *server) *reads {
+	rs := &reads{s: s, tokens: map[uint64]*parkedRead{}}
+	rs.confirm.last = s.n.rng.Fork("reads").Uint64() >> 2
+	return rs
 }
 
 // passOn returns the read that another node gets. Only the first server that an agent asks has lists in pages, because
@@ -28,11 +42,6 @@ func (n *Node) passOn(r *wire.Read) *wire.Read {
 		read.Query = catalog.WholeList(read.Query)
 	}
 	return &read
-}
-
-type waitingRead struct {
-	index uint64
-	call  *call
 }
 
 // serve finds the index that the state must have reached before the call may be answered.
@@ -52,25 +61,38 @@ func (rs *reads) serve(c *call) {
 			return
 		}
 	}
-	s.raft.ReadIndex(s.n.now, rs.confirm.add(c), r.Consistency == wire.Default)
+	rs.readIndex(c)
+}
+
+// readIndex serves a call without a lease of this server.
+func (rs *reads) readIndex(c *call) {
+	s := rs.s
+	p := rs.park(c, rs.giveUpAt(c, s.n.cfg.Raft.ElectionTimeout))
+	p.ticket = rs.confirm.add(p)
+	s.raft.ReadIndex(s.n.now, p.ticket, c.req.Read.Consistency == wire.Default)
 }
 
 func (rs *reads) onReadState(r raft.ReadState) {
-	c := rs.confirm.take(r.ID)
-	if c == nil {
+	p := rs.confirm.take(r.ID)
+	if p == nil {
 		return
 	}
-	if r.Err != nil {
+	if c := rs.unpark(p); r.Err != nil {
 		rs.s.n.tryAgain(c)
-		return
+	} else {
+		rs.from(c, r.Index)
 	}
-	rs.from(c, r.Index)
 }
 
-// from answers the call once an index is applied.
+// from answers the call once an index is applied, unless that takes too long.
 func (rs *reads) from(c *call, index uint64) {
+	rs.fromUntil(c, index, rs.giveUpAt(c, rs.s.n.cfg.Raft.HeartbeatInterval))
+}
+
+func (rs *reads) fromUntil(c *call, index uint64, until time.Duration) {
 	if index > rs.s.applied {
-		rs.applying = append(rs.applying, waitingRead{index, c})
+		p := rs.park(c, until)
+		p.index, rs.applying = index, append(rs.applying, p)
 		return
 	}
 	rs.run(c)
@@ -78,13 +100,16 @@ func (rs *reads) from(c *call, index uint64) {
 
 // release runs the reads that waited for an index that has now been applied.
 func (rs *reads) release() {
-	if len(rs.applying) == 0 {
-		return
-	}
 	waiting := rs.applying
 	rs.applying = nil
-	for _, w := range waiting {
-		rs.from(w.call, w.index)
+	for _, p := range waiting {
+		switch {
+		case p.call == nil:
+		case p.index > rs.s.applied:
+			rs.applying = append(rs.applying, p)
+		default:
+			rs.run(rs.unpark(p))
+		}
 	}
 }
 
@@ -93,10 +118,12 @@ func (rs *reads) reroute() {
 	waiting := rs.applying
 	rs.applying = nil
 	for _, id := range slices.Sorted(maps.Keys(rs.confirm.waiting)) {
-		waiting = append(waiting, waitingRead{call: rs.confirm.take(id)})
+		waiting = append(waiting, rs.confirm.take(id))
 	}
-	for _, w := range waiting {
-		rs.s.n.tryAgain(w.call)
+	for _, p := range waiting {
+		if p.call != nil {
+			rs.s.n.tryAgain(rs.unpark(p))
+		}
 	}
 }
 

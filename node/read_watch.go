@@ -48,6 +48,8 @@ type waiter struct {
 	timer *tick.Item[*waiter]
 	round bool // it waited before the present evaluation began, so that may answer it
 	late  bool // its time is over: the next evaluation answers it, whatever the index
+	// confirmed: leadership was confirmed for it just now, so its first evaluation needs no lease.
+	confirmed bool
 }
 
 func newWatches(s *server) *watches {
@@ -72,7 +74,7 @@ func (w *watches) add(c *call) {
 			w.index.Add(g.id, catalog.Topics(&catalog.RightsQuery{Client: *client}))
 		}
 	}
-	wt := &waiter{call: c, group: g, at: len(g.waiters)}
+	wt := &waiter{call: c, group: g, at: len(g.waiters), confirmed: true, late: c.blocked <= w.s.n.now}
 	g.waiters = append(g.waiters, wt)
 	wt.timer = w.queue.Add(c.blocked, wt)
 	if c.origin.Token != 0 {
@@ -164,6 +166,7 @@ func (w *watches) settle(g *group, waiters ...*waiter) {
 		if g.answer.Index > wt.call.req.Read.MinIndex || wt.late {
 			t.add(wt)
 		}
+		wt.confirmed = false
 	}
 	if len(t.told) > 0 {
 		w.s.n.env.Tell(t.told)
@@ -176,13 +179,18 @@ type answerBatch struct {
 	g         *group
 	responses map[wire.Consistency]*wire.Response
 	told      []Told
+	hasLease  bool
 }
 
-// add answers a waiter, if this server may still speak for the cluster.
+// add answers a waiter, if this server may still speak for the cluster. Without a lease it asks a quorum first.
 func (t *answerBatch) add(wt *waiter) {
-	c, n := wt.call, t.w.s.n
+	c, s := wt.call, t.w.s
 	t.w.drop(wt)
 	level := c.req.Read.Consistency
+	if level != wire.Stale && !wt.confirmed && !t.leased() {
+		s.reads.readIndex(c)
+		return
+	}
 	resp, known := t.responses[level]
 	if !known {
 		resp = t.response(c)
@@ -191,25 +199,25 @@ func (t *answerBatch) add(wt *waiter) {
 		}
 		t.responses[level] = resp
 	}
-	switch {
-	case resp == nil:
-		n.tryAgain(c)
-	case c.done != nil:
+	if c.done != nil {
 		c.done(resp)
-	default:
-		t.told = append(t.told, Told{c.origin, resp})
+		return
 	}
+	t.told = append(t.told, Told{c.origin, resp})
 }
 
-// response is the answer for a call and all like it, nil if another server has to answer. If no topic was touched, it
-// is also the answer of the present state.
+// leased asks for the lease once for all waiters.
+func (t *answerBatch) leased() bool {
+	if !t.hasLease {
+		_, t.hasLease = t.w.s.raft.LeaseRead(t.w.s.n.now)
+	}
+	return t.hasLease
+}
+
+// response is the answer for a call and all like it. If no topic was touched, it is also the answer of the present
+// state.
 func (t *answerBatch) response(c *call) *wire.Response {
 	s, g := t.w.s, t.g
-	if c.req.Read.Consistency != wire.Stale {
-		if _, ok := s.raft.LeaseRead(s.n.now); !ok {
-			return nil
-		}
-	}
 	applied := g.applied
 	if !g.dirty {
 		applied = max(applied, s.applied)

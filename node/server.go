@@ -47,7 +47,7 @@ func newServer(n *Node, disk Disk) (*server, error) {
 	s.addrs, s.replay = map[raft.ID]transport.Addr{}, newReplay(disk, n.now+n.cfg.HoldTimeout)
 	s.compact.s = s
 	s.dedup = newDedup(s, disk.Receipts)
-	s.proposals, s.reads, s.watches, s.duties = newProposals(s), &reads{s: s}, newWatches(s), newDuties(s, disk)
+	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
 	r, err := raft.New(n.cfg.Raft, disk.Raft, n.rng.Fork("raft"), n.now)
 	if err != nil {
 		return nil, fmt.Errorf("raft: %w", err)
@@ -68,7 +68,7 @@ func (s *server) nextDeadline() time.Duration {
 	if s.mayVote() {
 		raftAt = s.raft.NextDeadline()
 	}
-	return min(raftAt, s.watches.queue.Next(), s.duties.deadline())
+	return min(raftAt, s.watches.queue.Next(), s.reads.timers.Next(), s.duties.deadline())
 }
 
 func (s *server) tick() {
@@ -77,6 +77,7 @@ func (s *server) tick() {
 		s.raft.Tick(now)
 	}
 	s.watches.expire()
+	s.reads.expire()
 	s.duties.tick(now)
 }
 
@@ -185,7 +186,7 @@ func (s *server) serves(c *call) bool {
 		return true
 	}
 	if r := c.req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 &&
-		s.leader != "" && !s.log.isSlow(s.n) && !s.detour.cutOff() {
+		s.leader != "" && !s.reads.behind() && !s.detour.cutOff() {
 		return true // its index comes from the leader, its answer from here
 	}
 	return s.leads() || c.req.Procedure != nil && procedureOf(c.req).at != atLeader
@@ -315,6 +316,7 @@ func (s *server) onRole(c raft.RoleChange) {
 	}
 	if c.Leader != "" && c.Leader != before {
 		s.lostLeader = ""
+		s.reads.followLeader()
 		s.n.log(Info, "server", "New leader elected: payload="+s.nameOf(c.Leader))
 	}
 	if was == raft.Leader && c.Role != raft.Leader {

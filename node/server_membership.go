@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"time"
 
 	"concord/raft"
 	"concord/swim"
@@ -72,9 +73,16 @@ func (r *reconciler) admit(st raft.Status, info serverInfo) (raft.Change, bool) 
 	if now := n.roster.server(string(old.ID)); now.State.IsLive() && now.Addr != info.Addr {
 		return raft.Change{}, false // the old one has moved, too; its address is changed first
 	}
-	if !r.s.answersRaft(st, old.ID) {
+	broken, silent := r.s.disconnected(st, old.ID)
+	heartbeat := n.cfg.Raft.HeartbeatInterval
+	gone := broken && silent > maxLag*heartbeat && !n.roster.server(string(old.ID)).State.IsLive()
+	if gone || !r.s.answersRaft(st, old.ID) {
 		n.log(Info, "server", "removing server with the address of another", "id", string(old.ID), "address", old.Address)
 		return raft.Change{Type: raft.RemoveServer, Server: old}, true
+	}
+	if broken {
+		r.by(n.now + heartbeat)
+		return raft.Change{}, false
 	}
 	r.by(n.now + reconcileRetry)
 	if n.roster.reports.due(n.now, info.ID) {
@@ -82,6 +90,16 @@ func (r *reconciler) admit(st raft.Status, info serverInfo) (raft.Change, bool) 
 			"server", info.Name, "address", address, "other", string(old.ID))
 	}
 	return raft.Change{}, false
+}
+
+// disconnected tells whether a follower has not responded since its connection broke, and for how long it is silent.
+func (s *server) disconnected(st raft.Status, id raft.ID) (broken bool, silent time.Duration) {
+	for _, f := range st.Followers {
+		if lost, ever := s.autopilot.lost[id]; f.ID == id && ever {
+			return f.LastContact <= lost, s.n.now - f.LastContact
+		}
+	}
+	return false, 0
 }
 
 // stays tells whether a server still answers Raft although others claim that it has left. Only the server itself can

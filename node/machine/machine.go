@@ -331,10 +331,11 @@ func (m *Machine) look(read func(view catalog.View, floor uint64) error) (applie
 }
 
 // Flush begins to make the state durable. The function that it returns does the rest, and tells what the durable state
-// contains at least. Any goroutine may call it, so that entries are applied meanwhile.
-func (m *Machine) Flush() func() (Applied, error) {
+// contains at least. Any goroutine may call it, so that entries are applied meanwhile. Snapshots that nobody reads are
+// closed, except those for the given followers.
+func (m *Machine) Flush(sending ...raft.ID) func() (Applied, error) {
 	a := m.applied
-	m.sending.closeIdle()
+	m.sending.closeIdle(sending)
 	m.lists.closeIdle()
 	old := m.receive.overtaken(a.Index)
 	return func() (Applied, error) {

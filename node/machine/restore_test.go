@@ -316,7 +316,8 @@ func TestSavesAreBounded(t *testing.T) {
 	require.Len(t, m.sending.open, maxSaves)
 	_, _, err = m.Read(&catalog.SnapshotQuery{ID: "held", Cursor: next})
 	require.ErrorIs(t, err, ErrSnapshotGone)
-	for range 2 {
+	for range maxIdle + 1 {
+		require.Len(t, m.sending.open, maxSaves, "a client on a thin link has time for its next page")
 		_, err = m.Flush()()
 		require.NoError(t, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"sync"
 
 	"concord/catalog"
@@ -39,7 +40,7 @@ type sender struct {
 	snap  store.Snapshot
 	meta  raft.SnapshotMeta
 	line  lineage
-	used  bool   // since closeIdle
+	idle  int    // how often the state was flushed since it was read from
 	order uint64 // when it was read from last
 }
 
@@ -77,7 +78,7 @@ func (s *senders) use(to target) *sender {
 	o := s.open[to]
 	if o != nil {
 		s.last++
-		o.used, o.order = true, s.last
+		o.idle, o.order = 0, s.last
 	}
 	return o
 }
@@ -117,18 +118,18 @@ func (m *Machine) beginSending(to target) error {
 	return nil
 }
 
-// closeIdle closes the snapshots that nobody has read since the last call: the followers have them, or are gone. An
-// open snapshot keeps overwritten data on the disk.
-func (s *senders) closeIdle() {
+// closeIdle closes the snapshots that nobody reads: their receivers have them, or are gone. An open snapshot keeps
+// overwritten data on the disk. Raft knows which followers still need theirs. The reader of an archive has as long as
+// that of a list.
+func (s *senders) closeIdle(sending []raft.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for id, o := range s.open {
-		if !o.used {
+	for to, o := range s.open {
+		o.idle++
+		if o.idle > maxIdle && to.save != "" || o.idle > 1 && to.save == "" && !slices.Contains(sending, to.follower) {
 			o.snap.Close()
-			delete(s.open, id)
-			continue
+			delete(s.open, to)
 		}
-		o.used = false
 	}
 }
 

@@ -72,6 +72,15 @@ var reads = []Mutant{
 		Old: "if index > rs.s.applied {", New: "if index > rs.s.applied+1000000 {"},
 	{Name: "default-is-stale", What: "any server answers default reads", File: "node/server.go",
 		Old: "return s.leads() || c.req.Procedure", New: "if r := c.req.Read; r != nil && r.Consistency == wire.Default {\n\t\tr.Consistency = wire.Stale\n\t\treturn true\n\t}\n\treturn s.leads() || c.req.Procedure"},
+	// These only show where links are thin or far.
+	{Name: "resend-after-timeout", What: "entries that are not acknowledged soon are sent again",
+		Preset: "liveness", File: "raft/leader.go", Old: "		if f.snap != nil {\n			n.retrySnapshot(f)\n",
+		New: "		if f.Inflight() > 0 && n.now-f.lastNews > 2*n.cfg.HeartbeatInterval {\n			f.BecomeProbe()\n" +
+			"		} else if f.snap != nil {\n			n.retrySnapshot(f)\n"},
+	{Name: "behind-follower-reads", What: "a follower that is behind keeps reads until it has caught up",
+		Preset: "liveness", File: "node/server.go", Old: " && !s.reads.behind()", New: " && !s.log.isSlow(s.n)"},
+	{Name: "watch-needs-lease", What: "a blocking read is answered only under the lease",
+		Preset: "liveness", File: "node/read_watch.go", Old: "confirmed: true, ", New: ""},
 }
 
 var membership = []Mutant{
