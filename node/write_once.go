@@ -54,9 +54,11 @@ func (d *dedup) takes(c *call) bool {
 		n.calls.wait(c, c.deadline)
 		return true
 	}
-	receipt, covered, err := d.receipts.Find(&c.write)
+	write := c.write
+	write.Age = n.ageOf(c)
+	receipt, covered, err := d.receipts.Find(&write)
 	covered += d.sinceStamp()
-	switch age := n.ageOf(c); {
+	switch age := write.Age; {
 	case err != nil:
 		n.answer(c, unknown(err.Error()))
 	case receipt != nil:
@@ -142,5 +144,6 @@ func (d *dedup) stamp(c *call, entry []byte) []byte {
 	}
 	tick := d.sinceStamp()
 	d.stamped += tick
-	return wire.Stamped(entry, &wire.Stamp{ID: c.write.ID, Owner: ownerOf(c), Tick: tick, Key: c.write.Key})
+	return wire.Stamped(entry, &wire.Stamp{ID: c.write.ID, Owner: ownerOf(c), Tick: tick, Key: c.write.Key,
+		Retry: d.s.n.ageOf(c) > 0})
 }

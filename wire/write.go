@@ -94,16 +94,23 @@ type Stamp struct {
 	// Tick is how much time has passed at least since the stamp before it.
 	Tick time.Duration
 	Key  *Key
+	// Retry tells that an earlier attempt may still be on its way.
+	Retry bool
 }
 
 const (
 	stampHead = len(WriteID{}) + 8
-	stampType = 1 // of its MessagePack extension
+	// The types of its MessagePack extension.
+	firstStamp = 1
+	retryStamp = 2
 )
 
 func (s *Stamp) append(p []byte) []byte {
-	at := len(p)
-	p = append(append(p, msgpack.CodeExt8, 0, stampType), s.ID[:]...)
+	at, kind := len(p), byte(firstStamp)
+	if s.Retry {
+		kind = retryStamp
+	}
+	p = append(append(p, msgpack.CodeExt8, 0, kind), s.ID[:]...)
 	p = s.Key.append(binary.AppendUvarint(binary.BigEndian.AppendUint64(p, s.Owner), uint64(s.Tick)))
 	p[at+1] = byte(len(p) - at - 3)
 	return p
@@ -114,7 +121,7 @@ func (r *reader) stamp() (s Stamp, ok bool) {
 		return s, false
 	}
 	p := r.Take(uint64(r.Byte()) + 1)
-	if len(p) < 1+stampHead || p[0] != stampType {
+	if len(p) < 1+stampHead || p[0] != firstStamp && p[0] != retryStamp {
 		return s, false
 	}
 	tick, n := binary.Uvarint(p[1+stampHead:])
@@ -122,7 +129,7 @@ func (r *reader) stamp() (s Stamp, ok bool) {
 		return s, false
 	}
 	return Stamp{ID: WriteID(p[1:]), Owner: binary.BigEndian.Uint64(p[1+len(s.ID):]), Tick: time.Duration(tick),
-		Key: keyOf(p[1+stampHead+n:])}, true
+		Key: keyOf(p[1+stampHead+n:]), Retry: p[0] == retryStamp}, true
 }
 
 // Stamped returns an encoded command with a stamp. One that cannot be decoded stays as it is: it has no effect.
@@ -181,6 +188,12 @@ func AppendReceipt(dst []byte, s *Stamp, result *catalog.Result) []byte {
 		return p
 	}
 	return append(head, msgpack.CodeNil)
+}
+
+// ReceiptID is the ID in what AppendReceipt wrote.
+func ReceiptID(p []byte) WriteID {
+	s, _ := begin(p).stamp()
+	return s.ID
 }
 
 // DecodeReceipt decodes what AppendReceipt wrote.

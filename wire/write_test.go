@@ -18,7 +18,8 @@ func TestStamps(t *testing.T) {
 		plain := AppendCommand(nil, draw(t, genCommand))
 		_, has := StampOf(plain)
 		require.False(t, has)
-		stamp := Stamp{ID: WriteID{7}, Owner: draw(t, genUint), Tick: time.Second, Key: draw(t, genOptional(genKey))}
+		stamp := Stamp{ID: WriteID{7}, Owner: draw(t, genUint), Tick: time.Second, Key: draw(t, genOptional(genKey)),
+			Retry: draw(t, genBool)}
 		stamped := Stamped(plain, &stamp)
 		found, _ := StampOf(stamped)
 		require.Equal(t, stamp, found)

@@ -58,7 +58,7 @@ The servers keep a key for at least 10 minutes, also across restarts and leader 
 | as usual | 'ignored' | the key had no effect: the request was invalid, or the endpoint does not support keys |
 | 400 | | the key is empty, too long, or sent twice |
 | 422 | | the key was used with another method, path, query or body |
-| 429 | | keys and their results fill 64 MiB, about 400,000 small writes. No key is dropped early: try again later |
+| 429 | | keys and their results fill 64 MiB, about 700,000 small writes. No key is dropped early: try again later |
 | 503 | | a server runs a release without keys, and nothing was written. Try again after the upgrade |
 | 500 | | the outcome is unknown: try again. Or the text says that the write was applied, but its result is over 1 MiB |
 

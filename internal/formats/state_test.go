@@ -99,7 +99,7 @@ func TestSnapshots(t *testing.T) {
 func TestReceipts(t *testing.T) {
 	t.Parallel()
 	from, to := memory(t), memory(t)
-	stamps := []*wire.Stamp{{ID: wire.WriteID{1}, Owner: 7, Tick: 300}, filled(&wire.Stamp{})}
+	stamps := []*wire.Stamp{{ID: wire.WriteID{1}, Owner: 7, Tick: 300}, filled(&wire.Stamp{}, "Retry")}
 	var log []raft.Entry
 	for i, c := range []catalog.Command{&catalog.KVWrite{Op: catalog.KVSet, Key: "k"}, &catalog.Deregister{Node: "n"}} {
 		data := frozen(t, fmt.Sprint("state/stamped-", i), wire.Stamped(wire.AppendCommand(nil, c), stamps[i]))
@@ -111,7 +111,7 @@ func TestReceipts(t *testing.T) {
 	sent.Chunk = frozen(t, "state/receipts", sent.Chunk)
 	require.NoError(t, to.Machine.WriteChunk(sent))
 	for i, stamp := range stamps {
-		found, _, err := to.Machine.Receipts().Find(&wire.Write{ID: stamp.ID})
+		found, _, err := to.Machine.Receipts().Find(&wire.Write{ID: stamp.ID, Age: 1})
 		require.NoError(t, err)
 		require.Equal(t, &wire.Receipt{Stamp: *stamp, Result: &out.Results[i]}, found)
 	}

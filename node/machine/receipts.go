@@ -55,11 +55,28 @@ type window struct {
 	saved      int // how much of young.data the store has
 }
 
+// generation indexes its receipts only when a retry asks for one, which is rare.
 type generation struct {
-	at    map[wire.WriteID]int // in data
-	data  []byte               // each receipt behind its length
-	index uint64               // of its last batch
-	time  time.Duration        // of the same
+	data    []byte                // each receipt behind its length
+	at      map[wire.WriteID]int  // where they are in data
+	indexed int                   // how much of data that covers
+	retried map[wire.WriteID]bool // writes whose first attempt may still come
+	index   uint64                // of its last batch
+	time    time.Duration         // of the same
+}
+
+func (g *generation) find(w *wire.Write) (at int, ok bool) {
+	if len(g.data) == 0 || w.Age == 0 && w.Key == nil && !g.retried[w.ID] {
+		return 0, false
+	}
+	if g.at == nil {
+		g.at = map[wire.WriteID]int{}
+	}
+	for ; g.indexed < len(g.data); g.indexed += 4 + int(binary.BigEndian.Uint32(g.data[g.indexed:])) {
+		g.at[wire.ReceiptID(g.data[g.indexed+4:])] = g.indexed
+	}
+	at, ok = g.at[w.ID]
+	return at, ok
 }
 
 // Find returns the receipt of a write, nil if there is none. Then the write was not applied within the time covered,
@@ -68,7 +85,7 @@ func (r *Receipts) Find(w *wire.Write) (found *wire.Receipt, covered time.Durati
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, g := range [...]*generation{&r.keyed.young, &r.keyed.old, &r.recent.young, &r.recent.old} {
-		if at, ok := g.at[w.ID]; ok {
+		if at, ok := g.find(w); ok {
 			receipt, _, err := cutReceipt(g.data[at:])
 			return &receipt, 0, err
 		}
@@ -102,14 +119,17 @@ func (r *Receipts) add(s *wire.Stamp, result *catalog.Result) {
 	at := len(g.data)
 	g.data = wire.AppendReceipt(append(g.data, 0, 0, 0, 0), s, result)
 	binary.BigEndian.PutUint32(g.data[at:], uint32(len(g.data)-at-4))
-	g.put(s.ID, at)
+	g.note(s)
 }
 
-func (g *generation) put(id wire.WriteID, at int) {
-	if g.at == nil {
-		g.at = map[wire.WriteID]int{}
+func (g *generation) note(s *wire.Stamp) {
+	if !s.Retry {
+		return
 	}
-	g.at[id] = at
+	if g.retried == nil {
+		g.retried = map[wire.WriteID]bool{}
+	}
+	g.retried[s.ID] = true
 }
 
 func cutReceipt(p []byte) (r wire.Receipt, size int, err error) {
@@ -137,7 +157,7 @@ func (r *Receipts) save(b store.Batch, index uint64, restored bool) error {
 	err := errors.Join(r.recent.save(b, tableRecent, index, r.time), r.keyed.save(b, tableKeyed, index, r.time))
 	w := &r.recent
 	if age := r.time - w.old.time; age >= retention || age >= minRetention && w.saved >= generationBytes {
-		if w.old.at != nil {
+		if len(w.old.data) > 0 {
 			r.floor = max(r.floor, w.old.time)
 		}
 		err = errors.Join(err, w.expire(b, tableRecent, r.time))
@@ -167,11 +187,9 @@ func (w *window) save(b store.Batch, table byte, index uint64, now time.Duration
 func (w *window) expire(b store.Batch, table byte, now time.Duration) error {
 	gone := w.old
 	*w = window{old: w.young}
-	if w.old.at == nil {
+	w.young = generation{time: now, data: make([]byte, 0, len(w.old.data))} // it will probably be as large
+	if len(w.old.data) == 0 {
 		w.old.time = now
-	} else { // the next one is probably as large
-		w.young = generation{at: make(map[wire.WriteID]int, len(w.old.at)), data: make([]byte, 0, len(w.old.data))}
-		w.young.time = now
 	}
 	if len(gone.data) == 0 {
 		return nil
@@ -207,7 +225,7 @@ func (g *generation) load(st store.Reader, table byte) error {
 	})
 	for at := 0; at < len(g.data) && err == nil; {
 		receipt, size, bad := cutReceipt(g.data[at:])
-		g.put(receipt.ID, at)
+		g.note(&receipt.Stamp)
 		at, err = at+size, bad
 	}
 	return err

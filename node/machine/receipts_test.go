@@ -28,7 +28,7 @@ func applyStamped(t *testing.T, m *Machine, tick time.Duration, key *wire.Key, c
 }
 
 func find(t *testing.T, m *Machine, index uint64) (*wire.Receipt, time.Duration) {
-	r, covered, err := m.Receipts().Find(&wire.Write{ID: writeID(index)})
+	r, covered, err := m.Receipts().Find(&wire.Write{ID: writeID(index), Age: 1})
 	require.NoError(t, err)
 	return r, covered
 }
@@ -55,6 +55,23 @@ func TestReceiptsSurviveRestartAndSnapshot(t *testing.T) {
 		}
 		_, covered := find(t, m, 99)
 		require.Greater(t, covered, time.Hour)
+	}
+}
+
+// A first attempt may arrive after the retry that overtook it.
+func TestFirstAttemptAfterItsRetry(t *testing.T) {
+	t.Parallel()
+	d := newDisks()
+	m, stamp := machineOn(t, d), &wire.Stamp{ID: writeID(1), Retry: true}
+	_, err := m.Apply([]raft.Entry{{Index: 1, Term: 1, Type: raft.EntryCommand,
+		Data: wire.Stamped(wire.AppendCommand(nil, smallWrite), stamp)}})
+	require.NoError(t, err)
+	for range 2 {
+		r, _, err := m.Receipts().Find(&wire.Write{ID: stamp.ID})
+		require.NoError(t, err)
+		require.Equal(t, *stamp, r.Stamp)
+		require.NoError(t, m.Close())
+		m = machineOn(t, d)
 	}
 }
 
