@@ -6,7 +6,7 @@ var exactlyOnce = []Mutant{
 		Old: "	c.req, c.toPrimary = &req, true\n",
 		New: "	c.req, c.toPrimary = &req, true\n	if c.relayed && c.write.Key == nil {\n		c.write = wire.Write{}\n	}\n"},
 	{Name: "receipt-not-found", What: "the leader does not look for the receipt of a write",
-		File: "node/write_once.go", Old: "case receipt != nil:", New: "case receipt != nil && c.write.Key != nil:"},
+		File: "node/machine/receipts.go", Old: "w.Age == 0 && w.Key == nil && !g.retried[w.ID]", New: "w.Key == nil"},
 	{Name: "running-write-not-found", What: "the leader proposes a write again that waits to be committed",
 		File: "node/write_once.go", Old: "first != nil {", New: "first != nil && first.write.Key != nil {"},
 	{Name: "earlier-terms-not-applied", What: "a new leader takes writes before it has the receipts of earlier terms",
