@@ -37,6 +37,7 @@ type call struct {
 	sure     time.Duration // when it is clear that its client is still there; 0: it is
 	doubt    string        // why an earlier attempt may have been applied; empty: none was
 	parkedIn string        // wire.Response.Parked
+	earlier  []uint64      // the numbers of its overdue attempts
 	trail    *trail
 
 	relayed    bool // its client asked another agent
@@ -54,7 +55,8 @@ type calls struct {
 	last    uint64
 	ids     *prng.Rand // draws those of writes
 	sent    map[uint64]*call
-	bytes   int // of their commands
+	bytes   int                // of their commands
+	earlier map[uint64]attempt // overdue ones, whose outcome still counts
 	held    []*call
 	retry   time.Duration // when to try the held ones again, whatever happens
 	overdue time.Duration // when to look for calls without a response
@@ -88,7 +90,8 @@ func hopsLeft(req *wire.Request) bool {
 // one to a new request.
 func newCalls(rng *prng.Rand) *calls {
 	return &calls{last: rng.Uint64(), sent: map[uint64]*call{}, retry: never, overdue: never, local: map[uint64]*call{},
-		ids: rng.Fork("writes"), parking: parking{writes: map[parkedAs]parked{}, sweep: never}}
+		earlier: map[uint64]attempt{}, ids: rng.Fork("writes"),
+		parking: parking{writes: map[parkedAs]parked{}, sweep: never}}
 }
 
 func (cs *calls) nextDeadline() time.Duration {
@@ -100,6 +103,7 @@ func (cs *calls) cancel(token uint64) {
 	if c := cs.local[token]; c != nil {
 		cs.forget(c)
 		delete(cs.local, token)
+		cs.dropEarlier(c)
 		c.abandoned = true
 	}
 }
@@ -370,6 +374,7 @@ func (n *Node) onRPC(e transport.Envelope) {
 // onResponse takes an answer. It counts only if it came over a connection that this node opened to the node that it
 // asked.
 func (n *Node) onResponse(e *transport.Envelope, resp *wire.Response) {
+	n.onEarlierResponse(e, resp)
 	c, from := n.calls.sent[resp.ID], e.From
 	if c == nil || c.target != from || e.Conn != 0 {
 		return // it is too late, or nobody asked
@@ -414,6 +419,7 @@ func (n *Node) answer(c *call, resp *wire.Response) {
 	if n.retried(c, resp) {
 		return
 	}
+	n.calls.dropEarlier(c)
 	resp = c.trail.on(inDoubt(c, resp))
 	switch {
 	case c.done != nil:

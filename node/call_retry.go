@@ -121,10 +121,34 @@ func (n *Node) retryOverdue() {
 			n.targetFailed(c.target)
 		default:
 			c.silences++
+			c.earlier, n.calls.earlier[c.sentAs] = append(c.earlier, c.sentAs), attempt{c, c.target}
 			n.calls.forget(c)
 			n.targetFailed(c.target)
 			n.answer(c, noAnswer(c))
 		}
+	}
+}
+
+// attempt is an overdue one. Its server may only be slow, and the others out of reach.
+type attempt struct {
+	call   *call
+	target transport.Addr
+}
+
+// onEarlierResponse ends a write that waits for another attempt, if an overdue one brings the outcome.
+func (n *Node) onEarlierResponse(e *transport.Envelope, resp *wire.Response) {
+	a, ok := n.calls.earlier[resp.ID]
+	if ok && a.target == e.From && e.Conn == 0 && a.call.timer != nil && (resp.Code == wire.OK || resp.Final) {
+		n.router.Prefer(a.target)
+		n.calls.forget(a.call)
+		resp.From = string(a.target)
+		n.answer(a.call, resp)
+	}
+}
+
+func (cs *calls) dropEarlier(c *call) {
+	for _, id := range c.earlier {
+		delete(cs.earlier, id)
 	}
 }
 

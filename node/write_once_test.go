@@ -224,6 +224,36 @@ func TestWriteOutlivesItsLeader(t *testing.T) {
 	require.Equal(t, 1, c.boss().entriesWith("once"))
 }
 
+// A leader that steps down does not pass on the write of a client that has left.
+func TestAbandonedWriteEndsWithItsLeader(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 0)
+	old := c.boss()
+	c.intercept = func(from, _ *host, e transport.Envelope) bool { return from == old && e.Class == transport.Raft }
+	old.OnCancel(old.submit(setKey("k", "abandoned")))
+	c.pass(10 * time.Second)
+	require.NotEqual(t, old, c.boss())
+	require.Empty(t, c.valueOf("k"))
+}
+
+// A server that was only slow ends the write, although the agent has gone on to another one.
+func TestResponseToAnOverdueAttempt(t *testing.T) {
+	t.Parallel()
+	n, w := agentOf(t, 3)
+	n.OnRequest(1, setKey("k", "v"))
+	for len(w.sent) < 2 {
+		w.now = n.NextDeadline()
+		n.OnTick()
+	}
+	require.NotEqual(t, w.sent[0].To, w.sent[1].To)
+	for _, e := range w.sent[:2] {
+		w.respond(n, e, &wire.Response{Result: &catalog.Result{OK: true}})
+		require.Len(t, w.answers, 1)
+	}
+	require.Equal(t, w.sent[0].To, n.target(nil))
+	require.Empty(t, n.calls.earlier)
+}
+
 // A retry that the receipts do not cover is not applied.
 func TestOldRetryIsUnknown(t *testing.T) {
 	t.Parallel()

@@ -94,3 +94,10 @@ func (l *Local) Failed(a transport.Addr) {
 		l.order = append(l.order[1:], a)
 	}
 }
+
+// Prefer moves a server to the front that has answered after all.
+func (l *Local) Prefer(a transport.Addr) {
+	if i := slices.Index(l.order, a); i > 0 {
+		l.order = slices.Concat(l.order[i:], l.order[:i])
+	}
+}
