@@ -209,6 +209,9 @@ func (a *Agent) openNode() error {
 	if err := a.gossipIdentity(&cfg); err != nil {
 		return err
 	}
+	if err := a.affiliation(&cfg); err != nil {
+		return err
+	}
 	if err := a.keyrings(&cfg); err != nil {
 		return err
 	}

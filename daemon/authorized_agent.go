@@ -207,6 +207,13 @@ func (c *authorizedAgent) Join(ctx context.Context, addrs []string, wan bool) (i
 	return c.agent.Join(ctx, addrs, wan)
 }
 
+func (c *authorizedAgent) SwitchCluster(ctx context.Context, addr string) error {
+	if err := c.needAgent(ctx, acl.Write); err != nil {
+		return err
+	}
+	return c.agent.SwitchCluster(ctx, addr)
+}
+
 func (c *authorizedAgent) Leave(ctx context.Context) error {
 	if err := c.needAgent(ctx, acl.Write); err != nil {
 		return err

@@ -109,6 +109,6 @@ func (a *Agent) findPrimary() error {
 	case len(gateways) == 0:
 		return errors.Join(errNobody, unresolved)
 	}
-	_, _, err = a.join(a.ctx, gateways, true)
+	_, _, err = a.join(a.ctx, gateways, true, nil)
 	return err
 }

@@ -25,6 +25,10 @@ import (
 // Join makes the node join the members at the addresses, and returns how many it reached. It fails only if it reached
 // none, and with node.ErrNoWAN if there is no WAN pool.
 func (a *Agent) Join(ctx context.Context, addrs []string, wan bool) (int, error) {
+	return a.joinHosts(ctx, addrs, wan, byOperator(false))
+}
+
+func (a *Agent) joinHosts(ctx context.Context, addrs []string, wan bool, lan joiner) (int, error) {
 	if wan && a.cfg.Federation.Enabled {
 		return 0, errNoDirectJoin
 	}
@@ -33,7 +37,7 @@ func (a *Agent) Join(ctx context.Context, addrs []string, wan bool) (int, error)
 	if len(seeds) == 0 {
 		return 0, cmp.Or(err, errors.New("no address to join"))
 	}
-	joined, _, joinErr := a.join(ctx, seeds, wan)
+	joined, _, joinErr := a.join(ctx, seeds, wan, lan)
 	if !wan && joined < len(seeds) {
 		foreign, err := a.joinForeign(seeds)
 		joined, joinErr = min(joined+foreign, len(seeds)), errors.Join(joinErr, err)
@@ -57,11 +61,9 @@ func (a *Agent) tellJoining(addrs []string, wan bool) {
 
 // join makes the node join the members at the addresses. It returns how many it reached, and how many of these are not
 // this agent itself. It fails only if it reached none.
-func (a *Agent) join(ctx context.Context, seeds []netip.AddrPort, wan bool) (joined, others int, err error) {
-	own, join := a.lanAddr(), func(n *node.Node, seeds []netip.AddrPort, done func(swim.JoinResult)) error {
-		n.Join(seeds, done)
-		return nil
-	}
+func (a *Agent) join(ctx context.Context, seeds []netip.AddrPort, wan bool, lan joiner) (joined, others int,
+	err error) {
+	own, join := a.lanAddr(), lan
 	if wan {
 		own, join = a.wanAddr(), (*node.Node).JoinWAN
 	}
@@ -201,7 +203,7 @@ func (a *Agent) joinAtStart() {
 
 func (a *Agent) joinPoolAtStart(j Joining, saved string, wan bool) {
 	if known := a.knownPeers(saved); len(known) > 0 {
-		go a.Join(a.ctx, known, wan)
+		go a.joinHosts(a.ctx, known, wan, ownCluster)
 	}
 	if len(j.Retry) > 0 {
 		go a.retryJoin(j, wan)
@@ -240,6 +242,9 @@ func (a *Agent) retryJoin(j Joining, wan bool) {
 			return
 		case err == nil:
 			log.Info("agent: Join cluster completed. Synced with initial agents", "num_agents", n)
+			if !wan {
+				go a.seekServers(log)
+			}
 			return
 		case j.RetryMax > 0 && try >= j.RetryMax:
 			log.Error("agent: max join retry exhausted, exiting", "tries", try, "error", err)

@@ -69,6 +69,9 @@ func TestPermissionOfEachMethod(t *testing.T) {
 		{"Join", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error {
 			return second(a.Join(ctx, []string{"127.0.0.1:port"}, false))
 		}},
+		{"SwitchCluster", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error {
+			return a.SwitchCluster(ctx, "127.0.0.1:port")
+		}},
 		{"ForceLeave", acl.Operator, "", acl.Write, func(a httpapi.Agent) error {
 			return a.ForceLeave(ctx, "nobody", false, false)
 		}},

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"concord/node"
+	"concord/swim"
 )
 
 // memberSearch finds members by the lines of retry_join. Each line is looked up on its own: the API of a cloud may take
@@ -49,7 +52,7 @@ func (s *memberSearch) join(ctx context.Context) (int, error) {
 			go s.ask(ctx, i)
 		}
 	}
-	joined, errs := 0, []error{}
+	joined, errs, named := 0, []error{}, []netip.AddrPort{}
 	for end := time.After(lookupTime); len(s.asking) > 0; {
 		addrs, seeds, err := s.next(ctx, end)
 		if err != nil {
@@ -59,7 +62,12 @@ func (s *memberSearch) join(ctx context.Context) (int, error) {
 			break
 		}
 		s.agent.tellJoining(addrs, s.wan)
-		n, others, err := s.agent.join(ctx, seeds, s.wan)
+		named = append(named, seeds...)
+		n, others, err := s.agent.join(ctx, seeds, s.wan,
+			func(n *node.Node, seeds []netip.AddrPort, done func(swim.JoinResult)) error {
+				n.SetRetryJoin(named)
+				return ownCluster(n, seeds, done)
+			})
 		if joined += n; others > 0 {
 			return joined, nil
 		}

@@ -44,8 +44,9 @@ var memberStatus = map[swim.State]int{swim.StateAlive: httpapi.MemberAlive, swim
 func (a *Agent) member(m swim.Member) httpapi.Member {
 	tags := map[string]string{} // in JSON none are {}, not null
 	maps.Copy(tags, m.Tags)
-	delete(tags, node.TagCluster) // means something to servers only, as does the next one
-	delete(tags, node.TagCommands)
+	for _, internal := range []string{node.TagCluster, node.TagPool, node.TagRestored, node.TagCommands} {
+		delete(tags, internal)
+	}
 	tags["ap"] = "default" // the partition, of which there is but one
 	if a.cfg.DataDir == "" {
 		delete(tags, "bootstrap") // -dev does not call itself so
@@ -111,7 +112,7 @@ func (a *Agent) Self(ctx context.Context) (map[string]any, error) {
 	var counters, wanCounters gossip.Stats
 	inWAN, encrypted, encryptedWAN := false, false, false
 	members, known, leader := 0, 0, ""
-	var own, meta, holders map[string]string
+	var own, meta, holders, identity map[string]string
 	var contact time.Duration
 	var coord *coordinate.Coordinate // null if there is none
 	err := a.runner.Call(ctx, func(n *node.Node) {
@@ -128,7 +129,7 @@ func (a *Agent) Self(ctx context.Context) (map[string]any, error) {
 		}
 		own, known, meta = localStats(n.Agent()), len(n.Datacenters()), n.Agent().Meta()
 		st, _ = n.RaftStatus()
-		holders = holderStats(n.Holders())
+		holders, identity = holderStats(n.Holders()), clusterStats(n)
 		leader = string(n.LeaderAddr())
 		n.WithAgent(func(now time.Duration, _ *local.State) { contact = now - st.LastContact })
 	})
@@ -144,6 +145,7 @@ func (a *Agent) Self(ctx context.Context) (map[string]any, error) {
 		"consul":   {"server": strconv.FormatBool(a.cfg.Node.Server)},
 	}
 	maps.Copy(stats["consul"], holders)
+	maps.Copy(stats["consul"], identity)
 	a.foreign.addStats(stats["consul"])
 	if inWAN {
 		stats["serf_wan"] = serfStats(wanCounters.Alive+wanCounters.Failed+wanCounters.Left, wanCounters, encryptedWAN)

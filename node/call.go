@@ -299,6 +299,7 @@ func (n *Node) sendOn(c *call, target transport.Addr) {
 }
 
 func (n *Node) sendRequest(to transport.Addr, req *wire.Request) {
+	req.Cluster = n.clusterFor(req)
 	e := transport.Envelope{To: to, Class: transport.RPC, Payload: wire.AppendRequest([]byte{rpcRequest}, req)}
 	e.Lane = requestLane(req, len(e.Payload))
 	if n.server != nil && n.forOtherDatacenter(req) { // a client agent sends it to a server of its own datacenter
@@ -353,6 +354,9 @@ func (n *Node) onRPC(e transport.Envelope) {
 	case rpcRequest:
 		var req wire.Request
 		if req, err = wire.DecodeRequest(e.Payload[1:]); err == nil {
+			if n.refusesRequest(Origin{Peer: e.From, Conn: e.Conn, ID: req.ID}, &req) {
+				return
+			}
 			boundTimes(&req)
 			if e.Sender.Node != "" {
 				req.Agent = e.Sender.Node

@@ -46,6 +46,10 @@ type Config struct {
 	Expect    int
 	// AskFirst: before this server forms a cluster alone, the driver asks other members, and then calls FormCluster.
 	AskFirst bool
+	// RetryJoin tells that the driver resolves retry_join, and calls SetRetryJoin and Seek.
+	RetryJoin bool
+	// Affiliation is what the agent has saved as SavedCluster.
+	Affiliation Affiliation
 
 	LAN gossip.Config // Name, ID and Tags are filled in
 	// WAN is the same for the pool of the servers of all datacenters, of which a server is a member if Swim.Addr is

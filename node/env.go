@@ -94,6 +94,8 @@ const (
 	// SavedMember is the node's name and address in the LAN pool (swim.Former). It shows whether this data directory is
 	// a copy.
 	SavedMember = "member"
+	// SavedCluster is the agent's Affiliation.
+	SavedCluster = "cluster"
 	// SavedPeers are the gossip addresses of the last known members, a line each.
 	SavedPeers = "peers"
 	// SavedServers are the same for the other servers, dead ones too. Only a server that forms a cluster alone saves

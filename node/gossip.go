@@ -9,14 +9,19 @@ import (
 	"time"
 
 	"concord/gossip"
+	"concord/node/clusterid"
 	"concord/swim"
 	"concord/transport"
 )
 
 // Tags that members carry, as Consul's operators know them from `members -detailed`.
 const (
-	// TagCluster is the name of a server's cluster, once it has one.
+	// TagCluster is the ID of a server's cluster, once it has one.
 	TagCluster = "cluster"
+	// TagPool is what other agents have instead: the root of that ID.
+	TagPool = "pool"
+	// TagRestored is the root of the cluster whose snapshot a server's cluster has restored.
+	TagRestored = "restored"
 	// TagCommands is the number of the newest kind of command that a server can apply (see server_upgrade.go).
 	TagCommands = "commands"
 
@@ -74,16 +79,6 @@ func (c Config) tags() map[string]string {
 	return t
 }
 
-// tagsIn describes a server that has a cluster, by the cluster's name.
-func (c Config) tagsIn(cluster string) map[string]string {
-	t := c.tags()
-	delete(t, tagExpect)
-	if cluster != "" {
-		t[TagCluster] = cluster
-	}
-	return t
-}
-
 // serverInfo has the facts in a server's tags.
 type serverInfo struct {
 	ID     string
@@ -91,8 +86,8 @@ type serverInfo struct {
 	Addr   transport.Addr // of its server RPC
 	Build  string         // the version
 	Expect int
-	// Cluster is the name of its cluster; empty: it has none yet, or its cluster is of an earlier version.
-	Cluster string
+	// Cluster is the ID of its cluster; empty: it has none yet, or its cluster is of an earlier version.
+	Cluster clusterid.ID
 	State   swim.State
 	since   time.Duration // when it appeared, as far as this node knows
 
@@ -120,7 +115,7 @@ func serverAt(m swim.Member) (serverInfo, bool) {
 	expect, _ := strconv.Atoi(m.Tags[tagExpect]) // absent: it does not bootstrap by number
 	return serverInfo{
 		ID: m.Tags[tagID], Name: m.Name, Build: Release(m.Tags[tagBuild]), Expect: expect,
-		Cluster: m.Tags[TagCluster], State: m.State,
+		Cluster: clusterid.ID(m.Tags[TagCluster]), State: m.State,
 		Addr: transport.Addr(netip.AddrPortFrom(m.Addr.Addr(), uint16(port)).String()),
 		grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS], commands: commandsOf(m.Tags[TagCommands]),
 	}, true
@@ -246,7 +241,7 @@ func (n *Node) drainGossip() (again bool) {
 	for _, p := range n.pools {
 		again = n.drainPool(p) || again
 	}
-	return again
+	return n.drainMeetings() || again
 }
 
 // tellMembers tells clients that follow the members of the pools that there is something new.
@@ -272,6 +267,7 @@ func (n *Node) onMember(p *pool, ev swim.Event) {
 	n.log(Info, p.component, eventNames[ev.Type]+": "+ev.Member.Name+" "+ev.Member.Addr.Addr().String())
 	if p == n.lan && n.server != nil {
 		n.server.reconcile.onMember(ev)
+		n.server.bootstrap.onMember(ev)
 	}
 	if what := strings.ToLower(strings.TrimPrefix(eventNames[ev.Type], "EventMember")); p == n.wan {
 		n.log(Info, "server", "Handled event for server in area", "event", "member-"+what, "server", ev.Member.Name, "area", "wan")
@@ -283,6 +279,7 @@ func (n *Node) gossipChanged(p *pool) {
 	n.savePeers(p)
 	if p == n.lan {
 		n.updateRoster()
+		n.rosterChanged()
 		n.local.SetClusterSize(n.lan.NumAlive())
 		if n.router.Update(n.now, n.lanRoutes()) && n.server == nil {
 			n.local.ServerUp(n.now) // what it had to tell was refused meanwhile
@@ -294,7 +291,7 @@ func (n *Node) gossipChanged(p *pool) {
 	}
 	if p == n.wan {
 		lost := n.remotes.Count(n.cfg.ACL.Primary) == 0
-		n.remotes.Update(n.cfg.Datacenter, routesTo(n.wan.Members()))
+		n.remotes.Update(n.cfg.Datacenter, routesTo(n.routableWAN()))
 		if lost && n.remotes.Count(n.cfg.ACL.Primary) > 0 && n.server != nil {
 			n.server.duties.primaryFound(n.now)
 		}

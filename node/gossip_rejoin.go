@@ -33,7 +33,7 @@ func (s *seeds) remember(now time.Duration, addrs []netip.AddrPort) {
 	}
 }
 
-// rejoinTick asks one seed of a pool that is not a member.
+// rejoinTick asks one seed of a pool that is not a member. An agent without servers also asks those that have failed.
 func (n *Node) rejoinTick(p *pool) {
 	s := &p.seeds
 	if s.at > n.now {
@@ -46,13 +46,13 @@ func (n *Node) rejoinTick(p *pool) {
 	}
 	members := map[netip.AddrPort]bool{}
 	for _, m := range p.Members() {
-		members[m.Addr] = true
+		members[m.Addr] = members[m.Addr] || m.State.IsLive() || p != n.lan || !n.SeeksServers()
 	}
 	for range s.addrs {
 		a := s.addrs[s.next%len(s.addrs)]
 		s.next++
 		if !members[a] {
-			p.Join(n.now, []netip.AddrPort{a})
+			p.Contact(n.now, a)
 			return
 		}
 	}

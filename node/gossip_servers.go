@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/node/clusterid"
 	"concord/node/route"
 	"concord/swim"
 	"concord/transport"
@@ -18,7 +19,7 @@ import (
 type roster struct {
 	servers  map[string]serverInfo
 	replaced map[string]bool // those that live only in gossip
-	cluster  string          // the name of the cluster that they belong to; empty: none has one
+	cluster  clusterid.ID    // the cluster that they belong to; empty: none has one
 	reports  reportTimes
 }
 
@@ -75,7 +76,7 @@ func (n *Node) updateRoster() {
 	}
 	before := r.servers
 	r.servers = next
-	r.dropOtherClusters(n.server)
+	r.dropOtherClusters(n.identity.Cluster)
 	r.markReplaced()
 	n.logServers("Removing LAN server", before, r.servers)
 	n.logServers("Adding LAN server", r.servers, before)
@@ -90,25 +91,17 @@ func (n *Node) logServers(what string, has, lacks map[string]serverInfo) {
 	}
 }
 
-// dropOtherClusters leaves out the servers of other clusters. A server belongs to that of its data. Every other agent
-// stays with its cluster while a server of it lives, and then goes to the cluster with the most live servers.
-func (r *roster) dropOtherClusters(own *server) {
-	live := map[string]int{}
-	for _, s := range r.servers {
-		if s.Cluster != "" && s.State.IsLive() {
-			live[s.Cluster]++
+// dropOtherClusters leaves out the servers of other clusters than the agent's own. A new agent has none yet.
+func (r *roster) dropOtherClusters(own clusterid.ID) {
+	if own == "" {
+		var all []serverInfo
+		for _, id := range slices.Sorted(maps.Keys(r.servers)) {
+			all = append(all, r.servers[id])
 		}
+		own = chooseCluster(r.cluster, all)
 	}
-	if own != nil && own.config.Cluster != "" {
-		r.cluster = own.config.Cluster
-	} else if live[r.cluster] == 0 {
-		for _, name := range slices.Sorted(maps.Keys(live)) {
-			if live[name] > live[r.cluster] {
-				r.cluster = name
-			}
-		}
-	}
-	maps.DeleteFunc(r.servers, func(_ string, s serverInfo) bool { return differentClusters(s.Cluster, r.cluster) })
+	r.cluster = own
+	maps.DeleteFunc(r.servers, func(_ string, s serverInfo) bool { return !s.Cluster.Matches(own) })
 }
 
 // markReplaced keeps one live server for each address: the one that came last. It replaced the other, but gossip finds

@@ -30,30 +30,31 @@ func (n *Node) SetGateways(tag string) {
 	n.begin()
 	tags := n.cfg.wanTags()
 	tags[TagGateways] = tag
-	if err := n.wan.SetTags(n.now, tags); err != nil && !errors.Is(err, swim.ErrLeft) {
+	if err := n.wan.SetTags(n.now, n.identity.tags(tags, true, false)); err != nil && !errors.Is(err, swim.ErrLeft) {
 		n.log(Error, "server", "cannot tell other datacenters about the mesh gateways", "error", err)
 	}
 }
 
-// refuseFromLAN keeps agents of other datacenters out of the LAN pool, and servers of other clusters if this is a
-// server with data. Otherwise two pools that were joined by mistake would stay one, and each leader would take over
-// the agents of the other. Agents without data of their own go along when their servers form a new cluster.
+// refuseFromLAN keeps agents of other datacenters and of other clusters out of the LAN pool. Otherwise two pools that
+// were joined by mistake would stay one, and each leader would take over the agents of the other.
 func (n *Node) refuseFromLAN(u *swim.Update) error {
+	if err := n.refuseMember(u); err != nil || !n.ofOtherCluster(u) {
+		return err
+	}
+	n.meet(u)
+	return n.otherCluster(u)
+}
+
+// refuseMember refuses an agent that cannot be in the LAN pool, whatever its cluster is.
+func (n *Node) refuseMember(u *swim.Update) error {
 	if err := refuseOutside(u, n.cfg.AllowedLAN); err != nil {
 		return err
 	}
 	if dc := u.Tags[tagDatacenter]; dc != n.cfg.Datacenter {
 		return fmt.Errorf("Member '%s' part of wrong datacenter '%s'", u.Name, dc)
 	}
-	if n.server != nil && differentClusters(u.Tags[TagCluster], n.server.config.Cluster) {
-		return fmt.Errorf("Member '%s' is a server of another cluster, and a server joins one only with an empty data "+
-			"directory", u.Name)
-	}
 	return nil
 }
-
-// differentClusters tells whether two names of clusters are those of two clusters. An empty one is not known yet.
-func differentClusters(a, b string) bool { return a != "" && b != "" && a != b }
 
 // refuseOutside refuses members that are in none of the allowed networks.
 func refuseOutside(u *swim.Update, allowed []netip.Prefix) error {
@@ -71,7 +72,7 @@ func (n *Node) refuseFromWAN(u *swim.Update) error {
 	if u.Tags[tagRole] != roleServer || u.Name == wanName("", u.Tags[tagDatacenter]) || !strings.HasSuffix(u.Name, wanName("", u.Tags[tagDatacenter])) {
 		return fmt.Errorf("Member '%s' is not a server", u.Name)
 	}
-	return nil
+	return n.refuseOtherClusterInWAN(u)
 }
 
 // floodInterval is the pause before this server asks the missing ones again to join the WAN pool.

@@ -28,18 +28,18 @@ func TestWhoGetsIntoTheWANPool(t *testing.T) {
 	}
 }
 
-// Agents of another datacenter stay out of the LAN pool. A server with data also refuses servers of another cluster.
+// Agents of another datacenter or cluster stay out of the LAN pool.
 func TestWhoGetsIntoTheLANPool(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 1)
 	server, client := c.hosts[0], c.hosts[1]
 	own := server.server.config.Cluster
 	require.NotEmpty(t, own)
-	c.until("the client knows the cluster", func() bool { return client.roster.cluster == own })
+	c.until("the client knows the cluster", func() bool { return string(client.Cluster()) == own })
 	for _, m := range []struct {
 		datacenter, cluster string
 		server, client      bool
-	}{{"dc1", own, true, true}, {"dc1", "", true, true}, {"dc1", "other", false, true}, {"dc2", own, false, false}} {
+	}{{"dc1", own, true, true}, {"dc1", "", true, true}, {"dc1", "other", false, false}, {"dc2", own, false, false}} {
 		u := swim.Update{Name: "n9", Tags: map[string]string{tagDatacenter: m.datacenter, TagCluster: m.cluster}}
 		require.Equal(t, m.server, server.refuseFromLAN(&u) == nil, "%+v", m)
 		require.Equal(t, m.client, client.refuseFromLAN(&u) == nil, "%+v", m)

@@ -36,17 +36,6 @@ type Disk struct {
 	Promise string
 }
 
-// cluster is the name of the cluster that the data is of, empty if there is none.
-func (d *Disk) cluster() string {
-	name := d.Raft.Config.Cluster
-	for _, e := range d.Raft.Entries {
-		if e.Config != nil {
-			name = e.Config.Cluster
-		}
-	}
-	return name
-}
-
 // Node is a server or a client agent.
 type Node struct {
 	cfg         Config
@@ -63,6 +52,7 @@ type Node struct {
 	wan         *pool   // nil: not a server, or it has none
 	pools       []*pool // those that there are
 	roster      roster
+	identity    identity
 	flood       flood
 	local       *local.State
 	router      *route.Local
@@ -92,19 +82,24 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	n.clock = clock.New(rng.Fork("clock"))
 	cfg.LAN.Swim.Refuse, cfg.WAN.Swim.Refuse = n.refuseFromLAN, n.refuseFromWAN
 	cfg.LAN.Swim.Keeper, cfg.LAN.Swim.Witnesses = hasToKnow, n.witnesses
-	if name := disk.cluster(); cfg.Server && name != "" {
-		// From its first word on, so that no other cluster takes it for a new server.
-		cfg.LAN.Swim.Tags = cfg.tagsIn(name)
-	}
 	var err error
+	if n.identity, err = newIdentity(&cfg, &disk, n.now); err != nil {
+		return nil, err
+	}
+	// From its first word on, so that no other cluster takes it for a new agent.
+	cfg.LAN.Swim.Tags = n.identity.tags(cfg.LAN.Swim.Tags, cfg.Server, true)
+	cfg.WAN.Swim.Tags = n.identity.tags(cfg.WAN.Swim.Tags, cfg.Server, false)
+	cfg.LAN.Admit, cfg.WAN.Admit = n.admitPacket, n.admitWANPacket
 	if n.lan, err = newLAN(cfg.LAN, rng, n.now); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
+	n.lan.SetID(n.identity.pool.Pool())
 	n.pools = []*pool{n.lan}
 	if cfg.hasWAN() {
 		if n.wan, err = newWAN(cfg.WAN, rng, n.now); err != nil {
 			return nil, fmt.Errorf("WAN gossip: %w", err)
 		}
+		n.wan.SetID(n.identity.Cluster.Pool())
 		n.pools = append(n.pools, n.wan)
 	}
 	if err := cfg.Agent.WithDefaults().Validate(); err != nil {
@@ -131,7 +126,7 @@ func (n *Node) Config() Config { return n.cfg }
 // NextDeadline is when OnTick is due at the latest.
 func (n *Node) NextDeadline() time.Duration {
 	next := min(n.lan.nextDeadline(), n.wan.nextDeadline(), n.flood.at, n.local.NextDeadline(),
-		n.calls.nextDeadline(), n.leave.deadline(), n.coordinate.at)
+		n.calls.nextDeadline(), n.leave.deadline(), n.coordinate.at, n.identity.confirmAt, n.identity.recheckAt)
 	if n.server != nil {
 		next = min(next, n.server.nextDeadline())
 	}
@@ -156,6 +151,8 @@ func (n *Node) OnTick() {
 		n.rejoinTick(p)
 	}
 	n.floodTick()
+	n.confirmTick()
+	n.recheckTick()
 	n.coordinateTick()
 	if n.server != nil {
 		n.server.tick()

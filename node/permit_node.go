@@ -15,8 +15,9 @@ var errServersOnly = errors.New("Permission denied: only servers may ask for thi
 // TLS, an agent is who its certificate says (transport/DESIGN.md).
 func (n *Node) notItsOwn(c *call) error {
 	_, authority := c.req.Procedure.(*wire.SignAuthority)
-	authority = authority && !c.origin.Remote // that is how the other datacenters get theirs
-	if c.origin.Client && (authority || c.req.Procedure != nil && procedureOf(c.req).at == atReceiver) {
+	authority = authority && !c.origin.Remote       // that is how the other datacenters get theirs
+	_, asksWho := c.req.Procedure.(*wire.WhoAreYou) // that is how client agents learn their cluster
+	if c.origin.Client && !asksWho && (authority || c.req.Procedure != nil && procedureOf(c.req).at == atReceiver) {
 		return errServersOnly
 	}
 	if c.req.Agent == "" {

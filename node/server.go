@@ -100,7 +100,9 @@ func (s *server) leaderAddr() transport.Addr {
 func (s *server) learnAddresses() {
 	clear(s.addrs)
 	before := s.config
-	s.config = s.raft.Status().Config
+	st := s.raft.Status()
+	s.config = st.Config
+	s.learnCluster(&st)
 	s.logConfiguration(before)
 	for _, v := range s.config.Servers {
 		s.addrs[v.ID] = transport.Addr(v.Address)
@@ -148,6 +150,10 @@ func (s *server) onRaft(e transport.Envelope) {
 		return
 	}
 	if m.To != s.n.cfg.Raft.ID || s.bootstrap.writing || !s.mayVote() {
+		return
+	}
+	if !s.admitsRaft(&m) {
+		s.onOtherRaft(&m)
 		return
 	}
 	if m.From == s.leader {
@@ -248,9 +254,9 @@ func (s *server) drain() bool {
 		s.n.env.Apply(ApplyTask{Chunk: rd.ChunkWrite})
 	}
 	if rd.Contradicted != "" {
-		s.n.log(Error, "server", "the leader's log differs from what is committed here, so nothing is taken from it: its "+
-			"cluster was formed or recovered without this server's data. To join it, remove this server's data directory and "+
-			"start again",
+		s.n.log(Error, "server", "the leader's log differs from what is committed here, so nothing is taken from it: "+
+			"there are two clusters, and each may have the only copy of some writes. Delete no data. Ask 'doctor' with "+
+			"the addresses of all servers, and see 'Two clusters' in the guide to outages",
 			"leader", s.nameOf(rd.Contradicted))
 	}
 	for _, id := range rd.Lost {
@@ -267,6 +273,7 @@ func (s *server) send(m *raft.Message) {
 	if to == "" {
 		return // nobody knows where it is; gossip will tell
 	}
+	m.Cluster = string(s.n.identity.Cluster)
 	s.n.env.Send(transport.Envelope{To: to, Class: transport.Raft, Lane: raftLane(m), Payload: wire.AppendRaft(nil, m)})
 }
 
@@ -288,6 +295,7 @@ func (s *server) noteCommitted(entries []raft.Entry) {
 		if entries[i].Type == raft.EntryConfig {
 			s.learnAddresses()
 		}
+		s.noteRestore(entries[i].Data)
 		s.compact.since += len(entries[i].Data) + 64
 	}
 	s.compact.entries += len(entries)

@@ -26,7 +26,7 @@ type bootstrap struct {
 	writing bool   // the first entry is being written; Raft must not see messages meanwhile
 	done    bool   // this server has a cluster
 	told    bool   // and gossip says so
-	name    string // the cluster's name, as gossip tells it
+	blocker string // the server with a cluster that keeps this one from forming its own
 	saved   string // SavedServers
 
 	promise string // the set that it gave its promise for, "" none
@@ -55,17 +55,28 @@ func (n *Node) FormCluster() {
 	}
 }
 
-// othersHaveCluster tells whether gossip knows a server with a cluster, dead or alive. A server that was told to form
-// one may have been its member, and have lost its disk.
+// othersHaveCluster tells whether gossip knows a server with a cluster that has not left. A server that was told to
+// form one may have been its member, and have lost its disk.
 func (b *bootstrap) othersHaveCluster() bool {
 	for _, m := range b.s.n.lan.Members() {
-		if v, server := b.s.n.cfg.serverOf(m); server && v.Cluster != "" {
-			b.s.n.log(Warn, "server", "other servers have a cluster already: this server forms none, and waits "+
-				"until they let it in", "server", v.Name)
+		if v, server := b.s.n.cfg.serverOf(m); server && v.Cluster != "" && v.State != swim.StateLeft {
+			b.blocker = v.Name
+			b.s.n.log(Warn, "server", waitsForCluster, "server", v.Name)
 			return true
 		}
 	}
+	b.blocker = ""
 	return false
+}
+
+const waitsForCluster = "other servers have a cluster already: this server forms none, and waits until they let it " +
+	"in. If all of them are lost for good, use 'force-leave NAME' for each, and it forms an empty cluster"
+
+// onMember decides again when an operator has given up a server.
+func (b *bootstrap) onMember(ev swim.Event) {
+	if b.blocker != "" && ev.Type == swim.EventLeave && ev.Member.Tags[TagCluster] != "" {
+		b.by(b.s.n.now)
+	}
 }
 
 // saveOthers remembers the other servers of a server that formed its cluster alone. If it loses its log, they have the
@@ -102,15 +113,14 @@ func (b *bootstrap) tick() {
 	}
 }
 
-// tellCluster tells others, once this server has a cluster, which one, and that it no longer expects to form one.
+// tellCluster tells others, once this server has a cluster, that it no longer expects to form one.
 // Otherwise a server that lost its disk, and so forgot its cluster, would promise to form another one. That promise
 // would let it vote with an empty log (raft/lost.go).
 func (b *bootstrap) tellCluster() {
-	s := b.s
-	if b.told && b.name == s.config.Cluster || !b.hasCluster() {
+	if b.told || !b.hasCluster() {
 		return
 	}
-	b.told, b.name = true, s.config.Cluster
+	b.told = true
 	b.tellTags()
 }
 
@@ -120,7 +130,7 @@ func (b *bootstrap) tellTags() {
 	self, _ := s.n.lan.Member(s.n.cfg.Name)
 	tags := maps.Clone(self.Tags)
 	if b.told {
-		tags = s.n.cfg.tagsIn(b.name)
+		delete(tags, tagExpect)
 	}
 	if delete(tags, TagForeign); s.foreign.on {
 		tags[TagForeign] = "1"
@@ -283,7 +293,7 @@ func promiseOf(set []string) string { return strings.Join(set, ",") }
 func (b *bootstrap) form(set []string) {
 	s := b.s
 	b.writing, b.waiting = true, nil
-	config := raft.Configuration{Cluster: b.newName()}
+	config := raft.Configuration{Cluster: string(s.n.identity.pool.HeirNamed(b.newName()))}
 	for _, id := range set {
 		addr := s.addrs[raft.ID(id)]
 		if id == s.n.cfg.ID {

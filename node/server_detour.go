@@ -91,8 +91,9 @@ func (d *detour) onSign(resp *wire.Response) {
 	}
 }
 
-// whoAreYou answers with this server's name, and whether it hears the leader.
+// whoAreYou answers with this server's name and cluster, and whether it hears the leader.
 func (s *server) whoAreYou(c *call, _ *wire.WhoAreYou) {
 	s.n.answer(c, &wire.Response{KnownLeader: s.leaderAddr() != "" && !s.detour.cutOff(),
-		Reply: &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}}}})
+		Reply: &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}},
+			Cluster: string(s.n.identity.Cluster)}})
 }

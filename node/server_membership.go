@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/node/clusterid"
 	"concord/raft"
 	"concord/swim"
 )
@@ -28,10 +29,10 @@ func (r *reconciler) servers() {
 // nextChange finds a difference between gossip and the configuration.
 func (r *reconciler) nextChange(st raft.Status) (change raft.Change, found bool) {
 	n := r.s.n
-	if st.Config.Cluster == "" {
+	if id := clusterid.ID(st.Config.Cluster); !id.Named() {
 		// An earlier version formed this cluster, or it was recovered without some servers. The data of those must not
 		// come back.
-		return raft.Change{Type: raft.NameCluster, Cluster: r.s.bootstrap.newName()}, true
+		return raft.Change{Type: raft.NameCluster, Cluster: string(id.WithName(r.s.bootstrap.newName()))}, true
 	}
 	for _, info := range n.allServers() {
 		have, in := st.Config.Server(raft.ID(info.ID))

@@ -82,6 +82,10 @@ func (q *quorum) logSilent() {
 // logNoLeader logs that there is no leader, and which servers would have to answer.
 func (q *quorum) logNoLeader() {
 	s, own := q.s, q.s.n.cfg.Raft.ID
+	if len(s.config.Servers) == 0 && s.bootstrap.blocker != "" {
+		s.n.log(Warn, "server", waitsForCluster, "server", s.bootstrap.blocker)
+		return
+	}
 	if len(s.config.Servers) == 0 {
 		s.n.log(Warn, "server", "no known peers, aborting election: this server waits until it sees as many servers as "+
 			"bootstrap_expect says, or one that has a cluster",

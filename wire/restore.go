@@ -2,6 +2,7 @@ package wire
 
 import (
 	"slices"
+	"strings"
 
 	"concord/catalog"
 	"concord/internal/field"
@@ -25,7 +26,8 @@ const (
 // node/machine carries it out, not the catalog. Each step may come several times, and takes effect once.
 type Restore struct {
 	Step RestoreStep
-	// ID names the restore, so that the steps of two do not mix.
+	// ID names the restore, so that the steps of two do not mix. It may end in "@" and the cluster that the archive
+	// is of.
 	ID string
 	// Seq is the number of a chunk, counted from 0; at the end, how many there were.
 	Seq uint64
@@ -38,6 +40,12 @@ type Restore struct {
 	// Needs is the number that a server must know to have the records (catalog.Needs). Servers that do not know it refuse
 	// the step, even if they lead.
 	Needs uint8
+}
+
+// Origin is the cluster that the archive is of; empty: it does not tell.
+func (c *Restore) Origin() string {
+	_, origin, _ := strings.Cut(c.ID, "@")
+	return origin
 }
 
 // Fields describes a Restore. The number of its kind comes first, as in all commands.

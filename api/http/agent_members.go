@@ -18,6 +18,8 @@ type pools interface {
 	MembersChanged() <-chan struct{}
 	// Join returns how many of the addresses were reached.
 	Join(ctx context.Context, addrs []string, wan bool) (int, error)
+	// SwitchCluster joins a member, and moves a client agent to its cluster if that is another one.
+	SwitchCluster(ctx context.Context, addr string) error
 	// Leave returns once the node has left; the process then ends.
 	Leave(ctx context.Context) error
 	ForceLeave(ctx context.Context, node string, wan, prune bool) error
@@ -76,13 +78,18 @@ func (q *request) wan() bool {
 
 func joinMember(q *request) (any, error) {
 	_, err := q.agent().Join(q.r.Context(), []string{q.arg}, q.wan())
-	if denied := new(catalog.Denied); errors.As(err, &denied) {
-		return nil, err
+	return nil, joinFailure(err)
+}
+
+func switchCluster(q *request) (any, error) {
+	return nil, joinFailure(q.agent().SwitchCluster(q.r.Context(), q.arg))
+}
+
+func joinFailure(err error) error {
+	if denied := new(catalog.Denied); err == nil || errors.As(err, &denied) {
+		return err
 	}
-	if err != nil {
-		return nil, occurred(strings.Split(err.Error(), "\n"))
-	}
-	return nil, nil
+	return occurred(strings.Split(err.Error(), "\n"))
 }
 
 func leaveCluster(q *request) (any, error) { return nil, q.agent().Leave(q.r.Context()) }

@@ -106,6 +106,7 @@ func (f *fake) ForceLeave(context.Context, string, bool, bool) error {
 }
 func (f *fake) Keyring(context.Context, KeyringRequest) ([]KeyringResponse, error) { return nil, nil }
 func (f *fake) Join(context.Context, []string, bool) (int, error)                  { return 1, nil }
+func (f *fake) SwitchCluster(context.Context, string) error                        { return nil }
 func (f *fake) Members(context.Context, bool) ([]Member, bool, error) {
 	return []Member{{Name: "n1", Addr: "127.0.0.1", Port: 8301, Tags: map[string]string{},
 		Status: MemberAlive}}, false, nil

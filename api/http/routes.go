@@ -131,6 +131,8 @@ var routes = []route{
 	{"GET /v1/agent/members?filter&segment&wan", listMembers, reads(acl.Node),
 		"Lists the members that this agent knows", nothing, []Member{}},
 	{"PUT /v1/agent/join/{address}?wan", joinMember, writes(acl.Agent), "Joins another agent", nothing, nil},
+	{"PUT /v1/agent/switch-cluster/{address}", switchCluster, writes(acl.Agent),
+		"Moves a client agent to the cluster of another agent", nothing, nil},
 	{"PUT /v1/agent/leave", leaveCluster, writes(acl.Agent), "Leaves the cluster, and stops the agent", nothing, nil},
 	{"PUT /v1/agent/force-leave/{node}?prune&wan", forceLeave, writes(acl.Operator),
 		"Makes a failed member leave", nothing, nil},

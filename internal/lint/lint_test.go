@@ -45,7 +45,7 @@ var pure = []string{
 	"raft", "raft/autopilot", "raft/progress", "raft/quorum", "raft/rafttest", "swim", "swim/coordinate",
 	"prng", "internal/checksum", "internal/faultpoint", "internal/field", "internal/formats", "internal/invariant",
 	"internal/fielddocs", "internal/msgpack", "internal/pattern", "internal/prng", "internal/tick", "internal/typo",
-	"internal/spelling",
+	"internal/spelling", "node/clusterid",
 }
 
 // impure are the packages of the standard library that a pure core must not import. It imports no other modules.

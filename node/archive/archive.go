@@ -30,6 +30,9 @@ type Meta struct {
 	Term  uint64
 	// Size is that of the state in bytes, before compression.
 	Size int64
+	// Cluster is the ID of the cluster that was saved. Its client agents follow a cluster that restores the archive, if
+	// their own servers are gone. Consul neither writes nor reads it.
+	Cluster string `json:",omitempty"`
 }
 
 // Names of the parts, in their order.

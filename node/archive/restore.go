@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"concord/internal/sleep"
+	"concord/node/clusterid"
 	"concord/wire"
 )
 
@@ -86,6 +87,9 @@ func Restore(ctx context.Context, c Cluster, archive io.Reader, dir string) (don
 		return done, err
 	}
 	r := &restore{c: c, id: uuid.NewString(), needs: l.needs}
+	if done.Cluster != "" && len(done.Cluster) < clusterid.MaxLength {
+		r.id += "@" + done.Cluster
+	}
 	if err := r.run(ctx, l, done.Index); err != nil {
 		r.abort(ctx)
 		return done, fmt.Errorf("failed to restore snapshot: %w", err)

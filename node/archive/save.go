@@ -49,6 +49,7 @@ func Save(ctx context.Context, c Cluster, level wire.Consistency, dir string) (*
 	s := &Saved{state: f}
 	for range saveAttempts {
 		if err = s.read(ctx, c, level); err == nil {
+			s.Meta.Cluster = clusterOf(ctx, c)
 			return s, nil
 		}
 		var refused *RequestError
@@ -57,6 +58,15 @@ func Save(ctx context.Context, c Cluster, level wire.Consistency, dir string) (*
 		}
 	}
 	return nil, errors.Join(err, s.Close())
+}
+
+// clusterOf asks for the ID of the cluster. An archive is good without it, so an error only leaves it empty.
+func clusterOf(ctx context.Context, c Cluster) string {
+	resp := c.Do(ctx, &wire.Request{Procedure: &wire.Peers{}})
+	if resp.Code != wire.OK || resp.Reply == nil {
+		return ""
+	}
+	return resp.Reply.Cluster
 }
 
 // tempFile makes a file without a name, if the system allows that, so that nothing is left of it after a crash.

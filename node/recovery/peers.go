@@ -150,7 +150,7 @@ no such file, and none is needed.
 To recover:
 
  1. Stop all servers that are left. Make sure that those which are not named in the file are gone and stay
-    away: if they come back with what they know, there may be two clusters.
+    away: one that comes back with its data takes writes until it meets the recovered cluster, and then stops.
  2. Write the same peers.json on each server that is left, for instance
 
       [

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"concord/node/clusterid"
 	"concord/node/machine"
 	"concord/raft"
 	"concord/store/raftlog"
@@ -18,8 +19,8 @@ var ErrNothing = errors.New("recovery: this server has no raft log yet, so there
 const termLeap = 1 << 20
 
 // Replace puts config everywhere on the server's disks: into the state, and into each entry of the log that has a
-// configuration. It also raises the term, so that the next leader has a term that no server had before. Everything else
-// stays as it is.
+// configuration. It also raises the term, so that the next leader has a term that no server had before, and makes the
+// cluster the successor of the former one. Everything else stays as it is.
 //
 // It adds no entry, and applies none that is not known to be committed. So servers that are recovered with the same
 // configuration still agree on every entry with the same index and term (section 5.3, Log Matching). They elect the one
@@ -30,6 +31,11 @@ func Replace(l *raftlog.Log, m *machine.Machine, config raft.Configuration) erro
 	if l.State().LastIndex == 0 {
 		return ErrNothing
 	}
+	id, err := clusterOf(l, m)
+	if err != nil {
+		return err
+	}
+	config.Cluster = string(id.Recovered())
 	if err := m.ReplaceConfig(config); err != nil {
 		return err
 	}
@@ -47,6 +53,22 @@ func Replace(l *raftlog.Log, m *machine.Machine, config raft.Configuration) erro
 		return fmt.Errorf("recovery: %w", err)
 	}
 	return w.Commit()
+}
+
+// clusterOf is the cluster of the newest configuration.
+func clusterOf(l *raftlog.Log, m *machine.Machine) (clusterid.ID, error) {
+	name, st := m.Applied().Config.Cluster, l.State()
+	from := max(st.FirstIndex, m.Applied().Index+1)
+	if from > st.LastIndex {
+		return clusterid.ID(name), nil
+	}
+	entries, err := l.Entries(from, st.LastIndex, int(^uint(0)>>1))
+	for _, e := range entries {
+		if e.Config != nil {
+			name = e.Config.Cluster
+		}
+	}
+	return clusterid.ID(name), err
 }
 
 // rewritten returns the entries with the new configuration, beginning with the first one that has a configuration.

@@ -134,17 +134,24 @@ func detailedRows(all []member) [][]string {
 
 func join(fs *flag.FlagSet) func(*call) error {
 	wan := fs.Bool("wan", false, "Join servers of other datacenters.")
+	other := fs.Bool("switch-cluster", false, "Move this client agent to the cluster at the address, if it is another one.")
 	return func(c *call) error {
 		if len(c.args) == 0 {
 			return missing("At least one address to join must be specified.")
 		}
-		query := url.Values{}
+		path, query := "/v1/agent/join/", url.Values{}
+		if *other {
+			path = "/v1/agent/switch-cluster/"
+		}
+		if *other && *wan {
+			return badUsage("-switch-cluster is for the LAN pool, and excludes -wan")
+		}
 		if *wan {
 			query.Set("wan", "1")
 		}
 		joined := 0
 		for _, addr := range c.args {
-			if err := c.api.Put("/v1/agent/join/"+addr, query, nil); err != nil {
+			if err := c.api.Put(path+addr, query, nil); err != nil {
 				c.ui.Error(fmt.Sprintf("Error joining address '%s': %s", addr, err))
 				continue
 			}

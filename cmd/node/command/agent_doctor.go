@@ -41,6 +41,7 @@ func examine(fs *flag.FlagSet) func(*call) error {
 			}
 			found = doctor.Directory(*dir)
 		} else {
+			at.Network = c.http.Network
 			agents, err := agentsAt(at, c.args)
 			if err != nil {
 				return err

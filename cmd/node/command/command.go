@@ -94,8 +94,8 @@ func (r *runner) flagSet() (*flag.FlagSet, *finding, func(*call) error) {
 		f.rpc.flags(fs)
 	case !r.v.offline:
 		f.http.Flags(fs)
-		f.http.Network, f.http.Token = r.preset.Network, r.preset.Token
 	}
+	f.http.Network, f.http.Token = r.preset.Network, r.preset.Token
 	return fs, &f, run
 }
 

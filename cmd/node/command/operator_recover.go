@@ -16,7 +16,8 @@ var recoverVerbs = []verb{{
 	synopsis: "Recovers a stopped server from the loss of the quorum",
 	about: "Changes who the servers are on the disk of a server that does not run, when a majority of them is lost\n" +
 		"  for good. Without -peer it becomes the only voter; the others are removed and can join again. To keep several\n" +
-		"  servers, run it on each of them with the same -peer flags. The lost servers must not come back.\n\n" +
+		"  servers, run it on each of them with the same -peer flags. A lost server that comes back with its data stops\n" +
+		"  when it meets the recovered cluster.\n\n" +
 		"  Look first:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord -dry-run\n\n  Keep one server:",
 	example: "operator raft recover -data-dir=/var/lib/concord\n\n  Keep two:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord " +
 		"\\\n          -peer=adf4238a-882b-9ddc-4a9d-5b6758e4159e=10.1.0.1:8300 \\\n          -peer=8b6dda82-3103-11e7-93ae-92361f002671=10.1.0.2:8300",
@@ -81,7 +82,11 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 	if err := s.Replace(config); err != nil {
 		return fmt.Errorf("Error replacing the configuration: %w: it is safe to try again", err)
 	}
-	c.ui.Output("\nThe server now has the new configuration. Do the same on the others that are part of it, then start them.")
+	next := "Start it."
+	if len(config.Servers) > 1 {
+		next = "Do the same on the other servers of that configuration, then start them all."
+	}
+	c.ui.Output("\nThe server now has the new configuration. " + next + " Start lost servers only with empty data directories.")
 	return nil
 }
 

@@ -118,6 +118,7 @@ var agentCalls = []routeCall{
 	{request: "GET /v1/agent/metrics/certificates"},
 	{request: "GET /v1/agent/members", shows: "in-server"},
 	{request: "PUT /v1/agent/join/$gossip"},
+	{request: "PUT /v1/agent/switch-cluster/$gossip"},
 	{request: "PUT /v1/agent/force-leave/$agent"},
 	{request: "PUT /v1/agent/force-leave/out-node", status: 500, shows: "No node found"},
 	{request: "GET /v1/agent/services", shows: "in-local"},

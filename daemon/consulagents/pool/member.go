@@ -48,7 +48,8 @@ func (p *Pool) selfOf(n *node.Node) *self {
 	me, _ := n.Member(n.Config().Name)
 	s := &self{tags: maps.Clone(me.Tags), keys: n.LANKeys()}
 	s.tags[tagConcord] = me.Tags[node.TagCluster]
-	for _, ours := range []string{node.TagCluster, node.TagCommands, node.TagForeign, "expect", "bootstrap"} {
+	for _, ours := range []string{node.TagCluster, node.TagPool, node.TagRestored, node.TagCommands, node.TagForeign,
+		"expect", "bootstrap"} {
 		delete(s.tags, ours)
 	}
 	if secure, _ := p.server.Certs().Incoming(); secure != nil {

@@ -1,0 +1,100 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"concord/internal/sleep"
+	"concord/node"
+	"concord/swim"
+)
+
+// affiliation reads which cluster this agent belongs to. If the file is damaged, a client agent joins like a new one,
+// and a server has the ID in its log.
+func (a *Agent) affiliation(cfg *node.Config) error {
+	cfg.RetryJoin = len(a.cfg.LAN.Retry) > 0
+	if a.files == nil {
+		return nil
+	}
+	text, err := a.remembered(node.SavedCluster)
+	if err != nil {
+		return err
+	}
+	if cfg.Affiliation, err = node.ParseAffiliation([]byte(text)); err != nil {
+		return fmt.Errorf("%s: %w: remove the file", filepath.Join(a.cfg.DataDir, "serf", node.SavedCluster), err)
+	}
+	return nil
+}
+
+// joiner starts joins in one of the node's pools.
+type joiner func(n *node.Node, seeds []netip.AddrPort, done func(swim.JoinResult)) error
+
+// ownCluster joins only members of this agent's cluster, unless the node decides that this is gone.
+func ownCluster(n *node.Node, seeds []netip.AddrPort, done func(swim.JoinResult)) error {
+	n.Join(seeds, done)
+	return nil
+}
+
+// byOperator joins on an operator's command.
+func byOperator(switchCluster bool) joiner {
+	return func(n *node.Node, seeds []netip.AddrPort, done func(swim.JoinResult)) error {
+		n.JoinByOperator(seeds, switchCluster, done)
+		return nil
+	}
+}
+
+// SwitchCluster is Join, and it moves a client agent to the cluster at the address if that is another one.
+func (a *Agent) SwitchCluster(ctx context.Context, addr string) error {
+	_, err := a.joinHosts(ctx, []string{addr}, false, byOperator(true))
+	return err
+}
+
+// seekServers resolves retry_join again whenever the agent has lost its servers, which may have moved.
+func (a *Agent) seekServers(log hclog.Logger) {
+	for try := 1; ; try++ {
+		changed, seeks := a.MembersChanged(), false
+		if a.runner.Call(a.ctx, func(n *node.Node) { seeks = n.SeeksServers() }) != nil || a.leaving.Load() {
+			return
+		}
+		if !seeks {
+			try = 0
+			select {
+			case <-changed:
+			case <-time.After(a.cfg.LAN.RetryInterval): // a server may lose its leader while no member changes
+			case <-a.ctx.Done():
+			}
+		} else if try > 1 { // elections and restarts are over by then
+			a.seekOnce(log)
+		}
+		if !sleep.For(a.ctx, max(time.Second, min(a.cfg.LAN.RetryInterval, time.Second<<min(max(try-1, 0), 30)))) {
+			return
+		}
+	}
+}
+
+func (a *Agent) seekOnce(log hclog.Logger) {
+	ctx, cancel := context.WithTimeout(a.ctx, lookupTime)
+	defer cancel()
+	seeds, err := a.resolve(ctx, a.discover(ctx, log, a.cfg.LAN.Retry), a.cfg.SerfPort)
+	log.Debug("agent: no server answers, asking the addresses of retry_join again", "addresses", seeds, "error", err)
+	_ = a.runner.Call(a.ctx, func(n *node.Node) { n.Seek(seeds) }) // it fails only if the agent ends
+}
+
+// clusterStats names the agent's cluster, and the servers of others that it has refused, as NAME@IP=CLUSTER.
+func clusterStats(n *node.Node) map[string]string {
+	stats := map[string]string{"cluster_id": string(n.Cluster())}
+	var others []string
+	for _, o := range n.OtherServers() {
+		others = append(others, fmt.Sprintf("%s@%s=%s", o.Name, o.Addr, o.Cluster))
+	}
+	if len(others) > 0 {
+		stats["other_clusters"] = strings.Join(others, ",")
+	}
+	return stats
+}

@@ -1,0 +1,50 @@
+package swim
+
+import (
+	"net/netip"
+	"time"
+)
+
+// Calls for a driver whose Config.Refuse changes its mind, as when the member moves to another pool.
+
+// Expel forgets the members for which out is true, and tells nobody. Config.Refuse has to keep them out. It also
+// forgets the exiles, whose tags are not known.
+func (n *Node) Expel(now time.Duration, out func(*Update) bool) {
+	n.advance(now)
+	var expelled []*member
+	for list := range lists {
+		for i := range n.table.lists[list] {
+			if m := n.table.at(i, list); out(m.claim) {
+				expelled = append(expelled, m)
+			}
+		}
+	}
+	for _, m := range expelled {
+		n.reap(m)
+	}
+	if len(expelled) > 0 {
+		n.exiles = nil
+	}
+	n.check()
+}
+
+// Contact exchanges full states with whoever is at the address. Unlike Join it has no result, and the receiver can tell
+// that no operator asked for it.
+func (n *Node) Contact(now time.Duration, addr netip.AddrPort) {
+	n.advance(now)
+	if !n.leaving() && !n.doubt && validAddr(addr) && addr != n.self.claim.Addr {
+		n.pushPull(addr, 0, false)
+	}
+	n.check()
+}
+
+// TurnAway handles a message from a connection whose sender cannot be in this pool. The member learns nothing from it.
+// A join ends on both sides, here with the given reason.
+func (n *Node) TurnAway(now time.Duration, p Packet, why error) {
+	n.advance(now)
+	n.asker = asker{p.Addr, p.Conn}
+	defer func() { n.asker = asker{} }()
+	n.stats.StrangersRefused++
+	n.onForeign(&p, why)
+	n.check()
+}
