@@ -134,7 +134,7 @@ func dataLost(v *view) []string {
 }
 
 func quorumLost(v *view) []string {
-	if !v.lostQuorum() || dataLost(v) != nil {
+	if !v.lostQuorum() || dataLost(v) != nil || stranded(v) != "" {
 		return nil
 	}
 	up, down := v.voters()
@@ -144,7 +144,8 @@ func quorumLost(v *view) []string {
 
 func notBootstrapped(v *view) string {
 	with, _ := v.holders()
-	if !v.self.Config.Server || !v.known[configuration] || v.leader != "" || len(v.raft.Servers) > 0 || len(with) > 0 {
+	if !v.self.Config.Server || !v.known[configuration] || v.leader != "" || len(v.raft.Servers) > 0 || len(with) > 0 ||
+		waitsForLost(v) != "" {
 		return ""
 	}
 	servers, _ := v.servers()
@@ -155,14 +156,15 @@ func notBootstrapped(v *view) string {
 // knowsNoServer finds clients that have joined no cluster, or whose servers have all left.
 func knowsNoServer(v *view) string {
 	up, down := v.servers()
-	if !v.known[members] || v.leader != "" || v.self.Config.Server || len(up)+len(down) > 0 {
+	if !v.known[members] || v.leader != "" || v.self.Config.Server || len(up)+len(down) > 0 || stranded(v) != "" {
 		return ""
 	}
 	return v.name() + " knows no server."
 }
 
 func noLeader(v *view) string {
-	if v.leader != "" || v.lostQuorum() || dataLost(v) != nil || notBootstrapped(v) != "" || knowsNoServer(v) != "" {
+	if v.leader != "" || v.lostQuorum() || dataLost(v) != nil || notBootstrapped(v) != "" || knowsNoServer(v) != "" ||
+		stranded(v) != "" || waitsForLost(v) != "" {
 		return ""
 	}
 	return v.name() + " knows no leader, though enough servers seem to be alive."
@@ -254,7 +256,7 @@ func differingViews(c *cluster) (out []string) {
 		for _, other := range c.views {
 			i := slices.IndexFunc(v.members, func(m member) bool { return m.Name == other.name() })
 			switch {
-			case !v.known[members], v.self.Config.Datacenter != other.self.Config.Datacenter: // which is another pool
+			case !v.known[members], v.self.Config.Datacenter != other.self.Config.Datacenter, divided(v, other):
 			case i < 0:
 				out = append(out, fmt.Sprintf("%s does not know %s, which answers the doctor.", v.name(),
 					other.name()))

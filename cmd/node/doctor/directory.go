@@ -11,6 +11,7 @@ import (
 
 	"github.com/shirou/gopsutil/v4/disk"
 
+	"concord/node"
 	"concord/node/datadir"
 	"concord/node/recovery"
 	"concord/raft"
@@ -23,6 +24,7 @@ type directory struct {
 	failed      error // to open it
 	id          raft.ID
 	found       recovery.Found
+	affiliation node.Affiliation
 	total, free uint64
 	sync        time.Duration // that a small write needs to get to the disk
 	unwritable  error
@@ -42,7 +44,7 @@ func openDirectory(path string) *directory {
 		d.failed = err
 		return d
 	}
-	d.id, d.found = s.ID, s.Found()
+	d.id, d.found, d.affiliation = s.ID, s.Found(), readAffiliation(path)
 	d.failed = s.Close()
 	d.sync, d.unwritable = timeSync(path)
 	for _, folder := range datadir.Copies {

@@ -110,7 +110,22 @@ func faulty(t *testing.T) map[string]struct {
 		"/v1/operator/autopilot/health"
 	headless := []string{leader, `"10.0.0.1:8300"`, `""`}
 	hour := time.Now().Add(time.Hour).UnixNano()
+	of := func(id, index, more string) []string {
+		return []string{self, `"Stats":{`,
+			`"Stats":{"raft":{"commit_index":"` + index + `"},"consul":{` + more + `"cluster_id":"` + id + `"},`}
+	}
+	const met = `"other_clusters":"x@10.9.0.1=X",`
 	return map[string]fault{
+		"two-clusters": {[]fake{sound(t, "a", of("B/A", "40", "")...),
+			sound(t, "b", append(of("A", "31", ""), leader, "0.1", "0.2")...)},
+			"Cluster B/A, with the leader 10.0.0.1:8300: a (index 40). Cluster A, which a recovery has replaced, with the " +
+				"leader 10.0.0.2:8300: b (index 31)."},
+		"other-cluster": one("a has refused servers of another cluster: x at 10.9.0.1.", of("A", "9", met)...),
+		"cluster-gone": one("a reaches no server of its cluster, and refuses those of another one: x at 10.9.0.1.",
+			slices.Concat(headless, of("A", "", met), gone("b", "c"), []string{self, `"Server":true`, `"Server":false`,
+				members, `"a","role":"consul"`, `"a","role":"node"`})...),
+		"waits-for-lost": one("a has no data, and waits for servers that have failed: b, c.", slices.Concat(headless,
+			gone("b", "c"), []string{configuration, sound(t, "a")[configuration], "{}", self, `Expect":3`, `Expect":0`})...),
 		"agent-silent": {[]fake{sound(t, "a"), {}}, "The agent at agent-1 tells the doctor nothing: connection refused."},
 		"quorum-lost": one("Only 1 of 3 voters are alive, so there is no leader. b, c: gone.", append(headless,
 			gone("b", "c")...)...),
@@ -214,6 +229,22 @@ func TestCluster(t *testing.T) {
 	}
 }
 
+// Two clusters come first, also if only one of them is asked, or they run an earlier release.
+func TestTwoClustersComeFirst(t *testing.T) {
+	t.Parallel()
+	met := sound(t, "a", "/v1/agent/self", `"Stats":{`,
+		`"Stats":{"consul":{"cluster_id":"B/A","other_clusters":"z@10.0.0.2=C/A"},`)
+	for says, agents := range map[string]map[string]API{
+		"Cluster C/A: z at 10.0.0.2 (not asked).": {"1": met, "2": fake{}},
+		"Cluster of an earlier release, with the leader 10.0.0.2:8300: b": {"1": sound(t, "a"), "3": fake{},
+			"2": sound(t, "b", "/v1/status/leader", "0.1", "0.2")},
+	} {
+		found := Cluster(t.Context(), agents)
+		require.Equal(t, "two-clusters", found[0].Name)
+		require.Contains(t, found[0].What, says)
+	}
+}
+
 // A server with another gossip key has met none of Consul's agents, and lists them as the catalog has them.
 func TestAgentsThatWereNeverHeard(t *testing.T) {
 	t.Parallel()
@@ -291,9 +322,12 @@ func TestDirectory(t *testing.T) {
 		"even-voters": func(d *directory) {
 			d.found.Config.Servers = append(d.found.Config.Servers, raft.Server{ID: "b", Suffrage: raft.Voter})
 		},
-		"disk-slow":        func(d *directory) { d.sync = time.Second },
-		"log-grows":        func(d *directory) { d.found.Last = 2_000_000 },
-		"server-removed":   func(d *directory) { d.id = "z" },
+		"disk-slow":      func(d *directory) { d.sync = time.Second },
+		"log-grows":      func(d *directory) { d.found.Last = 2_000_000 },
+		"server-removed": func(d *directory) { d.id = "z" },
+		"server-replaced": func(d *directory) {
+			d.found.Config.Cluster, d.affiliation.Cluster, d.affiliation.ReplacedBy = "A", "A", "B/A"
+		},
 		"recovery-waits":   func(d *directory) { d.recovery = true },
 		"data-was-damaged": func(d *directory) { d.damaged = true },
 		"no-server-data":   func(d *directory) { d.failed = recovery.ErrNothing },

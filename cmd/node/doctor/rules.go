@@ -28,16 +28,30 @@ type rule struct {
 }
 
 var rules = []rule{
+	{"two-clusters", Problem, "Agents of one datacenter have different clusters or leaders, or one has met another " +
+		"cluster of the same origin.", twoClusters, nil,
+		"Delete no data, and do not join them. Ask the doctor with the addresses of all servers, and save a snapshot of " +
+			"each cluster. Then stop the servers of the one that was replaced, or that you give up."},
+	{"cluster-gone", Problem, "A client agent reaches only servers of another cluster.", each(stranded), nil,
+		"Start its own servers. If the others replace them, restore a snapshot of the old cluster there, or use " +
+			"'PROGRAM join -switch-cluster ADDRESS' at the client."},
+	{"server-replaced", Problem, "The data directory is of a cluster that was recovered without this server.", nil, replaced,
+		"Move the directory aside, and start the server: it joins the recovered cluster. The old data may have writes " +
+			"that the recovery lost."},
 	{"agent-silent", Problem, "An agent that you named does not answer, or your token may not read there.", unreachable, nil,
 		"Start the agent, or look at its log. If it runs, check the address, the token, TLS and firewalls."},
 	{"quorum-lost", Problem, "No leader, and gossip says that half of the voters or more are gone.",
 		first(quorumLost), nil,
 		"Start the lost servers. If they are lost for good, stop those that are left and use " +
-			"'PROGRAM operator raft recover' there."},
+			"'PROGRAM operator raft recover' on one of them: the one whose log is longest."},
 	{"data-lost", Problem, "No leader, and most servers have lost their data. One that has it is still there.",
 		first(dataLost), nil,
 		"If more servers have the data, start them. Otherwise stop one that has it, use 'PROGRAM operator raft recover' " +
 			"there, and start it. The others then get the data from it."},
+	{"waits-for-lost", Problem, "A new server forms no cluster, because the servers of the old one may come back.",
+		each(waitsForLost), nil,
+		"Start them. If they are lost for good, use 'PROGRAM force-leave NAME' for each, with bootstrap_expect = 1 on the " +
+			"new server. It then forms an empty cluster: restore a snapshot."},
 	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.", each(notBootstrapped),
 		nil,
 		"Start as many servers as bootstrap_expect says, and let each join another with retry_join."},
@@ -63,7 +77,11 @@ var rules = []rule{
 	{"data-unwritable", Problem, "A test file cannot be written.", nil, unwritable,
 		"Give the directory to the agent's user, and check that the file system is not read-only."},
 	{"server-failed", Warning, "Gossip says that a server has failed.", first(failedServers), nil,
-		"Start the server again. If it is gone for good, use 'PROGRAM force-leave NAME'."},
+		"Start the server again; if the cluster was recovered without it, with an empty data directory. If it is gone " +
+			"for good, use 'PROGRAM force-leave NAME'."},
+	{"other-cluster", Warning, "An agent has refused servers of another cluster in the last two minutes.",
+		each(metOtherCluster), nil,
+		"Remove addresses of the other cluster from retry_join, on both sides. Give each cluster its own gossip key."},
 	{"views-differ", Warning, "An agent takes another one for failed, or does not know it, though it answers.",
 		differingViews, nil,
 		"Open port 8301 for TCP and UDP in both directions. If the agents do not know each other, use 'PROGRAM join'."},

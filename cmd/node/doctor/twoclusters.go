@@ -1,0 +1,154 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"concord/node"
+	"concord/node/clusterid"
+	"concord/node/runner"
+)
+
+// clusterID is the agent's cluster; empty: it has none, or is of an earlier release.
+func (v *view) clusterID() clusterid.ID { return clusterid.ID(v.self.Stats["consul"]["cluster_id"]) }
+
+// refused are the servers of other clusters that the agent has met lately, by cluster.
+func (v *view) refused() map[clusterid.ID][]string {
+	out := map[clusterid.ID][]string{}
+	for entry := range strings.SplitSeq(v.self.Stats["consul"]["other_clusters"], ",") {
+		if server, id, ok := strings.Cut(entry, "="); ok {
+			out[clusterid.ID(id)] = append(out[clusterid.ID(id)], strings.Replace(server, "@", " at ", 1))
+		}
+	}
+	return out
+}
+
+// side is one of several clusters with one datacenter name.
+type side struct {
+	id      clusterid.ID
+	leader  string
+	servers []string // with what is known of each
+}
+
+// has tells whether an agent is of this side. Earlier releases tell no ID, but their leader.
+func (s *side) has(v *view) bool {
+	if s.id != "" && v.clusterID() != "" {
+		return s.id.Matches(v.clusterID())
+	}
+	return s.leader == v.leader || v.leader == "" || s.leader == ""
+}
+
+// sides divides the agents of a datacenter by cluster, and adds the related clusters that they have met.
+func (c *cluster) sides(datacenter string) (all []*side) {
+	views := slices.DeleteFunc(slices.Clone(c.views), func(v *view) bool { return v.self.Config.Datacenter != datacenter })
+	for _, v := range views {
+		i := slices.IndexFunc(all, func(s *side) bool { return s.has(v) })
+		if i < 0 {
+			i, all = len(all), append(all, &side{})
+		}
+		s := all[i]
+		s.id, s.leader = cmp.Or(s.id, v.clusterID()), cmp.Or(s.leader, v.leader)
+		if v.self.Config.Server {
+			s.servers = append(s.servers, fmt.Sprintf("%s (index %s)", v.name(), v.self.Stats["raft"]["commit_index"]))
+		} else {
+			s.servers = append(s.servers, "those of "+v.name()+" (not asked)")
+		}
+	}
+	for _, v := range views {
+		met := v.refused()
+		for _, id := range slices.Sorted(maps.Keys(met)) {
+			if id.Root() == v.clusterID().Root() && !slices.ContainsFunc(all, func(s *side) bool { return s.id == id }) {
+				all = append(all, &side{id: id, servers: []string{strings.Join(met[id], ", ") + " (not asked)"}})
+			}
+		}
+	}
+	return all
+}
+
+func twoClusters(c *cluster) (out []string) {
+	done := map[string]bool{}
+	for _, v := range c.views {
+		dc := v.self.Config.Datacenter
+		all := c.sides(dc)
+		if done[dc] || len(all) < 2 {
+			continue
+		}
+		done[dc] = true
+		text := fmt.Sprintf("Datacenter %s has %d clusters, and each may take writes.", dc, len(all))
+		for _, s := range all {
+			text += " " + s.describe(all)
+		}
+		out = append(out, text)
+	}
+	return out
+}
+
+func (s *side) describe(all []*side) string {
+	text := "Cluster " + cmp.Or(string(s.id), "of an earlier release")
+	if slices.ContainsFunc(all, func(o *side) bool { return o.id.Replaces(s.id) }) {
+		text += ", which a recovery has replaced"
+	}
+	if s.leader != "" {
+		text += ", with the leader " + s.leader
+	}
+	return text + ": " + strings.Join(s.servers, ", ") + "."
+}
+
+// divided tells whether two agents are of different clusters, and so rightly do not know each other.
+func divided(a, b *view) bool { return !(&side{id: a.clusterID(), leader: a.leader}).has(b) }
+
+// unrelated lists the refused servers of clusters that have nothing to do with the agent's.
+func (v *view) unrelated() string {
+	var servers []string
+	for id, names := range v.refused() {
+		if id.Root() != v.clusterID().Root() {
+			servers = append(servers, names...)
+		}
+	}
+	slices.Sort(servers)
+	return strings.Join(servers, ", ")
+}
+
+// stranded finds a client agent that reaches only servers of another cluster.
+func stranded(v *view) string {
+	if up, _ := v.servers(); v.self.Config.Server || len(up) > 0 || v.leader != "" || v.unrelated() == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s reaches no server of its cluster, and refuses those of another one: %s.", v.name(), v.unrelated())
+}
+
+func metOtherCluster(v *view) string {
+	if stranded(v) != "" || v.unrelated() == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s has refused servers of another cluster: %s.", v.name(), v.unrelated())
+}
+
+// waitsForLost finds a new server that forms no cluster, because it knows servers of a former one that have all failed.
+func waitsForLost(v *view) string {
+	up, down := v.servers()
+	if !v.self.Config.Server || !v.known[configuration] || len(v.raft.Servers) > 0 || len(up) != 1 || len(down) == 0 ||
+		v.self.DebugConfig.BootstrapExpect > 1 {
+		return ""
+	}
+	return fmt.Sprintf("%s has no data, and waits for servers that have failed: %s.", v.name(), strings.Join(down, ", "))
+}
+
+func replaced(d *directory) []string {
+	if d.affiliation.ReplacedBy == "" || string(d.affiliation.Cluster) != d.found.Config.Cluster {
+		return nil
+	}
+	return []string{fmt.Sprintf("The server does not start: its cluster %s was recovered without it, as %s. Its log "+
+		"ends at index %d.", d.affiliation.Cluster, d.affiliation.ReplacedBy, d.found.Last)}
+}
+
+// readAffiliation reads what a server has saved about its cluster. The agent ignores a damaged file, too.
+func readAffiliation(dataDir string) node.Affiliation {
+	text, _ := runner.ReadFile(filepath.Join(dataDir, "serf", node.SavedCluster))
+	a, _ := node.ParseAffiliation(text)
+	return a
+}
