@@ -43,6 +43,7 @@ type checkers struct {
 	locks        invariants.Locks
 	once         invariants.Once
 	permissions  invariants.Permissions
+	forked       bool // by a recovery: there is more than one log, and only check_clusters.go applies
 	namesakes    []*namesake
 	readers      []*changeReader
 	proposed     raft.Configuration   // the last one that a leader appended
@@ -56,7 +57,7 @@ func newCheckers(w *World) checkers {
 }
 
 func (c *checkers) verify(name string, err error) {
-	if err != nil {
+	if err != nil && !c.forked {
 		c.w.fail(name, "%v", err)
 	}
 }

@@ -26,7 +26,10 @@ type promise struct {
 
 // promises has every name that a run can fail with. Package invariants explains most of them.
 var promises = map[string]promise{
-	"agent": {Correctness, "An agent takes every valid registration of a service of its own."},
+	"agent":   {Correctness, "An agent takes every valid registration of a service of its own."},
+	"cluster": {Correctness, "No agent is a member of another cluster's pool, or writes to another cluster."},
+	"fencing": {Correctness, "A server that a recovery replaced stops for good when it meets the successor, keeps " +
+		"its data, and deposes nobody. No other server stops. Two clusters of one origin report each other."},
 	"commit quorum": {Correctness, `What a leader takes for committed is on the disks of a majority of its voters. Of earlier terms' entries it
 counts none by itself (Raft, section 5.4.2).`},
 	"configuration entries": {Correctness, "Configuration entries never contradict each other, whatever is written in whichever order."},

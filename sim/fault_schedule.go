@@ -49,7 +49,8 @@ func schedule(o Options, rng *prng.Rand) []Fault {
 }
 
 func kindOf(name string) *faultKind {
-	for _, kinds := range [][]faultKind{faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds} {
+	for _, kinds := range [][]faultKind{faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds,
+		clusterFaultKinds} {
 		for i := range kinds {
 			if kinds[i].name == name {
 				return &kinds[i]

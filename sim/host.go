@@ -133,6 +133,10 @@ func (h *Host) config() node.Config {
 		c.Expect = o.Servers
 		h.w.wanConfig(h, &c)
 	}
+	var err error
+	c.Affiliation, err = node.ParseAffiliation(h.disk.files[node.SavedCluster])
+	h.w.checks.verify("recovery", err)
+	c.RetryJoin = o.Clusters
 	h.encrypt(&c)
 	c.ACL = node.ACLConfig{Enabled: o.ACLs, Open: true, InitialManagement: managementSecret, Primary: h.w.worlds[0].Datacenter,
 		CopyTokens: true}
@@ -160,6 +164,9 @@ func (h *Host) restart() {
 		return
 	}
 	err := h.boot()
+	if h.staysFenced(err) {
+		return
+	}
 	if h.doomed && err != nil {
 		h.w.logf("%s does not start: %v", h.name, err)
 		h.w.cover("corruption refused")
@@ -202,6 +209,9 @@ func (h *Host) boot() error {
 		h.w.cover("a server goes on to receive a snapshot after a restart")
 	}
 	h.restoreServices()
+	if h.w.clusters != nil {
+		h.w.clusters.boots(h)
+	}
 	var seeds []netip.AddrPort
 	for _, o := range h.w.hosts {
 		if o != h && (o.server || h.w.Options.Servers == 0 && o.index < 3) {
@@ -266,10 +276,14 @@ func (h *Host) crash(why string) {
 // Stop ends the node after its present input.
 func (h *Host) Stop(why error) {
 	epoch := h.epoch
+	ending := time.Duration(0)
+	if h.checkFenced(why) { // a real one takes no more input, and finishes writing its files
+		h.state, ending = hostPaused, 2*h.w.faults.FsyncTime
+	}
 	if _, yields := why.(*swim.SameNameError); yields {
 		h.w.checks.yields(h)
 	}
-	h.w.after(0, "stopped", h.index, func() {
+	h.w.after(ending, "stopped", h.index, func() {
 		if h.epoch == epoch {
 			h.crash("stops: " + why.Error())
 			h.supervise()

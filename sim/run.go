@@ -40,6 +40,10 @@ func Run(o Options, log func(format string, args ...any)) Report {
 		d.boot()
 	}
 	w.runUntil(faultsBegin)
+	if w.clusters != nil {
+		w.clusters.play()
+		return w.report()
+	}
 	for _, a := range w.actors {
 		a.start()
 	}
@@ -58,6 +62,11 @@ func Run(o Options, log func(format string, args ...any)) Report {
 		w.converge()
 		w.rest()
 	}
+	return w.report()
+}
+
+func (w *World) report() Report {
+	o := w.run
 	w.stats.Simulated = w.now
 	for i := range w.spans {
 		if w.spans[i].End < 0 {
@@ -122,6 +131,10 @@ func newWorld(o Options, log func(string, ...any)) *World {
 	w := newDatacenter(t, o, "dc1", prng.New(o.Seed))
 	if o.Remote.Servers > 0 {
 		t.connect(w, newDatacenter(t, o.remote(), "dc2", w.rng.Fork("dc2")))
+	}
+	if o.Clusters {
+		t.addNeighbour(w)
+		return w
 	}
 	t.makeActors()
 	return w

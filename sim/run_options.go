@@ -39,6 +39,8 @@ type Options struct {
 	Foreign int `json:"foreign,omitempty"`
 	// Restores leaves out the workloads that take an acknowledged write for final, so that archives can be restored.
 	Restores bool `json:"restores,omitempty"`
+	// Clusters puts a second cluster with the same datacenter name on the network.
+	Clusters bool `json:"clusters,omitempty"`
 	// Remote is a second datacenter, if it has servers.
 	Remote Remote `json:"remote,omitzero"`
 

@@ -13,7 +13,8 @@ import (
 // presets draw the options of a seed, from quiet to wild.
 var presets = map[string]func(seed uint64) Options{
 	"calm": calm, "lite": lite, "swarm": Swarm, "torture": torture, "scale": scale, "wan": wan, "foreign": foreign,
-	"restore": restoring,
+	"restore":  restoring,
+	"clusters": clusters,
 }
 
 // pending are presets that still find faults of the product.
@@ -30,6 +31,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	torture  every kind of fault, often
 //	scale    many client agents and clients, five or seven servers
 //	wan      two datacenters, and faults between them and within each
+//	clusters two clusters whose addresses are reused, and recoveries after which the lost servers return
 //	foreign  Consul's own agents, servers that do not hear them, and hosts that change their agent
 //	real     the shipped timing, TCP, and the faults of real networks among the others
 //	liveness the same network, and only a majority is repaired, which must make progress

@@ -50,6 +50,7 @@ type Timeline struct {
 	actors     []actor          // in all of them
 	byAddr     map[string]*Host // of every endpoint
 	net        *network
+	clusters   *twoClusters    // nil: each datacenter has one cluster
 	quietUntil time.Duration   // clients begin nothing before
 	healed     time.Duration   // when all faults ended; 0: not yet
 	twins      int             // made so far

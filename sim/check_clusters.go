@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"errors"
+	"slices"
+
+	"concord/catalog"
+	"concord/node"
+	"concord/raft"
+	"concord/swim"
+)
+
+// leap is less than what a recovery adds to the term, and more than elections do.
+const leap = 1 << 19
+
+// has tells whether a server's state has a key.
+func (h *Host) has(key string) bool {
+	a, _, err := h.disk.machine.Read(&catalog.KVGetQuery{Key: key})
+	entry, _ := a.Value.(*catalog.DirEntry)
+	return err == nil && entry != nil
+}
+
+// checkAgent checks that an agent has nothing of the other cluster, nor of its own cluster's successor.
+func (c *twoClusters) checkAgent(h *Host) {
+	other := h.w.other()
+	if h.server && h.has(keyOf(other)) {
+		c.fail("cluster", "%s has a write of the other cluster's agents", h.name)
+	}
+	c.checkPool(h, h.node.Members())
+	if _, term := h.node.Role(); c.stale[h] != nil && term > c.stale[h].term+leap {
+		c.fail("fencing", "%s was replaced, and has the term %d of its successor, which it can depose", h.name, term)
+	}
+}
+
+func (c *twoClusters) checkPool(h *Host, members []swim.Member) {
+	for _, m := range members {
+		if slices.ContainsFunc(h.w.other().hosts, func(o *Host) bool { return o.id == m.ID }) && m.State.IsLive() {
+			c.fail("cluster", "%s has %s of the other cluster in its pool", h.name, m.Name)
+		}
+	}
+}
+
+// checkAtRest checks that each agent writes to its own cluster, and that replaced servers have stopped.
+func (c *twoClusters) checkAtRest() {
+	c.runUntil(c.now + restTime)
+	for _, h := range c.all() {
+		if c.stale[h] != nil && h.state != hostDown {
+			c.fail("fencing", "%s was replaced, and still runs", h.name)
+		}
+	}
+	if why := c.unsettled(); why != "" {
+		c.fail("liveness", "%s", why)
+		return
+	}
+	agents := slices.DeleteFunc(c.all(), func(h *Host) bool { return c.stale[h] != nil })
+	for _, h := range agents {
+		c.write(h, "last/"+h.name)
+	}
+	c.runUntil(c.now + 10*second)
+	for _, h := range agents {
+		leaders := slices.DeleteFunc(slices.Clone(h.w.hosts), func(o *Host) bool {
+			return o.state != hostUp || o.role.role != raft.Leader
+		})
+		if !slices.ContainsFunc(leaders, func(l *Host) bool { return l.has("last/" + h.name) }) {
+			c.fail("liveness", "%s cannot write to its cluster", h.name)
+		}
+		if len(leaders) > 1 && slices.Contains(leaders, h) && len(h.node.OtherServers()) == 0 {
+			c.fail("fencing", "two clusters take writes, and their leader %s does not report it", h.name)
+		}
+		// The servers met in the WAN pool before they had clusters, and a suspicion there lasts for minutes.
+		suspect := func(m swim.Member) bool { return m.State == swim.StateSuspect }
+		c.checkPool(h, slices.DeleteFunc(h.node.WANMembers(), suspect))
+	}
+}
+
+// checkFenced sees why a node stops. Only a replaced server may be fenced, and only once.
+func (h *Host) checkFenced(why error) (fenced bool) {
+	if !errors.As(why, new(*node.ReplacedError)) {
+		return false
+	}
+	switch c := h.w.clusters; {
+	case c == nil || c.stale[h] == nil:
+		h.w.fail("fencing", "%s stops, though it was not replaced", h.name)
+	case c.stale[h].fenced:
+		h.w.fail("fencing", "%s was fenced, and has started again", h.name)
+	default:
+		h.later(2*h.w.faults.FsyncTime, "fenced", func() { c.stale[h].fenced = true }) // unless the power fails
+		h.w.cover("a replaced server stops")
+	}
+	return true
+}
+
+// staysFenced tells whether a server did not start because it was fenced. It must still have its log.
+func (h *Host) staysFenced(err error) bool {
+	if !errors.As(err, new(*node.ReplacedError)) {
+		return false
+	}
+	if c := h.w.clusters; c == nil || c.stale[h] == nil {
+		h.w.fail("fencing", "%s does not start, though it was not replaced", h.name)
+	} else if h.disk.synced.last() < c.stale[h].last {
+		h.w.fail("fencing", "%s has lost data", h.name)
+	}
+	h.crash("stays stopped")
+	return true
+}

@@ -1,0 +1,153 @@
+package sim
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"time"
+
+	"concord/catalog"
+	"concord/internal/prng"
+	"concord/node"
+	"concord/swim"
+	"concord/wire"
+)
+
+// twoClusters is a run of two clusters with one datacenter name on one network. Their addresses are reused, and their
+// servers are recovered and return. Every agent writes all the time, and check_clusters.go sees where that ends up.
+type twoClusters struct {
+	*Timeline
+	first   map[*Host]string // gossip addresses at the start, which stay in retry_join
+	moved   map[*Host]bool   // has had another address
+	settled map[*Host]bool   // has written to its cluster, and so knows it
+	stale   map[*Host]*staleServer
+	split   map[*World]bool // was recovered twice, apart
+}
+
+// staleServer has the data of a cluster that was recovered without it.
+type staleServer struct {
+	term, last uint64
+	fenced     bool
+}
+
+func clusters(seed uint64) Options {
+	r := prng.New(seed).Fork("options/clusters")
+	o := base("clusters", seed, r)
+	o.Clusters, o.Agents, o.Clients, o.Watchers = true, 1+r.IntN(2), 0, 0
+	o.Duration = r.Duration(30*second, 60*second)
+	o.Faults.LossPercent = r.Uint64N(3)
+	for _, k := range clusterFaultKinds {
+		if kr := r.Fork(k.name); kr.Chance(3, 4) {
+			o.Faults.Every[k.name] = kr.Duration(k.lo, k.hi)
+		}
+	}
+	for _, kind := range []string{"crash", "partition"} {
+		if every := r.Duration(5*second, 15*second); r.Chance(1, 2) {
+			o.Faults.Every[kind] = every
+		}
+	}
+	return o
+}
+
+// addNeighbour puts a second cluster beside w.
+func (t *Timeline) addNeighbour(w *World) {
+	newDatacenter(t, w.Options, w.Datacenter, w.rng.Fork("neighbour"))
+	t.clusters = &twoClusters{Timeline: t, first: map[*Host]string{}, moved: map[*Host]bool{},
+		settled: map[*Host]bool{}, stale: map[*Host]*staleServer{}, split: map[*World]bool{}}
+	for _, h := range t.all() {
+		t.clusters.first[h] = h.gossip
+	}
+}
+
+// play makes the faults, repairs them, and checks the result.
+func (c *twoClusters) play() {
+	c.work()
+	c.runUntil(c.now + 3*second)
+	c.worlds[0].nemesis.start()
+	c.runUntil(c.now + c.run.Duration)
+	for _, w := range c.worlds {
+		w.nemesis.stop()
+	}
+	why := "the run has ended"
+	for end := c.now + c.run.Settle; c.failure == nil && why != "" && c.now < end; {
+		c.runUntil(c.now + 5*second)
+		why = c.unsettled()
+	}
+	if c.failure == nil {
+		c.checkAtRest()
+	}
+}
+
+// work makes each agent write its cluster's key, and look for servers as retry_join does.
+func (c *twoClusters) work() {
+	for _, h := range c.all() {
+		if h.state != hostUp {
+			continue
+		}
+		c.write(h, keyOf(h.w))
+		c.seek(h)
+		c.checkAgent(h)
+	}
+	c.after(second, "work", -1, c.work)
+}
+
+func keyOf(w *World) string { return fmt.Sprint("cluster-", w.base) }
+
+func (c *twoClusters) write(h *Host, key string) {
+	cmd := &catalog.KVWrite{Op: catalog.KVSet, Key: key, Value: []byte(h.name)}
+	h.request(&wire.Request{Command: wire.AppendCommand(nil, cmd)}, func(resp *wire.Response) {
+		if resp.Code == wire.OK {
+			c.stats.Writes++
+			c.settled[h] = true
+		}
+	})
+}
+
+// retryJoin is what an agent's retry_join resolves to: the present addresses of its servers, and their first ones.
+func (c *twoClusters) retryJoin(h *Host) (addrs []netip.AddrPort) {
+	for _, s := range h.w.hosts[:h.w.Options.Servers] {
+		addrs = append(addrs, netip.MustParseAddrPort(s.gossip))
+		if c.first[s] != s.gossip && c.settled[h] {
+			addrs = append(addrs, netip.MustParseAddrPort(c.first[s]))
+		}
+	}
+	return addrs
+}
+
+func (c *twoClusters) seek(h *Host) {
+	if h.rng.Chance(1, 4) && h.node.SeeksServers() {
+		h.input(func() { h.node.Seek(c.retryJoin(h)) })
+	}
+}
+
+// boots makes an agent join the members of its last run, as the daemon does.
+func (c *twoClusters) boots(h *Host) {
+	var peers []netip.AddrPort
+	for _, line := range strings.Fields(string(h.disk.files[node.SavedPeers])) {
+		peers = append(peers, netip.MustParseAddrPort(line))
+	}
+	h.input(func() {
+		h.node.SetRetryJoin(c.retryJoin(h))
+		h.node.Join(peers, func(swim.JoinResult) {})
+	})
+}
+
+// unsettled tells why the clusters are not at rest yet; "": they are.
+func (c *twoClusters) unsettled() string {
+	for _, h := range c.all() {
+		switch {
+		case c.stale[h] != nil:
+			if h.state != hostDown {
+				return h.name + " still runs"
+			}
+		case h.state != hostUp:
+			return h.name + " does not run"
+		case h.server && h.node.LeaderAddr() == "", len(h.node.Servers()) == 0:
+			return h.name + " knows no leader"
+		}
+	}
+	return ""
+}
+
+// restTime is how long agents have, at rest, to find each other and to write.
+const restTime = 45 * time.Second
