@@ -16,23 +16,26 @@ import (
 )
 
 // direct has, by import path, the names that open sockets or look up hosts without transport/network.
-var direct = map[string]*regexp.Regexp{
-	"net": regexp.MustCompile(`^(Dial|Lookup|File)\w*$|^Listen(Config|Packet|TCP|UDP|IP|MulticastUDP)?$|` +
-		`^Resolve(r|TCPAddr|UDPAddr|IPAddr)$|^DefaultResolver$`),
-	"crypto/tls":                      regexp.MustCompile(`^(Dial\w*|Listen)$`),
-	"net/http":                        regexp.MustCompile(`^(Get|Head|Post|PostForm|Default(Client|Transport)|ListenAndServe\w*)$`),
-	"net/http/httputil":               regexp.MustCompile(`^NewSingleHostReverseProxy$`),
-	"log/syslog":                      regexp.MustCompile(`^Dial$`),
-	"syscall":                         regexp.MustCompile(`^Socket$`),
-	"golang.org/x/sys/unix":           regexp.MustCompile(`^Socket$`),
-	"github.com/miekg/dns":            regexp.MustCompile(`^(Dial\w*|Exchange(Context)?|ListenAndServe\w*|Client|Transfer)$`),
-	"google.golang.org/grpc":          regexp.MustCompile(`^(Dial|DialContext|NewClient)$`),
-	"golang.org/x/net/http2":          regexp.MustCompile(`^Transport$`),
-	"k8s.io/client-go/rest":           regexp.MustCompile(`^(HTTPClient|Transport|RESTClient)For$`),
-	"concord/transport/tcp":           regexp.MustCompile(`^Visit$`),
-	"concord/transport/udp":           regexp.MustCompile(`^(New|Listen)$`),
-	"github.com/hashicorp/go-metrics": regexp.MustCompile(`^NewStats(d|ite)Sink$`),
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp": regexp.MustCompile(`^New(Client)?$`),
+var direct = map[string]string{
+	"net": `^(Dial|Lookup|File)\w*$|^Listen(Config|Packet|TCP|UDP|IP|MulticastUDP)?$|` +
+		`^Resolve(r|TCPAddr|UDPAddr|IPAddr)$|^DefaultResolver$`,
+	"crypto/tls":             `^(Dial\w*|Listen)$`,
+	"net/http":               `^(Get|Head|Post|PostForm|Default(Client|Transport)|ListenAndServe\w*)$`,
+	"net/http/httputil":      `^NewSingleHostReverseProxy$`,
+	"log/syslog":             `^Dial$`,
+	"syscall":                `^Socket$`,
+	"golang.org/x/sys/unix":  `^Socket$`,
+	"github.com/miekg/dns":   `^(Dial\w*|Exchange(Context)?|ListenAndServe\w*|Client|Transfer)$`,
+	"google.golang.org/grpc": `^(Dial|DialContext|NewClient)$`,
+	"golang.org/x/net/http2": `^Transport$`,
+	"k8s.io/client-go/rest":  `^(HTTPClient|Transport|RESTClient)For$`,
+	"concord/transport/tcp":  `^Visit$`,
+	"concord/transport/udp":  `^(New|Listen)$`,
+
+	"github.com/hashicorp/go-metrics":         `^NewStats(d|ite)Sink$`,
+	"github.com/hashicorp/go-metrics/datadog": `^NewDogStatsdSink$`,
+
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp": `^New(Client)?$`,
 }
 
 // needsField has the types that use the operating system's sockets unless their literal sets a field.
@@ -52,9 +55,10 @@ var excused = map[string]string{
 	"daemon/discover/kubernetes.go rest.HTTPClientFor": "it is given a dialer",
 	"transport/tcp/tls.go network.Dialer":              "Visit is for other programs",
 	// These libraries open their own sockets. The agent only reports to them, and never waits for them.
-	"api/tracing/tracing.go otlptracehttp.NewClient":         "its own client follows the OTEL_ variables",
-	"internal/telemetry/reporter.go metrics.NewStatsdSink":   "it takes no dialer",
-	"internal/telemetry/reporter.go metrics.NewStatsiteSink": "it takes no dialer",
+	"api/tracing/tracing.go otlptracehttp.NewClient":          "its own client follows the OTEL_ variables",
+	"internal/telemetry/reporter.go datadog.NewDogStatsdSink": "it takes no dialer",
+	"internal/telemetry/reporter.go metrics.NewStatsdSink":    "it takes no dialer",
+	"internal/telemetry/reporter.go metrics.NewStatsiteSink":  "it takes no dialer",
 }
 
 // All that an agent runs uses daemon.Config.Network, so that whole agents can be tested on a network in memory.
@@ -147,7 +151,8 @@ func directSockets(file *ast.File) (found []string) {
 		}
 		if x, ok := s.X.(*ast.Ident); ok {
 			names, field := direct[paths[x.Name]], needsField[paths[x.Name]+"."+s.Sel.Name]
-			if names != nil && names.MatchString(s.Sel.Name) || field != "" && lacks(above[len(above)-1], field) {
+			if names != "" && regexp.MustCompile(names).MatchString(s.Sel.Name) ||
+				field != "" && lacks(above[len(above)-1], field) {
 				found = append(found, x.Name+"."+s.Sel.Name)
 			}
 		}
