@@ -29,7 +29,7 @@ func remembering(t *testing.T) *Agent {
 
 // visit is a client whose token has the rules.
 func visit(a *Agent, accessor string, open bool, rules *acl.Rules) httpapi.Agent {
-	a.resolver.learn(catalog.Fingerprint(accessor), catalog.NewRights(accessor, open, rules))
+	a.resolver.learn(catalog.Fingerprint(accessor), catalog.NewRights(accessor, open, rules), catalog.Epoch{})
 	return a.As(accessor)
 }
 
@@ -278,13 +278,13 @@ func TestRememberedTokens(t *testing.T) {
 	r := &resolver{}
 	rights := catalog.NewRights("", false)
 	for i := range maxRights {
-		r.learn(fmt.Sprint(i), rights)
+		r.learn(fmt.Sprint(i), rights, catalog.Epoch{})
 	}
 	require.Same(t, rights, r.recall("0").rights)
-	r.learn("0", nil)
+	r.learn("0", nil, catalog.Epoch{})
 	require.Nil(t, r.recall("0"))
-	r.learn("0", rights)
+	r.learn("0", rights, catalog.Epoch{})
 	require.Len(t, r.known, maxRights)
-	r.learn("one more", rights)
+	r.learn("one more", rights, catalog.Epoch{})
 	require.Len(t, r.known, 1)
 }
