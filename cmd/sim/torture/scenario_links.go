@@ -71,7 +71,7 @@ func catchUp(l *lab) {
 	before := received()
 	f.spawn()
 	took := l.until(time.Minute, func() bool { return f.applied() >= goal })
-	l.record(seconds("from its start until it has applied all", 3.8).orConsul(0.5, 0), took)
+	l.record(seconds("from its start until it has applied all", 1.9).orConsul(0.5, 0), took)
 	l.record(aim{what: "bytes received for each byte of state", format: "%.2f", most: never},
 		float64(received()-before)/(megabytes<<20))
 }
