@@ -88,13 +88,13 @@ func (p *progress) checkLeader() {
 	}
 }
 
-// hasPath tells whether a host reaches the leader: directly or, as a client agent, through a server of the core.
+// hasPath tells whether a host reaches the leader: directly, or through a server of the core.
 func (p *progress) hasPath(h *Host) bool {
 	linked := func(a, b *Host) bool { return p.w.net.connected(link{a.index, b.index}) }
 	if p.leader == nil || h.state != hostUp {
 		return false
 	}
-	return linked(h, p.leader) || !h.server && slices.ContainsFunc(p.hosts, func(s *Host) bool {
+	return linked(h, p.leader) || slices.ContainsFunc(p.hosts, func(s *Host) bool {
 		return s.server && linked(h, s) && linked(s, p.leader)
 	})
 }
