@@ -17,9 +17,6 @@ var presets = map[string]func(seed uint64) Options{
 	"clusters": clusters,
 }
 
-// pending are presets that still find faults of the product.
-var pending = map[string]func(seed uint64) Options{"real": realistic, "liveness": liveness}
-
 // Presets lists the names that Preset knows.
 func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 
@@ -38,9 +35,6 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	restore  two datacenters that are restored from archives, and a primary that is rebuilt empty
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]
-	if !ok {
-		draw, ok = pending[name]
-	}
 	if !ok {
 		return Options{}, fmt.Errorf("unknown preset %q; there are %s", name, strings.Join(Presets(), ", "))
 	}
