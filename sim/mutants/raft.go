@@ -81,6 +81,8 @@ var reads = []Mutant{
 		Preset: "liveness", File: "node/server.go", Old: " && !s.reads.behind()", New: " && !s.log.isSlow(s.n)"},
 	{Name: "watch-needs-lease", What: "a blocking read is answered only under the lease",
 		Preset: "liveness", File: "node/read_watch.go", Old: "confirmed: true, ", New: ""},
+	{Name: "one-raft-lane", What: "heartbeats and read indexes wait in one connection behind entries",
+		Preset: "liveness", File: "node/lanes.go", Old: "if m.Urgent() {", New: "if false {"},
 }
 
 var membership = []Mutant{
