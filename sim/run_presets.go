@@ -15,6 +15,8 @@ var presets = map[string]func(seed uint64) Options{
 	"calm": calm, "lite": lite, "swarm": Swarm, "torture": torture, "scale": scale, "wan": wan, "foreign": foreign,
 	"restore":  restoring,
 	"clusters": clusters,
+	"real":     realistic,
+	"liveness": liveness,
 }
 
 // Presets lists the names that Preset knows.
