@@ -88,18 +88,15 @@ func (n *nemesis) restoreSteps(r *prng.Rand, x *restore, steps [][]byte) {
 	})
 }
 
-// rebuild deletes the data of all agents of the primary datacenter. They come back as a new cluster, with their names
-// and IDs or with new ones. Often an operator then restores an archive.
+// rebuild deletes the data of all agents of the primary datacenter. They come back as a new cluster, with their names:
+// the WAN pool refuses other names until `force-leave -wan`. Often an operator then restores an archive.
 func (n *nemesis) rebuild(r *prng.Rand) string {
-	w, renamed := n.w.worlds[0], r.Chance(1, 3)
+	w := n.w.worlds[0]
 	for _, h := range w.hosts {
 		h.crash("rebuilt")
 	}
 	w.rebuilt()
 	for _, h := range w.hosts {
-		if renamed {
-			h.renew()
-		}
 		h.disk = newDisk(h)
 		clear(h.services)
 		w.nemesis.lasts(r, second, 3*second, h.restart)
