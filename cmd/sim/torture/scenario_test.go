@@ -44,7 +44,7 @@ func TestOnNamespaces(t *testing.T) {
 		})
 		l.record(count("leader changes", never), elections)
 	}}}
-	named, err := selectScenarios("second-address")
+	named, err := selectScenarios("second-address,twice-in-secondary")
 	require.NoError(t, err)
 	b := plan([]program{{Name: ours, Path: testcluster.Program(t)}}, append(selected, named...), 1, o.parent)
 	o.playAll(t.Context(), b)
