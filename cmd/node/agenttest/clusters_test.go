@@ -32,17 +32,10 @@ func readsEnv(a *Agent, want string) func() bool {
 	return func() bool { return a.Try("GET", "/v1/kv/env?raw", "").Body == want }
 }
 
-func succeeds(w *World, a *Agent, args ...string) string {
-	w.Helper()
-	out, code := a.CLI(args...)
-	require.Zero(w, code, out)
-	return out
-}
-
 // recoverAlone makes a server the only voter, and starts it.
 func recoverAlone(w *World, s *Agent) {
 	s.Crash()
-	succeeds(w, s, "operator", "raft", "recover", "-data-dir="+s.DataDir)
+	s.run("operator", "raft", "recover", "-data-dir="+s.DataDir)
 	s.Start()
 }
 
@@ -170,7 +163,7 @@ func TestClientStaysWithItsCluster(t *testing.T) {
 		w.Within(time.Minute, "its own cluster", readsEnv(client, "prod"))
 
 		client.Put("/v1/agent/service/register", `{"Name": "web"}`)
-		succeeds(w, client, "join", "-switch-cluster", wrong)
+		client.run("join", "-switch-cluster", wrong)
 		w.Within(10*time.Second, "the other cluster", readsEnv(client, "test"))
 		w.Within(time.Minute, "its service there", func() bool {
 			return strings.Contains(test.Servers[0].Get("/v1/catalog/service/web"), client.Name)

@@ -179,3 +179,12 @@ func (m *envoyMesh) issuer(id string) string {
 	}
 	return key
 }
+
+// island is a cluster with one server that other clusters reach.
+func island(t *testing.T, name string, args ...string) *testcluster.Agent {
+	p := testcluster.NewAgent(t, name, map[string]any{"server": true, "bootstrap_expect": 1, "datacenter": name})
+	p.Args = append(append(p.Args, fmt.Sprint("-grpc-tls-port=", testcluster.FreePort(t))), args...)
+	p.Start()
+	p.WaitForLeader()
+	return p
+}

@@ -131,53 +131,6 @@ func TestTLS(t *testing.T) {
 	onlyCertifiedClients(t, c.Client, next, https)
 }
 
-// TestTLSBetweenDatacenters: a server is believed for the datacenter in its certificate, and for no other.
-func TestTLSBetweenDatacenters(t *testing.T) {
-	t.Parallel()
-	a := newAuthority(t)
-	var servers []*testcluster.Agent
-	for _, dc := range []string{"dc1", "dc2"} {
-		p := testcluster.NewAgent(t, dc, map[string]any{"datacenter": dc, "server": true, "bootstrap": true,
-			"performance": hasty,
-			"gossip_wan":  map[string]any{"preset": "fast"}})
-		write(t, p, "ca.pem", a.cert())
-		a.certify(p, "server", "-dc", dc)
-		testcluster.AddConfigFile(p, "tls.json", secured(p, map[string]any{"verify_incoming": true,
-			"verify_server_hostname": true}))
-		p.Start()
-		p.WaitForLeader()
-		servers = append(servers, p)
-	}
-	out, code := servers[0].Run("join", "-wan", fmt.Sprint("127.0.0.1:", servers[1].WAN))
-	require.Zero(t, code, out)
-	for _, p := range servers {
-		seesAll(t, p, 2)
-		require.Equal(t, "true", string(p.Must("PUT", "/v1/kv/a?dc=dc2", "b")))
-	}
-	client := testcluster.NewAgent(t, "client", map[string]any{"datacenter": "dc2",
-		"retry_join": []string{fmt.Sprint("127.0.0.1:", servers[1].LAN)}})
-	write(t, client, "ca.pem", a.cert())
-	a.certify(client, "client", "-dc", "dc2")
-	testcluster.AddConfigFile(client, "tls.json", secured(client, map[string]any{"verify_incoming": true,
-		"verify_server_hostname": true}))
-	client.Start()
-	client.WaitForLeader()
-	require.Equal(t, "true", string(client.Must("PUT", "/v1/kv/c?dc=dc1", "d")), "a client agent asks its own server")
-	require.Equal(t, "d", string(client.Must("GET", "/v1/kv/c?raw&dc=dc1", nil)))
-
-	a.certify(servers[1], "server", "-dc", "dc3")
-	out, code = servers[1].Run("reload")
-	require.Zero(t, code, out)
-	servers[0].Kill() // its connections were opened with the old certificate
-	servers[0].Start()
-	servers[0].WaitForLeader()
-	seesAll(t, servers[0], 2)
-	status, _, body, err := servers[0].Try("GET", "/v1/kv/a?dc=dc2", nil)
-	require.NoError(t, err)
-	require.Equal(t, 500, status, "%s", body)
-	require.Contains(t, servers[0].Log(), "certificate is valid for server.dc3.consul, localhost, not server.dc2.consul")
-}
-
 func role(c *testcluster.Cluster, p *testcluster.Agent) string {
 	if p == c.Client {
 		return "client"

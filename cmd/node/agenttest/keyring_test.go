@@ -1,0 +1,144 @@
+package agenttest
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	firstKey     = "cg8StVXbQJ0gPvMd9o7yrg==" // AES-128
+	withFirstKey = `encrypt = "` + firstKey + `"`
+	withLabel    = `gossip_lan { label = "prod" }`
+)
+
+// A key is replaced in both pools while clients write. No client notices.
+func TestKeyRotation(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.datacenter("dc1", withFirstKey+"\n"+withLabel)
+		awaitAlive(wanPool, 3, c.Servers...)
+		var writes atomic.Int64
+		stop := repeat(c.Agents(), 200*time.Millisecond, func(a *Agent) {
+			assert.Equal(w, "true", a.Try("PUT", "/v1/kv/load/"+a.Name, fmt.Sprint(writes.Add(1))).Body, a.Name)
+			assert.Equal(w, 4, a.alive(lanPool), a.Name)
+		})
+		next := strings.TrimSpace(c.Clients[0].run("keygen"))
+		for i, args := range [][]string{{"-install", next}, {"-use", next}, {"-remove", firstKey}} {
+			c.Servers[i].run(append([]string{"keyring", "-relay-factor", "1"}, args...)...)
+			time.Sleep(5 * time.Second) // for probes with these keys
+		}
+		require.Equal(w, fmt.Sprintf("==> Gathering installed encryption keys...\n\nWAN:\n  %s [3/3]\n\ndc1 (LAN):\n  %[1]s [4/4]\n",
+			next), c.Servers[0].run("keyring", "-list"))
+		stop()
+		require.Greater(w, writes.Load(), int64(100))
+
+		for _, a := range c.Agents() {
+			require.NotContains(w, a.Log(), "EventMemberFailed", "%s lost a member", a.Name)
+			require.NotContains(w, a.Log(), next, "a key is in the log")
+			require.NotContains(w, a.Log(), firstKey, "a key is in the log")
+			self := a.Get("/v1/agent/self")
+			require.Contains(w, self, `"encrypted":"true"`)
+			require.NotContains(w, self, firstKey)
+		}
+		s := c.Servers[0]
+		require.Contains(w, s.refuses("keyring", "-install", "AAAA"), "key size must be 16, 24 or 32 bytes")
+		require.Contains(w, s.refuses("keyring", "-use", firstKey), "Requested key is not in the keyring")
+		require.Contains(w, s.refuses("keyring", "-remove", next), "Removing the primary key is not allowed")
+		require.Contains(w, c.Clients[0].refuses("keyring", "-list"), "keyring operations must run against a server node")
+		restartsWithItsKeyring(w, c, next)
+		strangerStaysOut(w, c)
+	})
+}
+
+// restartsWithItsKeyring: the configuration still has the removed key, but the key in the keyring counts.
+func restartsWithItsKeyring(w *World, c *Cluster, key string) {
+	s := c.Servers[2]
+	for _, name := range []string{"local.keyring", "remote.keyring"} {
+		path := filepath.Join(s.DataDir, "serf", name)
+		text, err := os.ReadFile(path)
+		require.NoError(w, err)
+		require.JSONEq(w, `["`+key+`"]`, string(text))
+		info, err := os.Stat(path)
+		require.NoError(w, err)
+		require.Equal(w, os.FileMode(0o600), info.Mode().Perm())
+	}
+	s.Restart()
+	s.awaitLeader()
+	awaitAlive(wanPool, 3, c.Servers...)
+	require.Contains(w, s.Log(), "LAN keyring exists but -encrypt given, using keyring")
+}
+
+// strangerStaysOut: agents with another key or no key cannot join, and both sides say why.
+func strangerStaysOut(w *World, c *Cluster) {
+	server := c.Servers[0]
+	for _, s := range []struct{ name, config, why string }{
+		{"wrong-key", withFirstKey, "sealed with a key that is not in the keyring"},
+		{"no-key", "", "message is not encrypted"},
+	} {
+		a := w.NewAgent(s.name, withLabel, s.config).Start()
+		awaitAlive(lanPool, 1, a)
+		require.Contains(w, a.refuses("join", server.lanAddr()), "with the same encryption key?")
+		server.awaitLog(s.why)
+		a.leave()
+		require.Zero(w, a.Process().ExitCode())
+	}
+	out := server.run("info")
+	require.Regexp(w, `dropped_wrong_key = [1-9]`, out)
+	require.Regexp(w, `dropped_plaintext = [1-9]`, out)
+	for _, a := range c.Agents() {
+		a.awaitLen(lanPool, 4)
+	}
+}
+
+// A pool that runs in the clear is encrypted by three restarts of each agent.
+func TestRollingEncryptionIn(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3, Clients: 1})
+		for _, step := range []string{
+			withFirstKey + ", encrypt_verify_incoming = false, encrypt_verify_outgoing = false",
+			"encrypt_verify_outgoing = true",
+			"encrypt_verify_incoming = true",
+		} {
+			for _, a := range c.Agents() {
+				a.Config = append(a.Config, step)
+				a.Restart()
+				a.awaitLeader()
+				awaitAlive(lanPool, 4, c.Agents()...)
+			}
+		}
+		require.Contains(w, c.Servers[1].run("keyring", "-list"), firstKey+" [4/4]")
+		for _, a := range c.Agents() {
+			require.NotContains(w, a.Log(), "message is not encrypted", "%s refused a member", a.Name)
+		}
+	})
+}
+
+// An operation at one server reaches the agents of every datacenter.
+func TestKeysOfAllDatacenters(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		one := w.Cluster(Spec{Servers: 1, Config: withFirstKey}).Servers[0]
+		two := w.Cluster(Spec{Datacenter: "dc2", Servers: 1, Config: withFirstKey}).Servers[0]
+		one.run("join", "-wan", two.IP.String())
+		awaitAlive(wanPool, 2, one, two)
+		next := strings.TrimSpace(one.run("keygen"))
+		one.run("keyring", "-install", next)
+		one.run("keyring", "-use", next)
+		one.run("keyring", "-remove", firstKey)
+		require.Contains(w, two.run("keyring", "-list-primary"),
+			"WAN:\n  "+next+" [2/2]\n\ndc2 (LAN):\n  "+next+" [1/1]\n\ndc1 (LAN):\n  "+next+" [1/1]\n")
+		out := two.run("keyring", "-list", "-local-only")
+		require.NotContains(w, out, "dc1")
+		require.NotContains(w, out, "WAN")
+		awaitAlive(wanPool, 2, one)
+	})
+}
