@@ -18,7 +18,7 @@ import (
 // affiliation reads which cluster this agent belongs to. If the file is damaged, a client agent joins like a new one,
 // and a server has the ID in its log.
 func (a *Agent) affiliation(cfg *node.Config) error {
-	cfg.RetryJoin = len(a.cfg.LAN.Retry) > 0
+	cfg.RetryJoin = a.cfg.LAN.Retry
 	if a.files == nil {
 		return nil
 	}

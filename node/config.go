@@ -46,8 +46,8 @@ type Config struct {
 	Expect    int
 	// AskFirst: before this server forms a cluster alone, the driver asks other members, and then calls FormCluster.
 	AskFirst bool
-	// RetryJoin tells that the driver resolves retry_join, and calls SetRetryJoin and Seek.
-	RetryJoin bool
+	// RetryJoin has the lines of retry_join. The driver resolves them, and calls SetRetryJoin and Seek.
+	RetryJoin []string
 	// Affiliation is what the agent has saved as SavedCluster.
 	Affiliation Affiliation
 

@@ -45,9 +45,10 @@ type Affiliation struct {
 	Restored string `json:",omitempty"`
 
 	// The rest is a client agent's. Servers are the names of its servers, and Seeds what retry_join resolved to when it
-	// last led to them.
-	Servers []string         `json:",omitempty"`
-	Seeds   []netip.AddrPort `json:",omitempty"`
+	// last led to them. RetryJoin is a digest of its lines at that time.
+	Servers   []string         `json:",omitempty"`
+	Seeds     []netip.AddrPort `json:",omitempty"`
+	RetryJoin string           `json:",omitempty"`
 	// Neighbours are clusters that ran at the same time as this one, and so do not replace it.
 	Neighbours []clusterid.ID `json:",omitempty"`
 	// Left tells that the agent has left, and not found its cluster since.
@@ -122,7 +123,7 @@ func (s *server) learnCluster(st *raft.Status) {
 func (n *Node) setCluster(id clusterid.ID) {
 	i := &n.identity
 	if i.Cluster.Pool() != id.Pool() {
-		i.Affiliation = Affiliation{Seeds: i.Seeds}
+		i.Affiliation = Affiliation{Seeds: i.Seeds, RetryJoin: i.RetryJoin}
 	}
 	n.log(Info, "agent", "this agent is a member of a cluster", "cluster", string(id))
 	i.Cluster, i.confirmAt, n.roster.cluster = id, never, id

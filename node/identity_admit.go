@@ -77,7 +77,7 @@ func (n *Node) admitPacket(p *swim.Packet, stream bool) bool {
 		n.setPool(poolOfTags(sender.Tags))
 	}
 	if reply && n.server == nil && slices.Contains(i.named, p.Addr) {
-		i.Seeds = i.named
+		i.Seeds, i.RetryJoin = i.named, digestOf(n.cfg.RetryJoin)
 		n.saveAffiliation()
 	}
 	return true
@@ -94,7 +94,7 @@ func (n *Node) welcomes(p *swim.Packet) bool {
 	}
 	m, own := &p.Message, n.lan.Local().Addr
 	seeds := slices.DeleteFunc(slices.Clone(n.lan.seeds.addrs), func(a netip.AddrPort) bool { return a == own })
-	if len(seeds) == 0 && (!n.cfg.RetryJoin || n.identity.named != nil) {
+	if len(seeds) == 0 && (len(n.cfg.RetryJoin) == 0 || n.identity.named != nil) {
 		return true
 	}
 	_, known := n.lan.Member(m.From)

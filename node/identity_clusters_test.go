@@ -55,7 +55,9 @@ func (h *host) seeks(addrs ...[]netip.AddrPort) {
 	for _, a := range addrs {
 		all = append(all, a...)
 	}
-	h.cfg.RetryJoin = true
+	if h.cfg.RetryJoin == nil {
+		h.cfg.RetryJoin = []string{"servers.example"}
+	}
 	for range 12 {
 		h.Seek(all)
 		h.Drain()
@@ -167,17 +169,18 @@ func restoreFrom(t *testing.T, to, from *host) {
 func TestWhichReplacementAClientFollows(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {
-		server                                string
-		restored, beside, repointed, unlisted bool
-		follows                               bool
+		server                                        string
+		restored, beside, repointed, edited, unlisted bool
+		follows                                       bool
 	}{
-		"a stranger":                    {server: "other"},
-		"the same name":                 {server: "n0", follows: true},
-		"the same name, not listed":     {server: "n0", unlisted: true},
-		"the same name, as a neighbour": {server: "n0", beside: true},
-		"a restored snapshot":           {server: "other", restored: true, follows: true},
-		"a copy for staging":            {server: "other", restored: true, beside: true},
-		"retry_join points elsewhere":   {server: "other", repointed: true, follows: true},
+		"a stranger":                      {server: "other"},
+		"the same name":                   {server: "n0", follows: true},
+		"the same name, not listed":       {server: "n0", unlisted: true},
+		"the same name, as a neighbour":   {server: "n0", beside: true},
+		"a restored snapshot":             {server: "other", restored: true, follows: true},
+		"a copy for staging":              {server: "other", restored: true, beside: true},
+		"its name resolves to a stranger": {server: "other", repointed: true},
+		"retry_join was edited":           {server: "other", repointed: true, edited: true, follows: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -193,6 +196,9 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 			}
 			server.crash()
 			client.crash()
+			if x.edited {
+				client.cfg.RetryJoin = []string{"others.example"}
+			}
 			client.reboot()
 			switch {
 			case x.repointed:

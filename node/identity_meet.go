@@ -1,9 +1,12 @@
 package node
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"concord/node/clusterid"
@@ -151,7 +154,7 @@ func (n *Node) recheckTick() {
 func (n *Node) mayMove(at netip.AddrPort, u *swim.Update) bool {
 	i, id := &n.identity, clusterid.ID(u.Tags[TagCluster])
 	named := i.named
-	if !n.cfg.RetryJoin {
+	if len(n.cfg.RetryJoin) == 0 {
 		named = n.lan.seeds.addrs
 	}
 	switch {
@@ -164,13 +167,21 @@ func (n *Node) mayMove(at netip.AddrPort, u *swim.Update) bool {
 	case i.Cluster == "": // it has only met agents whose servers are gone
 		return n.now-i.alone >= askInterval
 	}
-	// The operator has pointed retry_join elsewhere.
-	elsewhere := n.cfg.RetryJoin && (len(i.Seeds) > 0 || i.Left) &&
+	// A name or a cloud's tag may come to stand for another cluster by mistake. So new addresses show an operator's
+	// intent only if the agent has left, or retry_join was edited.
+	edited := i.RetryJoin != digestOf(n.cfg.RetryJoin)
+	elsewhere := len(n.cfg.RetryJoin) > 0 && (len(i.Seeds) > 0 || i.Left) &&
 		!slices.ContainsFunc(named, func(a netip.AddrPort) bool { return slices.Contains(i.Seeds, a) })
 	// The servers were built anew: they have their old names, or a snapshot of the old cluster.
 	rebuilt := id != "" && !slices.Contains(i.Neighbours, id) &&
 		(slices.Contains(i.Servers, u.Name) || u.Tags[TagRestored] == i.Cluster.Root())
-	return elsewhere && i.Left || (elsewhere || rebuilt) && n.now-i.alone >= moveAfter
+	return elsewhere && i.Left || (elsewhere && edited || rebuilt) && n.now-i.alone >= moveAfter
+}
+
+// digestOf stands for the lines of retry_join, which may have a cloud's secrets.
+func digestOf(lines []string) string {
+	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
+	return hex.EncodeToString(sum[:8])
 }
 
 // move makes this agent a member of another member's cluster.
@@ -181,7 +192,7 @@ func (n *Node) move(at netip.AddrPort, u *swim.Update) {
 		"by_operator", slices.Contains(i.invited, at))
 	i.Affiliation, i.others, n.roster = Affiliation{}, nil, newRoster()
 	if slices.Contains(i.named, at) {
-		i.Seeds = i.named
+		i.Seeds, i.RetryJoin = i.named, digestOf(n.cfg.RetryJoin)
 	}
 	if id := clusterid.ID(u.Tags[TagCluster]); id != "" && n.server == nil {
 		n.setCluster(id)

@@ -136,7 +136,9 @@ func (h *Host) config() node.Config {
 	var err error
 	c.Affiliation, err = node.ParseAffiliation(h.disk.files[node.SavedCluster])
 	h.w.checks.verify("recovery", err)
-	c.RetryJoin = o.Clusters
+	if o.Clusters {
+		c.RetryJoin = []string{"servers"}
+	}
 	h.encrypt(&c)
 	c.ACL = node.ACLConfig{Enabled: o.ACLs, Open: true, InitialManagement: managementSecret, Primary: h.w.worlds[0].Datacenter,
 		CopyTokens: true}
