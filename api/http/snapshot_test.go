@@ -24,9 +24,16 @@ func TestSnapshot(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, archive.Meta{Version: archive.Version, ID: m.ID, Index: 7, Term: 2, Size: m.Size}, m)
 
-	f := &fake{resp: page}
-	request1(t, f, "GET", "/v1/snapshot?stale", "")
-	require.Equal(t, wire.Stale, f.asked.Read.Consistency)
+	f := &fake{respond: func(req *wire.Request) *wire.Response {
+		if req.Read == nil {
+			return &wire.Response{Reply: &wire.Reply{Cluster: "prod"}}
+		}
+		require.Equal(t, wire.Stale, req.Read.Consistency)
+		return page
+	}}
+	m, err = archive.Read(request1(t, f, "GET", "/v1/snapshot?stale", "").Body, func(archive.Record) error { return nil })
+	require.NoError(t, err)
+	require.Equal(t, "prod", m.Cluster)
 	f = &fake{respond: func(req *wire.Request) *wire.Response {
 		if req.Read != nil { // the present virtual addresses
 			return page
