@@ -78,7 +78,11 @@ func (h *Host) checkFenced(why error) (fenced bool) {
 	if !errors.As(why, new(*node.ReplacedError)) {
 		return false
 	}
-	switch c := h.w.clusters; {
+	c := h.w.clusters
+	if c != nil {
+		c.noteSide(h)
+	}
+	switch {
 	case c == nil || c.stale[h] == nil:
 		h.w.fail("fencing", "%s stops, though it was not replaced", h.name)
 	case c.stale[h].fenced:

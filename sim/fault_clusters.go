@@ -76,6 +76,9 @@ func (n *nemesis) outage(r *prng.Rand) string {
 // voters are the servers of the present cluster, if all of them run and vote.
 func (n *nemesis) voters() (all []*Host) {
 	for _, h := range n.w.hosts[:n.w.Options.Servers] {
+		if h.state == hostUp {
+			n.w.clusters.noteSide(h)
+		}
 		if n.w.clusters.stale[h] != nil {
 			continue
 		}
@@ -106,6 +109,10 @@ func (n *nemesis) recoverCluster(r *prng.Rand) string {
 	survivors, lost := all[:kept], all[kept:]
 	n.w.checks.forked = true
 	for _, h := range all {
+		if id := h.node.Cluster(); id.Named() {
+			c.former = append(c.former, id)
+		}
+		delete(c.emptied, h)
 		h.crash("lost its quorum")
 	}
 	c.split[n.w] = kept > 1 && r.Chance(1, 4)
@@ -158,7 +165,7 @@ func (n *nemesis) lostReturn(r *prng.Rand, lost []*Host) {
 	for _, h := range lost {
 		// An agent without data at a reused address belongs to the cluster that asks it first.
 		if r.Chance(1, 4) && !c.moved[h] && !c.split[n.w] {
-			h.disk, c.settled[h] = newDisk(h), false
+			h.disk, c.settled[h], c.emptied[h] = newDisk(h), false, true
 			delete(c.stale, h)
 			n.w.cover("a lost server returns empty")
 		}

@@ -3,12 +3,14 @@ package sim
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
 	"concord/catalog"
 	"concord/internal/prng"
 	"concord/node"
+	"concord/node/clusterid"
 	"concord/swim"
 	"concord/wire"
 )
@@ -22,6 +24,8 @@ type twoClusters struct {
 	settled map[*Host]bool   // has written to its cluster, and so knows it
 	stale   map[*Host]*staleServer
 	split   map[*World]bool // was recovered twice, apart
+	emptied map[*Host]bool  // has returned without data, and so joins the cluster that it meets first
+	former  []clusterid.ID  // of the clusters that were recovered
 }
 
 // staleServer has the data of a cluster that was recovered without it.
@@ -53,7 +57,8 @@ func clusters(seed uint64) Options {
 func (t *Timeline) addNeighbour(w *World) {
 	newDatacenter(t, w.Options, w.Datacenter, w.rng.Fork("neighbour"))
 	t.clusters = &twoClusters{Timeline: t, first: map[*Host]string{}, moved: map[*Host]bool{},
-		settled: map[*Host]bool{}, stale: map[*Host]*staleServer{}, split: map[*World]bool{}}
+		settled: map[*Host]bool{}, stale: map[*Host]*staleServer{}, split: map[*World]bool{},
+		emptied: map[*Host]bool{}}
 	for _, h := range t.all() {
 		t.clusters.first[h] = h.gossip
 	}
@@ -84,11 +89,25 @@ func (c *twoClusters) work() {
 		if h.state != hostUp {
 			continue
 		}
+		c.noteSide(h)
 		c.write(h, keyOf(h.w))
 		c.seek(h)
 		c.checkAgent(h)
 	}
 	c.after(second, "work", -1, c.work)
+}
+
+// noteSide notes whether a running server that returned empty has joined the lost servers. Then it is replaced, too.
+func (c *twoClusters) noteSide(h *Host) {
+	switch {
+	case !c.emptied[h]:
+	case !slices.Contains(c.former, h.node.Cluster()):
+		delete(c.stale, h)
+	case c.stale[h] == nil:
+		_, term := h.node.Role()
+		c.stale[h] = &staleServer{term: term, last: h.disk.synced.last()}
+		h.w.cover("an empty server joins the lost ones")
+	}
 }
 
 func keyOf(w *World) string { return fmt.Sprint("cluster-", w.base) }
