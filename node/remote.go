@@ -80,12 +80,23 @@ func (n *Node) sendToDatacenter(c *call) {
 // sendToNextRemote sends a call to the next server of another datacenter, after one did not take it. Once all had their
 // turn, it pauses first.
 func (n *Node) sendToNextRemote(c *call) {
+	n.resyncRemote(c)
 	c.tries++
 	if c.tries%(n.remotes.Count(c.req.Datacenter)+1) == 0 {
 		n.tryAgain(c)
 		return
 	}
 	n.route(c)
+}
+
+// resyncRemote shows a server that did not take a call what this one believes of it, once a minute. If it was rebuilt,
+// the call named its former cluster, and it now refutes that.
+func (n *Node) resyncRemote(c *call) {
+	for _, s := range n.identity.remote[c.req.Datacenter].servers {
+		if s.Addr == c.target && n.roster.reports.due(n.now, "resync "+s.Name) {
+			n.wan.Resync(n.now, s.Name)
+		}
+	}
 }
 
 func noPath() *wire.Response {

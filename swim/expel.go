@@ -38,6 +38,16 @@ func (n *Node) Contact(now time.Duration, addr netip.AddrPort) {
 	n.check()
 }
 
+// Resync exchanges full states with a live member, although their digests may be equal. Digests do not cover tags, so
+// they miss a member that has lost its incarnation and has reached it again with other tags.
+func (n *Node) Resync(now time.Duration, name string) {
+	n.advance(now)
+	if m := n.table.get(name); m != nil && !m.isGone() && !n.leaving() {
+		n.sendStream(m.claim.Addr, Message{Type: MsgPushPull, Target: name, From: n.cfg.Name, Members: n.state(nil)}, nil)
+	}
+	n.check()
+}
+
 // TurnAway handles a message from a connection whose sender cannot be in this pool. The member learns nothing from it.
 // A join ends on both sides, here with the given reason.
 func (n *Node) TurnAway(now time.Duration, p Packet, why error) {
