@@ -23,6 +23,7 @@ type identity struct {
 	pool  clusterid.ID
 	saved string // the last SavedCluster
 
+	started   time.Duration
 	alone     time.Duration    // since when no server of the cluster is alive; never: one is
 	named     []netip.AddrPort // what retry_join resolves to; nil: it was not resolved yet
 	invited   []netip.AddrPort // whose cluster an operator wants this agent to move to
@@ -43,14 +44,14 @@ type Affiliation struct {
 	ReplacedBy clusterid.ID `json:",omitempty"`
 	// Restored is the root of the cluster whose snapshot this server's cluster has restored.
 	Restored string `json:",omitempty"`
+	// Neighbours are clusters that ran at the same time as this one, and so do not replace it.
+	Neighbours []clusterid.ID `json:",omitempty"`
 
 	// The rest is a client agent's. Servers are the names of its servers, and Seeds what retry_join resolved to when it
 	// last led to them. RetryJoin is a digest of its lines at that time.
 	Servers   []string         `json:",omitempty"`
 	Seeds     []netip.AddrPort `json:",omitempty"`
 	RetryJoin string           `json:",omitempty"`
-	// Neighbours are clusters that ran at the same time as this one, and so do not replace it.
-	Neighbours []clusterid.ID `json:",omitempty"`
 	// Left tells that the agent has left, and not found its cluster since.
 	Left bool `json:",omitempty"`
 }
@@ -83,10 +84,10 @@ func newIdentity(cfg *Config, disk *Disk, now time.Duration) (identity, error) {
 			return identity{}, &ReplacedError{id, a.ReplacedBy}
 		}
 		if a = (Affiliation{Cluster: id}); id != "" {
-			a.Restored = cfg.Affiliation.Restored
+			a.Restored, a.Neighbours = cfg.Affiliation.Restored, cfg.Affiliation.Neighbours
 		}
 	}
-	return identity{Affiliation: a, pool: a.Cluster, alone: now, confirmAt: never, recheckAt: never,
+	return identity{Affiliation: a, pool: a.Cluster, started: now, alone: now, confirmAt: never, recheckAt: never,
 		asked: map[string]time.Duration{}}, nil
 }
 

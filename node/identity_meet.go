@@ -71,21 +71,57 @@ func (n *Node) onOtherServer(o otherServer) {
 	if i.Cluster.Matches(o.cluster) || o.cluster.Pending() {
 		return
 	}
-	// A copy of a server's disk may have been recovered for a drill. Then the server itself is still here.
-	original := n.roster.server(o.ID)
-	copied := o.ID == n.cfg.ID || original.State.IsLive() && original.Addr != o.Addr
-	successor := o.cluster.Replaces(i.Cluster) && !copied
+	successor := o.cluster.Replaces(i.Cluster) && !n.isCopy(o)
 	n.lan.Expel(n.now, func(u *swim.Update) bool { return u.Addr == o.gossip }) // what it was before
 	switch {
 	case successor && n.server != nil:
 		n.fence(o)
-	case successor, n.server == nil && o.cluster.Heir() && i.alone != never && !slices.Contains(i.Neighbours, o.cluster):
+	case successor, n.server == nil && n.inherits(o.cluster):
 		n.log(Warn, "agent", "this agent's cluster was replaced, and it follows the new one",
 			"from", string(i.Cluster), "to", string(o.cluster), "server", o.Name)
 		n.setCluster(o.cluster)
 		n.lan.Contact(n.now, o.gossip)
 	default:
 		n.noteOther(o)
+	}
+}
+
+// isCopy tells whether a successor was recovered from a copy of a server's disk, as for a drill. A known server then
+// has another address, while the original or its cluster still works.
+func (n *Node) isCopy(o otherServer) bool {
+	i, original := &n.identity, n.roster.server(o.ID)
+	moved := original.ID != "" && original.Addr != o.Addr
+	switch {
+	case o.ID == n.cfg.ID || moved && original.State.IsLive():
+		return true
+	case slices.Contains(i.Neighbours, o.cluster):
+		return n.server != nil || n.now-i.alone < moveAfter
+	case !moved:
+		return false
+	case n.server == nil:
+		return i.alone == never
+	case n.server.leader == "" || n.now-i.started < moveAfter: // lost servers that return may elect a leader at once
+		return false
+	}
+	n.noteNeighbour(o.cluster) // an election or a restart must not end the cluster later
+	return true
+}
+
+// inherits tells whether a client agent without a live server follows a cluster of its pool that is no successor. That
+// is a new one, or another recovery after the first was given up.
+func (n *Node) inherits(id clusterid.ID) bool {
+	i := &n.identity
+	if i.alone == never || slices.Contains(i.Neighbours, id) {
+		return false
+	}
+	return id.Heir() || id.HasAncestors() && !i.Cluster.Replaces(id) && n.now-i.alone >= moveAfter
+}
+
+// noteNeighbour remembers a cluster that runs beside this agent's own.
+func (n *Node) noteNeighbour(id clusterid.ID) {
+	if i := &n.identity; !slices.Contains(i.Neighbours, id) {
+		i.Neighbours = append(i.Neighbours[max(0, len(i.Neighbours)+1-maxOthers):], id)
+		n.saveAffiliation()
 	}
 }
 
@@ -117,7 +153,7 @@ func (n *Node) noteOther(o otherServer) {
 		text := "two clusters have one origin, and both may take writes: save a snapshot of each, and stop one of them"
 		if i.Cluster.Replaces(o.cluster) {
 			text = "a server that the recovery replaced is back with its old data: stop that server, unless it stops " +
-				"by itself. Keep the data of the recovered servers"
+				"by itself. Keep the data of the recovered servers. If they are a copy for a drill, stop them instead"
 		}
 		n.log(Error, "server", text, "server", o.Name, "address", string(o.Addr), "its_cluster", string(o.cluster),
 			"own_cluster", string(i.Cluster))
@@ -127,9 +163,8 @@ func (n *Node) noteOther(o otherServer) {
 		return
 	}
 	n.askCluster(own, func(id clusterid.ID, _ bool) {
-		if id == i.Cluster && !slices.Contains(i.Neighbours, o.cluster) {
-			i.Neighbours = append(i.Neighbours[max(0, len(i.Neighbours)+1-maxOthers):], o.cluster)
-			n.saveAffiliation()
+		if id == i.Cluster {
+			n.noteNeighbour(o.cluster)
 		}
 	})
 }

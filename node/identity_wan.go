@@ -71,19 +71,24 @@ func (n *Node) expelStrangers() bool {
 func (n *Node) otherClusterInWAN(u *swim.Update) error {
 	if n.ofOtherClusterHere(u) {
 		n.meet(u)
-		return n.otherCluster(u)
+		return fmt.Errorf("Member '%s' is a server of another cluster with the name of this datacenter. If it is lost "+
+			"for good, use 'force-leave -wan %[1]s' in another datacenter", u.Name)
 	}
 	dc := u.Tags[tagDatacenter]
 	s, _ := serverAt(swim.Member{Update: *u})
 	known := n.identity.remote[dc]
-	if len(known.servers) == 0 || known.id.Matches(s.Cluster) || s.Cluster.Replaces(known.id) {
+	if len(known.servers) == 0 || known.id.Matches(s.Cluster) {
+		return nil
+	}
+	gone := !slices.ContainsFunc(known.servers, func(k serverInfo) bool { return k.State.IsLive() })
+	moved := func(m swim.Member) bool { return m.ID == u.ID && m.Addr != u.Addr } // it may be a copy: see isCopy
+	if s.Cluster.Replaces(known.id) && (gone || !slices.ContainsFunc(n.wan.Members(), moved)) {
 		return nil
 	}
 	namesake := slices.IndexFunc(known.servers, func(k serverInfo) bool { return k.Name == s.Name })
 	if namesake >= 0 && known.servers[namesake].Addr == s.Addr {
 		return nil // gossip would never find that the other one is gone
 	}
-	gone := !slices.ContainsFunc(known.servers, func(k serverInfo) bool { return k.State.IsLive() })
 	heir := s.Cluster.Heir() && s.Cluster.Root() == known.id.Root()
 	if gone && !known.id.Replaces(s.Cluster) && (namesake >= 0 || heir || u.Tags[TagRestored] == known.id.Root()) {
 		return nil

@@ -19,8 +19,9 @@ import (
 // All of these share the gossip pool of A. The empty ID is that of a cluster that is not known yet.
 type ID string
 
-// maxAncestors bounds the predecessors in an ID, because it has to fit into a gossip tag.
-const maxAncestors = 3
+// maxAncestors bounds the predecessors in an ID, because it has to fit into a gossip tag. It keeps the first one, and
+// the latest ones.
+const maxAncestors = 4
 
 // MaxLength is more than the length of any valid ID.
 const MaxLength = 128
@@ -70,7 +71,9 @@ func (id ID) Recovered() ID {
 	}
 	name, ancestors, root := id.parts()
 	ancestors = append([]string{name}, ancestors...)
-	ancestors = ancestors[:min(len(ancestors), maxAncestors)]
+	if len(ancestors) > maxAncestors {
+		ancestors = slices.Delete(ancestors, maxAncestors-1, len(ancestors)-1)
+	}
 	pending := "/" + strings.Join(ancestors, "/")
 	if ancestors[len(ancestors)-1] != root {
 		pending += "+" + root

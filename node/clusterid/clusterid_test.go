@@ -29,11 +29,13 @@ func TestRelations(t *testing.T) {
 func TestRecoveries(t *testing.T) {
 	first := ID("").WithName("00000000000000aa")
 	for _, id := range []ID{first, first.HeirNamed("00000000000000bb")} {
+		oldest := id
 		for i := range 10 {
 			pending := id.Recovered()
 			require.Equal(t, pending, pending.Recovered())
 			next := pending.WithName(fmt.Sprintf("%016x", i))
 			require.True(t, pending.Pending() && next.Named() && next.Replaces(id) && !next.Heir(), next)
+			require.True(t, next.Replaces(oldest), next)
 			require.Equal(t, pending, next.Unnamed())
 			require.Equal(t, first.Pool(), next.Pool())
 			require.Less(t, len(next), MaxLength)
