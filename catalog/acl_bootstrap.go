@@ -81,6 +81,7 @@ func (s *StartACL) record(a *applier) {
 	for _, t := range s.Tokens {
 		if id := Fingerprint(t.SecretID); t.SecretID != AnonymousSecret && !slices.Contains(start.Initial, id) {
 			start.Initial = append(start.Initial, id)
+			a.touch(Topic{Kind: TopicTokens})
 		}
 	}
 	a.set(aclStartKey, encode(start))
