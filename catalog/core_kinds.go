@@ -75,6 +75,7 @@ const (
 	sinceGatewayFields = 45
 	sincePorts         = 46
 	sinceConsul2       = 47
+	sinceDigests       = SinceWriteIDs
 )
 
 // SinceWriteIDs is known to the servers that keep the receipts of writes. No entry needs it: others skip a write's ID.

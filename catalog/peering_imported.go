@@ -39,7 +39,7 @@ func (i *Imported) Fields(c *field.Coder) {
 		i.indexes(c)
 		c.Rare()
 		c.Int(&i.Size)
-		c.Rare()
+		c.Since(sinceDigests)
 		c.String(&i.Digest)
 		return
 	}
