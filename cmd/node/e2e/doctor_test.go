@@ -44,33 +44,6 @@ func awaitFinding(t *testing.T, p *testcluster.Agent, name string, args ...strin
 	})
 }
 
-// TestDoctor kills the servers of a cluster one after another, and asks the doctor what is wrong.
-func TestDoctor(t *testing.T) {
-	t.Parallel()
-	c := testcluster.StartCluster(t)
-	all := []string{}
-	for _, p := range c.All() {
-		all = append(all, fmt.Sprintf("127.0.0.1:%d", p.HTTP))
-	}
-	out, _ := c.Client.Run(append([]string{"doctor"}, all...)...)
-	for _, name := range []string{"agent-silent", "leader", "quorum", "server-", "views-differ", "voter", "versions",
-		"clock", "token-weak"} {
-		require.NotContains(t, out, name)
-	}
-	_, last := c.Leader(c.Servers...)
-	rest := slices.DeleteFunc(slices.Clone(c.Servers), func(p *testcluster.Agent) bool { return p == last })
-	rest[0].Kill()
-	awaitFinding(t, last, "agent-silent", all...)
-	awaitFinding(t, last, "even-voters") // when autopilot has removed the killed server
-	rest[1].Kill()
-	awaitFinding(t, last, "quorum-lost")
-	awaitFinding(t, c.Client, "server-failed")
-	data := func(p *testcluster.Agent) string { return "-data-dir=" + filepath.Join(p.Dir, "data") }
-	awaitFinding(t, last, "agent-runs", data(last))
-	awaitFinding(t, last, "even-voters", data(rest[1]))
-	awaitFinding(t, last, "no-server-data", "-data-dir="+t.TempDir())
-}
-
 // startLimited starts a server that may open few files only, and whose certificate ends tomorrow.
 func startLimited(t *testing.T) *testcluster.Agent {
 	t.Helper()

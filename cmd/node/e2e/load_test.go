@@ -16,7 +16,6 @@ const firstKey = "cg8StVXbQJ0gPvMd9o7yrg==" // AES-128
 type wanMember struct {
 	Name   string
 	Status int
-	Tags   map[string]string
 }
 
 // load writes at each agent as fast as it answers, and checks the members.

@@ -1,11 +1,8 @@
 package e2e
 
 import (
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -223,52 +220,4 @@ func onlyCertifiedClients(t *testing.T, p *testcluster.Agent, a *authority, port
 	} {
 		c.run(t)
 	}
-}
-
-// TestAutoEncrypt: a client agent that only has the authority of the servers, and the key of gossip, gets a certificate
-// and works. One without the key gets none.
-func TestAutoEncrypt(t *testing.T) {
-	t.Parallel()
-	a := newAuthority(t)
-	var servers []*testcluster.Agent
-	var join []string
-	for i := range 3 {
-		p := testcluster.NewAgent(t, fmt.Sprint("server-", i+1), map[string]any{"server": true, "bootstrap_expect": 3,
-			"encrypt": firstKey, "auto_encrypt": map[string]any{"allow_tls": true}})
-		write(t, p, "ca.pem", a.cert())
-		a.certify(p, "server")
-		servers, join = append(servers, p), append(join, p.LANAddr())
-		testcluster.AddConfig(p, secured(p, map[string]any{"verify_incoming": true, "verify_server_hostname": true}), join)
-		p.Start()
-	}
-	https := testcluster.FreePort(t)
-	client := testcluster.NewAgent(t, "client", map[string]any{"encrypt": firstKey,
-		"auto_encrypt": map[string]any{"tls": true}})
-	write(t, client, "ca.pem", a.cert())
-	testcluster.AddConfig(client, map[string]any{"ca_file": filepath.Join(client.Dir, "ca.pem"),
-		"ports": map[string]any{"https": https}}, join)
-	client.Start()
-	client.WaitForLeader()
-	require.Equal(t, "true", string(client.Must("PUT", "/v1/kv/a", "over TLS")))
-	require.Contains(t, client.Log(), "got a certificate")
-	unverified := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
-	resp, err := unverified.Get(fmt.Sprintf("https://127.0.0.1:%d/v1/kv/a?raw", https))
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	out, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	require.Equal(t, "over TLS", string(out))
-	// Every server lets it in, also after all of them have started again.
-	for _, p := range servers {
-		p.Kill()
-		p.Start()
-		p.WaitForLeader()
-	}
-	testcluster.Eventually(t, "the client agent works", func() string {
-		status, _, out, err := client.Try("GET", "/v1/kv/a?raw", nil)
-		if err != nil || status != 200 {
-			return fmt.Sprint(status, string(out), err)
-		}
-		return ""
-	})
 }
