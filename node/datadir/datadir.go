@@ -63,8 +63,11 @@ func (d *Dir) Path() string { return d.path }
 // Server is the folder of a server's two stores.
 func (d *Dir) Server() string { return filepath.Join(d.path, "server") }
 
-// Close unlocks the directory.
-func (d *Dir) Close() error { return d.lock.Close() }
+// Close unlocks the directory. Closing the file would not do that while a child process that is starting has a copy of
+// its descriptor.
+func (d *Dir) Close() error {
+	return errors.Join(syscall.Flock(int(d.lock.Fd()), syscall.LOCK_UN), d.lock.Close())
+}
 
 // NodeID returns the UUID of the node, and keeps it from then on. It is the one asked for, the one found, or a new one.
 func (d *Dir) NodeID(asked string) (string, error) {

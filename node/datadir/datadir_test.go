@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -283,4 +284,18 @@ func TestStateOfConsul(t *testing.T) {
 	require.NoError(t, check(path), "the server has a state of its own")
 	at(time.Now().Add(time.Minute))
 	require.ErrorContains(t, check(path), "is newer than the state of this server")
+}
+
+// A child process has a copy of each descriptor between its fork and its exec.
+func TestCloseUnlocksDespiteACopiedDescriptor(t *testing.T) {
+	t.Parallel()
+	d, err := Open(t.TempDir())
+	require.NoError(t, err)
+	copied, err := syscall.Dup(int(d.lock.Fd()))
+	require.NoError(t, err)
+	defer syscall.Close(copied)
+	require.NoError(t, d.Close())
+	d, err = Open(d.Path())
+	require.NoError(t, err)
+	require.NoError(t, d.Close())
 }
