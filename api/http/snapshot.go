@@ -53,6 +53,8 @@ func restoreSnapshot(q *request) (any, error) {
 	}
 	if b, ok := q.r.Body.(*body); ok {
 		b.limit = 0 // it may be large
+	} else if now := clock(); q.conn != nil { // a short one, whose client would count as late while the restore runs
+		q.r.Body = &body{ReadCloser: q.r.Body, c: q.conn, due: now, left: now}
 	}
 	restored, err := archive.Restore(q.r.Context(), q, q.r.Body, q.s.cfg.TempDir)
 	if err != nil {
