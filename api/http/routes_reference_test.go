@@ -50,6 +50,7 @@ Use a new random value for each write: 1 to 255 printable ASCII characters, with
 
 A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys.
 The servers keep a key for at least 10 minutes, also across restarts and leader changes. A 403 is kept for a shorter time.
+A retry gets the first result even if its token was deleted since, or a snapshot was restored that undid the write.
 
 | status | 'Idempotency-Status' | meaning |
 |---|---|---|
