@@ -387,10 +387,7 @@ func (n *Node) onResponse(e *transport.Envelope, resp *wire.Response) {
 	resp.From = string(from)
 	n.noteEpoch(c.req, resp)
 	c.trail.nest(resp.Trace, n.now)
-	if resp.Now != 0 {
-		n.clock.Learn(from, resp.Now, n.now)
-		n.clock.Measure(from, c.sent, n.now, resp.Took)
-	}
+	n.learnClock(from, c.sent, resp)
 	if resp.Code == wire.NotLeader || resp.Code == wire.NoLeader {
 		n.targetFailed(from) // another server may know more
 		c.leaderless = resp.Err == noLeader().Err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"concord/node/clock"
+	"concord/transport"
 	"concord/wire"
 )
 
@@ -21,9 +22,9 @@ const promptly = 500 * time.Millisecond
 // prepareWrite completes the next attempt of a write. If the target's clock is not known, the attempt is late, and the
 // response tells the clock.
 func (n *Node) prepareWrite(c *call, req *wire.Request) {
-	left, way := promptly, n.clock.RoundTrip(c.target)
+	left, way := promptly, n.wayOf(c)
 	if req.Write = c.write; n.ageOf(c) > 0 {
-		req.Write.Age = n.ageOf(c) + way
+		req.Write.Age = n.ageOf(c) + n.clock.RoundTrip(c.target)
 	}
 	if c.short = c.short && c.write.HasID() && len(req.Command) >= longWrite; c.short {
 		req.Command = nil
@@ -41,6 +42,25 @@ func (n *Node) prepareWrite(c *call, req *wire.Request) {
 	}
 	if req.Until = 1; n.clock.Of(c.target, n.now) != 0 {
 		req.Until = n.clock.Of(c.target, n.now) + left + way
+	}
+}
+
+// wayOf is the time that an attempt gets for the way to its target. On a very long link it gets the whole round trip
+// only once its client has waited as long, so the write of an impatient client still ends soon. A write without an ID
+// does not tell a relay how long that was.
+func (n *Node) wayOf(c *call) time.Duration {
+	trip := n.clock.RoundTrip(c.target)
+	if !c.write.HasID() {
+		return trip
+	}
+	return min(trip, max(time.Second, c.write.Age+n.elapsed()-c.arrived))
+}
+
+// learnClock takes in what a response tells of its sender's clock, and of the way there.
+func (n *Node) learnClock(from transport.Addr, sent time.Duration, resp *wire.Response) {
+	if resp.Now != 0 {
+		n.clock.Learn(from, resp.Now, n.now)
+		n.clock.Measure(from, sent, n.now, resp.Took)
 	}
 }
 

@@ -43,7 +43,8 @@ func (n *Node) retried(c *call, resp *wire.Response) bool {
 	if resp.Code != wire.Unknown || resp.Final || c.relayed || !c.write.HasID() || n.now >= c.deadline {
 		return false
 	}
-	c.doubt, c.hold, c.short = cmp.Or(c.doubt, resp.Err), c.deadline, true
+	c.doubt, c.short = cmp.Or(c.doubt, resp.Err), true
+	c.hold = min(c.deadline, n.now+max(n.cfg.HoldTimeout, servedFor))
 	n.holdAndRetry(c)
 	return true
 }
@@ -114,31 +115,41 @@ func (n *Node) retryOverdue() {
 		switch {
 		case c.overdue > n.now:
 			n.calls.overdue = min(n.calls.overdue, c.overdue)
-		case !c.req.Once():
+		case !c.req.Once() || c.bytes > bulkRequest:
 			n.askForSign(c)
 		case c.relayed:
 			c.overdue = 0
 			n.targetFailed(c.target)
 		default:
-			c.silences++
-			c.earlier, n.calls.earlier[c.sentAs] = append(c.earlier, c.sentAs), attempt{c, c.target}
-			n.calls.forget(c)
-			n.targetFailed(c.target)
-			n.answer(c, noAnswer(c))
+			n.giveUpAttempt(c)
 		}
 	}
+}
+
+// giveUpAttempt stops waiting for the target of a write.
+func (n *Node) giveUpAttempt(c *call) {
+	c.silences++
+	c.earlier, n.calls.earlier[c.sentAs] = append(c.earlier, c.sentAs), attempt{c, c.target, c.sent}
+	n.calls.forget(c)
+	n.targetFailed(c.target)
+	n.answer(c, noAnswer(c))
 }
 
 // attempt is an overdue one. Its server may only be slow, and the others out of reach.
 type attempt struct {
 	call   *call
 	target transport.Addr
+	sent   time.Duration
 }
 
 // onEarlierResponse ends a write that waits for another attempt, if an overdue one brings the outcome.
 func (n *Node) onEarlierResponse(e *transport.Envelope, resp *wire.Response) {
 	a, ok := n.calls.earlier[resp.ID]
-	if ok && a.target == e.From && e.Conn == 0 && a.call.timer != nil && (resp.Code == wire.OK || resp.Final) {
+	if !ok || a.target != e.From || e.Conn != 0 {
+		return
+	}
+	n.learnClock(a.target, a.sent, resp) // on a long link all attempts are overdue until its round trip is known
+	if a.call.timer != nil && (resp.Code == wire.OK || resp.Final) {
 		n.router.Prefer(a.target)
 		n.calls.forget(a.call)
 		resp.From = string(a.target)
@@ -152,14 +163,20 @@ func (cs *calls) dropEarlier(c *call) {
 	}
 }
 
-// askForSign moves a read or a renewal away from a server that gives no sign of life. One that is only busy with a long
-// response keeps it. A page of a list is nowhere else, so its client hears that.
+// askForSign moves a read, a renewal or a large write away from a server that gives no sign of life. One that is only
+// busy with a long request or response keeps it. A page of a list is nowhere else, so its client hears that.
 func (n *Node) askForSign(c *call) {
 	sentAs, wait := c.sentAs, max(promptly, (n.now-c.sent)/4)+n.clock.RoundTrip(c.target)
 	n.overdueIn(c, 2*wait)
-	n.askAt(c.target, &wire.WhoAreYou{}, wait, func(resp *wire.Response) {
+	sign := &call{req: &wire.Request{Procedure: &wire.WhoAreYou{}}, deadline: n.now + wait}
+	if n.server != nil {
+		sign.req.Datacenter = c.req.Datacenter
+	}
+	sign.done = func(resp *wire.Response) {
 		switch {
 		case resp.From != "" || n.calls.sent[sentAs] != c:
+		case c.req.Once():
+			n.giveUpAttempt(c)
 		case c.req.At != "":
 			n.calls.forget(c)
 			n.answer(c, noAnswer(c))
@@ -168,7 +185,8 @@ func (n *Node) askForSign(c *call) {
 			n.calls.forget(c)
 			n.sendAgain(c)
 		}
-	})
+	}
+	n.sendOn(sign, c.target)
 }
 
 // targetFailed puts a server that did not answer, or could not, behind the others.

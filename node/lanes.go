@@ -17,10 +17,11 @@ func raftLane(m *raft.Message) transport.Lane {
 	return transport.Ordinary
 }
 
-// requestLane keeps small requests from waiting behind large ones, and renewals also from waiting behind large
-// responses. Most agents need only the ordinary connection.
+// requestLane keeps small requests from waiting behind large ones, and renewals and signs of life also from
+// waiting behind large responses. Most agents need only the ordinary connection.
 func requestLane(req *wire.Request, size int) transport.Lane {
-	if _, renews := req.Procedure.(*wire.RenewSession); renews {
+	switch req.Procedure.(type) {
+	case *wire.RenewSession, *wire.WhoAreYou:
 		return transport.Urgent
 	}
 	if size > bulkRequest {

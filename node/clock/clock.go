@@ -39,7 +39,7 @@ const (
 	// MaxAhead is how far in the future a time of this life can be.
 	MaxAhead = 10 * time.Minute
 
-	maxRoundTrip = time.Second
+	maxRoundTrip = 10 * time.Second
 	// window is for how long Jumped compares. A slow drift does not matter: raft's MaxClockDriftPercent allows for it.
 	window = time.Second
 	// readingTime is how long reading both clocks may take. If it takes longer, this process had to wait for a
