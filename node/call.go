@@ -35,6 +35,7 @@ type call struct {
 	tries    int           // at servers of another datacenter
 	silences int           // how many targets gave no response
 	sure     time.Duration // when it is clear that its client is still there; 0: it is
+	noWay    time.Duration // see endsWithoutWay
 	doubt    string        // why an earlier attempt may have been applied; empty: none was
 	parkedIn string        // wire.Response.Parked
 	earlier  []uint64      // the numbers of its overdue attempts

@@ -112,8 +112,16 @@ func (n *Node) late(c *call) bool {
 	return c.until != 0 && (clock.Over(c.until, n.elapsed()) || c.until-promptly < n.woke)
 }
 
+// tooLate refuses an attempt. It says so if the servers of another datacenter did not take it.
 func (n *Node) tooLate(c *call) *wire.Response {
-	return &wire.Response{Code: wire.Late, Err: "the request waited for too long on its way", Parked: n.park(c)}
+	why := "the request waited for too long on its way"
+	switch {
+	case c.tries > 0 && c.leaderless:
+		why = noLeader().Err
+	case c.tries > 0:
+		why = noPath().Err
+	}
+	return &wire.Response{Code: wire.Late, Err: why, Parked: n.park(c)}
 }
 
 // sendInTime repeats a call that came too late. It has all the time again that calls have to find a leader, because the
@@ -122,6 +130,9 @@ func (n *Node) tooLate(c *call) *wire.Response {
 func (n *Node) sendInTime(c *call, late *wire.Response) {
 	if late.Parked != "" {
 		c.short, c.parkedIn = true, late.Parked
+	}
+	if n.endsWithoutWay(c, c.sent, late.Err) {
+		return
 	}
 	if c.relayed && c.wasLate {
 		n.answer(c, n.tooLate(c))
@@ -132,6 +143,22 @@ func (n *Node) sendInTime(c *call, late *wire.Response) {
 		n.renewHold(c)
 	}
 	n.route(c)
+}
+
+// endsWithoutWay ends a write whose attempts have found no path to another datacenter, or no leader there, for as long
+// as a call waits for one. No single attempt waits that long. why is the failure of the one that was sent at that time.
+func (n *Node) endsWithoutWay(c *call, sent time.Duration, why string) bool {
+	for _, failure := range []*wire.Response{noLeader(), noPath()} {
+		if why != failure.Err {
+			continue
+		}
+		if c.noWay = cmp.Or(c.noWay, sent+n.cfg.HoldTimeout); n.now >= c.noWay {
+			n.calls.forget(c)
+			n.answer(c, failure)
+			return true
+		}
+	}
+	return false
 }
 
 // fromServer tells whether another server of this datacenter sent a call. One that sends a write without an ID takes

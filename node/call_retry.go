@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"time"
 
@@ -149,7 +150,11 @@ func (n *Node) onEarlierResponse(e *transport.Envelope, resp *wire.Response) {
 		return
 	}
 	n.learnClock(a.target, a.sent, resp) // on a long link all attempts are overdue until its round trip is known
-	if a.call.timer != nil && (resp.Code == wire.OK || resp.Final) {
+	switch {
+	case a.call.timer == nil:
+	case resp.Code == wire.Late:
+		n.endsWithoutWay(a.call, a.sent, resp.Err)
+	case resp.Code == wire.OK || resp.Final:
 		n.router.Prefer(a.target)
 		n.calls.forget(a.call)
 		resp.From = string(a.target)
@@ -222,6 +227,11 @@ func (n *Node) onPeerLost(ev transport.Event) {
 		return
 	}
 	unsent := unsentIDs(ev.Unsent)
+	for _, id := range slices.Sorted(maps.Keys(unsent)) {
+		if a, ok := n.calls.earlier[id]; ok && a.call.timer != nil && n.server != nil && n.forOtherDatacenter(a.call.req) {
+			n.endsWithoutWay(a.call, a.sent, noPath().Err)
+		}
+	}
 	for _, c := range n.calls.sentWhere(func(c *call) bool { return c.target == ev.Peer }) {
 		again := unsent[c.sentAs]
 		n.calls.forget(c)

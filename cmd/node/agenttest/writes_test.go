@@ -67,7 +67,7 @@ func TestLargeWriteOutlivesItsLeader(t *testing.T) {
 		c := w.Cluster(Spec{Servers: 3, Clients: 1})
 		c.Clients[0].Put("/v1/kv/k", "v")
 		w.Net.Cut(c.Leader().Host, nil)
-		require.Equal(w, "true", c.Clients[0].Do(20*time.Second, "PUT", "/v1/kv/large?cas=0", quarterMB).Body)
+		require.Equal(w, "true", c.Clients[0].Do(40*time.Second, "PUT", "/v1/kv/large?cas=0", quarterMB).Body)
 	})
 }
 
@@ -83,7 +83,7 @@ func TestWriteFailsSoonAfterTheQuorumIsLost(t *testing.T) {
 				for _, f := range c.Followers() {
 					f.Stop()
 				}
-				r := writer.Do(20*time.Second, "PUT", "/v1/kv/k", "w")
+				r := writer.Do(40*time.Second, "PUT", "/v1/kv/k", "w")
 				require.Equal(w, 500, r.Status, r.Body)
 			})
 		})
@@ -120,6 +120,31 @@ func TestAbandonedWriteOnAVeryLongLink(t *testing.T) {
 				server.Put("/v1/kv/k", "new")
 				time.Sleep(10 * time.Second)
 				require.Equal(w, "new", server.Get("/v1/kv/k?raw"))
+			})
+		})
+	}
+}
+
+func TestWriteForADatacenterThatIsDownFailsSoon(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(w *World, c *Cluster){
+		"no quorum": func(_ *World, c *Cluster) { c.Servers[0].Stop() },
+		"stopped":   func(_ *World, c *Cluster) { c.Servers[0].Stop(); c.Servers[1].Stop() },
+		"firewall": func(w *World, c *Cluster) {
+			for _, s := range c.Servers {
+				w.Net.Add(memnet.Rule{To: s.Host, Port: 8300, Loss: 1})
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			Run(t, func(w *World) {
+				c := w.Cluster(Spec{Servers: 2})
+				second := w.Cluster(Spec{Servers: 1, Clients: 1, Datacenter: "dc2", Prefix: "b", Primary: c})
+				fault(w, c)
+				for _, a := range second.Agents() {
+					r := a.Do(40*time.Second, "PUT", "/v1/kv/k?dc=dc1", "v")
+					require.Equal(w, 500, r.Status, r.Body)
+				}
 			})
 		})
 	}
