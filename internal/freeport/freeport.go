@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 
 	"concord/internal/loopback"
 )
@@ -59,6 +60,10 @@ func hold(port int) bool {
 }
 
 func free(port int) bool {
+	if runtime.GOOS == "linux" { // a child that is forked now would keep the port until its exec
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	addr := net.JoinHostPort(loopback.Usual(), strconv.Itoa(port))
 	t, errTCP := net.Listen("tcp", addr)
 	if errTCP == nil {
