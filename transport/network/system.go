@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -42,7 +43,11 @@ func (system) Dial(ctx context.Context, protocol, address string, o Options) (ne
 	if o.Allow != nil {
 		d.Control = o.control
 	}
-	return d.DialContext(ctx, protocol, address)
+	c, err := d.DialContext(ctx, protocol, address)
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		op.Source = nil // the errors of joins keep Consul's text
+	}
+	return c, err
 }
 
 // control asks Allow about the address that a socket is about to connect to. What is no address is refused.
