@@ -277,6 +277,8 @@ func TestKilled(t *testing.T) {
 	for i := range 4 {
 		cfg := fast(fmt.Sprint("n", i))
 		cfg.Swim.SuspicionMult = 100_000
+		// A probe that times out uses the guard's connection, and only the end of a quiet connection is proof.
+		cfg.Swim.ProbeInterval, cfg.Swim.ProbeTimeout = time.Second, 900*time.Millisecond
 		n := &node{changed: make(chan struct{}, 1)}
 		var err error
 		n.Runner, err = Start(cfg, Options{Listen: netip.AddrPortFrom(loopback, 0), Seed: uint64(i), Guards: true,
