@@ -35,3 +35,13 @@ func TestPortsAreFreeWhileChildrenStart(t *testing.T) {
 		defer l.Close()
 	}
 }
+
+// Some agents listen on all addresses.
+func TestPortInUseAtAnotherAddress(t *testing.T) {
+	port, err := Find()
+	require.NoError(t, err)
+	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.2", strconv.Itoa(port)))
+	require.NoError(t, err)
+	defer l.Close()
+	require.False(t, free(port))
+}

@@ -65,7 +65,7 @@ func free(port int) bool {
 		defer syscall.ForkLock.RUnlock()
 	}
 	addr := net.JoinHostPort(loopback.Usual(), strconv.Itoa(port))
-	t, errTCP := net.Listen("tcp", addr)
+	t, errTCP := net.Listen("tcp", ":"+strconv.Itoa(port)) // some agents listen on all addresses
 	if errTCP == nil {
 		t.Close()
 	}
