@@ -119,8 +119,11 @@ func TestDataplane(t *testing.T) {
 	servers, err := pbserverdiscovery.NewServerDiscoveryServiceClient(conn).WatchServers(ctx,
 		&pbserverdiscovery.WatchServersRequest{})
 	require.NoError(t, err)
-	list, err := servers.Recv()
-	require.NoError(t, err)
+	var list *pbserverdiscovery.WatchServersResponse
+	for len(list.GetServers()) == 0 { // a new leader has yet to register itself
+		list, err = servers.Recv()
+		require.NoError(t, err)
+	}
 	require.Equal(t, "127.0.0.1", list.Servers[0].Address)
 
 	wanted := &pbdataplane.GetEnvoyBootstrapParamsRequest{ProxyId: "web-1-proxy",

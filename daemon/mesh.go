@@ -177,10 +177,10 @@ func (p proxyView) Close() {
 	p.View.Close()
 }
 
-func (p proxyView) Now(e grpcapi.Envoy) (xds.Snapshot, <-chan struct{}) {
+func (p proxyView) Now(ctx context.Context, e grpcapi.Envoy) (xds.Snapshot, <-chan struct{}, error) {
 	s, changed := p.View.Now()
-	if s == nil || s.Proxy == nil {
-		return nil, changed
+	if err := p.authorize(ctx, s); err != nil || s == nil || s.Proxy == nil {
+		return nil, changed, err
 	}
 	if s.Proxy.Terminating == nil { // the others do not depend on it
 		e.Admin = netip.AddrPort{}
@@ -194,7 +194,7 @@ func (p proxyView) Now(e grpcapi.Envoy) (xds.Snapshot, <-chan struct{}) {
 		}
 		all.of[e] = p.c.agent.snapshot(s.Proxy, e)
 	}
-	return all.of[e], changed
+	return all.of[e], changed, nil
 }
 
 // snapshots are what one state means for different Envoys. All share the state, and those that are alike what it means.
@@ -231,9 +231,9 @@ func authorities() string {
 	return ""
 }
 
-// Permit implements grpcapi.Proxy. Servers decide for each service whether a program without a certificate may know it.
-func (p proxyView) Permit(ctx context.Context) error {
-	s, _ := p.View.Now()
+// authorize returns nil if the client may have the state. For a program without a certificate, the servers decide for
+// each service.
+func (p proxyView) authorize(ctx context.Context, s *follow.State) error {
 	if s != nil && authority.Denies(s.Err) {
 		return s.Err
 	}

@@ -28,9 +28,9 @@ import (
 // Proxy is a proxy or gateway as its own xDS stream follows it.
 type Proxy interface {
 	// Now returns its resources, and a channel that is closed when there are others. nil: nobody knows them yet.
-	Now(Envoy) (xds.Snapshot, <-chan struct{})
-	// Permit returns nil while the client's token may be the proxy. It returns a *catalog.Denied if not.
-	Permit(ctx context.Context) error
+	// It authorizes the client for the same state that it returns: the error is a *catalog.Denied if the client's token
+	// may not be the proxy.
+	Now(context.Context, Envoy) (xds.Snapshot, <-chan struct{}, error)
 	Close()
 }
 
@@ -193,10 +193,11 @@ func (f *follower) run(ctx context.Context) error {
 	var now xds.Snapshot
 	for check := true; ; {
 		if check && f.proxy != nil {
-			if err := f.proxy.Permit(ctx); err != nil {
+			var err error
+			if now, changed, err = f.proxy.Now(ctx, f.envoy); err != nil {
 				return refused(err)
 			}
-			if now, changed = f.proxy.Now(f.envoy); now != nil {
+			if now != nil {
 				f.xds.Update(now)
 			}
 		}

@@ -47,16 +47,10 @@ func (f *fake) Program(_ context.Context, _, as string, services []string) (Prox
 	return &f.proxy, nil
 }
 
-func (p *fakeProxy) Now(Envoy) (xds.Snapshot, <-chan struct{}) {
+func (p *fakeProxy) Now(context.Context, Envoy) (xds.Snapshot, <-chan struct{}, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.now, p.changed
-}
-
-func (p *fakeProxy) Permit(context.Context) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.denied
+	return p.now, p.changed, p.denied
 }
 
 func (p *fakeProxy) Close() {}
