@@ -47,14 +47,16 @@ func TestTaken(t *testing.T) {
 }
 
 func TestPassesOverTaken(t *testing.T) {
-	t.Parallel()
-	given.Lock()
-	next := given.next
-	given.Unlock()
-	if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", next)); err == nil { // otherwise someone else has it
-		defer l.Close()
+	taken, err := Find() // any other port may belong to another test
+	require.NoError(t, err)
+	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", taken))
+	require.NoError(t, err)
+	defer l.Close()
+	if n := len(given.held); n > 0 {
+		require.NoError(t, given.held[n-1].Close())
 	}
+	given.next = taken
 	port, err := Find()
 	require.NoError(t, err)
-	require.NotEqual(t, next, port)
+	require.NotEqual(t, taken, port)
 }
