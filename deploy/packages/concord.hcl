@@ -17,3 +17,6 @@ data_dir = "/var/lib/concord"
 
 # The same key for all agents, from "concord keygen".
 # encrypt = ""
+
+# The web UI, at http://127.0.0.1:8500/ui/.
+# ui_config { enabled = true }
