@@ -1,5 +1,5 @@
 // Package lint tests the code itself: the order of the folders, the purity of the cores, the size of files and
-// functions, and the English of texts. No package imports it.
+// functions, and what documents cite. No package imports it.
 package lint
 
 import (
@@ -47,6 +47,13 @@ var pure = []string{
 	"internal/fielddocs", "internal/msgpack", "internal/pattern", "internal/prng", "internal/tick", "internal/typo",
 	"internal/spelling", "node/clusterid",
 }
+
+// withoutIO are like the pure ones, but may import other modules, and those of inert.
+var withoutIO = []string{"node", "node/local", "mesh/envoy"}
+
+// inert are the impure packages that have uses without I/O: addresses, a cache, and a value that a driver reads.
+// The lint of sockets refuses the other uses of package net.
+var inert = []string{"net", "sync", "sync/atomic"}
 
 // impure are the packages of the standard library that a pure core must not import. It imports no other modules.
 var impure = []string{"os", "net", "net/http", "sync", "sync/atomic", "log", "math/rand", "math/rand/v2", "io/ioutil", "syscall", "os/exec"}
@@ -140,11 +147,13 @@ func TestImportsPointDown(t *testing.T) {
 func TestPurity(t *testing.T) {
 	t.Parallel()
 	for _, s := range sources(t) {
-		if s.test || !slices.Contains(pure, s.dir) {
+		strict := slices.Contains(pure, s.dir)
+		if s.test || !strict && !slices.Contains(withoutIO, s.dir) {
 			continue
 		}
 		for _, p := range imports(s) {
-			if root, _, _ := strings.Cut(p, "/"); slices.Contains(impure, p) || strings.Contains(root, ".") {
+			root, _, _ := strings.Cut(p, "/")
+			if slices.Contains(impure, p) && (strict || !slices.Contains(inert, p)) || strict && strings.Contains(root, ".") {
 				t.Errorf("%s: a pure core imports %s", s.path, p)
 			}
 		}
