@@ -1,6 +1,6 @@
-// Package catalog is the replicated state machine: nodes, services, health checks, the KV store and the autopilot
-// configuration. Records have the names and the JSON of Consul's HTTP API
-// (https://developer.hashicorp.com/consul/api-docs/catalog, .../health, .../kv).
+// Package catalog is the replicated state machine: nodes, services, health checks, coordinates, the KV store, sessions,
+// prepared queries, ACLs, config entries, the mesh CA, peerings and the autopilot configuration. Records have the names
+// and the JSON of Consul's HTTP API (https://developer.hashicorp.com/consul/api-docs).
 //
 // Commands change an ordered key-value state, and queries read it. Nothing else has an influence, neither time nor
 // chance nor the order of maps. So the same commands lead to the same bytes on every server. DESIGN.md says how it is

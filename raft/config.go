@@ -56,7 +56,7 @@ type FaultPoints = faultpoint.Points
 // entryOverhead is what an entry counts for besides its data, wherever bytes are bounded.
 const entryOverhead = 48
 
-// WithDefaults returns the configuration with every zero value replaced. The times fit Consul's raft_multiplier of 1.
+// WithDefaults replaces every zero value with the library's default. Concord's agent sets other times: see DESIGN.md.
 func (c Config) WithDefaults() Config {
 	setDefault(&c.ElectionTimeout, 600*time.Millisecond)
 	setDefault(&c.HeartbeatInterval, 75*time.Millisecond)

@@ -21,7 +21,7 @@ type (
 	keyBody struct{ Key string }
 	idBody  struct{ ID string }
 
-	// serviceBody is a service as clients register it. Package agent decodes it, since its keys have many forms.
+	// serviceBody is a service as clients register it. Package local decodes it, since its keys have many forms.
 	serviceBody struct {
 		local.ServiceDefinition
 		Check     *checkBody

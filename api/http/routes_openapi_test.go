@@ -40,7 +40,7 @@ func TestSpecificationIsValid(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 }
 
-// The fields that the description names are those that package agent decodes. It ignores null, and refuses others.
+// The fields that the description names are those that package local decodes. It ignores null, and refuses others.
 func TestRegistrationsAreDecoded(t *testing.T) {
 	t.Parallel()
 	all := newSchemas()

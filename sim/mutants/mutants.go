@@ -6,7 +6,7 @@
 // runs it took, and the checker that fired first. The same checker has to fire the next time. "core" is an assertion in
 // the code itself. "recovery" means that a server cannot start from its own disk, and "liveness" that a healed cluster
 // does not come to rest. Some bugs of gossip hardly show in whole nodes, so the harness hunts them in pools alone. The
-// simulator does not find stranger-kept, but TestLeavesTheLeadersRecords in agent does.
+// simulator does not find stranger-kept, but TestLeavesTheLeadersRecords in node/local does.
 //
 // With -explore, the explorer hunts the bugs of raft and swim (explore.go). Its record is testdata/explored.txt, and
 // the shortest traces are in testdata/traces.

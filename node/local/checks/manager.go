@@ -1,4 +1,4 @@
-// Package checks makes the health checks that need I/O. Package agent does TTL, alias and maintenance checks, which
+// Package checks runs the health checks that need I/O. Package local handles TTL, alias and maintenance checks, which
 // need none.
 package checks
 
