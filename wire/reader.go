@@ -11,13 +11,17 @@ import (
 // reader reads the messages that are encoded by hand.
 type reader struct{ msgpack.Reader }
 
-// begin checks the version and returns a reader of what follows.
+// begin checks the version and returns a reader of what follows. It is inlined, so the reader can stay on the stack.
 func begin(p []byte) *reader {
 	r := &reader{msgpack.Reader{P: p}}
+	r.version()
+	return r
+}
+
+func (r *reader) version() {
 	if v := r.Byte(); r.Err == nil && (v == 0 || v > Readable) {
 		r.Err, r.P = fmt.Errorf("%w: version %d, this release knows %d", ErrVersion, v, Readable), nil
 	}
-	return r
 }
 
 // end is the error of a message read whole.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -37,6 +38,7 @@ const (
 	retention       = time.Minute
 	minRetention    = 2 * time.Second
 	generationBytes = 4 << 20
+	usualReceipt    = 512 // most are smaller
 	// always is the floor of a state that has all receipts.
 	always = -24 * time.Hour
 )
@@ -117,6 +119,9 @@ func (r *Receipts) add(s *wire.Stamp, result *catalog.Result) {
 		g = &r.keyed.young
 	}
 	at := len(g.data)
+	if cap(g.data)-at < usualReceipt { // append alone grows by a quarter, and so copies each receipt four times
+		g.data = slices.Grow(g.data, max(usualReceipt, min(at, generationBytes)))
+	}
 	g.data = wire.AppendReceipt(append(g.data, 0, 0, 0, 0), s, result)
 	binary.BigEndian.PutUint32(g.data[at:], uint32(len(g.data)-at-4))
 	g.note(s)
