@@ -194,8 +194,8 @@ func cloneToken(q *request) (any, error) {
 	}
 	old, err := q.findToken(&catalog.TokensQuery{Accessor: q.arg})
 	if err != nil {
-		if first, _ := q.firstResult(); first != nil && first.Record != nil { // the original was deleted since
-			return first.Record.Value.([]*catalog.Token)[0], nil
+		if clone := q.firstClone(); clone != nil { // the original was deleted since
+			return clone, nil
 		}
 		return nil, err
 	}
@@ -206,6 +206,21 @@ func cloneToken(q *request) (any, error) {
 	t.AccessorID, t.SecretID, t.CreateTime = "", "", body.CreateTime
 	t.Name, t.Description = cmp.Or(body.Name, t.Name), cmp.Or(body.Description, t.Description)
 	return q.createToken(t)
+}
+
+// firstClone returns what an earlier request with the same idempotency key created; nil: there is none. The receipt of
+// a global token is in the primary datacenter.
+func (q *request) firstClone() *catalog.Token {
+	first, _ := q.firstResult()
+	if primary := q.s.cfg.PrimaryDatacenter; first == nil && primary != "" && primary != q.datacenter() {
+		defer func(asked string) { q.dc = asked }(q.dc)
+		q.inDatacenter(primary)
+		first, _ = q.firstResult()
+	}
+	if first == nil || first.Record == nil {
+		return nil
+	}
+	return first.Record.Value.([]*catalog.Token)[0]
 }
 
 func deleteToken(q *request) (any, error) {
