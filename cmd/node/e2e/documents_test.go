@@ -30,6 +30,8 @@ var (
 	// tooEarly matches a command right behind the start of an agent. Readers paste blocks whole, and agents are slower.
 	tooEarly = regexp.MustCompile(`(?m)(\bagent [^\n&]*(\\\n[^\n&]*)*&|^server \d.*)\n` +
 		`(.*\n)*(concord ([b-fh-z]|acl)|curl |dig )`)
+	// comment matches a shell comment. An interactive zsh has none, and passes its words to the command.
+	comment = regexp.MustCompile(`(?m)(^|[ \t])# `)
 )
 
 // block is a block of commands.
@@ -118,6 +120,7 @@ func TestDocuments(t *testing.T) {
 		for _, b := range all {
 			require.NotRegexp(t, tooEarly, b.code, "%s:%d: put what follows the start of the agent into another block", page,
 				b.line)
+			require.NotRegexp(t, comment, b.code, "%s:%d: move the comment into the text", page, b.line)
 		}
 		commands := script(all)
 		if commands == "" {
