@@ -24,7 +24,7 @@ async function main() {
     await page.keyboard.type('lost majority')
     await page.waitForSelector('#found li')
     await page.keyboard.press('Enter')
-    await page.waitForURL(site + '/docs/guides/outage.html#a-majority-is-gone')
+    await page.waitForURL(site + '/docs/guides/outage.html#loss-of-quorum')
   }
   await browser.close()
 }
