@@ -19,42 +19,45 @@ func (b *builder) aclKeys() []key {
 	const settings = "ACLResolverSettings."
 	return []key{
 		{name: "acl.enabled", to: &c.Enabled, shown: "ACLsEnabled",
-			help: "Ask for the permissions of requests. Servers and client agents must agree on it."},
+			help: "Enable ACLs. All agents of a datacenter need the same value."},
 		{name: "acl.default_policy", to: &b.defaultPolicy, def: "allow", shown: settings + "ACLDefaultPolicy",
-			help: "Whether requests may do what no rule of their token names: allow or deny."},
+			help: "The decision for a request that no rule of its token matches: allow or deny."},
 		{name: "acl.down_policy", to: (*string)(&p.ACL.Down), def: string(daemon.ExtendCache),
 			shown: settings + "ACLDownPolicy",
-			help: "What a client agent permits while no server tells what a token allows: allow, deny, or what it knew last " +
-				"(extend-cache). With async-cache it never waits for a server if it knows anything. Servers that do " +
-				"not copy tokens do the same while the primary datacenter does not answer: with deny its tokens end after " +
-				"acl.token_ttl, and otherwise, also with allow, they keep the permissions that they had."},
+			help: "What a client agent does when no server can resolve a token: allow, deny, or use the expired cache entry " +
+				"(extend-cache). With async-cache it uses an expired entry at once, and refreshes it in the background. The " +
+				"key also applies to servers without token replication while the primary datacenter is unreachable: with deny, " +
+				"cached tokens expire after acl.token_ttl. With any other value, including allow, they keep their permissions."},
 		{name: "acl.token_ttl", to: &b.tokenTTL, def: 30 * time.Second, shown: settings + "ACLTokenTTL",
-			help: "How long a client agent remembers what a token allows, and a server tokens of the primary " +
-				"datacenter that it does not copy (at least 2s)."},
+			help: "How long a client agent caches the permissions of a token. Also how long a server without token " +
+				"replication caches tokens of the primary datacenter (at least 2s)."},
 		{name: "acl.policy_ttl", to: &b.policyTTL, def: 30 * time.Second, shown: settings + "ACLPolicyTTL",
-			help: "The same for policies. The agent learns all together, so the shortest of these times counts."},
+			help: "How long policies are cached. A token, its roles and its policies are cached together, so the shortest of " +
+				"the three TTLs applies."},
 		{name: "acl.role_ttl", to: &b.roleTTL, shown: settings + "ACLRoleTTL",
-			help: "The same for roles; 0s: as acl.policy_ttl."},
+			help: "How long roles are cached; 0s: acl.policy_ttl."},
 		{name: "acl.enable_key_list_policy", to: &c.ListKeys, shown: "ACLEnableKeyListPolicy",
-			help: "Ask for a permission of its own to list keys."},
+			help: "Require the list permission to list keys."},
 		{name: "acl.enable_token_persistence", to: &b.keepTokens, shown: "ACLTokens.EnablePersistence",
-			help: "Keep the tokens in the data directory that the running agent gets over its API."},
+			help: "Persist agent tokens that are set over the API in the data directory."},
 		{name: "acl.enable_token_replication", to: &c.CopyTokens, shown: "ACLTokenReplication",
-			help: "Copy all tokens of the primary datacenter. Without this, servers ask it for each one that a client uses."},
+			help: "Replicate all global tokens from the primary datacenter. Otherwise servers fetch each one when it is " +
+				"used, and cache it."},
 		{name: "acl.tokens.initial_management", to: &c.InitialManagement,
-			help: "Secret of a token that may do everything. A leader creates it once: if it is deleted, it stays deleted."},
+			help: "Secret of an initial management token. The leader creates it only once, so it is not recreated if you " +
+				"delete it."},
 		{name: "acl.tokens.default", to: &t.Default, reloads: true,
-			help: "Token for requests that have none, and for what the agent does itself."},
+			help: "Token for requests that carry none. The agent also uses it if acl.tokens.agent is not set."},
 		{name: "acl.tokens.agent", to: &t.Agent, reloads: true,
-			help: "Token for what the agent does itself. It must allow to write the agent's node."},
+			help: "Token for the agent's own requests, such as anti-entropy. It needs node:write on the agent's node."},
 		{name: "acl.tokens.agent_recovery", to: &t.Recovery, reloads: true,
-			help: "Secret that lets operators manage this agent while no server answers."},
+			help: "Secret that authorizes the management of this agent even when no server is reachable."},
 		{name: "acl.tokens.config_file_service_registration", to: &t.Configured, reloads: true,
-			help: "Token that registers the services and checks of the configuration that have none."},
+			help: "Token for registering services and checks from configuration files that have no token of their own."},
 		{name: "acl.tokens.dns", to: &t.DNS, reloads: true,
-			help: "Token for questions over DNS; by default acl.tokens.default."},
+			help: "Token for DNS queries; by default acl.tokens.default."},
 		{name: "acl.tokens.replication", to: &t.Replication, reloads: true,
-			help: "Token with which servers copy policies, roles and tokens from the primary datacenter."},
+			help: "Token with which servers replicate policies, roles and tokens from the primary datacenter."},
 	}
 }
 
@@ -64,12 +67,12 @@ func (b *builder) acl() {
 	case "allow", "deny":
 		p.Node.ACL.Open = b.defaultPolicy == "allow"
 	default:
-		b.invalid("acl.default_policy", "unsupported value %q: write allow or deny", b.defaultPolicy)
+		b.invalid("acl.default_policy", "unsupported value %q: use allow or deny", b.defaultPolicy)
 	}
 	switch p.ACL.Down {
 	case daemon.ExtendCache, daemon.AsyncCache, daemon.DownAllow, daemon.DownDeny:
 	default:
-		b.invalid("acl.down_policy", "unsupported value %q: write extend-cache, async-cache, allow or deny", p.ACL.Down)
+		b.invalid("acl.down_policy", "unsupported value %q: use extend-cache, async-cache, allow or deny", p.ACL.Down)
 	}
 	p.ACL.TTL = min(b.tokenTTL, b.policyTTL)
 	if b.roleTTL > 0 {
@@ -93,7 +96,7 @@ func (b *builder) outdated(file string) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(kept)) {
 		if written, _ := b.written["acl.tokens."+name].(string); written != "" && written != kept[name] {
-			b.warn("acl.tokens.%s has no effect, since %s has another token, which the running agent was given: use "+
+			b.warn("acl.tokens.%s has no effect, because %s has a token that was set over the API and takes precedence: use "+
 				"'%s acl set-agent-token' to change it", name, file, version.Program())
 		}
 	}

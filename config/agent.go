@@ -25,27 +25,30 @@ func (b *builder) agentKeys() []key {
 		{name: "datacenter", to: &p.Node.Datacenter, def: "dc1", flag: "datacenter", shown: "Datacenter",
 			help: "Name of the datacenter."},
 		{name: "primary_datacenter", to: &b.primary, shown: "PrimaryDatacenter",
-			help: "Datacenter that others follow in what all share; by default this one."},
+			help: "Datacenter that is authoritative for ACLs, intentions and config entries. The others replicate from it. " +
+				"By default this datacenter."},
 		{name: "node_name", to: &p.Node.Name, flag: "node", shown: "NodeName",
-			help: "Name of the node; by default that of the host."},
+			help: "Name of the node; by default the hostname."},
 		{name: "node_id", to: &p.NodeID, flag: "node-id", shown: "NodeID",
-			help: "UUID of the node; by default one is made and kept."},
+			help: "UUID of the node; by default one is generated and stored in the data directory."},
 		{name: "node_meta", to: &p.Node.Meta, reloads: true, flag: "node-meta", shown: "NodeMeta",
-			help: "key:value about the node."},
-		{name: "data_dir", to: &p.DataDir, flag: "data-dir", shown: "DataDir", help: "Folder to keep everything in."},
+			help: "Metadata of the node. The flag takes key:value."},
+		{name: "data_dir", to: &p.DataDir, flag: "data-dir", shown: "DataDir",
+			help: "Directory in which the agent stores its state."},
 		{name: "pid_file", to: &p.PidFile, flag: "pid-file", shown: "PidFile", help: "File to write the process ID to."},
 		{name: "auto_reload_config", to: &b.out.AutoReload, flag: "auto-reload-config", shown: "AutoReloadConfig",
 			help: "Reload the configuration when its files change."},
 		{name: "disable_remote_exec", to: &b.noExec, def: true, shown: "DisableRemoteExec",
-			help: "Do not run the commands that exec sends."},
+			help: "Ignore remote commands from exec."},
 		{name: "check_output_max_size", to: &p.Node.Agent.OutputMaxSize, def: 4096, flag: "check_output_max_size",
-			shown: "CheckOutputMaxSize", help: "Most bytes of a check's output to keep."},
+			shown: "CheckOutputMaxSize", help: "Maximum size of a check's stored output, in bytes."},
 		{name: "discard_check_output", to: &p.Node.Agent.DiscardOutput, reloads: true, shown: "DiscardCheckOutput",
-			help: "Keep nothing of the output of checks."},
+			help: "Do not store the output of checks."},
 		{name: "advertise_reconnect_timeout", to: &p.Node.Patience, shown: "AdvertiseReconnectTimeout",
-			help: "How long others remember this client agent if it fails; 0s, and at most: their reconnect_timeout."},
+			help: "How long other members keep this client agent after it fails. It can only shorten their " +
+				"reconnect_timeout; 0s: use theirs."},
 		{name: "check_update_interval", to: &b.checkUpdate, def: 5 * time.Minute, shown: "CheckUpdateInterval",
-			help: "By how long changes of a check's output alone are put off; 0s: not at all."},
+			help: "How long the agent delays a catalog update if only the output of a check has changed; 0s: no delay."},
 	}
 }
 
@@ -111,12 +114,12 @@ func (b *builder) name() {
 	n := &b.out.Agent.Node
 	host, err := os.Hostname()
 	if err != nil && n.Name == "" {
-		b.fail("node_name: the host has no name (%v): give the node one with -node", err)
+		b.fail("node_name: cannot read the hostname (%v): set a name with -node", err)
 	}
 	n.Name = cmp.Or(strings.TrimSpace(n.Name), host)
 	switch {
 	case len(n.Name) > swim.MaxName:
-		b.fail("node_name: %d bytes are too many, at most %d", len(n.Name), swim.MaxName)
+		b.fail("node_name: the name has %d bytes, and the maximum is %d", len(n.Name), swim.MaxName)
 	case !regexp.MustCompile(`^[A-Za-z0-9-]+$`).MatchString(n.Name):
 		b.warn("Node name %q will not be discoverable via DNS due to invalid characters. "+
 			"Valid characters include all alpha-numerics and dashes.", n.Name)
@@ -131,15 +134,15 @@ func (b *builder) clusterKeys() []key {
 	o, n := &b.out, &b.out.Agent.Node
 	return []key{
 		{name: "bootstrap", to: &b.bootstrap, flag: "bootstrap", shown: "Bootstrap",
-			help: "Form a cluster of this server alone."},
+			help: "Bootstrap a cluster with this server as its only voter."},
 		{name: "bootstrap_expect", to: &n.Expect, flag: "bootstrap-expect", shown: "BootstrapExpect",
-			help: "Form a cluster once so many servers have met."},
+			help: "Bootstrap a cluster once this many servers have joined."},
 		{name: "leave_on_terminate", to: &o.LeaveOnTerminate, def: !n.Server, shown: "LeaveOnTerm",
-			help: "Leave the cluster on SIGTERM; by default clients do. SIGQUIT never leaves."},
+			help: "Leave the cluster gracefully on SIGTERM. By default only client agents do. SIGQUIT never leaves."},
 		{name: "skip_leave_on_interrupt", to: &o.SkipLeaveOnInterrupt, def: n.Server, shown: "SkipLeaveOnInt",
-			help: "Do not leave the cluster on an interrupt; by default servers do not."},
+			help: "Exit on SIGINT without leaving the cluster. By default only servers do."},
 		{name: "rejoin_after_leave", to: &o.Agent.Rejoin, flag: "rejoin", shown: "RejoinAfterLeave",
-			help: "Join the members known before, even after having left."},
+			help: "Rejoin the last known members at startup, even after a graceful leave."},
 	}
 }
 

@@ -17,10 +17,10 @@ import (
 func (b *builder) auditKeys() []key {
 	return []key{
 		{name: "audit.enabled", to: &b.audited, shown: "Audit.Enabled",
-			help: "Record each request over HTTP: who asked, for what, and how it ended."},
-		{name: "audit.sink", to: &b.sinks, help: "Where to write the records: a block for each place, with a name, and " +
-			"type (file, stdout or syslog), path, facility, delivery_guarantee (best-effort, or blocking: requests wait for " +
-			"their record), rotate_bytes, rotate_duration and rotate_max_files."},
+			help: "Write an audit record for each HTTP request: the token, the request and its result."},
+		{name: "audit.sink", to: &b.sinks, help: "Where to write audit records. Each sink is a named block with type " +
+			"(file, stdout or syslog), path, facility, delivery_guarantee (best-effort, or blocking: a request waits until " +
+			"its record is written), rotate_bytes, rotate_duration and rotate_max_files."},
 	}
 }
 
@@ -38,7 +38,7 @@ func (b *builder) audit() {
 	sinks := map[string]map[string]any{}
 	blocks(b.sinks, sinks)
 	if b.audited && len(sinks) == 0 {
-		b.fail("audit.enabled needs a place for the records: add sink \"NAME\" { type = \"file\" path = \"FILE\" }")
+		b.fail("audit.enabled needs a sink: add sink \"NAME\" { type = \"file\" path = \"FILE\" }")
 	}
 	for _, name := range slices.Sorted(maps.Keys(sinks)) {
 		s, err := readSink(name, sinks[name])
@@ -99,15 +99,15 @@ func readSink(name string, written map[string]any) (out audit.Sink, err error) {
 	}
 	switch {
 	case !slices.Contains([]string{"file", "stdout", "syslog"}, s.Type):
-		return out, fmt.Errorf("unknown type %q: write file, stdout or syslog", s.Type)
+		return out, fmt.Errorf("unknown type %q: use file, stdout or syslog", s.Type)
 	case s.Facility != "" && s.Type != "syslog":
-		return out, errors.New("only syslog has facilities")
+		return out, errors.New("facility is only valid with type syslog")
 	case s.Type == "file" && s.Path == "":
-		return out, fmt.Errorf("a file needs a path")
+		return out, fmt.Errorf("type file needs a path")
 	case cmp.Or(s.Format, "json") != "json":
-		return out, fmt.Errorf("unknown format %q: write json", s.Format)
+		return out, fmt.Errorf("unknown format %q: use json", s.Format)
 	case !slices.Contains([]string{"", "best-effort", "blocking"}, s.DeliveryGuarantee):
-		return out, fmt.Errorf("unknown delivery_guarantee %q: write best-effort or blocking", s.DeliveryGuarantee)
+		return out, fmt.Errorf("unknown delivery_guarantee %q: use best-effort or blocking", s.DeliveryGuarantee)
 	case s.Type == "stdout":
 		s.Path = "-"
 	}

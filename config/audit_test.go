@@ -31,10 +31,10 @@ func TestAuditSinks(t *testing.T) {
 	require.Equal(t, "AUTH", toSyslog.Syslog)
 	require.Empty(t, load(t, "-hcl", `audit { sink "a" { type = "stdout" } }`).Agent.Audit)
 	for text, why := range map[string]string{
-		`audit { enabled = true }`:                                        "needs a place for the records",
-		`audit { sink "a" { type = "fax" } }`:                             `unknown type "fax": write file, stdout or syslog`,
-		`audit { sink "a" { type = "file" } }`:                            "a file needs a path",
-		`audit { sink "a" { type = "stdout" format = "text" } }`:          "write json",
+		`audit { enabled = true }`:                                        "needs a sink",
+		`audit { sink "a" { type = "fax" } }`:                             `unknown type "fax": use file, stdout or syslog`,
+		`audit { sink "a" { type = "file" } }`:                            "type file needs a path",
+		`audit { sink "a" { type = "stdout" format = "text" } }`:          "use json",
 		`audit { sink "a" { type = "stdout" paht = "x" } }`:               `unknown field "paht"`,
 		`audit { sink "a" { type = "stdout" rotate_duration = "x" } }`:    "invalid duration",
 		`audit { sink "a" { type = "stdout" delivery_guarantee = "x" } }`: "best-effort or blocking",

@@ -98,7 +98,7 @@ func (b *builder) judge(all []key) {
 		case k.standing == refused && asks:
 			b.fail("%s", when(k.why == noSegments, k.why, fmt.Sprintf("%q %s", k.name, k.why)))
 		case k.standing == unserved && asks:
-			b.warn("%q is accepted but not served yet", k.name)
+			b.warn("%q is not implemented and has no effect", k.name)
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (b *builder) expand(key, text string) []string {
 		return nil
 	}
 	if strings.TrimSpace(found) == "" {
-		b.fail("%s: the template %q finds no address on this machine", key, text)
+		b.fail("%s: the template %q matches no address on this host", key, text)
 	}
 	return strings.Fields(found)
 }

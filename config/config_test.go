@@ -292,9 +292,9 @@ func TestProblems(t *testing.T) {
 		"facility": {`{"syslog_facility": "KITCHEN"}`, `syslog_facility: "KITCHEN" is no facility: it must be ` +
 			`one like LOCAL0 or DAEMON`},
 		"label": {`{"gossip_lan": {"label": "` + strings.Repeat("x", 256) + `"}}`,
-			"gossip_lan.label: 256 bytes are too many, at most 255"},
+			"gossip_lan.label: the label has 256 bytes, and the maximum is 255"},
 		"preset": {`{"gossip_lan": {"preset": "turbo"}}`,
-			"gossip_lan.preset: \"turbo\" is none: choose lan, wan or fast"},
+			"gossip_lan.preset: unknown preset \"turbo\": use lan, wan or fast"},
 		"ttl": {`{"dns_config": {"service_ttl": {"web": "soon"}}}`, "1 error occurred:\n\t* dns_config.service_ttl[\"web\"]: " +
 			"invalid duration: \"soon\": time: invalid duration \"soon\"\n\n"},
 		"two addresses": {`{"advertise_addr_wan": "10.0.0.1 10.0.0.2"}`,
@@ -370,7 +370,7 @@ func TestClientsDoNotJoinTheWAN(t *testing.T) {
 	t.Parallel()
 	_, warnings, err := Load([]string{"-node", "n1", "-bind", "127.0.0.1", "-data-dir", "/data", "-retry-join-wan", "a"})
 	require.NoError(t, err)
-	require.Equal(t, []string{"retry_join_wan does nothing: only a server with ports.serf_wan is in the WAN pool"},
+	require.Equal(t, []string{"retry_join_wan has no effect: only a server with ports.serf_wan is in the WAN pool"},
 		warnings)
 }
 
@@ -446,17 +446,17 @@ func TestDefinitionsInDoubt(t *testing.T) {
 		`{"services": [null], "checks": null}`:               {},
 		"\ufeff{\r\n\"service\": {\"name\": \"a\"}\r\n}\r\n": {1, nil},
 		`{"services": [{"name": "a"}, {"name": "A", "port": 1}]}`: {2, []string{
-			`service ID "A" is given twice in FILE: only the last one counts. Give each an id of its own`}},
+			`service ID "A" is defined twice in FILE: only the last definition is used. Give each a unique id`}},
 		`{"service": {"name": "a", "checks": [{"id": "c", "ttl": "1s"}, {"ttl": "1s"}, {"ttl": "1s"}]},
 			"check": {"name": "c", "ttl": "1s"}}`: {1, []string{
-			`check ID "c" is given twice in FILE: only the last one counts. Give each an id of its own`}},
+			`check ID "c" is defined twice in FILE: only the last definition is used. Give each a unique id`}},
 		"{\n\"service\": {\"name\": \"a\", \"tags\": [\"caf\xe9\"]}}": {1, []string{
 			"FILE: line 2: this is not UTF-8, so some letters are lost: save the file as UTF-8"}},
-		`{"service": {"name": "a", "address": "::"}}`: {1, []string{`service "a" gets the address of its node, because ` +
-			`nobody can reach a service at :: (FILE)`}},
-		`{"server": true, "service": {"name": "consul"}}`: {0, []string{`service "consul" is left out: Invalid service: ID ` +
+		`{"service": {"name": "a", "address": "::"}}`: {1, []string{`service "a" uses the address of its node, because ` +
+			`:: is not a reachable address (FILE)`}},
+		`{"server": true, "service": {"name": "consul"}}`: {0, []string{`service "consul" is skipped: Invalid service: ID ` +
 			`"consul" is reserved for the servers themselves: give the service another id (FILE)`}},
-		`{"service": {"name": "a", "port": 1, ` + proxy + `}}`: {1, []string{`the sidecar of service "a" is left out: ` +
+		`{"service": {"name": "a", "port": 1, ` + proxy + `}}`: {1, []string{`the sidecar of service "a" is skipped: ` +
 			`1 error occurred: upstreams cannot contain duplicates by local bind address and port or unix path; "127.0.0.1:1" is ` +
 			`specified twice (FILE)`}},
 		`{"advertise_addr": "", "serf_lan": "", "serf_wan": "", "advertise_addr_wan": "", "syslog_facility": "",
@@ -505,9 +505,9 @@ func TestWarnings(t *testing.T) {
 		`{"server": true, "tls": {"defaults": {"cert_file": "a", "key_file": "b"}}, "auto_config": {"authorization": {
 			"enabled": true, "static": {"jwks_url": "https://x", "claim_mappings": {"vm": "vm"},
 			"claim_assertions": ["vm not in value", "value.a == b"]}}}}`: {
-			"auto_config.authorization.static.claim_assertions is in doubt: the auth method maps no claim to value.a, so the " +
+			"auto_config.authorization.static.claim_assertions may not match as intended: the auth method maps no claim to value.a, so the " +
 				"selector fits nobody for it",
-			"auto_config.authorization.static.claim_assertions is in doubt: the selector also fits clients that lack value.vm"},
+			"auto_config.authorization.static.claim_assertions may not match as intended: the selector also fits clients that lack value.vm"},
 		`{"Disable_Update_Check": true, "ports": {"grpc": -1, "sidecar_min_port": 21000}, "enable_debug": false,
 			"tls": {"defaults": {"verify_incoming": false}}, "acl": {"enabled": false, "default_policy": "deny"},
 			"use_streaming_backend": true, "raft_logstore": {"backend": "wal"}, "unix_sockets": {}}`: nil,
@@ -538,7 +538,7 @@ func TestFederationThatCannotWork(t *testing.T) {
 		require.NoError(t, err)
 		require.False(t, c.Agent.Federation.Enabled)
 		require.Len(t, warnings, 1)
-		require.Contains(t, warnings[0], "calls other datacenters directly: "+need)
+		require.Contains(t, warnings[0], "connects to other datacenters directly: "+need)
 	}
 }
 
@@ -610,7 +610,7 @@ func TestFileOfTheGoClient(t *testing.T) {
 		"connect": {"ca_config": {"cluster_id": "11111111-2222-3333-4444-555555555555"}, "enabled": true}}`)})
 	require.NoError(t, err)
 	for _, w := range warnings {
-		require.Regexp(t, "is accepted but not served yet|do not enable unless necessary", w)
+		require.Regexp(t, "is not implemented and has no effect|do not enable unless necessary", w)
 	}
 }
 
@@ -800,13 +800,13 @@ func TestWhatIsOffAsksForNothing(t *testing.T) {
 func TestAddressForOthers(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string][2]string{ // for IPv4 and for IPv6
-		"127.0.0.1/8 ::1/128 fe80::1/64":           {"no address", "no address"},
+		"127.0.0.1/8 ::1/128 fe80::1/64":           {"no routable address", "no routable address"},
 		"127.0.0.1/8 10.0.0.1/8 2001:db8::1/64":    {"10.0.0.1", "2001:db8::1"},
-		"192.0.2.1/24 10.0.0.1/8":                  {"10.0.0.1", "no address"},
-		"192.0.2.1/24 100.64.0.1/10":               {"100.64.0.1", "no address"},
-		"192.0.2.1/24":                             {"192.0.2.1", "no address"},
-		"10.0.0.1/8 10.0.0.2/8":                    {"several addresses", "no address"},
-		"fd00::1/64 2001:db8::1/64 169.254.0.1/16": {"no address", "several addresses"},
+		"192.0.2.1/24 10.0.0.1/8":                  {"10.0.0.1", "no routable address"},
+		"192.0.2.1/24 100.64.0.1/10":               {"100.64.0.1", "no routable address"},
+		"192.0.2.1/24":                             {"192.0.2.1", "no routable address"},
+		"10.0.0.1/8 10.0.0.2/8":                    {"several addresses", "no routable address"},
+		"fd00::1/64 2001:db8::1/64 169.254.0.1/16": {"no routable address", "several addresses"},
 	} {
 		var addrs []net.Addr
 		for _, prefix := range strings.Fields(text) {
@@ -829,9 +829,9 @@ func TestNamesOfNodes(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{"a-1": "", strings.Repeat("a", 63): "",
 		strings.Repeat("a", 64): "too long", "a_b": "invalid characters",
-		strings.Repeat("a", swim.MaxName): "too long", strings.Repeat("a", swim.MaxName+1): "too many"} {
+		strings.Repeat("a", swim.MaxName): "too long", strings.Repeat("a", swim.MaxName+1): "the maximum is"} {
 		_, warnings, err := Load([]string{"-dev", "-node", name})
-		require.Equal(t, want == "too many", err != nil, name)
+		require.Equal(t, want == "the maximum is", err != nil, name)
 		require.Contains(t, fmt.Sprint(warnings, err), want)
 		require.Equal(t, want == "", len(warnings) == 0 && err == nil, name)
 	}

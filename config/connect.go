@@ -15,17 +15,18 @@ func (b *builder) connectKeys() []key {
 	c := &b.out.Agent.Connect
 	return []key{
 		{name: "connect.enabled", to: &c.Enabled, def: true, shown: "ConnectEnabled",
-			help: "Serve the endpoints of the service mesh. Servers then keep a certificate authority."},
+			help: "Enable the service mesh. Servers then run the mesh CA."},
 		{name: "peering.enabled", to: &b.out.Agent.HTTP.Peering, def: true, shown: "PeeringEnabled",
-			help: "Serve the endpoints for connections to other clusters."},
+			help: "Enable cluster peering."},
 		{name: "connect.ca_provider", to: &c.Provider, shown: "ConnectCAProvider",
-			help: "Who signs certificates in a new cluster: consul, which is built in, or vault."},
+			help: "CA provider of a new cluster: consul (built in) or vault."},
 		{name: "connect.ca_config", to: &c.Settings,
-			help: "Settings of the provider in a new cluster, such as leaf_cert_ttl. Later, use `connect ca set-config`."},
+			help: "Initial settings of the CA provider, such as leaf_cert_ttl. To change them later, use `connect ca " +
+				"set-config`."},
 		{name: "connect.virtual_ip_cidr_v4", to: &b.out.Agent.Node.VirtualRanges.IPv4,
-			help: "Network of the virtual addresses of services, at first 240.0.0.0/4. All servers need the same."},
+			help: "IPv4 range for the virtual IPs of services; initially 240.0.0.0/4. All servers need the same value."},
 		{name: "connect.virtual_ip_cidr_v6", to: &b.out.Agent.Node.VirtualRanges.IPv6,
-			help: "The same for IPv6, at first " + entry.UsualRangeIPv6 + "."},
+			help: "IPv6 range for the virtual IPs of services; initially " + entry.UsualRangeIPv6 + "."},
 	}
 }
 

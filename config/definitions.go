@@ -17,24 +17,26 @@ func (b *builder) definitionKeys() []key {
 	a := &b.out.Agent.Node.Agent
 	return []key{
 		{name: "enable_script_checks", to: &a.ScriptChecks, flag: "enable-script-checks", shown: "EnableRemoteScriptChecks",
-			help: "Allow checks that run programs, also over the HTTP API."},
+			help: "Allow script and Docker checks, including those registered over the HTTP API."},
 		{name: "enable_local_script_checks", to: &a.LocalScriptChecks, flag: "enable-local-script-checks",
-			shown: "EnableLocalScriptChecks", help: "Allow checks that run programs if a file defines them."},
+			shown: "EnableLocalScriptChecks", help: "Allow script and Docker checks from configuration files only."},
 		{name: "enable_metadata_checks", to: &b.out.Agent.MetadataChecks,
-			help: "Let HTTP checks ask addresses at which clouds tell the credentials of the machine. Concord's own key."},
+			help: "Allow HTTP checks of cloud metadata endpoints, which expose the host's credentials. Consul does not have " +
+				"this key."},
 		{name: "ports.sidecar_min_port", to: &a.SidecarMinPort, def: 21000, shown: "ConnectSidecarMinPort",
-			help: "First port that the sidecars of services may get; 0: they get none."},
+			help: "First port that is assigned to sidecars automatically; 0: disable the assignment."},
 		{name: "ports.sidecar_max_port", to: &a.SidecarMaxPort, def: 21255, shown: "ConnectSidecarMaxPort",
-			help: "Last port that the sidecars of services may get."},
+			help: "Last port that is assigned to sidecars automatically."},
 		{name: "ports.expose_min_port", to: &a.ExposeMinPort, def: 21500, shown: "ExposeMinPort",
-			help: "First port at which proxies may let health checks in (expose.checks); 0: they let none in."},
+			help: "First port on which proxies expose health checks (expose.checks); 0: expose none."},
 		{name: "ports.expose_max_port", to: &a.ExposeMaxPort, def: 21755, shown: "ExposeMaxPort",
-			help: "Last port at which proxies may let health checks in."},
-		{name: "services", to: &b.services, reloads: true, help: "Services of this node. One may be written as service."},
-		{name: "checks", to: &b.checks, reloads: true, help: "Checks of this node. One may be written as check."},
-		{name: "watches", to: &b.watches, reloads: true, help: "Parts of the data that the agent follows, with a program " +
-			"or " +
-			"an HTTP server that gets each new value."},
+			help: "Last port on which proxies expose health checks."},
+		{name: "services", to: &b.services, reloads: true,
+			help: "Service definitions of this node. A single one can be written as service."},
+		{name: "checks", to: &b.checks, reloads: true,
+			help: "Check definitions of this node. A single one can be written as check."},
+		{name: "watches", to: &b.watches, reloads: true,
+			help: "Watches. Each follows a query, and passes every new result to a script or an HTTP handler."},
 	}
 }
 
@@ -117,8 +119,8 @@ func (s ids) add(b *builder, what, id, file string) {
 		if other != file {
 			where = "in " + other + " and in " + file
 		}
-		b.warnings = append(b.warnings, fmt.Sprintf("%s ID %q is given %s: only the last one counts. Give each an id of its "+
-			"own", what, id, where))
+		b.warnings = append(b.warnings, fmt.Sprintf("%s ID %q is defined %s: only the last definition is used. Give each "+
+			"a unique id", what, id, where))
 	}
 	s[place] = file
 }
@@ -130,8 +132,8 @@ func (b *builder) reached(file, name string, def *local.ServiceDefinition) {
 			continue
 		}
 		if ip, err := netip.ParseAddr(d.Address); err == nil && ip.IsUnspecified() {
-			b.warnings = append(b.warnings, fmt.Sprintf("%s gets the address of its node, because nobody can reach a service "+
-				"at %s (%s)", name, ip, file))
+			b.warnings = append(b.warnings, fmt.Sprintf("%s uses the address of its node, because %s is not a reachable "+
+				"address (%s)", name, ip, file))
 			d.Address = ""
 		}
 	}
@@ -141,10 +143,10 @@ func (b *builder) reached(file, name string, def *local.ServiceDefinition) {
 func (b *builder) fits(file, name string, def *local.ServiceDefinition) bool {
 	service, sidecar := def.Unfit(b.out.Agent.Node.Server)
 	if service != nil {
-		b.warnings = append(b.warnings, fmt.Sprintf("%s is left out: %s (%s)", name, logging.OneLine(service.Error()), file))
+		b.warnings = append(b.warnings, fmt.Sprintf("%s is skipped: %s (%s)", name, logging.OneLine(service.Error()), file))
 	} else if sidecar != nil {
 		def.Sidecar = nil
-		b.warnings = append(b.warnings, fmt.Sprintf("the sidecar of %s is left out: %s (%s)", name,
+		b.warnings = append(b.warnings, fmt.Sprintf("the sidecar of %s is skipped: %s (%s)", name,
 			logging.OneLine(sidecar.Error()), file))
 	}
 	return service == nil

@@ -12,15 +12,15 @@ import (
 
 func (b *builder) entryKeys() []key {
 	return []key{{name: "config_entries.bootstrap", to: &b.entries,
-		help: "Configuration entries that the first leader of the primary datacenter writes, unless they are there."},
+		help: "Config entries that the first leader of the primary datacenter writes, unless they already exist."},
 		{name: "default_intention_policy", to: &b.out.Agent.HTTP.IntentionPolicy, shown: "DefaultIntentionPolicy",
-			help: "Whether services may connect if no intention says otherwise: allow or deny; empty: as acl.default_policy."}}
+			help: "The decision for a connection that no intention matches: allow or deny; by default acl.default_policy."}}
 }
 
 func (b *builder) configEntries() {
 	h := &b.out.Agent.HTTP
 	if h.PrimaryDatacenter = b.primary; !slices.Contains([]string{"", "allow", "deny"}, h.IntentionPolicy) {
-		b.invalid("default_intention_policy", "unsupported value %q: write allow or deny", h.IntentionPolicy)
+		b.invalid("default_intention_policy", "unsupported value %q: use allow or deny", h.IntentionPolicy)
 	}
 	for i, values := range b.entries {
 		e, err := entrytext.Values(values)

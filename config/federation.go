@@ -13,11 +13,12 @@ func (b *builder) federationKeys() []key {
 	f := &b.out.Agent.Federation
 	return []key{
 		{name: federationKey, to: &f.Enabled, shown: "ConnectMeshGatewayWANFederationEnabled",
-			help: "Reach the servers of other datacenters only through their mesh gateways. All servers need it."},
+			help: "Federate through mesh gateways: servers reach other datacenters only through them. Set it on all servers."},
 		{name: "primary_gateways", to: &f.Primary, flag: "primary-gateway", shown: "PrimaryGateways",
-			help: "Address of a mesh gateway of the primary datacenter, as in retry_join. The usual port is 8443."},
+			help: "Address of a mesh gateway of the primary datacenter, in the format of retry_join. The default port is " +
+				"8443."},
 		{name: "primary_gateways_interval", to: &f.Interval, def: 30 * time.Second, shown: "PrimaryGatewaysInterval",
-			help: "How often these are looked up, and joined if no server of the primary datacenter is known."},
+			help: "How often primary_gateways are resolved, and joined if no server of the primary datacenter is known."},
 	}
 }
 
@@ -30,7 +31,7 @@ func (b *builder) federation() {
 	case len(f.Primary) > 0 && !p.Node.Server:
 		b.fail("'primary_gateways' requires 'server = true'")
 	case !f.Enabled && len(f.Primary) > 0:
-		b.warn("primary_gateways does nothing without " + federationKey)
+		b.warn("primary_gateways has no effect without " + federationKey)
 	case !f.Enabled:
 	case !p.Connect.Enabled:
 		b.fail("'" + federationKey + "=true' requires 'connect.enabled=true'")
@@ -38,7 +39,7 @@ func (b *builder) federation() {
 		b.fail("'" + federationKey + " = true' requires 'server = true'")
 	default:
 		if need := b.federationNeeds(); need != "" {
-			b.warn("%s does nothing, and this server calls other datacenters directly: %s", federationKey, need)
+			b.warn("%s has no effect, and this server connects to other datacenters directly: %s", federationKey, need)
 			f.Enabled = false
 		}
 	}
@@ -56,14 +57,14 @@ func (b *builder) federationNeeds() string {
 	case len(f.Primary) == 0 && secondary:
 		return "set primary_gateways in a secondary datacenter"
 	case !certs.FitsGateways(p.Node.Name):
-		return "choose a node_name like that of a host, because gateways know servers by it"
+		return "choose a node_name that is a valid hostname, because gateways route to servers by name"
 	case p.SerfWANPort <= 0:
-		return "remove ports.serf_wan, which turns the WAN pool off"
+		return "remove ports.serf_wan, which disables the WAN pool"
 	case f.Interval <= 0:
 		return "make primary_gateways_interval positive"
 	case !rpc.VerifyIncoming || !rpc.VerifyServerHostname:
-		return "set verify_incoming and verify_server_hostname in tls.internal_rpc, because gateways let everybody " +
-			"through to the servers"
+		return "set verify_incoming and verify_server_hostname in tls.internal_rpc, because gateways forward connections " +
+			"to servers without authenticating them"
 	}
 	return ""
 }

@@ -36,11 +36,12 @@ func (n *number) Set(v string) error {
 func flagSet(o *options) (*flag.FlagSet, func() source) {
 	fs := flag.NewFlagSet("agent", flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
-	fs.BoolVar(&o.dev, "dev", false, "A server in memory, for development: nothing is kept.")
-	fs.Var((*list)(&o.files), "config-file", "File in JSON or HCL to read. May be given more than once.")
-	fs.Var((*list)(&o.files), "config-dir", "Folder whose .json and .hcl files are read. May be given more than once.")
-	fs.StringVar(&o.format, "config-format", "", "Format of all files: json or hcl.")
-	fs.Var((*list)(&o.hcl), "hcl", "Piece of configuration in HCL. May be given more than once.")
+	fs.BoolVar(&o.dev, "dev", false, "Run an in-memory server for development. Nothing is persisted.")
+	fs.Var((*list)(&o.files), "config-file", "Configuration file, in JSON or HCL. Can be repeated.")
+	fs.Var((*list)(&o.files), "config-dir", "Directory whose .json and .hcl files are read. Can be repeated.")
+	fs.StringVar(&o.format, "config-format", "",
+		"Format of all configuration files, whatever their extension: json or hcl.")
+	fs.Var((*list)(&o.hcl), "hcl", "Configuration fragment in HCL. Can be repeated.")
 	repeated := map[string]*list{}
 	for _, name := range names {
 		k := keys[name]
@@ -54,7 +55,7 @@ func flagSet(o *options) (*flag.FlagSet, func() source) {
 			fs.Var(new(number), k.flag, k.help)
 		case *[]string, *map[string]string:
 			repeated[name] = new(list)
-			fs.Var(repeated[name], k.flag, k.help+" May be given more than once.")
+			fs.Var(repeated[name], k.flag, k.help+" Can be repeated.")
 		default:
 			fs.String(k.flag, "", k.help)
 		}
@@ -149,7 +150,7 @@ func FlagHelp() string {
 		switch {
 		case k.flag == "":
 		case k.standing == unserved || k.standing == refused:
-			more[k.flag] = " Not served yet."
+			more[k.flag] = " Not supported."
 		case k.defaults() != "":
 			more[k.flag] = " (default " + k.defaults() + ")"
 		}

@@ -14,18 +14,21 @@ func (b *builder) encryptionKeys() []key {
 	p := &b.out.Agent
 	return []key{
 		{name: "encrypt", to: &p.EncryptKey, flag: "encrypt",
-			help: "Key for gossip encryption, as keygen makes it. Ignored once the data directory has a keyring."},
+			help: "Gossip encryption key, as keygen generates it. Ignored once the data directory has a keyring: rotate keys " +
+				"with the keyring command."},
 		{name: "encrypt_verify_incoming", to: &b.verifyIncoming, def: true,
 			shown: "StaticRuntimeConfig.EncryptVerifyIncoming",
-			help:  "Refuse gossip that is not encrypted. Off while the encryption of a running pool is rolled in."},
+			help:  "Reject unencrypted gossip. Disable it while you enable encryption in a running cluster."},
 		{name: "encrypt_verify_outgoing", to: &b.verifyOutgoing, def: true,
 			shown: "StaticRuntimeConfig.EncryptVerifyOutgoing",
-			help:  "Encrypt gossip. Off while the encryption of a running pool is rolled in."},
+			help:  "Encrypt outgoing gossip. Disable it while you enable encryption in a running cluster."},
 		{name: "disable_keyring_file", to: &p.DisableKeyringFile, flag: "disable-keyring-file", shown: "DisableKeyringFile",
-			help: "Do not keep gossip keys on disk: those of the configuration hold at each start."},
+			help: "Do not persist the keyring. Each start then uses the key in the configuration."},
 		// The label is memberlist's. Consul has no key for it.
-		{name: "gossip_lan.label", to: &p.Node.LAN.Label, help: "Label that keeps the LAN pool apart from others."},
-		{name: "gossip_wan.label", to: &p.Node.WAN.Label, help: "Label that keeps the WAN pool apart from others."},
+		{name: "gossip_lan.label", to: &p.Node.LAN.Label,
+			help: "Label of the LAN pool. Packets with another label are dropped."},
+		{name: "gossip_wan.label", to: &p.Node.WAN.Label,
+			help: "Label of the WAN pool. Packets with another label are dropped."},
 	}
 }
 
@@ -43,12 +46,12 @@ func (b *builder) encryption() {
 	for _, pool := range b.bothPools() {
 		pool.AcceptPlaintext, pool.SendPlaintext = !b.verifyIncoming, !b.verifyOutgoing
 		if len(pool.Label) > seal.MaxLabel {
-			b.fail("%s.label: %d bytes are too many, at most %d", pool.section, len(pool.Label), seal.MaxLabel)
+			b.fail("%s.label: the label has %d bytes, and the maximum is %d", pool.section, len(pool.Label), seal.MaxLabel)
 		}
 	}
 	if !b.verifyOutgoing && b.verifyIncoming {
-		b.warn("encrypt_verify_outgoing is off and encrypt_verify_incoming is not: " +
-			"this agent refuses what others of its kind send")
+		b.warn("encrypt_verify_outgoing is false but encrypt_verify_incoming is true: agents with this configuration " +
+			"reject each other's gossip")
 	}
 }
 
@@ -65,7 +68,7 @@ func (b *builder) bothPools() [2]pool {
 }
 
 func (b *builder) presetKeys() []key {
-	const help = "Timing that the other keys of the section change: lan, wan, or fast for members of one rack."
+	const help = "Base timing, which the other keys of the section override: lan, wan, or fast for members in one rack."
 	return []key{
 		{name: "gossip_lan.preset", to: &b.presetLAN, def: "lan", help: help},
 		{name: "gossip_wan.preset", to: &b.presetWAN, def: "wan", help: help},
@@ -78,7 +81,7 @@ func (b *builder) presets() {
 		if timing := known[*pool.preset]; timing != nil {
 			pool.Swim = timing()
 		} else {
-			b.fail("%s.preset: %q is none: choose lan, wan or fast", pool.section, *pool.preset)
+			b.fail("%s.preset: unknown preset %q: use lan, wan or fast", pool.section, *pool.preset)
 		}
 	}
 }
@@ -93,30 +96,32 @@ func (p pool) keys() []key {
 	c, section, shown := &p.Swim, p.section+".", "Gossip"+p.shown
 	return []key{
 		{name: section + "gossip_interval", to: &c.GossipInterval, shown: shown + "GossipInterval",
-			help: "Time between two rounds of gossip."},
+			help: "Interval between gossip rounds."},
 		{name: section + "gossip_nodes", to: &c.GossipNodes, shown: shown + "GossipNodes",
-			help: "Members that each round of gossip goes to."},
+			help: "Number of members that each gossip round is sent to."},
 		{name: section + "gossip_to_the_dead_time", to: &c.GossipToTheDead,
-			help: "How long members that failed are still sent gossip."},
+			help: "How long failed members still receive gossip, so that they can refute."},
 		{name: section + "probe_interval", to: &c.ProbeInterval, shown: shown + "ProbeInterval",
-			help: "Time between two probes of a member."},
+			help: "Interval between probes. Each probe tests one member."},
 		{name: section + "probe_timeout", to: &c.ProbeTimeout, shown: shown + "ProbeTimeout",
-			help: "How long to wait for the answer before others are asked to probe."},
-		{name: section + "indirect_checks", to: &c.IndirectChecks, help: "Members that are asked to probe."},
+			help: "Timeout of a direct ping. After it, indirect probes start."},
+		{name: section + "indirect_checks", to: &c.IndirectChecks,
+			help: "Number of members that are asked for an indirect probe."},
 		{name: section + "suspicion_mult", to: &c.SuspicionMult, shown: shown + "SuspicionMult",
-			help: "Least time of suspicion before a member counts as failed, in probe intervals; it grows with the pool."},
+			help: "Minimum suspicion timeout, in probe intervals. It scales with the size of the pool. After it a suspect " +
+				"member is declared failed."},
 		{name: section + "suspicion_max_timeout_mult", to: &c.SuspicionMaxMult,
-			help: "Longest time of a suspicion that no other member confirms, as a multiple of the least."},
+			help: "Suspicion timeout if no other member confirms the suspicion, as a multiple of the minimum."},
 		{name: section + "awareness_max_multiplier", to: &c.AwarenessMax,
-			help: "By how much a member that is slow itself may stretch its probes."},
+			help: "Maximum factor by which an agent slows its probes when it is unhealthy itself (Lifeguard)."},
 		{name: section + "retransmit_mult", to: &c.RetransmitMult, shown: shown + "RetransmitMult",
-			help: "How often news is passed on; it grows with the pool."},
+			help: "Multiplier for how often a broadcast is retransmitted. The count scales with the size of the pool."},
 		{name: section + "push_pull_interval", to: &c.PushPullInterval,
-			help: "Time between two exchanges of all that is known."},
+			help: "Interval between push/pull exchanges of the member list."},
 		{name: section + "reconnect_interval", to: &c.ReconnectInterval,
-			help: "Time between two tries to reach a failed member."},
+			help: "Interval between attempts to reconnect to a failed member."},
 		{name: "reconnect_timeout" + p.suffix, to: &c.ReconnectTimeout, shown: "ReconnectTimeout" + p.shown,
-			help: "Time after which a failed member is forgotten."},
+			help: "Time after which a failed member is reaped."},
 	}
 }
 

@@ -12,67 +12,68 @@ func (b *builder) httpKeys() []key {
 	c := &b.out.Agent.HTTP
 	return []key{
 		{name: "limits.http_max_conns_per_client", to: &c.MaxConnsPerClient, def: 200, shown: "HTTPMaxConnsPerClient",
-			help: "Most connections from one client address; 0: no limit."},
+			help: "Maximum number of HTTP connections from one client address; 0: no limit."},
 		{name: "limits.https_handshake_timeout", to: &c.HandshakeTimeout, def: 5 * time.Second,
 			shown: "HTTPSHandshakeTimeout",
-			help:  "How long a client of the HTTPS API may take until its first request; 0s: 15s."},
+			help:  "Timeout from accepting an HTTPS connection until its first request; 0s: 15s."},
 		{name: "http_config.response_headers", to: &c.Headers, shown: "HTTPResponseHeaders",
-			help: "Headers to add to every answer."},
+			help: "Headers to add to every response."},
 		{name: "http_config.block_endpoints", to: &c.Blocked, shown: "HTTPBlockEndpoints",
-			help: "Beginnings of paths whose endpoints are switched off."},
+			help: "Path prefixes of endpoints to block."},
 		{name: "http_config.allow_write_http_from", to: &b.writers, flag: "allow-write-http-from",
 			shown: "AllowWriteHTTPFrom",
-			help:  "Network that HTTP requests that write may come from; by default any."},
+			help:  "Network (CIDR) from which HTTP writes are allowed; by default any."},
 		{name: "http_config.max_header_bytes", to: &c.MaxHeaderBytes, shown: "HTTPMaxHeaderBytes",
-			help: "Most bytes in the header of a request; 0: 64 KiB."},
+			help: "Maximum size of a request's headers in bytes; 0: 64 KiB."},
 		{name: "http_config.use_cache", to: &b.useCache, def: true, shown: "HTTPUseCache",
-			help: "Let clients ask for answers from the agent's cache with ?cached."},
+			help: "Allow reads from the agent's cache with ?cached."},
 		{name: "cache.entry_fetch_rate", to: &b.out.Agent.Cache.FetchRate, def: unlimited, shown: "Cache.EntryFetchRate",
-			help: "How often a second the cache reads an answer again that keeps changing."},
+			help: "Maximum number of refreshes per second for one cache entry."},
 		{name: "cache.entry_fetch_max_burst", to: &b.out.Agent.Cache.FetchBurst, def: 2, shown: "Cache.EntryFetchMaxBurst",
-			help: "How many of these reads may follow each other at once."},
+			help: "Burst size for cache.entry_fetch_rate."},
 		{name: "ui_config.enabled", to: &c.UI, def: b.dev, flag: "ui", shown: "UIConfig.Enabled",
 			help: "Serve the web UI."},
 		{name: "ui_config.dir", to: &c.UIDir, flag: "ui-dir", shown: "UIConfig.Dir",
-			help: "Folder with the files of a web UI to serve instead."},
+			help: "Directory with a web UI to serve instead of the built-in one."},
 		{name: "ui_config.content_path", to: &c.UIPath, def: "/ui/", flag: "ui-content-path", shown: "UIConfig.ContentPath",
-			help: "Path to serve the UI below."},
+			help: "URL path of the web UI."},
 		{name: "ui_config.dashboard_url_templates", to: &c.Dashboards, shown: "UIConfig.DashboardURLTemplates",
-			help: "Links of the web UI for each service, by their names. {{Service.Name}} and {{Datacenter}} stand for the " +
-				"values."},
+			help: "URL templates for dashboard links on a service's page, by name. They can contain {{Service.Name}} and " +
+				"{{Datacenter}}."},
 		{name: "ui_config.metrics_provider", to: &c.MetricsProvider, shown: "UIConfig.MetricsProvider",
-			help: "prometheus: the web UI shows what Envoy reports about each service. It needs the metrics_proxy."},
+			help: "With prometheus, the web UI shows Envoy's metrics for each service. It needs ui_config.metrics_proxy."},
 		{name: "ui_config.metrics_proxy.base_url", to: &c.Metrics.BaseURL, shown: "UIConfig.MetricsProxy.BaseURL",
-			help: "Server of metrics that a web UI may read through this agent."},
+			help: "URL of the metrics server to which the agent proxies requests of the web UI."},
 		{name: "ui_config.metrics_proxy.path_allowlist", to: &c.Metrics.Paths, shown: "UIConfig.MetricsProxy.PathAllowlist",
-			help: "Paths that it may read there; by default all below base_url."},
+			help: "Paths that may be proxied; by default the two query endpoints with the provider prometheus, otherwise all " +
+				"below base_url."},
 		{name: "ui_config.metrics_proxy.add_headers", to: &c.Metrics.Headers,
-			help: "Headers that the server of metrics gets, each with a name and a value."},
+			help: "Headers to add to proxied requests, each with a name and a value."},
 		{name: "disable_kv_key_validation", to: &c.AnyKeyName, shown: "DisableKVKeyValidation",
-			help: "Let `PUT /v1/kv` create keys with a part `..`. Stored keys and transactions may always have it."},
+			help: "Allow `PUT /v1/kv` to create keys with a `..` segment. Existing keys and transactions are never checked."},
 		{name: "disable_http_unprintable_char_filter", to: &c.AnyCharacter, shown: "DisableHTTPUnprintableCharFilter",
-			help: "Let all names in paths have characters that cannot be printed. Those of keys always may."},
+			help: "Allow unprintable characters in all URL paths. They are always allowed in KV keys."},
 		{name: "enable_debug", to: &c.Debug, def: b.dev, shown: "EnableDebug",
-			help: "Serve the profiler of Go's runtime below /debug/pprof/."},
+			help: "Serve Go's profiler at /debug/pprof/."},
 		{name: "default_query_time", to: &c.DefaultWait, def: 5 * time.Minute, flag: "default-query-time",
 			shown: "DefaultQueryTime",
-			help:  "How long a blocking query waits that does not say."},
+			help:  "Timeout of a blocking query that has no wait parameter."},
 		{name: "max_query_time", to: &c.MaxWait, def: 10 * time.Minute, flag: "max-query-time", shown: "MaxQueryTime",
-			help: "How long a blocking query may wait at most."},
+			help: "Maximum timeout of a blocking query."},
 		{name: "discovery_max_stale", to: &c.DiscoveryMaxStale, shown: "DiscoveryMaxStale",
-			help: "Let any server answer queries about the catalog and health that heard from the leader within this time; " +
-				"0s: only the leader."},
+			help: "Serve catalog and health queries as stale reads, from servers that had contact with the leader within " +
+				"this time; 0s: read from the leader."},
 		{name: "translate_wan_addrs", to: &c.TranslateWAN, shown: "TranslateWANAddrs",
-			help: "Tell the WAN addresses of what is in other datacenters, over HTTP and DNS."},
+			help: "Return WAN addresses for nodes and services in other datacenters, over HTTP and DNS."},
 		{name: "limits.kv_max_value_size", to: &b.maxValue, def: 512 << 10, shown: "KVMaxValueSize",
-			help: "Largest value of a key in bytes, at most 4 MiB."},
+			help: "Maximum size of a KV value in bytes, up to 4 MiB."},
 		{name: "limits.txn_max_req_len", to: &b.maxTxn, def: 512 << 10, shown: "TxnMaxReqLen",
-			help: "Largest body of a transaction in bytes, at most 4 MiB."},
+			help: "Maximum size of a transaction's body in bytes, up to 4 MiB."},
 		{name: "session_ttl_min", to: &c.SessionTTLMin, shown: "SessionTTLMin",
-			help: "The shortest TTL that a session may have; 0s: 10s."},
+			help: "Minimum TTL of a session; 0s: 10s."},
 		{name: "session_ttl_strict", to: &b.out.Agent.Node.StrictSessionTTL,
-			help: "On servers: expire a session after its TTL and a tenth, not after twice its TTL. Unsafe with " +
-				"clients that count on twice the TTL, such as Patroni."},
+			help: "On servers: expire a session after 1.1 times its TTL instead of twice its TTL. Unsafe with clients that " +
+				"rely on twice the TTL, such as Patroni."},
 	}
 }
 
@@ -81,14 +82,14 @@ func (b *builder) timeoutKeys() []key {
 	c := &b.out.Agent.HTTP
 	return []key{
 		{name: "http_config.read_header_timeout", to: &c.HeaderTimeout, def: 15 * time.Second,
-			shown: "HTTPReadHeaderTimeout", help: "How long a client may take for the header of a request."},
+			shown: "HTTPReadHeaderTimeout", help: "Timeout for reading the headers of a request."},
 		{name: "http_config.read_timeout", to: &c.ReadTimeout, def: 15 * time.Minute, shown: "HTTPReadTimeout",
-			help: "How long the agent waits for the body of a request, snapshots aside; 0s: as long as it goes on."},
+			help: "Timeout for reading the body of a request, except a snapshot; 0s: none while the client makes progress."},
 		{name: "http_config.write_timeout", to: &c.WriteTimeout, def: 15 * time.Minute, shown: "HTTPWriteTimeout",
-			help: "How long a client may take to read a part of an answer; 0s: as long as it goes on. The time in which it " +
-				"waits for a change does not count."},
+			help: "Timeout for writing each part of a response; 0s: none while the client makes progress. The wait of a " +
+				"blocking query is not included."},
 		{name: "http_config.idle_timeout", to: &c.IdleTimeout, def: 2 * time.Minute, shown: "HTTPIdleTimeout",
-			help: "How long a connection is kept between two requests."},
+			help: "How long an idle connection stays open."},
 	}
 }
 
@@ -114,7 +115,7 @@ func (b *builder) http() {
 	c.UIPath = "/" + strings.Trim(c.UIPath, "/") + "/"
 	for key, n := range map[string]uint{"limits.kv_max_value_size": b.maxValue, "limits.txn_max_req_len": b.maxTxn} {
 		if n > catalog.MaxValueSize {
-			b.fail("%s: %d is too large, at most %d", key, n, catalog.MaxValueSize)
+			b.fail("%s: %d exceeds the maximum of %d", key, n, catalog.MaxValueSize)
 		}
 	}
 	c.Writers = b.networks("allow_write_http_from", b.writers, netip.Addr{})

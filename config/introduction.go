@@ -34,48 +34,50 @@ func (b *builder) introductionKeys() []key {
 	const method = authorizer + "AuthMethod.Config."
 	return []key{
 		{name: "auto_config.enabled", to: &s.on, shown: "AutoConfig.Enabled",
-			help: "Get certificate, settings, gossip key and ACL token from the servers. The agent only needs ca_file, and a " +
-				"JSON Web Token that says who it is."},
+			help: "Fetch the certificate, settings, gossip key and ACL token from the servers. The agent needs only ca_file " +
+				"and an intro token, a JWT that authenticates it."},
 		{name: "auto_config.intro_token", to: &s.token,
-			help: "That token. The environment variable CONSUL_INTRO_TOKEN wins."},
+			help: "The intro token. The environment variable CONSUL_INTRO_TOKEN takes precedence."},
 		{name: "auto_config.intro_token_file", to: &s.file, shown: "AutoConfig.IntroTokenFile",
-			help: "File with the token, which the agent reads whenever it needs it."},
+			help: "File with the intro token. It is read again each time the token is needed."},
 		{name: "auto_config.server_addresses", to: &s.servers, shown: "AutoConfig.ServerAddresses",
-			help: "Server to ask, with its port if that is not the usual one (8300)."},
+			help: "Address of a server. The default port is 8300."},
 		{name: "auto_config.dns_sans", to: &s.dns, shown: "AutoConfig.DNSSANs",
-			help: "Name that the certificate is to have besides localhost."},
+			help: "DNS name to add to the certificate, besides localhost."},
 		{name: "auto_config.ip_sans", to: &s.ips, shown: "AutoConfig.IPSANs",
-			help: "Address that the certificate is to have besides 127.0.0.1 and ::1."},
+			help: "IP address to add to the certificate, besides 127.0.0.1 and ::1."},
 		{name: "auto_config.authorization.enabled", to: &s.authorizes, shown: authorizer + "Enabled",
-			help: "Let client agents in that have a JSON Web Token. All servers need the same settings."},
+			help: "Accept auto_config requests from client agents with a valid intro token. All servers need the same " +
+				"settings."},
 		{name: static + "claim_assertions", to: &s.assertions, shown: authorizer + "ClaimAssertions",
-			help: "What must hold for the claims, such as value.node_name == \"${node}\". Without it, a token is good for any " +
-				"name of an agent."},
+			help: "Conditions on the claims, such as value.node_name == \"${node}\". Without any, an intro token is valid " +
+				"for every node name."},
 		{name: static + "jwt_validation_pub_keys", to: &s.pubKeys, shown: method + "JWTValidationPubKeys",
-			help: "Public key that signed the tokens, as PEM. Set this, jwks_url or oidc_discovery_url."},
-		{name: static + "jwks_url", to: &s.jwks, shown: method + "JWKSURL", help: "Address with such keys."},
+			help: "Public key that verifies intro tokens, as PEM. Set this, jwks_url or oidc_discovery_url."},
+		{name: static + "jwks_url", to: &s.jwks, shown: method + "JWKSURL",
+			help: "URL of a JSON Web Key Set that verifies intro tokens."},
 		{name: static + "jwks_ca_cert", to: &s.jwksCA, shown: method + "JWKSCACert",
-			help: "Authority of that server, as PEM."},
+			help: "CA certificate for jwks_url, as PEM."},
 		{name: static + "oidc_discovery_url", to: &s.oidc, shown: method + "OIDCDiscoveryURL",
-			help: "Address of an OpenID provider that signs the tokens."},
+			help: "Discovery URL of the OIDC provider that signs intro tokens."},
 		{name: static + "oidc_discovery_ca_cert", to: &s.oidcCA, shown: method + "OIDCDiscoveryCACert",
-			help: "Authority of that provider, as PEM."},
+			help: "CA certificate for oidc_discovery_url, as PEM."},
 		{name: static + "jwt_supported_algs", to: &s.algs, shown: method + "JWTSupportedAlgs",
-			help: "Algorithm that signatures may have."},
+			help: "Accepted signature algorithms."},
 		{name: static + "bound_issuer", to: &s.issuer, shown: method + "BoundIssuer",
-			help: "Issuer that tokens must name."},
+			help: "Required value of the iss claim."},
 		{name: static + "bound_audiences", to: &s.audiences, shown: method + "BoundAudiences",
-			help: "Audience, one of which tokens must name."},
+			help: "Accepted values of the aud claim. One must match."},
 		{name: static + "claim_mappings", to: &s.mappings, shown: method + "ClaimMappings",
-			help: "Names that claim_assertions use for claims, as value.NAME."},
+			help: "Maps claims to the names that claim_assertions use, as value.NAME."},
 		{name: static + "list_claim_mappings", to: &s.lists, shown: method + "ListClaimMappings",
-			help: "The same for claims that are lists, as list.NAME."},
+			help: "Maps list claims to the names that claim_assertions use, as list.NAME."},
 		{name: static + "expiration_leeway", to: &s.expiry, shown: method + "ExpirationLeeway",
-			help: "How long a token without an end counts."},
+			help: "For a JWT without exp: how long after iat or nbf it expires; 0s: 150s."},
 		{name: static + "not_before_leeway", to: &s.notBefore, shown: method + "NotBeforeLeeway",
-			help: "How long before its end a token without a beginning counts."},
+			help: "For a JWT without nbf and iat: how long before exp it becomes valid; 0s: 150s."},
 		{name: static + "clock_skew_leeway", to: &s.skewed, shown: method + "ClockSkewLeeway",
-			help: "How far the clocks may differ."},
+			help: "Tolerated clock skew when a JWT is validated; 0s: 1m."},
 	}
 }
 
@@ -105,7 +107,7 @@ func (b *builder) introduced() {
 			if v := got.Settings[name]; v != nil && !b.given(name) {
 				decoded, wrong := keys[name].decode(v)
 				if len(wrong) > 0 {
-					b.fail("auto_config: the servers told this agent a wrong value: %s", wrong[0])
+					b.fail("auto_config: the servers sent an invalid value: %s", wrong[0])
 					continue
 				}
 				b.written[name] = decoded
@@ -140,11 +142,12 @@ func (b *builder) introduction() {
 	case len(s.servers) == 0:
 		b.fail("auto_config.enabled is set without providing a list of addresses")
 	case b.dev || p.DataDir == "":
-		b.fail("auto_config.enabled needs a data_dir, and does not work with -dev: the agent keeps what the servers tell it")
+		b.fail("auto_config.enabled needs a data_dir and does not work with -dev: the agent must persist what the servers " +
+			"send")
 	}
 	if !rpc.VerifyServerHostname {
-		b.warn("auto_config without tls.internal_rpc.verify_server_hostname: any agent with a certificate of the authority " +
-			"can pose as a server, and get the intro token")
+		b.warn("auto_config without tls.internal_rpc.verify_server_hostname: any agent with a certificate from the CA can " +
+			"impersonate a server and steal the intro token")
 	}
 	if s.token != "" && s.file != "" {
 		b.warn("Both an intro token and intro token file are set. The intro token will be used instead of the file")
@@ -183,10 +186,10 @@ func (b *builder) introducer() {
 		return
 	}
 	for _, doubt := range doubts {
-		b.warn("auto_config.authorization.static.claim_assertions is in doubt: %s", doubt)
+		b.warn("auto_config.authorization.static.claim_assertions may not match as intended: %s", doubt)
 	}
 	if len(s.assertions) == 0 {
-		b.warn("auto_config.authorization.static has no claim_assertions: each intro token is good for any node")
+		b.warn("auto_config.authorization.static has no claim_assertions: each intro token is valid for any node")
 	}
 	p.Node.Introductions, p.TLS.Introduces, p.Told = i, true, map[string]any{}
 	for _, name := range told {

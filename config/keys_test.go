@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -39,62 +40,82 @@ func TestDocumentation(t *testing.T) {
 	golden.File(t, "../docs/configuration.md", documentation())
 }
 
+// introduction has apostrophes in place of backticks.
 const introduction = `# Configuration
 
-Written by ` + "`go test ./config -run Documentation -update`" + ` from the declarations in ` + "`config`" + `.
+Generated from the declarations in 'config' by 'go test ./config -run Documentation -update'.
 
-An agent reads its flags and the files and folders that ` + "`-config-file` and `-config-dir`" + ` name, in JSON or HCL. Later
-files win over earlier ones, and flags win over files; lists grow. ` + "`validate`" + ` tells what is wrong with files. The names
-and meanings are Consul's. A key with a dot is in a section: ` + "`ports.http`" + ` is ` + "`ports { http = 8500 }`" + `.
+An agent reads its flags, and the JSON or HCL files that '-config-file' and '-config-dir' name. Later files take precedence
+over earlier ones, and flags over files. Lists are concatenated. 'concord validate' checks files without starting an agent.
+Keys have the same names and meanings as in Consul. A dot separates a section from its key: 'ports.http' is
+'ports { http = 8500 }'. Services and checks have [their own reference](definitions.md).
 
-A reload (SIGHUP, ` + "`reload`" + `) applies the keys marked ↻; the others need a restart. The last column is the name that
-` + "`/v1/agent/self`" + ` shows the key under. What has none there is never shown.
+A reload (SIGHUP, or 'concord reload') applies the keys marked ↻. All others need a restart.
+
+The default is that of a client agent. If servers or '-dev' have another, it follows in parentheses. An empty default means
+false, 0 or not set. The last column is the name under which '/v1/agent/self' reports the key. Keys without one are never
+reported.
 `
+
+// declared returns a topic's keys with their defaults. Defaults depend on earlier topics, so call it in their order.
+func declared(b *builder, t topic, server bool) []key {
+	all := t.keys(b)
+	for _, k := range all {
+		k.setDefault()
+	}
+	b.out.Agent.Node.Server = server
+	return all
+}
+
+// defaultsCell describes the default of a key on client agents, and those of servers and -dev where they differ.
+func defaultsCell(client, server, dev key) string {
+	text := func(k key) string { return cmp.Or(k.defaults(), fmt.Sprint(k.plain())) }
+	cell := client.defaults()
+	if client.name == "server" {
+		server = client // it is what makes an agent a server
+	}
+	if text(server) != text(client) {
+		cell = fmt.Sprintf("%s (servers: %s)", text(client), text(server))
+	}
+	if text(dev) != text(server) {
+		cell += fmt.Sprintf(" (-dev: %s)", text(dev))
+	}
+	return strings.TrimSpace(cell)
+}
 
 func documentation() string {
 	var out strings.Builder
-	out.WriteString(introduction)
-	b, dev := newBuilder(false), newBuilder(true)
+	out.WriteString(strings.ReplaceAll(introduction, "'", "`"))
+	client, server, dev := newBuilder(false), newBuilder(false), newBuilder(true)
 	for _, topic := range topics[:len(topics)-1] {
 		if topic.title != "" {
-			fmt.Fprintf(&out, "\n## %s\n\n| key | type | default | flag | | shown as |\n|---|---|---|---|---|---|\n",
-				topic.title)
+			fmt.Fprintf(&out, "\n## %s\n\n| key | type | default | flag | description | reported as |\n"+
+				"|---|---|---|---|---|---|\n", topic.title)
 		}
-		inDev := topic.keys(dev)
-		for i, k := range topic.keys(b) {
-			if k.successor != "" {
-				continue
+		onServers, inDev := declared(server, topic, true), declared(dev, topic, true)
+		for i, k := range declared(client, topic, false) {
+			if k.successor == "" {
+				fmt.Fprintf(&out, "| `%s`%s | %s | %s | %s | %s | %s |\n", k.name, when(k.reloads, " ↻", ""), kind(k),
+					defaultsCell(k, onServers[i], inDev[i]), code("-", k.flag), k.help, code("", k.shown))
 			}
-			k.setDefault()
-			inDev[i].setDefault()
-			def, other := k.defaults(), inDev[i].defaults()
-			if other != def && other != "" {
-				def = strings.TrimSpace(fmt.Sprintf("%s (-dev: %s)", def, other))
-			}
-			live := ""
-			if k.reloads {
-				live = " ↻"
-			}
-			fmt.Fprintf(&out, "| `%s`%s | %s | %s | %s | %s | %s |\n", k.name, live, kind(k), def, code("-", k.flag), k.help,
-				code("", k.shown))
 		}
 	}
-	out.WriteString("\n## Keys of Consul that are not served\n")
+	out.WriteString("\n## Unsupported keys of Consul\n")
 	for _, group := range []struct {
 		standing
 		text string
 	}{
-		{refused, "An agent refuses to start with these if they ask for something, since it would run more open than its " +
-			"files say"},
-		{enterprise, "These are Consul Enterprise's, and have no effect in Consul either"},
+		{refused, "An agent refuses to start if these are set, because it would be less restricted than its " +
+			"configuration says"},
+		{enterprise, "These belong to Consul Enterprise. They cause a warning and have no effect, as in Consul's Community Edition"},
 	} {
 		fmt.Fprintf(&out, "\n%s: %s.\n", group.text, strings.Join(having(func(k key) bool { return k.standing == group.standing }), ", "))
 	}
-	out.WriteString("\nThese are accepted with a warning, and have no effect yet:\n\n")
+	out.WriteString("\nThese are not implemented. They cause a warning and have no effect:\n\n")
 	for _, name := range having(func(k key) bool { return k.standing == unserved }) {
 		fmt.Fprintf(&out, "- %s\n", name)
 	}
-	out.WriteString("\nThese have no effect:\n\n| key | why |\n|---|---|\n")
+	out.WriteString("\nThese are accepted and have no effect:\n\n| key | why |\n|---|---|\n")
 	reasons := map[string]bool{}
 	for _, name := range names {
 		why := keys[name].why
@@ -105,7 +126,7 @@ func documentation() string {
 		same := having(func(k key) bool { return k.standing == pointless && k.why == why })
 		fmt.Fprintf(&out, "| %s | %s |\n", strings.Join(same, ", "), why)
 	}
-	out.WriteString("\nThese are deprecated. Their values go to the keys that have taken their place:\n\n| old | new " +
+	out.WriteString("\nThese are deprecated. Their values are applied to the new keys:\n\n| old | new " +
 		"|\n|---|---|\n")
 	for _, name := range names {
 		if k := keys[name]; k.successor != "" {
@@ -134,7 +155,7 @@ func code(before, name string) string {
 
 func kind(k key) string {
 	if _, text := k.written().(*string); !text {
-		return map[string]string{"*bool": "true or false", "*int": "number", "*uint": "number", "*float64": "number",
+		return map[string]string{"*bool": "boolean", "*int": "number", "*uint": "number", "*float64": "number",
 			"*[]string": "list", "*map[string]string": "map",
 			"*[]map[string]interface {}": "list of objects", "*[]httpapi.ProxyHeader": "list of objects"}[fmt.Sprintf("%T",
 			k.written())]
@@ -145,5 +166,5 @@ func kind(k key) string {
 	case "*netip.Addr", "*[]netip.Addr":
 		return "address"
 	}
-	return "text"
+	return "string"
 }

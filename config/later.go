@@ -18,12 +18,12 @@ func meshKeys() []key {
 	return slices.Concat(
 		group(unserved, "",
 			other("peering.test_allow_peer_registrations", false, "PeeringTestAllowPeerRegistrations")),
-		group(pointless, "the agent spreads new certificates over half a minute",
+		group(pointless, "the agent spreads the renewal of leaf certificates over 30 seconds",
 			other("connect.test_ca_leaf_root_change_spread", time.Duration(0),
 				"ConnectTestCALeafRootChangeSpread")),
-		group(pointless, "a request asks for merged settings itself, with ?merge-central-config",
+		group(pointless, "a request selects merged settings with ?merge-central-config",
 			other("enable_central_service_config", true, "EnableCentralServiceConfig")),
-		group(pointless, "Consul ignores it, too: ports.sidecar_min_port and sidecar_max_port have taken its place",
+		group(pointless, "Consul ignores it, too: ports.sidecar_min_port and sidecar_max_port replace it",
 			other("ports.proxy_max_port", 0, ""), other("ports.proxy_min_port", 0, "")),
 	)
 }
@@ -34,7 +34,7 @@ func uiKeys() []key {
 		other("ui_config.metrics_provider_options_json", "", "UIConfig.MetricsProviderOptionsJSON"))
 }
 
-// laterKeys are of features that do not exist yet.
+// laterKeys are of features that are not implemented.
 func laterKeys() []key {
 	circonus := secrets(`telemetry.circonus_api_app telemetry.circonus_api_token telemetry.circonus_api_url
 		telemetry.circonus_broker_id telemetry.circonus_broker_select_tag telemetry.circonus_check_display_name

@@ -12,19 +12,20 @@ func (b *builder) logKeys() []key {
 	f := &c.File
 	return []key{
 		{name: "log_level", to: &b.logLevel, def: when(b.dev, "DEBUG", "INFO"), flag: "log-level", shown: "Logging.LogLevel",
-			reloads: true, help: "trace, debug, info, warn or error."},
+			reloads: true, help: "Log level: trace, debug, info, warn or error."},
 		{name: "log_json", to: &c.JSON, flag: "log-json", shown: "Logging.LogJSON", help: "Log in JSON."},
 		{name: "log_file", to: &f.Path, flag: "log-file", shown: "Logging.LogFilePath",
-			help: "Write the log to this file, too. Older ones get the time into their names. In a folder it is consul.log."},
+			help: "Also write the log to this file, or to consul.log if the path is a directory. Rotated files get a " +
+				"timestamp in their name."},
 		{name: "log_rotate_bytes", to: &f.MaxBytes, flag: "log-rotate-bytes", shown: "Logging.LogRotateBytes",
-			help: "Begin another log file after so many bytes; 0: never."},
+			help: "Rotate the log file after this many bytes; 0: never."},
 		{name: "log_rotate_duration", to: &f.MaxAge, def: 24 * time.Hour, flag: "log-rotate-duration",
-			shown: "Logging.LogRotateDuration", help: "Begin another log file after this time."},
+			shown: "Logging.LogRotateDuration", help: "Rotate the log file after this time."},
 		{name: "log_rotate_max_files", to: &f.MaxFiles, flag: "log-rotate-max-files", shown: "Logging.LogRotateMaxFiles",
-			help: "How many older log files to keep; 0: all, -1: none."},
+			help: "Number of rotated log files to keep; 0: all, -1: none."},
 		{name: "enable_syslog", to: &b.syslog, flag: "syslog", shown: "Logging.EnableSyslog",
-			help: "Write the log to syslog, too."},
-		{name: "syslog_facility", to: &c.Syslog, def: "LOCAL0", shown: "Logging.SyslogFacility", help: "Facility of syslog."},
+			help: "Also write the log to syslog."},
+		{name: "syslog_facility", to: &c.Syslog, def: "LOCAL0", shown: "Logging.SyslogFacility", help: "Syslog facility."},
 	}
 }
 

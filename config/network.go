@@ -17,49 +17,53 @@ func (b *builder) addressKeys() []key {
 	p := &b.out.Agent
 	return []key{
 		{name: "bind_addr", to: &p.Bind, def: netip.MustParseAddr(when(b.dev, "127.0.0.1", "0.0.0.0")), flag: "bind",
-			shown: "BindAddr", help: "Address to listen on for gossip and server RPC. Connections to other agents leave from it."},
+			shown: "BindAddr", help: "Address to listen on for gossip and server RPC. It is also the source address of " +
+				"connections to other agents."},
 		{name: "advertise_addr", to: &p.Advertise, flag: "advertise", shown: "AdvertiseAddrLAN",
-			help: "Address that others are told."},
+			help: "Address that is advertised to other agents."},
 		{name: "client_addr", to: &b.client, def: []netip.Addr{netip.MustParseAddr("127.0.0.1")}, flag: "client",
-			help: "Address to listen on for HTTP and DNS."},
+			help: "Addresses to listen on for HTTP, HTTPS, DNS and gRPC."},
 		{name: "addresses.http", to: &b.httpOn,
-			help: "Addresses to listen on for HTTP, and sockets like unix:///run/concord.sock; by default client_addr."},
+			help: "Addresses to listen on for HTTP, including Unix sockets such as unix:///run/concord.sock; by default " +
+				"client_addr."},
 		{name: "addresses.https", to: &b.httpsOn,
-			help: "Addresses to listen on for HTTPS, and unix sockets; by default client_addr."},
+			help: "Addresses to listen on for HTTPS, including Unix sockets; by default client_addr."},
 		{name: "unix_sockets.user", to: &p.HTTPSockets.User, shown: "UnixSocketUser",
-			help: "Owner of the unix sockets, by name or number; by default that of the agent."},
+			help: "Owner of the Unix sockets, by name or ID; by default the agent's user."},
 		{name: "unix_sockets.group", to: &p.HTTPSockets.Group, shown: "UnixSocketGroup",
-			help: "Group of the unix sockets, by name or number."},
+			help: "Group of the Unix sockets, by name or ID."},
 		{name: "unix_sockets.mode", to: &p.HTTPSockets.Mode, shown: "UnixSocketMode",
-			help: "Permissions of the unix sockets, in octal; by default 0700."},
+			help: "Permissions of the Unix sockets, in octal; by default 0700."},
 		{name: "addresses.dns", to: &b.onDNS, help: "Addresses to listen on for DNS; by default client_addr."},
 		{name: "ports.http", to: &b.httpPort, def: 8500, flag: "http-port", shown: "HTTPPort",
-			help: "Port for HTTP; -1: none."},
+			help: "Port for HTTP; -1: disabled."},
 		{name: "ports.https", to: &b.httpsPort, def: -1, flag: "https-port", shown: "HTTPSPort",
-			help: "Port for HTTPS, 8501 by custom; -1: none. It needs a certificate."},
+			help: "Port for HTTPS, conventionally 8501; -1: disabled. It needs a certificate."},
 		{name: "addresses.grpc", to: &b.onGRPC, help: "Addresses to listen on for gRPC; by default client_addr."},
 		{name: "addresses.grpc_tls", to: &b.onGRPCTLS,
 			help: "Addresses to listen on for gRPC with TLS; by default client_addr."},
 		{name: "ports.grpc", to: &b.grpcPort, def: when(b.dev, 8502, -1), flag: "grpc-port", shown: "GRPCPort",
-			help: "Port for gRPC, 8502 by custom; -1: none."},
+			help: "Port for gRPC, conventionally 8502; -1: disabled."},
 		{name: "ports.grpc_tls", to: &b.grpcTLSPort, def: when(p.Node.Server, 8503, -1), flag: "grpc-tls-port",
-			shown: "GRPCTLSPort", help: "Port for gRPC with TLS, by default 8503 on servers; -1: none."},
+			shown: "GRPCTLSPort", help: "Port for gRPC with TLS; -1: disabled."},
 		{name: "performance.grpc_keepalive_interval", to: &p.GRPCConfig.KeepaliveInterval, def: 30 * time.Second,
-			shown: "GRPCKeepaliveInterval", help: "How long a connection of gRPC may be silent before the agent looks after " +
-				"it."},
+			shown: "GRPCKeepaliveInterval",
+			help:  "Idle time after which the agent sends a keepalive ping on a gRPC connection."},
 		{name: "performance.grpc_keepalive_timeout", to: &p.GRPCConfig.KeepaliveTimeout, def: 20 * time.Second,
-			shown: "GRPCKeepaliveTimeout", help: "How long the client then has to answer."},
+			shown: "GRPCKeepaliveTimeout", help: "Timeout for the response to a keepalive ping."},
 		{name: "limits.grpc_max_conns_per_client", to: &p.GRPCConfig.ConnsPerClient, def: 256, shown: "GRPCMaxConnsPerClient",
-			help: "Most connections from one address to each port for gRPC. Beyond that, silent ones are closed; 0: no limit."},
+			help: "Maximum number of connections from one address to each gRPC port. Above it, idle ones are closed; 0: no " +
+				"limit."},
 		{name: "xds.update_max_per_second", to: &p.GRPCConfig.UpdateRate, def: 250.0, shown: "XDSUpdateRateLimit",
-			help: "How many proxies an agent tells of a change in a second; 0: there is no limit."},
-		{name: "ports.dns", to: &b.dnsPort, def: 8600, flag: "dns-port", shown: "DNSPort", help: "Port for DNS; -1: none."},
+			help: "Maximum number of proxies to which an agent sends an xDS update per second; 0: no limit."},
+		{name: "ports.dns", to: &b.dnsPort, def: 8600, flag: "dns-port", shown: "DNSPort",
+			help: "Port for DNS; -1: disabled."},
 		{name: "ports.server", to: &p.ServerPort, def: 8300, flag: "server-port", shown: "ServerPort",
 			help: "Port for server RPC."},
 		{name: "ports.serf_lan", to: &p.SerfPort, def: 8301, flag: "serf-lan-port", shown: "SerfPortLAN",
 			help: "Port for LAN gossip."},
 		{name: "ports.serf_wan", to: &p.SerfWANPort, def: 8302, flag: "serf-wan-port", shown: "SerfPortWAN",
-			help: "Port of a server for WAN gossip; -1: none."},
+			help: "Port for WAN gossip, on servers; -1: disabled."},
 	}
 }
 
@@ -71,7 +75,7 @@ func (b *builder) addresses() {
 	case p.Bind.IsValid() && p.Bind.IsUnspecified():
 		ip, err := ownAddress(p.Bind.Is6())
 		if err != nil {
-			b.fail("bind_addr: %s listens everywhere, and %v: say which address others reach this agent at with -advertise",
+			b.fail("bind_addr: %s is a wildcard address, and %v: set the address to advertise with -advertise",
 				p.Bind, err)
 		}
 		p.Advertise = ip
@@ -187,7 +191,7 @@ var shared = netip.MustParsePrefix("100.64.0.0/10")
 func ownAddress(v6 bool) (netip.Addr, error) {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("the machine's addresses cannot be read: %w", err)
+		return netip.Addr{}, fmt.Errorf("the host's addresses cannot be read: %w", err)
 	}
 	return forOthers(addrs, v6)
 }
@@ -214,30 +218,30 @@ func forOthers(addrs []net.Addr, v6 bool) (netip.Addr, error) {
 	}
 	switch len(found) {
 	case 0:
-		return netip.Addr{}, errors.New("the machine has no address that others could reach")
+		return netip.Addr{}, errors.New("the host has no routable address")
 	case 1:
 		return found[0], nil
 	}
-	return netip.Addr{}, fmt.Errorf("the machine has several addresses (%v)", found)
+	return netip.Addr{}, fmt.Errorf("the host has several addresses (%v)", found)
 }
 
 func (b *builder) wanKeys() []key {
 	p := &b.out.Agent
 	return []key{
 		{name: "serf_lan", to: &p.BindLAN, def: p.Bind, flag: "serf-lan-bind",
-			help: "Address to listen on for LAN gossip; by default that of -bind."},
+			help: "Address to listen on for LAN gossip; by default bind_addr."},
 		{name: "serf_wan", to: &p.BindWAN, def: p.Bind, flag: "serf-wan-bind",
-			help: "Address to listen on for WAN gossip; by default that of -bind."},
+			help: "Address to listen on for WAN gossip; by default bind_addr."},
 		{name: "advertise_addr_wan", to: &p.AdvertiseWAN, def: p.Advertise, flag: "advertise-wan", shown: "AdvertiseAddrWAN",
-			help: "Address that other datacenters are told."},
+			help: "Address that is advertised to other datacenters; by default advertise_addr."},
 		{name: "serf_lan_allowed_cidrs", to: &b.nearLAN, flag: "serf-lan-allowed-cidrs", shown: "SerfAllowedCIDRsLAN",
-			help: "Network that members of the LAN pool may be in; by default any."},
+			help: "Network (CIDR) from which members of the LAN pool are accepted; by default any."},
 		{name: "serf_wan_allowed_cidrs", to: &b.nearWAN, flag: "serf-wan-allowed-cidrs", shown: "SerfAllowedCIDRsWAN",
-			help: "Network that members of the WAN pool may be in; by default any."},
-		{name: "advertise_addr_ipv4", to: &b.lan4, help: "IPv4 address that the catalog has of this node, too."},
-		{name: "advertise_addr_ipv6", to: &b.lan6, help: "IPv6 address that the catalog has of this node, too."},
-		{name: "advertise_addr_wan_ipv4", to: &b.wan4, help: "The same for other datacenters."},
-		{name: "advertise_addr_wan_ipv6", to: &b.wan6, help: "The same for other datacenters."},
+			help: "Network (CIDR) from which members of the WAN pool are accepted; by default any."},
+		{name: "advertise_addr_ipv4", to: &b.lan4, help: "The node's tagged address lan_ipv4."},
+		{name: "advertise_addr_ipv6", to: &b.lan6, help: "The node's tagged address lan_ipv6."},
+		{name: "advertise_addr_wan_ipv4", to: &b.wan4, help: "The node's tagged address wan_ipv4."},
+		{name: "advertise_addr_wan_ipv6", to: &b.wan6, help: "The node's tagged address wan_ipv6."},
 	}
 }
 
@@ -282,7 +286,7 @@ func (b *builder) networks(key string, list []string, own netip.Addr) (out []net
 		out = append(out, p)
 	}
 	if len(out) > 0 && own.IsValid() && !slices.ContainsFunc(out, func(p netip.Prefix) bool { return p.Contains(own) }) {
-		b.warn("%s has no network with this agent's own address, %s: agents with the same list refuse it", key, own)
+		b.warn("%s does not include this agent's own address, %s: agents with the same list will reject it", key, own)
 	}
 	return out
 }
@@ -290,21 +294,21 @@ func (b *builder) networks(key string, list []string, own netip.Addr) (out []net
 func (b *builder) joinKeys() []key {
 	lan, wan := &b.out.Agent.LAN, &b.out.Agent.WAN
 	return []key{
-		{name: "start_join", to: new([]string), successor: "retry_join", flag: "join", help: "The old name of -retry-join."},
+		{name: "start_join", to: new([]string), successor: "retry_join", flag: "join", help: "Deprecated: use -retry-join."},
 		{name: "retry_join", to: &lan.Retry, flag: "retry-join", shown: "RetryJoinLAN",
-			help: "Address of an agent to join, tried until it succeeds."},
+			help: "Address of an agent to join. The join is retried until it succeeds."},
 		{name: "retry_interval", to: &lan.RetryInterval, def: 30 * time.Second, flag: "retry-interval",
-			shown: "RetryJoinIntervalLAN", help: "Longest time between two tries to join. The first ones follow sooner."},
+			shown: "RetryJoinIntervalLAN", help: "Maximum interval between join attempts. The first retries come sooner."},
 		{name: "retry_max", to: &lan.RetryMax, flag: "retry-max", shown: "RetryJoinMaxAttemptsLAN",
-			help: "How often to try; 0: without end."},
+			help: "Maximum number of join attempts; 0: no limit."},
 		{name: "start_join_wan", to: new([]string), successor: "retry_join_wan", flag: "join-wan",
-			help: "The old name of -retry-join-wan."},
+			help: "Deprecated: use -retry-join-wan."},
 		{name: "retry_join_wan", to: &wan.Retry, flag: "retry-join-wan", shown: "RetryJoinWAN",
-			help: "Address of a server of another datacenter, tried until it succeeds."},
+			help: "Address of a server in another datacenter to join. The join is retried until it succeeds."},
 		{name: "retry_interval_wan", to: &wan.RetryInterval, def: 30 * time.Second, flag: "retry-interval-wan",
-			shown: "RetryJoinIntervalWAN", help: "The same for servers of other datacenters."},
+			shown: "RetryJoinIntervalWAN", help: "Maximum interval between attempts to join the WAN pool."},
 		{name: "retry_max_wan", to: &wan.RetryMax, flag: "retry-max-wan", shown: "RetryJoinMaxAttemptsWAN",
-			help: "How often to try to join servers of other datacenters; 0: without end."},
+			help: "Maximum number of attempts to join the WAN pool; 0: no limit."},
 	}
 }
 
@@ -312,7 +316,7 @@ func (b *builder) join() {
 	p := &b.out.Agent
 	p.LAN.Retry, p.WAN.Retry = b.seeds("retry_join", p.LAN.Retry), b.seeds("retry_join_wan", p.WAN.Retry)
 	if len(p.WAN.Retry) > 0 && (!p.Node.Server || p.SerfWANPort < 0) {
-		b.warn("retry_join_wan does nothing: only a server with ports.serf_wan is in the WAN pool")
+		b.warn("retry_join_wan has no effect: only a server with ports.serf_wan is in the WAN pool")
 	}
 }
 

@@ -65,7 +65,7 @@ func successors() (out []key) {
 // pointlessKeys need no warning: what they ask for is so, or there is nothing that they could change.
 func (b *builder) pointlessKeys() []key {
 	return slices.Concat(
-		group(pointless, "Consul does not take it from files either", slices.Concat(
+		group(pointless, "Consul ignores it in files, too", slices.Concat(
 			secrets(`revision version version_metadata version_prerelease consul.raft.election_timeout
 				consul.raft.heartbeat_timeout consul.raft.leader_lease_timeout consul.server.health_interval`), []key{
 				other("ae_interval", time.Minute, "AEInterval"),
@@ -73,27 +73,28 @@ func (b *builder) pointlessKeys() []key {
 				other("check_reap_interval", 30*time.Second, "CheckReapInterval"),
 				other("segment_limit", 64, "SegmentLimit"), other("segment_name_limit", 64, ""),
 				other("snapshot_agent", map[string]any(nil), ""), other("tagged_addresses", map[string]string(nil), "")})...),
-		group(pointless, "Concord sends nothing to its makers",
+		group(pointless, "Concord has no update check",
 			other("disable_anonymous_signature", b.dev, "DisableAnonymousSignature"),
 			other("disable_update_check", false, "DisableUpdateCheck")),
-		group(pointless, "the list of certificates is always fresh",
+		group(pointless, "the list of certificates is not cached",
 			other("telemetry.certificate.cache_duration", 5*time.Minute, "")),
-		group(pointless, "servers never send a proxy to another server",
+		group(pointless, "servers never move xDS streams to another server",
 			other("performance.enable_xds_load_balancing", true, "")),
 		group(pointless, "node IDs are always random", key{name: "disable_host_node_id", to: new(bool), def: true,
 			flag: "disable-host-node-id", shown: "DisableHostNodeID", help: "Has no effect: the node ID is always random."}),
-		group(pointless, "agents agree on the protocol", key{name: "protocol", to: new(int), def: 2, flag: "protocol",
-			shown: "RPCProtocol", help: "Has no effect: agents agree on the protocol."}),
-		group(pointless, "servers always ask for votes in advance, so that one of them cannot disturb the others",
+		group(pointless, "agents negotiate the protocol", key{name: "protocol", to: new(int), def: 2, flag: "protocol",
+			shown: "RPCProtocol", help: "Has no effect: agents negotiate the protocol."}),
+		group(pointless, "PreVote is always enabled",
 			other("raft_prevote_disabled", false, "RaftPreVoteDisabled")),
-		group(deprecated, "Concord does not take part in HashiCorp's cloud: the keys of the section cloud have no effect",
+		group(deprecated,
+			"Concord does not integrate with HashiCorp Cloud Platform: the keys in the section cloud have no effect",
 			other("cloud.resource_id", "", "Cloud.ResourceID"), other("cloud.client_id", "", "Cloud.ClientID"),
 			other("cloud.client_secret", "", ""), other("cloud.hostname", "", "Cloud.Hostname"),
 			other("cloud.auth_url", "", "Cloud.AuthURL"), other("cloud.scada_address", "", "Cloud.ScadaAddress")),
-		group(pointless, "a client waits for what its query reads, and nothing else wakes it",
+		group(pointless, "a blocking query is always woken only by the data that it reads",
 			other("use_streaming_backend", true, "UseStreamingBackend"),
 			other("rpc.enable_streaming", true, "RPCConfig.EnableStreaming")),
-		group(pointless, "Concord has one store for the Raft log, and checks all that it reads from it",
+		group(pointless, "Concord has one Raft log store, and verifies checksums on every read",
 			other("raft_logstore.backend", "default", "RaftLogStoreConfig.Backend"),
 			other("raft_logstore.disable_log_cache", false, "RaftLogStoreConfig.DisableLogCache"),
 			other("raft_logstore.verification.enabled", false, "RaftLogStoreConfig.Verification.Enabled"),
@@ -124,11 +125,11 @@ func enterpriseKeys() []key {
 			other("autopilot.upgrade_version_tag", "", ""), other("dns_config.prefer_namespace", false, ""),
 			other("license_path", "", ""), other("partition", "", ""), other("reporting.license.enabled", false, ""),
 			other("reporting.snapshot_retention_time", time.Duration(0), "")),
-		group(pointless, "it is of Consul Enterprise", other("audit.rpc_enabled", false, "")),
+		group(pointless, "it belongs to Consul Enterprise", other("audit.rpc_enabled", false, "")),
 		group(enterprise, nonVoter,
-			key{name: "non_voting_server", to: new(bool), flag: "non-voting-server", help: "Consul Enterprise."},
-			key{name: "read_replica", to: new(bool), flag: "read-replica", help: "Consul Enterprise."}),
-		group(refused, noSegments, key{name: "segment", to: new(string), flag: "segment", help: "Consul Enterprise."},
+			key{name: "non_voting_server", to: new(bool), flag: "non-voting-server", help: "Consul Enterprise only."},
+			key{name: "read_replica", to: new(bool), flag: "read-replica", help: "Consul Enterprise only."}),
+		group(refused, noSegments, key{name: "segment", to: new(string), flag: "segment", help: "Consul Enterprise only."},
 			other("segments", []map[string]any(nil), "")),
 	)
 }

@@ -45,7 +45,7 @@ func TestClearValues(t *testing.T) {
 		"The 'dns_config.node_meta_txt' field is deprecated. Use the 'dns_config.enable_additional_node_meta_txt' field " +
 			"instead.",
 		"The 'statsd_addr' field is deprecated. Use the 'telemetry.statsd_address' field instead.",
-		"raft_protocol version 2 is not supported. Servers speak version 3",
+		"raft_protocol version 2 is not supported. Servers use version 3",
 		`"raft_boltdb" has no effect and should be removed`,
 	}, warnings)
 }

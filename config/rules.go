@@ -74,7 +74,7 @@ func (b *builder) uiRules() {
 		b.fail("ui_config.metrics_provider can only contain lowercase alphanumeric, - or _ characters. received: %q", name)
 	}
 	if name != "" && name != "prometheus" && b.out.Agent.HTTP.UIDir == "" {
-		b.warn("ui_config.metrics_provider: the web UI shows metrics of prometheus only. received: %q", name)
+		b.warn("ui_config.metrics_provider: the web UI supports only prometheus. received: %q", name)
 	}
 	options := value[string](b, "ui_config.metrics_provider_options_json")
 	if options != "" && json.Unmarshal([]byte(options), &map[string]any{}) != nil {

@@ -14,13 +14,13 @@ import (
 func (b *builder) secureKeys() []key {
 	return []key{
 		{name: "secure", to: &b.out.Agent.Secure, flag: "secure",
-			help: "Form or join a closed cluster: it encrypts gossip, asks all agents for certificates, and denies requests " +
-				"without a token. The first server makes what that needs."},
+			help: "Form or join a secure cluster, with gossip encryption, mTLS between agents, and ACLs that deny by " +
+				"default. The first server generates the keys, the CA and a management token."},
 		{name: "join_secret", to: &b.joinSecret, flag: "join-secret",
-			help: "With secure: the secret that lets a new agent in, from keygen or invite. Other users of the machine can " +
-				"see flags, so a file is better."},
+			help: "With secure: the secret that admits a new agent, from keygen or invite. Prefer join_secret_file, because " +
+				"other local users can see flags."},
 		{name: "join_secret_file", to: &b.joinSecretFile, flag: "join-secret-file",
-			help: "File with the join secret. An agent that is in the cluster does not need it any more."},
+			help: "File with the join secret. An agent no longer needs it once it has joined."},
 	}
 }
 
@@ -34,8 +34,8 @@ func (b *builder) close() {
 	in := admission.In(value[string](b, "data_dir"))
 	if !value[bool](b, "secure") {
 		if value[string](b, "data_dir") != "" && in.Exists() {
-			b.fail("data_dir has the data of a closed cluster, which everyone could read and change without secure = true: " +
-				"start this agent with -secure, or with another -data-dir")
+			b.fail("data_dir belongs to a secure cluster, whose data would be unprotected without secure = true: start this " +
+				"agent with -secure, or with another -data-dir")
 		}
 		return
 	}
@@ -43,14 +43,14 @@ func (b *builder) close() {
 		if b.given(name) && slices.ContainsFunc(decided, func(d string) bool {
 			return name == d || strings.HasSuffix(d, ".") && strings.HasPrefix(name, d)
 		}) {
-			b.fail("%s cannot be set together with secure, which decides it", name)
+			b.fail("%s cannot be set together with secure, which sets it automatically", name)
 		}
 	}
 	server := value[bool](b, "server")
 	set := map[string]any{"acl.enabled": true, "acl.default_policy": "deny", "tls.defaults.ca_file": in.Authority(),
 		"tls.internal_rpc.verify_server_hostname": true, "ports.serf_wan": -1}
 	if b.given("ports.serf_wan") && value[int](b, "ports.serf_wan") > 0 {
-		b.fail("ports.serf_wan cannot be set together with secure: a closed cluster has one datacenter")
+		b.fail("ports.serf_wan cannot be set together with secure: a secure cluster has one datacenter")
 	}
 	if server {
 		set["tls.defaults.cert_file"], set["tls.defaults.key_file"] = in.Certificate(), in.Key()
@@ -65,7 +65,7 @@ func (b *builder) close() {
 	case m == nil:
 		b.out.JoinSecret = new(admission.Secret)
 	case server && m.Server == nil:
-		b.fail("secure: this agent came in as a client agent: a server needs a data_dir of its own, and an invitation")
+		b.fail("secure: this agent joined as a client agent: a server needs a new data_dir and an invitation")
 	default:
 		set["encrypt"], set["acl.tokens.agent"] = m.GossipKey, m.Token
 		if server {
@@ -82,27 +82,27 @@ func (b *builder) secure() {
 	p.Node.Closed = p.Secure
 	if !p.Secure {
 		if b.given("join_secret") || b.given("join_secret_file") {
-			b.fail("join_secret and join_secret_file do nothing without secure = true")
+			b.fail("join_secret and join_secret_file have no effect without secure = true")
 		}
 		return
 	}
 	if b.dev || p.DataDir == "" {
-		b.fail("secure needs a data_dir, and does not work with -dev: members keep their keys")
+		b.fail("secure needs a data_dir and does not work with -dev: agents must persist their keys")
 	}
 	if p.ACL.Down == daemon.DownAllow {
 		b.fail(`acl.down_policy cannot be "allow" together with secure`)
 	}
 	if slices.ContainsFunc(p.LAN.Retry, discover.Is) {
-		b.fail("retry_join cannot name a provider together with secure: write addresses, or a name in DNS")
+		b.fail("retry_join cannot use cloud auto-join together with secure: use addresses or a DNS name")
 	}
 	for _, plain := range []struct {
 		addrs   []string
 		instead string
-	}{{p.HTTPAddrs, "HTTPS beyond this machine, as with ports { http = -1, https = 8501 }"},
-		{p.GRPC.Addrs, "gRPC with TLS beyond this machine, as with ports { grpc = -1, grpc_tls = 8503 }"}} {
+	}{{p.HTTPAddrs, "HTTPS on non-loopback addresses, for example with ports { http = -1, https = 8501 }"},
+		{p.GRPC.Addrs, "gRPC with TLS on non-loopback addresses, for example with ports { grpc = -1, grpc_tls = 8503 }"}} {
 		for _, addr := range plain.addrs {
 			if a, err := netip.ParseAddrPort(addr); err == nil && !a.Addr().IsLoopback() {
-				b.fail("secure: at %s others would see the tokens of clients: serve only %s", addr, plain.instead)
+				b.fail("secure: %s would expose tokens in plaintext: serve only %s", addr, plain.instead)
 			}
 		}
 	}
@@ -118,7 +118,8 @@ func (b *builder) readJoinSecret() {
 		b.fail("join_secret and join_secret_file are mutually exclusive")
 		return
 	case text == "" && b.joinSecretFile == "":
-		b.fail("secure: this agent is not in a closed cluster yet: give it the secret of the others with join_secret_file")
+		b.fail("secure: this agent has not joined a secure cluster yet: set join_secret_file to a file with the cluster's " +
+			"join secret")
 		return
 	case text == "":
 		raw, err := os.ReadFile(b.joinSecretFile)

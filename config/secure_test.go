@@ -22,13 +22,13 @@ func TestSecureDecides(t *testing.T) {
 		`acl { down_policy = "allow" }`:                         `acl.down_policy cannot be "allow"`,
 		`verify_incoming = false`:                               "tls.defaults.verify_incoming cannot be set together with secure",
 		`tls { internal_rpc { ca_file = "a" } }`:                "tls.internal_rpc.ca_file cannot be set together with secure",
-		`ports { grpc = 8502 }  addresses { grpc = "0.0.0.0" }`: "secure: at 0.0.0.0:8502 others would see the tokens of clients",
-		`client_addr = "0.0.0.0"`:                               "secure: at 0.0.0.0:8500 others would see the tokens of clients",
-		`retry_join = ["provider=file path=/a"]`:                "retry_join cannot name a provider together with secure",
-		`ports { serf_wan = 8302 }`:                             "a closed cluster has one datacenter",
+		`ports { grpc = 8502 }  addresses { grpc = "0.0.0.0" }`: "secure: 0.0.0.0:8502 would expose tokens in plaintext",
+		`client_addr = "0.0.0.0"`:                               "secure: 0.0.0.0:8500 would expose tokens in plaintext",
+		`retry_join = ["provider=file path=/a"]`:                "retry_join cannot use cloud auto-join together with secure",
+		`ports { serf_wan = 8302 }`:                             "a secure cluster has one datacenter",
 		`join_secret = "swordfish"`:                             "32 random bytes",
 		`join_secret_file = "/none"`:                            "mutually exclusive",
-		`join_secret = "" join_secret_file = ""`:                "give it the secret of the others",
+		`join_secret = "" join_secret_file = ""`:                "set join_secret_file to",
 		`join_secret = "" join_secret_file = "/none"`:           "join_secret_file: open /none",
 	} {
 		args := []string{"-node", "n1", "-data-dir", t.TempDir(), "-bind", "127.0.0.1", "-secure", "-hcl",
@@ -39,7 +39,7 @@ func TestSecureDecides(t *testing.T) {
 	_, _, err := Load([]string{"-dev", "-secure", "-join-secret", someSecret})
 	require.ErrorContains(t, err, "secure needs a data_dir")
 	_, _, err = Load([]string{"-data-dir", t.TempDir(), "-join-secret", someSecret})
-	require.ErrorContains(t, err, "do nothing without secure")
+	require.ErrorContains(t, err, "have no effect without secure")
 }
 
 // A member has all settings of a closed cluster, and needs no join secret.
@@ -70,7 +70,7 @@ func TestSecureMember(t *testing.T) {
 	require.ErrorContains(t, err, "start this agent with -secure")
 
 	_, _, err = Load(append(args, "-server"))
-	require.ErrorContains(t, err, "this agent came in as a client agent")
+	require.ErrorContains(t, err, "this agent joined as a client agent")
 	require.NoError(t, os.WriteFile(filepath.Join(string(in), "member.json"), []byte("{}"), 0o600))
 	_, _, err = Load(args)
 	require.ErrorContains(t, err, "member.json: it lacks a part")

@@ -17,43 +17,44 @@ func (b *builder) telemetryKeys() []key {
 	c, m, e := &b.out.Agent.Telemetry, &b.metrics, &b.out.Agent.Expiry
 	return []key{
 		{name: "telemetry.prometheus_retention_time", to: &m.retention, shown: "Telemetry.PrometheusOpts.Expiration",
-			help: "0s: /v1/agent/metrics has no format for Prometheus. Concord keeps what it counted, however long ago."},
+			help: "Any value above 0s enables the Prometheus format of /v1/agent/metrics. Metrics never expire."},
 		{name: "telemetry.metrics_prefix", to: &c.Prefix, def: "consul", shown: "Telemetry.MetricsPrefix",
-			help: "Beginning of the names of all metrics."},
+			help: "Prefix of all metric names."},
 		{name: "telemetry.disable_hostname", to: &m.noHostname, shown: "Telemetry.DisableHostname",
-			help: "Leave the name of the host out of the names of gauges."},
+			help: "Omit the hostname from the names of gauges."},
 		{name: "telemetry.prefix_filter", to: &m.filter,
-			help: "Beginnings of names, prefix included, after a + (reported) or a - (not reported)."},
+			help: "Prefixes of metric names to report (+prefix) or to block (-prefix). Include metrics_prefix in them."},
 		{name: "telemetry.filter_default", to: &c.Others, def: true, shown: "Telemetry.FilterDefault",
-			help: "Report the metrics that prefix_filter does not name."},
+			help: "Report metrics that match no rule of prefix_filter."},
 		{name: "telemetry.statsd_address", to: &c.Statsd, shown: "Telemetry.StatsdAddr",
-			help: "Address and port of a statsd that gets all metrics."},
+			help: "Address and port of a StatsD server to send metrics to."},
 		{name: "telemetry.statsite_address", to: &c.Statsite, shown: "Telemetry.StatsiteAddr",
-			help: "Address and port of a statsite that gets all metrics."},
+			help: "Address and port of a statsite server to send metrics to."},
 		{name: "telemetry.dogstatsd_addr", to: &c.Dogstatsd, shown: "Telemetry.DogstatsdAddr",
-			help: "Address and port of a DogStatsD that gets all metrics."},
+			help: "Address and port of a DogStatsD server to send metrics to."},
 		{name: "telemetry.dogstatsd_tags", to: &c.DogstatsdTags, shown: "Telemetry.DogstatsdTags",
-			help: "Tags that DogStatsD gets with all metrics."},
+			help: "Tags to add to all metrics for DogStatsD."},
 		{name: "telemetry.otlp_endpoint", to: &b.out.Agent.Tracing.Endpoint,
-			help: "URL of an OpenTelemetry collector that gets the paths of requests, such as `http://127.0.0.1:4318`. " +
-				"The environment variable `OTEL_EXPORTER_OTLP_HEADERS` has headers for it, such as a password."},
+			help: "URL of an OpenTelemetry collector to export request traces to, such as `http://127.0.0.1:4318`. Set " +
+				"headers, such as credentials, in the environment variable `OTEL_EXPORTER_OTLP_HEADERS`."},
 		{name: "telemetry.otlp_ratio", to: &b.out.Agent.Tracing.Ratio, def: 0.01,
-			help: "Part of the requests whose paths the collector gets, from 0 to 1. If a client sends a `traceparent`, " +
-				"that decides."},
+			help: "Fraction of requests that are traced, from 0 to 1. A client's `traceparent` header takes precedence."},
 		{name: "telemetry.certificate.enabled", to: &e.Log, def: true, shown: "Telemetry.CertificateEnabled",
-			help: "Tell in the log of certificates that end soon. Metrics and the API always tell."},
+			help: "Log certificates that expire soon. Metrics and the API always report them."},
 		{name: "telemetry.certificate.critical_threshold_days", to: &e.Critical, def: 7,
 			shown: "Telemetry.CertificateCriticalThresholdDays",
-			help:  "Days before its end from which a certificate is CRITICAL, with an error in the log each hour."},
+			help:  "Days before expiry at which a certificate becomes CRITICAL. An error is then logged every hour."},
 		{name: "telemetry.certificate.warning_threshold_days", to: &e.Warning, def: 30,
-			shown: "Telemetry.CertificateWarningThresholdDays", help: "The same for WARNING, with a warning each day."},
+			shown: "Telemetry.CertificateWarningThresholdDays",
+			help:  "Days before expiry at which a certificate becomes WARNING. A warning is then logged every day."},
 		{name: "telemetry.certificate.info_threshold_days", to: &e.Info, def: 90,
 			shown: "Telemetry.CertificateInfoThresholdDays",
-			help:  "The same for a line of the level info each day. For the root of the mesh it is a warning."},
+			help: "Days before expiry from which a certificate is logged every day at level info, or as a warning for the " +
+				"mesh CA's root."},
 		{name: "telemetry.certificate.exclude_auto_renewable", to: &e.OnlyManual,
 			shown: "Telemetry.CertificateExcludeAutoRenewable",
-			help: "Never log certificates that the cluster renews by itself. Otherwise they are logged if that fails " +
-				"or is late."},
+			help: "Never log certificates that are renewed automatically. Otherwise they are logged if their renewal fails " +
+				"or is overdue."},
 	}
 }
 

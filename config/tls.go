@@ -27,51 +27,53 @@ func (b *builder) tlsKeys() []key {
 	return slices.Concat(tlsSection("internal_rpc", "TLS.InternalRPC.", &c.RPC, b.tls.defaults),
 		tlsSection("https", "TLS.HTTPS.", &c.HTTPS, web), tlsSection("grpc", "TLS.GRPC.", &c.GRPC, web), []key{
 			{name: "server_name", to: &b.tls.serverName, shown: "ServerName",
-				help: "With enable_agent_tls_for_checks: name that checked services must have; by default that of the node."},
+				help: "With enable_agent_tls_for_checks: the name expected in the certificates of checked services; by default " +
+					"the node name."},
 			{name: "auto_encrypt.allow_tls", to: &c.Enrolls, shown: "AutoEncryptAllowTLS",
-				help: "Let this server give certificates to client agents."},
+				help: "Let this server issue certificates to client agents."},
 			{name: "auto_encrypt.tls", to: &c.Enroll, shown: "AutoEncryptTLS",
-				help: "Ask the servers for a certificate. A client agent then only needs ca_file, and the gossip key."},
+				help: "Request a certificate from the servers. A client agent then needs only ca_file and the gossip key."},
 			{name: "auto_encrypt.dns_san", to: &b.out.Agent.Enrollment.DNS, shown: "AutoEncryptDNSSAN",
-				help: "Name that the certificate is to have besides localhost."},
+				help: "DNS name to add to the certificate, besides localhost."},
 			{name: "auto_encrypt.ip_san", to: &b.out.Agent.Enrollment.IPs, shown: "AutoEncryptIPSAN",
-				help: "Address that the certificate is to have besides 127.0.0.1 and ::1."},
+				help: "IP address to add to the certificate, besides 127.0.0.1 and ::1."},
 			{name: "enable_agent_tls_for_checks", to: &c.Checks, shown: "EnableAgentTLSForChecks",
-				help: "Show the agent's certificate to the services that it checks, and trust the same authorities."},
+				help: "Use the agent's certificate and CAs for health checks over TLS."},
 		})
 }
 
 // tlsSection are the keys that sections of TLS share. A section shows its values, and the defaults are part of them.
 func tlsSection(section, shown string, s *certs.Settings, def certs.Settings) []key {
-	about := map[string]string{"internal_rpc": "between agents", "https": "for HTTPS", "grpc": "for gRPC"}[section]
+	about := map[string]string{"internal_rpc": "for RPC between " +
+		"agents", "https": "for HTTPS", "grpc": "for gRPC"}[section]
 	keys := []key{
-		{name: "ca_file", to: &s.CAFile, def: def.CAFile, shown: "CAFile", help: "File with the authorities to trust."},
+		{name: "ca_file", to: &s.CAFile, def: def.CAFile, shown: "CAFile", help: "File with the trusted CA certificates."},
 		{name: "ca_path", to: &s.CAPath, def: def.CAPath, shown: "CAPath",
-			help: "Folder with the authorities to trust, if there is no ca_file."},
+			help: "Directory with the trusted CA certificates. Used if ca_file is not set."},
 		{name: "cert_file", to: &s.CertFile, def: def.CertFile, shown: "CertFile",
 			help: "File with the agent's certificate."},
-		{name: "key_file", to: &s.KeyFile, def: def.KeyFile, help: "File with its key."},
+		{name: "key_file", to: &s.KeyFile, def: def.KeyFile, help: "File with the certificate's private key."},
 		{name: "tls_min_version", to: &s.MinVersion, def: def.MinVersion, shown: "TLSMinVersion",
-			help: "Oldest version to speak: TLSv1_0, TLSv1_1, TLSv1_2 or TLSv1_3."},
+			help: "Minimum TLS version: TLSv1_0, TLSv1_1, TLSv1_2 or TLSv1_3."},
 		{name: "tls_cipher_suites", to: &s.CipherSuites, def: def.CipherSuites,
-			help: "Names of cipher suites, with commas; by default those of Go."},
+			help: "Comma-separated cipher suites; by default those of Go."},
 		{name: "verify_incoming", to: &s.VerifyIncoming, def: def.VerifyIncoming, shown: "VerifyIncoming",
-			help: "Refuse connections that show no certificate of a trusted authority."},
+			help: "Require a client certificate from a trusted CA (mTLS)."},
 	}
 	if section != "https" && section != "grpc" {
 		keys = append(keys,
 			key{name: "verify_outgoing", to: &s.VerifyOutgoing, def: def.VerifyOutgoing, shown: "VerifyOutgoing",
-				help: "Use TLS for connections to servers."},
+				help: "Use TLS for connections to servers, and verify their certificates."},
 			key{name: "verify_server_hostname", to: &s.VerifyServerHostname, def: def.VerifyServerHostname,
 				shown: "VerifyServerHostname",
-				help:  "Believe servers only if their certificate has the name server.DATACENTER.DOMAIN. Implies verify_outgoing."})
+				help:  "Trust a server only if its certificate has the name server.DATACENTER.DOMAIN. Implies verify_outgoing."})
 	}
 	for i := range keys {
 		k := &keys[i]
 		if k.shown = when(k.shown == "", "", shown+k.shown); shown == "" {
 			k.shown = ""
 		} else {
-			k.help = "The same " + about + "; by default that of tls.defaults."
+			k.help = "Overrides `tls.defaults." + k.name + "` " + about + "."
 		}
 		k.name, k.reloads = "tls."+section+"."+k.name, true
 	}
@@ -82,21 +84,21 @@ func tlsSection(section, shown string, s *certs.Settings, def certs.Settings) []
 func tlsOtherKeys() []key {
 	shown := "TLS.GRPC."
 	return slices.Concat(
-		group(pointless, "an intro token works for as long as it is valid, as in Consul",
+		group(pointless, "an intro token can be reused until it expires, as in Consul",
 			other("auto_config.authorization.static.allow_reuse", false, "AutoConfig.Authorizer.AllowReuse")),
 		group(deprecated, "The 'tls_prefer_server_cipher_suites' field is deprecated and will be ignored.",
 			other("tls_prefer_server_cipher_suites", false, "")),
-		group(pointless, "agents open no connections over HTTPS that it could be about",
+		group(pointless, "agents make no outgoing HTTPS connections to which it would apply",
 			other("tls.https.verify_outgoing", false, "TLS.HTTPS.VerifyOutgoing")),
-		group(pointless, "only tls.grpc may have it", other("tls.defaults.use_auto_cert", false, ""),
+		group(pointless, "it is only valid in tls.grpc", other("tls.defaults.use_auto_cert", false, ""),
 			other("tls.internal_rpc.use_auto_cert", false, "TLS.InternalRPC.UseAutoCert"),
 			other("tls.https.use_auto_cert", false, "TLS.HTTPS.UseAutoCert")),
-		group(pointless, "only tls.defaults and tls.internal_rpc may have it",
+		group(pointless, "it is only valid in tls.defaults and tls.internal_rpc",
 			other("tls.https.verify_server_hostname", false, "TLS.HTTPS.VerifyServerHostname"),
 			other("tls.grpc.verify_server_hostname", false, shown+"VerifyServerHostname")),
-		group(pointless, "an agent without a certificate for gRPC makes one, which nobody has signed",
+		group(pointless, "an agent without a gRPC certificate generates a self-signed one",
 			other("tls.grpc.use_auto_cert", false, shown+"UseAutoCert")),
-		group(pointless, "it is not valid there", other("tls.grpc.verify_outgoing", false, shown+"VerifyOutgoing")),
+		group(pointless, "it is not valid in tls.grpc", other("tls.grpc.verify_outgoing", false, shown+"VerifyOutgoing")),
 	)
 }
 

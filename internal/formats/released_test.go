@@ -12,7 +12,13 @@ import (
 	"concord/internal/need"
 )
 
-var backticks = regexp.MustCompile("`[^`]+`")
+var (
+	backticks      = regexp.MustCompile("`[^`]+`")
+	backtickedCell = regexp.MustCompile("^`[^`]+` \\|$")
+)
+
+// typeNames turns the names that earlier pages had for types into the present ones.
+var typeNames = strings.NewReplacer("` text ", "` string ", "` true or false ", "` boolean ")
 
 // promises are the names in a page that was made from the code: of flags with their command, of parameters with their
 // endpoint, of configuration keys with type, default and flag, and of metrics with their kind.
@@ -28,16 +34,18 @@ func promises(name, page string) map[string]bool {
 		if !strings.HasPrefix(line, "| ") || first == "" {
 			continue
 		}
-		switch name {
-		case "commands.md":
+		switch {
+		case name == "commands.md":
 			all[command+" "+first] = true
-		case "api.md":
+		case len(cells) == 2 && !backtickedCell.MatchString(cells[1]): // a name with an explanation, which may be reworded
+			all[first] = true
+		case name == "api.md":
 			all[first] = true
 			for _, parameter := range backticks.FindAllString(cells[2], -1) {
 				all[first+" "+parameter] = true
 			}
-		case "configuration.md":
-			all[strings.Join(append([]string{first}, cells[1:min(4, len(cells))]...), " ")] = true
+		case name == "configuration.md":
+			all[typeNames.Replace(strings.Join(append([]string{first}, cells[1:min(4, len(cells))]...), " "))] = true
 		default:
 			all[first+" "+cells[1]] = true
 		}
@@ -45,10 +53,15 @@ func promises(name, page string) map[string]bool {
 	return all
 }
 
-// corrected are promises of the last release that broke a promise of the one before it.
+// corrected are promises of the last release that broke a promise of the one before it, or that its pages got wrong.
 var corrected = map[string]bool{
 	"`limits.grpc_max_conns_per_client` number 100 ":  true, // the release before it accepted more
 	"`http_config.read_header_timeout` duration 10s ": true, // and waited longer
+
+	// The page lacked the defaults of servers.
+	"`leave_on_terminate` boolean true ":                       true,
+	"`skip_leave_on_interrupt` boolean (-dev: true) ":          true,
+	"`ports.grpc_tls` number -1 (-dev: 8503) `-grpc-tls-port`": true,
 }
 
 // What programs and people use of the last release has the same names in this one.
