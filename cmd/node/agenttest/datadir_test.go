@@ -1,0 +1,149 @@
+package agenttest
+
+import (
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/internal/golden"
+)
+
+// dataFile describes files of a data directory. Its texts have apostrophes in place of backticks.
+type dataFile struct {
+	pattern string // also matches all files below a directory
+	// rare says which agents have the file, if none of those in the test does.
+	rare string
+	what string
+}
+
+var dataFiles = []dataFile{
+	{"node-id", "", "The ID of the node."},
+	{"agent.lock", "", "The lock that keeps a second agent out of the directory."},
+	{"acl-tokens.json", "", "**Secret.** With 'acl.enable_token_persistence': the agent tokens that were set over the " +
+		"API, in the format of Consul."},
+	{"acl-bootstrap-reset", "servers", "Written by an operator, to allow another ACL bootstrap."},
+	{"auto-config.json", "client agents", "**Secret.** With 'auto_config': the certificate, its private key, and the " +
+		"settings that the servers sent."},
+	{"server_metadata.json", "", "When the server last ran, for 'server_rejoin_age_max'."},
+	{"secure/ca.pem", "", "With 'secure': the certificate of the agent CA."},
+	{"secure/member.json", "", "**Secret.** With 'secure': the gossip key and the agent token. On a server also the " +
+		"private key of the agent CA, and its token is a management token."},
+	{"secure/server.pem", "", "With 'secure': the certificate of the server."},
+	{"secure/server-key.pem", "", "**Secret.** The private key of that certificate."},
+	{"secure/invitation.json", "", "**Secret.** With 'secure': the current join secret, and when it expires."},
+	{"secure/operator-token", "", "**Secret.** With 'secure', on the first server only: a management token. The file is " +
+		"named 'operator-token.new' until the token is valid."},
+	{"serf/member", "", "The name and address of the agent in the LAN pool. They reveal a copied data directory."},
+	{"serf/incarnation", "", "The incarnation of the agent in the LAN pool."},
+	{"serf/peers", "", "The last known members, which the agent rejoins after a restart."},
+	{"serf/event-clock", "", "The Lamport time of the next user event, so that no event is delivered again."},
+	{"serf/cluster", "", "The cluster ID. On a server that a recovery replaced, also the successor. On a client agent, " +
+		"also the names of its servers and its seeds."},
+	{"serf/servers", "", "With 'bootstrap': the servers that have joined, so that no second cluster is formed."},
+	{"serf/remote-incarnation", "", "The incarnation of the server in the WAN pool."},
+	{"serf/remote-peers", "", "The last known members of the WAN pool."},
+	{"serf/consul-agents", "servers", "The addresses of Consul agents, while the server serves them."},
+	{"serf/local.keyring", "", "**Secret.** With gossip encryption: the keys of the LAN pool, the primary key first."},
+	{"serf/remote.keyring", "", "**Secret.** With gossip encryption: the keys of the WAN pool."},
+	{"raft/peers.info", "", "Instructions for writing 'peers.json'."},
+	{"raft/peers.json", "servers", "Written by an operator: a [recovery](guides/outage.md) to run at the next start."},
+	{"server/raft/FORMAT", "", "The format version of the Raft log."},
+	{"server/raft/*.log", "", "**Secret.** Segments of the Raft log, with the term, the vote and the bootstrap vote."},
+	{"server/raft/*.spare", "servers", "**Secret.** Compacted segments, kept for reuse."},
+	{"server/state/CURRENT", "servers", "Once a snapshot has replaced the state: the number of the directory in use."},
+	{"server/state/[0-9]*", "", "**Secret.** The state, with all keys, tokens and the mesh CA: a Pebble database " +
+		"without a write-ahead log."},
+	{"server.damaged*", "servers", "**Secret.** Up to two [corrupt copies](guides/outage.md) of 'server' that were set aside."},
+	{"services", "", "**Secret.** Services registered over the API, with their tokens. Consul can read these files."},
+	{"checks/state", "", "The last status of each TTL check."},
+	{"checks", "", "**Secret.** Checks registered over the API, with their tokens. Here and in 'services', unreadable " +
+		"files are moved to the subdirectory 'corrupt'."},
+}
+
+const dataHead = `# The data directory
+
+Generated from the directories of real agents by 'go test ./cmd/node/agenttest -run DataDirectory -update'.
+
+An agent stores its identity and state in 'data_dir'. With '-dev' it stores nothing. Protect every copy of a data directory:
+the files marked **Secret** contain keys or tokens. To back up a cluster, [save a snapshot](guides/outage.md).
+
+Small files that only Concord reads end in a checksum, which looks like a blank line of spaces and tabs
+('internal/checksum'). The directories 'server' and 'secure' are readable only by the user that runs the agent.
+
+| path | on | contents |
+|---|---|---|
+`
+
+// docs/data-directory.md describes every file that agents write, and says which agents have it.
+func TestDataDirectory(t *testing.T) {
+	t.Parallel()
+	on := make([][]string, len(dataFiles))
+	Run(t, func(w *World) {
+		secure := closedServer(w)
+		plain := w.Cluster(Spec{Servers: 1, Encrypt: true, ServerConfig: "bootstrap_expect = 1"})
+		second := plain.NewServer()
+		second.Config = append(second.Config, "bootstrap_expect = 0")
+		second.Start()
+		client := admit(secure, "client")
+		for _, a := range []*Agent{secure, client} {
+			a.Config = append(a.Config, "acl { enable_token_persistence = true }")
+			a.Restart()
+			secure.awaitLeader()
+			a.awaitLeader()
+			a.Put("/v1/agent/service/register", `{"Name": "web"}`)
+			a.Put("/v1/agent/check/register", `{"Name": "job", "TTL": "1h"}`)
+			a.Put("/v1/agent/check/pass/job", "")
+			a.Put("/v1/agent/token/dns", fmt.Sprintf(`{"Token": %q}`, a.Token))
+			a.Put("/v1/event/fire/deploy", "")
+		}
+		time.Sleep(time.Minute) // of virtual time: some files are written periodically
+		note := func(role string, a *Agent) {
+			a.Stop()
+			for _, file := range a.files() {
+				i := slices.IndexFunc(dataFiles, func(d dataFile) bool { return d.matches(file) })
+				require.GreaterOrEqual(w, i, 0, "%s of %s is not documented: add it to dataFiles", file, a.Name)
+				on[i] = slices.Compact(append(on[i], role))
+			}
+		}
+		note("servers", secure)
+		note("servers", plain.Servers[0])
+		note("client agents", client)
+	})
+	page := dataHead
+	for i, d := range dataFiles {
+		who := d.rare
+		if who == "" {
+			require.NotEmpty(t, on[i], "no agent wrote %s: remove it from dataFiles, or mark it as rare", d.pattern)
+			who = strings.Replace(strings.Join(on[i], ", "), "servers, client agents", "all agents", 1)
+		}
+		page += fmt.Sprintf("| '%s' | %s | %s |\n", d.pattern, who, d.what)
+	}
+	golden.File(t, "../../../docs/data-directory.md", strings.ReplaceAll(page, "'", "`"))
+}
+
+func (d dataFile) matches(file string) bool {
+	for ; file != "."; file = path.Dir(file) {
+		if is, _ := path.Match(d.pattern, file); is {
+			return true
+		}
+	}
+	return false
+}
+
+// files lists the agent's data directory.
+func (a *Agent) files() (all []string) {
+	require.NoError(a.w, filepath.WalkDir(a.DataDir, func(file string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			all = append(all, filepath.ToSlash(strings.TrimPrefix(file, a.DataDir))[1:])
+		}
+		return err
+	}))
+	return all
+}
