@@ -47,7 +47,7 @@ func (s *site) target(p *page, destination string) string {
 	to := s.pages[name]
 	switch {
 	case err != nil:
-		s.broken = append(s.broken, fmt.Errorf("%s links to %s, which is not there", p.path, destination))
+		s.broken = append(s.broken, fmt.Errorf("%s links to %s, which does not exist", p.path, destination))
 	case to == nil:
 		s.extra[name] = true
 	case u.Fragment != "" && !to.anchors[u.Fragment]:

@@ -14,7 +14,7 @@ import (
 
 func main() {
 	listen := flag.String("listen", "localhost:8080", "serve the site at this address")
-	out := flag.String("out", "", "write the site into this folder instead")
+	out := flag.String("out", "", "write the site into this directory instead")
 	root := flag.String("root", ".", "the repository")
 	flag.Usage = func() {
 		fmt.Fprint(flag.CommandLine.Output(),

@@ -52,9 +52,9 @@ func TestBrokenLinks(t *testing.T) {
 	}
 	require.NoError(t, page("[a](x/a.md) [b](x/a.md#b-or-c) [here](#contents)"))
 	require.NoError(t, page("[folder](../docs/) ![p](picture.svg) [web](https://a.test/b.md)"))
-	require.ErrorContains(t, page("[a](missing.md)"), "docs/README.md links to missing.md, which is not there")
+	require.ErrorContains(t, page("[a](missing.md)"), "docs/README.md links to missing.md, which does not exist")
 	require.ErrorContains(t, page("[a](x/a.md#b)"), "there is no such heading")
-	require.ErrorContains(t, page("![a](a.png)"), "which is not there")
+	require.ErrorContains(t, page("![a](a.png)"), "which does not exist")
 }
 
 // The texts in the table of errors are those of the program.

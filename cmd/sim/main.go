@@ -22,21 +22,21 @@ import (
 
 const usage = `Usage: sim [options]
 
-  Runs simulated clusters under faults and checks everything that they promise.
+  Runs simulated clusters under faults and checks their safety and liveness.
 
   One seed, with its log, and a report of what its clients saw:
 
       $ go run ./cmd/sim -seed=7 -html=report.html
 
-  A thousand seeds from 1 on, two at a time, for at most ten minutes, and a table of what they met:
+  A thousand seeds from 1 on, two at a time, for at most ten minutes, and a table of the faults covered:
 
       $ go run ./cmd/sim -seeds=1000 -parallel=2 -duration=10m -coverage
 
-  The first seed that fails is made as small as it gets, and written to repro.json; to run it again:
+  The first seed that fails is shrunk and written to repro.json; to run it again:
 
       $ go run ./cmd/sim -repro=repro.json -html=report.html
 
-  Bugs are planted one at a time, each of which must be found:
+  Planted bugs, each of which the checkers must find:
 
       $ go run ./cmd/sim mutants -help
 
@@ -61,7 +61,7 @@ const usage = `Usage: sim [options]
       $ go run ./cmd/sim papers -help
 
 Exit codes: 0 every property held, 1 a safety property was violated, 2 bad usage, 3 a node crashed by itself or did not start
-again, 4 a healed cluster did not come to rest.
+again, 4 a healed cluster did not converge.
 
 Presets: %s
 
@@ -106,19 +106,19 @@ func run(args []string) int {
 	}
 	var f flags
 	fs := flag.NewFlagSet("sim", flag.ContinueOnError)
-	fs.Uint64Var(&f.seed, "seed", 0, "run this seed alone")
-	fs.IntVar(&f.seeds, "seeds", 100, "how many seeds to run")
-	fs.Uint64Var(&f.from, "from", 1, "the first of them")
-	fs.IntVar(&f.parallel, "parallel", runtime.NumCPU(), "how many at a time")
-	fs.StringVar(&f.preset, "preset", "swarm", "how wild the runs are, or all: one preset after the other")
+	fs.Uint64Var(&f.seed, "seed", 0, "run only this seed")
+	fs.IntVar(&f.seeds, "seeds", 100, "number of seeds to run")
+	fs.Uint64Var(&f.from, "from", 1, "first seed")
+	fs.IntVar(&f.parallel, "parallel", runtime.NumCPU(), "number of seeds to run in parallel")
+	fs.StringVar(&f.preset, "preset", "swarm", "preset of faults and workloads, or all: each preset in turn")
 	fs.DurationVar(&f.duration, "duration", 0, "stop after this long (0: when all have run)")
-	fs.DurationVar(&f.shrink, "shrink", time.Minute, "spend at most so long on making a failing run smaller (0: do not)")
-	fs.StringVar(&f.repro, "repro", "", "run what this file, written by an earlier shrink, says")
+	fs.DurationVar(&f.shrink, "shrink", time.Minute, "time limit for shrinking a failing run (0: do not shrink)")
+	fs.StringVar(&f.repro, "repro", "", "replay the shrunk run in this file")
 	fs.StringVar(&f.html, "html", "", "write a report of the seed, or of the first that fails, to this file")
 	fs.BoolVar(&f.quiet, "quiet", false, "do not log the events of a single seed")
 	fs.BoolVar(&f.hashes, "hashes", false, "print preset, seed and trace hash of each run")
 	fs.BoolVar(&f.first, "first", false, "stop at the first seed that fails")
-	fs.BoolVar(&f.coverage, "coverage", false, "print how often each fault, transition and fault point was met")
+	fs.BoolVar(&f.coverage, "coverage", false, "print how often each fault, transition and fault point was covered")
 	err := arguments.Parse(fs, fmt.Sprintf(usage, strings.Join(sim.Presets(), ", ")), args,
 		"check", "mutants", "explore", "torture", "gossip", "papers")
 	if err == nil && (f.seeds < 1 || f.parallel < 1) {

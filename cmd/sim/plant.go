@@ -18,15 +18,15 @@ import (
 
 const plantUsage = `Usage: sim mutants [options]
 
-  Plants known bugs into the source, one at a time, builds the simulator with each and looks for a seed that finds it. A seed
-  counts if the checker fires that sim/mutants/testdata/found.txt names, and if it does not fail without the bug. To be
-  run in the repository. Exits with 0 if all were found, 1 if not.
+  Plants known bugs into the source, one at a time, builds the simulator with each and looks for a seed that finds it. The
+  seed must trigger the checker that sim/mutants/testdata/found.txt names, and must pass without the bug. Run this
+  command in the repository. Exits with 0 if all were found, 1 if not.
 
       $ go run ./cmd/sim mutants -only=endless-lease,ack-before-disk
       $ go run ./cmd/sim mutants -write=sim/mutants/testdata/found.txt
       $ go run ./cmd/sim mutants -list
 
-  With -explore, it builds the explorer with each bug of raft and swim, and looks for the shortest way to a violation.
+  With -explore, it builds the explorer with each bug of raft and swim, and looks for the shortest path to a violation.
   Then it exits with 1 if it misses a bug that sim/mutants/testdata/explored.txt has as found, or that -only names.
 
       $ go run ./cmd/sim mutants -explore -only=old-term-commit
@@ -44,21 +44,21 @@ const (
 // plant is the command mutants.
 func plant(args []string) int {
 	fs := flag.NewFlagSet("sim mutants", flag.ContinueOnError)
-	only := fs.String("only", "", "names of mutants, with commas between them; empty: all")
-	list := fs.Bool("list", false, "list them and stop")
-	write := fs.String("write", "", "write to this file what found each")
+	only := fs.String("only", "", "comma-separated mutants; empty: all")
+	list := fs.Bool("list", false, "list the mutants, and exit")
+	write := fs.String("write", "", "write the seed and checker that found each mutant to this file")
 	explore := fs.Bool("explore", false, "use the explorer, not seeds; a single mutant's trace is printed")
 	update := fs.Bool("update", false, "with -explore: write what it finds into "+records)
 	h := mutants.Harness{Root: "."}
-	fs.IntVar(&h.Seeds, "seeds", 1000, "most seeds for each")
-	fs.DurationVar(&h.Duration, "duration", 3*time.Minute, "most time for each")
-	fs.IntVar(&h.Parallel, "parallel", runtime.NumCPU(), "how many seeds at a time")
+	fs.IntVar(&h.Seeds, "seeds", 1000, "maximum number of seeds per mutant")
+	fs.DurationVar(&h.Duration, "duration", 3*time.Minute, "time limit per mutant")
+	fs.IntVar(&h.Parallel, "parallel", runtime.NumCPU(), "number of seeds to run in parallel")
 	if err := arguments.Parse(fs, plantUsage, args); err != nil {
 		return arguments.Code(err)
 	}
 	chosen, err := choose(*only)
 	if *update && !*explore || *write != "" && *explore {
-		err = errors.New("-update goes with -explore, and -write without it")
+		err = errors.New("-update needs -explore, and -write cannot be combined with it")
 	}
 	if err != nil {
 		return complain(err)

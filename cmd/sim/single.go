@@ -71,7 +71,7 @@ func finish(f flags, r sim.Report) int {
 
 // shrink makes a failing run small, writes down how to repeat it, and returns the small run.
 func shrink(f flags, r sim.Report) sim.Report {
-	fmt.Printf("making it smaller, for at most %v\n", f.shrink)
+	fmt.Printf("shrinking the run, for at most %v\n", f.shrink)
 	small := sim.Shrink(r, f.shrink, func(s string) { fmt.Println(" ", s) })
 	data, err := json.MarshalIndent(small, "", "  ")
 	if err == nil {

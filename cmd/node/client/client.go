@@ -131,7 +131,7 @@ func (c *Client) whole(ctx context.Context, method, path string, query url.Value
 	defer resp.Body.Close()
 	out, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the answer of %s: %w", c.base, err)
+		return nil, nil, fmt.Errorf("read the response of %s: %w", c.base, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		err = &StatusError{resp.StatusCode, string(out)}

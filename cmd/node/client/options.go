@@ -40,18 +40,22 @@ type Options struct {
 
 // Flags defines the flags of every command that talks to an agent.
 func (o *Options) Flags(fs *flag.FlagSet) {
-	fs.StringVar(&o.Addr, "http-addr", "", "Address of the agent, host:port or a URL; by default CONSUL_HTTP_ADDR, else 127.0.0.1:8500.")
-	fs.StringVar(&o.Token, "token", "", "Token to send; by default CONSUL_HTTP_TOKEN.")
-	fs.StringVar(&o.TokenFile, "token-file", "", "File with the token to send; by default CONSUL_HTTP_TOKEN_FILE.")
-	fs.StringVar(&o.CAFile, "ca-file", "", "File with the authorities to trust; by default CONSUL_CACERT.")
-	fs.StringVar(&o.CAPath, "ca-path", "", "Folder with the authorities to trust; by default CONSUL_CAPATH.")
-	fs.StringVar(&o.ClientCert, "client-cert", "", "File with a certificate to show; by default CONSUL_CLIENT_CERT.")
-	fs.StringVar(&o.ClientKey, "client-key", "", "File with its key; by default CONSUL_CLIENT_KEY.")
-	fs.StringVar(&o.ServerName, "tls-server-name", "", "Name that the agent's certificate must have; by default CONSUL_TLS_SERVER_NAME.")
-	fs.StringVar(&o.Datacenter, "datacenter", "", "Datacenter to ask.")
-	fs.StringVar(&o.Namespace, "namespace", "", "Consul Enterprise.")
-	fs.StringVar(&o.Partition, "partition", "", "Consul Enterprise.")
-	fs.BoolVar(&o.Stale, "stale", false, "Let any server answer reads.")
+	fs.StringVar(&o.Addr, "http-addr", "",
+		"Address of the agent, as host:port or a URL; by default CONSUL_HTTP_ADDR, or else 127.0.0.1:8500.")
+	fs.StringVar(&o.Token, "token", "", "ACL token; by default CONSUL_HTTP_TOKEN.")
+	fs.StringVar(&o.TokenFile, "token-file", "", "File with the ACL token; by default CONSUL_HTTP_TOKEN_FILE.")
+	fs.StringVar(&o.CAFile, "ca-file", "", "File with the trusted CA certificates; by default CONSUL_CACERT.")
+	fs.StringVar(&o.CAPath, "ca-path", "", "Directory with the trusted CA certificates; by default CONSUL_CAPATH.")
+	fs.StringVar(&o.ClientCert, "client-cert", "",
+		"File with a client certificate, for mTLS; by default CONSUL_CLIENT_CERT.")
+	fs.StringVar(&o.ClientKey, "client-key", "",
+		"File with the private key of the client certificate; by default CONSUL_CLIENT_KEY.")
+	fs.StringVar(&o.ServerName, "tls-server-name", "",
+		"Name expected in the agent's certificate; by default CONSUL_TLS_SERVER_NAME.")
+	fs.StringVar(&o.Datacenter, "datacenter", "", "Datacenter to send the request to; by default that of the agent.")
+	fs.StringVar(&o.Namespace, "namespace", "", "Consul Enterprise only.")
+	fs.StringVar(&o.Partition, "partition", "", "Consul Enterprise only.")
+	fs.BoolVar(&o.Stale, "stale", false, "Allow stale reads, which any server can serve, even without a leader.")
 }
 
 func (o Options) withEnvironment() Options {

@@ -16,13 +16,13 @@ import (
 
 // aclVerbs: https://developer.hashicorp.com/consul/commands/acl
 var aclVerbs = []verb{
-	{name: "acl bootstrap", usage: "[options] [FILE]", synopsis: "Creates the first token", checks: true,
-		about: "Creates the first token, which may do everything. That is possible once. " +
-			"Its secret is in the file, or on standard input with -. Without either, the servers choose one.",
+	{name: "acl bootstrap", usage: "[options] [FILE]", synopsis: "Creates the first management token", checks: true,
+		about: "Creates the first management token. This works only once. The token's secret is read from FILE, or from " +
+			"standard input with -. Without either, the servers generate one.",
 		example: "acl bootstrap", setup: bootstrapACL},
-	{name: "acl set-agent-token", usage: "[options] TYPE TOKEN", synopsis: "Gives the agent a token", checks: true,
-		about: "Gives the agent a token for requests of its own. " +
-			"TYPE is default, agent, recovery, replication, config_file_service_registration or dns.",
+	{name: "acl set-agent-token", usage: "[options] TYPE TOKEN", synopsis: "Sets one of the agent's tokens", checks: true,
+		about: "Sets a token that the agent uses for its own requests. TYPE is default, agent, recovery, replication, " +
+			"config_file_service_registration or dns.",
 		example: "acl set-agent-token agent 2f8a6c1e-0d3b-4a57-9c3e-5b8f7a1d2e40", setup: none(setAgentToken)},
 }
 
@@ -160,10 +160,10 @@ type grantFlags struct {
 
 // flags defines the flags, whose names begin with a prefix.
 func (g *grantFlags) flags(fs *flag.FlagSet, prefix, what string) {
-	fs.Var(&g.policyIDs, prefix+"policy-id", what+" a policy, by its ID or the beginning of it.")
-	fs.Var(&g.policyNames, prefix+"policy-name", what+" a policy, by its name.")
-	fs.Var(&g.services, prefix+"service-identity", what+" the rules of a service: NAME or NAME:DC,DC.")
-	fs.Var(&g.nodes, prefix+"node-identity", what+" the rules of an agent: NAME:DATACENTER.")
+	fs.Var(&g.policyIDs, prefix+"policy-id", what+" a policy, by ID or ID prefix.")
+	fs.Var(&g.policyNames, prefix+"policy-name", what+" a policy, by name.")
+	fs.Var(&g.services, prefix+"service-identity", what+" a service identity: NAME or NAME:DC,DC.")
+	fs.Var(&g.nodes, prefix+"node-identity", what+" a node identity: NAME:DATACENTER.")
 	g.templateFlags(fs, prefix, what)
 }
 
@@ -268,7 +268,7 @@ func (c *call) records(kind string) (all []identified, err error) {
 type namedFlags struct{ id, name string }
 
 func (n *namedFlags) flags(fs *flag.FlagSet, kind string) {
-	fs.StringVar(&n.id, "id", "", "ID of the "+kind+", or the beginning of it.")
+	fs.StringVar(&n.id, "id", "", "ID of the "+kind+", or a unique prefix of it.")
 	fs.StringVar(&n.name, "name", "", "Name of the "+kind+".")
 }
 

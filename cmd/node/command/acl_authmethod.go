@@ -13,16 +13,17 @@ import (
 
 // authMethodVerbs: https://developer.hashicorp.com/consul/commands/acl/auth-method
 var authMethodVerbs = []verb{
-	aclVerb("auth-method create", "Creates an auth method", "Creates an auth method: clients that it knows can log in.",
+	aclVerb("auth-method create", "Creates an auth method",
+		"Creates an auth method, which exchanges external credentials for ACL tokens at login.",
 		"-name=ci -type=jwt -config=@ci.json", createAuthMethod),
-	aclVerb("auth-method read", "Shows an auth method", "Shows an auth method with its settings.", "-name=ci",
+	aclVerb("auth-method read", "Shows an auth method", "Shows an auth method with its configuration.", "-name=ci",
 		readAuthMethod),
-	aclVerb("auth-method list", "Lists auth methods", "Lists all auth methods, without their settings.", "",
+	aclVerb("auth-method list", "Lists auth methods", "Lists all auth methods, without their configuration.", "",
 		authMethods.list),
-	aclVerb("auth-method update", "Changes an auth method", "Changes what the flags say. Everything else stays as it "+
-		"is, unless -no-merge is given.", "-name=ci -max-token-ttl=1h", updateAuthMethod),
-	aclVerb("auth-method delete", "Deletes an auth method", "Deletes an auth method with its binding rules. All tokens "+
-		"that it made end.", "-name=ci", authMethods.remove),
+	aclVerb("auth-method update", "Updates an auth method", "Updates the fields that the flags set. Other fields keep "+
+		"their values, unless -no-merge is given.", "-name=ci -max-token-ttl=1h", updateAuthMethod),
+	aclVerb("auth-method delete", "Deletes an auth method", "Deletes an auth method and its binding rules, and revokes "+
+		"all tokens that it issued.", "-name=ci", authMethods.remove),
 }
 
 var authMethods = &resource[catalog.AuthMethod]{kind: "auth-method", all: "auth-methods", print: (*output).authMethod,
@@ -73,16 +74,17 @@ type authMethodFlags struct {
 func (f *authMethodFlags) flags(fs *flag.FlagSet) {
 	f.output.flags(fs)
 	fs.StringVar(&f.name, "name", "", "Name of the auth method.")
-	fs.StringVar(&f.displayName, "display-name", "", "Name that user interfaces show.")
-	fs.StringVar(&f.description, "description", "", "What the auth method is for.")
-	fs.DurationVar(&f.ttl, "max-token-ttl", 0, "How long its tokens are valid; 0: until someone deletes them.")
-	fs.StringVar(&f.locality, "token-locality", "", "Where its tokens are valid: local (in this datacenter) or global.")
+	fs.StringVar(&f.displayName, "display-name", "", "Name to display in the web UI.")
+	fs.StringVar(&f.description, "description", "", "Description of the auth method.")
+	fs.DurationVar(&f.ttl, "max-token-ttl", 0, "Time after which its tokens expire; 0: never.")
+	fs.StringVar(&f.locality, "token-locality", "", "Scope of its tokens: local (this datacenter) or global.")
 	fs.StringVar(&f.nameFormat, "token-name-format", "", "Template for the names and descriptions of its tokens.")
 	fs.StringVar(&f.config, "config", "",
-		"Settings as a JSON object, from a file with @FILE, or from standard input with -.")
+		"Configuration as a JSON object. Use @FILE for a file, or - for standard input.")
 	fs.StringVar(&f.host, "kubernetes-host", "", "Address of the Kubernetes API server, for the type kubernetes.")
-	fs.StringVar(&f.ca, "kubernetes-ca-cert", "", "Certificate of its CA in PEM, or @FILE.")
-	fs.StringVar(&f.jwt, "kubernetes-service-account-jwt", "", "Token that may review others.")
+	fs.StringVar(&f.ca, "kubernetes-ca-cert", "", "CA certificate of the Kubernetes API server, as PEM or @FILE.")
+	fs.StringVar(&f.jwt, "kubernetes-service-account-jwt", "",
+		"JWT of a service account that may call the TokenReview API.")
 }
 
 // fill takes what the flags say into a method.
@@ -176,7 +178,7 @@ func readAuthMethod(fs *flag.FlagSet) func(*call) error {
 func updateAuthMethod(fs *flag.FlagSet) func(*call) error {
 	var f authMethodFlags
 	f.flags(fs)
-	alone := fs.Bool("no-merge", false, "Replace the whole auth method by what the flags say.")
+	alone := fs.Bool("no-merge", false, "Replace the whole auth method, instead of merging the flags into it.")
 	return func(c *call) error {
 		if f.name == "" {
 			return badUsage("Cannot update an auth method without specifying the -name parameter")

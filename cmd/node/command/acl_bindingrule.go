@@ -12,15 +12,15 @@ import (
 
 // bindingRuleVerbs: https://developer.hashicorp.com/consul/commands/acl/binding-rule
 var bindingRuleVerbs = []verb{
-	aclVerb("binding-rule create", "Creates a binding rule", "Creates a binding rule: what the tokens of an auth method "+
-		"may do.", "-method=ci -bind-type=role -bind-name='${value.team}'", createBindingRule),
+	aclVerb("binding-rule create", "Creates a binding rule", "Creates a binding rule, which grants permissions to the "+
+		"tokens that an auth method issues.", "-method=ci -bind-type=role -bind-name='${value.team}'", createBindingRule),
 	aclVerb("binding-rule read", "Shows a binding rule", "Shows a binding rule.", "-id=43cb72df", readBindingRule),
 	aclVerb("binding-rule list", "Lists binding rules", "Lists all binding rules, or those of an auth method.",
 		"-method=ci", listBindingRules),
-	aclVerb("binding-rule update", "Changes a binding rule", "Changes what the flags say. Everything else stays as it "+
-		"is, unless -no-merge is given.", `-id=43cb72df -selector='value.team == "ops"'`, updateBindingRule),
-	aclVerb("binding-rule delete", "Deletes a binding rule", "Deletes a binding rule. Tokens that it gave something keep "+
-		"that.", "-id=43cb72df", bindingRules.remove),
+	aclVerb("binding-rule update", "Updates a binding rule", "Updates the fields that the flags set. Other fields keep "+
+		"their values, unless -no-merge is given.", `-id=43cb72df -selector='value.team == "ops"'`, updateBindingRule),
+	aclVerb("binding-rule delete", "Deletes a binding rule", "Deletes a binding rule. Tokens that were already issued "+
+		"keep their permissions.", "-id=43cb72df", bindingRules.remove),
 }
 
 var bindingRules = &resource[shownRule]{kind: "binding-rule", all: "binding-rules", print: (*output).rule,
@@ -69,13 +69,15 @@ type ruleFlags struct {
 func (f *ruleFlags) flags(fs *flag.FlagSet) {
 	f.output.flags(fs)
 	f.variables = pairs{}
-	fs.StringVar(&f.description, "description", "", "What the rule is for.")
-	fs.StringVar(&f.selector, "selector", "", "Which clients the rule is for, as a filter; empty: all.")
-	fs.StringVar(&f.name, "bind-name", "", "Name of what the rule gives, a template.")
+	fs.StringVar(&f.description, "description", "", "Description of the binding rule.")
+	fs.StringVar(&f.selector, "selector", "",
+		"Filter expression that selects the identities to which the rule applies; empty: all.")
+	fs.StringVar(&f.name, "bind-name", "",
+		"Name of the service, node, role or policy to bind. It can contain ${...} variables.")
 	fs.Var(f.variables, "bind-vars", "A variable of a templated policy, as name=VALUE.")
 }
 
-const bindTypes = "What the rule gives: service, node, role, policy or templated-policy."
+const bindTypes = "What the rule binds: service, node, role, policy or templated-policy."
 
 func (f *ruleFlags) bindVars() (*ruleVariables, error) {
 	if len(f.variables) == 0 {
@@ -95,7 +97,7 @@ func createBindingRule(fs *flag.FlagSet) func(*call) error {
 	var f ruleFlags
 	f.flags(fs)
 	fs.StringVar(&f.kind, "bind-type", catalog.BindService, bindTypes)
-	method := fs.String("method", "", "The auth method.")
+	method := fs.String("method", "", "Name of the auth method.")
 	return func(c *call) error {
 		switch {
 		case *method == "":
@@ -148,7 +150,7 @@ func findRule(c *call, doing, id string) (*shownRule, error) {
 	return bindingRules.find(c, doing, id, "ID", id)
 }
 
-const ruleID = "ID of the binding rule, or its beginning."
+const ruleID = "ID of the binding rule, or a unique prefix of it."
 
 func readBindingRule(fs *flag.FlagSet) func(*call) error {
 	var o output
@@ -183,7 +185,7 @@ func updateBindingRule(fs *flag.FlagSet) func(*call) error {
 	f.flags(fs)
 	fs.StringVar(&f.kind, "bind-type", "", bindTypes)
 	id := fs.String("id", "", ruleID)
-	alone := fs.Bool("no-merge", false, "Replace the whole rule by what the flags say.")
+	alone := fs.Bool("no-merge", false, "Replace the whole rule, instead of merging the flags into it.")
 	return func(c *call) error {
 		if *id == "" {
 			return badUsage("Cannot update a binding rule without specifying the -id parameter")

@@ -19,14 +19,14 @@ import (
 
 // loginVerbs: https://developer.hashicorp.com/consul/commands/login
 var loginVerbs = []verb{
-	{name: "login", usage: "[options]", synopsis: "Exchanges a proof of identity for an ACL token", lenient: true,
-		about: "Logs in with an auth method, and writes the secret of the new token into a file that only this user may " +
-			"read. " +
-			"'PROGRAM logout' ends the token.",
+	{name: "login", usage: "[options]", synopsis: "Exchanges a credential for an ACL token", lenient: true,
+		about: "Authenticates with an auth method, and writes the secret of the new token to a file that only the current " +
+			"user can read. 'PROGRAM logout' revokes the token.",
 		example: "login -method=ci -bearer-token-file=jwt -token-sink-file=token", setup: setupLogin},
-	{name: "logout", usage: "[options]", synopsis: "Ends an ACL token that login made", lenient: true,
-		about: "Ends the token that this command is called with, if login made it.", example: "logout -token-file=token",
-		setup: none(logout)},
+	{name: "logout", usage: "[options]", synopsis: "Revokes an ACL token from login", lenient: true,
+		about:   "Revokes the token that this command is called with. It must have been issued by login.",
+		example: "logout -token-file=token",
+		setup:   none(logout)},
 }
 
 // loginFlags are those of login.
@@ -38,12 +38,12 @@ type loginFlags struct {
 func setupLogin(fs *flag.FlagSet) func(*call) error {
 	f := loginFlags{meta: pairs{}}
 	fs.StringVar(&f.method, "method", "", "Name of the auth method.")
-	fs.StringVar(&f.bearer, "bearer-token-file", "", "File with the token that proves who you are.")
-	fs.StringVar(&f.sink, "token-sink-file", "", "File for the secret of the new token.")
-	fs.Var(f.meta, "meta", "A pair key=value for the description of the token. May be given more than once.")
-	fs.StringVar(&f.kind, "type", "", "oidc: log in with a browser, without -bearer-token-file.")
+	fs.StringVar(&f.bearer, "bearer-token-file", "", "File with the bearer token, such as a JWT, to authenticate with.")
+	fs.StringVar(&f.sink, "token-sink-file", "", "File to write the secret of the new token to.")
+	fs.Var(f.meta, "meta", "Metadata for the description of the token, as key=value. Can be repeated.")
+	fs.StringVar(&f.kind, "type", "", "Set to oidc to log in with a browser instead of -bearer-token-file.")
 	fs.StringVar(&f.listen, "oidc-callback-listen-addr", "localhost:8550",
-		"With -type=oidc: where the browser returns to.")
+		"With -type=oidc: address to listen on for the browser's callback.")
 	return f.login
 }
 
@@ -110,7 +110,7 @@ const patience = 5 * time.Minute
 func (f *loginFlags) browse(c *call, body map[string]any) error {
 	back, err := net.Listen("tcp", f.listen)
 	if err != nil {
-		return fmt.Errorf("cannot wait for the browser: %w", err)
+		return fmt.Errorf("cannot listen for the OIDC callback: %w", err)
 	}
 	body["ClientNonce"] = uuid.NewString()
 	out, err := c.api.Do(http.MethodPost, "/v1/acl/oidc/auth-url", nil, map[string]any{"AuthMethod": f.method,
@@ -145,12 +145,12 @@ func (f *loginFlags) browse(c *call, body map[string]any) error {
 	select {
 	case q := <-brought:
 		if text := q.Get("error"); text != "" {
-			return fmt.Errorf("the provider refused: %s %s", text, q.Get("error_description"))
+			return fmt.Errorf("the OIDC provider rejected the login: %s %s", text, q.Get("error_description"))
 		}
 		body["State"], body["Code"] = q.Get("state"), q.Get("code")
 		return nil
 	case <-time.After(patience):
-		return errors.New("nobody logged in with the browser in time")
+		return errors.New("timed out waiting for the browser login")
 	}
 }
 

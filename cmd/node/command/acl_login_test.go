@@ -137,7 +137,7 @@ func (b *browserLogin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func TestLoginWithABrowser(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{url.Values{"state": {"a"}, "code": {"b"}}.Encode(): "",
-		"error=denied&error_description=you": "Error logging in: the provider refused: denied you\n"} {
+		"error=denied&error_description=you": "Error logging in: the OIDC provider rejected the login: denied you\n"} {
 		b := &browserLogin{t: t, query: query}
 		server := httptest.NewServer(b)
 		ui := new(clitest.UI)

@@ -10,12 +10,13 @@ import (
 
 // policyVerbs: https://developer.hashicorp.com/consul/commands/acl/policy
 var policyVerbs = []verb{
-	aclVerb("policy create", "Creates a policy", "Creates a policy: rules that tokens and roles can have.",
+	aclVerb("policy create", "Creates a policy",
+		"Creates a policy: a list of rules that can be attached to tokens and roles.",
 		"-name=app -rules=@app.hcl", createPolicy),
 	aclVerb("policy read", "Shows a policy", "Shows a policy with its rules.", "-name=app", readPolicy),
 	aclVerb("policy list", "Lists policies", "Lists all policies, without their rules.", "", policies.list),
-	aclVerb("policy update", "Changes a policy", "Changes what the flags say. Everything else stays as it is, unless "+
-		"-no-merge is given.", "-name=app -rules=@app.hcl", updatePolicy),
+	aclVerb("policy update", "Updates a policy", "Updates the fields that the flags set. Other fields keep their "+
+		"values, unless -no-merge is given.", "-name=app -rules=@app.hcl", updatePolicy),
 	aclVerb("policy delete", "Deletes a policy", "Deletes a policy. Tokens and roles that have it lose its permissions.",
 		"-name=app", policies.remove),
 }
@@ -58,9 +59,9 @@ type policyFlags struct {
 
 func (f *policyFlags) flags(fs *flag.FlagSet) {
 	f.output.flags(fs)
-	fs.StringVar(&f.description, "description", "", "What the policy is for.")
-	fs.StringVar(&f.rules, "rules", "", "Rules, from a file with @FILE, or from standard input with -.")
-	fs.Var(&f.datacenters, "valid-datacenter", "Datacenter in which the policy counts; may be repeated. Without it: all.")
+	fs.StringVar(&f.description, "description", "", "Description of the policy.")
+	fs.StringVar(&f.rules, "rules", "", "Rules of the policy. Use @FILE for a file, or - for standard input.")
+	fs.Var(&f.datacenters, "valid-datacenter", "Datacenter in which the policy applies; by default all. Can be repeated.")
 }
 
 // fill takes what the flags say into a policy.
@@ -133,7 +134,7 @@ func updatePolicy(fs *flag.FlagSet) func(*call) error {
 	var n namedFlags
 	f.flags(fs)
 	n.flags(fs, "policy")
-	alone := fs.Bool("no-merge", false, "Replace the whole policy by what the flags say.")
+	alone := fs.Bool("no-merge", false, "Replace the whole policy, instead of merging the flags into it.")
 	return func(c *call) error {
 		if err := f.check(); err != nil {
 			return err

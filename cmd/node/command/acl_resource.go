@@ -129,8 +129,8 @@ type output struct {
 }
 
 func (o *output) flags(fs *flag.FlagSet) {
-	fs.StringVar(&o.format, "format", "pretty", "How to print: pretty or json.")
-	fs.BoolVar(&o.meta, "meta", false, "Show the indexes of changes, too.")
+	fs.StringVar(&o.format, "format", "pretty", "Output format: pretty or json.")
+	fs.BoolVar(&o.meta, "meta", false, "Also show the create and modify indexes.")
 }
 
 func (o *output) check() error {

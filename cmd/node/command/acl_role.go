@@ -8,12 +8,12 @@ import (
 
 // roleVerbs: https://developer.hashicorp.com/consul/commands/acl/role
 var roleVerbs = []verb{
-	aclVerb("role create", "Creates a role", "Creates a role: policies and identities that many tokens can have.",
+	aclVerb("role create", "Creates a role", "Creates a role: a set of policies and identities that tokens can share.",
 		"-name=ops -policy-name=app", createRole),
 	aclVerb("role read", "Shows a role", "Shows a role.", "-name=ops", readRole),
 	aclVerb("role list", "Lists roles", "Lists all roles.", "", roles.list),
-	aclVerb("role update", "Changes a role", "Adds policies and identities. Everything else stays as it is, unless "+
-		"-no-merge is given.", "-name=ops -policy-name=db", updateRole),
+	aclVerb("role update", "Updates a role", "Adds policies and identities to a role. Other fields keep their values, "+
+		"unless -no-merge is given.", "-name=ops -policy-name=db", updateRole),
 	aclVerb("role delete", "Deletes a role", "Deletes a role. Tokens that have it lose its permissions.", "-name=ops",
 		roles.remove),
 }
@@ -47,7 +47,7 @@ func createRole(fs *flag.FlagSet) func(*call) error {
 	g.flags(fs, "", "Give the role")
 	fs.Var(&g.variables, "var", "Variable of the templated policy: NAME:VALUE.")
 	name := fs.String("name", "", "Name of the role.")
-	description := fs.String("description", "", "What the role is for.")
+	description := fs.String("description", "", "Description of the role.")
 	return func(c *call) error {
 		if *name == "" {
 			return unset("Missing require '-name' flag") // Consul's text
@@ -99,11 +99,11 @@ func updateRole(fs *flag.FlagSet) func(*call) error {
 	o.flags(fs)
 	g.flags(fs, "", "Give the role")
 	g.templateFlags(fs, "append-", "Give the role")
-	instead.templateFlags(fs, "replace-", "Give the role, in place of those that it has,")
+	instead.templateFlags(fs, "replace-", "Replace the role's templated policies with")
 	n.flags(fs, "role")
 	fs.Var(&g.variables, "var", "Variable of the templated policy: NAME:VALUE.")
-	description := fs.String("description", "", "What the role is for.")
-	alone := fs.Bool("no-merge", false, "Replace the whole role by what the flags say.")
+	description := fs.String("description", "", "Description of the role.")
+	alone := fs.Bool("no-merge", false, "Replace the whole role, instead of merging the flags into it.")
 	return func(c *call) error {
 		if err := o.check(); err != nil {
 			return err

@@ -14,12 +14,12 @@ import (
 
 // templateVerbs: https://developer.hashicorp.com/consul/commands/acl/templated-policy
 var templateVerbs = []verb{
-	aclVerb("templated-policy list", "Lists templated policies", "Lists the built-in templates of policies.", "",
+	aclVerb("templated-policy list", "Lists templated policies", "Lists the built-in templated policies.", "",
 		listTemplates),
 	aclVerb("templated-policy read", "Shows a templated policy",
-		"Shows what a templated policy is for, and its variables.", "-name=builtin/service", readTemplate),
+		"Shows the description and the variables of a templated policy.", "-name=builtin/service", readTemplate),
 	aclVerb("templated-policy preview", "Shows the rules of a templated policy",
-		"Shows the policy that a templated policy stands for.", "-name=builtin/service -var=name:api", previewTemplate),
+		"Shows the policy that a templated policy expands to.", "-name=builtin/service -var=name:api", previewTemplate),
 }
 
 // readVariables reads the flag -var, nil if it is not given.

@@ -14,13 +14,13 @@ import (
 var tokenVerbs = []verb{
 	aclVerb("token create", "Creates a token", "Creates a token with policies, roles and identities.",
 		"-description='for app' -policy-name=app", createToken),
-	aclVerb("token read", "Shows a token", "Shows a token, or with -self the one in use.", "-self", readToken),
+	aclVerb("token read", "Shows a token", "Shows a token, or with -self the token of this request.", "-self", readToken),
 	aclVerb("token list", "Lists tokens", "Lists all tokens.", "", tokens.list),
-	aclVerb("token update", "Changes a token", "Changes what the flags say. Everything else stays as it is.",
+	aclVerb("token update", "Updates a token", "Updates the fields that the flags set. Other fields keep their values.",
 		"-accessor-id=2f8a -append-policy-name=db", updateToken),
-	aclVerb("token clone", "Copies a token", "Creates a token with the permissions of another one.",
+	aclVerb("token clone", "Clones a token", "Creates a token with the permissions of another one.",
 		"-accessor-id=2f8a -description=twin", cloneToken),
-	aclVerb("token delete", "Deletes a token", "Deletes a token. Nobody can use it any more.", "-accessor-id=2f8a",
+	aclVerb("token delete", "Deletes a token", "Deletes a token, which revokes it.", "-accessor-id=2f8a",
 		tokens.remove),
 }
 
@@ -76,12 +76,12 @@ func (f *tokenFlags) flags(fs *flag.FlagSet) {
 	f.roleFlags(fs, "")
 	fs.Var(&f.variables, "var", "Variable of the templated policy: NAME:VALUE.")
 	fs.StringVar(&f.name, "name", "", "Name of the token.")
-	fs.StringVar(&f.description, "description", "", "What the token is for.")
+	fs.StringVar(&f.description, "description", "", "Description of the token.")
 }
 
 func (f *tokenFlags) roleFlags(fs *flag.FlagSet, prefix string) {
-	fs.Var(&f.roleIDs, prefix+"role-id", "Give the token a role, by its ID or the beginning of it.")
-	fs.Var(&f.roleNames, prefix+"role-name", "Give the token a role, by its name.")
+	fs.Var(&f.roleIDs, prefix+"role-id", "Give the token a role, by ID or ID prefix.")
+	fs.Var(&f.roleNames, prefix+"role-name", "Give the token a role, by name.")
 }
 
 func (f *tokenFlags) roles(c *call) (out []catalog.Link, err error) {
@@ -101,10 +101,10 @@ func createToken(fs *flag.FlagSet) func(*call) error {
 	var f tokenFlags
 	var t token
 	f.flags(fs)
-	fs.StringVar(&t.AccessorID, "accessor", "", "Accessor ID; without it, the servers choose one.")
-	fs.StringVar(&t.SecretID, "secret", "", "Secret, a UUID; without it, the servers choose one.")
-	fs.BoolVar(&t.Local, "local", false, "Make the token valid in this datacenter only.")
-	fs.DurationVar(&t.ExpirationTTL, "expires-ttl", 0, "How long the token is valid; 0: until someone deletes it.")
+	fs.StringVar(&t.AccessorID, "accessor", "", "Accessor ID; by default the servers generate one.")
+	fs.StringVar(&t.SecretID, "secret", "", "Secret ID, a UUID; by default the servers generate one.")
+	fs.BoolVar(&t.Local, "local", false, "Create a local token, which is valid only in this datacenter.")
+	fs.DurationVar(&t.ExpirationTTL, "expires-ttl", 0, "Time after which the token expires; 0: never.")
 	return func(c *call) (err error) {
 		if err := f.check(); err != nil {
 			return err
@@ -128,7 +128,7 @@ func createToken(fs *flag.FlagSet) func(*call) error {
 type accessor struct{ id, old string }
 
 func (a *accessor) flags(fs *flag.FlagSet) {
-	fs.StringVar(&a.id, "accessor-id", "", "Accessor ID of the token, or the beginning of it, or anonymous.")
+	fs.StringVar(&a.id, "accessor-id", "", "Accessor ID of the token, a unique prefix of it, or anonymous.")
 	fs.StringVar(&a.old, "id", "", "Deprecated: use -accessor-id.")
 }
 
@@ -167,8 +167,8 @@ func readToken(fs *flag.FlagSet) func(*call) error {
 	var a accessor
 	o.flags(fs)
 	a.flags(fs)
-	self := fs.Bool("self", false, "Show the token in use.")
-	expanded := fs.Bool("expanded", false, "Show the rules of all policies, too.")
+	self := fs.Bool("self", false, "Show the token of this request.")
+	expanded := fs.Bool("expanded", false, "Also show the rules of all its policies.")
 	return func(c *call) error {
 		if *self && *expanded {
 			return badUsage("Cannot use both -expanded and -self. Instead, use -expanded and -accessor-id=<accessor id>.")
@@ -295,7 +295,7 @@ func cloneToken(fs *flag.FlagSet) func(*call) error {
 	var a accessor
 	o.flags(fs)
 	a.flags(fs)
-	description := fs.String("description", "", "What the new token is for; without it, as the old one.")
+	description := fs.String("description", "", "Description of the new token; by default that of the original.")
 	return func(c *call) error {
 		if err := o.check(); err != nil {
 			return err

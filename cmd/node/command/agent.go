@@ -19,19 +19,24 @@ import (
 // clusterVerbs are about the agent and its pool.
 var clusterVerbs = []verb{
 	{name: "members", lenient: true, usage: "[options]", synopsis: "Lists the members of the cluster",
-		about:   "Lists the members that the agent knows by gossip.",
+		about:   "Lists the members of the gossip pool, as this agent sees them.",
 		example: "members -detailed", setup: members},
-	{name: "join", usage: "[options] ADDRESS...", synopsis: "Tells the agent to join a cluster", about: "Tells the agent to join the members at the addresses.",
+	{name: "join", usage: "[options] ADDRESS...", synopsis: "Joins the agent to a cluster",
+		about:   "Makes the agent join the gossip pool of the members at the addresses.",
 		example: "join 10.0.0.1 10.0.0.2:8301", setup: join},
-	{name: "leave", usage: "[options]", synopsis: "Gracefully leaves the cluster and shuts down", about: "Tells the agent to leave the cluster; it then ends.",
+	{name: "leave", usage: "[options]", synopsis: "Gracefully leaves the cluster and shuts down",
+		about:   "Makes the agent leave the cluster gracefully, and exit.",
 		example: "leave", checks: true, setup: none(leave)},
 	{name: "force-leave", usage: "[options] NODE", synopsis: "Forces a failed member into the left state",
-		about: "Takes a failed member for one that has left, so that nobody waits for it any more.", example: "force-leave -prune web-7", setup: forceLeave},
-	{name: "info", lenient: true, usage: "[options]", synopsis: "Shows counters of the agent",
-		about: "Shows what the agent counts, for finding faults.", example: "info", setup: none(info)},
-	{name: "reload", lenient: true, usage: "[options]", synopsis: "Tells the agent to read its configuration again",
-		about: "Tells the agent to read its configuration again; it takes over services, checks and the log level.", example: "reload", setup: none(reload)},
-	{name: "keygen", lenient: true, offline: true, synopsis: "Makes a key for gossip encryption",
+		about:   "Marks a failed member as left, so that agents stop trying to reconnect to it.",
+		example: "force-leave -prune web-7", setup: forceLeave},
+	{name: "info", lenient: true, usage: "[options]", synopsis: "Shows the agent's statistics",
+		about: "Shows the agent's internal statistics, for debugging.", example: "info", setup: none(info)},
+	{name: "reload", lenient: true, usage: "[options]", synopsis: "Reloads the agent's configuration",
+		about: "Makes the agent read its configuration files again. It applies services, checks, watches, TLS " +
+			"certificates, agent tokens, the log level and the other reloadable " +
+			"keys.", example: "reload", setup: none(reload)},
+	{name: "keygen", lenient: true, offline: true, synopsis: "Generates a gossip encryption key",
 		about: "Prints 32 random bytes in base64.", example: "keygen", setup: func(fs *flag.FlagSet) func(*call) error { idle(fs); return keygen }},
 }
 
@@ -60,10 +65,11 @@ var memberStatus = map[int]string{0: "none", 1: "alive", 2: "leaving", 3: "left"
 
 func members(fs *flag.FlagSet) func(*call) error {
 	detailed := fs.Bool("detailed", false, "Show all tags of each member.")
-	wan := fs.Bool("wan", false, "List the servers of all datacenters, as a server knows them.")
+	wan := fs.Bool("wan", false, "List the WAN pool: the servers of all datacenters. The agent must be a server.")
 	status := fs.String("status", ".*", "List only members whose status matches this regular expression.")
-	segment := fs.String("segment", "_all", "List only members of this network segment; there is but one, to which all belong.")
-	filter := fs.String("filter", "", "List only members that this expression selects.")
+	segment := fs.String("segment", "_all",
+		"List only members of this network segment. Concord has only the default segment.")
+	filter := fs.String("filter", "", "List only members that match this filter expression.")
 	return func(c *call) error {
 		match, err := regexp.Compile(*status)
 		if err != nil {
@@ -133,8 +139,9 @@ func detailedRows(all []member) [][]string {
 }
 
 func join(fs *flag.FlagSet) func(*call) error {
-	wan := fs.Bool("wan", false, "Join servers of other datacenters.")
-	other := fs.Bool("switch-cluster", false, "Move this client agent to the cluster at the address, if it is another one.")
+	wan := fs.Bool("wan", false, "Join the WAN pool, to federate with other datacenters.")
+	other := fs.Bool("switch-cluster", false,
+		"Move this client agent to the cluster at the address, even if its cluster ID differs.")
 	return func(c *call) error {
 		if len(c.args) == 0 {
 			return missing("At least one address to join must be specified.")
@@ -144,7 +151,7 @@ func join(fs *flag.FlagSet) func(*call) error {
 			path = "/v1/agent/switch-cluster/"
 		}
 		if *other && *wan {
-			return badUsage("-switch-cluster is for the LAN pool, and excludes -wan")
+			return badUsage("-switch-cluster applies to the LAN pool, and cannot be combined with -wan")
 		}
 		if *wan {
 			query.Set("wan", "1")
@@ -178,8 +185,8 @@ func leave(c *call) error {
 }
 
 func forceLeave(fs *flag.FlagSet) func(*call) error {
-	prune := fs.Bool("prune", false, "Forget the member at once.")
-	wan := fs.Bool("wan", false, "Take a server of another datacenter out of the WAN pool, by NODE.DATACENTER.")
+	prune := fs.Bool("prune", false, "Also remove the member from the member list immediately.")
+	wan := fs.Bool("wan", false, "Remove a server of another datacenter from the WAN pool. Name it as NODE.DATACENTER.")
 	return func(c *call) error {
 		if len(c.args) != 1 {
 			return missing("A single node name must be specified to force leave.")

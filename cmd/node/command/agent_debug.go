@@ -82,15 +82,15 @@ type capture struct {
 
 func debug(flags *flag.FlagSet) func(*call) error {
 	var d capture
-	flags.DurationVar(&d.interval, "interval", 30*time.Second, "The interval in which to capture profiles.")
+	flags.DurationVar(&d.interval, "interval", 30*time.Second, "Interval between profile captures.")
 	flags.DurationVar(&d.duration, "duration", 5*time.Minute, "The total time to record information.")
-	flags.StringVar(&d.dir, "output", "", "The path to the archive, without .tar.gz; by default consul-debug-TIME in "+
-		"the working directory.")
-	flags.BoolVar(&d.archived, "archive", true, "Make one file of the folder.")
-	flags.Var(&d.also, "also", "The HTTP address of another agent to capture from, such as 10.0.0.2:8500. Its files are in a "+
-		"folder with its name. May be given more than once.")
-	flags.Var(&d.targets, "capture", "What to capture: agent, host, members, metrics, logs or pprof. May be given more "+
-		"than once; by default all.")
+	flags.StringVar(&d.dir, "output", "",
+		"Path of the archive, without .tar.gz; by default consul-debug-TIME in the working directory.")
+	flags.BoolVar(&d.archived, "archive", true, "Compress the output directory into an archive.")
+	flags.Var(&d.also, "also", "HTTP address of another agent to capture from, such as 10.0.0.2:8500. Its files go "+
+		"into a directory with its name. Can be repeated.")
+	flags.Var(&d.targets, "capture",
+		"What to capture: agent, host, members, metrics, logs or pprof; by default all. Can be repeated.")
 	return func(c *call) error {
 		if len(c.args) > 0 {
 			return badUsage("==> debug: Too many arguments provided, expected 0")
@@ -149,7 +149,7 @@ func (d *capture) prepare() (version string, err error) {
 	}
 	for _, path := range []string{d.dir, d.output()} {
 		if _, err := os.Lstat(path); err == nil {
-			return "", fmt.Errorf("%s exists already: name another one with -output", path)
+			return "", fmt.Errorf("%s already exists: choose another path with -output", path)
 		}
 	}
 	return self.Config.Version, os.MkdirAll(d.dir, 0o700)
@@ -209,15 +209,15 @@ func (d *capture) run(ctx context.Context, version string) error {
 		d.c.ui.Warn("==> Unable to capture " + text)
 	}
 	if d.files == 0 {
-		return errors.Join(errors.New("==> Capture failed: the agent gave nothing of what was asked for"),
+		return errors.Join(errors.New("==> Capture failed: the agent returned none of the requested data"),
 			os.RemoveAll(d.dir))
 	}
 	if d.archived {
 		if err := pack(d.dir, d.output()); err != nil {
-			return fmt.Errorf("==> Archive creation failed, so the files stay in %s: %w", d.dir, err)
+			return fmt.Errorf("==> Archive creation failed, the files remain in %s: %w", d.dir, err)
 		}
 		if err := os.RemoveAll(d.dir); err != nil {
-			return fmt.Errorf("==> Saved debug archive, but %s stays: %w", d.dir, err)
+			return fmt.Errorf("==> Saved debug archive, but failed to remove %s: %w", d.dir, err)
 		}
 	}
 	d.c.ui.Output("==> Saved debug archive: " + d.output())

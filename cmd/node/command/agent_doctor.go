@@ -14,27 +14,26 @@ import (
 
 var doctorVerbs = []verb{{
 	name: "doctor", usage: "[options] [ADDRESS...]", offline: true,
-	synopsis: "Says what is wrong with a cluster, and what to do",
-	about: "Looks at a cluster through the HTTP API of an agent, and says in words what is wrong and what to do.\n" +
-		"  Name the HTTP addresses of more agents to compare what each of them sees, and their clocks. They get the\n" +
-		"  token, too. It needs operator:read, agent:read, node:read and keyring:read.\n\n" +
-		"  Exit codes: 0 if all is well, 2 if something is wrong, 1 if the command was not called correctly.\n" +
-		"  Notes do not count as wrong.\n\n" +
-		"  All servers of a cluster:\n\n      $ PROGRAM doctor 10.0.0.1:8500 10.0.0.2:8500 10.0.0.3:8500\n\n" +
-		"  A server that does not start:\n\n      $ PROGRAM doctor -data-dir=/var/lib/concord\n\n  For a script:",
+	synopsis: "Diagnoses a cluster and suggests fixes",
+	about: "Inspects a cluster through the HTTP API of an agent, and reports each problem with a remedy.\n  Give the " +
+		"HTTP addresses of more agents to compare their views and clocks. The token is sent to all of\n  them. It needs " +
+		"operator:read, agent:read, node:read and keyring:read.\n\n  Exit codes: 0 if there is no problem, 2 if there is " +
+		"one, 1 for a usage error.\n  Notes are not problems.\n\n  All servers of a cluster:\n\n      $ PROGRAM doctor " +
+		"10.0.0.1:8500 10.0.0.2:8500 10.0.0.3:8500\n\n  A server that does not start:\n\n      $ PROGRAM doctor " +
+		"-data-dir=/var/lib/concord\n\n  For a script:",
 	example: "doctor -json", setup: examine,
 }}
 
 func examine(fs *flag.FlagSet) func(*call) error {
 	var at client.Options
 	at.Flags(fs)
-	dir := fs.String("data-dir", "", "Look at the data directory of a server that does not run.")
+	dir := fs.String("data-dir", "", "Inspect the data directory of a stopped server.")
 	asJSON := fs.Bool("json", false, "Print a list of findings in JSON, each with Name, Severity, What and Remedy.")
 	return func(c *call) error {
 		var found []doctor.Finding
 		if *dir != "" {
 			if len(c.args) > 0 {
-				return badUsage("-data-dir looks at a directory, and addresses are for agents: give only one of them")
+				return badUsage("give either -data-dir or the addresses of agents, not both")
 			}
 			if err := actAsOwner(*dir); err != nil {
 				return err
@@ -78,7 +77,7 @@ func agentsAt(at client.Options, addresses []string) (map[string]doctor.API, err
 	out := map[string]doctor.API{}
 	for _, addr := range addresses {
 		if strings.HasPrefix(addr, "-") {
-			return nil, badUsage("%s stands after an address: options must come first", addr)
+			return nil, badUsage("%s follows an address: options must come first", addr)
 		}
 		at.Addr = addr
 		api, err := client.New(at)

@@ -9,22 +9,22 @@ import (
 )
 
 var inviteVerbs = []verb{
-	{name: "invite", offline: true, usage: "-data-dir=DIR [options]", synopsis: "Lets new agents into a closed cluster " +
-		"for a while",
-		about: "Opens a cluster of agents with -secure, at the server whose data directory is named, and prints a new join " +
-			"secret. Give that to the new agents, with the address of this server in -retry-join. The secret before it does " +
-			"not work any more.",
+	{name: "invite", offline: true, usage: "-data-dir=DIR [options]",
+		synopsis: "Creates a temporary join secret for a secure cluster",
+		about: "Prints a new join secret for a cluster that runs with -secure, and revokes the previous one. Run it on a " +
+			"server. Start the new agents with the secret, and with the address of that server in -retry-join.",
 		example: "invite -data-dir=/var/lib/concord -for=10m", setup: invite},
 }
 
 func invite(fs *flag.FlagSet) func(*call) error {
 	dir := fs.String("data-dir", "", "Data directory of a server of the cluster.")
-	during := fs.Duration("for", 10*time.Minute, "How long the secret works, up to 24h; 0s closes the cluster at once.")
-	servers := fs.Bool("server", false, "Let servers in, too, and not only client agents.")
+	during := fs.Duration("for", 10*time.Minute,
+		"Time after which the secret expires, up to 24h; 0s: only revoke the current secret.")
+	servers := fs.Bool("server", false, "Admit servers as well as client agents.")
 	return func(c *call) error {
 		switch {
 		case *dir == "":
-			return badUsage("Please name the data directory of a server with -data-dir")
+			return badUsage("Missing -data-dir: give the data directory of a server")
 		case *during < 0 || *during > admission.MaxInvitation:
 			return badUsage("-for: %v must be between 0s and %v", *during, admission.MaxInvitation)
 		}

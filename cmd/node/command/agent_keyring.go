@@ -13,9 +13,10 @@ import (
 // keyringVerbs: https://developer.hashicorp.com/consul/commands/keyring
 var keyringVerbs = []verb{
 	{name: "keyring", usage: "[options]", synopsis: "Manages gossip layer encryption keys",
-		about: "Lists the keys that encrypt gossip, and installs, uses and removes them at all members. A key is rotated by -install, then -use, " +
-			"then -remove of the old one; none of them interrupts the cluster. Must be run against a server.",
-		example: "keyring -install $(node keygen)", setup: keyring},
+		about: "Lists, installs, activates and removes gossip encryption keys on all members. To rotate the key without " +
+			"downtime, run -install and -use with the new key, and then -remove with the old one. Must be run against a " +
+			"server.",
+		example: "keyring -install $(PROGRAM keygen)", setup: keyring},
 }
 
 // keyringFlags are the flags of an operation on keys.
@@ -30,13 +31,15 @@ const maxRelay = 5
 
 func keyring(fs *flag.FlagSet) func(*call) error {
 	var f keyringFlags
-	fs.StringVar(&f.install, "install", "", "Install a key at all members, which then read what is encrypted with it.")
-	fs.StringVar(&f.use, "use", "", "Make an installed key the one that encrypts. Every member must have it.")
-	fs.StringVar(&f.remove, "remove", "", "Remove a key, which must not be the one that encrypts anywhere.")
+	fs.StringVar(&f.install, "install", "", "Install a key on all members, so that they can decrypt with it.")
+	fs.StringVar(&f.use, "use", "", "Make an installed key the primary key, which encrypts. Every member must have it.")
+	fs.StringVar(&f.remove, "remove", "", "Remove a key from all members. It must not be the primary key of any.")
 	fs.BoolVar(&f.list, "list", false, "List the keys and how many members have each.")
-	fs.BoolVar(&f.listPrimary, "list-primary", false, "List the keys that encrypt and how many members use each.")
-	fs.BoolVar(&f.localOnly, "local-only", false, "With -list or -list-primary: neither the WAN pool nor other datacenters.")
-	fs.IntVar(&f.relay, "relay-factor", 0, "Through how many other members each answer is sent besides directly, against loss; at most 5.")
+	fs.BoolVar(&f.listPrimary, "list-primary", false, "List the primary keys and how many members use each.")
+	fs.BoolVar(&f.localOnly, "local-only", false,
+		"With -list or -list-primary: query only the LAN pool of this datacenter.")
+	fs.IntVar(&f.relay, "relay-factor", 0,
+		"Number of other members that also relay each response, to tolerate packet loss; at most 5.")
 	return f.run
 }
 

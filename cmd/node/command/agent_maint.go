@@ -12,8 +12,8 @@ import (
 // maintVerbs: https://developer.hashicorp.com/consul/commands/maint
 var maintVerbs = []verb{
 	{name: "maint", usage: "[options]", synopsis: "Controls node or service maintenance mode",
-		about: "Takes this agent's node, or one of its services, out of DNS answers and lists of healthy instances. " +
-			"Without -enable and -disable, shows what is in maintenance.",
+		about: "Enables or disables maintenance mode for this agent's node or one of its services. This removes it from " +
+			"DNS responses and from lists of healthy instances. Without -enable or -disable, shows what is in maintenance.",
 		example: "maint -enable -service=web-1 -reason='new disk'", checks: true, setup: maint},
 }
 
@@ -21,7 +21,7 @@ func maint(fs *flag.FlagSet) func(*call) error {
 	enable := fs.Bool("enable", false, "Enable maintenance mode.")
 	disable := fs.Bool("disable", false, "Disable maintenance mode.")
 	reason := fs.String("reason", "", "Text describing the maintenance reason. Only with -enable.")
-	service := fs.String("service", "", "ID of the service to control; by default the node is controlled.")
+	service := fs.String("service", "", "ID of the service instance; by default the whole node.")
 	return func(c *call) error {
 		switch {
 		case *enable && *disable:

@@ -14,18 +14,18 @@ import (
 
 // monitorVerbs: https://developer.hashicorp.com/consul/commands/monitor and .../debug
 var monitorVerbs = []verb{
-	{name: "monitor", usage: "[options]", synopsis: "Stream logs from a Consul agent",
-		about: "Shows the agent's log as it goes on, from now until you interrupt it. The level may be lower than that " +
-			"of the agent's own log.",
+	{name: "monitor", usage: "[options]", synopsis: "Streams the log of an agent",
+		about: "Streams the agent's log until you interrupt the command. The level can be more verbose than that of the " +
+			"agent's own log.",
 		example: "monitor -log-level=debug", setup: followLog},
 	{name: "debug", usage: "[options]", synopsis: "Records a debugging archive for operators",
-		about: "Watches an agent for some minutes and puts into one file what helps to find a fault: its configuration, " +
-			"members, metrics, log and profiles. With -also, it does so at other agents at the same time.",
+		about: "Records an agent's configuration, members, metrics, log and profiles for some minutes, and writes them to " +
+			"an archive. With -also, it records other agents at the same time.",
 		example: "debug -duration=1m -capture=logs -capture=metrics", checks: true, setup: debug},
 }
 
 func followLog(fs *flag.FlagSet) func(*call) error {
-	level := fs.String("log-level", "INFO", "Log level of the agent to show: trace, debug, info, warn or error.")
+	level := fs.String("log-level", "INFO", "Log level: trace, debug, info, warn or error.")
 	asJSON := fs.Bool("log-json", false, "Output logs in JSON format.")
 	return func(c *call) error {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

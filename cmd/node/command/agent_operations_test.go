@@ -97,7 +97,7 @@ Total 1
 			`PUT /v1/config?cas=7 {"Kind":"exported-` +
 				`services","Name":"default","Services":[{"Name":"web","Consumers":[{"Peer":"east"},{"Peer":"west"}]}]}`},
 		{"services export -name=web -consumer-peers=a", map[string]string{"PUT /v1/config": "false"}, 1,
-			"Config entry exported-services/default has changed meanwhile: please try again\n", ""},
+			"Config entry exported-services/default was modified concurrently: please try again\n", ""},
 		{"services register " + file, map[string]string{"PUT /v1/agent/service/register": ""}, 0, "Registered service: web\n",
 			`PUT /v1/agent/service/register {"Checks":[{"CheckID":"c","TTL":"9s"}],"Name":"web"}`},
 		{"kv put -acquire -session=s k", map[string]string{"PUT /v1/kv/k": "true"}, 0, "Success! Lock acquired on: k\n", ""},

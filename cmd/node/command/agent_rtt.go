@@ -12,7 +12,8 @@ import (
 // rttVerbs: https://developer.hashicorp.com/consul/commands/rtt
 var rttVerbs = []verb{
 	{name: "rtt", usage: "[options] NODE1 [NODE2]", synopsis: "Estimates network round trip time between nodes",
-		about:   "Estimates the round trip between two nodes, or a node and this agent, from their network coordinates.",
+		about: "Estimates the round-trip time between two nodes, or between one node and this agent, from their network " +
+			"coordinates.",
 		example: "rtt web-1 web-2", setup: rtt},
 }
 

@@ -50,12 +50,12 @@ type catalogNode struct {
 }
 
 func nodes(fs *flag.FlagSet) func(*call) error {
-	detailed := fs.Bool("detailed", false, "Show tagged addresses and metadata, too.")
+	detailed := fs.Bool("detailed", false, "Also show tagged addresses and metadata.")
 	service := fs.String("service", "", "Only nodes that have an instance of the service.")
 	filter := fs.String("filter", "", "Filter expression.")
-	near := fs.String("near", "", "Sort by the estimated round trip from this node, or from this agent (_agent).")
+	near := fs.String("near", "", "Sort by estimated round-trip time from this node; _agent: from this agent.")
 	meta := pairs{}
-	fs.Var(meta, "node-meta", "Only nodes with this metadata, key=value. May be given more than once.")
+	fs.Var(meta, "node-meta", "Only nodes with this metadata, key=value. Can be repeated.")
 	return func(c *call) error {
 		query := url.Values{}
 		meta.query(query, "node-meta")
@@ -115,10 +115,10 @@ func joined(m map[string]string, separator string) string {
 }
 
 func services(fs *flag.FlagSet) func(*call) error {
-	tags := fs.Bool("tags", false, "Show each service's tags, too.")
+	tags := fs.Bool("tags", false, "Also show the tags of each service.")
 	node := fs.String("node", "", "Only services of this node, by name or ID.")
 	meta := pairs{}
-	fs.Var(meta, "node-meta", "Only services on nodes with this metadata, key=value. May be given more than once.")
+	fs.Var(meta, "node-meta", "Only services on nodes with this metadata, key=value. Can be repeated.")
 	return func(c *call) error {
 		found, err := c.servicesOf(*node, meta)
 		if err != nil {
@@ -210,10 +210,10 @@ func (i *instance) flags(fs *flag.FlagSet) {
 	fs.StringVar(&i.kind, "kind", "", "Kind of the service.")
 	fs.StringVar(&i.address, "address", "", "Address of the instance; by default that of the node.")
 	fs.IntVar(&i.port, "port", 0, "Port of the instance.")
-	fs.StringVar(&i.socket, "socket", "", "Path of the instance's unix socket, in place of address and port.")
-	fs.Var(&i.tags, "tag", "Tag of the instance. May be given more than once.")
-	fs.Var(i.meta, "meta", "Metadata of the instance, key=value. May be given more than once.")
-	fs.Var(i.addresses, "tagged-address", "Another address of the instance, as NAME=ADDRESS:PORT. May be given more than once.")
+	fs.StringVar(&i.socket, "socket", "", "Path of the instance's Unix socket, instead of an address and port.")
+	fs.Var(&i.tags, "tag", "Tag of the instance. Can be repeated.")
+	fs.Var(i.meta, "meta", "Metadata of the instance, key=value. Can be repeated.")
+	fs.Var(i.addresses, "tagged-address", "Tagged address of the instance, as NAME=ADDRESS:PORT. Can be repeated.")
 }
 
 func (i *instance) definition() (map[string]any, error) {

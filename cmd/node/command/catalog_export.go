@@ -17,13 +17,14 @@ import (
 // exportVerbs: https://developer.hashicorp.com/consul/commands/services/export and .../exported-services
 var exportVerbs = []verb{
 	{name: "services export", usage: "[options]", synopsis: "Exports a service to peers",
-		about:   "Lets other clusters use a service. Those that may use it already keep it.",
+		about:   "Exports a service to peers. Existing consumers of the service are kept.",
 		example: "services export -name=web -consumer-peers=east,west", setup: exportService},
 	{name: "services exported-services", usage: "[options]", synopsis: "Lists exported services",
-		about: "Lists the services that other clusters may use.", example: "services exported-services -format=json",
-		setup: sharedServices("exported", resolvedRows)},
+		about:   "Lists the services that this cluster exports to its peers.",
+		example: "services exported-services -format=json",
+		setup:   sharedServices("exported", resolvedRows)},
 	{name: "services imported-services", usage: "[options]", synopsis: "Lists imported services",
-		about: "Lists the services that other clusters show to this one.", example: "services imported-services",
+		about: "Lists the services that this cluster imports from its peers.", example: "services imported-services",
 		setup: sharedServices("imported", importedRows)},
 }
 
@@ -62,8 +63,8 @@ func (e *exports) add(service string, consumers []consumer) {
 
 func exportService(fs *flag.FlagSet) func(*call) error {
 	name := fs.String("name", "", "Name of the service, or * for all.")
-	peers := fs.String("consumer-peers", "", "Peers that may use the service, with commas between them.")
-	partitions := fs.String("consumer-partitions", "", "Consul Enterprise: partitions that may use the service.")
+	peers := fs.String("consumer-peers", "", "Comma-separated peers to export the service to.")
+	partitions := fs.String("consumer-partitions", "", "Consul Enterprise only: partitions to export the service to.")
 	return func(c *call) error {
 		switch {
 		case *name == "":
@@ -109,7 +110,7 @@ func (c *call) export(service string, consumers []consumer) error {
 		return fmt.Errorf("Error writing config entry %s: %w", entry, err)
 	}
 	if strings.TrimSpace(string(out)) != "true" {
-		return fmt.Errorf("Config entry %s has changed meanwhile: please try again", entry)
+		return fmt.Errorf("Config entry %s was modified concurrently: please try again", entry)
 	}
 	return nil
 }
@@ -140,8 +141,8 @@ func sharedServices[T any](how string, rows func([]T) [][]string) func(*flag.Fla
 }
 
 func listShared[T any](fs *flag.FlagSet, how string, rows func([]T) [][]string) func(*call) error {
-	format := fs.String("format", "pretty", "pretty or json.")
-	expression := fs.String("filter", "", "List only services that this expression selects.")
+	format := fs.String("format", "pretty", "Output format: pretty or json.")
+	expression := fs.String("filter", "", "List only services that match this filter expression.")
 	return func(c *call) error {
 		if *format != "pretty" && *format != "json" {
 			return badUsage("Invalid format, valid formats are {pretty|json}")

@@ -17,11 +17,11 @@ import (
 // queryVerbs are Concord's own: Consul has prepared queries only in its API.
 var queryVerbs = []verb{
 	{name: "query write", usage: "[options] FILE", synopsis: "Creates or updates a prepared query",
-		about: "Writes the prepared query in a file, HCL or JSON, or on standard input with -. " +
-			"One with that name is replaced.",
+		about: "Writes a prepared query from a file in HCL or JSON, or from standard input with -. It replaces a query " +
+			"with the same name.",
 		example: "query write web.hcl", setup: none(writeQuery)},
 	{name: "query read", usage: "[options] NAME_OR_ID", synopsis: "Shows a prepared query",
-		about:   "Prints a prepared query as JSON, which query write takes.",
+		about:   "Prints a prepared query as JSON, in the format that query write accepts.",
 		example: "query read web", setup: none(readQuery)},
 	{name: "query list", usage: "[options]", synopsis: "Lists the prepared queries", about: "Lists the prepared queries.",
 		example: "query list", setup: none(listQueries)},
@@ -168,8 +168,8 @@ func listQueries(c *call) error {
 }
 
 func executeQuery(fs *flag.FlagSet) func(*call) error {
-	near := fs.String("near", "", "Sort by the estimated round trip from this node, or from this agent (_agent).")
-	limit := fs.Int("limit", 0, "The most instances to show; 0: all.")
+	near := fs.String("near", "", "Sort by estimated round-trip time from this node; _agent: from this agent.")
+	limit := fs.Int("limit", 0, "Maximum number of instances; 0: all.")
 	return func(c *call) error {
 		name, err := c.theQuery()
 		if err != nil {

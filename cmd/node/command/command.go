@@ -203,7 +203,10 @@ func connection() *flag.FlagSet {
 
 // idle defines the flags of other commands for one that asks no agent, since scripts pass them to all.
 func idle(fs *flag.FlagSet) {
-	connection().VisitAll(func(f *flag.Flag) { fs.Var(f.Value, f.Name, "Has no effect: this command asks no agent.") })
+	connection().VisitAll(func(f *flag.Flag) {
+		fs.Var(f.Value, f.Name,
+			"Has no effect: this command does not contact an agent.")
+	})
 }
 
 // group is a command that only has subcommands.
@@ -219,33 +222,33 @@ func (g *group) Help() string {
 func (g *group) Run([]string) int { return cli.ShowHelp }
 
 var groups = []group{
-	{"kv", "Interacts with the key-value store"},
-	{"session", "Creates, lists and ends sessions, which hold locks"},
-	{"catalog", "Interacts with the catalog"},
-	{"query", "Writes, shows and runs prepared queries"},
+	{"kv", "Reads and writes the key-value store"},
+	{"session", "Manages sessions, which hold locks"},
+	{"catalog", "Lists datacenters, nodes and services"},
+	{"query", "Manages and runs prepared queries"},
 	{"services", "Registers and deregisters services with the agent"},
-	{"snapshot", "Saves, restores and inspects snapshots of the servers' state"},
-	{"operator", "Tools for operators of a cluster"},
-	{"peering", "Connects clusters that show services to each other"},
-	{"operator raft", "Looks at and changes the Raft configuration"},
-	{"operator usage", "Counts what a cluster has"},
-	{"operator autopilot", "Looks at and changes autopilot"},
-	{"acl", "Says who may do what"},
+	{"snapshot", "Backs up and restores the servers' state"},
+	{"operator", "Manages Raft and autopilot, and reports usage"},
+	{"peering", "Manages peerings with other clusters"},
+	{"operator raft", "Shows and changes the Raft configuration"},
+	{"operator usage", "Counts services and nodes"},
+	{"operator autopilot", "Shows and configures autopilot"},
+	{"acl", "Manages ACL tokens, policies, roles and auth methods"},
 	{"acl token", "Manages tokens"},
-	{"acl policy", "Manages policies, which say what tokens may do"},
-	{"acl role", "Manages roles, which many tokens can have"},
-	{"acl templated-policy", "Shows the built-in templates of policies"},
-	{"acl auth-method", "Manages whose proofs of identity can be exchanged for tokens"},
-	{"acl binding-rule", "Manages what the tokens of auth methods may do"},
-	{"config", "Writes, shows and deletes configuration entries"},
-	{"intention", "Says which services may connect to which"},
-	{"connect", "Connects services with each other, by mutual TLS"},
-	{"connect ca", "Manages who signs the certificates of services"},
-	{"tls", "Creates certificates for a cluster"},
-	{"tls ca", "Creates certificate authorities"},
+	{"acl policy", "Manages policies, which grant permissions"},
+	{"acl role", "Manages roles, which are sets of policies"},
+	{"acl templated-policy", "Shows the built-in templated policies"},
+	{"acl auth-method", "Manages auth methods, which issue tokens at login"},
+	{"acl binding-rule", "Manages the binding rules of auth methods"},
+	{"config", "Manages config entries"},
+	{"intention", "Manages intentions, which authorize calls between services"},
+	{"connect", "Runs proxies and manages the service mesh"},
+	{"connect ca", "Shows and changes the configuration of the mesh CA"},
+	{"tls", "Creates a CA and certificates for agents"},
+	{"tls ca", "Creates the agent CA"},
 	{"tls cert", "Creates certificates"},
-	{"troubleshoot", "Finds out why something cannot be reached"},
-	{"gossip", "Membership, events and queries without servers, as Serf has them"},
+	{"troubleshoot", "Diagnoses ports, proxies and upstreams"},
+	{"gossip", "Runs and controls gossip-only agents, compatible with Serf"},
 }
 
 var allVerbs = [][]verb{

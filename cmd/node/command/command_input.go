@@ -50,7 +50,7 @@ func in(file string, err error) error {
 	return fmt.Errorf("%s: %w", file, err)
 }
 
-var errEmpty = errors.New("there is nothing in it")
+var errEmpty = errors.New("it is empty")
 
 // document reads a file that has to have something in it, or standard input with -.
 func (c *call) document(file string) (string, error) {

@@ -20,7 +20,7 @@ func actAsOwner(dir string) error {
 	}
 	err = errors.Join(syscall.Setgroups(nil), syscall.Setgid(int(owner.Gid)), syscall.Setuid(int(owner.Uid)))
 	if err != nil {
-		return fmt.Errorf("Error acting as the owner of %s: %w: run this command as that user", dir, err)
+		return fmt.Errorf("Error switching to the owner of %s: %w: run this command as that user", dir, err)
 	}
 	return nil
 }

@@ -16,17 +16,17 @@ import (
 
 // configVerbs: https://developer.hashicorp.com/consul/commands/config
 var configVerbs = []verb{
-	{name: "config write", usage: "[options] FILE", synopsis: "Creates or updates a configuration entry", checks: true,
-		about:   "Writes the configuration entry in a file, HCL or JSON, or on standard input with -.",
+	{name: "config write", usage: "[options] FILE", synopsis: "Creates or updates a config entry", checks: true,
+		about:   "Writes a config entry from a file in HCL or JSON, or from standard input with -.",
 		example: "config write web.hcl", setup: writeConfig},
-	{name: "config read", usage: "[options]", synopsis: "Shows a configuration entry", lenient: true,
-		about:   "Prints a configuration entry as JSON, which config write takes.",
+	{name: "config read", usage: "[options]", synopsis: "Shows a config entry", lenient: true,
+		about:   "Prints a config entry as JSON, in the format that config write accepts.",
 		example: "config read -kind=service-defaults -name=web", setup: readConfig},
-	{name: "config list", usage: "[options]", synopsis: "Lists the configuration entries of a kind", lenient: true,
-		about:   "Prints the names of the configuration entries of a kind.",
+	{name: "config list", usage: "[options]", synopsis: "Lists the config entries of a kind", lenient: true,
+		about:   "Prints the names of the config entries of a kind.",
 		example: "config list -kind=service-defaults", setup: listConfig},
-	{name: "config delete", usage: "[options]", synopsis: "Deletes a configuration entry", lenient: true,
-		about:   "Deletes a configuration entry. It stays if others need it.",
+	{name: "config delete", usage: "[options]", synopsis: "Deletes a config entry", lenient: true,
+		about:   "Deletes a config entry. This fails if other entries depend on it.",
 		example: "config delete -kind=service-defaults -name=web", setup: deleteConfig},
 }
 
@@ -37,8 +37,8 @@ type condition struct {
 }
 
 func (f *condition) flags(fs *flag.FlagSet) {
-	fs.BoolVar(&f.cas, "cas", false, "Do it only if the entry still has the -modify-index.")
-	fs.Uint64Var(&f.index, "modify-index", 0, "The ModifyIndex that the entry must have.")
+	fs.BoolVar(&f.cas, "cas", false, "Check-and-set: apply only if the entry's ModifyIndex equals -modify-index.")
+	fs.Uint64Var(&f.index, "modify-index", 0, "With -cas: the expected ModifyIndex.")
 }
 
 func (f *condition) query() url.Values {
@@ -89,9 +89,9 @@ func readEntry(c *call, file string) (entry.Entry, error) {
 type entryFlags struct{ kind, name string }
 
 func (f *entryFlags) flags(fs *flag.FlagSet, named bool) {
-	fs.StringVar(&f.kind, "kind", "", "The kind of the configuration entry.")
+	fs.StringVar(&f.kind, "kind", "", "The kind of the config entry.")
 	if named {
-		fs.StringVar(&f.name, "name", "", "The name of the configuration entry.")
+		fs.StringVar(&f.name, "name", "", "The name of the config entry.")
 	}
 }
 
@@ -126,7 +126,7 @@ func readConfig(fs *flag.FlagSet) func(*call) error {
 func listConfig(fs *flag.FlagSet) func(*call) error {
 	var f entryFlags
 	f.flags(fs, false)
-	filter := fs.String("filter", "", "Only entries that this expression holds for.")
+	filter := fs.String("filter", "", "List only entries that match this filter expression.")
 	return func(c *call) error {
 		if err := f.check(false); err != nil {
 			return err
@@ -151,10 +151,10 @@ func deleteConfig(fs *flag.FlagSet) func(*call) error {
 	var only condition
 	f.flags(fs, true)
 	only.flags(fs)
-	file := fs.String("filename", "", "File with the configuration entry, in place of -kind and -name.")
+	file := fs.String("filename", "", "File with the config entry, instead of -kind and -name.")
 	return func(c *call) error {
 		if *file != "" && (f.kind != "" || f.name != "") {
-			return errors.New("-filename has the kind and the name: use it without -kind and -name")
+			return errors.New("-filename cannot be combined with -kind or -name")
 		} else if *file != "" {
 			e, err := readEntry(c, *file)
 			if err != nil {

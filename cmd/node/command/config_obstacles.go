@@ -38,6 +38,6 @@ func (c *call) obstacles(written entry.Entry, refusal error) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\nThese entries need the protocol as it is, so change or delete them first: %s",
+	return fmt.Sprintf("\nThese entries depend on the current protocol, so change or delete them first: %s",
 		strings.Join(names, ", "))
 }

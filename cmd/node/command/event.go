@@ -11,15 +11,17 @@ import (
 
 // eventVerbs: https://developer.hashicorp.com/consul/commands/event and .../watch and .../exec
 var eventVerbs = []verb{
-	{name: "event", usage: "[options] [payload]", synopsis: "Fire a new event",
-		about:   "Tells all agents of a datacenter, or those that the filters let through, of a user event with a name and a payload.",
+	{name: "event", usage: "[options] [payload]", synopsis: "Fires a user event",
+		about: "Broadcasts a user event with a name and a payload to all agents of a datacenter, or to those that match " +
+			"the filters.",
 		example: "event -name=deploy -service=web v1.2.3", setup: fireEvent},
-	{name: "watch", usage: "[options] [child...]", synopsis: "Watch for changes in Consul",
-		about:   "Waits for changes of what -type says and runs a command with each new value on its standard input, or prints the value once.",
+	{name: "watch", usage: "[options] [child...]", synopsis: "Watches a query and runs a command on changes",
+		about: "Watches the query that -type selects, and runs a command with each new result on its standard input. " +
+			"Without a command, it prints the current result and exits.",
 		example: "watch -type=service -service=web ./reload.sh", setup: watchVerb},
-	{name: "exec", usage: "[options] [-|command...]", synopsis: "Executes a command on Consul nodes",
-		about: "Runs a command on all agents that the filters let through, and shows what it prints. - stands for a " +
-			"script on standard input. Agents only take part with disable_remote_exec = false.",
+	{name: "exec", usage: "[options] [-|command...]", synopsis: "Runs a command on remote agents",
+		about: "Runs a command on all agents that match the filters, and shows its output. With -, the script is read " +
+			"from standard input. Only agents with disable_remote_exec = false take part.",
 		example: "exec -service=web uptime", setup: remoteExec},
 }
 

@@ -214,7 +214,7 @@ func (x *execution) finish(start time.Time) error {
 	x.c.ui.Output(fmt.Sprintf("%d / %d node(s) completed / acknowledged", x.exited, x.acked))
 	x.say(fmt.Sprintf("Completed in %.2f seconds", time.Since(start).Seconds()))
 	if x.acked == 0 {
-		x.c.hint("No node acknowledged: is there one that the filters let through and that has disable_remote_exec = false?")
+		x.c.hint("No node acknowledged: check that an agent matches the filters and has disable_remote_exec = false.")
 	}
 	if x.badExit > 0 || x.exited < x.acked {
 		return exit(2)

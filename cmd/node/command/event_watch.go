@@ -32,7 +32,7 @@ var watchFlags = [][2]string{
 		"type."},
 	{"state", "Specifies the states to watch. Optional for 'checks' type."},
 	{"name", "Specifies an event name to watch. Only for 'event' type."},
-	{"filter", "Specifies an expression that selects what is shown. Not for 'key', 'keyprefix' and 'event' type."},
+	{"filter", "Specifies a filter expression. Not for 'key', 'keyprefix' and 'event' type."},
 }
 
 func watchVerb(fs *flag.FlagSet) func(*call) error {

@@ -21,30 +21,44 @@ import (
 var gossipVerbs = []verb{
 	{name: "gossip members", gossip: true, usage: "[options]", synopsis: "Lists the members of the pool", about: "Lists the members that the agent knows.",
 		example: "gossip members -tag role=web", setup: gossipMembers},
-	{name: "gossip join", gossip: true, usage: "[options] ADDRESS...", synopsis: "Tells the agent to join members", about: "Tells the agent to join the members at the addresses.",
+	{name: "gossip join", gossip: true, usage: "[options] ADDRESS...", synopsis: "Joins the agent to a pool",
+		about:   "Makes the agent join the gossip pool of the members at the addresses.",
 		example: "gossip join 10.0.0.1", setup: gossipJoin},
-	{name: "gossip leave", gossip: true, usage: "[options]", synopsis: "Leaves the pool and ends the agent", about: "Tells the agent to leave the pool; it then ends.",
+	{name: "gossip leave", gossip: true, usage: "[options]", synopsis: "Leaves the pool and stops the agent",
+		about:   "Makes the agent leave the pool gracefully, and exit.",
 		example: "gossip leave", setup: none(gossipLeave)},
 	{name: "gossip force-leave", gossip: true, usage: "[options] NAME", synopsis: "Forces a failed member into the left state",
-		about: "Takes a failed member for one that has left, so that nobody tries to reach it any more.", example: "gossip force-leave web-7", setup: gossipForceLeave},
+		about:   "Marks a failed member as left, so that agents stop trying to reconnect to it.",
+		example: "gossip force-leave web-7", setup: gossipForceLeave},
 	{name: "gossip event", gossip: true, usage: "[options] NAME [PAYLOAD]", synopsis: "Sends an event to all members",
-		about: "Sends a user event to all members, whose handlers are run.", example: "gossip event deploy v7", setup: gossipEvent},
-	{name: "gossip query", gossip: true, usage: "[options] NAME [PAYLOAD]", synopsis: "Asks members and shows their answers",
-		about: "Asks the members, whose handlers answer, and shows who got the query and what they say.", example: "gossip query load", setup: gossipQuery},
+		about:   "Broadcasts a user event. Each member runs its matching event handlers.",
+		example: "gossip event deploy v7", setup: gossipEvent},
+	{name: "gossip query", gossip: true, usage: "[options] NAME [PAYLOAD]",
+		synopsis: "Sends a query and shows the responses",
+		about:    "Broadcasts a query, and shows the acks and the responses of the members' handlers.",
+		example:  "gossip query load", setup: gossipQuery},
 	{name: "gossip tags", gossip: true, usage: "[options]", synopsis: "Changes the tags of the agent", about: "Sets and deletes tags of the agent while it runs.",
 		example: "gossip tags -set role=db -delete spare", setup: gossipTags},
 	{name: "gossip reachability", gossip: true, usage: "[options]", synopsis: "Tests whether gossip reaches all members",
-		about: "Sends a query that every member acknowledges, and tells who does not.", example: "gossip reachability -verbose", setup: reachability},
-	{name: "gossip rtt", gossip: true, usage: "[options] NAME [NAME]", synopsis: "Estimates the round trip between two members",
-		about: "Estimates the round trip between two members, or between one and the agent, from their network coordinates.", example: "gossip rtt web-1 web-2", setup: none(gossipRTT)},
-	{name: "gossip monitor", gossip: true, usage: "[options]", synopsis: "Shows the agent's log as it is written", about: "Shows the last lines of the agent's log, and goes on with new ones.",
+		about:   "Sends a query that every member must acknowledge, and lists those that do not.",
+		example: "gossip reachability -verbose", setup: reachability},
+	{name: "gossip rtt", gossip: true, usage: "[options] NAME [NAME]",
+		synopsis: "Estimates the round-trip time between members",
+		about: "Estimates the round-trip time between two nodes, or between one node and this agent, from their network " +
+			"coordinates.",
+		example: "gossip rtt web-1 web-2", setup: none(gossipRTT)},
+	{name: "gossip monitor", gossip: true, usage: "[options]", synopsis: "Streams the log of the agent",
+		about:   "Shows the last lines of the agent's log, and then streams new ones.",
 		example: "gossip monitor -log-level debug", setup: monitor},
-	{name: "gossip keys", gossip: true, usage: "[options]", synopsis: "Changes and lists the encryption keys of all members",
-		about:   "Installs, uses, removes or lists keys at all members. Install a new one, use it, and then remove the old one.",
+	{name: "gossip keys", gossip: true, usage: "[options]", synopsis: "Manages gossip encryption keys",
+		about: "Lists, installs, activates and removes keys on all members. To rotate the key, run -install and -use " +
+			"with the new key, and then -remove with the old one.",
 		example: "gossip keys -list", setup: gossipKeys},
-	{name: "gossip info", gossip: true, usage: "[options]", synopsis: "Shows counters of the agent", about: "Shows what the agent counts, for finding faults.",
+	{name: "gossip info", gossip: true, usage: "[options]", synopsis: "Shows the agent's statistics",
+		about:   "Shows the agent's internal statistics, for debugging.",
 		example: "gossip info", setup: gossipInfo},
-	{name: "gossip keygen", offline: true, synopsis: "Makes a key for gossip encryption", about: "Prints 32 random bytes in base64.", example: "gossip keygen", setup: none(keygen)},
+	{name: "gossip keygen", offline: true, synopsis: "Generates a gossip encryption key",
+		about: "Prints 32 random bytes in base64.", example: "gossip keygen", setup: none(keygen)},
 }
 
 // rpcAddress is the address of a gossip-only agent, and its token.
@@ -53,7 +67,8 @@ type rpcAddress struct{ addr, token string }
 func (a *rpcAddress) flags(fs *flag.FlagSet) {
 	addr := cmp.Or(os.Getenv("SERF_RPC_ADDR"), "127.0.0.1:7373")
 	fs.StringVar(&a.addr, "rpc-addr", addr, "Address of the agent, host:port or unix:///path; by default SERF_RPC_ADDR, else 127.0.0.1:7373.")
-	fs.StringVar(&a.token, "rpc-auth", os.Getenv("SERF_RPC_AUTH"), "Token that the agent wants; by default SERF_RPC_AUTH.")
+	fs.StringVar(&a.token, "rpc-auth", os.Getenv("SERF_RPC_AUTH"),
+		"Token that authenticates to the agent's RPC port; by default SERF_RPC_AUTH.")
 }
 
 // agent connects to the gossip-only agent.
@@ -96,7 +111,7 @@ func (c *call) format(format string, v any, text func() string) error {
 	return nil
 }
 
-const formatHelp = "Format of the output: text or json."
+const formatHelp = "Output format: text or json."
 
 type gossipMember struct {
 	Name   string            `json:"name"`
@@ -118,14 +133,14 @@ func memberShown(m *ipc.Member) gossipMember {
 }
 
 func gossipMembers(fs *flag.FlagSet) func(*call) error {
-	detailed := fs.Bool("detailed", false, "Show protocol versions too, in text.")
+	detailed := fs.Bool("detailed", false, "Also show protocol versions in the text format.")
 	format := fs.String("format", "text", formatHelp)
 	var f ipc.Filter
 	fs.StringVar(&f.Name, "name", "", "List only members whose name matches this regular expression.")
 	fs.StringVar(&f.Status, "status", "", "List only members whose status matches this regular expression.")
 	role := fs.String("role", "", "Deprecated: '-tag role=REGEXP'.")
 	var tags list
-	fs.Var(&tags, "tag", "KEY=REGEXP: list only members whose tag matches. May be given more than once.")
+	fs.Var(&tags, "tag", "KEY=REGEXP: list only members whose tag matches. Can be repeated.")
 	return func(c *call) (err error) {
 		if *role != "" {
 			c.ui.Output("Deprecation warning: 'Role' has been replaced with 'Tags'")
@@ -202,7 +217,7 @@ func parseTags(l list) (map[string]string, error) {
 }
 
 func gossipJoin(fs *flag.FlagSet) func(*call) error {
-	replay := fs.Bool("replay", false, "Have past user events told.")
+	replay := fs.Bool("replay", false, "Replay past user events after joining.")
 	return func(c *call) error {
 		if len(c.args) == 0 {
 			return badUsage("At least one address to join must be specified.")
@@ -229,7 +244,7 @@ func gossipLeave(c *call) error {
 }
 
 func gossipForceLeave(fs *flag.FlagSet) func(*call) error {
-	prune := fs.Bool("prune", false, "Forget the member at once.")
+	prune := fs.Bool("prune", false, "Also remove the member from the member list immediately.")
 	return func(c *call) error {
 		if len(c.args) != 1 {
 			return badUsage("A node name must be specified to force leave.")
@@ -257,7 +272,8 @@ func (c *call) namePayload(what string) (name string, payload []byte, err error)
 }
 
 func gossipEvent(fs *flag.FlagSet) func(*call) error {
-	coalesce := fs.Bool("coalesce", true, "Of several such events in short succession, handlers get the last one only.")
+	coalesce := fs.Bool("coalesce", true,
+		"Coalesce events: if several with this name arrive within a short time, handlers get only the last.")
 	return func(c *call) error {
 		name, payload, err := c.namePayload("An event")
 		if err != nil {
@@ -275,11 +291,11 @@ func gossipEvent(fs *flag.FlagSet) func(*call) error {
 
 func gossipTags(fs *flag.FlagSet) func(*call) error {
 	var set, remove list
-	fs.Var(&set, "set", "KEY=VALUE: set a tag. May be given more than once.")
-	fs.Var(&remove, "delete", "KEY: delete a tag. May be given more than once.")
+	fs.Var(&set, "set", "KEY=VALUE: set a tag. Can be repeated.")
+	fs.Var(&remove, "delete", "KEY: delete a tag. Can be repeated.")
 	return func(c *call) error {
 		if len(set)+len(remove) == 0 {
-			return badUsage("Something to -set or to -delete must be specified.")
+			return badUsage("At least one -set or -delete must be specified.")
 		}
 		tags, err := parseTags(set)
 		if err != nil {

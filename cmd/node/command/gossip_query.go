@@ -37,11 +37,12 @@ func ask(a *ipc.Client, q ipc.Query, each func(ipc.QueryRecord)) error {
 func gossipQuery(fs *flag.FlagSet) func(*call) error {
 	format := fs.String("format", "text", formatHelp)
 	var nodes, tags list
-	fs.Var(&nodes, "node", "NAME: ask only this member. May be given more than once.")
-	fs.Var(&tags, "tag", "KEY=REGEXP: ask only members whose tag matches. May be given more than once.")
-	timeout := fs.Duration("timeout", 0, "How long to wait for answers; by default as long as the size of the pool asks for.")
-	noAck := fs.Bool("no-ack", false, "Do not have members acknowledge the query.")
-	relay := fs.Int("relay-factor", 0, "Through how many other members answers are sent as well.")
+	fs.Var(&nodes, "node", "NAME: query only this member. Can be repeated.")
+	fs.Var(&tags, "tag", "KEY=REGEXP: query only members whose tag matches. Can be repeated.")
+	timeout := fs.Duration("timeout", 0,
+		"How long to wait for responses; by default it scales with the size of the pool.")
+	noAck := fs.Bool("no-ack", false, "Do not request acks.")
+	relay := fs.Int("relay-factor", 0, "Number of other members that also relay each response.")
 	return func(c *call) error {
 		name, payload, err := c.namePayload("A query")
 		if err != nil {
@@ -118,7 +119,7 @@ func (c *call) queryJSON(a *ipc.Client, q ipc.Query) error {
 const pingQuery = "_serf_ping"
 
 func reachability(fs *flag.FlagSet) func(*call) error {
-	verbose := fs.Bool("verbose", false, "Show who answers.")
+	verbose := fs.Bool("verbose", false, "Show each ack.")
 	return withAgent(func(c *call, a *ipc.Client) error {
 		members, err := a.Members(ipc.Filter{})
 		if err != nil {
@@ -185,15 +186,15 @@ func (c *call) judge(live map[string]bool, acks map[string]int) error {
 		c.ui.Output("Successfully contacted all live nodes")
 		return nil
 	case len(missing)+len(strange) == 0:
-		c.ui.Output("All live nodes answered, some of them twice: do two agents have one name?")
+		c.ui.Output("All live nodes responded, but some did twice: check for agents with the same name.")
 	case len(missing) > 0:
 		c.ui.Output("Received less acks than live nodes! Missing acks from:")
 		list(missing)
-		c.ui.Output("Their packets, or those to them, get lost: look at firewalls (TCP and UDP), address translation, and what they advertise.")
+		c.ui.Output("Packets to or from them are lost: check firewalls (TCP and UDP), NAT, and their advertised addresses.")
 	default:
 		c.ui.Output("Received more acks than live nodes! Acks from non-live nodes:")
 		list(strange)
-		c.ui.Output("The agent does not hold them for alive: it may have just met them, or packets between them get lost.")
+		c.ui.Output("The agent does not consider them alive: they may have just joined, or packets between them are lost.")
 	}
 	return exit(1)
 }
@@ -230,7 +231,7 @@ func gossipRTT(c *call) error {
 }
 
 func monitor(fs *flag.FlagSet) func(*call) error {
-	level := fs.String("log-level", "INFO", "Level from which on lines are shown: trace, debug, info, warn or err.")
+	level := fs.String("log-level", "INFO", "Log level: trace, debug, info, warn or err.")
 	return withAgent(func(c *call, a *ipc.Client) error {
 		next, err := a.Monitor(*level)
 		if err != nil {
@@ -254,7 +255,7 @@ func monitor(fs *flag.FlagSet) func(*call) error {
 		case <-signals:
 			return nil
 		case err := <-ended:
-			return fmt.Errorf("the agent ended the monitor: %w", err)
+			return fmt.Errorf("the agent closed the log stream: %w", err)
 		}
 	})
 }
@@ -263,9 +264,12 @@ func monitor(fs *flag.FlagSet) func(*call) error {
 type keyVerb struct{ flag, operation, begin, done, failed, help string }
 
 var keyVerbs = []keyVerb{
-	{"install", ipc.InstallKey, "Installing key on all members...", "Successfully installed key!", "Error installing key", "Key to install at all members, which then understand what is encrypted with it."},
-	{"use", ipc.UseKey, "Changing primary key on all members...", "Successfully changed primary key!", "Error changing primary key", "Key to encrypt with from now on; install it before."},
-	{"remove", ipc.RemoveKey, "Removing key on all members...", "Successfully removed key!", "Error removing key", "Key to remove at all members; it must not be in use."},
+	{"install", ipc.InstallKey, "Installing key on all members...", "Successfully installed key!", "Error installing key",
+		"Install a key on all members, so that they can decrypt with it."},
+	{"use", ipc.UseKey, "Changing primary key on all members...", "Successfully changed primary key!", "Error changing primary key",
+		"Make an installed key the primary key, which encrypts. Every member must have it."},
+	{"remove", ipc.RemoveKey, "Removing key on all members...", "Successfully removed key!", "Error removing key",
+		"Remove a key from all members. It must not be the primary key of any."},
 }
 
 func gossipKeys(fs *flag.FlagSet) func(*call) error {

@@ -120,7 +120,7 @@ func TestReachability(t *testing.T) {
 		"a b":   "Successfully contacted all live nodes",
 		"a":     "Received less acks than live nodes! Missing acks from:\n\tb\n",
 		"a b c": "Received more acks than live nodes! Acks from non-live nodes:\n\tc\n",
-		"a a b": "some of them twice",
+		"a a b": "some did twice",
 	} {
 		ui := new(clitest.UI)
 		heard := map[string]int{}

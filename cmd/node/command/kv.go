@@ -21,16 +21,19 @@ import (
 
 // kvVerbs: https://developer.hashicorp.com/consul/commands/kv
 var kvVerbs = []verb{
-	{name: "kv get", usage: "[options] [KEY_OR_PREFIX]", synopsis: "Retrieves data", about: "Prints the value of a key, or lists keys below a prefix.",
+	{name: "kv get", usage: "[options] [KEY_OR_PREFIX]",
+		synopsis: "Reads a key, or lists keys", about: "Prints the value of a key, or lists keys below a prefix.",
 		example: "kv get -recurse config/", setup: kvGet},
-	{name: "kv put", usage: "[options] KEY [DATA]", synopsis: "Sets or updates data",
+	{name: "kv put", usage: "[options] KEY [DATA]", synopsis: "Writes a key",
 		about: "Writes a value: DATA, the content of a file with @FILE, or standard input with -.", example: "kv put -flags=42 config/db @db.json", setup: kvPut},
-	{name: "kv delete", usage: "[options] KEY_OR_PREFIX", synopsis: "Removes data", about: "Deletes a key, or all below a prefix.",
+	{name: "kv delete", usage: "[options] KEY_OR_PREFIX", synopsis: "Deletes keys",
+		about:   "Deletes a key, or with -recurse all keys with a prefix.",
 		example: "kv delete -recurse config/", setup: kvDelete},
 	{name: "kv export", usage: "[options] [PREFIX]", synopsis: "Exports data as JSON", about: "Prints all keys below a prefix as JSON, for kv import.",
 		example: "kv export config/ >config.json", setup: none(kvExport)},
 	{name: "kv import", usage: "[options] [DATA]", synopsis: "Imports data from JSON",
-		about: "Writes what kv export printed: DATA, the content of a file with @FILE, or standard input with - or without DATA.", example: "kv import @config.json", setup: kvImport},
+		about: "Imports the JSON of kv export from DATA, from a file with @FILE, or from standard input with - or without " +
+			"DATA.", example: "kv import @config.json", setup: kvImport},
 }
 
 // pair is a key as the API shows it.
@@ -59,12 +62,14 @@ func (c *call) getKeys(name string, query url.Values, out any) (string, error) {
 }
 
 func kvGet(fs *flag.FlagSet) func(*call) error {
-	recurse := fs.Bool("recurse", false, "All keys below the prefix, with their values.")
-	keys := fs.Bool("keys", false, "The names of keys below the prefix.")
-	separator := fs.String("separator", "/", "With -keys: stop behind this.")
-	detailed := fs.Bool("detailed", false, "Show indexes, flags and session, too.")
+	recurse := fs.Bool("recurse", false, "List all keys with the prefix, and their values.")
+	keys := fs.Bool("keys", false, "List only the names of keys with the prefix.")
+	separator := fs.String("separator", "/",
+		"With -keys: cut each name after the first separator that follows the prefix.")
+	detailed := fs.Bool("detailed", false, "Also show indexes, flags and the session.")
 	encode := fs.Bool("base64", false, "Print values in base64.")
-	consistent := fs.Bool("consistent", false, "Read from a leader that has confirmed that it leads.")
+	consistent := fs.Bool("consistent", false,
+		"Use the consistency mode consistent: the leader first confirms its leadership.")
 	return func(c *call) error {
 		key, query := "", url.Values{}
 		switch len(c.args) {
@@ -163,13 +168,14 @@ func (c *call) data(arg string) ([]byte, error) {
 }
 
 func kvPut(fs *flag.FlagSet) func(*call) error {
-	cas := fs.Bool("cas", false, "Write only if -modify-index is the key's; 0: only if there is no such key.")
-	modifyIndex := fs.Uint64("modify-index", 0, "With -cas: the index that the key must have.")
-	flags := fs.Uint64("flags", 0, "Number to keep with the value.")
+	cas := fs.Bool("cas", false,
+		"Check-and-set: write only if the key's ModifyIndex equals -modify-index. With 0, the key must not exist.")
+	modifyIndex := fs.Uint64("modify-index", 0, "With -cas: the expected ModifyIndex.")
+	flags := fs.Uint64("flags", 0, "Opaque number to store with the value.")
 	encoded := fs.Bool("base64", false, "DATA is in base64.")
-	acquire := fs.Bool("acquire", false, "Take the lock on the key for -session, and write if it gets it.")
-	release := fs.Bool("release", false, "Write, and give back the lock that -session has.")
-	session := fs.String("session", "", "ID of the session that takes or gives back the lock.")
+	acquire := fs.Bool("acquire", false, "Acquire the lock on the key for -session, and write only if that succeeds.")
+	release := fs.Bool("release", false, "Write, and release the lock that -session holds.")
+	session := fs.String("session", "", "ID of the session that acquires or releases the lock.")
 	return func(c *call) error {
 		if len(c.args) == 0 {
 			return badUsage("Error! Missing KEY argument")
@@ -245,8 +251,8 @@ func (c *call) lockChanged(key string, acquire, done bool) error {
 
 func kvDelete(fs *flag.FlagSet) func(*call) error {
 	recurse := fs.Bool("recurse", false, "Delete all keys below the prefix.")
-	cas := fs.Bool("cas", false, "Delete only if -modify-index is the key's.")
-	modifyIndex := fs.Uint64("modify-index", 0, "With -cas: the index that the key must have.")
+	cas := fs.Bool("cas", false, "Check-and-set: delete only if the key's ModifyIndex equals -modify-index.")
+	modifyIndex := fs.Uint64("modify-index", 0, "With -cas: the expected ModifyIndex.")
 	return func(c *call) error {
 		switch {
 		case len(c.args) == 0 || c.args[0] == "" && !*recurse:
@@ -375,7 +381,7 @@ func (c *call) exportKeys(list *json.Decoder) error {
 }
 
 func kvImport(fs *flag.FlagSet) func(*call) error {
-	prefix := fs.String("prefix", "", "Put this before each key.")
+	prefix := fs.String("prefix", "", "Prefix to add to each key.")
 	return func(c *call) error { return c.kvImport(*prefix) }
 }
 
@@ -393,7 +399,8 @@ func (c *call) kvImport(prefix string) error {
 		err = entrytext.Unmarshal(text, &entries)
 	}
 	if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) {
-		err = fmt.Errorf("%s in place of a list of objects with key, flags (a number) and value (in base64)", wrong.Value)
+		err = fmt.Errorf("found %s, but expected a list of objects with key, flags (a number) and value (in base64)",
+			wrong.Value)
 	}
 	if err != nil {
 		if name, isFile := strings.CutPrefix(strings.Join(c.args, ""), "@"); isFile {

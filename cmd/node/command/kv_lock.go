@@ -19,9 +19,9 @@ import (
 )
 
 var lockVerbs = []verb{{
-	name: "lock", usage: "[options] PREFIX CHILD...", synopsis: "Runs a command while it holds a lock",
-	about: "Waits for a lock below a prefix of the KV store, runs a command, and frees the lock. If the lock is " +
-		"lost, the command gets SIGTERM, and SIGKILL after 5 seconds. With -n more than one may hold the lock.",
+	name: "lock", usage: "[options] PREFIX CHILD...", synopsis: "Runs a command while holding a lock",
+	about: "Acquires a lock under a prefix of the KV store, runs a command, and releases the lock. If the lock is " +
+		"lost, the command gets SIGTERM, and SIGKILL after 5 seconds. With -n above 1, the lock is a semaphore.",
 	example: "lock -try=30s service/backup ./backup.sh", setup: lock}}
 
 // lockFlags are the flags of the verb.
@@ -34,14 +34,15 @@ type lockFlags struct {
 
 func lock(fs *flag.FlagSet) func(*call) error {
 	var f lockFlags
-	fs.IntVar(&f.limit, "n", 1, "How many may hold the lock at the same time. All must say the same.")
-	fs.StringVar(&f.name, "name", "", "Name of the session; empty: made of the command and the prefix.")
-	fs.DurationVar(&f.try, "try", 0, "How long to wait for the lock; 0: without end.")
+	fs.IntVar(&f.limit, "n", 1, "Maximum number of concurrent holders. All holders must use the same value.")
+	fs.StringVar(&f.name, "name", "", "Name of the session; by default derived from the command and the prefix.")
+	fs.DurationVar(&f.try, "try", 0, "Timeout for acquiring the lock; 0: wait indefinitely.")
 	fs.DurationVar(&f.timeout, "timeout", 0, "The same as -try.")
-	fs.IntVar(&f.retries, "monitor-retry", 3, "How many errors in a row leave open whether the lock is lost.")
-	fs.BoolVar(&f.verbose, "verbose", false, "Say what is being done.")
+	fs.IntVar(&f.retries, "monitor-retry", 3,
+		"Number of consecutive errors to tolerate while monitoring the lock, before it is considered lost.")
+	fs.BoolVar(&f.verbose, "verbose", false, "Print each step.")
 	fs.BoolVar(&f.shell, "shell", true, "Run the command in a shell.")
-	fs.BoolVar(&f.passStdin, "pass-stdin", false, "Give the standard input to the command.")
+	fs.BoolVar(&f.passStdin, "pass-stdin", false, "Pass standard input to the command.")
 	fs.BoolVar(&f.childStatus, "child-exit-code", false, "Exit with 2 if the command fails.")
 	return func(c *call) error {
 		switch {
@@ -138,7 +139,7 @@ func (c *call) runLocked(ctx context.Context, f *lockFlags, l client.Exclusion, 
 	}
 	release, err := subprocess.Guard(target(cmd))
 	if err != nil {
-		say("The child will go on if this program is killed: " + err.Error())
+		say("The child will keep running if this process is killed: " + err.Error())
 		release = func() {}
 	}
 	defer release()

@@ -12,26 +12,30 @@ import (
 
 // sessionVerbs are Concord's own: Consul has sessions only in its API.
 var sessionVerbs = []verb{
-	{name: "session create", usage: "[options]", synopsis: "Creates a session to hold locks with",
-		about:   "Creates a session and prints its ID, for kv put -acquire. It ends when its node or a check fails.",
+	{name: "session create", usage: "[options]", synopsis: "Creates a session",
+		about: "Creates a session and prints its ID, for kv put -acquire. The session is invalidated when its node or " +
+			"one of its checks fails.",
 		example: "session create -name=deploy -behavior=delete", setup: createSession},
 	{name: "session list", usage: "[options]", synopsis: "Lists sessions",
 		about: "Lists the sessions of all nodes, or of one.", example: "session list -node=web-1", setup: listSessions},
-	{name: "session renew", usage: "[options] ID", synopsis: "Gives a session its full TTL again",
-		about:   "Gives a session its full TTL again, if it has not ended.",
+	{name: "session renew", usage: "[options] ID", synopsis: "Renews a session",
+		about:   "Resets the TTL of a session that has not expired.",
 		example: "session renew 5b6ab10e-1fe4-4b3a-a2e5-0e3d2a3a9a55", setup: none(sessionVerb("renew", "Renewed"))},
-	{name: "session destroy", usage: "[options] ID", synopsis: "Ends a session",
-		about:   "Ends a session and frees the locks that it holds.",
+	{name: "session destroy", usage: "[options] ID", synopsis: "Destroys a session",
+		about:   "Destroys a session and releases its locks.",
 		example: "session destroy 5b6ab10e-1fe4-4b3a-a2e5-0e3d2a3a9a55",
 		setup:   none(sessionVerb("destroy", "Destroyed"))},
 }
 
 func createSession(fs *flag.FlagSet) func(*call) error {
-	name := fs.String("name", "", "What the session is for.")
-	node := fs.String("node", "", "The node that the session depends on; empty: that of this agent.")
-	behavior := fs.String("behavior", catalog.BehaviorRelease, "What becomes of its keys at its end: release or delete.")
-	ttl := fs.Duration("ttl", 0, "How often to renew it; by default it expires after twice this time. 0: no expiry.")
-	delay := fs.Duration("lock-delay", 15*time.Second, "How long nobody else gets its locks after its end.")
+	name := fs.String("name", "", "Name of the session.")
+	node := fs.String("node", "", "Node whose health the session depends on; by default that of this agent.")
+	behavior := fs.String("behavior", catalog.BehaviorRelease,
+		"What happens to its locked keys when the session is invalidated: release or delete.")
+	ttl := fs.Duration("ttl", 0,
+		"Time within which the session must be renewed. By default it expires after twice this time; 0: never.")
+	delay := fs.Duration("lock-delay", 15*time.Second,
+		"Time after the session is invalidated in which nobody can acquire its locks.")
 	return func(c *call) error {
 		body := map[string]any{"Name": *name, "Behavior": *behavior, "TTL": ttl.String(), "LockDelay": delay.String()}
 		if *node != "" {

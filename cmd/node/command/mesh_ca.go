@@ -13,11 +13,12 @@ import (
 
 var connectCAVerbs = []verb{
 	{name: "connect ca get-config", lenient: true, usage: "[options]",
-		synopsis: "Shows who signs the certificates of services", example: "connect ca get-config",
-		about: "Shows the configuration of the certificate authority, without its secrets.", setup: none(getCAConfig)},
-	{name: "connect ca set-config", usage: "[options]", synopsis: "Changes who signs the certificates of services",
-		about: "Replaces the configuration of the certificate authority with that of a file. If it asks for another " +
-			"kind of key, or has a key, the authority gets another root. Services go on to trust each other meanwhile.",
+		synopsis: "Shows the configuration of the mesh CA", example: "connect ca get-config",
+		about: "Shows the configuration of the mesh CA, without its secrets.", setup: none(getCAConfig)},
+	{name: "connect ca set-config", usage: "[options]",
+		synopsis: "Updates the configuration of the mesh CA, or rotates its root",
+		about: "Replaces the configuration of the mesh CA with that in a file. If it has a new private key or another key " +
+			"type, the root is rotated. The new root is cross-signed, so services keep trusting each other.",
 		example: "connect ca set-config -config-file ca.json", setup: setCAConfig},
 }
 
@@ -36,8 +37,8 @@ func getCAConfig(c *call) error {
 
 func setCAConfig(fs *flag.FlagSet) func(*call) error {
 	file := fs.String("config-file", "", "File with the configuration in JSON, as get-config shows it.")
-	force := fs.Bool("force-without-cross-signing", false, "Do not let the present root certify the next one. "+
-		"Services may refuse each other until all know the new root.")
+	force := fs.Bool("force-without-cross-signing", false,
+		"Rotate the root without cross-signing it. Services may reject each other until all have the new root.")
 	return func(c *call) error {
 		if *file == "" {
 			return errors.New("The -config-file flag is required")

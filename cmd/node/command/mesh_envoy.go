@@ -26,9 +26,9 @@ import (
 
 // envoyVerbs: https://developer.hashicorp.com/consul/commands/connect/envoy
 var envoyVerbs = []verb{{name: "connect envoy", usage: "[options] [-- options of Envoy]", checks: true,
-	synopsis: "Starts an Envoy as a proxy of the service mesh", example: "connect envoy -sidecar-for web",
-	about: "Starts an Envoy that gets its configuration from the agent, as a sidecar of a service or as a gateway. With " +
-		"-bootstrap it only prints the configuration to start with.", setup: connectEnvoy}}
+	synopsis: "Runs Envoy as a sidecar or gateway", example: "connect envoy -sidecar-for web",
+	about: "Runs Envoy as a sidecar or gateway that gets its configuration from the agent over xDS. With -bootstrap, " +
+		"it only prints the bootstrap configuration.", setup: connectEnvoy}}
 
 // envoyFlags are those of connect envoy.
 type envoyFlags struct {
@@ -51,35 +51,40 @@ type envoyFlags struct {
 func connectEnvoy(fs *flag.FlagSet) func(*call) error {
 	f := &envoyFlags{}
 	text := func(to *string, name, value, help string) { fs.StringVar(to, name, value, help) }
-	text(&f.sidecarFor, "sidecar-for", os.Getenv("CONNECT_SIDECAR_FOR"), "ID of a service of the agent. The Envoy "+
-		"becomes its sidecar. Also CONNECT_SIDECAR_FOR.")
-	text(&f.id, "proxy-id", os.Getenv("CONNECT_PROXY_ID"), "ID that the proxy has at the agent. Also CONNECT_PROXY_ID.")
-	text(&f.nodeName, "node-name", "", "Node that the proxy is registered at, if it has no agent. It needs -proxy-id.")
-	text(&f.gateway, "gateway", "", "Kind of the gateway that the Envoy becomes: api, ingress, mesh or terminating.")
-	text(&f.binary, "envoy-binary", "", "Envoy's program; by default the one in the PATH.")
-	text(&f.adminBind, "admin-bind", "localhost:19000", "Address for Envoy's own pages.")
-	text(&f.adminLog, "admin-access-log-path", "", "File that hears of requests for Envoy's own pages. The access_logs "+
-		"of proxy-defaults are the better way.")
-	fs.BoolVar(&f.bootstrap, "bootstrap", false, "Print the configuration to start with, and do not start Envoy.")
-	fs.BoolVar(&f.noCentral, "no-central-config", false, "Leave out the settings of the proxy that begin with envoy_.")
-	fs.BoolVar(&f.omitOldTags, "omit-deprecated-tags", false, "Leave out the tags of metrics that Consul had before 1.9.")
+	text(&f.sidecarFor, "sidecar-for", os.Getenv("CONNECT_SIDECAR_FOR"),
+		"ID of the local service instance whose sidecar to run; by default CONNECT_SIDECAR_FOR.")
+	text(&f.id, "proxy-id", os.Getenv("CONNECT_PROXY_ID"),
+		"Service ID of the proxy on the local agent; by default CONNECT_PROXY_ID.")
+	text(&f.nodeName, "node-name", "",
+		"Catalog node of the proxy, if it is not registered with an agent. Needs -proxy-id.")
+	text(&f.gateway, "gateway", "", "Kind of gateway to run: api, ingress, mesh or terminating.")
+	text(&f.binary, "envoy-binary", "", "Path of the Envoy binary; by default envoy in PATH.")
+	text(&f.adminBind, "admin-bind", "localhost:19000", "Address of Envoy's admin interface.")
+	text(&f.adminLog, "admin-access-log-path", "",
+		"Access log of Envoy's admin interface. Prefer AccessLogs in proxy-defaults.")
+	fs.BoolVar(&f.bootstrap, "bootstrap", false, "Print the bootstrap configuration instead of running Envoy.")
+	fs.BoolVar(&f.noCentral, "no-central-config", false,
+		"Ignore the proxy's envoy_* settings in the bootstrap configuration.")
+	fs.BoolVar(&f.omitOldTags, "omit-deprecated-tags", false,
+		"Omit the metric tags that Consul deprecated in Consul 1.9.")
 	f.agentFlags(fs)
-	text(&f.readyAddress, "envoy-ready-bind-address", "", "Address that tells probes whether Envoy is ready.")
+	text(&f.readyAddress, "envoy-ready-bind-address", "", "Address of Envoy's readiness probe.")
 	fs.IntVar(&f.readyPort, "envoy-ready-bind-port", 0, "Port for -envoy-ready-bind-address.")
-	const metrics = " It counts for proxies with an envoy_prometheus_bind_addr."
-	text(&f.prometheus.BackendPort, "prometheus-backend-port", "", "Local port that serves metrics in place of Envoy."+
+	const metrics = " Applies to proxies with envoy_prometheus_bind_addr."
+	text(&f.prometheus.BackendPort, "prometheus-backend-port", "", "Local port that serves metrics instead of Envoy."+
 		metrics)
-	text(&f.prometheus.Path, "prometheus-scrape-path", "/metrics", "Path of the metrics."+metrics)
-	text(&f.prometheus.CertFile, "prometheus-cert-file", "", "Certificate for the port with the metrics."+metrics)
-	text(&f.prometheus.KeyFile, "prometheus-key-file", "", "Key of that certificate."+metrics)
-	text(&f.prometheusCAFile, "prometheus-ca-file", "", "Authorities that readers of metrics need a certificate of."+
-		metrics)
-	text(&f.prometheusCAPath, "prometheus-ca-path", "", "Folder with such authorities."+metrics)
+	text(&f.prometheus.Path, "prometheus-scrape-path", "/metrics", "Path at which metrics are scraped."+metrics)
+	text(&f.prometheus.CertFile, "prometheus-cert-file", "", "TLS certificate of the metrics endpoint."+metrics)
+	text(&f.prometheus.KeyFile, "prometheus-key-file", "", "Private key for -prometheus-cert-file."+metrics)
+	text(&f.prometheusCAFile, "prometheus-ca-file", "",
+		"CA certificates that verify the client certificates of scrapers."+
+			metrics)
+	text(&f.prometheusCAPath, "prometheus-ca-path", "", "Directory with such CA certificates."+metrics)
 	f.gatewayFlags(fs)
-	const none = "Has no effect: any version of Envoy is tried."
+	const none = "Has no effect: Envoy's version is not checked."
 	fs.Bool("ignore-envoy-compatibility", false, none)
 	fs.String("envoy-version", "", none)
-	fs.Bool("enable-config-gen-logging", false, "Has no effect: errors say what is wrong.")
+	fs.Bool("enable-config-gen-logging", false, "Has no effect.")
 	return f.run
 }
 
@@ -88,22 +93,23 @@ func (f *envoyFlags) agentFlags(fs *flag.FlagSet) {
 	text := func(to *string, name, variable, help string) {
 		fs.StringVar(to, name, os.Getenv(variable), help+" Also "+variable+".")
 	}
-	text(&f.grpcAddr, "grpc-addr", "CONSUL_GRPC_ADDR", "Address of the agent's gRPC API; with https:// by TLS. By "+
-		"default the agent is asked for it.")
-	text(&f.grpcCAFile, "grpc-ca-file", "CONSUL_GRPC_CACERT", "File with the authorities that sign the certificate of "+
-		"the gRPC API.")
-	text(&f.grpcCAPath, "grpc-ca-path", "CONSUL_GRPC_CAPATH", "Folder with such files.")
+	text(&f.grpcAddr, "grpc-addr", "CONSUL_GRPC_ADDR",
+		"Address of the agent's gRPC API; use https:// for TLS. By default it is requested from the agent.")
+	text(&f.grpcCAFile, "grpc-ca-file", "CONSUL_GRPC_CACERT", "File with the CA certificates that verify the gRPC API.")
+	text(&f.grpcCAPath, "grpc-ca-path", "CONSUL_GRPC_CAPATH",
+		"Directory with the CA certificates that verify the gRPC API.")
 }
 
 func (f *envoyFlags) gatewayFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&f.mesh, "mesh-gateway", false, "The same as -gateway mesh.")
 	fs.BoolVar(&f.register, "register", false, "Register the gateway with the agent first.")
 	fs.StringVar(&f.service, "service", "", "Name of the gateway, with -register; by default its kind.")
-	fs.StringVar(&f.lan, "address", "", "Address that others in the datacenter reach the gateway at, with -register. "+
-		"An ingress gateway answers probes there.")
-	fs.StringVar(&f.wan, "wan-address", "", "Address that other datacenters reach the gateway at, with -register.")
-	fs.Var(&f.binds, "bind-address", "Address to listen at, as NAME=IP:PORT, with -register; may be given more than once.")
-	fs.StringVar(&f.reap, "deregister-after-critical", "6h", "How long the gateway may fail before the agent removes it.")
+	fs.StringVar(&f.lan, "address", "",
+		"With -register: LAN address of the gateway. An ingress gateway serves its readiness probe there.")
+	fs.StringVar(&f.wan, "wan-address", "", "With -register: address at which other datacenters reach the gateway.")
+	fs.Var(&f.binds, "bind-address", "With -register: address to listen on, as NAME=IP:PORT. Can be repeated.")
+	fs.StringVar(&f.reap, "deregister-after-critical", "6h",
+		"Deregister the gateway after its check has been critical for this long.")
 	fs.BoolVar(&f.exposeServers, "expose-servers", false, exposeHelp+" It needs -register.")
 }
 
@@ -310,7 +316,8 @@ func (f *envoyFlags) lookUp(c *call, secure bool) (string, error) {
 	ports := &self.XDS.Ports
 	switch {
 	case errors.As(err, &status) && status.Code == http.StatusForbidden:
-		c.hint("The token may not ask the agent for its gRPC port, so this is localhost:8502. Another one needs -grpc-addr.")
+		c.hint("The token lacks agent:read to look up the gRPC port, so localhost:8502 is assumed. Set -grpc-addr for " +
+			"another.")
 		return "localhost:8502", nil
 	case err != nil:
 		return "", fmt.Errorf("Error looking up xDS port: %w", err)
@@ -319,7 +326,7 @@ func (f *envoyFlags) lookUp(c *call, secure bool) (string, error) {
 	case ports.Plaintext > 0:
 		return fmt.Sprintf("localhost:%d", ports.Plaintext), nil
 	}
-	return "", errors.New("the agent serves no gRPC: start it with -grpc-port 8502")
+	return "", errors.New("the agent's gRPC port is disabled: start it with -grpc-port 8502")
 }
 
 // gatewayPort is where gateways listen if nobody says otherwise.
@@ -348,7 +355,7 @@ func (f *envoyFlags) enroll(c *call, kind string) error {
 			name, address, _ := strings.Cut(b, "=")
 			at, err := gatewayAddress(address)
 			if err != nil || address == "" {
-				return fmt.Errorf("-bind-address %q: write NAME=IP:PORT", b)
+				return fmt.Errorf("-bind-address %q: use the format NAME=IP:PORT", b)
 			}
 			binds[name] = at
 		}
@@ -368,7 +375,7 @@ func (f *envoyFlags) enroll(c *call, kind string) error {
 	return nil
 }
 
-const exposeHelp = "Let the servers of other datacenters reach those of this one through the mesh gateway."
+const exposeHelp = "Expose this datacenter's servers to other datacenters through the mesh gateway."
 
 // gatewayMeta is the metadata of a gateway.
 func gatewayMeta(exposeServers bool) map[string]string {

@@ -14,18 +14,18 @@ import (
 func TestEnvoyFlags(t *testing.T) {
 	t.Parallel()
 	for want, args := range map[string][]string{
-		"No proxy ID specified":                       {},
-		"Gateway must be one of":                      {"-gateway", "edge"},
-		"'-node-name' requires '-proxy-id'":           {"-node-name", "n1"},
-		"'-register' cannot be used with":             {"-node-name", "n1", "-proxy-id", "a", "-register"},
-		"Auto-Registration can only be used":          {"-register", "-sidecar-for", "web"},
-		"'-expose-servers' requires '-register'":      {"-gateway", "mesh", "-expose-servers"},
-		"Must provide a CA (-prometheus-ca-file":      {"-sidecar-for", "web", "-prometheus-cert-file", "a"},
-		`-bind-address "all": write NAME=IP:PORT`:     {"-gateway", "mesh", "-register", "-bind-address", "all"},
-		`Error parsing port "x"`:                      {"-gateway", "mesh", "-register", "-address", "10.0.0.1:x"},
-		"No mesh-gateway services registered":         {"-mesh-gateway"},
-		"No sidecar proxy registered for web":         {"-sidecar-for", "web"},
-		"failed fetch proxy config from local agent:": {"-proxy-id", "web-sidecar-proxy"},
+		"No proxy ID specified":                            {},
+		"Gateway must be one of":                           {"-gateway", "edge"},
+		"'-node-name' requires '-proxy-id'":                {"-node-name", "n1"},
+		"'-register' cannot be used with":                  {"-node-name", "n1", "-proxy-id", "a", "-register"},
+		"Auto-Registration can only be used":               {"-register", "-sidecar-for", "web"},
+		"'-expose-servers' requires '-register'":           {"-gateway", "mesh", "-expose-servers"},
+		"Must provide a CA (-prometheus-ca-file":           {"-sidecar-for", "web", "-prometheus-cert-file", "a"},
+		`-bind-address "all": use the format NAME=IP:PORT`: {"-gateway", "mesh", "-register", "-bind-address", "all"},
+		`Error parsing port "x"`:                           {"-gateway", "mesh", "-register", "-address", "10.0.0.1:x"},
+		"No mesh-gateway services registered":              {"-mesh-gateway"},
+		"No sidecar proxy registered for web":              {"-sidecar-for", "web"},
+		"failed fetch proxy config from local agent:":      {"-proxy-id", "web-sidecar-proxy"},
 	} {
 		a := &agent{answers: map[string]string{"GET /v1/agent/services": "{}"}}
 		code, _, errs := run(t, a, "", append([]string{"connect", "envoy"}, args...)...)

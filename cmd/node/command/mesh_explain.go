@@ -26,12 +26,12 @@ func (e *explainer) say(format string, args ...any) { e.ui.Output(fmt.Sprintf(fo
 
 func explainConnection(c *call) error {
 	if len(c.args) != 2 {
-		return missing("Must specify two services: the one that connects, and the one that it connects to")
+		return missing("Must specify two services: source and destination")
 	}
 	e := &explainer{call: c, source: withoutNamespace(c.args[0]), destination: withoutNamespace(c.args[1])}
 	var answer struct{ Chain *entry.Chain }
 	if err := c.api.Get("/v1/discovery-chain/"+e.destination, nil, &answer); err != nil {
-		return fmt.Errorf("Error reading how %s is found: %w", e.destination, err)
+		return fmt.Errorf("Error reading the discovery chain of %s: %w", e.destination, err)
 	}
 	e.chain = answer.Chain
 	for _, step := range []func() error{e.permission, e.routing, e.instances, e.certificates} {
@@ -63,11 +63,11 @@ func (e *explainer) permission() error {
 		switch {
 		case len(i.Permissions) > 0:
 			e.allowed = true
-			e.say("%s may connect to %s, and %s decides about each request:", e.source, e.destination, about)
+			e.say("%s may connect to %s, and %s authorizes each request:", e.source, e.destination, about)
 			for n, p := range i.Permissions {
 				e.say("  %d. %s if %s", n+1, p.Action, permissionInWords(p))
 			}
-			e.say("  For other requests, the default policy holds.")
+			e.say("  For other requests, the default policy applies.")
 		case i.Action == "allow":
 			e.allowed = true
 			e.say("%s may connect to %s, because %s allows it.", e.source, e.destination, about)
@@ -82,12 +82,12 @@ func (e *explainer) permission() error {
 		return fmt.Errorf("Error checking the connection: %w", err)
 	}
 	if e.allowed = answer.Allowed; e.allowed {
-		e.say("%s may connect to %s, because no intention is about them, and the default is to allow.", e.source,
+		e.say("%s may connect to %s, because no intention matches, and the default is to allow.", e.source,
 			e.destination)
 		return nil
 	}
-	e.say("%s may NOT connect to %s, because no intention is about them, and the default is to deny.\n"+
-		"  To allow it: intention create %[1]s %[2]s", e.source, e.destination)
+	e.say("%s may NOT connect to %s, because no intention matches, and the default is to deny.\n  To allow it: "+
+		"intention create %[1]s %[2]s", e.source, e.destination)
 	return nil
 }
 
@@ -111,13 +111,13 @@ func pathInWords(exact, prefix, regex string) (words []string) {
 	case prefix != "" && prefix != "/":
 		return []string{"the path begins with " + prefix}
 	case regex != "":
-		return []string{"the path fits " + regex}
+		return []string{"the path matches " + regex}
 	}
 	return nil
 }
 
 func headerInWords(name string, present, invert bool, exact, prefix, suffix, contains, regex string) string {
-	words := "is there"
+	words := "is present"
 	for _, form := range [][2]string{{"is", exact}, {"begins with", prefix}, {"ends with", suffix}, {"contains", contains},
 		{"fits", regex}} {
 		if !present && form[1] != "" {
@@ -125,7 +125,7 @@ func headerInWords(name string, present, invert bool, exact, prefix, suffix, con
 		}
 	}
 	if invert {
-		return "it is not so that the header " + name + " " + words
+		return "it is false that the header " + name + " " + words
 	}
 	return "the header " + name + " " + words
 }
@@ -144,10 +144,10 @@ func andMethods(words, methods []string) string {
 func (e *explainer) routing() error {
 	start := e.chain.Nodes[e.chain.StartNode]
 	if start.Resolver != nil {
-		e.say("\n%s speaks %s. Connections go to %s.", e.destination, e.chain.Protocol, e.nodeInWords(start))
+		e.say("\n%s uses %s. Connections go to %s.", e.destination, e.chain.Protocol, e.nodeInWords(start))
 		return nil
 	}
-	e.say("\n%s speaks %s. Each request goes its own way:", e.destination, e.chain.Protocol)
+	e.say("\n%s uses %s. Requests are routed as follows:", e.destination, e.chain.Protocol)
 	if len(start.Routes) == 0 {
 		e.say("  %s", e.nodeInWords(start))
 	}
@@ -181,7 +181,7 @@ func detailInWords(d *entry.RouteDestination) string {
 	}
 	words := ""
 	if d.PrefixRewrite != "" {
-		words += ", where the path begins with " + d.PrefixRewrite
+		words += ", with the path prefix rewritten to " + d.PrefixRewrite
 	}
 	if d.RequestTimeout > 0 {
 		words += ", within " + time.Duration(d.RequestTimeout).String()
@@ -248,7 +248,7 @@ func (e *explainer) instances() error {
 			return fmt.Errorf("Error reading the instances of %s: %w", targetInWords(t), err)
 		}
 		if len(list) == 0 && t.Peer != "" {
-			e.say("\n%s shows no instance of %s in the mesh: see its configuration entry exported-services.", t.Peer,
+			e.say("\n%s exports no mesh instance of %s: check its exported-services config entry.", t.Peer,
 				t.Service)
 			continue
 		}
@@ -321,10 +321,10 @@ func (e *explainer) certificates() error {
 		}
 	}
 	if err := e.api.Get("/v1/connect/ca/roots", nil, &roots); err != nil {
-		return fmt.Errorf("Error reading the roots of certificates: %w", err)
+		return fmt.Errorf("Error reading the CA roots: %w", err)
 	}
 	uri := "spiffe://" + roots.TrustDomain + "/ns/default/dc/" + e.chain.Datacenter + "/svc/"
-	e.say("\n%[1]s shows the certificate of %[2]s%[1]s\n%[3]s has to show that of %[2]s%[3]s", e.source, uri,
+	e.say("\n%[1]s presents a certificate for %[2]s%[1]s\n%[3]s must present one for %[2]s%[3]s", e.source, uri,
 		e.destination)
 	for _, r := range roots.Roots {
 		if r.Active {

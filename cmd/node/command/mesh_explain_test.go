@@ -42,5 +42,5 @@ func TestExplainGateways(t *testing.T) {
 	a.answers["GET /v1/health/connect/api"] = "[]"
 	code, out, _ = run(t, a, "", "connect", "explain", "web", "api")
 	require.NotZero(t, code)
-	require.Contains(t, out, "east shows no instance of api in the mesh")
+	require.Contains(t, out, "east exports no mesh instance of api")
 }

@@ -25,9 +25,9 @@ func exposeService(fs *flag.FlagSet) func(*call) error {
 	e := &expose{}
 	fs.StringVar(&e.service, "service", "", "Name of the service.")
 	fs.StringVar(&e.gateway, "ingress-gateway", "", "Name of the ingress gateway, or that of its service.")
-	fs.IntVar(&e.port, "port", 0, "Port at which the gateway serves it.")
+	fs.IntVar(&e.port, "port", 0, "Port on which the gateway exposes the service.")
 	fs.StringVar(&e.protocol, "protocol", "tcp", "Protocol of the service: tcp, http, http2 or grpc.")
-	fs.Var(&e.hosts, "host", "Name of a host for which the gateway serves it over HTTP; may be given more than once.")
+	fs.Var(&e.hosts, "host", "Hostname for which the gateway routes HTTP requests to the service. Can be repeated.")
 	return func(c *call) error {
 		e.service, e.gateway = withoutNamespace(e.service), withoutNamespace(e.gateway)
 		switch {
@@ -99,8 +99,8 @@ func (e *expose) allow(c *call) error {
 		c.ui.Output(fmt.Sprintf("Intention already exists for %q -> %q", e.gateway, e.service))
 		return nil
 	case old != nil:
-		return fmt.Errorf("The intention %s does not let all connections of the gateway through: change it, for example "+
-			"with `intention create -replace %s %s`", old, e.gateway, e.service)
+		return fmt.Errorf("The intention %s does not allow all connections from the gateway: change it, for example with "+
+			"`intention create -replace %s %s`", old, e.gateway, e.service)
 	}
 	i := &intention{SourceName: e.gateway, DestinationName: e.service, Action: "allow"}
 	if err := c.api.Put(intentionsPath+"/exact", between(e.gateway, e.service), i); err != nil {

@@ -23,10 +23,11 @@ import (
 )
 
 var grpcVerbs = []verb{{name: "connect grpc", usage: "[options]",
-	synopsis: "Gives a program with gRPC the certificate of a service",
-	about: "Programs whose gRPC speaks xDS are in the mesh without a proxy. This command writes what they start with " +
-		"into a folder, and keeps their certificate new until it ends. Set GRPC_XDS_BOOTSTRAP to the file bootstrap.json " +
-		"there.", example: "connect grpc -service web -directory /run/web", setup: connectGRPC}}
+	synopsis: "Connects a gRPC application to the mesh without a proxy",
+	about: "A gRPC application with xDS support can join the mesh without a proxy. This command writes its bootstrap " +
+		"file and certificates to a directory, and renews the certificates while it runs. Set GRPC_XDS_BOOTSTRAP to " +
+		"bootstrap.json in that directory.",
+	example: "connect grpc -service web -directory /run/web", setup: connectGRPC}}
 
 // grpcFlags are those of connect grpc.
 type grpcFlags struct {
@@ -37,9 +38,11 @@ type grpcFlags struct {
 
 func connectGRPC(fs *flag.FlagSet) func(*call) error {
 	f := &grpcFlags{}
-	fs.StringVar(&f.service, "service", "", "Name of the service that the program is.")
-	fs.StringVar(&f.dir, "directory", "", "Folder for the files. It has the key, so only the program should read it.")
-	fs.BoolVar(&f.once, "once", false, "End when the files are there. The certificate has to be renewed within hours.")
+	fs.StringVar(&f.service, "service", "", "Name of the application's service.")
+	fs.StringVar(&f.dir, "directory", "",
+		"Output directory. It contains the private key, so only the application should be able to read it.")
+	fs.BoolVar(&f.once, "once", false,
+		"Exit after writing the files. Run the command again before the certificate expires.")
 	f.at.agentFlags(fs)
 	return f.run
 }
@@ -83,7 +86,7 @@ func (f *grpcFlags) run(c *call) error {
 		return nil
 	}
 	follower, err := c.api.Follower(func(err error, retry time.Duration) {
-		c.ui.Warn(fmt.Sprintf("The agent does not answer, and the files stay as they are: %v", err))
+		c.ui.Warn(fmt.Sprintf("The agent is unavailable, keeping the current files: %v", err))
 	})
 	if err != nil {
 		return err
@@ -98,7 +101,7 @@ func (f *grpcFlags) run(c *call) error {
 func keep(ctx context.Context, from *following.Client, path string, value any, save func() error) error {
 	return from.Follow(ctx, path, func(a following.Answer) error {
 		if a.Body == nil {
-			return fmt.Errorf("%s is gone", path)
+			return fmt.Errorf("%s no longer exists", path)
 		}
 		if err := json.Unmarshal(a.Body, value); err != nil {
 			return err

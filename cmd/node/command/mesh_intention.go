@@ -20,19 +20,21 @@ import (
 
 // intentionVerbs: https://developer.hashicorp.com/consul/commands/intention
 var intentionVerbs = []verb{
-	{name: "intention create", usage: "[options] SOURCE DESTINATION", synopsis: "Allows or denies connections",
+	{name: "intention create", usage: "[options] SOURCE DESTINATION", synopsis: "Creates an intention",
 		checks: true, example: "intention create web db", setup: createIntention,
-		about: "Says whether one service may connect to another; * stands for all services."},
-	{name: "intention check", usage: "[options] SOURCE DESTINATION", synopsis: "Tells whether a service may connect",
+		about: "Allows or denies connections from one service to another. * matches all services."},
+	{name: "intention check", usage: "[options] SOURCE DESTINATION", synopsis: "Checks whether a connection is allowed",
 		checks: true, example: "intention check web db", setup: none(checkIntention),
-		about: "Tells whether one service may connect to another. The exit status is 0 if it may, and 1 if not."},
+		about: "Checks whether one service may connect to another. The exit code is 0 if it may, 1 if not, and 2 after an " +
+			"error."},
 	{name: "intention get", usage: "[options] SOURCE DESTINATION", synopsis: "Shows an intention", checks: true,
 		example: "intention get web db", setup: none(getIntention), about: "Shows an intention, by its services or its ID."},
 	{name: "intention list", usage: "[options]", synopsis: "Lists all intentions", lenient: true,
-		example: "intention list", setup: none(listIntentions), about: "Lists all intentions in the order in which they count."},
-	{name: "intention match", usage: "[options] SERVICE", synopsis: "Lists what concerns a service", checks: true,
+		example: "intention list", setup: none(listIntentions), about: "Lists all intentions in order of precedence."},
+	{name: "intention match", usage: "[options] SERVICE",
+		synopsis: "Lists the intentions that match a service", checks: true,
 		example: "intention match db", setup: matchIntentions,
-		about: "Lists the intentions about connections to a service, or with -source, from it."},
+		about: "Lists the intentions that match a service as their destination, or with -source as their source."},
 	{name: "intention delete", usage: "[options] SOURCE DESTINATION", synopsis: "Deletes an intention", checks: true,
 		example: "intention delete web db", setup: none(deleteIntention),
 		about: "Deletes an intention, by its services or its ID."},
@@ -76,9 +78,9 @@ func createIntention(fs *flag.FlagSet) func(*call) error {
 	allow := fs.Bool("allow", false, "Allow connections. This is the default.")
 	deny := fs.Bool("deny", false, "Deny connections.")
 	fromFiles := fs.Bool("file", false, "The arguments are files with intentions in JSON; - is standard input.")
-	replace := fs.Bool("replace", false, "Replace the intention if there is one about these services.")
+	replace := fs.Bool("replace", false, "Replace an existing intention for these services.")
 	meta := pairs{}
-	fs.Var(meta, "meta", "Metadata, as key=VALUE; may be given more than once.")
+	fs.Var(meta, "meta", "Metadata, as key=VALUE. Can be repeated.")
 	return func(c *call) error {
 		if *allow && *deny {
 			return errors.New("Only one of -allow or -deny may be specified.")
@@ -261,8 +263,8 @@ func listIntentions(c *call) error {
 }
 
 func matchIntentions(fs *flag.FlagSet) func(*call) error {
-	source := fs.Bool("source", false, "The service is the one that connects.")
-	destination := fs.Bool("destination", false, "The service is the one that others connect to. This is the default.")
+	source := fs.Bool("source", false, "Match the service as the source.")
+	destination := fs.Bool("destination", false, "Match the service as the destination. This is the default.")
 	return func(c *call) error {
 		switch {
 		case len(c.args) != 1:

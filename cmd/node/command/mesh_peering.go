@@ -15,23 +15,24 @@ import (
 // peeringVerbs: https://developer.hashicorp.com/consul/commands/peering
 var peeringVerbs = []verb{
 	{name: "peering delete", usage: "[options] -name NAME", synopsis: "Deletes a peering",
-		about:   "Ends the connection to another cluster. From then on neither sees anything of the other one.",
+		about:   "Deletes a peering. The two clusters no longer see each other's services.",
 		example: "peering delete -name=east", setup: deletePeering},
 	{name: "peering establish", usage: "[options] -name NAME -peering-token TOKEN",
-		synopsis: "Connects to another cluster",
-		about:    "Connects to the cluster that made the token. A token works once.",
+		synopsis: "Establishes a peering",
+		about:    "Establishes a peering with the cluster that generated the token. A token works only once.",
 		example: "peering establish -name=west " +
 			"-peering-token=$TOKEN", setup: establishPeering},
-	{name: "peering exported-services", usage: "[options] -name NAME", synopsis: "Lists what a peer may use",
-		about: "Lists the services that another cluster sees.", example: "peering exported-services -name=east",
+	{name: "peering exported-services", usage: "[options] -name NAME", synopsis: "Lists the services exported to a peer",
+		about: "Lists the services that this cluster exports to a peer.", example: "peering exported-services -name=east",
 		setup: peerExports},
-	{name: "peering generate-token", usage: "[options] -name NAME", synopsis: "Makes a peering token",
-		about:   "Makes a token with which another cluster can connect to this one. Keep it secret until then.",
+	{name: "peering generate-token", usage: "[options] -name NAME", synopsis: "Generates a peering token",
+		about: "Generates a token with which another cluster can establish a peering with this one. Keep it secret " +
+			"until it is used.",
 		example: "peering generate-token -name=east", setup: generateToken},
 	{name: "peering list", usage: "[options]", synopsis: "Lists peerings",
-		about: "Lists the connections to other clusters.", example: "peering list", setup: listPeerings},
+		about: "Lists the peerings with other clusters.", example: "peering list", setup: listPeerings},
 	{name: "peering read", usage: "[options] -name NAME", synopsis: "Shows a peering",
-		about: "Shows the connection to another cluster.", example: "peering read -name=east", setup: readPeering},
+		about: "Shows a peering and its state.", example: "peering read -name=east", setup: readPeering},
 }
 
 // peering is a connection to another cluster.
@@ -51,7 +52,9 @@ const errNoPeer = "Missing the required -name flag"
 
 func peeringPath(name string) string { return "/v1/peering/" + name }
 
-func formatFlag(fs *flag.FlagSet) *string { return fs.String("format", "pretty", "pretty or json.") }
+func formatFlag(fs *flag.FlagSet) *string {
+	return fs.String("format", "pretty", "Output format: pretty or json.")
+}
 
 func badFormat(format string) bool { return format != "pretty" && format != "json" }
 
@@ -72,10 +75,10 @@ func deletePeering(fs *flag.FlagSet) func(*call) error {
 }
 
 func establishPeering(fs *flag.FlagSet) func(*call) error {
-	name := fs.String("name", "", "Name of the other cluster in this one.")
-	token := fs.String("peering-token", "", "Token that the other cluster made.")
+	name := fs.String("name", "", "Local name for the peer.")
+	token := fs.String("peering-token", "", "Peering token that the other cluster generated.")
 	meta := pairs{}
-	fs.Var(meta, "meta", "Metadata, as key=VALUE; may be given more than once.")
+	fs.Var(meta, "meta", "Metadata, as key=VALUE. Can be repeated.")
 	return func(c *call) error {
 		switch {
 		case *name == "":
@@ -96,12 +99,12 @@ func establishPeering(fs *flag.FlagSet) func(*call) error {
 }
 
 func generateToken(fs *flag.FlagSet) func(*call) error {
-	name := fs.String("name", "", "Name of the other cluster in this one.")
-	addresses := fs.String("server-external-addresses", "", "Where the other cluster reaches the servers, as HOST:PORT, "+
-		"with commas between them. Without it, the servers' own addresses count.")
+	name := fs.String("name", "", "Local name for the peer.")
+	addresses := fs.String("server-external-addresses", "",
+		"Comma-separated HOST:PORT addresses at which the peer reaches these servers; by default their own addresses.")
 	format := formatFlag(fs)
 	meta := pairs{}
-	fs.Var(meta, "meta", "Metadata, as key=VALUE; may be given more than once.")
+	fs.Var(meta, "meta", "Metadata, as key=VALUE. Can be repeated.")
 	return func(c *call) error {
 		switch {
 		case *name == "":

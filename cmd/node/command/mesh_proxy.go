@@ -33,22 +33,23 @@ import (
 // connectVerbs: https://developer.hashicorp.com/consul/commands/connect
 var connectVerbs = []verb{
 	{name: "connect proxy", usage: "[options]", synopsis: "Runs the built-in proxy of the service mesh",
-		about: "Stands beside a service. Others in the mesh reach the service through it by mutual TLS, if intentions " +
-			"allow it, and the service reaches its upstreams at local ports. Traffic goes on while no server answers. " +
-			"With -gateway, or the -proxy-id of a registered one, it is a gateway. API and ingress gateways listen at the " +
-			"ports of their entries, and answer health checks at /ready of their own address.",
+		about: "Runs the built-in proxy as a sidecar. It accepts mTLS connections that intentions allow, and serves the " +
+			"service's upstreams on local ports. Traffic continues while no server is reachable. With -gateway, or the " +
+			"-proxy-id of a registered gateway, it runs as a gateway. API and ingress gateways listen on the ports of their " +
+			"config entries, and serve /ready on their own address.",
 		example: "connect proxy -sidecar-for web", setup: connectProxy},
-	{name: "connect expose", usage: "[options]", synopsis: "Lets clients outside the mesh reach a service",
-		about:   "Adds a service to a port of an ingress gateway, and lets the gateway connect to it.",
+	{name: "connect expose", usage: "[options]", synopsis: "Exposes a service through an ingress gateway",
+		about: "Adds a service to a listener of an ingress gateway, and creates an intention that allows the gateway to " +
+			"call it.",
 		example: "connect expose -service web -ingress-gateway edge -port 8080 -protocol http -host www.example.org",
 		setup:   exposeService},
-	{name: "connect explain", usage: "[options] SOURCE DESTINATION", synopsis: "Tells how a service reaches another",
+	{name: "connect explain", usage: "[options] SOURCE DESTINATION", synopsis: "Explains how one service reaches another",
 		checks: true, example: "connect explain web api", setup: none(explainConnection),
-		about: "Says whether a service may connect to another and why, how its requests are routed, which instances " +
-			"serve them, and which certificates both sides show. The exit status is 0 if connections work, and else 1."},
-	{name: "connect redirect-traffic", usage: "[options]", synopsis: "Leads all connections of a machine through a proxy",
-		about: "Writes rules for iptables, so that a service needs not know of its transparent proxy. It has to run as " +
-			"root, in the network namespace of the service. For IPv6 it uses ip6tables.",
+		about: "Shows whether a service may connect to another and why, how its requests are routed, which instances " +
+			"serve them, and which certificates both sides present. The exit code is 0 if connections work, and 1 otherwise."},
+	{name: "connect redirect-traffic", usage: "[options]", synopsis: "Redirects traffic through a transparent proxy",
+		about: "Installs iptables rules that redirect a service's traffic through its transparent proxy. Run it as root, " +
+			"in the network namespace of the service. For IPv6 it uses ip6tables.",
 		example: "connect redirect-traffic -proxy-id web-sidecar-proxy -proxy-uid 1234", setup: redirectTraffic},
 }
 
@@ -69,28 +70,28 @@ type proxyFlags struct {
 
 func connectProxy(fs *flag.FlagSet) func(*call) error {
 	f := &proxyFlags{}
-	fs.StringVar(&f.sidecarFor, "sidecar-for", os.Getenv("CONNECT_SIDECAR_FOR"), "ID of a service of the agent. The "+
-		"proxy is its sidecar. Also CONNECT_SIDECAR_FOR.")
-	fs.StringVar(&f.id, "proxy-id", os.Getenv("CONNECT_PROXY_ID"), "ID that the proxy has at the agent. Also "+
-		"CONNECT_PROXY_ID.")
-	fs.StringVar(&f.service, "service", "", "Name of the service that the proxy stands for, if the agent knows no proxy.")
-	fs.StringVar(&f.serviceAddr, "service-addr", "", "Address of the service itself, with -listen.")
-	fs.StringVar(&f.listen, "listen", "", "Address for callers from the mesh. Without it, the proxy only has upstreams.")
-	fs.Var(&f.upstreams, "upstream", "A service and the local port at which it can be called, as NAME:PORT or "+
-		"NAME:HOST:PORT; may be given more than once.")
-	fs.StringVar(&f.gateway, "gateway", "", "Kind of the gateway that the proxy becomes: api, ingress, mesh or "+
-		"terminating. It needs -listen, and is registered while it runs, with the name of -service or that of its kind.")
-	fs.StringVar(&f.wan, "wan-address", "", "Address that other datacenters reach the gateway at, with -gateway.")
+	fs.StringVar(&f.sidecarFor, "sidecar-for", os.Getenv("CONNECT_SIDECAR_FOR"),
+		"ID of the local service instance whose sidecar to run; by default CONNECT_SIDECAR_FOR.")
+	fs.StringVar(&f.id, "proxy-id", os.Getenv("CONNECT_PROXY_ID"),
+		"Service ID of the proxy on the local agent; by default CONNECT_PROXY_ID.")
+	fs.StringVar(&f.service, "service", "", "Name of the service that the proxy represents, if no proxy is registered.")
+	fs.StringVar(&f.serviceAddr, "service-addr", "", "With -listen: local address of the service.")
+	fs.StringVar(&f.listen, "listen", "",
+		"Address to listen on for inbound mesh connections. Without it, the proxy serves only upstreams.")
+	fs.Var(&f.upstreams, "upstream", "An upstream and its local port, as NAME:PORT or NAME:HOST:PORT. Can be repeated.")
+	fs.StringVar(&f.gateway, "gateway", "", "Kind of gateway to run: api, ingress, mesh or terminating. Needs -listen. "+
+		"The gateway is registered while it runs, under the name in -service or that of its kind.")
+	fs.StringVar(&f.wan, "wan-address", "", "With -gateway: address at which other datacenters reach the gateway.")
 	fs.BoolVar(&f.exposeServers, "expose-servers", false, exposeHelp+" It needs -gateway mesh.")
 	fs.BoolVar(&f.register, "register", false, "Register the proxy with the agent while it runs, so that others find "+
 		"it. It needs -service and -listen.")
-	fs.StringVar(&f.registerID, "register-id", "", "Ending of the ID with -register, if there are several such proxies.")
-	fs.StringVar(&f.logLevel, "log-level", "INFO", "Least level of log lines: trace, debug, info, warn or error.")
+	fs.StringVar(&f.registerID, "register-id", "",
+		"With -register: suffix of the service ID, to distinguish several proxies.")
+	fs.StringVar(&f.logLevel, "log-level", "INFO", "Log level: trace, debug, info, warn or error.")
 	fs.BoolVar(&f.logJSON, "log-json", false, "Write the log in JSON.")
 	fs.StringVar(&f.metricsAddr, "metrics-addr", "", "Address that serves /metrics for Prometheus.")
 	fs.StringVar(&f.profileAddress, "pprof-addr", "", "Address that serves /debug/pprof.")
-	fs.DurationVar(&f.drain, "drain-time", 10*time.Second, "How long connections may go on after the proxy was "+
-		"told to end.")
+	fs.DurationVar(&f.drain, "drain-time", 10*time.Second, "How long open connections may drain after SIGINT or SIGTERM.")
 	return func(c *call) error {
 		if f.exposeServers && f.gateway != "mesh" {
 			return errors.New("==> -expose-servers needs -gateway mesh")
@@ -114,7 +115,7 @@ func (f *proxyFlags) run(c *call) error {
 	context.AfterFunc(ctx, stop) // a second signal ends the program at once
 	path, away, err := f.find(c)
 	for err != nil && !refusal(err) {
-		c.ui.Warn("The agent does not answer yet: " + err.Error())
+		c.ui.Warn("Waiting for the agent: " + err.Error())
 		if !sleep.For(ctx, agentPause) {
 			return err
 		}
@@ -133,7 +134,7 @@ func (f *proxyFlags) run(c *call) error {
 		return err
 	}
 	follower, err := c.api.Follower(func(err error, retry time.Duration) {
-		log.Warn(late(err)+", and the proxy goes on with what it knows", "error", err, "retry", retry)
+		log.Warn(late(err)+", continuing with the last known configuration", "error", err, "retry", retry)
 	})
 	if err != nil {
 		return err
@@ -159,12 +160,12 @@ func (f *proxyFlags) run(c *call) error {
 func late(err error) string {
 	var answer *following.Error
 	if !errors.As(err, &answer) {
-		return "the agent does not answer"
+		return "the agent is unreachable"
 	}
 	if answer.Status == http.StatusForbidden {
-		return "the agent refuses the proxy's token"
+		return "the agent rejects the proxy's token"
 	}
-	return "the agent answers with an error"
+	return "the agent returned an error"
 }
 
 // garbage is the value of GOGC. A proxy keeps little and allocates much. With Go's 100, it collected ten times a

@@ -28,7 +28,7 @@ func TestBuiltInGatewayFlags(t *testing.T) {
 // The log of a proxy tells an agent that is away from one that refuses the token.
 func TestWhyLate(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, "the agent does not answer", late(io.ErrUnexpectedEOF))
-	require.Equal(t, "the agent refuses the proxy's token", late(fmt.Errorf("a: %w", &following.Error{Status: 403})))
-	require.Equal(t, "the agent answers with an error", late(&following.Error{Status: 500}))
+	require.Equal(t, "the agent is unreachable", late(io.ErrUnexpectedEOF))
+	require.Equal(t, "the agent rejects the proxy's token", late(fmt.Errorf("a: %w", &following.Error{Status: 403})))
+	require.Equal(t, "the agent returned an error", late(&following.Error{Status: 500}))
 }

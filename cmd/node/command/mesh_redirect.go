@@ -55,23 +55,25 @@ type redirection struct {
 
 func redirectTraffic(fs *flag.FlagSet) func(*call) error {
 	r := &redirection{}
-	fs.StringVar(&r.id, "proxy-id", "", "ID that the proxy has at the agent. Its registration has the ports.")
-	fs.StringVar(&r.node, "node-name", "", "Node of the proxy in the catalog, if no agent knows it. Needs -proxy-id.")
-	fs.StringVar(&r.uid, "proxy-uid", "", "ID of the user that the proxy runs as. Its own connections stay as they are.")
-	fs.IntVar(&r.inbound, "proxy-inbound-port", 0, "Port of the proxy for callers from the mesh, without -proxy-id.")
-	fs.IntVar(&r.outbound, "proxy-outbound-port", 0, "Port of the proxy for connections of the service (default 15001).")
-	fs.StringVar(&r.dns, "consul-dns-ip", "", "IP address of a DNS server that gets all questions.")
-	fs.IntVar(&r.dnsPort, "consul-dns-port", 0, "Port of that DNS server. Without -consul-dns-ip it is on this machine.")
-	fs.Var(&r.noInbound, "exclude-inbound-port", "Port that clients reach without the proxy; may be given more than once.")
-	fs.Var(&r.noOutbound, "exclude-outbound-port", "Port that the service reaches without the proxy; may be given more "+
-		"than once.")
-	fs.Var(&r.noNets, "exclude-outbound-cidr", "Network that the service reaches without the proxy; may be given more "+
-		"than once.")
-	fs.Var(&r.ids, "exclude-uid", "ID of a user whose connections do not go through the proxy; may be given more "+
-		"than once.")
-	fs.StringVar(&r.netns, "netns", "", "File of the network namespace, if it is another one than that of the command.")
-	fs.BoolVar(&r.ipv6, "ipv6", false, "Redirect IPv6, too. With -proxy-id that happens anyway if the agent binds IPv6.")
-	fs.BoolVar(&r.show, "dry-run", false, "Only print the commands.")
+	fs.StringVar(&r.id, "proxy-id", "",
+		"Service ID of the proxy on the local agent. The ports are read from its registration.")
+	fs.StringVar(&r.node, "node-name", "",
+		"Catalog node of the proxy, if it is not registered with an agent. Needs -proxy-id.")
+	fs.StringVar(&r.uid, "proxy-uid", "", "User ID that the proxy runs as. Its own traffic is not redirected.")
+	fs.IntVar(&r.inbound, "proxy-inbound-port", 0, "Inbound port of the proxy, if -proxy-id is not given.")
+	fs.IntVar(&r.outbound, "proxy-outbound-port", 0, "Outbound port of the proxy (default 15001).")
+	fs.StringVar(&r.dns, "consul-dns-ip", "", "IP address to which all DNS queries are redirected.")
+	fs.IntVar(&r.dnsPort, "consul-dns-port", 0,
+		"Port to which all DNS queries are redirected. Without -consul-dns-ip, the address is loopback.")
+	fs.Var(&r.noInbound, "exclude-inbound-port", "Inbound port that bypasses the proxy. Can be repeated.")
+	fs.Var(&r.noOutbound, "exclude-outbound-port", "Outbound port that bypasses the proxy. Can be repeated.")
+	fs.Var(&r.noNets, "exclude-outbound-cidr", "Outbound network that bypasses the proxy. Can be repeated.")
+	fs.Var(&r.ids, "exclude-uid", "User ID whose traffic bypasses the proxy. Can be repeated.")
+	fs.StringVar(&r.netns, "netns", "",
+		"Path of the network namespace in which to install the rules; by default that of this command.")
+	fs.BoolVar(&r.ipv6, "ipv6", false,
+		"Also redirect IPv6. With -proxy-id this is automatic if the agent binds an IPv6 address.")
+	fs.BoolVar(&r.show, "dry-run", false, "Print the commands instead of running them.")
 	return func(c *call) error {
 		if err := r.complete(c); err != nil {
 			return fmt.Errorf("==> %w", err) // so that scripts find it as they do with Consul
@@ -197,7 +199,7 @@ func (r *redirection) rules(f family) (all [][]string, err error) {
 	add("-A OUTPUT -p tcp -j %s", outboundChain)
 	for _, uid := range append([]string{r.uid}, r.ids...) {
 		if _, err := strconv.ParseUint(uid, 10, 32); err != nil {
-			return nil, fmt.Errorf("the ID of a user must be a number, not %q", uid)
+			return nil, fmt.Errorf("a user ID must be a number, not %q", uid)
 		}
 		add("-A %s -m owner --uid-owner %s -j RETURN", outboundChain, uid)
 	}
@@ -215,7 +217,7 @@ func (r *redirection) rules(f family) (all [][]string, err error) {
 		}
 	}
 	if bad := slices.IndexFunc(slices.Concat(r.noInbound, r.noOutbound), notPort); bad >= 0 {
-		return nil, fmt.Errorf("%q is no port", slices.Concat(r.noInbound, r.noOutbound)[bad])
+		return nil, fmt.Errorf("%q is not a valid port", slices.Concat(r.noInbound, r.noOutbound)[bad])
 	}
 	for _, port := range r.noOutbound {
 		add("-A %s -p tcp --dport %s -j RETURN", outboundChain, port)
@@ -239,7 +241,7 @@ func (r *redirection) resolver(f family) (string, error) {
 	case ip.Is6() && !r.ipv6:
 		return "", errors.New("-consul-dns-ip is an IPv6 address, but only IPv4 is redirected: add -ipv6")
 	case r.dnsPort != 0 && notPort(strconv.Itoa(r.dnsPort)):
-		return "", fmt.Errorf("-consul-dns-port: %d is no port", r.dnsPort)
+		return "", fmt.Errorf("-consul-dns-port: %d is not a valid port", r.dnsPort)
 	case !f.has(ip) || r.dns == "" && r.dnsPort == 0:
 		return "", nil
 	case r.dnsPort == 0:
@@ -304,7 +306,7 @@ func table(rules [][]string, present string) string {
 // execute runs a program, and returns what it prints.
 func execute(input string, words ...string) (string, error) {
 	if _, err := exec.LookPath(words[0]); err != nil {
-		return "", fmt.Errorf("the program %s is missing: install it, or print the rules with -dry-run", words[0])
+		return "", fmt.Errorf("%s is not installed: install it, or print the rules with -dry-run", words[0])
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), iptablesTimeout)
 	defer cancel()

@@ -17,22 +17,22 @@ import (
 // troubleshootVerbs: https://developer.hashicorp.com/consul/commands/troubleshoot
 var troubleshootVerbs = []verb{
 	{name: "troubleshoot ports", usage: "[options]", offline: true, synopsis: "Prints open and closed ports of a server",
-		about:   "Tries to connect to the TCP ports of an agent from here, and says which are open.",
+		about:   "Connects to the TCP ports of an agent from this host, and reports which are open.",
 		example: "troubleshoot ports -host=10.0.0.1", setup: troubleshootPorts},
 	{name: "troubleshoot upstreams", usage: "[options]", offline: true, synopsis: "Lists the upstreams of an Envoy",
-		about:   "Asks an Envoy which services it leads connections to, and at which addresses if it is transparent.",
+		about:   "Lists the upstreams of a running Envoy, with their IP addresses if it is a transparent proxy.",
 		example: "troubleshoot upstreams -envoy-admin-endpoint=127.0.0.1:19001", setup: troubleshootUpstreams},
 	{name: "troubleshoot proxy", usage: "(-upstream-ip IP | -upstream-envoy-id ID) [options]", offline: true,
-		synopsis: "Finds out why an Envoy does not reach an upstream",
-		about: "Asks an Envoy for its certificates, its configuration and the health of the upstream's instances. " +
-			"'connect explain' says more, and knows the built-in proxy as well.",
+		synopsis: "Diagnoses why an Envoy cannot reach an upstream",
+		about: "Checks the certificates and configuration of a running Envoy, and the health of an upstream's instances. " +
+			"'connect explain' reports more, and also covers the built-in proxy.",
 		example: "troubleshoot proxy -upstream-envoy-id=api", setup: troubleshootProxy},
 }
 
 const usualEnvoy = "localhost:19000"
 
 func envoyFlag(fs *flag.FlagSet) *string {
-	return fs.String("envoy-admin-endpoint", usualEnvoy, "Address of the Envoy's own pages.")
+	return fs.String("envoy-admin-endpoint", usualEnvoy, "Address of Envoy's admin interface.")
 }
 
 // readEnvoy asks an Envoy. With IPv6 the usual one is at ::1, which not every machine knows as localhost.
@@ -72,7 +72,7 @@ func troubleshootUpstreams(fs *flag.FlagSet) func(*call) error {
 			}
 		}
 		if len(caught) == 0 {
-			c.ui.Output("\nA transparent proxy only has upstreams that intentions let its service call.")
+			c.ui.Output("\nA transparent proxy only has upstreams that intentions allow its service to call.")
 		}
 		return nil
 	}
@@ -113,8 +113,8 @@ const usualPorts = "8300,8301,8302,8500,8501,8502,8503,8600"
 const portTimeout = 5 * time.Second
 
 func troubleshootPorts(fs *flag.FlagSet) func(*call) error {
-	host := fs.String("host", "", "Host to look at; by default that of CONSUL_HTTP_ADDR.")
-	ports := fs.String("ports", usualPorts, "Ports to try, with commas between them.")
+	host := fs.String("host", "", "Host to test; by default that of CONSUL_HTTP_ADDR.")
+	ports := fs.String("ports", usualPorts, "Comma-separated ports to test.")
 	return func(c *call) error {
 		to := cmp.Or(*host, hostOf(os.Getenv("CONSUL_HTTP_ADDR")))
 		if to == "" {

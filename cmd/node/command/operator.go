@@ -16,22 +16,26 @@ var operatorVerbs = []verb{
 	{name: "operator raft list-peers", lenient: true, usage: "[options]",
 		synopsis: "Shows the servers of the Raft configuration",
 		about:    "Shows the servers of the Raft configuration.", example: "operator raft list-peers", setup: listPeersVerb},
-	{name: "operator raft transfer-leader", usage: "[options]", synopsis: "Hands leadership to another server",
-		about: "Hands leadership to the server with -id, or to the best one.", example: "operator raft transfer-leader", setup: transferLeader},
+	{name: "operator raft transfer-leader", usage: "[options]", synopsis: "Transfers leadership to another server",
+		about:   "Transfers leadership to the server with -id, or else to the most up-to-date voter.",
+		example: "operator raft transfer-leader", setup: transferLeader},
 	{name: "operator raft remove-peer", usage: "[options]", synopsis: "Removes a server from the Raft configuration",
-		about: "Removes a server that is gone for good. One that runs would come back by itself.", example: "operator raft remove-peer -id=2f3c1a4e-...", setup: removePeer},
+		about: "Removes a permanently failed server from the Raft configuration. A server that still runs is added again " +
+			"automatically.",
+		example: "operator raft remove-peer -id=2f3c1a4e-...", setup: removePeer},
 	{name: "operator autopilot get-config", lenient: true, usage: "[options]",
 		synopsis: "Shows the autopilot configuration", about: "Shows the autopilot configuration.",
 		example: "operator autopilot get-config", setup: none(autopilotGet)},
 	{name: "operator autopilot set-config", usage: "[options]", synopsis: "Changes the autopilot configuration",
-		about: "Changes what the flags name, and leaves the rest.", example: "operator autopilot set-config -cleanup-dead-servers=false", setup: autopilotSet},
+		about:   "Updates the settings that the flags name. Others keep their values.",
+		example: "operator autopilot set-config -cleanup-dead-servers=false", setup: autopilotSet},
 	{name: "operator autopilot state", lenient: true, usage: "[options]", synopsis: "Shows the health of the servers",
-		about:   "Shows what autopilot knows of the servers.",
+		about:   "Shows autopilot's view of the servers: their health, and the failure tolerance.",
 		example: "operator autopilot state -format=json", setup: autopilotState},
 }
 
 func listPeersVerb(fs *flag.FlagSet) func(*call) error {
-	fs.Bool("detailed", false, "Show the commit index of each server, too. It is always shown.")
+	fs.Bool("detailed", false, "Has no effect: the commit index of each server is always shown.")
 	return listPeers
 }
 
@@ -72,7 +76,7 @@ func listPeers(c *call) error {
 }
 
 func transferLeader(fs *flag.FlagSet) func(*call) error {
-	id := fs.String("id", "", "ID of the server that shall lead.")
+	id := fs.String("id", "", "ID of the new leader.")
 	return func(c *call) error {
 		query := url.Values{}
 		if *id != "" {
@@ -160,19 +164,19 @@ func autopilotSet(fs *flag.FlagSet) func(*call) error {
 	var changes settings[config]
 	fs.BoolFunc("cleanup-dead-servers", "Whether failed servers are removed.",
 		setting(&changes, strconv.ParseBool, func(a *config) *bool { return &a.CleanupDeadServers }))
-	fs.Func("last-contact-threshold", "How long a healthy server may be without contact to the leader.",
+	fs.Func("last-contact-threshold", "Maximum time without contact to the leader before a server is unhealthy.",
 		setting(&changes, parseDuration, func(a *config) *string { return &a.LastContactThreshold }))
-	fs.Func("max-trailing-logs", "By how many entries a healthy server may trail the leader.",
+	fs.Func("max-trailing-logs", "Maximum number of log entries by which a healthy server may lag.",
 		setting(&changes, parseNumber, func(a *config) *uint64 { return &a.MaxTrailingLogs }))
-	fs.Func("min-quorum", "Number of voters below which no dead server is removed.",
+	fs.Func("min-quorum", "Minimum number of voters that must remain when failed servers are removed.",
 		setting(&changes, parseNumber, func(a *config) *uint64 { return &a.MinQuorum }))
-	fs.Func("server-stabilization-time", "How long a server must be healthy to get a vote.",
+	fs.Func("server-stabilization-time", "How long a new server must be healthy before it is promoted to voter.",
 		setting(&changes, parseDuration, func(a *config) *string { return &a.ServerStabilizationTime }))
-	fs.Func("redundancy-zone-tag", "Consul Enterprise.", setting(&changes, parseWord,
+	fs.Func("redundancy-zone-tag", "Consul Enterprise only.", setting(&changes, parseWord,
 		func(a *config) *string { return &a.RedundancyZoneTag }))
-	fs.BoolFunc("disable-upgrade-migration", "Consul Enterprise.",
+	fs.BoolFunc("disable-upgrade-migration", "Consul Enterprise only.",
 		setting(&changes, strconv.ParseBool, func(a *config) *bool { return &a.DisableUpgradeMigration }))
-	fs.Func("upgrade-version-tag", "Consul Enterprise.", setting(&changes, parseWord,
+	fs.Func("upgrade-version-tag", "Consul Enterprise only.", setting(&changes, parseWord,
 		func(a *config) *string { return &a.UpgradeVersionTag }))
 	return func(c *call) error {
 		var a config

@@ -53,7 +53,7 @@ Servers:
 `))
 
 func autopilotState(fs *flag.FlagSet) func(*call) error {
-	format := fs.String("format", "pretty", "pretty or json.")
+	format := fs.String("format", "pretty", "Output format: pretty or json.")
 	return func(c *call) error {
 		if *format != "pretty" && *format != "json" {
 			return badUsage("Unknown format: %s", *format)

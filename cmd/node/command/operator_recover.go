@@ -13,25 +13,26 @@ import (
 
 var recoverVerbs = []verb{{
 	name: "operator raft recover", usage: "-data-dir=<path> [options]", offline: true,
-	synopsis: "Recovers a stopped server from the loss of the quorum",
-	about: "Changes who the servers are on the disk of a server that does not run, when a majority of them is lost\n" +
-		"  for good. Without -peer it becomes the only voter; the others are removed and can join again. To keep several\n" +
-		"  servers, run it on each of them with the same -peer flags. A lost server that comes back with its data stops\n" +
-		"  when it meets the recovered cluster.\n\n" +
-		"  Look first:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord -dry-run\n\n  Keep one server:",
+	synopsis: "Recovers a stopped server after the quorum is lost",
+	about: "Rewrites the Raft configuration in the data directory of a stopped server, after the quorum is permanently " +
+		"lost.\n  Writes that the remaining servers do not have are lost. Without -peer, this server becomes the only " +
+		"voter: run\n  the command on one server only, or you create several clusters. To keep several servers, run it " +
+		"on each of them\n  with the same -peer flags. A lost server that returns with its old data exits when it meets " +
+		"the recovered cluster.\n\n  Inspect first:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord " +
+		"-dry-run\n\n  Keep one server:",
 	example: "operator raft recover -data-dir=/var/lib/concord\n\n  Keep two:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord " +
 		"\\\n          -peer=adf4238a-882b-9ddc-4a9d-5b6758e4159e=10.1.0.1:8300 \\\n          -peer=8b6dda82-3103-11e7-93ae-92361f002671=10.1.0.2:8300",
 	setup: recoverRaft,
 }}
 
 func recoverRaft(fs *flag.FlagSet) func(*call) error {
-	dir := fs.String("data-dir", "", "Data directory of the server, which must not run.")
-	dry := fs.Bool("dry-run", false, "Show what is there and what would be done, and do nothing.")
+	dir := fs.String("data-dir", "", "Data directory of the stopped server.")
+	dry := fs.Bool("dry-run", false, "Show the current and the new configuration, and change nothing.")
 	var peers list
-	fs.Var(&peers, "peer", "A voter that shall be part of the cluster, as <node ID>=<ip>:<server port>; may be given more than once.")
+	fs.Var(&peers, "peer", "A voter of the recovered cluster, as <node ID>=<ip>:<server port>. Can be repeated.")
 	return func(c *call) error {
 		if *dir == "" || len(c.args) > 0 {
-			return badUsage("the data directory must be given with -data-dir, and nothing but flags")
+			return badUsage("-data-dir is required, and the command takes no arguments")
 		}
 		var servers []raft.Server
 		for _, p := range peers {
@@ -60,11 +61,11 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 		vote = "nobody"
 	}
 	if f.Last >= f.First {
-		log = fmt.Sprintf("entries %d to %d", f.First, f.Last)
+		log = fmt.Sprintf("entries %d to %d (compare servers by this last index)", f.First, f.Last)
 	}
 	applied := strconv.FormatUint(f.Applied, 10)
 	if f.Applied == 0 && f.Last > 0 {
-		applied += " (the state was not written to disk yet; the server makes it again from its log)"
+		applied += " (the state was not flushed yet: the server rebuilds it from the log)"
 	}
 	c.ui.Output(fmt.Sprintf("Node ID:        %s\nTerm:           %d\nVoted for:      %s\nLog:            %s\nApplied index:  %s\n\nConfiguration of entry %d:",
 		s.ID, f.Term, vote, log, applied, f.ConfigIndex))
@@ -82,9 +83,9 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 	if err := s.Replace(config); err != nil {
 		return fmt.Errorf("Error replacing the configuration: %w: it is safe to try again", err)
 	}
-	next := "Start it."
+	next := "Start it. Do not run this command on any other server: that would create a second cluster."
 	if len(config.Servers) > 1 {
-		next = "Do the same on the other servers of that configuration, then start them all."
+		next = "Run the same command on the other servers of the new configuration, then start them all."
 	}
 	c.ui.Output("\nThe server now has the new configuration. " + next + " Start lost servers only with empty data directories.")
 	return nil

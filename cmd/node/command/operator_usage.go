@@ -17,9 +17,9 @@ var usageVerbs = []verb{
 		about:   "Counts services, their instances and nodes, and the parts of the service mesh.",
 		example: "operator usage instances -all-datacenters",
 		setup:   usageInstances},
-	{name: "operator utilization", usage: "[options]", synopsis: "Makes a report for a license of Consul Enterprise",
-		about: "Asks the agent for the report that holders of a license send to HashiCorp. Only Consul Enterprise makes " +
-			"one. 'PROGRAM operator usage instances' counts services and nodes.", example: "operator utilization",
+	{name: "operator utilization", usage: "[options]", synopsis: "Generates a license report (Consul Enterprise only)",
+		about: "Requests the license utilization report, which only Consul Enterprise generates. 'PROGRAM operator usage " +
+			"instances' counts services and nodes.", example: "operator utilization",
 		setup: none(utilization)},
 }
 

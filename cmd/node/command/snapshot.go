@@ -20,19 +20,19 @@ import (
 // snapshotVerbs: https://developer.hashicorp.com/consul/commands/snapshot
 var snapshotVerbs = []verb{
 	{name: "snapshot save", usage: "[options] FILE", synopsis: "Saves a snapshot of the servers' state",
-		about: "Saves the state of the servers, as it is at one moment: keys, nodes, services, checks, sessions and " +
-			"configuration.",
+		about: "Saves a point-in-time backup of the servers' state: keys, nodes, services, checks, sessions, ACLs and " +
+			"config entries.",
 		example: "snapshot save backup.snap", setup: snapshotSave},
 	{name: "snapshot restore", usage: "[options] FILE", synopsis: "Restores a snapshot of the servers' state",
-		about: "Replaces the whole state of the servers by that in FILE, all at once. What is not in FILE is gone. FILE " +
-			"may also be a snapshot of Consul; then the command lists what Concord cannot restore.",
+		about: "Atomically replaces the whole state of the servers with that in FILE. Anything that is not in FILE is " +
+			"deleted. FILE can also be a Consul snapshot: the command then lists what Concord cannot restore.",
 		example: "snapshot restore backup.snap", setup: none(snapshotRestore)},
 	{name: "snapshot inspect", usage: "[options] FILE", synopsis: "Displays information about a snapshot file",
-		about: "Checks FILE to its last byte and shows what it has.", example: "snapshot inspect backup.snap",
+		about: "Verifies the integrity of FILE, and summarizes its contents.", example: "snapshot inspect backup.snap",
 		offline: true, setup: snapshotInspect},
 	{name: "snapshot decode", usage: "[options] FILE", synopsis: "Prints the records of a snapshot file as JSON",
 		offline: true,
-		about:   "Prints each record in FILE as a line of JSON. Tokens and other secrets are in it, too.",
+		about:   "Prints each record in FILE as a line of JSON. The output includes tokens and other secrets.",
 		example: "snapshot decode backup.snap", setup: none(snapshotDecode)},
 }
 
@@ -49,7 +49,7 @@ func (c *call) fileArgument() (string, error) {
 
 // snapshotSave gives the file its name only after it has checked the whole file.
 func snapshotSave(fs *flag.FlagSet) func(*call) error {
-	parts := fs.String("append-filename", "", "What to add to the name of FILE: version, dc, or both with a comma.")
+	parts := fs.String("append-filename", "", "Add to the name of FILE: version, dc, or both, separated by a comma.")
 	return func(c *call) error {
 		path, err := c.fileArgument()
 		if err == nil && *parts != "" {
@@ -95,7 +95,7 @@ func (c *call) appendTo(path string, parts []string) (string, error) {
 			name += "-" + self.Config.Datacenter
 		default:
 			// A backup with a shorter name is better than none.
-			c.hint(fmt.Sprintf("-append-filename knows version and dc, and ignores %q", part))
+			c.hint(fmt.Sprintf("-append-filename accepts version and dc: ignoring %q", part))
 		}
 	}
 	return name + extension, nil

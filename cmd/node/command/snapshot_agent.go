@@ -28,9 +28,8 @@ import (
 // backupVerbs: https://developer.hashicorp.com/consul/commands/snapshot/agent
 var backupVerbs = []verb{
 	{name: "snapshot agent", usage: "[options]", synopsis: "Periodically saves snapshots of the servers' state",
-		about: "Saves a snapshot into a folder at each interval, and deletes the oldest. Several may run: one of them " +
-			"saves, " +
-			"and another goes on if that one ends.",
+		about: "Saves a snapshot to a directory at each interval, and deletes the oldest. Several instances can run: they " +
+			"elect one to save snapshots, and another takes over if it exits.",
 		example: "snapshot agent -interval=1h -retain=48 -local-path=/var/backups/concord", files: backupFiles,
 		setup: snapshotAgent},
 }
@@ -48,20 +47,21 @@ type backup struct {
 
 func snapshotAgent(fs *flag.FlagSet) func(*call) error {
 	b := backup{}
-	fs.DurationVar(&b.interval, "interval", time.Hour, "Time between two snapshots; 0: save one and exit.")
-	fs.StringVar(&b.lockKey, "lock-key", "consul-snapshot/lock", "Key of the lock that chooses who saves.")
-	fs.IntVar(&b.failures, "max-failures", 3, "After so many failures in a row, another agent may try.")
+	fs.DurationVar(&b.interval, "interval", time.Hour, "Interval between snapshots; 0: save one and exit.")
+	fs.StringVar(&b.lockKey, "lock-key", "consul-snapshot/lock", "Key of the lock that elects the active instance.")
+	fs.IntVar(&b.failures, "max-failures", 3,
+		"Number of consecutive failures after which this instance gives up the lock.")
 	fs.IntVar(&b.retain, "retain", 30, "Number of snapshots to keep; 0: all.")
 	fs.StringVar(&b.service, "service", "consul-snapshot",
-		"Name of the service that shows this agent's health; empty: none.")
+		"Name of the service that reports this instance's health; empty: register none.")
 	fs.DurationVar(&b.forget, "deregister-after", 72*time.Hour,
-		"Time after which that service is removed if this agent is gone.")
-	fs.StringVar(&b.dir, "local-path", ".", "Folder to save snapshots in. Each cluster and datacenter needs its own, "+
-		"because the oldest ones are deleted by name.")
-	level := fs.String("log-level", "INFO", "trace, debug, info, warn or error.")
+		"Deregister that service after this instance has been down for this long.")
+	fs.StringVar(&b.dir, "local-path", ".", "Directory to save snapshots in. Use a separate one for each cluster and "+
+		"datacenter, because old snapshots are deleted by name.")
+	level := fs.String("log-level", "INFO", "Log level: trace, debug, info, warn or error.")
 	asJSON := fs.Bool("log-json", false, "Log in JSON.")
-	fs.Var(new(list), "config-file", "File with these options. May be given more than once.")
-	fs.Var(new(list), "config-dir", "Folder with such files. May be given more than once.")
+	fs.Var(new(list), "config-file", "Configuration file with a snapshot_agent section. Can be repeated.")
+	fs.Var(new(list), "config-dir", "Directory with such files. Can be repeated.")
 	return func(c *call) error {
 		limit, err := logging.ParseLevel(*level)
 		if err != nil {
@@ -149,7 +149,7 @@ func (b *backup) lead(ctx context.Context) error {
 		}
 		b.log.Error("Snapshot failed (will retry at next interval)", "error", err)
 		if failures++; failures >= b.failures {
-			return fmt.Errorf("%d failures in a row: %w", failures, err)
+			return fmt.Errorf("%d consecutive failures: %w", failures, err)
 		}
 	}
 	return nil
@@ -198,7 +198,7 @@ func (b *backup) showLife() {
 				"Status": "passing", "DeregisterCriticalServiceAfter": b.forget.String()}})
 	}
 	if err != nil {
-		b.log.Warn("Failed to show that this agent is alive", "error", err)
+		b.log.Warn("Failed to update the liveness check", "error", err)
 	}
 }
 
@@ -225,7 +225,7 @@ func (b *backup) showSaving(failure error) {
 		"Name": "Consul Snapshot Agent Saving Snapshots", "TTL": (b.interval + time.Hour).String(), "Status": status,
 		"Notes": output})
 	if err != nil {
-		b.log.Warn("Failed to show how the snapshot went", "error", err)
+		b.log.Warn("Failed to update the snapshot check", "error", err)
 	}
 }
 
@@ -254,7 +254,8 @@ func backupFiles(fs *flag.FlagSet) error {
 		switch {
 		case !known && cmp.Or(text, "false") == "false":
 		case !known:
-			return fmt.Errorf("snapshot_agent.%s is not supported: snapshots go into the folder local_storage.path", key)
+			return fmt.Errorf("snapshot_agent.%s is not supported: snapshots are saved in the directory "+
+				"local_storage.path", key)
 		case !given[name]:
 			if err := fs.Set(name, text); err != nil {
 				return fmt.Errorf("snapshot_agent.%s: %w", key, err)

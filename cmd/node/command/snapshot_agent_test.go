@@ -22,7 +22,7 @@ func TestBackupUsage(t *testing.T) {
 		{"", "-log-level=shout", "Invalid log level: shout. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]\n"},
 		{`{"snapshot_agent": {"aws_storage": {"s3_bucket": "b"}}}`, "-interval=0s",
 			"snapshot_agent.aws_storage.s3_bucket is not " +
-				"supported: snapshots go into the folder local_storage.path\n"},
+				"supported: snapshots are saved in the directory local_storage.path\n"},
 		{`{"snapshot_agent": {"snapshot": {"interval": "soon"}}}`, "", "snapshot_agent.snapshot.interval: parse error\n"},
 	} {
 		args := append([]string{"snapshot", "agent"}, strings.Fields(c[1])...)

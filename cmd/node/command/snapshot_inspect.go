@@ -61,9 +61,9 @@ type inspection struct {
 func snapshotInspect(fs *flag.FlagSet) func(*call) error {
 	idle(fs)
 	details := fs.Bool("kvdetails", false, "Show how much space the keys of the KV store take.")
-	depth := fs.Int("kvdepth", 2, "With -kvdetails: how many parts of a key tell groups of keys apart.")
-	filter := fs.String("kvfilter", "", "With -kvdetails: look only at keys with this prefix.")
-	format := fs.String("format", "pretty", "pretty or json.")
+	depth := fs.Int("kvdepth", 2, "With -kvdetails: number of path segments by which keys are grouped.")
+	filter := fs.String("kvfilter", "", "With -kvdetails: include only keys with this prefix.")
+	format := fs.String("format", "pretty", "Output format: pretty or json.")
 	return func(c *call) error {
 		f, err := c.openSnapshot()
 		if err != nil {

@@ -19,26 +19,26 @@ import (
 
 // tlsVerbs: https://developer.hashicorp.com/consul/commands/tls
 var tlsVerbs = []verb{
-	{name: "tls ca create", usage: "[options]", synopsis: "Creates a certificate authority for a cluster", offline: true,
-		checks: true, about: "Creates the certificate of an authority, and its key. Every agent gets the certificate. " +
-			"Keep the key where no agent runs: it can make a server of anyone.",
+	{name: "tls ca create", usage: "[options]", synopsis: "Creates the agent CA", offline: true,
+		checks: true, about: "Creates the certificate and private key of the agent CA. Give the certificate to every " +
+			"agent. Keep the private key off the agents: anyone who has it can issue a server certificate.",
 		example: "tls ca create", setup: createAuthority},
 	{name: "tls cert create", usage: "[options]", synopsis: "Creates a certificate for an agent or a user", offline: true,
-		checks: true, about: "Creates a certificate and its key, signed by the authority of 'PROGRAM tls ca create' in " +
-			"the same folder.",
+		checks: true, about: "Creates a certificate and its private key, signed by the CA that 'PROGRAM tls ca create' " +
+			"wrote to the current directory.",
 		example: "tls cert create -server -dc dc1", setup: createCertificate},
 }
 
 func createAuthority(fs *flag.FlagSet) func(*call) error {
-	days := fs.Int("days", 1825, "How many days the authority is valid.")
+	days := fs.Int("days", 1825, "Number of days until the CA expires.")
 	domain := fs.String("domain", "consul", "Domain of the cluster.")
-	name := fs.String("common-name", "Consul Agent CA", "Name of the authority.")
+	name := fs.String("common-name", "Consul Agent CA", "Common name of the CA.")
 	cluster := fs.String("cluster-id", "", "ID of the cluster; by default a new UUID.")
-	bound := fs.Bool("name-constraint", false, "Let the authority sign for the domain of the cluster and for localhost "+
-		"alone. This cannot be changed later, so name the UI's domain with -additional-name-constraint.")
+	bound := fs.Bool("name-constraint", false, "Add X.509 name constraints, so that the CA can sign only for the "+
+		"cluster's domain and localhost. They cannot be changed later, so add the web UI's domain with "+
+		"-additional-name-constraint.")
 	var more list
-	fs.Var(&more, "additional-name-constraint", "With -name-constraint: a further domain to sign for. May be given "+
-		"more than once.")
+	fs.Var(&more, "additional-name-constraint", "With -name-constraint: another domain to permit. Can be repeated.")
 	return func(c *call) error {
 		host := cmp.Or(*cluster, uuid.NewString()) + "." + *domain
 		root := ca.Root{CommonName: *name, URI: &url.URL{Scheme: "spiffe", Host: host}, Valid: time.Duration(*days) * ca.Day}
@@ -71,14 +71,14 @@ func createCertificate(fs *flag.FlagSet) func(*call) error {
 	fs.BoolVar(&f.server, "server", false, "Create a certificate for a server.")
 	fs.BoolVar(&f.client, "client", false, "Create a certificate for a client agent.")
 	fs.BoolVar(&f.cli, "cli", false, "Create a certificate for the command line.")
-	fs.IntVar(&f.days, "days", 365, "How many days the certificate is valid.")
-	fs.StringVar(&f.ca, "ca", "#DOMAIN#-agent-ca.pem", "File with the certificate of the authority.")
-	fs.StringVar(&f.key, "key", "#DOMAIN#-agent-ca-key.pem", "File with the key of the authority.")
+	fs.IntVar(&f.days, "days", 365, "Number of days until the certificate expires.")
+	fs.StringVar(&f.ca, "ca", "#DOMAIN#-agent-ca.pem", "File with the CA's certificate.")
+	fs.StringVar(&f.key, "key", "#DOMAIN#-agent-ca-key.pem", "File with the CA's private key.")
 	fs.StringVar(&f.dc, "dc", "dc1", "Datacenter of the agent.")
 	fs.StringVar(&f.domain, "domain", "consul", "Domain of the cluster.")
 	fs.StringVar(&f.node, "node", "", "With -server: add <node>.server.<dc>.<domain> to the names.")
-	fs.Var(&f.dns, "additional-dnsname", "Add a name to localhost and that of the role. May be given more than once.")
-	fs.Var(&f.ips, "additional-ipaddress", "Add an address to 127.0.0.1. May be given more than once.")
+	fs.Var(&f.dns, "additional-dnsname", "DNS name to add, besides localhost and the name of the role. Can be repeated.")
+	fs.Var(&f.ips, "additional-ipaddress", "IP address to add, besides 127.0.0.1. Can be repeated.")
 	return f.run
 }
 

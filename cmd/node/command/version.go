@@ -17,7 +17,7 @@ const protocol, minProtocol, maxProtocol = 2, 2, 3
 
 func printVersion(fs *flag.FlagSet) func(*call) error {
 	idle(fs)
-	format := fs.String("format", "pretty", "pretty or json.")
+	format := fs.String("format", "pretty", "Output format: pretty or json.")
 	return func(c *call) error {
 		switch *format {
 		case "pretty":

@@ -99,7 +99,7 @@ func TestReload(t *testing.T) {
 	p.WaitFor(t, "old", "/v1/catalog/service/old", 0)
 	p.WaitFor(t, "kept", "/v1/catalog/service/kept", 1)
 	testcluster.Eventually(t, "it says what needs a restart", func() string {
-		if log := p.Log(); !strings.Contains(log, `needs a restart: settings=["dns_config.use_cache"]`) {
+		if log := p.Log(); !strings.Contains(log, `only after a restart: settings=["dns_config.use_cache"]`) {
 			return log
 		}
 		return ""

@@ -32,17 +32,17 @@ func (c *agentCommand) Synopsis() string { return "Runs a Concord agent" }
 func (c *agentCommand) Help() string {
 	return named(`Usage: PROGRAM agent [options]
 
-  Starts the agent and runs until it is interrupted. An agent is a server, or a client that forwards to servers.
+  Runs an agent until it is interrupted: a server, or a client agent that forwards requests to servers.
 
-  A server in memory, for development:
+  An in-memory server, for development:
 
       $ PROGRAM agent -dev
 
-  One of three servers that form a cluster once they have met:
+  One of three servers that bootstrap a cluster once all have joined:
 
       $ PROGRAM agent -server -bootstrap-expect 3 -data-dir /var/lib/concord -retry-join 10.0.0.1
 
-  A client agent with a configuration folder:
+  A client agent with a configuration directory:
 
       $ PROGRAM agent -data-dir /var/lib/concord -config-dir /etc/concord.d -retry-join 10.0.0.1
 
@@ -64,8 +64,8 @@ func (c *agentCommand) Run(args []string) int {
 		return 0
 	}
 	con := newConsole(func(w io.Writer, lines int) {
-		logging.New(hclog.Warn, rt.Log.JSON, w).Warn("agent: lines of the log are missing here: "+
-			"they were not read in time, or there is no room for them", "lines", lines)
+		logging.New(hclog.Warn, rt.Log.JSON, w).Warn("agent: log lines were dropped, because the output was too slow or "+
+			"full", "lines", lines)
 	})
 	defer con.close()
 	if c.ui = con.ui; rt.Log.JSON {
@@ -125,8 +125,9 @@ func (c *agentCommand) Run(args []string) int {
 }
 
 var (
-	errInterrupted = errors.New("this agent was told to end before it was let into the cluster")
-	errStillOut    = errors.New("the configuration has changed meanwhile: this agent is still not let into its cluster")
+	errInterrupted = errors.New("interrupted before this agent was admitted to the cluster")
+	errStillOut    = errors.New("the configuration changed while joining, and this agent is not admitted to the new " +
+		"cluster: start it again")
 )
 
 // enter lets the agent become a member of a closed cluster, or introduce itself to its servers. After that its
@@ -180,7 +181,7 @@ func openLog(rt config.Runtime, con *console) (hclog.Logger, error) {
 	}
 	log := logging.New(rt.Log.Level, rt.Log.JSON, io.MultiWriter(out...))
 	if away != nil {
-		log.Warn("agent: syslog does not take the log yet", "error", away)
+		log.Warn("agent: syslog is not available yet", "error", away)
 	}
 	return log, nil
 }
@@ -300,7 +301,7 @@ func leaveGracefully(p *daemon.Agent, signals <-chan os.Signal, log hclog.Logger
 		}
 		return 0
 	case s := <-signals:
-		log.Warn("agent: Second signal, ending at once", "signal", s.String())
+		log.Warn("agent: Second signal, exiting immediately", "signal", s.String())
 		return 1
 	}
 }
@@ -315,7 +316,7 @@ func readAgain(running config.Runtime, args []string, log hclog.Logger) (daemon.
 		log.Warn("agent: " + w)
 	}
 	if keys := config.NeedRestart(running, again); len(keys) > 0 {
-		log.Warn("agent: some of what has changed in the configuration needs a restart", "settings", keys)
+		log.Warn("agent: some changed settings take effect only after a restart", "settings", keys)
 	}
 	return again.Reloaded(), nil
 }

@@ -101,7 +101,7 @@ func TestSignals(t *testing.T) {
 		"end to start again": {"skip_leave_on_interrupt = false  leave_on_terminate = true",
 			[]os.Signal{syscall.SIGQUIT, syscall.SIGTERM}, 0, "Graceful shutdown disabled"},
 		"interrupted once more": {"skip_leave_on_interrupt = false", []os.Signal{os.Interrupt, os.Interrupt}, 1,
-			"Second signal, ending at once"},
+			"Second signal, exiting immediately"},
 		"first read files again": {"", []os.Signal{syscall.SIGHUP, syscall.SIGTERM}, 0, "Caught: signal=hangup"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestReadAgain(t *testing.T) {
 	require.NoError(t, os.WriteFile(args[3], []byte(`datacenter = "dc2"  ui = true`), 0o600))
 	_, err = readAgain(rt, args, log)
 	require.NoError(t, err)
-	require.Contains(t, out.String(), `needs a restart: settings=["datacenter"`)
+	require.Contains(t, out.String(), `only after a restart: settings=["datacenter"`)
 	require.Contains(t, out.String(), "The 'ui' field is deprecated")
 	require.NoError(t, os.WriteFile(args[3], []byte(`datacenter = true`), 0o600))
 	_, err = readAgain(rt, args, log)

@@ -70,7 +70,8 @@ func completion(ui cli.UI, option string) int {
 	}
 	files := startups(home, program, version.Program())
 	if len(files) == 0 {
-		ui.Error(fmt.Sprintf("There is no file of bash, zsh or fish in %s, such as .bashrc: create it, and try again", home))
+		ui.Error(fmt.Sprintf("No startup file of bash, zsh or fish found in %s: create one, such as .bashrc, and try "+
+			"again", home))
 		return 1
 	}
 	code := 0
@@ -81,9 +82,9 @@ func completion(ui cli.UI, option string) int {
 			ui.Error(err.Error())
 			code = 1
 		case changed:
-			ui.Output("Changed " + path + ": it counts for new shells")
+			ui.Output("Changed " + path + ": it takes effect in new shells")
 		default:
-			ui.Output(path + " is so already")
+			ui.Output(path + " is already up to date")
 		}
 	}
 	return code

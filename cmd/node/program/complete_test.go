@@ -30,7 +30,7 @@ func TestCompletion(t *testing.T) {
 		require.Regexp(t, `^a=1\ncomplete -C \S+ \S+\n$`, string(text))
 	}
 	require.Contains(t, ui.Stdout(), "Changed "+rc)
-	require.Contains(t, ui.Stdout(), rc+" is so already")
+	require.Contains(t, ui.Stdout(), rc+" is already up to date")
 	fish, err := filepath.Glob(filepath.Join(home, ".config/fish/completions/*.fish"))
 	require.NoError(t, err)
 	require.Len(t, fish, 1)

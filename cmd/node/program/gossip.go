@@ -26,8 +26,8 @@ func (c *gossipAgentCommand) Synopsis() string { return "Runs a gossip-only agen
 func (c *gossipAgentCommand) Help() string {
 	return named(`Usage: PROGRAM gossip agent [options]
 
-  Starts an agent that takes part in a pool of its own kind and runs until it is interrupted: membership, user events
-  and queries without servers. Flags, configuration files, event handlers and RPC are Serf's.
+  Runs a gossip-only agent until it is interrupted. Such agents form their own pool, with membership, user events
+  and queries, and need no servers. Flags, configuration files, event handlers and RPC are compatible with Serf.
 
       $ PROGRAM gossip agent -node web-1 -tag role=web -retry-join 10.0.0.1
 
@@ -48,8 +48,8 @@ func (c *gossipAgentCommand) Run(args []string) int {
 		return 0
 	}
 	con := newConsole(func(w io.Writer, lines int) {
-		logs.New(w, logPrefix, logs.Warn).Printf(logs.Warn, "agent: %d lines of the log are missing here: "+
-			"they were not read in time, or there is no room for them", lines)
+		logs.New(w, logPrefix, logs.Warn).Printf(logs.Warn,
+			"agent: %d log lines were dropped, because the output was too slow or full", lines)
 	})
 	defer con.close()
 	c.ui = con.ui

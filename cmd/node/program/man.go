@@ -19,9 +19,9 @@ type manCommand struct{ ui cli.UI }
 func (c *manCommand) Synopsis() string { return "Writes manual pages for all commands" }
 
 func (c *manCommand) Help() string {
-	return named(`Usage: PROGRAM man FOLDER
+	return named(`Usage: PROGRAM man DIRECTORY
 
-  Writes a manual page for each command into a folder, for the program man. It creates the folder if needed.
+  Writes a man page for each command to a directory, which is created if needed.
 
       $ PROGRAM man /usr/local/share/man/man1
 `)

@@ -57,10 +57,10 @@ func TestSettingsInDocuments(t *testing.T) {
 // reference describes all commands, in groups by their first word.
 func reference(t *testing.T) string {
 	var b strings.Builder
-	b.WriteString("# Commands\n\nWritten by `go test ./cmd/node/program -run Reference -update` from the help of the " +
-		"commands. " +
-		"`concord COMMAND -help` shows\nthe same. `concord man` writes it as manual pages, and " +
-		"`concord -autocomplete-install` completes commands in your shell.\n\n## Options of all commands that ask an agent\n\n| | |\n|---|---|\n")
+	b.WriteString("# Commands\n\nGenerated from the help of the commands by `go test ./cmd/node/program -run Reference " +
+		"-update`. `concord COMMAND -help`\nprints the same text, and `concord man` writes it as man pages. `concord " +
+		"-autocomplete-install` sets up shell completion.\n\n## Options of all commands that contact an agent\n\n| " +
+		"option | description |\n|---|---|\n")
 	common := map[string]bool{}
 	finding := flag.NewFlagSet("", flag.ContinueOnError)
 	finding.SetOutput(io.Discard)
@@ -111,10 +111,10 @@ func describe(b *strings.Builder, name, help string, common map[string]bool) {
 		b.WriteString(text + "\n")
 	}
 	if name == "agent" {
-		b.WriteString("\n[Configuration](configuration.md) has the options of an agent beside the keys that they set.\n")
+		b.WriteString("\n[Configuration](configuration.md) lists the agent's flags with the keys that they set.\n")
 		return
 	}
-	table := "\n| | |\n|---|---|\n"
+	table := "\n| option | description |\n|---|---|\n"
 	lines := strings.Split(strings.TrimSpace(options), "\n")
 	for i := 0; i+1 < len(lines); i++ {
 		option, is := strings.CutPrefix(lines[i], "  -")

@@ -13,7 +13,7 @@ import (
 // Type=notify is up when its agent is ready, that is, when all its ports are served.
 func tellSystemd(state string) {
 	if _, err := systemd.SdNotify(false, state); err != nil {
-		log.Printf("systemd was not told %q: %v", state, err)
+		log.Printf("failed to notify systemd of %q: %v", state, err)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 const notYet = " resource "
 
 // isMissing is what the user hears of them.
-const isMissing = "is a command of Consul that Concord does not have yet."
+const isMissing = "is a Consul command that Concord does not implement."
 
 // unknownCommand says that a command does not exist, and suggests a similar one; empty: the command exists.
 func unknownCommand(commands cli.Commands, args []string) string {

@@ -19,7 +19,7 @@ func TestUnknownCommand(t *testing.T) {
 		"kv gett a":                     `There is no command "kv gett". Did you mean "kv get"?`,
 		"operator raft lst-peers":       `There is no command "operator raft lst-peers". Did you mean "operator raft list-peers"?`,
 		"frobnicate":                    `There is no command "frobnicate".`,
-		"resource a true":               `"resource" is a command of Consul that Concord does not have yet.`,
+		"resource a true":               `"resource" is a Consul command that Concord does not implement.`,
 		"kv get missing":                "",
 		"operator autopilot get-config": "",
 		"operator":                      "",

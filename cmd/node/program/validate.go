@@ -17,8 +17,8 @@ func (c *validateCommand) Synopsis() string { return "Validates configuration fi
 func (c *validateCommand) Help() string {
 	return named(`Usage: PROGRAM validate [options] FILE_OR_DIRECTORY...
 
-  Reads configuration files, and the .json and .hcl files of folders, as the agent does, and tells every problem.
-  Returns 0 if there is none.
+  Reads configuration files, and the .json and .hcl files in directories, as the agent does, and reports every problem.
+  The exit code is 0 if there is none.
 
       $ PROGRAM validate /etc/concord.d
 
@@ -27,7 +27,7 @@ Options:
   -config-format
      Format of all files: json or hcl.
   -quiet
-     Say nothing if all is well.
+     Print only errors.
 `)
 }
 

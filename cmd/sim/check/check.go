@@ -23,11 +23,11 @@ import (
 const usage = `Usage: sim check [options] HISTORY
 
   Decides whether a recorded history is linearizable, and writes a report. HISTORY is a file in Concord's JSON or in
-  Jepsen's EDN, or the folder of one of etcd's robustness tests. docs/reports.md describes them.
+  Jepsen's EDN, or the directory of one of etcd's robustness tests. docs/reports.md describes them.
 
       $ go run ./cmd/sim check linearizability/recorded/testdata/stale-read.json
 
-  Exits with 0 if the history holds, 1 if it is violated, 2 on bad usage or input, 5 if the search was not finished.
+  Exits with 0 if the history is linearizable, 1 if it is not, 2 on bad usage or input, 5 if the search was not finished.
 
 Options:
 `
@@ -66,10 +66,10 @@ func parse(args []string) (options, error) {
 	o := options{args: args}
 	fs := flag.NewFlagSet("sim check", flag.ContinueOnError)
 	fs.StringVar(&o.html, "html", "", "write the report to this file (empty: check-<name of the history>.html)")
-	fs.DurationVar(&o.timeout, "timeout", time.Minute, "give up the search after this long")
-	fs.Uint64Var(&o.memory, "memory", 2048, "give up the search when it needs more MiB than this")
-	fs.StringVar(&o.Initial, "initial", "", "Jepsen: the first value of registers and counters (empty: nil and 0)")
-	fs.BoolVar(&o.JudgeNil, "judge-nil", false, "Jepsen: a read of nil says that the register was empty")
+	fs.DurationVar(&o.timeout, "timeout", time.Minute, "timeout of the search")
+	fs.Uint64Var(&o.memory, "memory", 2048, "memory limit of the search, in MiB")
+	fs.StringVar(&o.Initial, "initial", "", "Jepsen: the initial value of registers and counters (empty: nil and 0)")
+	fs.BoolVar(&o.JudgeNil, "judge-nil", false, "Jepsen: a read of nil means that the register was empty")
 	paths, err := arguments.ParseWords(fs, usage, args)
 	switch {
 	case err != nil:
@@ -138,12 +138,12 @@ func (o options) page(r *recorded.Recording, findings []lin.Finding) *lin.Report
 	}
 	wrong := append(violated, undecided...)
 	if len(wrong) > maxListed {
-		wrong = append(wrong[:maxListed], fmt.Errorf("in all, %d objects are violated and %d undecided",
+		wrong = append(wrong[:maxListed], fmt.Errorf("in total, %d objects are violated and %d undecided",
 			len(violated), len(undecided)))
 	}
 	return &lin.Report{Title: "History " + filepath.Base(o.path), Verdict: errors.Join(wrong...),
 		Undecided: len(violated) == 0 && len(undecided) > 0, Findings: findings, Spans: r.Spans, Notes: r.Notes,
-		Promise: "each operation takes effect at one moment between its call and its answer (Herlihy and Wing, 1990).",
+		Promise: "each operation takes effect at one moment between its request and its response (Herlihy and Wing, 1990).",
 		Replay:  "go run ./cmd/sim check " + quoted(o.args),
 		Facts: [][2]string{{"format", r.Format}, {"operations", fmt.Sprint(operations)},
 			{"objects", fmt.Sprint(len(findings))}}}
@@ -175,7 +175,7 @@ func tell(out io.Writer, page *lin.Report) int {
 	}
 	switch {
 	case page.Verdict == nil:
-		fmt.Fprintln(out, "Linearizable: a single copy of the data could have given every answer.")
+		fmt.Fprintln(out, "Linearizable: a single copy of the data could have produced every response.")
 		return exitHolds
 	case page.Undecided:
 		fmt.Fprintf(out, "Undecided. Raise -timeout or -memory, or shorten the history.\n%v\n", page.Verdict)

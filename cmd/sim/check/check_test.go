@@ -38,8 +38,8 @@ func TestVerdicts(t *testing.T) {
 	}{
 		{fresh, "-timeout=1m", exitHolds, "Linearizable", "<b>Linearizable.</b>"},
 		{stale, "-timeout=1m", exitViolated, misfit, "The operations that contradict each other"},
-		{hard(), "-timeout=20ms", exitUndecided, "the 20ms of -timeout were over", "<b>Undecided"},
-		{hard(), "-memory=1", exitUndecided, "the 1 MiB of -memory were used", "<b>Undecided"},
+		{hard(), "-timeout=20ms", exitUndecided, "the -timeout of 20ms expired", "<b>Undecided"},
+		{hard(), "-memory=1", exitUndecided, "the -memory limit of 1 MiB was reached", "<b>Undecided"},
 		{stale + hard(), "-memory=8", exitViolated, misfit, "? counter c"},
 	} {
 		dir := t.TempDir()

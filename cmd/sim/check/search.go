@@ -20,15 +20,15 @@ import (
 // violation of another.
 func (o options) search(ctx context.Context, objects []*lin.Object, p *progress) []lin.Finding {
 	defer debug.SetGCPercent(debug.SetGCPercent(50)) // a search keeps nearly all that it allocates
-	ctx, cancel := context.WithTimeoutCause(ctx, o.timeout, fmt.Errorf("the %v of -timeout were over", o.timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, o.timeout, fmt.Errorf("the -timeout of %v expired", o.timeout))
 	defer cancel()
 	findings := make([]lin.Finding, len(objects))
 	check := func(i int, limit time.Duration) bool {
-		ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("its share of -timeout was over"))
+		ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("its share of -timeout expired"))
 		defer cancel()
 		findings[i] = objects[i].Check(o.withinMemory(ctx), func(explained, all int) {
 			p.set(func() string {
-				return fmt.Sprintf("%s (%d of %d): an order explains %d of %d answers",
+				return fmt.Sprintf("%s (%d of %d): an order explains %d of %d responses",
 					objects[i].Name, i+1, len(objects), explained, all)
 			})
 		})
@@ -60,7 +60,7 @@ func (o options) withinMemory(ctx context.Context) context.Context {
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 		for sleep.For(ctx, 50*time.Millisecond) {
 			if metrics.Read(live); live[0].Value.Uint64()>>20 >= o.memory {
-				cancel(fmt.Errorf("the %d MiB of -memory were used", o.memory))
+				cancel(fmt.Errorf("the -memory limit of %d MiB was reached", o.memory))
 			}
 		}
 	}()

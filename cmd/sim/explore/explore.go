@@ -25,7 +25,7 @@ import (
 const usage = `Usage: sim explore [options]
 
   Runs the real nodes of Raft and SWIM through every order of events that a scenario allows, and checks each state. It
-  prints the shortest way to a violation as a golden trace.
+  prints the shortest path to a violation as a golden trace.
 
       $ go run ./cmd/sim explore -list
       $ go run ./cmd/sim explore -scenario=raft/election,swim/leave
@@ -35,9 +35,9 @@ const usage = `Usage: sim explore [options]
       $ go run ./cmd/sim mutants -explore -only=old-term-commit >trace.txt
       $ go run ./cmd/sim explore -replay=trace.txt
 
-  In a trace, "wake a" lets the next timer of node a run out, * is any node, and @ marks the setup.
+  In a trace, "wake a" lets the next timer of node a fire, * is any node, and @ marks the setup.
 
-Exit codes: 0 the scenarios were exhausted, 1 a property was violated, 2 bad usage, 3 a bound ended a search.
+Exit codes: 0 the scenarios were exhausted, 1 a property was violated, 2 bad usage, 3 a limit stopped a search.
 
 Options:
 `
@@ -48,11 +48,11 @@ func Main(args []string) int { return run(args, os.Stdout, os.Stderr) }
 // run writes results to out, and progress and errors to log.
 func run(args []string, out, log io.Writer) int {
 	fs := flag.NewFlagSet("sim explore", flag.ContinueOnError)
-	names := fs.String("scenario", "raft,swim", "names of scenarios, with commas between them; raft, swim: all of these")
-	list := fs.Bool("list", false, "list them with their bounds, and stop")
-	replay := fs.String("replay", "", "play the trace in this file, and stop")
-	duration := fs.Duration("duration", 10*time.Minute, "most time for each")
-	memory := fs.Uint64("memory", 4096, "most memory, in MiB")
+	names := fs.String("scenario", "raft,swim", "comma-separated scenarios; raft or swim selects all of that kind")
+	list := fs.Bool("list", false, "list the scenarios with their bounds, and exit")
+	replay := fs.String("replay", "", "replay the trace in this file, and exit")
+	duration := fs.Duration("duration", 10*time.Minute, "time limit per scenario")
+	memory := fs.Uint64("memory", 4096, "memory limit, in MiB")
 	unmerged := fs.Bool("unmerged", false, "merge only equal states, and not those that are symmetric or covered")
 	if err := arguments.Parse(fs, usage, args); err != nil {
 		return arguments.Code(err)
@@ -122,7 +122,7 @@ func play(file string, out, log io.Writer) (code int, err error) {
 		return 0, err
 	}
 	if !strings.Contains(string(data), "\n----") {
-		return 0, fmt.Errorf("%s is no golden trace: commands stand above a line of four dashes", file)
+		return 0, fmt.Errorf("%s is not a golden trace: each command must be followed by a line of four dashes", file)
 	}
 	replay := raftworld.Replay
 	if swimworld.IsTrace(string(data)) {
@@ -161,7 +161,7 @@ func searchAll(all []explore.Scenario, o explore.Options, most time.Duration, ou
 				next = min(2*took, took+10*time.Second)
 			}
 		}
-		ctx, cancel := context.WithTimeoutCause(interrupted, most, errors.New("the bound of time"))
+		ctx, cancel := context.WithTimeoutCause(interrupted, most, errors.New("the time limit"))
 		r, err := explore.Search(ctx, sc, o)
 		if cancel(); err != nil {
 			return 0, err

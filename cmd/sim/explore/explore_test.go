@@ -22,7 +22,7 @@ func TestCommand(t *testing.T) {
 		want string
 	}{
 		{[]string{"-scenario=raft/figure8"}, 0, "# raft/figure8: exhausted, all properties hold; "},
-		{[]string{"-scenario=raft/crash", "-duration=1ns"}, 3, "NOT exhausted, stopped by the bound of time"},
+		{[]string{"-scenario=raft/crash", "-duration=1ns"}, 3, "NOT exhausted, stopped by the time limit"},
 		{[]string{"-list", "-scenario=raft"}, 0, "    2 x  wake *\n"},
 		{[]string{"-scenario=raft/figure9"}, 2, ""},
 		{[]string{file("@cluster a\n@settle\nread a 1 after=9\n----\n")}, 1, "violated Fresh Reads: a reads at 2"},
@@ -30,7 +30,7 @@ func TestCommand(t *testing.T) {
 		{[]string{file("@pool suspicion=1\ncheck\n----\n")}, 1, "violated Convergence: after 1m0s without faults, a takes b"},
 		{[]string{file("# a comment\n@cluster a\n----\n")}, 0, "no property was violated"},
 		{[]string{file("@cluster a\nweak a\n----\n")}, 2, `trace.txt: unknown command "weak"`},
-		{[]string{file("no trace")}, 2, "is no golden trace"},
+		{[]string{file("no trace")}, 2, "is not a golden trace"},
 	} {
 		var out strings.Builder
 		require.Equal(t, c.code, run(c.args, &out, &out), "%v: %s", c.args, &out)

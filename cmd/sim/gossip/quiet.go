@@ -53,7 +53,7 @@ func quietPool(f flags) int {
 	runtime.ReadMemStats(&m)
 	fmt.Printf("memory: %.2f GiB of the system, %.2f GiB in use\n", gib(m.Sys), gib(m.HeapAlloc+m.StackInuse))
 	if f.loss == 0 && !w.AtRest() {
-		fmt.Println("not all members take all others for alive")
+		fmt.Println("not all members consider all others alive")
 		return 1
 	}
 	return 0

@@ -16,7 +16,7 @@ import (
 const usage = `Usage: sim papers NAME [options]
 
   Repeats an experiment of the papers with the real code, in virtual time. It prints a table with the paper's numbers
-  beside ours, and writes it into a folder with the plots. docs/papers.md explains them.
+  beside ours, and writes it into a directory with the plots. docs/papers.md explains them.
 
       $ go run ./cmd/sim papers elections
       $ go run ./cmd/sim papers all -quick
@@ -68,11 +68,11 @@ func Plots(args []string) int {
 
 func parse(fs *flag.FlagSet, usage string, args []string, out string, names ...string) (papers.Options, error) {
 	o := papers.Options{Tables: os.Stdout, Progress: os.Stderr}
-	fs.StringVar(&o.Out, "out", out, "the folder for plots and tables")
+	fs.StringVar(&o.Out, "out", out, "directory for plots and tables")
 	fs.BoolVar(&o.Quick, "quick", false, "take few samples, in small pools, which takes seconds")
 	fs.IntVar(&o.Members, "members", papers.MaxMembers, "the size of the largest pool")
 	fs.BoolVar(&o.Patient, "patient", false, "also the largest pools under much loss, and their coordinates: much slower")
-	fs.Uint64Var(&o.Seed, "seed", 0, "of all that is random")
+	fs.Uint64Var(&o.Seed, "seed", 0, "seed of all randomness")
 	err := arguments.Parse(fs, usage, args, names...)
 	if err == nil && (o.Members < papers.MinMembers || o.Members > papers.MaxMembers) {
 		err = arguments.Check(fs, fmt.Errorf("-members must be %d to %d", papers.MinMembers, papers.MaxMembers))
@@ -94,6 +94,6 @@ func run(o papers.Options, chosen func(papers.Figure) bool) int {
 			return 1
 		}
 	}
-	fmt.Fprintln(os.Stderr, "plots and tables are in the folder", o.Out)
+	fmt.Fprintln(os.Stderr, "plots and tables are in the directory", o.Out)
 	return 0
 }
