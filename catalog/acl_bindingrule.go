@@ -15,7 +15,7 @@ type BindingRule struct {
 	ID          string
 	Description string
 	AuthMethod  string
-	Selector    string // a filter about the client; empty: it fits everyone
+	Selector    string // a filter expression on the identity; empty: it matches all
 	BindType    string
 	BindName    string             // a template
 	BindVars    *TemplateVariables `json:",omitempty"` // templates, for BindTemplate

@@ -17,7 +17,7 @@ type Policy struct {
 	Name        string
 	Description string
 	Rules       string   // as people write them (acl/policy)
-	Datacenters []string `json:",omitempty"` // in which it counts; empty: in all
+	Datacenters []string `json:",omitempty"` // empty: all
 	Hash        []byte
 	// Compiled is what Rules means. It is in the record, so that all servers agree on it, whatever their releases.
 	Compiled *acl.Rules `json:"-"`

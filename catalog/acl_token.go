@@ -21,7 +21,7 @@ type Token struct {
 	Roles       []Link `json:",omitempty"`
 	Grants
 	Local          bool      // it is only valid in its own datacenter
-	AuthMethod     string    `json:",omitempty"` // that made the token; empty: a person or program did
+	AuthMethod     string    `json:",omitempty"` // empty if the token is not from a login
 	ExpirationTime time.Time `json:",omitzero"`
 	CreateTime     time.Time
 	Hash           []byte

@@ -18,7 +18,7 @@ const maxPrepared = 16 << 10
 type PreparedQuery struct {
 	ID       string
 	Name     string
-	Session  string // the query ends with it
+	Session  string // the query is deleted when this session is invalidated
 	Token    string
 	Template QueryTemplateOptions
 	Service  ServiceQuery

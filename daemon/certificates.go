@@ -120,7 +120,7 @@ func (r *reports) certificates(ctx context.Context, set telemetry.Set) {
 	if end, whole := r.agent.certs.Validity(); !end.IsZero() {
 		node := place("node", r.agent.cfg.Node.Name)
 		set("agent.tls.cert.expiry", "Seconds until the agent's certificate expires.", time.Until(end).Seconds(), node...)
-		set("agent.tls.cert.lifetime", "Seconds from the beginning to the end of that certificate.", whole.Seconds(),
+		set("agent.tls.cert.lifetime", "Total validity period of the agent's certificate, in seconds.", whole.Seconds(),
 			node...)
 	}
 	var signing []float64
@@ -129,25 +129,29 @@ func (r *reports) certificates(ctx context.Context, set telemetry.Set) {
 		switch left := time.Until(c.NotAfter).Seconds(); c.Type {
 		case expiry.Authority:
 			if signing = append(signing, left); c.Subtype == expiry.Root {
-				set("mesh.active-root-ca.expiry", "Seconds until the root certificate of the services ends.", left, r.here())
+				set("mesh.active-root-ca.expiry",
+					"Seconds until the active root certificate of the mesh CA expires.", left, r.here())
 			}
 		case expiry.Gateway:
-			set("mesh.inline-certificate.expiry", "Seconds until the certificate in an entry inline-certificate ends.", left,
+			set("mesh.inline-certificate.expiry",
+				"Seconds until the certificate in an inline-certificate config entry expires.", left,
 				place("name", c.Name)...)
 		case expiry.Leaf:
 			service, reason := place("namespace", "default", "service", c.Name, "kind", c.Subtype), "none"
 			if f := c.RenewalFailure; f != nil {
 				reason, limited = f.Reason, max(limited, f.RateLimits)
 			}
-			set("leaf-certs.cert_expiry", "Seconds until the certificate of a service at this agent ends.", left, service...)
-			set("leaf-certs.cert_renewal_failure", "1 if the last try to renew it failed, else 0.",
+			set("leaf-certs.cert_expiry",
+				"Seconds until the leaf certificate of a service on this agent expires.", left, service...)
+			set("leaf-certs.cert_renewal_failure", "1 if the last renewal of a leaf certificate failed, else 0.",
 				one(c.RenewalFailure != nil), append(service, telemetry.Label{Name: "reason", Value: reason})...)
 		}
 	}
-	set("leaf-certs.consecutive_rate_limit_errors", "Most renewals of one certificate in a row that met a rate limit.",
+	set("leaf-certs.consecutive_rate_limit_errors",
+		"Highest number of consecutive rate-limited renewals of any leaf certificate.",
 		float64(limited))
 	if len(signing) > 0 {
-		set("mesh.active-signing-ca.expiry", "Seconds until the first certificate ends that signs those of services.",
+		set("mesh.active-signing-ca.expiry", "Seconds until the first certificate in the mesh CA's signing chain expires.",
 			slices.Min(signing), r.here())
 	}
 }

@@ -68,11 +68,12 @@ func (l *limits) own(req *wire.Request) *wire.Response {
 
 var (
 	exceeded = telemetry.NewCounter("client.rpc.exceeded",
-		"Requests that this agent did not send, because of limits.rpc_rate.")
-	served      = telemetry.NewCounter("rpc.request", "Requests of agents and of own clients that this server took.")
-	servedReads = telemetry.NewCounter("rpc.query", "Reads among them.")
+		"Requests to the servers that this agent rejected because of limits.rpc_rate.")
+	served = telemetry.NewCounter("rpc.request",
+		"Requests that this server received, from other agents and from its own clients.")
+	servedReads = telemetry.NewCounter("rpc.query", "Read requests that this server received.")
 	overRate    = telemetry.NewCounter("rpc.rate_limit.exceeded",
-		"Requests beyond limits.request_limits or the entry rate-limit, whether they were refused or not.")
+		"Requests that exceeded limits.request_limits or the rate-limit config entry, whether or not they were rejected.")
 )
 
 // take counts a request that this server is to answer. Procedures keep the cluster together, so they always pass.

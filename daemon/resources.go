@@ -11,13 +11,13 @@ import (
 
 // resources tells what an agent can run out of. It leaves out what the system does not tell.
 func (r *reports) resources(set telemetry.Set) {
-	set("runtime.max_files", "Files and connections that this agent may have open at once.",
+	set("runtime.max_files", "This agent's limit of open file descriptors.",
 		float64(descriptors.Own().Limit))
 	if dir, err := os.Open("/proc/self/fd"); err == nil {
 		names, err := dir.Readdirnames(-1)
 		dir.Close()
 		if err == nil {
-			set("runtime.open_files", "Files and connections that this agent has open.", float64(len(names)-1))
+			set("runtime.open_files", "File descriptors that this agent has open.", float64(len(names)-1))
 		}
 	}
 	if r.agent.cfg.DataDir == "" {
@@ -25,6 +25,6 @@ func (r *reports) resources(set telemetry.Set) {
 	}
 	if usage, err := disk.Usage(r.agent.cfg.DataDir); err == nil {
 		set("disk.total_bytes", "Size of the file system with the data directory.", float64(usage.Total))
-		set("disk.free_bytes", "Bytes that the agent can still write there.", float64(usage.Free))
+		set("disk.free_bytes", "Free bytes in the data directory's file system.", float64(usage.Free))
 	}
 }

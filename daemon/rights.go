@@ -105,10 +105,11 @@ func (r *resolver) rights(ctx context.Context, token string) (*catalog.Rights, e
 }
 
 var (
-	resolving = telemetry.NewTimer("acl.ResolveToken", "Time in which a client agent finds out what a token allows.")
+	resolving = telemetry.NewTimer("acl.ResolveToken", "Time for a client agent to resolve an ACL token.")
 	tokenHits = telemetry.NewCounter("acl.token.cache_hit",
-		"Requests at a client agent that knew what their token allows.")
-	tokenMisses = telemetry.NewCounter("acl.token.cache_miss", "Those for which it asked a server.")
+		"Token lookups that a client agent served from its cache.")
+	tokenMisses = telemetry.NewCounter("acl.token.cache_miss",
+		"Token lookups that missed a client agent's cache and went to a server.")
 )
 
 // recovers tells whether a token is the agent's recovery token.

@@ -20,24 +20,25 @@ import (
 )
 
 var (
-	requests    = telemetry.NewCounter("client.rpc", "Requests of this agent to the servers; a server may answer its own.")
-	failures    = telemetry.NewCounter("client.rpc.failed", "Those that no server answered.")
-	proposed    = telemetry.NewCounter("raft.apply", "Writes that this server proposed as a leader.")
-	leaderships = telemetry.NewCounter("raft.state.leader", "How often this server has become the leader.")
+	requests = telemetry.NewCounter("client.rpc",
+		"Requests from this agent to the servers, including those that a server serves itself.")
+	failures    = telemetry.NewCounter("client.rpc.failed", "Requests from this agent to which no server responded.")
+	proposed    = telemetry.NewCounter("raft.apply", "Writes that this server proposed as the leader.")
+	leaderships = telemetry.NewCounter("raft.state.leader", "Elections that this server won.")
 	contacts    = telemetry.NewTimer("raft.leader.lastContact",
-		"Time since the leader heard from its followers, looked up each 10 s.")
+		"Time since the leader last had contact with its followers, sampled every 10 s.")
 	tcpOnly = telemetry.NewCounter("memberlist.probe.tcpOnly",
-		"Probes that a member answered over TCP but not over UDP.")
+		"Probes that a member acknowledged over TCP but not over UDP.")
 	suspicions = telemetry.NewCounter("memberlist.msg.suspect",
-		"Members that this agent began to suspect, by its own probes or what others say.")
-	deaths     = telemetry.NewCounter("memberlist.msg.dead", "Members that this agent declared dead.")
+		"Suspicions that this agent started, after its own probes or on reports from other members.")
+	deaths     = telemetry.NewCounter("memberlist.msg.dead", "Members that this agent declared failed.")
 	candidates = telemetry.NewCounter("raft.state.candidate", "Elections in which this server was a candidate.")
 	repaired   = telemetry.NewCounter("leader.replication.repaired",
 		"Replicated records that this server corrected after a restore, or found to differ from the primary datacenter's.")
 	loopLoad = telemetry.NewTimer("raft.thread.main.saturation",
-		"Part of the time in which the main thread of the agent worked, from 0 to 1.")
+		"Fraction of time in which the agent's event loop was busy, from 0 to 1.")
 	applyLoad = telemetry.NewTimer("raft.thread.fsm.saturation",
-		"Part of the time in which the state machine applied entries, from 0 to 1.")
+		"Fraction of time in which the state machine was applying entries, from 0 to 1.")
 )
 
 // reports has the metrics that the agent knows rather than counts.
@@ -77,7 +78,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	defer r.mu.Unlock()
 	r.runtime(set)
 	r.resources(set)
-	set("xds.server.streams", "Proxies that follow their configuration at this agent over xDS.",
+	set("xds.server.streams", "Open xDS streams from proxies to this agent.",
 		float64(r.agent.streams.Load()), telemetry.Label{Name: "version", Value: "v3"})
 	defer r.certificates(ctx, set) // last, because a server that has just started may not answer
 	var st raft.Status
@@ -92,7 +93,8 @@ func (r *reports) gauges(set telemetry.Set) {
 	}); err != nil {
 		return
 	}
-	set("memberlist.health.score", "How far this agent mistrusts its own probes; 0: not at all.", float64(lan.Health))
+	set("memberlist.health.score",
+		"Lifeguard's local health score: 0 is healthy, and higher values slow this agent's probes.", float64(lan.Health))
 	tcpOnly.Add(int(lan.FallbackAcks - r.lan.FallbackAcks))
 	suspicions.Add(int(lan.Suspicions - r.lan.Suspicions))
 	deaths.Add(int(lan.Deaths - r.lan.Deaths))
@@ -106,9 +108,10 @@ func (r *reports) gauges(set telemetry.Set) {
 	repaired.Add(int(load.Repaired - r.load.Repaired))
 	r.load = load
 	others := func(reads int) float64 { return float64(max(reads-1, 0)) } // one is that of followRateLimit
-	set("rpc.queries_blocking", "Blocking queries that wait for a change at this server.", others(load.Waiting))
-	set("rpc.queries_blocking.groups", "Different ones among them: equal ones are evaluated once.", others(load.Groups))
-	set("raft.lease", "1 if this server may answer reads without asking others, else 0.", one(load.Lease))
+	set("rpc.queries_blocking", "Blocking queries that are waiting on this server.", others(load.Waiting))
+	set("rpc.queries_blocking.groups",
+		"Distinct blocking queries that are waiting on this server. Identical ones are evaluated once.", others(load.Groups))
+	set("raft.lease", "1 if this server holds the leader lease, else 0.", one(load.Lease))
 	r.threads(set)
 	r.members(set, members, foreign)
 	r.catalog(ctx, set)
@@ -119,14 +122,14 @@ func (r *reports) runtime(set telemetry.Set) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	set("runtime.num_goroutines", "Goroutines of this agent.", float64(runtime.NumGoroutine()))
-	set("runtime.alloc_bytes", "Bytes in use by this agent.", float64(m.Alloc))
-	set("runtime.sys_bytes", "Bytes that this agent got from the system.", float64(m.Sys))
+	set("runtime.alloc_bytes", "Heap bytes in use.", float64(m.Alloc))
+	set("runtime.sys_bytes", "Bytes of memory obtained from the operating system.", float64(m.Sys))
 	set("runtime.malloc_count", "Objects allocated since the start.", float64(m.Mallocs))
 	set("runtime.free_count", "Objects freed since the start.", float64(m.Frees))
-	set("runtime.heap_objects", "Objects in use.", float64(m.HeapObjects))
-	set("runtime.total_gc_pause_ns", "Nanoseconds in which the garbage collector stopped this agent, since the start.",
+	set("runtime.heap_objects", "Heap objects in use.", float64(m.HeapObjects))
+	set("runtime.total_gc_pause_ns", "Total garbage collection pause since the start, in nanoseconds.",
 		float64(m.PauseTotalNs))
-	set("runtime.total_gc_runs", "Runs of the garbage collector since the start.", float64(m.NumGC))
+	set("runtime.total_gc_runs", "Garbage collection cycles since the start.", float64(m.NumGC))
 	set("version", "The version of this agent.", 1, telemetry.Label{Name: "version", Value: version.Version},
 		telemetry.Label{Name: "pre_release", Value: ""})
 }
@@ -146,7 +149,7 @@ func (r *reports) raft(set telemetry.Set, st raft.Status, now time.Duration) {
 	set("server.isLeader", "1 if this server is the leader, else 0.", one(st.Role == raft.Leader))
 	set("raft.applied_index", "Index of the last entry that this server applied.", float64(st.AppliedIndex))
 	set("raft.last_index", "Index of the last entry in the log of this server.", float64(st.LastIndex))
-	set("raft.log_entries", "Entries in the log on the disk of this server.", float64(st.StableIndex+1-st.FirstIndex))
+	set("raft.log_entries", "Entries in this server's Raft log on disk.", float64(st.StableIndex+1-st.FirstIndex))
 	set("raft.fsm_pending", "Committed entries that this server has not applied yet.",
 		float64(st.CommitIndex-st.AppliedIndex))
 	set("raft.peers", "Servers in the Raft configuration.", float64(len(st.Config.Servers)))
@@ -170,11 +173,11 @@ func (r *reports) threads(set telemetry.Set) {
 		applyLoad.Add(part(work.Applying - r.work.Applying))
 	}
 	mean := func(n, in uint64) float64 { return float64(n) / float64(max(1, in)) }
-	set("raft.leader.dispatchNumLogs", "Entries in a group that gets to the disk at once; mean since the last report.",
+	set("raft.leader.dispatchNumLogs", "Entries per batch written to the log; mean since the last report.",
 		mean(work.Written-r.work.Written, work.Groups-r.work.Groups))
-	set("raft.commitNumLogs", "Entries that the state machine gets at once; mean since the last report.",
+	set("raft.commitNumLogs", "Entries per batch applied to the state; mean since the last report.",
 		mean(work.Served-r.work.Served, work.Batches-r.work.Batches))
-	set("raft.fsm.lastRestoreDuration", "Milliseconds in which the server opened its state when it started.",
+	set("raft.fsm.lastRestoreDuration", "Milliseconds that the server took to open its state at startup.",
 		float64(r.agent.opened)/float64(time.Millisecond))
 	r.work, r.at = work, now
 }
@@ -193,11 +196,12 @@ func (r *reports) members(set telemetry.Set, members, foreign []swim.Member) {
 			counts[m.Tags["role"]]++
 		}
 	}
-	set("members.clients", "Live client agents of Concord.", float64(counts["node"]), r.here())
-	set("members.consul_agents", "Live client agents of Consul, as this server hears them.",
+	set("members.clients", "Concord client agents that are alive.", float64(counts["node"]), r.here())
+	set("members.consul_agents", "Consul client agents that this server considers alive.",
 		float64(theirs[swim.StateAlive]), r.here())
-	set("members.consul_agents.failed", "Those that it takes for failed.", float64(theirs[swim.StateDead]), r.here())
-	set("members.servers", "Live servers.", float64(counts["consul"]), r.here())
+	set("members.consul_agents.failed",
+		"Consul client agents that this server considers failed.", float64(theirs[swim.StateDead]), r.here())
+	set("members.servers", "Servers that are alive.", float64(counts["consul"]), r.here())
 }
 
 // catalog counts what this server's own state has. It never spends more than a fiftieth of its time on counting keys.
@@ -244,7 +248,7 @@ func (r *reports) autopilot(ctx context.Context, set telemetry.Set, leads bool) 
 			healthy = 1
 		}
 	}
-	set("autopilot.healthy", "1 if all servers are healthy, else 0; known to the leader only.", healthy)
-	set("autopilot.failure_tolerance", "Servers that may fail before the quorum is lost; known to the leader only.",
+	set("autopilot.healthy", "1 if all servers are healthy, else 0; only the leader knows it.", healthy)
+	set("autopilot.failure_tolerance", "Voters that can fail before the quorum is lost; only the leader knows it.",
 		tolerance)
 }

@@ -112,9 +112,9 @@ func (s *Server) Close(ctx context.Context) error {
 
 var (
 	staleAnswers = telemetry.NewCounter("dns.stale_queries",
-		"Answers of servers that had not heard from the leader for 5 s.")
-	nameQueries    = telemetry.NewTimer("dns.domain_query", "Time to answer DNS queries, except for PTR records.")
-	addressQueries = telemetry.NewTimer("dns.ptr_query", "Time to answer DNS queries for PTR records.")
+		"DNS responses from servers that had no contact with the leader for 5 s.")
+	nameQueries    = telemetry.NewTimer("dns.domain_query", "Time to serve DNS queries, except for PTR records.")
+	addressQueries = telemetry.NewTimer("dns.ptr_query", "Time to serve DNS queries for PTR records.")
 )
 
 // ServeDNS answers one query.

@@ -64,7 +64,7 @@ func followMetrics(q *request) (any, error) {
 
 // timed remembers how long requests to an endpoint take.
 func timed(name, path string) *telemetry.Timer {
-	return telemetry.NewTimer("api.http", "Time to answer requests over HTTP, waiting for changes included.",
+	return telemetry.NewTimer("api.http", "Time to serve an HTTP request, including the wait of a blocking query.",
 		telemetry.Label{Name: "method", Value: name},
 		telemetry.Label{Name: "path", Value: strings.ReplaceAll(strings.TrimPrefix(path, "/"), "/", "_")})
 }
@@ -72,15 +72,16 @@ func timed(name, path string) *telemetry.Timer {
 var (
 	kvWrites     = telemetry.NewTimer("kvs.apply", "Time to write a key, for clients of this agent.")
 	transactions = telemetry.NewTimer("txn.apply",
-		"Time to carry out a transaction that writes, for clients of this agent.")
+		"Time to apply a transaction that writes, for clients of this agent.")
 	registrations   = telemetry.NewTimer("catalog.register", "Time to register in the catalog, for clients of this agent.")
 	deregistrations = telemetry.NewTimer("catalog.deregister",
 		"Time to deregister in the catalog, for clients of this agent.")
 	sessionRenewals = telemetry.NewTimer("session.renew", "Time to renew a session, for clients of this agent.")
 	queryRuns       = telemetry.NewTimer("prepared-query.execute",
 		"Time to run a prepared query, for HTTP clients of this agent.")
-	cacheHits     = telemetry.NewCounter("cache.hit", "Reads that the agent's cache answered (?cached).")
-	cacheMisses   = telemetry.NewCounter("cache.miss", "Reads with ?cached that began to follow the servers.")
+	cacheHits   = telemetry.NewCounter("cache.hit", "Reads with ?cached that the agent's cache served.")
+	cacheMisses = telemetry.NewCounter("cache.miss",
+		"Reads with ?cached that missed the cache and were sent to the servers.")
 	sessionWrites = telemetry.NewTimer("session.apply",
 		"Time to create or destroy a session, for clients of this agent.")
 )

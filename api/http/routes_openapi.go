@@ -33,13 +33,14 @@ func specification() []byte {
 		"openapi": "3.1.0",
 		"info": object{"title": "Concord", "version": version.Version,
 			"license": object{"name": "Apache 2.0", "identifier": "Apache-2.0"},
-			"description": "The HTTP API of agents, which is that of Consul. Reads that can wait for a change answer " +
-				"with the header X-Consul-Index. Its value goes into the parameter index of the next read."},
+			"description": "The HTTP API of an agent, compatible with Consul's. A read that supports blocking queries " +
+				"returns the header X-Consul-Index. Pass its value as the parameter index of the next read to wait for a " +
+				"change."},
 		"servers":  []any{object{"url": "/", "description": "this agent"}},
 		"security": []any{object{"token": []string{}}, object{}},
 		"paths":    paths,
 		"components": object{"schemas": all.byName, "parameters": commonParameters(),
-			"responses": object{"Error": object{"description": "What is wrong, in words",
+			"responses": object{"Error": object{"description": "An error message",
 				"content": object{string(plainText): object{"schema": object{"type": "string"}}}}},
 			"securitySchemes": object{"token": object{"type": "apiKey", "in": "header", "name": "X-Consul-Token",
 				"description": "The secret of an ACL token"}}},
@@ -67,7 +68,7 @@ func (r *route) operation(all *schemas) object {
 		needs = append(needs, "`"+need.String()+"`")
 	}
 	if needs != nil {
-		out["description"] = "The token needs " + strings.Join(needs, ", ") + " for what the request is about."
+		out["description"] = "The token needs " + strings.Join(needs, ", ") + " on the resources of the request."
 	}
 	list := []any{}
 	for _, found := range argument.FindAllStringSubmatch(path, -1) {

@@ -44,7 +44,7 @@ func TestReference(t *testing.T) {
 const keysReference = `
 ## Idempotency keys
 
-A write that timed out may have been applied. With the header 'Idempotency-Key' you can safely send it again, to any
+A write that timed out may have been applied. With the header 'Idempotency-Key' you can safely retry it, at any
 agent. The servers apply it once, and return the first result, such as the same session ID or the same failed 'cas'.
 Use a new random value for each write: 1 to 255 printable ASCII characters, with or without quotes.
 
@@ -59,12 +59,12 @@ A retry gets the first result even if its token was deleted since, or a snapshot
 | as usual | 'ignored' | the key had no effect: the request was invalid, or the endpoint does not support keys |
 | 400 | | the key is empty, too long, or sent twice |
 | 422 | | the key was used with another method, path, query or body |
-| 429 | | keys and their results fill 64 MiB, about 700,000 small writes. No key is dropped early: try again later |
-| 503 | | a server runs a release without keys, and nothing was written. Try again after the upgrade |
-| 500 | | the outcome is unknown: try again. Or the text says that the write was applied, but its result is over 1 MiB |
+| 429 | | keys and their results fill 64 MiB, about 700,000 small writes. No key is dropped early: retry later |
+| 503 | | a server runs a release without keys, and nothing was written. Retry after the upgrade |
+| 500 | | the outcome is unknown: retry. Or the body says that the write was applied, but its result is over 1 MiB |
 
 Keys work for keys and values, transactions, the catalog, creating and destroying sessions, prepared queries, ACLs and
-logins, configuration entries, intentions, the settings of autopilot, and deleting a peering. '/v1/acl/bootstrap' supports
+logins, config entries, intentions, the autopilot configuration, and deleting a peering. '/v1/acl/bootstrap' supports
 them only with a 'BootstrapSecret'. Other endpoints, such as '/v1/agent/' and '/v1/event/', run each request and respond
 with 'ignored', because some proxies add the header to all requests. An agent of an earlier release sends no
 'Idempotency-Status', and ignores the key.
@@ -74,24 +74,24 @@ func reference() string {
 	var b strings.Builder
 	b.WriteString(`# HTTP API
 
-Made from the table in ` + "`api/http/routes.go`" + ` by ` + "`go test ./api/http -run Reference -update`" + `. Consul's documentation
-(https://developer.hashicorp.com/consul/api-docs) describes the bodies and the answers. For programs, each agent describes
-them at ` + "`/v1/openapi.json`" + ` (OpenAPI 3.1).
+Generated from ` + "`api/http/routes.go`" + ` by ` + "`go test ./api/http -run Reference -update`" + `. Consul's documentation
+(https://developer.hashicorp.com/consul/api-docs) describes the request and response bodies. Each agent also serves them as
+OpenAPI 3.1 at ` + "`/v1/openapi.json`" + `. [Errors](errors.md) lists the error responses.
 
-The permissions are those that a token needs, by what is asked for. With ACLs switched off, everybody has them all.
-Without one, a request is refused with 403, or its list leaves out what the token may not see. With
-` + "`peer`" + `, a token sees all that the peer shows if it may read all nodes and services, or write any service.
+The last column has the ACL permissions that a request can need, depending on the resources that it names. They apply only if
+ACLs are enabled. A request without a permission gets 403, and a list omits the results that the token cannot read. With
+` + "`peer`" + `, a token sees everything that the peer exports if it can read all nodes and services, or write any service.
 
-Parameters that an endpoint does not know are ignored, with two exceptions: it refuses writes with one that looks like a
-condition, such as ` + "`cas`" + `. It also refuses reads with one that would leave out a part of the answer. The log
-names the parameters that a write ignored.
+An endpoint ignores unknown parameters, with two exceptions. A write is rejected if one looks like a condition, such as a
+misspelled ` + "`cas`" + `. A read is rejected if one would have filtered the results. The agent logs the parameters that a write
+ignored.
 ` + strings.ReplaceAll(keysReference, "'", "`"))
 	group := ""
 	for _, r := range routes {
 		method, path, params := r.parts()
 		if g := groupOf(path); strings.TrimSuffix(g, "s") != strings.TrimSuffix(group, "s") {
 			group = g
-			fmt.Fprintf(&b, "\n## %s\n\n| | what it does | parameters | body | permissions |\n|---|---|---|---|---|\n", group)
+			fmt.Fprintf(&b, "\n## %s\n\n| request | description | parameters | body | permissions |\n|---|---|---|---|---|\n", group)
 		}
 		var needs []string
 		for _, need := range r.needs {
@@ -100,7 +100,7 @@ names the parameters that a write ignored.
 		fmt.Fprintf(&b, "| `%s %s` | %s | %s | %s | %s |\n", method, path, r.summary, quoted(params), r.takes.text,
 			quoted(needs))
 	}
-	b.WriteString("\n## Consul Enterprise\n\nIts free edition does not know these, and neither does Concord:\n\n")
+	b.WriteString("\n## Consul Enterprise\n\nThese endpoints exist only in Consul Enterprise. Concord responds with 404:\n\n")
 	for _, request := range enterpriseOnly {
 		fmt.Fprintf(&b, "- `%s`\n", request)
 	}
@@ -119,7 +119,7 @@ func quoted(names []string) string {
 }
 
 func describe(b *strings.Builder, title string, names []string) {
-	fmt.Fprintf(b, "\n## %s\n\n| | value | |\n|---|---|---|\n", title)
+	fmt.Fprintf(b, "\n## %s\n\n| parameter | value | effect |\n|---|---|---|\n", title)
 	for _, name := range names {
 		fmt.Fprintf(b, "| `%s` | %s | %s |\n", name, parameters[name].value, parameters[name].effect)
 	}

@@ -51,21 +51,22 @@ const (
 
 // Certificate is one that an agent or its cluster depends on.
 type Certificate struct {
-	ID      string `json:"id"`                // has type, subtype and name
-	Name    string `json:"name"`              // is that of its service, entry or node
-	Type    string `json:"type"`              // is ca, agent, leaf or gateway
-	Subtype string `json:"subtype"`           // says what it is for, such as root, intermediate or https
-	Subject string `json:"subject,omitempty"` // is the name in the certificate
-	Signer  string `json:"issuer,omitempty"`  // is who signed it
-	Path    string `json:"path,omitempty"`    // is its file
+	ID      string `json:"id"`                // consists of type, subtype and name
+	Name    string `json:"name"`              // that of its service, config entry or node
+	Type    string `json:"type"`              // one of ca, agent, leaf and gateway
+	Subtype string `json:"subtype"`           // its purpose, such as root, intermediate or https
+	Subject string `json:"subject,omitempty"` // its subject name
+	Signer  string `json:"issuer,omitempty"`  // its issuer
+	Path    string `json:"path,omitempty"`    // the file that contains it
 
-	NotAfter         time.Time `json:"not_after"`
-	DaysRemaining    int       `json:"days_remaining"`
-	SecondsRemaining int64     `json:"seconds_remaining"` // is below 0 after the end
+	NotAfter      time.Time `json:"not_after"`
+	DaysRemaining int       `json:"days_remaining"`
+	// Seconds until it expires; negative once it has.
+	SecondsRemaining int64 `json:"seconds_remaining"`
 	// Severity is CRITICAL, WARNING or INFO. That of a certificate which is renewed in time is always INFO.
 	Severity      string `json:"severity"`
-	AutoRenewable bool   `json:"auto_renewable"` // tells that the cluster replaces it by itself
-	// RenewalFailure tells why the agent got no new one.
+	AutoRenewable bool   `json:"auto_renewable"` // whether the cluster renews it automatically
+	// Why the agent could not renew it.
 	RenewalFailure *Failure `json:"renewal_failure,omitempty"`
 
 	life time.Duration
@@ -73,10 +74,11 @@ type Certificate struct {
 
 // Failure is about the tries to renew a certificate since the last one that worked.
 type Failure struct {
-	Reason      string    `json:"failure_reason"`          // is rate_limited, denied or error
-	Count       int       `json:"failure_count"`           // is the number of tries
-	LastAttempt time.Time `json:"last_attempt"`            // is the time of the last one
-	RateLimits  int       `json:"consecutive_rate_limits"` // is how many of the last ones met a rate limit
+	Reason      string    `json:"failure_reason"` // one of rate_limited, denied and error
+	Count       int       `json:"failure_count"`  // the number of attempts
+	LastAttempt time.Time `json:"last_attempt"`   // the time of the last attempt
+	// The number of consecutive attempts that were rate-limited.
+	RateLimits int `json:"consecutive_rate_limits"`
 }
 
 // Of describes a certificate.
@@ -102,23 +104,24 @@ func (c *Certificate) inTime(now time.Time) bool {
 
 // Report is the answer of /v1/agent/metrics/certificates.
 type Report struct {
-	Certificates []Certificate `json:"certificates"` // are sorted by their end
-	Summary      Summary       `json:"summary"`      // counts them
-	Thresholds   Thresholds    `json:"thresholds"`   // are those of `telemetry.certificate`
+	Certificates []Certificate `json:"certificates"` // sorted by expiry
+	Summary      Summary       `json:"summary"`      // counts of the certificates
+	Thresholds   Thresholds    `json:"thresholds"`   // the thresholds of `telemetry.certificate`
 }
 
 // Summary counts certificates.
 type Summary struct {
-	Total      int            `json:"total"`               // is the number of all
-	BySeverity map[string]int `json:"by_severity"`         // has a number for each severity
-	ByType     map[string]int `json:"by_type"`             // has a number for each type
-	Failing    int            `json:"total_with_failures"` // is the number of those whose renewal fails
+	Total      int            `json:"total"`       // all certificates
+	BySeverity map[string]int `json:"by_severity"` // the count for each severity
+	ByType     map[string]int `json:"by_type"`     // the count for each type
+	// The number of certificates whose renewal fails.
+	Failing int `json:"total_with_failures"`
 }
 
 // Thresholds are days before an end.
 type Thresholds struct {
-	CriticalDays int `json:"critical_days"` // is how many days before its end a certificate is CRITICAL
-	WarningDays  int `json:"warning_days"`  // is the same for WARNING
+	CriticalDays int `json:"critical_days"` // days before expiry at which a certificate becomes CRITICAL
+	WarningDays  int `json:"warning_days"`  // days before expiry at which a certificate becomes WARNING
 }
 
 // Judge fills in what depends on the time.

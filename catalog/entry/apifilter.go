@@ -18,14 +18,15 @@ type ExtAuthz struct{ Enabled bool }
 
 // ExtProcFilter changes what an extension builtin/ext-proc does with the requests of a rule.
 type ExtProcFilter struct {
-	StatPrefix string            `json:",omitempty"` // that of the extension that is meant
-	Mode       string            `json:",omitempty"` // disabled or override
-	Overrides  *ExtProcOverrides `json:",omitempty"` // with the mode override, they count before those of the extension
+	StatPrefix string `json:",omitempty"` // identifies the extension
+	Mode       string `json:",omitempty"` // "disabled" or "override"
+	// With the mode override, they replace those of the extension.
+	Overrides *ExtProcOverrides `json:",omitempty"`
 }
 
 // ExtProcOverrides are the settings that a rule can change.
 type ExtProcOverrides struct {
-	Processing *Processing `json:",omitempty"` // what the processor gets
+	Processing *Processing `json:",omitempty"` // what is sent to the processor
 }
 
 // Processing says which parts of requests and responses a processor gets.
@@ -39,7 +40,8 @@ type ProcessedParts struct {
 	HeadersMode  string `json:",omitempty"` // SEND or SKIP
 	BodyMode     string `json:",omitempty"` // SKIP, BUFFERED, BUFFERED_PARTIAL or STREAMED
 	TrailersMode string `json:",omitempty"` // SEND or SKIP
-	MaxBodyBytes int64  `json:",omitempty"` // how much of a body Envoy holds. Only the extension can say so
+	// How much of a body Envoy buffers; only the extension can set it.
+	MaxBodyBytes int64 `json:",omitempty"`
 }
 
 // Parts are those of requests and of responses.

@@ -15,11 +15,11 @@ import (
 // APIGateway lets requests from outside into the mesh. Routes say where they go.
 type APIGateway struct {
 	Head
-	// TLS counts for listeners that say nothing else. With Enabled alone, they have the gateway's certificate of the mesh.
+	// The default for listeners. With only Enabled, they present the gateway's leaf certificate.
 	TLS       GatewayTLS `json:",omitzero" recent:"guard"`
 	Listeners []APIListener
 	Defaults  *GatewayLimits `json:",omitempty" recent:"yes"`
-	ExtAuthz  *ExtAuthz      `json:",omitempty" recent:"yes"` // without it, the gateway asks
+	ExtAuthz  *ExtAuthz      `json:",omitempty" recent:"yes"` // by default it does
 	Status    Status         `json:",omitzero"`
 }
 
@@ -110,10 +110,10 @@ type HTTPFilters struct {
 	RetryFilter   *RetryFilter
 	TimeoutFilter *TimeoutFilter
 	JWT           *EnterpriseJWT
-	// ExtProc changes what the gateway's extensions builtin/ext-proc do. Only rules have it, not their services.
+	// Overrides for the gateway's builtin/ext-proc extensions. It is valid in rules, not in their services.
 	ExtProc []ExtProcFilter `json:",omitempty" recent:"guard"`
-	// ExtAuthz counts before that of the gateway. Only rules have it. If it asks for an extension that the gateway lacks,
-	// requests get 503.
+	// Takes precedence over the gateway's setting, and is only valid in rules. If it needs an extension that the
+	// gateway lacks, requests get 503.
 	ExtAuthz *ExtAuthz `json:",omitempty" recent:"guard"`
 }
 
@@ -154,10 +154,11 @@ type HTTPRouteMatch struct {
 
 // TextMatch is the form of a header or parameter.
 type TextMatch struct {
-	Match  string
-	Name   string
-	Value  string
-	Invert bool `json:",omitempty" recent:"guard"` // only for headers. A request without the header fits only present
+	Match string
+	Name  string
+	Value string
+	// Only for headers. A request without the header can match only the type present.
+	Invert bool `json:",omitempty" recent:"guard"`
 }
 
 // PathMatch is the form of a path.
@@ -173,7 +174,8 @@ type HTTPService struct {
 	Filters         HTTPFilters
 	ResponseFilters HTTPResponseFilters
 	TLS             *IngressServiceTLS `json:",omitempty" recent:"guard"` // the certificate for the hosts of the route
-	Limits          *GatewayLimits     `json:",omitempty" recent:"yes"`   // the lowest ones of all routes count
+	// The lowest limits of all routes apply.
+	Limits *GatewayLimits `json:",omitempty" recent:"yes"`
 }
 
 // TCPRoute says to which service a listener of an API gateway passes connections on.
@@ -188,7 +190,7 @@ type TCPRoute struct {
 type TCPService struct {
 	Name   string
 	TLS    *IngressServiceTLS `json:",omitempty" recent:"guard"`
-	Limits *GatewayLimits     `json:",omitempty" recent:"yes"` // the lowest ones of all routes count
+	Limits *GatewayLimits     `json:",omitempty" recent:"yes"` // the lowest limits of all routes apply
 }
 
 // InlineCertificate is a certificate with its key, in PEM.
@@ -210,8 +212,8 @@ type BoundAPIGateway struct {
 	Head
 	Listeners []BoundListener
 	Services  map[string][]Reference
-	// Guarded are listeners with settings that protect something, and that earlier releases do not know. Their agents do
-	// not find them here, and so leave them closed.
+	// Listeners with security settings that earlier releases do not know. Agents of those releases do not see them
+	// here, and so leave them closed.
 	Guarded []BoundListener `json:",omitempty"`
 }
 

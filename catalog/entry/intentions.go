@@ -26,7 +26,7 @@ type Source struct {
 	Description string `json:",omitempty"`
 	Peer        string `json:",omitempty"`
 
-	// What the API that came before configuration entries knows of an intention.
+	// The ID of the intention in the legacy API.
 	LegacyID         string            `json:",omitempty"`
 	LegacyMeta       map[string]string `json:",omitempty"`
 	LegacyCreateTime *time.Time        `json:",omitempty"`

@@ -16,12 +16,14 @@ type TransparentProxy struct {
 
 // MeshGateway says which gateways connections to other datacenters pass.
 type MeshGateway struct {
-	Mode string `json:",omitempty"` // none, local or remote: through no gateway, the own one, or only the other's
+	// "none", "local" (through the local gateway) or "remote" (only through the remote one).
+	Mode string `json:",omitempty"`
 }
 
 // Expose lists the paths that a proxy lets through without TLS.
 type Expose struct {
-	Checks bool         `json:",omitempty"` // whether the paths of the service's HTTP and gRPC checks are let through
+	// Here: whether the paths of the service's HTTP and gRPC checks are exposed.
+	Checks bool         `json:",omitempty"`
 	Paths  []ExposePath `json:",omitempty"`
 }
 
@@ -38,8 +40,8 @@ type ExposePath struct {
 type AccessLogs struct {
 	Enabled             bool   `json:",omitempty"`
 	DisableListenerLogs bool   `json:",omitempty"`
-	Type                string `json:",omitempty"`
-	// The folder has to exist on each machine with an Envoy. Without it, the Envoy keeps its old intentions.
+	Type                string `json:",omitempty"` // "stdout", "stderr" or "file"
+	// The directory must exist on every host with an Envoy. Otherwise that Envoy keeps its old intentions.
 	Path       string `json:",omitempty"`
 	JSONFormat string `json:",omitempty"`
 	TextFormat string `json:",omitempty"`
@@ -120,7 +122,7 @@ func checkExtensions(all []EnvoyExtension) error {
 
 // FailoverPolicy says in which order a proxy tries the targets of a failover.
 type FailoverPolicy struct {
-	Mode    string   `json:",omitempty"` // sequential or order-by-locality
+	Mode    string   `json:",omitempty"` // "sequential" or "order-by-locality"
 	Regions []string `json:",omitempty"`
 }
 
@@ -157,7 +159,7 @@ func checkMutualTLS(mode string) error {
 type ProxyDefaults struct {
 	Head
 	Config               map[string]any
-	Mode                 string `json:",omitempty"` // transparent or direct
+	Mode                 string `json:",omitempty"` // "transparent" or "direct"
 	TransparentProxy     TransparentProxy
 	MutualTLSMode        string `json:",omitempty"`
 	MeshGateway          MeshGateway

@@ -14,20 +14,20 @@ const (
 // RateLimit bounds the requests that servers take, at once and in all datacenters.
 type RateLimit struct {
 	Head
-	Config Rates // Requests about this entry have no limit, so you can always take it back.
+	Config Rates // Requests for this entry are never limited, so you can always revert it.
 }
 
 // Rates are the settings of a RateLimit.
 type Rates struct {
-	// ReadRate is how many reads a second each server takes. 0 stops them. Without it there is no limit.
+	// Reads per second that each server accepts. 0 rejects all; unset means no limit.
 	ReadRate *float64 `json:",omitempty"`
-	// WriteRate is the same for writes. The leader gets all of them, so this is the rate of the datacenter.
+	// Writes per second, in the same way. The leader receives all writes, so this is the rate of the datacenter.
 	WriteRate *float64 `json:",omitempty"`
-	// Priority puts these rates in the place of `limits.request_limits`. Without it they have no effect.
+	// Whether these rates replace `limits.request_limits`. Without it, the entry has no effect.
 	Priority bool
-	// ExcludeEndpoints are methods without a limit, of those at `/v1/internal/rpc/methods`. Logins, renewals of sessions
-	// and certificates, checks of tokens, copies of entries and ACLs, `Status.*` and `Operator.Raft*` never have one.
-	// Some names mean the same, such as `Session.Get` and `Session.List`.
+	// Methods that are exempt, from those at `/v1/internal/rpc/methods`. Always exempt are logins, renewals of sessions
+	// and certificates, token lookups, replication of config entries and ACLs, `Status.*` and `Operator.Raft*`. Some
+	// names are synonyms, such as `Session.Get` and `Session.List`.
 	ExcludeEndpoints []string `json:",omitempty"`
 }
 

@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,31 +13,46 @@ import (
 	"concord/internal/golden"
 )
 
+// referenceHead and referenceACLs have apostrophes in place of backticks.
+const referenceHead = `# Config entries
+
+Generated from 'catalog/entry' by 'go test ./catalog/entry -run Reference -update'. The documentation of Consul
+(https://developer.hashicorp.com/consul/docs/reference/config-entry) has more on each field.
+
+Write an entry with 'concord config write'. Field names can also be in snake case, such as 'mesh_gateway'. All entries have
+'Kind', 'Meta' and, unless the table says otherwise, a 'Name'.
+
+| kind | purpose | name | permission to read | permission to write |
+|---|---|---|---|---|
+`
+
+const referenceACLs = `
+A token that can write a service can also read the entries that its proxy needs: 'service:write' on any service reads
+'jwt-provider' entries, and 'service:write' on an API gateway reads its routes.
+
+Code that runs inside Envoy can access the private key of the service. So the extensions 'builtin/lua' and 'builtin/wasm', and
+Envoy resources in JSON, need 'mesh:write' as well as 'service:write'. This applies to 'service-defaults', and to proxy
+settings in registrations, such as 'envoy_public_listener_json'.
+`
+
 // reference describes all kinds, from the table and the structures alone.
 func reference() string {
 	var b strings.Builder
-	b.WriteString("# Configuration entries\n\nMade from `catalog/entry` by `go test ./catalog/entry -run Reference -update`. " +
-		"Consul's documentation\n(https://developer.hashicorp.com/consul/docs/reference/config-entry) says more about each " +
-		"field. Keys may also be written as in\n`mesh_gateway`. All entries have `Kind`, `Meta` and, unless the table says " +
-		"otherwise, a `Name`.\n\n| kind | what it is for | name | to read | to write |\n|---|---|---|---|---|\n")
+	b.WriteString(strings.ReplaceAll(referenceHead, "'", "`"))
 	for _, k := range Kinds {
-		name, read, write := k.Only, "everybody", "`"+string(k.Write)+":write`"
+		name, read, write := k.Only, "none", "`"+string(k.Write)+":write`"
 		if k.Nameless {
-			name = "not written"
+			name = "none"
 		}
 		if k.Read != "" {
 			read = "`" + string(k.Read) + ":read`"
 		}
 		if k.System != "" {
-			write = "nobody"
+			write = "read-only"
 		}
 		fmt.Fprintf(&b, "| [%s](#%[1]s) | %s | %s | %s | %s |\n", k.Name, k.What, name, read, write)
 	}
-	b.WriteString("\nA token that may write a service also reads what its proxy cannot do without: " +
-		"`service:write` for any service shows `jwt-provider`\nentries, and `service:write` for an API gateway shows its routes.\n\n" +
-		"In `service-defaults`, the extensions `builtin/lua` and `builtin/wasm` need `mesh:write` besides `service:write`.\n" +
-		"So do resources of Envoy in JSON, because Envoy has the private key of the service. This also counts for the\n" +
-		"settings of proxies in registrations, such as `envoy_public_listener_json`.\n")
+	b.WriteString(strings.ReplaceAll(referenceACLs, "'", "`"))
 	for _, k := range Kinds {
 		fmt.Fprintf(&b, "\n## %s\n\n", k.Name)
 		fields(&b, "", reflect.TypeOf(k.New()).Elem())
@@ -56,41 +70,12 @@ func fields(b *strings.Builder, indent string, t reflect.Type) {
 			}
 			continue
 		}
-		kind, inner := describe(f.Type)
+		kind, inner := fielddocs.Type(f.Type)
 		fmt.Fprintf(b, "%s- `%s`: %s. %s\n", indent, f.Name, kind, fielddocs.Of(t, f))
 		if inner != nil {
 			fields(b, indent+"  ", inner)
 		}
 	}
-}
-
-// describe names a type, and returns the structure in it, if there is one.
-func describe(t reflect.Type) (string, reflect.Type) {
-	switch t {
-	case reflect.TypeFor[time.Duration](), reflect.TypeFor[Span]():
-		return "duration", nil
-	case reflect.TypeFor[time.Time]():
-		return "time", nil
-	}
-	switch t.Kind() {
-	case reflect.Pointer:
-		return describe(t.Elem())
-	case reflect.Slice:
-		kind, inner := describe(t.Elem())
-		return "list of " + kind, inner
-	case reflect.Map:
-		kind, inner := describe(t.Elem())
-		return "map of " + kind, inner
-	case reflect.Struct:
-		return "object", t
-	case reflect.String:
-		return "text", nil
-	case reflect.Bool:
-		return "true or false", nil
-	case reflect.Interface:
-		return "any value", nil
-	}
-	return "number", nil
 }
 
 // TestReference compares docs/config-entries.md with the kinds.

@@ -15,7 +15,7 @@ import (
 type ServiceDefaults struct {
 	Head
 	Protocol                  string
-	Mode                      string `json:",omitempty"` // transparent or direct
+	Mode                      string `json:",omitempty"` // "transparent" or "direct"
 	TransparentProxy          TransparentProxy
 	MutualTLSMode             string `json:",omitempty"`
 	MeshGateway               MeshGateway
@@ -67,11 +67,11 @@ type PassiveHealthCheck struct {
 	MaxEjectionPercent      *uint32        `json:",omitempty"`
 	BaseEjectionTime        *time.Duration `json:",omitempty"`
 
-	// Consecutive5xx counts in place of MaxFailures. With 0, no number of errors ends the requests to an instance.
+	// Takes precedence over MaxFailures. With 0, consecutive 5xx responses never eject an instance.
 	Consecutive5xx *uint32 `json:",omitempty" recent:"yes"`
-	// ConsecutiveGatewayFailure is how many answers 502, 503 and 504 in a row end them. Without it, 5 do.
+	// The number of consecutive 502, 503 and 504 responses that eject an instance; by default 5.
 	ConsecutiveGatewayFailure *uint32 `json:",omitempty" recent:"yes"`
-	// EnforcingConsecutiveGatewayFailure is the chance of that in percent. Without it, there is none.
+	// The probability of that ejection, in percent; by default 0.
 	EnforcingConsecutiveGatewayFailure *uint32 `json:",omitempty" recent:"yes"`
 }
 

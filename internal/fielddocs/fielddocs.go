@@ -40,3 +40,32 @@ func Key(t reflect.Type, f reflect.StructField) string {
 	}
 	return strings.TrimPrefix(t.PkgPath(), "concord/") + "." + t.Name() + "." + f.Name
 }
+
+// Type names the type of a field for a reference page, and returns the structure in it, if there is one.
+func Type(t reflect.Type) (string, reflect.Type) {
+	switch t.String() {
+	case "time.Duration", "entry.Span":
+		return "duration", nil
+	case "time.Time":
+		return "time", nil
+	}
+	switch t.Kind() {
+	case reflect.Pointer:
+		return Type(t.Elem())
+	case reflect.Slice:
+		kind, inner := Type(t.Elem())
+		return "list of " + kind, inner
+	case reflect.Map:
+		kind, inner := Type(t.Elem())
+		return "map of " + kind, inner
+	case reflect.Struct:
+		return "object", t
+	case reflect.String:
+		return "string", nil
+	case reflect.Bool:
+		return "boolean", nil
+	case reflect.Interface:
+		return "any value", nil
+	}
+	return "number", nil
+}

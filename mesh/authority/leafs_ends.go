@@ -11,10 +11,10 @@ import (
 
 var (
 	renewals = telemetry.NewCounter("leaf-certs.renewal.success",
-		"Certificates that this agent got for its services.")
-	failedRenewals  = telemetry.NewCounter("leaf-certs.renewal.failed", "Tries to get one that failed.")
+		"Leaf certificates that this agent obtained for its services.")
+	failedRenewals  = telemetry.NewCounter("leaf-certs.renewal.failed", "Failed requests for leaf certificates.")
 	limitedRenewals = telemetry.NewCounter("leaf-certs.renewal.failed.rate_limited",
-		"Those among them that met a rate limit.")
+		"Requests for leaf certificates that failed because of a rate limit.")
 )
 
 // abandoned is how long a certificate is due without anybody asking for it, before its end matters no more.

@@ -48,20 +48,20 @@ func newMetrics() *metrics {
 		m.counted = append(m.counted, c)
 		return c
 	}
-	m.opened = counter("connections_total", "Connections that were passed on.", "service")
-	m.bytes = counter("bytes_total", "Bytes of connections without HTTP.", "service", "direction")
+	m.opened = counter("connections_total", "Connections that were proxied.", "service")
+	m.bytes = counter("bytes_total", "Bytes proxied on TCP connections.", "service", "direction")
 	m.failed = counter("connect_failures_total", "Connections for which no instance could be reached.", "service")
 	m.denied = counter("denied_total", "Connections and requests that intentions denied.", "source")
-	m.refused = counter("refused_total", "Connections that were closed at once, by the reason.", "reason")
-	m.retried = counter("retries_total", "Requests that were sent again.", "service")
-	m.requests = counter("requests_total", "Requests by the class of their answer.", "service", "code")
+	m.refused = counter("refused_total", "Connections that were rejected, by reason.", "reason")
+	m.retried = counter("retries_total", "Requests that were retried.", "service")
+	m.requests = counter("requests_total", "Requests by status class.", "service", "code")
 	m.standing = telemetry.NewGaugeVec(prometheus.GaugeOpts{Name: prefix + "connections",
-		Help: "Connections without HTTP that stand now."}, "service")
+		Help: "Open TCP connections."}, "service")
 	m.seconds = telemetry.NewHistogramVec(prometheus.HistogramOpts{Name: prefix + "request_seconds",
-		Help: "Time until the head of the answer.", Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16)},
+		Help: "Time until the response headers arrive.", Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16)},
 		"service")
 	m.expiry = prometheus.NewGauge(prometheus.GaugeOpts{Name: prefix + "certificate_expiry_timestamp_seconds",
-		Help: "When the certificate of the service ends."})
+		Help: "When the service's leaf certificate expires."})
 	m.counted = append(m.counted, m.standing, m.seconds, m.expiry)
 	m.registry.MustRegister(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

@@ -11,20 +11,20 @@ import (
 // ServiceDefinition is a service as it is registered with an agent
 // (https://developer.hashicorp.com/consul/api-docs/agent/service#json-request-body-schema).
 type ServiceDefinition struct {
-	Kind              string
+	Kind              string // empty, connect-proxy, or an api-, ingress-, mesh- or terminating-gateway
 	ID                string // default: Name
-	Name              string
+	Name              string // required
 	Tags              []string
-	Address           string
+	Address           string // default: the node's
 	TaggedAddresses   map[string]catalog.ServiceAddress
 	Meta              map[string]string
 	Port              int
-	Ports             catalog.Ports `json:",omitempty"`
-	Weights           *catalog.Weights
+	Ports             catalog.Ports    `json:",omitempty"`
+	Weights           *catalog.Weights // default: 1 and 1
 	EnableTagOverride bool
-	SocketPath        string            // of a Unix socket, for a service without a port
+	SocketPath        string
 	Locality          *catalog.Locality // default: the node's
-	Proxy             catalog.Proxy     `json:",omitempty"` // of a sidecar or gateway
+	Proxy             catalog.Proxy     `json:",omitempty"` // for a sidecar or gateway
 	Native            bool              `json:",omitempty"` // it takes part in the mesh without a proxy
 	// Sidecar is a proxy to register with the service. There, SidecarOf is the service's ID.
 	Sidecar   *ServiceDefinition `json:"-"`
@@ -38,20 +38,21 @@ type ServiceDefinition struct {
 // (https://developer.hashicorp.com/consul/api-docs/agent/check#json-request-body-schema). Exactly one kind is
 // asked for: see Kind. The name of each field is a key of the API and of files (decode.go).
 type CheckDefinition struct {
-	ID        string // default: Name, or "service:ID" for the checks of a service
+	// Default: Name, or "service:ID" for the checks of a service. In a service sent to the API, use CheckID.
+	ID        string
 	Name      string
 	Notes     string
 	ServiceID string
-	Status    string // at first; default critical
+	Status    string // initially passing, warning or critical (the default)
 
-	TTL           time.Duration
+	TTL           time.Duration // the check becomes critical if it is not updated within this time
 	HTTP          string
-	Method        string // default GET
+	Method        string // default: GET
 	Header        map[string][]string
 	Body          string
 	TLSServerName string
 	TLSSkipVerify bool
-	// DisableRedirects takes a redirect as the answer instead of following it.
+	// The redirect itself is then the result.
 	DisableRedirects bool
 	TCP              string
 	TCPUseTLS        bool
@@ -60,22 +61,22 @@ type CheckDefinition struct {
 	GRPCUseTLS       bool   `json:",omitempty"`
 	H2PING           string `json:",omitempty"` // HOST:PORT
 	H2PingUseTLS     bool   `json:",omitempty"`
-	// Args is a program with its arguments. It runs without a shell, in a container if DockerContainerID names one.
+	// The command of a script or Docker check, with its arguments. It runs without a shell.
 	Args              []string `json:",omitempty"`
 	DockerContainerID string   `json:",omitempty"`
-	// OSService is a service of the operating system: a unit of systemd.
-	OSService    string `json:",omitempty"`
-	AliasNode    string
-	AliasService string
+	OSService         string   `json:",omitempty"`
+	AliasNode         string
+	AliasService      string
 
-	Interval time.Duration
-	Timeout  time.Duration // default 10 s, of a program 30 s
+	Interval time.Duration // at least 1s
+	Timeout  time.Duration // default: 10s, or 30s for a script
 
-	OutputMaxSize                  int // bytes kept of the output; at most, and by default, Config.OutputMaxSize
+	// Bytes of output to store; default and maximum: check_output_max_size.
+	OutputMaxSize                  int
 	SuccessBeforePassing           int
-	FailuresBeforeWarning          int // default FailuresBeforeCritical
+	FailuresBeforeWarning          int // default and maximum: FailuresBeforeCritical
 	FailuresBeforeCritical         int
-	DeregisterCriticalServiceAfter time.Duration
+	DeregisterCriticalServiceAfter time.Duration // at least 1m
 
 	// Token is the catalog.Fingerprint of the ACL token that registers the check; empty: the service's, or one of Tokens.
 	Token []byte `json:",omitempty"`

@@ -10,11 +10,11 @@ import (
 )
 
 var (
-	logWrites = telemetry.NewTimer("raft.leader.dispatchLog", "Time to write a group of entries to the log on the disk.")
+	logWrites = telemetry.NewTimer("raft.leader.dispatchLog", "Time to write a batch of entries to the log on disk.")
 	followed  = telemetry.NewTimer("raft.rpc.appendEntries",
-		"Time to write a group of entries of the leader, at other servers.")
+		"Time for a follower to write a batch of the leader's entries.")
 	commits = telemetry.NewTimer("raft.commitTime",
-		"Time from when the leader proposes a group of writes until a majority of the servers has it.")
+		"Time from the leader's proposal of a batch of writes until it is committed.")
 	applied = telemetry.NewTimer("raft.fsm.apply", "Time to apply committed entries to the state.")
 )
 

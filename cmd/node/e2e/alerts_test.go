@@ -28,7 +28,7 @@ import (
 var scraped = map[string]any{"prometheus_retention_time": "60s", "disable_hostname": true}
 
 // metricsHead is where the list of metrics begins in docs/metrics.md.
-const metricsHead = "| name for Prometheus | kind | what |\n|---|---|---|\n"
+const metricsHead = "| name for Prometheus | kind | description |\n|---|---|---|\n"
 
 // TestMetrics compares the metrics of a server with docs/metrics.md. Alert rules and dashboard may name no others.
 func TestMetrics(t *testing.T) {
