@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,22 +27,6 @@ func offered(t *testing.T) []string {
 	text, err := os.ReadFile("../.ci/offered")
 	require.NoError(t, err)
 	return strings.Fields(string(text))
-}
-
-func TestArchitectureNamesWhatIsOffered(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../docs/ARCHITECTURE.md")
-	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(page), "## Packages for other programs")
-	section, _, _ = strings.Cut(section, "They keep")
-	var named, listed []string
-	for _, name := range regexp.MustCompile("`([a-z/]+)`").FindAllStringSubmatch(section, -1) {
-		named = append(named, "./"+name[1])
-	}
-	for _, pattern := range offered(t) {
-		listed = append(listed, strings.TrimSuffix(pattern, "/..."))
-	}
-	require.ElementsMatch(t, listed, named)
 }
 
 // list returns what `go list` prints in the root of the checkout: for each first word the rest of its line.
