@@ -6,7 +6,7 @@ export class Refusal extends Error {
   constructor(status, text) {
     super(
       reasons(text) ||
-        (status === 404 ? "There is nothing of this name." : "The agent answers with status " + status + "."),
+        (status === 404 ? "Not found." : "The agent responded with status " + status + "."),
     );
     this.status = status;
   }
@@ -79,7 +79,7 @@ export async function ask(method, path, body, signal) {
     });
   } catch (e) {
     if (signal?.aborted) throw e;
-    throw new Error("The agent does not answer.");
+    throw new Error("The agent does not respond.");
   }
   const text = await answer.text();
   if (!answer.ok) throw new Refusal(answer.status, text);

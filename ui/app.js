@@ -184,7 +184,7 @@ function start(page, route, end, data = {}, there = false) {
       if (missing.size > 0 && !problems.has("")) return;
       const trail = page.trail?.(self.route);
       const content = nodes([
-        trail && h("nav", { class: "trail", "aria-label": "Where this is" }, trail),
+        trail && h("nav", { class: "trail", "aria-label": "Breadcrumb" }, trail),
         h("h1", {}, page.title(self.route)),
         h("p", { role: "alert", class: self.problem && "notice error" }, self.problem),
         silent() ? "" : page.draw(self),
@@ -224,7 +224,7 @@ function start(page, route, end, data = {}, there = false) {
     live.textContent = problem ? "disconnected" : "live";
     live.className = problem ? "lost" : "";
     if (problem && status) missing.clear(); // the agent has refused: there is nothing to wait for
-    const old = problem && !status && known() ? " This page shows what it said last." : "";
+    const old = problem && !status && known() ? " This page shows its last response." : "";
     told("", undefined, problem && { message: problem.message + old, status });
   };
   /** @param {import("./stream.js").News} event */
@@ -275,7 +275,7 @@ async function askAgain(asks, told, end) {
   }
 }
 
-const noLeader = "There is no leader, so nothing can be written. This page shows what the servers knew last.";
+const noLeader = "There is no leader, so writes fail. This page shows stale data.";
 
 /**
  * notices shows problems, each once, and what the user can do.
@@ -292,7 +292,7 @@ function notices(problems) {
       " ",
       login && link(to("access"), token() ? "Log in with another token." : "Log in with a token."),
       message === noLeader && link(to("members"), "See the servers."),
-      message === "ACL support disabled" && "So every client may do everything. Set acl.enabled to change that.",
+      message === "ACL support disabled" && "Every client has full access. Set acl.enabled to change that.",
     ),
   );
 }

@@ -61,7 +61,7 @@ export function editor(view, { name, label, value, language = "", placeholder })
       "p",
       { id: id + "-says", role: "status", class: note.mistakes.length > 0 ? "error" : "soft" },
       note.mistakes.map(m => (m.Line ? `Line ${m.Line}: ${m.Message}` : m.Message)).join(" ") ||
-        (language && text.trim() && note.known === text && "No mistakes found."),
+        (language && text.trim() && note.known === text && "No errors found."),
     ),
   ];
 }

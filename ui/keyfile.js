@@ -33,12 +33,12 @@ export async function importFolder(file, folder, dc) {
   if (!Array.isArray(all) || !all.every(e => typeof e?.key === "string" && typeof e.value === "string"))
     throw new Error("This file has no keys. It must be one that was exported here or by kv export.");
   const other = all.find(e => !e.key.startsWith(folder));
-  if (other) throw new Error(`The key ${other.key} does not belong into ${folder}. Import the file in another folder.`);
+  if (other) throw new Error(`The key ${other.key} is outside ${folder}. Import the file in another folder.`);
   const there = await ask("GET", within("/v1/kv/" + keyPath(folder) + "?keys", dc)).catch(e =>
     e.status === 404 ? [] : Promise.reject(e),
   );
   const replaced = all.filter(e => there.includes(e.key)).length;
-  const says = `This writes ${count(all.length, "key")}. ${replaced} of them exist, and lose their present values.`;
+  const says = `This writes ${count(all.length, "key")}. ${replaced} of them exist and will be overwritten.`;
   if (!(await confirm("Import these keys?", [says], "Import", here))) return;
   for (let done = 0; done < all.length;) {
     let end = done;
@@ -52,7 +52,7 @@ export async function importFolder(file, folder, dc) {
       within("/v1/txn", dc),
       part.map(e => ({ KV: { Verb: "set", Key: e.key, Value: e.value, Flags: e.flags ?? 0 } })),
     ).catch(e => {
-      throw new Error(`${done} of ${count(all.length, "key")} are written. Then there was an error: ${e.message}`);
+      throw new Error(`${done} of ${count(all.length, "key")} were written before this error: ${e.message}`);
     });
     done = end;
   }

@@ -9,7 +9,7 @@ export async function leaveFor(AuthMethod) {
   // not randomUUID: browsers have that only for https and this machine
   const ClientNonce = Array.from(crypto.getRandomValues(new Uint32Array(4)), n => n.toString(16)).join("-");
   const { AuthURL } = await ask("POST", "/v1/acl/oidc/auth-url", { AuthMethod, RedirectURI: here(), ClientNonce });
-  if (!/^https?:/.test(AuthURL)) throw new Error("The auth method has no address to log in at.");
+  if (!/^https?:/.test(AuthURL)) throw new Error("The auth method returned no login URL.");
   sessionStorage.setItem(place, JSON.stringify({ AuthMethod, ClientNonce, hash: location.hash }));
   location.assign(AuthURL);
 }

@@ -46,7 +46,7 @@ export async function follow(reads, onEvent, onState, end) {
         });
       }
     } catch {
-      if (!end.aborted && !document.hidden) onState(new Error("The agent does not answer."));
+      if (!end.aborted && !document.hidden) onState(new Error("The agent does not respond."));
     }
     leave();
     end.removeEventListener("abort", stop);

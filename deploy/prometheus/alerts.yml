@@ -8,42 +8,42 @@ groups:
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} does not answer"
+      summary: "{{ $labels.instance }} does not respond"
       remedy: "Start the agent, or look at its log."
   - alert: ConcordNoLeader
     expr: sum by (job) (consul_server_isLeader) < 1
     for: 15s
     labels: {severity: critical}
     annotations:
-      summary: "The cluster has no leader, so it takes no writes"
+      summary: "The cluster has no leader, so writes fail"
       remedy: "Start the lost servers. 'concord doctor' says which ones, and what else may be wrong."
   - alert: ConcordServerUnhealthy
     expr: consul_autopilot_healthy == 0
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "A server is unhealthy, says the leader {{ $labels.instance }}"
+      summary: "The leader {{ $labels.instance }} reports an unhealthy server"
       remedy: "Look at 'concord operator autopilot state'."
   - alert: ConcordNoFailureTolerance
     expr: consul_autopilot_failure_tolerance < 1 and consul_raft_peers > 1
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "The loss of one more server stops the cluster"
+      summary: "Failure tolerance is 0: one more failed server loses the quorum"
       remedy: "Start the lost servers, or add new ones. An odd number is best."
   - alert: ConcordLeaderChanges
     expr: sum by (job) (increase(consul_raft_state_leader[15m])) > 3
     labels: {severity: warning}
     annotations:
       summary: "The leader changed {{ printf \"%.0f\" $value }} times within 15 minutes"
-      remedy: "Look for a slow disk, a busy processor or a bad network at the servers."
+      remedy: "Look for a slow disk, a saturated CPU or a bad network at the servers."
   - alert: ConcordLeaderContactLate
     expr: rate(consul_raft_leader_lastContact_sum[5m]) / rate(consul_raft_leader_lastContact_count[5m]) > 200
     for: 2m
     labels: {severity: warning}
     annotations:
-      summary: "Servers answer the leader after {{ printf \"%.0f\" $value }} ms"
-      remedy: "Look for a bad network or a busy processor at the servers."
+      summary: "Followers respond to the leader after {{ printf \"%.0f\" $value }} ms"
+      remedy: "Look for a bad network or a saturated CPU at the servers."
   - alert: ConcordDiskSlow
     expr: rate(consul_raft_leader_dispatchLog_sum[5m]) / rate(consul_raft_leader_dispatchLog_count[5m]) > 50
     for: 2m
@@ -57,13 +57,13 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "The disk of {{ $labels.instance }} is almost full"
-      remedy: "Free space or make the file system larger. A server with a full disk ends."
+      remedy: "Free space or make the file system larger. A server exits when its disk is full."
   - alert: ConcordFewFiles
     expr: consul_runtime_max_files < 4096 or consul_runtime_open_files / consul_runtime_max_files > 0.8
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} may soon refuse connections, because it may open few files"
+      summary: "{{ $labels.instance }} may soon refuse connections, because it is near its open file limit"
       remedy: "Raise the limit: LimitNOFILE=65536 in the systemd unit."
   - alert: ConcordCertificateEnds
     # Agents renew certificates with a short life by themselves, before three quarters of it are over.
@@ -72,19 +72,19 @@ groups:
       and consul_agent_tls_cert_expiry < consul_agent_tls_cert_lifetime / 4
     labels: {severity: warning}
     annotations:
-      summary: "The certificate of {{ $labels.instance }} ends in {{ humanizeDuration $value }}"
-      remedy: "Replace its files, and use 'concord reload'."
+      summary: "The certificate of {{ $labels.instance }} expires in {{ humanizeDuration $value }}"
+      remedy: "Rotate it: replace its files, and run 'concord reload'."
   - alert: ConcordRootEnds
     expr: min(consul_mesh_active_root_ca_expiry) < 90 * 86400
     labels: {severity: warning}
     annotations:
-      summary: "The root certificate of the service mesh ends in {{ humanizeDuration $value }}"
-      remedy: "Use 'concord connect ca set-config' with another RootPKIPath, RootCert or PrivateKeyType."
+      summary: "The root certificate of the service mesh expires in {{ humanizeDuration $value }}"
+      remedy: "Rotate the root: run 'concord connect ca set-config' with a new RootPKIPath, RootCert or PrivateKeyType."
   - alert: ConcordUDPLost
     expr: increase(consul_memberlist_probe_tcpOnly[5m]) > 10
     labels: {severity: warning}
     annotations:
-      summary: "Members answer {{ $labels.instance }} over TCP, but not over UDP"
+      summary: "Members respond to {{ $labels.instance }} over TCP, but not over UDP"
       remedy: "Open port 8301 for UDP in both directions."
   - alert: ConcordLogGrows
     expr: consul_raft_log_entries > 1000000 or consul_raft_fsm_pending > 10000
@@ -92,13 +92,13 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} does not keep up with the writes"
-      remedy: "Look for a slow disk, a busy processor, and errors about snapshots in its log."
+      remedy: "Look for a slow disk, a saturated CPU, and errors about snapshots in its log."
   - alert: ConcordRequestsFail
     expr: rate(consul_client_rpc_failed[5m]) / rate(consul_client_rpc[5m]) > 0.05
     for: 2m
     labels: {severity: warning}
     annotations:
-      summary: "No server answers {{ humanizePercentage $value }} of the requests of {{ $labels.instance }}"
+      summary: "No server responds to {{ humanizePercentage $value }} of the requests from {{ $labels.instance }}"
       remedy: "Run 'concord doctor' beside that agent."
   - alert: ConcordVersionsMixed
     expr: count by (job) (count by (job, version) (consul_version)) > 1
@@ -106,4 +106,4 @@ groups:
     labels: {severity: info}
     annotations:
       summary: "The agents have had {{ $value }} different versions for a day"
-      remedy: "Finish the upgrade."
+      remedy: "Finish the rolling upgrade."

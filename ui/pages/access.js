@@ -48,7 +48,7 @@ function you(view) {
               "Policies and roles": granted(self),
               Expires: self.ExpirationTime,
             })
-          : h("p", {}, "Nothing is known about your token. Log out to use another one."),
+          : h("p", {}, "Your token could not be read. Log out to use another one."),
         h(
           "div",
           { class: "row" },
@@ -74,10 +74,10 @@ function you(view) {
           h(
             "label",
             {},
-            "Or an auth method with a login page",
+            "Or an OIDC auth method",
             h("input", { name: "method", required: true, autocomplete: "off" }),
           ),
-          h("button", {}, "Go to its login"),
+          h("button", {}, "Log in with OIDC"),
         ),
         h("p", { class: "soft" }, "The browser forgets the token when you close this tab."),
         rights(view),
@@ -116,21 +116,21 @@ const columns = {
   roles: {
     heads: [{ name: "Role", by: r => r.Name }, { name: "Policies" }, { name: "Description", wide: true }],
     cells: r => [link(to("record", "role/" + r.ID), r.Name), granted(r), r.Description],
-    none: "There are no roles. A role has policies for many tokens.",
+    none: "There are no roles. A role is a set of policies that tokens can share.",
   },
   "auth-methods": {
     heads: [{ name: "Auth method", by: m => m.Name }, { name: "Type" }, { name: "Description", wide: true }],
     cells: m => [link(to("record", "auth-method/" + m.Name), m.DisplayName || m.Name), m.Type, m.Description],
-    none: "There are no auth methods. With one, programs and people log in with what they have from elsewhere.",
+    none: "There are no auth methods. An auth method exchanges an external credential, such as a JWT, for a token.",
   },
   "binding-rules": {
-    heads: [{ name: "Binding rule" }, { name: "Auth method" }, { name: "Gives", wide: true }],
+    heads: [{ name: "Binding rule" }, { name: "Auth method" }, { name: "Grants", wide: true }],
     cells: b => [
       link(to("record", "binding-rule/" + b.ID), b.Description || b.Selector || b.ID),
       b.AuthMethod,
       b.BindType + " " + b.BindName,
     ],
-    none: "There are no binding rules. They say what a login through an auth method may do.",
+    none: "There are no binding rules. They choose the permissions of tokens from an auth method.",
   },
 };
 
@@ -206,7 +206,7 @@ function rights(view) {
         ),
       ),
       h("label", {}, "Name", h("input", { name: "name", autocomplete: "off", placeholder: "shop/config" })),
-      h("button", {}, "Ask"),
+      h("button", {}, "Check"),
     ),
     data.allowed &&
       table(

@@ -19,5 +19,5 @@ export const checkList = checks =>
         status(c.Status),
         c.Output ? h("pre", {}, c.Output) : h("span", { class: "soft" }, "no output yet"),
       ]),
-    "There are no checks. Without checks, it counts as healthy.",
+    "There are no checks. Without checks, it is considered healthy.",
   );

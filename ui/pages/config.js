@@ -9,14 +9,14 @@ import { own, shown } from "../words.js";
 
 /** The kinds, with what they decide, and an example to begin with. */
 const kinds = {
-  "service-defaults": ["How others talk to a service", { Name: "web", Protocol: "http" }],
-  "proxy-defaults": ["What all proxies have in common", { Name: "global", Config: { protocol: "http" } }],
+  "service-defaults": ["Protocol and defaults of a service", { Name: "web", Protocol: "http" }],
+  "proxy-defaults": ["Defaults for all proxies", { Name: "global", Config: { protocol: "http" } }],
   "service-router": [
-    "Which requests go to another service",
+    "Routing of requests by path or header",
     { Name: "web", Routes: [{ Match: { HTTP: { PathPrefix: "/admin" } }, Destination: { Service: "admin" } }] },
   ],
   "service-splitter": [
-    "How requests are shared out",
+    "Traffic splitting by weight",
     {
       Name: "web",
       Splits: [
@@ -31,25 +31,25 @@ const kinds = {
   ],
   "service-intentions": ["Who may connect", { Name: "web", Sources: [{ Name: "shop", Action: "allow" }] }],
   "ingress-gateway": [
-    "What comes in from outside the mesh",
+    "Traffic that enters the mesh",
     { Name: "edge", Listeners: [{ Port: 8080, Protocol: "http", Services: [{ Name: "web" }] }] },
   ],
   "terminating-gateway": ["Services outside the mesh", { Name: "exit", Services: [{ Name: "billing" }] }],
   "api-gateway": ["A gateway with routes", { Name: "api", Listeners: [{ Name: "web", Port: 8443, Protocol: "http" }] }],
   "http-route": [
-    "Routes of an API gateway",
+    "HTTP routes of an API gateway",
     { Name: "web", Parents: [{ Kind: "api-gateway", Name: "api" }], Rules: [] },
   ],
   "tcp-route": [
-    "Connections of an API gateway",
+    "TCP routes of an API gateway",
     { Name: "db", Parents: [{ Kind: "api-gateway", Name: "api" }], Services: [] },
   ],
   "inline-certificate": ["A certificate of an API gateway", { Name: "site", Certificate: "", PrivateKey: "" }],
   "file-system-certificate": ["A certificate in files", { Name: "site", Certificate: "", PrivateKey: "" }],
-  "jwt-provider": ["Who signs JSON Web Tokens", { Name: "sso", Issuer: "https://sso.example", JSONWebKeySet: {} }],
-  "exported-services": ["What other partitions and peers see", { Name: "default", Services: [] }],
-  "rate-limit": ["How many requests servers take", { Name: "global", Config: { WriteRate: 1000, Priority: true } }],
-  mesh: ["The whole mesh", { Name: "mesh" }],
+  "jwt-provider": ["An issuer of JSON Web Tokens", { Name: "sso", Issuer: "https://sso.example", JSONWebKeySet: {} }],
+  "exported-services": ["Services exported to peers", { Name: "default", Services: [] }],
+  "rate-limit": ["Rate limits of the servers", { Name: "global", Config: { WriteRate: 1000, Priority: true } }],
+  mesh: ["Mesh-wide settings", { Name: "mesh" }],
 };
 
 const isNew = r => r.query.get("edit") === "new";
@@ -96,7 +96,7 @@ export function draw(view) {
           return isNew(route) ? to("config", entry.Kind + "/" + entry.Name) : "";
         },
         remove: base => ask("DELETE", within(`/v1/config/${name}?cas=${base.ModifyIndex}`, route.dc)),
-        loses: `Proxies of the mesh follow ${name} until now. They change at once.`,
+        loses: `Proxies stop using ${name} immediately.`,
       }),
     ];
   }
@@ -120,7 +120,7 @@ export function draw(view) {
       ),
     ),
     all.length === 0
-      ? empty("There are no entries that your token may see. They say how services, routes and gateways behave.")
+      ? empty("There are no entries that your token may see. They configure services, routes and gateways.")
       : [
           filters(view, { kind: distinct(all.map(e => e.Kind)) }),
           longTable({
@@ -131,7 +131,7 @@ export function draw(view) {
             heads: [
               { name: "Name", by: e => e.Name },
               { name: "Kind", by: e => e.Kind },
-              { name: "Decides", wide: true },
+              { name: "Purpose", wide: true },
             ],
             cells: e => [link(to("config", e.Kind + "/" + e.Name), e.Name), e.Kind, kinds[e.Kind]?.[0]],
           }),

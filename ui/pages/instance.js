@@ -52,10 +52,10 @@ const proxy = p => [
       u.LocalBindSocketPath || hostPort(u.LocalBindAddress || "127.0.0.1", u.LocalBindPort),
       u.Datacenter || "",
     ]),
-    "It connects to no other service.",
+    "It has no upstreams.",
   ),
   p.Expose?.Paths?.length > 0 && [
-    h("h2", {}, "Paths that need no certificate"),
+    h("h2", {}, "Paths exposed without mTLS"),
     table(
       ["Path", "Port", "Protocol"],
       p.Expose.Paths.map(e => [e.Path, String(e.ListenerPort), e.Protocol || "http"]),

@@ -58,7 +58,7 @@ export function draw(view) {
           }),
           longTable({
             view,
-            caption: shown(rows, all, "intention") + ". The most exact one decides.",
+            caption: shown(rows, all, "intention") + ". The most specific one takes precedence.",
             rows,
             key: i => i.SourceName + " " + i.DestinationName,
             heads: [
@@ -108,7 +108,7 @@ function form(view) {
     );
   };
   const remove = async () => {
-    const says = "Then the other intentions decide about these connections, and the default policy.";
+    const says = "The remaining intentions, or else the default policy, then apply to these connections.";
     if (await confirm("Delete this intention?", [says], "Delete"))
       attempt(view, () => ask("DELETE", path(source, destination, route.dc)), to("intentions"));
   };
@@ -148,7 +148,7 @@ function form(view) {
     !action &&
       editor(view, {
         name: "permissions",
-        label: "Permissions. The first one that fits a request decides.",
+        label: "Permissions. The first one that matches a request applies.",
         value: JSON.stringify(base.Permissions ?? example, null, 2),
         language: "json",
       }),
@@ -157,7 +157,7 @@ function form(view) {
       h(
         "p",
         { class: "soft" },
-        `It also asks for a JSON Web Token of ${count(base.JWT.Providers.length, "provider")}.`,
+        `It also requires a JSON Web Token from ${count(base.JWT.Providers.length, "provider")}.`,
       ),
     (isNew || may("intention", "write", destination)) &&
       h(

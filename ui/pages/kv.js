@@ -155,7 +155,7 @@ function form(view) {
     const Value = base64(sameEnds(e.target.elements.value.value, value));
     const conflict = isNew
       ? "This key exists already. Open it to change it."
-      : "Another client has changed this key since you began. Look at the present value first.";
+      : "Another client has changed this key since you began. Look at the current value first.";
     attempt(
       view,
       () => change({ Verb: "cas", Key: name, Value, Index: base.ModifyIndex, Flags: base.Flags }, route.dc, conflict),
@@ -189,7 +189,7 @@ function form(view) {
       h(
         "label",
         { class: "line" },
-        "Check as",
+        "Validate as",
         h(
           "select",
           {
@@ -212,10 +212,10 @@ const conflict = (view, base, now) =>
   h(
     "div",
     { class: "notice" },
-    now ? "Another client has changed this key. The present value is:" : "Another client has deleted this key.",
+    now ? "Another client has changed this key. The current value is:" : "Another client has deleted this key.",
     now && h("pre", {}, textOf(now.Value)),
     now &&
-      button("I have seen it: my text may replace it", () => {
+      button("Allow overwriting it", () => {
         view.data.base = { ...base, ModifyIndex: now.ModifyIndex };
         view.problem = "";
         view.draw();

@@ -36,7 +36,7 @@ export function draw(view) {
       { WAN: "servers of all datacenters" },
     ),
     all.length === 0
-      ? empty(pool === "WAN" ? "This agent is no server, so it knows only its own datacenter." : "There is nobody.")
+      ? empty(pool === "WAN" ? "This agent is not a server, so it is not in the WAN pool." : "There are no members.")
       : longTable({
           view,
           caption: shown(rows, all, "member"),
@@ -78,7 +78,7 @@ function happened(data) {
   }
   data.before = now;
   news.length = Math.min(news.length, 8);
-  return news.length > 0 && table(["Time", "Member", "What happened", "Pool"], news, "");
+  return news.length > 0 && table(["Time", "Member", "Event", "Pool"], news, "");
 }
 
 /** raft shows how far the log of each server is behind that of the leader. */
@@ -103,9 +103,9 @@ function raft(view) {
 /** configured lists the servers when no leader tells how they are. */
 const configured = servers =>
   servers.length === 0
-    ? empty("Nobody tells about the servers.")
+    ? empty("The servers cannot be listed. Your token may lack operator:read, or no server responds.")
     : [
-        h("p", {}, "There is no leader. A majority of these servers must reach each other:"),
+        h("p", {}, "There is no leader. A quorum of these servers must reach each other:"),
         table(
           ["Server", "Address", "Role"],
           servers.map(s => [s.Node, s.Address, s.Voter ? "voter" : "non-voter"]),
@@ -117,7 +117,7 @@ const reports = (view, servers, first) => [
   h(
     "p",
     {},
-    view.data.state.Healthy ? "Autopilot calls the cluster healthy. " : "Autopilot calls the cluster unhealthy. ",
+    view.data.state.Healthy ? "Autopilot reports the cluster as healthy. " : "Autopilot reports the cluster as unhealthy. ",
     view.data.state.FailureTolerance > 0
       ? `It can lose ${count(view.data.state.FailureTolerance, "server")}.`
       : "It cannot lose a server.",
@@ -144,7 +144,7 @@ const actions = (view, s) => [
 ];
 
 async function lead(view, { Name, ID }) {
-  const says = ["The present leader hands over. Writes wait for a moment."];
+  const says = ["The current leader transfers leadership. Writes pause briefly."];
   if (await confirm(`Make ${Name} the leader?`, says, "Make it the leader"))
     attempt(view, () =>
       ask("POST", within("/v1/operator/raft/transfer-leader?id=" + encodeURIComponent(ID), view.route.dc)),

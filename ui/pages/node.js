@@ -54,7 +54,7 @@ export function draw({ route, data }) {
               link(to("sessions", s.ID), s.Name || s.ID),
               tags((data.locks ?? []).filter(k => k.Session === s.ID).map(k => k.Key)),
             ]),
-            "No program holds locks through this node.",
+            "This node has no sessions.",
           ),
         ],
   ];
@@ -69,12 +69,12 @@ function roundTrips(name, coordinates) {
     .filter(c => c !== own && own && c.Segment === own.Segment)
     .map(c => ({ node: c.Node, ms: 1000 * distance(own.Coord, c.Coord) }))
     .sort((a, b) => a.ms - b.ms);
-  if (times.length === 0) return empty("There are no times yet. Agents measure them while they gossip.");
+  if (times.length === 0) return empty("There are no round-trip times yet. Agents measure them through gossip.");
   const few = times.length > most ? [...times.slice(0, most / 2), ...times.slice(-most / 2)] : times,
     middle = times[Math.floor(times.length / 2)].ms,
     longest = times[times.length - 1].ms;
   return [
-    h("p", {}, `Half of the ${times.length} other nodes answer within ${middle.toFixed(2)} ms.`),
+    h("p", {}, `Half of the ${times.length} other nodes respond within ${middle.toFixed(2)} ms.`),
     table(
       ["Node", "Round trip", ""],
       few.map(t => [

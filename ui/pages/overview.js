@@ -48,12 +48,12 @@ export function draw({ data }) {
 
 function verdict(wrong, doubtful, known) {
   const [kind, text] = wrong
-    ? ["critical", count(wrong, "problem needs", "problems need") + " you now"]
+    ? ["critical", count(wrong, "problem needs", "problems need") + " attention"]
     : doubtful
-      ? ["warning", "Everything works. " + count(doubtful, "warning")]
+      ? ["warning", "The cluster is available. " + count(doubtful, "warning")]
       : known
-        ? ["", "Everything works"]
-        : ["warning", "This page cannot tell whether something is wrong"];
+        ? ["", "The cluster is healthy"]
+        : ["warning", "The cluster's health is unknown"];
   return h("p", { class: "verdict " + kind }, text);
 }
 
@@ -65,10 +65,10 @@ function consensus(state, servers, voters) {
     servers.length > voters.length && " and " + count(servers.length - voters.length, "nonvoter"),
     ". ",
     voters.length === 1
-      ? "The cluster stops when this server fails. With three servers it would go on."
+      ? "The cluster is unavailable if this server fails. Three servers tolerate one failure."
       : state.FailureTolerance > 0
-        ? `It works on if ${count(state.FailureTolerance, "server")} fails.`.replace("servers fails", "servers fail")
-        : "It stops when one more server fails.",
+        ? `It keeps working if ${count(state.FailureTolerance, "server fails", "servers fail")}.`
+        : "It loses its quorum if one more server fails.",
   ];
   return [
     h("p", {}, says),
@@ -143,7 +143,7 @@ function ofServers(leader, state, servers, voters) {
     !leader &&
       item(
         "",
-        "There is no leader, so nothing can be written. A majority of the servers must reach each other. ",
+        "There is no leader, so writes fail. A quorum of the servers must reach each other. ",
         see(),
       ),
     ...servers
@@ -153,15 +153,15 @@ function ofServers(leader, state, servers, voters) {
           "",
           h("b", {}, s.Name),
           s.NodeStatus === "alive"
-            ? ` is a server that lags: the leader heard from it ${contact(s)}. `
-            : ` is a server that does not answer. Gossip calls it ${s.NodeStatus}. Start it again, or replace it. `,
+            ? ` is a server that lags. Last contact with the leader: ${contact(s)}. `
+            : ` is a server that does not respond. Gossip reports it as ${s.NodeStatus}. Restart or replace it. `,
           see(),
         ),
       ),
     state &&
       voters.length > 1 &&
       state.FailureTolerance === 0 &&
-      item("", "The cluster stops when one more server fails. Repair or add one. ", see()),
+      item("", "The cluster loses its quorum if one more server fails. Repair or add one. ", see()),
   ].filter(w => w);
 }
 
@@ -170,7 +170,7 @@ const lost = members =>
   members
     .filter(m => m.Role === "server" && (m.State === "failed" || m.State === "suspect"))
     .map(m =>
-      item("", h("b", {}, m.Name), ` is a server that does not answer. Gossip calls it ${m.State}. Start it again.`),
+      item("", h("b", {}, m.Name), ` is a server that does not respond. Gossip reports it as ${m.State}. Restart it.`),
     );
 
 function ofCluster(servers, voters) {
@@ -178,7 +178,7 @@ function ofCluster(servers, voters) {
   return [
     voters.length > 0 &&
       voters.length % 2 === 0 &&
-      item("warning", `There are ${voters.length} voters. With one more, one more could fail.`),
+      item("warning", `There are ${voters.length} voters. One more would raise the failure tolerance.`),
     versions.length > 1 &&
       item("warning", "The servers have different versions: " + versions.join(", ") + ". Finish the upgrade."),
   ].filter(w => w);
@@ -198,7 +198,7 @@ function ofChecks(checks, counts, kind) {
   return [
     ...few([...nodes], "nodes", kind, ([name, all]) => [
       h("b", {}, link(to("nodes", name), name)),
-      kind ? " is a node with a warning" : " is a failing node, so DNS leaves out its services",
+      kind ? " is a node with a warning" : " is a failing node, so DNS omits its services",
       output(all),
     ]),
     ...few([...services], "services", kind, ([name, all]) => {

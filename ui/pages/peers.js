@@ -13,7 +13,7 @@ export function draw(view) {
     all = data.peers ?? [],
     write = may("peering", "write");
   const remove = async name => {
-    const says = [`The two clusters lose each other's services at once. ${name} needs a new token to come back.`];
+    const says = [`The two clusters lose each other's services at once. ${name} needs a new peering token to reconnect.`];
     if (await confirm(`Remove the peer ${name}?`, says, "Remove it"))
       attempt(view, () => ask("DELETE", within("/v1/peering/" + encodeURIComponent(name), route.dc)));
   };
@@ -49,12 +49,12 @@ function invite(view) {
   };
   const { made } = view.data;
   return [
-    h("h2", {}, "Invite another cluster"),
+    h("h2", {}, "Generate a peering token"),
     h(
       "form",
       { class: "filters", onsubmit: submit },
       field("peer", "Your name for it"),
-      h("button", {}, "Make a token"),
+      h("button", {}, "Generate token"),
     ),
     made && [
       h("p", {}, `Enter this token in ${made.PeerName}. It works once.`),
@@ -72,7 +72,7 @@ function accept(view) {
     attempt(view, () => ask("POST", within("/v1/peering/establish", view.route.dc), body));
   };
   return [
-    h("h2", {}, "Accept an invitation"),
+    h("h2", {}, "Establish a peering"),
     h(
       "form",
       { class: "filters", onsubmit: submit },

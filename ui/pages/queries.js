@@ -44,7 +44,7 @@ export function draw(view) {
     all.length === 0
       ? empty(
           "There are no prepared queries that your token may see. One finds instances, over DNS too, and " +
-            "looks in other datacenters if there are none.",
+            "fails over to other datacenters if there are none.",
         )
       : [
           filters(view, {}),
@@ -74,7 +74,7 @@ function one(view, q, path) {
       data.result = await ask("GET", within(path + "/execute", dc));
     });
   const remove = async () => {
-    if (await confirm("Delete this query?", ["Programs that use it find nothing from then on."], "Delete"))
+    if (await confirm("Delete this query?", ["Lookups that use it will fail."], "Delete"))
       attempt(view, () => ask("DELETE", within(path, dc)), to("queries"));
   };
   const { Service: s, Template: template } = q,

@@ -27,7 +27,7 @@ const kinds = {
         ListClaimMappings: { groups: "groups" },
       },
     },
-    loses: "Nobody can log in through it, and the tokens of those who did end at once.",
+    loses: "Logins through it will fail, and the tokens that it issued are revoked immediately.",
   },
   "binding-rule": {
     view: "binding-rules",
@@ -38,7 +38,7 @@ const kinds = {
       BindType: "role",
       BindName: "",
     },
-    loses: "New logins do not get what it gives.",
+    loses: "New logins no longer get the permissions that it grants.",
   },
 };
 

@@ -49,7 +49,7 @@ function after(chain, name) {
     "ul",
     {},
     h("li", {}, target(chain, node.Resolver.Target, "")),
-    others.map(id => h("li", {}, target(chain, id, "if the others fail"))),
+    others.map(id => h("li", {}, target(chain, id, "failover"))),
   );
 }
 
@@ -71,7 +71,7 @@ function condition(match) {
     Methods?.join(" or "),
     PathExact,
     PathPrefix && PathPrefix !== "/" && PathPrefix + "…",
-    PathRegex && "path like " + PathRegex,
+    PathRegex && "path matches " + PathRegex,
     ...[...(Header ?? []), ...(QueryParam ?? [])].map(
       m =>
         `${m.Invert ? "not " : ""}${m.Name} ` +

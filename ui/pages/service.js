@@ -83,7 +83,7 @@ function instances(view) {
         { name: "Health", width: "7.5rem" },
         { name: "Node", width: "7.5rem", wide: true, by: i => i.Node.Node },
         { name: "Address", width: "10rem", wide: true, by: address },
-        { name: "What fails, or tags" },
+        { name: "Failing checks or tags" },
       ],
       cells: i => [
         peer(view.route) ? i.Service.ID : link(to("instance", i.Service.ID, { node: i.Node.Node }), i.Service.ID),

@@ -19,13 +19,13 @@ export function draw(view) {
   if (view.route.name)
     return all[0]
       ? one(view, all[0], locks.get(all[0].ID) ?? [])
-      : empty("This session has ended, or your token may not see it.");
+      : empty("This session was invalidated, or your token may not see it.");
   const keys = s => (locks.get(s.ID) ?? []).map(k => k.Key),
     found = matches(view.route.query),
     rows = all.filter(s => found([s.ID, s.Name, s.Node, ...keys(s)].join(" ")));
   return all.length === 0
     ? empty(
-        "There are no sessions that your token may see. A program holds locks with a session, and they end with it.",
+        "There are no sessions that your token may see. Clients hold locks through sessions.",
       )
     : [
         filters(view, {}),
@@ -38,7 +38,7 @@ export function draw(view) {
             { name: "Session" },
             { name: "Locks" },
             { name: "Node", wide: true, by: s => s.Node },
-            { name: "Ends after", width: "8rem", wide: true },
+            { name: "TTL", width: "8rem", wide: true },
           ],
           cells: s => [
             link(to("sessions", s.ID), s.Name || s.ID),
@@ -58,10 +58,10 @@ function one(view, s, held) {
         ? "It holds no lock that your token may see."
         : deletes
           ? `This deletes ${count(held.length, "key")}:`
-          : "Others can then take its locks:",
+          : "This releases its locks:",
       keyList(held.slice(0, 10), ""),
     ];
-    if (await confirm("End this session?", says, "End the session"))
+    if (await confirm("Destroy this session?", says, "Destroy the session"))
       attempt(view, () => ask("PUT", within("/v1/session/destroy/" + encodeURIComponent(s.ID), view.route.dc)));
   };
   return [
@@ -69,12 +69,12 @@ function one(view, s, held) {
       Name: s.Name,
       ID: h("span", { class: "mono" }, s.ID),
       Node: link(to("nodes", s.Node), s.Node),
-      "Ends after": s.TTL && s.TTL + " without a renewal",
-      "When it ends": deletes ? "its keys are deleted" : "its locks are free",
-      "Delay of locks": s.LockDelay / 1e9 + " s",
+      TTL: s.TTL,
+      "On invalidation": deletes ? "its keys are deleted" : "its locks are released",
+      "Lock-delay": s.LockDelay / 1e9 + " s",
       Checks: [...(s.NodeChecks ?? []), ...(s.ServiceChecks ?? []).map(c => c.ID)].join(", "),
     }),
-    view.may("session", "write", s.Node) && h("div", { class: "row" }, button("End the session…", end, "danger")),
+    view.may("session", "write", s.Node) && h("div", { class: "row" }, button("Destroy the session…", end, "danger")),
     h("h2", {}, "Keys that it locks"),
     keyList(held, "It holds no lock that your token may see."),
   ];

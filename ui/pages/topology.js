@@ -42,9 +42,9 @@ function map(name, found, may) {
   return h(
     "div",
     { class: "map" },
-    side(callers, "Calls " + name, "No proxy names it.", n => [neighbour(n), verdict(n, may, n.Name, name)]),
+    side(callers, "Calls " + name, "No proxy has it as an upstream.", n => [neighbour(n), verdict(n, may, n.Name, name)]),
     h("div", { class: "box self" }, h("b", {}, name), h("small", { class: "soft" }, found.Protocol || "tcp")),
-    side(called, name + " calls", "Its proxies name none.", n => [verdict(n, may, name, n.Name), neighbour(n)]),
+    side(called, name + " calls", "Its proxies have no upstreams.", n => [verdict(n, may, name, n.Name), neighbour(n)]),
   );
 }
 
@@ -77,7 +77,7 @@ const gateways = { "ingress-gateway": "an ingress gateway, ", "api-gateway": "an
 /** described says what a neighbour is. */
 const described = n =>
   n.Source === "routing-config"
-    ? "leads to other services"
+    ? "routes to other services"
     : (gateways[n.Kind] ?? "") + count(n.InstanceCount, "instance");
 
 const neighbour = n =>

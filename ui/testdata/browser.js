@@ -55,14 +55,14 @@ const places = {
   "kv/shop/": "feature/",
   "kv/shop/config": '"currency": "EUR"',
   "kv/shop/leader": "locked",
-  "kv/shop/limits.yaml?edit=yes": "No mistakes found.",
+  "kv/shop/limits.yaml?edit=yes": "No errors found.",
   sessions: "shop/leader",
   queries: "nearest-shop",
   intentions: "Only what needs it",
   "intentions?edit=yes&source=shop&destination=payments": "/v1/charge",
   config: "service-splitter",
   "config/service-router/shop": "/beta",
-  peers: "Accept an invitation",
+  peers: "Establish a peering",
   "access?view=tokens": "Initial Management Token",
   members: "leads in term",
 };
@@ -158,7 +158,7 @@ const steps = {
     await click("button", "Save");
     await sees("Another client has changed this key since you began.");
     assert.equal(await read("shop/limits.yaml"), "theirs: 1");
-    await click("button", "I have seen it: my text may replace it");
+    await click("button", "Allow overwriting it");
     await click("button", "Save");
     await page.locator("pre").getByText("mine").waitFor();
     assert.equal(await read("shop/limits.yaml"), "mine: 1");
@@ -204,7 +204,7 @@ const steps = {
     await open("services/shop?view=routing", "100 %");
     await open("peers", "There are no peers.");
     await page.getByLabel("Your name for it").fill("east");
-    await click("button", "Make a token");
+    await click("button", "Generate token");
     await sees("set ports.grpc_tls"); // it has none, and the page says what to do
   },
 
@@ -226,7 +226,7 @@ const steps = {
     await click("button", "Use this token here");
     await open("access", "for the shop");
     await page.getByLabel("Name").fill("shop/config");
-    await click("button", "Ask");
+    await click("button", "Check");
     await sees("allowed");
     await sees("denied");
     await open("kv/shop/config", "currency");
@@ -238,7 +238,7 @@ const steps = {
         .count(),
       0,
     );
-    await open("kv/shop/config?edit=yes", "No mistakes found.");
+    await open("kv/shop/config?edit=yes", "No errors found.");
     await click("button", "Save");
     await sees("lacks permission 'key:write'");
     await page.evaluate(t => sessionStorage.setItem("concord-token", t), token);
@@ -261,8 +261,8 @@ const steps = {
     await open("access", "What may this token do?");
     await page.evaluate(() => delete Crypto.prototype.randomUUID); // as at http://10.0.0.1:8500
     await click("button", "Log out");
-    await page.getByLabel("Or an auth method with a login page").fill("sso");
-    await click("button", "Go to its login");
+    await page.getByLabel("Or an OIDC auth method").fill("sso");
+    await click("button", "Log in with OIDC");
     await sees("service storefront");
     assert(page.url().endsWith("/ui/#/dc1/access"), page.url());
     provider.close();
@@ -362,7 +362,7 @@ const steps = {
     const each = (await work(() => page.evaluate(scroll, frames))) / frames;
     await page.keyboard.press("End");
     await page.locator("long-table a").last().click(); // and back: the list is where it was
-    await page.getByLabel("Where this is").waitFor();
+    await page.getByLabel("Breadcrumb").waitFor();
     await page.goBack();
     await page.waitForFunction(() => scrollY > 100000);
     const search = await work(async () => {
@@ -414,11 +414,11 @@ const steps = {
     await page.keyboard.type("-2"); // the page has begun anew, and the user need not
     await page.waitForURL(url => url.hash.endsWith("?search=web-2"));
     await open("nodes/web-2", "shop-web-2");
-    await open("members", "A majority of these servers must reach each other");
+    await open("members", "A quorum of these servers must reach each other");
     await sees(others[0]);
-    await open("overview", "does not answer");
+    await open("overview", "does not respond");
     for (const name of others) await page.locator(".problems").getByText(name).waitFor();
-    await open("members", "A majority of these servers must reach each other");
+    await open("members", "A quorum of these servers must reach each other");
     for (const name of others) console.log("start " + name);
     await sees("leads in term");
     await page.getByText("There is no leader").waitFor({ state: "detached" });
