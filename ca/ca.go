@@ -22,11 +22,11 @@ import (
 // Errors about what users give.
 var (
 	ErrNoPEM     = errors.New("no PEM-encoded data found")
-	ErrNoCA      = errors.New("the certificate is not that of an authority: give the one of `tls ca create`")
+	ErrNoCA      = errors.New("the certificate is not a CA certificate: use the one from `tls ca create`")
 	ErrOtherKey  = errors.New("the key does not belong to the certificate")
 	ErrLifetime  = errors.New("a certificate must be valid for at least a day")
 	errShort     = errors.New("a certificate must be valid for at least an hour")
-	ErrOutlived  = errors.New("the certificate of the authority has expired: create a new one")
+	ErrOutlived  = errors.New("the CA certificate has expired: create a new one")
 	errNotSigner = errors.New("the key cannot sign")
 )
 
@@ -159,7 +159,7 @@ func (a *Authority) Sign(request []byte, l Leaf, now time.Time) ([]byte, error) 
 func keyOf(request []byte) (crypto.PublicKey, error) {
 	block, _ := pem.Decode(request)
 	if block == nil {
-		return nil, fmt.Errorf("request for a certificate: %w", ErrNoPEM)
+		return nil, fmt.Errorf("certificate signing request: %w", ErrNoPEM)
 	}
 	csr, err := x509.ParseCertificateRequest(block.Bytes)
 	if err != nil {

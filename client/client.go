@@ -58,7 +58,9 @@ type Error struct {
 }
 
 // Error implements error.
-func (e *Error) Error() string { return fmt.Sprintf("the agent answered %d: %s", e.Status, e.Text) }
+func (e *Error) Error() string {
+	return fmt.Sprintf("the agent responded with %d: %s", e.Status, e.Text)
+}
 
 // Watch calls f with each new answer to a read, decoded as JSON, until ctx ends. Of something that is not there, f gets
 // the zero value. path has the read's parameters. f must not keep the client waiting for long: it may miss answers
@@ -68,7 +70,7 @@ func Watch[T any](ctx context.Context, c *Client, path string, f func(value T, i
 		var value T
 		if a.Body != nil {
 			if err := json.Unmarshal(a.Body, &value); err != nil {
-				return fmt.Errorf("the answer to %s: %w", path, err)
+				return fmt.Errorf("the response to %s: %w", path, err)
 			}
 		}
 		f(value, a.Index)
@@ -209,4 +211,4 @@ func (c *Client) fail(ctx context.Context, failures int, err error) {
 	sleep.For(ctx, pause)
 }
 
-var errEnded = errors.New("the stream has ended")
+var errEnded = errors.New("the stream is closed")

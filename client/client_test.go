@@ -125,14 +125,14 @@ func TestWrongReads(t *testing.T) {
 	require.Equal(t, "[]", <-seen)
 	ignore := func(any, uint64) {}
 	for path, want := range map[string]string{
-		"/v1/agent/self": "/v1/agent/self: this read cannot wait for a change",
+		"/v1/agent/self": "/v1/agent/self: this endpoint does not support blocking queries",
 		"kv/a":           `"kv/a" must be a path of the HTTP API, such as /v1/kv/a`,
 	} {
 		err := client.Watch(ctx, c, path, ignore)
 		require.ErrorContains(t, err, want)
 	}
 	err := client.Watch(ctx, c, "/v1/catalog/nodes", func(map[string]int, uint64) {})
-	require.ErrorContains(t, err, "the answer to /v1/catalog/nodes: json")
+	require.ErrorContains(t, err, "the response to /v1/catalog/nodes: json")
 	put(t, agent, "a", "1")
 	require.Equal(t, "[{1}]", <-seen)
 }

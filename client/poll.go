@@ -45,7 +45,7 @@ func (c *Client) poll(ctx context.Context, r *following, hand func(Answer) error
 }
 
 // errNoWaiting tells that a read cannot wait for a change. The client would ask without end.
-var errNoWaiting = errors.New("this read cannot wait for a change")
+var errNoWaiting = errors.New("this endpoint does not support blocking queries")
 
 // ask makes one request, and returns the path of the next one; empty: the read cannot wait.
 func (c *Client) ask(ctx context.Context, path string, r *following) (a Answer, next string, err error) {

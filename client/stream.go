@@ -101,7 +101,7 @@ func (c *Client) stream(ctx context.Context, reads []*following) (began bool, er
 	}
 	defer resp.Body.Close()
 	if kind := resp.Header.Get("Content-Type"); !strings.HasPrefix(kind, "text/event-stream") {
-		return false, &Error{http.StatusNotImplemented, "the answer is no stream but " + kind}
+		return false, &Error{http.StatusNotImplemented, "the response is not an event stream but " + kind}
 	}
 	c.mu.Lock()
 	for _, r := range reads {

@@ -289,8 +289,8 @@ func TestProblems(t *testing.T) {
 			`ui-content-path cannot have 'v[0-9]'. received: "/v1/"`},
 		"template": {`{"ui_config": {"dashboard_url_templates": {"a": "x"}}}`,
 			`ui_config.dashboard_url_templates values must be a valid http or https URL. received: "x"`},
-		"facility": {`{"syslog_facility": "KITCHEN"}`, `syslog_facility: "KITCHEN" is no facility: it must be ` +
-			`one like LOCAL0 or DAEMON`},
+		"facility": {`{"syslog_facility": "KITCHEN"}`, `syslog_facility: "KITCHEN" is not a syslog facility: use ` +
+			`one such as LOCAL0 or DAEMON`},
 		"label": {`{"gossip_lan": {"label": "` + strings.Repeat("x", 256) + `"}}`,
 			"gossip_lan.label: the label has 256 bytes, and the maximum is 255"},
 		"preset": {`{"gossip_lan": {"preset": "turbo"}}`,
@@ -505,9 +505,9 @@ func TestWarnings(t *testing.T) {
 		`{"server": true, "tls": {"defaults": {"cert_file": "a", "key_file": "b"}}, "auto_config": {"authorization": {
 			"enabled": true, "static": {"jwks_url": "https://x", "claim_mappings": {"vm": "vm"},
 			"claim_assertions": ["vm not in value", "value.a == b"]}}}}`: {
-			"auto_config.authorization.static.claim_assertions may not match as intended: the auth method maps no claim to value.a, so the " +
-				"selector fits nobody for it",
-			"auto_config.authorization.static.claim_assertions may not match as intended: the selector also fits clients that lack value.vm"},
+			"auto_config.authorization.static.claim_assertions may not match as intended: the auth method maps no claim to value.a, so " +
+				"that part of the selector never matches",
+			"auto_config.authorization.static.claim_assertions may not match as intended: the selector also matches clients that lack value.vm"},
 		`{"Disable_Update_Check": true, "ports": {"grpc": -1, "sidecar_min_port": 21000}, "enable_debug": false,
 			"tls": {"defaults": {"verify_incoming": false}}, "acl": {"enabled": false, "default_policy": "deny"},
 			"use_streaming_backend": true, "raft_logstore": {"backend": "wal"}, "unix_sockets": {}}`: nil,

@@ -73,5 +73,5 @@ func TestSecureMember(t *testing.T) {
 	require.ErrorContains(t, err, "this agent joined as a client agent")
 	require.NoError(t, os.WriteFile(filepath.Join(string(in), "member.json"), []byte("{}"), 0o600))
 	_, _, err = Load(args)
-	require.ErrorContains(t, err, "member.json: it lacks a part")
+	require.ErrorContains(t, err, "member.json: a required field is missing")
 }

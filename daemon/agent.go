@@ -100,8 +100,8 @@ func Start(cfg Config) (*Agent, error) {
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
 	a.cache = httpapi.NewCache(a.ctx, cmp.Or(cfg.Cache.FetchRate, math.MaxFloat64), cfg.Cache.FetchBurst)
 	if s := descriptors.Own(); s.Limit < descriptors.Enough {
-		a.log.Warn("agent: the limit of open files is low, and few clients can connect at once: raise it, "+
-			"as with LimitNOFILE=65536 in the unit of systemd", "limit", s.Limit, "http_connections", s.HTTP)
+		a.log.Warn("agent: the open file limit is low, so few clients can connect at once: raise it, "+
+			"for example with LimitNOFILE=65536 in the systemd unit", "limit", s.Limit, "http_connections", s.HTTP)
 	}
 	for _, step := range []func() error{a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
 		a.checkAbsence, a.openDisk, a.forgetForeign, a.openSockets, a.listenGRPC,
@@ -185,8 +185,8 @@ func (a *Agent) openDisk() error {
 // unopened says what helps if a data directory cannot be opened; nil: it was.
 func unopened(err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("open the data directory: %w: give all files there to the user of this agent (chown -R): an agent "+
-			"that ran as root may have left some", err)
+		return fmt.Errorf("open the data directory: %w: make this agent's user the owner of all files in it (chown "+
+			"-R): an agent that ran as root may have created some", err)
 	}
 	if err != nil {
 		return fmt.Errorf("open the data directory: %w", err)
@@ -328,7 +328,7 @@ func (a *Agent) Leave(ctx context.Context) error {
 	}
 	if a.files != nil && !a.cfg.Rejoin {
 		if err := errors.Join(a.files.Write(node.SavedPeers, nil), a.files.Write(node.SavedRemotePeers, nil)); err != nil {
-			a.log.Warn("agent: failed to forget the members", "error", err)
+			a.log.Warn("agent: failed to remove the saved member list", "error", err)
 		}
 	}
 	a.log.Info("agent: left the cluster")

@@ -54,7 +54,7 @@ func Introduced(dataDir string) (*Certified, error) {
 		err = json.Unmarshal(text, got)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: remove the file to let the agent introduce itself again", path, err)
+		return nil, fmt.Errorf("%s: %w: remove the file to repeat auto_config with an intro token", path, err)
 	}
 	if got.Node == "" { // the file is Consul's
 		return nil, nil
@@ -82,7 +82,7 @@ func (a *Agent) keep(got *Certified) error {
 	return save(a.cfg.DataDir, got)
 }
 
-var errNotIntroduced = errors.New("auto_config: this agent has not introduced itself to the servers yet")
+var errNotIntroduced = errors.New("auto_config: this agent has not received its configuration from the servers yet")
 
 // recall uses the certificate of the last run, so that the agent can start while no server answers.
 func (a *Agent) recall() error {
@@ -94,7 +94,8 @@ func (a *Agent) recall() error {
 		return errNotIntroduced
 	}
 	if got.Node != a.cfg.Node.Name {
-		return fmt.Errorf("auto_config: the servers know this agent as %q, not %q: remove %s to let it introduce itself again",
+		return fmt.Errorf("auto_config: this agent was configured as %q, not %q: "+
+			"remove %s to repeat auto_config with an intro token",
 			got.Node, a.cfg.Node.Name, filepath.Join(a.cfg.DataDir, introductionFile))
 	}
 	_, err = a.present(got)
@@ -117,14 +118,14 @@ func Introduce(ctx context.Context, cfg *Config) error {
 	for retry := enrollRetryMin; ; retry = min(2*retry, enrollRetryMax) {
 		got, err := a.introduce(ctx, true)
 		if err == nil {
-			a.log.Info("agent: the servers know this agent now, and have given it its settings")
+			a.log.Info("agent: auto_config succeeded, received the configuration from the servers")
 			return save(cfg.DataDir, got)
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		wait := retry/2 + rand.N(retry/2)
-		a.log.Warn("agent: no server has let this agent introduce itself yet", "error", err, "retry", wait)
+		a.log.Warn("agent: auto_config failed, will retry", "error", err, "retry", wait)
 		if !sleep.For(a.ctx, wait) {
 			return ctx.Err()
 		}

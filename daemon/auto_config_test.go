@@ -68,7 +68,7 @@ func TestCertificatesAfterAnIntroduction(t *testing.T) {
 		renamed := *c
 		renamed.Node.Name = "renamed"
 		_, err = Start(renamed)
-		require.ErrorContains(t, err, `the servers know this agent as "client", not "renamed"`)
+		require.ErrorContains(t, err, `this agent was configured as "client", not "renamed"`)
 		got, err := Introduced(c.DataDir)
 		require.NoError(t, err)
 		require.Equal(t, map[string]any{"encrypt": keyA, "retry_join": []any{server.lanAddr().String()}}, got.Settings)
@@ -108,9 +108,9 @@ func TestNewcomersNeedAToken(t *testing.T) {
 		"a token":             {"a", token("a"), ""},
 		"none":                {"a", "", "missing jwt"},
 		"of another issuer":   {"a", foreign("a"), "no known key"},
-		"for another node":    {"b", token("a"), "the claims of the intro token do not fit"},
-		"a name with a query": {`a" or "a" == "a`, token("x"), "needs a name of letters"},
-		"a long name":         {strings.Repeat("a", 129), token("x"), "needs a name of letters"},
+		"for another node":    {"b", token("a"), "the claims of the intro token do not match"},
+		"a name with a query": {`a" or "a" == "a`, token("x"), "needs a node name of letters"},
+		"a long name":         {strings.Repeat("a", 129), token("x"), "needs a node name of letters"},
 	} {
 		conn, err := tls.Dial("tcp", fmt.Sprint("127.0.0.1:", server.cfg.ServerPort), stranger.Introduction())
 		require.NoError(t, err)

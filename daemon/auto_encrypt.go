@@ -87,7 +87,7 @@ func (e *enroller) serve(c net.Conn, peer tls.ConnectionState) {
 	defer cancel()
 	var q enrollRequest
 	if err := json.NewDecoder(io.LimitReader(c, maxEnrollment)).Decode(&q); err != nil {
-		e.log.Warn("agent: an agent asked for a certificate, and was not understood", "from",
+		e.log.Warn("agent: received a malformed certificate request", "from",
 			c.RemoteAddr().String(), "error", err)
 		return
 	}
@@ -181,10 +181,10 @@ func (a *Agent) enroll() {
 		wait := life/2 + rand.N(life/4+1)
 		if err != nil {
 			wait, retry = retry/2+rand.N(retry/2), min(2*retry, enrollRetryMax)
-			a.log.Warn("agent: no server gave this agent a certificate yet", "error", err, "retry", wait)
+			a.log.Warn("agent: failed to get a certificate from the servers, will retry", "error", err, "retry", wait)
 		} else {
 			retry = enrollRetryMin
-			a.log.Info("agent: got a certificate", "lifetime", life)
+			a.log.Info("agent: received a certificate", "lifetime", life)
 		}
 		// Ask soon if the servers have other certificates or refuse this one, but not more often than once a minute.
 		soon := min(wait, enrollRetryMax)

@@ -111,7 +111,7 @@ func TestWhatGuestsMayAsk(t *testing.T) {
 		`{"Datacenter": "dc1", "IPs": ["x"]}`: "unable to parse IP",
 		`{"DNS": [` + strings.Repeat(`"a",`, 40) + `"a"]` + `, "Datacenter": "dc1"}`: errAltNames.Error(),
 		`{"IPs": [` + strings.Repeat(`"a",`, 40) + `"a"]` + `, "Datacenter": "dc1"}`: errAltNames.Error(),
-		`{"Datacenter": "dc1", "DNS": ["web.example", "server.dc2.consul"]}`:         "is a name of servers",
+		`{"Datacenter": "dc1", "DNS": ["web.example", "server.dc2.consul"]}`:         "is reserved for servers",
 		"\x00\x00\x00\x01a":                  "", // a frame, as agents send them
 		strings.Repeat("[", 2*maxEnrollment): "",
 	} {

@@ -89,9 +89,9 @@ func (a *Agent) watchCertificates() {
 	reminder := expiry.Reminder{Config: a.cfg.Expiry}
 	for pause := time.Second; ; pause = min(2*pause, time.Minute) { // the authority of a new cluster comes soon
 		for _, c := range reminder.Due(a.certificates(a.ctx), time.Now()) {
-			what := "ends soon"
+			what := "expires soon"
 			if c.SecondsRemaining <= 0 {
-				what = "has ended"
+				what = "has expired"
 			}
 			a.log.Log(severities[c.Severity], fmt.Sprintf("agent: a certificate %s: %s", what, c.Remedy()),
 				"severity", c.Severity, "certificate", c.ID, "expiration", c.NotAfter.UTC(), "days_remaining", c.DaysRemaining)

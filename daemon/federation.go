@@ -29,7 +29,7 @@ const gatewayPort = 8443
 
 // errNoDirectJoin begins with Consul's words.
 var errNoDirectJoin = errors.New("WAN join is disabled when wan federation via mesh gateways is enabled: " +
-	"name the gateways of the primary datacenter in primary_gateways")
+	"list the primary datacenter's gateways in primary_gateways")
 
 // throughGateways lets the transport of the server port take detours.
 func (a *Agent) throughGateways(rpc *tcp.Config) {

@@ -78,7 +78,7 @@ func (a *Agent) withForeign(ctx context.Context, own, heard []swim.Member, do re
 		defer cancel()
 		marked, err := markedNodes(ctx, do)
 		if err != nil {
-			a.log.Debug("agent: the list of members lacks Consul's agents", "error", err)
+			a.log.Debug("agent: failed to add the Consul agents to the member list", "error", err)
 		}
 		heard = append(marked, heard...)
 	}
@@ -118,7 +118,7 @@ func (a *Agent) joinForeign(seeds []netip.AddrPort) (joined int, err error) {
 		case why == nil:
 			joined++
 		case !errors.Is(why, errors.ErrUnsupported):
-			err = errors.Join(err, fmt.Errorf("Failed to join %s as one of Consul's agents: %w", seeds[i], why))
+			err = errors.Join(err, fmt.Errorf("Failed to join %s as a Consul agent: %w", seeds[i], why))
 		}
 	}
 	return joined, err

@@ -52,7 +52,7 @@ func (a *Agent) listenGRPC() error {
 			if err = fmt.Errorf("cannot listen for gRPC on %s: %w: %s", addr, err, advice); d.at.Given {
 				return err
 			}
-			a.log.Warn("agent: there is no gRPC at the usual port", "error", err)
+			a.log.Warn("agent: gRPC is disabled, because its default port is unavailable", "error", err)
 			d.at.Addrs = nil
 			break
 		}

@@ -53,7 +53,7 @@ func (a *Agent) keyring(cfg *node.Config, pool, name string, like *gossip.Keyrin
 	}
 	text, err := a.files.Read(name)
 	if err != nil {
-		return nil, fmt.Errorf("%s keyring: %w. Or remove the file to begin again with the key of -encrypt", pool, err)
+		return nil, fmt.Errorf("%s keyring: %w. Or remove the file to start over with the key from -encrypt", pool, err)
 	}
 	if text == nil {
 		if given == nil && like != nil {
@@ -66,7 +66,8 @@ func (a *Agent) keyring(cfg *node.Config, pool, name string, like *gossip.Keyrin
 	}
 	ring, err := gossip.ParseKeyring(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s keyring %s: %w: mend it, or remove it to begin again with the key of -encrypt", pool,
+		return nil, fmt.Errorf("%s keyring %s: %w: repair it, or remove it to start over with the key from -encrypt",
+			pool,
 			filepath.Join(a.cfg.DataDir, "serf", name), err)
 	}
 	if given != nil && !ring.Has(given.Primary().Sum()) {

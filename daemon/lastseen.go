@@ -53,7 +53,7 @@ func (a *Agent) checkAbsence() error {
 				return
 			case <-time.After(seeEvery):
 				if err := write(); err != nil {
-					a.log.Warn("agent: failed to write when this server ran last", "error", err)
+					a.log.Warn("agent: failed to record when this server last ran", "error", err)
 				}
 			}
 		}

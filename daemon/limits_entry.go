@@ -37,9 +37,11 @@ func (a *Agent) followRateLimit() {
 		written = limit.Hash
 		if a.limits.obey(limit.Config); limit.Config.Priority {
 			text, _ := entry.Text(limit)
-			a.log.Warn("agent: the entry rate-limit decides how many requests this server takes", "entry", text)
+			a.log.Warn("agent: the rate-limit config entry overrides this server's limits.request_limits",
+				"entry", text)
 		} else {
-			a.log.Info("agent: limits.request_limits counts, because there is no entry rate-limit with Priority")
+			a.log.Info("agent: the rate-limit config entry is absent or has no effect without Priority = true: " +
+				"limits.request_limits applies")
 		}
 	}
 }
@@ -58,5 +60,5 @@ func (l *limits) obey(r entry.Rates) {
 		return rate.NewLimiter(rate.Limit(*perSecond), int(min(math.Ceil(*perSecond), math.MaxInt32)))
 	}
 	l.now.Store(&rates{reads: limiter(r.ReadRate), writes: limiter(r.WriteRate), enforced: true,
-		excluded: r.ExcludeEndpoints, reason: ": see the configuration entry rate-limit"})
+		excluded: r.ExcludeEndpoints, reason: ": see the rate-limit config entry"})
 }

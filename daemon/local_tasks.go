@@ -48,7 +48,7 @@ func (h *localTasks) restore() (func(time.Duration, *local.State) error, error) 
 		return nil, err
 	}
 	for _, problem := range problems {
-		h.agent.log.Error("agent: a definition was set aside", "error", problem)
+		h.agent.log.Error("agent: skipped a saved service or check definition", "error", problem)
 	}
 	return func(now time.Duration, s *local.State) error {
 		err := configured(now, s)
@@ -120,7 +120,7 @@ func (h *localTasks) result(id, status, output string) {
 		})
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
-		h.agent.log.Debug("agent: the result of a check is lost", "check", id, "error", err)
+		h.agent.log.Debug("agent: dropped a check result", "check", id, "error", err)
 	}
 }
 

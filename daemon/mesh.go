@@ -211,7 +211,7 @@ func (a *Agent) snapshot(proxy *state.Proxy, e grpcapi.Envoy) xds.Snapshot {
 	own.RecentEnvoy, own.Admin, own.Authorities = e.Recent, e.Admin, authorities()
 	all, problems := envoy.Build(&own)
 	for _, problem := range problems {
-		a.log.Warn("mesh: a part of a proxy's configuration is left out", "proxy", proxy.Registration.ID, "error", problem)
+		a.log.Warn("mesh: skipped part of a proxy's configuration", "proxy", proxy.Registration.ID, "error", problem)
 	}
 	return envoy.Snapshot(all)
 }

@@ -59,7 +59,7 @@ type resolved struct {
 var everything = catalog.NewRights("", true)
 
 // errDown tells that no server could say what a token allows.
-var errDown = errors.New("no server can tell what the token allows")
+var errDown = errors.New("no server is available to resolve the ACL token")
 
 // Rights implements httpapi.Agent. A client may know its own.
 func (c *authorizedAgent) Rights(ctx context.Context) (*catalog.Rights, error) { return c.rights(ctx) }

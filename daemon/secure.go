@@ -36,7 +36,8 @@ func Enter(ctx context.Context, cfg *Config, secret admission.Secret) error {
 		return fmt.Errorf("secure: %s has lost the file secure/member.json: restore it, or use an empty -data-dir and join again",
 			cfg.DataDir)
 	} else if id != "" {
-		return fmt.Errorf("secure: %s has the data of an agent of another cluster: use an empty -data-dir", cfg.DataDir)
+		return fmt.Errorf("secure: %s contains the data of an agent of another cluster: use an empty -data-dir",
+			cfg.DataDir)
 	}
 	if err := writePid(cfg.PidFile); err != nil { // the agent may wait here for long
 		return err
@@ -164,7 +165,8 @@ func (a *Agent) welcomeOperator() {
 		if err == nil {
 			break
 		}
-		if a.log.Debug("secure: cannot make the operator's token yet", "error", err); !sleep.For(a.ctx, enrollRetryMin) {
+		if a.log.Debug("secure: cannot create the operator's token yet",
+			"error", err); !sleep.For(a.ctx, enrollRetryMin) {
 			return
 		}
 	}
@@ -172,7 +174,7 @@ func (a *Agent) welcomeOperator() {
 		a.log.Error("secure: cannot rename the file with the operator's token", "error", err)
 		return
 	}
-	a.log.Info("secure: the cluster is closed, and this file has the token that may do everything", "file",
+	a.log.Info("secure: the cluster is secured, and this file contains the management token", "file",
 		in.OperatorToken())
 }
 

@@ -73,7 +73,7 @@ func (a *Agent) forceLeave(ctx context.Context, name string, wan, prune bool, do
 	}
 	switch {
 	case errors.Is(refused, swim.ErrSelf):
-		a.log.Warn("agent: did not force this agent itself to leave: tell it to leave", "node", name)
+		a.log.Warn("agent: ignored force-leave for this agent itself: use leave", "node", name)
 		return nil
 	case errors.Is(refused, swim.ErrUnknownMember):
 		return fmt.Errorf("agent: No node found with name '%s'", name) // an internal error to Consul's clients

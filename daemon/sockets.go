@@ -102,8 +102,9 @@ func (a *Agent) warnOfStrangers() {
 	_, certified := a.certs.Incoming()
 	certified = certified && !a.cfg.TLS.Enrolls // which gives a certificate to everybody without a gossip key
 	if a.cfg.Node.Server && !a.cfg.Bind.IsLoopback() && !a.runner.Credentials().Required && !certified {
-		a.log.Warn("agent: everybody who can connect to the server port may read and change everything: keep strangers "+
-			"from it, or give all agents certificates (tls) or a gossip key (encrypt), which they then have to prove", "port",
+		a.log.Warn("agent: the server port is unauthenticated, so anyone who can connect to it can read and change "+
+			"everything: restrict it with a firewall, or give all agents certificates (tls) or a gossip key (encrypt)",
+			"port",
 			a.cfg.ServerPort)
 	}
 }
@@ -141,7 +142,7 @@ func portError(name string, port int, err error) error {
 func listenAdvice(err error, taken string) string {
 	switch {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return "this machine does not have the address: choose one that it has with -bind or -client"
+		return "this host does not have the address: choose one of its addresses with -bind or -client"
 	case errors.Is(err, syscall.EACCES):
 		return "ports below 1024 need the capability CAP_NET_BIND_SERVICE: give it to the agent, or " + taken
 	}
@@ -196,7 +197,7 @@ func (a *Agent) gossipIdentity(cfg *node.Config) error {
 func (a *Agent) remembered(name string) (string, error) {
 	text, err := a.files.Read(name)
 	if errors.Is(err, checksum.ErrDamaged) {
-		a.log.Warn("agent: a file is damaged and left aside; the other members know what was in it", "error", err)
+		a.log.Warn("agent: ignored a damaged file; gossip will restore its content", "error", err)
 		return "", nil
 	}
 	if err != nil {

@@ -23,7 +23,7 @@ func TestAdviceAboutAddresses(t *testing.T) {
 	_, err = net.Listen("tcp", l.Addr().String())
 	require.Equal(t, taken, listenAdvice(err, taken))
 	_, err = net.Listen("tcp", "198.51.100.1:0")
-	require.Contains(t, listenAdvice(err, taken), "this machine does not have the address")
+	require.Contains(t, listenAdvice(err, taken), "this host does not have the address")
 }
 
 // A damaged file of what the others know does not keep an agent from starting.

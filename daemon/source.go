@@ -11,7 +11,7 @@ import (
 func (a *Agent) leavingFrom(bind netip.Addr) network.Network {
 	log := loglimit.New(a.log)
 	return network.Bound{Network: a.network(), From: bind, Detoured: func(from netip.Addr, to string) {
-		log.Warn("agent: a connection from the bind address got no answer in time, so it leaves from another one: "+
+		log.Warn("agent: a connection from the bind address timed out, using another source address: "+
 			"check routes and firewalls", "bind", bind.String(), "from", from.String(), "to", to)
 	}}
 }

@@ -89,6 +89,6 @@ func TestWarningOfStrangers(t *testing.T) {
 		agent, err := Start(cfg)
 		require.NoError(t, err)
 		require.NoError(t, agent.Close())
-		require.Equal(t, c.warns, strings.Contains(log.String(), "keep strangers from it"), "%+v: %s", c, &log)
+		require.Equal(t, c.warns, strings.Contains(log.String(), "the server port is unauthenticated"), "%+v: %s", c, &log)
 	}
 }

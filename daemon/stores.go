@@ -66,8 +66,9 @@ func (a *Agent) openStores(others bool) error {
 	}
 	if (runner.Damaged(err) || errors.Is(err, datadir.ErrIncomplete)) && others &&
 		(!a.cfg.Node.Alone() || a.hadOthers()) {
-		a.log.Error("agent: the server's data is damaged: it is set aside, and this server waits for that of the others. "+
-			"If no other server has it, start with an empty data directory and restore a snapshot",
+		a.log.Error("agent: the server's data is damaged: it was moved aside, and this server waits to replicate "+
+			"from the others. If no other server has the data, "+
+			"start with an empty data directory and restore a snapshot",
 			"kept-in", a.data.Aside(), "error", err)
 		removed, failed := a.data.SetAside()
 		if failed != nil {

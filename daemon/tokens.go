@@ -61,7 +61,7 @@ func openTokens(configured Tokens, path string) (*tokens, error) {
 			err = json.Unmarshal(text, &t.changed)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%s: %w: mend it, or remove it and give the agent its tokens again", t.path, err)
+			return nil, fmt.Errorf("%s: %w: repair it, or remove it and set the agent's tokens again", t.path, err)
 		}
 	}
 	t.merge()

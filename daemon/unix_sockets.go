@@ -25,7 +25,7 @@ func (s *UnixSockets) listen(path string) (net.Listener, error) {
 	case err != nil:
 		return nil, err
 	case info.Mode()&fs.ModeSocket == 0:
-		return nil, fmt.Errorf("%s is there already, and no socket: choose another path", path)
+		return nil, fmt.Errorf("%s exists and is not a socket: choose another path", path)
 	default:
 		if c, err := net.Dial("unix", path); err == nil {
 			return nil, errors.Join(fmt.Errorf("another program listens on %s: choose another path", path), c.Close())

@@ -40,5 +40,5 @@ func TestSockets(t *testing.T) {
 	}
 	require.NoError(t, os.WriteFile(path, nil, 0o600))
 	_, err = s.listen(path)
-	require.ErrorContains(t, err, "no socket")
+	require.ErrorContains(t, err, "not a socket")
 }

@@ -61,7 +61,7 @@ func (w *watches) follow(ctx context.Context, one *watch.Watch) {
 		log.Error("agent: Watch errored", "type", one.Kind, "error", err, "retry", pause)
 	}
 	if err := one.Follow(ctx, w.ask, watch.HandlerFunc(handle), failed); err != nil {
-		log.Error("agent: A watch ended", "type", one.Kind, "error", err)
+		log.Error("agent: A watch stopped", "type", one.Kind, "error", err)
 	}
 }
 

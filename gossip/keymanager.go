@@ -196,7 +196,8 @@ func (p *Pool) endKeyPhase(t *keyTask, missing []string) {
 	case t.query.Rehearse && refused > 0:
 		p.endKeyTask(t, fmt.Errorf("%d/%d nodes cannot %s, nothing was changed: %s", refused, nodes, t.req.Op, t.refusals()))
 	case t.query.Rehearse && len(missing) > 0:
-		p.endKeyTask(t, fmt.Errorf("%d/%d nodes did not say whether they can %s, nothing was changed: %s: try again, or let those leave that are gone",
+		p.endKeyTask(t, fmt.Errorf("%d/%d nodes did not confirm that they can %s, nothing was changed: %s: retry, "+
+			"or force-leave the nodes that are gone",
 			len(missing), nodes, t.req.Op, names(missing)))
 	case t.query.Rehearse:
 		t.query.Rehearse = false
@@ -215,7 +216,8 @@ func (p *Pool) releaseKeys(op KeyOp) {
 	name := InternalPrefix + op.String()
 	payload := p.signCommand(name, wire.AppendKeyQuery(nil, &wire.KeyQuery{Rehearse: true}))
 	if _, err := p.Node.Ask(p.now, swim.Query{Name: name, Payload: payload}); err != nil {
-		p.notice(swim.Warn, "%s: members were not told that it is over, others have to wait for %v: %v", op, keyReservation,
+		p.notice(swim.Warn, "%s: failed to release the key operation on the members, "+
+			"so the next one must wait for %v: %v", op, keyReservation,
 			err)
 	}
 }
@@ -241,7 +243,7 @@ func (p *Pool) endKeyTask(t *keyTask, err error) {
 		}
 	}
 	if failed := p.failedMembers(); t.req.Op != ListKeys && err == nil && len(failed) > 0 {
-		p.notice(swim.Warn, "%s did not reach %d failed members, which cannot come back once their keys are removed: %s",
+		p.notice(swim.Warn, "%s did not reach %d failed members, which cannot rejoin once their keys are removed: %s",
 			t.req.Op, len(failed), names(failed))
 	}
 	p.keys.tasks = p.keys.tasks[1:]

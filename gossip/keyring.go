@@ -22,7 +22,7 @@ var (
 	// ErrPrimaryKey is returned by Remove.
 	ErrPrimaryKey = errors.New("Removing the primary key is not allowed")
 	// ErrKeyringFull is returned by Install.
-	ErrKeyringFull = fmt.Errorf("the keyring has %d keys, the most there may be; remove those that are no longer used", MaxKeys)
+	ErrKeyringFull = fmt.Errorf("the keyring has the maximum of %d keys; remove those that are no longer used", MaxKeys)
 	// ErrNoKeys is returned for an empty keyring.
 	ErrNoKeys = errors.New("no keys present in keyring")
 )

@@ -48,7 +48,7 @@ var (
 	// ErrOpen: the member accepts or sends plaintext. Anyone who reaches it could then change its keys, or read them.
 	ErrOpen = errors.New("keys cannot be managed while unencrypted gossip is accepted or sent: " +
 		"set encrypt_verify_incoming and encrypt_verify_outgoing to true first")
-	errBusyKeys = errors.New("too many key changes are under way; try again")
+	errBusyKeys = errors.New("too many key changes are in progress; try again")
 	errKeyQuery = errors.New("malformed key query")
 )
 
@@ -80,7 +80,8 @@ func (p *Pool) reservedFor(name string) error {
 	if r := p.keys.reserved; r.by.From == "" || r.by.From == name || p.now >= r.until {
 		return nil
 	}
-	return fmt.Errorf("a key operation begun at %s is under way; try again in %v, or there", p.keys.reserved.by.From,
+	return fmt.Errorf("a key operation started on %s is in progress; retry in %v, or on that node",
+		p.keys.reserved.by.From,
 		keyReservation)
 }
 
@@ -244,7 +245,7 @@ func (p *Pool) answerKeys(id swim.QueryID, err error) {
 // respondKeys sends an answer. If it is too late, the core refuses it, and the asker asks again.
 func (p *Pool) respondKeys(id swim.QueryID, a *wire.KeyReply) {
 	if err := p.Node.Respond(p.now, id, wire.AppendKeyReply(nil, a)); err != nil {
-		p.notice(swim.Debug, "failed to answer a key query of %s: %v", id.From, err)
+		p.notice(swim.Debug, "failed to respond to a key query from %s: %v", id.From, err)
 	}
 }
 

@@ -76,7 +76,7 @@ func TestRehearsal(t *testing.T) {
 	silent := hosts[3].addr
 	w.cut = func(from, to *testHost, s Send) bool { return from.addr == silent && w.answers(s) }
 	r = w.manage(hosts[0], UseKey, next.Base64())
-	require.ErrorContains(t, r.Err, "1/4 nodes did not say whether they can use-key, nothing was changed: n3")
+	require.ErrorContains(t, r.Err, "1/4 nodes did not confirm that they can use-key, nothing was changed: n3")
 	require.Equal(t, old.Sum(), hosts[0].Keyring().Primary().Sum())
 	r = w.manage(hosts[0], InstallKey, testKey(3).Base64())
 	require.EqualError(t, r.Err, "3/4 nodes reported success")
@@ -145,7 +145,7 @@ func TestRivals(t *testing.T) {
 	w.drain(hosts[0])
 	r := w.manage(hosts[4], RemoveKey, next)
 	require.ErrorContains(t, r.Err, "cannot remove-key, nothing was changed")
-	require.Contains(t, fmt.Sprint(r.Messages), "a key operation begun at n0 is under way")
+	require.Contains(t, fmt.Sprint(r.Messages), "a key operation started on n0 is in progress")
 	w.run(keyReservation)
 	w.requireReadable()
 	require.NoError(t, w.manage(hosts[4], UseKey, testKey(1).Base64()).Err)

@@ -55,7 +55,7 @@ var (
 	// ErrNoKeyring: the message is encrypted, and there is no key.
 	ErrNoKeyring = errors.New("gossip: message is encrypted, but no key is configured; start this agent with the pool's key (encrypt)")
 	// ErrForm: the message is from a release that this one does not understand.
-	ErrForm = errors.New("gossip: message in an unknown form; was it sent by a newer release?")
+	ErrForm = errors.New("gossip: message in an unknown format; was it sent by a newer release?")
 )
 
 // Pool is one member's part in a pool. Like the core that it embeds it is a state machine: inputs take the time, and

@@ -132,10 +132,10 @@ func TestLeadershipIsHandedOver(t *testing.T) {
 	next.Drain()
 	c.until("another server leads", func() bool { return c.boss() != nil && c.boss() != next })
 	require.True(t, next.said("is the disk stuck?"))
-	require.True(t, next.said("handing over leadership because of the stuck disk"))
+	require.True(t, next.said("transferring leadership because of the stuck disk"))
 	next.stuck = false
 	next.write()
-	c.until("the disk is well again", func() bool { return next.said("the disk of the raft log answers again") })
+	c.until("the disk is well again", func() bool { return next.said("writes to the raft log complete again") })
 	require.NotNil(t, next.answers[100])
 }
 
@@ -185,7 +185,7 @@ func TestWithoutLeader(t *testing.T) {
 	}
 	c.pass(time.Minute)
 	require.Nil(t, c.boss())
-	require.True(t, survivor.said("too few voters answer"))
+	require.True(t, survivor.said("the quorum is lost"))
 	began := c.now
 	resp := survivor.put("a")
 	require.Equal(t, wire.NoLeader, resp.Code)
@@ -315,7 +315,7 @@ func TestClocksThatDisagree(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 0)
 	c.ahead = time.Minute
-	c.until("it is told", func() bool { return c.hosts[0].said("the clocks of this machine disagree") })
+	c.until("it is told", func() bool { return c.hosts[0].said("the monotonic clock disagree") })
 	require.True(t, c.hosts[0].put("a").Result.OK)
 }
 

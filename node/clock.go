@@ -11,7 +11,7 @@ func (n *Node) watchClock() {
 	for _, p := range n.pools {
 		p.ClockAhead(max(0, ahead))
 		if err := p.NewSessions(); err != nil {
-			n.log(Error, p.component, "failed to begin new sessions", "error", err)
+			n.log(Error, p.component, "failed to start new gossip encryption sessions", "error", err)
 		}
 	}
 	if n.server == nil {
@@ -42,7 +42,8 @@ func (n *Node) logJump(ahead time.Duration) {
 	if ahead < 0 {
 		less, ahead = "monotonic", -ahead
 	}
-	n.log(Warn, "raft", "the clocks of this machine disagree on how much time has passed; its leases end",
+	n.log(Warn, "raft", "the wall clock and the monotonic clock disagree on the elapsed time; "+
+		"invalidating this node's leases",
 		"clock", less, "behind", ahead, "times", c.untold)
 	c.warnAt, c.untold = n.now+clockWarning, 0
 }

@@ -164,7 +164,7 @@ func (c Config) Validate() error {
 	need(c.Name != "", "Name is missing")
 	need(c.Address != "", "Address is missing")
 	need(c.RPCAddr != "", "RPCAddr is missing")
-	need(!c.Bootstrap || c.Expect == 0, "Bootstrap and Expect exclude one another")
+	need(!c.Bootstrap || c.Expect == 0, "Bootstrap and Expect are mutually exclusive")
 	need(c.Server || !c.Bootstrap && c.Expect == 0, "only a server can bootstrap a cluster")
 	need(c.Coordinates.Interval > 0 && c.Coordinates.Rate > 0 && c.Coordinates.Period > 0, "the times and the rate of coordinates must be positive")
 	need(c.Coordinates.BatchSize > 0 && c.Coordinates.BatchSize <= catalog.MaxCoordinates, "batches of coordinates must have 1 to %d",

@@ -16,21 +16,23 @@ import (
 
 // ErrMismatch says that the Raft log and the state on a server's disks do not belong together: one of them is missing,
 // or older than the other.
-var ErrMismatch = errors.New("the raft log and the state do not fit together")
+var ErrMismatch = errors.New("the raft log and the state are inconsistent")
 
 // Remedy is what an operator can do about data that is incomplete. An older copy of the data of one server among many
 // would undo votes, and with them acknowledged writes.
-const Remedy = "if other servers live, remove the data directory and start with -retry-join and without -bootstrap; " +
-	"if this is the only one, restore the whole directory from one backup"
+const Remedy = "if the other servers have a quorum, remove the data directory and start with -retry-join and without " +
+	"-bootstrap; if this is the only server, restore the whole directory from one backup"
 
 // fits tells whether one server can have left this log and this state at one moment. A state contains only entries of
 // its log, or a snapshot from a leader whose term the log already knew.
 func fits(st raftlog.State, a machine.Applied) error {
 	switch {
 	case a.Index < st.Meta.Index && a.Index == 0:
-		return fmt.Errorf("%w: the log begins behind entry %d, and the state is empty: the state is missing: %s", ErrMismatch, st.Meta.Index, Remedy)
+		return fmt.Errorf("%w: the log begins after entry %d, and the state is empty: the state is missing: %s",
+			ErrMismatch, st.Meta.Index, Remedy)
 	case a.Index < st.Meta.Index:
-		return fmt.Errorf("%w: the log begins behind entry %d, but the state only contains those up to %d: the state was rolled back: %s",
+		return fmt.Errorf("%w: the log begins after entry %d, but the state only contains the entries up to %d: "+
+			"the state was rolled back: %s",
 			ErrMismatch, st.Meta.Index, a.Index, Remedy)
 	case st.HardState.Term == 0 && st.LastIndex == 0 && a.Index > 0:
 		return fmt.Errorf("%w: the state contains the entries up to %d, but the log is new: the log is missing, and with it this server's votes: %s",

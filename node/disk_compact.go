@@ -95,7 +95,8 @@ func (c *compaction) neededFrom(st raft.Status, limit uint64) uint64 {
 		}
 	}
 	if kept := maxTrailing * s.n.cfg.TrailingLogs; index+kept < limit {
-		s.n.log(Warn, "raft", "a follower is catching up more slowly than the log grows; the log is not kept for it any longer", "behind", limit-index)
+		s.n.log(Warn, "raft", "a follower catches up more slowly than the log grows; compacting the log anyway, "+
+			"so it will need a snapshot", "behind", limit-index)
 		return limit
 	}
 	return index

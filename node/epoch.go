@@ -59,7 +59,7 @@ func (n *Node) noteEpoch(req *wire.Request, resp *wire.Response) {
 			n.epochs.own.Store(&e)
 		}
 		if replaced && home {
-			n.log(Info, "agent", "the servers' state was replaced: synchronising services and checks again")
+			n.log(Info, "agent", "the servers' state was replaced: syncing services and checks again")
 			n.local.ServerUp(n.now)
 		}
 	}

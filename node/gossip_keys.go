@@ -111,7 +111,7 @@ func (n *Node) KeyringRequest(datacenter string, req gossip.KeyRequest) (*wire.R
 	sealed, err := n.wan.SealSecret(wire.AppendKeyringRequest(nil, &wire.KeyringRequest{Op: uint8(req.Op), Key: req.Key,
 		Relay: int64(req.Relay)}))
 	if err != nil {
-		return nil, fmt.Errorf("keys are not sent to other datacenters, for the WAN pool is not encrypted: %w", err)
+		return nil, fmt.Errorf("keys are not sent to other datacenters, because the WAN pool is not encrypted: %w", err)
 	}
 	return &wire.Request{Datacenter: datacenter, Timeout: KeyringTimeout, Procedure: &wire.Keyring{Sealed: sealed}}, nil
 }
@@ -167,7 +167,7 @@ func (s *server) manageKeys(c *call, p *wire.Keyring) {
 		return
 	}
 	if s.foreign.on && gossip.KeyOp(req.Op) != gossip.ListKeys { // only the driver reaches that pool
-		refuse(errors.New("this datacenter has Consul's agents: give the same command at one of its servers"))
+		refuse(errors.New("this datacenter has Consul agents: run the same command on one of its servers"))
 		return
 	}
 	s.n.ManageKeys(false, gossip.KeyRequest{Op: gossip.KeyOp(req.Op), Key: req.Key, Relay: int(req.Relay)},

@@ -162,8 +162,8 @@ func (n *Node) stillCounts(s serverInfo) bool {
 // reportTwin logs, once in a while, that two members have one ID.
 func (n *Node) reportTwin(id, name, addr, other, otherAddr string) {
 	if n.roster.reports.due(n.now, id) {
-		n.log(Error, "server", "two members have the same node ID, and only the first is believed: if a data directory "+
-			"was copied, remove the copy",
+		n.log(Error, "server", "two members have the same node ID, ignoring the second: "+
+			"if a data directory was copied, remove the copy",
 			"id", id, "member", name, "address", addr, "other", other, "other_address", otherAddr)
 	}
 }

@@ -31,7 +31,7 @@ func (n *Node) SetGateways(tag string) {
 	tags := n.cfg.wanTags()
 	tags[TagGateways] = tag
 	if err := n.wan.SetTags(n.now, n.identity.tags(tags, true, false)); err != nil && !errors.Is(err, swim.ErrLeft) {
-		n.log(Error, "server", "cannot tell other datacenters about the mesh gateways", "error", err)
+		n.log(Error, "server", "failed to advertise the mesh gateways to other datacenters", "error", err)
 	}
 }
 
@@ -61,7 +61,7 @@ func refuseOutside(u *swim.Update, allowed []netip.Prefix) error {
 	if len(allowed) == 0 || slices.ContainsFunc(allowed, func(p netip.Prefix) bool { return p.Contains(u.Addr.Addr()) }) {
 		return nil
 	}
-	return fmt.Errorf("Rejected node %s (%s): it is in none of the allowed networks", u.Name, u.Addr.Addr())
+	return fmt.Errorf("Rejected node %s (%s): its address is outside the allowed networks", u.Name, u.Addr.Addr())
 }
 
 // refuseFromWAN refuses WAN members that are not servers.

@@ -90,7 +90,8 @@ func (p *pilot) promoteSuccessor() bool {
 		s.n.log(Warn, "server", "failed to promote a successor before leaving", "server", best.Name, "error", err)
 		return true
 	}
-	s.n.log(Info, "autopilot", "Promoting server", "id", best.ID, "name", best.Name, "reason", "the last voter leaves")
+	s.n.log(Info, "autopilot", "Promoting server", "id", best.ID, "name", best.Name, "reason", "the last "+
+		"voter is leaving")
 	s.learnAddresses()
 	return true
 }

@@ -89,7 +89,7 @@ func (n *Node) coordinateTick() {
 	req := &wire.Request{Token: token, Procedure: &wire.CoordinateUpdate{Coordinate: update}}
 	n.ask(req, func(resp *wire.Response) {
 		if resp.Code != wire.OK {
-			n.log(Debug, "coordinate", "the servers did not take the coordinate", "error", resp.Err)
+			n.log(Debug, "coordinate", "the servers rejected the coordinate update", "error", resp.Err)
 			return
 		}
 		l.told, l.sent, l.then = true, c, now

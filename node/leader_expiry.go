@@ -110,7 +110,7 @@ func (e *expiry) restartAll() {
 // logRestart says that the records have their full time again. A client may have to wait for a lock for longer then.
 func (e *expiry) logRestart(count int) {
 	if count > 0 {
-		e.s.n.log(Info, "server", e.what+" have their full time again", "count", count)
+		e.s.n.log(Info, "server", e.what+" start their timeouts again in full", "count", count)
 	}
 }
 

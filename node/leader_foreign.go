@@ -134,7 +134,7 @@ func (r *reconciler) onForeignAlive(l leadership, m swim.Member, reg memberRecor
 		cmd.TaggedAddresses, cmd.NodeMeta, cmd.Locality = node.TaggedAddresses, node.Meta, node.Locality
 	}
 	if !cmd.SkipNodeUpdate && node.ID != "" && check != nil && !reg.critical(m.Name) {
-		l.n.log(Info, "server", "a member has the name of another node, which gives way",
+		l.n.log(Info, "server", "node name taken over by a new ID, marking the old node failed",
 			"member", m.Name, "id", m.ID, "other", node.ID)
 		r.failForeign(l, node)
 	}
@@ -171,8 +171,8 @@ func (r *reconciler) foreignGone(l leadership, gone []swim.Member, reg memberRec
 		r.ask(l)
 	} else if len(f.doubts) > 0 && now-f.asked >= reconcileInterval {
 		f.asked = now
-		l.n.log(Warn, "server", "this leader does not hear Consul's agents, so their nodes stay as they are: see "+
-			"consul_agents, or deregister them", "nodes", len(f.doubts))
+		l.n.log(Warn, "server", "this leader is not in the gossip pool of the Consul agents, "+
+			"so their nodes' health is not updated: see consul_agents, or deregister them", "nodes", len(f.doubts))
 	}
 }
 
@@ -263,8 +263,8 @@ func (r *reconciler) ask(l leadership) {
 		return
 	}
 	if pause != askSoon {
-		l.n.log(Warn, "server", "Consul's agents seem to be gone, but no other agent confirms it, so their services stay "+
-			"for now: check that this server reaches them at the port of LAN gossip", "nodes", len(due))
+		l.n.log(Warn, "server", "Consul agents appear to have failed, but no other agent confirms it, so their "+
+			"services are kept for now: check that this server can reach their LAN gossip port", "nodes", len(due))
 	}
 	slices.SortFunc(due, func(a, b *doubted) int {
 		return cmp.Or(cmp.Compare(a.asked, b.asked), cmp.Compare(a.member.Name, b.member.Name))

@@ -130,8 +130,8 @@ func (g *guests) fetch(l leadership, token string) {
 		}
 		g.s.reads.own(nil, &catalog.TokensQuery{Accessor: t.AccessorID}, func(task *ReadTask) {
 			if old := tokenIn(task.Response); task.Response.Code != wire.OK || old != nil && !old.IsGuest() {
-				l.n.log(Warn, "acl", "a token of the primary datacenter does not count here, because this datacenter has another "+
-					"one with its accessor", "accessor", t.AccessorID)
+				l.n.log(Warn, "acl", "rejected a token of the primary datacenter, "+
+					"because a different token in this datacenter has the same accessor ID", "accessor", t.AccessorID)
 				g.release(token, &wire.Response{Code: wire.Denied, Err: catalog.ErrNoToken.Error()})
 				return
 			}
@@ -326,7 +326,7 @@ func (g *guests) end(l leadership, list []*catalog.Token) (rest []*catalog.Token
 		}
 	}
 	if len(gone) > 0 {
-		l.n.log(Warn, "acl", "the primary datacenter does not answer: its tokens do not count here until it does, "+
+		l.n.log(Warn, "acl", "the primary datacenter is unreachable: its tokens are rejected until it responds, "+
 			"because acl.down_policy is deny", "tokens", len(gone))
 	}
 	for some := range slices.Chunk(gone, maxEnding) {

@@ -49,7 +49,7 @@ func (k *rangeKeeper) tick(l leadership) {
 			later(l, resp)
 			return
 		}
-		l.n.log(Info, "server", "setting the ranges of virtual addresses", "ipv4", wanted.IPv4, "ipv6", wanted.IPv6)
+		l.n.log(Info, "server", "setting the virtual IP ranges", "ipv4", wanted.IPv4, "ipv6", wanted.IPv6)
 		l.propose(&catalog.SetVirtualRanges{Ranges: wanted}, l.still(later))
 	})
 }
@@ -64,7 +64,7 @@ func (k *rangeKeeper) allAgree(l leadership) bool {
 		}
 		if k.told != name && name != "" {
 			k.told = name
-			l.n.log(Warn, "server", "the ranges of virtual addresses stay as they are until all servers have the same "+
+			l.n.log(Warn, "server", "the virtual IP ranges stay unchanged until all servers have the same "+
 				"connect.virtual_ip_cidr_v4 and connect.virtual_ip_cidr_v6", "differs", name)
 		}
 		return false

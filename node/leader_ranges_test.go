@@ -25,7 +25,7 @@ func TestRangesNeedAllServers(t *testing.T) {
 	}
 	c.pass(time.Minute)
 	require.Empty(t, stored())
-	require.True(t, c.boss().said("server: the ranges of virtual addresses stay as they are until all servers have the "+
+	require.True(t, c.boss().said("server: the virtual IP ranges stay unchanged until all servers have the "+
 		"same connect.virtual_ip_cidr_v4 and connect.virtual_ip_cidr_v6"))
 	c.hosts[2].crash()
 	c.hosts[2].cfg.VirtualRanges = wanted

@@ -236,7 +236,7 @@ func (r *reconciler) evictNamesakes(l leadership, reg memberRecords) (any bool) 
 			continue
 		}
 		any = true
-		s.n.log(Info, "server", "a member has the name of another node, which gives way",
+		s.n.log(Info, "server", "node name taken over by a new ID, marking the old node failed",
 			"member", m.Name, "id", m.ID, "other", node.ID)
 		r.fail(l, node.ID, node.Node, node.Address)
 	}
@@ -304,7 +304,8 @@ func (r *reconciler) onNameTakenOver(l leadership, node *catalog.Node, m swim.Me
 		r.within(wait)
 		return
 	}
-	r.s.n.log(Info, "server", "another member with this node's name failed, and the node is silent, marking health critical",
+	r.s.n.log(Info, "server", "another member with this node's name failed, and the node has not reclaimed the name, "+
+		"marking health critical",
 		"member", m.Name, "id", node.ID, "other", m.ID)
 	r.fail(l, node.ID, node.Node, node.Address)
 }
@@ -341,7 +342,7 @@ func (r *reconciler) onUnknownToGossip(l leadership, node *catalog.Node, reg mem
 	case absence == swim.Forgotten || absence == swim.Unheard && r.reaped[node.Node]:
 		r.deregister(l, node.Node, "reaped", reg)
 	case absence == swim.Unheard && !reg.critical(node.Node):
-		const unheard = "member was not heard since this server started, marking health critical"
+		const unheard = "member has not been seen since this server started, marking health critical"
 		s.n.log(Info, "server", unheard, "member", node.Node)
 		r.fail(l, node.ID, node.Node, node.Address)
 	}

@@ -39,7 +39,7 @@ func TestReconcileLeavesWhatANodeSaysOfItself(t *testing.T) {
 func TestAbsentMembersAreKept(t *testing.T) {
 	t.Parallel()
 	const gone = "server: deregistering member"
-	const failed = "server: member was not heard since this server started, marking health critical"
+	const failed = "server: member has not been seen since this server started, marking health critical"
 	w := &obedient{lines: map[string]int{}}
 	n := leader(t, w)
 	reg := webRegistered()

@@ -41,7 +41,8 @@ func (c *configStart) tick(l leadership) {
 			return
 		}
 		if resp.Result.Err != "" {
-			l.n.log(Error, "server", "cannot write an entry of config_entries.bootstrap", "kind", e.Kind, "name", e.Name,
+			l.n.log(Error, "server", "failed to write a config entry from config_entries.bootstrap",
+				"kind", e.Kind, "name", e.Name,
 				"error", resp.Result.Err)
 		}
 		c.next++

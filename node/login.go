@@ -46,8 +46,8 @@ func (l leadership) beginLogin(c *call, proof *wire.Proof, url bool) {
 			return
 		}
 		if methods[0].Global() && n.cfg.copiesACLs() {
-			n.answer(c, refused(fmt.Sprintf("tokens for all datacenters are made in %q: "+
-				"log in there, or set the TokenLocality of the auth method to local", n.cfg.ACL.Primary)))
+			n.answer(c, refused(fmt.Sprintf("global tokens are created in %q: log in there, "+
+				"or set the TokenLocality of the auth method to local", n.cfg.ACL.Primary)))
 			return
 		}
 		l.readFor(c, &catalog.BindingRulesQuery{AuthMethod: methods[0].Name}, func(l leadership, found *catalog.Answer) {

@@ -33,10 +33,11 @@ const Introducer = "auto_config.authorization"
 var agentName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,128}$`)
 
 var (
-	errNoIntroductions = errors.New("the servers believe no intro tokens: set auto_config.authorization on all of them")
-	errAgentName       = errors.New("an agent that introduces itself needs a name of letters, digits, dots, dashes and " +
-		"underscores: set node_name")
-	errNotAsserted = errors.New("Permission denied: the claims of the intro token do not fit " +
+	errNoIntroductions = errors.New("auto_config is not enabled on the servers: " +
+		"set auto_config.authorization on all of them")
+	errAgentName = errors.New("auto_config needs a node name of letters, digits, dots, dashes and underscores: " +
+		"set node_name")
+	errNotAsserted = errors.New("Permission denied: the claims of the intro token do not match " +
 		"auto_config.authorization.static.claim_assertions, or the name of this agent")
 )
 

@@ -99,7 +99,7 @@ func TestGlobalLoginElsewhere(t *testing.T) {
 	require.True(t, made.Result.OK, made.Result.Err)
 	resp := c.boss().ask(loginRequest("ci"))
 	require.Equal(t, wire.Refused, resp.Code)
-	require.Contains(t, resp.Err, `are made in "first"`)
+	require.Contains(t, resp.Err, `are created in "first"`)
 	require.Empty(t, c.boss().proofs)
 }
 

@@ -254,9 +254,9 @@ func (s *server) drain() bool {
 		s.n.env.Apply(ApplyTask{Chunk: rd.ChunkWrite})
 	}
 	if rd.Contradicted != "" {
-		s.n.log(Error, "server", "the leader's log differs from what is committed here, so nothing is taken from it: "+
-			"there are two clusters, and each may have the only copy of some writes. Delete no data. Ask 'doctor' with "+
-			"the addresses of all servers, and see 'Two clusters' in the guide to outages",
+		s.n.log(Error, "server", "the leader's log conflicts with entries committed here, so this server rejects it: "+
+			"there are two clusters, and each may have the only copy of some writes. Delete no data. "+
+			"Run 'doctor' with the addresses of all servers, and see 'Two clusters' in the outage guide",
 			"leader", s.nameOf(rd.Contradicted))
 	}
 	for _, id := range rd.Lost {

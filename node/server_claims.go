@@ -74,7 +74,7 @@ func (v *serverClaims) answered(c serverClaim, resp *wire.Response) {
 	v.claims[c] = refuted
 	v.by(n.now + claimRetry)
 	if n.roster.reports.due(n.now, c.id) {
-		n.log(Warn, "server", "a member says that it is a server, and has not proven it with a certificate",
+		n.log(Warn, "server", "a member claims to be a server, but has not authenticated with a server certificate",
 			"member", c.name, "address", string(c.addr))
 	}
 }

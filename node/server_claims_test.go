@@ -24,7 +24,7 @@ func TestServersProveWhoTheyAre(t *testing.T) {
 				return false
 			}
 		}
-		return c.boss().said("has not proven it with a certificate")
+		return c.boss().said("has not authenticated with a server certificate")
 	})
 	c.pass(time.Minute)
 	in := func() bool {

@@ -78,7 +78,8 @@ func (r *reconciler) admit(st raft.Status, info serverInfo) (raft.Change, bool) 
 	heartbeat := n.cfg.Raft.HeartbeatInterval
 	gone := broken && silent > maxLag*heartbeat && !n.roster.server(string(old.ID)).State.IsLive()
 	if gone || !r.s.answersRaft(st, old.ID) {
-		n.log(Info, "server", "removing server with the address of another", "id", string(old.ID), "address", old.Address)
+		n.log(Info, "server", "removing server whose address now belongs to another server",
+			"id", string(old.ID), "address", old.Address)
 		return raft.Change{Type: raft.RemoveServer, Server: old}, true
 	}
 	if broken {
@@ -87,7 +88,8 @@ func (r *reconciler) admit(st raft.Status, info serverInfo) (raft.Change, bool) 
 	}
 	r.by(n.now + reconcileRetry)
 	if n.roster.reports.due(n.now, info.ID) {
-		n.log(Warn, "server", "a server is not let in, since another one answers at its address: give it one of its own",
+		n.log(Warn, "server", "not adding a server, because another server responds at its address: "+
+			"give it an address of its own",
 			"server", info.Name, "address", address, "other", string(old.ID))
 	}
 	return raft.Change{}, false

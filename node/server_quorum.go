@@ -70,7 +70,7 @@ func (q *quorum) logSilent() {
 		switch answers := s.answers(f); {
 		case answers && silent:
 			delete(q.silent, f.ID)
-			s.n.log(Info, "raft", "server answers again", "server", s.nameOf(f.ID), "id", string(f.ID))
+			s.n.log(Info, "raft", "server is reachable again", "server", s.nameOf(f.ID), "id", string(f.ID))
 		case !answers && (!silent || s.n.now >= told+quorumWarning):
 			q.silent[f.ID] = s.n.now
 			s.n.log(Warn, "raft", "failed to contact server", "server", s.nameOf(f.ID), "id", string(f.ID),
@@ -109,17 +109,17 @@ func (q *quorum) logNoLeader() {
 	args := []any{"for", (s.n.now - q.since).Round(time.Second), "last-leader", q.lastLeader(),
 		"voters", voters, "needed", needed, "answer", answer, "silent", strings.Join(silent, ", ")}
 	if with, without := s.n.Holders(); len(without) > 0 && len(with) < needed && s.config.Cluster != "" {
-		s.n.log(Warn, "raft", "no cluster leader, for too few servers have the cluster's data: start others that have it; "+
-			"if there are none, see 'operator raft recover -help'",
+		s.n.log(Warn, "raft", "no cluster leader, because too few servers have the cluster's data: "+
+			"start others that have it; if there are none, see 'operator raft recover -help'",
 			append(args, "with-data", strings.Join(with, ", "), "without-data", strings.Join(without, ", "))...)
 		return
 	}
 	if answer >= needed {
-		s.n.log(Warn, "raft", "no cluster leader, although enough voters answer", args...)
+		s.n.log(Warn, "raft", "no cluster leader, although a quorum of voters responds", args...)
 		return
 	}
-	s.n.log(Warn, "raft", "no cluster leader, for too few voters answer: start those that are silent; "+
-		"if they are gone for good, see 'operator raft recover -help'", args...)
+	s.n.log(Warn, "raft", "no cluster leader, because the quorum is lost: start the voters that do not respond; "+
+		"if they are lost for good, see 'operator raft recover -help'", args...)
 }
 
 func (q *quorum) lastLeader() string {
@@ -134,13 +134,13 @@ func (q *quorum) whyCampaign() string {
 	s := q.s
 	switch {
 	case q.leader == "":
-		return "no leader was heard from"
+		return "no contact with a leader"
 	case q.leader == s.n.cfg.Raft.ID:
-		return "this server led, and lost contact to its followers"
+		return "this server was the leader, and lost contact with its followers"
 	case s.lostLeader != "":
 		return "the leader refuses connections"
 	}
-	return "no heartbeat of the leader for " + (s.n.now - s.raft.LastContact()).Round(time.Millisecond).String()
+	return "no heartbeat from the leader for " + (s.n.now - s.raft.LastContact()).Round(time.Millisecond).String()
 }
 
 // onLost handles a server that came back without entries that it had acknowledged. Its votes and answers may contradict

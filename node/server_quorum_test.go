@@ -72,10 +72,10 @@ func TestSilentFollowersAreTold(t *testing.T) {
 	silent.crash()
 	c.pass(quorumWarning - time.Second)
 	require.Equal(t, 1, told("failed to contact server"))
-	require.Zero(t, told("server answers again"))
+	require.Zero(t, told("server is reachable again"))
 	silent.restart()
 	c.pass(quorumWarning)
-	require.Equal(t, 1, told("server answers again"))
+	require.Equal(t, 1, told("server is reachable again"))
 	require.Equal(t, 1, told("failed to contact server"))
 }
 
@@ -151,7 +151,7 @@ func TestWhatHoldsUpAnElection(t *testing.T) {
 		with, without := own.Holders()
 		return len(with) == 3 && len(without) == 0
 	})
-	for answer, want := range []string{"too few voters answer", "although enough voters answer", "although enough"} {
+	for answer, want := range []string{"the quorum is lost", "although a quorum of voters responds", "although a quorum"} {
 		clear(own.server.quorum.heard)
 		for _, h := range c.hosts {
 			if h != own && len(own.server.quorum.heard) < answer {

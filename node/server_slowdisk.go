@@ -27,7 +27,7 @@ func (w *diskWatch) writing(underWay []logWrite) {
 		return
 	}
 	if w.told {
-		w.s.n.log(Info, "raft", "the disk of the raft log answers again")
+		w.s.n.log(Info, "raft", "writes to the raft log complete again")
 	}
 	w.at, w.offered, w.told = never, 0, false
 }
@@ -45,12 +45,13 @@ func (w *diskWatch) tick() {
 	w.at = s.n.now + w.patience()
 	if !w.told {
 		w.told = true
-		s.n.log(Error, "raft", "a write to the raft log has not ended: is the disk stuck?", "for", age, "leader", s.leads())
+		s.n.log(Error, "raft", "a write to the raft log has not completed: is the disk stuck?",
+			"for", age, "leader", s.leads())
 	}
 	if s.leads() && s.config.Voters() > 1 && s.n.now-w.offered >= 2*w.patience() {
 		w.offered = s.n.now
 		if err := s.raft.TransferLeadership(s.n.now, ""); err == nil {
-			s.n.log(Warn, "raft", "handing over leadership because of the stuck disk")
+			s.n.log(Warn, "raft", "transferring leadership because of the stuck disk")
 		}
 	}
 }

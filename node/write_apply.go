@@ -42,7 +42,7 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 
 // onRestored reacts to an operator's restore: it wakes all watchers, and live nodes register themselves again.
 func (s *server) onRestored() {
-	s.n.log(Warn, "server", "the state was replaced by that of a snapshot")
+	s.n.log(Warn, "server", "the state was restored from a snapshot")
 	s.watches.all()
 	s.noteTopics([]catalog.Topic{{Kind: catalog.TopicAutopilot}, {Kind: catalog.TopicConfigEntries, Name: entry.Bound}})
 	for _, e := range []*expiry{s.sessions, s.delays, s.keys, s.tokens} {

@@ -185,8 +185,8 @@ func TestLostQuorumIsTold(t *testing.T) {
 	w.runUntil(w.now + 65*time.Second)
 	left := others[1].name
 	require.Equal(t, 1, told(left, "entering pre-candidate state", "last-leader "+leader.name, "reason"), lines)
-	require.GreaterOrEqual(t, told(left, "too few voters answer", "needed 2", "answer 1", leader.name, others[0].name, "operator raft recover"), 2, lines)
-	require.Less(t, told(left, "too few voters answer"), 4, lines)
+	require.GreaterOrEqual(t, told(left, "the quorum is lost", "needed 2", "answer 1", leader.name, others[0].name, "operator raft recover"), 2, lines)
+	require.Less(t, told(left, "the quorum is lost"), 4, lines)
 	var resp *wire.Response
 	others[1].request(&wire.Request{Procedure: &wire.RaftConfigurationHere{}}, func(r *wire.Response) { resp = r })
 	w.runUntil(w.now + 10*time.Millisecond)
@@ -196,7 +196,7 @@ func TestLostQuorumIsTold(t *testing.T) {
 	lines = nil
 	others[0].restart()
 	w.runUntil(w.now + 10*time.Second)
-	require.Equal(t, 1, told("server answers again", others[0].name), lines)
+	require.Equal(t, 1, told("server is reachable again", others[0].name), lines)
 	require.Nil(t, w.failure)
 }
 

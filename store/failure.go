@@ -10,12 +10,12 @@ import (
 var ErrFull = errors.New("the disk is full: free some space and start again")
 
 // ErrDamaged says that the contents of a file have changed. They are lost here, even if the disk is repaired.
-var ErrDamaged = errors.New("a file of the server's state is damaged, and starting again does not help: " +
-	"restore the data directory from a backup or, if other servers have the state, remove it and let this one join as a new one")
+var ErrDamaged = errors.New("a file of the server's state is damaged, and a restart does not help: restore the data " +
+	"directory from a backup or, if other servers have the state, remove it and let this server join as a new one")
 
 // ErrNewer says that a newer release wrote what this one does not know.
-var ErrNewer = errors.New("a newer release wrote this server's data, and this one does not know all of it: start the " +
-	"newer release again")
+var ErrNewer = errors.New("a newer release wrote this server's data, and this release cannot read all of it: " +
+	"start the newer release again")
 
 // FailedError is the error of every call on a store or log whose disk has failed. After a failed sync, data may be lost
 // although later syncs succeed, so nothing may build on it any more. Open the store again: that finds what is on the

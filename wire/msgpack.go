@@ -29,7 +29,7 @@ const (
 var ErrMalformed = errors.New("wire: malformed message")
 
 // ErrVersion is wrapped by the errors of all decoders for input of another version.
-var ErrVersion = errors.New("wire: message of another version: let all nodes run releases that know each other")
+var ErrVersion = errors.New("wire: unsupported message version: run compatible releases on all nodes")
 
 // appendList writes nil as nil, because JSON shows it differently from an empty list.
 func appendList[T any](p []byte, list []T, one func([]byte, T) []byte) []byte {

@@ -210,7 +210,8 @@ func argument(in *ast.ObjectList, name string) (text string, place token.Pos, er
 		value, ok := item.Val.(*ast.LiteralType)
 		if !ok {
 			at := item.Val.Pos()
-			return "", at, wrong(at, "Failed to parse ACL rules: At %d:%d: %s must be a text", at.Line, at.Column, name)
+			return "", at, wrong(at, "Failed to parse ACL rules: At %d:%d: %s must be a string",
+				at.Line, at.Column, name)
 		}
 		text, place, found = fmt.Sprint(value.Token.Value()), item.Pos(), true
 	}

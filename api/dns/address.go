@@ -26,7 +26,8 @@ func (q *query) instanceAddress(i *catalog.CheckServiceNode) (addr string, own b
 		return addr, true
 	}
 	if _, ok := hostName(addr); !ok {
-		q.s.strangers.Warn("dns: the address of an instance is no name", "node", i.Node.Node,
+		q.s.strangers.Warn("dns: the address of an instance is neither an IP address nor a valid host name",
+			"node", i.Node.Node,
 			"service_id", i.Service.ID, "address", addr)
 		return q.nodeAddress(i.Node), false
 	}

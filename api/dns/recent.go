@@ -142,7 +142,7 @@ func (d *datagrams) ReadUDP(conn *net.UDPConn, _ time.Duration) ([]byte, *dns.Se
 		}
 		d.answer = answer
 		if _, err := dns.WriteToSessionUDP(conn, answer, from); err != nil {
-			d.s.log.Debug("dns: failed to answer", "client", from.RemoteAddr().String(), "error", err)
+			d.s.log.Debug("dns: failed to respond", "client", from.RemoteAddr().String(), "error", err)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-var errBusy = errors.New("too many questions wait for recursors")
+var errBusy = errors.New("too many queries are waiting for recursors")
 
 // recurse passes a name outside our domain to the recursors.
 func (q *query) recurse() {
@@ -119,7 +119,7 @@ func askRecursors(cfg *Config, network string, req *dns.Msg) (*dns.Msg, error) {
 			return resp, nil
 		}
 		if err == nil {
-			err = fmt.Errorf("%s answers %s", addr, dns.RcodeToString[resp.Rcode])
+			err = fmt.Errorf("%s responded with %s", addr, dns.RcodeToString[resp.Rcode])
 		}
 		if failed != nil {
 			err = fmt.Errorf("%w; %w", failed, err)

@@ -230,7 +230,7 @@ func TestRecursorsThatAllFail(t *testing.T) {
 	second, _ := recursor(t, failing)
 	cfg := Config{Recursors: []string{first, second}, RecursorTimeout: time.Minute}
 	_, err := askRecursors(&cfg, "udp", new(dns.Msg).SetQuestion("example.com.", dns.TypeA))
-	require.EqualError(t, err, first+" answers SERVFAIL; "+second+" answers SERVFAIL")
+	require.EqualError(t, err, first+" responded with SERVFAIL; "+second+" responded with SERVFAIL")
 }
 
 // Clients cannot fill the log with questions that no recursor answers.

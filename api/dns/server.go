@@ -85,7 +85,7 @@ func (s *Server) Listen(addr string) error {
 		s.servers = append(s.servers, d)
 		go func() {
 			if err := d.ActivateAndServe(); err != nil {
-				s.log.Error("dns: stopped answering", "address", addr, "error", err)
+				s.log.Error("dns: the server stopped", "address", addr, "error", err)
 			}
 		}()
 		<-started
@@ -142,7 +142,7 @@ func (s *Server) serve(w dns.ResponseWriter, req *dns.Msg) {
 		_, err = w.Write(data)
 	}
 	if err != nil {
-		s.log.Debug("dns: failed to answer", "client", w.RemoteAddr().String(), "error", err)
+		s.log.Debug("dns: failed to respond", "client", w.RemoteAddr().String(), "error", err)
 	}
 	if s.log.IsDebug() && len(req.Question) > 0 {
 		asked := req.Question[0]
@@ -153,7 +153,7 @@ func (s *Server) serve(w dns.ResponseWriter, req *dns.Msg) {
 }
 
 // errNoQuestion refuses what is no DNS message.
-var errNoQuestion = errors.New("this is no DNS message")
+var errNoQuestion = errors.New("not a DNS message")
 
 // Answer answers a message that came another way, with what a backend knows.
 func (s *Server) Answer(from Backend, question []byte, client string, tcp bool) ([]byte, error) {
@@ -199,7 +199,7 @@ func (q *query) respond() ([]byte, error) {
 	}
 	data, err := q.encode()
 	if err != nil { // a record that DNS cannot carry
-		s.strangers.Warn("dns: failed to write an answer", "name", q.name, "error", err)
+		s.strangers.Warn("dns: failed to write a response", "name", q.name, "error", err)
 		return new(dns.Msg).SetRcode(req, dns.RcodeServerFailure).Pack()
 	}
 	return data, nil

@@ -77,7 +77,7 @@ func wanted(csr string) (*authority.Service, error) {
 		err = request.CheckSignature()
 	}
 	if err != nil {
-		return nil, status.Errorf(codes.InvalidArgument, "the CSR is wrong: %v", err)
+		return nil, status.Errorf(codes.InvalidArgument, "invalid CSR: %v", err)
 	}
 	if len(request.URIs) != 1 {
 		return nil, status.Errorf(codes.InvalidArgument, "CSR SAN contains an invalid number of URIs: %v",

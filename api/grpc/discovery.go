@@ -233,7 +233,7 @@ func (f *follower) run(ctx context.Context) error {
 			turn = nil
 		case <-again.C:
 		case <-ctx.Done():
-			return status.Error(codes.Unavailable, "this agent ends")
+			return status.Error(codes.Unavailable, "this agent is shutting down")
 		}
 	}
 }
@@ -257,15 +257,15 @@ func (f *follower) take(ctx context.Context, r *xds.Request) error {
 		}
 	}
 	if refusal != nil {
-		f.s.rare.Warn("grpc: a proxy refuses a part of its configuration, and goes on with the last one", "proxy", f.id,
+		f.s.rare.Warn("grpc: a proxy rejected part of its configuration, and keeps the previous version", "proxy", f.id,
 			"type", refusal.Type[strings.LastIndexByte(refusal.Type, '.')+1:], "names", strings.Join(refusal.Names, " "),
 			"error", withoutKeys(refusal.Reason))
 	}
 	return nil
 }
 
-var errNoService = status.Error(codes.InvalidArgument, "a program that serves has to say which service it is: write "+
-	`{"node": {"metadata": {"service": "NAME"}}} into the file that its xDS client starts with`)
+var errNoService = status.Error(codes.InvalidArgument, `a proxyless gRPC server must name its service: add {"node": `+
+	`{"metadata": {"service": "NAME"}}} to its xDS bootstrap file`)
 
 // call follows the services that a program names, and its own doors.
 func (f *follower) call(ctx context.Context, names []string) error {
@@ -274,7 +274,7 @@ func (f *follower) call(ctx context.Context, names []string) error {
 	case len(names) == 0 || slices.Equal(names, f.called):
 		return nil
 	case len(names) > maxCalled:
-		return status.Errorf(codes.InvalidArgument, "a program can call at most %d services", maxCalled)
+		return status.Errorf(codes.InvalidArgument, "a proxyless gRPC client can call at most %d services", maxCalled)
 	}
 	serves := func(name string) bool { return strings.HasPrefix(name, follow.ListenerPrefix) }
 	if f.as == "" && slices.ContainsFunc(names, serves) {

@@ -152,8 +152,8 @@ func (s *Server) Serve(l net.Listener) error {
 			s.rare.Warn("grpc: failed to accept a connection", "error", err)
 		})
 		bounded.Crowded = func(client netip.Addr) {
-			s.rare.Warn("grpc: a client has too many connections, so its longest unserved one ends: see "+
-				"limits.grpc_max_conns_per_client", "client", client)
+			s.rare.Warn("grpc: a client has too many connections, closing its longest unserved one: "+
+				"see limits.grpc_max_conns_per_client", "client", client)
 		}
 		l = bounded
 	}

@@ -92,7 +92,7 @@ func watch[M proto.Message](s services, stream grpc.ServerStream, q catalog.Quer
 			last = next
 		}
 	}
-	return status.Error(codes.Unavailable, "this agent ends")
+	return status.Error(codes.Unavailable, "this agent is shutting down")
 }
 
 // Query answers DNS.

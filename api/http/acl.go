@@ -120,7 +120,7 @@ func bootstrapACL(q *request) (any, error) {
 	}
 	if c.Reset != 0 {
 		if err := os.Remove(q.s.cfg.ResetFile); err != nil {
-			q.s.log.Warn("http: cannot remove the file that let ACLs be bootstrapped again", "error", err)
+			q.s.log.Warn("http: cannot remove the ACL bootstrap reset file", "error", err)
 		}
 	}
 	return struct {
@@ -140,7 +140,7 @@ func (q *request) resetIndex() uint64 {
 	}
 	index, bad := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
 	if err = errors.Join(err, bad); err != nil {
-		q.s.log.Warn("http: cannot read the reset index for ACLs", "file", q.s.cfg.ResetFile, "error", err)
+		q.s.log.Warn("http: cannot read the ACL bootstrap reset index", "file", q.s.cfg.ResetFile, "error", err)
 	}
 	return index
 }

@@ -173,7 +173,8 @@ func (q *request) checkRule(w *catalog.WriteBindingRule, old *catalog.BindingRul
 		return &userError{err.Error()}
 	}
 	for _, doubt := range doubts {
-		q.s.log.Warn("acl: a client writes a binding rule in doubt", "rule", b.ID, "auth_method", m.Name,
+		q.s.log.Warn("acl: binding rule matches without its claim, or uses an unmapped one",
+			"rule", b.ID, "auth_method", m.Name,
 			"selector", b.Selector, "doubt", doubt)
 	}
 	return nil
@@ -257,7 +258,7 @@ func endBrowserLogin(q *request) (any, error) {
 		return nil, err
 	}
 	if body.State == "" || body.Code == "" {
-		return nil, badRequest("State and Code are what the provider gave to the browser, and must be set")
+		return nil, badRequest("State and Code must be set, to the values that the provider returned to the browser")
 	}
 	return q.prove(&wire.Proof{AuthMethod: body.AuthMethod, State: body.State, Code: body.Code, Nonce: body.ClientNonce,
 		Meta: body.Meta})

@@ -135,7 +135,7 @@ func (q *request) decodeToken() (t catalog.Token, err error) {
 		ttl = time.Duration(v)
 	case nil:
 	default: // the token would never end
-		return t, badRequest("Token decoding failed: ExpirationTTL must be a text such as \"1h\"")
+		return t, badRequest("Token decoding failed: ExpirationTTL must be a string such as \"1h\"")
 	}
 	switch {
 	case ttl < 0:

@@ -34,12 +34,13 @@ func followLog(q *request) (any, error) {
 	case q.s.monitors <- struct{}{}:
 		defer func() { <-q.s.monitors }()
 	default:
-		return nil, &status{http.StatusTooManyRequests, "Too many clients follow the log of this agent already"}
+		return nil, &status{http.StatusTooManyRequests, "Too many clients are already streaming this agent's log"}
 	}
 	q.w.Header().Set(gzhttp.HeaderNoCompression, "") // an entry must not wait until there is enough to compress
 	w := flushingWriter{q.w, http.NewResponseController(q.w)}
 	out := logging.NewOutlet(func(w io.Writer, lines int) {
-		logging.New(hclog.Warn, json, w).Warn("agent: lines of the log are missing here: they were not read in time", "lines", lines)
+		logging.New(hclog.Warn, json, w).Warn("agent: log lines were dropped here, because the client read too slowly",
+			"lines", lines)
 	})
 	to := out.To(w)
 	end := logging.Follow(log, level, json, to)

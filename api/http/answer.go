@@ -84,7 +84,7 @@ type sender struct {
 	whole  bool // nothing is sent: the buffer keeps everything
 }
 
-var errGone = errors.New("the client does not read any more")
+var errGone = errors.New("the client stopped reading")
 
 // send sends the encoded part.
 func (a *sender) send() error {

@@ -107,7 +107,7 @@ func (c *Cache) Read(ctx context.Context, from servers, sees string, req *wire.R
 		}
 	}
 	if resp == nil {
-		return &wire.Response{Code: wire.Unknown, Err: "the caller does not wait any more"}, hit, 0
+		return &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}, hit, 0
 	}
 	if want.MaxAge > 0 && age > want.MaxAge {
 		now := from.Do(ctx, req)

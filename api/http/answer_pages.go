@@ -85,13 +85,14 @@ func (p *pages) read(from string) (*catalog.Answer, error) {
 			if list, _ := resp.Answer.Value.([]*catalog.DirEntry); len(list) > 0 && list[0].Key == from {
 				return resp.Answer, nil
 			}
-			resp = &wire.Response{Code: wire.Refused, Err: "the server has started again"}
+			resp = &wire.Response{Code: wire.Refused, Err: "the server has restarted"}
 		}
 		if ctx.Err() != nil {
 			return nil, errGone
 		}
 		if resp.Code == wire.Refused || resp.Code == wire.Denied || clock()-begun > p.q.s.held.patience {
-			p.q.s.log.Error("http: A list was cut", "url", p.q.r.URL.Path, "from", p.q.r.RemoteAddr, "error", resp.Err)
+			p.q.s.log.Error("http: list response truncated",
+				"url", p.q.r.URL.Path, "from", p.q.r.RemoteAddr, "error", resp.Err)
 			return nil, errCut
 		}
 		sleep.For(ctx, lookAgain)

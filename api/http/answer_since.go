@@ -22,7 +22,7 @@ type increment struct {
 func (q *request) since(what catalog.Query, f *filter.Filter) (any, error) {
 	index, err := strconv.ParseUint(q.params.Get("since"), 10, 64)
 	if err != nil {
-		return nil, badRequest("Invalid since: the Index of an earlier answer is expected, or 0")
+		return nil, badRequest("Invalid since: expected the Index of an earlier response, or 0")
 	}
 	for _, other := range []string{"near", "cached", "peer"} {
 		if q.has(other) {

@@ -150,7 +150,7 @@ const tooManyConns = "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain
 
 const (
 	tooManyOfClient = "This address has too many connections open (limits.http_max_conns_per_client).\n"
-	tooManyOfAll    = "This agent has too many connections open: raise its limit of open files (LimitNOFILE).\n"
+	tooManyOfAll    = "This agent has too many connections open: raise its open file limit (LimitNOFILE).\n"
 )
 
 // admit returns the connection, or nil after refusing it.

@@ -199,7 +199,7 @@ func (q *request) do(req *wire.Request) *wire.Response {
 			return &wire.Response{Code: wire.Busy, Err: errNoRoom.text}
 		}
 		if !sleep.For(q.r.Context(), lookAgain) {
-			return &wire.Response{Code: wire.Unknown, Err: "the caller does not wait any more"}
+			return &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}
 		}
 	}
 	resp := q.Do(q.r.Context(), req)
@@ -256,7 +256,7 @@ func (h *holdings) learn(q question, size int) {
 	h.asked.Store(int32(len(h.large)))
 }
 
-var errNoRoom = &status{http.StatusTooManyRequests, "Too many large answers are being sent, try again later"}
+var errNoRoom = &status{http.StatusTooManyRequests, "Too many large responses are being sent, try again later"}
 
 // footprint is the approximate memory of an answer. Single records take little.
 func footprint(answer any) (size int) {

@@ -201,7 +201,7 @@ func readCAConfiguration(q *request) (any, error) {
 		return nil, err
 	}
 	if c == nil {
-		return nil, &userError{"the cluster has no certificate authority yet: try again in a moment"}
+		return nil, &userError{"the mesh CA is not initialized yet: try again in a moment"}
 	}
 	out := caConfiguration{Provider: c.Provider, ForceWithoutCrossSigning: c.ForceWithoutCrossSigning,
 		RaftIndex: c.RaftIndex}

@@ -70,7 +70,8 @@ func (q *request) decide(who *authority.Service, list []*intention) (answer auth
 		answer.Reason = fmt.Sprintf("Matched L4 intention: %s (Precedence: %d, Action: %s)", pair, i.Precedence,
 			strings.ToUpper(i.Action))
 		if answer.Authorized && i.JWT != nil { // a connection has none
-			answer.Authorized, answer.Reason = false, answer.Reason+", which asks for a JSON Web Token with each request"
+			answer.Authorized, answer.Reason = false, answer.Reason+", "+
+				"which requires a JSON Web Token with each request"
 		}
 		return answer
 	}

@@ -239,7 +239,7 @@ func (q *request) editIntentions(destination string, change func(*entry.ServiceI
 			return err
 		}
 	}
-	return serverError("other clients change the intentions for " + destination + " all the time: try again")
+	return serverError("too many concurrent changes to the intentions for " + destination + ": try again")
 }
 
 func (q *request) editOnce(destination string, change func(*entry.ServiceIntentions) error) (done bool, err error) {
@@ -255,7 +255,7 @@ func (q *request) editOnce(destination string, change func(*entry.ServiceIntenti
 		index = found[0].ModifyIndex
 	}
 	if all == nil {
-		return false, serverError("the intentions for " + destination + " are of a later release")
+		return false, serverError("the intentions for " + destination + " were written by a newer release")
 	}
 	old := sameSource(all)
 	if err := change(all); err != nil {

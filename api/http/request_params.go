@@ -205,7 +205,7 @@ func (q *request) checkParams(path string, known []string) error {
 			matters, ignored = slices.ContainsFunc(conditions, meant), append(ignored, name)
 		}
 		if matters {
-			return badRequest("Invalid query parameter: %q - %s %s knows %s", name, q.r.Method, path,
+			return badRequest("Invalid query parameter: %q - %s %s accepts %s", name, q.r.Method, path,
 				strings.Join(slices.Concat(known, commonNames), ", "))
 		}
 	}

@@ -24,8 +24,8 @@ func (s *Server) handleOddPath(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	if !s.cfg.AnyCharacter && strings.IndexFunc(r.URL.Path, unprintable) >= 0 {
-		s.refuse(w, r, "The path has characters that cannot be printed. Only names of keys may have them, unless "+
-			"disable_http_unprintable_char_filter is in the configuration of this agent", http.StatusBadRequest)
+		s.refuse(w, r, "The path contains unprintable characters. Only key names may contain them, "+
+			"unless disable_http_unprintable_char_filter is set in this agent's configuration", http.StatusBadRequest)
 		return true
 	}
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
@@ -34,7 +34,7 @@ func (s *Server) handleOddPath(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	if hasParentPart(r.URL.EscapedPath()) && !reads {
-		s.refuse(w, r, "The path has the part \"..\", so it is not clear what to change: write "+place,
+		s.refuse(w, r, "The path contains a \"..\" segment, so the target of the write is ambiguous: write "+place,
 			http.StatusBadRequest)
 		return true
 	}

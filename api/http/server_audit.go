@@ -52,6 +52,6 @@ func (s *Server) audited(w http.ResponseWriter, r *http.Request, q *request, ser
 
 // refuseUnaudited refuses a request whose record the audit log does not take.
 func (s *Server) refuseUnaudited(err error) error {
-	s.log.Error("http: a request is refused, because the audit log does not take its record", "error", err)
-	return &status{http.StatusInternalServerError, "the audit log does not take the record of this request"}
+	s.log.Error("http: refused a request, because its audit record could not be written", "error", err)
+	return &status{http.StatusInternalServerError, "the audit record of this request could not be written"}
 }

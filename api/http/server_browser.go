@@ -91,7 +91,9 @@ func (g *guard) check(r *http.Request) error {
 		return nil
 	}
 	if g.rebound(r) {
-		return fmt.Errorf("Pages of %q must not use this agent: ask for it by its address or as localhost, or allow them by Access-Control-Allow-Origin in http_config.response_headers", r.Host)
+		return fmt.Errorf("Browser requests for the host %q are refused, to prevent DNS rebinding: use the agent's "+
+			"IP address or localhost, "+
+			"or allow the origin with Access-Control-Allow-Origin in http_config.response_headers", r.Host)
 	}
 	// A page can add these to a request to another server only if that server allows it.
 	for _, byProxies := range []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Forwarded", "Via"} {
@@ -100,7 +102,8 @@ func (g *guard) check(r *http.Request) error {
 		}
 	}
 	if err := g.origins.Check(r); err != nil {
-		return fmt.Errorf("Pages of other servers must not write here (%w): allow them by Access-Control-Allow-Origin in http_config.response_headers", err)
+		return fmt.Errorf("Cross-origin writes are refused (%w): "+
+			"allow the origin with Access-Control-Allow-Origin in http_config.response_headers", err)
 	}
 	return nil
 }

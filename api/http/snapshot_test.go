@@ -56,7 +56,7 @@ func TestSnapshot(t *testing.T) {
 		{"PUT", "/v1/snapshot", "hello", nil, 500, "failed to decompress snapshot: unexpected EOF"},
 		{"PUT", "/v1/snapshot", w.Body.String(), &wire.Response{Code: wire.Refused, Err: "no"}, 400, "no"},
 		{"GET", "/v1/snapshot", "", &wire.Response{Code: wire.NoLeader}, 500, "No cluster leader"},
-		{"GET", "/v1/snapshot", "", answer([]string{}), 500, "the servers run another version"},
+		{"GET", "/v1/snapshot", "", answer([]string{}), 500, "the servers run a different version"},
 		{"GET", "/v1/snapshot?dc=dc9", "", noPath, 500, "No path to datacenter"},
 		{"POST", "/v1/snapshot", "", nil, 405, "method POST not allowed"},
 	} {

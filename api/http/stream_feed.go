@@ -121,10 +121,10 @@ func (all *feeds) join(st *stream, secret, sees string) error {
 }
 
 var (
-	errManyReads = &status{http.StatusTooManyRequests, "Streams follow too many reads at this agent already"}
+	errManyReads = &status{http.StatusTooManyRequests, "This agent has reached its limit of reads in streams"}
 	errManyBytes = &status{http.StatusTooManyRequests,
-		"The answers that streams follow at this agent take too much memory: ask for less"}
-	errClosing = &status{http.StatusServiceUnavailable, "This agent is closing"}
+		"The responses in this agent's streams have reached the memory limit: subscribe to less data"}
+	errClosing = &status{http.StatusServiceUnavailable, "This agent is shutting down"}
 )
 
 // leave ends what the stream followed.
@@ -390,7 +390,7 @@ func (q *request) encoded(body any) (p []byte, err error) {
 	return p, err
 }
 
-var errNoJSON = &status{http.StatusInternalServerError, "The answer cannot be encoded"}
+var errNoJSON = &status{http.StatusInternalServerError, "The response cannot be encoded"}
 
 // collector keeps an answer.
 type collector struct {

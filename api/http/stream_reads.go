@@ -113,7 +113,7 @@ func (s *Server) resolve(text string) (r namedRead, err error) {
 	}
 	for _, name := range formatParameters {
 		if params.Has(name) {
-			return r, badRequest("the parameter %s has no place in a stream", name)
+			return r, badRequest("the parameter %s is not allowed in a stream", name)
 		}
 	}
 	if index := params.Get("index"); index != "" {
@@ -133,15 +133,15 @@ func (s *Server) locate(r *followed) error {
 	e, arg := s.find(r.url.Path)
 	switch {
 	case shortestPath(r.url) != "" || s.handleOddPath(&collector{header: http.Header{}}, asked):
-		return badRequest("the path has odd characters, or is not in its shortest form")
+		return badRequest("the path has invalid characters, or is not in canonical form")
 	case e == nil || !asWritten(asked, e) || !e.blocks():
-		return badRequest("it is not a read that can wait for a change")
+		return badRequest("the endpoint does not support blocking queries")
 	case s.switchedOff(r.url.Path):
 		return errSwitchedOff
 	}
 	m := e.method(http.MethodGet)
 	if m == nil {
-		return badRequest("it is no read")
+		return badRequest("it is not a read endpoint")
 	}
 	r.handle, r.parsed = m.handle, request{s: s, r: asked, arg: arg}
 	if err := r.parsed.parse(e, m); err != nil {

@@ -61,7 +61,7 @@ func metricsProxy(q *request) (any, error) {
 			p.Out.Header.Set(h.Name, h.Value)
 		}
 	}, ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
-		q.answerError(&status{http.StatusBadGateway, "the server of metrics does not answer: " + err.Error()})
+		q.answerError(&status{http.StatusBadGateway, "the metrics server does not respond: " + err.Error()})
 	}}
 	proxy.ServeHTTP(q.w, q.r)
 	return alreadyAnswered{}, nil

@@ -66,7 +66,7 @@ func Open(c Config, log hclog.Logger) (*Tracer, error) {
 	}
 	lines := loglimit.New(log)
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		lines.Warn("agent: the paths of some requests did not get to the collector", "error", err)
+		lines.Warn("agent: failed to export some traces to the collector", "error", err)
 	}))
 	to, err := otlptrace.New(context.Background(), newCollector(c.Endpoint))
 	if err != nil {

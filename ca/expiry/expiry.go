@@ -154,11 +154,11 @@ func (c Config) Judge(all []Certificate, now time.Time) Report {
 func (c *Certificate) Remedy() string {
 	switch {
 	case c.Type == Gateway:
-		return "write the entry inline-certificate with a new one"
+		return "write a new certificate to the inline-certificate config entry"
 	case c.Subtype == Root:
-		return "give the authority another RootPKIPath, RootCert or PrivateKeyType"
+		return "rotate the root by giving the CA a new RootPKIPath, RootCert or PrivateKeyType"
 	case c.AutoRenewable:
-		return "find out why its renewal fails, in the log of the leader"
+		return "see the leader's log for why its renewal fails"
 	}
-	return "put a new one in its place, and reload"
+	return "replace it with a new one, and reload"
 }

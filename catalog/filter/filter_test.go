@@ -112,7 +112,7 @@ func TestFilterErrors(t *testing.T) {
 		`Port not matches 1`:            `Invalid match operator "Not Matches" for selector "Port"`,
 		`x in Checks`:                   `Invalid match operator "In" for selector "Checks"`,
 		`ID matches "("`:                "Failed to compile regular expression \"(\": error parsing regexp: missing closing ): `(`",
-		`ID matches "([a-z]{30}){30}b"`: `it has more than 1000 steps`,
+		`ID matches "([a-z]{30}){30}b"`: `it compiles to more than 1000 instructions`,
 		` `:                             `1:2 (1): no match found, expected: "(", "-", "0", "\"", "` + "`" + `", "not", [ \t\r\n], [1-9] or [a-zA-Z]`,
 		`ID`:                            `1:3 (2): no match found, expected: "!=", ".", "==", "[", [ \t\r\n] or [a-zA-Z0-9_]`,
 		`ID x`:                          `1:4 (3): no match found, expected: "!=", "==", "contains", "in", "is", "matches", "not" or [ \t\r\n]`,

@@ -22,7 +22,7 @@ func TestCostOfFilters(t *testing.T) {
 	t.Parallel()
 	for _, filter := range []string{strings.Repeat("(a|b)*", 100_000), strings.Repeat("[a-z]", 100) + "{1000}", "(" + strings.Repeat("ab?", 150) + "){1000}", "(((a{10}){10}){10})b{1000}"} {
 		checkCost(t, &Event{ID: id, Name: "a", NodeFilter: filter, ServiceFilter: filter, TagFilter: filter})
-		require.ErrorContains(t, (&Event{ID: id, Name: "a", NodeFilter: filter}).Validate(), "Invalid node filter: it has more than")
+		require.ErrorContains(t, (&Event{ID: id, Name: "a", NodeFilter: filter}).Validate(), "Invalid node filter: it is too complex")
 	}
 	require.NoError(t, (&Event{ID: id, Name: "a", NodeFilter: `^(web|db)-[0-9]{1,3}\.(east|west)$`}).Validate())
 }

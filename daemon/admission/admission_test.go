@@ -187,7 +187,7 @@ func (c *crew) replaces(all []Config) {
 	m, err := e.round(t.Context())
 	stop()
 	require.Nil(t, m)
-	require.ErrorContains(t, err, "2 more servers have to come")
+	require.ErrorContains(t, err, "waiting for 2 more servers")
 	require.ErrorIs(t, err, reasons[closed], "the others say what to do")
 
 	invited := Invitation{Secret: newSecret().Text(), Until: time.Now().Add(time.Minute), Servers: true}

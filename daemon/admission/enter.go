@@ -81,7 +81,7 @@ func Enter(ctx context.Context, cfg Config) error {
 		}
 		if time.Since(told) > tellEvery {
 			told = time.Now()
-			cfg.Log.Info("secure: waiting to be let into the cluster", "reason", err)
+			cfg.Log.Info("secure: waiting to be admitted to the cluster", "reason", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -118,7 +118,8 @@ func (e *entry) round(ctx context.Context) (*Member, error) {
 			first = first || i == 0
 		case i == 0:
 			e.leader = a.ID
-			errs = append(errs, fmt.Errorf("%s, the first of retry_join, has not begun yet", addr))
+			errs = append(errs, fmt.Errorf("%s, the first server in retry_join, has not bootstrapped the cluster yet",
+				addr))
 		}
 	}
 	if !first || e.Expect == 0 {
@@ -132,13 +133,13 @@ func (e *entry) round(ctx context.Context) (*Member, error) {
 	e.mu.Unlock()
 	if missing > 0 {
 		return nil, errors.Join(append(refusals,
-			fmt.Errorf("%d more servers have to come, with this one as the first of their retry_join", missing))...)
+			fmt.Errorf("waiting for %d more servers that have this one first in their retry_join", missing))...)
 	}
 	return e.found()
 }
 
-var errNobody = errors.New("nobody at the addresses in retry_join can begin: give all servers the same list, " +
-	"and bootstrap_expect")
+var errNobody = errors.New("no server in retry_join can bootstrap the cluster: give all servers the same list, " +
+	"and set bootstrap_expect")
 
 // found makes everything that members of a new cluster need. All of it is random, and nothing follows from the secret.
 func (e *entry) found() (*Member, error) {
@@ -155,7 +156,7 @@ func (e *entry) found() (*Member, error) {
 	if err := durable.WriteFile(e.Folder.NewOperatorToken(), []byte(uuid.NewString()+"\n")); err != nil {
 		return nil, err
 	}
-	e.Log.Info("secure: this server begins a new cluster", "open_for", firstInvitation.String())
+	e.Log.Info("secure: this server bootstraps a new cluster", "open_for", firstInvitation.String())
 	return &Member{Authority: string(pair.Cert), GossipKey: base64.StdEncoding.EncodeToString(key),
 		Token: uuid.NewString(),
 		Server: &Server{AuthorityKey: string(pair.Key),
@@ -184,14 +185,15 @@ func (e *entry) listen(ctx context.Context) (stop func(), err error) {
 				return
 			}
 			if guests.enter(c) {
-				log.Warn("secure: many connections say nothing, so the oldest ones end", "from", c.RemoteAddr().String())
+				log.Warn("secure: too many idle unauthenticated connections, closing the oldest",
+					"from", c.RemoteAddr().String())
 			}
 			wg.Go(func() {
 				defer guests.leave(c)
 				defer c.Close()
 				defer context.AfterFunc(ctx, func() { c.Close() })()
 				if _, _, err := h.serve(ctx, c); err != nil {
-					e.Log.Debug("secure: could not answer another agent", "error", err)
+					e.Log.Debug("secure: failed to respond to another agent", "error", err)
 				}
 			})
 		}

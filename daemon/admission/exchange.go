@@ -57,13 +57,13 @@ const (
 
 // reasons are what the refused side tells its user. Nobody has proven these verdicts, so they have no other effect.
 var reasons = map[verdict]error{
-	closed: errors.New("the cluster is closed: run `invite` on one of its servers, and give this agent the new secret " +
-		"that it prints"),
-	stranger:    errors.New("the other side has another join secret"),
+	closed: errors.New("the cluster has no open invitation: run `invite` on one of its servers, " +
+		"and give this agent the new join secret that it prints"),
+	stranger:    errors.New("the remote agent has a different join secret"),
 	notServers:  errors.New("this secret is for client agents only: run `invite -server` on a server"),
-	otherCenter: errors.New("the other side is in another datacenter"),
+	otherCenter: errors.New("the remote agent is in another datacenter"),
 	taken:       ErrTaken,
-	failed:      errors.New("the other side cannot let anyone in yet: its log says why"),
+	failed:      errors.New("the remote agent cannot admit agents yet: see its log"),
 }
 
 // isRefusal tells whether the other side answered, and does not let this agent in.
@@ -77,11 +77,11 @@ func isRefusal(err error) bool {
 }
 
 // ErrTaken tells that a member has the name of the agent that wants to come in.
-var ErrTaken = errors.New("a member of the cluster has the name of this agent, or a node of its catalog: choose another with -node")
+var ErrTaken = errors.New("this agent's name is already used by a member or a catalog node: choose another with -node")
 
 var (
-	errVerdict = errors.New("the other side gave an answer that this release does not know")
-	errProof   = errors.New("the other side could not prove that it knows the join secret")
+	errVerdict = errors.New("the remote agent sent a response that this release does not support")
+	errProof   = errors.New("the remote agent failed to authenticate with the join secret")
 )
 
 // The sides of a proof.

@@ -76,7 +76,7 @@ func (f Folder) Member() (*Member, error) {
 		err = json.Unmarshal(text, m)
 	}
 	if err == nil && (m.Authority == "" || m.GossipKey == "" || m.Token == "") {
-		err = errors.New("it lacks a part")
+		err = errors.New("a required field is missing")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: restore the file, or remove the whole data directory and let the agent join again",
@@ -144,7 +144,7 @@ const lifetime = 10 * 365 * ca.Day
 func (c *certified) issue(m *Member) (ca.Pair, error) {
 	authority, err := ca.Load(ca.Pair{Cert: []byte(m.Authority), Key: []byte(m.Server.AuthorityKey)})
 	if err != nil {
-		return ca.Pair{}, fmt.Errorf("the authority of the cluster: %w", err)
+		return ca.Pair{}, fmt.Errorf("the cluster's agent CA: %w", err)
 	}
 	name := "server." + c.datacenter + "." + strings.Trim(c.domain, ".")
 	return authority.Issue(ca.Leaf{CommonName: name, DNS: []string{name, c.node + "." + name, "localhost"},
@@ -171,7 +171,8 @@ func (f Folder) Invite(i Invitation) error {
 	// Keep the file and its owner: the operator may be another user than the agent.
 	file, err := os.OpenFile(f.invitation(), os.O_WRONLY|os.O_TRUNC, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s has no server of a closed cluster: name the data directory of one with -data-dir",
+		return fmt.Errorf("%s does not belong to a server with secure = true: "+
+			"pass the data directory of one in -data-dir",
 			filepath.Dir(string(f)))
 	} else if err != nil {
 		return err
@@ -194,8 +195,8 @@ func (f Folder) invited(now time.Time) *Invitation {
 type Secret [32]byte
 
 // ErrSecret tells that a text is no join secret. It never shows the text.
-var ErrSecret = errors.New("the join secret must be 32 random bytes in base64, as keygen makes them: " +
-	"attackers could guess what people choose")
+var ErrSecret = errors.New("the join secret must be 32 random bytes in base64, " +
+	"because a chosen password could be guessed: generate one with keygen")
 
 // ParseSecret reads a join secret.
 func ParseSecret(text string) (s Secret, err error) {

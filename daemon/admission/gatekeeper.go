@@ -48,12 +48,12 @@ func (d *Gatekeeper) Serve(ctx context.Context, c net.Conn) {
 	q, verdict, err := d.host.serve(ctx, c)
 	switch {
 	case err != nil:
-		d.log.Warn("secure: could not answer an agent that wants to join", "from", c.RemoteAddr().String(), "error", err)
+		d.log.Warn("secure: failed to respond to a joining agent", "from", c.RemoteAddr().String(), "error", err)
 	case verdict == welcome:
-		d.log.Tell(hclog.Info, "welcome", "secure: let an agent in", "node", q.Node, "server", q.Server, "from",
+		d.log.Tell(hclog.Info, "welcome", "secure: admitted an agent", "node", q.Node, "server", q.Server, "from",
 			c.RemoteAddr().String())
 	default:
-		d.log.Warn("secure: refused an agent that wants to join", "from", c.RemoteAddr().String(), "reason", string(verdict))
+		d.log.Warn("secure: refused a joining agent", "from", c.RemoteAddr().String(), "reason", string(verdict))
 	}
 }
 
@@ -86,7 +86,7 @@ func (d *Gatekeeper) admit(ctx context.Context, q *question) answer {
 		return answer{Verdict: taken}
 	}
 	if err != nil || m == nil {
-		d.log.Warn("secure: cannot let an agent in", "node", q.Node, "error", err)
+		d.log.Warn("secure: failed to admit an agent", "node", q.Node, "error", err)
 		return answer{Verdict: failed}
 	}
 	if m.Server != nil {

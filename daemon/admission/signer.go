@@ -26,10 +26,11 @@ const ProofSize = 96
 const signedFor = 5 * time.Minute
 
 var (
-	errServersSign = errors.New("in a closed cluster, only servers may give commands to all agents: ask a server")
-	errUnsigned    = errors.New("a command came from an agent that is no server of this closed cluster")
-	errLate        = errors.New("a command was signed more than five minutes ago, or the clocks of the agents differ")
-	errSignerKey   = errors.New("the authority of the cluster has a key of another kind")
+	errServersSign = errors.New("with secure = true, only servers may send commands to all agents: " +
+		"send the request to a server")
+	errUnsigned  = errors.New("a command was not signed by a server of this cluster, which secure = true requires")
+	errLate      = errors.New("a command was signed more than five minutes ago, or the clocks of the agents differ")
+	errSignerKey = errors.New("the cluster's agent CA has an unsupported key type")
 )
 
 // Signer reads what a member needs to give commands, or to check them.

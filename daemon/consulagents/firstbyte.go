@@ -33,7 +33,7 @@ func (s *Switch) ServerConn(c net.Conn, first byte) bool {
 // without the key consul_agents they must be members, or go on to show a certificate, or to ask for one.
 func (s *Switch) admits(on *service, from net.Addr, first byte) bool {
 	if err := on.pool.Refusal(); err != nil {
-		s.log.Warn("agent: refused one of Consul's agents", "from", from.String(), "error", err)
+		s.log.Warn("agent: refused a Consul agent", "from", from.String(), "error", err)
 		return false
 	}
 	_, certified := s.agent.Certs().Incoming()
@@ -43,8 +43,8 @@ func (s *Switch) admits(on *service, from net.Addr, first byte) bool {
 	if tcp, ok := from.(*net.TCPAddr); ok && on.pool.Knows(tcp.AddrPort().Addr().Unmap()) {
 		return true
 	}
-	s.log.Warn("agent: refused a caller in Consul's protocol, since no member has its address: to serve everybody, "+
-		"set consul_agents = true", "from", from.String())
+	s.log.Warn("agent: refused a Consul RPC connection from an address that is not a member's: "+
+		"to accept any address, set consul_agents = true", "from", from.String())
 	return false
 }
 
@@ -76,8 +76,8 @@ func (s *Switch) knock(from net.Addr) *service {
 	if on != nil {
 		return on
 	}
-	s.log.Warn("agent: refused what looks like one of Consul's agents: to serve them, restore the snapshot of "+
-		"Consul and leave consul_agents unset, or without a snapshot set it to true", "from", from.String())
+	s.log.Warn("agent: refused what looks like a Consul agent: to serve Consul agents, restore Consul's snapshot and "+
+		"leave consul_agents unset, or set it to true if you have no snapshot", "from", from.String())
 	if now, last := time.Now(), s.knocked.Load(); now.Sub(time.Unix(last, 0)) > idleTime &&
 		s.knocked.CompareAndSwap(last, now.Unix()) {
 		s.look() // the data directory may be a copy without the addresses

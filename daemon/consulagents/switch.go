@@ -37,8 +37,8 @@ func (s *Switch) Start() error {
 		return nil
 	case wanted != nil:
 		if _, certified := s.agent.Certs().Incoming(); !certified && !s.agent.Node().ACL.Enabled {
-			s.agent.Logger().Warn("agent: with consul_agents = true everybody who can connect to the server port may " +
-				"read and change everything, also without the gossip key: turn on ACLs or verify_incoming")
+			s.agent.Logger().Warn("agent: with consul_agents = true, anyone who can connect to the server port can " +
+				"read and change everything, even without the gossip key: enable ACLs or verify_incoming")
 		}
 	}
 	return s.turnOn()
@@ -73,7 +73,7 @@ func (s *Switch) turnOn() error {
 		return err
 	}
 	s.on.Store(on)
-	s.agent.Logger().Info("agent: this server serves Consul's agents, too")
+	s.agent.Logger().Info("agent: this server also serves Consul agents")
 	if s.agent.Wanted() == nil {
 		go s.awaitLast(on)
 	}
@@ -100,7 +100,7 @@ func (s *Switch) look() {
 				err = s.turnOn()
 			}
 			if err != nil && s.agent.Context().Err() == nil {
-				s.log.Warn("agent: failed to look for Consul's agents, or to serve them", "error", err)
+				s.log.Warn("agent: failed to discover or serve Consul agents", "error", err)
 			}
 		}
 	}()
@@ -123,9 +123,9 @@ func (s *Switch) awaitLast(on *service) {
 		s.turnOff()
 		err = s.agent.Remember("")
 		s.turning.Unlock()
-		s.agent.Logger().Info("agent: the last of Consul's agents is gone, and this server serves them no more")
+		s.agent.Logger().Info("agent: no Consul agents remain, so this server stops serving them")
 		if err != nil {
-			s.log.Warn("agent: failed to forget the addresses of Consul's agents", "error", err)
+			s.log.Warn("agent: failed to remove the saved addresses of Consul agents", "error", err)
 		}
 		s.look() // a restore may have come meanwhile
 	}

@@ -3,4 +3,4 @@
 package discover
 
 // The tag asked for the providers of clouds, which a program of its own has now. This line ends the build and says so.
-const _ int = "-tags cloud is gone: build the program with go build -C cmd/concord-cloud -o FILE"
+const _ int = "-tags cloud is no longer supported: build with go build -C cmd/concord-cloud -o FILE"

@@ -67,7 +67,7 @@ func Addresses(ctx context.Context, n network.Network, line string) ([]string, e
 	}
 	found, err := p.find(ctx, n, args)
 	if err == nil && len(found) == 0 {
-		err = errors.New("it finds no addresses")
+		err = errors.New("no addresses found")
 	}
 	if err != nil {
 		err = fmt.Errorf("provider=%s: %w", args["provider"], err)
@@ -84,8 +84,8 @@ func parse(line string) (provider, arguments, error) {
 	name := args["provider"]
 	p, ok := providers[name]
 	if !ok {
-		return p, nil, fmt.Errorf("unknown provider %s: there are %s; those of clouds are in the "+
-			"program that 'go build -C cmd/concord-cloud' makes", name, strings.Join(Providers(), ", "))
+		return p, nil, fmt.Errorf("unknown provider %s: the providers are %s; for cloud providers, "+
+			"build with 'go build -C cmd/concord-cloud'", name, strings.Join(Providers(), ", "))
 	}
 	for arg := range args {
 		if arg != "provider" && !p.any && !slices.Contains(p.args, arg) {

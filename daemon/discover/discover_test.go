@@ -23,12 +23,12 @@ func TestLines(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, arguments{"provider": "k8s", "label_selector": `app = "consul"`, "namespace": "a"}, args)
 	for line, want := range map[string]string{
-		"provider=mars secret=hunter2":        "unknown provider mars: there are ",
+		"provider=mars secret=hunter2":        "unknown provider mars: the providers are ",
 		"provider=file":                       "provider=file needs path",
 		"provider=file path=a secret=hunter2": `provider=file does not take "secret": it takes path`,
 		"provider=dns name=a type=mx":         `provider=dns: type is srv or a, not "mx"`,
-		"provider=dns name=a port=x":          `provider=dns: "x" is no port`,
-		"provider=dns name=_a._tcp.b port=1":  "provider=dns: SRV records have the port: remove it",
+		"provider=dns name=a port=x":          `provider=dns: "x" is not a valid port`,
+		"provider=dns name=_a._tcp.b port=1":  "provider=dns: SRV records contain the port: remove the port argument",
 		`provider=file path="a`:               errQuote.Error(),
 		"provider=file path=a path=b":         `"path" is given twice`,
 		"provider=file hunter2":               "arguments are written as name=value",
@@ -76,7 +76,7 @@ func TestFile(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 	require.NoError(t, os.WriteFile(path, []byte("# nobody yet\n"), 0o600))
 	_, err = Addresses(t.Context(), nil, line)
-	require.EqualError(t, err, "provider=file: it finds no addresses")
+	require.EqualError(t, err, "provider=file: no addresses found")
 	require.NoError(t, os.WriteFile(path, []byte("10.0.0.1 # first\n\n10.0.0.2:8301 server3\n"), 0o600))
 	found, err := Addresses(t.Context(), nil, line)
 	require.NoError(t, err)
@@ -169,9 +169,9 @@ users: [{name: u, user: {%s}}]`, server.URL, ca, user), 0o600))
 	_, err = Addresses(t.Context(), nil, "provider=k8s namespace=endless kubeconfig="+config("token: t0ken"))
 	require.ErrorContains(t, err, "choose fewer")
 	_, err = Addresses(t.Context(), nil, "provider=k8s namespace=empty kubeconfig="+config("token: t0ken"))
-	require.ErrorContains(t, err, "no pod that runs in the namespace empty")
+	require.ErrorContains(t, err, "no running pod in the namespace empty")
 	_, err = Addresses(t.Context(), nil, "provider=k8s kubeconfig="+config("token: wrong"))
-	require.ErrorContains(t, err, "(ann cannot list): the agent's account must be allowed to list pods in the "+
+	require.ErrorContains(t, err, "(ann cannot list): the agent's service account must be allowed to list pods in the "+
 		"namespace default")
 	require.NotContains(t, err.Error(), "wrong")
 

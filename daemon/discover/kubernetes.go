@@ -73,7 +73,7 @@ func fromKubernetes(ctx context.Context, n network.Network, args arguments) (out
 		return len(out) < maxAddresses
 	})
 	if err = cmp.Or(err, wrong); len(out) == 0 && err == nil {
-		err = fmt.Errorf("no pod that runs in the namespace %s is selected: name another one with namespace=NAME",
+		err = fmt.Errorf("no running pod in the namespace %s matches: choose another namespace with namespace=NAME",
 			namespace(args))
 	}
 	return out, err
@@ -151,10 +151,11 @@ func fetch(ctx context.Context, client *http.Client, at, namespace string) (*pag
 		var why struct{ Message string }
 		_ = body.Decode(&why) // a proxy may have answered
 		advice := map[int]string{
-			http.StatusUnauthorized: ": it does not know the user of the kubeconfig, or the agent's account",
-			http.StatusForbidden:    ": the agent's account must be allowed to list pods in the namespace " + namespace,
+			http.StatusUnauthorized: ": it could not authenticate the kubeconfig's user or the agent's service account",
+			http.StatusForbidden: ": " +
+				"the agent's service account must be allowed to list pods in the namespace " + namespace,
 		}[resp.StatusCode]
-		return nil, fmt.Errorf("the API server of Kubernetes answers %s (%.500s)%s", resp.Status,
+		return nil, fmt.Errorf("the Kubernetes API server responded with %s (%.500s)%s", resp.Status,
 			cmp.Or(why.Message, "without a reason"), advice)
 	}
 	var out page

@@ -58,10 +58,10 @@ func checkDNS(args arguments) error {
 	}
 	if port := args["port"]; port != "" {
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-			return fmt.Errorf("provider=dns: %q is no port", port)
+			return fmt.Errorf("provider=dns: %q is not a valid port", port)
 		}
 		if service(args) {
-			return errors.New("provider=dns: SRV records have the port: remove it")
+			return errors.New("provider=dns: SRV records contain the port: remove the port argument")
 		}
 	}
 	return nil

@@ -74,7 +74,7 @@ func (t *Tunnel) Send(e transport.Envelope) {
 		select {
 		case t.queue <- e: // the sender is the node's loop, which cannot be asked for the members now
 		default:
-			t.ways.log.Warn("federation: dropped a message of gossip: too many wait")
+			t.ways.log.Warn("federation: dropped a gossip message: the queue is full")
 		}
 	}
 }
@@ -153,7 +153,7 @@ func (r receiver) Deliver(e transport.Envelope) {
 	line, _, whole := bytes.Cut(e.Payload[:min(len(e.Payload), maxLine)], []byte("\n"))
 	parts := strings.SplitN(string(line), " ", 5)
 	if !whole || len(parts) != 5 || parts[0] != packetForm && parts[0] != streamForm {
-		r.t.ways.log.Warn("federation: dropped a message in an unknown form; was it sent by a newer release?", "from",
+		r.t.ways.log.Warn("federation: dropped a message in an unknown format; was it sent by a newer release?", "from",
 			string(e.From))
 		return
 	}

@@ -93,7 +93,7 @@ func (x *Executor) Close() {
 func (x *Executor) Start(payload []byte) {
 	e, err := readEvent(payload)
 	if err != nil {
-		x.log.Warn("agent: dropped a remote exec event that cannot be read", "error", err)
+		x.log.Warn("agent: dropped a malformed remote exec event", "error", err)
 		return
 	}
 	x.closing.Lock()
@@ -122,7 +122,7 @@ func readEvent(payload []byte) (e Event, err error) {
 	}
 	for _, name := range []string{e.Prefix, e.Session} {
 		if name == "" || len(name) > maxName || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
-			return e, errors.New("it has no prefix and session that a job can be found by")
+			return e, errors.New("its prefix or session is missing or invalid")
 		}
 	}
 	return e, nil
@@ -169,14 +169,14 @@ func (j *job) run() {
 	j.x.log.Info("agent: remote exec", "job", j.base, "command", spec.what())
 	code, err := j.execute(spec)
 	if errors.Is(err, errGone) {
-		j.x.log.Info("agent: ended a remote exec job that nobody waits for", "job", j.base)
+		j.x.log.Info("agent: stopped a remote exec job that its caller abandoned", "job", j.base)
 		return
 	}
 	if err != nil {
 		j.x.log.Warn("agent: remote exec", "job", j.base, "error", err)
 	}
 	if err := j.put(ctx, "exit", strconv.AppendInt(nil, int64(code), 10)); err != nil && !errors.Is(err, errGone) {
-		j.x.log.Error("agent: failed to tell the end of a remote exec job", "job", j.base, "error", err)
+		j.x.log.Error("agent: failed to report the exit code of a remote exec job", "job", j.base, "error", err)
 	}
 }
 
@@ -238,7 +238,7 @@ func (j *job) put(ctx context.Context, name string, value []byte) error {
 	case resp.Code != wire.OK:
 		return errors.New(resp.Err)
 	case resp.Result == nil || resp.Result.Txn == nil || resp.Result.Err != "":
-		return errors.New("the servers run another version")
+		return errors.New("the servers run a different version")
 	case len(resp.Result.Txn.Errors) > 0:
 		return errGone
 	}

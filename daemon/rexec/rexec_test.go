@@ -300,12 +300,12 @@ func TestAnswersToResults(t *testing.T) {
 	t.Parallel()
 	txn := func(a *catalog.TxnAnswer) *wire.Response { return &wire.Response{Result: &catalog.Result{Txn: a}} }
 	for want, answer := range map[string]*wire.Response{
-		"":                                  txn(&catalog.TxnAnswer{}),
-		errGone.Error():                     txn(&catalog.TxnAnswer{Errors: []catalog.TxnError{{What: "key not found"}}}),
-		"No cluster leader":                 {Code: wire.NoLeader, Err: "No cluster leader"},
-		"the servers run another version":   {},
-		"the servers run another version ":  txn(nil),
-		"the servers run another version  ": {Result: &catalog.Result{Err: "unknown verb", Txn: &catalog.TxnAnswer{}}},
+		"":                                      txn(&catalog.TxnAnswer{}),
+		errGone.Error():                         txn(&catalog.TxnAnswer{Errors: []catalog.TxnError{{What: "key not found"}}}),
+		"No cluster leader":                     {Code: wire.NoLeader, Err: "No cluster leader"},
+		"the servers run a different version":   {},
+		"the servers run a different version ":  txn(nil),
+		"the servers run a different version  ": {Result: &catalog.Result{Err: "unknown verb", Txn: &catalog.TxnAnswer{}}},
 	} {
 		s := &servers{answer: answer}
 		var why error

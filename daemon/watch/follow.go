@@ -71,7 +71,7 @@ func (w *Watch) Once(ctx context.Context, ask Ask) (any, error) {
 }
 
 // errNoIndex tells that a read cannot block. Without a pause the watch would ask without end.
-var errNoIndex = errors.New("the answer has no index to wait for")
+var errNoIndex = errors.New("the response has no index, so it cannot be used for a blocking query")
 
 // pauseAfter is the pause after a number of failures in a row: Consul's five seconds times its square, at most three
 // minutes.

@@ -128,7 +128,7 @@ func (p *parameters) address(settings map[string]any) Handler {
 	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: s.boolean("tls_skip_verify")}
 	a.client = &http.Client{Transport: transport, Timeout: timeout}
 	for name := range s.rest {
-		s.fail("http_handler_config does not know %q", name)
+		s.fail("http_handler_config has the unknown key %q", name)
 	}
 	if s.err != nil {
 		p.fail("%w", s.err)
@@ -159,7 +159,7 @@ func (a *address) Handle(ctx context.Context, index uint64, value []byte) error 
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxOutput))
 	if err == nil && resp.StatusCode >= http.StatusBadRequest {
-		return &Output{fmt.Errorf("%s answered %s", req.URL.Redacted(), resp.Status), string(text)}
+		return &Output{fmt.Errorf("%s responded with %s", req.URL.Redacted(), resp.Status), string(text)}
 	}
 	return err
 }

@@ -47,7 +47,7 @@ func TestWrongWatches(t *testing.T) {
 			"type 'http' requires 'http_handler_config' to be set",
 		`{"handler_type": "http", "http_handler_config": {}}`:                               "http_handler_config needs a path, the URL to send values to",
 		`{"handler_type": "http", "http_handler_config": {"path": "a", "timeout": "soon"}}`: "http_handler_config: timeout must be a duration such as 10s",
-		`{"handler_type": "http", "http_handler_config": {"path": "a", "colour": 1}}`:       `http_handler_config does not know "colour"`,
+		`{"handler_type": "http", "http_handler_config": {"path": "a", "colour": 1}}`:       `http_handler_config has the unknown key "colour"`,
 	} {
 		var given map[string]any
 		require.NoError(t, json.Unmarshal([]byte(text), &given))
@@ -132,7 +132,7 @@ func TestServers(t *testing.T) {
 	w, err := New(given)
 	require.NoError(t, err)
 	err = w.Handler.Handle(t.Context(), 7, []byte("{}"))
-	require.EqualError(t, err, server.URL+" answered 507 Insufficient Storage: no room\n")
+	require.EqualError(t, err, server.URL+" responded with 507 Insufficient Storage: no room\n")
 	require.Equal(t, []string{"PUT 7 t {}"}, got)
 	_, err = New(given)
 	require.NoError(t, err, "a reload reads the same settings again")

@@ -170,7 +170,7 @@ const callTimeout = 10 * time.Second
 // self is the agent's own member.
 func (a *Agent) self() (m swim.Member) {
 	if err := a.call(context.Background(), func(_ time.Duration, p *gossip.Pool) { m = p.Local() }); err != nil {
-		a.log.Printf(logs.Err, "agent: the pool does not answer: %v", err)
+		a.log.Printf(logs.Err, "agent: the gossip pool does not respond: %v", err)
 		m.Name = a.cfg.NodeName
 	}
 	return m

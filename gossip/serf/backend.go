@@ -64,7 +64,7 @@ func (a *Agent) Query(ctx context.Context, q ipc.Query) (<-chan ipc.QueryRecord,
 	var refused error
 	err := a.call(ctx, func(now time.Duration, p *gossip.Pool) {
 		if len(a.replies.queries) >= maxQueries {
-			refused = fmt.Errorf("%d queries are under way already: wait for one to end", maxQueries)
+			refused = fmt.Errorf("%d queries are already in progress: wait for one to finish", maxQueries)
 			return
 		}
 		var id swim.QueryID

@@ -146,10 +146,11 @@ func (c *Config) Validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	bad(c.Discover != "" || c.MDNS != nil, "-discover: finding peers by multicast is not served: name some with -join or -retry-join")
+	bad(c.Discover != "" || c.MDNS != nil, "-discover: multicast discovery is not supported: "+
+		"list members with -join or -retry-join")
 	bad(c.EnableSyslog || c.SyslogFacility != "", "-syslog: the log only goes to the standard output: let the service manager collect it")
 	bad(c.StatsiteAddr != "" || c.StatsdAddr != "", "statsite_addr, statsd_addr: telemetry is not sent: ask for it with 'gossip info'")
-	bad(c.Protocol != protocolVersion, "-protocol: only %d is served, not %d", protocolVersion, c.Protocol)
+	bad(c.Protocol != protocolVersion, "-protocol: only %d is supported, not %d", protocolVersion, c.Protocol)
 	bad(c.EncryptKey != "" && c.KeyringFile != "", "Encryption key not allowed while using a keyring")
 	bad(len(c.Tags) > 0 && c.TagsFile != "", "Tags config not allowed while using tag files")
 	bad(c.ValidateNodeNames && !validName.MatchString(c.NodeName), "Node name %q must have 1 to 128 letters, digits, dashes and dots", c.NodeName)
@@ -324,7 +325,7 @@ func ownAddr(six bool) (netip.Addr, error) {
 		}
 	}
 	if rank < 0 {
-		return best, errors.New("the machine has no address to tell others: set one with -advertise")
+		return best, errors.New("the host has no address to advertise: set one with -advertise")
 	}
 	return best, nil
 }

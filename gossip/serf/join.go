@@ -116,7 +116,7 @@ func splitHost(name string, port uint16) (string, uint16, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
-		return "", 0, fmt.Errorf("Failed to resolve %s: %q is no port", name, text)
+		return "", 0, fmt.Errorf("Failed to resolve %s: %q is not a valid port", name, text)
 	}
 	return host, uint16(n), nil
 }

@@ -44,7 +44,7 @@ func (a *Agent) saveKeyrings(all []gossip.SaveKeyring) {
 		}
 		err = a.call(context.Background(), func(now time.Duration, p *gossip.Pool) { p.KeyringSaved(now, s.Seq, err) })
 		if err != nil {
-			a.log.Printf(logs.Err, "agent: the pool was not told that its keys are kept: %v", err)
+			a.log.Printf(logs.Err, "agent: failed to report to the gossip pool that the keyring was saved: %v", err)
 		}
 	}
 }

@@ -9,10 +9,12 @@ import (
 )
 
 // ErrDamaged says that the contents of a file have changed.
-var ErrDamaged = errors.New("damaged: its content does not fit the checksum, which is the blank line at its end; if it was changed by hand, remove that line")
+var ErrDamaged = errors.New("damaged: its content does not match the checksum, which is the blank line at its end; " +
+	"if it was changed by hand, remove that line")
 
 // ErrNewer says that a newer release wrote a file, in another form.
-var ErrNewer = errors.New("a newer release wrote it, and this one does not know its form: start the newer release again")
+var ErrNewer = errors.New("a newer release wrote it, in a format that this release cannot read: " +
+	"start the newer release again")
 
 // A file of another form has the checksum of another version. Earlier releases than ours take it for damaged.
 const versions = 16

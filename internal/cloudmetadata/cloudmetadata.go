@@ -49,7 +49,7 @@ func within(list []netip.Prefix, address netip.Addr) bool {
 // Refuse is for network.Options.Allow, which sees the address after the name was resolved.
 func Refuse(to netip.Addr) error {
 	if Is(to) {
-		return fmt.Errorf("%s may belong to the metadata service of a cloud, so agents do not connect to it", to)
+		return fmt.Errorf("%s may be a cloud metadata service, so agents do not connect to it", to)
 	}
 	return nil
 }

@@ -23,5 +23,5 @@ func TestRefuse(t *testing.T) {
 	} {
 		require.Equal(t, refused, Refuse(netip.MustParseAddrPort(address+":80").Addr()) != nil, address)
 	}
-	require.ErrorContains(t, Refuse(netip.MustParseAddr("169.254.169.254")), "metadata service of a cloud")
+	require.ErrorContains(t, Refuse(netip.MustParseAddr("169.254.169.254")), "cloud metadata service")
 }

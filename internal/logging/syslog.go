@@ -22,7 +22,7 @@ var facilities = map[string]syslog.Priority{
 func ParseFacility(name string) (syslog.Priority, error) {
 	p, ok := facilities[strings.ToUpper(name)]
 	if !ok {
-		return 0, fmt.Errorf("%q is no facility: it must be one like LOCAL0 or DAEMON", name)
+		return 0, fmt.Errorf("%q is not a syslog facility: use one such as LOCAL0 or DAEMON", name)
 	}
 	return p, nil
 }

@@ -19,8 +19,8 @@ const maxWhole = 10 * MaxSteps
 
 // Errors for expressions of more steps.
 var (
-	ErrTooLarge  = fmt.Errorf("it has more than %d steps", MaxSteps)
-	errWholeSize = fmt.Errorf("it has more than %d steps", maxWhole)
+	ErrTooLarge  = fmt.Errorf("it is too complex: it compiles to more than %d instructions", MaxSteps)
+	errWholeSize = fmt.Errorf("it is too complex: it compiles to more than %d instructions", maxWhole)
 )
 
 // Compile is regexp.Compile for expressions that cost little.

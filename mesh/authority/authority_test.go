@@ -228,7 +228,7 @@ func TestOwnRoot(t *testing.T) {
 		pair ca.Pair
 		want string
 	}{
-		{stranger, "that one is for the cluster other, and this one is " + cluster},
+		{stranger, "that root is for the cluster other, and this cluster is " + cluster},
 		{ca.Pair{Cert: pair.Cert, Key: stranger.Key}, ca.ErrOtherKey.Error()},
 		{ca.Pair{Key: []byte("x")}, "error generating CA root certificate: key: no PEM-encoded data found"},
 		{ca.Pair{Cert: pair.Cert}, "must provide a private key when providing a root cert"},

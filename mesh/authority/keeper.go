@@ -86,7 +86,7 @@ const (
 )
 
 // errNone says that the leader has not created the authority yet.
-var errNone = errors.New("the cluster has no certificate authority yet: try again in a moment")
+var errNone = errors.New("the mesh CA is not initialized yet: try again in a moment")
 
 // Run looks after the authority until the context ends.
 func (k *Keeper) Run(ctx context.Context) {
@@ -118,7 +118,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		if pause > patient || errors.Is(err, errRoot) {
 			say = k.cfg.Log.Warn
 		}
-		say("authority: cannot look after the certificate authority yet", "error", err)
+		say("authority: failed to initialize or maintain the mesh CA, will retry", "error", err)
 		pause = min(2*pause, retryMax)
 		sleep.For(ctx, pause)
 	}
@@ -213,12 +213,12 @@ func (k *Keeper) maintain(ctx context.Context, a *catalog.Authority) error {
 // visit lets the provider do what is due. While it is in trouble, the certificates that services have are still good.
 func (k *Keeper) visit(ctx context.Context, p provider) {
 	if err := p.tend(ctx); err != nil {
-		k.cfg.Log.Warn("authority: the provider of the certificate authority is in trouble", "error", err)
+		k.cfg.Log.Warn("authority: the CA provider reports an error", "error", err)
 	}
 }
 
 // errRace says that another server has changed the authority at the same time.
-var errRace = errors.New("the certificate authority has changed at the same time: try again")
+var errRace = errors.New("the CA configuration was changed concurrently: try again")
 
 func (k *Keeper) write(ctx context.Context, a *catalog.Authority) error {
 	cmd := &catalog.WriteAuthority{Authority: *a}
@@ -316,7 +316,7 @@ const (
 )
 
 // errRoot says that an operator has to act. Until then no service gets a certificate.
-var errRoot = errors.New("the authority cannot have the root that its settings ask for")
+var errRoot = errors.New("the CA cannot use the root that its configuration specifies")
 
 // makeRoot makes a root for a cluster, or takes the one in the settings.
 func makeRoot(s *Settings, cluster string) (ca.Pair, error) {
@@ -346,8 +346,8 @@ func (s *Settings) given(cluster string) (ca.Pair, error) {
 		return pair, fmt.Errorf("%w: %w", errRoot, err)
 	}
 	if other := clusterOf(cert); other != "" && other != cluster {
-		return pair, fmt.Errorf("%w: that one is for the cluster %s, and this one is %s; only a new cluster can take it, "+
-			"with cluster_id = %q in connect.ca_config", errRoot, other, cluster, other)
+		return pair, fmt.Errorf("%w: that root is for the cluster %s, and this cluster is %s; "+
+			"only a new cluster can use it, with cluster_id = %q in connect.ca_config", errRoot, other, cluster, other)
 	}
 	return pair, nil
 }

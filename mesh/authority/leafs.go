@@ -235,7 +235,7 @@ func (l *Leafs) drop() {
 type Refusal struct{ Response *wire.Response }
 
 func (r *Refusal) Error() string {
-	return strings.TrimSpace(cmp.Or(r.Response.Err, "no server answered"))
+	return strings.TrimSpace(cmp.Or(r.Response.Err, "no server responded"))
 }
 
 // Denies tells whether an error says that the client lacks a permission, by the agent or by the servers.

@@ -27,7 +27,7 @@ func (k *Keeper) datacenters(ctx context.Context) (known []string, err error) {
 func (k *Keeper) checkName(name string, known []string, host bool) error {
 	// Vault splits names at commas, trims them, and maps other letters to ASCII.
 	if strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' || r == ',' }) {
-		return fmt.Errorf("%.256q is not a DNS name: take it out of dns_san", name)
+		return fmt.Errorf("%.256q is not a DNS name: remove it from dns_san", name)
 	}
 	name = canonicalName(name)
 	for i, domain := range append([]string{"consul"}, k.cfg.Domains...) {
@@ -35,7 +35,7 @@ func (k *Keeper) checkName(name string, known []string, host bool) error {
 		labels := strings.Split(rest, ".")
 		alternative, wildcard := i > 1, host && len(labels) == 2 && labels[0] == "*"
 		if in && namesServer(labels, known, !alternative && !wildcard) {
-			return fmt.Errorf("Permission denied: %.256q is a name of servers: take it out of dns_san", name)
+			return fmt.Errorf("Permission denied: %.256q is reserved for servers: remove it from dns_san", name)
 		}
 	}
 	return nil

@@ -25,7 +25,7 @@ func TestOnlyServersGetTheirNames(t *testing.T) {
 		"server.dc1.example.org|s1.server.dc2.consul|*.server.dc1.consul|server.dc1.peering.1234.consul|"+
 		"server.dc1.alt.test|*.dc1.peering.1234.consul|a,server.dc1.consul,b| server.dc1.consul|ｓerver.dc1.consul", "|") {
 		_, err := k.Sign(t.Context(), request.Cert, named(name))
-		require.ErrorContains(t, err, "take it out of dns_san", name)
+		require.ErrorContains(t, err, "remove it from dns_san", name)
 	}
 	for _, name := range strings.Fields(`client.dc1.consul server server.example.org server.dc1.example.com *.example.org
 		*.service.consul server.node.consul server.node.dc1.consul *.ingress.dc1.consul my_host.local. *.consul
@@ -53,5 +53,5 @@ func TestGatewaysGetNoNameOfServers(t *testing.T) {
 	names, err := NewKeeper(cfg, c).gatewayNames(t.Context(), "in")
 	require.NoError(t, err)
 	require.ElementsMatch(t, []string{"web.example", "*.shop.consul", "*.ingress.consul", "*.ingress.dc1.consul"}, names)
-	require.Contains(t, log.String(), "left a host out")
+	require.Contains(t, log.String(), "omitted a host")
 }

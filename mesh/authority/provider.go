@@ -198,8 +198,8 @@ func within(signer string, valid time.Duration) (time.Duration, error) {
 }
 
 // errOtherRoot says that the root in Vault is another one by now.
-var errOtherRoot = errors.New("Vault signs with another root than the cluster knows: write the configuration of the " +
-	"authority again, with another RootPKIPath or with ForceWithoutCrossSigning")
+var errOtherRoot = errors.New("Vault signs with a different root than the one the cluster trusts: " +
+	"set the CA configuration again, with a new RootPKIPath or with ForceWithoutCrossSigning")
 
 func signedBy(cert, root string) error {
 	below, err := ca.Parse([]byte(cert))

@@ -37,7 +37,7 @@ func (k *Keeper) configure(ctx context.Context, config catalog.AuthorityConfig) 
 			return fmt.Errorf("error configuring provider: %w", parseErr)
 		}
 		if len(unknown) > 0 {
-			k.cfg.Log.Warn("authority: the certificate authority has no such settings, so they have no effect", "names",
+			k.cfg.Log.Warn("authority: ignored unknown settings in the CA configuration", "names",
 				unknown)
 		}
 		if err = k.replace(ctx, a, &next, old, &s); !errors.Is(err, errRace) {
@@ -146,8 +146,8 @@ func (k *Keeper) bridge(ctx context.Context, a *catalog.Authority, active, next 
 	}
 	cross, err := p.crossSign(ctx, a, []byte(next.RootCert))
 	if err != nil {
-		return nil, fmt.Errorf("the present root cannot certify the next one: %w; with ForceWithoutCrossSigning services "+
-			"may refuse each other until all know the new root", err)
+		return nil, fmt.Errorf("the current root cannot cross-sign the new one: %w; with ForceWithoutCrossSigning, "+
+			"services may reject each other until all have the new root", err)
 	}
 	return append([]string{cross}, before...), nil
 }

@@ -49,7 +49,7 @@ func (k *Keeper) primaryRoots(ctx context.Context) (list []*catalog.Root, active
 	list = roots.Answer.Value.([]*catalog.Root)
 	active = slices.IndexFunc(list, func(r *catalog.Root) bool { return r.Active })
 	if active < 0 {
-		return nil, 0, errors.New("the primary datacenter has no certificate authority yet")
+		return nil, 0, errors.New("the primary datacenter's CA is not initialized yet")
 	}
 	return list, active, nil
 }
@@ -99,7 +99,7 @@ func (k *Keeper) renew(ctx context.Context, a *catalog.Authority, now *catalog.A
 	if err := k.write(ctx, &next); err != nil {
 		return err
 	}
-	k.cfg.Log.Info("authority: got an intermediate certificate from the primary datacenter", "root", root.ID)
+	k.cfg.Log.Info("authority: received an intermediate certificate from the primary datacenter", "root", root.ID)
 	return nil
 }
 
@@ -121,7 +121,8 @@ func (k *Keeper) signAuthority(ctx context.Context, r *wire.Signing) (string, er
 		return "", err
 	}
 	if k.cfg.Primary != k.cfg.Datacenter {
-		return "", errors.New("this datacenter has no root: ask the primary one, " + k.cfg.Primary)
+		return "", errors.New("this datacenter has no root CA: " +
+			"send the request to the primary datacenter, " + k.cfg.Primary)
 	}
 	p, err := k.provider(s)
 	if err != nil {

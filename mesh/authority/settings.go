@@ -146,7 +146,7 @@ func (s *Settings) check() error {
 	case s.RootCert != "" && s.PrivateKey == "":
 		return errors.New("must provide a private key when providing a root cert")
 	case s.PrivateKey != "" && s.Vault != nil:
-		return errors.New("the provider vault makes its own keys: leave out PrivateKey and RootCert")
+		return errors.New("the vault provider generates its own keys: omit PrivateKey and RootCert")
 	case s.CSRMaxPerSecond < 0 || s.CSRMaxConcurrent < 0:
 		return errors.New("CSRMaxPerSecond and CSRMaxConcurrent must not be negative: 0 is no limit")
 	}
@@ -156,7 +156,8 @@ func (s *Settings) check() error {
 	return s.Vault.Check()
 }
 
-var errMoved = errors.New("Vault's address or what proves it would change: send the hidden secrets, too")
+var errMoved = errors.New("Vault's address or TLS settings would change: " +
+	"send the actual secrets in place of the hidden ones")
 
 // keepSecrets puts the secrets back that the API has hidden, so that a client can send back what it got. They go to no
 // other Vault, where the client could read them.

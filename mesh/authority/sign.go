@@ -21,7 +21,7 @@ import (
 // Certify carries out a procedure at the leader.
 func (k *Keeper) Certify(ctx context.Context, p wire.Procedure) *wire.Response {
 	var cert string
-	err := errors.New("a request for a certificate needs a key and a name")
+	err := errors.New("a certificate signing request needs a key and a name")
 	switch p := p.(type) {
 	case *wire.SignLeaf:
 		if p.Signing != nil {
@@ -106,8 +106,9 @@ func (k *Keeper) gatewayNames(ctx context.Context, service string) ([]string, er
 	return slices.DeleteFunc(names, func(name string) bool {
 		refused := k.checkName(name, known, true) != nil
 		if refused {
-			k.limited.Warn("authority: left a host out of an ingress gateway's certificate, because it matches a name of "+
-				"servers or is not a DNS name: change Hosts in its entry", "gateway", service, "host", name)
+			k.limited.Warn("authority: omitted a host from an ingress gateway's certificate, because it matches a "+
+				"name reserved for servers or is not a DNS name: change Hosts in its config entry",
+				"gateway", service, "host", name)
 		}
 		return refused
 	}), nil
@@ -177,7 +178,7 @@ func chain(a *catalog.Authority) string {
 }
 
 // ErrRate refuses a certificate for now.
-var ErrRate = errors.New("operation rate exceeded: too many certificates are asked for at once, try again later")
+var ErrRate = errors.New("operation rate exceeded: too many certificate signing requests, try again later")
 
 // longestQueue is how long a request may wait for its turn.
 const longestQueue = 500 * time.Millisecond

@@ -233,7 +233,7 @@ func TestVaultRefuses(t *testing.T) {
 		{inVaultAt("vault:8200", "s3cret"), "such as https://vault.example:8200"},
 		{inVaultAt("http://127.0.0.1:1", "s3cret"), "cannot reach Vault"},
 		{inVaultAt(address, "s3cret"), "Vault refuses auth/token/lookup-self: permission denied"},
-		{inVaultAt(address, "s3cret", "PrivateKey", "k"), "makes its own keys"},
+		{inVaultAt(address, "s3cret", "PrivateKey", "k"), "generates its own keys"},
 		{inVaultAt(address, "s3cret", "CertFile", "k"), "CertFile and KeyFile must be given together"},
 		{inVaultAt(address, "s3cret", "CAFile", "/nowhere"), "no such file"},
 		{inVaultAt(address, "s3cret", "CAFile", empty), "has no certificate in PEM"},
@@ -331,7 +331,7 @@ func TestVaultRenewsToken(t *testing.T) {
 		err = client.Tend(t.Context())
 		return renewed() == 2
 	}, 10*time.Second, 10*time.Millisecond)
-	require.ErrorContains(t, err, "give the authority a periodic token")
+	require.ErrorContains(t, err, "configure the CA with a periodic token")
 	require.NoError(t, client.Tend(t.Context()), "once is enough")
 }
 

@@ -68,7 +68,7 @@ func APIPorts(s *state.Proxy) (all []*APIPort, problems []error) {
 			slices.SortStableFunc(h.Rules, precedes)
 		}
 		if p.lacks && len(p.named)+len(p.secrets) == 0 {
-			p.problems = append(p.problems, fmt.Errorf("the listener %q is left out: %w", p.Name, errNoCertificate))
+			p.problems = append(p.problems, fmt.Errorf("the listener %q is skipped: %w", p.Name, errNoCertificate))
 		} else {
 			p.certified(g)
 			all = append(all, p)

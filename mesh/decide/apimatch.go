@@ -43,8 +43,8 @@ func (r *APIRule) Unslashed() []*APIRule {
 	return []*APIRule{&first, r}
 }
 
-var errRewritten = errors.New("its regular expression has to begin with what the URLRewrite of an http-route writes " +
-	"into paths: until then, no request takes that route")
+var errRewritten = errors.New("its regular expression must begin with the path prefix that the http-route's " +
+	"URLRewrite produces: until then, no request matches that route")
 
 // within is the form of requests that fit a rule and a route of the service behind it; nil: there are none. It also
 // says in d what becomes of their paths.

@@ -111,12 +111,12 @@ func (p *APIPort) certified(g *state.API) {
 }
 
 var (
-	errNoCertificate = errors.New("none of its certificates is there, and without them it would take requests in " +
-		"plain text: write their entries")
-	errUnread  = errors.New("the gateway cannot read its entry: the token needs mesh:read")
-	errNoNames = errors.New("it has no DNS names, and another one is for clients of any name already: leave one of " +
-		"them out")
-	errTwoSecrets = errors.New("another route has another one for that host: give both the same")
+	errNoCertificate = errors.New("none of its certificates exists, " +
+		"and without them it would accept plaintext requests: write their config entries")
+	errUnread  = errors.New("the gateway cannot read its config entry: the token needs mesh:read")
+	errNoNames = errors.New("it has no DNS names, and the listener already has a default certificate: " +
+		"remove one of them")
+	errTwoSecrets = errors.New("another route has a different certificate for that host: give both the same one")
 )
 
 // namesIn are the DNS names in the first certificate of a chain.

@@ -37,7 +37,7 @@ func Forwards(p *entry.JWTProvider) bool {
 	return slices.ContainsFunc(p.Locations, func(l *entry.JWTLocation) bool { return l.Header != nil && l.Header.Forward })
 }
 
-var errNoKeys = errors.New("the set has no key that proxies can read")
+var errNoKeys = errors.New("the JWKS has no key that proxies can use")
 
 // Keys reads a set of public keys (JWKS). Providers may add keys of kinds that proxies do not know: those sign no token
 // that counts. Without any other key there is an error, for which Envoy would refuse all that it is told.

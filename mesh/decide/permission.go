@@ -103,7 +103,7 @@ func Permissions(all []*entry.Permission, literal bool) (out []Permission, err e
 		return p.HTTP != nil && cmp.Or(p.HTTP.PathExact, p.HTTP.PathRegex, strings.TrimPrefix(p.HTTP.PathPrefix, "/")) != ""
 	}
 	if !literal && slices.ContainsFunc(all, looks) {
-		out = []Permission{{Maybe: Form{Path: []Text{{Regex: hidden}}}, about: "the path can be read in several ways, so "}}
+		out = []Permission{{Maybe: Form{Path: []Text{{Regex: hidden}}}, about: "the path is ambiguous, so "}}
 		out[0].maybe.usual = &text{exact: "none"} // paths begin with a slash
 	}
 	for i, p := range all {

@@ -107,9 +107,9 @@ func (r *Rules) about(c Caller) *source {
 // otherwise is the answer if no intention decides.
 func (r *Rules) otherwise() Answer {
 	if r.open {
-		return Answer{Allowed: true, Why: "no intention decides, and the default is to allow"}
+		return Answer{Allowed: true, Why: "no intention matches, and the default is to allow"}
 	}
-	return Answer{Why: "no intention decides, and the default is to deny"}
+	return Answer{Why: "no intention matches, and the default is to deny"}
 }
 
 // Connect decides about a connection of a service that speaks HTTP, or of one that does not. Without requests there
@@ -120,7 +120,7 @@ func (r *Rules) Connect(c Caller, http bool) Answer {
 	case s == nil:
 		return r.otherwise()
 	case len(s.permissions) > 0 || s.allow && len(s.jwt) > 0:
-		return Answer{Allowed: http, PerRequest: http, Why: s.about + ", which decides about single HTTP requests"}
+		return Answer{Allowed: http, PerRequest: http, Why: s.about + ", which authorizes each HTTP request separately"}
 	case s.allow:
 		return Answer{Allowed: true, Why: s.about + " allows it"}
 	}
@@ -156,7 +156,7 @@ func (r *Rules) Request(c Caller, req *http.Request) Answer {
 		if p.sure.fit(&at) {
 			return Answer{Allowed: true, JWT: tokens, Why: p.about + s.about + " allows it"}
 		}
-		doubt = p.about + s.about + " allows only one way to read it, and " // so the rest has to allow it, too
+		doubt = p.about + s.about + " allows only one interpretation of it, and " // so the rest has to allow it, too
 	}
 	a := r.otherwise()
 	a.JWT, a.Why = tokens, doubt+a.Why

@@ -168,6 +168,6 @@ func TestAPIGatewayWithoutItsCertificate(t *testing.T) {
 	all, problems := Build(p)
 	require.Empty(t, all[TypeURL(&listener.Listener{})])
 	require.Len(t, problems, 1)
-	require.Contains(t, problems[0], `the listener "l1" is left out: none of its certificates is there`)
+	require.Contains(t, problems[0], `the listener "l1" is skipped: none of its certificates exists`)
 	require.NoError(t, Check(p.API.Entry), "an operator may write the gateway before its certificates")
 }

@@ -294,7 +294,7 @@ func TestRefusedProcessors(t *testing.T) {
 	for extensions, want := range map[string]string{
 		one(""):               "either a GrpcService or an HttpService",
 		one(grpc + "," + web): "either a GrpcService or an HttpService",
-		one(`"GrpcService":{"Target":{"URI":"192.0.2.1:1"}}`):               "is another machine",
+		one(`"GrpcService":{"Target":{"URI":"192.0.2.1:1"}}`):               "is not a loopback address",
 		one(grpc + `,"FailureModeAlow":true`):                               "no argument",
 		one(grpc + `,"RouteCacheAction":"KEEP"`):                            "DEFAULT, CLEAR or RETAIN",
 		one(grpc + `,"Processing":{"Request":{"BodyMode":"SEND"}}`):         "BodyMode must be",

@@ -75,8 +75,8 @@ func TestRefusedEntries(t *testing.T) {
 		{routing(`"RequestHeaders":{"Remove":["a","Host"]}`), `Routes[1].Destination.RequestHeaders.Remove[1]: `},
 		{routing(`"ResponseHeaders":{"Add":{"Host":"a"}}`), `Routes[1].Destination.ResponseHeaders.Add["Host"]: `},
 		{routing(`"RequestHeaders":{"Set":{"content-length":"5"}}`), `RequestHeaders.Set["content-length"]: `},
-		{routing(`"ResponseHeaders":{"Add":{"Transfer-Encoding":"x"}}`), `it says where the message ends`},
-		{routing(`"ResponseHeaders":{"Add":{"a b":"a"}}`), `no header can have that name`},
+		{routing(`"ResponseHeaders":{"Add":{"Transfer-Encoding":"x"}}`), `it controls message framing`},
+		{routing(`"ResponseHeaders":{"Add":{"a b":"a"}}`), `it is not a valid header name`},
 		{routing(`"RequestHeaders":{"Add":{"a":"%PROTOCAL%"}}`), `Envoy has no operator %PROTOCAL%. Do you mean PROTOCOL?`},
 		{routing(`"RequestHeaders":{"Add":{"a":"%REQ%"}}`), `write it like %REQ(user-agent?x-client):20%`},
 		{routing(`"RequestHeaders":{"Add":{"a":"%PROTOCOL(a)%"}}`), `write it like %PROTOCOL%`},
@@ -119,7 +119,7 @@ func TestRefusedEntries(t *testing.T) {
 		{extending("builtin/lua", `"Script":"x","ProxyType":"proxy"`), `there is no ProxyType proxy`},
 		{extending("builtin/lua", `"Script":"x","Listener":"in"`), `there is no ListenerType in`},
 		{of("service-defaults", `"Protocol":"tcp","EnvoyExtensions":[{"Name":"builtin/lua","Arguments":{"Script":"x"}}]`),
-			`no listener fits it`},
+			`no listener matches it`},
 		{extending("builtin/wasm", `"Protocol":"http"`), `it has no code`},
 		{extending("builtin/aws/lambda", `"Region":"r"`), `it needs the argument ARN`},
 		{extending("builtin/aws/lambda", `"ARN":"a:b:c:d"`), `"a:b:c:d" is not the ARN of a function`},
@@ -131,9 +131,9 @@ func TestRefusedEntries(t *testing.T) {
 		{`{"Kind":"mesh","TLS":{"Incoming":{"TLSMaxVersion":"TLSv1_1"}}}`, `at most TLSv1_1`},
 		{`{"Kind":"mesh","TLS":{"Incoming":{"TLSMaxVersion":"TLSv1_2","CipherSuites":["TLS_RSA_WITH_AES_128_CBC_SHA"]},` +
 			`"Outgoing":{"CipherSuites":["TLS_RSA_WITH_AES_256_CBC_SHA"]}}}`, `no CipherSuites in common`},
-		{patching("listener", "remove", "/filter_chains", "null"), `only the Envoy could tell whether it can have`},
-		{patching("listener", "add", "/enableReusePort", "false"), `only the Envoy could tell`},
-		{patching("listener", "add", "/address/socket_address/address", `"192.0.2.1"`), `only the Envoy could tell`},
+		{patching("listener", "remove", "/filter_chains", "null"), `only Envoy can validate this listener patch`},
+		{patching("listener", "add", "/enableReusePort", "false"), `only Envoy can validate`},
+		{patching("listener", "add", "/address/socket_address/address", `"192.0.2.1"`), `only Envoy can validate`},
 		{patching("listener", "add", "/access_log", logTo("/no/such/folder/log")), `lacks /no/such/folder/log`},
 		{patching("cluster", "add", "/transport_socket", `{"name":"tls","typed_config":{"@type":"type.googleapis.com/`+
 			`envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext","common_tls_context":{"validation_context":{`+
@@ -220,7 +220,7 @@ func TestHeadersTellNoSecret(t *testing.T) {
 		found := 0
 		for _, p := range trials(e) {
 			all, problems := Build(p)
-			require.Contains(t, fmt.Sprint(problems), "may not stand in a header")
+			require.Contains(t, fmt.Sprint(problems), "is not allowed in a header")
 			for _, m := range all[TypeURL(&route.RouteConfiguration{})] {
 				sent := protojson.Format(m)
 				found += strings.Count(sent, `"%`+value+`%"`) // the percent signs are doubled

@@ -194,8 +194,8 @@ func (b *builder) keysOf(p *entry.JWTProvider) {
 
 // Errors about servers outside the mesh whose certificate an Envoy could not check. It would take that of anybody then.
 var (
-	errNoAuthorities = errors.New("this machine has no file with the authorities that it trusts: set SSL_CERT_FILE")
-	errNoInstances   = errors.New("Envoy knows no CaCertificateProviderInstance here: use TrustedCA")
+	errNoAuthorities = errors.New("this host has no system CA bundle: set SSL_CERT_FILE")
+	errNoInstances   = errors.New("CaCertificateProviderInstance is not supported: use TrustedCA")
 	errNotTrusted    = errors.New("TrustedCA has no certificate")
 )
 

@@ -25,7 +25,7 @@ func (b *builder) parse(text, what string, to proto.Message) bool {
 	err := json.Unmarshal([]byte(text), &wrapped)
 	if err == nil {
 		if url := string(wrapped["@type"]); url != "" && url != `"`+TypeURL(to)+`"` {
-			err = errors.New("it is a " + url + " and no " + TypeURL(to))
+			err = errors.New("it is a " + url + ", not a " + TypeURL(to))
 		}
 		delete(wrapped, "@type")
 	}

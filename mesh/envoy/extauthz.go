@@ -65,7 +65,7 @@ func (b *builder) reachServer(s *server, local string, grpc bool) (string, error
 				return b.speakingGRPC(clusterName(u.Chain, t), grpc && !entry.SpeaksHTTP(u.Chain.Protocol)), nil
 			}
 		}
-		return "", errors.New("the service " + strconv.Quote(name) + " is no upstream of the proxy")
+		return "", errors.New("the service " + strconv.Quote(name) + " is not an upstream of the proxy")
 	}
 	host, port, err := net.SplitHostPort(s.URI)
 	if err != nil {
@@ -76,7 +76,7 @@ func (b *builder) reachServer(s *server, local string, grpc bool) (string, error
 		return "", err
 	}
 	if !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, host) {
-		return "", errors.New(host + " is another machine")
+		return "", errors.New(host + " is not a loopback address")
 	}
 	c := b.fixedCluster(local, address(host, int(n)), "")
 	if !isIP(host) {

@@ -148,7 +148,7 @@ func (b *builder) eachChain(x *extension, change func(*listener.FilterChain) (fi
 		}
 	}
 	if !some && !b.anyProtocol {
-		errs = append(errs, errors.New("no listener fits it"))
+		errs = append(errs, errors.New("no listener matches it"))
 	}
 	return errors.Join(errs...)
 }

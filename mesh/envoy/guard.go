@@ -76,7 +76,7 @@ func (b *builder) permitted(a state.Access) []*hcm.HttpFilter {
 func (b *builder) checkGuards() {
 	all := b.out[TypeURL(&listener.Listener{})]
 	for _, name := range b.guards.listeners {
-		if l, is := all[name].(*listener.Listener); is && b.note(b.gap(l), "the listener %q is left out", name) {
+		if l, is := all[name].(*listener.Listener); is && b.note(b.gap(l), "the listener %q is skipped", name) {
 			delete(all, name)
 		}
 	}
@@ -91,13 +91,13 @@ func (b *builder) gap(l *listener.Listener) error {
 	isUDP := func(a *core.Address) bool { return a.GetSocketAddress().GetProtocol() == core.SocketAddress_UDP }
 	switch {
 	case l.UdpListenerConfig != nil || slices.ContainsFunc(addresses, isUDP):
-		return errors.New("it takes datagrams, which no rule looks at")
+		return errors.New("it accepts UDP, on which intentions are not enforced")
 	case l.ApiListener != nil:
-		return errors.New("it has an api_listener, which asks for no certificate")
+		return errors.New("it has an api_listener, which does not require mTLS")
 	case l.FcdsConfig != nil:
-		return errors.New("its filter chains come from elsewhere (fcds_config): write them into the listener")
+		return errors.New("its filter chains are loaded dynamically (fcds_config): define them in the listener")
 	case l.UseOriginalDst.GetValue():
-		return errors.New("it hands connections to other listeners (use_original_dst), which may ask for no certificate")
+		return errors.New("it hands connections to other listeners (use_original_dst), which may not require mTLS")
 	}
 	for _, c := range chainsOf(l) {
 		if err := b.chainGap(c); err != nil {
@@ -125,20 +125,20 @@ func (b *builder) chainGap(c *listener.FilterChain) error {
 		return nil
 	}
 	if !b.guards.has(c.TransportSocket.GetTypedConfig()) {
-		return errors.New("a filter chain asks for no certificate of the mesh")
+		return errors.New("a filter chain does not require mTLS with a mesh certificate")
 	}
 	if slices.ContainsFunc(c.Filters[:last], func(f *listener.Filter) bool { return b.guards.has(f.GetTypedConfig()) }) {
 		return nil
 	}
 	m, at := manager(c)
 	if m == nil || at != last {
-		return errors.New("a filter chain does not ask the intentions")
+		return errors.New("a filter chain does not enforce intentions")
 	}
 	for _, filters := range filtersOf(m) {
 		if !slices.ContainsFunc(*filters, func(f *hcm.HttpFilter) bool {
 			return !f.Disabled && b.guards.has(f.GetTypedConfig())
 		}) {
-			return errors.New("a filter chain does not ask the intentions about each request")
+			return errors.New("a filter chain does not enforce intentions on each request")
 		}
 	}
 	return b.routeGap(m)
@@ -189,12 +189,13 @@ func routeFault(at protopath.Values) error {
 	last := at.Index(-1)
 	if last.Step.Kind() == protopath.MapIndexStep && last.Step.MapIndex().String() == httpRules &&
 		at.Index(-2).Step.FieldDescriptor().Name() == "typed_per_filter_config" {
-		return errors.New("a route changes " + httpRules + ", and the rules of the intentions have that name: " +
-			"give your own filter another one")
+		return errors.New("a route overrides " + httpRules + ", which is the filter that enforces intentions: " +
+			"give your own filter another name")
 	}
 	if m, is := last.Value.Interface().(protoreflect.Message); is {
 		if from, is := m.Interface().(*core.ConfigSource); is && from.GetAds() == nil && from.GetSelf() == nil {
-			return errors.New("its routes come from elsewhere, and could switch off the rules: write them into the listener")
+			return errors.New("its routes are loaded dynamically, and could disable intentions: " +
+				"define them in the listener")
 		}
 	}
 	return nil

@@ -124,19 +124,19 @@ func TestListenersWithGaps(t *testing.T) {
 	override := `"typedPerFilterConfig":{"envoy.filters.http.rbac":{"@type":"type.googleapis.com/envoy.extensions.` +
 		`filters.http.rbac.v3.RBACPerRoute"}}`
 	for _, c := range []struct{ text, want string }{
-		{tcp + `,"udpListenerConfig":{}`, "datagrams"},
+		{tcp + `,"udpListenerConfig":{}`, "accepts UDP"},
 		{tcp + `,"additionalAddresses":[{"address":{"socketAddress":{"protocol":"UDP","address":"::1","portValue":9}}}]`,
-			"datagrams"},
+			"accepts UDP"},
 		{tcp + `,"apiListener":{}`, "api_listener"},
 		{tcp + `,"fcdsConfig":{}`, "fcds_config"},
 		{tcp + `,"useOriginalDst":true`, "use_original_dst"},
 		{`"filterChains":[{"filters":[` + strings.Replace(ownHTTP, "EXTRA", "", 1) + `,` + ownTCP + `]}]`,
-			"does not ask the intentions"},
-		{http(`"routeConfig":{` + override + `}`), "a route changes"},
+			"does not enforce intentions"},
+		{http(`"routeConfig":{` + override + `}`), "a route overrides"},
 		{http(`"routeConfig":{"virtualHosts":[{"name":"a","domains":["*"],"routes":[{"match":{"prefix":"/"},"route":` +
-			`{"weightedClusters":{"clusters":[{"name":"local_app","weight":1,` + override + `}]}}}]}]}`), "a route changes"},
-		{http(`"rds":{"configSource":{"path":"/routes.json"}}`), "come from elsewhere"},
-		{http(`"routeConfig":{"vhds":{"configSource":{"path":"/hosts.json"}}}`), "come from elsewhere"},
+			`{"weightedClusters":{"clusters":[{"name":"local_app","weight":1,` + override + `}]}}}]}]}`), "a route overrides"},
+		{http(`"rds":{"configSource":{"path":"/routes.json"}}`), "are loaded dynamically"},
+		{http(`"routeConfig":{"vhds":{"configSource":{"path":"/hosts.json"}}}`), "are loaded dynamically"},
 		{tcp + `,"additionalAddresses":[{"address":{"socketAddress":{"address":"::1","portValue":9}}}]`, ""},
 		{tcp + `,"internalListener":{}`, ""},
 		{`"filterChains":[{"filters":[]}]`, ""},
@@ -174,7 +174,7 @@ func TestChangesLeaveNoGap(t *testing.T) {
 		change(p)
 		all, problems := Build(p)
 		require.NotContains(t, all[TypeURL(&listener.Listener{})], "public_listener:0.0.0.0:20081", name)
-		require.Contains(t, fmt.Sprint(problems), "is left out: ", name)
+		require.Contains(t, fmt.Sprint(problems), "is skipped: ", name)
 	}
 }
 

@@ -64,7 +64,7 @@ func (b *builder) tidy(hosts []*route.VirtualHost) []*route.VirtualHost {
 	return slices.DeleteFunc(hosts, func(h *route.VirtualHost) bool { return len(h.Domains) == 0 })
 }
 
-var errTwice = errors.New("it has two owners at this port, and only the first one gets its requests")
+var errTwice = errors.New("it is used twice on this port, and only the first use receives its requests")
 
 // rewrite takes out the name of the host that requests are to have; "": they keep theirs. Envoy has a setting of its
 // own for that.
@@ -96,7 +96,7 @@ func (b *builder) headers(add *[]*core.HeaderValueOption, remove *[]string) {
 // the rest for the next request.
 func settable(name string) error {
 	if strings.EqualFold(name, "content-length") || strings.EqualFold(name, "transfer-encoding") {
-		return errors.New("it says where the message ends, so proxies set it themselves")
+		return errors.New("it controls message framing, so proxies set it themselves")
 	}
 	return changeable(name)
 }
@@ -105,12 +105,12 @@ func settable(name string) error {
 func changeable(name string) error {
 	switch {
 	case strings.EqualFold(name, "host"):
-		return errors.New("proxies set it in requests only, and to a plain name")
+		return errors.New("proxies can set it only in requests, and only to a plain host name")
 	case strings.HasPrefix(name, ":"):
-		return errors.New("proxies set no part of the first line. Use the header Host in place of :authority, and " +
-			"PrefixRewrite in place of :path")
+		return errors.New("proxies cannot set pseudo-headers. Use the header Host in place of :authority, " +
+			"and PrefixRewrite in place of :path")
 	case !httpguts.ValidHeaderFieldName(name):
-		return errors.New("no header can have that name")
+		return errors.New("it is not a valid header name")
 	}
 	return nil
 }

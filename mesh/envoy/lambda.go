@@ -50,7 +50,7 @@ func (b *builder) function(u *state.Upstream, x *entry.EnvoyExtension) error {
 	}
 	t := u.Chain.Targets[startTarget(u.Chain)]
 	if a.Region == "" || t == nil {
-		return errors.New("it is not clear where the function is")
+		return errors.New("the function's region or target cannot be determined")
 	}
 	f := &lambda.Config{Arn: a.ARN, PayloadPassthrough: a.PayloadPassthrough}
 	if strings.EqualFold(a.InvocationMode, "asynchronous") {

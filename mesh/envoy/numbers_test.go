@@ -113,7 +113,7 @@ func TestStoredFaultsMayStay(t *testing.T) {
 	require.Error(t, Check(stored))
 	require.NoError(t, CheckUpdate(stored, written(t, routing(fault+`,"NumRetries":2`))))
 	require.ErrorContains(t, CheckUpdate(stored, written(t, routing(fault+`,"ResponseHeaders":{"Set":{"a b":""}}`))),
-		"no header can have that name")
+		"it is not a valid header name")
 	unreadable := written(t, of("service-router", `"Routes":[{"Match":{"HTTP":{"PathRegex":"("}}}]`))
 	require.NoError(t, CheckUpdate(unreadable, unreadable))
 	require.Error(t, CheckUpdate(stored, unreadable))

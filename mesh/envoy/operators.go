@@ -119,7 +119,7 @@ func inLog(o *operator) error {
 	w, known := operators[o.name]
 	switch {
 	case slices.Contains(expressions, o.name) && (!known || !w.form.MatchString(o.rest)):
-		return fmt.Errorf("the operator %s is not for entries, because only an Envoy can tell what is wrong with it",
+		return fmt.Errorf("the operator %s is not allowed in config entries, because only Envoy can validate it",
 			o.whole)
 	case !known:
 		hint := ""
@@ -128,7 +128,7 @@ func inLog(o *operator) error {
 		}
 		return fmt.Errorf("Envoy has no operator %s.%s For a percent sign, write %%%%", o.whole, hint)
 	case !w.form.MatchString(o.rest):
-		return fmt.Errorf("Envoy does not take the operator %s: write it like %%%s%s%%", o.whole, o.name, w.example)
+		return fmt.Errorf("Envoy does not accept the operator %s: write it like %%%s%s%%", o.whole, o.name, w.example)
 	}
 	return nil
 }
@@ -138,8 +138,8 @@ func inHeader(o *operator) error {
 	if err := inLog(o); err != nil || operators[o.name].inHeader {
 		return err
 	}
-	return fmt.Errorf("the operator %s may not stand in a header, because it could tell a secret of the proxies that "+
-		"fill it in. For a percent sign, write %%%%", o.whole)
+	return fmt.Errorf("the operator %s is not allowed in a header, "+
+		"because it could reveal a secret of the proxies that expand it. For a percent sign, write %%%%", o.whole)
 }
 
 // placeVariables are variables of the environment that tell where an Envoy runs.
@@ -150,8 +150,8 @@ var placeVariables = regexp.MustCompile(
 // choose who gets the outcome. So it does not tell the secrets in the environment of the proxy.
 func inExtension(o *operator) error {
 	if o.name == "ENVIRONMENT" && !placeVariables.MatchString(o.rest) {
-		return fmt.Errorf("the operator %s may not stand in an extension, because the variable could be a secret. Only "+
-			"those may that name a place, such as POD_NAME, NODE_NAME and HOST_IP", o.whole)
+		return fmt.Errorf("the operator %s is not allowed in an extension, because the variable could be a secret. "+
+			"Only variables that name a location are allowed, such as POD_NAME, NODE_NAME and HOST_IP", o.whole)
 	}
 	return inLog(o)
 }

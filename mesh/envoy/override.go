@@ -104,15 +104,16 @@ func (b *builder) closed(p *patch, only proto.Message) error {
 	case !b.strict:
 		return nil
 	case file != "":
-		return fmt.Errorf("%s: an Envoy whose machine lacks %s would keep its old intentions, too. Write the value itself",
+		return fmt.Errorf("%s: an Envoy whose host lacks %s would reject the update and keep its old intentions. "+
+			"Use an inline value",
 			p.Path, file)
 	case field == "vhds" || field == "eds_cluster_config":
-		return fmt.Errorf("%s: this comes from the agent only", p.Path)
+		return fmt.Errorf("%s: only the agent may set this field", p.Path)
 	case !ok || slices.Contains(patchableListener, field) || field == "socket_options" && keepsAlive(l.SocketOptions):
 		return nil
 	}
-	return fmt.Errorf("%s: only the Envoy could tell whether it can have such a listener. If not, it would keep its "+
-		"old intentions, too. Patches of listeners are for socket_options that keep connections alive, %s", p.Path,
+	return fmt.Errorf("%s: only Envoy can validate this listener patch, and it would keep its old intentions if it "+
+		"rejected it. Listener patches are limited to keepalive socket_options, %s", p.Path,
 		strings.Join(patchableListener, ", "))
 }
 

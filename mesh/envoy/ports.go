@@ -18,7 +18,7 @@ import (
 )
 
 // errRawPorts is about resources that operators wrote. They would lead to the default port.
-var errRawPorts = errors.New("it cannot serve or call a named port, so it is left out")
+var errRawPorts = errors.New("it does not support named ports, so it is skipped")
 
 // namedPorts lets a public listener serve the named ports of the service, with the same rules as the default one.
 func (b *builder) namedPorts(l *listener.Listener, http bool) {

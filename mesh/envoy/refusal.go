@@ -94,7 +94,7 @@ func refusal(part proto.Message) error {
 	switch part := part.(type) {
 	case *durationpb.Duration:
 		if part.AsDuration() < 0 {
-			return fmt.Errorf("the time %v is less than zero", part.AsDuration())
+			return fmt.Errorf("the duration %v is negative", part.AsDuration())
 		}
 	case *route.WeightedCluster:
 		return weights(part)
@@ -120,7 +120,7 @@ func refusal(part proto.Message) error {
 		return typed(part.TypedConfig, part.Name, "cluster_type")
 	case *cluster.Cluster_RingHashLbConfig:
 		if most := part.MaximumRingSize; most != nil && part.MinimumRingSize.GetValue() > most.Value {
-			return errors.New("the minimum of the ring's size is greater than the maximum")
+			return errors.New("the minimum ring size is greater than the maximum")
 		}
 	case *listener.Listener:
 		return listenerFault(part)
@@ -155,7 +155,7 @@ func refusal(part proto.Message) error {
 	case *tls.CertificateValidationContext:
 		text, there := part.TrustedCa.GetSpecifier().(*core.DataSource_InlineString)
 		if there && text.InlineString != trialRoots && !x509.NewCertPool().AppendCertsFromPEM([]byte(text.InlineString)) {
-			return errors.New("the text of the certificates to trust has none")
+			return errors.New("the trusted CA contains no PEM certificate")
 		}
 	}
 	return nil
@@ -184,9 +184,9 @@ func weights(w *route.WeightedCluster) error {
 	}
 	switch {
 	case sum == 0:
-		return errors.New("no service gets any of the requests")
+		return errors.New("all weights are zero")
 	case sum > math.MaxUint32:
-		return errors.New("a weight is less than zero, or they are too great together")
+		return errors.New("a weight is negative, or the sum of the weights is too large")
 	}
 	return nil
 }
@@ -196,7 +196,7 @@ func discovery(c *cluster.Cluster) error {
 	how := c.GetType()
 	switch {
 	case how == cluster.Cluster_EDS && c.EdsClusterConfig.GetEdsConfig() == nil:
-		return errors.New("the type EDS needs a server that tells the instances")
+		return errors.New("the type EDS needs an xDS server for its endpoints")
 	case how != cluster.Cluster_EDS && c.EdsClusterConfig != nil:
 		return errors.New("the eds_cluster_config is for the type EDS only")
 	case how == cluster.Cluster_ORIGINAL_DST && c.LbPolicy != cluster.Cluster_CLUSTER_PROVIDED:
@@ -213,7 +213,7 @@ func discovery(c *cluster.Cluster) error {
 		for _, group := range c.LoadAssignment.GetEndpoints() {
 			for _, e := range group.LbEndpoints {
 				if at := e.GetEndpoint().GetAddress().GetSocketAddress(); at != nil && !isIP(at.Address) {
-					return fmt.Errorf("the type STATIC needs IP addresses, and %q is none", at.Address)
+					return fmt.Errorf("the type STATIC needs IP addresses, and %q is not one", at.Address)
 				}
 			}
 		}
@@ -236,7 +236,7 @@ func listenerFault(l *listener.Listener) error {
 	case l.Name == "":
 		return errors.New("the listener has no name")
 	case at != nil && (!isIP(at.Address) || at.GetNamedPort() != ""):
-		return fmt.Errorf("%q is no IP address with a port, and the listener needs one", at.Address)
+		return fmt.Errorf("%q is not an IP address with a port, which the listener needs", at.Address)
 	case len(l.FilterChains) == 0 && l.DefaultFilterChain == nil && l.ApiListener == nil && l.UdpListenerConfig == nil:
 		return errors.New("the listener has no filter_chains")
 	}
@@ -255,11 +255,11 @@ func listenerFault(l *listener.Listener) error {
 		}
 		for _, name := range names {
 			if strings.Contains(strings.TrimPrefix(name, "*."), "*") {
-				return fmt.Errorf("the name %q: * can only stand for the first part of a name", name)
+				return fmt.Errorf("the name %q: * is only allowed as the first label", name)
 			}
 			key := strings.ToLower(name) + "\x00" + string(rest)
 			if seen[key] {
-				return fmt.Errorf("the name %q is there twice", name)
+				return fmt.Errorf("the name %q appears twice", name)
 			}
 			seen[key] = true
 		}

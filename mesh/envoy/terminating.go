@@ -143,8 +143,8 @@ func (b *builder) hidePages() {
 	}
 }
 
-var errPages = errors.New("this may be where the gateway's Envoy has its own pages, so the gateway does not lead there: " +
-	"give these another port with -admin-bind")
+var errPages = errors.New("this may be the admin API of the gateway's Envoy, so the gateway does not route to it: " +
+	"move the admin API to another port with -admin-bind")
 
 // isPages tells whether an address may lead to the pages of the Envoy. It may be any name that has their port, because
 // nobody knows what the Envoy takes that for.

@@ -304,7 +304,7 @@ func (b *builder) chain(u *catalog.Upstream, trustDomain string) *entry.Chain {
 	}
 	return derive(b.read("", q), trustDomain, func(c *catalog.CompiledChain) *entry.Chain {
 		if c.Err != "" {
-			b.p.f.log.Warn("mesh: a service cannot be reached, because its configuration entries contradict each other",
+			b.p.f.log.Warn("mesh: a service is unreachable, because its config entries conflict",
 				"service", strings.ToLower(q.Service), "error", c.Err)
 			return nil
 		}

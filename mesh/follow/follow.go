@@ -165,7 +165,7 @@ func (v *View) Next(ctx context.Context, after uint64, wait time.Duration) (*Sta
 	return s, nil
 }
 
-var errNothing = errors.New("no server has said yet what the proxy has to know: try again")
+var errNothing = errors.New("the proxy's configuration has not arrived from the servers yet: try again")
 
 // linger is how long an agent goes on to follow a proxy that nobody asks for. So a proxy can start again while all
 // servers are away.

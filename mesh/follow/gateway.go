@@ -117,7 +117,8 @@ func (b *builder) terminating(p *state.Proxy) {
 				Served: *b.reached(link.Service.Name, false)})
 		} else if _, _, err := from.now(); err != nil {
 			p.Terminating.Uncertified = append(p.Terminating.Uncertified,
-				fmt.Sprintf("the gateway does not lead to %q, because it gets no certificate: %v", link.Service.Name, err))
+				fmt.Sprintf("the gateway does not route to %q, because it cannot get a certificate: %v",
+					link.Service.Name, err))
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // warn says what is wrong with an entry.
 func (b *builder) warn(kind, name, effect string) {
-	b.p.f.log.Warn("mesh: proxies cannot read a regular expression in an entry: write it again",
+	b.p.f.log.Warn("mesh: a config entry has a regular expression that proxies cannot compile: correct the entry",
 		"kind", kind, "name", name, "until then", effect)
 }
 
@@ -20,7 +20,8 @@ func (b *builder) warn(kind, name, effect string) {
 func (b *builder) strict(i *catalog.Intention, all []*entry.Permission) {
 	for n, p := range all {
 		if all[n] = p.Strict(); all[n] != p {
-			b.warn("service-intentions", i.Destination, "the permission denies all requests that the rest of it fits")
+			b.warn("service-intentions", i.Destination, "the permission denies all requests that match "+
+				"its other conditions")
 		}
 	}
 }
@@ -35,7 +36,7 @@ func (b *builder) readableRoutes(c *entry.Chain) {
 		if r.Definition == nil || entry.Readable(r.Definition.Match) {
 			return false
 		}
-		b.warn("service-router", c.ServiceName, "no request takes that route")
+		b.warn("service-router", c.ServiceName, "no request matches that route")
 		return true
 	})
 }
@@ -45,7 +46,7 @@ func (b *builder) readableLimits(d *entry.ServiceDefaults) *entry.RateLimits {
 	if d.RateLimits == nil || entry.Readable(d.RateLimits) {
 		return d.RateLimits
 	}
-	b.warn("service-defaults", d.Name, "the usual limit of requests holds for that path")
+	b.warn("service-defaults", d.Name, "the service's default rate limit applies to that path")
 	limits := *d.RateLimits
 	limits.InstanceLevel.Routes = slices.DeleteFunc(slices.Clone(limits.InstanceLevel.Routes),
 		func(r entry.RouteRateLimit) bool { return !entry.Readable(r) })
@@ -57,7 +58,7 @@ func (b *builder) readableRules(r *entry.HTTPRoute) *entry.HTTPRoute {
 	if entry.Readable(r) {
 		return r
 	}
-	b.warn("http-route", r.Name, "no request takes that route")
+	b.warn("http-route", r.Name, "no request matches that route")
 	out := *r
 	out.Rules = nil
 	for _, rule := range r.Rules {

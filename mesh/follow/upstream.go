@@ -108,7 +108,8 @@ func (b *builder) instances(datacenter string, q *catalog.HealthServiceQuery, of
 		if of.Filter != "" {
 			f, err := filter.Compile(of.Filter, reflect.TypeFor[*catalog.CheckServiceNode]())
 			if err != nil {
-				b.p.f.log.Warn("mesh: the filter of a subset does not fit instances", "service", q.Service, "error", err)
+				b.p.f.log.Warn("mesh: the filter of a subset is not valid for service instances",
+					"service", q.Service, "error", err)
 				return []state.Endpoint{}
 			}
 			list = f.Apply(list).([]*catalog.CheckServiceNode)

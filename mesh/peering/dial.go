@@ -47,7 +47,7 @@ func (k *Keeper) dial(ctx context.Context, name, key string) {
 
 // note remembers why a cluster cannot be reached, and tells the log.
 func (k *Keeper) note(name string, err error) {
-	k.log.Warn("peering: the connection to another cluster ended, and will be tried again", "peer", name, "error", err)
+	k.log.Warn("peering: lost the connection to the peer, will retry", "peer", name, "error", err)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.failed[name] = fmt.Sprint(err)
@@ -68,7 +68,7 @@ const (
 )
 
 // errElsewhere says that another server may go on.
-var errElsewhere = errors.New("the server that answered does not lead")
+var errElsewhere = errors.New("the server that responded is not the leader")
 
 // rounds is how often each address is asked. Behind that of a mesh gateway, another server may answer the next time.
 const rounds = 7
@@ -81,7 +81,7 @@ func (k *Keeper) call(ctx context.Context, p *catalog.Peering, secret string) (c
 	}
 	d := network.Dialer{Network: k.cfg.Network, Timeout: callTime, TLS: &tls.Config{RootCAs: roots,
 		ServerName: p.PeerServerName, NextProtos: []string{Protocol}, MinVersion: tls.VersionTLS13}}
-	err = errors.New("the address of no server is known")
+	err = errors.New("no server address is known")
 	for again, round := true, 0; again && round < rounds; round++ {
 		again = false
 		for _, address := range p.PeerServerAddresses {
@@ -153,7 +153,7 @@ func (k *Keeper) serve(conn *wire) {
 	late := time.AfterFunc(answering, func() { conn.Close() })
 	hello, err := conn.receive(maxHello, answering)
 	var p *catalog.Peering
-	answer := &frame{Refused: "the message is not that of a cluster"}
+	answer := &frame{Refused: "the message is not a peering handshake"}
 	if err == nil {
 		p, answer = k.admit(hello)
 	}
@@ -173,7 +173,7 @@ func (k *Keeper) serve(conn *wire) {
 // admit finds the peering that another cluster names, if it knows the secret, and says what to answer.
 func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
 	if !k.cfg.Leads() {
-		return nil, &frame{Refused: "this server does not lead: ask the others", Elsewhere: true}
+		return nil, &frame{Refused: "this server is not the leader: try the other servers", Elsewhere: true}
 	}
 	all, _, err := k.peerings(k.ctx, "", 0, 0)
 	if err != nil {
@@ -196,8 +196,8 @@ func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
 			return nil, &frame{Ended: err == nil, Refused: "try again"}
 		}
 	default:
-		k.log.Warn("peering: refused a cluster with a wrong secret", "peer", p.Name)
-		return nil, &frame{Refused: "the peering token was used before, or is not the newest one: make another one"}
+		k.log.Warn("peering: refused a peer with a wrong secret", "peer", p.Name)
+		return nil, &frame{Refused: "the peering token was already used, or is not the newest one: generate a new one"}
 	}
 	answer, err := k.about()
 	if err != nil {

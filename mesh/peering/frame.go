@@ -70,7 +70,7 @@ func decode(p []byte) (*frame, error) {
 	f, r := &frame{}, field.Reader(field.Wire, p)
 	r.Record(f)
 	if err := r.End(); err != nil {
-		return nil, fmt.Errorf("the other cluster sent something else than a message: %w", err)
+		return nil, fmt.Errorf("the other cluster sent a malformed message: %w", err)
 	}
 	return f, nil
 }

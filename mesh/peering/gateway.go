@@ -13,7 +13,7 @@ import (
 
 var (
 	errNoPort = errors.New("other clusters cannot reach the servers: set ports.grpc_tls on them")
-	errNoGate = errors.New("the configuration entry mesh has PeerThroughMeshGateways, and there is no mesh gateway: " +
+	errNoGate = errors.New("the mesh config entry sets PeerThroughMeshGateways, and there is no mesh gateway: " +
 		"start one")
 )
 

@@ -193,7 +193,7 @@ func (k *Keeper) peering(ctx context.Context, name string) (*catalog.Peering, er
 }
 
 // errRace says that something else changed the state at the same time.
-var errRace = errors.New("the peering has changed at the same time: try again")
+var errRace = errors.New("the peering was changed concurrently: try again")
 
 func (k *Keeper) write(ctx context.Context, c catalog.Command) error {
 	resp, err := k.propose(ctx, c)
@@ -266,7 +266,8 @@ func (k *Keeper) makeToken(ctx context.Context, r *messages.PeerRequest) (string
 	case p == nil:
 		p = &catalog.Peering{ID: uuid.NewString(), Name: r.Name, State: catalog.PeeringPending}
 	case p.Dials():
-		return "", fmt.Errorf("this cluster used a token of %q to connect to it: delete that peering first", r.Name)
+		return "", fmt.Errorf("this cluster is already the dialing side of the peering %q: delete that peering first",
+			r.Name)
 	case p.State == catalog.PeeringTerminated:
 		p.State, p.Key = catalog.PeeringPending, ""
 	}
@@ -291,7 +292,7 @@ func (k *Keeper) identity(ctx context.Context) (domain string, roots []string, e
 		}
 	}
 	if domain == "" {
-		return "", nil, errors.New("the cluster has no certificate authority yet: try again in a moment")
+		return "", nil, errors.New("the mesh CA is not initialized yet: try again in a moment")
 	}
 	return domain, roots, nil
 }
@@ -319,7 +320,8 @@ func (k *Keeper) establish(ctx context.Context, r *messages.PeerRequest) error {
 	case p == nil:
 		p = &catalog.Peering{Name: r.Name}
 	case !p.Dials():
-		return fmt.Errorf("there is a peering %q already, for which this cluster made a token: delete it first", r.Name)
+		return fmt.Errorf("the peering %q already exists, and this cluster generated its token: delete it first",
+			r.Name)
 	}
 	former := p.ID
 	if p.ID = uuid.NewString(); r.Meta != nil {

@@ -48,8 +48,8 @@ const (
 
 var (
 	errReplaced  = errors.New("the peering was replaced, or another connection took the place of this one")
-	errDeposed   = errors.New("this server does not lead any more")
-	errTooMuch   = fmt.Errorf("the other cluster shows more than %d services or %d MiB", maxServices, maxShown>>20)
+	errDeposed   = errors.New("this server is no longer the leader")
+	errTooMuch   = fmt.Errorf("the other cluster exports more than %d services or %d MiB", maxServices, maxShown>>20)
 	errForgotten = errors.New("the peering was deleted here")
 )
 
@@ -290,7 +290,7 @@ func (l *link) follow(ctx context.Context, service string) error {
 		f := l.fit(service, list)
 		if p := string(f.encode()); p != last {
 			if last = p; l.send(f) != nil {
-				return errors.New("the other cluster does not read what this one shows")
+				return errors.New("the other cluster is not reading the exported services")
 			}
 		}
 		index = next
@@ -350,7 +350,7 @@ func (l *link) receive(ctx context.Context) error {
 	for {
 		f, err := l.conn.receive(maxFrame+maxHello, 3*l.k.cfg.Beat)
 		if err != nil {
-			return fmt.Errorf("the other cluster is silent: %w", err)
+			return fmt.Errorf("no message from the other cluster: %w", err)
 		}
 		l.note(func(s *messages.PeerLink, now int64) { s.Received, s.Heartbeat = now, now })
 		switch {

@@ -330,9 +330,9 @@ func TestTwoClusters(t *testing.T) {
 	require.Equal(t, []string{"web"}, link.Imported)
 	require.Equal(t, []string{"db"}, link.Exported)
 
-	require.Contains(t, west.establish("again", token), "the peering token was used before")
+	require.Contains(t, west.establish("again", token), "the peering token was already used")
 	require.Contains(t, east.establish("self", east.token("other")), "is from this cluster")
-	require.Contains(t, east.establish("west", west.token("x")), "this cluster made a token")
+	require.Contains(t, east.establish("west", west.token("x")), "this cluster generated its token")
 
 	for _, c := range []*cluster{east, west} { // a new leader
 		c.stop()

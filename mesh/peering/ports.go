@@ -19,7 +19,7 @@ func (k *Keeper) writeImported(ctx context.Context, w *catalog.WriteImported) er
 	if resp.Code != messages.Refused || !slices.ContainsFunc(w.Imported.Instances, named) {
 		return resp.Failure(errRace)
 	}
-	k.log.Warn("peering: a service has only its default port here, until it changes or the peering connects again",
+	k.log.Warn("peering: imported a service with its default port only, until it changes or the peering reconnects",
 		"peer", w.Imported.Peer, "service", w.Imported.Service, "error", resp.Err)
 	for _, i := range w.Imported.Instances {
 		i.Service = i.Service.WithoutNamedPorts()

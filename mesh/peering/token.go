@@ -62,7 +62,7 @@ func parse(text string) (*token, error) {
 	}{{len(t.ServerAddresses) == 0, "server addresses"}, {t.ServerName == "", "server name"}, {t.PeerID == "", "peer ID"},
 		{len(t.CA) == 0, "certificates"}, {t.EstablishmentSecret == "", "secret"}} {
 		if part.missing {
-			return nil, fmt.Errorf("the peering token has no %s: make a new one in the other cluster", part.name)
+			return nil, fmt.Errorf("the peering token has no %s: generate a new one in the other cluster", part.name)
 		}
 	}
 	return t, nil

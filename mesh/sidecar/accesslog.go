@@ -53,7 +53,7 @@ func (p *Proxy) newBook(s entry.AccessLogs) (*logbook, error) {
 		b.format = fields(any(all), &unknown)
 	}
 	if len(unknown) > 0 {
-		p.log.Warn("the access log leaves out what only an Envoy knows", "operators", unknown)
+		p.log.Warn("the access log omits fields that only Envoy supports", "operators", unknown)
 	}
 	var to io.Writer = os.Stdout
 	switch s.Type {

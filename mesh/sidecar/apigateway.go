@@ -16,9 +16,9 @@ import (
 )
 
 var (
-	errNoService = errors.New("the rule for the request leads to no service that the gateway can reach")
-	errConsults  = errors.New("only an Envoy can ask the server of an extension: remove ExtAuthz and ExtProc, or use " +
-		"connect envoy")
+	errNoService = errors.New("the matching rule has no service that the gateway can reach")
+	errConsults  = errors.New("only Envoy supports external authorization and processing: " +
+		"remove ExtAuthz and ExtProc, or use connect envoy")
 )
 
 // api makes the proxy an API gateway.
@@ -38,7 +38,7 @@ func (p *Proxy) api(s *state.Proxy) (services, error) {
 	}
 	ports, problems := decide.APIPorts(s)
 	for _, port := range ports {
-		e.note(e.apiPort(port), "port %d stays closed", port.Port)
+		e.note(e.apiPort(port), "not listening on port %d", port.Port)
 	}
 	p.files = e.files
 	return e.wanted, errors.Join(append(e.failed, problems...)...)

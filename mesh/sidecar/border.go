@@ -33,7 +33,7 @@ func extended(r *state.Registration) error {
 		}
 		_, err := decode.Options{Weak: true, AnySpelling: true, Flat: true}.Into(&x, fields)
 		if err != nil || x.Arguments.ProxyType == r.Kind {
-			return fmt.Errorf("the gateway stays closed, because only an Envoy can run its extension %s: "+
+			return fmt.Errorf("the gateway accepts no connections, because only Envoy can run its extension %s: "+
 				"remove it from EnvoyExtensions, or use connect envoy", x.Name)
 		}
 	}

@@ -151,7 +151,7 @@ func TestLimits(t *testing.T) {
 	require.Eventually(t, func() bool { return inside.Load() == 2 }, 10*time.Second, time.Millisecond)
 	code, text, _ := get(t, "http://"+at)
 	require.Equal(t, http.StatusServiceUnavailable, code)
-	require.Contains(t, text, "limits")
+	require.Contains(t, text, "limit is reached")
 	close(leave)
 	require.Equal(t, "200 200", fmt.Sprint(<-codes, " ", <-codes))
 }

@@ -48,7 +48,7 @@ type terms struct {
 type site func(r *http.Request) (service string, way decide.Way, err error)
 
 // errSDS is about certificates that an Envoy gets from a server of its own.
-var errSDS = errors.New("only an Envoy gets certificates over SDS: remove TLS.SDS, or use connect envoy")
+var errSDS = errors.New("only Envoy supports certificates from SDS: remove TLS.SDS, or use connect envoy")
 
 // entrances gathers those of a gateway.
 type entrances struct {
@@ -78,13 +78,13 @@ func (p *Proxy) enter(s *state.Proxy, ports []int,
 		limited.Config = map[string]any{"limits": bounds, "passive_health_check": health}
 		if slices.ContainsFunc(u.Chain.EnvoyExtensions, isFunction) {
 			limited.Endpoints = nil
-			e.note(errors.New("only an Envoy can call a function at AWS"), "the gateway does not lead to %q", name)
+			e.note(errors.New("only Envoy can invoke an AWS Lambda function"), "the gateway does not route to %q", name)
 		}
 		up := p.behind[name]
 		if up == nil {
 			up = &upstream{p: p, name: name}
 		}
-		if !e.note(up.set(p.who, &limited), "the gateway does not lead to %q", name) {
+		if !e.note(up.set(p.who, &limited), "the gateway does not route to %q", name) {
 			behind[name], e.ways[name] = up, up.now.Load()
 		}
 	}

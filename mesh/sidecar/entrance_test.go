@@ -127,7 +127,7 @@ func TestAPIGatewayCloses(t *testing.T) {
 		"and ExtProc": func(_ *state.API, r *entry.HTTPRule) {
 			r.Filters.ExtProc = []entry.ExtProcFilter{{Mode: "override"}}
 		},
-		"over SDS": func(_ *state.API, r *entry.HTTPRule) { r.Services[0].TLS = &entry.IngressServiceTLS{SDS: sds} },
+		"from SDS": func(_ *state.API, r *entry.HTTPRule) { r.Services[0].TLS = &entry.IngressServiceTLS{SDS: sds} },
 	} {
 		require.ErrorContains(t, gateway.Set(with(c)), says)
 		require.Equal(t, 503, statusOf(dialTest(t, at), "admin", "/"), says)
@@ -135,14 +135,14 @@ func TestAPIGatewayCloses(t *testing.T) {
 	}
 	file := []entry.Reference{{Kind: "file-system-certificate", Name: "f"}}
 	for says, c := range map[string]change{
-		"over SDS": func(g *state.API, _ *entry.HTTPRule) { g.Entry.TLS.SDS = sds },
-		"none of its certificates is there": func(g *state.API, _ *entry.HTTPRule) {
+		"from SDS": func(g *state.API, _ *entry.HTTPRule) { g.Entry.TLS.SDS = sds },
+		"none of its certificates exists": func(g *state.API, _ *entry.HTTPRule) {
 			g.Entry.Listeners[0].TLS.Certificates = file
 		},
 		"the token needs mesh:read": func(g *state.API, _ *entry.HTTPRule) {
 			g.Entry.Listeners[0].TLS.Certificates, g.Bound.Listeners[0].Certificates = file, file
 		},
-		`stays closed: the certificate "f"`: func(g *state.API, _ *entry.HTTPRule) {
+		fmt.Sprintf(`not listening on port %d: the certificate "f"`, g.Registration.Port): func(g *state.API, _ *entry.HTTPRule) {
 			g.Entry.Listeners[0].TLS.Certificates, g.Bound.Listeners[0].Certificates = file, file
 			g.FileCertificates = map[string]*entry.FileSystemCertificate{"f": {Certificate: t.TempDir() + "/missing"}}
 		},

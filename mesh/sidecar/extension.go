@@ -11,7 +11,7 @@ import (
 	"concord/mesh/state"
 )
 
-var errGuarded = errors.New("the proxy stays closed, because only an Envoy can run its extension")
+var errGuarded = errors.New("the proxy accepts no connections, because only Envoy can run its extension")
 
 // withoutExtensions names the extensions that an Envoy would run as this sidecar. It fails if no request may pass
 // unseen by the server of one.
@@ -32,7 +32,8 @@ func (p *Proxy) withoutExtensions(r *state.Registration) error {
 			x.Name == entry.ExtProcExtension && (err != nil || x.Required || !x.Arguments.Config.FailureModeAllow):
 			return fmt.Errorf("%w %s: remove it from EnvoyExtensions, or use connect envoy", errGuarded, x.Name)
 		default:
-			p.log.Warn("an extension has no effect, because only an Envoy can run it: use connect envoy", "extension", x.Name)
+			p.log.Warn("an extension has no effect, because only Envoy can run it: use connect envoy",
+				"extension", x.Name)
 		}
 	}
 	return nil

@@ -24,8 +24,8 @@ type gateway struct {
 }
 
 // errPlaces is about settings of Envoys that have several addresses.
-var errPlaces = errors.New("the built-in gateway listens at its own address only: remove the settings that begin " +
-	"with envoy_gateway_, or use an Envoy")
+var errPlaces = errors.New("the built-in gateway listens on its own address only: " +
+	"remove the settings that begin with envoy_gateway_, or use Envoy")
 
 func onePlace(s *state.Proxy) error {
 	for name := range s.Registration.Config.Config {
@@ -83,7 +83,7 @@ func (g *gateway) connect(l *listener, c *guarded) {
 	}
 	there, m, err := up.dial(ctx, balance.Key(hostPart(c.RemoteAddr())))
 	if err != nil {
-		g.p.log.Warn("a connection cannot be passed on", "to", up.name, "error", err)
+		g.p.log.Warn("failed to forward a connection", "to", up.name, "error", err)
 		g.p.metrics.failed.WithLabelValues(up.name).Inc()
 		abort(c)
 		return

@@ -77,7 +77,7 @@ func newIdentity(s *state.Proxy) (*identity, error) {
 		i.client, err = settings(mesh.Outgoing, leaf)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the configuration entry mesh: %w", err)
+		return nil, fmt.Errorf("the mesh config entry: %w", err)
 	}
 	i.server.ClientAuth, i.server.SessionTicketsDisabled = tls.RequireAnyClientCert, true
 	i.server.VerifyConnection = func(c tls.ConnectionState) error {
@@ -104,7 +104,8 @@ func settings(s *entry.TLSSettings, leaf tls.Certificate) (*tls.Config, error) {
 		}
 	}
 	if len(s.CipherSuites) > 0 && len(c.CipherSuites) == 0 {
-		return nil, fmt.Errorf("the built-in proxy has none of the CipherSuites %v: add another one", s.CipherSuites)
+		return nil, fmt.Errorf("the built-in proxy supports none of the CipherSuites %v: add another one",
+			s.CipherSuites)
 	}
 	return c, nil
 }
@@ -147,7 +148,7 @@ func (i *identity) dial(r *reach) *tls.Config {
 	c.InsecureSkipVerify = true // VerifyConnection does it, because the name to verify is a URI
 	c.VerifyConnection = func(c tls.ConnectionState) error {
 		if by == nil {
-			return fmt.Errorf("the cluster %q did not say yet how to know its services", r.peer)
+			return fmt.Errorf("no trust bundle has been received from the cluster %q yet", r.peer)
 		}
 		who, err := by.verify(&c, x509.ExtKeyUsageServerAuth)
 		switch {
@@ -156,7 +157,8 @@ func (i *identity) dial(r *reach) *tls.Config {
 		case r.service == "" && !slices.Contains(r.identities, who.URI().String()):
 			return fmt.Errorf("the peer is %s, which the prepared query did not find", who.URI())
 		case r.service != "" && (!spelling.SameService(who.Name, r.service) || who.Datacenter != dc):
-			return fmt.Errorf("the peer is %q in %s, and %q in %s was wanted", who.Name, who.Datacenter, r.service, dc)
+			return fmt.Errorf("the peer is %q in %s, but %q in %s was expected",
+				who.Name, who.Datacenter, r.service, dc)
 		}
 		return nil
 	}
@@ -209,7 +211,7 @@ func (t *trust) verify(c *tls.ConnectionState, usage x509.ExtKeyUsage) (*authori
 		return nil, fmt.Errorf("the peer's certificate does not name one service, but %q", leaf.URIs)
 	}
 	if !strings.EqualFold(who.TrustDomain, t.domain) {
-		return nil, fmt.Errorf("the peer is of the trust domain %q, and %q was wanted", who.TrustDomain, t.domain)
+		return nil, fmt.Errorf("the peer is in the trust domain %q, but %q was expected", who.TrustDomain, t.domain)
 	}
 	return who, nil
 }

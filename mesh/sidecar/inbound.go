@@ -81,7 +81,7 @@ func (c *call) may(r *access, http bool) decide.Answer {
 func (c *call) check(r *access, intentions func() decide.Answer) decide.Answer {
 	switch {
 	case c.plain:
-		return decide.Answer{Allowed: r.plain, Why: "the caller speaks no TLS"}
+		return decide.Answer{Allowed: r.plain, Why: "the caller does not use TLS"}
 	case !r.knows(c):
 		return decide.Answer{Why: "the service is not exported to the peer " + c.from.Peer}
 	}
@@ -131,7 +131,8 @@ func (in *inbound) set(who *identity, s *state.Proxy) error {
 func (in *inbound) become(next *app, rules *decide.Rules) {
 	in.app.Store(next)
 	if ended := in.flows.change(&access{rules, next.identity, next.plain}); ended > 0 {
-		in.p.log.Tell(infoLevel, "ended", "the rules for callers changed, and ended connections", "connections", ended)
+		in.p.log.Tell(infoLevel, "ended", "closed connections that the new authorization rules deny",
+			"connections", ended)
 	}
 }
 
@@ -193,7 +194,7 @@ func (in *inbound) deny(from decide.Caller, a decide.Answer) {
 }
 
 // errSilent is the error of a caller that left without a word, as health checks do.
-var errSilent = errors.New("the caller left without a word")
+var errSilent = errors.New("the caller disconnected without sending data")
 
 // greet finds out who a caller is.
 func (in *inbound) greet(ctx context.Context, a *app, c *guarded) (*call, error) {
@@ -210,7 +211,7 @@ func (in *inbound) greet(ctx context.Context, a *app, c *guarded) (*call, error)
 		if a.plain && !a.wantsOtherPort(c.Conn) {
 			return &call{Conn: began, plain: true}, nil
 		}
-		return nil, errors.New("the caller speaks no TLS")
+		return nil, errors.New("the caller does not use TLS")
 	}
 	t := tls.Server(began, &tls.Config{GetConfigForClient: a.accept})
 	if err := t.HandshakeContext(ctx); err != nil {
@@ -288,7 +289,7 @@ func (in *inbound) serve(w http.ResponseWriter, r *http.Request) {
 	if answer.Allowed && len(a.tokens)+len(answer.JWT) > 0 {
 		var err error
 		if out, err = authenticate(a.tokens, out, answer.JWT); err != nil {
-			answer = decide.Answer{Why: answer.Why + ", but only with a token: " + err.Error()}
+			answer = decide.Answer{Why: answer.Why + ", but only with a valid JWT: " + err.Error()}
 		}
 	}
 	if !answer.Allowed {

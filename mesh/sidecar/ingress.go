@@ -37,7 +37,7 @@ func (p *Proxy) ingress(s *state.Proxy) (services, error) {
 func (e *entrances) ingressListener(at *entry.IngressListener) {
 	g, t, own := &gate{terms: terms{protocol: at.Protocol}}, e.s.Ingress.TLS(at, nil), &e.p.who.leaf
 	if t.SDS != nil {
-		e.note(errSDS, "port %d stays closed", at.Port)
+		e.note(errSDS, "not listening on port %d", at.Port)
 		return
 	}
 	if t.Enabled {
@@ -47,7 +47,7 @@ func (e *entrances) ingressListener(at *entry.IngressListener) {
 		name := s.Upstream.DestinationName
 		switch {
 		case s.SDS() != nil:
-			e.note(errSDS, "port %d does not lead to %q", at.Port, name)
+			e.note(errSDS, "port %d does not route to %q", at.Port, name)
 		case e.ways[name] == nil:
 		case !entry.SpeaksHTTP(at.Protocol):
 			g.service = name

@@ -39,7 +39,7 @@ func (p *provider) source(ctx context.Context) ([]byte, error) {
 	k := p.JSONWebKeySet
 	switch {
 	case k == nil || k.Local == nil && k.Remote == nil:
-		return nil, errors.New("the entry has none")
+		return nil, errors.New("the config entry has none")
 	case k.Local != nil && k.Local.Filename != "":
 		return os.ReadFile(k.Local.Filename)
 	case k.Local != nil:
@@ -63,7 +63,7 @@ func (p *provider) source(ctx context.Context) ([]byte, error) {
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answered %s", k.Remote.URI, res.Status)
+		return nil, fmt.Errorf("%s responded with %s", k.Remote.URI, res.Status)
 	}
 	return io.ReadAll(io.LimitReader(res.Body, maxKeys))
 }
@@ -78,7 +78,7 @@ func keysClient(r *entry.RemoteJWKS) (*http.Client, error) {
 	ca := r.JWKSCluster.TLSCertificates.TrustedCA
 	if ca == nil {
 		if r.JWKSCluster.TLSCertificates.CaCertificateProviderInstance != nil {
-			return nil, errors.New("the proxy knows no CaCertificateProviderInstance: use TrustedCA")
+			return nil, errors.New("the built-in proxy does not support CaCertificateProviderInstance: use TrustedCA")
 		}
 		return &http.Client{Transport: web}, nil
 	}

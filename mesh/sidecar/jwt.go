@@ -131,7 +131,7 @@ func (p *provider) checkOne(ctx context.Context, text string, claims []*entry.JW
 	}
 	for _, c := range claims {
 		if !claimed(all, c.Path, c.Value) {
-			return fmt.Errorf("the token does not say that %s is %q", strings.Join(c.Path, "."), c.Value)
+			return fmt.Errorf("the token's claim %s is not %q", strings.Join(c.Path, "."), c.Value)
 		}
 	}
 	return nil
@@ -240,5 +240,5 @@ func (p *provider) try(t *jwt.JSONWebToken, claims []any) error {
 			return nil
 		}
 	}
-	return errors.New("no key of the provider has signed the token")
+	return errors.New("the token's signature matches none of the provider's keys")
 }

@@ -19,7 +19,7 @@ func (p *Proxy) filled(text string, r *http.Request, service string) string {
 	}
 	for _, found := range operatorForm.FindAllStringSubmatch(text, -1) {
 		if !headerOperators[found[1]] {
-			p.log.Warn("a header is sent as it is written, because only an Envoy can fill it in", "operator", found[0],
+			p.log.Warn("a header value is sent literally, because only Envoy can expand it", "operator", found[0],
 				"service", service)
 			return text
 		}

@@ -11,7 +11,7 @@ import (
 
 var (
 	errDenied  = errors.New("denied by an intention")
-	errLimited = errors.New("the RateLimits of the service allow no more requests at the moment")
+	errLimited = errors.New("the service's rate limit is exceeded (RateLimits)")
 )
 
 // flagsOf are Envoy's letters for an error, which access logs have.

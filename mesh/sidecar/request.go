@@ -19,12 +19,12 @@ import (
 )
 
 var (
-	errTimeout = errors.New("the service did not answer in time")
-	errStalled = errors.New("the body of the request has stopped arriving")
+	errTimeout = errors.New("the service did not respond in time")
+	errStalled = errors.New("timed out reading the request body")
 	errBadBody = errors.New("the body of the request is malformed or incomplete")
-	errNoRoute = errors.New("no route fits the request")
-	errRefused = errors.New("the service refused the request, and it cannot be sent again")
-	errBusy    = errors.New("there are as many requests as the limits of the upstream allow")
+	errNoRoute = errors.New("no route matches the request")
+	errRefused = errors.New("the service refused the request, and it cannot be retried")
+	errBusy    = errors.New("the upstream's request limit is reached")
 )
 
 // ServeHTTP passes a request on to the service that its chain leads to.

@@ -35,7 +35,7 @@ func (r *reread[T]) get() T {
 	defer r.mu.Unlock()
 	if time.Since(r.looked) >= lookEvery {
 		if err := r.look(); err != nil {
-			r.p.log.Warn("the gateway goes on with the certificates that it has read before", "error", err)
+			r.p.log.Warn("the gateway keeps using the certificates that it loaded before", "error", err)
 		}
 	}
 	return r.value

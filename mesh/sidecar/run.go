@@ -32,13 +32,13 @@ func (p *Proxy) Run(ctx context.Context, states <-chan *state.Proxy, drain time.
 		}
 		err := p.Set(now)
 		if err != nil {
-			p.log.Warn("the proxy cannot do all that it should, and tries again", "error", err)
+			p.log.Warn("failed to apply part of the proxy's configuration, will retry", "error", err)
 			retry.Reset(again)
 		} else if !p.serves {
 			p.serves = true
 			at, _ := publicAddress(now)
 			r := &now.Registration
-			p.log.Tell(hclog.Info, "serves", "the proxy serves", "service",
+			p.log.Tell(hclog.Info, "serves", "the proxy is ready", "service",
 				cmp.Or(r.Config.DestinationServiceName, r.Service), "address", at.at, "upstreams", len(now.AllUpstreams()))
 		}
 	}

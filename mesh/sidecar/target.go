@@ -79,7 +79,7 @@ const (
 // errProtocol is the error of an instance that has not heard yet that the service speaks another protocol now.
 var errProtocol = errors.New("the instance does not speak HTTP/2 yet")
 
-var errFull = errors.New("there are as many connections as the limits of the upstream allow")
+var errFull = errors.New("the upstream's connection limit is reached")
 
 func newTarget(protocol string) *target {
 	t := new(target)

@@ -45,7 +45,7 @@ func (p *Proxy) terminate(s *state.Proxy) (services, error) {
 		return nil, err
 	}
 	if why := s.Terminating.Uncertified; len(why) > 0 {
-		p.log.Warn("the gateway leaves out services", "error", strings.Join(why, "; "))
+		p.log.Warn("the gateway skips some services", "error", strings.Join(why, "; "))
 	}
 	at, _ := publicAddress(s)
 	g := &terminating{p: p}
@@ -66,7 +66,7 @@ func (g *terminating) set(s *state.Proxy) error {
 	for _, o := range s.Terminating.Services {
 		next, err := g.standFor(s, o, cmp.Or(g.services[o.Name], &outside{}))
 		if err != nil {
-			failed = append(failed, fmt.Errorf("the gateway does not lead to %q: %w", o.Name, err))
+			failed = append(failed, fmt.Errorf("the gateway does not route to %q: %w", o.Name, err))
 			continue
 		}
 		all[o.Name] = next

@@ -54,7 +54,7 @@ func TestTerminatingGatewayCloses(t *testing.T) {
 	for _, c := range []struct {
 		next *state.Proxy
 		says string
-	}{{with(&denied, shop), ""}, {with(shop), ""}, {with(&unread, shop), `does not lead to "bank": CAFile: open`}} {
+	}{{with(&denied, shop), ""}, {with(shop), ""}, {with(&unread, shop), `does not route to "bank": CAFile: open`}} {
 		require.NoError(t, gateway.Set(with(bank, shop)))
 		standing := open(toBank)
 		if err := gateway.Set(c.next); c.says == "" {
@@ -76,7 +76,7 @@ func TestTerminatingGatewayCloses(t *testing.T) {
 	open(toShop)
 	extended.Registration.Config.EnvoyExtensions = []map[string]any{{"Name": "builtin/ext-authz",
 		"Arguments": map[string]any{"proxy_type": "terminating-gateway"}}}
-	require.ErrorContains(t, gateway.Set(extended), "only an Envoy can run its extension builtin/ext-authz")
+	require.ErrorContains(t, gateway.Set(extended), "only Envoy can run its extension builtin/ext-authz")
 	require.True(t, refused(toShop))
 }
 

@@ -60,8 +60,8 @@ func (t *transparent) set(who *identity, s *state.Proxy) error {
 			continue
 		}
 		if u.Destination != nil {
-			t.p.log.Warn("only an Envoy leads the addresses of a Destination to its terminating gateway: they count as "+
-				"any others outside the mesh", "service", u.DestinationName)
+			t.p.log.Warn("only Envoy routes the addresses of a Destination to its terminating gateway: "+
+				"they are treated like any address outside the mesh", "service", u.DestinationName)
 		}
 		key := strconv.Quote(u.DestinationName) + u.DestinationPort
 		if err := add(key, u, u.VirtualAddresses()...); err != nil {
@@ -87,14 +87,16 @@ func (t *transparent) set(who *identity, s *state.Proxy) error {
 func (t *transparent) connect(l *listener, c *guarded) {
 	to, err := originalDestination(c.Conn)
 	if err != nil {
-		t.p.log.Warn("a connection was not redirected, so it leads nowhere", "error", err)
+		t.p.log.Warn("closed a connection that was not redirected, because it has no original destination",
+			"error", err)
 		abort(c)
 		return
 	}
 	now := t.now.Load()
 	if up := now.at[to.Addr()]; up != nil {
 		if slices.Contains(up.now.Load().otherPorts, int(to.Port())) {
-			t.p.log.Warn("refused, because this address leads to the default port: use PORT.SERVICE.virtual.consul",
+			t.p.log.Warn("refused a connection, because this virtual IP routes to the default port only: "+
+				"use PORT.SERVICE.virtual.consul",
 				"service", up.name, "port", to.Port())
 			abort(c)
 			return
@@ -104,7 +106,7 @@ func (t *transparent) connect(l *listener, c *guarded) {
 		return
 	}
 	if now.meshOnly {
-		t.p.log.Warn("refused, because services may only call others in the mesh", "address", to)
+		t.p.log.Warn("refused a connection, because only destinations in the mesh are allowed", "address", to)
 		abort(c)
 		return
 	}

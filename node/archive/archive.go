@@ -16,7 +16,7 @@ const Version = 1
 
 var (
 	// ErrForeign says that an archive is of another version of Consul or Concord.
-	ErrForeign = errors.New("the snapshot was made by a version that is not known here")
+	ErrForeign = errors.New("the snapshot has an unsupported format version")
 	// ErrCorrupt says that an archive is damaged.
 	ErrCorrupt = errors.New("failed checking integrity of snapshot")
 )

@@ -346,7 +346,7 @@ func TestRefused(t *testing.T) {
 		"no JSON":         {pack(t, meta("x")), "failed to decode snapshot metadata"},
 		"newer":           {pack(t, meta(`{"Version":2}`)), "it has version 2, and version 1 is readable"},
 		"newer own":       {pack(t, meta(`{"Version":"concord-2"}`)), `it has version "concord-2"`},
-		"no version":      {pack(t, meta(`{}`)), "made by a version that is not known here"},
+		"no version":      {pack(t, meta(`{}`)), "has an unsupported format version"},
 		"no state":        {pack(t, good), "failed to read or write snapshot data: unexpected EOF"},
 		"other size":      {pack(t, good, file{stateName, "x"}), "the state has 1 bytes, not"},
 		"no sums":         {pack(t, good, file{stateName, state}), "failed to read snapshot checksums"},
@@ -354,7 +354,7 @@ func TestRefused(t *testing.T) {
 		"half a record":   {pack(t, meta(`{"Version":1,"Size":2}`), file{stateName, "\x80\x02"}), "last record is not complete"},
 		"own other state": {own("CONCORD\x02\x00"), "the state begins with"},
 		"own large block": {own(ownMagic + "\xff\xff\xff\xff\x0f"), "a block of"},
-		"own longer":      {own(ownMagic + "\x00\x00"), "something follows the state"},
+		"own longer":      {own(ownMagic + "\x00\x00"), "trailing data after the state"},
 	} {
 		_, err := Read(c.in, nothing)
 		require.ErrorContains(t, err, c.want, name)

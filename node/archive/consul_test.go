@@ -158,8 +158,8 @@ func TestStrangeFields(t *testing.T) {
 	}{
 		{m{"A": 1, "B": "x", "C": m{"D": []string{"y"}}}, ""},
 		{m{"A": 1, "Z": nil, "Y": m{"X": m{"W": ""}, "V": 0, "U": 0.0}, "T": []int{}, "S": false}, ""},
-		{m{"A": 1, "Z": m{"X": m{"W": "", "T": 7}, "V": 0}}, "Concord does not serve its field: Z"},
-		{m{"A": 1, "C": m{"E": []int{0}}}, "Concord does not serve its field: E"},
+		{m{"A": 1, "Z": m{"X": m{"W": "", "T": 7}, "V": 0}}, "Concord does not support its field: Z"},
+		{m{"A": 1, "C": m{"E": []int{0}}}, "Concord does not support its field: E"},
 		{m{"A": "x"}, "not an unsigned number"},
 		{m{"A": 300}, "number out of range"},
 		{m{"B": 5}, "not a string"},

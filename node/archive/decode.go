@@ -221,7 +221,7 @@ func (d *decoder) value(v reflect.Value) {
 		d.untyped(v)
 	case reflect.Array:
 		if d.Array() != v.Len() {
-			d.Fail("a list of another length")
+			d.Fail("a list has the wrong length")
 		}
 		for i := range v.Len() {
 			d.value(v.Index(i))
@@ -405,7 +405,7 @@ func (d *decoder) record(v reflect.Value) {
 	}
 }
 
-var errStrange = errors.New("Concord does not serve its field")
+var errStrange = errors.New("Concord does not support its field")
 
 // behindNil tells whether a field belongs to an embedded structure that is not there.
 func behindNil(v reflect.Value, at []int) bool {

@@ -52,7 +52,7 @@ func readOwn(r *bufio.Reader, index uint64, each func(Record) error) error {
 		}
 	}
 	if _, err := r.ReadByte(); err != io.EOF {
-		return errors.Join(fmt.Errorf("%w: something follows the state", ErrCorrupt), err)
+		return errors.Join(fmt.Errorf("%w: trailing data after the state", ErrCorrupt), err)
 	}
 	return t.end()
 }

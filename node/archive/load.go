@@ -52,7 +52,7 @@ func newLoad(dir string) (*load, error) {
 	removeStale(dir)
 	own, err := os.MkdirTemp(dir, loadPattern)
 	if err != nil {
-		return nil, fmt.Errorf("failed to create temp snapshot folder: %w", err)
+		return nil, fmt.Errorf("failed to create temp snapshot directory: %w", err)
 	}
 	st, err := pebblestore.Open(own, pebblestore.Options{})
 	if err != nil {
@@ -141,7 +141,7 @@ func (l *load) commit() error {
 // finish ends the adding. Index is that of the archive.
 func (l *load) finish(index uint64) error {
 	if l.newest > index {
-		return fmt.Errorf("%w: a record has index %d, and the whole only %d", ErrCorrupt, l.newest, index)
+		return fmt.Errorf("%w: a record has index %d, above the snapshot's index %d", ErrCorrupt, l.newest, index)
 	}
 	if err := errors.Join(l.addPolicies(), l.addIntentions(), l.addAuthority(), l.markAgents()); err != nil {
 		return err

@@ -54,8 +54,7 @@ func takeIndex(value []byte) ([]catalog.Portable, error) {
 }
 
 // errPeering is for peerings that Consul made, whose records are no maps.
-var errPeering = errors.New("a cluster of Consul cannot be a peer of Concord: peer the clusters again once both run " +
-	"Concord")
+var errPeering = errors.New("a Consul cluster cannot peer with Concord: peer the clusters again once both run Concord")
 
 // takePeering takes a record of earlier releases of Concord.
 func takePeering(value []byte) ([]catalog.Portable, error) {

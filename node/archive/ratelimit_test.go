@@ -22,7 +22,7 @@ func TestRateLimitInArchives(t *testing.T) {
 		return nil
 	})
 	require.NoError(t, err)
-	require.Equal(t, "the entry rate-limit", ignored)
+	require.Equal(t, "the rate-limit config entry", ignored)
 	done, err := Restore(t.Context(), to, bytes.NewReader(saved), "")
 	require.NoError(t, err)
 	require.Empty(t, done.Missing)

@@ -26,10 +26,10 @@ func Read(r io.Reader, each func(Record) error) (Meta, error) {
 		return Meta{}, fmt.Errorf("failed to read snapshot file: %w", err)
 	}
 	if n, err := io.Copy(io.Discard, io.LimitReader(gz, maxTail+1)); err != nil || n > maxTail {
-		return Meta{}, errors.Join(fmt.Errorf("%w: something follows the files", ErrCorrupt), err)
+		return Meta{}, errors.Join(fmt.Errorf("%w: trailing data after the files", ErrCorrupt), err)
 	}
 	if _, err := in.ReadByte(); err != io.EOF {
-		return Meta{}, errors.Join(fmt.Errorf("%w: something follows the archive", ErrCorrupt), err)
+		return Meta{}, errors.Join(fmt.Errorf("%w: trailing data after the archive", ErrCorrupt), err)
 	}
 	return m, nil
 }

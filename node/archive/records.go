@@ -115,7 +115,7 @@ func (r Record) Ignored() string {
 	case r.Type == kindIndex && decode(r.Value, &table) == nil && table.Peering != nil:
 		return "peerings"
 	case table.RateLimit != nil:
-		return "the entry rate-limit"
+		return "the rate-limit config entry"
 	}
 	return ""
 }
@@ -163,7 +163,7 @@ func untyped(d *other.Decoder, depth int) (any, error) {
 }
 
 // ErrUnserved says that Concord has nothing like a record yet.
-var ErrUnserved = errors.New("Concord does not serve this yet")
+var ErrUnserved = errors.New("Concord does not support this yet")
 
 // take returns what the record is in the catalog. The values share its memory.
 func (r Record) take() ([]catalog.Portable, error) {
@@ -243,7 +243,8 @@ func takeCoordinates(value []byte) ([]catalog.Portable, error) {
 }
 
 // errRules is for tokens from before Consul 1.4 that nobody has brought into the present form.
-var errRules = errors.New("a token has rules of its own, as before Consul 1.4: make a policy of them and another token")
+var errRules = errors.New("a legacy token has embedded rules, as before Consul 1.4: move them to a policy, " +
+	"and create a new token")
 
 // takeToken reads a token. Consul up to 1.10 gives it fields for the ACL system before 1.4, too.
 func takeToken(value []byte) ([]catalog.Portable, error) {

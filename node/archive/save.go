@@ -26,7 +26,7 @@ type RequestError struct{ Response *wire.Response }
 // Error tells why there is no answer.
 func (e *RequestError) Error() string { return e.Response.Err }
 
-var errOtherVersion = errors.New("failed to read the snapshot: the servers run another version")
+var errOtherVersion = errors.New("failed to read the snapshot: the servers run a different version")
 
 // saveAttempts is how often to begin a save: the server that holds the snapshot may stop leading, or fail.
 const saveAttempts = 3

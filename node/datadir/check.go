@@ -49,7 +49,8 @@ func (d *Dir) Check() error {
 		return err
 	}
 	if len(logs) == 0 && states.any {
-		return incomplete("%s is missing or empty, but %s has a state: without the log the server would not know its votes",
+		return incomplete("%s is missing or empty, but %s contains state: "+
+			"without the Raft log the server would forget its votes",
 			filepath.Join(d.Server(), "raft"), states.dir)
 	}
 	return states.check()
@@ -85,7 +86,7 @@ func (d *Dir) states() (states, error) {
 		return s, nil
 	}
 	if errors.Is(err, checksum.ErrDamaged) {
-		return s, incomplete("%s is damaged, which says which state counts", filepath.Join(s.dir, "CURRENT"))
+		return s, incomplete("%s is damaged, so the current state is unknown", filepath.Join(s.dir, "CURRENT"))
 	}
 	if err != nil {
 		return s, err
@@ -101,9 +102,9 @@ func (s *states) check() error {
 	there := slices.Contains(s.numbers, s.current)
 	switch {
 	case s.named && !there:
-		return incomplete("%s names the state %d, which is not there", filepath.Join(s.dir, "CURRENT"), s.current)
+		return incomplete("%s names the state %d, which does not exist", filepath.Join(s.dir, "CURRENT"), s.current)
 	case !s.named && !there && len(s.numbers) > 0:
-		return incomplete("%s is missing, which says which of the states in the folder counts", filepath.Join(s.dir, "CURRENT"))
+		return incomplete("%s is missing, so the current state is unknown", filepath.Join(s.dir, "CURRENT"))
 	case !there:
 		return nil // a server that stopped before it had a state
 	}
@@ -123,7 +124,7 @@ func (s *states) check() error {
 func checkLog(path string, files []string) error {
 	entries := func(name string) bool { return strings.HasSuffix(name, ".log") }
 	if slices.Contains(files, raftlog.FormatFile) && !slices.ContainsFunc(files, entries) {
-		return incomplete("the raft log in %s has none of the files that its entries are in", path)
+		return incomplete("the raft log in %s has no segment files", path)
 	}
 	return nil
 }
@@ -133,7 +134,8 @@ func checkLog(path string, files []string) error {
 func checkStore(path string, files []string) error {
 	data := func(name string) bool { return strings.HasSuffix(name, ".sst") }
 	if slices.ContainsFunc(files, data) && !slices.ContainsFunc(files, isMarker) {
-		return incomplete("the store in %s has data, but not the file marker.manifest.* that says which of it counts", path)
+		return incomplete("the store in %s has data, but lacks the file marker.manifest.*, "+
+			"which names the current manifest", path)
 	}
 	return nil
 }

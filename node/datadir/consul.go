@@ -12,9 +12,9 @@ import (
 // ErrConsul says that a Consul server has left its state in the data directory.
 var ErrConsul = errors.New("a Consul server has left its state in the data directory")
 
-const takeOver = "To take the state over, start Consul again and follow the guide \"Move an estate from Consul\": " +
-	"stop the followers, and run `consul snapshot save -stale consul.snap` at the former leader. Then stop that, " +
-	"rename the folder %s, start this server, and run `snapshot restore consul.snap`."
+const takeOver = "To migrate the state, start Consul again and follow the guide \"Migrate from Consul\": stop the " +
+	"followers, and run `consul snapshot save -stale consul.snap` on the former leader. Then stop it, " +
+	"rename the directory %s, start this server, and run `snapshot restore consul.snap`."
 
 // CheckConsul refuses a directory where an empty or an older state would hide that of a Consul server. Call it for a
 // server that may form a new cluster. Concord has its own files in other places, so Consul can start there again.
@@ -30,12 +30,12 @@ func (d *Dir) CheckConsul() error {
 	}
 	raft := filepath.Dir(found)
 	if !slices.ContainsFunc(own, isLog) {
-		return fmt.Errorf("%w: %s: this server would begin an empty cluster beside it. "+takeOver+
-			" To begin without the state, only rename the folder", ErrConsul, found, raft)
+		return fmt.Errorf("%w: %s: this server would bootstrap an empty cluster beside it. "+takeOver+
+			" To start without the state, only rename the directory", ErrConsul, found, raft)
 	}
 	if theirs.After(changed(ours)) {
 		return fmt.Errorf("%w: %s is newer than the state of this server. "+takeOver+
-			" To go on with the older state, only rename the folder", ErrConsul, found, raft)
+			" To continue with the older state, only rename the directory", ErrConsul, found, raft)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func OpenExisting(path string) (*Dir, error) {
 }
 
 func unusable(err error) error {
-	return fmt.Errorf("data directory: %w: choose a folder that the agent may write to with -data-dir", err)
+	return fmt.Errorf("data directory: %w: choose a directory that the agent may write to with -data-dir", err)
 }
 
 // Path is where the directory is.
@@ -76,7 +76,8 @@ func (d *Dir) NodeID(asked string) (string, error) {
 	case err != nil:
 		return "", err
 	case found != "" && asked != "" && asked != found:
-		return "", fmt.Errorf("node ID: the data directory %s was made by node %s, but -node-id says %s: use that ID or another -data-dir", d.path, found, asked)
+		return "", fmt.Errorf("node ID: the data directory %s belongs to node %s, but -node-id is %s: "+
+			"use that ID or another -data-dir", d.path, found, asked)
 	case found != "":
 		return found, nil
 	}
@@ -97,7 +98,7 @@ func (d *Dir) FoundID() (string, error) {
 		return "", nil
 	}
 	if errors.Is(err, checksum.ErrDamaged) {
-		return "", fmt.Errorf("node ID: %w: write the node's ID into it again, which the catalog of the others has", err)
+		return "", fmt.Errorf("node ID: %w: write the node's ID into the file again; the cluster's catalog has it", err)
 	}
 	if err != nil {
 		return "", fmt.Errorf("node ID: %w", err)

@@ -207,7 +207,7 @@ func (l *State) UpdateCheck(now time.Duration, id, status, output string) error 
 	case !ValidStatus(status):
 		return invalid("Invalid check status: '%s'", status)
 	case !c.def.runs():
-		return invalid("CheckID %q cannot be updated: its state follows from something else", id)
+		return invalid("CheckID %q cannot be updated: the agent derives its status", id)
 	}
 	if status, ok := c.count(status); ok {
 		l.setStatus(c, status, cut(output, c.def.OutputMaxSize+maxPreamble))

@@ -655,16 +655,16 @@ func TestValidation(t *testing.T) {
 	http := CheckDefinition{Name: "c", HTTP: "http://x", Interval: time.Second}
 	with := func(f func(*CheckDefinition)) CheckDefinition { d := http; f(&d); return d }
 	for want, def := range map[string]CheckDefinition{
-		"Missing check name":                        {TTL: 1},
-		"Bad check status":                          {Name: "c", TTL: 1, Status: "ok"},
-		"Interval and TTL cannot both be specified": with(func(d *CheckDefinition) { d.TTL = 1 }),
-		"A check is of one kind, not http and tcp":  with(func(d *CheckDefinition) { d.TCP = "x:1" }),
-		"Interval must be > 0 for Script, HTTP":     with(func(d *CheckDefinition) { d.Interval = 0 }),
-		"TTL must be not be set for Alias checks":   {Name: "c", AliasNode: "x", TTL: 1},
-		"TTL must be > 0 for TTL checks":            {Name: "c"},
-		"MaxOutputMaxSize must be positive":         with(func(d *CheckDefinition) { d.OutputMaxSize = -1 }),
-		"FailuresBeforeWarning can't be higher":     with(func(d *CheckDefinition) { d.FailuresBeforeWarning = 1 }),
-		`CheckID "serfHealth" is reserved`:          {Name: "serfHealth", TTL: 1},
+		"Missing check name":                           {TTL: 1},
+		"Bad check status":                             {Name: "c", TTL: 1, Status: "ok"},
+		"Interval and TTL cannot both be specified":    with(func(d *CheckDefinition) { d.TTL = 1 }),
+		"A check must have one type, not http and tcp": with(func(d *CheckDefinition) { d.TCP = "x:1" }),
+		"Interval must be > 0 for Script, HTTP":        with(func(d *CheckDefinition) { d.Interval = 0 }),
+		"TTL must be not be set for Alias checks":      {Name: "c", AliasNode: "x", TTL: 1},
+		"TTL must be > 0 for TTL checks":               {Name: "c"},
+		"MaxOutputMaxSize must be positive":            with(func(d *CheckDefinition) { d.OutputMaxSize = -1 }),
+		"FailuresBeforeWarning can't be higher":        with(func(d *CheckDefinition) { d.FailuresBeforeWarning = 1 }),
+		`CheckID "serfHealth" is reserved`:             {Name: "serfHealth", TTL: 1},
 	} {
 		l := New(testConfig(), prng.New(1), 0)
 		err := l.AddCheck(0, def)

@@ -155,7 +155,7 @@ func (l *State) restoreService(def ServiceDefinition) {
 	def, err := l.completeService(def)
 	switch {
 	case err != nil:
-		l.log(LevelWarn, "A persisted service is not in force, its file stays", "service", def.ID, "error", err)
+		l.log(LevelWarn, "Failed to restore a persisted service, keeping its file", "service", def.ID, "error", err)
 	case l.service(keyOf(def.ID)) != nil:
 		l.persistService(keyOf(def.ID))
 	default:
@@ -174,7 +174,7 @@ func (l *State) restoreCheck(def CheckDefinition) {
 	}
 	switch {
 	case def.ServiceID != "" && l.service(keyOf(def.ServiceID)) == nil:
-		l.log(LevelWarn, "A persisted check is not in force, its file stays: there is no such service",
+		l.log(LevelWarn, "Failed to restore a persisted check, keeping its file: there is no such service",
 			"check", def.ID, "service", def.ServiceID)
 	case l.check(keyOf(def.ID)) != nil:
 		l.persistCheck(keyOf(def.ID))

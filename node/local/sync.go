@@ -442,7 +442,7 @@ func (l *State) failed(err error) {
 	l.sync.failures++
 	l.sync.wantFull = true
 	wait := l.backoff(l.sync.failures)
-	l.log(LevelError, "failed to sync remote state, will try again", "error", err, "wait", wait.Round(time.Millisecond))
+	l.log(LevelError, "failed to sync remote state, will retry", "error", err, "wait", wait.Round(time.Millisecond))
 	l.timers.set(timerKey{kind: timerRetry}, l.now+wait)
 }
 
@@ -458,7 +458,7 @@ func (l *State) backoff(failures int) time.Duration {
 // String returns the word that logs have for the kind.
 func (k groupKind) String() string { return [...]string{"", "node", "service", "check"}[k] }
 
-var errAnswer = errors.New("agent: the answer does not fit the queries")
+var errAnswer = errors.New("agent: the response does not match the queries")
 
 // nodeAnswer returns the catalog's records of a node; node is nil if there are none.
 func nodeAnswer(reply Reply) (node *catalog.NodeServices, checks []*catalog.HealthCheck, err error) {
@@ -466,7 +466,7 @@ func nodeAnswer(reply Reply) (node *catalog.NodeServices, checks []*catalog.Heal
 		return nil, nil, reply.Err
 	}
 	if len(reply.Answers) != 2 {
-		return nil, nil, fmt.Errorf("%w: %d answers, not 2", errAnswer, len(reply.Answers))
+		return nil, nil, fmt.Errorf("%w: %d responses, not 2", errAnswer, len(reply.Answers))
 	}
 	node, ok := reply.Answers[0].Value.(*catalog.NodeServices)
 	if !ok && reply.Answers[0].Value != nil {

@@ -103,8 +103,8 @@ func (l *State) withoutCode(f *flight) bool {
 		return false
 	}
 	s.plain = true
-	l.log(LevelWarn, "The catalog gets a service without raw Envoy settings and scripts, because its token lacks "+
-		"mesh:write", "service", f.group.id)
+	l.log(LevelWarn, "Registering a service without its raw Envoy settings and scripts, "+
+		"because its token lacks mesh:write", "service", f.group.id)
 	return true
 }
 

@@ -102,7 +102,8 @@ func (d *CheckDefinition) Validate() error {
 	case d.Interval > 0 && d.TTL > 0:
 		return invalid("Interval and TTL cannot both be specified")
 	case len(kinds) > 1:
-		return invalid("A check is of one kind, not %s: register a check for each", strings.Join(kinds, " and "))
+		return invalid("A check must have one type, not %s: register a separate check for each",
+			strings.Join(kinds, " and "))
 	case runs && d.Interval <= 0:
 		return invalid("Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks")
 	case alias && d.TTL > 0:

@@ -119,20 +119,21 @@ func (id *Identity) doubts(selector string) (list []string, err error) {
 	unknown := func(name string) bool { return !id.about.(claims).maps(name) }
 	for _, name := range rights.Asked {
 		if unknown(name) {
-			list = append(list, fmt.Sprintf("the auth method maps no claim to %s, so the selector fits nobody for it", name))
+			list = append(list, fmt.Sprintf("the auth method maps no claim to %s, "+
+				"so that part of the selector never matches", name))
 		}
 	}
 	for _, name := range rights.Lacked {
 		if !slices.Contains(rights.Asked, name) || !unknown(name) {
-			list = append(list, fmt.Sprintf("the selector also fits clients that lack %s", name))
+			list = append(list, fmt.Sprintf("the selector also matches clients that lack %s", name))
 		}
 	}
 	return list, nil
 }
 
 var (
-	errUndecided = errors.New("the selector asks about a claim that the client lacks")
-	errUnnamed   = errors.New("the name needs a claim that the client lacks")
+	errUndecided = errors.New("the selector uses a claim that the client lacks")
+	errUnnamed   = errors.New("the bind name uses a claim that the client lacks")
 )
 
 // fits tells whether a selector chooses the client. errUndecided says that it would in Consul, only because the client

@@ -52,7 +52,7 @@ type bounded struct {
 	at   time.Time
 }
 
-var errTooLong = errors.New("the server's answer is too long")
+var errTooLong = errors.New("the server's response is too large")
 
 // RoundTrip makes a request, or answers it from memory.
 func (b *bounded) RoundTrip(r *http.Request) (*http.Response, error) {

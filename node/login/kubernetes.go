@@ -108,7 +108,8 @@ func (m *kubernetesMethod) ask(ctx context.Context, path string, body, answer an
 	case resp.StatusCode/100 != 2:
 		var why struct{ Message string }
 		_ = json.NewDecoder(resp.Body).Decode(&why) // a proxy may have answered
-		return fmt.Errorf("the Kubernetes API server answered %s to %s %s: %s", resp.Status, verb, path, why.Message)
+		return fmt.Errorf("the Kubernetes API server responded with %s to %s %s: %s",
+			resp.Status, verb, path, why.Message)
 	}
 	return json.NewDecoder(resp.Body).Decode(answer)
 }

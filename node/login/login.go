@@ -37,7 +37,7 @@ const (
 )
 
 // ErrBusy says that too many clients of an auth method log in at once.
-var ErrBusy = errors.New("too many clients log in with this auth method, try again")
+var ErrBusy = errors.New("too many concurrent logins with this auth method, try again")
 
 // method is an auth method that is ready to check proofs.
 type method interface {
@@ -98,7 +98,8 @@ func (v *Verifier) Login(ctx context.Context, m *catalog.AuthMethod, rules []*ca
 		return nil, err
 	}
 	if id.untold != nil && v.Log != nil {
-		v.Log.Warn("acl: a login goes on with the claims that are known", "auth_method", m.Name, "error", id.untold)
+		v.Log.Warn("acl: some claims are unavailable, continuing the login without them",
+			"auth_method", m.Name, "error", id.untold)
 	}
 	l := &catalog.Login{MethodIndex: m.ModifyIndex, Token: catalog.Token{AccessorID: proof.AccessorID,
 		SecretID:   proof.SecretID,
@@ -108,7 +109,8 @@ func (v *Verifier) Login(ctx context.Context, m *catalog.AuthMethod, rules []*ca
 	}
 	err = id.login(l, rules, func(b *catalog.BindingRule, why error) {
 		if v.Log != nil {
-			v.Log.Warn("acl: a binding rule gives nothing to a client, because it is in doubt", "auth_method", m.Name,
+			v.Log.Warn("acl: skipped a binding rule, because it depends on a claim that the client lacks",
+				"auth_method", m.Name,
 				"rule", b.ID, "reason", why)
 		}
 	})
@@ -160,7 +162,7 @@ func (o *opened) prepare(ctx context.Context, m *catalog.AuthMethod, now time.Ti
 	case o.gate <- struct{}{}:
 		defer func() { <-o.gate }()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("auth method %q is not ready in time: %w", m.Name, ctx.Err())
+		return nil, fmt.Errorf("timed out initializing auth method %q: %w", m.Name, ctx.Err())
 	}
 	if o.method != nil && now.Before(o.old) {
 		return o.method, nil

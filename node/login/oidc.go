@@ -92,7 +92,7 @@ func discover(ctx context.Context, issuer, ca string, algorithms []string) (*pro
 		Proofs []string `json:"token_endpoint_auth_methods_supported"`
 	}
 	if err := found.Claims(&more); err != nil || more.Keys == "" {
-		return nil, errors.New("error checking OIDCDiscoveryURL: the provider does not say where its keys are")
+		return nil, errors.New("error checking OIDCDiscoveryURL: the discovery document has no jwks_uri")
 	}
 	p.Provider, p.proofs = found, more.Proofs
 	p.keys = &fetchedKeys{oidc.NewRemoteKeySet(with, more.Keys), algorithms}
@@ -233,7 +233,7 @@ func (m *oidcMethod) authURL(now time.Time, proof *Proof) (string, error) {
 	return m.oauth(proof.RedirectURI).AuthCodeURL(state, options...), nil
 }
 
-var errState = errors.New("the login has expired, or began at another server: begin again")
+var errState = errors.New("the login has expired, or was started on another server: log in again")
 
 // redirect returns the redirect URI that a state was made for.
 func (m *oidcMethod) redirect(now time.Time, proof *Proof) (string, error) {
@@ -253,7 +253,7 @@ func (m *oidcMethod) redirect(now time.Time, proof *Proof) (string, error) {
 // identify exchanges the code that a browser brought for the claims of its user.
 func (m *oidcMethod) identify(ctx context.Context, now time.Time, proof *Proof) (*Identity, error) {
 	if proof.Code == "" {
-		return nil, errors.New("people log in with a browser for this auth method: use login -type=oidc")
+		return nil, errors.New("this auth method requires a browser login: use login -type=oidc")
 	}
 	redirect, err := m.redirect(now, proof)
 	if err != nil {
@@ -375,7 +375,7 @@ func claimsOf(from interface{ Claims(any) error }) (map[string]any, error) {
 	all, err := readClaims(text)
 	for name := range all {
 		if plain := strings.ToLower(name); plain != name && slices.Contains(believed, plain) {
-			return nil, fmt.Errorf("the provider sent the claim %q, which could be taken for %q", name, plain)
+			return nil, fmt.Errorf("the provider sent the claim %q, which could be mistaken for %q", name, plain)
 		}
 	}
 	return all, err

@@ -183,7 +183,7 @@ func TestOpenIDConnect(t *testing.T) {
 	_, err = end(&Proof{State: begin().Get("state"), Code: "c0de", Nonce: "mine"})
 	require.ErrorContains(t, err, "error exchanging oidc code", "the code belongs to another login")
 	_, err = end(&Proof{Bearer: "x"})
-	require.ErrorContains(t, err, "log in with a browser")
+	require.ErrorContains(t, err, "requires a browser login")
 	i.userInfo["sub"] = "bob"
 	_, err = end(&Proof{State: state, Code: "c0de", Nonce: "mine"})
 	require.ErrorContains(t, err, "about another user")

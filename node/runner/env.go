@@ -81,7 +81,8 @@ func (e *env) Read(t node.ReadTask) {
 		return // the caller is gone
 	}
 	if t.To.Peer != "" && len(e.reads) >= cap(e.reads)/2 {
-		e.Send(node.ResponseEnvelope(t.To, &wire.Response{Code: wire.Busy, Err: "too many reads wait, try again"}))
+		e.Send(node.ResponseEnvelope(t.To, &wire.Response{Code: wire.Busy, Err: "too many reads are queued, " +
+			"try again"}))
 		return // the loop must not wait for reads of others
 	}
 	e.reads <- t // the workers never wait for the loop, so this ends

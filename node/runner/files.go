@@ -18,7 +18,7 @@ type Files struct{ dir string }
 // OpenFiles returns the files in dir, which is made if it does not exist.
 func OpenFiles(dir string) (*Files, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make folder for the agent's files: %w", err)
+		return nil, fmt.Errorf("create the directory for the agent's files: %w", err)
 	}
 	return &Files{dir: dir}, nil
 }

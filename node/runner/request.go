@@ -125,5 +125,5 @@ func (r *Runner) abandon(w *waiter) *wire.Response {
 }
 
 func abandoned() *wire.Response {
-	return &wire.Response{Code: wire.Unknown, Err: "the caller does not wait any more"}
+	return &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}
 }

@@ -36,15 +36,15 @@ func appendItem(p []byte, kind byte, write func([]byte) []byte) []byte {
 // items calls each with the items of a group and their offsets in it, until one returns an error.
 func items(group []byte, each func(kind byte, at int, p []byte) error) error {
 	if len(group) == 0 || group[0] < version {
-		return &CorruptError{Reason: "a part has no format"}
+		return &CorruptError{Reason: "a batch has no valid format version"}
 	}
 	if group[0] > version {
-		return fmt.Errorf("a part is in format %d: %w", group[0], store.ErrNewer)
+		return fmt.Errorf("a batch is in format %d: %w", group[0], store.ErrNewer)
 	}
 	for at := 1; at < len(group); {
 		p := group[at:]
 		if len(p) < itemHeader || uint64(binary.BigEndian.Uint32(p[1:])) > uint64(len(p)-itemHeader) {
-			return &CorruptError{Reason: "a part is cut off"}
+			return &CorruptError{Reason: "a record is truncated"}
 		}
 		kind, n := p[0], int(binary.BigEndian.Uint32(p[1:]))
 		at += itemHeader

@@ -200,15 +200,15 @@ func TestCorruption(t *testing.T) {
 		index  uint64
 		reason string
 	}{
-		"an older term":     {[][]byte{beginItem(0, 0), hardItem(2), entryItem(1, 2), entryItem(2, 1)}, 2, "entry 2 is of term 1, behind one of term 2"},
-		"older than before": {[][]byte{beginItem(7, 7), hardItem(2), entryItem(8, 0)}, 8, "entry 8 is of term 0, behind one of term 1"},
+		"an older term":     {[][]byte{beginItem(0, 0), hardItem(2), entryItem(1, 2), entryItem(2, 1)}, 2, "entry 2 is of term 1, after one of term 2"},
+		"older than before": {[][]byte{beginItem(7, 7), hardItem(2), entryItem(8, 0)}, 8, "entry 8 is of term 0, after one of term 1"},
 		"a newer term":      {[][]byte{beginItem(0, 0), hardItem(2), entryItem(1, 9)}, 1, "entry 1 is of term 9, but the server had only seen term 2"},
 		"a gap":             {[][]byte{beginItem(0, 0), hardItem(2), entryItem(1, 1), entryItem(3, 1)}, 2, "entry 2 is missing"},
 		"an older file":     {[][]byte{beginItem(3, 9), hardItem(2), entryItem(10, 1)}, 4, "entry 4 is missing"},
 		"below":             {[][]byte{beginItem(3, 3), hardItem(2), entryItem(3, 1)}, 3, "below the first index, 4"},
-		"begins nowhere":    {[][]byte{beginItem(3, 3), beginItem(9, 12)}, 0, "where the log begins"},
-		"no format":         {[][]byte{beginItem(0, 0), {0}}, 0, "no format"},
-		"half an item":      {[][]byte{beginItem(0, 0), {version, kindHard, 0}}, 0, "cut off"},
+		"begins nowhere":    {[][]byte{beginItem(3, 3), beginItem(9, 12)}, 0, "the log's first index"},
+		"no format":         {[][]byte{beginItem(0, 0), {0}}, 0, "no valid format version"},
+		"half an item":      {[][]byte{beginItem(0, 0), {version, kindHard, 0}}, 0, "truncated"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -235,7 +235,7 @@ func TestHeadMustAgree(t *testing.T) {
 		require.NoError(t, err)
 	}
 	_, err = Open(mem, "log")
-	require.ErrorContains(t, err, "file 2 of the log does not go on where the one before it ends")
+	require.ErrorContains(t, err, "segment 2 of the log does not continue where the previous one ends")
 }
 
 // Damage that comes while the log is open is met by the next reader.

@@ -35,7 +35,9 @@ func (e *CorruptError) Error() string {
 	if e.Index != 0 {
 		what = fmt.Sprintf("entry %d is %s", e.Index, e.Reason)
 	}
-	return "the raft log is corrupt: " + what + ": if a quorum of the other servers is up, remove this server's data directory, so that it joins again and gets a snapshot; if not, run `operator raft recover` first, on a server whose data is whole"
+	return "the raft log is corrupt: " + what + ": if a quorum of the other servers is up, remove this server's data " +
+		"directory, so that it joins again and gets a snapshot; if not, run `operator raft recover` first, " +
+		"on a server whose data is intact"
 }
 
 // State is everything in the log besides its entries.
@@ -126,7 +128,8 @@ func (l *Log) Claim(nodeID string) error {
 		}
 		return err
 	}
-	return fmt.Errorf("%w: it was made by node ID %s, this is %s: use another -data-dir, or the node ID it was made with", ErrIdentity, l.identity, nodeID)
+	return fmt.Errorf("%w: it was created by node ID %s, this is %s: use another -data-dir, "+
+		"or the node ID it was created with", ErrIdentity, l.identity, nodeID)
 }
 
 // Promise returns the last promise of SetPromise, empty if there is none.

@@ -23,7 +23,8 @@ func (r *recovery) group(g segment.Group) error {
 	if g.Head && !g.First {
 		// A segment repeats what the segments before it say.
 		if want := r.l.appendHead(nil); !bytes.Equal(g.Bytes, want) {
-			return &CorruptError{Reason: fmt.Sprintf("file %d of the log does not go on where the one before it ends", g.Segment)}
+			return &CorruptError{Reason: fmt.Sprintf("segment %d of the log does not continue where the "+
+				"previous one ends", g.Segment)}
 		}
 		return nil
 	}
@@ -44,10 +45,10 @@ func (r *recovery) group(g segment.Group) error {
 		case kindEntry:
 			return r.entry(p, location{g.Segment, uint32(g.At) + uint32(at), uint32(len(p))})
 		default:
-			return fmt.Errorf("a part is of kind %x: %w", kind, store.ErrNewer)
+			return fmt.Errorf("a record is of kind %x: %w", kind, store.ErrNewer)
 		}
 		if !ok {
-			return &CorruptError{Reason: fmt.Sprintf("a part of kind %c is not what this release writes", kind)}
+			return &CorruptError{Reason: fmt.Sprintf("a record of kind %c is malformed", kind)}
 		}
 		return nil
 	})
@@ -57,7 +58,7 @@ func (r *recovery) begin(p []byte, first bool) error {
 	var meta raft.SnapshotMeta
 	last, ok := decodeBegin(p, &meta)
 	if !ok || last < meta.Index || !first && last != meta.Index && last != r.l.s.LastIndex {
-		return &CorruptError{Reason: "where the log begins is not what this release writes"}
+		return &CorruptError{Reason: "the record of the log's first index is malformed"}
 	}
 	if first { // none of the entries up to the last is in this segment or later
 		r.l.index.first, r.terms.first = last+1, last+1
@@ -96,7 +97,7 @@ func (r *recovery) check() error {
 	for i, term := range r.terms.items {
 		index := r.terms.first + uint64(i)
 		if term < before {
-			return &CorruptError{Index: index, Reason: fmt.Sprintf("of term %d, behind one of term %d", term, before)}
+			return &CorruptError{Index: index, Reason: fmt.Sprintf("of term %d, after one of term %d", term, before)}
 		}
 		if term > s.HardState.Term {
 			return &CorruptError{Index: index, Reason: fmt.Sprintf("of term %d, but the server had only seen term %d", term, s.HardState.Term)}

@@ -28,7 +28,7 @@ var (
 	ErrIncomingCert = errors.New("VerifyIncoming requires either a Cert and Key pair in the configuration file, " +
 		"or auto_encrypt/auto_config be enabled")
 	ErrOutgoingCA = errors.New("VerifyOutgoing set but no CA certificates were provided")
-	ErrEnrollCA   = errors.New("auto_encrypt.tls and auto_config need the authority of the servers: set ca_file")
+	ErrEnrollCA   = errors.New("auto_encrypt.tls and auto_config need the servers' CA certificate: set ca_file")
 	ErrHalf       = errors.New("a certificate needs its key, and a key its certificate: set both cert_file and key_file")
 	ErrNoCert     = errors.New("HTTPS needs a certificate: set cert_file and key_file in tls.defaults or tls.https, " +
 		"or ports.https = -1")
@@ -357,7 +357,7 @@ func (n *state) serverName(datacenter string) string {
 	return "server." + cmp.Or(datacenter, n.cfg.Datacenter) + "." + strings.Trim(n.cfg.Domain, ".")
 }
 
-var errNoPeerCert = errors.New("it showed none")
+var errNoPeerCert = errors.New("it presented none")
 
 // verify checks that one of the authorities signed the peer's certificate, for a name if there is one.
 func verify(peer tls.ConnectionState, roots *x509.CertPool, name string) error {

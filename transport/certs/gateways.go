@@ -28,7 +28,7 @@ func (cfg *Config) throughGateway(name string) bool {
 	return strings.HasSuffix(strings.ToLower(name), AtGateways("", cfg.Datacenter))
 }
 
-var errGateway = errors.New("only servers may connect through a gateway, for calls and the WAN pool")
+var errGateway = errors.New("only servers may connect through a gateway, for RPC and WAN gossip")
 
 // checkGateway refuses all that do not belong on their way. A gateway lets in everybody who reaches it, and hides where
 // they are. So a certificate of a client agent is not enough there.

@@ -16,7 +16,8 @@ var ErrNoEnrolling = errors.New("AutoEncrypt.AllowTLS must be enabled in order t
 	"set auto_encrypt.allow_tls on the servers")
 
 // ErrNoIntroducing says that a server believes no intro tokens.
-var ErrNoIntroducing = errors.New("the server believes no intro tokens: set auto_config.authorization on the servers")
+var ErrNoIntroducing = errors.New("auto_config is not enabled on the server: " +
+	"set auto_config.authorization on the servers")
 
 // forGuests lets agents that want a certificate connect without one. c is for all others.
 func (cfg *Config) forGuests(c *tls.Config) func(*tls.ClientHelloInfo) (*tls.Config, error) {

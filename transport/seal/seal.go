@@ -78,9 +78,9 @@ var (
 	// ErrTruncated is returned for what is too short to be a message of its form.
 	ErrTruncated = errors.New("seal: truncated message")
 	// ErrLabel is returned for a message of another pool.
-	ErrLabel = errors.New("seal: message of a pool with another label")
+	ErrLabel = errors.New("seal: message from a pool with a different label")
 	// ErrUnknownKey is returned for a message sealed with a key that is not in the keyring.
-	ErrUnknownKey = errors.New("seal: sealed with a key that is not in the keyring")
+	ErrUnknownKey = errors.New("seal: encrypted with a key that is not in the keyring")
 	// ErrForged is returned for a message that was changed on its way, or was never sealed with the key.
 	ErrForged = errors.New("seal: forged or damaged message")
 	// ErrReplayed is returned for a message that was received before, or that is too old to tell.

@@ -97,7 +97,7 @@ func (s *Socket) Receive(buf []byte) (payload []byte, from netip.AddrPort, err e
 		}
 		if !genuine(buf[:n]) {
 			s.malformed.Add(1)
-			s.log.Warn("transport: dropped a foreign or damaged datagram", "from", from.String(), "bytes", n)
+			s.log.Warn("transport: dropped an unrecognized or damaged datagram", "from", from.String(), "bytes", n)
 			continue
 		}
 		s.received.Add(1)

@@ -53,7 +53,7 @@ func TestLostServersReturnAfterARecovery(t *testing.T) {
 		w.Within(time.Minute, "a write", func() bool { return client.Try("PUT", "/v1/kv/env", "new").OK() })
 		time.Sleep(10 * time.Second)
 		out, _ := client.CLI("doctor")
-		require.NotContains(w, out, "Start the server again")
+		require.NotContains(w, out, "Restart the server")
 
 		before := len(survivor.Log())
 		for _, s := range lost {

@@ -55,7 +55,7 @@ func TestTheGossipKeyAlone(t *testing.T) {
 			return a
 		}
 		intruders := []*Agent{intrude("victim", ""), intrude("stranger", ""), intrude("rogue", "server = true")}
-		server.awaitLog("a member says that it is a server, and has not proven it with a certificate: member=rogue")
+		server.awaitLog("claims to be a server, but has not authenticated with a server certificate: member=rogue")
 		second := admit(server, "second")
 		waitsForItsName(w, server)
 		followsOnlyTheOperator(w, server, second, intruders[2], stolen.GossipKey)
@@ -75,7 +75,7 @@ func waitsForItsName(w *World, server *Agent) {
 	server.Put("/v1/catalog/register", `{"Node": "Printer", "Address": "192.0.2.1"}`)
 	printer, started := w.NewAgent("printer", closedConfig, retryJoin(server.IP)), make(chan error, 1)
 	go func() { started <- printer.TryStart() }()
-	printer.awaitLog("a member of the cluster has the name of this agent")
+	printer.awaitLog("this agent's name is already used by a member")
 	require.False(w, printer.Running())
 	server.Put("/v1/catalog/deregister", `{"Node": "Printer"}`)
 	require.NoError(w, <-started)
@@ -85,7 +85,7 @@ func waitsForItsName(w *World, server *Agent) {
 func followsOnlyTheOperator(w *World, server, client, rogue *Agent, key string) {
 	r := rogue.Do(patience, "PUT", "/v1/operator/keyring", fmt.Sprintf(`{"Key": %q}`, key))
 	require.Equal(w, 500, r.Status, r.Body)
-	server.awaitLog("refused to use-key for rogue: a command came from an agent that is no server of this closed cluster")
+	server.awaitLog("refused to use-key for rogue: a command was not signed by a server of this cluster")
 	fresh := strings.TrimSpace(client.run("keygen"))
 	server.CLI("keyring", "-install", fresh) // it fails, because the intruders do not take part
 	w.await("the operator's new key", func() bool { return strings.Contains(client.file("serf", "local.keyring"), fresh) })

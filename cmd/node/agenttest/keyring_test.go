@@ -80,7 +80,7 @@ func restartsWithItsKeyring(w *World, c *Cluster, key string) {
 func strangerStaysOut(w *World, c *Cluster) {
 	server := c.Servers[0]
 	for _, s := range []struct{ name, config, why string }{
-		{"wrong-key", withFirstKey, "sealed with a key that is not in the keyring"},
+		{"wrong-key", withFirstKey, "encrypted with a key that is not in the keyring"},
 		{"no-key", "", "message is not encrypted"},
 	} {
 		a := w.NewAgent(s.name, withLabel, s.config).Start()

@@ -66,7 +66,7 @@ func TestBindAddressDoesNotLeadToOtherDatacenters(t *testing.T) {
 			Match: func(p memnet.Packet) bool { return p.From.Addr() == s.IP }})
 		c.Start()
 		s.Put("/v1/kv/k?dc=dc1", "v")
-		require.Contains(w, s.Log(), "so it leaves from another one")
+		require.Contains(w, s.Log(), "using another source address")
 	})
 }
 

@@ -32,7 +32,7 @@ func TestPeering(t *testing.T) {
 		require.Regexp(w, `^Service +Source Peer\nweb +east\n$`, west.run("services", "imported-services"))
 		require.Contains(w, west.run("peering", "list"), "ACTIVE  1              0")
 		findsImports(w, west)
-		require.Contains(w, west.refuses("peering", "establish", "-name=again", token), "the peering token was used before")
+		require.Contains(w, west.refuses("peering", "establish", "-name=again", token), "the peering token was already used")
 
 		east.Stop()
 		imports("web", 1)

@@ -49,7 +49,7 @@ func TestAutoEncrypt(t *testing.T) {
 			"auto_encrypt { tls = true }, ports { https = 8501 }").Start()
 		client.awaitLeader()
 		require.Equal(w, "true", client.Put("/v1/kv/a", "over TLS"))
-		require.Contains(w, client.Log(), "got a certificate")
+		require.Contains(w, client.Log(), "received a certificate")
 		unverified := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 			DialContext: network.Dialer{Network: client.Host}.DialContext, DisableKeepAlives: true}}
 		resp, err := unverified.Get("https://127.0.0.1:8501/v1/kv/a?raw")

@@ -54,7 +54,7 @@ func first(find func(v *view) []string) func(*cluster) []string {
 
 func unreachable(c *cluster) (out []string) {
 	for _, v := range c.silent {
-		out = append(out, fmt.Sprintf("The agent at %s tells the doctor nothing: %s.", v.address, v.failed))
+		out = append(out, fmt.Sprintf("Cannot query the agent at %s: %s.", v.address, v.failed))
 	}
 	return out
 }
@@ -63,7 +63,7 @@ func denied(v *view) string {
 	if len(v.denied) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s does not let this token read %s, so the doctor sees only a part.", v.name(),
+	return fmt.Sprintf("%s denies this token access to %s, so the diagnosis is incomplete.", v.name(),
 		strings.Join(slices.Sorted(slices.Values(v.denied)), ", "))
 }
 
@@ -138,7 +138,7 @@ func quorumLost(v *view) []string {
 		return nil
 	}
 	up, down := v.voters()
-	return []string{fmt.Sprintf("Only %d of %d voters are alive, so there is no leader. %s: gone.", len(up),
+	return []string{fmt.Sprintf("The quorum is lost, so there is no leader. Voters alive: %d of %d. Down: %s.", len(up),
 		len(up)+len(down), strings.Join(down, ", "))}
 }
 
@@ -149,7 +149,8 @@ func notBootstrapped(v *view) string {
 		return ""
 	}
 	servers, _ := v.servers()
-	return fmt.Sprintf("%s has no cluster yet: it knows %d servers, and bootstrap_expect is %d.", v.name(), len(servers),
+	return fmt.Sprintf("%s has not bootstrapped a cluster yet: it knows %d servers, and bootstrap_expect is %d.",
+		v.name(), len(servers),
 		v.self.DebugConfig.BootstrapExpect)
 }
 
@@ -204,7 +205,7 @@ func stuckNonvoters(v *view) (out []string) {
 		if !h.Healthy {
 			state = "unhealthy"
 		}
-		out = append(out, fmt.Sprintf("The server %s has no vote, and has been %s for %v.", h.Name, state,
+		out = append(out, fmt.Sprintf("The server %s is still a nonvoter, and has been %s for %v.", h.Name, state,
 			since.Round(time.Second)))
 	}
 	return out
@@ -236,9 +237,9 @@ func even(servers []server) []string {
 	case n == 0 || n%2 != 0:
 		return nil
 	case n == 2:
-		return []string{"Only 2 servers have a vote: the loss of one more stops the cluster."}
+		return []string{"There are only 2 voters: if either fails, the quorum is lost."}
 	}
-	return []string{fmt.Sprintf("There are %d voters. They survive %d failures, no more than %d voters would.", n,
+	return []string{fmt.Sprintf("There are %d voters. Their failure tolerance is %d, the same as that of %d voters.", n,
 		n/2-1,
 		n-1)}
 }
@@ -247,7 +248,8 @@ func singleServer(v *view) []string {
 	if len(v.raft.Servers) != 1 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s is the only server: while it is down, nothing works.", v.raft.Servers[0].Node)}
+	return []string{fmt.Sprintf("%s is the only server: while it is down, the cluster is unavailable.",
+		v.raft.Servers[0].Node)}
 }
 
 // differingViews finds members that one agent takes for failed or does not know, and another for alive.
@@ -258,10 +260,11 @@ func differingViews(c *cluster) (out []string) {
 			switch {
 			case !v.known[members], v.self.Config.Datacenter != other.self.Config.Datacenter, divided(v, other):
 			case i < 0:
-				out = append(out, fmt.Sprintf("%s does not know %s, which answers the doctor.", v.name(),
+				out = append(out, fmt.Sprintf("The member list of %s lacks %s, although that agent is running.",
+					v.name(),
 					other.name()))
 			case v.members[i].Status == failed:
-				out = append(out, fmt.Sprintf("%s takes %s for failed, but that answers the doctor.", v.name(),
+				out = append(out, fmt.Sprintf("%s has marked %s as failed, although that agent is running.", v.name(),
 					other.name()))
 			}
 		}
@@ -274,7 +277,7 @@ func lostUDP(v *view) string {
 	if n < 2 { // one packet may get lost anywhere
 		return ""
 	}
-	return fmt.Sprintf("Members answered %.0f probes of %s over TCP, but not over UDP, within some seconds.", n,
+	return fmt.Sprintf("%.0f recent probes from %s were acknowledged over TCP, but not over UDP.", n,
 		v.name())
 }
 
@@ -342,7 +345,7 @@ func fewFiles(v *view) string {
 	if limit == 0 || limit >= enoughFiles && open < limit*8/10 {
 		return ""
 	}
-	return fmt.Sprintf("%s may open %.0f files and connections, and has %.0f open.", v.name(), limit, open)
+	return fmt.Sprintf("%s has a limit of %.0f open files and connections, and has %.0f open.", v.name(), limit, open)
 }
 
 func endingCertificate(v *view) string {
@@ -354,9 +357,9 @@ func endingCertificate(v *view) string {
 		return ""
 	}
 	if left <= 0 {
-		return "The certificate of " + v.name() + " has ended."
+		return "The certificate of " + v.name() + " has expired."
 	}
-	return fmt.Sprintf("The certificate of %s ends in %v.", v.name(), left.Round(time.Minute))
+	return fmt.Sprintf("The certificate of %s expires in %v.", v.name(), left.Round(time.Minute))
 }
 
 func endingRoot(v *view) []string {
@@ -366,9 +369,9 @@ func endingRoot(v *view) []string {
 	case !ok || left > rootEnds:
 		return nil
 	case left <= 0:
-		return []string{"The root certificate of the service mesh has ended, so services cannot connect."}
+		return []string{"The root certificate of the mesh CA has expired, so services cannot connect."}
 	}
-	return []string{fmt.Sprintf("The root certificate of the service mesh ends in %d days. Then services cannot connect.",
+	return []string{fmt.Sprintf("The root certificate of the mesh CA expires in %d days. Then services cannot connect.",
 		left/(24*time.Hour))}
 }
 
@@ -379,11 +382,11 @@ func (v *view) ending(chosen func(*expiry.Certificate) bool) (out []string) {
 			continue
 		}
 		what := map[string]string{expiry.Gateway: "The inline-certificate " + c.Name,
-			expiry.Authority: "The certificate that signs those of services",
-			expiry.Leaf:      "The certificate of the service " + c.Name + " at " + v.name()}[c.Type]
-		when, why := "has ended", ""
+			expiry.Authority: "The intermediate certificate of the mesh CA",
+			expiry.Leaf:      "The leaf certificate of the service " + c.Name + " at " + v.name()}[c.Type]
+		when, why := "has expired", ""
 		if c.SecondsRemaining > 0 {
-			when = fmt.Sprintf("ends in %v", (time.Duration(c.SecondsRemaining) * time.Second).Round(time.Minute))
+			when = fmt.Sprintf("expires in %v", (time.Duration(c.SecondsRemaining) * time.Second).Round(time.Minute))
 		}
 		if c.RenewalFailure != nil {
 			why = " (" + c.RenewalFailure.Reason + ")"
@@ -411,7 +414,7 @@ func stoppedRequests(v *view) (out []string) {
 	for _, l := range v.limits {
 		for i, rate := range []*float64{l.Config.ReadRate, l.Config.WriteRate} {
 			if l.Config.Priority && rate != nil && *rate == 0 {
-				out = append(out, "The entry rate-limit stops "+[]string{"reads", "writes"}[i]+".")
+				out = append(out, "The rate-limit config entry blocks all "+[]string{"reads", "writes"}[i]+".")
 			}
 		}
 	}
@@ -434,7 +437,7 @@ func differingKeys(v *view) (out []string) {
 			}
 		}
 		if len(ring.PrimaryKeys) > 1 {
-			out = append(out, fmt.Sprintf("The members of %s encrypt with %d different keys.", pool,
+			out = append(out, fmt.Sprintf("The members of %s use %d different primary gossip keys.", pool,
 				len(ring.PrimaryKeys)))
 		}
 	}
@@ -446,7 +449,7 @@ func growingLog(v *view) string {
 	pending, _ := v.gauge("raft.fsm_pending")
 	switch {
 	case entries > manyEntries:
-		return fmt.Sprintf("The Raft log of %s has %.0f entries, because no snapshot lets it shrink.", v.name(),
+		return fmt.Sprintf("The Raft log of %s has %.0f entries, because it is not being compacted.", v.name(),
 			entries)
 	case pending > manyPending:
 		return fmt.Sprintf("%s has not applied %.0f committed entries yet.", v.name(), pending)
@@ -461,9 +464,10 @@ func openACLs(v *view) string {
 	case !public:
 		return ""
 	case !d.ACLsEnabled:
-		return v.name() + " has no ACLs, and other machines can reach its API: they may read and change everything."
+		return v.name() + " has ACLs disabled, and other hosts can reach its API: they can read and change everything."
 	case d.ACLResolverSettings.ACLDefaultPolicy == "allow":
-		return v.name() + " allows everything that no ACL forbids, even to clients without a token."
+		return v.name() + " has the default ACL policy \"allow\", " +
+			"so even clients without a token may do whatever no rule denies."
 	}
 	return ""
 }
@@ -472,7 +476,7 @@ func plainGossip(v *view) string {
 	if v.self.Stats["serf_lan"]["encrypted"] != "false" || loopback(v.self.DebugConfig.AdvertiseAddrLAN) {
 		return ""
 	}
-	return v.name() + " does not encrypt gossip, so any machine in the network can join or disturb the cluster."
+	return v.name() + " does not encrypt gossip, so any host in the network can join or disrupt the cluster."
 }
 
 // loopback tells whether only this machine reaches an address. A path of a socket is none of the network either.

@@ -29,7 +29,7 @@ func consulAgents(v *view) []string {
 	if up == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("The cluster has Consul's own agents: %d alive, %d failed.", up, down)}
+	return []string{fmt.Sprintf("The cluster has Consul agents: %d alive, %d failed.", up, down)}
 }
 
 func unheard(v *view) string {
@@ -41,7 +41,7 @@ func unheard(v *view) string {
 	if down <= max(1, up) {
 		return ""
 	}
-	return fmt.Sprintf("%s does not hear %d of %d of Consul's agents.", v.name(), down, up+down)
+	return fmt.Sprintf("%s cannot reach %d of %d Consul agents by gossip.", v.name(), down, up+down)
 }
 
 func mixedServers(v *view) string {
@@ -49,7 +49,7 @@ func mixedServers(v *view) string {
 	if why == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s says: %s.", v.name(), why)
+	return fmt.Sprintf("%s reports: %s.", v.name(), why)
 }
 
 func unserving(v *view) []string {
@@ -62,5 +62,5 @@ func unserving(v *view) []string {
 	if up, _ := v.consulAgents(); len(servers[false]) == 0 || len(servers[true]) == 0 && up == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("These servers do not serve Consul's agents: %s.", strings.Join(servers[false], ", "))}
+	return []string{fmt.Sprintf("These servers do not serve Consul agents: %s.", strings.Join(servers[false], ", "))}
 }

@@ -81,21 +81,21 @@ func inUse(d *directory) []string {
 	if !errors.Is(d.failed, datadir.ErrInUse) {
 		return nil
 	}
-	return []string{"An agent runs on " + d.path + ", so only that can read it."}
+	return []string{"A running agent has locked " + d.path + ", so it cannot be inspected."}
 }
 
 func empty(d *directory) []string {
 	if !errors.Is(d.failed, recovery.ErrNothing) {
 		return nil
 	}
-	return []string{d.path + " has no data of a server."}
+	return []string{d.path + " contains no server data."}
 }
 
 func newer(d *directory) []string {
 	if !errors.Is(d.failed, store.ErrNewer) {
 		return nil
 	}
-	return []string{"A newer release wrote the data in " + d.path + ", and this one does not know all of it."}
+	return []string{"A newer release wrote the data in " + d.path + ", and this release cannot read all of it."}
 }
 
 func unreadable(d *directory) []string {
@@ -111,7 +111,7 @@ func unwritable(d *directory) []string {
 	if d.unwritable == nil || noSpace(d.unwritable) {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s takes no writes: %v.", d.path, d.unwritable)}
+	return []string{fmt.Sprintf("%s is not writable: %v.", d.path, d.unwritable)}
 }
 
 // noSpace tells whether a write failed only because the disk, or the user's share of it, is full. The data is sound.
@@ -122,7 +122,7 @@ func fullDirectory(d *directory) []string {
 		return []string{text}
 	}
 	if err := cmp.Or(d.failed, d.unwritable); noSpace(err) { // by a quota
-		return []string{fmt.Sprintf("%s has no room: %v.", d.path, err)}
+		return []string{fmt.Sprintf("%s is out of space: %v.", d.path, err)}
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func slowDirectory(d *directory) []string {
 	if d.sync < slowSync {
 		return nil
 	}
-	return []string{fmt.Sprintf("A small write needs %v to get to the disk of %s.", d.sync.Round(time.Millisecond),
+	return []string{fmt.Sprintf("A small write with fsync takes %v in %s.", d.sync.Round(time.Millisecond),
 		d.path)}
 }
 
@@ -147,12 +147,12 @@ func removed(d *directory) []string {
 	if _, ok := d.found.Config.Server(d.id); ok || d.found.Last == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("The server %s is not part of the Raft configuration that it knows.", d.id)}
+	return []string{fmt.Sprintf("The server %s is not in its own Raft configuration.", d.id)}
 }
 
 func longLog(d *directory) []string {
 	if n := d.found.Last + 1 - d.found.First; d.found.Last > 0 && n > manyEntries {
-		return []string{fmt.Sprintf("The Raft log has %d entries, because no snapshot let it shrink.", n)}
+		return []string{fmt.Sprintf("The Raft log has %d entries, because it was not compacted.", n)}
 	}
 	return nil
 }
@@ -161,12 +161,12 @@ func waitingRecovery(d *directory) []string {
 	if !d.recovery {
 		return nil
 	}
-	return []string{"peers.json is there: at its next start the server takes the membership from it."}
+	return []string{"peers.json exists: at its next start the server replaces its Raft configuration with it."}
 }
 
 func wasDamaged(d *directory) []string {
 	if !d.damaged {
 		return nil
 	}
-	return []string{"The server once found its data damaged, and set it aside."}
+	return []string{"The server found its data damaged at an earlier start, and moved it aside."}
 }

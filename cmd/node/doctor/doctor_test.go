@@ -126,13 +126,13 @@ func faulty(t *testing.T) map[string]struct {
 				members, `"a","role":"consul"`, `"a","role":"node"`})...),
 		"waits-for-lost": one("a has no data, and waits for servers that have failed: b, c.", slices.Concat(headless,
 			gone("b", "c"), []string{configuration, sound(t, "a")[configuration], "{}", self, `Expect":3`, `Expect":0`})...),
-		"agent-silent": {[]fake{sound(t, "a"), {}}, "The agent at agent-1 tells the doctor nothing: connection refused."},
-		"quorum-lost": one("Only 1 of 3 voters are alive, so there is no leader. b, c: gone.", append(headless,
+		"agent-silent": {[]fake{sound(t, "a"), {}}, "Cannot query the agent at agent-1: connection refused."},
+		"quorum-lost": one("The quorum is lost, so there is no leader. Voters alive: 1 of 3. Down: b, c.", append(headless,
 			gone("b", "c")...)...),
 		"data-lost": one("There is no leader. Servers without the cluster's data: b, c. Servers that have it: a.",
 			append(headless, self, `"Stats":{`,
 				`"Stats":{"consul":{"servers_with_data":"a","servers_without_data":"b,c"},`)...),
-		"not-bootstrapped": one("a has no cluster yet: it knows 3 servers, and bootstrap_expect is 3.",
+		"not-bootstrapped": one("a has not bootstrapped a cluster yet: it knows 3 servers, and bootstrap_expect is 3.",
 			append(headless, configuration, sound(t, "a")[configuration], "{}")...),
 		"no-server": one("a knows no server.", append(headless, self, `"Server":true`, `"Server":false`,
 			"/v1/agent/members", `"role":"consul"`, `"role":"node"`, configuration, sound(t, "a")[configuration], "none")...),
@@ -143,48 +143,48 @@ func faulty(t *testing.T) map[string]struct {
 			"1000000000"),
 		"server-failed": one("The server b at 10.0.0.1 has failed.", gone("b")...),
 		"views-differ": {[]fake{sound(t, "a", gone("b")...), sound(t, "b")},
-			"a takes b for failed, but that answers the doctor."},
-		"udp-lost": one("Members answered 7 probes of a over TCP, but not over UDP, within some seconds.",
+			"a has marked b as failed, although that agent is running."},
+		"udp-lost": one("7 recent probes from a were acknowledged over TCP, but not over UDP.",
 			metrics, `"Sum":1`, `"Sum":7`),
-		"even-voters": one("Only 2 servers have a vote: the loss of one more stops the cluster.",
+		"even-voters": one("There are only 2 voters: if either fails, the quorum is lost.",
 			configuration, `"c","Voter":true`, `"c","Voter":false`),
-		"nonvoter-stuck": one("The server b has no vote, and has been unhealthy for ", health,
+		"nonvoter-stuck": one("The server b is still a nonvoter, and has been unhealthy for ", health,
 			`"20ms","Healthy":true,"Voter":true`, `"20ms","Healthy":false,"Voter":false`),
 		"clock-skew": {[]fake{sound(t, "a"), sound(t, "b", "/v1/agent/host", `{`,
 			fmt.Sprintf(`{"CollectionTime":%d,`, hour))}, "s ahead of that of a."},
 		"disk-slow": one("Writes to the Raft log of a take 200 ms on average, and up to 9 ms.", metrics,
 			"2.5", "200"),
-		"files-few":        one("a may open 1024 files and connections, and has 60 open.", metrics, "65536", "1024"),
-		"certificate-ends": one("The certificate of a ends in 1h0m0s.", metrics, `expiry","Value":9999999`, `expiry","Value":3600`),
-		"root-ends": one("The root certificate of the service mesh ends in 31 days.", metrics, `"Gauges":[`,
+		"files-few":        one("a has a limit of 1024 open files and connections, and has 60 open.", metrics, "65536", "1024"),
+		"certificate-ends": one("The certificate of a expires in 1h0m0s.", metrics, `expiry","Value":9999999`, `expiry","Value":3600`),
+		"root-ends": one("The root certificate of the mesh CA expires in 31 days.", metrics, `"Gauges":[`,
 			`"Gauges":[{"Name":"consul.a.mesh.active-root-ca.expiry","Value":2700000},`),
-		"renewal-fails": one("The certificate of the service web at a has ended (denied).", metrics+"/certificates",
+		"renewal-fails": one("The leaf certificate of the service web at a has expired (denied).", metrics+"/certificates",
 			`-1,"severity":"INFO"`, `-1,"severity":"CRITICAL","renewal_failure":{"failure_reason":"denied"}`),
-		"gateway-certificate-ends": one("The inline-certificate site ends in 2h0m0s.", metrics+"/certificates",
+		"gateway-certificate-ends": one("The inline-certificate site expires in 2h0m0s.", metrics+"/certificates",
 			`7200,"severity":"INFO"`, `7200,"severity":"CRITICAL"`),
-		"requests-stopped": one("The entry rate-limit stops reads.", rateLimits, "500", "0"),
+		"requests-stopped": one("The rate-limit config entry blocks all reads.", rateLimits, "500", "0"),
 		"gossip-keys": one("Only 2 of 3 members of the LAN pool of dc1 have the gossip key that begins with firs.",
 			"/v1/operator/keyring", `"Keys":{"first":3}`, `"Keys":{"first":2}`),
 		"log-grows": one("a has not applied 20000 committed entries yet.", metrics, `fsm_pending","Value":0`,
 			`fsm_pending","Value":20000`),
-		"acl-open": one("a allows everything that no ACL forbids, even to clients without a token.", self,
+		"acl-open": one("even clients without a token may do whatever no rule denies.", self,
 			`"deny"`, `"allow"`),
-		"gossip-open": one("a does not encrypt gossip, so any machine in the network can join or disturb the cluster.",
+		"gossip-open": one("a does not encrypt gossip, so any host in the network can join or disrupt the cluster.",
 			self, `"encrypted":"true"`, `"encrypted":"false"`),
 		"versions-mixed": one("The agents have different versions: 1.21.0 on 1 agents, such as c; "+
 			"1.22.0 on 2 agents, such as a.",
 			"/v1/agent/members", memberJSON("c"),
 			strings.Replace(memberJSON("c"), "1.22", "1.21", 1)),
-		"servers-mixed": one("a says: the pool has a server.", self, `"Stats":{`,
+		"servers-mixed": one("a reports: the pool has a server.", self, `"Stats":{`,
 			`"Stats":{"consul":{"consul_agents_mixed":"the pool has a server"},`),
-		"agents-unserved": one("These servers do not serve Consul's agents: a, b.", members,
+		"agents-unserved": one("These servers do not serve Consul agents: a, b.", members,
 			`"id":"c"`, `"id":"c","consul_agents":"1"`),
-		"agents-unheard": one("a does not hear 2 of 2 of Consul's agents.", members, `[`,
+		"agents-unheard": one("a cannot reach 2 of 2 Consul agents by gossip.", members, `[`,
 			`[`+strings.Repeat(`{"Status":4,"Tags":{"agent":"consul"}},`, 2)),
-		"consul-agents": one("The cluster has Consul's own agents: 1 alive, 0 failed.", members, `[`,
+		"consul-agents": one("The cluster has Consul agents: 1 alive, 0 failed.", members, `[`,
 			`[{"Status":1,"Tags":{"agent":"consul","build":"1.8.7"}},`, members, `"id":"a"`, `"id":"a","consul_agents":"1"`,
 			members, `"id":"b"`, `"id":"b","consul_agents":"1"`, members, `"id":"c"`, `"id":"c","consul_agents":"1"`),
-		"single-server": one("a is the only server: while it is down, nothing works.", configuration,
+		"single-server": one("a is the only server: while it is down, the cluster is unavailable.", configuration,
 			sound(t, "a")[configuration],
 			`{"Servers":[{"ID":"a","Node":"a","Voter":true}]}`),
 		"token-stray": one(`The global token x ("Bootstrap Token", bootstrapped 2026-01-02T03:04:05Z) is in dc2, but not `+
@@ -194,7 +194,7 @@ func faulty(t *testing.T) map[string]struct {
 			`"Local":true,"Policies":[{"ID":"00000000-0000-0000-0000-000000000001"}]`),
 		"tokens-unchecked": one("The tokens of dc2 were not checked: the token lacks acl:read", "/v1/acl/tokens?dc=dc1",
 			sound(t, "a")["/v1/acl/tokens?dc=dc1"], "403"),
-		"token-weak": one("a does not let this token read /v1/agent/members, so the doctor sees only a part.",
+		"token-weak": one("a denies this token access to /v1/agent/members, so the diagnosis is incomplete.",
 			"/v1/agent/members", sound(t, "a")["/v1/agent/members"], "403"),
 	}
 }
@@ -264,7 +264,7 @@ func TestClientWithoutServers(t *testing.T) {
 	delete(client, configuration)
 	found := Cluster(t.Context(), map[string]API{"host": client})
 	require.Equal(t, "quorum-lost", found[0].Name)
-	require.Equal(t, "Only 0 of 3 voters are alive, so there is no leader. a, b, c: gone.", found[0].What)
+	require.Equal(t, "The quorum is lost, so there is no leader. Voters alive: 0 of 3. Down: a, b, c.", found[0].What)
 	for _, f := range found[1:] {
 		require.NotEqual(t, Problem, f.Severity, f.What)
 	}
@@ -280,7 +280,7 @@ func TestNoServerToSpare(t *testing.T) {
 		require.Equal(t, warns, len(evenVoters(v)) > 0, voters)
 	}
 	v.health.Servers, v.raft.Servers = nil, slices.Repeat([]server{{Voter: true}}, 4)
-	require.Equal(t, []string{"There are 4 voters. They survive 1 failures, no more than 3 voters would."}, evenVoters(v))
+	require.Equal(t, []string{"There are 4 voters. Their failure tolerance is 1, the same as that of 3 voters."}, evenVoters(v))
 }
 
 // A full disk is no damage, so nobody should hear that the data is to be removed.

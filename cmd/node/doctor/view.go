@@ -166,7 +166,7 @@ func look(ctx context.Context, address string, api API) *view {
 	return v
 }
 
-var errDenied = errors.New("the token may not read this: give one with operator:read and agent:read by -token")
+var errDenied = errors.New("permission denied: pass a token with operator:read and agent:read in -token")
 
 func read(ctx context.Context, api API, path string, to any) error {
 	var query url.Values

@@ -49,7 +49,7 @@ func TestMetrics(t *testing.T) {
 		return ""
 	})
 	out, _ := p.Run("doctor")
-	require.Contains(t, out, "The inline-certificate site ends in 2")
+	require.Contains(t, out, "The inline-certificate site expires in 2")
 	rows := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^# HELP (consul_\w+) (.*)\n# TYPE \w+ (\w+)$`).FindAllStringSubmatch(text, -1) {
 		rows[m[1]] = fmt.Sprintf("| `%s` | %s | %s |\n", m[1], m[3], m[2])

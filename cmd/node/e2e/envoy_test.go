@@ -234,7 +234,7 @@ func TestEnvoy(t *testing.T) {
 		require.Contains(t, m.stats(id, "connected_state"), "control_plane.connected_state: 1")
 		require.NotRegexp(t, `: [1-9]`, m.stats(id, "update_rejected"), id)
 	}
-	require.NotContains(t, m.client.Log(), "a proxy refuses")
+	require.NotContains(t, m.client.Log(), "a proxy rejected")
 }
 
 // rotates gives the mesh another root under load. No request fails while the Envoys change their certificates.

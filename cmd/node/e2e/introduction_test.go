@@ -90,7 +90,7 @@ func TestAutoConfig(t *testing.T) {
 	client := newcomer("client", robot.token("client"))
 	client.WaitFor(t, "the agent is in the catalog", with(management, "/v1/catalog/nodes"), 3)
 	thief := newcomer("thief", robot.token("client"))
-	logs(t, thief, "the claims of the intro token do not fit")
+	logs(t, thief, "the claims of the intro token do not match")
 	thief.Kill()
 
 	out, code := client.Run("acl", "token", "list", "-token", management)

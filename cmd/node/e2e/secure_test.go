@@ -125,7 +125,7 @@ func (s *closedCluster) keepsStrangersOut() {
 	t := s.t
 	guesser := s.agent("guesser", testcluster.FreePorts(t), newSecret(t, s.Client), "-server")
 	guesser.Start()
-	logs(t, guesser, "the other side has another join secret")
+	logs(t, guesser, "the remote agent has a different join secret")
 
 	plain := testcluster.NewAgent(t, "plain", map[string]any{"retry_join": s.join})
 	plain.Start()
@@ -139,7 +139,7 @@ func (s *closedCluster) keepsStrangersOut() {
 	for _, args := range [][]string{{"-server"}, {"-server", "-bootstrap-expect=1"}, {}} {
 		late := s.agent("late", testcluster.FreePorts(t), s.secret, args...)
 		late.Start()
-		logs(t, late, "the cluster is closed")
+		logs(t, late, "the cluster has no open invitation")
 		require.NoFileExists(t, filepath.Join(dataDir(late), "secure", "member.json"))
 		late.Stop(syscall.SIGINT)
 	}
@@ -172,7 +172,7 @@ func (s *closedCluster) invites(token string) {
 
 	impostor := s.agent("server1", testcluster.FreePorts(t), writeSecret(t, secret))
 	impostor.Start()
-	logs(t, impostor, "a member of the cluster has the name of this agent")
+	logs(t, impostor, "this agent's name is already used by a member")
 	impostor.Stop(syscall.SIGINT)
 
 	s.Client.Stop(syscall.SIGINT) // the new agent takes its place among the four

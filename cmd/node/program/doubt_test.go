@@ -54,13 +54,13 @@ func TestDoubt(t *testing.T) {
 	c := newDoubter(t)
 	for name, g := range map[string]grantor{
 		"a binding rule, by the claims of a client": {c.logIn, `"team":"ops","kind":"vm"`,
-			[2]string{`"team":"ops"`, "the selector asks about a claim that the client lacks"},
-			[2]string{`"team":"","kind":"vm"`, "the name needs a claim that the client lacks"},
-			[2]string{`"team":"ops","kind":null`, "the selector asks about a claim"},
+			[2]string{`"team":"ops"`, "the selector uses a claim that the client lacks"},
+			[2]string{`"team":"","kind":"vm"`, "the bind name uses a claim that the client lacks"},
+			[2]string{`"team":"ops","kind":null`, "the selector uses a claim"},
 			[2]string{`"team":["ops"],"kind":"vm"`, "error converting claim 'team' to string"},
-			[2]string{`"team":"ops","Kind":"vm"`, "the selector asks about a claim"},
+			[2]string{`"team":"ops","Kind":"vm"`, "the selector uses a claim"},
 			[2]string{`"team":"dev","team":"ops","kind":"vm"`, "duplicate key 'team'"},
-			[2]string{`"team":"ops","sort":"vm"`, "the selector asks about a claim"}},
+			[2]string{`"team":"ops","sort":"vm"`, "the selector uses a claim"}},
 		"a binding rule, by a list of the client": {c.member, `"groups":["x"]`,
 			[2]string{`"team":"x"`, "no identity"},
 			[2]string{`"groups":[""]`, "no identity"},
@@ -85,22 +85,22 @@ func TestDoubt(t *testing.T) {
 			[2]string{`"Selector":"",`, given},
 			[2]string{`"Selector":null,`, given},
 			[2]string{`"Selector":["x"],`, "cannot unmarshal array"},
-			[2]string{`"Selector":"value.Kind != x",`, given + "maps no claim to value.Kind, so the selector fits nobody"},
-			[2]string{`"Selector":"x","Selector":"kind not in value",`, given + "also fits clients that lack value.kind"},
+			[2]string{`"Selector":"value.Kind != x",`, given + "maps no claim to value.Kind, so that part of the selector never matches"},
+			[2]string{`"Selector":"x","Selector":"kind not in value",`, given + "also matches clients that lack value.kind"},
 			[2]string{`"Selector":"kind == vm",`, `Selector "kind" is not valid`}},
 		"claim_assertions of auto_config": {c.introduce, `"host":"n1","kind":"vm"`,
-			[2]string{`"host":"n1"`, "the selector asks about a claim that the client lacks"},
+			[2]string{`"host":"n1"`, "the selector uses a claim that the client lacks"},
 			[2]string{`"host":"","kind":"vm"`, "no identity"},
-			[2]string{`"host":"n1","kind":null`, "the selector asks about a claim"},
+			[2]string{`"host":"n1","kind":null`, "the selector uses a claim"},
 			[2]string{`"host":"n1","kind":{}`, "error converting claim 'kind' to string"},
 			[2]string{`"host":"N1","kind":"vm"`, "no identity"},
 			[2]string{`"host":"n2","host":"n1","kind":"vm"`, "duplicate key 'host'"},
-			[2]string{`"host":"n1","sort":"vm"`, "the selector asks about a claim"}},
+			[2]string{`"host":"n1","sort":"vm"`, "the selector uses a claim"}},
 		"a policy": {c.policy, `key "a" { policy = "read" }`,
 			[2]string{`key "a" { }`, `"a" has the policy ""`},
 			[2]string{`key "a" { policy = "" }`, `"a" has the policy ""`},
 			[2]string{`{"key": {"a": {"policy": null}}}`, `"a" has the policy ""`},
-			[2]string{`key "a" { policy = ["read"] }`, "policy must be a text"},
+			[2]string{`key "a" { policy = ["read"] }`, "policy must be a string"},
 			[2]string{`KEY "a" { Policy = "READ" }`, given},
 			[2]string{`key "a" { policy = "read" policy = "write" }`, "was already set"},
 			[2]string{`key "a" { policy = "all" }`, `"a" has the policy "all"`}},
@@ -126,7 +126,7 @@ func TestDoubt(t *testing.T) {
 			[2]string{``, given}, // it has none
 			[2]string{`,"ExpirationTTL":""`, "invalid duration"},
 			[2]string{`,"ExpirationTTL":null`, given},
-			[2]string{`,"ExpirationTTL":["1h"]`, "ExpirationTTL must be a text"}, // Consul makes a token without an end
+			[2]string{`,"ExpirationTTL":["1h"]`, "ExpirationTTL must be a string"}, // Consul makes a token without an end
 			[2]string{`,"ExpirationTTL":"1H"`, "unknown unit"},
 			[2]string{`,"ExpirationTTL":"1h","ExpirationTime":"2100-01-01T00:00:00Z"`, "cannot both be set"},
 			[2]string{`,"ExpirationTTL":"soon"`, "invalid duration"}},
@@ -151,9 +151,9 @@ func TestDoubt(t *testing.T) {
 			[2]string{`, "join_secret": ""`, "set join_secret_file to"},
 			[2]string{`, "join_secret": null`, "set join_secret_file to"},
 			[2]string{`, "join_secret": ["` + c.secret + `"]`, "join_secret"},
-			[2]string{`, "join_secret": "` + strings.ToLower(c.secret) + `"`, "the other side has another join secret"},
+			[2]string{`, "join_secret": "` + strings.ToLower(c.secret) + `"`, "the remote agent has a different join secret"},
 			[2]string{`, "join_secret": "` + c.secret + c.secret + `"`, "must be 32 random bytes"},
-			[2]string{`, "join_secret": "` + newSecret() + `"`, "the other side has another join secret"}},
+			[2]string{`, "join_secret": "` + newSecret() + `"`, "the remote agent has a different join secret"}},
 	} {
 		if g.good != "" {
 			require.Contains(t, g.try(g.good), given, name)
@@ -390,7 +390,7 @@ func (c *doubter) join(secret string) string {
 	log := &lines{}
 	rt.Agent.Log = hclog.New(&hclog.LoggerOptions{Output: io.MultiWriter(log, writes(enough))})
 	require.ErrorIs(c.t, daemon.Enter(ctx, &rt.Agent, *rt.JoinSecret), context.Canceled)
-	if strings.Contains(log.String(), "cannot let anyone in yet") {
+	if strings.Contains(log.String(), "cannot admit agents yet") {
 		return given
 	}
 	return log.String()

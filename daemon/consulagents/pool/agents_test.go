@@ -31,7 +31,7 @@ func TestMove(t *testing.T) {
 	stacks := func() string { return string(server.Must("GET", "/debug/pprof/goroutine?debug=1", nil)) }
 	require.NotRegexp(t, running, stacks(), "nothing runs while the switch is off")
 	knock(t, server)
-	e.awaitLog(server, "to serve them, restore the snapshot")
+	e.awaitLog(server, "to serve Consul agents, restore Consul's snapshot")
 
 	server.Must("PUT", "/v1/snapshot", archive)
 	defer e.guard(clients...)()
@@ -55,7 +55,7 @@ func TestMove(t *testing.T) {
 	require.Regexp(t, `(?s)Agent\n.*server1 .* concord\nclient10 .*alive +client .* consul\n`, e.run(server, "members"))
 
 	knock(t, server)
-	e.awaitLog(server, "no member has its address")
+	e.awaitLog(server, "an address that is not a member's")
 
 	server.Kill()
 	server.Start()
@@ -69,7 +69,7 @@ func TestMove(t *testing.T) {
 		own.Start()
 		e.await("Concord's agent has the node", 0, func() bool { return !serfHealth(server, own).MarksForeign() })
 	}
-	e.awaitLog(server, "the last of Consul's agents is gone")
+	e.awaitLog(server, "no Consul agents remain")
 	e.await("nothing runs any more", 0, func() bool { return !regexp.MustCompile(running).MatchString(stacks()) })
 }
 
@@ -83,7 +83,7 @@ func TestSecondMove(t *testing.T) {
 	second := start(inPlaceOf(first, e.concord(1, config{"bootstrap_expect": 1, "retry_join": nil})))[0]
 	second.WaitForLeader()
 	knock(t, second)
-	require.NotContains(t, second.Log(), "this server serves Consul's agents")
+	require.NotContains(t, second.Log(), "this server also serves Consul agents")
 }
 
 func TestDoctorMissesNoAgentsThatAreShutOut(t *testing.T) {
@@ -197,7 +197,7 @@ func TestPoolWithoutKey(t *testing.T) {
 	client := start(e.consul(10, config{"encrypt": "", "retry_join": []string{old.Host}}))[0]
 	e.awaitWeb(old, "Consul's cluster is there", 0, client)
 	client.Try("PUT", "/v1/agent/join/"+server.Host, nil)
-	e.awaitLog(server, "refused to serve Consul's agents")
+	e.awaitLog(server, "refused to serve Consul agents")
 	e.await("the agent does not use the server", 0, func() bool { return memberAt(client, server.Name).Status != alive })
 
 	old.Kill()
@@ -209,7 +209,7 @@ func TestPoolWithoutKey(t *testing.T) {
 	})
 	e.awaitServers("it does when Consul's has ended", 5*time.Second, client)
 	old.Start()
-	e.awaitLog(server, "the pool of Consul's agents is mixed")
+	e.awaitLog(server, "contains servers of two clusters")
 	require.Equal(t, alive, memberAt(server, client.Name).Status, "a server that is in use stays")
 }
 

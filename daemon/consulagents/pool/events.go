@@ -51,7 +51,7 @@ func (p *Pool) relay(e *userevent.Event) {
 
 func (p *Pool) fire(m *member, name string, payload []byte) {
 	if err := m.UserEvent(name, payload, false); err != nil {
-		p.log.Warn("agent.consul_agents: an event does not reach Consul's agents", "name", name, "error", err)
+		p.log.Warn("agent.consul_agents: failed to forward an event to the Consul agents", "name", name, "error", err)
 	}
 }
 

@@ -43,10 +43,11 @@ func (p *Pool) Rehearse(req gossip.KeyRequest) gossip.KeyResponse {
 	case r.Err != nil:
 		r.Err = fmt.Errorf("no key was changed: %w", r.Err)
 	case req.Op == gossip.UseKey && r.Keys[req.Key] < r.NumNodes:
-		r.Err = fmt.Errorf("no key was changed: %d/%d nodes lack this one: install it first", r.NumNodes-r.Keys[req.Key],
+		r.Err = fmt.Errorf("no key was changed: %d/%d nodes do not have this key: install it first",
+			r.NumNodes-r.Keys[req.Key],
 			r.NumNodes)
 	case req.Op == gossip.RemoveKey && r.PrimaryKeys[req.Key] > 0:
-		r.Err = fmt.Errorf("no key was changed: this is the primary key of %d/%d nodes: use another one first",
+		r.Err = fmt.Errorf("no key was changed: this is the primary key of %d/%d nodes: make another key primary first",
 			r.PrimaryKeys[req.Key], r.NumNodes)
 	}
 	r.Keys, r.PrimaryKeys = nil, nil

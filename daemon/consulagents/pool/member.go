@@ -105,7 +105,7 @@ func (p *Pool) newMember() (*member, error) {
 			IP: network.Masked().Addr().AsSlice(), Mask: net.CIDRMask(network.Bits(), network.Addr().BitLen())})
 	}
 	if m.Serf, err = serf.Create(c); err != nil {
-		return nil, fmt.Errorf("join the gossip of Consul's agents: %w", err)
+		return nil, fmt.Errorf("join the gossip pool of the Consul agents: %w", err)
 	}
 	p.wg.Go(func() { m.drain(events) })
 	return m, nil
@@ -195,9 +195,9 @@ func (m *member) NotifyAlive(n *memberlist.Node) error {
 	case o.name == p.cfg.Name && o.addr == p.cfg.LAN.Swim.Addr:
 		return nil
 	case !p.allows(o.addr):
-		return errors.New("it is in none of the networks of serf_lan_allowed_cidrs")
+		return errors.New("its address is outside serf_lan_allowed_cidrs")
 	case o.tags[tagDatacenter] != p.cfg.Datacenter:
-		return fmt.Errorf("it is of the datacenter %q", o.tags[tagDatacenter])
+		return fmt.Errorf("it belongs to datacenter %q", o.tags[tagDatacenter])
 	case p.isStranger(o):
 		p.noteStranger(o)
 		return errors.New(quiet)

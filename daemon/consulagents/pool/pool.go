@@ -196,7 +196,7 @@ func (p *Pool) Stream(c net.Conn) {
 	}
 	share := p.room.Enter(c)
 	if err := cmp.Or(m.port.stream(share.Metered(c, room.All), screen), share.Close()); err != nil {
-		p.log.Warn("agent.consul_agents: refused a connection for gossip", "from", c.RemoteAddr().String(), "error", err)
+		p.log.Warn("agent.consul_agents: refused a gossip connection", "from", c.RemoteAddr().String(), "error", err)
 	}
 }
 
@@ -252,7 +252,7 @@ func (p *Pool) Take(t node.ForeignTask) {
 	select {
 	case p.tasks <- t:
 	default:
-		p.log.Warn("agent.consul_agents: dropped an event or a question: too many wait")
+		p.log.Warn("agent.consul_agents: dropped an event or query: the queue is full")
 	}
 }
 

@@ -51,7 +51,7 @@ func (p *port) stream(c net.Conn, screen func(net.Conn) (net.Conn, error)) error
 	case p.turns <- struct{}{}:
 		defer func() { <-p.turns }()
 	case <-time.After(streamWait):
-		return errors.New("too many are open")
+		return errors.New("too many open connections")
 	}
 	c, err := screen(c)
 	if err != nil {

@@ -73,7 +73,7 @@ type scout struct {
 	report
 }
 
-var errMalformed = errors.New("its list of members is malformed")
+var errMalformed = errors.New("its member list is malformed")
 
 func (p *Pool) scout(addr netip.AddrPort) report {
 	return p.send(&scout{dialer: p.server.Dialer()}, addr)
@@ -137,8 +137,8 @@ func (p *Pool) send(s *scout, addr netip.AddrPort) (r report) {
 }
 
 var (
-	errNoMember = errors.New("none of Consul's agents answers there")
-	errScout    = errors.New("a scout is no member")
+	errNoMember = errors.New("no Consul agent responds at that address")
+	errScout    = errors.New("this connection only reads the member list, and does not join")
 )
 
 // NotifyAlive refuses all members, and the scout itself.

@@ -73,14 +73,15 @@ func (p *Pool) round() error {
 	case refusal == nil:
 		p.settled.Store(hadAgents || p.settled.Load())
 		if err := p.enter(); err != nil {
-			p.log.Warn("agent.consul_agents: failed to enter the pool", "error", err)
+			p.log.Warn("agent.consul_agents: failed to join the gossip pool", "error", err)
 		}
 	case p.settled.Load():
-		p.log.Hint(hclog.Error, "mixed", "agent.consul_agents: the pool of Consul's agents is mixed", "error", refusal)
+		p.log.Hint(hclog.Error, "mixed", "agent.consul_agents: "+
+			"the gossip pool of the Consul agents contains servers of two clusters", "error", refusal)
 	default:
 		if p.member.Load() != nil || time.Since(p.refused) > lastPause {
 			p.refused = time.Now()
-			p.log.Hint(hclog.Error, "mixed", "agent.consul_agents: refused to serve Consul's agents", "error", refusal)
+			p.log.Hint(hclog.Error, "mixed", "agent.consul_agents: refused to serve Consul agents", "error", refusal)
 		}
 		p.withdraw(true, false)
 	}
@@ -155,7 +156,7 @@ func (p *Pool) Join(addr netip.AddrPort) error {
 	}
 	for _, o := range r.peers {
 		if dc := o.tags[tagDatacenter]; o.addr == addr && dc != p.cfg.Datacenter {
-			return fmt.Errorf("the member there is of the datacenter %q", dc)
+			return fmt.Errorf("the member at that address belongs to datacenter %q", dc)
 		}
 	}
 	if err := p.vet(slices.DeleteFunc(r.peers, func(o peer) bool { return !p.isStranger(o) })); err != nil {
@@ -173,7 +174,7 @@ func (p *Pool) Join(addr netip.AddrPort) error {
 	return err
 }
 
-var errOutside = errors.New("this server is not in the pool of Consul's agents")
+var errOutside = errors.New("this server is not in the gossip pool of the Consul agents")
 
 // isStranger tells whether a member is a server of Consul, or of another cluster of Concord.
 func (p *Pool) isStranger(o peer) bool {
@@ -196,7 +197,7 @@ func (p *Pool) vet(strangers []peer) error {
 		}
 		kind := "Consul"
 		if _, concord := o.tags[tagConcord]; concord {
-			kind = "another cluster of Concord"
+			kind = "another Concord cluster"
 		}
 		if there {
 			p.hint(o.addr)

@@ -24,7 +24,8 @@ const (
 )
 
 // ErrEvicted is why the connection that holds most is closed.
-var ErrEvicted = errors.New("too many large or unfinished requests are under way, and it has the most of them")
+var ErrEvicted = errors.New("the memory for large or incomplete requests is exhausted, " +
+	"and this connection holds the most")
 
 // Room is a number of bytes that connections share.
 type Room struct {

@@ -96,9 +96,9 @@ func badArguments(err error) error { return fmt.Errorf("rpc: cannot read the arg
 func (c *call) run(name string) (reply any, err error) {
 	defer func() { // as net/http does for the same handlers
 		if why := recover(); why != nil {
-			c.server.log.Warn("agent: a call of one of Consul's agents met a bug", "method", known(name), "panic", why,
+			c.server.log.Warn("agent: panic in an RPC handler for Consul agents", "method", known(name), "panic", why,
 				"stack", string(debug.Stack()))
-			reply, err = nil, errors.New("rpc: an error of the server: see its log")
+			reply, err = nil, errors.New("rpc: internal server error: see the server's log")
 		}
 	}()
 	r, err := find(name, c.peer.guest)

@@ -139,7 +139,7 @@ func meshCases(s *site) []permissionCase {
 		{method: "ConnectCA.Sign", only: "node:write", args: obj{"CSR": agent}},
 		{method: "ConnectCA.Sign", only: "mesh:write", args: obj{"CSR": signingRequest(s, "/gateway/mesh/dc/dc1")}},
 		{method: "AutoEncrypt.Sign", args: obj{"CSR": agent}},
-		{method: "AutoConfig.InitialConfiguration", fails: "believes no intro tokens",
+		{method: "AutoConfig.InitialConfiguration", fails: "auto_config is not enabled",
 			args: []byte(pb.Fields{}.WithText(1, "dc1").WithText(2, "hush").WithText(7, agent))},
 		{method: "ConnectCA.ConfigurationSet", row: "PUT /v1/connect/ca/configuration"},
 		{method: "DiscoveryChain.Get", row: "GET /v1/discovery-chain/{service}"},

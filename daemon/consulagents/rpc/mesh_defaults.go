@@ -143,7 +143,7 @@ func (all entries) Entry(kind, name string) entry.Entry {
 // for itself, from its own state.
 func (c *call) defaultEntries(service string) (all entries, _ error) {
 	if c.Datacenter() != c.config().Datacenter {
-		return nil, errors.New("a proxy gets its defaults from the servers of its own datacenter")
+		return nil, errors.New("a proxy must request its defaults from the servers of its own datacenter")
 	}
 	queries := []catalog.Query{&catalog.ConfigEntriesQuery{Kind: "proxy-defaults"},
 		&catalog.ConfigEntriesQuery{Kind: "service-defaults"}}

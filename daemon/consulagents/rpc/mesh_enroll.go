@@ -85,7 +85,7 @@ func (c *call) enrollment(s *signing) (*enrollment, error) {
 func introduce(c *call, packed *[]byte) (any, error) {
 	r := pb.Fields(*packed)
 	if !r.Valid() {
-		return nil, badArguments(errors.New("they are no protocol buffers"))
+		return nil, badArguments(errors.New("not a valid protobuf message"))
 	}
 	node := r.Text(2)
 	s, err := c.parseEnrolling(r.Text(1), r.Text(7))

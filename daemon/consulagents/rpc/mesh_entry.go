@@ -35,7 +35,8 @@ const entryRoute = "/v1/config/{kind}/{name}"
 func sentEntry(stored *catalog.ConfigEntry) (any, error) {
 	switch e := stored.Entry().(type) {
 	case nil:
-		return nil, fmt.Errorf("the %s entry %q is of a later release: upgrade this server", stored.Kind, stored.Name)
+		return nil, fmt.Errorf("the %s entry %q was written by a newer release: upgrade this server",
+			stored.Kind, stored.Name)
 	case *entry.ProxyDefaults:
 		protocol, _ := e.Config["protocol"].(string)
 		return codec.Packed{codec.Record{e, codec.Field{Name: "Protocol", Value: protocol}}}, nil
@@ -103,7 +104,7 @@ func unpackChange(packed []byte) (ch entryChange, err error) {
 		}
 	}
 	if ch.fields, _ = r.Entry.(map[string]any); ch.fields == nil {
-		return ch, badArguments(errors.New("there is no entry"))
+		return ch, badArguments(errors.New("the request has no config entry"))
 	}
 	switch r.Op {
 	case "upsert-cas", "delete-cas":

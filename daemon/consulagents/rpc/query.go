@@ -79,7 +79,7 @@ func fireEvent(c *call, f *struct {
 	e := userevent.Event{ID: text("ID"), Name: text("n"), NodeFilter: text("nf"), ServiceFilter: text("sf"),
 		TagFilter: text("tf"), Version: int(version)}
 	if e.Name != f.Name {
-		return nil, errors.New("the event has another name than its payload says")
+		return nil, errors.New("the event's name differs from the name in its payload")
 	}
 	if payload := text("p"); payload != "" {
 		e.Payload = []byte(payload)

@@ -57,7 +57,8 @@ func register(c *call, r *registration) (any, error) {
 		cmd.Service = &r.Service.NodeService
 		cmd.Service.Proxy, cmd.Service.Connect.Native = r.Service.Proxy.Proxy(), r.Service.Connect.Native
 		if r.Service.Connect.SidecarService != nil && !ofAgent(cmd) {
-			return nil, errors.New("Connect: the catalog registers no sidecars: register the proxy as a service of its own")
+			return nil, errors.New("Connect: catalog registration does not support sidecar services: " +
+				"register the proxy as a separate service")
 		}
 	}
 	if err := c.checkNames(cmd.Node, cmd.Service); err != nil {

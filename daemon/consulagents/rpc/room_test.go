@@ -43,7 +43,7 @@ func TestWhoFillsTheRoomIsCutOff(t *testing.T) {
 				}
 			}()
 			awaitEnd(t, ended)
-			require.Contains(t, log.String(), "it has the most of them")
+			require.Contains(t, log.String(), "this connection holds the most")
 			other, _ := piped(t, server, 0)
 			require.True(t, read[bool](t, newLine(other), "KVS.Apply", setKey("b", string(filler))))
 			awaitIdle(t, server)

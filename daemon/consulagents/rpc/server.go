@@ -102,14 +102,14 @@ func (s *Server) Serve(c net.Conn) {
 // refused tells the operator why a connection ends, unless the agent has ended it.
 func (s *Server) refused(p *peer, err error) {
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
-		s.log.Warn("agent: closed a connection in Consul's protocol", "from", p.conn.RemoteAddr().String(), "error", err)
+		s.log.Warn("agent: closed a Consul RPC connection", "from", p.conn.RemoteAddr().String(), "error", err)
 	}
 }
 
 var (
-	errPlain    = errors.New("it has no TLS, and verify_incoming is on")
-	errNoCert   = errors.New("it begins with TLS, and this server has no certificate: set cert_file and key_file")
-	errNoGuests = errors.New("it asks for a certificate: set auto_encrypt.allow_tls or auto_config.authorization")
+	errPlain    = errors.New("it does not use TLS, and verify_incoming is enabled")
+	errNoCert   = errors.New("it uses TLS, and this server has no certificate: set cert_file and key_file")
+	errNoGuests = errors.New("it requests a certificate: set auto_encrypt.allow_tls or auto_config.authorization")
 )
 
 // greet reads the first bytes, shakes hands, and returns what the connection is for.
@@ -176,11 +176,11 @@ func (s *Server) serve(p *peer, kind byte) error {
 		s.cfg.GRPC(p.conn)
 		return nil
 	}
-	return fmt.Errorf("its first byte is %d, which Consul's client agents do not send: is it one of Consul's servers?",
+	return fmt.Errorf("its first byte is %d, which Consul client agents do not send: is it a Consul server?",
 		kind)
 }
 
-var errStreams = errors.New("it has too many calls under way")
+var errStreams = errors.New("it has too many concurrent calls")
 
 // serveStreams serves the streams of a connection. If one breaks the rules, all end: yamux would keep what arrives for
 // a stream that nobody reads.

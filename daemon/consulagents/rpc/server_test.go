@@ -68,7 +68,7 @@ func TestErrorsLeaveTheStreamInOrder(t *testing.T) {
 		want   string
 	}{
 		{"Catalog.Nothing", obj{}, "rpc: can't find method Catalog.Nothing"},
-		{"Status.RaftStats", obj{}, "is for Consul's servers"},
+		{"Status.RaftStats", obj{}, "is for Consul servers"},
 		{"KVS.Get", obj{"Key": 5}, "cannot read the arguments: Key: not a string"},
 		{"KVS.Get", []int{1}, "cannot read the arguments"},
 		{"KVS.Get", obj{"Key": "a", "Datacenter": "mars"}, "No path to datacenter"},
@@ -142,16 +142,16 @@ func TestWhoBreaksTheRulesIsCutOff(t *testing.T) {
 	waits := encoded("KVS.Get", obj{"Key": "a", "MinQueryIndex": 1 << 40})
 	header := bytes.TrimSuffix(encoded("KVS.Apply", nil), []byte{0xc0})
 	for why, parts := range map[string][][]byte{
-		"not MessagePack":            {{0xc1}},
-		"a request is too large":     {header, {0xdb, 0x7f, 0, 0, 0}},
-		"at most":                    {header, {0xdd, 0x7f, 0, 0, 0}},
-		"a request stays incomplete": {header, {0xdb, 0, 0x10, 0, 0}, make([]byte, 64<<10)},
-		"a call came before":         {waits, waits},
+		"not MessagePack":             {{0xc1}},
+		"a request is too large":      {header, {0xdb, 0x7f, 0, 0, 0}},
+		"at most":                     {header, {0xdd, 0x7f, 0, 0, 0}},
+		"timed out reading a request": {header, {0xdb, 0, 0x10, 0, 0}, make([]byte, 64<<10)},
+		"a request arrived before":    {waits, waits},
 	} {
 		t.Run(why, func(t *testing.T) {
 			t.Parallel()
 			server, log := bare(t, s, rpc.Config{})
-			if why == "a request stays incomplete" {
+			if why == "timed out reading a request" {
 				server.SetPatience(time.Second)
 			}
 			c, ended := piped(t, server, 4)
@@ -169,7 +169,7 @@ func TestWhoBreaksTheRulesIsCutOff(t *testing.T) {
 func TestOtherFirstBytes(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	for first, why := range map[byte]string{1: "is it one of Consul's servers?", 3: "has no certificate",
+	for first, why := range map[byte]string{1: "is it a Consul server?", 3: "has no certificate",
 		8: "first byte is 8"} {
 		server, log := bare(t, s, rpc.Config{})
 		_, ended := piped(t, server, first)
@@ -224,7 +224,7 @@ func TestAnAnswerThatNobodyReadsEnds(t *testing.T) {
 	server.SetPatience(time.Second)
 	c, _ := piped(t, server, 4)
 	require.NoError(t, openLine(t, streams(t, c)).send("KVS.Get", obj{"Key": "a"}))
-	log.await(t, "cannot send an answer")
+	log.await(t, "failed to send a response")
 	awaitIdle(t, server)
 }
 
@@ -239,7 +239,7 @@ func TestStreamsOfAConnectionAreBounded(t *testing.T) {
 	}
 	_, _ = session.Open() // the connection may end before this returns
 	awaitEnd(t, ended)
-	require.Contains(t, log.String(), "too many calls under way")
+	require.Contains(t, log.String(), "too many concurrent calls")
 	awaitIdle(t, server)
 }
 
@@ -308,7 +308,7 @@ func TestCertificatesDecideWhoComesIn(t *testing.T) {
 		require.Error(t, err, who)
 	}
 	_, err := secured(s.dial(7), &tls.Config{}).call("KVS.Get", obj{"Key": "a"})
-	require.ErrorContains(t, err, "may only ask for one")
+	require.ErrorContains(t, err, "may only request one")
 
 	l := secured(s.dial(3), &tls.Config{Certificates: a.shown(certs.AgentURI("x.consul", "dc1", "c1"))}, 0)
 	read[obj](t, l, "Catalog.Register", obj{"Node": "c1", "Address": "127.0.0.9"})
@@ -336,7 +336,7 @@ func FuzzCall(f *testing.F) {
 		go func() { _, _ = c.Write(append(bytes.TrimSuffix(encoded(name, nil), []byte{0xc0}), args...)) }()
 		if complete(args) {
 			if _, err := newLine(c).receive(); err != nil {
-				require.NotContains(t, err.Error(), "an error of the server")
+				require.NotContains(t, err.Error(), "internal server error")
 				require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 			}
 		}

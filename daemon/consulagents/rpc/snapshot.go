@@ -39,7 +39,7 @@ func (s *Server) serveSnapshot(p *peer) (err error) {
 	defer c.End()
 	defer func() {
 		if why := recover(); why == http.ErrAbortHandler {
-			err = errors.New("a snapshot was cut") // the agent's client notices that by its checksums
+			err = errors.New("the snapshot was truncated") // the agent's client notices that by its checksums
 		} else if why != nil {
 			panic(why)
 		}

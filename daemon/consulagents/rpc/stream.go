@@ -50,9 +50,9 @@ type stream struct {
 }
 
 var (
-	errEager = errors.New("a call came before the answer to the last one")
+	errEager = errors.New("a request arrived before the response to the previous one was sent")
 	errLarge = errors.New("a request is too large")
-	errSlow  = errors.New("a request stays incomplete")
+	errSlow  = errors.New("timed out reading a request")
 )
 
 // serveStream serves calls until the stream ends, and closes it. The error tells which rule the agent has broken.
@@ -162,7 +162,7 @@ func (st *stream) send(h header, reply any, err error) {
 	st.asked.Store(false)
 	if err := codec.Encode(st, h, reply); err != nil {
 		if st.ctx.Err() == nil {
-			st.s.log.Warn("agent: cannot send an answer to one of Consul's agents", "method", known(h.ServiceMethod),
+			st.s.log.Warn("agent: failed to send a response to a Consul agent", "method", known(h.ServiceMethod),
 				"to", st.peer.conn.RemoteAddr().String(), "error", err)
 		}
 		st.conn.Close()

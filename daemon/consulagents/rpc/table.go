@@ -60,9 +60,10 @@ func find(name string, guest bool) (*row, error) {
 	case r != nil && r.guest == guest:
 		return r, nil
 	case guest:
-		return nil, fmt.Errorf("rpc: can't find method %.64s: without a certificate an agent may only ask for one", name)
+		return nil, fmt.Errorf("rpc: can't find method %.64s: an agent without a certificate may only request one",
+			name)
 	case slices.Contains(forServers, name):
-		return nil, fmt.Errorf("rpc: %s is for Consul's servers, which cannot work together with Concord's", name)
+		return nil, fmt.Errorf("rpc: %s is for Consul servers, which cannot share a cluster with Concord servers", name)
 	}
 	return nil, fmt.Errorf("rpc: can't find method %.64s", name) // agents know these words, and may try an older method
 }

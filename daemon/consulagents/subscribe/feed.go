@@ -251,7 +251,8 @@ func (f *feed) learn(ctx context.Context, last *state, resp *wire.Response, conf
 	began := time.Now()
 	list, own := encode(resp, trust)
 	if !f.hold(own) {
-		return status.Error(codes.ResourceExhausted, "the streams of Consul's agents take too much memory at this server")
+		return status.Error(codes.ResourceExhausted, "the streams of Consul agents have reached this "+
+			"server's memory limit")
 	}
 	next := &state{version: last.version, list: list, step: last.step, index: max(resp.Answer.Index, 1),
 		applied: max(resp.Applied, resp.Answer.Index), confirmed: confirmed}

@@ -90,7 +90,7 @@ func (s *Server) Serve(raw net.Conn) {
 	defer func() {
 		c.Close()
 		if err := c.share.Close(); err != nil {
-			s.log.Warn("agent: ended the streams of one of Consul's agents", "from", raw.RemoteAddr().String(), "error", err)
+			s.log.Warn("agent: closed the streams of a Consul agent", "from", raw.RemoteAddr().String(), "error", err)
 		}
 	}()
 	select {
@@ -167,9 +167,9 @@ func (s *Server) handle(_ any, stream grpc.ServerStream) error {
 	c := &call{ServerStream: stream, s: s, conn: from.Addr.(address).of}
 	m, known := methods[name]
 	if !known {
-		s.log.Warn("agent: one of Consul's agents called a gRPC method that is not served", "method", name,
+		s.log.Warn("agent: a Consul agent called an unsupported gRPC method", "method", name,
 			"from", from.Addr.String())
-		return status.Errorf(codes.Unimplemented, "Concord's servers do not serve %s to Consul's agents", name)
+		return status.Errorf(codes.Unimplemented, "Concord servers do not support %s for Consul agents", name)
 	}
 	m.calls().Add(1)
 	defer s.streams.Add(-1)
@@ -185,7 +185,7 @@ func (s *Server) handle(_ any, stream grpc.ServerStream) error {
 	return m.answer(s, c, request)
 }
 
-var errCrowded = status.Error(codes.ResourceExhausted, "this server has too many streams of Consul's agents")
+var errCrowded = status.Error(codes.ResourceExhausted, "this server has too many streams from Consul agents")
 
 // call is a call being answered.
 type call struct {
@@ -197,7 +197,7 @@ type call struct {
 // watch ends the connection unless the timer is stopped in time.
 func (c *call) watch() *time.Timer {
 	return time.AfterFunc(c.s.stall, func() {
-		c.s.log.Warn("agent: ended the streams of one of Consul's agents, because it does not go on with them",
+		c.s.log.Warn("agent: closed the stalled streams of a Consul agent",
 			"from", c.conn.RemoteAddr().String())
 		c.conn.Close()
 	})
@@ -211,7 +211,7 @@ func (c *call) receive() (fields, error) {
 		return nil, err
 	}
 	if !request.Valid() || !errors.Is(c.RecvMsg(&more), io.EOF) {
-		return nil, status.Error(codes.InvalidArgument, "one request in the form of protocol buffers is expected")
+		return nil, status.Error(codes.InvalidArgument, "expected exactly one protobuf request")
 	}
 	return request, nil
 }

@@ -53,7 +53,7 @@ func parseSubscription(r fields) (subscription, error) {
 		return s, status.Errorf(codes.InvalidArgument, "a subscription needs a service, and names of at most %d bytes",
 			maxName)
 	case s.index > math.MaxInt64:
-		return s, status.Error(codes.InvalidArgument, "no server has given this index")
+		return s, status.Error(codes.InvalidArgument, "the index is out of range")
 	}
 	return s, onlyDefault(named.Text(2), named.Text(3), r.Text(6), r.Text(7))
 }

@@ -392,11 +392,11 @@ func TestStreamsWithoutARequestAreBounded(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	c := start(t)
 	for want, request := range map[string]pb.Fields{
-		"only the topics":  pb.Fields{}.WithUint(1, 7).WithBool(9, true),
-		"needs a service":  pb.Fields{}.WithUint(1, 1),
-		"protocol buffers": {0x0a, 0x05},
-		"Enterprise":       web(root, 0).WithText(6, "team"),
-		"No path":          web(root, 0).WithText(5, "dc9"),
+		"only the topics": pb.Fields{}.WithUint(1, 7).WithBool(9, true),
+		"needs a service": pb.Fields{}.WithUint(1, 1),
+		"protobuf":        {0x0a, 0x05},
+		"Enterprise":      web(root, 0).WithText(6, "team"),
+		"No path":         web(root, 0).WithText(5, "dc9"),
 	} {
 		require.ErrorContains(t, c.open(request).failure(), want)
 	}

@@ -73,7 +73,8 @@ func ParseFilters(s string) ([]Filter, error) {
 			f = Filter{Type: kind, Name: name}
 		}
 		if f.Type != All && f.Type != User && f.Type != Query && !slices.Contains(memberTypes, f.Type) {
-			return nil, fmt.Errorf("event: %q is no type of event: it must be %s, user, user:NAME, query, query:NAME or *", part, strings.Join(memberTypes, ", "))
+			return nil, fmt.Errorf("event: %q is not an event type: it must be %s, user, user:NAME, query, "+
+				"query:NAME or *", part, strings.Join(memberTypes, ", "))
 		}
 		out = append(out, f)
 	}

@@ -67,10 +67,10 @@ func (c *Client) call(command string, body, answer any) error {
 func (c *Client) header() error {
 	var h responseHeader
 	if err := c.c.read(&h); err != nil {
-		return fmt.Errorf("the agent ended the connection: %w", err)
+		return fmt.Errorf("the agent closed the connection: %w", err)
 	}
 	if h.Seq != c.seq {
-		return fmt.Errorf("%w: an answer to request %d, not to %d", ErrMalformed, h.Seq, c.seq)
+		return fmt.Errorf("%w: a response to request %d, not to %d", ErrMalformed, h.Seq, c.seq)
 	}
 	if h.Error != "" {
 		return &agentError{h.Error}

@@ -107,7 +107,8 @@ func (s *session) query(seq uint64) error {
 	select {
 	case s.asking <- struct{}{}:
 	default:
-		return s.answer(seq, fmt.Errorf("%d queries are under way already: wait for one to end, or open another connection", maxAsking), nil)
+		return s.answer(seq, fmt.Errorf("%d queries are already in progress: wait for one to finish, "+
+			"or open another connection", maxAsking), nil)
 	}
 	records, err := s.server.backend.Query(s.ctx, q)
 	if err != nil {

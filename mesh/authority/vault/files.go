@@ -58,7 +58,7 @@ func content(f *os.File, err error) (string, error) {
 		return "", err
 	}
 	if !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s is not an ordinary file", f.Name())
+		return "", fmt.Errorf("%s is not a regular file", f.Name())
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if len(text) > maxFile {

@@ -29,7 +29,7 @@ func TestFilesOfLogins(t *testing.T) {
 		"/secrets/token": "inside", "/secrets/../secrets/token": "inside", "/own": "own",
 		"/secrets2/token": "is neither below", "/secrets/../secrets2/token": "is neither below",
 		"/secrets/out": "escapes", "/secrets/absolute": "escapes",
-		"/secrets/none": "no such file", "/secrets/data": "is not an ordinary file", "/secrets/long": "has more than",
+		"/secrets/none": "no such file", "/secrets/data": "is not a regular file", "/secrets/long": "has more than",
 	} {
 		text, err := readSecret(dir+name, []string{dir + "/nowhere", dir + "/secrets"}, []string{dir + "/own"})
 		if err != nil {
@@ -38,5 +38,5 @@ func TestFilesOfLogins(t *testing.T) {
 		require.Contains(t, text, want, name)
 	}
 	_, err := readFile("/dev/zero")
-	require.ErrorContains(t, err, "is not an ordinary file")
+	require.ErrorContains(t, err, "is not a regular file")
 }

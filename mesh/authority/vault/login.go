@@ -133,8 +133,8 @@ func (c *Client) login(ctx context.Context) (string, error) {
 }
 
 // errEnding warns while there is time. Vault renews most tokens for a month only.
-var errEnding = errors.New("the token for Vault ends soon, and cannot be renewed for long: give the authority a " +
-	"periodic token, or an AuthMethod")
+var errEnding = errors.New("the Vault token expires soon, and cannot be renewed much further: " +
+	"configure the CA with a periodic token or an AuthMethod")
 
 // take goes on with a token.
 func (c *Client) take(next session) string {
@@ -177,7 +177,7 @@ func (c *Client) open(ctx context.Context) (session, error) {
 		return session{}, err
 	}
 	if out.Auth.ClientToken == "" {
-		return session{}, errors.New("Vault gave no token at the login")
+		return session{}, errors.New("the Vault login returned no token")
 	}
 	return newSession(out.Auth.ClientToken, out.Auth.LeaseDuration, out.Auth.Renewable), nil
 }

@@ -75,7 +75,7 @@ func (c *Client) Install(ctx context.Context, cert string) (issuer string, err e
 	case err != nil:
 		return "", err
 	case len(out.Data.ImportedIssuers) == 0:
-		return "", errors.New("Vault does not name the new authority: Vault 1.11 or later is needed")
+		return "", errors.New("Vault did not return the ID of the new issuer: Vault 1.11 or later is required")
 	}
 	return out.Data.ImportedIssuers[0], c.do(ctx, at, http.MethodPost, at.path+"/roles/"+role, map[string]any{
 		"allow_any_name": true, "allow_ip_sans": true, "allow_localhost": true, "allowed_uri_sans": "spiffe://*",

@@ -121,7 +121,7 @@ func (c *Client) send(ctx context.Context, token, namespace, method, path string
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	switch {
 	case err != nil:
-		return fmt.Errorf("Vault broke off its answer: %w", err)
+		return fmt.Errorf("Vault's response was truncated: %w", err)
 	case resp.StatusCode >= http.StatusMultipleChoices:
 		refusal := &Refusal{Status: resp.StatusCode, Path: path}
 		if json.Unmarshal(answer, refusal) != nil {
@@ -132,7 +132,7 @@ func (c *Client) send(ctx context.Context, token, namespace, method, path string
 		return nil
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
-		return fmt.Errorf("Vault's answer to %s is not JSON: %w", path, err)
+		return fmt.Errorf("Vault's response to %s is not JSON: %w", path, err)
 	}
 	return nil
 }

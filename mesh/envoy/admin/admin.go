@@ -70,7 +70,7 @@ func Read(ctx context.Context, address string) (*State, error) {
 			err = part.take(text)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("ask the Envoy at %s: %w", address, err)
+			return nil, fmt.Errorf("query the Envoy at %s: %w", address, err)
 		}
 	}
 	s.certs = certs.Certificates
@@ -88,7 +88,7 @@ func get(ctx context.Context, url string) ([]byte, error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it answered %s", resp.Status)
+		return nil, fmt.Errorf("it responded with %s", resp.Status)
 	}
 	return io.ReadAll(io.LimitReader(resp.Body, maxBody))
 }

@@ -88,5 +88,5 @@ func TestNoEnvoy(t *testing.T) {
 	defer server.Close()
 	_, err := Read(t.Context(), server.Listener.Addr().String())
 	require.ErrorContains(t, err, "404")
-	require.True(t, strings.HasPrefix(err.Error(), "ask the Envoy at 127.0.0.1:"))
+	require.True(t, strings.HasPrefix(err.Error(), "query the Envoy at 127.0.0.1:"))
 }

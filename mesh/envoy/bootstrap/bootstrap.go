@@ -78,7 +78,7 @@ func (o *Options) JSON() ([]byte, error) {
 	}
 	admin, err := socket(o.Admin)
 	if err != nil {
-		return nil, fmt.Errorf("the address for Envoy's own pages: %w", err)
+		return nil, fmt.Errorf("the address of Envoy's admin API: %w", err)
 	}
 	log, err := o.adminLog()
 	if err != nil {
@@ -140,7 +140,7 @@ func socket(address string) (object, error) {
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
-		return nil, fmt.Errorf("%q has no number of a port", address)
+		return nil, fmt.Errorf("%q has no port number", address)
 	}
 	return object{"socket_address": object{"address": cmp.Or(host, localhost), "port_value": n}}, nil
 }

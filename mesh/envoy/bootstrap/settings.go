@@ -34,8 +34,8 @@ type settings struct {
 	CollectorSocket string   `mapstructure:"envoy_telemetry_collector_bind_socket_dir"`
 }
 
-var errCollector = errors.New("envoy_telemetry_collector_bind_socket_dir is not served, because there is no " +
-	"collector: use envoy_extra_stats_sinks_json")
+var errCollector = errors.New("envoy_telemetry_collector_bind_socket_dir is not supported, " +
+	"because there is no collector: use envoy_extra_stats_sinks_json")
 
 var seconds = regexp.MustCompile(`^\d+(\.\d+)?s$`)
 

@@ -35,7 +35,7 @@ type grpcValues struct {
 	AgentTLS                             bool
 }
 
-var errNoJSON = errors.New("what the template envoy_bootstrap_json_tpl makes is not JSON")
+var errNoJSON = errors.New("the output of the template envoy_bootstrap_json_tpl is not JSON")
 
 // fill makes the configuration of the user's template. built is what it would be without.
 func (o *Options) fill(text string, built object) ([]byte, error) {

@@ -86,7 +86,7 @@ func (p *probe) MarshalJSON() ([]byte, error) {
 }
 
 // errUnread says that only Consul understands a definition. Its file stays.
-var errUnread = errors.New("Concord does not understand this definition of Consul, and leaves it there for Consul: " +
+var errUnread = errors.New("Concord cannot read this Consul definition, and leaves the file for Consul: " +
 	"register it again")
 
 // parseConsuls reads a file that Consul has written.

@@ -23,7 +23,7 @@ type CorruptError struct {
 
 // Error names the file and what to do.
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("definitions: a corrupt file was set aside as %s, register again what was in it: %v", e.Path, e.Err)
+	return fmt.Sprintf("definitions: a corrupt file was moved to %s, register its content again: %v", e.Path, e.Err)
 }
 
 // Unwrap returns why the file could not be read.
@@ -135,14 +135,14 @@ func (s *Store) read(kind local.PersistKind, path string) (*file, error) {
 		return nil, fmt.Errorf("definitions: %s: %w", path, err)
 	}
 	if err == nil && f.id(kind) == "" {
-		err = errors.New("it has no name, or its content belongs into another folder")
+		err = errors.New("it has no name, or its content belongs in another directory")
 	}
 	if err == nil {
 		return f, nil
 	}
 	aside, failed := setAside(path)
 	if failed != nil {
-		return nil, fmt.Errorf("definitions: %s is corrupt and cannot be set aside, remove it: %w", path,
+		return nil, fmt.Errorf("definitions: %s is corrupt and cannot be moved aside, remove it: %w", path,
 			errors.Join(err, failed))
 	}
 	return nil, &CorruptError{Path: aside, Err: err}
@@ -172,7 +172,8 @@ func (s *Store) parse(data []byte) (*file, error) {
 		return s.parseConsuls(data)
 	}
 	if of.Version < 0 || of.Version > version {
-		return nil, fmt.Errorf("%w: it is %d, and this program knows %d: run a newer one", ErrVersion, of.Version, version)
+		return nil, fmt.Errorf("%w: it is %d, and this release supports %d: run a newer release",
+			ErrVersion, of.Version, version)
 	}
 	var f file
 	err := json.Unmarshal(data, &f)

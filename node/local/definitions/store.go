@@ -65,7 +65,7 @@ func Open(dataDir string) (*Store, error) {
 	for _, kind := range kinds {
 		dir := s.dir(kind)
 		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return nil, fmt.Errorf("definitions: cannot make the folder: %w", err)
+			return nil, fmt.Errorf("definitions: cannot create the directory: %w", err)
 		}
 		if err := tidy(dir); err != nil {
 			return nil, fmt.Errorf("definitions: %w", err)

@@ -122,7 +122,7 @@ func TestFilesLost(t *testing.T) {
 		"two exchanged": {func(fs vfs.FS, names []string) error {
 			return errors.Join(fs.Rename(names[0], "x"), fs.Rename(names[1], names[0]), fs.Rename("x", names[1]))
 		}, "is damaged at its beginning"},
-		"a name": {func(fs vfs.FS, names []string) error { return fs.Rename(names[0], "dir/log/000000000000000x.log") }, "is no name"},
+		"a name": {func(fs vfs.FS, names []string) error { return fs.Rename(names[0], "dir/log/000000000000000x.log") }, "is not a valid segment file name"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

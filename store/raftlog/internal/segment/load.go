@@ -37,7 +37,7 @@ func (l *Log) replay(f *file, data []byte, newest bool, replay func(Group) error
 			return replay(g)
 		}
 		if len(body) < 8 {
-			return damaged("%s has no head", segmentName(f.number))
+			return damaged("%s has no header", segmentName(f.number))
 		}
 		before := int64(binary.BigEndian.Uint64(body))
 		g.At, g.Bytes = at+8, body[8:]

@@ -71,7 +71,7 @@ func list(disk vfs.FS, dir string) (n names, err error) {
 		case isSegment && len(number) == 16:
 			k, err := strconv.ParseUint(number, 10, 64)
 			if err != nil {
-				return n, damaged("%s is no name of a file of the log", name)
+				return n, damaged("%s is not a valid segment file name", name)
 			}
 			n.segments = append(n.segments, k)
 		case strings.HasSuffix(name, spareEnds):
