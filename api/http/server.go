@@ -238,7 +238,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch r.URL.Path {
 	case "/":
-		fmt.Fprint(w, "Concord Agent\n")
+		fmt.Fprint(w, "Concord Agent\n"+uiDisabled+"\n")
 		return
 	case "/robots.txt":
 		fmt.Fprint(w, robots)
@@ -254,14 +254,19 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.notFound(w, r)
 }
 
+const uiDisabled = "The web UI is disabled. To enable it, set ui_config.enabled = true and restart the agent."
+
 func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 	if e, _ := s.find(r.URL.Path + "/"); e != nil {
 		redirect(w, r, r.URL.Path+"/")
 		return
 	}
 	if !strings.Contains(r.URL.Path, "/v1/") {
-		s.refuse(w, r, "Invalid URL path: if attempting to use the HTTP API, ensure the path starts with '/v1/'",
-			http.StatusNotFound)
+		text := "Invalid URL path: if attempting to use the HTTP API, ensure the path starts with '/v1/'"
+		if strings.HasPrefix(r.URL.Path+"/", cmp.Or(s.cfg.UIPath, "/ui/")) { // an enabled UI would have served it
+			text += "\n" + uiDisabled
+		}
+		s.refuse(w, r, text, http.StatusNotFound)
 		return
 	}
 	s.refuse(w, r, "Invalid URL path: not a recognized HTTP API endpoint", http.StatusNotFound)

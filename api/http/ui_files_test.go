@@ -49,9 +49,24 @@ func TestUIOfConcord(t *testing.T) {
 		require.Equal(t, 200, w.Code)
 		require.Contains(t, w.Body.String(), want)
 	}
-	w := httptest.NewRecorder()
-	New(Config{UIPath: "/ui/"}, &fake{}, hclog.NewNullLogger()).ServeHTTP(w, httptest.NewRequest("GET", "/ui/", nil))
-	require.Equal(t, 404, w.Code)
+}
+
+func TestDisabledUISaysHowToEnableIt(t *testing.T) {
+	t.Parallel()
+	get := func(cfg Config, path string) *httptest.ResponseRecorder {
+		w := httptest.NewRecorder()
+		New(cfg, &fake{}, hclog.NewNullLogger()).ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		return w
+	}
+	const hint = "set ui_config.enabled = true"
+	off := Config{UIPath: "/ui/"}
+	for path, status := range map[string]int{"/": 200, "/ui": 404, "/ui/": 404, "/ui/dc1/services": 404} {
+		w := get(off, path)
+		require.Equal(t, status, w.Code, path)
+		require.Contains(t, w.Body.String(), hint, path)
+	}
+	require.NotContains(t, get(off, "/uix").Body.String(), hint)
+	require.NotContains(t, get(Config{UI: true, UIPath: "/x/"}, "/ui/").Body.String(), hint)
 }
 
 // The UI reads metrics through the agent, but only where the operator allows it. The other server gets none of the
@@ -81,7 +96,7 @@ func TestMetricsProxy(t *testing.T) {
 		{MetricsProxy{BaseURL: metrics.URL}, "/any", 200, "/any? ", nil},
 		{MetricsProxy{BaseURL: metrics.URL}, "/any?query=up&token=secret&%74oken=secret&match[]=a&match[]=b", 200,
 			"/any?match%5B%5D=a&match%5B%5D=b&query=up ", nil},
-		{MetricsProxy{BaseURL: "http://127.0.0.1:1"}, "/any", 502, "does not answer", nil},
+		{MetricsProxy{BaseURL: "http://127.0.0.1:1"}, "/any", 502, "does not respond", nil},
 	} {
 		s := New(Config{Metrics: c.proxy}, &fake{blind: c.blind}, hclog.NewNullLogger())
 		r, w := newRequest("GET", "/v1/internal/ui/metrics-proxy"+c.path)
