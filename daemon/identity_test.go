@@ -96,7 +96,7 @@ func TestAnAgentActsForItself(t *testing.T) {
 			Coord: place}}}, `"other" has an agent`},
 		"a claim to be the other": {&wire.Request{Agent: "other.dc1", Command: wire.AppendCommand(nil,
 			&catalog.Deregister{Node: "other"})}, `"other" has an agent`},
-		"a server's promise": {&wire.Request{Procedure: &wire.BootstrapPromise{}}, "only servers may ask"},
+		"a server's promise": {&wire.Request{Procedure: &wire.BootstrapPromise{}}, "only servers may make this request"},
 	} {
 		resp := h.ask(c.ask)
 		if c.refused == "" {

@@ -599,7 +599,7 @@ func TestOneTransferAtATime(t *testing.T) {
 	to := &wire.Request{Procedure: &wire.TransferLeader{ID: gone.cfg.ID}}
 	leader.OnRequest(101, to)
 	leader.OnRequest(102, to)
-	require.Contains(t, leader.answers[102].Err, "a leadership transfer is under way")
+	require.Contains(t, leader.answers[102].Err, "a leadership transfer is in progress")
 	leader.Drain()
 	c.until("it has failed", func() bool { return leader.answers[101] != nil })
 	require.Equal(t, wire.Failed, leader.answers[101].Code)

@@ -212,7 +212,7 @@ func waitOf(req *wire.Request) *time.Duration {
 func refused(why string) *wire.Response { return &wire.Response{Code: wire.Refused, Err: why} }
 
 func busy() *wire.Response {
-	return &wire.Response{Code: wire.Busy, Err: "too many requests are under way, try again"}
+	return &wire.Response{Code: wire.Busy, Err: "too many requests are in flight, try again"}
 }
 
 // route serves the call here, sends it to a node that can serve it, or holds it until there is one.
@@ -239,7 +239,7 @@ func (n *Node) route(c *call) {
 		return
 	}
 	if !hopsLeft(c.req) || c.req.Once() && !c.write.HasID() && n.fromServer(c) {
-		n.answer(c, &wire.Response{Code: wire.NotLeader, Err: "this server does not lead"})
+		n.answer(c, &wire.Response{Code: wire.NotLeader, Err: "this server is not the leader"})
 		return
 	}
 	if c.req.Procedure != nil && procedureOf(c.req).at == atReceiver {
@@ -333,7 +333,7 @@ func (n *Node) expireCalls() {
 
 // noAnswer is for a call whose target has been silent for too long.
 func noAnswer(c *call) *wire.Response {
-	why := "no answer from " + string(c.target) + " in time"
+	why := "no response from " + string(c.target) + " in time"
 	if c.req.Once() {
 		return unknown(why)
 	}

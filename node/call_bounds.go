@@ -48,8 +48,8 @@ func asksForSecret(req *wire.Request) bool {
 var errValueSize = fmt.Errorf("Value is too long: the limit is %d bytes", catalog.MaxValueSize)
 
 // errReset keeps an agent from making itself a token that may do everything: everybody can learn the index.
-var errReset = errors.New("Permission denied: ACLs are bootstrapped again only through the HTTP API of the leader, " +
-	"whose data directory has the file acl-bootstrap-reset. Ask the leader itself")
+var errReset = errors.New("Permission denied: the ACL bootstrap can be reset only through the HTTP API of the " +
+	"leader, whose data directory has the file acl-bootstrap-reset. Send the request to the leader itself")
 
 // acceptable tells why a command must not be proposed. Front doors check commands of this machine. Rules that only
 // front doors have (catalog.Prepare) do not apply here, because an agent may keep a service from before them.
@@ -58,7 +58,7 @@ func acceptable(c *call, sessionTTLMin time.Duration) error {
 		return nil
 	}
 	if _, stamped := wire.StampOf(c.req.Command); stamped {
-		return errors.New("only the leader stamps a command")
+		return errors.New("only the leader may stamp a command")
 	}
 	if wire.IsRestore(c.req.Command) {
 		_, err := wire.DecodeRestore(c.req.Command)

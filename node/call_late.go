@@ -114,7 +114,7 @@ func (n *Node) late(c *call) bool {
 
 // tooLate refuses an attempt. It says so if the servers of another datacenter did not take it.
 func (n *Node) tooLate(c *call) *wire.Response {
-	why := "the request waited for too long on its way"
+	why := "the request expired in transit"
 	switch {
 	case c.tries > 0 && c.leaderless:
 		why = noLeader().Err

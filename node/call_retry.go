@@ -79,7 +79,7 @@ func (n *Node) withoutID(c *call) {
 
 func noKeys() *wire.Response {
 	return &wire.Response{Code: wire.Overloaded,
-		Err: "a server runs an earlier release that does not know idempotency keys: " + errUpgrade.Error()}
+		Err: "a server runs an earlier release that does not support idempotency keys: " + errUpgrade.Error()}
 }
 
 // knowIDs tells whether all live servers of a call's next hop know write IDs. That only saves a refusal: gossip may be

@@ -116,7 +116,7 @@ func TestNoAnswerInTime(t *testing.T) {
 		}
 		require.Equal(t, n.cfg.RequestTimeout, w.now)
 		require.Equal(t, c.code, w.lastAnswer().Code)
-		require.Contains(t, w.lastAnswer().Err, "no answer from "+string(w.sent[0].To)+" in time")
+		require.Contains(t, w.lastAnswer().Err, "no response from "+string(w.sent[0].To)+" in time")
 		require.NotEqual(t, w.sent[0].To, n.remotes.Pick(w.now, "dc2", n.distance), "the other server is next")
 	}
 }

@@ -134,7 +134,7 @@ func (g *coordinateWriter) take(l leadership, c *call, p *wire.CoordinateUpdate)
 	cfg, name := &s.n.cfg.Coordinates, strings.ToLower(u.Node)+"\x00"+u.Segment
 	if _, known := g.pending[name]; !known && len(g.pending) >= cfg.BatchSize*cfg.MaxBatches {
 		g.dropped++
-		s.n.answer(c, &wire.Response{Code: wire.Busy, Err: "too many coordinates at once, try again"})
+		s.n.answer(c, &wire.Response{Code: wire.Busy, Err: "too many pending coordinate updates, try again"})
 		return
 	}
 	g.pending[name] = *u

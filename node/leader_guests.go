@@ -149,8 +149,8 @@ func notAsked(resp *wire.Response) *wire.Response {
 	if resp.Code == wire.Busy {
 		code = wire.Busy // the client may retry
 	}
-	return &wire.Response{Code: code, Err: "this datacenter does not know the token, and could not ask the " +
-		"primary one: " + cmp.Or(resp.Err, "no answer")}
+	return &wire.Response{Code: code, Err: "this datacenter does not know the token, " +
+		"and could not resolve it in the primary datacenter: " + cmp.Or(resp.Err, "no answer")}
 }
 
 // ask asks the primary datacenter for a token: nil and its answer if no token there counts here.

@@ -134,7 +134,7 @@ func TestGuestsFollowTheirTokens(t *testing.T) {
 	_, own := a.make(a.boss(), 1, false)
 	require.Equal(t, "OK", readsAs(a.boss(), own, wire.Default), "a token that this datacenter made when it was alone")
 	_, early := a.make(a.home, 2, false)
-	require.Contains(t, readsAs(a.boss(), early, wire.Default), "could not ask the primary one: No path to datacenter")
+	require.Contains(t, readsAs(a.boss(), early, wire.Default), "could not resolve it in the primary datacenter: No path to datacenter")
 	a.join()
 	a.pass(refusalTTL)
 	require.Equal(t, "OK", readsAs(a.boss(), early, wire.Default))
@@ -192,7 +192,7 @@ func TestGuestsEndInTime(t *testing.T) {
 			a.home.crash()
 			a.pass(ttl + time.Second)
 			if deny {
-				all("Permission denied: this datacenter does not know the token, and could not ask", stays)
+				all("Permission denied: this datacenter does not know the token, and could not resolve it", stays)
 				require.Contains(t, writesAs(a.boss(), ""), "Permission denied: anonymous token lacks")
 			} else {
 				all("OK", stays)

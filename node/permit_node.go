@@ -9,7 +9,8 @@ import (
 	"concord/wire"
 )
 
-var errServersOnly = errors.New("Permission denied: only servers may ask for this, and the certificate is no server's")
+var errServersOnly = errors.New("Permission denied: only servers may make this request, " +
+	"and the certificate is not a server certificate")
 
 // notItsOwn tells why the agent that a request came from may not do that, whatever its token allows; nil: it may. With
 // TLS, an agent is who its certificate says (transport/DESIGN.md).
@@ -53,8 +54,8 @@ func (n *Node) othersNode(agent string, subjects []catalog.ChangedNode) error {
 		}
 		for _, s := range subjects {
 			if strings.EqualFold(m.Name, s.Name) || s.ID != "" && strings.EqualFold(m.Tags[tagID], s.ID) {
-				return fmt.Errorf("Permission denied: the certificate of this agent is for the node %q, and %q has an agent of "+
-					"its own: ask that one, or a server", agent, m.Name)
+				return fmt.Errorf("Permission denied: the certificate of this agent is for the node %q, "+
+					"and %q has an agent of its own: send the request to that agent, or to a server", agent, m.Name)
 			}
 		}
 	}

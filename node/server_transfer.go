@@ -22,7 +22,7 @@ func newTransfer(s *server) *transfer { return &transfer{timer: timer{never}, s:
 func (t *transfer) begin(l leadership, c *call, p *wire.TransferLeader) {
 	s := l.server
 	if t.call != nil {
-		s.n.answer(c, refused("a leadership transfer is under way"))
+		s.n.answer(c, refused("a leadership transfer is in progress"))
 		return
 	}
 	if err := s.raft.TransferLeadership(s.n.now, raft.ID(p.ID)); err != nil {

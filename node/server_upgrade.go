@@ -46,7 +46,7 @@ func (s *server) allKnow(kind uint8) error {
 }
 
 func tooNew(server string) error {
-	return fmt.Errorf("the server %s runs an earlier release that does not know this change: %w", server, errUpgrade)
+	return fmt.Errorf("the server %s runs an earlier release that does not support this change: %w", server, errUpgrade)
 }
 
 // commandsOf reads the tag of a server.

@@ -71,7 +71,7 @@ func (d *dedup) takes(c *call) bool {
 		n.answer(c, &wire.Response{Code: wire.Busy,
 			Err: "the servers have no room for more idempotency keys: try again later, or without a key"})
 	case c.write.Key == nil && age > 0 && covered-covered/clock.MaxDrift*2-promptly < age:
-		n.answer(c, final(unknown("the servers do not remember writes as old as this one")))
+		n.answer(c, final(unknown("the write is too old to look up")))
 	default:
 		return false
 	}
@@ -83,7 +83,7 @@ func firstOutcome(c *call, r *wire.Receipt) *wire.Response {
 	key := c.write.Key
 	switch {
 	case r.Owner != ownerOf(c) || (key == nil) != (r.Key == nil):
-		return final(unknown("the write came before with another token"))
+		return final(unknown("the write was first sent with a different token"))
 	case key != nil && key.Digest != r.Key.Digest:
 		return final(&wire.Response{Code: wire.Conflict,
 			Err: "the idempotency key was used for another request: use a new key for each request"})

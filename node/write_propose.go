@@ -80,7 +80,7 @@ func (p *proposals) flush() {
 	for _, c := range queue {
 		switch write := cmp.Or(c.onBehalf, c); {
 		case write.abandoned:
-			n.answer(c, final(unknown("the client no longer waits")))
+			n.answer(c, final(unknown("the request was canceled by its caller")))
 		case n.late(c): // because a permission took long
 			n.answer(c, n.tooLate(c))
 		case !p.s.dedup.mayPropose(write) && c.onBehalf != nil:
@@ -102,7 +102,7 @@ func (p *proposals) flush() {
 				p.trails[first+uint64(i)] = c.trail
 			}
 		case raft.ErrTooMuchUncommitted:
-			n.answer(c, &wire.Response{Code: wire.Busy, Err: "too many writes wait to be committed, try again"})
+			n.answer(c, &wire.Response{Code: wire.Busy, Err: "too many writes are waiting to be committed, try again"})
 		default: // this server has no leadership, or is about to lose it: the next leader will take the command
 			n.tryAgain(c)
 		}

@@ -19,7 +19,7 @@ const maxLists = 256
 const maxIdle = 8
 
 // ErrListGone says that the server no longer holds a list whose next page a client wants.
-var ErrListGone = errors.New("the server does not hold this list any more: read it again from the beginning")
+var ErrListGone = errors.New("the server no longer holds this list: read it again from the beginning")
 
 // lists are the long lists that clients read in pages, by the names of their views.
 type lists struct {
