@@ -70,7 +70,7 @@ func (a *Agent) openSockets() error {
 	}
 	rpc := tcp.Config{Advertise: transport.Addr("node:" + a.id), Log: a.log, MaxConns: descriptors.Own().Server,
 		Network: a.leavingFrom(a.cfg.Bind), HelloTimeout: a.cfg.RPC.HandshakeTimeout, MaxConnsPerIP: a.cfg.RPC.ConnsPerClient,
-		Credentials: func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs}
+		Credentials: func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs, Preconnect: true}
 	if a.enrolls() {
 		rpc.Guests = newEnroller(a).serve
 	}

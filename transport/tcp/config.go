@@ -55,6 +55,9 @@ type Config struct {
 	// TLS, with their first byte still to be read. They have no deadline, count toward MaxConns and MaxConnsPerIP, and end
 	// when it returns. It returns false, and reads nothing, if the byte is not of its protocol either.
 	Foreign func(c net.Conn, first byte) bool
+	// Preconnect opens the other Raft connections to a peer as soon as there is one, and not each for its first message.
+	// It is for programs that use the lane Urgent.
+	Preconnect bool
 	// MaxFrame bounds a payload in bytes.
 	MaxFrame int
 	// QueueLen and QueueBytes bound the messages that wait for one peer, including those being written.

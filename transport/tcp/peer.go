@@ -31,6 +31,7 @@ type peer struct {
 	stalled []*conn
 
 	ping    atomic.Bool  // a ping is to be written
+	early   atomic.Bool  // a connection is to be opened before the first message
 	telling atomic.Int32 // events under way to the handler
 
 	// Only the goroutine uses these.
@@ -90,8 +91,10 @@ func (p *peer) run() {
 		if probe && c == nil {
 			c = p.findOut()
 		}
-		if len(frames) > 0 {
+		if early := p.early.Swap(false); len(frames) > 0 {
 			p.flush(c, frames)
+		} else if early && c == nil {
+			c = p.connectEarly()
 		}
 		p.tend(c)
 		p.end(len(frames) > 0)
@@ -175,6 +178,7 @@ func (p *peer) dial(frames [][]byte) *conn {
 	}
 	p.failures, p.retryAt = 0, time.Time{}
 	p.use(c, nil)
+	p.preconnectEntries()
 	return c
 }
 

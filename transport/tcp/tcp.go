@@ -332,7 +332,9 @@ func (t *Transport) read(c *conn, from transport.Addr, class transport.Class, id
 	}
 	err := readFrames(in, bufferSize(class), t.cfg.MaxFrame, idle, func(payload []byte) {
 		in.idle = t.cfg.IdleTimeout
-		c.got.Add(1)
+		if c.got.Add(1) == 1 && c.id != 0 {
+			t.preconnectResponses(c, from, class)
+		}
 		c.heard.Store(t.now())
 		t.count.received.Add(1)
 		t.count.receivedBytes.Add(uint64(len(payload)))
