@@ -135,6 +135,7 @@ func (p *peer) flush(c *conn, frames [][]byte) {
 	if c == nil {
 		return
 	}
+	p.makeRoom(c, frames)
 	if !p.t.write(c, frames) {
 		p.tell(transport.Unreachable) // its reader notices that it is closed, and opens another one
 	}

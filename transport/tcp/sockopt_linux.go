@@ -1,6 +1,8 @@
 package tcp
 
 import (
+	"fmt"
+	"os"
 	"syscall"
 	"time"
 
@@ -26,4 +28,25 @@ func socketProgress(raw syscall.RawConn) (segments uint64, unacked bool) {
 		}
 	})
 	return segments, unacked
+}
+
+// systemSendBuffers reads the kernel's limits. They are zero if it does not tell them.
+func systemSendBuffers() sendBuffers {
+	wmem, _ := os.ReadFile("/proc/sys/net/ipv4/tcp_wmem")
+	most, _ := os.ReadFile("/proc/sys/net/core/wmem_max")
+	var least, initial, tuned, asked int64
+	if _, err := fmt.Sscan(string(wmem)+" "+string(most), &least, &initial, &tuned, &asked); err != nil {
+		return sendBuffers{}
+	}
+	return sendBuffers{tuned: int(tuned), requested: int(min(2*asked, maxSendBuffer))} // it doubles what is asked for
+}
+
+// growSendBuffer enlarges a buffer that autotuning has brought to its limit. That ends autotuning for the socket.
+func growSendBuffer(raw syscall.RawConn, limits sendBuffers) {
+	raw.Control(func(fd uintptr) {
+		size, err := unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_SNDBUF)
+		if err == nil && size >= limits.tuned && size < limits.requested {
+			unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_SNDBUF, limits.requested/2)
+		}
+	})
 }

@@ -2,6 +2,7 @@ package tcp
 
 import (
 	"net"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -50,4 +51,56 @@ func TestSocketProgress(t *testing.T) {
 		require.Greater(t, segments, before)
 		before = segments
 	}
+}
+
+func TestSendBufferGrowsOnlyBeyondAutotuning(t *testing.T) {
+	t.Parallel()
+	const size = 32 << 10
+	for name, c := range map[string]struct {
+		class  transport.Class
+		limits sendBuffers
+		want   int
+	}{
+		"autotuning is at its limit": {transport.Raft, sendBuffers{tuned: size, requested: 4 * size}, 4 * size},
+		"a slow link":                {transport.Raft, sendBuffers{tuned: 2 * size, requested: 4 * size}, size},
+		"a request would get less":   {transport.Raft, sendBuffers{tuned: size, requested: size / 2}, size},
+		"unknown limits":             {transport.Raft, sendBuffers{}, size},
+		"one of many agents":         {transport.RPC, sendBuffers{tuned: size, requested: 4 * size}, size},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, _, _ := open(t, Config{})
+			a.buffers = c.limits
+			_, got, addr := open(t, Config{})
+			send := lane(a, addr, c.class, transport.Ordinary)
+			send("first")
+			got.next(t)
+			_, conn := a.connected(key{addr: addr, class: c.class})
+			socket := conn.Conn.(*net.TCPConn)
+			require.NoError(t, socket.SetWriteBuffer(size/2))
+			send(strings.Repeat("x", stride))
+			got.next(t)
+			raw, err := socket.SyscallConn()
+			require.NoError(t, err)
+			require.NoError(t, raw.Control(func(fd uintptr) {
+				have, err := unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_SNDBUF)
+				require.NoError(t, err)
+				require.Equal(t, c.want, have)
+			}))
+		})
+	}
+}
+
+// A wrong limit would shrink the buffer. Some containers hide the limits.
+func TestTheKernelGrantsTheSendBufferThatItAnnounces(t *testing.T) {
+	t.Parallel()
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	require.NoError(t, err)
+	defer unix.Close(fd)
+	require.NoError(t, unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, maxSendBuffer/2))
+	granted, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF)
+	require.NoError(t, err)
+	if unix.Access("/proc/sys/net/core/wmem_max", unix.R_OK) != nil {
+		granted = 0
+	}
+	require.Equal(t, granted, systemSendBuffers().requested)
 }

@@ -52,6 +52,7 @@ type Transport struct {
 	count   counters
 	log     *loglimit.Log
 	start   time.Time
+	buffers sendBuffers
 	renewed atomic.Int64    // when Renew was called last, as time since the start
 	held    atomic.Int64    // bytes of memory that wait for others
 	ctx     context.Context // ends when the transport is closed
@@ -80,7 +81,7 @@ type key struct {
 func New(cfg Config) (*Transport, error) {
 	cfg = cfg.WithDefaults()
 	t := &Transport{cfg: cfg, peers: map[key]*peer{}, conns: map[*conn]bool{}, inbound: map[uint64]*conn{}, perIP: map[netip.Addr]map[*conn]bool{},
-		log: loglimit.New(cfg.Log), start: time.Now()}
+		log: loglimit.New(cfg.Log), start: time.Now(), buffers: systemSendBuffers()}
 	t.dialer = network.Dialer{Network: cfg.Network, Options: network.Options{KeepAlive: cfg.KeepAlive}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	if cfg.Listen == "" {
