@@ -60,7 +60,8 @@ var dataFiles = []dataFile{
 	{"server/state/CURRENT", "servers", "Once a snapshot has replaced the state: the number of the directory in use."},
 	{"server/state/[0-9]*", "", "**Secret.** The state, with all keys, tokens and the mesh CA: a Pebble database " +
 		"without a write-ahead log."},
-	{"server.damaged*", "servers", "**Secret.** Up to two [corrupt copies](guides/outage.md) of 'server' that were set aside."},
+	{"server.damaged*", "servers", "**Secret.** Up to two corrupt copies of 'server' that were " +
+		"[set aside](guides/outage.md#a-data-directory-is-damaged)."},
 	{"services", "", "**Secret.** Services registered over the API, with their tokens. Consul can read these files."},
 	{"checks/state", "", "The last status of each TTL check."},
 	{"checks", "", "**Secret.** Checks registered over the API, with their tokens. Here and in 'services', unreadable " +
@@ -72,7 +73,7 @@ const dataHead = `# The data directory
 Generated from the directories of real agents by 'go test ./cmd/node/agenttest -run DataDirectory -update'.
 
 An agent stores its identity and state in 'data_dir'. With '-dev' it stores nothing. Protect every copy of a data directory:
-the files marked **Secret** contain keys or tokens. To back up a cluster, [save a snapshot](guides/outage.md).
+the files marked **Secret** contain keys or tokens. To back up a cluster, [save a snapshot](guides/outage.md#snapshots).
 
 Small files that only Concord reads end in a checksum, which looks like a blank line of spaces and tabs
 ('internal/checksum'). The directories 'server' and 'secure' are readable only by the user that runs the agent.
