@@ -117,7 +117,7 @@ const reports = (view, servers, first) => [
   h(
     "p",
     {},
-    view.data.state.Healthy ? "Autopilot reports the cluster as healthy. " : "Autopilot reports the cluster as unhealthy. ",
+    `Autopilot reports the cluster as ${view.data.state.Healthy ? "healthy" : "unhealthy"}. `,
     view.data.state.FailureTolerance > 0
       ? `It can lose ${count(view.data.state.FailureTolerance, "server")}.`
       : "It cannot lose a server.",

@@ -13,7 +13,7 @@ export function draw(view) {
     all = data.peers ?? [],
     write = may("peering", "write");
   const remove = async name => {
-    const says = [`The two clusters lose each other's services at once. ${name} needs a new peering token to reconnect.`];
+    const says = [`The two clusters lose each other's services at once. ${name} needs a new token to reconnect.`];
     if (await confirm(`Remove the peer ${name}?`, says, "Remove it"))
       attempt(view, () => ask("DELETE", within("/v1/peering/" + encodeURIComponent(name), route.dc)));
   };
