@@ -68,8 +68,13 @@ func (n *Node) warnOfFallback(c *Update) {
 	n.fallback.quietTo = n.now + warnAgain
 }
 
-// copyToStream sends a datagram over a connection that this member opens itself.
+// copyToStream sends a datagram over a connection that this member opens itself. Most get no response
+// there. So a guard follows up with a ping, which shows that the connection has survived.
 func (n *Node) copyToStream(p Packet) {
+	if w := n.wardAt(p.Addr); w != nil && w.line == lineQuiet && p.Message.Type != MsgPing {
+		w.next = n.now
+		n.armGuard()
+	}
 	n.lineUsed(p.Addr)
 	n.stats.StreamsSent++
 	n.out.Streams = append(n.out.Streams, p)

@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,17 @@ func (g *guardian) do(word string) {
 	case "second":
 		g.now += restartTime * 11 / 10
 		g.Tick(g.now)
+	case "news": // is copied onto the connection, and the ward answers what it is asked
+		g.Output()
+		g.fallback.inARow = poolMisses
+		g.tell(g.table.get(g.of.Name), g.self.claim)
+		g.fallback.inARow = 0
+		g.Tick(g.now)
+		if slices.ContainsFunc(g.Output().Streams, func(p Packet) bool { return p.Addr == g.of.Addr && p.Message.Type == MsgPing }) {
+			g.do("answers")
+		}
+	case "unanswered-news":
+		g.copyToStream(Packet{Addr: g.of.Addr, Message: Message{Type: MsgGossip}})
 	case "minute":
 		g.now += guardEvery
 		g.Tick(g.now)
@@ -67,6 +79,8 @@ func TestProofOfDeath(t *testing.T) {
 		{"answers refuses second fails refuses n00006 n00007", StateDead, "the transport did not try again at once"},
 		{"refuses second refuses n00006 n00007", StateAlive, "there was no connection: a firewall may refuse it"},
 		{"answers minute refuses second refuses n00006 n00007", StateAlive, "the guard had used the connection: a firewall may have ended it"},
+		{"answers news refuses second refuses n00006 n00007", StateDead, "the connection was alive after the news"},
+		{"answers unanswered-news refuses second refuses n00006 n00007", StateAlive, "a firewall may have ended it at the news"},
 	} {
 		n := solo(t, Config{})
 		heard(n, 0, aliveClaim(5, 1), aliveClaim(6, 1), aliveClaim(7, 1))
