@@ -4,16 +4,22 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"concord/raft"
 	"concord/wire"
 )
 
-// transfer hands leadership to another server for an operator, who waits for the result.
+// transfer hands leadership to another server for an operator, who waits for the result. Raft blocks writes while
+// it hands over, and gives up after an election timeout. So the target first catches up while writes go on, in rounds
+// as in section 4.2.1 of the thesis: a round ends when it has what the log had at the beginning.
 type transfer struct {
 	timer
-	s    *server
-	call *call // nil: no transfer is under way
+	s     *server
+	call  *call         // nil: no transfer is under way
+	to    raft.ID       // empty: the best voter
+	goal  uint64        // the index that ends this round; 0: Raft is handing over
+	began time.Duration // this round
 }
 
 func newTransfer(s *server) *transfer { return &transfer{timer: timer{never}, s: s} }
@@ -25,11 +31,39 @@ func (t *transfer) begin(l leadership, c *call, p *wire.TransferLeader) {
 		s.n.answer(c, refused("a leadership transfer is in progress"))
 		return
 	}
-	if err := s.raft.TransferLeadership(s.n.now, raft.ID(p.ID)); err != nil {
-		s.n.answer(c, refused(s.whyNot(raft.ID(p.ID), err)))
-		return
+	t.call, t.to, t.goal, t.began = c, raft.ID(p.ID), s.raft.LastIndex(), s.n.now
+	t.catchUp()
+}
+
+// catchUp hands over once a round was short. It leaves a target that is unknown or silent to Raft.
+func (t *transfer) catchUp() {
+	s, now, timing := t.s, t.s.n.now, &t.s.n.cfg.Raft
+	match, responds := t.progress()
+	if responds && match >= t.goal && now-t.began > timing.ElectionTimeout/2 {
+		t.goal, t.began = s.raft.LastIndex(), now
 	}
-	t.call, t.at = c, s.n.now+s.n.cfg.Raft.ElectionTimeout
+	switch {
+	case !responds || match >= t.goal:
+		t.goal, t.at = 0, now+timing.ElectionTimeout
+		if err := s.raft.TransferLeadership(now, t.to); err != nil {
+			t.end(refused(s.whyNot(t.to, err)))
+		}
+	case t.call.abandoned || now+timing.HeartbeatInterval >= t.call.deadline:
+		t.end(&wire.Response{Code: wire.Failed, Err: fmt.Sprintf("leadership transfer failed: the other server is "+
+			"still %d entries behind; retry when it has caught up", s.raft.LastIndex()-match)})
+	default:
+		t.at = now + timing.HeartbeatInterval
+	}
+}
+
+// progress is how far the log of the target matches, and whether it is a voter that responds.
+func (t *transfer) progress() (match uint64, responds bool) {
+	for _, f := range t.s.raft.Status().Followers {
+		if f.Voter && (t.to == "" || t.to == f.ID) && t.s.n.now < f.LastContact+t.s.n.cfg.Raft.ElectionTimeout {
+			match, responds = max(match, f.Match), true
+		}
+	}
+	return match, responds
 }
 
 // whyNot says in Consul's words why a server cannot be the next leader.
@@ -48,9 +82,13 @@ func (s *server) whyNot(to raft.ID, err error) string {
 	return err.Error()
 }
 
-// tick looks whether Raft has given up.
+// tick looks whether the target has caught up, or whether Raft has given up.
 func (t *transfer) tick() {
 	s := t.s
+	if t.goal != 0 {
+		t.catchUp()
+		return
+	}
 	if s.leads() && s.raft.Status().TransferTo != "" {
 		t.at = s.n.now + s.n.cfg.Raft.HeartbeatInterval
 		return
@@ -59,11 +97,17 @@ func (t *transfer) tick() {
 }
 
 func (t *transfer) lead(leadership) {}
-func (t *transfer) follow()         { t.end(&wire.Response{}) }
+
+func (t *transfer) follow() {
+	if t.goal != 0 {
+		t.end(&wire.Response{Code: wire.Failed, Err: "leadership transfer failed: this server lost leadership before"})
+	}
+	t.end(&wire.Response{})
+}
 
 func (t *transfer) end(resp *wire.Response) {
 	c := t.call
-	t.call, t.at = nil, never
+	t.call, t.goal, t.at = nil, 0, never
 	if c != nil {
 		t.s.n.answer(c, resp)
 	}
