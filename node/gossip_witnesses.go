@@ -2,9 +2,17 @@ package node
 
 // witnesses names the members through which this server proves another that it cannot reach (swim.Config.Witnesses).
 // Anybody can claim to be a server, so they are those of the Raft configuration, at the addresses that it has.
+// Before the first cluster they are the proven servers that expect to form it, which could join it anyway.
 func (n *Node) witnesses() (names []string) {
 	if n.server == nil {
 		return nil
+	}
+	if len(n.server.config.Servers) == 0 {
+		for _, v := range n.servers() {
+			if v.Expect > 1 && v.Expect == n.cfg.Expect && v.ID != n.cfg.ID {
+				names = append(names, v.Name)
+			}
+		}
 	}
 	for _, v := range n.server.config.Servers {
 		m, _ := n.lan.Member(n.roster.server(string(v.ID)).Name)

@@ -18,7 +18,7 @@ import (
 // With -bootstrap-expect N, the server with the lowest ID of N servers asks the others for a promise: to form their
 // first cluster with this set and no other. A server writes its promise to disk before it gives it, and gives one only.
 // So two sets that overlap can never both form, however differently the servers see each other at the time
-// (DESIGN.md).
+// (DESIGN.md). A server that does not respond is also asked through those that have promised.
 type bootstrap struct {
 	timer // of the next attempt
 	anyRole
@@ -34,13 +34,16 @@ type bootstrap struct {
 	set     []string
 	waiting map[string]bool // the servers that have not answered yet; nil: not asking
 	attempt uint64          // the number of this server's own attempt
+	// released has the sets that it gave up. It asks for those only directly: on another path a later request could
+	// overtake the release, which would then end a promise that counts.
+	released map[string]bool
 }
 
 // bootstrapRetry is how long an attempt may take, and the pause after it.
 const bootstrapRetry = 2 * time.Second
 
 func newBootstrap(s *server, disk Disk) *bootstrap {
-	b := &bootstrap{timer: timer{never}, s: s, promise: disk.Promise}
+	b := &bootstrap{timer: timer{never}, s: s, promise: disk.Promise, released: map[string]bool{}}
 	b.done = len(disk.Raft.Config.Servers) > 0 || len(disk.Raft.Entries) > 0
 	if !b.done && b.s.n.cfg.Alone() && !b.s.n.cfg.AskFirst {
 		b.at = 0
@@ -174,6 +177,7 @@ func (b *bootstrap) check() {
 		return
 	}
 	s.n.log(Info, "server", "Found expected number of peers, attempting bootstrap", "peers", strings.Join(b.s.addressesOf(set), ","))
+	retry := b.set != nil && !b.released[promiseOf(set)]
 	b.set, b.waiting = set, map[string]bool{}
 	b.attempt = s.n.rng.Uint64()
 	b.at = s.n.now + bootstrapRetry + s.n.rng.Duration(0, bootstrapRetry)
@@ -183,8 +187,29 @@ func (b *bootstrap) check() {
 	}
 	for _, id := range set[1:] {
 		b.ask(id, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) { b.onPromise(id, wish.Attempt, resp) })
+		if retry {
+			b.askThroughOthers(id)
+		}
 	}
 }
+
+// askThroughOthers asks the other servers of the set to forward the request for a promise to one of them.
+func (b *bootstrap) askThroughOthers(id string) {
+	wish := b.wish()
+	wish.ID = id
+	for _, via := range b.set[1:] {
+		if via == id {
+			continue
+		}
+		b.ask(via, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) {
+			if resp.Err != malformedSet { // it has not promised yet, or runs an earlier release
+				b.onPromise(id, wish.Attempt, resp)
+			}
+		})
+	}
+}
+
+const malformedSet = "malformed set of servers"
 
 // expected returns the servers to form the cluster with, lowest ID first.
 func (b *bootstrap) expected() (set []string, ok bool) {
@@ -222,6 +247,12 @@ func (b *bootstrap) onPromise(from string, attempt uint64, resp *wire.Response) 
 	if b.waiting == nil || b.attempt != attempt {
 		return
 	}
+	silent := resp.Code != wire.OK && resp.Code != wire.Refused && resp.Code != wire.Denied
+	if silent && !b.released[promiseOf(b.set)] {
+		b.s.n.log(Info, "server", "no response to the bootstrap request, will retry through other servers as well",
+			"server", b.s.nameOf(raft.ID(from)), "reason", resp.Err)
+		return
+	}
 	if resp.Code != wire.OK {
 		b.s.n.log(Info, "server", "bootstrap attempt given up", "server", b.s.nameOf(raft.ID(from)), "reason", resp.Err)
 		b.release()
@@ -238,6 +269,7 @@ func (b *bootstrap) release() {
 	for _, id := range b.set[1:] {
 		b.ask(id, &wire.BootstrapRelease{Bootstrap: b.wish()}, func(*wire.Response) {})
 	}
+	b.released[promiseOf(b.set)] = true
 	b.set, b.waiting = nil, nil
 }
 
@@ -259,8 +291,13 @@ func (b *bootstrap) givePromise(c *call, p *wire.BootstrapPromise) {
 	switch {
 	case b.hasCluster():
 		refuse("already part of a cluster")
+	case b.promise == want && slices.Index(p.Set, p.ID) > 0 && p.ID != n.cfg.ID:
+		wish := wire.Bootstrap{ID: p.Set[0], Set: p.Set, Attempt: p.Attempt}
+		b.ask(p.ID, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) {
+			n.answer(c, &wire.Response{Code: resp.Code, Err: resp.Err})
+		})
 	case len(p.Set) == 0 || p.Set[0] != p.ID || !slices.Contains(p.Set, n.cfg.ID):
-		refuse("malformed set of servers")
+		refuse(malformedSet)
 	case b.waiting != nil || b.promise != "" && b.promise != want:
 		refuse("promised to form its first cluster with " + b.promise)
 	default:

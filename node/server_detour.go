@@ -1,8 +1,10 @@
 package node
 
 import (
+	"strings"
 	"time"
 
+	"concord/raft"
 	"concord/transport"
 	"concord/wire"
 )
@@ -65,8 +67,8 @@ func (d *detour) target(c *call) transport.Addr {
 	}
 	if n.now >= d.ask {
 		d.ask = n.now + promptly
-		for _, v := range s.config.Servers {
-			if addr := s.addrs[v.ID]; v.ID != n.cfg.Raft.ID && addr != "" {
+		for _, id := range d.peers() {
+			if addr := s.addrs[id]; id != n.cfg.Raft.ID && addr != "" {
 				n.askAt(addr, &wire.WhoAreYou{}, 2*promptly, d.onSign)
 			}
 		}
@@ -76,6 +78,20 @@ func (d *detour) target(c *call) transport.Addr {
 		return ""
 	}
 	return d.via
+}
+
+// peers are the servers of the configuration. If the first leader never reached this server, they are those that it
+// promised to form a cluster with.
+func (d *detour) peers() (ids []raft.ID) {
+	for _, v := range d.s.config.Servers {
+		ids = append(ids, v.ID)
+	}
+	if len(ids) == 0 {
+		for id := range strings.SplitSeq(d.s.bootstrap.promise, ",") {
+			ids = append(ids, raft.ID(id))
+		}
+	}
+	return ids
 }
 
 func (d *detour) onSign(resp *wire.Response) {

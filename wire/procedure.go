@@ -144,7 +144,9 @@ type (
 
 // Bootstrap is an attempt to form a cluster.
 type Bootstrap struct {
-	ID  string   // of the server that asks
+	// ID is the server that asks, which is the first of Set. In a BootstrapPromise it may be another one of Set: then the
+	// receiver forwards the request to that server. Earlier releases refuse that.
+	ID  string
 	Set []string // IDs of servers
 	// Attempt tells two attempts with the same Set apart: a release only counts for its own attempt.
 	Attempt uint64

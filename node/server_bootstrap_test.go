@@ -1,0 +1,67 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/transport"
+	"concord/wire"
+)
+
+// unformed starts servers that expect three, and drops what cut selects.
+func unformed(t *testing.T, servers int, cut func(from, to *host, e transport.Envelope) bool) *cluster {
+	c := &cluster{t: t, now: time.Hour, intercept: cut}
+	for range servers {
+		c.start(true, func(cfg *Config) { cfg.Expect = 3 })
+	}
+	return c
+}
+
+func firstToThird(from, to *host, e transport.Envelope) bool {
+	return from.cfg.Name == "n0" && to.cfg.Name == "n2" && e.Class == transport.RPC
+}
+
+func (c *cluster) formed() (n int) {
+	for _, h := range c.hosts {
+		if h.server.bootstrap.hasCluster() {
+			n++
+		}
+	}
+	return n
+}
+
+func TestForwardedBootstrapRequestRespectsAnotherPromise(t *testing.T) {
+	t.Parallel()
+	c := unformed(t, 3, firstToThird)
+	c.hosts[2].server.bootstrap.promise = "x," + c.hosts[2].cfg.ID
+	c.pass(time.Minute)
+	require.Zero(t, c.formed())
+	c.until("the refusal has freed the forwarder", func() bool { return c.hosts[1].server.bootstrap.promise == "" })
+
+	// A release may still be on its way to the third server, so only the direct link will do.
+	c.hosts[2].server.bootstrap.promise = ""
+	c.pass(time.Minute)
+	require.Zero(t, c.formed())
+	c.intercept = nil
+	c.until("there is a cluster", func() bool { return c.formed() == 3 })
+}
+
+func TestServerForwardsOnlyForTheSetThatItPromised(t *testing.T) {
+	t.Parallel()
+	c := unformed(t, 2, nil)
+	c.pass(5 * time.Second)
+	via, target := c.hosts[0], c.hosts[1]
+	set := []string{"0", via.cfg.ID, target.cfg.ID}
+	ask := func(id string) *wire.Response {
+		return via.ask(&wire.Request{Procedure: &wire.BootstrapPromise{Bootstrap: wire.Bootstrap{ID: id, Set: set}}})
+	}
+	require.Equal(t, malformedSet, ask(target.cfg.ID).Err)
+	require.Empty(t, target.server.bootstrap.promise)
+	require.Equal(t, wire.OK, ask("0").Code)
+	require.Equal(t, malformedSet, ask("stranger").Err)
+	require.Equal(t, malformedSet, ask(via.cfg.ID).Err)
+	require.Equal(t, wire.OK, ask(target.cfg.ID).Code)
+	require.Equal(t, promiseOf(set), target.server.bootstrap.promise)
+}
