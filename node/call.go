@@ -64,6 +64,7 @@ type calls struct {
 	queue   tick.Queue[*call]
 	local   map[uint64]*call // those of callers on this machine, by token
 	parking parking
+	seeking bool // see seekServer
 }
 
 // retryInterval is the pause before a request is tried again that came to a server that does not lead.
@@ -300,10 +301,13 @@ func (n *Node) sendOn(c *call, target transport.Addr) {
 }
 
 func (n *Node) sendRequest(to transport.Addr, req *wire.Request) {
-	req.Cluster = n.clusterFor(req)
+	detour := n.isDetour(to, req)
+	if req.Cluster = n.clusterFor(req); detour {
+		req.Cluster = string(n.identity.Cluster)
+	}
 	e := transport.Envelope{To: to, Class: transport.RPC, Payload: wire.AppendRequest([]byte{rpcRequest}, req)}
 	e.Lane = requestLane(req, len(e.Payload))
-	if n.server != nil && n.forOtherDatacenter(req) { // a client agent sends it to a server of its own datacenter
+	if n.server != nil && n.forOtherDatacenter(req) && !detour { // a client agent sends it to a server of its own
 		e.Datacenter = req.Datacenter
 	}
 	n.env.Send(e)
@@ -387,6 +391,7 @@ func (n *Node) onResponse(e *transport.Envelope, resp *wire.Response) {
 	n.calls.forget(c)
 	resp.From = string(from)
 	n.noteEpoch(c.req, resp)
+	n.noteWay(from, c.req, resp)
 	c.trail.nest(resp.Trace, n.now)
 	n.learnClock(from, c.sent, resp)
 	if resp.Code == wire.NotLeader || resp.Code == wire.NoLeader {

@@ -97,8 +97,9 @@ func (n *Node) expectResponse(c *call) {
 	_, renewal := c.req.Procedure.(*wire.RenewSession)
 	asksAgain := !c.relayed && (n.server == nil || c.target == n.server.detour.via)
 	c.overdue = 0
-	if c.write.HasID() && c.req.Procedure == nil || asksAgain && (renewal || c.req.Read != nil && c.blocked == 0) {
-		n.overdueIn(c, patience<<min(c.silences, 2)+n.clock.RoundTrip(c.target)+slowLink*time.Duration(n.calls.bytes))
+	if c.write.HasID() && c.req.Procedure == nil || asksAgain && (renewal || c.req.Read != nil) {
+		way := n.clock.RoundTrip(c.target) + slowLink*time.Duration(n.calls.bytes)
+		n.overdueIn(c, max(0, c.blocked-n.now)+patience<<min(c.silences, 2)+way)
 	}
 }
 
@@ -129,11 +130,16 @@ func (n *Node) retryOverdue() {
 
 // giveUpAttempt stops waiting for the target of a write.
 func (n *Node) giveUpAttempt(c *call) {
-	c.silences++
-	c.earlier, n.calls.earlier[c.sentAs] = append(c.earlier, c.sentAs), attempt{c, c.target, c.sent}
-	n.calls.forget(c)
+	n.calls.setAside(c)
 	n.targetFailed(c.target)
 	n.answer(c, noAnswer(c))
+}
+
+// setAside frees a call for another attempt. The response to this one still counts.
+func (cs *calls) setAside(c *call) {
+	c.silences++
+	c.earlier, cs.earlier[c.sentAs] = append(c.earlier, c.sentAs), attempt{c, c.target, c.sent}
+	cs.forget(c)
 }
 
 // attempt is an overdue one. Its server may only be slow, and the others out of reach.
@@ -143,7 +149,7 @@ type attempt struct {
 	sent   time.Duration
 }
 
-// onEarlierResponse ends a write that waits for another attempt, if an overdue one brings the outcome.
+// onEarlierResponse ends a call that waits for another attempt, if an overdue one brings the outcome.
 func (n *Node) onEarlierResponse(e *transport.Envelope, resp *wire.Response) {
 	a, ok := n.calls.earlier[resp.ID]
 	if !ok || a.target != e.From || e.Conn != 0 {
@@ -158,6 +164,7 @@ func (n *Node) onEarlierResponse(e *transport.Envelope, resp *wire.Response) {
 		n.router.Prefer(a.target)
 		n.calls.forget(a.call)
 		resp.From = string(a.target)
+		n.noteEpoch(a.call.req, resp)
 		n.answer(a.call, resp)
 	}
 }
@@ -174,7 +181,7 @@ func (n *Node) askForSign(c *call) {
 	sentAs, wait := c.sentAs, max(promptly, (n.now-c.sent)/4)+n.clock.RoundTrip(c.target)
 	n.overdueIn(c, 2*wait)
 	sign := &call{req: &wire.Request{Procedure: &wire.WhoAreYou{}}, deadline: n.now + wait}
-	if n.server != nil {
+	if n.server != nil && !n.isDetour(c.target, c.req) {
 		sign.req.Datacenter = c.req.Datacenter
 	}
 	sign.done = func(resp *wire.Response) {
@@ -186,12 +193,28 @@ func (n *Node) askForSign(c *call) {
 			n.calls.forget(c)
 			n.answer(c, noAnswer(c))
 		case n.target(c) != c.target:
-			c.silences++
-			n.calls.forget(c)
+			n.calls.setAside(c)
 			n.sendAgain(c)
+		}
+		if resp.From == "" && n.server == nil && !n.calls.seeking {
+			n.seekServer(n.router.Len() - 1)
 		}
 	}
 	n.sendOn(sign, c.target)
+}
+
+// seekServer tries up to so many servers in turn, until one responds. Calls alone would take long to find it: a
+// blocking read is overdue only after its wait, and its client may give up before.
+func (n *Node) seekServer(tries int) {
+	target := n.router.Pick(n.now)
+	if n.calls.seeking = tries > 0 && target != ""; !n.calls.seeking {
+		return
+	}
+	n.askAt(target, &wire.WhoAreYou{}, 2*promptly+n.clock.RoundTrip(target), func(resp *wire.Response) {
+		if n.calls.seeking = false; resp.From == "" {
+			n.seekServer(tries - 1)
+		}
+	})
 }
 
 // targetFailed puts a server that did not answer, or could not, behind the others.
@@ -226,6 +249,7 @@ func (n *Node) onPeerLost(ev transport.Event) {
 	if ev.Class != transport.RPC {
 		return
 	}
+	n.remotes.Lost(ev.Peer)
 	unsent := unsentIDs(ev.Unsent)
 	for _, id := range slices.Sorted(maps.Keys(unsent)) {
 		if a, ok := n.calls.earlier[id]; ok && a.call.timer != nil && n.server != nil && n.forOtherDatacenter(a.call.req) {

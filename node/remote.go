@@ -67,14 +67,15 @@ func (n *Node) forOtherDatacenter(req *wire.Request) bool {
 }
 
 // sendToDatacenter sends a call on to a server of its datacenter. It refuses a call that came from another datacenter:
-// its sender is mistaken about this server's datacenter. Only a command on its way to the primary gets one more hop.
+// its sender is mistaken about this server's datacenter. Only a command on its way to the primary gets one more hop,
+// and so does a detour.
 func (n *Node) sendToDatacenter(c *call) {
 	target := n.remotes.Pick(n.now, c.req.Datacenter, n.distance)
-	if target == "" || c.req.Hops > maxHops || c.req.Hops == maxHops && !c.toPrimary {
+	if target == "" || c.req.Hops > maxHops || c.req.Hops == maxHops && !c.toPrimary && !n.fromServer(c) {
 		n.answer(c, noPath())
 		return
 	}
-	n.sendOn(c, target)
+	n.sendOn(c, n.wayTo(target, c))
 }
 
 // sendToNextRemote sends a call to the next server of another datacenter, after one did not take it. Once all had their

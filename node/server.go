@@ -39,13 +39,14 @@ type server struct {
 	view       ReadView // as published last
 	campaigns  uint64   // since the start
 	foreign    foreignPool
+	heartbeats heartbeats
 	duties
 }
 
 func newServer(n *Node, disk Disk) (*server, error) {
 	s := &server{n: n, role: raft.Follower, term: disk.Raft.HardState.Term, applied: disk.Raft.Applied}
 	s.addrs, s.replay = map[raft.ID]transport.Addr{}, newReplay(disk, n.now+n.cfg.HoldTimeout)
-	s.compact.s = s
+	s.compact.s, s.heartbeats = s, heartbeats{}
 	s.dedup = newDedup(s, disk.Receipts)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
 	r, err := raft.New(n.cfg.Raft, disk.Raft, n.rng.Fork("raft"), n.now)
@@ -167,6 +168,7 @@ func (s *server) onRaft(e transport.Envelope) {
 		s.addrs[m.From] = e.From // until gossip tells
 	}
 	s.replay.heard(&m)
+	s.heartbeats.received(&m)
 	s.raft.Step(s.n.now, m)
 }
 
@@ -274,7 +276,12 @@ func (s *server) send(m *raft.Message) {
 		return // nobody knows where it is; gossip will tell
 	}
 	m.Cluster = string(s.n.identity.Cluster)
-	s.n.env.Send(transport.Envelope{To: to, Class: transport.Raft, Lane: raftLane(m), Payload: wire.AppendRaft(nil, m)})
+	e := transport.Envelope{To: to, Class: transport.Raft, Lane: raftLane(m), Payload: wire.AppendRaft(nil, m)}
+	s.n.env.Send(e)
+	if s.heartbeats.sent(m, s.n.now, &s.n.cfg.Raft) {
+		e.Lane, e.Payload = transport.Ordinary, slices.Clone(e.Payload)
+		s.n.env.Send(e)
+	}
 }
 
 func (s *server) onFetched(d *FetchDone) {
@@ -307,6 +314,7 @@ var roleNames = map[raft.Role]string{raft.Follower: "follower", raft.PreCandidat
 func (s *server) onRole(c raft.RoleChange) {
 	was, before := s.role, s.leader
 	s.role, s.term, s.leader = c.Role, c.Term, c.Leader
+	clear(s.heartbeats)
 	s.replyWaiters.soon()
 	if c.Role == raft.Candidate {
 		s.campaigns++

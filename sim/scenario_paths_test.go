@@ -12,12 +12,7 @@ import (
 func TestAgentLeavesAServerWithoutLeader(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
-		o := Options{Seed: seed, Servers: 3, Agents: 1, RaftMultiplier: node.DefaultRaftMultiplier, Liveness: 40 * second,
-			Network: Network{TCP: true}, Faults: Faults{Latency: ms, FsyncTime: ms}}
-		w := newWorld(o, nil)
-		t.Cleanup(w.close)
-		w.boot()
-		w.runUntil(30 * second)
+		w := settled(t, Options{Seed: seed, Servers: 3, Agents: 1})
 		for _, s := range w.hosts[:3] {
 			if s != w.asked {
 				w.net.cut(link{s.index, w.asked.index})
@@ -30,4 +25,65 @@ func TestAgentLeavesAServerWithoutLeader(t *testing.T) {
 		require.Less(t, timeUntil(w, func() bool { return writes.succeeded > began }), 2*clientTimeout.Seconds(), "seed %d", seed)
 		require.Nil(t, w.failure)
 	}
+}
+
+// settled is a cluster with the shipped timing and the model of TCP that has a leader.
+func settled(t *testing.T, o Options) *World {
+	o.RaftMultiplier, o.Liveness, o.Network.TCP = node.DefaultRaftMultiplier, 40*second, true
+	o.Faults = Faults{Latency: ms, FsyncTime: ms}
+	w := newWorld(o, nil)
+	t.Cleanup(w.close)
+	w.boot()
+	w.runUntil(30 * second)
+	return w
+}
+
+// A leader and its only follower lose a fifth of all packets for ten minutes.
+func TestBareMajorityKeepsItsLeaderUnderLoss(t *testing.T) {
+	t.Parallel()
+	w := settled(t, Options{Seed: 1, Servers: 2})
+	elections := w.stats.Elections
+	w.net.addLoss(w.hosts, 20)
+	w.runUntil(w.now + 600*second)
+	require.Equal(t, elections, w.stats.Elections)
+	require.Nil(t, w.failure)
+}
+
+// An agent whose client only sends blocking reads finds the one server of five that it still reaches.
+func TestBlockingReadsLeaveSilentServers(t *testing.T) {
+	t.Parallel()
+	for reachable := range 5 {
+		w := settled(t, Options{Seed: 1, Servers: 5, Agents: 1})
+		agent := w.hosts[5]
+		reads := newProbes(agent)[3]
+		reads.start()
+		w.runUntil(w.now + 10*second)
+		for i, s := range w.hosts[:5] {
+			if i != reachable {
+				w.net.cut(link{agent.index, s.index})
+				w.net.cut(link{s.index, agent.index})
+			}
+		}
+		began := w.now
+		require.Less(t, timeUntil(w, func() bool { return reads.succeeded > began }), maxGap.Seconds(), "server %d", reachable)
+		require.Nil(t, w.failure)
+	}
+}
+
+// All that the leader sends takes longer than anybody's patience, so only a late response can end a read.
+func TestLateResponseEndsARead(t *testing.T) {
+	t.Parallel()
+	w := settled(t, Options{Seed: 1, Servers: 5, Agents: 1})
+	leader, agent := w.leader(), w.hosts[5]
+	w.net.slowDown(link{leader.index, agent.index}, 2*second)
+	for _, s := range w.hosts[:5] {
+		if s != leader {
+			w.net.cut(link{agent.index, s.index})
+		}
+	}
+	w.Options.Network.Far = second // for the client's timeout
+	w.runUntil(w.now + second)
+	reads, began := newProbes(agent)[1], w.now
+	reads.start()
+	require.Less(t, timeUntil(w, func() bool { return reads.succeeded > began }), 2*maxGap.Seconds())
 }

@@ -62,6 +62,12 @@ func (l *Local) Update(now time.Duration, servers []Server) (found bool) {
 	return before == 0 && len(l.order) > 0
 }
 
+// Len is the number of live servers.
+func (l *Local) Len() int { return len(l.order) }
+
+// Has tells whether a live server has the address.
+func (l *Local) Has(a transport.Addr) bool { return l.known[a] }
+
 // KnowIDs tells whether all live servers know write IDs.
 func (l *Local) KnowIDs() bool { return !l.older }
 

@@ -16,6 +16,8 @@ type Remote struct {
 	servers  map[string][]candidate
 	failures map[transport.Addr]failure // of servers that others go before
 	count    uint64                     // of failures
+	lost     map[transport.Addr]bool    // the connection failed, and no response has come since
+	probed   map[string]time.Duration   // by datacenter
 }
 
 // failure is the last failure of a server.
@@ -43,7 +45,8 @@ const (
 
 // NewRemote knows no server yet.
 func NewRemote(rng *prng.Rand) *Remote {
-	return &Remote{rng: rng, servers: map[string][]candidate{}, failures: map[transport.Addr]failure{}}
+	return &Remote{rng: rng, servers: map[string][]candidate{}, failures: map[transport.Addr]failure{},
+		lost: map[transport.Addr]bool{}, probed: map[string]time.Duration{}}
 }
 
 // Update takes over the servers of the WAN pool.
@@ -69,6 +72,8 @@ func (r *Remote) Update(own string, servers []Server) {
 		r.servers[dc] = append(r.servers[dc], candidate{name: s.Name, addr: s.Addr, chance: chance, knowsIDs: s.KnowsIDs})
 	}
 	maps.DeleteFunc(r.failures, func(a transport.Addr, _ failure) bool { return !live[a] })
+	maps.DeleteFunc(r.lost, func(a transport.Addr, _ bool) bool { return !live[a] })
+	maps.DeleteFunc(r.probed, func(dc string, _ time.Duration) bool { return r.Count(dc) == 0 })
 }
 
 // Count is how many live servers a datacenter has.
@@ -87,6 +92,34 @@ func (r *Remote) Failed(now time.Duration, a transport.Addr) {
 			r.failures[a] = failure{now + avoidFor, r.count}
 		}
 	}
+}
+
+// Lost notes that the connection to a server has failed. Failed must have been called before.
+func (r *Remote) Lost(a transport.Addr) {
+	if _, known := r.failures[a]; known {
+		r.lost[a] = true
+	}
+}
+
+// Responded notes that the link to a server works.
+func (r *Remote) Responded(a transport.Addr) { delete(r.lost, a) }
+
+// Unreachable tells whether the links to all live servers of a datacenter are lost.
+func (r *Remote) Unreachable(dc string) bool {
+	return !slices.ContainsFunc(r.servers[dc], func(c candidate) bool { return !r.lost[c.addr] })
+}
+
+// Probes returns the servers of a datacenter whose links are to be tested now. Once one link is lost, that is all of
+// them, at most once in an interval.
+func (r *Remote) Probes(now time.Duration, dc string, interval time.Duration) (all []transport.Addr) {
+	if now < r.probed[dc]+interval || !slices.ContainsFunc(r.servers[dc], func(c candidate) bool { return r.lost[c.addr] }) {
+		return nil
+	}
+	r.probed[dc] = now
+	for _, c := range r.servers[dc] {
+		all = append(all, c.addr)
+	}
+	return all
 }
 
 // Pick returns the server of a datacenter to ask, "" if none is known to be alive. It is the nearest server that has
