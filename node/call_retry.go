@@ -162,6 +162,7 @@ func (n *Node) onEarlierResponse(e *transport.Envelope, resp *wire.Response) {
 		n.endsWithoutWay(a.call, a.sent, resp.Err)
 	case resp.Code == wire.OK || resp.Final:
 		n.router.Prefer(a.target)
+		n.noteWay(a.target, a.call.req, resp)
 		n.calls.forget(a.call)
 		resp.From = string(a.target)
 		n.noteEpoch(a.call.req, resp)
@@ -224,6 +225,15 @@ func (n *Node) targetFailed(a transport.Addr) {
 	if n.server != nil && n.server.detour.via == a {
 		n.server.detour.via = ""
 	}
+	for _, lost := range n.router.Probes(n.now, a) {
+		n.probe(lost, "")
+	}
+}
+
+// probe tests the link to a server of a datacenter. The router learns the result as from any other call.
+func (n *Node) probe(server transport.Addr, dc string) {
+	req := &wire.Request{Datacenter: dc, Procedure: &wire.WhoAreYou{}}
+	n.sendOn(&call{req: req, deadline: n.now + servedFor, done: func(*wire.Response) {}}, server)
 }
 
 // sendAgain repeats a call that changed nothing at its first target. If that had it for long, the call may wait for a
@@ -241,6 +251,9 @@ func (n *Node) sendAgain(c *call) {
 
 // onPeerLost reacts to a server that cannot be reached.
 func (n *Node) onPeerLost(ev transport.Event) {
+	if n.server == nil {
+		n.router.Lost(ev.Peer)
+	}
 	n.targetFailed(ev.Peer)
 	n.clock.Forget(ev.Peer)
 	if n.server != nil {

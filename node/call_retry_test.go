@@ -9,6 +9,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/prng"
+	"concord/transport"
 	"concord/wire"
 )
 
@@ -78,4 +79,31 @@ func agentOf(t *testing.T, servers int) (*Node, *world) {
 	require.NoError(t, err)
 	n.router.Update(0, routesTo(remoteMembers(servers)))
 	return n, w
+}
+
+// Each server responds only after the agent has moved on to the next.
+func TestLateResponseEndsARead(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 1)
+	agent := c.hosts[3]
+	require.Equal(t, wire.OK, agent.put("k").Code)
+	var responses []transport.Envelope
+	c.intercept = func(_, to *host, e transport.Envelope) bool {
+		if to == agent && e.Class == transport.RPC {
+			responses = append(responses, e)
+			return true
+		}
+		return false
+	}
+	agent.OnRequest(100, &wire.Request{Read: &wire.Read{Query: &catalog.KVGetQuery{Key: "k"}}})
+	agent.Drain()
+	first := agent.router.Pick(c.now)
+	c.until("it asks another server", func() bool { return agent.router.Pick(c.now) != first })
+	for _, e := range responses {
+		if e.From == first {
+			agent.OnMessage(e)
+		}
+	}
+	require.NotNil(t, agent.answers[100])
+	require.Equal(t, wire.OK, agent.answers[100].Code)
 }

@@ -1,17 +1,12 @@
 package node
 
 import (
-	"time"
-
 	"concord/transport"
 	"concord/wire"
 )
 
 // A server that reaches no server of another datacenter sends its calls through another server of its own, as a client
 // agent does. So a secondary replicates as long as one of its servers has a link to the primary.
-
-// probeRemotesEvery is how often a server in use looks whether lost links to a datacenter work again.
-const probeRemotesEvery = 2 * time.Second
 
 // wayTo is the next hop of a call for a server of another datacenter.
 func (n *Node) wayTo(target transport.Addr, c *call) transport.Addr {
@@ -24,10 +19,9 @@ func (n *Node) wayTo(target transport.Addr, c *call) transport.Addr {
 		n.router.Failed(n.cfg.RPCAddr)
 		target = n.router.Pick(n.now)
 	}
-	for _, addr := range n.remotes.Probes(n.now, dc, probeRemotesEvery) {
+	for _, addr := range n.remotes.Probes(n.now, dc) {
 		if addr != target { // the failure of a probe would leave the outcome of a write unknown
-			n.sendOn(&call{req: &wire.Request{Datacenter: dc, Procedure: &wire.WhoAreYou{}}, deadline: n.now + servedFor,
-				done: func(*wire.Response) {}}, addr)
+			n.probe(addr, dc)
 		}
 	}
 	return target
@@ -38,8 +32,9 @@ func (n *Node) isDetour(to transport.Addr, req *wire.Request) bool {
 	return n.server != nil && n.forOtherDatacenter(req) && n.router.Has(to)
 }
 
-// noteWay takes in what a response shows about the ways to other datacenters.
+// noteWay takes in what a response shows about links and detours.
 func (n *Node) noteWay(from transport.Addr, req *wire.Request, resp *wire.Response) {
+	n.router.Responded(from)
 	n.remotes.Responded(from)
 	if resp.Err == noPath().Err && n.isDetour(from, req) {
 		n.router.Failed(from)

@@ -70,20 +70,24 @@ func TestBlockingReadsLeaveSilentServers(t *testing.T) {
 	}
 }
 
-// All that the leader sends takes longer than anybody's patience, so only a late response can end a read.
-func TestLateResponseEndsARead(t *testing.T) {
+// An agent that reaches only one server of five returns to it at once after a stall.
+func TestAgentSkipsServersThatItCannotReach(t *testing.T) {
 	t.Parallel()
 	w := settled(t, Options{Seed: 1, Servers: 5, Agents: 1})
-	leader, agent := w.leader(), w.hosts[5]
-	w.net.slowDown(link{leader.index, agent.index}, 2*second)
-	for _, s := range w.hosts[:5] {
-		if s != leader {
-			w.net.cut(link{agent.index, s.index})
-		}
+	agent := w.hosts[5]
+	for _, s := range w.hosts[1:5] {
+		w.net.cut(link{agent.index, s.index})
 	}
-	w.Options.Network.Far = second // for the client's timeout
-	w.runUntil(w.now + second)
-	reads, began := newProbes(agent)[1], w.now
-	reads.start()
-	require.Less(t, timeUntil(w, func() bool { return reads.succeeded > began }), 2*maxGap.Seconds())
+	writes := newProbes(agent)[0]
+	writes.start()
+	var took float64
+	for range 4 { // the first stalls show it which links are broken
+		heal := w.net.cut(link{agent.index, w.hosts[0].index})
+		w.runUntil(w.now + 3*second)
+		heal()
+		began := w.now
+		took = timeUntil(w, func() bool { return writes.succeeded > began })
+		w.runUntil(w.now + 5*second)
+	}
+	require.Less(t, took, 4.0)
 }

@@ -3,6 +3,7 @@
 package route
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -24,18 +25,23 @@ type Server struct {
 type Local struct {
 	rng     *prng.Rand
 	known   map[transport.Addr]bool
-	order   []transport.Addr // the first is asked
-	shuffle time.Duration    // when to shuffle next
-	older   bool             // a live server does not know write IDs
-	alone   time.Duration    // since when it knows no server; without meaning while it knows one
+	order   []transport.Addr        // the first is asked
+	shuffle time.Duration           // when to shuffle next
+	older   bool                    // a live server does not know write IDs
+	alone   time.Duration           // since when it knows no server; without meaning while it knows one
+	lost    map[transport.Addr]bool // the connection failed, and no response has come since
+	probed  time.Duration
 }
 
 // rebalanceInterval is how long a client agent stays with its server, without the jitter; Consul's is 2 to 3 minutes.
 const rebalanceInterval = 2 * time.Minute
 
+// probeInterval is the least time between two tests of a lost link.
+const probeInterval = 2 * time.Second
+
 // NewLocal knows no server yet.
 func NewLocal(rng *prng.Rand, now time.Duration) *Local {
-	return &Local{rng: rng, known: map[transport.Addr]bool{}, alone: now}
+	return &Local{rng: rng, known: map[transport.Addr]bool{}, alone: now, lost: map[transport.Addr]bool{}}
 }
 
 // Update takes over the present servers. Known ones keep their order, and new ones go to random places. It tells
@@ -58,6 +64,7 @@ func (l *Local) Update(now time.Duration, servers []Server) (found bool) {
 		}
 	}
 	l.known = live
+	maps.DeleteFunc(l.lost, func(a transport.Addr, _ bool) bool { return !live[a] })
 	l.older = slices.ContainsFunc(servers, func(s Server) bool { return s.Live && !s.KnowsIDs })
 	return before == 0 && len(l.order) > 0
 }
@@ -94,11 +101,35 @@ func (l *Local) Pick(now time.Duration) transport.Addr {
 	return l.order[0]
 }
 
-// Failed moves a server that did not answer to the end.
+// Failed moves a server that did not answer behind the others, but not behind those whose links are lost.
 func (l *Local) Failed(a transport.Addr) {
 	if len(l.order) > 1 && l.order[0] == a {
 		l.order = append(l.order[1:], a)
+		l.order = append(l.where(false), l.where(true)...)
 	}
+}
+
+func (l *Local) where(lost bool) []transport.Addr {
+	return slices.DeleteFunc(slices.Clone(l.order), func(a transport.Addr) bool { return l.lost[a] != lost })
+}
+
+// Lost notes that the connection to a server has failed.
+func (l *Local) Lost(a transport.Addr) {
+	if l.known[a] {
+		l.lost[a] = true
+	}
+}
+
+// Responded notes that the link to a server works.
+func (l *Local) Responded(a transport.Addr) { delete(l.lost, a) }
+
+// Probes returns the lost links to test now, because a server with a working link has failed.
+func (l *Local) Probes(now time.Duration, failed transport.Addr) []transport.Addr {
+	if len(l.lost) == 0 || l.lost[failed] || now < l.probed+probeInterval {
+		return nil
+	}
+	l.probed = now
+	return l.where(true)
 }
 
 // Prefer moves a server to the front that has answered after all.

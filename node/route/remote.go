@@ -110,9 +110,10 @@ func (r *Remote) Unreachable(dc string) bool {
 }
 
 // Probes returns the servers of a datacenter whose links are to be tested now. Once one link is lost, that is all of
-// them, at most once in an interval.
-func (r *Remote) Probes(now time.Duration, dc string, interval time.Duration) (all []transport.Addr) {
-	if now < r.probed[dc]+interval || !slices.ContainsFunc(r.servers[dc], func(c candidate) bool { return r.lost[c.addr] }) {
+// them.
+func (r *Remote) Probes(now time.Duration, dc string) (all []transport.Addr) {
+	isLost := func(c candidate) bool { return r.lost[c.addr] }
+	if now < r.probed[dc]+probeInterval || !slices.ContainsFunc(r.servers[dc], isLost) {
 		return nil
 	}
 	r.probed[dc] = now
