@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/raft"
 	"concord/wire"
 )
 
@@ -66,6 +67,9 @@ func (w *World) demandProgress(hosts []*Host) {
 	}
 	for _, a := range actors {
 		a.stop()
+	}
+	for _, h := range hosts {
+		h.chunks = nil
 	}
 }
 
@@ -139,9 +143,26 @@ func (p *progress) awaitsHealth() bool {
 	})
 }
 
+// countReplication notes a large message of Raft that is sent to a host.
+func (h *Host) countReplication(payload []byte) {
+	if h.replicated += len(payload); h.chunks == nil {
+		return
+	}
+	if m, err := wire.DecodeRaft(payload); err == nil && m.Type == raft.MsgSnapshot {
+		h.w.cover("a large chunk of a snapshot in liveness mode")
+		id := fmt.Sprintf("the chunk at %q of snapshot %d in term %d", m.Cursor, m.Snapshot.Index, m.Term)
+		if h.chunks[id]++; h.chunks[id] > 1 {
+			h.w.fail("replication cost", "%s was sent %s twice, though its link loses nothing", h.name, id)
+		}
+	}
+}
+
 func (p *progress) checkReplication() {
 	w := p.w
 	for _, h := range p.hosts {
+		if w.Options.Bulk > 0 && h.chunks == nil && w.now > p.began+maxGap { // broken connections are replaced by now
+			h.chunks = map[string]int{}
+		}
 		if w.Options.Bulk > 0 && h.replicated > w.bulkBytes*maxAmplification/100+backlogBytes {
 			w.fail("replication cost", "%s was sent %d KiB for %d KiB written", h.name, h.replicated>>10, w.bulkBytes>>10)
 		}

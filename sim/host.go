@@ -45,14 +45,15 @@ type Host struct {
 	epoch      int           // counts the node's lives: requests of an earlier life get no answer
 	drift      int64
 	clock      clock
-	slow       time.Duration // how long each input takes
-	busy       time.Duration // until then it works on earlier inputs
-	doomed     bool          // its disk was corrupted and it has not started from it since
-	leaving    bool          // on its way out of the cluster
-	copied     bool          // another machine with its ID runs
-	replayed   bool          // it heard recordings of messages to a former life
-	abandoned  bool          // outside the core of liveness mode: if it is down or paused, it stays so
-	replicated int           // bytes of large Raft messages that were sent to it
+	slow       time.Duration  // how long each input takes
+	busy       time.Duration  // until then it works on earlier inputs
+	doomed     bool           // its disk was corrupted and it has not started from it since
+	leaving    bool           // on its way out of the cluster
+	copied     bool           // another machine with its ID runs
+	replayed   bool           // it heard recordings of messages to a former life
+	abandoned  bool           // outside the core of liveness mode: if it is down or paused, it stays so
+	replicated int            // bytes of large Raft messages that were sent to it
+	chunks     map[string]int // how often each chunk of a snapshot was sent to it; nil: they are not counted
 	node       *node.Node
 	disk       *disk
 	role       roleView

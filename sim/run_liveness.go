@@ -89,6 +89,9 @@ func (w *World) freezeFaults(r *prng.Rand, core []*Host) {
 		}
 	}
 	betweenServers, ofAgents := r.Uint64N(5), r.Uint64N(2)*r.Uint64N(5) // so many of four links are cut
+	if w.Options.Network.LossPercent > 0 {                              // a quorum without a spare server is the first to lose its leader
+		betweenServers = min(4, 2*betweenServers+1)
+	}
 	for _, l := range w.nemesis.between(func(a, b int) bool { return a < b }) {
 		if needed[l] {
 			continue

@@ -66,6 +66,9 @@ var conditions = [...]func(*Options, *prng.Rand){
 	4: func(o *Options, _ *prng.Rand) { o.Network.NoUDP = true },
 	5: func(o *Options, r *prng.Rand) {
 		o.Network.LossPercent, o.Liveness, o.Quiet = 15+r.Uint64N(6), 180*second, true
+		if o.Network.LossPercent >= 19 { // a single connection then stalls for an election timeout every few minutes
+			o.Liveness = 600 * second
+		}
 	},
 }
 
@@ -84,6 +87,9 @@ func liveness(seed uint64) Options {
 	conditions[seed%uint64(len(conditions))](&o, r)
 	if o.Bulk > 0 {
 		o.ChunkBytes, o.FlushBytes, o.TrailingLogs = 64<<10, 1<<20, 100<<r.IntN(7)
+		if o.Network.Thin == 1 && r.Chance(1, 2) { // that server soon needs snapshots
+			o.TrailingLogs = 1
+		}
 	}
 	return o
 }

@@ -89,7 +89,7 @@ func (n *network) send(from *Host, e transport.Envelope) {
 		from.w.asked = to
 	}
 	if to != nil && e.Class == transport.Raft && len(e.Payload) >= largeMessage {
-		to.replicated += len(e.Payload)
+		to.countReplication(e.Payload)
 	}
 	if w.run.Network.TCP && !e.Class.Datagram() {
 		w.stats.Messages++

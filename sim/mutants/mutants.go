@@ -19,6 +19,10 @@
 //     happen.
 //   - Gossip spreads old failures as news. Members ignore them, because they soon forget such members.
 //   - A failed sync is not tried again. The full sync every minute repairs it.
+//   - A follower asks only once for a read index. A node that far from its leader forwards all reads;
+//     TestReadIndexAtAFarFollower in raft checks it.
+//   - Connections leave from another address than bind_addr. Simulated hosts have no sockets;
+//     TestFirewallAdmitsOnlyBindAddresses in agenttest checks it.
 //   - The cache keeps an evaluation although a change came during it. That is impossible in the simulator's one thread;
 //     TestCacheIsNeverBehind checks it.
 package mutants

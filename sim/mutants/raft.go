@@ -83,6 +83,14 @@ var reads = []Mutant{
 		Preset: "liveness", File: "node/read_watch.go", Old: "confirmed: true, ", New: ""},
 	{Name: "one-raft-lane", What: "heartbeats and read indexes wait in one connection behind entries",
 		Preset: "liveness", File: "node/lanes.go", Old: "if m.Urgent() {", New: "if false {"},
+	{Name: "chunk-resent-after-timeout", What: "chunks of a snapshot that are not acknowledged soon are sent again",
+		Preset: "liveness", File: "raft/leader.go", Old: "			n.retrySnapshot(f)\n",
+		New: "			if s := f.snap; len(s.inflight) > 0 && n.now-s.inflight[0].at > 2*n.cfg.HeartbeatInterval {\n" +
+			"				s.rewind(s.inflight[0].cursor)\n				s.retryAt = n.now\n			}\n			n.retrySnapshot(f)\n"},
+	{Name: "heartbeats-stall", What: "heartbeats and their responses wait for one stalled connection",
+		Preset: "liveness", File: "node/server.go", Old: "&s.n.cfg.Raft) {", New: "&s.n.cfg.Raft) && false {"},
+	{Name: "leaderless-server-holds", What: "a server that is cut off from the leader keeps the calls of client agents",
+		Preset: "liveness", File: "node/call_hold.go", Old: "return c.relayed && n.server", New: "return false && n.server"},
 }
 
 var membership = []Mutant{
