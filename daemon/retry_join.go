@@ -40,7 +40,7 @@ const (
 
 var (
 	errNobody = errors.New("No servers to join")
-	errSlow   = errors.New("some addresses of retry_join are still looked up")
+	errSlow   = errors.New("some addresses in retry_join are still being resolved")
 )
 
 // join looks up all lines, and joins the members as they are found. It returns how many it reached, which may be this

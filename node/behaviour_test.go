@@ -282,7 +282,7 @@ func TestPromises(t *testing.T) {
 	}
 	c.pass(time.Minute)
 	require.Nil(t, c.boss())
-	require.True(t, promised.said("it waits for them"))
+	require.True(t, promised.said("waiting for them"))
 	promise("")
 	c.until("they form a cluster", func() bool { return c.boss() != nil })
 }

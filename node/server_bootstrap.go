@@ -72,8 +72,8 @@ func (b *bootstrap) othersHaveCluster() bool {
 	return false
 }
 
-const waitsForCluster = "other servers have a cluster already: this server forms none, and waits until they let it " +
-	"in. If all of them are lost for good, use 'force-leave NAME' for each, and it forms an empty cluster"
+const waitsForCluster = "other servers already have a cluster: this server does not bootstrap, and waits to be " +
+	"added. If all of them are lost for good, use 'force-leave NAME' for each, and it bootstraps an empty cluster"
 
 // onMember decides again when an operator has given up a server.
 func (b *bootstrap) onMember(ev swim.Event) {
@@ -139,7 +139,7 @@ func (b *bootstrap) tellTags() {
 		tags[TagForeign] = "1"
 	}
 	if err := s.n.lan.SetTags(s.n.now, tags); err != nil && !errors.Is(err, swim.ErrLeft) {
-		s.n.log(Warn, "server", "failed to tell the others the tags of this server", "error", err)
+		s.n.log(Warn, "server", "failed to advertise this server's gossip tags", "error", err)
 	}
 }
 
@@ -172,7 +172,8 @@ func (b *bootstrap) check() {
 		return // the lowest asks
 	}
 	if b.promise != "" && b.promise != promiseOf(set) {
-		s.n.log(Warn, "server", "this server has promised to form its first cluster with other servers; it waits for them",
+		s.n.log(Warn, "server", "this server has already voted to bootstrap with a different set of servers; "+
+			"waiting for them",
 			"promise", b.promise)
 		return
 	}
@@ -254,7 +255,8 @@ func (b *bootstrap) onPromise(from string, attempt uint64, resp *wire.Response) 
 		return
 	}
 	if resp.Code != wire.OK {
-		b.s.n.log(Info, "server", "bootstrap attempt given up", "server", b.s.nameOf(raft.ID(from)), "reason", resp.Err)
+		b.s.n.log(Info, "server", "bootstrap attempt abandoned",
+			"server", b.s.nameOf(raft.ID(from)), "reason", resp.Err)
 		b.release()
 		return
 	}

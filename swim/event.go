@@ -80,10 +80,12 @@ func (n *Node) FireEvent(now time.Duration, name string, payload []byte, coalesc
 	case name == "":
 		return fmt.Errorf("%w: it needs a name", ErrEvent)
 	case len(name)+len(payload) > n.cfg.MaxEvent:
-		return fmt.Errorf("%w: user event exceeds configured limit of %d bytes: name and payload have %d; put the payload into a key and tell its name",
+		return fmt.Errorf("%w: user event exceeds configured limit of %d bytes: name and payload have %d; "+
+			"store the payload in a key and send the key's name",
 			ErrEvent, n.cfg.MaxEvent, len(name)+len(payload))
 	case n.casts.len() >= maxBurst:
-		return fmt.Errorf("%w: %d events and queries wait to be told; try again in a few seconds", ErrEvent, n.casts.len())
+		return fmt.Errorf("%w: %d events and queries are queued for broadcast; try again in a few seconds",
+			ErrEvent, n.casts.len())
 	}
 	e := UserEvent{LTime: n.events.clock.next(), Name: name, Payload: payload, Coalesce: coalesce,
 		From: n.cfg.Name, Number: uint32(n.rng.Uint64())}

@@ -357,7 +357,7 @@ func TestBurstOfEvents(t *testing.T) {
 	for i := 0; ; i++ {
 		name := fmt.Sprint(i)
 		if err := w.peers[0].FireEvent(w.now, name, nil, false); err != nil {
-			require.ErrorContains(t, err, "wait to be told")
+			require.ErrorContains(t, err, "queued for broadcast")
 			break
 		}
 		sent = append(sent, name)

@@ -61,8 +61,8 @@ func (n *Node) countMiss() {
 
 func (n *Node) warnOfFallback(c *Update) {
 	if n.now >= n.fallback.quietTo {
-		n.notice(Warn, c.Name, "%s answers over TCP but not over UDP; check firewalls and the network: port %d must be "+
-			"open for both. Gossip falls back to TCP, which costs more. Other such members are not reported",
+		n.notice(Warn, c.Name, "%s responds over TCP but not over UDP; check firewalls and the network: port %d must "+
+			"be open for both. Gossip falls back to TCP, which costs more. Other such members are not reported",
 			c.Name, c.Addr.Port())
 	}
 	n.fallback.quietTo = n.now + warnAgain

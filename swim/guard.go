@@ -330,7 +330,7 @@ func (n *Node) judge(w *ward) {
 		return
 	}
 	n.stats.Refusals++
-	n.notice(Warn, w.name, "Marking %s as failed, its machine refuses connections: so say this member, %s", w.name,
+	n.notice(Warn, w.name, "Marking %s as failed, its host refuses connections: confirmed by this member, %s", w.name,
 		strings.Join(w.witnesses, ", "))
 	n.bury(m)
 	n.targets = n.table.pick(n.targets[:0], directlyTold, live, live, nil, n.guards.rng)

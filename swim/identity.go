@@ -27,7 +27,8 @@ func (e *SameIDError) Error() string {
 
 // Error names the other node, and says what to do.
 func (e *SameNameError) Error() string {
-	return fmt.Sprintf("%s. That one was here first and answers: give this agent a name of its own (node_name), or stop the other one", reserved(e.Name, e.ID, e.Addr))
+	return fmt.Sprintf("%s. That member joined first and responds: give this agent a name of its own (node_name), "+
+		"or stop the other one", reserved(e.Name, e.ID, e.Addr))
 }
 
 // reserved says which node has the name, in Consul's words.
@@ -82,10 +83,11 @@ func (n *Node) admits(m *Message) bool {
 	switch {
 	case !n.mayReport(joiner.Name):
 	case twin.ID == joiner.ID:
-		n.notice(Error, joiner.Name, "Member '%s' at %v has conflicting node ID '%s' with member '%s' at %v; it is not let in while that one lives",
+		n.notice(Error, joiner.Name, "Member '%s' at %v has conflicting node ID '%s' with member '%s' at %v; "+
+			"it is rejected while that one is alive",
 			joiner.Name, joiner.Addr, joiner.ID, twin.Name, twin.Addr)
 	default:
-		n.notice(Warn, joiner.Name, "%s; node %s at %v has the same name, and is not let in while that one answers",
+		n.notice(Warn, joiner.Name, "%s; node %s at %v has the same name, and is rejected while that one responds",
 			reserved(twin.Name, twin.ID, twin.Addr), joiner.ID, joiner.Addr)
 	}
 	if twin == n.self.claim && !n.isSettled() {
@@ -252,7 +254,8 @@ func (n *Node) rivalGone(refused bool) {
 		}
 	case refused || len(n.joins) > 0:
 		n.claimName(r)
-		n.notice(Info, n.cfg.Name, "nobody answers at %v any more: the name %s is this member's alone", r.Addr, n.cfg.Name)
+		n.notice(Info, n.cfg.Name, "%v no longer responds: the conflict over the name %s is resolved",
+			r.Addr, n.cfg.Name)
 	}
 	n.settle()
 }

@@ -11,11 +11,11 @@ import (
 
 var (
 	// ErrJoinTimeout is in a JoinResult when the address did not answer.
-	ErrJoinTimeout = errors.New("swim: no answer to the join in time; is a member running there, with the same encryption key?")
+	ErrJoinTimeout = errors.New("swim: the join timed out; is a member running there, with the same encryption key?")
 	// ErrUnreachable is in a JoinResult when no connection to the address could be made.
 	ErrUnreachable = errors.New("swim: no connection to the address; is a member running there, and is the port open for TCP?")
 	// ErrTooManyJoins is in a JoinResult when too many joins are under way.
-	ErrTooManyJoins = errors.New("swim: too many joins are under way; try again when they are answered")
+	ErrTooManyJoins = errors.New("swim: too many joins are in progress; try again when they have finished")
 	// ErrAddress is in a JoinResult when no connection to such an address is possible.
 	ErrAddress = errors.New("swim: the address needs an IP without zone and a port")
 	// ErrLeft is the error of calls that are not possible after Leave.

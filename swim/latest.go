@@ -30,7 +30,7 @@ func (n *Node) disbelieve(u *Update) {
 	n.stats.InvalidUpdates++
 	if u.Name == n.cfg.Name {
 		n.tellSelf = true
-		n.accused(u, "nobody should believe that; if others do, check the clocks")
+		n.accused(u, "the claim is implausible; if other members accept it, check the clocks")
 	}
 }
 
@@ -44,6 +44,6 @@ func (n *Node) accused(u *Update, outcome string) {
 	}
 	n.accusedAt = n.now + accusedEvery
 	above := u.Incarnation - min(u.Incarnation, n.self.claim.Incarnation)
-	n.notice(Warn, n.cfg.Name, "%s says that this member is %s (incarnation %d, %d above its own); %s",
+	n.notice(Warn, n.cfg.Name, "%s claims that this member is %s (incarnation %d, %d above its own); %s",
 		u.From, u.State, u.Incarnation, above, outcome)
 }

@@ -85,7 +85,7 @@ func TestAccusationsAreReportedRarely(t *testing.T) {
 	for i := range 300 {
 		heard(n, time.Duration(i)*100*time.Millisecond, u)
 		for _, o := range n.Output().Notices {
-			if strings.HasPrefix(o.Text, "mallory says that this member is left (incarnation 4611686018427387904, ") {
+			if strings.HasPrefix(o.Text, "mallory claims that this member is left (incarnation 4611686018427387904, ") {
 				lines++
 			}
 		}

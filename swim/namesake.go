@@ -57,7 +57,7 @@ func (n *Node) copyAnswers(r *Update, m *Message) {
 		return
 	}
 	n.first, n.contestAt = r.Addr, n.now+conflictEvery
-	n.notice(Error, n.cfg.Name, "this member is not believed to be %s any more: %v", n.cfg.Name, n.takenBy(r))
+	n.notice(Error, n.cfg.Name, "this member has lost the name %s: %v", n.cfg.Name, n.takenBy(r))
 }
 
 // keepCompany notes since when there are other live members.
@@ -103,7 +103,7 @@ func (n *Node) namesakeAnswers(r *Update, m *Message) {
 		return
 	}
 	n.contestAt = n.now + conflictEvery
-	n.notice(Error, n.cfg.Name, "this member is not believed to be %s any more: %v", n.cfg.Name, n.takenBy(r))
+	n.notice(Error, n.cfg.Name, "this member has lost the name %s: %v", n.cfg.Name, n.takenBy(r))
 }
 
 // claimName makes the others believe this member instead of the one that had its name. The members that it asks to join

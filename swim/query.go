@@ -145,7 +145,7 @@ func (n *Node) Ask(now time.Duration, q Query) (QueryID, error) {
 		return QueryID{}, fmt.Errorf("%w: query exceeds limit of %d bytes: it needs %d; shorten its payload or its filters", ErrQuery, n.cfg.MaxQuery, size)
 	}
 	if len(n.queries.asks) >= maxAsks {
-		return QueryID{}, fmt.Errorf("%w: %d queries are under way; wait until some are over", ErrQuery, maxAsks)
+		return QueryID{}, fmt.Errorf("%w: %d queries are in progress; wait until some have finished", ErrQuery, maxAsks)
 	}
 	n.queries.clock.next()
 	n.stats.QueriesAsked++
@@ -223,7 +223,7 @@ func (n *Node) Respond(now time.Duration, id QueryID, payload []byte) error {
 	n.advance(now)
 	i := slices.IndexFunc(n.queries.questions, func(q *question) bool { return q.id == id })
 	if i < 0 {
-		return fmt.Errorf("%w: it is not known here, was answered already or its time is over", ErrQuery)
+		return fmt.Errorf("%w: it is unknown, already has a response, or has timed out", ErrQuery)
 	}
 	q := n.queries.questions[i]
 	if n.now >= q.deadline {
@@ -342,7 +342,7 @@ func (c *QueryCast) Validate() error {
 	case c.Name == "":
 		return fmt.Errorf("%w: it needs a name", ErrQuery)
 	case !validName(c.ID.From) || !validAddr(c.Addr) || c.ID.LTime >= maxLTime:
-		return fmt.Errorf("%w: asked by nobody that could be answered", ErrQuery)
+		return fmt.Errorf("%w: its sender or Lamport time is invalid", ErrQuery)
 	case c.Relay < 0 || c.Relay > MaxRelay:
 		return fmt.Errorf("%w: relay factor must be 0 to %d, not %d", ErrQuery, MaxRelay, c.Relay)
 	case c.Timeout <= 0 || c.Timeout > MaxQueryTimeout:
@@ -350,7 +350,7 @@ func (c *QueryCast) Validate() error {
 	}
 	for _, tag := range slices.Sorted(maps.Keys(c.Tags)) {
 		if _, err := regexp.Compile(c.Tags[tag]); err != nil {
-			return fmt.Errorf("%w: filter of tag %q is no regular expression: %w", ErrQuery, clip(tag), err)
+			return fmt.Errorf("%w: filter of tag %q is not a regular expression: %w", ErrQuery, clip(tag), err)
 		}
 	}
 	return nil

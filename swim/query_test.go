@@ -152,11 +152,11 @@ func TestAskRefuses(t *testing.T) {
 	t.Parallel()
 	n := solo(t, Config{})
 	for text, q := range map[string]Query{
-		"needs a name":          {},
-		"no regular expression": {Name: "q", Tags: map[string]string{"role": "("}},
-		"relay factor":          {Name: "q", Relay: MaxRelay + 1},
-		"timeout":               {Name: "q", Timeout: 2 * MaxQueryTimeout},
-		"limit of 1024 bytes":   {Name: "q", Payload: make([]byte, 1024)},
+		"needs a name":             {},
+		"not a regular expression": {Name: "q", Tags: map[string]string{"role": "("}},
+		"relay factor":             {Name: "q", Relay: MaxRelay + 1},
+		"timeout":                  {Name: "q", Timeout: 2 * MaxQueryTimeout},
+		"limit of 1024 bytes":      {Name: "q", Payload: make([]byte, 1024)},
 	} {
 		_, err := n.Ask(0, q)
 		require.ErrorIs(t, err, ErrQuery)
@@ -167,7 +167,7 @@ func TestAskRefuses(t *testing.T) {
 		require.NoError(t, err)
 	}
 	_, err := n.Ask(0, Query{Name: "q"})
-	require.ErrorContains(t, err, "under way")
+	require.ErrorContains(t, err, "in progress")
 	n.Leave(0)
 	_, _, done := replyNames(n.Output().Replies)
 	require.Equal(t, maxAsks, done, "leaving ends all queries")

@@ -91,7 +91,7 @@ func TestFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"node_nam": "a"}`:            "node_nam",
 		`{`:                            "unexpected EOF",
-		`{} {}`:                        "after the end",
+		`{} {}`:                        "trailing data",
 		`{"retry_interval": "soon"}`:   "soon",
 		`{"statsd_addr": "127.0.0.1"}`: "statsd_addr",
 		`{"enable_syslog": true}`:      "syslog",

@@ -125,7 +125,7 @@ func (c *Config) merge(data []byte) error {
 		return err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return errors.New("there is something after the end of the object")
+		return errors.New("trailing data after the object")
 	}
 	for i, l := range lists {
 		*l = slices.Concat(before[i], *l)
@@ -153,7 +153,7 @@ func flagSet(c *Config, files *[]string) (*flag.FlagSet, []help) {
 	text(&c.Interface, "iface", "NAME", "Network interface whose address to bind to.")
 	text(&c.Advertise, "advertise", "ADDR", "Address to advertise to other members, "+
 		"if it differs from the bind address.")
-	many(files, "config-file", "FILE", "JSON file with settings. May be given more than once.")
+	many(files, "config-file", "FILE", "JSON file with settings. Can be repeated.")
 	many(files, "config-dir", "DIR", "Directory of such files; its .json files are read in the order of their names.")
 	many(&c.StartJoin, "join", "ADDR", "Member to join at startup; the agent exits if none of them responds.")
 	many(&c.RetryJoin, "retry-join", "ADDR", "Member to join; the agent retries until one of them responds.")
@@ -162,11 +162,11 @@ func flagSet(c *Config, files *[]string) (*flag.FlagSet, []help) {
 	toggle(&c.ReplayOnJoin, "replay", "Replay past user events when joining at startup.")
 	text(&c.Role, "role", "ROLE", "Deprecated: '-tag role=ROLE'.")
 	fs.Var((*tags)(&c.Tags), "tag", "")
-	tell("tag", "KEY=VALUE", "Tag to advertise for this member. May be given more than once.")
+	tell("tag", "KEY=VALUE", "Tag to advertise for this member. Can be repeated.")
 	text(&c.TagsFile, "tags-file", "FILE", "File in which changed tags are persisted.")
 	text(&c.EncryptKey, "encrypt", "KEY", "Gossip key: 16, 24 or 32 bytes in base64 (keygen generates one).")
 	text(&c.KeyringFile, "keyring-file", "FILE", "File with the gossip keys, which the agent updates when they change.")
-	many(&c.EventHandlers, "event-handler", "[TYPES=]SCRIPT", "Script to run on events. May be given more than once.")
+	many(&c.EventHandlers, "event-handler", "[TYPES=]SCRIPT", "Script to run on events. Can be repeated.")
 	text(&c.RPCAddr, "rpc-addr", "ADDR", "RPC address for the CLI, or unix:///path; by default "+DefaultRPCAddr+".")
 	text(&c.RPCAuth, "rpc-auth", "TOKEN", "Token with which RPC clients must authenticate.")
 	text(&c.SnapshotPath, "snapshot", "FILE", "File in which members and clocks are saved, to rejoin after a restart.")

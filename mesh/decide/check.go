@@ -29,7 +29,7 @@ func Check(earlier []state.Intention, in *state.Intention) error {
 // checkPath tells why no request has a path, or any that begins with it and goes on with more.
 func checkPath(path, more string) error {
 	if before, _, cut := strings.Cut(path, "?"); cut {
-		return fmt.Errorf("a path ends before the question mark: write %q, or %%3F if the mark is in a name", before)
+		return fmt.Errorf("a path cannot contain a query: write %q, or %%3F for a literal question mark", before)
 	}
 	if next := canonical(path + more); path != "" && next != decodePlain(path+more) {
 		return fmt.Errorf(`proxies leave out "." and ".." in paths: write %q`, strings.TrimSuffix(next, more))

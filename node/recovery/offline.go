@@ -83,7 +83,8 @@ func (s *Server) Plan(servers []raft.Server) (raft.Configuration, error) {
 		return raft.Configuration{}, ErrNothing
 	}
 	if _, err := os.Stat(FilesIn(s.dir.Path()).PeersFile()); err == nil {
-		return raft.Configuration{}, fmt.Errorf("recovery: %s is there, which the server takes when it starts: start it, or remove the file", FilesIn(s.dir.Path()).PeersFile())
+		return raft.Configuration{}, fmt.Errorf("recovery: %s exists, and the server applies it at its next start: "+
+			"start the server, or remove the file", FilesIn(s.dir.Path()).PeersFile())
 	}
 	if len(servers) == 0 {
 		self, ok := s.Found().Config.Server(s.ID)

@@ -73,7 +73,7 @@ func TestOffline(t *testing.T) {
 	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
 	require.NoError(t, os.WriteFile(file, []byte("[]"), 0o600))
 	_, err = s.Plan(nil)
-	require.ErrorContains(t, err, "is there, which the server takes when it starts")
+	require.ErrorContains(t, err, "exists, and the server applies it at its next start")
 }
 
 func TestOfflineWithoutAddress(t *testing.T) {

@@ -89,7 +89,7 @@ func ParsePeers(text []byte, self raft.ID) (raft.Configuration, error) {
 		return raft.Configuration{}, fmt.Errorf(`%w: %w (it must be a list of {"id": "<node ID>", "address": "<ip>:<server port>", "non_voter": false})`, ErrPeers, err)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return raft.Configuration{}, fmt.Errorf("%w: something follows the list", ErrPeers)
+		return raft.Configuration{}, fmt.Errorf("%w: trailing data after the list", ErrPeers)
 	}
 	servers := make([]raft.Server, len(peers))
 	for i, p := range peers {
@@ -118,20 +118,20 @@ func NewConfiguration(servers []raft.Server, self raft.ID) (raft.Configuration, 
 		case s.ID == "":
 			bad("server %d has no id", i+1)
 		case ids[s.ID]:
-			bad("the id %s is there twice", s.ID)
+			bad("the id %s appears twice", s.ID)
 		}
 		switch host, port, err := net.SplitHostPort(s.Address); {
 		case err != nil || host == "" || port == "":
 			bad("the address %q of server %d is not <ip>:<server port>", s.Address, i+1)
 		case addrs[s.Address]:
-			bad("the address %s is there twice", s.Address)
+			bad("the address %s appears twice", s.Address)
 		}
 		ids[s.ID], addrs[s.Address] = true, true
 	}
 	c := raft.Configuration{Servers: slices.Clone(servers)}
 	slices.SortFunc(c.Servers, func(a, b raft.Server) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	if c.Voters() == 0 {
-		bad("there is no voter, so nobody could lead")
+		bad("there is no voter, so no leader could be elected")
 	}
 	if len(servers) > 0 && !ids[self] {
 		bad("this server's own id %s is missing", self)
@@ -142,16 +142,16 @@ func NewConfiguration(servers []raft.Server, self raft.ID) (raft.Configuration, 
 	return c, nil
 }
 
-const info = `When a majority of the servers is lost for good, nobody can be elected, and nobody can change who the
-servers are. A file peers.json in this folder does: a server that finds it at its start takes the servers named
-in it for the members of the cluster, whatever its log says, and then removes the file. At all other times there is
-no such file, and none is needed.
+const info = `When the quorum is lost for good, no leader can be elected, and the Raft configuration cannot be changed.
+A file peers.json in this directory forces a new one: a server that finds it at startup replaces its Raft
+configuration with the servers listed in it, whatever its log says, and then deletes the file. In normal operation
+the file does not exist.
 
 To recover:
 
- 1. Stop all servers that are left. Make sure that those which are not named in the file are gone and stay
-    away: one that comes back with its data takes writes until it meets the recovered cluster, and then stops.
- 2. Write the same peers.json on each server that is left, for instance
+ 1. Stop all surviving servers. Make sure that servers which the file does not list stay down: one that comes
+    back with its data accepts writes until it meets the recovered cluster, and then exits.
+ 2. Write the same peers.json on each surviving server, for example
 
       [
         {"id": "adf4238a-882b-9ddc-4a9d-5b6758e4159e", "address": "10.1.0.1:8300", "non_voter": false},
@@ -159,9 +159,9 @@ To recover:
       ]
 
     "id" is the first line of the file node-id in the data directory, "address" is the IP and server port, and a
-    server with "non_voter" true has no vote (false if it is left out).
- 3. Start them. They elect a leader. What was not yet acknowledged when the majority was lost may be kept.
+    server with "non_voter" true is a nonvoter (the default is false).
+ 3. Start them. They elect a leader. Writes that were unacknowledged when the quorum was lost may be kept.
 
 The same can be done with 'operator raft recover -data-dir=...' while the server is stopped; with -dry-run it only
-shows what is there and what it would do.
+shows the current state and what it would change.
 `

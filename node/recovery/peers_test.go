@@ -21,7 +21,7 @@ func TestParsePeers(t *testing.T) {
 		"protocol 2":    {`["10.0.0.1:8300"]`, "", "it must be a list of"},
 		"an object":     {`{"id":"a","address":"10.0.0.1:8300"}`, "", "it must be a list of"},
 		"unknown field": {`[{"id":"a","address":"10.0.0.1:8300","nonvoter":true}]`, "", "nonvoter"},
-		"more behind":   {`[{"id":"a","address":"10.0.0.1:8300"}] []`, "", "something follows the list"},
+		"more behind":   {`[{"id":"a","address":"10.0.0.1:8300"}] []`, "", "trailing data after the list"},
 		"no servers":    {`[]`, "", "there is no voter"},
 		"null":          {`null`, "", "there is no voter"},
 		"no voter":      {`[{"id":"a","address":"10.0.0.1:8300","non_voter":true}]`, "", "there is no voter"},
@@ -30,8 +30,8 @@ func TestParsePeers(t *testing.T) {
 		"no port":       {`[{"id":"a","address":"10.0.0.1"}]`, "", `the address "10.0.0.1" of server 1`},
 		"no host":       {`[{"id":"a","address":":8300"}]`, "", `the address ":8300" of server 1`},
 		"empty port":    {`[{"id":"a","address":"10.0.0.1:"}]`, "", `the address "10.0.0.1:" of server 1`},
-		"same id":       {`[{"id":"a","address":"10.0.0.1:8300"},{"id":"a","address":"10.0.0.2:8300"}]`, "", "the id a is there twice"},
-		"same address":  {`[{"id":"a","address":"10.0.0.1:8300"},{"id":"b","address":"10.0.0.1:8300"}]`, "", "the address 10.0.0.1:8300 is there twice"},
+		"same id":       {`[{"id":"a","address":"10.0.0.1:8300"},{"id":"a","address":"10.0.0.2:8300"}]`, "", "the id a appears twice"},
+		"same address":  {`[{"id":"a","address":"10.0.0.1:8300"},{"id":"b","address":"10.0.0.1:8300"}]`, "", "the address 10.0.0.1:8300 appears twice"},
 		"not in it":     {`[{"id":"b","address":"10.0.0.1:8300"}]`, "", "own id a is missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestParsePeers(t *testing.T) {
 func TestPeersProblems(t *testing.T) {
 	t.Parallel()
 	_, err := ParsePeers([]byte(`[{"id":"b","address":"x","non_voter":true},{"id":"b","address":"10.0.0.1:8300","non_voter":true}]`), "a")
-	for _, problem := range []string{"the id b is there twice", `the address "x"`, "there is no voter", "own id a is missing"} {
+	for _, problem := range []string{"the id b appears twice", `the address "x"`, "there is no voter", "own id a is missing"} {
 		require.ErrorContains(t, err, problem)
 	}
 }

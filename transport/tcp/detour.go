@@ -32,7 +32,7 @@ type Detour struct {
 
 var (
 	errNoGateway    = errors.New("no gateway is known")
-	errPlainGateway = errors.New("gateways only pass TLS on, and verify_outgoing is off")
+	errPlainGateway = errors.New("gateways only forward TLS, and verify_outgoing is disabled")
 )
 
 // connectAround opens a connection through the first gateway that leads to the peer. A gateway that refuses says
@@ -56,7 +56,8 @@ func (p *peer) connectAround(version byte) (*conn, error) {
 		err = errors.Join(err, fmt.Errorf("gateway %s: %v", gateway, failure))
 	}
 	if p.t.ctx.Err() == nil {
-		p.t.log.Warn("transport: no gateway leads to a server of another datacenter", "datacenter", p.key.dc, "to",
+		p.t.log.Warn("transport: cannot reach a server of another datacenter through any gateway",
+			"datacenter", p.key.dc, "to",
 			way.Name, "error", err)
 	}
 	return nil, err
@@ -85,7 +86,7 @@ func (p *peer) watch(ctx context.Context, c *conn) {
 			p.t.goodbye(second, every)
 			p.t.drop(second)
 		} else if timedOut(err) && c.heard.Load() == heard {
-			p.t.log.Warn("transport: nothing comes through a gateway any more, so others are tried", "gateway", c.gateway,
+			p.t.log.Warn("transport: a gateway stopped responding, trying the others", "gateway", c.gateway,
 				"to", c.name)
 			p.t.cfg.Detours.Silent(c.gateway)
 			c.Close()

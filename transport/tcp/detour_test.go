@@ -44,7 +44,7 @@ func TestWhoGetsThroughAGateway(t *testing.T) {
 		{"server", "client", name, transport.RPC, "from servers only"},
 		{"server", "client", "plain", transport.WANGossipStream, "from servers only"},
 		{"client", "server", name, transport.RPC, "not server.dc1.consul"},
-		{"server", "server", certs.AtGateways("b", "dc1"), transport.RPC, "another server answers"},
+		{"server", "server", certs.AtGateways("b", "dc1"), transport.RPC, "a different server responds"},
 	} {
 		_, got, addr := open(t, Config{TLS: own(c.server, named), Names: []transport.Addr{transport.Addr(name), "plain"}})
 		log, way := &lines{}, oneDetour{Detour{[]string{closed, string(addr)}, c.name}, make(chan string, 8)}

@@ -26,7 +26,7 @@ const renewal = math.MaxUint32 - 1
 var (
 	errFrame   = errors.New("malformed frame")
 	errIdle    = errors.New("idle")
-	errGoodbye = errors.New("closed by the peer, which found it idle")
+	errGoodbye = errors.New("closed by the peer as idle")
 )
 
 // batch is how much one system call writes.

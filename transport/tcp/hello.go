@@ -60,18 +60,19 @@ const (
 )
 
 var (
-	errHello    = errors.New("not a hello of this protocol")
-	errAddress  = errors.New("another server answers at this address")
-	errNoSecret = errors.New("the other side has none of this cluster's gossip keys: start all agents with the same " +
-		"key (encrypt)")
-	errRefused = errors.New("the other side knows none of this agent's gossip keys: start all agents with the same " +
-		"key (encrypt)")
-	errNeedsTLS  = errors.New("the other side only takes TLS: give this agent a certificate and verify_outgoing")
-	errNotServer = errors.New("the other side takes this from servers only: " +
-		"give this server a certificate of tls cert create -server")
-	errForged   = errors.New("the other side could not prove that it has the gossip key")
-	errHTTP     = errors.New("an HTTP server answers at this address, not a member: the port for gossip is 8301 as a rule")
-	errNoAnswer = errors.New("the connection ended without an answer: it is no member's port, or the other side runs an older release or has too many connections")
+	errHello    = errors.New("not a handshake of this protocol")
+	errAddress  = errors.New("a different server responds at this address")
+	errNoSecret = errors.New("the remote agent has none of this cluster's gossip keys: " +
+		"start all agents with the same key (encrypt)")
+	errRefused = errors.New("the remote agent knows none of this agent's gossip keys: " +
+		"start all agents with the same key (encrypt)")
+	errNeedsTLS  = errors.New("the remote agent requires TLS: give this agent a certificate and set verify_outgoing")
+	errNotServer = errors.New("the remote agent accepts this from servers only: " +
+		"give this server a certificate from tls cert create -server")
+	errForged   = errors.New("the remote agent failed to authenticate with the gossip key")
+	errHTTP     = errors.New("an HTTP server responds at this address, not a member: the default gossip port is 8301")
+	errNoAnswer = errors.New("the connection was closed without a response: the port is not a member's, " +
+		"or the remote agent runs an older release or has too many connections")
 )
 
 // hello is the first message of the side that dialled.
@@ -158,8 +159,8 @@ func readCounted(r io.Reader, size int) ([]byte, error) {
 type errVersion byte
 
 func (v errVersion) Error() string {
-	return fmt.Sprintf("another version of the protocol: let all agents run releases that know each other: it speaks "+
-		"version %d, this release versions %d to %d", byte(v), oldest, newest)
+	return fmt.Sprintf("incompatible protocol version: run compatible releases on all agents: "+
+		"the remote agent speaks version %d, this release versions %d to %d", byte(v), oldest, newest)
 }
 
 // inCommon returns the version in which to dial a side again that has refused one; false if there is none.
@@ -261,7 +262,7 @@ func receive(c net.Conn, names []transport.Addr, own transport.Credentials, allo
 	case err != nil:
 		return h, err
 	case len(names) > 0 && !slices.Contains(names, h.to):
-		return h, refuse(otherAddress, fmt.Errorf("it looks for %q, which is not here", h.to))
+		return h, refuse(otherAddress, fmt.Errorf("it wants to reach %q, which is not this agent", h.to))
 	}
 	if allowed != nil {
 		if err := allowed(h.class); errors.Is(err, errPlain) {

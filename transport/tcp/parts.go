@@ -146,7 +146,7 @@ func (ps *parts) read(r io.Reader, head uint32) ([]byte, error) {
 	number, size := binary.BigEndian.Uint32(rest[:]), int(binary.BigEndian.Uint32(rest[4:]))
 	have, n, last := ps.all[number], int(head&lengths), head&theLast != 0
 	if n == 0 || n > partSize || last != (len(have)+n == size) || len(have)+n > size || ps.size+n > maxAnswer {
-		return nil, fmt.Errorf("%w: %d bytes of an answer of %d, after %d", errFrame, n, size, len(have))
+		return nil, fmt.Errorf("%w: %d bytes of a response of %d, after %d", errFrame, n, size, len(have))
 	}
 	if cap(have)-len(have) < n { // memory for what has come, and as much again
 		more := make([]byte, len(have), min(size, max(4*partSize, 2*len(have))))

@@ -232,7 +232,7 @@ func (p *peer) connectAt(address, name string, version byte) (*conn, error) {
 			p.t.cfg.TLS.Doubt()
 		}
 		if p.t.ctx.Err() == nil && name == "" { // another gateway may lead there
-			p.t.log.Warn("transport: cannot talk to a peer", "to", string(p.key.addr), "error", err)
+			p.t.log.Warn("transport: cannot connect to a peer", "to", string(p.key.addr), "error", err)
 		}
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 const clientHello = 22
 
 var (
-	errPlain  = errors.New("this side only takes TLS")
+	errPlain  = errors.New("this agent requires TLS")
 	errNoCert = errors.New("TLS connection attempted, server not configured for TLS")
 	errTLS    = errors.New("TLS failed")
 )

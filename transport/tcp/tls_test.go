@@ -71,7 +71,7 @@ func TestWhoIsServedAtOnePort(t *testing.T) {
 		{"plain", own("server", nothing), without, transport.RPC, "", ""},
 		{"tls", own("server", nothing), own("client", out), transport.RPC, "", ""},
 		{"plain, refused", own("server", in), without, transport.RPC,
-			"Non-TLS connection attempted with VerifyIncoming set: conn=from=127.0.0.1:", "the other side only takes TLS"},
+			"Non-TLS connection attempted with VerifyIncoming set: conn=from=127.0.0.1:", "the remote agent requires TLS"},
 		{"tls, required", own("server", in), own("client", out), transport.RPC, "", ""},
 		{"tls at a server without it", without, own("client", out), transport.RPC,
 			"TLS connection attempted, server not configured for TLS",
@@ -82,7 +82,7 @@ func TestWhoIsServedAtOnePort(t *testing.T) {
 		}), transport.RPC, "didn't provide a certificate", "certificate required"},
 		{"raft of a server", own("server", named), own("server", out), transport.Raft, "", ""},
 		{"raft of a client agent", own("server", named), own("client", out), transport.Raft, "only servers may send this",
-			"takes this from servers only"},
+			"accepts this from servers only"},
 		{"requests of a client agent", own("server", named), own("client", out), transport.RPC, "", ""},
 	} {
 		atServer, atClient := &lines{}, &lines{}
