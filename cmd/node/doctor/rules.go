@@ -46,7 +46,7 @@ var rules = []rule{
 	{"quorum-lost", Problem, "There is no leader, and gossip reports at least half of the voters as down.",
 		first(quorumLost), nil,
 		"Start the lost servers. If they are lost for good, stop all surviving servers and run 'PROGRAM operator " +
-			"raft recover' on only one of them: the one whose log is longest."},
+			"raft recover' on each with the same flags: one -peer=NODE_ID=IP:8300 for every survivor. Then start them all."},
 	{"data-lost", Problem, "There is no leader, and most servers have lost their data. " +
 		"At least one server still has it.",
 		first(dataLost), nil,
