@@ -38,7 +38,7 @@ type Env interface {
 	// Tell answers the clients that waited for a change. There may be thousands, so it takes its own time, and neither
 	// the node nor other callers wait for it.
 	Tell([]Told)
-	// Save keeps a small piece of data under a name, crash-safely, in its own time.
+	// Save keeps a small piece of data under a name, crash-safely, in its own time, and in the order of the calls.
 	Save(name string, data []byte)
 	// SaveKeyring keeps a pool's keys, crash-safely and unreadable for other users; answered by KeyringDone.
 	SaveKeyring(KeyringTask)

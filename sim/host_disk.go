@@ -30,6 +30,7 @@ type disk struct {
 	applies []node.ApplyTask
 	busy    bool          // applying
 	told    time.Duration // when the last completion reaches the node: they come in order
+	saved   time.Duration // when the last small file is written: they are, too
 
 	stalled time.Duration
 	slow    time.Duration
@@ -69,6 +70,7 @@ func (d *disk) crash() {
 		d.reach(pending[:d.h.rng.IntN(len(pending)+1)])
 	}
 	d.writes, d.batch, d.applies, d.writing, d.busy, d.trap = nil, nil, nil, false, false, 0
+	d.saved = 0
 	d.logs.crash()
 	d.state.crash(d.h.rng.Chance(1, 2))
 	if d.machine != nil {
@@ -262,7 +264,9 @@ func (h *Host) Trust(c transport.Credentials) { h.trusts = c }
 
 // Save writes a file. A crash before it is done leaves the old one.
 func (h *Host) Save(name string, data []byte) {
-	h.later(h.disk.delay(), "save", func() { h.disk.files[name] = data })
+	d := h.disk
+	d.saved = max(d.saved+1, h.w.now+d.delay())
+	h.later(d.saved-h.w.now, "save", func() { h.disk.files[name] = data })
 }
 
 // SaveKeyring writes a keyring like a file. A crash may come before the node hears of it.

@@ -122,7 +122,12 @@ func (r *Runner) save(saves []save) {
 		}
 		newest[s.name] = s.data
 	}
-	for name, data := range newest {
+	for _, s := range saves { // in order: a crash must not leave the addresses of members without their cluster
+		name := s.name
+		data, due := newest[name]
+		if delete(newest, name); !due {
+			continue
+		}
 		if err := r.opts.Files.Write(name, data); err != nil {
 			r.log.Error("agent: failed to write a file", "name", name, "error", fmt.Sprint(err))
 		}
