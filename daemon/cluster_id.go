@@ -55,46 +55,56 @@ func (a *Agent) SwitchCluster(ctx context.Context, addr string) error {
 	return err
 }
 
-// seekServers resolves retry_join again whenever the agent has lost its servers, which may have moved.
-func (a *Agent) seekServers(log hclog.Logger) {
+// seekServers resolves retry_join again whenever the agent has lost its servers, which may have moved. With wan it
+// does the same for the servers of other datacenters.
+func (a *Agent) seekServers(log hclog.Logger, j Joining, wan bool) {
+	lost, seek := (*node.Node).SeeksServers, (*node.Node).Seek
+	if wan {
+		lost, seek = (*node.Node).SeeksDatacenters, (*node.Node).SeekWAN
+	}
 	for try := 1; ; try++ {
 		changed, seeks := a.MembersChanged(), false
-		if a.runner.Call(a.ctx, func(n *node.Node) { seeks = n.SeeksServers() }) != nil || a.leaving.Load() {
+		if a.runner.Call(a.ctx, func(n *node.Node) { seeks = lost(n) }) != nil || a.leaving.Load() {
 			return
 		}
 		if !seeks {
 			try = 0
 			select {
 			case <-changed:
-			case <-time.After(a.cfg.LAN.RetryInterval): // a server may lose its leader while no member changes
+			case <-time.After(j.RetryInterval): // a server may lose its leader while no member changes
 			case <-a.ctx.Done():
 			}
 		} else if try > 1 { // elections and restarts are over by then
-			a.seekOnce(log)
+			seeds := a.resolveAgain(log, j, wan)
+			_ = a.runner.Call(a.ctx, func(n *node.Node) { seek(n, seeds) }) // it fails only if the agent ends
 		}
-		if !sleep.For(a.ctx, max(time.Second, min(a.cfg.LAN.RetryInterval, time.Second<<min(max(try-1, 0), 30)))) {
+		if !sleep.For(a.ctx, max(time.Second, min(j.RetryInterval, time.Second<<min(max(try-1, 0), 30)))) {
 			return
 		}
 	}
 }
 
-func (a *Agent) seekOnce(log hclog.Logger) {
+func (a *Agent) resolveAgain(log hclog.Logger, j Joining, wan bool) []netip.AddrPort {
 	ctx, cancel := context.WithTimeout(a.ctx, lookupTime)
 	defer cancel()
-	seeds, err := a.resolve(ctx, a.discover(ctx, log, a.cfg.LAN.Retry), a.cfg.SerfPort)
+	seeds, err := a.resolve(ctx, a.discover(ctx, log, j.Retry), a.poolPort(wan))
 	log.Debug("agent: no server answers, asking the addresses of retry_join again", "addresses", seeds, "error", err)
-	_ = a.runner.Call(a.ctx, func(n *node.Node) { n.Seek(seeds) }) // it fails only if the agent ends
+	return seeds
 }
 
-// clusterStats names the agent's cluster, and the servers of others that it has refused, as NAME@IP=CLUSTER.
+// clusterStats names the agent's cluster, and the servers of others that it has refused, as NAME@IP=CLUSTER. It
+// also names the servers that it refuses in the WAN pool, and those that refuse it.
 func clusterStats(n *node.Node) map[string]string {
 	stats := map[string]string{"cluster_id": string(n.Cluster())}
-	var others []string
+	add := func(key, item string) { stats[key] = strings.TrimPrefix(stats[key]+","+item, ",") }
 	for _, o := range n.OtherServers() {
-		others = append(others, fmt.Sprintf("%s@%s=%s", o.Name, o.Addr, o.Cluster))
+		add("other_clusters", fmt.Sprintf("%s@%s=%s", o.Name, o.Addr, o.Cluster))
+		if o.Related {
+			add("related_clusters", string(o.Cluster))
+		}
 	}
-	if len(others) > 0 {
-		stats["other_clusters"] = strings.Join(others, ",")
+	for _, r := range n.WANRefusals() {
+		add(map[bool]string{false: "wan_refused", true: "wan_refused_by"}[r.ByIt], r.Server)
 	}
 	return stats
 }

@@ -242,9 +242,7 @@ func (a *Agent) retryJoin(j Joining, wan bool) {
 			return
 		case err == nil:
 			log.Info("agent: Join cluster completed. Synced with initial agents", "num_agents", n)
-			if !wan {
-				go a.seekServers(log)
-			}
+			go a.seekServers(log, j, wan)
 			return
 		case j.RetryMax > 0 && try >= j.RetryMax:
 			log.Error("agent: max join retry exhausted, exiting", "tries", try, "error", err)

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -124,7 +125,9 @@ func (h *host) boot(cfg Config) {
 		found, err = Recover(h.log, h.machine)
 		require.NoError(c.t, err)
 	}
-	h.Node, err = New(cfg, h, prng.New(uint64(len(c.hosts))), found)
+	// Hosts that restart together need different seeds, or their election timeouts stay equal.
+	younger := len(c.hosts) - 1 - slices.Index(c.hosts, h)
+	h.Node, err = New(cfg, h, prng.New(uint64(len(c.hosts)+1000*younger)), found)
 	require.NoError(c.t, err)
 	if cfg.Closed {
 		h.local.Resume(c.now) // as a process does when it has read its definitions

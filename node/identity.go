@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,11 +36,14 @@ type identity struct {
 	remote    remoteClusters
 	strangers []string // IDs of servers that the WAN pool has refused
 	expel     bool     // some of them are new
+	refusals  []Refusal
 }
 
 // Affiliation is what an agent stores about its cluster (SavedCluster).
 type Affiliation struct {
 	Cluster clusterid.ID
+	// Pool is the root of the gossip pool that the agent has joined, while it has no Cluster.
+	Pool string `json:",omitempty"`
 	// ReplacedBy is the successor that has fenced this server.
 	ReplacedBy clusterid.ID `json:",omitempty"`
 	// Restored is the root of the cluster whose snapshot this server's cluster has restored.
@@ -47,8 +51,8 @@ type Affiliation struct {
 	// Neighbours are clusters that ran at the same time as this one, and so do not replace it.
 	Neighbours []clusterid.ID `json:",omitempty"`
 
-	// The rest is a client agent's. Servers are the names of its servers, and Seeds what retry_join resolved to when it
-	// last led to them. RetryJoin is a digest of its lines at that time.
+	// The rest decides whether an agent without data moves to another cluster. Servers are the names of its servers,
+	// and Seeds what retry_join resolved to when it last led to them. RetryJoin is a digest of its lines at that time.
 	Servers   []string         `json:",omitempty"`
 	Seeds     []netip.AddrPort `json:",omitempty"`
 	RetryJoin string           `json:",omitempty"`
@@ -75,20 +79,25 @@ func (e *ReplacedError) Error() string {
 		"the old data, run 'operator raft recover' on a copy, on a separate network", e.Cluster, e.By)
 }
 
-// newIdentity returns what an agent knows at its start. A server believes its log, and without one it knows nothing.
+// newIdentity returns what an agent knows at its start. A server believes its log. Without one it keeps only its pool,
+// because the addresses that it remembers may be another cluster's by now.
 func newIdentity(cfg *Config, disk *Disk, now time.Duration) (identity, error) {
 	a := cfg.Affiliation
+	pool := cmp.Or(a.Cluster, clusterid.ID(a.Pool))
 	if cfg.Server {
 		id := disk.cluster(a.Cluster)
 		if id != "" && id == a.Cluster && a.ReplacedBy != "" {
 			return identity{}, &ReplacedError{id, a.ReplacedBy}
 		}
-		if a = (Affiliation{Cluster: id}); id != "" {
-			a.Restored, a.Neighbours = cfg.Affiliation.Restored, cfg.Affiliation.Neighbours
+		if id == "" && cfg.Alone() && !cfg.AskFirst { // it forms a cluster of its own
+			a, pool = Affiliation{}, ""
+		}
+		if a.Cluster, a.ReplacedBy = id, ""; id == "" {
+			a.Restored = ""
 		}
 	}
-	return identity{Affiliation: a, pool: a.Cluster, started: now, alone: now, confirmAt: never, recheckAt: never,
-		asked: map[string]time.Duration{}}, nil
+	return identity{Affiliation: a, pool: cmp.Or(a.Cluster, clusterid.ID(pool.Root())), started: now, alone: now,
+		confirmAt: never, recheckAt: never, asked: map[string]time.Duration{}}, nil
 }
 
 // cluster is the cluster that the data is of. A name counts if it is known to be committed, or as old as the log.
@@ -123,14 +132,13 @@ func (s *server) learnCluster(st *raft.Status) {
 // setCluster makes the agent a member of a cluster, and forgets the members of others.
 func (n *Node) setCluster(id clusterid.ID) {
 	i := &n.identity
-	if i.Cluster.Pool() != id.Pool() {
+	if i.pool.Pool() != id.Pool() {
 		i.Affiliation = Affiliation{Seeds: i.Seeds, RetryJoin: i.RetryJoin}
 	}
 	n.log(Info, "agent", "this agent is a member of a cluster", "cluster", string(id))
 	i.Cluster, i.confirmAt, n.roster.cluster = id, never, id
 	i.others = slices.DeleteFunc(i.others, func(o otherServer) bool { return o.cluster.Matches(id) })
 	n.setPool(id)
-	n.saveAffiliation()
 }
 
 // setPool puts the agent into the gossip pool of a cluster; empty: into none.
@@ -139,14 +147,16 @@ func (n *Node) setPool(id clusterid.ID) {
 	moves := i.pool != "" && i.pool.Pool() != id.Pool()
 	i.pool = id
 	n.lan.SetID(id.Pool())
+	n.lan.AskFirst(id == "")
 	n.lan.Expel(n.now, func(u *swim.Update) bool {
 		return moves && poolOfTags(u.Tags).Pool() != max(1, id.Pool()) || n.ofOtherCluster(u)
 	})
 	if n.wan != nil {
 		n.wan.SetID(n.identity.Cluster.Pool())
-		n.wan.Expel(n.now, n.ofOtherClusterHere)
+		n.wan.Expel(n.now, func(u *swim.Update) bool { return n.ofOtherClusterHere(u) || n.onlyInWAN(u) })
 	}
 	n.tellIdentity()
+	n.saveAffiliation()
 }
 
 // tellIdentity brings the tags up to date.
@@ -188,8 +198,11 @@ func poolOfTags(tags map[string]string) clusterid.ID {
 
 func (n *Node) saveAffiliation() {
 	i := &n.identity
+	if i.Pool = ""; i.Cluster == "" {
+		i.Pool = i.pool.Root()
+	}
 	text, _ := json.Marshal(i.Affiliation) // never fails
-	if i.saved != string(text) && (i.Cluster != "" || i.saved != "") {
+	if i.saved != string(text) && (i.pool != "" || i.saved != "") {
 		i.saved = string(text)
 		n.env.Save(SavedCluster, text)
 	}
@@ -212,10 +225,7 @@ func (n *Node) rosterChanged() {
 	if i.pool == "" {
 		n.setPool(n.roster.cluster)
 	}
-	if n.server != nil {
-		return
-	}
-	if i.Cluster == "" {
+	if n.server == nil && !i.Cluster.Named() {
 		i.confirmAt = min(i.confirmAt, n.now)
 	}
 	slices.Sort(names)
@@ -245,7 +255,7 @@ func (n *Node) confirmTick() {
 	}
 	i.confirmAt = n.now + askInterval
 	n.askCluster(s, func(id clusterid.ID, _ bool) {
-		if i.Cluster == "" && id.Named() && id.Pool() == i.pool.Pool() {
+		if !i.Cluster.Named() && id.Named() && i.Cluster.Matches(id) && id.Pool() == i.pool.Pool() {
 			n.setCluster(id)
 			n.gossipChanged(n.lan)
 		}

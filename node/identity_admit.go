@@ -20,10 +20,20 @@ type OtherClusterError struct {
 	Member string
 	// Server tells that the member is a server, Bound that this agent is a server with data.
 	Server, Bound bool
+	// Own is this agent's cluster, and Other the member's if it is a server.
+	Own, Other clusterid.ID
 }
 
-// Error says how to change clusters.
+// Error says how to change clusters, unless one of the two follows from the other. Agents settle that by themselves.
 func (e *OtherClusterError) Error() string {
+	switch {
+	case e.Other.Replaces(e.Own):
+		return fmt.Sprintf("Member '%s' is a server of a cluster that was recovered from this agent's", e.Member)
+	case e.Own.Replaces(e.Other):
+		return fmt.Sprintf("Member '%s' is a server of the cluster that this agent's was recovered from", e.Member)
+	case e.Other.Heir() && e.Other.Root() == e.Own.Root():
+		return fmt.Sprintf("Member '%s' is a server of a new cluster in this agent's gossip pool", e.Member)
+	}
 	what, remedy := "an agent", ". If this agent shall move there, use 'join -switch-cluster ADDRESS'"
 	if e.Server {
 		what = "a server"
@@ -35,7 +45,8 @@ func (e *OtherClusterError) Error() string {
 }
 
 func (n *Node) otherCluster(u *swim.Update) error {
-	return &OtherClusterError{Member: u.Name, Server: u.Tags[tagRole] == roleServer, Bound: n.bound()}
+	return &OtherClusterError{Member: u.Name, Server: u.Tags[tagRole] == roleServer, Bound: n.bound(),
+		Own: n.identity.Cluster, Other: clusterid.ID(u.Tags[TagCluster])}
 }
 
 // bound tells whether this is a server with a cluster, which it can never change.
@@ -76,7 +87,7 @@ func (n *Node) admitPacket(p *swim.Packet, stream bool) bool {
 	if sender != nil && i.pool == "" && poolOfTags(sender.Tags) != "" {
 		n.setPool(poolOfTags(sender.Tags))
 	}
-	if reply && n.server == nil && slices.Contains(i.named, p.Addr) {
+	if reply && slices.Contains(i.named, p.Addr) {
 		i.Seeds, i.RetryJoin = i.named, digestOf(n.cfg.RetryJoin)
 		n.saveAffiliation()
 	}
@@ -104,12 +115,19 @@ func (n *Node) welcomes(p *swim.Packet) bool {
 
 // admitsRaft tells whether a message is of this server's cluster. Others must not even raise the term.
 func (s *server) admitsRaft(m *raft.Message) bool {
-	own := s.n.identity.Cluster
-	if m.Cluster != "" || !own.HasAncestors() {
+	own, pool := s.n.identity.Cluster, s.n.identity.pool
+	if own == "" && pool != "" && m.Cluster != "" && s.bootstrap.promise == "" {
+		return pool.Root() == clusterid.ID(m.Cluster).Root()
+	}
+	if m.Cluster != "" {
 		return own.Matches(clusterid.ID(m.Cluster))
 	}
-	_, member := s.config.Server(m.From) // the replaced servers may run an earlier release
-	return member || s.n.roster.server(string(m.From)).ID != ""
+	// An earlier release names no cluster. It may have recovered this one, or be a server that a recovery has replaced.
+	if s.n.roster.server(string(m.From)).ID != "" {
+		return true
+	}
+	_, member := s.config.Server(m.From)
+	return (member || !own.HasAncestors()) && !s.n.hasRefused(string(m.From))
 }
 
 // onOtherRaft reports a message that admitsRaft has refused.

@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"concord/catalog"
 	"concord/node/clusterid"
+	"concord/raft"
 	"concord/swim"
 )
 
@@ -19,6 +21,7 @@ type otherServer struct {
 	gossip  netip.AddrPort
 	cluster clusterid.ID
 	at      time.Duration // of the last meeting
+	split   bool          // its cluster has split from this one, though its ID does not show that
 }
 
 const (
@@ -69,6 +72,7 @@ func (n *Node) drainMeetings() bool {
 func (n *Node) onOtherServer(o otherServer) {
 	i := &n.identity
 	if i.Cluster.Matches(o.cluster) || o.cluster.Pending() {
+		n.noteOther(o)
 		return
 	}
 	successor := o.cluster.Replaces(i.Cluster) && !n.isCopy(o)
@@ -143,13 +147,23 @@ func (n *Node) noteOther(o otherServer) {
 		return
 	}
 	o.at = n.now
+	o.split = slices.ContainsFunc(i.others, func(p otherServer) bool { return p.split && p.cluster == o.cluster })
+	if n.server != nil && o.knowsNoLineage() && !o.split { // such a release may have recovered this cluster
+		_, o.split = n.server.config.Server(raft.ID(o.ID))
+	}
 	i.others = slices.DeleteFunc(i.others, func(p otherServer) bool { return p.ID == o.ID })
 	i.others = append(i.others[max(0, len(i.others)+1-maxOthers):], o)
 	related := o.cluster.Root() == i.Cluster.Root()
 	if related {
 		i.recheckAt = min(i.recheckAt, n.now+recheckInterval)
 	}
-	if related && n.roster.reports.due(n.now, "cluster "+o.ID) {
+	if n.server == nil && o.knowsNoLineage() {
+		n.lan.Contact(n.now, o.gossip) // for followsEarlierRelease
+	}
+	if o.cluster.Pending() { // it has no leader yet
+		return
+	}
+	if (related || o.split) && n.roster.reports.due(n.now, "cluster "+o.ID) {
 		text := "two clusters have one origin, and both may take writes: save a snapshot of each, and stop one of them"
 		if i.Cluster.Replaces(o.cluster) {
 			text = "a server that the recovery replaced is back with its old data: stop that server, unless it stops " +
@@ -162,8 +176,9 @@ func (n *Node) noteOther(o otherServer) {
 	if n.server != nil || own.ID == "" || slices.Contains(i.Neighbours, o.cluster) {
 		return
 	}
-	n.askCluster(own, func(id clusterid.ID, _ bool) {
-		if id == i.Cluster {
+	known := n.roster.server(o.ID).Addr == o.Addr // then gossip may be out of date about the other servers, too
+	n.askCluster(own, func(id clusterid.ID, told bool) {
+		if id == i.Cluster && (told || !known) {
 			n.noteNeighbour(o.cluster)
 		}
 	})
@@ -193,14 +208,18 @@ func (n *Node) mayMove(at netip.AddrPort, u *swim.Update) bool {
 		named = n.lan.seeds.addrs
 	}
 	switch {
-	case n.bound() || n.leave.phase != staying || id.Pending() || poolOfTags(u.Tags) == "":
+	case n.bound() || n.leave.phase != staying || poolOfTags(u.Tags) == "":
+		return false
+	case n.followsEarlierRelease(at, u):
+		return true
+	case id.Pending():
 		return false
 	case slices.Contains(i.invited, at):
 		return true
 	case i.alone == never || !slices.Contains(named, at) || poolOfTags(u.Tags).Root() == i.pool.Root():
 		return false
-	case i.Cluster == "": // it has only met agents whose servers are gone
-		return n.now-i.alone >= askInterval
+	case i.Cluster == "" && len(i.Servers) == 0: // it has only met agents whose servers are gone
+		return slices.Contains(i.named, at) && n.now-i.alone >= askInterval
 	}
 	// A name or a cloud's tag may come to stand for another cluster by mistake. So new addresses show an operator's
 	// intent only if the agent has left, or retry_join was edited.
@@ -209,8 +228,28 @@ func (n *Node) mayMove(at netip.AddrPort, u *swim.Update) bool {
 		!slices.ContainsFunc(named, func(a netip.AddrPort) bool { return slices.Contains(i.Seeds, a) })
 	// The servers were built anew: they have their old names, or a snapshot of the old cluster.
 	rebuilt := id != "" && !slices.Contains(i.Neighbours, id) &&
-		(slices.Contains(i.Servers, u.Name) || u.Tags[TagRestored] == i.Cluster.Root())
+		(slices.Contains(i.Servers, u.Name) || u.Tags[TagRestored] == i.pool.Root())
 	return elsewhere && i.Left || (elsewhere && edited || rebuilt) && n.now-i.alone >= moveAfter
+}
+
+// knowsNoLineage tells whether a server runs a release that neither names a successor nor tells its cluster if asked.
+func (s serverInfo) knowsNoLineage() bool { return s.commands < catalog.SinceWriteIDs }
+
+// followsEarlierRelease tells whether a client agent follows a server of such a release, which has answered at an
+// address. That server has recovered the cluster if it is a known one with another cluster now, and no other is left.
+func (n *Node) followsEarlierRelease(at netip.AddrPort, u *swim.Update) bool {
+	i := &n.identity
+	s, ok := n.cfg.serverOf(swim.Member{Update: *u})
+	if !ok || n.server != nil || at != u.Addr || !s.knowsNoLineage() || s.Cluster == "" ||
+		i.Cluster.Replaces(s.Cluster) || slices.Contains(i.Neighbours, s.Cluster) {
+		return false
+	}
+	// Gossip keeps the last claim that it took of a server, also after it has refused a later one.
+	remains := slices.ContainsFunc(n.servers(), func(own serverInfo) bool {
+		return own.Cluster != "" && own.State.IsLive() && own.ID != s.ID && !n.hasRefused(own.ID)
+	})
+	known := n.roster.server(s.ID).Addr == s.Addr
+	return !remains && (known || s.Cluster.Replaces(i.Cluster) && n.now-i.alone >= moveAfter)
 }
 
 // digestOf stands for the lines of retry_join, which may have a cloud's secrets.
@@ -226,6 +265,7 @@ func (n *Node) move(at netip.AddrPort, u *swim.Update) {
 		"to", string(poolOfTags(u.Tags)), "member", u.Name, "address", at.String(),
 		"by_operator", slices.Contains(i.invited, at))
 	i.Affiliation, i.others, n.roster = Affiliation{}, nil, newRoster()
+	n.lan.Expel(n.now, func(m *swim.Update) bool { return m.Addr == at }) // what it was before
 	if slices.Contains(i.named, at) {
 		i.Seeds, i.RetryJoin = i.named, digestOf(n.cfg.RetryJoin)
 	}
@@ -233,7 +273,6 @@ func (n *Node) move(at netip.AddrPort, u *swim.Update) {
 		n.setCluster(id)
 	} else {
 		n.setPool(poolOfTags(u.Tags))
-		n.saveAffiliation()
 	}
 	i.alone = n.now
 	n.gossipChanged(n.lan)
@@ -280,18 +319,26 @@ func (n *Node) Seek(addrs []netip.AddrPort) {
 	}
 }
 
+// hasRefused tells whether the server with an ID was of another cluster lately.
+func (n *Node) hasRefused(id string) bool {
+	return slices.ContainsFunc(n.identity.others, func(o otherServer) bool { return o.ID == id && n.now-o.at < othersFor })
+}
+
 // OtherServer is a server of another cluster that has this datacenter's name.
 type OtherServer struct {
 	Name    string
 	Addr    netip.Addr
 	Cluster clusterid.ID
+	// Related tells that both clusters have one origin.
+	Related bool
 }
 
 // OtherServers lists those that this agent has refused lately.
 func (n *Node) OtherServers() (out []OtherServer) {
 	for _, o := range n.identity.others {
 		if n.now-o.at < othersFor {
-			out = append(out, OtherServer{o.Name, o.gossip.Addr(), o.cluster})
+			related := o.split || o.cluster.Root() == n.identity.Cluster.Root()
+			out = append(out, OtherServer{o.Name, o.gossip.Addr(), o.cluster, related})
 		}
 	}
 	return out

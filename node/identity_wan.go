@@ -2,8 +2,11 @@ package node
 
 import (
 	"fmt"
+	"maps"
+	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"concord/node/clusterid"
 	"concord/swim"
@@ -15,17 +18,21 @@ type remoteClusters map[string]remoteCluster
 type remoteCluster struct {
 	id      clusterid.ID
 	servers []serverInfo // of that cluster, except those that left
+	names   []string     // of its servers, also of those whose place a new server without a cluster has taken
 }
 
 // ofOtherClusterHere tells whether a member of the WAN pool has this datacenter's name, and another cluster.
 func (n *Node) ofOtherClusterHere(u *swim.Update) bool {
-	return u.Tags[tagDatacenter] == n.cfg.Datacenter && !n.identity.Cluster.Matches(clusterid.ID(u.Tags[TagCluster]))
+	return u.Tags[tagDatacenter] == n.cfg.Datacenter && n.ofOtherCluster(u)
 }
 
 // refuseOtherClusterInWAN is otherClusterInWAN, and remembers who was refused. A member may have got in before it told
 // its cluster, and Drain then expels it.
 func (n *Node) refuseOtherClusterInWAN(u *swim.Update) error {
 	i, err := &n.identity, n.otherClusterInWAN(u)
+	if dc := u.Tags[tagDatacenter]; dc != n.cfg.Datacenter && u.State.IsLive() && u.Tags[TagCluster] != "" {
+		n.noteRefusal(Refusal{Server: u.Name}, err != nil)
+	}
 	switch k := slices.Index(i.strangers, u.ID); {
 	case err != nil && k < 0:
 		i.strangers, i.expel = append(i.strangers[max(0, len(i.strangers)+1-maxStrangers):], u.ID), true
@@ -42,14 +49,36 @@ func (n *Node) isStranger(u *swim.Update) bool {
 
 // admitWANPacket drops the packets of other clusters with this datacenter's name, except full states, which swim
 // refuses with the reason. It also drops the claims that would bring a refused server back.
-func (n *Node) admitWANPacket(p *swim.Packet, _ bool) bool {
-	m, own := &p.Message, n.identity.Cluster.Pool()
-	if p.Pool != 0 && own != 0 && p.Pool != own && strings.HasSuffix(m.From, wanName("", n.cfg.Datacenter)) {
+func (n *Node) admitWANPacket(p *swim.Packet, stream bool) bool {
+	m, own := &p.Message, n.identity.pool.Pool()
+	here := strings.HasSuffix(m.From, wanName("", n.cfg.Datacenter))
+	if !here && stream && m.Type == swim.MsgPushPullReply && p.Conn == 0 && m.Buckets == nil && n.bound() {
+		// A member that has taken this one in replies with the claims of both.
+		n.noteRefusal(Refusal{Server: m.From, ByIt: true}, len(m.Members) == 1)
+	}
+	if p.Pool != 0 && own != 0 && p.Pool != own && here {
 		return slices.ContainsFunc(m.Members, func(u *swim.Update) bool { return u.Name == m.From && n.ofOtherClusterHere(u) })
 	}
-	p.Updates = slices.DeleteFunc(p.Updates, n.isStranger)
-	m.Members = slices.DeleteFunc(m.Members, n.isStranger)
+	out := func(u *swim.Update) bool {
+		if n.isStranger(u) {
+			return true
+		}
+		known, _ := n.wan.Member(u.Name)
+		return known.ID != u.ID && n.onlyInWAN(u)
+	}
+	p.Updates, m.Members = slices.DeleteFunc(p.Updates, out), slices.DeleteFunc(m.Members, out)
 	return true
+}
+
+// onlyInWAN tells whether a claim is about a server with this datacenter's name that shows no cluster, and is not in
+// the LAN pool. It may be another cluster's, so a server with a cluster waits for either proof.
+func (n *Node) onlyInWAN(u *swim.Update) bool {
+	name, here := strings.CutSuffix(u.Name, wanName("", n.cfg.Datacenter))
+	if !here || u.Tags[TagCluster] != "" || !n.bound() {
+		return false
+	}
+	m, _ := n.lan.Member(name)
+	return m.ID != u.ID
 }
 
 // maxStrangers bounds the refused members of the WAN pool that are remembered.
@@ -90,7 +119,8 @@ func (n *Node) otherClusterInWAN(u *swim.Update) error {
 		return nil // gossip would never find that the other one is gone
 	}
 	heir := s.Cluster.Heir() && s.Cluster.Root() == known.id.Root()
-	if gone && !known.id.Replaces(s.Cluster) && (namesake >= 0 || heir || u.Tags[TagRestored] == known.id.Root()) {
+	if gone && !known.id.Replaces(s.Cluster) &&
+		(slices.Contains(known.names, s.Name) || heir || u.Tags[TagRestored] == known.id.Root()) {
 		return nil
 	}
 	return fmt.Errorf("Member '%s' is a server of another cluster with the name of datacenter '%s'. If it replaces "+
@@ -111,15 +141,69 @@ func (n *Node) routableWAN() []swim.Member {
 		if _, done := next[dc]; done || servers[dc] == nil {
 			continue
 		}
-		id := chooseCluster(n.identity.remote[dc].id, servers[dc])
-		next[dc] = remoteCluster{id, slices.DeleteFunc(servers[dc], func(s serverInfo) bool {
-			return s.Cluster == "" || !s.Cluster.Matches(id)
-		})}
+		next[dc] = n.identity.remote[dc].with(servers[dc])
 	}
 	n.identity.remote = next
 	return slices.DeleteFunc(members, func(m swim.Member) bool {
 		return !next[m.Tags[tagDatacenter]].id.Matches(clusterid.ID(m.Tags[TagCluster]))
 	})
+}
+
+// with is the cluster of a datacenter that has these servers now.
+func (c remoteCluster) with(servers []serverInfo) remoteCluster {
+	next := remoteCluster{id: chooseCluster(c.id, servers)}
+	if next.id == c.id {
+		next.names = c.names
+	}
+	for _, s := range servers {
+		if s.Cluster == "" || !s.Cluster.Matches(next.id) {
+			continue
+		}
+		if next.servers = append(next.servers, s); !slices.Contains(next.names, s.Name) {
+			next.names = append(next.names[max(0, len(next.names)+1-maxStrangers):], s.Name)
+		}
+	}
+	return next
+}
+
+// SeeksDatacenters tells whether retry_join_wan should be resolved again: all servers of a datacenter have failed.
+func (n *Node) SeeksDatacenters() bool {
+	alive := map[string]bool{}
+	for _, m := range n.WANMembers() {
+		if dc := m.Tags[tagDatacenter]; dc != "" && m.State != swim.StateLeft {
+			alive[dc] = alive[dc] || m.State == swim.StateAlive // as in SeeksServers, a suspicion may last long
+		}
+	}
+	return slices.Contains(slices.Collect(maps.Values(alive)), false)
+}
+
+// SeekWAN looks for other datacenters at the addresses that retry_join_wan resolves to now.
+func (n *Node) SeekWAN(addrs []netip.AddrPort) {
+	n.begin()
+	for _, a := range addrs[:min(len(addrs), maxSeeds)] {
+		n.wan.Contact(n.now, a)
+	}
+}
+
+// Refusal names a server of another datacenter that this one keeps out of the WAN pool; with ByIt, the reverse.
+type Refusal struct {
+	Server string
+	ByIt   bool
+	at     time.Duration
+}
+
+// noteRefusal records a refusal, or its end.
+func (n *Node) noteRefusal(r Refusal, refused bool) {
+	i := &n.identity
+	i.refusals = slices.DeleteFunc(i.refusals, func(o Refusal) bool { return o.Server == r.Server && o.ByIt == r.ByIt })
+	if r.at = n.now; refused {
+		i.refusals = append(i.refusals[max(0, len(i.refusals)+1-maxOthers):], r)
+	}
+}
+
+// WANRefusals lists the recent refusals.
+func (n *Node) WANRefusals() []Refusal {
+	return slices.DeleteFunc(slices.Clone(n.identity.refusals), func(r Refusal) bool { return n.now-r.at >= othersFor })
 }
 
 // chooseCluster stays with a cluster while one of its servers lives, and then takes the one with the most live servers.

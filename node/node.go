@@ -94,6 +94,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
 	n.lan.SetID(n.identity.pool.Pool())
+	n.lan.AskFirst(n.identity.pool == "")
 	n.pools = []*pool{n.lan}
 	if cfg.hasWAN() {
 		if n.wan, err = newWAN(cfg.WAN, rng, n.now); err != nil {

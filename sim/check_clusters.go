@@ -64,12 +64,13 @@ func (c *twoClusters) checkAtRest() {
 		if !slices.ContainsFunc(leaders, func(l *Host) bool { return l.has("last/" + h.name) }) {
 			c.fail("liveness", "%s cannot write to its cluster", h.name)
 		}
-		if len(leaders) > 1 && slices.Contains(leaders, h) && len(h.node.OtherServers()) == 0 {
-			c.fail("fencing", "two clusters take writes, and their leader %s does not report it", h.name)
+		for _, l := range leaders {
+			rival := func(o node.OtherServer) bool { return o.Cluster == l.node.Cluster() }
+			if l != h && slices.Contains(leaders, h) && !slices.ContainsFunc(h.node.OtherServers(), rival) {
+				c.fail("fencing", "two clusters take writes, and the leader %s does not report that of %s", h.name, l.name)
+			}
 		}
-		// The servers met in the WAN pool before they had clusters, and a suspicion there lasts for minutes.
-		suspect := func(m swim.Member) bool { return m.State == swim.StateSuspect }
-		c.checkPool(h, slices.DeleteFunc(h.node.WANMembers(), suspect))
+		c.checkPool(h, h.node.WANMembers())
 	}
 }
 

@@ -171,5 +171,22 @@ func (n *nemesis) lostReturn(r *prng.Rand, lost []*Host) {
 		}
 		h.abandoned = false
 		h.restart()
+		if c.emptied[h] && r.Chance(2, 3) {
+			h.later(r.Duration(5*ms, 50*ms), "interrupt", func() { n.interruptJoin(r, h) })
+		}
+	}
+}
+
+// interruptJoin crashes a new server that may have met its pool, but has no log yet. Until it returns, the other
+// cluster gets addresses that it remembers.
+func (n *nemesis) interruptJoin(r *prng.Rand, h *Host) {
+	if n.over || n.crashFor(r, h, 8*second, 12*second) == "" {
+		return
+	}
+	n.w.cover("a new server crashes while it joins")
+	for range 4 {
+		if what := n.reuseAddress(r); what != "" {
+			n.w.logf("%s", what)
+		}
 	}
 }

@@ -38,6 +38,26 @@ func (n *Node) Contact(now time.Duration, addr netip.AddrPort) {
 	n.check()
 }
 
+// AskFirst makes each full exchange that this member begins take two steps. The first sends no claim, so the driver can
+// see who replies, and call TurnAway. Otherwise a member that joins several addresses would be taken in at all of them,
+// even if they are of different pools.
+func (n *Node) AskFirst(on bool) { n.askFirst = on }
+
+// seqAsking marks the first step in Message.Seq, which the reply repeats.
+const seqAsking = 1 << 62
+
+// introduces takes the second step of AskFirst, if the packet is the reply to the first.
+func (n *Node) introduces(p *Packet) bool {
+	m := &p.Message
+	if m.Type != MsgPushPullReply || m.Seq&seqAsking == 0 {
+		return false
+	}
+	if p.Conn == 0 && !n.leaving() && !n.doubt {
+		n.pushState(p.Addr, m.Seq&^seqAsking, m.Join)
+	}
+	return true
+}
+
 // Resync exchanges full states with a live member, although their digests may be equal. Digests do not cover tags, so
 // they miss a member that has lost its incarnation and has reached it again with other tags.
 func (n *Node) Resync(now time.Duration, name string) {

@@ -127,6 +127,15 @@ func (n *Node) answerClaims(p *Packet) {
 
 // pushPull sends this member's full state to the address, and asks for the other's.
 func (n *Node) pushPull(to netip.AddrPort, seq uint64, join bool) {
+	if n.askFirst {
+		n.sendStream(to, Message{Type: MsgPushPull, Seq: seq | seqAsking, From: n.cfg.Name, Join: join}, nil)
+	} else {
+		n.pushState(to, seq, join)
+	}
+}
+
+// pushState is pushPull at once, also with AskFirst.
+func (n *Node) pushState(to netip.AddrPort, seq uint64, join bool) {
 	var tell *Update
 	if n.before != nil {
 		tell = n.self.claim

@@ -66,6 +66,7 @@ type Node struct {
 	inquiries []inquiry // the oldest first
 	joins     []join
 	rival     rival
+	askFirst  bool                     // see AskFirst
 	doubt     bool                     // a former self may live
 	settled   bool                     // it has been in a pool
 	before    *Update                  // the last holder of this member's name, which gave way; nil if there is none
@@ -228,6 +229,10 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 	n.asker = asker{p.Addr, p.Conn}
 	defer func() { n.asker = asker{} }()
 	n.stats.StreamsReceived++
+	if n.introduces(&p) {
+		n.check()
+		return
+	}
 	if err := n.foreign(&p.Message); err != nil {
 		n.onForeign(&p, err)
 		n.check()

@@ -58,6 +58,6 @@ func (n *Node) onForeign(p *Packet, why error) {
 	case MsgPushPull:
 		n.sendStream(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, From: n.cfg.Name, Join: m.Join, Members: []*Update{n.self.claim}}, nil)
 	case MsgPushPullReply:
-		n.joined(m.Seq, why)
+		n.joined(m.Seq&^seqAsking, why)
 	}
 }

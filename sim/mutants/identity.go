@@ -18,7 +18,7 @@ var identity = []Mutant{
 	{Name: "client-forgets-cluster", What: "a client agent that restarts takes any cluster", File: "node/identity.go", Preset: "clusters",
 		Old: "	a := cfg.Affiliation\n", New: "	a := cfg.Affiliation\n	if !cfg.Server {\n		a = Affiliation{}\n	}\n"},
 	{Name: "client-changes-sides", What: "a client agent without servers goes to any cluster that retry_join leads to", File: "node/identity_meet.go", Preset: "clusters",
-		Old: "	case i.Cluster == \"\": // it has only", New: "	case true: // it has only"},
+		Old: "	case i.Cluster == \"\" && len(i.Servers) == 0: // it has only", New: "	case true: // it has only"},
 	{Name: "request-for-any-cluster", What: "a server at a reused address serves the agents of another cluster", File: "node/identity_admit.go", Preset: "clusters",
 		Old: "	if meant == \"\" || meant == i.Cluster ||", New: "	if true || meant == i.Cluster ||"},
 	{Name: "term-of-any-cluster", What: "Raft takes messages of the cluster that a recovery has replaced", File: "node/identity_admit.go", Preset: "clusters",
@@ -29,4 +29,8 @@ var identity = []Mutant{
 		Old: "	i.ReplacedBy = by.cluster\n", New: ""},
 	{Name: "client-stays-behind", What: "client agents stay with the cluster that a recovery has replaced", File: "node/identity_meet.go", Preset: "clusters",
 		Old: "	case successor, n.server == nil &&", New: "	case n.server == nil &&"},
+	{Name: "two-clusters-unnoticed", What: "two recoveries of one cluster do not report each other", File: "node/identity_meet.go", Preset: "clusters",
+		Old: "	default:\n		n.noteOther(o)\n", New: ""},
+	{Name: "pool-forgotten", What: "an agent that restarts before it has a cluster joins whoever has a remembered address", File: "node/identity.go", Preset: "clusters",
+		Old: "		i.Pool = i.pool.Root()\n", New: ""},
 }

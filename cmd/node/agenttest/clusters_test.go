@@ -54,6 +54,7 @@ func TestLostServersReturnAfterARecovery(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		out, _ := client.CLI("doctor")
 		require.NotContains(w, out, "Restart the server")
+		require.NotContains(w, client.Log(), "switch-cluster")
 
 		before := len(survivor.Log())
 		for _, s := range lost {
@@ -72,6 +73,7 @@ func TestLostServersReturnAfterARecovery(t *testing.T) {
 		w.Within(10*time.Second, "the new value", readsEnv(client, "new"))
 		require.NotContains(w, survivor.Log()[before:], "leadership lost")
 		require.NotContains(w, survivor.Log(), "remove this server's data")
+		require.NotContains(w, survivor.Log(), "empty data directory")
 
 		for _, s := range lost {
 			require.NoError(w, os.Rename(s.DataDir, s.DataDir+".old"))

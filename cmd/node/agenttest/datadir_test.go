@@ -44,8 +44,8 @@ var dataFiles = []dataFile{
 	{"serf/incarnation", "", "The incarnation of the agent in the LAN pool."},
 	{"serf/peers", "", "The last known members, which the agent rejoins after a restart."},
 	{"serf/event-clock", "", "The Lamport time of the next user event, so that no event is delivered again."},
-	{"serf/cluster", "", "The cluster ID. On a server that a recovery replaced, also the successor. On a client agent, " +
-		"also the names of its servers and its seeds."},
+	{"serf/cluster", "", "The cluster ID, or only the gossip pool before that, with the names of the servers and the " +
+		"seeds. On a server that a recovery replaced, also the successor."},
 	{"serf/servers", "", "With 'bootstrap': the servers that have joined, so that no second cluster is formed."},
 	{"serf/remote-incarnation", "", "The incarnation of the server in the WAN pool."},
 	{"serf/remote-peers", "", "The last known members of the WAN pool."},

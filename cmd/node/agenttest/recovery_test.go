@@ -1,7 +1,9 @@
 package agenttest
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -113,10 +115,66 @@ func TestRebuiltDatacenterIsToldHowToEnterTheWAN(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		require.Contains(w, s.Log(), "force-leave -wan")
 		require.NotContains(w, s.Log(), "empty data directory")
+		for _, a := range []*Agent{far, s} {
+			out, _ := a.CLI("doctor")
+			require.Contains(w, out, "wan-refused", a.Name)
+		}
 
 		far.run("force-leave", "-wan", "olds1.dc1")
 		w.Within(3*time.Minute, "the new cluster", func() bool {
 			return far.Try("GET", "/v1/kv/env?raw&dc=dc1", "").Body == "new"
 		})
+		for _, a := range []*Agent{far, s} {
+			out, _ := a.CLI("doctor")
+			require.NotContains(w, out, "wan-refused", a.Name)
+		}
+	})
+}
+
+// peers.json lists two servers, and only one gets the file. Neither side has a leader.
+func TestDoctorFindsAnIncompleteRecovery(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := named(w, "old", Spec{Servers: 3})
+		a, b := c.Servers[0], c.Servers[1]
+		peers := fmt.Sprintf(`[{"id": %q, "address": "%v:8300"}, {"id": %q, "address": "%v:8300"}]`,
+			a.Process().ID(), a.IP, b.Process().ID(), b.IP)
+		recoverWithFile := func(s *Agent) {
+			s.Crash()
+			require.NoError(w, os.WriteFile(filepath.Join(s.DataDir, "raft", "peers.json"), []byte(peers), 0o600))
+			s.Start()
+		}
+		c.Servers[2].Crash()
+		recoverWithFile(a)
+		time.Sleep(time.Minute)
+		for _, s := range []*Agent{a, b} {
+			out, _ := s.CLI("doctor")
+			require.Contains(w, out, "recovery-incomplete")
+			require.NotContains(w, out, "two-clusters")
+			require.NotContains(w, out, "quorum-lost")
+		}
+		recoverWithFile(b)
+		w.Within(time.Minute, "a leader", readsEnv(a, "old"))
+		time.Sleep(20 * time.Second)
+		out, _ := a.CLI("doctor")
+		require.NotContains(w, out, "recovery-incomplete")
+	})
+}
+
+// The server of a datacenter moves, and knows no other one. The other one finds it by name.
+func TestRetryJoinWANIsResolvedAgain(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		s := named(w, "prod", Spec{Servers: 1}).Servers[0]
+		w.Net.SetName("dc1.example", s.IP)
+		far := w.Cluster(Spec{Datacenter: "dc2", Servers: 1, Config: `retry_join_wan = ["dc1.example"]`}).Servers[0]
+		reaches := func() bool { return far.Try("GET", "/v1/kv/env?raw&dc=dc1", "").Body == "prod" }
+		w.Within(time.Minute, "the other datacenter", reaches)
+		s.Crash()
+		s.Move(w.NewIP())
+		require.NoError(w, os.Remove(filepath.Join(s.DataDir, "serf", "remote-peers")))
+		w.Net.SetName("dc1.example", s.IP)
+		s.Start()
+		w.Within(4*time.Minute, "its new address", reaches)
 	})
 }

@@ -134,7 +134,7 @@ func dataLost(v *view) []string {
 }
 
 func quorumLost(v *view) []string {
-	if !v.lostQuorum() || dataLost(v) != nil || stranded(v) != "" {
+	if !v.lostQuorum() || dataLost(v) != nil || stranded(v) != "" || incompleteRecovery(v) != "" {
 		return nil
 	}
 	up, down := v.voters()
@@ -165,7 +165,7 @@ func knowsNoServer(v *view) string {
 
 func noLeader(v *view) string {
 	if v.leader != "" || v.lostQuorum() || dataLost(v) != nil || notBootstrapped(v) != "" || knowsNoServer(v) != "" ||
-		stranded(v) != "" || waitsForLost(v) != "" {
+		stranded(v) != "" || waitsForLost(v) != "" || incompleteRecovery(v) != "" {
 		return ""
 	}
 	return v.name() + " knows no leader, though enough servers seem to be alive."

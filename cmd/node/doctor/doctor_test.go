@@ -120,6 +120,10 @@ func faulty(t *testing.T) map[string]struct {
 			sound(t, "b", append(of("A", "31", ""), leader, "0.1", "0.2")...)},
 			"Cluster B/A, with the leader 10.0.0.1:8300: a (index 40). Cluster A, which a recovery has replaced, with the " +
 				"leader 10.0.0.2:8300: b (index 31)."},
+		"recovery-incomplete": one("a was recovered and has no leader. It ignores these servers, which were not "+
+			"recovered: x at 10.9.0.1.", slices.Concat(headless, of("/X", "9", met))...),
+		"wan-refused": one("These servers refuse a in the WAN pool: x.dc2, y.dc2.",
+			of("A", "9", `"wan_refused_by":"x.dc2,y.dc2",`)...),
 		"other-cluster": one("a has refused servers of another cluster: x at 10.9.0.1.", of("A", "9", met)...),
 		"cluster-gone": one("a reaches no server of its cluster, and refuses those of another one: x at 10.9.0.1.",
 			slices.Concat(headless, of("A", "", met), gone("b", "c"), []string{self, `"Server":true`, `"Server":false`,

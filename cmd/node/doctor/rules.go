@@ -33,6 +33,15 @@ var rules = []rule{
 		"Do not delete data, and do not join the clusters. Run 'PROGRAM doctor' with the addresses of all servers, " +
 			"and save a snapshot of each cluster. Then stop the servers of the cluster that was replaced, " +
 			"or that you abandon."},
+	{"recovery-incomplete", Problem, "A recovered server has no leader, and has met a server that was not recovered.",
+		each(incompleteRecovery), nil,
+		"Stop each server that peers.json lists and that did not get it, give it the same file, and start it. If the " +
+			"old cluster has a leader and shall stay, move the recovered server's data directory aside instead."},
+	{"wan-refused", Problem, "A server has refused one of another datacenter in the last two minutes, or was refused.",
+		each(refusedInWAN), nil,
+		"The log of the refusing server has the reason. If a new cluster replaces a datacenter, run " +
+			"'PROGRAM force-leave -wan NAME.DATACENTER' in another datacenter for each old server. Otherwise give the " +
+			"new cluster another datacenter name."},
 	{"cluster-gone", Problem, "A client agent reaches only servers of another cluster.", each(stranded), nil,
 		"Start its own servers. If the others replace them, restore a snapshot of the old cluster there, or use " +
 			"'PROGRAM join -switch-cluster ADDRESS' at the client."},

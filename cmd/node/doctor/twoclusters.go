@@ -27,6 +27,13 @@ func (v *view) refused() map[clusterid.ID][]string {
 	return out
 }
 
+// related tells whether a cluster has the origin of the agent's. After a recovery by an earlier release, only the agent
+// can tell.
+func (v *view) related(id clusterid.ID) bool {
+	told := strings.Split(v.self.Stats["consul"]["related_clusters"], ",")
+	return id.Root() == v.clusterID().Root() || slices.Contains(told, string(id))
+}
+
 // side is one of several clusters with one datacenter name.
 type side struct {
 	id      clusterid.ID
@@ -61,12 +68,42 @@ func (c *cluster) sides(datacenter string) (all []*side) {
 	for _, v := range views {
 		met := v.refused()
 		for _, id := range slices.Sorted(maps.Keys(met)) {
-			if id.Root() == v.clusterID().Root() && !slices.ContainsFunc(all, func(s *side) bool { return s.id == id }) {
+			if v.related(id) && !slices.ContainsFunc(all, func(s *side) bool { return s.id == id }) {
 				all = append(all, &side{id: id, servers: []string{strings.Join(met[id], ", ") + " (not asked)"}})
 			}
 		}
 	}
-	return all
+	// A recovered cluster takes no writes before its first election: see incompleteRecovery.
+	return slices.DeleteFunc(all, func(s *side) bool { return s.id.Pending() && s.leader == "" })
+}
+
+// incompleteRecovery finds recovered servers without a leader beside servers that were not recovered.
+func incompleteRecovery(v *view) string {
+	own, met := v.clusterID(), v.refused()
+	for _, id := range slices.Sorted(maps.Keys(met)) {
+		switch others := strings.Join(met[id], ", "); {
+		case own.Pending() && own.Replaces(id) && v.leader == "":
+			return fmt.Sprintf("%s was recovered and has no leader. It ignores these servers, which were not recovered: %s.",
+				v.name(), others)
+		case id.Pending() && id.Replaces(own):
+			return fmt.Sprintf("These servers were recovered and have no leader: %s. They ignore the cluster of %s.",
+				others, v.name())
+		}
+	}
+	return ""
+}
+
+// refusedInWAN finds a cluster that has the name of another datacenter in the WAN pool, from either side.
+func refusedInWAN(v *view) string {
+	stats, text := v.self.Stats["consul"], ""
+	if names := stats["wan_refused"]; names != "" {
+		text = fmt.Sprintf("%s refuses these servers in the WAN pool, because it knows another cluster with their "+
+			"datacenter's name: %s. ", v.name(), strings.ReplaceAll(names, ",", ", "))
+	}
+	if names := stats["wan_refused_by"]; names != "" {
+		text += fmt.Sprintf("These servers refuse %s in the WAN pool: %s.", v.name(), strings.ReplaceAll(names, ",", ", "))
+	}
+	return strings.TrimSpace(text)
 }
 
 func twoClusters(c *cluster) (out []string) {
@@ -105,7 +142,7 @@ func divided(a, b *view) bool { return !(&side{id: a.clusterID(), leader: a.lead
 func (v *view) unrelated() string {
 	var servers []string
 	for id, names := range v.refused() {
-		if id.Root() != v.clusterID().Root() {
+		if !v.related(id) {
 			servers = append(servers, names...)
 		}
 	}

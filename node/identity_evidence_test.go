@@ -1,0 +1,214 @@
+package node
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/stretchr/testify/require"
+
+	"concord/raft"
+	"concord/store/memstore"
+	"concord/swim"
+	"concord/transport"
+)
+
+// rebootApart is reboot, after which the node joins only the given hosts.
+func (h *host) rebootApart(peers ...*host) {
+	all := h.c.hosts
+	h.c.hosts = peers
+	h.reboot()
+	h.c.hosts = all
+}
+
+// The agent is in a pool, but has no cluster. It restarts, and another cluster has an address that it remembers.
+func TestAgentWithoutAClusterRemembersItsPool(t *testing.T) {
+	t.Parallel()
+	unanswered := func(c *cluster, server bool) *host {
+		c.intercept = func(_, _ *host, e transport.Envelope) bool {
+			return e.Class != transport.Gossip && e.Class != transport.GossipStream
+		}
+		defer func() { c.intercept = nil }()
+		h := c.start(server, func(*Config) {})
+		c.pass(time.Second)
+		require.Empty(c.t, h.Cluster())
+		return h
+	}
+	for name, start := range map[string]func(*cluster) *host{
+		"a new client": func(c *cluster) *host { return unanswered(c, false) },
+		"a new server": func(c *cluster) *host { return unanswered(c, true) },
+		"a server that lost its log": func(c *cluster) *host {
+			h := c.start(true, func(*Config) {})
+			c.until("it has the log", func() bool { return h.Cluster() != "" })
+			c.pass(time.Second)
+			h.logs, h.state = vfs.NewMem(), &states{current: memstore.NewDisk()}
+			return h
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 1, 0)
+			server, h := c.hosts[0], start(c)
+			h.crash()
+			server.crash()
+			other := c.newServer("other", nil)
+			h.rebootApart(other)
+			c.pass(time.Minute)
+			h.seeks(server.at(), other.at())
+			require.Empty(t, h.Cluster())
+			require.Len(t, other.Members(), 1)
+
+			server.rebootApart(h)
+			c.until("it is in its cluster", func() bool { return h.Cluster() == server.Cluster() })
+		})
+	}
+}
+
+// The agent takes the first cluster that replies, and the other one never hears of it.
+func TestNewAgentJoinsTwoClustersAtOnce(t *testing.T) {
+	t.Parallel()
+	c, server, _ := oneAndOne(t)
+	other := c.newServer("other", nil)
+	otherClient := c.apart(false, func(*Config) {})
+	require.NoError(t, otherClient.joins(other, false))
+	h := c.apart(true, func(*Config) {})
+	h.Join(slices.Concat(server.at(), other.at()), func(swim.JoinResult) {})
+	h.Drain()
+	c.pass(time.Second)
+	require.Equal(t, server.Cluster(), h.Cluster())
+	require.Len(t, other.Members(), 2)
+	require.Len(t, otherClient.Members(), 2)
+}
+
+func TestEmptyServerTakesNoLogOfAnotherPool(t *testing.T) {
+	t.Parallel()
+	c, server, client := oneAndOne(t)
+	server.crash()
+	h := c.apart(true, func(*Config) {})
+	require.NoError(t, h.joins(client, false))
+	require.False(t, h.server.admitsRaft(&raft.Message{Cluster: "other"}))
+	require.True(t, h.server.admitsRaft(&raft.Message{Cluster: string(server.Cluster().WithName("next"))}))
+	require.True(t, h.server.admitsRaft(&raft.Message{}), "an earlier release")
+}
+
+// Two servers with one datacenter name meet in the WAN pool before they have clusters. Then one of them falls silent.
+func TestServerOfThisDatacenterInTheWANOnly(t *testing.T) {
+	t.Parallel()
+	c := &cluster{t: t, now: time.Hour}
+	start := func() *host {
+		return c.apart(true, func(cfg *Config) {
+			cfg.Expect, cfg.AskFirst = 1, true
+			cfg.WAN.Swim.Addr = netip.AddrPortFrom(cfg.LAN.Swim.Addr.Addr(), 8302)
+		})
+	}
+	a, b := start(), start()
+	join := func() {
+		require.NoError(t, b.JoinWAN([]netip.AddrPort{a.cfg.WAN.Swim.Addr}, func(swim.JoinResult) {}))
+		b.Drain()
+		c.pass(time.Second)
+	}
+	join()
+	require.Len(t, a.WANMembers(), 2)
+	a.FormCluster()
+	c.until("it leads", a.server.leads)
+	require.Len(t, a.WANMembers(), 1)
+	join()
+	require.Len(t, a.WANMembers(), 1)
+
+	require.NoError(t, b.joins(a, false))
+	c.pass(5 * time.Second)
+	require.Len(t, a.WANMembers(), 2, "now it is a server of this cluster")
+}
+
+// The lost servers must not take the recovered server's term, with which they would depose it.
+func TestRaftIgnoresAnEarlierReleaseOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, 0)
+	h, other := c.hosts[0], c.newServer("other", nil)
+	m := &raft.Message{From: other.cfg.Raft.ID}
+	require.True(t, h.server.admitsRaft(m))
+	require.Error(t, h.joins(other, false))
+	require.False(t, h.server.admitsRaft(m))
+}
+
+// No ID shows that the two clusters have one origin, but a voter of this one is in the other.
+func TestLostServerReportsARecoveryByAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 0)
+	survivor, lost := c.hosts[0], c.hosts[1]
+	require.Error(t, lost.joins(c.newServer("stranger", nil), false))
+	c.pass(5 * time.Second)
+	survivor.bare = true
+	survivor.asEarlierRelease("unrelated")
+	c.pass(5 * time.Second)
+	related := map[string]bool{}
+	for _, o := range lost.OtherServers() {
+		related[o.Name] = o.Related
+	}
+	require.Equal(t, map[string]bool{"stranger": false, survivor.cfg.Name: true}, related)
+	require.True(t, lost.said("two clusters have one origin"))
+}
+
+// asEarlierRelease makes a server gossip as one that knows no lineage, with the given cluster.
+func (h *host) asEarlierRelease(cluster string) {
+	tags := maps.Clone(h.lan.Local().Tags)
+	tags[TagCommands], tags[TagCluster] = "1", cluster
+	h.lan.SetID(0)
+	require.NoError(h.c.t, h.lan.SetTags(h.c.now, tags))
+	h.Drain()
+}
+
+// An earlier release gives a recovered cluster an unrelated name, or leaves the pending one.
+func TestClientFollowsARecoveryByAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	for _, x := range []struct{ pending, oldLives bool }{{}, {pending: true}, {oldLives: true}} {
+		c := newCluster(t, 2, 1)
+		survivor, lost, client := c.hosts[0], c.hosts[1], c.hosts[2]
+		c.pass(5 * time.Second)
+		old, next := string(client.Cluster()), "unrelated"
+		if x.pending {
+			next = "/" + old
+		}
+		if !x.oldLives {
+			lost.crash()
+		}
+		c.intercept = func(_, _ *host, e transport.Envelope) bool { return e.Class == transport.Raft }
+		survivor.bare = true // it tells its cluster only in gossip
+		survivor.asEarlierRelease(next)
+		c.pass(time.Minute)
+		if x.oldLives {
+			next = old
+		}
+		require.EqualValues(t, next, client.Cluster(), "%+v", x)
+	}
+}
+
+// A rebuilt server enters the WAN pool before it has a cluster, and so takes the place of its namesake.
+func TestRebuiltServerInTheWANBeforeItsClusterForms(t *testing.T) {
+	t.Parallel()
+	withWAN := func(cfg *Config) { cfg.WAN.Swim.Addr = netip.AddrPortFrom(cfg.LAN.Swim.Addr.Addr(), 8302) }
+	c := newClusterOf(t, 2, 0, withWAN)
+	old := slices.Clone(c.hosts)
+	far := c.apart(true, func(cfg *Config) { withWAN(cfg); cfg.Datacenter, cfg.Bootstrap = "dc2", true })
+	joinFar := func(h *host) {
+		require.NoError(t, h.JoinWAN([]netip.AddrPort{far.cfg.WAN.Swim.Addr}, func(swim.JoinResult) {}))
+		h.Drain()
+		c.pass(10 * time.Second)
+	}
+	joinFar(old[0])
+	old[0].crash()
+	old[1].crash()
+	c.pass(5 * time.Minute)
+	rebuilt := c.apart(true, func(cfg *Config) {
+		withWAN(cfg)
+		cfg.Name, cfg.Expect, cfg.AskFirst = old[0].cfg.Name, 1, true
+	})
+	joinFar(rebuilt)
+	rebuilt.FormCluster()
+	c.pass(time.Minute)
+	require.NotEmpty(t, rebuilt.Cluster())
+	require.Equal(t, rebuilt.Cluster(), far.identity.remote["dc1"].id)
+}
