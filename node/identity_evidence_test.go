@@ -189,6 +189,11 @@ func TestClientFollowsARecoveryByAnEarlierRelease(t *testing.T) {
 // A rebuilt server enters the WAN pool before it has a cluster, and so takes the place of its namesake.
 func TestRebuiltServerInTheWANBeforeItsClusterForms(t *testing.T) {
 	t.Parallel()
+	t.Run("at a new address", func(t *testing.T) { rebuildInWAN(t, false) })
+	t.Run("at its old address", func(t *testing.T) { rebuildInWAN(t, true) })
+}
+
+func rebuildInWAN(t *testing.T, sameAddress bool) {
 	withWAN := func(cfg *Config) { cfg.WAN.Swim.Addr = netip.AddrPortFrom(cfg.LAN.Swim.Addr.Addr(), 8302) }
 	c := newClusterOf(t, 2, 0, withWAN)
 	old := slices.Clone(c.hosts)
@@ -200,9 +205,17 @@ func TestRebuiltServerInTheWANBeforeItsClusterForms(t *testing.T) {
 	}
 	joinFar(old[0])
 	old[0].crash()
-	old[1].crash()
+	if !sameAddress { // at the old address, it must not depend on the failure of all other old servers
+		old[1].crash()
+	}
+	c.intercept = func(from, to *host, _ transport.Envelope) bool { // only far talks to the old cluster
+		return from == old[1] && to != far || to == old[1] && from != far
+	}
 	c.pass(5 * time.Minute)
 	rebuilt := c.apart(true, func(cfg *Config) {
+		if was := &old[0].cfg; sameAddress {
+			cfg.Address, cfg.RPCAddr, cfg.LAN.Swim.Addr = was.Address, was.RPCAddr, was.LAN.Swim.Addr
+		}
 		withWAN(cfg)
 		cfg.Name, cfg.Expect, cfg.AskFirst = old[0].cfg.Name, 1, true
 	})
@@ -210,5 +223,6 @@ func TestRebuiltServerInTheWANBeforeItsClusterForms(t *testing.T) {
 	rebuilt.FormCluster()
 	c.pass(time.Minute)
 	require.NotEmpty(t, rebuilt.Cluster())
-	require.Equal(t, rebuilt.Cluster(), far.identity.remote["dc1"].id)
+	m, _ := far.wan.Member(wanName(rebuilt.cfg.Name, "dc1"))
+	require.EqualValues(t, rebuilt.Cluster(), m.Tags[TagCluster])
 }

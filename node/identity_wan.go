@@ -18,7 +18,7 @@ type remoteClusters map[string]remoteCluster
 type remoteCluster struct {
 	id      clusterid.ID
 	servers []serverInfo // of that cluster, except those that left
-	names   []string     // of its servers, also of those whose place a new server without a cluster has taken
+	seen    []serverInfo // those too whose place a new server without a cluster has taken
 }
 
 // ofOtherClusterHere tells whether a member of the WAN pool has this datacenter's name, and another cluster.
@@ -114,13 +114,12 @@ func (n *Node) otherClusterInWAN(u *swim.Update) error {
 	if s.Cluster.Replaces(known.id) && (gone || !slices.ContainsFunc(n.wan.Members(), moved)) {
 		return nil
 	}
-	namesake := slices.IndexFunc(known.servers, func(k serverInfo) bool { return k.Name == s.Name })
-	if namesake >= 0 && known.servers[namesake].Addr == s.Addr {
+	namesake := slices.IndexFunc(known.seen, func(k serverInfo) bool { return k.Name == s.Name })
+	if namesake >= 0 && known.seen[namesake].Addr == s.Addr {
 		return nil // gossip would never find that the other one is gone
 	}
 	heir := s.Cluster.Heir() && s.Cluster.Root() == known.id.Root()
-	if gone && !known.id.Replaces(s.Cluster) &&
-		(slices.Contains(known.names, s.Name) || heir || u.Tags[TagRestored] == known.id.Root()) {
+	if gone && !known.id.Replaces(s.Cluster) && (namesake >= 0 || heir || u.Tags[TagRestored] == known.id.Root()) {
 		return nil
 	}
 	return fmt.Errorf("Member '%s' is a server of another cluster with the name of datacenter '%s'. If it replaces "+
@@ -153,15 +152,15 @@ func (n *Node) routableWAN() []swim.Member {
 func (c remoteCluster) with(servers []serverInfo) remoteCluster {
 	next := remoteCluster{id: chooseCluster(c.id, servers)}
 	if next.id == c.id {
-		next.names = c.names
+		next.seen = c.seen
 	}
 	for _, s := range servers {
 		if s.Cluster == "" || !s.Cluster.Matches(next.id) {
 			continue
 		}
-		if next.servers = append(next.servers, s); !slices.Contains(next.names, s.Name) {
-			next.names = append(next.names[max(0, len(next.names)+1-maxStrangers):], s.Name)
-		}
+		next.servers = append(next.servers, s)
+		next.seen = slices.DeleteFunc(next.seen, func(k serverInfo) bool { return k.Name == s.Name })
+		next.seen = append(next.seen[max(0, len(next.seen)+1-maxStrangers):], s)
 	}
 	return next
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"strings"
 
 	"concord/node"
 	"concord/raft"
@@ -11,6 +12,11 @@ import (
 func (h *Host) Log(level node.Level, component, message string, args ...any) {
 	if level < node.Info {
 		return
+	}
+	// A server that expels another cluster's member from the WAN pool forgets its incarnation, too.
+	if member, ok := strings.CutPrefix(message, "EventMemberReap: "); ok && component == "swim.wan" {
+		name, _, _ := strings.Cut(member, " ")
+		h.w.checks.wan.Forgotten(fmt.Sprintf("%s (life %d)", h.name, h.epoch), name)
 	}
 	h.w.cover("log: " + component + ": " + kindOfLine(message))
 	if h.w.log != nil {
