@@ -141,11 +141,25 @@ func (n *Node) routableWAN() []swim.Member {
 			continue
 		}
 		next[dc] = n.identity.remote[dc].with(servers[dc])
+		n.doubtRemote(next[dc], servers[dc])
 	}
 	n.identity.remote = next
 	return slices.DeleteFunc(members, func(m swim.Member) bool {
 		return !next[m.Tags[tagDatacenter]].id.Matches(clusterid.ID(m.Tags[TagCluster]))
 	})
+}
+
+// doubtRemote resyncs with the chosen servers of a datacenter in which another cluster has appeared. They may be
+// rebuilt, too, and have reached their old incarnations, which no digest shows.
+func (n *Node) doubtRemote(chosen remoteCluster, all []serverInfo) {
+	if !slices.ContainsFunc(all, func(s serverInfo) bool { return s.State.IsLive() && !s.Cluster.Matches(chosen.id) }) {
+		return
+	}
+	for _, s := range chosen.servers {
+		if s.State.IsLive() && n.roster.reports.due(n.now, "doubt "+s.Name) {
+			n.wan.Resync(n.now, s.Name)
+		}
+	}
 }
 
 // with is the cluster of a datacenter that has these servers now.
