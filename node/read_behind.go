@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/catalog"
 	"concord/internal/tick"
 	"concord/raft"
 	"concord/wire"
@@ -33,6 +34,13 @@ func (rs *reads) behind() bool {
 	fresh := s.raft.Fresh()
 	return s.log.isSlow(s.n) || s.n.now < rs.forwardUntil || fresh == 0 ||
 		s.raft.LastContact()-fresh > maxLag*s.n.cfg.Raft.HeartbeatInterval
+}
+
+// isPage tells whether a read is for a page of a snapshot. Only the server that has read the first page has the
+// others, and a follower may forward any read. So the leader reads them all.
+func isPage(r *wire.Read) bool {
+	_, page := r.Query.(*catalog.SnapshotQuery)
+	return page
 }
 
 // giveUpAt is when a call stops waiting here. Only a follower has another server to ask. A leader's own reads end with

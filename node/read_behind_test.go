@@ -270,3 +270,12 @@ func TestAWipedServerIsAdmittedSoon(t *testing.T) {
 	c.until("it hears the leader", func() bool { return wiped.server.leader != "" })
 	require.Less(t, c.now-crashed, 2*time.Second)
 }
+
+func TestPagesOfASnapshotAreReadAtTheLeader(t *testing.T) {
+	t.Parallel()
+	c, follower := shippedCluster(t, func(*Config) {})
+	page := &call{req: &wire.Request{Read: &wire.Read{Query: &catalog.SnapshotQuery{ID: "save"}}}}
+	require.True(t, follower.server.serves(&call{req: keyRead(page.req.Read.Consistency)}))
+	require.False(t, follower.server.serves(page))
+	require.True(t, c.boss().server.serves(page))
+}

@@ -193,7 +193,7 @@ func (s *server) serves(c *call) bool {
 	if c.req.Read != nil && c.req.Read.Consistency == wire.Stale && s.servesStale() {
 		return true
 	}
-	if r := c.req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 &&
+	if r := c.req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 && !isPage(r) &&
 		s.leader != "" && !s.reads.behind() && !s.detour.cutOff() {
 		return true // its index comes from the leader, its answer from here
 	}
