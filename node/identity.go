@@ -22,7 +22,8 @@ type identity struct {
 	Affiliation
 	// pool is any ID of the gossip pool. An agent is in a pool before a server has told it its cluster.
 	pool  clusterid.ID
-	saved string // the last SavedCluster
+	heard clusterid.ID // of the last Raft message that a server without a log has taken
+	saved string       // the last SavedCluster
 
 	started   time.Duration
 	alone     time.Duration    // since when no server of the cluster is alive; never: one is

@@ -115,9 +115,9 @@ func (n *Node) welcomes(p *swim.Packet) bool {
 
 // admitsRaft tells whether a message is of this server's cluster. Others must not even raise the term.
 func (s *server) admitsRaft(m *raft.Message) bool {
-	own, pool := s.n.identity.Cluster, s.n.identity.pool
-	if own == "" && pool != "" && m.Cluster != "" && s.bootstrap.promise == "" {
-		return pool.Root() == clusterid.ID(m.Cluster).Root()
+	own := s.n.identity.Cluster
+	if own == "" && m.Cluster != "" && s.bootstrap.promise == "" {
+		return s.n.identity.mayTakeLog(clusterid.ID(m.Cluster))
 	}
 	if m.Cluster != "" {
 		return own.Matches(clusterid.ID(m.Cluster))
@@ -128,6 +128,16 @@ func (s *server) admitsRaft(m *raft.Message) bool {
 	}
 	_, member := s.config.Server(m.From)
 	return (member || !own.HasAncestors()) && !s.n.hasRefused(string(m.From))
+}
+
+// mayTakeLog tells whether a server without a log listens to a cluster. Once it has heard a successor, it ignores the
+// replaced servers: it would pass the terms of each side on to the other.
+func (i *identity) mayTakeLog(id clusterid.ID) bool {
+	if i.pool != "" && i.pool.Root() != id.Root() || i.heard.Replaces(id) {
+		return false
+	}
+	i.heard = id
+	return true
 }
 
 // onOtherRaft reports a message that admitsRaft has refused.

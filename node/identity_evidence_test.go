@@ -90,7 +90,10 @@ func TestEmptyServerTakesNoLogOfAnotherPool(t *testing.T) {
 	h := c.apart(true, func(*Config) {})
 	require.NoError(t, h.joins(client, false))
 	require.False(t, h.server.admitsRaft(&raft.Message{Cluster: "other"}))
+	old := &raft.Message{Cluster: string(server.Cluster())}
+	require.True(t, h.server.admitsRaft(old))
 	require.True(t, h.server.admitsRaft(&raft.Message{Cluster: string(server.Cluster().WithName("next"))}))
+	require.False(t, h.server.admitsRaft(old), "it has heard the successor")
 	require.True(t, h.server.admitsRaft(&raft.Message{}), "an earlier release")
 }
 

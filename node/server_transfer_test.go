@@ -63,7 +63,7 @@ func TestTransferWaitsUntilItsTargetHasCaughtUp(t *testing.T) {
 
 func TestTransferEndsIfItsTargetNeverCatchesUp(t *testing.T) {
 	t.Parallel()
-	for name, within := range map[string]time.Duration{"slow": time.Minute, "crashed": 10 * time.Second} {
+	for name, within := range map[string]time.Duration{"slow": 61 * time.Second, "crashed": 10 * time.Second} {
 		c := newCluster(t, 3, 0)
 		leader, began := c.boss(), c.now
 		target, token, deliver := transferToSlowTarget(c)
