@@ -159,7 +159,7 @@ func (s *server) onRaft(e transport.Envelope) {
 	}
 	if m.From == s.leader {
 		s.lostLeader = ""
-		s.detour.heardLeader()
+		s.detour.heardAgain()
 	}
 	if s.leader == "" && s.config.HasVoter(m.From) {
 		s.quorum.heard[m.From] = s.n.now

@@ -18,7 +18,13 @@ type detour struct {
 	via   transport.Addr // a server that said it hears the leader
 	until time.Duration  // how long that counts
 	ask   time.Duration  // when to ask the servers again
+
+	// After a pause of the leader that ended by itself, longer ones are tolerated for a while.
+	tolerated, tolerantUntil time.Duration
 }
+
+// tolerance is for how long one pause of the leader counts.
+const tolerance = 30 * time.Second
 
 func newDetour(s *server) *detour {
 	d := &detour{s: s}
@@ -27,7 +33,23 @@ func newDetour(s *server) *detour {
 }
 
 // silence is for how long a follower hears nothing of the leader before it counts as cut off.
-func (d *detour) silence() time.Duration { return max(patience, 4*d.s.n.cfg.Raft.HeartbeatInterval) }
+func (d *detour) silence() time.Duration {
+	usual := max(patience, 4*d.s.n.cfg.Raft.HeartbeatInterval)
+	if d.heard < d.tolerantUntil {
+		return max(usual, d.tolerated)
+	}
+	return usual
+}
+
+// heardAgain notes a message of a leader that this server knew before. A congested leader is heard in bursts. If each
+// pause took the reads back that wait for it, none would end.
+func (d *detour) heardAgain() {
+	n := d.s.n
+	pause, slow := n.now-d.heard, d.cutOff()
+	if d.heardLeader(); slow && pause < n.cfg.Raft.ElectionTimeout {
+		d.tolerated, d.tolerantUntil = min(2*pause, n.cfg.Raft.ElectionTimeout), n.now+tolerance
+	}
+}
 
 func (d *detour) cutOff() bool { return !d.s.leads() && d.s.n.now-d.heard >= d.silence() }
 

@@ -91,3 +91,22 @@ func TestAgentSkipsServersThatItCannotReach(t *testing.T) {
 	}
 	require.Less(t, took, 4.0)
 }
+
+// The leader's uplink is full. Followers hear it in bursts, and a read index takes longer than the pauses.
+func TestFollowersReadBehindACongestedLeader(t *testing.T) {
+	t.Parallel()
+	w := settled(t, Options{Seed: 1, Servers: 5})
+	leader := w.leader()
+	w.net.throttle(leader.index, 64<<10)
+	w.Options.Bulk, w.Options.Network.Thin, w.Options.Network.Bandwidth = 21<<10, 1, 64<<10
+	for _, writer := range newBulkWriters(w) {
+		writer.start()
+	}
+	w.runUntil(w.now + 10*second)
+	reads := newProbes(w.hosts[(leader.index+1)%5])[1]
+	reads.start()
+	began := w.now
+	timeUntil(w, func() bool { return reads.outcome == "No cluster leader" })
+	require.NotEqual(t, "No cluster leader", reads.outcome)
+	require.Greater(t, reads.succeeded, began)
+}
