@@ -71,8 +71,8 @@ var (
 		"give this server a certificate from tls cert create -server")
 	errForged   = errors.New("the remote agent failed to authenticate with the gossip key")
 	errHTTP     = errors.New("an HTTP server responds at this address, not a member: the default gossip port is 8301")
-	errNoAnswer = errors.New("the connection was closed without a response: the port is not a member's, " +
-		"or the remote agent runs an older release or has too many connections")
+	errNoAnswer = errors.New("the connection was closed without a response: the remote agent has just stopped, " +
+		"has too many connections or runs an older release, or the port is not a member's")
 )
 
 // hello is the first message of the side that dialled.
