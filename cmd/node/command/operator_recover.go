@@ -16,10 +16,10 @@ var recoverVerbs = []verb{{
 	synopsis: "Recovers a stopped server after the quorum is lost",
 	about: "Rewrites the Raft configuration in the data directory of a stopped server, after the quorum is permanently " +
 		"lost.\n  Writes that the remaining servers do not have are lost. Without -peer, this server becomes the only " +
-		"voter: run\n  the command on one server only, or you create several clusters. To keep several servers, run it " +
-		"on each of them\n  with the same -peer flags. A lost server that returns with its old data exits when it meets " +
-		"the recovered cluster.\n\n  Inspect first:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord " +
-		"-dry-run\n\n  Keep one server:",
+		"voter: run\n  the command on one server only, or you create several clusters. If several servers survive, run it " +
+		"on each\n  with the same -peer flags: the longest log can lack writes that a shorter one has.\n  A lost server " +
+		"that returns with its old data exits when it meets the recovered cluster.\n\n  Inspect first:\n\n" +
+		"      $ PROGRAM operator raft recover -data-dir=/var/lib/concord -dry-run\n\n  Keep one server:",
 	example: "operator raft recover -data-dir=/var/lib/concord\n\n  Keep two:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord " +
 		"\\\n          -peer=adf4238a-882b-9ddc-4a9d-5b6758e4159e=10.1.0.1:8300 \\\n          -peer=8b6dda82-3103-11e7-93ae-92361f002671=10.1.0.2:8300",
 	setup: recoverRaft,
@@ -61,7 +61,7 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 		vote = "nobody"
 	}
 	if f.Last >= f.First {
-		log = fmt.Sprintf("entries %d to %d (compare servers by this last index)", f.First, f.Last)
+		log = fmt.Sprintf("entries %d to %d", f.First, f.Last)
 	}
 	applied := strconv.FormatUint(f.Applied, 10)
 	if f.Applied == 0 && f.Last > 0 {
