@@ -62,9 +62,10 @@ var dataFiles = []dataFile{
 		"without a write-ahead log."},
 	{"server.damaged*", "servers", "**Secret.** Up to two corrupt copies of 'server' that were " +
 		"[set aside](guides/outage.md#a-data-directory-is-damaged)."},
-	{"services", "", "**Secret.** Services registered over the API, with their tokens. Consul can read these files."},
+	{"services", "", "**Secret.** Services registered over the API, with fingerprints of their tokens. A token that " +
+		"Consul stored here stays, and Consul can read these files."},
 	{"checks/state", "", "The last status of each TTL check."},
-	{"checks", "", "**Secret.** Checks registered over the API, with their tokens. Here and in 'services', unreadable " +
+	{"checks", "", "**Secret.** Checks registered over the API, likewise. Here and in 'services', unreadable " +
 		"files are moved to the subdirectory 'corrupt'."},
 }
 
