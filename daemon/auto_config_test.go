@@ -58,6 +58,7 @@ func TestCertificatesAfterAnIntroduction(t *testing.T) {
 	})
 	file := filepath.Join(t.TempDir(), "token")
 	require.NoError(t, os.WriteFile(file, []byte(token("client")), 0o600))
+	var first string
 	client := start(t, "client", func(c *Config) {
 		c.TLS, c.DataDir = cfg, t.TempDir()
 		c.Introduction = &Introduction{TokenFile: file, Servers: []string{fmt.Sprint("127.0.0.1:", server.cfg.ServerPort)}}
@@ -72,10 +73,14 @@ func TestCertificatesAfterAnIntroduction(t *testing.T) {
 		got, err := Introduced(c.DataDir)
 		require.NoError(t, err)
 		require.Equal(t, map[string]any{"encrypt": keyA, "retry_join": []any{server.lanAddr().String()}}, got.Settings)
+		first = got.Cert
+		require.NoError(t, os.Remove(file))
 	})
-	require.NoError(t, os.Remove(file))
+	require.Eventually(t, func() bool { // after this renewal the agent makes no more requests of its own
+		got, err := Introduced(client.cfg.DataDir)
+		return err == nil && got.Cert != first
+	}, soon, 10*time.Millisecond)
 	asks := func() error { _, err := client.askForCertificate(); return err }
-	require.Eventually(t, func() bool { return asks() == nil }, soon, 10*time.Millisecond)
 	kept, err := Introduced(client.cfg.DataDir)
 	require.NoError(t, err)
 	require.Equal(t, keyA, kept.Settings["encrypt"])

@@ -117,8 +117,11 @@ func TestRenewalsPassLargeValuesOnASlowLink(t *testing.T) {
 		var wg sync.WaitGroup
 		large := make([]Response, 6)
 		for i := range 3 {
-			wg.Go(func() { large[i] = a.Do(time.Minute, "PUT", fmt.Sprint("/v1/kv/write", i), value) })
 			wg.Go(func() { large[3+i] = a.Do(time.Minute, "GET", fmt.Sprint("/v1/kv/read", i), "") })
+		}
+		time.Sleep(10 * time.Millisecond) // the reads leave first: a renewal gets its own connection once a response arrives
+		for i := range 3 {
+			wg.Go(func() { large[i] = a.Do(time.Minute, "PUT", fmt.Sprint("/v1/kv/write", i), value) })
 		}
 		time.Sleep(time.Second)
 		renewal := a.Do(time.Minute, "PUT", "/v1/session/renew/"+session, "")

@@ -182,6 +182,9 @@ func blocking(t *testing.T, c *testcluster.Cluster) {
 
 // leaderKilled kills the leader during writes. They go on, and no acknowledged one is missing.
 func leaderKilled(t *testing.T, c *testcluster.Cluster) {
+	for _, p := range c.Servers { // on a busy machine, autopilot may have removed a server that stalled
+		p.WaitFor(t, "all voters", "/v1/status/peers", len(c.Servers))
+	}
 	leader, follower := c.Leader(c.Servers...)
 	var acked sync.Map
 	var wg sync.WaitGroup
