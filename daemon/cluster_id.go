@@ -88,7 +88,7 @@ func (a *Agent) resolveAgain(log hclog.Logger, j Joining, wan bool) []netip.Addr
 	ctx, cancel := context.WithTimeout(a.ctx, lookupTime)
 	defer cancel()
 	seeds, err := a.resolve(ctx, a.discover(ctx, log, j.Retry), a.poolPort(wan))
-	log.Debug("agent: no server answers, asking the addresses of retry_join again", "addresses", seeds, "error", err)
+	log.Debug("agent: no server responds, retrying the addresses in retry_join", "addresses", seeds, "error", err)
 	return seeds
 }
 

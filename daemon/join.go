@@ -217,7 +217,7 @@ func (a *Agent) knownPeers(saved string) []string {
 	}
 	text, err := a.files.Read(saved)
 	if err != nil {
-		a.log.Warn("agent: failed to read the members known before", "error", err)
+		a.log.Warn("agent: failed to read the saved member list", "error", err)
 	}
 	return strings.Fields(string(text))
 }
@@ -279,7 +279,7 @@ func (a *Agent) discover(ctx context.Context, log hclog.Logger, lines []string) 
 			continue
 		}
 		if err != nil {
-			log.Warn("agent: Some addresses are left out", "error", err)
+			log.Warn("agent: Some addresses could not be discovered", "error", err)
 		}
 		log.Info("agent: Discovered servers", "servers", strings.Join(found, " "))
 		out = append(out, found...)

@@ -75,9 +75,9 @@ type ReplacedError struct{ Cluster, By clusterid.ID }
 // Error says what to do.
 func (e *ReplacedError) Error() string {
 	return fmt.Sprintf("this server's cluster %s was recovered without it, and cluster %s replaces it. This server "+
-		"stays stopped, so that only one cluster takes writes. Its data is untouched, and may have writes that the "+
-		"recovery lost. To join the new cluster, move this server's data directory aside and start it again. To read "+
-		"the old data, run 'operator raft recover' on a copy, on a separate network", e.Cluster, e.By)
+		"stays stopped, so that only one cluster accepts writes. Its data is untouched, and may have writes that the "+
+		"recovery lost. To join the new cluster, move this server's data directory aside and start it again. "+
+		"To read the old data, run 'operator raft recover' on a copy, on a separate network", e.Cluster, e.By)
 }
 
 // newIdentity returns what an agent knows at its start. A server believes its log. Without one it keeps only its pool,
@@ -165,7 +165,7 @@ func (n *Node) tellIdentity() {
 	for _, p := range n.pools {
 		err := p.SetTags(n.now, n.identity.tags(p.Local().Tags, n.cfg.Server, p == n.lan))
 		if err != nil && !errors.Is(err, swim.ErrLeft) {
-			n.log(Warn, "agent", "failed to tell the others the cluster of this agent", "error", err)
+			n.log(Warn, "agent", "failed to advertise this agent's cluster ID", "error", err)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func (e *OtherClusterError) Error() string {
 	case e.Other.Heir() && e.Other.Root() == e.Own.Root():
 		return fmt.Sprintf("Member '%s' is a server of a new cluster in this agent's gossip pool", e.Member)
 	}
-	what, remedy := "an agent", ". If this agent shall move there, use 'join -switch-cluster ADDRESS'"
+	what, remedy := "an agent", ". To move this agent there, use 'join -switch-cluster ADDRESS'"
 	if e.Server {
 		what = "a server"
 	}

@@ -262,7 +262,7 @@ func TestOnlyServerIsReplaced(t *testing.T) {
 		server.reboot() // it has the only data, so nobody stops it
 		c.pass(time.Minute)
 		require.NoError(t, server.stopped)
-		require.True(t, heir.said("two clusters have one origin"))
+		require.True(t, heir.said("two clusters have the same origin"))
 		client.requireWritesTo(heir)
 	}
 }

@@ -152,7 +152,7 @@ func TestLostServerReportsARecoveryByAnEarlierRelease(t *testing.T) {
 		related[o.Name] = o.Related
 	}
 	require.Equal(t, map[string]bool{"stranger": false, survivor.cfg.Name: true}, related)
-	require.True(t, lost.said("two clusters have one origin"))
+	require.True(t, lost.said("two clusters have the same origin"))
 }
 
 // asEarlierRelease makes a server gossip as one that knows no lineage, with the given cluster.

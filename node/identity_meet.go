@@ -164,7 +164,8 @@ func (n *Node) noteOther(o otherServer) {
 		return
 	}
 	if (related || o.split) && n.roster.reports.due(n.now, "cluster "+o.ID) {
-		text := "two clusters have one origin, and both may take writes: save a snapshot of each, and stop one of them"
+		text := "two clusters have the same origin, and both may accept writes: save a snapshot of each, " +
+			"and stop one of them"
 		if i.Cluster.Replaces(o.cluster) {
 			text = "a server that the recovery replaced is back with its old data: stop that server, unless it stops " +
 				"by itself. Keep the data of the recovered servers. If they are a copy for a drill, stop them instead"

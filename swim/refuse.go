@@ -17,7 +17,7 @@ func (n *Node) refuses(u *Update) bool {
 	}
 	n.stats.StrangersRefused++
 	if n.mayReport(u.Name) {
-		n.notice(Warn, u.Name, "%v; it is not let in", err)
+		n.notice(Warn, u.Name, "%v; it is rejected", err)
 	}
 	return true
 }

@@ -106,7 +106,7 @@ func TestNoticesAreOneLine(t *testing.T) {
 	u := aliveClaim(5, 1)
 	u.Tags = map[string]string{"dc": "a\n[ERROR] b\x1b"}
 	heard(n, 0, u)
-	require.Equal(t, "wrong datacenter 'a\ufffd[ERROR] b\ufffd'; it is not let in", n.Output().Notices[0].Text)
+	require.Equal(t, "wrong datacenter 'a\ufffd[ERROR] b\ufffd'; it is rejected", n.Output().Notices[0].Text)
 }
 
 // However many names a stranger invents, they do not fill the log, and this member still reports its own.

@@ -115,7 +115,7 @@ func twoClusters(c *cluster) (out []string) {
 			continue
 		}
 		done[dc] = true
-		text := fmt.Sprintf("Datacenter %s has %d clusters, and each may take writes.", dc, len(all))
+		text := fmt.Sprintf("Datacenter %s has %d clusters, and each may accept writes.", dc, len(all))
 		for _, s := range all {
 			text += " " + s.describe(all)
 		}
