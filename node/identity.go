@@ -220,6 +220,7 @@ func (n *Node) rosterChanged() {
 	}
 	if n.liveServer().ID == "" {
 		i.alone = min(i.alone, n.now)
+		n.noteUnprovenServers()
 		return
 	}
 	i.alone = never
@@ -232,6 +233,22 @@ func (n *Node) rosterChanged() {
 	slices.Sort(names)
 	i.Servers, i.Left = names, i.Left && n.leave.phase != staying
 	n.saveAffiliation()
+}
+
+// noteUnprovenServers lets an agent without a cluster remember the live servers that it knows only from gossip.
+// Its pool is not abandoned just because it cannot reach them, so mayMove must ask for evidence.
+func (n *Node) noteUnprovenServers() {
+	i := &n.identity
+	if i.Cluster != "" || i.pool == "" {
+		return
+	}
+	for _, m := range n.lan.Members() {
+		s, ok := n.cfg.serverOf(m)
+		if ok && s.Cluster != "" && m.State.IsLive() && len(i.Servers) < maxOthers && !slices.Contains(i.Servers, s.Name) {
+			i.Servers = append(i.Servers, s.Name)
+			n.saveAffiliation()
+		}
+	}
 }
 
 // liveServer is a random live server that has this agent's cluster; the zero value if there is none.

@@ -67,6 +67,50 @@ func TestAgentWithoutAClusterRemembersItsPool(t *testing.T) {
 	}
 }
 
+// A new agent has joined through a client, and has not reached the server yet. Then another cluster gets that address.
+func TestNewAgentThatKnowsItsServerOnlyFromGossip(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		other                           string
+		server, restarts, gone, follows bool
+	}{
+		"a client":                   {other: "other"},
+		"a server":                   {other: "other", server: true},
+		"after a restart":            {other: "other", server: true, restarts: true},
+		"the cluster is rebuilt":     {other: "n0", server: true, follows: true},
+		"the server had failed then": {other: "other", server: true, gone: true, follows: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, server, client := oneAndOne(t)
+			server.crash()
+			if x.gone {
+				c.pass(time.Minute)
+			}
+			h := c.apart(x.server, func(*Config) {})
+			require.NoError(t, h.joins(client, false))
+			c.pass(time.Second)
+			if x.restarts {
+				h.crash()
+				c.pass(time.Minute)
+				h.rebootApart(client)
+			}
+			other := c.newServer(x.other, server)
+			h.seeks(other.at())
+			if x.follows {
+				require.Equal(t, other.Cluster(), h.Cluster())
+				return
+			}
+			require.Empty(t, h.Cluster())
+			require.Len(t, other.Members(), 1)
+
+			other.crash()
+			server.rebootApart(h)
+			c.until("it is in its cluster", func() bool { return h.Cluster() == server.Cluster() })
+		})
+	}
+}
+
 // The agent takes the first cluster that replies, and the other one never hears of it.
 func TestNewAgentJoinsTwoClustersAtOnce(t *testing.T) {
 	t.Parallel()
