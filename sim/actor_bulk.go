@@ -12,6 +12,7 @@ type bulkWriter struct {
 	loop
 	key   string
 	value []byte
+	spare bool // see overloads
 }
 
 const bulkWriterCount = 4
@@ -31,7 +32,7 @@ func newBulkWriters(w *World) (all []actor) {
 	value := make([]byte, w.Options.Bulk)
 	copy(value, "bulk.")
 	for id := range bulkWriterCount {
-		x := &bulkWriter{key: "bulk/" + strconv.Itoa(id), value: value}
+		x := &bulkWriter{key: "bulk/" + strconv.Itoa(id), value: value, spare: id >= bulkWriterCount/2}
 		x.loop = w.newLoop("bulk", x.key, 100*ms, second, x.next)
 		x.steady = w.Options.Liveness > 0
 		all = append(all, x)
@@ -41,7 +42,7 @@ func newBulkWriters(w *World) (all []actor) {
 
 func (x *bulkWriter) next() {
 	leader := x.w.leader()
-	if leader == nil || leader.state != hostUp {
+	if leader == nil || leader.state != hostUp || x.overloads(leader) {
 		x.later()
 		return
 	}
@@ -52,4 +53,13 @@ func (x *bulkWriter) next() {
 		}
 		x.later()
 	})
+}
+
+// overloads tells whether this writer pauses in liveness mode, because the only thin server leads. The load is sized
+// to leave that server behind as a follower. As the leader it sends each value to all followers, beside heartbeats and
+// gossip, and responses wait in the same queue. With all writers that takes longer than a probe waits. Half of them
+// still fill the link.
+func (x *bulkWriter) overloads(leader *Host) bool {
+	o := &x.w.Options
+	return x.spare && o.Liveness > 0 && o.Network.Thin == 1 && x.w.net.thin[leader.index] != nil
 }

@@ -110,3 +110,31 @@ func TestFollowersReadBehindACongestedLeader(t *testing.T) {
 	require.NotEqual(t, "No cluster leader", reads.outcome)
 	require.Greater(t, reads.succeeded, began)
 }
+
+// The load of liveness mode keeps a thin leader's uplink busy, but leaves a follower's client the time for a write.
+func TestBulkLoadLeavesTimeForWritesBehindAThinLeader(t *testing.T) {
+	t.Parallel()
+	w := settled(t, Options{Seed: 1, Servers: 5})
+	leader := w.leader()
+	w.net.throttle(leader.index, 64<<10)
+	w.Options.Bulk, w.Options.Network.Thin, w.Options.Network.Bandwidth = 21<<10, 1, 64<<10
+	w.Options.Liveness = 60 * second
+	for _, writer := range newBulkWriters(w) {
+		writer.start()
+	}
+	w.runUntil(w.now + 10*second)
+	var writes []*probe
+	for _, h := range w.hosts {
+		x := newProbes(h)[0]
+		writes = append(writes, x)
+		x.start()
+	}
+	began, before := w.now, w.bulkBytes
+	w.runUntil(began + w.Options.Liveness)
+	for _, x := range writes {
+		require.Empty(t, x.outcome, x.host.name)
+		require.Greater(t, x.succeeded, began, x.host.name)
+	}
+	perSecond := (w.bulkBytes - before) * (len(w.hosts) - 1) / int(w.Options.Liveness/second)
+	require.Greater(t, perSecond, w.Options.Network.Bandwidth*2/3, "the values fill most of the uplink")
+}
