@@ -354,6 +354,7 @@ func (b *bootstrap) form(set []string) {
 			return
 		}
 		s.raft, b.writing, b.done = r, false, true
+		s.quorum.onNoLeader() // the first election gets its full time
 		s.learnAddresses()
 	}})
 }

@@ -1,0 +1,25 @@
+package agenttest
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The last server starts just before the others would log again that they wait. The first election is then no outage,
+// and nobody advises a recovery.
+func TestALateBootstrapIsNoOutage(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.NewCluster(Spec{Servers: 3})
+		c.Servers[0].Start()
+		c.Servers[1].Start()
+		time.Sleep(6*time.Second - 10*time.Millisecond) // two election timeouts
+		c.Servers[2].Start()
+		c.Leader()
+		for _, s := range c.Servers {
+			require.NotContains(w, s.Log(), "no cluster leader", s.Name)
+		}
+	})
+}
