@@ -295,7 +295,7 @@ func mixedVersions(v *view) []string {
 	for _, build := range slices.Sorted(maps.Keys(names)) {
 		n := names[build]
 		slices.Sort(n)
-		parts = append(parts, fmt.Sprintf("%s on %d agents, such as %s", build, len(n), n[0]))
+		parts = append(parts, fmt.Sprintf("%s on %d of them, such as %s", strings.TrimSuffix(build, ":"), len(n), n[0]))
 	}
 	return []string{"The agents have different versions: " + strings.Join(parts, "; ") + "."}
 }

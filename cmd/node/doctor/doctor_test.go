@@ -175,8 +175,8 @@ func faulty(t *testing.T) map[string]struct {
 			`"deny"`, `"allow"`),
 		"gossip-open": one("a does not encrypt gossip, so any host in the network can join or disrupt the cluster.",
 			self, `"encrypted":"true"`, `"encrypted":"false"`),
-		"versions-mixed": one("The agents have different versions: 1.21.0 on 1 agents, such as c; "+
-			"1.22.0 on 2 agents, such as a.",
+		"versions-mixed": one("The agents have different versions: 1.21.0 on 1 of them, such as c; "+
+			"1.22.0 on 2 of them, such as a.",
 			"/v1/agent/members", memberJSON("c"),
 			strings.Replace(memberJSON("c"), "1.22", "1.21", 1)),
 		"servers-mixed": one("a reports: the pool has a server.", self, `"Stats":{`,
