@@ -117,21 +117,23 @@ func (w *World) followersStuck(leader *Host) string {
 }
 
 // membersStuck compares a host's members with the running hosts. It may remember nodes that were replaced, but not as
-// alive.
+// alive, and not under the name of a running one.
 func (w *World) membersStuck(h *Host) string {
-	running := map[string]bool{}
+	running := map[string]*Host{}
 	for _, o := range w.hosts {
-		running[o.name] = true
+		running[o.name] = o
 	}
 	for _, m := range h.node.Members() {
-		alive := m.State == swim.StateAlive
-		if running[m.Name] != alive {
+		switch o := running[m.Name]; {
+		case (o != nil) != (m.State == swim.StateAlive):
 			return fmt.Sprintf("%s takes %s for %v", h.name, m.Name, m.State)
+		case o != nil && m.ID != o.id:
+			return fmt.Sprintf("%s takes the node at %v for %s", h.name, m.Addr, m.Name)
 		}
 		delete(running, m.Name)
 	}
 	for _, o := range w.hosts {
-		if running[o.name] {
+		if running[o.name] != nil {
 			return fmt.Sprintf("%s does not know %s", h.name, o.name)
 		}
 	}
