@@ -23,7 +23,8 @@ func (c *clock) when(t time.Duration) time.Duration {
 	if c.rate == 0 || t == node.Never {
 		return node.Never
 	}
-	return c.world + time.Duration(int64(t-c.local)*1000/c.rate) + time.Microsecond
+	ahead := max(t-c.local, -time.Hour) // the product below would overflow for a time that is decades ago
+	return c.world + time.Duration(int64(ahead)*1000/c.rate) + time.Microsecond
 }
 
 // change sets the clock's rate from now on, and makes it jump.
