@@ -30,7 +30,6 @@ require (
 	github.com/pkg/errors v0.9.1 // indirect
 	github.com/planetscale/vtprotobuf v0.6.1-0.20240319094008-0393e58bdf10 // indirect
 	github.com/spiffe/go-spiffe/v2 v2.6.0 // indirect
-	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	golang.org/x/exp v0.0.0-20260218203240-3dfff04db8fa // indirect
 	golang.org/x/net v0.59.0 // indirect
 	golang.org/x/oauth2 v0.36.0 // indirect
@@ -49,6 +48,7 @@ require (
 	github.com/hashicorp/serf v0.11.0 // Serf's own client, and its coordinates
 	github.com/miekg/dns v1.1.73 // asks for names
 	github.com/stretchr/testify v1.12.1 // assertions
+	go.yaml.in/yaml/v3 v3.0.5 // reads the list of differences; testify needs it anyway
 	google.golang.org/grpc v1.79.3 // clients of the gRPC API
 )
 

@@ -1,0 +1,954 @@
+# The intended differences between Consul and Concord. Row in differences.go explains the fields.
+# After a change, write docs/divergence.md again: go test ./differences -update
+
+- id: impossible-input
+  section: General rules
+  subject: a value that cannot work or that contradicts another, such as a service without a name, a check of two types, or a negative duration
+  consul: stored, or partly ignored
+  concord: refused with 400
+  reason: the client must learn of its mistake
+
+- id: client-error-status
+  section: General rules
+  subject: a client's mistake; an unknown token in `event fire`
+  consul: often 500
+  concord: '400; 403. Filters, sessions, prepared queries and the operator endpoints keep Consul''s 500'
+  reason: clients retry after a 500
+
+- id: lenient-input
+  section: General rules
+  subject: unambiguous input, such as `?wait=5`, `?ns=default`, `HEAD` in place of `GET`, `"8500"` for a number in a configuration file, a route for the method `PURGE`, or the ingress host `*` with TLS
+  consul: refused
+  concord: accepted
+  reason: earlier releases accepted it
+
+- id: error-text
+  section: General rules
+  subject: the text of an error
+  consul: often names internal types
+  concord: starts with Consul's words where programs match them, and says what to do
+  reason: users can act on it
+
+- id: misspelt-condition
+  section: Requests
+  subject: an unknown parameter that looks like a condition, such as `?csa=5`
+  consul: ignored
+  concord: '400'
+  reason: the write would be unconditional
+
+- id: recurse-false
+  section: Requests
+  subject: '`DELETE /v1/kv/KEY?recurse=false`'
+  consul: deletes the whole tree
+  concord: deletes one key
+  reason: '`false` must not delete more'
+
+- id: index-moves-less
+  section: Requests
+  subject: '`X-Consul-Index`'
+  consul: also grows with unrelated writes
+  concord: grows only if the response may differ
+  reason: blocking queries wake less often
+
+- id: cache-expiry
+  section: Requests
+  subject: an entry of `?cached`
+  consul: expires after three days
+  concord: expires 20 minutes after its last use
+  reason: memory is bounded
+
+- id: stale-read-at-start
+  section: Requests
+  subject: stale reads at a server that has just started
+  consul: served from any state
+  concord: served once it has replayed its log
+  reason: keys must not seem to be missing
+
+- id: abandoned-write
+  section: Requests
+  subject: a write whose client gave up
+  consul: may be applied much later
+  concord: is refused after half a second, and at once after a pause
+  reason: it could overwrite newer writes
+
+- id: write-retried
+  section: Requests
+  subject: a request in flight to a server that dies, or to a leader that steps down
+  consul: fails
+  concord: is retried at the next one, also in another datacenter, and a write is applied at most once
+  reason: clients need not guess the outcome
+
+- id: blocking-after-rebuild
+  section: Requests
+  subject: a blocking query when the cluster was rebuilt
+  consul: blocks until `wait` expires
+  concord: returns early, if the agent knew the former cluster
+  reason: clients would miss changes
+
+- id: catalog-write-dc
+  section: Requests
+  subject: '`?dc=` on `/v1/catalog/register`'
+  consul: ignored
+  concord: selects the datacenter
+  reason: as on all other endpoints
+
+- id: agent-ca-dc
+  section: Requests
+  subject: '`?dc=` on `/v1/agent/connect/ca/`'
+  consul: forwarded to that datacenter
+  concord: served by the agent's own datacenter
+  reason: all datacenters have the same roots
+
+- id: peer-on-nodes
+  section: Requests
+  subject: '`?peer=` on nodes and checks'
+  consul: ignored
+  concord: returns nothing
+  reason: local records are not the peer's
+
+- id: tag-on-proxies
+  section: Requests
+  subject: '`?tag=` on proxies; tags before `.connect` in DNS'
+  consul: ignored
+  concord: filter the response
+  reason: the client asked for it
+
+- id: merged-node-address
+  section: Requests
+  subject: '`?merge-central-config`'
+  consul: drops the node's address
+  concord: keeps it
+  reason: clients need it
+
+- id: query-empty-lists
+  section: Requests
+  subject: empty lists in prepared queries
+  consul: '`null`'
+  concord: '`[]`'
+  reason: typed clients fail on `null`
+
+- id: nesting-and-utf8
+  section: Requests
+  subject: HCL or JSON nested more than 64 levels; new names that are not UTF-8
+  consul: accepted
+  concord: refused
+  reason: they can crash agents and proxies
+
+- id: large-body-denied
+  section: Requests
+  subject: a large body from a client with none of the route's permissions
+  consul: parsed; the 403 names the service or key
+  concord: '403 before it is parsed'
+  reason: parsing is expensive
+
+- id: cross-origin
+  section: Requests
+  subject: cross-origin requests from browsers
+  consul: may write
+  concord: '403, unless `Access-Control-Allow-Origin` names the origin'
+  reason: any web page can reach a local agent
+
+- id: stalled-connections
+  section: Requests
+  subject: connections that make no progress
+  consul: stay open; beyond `http_max_conns_per_client` new ones are refused
+  concord: are closed after 15 s; beyond the limit the longest idle one is closed, and if none is idle, 429
+  reason: they would lock out other clients
+
+- id: response-memory
+  section: Requests
+  subject: many large responses at once
+  consul: all are held in memory
+  concord: '128 MiB in all, then 429 with `Retry-After`'
+  reason: backpressure protects other clients
+
+- id: no-http2
+  section: Requests
+  subject: HTTPS
+  consul: HTTP/1.1 and HTTP/2
+  concord: HTTP/1.1
+  reason: one limit covers all connections
+
+- id: metrics-retention
+  section: Requests
+  subject: metrics not updated for `prometheus_retention_time`
+  consul: disappear
+  concord: stay
+  reason: gaps look like restarts
+
+- id: lock-index
+  section: Keys, sessions and locks
+  subject: '`LockIndex`'
+  consul: '0 after a plain write, 1 after a deletion'
+  concord: never decreases
+  reason: it serves as a fencing token
+
+- id: invalid-session-text
+  section: Keys, sessions and locks
+  subject: acquiring with an invalidated session
+  consul: '`raft apply failed: invalid session`'
+  concord: '`invalid session`'
+  reason: Patroni matches the first words
+
+- id: session-check
+  section: Keys, sessions and locks
+  subject: a check of the type `session`
+  consul: starts with the status that was sent, and is critical when any session of its name is invalidated
+  concord: passes while a session of its name exists
+  reason: a restarted program is still alive, and a critical check would invalidate its session
+
+- id: lock-delay-failover
+  section: Keys, sessions and locks
+  subject: lock-delay after a leader change
+  consul: is lost
+  concord: is kept
+  reason: it must also protect after a failover
+
+- id: key-double-slash
+  section: Keys, sessions and locks
+  subject: '`/v1/kv/a//b`'
+  consul: redirected to `a/b`
+  concord: writes `a//b`; reads are redirected unless `a//b...` exists
+  reason: they are different names, and old keys are still found
+
+- id: key-characters
+  section: Keys, sessions and locks
+  subject: keys with a segment `..`, a leading or trailing space, a line break or a tab
+  consul: redirected or refused in URLs
+  concord: only a new key with `..` in a URL gets 400, unless `disable_kv_key_validation` is set
+  reason: '`kv put ../agent/leave` must not stop the agent, and stored keys must work'
+
+- id: renamed-service
+  section: Services and checks
+  subject: a renamed service
+  consul: its checks keep the old name
+  concord: its checks get the new name and tags
+  reason: they describe the current service
+
+- id: failure-leaves-nothing
+  section: Services and checks
+  subject: a sidecar without a free port; `lock -n` with a conflicting limit
+  consul: an error, but the service stays registered; the session stays until its TTL expires
+  concord: an error, and nothing stays
+  reason: a failed request changes nothing
+
+- id: port-with-ports
+  section: Services and checks
+  subject: '`Port` together with `Ports`'
+  consul: refused; `Port` is often 0 in responses
+  concord: accepted if it equals the default port, which responses show
+  reason: old clients need `Port`
+
+- id: warning-weight
+  section: Services and checks
+  subject: '`Weights` with only `Passing`'
+  consul: the weight in state `warning` is 0
+  concord: it is 1
+  reason: the instance still serves
+
+- id: first-check-run
+  section: Services and checks
+  subject: the first run of a check
+  consul: within one interval
+  concord: within a second, with early retries until the service responds
+  reason: new instances get traffic sooner
+
+- id: os-service
+  section: Services and checks
+  subject: '`os_service`'
+  consul: checks a Windows service
+  concord: checks a systemd unit
+  reason: Concord runs on Linux
+
+- id: check-without-result
+  section: Services and checks
+  subject: a UDP check without a response; an alias check of an unknown node
+  consul: no result; passing
+  concord: critical
+  reason: nothing shows that it is healthy
+
+- id: saved-script-check
+  section: Services and checks
+  subject: a saved script check after script checks were disabled
+  consul: dropped
+  concord: critical
+  reason: its service must not look healthy
+
+- id: metadata-checks
+  section: Services and checks
+  subject: HTTP checks of a cloud's metadata service
+  consul: run, and show the response
+  concord: refused, unless `enable_metadata_checks` is set
+  reason: the responses contain credentials
+
+- id: check-redirects
+  section: Services and checks
+  subject: redirects in HTTP checks
+  consul: ten, to any host
+  concord: five, to the same host and port, or to its HTTPS port
+  reason: a service could probe others through the agent
+
+- id: check-http-proxy
+  section: Services and checks
+  subject: the agent's `HTTP_PROXY`
+  consul: used by checks
+  concord: ignored
+  reason: checks must reach only their target
+
+- id: check-response-size
+  section: Services and checks
+  subject: large responses to HTTP checks
+  consul: read completely
+  concord: read up to 256 KiB
+  reason: a response may be endless
+
+- id: hanging-docker-check
+  section: Services and checks
+  subject: a Docker check whose command hangs
+  consul: started again at each interval
+  concord: started again only after it exits
+  reason: processes would pile up in the container
+
+- id: anti-entropy-speed
+  section: Services and checks
+  subject: an agent's services that somebody else changed in the catalog
+  consul: repaired after a minute or two
+  concord: repaired within seconds
+  reason: clients would use wrong addresses
+
+- id: reload-without-data-dir
+  section: Services and checks
+  subject: a reload without a data directory
+  consul: drops services that were registered over the API
+  concord: keeps them
+  reason: no file removed them
+
+- id: acl-cache-ttl
+  section: ACLs and login
+  subject: '`acl.token_ttl`, `policy_ttl`, `role_ttl`'
+  consul: each applies to its own cache
+  concord: the shortest applies to all
+  reason: one request fetches all three
+
+- id: down-policy-allow
+  section: ACLs and login
+  subject: '`acl.down_policy = "allow"` while the primary datacenter is unreachable'
+  consul: its tokens may do everything
+  concord: they keep their cached permissions
+  reason: an outage must not open a datacenter
+
+- id: acl-update-keeps
+  section: ACLs and login
+  subject: '`acl token update` without identities; `acl binding-rule update` without `-bind-type`'
+  consul: drops the identities; resets the type to `service`
+  concord: keeps what no flag names
+  reason: permissions must not change silently
+
+- id: saved-service-tokens
+  section: ACLs and login
+  subject: tokens of services on the agent's disk
+  consul: in plain text
+  concord: only a fingerprint, unless Consul had stored the secret
+  reason: the files do not reveal the secret
+
+- id: query-token-failover
+  section: ACLs and login
+  subject: a prepared query with a token that fails over
+  consul: its token is used in the other datacenter
+  concord: the client's token is used
+  reason: secrets stay in their datacenter
+
+- id: deregister-with-service-token
+  section: ACLs and login
+  subject: deregistering a service that has its own token
+  consul: the agent's token must allow it
+  concord: the service's token is tried too
+  reason: the service must leave the catalog
+
+- id: node-rename-permission
+  section: ACLs and login
+  subject: renaming a node
+  consul: needs `node:write` for the new name
+  concord: needs it for both names
+  reason: a token could take over other nodes
+
+- id: service-name-case
+  section: ACLs and login
+  subject: a rule that denies `web`, or an intention for `web`, and a service `Web`
+  consul: does not apply
+  concord: applies
+  reason: the catalog treats them as one name
+
+- id: token-hash
+  section: ACLs and login
+  subject: a token's `Hash`
+  consul: covers the secret
+  concord: does not
+  reason: short secrets could be brute-forced
+
+- id: hidden-secrets
+  section: ACLs and login
+  subject: passwords in auth methods; secrets in the mesh CA's configuration
+  consul: shown with `acl:read`; with `operator:write`
+  concord: '`<hidden>` without `acl:write`'
+  reason: they give access to other systems
+
+- id: login-token-name
+  section: ACLs and login
+  subject: '`Name` of a token from a login, without `TokenNameFormat`'
+  consul: the auth method's type and name
+  concord: the auth method's name
+  reason: older servers need not store it
+
+- id: missing-claim
+  section: ACLs and login
+  subject: a binding rule on a single claim that is missing, or on one that a token only refers to (`_claim_names`, `hasgroups`)
+  consul: '`!=` and `not in` match'
+  concord: the rule grants nothing
+  reason: no permission is granted by accident, and a ban by group must hold
+
+- id: oidc-acr
+  section: ACLs and login
+  subject: '`OIDCACRValues`'
+  consul: only sent to the provider
+  concord: the token's `acr` must be one of them
+  reason: users can edit the URL
+
+- id: login-during-update
+  section: ACLs and login
+  subject: a login while its auth method is updated
+  consul: succeeds
+  concord: must be retried
+  reason: a removed key must admit nobody
+
+- id: auth-method-metadata-urls
+  section: ACLs and login
+  subject: URLs in auth methods
+  consul: 'any'
+  concord: no cloud metadata services
+  reason: those credentials belong to the host
+
+- id: unlabelled-rule
+  section: ACLs and login
+  subject: '`key { policy = "write" }`'
+  consul: a rule for the key `policy`
+  concord: refused
+  reason: it is always a mistake
+
+- id: node-certificate
+  section: ACLs and login
+  subject: a client agent whose certificate names its node
+  consul: its token applies to all nodes
+  concord: it cannot modify other live agents
+  reason: a thief gets only one node
+
+- id: auto-encrypt-without-ca
+  section: ACLs and login
+  subject: '`auto_encrypt.tls` without `ca_file`'
+  consul: trusts any server
+  concord: the agent does not start
+  reason: anyone could issue its certificate
+
+- id: auto-config-repeated
+  section: ACLs and login
+  subject: repeating `auto_config` for a node
+  consul: creates another token
+  concord: replaces the token
+  reason: retries leave no spare tokens
+
+- id: server-name-in-san
+  section: ACLs and login
+  subject: a server's name in `dns_san`
+  consul: signed
+  concord: refused
+  reason: its holder could impersonate a server
+
+- id: deleted-initial-token
+  section: ACLs and login
+  subject: a deleted `initial_management` token
+  consul: is created again at the next election
+  concord: stays deleted
+  reason: a revocation must last
+
+- id: filtered-header
+  section: ACLs and login
+  subject: '`X-Consul-Results-Filtered-By-ACLs` with `?node-meta` or `?tag`'
+  consul: set if a hidden record matched
+  concord: set if any record could be hidden from the token
+  reason: it would confirm guesses
+
+- id: services-without-node-read
+  section: ACLs and login
+  subject: '`/v1/catalog/services` without `?filter` or `?node-meta`'
+  consul: also needs `node:read`
+  concord: needs only `service:read`
+  reason: it shows no nodes
+
+- id: node-and-peer-permissions
+  section: ACLs and login
+  subject: '`Meta` in `/v1/operator/autopilot/state`; services of peers in `/v1/internal/ui/services`'
+  consul: need no further permission
+  concord: need `node:read`; `peering:read`
+  reason: they are read with the client's token
+
+- id: upstreams-permission
+  section: ACLs and login
+  subject: the upstreams of a transparent proxy, over RPC
+  consul: filtered by `service:read`
+  concord: also need `intentions:read` on the source
+  reason: they reveal its intentions
+
+- id: dns-empty-non-terminal
+  section: DNS
+  subject: '`consul`, `service.consul` and other empty non-terminals'
+  consul: NXDOMAIN
+  concord: NOERROR without records
+  reason: strict resolvers stop at NXDOMAIN (RFC 8020)
+
+- id: dns-servfail
+  section: DNS
+  subject: an unreachable datacenter, or an unknown token
+  consul: NXDOMAIN
+  concord: SERVFAIL
+  reason: the name may exist
+
+- id: dns-query-dc
+  section: DNS
+  subject: '`NAME.query.DC.dc.consul`'
+  consul: NXDOMAIN
+  concord: resolved
+  reason: all names have the same form
+
+- id: dns-ns-soa
+  section: DNS
+  subject: NS and SOA of names below `consul`
+  consul: those of `consul`
+  concord: none
+  reason: BIND discards them
+
+- id: dns-aaaa-host-name
+  section: DNS
+  subject: AAAA of an instance whose address is a host name
+  consul: also returns the A record
+  concord: returns the CNAME
+  reason: the client did not ask for A
+
+- id: dns-alt-domain-soa
+  section: DNS
+  subject: SOA of an `alt_domain` with a trailing dot
+  consul: that of `domain`
+  concord: its own
+  reason: resolvers discard the other
+
+- id: dns-udp-answer-limit
+  section: DNS
+  subject: '`udp_answer_limit = 0`'
+  consul: no records
+  concord: eight records
+  reason: an empty response is useless
+
+- id: dns-cname-loop
+  section: DNS
+  subject: CNAME loops
+  consul: followed up to a limit
+  concord: resolved to the node's address
+  reason: clients get an address
+
+- id: dns-invalid-node-name
+  section: DNS
+  subject: a node name that is invalid in DNS
+  consul: hides the service
+  concord: the SRV target encodes the address
+  reason: the instances must still be found
+
+- id: retry-interval
+  section: Clusters
+  subject: '`retry_interval`'
+  consul: the time between retries
+  concord: the maximum of a backoff of 1, 2, 4 ... s
+  reason: clusters form sooner
+
+- id: start-join
+  section: Clusters
+  subject: '`start_join`'
+  consul: one attempt
+  concord: retried like `retry_join`
+  reason: the other agents may start later
+
+- id: rejoin-age
+  section: Clusters
+  subject: '`server_rejoin_age_max`'
+  consul: '168h'
+  concord: no limit
+  reason: a cluster may be off over the holidays
+
+- id: dev-timing
+  section: Clusters
+  subject: '`-dev`'
+  consul: fast gossip timing
+  concord: the usual timing
+  reason: agents on a busy laptop must not be marked as failed
+
+- id: systemd-ready
+  section: Clusters
+  subject: '`READY=1` for systemd'
+  consul: after joining
+  concord: once all ports are listening
+  reason: the first server has nobody to join
+
+- id: nodes-missing-from-gossip
+  section: Clusters
+  subject: nodes that are missing from gossip after a restart
+  consul: deregistered at once
+  concord: critical, and deregistered after `reconnect_timeout`
+  reason: they may only be partitioned
+
+- id: node-rename
+  section: Clusters
+  subject: a node that restarts under a new name
+  consul: waits until the old name has failed
+  concord: takes over at once
+  reason: a rename is not a failure
+
+- id: copied-data-dir
+  section: Clusters
+  subject: a second agent on a copy of a data directory
+  consul: keeps trying to join
+  concord: exits, and names the other agent
+  reason: two servers would share one vote
+
+- id: duplicate-node-name
+  section: Clusters
+  subject: a second agent with the name of a live one
+  consul: deregisters that one's services
+  concord: changes nothing, and warns
+  reason: clients need those services
+
+- id: join-other-datacenter
+  section: Clusters
+  subject: a join that finds members of another datacenter
+  consul: fails
+  concord: skips only those members
+  reason: one member must not block all others
+
+- id: join-other-cluster
+  section: Clusters
+  subject: a join between two clusters with the same datacenter name
+  consul: merges their pools
+  concord: 'is [refused](guides/outage.md#client-agents-and-new-servers)'
+  reason: writes would reach the wrong cluster
+
+- id: replaced-server
+  section: Clusters
+  subject: a lost server that returns after a recovery
+  consul: keeps running
+  concord: stops, and keeps its data
+  reason: two clusters could accept writes
+
+- id: source-address
+  section: Clusters
+  subject: a connection from `bind_addr` gets no response
+  consul: fails
+  concord: after 1.3 s, also tries the source address of the routing table, and warns
+  reason: earlier releases used only that address
+
+- id: gossip-without-udp
+  section: Clusters
+  subject: a network without UDP
+  consul: only push/pull works
+  concord: all gossip uses TCP
+  reason: failures and events must still spread
+
+- id: leave-duration
+  section: Clusters
+  subject: '`leave`'
+  consul: takes 5 s
+  concord: returns once the others know, after 5 s at most
+  reason: nothing is left to wait for
+
+- id: force-leave-live
+  section: Clusters
+  subject: '`force-leave` of a live member'
+  consul: deregisters it
+  concord: leaves it in the catalog
+  reason: it has not left
+
+- id: federation-gateways
+  section: Clusters
+  subject: federation through mesh gateways
+  consul: servers connect through the local gateway; certificates name the node
+  concord: servers dial the remote gateway, with their usual certificates
+  reason: fewer parts can fail
+
+- id: federation-states
+  section: Clusters
+  subject: '`/v1/internal/federation-states`'
+  consul: replicas in the primary
+  concord: each datacenter serves its own
+  reason: no stale addresses
+
+- id: cert-without-key
+  section: Commands and configuration
+  subject: '`cert_file` without `key_file`'
+  consul: runs without TLS
+  concord: the agent does not start
+  reason: the configuration asked for TLS
+
+- id: validate-finds-more
+  section: Commands and configuration
+  subject: '`validate` with an invalid node ID, log level, watch, service or check'
+  consul: passes
+  concord: fails, and gives the position
+  reason: the agent would not start
+
+- id: surplus-arguments
+  section: Commands and configuration
+  subject: '`leave web1`, and other surplus arguments'
+  consul: ignored
+  concord: refused
+  reason: '`leave` stops *this* agent'
+
+- id: kv-delete-without-key
+  section: Commands and configuration
+  subject: '`kv delete -recurse` without a key'
+  consul: deletes everything
+  concord: refused; `""` deletes everything
+  reason: an empty shell variable must delete nothing
+
+- id: kv-put-bad-base64
+  section: Commands and configuration
+  subject: '`kv put -base64` with invalid base64'
+  consul: writes it as it is
+  concord: refused
+  reason: that value is never intended
+
+- id: restore-lists-losses
+  section: Commands and configuration
+  subject: '`snapshot restore`'
+  consul: restores everything
+  concord: lists what Concord cannot import
+  reason: nothing is lost silently
+
+- id: invalid-ssl-variable
+  section: Commands and configuration
+  subject: an invalid value in `CONSUL_HTTP_SSL`
+  consul: plain HTTP
+  concord: refused
+  reason: tokens would be sent unencrypted
+
+- id: unread-log
+  section: Commands and configuration
+  subject: log output that nobody reads
+  consul: blocks the agent
+  concord: drops lines, and counts them
+  reason: servers must keep running
+
+- id: deny-closes-connections
+  section: The service mesh
+  subject: open connections after a new deny intention
+  consul: last 10 minutes
+  concord: 'last [10 seconds at most](guides/mesh.md#who-may-connect)'
+  reason: a deny must take effect
+
+- id: jwt-required
+  section: The service mesh
+  subject: an intention that requires a JWT
+  consul: with default allow, none is needed
+  concord: it is needed, and TCP is refused
+  reason: the operator asked for it
+
+- id: jwt-several
+  section: The service mesh
+  subject: several JWTs in one request
+  consul: one must be valid
+  concord: all must be valid
+  reason: the service may read any of them
+
+- id: jwt-list-claim
+  section: The service mesh
+  subject: a JWT claim that is a list
+  consul: never matches
+  concord: matches if one element does
+  reason: most providers send lists
+
+- id: agent-certificates
+  section: The service mesh
+  subject: certificates of agents
+  consul: may call services
+  concord: refused
+  reason: agents are not services
+
+- id: deny-spellings
+  section: The service mesh
+  subject: a permission that denies a path, a host or a header value
+  consul: matches one spelling
+  concord: also matches `//admin`, `/%2fadmin`, other letter case, ports, a trailing dot, and list elements
+  reason: services treat them alike
+
+- id: intention-check
+  section: The service mesh
+  subject: '`/v1/connect/intentions/check`, `authorize`'
+  consul: ignore some rules
+  concord: report what the proxies do
+  reason: the response should be true
+
+- id: forwarded-client-cert
+  section: The service mesh
+  subject: a caller's own `X-Forwarded-Client-Cert`
+  consul: kept, before the real one
+  concord: dropped
+  reason: callers could impersonate others
+
+- id: rewrite-traversal
+  section: The service mesh
+  subject: '`/public../x`, with a rewrite of `/public` to `/static/`'
+  consul: reaches `/x`
+  concord: '400'
+  reason: it is a path traversal
+
+- id: zero-limits
+  section: The service mesh
+  subject: '`Limits` of 0; `RingHashConfig` without a minimum'
+  consul: Envoy responds with 503
+  concord: treated as not set
+  reason: Envoy and the built-in proxy agree
+
+- id: entry-envoy-rejects
+  section: The service mesh
+  subject: a config entry that Envoy rejects
+  consul: blocks all updates
+  concord: numbers are clamped; other faults get 400, or are skipped if already stored
+  reason: intentions must reach the proxy
+
+- id: unreachable-upstream
+  section: The service mesh
+  subject: one upstream's datacenter is unreachable
+  consul: Envoy gets no listener
+  concord: Envoy gets all that is known
+  reason: the other upstreams still work
+
+- id: required-extension
+  section: The service mesh
+  subject: a `Required` extension that fails
+  consul: blocks all updates
+  concord: removes the listeners
+  reason: it may enforce access control
+
+- id: header-operators
+  section: The service mesh
+  subject: '`%...%` in header values'
+  consul: all of Envoy's operators
+  concord: only those about the request
+  reason: the environment has secrets
+
+- id: property-override
+  section: The service mesh
+  subject: '`builtin/property-override` on listeners'
+  consul: any field
+  concord: no addresses or filter chains
+  reason: proxies would keep old rules
+
+- id: custom-public-listener
+  section: The service mesh
+  subject: a custom public listener that enforces no intentions
+  consul: sent to Envoy
+  concord: left out, and logged
+  reason: it would admit everybody
+
+- id: raw-envoy-permission
+  section: The service mesh
+  subject: scripts and raw resources for Envoy
+  consul: need `service:write`
+  concord: also need `mesh:write`, as in Consul 2.0.4
+  reason: they run in the callers' proxies
+
+- id: named-ports
+  section: The service mesh
+  subject: named ports
+  consul: Enterprise only; HTTP rules skip them
+  concord: all rules apply; Consul's proxies cannot call them (ALPN `concord-port/NAME`)
+  reason: a deny must take effect
+
+- id: host-name-instance
+  section: The service mesh
+  subject: an instance whose address is a host name
+  consul: no sidecar reaches it
+  concord: works
+  reason: gateways resolve names too
+
+- id: redirect-to-peer
+  section: The service mesh
+  subject: a redirect to a peer's service
+  consul: a local service of that name takes precedence
+  concord: goes to the peer
+  reason: the redirect says so
+
+- id: terminating-wildcard
+  section: The service mesh
+  subject: a service that a terminating gateway lists beside `*`
+  consul: loses its own settings
+  concord: keeps them
+  reason: the gateway needs its certificate
+
+- id: terminating-admin
+  section: The service mesh
+  subject: the admin interface of a terminating gateway's Envoy
+  consul: reachable through a service that points to it
+  concord: unreachable
+  reason: it exposes everything
+
+- id: gateway-local-cluster
+  section: The service mesh
+  subject: '`local_cluster` in a gateway''s metrics, without `-service`'
+  consul: the gateway's kind
+  concord: its name
+  reason: the web UI looks them up by name
+
+- id: peer-through-gateways
+  section: The service mesh
+  subject: '`PeerThroughMeshGateways` in the dialling cluster'
+  consul: also connects through its own gateways
+  concord: connects directly
+  reason: firewalls rarely block outgoing connections
+
+- id: nested-splitters
+  section: The service mesh
+  subject: nested splitters
+  consul: multiply without bound
+  concord: at most 2,048 splits
+  reason: memory is bounded
+
+- id: contradicting-resolver
+  section: The service mesh
+  subject: a resolver that contradicts a router
+  consul: accepted, and some clients fail
+  concord: refused
+  reason: all clients must find the service
+
+- id: exported-services-secondary
+  section: The service mesh
+  subject: '`exported-services` in a secondary datacenter'
+  consul: refused
+  concord: each datacenter has its own
+  reason: it has its own peers
+
+- id: peer-requests-at-gateway
+  section: The service mesh
+  subject: requests from peers at a mesh gateway
+  consul: decrypted
+  concord: passed through
+  reason: only the services should read them
+
+- id: imported-services-permission
+  section: The service mesh
+  subject: '`/v1/imported-services`'
+  consul: no documented permission
+  concord: needs `peering:read`
+  reason: peerings show the same data
+
+- id: cached-leaf
+  section: The service mesh
+  subject: a leaf certificate in the agent's cache
+  consul: anyone gets it, with its key
+  concord: needs `service:write`
+  reason: the private key is a secret
