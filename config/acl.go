@@ -38,7 +38,7 @@ func (b *builder) aclKeys() []key {
 			help: "How long roles are cached; 0s: acl.policy_ttl."},
 		{name: "acl.enable_key_list_policy", to: &c.ListKeys, shown: "ACLEnableKeyListPolicy",
 			help: "Require the list permission to list keys."},
-		{name: "acl.enable_token_persistence", to: &b.keepTokens, shown: "ACLTokens.EnablePersistence",
+		{name: "acl.enable_token_persistence", to: &b.keepTokens, shown: "ACLTokens.EnablePersistence", reloads: true,
 			help: "Persist agent tokens that are set over the API in the data directory."},
 		{name: "acl.enable_token_replication", to: &c.CopyTokens, shown: "ACLTokenReplication",
 			help: "Replicate all global tokens from the primary datacenter. Otherwise servers fetch each one when it is " +

@@ -2,8 +2,8 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,7 +62,11 @@ func newBuilder(dev bool) *builder {
 	return b
 }
 
+// build makes the runtime configuration of the written keys.
 func (b *builder) build() {
+	b.out.dev, b.out.sources, b.out.written = b.dev, b.sources, maps.Clone(b.written)
+	b.introduced()
+	b.close()
 	var all []key
 	for _, t := range topics {
 		for _, k := range t.keys(b) {
@@ -77,7 +81,7 @@ func (b *builder) build() {
 		}
 	}
 	b.judge(all)
-	b.out.written, b.out.Agent.Debug = b.written, b.show(all)
+	b.out.Agent.Debug = b.show(all)
 }
 
 // judge tells of written keys that Concord does not serve.
@@ -231,16 +235,6 @@ func (b *builder) ips(key, text string) (out []netip.Addr) {
 			return nil
 		}
 		out = append(out, ip.Unmap())
-	}
-	return out
-}
-
-// NeedRestart names the keys that changed in an agent's files since it started, and that a reload does not apply.
-func NeedRestart(running, again Runtime) (out []string) {
-	for _, name := range names {
-		if !keys[name].reloads && !reflect.DeepEqual(running.written[name], again.written[name]) {
-			out = append(out, name)
-		}
 	}
 	return out
 }

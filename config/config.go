@@ -31,8 +31,10 @@ type Runtime struct {
 	// AutoReload: reload the configuration when its files change.
 	AutoReload bool
 
-	paths   []string       // of its files and folders
-	written map[string]any // by key
+	dev     bool
+	paths   []string // of its files and folders
+	sources []source
+	written map[string]any // by key, without what secure and auto_config add
 }
 
 // ErrHelp is returned by Load when the arguments ask for help.
@@ -148,8 +150,6 @@ func (b *builder) merge(sources []source, warnings []string, problems Problems) 
 	}
 	b.sources, b.warnings = sources, warnings
 	b.written, _ = merged.read()
-	b.introduced()
-	b.close()
 	b.build()
 	return b.out, b.warnings, b.problems().orNil()
 }

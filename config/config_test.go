@@ -683,20 +683,6 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-func TestWhatNeedsARestart(t *testing.T) {
-	t.Parallel()
-	before := load(t, "-config-file", file(t, "a.json", `{"log_level": "info", "datacenter": "dc1",
-		"encrypt": "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=",
-		"node_meta": {"a": "b"}, "ports": {"dns": 1}, "recursors": ["10.0.0.1"], "services": [{"name": "old"}]}`))
-	after := load(t, "-config-file", file(t, "b.hcl", `log_level = "warn" datacenter = "dc2"
-		encrypt = "cg8StVXbQJ0gPvMd9o7yrg=="
-		node_meta { a = "b" } ports { dns = 1 } recursors = ["10.0.0.2"] services { name = "new" }
-		dns_config { service_ttl { "*" = "5s" } soa { retry = 9 } }`))
-	want := []string{"datacenter", "encrypt"}
-	require.Equal(t, want, NeedRestart(before, after))
-	require.Empty(t, NeedRestart(before, before))
-}
-
 // Servers take from these settings how long tokens of the primary datacenter count without its word.
 func TestTokensOfThePrimaryDatacenter(t *testing.T) {
 	t.Parallel()

@@ -11,8 +11,9 @@ import (
 )
 
 func (b *builder) entryKeys() []key {
-	return []key{{name: "config_entries.bootstrap", to: &b.entries,
-		help: "Config entries that the first leader of the primary datacenter writes, unless they already exist."},
+	return []key{{name: "config_entries.bootstrap", to: &b.entries, reloads: true,
+		help: "Config entries that the leader of the primary datacenter writes, unless they already exist. It does so " +
+			"when it is elected, and at each of its reloads."},
 		{name: "default_intention_policy", to: &b.out.Agent.HTTP.IntentionPolicy, shown: "DefaultIntentionPolicy",
 			help: "The decision for a connection that no intention matches: allow or deny; by default acl.default_policy."}}
 }

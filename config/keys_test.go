@@ -50,7 +50,8 @@ over earlier ones, and flags over files. Lists are concatenated. 'concord valida
 Keys have the same names and meanings as in Consul. A dot separates a section from its key: 'ports.http' is
 'ports { http = 8500 }'. Services and checks have [their own reference](definitions.md).
 
-A reload (SIGHUP, or 'concord reload') applies the keys marked ↻. All others need a restart.
+A reload (SIGHUP, or 'concord reload') applies the keys marked ↻. All others need a restart: 'concord reload' and the log
+name those that have changed, and '/v1/agent/self' keeps reporting the values in force.
 
 The default is that of a client agent. If servers or '-dev' have another, it follows in parentheses. An empty default means
 false, 0 or not set. The last column is the name under which '/v1/agent/self' reports the key. Keys without one are never

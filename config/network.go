@@ -54,7 +54,8 @@ func (b *builder) addressKeys() []key {
 		{name: "limits.grpc_max_conns_per_client", to: &p.GRPCConfig.ConnsPerClient, def: 256, shown: "GRPCMaxConnsPerClient",
 			help: "Maximum number of connections from one address to each gRPC port. Above it, idle ones are closed; 0: no " +
 				"limit."},
-		{name: "xds.update_max_per_second", to: &p.GRPCConfig.UpdateRate, def: 250.0, shown: "XDSUpdateRateLimit",
+		{name: "xds.update_max_per_second", to: &p.GRPCConfig.UpdateRate, def: 250.0,
+			shown: "XDSUpdateRateLimit", reloads: true,
 			help: "Maximum number of proxies to which an agent sends an xDS update per second; 0: no limit."},
 		{name: "ports.dns", to: &b.dnsPort, def: 8600, flag: "dns-port", shown: "DNSPort",
 			help: "Port for DNS; -1: disabled."},

@@ -17,11 +17,3 @@ func (r Runtime) Enter(ctx context.Context, log hclog.Logger) error {
 	}
 	return daemon.Enter(ctx, &r.Agent, *r.JoinSecret)
 }
-
-// Reloaded is the part of the configuration that a running agent takes over.
-func (r Runtime) Reloaded() daemon.Reloaded {
-	a := &r.Agent
-	return daemon.Reloaded{Services: a.Services, Checks: a.Checks, Watches: a.Watches, LogLevel: r.Log.Level,
-		Meta: a.Node.Meta, Debug: a.Debug, TLS: a.TLS, Tokens: a.ACL.Tokens, DNS: a.DNS,
-		DiscardOutput: a.Node.Agent.DiscardOutput}
-}

@@ -1,16 +1,13 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -87,18 +84,19 @@ type Agent struct {
 	opened    time.Duration // how long it took to open the state of a server
 	failed    atomic.Bool   // the process has to end because of a failure
 	leaving   atomic.Bool
-	debug     atomic.Pointer[map[string]any] // the configuration as /v1/agent/self shows it
-	closers   []func() error                 // in the order of opening
+	live      atomic.Pointer[Reloaded] // for the reloadable settings that no part keeps itself
+	reloading chan struct{}            // is held during a reload
+	closers   []func() error           // in the order of opening
 }
 
 // Start starts an agent. After an error it closes everything that it had opened.
 func Start(cfg Config) (*Agent, error) {
-	a := &Agent{cfg: cfg, log: cfg.Log, events: newEvents(), limits: newLimits(cfg)}
+	a := &Agent{cfg: cfg, log: cfg.Log, events: newEvents(), limits: newLimits(cfg), reloading: make(chan struct{}, 1)}
 	a.cfg.TLS.Enroll = cfg.TLS.Enroll || cfg.Introduction != nil
 	a.limits.leads = func() bool { return a.runner.Leads() }
-	a.debug.Store(&cfg.Debug)
+	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, Cache: cfg.Cache})
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
-	a.cache = httpapi.NewCache(a.ctx, cmp.Or(cfg.Cache.FetchRate, math.MaxFloat64), cfg.Cache.FetchBurst)
+	a.cache = httpapi.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
 	if s := descriptors.Own(); s.Limit < descriptors.Enough {
 		a.log.Warn("agent: the open file limit is low, so few clients can connect at once: raise it, "+
 			"for example with LimitNOFILE=65536 in the systemd unit", "limit", s.Limit, "http_connections", s.HTTP)
@@ -334,49 +332,6 @@ func (a *Agent) Leave(ctx context.Context) error {
 	a.log.Info("agent: left the cluster")
 	// Let the answer reach the caller before this process ends.
 	time.AfterFunc(100*time.Millisecond, a.cancel)
-	return nil
-}
-
-// Reload reads the configuration again and takes over services, checks and the log level.
-func (a *Agent) Reload(ctx context.Context) error {
-	if a.cfg.Reload == nil {
-		return errors.New("this agent has no configuration to reload")
-	}
-	c, err := a.cfg.Reload()
-	if err != nil {
-		return err
-	}
-	answers, err := a.dnsConfig(c.DNS)
-	if err != nil {
-		return err
-	}
-	old := &a.cfg.TLS // these need a restart
-	c.TLS.Enroll, c.TLS.Enrolls, c.TLS.Introduces, c.TLS.Checks = old.Enroll, old.Enrolls, old.Introduces, old.Checks
-	if err := a.certs.Reload(c.TLS); err != nil {
-		return err
-	}
-	a.log.Info("agent: Reloading configuration...")
-	a.log.SetLevel(c.LogLevel)
-	err = a.change(a.ctx, func(now time.Duration, s *local.State) error {
-		if c.Meta != nil {
-			s.SetMeta(now, c.Meta)
-		}
-		s.DiscardOutput(c.DiscardOutput)
-		err := s.LoadConfigServices(now, c.Services, c.Checks)
-		a.tellTokens(now, s)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if c.Debug != nil {
-		a.debug.Store(&c.Debug)
-	}
-	for _, s := range append(slices.Clone(a.dns), a.dnsOverGRPC) {
-		s.Reload(answers)
-	}
-	a.tokens.configure(c.Tokens)
-	a.watches.replace(c.Watches)
 	return nil
 }
 

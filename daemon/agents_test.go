@@ -250,13 +250,6 @@ func TestReload(t *testing.T) {
 	next = nil
 	require.NoError(t, a.Reload(within(t)))
 	require.ElementsMatch(t, []string{"new", "api"}, names(a))
-	for _, debug := range []map[string]any{{"a": 1}, nil} { // nil: as before
-		reloaded.Debug = debug
-		require.NoError(t, a.Reload(within(t)))
-		self, err := a.Self(within(t))
-		require.NoError(t, err)
-		require.Equal(t, map[string]any{"a": 1}, self["DebugConfig"])
-	}
 	require.Error(t, start(t, "other", func(*Config) {}).Reload(within(t)))
 }
 
@@ -278,7 +271,7 @@ func TestWhatIsInTheDataDirectory(t *testing.T) {
 // With dns_config.use_cache, DNS has answers when no server can be reached.
 func TestCachedAnswers(t *testing.T) {
 	t.Parallel()
-	server, client := pair(t, func(*Config) {})
+	server, client := pair(t, func(c *Config) { c.Cache.DNS = true })
 	asked := cachedAnswers{asker{client, func(t *Tokens) string { return t.DNS }}}
 	read := &wire.Request{Read: &wire.Read{Query: &catalog.NodesQuery{}, Consistency: wire.Stale}}
 	require.Eventually(t, func() bool {

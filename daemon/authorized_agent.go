@@ -166,7 +166,7 @@ func (c *authorizedAgent) Log(ctx context.Context) (hclog.Logger, error) {
 
 // Profiler implements httpapi.Agent. With ACLs it needs no switch.
 func (c *authorizedAgent) Profiler(ctx context.Context) (http.Handler, error) {
-	if !c.agent.cfg.Node.ACL.Enabled && !c.agent.cfg.HTTP.Debug {
+	if !c.agent.cfg.Node.ACL.Enabled && !c.agent.live.Load().HTTP.Debug {
 		return nil, nil
 	}
 	if err := c.need(ctx, acl.Operator, acl.Read, ""); err != nil {
@@ -175,11 +175,14 @@ func (c *authorizedAgent) Profiler(ctx context.Context) (http.Handler, error) {
 	return profiler, nil
 }
 
-func (c *authorizedAgent) Reload(ctx context.Context) error {
+func (c *authorizedAgent) Reload(ctx context.Context) (restart []string, err error) {
 	if err := c.needAgent(ctx, acl.Write); err != nil {
-		return err
+		return nil, err
 	}
-	return c.agent.Reload(ctx)
+	if err := c.agent.Reload(ctx); err != nil {
+		return nil, err
+	}
+	return c.agent.NeedsRestart(), nil
 }
 
 func (c *authorizedAgent) SetToken(ctx context.Context, name string, secret func() (string, error)) error {

@@ -167,6 +167,7 @@ func TestServersDenyWithoutThePrimaryDatacenter(t *testing.T) {
 func TestCachedDNSFollowsTheToken(t *testing.T) {
 	t.Parallel()
 	a := closedServer(t)
+	a.live.Store(&Reloaded{Cache: CacheConfig{DNS: true}})
 	dns := cachedAnswers{asker{a, func(t *Tokens) string { return t.DNS }}}
 	servers := func() int {
 		query := &catalog.HealthServiceQuery{Service: catalog.ConsulServiceName}
@@ -196,7 +197,7 @@ func TestTokensOfTheAgent(t *testing.T) {
 	require.NoError(t, tokens.set("default", ""))
 	require.EqualError(t, tokens.set("x", "c"), `Token "x" is unknown`)
 	require.Equal(t, Tokens{Agent: "c"}, *tokens.now.Load())
-	tokens.configure(Tokens{Default: "a", Agent: "b", DNS: "d"})
+	require.NoError(t, tokens.configure(Tokens{Default: "a", Agent: "b", DNS: "d"}, tokens.path))
 	require.Equal(t, Tokens{Agent: "c", DNS: "d"}, *tokens.now.Load())
 
 	tokens, err = openTokens(configured, file)

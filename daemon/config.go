@@ -2,6 +2,8 @@
 package daemon
 
 import (
+	"cmp"
+	"math"
 	"net/netip"
 	"time"
 
@@ -132,6 +134,8 @@ type CacheConfig struct {
 	DNSMaxAge time.Duration
 }
 
+func (c CacheConfig) fetchRate() float64 { return cmp.Or(c.FetchRate, math.MaxFloat64) }
+
 // RPCLimits are bounds of RPC. Zero means the default of the transport, or no limit.
 type RPCLimits struct {
 	// HandshakeTimeout is how long another machine may take to introduce itself at the server port. ConnsPerClient bounds
@@ -163,21 +167,4 @@ type Joining struct {
 	Retry         []string
 	RetryInterval time.Duration
 	RetryMax      int
-}
-
-// Reloaded has the settings that a running agent takes over from its configuration.
-type Reloaded struct {
-	// Meta is the metadata of the node, Debug the configuration as /v1/agent/self shows it; nil: they stay as they are.
-	Meta  map[string]string
-	Debug map[string]any
-
-	Services []local.ServiceDefinition
-	Checks   []local.CheckDefinition
-	Watches  []*watch.Watch
-	Tokens   Tokens
-	LogLevel hclog.Level
-	TLS      certs.Config
-	// DNS is how questions are answered. DiscardOutput tells to keep none of the output of checks.
-	DNS           dnsapi.Config
-	DiscardOutput bool
 }

@@ -48,19 +48,16 @@ func (a *Agent) dnsConfig(cfg dnsapi.Config) (dnsapi.Config, error) {
 
 // asks returns what answers DNS with a token.
 func (a *Agent) asks(token func(*Tokens) string) dnsapi.Backend {
-	own := asker{a, token}
-	if a.cfg.Cache.DNS {
-		return cachedAnswers{own}
-	}
-	return own
+	return cachedAnswers{asker{a, token}}
 }
 
-// cachedAnswers lets the agent's cache answer what DNS reads.
+// cachedAnswers lets the agent's cache answer what DNS reads, while dns_config.use_cache is set.
 type cachedAnswers struct{ asker }
 
 // Do answers a request.
 func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response {
-	if req.Read == nil {
+	cfg := &c.live.Load().Cache
+	if req.Read == nil || !cfg.DNS {
 		return c.asker.Do(ctx, req)
 	}
 	// The cache follows an answer with the token of the moment. Another token gets answers of its own.
@@ -69,7 +66,7 @@ func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response
 	if err != nil {
 		return &wire.Response{Code: wire.Failed, Err: err.Error()}
 	}
-	resp, _, age := c.cache.Read(ctx, now, sees, req, httpapi.Freshness{MaxAge: c.cfg.Cache.DNSMaxAge})
+	resp, _, age := c.cache.Read(ctx, now, sees, req, httpapi.Freshness{MaxAge: cfg.DNSMaxAge})
 	aged := *resp
 	aged.LastContact += age
 	return &aged

@@ -57,7 +57,7 @@ func (a *Agent) listenGRPC() error {
 			break
 		}
 		if len(d.at.Addrs) > 0 {
-			a.grpc = append(a.grpc, grpcListeners{open, d.secure})
+			a.grpc = append(a.grpc, grpcListeners{all: open, secure: d.secure})
 		}
 	}
 	a.cfg.Node.GRPCPort, a.cfg.Node.GRPCTLSPort = a.cfg.GRPC.port(), a.cfg.GRPCTLS.port()
@@ -84,6 +84,7 @@ func (a *Agent) secureGRPC() *tls.Config {
 type grpcListeners struct {
 	all    []net.Listener
 	secure *tls.Config
+	server *grpcapi.Server
 }
 
 // grpcBackend is this agent for the gRPC API.
@@ -122,13 +123,14 @@ func (b grpcBackend) Lookup(secret string, question []byte, client string, tcp b
 
 // serveGRPC begins to answer at the ports.
 func (a *Agent) serveGRPC(dns *dnsapi.Server, own dnsapi.Backend) {
-	for _, g := range a.grpc {
+	for i, g := range a.grpc {
 		cfg := a.cfg.GRPCConfig
 		cfg.Datacenter, cfg.MaxConns = a.cfg.Node.Datacenter, descriptors.Own().GRPC
 		if a.peers != nil {
 			cfg.Other = grpcapi.Other{Protocol: peering.Protocol, Take: a.peers.Serve}
 		}
 		s := grpcapi.New(cfg, grpcBackend{a, dns, own}, g.secure, a.log)
+		a.grpc[i].server = s
 		a.onClose(func() error { return s.Close(a.closing()) })
 		for _, l := range g.all {
 			go func() {

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 
@@ -15,12 +16,11 @@ import (
 // limits bounds the requests a second of this agent.
 type limits struct {
 	server bool
-	sent   *rate.Limiter // of a client agent, to the servers
-	// now are those of a server: the configured ones, or those of the entry rate-limit.
-	now        atomic.Pointer[rates]
-	configured *rates
-	leads      func() bool // tells whether this server leads
-	log        *loglimit.Log
+	sent   atomic.Pointer[rate.Limiter] // of a client agent, to the servers; nil: no limit
+	// The rates of a server. Those of the entry rate-limit, if there are any, override the configured ones.
+	configured, byEntry atomic.Pointer[rates]
+	leads               func() bool // tells whether this server leads
+	log                 *loglimit.Log
 }
 
 // rates bound what a server takes from everybody.
@@ -32,22 +32,29 @@ type rates struct {
 }
 
 func newLimits(cfg Config) *limits {
+	l := &limits{server: cfg.Node.Server, log: loglimit.New(cfg.Log)}
+	l.configure(cfg.RPC)
+	return l
+}
+
+// configure takes over the rates of the configuration.
+func (l *limits) configure(c RPCLimits) {
 	limiter := func(perSecond float64, burst int) *rate.Limiter {
 		if perSecond <= 0 || rate.Limit(perSecond) == rate.Inf {
 			return nil
 		}
 		return rate.NewLimiter(rate.Limit(perSecond), burst)
 	}
-	l := cfg.RPC
-	out := &limits{server: cfg.Node.Server, log: loglimit.New(cfg.Log),
-		sent: limiter(l.Rate, max(l.Burst, 1)), configured: &rates{enforced: l.Mode == LimitsEnforcing}}
-	if l.Mode != LimitsDisabled {
-		out.configured.reads = limiter(l.ReadRate, int(l.ReadRate))
-		out.configured.writes = limiter(l.WriteRate, int(l.WriteRate))
+	r := &rates{enforced: c.Mode == LimitsEnforcing}
+	if c.Mode != LimitsDisabled {
+		r.reads, r.writes = limiter(c.ReadRate, int(c.ReadRate)), limiter(c.WriteRate, int(c.WriteRate))
 	}
-	out.now.Store(out.configured)
-	return out
+	l.configured.Store(r)
+	l.sent.Store(limiter(c.Rate, max(c.Burst, 1)))
 }
+
+// now returns the rates that are in force at a server.
+func (l *limits) now() *rates { return cmp.Or(l.byEntry.Load(), l.configured.Load()) }
 
 // own counts a request that came in through this agent's APIs. It answers it if there are too many; nil: go on.
 // What a server asks for itself does not count.
@@ -58,7 +65,7 @@ func (l *limits) own(req *wire.Request) *wire.Response {
 	case l.server:
 		return l.take(req)
 	}
-	if l.sent == nil || req.Exempt || l.sent.Allow() {
+	if sent := l.sent.Load(); sent == nil || req.Exempt || sent.Allow() {
 		return nil
 	}
 	exceeded.Add(1)
@@ -82,7 +89,7 @@ func (l *limits) take(req *wire.Request) *wire.Response {
 	if req.Read != nil {
 		servedReads.Add(1)
 	}
-	switch r := l.now.Load(); {
+	switch r := l.now(); {
 	case req.Command != nil && r.writes != nil:
 		if wire.IsRestore(req.Command) {
 			return l.count(r, true, catalog.MethodRestore)
@@ -100,7 +107,7 @@ func (l *limits) take(req *wire.Request) *wire.Response {
 
 // write counts what a client of this agent changes without a command: events and coordinates.
 func (l *limits) write(method string) *wire.Response {
-	if r := l.now.Load(); l.server && r.writes != nil {
+	if r := l.now(); l.server && r.writes != nil {
 		return l.count(r, true, method)
 	}
 	return nil

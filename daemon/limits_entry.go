@@ -49,7 +49,7 @@ func (a *Agent) followRateLimit() {
 // obey takes over the rates of the entry, or goes back to those of the configuration.
 func (l *limits) obey(r entry.Rates) {
 	if !r.Priority {
-		l.now.Store(l.configured)
+		l.byEntry.Store(nil)
 		return
 	}
 	limiter := func(perSecond *float64) *rate.Limiter {
@@ -59,6 +59,6 @@ func (l *limits) obey(r entry.Rates) {
 		// The requests of a second may come at once. A rate below 1 lets one come, and 0 none.
 		return rate.NewLimiter(rate.Limit(*perSecond), int(min(math.Ceil(*perSecond), math.MaxInt32)))
 	}
-	l.now.Store(&rates{reads: limiter(r.ReadRate), writes: limiter(r.WriteRate), enforced: true,
+	l.byEntry.Store(&rates{reads: limiter(r.ReadRate), writes: limiter(r.WriteRate), enforced: true,
 		excluded: r.ExcludeEndpoints, reason: ": see the rate-limit config entry"})
 }

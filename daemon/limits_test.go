@@ -84,7 +84,7 @@ func TestRateLimitEntry(t *testing.T) {
 		func() wire.Code { return ask(writing(t, &entry.RateLimit{Head: limit.Head})) },
 	} {
 		require.Eventually(t, func() bool { return ask(writing(t, limit)) == wire.OK }, soon, 10*time.Millisecond)
-		require.Eventually(t, func() bool { return server.limits.now.Load().enforced }, soon, time.Millisecond)
+		require.Eventually(t, func() bool { return server.limits.now().enforced }, soon, time.Millisecond)
 		put := &wire.Request{Command: wire.AppendCommand(nil, &catalog.KVWrite{Op: catalog.KVSet, Key: "a"})}
 		require.Equal(t, wire.Overloaded, server.As(management).Do(within(t), put).Code)
 		require.Equal(t, wire.Busy, server.As(management).Do(within(t),
@@ -127,7 +127,7 @@ func TestExemptWritesNeedTheirPermissionFirst(t *testing.T) {
 		Config: entry.Rates{WriteRate: new(float64), Priority: true, ExcludeEndpoints: []string{"KVS.Apply"}}}
 	require.Eventually(t, func() bool { return client.As(management).Do(within(t), writing(t, limit)).Code == wire.OK },
 		soon, 10*time.Millisecond)
-	require.Eventually(t, func() bool { return server.limits.now.Load().enforced }, soon, time.Millisecond)
+	require.Eventually(t, func() bool { return server.limits.now().enforced }, soon, time.Millisecond)
 	put := wire.AppendCommand(nil, &catalog.KVWrite{Op: catalog.KVSet, Key: "a"})
 	index := func() uint64 {
 		resp := client.As(management).Do(within(t), &wire.Request{Command: put})
@@ -163,7 +163,7 @@ func TestRateOfAClientAgentGrantsNothing(t *testing.T) {
 	check := func(secret string) error { return second(client.as(secret).rights(within(t))) }
 	require.NoError(t, check(secret))
 
-	client.limits.sent.SetBurst(0)
+	client.limits.sent.Load().SetBurst(0)
 	require.NoError(t, check(secret))
 	require.ErrorIs(t, check("invented"), wire.ErrBusy)
 	require.True(t, change(&catalog.DeleteToken{AccessorID: accessor}))

@@ -64,7 +64,7 @@ func TestPermissionOfEachMethod(t *testing.T) {
 		{"Log", acl.Agent, "own", acl.Read, func(a httpapi.Agent) error { return second(a.Log(ctx)) }},
 		{"Host", acl.Operator, "", acl.Read, func(a httpapi.Agent) error { return second(a.Host(ctx)) }},
 		{"Profiler", acl.Operator, "", acl.Read, func(a httpapi.Agent) error { return second(a.Profiler(ctx)) }},
-		{"Reload", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error { return a.Reload(ctx) }},
+		{"Reload", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error { return second(a.Reload(ctx)) }},
 		{"SetToken", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error { return a.SetToken(ctx, "dns", secret) }},
 		{"Join", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error {
 			return second(a.Join(ctx, []string{"127.0.0.1:port"}, false))

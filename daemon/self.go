@@ -167,7 +167,7 @@ func (a *Agent) Self(ctx context.Context) (map[string]any, error) {
 			"Server":    a.cfg.Node.Server,
 			"BuildDate": version.BuildDate(), "Revision": version.Revision(), "Version": version.Version,
 			"PrimaryDatacenter": cmp.Or(a.cfg.Node.ACL.Primary, a.cfg.Node.Datacenter)},
-		"DebugConfig": *a.debug.Load(),
+		"DebugConfig": a.live.Load().Debug,
 		"Coord":       coord,
 		"Member":      a.member(self),
 		"Stats":       stats,

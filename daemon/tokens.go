@@ -44,27 +44,20 @@ var kinds = []string{"default", "agent", "agent_recovery", "replication", "confi
 
 // tokens are the agent's own while it runs. Operators can change them, and those count before the configuration's.
 type tokens struct {
-	path string // of the file, which has Consul's format; empty: there is none
-	now  atomic.Pointer[Tokens]
+	now atomic.Pointer[Tokens]
 
 	mu         sync.Mutex
+	path       string // of the file, which has Consul's format; empty: there is none
 	configured Tokens
 	changed    map[string]string // by name, also the empty ones
 }
 
 // openTokens reads the tokens that the agent was given before its last end.
 func openTokens(configured Tokens, path string) (*tokens, error) {
-	t := &tokens{path: path, configured: configured, changed: map[string]string{}}
-	if path != "" {
-		text, err := os.ReadFile(t.path)
-		if err == nil {
-			err = json.Unmarshal(text, &t.changed)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%s: %w: repair it, or remove it and set the agent's tokens again", t.path, err)
-		}
+	t := &tokens{changed: map[string]string{}}
+	if err := t.configure(configured, path); err != nil {
+		return nil, err
 	}
-	t.merge()
 	return t, nil
 }
 
@@ -123,12 +116,29 @@ func (t *tokens) save() error {
 	return durable.WriteFile(t.path, text)
 }
 
-// configure takes over the tokens of the configuration when that is read again.
-func (t *tokens) configure(c Tokens) {
+// configure takes over the tokens of the configuration, and those of a file that was not in use so far. Tokens that
+// were set in this run are newer than the file's.
+func (t *tokens) configure(c Tokens, path string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.configured = c
+	if path != "" && path != t.path {
+		var kept map[string]string
+		text, err := os.ReadFile(path)
+		if err == nil {
+			err = json.Unmarshal(text, &kept)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%s: %w: repair it, or remove it and set the agent's tokens again", path, err)
+		}
+		for name, secret := range kept {
+			if _, set := t.changed[name]; !set {
+				t.changed[name] = secret
+			}
+		}
+	}
+	t.configured, t.path = c, path
 	t.merge()
+	return nil
 }
 
 // own are the tokens for what the agent does itself.

@@ -118,9 +118,7 @@ type Server struct {
 func New(cfg Config, backend Backend, secure *tls.Config, log hclog.Logger) *Server {
 	s := &Server{cfg: cfg, backend: backend, log: log, rare: loglimit.New(log), proxies: map[string]int{},
 		updates: rate.NewLimiter(rate.Inf, 1)}
-	if cfg.UpdateRate > 0 {
-		s.updates.SetLimit(rate.Limit(cfg.UpdateRate))
-	}
+	s.SetUpdateRate(cfg.UpdateRate)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	options := []grpc.ServerOption{grpc.StatsHandler(counter{}),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.MaxRecvMsgSize(maxRequest),
@@ -143,6 +141,14 @@ func New(cfg Config, backend Backend, secure *tls.Config, log hclog.Logger) *Ser
 			{StreamName: "StreamAggregatedResources", Handler: s.discover(wholeWorld), ServerStreams: true, ClientStreams: true},
 		}}, s)
 	return s
+}
+
+// SetUpdateRate replaces Config.UpdateRate.
+func (s *Server) SetUpdateRate(perSecond float64) {
+	if perSecond <= 0 {
+		perSecond = float64(rate.Inf)
+	}
+	s.updates.SetLimit(rate.Limit(perSecond))
 }
 
 // Serve answers the connections of a listener until Close.

@@ -30,7 +30,8 @@ type self interface {
 	SeesAll(ctx context.Context) error
 	// Host is the body of /v1/agent/host.
 	Host(ctx context.Context) (any, error)
-	Reload(ctx context.Context) error
+	// Reload reads the configuration again, and returns the changed keys that need a restart.
+	Reload(ctx context.Context) (restart []string, err error)
 	// SetToken gives the agent another ACL token of its own. It calls secret once the client may do that.
 	SetToken(ctx context.Context, name string, secret func() (string, error)) error
 }
@@ -38,7 +39,15 @@ type self interface {
 func readSelf(q *request) (any, error)    { return q.agent().Self(q.r.Context()) }
 func readHost(q *request) (any, error)    { return q.agent().Host(q.r.Context()) }
 func readVersion(q *request) (any, error) { return q.agent().Version(), nil }
-func reloadAgent(q *request) (any, error) { return nil, q.agent().Reload(q.r.Context()) }
+
+// reloadAgent tells in a header what needs a restart, because Consul's response has no body.
+func reloadAgent(q *request) (any, error) {
+	restart, err := q.agent().Reload(q.r.Context())
+	if len(restart) > 0 {
+		q.w.Header().Set("X-Concord-Needs-Restart", strings.Join(restart, ", "))
+	}
+	return nil, err
+}
 
 func setAgentToken(q *request) (any, error) {
 	return nil, q.agent().SetToken(q.r.Context(), q.arg, func() (string, error) {

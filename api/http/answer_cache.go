@@ -27,13 +27,13 @@ const (
 // Cache keeps answers, and follows each with a blocking query. So clients get them at once, also while no server can be
 // reached.
 type Cache struct {
-	ctx   context.Context // ends with the agent
-	rate  rate.Limit      // how often a second an answer is read again at most, after burst times
-	burst int
+	ctx context.Context // ends with the agent
 
-	mu   sync.Mutex
-	all  map[string]*cachedAnswer // by what a client may see, datacenter and query
-	size int                      // of all answers
+	mu    sync.Mutex
+	rate  rate.Limit // how often a second an answer is read again at most, after burst times
+	burst int
+	all   map[string]*cachedAnswer // by what a client may see, datacenter and query
+	size  int                      // of all answers
 }
 
 // NewCache returns an empty cache, which works until ctx ends. It reads each answer again at most so many times a
@@ -42,10 +42,22 @@ func NewCache(ctx context.Context, perSecond float64, burst int) *Cache {
 	return &Cache{ctx: ctx, rate: rate.Limit(perSecond), burst: burst}
 }
 
+// SetRate replaces the rate and the burst, also for the answers that are there.
+func (c *Cache) SetRate(perSecond float64, burst int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.rate, c.burst = rate.Limit(perSecond), burst
+	for _, k := range c.all {
+		k.limit.SetLimit(c.rate)
+		k.limit.SetBurst(burst)
+	}
+}
+
 // cachedAnswer is an answer in the cache. The cache's mutex guards it.
 type cachedAnswer struct {
 	key     string
 	stop    context.CancelFunc
+	limit   *rate.Limiter
 	used    time.Time
 	resp    *wire.Response // the last answer; or why there is none
 	size    int
@@ -134,7 +146,8 @@ func (c *Cache) find(from servers, sees string, req *wire.Request) (k *cachedAns
 	}
 	c.makeRoom()
 	ctx, stop := context.WithCancel(c.ctx)
-	k = &cachedAnswer{key: key, stop: stop, used: time.Now(), changed: make(chan struct{})}
+	k = &cachedAnswer{key: key, stop: stop, limit: rate.NewLimiter(c.rate, c.burst), used: time.Now(),
+		changed: make(chan struct{})}
 	c.all[key] = k
 	go c.follow(ctx, k, from, wire.Request{Datacenter: req.Datacenter, Prepared: req.Prepared}, *req.Read)
 	return k, false
@@ -165,8 +178,7 @@ func (c *Cache) forget(k *cachedAnswer) {
 func (c *Cache) follow(ctx context.Context, k *cachedAnswer, from servers, req wire.Request, read wire.Read) {
 	retry := firstRetry
 	read.MinIndex, read.Wait = 0, followWait
-	limit := rate.NewLimiter(c.rate, c.burst)
-	for limit.Wait(ctx) == nil {
+	for k.limit.Wait(ctx) == nil {
 		again := read
 		next := req
 		next.Read = &again

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -121,15 +122,16 @@ const defaultValue = 512 << 10
 
 // Server is the front door.
 type Server struct {
-	cfg     Config
-	backend Backend
-	cache   *Cache
-	log     hclog.Logger
-	http    *http.Server
-	conns   conns
-	held    holdings
-	guard   *guard
-	metrics *http.Transport // of the metrics proxy
+	cfg      Config
+	reloaded atomic.Pointer[Config] // for the settings of the web UI that Reload replaces
+	backend  Backend
+	cache    *Cache
+	log      hclog.Logger
+	http     *http.Server
+	conns    conns
+	held     holdings
+	guard    *guard
+	metrics  *http.Transport // of the metrics proxy
 	// archives is held while a request saves or restores a snapshot, because each is on disk for a while.
 	archives chan struct{}
 	pages    chan struct{} // is held while a page of a list is on its way
@@ -150,10 +152,11 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 	s := &Server{cfg: cfg, backend: backend, log: log, guard: newGuard(cfg.Headers), archives: make(chan struct{}, maxArchives),
 		monitors: make(chan struct{}, maxMonitors), pages: make(chan struct{}, maxPages),
 		held: newHoldings(), metrics: metricsTransport(cfg.Network)}
-	s.conns = conns{handshake: cmp.Or(cfg.HandshakeTimeout, patience), limit: cfg.MaxConnsPerClient, total: cfg.MaxConns,
+	s.conns = conns{handshake: cmp.Or(cfg.HandshakeTimeout, patience), total: cfg.MaxConns,
 		header: cmp.Or(cfg.HeaderTimeout, patience), idle: cmp.Or(cfg.IdleTimeout, usualIdle), read: cfg.ReadTimeout,
 		write: cfg.WriteTimeout, patience: patience, log: loglimit.New(log),
 		byHost: map[string]map[*conn]struct{}{}, turns: newTurns()}
+	s.Reload(cfg)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.feeds.s, s.feeds.heartbeat, s.feeds.spent, s.find = s, heartbeat, processorTime, findEndpoint
 	s.describe = sync.OnceValue(specification)
@@ -166,6 +169,14 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 		ConnContext: withConn,
 	}
 	return s
+}
+
+// Reload takes over MaxConnsPerClient, Dashboards, MetricsProvider and Metrics. Open connections stay.
+func (s *Server) Reload(cfg Config) {
+	s.reloaded.Store(&cfg)
+	s.conns.mu.Lock()
+	defer s.conns.mu.Unlock()
+	s.conns.limit = cfg.MaxConnsPerClient
 }
 
 // compressed compresses answers of a kilobyte and more, for clients that ask for it.

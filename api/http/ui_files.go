@@ -26,9 +26,10 @@ func (s *Server) serveUI(w http.ResponseWriter, r *http.Request) bool {
 	case !strings.HasPrefix(path, root):
 		return false
 	case s.cfg.UIDir == "":
-		metrics := s.cfg.MetricsProvider == "prometheus" && s.cfg.Metrics.BaseURL != ""
+		now := s.reloaded.Load()
+		metrics := now.MetricsProvider == "prometheus" && now.Metrics.BaseURL != ""
 		ui.Serve(w, r, root, ui.Settings{Datacenter: s.cfg.Datacenter, ACLs: s.cfg.ACLs, Metrics: metrics,
-			Dashboards: s.cfg.Dashboards})
+			Dashboards: now.Dashboards})
 		return true
 	}
 	files := os.DirFS(s.cfg.UIDir)

@@ -34,7 +34,7 @@ func metricsTransport(n network.Network) *http.Transport {
 // metricsProxy passes a request on. The other server gets nothing of the client but its question and what it accepts:
 // neither a token, wherever it was, nor a cookie.
 func metricsProxy(q *request) (any, error) {
-	cfg := &q.s.cfg.Metrics
+	cfg := &q.s.reloaded.Load().Metrics
 	if cfg.BaseURL == "" {
 		return nil, notFound("Metrics proxy is not enabled")
 	}

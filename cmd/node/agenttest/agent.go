@@ -91,7 +91,10 @@ func (a *Agent) TryStart() error {
 	}
 	rt.Agent.Reload = func() (daemon.Reloaded, error) {
 		again, err := a.load()
-		return again.Reloaded(), err
+		if err != nil {
+			return daemon.Reloaded{}, err
+		}
+		return rt.Reloaded(again)
 	}
 	p, err := daemon.Start(rt.Agent)
 	if err != nil {

@@ -121,6 +121,12 @@ func (c *Client) Do(method, path string, query url.Values, in any) ([]byte, erro
 	return out, err
 }
 
+// Trigger makes a PUT without a body, and returns the header of the answer.
+func (c *Client) Trigger(path string) (http.Header, error) {
+	_, header, err := c.whole(context.Background(), http.MethodPut, path, nil, nil)
+	return header, err
+}
+
 // whole makes a request and reads the whole answer.
 func (c *Client) whole(ctx context.Context, method, path string, query url.Values, body io.Reader) ([]byte, http.Header,
 	error) {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -34,8 +33,8 @@ var clusterVerbs = []verb{
 		about: "Shows the agent's internal statistics, for debugging.", example: "info", setup: none(info)},
 	{name: "reload", lenient: true, usage: "[options]", synopsis: "Reloads the agent's configuration",
 		about: "Makes the agent read its configuration files again. It applies services, checks, watches, TLS " +
-			"certificates, agent tokens, the log level and the other reloadable " +
-			"keys.", example: "reload", setup: none(reload)},
+			"certificates, agent tokens, the log level and the other reloadable keys. The command lists the changed keys " +
+			"that need a restart.", example: "reload", setup: none(reload)},
 	{name: "keygen", lenient: true, offline: true, synopsis: "Generates a gossip encryption key",
 		about: "Prints 32 random bytes in base64.", example: "keygen", setup: func(fs *flag.FlagSet) func(*call) error { idle(fs); return keygen }},
 }
@@ -220,10 +219,14 @@ func info(c *call) error {
 }
 
 func reload(c *call) error {
-	if _, err := c.api.Do(http.MethodPut, "/v1/agent/reload", nil, nil); err != nil {
+	header, err := c.api.Trigger("/v1/agent/reload")
+	if err != nil {
 		return fmt.Errorf("Error reloading: %w", err)
 	}
 	c.ui.Output("Configuration reload triggered")
+	if keys := header.Get("X-Concord-Needs-Restart"); keys != "" {
+		c.ui.Warn("These changed settings take effect only after a restart: " + keys)
+	}
 	return nil
 }
 

@@ -93,13 +93,13 @@ func TestReload(t *testing.T) {
 	p.WaitForLeader()
 	p.WaitFor(t, "old", "/v1/catalog/service/old", 1)
 	write(`{"services": [{"name": "new", "port": 3}, {"name": "kept", "port": 2}], "log_level": "warn", "node_meta": {"rack": "r2"},
-		"dns_config": {"use_cache": true}}`)
+		"alt_domain": "test"}`)
 	require.NoError(t, p.Cmd.Process.Signal(syscall.SIGHUP))
 	p.WaitFor(t, "new", "/v1/catalog/service/new", 1)
 	p.WaitFor(t, "old", "/v1/catalog/service/old", 0)
 	p.WaitFor(t, "kept", "/v1/catalog/service/kept", 1)
 	testcluster.Eventually(t, "it says what needs a restart", func() string {
-		if log := p.Log(); !strings.Contains(log, `only after a restart: settings=["dns_config.use_cache"]`) {
+		if log := p.Log(); !strings.Contains(log, `only after a restart: settings=["alt_domain"]`) {
 			return log
 		}
 		return ""

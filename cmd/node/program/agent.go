@@ -306,7 +306,7 @@ func leaveGracefully(p *daemon.Agent, signals <-chan os.Signal, log hclog.Logger
 	}
 }
 
-// readAgain reads the configuration of a running agent again, and logs the keys that need a restart.
+// readAgain reads the configuration of a running agent again.
 func readAgain(running config.Runtime, args []string, log hclog.Logger) (daemon.Reloaded, error) {
 	again, warnings, err := config.Load(args)
 	if err != nil {
@@ -315,8 +315,5 @@ func readAgain(running config.Runtime, args []string, log hclog.Logger) (daemon.
 	for _, w := range warnings {
 		log.Warn("agent: " + w)
 	}
-	if keys := config.NeedRestart(running, again); len(keys) > 0 {
-		log.Warn("agent: some changed settings take effect only after a restart", "settings", keys)
-	}
-	return again.Reloaded(), nil
+	return running.Reloaded(again)
 }

@@ -1,0 +1,155 @@
+package agenttest
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
+
+	"concord/transport/network"
+)
+
+// refusesSome tells whether an agent refuses one of twenty requests that come at once.
+func refusesSome(method, path string) func(*Agent) bool {
+	return func(a *Agent) bool {
+		for range 20 {
+			if status := a.Try(method, path, "").Status; status == 429 || status == 503 {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+func pageHas(path, text string) func(*Agent) bool {
+	return func(a *Agent) bool { return strings.Contains(a.Try("GET", path, "").Body, text) }
+}
+
+func boundsConnections(a *Agent) bool {
+	statuses := make(chan int)
+	path := "/v1/kv/none?wait=1s&index=" + a.Try("GET", "/v1/kv/none", "").Index()
+	for range 10 {
+		go func() { statuses <- a.Try("GET", path, "").Status }()
+	}
+	bounded := false
+	for range 10 {
+		bounded = <-statuses != http.StatusNotFound || bounded
+	}
+	a.HTTP.CloseIdleConnections()
+	time.Sleep(2 * time.Second) // until the next client has a place
+	return bounded
+}
+
+// cacheLags tells whether the cache misses the last of some writes for a second.
+func cacheLags(a *Agent) bool {
+	const path = "/v1/catalog/services?cached"
+	name := ""
+	for range 4 {
+		a.Get(path)
+		name = fmt.Sprint("s", time.Now().UnixNano())
+		a.Put("/v1/catalog/register", `{"Node": "far", "Address": "10.9.9.9", "Service": {"Service": "`+name+`"}}`)
+		time.Sleep(time.Second)
+	}
+	return !strings.Contains(a.Get(path), name)
+}
+
+// Each setting has its effect after a reload, and loses it at the next one.
+func TestReloadAppliesSettings(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 1, Clients: 1, Config: `ui_config { enabled = true }`})
+		server, client := c.Servers[0], c.Clients[0]
+		metrics, err := client.Host.Listen("127.0.0.1:9090", network.Options{})
+		require.NoError(w, err)
+		defer metrics.Close()
+		go http.Serve(metrics, http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+			out.Header().Set("Connection", "close")
+			io.WriteString(out, "got "+r.Header.Get("Tenant"))
+		}))
+		const enforcing = `limits { request_limits { mode = "enforcing"  %s = 5 } }`
+		for _, row := range []struct {
+			at     *Agent
+			config string
+			holds  func(*Agent) bool
+		}{
+			{client, `limits { http_max_conns_per_client = 5 }`, boundsConnections},
+			{client, `limits { rpc_rate = 1  rpc_max_burst = 5 }`, refusesSome("GET", "/v1/kv/k")},
+			{server, fmt.Sprintf(enforcing, "read_rate"), refusesSome("GET", "/v1/kv/k")},
+			{server, fmt.Sprintf(enforcing, "write_rate"), refusesSome("PUT", "/v1/kv/k")},
+			{client, `enable_debug = true`, pageHas("/debug/pprof/", "goroutine")},
+			{client, `ui_config { dashboard_url_templates { service = "http://boards.test" } }`, pageHas("/ui/", "boards.test")},
+			{client, `ui_config { metrics_proxy { base_url = "http://127.0.0.1:9090"  path_allowlist = ["/q"]
+				add_headers = [{ name = "Tenant", value = "shop" }] } }`, pageHas("/v1/internal/ui/metrics-proxy/q", "got shop")},
+			{client, `cache { entry_fetch_rate = 0.1  entry_fetch_max_burst = 1 }`, cacheLags},
+			{client, `dns_config { use_cache = true }`, func(a *Agent) bool {
+				a.lookup("consul.service.consul.", dns.TypeA)
+				defer w.Net.Cut(a.Host, server.Host)()
+				time.Sleep(1500 * time.Millisecond) // equal questions share a response for a second
+				answer, err := a.DNS("udp", "consul.service.consul.", dns.TypeA)
+				return err == nil && len(answer.Answer) > 0
+			}},
+		} {
+			usual := row.at.Config
+			for _, set := range []bool{true, false} {
+				if row.at.Config = usual; set {
+					row.at.Config = append(usual, row.config)
+				}
+				require.Equal(w, "Configuration reload triggered\n", row.at.run("reload"))
+				time.Sleep(11 * time.Second) // a refresh that waits for its turn keeps that
+				require.Equal(w, set, row.holds(row.at), row.config)
+			}
+		}
+	})
+}
+
+func TestReloadNamesWhatNeedsARestart(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1}).Servers[0]
+		usual := a.Config
+		a.Config = append(usual, `raft_trailing_logs = 5  alt_domain = "test"  limits { http_max_conns_per_client = 500 }`)
+		for range 2 { // until the restart
+			require.Contains(w, a.run("reload"), "only after a restart: alt_domain, raft_trailing_logs\n")
+		}
+		require.Empty(w, a.Put("/v1/agent/reload", ""), "Consul's clients expect no body")
+		shown := get[struct{ DebugConfig map[string]any }](a, "/v1/agent/self").DebugConfig
+		require.EqualValues(w, 10240, shown["RaftTrailingLogs"])
+		require.EqualValues(w, 500, shown["HTTPMaxConnsPerClient"])
+		a.Config = usual
+		require.NotContains(w, a.run("reload"), "restart")
+	})
+}
+
+func TestReloadWritesMissingConfigEntries(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1, ACL: true}).Servers[0]
+		a.Put("/v1/config", `{"Kind": "service-defaults", "Name": "old", "Protocol": "grpc"}`)
+		a.Config = append(a.Config, `config_entries { bootstrap = [{ kind = "service-defaults", name = "old" },
+			{ kind = "service-router", name = "tcp" }, { kind = "service-defaults", name = "new" }] }`)
+		a.run("reload")
+		a.Get("/v1/config/service-defaults/new")
+		require.Contains(w, a.Get("/v1/config/service-defaults/old"), "grpc")
+		require.Contains(w, a.Log(), "config_entries.bootstrap: kind=service-router name=tcp")
+	})
+}
+
+func TestReloadEnablesTokenPersistence(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1, ACL: true}).Servers[0]
+		a.Config = append(a.Config, `acl { enable_token_persistence = true }`)
+		a.run("reload")
+		a.Put("/v1/agent/token/dns", `{"Token": "for-dns"}`)
+		text, err := os.ReadFile(filepath.Join(a.DataDir, "acl-tokens.json"))
+		require.NoError(w, err)
+		require.Contains(w, string(text), "for-dns")
+	})
+}

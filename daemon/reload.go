@@ -1,0 +1,128 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	dnsapi "concord/api/dns"
+	httpapi "concord/api/http"
+	"concord/catalog"
+	"concord/daemon/watch"
+	"concord/node/local"
+	"concord/transport/certs"
+	"concord/wire"
+)
+
+// Reloaded has the settings that a running agent takes over from its configuration.
+type Reloaded struct {
+	// Restart names the keys that have changed since the start, and are not taken over.
+	Restart []string
+	// Debug is the configuration that is in force after the reload, as /v1/agent/self shows it.
+	Debug map[string]any
+	// Meta is the metadata of the node; nil: it stays as it is.
+	Meta map[string]string
+
+	Services      []local.ServiceDefinition
+	Checks        []local.CheckDefinition
+	Watches       []*watch.Watch
+	ConfigEntries []catalog.ConfigEntry
+	// DiscardOutput tells to keep none of the output of checks.
+	DiscardOutput bool
+
+	Tokens     Tokens
+	TokensFile string
+	LogLevel   hclog.Level
+	TLS        certs.Config
+	DNS        dnsapi.Config
+	HTTP       httpapi.Config
+	Cache      CacheConfig
+	RPC        RPCLimits
+	// UpdateRate is that of xDS streams.
+	UpdateRate float64
+}
+
+// Reload reads the configuration again, and takes over all that needs no restart.
+func (a *Agent) Reload(ctx context.Context) error {
+	if a.cfg.Reload == nil {
+		return errors.New("this agent has no configuration to reload")
+	}
+	select { // otherwise the reload that has read older files could end last
+	case a.reloading <- struct{}{}:
+		defer func() { <-a.reloading }()
+	case <-ctx.Done():
+		return fmt.Errorf("reload: %w", ctx.Err())
+	}
+	c, err := a.cfg.Reload()
+	if err != nil {
+		return err
+	}
+	if c.DNS, err = a.dnsConfig(c.DNS); err != nil {
+		return err
+	}
+	c.TLS.Enroll = a.cfg.TLS.Enroll // auto_config sets it, too
+	if err := a.certs.Reload(c.TLS); err != nil {
+		return err
+	}
+	a.log.Info("agent: Reloading configuration...")
+	if len(c.Restart) > 0 {
+		a.log.Warn("agent: some changed settings take effect only after a restart", "settings", c.Restart)
+	}
+	if err := a.tokens.configure(c.Tokens, c.TokensFile); err != nil {
+		return err
+	}
+	a.tune(&c) // first, since the limits that are being raised may hold up the registrations
+	err = a.change(a.ctx, func(now time.Duration, s *local.State) error {
+		if c.Meta != nil {
+			s.SetMeta(now, c.Meta)
+		}
+		s.DiscardOutput(c.DiscardOutput)
+		err := s.LoadConfigServices(now, c.Services, c.Checks)
+		a.tellTokens(now, s)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	a.watches.replace(c.Watches)
+	a.writeMissingEntries(c.ConfigEntries)
+	return nil
+}
+
+// NeedsRestart names the keys that the last reload found changed and could not take over.
+func (a *Agent) NeedsRestart() []string { return a.live.Load().Restart }
+
+// tune takes over the settings that cannot be refused.
+func (a *Agent) tune(c *Reloaded) {
+	a.live.Store(c)
+	a.log.SetLevel(c.LogLevel)
+	a.limits.configure(c.RPC)
+	a.cache.SetRate(c.Cache.fetchRate(), c.Cache.FetchBurst)
+	a.http.server.Reload(c.HTTP)
+	for _, s := range append(slices.Clone(a.dns), a.dnsOverGRPC) {
+		s.Reload(c.DNS)
+	}
+	for _, g := range a.grpc {
+		g.server.SetUpdateRate(c.UpdateRate)
+	}
+}
+
+// writeMissingEntries lets the leader of the primary datacenter write the entries of config_entries.bootstrap that do
+// not exist. As after an election, a failure is only logged.
+func (a *Agent) writeMissingEntries(entries []catalog.ConfigEntry) {
+	n := &a.cfg.Node
+	if !n.Server || !a.runner.Leads() || n.ACL.Primary != "" && n.ACL.Primary != n.Datacenter {
+		return
+	}
+	for _, e := range entries {
+		write := wire.AppendCommand(nil, &catalog.WriteConfigEntry{Entry: e, CAS: true})
+		if err := a.Do(a.ctx, &wire.Request{Trusted: true, Command: write}).Failure(nil); err != nil {
+			a.log.Error("server: failed to write a config entry from config_entries.bootstrap", "kind", e.Kind,
+				"name", e.Name, "error", err)
+		}
+	}
+}
