@@ -177,6 +177,7 @@ func (a *Agent) openDisk() error {
 	} else {
 		err = a.openData()
 	}
+	a.cfg.Node.AskFirst = err == nil && a.disk.Empty() && len(a.cfg.LAN.Retry) > 0
 	return unopened(err)
 }
 

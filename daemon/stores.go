@@ -86,7 +86,6 @@ func (a *Agent) openStores(others bool) error {
 	if a.disk.Empty() && (a.data.WasDamaged() || a.hadOthers()) {
 		a.cfg.Node.Expect, a.cfg.Node.Bootstrap = 0, false
 	}
-	a.cfg.Node.AskFirst = a.disk.Empty() && len(a.cfg.LAN.Retry) > 0
 	return nil
 }
 

@@ -27,6 +27,8 @@ type Agent struct {
 	DataDir string
 	// Config has pieces of HCL, as for the flag -hcl. Later ones win, and all else has the shipped defaults.
 	Config []string
+	// Flags are further arguments, for what no file can say: -dev.
+	Flags []string
 	// Token is sent with all requests and commands.
 	Token string
 	// HTTP makes requests from the agent's host.
@@ -57,7 +59,7 @@ func (a *Agent) load() (config.Runtime, error) {
 	for _, piece := range a.Config {
 		args = append(args, "-hcl", piece)
 	}
-	rt, _, err := config.Load(args)
+	rt, _, err := config.Load(append(args, a.Flags...))
 	rt.Agent.Network = a.Host
 	rt.Agent.Log = logging.New(rt.Log.Level, rt.Log.JSON, logWriter{&a.w.log, a.who})
 	return rt, err
