@@ -3,7 +3,6 @@ package config
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -780,34 +779,6 @@ func TestWhatIsOffAsksForNothing(t *testing.T) {
 	_, warnings, err := Load([]string{"-node=n1", "-bind=127.0.0.1", "-data-dir=/data", "-config-file", path})
 	require.NoError(t, err)
 	require.Empty(t, warnings)
-}
-
-// An agent tells others its private address. It does not guess among several.
-func TestAddressForOthers(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string][2]string{ // for IPv4 and for IPv6
-		"127.0.0.1/8 ::1/128 fe80::1/64":           {"no routable address", "no routable address"},
-		"127.0.0.1/8 10.0.0.1/8 2001:db8::1/64":    {"10.0.0.1", "2001:db8::1"},
-		"192.0.2.1/24 10.0.0.1/8":                  {"10.0.0.1", "no routable address"},
-		"192.0.2.1/24 100.64.0.1/10":               {"100.64.0.1", "no routable address"},
-		"192.0.2.1/24":                             {"192.0.2.1", "no routable address"},
-		"10.0.0.1/8 10.0.0.2/8":                    {"several addresses", "no routable address"},
-		"fd00::1/64 2001:db8::1/64 169.254.0.1/16": {"no routable address", "several addresses"},
-	} {
-		var addrs []net.Addr
-		for _, prefix := range strings.Fields(text) {
-			ip, network, err := net.ParseCIDR(prefix)
-			require.NoError(t, err)
-			addrs = append(addrs, &net.IPNet{IP: ip, Mask: network.Mask})
-		}
-		for i, v6 := range []bool{false, true} {
-			if addr, err := forOthers(addrs, v6); err != nil {
-				require.ErrorContains(t, err, want[i], text)
-			} else {
-				require.Equal(t, want[i], addr.String(), text)
-			}
-		}
-	}
 }
 
 // Any name is a node's, but DNS cannot carry all of them.

@@ -1,9 +1,6 @@
 package config
 
 import (
-	"errors"
-	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -20,7 +17,8 @@ func (b *builder) addressKeys() []key {
 			shown: "BindAddr", help: "Address to listen on for gossip and server RPC. It is also the source address of " +
 				"connections to other agents."},
 		{name: "advertise_addr", to: &p.Advertise, flag: "advertise", shown: "AdvertiseAddrLAN",
-			help: "Address that is advertised to other agents."},
+			help: "Address that is advertised to other agents; by default bind_addr. If that is a wildcard, it is the " +
+				"host's only private IPv4 or public IPv6 address on an interface that is up."},
 		{name: "client_addr", to: &b.client, def: []netip.Addr{netip.MustParseAddr("127.0.0.1")}, flag: "client",
 			help: "Addresses to listen on for HTTP, HTTPS, DNS and gRPC."},
 		{name: "addresses.http", to: &b.httpOn,
@@ -78,6 +76,8 @@ func (b *builder) addresses() {
 		if err != nil {
 			b.fail("bind_addr: %s is a wildcard address, and %v: set the address to advertise with -advertise",
 				p.Bind, err)
+		} else if ip.IsLoopback() {
+			b.warn("bind_addr: the host has no network, so this agent advertises %s, which no other host can reach", ip)
 		}
 		p.Advertise = ip
 	default:
@@ -183,47 +183,6 @@ func (b *builder) listen(own []netip.Addr, port *int) (out []string) {
 		out = append(out, netip.AddrPortFrom(ip, uint16(*port)).String())
 	}
 	return out
-}
-
-// shared are the address ranges of carriers and clouds that are private, too (RFC 6598).
-var shared = netip.MustParsePrefix("100.64.0.0/10")
-
-// ownAddress finds the machine's one address for others.
-func ownAddress(v6 bool) (netip.Addr, error) {
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return netip.Addr{}, fmt.Errorf("the host's addresses cannot be read: %w", err)
-	}
-	return forOthers(addrs, v6)
-}
-
-// forOthers finds the one address that others can reach, a private one if there is any.
-func forOthers(addrs []net.Addr, v6 bool) (netip.Addr, error) {
-	var private, public []netip.Addr
-	for _, a := range addrs {
-		p, err := netip.ParsePrefix(a.String())
-		if err != nil {
-			continue
-		}
-		switch ip := p.Addr().Unmap(); {
-		case ip.Is6() != v6 || !ip.IsGlobalUnicast():
-		case !v6 && (ip.IsPrivate() || shared.Contains(ip)):
-			private = append(private, ip)
-		default:
-			public = append(public, ip)
-		}
-	}
-	found := private
-	if len(found) == 0 {
-		found = public
-	}
-	switch len(found) {
-	case 0:
-		return netip.Addr{}, errors.New("the host has no routable address")
-	case 1:
-		return found[0], nil
-	}
-	return netip.Addr{}, fmt.Errorf("the host has several addresses (%v)", found)
 }
 
 func (b *builder) wanKeys() []key {

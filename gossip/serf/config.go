@@ -13,6 +13,7 @@ import (
 
 	"concord/gossip/serf/logs"
 	"concord/gossip/serf/script"
+	"concord/internal/interfaces"
 	"concord/swim"
 )
 
@@ -303,11 +304,11 @@ func usable(addrs []net.Addr) (v4, v6 []netip.Addr) {
 
 // ownAddr is the machine's address to tell others: a private one if there is one, else any other, else the loopback's.
 func ownAddr(six bool) (netip.Addr, error) {
-	addrs, err := net.InterfaceAddrs()
+	active, rest, err := interfaces.Addrs()
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("Failed to get interface addresses: %w", err)
+		return netip.Addr{}, err
 	}
-	ips, v6 := usable(addrs)
+	ips, v6 := usable(append(active, rest...)) // the first of equally good ones wins
 	if six && len(ips) == 0 {
 		ips = v6
 	}
