@@ -72,7 +72,7 @@ func (b *builder) build() {
 		for _, k := range t.keys(b) {
 			k.setDefault()
 			if v, ok := b.written[k.name]; ok {
-				b.set(k, v)
+				b.take(k, v)
 			}
 			all = append(all, k)
 		}

@@ -74,6 +74,7 @@ func (b *builder) definitions() {
 		b.told("services", i, err)
 		file, _ := b.origin("services", i)
 		b.reached(file.name, name, &def)
+		b.oneTypeEach(file.name, &def)
 		valid := err == nil && b.sound(file.name, name, def.Checks) && b.accept(file.name, name, def.Validate())
 		if !b.fits(file.name, name, &def) {
 			continue
@@ -91,6 +92,7 @@ func (b *builder) definitions() {
 		def, err := local.DecodeCheckInFile(b.path("checks", i), m)
 		b.told("checks", i, err)
 		file, _ := b.origin("checks", i)
+		b.oneType(file.name, &def)
 		name := fmt.Sprintf("check %q", cmp.Or(def.Name, def.ID))
 		if err == nil && b.accept(file.name, name, def.Validate()) {
 			b.accept(file.name, name, a.AcceptCheck(def))
@@ -217,11 +219,12 @@ func ServicesIn(paths []string) (out []map[string]any, warnings []string, err er
 		for i, m := range found {
 			def, err := local.DecodeServiceInFile(b.path("services", i), m)
 			b.told("services", i, err)
+			b.oneTypeEach(s.name, &def)
 			body, err := def.Body()
 			b.told("services", i, err)
 			out = append(out, body)
 		}
-		problems = append(problems, b.broken...)
+		warnings, problems = append(warnings, b.warnings...), append(problems, b.broken...)
 	}
 	return out, warnings, problems.orNil()
 }

@@ -12,7 +12,7 @@ import (
 func (b *builder) dnsKeys() []key {
 	c := &b.out.Agent.DNS
 	return []key{
-		{name: "domain", to: &c.Domain, def: "consul.", flag: "domain", shown: "DNSDomain",
+		{name: "domain", to: &c.Domain, def: "consul.", flag: "domain", shown: "DNSDomain", zero: unsupported,
 			help: "Domain of the DNS interface."},
 		{name: "alt_domain", to: &c.AltDomain, flag: "alt-domain", shown: "DNSAltDomain",
 			help: "Additional domain of the DNS interface."},
@@ -44,11 +44,11 @@ func (b *builder) dnsKeys() []key {
 		{name: "dns_config.disable_compression", to: &c.DisableCompression, reloads: true, shown: "DNSDisableCompression",
 			help: "Disable name compression in responses."},
 		{name: "dns_config.recursor_strategy", to: &b.recursorStrategy, def: "sequential", reloads: true,
-			shown: "DNSRecursorStrategy",
-			help:  "Order in which recursors are tried: sequential or random."},
+			shown: "DNSRecursorStrategy", zero: usual,
+			help: "Order in which recursors are tried: sequential or random."},
 		{name: "dns_config.recursor_timeout", to: &c.RecursorTimeout, def: 2 * time.Second, reloads: true,
-			shown: "DNSRecursorTimeout",
-			help:  "Timeout for each recursor."},
+			shown: "DNSRecursorTimeout", zero: usual,
+			help: "Timeout for each recursor."},
 		{name: "dns_config.soa.refresh", to: &c.SOA.Refresh, def: 3600, reloads: true, shown: "DNSSOA.Refresh",
 			help: "Refresh field of the SOA record, in seconds."},
 		{name: "dns_config.soa.retry", to: &c.SOA.Retry, def: 600, reloads: true, shown: "DNSSOA.Retry",
@@ -70,7 +70,7 @@ func (b *builder) dns() {
 	if c.UDPAnswerLimit == 0 {
 		c.UDPAnswerLimit = dnsapi.MaxUDPAnswers
 	}
-	if !slices.Contains([]string{"", "sequential", "random"}, b.recursorStrategy) {
+	if !slices.Contains([]string{"sequential", "random"}, b.recursorStrategy) {
 		b.invalid("dns_config.recursor_strategy", "invalid strategy: %q", b.recursorStrategy)
 	}
 }

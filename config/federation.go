@@ -17,7 +17,8 @@ func (b *builder) federationKeys() []key {
 		{name: "primary_gateways", to: &f.Primary, flag: "primary-gateway", shown: "PrimaryGateways",
 			help: "Address of a mesh gateway of the primary datacenter, in the format of retry_join. The default port is " +
 				"8443."},
-		{name: "primary_gateways_interval", to: &f.Interval, def: 30 * time.Second, shown: "PrimaryGatewaysInterval",
+		{name: "primary_gateways_interval", to: &f.Interval, def: 30 * time.Second,
+			shown: "PrimaryGatewaysInterval", zero: unsupported,
 			help: "How often primary_gateways are resolved, and joined if no server of the primary datacenter is known."},
 	}
 }

@@ -70,8 +70,8 @@ func (b *builder) bothPools() [2]pool {
 func (b *builder) presetKeys() []key {
 	const help = "Base timing, which the other keys of the section override: lan, wan, or fast for members in one rack."
 	return []key{
-		{name: "gossip_lan.preset", to: &b.presetLAN, def: "lan", help: help},
-		{name: "gossip_wan.preset", to: &b.presetWAN, def: "wan", help: help},
+		{name: "gossip_lan.preset", to: &b.presetLAN, def: "lan", zero: usual, help: help},
+		{name: "gossip_wan.preset", to: &b.presetWAN, def: "wan", zero: usual, help: help},
 	}
 }
 
@@ -94,7 +94,7 @@ func (b *builder) poolKeys() []key {
 // keys are those of one pool. Consul has only some of them; the other names are Serf's.
 func (p pool) keys() []key {
 	c, section, shown := &p.Swim, p.section+".", "Gossip"+p.shown
-	return []key{
+	timing := []key{
 		{name: section + "gossip_interval", to: &c.GossipInterval, shown: shown + "GossipInterval",
 			help: "Interval between gossip rounds."},
 		{name: section + "gossip_nodes", to: &c.GossipNodes, shown: shown + "GossipNodes",
@@ -120,9 +120,12 @@ func (p pool) keys() []key {
 			help: "Interval between push/pull exchanges of the member list."},
 		{name: section + "reconnect_interval", to: &c.ReconnectInterval,
 			help: "Interval between attempts to reconnect to a failed member."},
-		{name: "reconnect_timeout" + p.suffix, to: &c.ReconnectTimeout, shown: "ReconnectTimeout" + p.shown,
-			help: "Time after which a failed member is reaped."},
 	}
+	for i := range timing {
+		timing[i].zero = unsupported
+	}
+	return append(timing, key{name: "reconnect_timeout" + p.suffix, to: &c.ReconnectTimeout, zero: usual,
+		shown: "ReconnectTimeout" + p.shown, help: "Time after which a failed member is reaped."})
 }
 
 func (b *builder) pools() {

@@ -34,11 +34,44 @@ func (b *builder) httpKeys() []key {
 		{name: "cache.entry_fetch_max_burst", to: &b.out.Agent.Cache.FetchBurst, def: 2,
 			shown: "Cache.EntryFetchMaxBurst", reloads: true,
 			help: "Burst size for cache.entry_fetch_rate."},
+		{name: "disable_kv_key_validation", to: &c.AnyKeyName, shown: "DisableKVKeyValidation",
+			help: "Allow `PUT /v1/kv` to create keys with a `..` segment. Existing keys and transactions are never checked."},
+		{name: "disable_http_unprintable_char_filter", to: &c.AnyCharacter, shown: "DisableHTTPUnprintableCharFilter",
+			help: "Allow unprintable characters in all URL paths. They are always allowed in KV keys."},
+		{name: "enable_debug", to: &c.Debug, def: b.dev, shown: "EnableDebug", reloads: true,
+			help: "Serve Go's profiler at /debug/pprof/."},
+		{name: "default_query_time", to: &c.DefaultWait, def: 5 * time.Minute, flag: "default-query-time",
+			shown: "DefaultQueryTime", zero: unsupported,
+			help: "Timeout of a blocking query that has no wait parameter."},
+		{name: "max_query_time", to: &c.MaxWait, def: 10 * time.Minute, flag: "max-query-time",
+			shown: "MaxQueryTime", zero: unsupported,
+			help: "Maximum timeout of a blocking query."},
+		{name: "discovery_max_stale", to: &c.DiscoveryMaxStale, shown: "DiscoveryMaxStale",
+			help: "Serve catalog and health queries as stale reads, from servers that had contact with the leader within " +
+				"this time; 0s: read from the leader."},
+		{name: "translate_wan_addrs", to: &c.TranslateWAN, shown: "TranslateWANAddrs",
+			help: "Return WAN addresses for nodes and services in other datacenters, over HTTP and DNS."},
+		{name: "limits.kv_max_value_size", to: &b.maxValue, def: 512 << 10, shown: "KVMaxValueSize", zero: unsupported,
+			help: "Maximum size of a KV value in bytes, up to 4 MiB."},
+		{name: "limits.txn_max_req_len", to: &b.maxTxn, def: 512 << 10, shown: "TxnMaxReqLen", zero: usual,
+			help: "Maximum size of a transaction's body in bytes, up to 4 MiB."},
+		{name: "session_ttl_min", to: &c.SessionTTLMin, shown: "SessionTTLMin",
+			help: "Minimum TTL of a session; 0s: 10s."},
+		{name: "session_ttl_strict", to: &b.out.Agent.Node.StrictSessionTTL,
+			help: "On servers: expire a session after 1.1 times its TTL instead of twice its TTL. Unsafe with clients that " +
+				"rely on twice the TTL, such as Patroni."},
+	}
+}
+
+func (b *builder) webKeys() []key {
+	c := &b.out.Agent.HTTP
+	return []key{
 		{name: "ui_config.enabled", to: &c.UI, def: b.dev, flag: "ui", shown: "UIConfig.Enabled",
 			help: "Serve the web UI."},
 		{name: "ui_config.dir", to: &c.UIDir, flag: "ui-dir", shown: "UIConfig.Dir",
 			help: "Directory with a web UI to serve instead of the built-in one."},
-		{name: "ui_config.content_path", to: &c.UIPath, def: "/ui/", flag: "ui-content-path", shown: "UIConfig.ContentPath",
+		{name: "ui_config.content_path", to: &c.UIPath, def: "/ui/", flag: "ui-content-path",
+			shown: "UIConfig.ContentPath", zero: usual,
 			help: "URL path of the web UI."},
 		{name: "ui_config.dashboard_url_templates", to: &c.Dashboards,
 			shown: "UIConfig.DashboardURLTemplates", reloads: true,
@@ -55,31 +88,6 @@ func (b *builder) httpKeys() []key {
 				"below base_url."},
 		{name: "ui_config.metrics_proxy.add_headers", to: &c.Metrics.Headers, reloads: true,
 			help: "Headers to add to proxied requests, each with a name and a value."},
-		{name: "disable_kv_key_validation", to: &c.AnyKeyName, shown: "DisableKVKeyValidation",
-			help: "Allow `PUT /v1/kv` to create keys with a `..` segment. Existing keys and transactions are never checked."},
-		{name: "disable_http_unprintable_char_filter", to: &c.AnyCharacter, shown: "DisableHTTPUnprintableCharFilter",
-			help: "Allow unprintable characters in all URL paths. They are always allowed in KV keys."},
-		{name: "enable_debug", to: &c.Debug, def: b.dev, shown: "EnableDebug", reloads: true,
-			help: "Serve Go's profiler at /debug/pprof/."},
-		{name: "default_query_time", to: &c.DefaultWait, def: 5 * time.Minute, flag: "default-query-time",
-			shown: "DefaultQueryTime",
-			help:  "Timeout of a blocking query that has no wait parameter."},
-		{name: "max_query_time", to: &c.MaxWait, def: 10 * time.Minute, flag: "max-query-time", shown: "MaxQueryTime",
-			help: "Maximum timeout of a blocking query."},
-		{name: "discovery_max_stale", to: &c.DiscoveryMaxStale, shown: "DiscoveryMaxStale",
-			help: "Serve catalog and health queries as stale reads, from servers that had contact with the leader within " +
-				"this time; 0s: read from the leader."},
-		{name: "translate_wan_addrs", to: &c.TranslateWAN, shown: "TranslateWANAddrs",
-			help: "Return WAN addresses for nodes and services in other datacenters, over HTTP and DNS."},
-		{name: "limits.kv_max_value_size", to: &b.maxValue, def: 512 << 10, shown: "KVMaxValueSize",
-			help: "Maximum size of a KV value in bytes, up to 4 MiB."},
-		{name: "limits.txn_max_req_len", to: &b.maxTxn, def: 512 << 10, shown: "TxnMaxReqLen",
-			help: "Maximum size of a transaction's body in bytes, up to 4 MiB."},
-		{name: "session_ttl_min", to: &c.SessionTTLMin, shown: "SessionTTLMin",
-			help: "Minimum TTL of a session; 0s: 10s."},
-		{name: "session_ttl_strict", to: &b.out.Agent.Node.StrictSessionTTL,
-			help: "On servers: expire a session after 1.1 times its TTL instead of twice its TTL. Unsafe with clients that " +
-				"rely on twice the TTL, such as Patroni."},
 	}
 }
 
@@ -119,9 +127,10 @@ func (b *builder) http() {
 	c.DisableCache = !b.useCache
 	b.out.Agent.Node.SessionTTLMin = c.SessionTTLMin
 	c.UIPath = "/" + strings.Trim(c.UIPath, "/") + "/"
-	for key, n := range map[string]uint{"limits.kv_max_value_size": b.maxValue, "limits.txn_max_req_len": b.maxTxn} {
-		if n > catalog.MaxValueSize {
-			b.fail("%s: %d exceeds the maximum of %d", key, n, catalog.MaxValueSize)
+	for key, n := range map[string]*uint{"limits.kv_max_value_size": &b.maxValue, "limits.txn_max_req_len": &b.maxTxn} {
+		if *n > catalog.MaxValueSize {
+			b.warn("%s cannot be %d: this agent uses the maximum, %d", key, *n, catalog.MaxValueSize)
+			*n = catalog.MaxValueSize
 		}
 	}
 	c.Writers = b.networks("allow_write_http_from", b.writers, netip.Addr{})

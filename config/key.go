@@ -28,6 +28,7 @@ type key struct {
 	flag     string // empty: there is none
 	shown    string // its name in /v1/agent/self; empty: it is a secret
 	reloads  bool   // a reload applies it
+	zero     zero
 	help     string
 	standing standing
 	// why tells users of a key that is refused or pointless what to do about it, or why it has no effect.
@@ -70,7 +71,8 @@ var topics = []topic{
 	{"ACLs", (*builder).aclKeys, (*builder).acl},
 	{"Config entries", (*builder).entryKeys, (*builder).configEntries},
 	{"Network coordinates", (*builder).coordinateKeys, (*builder).coordinates},
-	{"HTTP", (*builder).httpKeys, (*builder).http},
+	{"HTTP", (*builder).httpKeys, nil},
+	{"", (*builder).webKeys, (*builder).http},
 	{"", (*builder).timeoutKeys, (*builder).checkTimeouts},
 	{"DNS", (*builder).dnsKeys, (*builder).dns},
 	{"TLS", (*builder).tlsDefaultKeys, nil},

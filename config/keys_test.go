@@ -84,6 +84,14 @@ func defaultsCell(client, server, dev key) string {
 	return strings.TrimSpace(cell)
 }
 
+func description(k key) string {
+	if k.zero == literal {
+		return k.help
+	}
+	return k.help + " " + when(kind(k) == "string", "Empty", "Zero") + " means the default" +
+		when(k.zero == unsupported, ", with a warning.", ".")
+}
+
 func documentation() string {
 	var out strings.Builder
 	out.WriteString(strings.ReplaceAll(introduction, "'", "`"))
@@ -97,7 +105,7 @@ func documentation() string {
 		for i, k := range declared(client, topic, false) {
 			if k.successor == "" {
 				fmt.Fprintf(&out, "| `%s`%s | %s | %s | %s | %s | %s |\n", k.name, when(k.reloads, " ↻", ""), kind(k),
-					defaultsCell(k, onServers[i], inDev[i]), code("-", k.flag), k.help, code("", k.shown))
+					defaultsCell(k, onServers[i], inDev[i]), code("-", k.flag), description(k), code("", k.shown))
 			}
 		}
 	}

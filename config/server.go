@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -18,41 +17,47 @@ func (b *builder) serverKeys() []key {
 			help: "Raft protocol version. Only 3 is supported."},
 		{name: "performance.raft_multiplier", to: &b.raftMultiplier, def: when(b.dev, 1, node.DefaultRaftMultiplier),
 			help: "Multiplier for Raft's timeouts, from 1 (fastest failover) to 10 (for slow networks or hosts)."},
-		{name: "performance.leave_drain_time", to: &n.LeaveTimeout, def: 5 * time.Second, shown: "LeaveDrainTime",
+		{name: "performance.leave_drain_time", to: &n.LeaveTimeout, def: 5 * time.Second,
+			shown: "LeaveDrainTime", zero: usual,
 			help: "Timeout for each step of a graceful leave."},
-		{name: "performance.rpc_hold_timeout", to: &n.HoldTimeout, def: 7 * time.Second, shown: "RPCHoldTimeout",
+		{name: "performance.rpc_hold_timeout", to: &n.HoldTimeout, def: 7 * time.Second,
+			shown: "RPCHoldTimeout", zero: unsupported,
 			help: "How long a request is held while there is no leader."},
 		{name: "server_rejoin_age_max", to: &b.out.Agent.RejoinAgeMax, shown: "ServerRejoinAgeMax",
 			help: "A server that was offline for longer refuses to start. At least 6h; 0s: no limit."},
 		{name: "consul_agents", to: &b.consulAgents,
 			help: "Serve Consul's client agents, for a migration. If unset, they are served while the catalog has any, and " +
 				"only those that are members or have a certificate."},
-		{name: "raft_snapshot_threshold", to: &n.FlushEntries, def: 16384, shown: "RaftSnapshotThreshold",
+		{name: "raft_snapshot_threshold", to: &n.FlushEntries, def: 16384, shown: "RaftSnapshotThreshold", zero: usual,
 			help: "Number of log entries after which the state is flushed to disk, so that the log can be compacted."},
-		{name: "raft_snapshot_interval", to: &n.FlushInterval, def: 30 * time.Second, shown: "RaftSnapshotInterval",
+		{name: "raft_snapshot_interval", to: &n.FlushInterval, def: 30 * time.Second,
+			shown: "RaftSnapshotInterval", zero: usual,
 			help: "Minimum interval between such flushes, unless the log has grown by 64 MiB."},
-		{name: "raft_trailing_logs", to: &n.TrailingLogs, def: 10240, shown: "RaftTrailingLogs",
+		{name: "raft_trailing_logs", to: &n.TrailingLogs, def: 10240, shown: "RaftTrailingLogs", zero: usual,
 			help: "Number of log entries kept after compaction, so that a lagging follower needs no snapshot."},
-		{name: "limits.rpc_handshake_timeout", to: &r.HandshakeTimeout, def: 5 * time.Second, shown: "RPCHandshakeTimeout",
+		{name: "limits.rpc_handshake_timeout", to: &r.HandshakeTimeout, def: 5 * time.Second,
+			shown: "RPCHandshakeTimeout", zero: unsupported,
 			help: "Timeout for the handshake of a connection to the server port."},
 		{name: "limits.rpc_max_conns_per_client", to: &r.ConnsPerClient, def: 100, shown: "RPCMaxConnsPerClient",
-			help: "Maximum number of connections from one address to the server port. Above it, idle ones are closed."},
-		{name: "limits.rpc_client_timeout", to: &b.rpcTimeout, def: node.DefaultRPCTimeout, shown: "RPCClientTimeout",
+			help: "Maximum number of connections from one address to the server port. Above it, idle ones are closed; " +
+				"0: no limit."},
+		{name: "limits.rpc_client_timeout", to: &b.rpcTimeout, def: node.DefaultRPCTimeout,
+			shown: "RPCClientTimeout", zero: unsupported,
 			help: "Timeout of a request to the servers, other than a blocking query."},
 		{name: "limits.rpc_rate", to: &r.Rate, def: unlimited, shown: "RPCRateLimit", reloads: true,
-			help: "Maximum number of requests per second from a client agent to the servers; -1: no limit."},
-		{name: "limits.rpc_max_burst", to: &r.Burst, def: 1000, shown: "RPCMaxBurst", reloads: true,
+			help: "Maximum number of requests per second from a client agent to the servers; 0 or -1: no limit."},
+		{name: "limits.rpc_max_burst", to: &r.Burst, def: 1000, shown: "RPCMaxBurst", reloads: true, zero: usual,
 			help: "Burst size for limits.rpc_rate."},
-		{name: "limits.request_limits.mode", to: &b.limitMode, def: "disabled", reloads: true,
+		{name: "limits.request_limits.mode", to: &b.limitMode, def: "disabled", reloads: true, zero: usual,
 			help: "How a server applies read_rate and write_rate: disabled, permissive (it only logs excess requests) or " +
 				"enforcing."},
 		{name: "limits.request_limits.read_rate", to: &r.ReadRate, def: unlimited,
 			shown: "RequestLimitsReadRate", reloads: true,
-			help: "Rate limit of a server in reads per second; -1: no limit. Other values below 1 reject all reads."},
+			help: "Rate limit of a server in reads per second; 0 or -1: no limit. Other values below 1 reject all reads."},
 		{name: "limits.request_limits.write_rate", to: &r.WriteRate, def: unlimited,
 			shown: "RequestLimitsWriteRate", reloads: true,
-			help: "Rate limit of a server in writes per second; -1: no limit. Other values below 1 reject all writes, except " +
-				"those to the autopilot configuration."},
+			help: "Rate limit of a server in writes per second; 0 or -1: no limit. Other values below 1 reject all writes, " +
+				"except those to the autopilot configuration."},
 		{name: "autopilot.cleanup_dead_servers", to: &a.CleanupDeadServers,
 			shown: "AutopilotCleanupDeadServers",
 			help: "Remove servers that have been failed for server_stabilization_time, as long as a majority of the voters " +
@@ -82,7 +87,6 @@ func (b *builder) servers() {
 	}
 	n := &b.out.Agent.Node
 	n.Raft, n.RequestTimeout = node.RaftTiming(b.raftMultiplier), b.rpcTimeout
-	n.TrailingLogs = max(n.TrailingLogs, 1)
 	b.limits()
 	b.foreignAgents()
 }
@@ -100,7 +104,7 @@ func (b *builder) foreignAgents() {
 }
 
 func (b *builder) limits() {
-	mode := slices.Index([]string{"disabled", "permissive", "enforcing"}, cmp.Or(b.limitMode, "disabled"))
+	mode := slices.Index([]string{"disabled", "permissive", "enforcing"}, b.limitMode)
 	if mode < 0 {
 		b.invalid("limits.request_limits.mode", "invalid mode: %q", b.limitMode)
 	}
@@ -112,11 +116,13 @@ func (b *builder) coordinateKeys() []key {
 	return []key{
 		{name: "disable_coordinates", to: &b.noCoordinates, shown: "DisableCoordinates",
 			help: "Disable network coordinates, which estimate round-trip times."},
-		{name: "sync_coordinate_interval_min", to: &c.Interval, def: 15 * time.Second, shown: "SyncCoordinateIntervalMin",
+		{name: "sync_coordinate_interval_min", to: &c.Interval, def: 15 * time.Second,
+			shown: "SyncCoordinateIntervalMin", zero: unsupported,
 			help: "Minimum interval between an agent's coordinate updates."},
 		{name: "sync_coordinate_rate_target", to: &c.Rate, def: 64,
 			help: "Target rate of coordinate updates per second, for the whole cluster."},
 		{name: "consul.coordinate.update_period", to: &c.Period, def: when(b.dev, 100*time.Millisecond, 5*time.Second),
+			zero: unsupported,
 			help: "Interval at which the leader writes pending coordinate updates."},
 		{name: "consul.coordinate.update_batch_size", to: &c.BatchSize, def: 128,
 			help: "Maximum number of updates in one write."},

@@ -1,8 +1,10 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -69,8 +71,9 @@ func (a *Agent) openSockets() error {
 		return err
 	}
 	rpc := tcp.Config{Advertise: transport.Addr("node:" + a.id), Log: a.log, MaxConns: descriptors.Own().Server,
-		Network: a.leavingFrom(a.cfg.Bind), HelloTimeout: a.cfg.RPC.HandshakeTimeout, MaxConnsPerIP: a.cfg.RPC.ConnsPerClient,
-		Credentials: func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs, Preconnect: true}
+		Network: a.leavingFrom(a.cfg.Bind), HelloTimeout: a.cfg.RPC.HandshakeTimeout,
+		MaxConnsPerIP: cmp.Or(a.cfg.RPC.ConnsPerClient, math.MaxInt),
+		Credentials:   func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs, Preconnect: true}
 	if a.enrolls() {
 		rpc.Guests = newEnroller(a).serve
 	}
