@@ -286,6 +286,8 @@ func (b *builder) seeds(key string, list []string) (out []string) {
 		if discover.Is(a) {
 			if err := discover.Check(a); err != nil {
 				b.fail("%s: %v", key, err)
+			} else if warning := discover.Warning(a); warning != "" {
+				b.warn("%s: %s", key, warning)
 			}
 			out = append(out, a)
 			continue

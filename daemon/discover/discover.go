@@ -59,6 +59,14 @@ func Check(line string) error {
 	return err
 }
 
+// Warning tells what may surprise the writer of a valid line; empty: nothing.
+func Warning(line string) string {
+	if args, _ := split(line); args["provider"] == "k8s" && args["namespace"] == "" {
+		return "provider=k8s without a namespace finds only pods in the namespace default: add namespace=NAME"
+	}
+	return ""
+}
+
 // Addresses returns the addresses that a line stands for now. An error beside addresses tells what is left out.
 func Addresses(ctx context.Context, n network.Network, line string) ([]string, error) {
 	p, args, err := parse(line)
