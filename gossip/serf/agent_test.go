@@ -401,3 +401,19 @@ func TestNameConflict(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, x.Addr().Port(), known[0].Port)
 }
+
+// Serf starts with these settings. The limits are then the highest that the pool carries.
+func TestSettingsBeyondTheLimits(t *testing.T) {
+	t.Parallel()
+	args := []string{"-protocol", "4", "-encrypt", testKey, "-config-file", write(t, filepath.Join(t.TempDir(), "c.json"),
+		`{"user_event_size_limit": 2000, "query_size_limit": 2000, "query_response_size_limit": 2000}`)}
+	_, warnings, err := Load(args)
+	require.NoError(t, err)
+	require.Len(t, warnings, 4)
+	require.Contains(t, warnings[1], "Setting to 824", "docs/gossip-agent.md has this number")
+	a, b := start(t, append(args, "-node", "a")...), start(t, append(args, "-node", "b")...)
+	a.join(b)
+	payload := strings.Repeat("x", a.cfg.UserEventSize-len("e"))
+	require.NoError(t, a.rpc.Event("e", []byte(payload), false))
+	b.await("user-event: e " + payload)
+}

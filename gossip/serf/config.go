@@ -24,6 +24,8 @@ const (
 	DefaultRPCAddr = "127.0.0.1:7373"
 	// protocolVersion is the version of Serf's protocol with this RPC. Agents speak Concord's own protocol to each other.
 	protocolVersion = 5
+	// oldestProtocol is the lowest version that Serf starts with.
+	oldestProtocol = 2
 )
 
 // Config is an agent's configuration: Serf's keys, with Serf's meaning. The zero value of a field means its default.
@@ -151,7 +153,8 @@ func (c *Config) Validate() error {
 		"list members with -join or -retry-join")
 	bad(c.EnableSyslog || c.SyslogFacility != "", "-syslog: the log only goes to the standard output: let the service manager collect it")
 	bad(c.StatsiteAddr != "" || c.StatsdAddr != "", "statsite_addr, statsd_addr: telemetry is not sent: ask for it with 'gossip info'")
-	bad(c.Protocol != protocolVersion, "-protocol: only %d is supported, not %d", protocolVersion, c.Protocol)
+	bad(c.Protocol != protocolVersion, "-protocol must be from %d to %d, not %d", oldestProtocol, protocolVersion,
+		c.Protocol)
 	bad(c.EncryptKey != "" && c.KeyringFile != "", "Encryption key not allowed while using a keyring")
 	bad(len(c.Tags) > 0 && c.TagsFile != "", "Tags config not allowed while using tag files")
 	bad(c.ValidateNodeNames && !validName.MatchString(c.NodeName), "Node name %q must have 1 to 128 letters, digits, dashes and dots", c.NodeName)

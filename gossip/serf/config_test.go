@@ -109,7 +109,7 @@ func TestRefusals(t *testing.T) {
 	for args, want := range map[string]string{
 		"-discover x":                           "multicast",
 		"-syslog":                               "service manager",
-		"-protocol 4":                           "only 5 is supported",
+		"-protocol 6":                           "from 2 to 5",
 		"-encrypt k -keyring-file f":            "not allowed while using a keyring",
 		"-tag a=b -tags-file f":                 "not allowed while using tag files",
 		"-role web -tags-file f":                "not allowed while using tag files",

@@ -7,10 +7,16 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
+	"sort"
 	"strings"
+
+	"concord/swim"
+	"concord/transport"
+	"concord/transport/udp"
 )
 
 // Load reads the configuration: first the files, in the order of their flags, then the other flags. Later values
@@ -41,7 +47,7 @@ func Load(args []string) (c Config, warnings []string, err error) {
 	return c, warnings, c.Validate()
 }
 
-// correct changes the values that Serf corrects with a warning instead of refusing them.
+// correct changes the values that Serf starts with and that this agent cannot use, with a warning.
 func (c *Config) correct() (warnings []string) {
 	if c.Role != "" {
 		warnings = append(warnings, "Deprecation warning: 'Role' has been replaced with 'Tags'")
@@ -58,6 +64,29 @@ func (c *Config) correct() (warnings []string) {
 	}
 	if c.RejoinAfterLeave && c.SnapshotPath == "" {
 		warnings = append(warnings, "Warning: 'RejoinAfterLeave' enabled without snapshot file")
+	}
+	if c.Protocol >= oldestProtocol && c.Protocol < protocolVersion {
+		warnings = append(warnings, fmt.Sprintf("Warning: protocol %d has no effect: agents use Concord's own protocol",
+			c.Protocol))
+		c.Protocol = protocolVersion
+	}
+	return append(warnings, c.fitSizes()...)
+}
+
+// fitSizes lowers the size limits to what fits into a packet. Serf takes higher ones.
+func (c *Config) fitSizes() (warnings []string) {
+	s := swim.LAN()
+	s.Name, s.Addr, s.MaxPacket = "n", netip.MustParseAddrPort("127.0.0.1:1"), transport.MaxDatagram-udp.Overhead
+	for _, f := range []struct {
+		key          string
+		limit, trial *int
+	}{{"user_event_size_limit", &c.UserEventSize, &s.MaxEvent}, {"query_size_limit", &c.QuerySize, &s.MaxQuery},
+		{"query_response_size_limit", &c.QueryResponseSize, &s.MaxResponse}} {
+		most := sort.Search(s.MaxPacket, func(n int) bool { *f.trial = n + 1; return s.Validate() != nil })
+		if *f.trial = most; *f.limit > most {
+			*f.limit = most
+			warnings = append(warnings, fmt.Sprintf("Warning: '%s' is too high for a packet. Setting to %d", f.key, most))
+		}
 	}
 	return warnings
 }
@@ -181,7 +210,7 @@ func flagSet(c *Config, files *[]string) (*flag.FlagSet, []help) {
 	tell("disable-compression", "", "Ignored: messages are never compressed.")
 	fs.BoolVar(&c.UseNewTimeFormat, "msgpack-use-new-time-format", c.UseNewTimeFormat, "")
 	tell("msgpack-use-new-time-format", "", "Ignored: no message contains a timestamp.")
-	number(&c.Protocol, "protocol", "5", "Accepted if it is 5.")
+	number(&c.Protocol, "protocol", "5", "Ignored if it is from 2 to 5: agents use Concord's own protocol.")
 	fs.StringVar(&c.Discover, "discover", c.Discover, "")
 	fs.BoolVar(&c.EnableSyslog, "syslog", c.EnableSyslog, "")
 	return fs, all
