@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 
 func clientOf(t *testing.T, a *testcluster.Agent) *api.Client {
 	t.Helper()
-	c, err := api.NewClient(&api.Config{Address: fmt.Sprintf("127.0.0.1:%d", a.HTTP)})
+	c, err := api.NewClient(&api.Config{Address: a.HTTPAddr(), Token: a.Token})
 	require.NoError(t, err)
 	return c
 }

@@ -15,11 +15,11 @@ import (
 // TestDatacenters asks a client agent of one datacenter about another one, as Consul's client does with a datacenter
 // in its options.
 func TestDatacenters(t *testing.T) {
-	one, two := testcluster.StartDatacenter(t, "dc1", nil), testcluster.StartDatacenter(t, "dc2", nil)
-	server, agent, there := clientOf(t, one.Servers[0]), clientOf(t, one.Client), clientOf(t, two.Client)
-	require.NoError(t, server.Agent().Join(fmt.Sprintf("127.0.0.1:%d", two.Servers[2].WAN), true))
+	production := testcluster.StartProduction(t, testcluster.ProductionOptions{Servers: 3})
+	agent := clientOf(t, production.Primary.Client.As(testcluster.ManagementToken))
+	there := clientOf(t, production.Secondary.Client)
 	testcluster.Eventually(t, "the servers meet", func() string {
-		members, err := server.Agent().Members(true)
+		members, err := clientOf(t, production.Primary.Servers[0]).Agent().Members(true)
 		if err != nil || len(members) != 6 {
 			return fmt.Sprint(len(members), err)
 		}
@@ -34,19 +34,19 @@ func TestDatacenters(t *testing.T) {
 	})
 	abroad := &api.QueryOptions{Datacenter: "dc2"}
 	write := &api.WriteOptions{Datacenter: "dc2"}
-	ok, _, err := agent.KV().CAS(&api.KVPair{Key: "a", Value: []byte("v")}, write)
+	ok, _, err := agent.KV().CAS(&api.KVPair{Key: "app/a", Value: []byte("v")}, write)
 	require.NoError(t, err)
 	require.True(t, ok)
 	done, _, _, err := agent.Txn().Txn(api.TxnOps{{KV: &api.KVTxnOp{Verb: api.KVSet, Key: "b", Value: []byte("w")}}}, abroad)
 	require.NoError(t, err)
 	require.True(t, done)
 	for _, level := range []*api.QueryOptions{abroad, {Datacenter: "dc2", AllowStale: true}, {Datacenter: "dc2", RequireConsistent: true}} {
-		p, meta, err := agent.KV().Get("a", level)
+		p, meta, err := agent.KV().Get("app/a", level)
 		require.NoError(t, err)
 		require.Equal(t, "v", string(p.Value))
 		require.True(t, meta.KnownLeader)
 	}
-	p, _, err := agent.KV().Get("a", nil)
+	p, _, err := agent.KV().Get("app/a", nil)
 	require.NoError(t, err)
 	require.Nil(t, p)
 
@@ -74,21 +74,21 @@ func TestDatacenters(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, snap.Close())
 
-	_, meta, err := agent.KV().Get("a", abroad)
+	_, meta, err := agent.KV().Get("app/a", abroad)
 	require.NoError(t, err)
 	woken := make(chan string, 1)
 	go func() {
-		p, _, err := agent.KV().Get("a", &api.QueryOptions{Datacenter: "dc2", WaitIndex: meta.LastIndex, WaitTime: 20 * time.Second})
+		p, _, err := agent.KV().Get("app/a", &api.QueryOptions{Datacenter: "dc2", WaitIndex: meta.LastIndex, WaitTime: 20 * time.Second})
 		if err != nil {
 			woken <- err.Error()
 			return
 		}
 		woken <- string(p.Value)
 	}()
-	_, err = there.KV().Put(&api.KVPair{Key: "a", Value: []byte("changed")}, nil)
+	_, err = there.KV().Put(&api.KVPair{Key: "app/a", Value: []byte("changed")}, nil)
 	require.NoError(t, err)
 	require.Equal(t, "changed", <-woken)
 
-	_, _, err = agent.KV().Get("a", &api.QueryOptions{Datacenter: "dc9"})
+	_, _, err = agent.KV().Get("app/a", &api.QueryOptions{Datacenter: "dc9"})
 	require.ErrorContains(t, err, "No path to datacenter")
 }

@@ -140,6 +140,7 @@ type Agent struct {
 	MaxFiles int      // how many files it may have open; 0: as many as the test
 	Output   *os.File // gets the agent's output, instead of its log
 	Binary   string   // the program; empty: that of this module
+	Token    string   // the ACL token of the test's requests and commands; empty: none
 	Under    []string // a command that runs the program, such as strace
 	Cmd      *exec.Cmd
 	Exited   chan struct{} // closed when the process has ended
@@ -279,6 +280,9 @@ func (p *Agent) Try(method, path string, body any) (int, http.Header, []byte, er
 	if err != nil {
 		return 0, nil, nil, err
 	}
+	if p.Token != "" {
+		req.Header.Set("X-Consul-Token", p.Token)
+	}
 	resp, err := client.Do(req)
 	if err != nil {
 		return 0, nil, nil, err
@@ -341,7 +345,7 @@ func (p *Agent) Lookup(name string, kind uint16) *dns.Msg {
 func (p *Agent) Run(args ...string) (string, int) {
 	p.t.Helper()
 	cmd := exec.Command(Program(p.t), args...)
-	cmd.Env = append(append(os.Environ(), "CONSUL_HTTP_ADDR="+p.HTTPAddr()), p.Env...)
+	cmd.Env = append(append(os.Environ(), "CONSUL_HTTP_ADDR="+p.HTTPAddr(), "CONSUL_HTTP_TOKEN="+p.Token), p.Env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil && cmd.ProcessState == nil {
 		p.t.Fatal(err)
