@@ -50,6 +50,7 @@ require (
 	github.com/stretchr/testify v1.12.1 // assertions
 	go.yaml.in/yaml/v3 v3.0.5 // reads the list of differences; testify needs it anyway
 	google.golang.org/grpc v1.79.3 // clients of the gRPC API
+	pgregory.net/rapid v1.3.0 // draws the sequences that are compared with Consul
 )
 
 replace concord => ../
