@@ -161,12 +161,10 @@ func (s *server) onRaft(e transport.Envelope) {
 		s.lostLeader = ""
 		s.detour.heardAgain()
 	}
-	if s.leader == "" && s.config.HasVoter(m.From) {
-		s.quorum.heard[m.From] = s.n.now
-	}
 	if _, known := s.addrs[m.From]; !known && len(s.addrs) < maxAddrs {
 		s.addrs[m.From] = e.From // until gossip tells
 	}
+	s.quorum.received(&m)
 	s.replay.heard(&m)
 	s.heartbeats.received(&m)
 	s.raft.Step(s.n.now, m)

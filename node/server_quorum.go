@@ -20,13 +20,15 @@ type quorum struct {
 	// silent is when the leader last logged each follower that does not answer.
 	silent map[raft.ID]time.Duration
 	lost   map[raft.ID]bool // followers that were reported to have lost their logs
+	empty  map[raft.ID]bool // voters whose present report is of an empty log, and not of a shortened one
 }
 
 // quorumWarning is the time between two log lines about the same problem.
 const quorumWarning = 30 * time.Second
 
 func newQuorum(s *server) *quorum {
-	q := &quorum{s: s, heard: map[raft.ID]time.Duration{}, silent: map[raft.ID]time.Duration{}, lost: map[raft.ID]bool{}}
+	q := &quorum{s: s, heard: map[raft.ID]time.Duration{}, silent: map[raft.ID]time.Duration{},
+		lost: map[raft.ID]bool{}, empty: map[raft.ID]bool{}}
 	q.onNoLeader()
 	return q
 }
@@ -49,8 +51,22 @@ func (q *quorum) onLeader(leader raft.ID) {
 	}
 }
 
-func (q *quorum) lead(leadership) { clear(q.lost) }
-func (q *quorum) follow()         {}
+func (q *quorum) lead(leadership) {
+	clear(q.lost)
+	clear(q.empty)
+}
+
+func (q *quorum) follow() {}
+
+func (q *quorum) received(m *raft.Message) {
+	s := q.s
+	if s.leader == "" && s.config.HasVoter(m.From) {
+		q.heard[m.From] = s.n.now
+	}
+	if m.Lost && s.config.HasVoter(m.From) {
+		q.empty[m.From] = true
+	}
+}
 
 func (q *quorum) tick() {
 	if q.s.leads() {
@@ -152,7 +168,11 @@ func (q *quorum) onLost(id raft.ID) {
 		s.n.log(Error, "raft", "server has lost its raft log; it is a nonvoter until it has caught up",
 			"server", s.nameOf(id), "id", string(id))
 	}
-	if !s.config.HasVoter(id) {
+	// An empty server neither votes nor acknowledges, so its demotion can wait until it can commit. The server may be a
+	// clone, and the quorum may need the real one.
+	empty := q.empty[id]
+	delete(q.empty, id)
+	if !s.config.HasVoter(id) || empty && !q.holdsWithout(id) {
 		return
 	}
 	// Raft repeats this with the next heartbeat, so a change that is refused now is tried again.
@@ -160,4 +180,16 @@ func (q *quorum) onLost(id raft.ID) {
 	if _, _, err := s.raft.ProposeChange(s.n.now, change); err == nil {
 		s.learnAddresses()
 	}
+}
+
+// holdsWithout tells whether a majority of the other voters, including this leader, responded to the last heartbeats.
+func (q *quorum) holdsWithout(id raft.ID) bool {
+	s, responding := q.s, 1
+	for _, f := range s.raft.Status().Followers {
+		recent := s.n.now-f.LastContact <= 2*s.n.cfg.Raft.HeartbeatInterval
+		if f.Voter && f.ID != id && recent && f.Match > 0 { // Match is 0 until the first response to a new leader
+			responding++
+		}
+	}
+	return 2*responding > s.config.Voters()-1
 }

@@ -13,6 +13,7 @@ import (
 	"concord/raft"
 	"concord/raft/autopilot"
 	"concord/transport"
+	"concord/wire"
 )
 
 // listener is a world that keeps warnings.
@@ -192,5 +193,42 @@ func TestOtherVoters(t *testing.T) {
 		s.n.cfg.Raft.ID = "own"
 		require.Equal(t, c.others, s.otherVoters())
 		require.Equal(t, c.member, s.inConfiguration())
+	}
+}
+
+// An empty clone responds in place of a voter, just after another voter has died. A demotion could never commit, and it
+// would take the vote of the only server that can still complete the quorum.
+func TestEmptyCloneDoesNotCostTheQuorum(t *testing.T) {
+	t.Parallel()
+	for name, kill := range map[string]func(*cluster){
+		"a follower has died": func(c *cluster) {
+			c.follower().crash()
+			c.pass(3 * c.boss().cfg.Raft.HeartbeatInterval)
+		},
+		"the leader has died": func(c *cluster) {
+			c.boss().crash()
+			c.until("a new leader is ready", func() bool { return c.boss() != nil && c.boss().server.raft.Status().Ready })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 3, 0)
+			kill(c)
+			leader := c.boss()
+			c.onRaftMessage(func(to *host, m *raft.Message, _ func()) bool {
+				if m.Type != raft.MsgAppendReply {
+					return false
+				}
+				m.Reject, m.Lost, m.Match = true, true, 0
+				e := transport.Envelope{Class: transport.Raft, Payload: wire.AppendRaft(nil, m)}
+				to.later(func() { to.OnMessage(e) })
+				return true
+			})
+			c.until("the clone responds", func() bool { return leader.said("server has lost its raft log") })
+			c.intercept = nil
+
+			c.pass(5 * leader.cfg.Raft.ElectionTimeout)
+			require.Equal(t, 3, leader.server.config.Voters())
+			c.boss().put("a")
+		})
 	}
 }
