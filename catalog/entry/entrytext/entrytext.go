@@ -81,9 +81,17 @@ func Values(values map[string]any) (entry.Entry, error) {
 	e.ID().Kind = kind.Name
 	read.Unknown = slices.DeleteFunc(read.Unknown, func(key string) bool { // newer clients send all fields that they know
 		v, found := valueAt(values, key)
-		return found && entry.SaysNothing(v)
+		return found && (entry.SaysNothing(v) || exportsFromDefault(e, key, v))
 	})
 	return e, unknown(read.Unknown)
+}
+
+// exportsFromDefault tells whether a key names the only namespace as that of an exported service. Consul's community
+// edition takes that, and its guide to peering writes it.
+func exportsFromDefault(e entry.Entry, key string, v any) bool {
+	_, exports := e.(*entry.ExportedServices)
+	_, field, _ := strings.Cut(key, ".")
+	return exports && strings.EqualFold(field, "Namespace") && v == "default"
 }
 
 // valueAt finds the value of a key such as Rules[0].Filters.Other.
@@ -98,6 +106,10 @@ func valueAt(v any, key string) (value any, found bool) {
 				}
 			}
 		case []any:
+			if i, err := strconv.Atoi(part); err == nil && i < len(in) {
+				v, found = in[i], true
+			}
+		case []map[string]any: // repeated blocks of HCL
 			if i, err := strconv.Atoi(part); err == nil && i < len(in) {
 				v, found = in[i], true
 			}

@@ -63,6 +63,31 @@ func TestEmptyUnknownFields(t *testing.T) {
 	require.ErrorContains(t, err, `invalid config key "Expose.Paths[0].Newer"`)
 }
 
+func TestNamespaceOfAnExportedService(t *testing.T) {
+	t.Parallel()
+	exporting := func(namespace string) string {
+		return `{"Kind":"exported-services","Name":"default","Services":[{"Name":"db",` + namespace +
+			`"Consumers":[{"Peer":"other"}]}]}`
+	}
+	want, err := read(fromJSON, exporting(""))
+	require.NoError(t, err)
+	got, err := read(fromJSON, exporting(`"Namespace":"default",`))
+	require.NoError(t, err)
+	require.JSONEq(t, want, got)
+	for _, text := range []string{
+		`kind = "exported-services"  name = "default"
+		services = [{ name = "db", namespace = "default", consumers = [{ peer = "other" }] }]`,
+		`Kind = "exported-services"  Name = "default"
+		Services { Name = "db"  Namespace = "default"  Consumers { Peer = "other" } }`,
+	} {
+		got, err = read(HCL, text)
+		require.NoError(t, err)
+		require.JSONEq(t, want, got)
+	}
+	_, err = read(fromJSON, exporting(`"Namespace":"shop",`))
+	require.ErrorContains(t, err, "namespaces are a consul enterprise feature")
+}
+
 // Values of any type come through as they are, also the blocks of HCL.
 func TestFreeValues(t *testing.T) {
 	t.Parallel()
