@@ -23,3 +23,24 @@ func TestALateBootstrapIsNoOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestDoctorNamesServersThatExpectAnotherNumber(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.NewCluster(Spec{Servers: 3})
+		for i, expect := range []string{"3", "2", "0"} {
+			c.Servers[i].Config = append(c.Servers[i].Config, "bootstrap_expect = "+expect)
+			c.Servers[i].Start()
+		}
+		awaitAlive(lanPool, 3, c.Servers[0])
+		advice, _ := c.Servers[0].CLI("doctor")
+		require.Contains(w, advice, "2 on s2")
+		require.Contains(w, advice, "0 on s3")
+		require.NotContains(w, advice, "on s1")
+		for _, s := range c.Servers[1:] {
+			s.Config = s.Config[:len(s.Config)-1]
+			s.Restart()
+		}
+		c.Leader()
+	})
+}

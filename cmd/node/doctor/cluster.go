@@ -149,9 +149,19 @@ func notBootstrapped(v *view) string {
 		return ""
 	}
 	servers, _ := v.servers()
-	return fmt.Sprintf("%s has not bootstrapped a cluster yet: it knows %d servers, and bootstrap_expect is %d.",
-		v.name(), len(servers),
-		v.self.DebugConfig.BootstrapExpect)
+	expect := v.self.DebugConfig.BootstrapExpect
+	text := fmt.Sprintf("%s has not bootstrapped a cluster yet: it knows %d servers, and bootstrap_expect is %d.",
+		v.name(), len(servers), expect)
+	var differ []string
+	for _, m := range v.members {
+		if theirs := cmp.Or(m.Tags["expect"], "0"); m.server() && m.Status == alive && theirs != fmt.Sprint(expect) {
+			differ = append(differ, theirs+" on "+m.Name)
+		}
+	}
+	if len(differ) > 0 {
+		text += " But it is " + strings.Join(differ, ", ") + ": set the same number on all servers, and restart them."
+	}
+	return text
 }
 
 // knowsNoServer finds clients that have joined no cluster, or whose servers have all left.
