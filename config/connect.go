@@ -48,8 +48,12 @@ func (b *builder) connect() {
 		return
 	}
 	text, err := json.Marshal(c.Settings)
+	var s authority.Settings
 	if err == nil {
-		_, _, err = authority.ParseSettings(cmp.Or(c.Provider, authority.BuiltIn), catalog.Settings(text))
+		s, _, err = authority.ParseSettings(cmp.Or(c.Provider, authority.BuiltIn), catalog.Settings(text))
+	}
+	if err == nil && (b.primary == "" || b.primary == p.Node.Datacenter) {
+		err = s.CheckPrimary()
 	}
 	if err != nil {
 		b.fail("%v", err)

@@ -25,3 +25,12 @@ func TestVaultLogin(t *testing.T) {
 		require.Equal(t, map[string]any{"role_id": "r", "secret_id": "s"}, s.Vault.AuthMethod.Params)
 	}
 }
+
+func TestVaultRootOnlyInThePrimary(t *testing.T) {
+	t.Parallel()
+	const vault = `connect { ca_provider = "vault" ca_config { address = "http://v:8200" token = "t"
+		intermediate_pki_path = "b" } }`
+	load(t, "-hcl", vault, "-hcl", `datacenter = "dc2", primary_datacenter = "dc1"`)
+	_, _, err := Load([]string{"-dev", "-hcl", vault})
+	require.ErrorContains(t, err, "must provide a valid path to a root PKI backend")
+}

@@ -33,6 +33,9 @@ func (k *Keeper) configure(ctx context.Context, config catalog.AuthorityConfig) 
 			return fmt.Errorf("error configuring provider: %w", err)
 		}
 		s, unknown, parseErr := ParseSettings(next.Provider, next.Config)
+		if parseErr == nil && k.cfg.Primary == k.cfg.Datacenter {
+			parseErr = s.CheckPrimary()
+		}
 		if parseErr != nil {
 			return fmt.Errorf("error configuring provider: %w", parseErr)
 		}

@@ -156,6 +156,14 @@ func (s *Settings) check() error {
 	return s.Vault.Check()
 }
 
+// CheckPrimary tells why the settings cannot work in a primary datacenter, which also has the root.
+func (s *Settings) CheckPrimary() error {
+	if s.Vault == nil {
+		return nil
+	}
+	return s.Vault.CheckRoot()
+}
+
 var errMoved = errors.New("Vault's address or TLS settings would change: " +
 	"send the actual secrets in place of the hidden ones")
 

@@ -109,7 +109,7 @@ func tryVault(t *testing.T, address, token string) {
 	for _, provider := range []string{BuiltIn, Vault, BuiltIn} {
 		settings := object{}
 		if provider == Vault {
-			settings = inVaultAt(address, token, "IntermediatePKIPath", "second")
+			settings = inVaultAt(address, token, "IntermediatePKIPath", "second", "RootPKIPath", "")
 		}
 		require.Empty(t, second.useProvider(provider, settings, false))
 		leaf, _, err := second.leafs(t).Get(t.Context(), "", "web", 0, 0)

@@ -47,8 +47,6 @@ func (c *Config) Check() error {
 		return errors.New("only one of Vault token or Vault auth method can be provided, but not both")
 	case c.Token == "" && c.AuthMethod == nil:
 		return errors.New("must provide a Vault token or configure a Vault auth method")
-	case strings.Trim(c.RootPKIPath, "/") == "":
-		return errors.New("must provide a valid path to a root PKI backend")
 	case strings.Trim(c.IntermediatePKIPath, "/") == "":
 		return errors.New("must provide a valid path for the intermediate PKI backend")
 	case c.root() == c.intermediate():
@@ -59,6 +57,14 @@ func (c *Config) Check() error {
 		return errors.New("CertFile and KeyFile must be given together")
 	case c.AuthMethod != nil && logins[c.AuthMethod.Type].secrets == nil:
 		return fmt.Errorf("Vault auth method %q is not supported: use kubernetes, approle or jwt", c.AuthMethod.Type)
+	}
+	return nil
+}
+
+// CheckRoot tells why the settings cannot work in a primary datacenter. A secondary needs no root.
+func (c *Config) CheckRoot() error {
+	if c.root().path == "" {
+		return errors.New("must provide a valid path to a root PKI backend")
 	}
 	return nil
 }

@@ -28,6 +28,9 @@ func (c *certificate) pem() string { return strings.TrimSpace(c.Data.Certificate
 // Root returns the certificate at RootPKIPath, and makes what is missing: the mount, and a root as described. If that
 // authority is below another one, services trust only what is below this one.
 func (c *Client) Root(ctx context.Context, r ca.Root) (string, error) {
+	if err := c.cfg.CheckRoot(); err != nil {
+		return "", err
+	}
 	at := c.cfg.root()
 	if err := c.ensure(ctx, at, r.Valid); err != nil {
 		return "", err
