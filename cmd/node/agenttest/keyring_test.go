@@ -53,6 +53,7 @@ func TestKeyRotation(t *testing.T) {
 		require.Contains(w, s.refuses("keyring", "-use", firstKey), "Requested key is not in the keyring")
 		require.Contains(w, s.refuses("keyring", "-remove", next), "Removing the primary key is not allowed")
 		require.Contains(w, c.Clients[0].refuses("keyring", "-list"), "keyring operations must run against a server node")
+		require.Contains(w, c.Clients[0].run("keyring", "-list", "-local-only"), next+" [4/4]")
 		restartsWithItsKeyring(w, c, next)
 		strangerStaysOut(w, c)
 	})
