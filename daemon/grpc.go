@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 
 	dnsapi "concord/api/dns"
@@ -72,7 +71,7 @@ func (a *Agent) secureGRPC() *tls.Config {
 	}
 	usual := c.GetConfigForClient
 	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if slices.Contains(hello.SupportedProtos, peering.Protocol) {
+		if peering.Takes(hello.ServerName, hello.SupportedProtos...) {
 			return a.peers.TLS(hello)
 		}
 		return usual(hello)
@@ -127,7 +126,7 @@ func (a *Agent) serveGRPC(dns *dnsapi.Server, own dnsapi.Backend) {
 		cfg := a.cfg.GRPCConfig
 		cfg.Datacenter, cfg.MaxConns = a.cfg.Node.Datacenter, descriptors.Own().GRPC
 		if a.peers != nil {
-			cfg.Other = grpcapi.Other{Protocol: peering.Protocol, Take: a.peers.Serve}
+			cfg.Other = a.peers.Take
 		}
 		s := grpcapi.New(cfg, grpcBackend{a, dns, own}, g.secure, a.log)
 		a.grpc[i].server = s

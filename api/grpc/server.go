@@ -60,11 +60,9 @@ type Config struct {
 	Other Other
 }
 
-// Other is a protocol beside gRPC at the same port. Clients choose it in TLS (ALPN).
-type Other struct {
-	Protocol string // empty: there is none
-	Take     func(net.Conn)
-}
+// Other is offered each connection after its TLS handshake, for protocols beside this API at the same port. It reports
+// whether it took the connection.
+type Other func(net.Conn, tls.ConnectionState) bool
 
 // sorter gives connections of the other protocol away after their handshake.
 type sorter struct {
@@ -74,9 +72,7 @@ type sorter struct {
 
 func (s sorter) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := s.TransportCredentials.ServerHandshake(raw)
-	if t, ok := info.(credentials.TLSInfo); err == nil && ok && s.other.Protocol != "" &&
-		t.State.NegotiatedProtocol == s.other.Protocol {
-		s.other.Take(conn)
+	if t, ok := info.(credentials.TLSInfo); err == nil && ok && s.other != nil && s.other(conn, t.State) {
 		return nil, nil, credentials.ErrConnDispatched
 	}
 	return conn, info, err

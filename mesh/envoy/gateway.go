@@ -9,6 +9,7 @@ import (
 
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	endpoint "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	inspector "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/listener/tls_inspector/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -67,6 +68,7 @@ func (b *builder) meshGateway() {
 		return
 	}
 	others, servers := slices.Sorted(maps.Keys(g.Datacenters)), catalog.PeeringServer(b.Datacenter, b.TrustDomain)
+	peers := slices.Sorted(maps.Keys(g.PeerServers))
 	name := func(datacenter string) string { return datacenter + ".internal." + b.TrustDomain }
 	for _, p := range b.places() {
 		l := b.listen(p.name, p.Address, p.Port, core.TrafficDirection_UNSPECIFIED)
@@ -84,6 +86,10 @@ func (b *builder) meshGateway() {
 			l.FilterChains = append(l.FilterChains, forNames([]string{servers},
 				b.pipe("mesh_gateway_local_peering_server."+p.name+"."+b.Datacenter, servers)))
 		}
+		for _, peer := range peers {
+			l.FilterChains = append(l.FilterChains, forNames([]string{peer},
+				b.pipe("mesh_gateway_remote_peering_servers."+peer, peer)))
+		}
 		l.FilterChains = append(l.FilterChains, b.forServers(p.name)...)
 		l.FilterChains = append(l.FilterChains, forNames(b.localNames(), b.byName("mesh_gateway_local."+p.name)...))
 		b.add(l)
@@ -98,6 +104,9 @@ func (b *builder) meshGateway() {
 	}
 	if len(g.Servers) > 0 {
 		b.reach(b.discovered(servers, usualTimeout), g.Servers)
+	}
+	for _, peer := range peers {
+		b.reach(b.discovered(peer, usualTimeout), g.PeerServers[peer])
 	}
 	b.serverClusters()
 	for _, name := range slices.Sorted(maps.Keys(g.Imported)) {
@@ -161,13 +170,14 @@ func (b *builder) served(s *state.Served, change func(*cluster.Cluster)) {
 }
 
 // reach adds a cluster with its instances. Envoy can be told addresses apart from the cluster, but no DNS names: those
-// it looks up itself.
-func (b *builder) reach(c *cluster.Cluster, list []state.Endpoint) {
+// it looks up itself. It returns the instances as Envoy gets them.
+func (b *builder) reach(c *cluster.Cluster, list []state.Endpoint) *endpoint.ClusterLoadAssignment {
 	isName := func(e state.Endpoint) bool { return e.SocketPath == "" && !isIP(e.Address) }
 	if !slices.ContainsFunc(list, isName) {
+		all := instances(c.Name, list)
 		b.add(c)
-		b.add(instances(c.Name, list))
-		return
+		b.add(all)
+		return all
 	}
 	kind := cluster.Cluster_STRICT_DNS
 	if b.MeshGateway != nil || b.Terminating != nil {
@@ -184,4 +194,5 @@ func (b *builder) reach(c *cluster.Cluster, list []state.Endpoint) {
 	c.DnsRefreshRate, c.DnsLookupFamily = durationpb.New(10*time.Second), b.families(cluster.Cluster_V4_ONLY)
 	c.LoadAssignment = instances(c.Name, list)
 	b.add(c)
+	return c.LoadAssignment
 }

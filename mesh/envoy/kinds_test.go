@@ -189,6 +189,16 @@ var kinds = []kind{
 		`"server.dc1.peering.$uuid1.consul"]}`,
 		"ClusterLoadAssignment server.dc1.peering.$uuid1.consul":            `"port_value":8503`,
 		"ClusterLoadAssignment db.default.default.dc1.external.east.consul": `"address":"192.0.2.9"`}},
+	{"a failover behind gateways", "resolver-subsets-failover", func(p *state.Proxy) {
+		t := p.Upstreams[0].Chain.Targets["v1.api.default.default.dc1"]
+		t.Datacenter, t.MeshGateway.Mode = "dc2", "remote"
+	}, map[string]string{"ClusterLoadAssignment failover-target~0~v1.api.default.dc1.internal.$uuid1.consul": `"policy":` +
+		`{"overprovisioning_factor":100000}`}},
+	{"a gateway that leads to the servers of a peer", "mesh-gateway", func(p *state.Proxy) {
+		p.MeshGateway.PeerServers = map[string][]state.Endpoint{"server.east.peering.e.consul": {{Address: "192.0.2.9",
+			Port: 8503, Healthy: true}}}
+	}, map[string]string{"Listener default:127.0.0.1:8446": `{"server_names":["server.east.peering.e.consul"]}`,
+		"ClusterLoadAssignment server.east.peering.e.consul": `"address":"192.0.2.9"`}},
 	{"an outside service that speaks HTTP and TLS", "terminating-gateway", func(p *state.Proxy) {
 		s := p.Terminating.Services[0]
 		s.Protocol, s.Link.CAFile, s.Link.SNI = "http", "testdata/ca.pem", "db.example.org"

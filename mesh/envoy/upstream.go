@@ -9,9 +9,11 @@ import (
 
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	endpoint "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	aggregate "github.com/envoyproxy/go-control-plane/envoy/extensions/clusters/aggregate/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"concord/catalog/entry"
 	"concord/mesh/state"
@@ -181,5 +183,19 @@ func (b *builder) target(u *state.Upstream, s *upstreamSettings, n *entry.ChainN
 	if c.TransportSocket = b.toTarget(t); u.Port != "" {
 		c.TransportSocket = b.offering(c.TransportSocket, state.PortProtocols(u.Port)...)
 	}
-	b.reach(c, u.Endpoints[t.ID])
+	all := b.reach(c, u.Endpoints[t.ID])
+	if n.Resolver.Failover != nil && b.behindGateways(t) {
+		all.Policy = &endpoint.ClusterLoadAssignment_Policy{OverprovisioningFactor: wrapperspb.UInt32(anyHealthy)}
+	}
+}
+
+// anyHealthy is an overprovisioning factor, in percent, with which one healthy endpoint of a thousand gets all
+// requests. By default, Envoy begins to fail over below 72 %.
+const anyHealthy = 100_000
+
+// behindGateways tells whether the endpoints of a target may be mesh gateways. How many of these are healthy says
+// nothing about the capacity of the service.
+func (b *builder) behindGateways(t *entry.ChainTarget) bool {
+	mode := t.MeshGateway.Mode
+	return t.Peer != "" || t.Datacenter != b.Datacenter && (mode == "local" || mode == "remote")
 }

@@ -417,6 +417,29 @@ func TestGatewayBetweenClusters(t *testing.T) {
 		Port: 443, Healthy: true, Weight: 1}}}, s.Proxy.MeshGateway.Imported)
 }
 
+// A mesh gateway leads the servers to those of the peers that they dial. No token makes it reroute another name.
+func TestGatewayToPeerServers(t *testing.T) {
+	t.Parallel()
+	a, f := start(t)
+	a.change(func() {
+		a.services = map[string]*catalog.NodeService{"gw": {Kind: catalog.KindMeshGateway, ID: "gw", Service: "gw"}}
+	})
+	v := follow(t, f, Key{ID: "gw"})
+	domain := await(t, v, func(s *State) bool { return s.Proxy != nil }).Proxy.TrustDomain
+	const east = "server.east.peering.e.consul"
+	for name, server := range map[string]string{"east": east, "self": catalog.PeeringServer("dc1", domain),
+		"service": "db.default.dc1.internal." + domain, "acceptor": ""} {
+		a.apply(&catalog.WritePeering{Peering: catalog.Peering{ID: name, Name: name, State: catalog.PeeringActive,
+			PeerServerName: server, PeerServerAddresses: []string{"192.0.2.1:8503", "no-port", "big:70000"}}})
+	}
+	a.write(&entry.Mesh{Head: entry.Head{Kind: "mesh", Name: "mesh"}, Peering: &entry.MeshPeering{
+		PeerThroughMeshGateways: true}})
+	s := await(t, v, func(s *State) bool { return len(s.Proxy.MeshGateway.PeerServers) > 0 })
+	want := []state.Endpoint{{Address: "192.0.2.1", Port: 8503, Healthy: true, Weight: 1}}
+	require.Equal(t, map[string][]state.Endpoint{east: want}, s.Proxy.MeshGateway.PeerServers)
+	require.Equal(t, want, s.Proxy.Ways()[east])
+}
+
 // A proxy that starts while no server answers gets what the agent knows.
 func TestServersAway(t *testing.T) {
 	t.Parallel()

@@ -138,7 +138,7 @@ func (b *builder) meshGateway(p *state.Proxy) {
 		return list
 	})
 	if p.Mesh != nil && p.Mesh.Peering != nil && p.Mesh.Peering.PeerThroughMeshGateways {
-		g.Servers = b.servers()
+		g.Servers, g.PeerServers = b.servers(), b.peerServers(catalog.PeeringServer(p.Datacenter, p.TrustDomain))
 	}
 	for _, t := range b.trust(&catalog.TrustQuery{}) {
 		maps.Copy(g.Imported, b.imported(t))

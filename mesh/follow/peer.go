@@ -2,6 +2,9 @@ package follow
 
 import (
 	"cmp"
+	"net"
+	"strconv"
+	"strings"
 
 	"concord/catalog"
 	"concord/catalog/entry"
@@ -54,6 +57,27 @@ func (b *builder) imported(t *catalog.Trust) map[string][]state.Endpoint {
 			// There are no checks here. Envoy finds out itself which of them answer.
 			all[name] = append(all[name], state.Endpoint{Address: cmp.Or(i.ServiceAddress, i.Address), Port: i.ServicePort,
 				Healthy: true, Weight: 1})
+		}
+		return all
+	})
+}
+
+// peerServers are the servers of the clusters that this one dials. A peer chooses the name in its token, so only names
+// that lead nowhere else count. own is that of the servers here.
+func (b *builder) peerServers(own string) map[string][]state.Endpoint {
+	return derive(b.read("", &catalog.PeeringsQuery{}), own, func(list []*catalog.Peering) map[string][]state.Endpoint {
+		all := map[string][]state.Endpoint{}
+		for _, p := range list {
+			name := strings.ToLower(p.PeerServerName)
+			if p.State == catalog.PeeringTerminated || state.PeeringDomain(name) == "" || strings.EqualFold(name, own) {
+				continue
+			}
+			for _, address := range p.PeerServerAddresses {
+				host, port, _ := net.SplitHostPort(address)
+				if n, err := strconv.ParseUint(port, 10, 16); err == nil && host != "" {
+					all[name] = append(all[name], state.Endpoint{Address: host, Port: int(n), Healthy: true, Weight: 1})
+				}
+			}
 		}
 		return all
 	})

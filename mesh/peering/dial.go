@@ -22,6 +22,7 @@ var errEnded = errors.New("the other cluster has deleted the peering")
 
 // dial keeps a connection to another cluster, until the context ends or the peering has another key.
 func (k *Keeper) dial(ctx context.Context, name, key string) {
+	lost := ""
 	for wait := k.cfg.Retry; ctx.Err() == nil; {
 		p, err := k.peering(ctx, name)
 		if err == nil && (p == nil || p.Key != key) {
@@ -29,7 +30,7 @@ func (k *Keeper) dial(ctx context.Context, name, key string) {
 		}
 		begun := time.Now()
 		if err == nil {
-			err = k.connect(ctx, p)
+			lost, err = k.connect(ctx, *p, lost)
 		}
 		if errors.Is(err, errEnded) && k.terminate(ctx, name, key) == nil {
 			return
@@ -53,13 +54,24 @@ func (k *Keeper) note(name string, err error) {
 	k.failed[name] = fmt.Sprint(err)
 }
 
-func (k *Keeper) connect(ctx context.Context, p *catalog.Peering) error {
-	conn, welcome, err := k.call(ctx, p, "")
+// connect holds one connection, and returns its address. The one that was lost before is tried last: its server may be
+// frozen.
+func (k *Keeper) connect(ctx context.Context, p catalog.Peering, lost string) (address string, err error) {
+	ordered := p
+	ordered.PeerServerAddresses = putLast(p.PeerServerAddresses, lost)
+	conn, welcome, err := k.call(ctx, &ordered, &frame{}, putLast(k.exits(ctx), lost))
 	if err != nil {
-		return err
+		return lost, err
 	}
 	defer conn.Close()
-	return k.converse(ctx, conn, p, welcome)
+	return conn.address, k.converse(ctx, conn, &p, welcome)
+}
+
+func putLast(all []string, one string) []string {
+	if i := slices.Index(all, one); i >= 0 {
+		return slices.Concat(all[:i], all[i+1:], all[i:i+1])
+	}
+	return all
 }
 
 const (
@@ -67,31 +79,59 @@ const (
 	answering = 10 * time.Second
 )
 
-// errElsewhere says that another server may go on.
-var errElsewhere = errors.New("the server that responded is not the leader")
+var (
+	errElsewhere = errors.New("the server that responded is not the leader")
+	errRefused   = errors.New("the other cluster refused")
+)
 
 // rounds is how often each address is asked. Behind that of a mesh gateway, another server may answer the next time.
 const rounds = 7
 
-// call asks one server of another cluster after the other, until one goes on.
-func (k *Keeper) call(ctx context.Context, p *catalog.Peering, secret string) (conn *wire, welcome *frame, err error) {
+// call opens a connection to the leader of another cluster: through the exits of this one, or else directly.
+func (k *Keeper) call(ctx context.Context, p *catalog.Peering, hello *frame, exits []string) (*wire, *frame, error) {
 	roots := x509.NewCertPool()
 	for _, pem := range p.PeerCAPems {
 		roots.AppendCertsFromPEM([]byte(pem))
 	}
-	d := network.Dialer{Network: k.cfg.Network, Timeout: callTime, TLS: &tls.Config{RootCAs: roots,
+	d := &network.Dialer{Network: k.cfg.Network, Timeout: callTime, TLS: &tls.Config{RootCAs: roots,
 		ServerName: p.PeerServerName, NextProtos: []string{Protocol}, MinVersion: tls.VersionTLS13}}
+	hello.Peering, hello.Key, hello.Datacenter = p.PeerID, p.Key, k.cfg.Datacenter
+	for begun := time.Now(); len(exits) > 0; {
+		conn, welcome, err := k.findLeader(ctx, d, exits, hello)
+		if final(ctx, err) {
+			return conn, welcome, err
+		}
+		if hello.Token == "" || time.Since(begun) > routeTime {
+			k.log.Warn("peering: cannot reach the peer through the mesh gateways, so dialling it directly: "+
+				"check that they run, and that their tokens have peering:read", "peer", p.Name, "error", err)
+			break
+		}
+		sleep.For(ctx, routeTime/10)
+	}
+	return k.findLeader(ctx, d, p.PeerServerAddresses, hello)
+}
+
+// final tells whether no other server would give another result.
+func final(ctx context.Context, err error) bool {
+	return err == nil || errors.Is(err, errEnded) || errors.Is(err, errRefused) || ctx.Err() != nil
+}
+
+// findLeader asks one address after the other, until a server goes on. Only addresses at which a follower
+// responded are asked again, because one that is silent costs callTime.
+func (k *Keeper) findLeader(ctx context.Context, d *network.Dialer, addresses []string, hello *frame) (conn *wire,
+	welcome *frame, err error) {
 	err = errors.New("no server address is known")
-	for again, round := true, 0; again && round < rounds; round++ {
-		again = false
-		for _, address := range p.PeerServerAddresses {
-			conn, welcome, err = k.hello(ctx, &d, address, &frame{Peering: p.PeerID, Token: secret, Key: p.Key,
-				Datacenter: k.cfg.Datacenter})
-			if err == nil || errors.Is(err, errEnded) || ctx.Err() != nil {
+	for range rounds {
+		var again []string
+		for _, address := range addresses {
+			if conn, welcome, err = k.hello(ctx, d, address, hello); final(ctx, err) {
 				return conn, welcome, err
 			}
-			again = again || errors.Is(err, errElsewhere)
+			if errors.Is(err, errElsewhere) {
+				again = append(again, address)
+			}
 		}
+		addresses = again
 	}
 	return nil, nil, err
 }
@@ -100,10 +140,17 @@ func (k *Keeper) hello(ctx context.Context, d *network.Dialer, address string, h
 	timed, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	raw, err := d.DialContext(timed, "tcp", address)
+	if err == nil && !speaks(raw) {
+		raw.Close()
+		return nil, nil, errProtocol
+	}
+	if rejectsProtocol(err) {
+		return nil, nil, errProtocol
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot reach the servers of the other cluster: %w", err)
 	}
-	conn := &wire{Conn: raw}
+	conn := &wire{Conn: raw, address: address}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	err = conn.send(hello)
 	var welcome *frame
@@ -117,7 +164,7 @@ func (k *Keeper) hello(ctx context.Context, d *network.Dialer, address string, h
 	case welcome.Elsewhere:
 		err = fmt.Errorf("%w: %.200q", errElsewhere, welcome.Refused)
 	case welcome.Refused != "":
-		err = fmt.Errorf("the other cluster refused: %.200q", welcome.Refused)
+		err = fmt.Errorf("%w: %.200q", errRefused, welcome.Refused)
 	default:
 		return conn, welcome, nil
 	}
@@ -137,14 +184,22 @@ func (k *Keeper) terminate(ctx context.Context, name, key string) error {
 	return k.write(ctx, &catalog.WritePeering{Peering: *p})
 }
 
-// Serve takes a connection of another cluster, and returns at once.
-func (k *Keeper) Serve(conn net.Conn) {
+// Take takes a connection if it is from another cluster, and tells at once whether it did.
+func (k *Keeper) Take(conn net.Conn, s tls.ConnectionState) bool {
+	if !Takes(s.ServerName, s.NegotiatedProtocol) {
+		return false
+	}
 	select {
 	case k.pending <- struct{}{}:
-		go k.serve(&wire{Conn: conn})
+		if s.NegotiatedProtocol == Protocol {
+			go k.serve(&wire{Conn: conn})
+		} else {
+			go k.refuseConsul(conn)
+		}
 	default:
 		conn.Close()
 	}
+	return true
 }
 
 func (k *Keeper) serve(conn *wire) {
@@ -171,6 +226,9 @@ func (k *Keeper) serve(conn *wire) {
 }
 
 // admit finds the peering that another cluster names, if it knows the secret, and says what to answer.
+//
+// The external addresses in a token count once it is used. This side keeps them in PeerServerAddresses, and announces
+// them in place of its own.
 func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
 	if !k.cfg.Leads() {
 		return nil, &frame{Refused: "this server is not the leader: try the other servers", Elsewhere: true}
@@ -187,10 +245,15 @@ func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
 	switch {
 	case matches(hello.Key, p.Key):
 	case matches(hello.Token, p.Token) && hello.Key != "":
+		if p.Key == "" {
+			if err := k.checkDomain(k.ctx, p.Name, hello.Datacenter, hello.TrustDomain); err != nil {
+				return nil, &frame{Refused: err.Error()}
+			}
+		}
 		p.Token, p.Key, p.State = "", fingerprint(hello.Key), catalog.PeeringActive
-		p.Remote.Datacenter = hello.Datacenter
+		p.Remote.Datacenter, p.PeerServerAddresses = hello.Datacenter, hello.Addresses
 		if err := k.write(k.ctx, &catalog.WritePeering{Peering: *p}); err != nil {
-			return nil, &frame{Refused: err.Error()}
+			return nil, &frame{Refused: err.Error(), Elsewhere: true} // it may have lost its leadership
 		}
 		if p, err = k.peering(k.ctx, p.Name); err != nil || p == nil {
 			return nil, &frame{Ended: err == nil, Refused: "try again"}
@@ -199,21 +262,11 @@ func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
 		k.log.Warn("peering: refused a peer with a wrong secret", "peer", p.Name)
 		return nil, &frame{Refused: "the peering token was already used, or is not the newest one: generate a new one"}
 	}
-	answer, err := k.about()
+	answer, err := k.about(p.PeerServerAddresses)
 	if err != nil {
 		return nil, &frame{Refused: err.Error()}
 	}
 	return p, answer
-}
-
-// about tells the other cluster how to reach this one from now on, and how to know its services.
-func (k *Keeper) about() (*frame, error) {
-	domain, roots, err := k.identity(k.ctx)
-	if err != nil {
-		return nil, err
-	}
-	addresses, _ := k.addresses(k.ctx) // without any, the other cluster keeps those that it has
-	return &frame{Datacenter: k.cfg.Datacenter, Roots: roots, Addresses: addresses, TrustDomain: domain}, nil
 }
 
 // TLS is for connections of other clusters. Its certificate is signed by the authority of the cluster, whose root is in
@@ -229,7 +282,7 @@ func (k *Keeper) TLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		}
 		k.cert, k.verified = cert, ""
 	}
-	return &tls.Config{Certificates: []tls.Certificate{*k.cert}, NextProtos: []string{Protocol},
+	return &tls.Config{Certificates: []tls.Certificate{*k.cert}, NextProtos: []string{Protocol, "h2"},
 		MinVersion: tls.VersionTLS13}, nil
 }
 

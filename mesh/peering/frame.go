@@ -27,7 +27,8 @@ type frame struct {
 	Elsewhere bool
 	// Ended says that the peering was deleted.
 	Ended bool
-	// Addresses and Roots replace those from the token. The side that dials has no Addresses.
+	// Addresses and Roots replace those from the token. The side that dials has Addresses only beside its Token:
+	// the external ones in that.
 	Addresses, Roots []string
 	// Exports are all services that the sender shows, if Listed. Service has the instances of one.
 	Listed  bool
@@ -37,6 +38,8 @@ type frame struct {
 	TrustDomain string
 	// Name is that of the receiver at the sender. The sender's mesh gateways know the receiver's connections by it.
 	Name string
+	// Pulse is the longest time between two frames of the sender; 0: Config.Beat.
+	Pulse time.Duration
 }
 
 func (f *frame) Fields(c *field.Coder) {
@@ -56,6 +59,8 @@ func (f *frame) Fields(c *field.Coder) {
 	c.String(&f.TrustDomain)
 	c.Rare()
 	c.String(&f.Name)
+	c.Rare()
+	c.Int64((*int64)(&f.Pulse))
 }
 
 func (f *frame) encode() []byte {
@@ -83,13 +88,14 @@ const (
 
 var errLong = errors.New("the other cluster sent a message that is too long")
 
-// patience is how long the other side may take to accept a message.
+// patience is how long the other side may take to accept a message, or to finish one.
 const patience = 30 * time.Second
 
 // wire sends and receives frames.
 type wire struct {
 	net.Conn
-	mu sync.Mutex // one frame is written after the other
+	address string     // that was dialled
+	mu      sync.Mutex // one frame is written after the other
 }
 
 func (w *wire) send(f *frame) error {
@@ -111,7 +117,8 @@ func (w *wire) receive(limit uint32, wait time.Duration) (*frame, error) {
 	if n > limit {
 		return nil, errLong
 	}
-	var p bytes.Buffer // it grows as the bytes come, whatever was promised
+	w.SetReadDeadline(time.Now().Add(max(wait, patience))) // a long frame takes its time on a slow link
+	var p bytes.Buffer                                     // it grows as the bytes come, whatever was promised
 	if _, err := io.CopyN(&p, w, int64(n)); err != nil {
 		return nil, err
 	}

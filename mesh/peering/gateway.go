@@ -19,31 +19,53 @@ var (
 
 // addresses are where other clusters reach the servers: directly, or through mesh gateways if the entry mesh says so.
 func (k *Keeper) addresses(ctx context.Context) ([]string, error) {
-	entries, _, err := read[[]*catalog.ConfigEntry](ctx, k, &catalog.ConfigEntriesQuery{Kind: "mesh", Name: "mesh",
-		One: true}, 0, 0)
+	gateways, used, err := k.gateways(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if len(entries) == 0 || !throughGateways(entries[0]) {
+	if !used {
 		all, err := k.cfg.Addresses(ctx)
 		if err == nil && len(all) == 0 {
 			err = errNoPort
 		}
 		return all, err
 	}
-	gateways, _, err := read[[]*catalog.CheckServiceNode](ctx, k, &catalog.MeshGatewaysQuery{}, 0, 0)
-	if err == nil && len(gateways) == 0 {
-		err = errNoGate
+	if len(gateways) == 0 {
+		return nil, errNoGate
 	}
 	var all []string
 	for _, g := range gateways {
-		at := g.Service.WithWANAddress()
-		all = append(all, net.JoinHostPort(cmp.Or(at.Address, g.Node.WithWANAddress().Address), strconv.Itoa(at.Port)))
+		all = append(all, addressOf(g.Service.WithWANAddress(), g.Node.WithWANAddress()))
 	}
-	return all, err
+	return all, nil
 }
 
-func throughGateways(e *catalog.ConfigEntry) bool {
-	mesh, ok := e.Entry().(*entry.Mesh)
-	return ok && mesh.Peering != nil && mesh.Peering.PeerThroughMeshGateways
+// exits are the mesh gateways through which this cluster dials others, if the entry mesh says so.
+func (k *Keeper) exits(ctx context.Context) (all []string) {
+	gateways, _, _ := k.gateways(ctx) // without any, it dials directly
+	for _, g := range gateways {
+		all = append(all, addressOf(g.Service, g.Node))
+	}
+	return all
+}
+
+func addressOf(s *catalog.NodeService, n *catalog.Node) string {
+	return net.JoinHostPort(cmp.Or(s.Address, n.Address), strconv.Itoa(s.Port))
+}
+
+// gateways tells whether peerings use the mesh gateways, and lists them if so.
+func (k *Keeper) gateways(ctx context.Context) (all []*catalog.CheckServiceNode, used bool, err error) {
+	entries, _, err := read[[]*catalog.ConfigEntry](ctx, k, meshEntry(), 0, 0)
+	if err != nil || len(entries) == 0 {
+		return nil, false, err
+	}
+	if mesh, ok := entries[0].Entry().(*entry.Mesh); !ok || mesh.Peering == nil || !mesh.Peering.PeerThroughMeshGateways {
+		return nil, false, nil
+	}
+	all, _, err = read[[]*catalog.CheckServiceNode](ctx, k, &catalog.MeshGatewaysQuery{}, 0, 0)
+	return all, true, err
+}
+
+func meshEntry() catalog.Query {
+	return &catalog.ConfigEntriesQuery{Kind: "mesh", Name: "mesh", One: true}
 }

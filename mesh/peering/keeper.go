@@ -44,7 +44,7 @@ type Config struct {
 	Sign func(ctx context.Context, request []byte, leaf func(trustDomain string) ca.Leaf) (string, error)
 	// Addresses are where other clusters reach the servers.
 	Addresses func(ctx context.Context) ([]string, error)
-	// Beat is how often each side shows that it lives.
+	// Beat is how often each side repeats its addresses and roots. Earlier releases send no other heartbeat.
 	Beat time.Duration
 	// Retry is the pause after a failure. It grows with each further one.
 	Retry time.Duration
@@ -125,7 +125,7 @@ func (k *Keeper) lead() {
 			continue
 		}
 		for _, p := range all { // those that are gone notice it themselves, and tell the other cluster
-			if !p.Dials() || p.State == catalog.PeeringTerminated {
+			if !p.Dials() || p.State == catalog.PeeringTerminated || p.Key == "" {
 				continue
 			}
 			id := [2]string{p.Name, p.Key}
@@ -223,7 +223,7 @@ func (k *Keeper) Do(ctx context.Context, p messages.Procedure) *messages.Respons
 			err = k.establish(ctx, p.Peer)
 		}
 	case *messages.PeerLinks:
-		reply.Links, err = k.describe(), nil
+		reply.Links, err = k.Links(), nil
 	}
 	if err != nil {
 		return &messages.Response{Code: messages.Refused, Err: err.Error()}
@@ -231,7 +231,8 @@ func (k *Keeper) Do(ctx context.Context, p messages.Procedure) *messages.Respons
 	return &messages.Response{Reply: reply}
 }
 
-func (k *Keeper) describe() (list []messages.PeerLink) {
+// Links describes the connections to other clusters, and why some were lost. Only the leader has any.
+func (k *Keeper) Links() (list []messages.PeerLink) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, l := range k.links {
@@ -299,56 +300,4 @@ func (k *Keeper) identity(ctx context.Context) (domain string, roots []string, e
 
 func (k *Keeper) serverName(trustDomain string) string {
 	return catalog.PeeringServer(k.cfg.Datacenter, trustDomain)
-}
-
-// establish connects to the cluster that made a token.
-func (k *Keeper) establish(ctx context.Context, r *messages.PeerRequest) error {
-	t, err := parse(r.Token)
-	if err == nil {
-		err = catalog.CheckPeerName(r.Name)
-	}
-	if err != nil {
-		return err
-	}
-	if own, _, err := k.identity(ctx); err == nil && k.serverName(own) == t.ServerName {
-		return errors.New("the peering token is from this cluster: use it in another one")
-	}
-	p, err := k.peering(ctx, r.Name)
-	switch {
-	case err != nil:
-		return err
-	case p == nil:
-		p = &catalog.Peering{Name: r.Name}
-	case !p.Dials():
-		return fmt.Errorf("the peering %q already exists, and this cluster generated its token: delete it first",
-			r.Name)
-	}
-	former := p.ID
-	if p.ID = uuid.NewString(); r.Meta != nil {
-		p.Meta = r.Meta
-	}
-	p.State, p.Remote, p.Key = catalog.PeeringEstablishing, t.Remote, newSecret()
-	p.PeerID, p.PeerCAPems, p.PeerServerName, p.PeerServerAddresses = t.PeerID, t.CA, t.ServerName, t.ServerAddresses
-	conn, _, err := k.call(ctx, p, t.EstablishmentSecret)
-	if err != nil {
-		return fmt.Errorf("failed to establish peering: %w", err)
-	}
-	conn.Close() // Run opens the next one, with the key
-	return k.replace(ctx, former, p)
-}
-
-// replace writes a peering in place of the one with an ID, whatever the link of that one has noted meanwhile. The
-// client could not try again, because its token is used up.
-func (k *Keeper) replace(ctx context.Context, former string, p *catalog.Peering) error {
-	for {
-		failure := k.write(ctx, &catalog.WritePeering{Peering: *p})
-		if !errors.Is(failure, errRace) {
-			return failure
-		}
-		now, err := k.peering(ctx, p.Name)
-		if err != nil || now == nil || now.ID != former || now.ModifyIndex == p.ModifyIndex {
-			return cmp.Or(err, failure)
-		}
-		p.ModifyIndex = now.ModifyIndex
-	}
 }

@@ -27,9 +27,11 @@ type link struct {
 	conn *wire
 	stop context.CancelCauseFunc
 	done chan struct{}
+	news chan struct{} // has an element if an announcement is due
 
 	name, id, key string
 	dials         bool
+	external      []string        // see Keeper.admit
 	peering       catalog.Peering // as it was written last; only greet uses it
 	epoch         catalog.Epoch   // of this cluster when the link began
 	forgotten     atomic.Bool     // the peering was deleted here
@@ -63,7 +65,7 @@ func (k *Keeper) converse(ctx context.Context, conn *wire, p *catalog.Peering, h
 		return err
 	}
 	l := &link{k: k, conn: conn, stop: stop, done: make(chan struct{}), name: p.Name, id: p.ID, key: p.Key,
-		dials: p.Dials(), epoch: now.Epoch,
+		dials: p.Dials(), epoch: now.Epoch, news: make(chan struct{}, 1), external: p.PeerServerAddresses,
 		peering: *p, status: messages.PeerLink{Name: p.Name, Connected: true}}
 	defer close(l.done)
 	k.enter(l)
@@ -74,8 +76,11 @@ func (k *Keeper) converse(ctx context.Context, conn *wire, p *catalog.Peering, h
 	}
 	k.cfg.Log.Info("peering: connected to another cluster", "peer", p.Name, "datacenter", hello.Datacenter)
 	g, all := errgroup.WithContext(ctx)
-	for _, part := range []func(context.Context) error{l.receive, l.watch, l.beat, l.vouch} {
+	for _, part := range []func(context.Context) error{l.receive, l.watch, l.pulsate, l.announce} {
 		g.Go(func() error { return part(all) })
+	}
+	for _, q := range l.announced() {
+		g.Go(func() error { return l.notice(all, q) })
 	}
 	g.Go(func() error { return l.export(all, g) })
 	context.AfterFunc(all, func() { conn.Close() })
@@ -154,50 +159,6 @@ func (l *link) send(f *frame) error {
 	}
 	l.note(func(s *messages.PeerLink, now int64) { s.Sent = now })
 	return nil
-}
-
-// beat shows the other side that this one lives, and how to reach it.
-func (l *link) beat(ctx context.Context) error {
-	for {
-		sleep.For(ctx, l.k.cfg.Beat)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if !l.k.cfg.Leads() {
-			return errDeposed
-		}
-		if err := l.introduce(); err != nil {
-			return err
-		}
-	}
-}
-
-// introduce tells the other side what it has to know of this one.
-func (l *link) introduce() error {
-	f, err := l.k.about()
-	if err != nil {
-		f = &frame{}
-	}
-	if f.Name = l.name; l.dials {
-		f.Addresses = nil
-	}
-	return l.send(f)
-}
-
-// vouch tells the other side of new root certificates at once, because services get certificates that lead to them.
-func (l *link) vouch(ctx context.Context) error {
-	for index := uint64(0); ; {
-		_, next, err := read[[]*catalog.Root](ctx, l.k, &catalog.RootsQuery{}, index, idle)
-		if err != nil {
-			return err
-		}
-		if next != index {
-			if err := l.introduce(); err != nil {
-				return err
-			}
-		}
-		index = next
-	}
 }
 
 // trust notes how to know the services of the other side. Without that, the clusters still show each other services.
@@ -347,12 +308,15 @@ func (l *link) receive(ctx context.Context) error {
 		name := strings.ToLower(i.Service)
 		s.services[name], s.digests[name] = i.Size, i.Digest
 	}
-	for {
-		f, err := l.conn.receive(maxFrame+maxHello, 3*l.k.cfg.Beat)
+	for beat := l.k.cfg.Beat; ; {
+		f, err := l.conn.receive(maxFrame+maxHello, missed*beat)
 		if err != nil {
 			return fmt.Errorf("no message from the other cluster: %w", err)
 		}
 		l.note(func(s *messages.PeerLink, now int64) { s.Received, s.Heartbeat = now, now })
+		if f.Pulse > 0 {
+			beat = min(max(f.Pulse, pulse), l.k.cfg.Beat)
+		}
 		switch {
 		case f.Ended:
 			return errEnded

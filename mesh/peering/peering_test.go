@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
@@ -90,7 +91,7 @@ func (c *cluster) listen(now func() *Keeper) (address string) {
 					raw.Close()
 					return
 				}
-				k.Serve(conn)
+				k.Take(conn, conn.ConnectionState())
 			}()
 		}
 	}()
@@ -326,7 +327,7 @@ func TestTwoClusters(t *testing.T) {
 	east.trusts("west", "west-id.consul", 1)
 	west.addRoot()
 	east.trusts("west", "west-id.consul", 2)
-	link := west.now().describe()[0]
+	link := west.now().Links()[0]
 	require.Equal(t, []string{"web"}, link.Imported)
 	require.Equal(t, []string{"db"}, link.Exported)
 
@@ -384,7 +385,8 @@ func TestHostilePeer(t *testing.T) {
 		require.NoError(t, err)
 		k := east.now()
 		conn, _, err := k.call(t.Context(), &catalog.Peering{PeerID: parsed.PeerID, PeerCAPems: parsed.CA, Key: "key",
-			PeerServerName: parsed.ServerName, PeerServerAddresses: parsed.ServerAddresses}, parsed.EstablishmentSecret)
+			PeerServerName: parsed.ServerName, PeerServerAddresses: parsed.ServerAddresses},
+			&frame{Token: parsed.EstablishmentSecret}, nil)
 		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close() })
 		return conn
@@ -424,7 +426,7 @@ func TestHostilePeer(t *testing.T) {
 		require.NoError(t, err)
 		_, _, err = east.now().call(t.Context(), &catalog.Peering{PeerID: hello.Peering, PeerCAPems: parsed.CA,
 			Key:            hello.Key,
-			PeerServerName: parsed.ServerName, PeerServerAddresses: parsed.ServerAddresses}, "")
+			PeerServerName: parsed.ServerName, PeerServerAddresses: parsed.ServerAddresses}, &frame{}, nil)
 		require.ErrorIs(t, err, errEnded)
 	}
 }
@@ -451,6 +453,8 @@ func TestTokens(t *testing.T) {
 	whole := token{CA: []string{"c"}, ServerAddresses: []string{"a"}, ServerName: "n", PeerID: "p",
 		EstablishmentSecret: "s"}
 	require.NoError(t, CheckToken(whole.encode()))
+	whole.EstablishmentSecret = uuid.NewString()
+	require.ErrorIs(t, CheckToken(whole.encode()), errConsulToken)
 	require.False(t, matches("", ""))
 	require.False(t, matches("", fingerprint("")))
 	require.True(t, matches("s", fingerprint("s")))

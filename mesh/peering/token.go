@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"concord/catalog"
 )
@@ -22,6 +23,14 @@ type token struct {
 	PeerID                string // of the peering at that cluster
 	EstablishmentSecret   string // works once
 	Remote                catalog.PeerPlace
+}
+
+// addresses are those that the other cluster dials.
+func (t *token) addresses() []string {
+	if len(t.ManualServerAddresses) > 0 {
+		return t.ManualServerAddresses
+	}
+	return t.ServerAddresses
 }
 
 // maxToken bounds a token in bytes.
@@ -53,13 +62,13 @@ func parse(text string) (*token, error) {
 	if err := json.Unmarshal(plain, t); err != nil {
 		return nil, fmt.Errorf("failed to decode token: %w", err)
 	}
-	if len(t.ManualServerAddresses) > 0 {
-		t.ServerAddresses = t.ManualServerAddresses
+	if strings.Contains(t.EstablishmentSecret, "-") { // Consul's is a UUID
+		return nil, errConsulToken
 	}
 	for _, part := range []struct {
 		missing bool
 		name    string
-	}{{len(t.ServerAddresses) == 0, "server addresses"}, {t.ServerName == "", "server name"}, {t.PeerID == "", "peer ID"},
+	}{{len(t.addresses()) == 0, "server addresses"}, {t.ServerName == "", "server name"}, {t.PeerID == "", "peer ID"},
 		{len(t.CA) == 0, "certificates"}, {t.EstablishmentSecret == "", "secret"}} {
 		if part.missing {
 			return nil, fmt.Errorf("the peering token has no %s: generate a new one in the other cluster", part.name)

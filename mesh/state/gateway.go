@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -94,7 +95,18 @@ func (p *Proxy) Ways() map[string][]Endpoint {
 	if len(g.Servers) > 0 {
 		ways[catalog.PeeringServer(p.Datacenter, p.TrustDomain)] = g.Servers
 	}
+	maps.Copy(ways, g.PeerServers)
 	maps.Copy(ways, g.Imported)
 	maps.Copy(ways, g.Exposed)
 	return ways
+}
+
+var peeringServer = regexp.MustCompile(`^server\.[\w-]+\.peering\.([\w-]+\.consul)$`)
+
+// PeeringDomain is the trust domain in a name of the form catalog.PeeringServer; empty: the name has another form.
+func PeeringDomain(serverName string) string {
+	if m := peeringServer.FindStringSubmatch(serverName); m != nil {
+		return m[1]
+	}
+	return ""
 }

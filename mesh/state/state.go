@@ -182,6 +182,8 @@ type MeshGateway struct {
 	Servers []Endpoint `json:",omitempty"`
 	// Exposed are the same for the servers of other datacenters, by the names that these ask for.
 	Exposed map[string][]Endpoint `json:",omitempty"`
+	// PeerServers are those of the clusters that this one dials through the gateway, by the names in their certificates.
+	PeerServers map[string][]Endpoint `json:",omitempty"`
 	// Imported are the ways to services of other clusters, by the names that proxies ask for.
 	Imported map[string][]Endpoint `json:",omitempty"`
 }

@@ -3,6 +3,7 @@ package agenttest
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
@@ -68,4 +69,29 @@ func findsImports(w *World, west *Agent) {
 	}](west, "/v1/query/web/execute")
 	require.Equal(w, "east", found.PeerName)
 	require.Len(w, found.Nodes, 1)
+}
+
+// The leader that accepted the connection freezes, so nothing closes it.
+func TestPeeringLeavesAFrozenLeader(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		const config = `addresses { grpc_tls = "0.0.0.0" }, performance { raft_multiplier = 1 }`
+		east := w.Cluster(Spec{Datacenter: "east", Prefix: "east-", Servers: 3, Config: config})
+		west := w.Cluster(Spec{Datacenter: "west", Prefix: "west-", Servers: 1, Config: config}).Servers[0]
+		leader, other := east.Leader(), east.Followers()[0]
+		external := "-server-external-addresses=" + leader.IP.String() + ":8503," + other.IP.String() + ":8503," +
+			east.Followers()[1].IP.String() + ":8503"
+		token := strings.TrimSpace(other.run("peering", "generate-token", "-name=west", external))
+		west.run("peering", "establish", "-name=east", "-peering-token="+token)
+		other.run("services", "export", "-name=*", "-consumer-peers=west")
+		other.Put("/v1/agent/service/register", `{"Name": "early"}`)
+		west.awaitLen("/v1/health/service/early?peer=east", 1)
+		require.NotContains(w, other.Get("/v1/peering/west"), "PeerServerAddresses")
+
+		w.Net.Cut(leader.Host, nil)
+		other.Put("/v1/agent/service/register", `{"Name": "late"}`)
+		w.Within(15*time.Second, "the new service", func() bool {
+			return len(get[[]any](west, "/v1/health/service/late?peer=east")) == 1
+		})
+	})
 }
