@@ -116,6 +116,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	r.members(set, members, foreign)
 	r.catalog(ctx, set)
 	r.autopilot(ctx, set, st.Role == raft.Leader)
+	r.links(ctx, set, st.Role == raft.Leader)
 }
 
 func (r *reports) runtime(set telemetry.Set) {

@@ -100,6 +100,27 @@ groups:
     annotations:
       summary: "No server responds to {{ humanizePercentage $value }} of the requests from {{ $labels.instance }}"
       remedy: "Run 'concord doctor' beside that agent."
+  - alert: ConcordReplicationFails
+    expr: consul_leader_replication_acl_policies_status == 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }} cannot replicate from the primary datacenter, so deleted tokens stay valid"
+      remedy: "Run 'concord doctor' in that datacenter, and check the replication token of its servers."
+  - alert: ConcordDatacenterUnreachable
+    expr: consul_federation_servers == 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} reaches no server of the datacenter {{ $labels.datacenter }}"
+      remedy: "Run 'concord doctor' in both datacenters, and check ports 8300 and 8302 between them."
+  - alert: ConcordPeeringFails
+    expr: consul_peering_healthy == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The peer {{ $labels.peer_name }} is not connected to {{ $labels.instance }}"
+      remedy: "Run 'concord peering list', and look for 'peering:' in the logs of both leaders."
   - alert: ConcordVersionsMixed
     expr: count by (job) (count by (job, version) (consul_version)) > 1
     for: 1d

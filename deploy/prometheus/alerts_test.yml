@@ -4,6 +4,23 @@ evaluation_interval: 15s
 tests:
 - interval: 1m
   input_series:
+  - {series: 'consul_leader_replication_acl_policies_status{instance="a"}', values: '0x10'}
+  - {series: 'consul_federation_servers{instance="a",datacenter="dc1"}', values: '0x10'}
+  - {series: 'consul_federation_servers{instance="a",datacenter="dc2"}', values: '3x10'}
+  - {series: 'consul_peering_healthy{instance="a",peer_name="east"}', values: '0x10'}
+  - {series: 'consul_peering_healthy{instance="a",peer_name="west"}', values: '1x10'}
+  promql_expr_test:
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordReplicationFails"})
+    eval_time: 3m
+    exp_samples: [{value: 1}]
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordDatacenterUnreachable"})
+    eval_time: 3m
+    exp_samples: [{value: 1}]
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordPeeringFails"})
+    eval_time: 6m
+    exp_samples: [{value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'up{job="concord",instance="a"}', values: '0x10'}
   promql_expr_test:
   - expr: count(ALERTS{alertstate="firing",alertname="ConcordAgentDown"})

@@ -2,7 +2,10 @@ package agenttest
 
 import (
 	"encoding/json"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,5 +53,61 @@ func TestDoctor(t *testing.T) {
 		last.awaitFinding("agent-runs", "-data-dir="+last.DataDir)
 		last.awaitFinding("even-voters", "-data-dir="+rest[1].DataDir)
 		last.awaitFinding("no-server-data", "-data-dir="+w.TempDir())
+	})
+}
+
+// gauge returns a gauge of the agent that has these label values, or -1.
+func (a *Agent) gauge(name string, labels ...string) float64 {
+	type gauge struct {
+		Name   string
+		Value  float64
+		Labels map[string]string
+	}
+	for _, g := range get[struct{ Gauges []gauge }](a, "/v1/agent/metrics").Gauges {
+		lacks := func(l string) bool { return !slices.Contains(slices.Collect(maps.Values(g.Labels)), l) }
+		if strings.HasSuffix(g.Name, "."+name) && !slices.ContainsFunc(labels, lacks) {
+			return g.Value
+		}
+	}
+	return -1
+}
+
+func (a *Agent) awaitGauge(want float64, name string, labels ...string) {
+	a.w.Helper()
+	a.w.await(fmt.Sprint(name, labels, " to be ", want), func() bool {
+		time.Sleep(time.Second)
+		return a.gauge(name, labels...) == want
+	})
+}
+
+// A secondary loses its peer, its replication token and its primary. Gauges and the doctor tell of each.
+func TestBrokenLinksAreLoud(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		const asRoot = "-token=" + RootToken
+		primary := w.Cluster(Spec{Servers: 1, ACL: true})
+		two := w.Cluster(Spec{Datacenter: "dc2", Prefix: "dc2-", Servers: 1, ACL: true, Primary: primary}).Servers[0]
+		one, east := primary.Servers[0], w.Cluster(Spec{Datacenter: "east", Prefix: "east-", Servers: 1,
+			Config: `addresses { grpc_tls = "0.0.0.0" }`}).Servers[0]
+		token := strings.TrimSpace(east.run("peering", "generate-token", "-name=dc2"))
+		two.run("peering", "establish", "-name=east", "-peering-token="+token)
+		two.awaitGauge(1, "peering.healthy", "east")
+		two.awaitGauge(1, "leader.replication.acl-tokens.status")
+		two.awaitGauge(1, "leader.replication.federation-state.status")
+		require.Positive(w, two.gauge("leader.replication.acl-policies.index"))
+		out, _ := two.CLI("doctor", asRoot)
+		require.NotRegexp(w, "replication-fails|peering|datacenter-unreachable", out)
+
+		east.Stop()
+		two.awaitFinding("peering-fails", asRoot)
+		two.awaitGauge(0, "peering.healthy", "east")
+		two.run("acl", "set-agent-token", "replication", "unknown")
+		one.Put("/v1/acl/policy", `{"Name": "new"}`)
+		two.awaitFinding("replication-fails", asRoot)
+		two.awaitGauge(0, "leader.replication.acl-tokens.status")
+		one.Stop()
+		two.awaitFinding("datacenter-unreachable", asRoot)
+		two.awaitGauge(0, "federation.servers", "dc1")
+		two.awaitGauge(0, "leader.replication.federation-state.status")
 	})
 }

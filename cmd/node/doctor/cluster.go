@@ -17,6 +17,7 @@ type cluster struct {
 	views  []*view // that answered
 	silent []*view
 	tokens strayTokens
+	links  links
 }
 
 func (c *cluster) add(v *view) {

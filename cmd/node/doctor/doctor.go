@@ -40,9 +40,13 @@ func Cluster(ctx context.Context, agents map[string]API) []Finding {
 		})
 	}
 	all.Wait()
+	if i := slices.IndexFunc(c.views, func(v *view) bool { return v.leader != "" }); i >= 0 {
+		all.Go(func() { c.links.check(ctx, agents[c.views[i].address], c.views[i]) })
+	}
 	if i := slices.IndexFunc(c.views, (*view).servesACLs); i >= 0 {
 		c.tokens.check(ctx, agents[c.views[i].address])
 	}
+	all.Wait()
 	return examine(func(r *rule) []string {
 		if r.cluster == nil {
 			return nil

@@ -84,6 +84,10 @@ var rules = []rule{
 		"Delete it with 'PROGRAM acl token delete -datacenter NAME -accessor-id ID'. If you did not create it, an " +
 			"intruder may have read the secrets of other tokens: rotate them. " +
 			"A token that was just deleted disappears within acl.token_ttl."},
+	{"replication-fails", Problem, "A secondary datacenter's last attempt to replicate ACLs failed.",
+		failingReplication, nil,
+		"Until it works, deleted tokens stay valid there. Check that the primary is reachable, and give all servers a " +
+			"global token with acl:write and operator:write: 'PROGRAM acl set-agent-token replication TOKEN'."},
 	{"disk-full", Problem, "The file system of the data directory has less than 5 % or 1 GiB free.",
 		each(fullDisk), fullDirectory,
 		"Free some space or enlarge the file system. A server exits when its disk is full."},
@@ -97,6 +101,13 @@ var rules = []rule{
 	{"server-failed", Warning, "Gossip reports a server as failed.", first(failedServers), nil,
 		"Restart the server. If the cluster was recovered without it, use an empty data directory. " +
 			"If it is lost for good, run 'PROGRAM force-leave NAME'."},
+	{"datacenter-unreachable", Warning, "A federated datacenter does not respond or has no leader, " +
+		"or the primary was never joined.", unreachableDatacenters, nil,
+		"Run 'PROGRAM members -wan', and 'PROGRAM doctor' in that datacenter. Open ports 8300 and 8302 between all " +
+			"servers, which must all run Concord. If it is gone for good, run 'PROGRAM force-leave -wan NAME.DATACENTER'."},
+	{"peering-fails", Warning, "A peering is not connected, or the peer has deleted it.", failingPeerings, nil,
+		"Look for 'peering:' in the logs of both leaders. The dialling cluster must reach the other's ports.grpc_tls " +
+			"or mesh gateways. If the secret or the addresses are outdated, establish the peering with a new token."},
 	{"other-cluster", Warning, "An agent has refused servers of another cluster in the last two minutes.",
 		each(metOtherCluster), nil,
 		"Remove addresses of the other cluster from retry_join, on both sides. Give each cluster its own gossip key."},
@@ -159,6 +170,8 @@ var rules = []rule{
 	{"tokens-unchecked", Note, "The tokens of a datacenter could not be compared with the primary's.",
 		uncheckedStrays, nil,
 		"Pass a global token with acl:read in -token, and check that the datacenter is reachable."},
+	{"peerings-unchecked", Note, "The token may not read peerings.", uncheckedPeerings, nil,
+		"If the cluster has peers, pass a token with peering:read in -token."},
 	{"versions-mixed", Note, "Live members have different versions.", first(mixedVersions), nil,
 		"Finish the rolling upgrade: one server at a time, the leader last."},
 	{"consul-agents", Note, "Consul client agents use the cluster.", first(consulAgents), nil,

@@ -57,8 +57,8 @@ type view struct {
 // self has what the doctor needs of /v1/agent/self.
 type self struct {
 	Config struct {
-		NodeName, Datacenter, Version string
-		Server                        bool
+		NodeName, Datacenter, PrimaryDatacenter, Version string
+		Server                                           bool
 	}
 	DebugConfig struct {
 		ACLsEnabled         bool

@@ -39,6 +39,10 @@ func TestMetrics(t *testing.T) {
 	require.NoError(t, err)
 	p.Must("PUT", "/v1/config", map[string]any{"Kind": "inline-certificate", "Name": "site",
 		"Certificate": string(site.Cert), "PrivateKey": string(site.Key)})
+	secondary := testcluster.NewAgent(t, "secondary", map[string]any{"server": true, "bootstrap_expect": 1,
+		"telemetry": scraped, "primary_datacenter": "absent",
+		"acl": map[string]any{"enabled": true, "enable_token_replication": true}})
+	secondary.Start()
 	var text string
 	testcluster.Eventually(t, "the metrics of the certificate authority", func() string {
 		p.Try("GET", "/v1/agent/connect/ca/leaf/web", nil) // it fails until there is an authority
@@ -48,6 +52,11 @@ func TestMetrics(t *testing.T) {
 		}
 		return ""
 	})
+	p.Must("POST", "/v1/peering/token", map[string]any{"PeerName": "west", "ServerExternalAddresses": []string{"lb:1"}})
+	secondary.WaitForLeader()
+	for _, a := range []*testcluster.Agent{p, secondary} {
+		text += string(a.Must("GET", "/v1/agent/metrics?format=prometheus", nil))
+	}
 	out, _ := p.Run("doctor")
 	require.Contains(t, out, "The inline-certificate site expires in 2")
 	rows := map[string]string{}
