@@ -237,7 +237,7 @@ func serve(p *daemon.Agent, rt config.Runtime, signals <-chan os.Signal, log hcl
 			log.Info("agent: Caught", "signal", s.String())
 			if s == syscall.SIGHUP {
 				if err := reloading(func() error { return p.Reload(context.Background()) }); err != nil {
-					log.Error("agent: failed to reload, nothing was changed", "error", err)
+					log.Error("agent: failed to reload", "error", err)
 				}
 				continue
 			}
