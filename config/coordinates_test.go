@@ -22,7 +22,7 @@ func TestCoordinates(t *testing.T) {
 		consul { coordinate { update_period = "2s" update_batch_size = 3 update_max_batches = 4 } }`)
 	require.Equal(t, node.CoordinateConfig{Interval: time.Second, Rate: 7, Period: 2 * time.Second, BatchSize: 3,
 		MaxBatches: 4}, rt.Agent.Node.Coordinates)
-	for _, text := range []string{`sync_coordinate_rate_target = 0`, `consul { coordinate { update_batch_size = 129 } }`,
+	for _, text := range []string{`sync_coordinate_rate_target = -1`, `consul { coordinate { update_batch_size = 129 } }`,
 		`consul { coordinate { update_max_batches = -1 } }`, `sync_coordinate_interval_min = "soon"`} {
 		_, _, err := Load([]string{"-node", "n1", "-data-dir", "/data", "-hcl", text})
 		require.Error(t, err, text)

@@ -81,7 +81,7 @@ func (b *builder) secure() {
 	p := &b.out.Agent
 	p.Node.Closed = p.Secure
 	if !p.Secure {
-		if b.given("join_secret") || b.given("join_secret_file") {
+		if b.joinSecret != "" || b.joinSecretFile != "" {
 			b.fail("join_secret and join_secret_file have no effect without secure = true")
 		}
 		return

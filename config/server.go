@@ -119,14 +119,14 @@ func (b *builder) coordinateKeys() []key {
 		{name: "sync_coordinate_interval_min", to: &c.Interval, def: 15 * time.Second,
 			shown: "SyncCoordinateIntervalMin", zero: unsupported,
 			help: "Minimum interval between an agent's coordinate updates."},
-		{name: "sync_coordinate_rate_target", to: &c.Rate, def: 64,
+		{name: "sync_coordinate_rate_target", to: &c.Rate, def: 64, zero: unsupported,
 			help: "Target rate of coordinate updates per second, for the whole cluster."},
 		{name: "consul.coordinate.update_period", to: &c.Period, def: when(b.dev, 100*time.Millisecond, 5*time.Second),
 			zero: unsupported,
 			help: "Interval at which the leader writes pending coordinate updates."},
-		{name: "consul.coordinate.update_batch_size", to: &c.BatchSize, def: 128,
+		{name: "consul.coordinate.update_batch_size", to: &c.BatchSize, def: 128, zero: unsupported,
 			help: "Maximum number of updates in one write."},
-		{name: "consul.coordinate.update_max_batches", to: &c.MaxBatches, def: 5,
+		{name: "consul.coordinate.update_max_batches", to: &c.MaxBatches, def: 5, zero: unsupported,
 			help: "Maximum number of writes in one period."},
 	}
 }

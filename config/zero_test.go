@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// zeros has each number, duration and text that has another default, by what 0, 0s or "" means for it.
+// zeros has each number, duration and text that has another default, by what 0, 0s or "" means for it. For all
+// other keys, these mean the same as not writing the key.
 var zeros = map[string]string{
 	"the default": `reconnect_timeout reconnect_timeout_wan gossip_lan.preset gossip_wan.preset
 		performance.leave_drain_time raft_snapshot_threshold raft_snapshot_interval raft_trailing_logs limits.rpc_max_burst
@@ -18,15 +19,15 @@ var zeros = map[string]string{
 		dns_config.recursor_timeout log_level log_rotate_duration syslog_facility`,
 	"the default, with a warning": `performance.rpc_hold_timeout limits.rpc_handshake_timeout limits.rpc_client_timeout
 		default_query_time max_query_time limits.kv_max_value_size domain primary_gateways_interval
-		sync_coordinate_interval_min consul.coordinate.update_period
+		sync_coordinate_interval_min sync_coordinate_rate_target consul.coordinate.update_period
+		consul.coordinate.update_batch_size consul.coordinate.update_max_batches
 		GOSSIP.gossip_interval GOSSIP.gossip_nodes GOSSIP.gossip_to_the_dead_time GOSSIP.probe_interval GOSSIP.probe_timeout
 		GOSSIP.indirect_checks GOSSIP.suspicion_mult GOSSIP.suspicion_max_timeout_mult GOSSIP.awareness_max_multiplier
 		GOSSIP.retransmit_mult GOSSIP.push_pull_interval GOSSIP.reconnect_interval`,
 	"an error": `datacenter check_output_max_size bind_addr ports.server ports.serf_lan performance.raft_multiplier
 		acl.default_policy acl.down_policy cache.entry_fetch_rate cache.entry_fetch_max_burst http_config.read_header_timeout
-		http_config.idle_timeout sync_coordinate_rate_target consul.coordinate.update_batch_size
-		consul.coordinate.update_max_batches`,
-	"itself": `check_update_interval client_addr ports.http ports.https ports.dns ports.grpc ports.grpc_tls ports.serf_wan
+		http_config.idle_timeout data_dir`,
+	"itself": `node_name check_update_interval client_addr ports.http ports.https ports.dns ports.grpc ports.grpc_tls ports.serf_wan
 		ports.sidecar_min_port ports.sidecar_max_port ports.expose_min_port ports.expose_max_port
 		performance.grpc_keepalive_interval performance.grpc_keepalive_timeout limits.grpc_max_conns_per_client
 		xds.update_max_per_second retry_interval retry_interval_wan raft_protocol limits.rpc_max_conns_per_client
@@ -52,24 +53,28 @@ func meaningOfZero(name string) string {
 
 func TestZeros(t *testing.T) {
 	t.Parallel()
-	base := file(t, "base.hcl", `node_name = "n1"  bind_addr = "127.0.0.1"  data_dir = "/data"`)
+	base := file(t, "base.hcl", `node_name = "n1"  bind_addr = "127.0.0.1"  data_dir = "/data"
+		ports { https = 8501  grpc = 8502  grpc_tls = 8503 }`)
 	plain, _, err := Load([]string{"-config-file", base})
 	require.NoError(t, err)
 	for _, name := range names {
 		k := keys[name]
-		if k.to == nil || k.standing != served || k.successor != "" || reflect.ValueOf(k.to).Elem().IsZero() {
+		if k.to == nil || k.standing != served || k.successor != "" {
 			continue
 		}
-		value := map[string]string{"number": "0", "duration": `"0s"`, "string": `""`}[kind(k)]
-		if name == "bind_addr" || name == "client_addr" {
-			value = `""`
-		}
+		value := map[string]string{"number": "0", "duration": `"0s"`, "string": `""`, "address": `""`}[kind(k)]
 		if value == "" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
 			rt, warnings, err := Load([]string{"-config-file", base, "-config-file", setting(t, name, value)})
 			meaning := meaningOfZero(name)
+			if meaning == "" && (reflect.ValueOf(k.to).Elem().IsZero() || k.unset("") && value == `""`) { // as if it were absent
+				require.NoError(t, err)
+				require.Empty(t, warnings)
+				require.Equal(t, plain.Agent, rt.Agent)
+				return
+			}
 			require.NotEmpty(t, meaning, "look up what Consul does, and add the key to zeros")
 			require.Equal(t, meaning == "an error", err != nil, "%v", err)
 			require.Equal(t, strings.HasPrefix(meaning, "the default"), k.zero != literal)
