@@ -66,7 +66,7 @@ func (n *nemesis) pause(r *prng.Rand) string {
 	if h.state != hostUp {
 		return ""
 	}
-	h.state = hostPaused
+	h.pause()
 	h.beginSpan("paused", "paused")
 	epoch := h.epoch
 	n.lasts(r, 50*ms, 3*second, func() {

@@ -66,6 +66,8 @@ type Host struct {
 
 	wake    time.Duration // of the tick that is scheduled
 	held    []func()      // inputs that came while paused
+	queued  []func()      // inputs that a slow host has not worked on yet
+	pauses  int
 	token   uint64
 	waiting map[uint64]func(*wire.Response)
 }
@@ -265,7 +267,7 @@ func (h *Host) crash(why string) {
 	if h.copied { // the other machine then counts as this one under a new name
 		h.w.checks.identity.Left(h.name)
 	}
-	h.state, h.node, h.held = hostDown, nil, nil
+	h.state, h.node, h.held, h.queued = hostDown, nil, nil, nil
 	h.epoch++
 	h.disk.crash()
 	waiting := h.waiting
@@ -281,7 +283,8 @@ func (h *Host) Stop(why error) {
 	epoch := h.epoch
 	ending := time.Duration(0)
 	if h.checkFenced(why) { // a real one takes no more input, and finishes writing its files
-		h.state, ending = hostPaused, 2*h.w.faults.FsyncTime
+		h.pause()
+		ending = 2 * h.w.faults.FsyncTime
 	}
 	if _, yields := why.(*swim.SameNameError); yields {
 		h.w.checks.yields(h)
@@ -318,17 +321,25 @@ func (h *Host) input(f func()) {
 	case h.state == hostPaused:
 		h.held = append(h.held, f)
 		return
-	case h.slow > 0 || h.busy > h.w.now:
-		h.busy = max(h.busy, h.w.now) + h.slow
-		epoch := h.epoch
+	case h.slow > 0 || len(h.queued) > 0:
+		h.busy, h.queued = max(h.busy, h.w.now)+h.slow, append(h.queued, f)
+		epoch, pauses := h.epoch, h.pauses
 		h.w.at(h.busy, "worked", h.index, func() {
-			if h.epoch == epoch {
+			if h.epoch == epoch && h.pauses == pauses {
+				h.queued = h.queued[1:]
 				h.run(f)
 			}
 		})
 		return
 	}
 	h.run(f)
+}
+
+// pause holds all inputs. Those that a slow host has queued stay ahead of later ones.
+func (h *Host) pause() {
+	h.state, h.busy = hostPaused, 0
+	h.held, h.queued = append(h.held, h.queued...), nil
+	h.pauses++
 }
 
 func (h *Host) run(f func()) {

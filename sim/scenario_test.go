@@ -228,3 +228,19 @@ func TestNewServerLacksNothing(t *testing.T) {
 	require.Positive(t, answers)
 	require.Nil(t, w.failure)
 }
+
+// Completions of the disk are inputs, and a node relies on their order.
+func TestSlowHostKeepsTheOrderOfInputsOverAPause(t *testing.T) {
+	t.Parallel()
+	w := quiet(t)
+	h := w.hosts[0]
+	h.slow = ms
+	var order []int
+	h.input(func() { order = append(order, 1) })
+	h.pause()
+	h.input(func() { order = append(order, 2) })
+	w.runUntil(w.now + 10*ms)
+	h.resume()
+	w.runUntil(w.now + second)
+	require.Equal(t, []int{1, 2}, order)
+}
