@@ -43,6 +43,9 @@ func (c *twoClusters) checkPool(h *Host, members []swim.Member) {
 // checkAtRest checks that each agent writes to its own cluster, and that replaced servers have stopped.
 func (c *twoClusters) checkAtRest() {
 	c.runUntil(c.now + restTime)
+	for end := c.now + loneDetection; c.now < end && slices.ContainsFunc(c.all(), c.trustsReplaced); {
+		c.runUntil(c.now + restTime)
+	}
 	for _, h := range c.all() {
 		if c.stale[h] != nil && h.state != hostDown {
 			c.fail("fencing", "%s was replaced, and still runs", h.name)
@@ -107,4 +110,16 @@ func (h *Host) staysFenced(err error) bool {
 	}
 	h.crash("stays stopped")
 	return true
+}
+
+// loneDetection bounds how long a client agent without neighbours takes to declare all its servers failed. Lifeguard
+// slows its probes, and nobody confirms its suspicions.
+const loneDetection = 90 * second
+
+// trustsReplaced tells whether a client agent still takes a replaced server for live. Until then it does not move.
+func (c *twoClusters) trustsReplaced(h *Host) bool {
+	return !h.server && h.state == hostUp && slices.ContainsFunc(h.w.hosts, func(s *Host) bool {
+		m, known := h.node.Member(s.name)
+		return c.stale[s] != nil && known && m.State.IsLive()
+	})
 }
