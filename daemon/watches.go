@@ -5,63 +5,112 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"concord/daemon/watch"
 )
 
-// watches are the watches of the configuration while they run.
+// handlerGrace is how long an agent that stops waits for its watch handlers.
+const handlerGrace = 5 * time.Second
+
+// watches are the watches of the configuration while they run. A handler is never killed, because it may be halfway
+// through a deployment or a failover.
 type watches struct {
-	agent   *Agent
-	mu      sync.Mutex // one reload at a time
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	agent *Agent
+	mu    sync.Mutex // one reload at a time
+	all   []*runningWatch
 }
 
-// replace ends the running watches with their handlers, and starts others.
-func (w *watches) replace(by []*watch.Watch) {
+// runningWatch is a watch of the configuration, or a stopped one whose handler has not ended.
+type runningWatch struct {
+	*watch.Watch
+	ctx     context.Context
+	stop    context.CancelFunc
+	pausing atomic.Bool // after a failed request
+	ended   chan struct{}
+}
+
+// replace stops the watches that are not wanted any more, and starts the new ones. An unchanged watch goes on, so that
+// its handler does not get the same value again. If it is failing, it starts again: the reload may have repaired its
+// token.
+func (w *watches) replace(wanted []*watch.Watch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.end()
 	if w.agent.ctx.Err() != nil {
 		return
 	}
-	ctx, cancel := context.WithCancel(w.agent.ctx)
-	w.cancel = cancel
-	for _, one := range by {
-		w.running.Go(func() { w.follow(ctx, one) })
+	wanted = slices.Clone(wanted)
+	for _, r := range w.all {
+		if i := slices.IndexFunc(wanted, r.Equal); i >= 0 && r.ctx.Err() == nil && !r.pausing.Load() {
+			wanted = slices.Delete(wanted, i, i+1)
+		} else {
+			r.stop()
+		}
+	}
+	w.all = slices.DeleteFunc(w.all, (*runningWatch).over)
+	for _, one := range wanted {
+		r := &runningWatch{Watch: one, ended: make(chan struct{})}
+		r.ctx, r.stop = context.WithCancel(w.agent.ctx)
+		w.all = append(w.all, r)
+		go w.follow(r)
 	}
 }
 
-func (w *watches) end() {
-	if w.cancel != nil {
-		w.cancel()
+func (r *runningWatch) over() bool {
+	select {
+	case <-r.ended:
+		return true
+	default:
+		return false
 	}
-	w.running.Wait()
 }
 
+// close waits for the running handlers, and leaves those to themselves that take too long.
 func (w *watches) close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.end()
+	ctx, cancel := context.WithTimeout(context.Background(), handlerGrace)
+	defer cancel()
+	for _, r := range w.all {
+		r.stop()
+		select {
+		case <-r.ended:
+		case <-ctx.Done():
+		}
+		if !r.over() {
+			w.agent.log.Warn("agent: a watch handler is still running: a program goes on without the agent, but gets "+
+				"SIGPIPE if it writes to its output", "type", r.Kind, "path", r.Path(), "waited", handlerGrace)
+		}
+	}
 	return nil
 }
 
 // follow runs a watch. A handler that fails hears of the next value all the same.
-func (w *watches) follow(ctx context.Context, one *watch.Watch) {
-	log := w.agent.log
+func (w *watches) follow(r *runningWatch) {
+	defer close(r.ended)
+	defer r.stop()
+	log := w.agent.log.With("type", r.Kind, "path", r.Path())
 	handle := func(ctx context.Context, index uint64, value []byte) error {
-		if err := one.Handler.Handle(ctx, index, value); err != nil && ctx.Err() == nil {
-			log.Error("agent: Failed to run watch handler", "type", one.Kind, "error", err)
+		if err := r.Handler.Handle(hclog.WithContext(context.WithoutCancel(ctx), log), index, value); err != nil {
+			log.Error("agent: Failed to run watch handler", "error", err)
 		}
 		return nil
 	}
-	failed := func(err error, pause time.Duration) {
-		log.Error("agent: Watch errored", "type", one.Kind, "error", err, "retry", pause)
+	ask := func(ctx context.Context, path string, query url.Values, token string) (*watch.Answer, error) {
+		r.pausing.Store(false)
+		return w.ask(ctx, path, query, token)
 	}
-	if err := one.Follow(ctx, w.ask, watch.HandlerFunc(handle), failed); err != nil {
-		log.Error("agent: A watch stopped", "type", one.Kind, "error", err)
+	failed := func(err error, pause time.Duration) {
+		r.pausing.Store(true)
+		log.Error("agent: Watch errored", "error", err, "retry", pause)
+	}
+	if err := r.Follow(r.ctx, ask, watch.HandlerFunc(handle), failed); err != nil {
+		log.Error("agent: A watch stopped", "error", err)
 	}
 }
 

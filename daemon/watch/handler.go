@@ -5,14 +5,18 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"strconv"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"concord/internal/subprocess"
 	"concord/transport/network"
@@ -20,7 +24,8 @@ import (
 
 // Handler hears of new values.
 type Handler interface {
-	// Handle takes a value as JSON, with the index of its answer.
+	// Handle takes a value as JSON, with the index of its answer. What a program or server says goes to the logger of
+	// ctx.
 	Handle(ctx context.Context, index uint64, value []byte) error
 }
 
@@ -92,10 +97,22 @@ func (args program) Handle(ctx context.Context, index uint64, value []byte) erro
 	cmd := subprocess.Command(ctx, outputGrace, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), "CONSUL_INDEX="+strconv.FormatUint(index, 10))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(value), &out, &out
-	if err := cmd.Run(); err != nil { // a server that the program started in the background goes on
+	err := cmd.Run() // a server that the program started in the background goes on
+	if errors.Is(err, exec.ErrWaitDelay) {
+		err = errOutputHeld
+	}
+	if err != nil {
 		return &Output{err, string(out.Kept)}
 	}
+	logOutput(ctx, out.Kept)
 	return nil
+}
+
+var errOutputHeld = errors.New("it left a program in the background, which gets SIGPIPE if it writes to the " +
+	"handler's output: redirect that program's output")
+
+func logOutput(ctx context.Context, text []byte) {
+	hclog.FromContext(ctx).Debug("agent: watch handler output", "output", string(text))
 }
 
 // address is an HTTP server that hears of values.
@@ -161,5 +178,6 @@ func (a *address) Handle(ctx context.Context, index uint64, value []byte) error 
 	if err == nil && resp.StatusCode >= http.StatusBadRequest {
 		return &Output{fmt.Errorf("%s responded with %s", req.URL.Redacted(), resp.Status), string(text)}
 	}
+	logOutput(ctx, text)
 	return err
 }

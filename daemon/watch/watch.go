@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +20,7 @@ type Watch struct {
 	// Handler is nil if the parameters name none.
 	Handler Handler
 
+	given map[string]any
 	path  string
 	query url.Values
 	token string
@@ -84,7 +86,7 @@ func keyPath(key string) string { return "/v1/kv/" + strings.TrimPrefix(key, "/"
 // New reads the parameters of a watch, under the names that they have in a configuration file.
 func New(given map[string]any) (*Watch, error) {
 	p := &parameters{rest: maps.Clone(given)}
-	w := &Watch{Kind: p.text("type"), token: p.text("token"), query: url.Values{}, value: whole}
+	w := &Watch{Kind: p.text("type"), token: p.text("token"), given: given, query: url.Values{}, value: whole}
 	if dc := p.text("datacenter"); dc != "" {
 		w.query.Set("dc", dc)
 	}
@@ -109,6 +111,9 @@ func New(given map[string]any) (*Watch, error) {
 	}
 	return w, p.err
 }
+
+// Equal tells whether two watches have the same parameters.
+func (w *Watch) Equal(other *Watch) bool { return reflect.DeepEqual(w.given, other.given) }
 
 // parameters are what is left to read, and the first problem.
 type parameters struct {

@@ -12,9 +12,11 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/userevent"
@@ -115,6 +117,14 @@ func TestPrograms(t *testing.T) {
 	require.Equal(t, "1\n{\"a\":[]}\n1\n{\"b\":[]}\n", string(text))
 	err = program{"sh", "-c", "echo oops >&2; exit 3"}.Handle(t.Context(), 1, nil)
 	require.EqualError(t, err, "exit status 3: oops\n")
+}
+
+func TestOutputIsLogged(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	ctx := hclog.WithContext(t.Context(), hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: &log}))
+	require.NoError(t, program{"sh", "-c", "printf deployed; printf ', slowly' >&2"}.Handle(ctx, 1, nil))
+	require.Contains(t, log.String(), `[DEBUG] agent: watch handler output: output="deployed, slowly"`)
 }
 
 func TestServers(t *testing.T) {
