@@ -26,7 +26,7 @@ type localTasks struct {
 
 func newLocalTasks(a *Agent) *localTasks {
 	return &localTasks{agent: a, checks: checks.New(checks.Config{TLS: a.certs.Check, Metadata: a.cfg.MetadataChecks,
-		Network: a.cfg.Network}),
+		Network: a.cfg.Network, Log: a.log}),
 		unsaved: map[local.Record]*definitions.SaveError{}}
 }
 

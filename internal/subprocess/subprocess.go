@@ -21,16 +21,6 @@ func Command(ctx context.Context, grace time.Duration, name string, args ...stri
 	return cmd
 }
 
-// Run runs a command from Command to its end, and kills what it has left behind. Otherwise a program that is run again
-// and again could fill the machine.
-func Run(cmd *exec.Cmd) error {
-	err := cmd.Run()
-	if cmd.Process != nil {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // fails if nothing is left
-	}
-	return err
-}
-
 // Guard ends a command if this program is killed, even by SIGKILL. target is a process ID, or that of a process group
 // below zero. Call the function when the command has ended: another one may get its number.
 //

@@ -12,13 +12,16 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"concord/catalog"
+	"concord/internal/descriptors"
+	"concord/internal/loglimit"
 	"concord/node/local"
 	"concord/transport/network"
 )
 
 const (
-	defaultMaxConcurrent = 64
 	defaultTimeout       = 10 * time.Second
 	defaultScriptTimeout = 30 * time.Second
 	defaultDockerHost    = "unix:///var/run/docker.sock"
@@ -32,9 +35,10 @@ const (
 
 // Config has the settings of a Manager.
 type Config struct {
-	// MaxConcurrent bounds how many checks run, and so how many connections are open, at once (default 64). Others wait
-	// for their turn. As many programs may run beside them, so that programs that hang hold up no other checks.
-	MaxConcurrent int
+	// OpenFiles is the process's limit of open files, which bounds how many checks run at once (default: the real one).
+	OpenFiles int
+	// Log hears of checks that have to wait, and of scripts that are killed; nil: nobody does.
+	Log hclog.Logger
 	// After is time.After, or a test's clock.
 	After func(time.Duration) <-chan time.Time
 	// Jitter returns a random duration in [0, d).
@@ -56,9 +60,7 @@ type Config struct {
 
 // WithDefaults returns a copy in which unset values have their defaults.
 func (c Config) WithDefaults() Config {
-	if c.MaxConcurrent <= 0 {
-		c.MaxConcurrent = defaultMaxConcurrent
-	}
+	c.OpenFiles = cmp.Or(c.OpenFiles, descriptors.Own().Limit)
 	if c.After == nil {
 		c.After = time.After
 	}
@@ -85,8 +87,9 @@ type Notify func(id, status, output string)
 
 // Manager runs checks, each in a goroutine of its own. It is safe for concurrent use.
 type Manager struct {
-	cfg             Config
-	slots, programs chan struct{}
+	cfg                   Config
+	log                   *loglimit.Log
+	connections, programs *slots
 
 	mu     sync.Mutex
 	closed bool
@@ -107,8 +110,9 @@ type probe interface {
 // New returns a Manager without checks.
 func New(cfg Config) *Manager {
 	cfg = cfg.WithDefaults()
-	return &Manager{cfg: cfg, checks: map[string]*running{},
-		slots: make(chan struct{}, cfg.MaxConcurrent), programs: make(chan struct{}, cfg.MaxConcurrent)}
+	m := &Manager{cfg: cfg, log: loglimit.New(cfg.Log), checks: map[string]*running{}}
+	m.connections, m.programs = divide(cfg.OpenFiles)
+	return m
 }
 
 // Start begins a check, and replaces one with the same ID. It ignores kinds that need no I/O, and everything after
@@ -185,14 +189,14 @@ func (m *Manager) loop(ctx context.Context, def *local.CheckDefinition, p probe,
 	if !connects[def.Kind()] {
 		early = def.Interval
 	}
-	for {
+	for hung := false; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-m.cfg.After(wait):
 		}
-		status, output, ok := m.once(ctx, def, p)
-		if !ok {
+		var status, output string
+		if status, output, hung = m.once(ctx, def, p, hung); ctx.Err() != nil {
 			return
 		}
 		notify(def.ID, status, output)
@@ -206,22 +210,30 @@ func (m *Manager) loop(ctx context.Context, def *local.CheckDefinition, p probe,
 	}
 }
 
-// once runs a check when there is room for it; ok is false if the check was ended.
-func (m *Manager) once(ctx context.Context, def *local.CheckDefinition, p probe) (status, output string, ok bool) {
-	slots := m.slots
-	if len(def.Args) > 0 {
+// once runs a check when it has a slot. hung and hangs tell whether the last run and this one took their whole timeout.
+func (m *Manager) once(ctx context.Context, def *local.CheckDefinition, p probe,
+	hung bool) (status, output string, hangs bool) {
+	slots := m.connections
+	if def.Kind() == local.KindScript {
 		slots = m.programs
 	}
-	select {
-	case <-ctx.Done():
+	release, ok := slots.take(ctx, hung, func() {
+		m.log.Warn("agent: a check is delayed because too many are running: raise the open file limit, "+
+			"for example with LimitNOFILE=65536 in the systemd unit", "check", def.ID, "limit", m.cfg.OpenFiles)
+	})
+	if !ok {
 		return "", "", false
-	case slots <- struct{}{}:
 	}
-	defer func() { <-slots }()
-	limited, cancel := context.WithTimeout(ctx, timeout(def))
+	defer release()
+	deadline := time.Now().Add(timeout(def))
+	limited, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	status, output = p.run(limited)
-	return status, output, ctx.Err() == nil
+	if ctx.Err() != nil && def.Kind() == local.KindScript {
+		m.log.Warn("agent: killed a running script check, because the check was changed or removed, or the agent stops",
+			"check", def.ID)
+	}
+	return status, output, !time.Now().Before(deadline) // a socket can notice the deadline before the context does
 }
 
 // timeout is how long a run of the check may take.

@@ -277,7 +277,7 @@ func TestStopInTheMiddle(t *testing.T) {
 // However many checks are due, only so many run at once, and no goroutine remains.
 func TestConcurrencyBound(t *testing.T) {
 	before := runtime.NumGoroutine()
-	const bound, total = 3, 40
+	const bound, total = minSlots, 100
 	var now, most atomic.Int64
 	entered, release := make(chan struct{}, total), make(chan struct{})
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -288,7 +288,7 @@ func TestConcurrencyBound(t *testing.T) {
 		entered <- struct{}{}
 		<-release
 	}))
-	m := New(Config{MaxConcurrent: bound, After: func(time.Duration) <-chan time.Time {
+	m := New(Config{OpenFiles: 1024, After: func(time.Duration) <-chan time.Time {
 		c := make(chan time.Time, 1)
 		c <- time.Time{}
 		return c

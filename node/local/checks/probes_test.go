@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -82,11 +83,27 @@ func TestScriptLeavesNothing(t *testing.T) {
 	require.NoError(t, <-ended)
 }
 
-// Programs that hang hold up no other checks.
-func TestProgramsHaveTheirOwnRoom(t *testing.T) {
+// A script may start a program in the background, for example to restart its service.
+func TestScriptStartsAProgram(t *testing.T) {
+	t.Parallel()
+	pipe := filepath.Join(t.TempDir(), "pipe")
+	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
+	require.Equal(t, "passing", runOnce(t, check{Args: sh("(echo alive >" + pipe + ") >/dev/null 2>&1 &")}).status)
+	f, err := os.OpenFile(pipe, os.O_RDWR, 0)
+	require.NoError(t, err)
+	defer f.Close()
+	require.NoError(t, f.SetReadDeadline(time.Now().Add(time.Minute)))
+	_, err = f.Read(make([]byte, 10))
+	require.NoError(t, err)
+}
+
+// Programs that hang hold up no other checks, and none is killed silently.
+func TestProgramsThatHang(t *testing.T) {
 	t.Parallel()
 	c := newClock()
-	m := New(Config{MaxConcurrent: 1, After: c.after, Jitter: noJitter})
+	var log strings.Builder
+	m := New(Config{After: c.after, Jitter: noJitter, Log: hclog.New(&hclog.LoggerOptions{Output: &log})})
+	m.connections, m.programs = newSlots(1), newSlots(1)
 	defer m.Close()
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
@@ -100,6 +117,8 @@ func TestProgramsHaveTheirOwnRoom(t *testing.T) {
 	m.Start(check{ID: "other", UDP: "nowhere", Interval: time.Hour}, notify)
 	c.fire <- time.Time{}
 	require.Equal(t, "other", (<-results).id)
+	m.Stop("hangs")
+	require.Regexp(t, "killed a running script check.*check=hangs", log.String())
 }
 
 // engine speaks the part of the Docker engine's API that runs programs in containers.

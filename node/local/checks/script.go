@@ -25,7 +25,7 @@ func (p scriptProbe) run(ctx context.Context) (status, output string) {
 	out := subprocess.Tail{Max: p.def.OutputMaxSize}
 	cmd := subprocess.Command(ctx, outputGrace, p.def.Args[0], p.def.Args[1:]...)
 	cmd.Stdout, cmd.Stderr = &out, &out
-	err := subprocess.Run(cmd)
+	err := cmd.Run() // a service that the script has restarted in the background goes on
 	switch {
 	case ctx.Err() != nil:
 		return catalog.HealthCritical, timedOut(p.def, &out)
