@@ -53,7 +53,7 @@ func (p *grpcProbe) run(ctx context.Context) (status, output string) {
 		return catalog.HealthCritical, err.Error()
 	}
 	if answer.Status != grpc_health_v1.HealthCheckResponse_SERVING {
-		return catalog.HealthCritical, fmt.Sprintf("gRPC application didn't report service healthy: it is %v", answer.Status)
+		return catalog.HealthCritical, fmt.Sprintf("gRPC %s serving status: %v", p.target, answer.Status)
 	}
 	return catalog.HealthPassing, fmt.Sprintf("gRPC check %s: success", p.target)
 }

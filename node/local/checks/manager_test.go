@@ -84,6 +84,8 @@ func TestHTTP(t *testing.T) {
 		case "/long":
 			_, _ = fmt.Fprint(w, strings.Repeat("x", 1<<20))
 			return
+		case "/short":
+			w.Header().Set("Content-Length", "1000")
 		case "/slow":
 			<-r.Context().Done()
 			return
@@ -93,6 +95,12 @@ func TestHTTP(t *testing.T) {
 	defer srv.Close()
 	secure := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {}))
 	defer secure.Close()
+	modern := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = fmt.Fprint(w, r.Proto)
+	}))
+	modern.EnableHTTP2 = true
+	modern.StartTLS()
+	defer modern.Close()
 
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter,
 		r *http.Request) {
@@ -108,13 +116,15 @@ func TestHTTP(t *testing.T) {
 	}{
 		"to another port": {local.CheckDefinition{HTTP: srv.URL + "/elsewhere?to=" + other.URL}, "critical",
 			"the redirect leads to another server"},
-		"to another host": {local.CheckDefinition{HTTP: srv.URL + "/elsewhere?to=http://localhost:" + port + "/ok"},
-			"critical", "the redirect leads to another server"},
+		"to another name": {local.CheckDefinition{HTTP: srv.URL + "/elsewhere?to=http://localhost:" + port + "/ok"},
+			"passing", ": 200 OK"},
+		"cut short": {local.CheckDefinition{HTTP: srv.URL + "/short"}, "passing", "(unexpected EOF)"},
+		"HTTP/2":    {local.CheckDefinition{HTTP: modern.URL, TLSSkipVerify: true}, "passing", "Output: HTTP/2.0"},
 		"to HTTPS": {local.CheckDefinition{HTTP: srv.URL + "/elsewhere?to=" + secure.URL, TLSSkipVerify: true},
 			"passing", ": 200 OK"},
-		"without an end": {local.CheckDefinition{HTTP: srv.URL + "/round"}, "critical", "stopped after 5 redirects"},
+		"without an end": {local.CheckDefinition{HTTP: srv.URL + "/round"}, "critical", "stopped after 10 redirects"},
 		"passing": {local.CheckDefinition{HTTP: srv.URL + "/ok"}, "passing",
-			"HTTP GET " + srv.URL + "/ok: 200 OK Output: GET host=false x= ua=Concord Health Check"},
+			"HTTP GET " + srv.URL + "/ok: 200 OK Output: GET host=false x= ua=Consul Health Check"},
 		"warning": {local.CheckDefinition{HTTP: srv.URL + "/busy"}, "warning",
 			"HTTP GET " + srv.URL + "/busy: 429 Too Many Requests Output: "},
 		"critical": {local.CheckDefinition{HTTP: srv.URL + "/bad"}, "critical",
@@ -164,7 +174,7 @@ func TestTCP(t *testing.T) {
 	def := local.CheckDefinition{TCP: secure.Listener.Addr().String(), TCPUseTLS: true}
 	require.Equal(t, "critical", runOnce(t, def).status)
 	def.TLSSkipVerify = true
-	require.Equal(t, "passing", runOnce(t, def).status)
+	require.Equal(t, result{"c", "passing", "TCP+TLS connect " + def.TCP + ": Success"}, runOnce(t, def))
 	require.NoError(t, l.Close())
 	r := runOnce(t, local.CheckDefinition{TCP: addr})
 	require.Equal(t, "critical", r.status)

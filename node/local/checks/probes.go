@@ -3,7 +3,6 @@ package checks
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -17,9 +16,9 @@ import (
 )
 
 const (
-	userAgent      = "Concord Health Check"
+	userAgent      = "Consul Health Check" // services match it, to let checks in or to keep them out of logs
 	accept         = "text/plain, text/*, */*"
-	maxHeaderBytes = 64 << 10
+	maxHeaderBytes = 1 << 20
 	maxBody        = 256 << 10 // read at most; the end of that is the output
 )
 
@@ -36,10 +35,12 @@ func newHTTP(def *local.CheckDefinition, cfg *Config) probe {
 	if p.method == "" {
 		p.method = http.MethodGet
 	}
+	server := newCheckedServer(def, cfg)
 	// Use no proxy, whatever the agent's environment says: the check is about the service at its address.
-	p.client = &http.Client{CheckRedirect: sameServer, Transport: &http.Transport{
-		DialContext:            dialer(cfg).DialContext,
+	p.client = &http.Client{CheckRedirect: server.checkRedirect, Transport: &http.Transport{
+		DialContext:            server.dial,
 		TLSClientConfig:        tlsConfig(def, cfg),
+		ForceAttemptHTTP2:      true,
 		DisableKeepAlives:      true, // a service that takes no new connections is not healthy
 		MaxResponseHeaderBytes: maxHeaderBytes,
 	}}
@@ -47,26 +48,6 @@ func newHTTP(def *local.CheckDefinition, cfg *Config) probe {
 		p.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	}
 	return p
-}
-
-// maxRedirects bounds how many redirects of a service the check follows.
-const maxRedirects = 5
-
-// errElsewhere tells why the check did not follow a redirect.
-var errElsewhere = errors.New("the redirect leads to another server, which is not followed: check that one by its own address")
-
-// sameServer follows redirects within the server that the definition names, and from HTTP to HTTPS of the same host.
-// The agent can reach more servers than others can. A service must not lead it to them, because everyone can read the
-// answer in the check's output.
-func sameServer(next *http.Request, before []*http.Request) error {
-	from, to := before[0].URL, next.URL
-	switch {
-	case from.Hostname() != to.Hostname(), from.Host != to.Host && (from.Scheme != "http" || to.Scheme != "https"):
-		return errElsewhere
-	case len(before) > maxRedirects:
-		return fmt.Errorf("stopped after %d redirects", maxRedirects)
-	}
-	return nil
 }
 
 func tlsConfig(def *local.CheckDefinition, cfg *Config) *tls.Config {
@@ -92,8 +73,8 @@ func (p *httpProbe) run(ctx context.Context) (status, output string) {
 	_, err = io.Copy(&body, io.LimitReader(resp.Body, maxBody))
 	output = fmt.Sprintf("HTTP %s %s: %s Output: %s", p.method, req.URL.Redacted(), resp.Status,
 		strings.ToValidUTF8(string(body.Kept), "\uFFFD"))
-	if err != nil {
-		return catalog.HealthCritical, fmt.Sprintf("%s (%v)", output, err)
+	if err != nil { // the status decides, also if the body is a stream or is cut short
+		output = fmt.Sprintf("%s (%v)", output, err)
 	}
 	switch {
 	case resp.StatusCode >= 200 && resp.StatusCode <= 299:
@@ -109,9 +90,7 @@ func (p *httpProbe) request(ctx context.Context) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	for name, values := range p.def.Header {
-		req.Header[http.CanonicalHeaderKey(name)] = values
-	}
+	req.Header = header(p.def)
 	if host := req.Header.Get("Host"); host != "" {
 		req.Host = host
 	}
@@ -124,11 +103,19 @@ func (p *httpProbe) request(ctx context.Context) (*http.Request, error) {
 	return req, nil
 }
 
+func header(def *local.CheckDefinition) http.Header {
+	h := http.Header{}
+	for name, values := range def.Header {
+		h[http.CanonicalHeaderKey(name)] = values
+	}
+	return h
+}
+
 // tcpProbe passes if a connection can be made
 // (https://developer.hashicorp.com/consul/docs/services/usage/checks#tcp-checks).
 type tcpProbe struct {
-	addr string
-	dial dialFunc
+	protocol, addr string
+	dial           dialFunc
 }
 
 type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -137,11 +124,11 @@ type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 func (c *Config) plain() network.Dialer { return network.Dialer{Network: c.Network} }
 
 func newTCP(def *local.CheckDefinition, cfg *Config) probe {
-	dialer := cfg.plain()
+	protocol, dialer := "TCP", cfg.plain()
 	if def.TCPUseTLS {
-		dialer.TLS = tlsConfig(def, cfg)
+		protocol, dialer.TLS = "TCP+TLS", tlsConfig(def, cfg)
 	}
-	return &tcpProbe{def.TCP, dialer.DialContext}
+	return &tcpProbe{protocol, def.TCP, dialer.DialContext}
 }
 
 func (p *tcpProbe) run(ctx context.Context) (status, output string) {
@@ -150,7 +137,7 @@ func (p *tcpProbe) run(ctx context.Context) (status, output string) {
 		return catalog.HealthCritical, err.Error()
 	}
 	_ = conn.Close()
-	return catalog.HealthPassing, fmt.Sprintf("TCP connect %s: Success", p.addr)
+	return catalog.HealthPassing, fmt.Sprintf("%s connect %s: Success", p.protocol, p.addr)
 }
 
 // udpProbe sends an empty datagram and waits for any answer

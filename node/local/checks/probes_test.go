@@ -270,7 +270,7 @@ func TestGRPC(t *testing.T) {
 	}{
 		"all": {check{GRPC: plain}, "passing", "gRPC check " + plain + ": success"},
 		"one": {check{GRPC: plain + "/web"}, "critical",
-			"gRPC application didn't report service healthy: it is NOT_SERVING"},
+			"gRPC " + plain + "/web serving status: NOT_SERVING"},
 		"unknown":   {check{GRPC: plain + "/none"}, "critical", "code = NotFound desc = unknown service"},
 		"refused":   {check{GRPC: "127.0.0.1:1"}, "critical", "connection refused"},
 		"trusted":   {check{GRPC: secure, GRPCUseTLS: true, TLSSkipVerify: true}, "passing", "success"},
