@@ -61,6 +61,8 @@ func (f *fake) Do(_ context.Context, req *wire.Request) *wire.Response {
 		return answer((*catalog.NodeServices)(nil))
 	case *catalog.AddressQuery:
 		switch q.Address {
+		case "10.9.9.9":
+			return &wire.Response{Code: wire.NoLeader, Err: "No cluster leader"}
 		case "10.0.0.3":
 			return answer(&catalog.NodeServices{Node: &catalog.Node{Node: "n3"}})
 		case "10.0.0.1":
@@ -102,6 +104,9 @@ func (f *fake) Do(_ context.Context, req *wire.Request) *wire.Response {
 // Quick never answers, as at a client agent.
 func (f *fake) Quick(*wire.Request) *wire.Response { return nil }
 
+var failedServer = &catalog.CheckServiceNode{Node: &catalog.Node{Node: "failed", Address: "10.0.0.8"},
+	Service: &catalog.NodeService{ID: "consul"}, Checks: []*catalog.HealthCheck{{Status: catalog.HealthCritical}}}
+
 func services() map[string][]*catalog.CheckServiceNode {
 	many := []*catalog.CheckServiceNode{}
 	for i := range 60 {
@@ -110,6 +115,8 @@ func services() map[string][]*catalog.CheckServiceNode {
 	return map[string][]*catalog.CheckServiceNode{
 		"web": {instance("a", "", 80, catalog.HealthPassing, "v1"), instance("b", "10.0.0.2", 81, catalog.HealthWarning, "v2"),
 			instance("c", "10.0.0.3", 82, catalog.HealthCritical, "v1")},
+		"consul": {instance("s", "", 8300, catalog.HealthPassing), failedServer},
+		"_jobs":  {instance("j", "", 80, catalog.HealthPassing, "A.b.c")},
 		"dead":   {instance("d", "", 80, catalog.HealthCritical)},
 		"many":   many,
 		"abroad": {on("far", "10.2.0.1")},
@@ -210,6 +217,19 @@ func TestAnswers(t *testing.T) {
 		{"web.virtual.other.peer.consul.", dns.TypeA, 0, []string{}},
 		{"v1.web.connect.consul.", dns.TypeA, 0, []string{"v1.web.connect.consul. 0 IN A 10.0.0.1"}},
 		{"_web.connect.consul.", dns.TypeA, dns.RcodeNameError, []string{}},
+		{"_web._tcp.connect.consul.", dns.TypeA, dns.RcodeNameError, []string{}},
+		{"_jobs.service.consul.", dns.TypeA, 0, []string{"_jobs.service.consul. 0 IN A 10.0.0.1"}},
+		{"_jobs.connect.consul.", dns.TypeA, 0, []string{"_jobs.connect.consul. 0 IN A 10.0.0.1"}},
+		{"_jobs.consul.", dns.TypeA, 0, []string{}},
+		{"b._jobs.service.consul.", dns.TypeA, dns.RcodeNameError, []string{}},
+		{"_web._v9.service.consul.", dns.TypeSRV, dns.RcodeNameError, []string{}},
+		{"1.0.0.10.in-addr.arpa.", dns.TypeA, 0, []string{}},
+		{"9.9.9.10.in-addr.arpa.", dns.TypePTR, dns.RcodeServerFailure, []string{}},
+		{"0.0.10.in-addr.arpa.", dns.TypeNS, 0, []string{}},
+		{"in-addr.arpa.", dns.TypeNS, 0, []string{}},
+		{"1.0.0.2.ip6.arpa.", dns.TypeNS, 0, []string{}},
+		{"x.0.10.in-addr.arpa.", dns.TypeNS, dns.RcodeNameError, []string{}},
+		{"home.arpa.", dns.TypeA, dns.RcodeNameError, []string{}},
 		{"twice.service.consul.", dns.TypeA, 0, []string{"twice.service.consul. 0 IN A 10.0.0.7"}},
 		{"consul.", dns.TypeNS, 0, []string{"consul. 0 IN NS Node1.node.dc1.consul."}},
 		{"nonsense.consul.", dns.TypeA, dns.RcodeNameError, []string{}},
@@ -232,7 +252,8 @@ func TestNamesAboveOthersExist(t *testing.T) {
 	t.Parallel()
 	addr := start(t, Config{})
 	for _, name := range []string{"consul.", "service.consul.", "node.consul.", "dc1.consul.", "dc2.consul.", "service.dc2.consul.", "dc.consul.",
-		"dc1.dc.consul.", "service.dc1.dc.consul.", "_tcp.service.consul.", "_tcp.consul.", "_tcp.service.dc2.consul."} {
+		"dc1.dc.consul.", "service.dc1.dc.consul.", "_tcp.service.consul.", "_tcp.consul.", "_tcp.service.dc2.consul.",
+		"_tcp.ingress.consul.", "c._jobs.service.consul.", "b.c._jobs.service.consul."} {
 		for _, kind := range []uint16{dns.TypeA, dns.TypeNS} {
 			if name == "consul." && kind == dns.TypeNS {
 				continue
@@ -243,6 +264,18 @@ func TestNamesAboveOthersExist(t *testing.T) {
 			require.Len(t, r.Ns, 1, name)
 		}
 	}
+}
+
+// Resolvers with a stub zone send their questions to the servers that the domain names.
+func TestNameServers(t *testing.T) {
+	t.Parallel()
+	r := ask(t, start(t, Config{}), "udp", "consul.", dns.TypeSOA, 0)
+	require.Equal(t, []string{"consul. 0 IN NS Node1.node.dc1.consul."}, shown(r.Ns))
+	require.Equal(t, []string{"Node1.node.dc1.consul. 0 IN A 10.0.0.1"}, shown(r.Extra))
+	addr, _ := startWith(t, Config{}, map[string][]*catalog.CheckServiceNode{"consul": services()["rows"]})
+	r = ask(t, addr, "tcp", "consul.", dns.TypeNS, 0)
+	require.Len(t, r.Answer, maxNameServers)
+	require.Len(t, r.Extra, maxNameServers)
 }
 
 func TestOnlyHealthyInstances(t *testing.T) {

@@ -83,16 +83,12 @@ func serviceName(labels []string) (name, tag string) {
 
 // service answers with the instances of a service.
 func (q *query) service(labels []string) {
-	if len(labels) == 1 && strings.HasPrefix(labels[0], "_") {
-		q.empty() // "_tcp", with "_name" before it
-		return
-	}
 	q.instances(labels, catalog.HealthServiceQuery{})
 }
 
 // connect answers with the instances that serve a service in the mesh.
 func (q *query) connect(labels []string) {
-	if strings.HasPrefix(labels[0], "_") {
+	if name, _ := serviceName(labels); name != labels[len(labels)-1] { // as in Consul, RFC 2782 does not apply here
 		q.missing()
 		return
 	}
@@ -141,9 +137,26 @@ func (q *query) instances(labels []string, query catalog.HealthServiceQuery) {
 	switch instances, ok := q.serving(labels, &wanted); {
 	case len(instances) > 0:
 		q.show(instances, q.cfg.serviceTTL(wanted.Service))
-	case ok && !q.abovePorts(labels, query):
+	case ok && !q.aboveOthers(labels, query):
 		q.missing()
 	}
+}
+
+// aboveOthers tells whether a name without instances may have names below it, or that could not be read. "_tcp" may
+// have any "_name", "port.web" has the named ports of web, and "b.web" exists if web has the tag "a.b".
+func (q *query) aboveOthers(labels []string, query catalog.HealthServiceQuery) bool {
+	if len(labels) == 1 {
+		return strings.HasPrefix(labels[0], "_") && !query.Mesh
+	}
+	name, tag := serviceName(labels)
+	if name != labels[len(labels)-1] { // nothing is below the form of RFC 2782
+		return false
+	}
+	instances, ok := q.serving([]string{name}, &query)
+	return !ok || slices.ContainsFunc(instances, func(i *catalog.CheckServiceNode) bool {
+		return abovePorts(tag, i.Service) ||
+			slices.ContainsFunc(i.Service.Tags, func(t string) bool { return strings.HasSuffix(strings.ToLower(t), "."+tag) })
+	})
 }
 
 // serving completes a query with the service and the tag in a name, and returns the healthy instances that it finds. If
@@ -194,6 +207,9 @@ func (q *query) order(list []*catalog.CheckServiceNode) iter.Seq[*catalog.CheckS
 	return func(yield func(*catalog.CheckServiceNode) bool) {
 		for i := range list {
 			j := i + rand.IntN(len(list)-i)
+			if i == 0 {
+				q.first, q.among = j, len(list)
+			}
 			list[i], list[j] = list[j], list[i]
 			if !yield(list[i]) {
 				return

@@ -29,14 +29,11 @@ func (q *query) atPort(labels []string, query catalog.HealthServiceQuery) bool {
 	return !ok || len(instances) > 0
 }
 
-// abovePorts answers "port.SERVICE.service" if there are names below it, and tells whether it did.
-func (q *query) abovePorts(labels []string, query catalog.HealthServiceQuery) bool {
-	if len(labels) < 2 || labels[0] != portLabel {
-		return false
-	}
-	instances, ok := q.serving(labels[1:], &query)
-	hasPorts := func(i *catalog.CheckServiceNode) bool { return len(i.Service.Ports) > 0 }
-	return !ok || slices.ContainsFunc(instances, hasPorts)
+// abovePorts tells whether the labels before a service's name are "port" or "port.TAG", for an instance with ports.
+func abovePorts(labels string, s *catalog.NodeService) bool {
+	first, tag, _ := strings.Cut(labels, ".")
+	return first == portLabel && len(s.Ports) > 0 &&
+		(tag == "" || slices.ContainsFunc(s.Tags, func(t string) bool { return strings.EqualFold(t, tag) }))
 }
 
 // portOf is the port of an instance in an SRV record: the one in the name, or else the default one.

@@ -45,6 +45,8 @@ type query struct {
 	reads  int             // of the catalog
 	source *wire.Request   // the last of them, if another client may have its answer
 	found  *catalog.Answer // by it
+	first  int             // the index of the instance that comes first in the answer
+	among  int             // how many could have; 0: the answer has no random order
 
 	trail []string // our names that led here, in lower case, including this one
 	left  int      // how many more host names the client's question may look up
@@ -74,7 +76,8 @@ func (q *query) find() {
 		}
 		return
 	}
-	if strings.HasSuffix(q.name, ".arpa.") && q.reverse() {
+	if strings.HasSuffix(q.name, ".arpa.") {
+		q.reverse()
 		return
 	}
 	q.recurse()
@@ -109,6 +112,10 @@ func (q *query) local() {
 	}
 	if n == 0 && len(labels) > 0 && labels[len(labels)-1] == "dc" {
 		labels = labels[:len(labels)-1]
+	}
+	if n == 1 { // "_tcp", with "_name" before it
+		q.within(labels[n:], nil, nil)
+		return
 	}
 	q.within(labels[n:], (*query).service, labels[:n])
 }
@@ -224,25 +231,27 @@ func (q *query) apex() string {
 	return q.cfg.Domain
 }
 
-// zone answers with the records of the domain itself: its authority, and the servers with their addresses.
+// maxNameServers bounds the servers that the domain names, as in Consul.
+const maxNameServers = 3
+
+// zone answers with the records of the domain itself: its authority, and some healthy servers with their addresses.
 func (q *query) zone() {
 	servers := &q.answer
-	if q.kind == dns.TypeSOA {
-		q.answer = append(q.answer, q.soa())
-		servers = &q.authority
+	healthy, _ := q.serving([]string{catalog.ConsulServiceName}, &catalog.HealthServiceQuery{})
+	if q.kind == dns.TypeSOA { // which needs no server
+		q.m.Rcode, q.answer, servers = dns.RcodeSuccess, []dns.RR{q.soa()}, &q.authority
 	}
-	value, ok := q.read(&catalog.ServiceNodesQuery{Service: catalog.ConsulServiceName})
-	if !ok {
-		return
-	}
-	for _, i := range value.([]*catalog.ServiceNode) {
-		target, ok := q.nodeName(i.Node)
+	for i := range q.order(healthy) {
+		target, ok := q.nodeName(i.Node.Node)
 		if !ok {
 			continue
 		}
 		*servers = append(*servers, &dns.NS{Hdr: q.header(q.apex(), dns.TypeNS, q.cfg.NodeTTL), Ns: target})
-		if rr := q.address(target, i.Address, dns.TypeANY, q.cfg.NodeTTL); rr != nil {
+		if rr := q.address(target, i.Node.Address, dns.TypeANY, q.cfg.NodeTTL); rr != nil {
 			q.beside = append(q.beside, rr)
+		}
+		if len(*servers) == maxNameServers {
+			return
 		}
 	}
 }

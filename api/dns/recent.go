@@ -21,10 +21,8 @@ import (
 const (
 	recentAge  = time.Second // an SOA record has the time
 	recentSize = 8 << 20     // bytes of all answers
-	// recentOrders is how many answers to one question there are. Their records have different orders, so that clients
-	// spread over the instances. As all answers go after a second, no order lasts.
-	recentOrders = 8
-	idSize       = 2 // bytes, of the ID at the start of a message
+	sliceSize  = 24          // bytes, of a place for an answer
+	idSize     = 2           // bytes, of the ID at the start of a message
 )
 
 // recent has the answers of the last moments.
@@ -37,9 +35,12 @@ type recent struct {
 
 // told are the answers to one question.
 type told struct {
-	read   *wire.Request // found what they say
-	state  []byte        // the mark of what it found
-	orders [][]byte
+	read  *wire.Request // found what they say
+	state []byte        // the mark of what it found
+	// orders has one answer for each instance, in which that one comes first. They are used once none is missing, so
+	// that clients spread evenly over the instances.
+	orders  [][]byte
+	missing int
 }
 
 // find returns one of the answers to a question, nil if there are too few.
@@ -47,26 +48,27 @@ func (r *recent) find(question []byte, now time.Time) (*told, []byte) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	t := r.answers[string(question)]
-	if t == nil || len(t.orders) < recentOrders || now.Sub(r.began) > recentAge {
+	if t == nil || t.missing > 0 || now.Sub(r.began) > recentAge {
 		return nil, nil
 	}
-	return t, t.orders[rand.IntN(recentOrders)]
+	return t, t.orders[rand.IntN(len(t.orders))]
 }
 
-func (r *recent) keep(question []byte, read *wire.Request, state, answer []byte, now time.Time) {
+func (r *recent) keep(question []byte, q *query, state, answer []byte, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now.Sub(r.began) > recentAge || r.size > recentSize {
 		r.began, r.size, r.answers = now, 0, map[string]*told{}
 	}
-	t := r.answers[string(question)]
-	if t == nil || !bytes.Equal(t.state, state) {
-		t = &told{read: read, state: state}
+	t, orders := r.answers[string(question)], max(q.among, 1)
+	if t == nil || !bytes.Equal(t.state, state) || len(t.orders) != orders {
+		t = &told{read: q.source, state: state, orders: make([][]byte, orders), missing: orders}
 		r.answers[string(question)] = t
-		r.size += len(question)
+		r.size += len(question) + orders*sliceSize
 	}
-	if len(t.orders) < recentOrders {
-		t.orders = append(t.orders, answer)
+	if t.orders[q.first] == nil {
+		t.orders[q.first] = answer
+		t.missing--
 		r.size += len(answer)
 	}
 }
@@ -108,7 +110,7 @@ func (s *Server) remember(q *query, answer []byte) {
 	state := mark(q.found)
 	question, err := q.req.Pack()
 	if state != nil && err == nil {
-		s.recent.keep(question[idSize:], q.source, state, answer, time.Now())
+		s.recent.keep(question[idSize:], q, state, answer, time.Now())
 	}
 }
 

@@ -85,6 +85,20 @@ func TestRecentAnswers(t *testing.T) {
 	require.Equal(t, "WEB.service.consul.", ask(t, addr, "udp", "WEB.service.consul.", dns.TypeA, 0).Answer[0].Header().Name)
 }
 
+// In a burst of equal questions, each instance comes first for some clients.
+func TestBurstsSpreadOverAllInstances(t *testing.T) {
+	t.Parallel()
+	b := new(server)
+	addr := listen(t, b)
+	instances := services()["many"][:40]
+	b.has(instances...)
+	firsts := map[string]bool{}
+	for range 1000 { // the odds of missing one by chance are below 1e-9
+		firsts[shown(ask(t, addr, "udp", "web.service.consul.", dns.TypeA, 0).Answer)[0]] = true
+	}
+	require.Len(t, firsts, len(instances))
+}
+
 // An answer that depends on more than the question and the state is made for one client.
 func TestAnswersForOne(t *testing.T) {
 	t.Parallel()
@@ -94,10 +108,10 @@ func TestAnswersForOne(t *testing.T) {
 	options := new(dns.Msg).SetQuestion("web.service.consul.", dns.TypeA)
 	options.SetEdns0(1232, false)
 	options.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_SUBNET{Family: 1, SourceNetmask: 24, Address: net.IPv4(10, 1, 1, 0)}}
-	for range 2 * recentOrders {
+	for range 20 {
 		r, _, err := (&dns.Client{Timeout: 10 * time.Second}).Exchange(options, addr)
 		require.NoError(t, err)
 		require.Len(t, r.Answer, 1)
 	}
-	require.EqualValues(t, 2*recentOrders, b.full.Load())
+	require.EqualValues(t, 20, b.full.Load())
 }

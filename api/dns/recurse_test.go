@@ -247,3 +247,19 @@ func TestFailedRecursionsAreLoggedRarely(t *testing.T) {
 	}
 	require.Equal(t, loglimit.Few, strings.Count(log.String(), "\n"), log.String())
 }
+
+// The recursors resolve addresses that the catalog does not have, or cannot be asked for. They do not know which
+// networks have addresses of ours.
+func TestReverseLookupsWithRecursors(t *testing.T) {
+	t.Parallel()
+	upstream, _ := recursor(t, func(r *dns.Msg) *dns.Msg {
+		if r.Question[0].Name == "9.9.9.10.in-addr.arpa." {
+			return answering(r)
+		}
+		return new(dns.Msg).SetRcode(r, dns.RcodeNameError)
+	})
+	addr := start(t, Config{Recursors: []string{upstream}})
+	require.Len(t, ask(t, addr, "udp", "9.9.9.10.in-addr.arpa.", dns.TypePTR, 0).Answer, 1, "the servers are away")
+	require.Equal(t, dns.RcodeNameError, ask(t, addr, "udp", "9.0.0.10.in-addr.arpa.", dns.TypePTR, 0).Rcode)
+	require.Equal(t, dns.RcodeSuccess, ask(t, addr, "udp", "0.0.10.in-addr.arpa.", dns.TypeNS, 0).Rcode)
+}

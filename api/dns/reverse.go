@@ -7,27 +7,46 @@ import (
 	"github.com/miekg/dns"
 
 	"concord/catalog"
+	"concord/wire"
 )
 
-// reverse answers with the name of the node or service that has an address. false: a recursor may know more.
-func (q *query) reverse() bool {
-	if ip, ok := reverseAddress(q.name); ok {
-		q.m.Authoritative = true
-		value, ok := q.read(&catalog.AddressQuery{Address: ip.String()})
-		if !ok {
-			return true
-		}
-		if found := value.(*catalog.NodeServices); found != nil {
+// reverse answers a name below "arpa": with the node or service that has the address, or else from the recursors. They
+// are also asked while the servers are away, because hosts look up many addresses that are not ours.
+func (q *query) reverse() {
+	q.m.Authoritative = true
+	ip, whole := reverseAddress(q.name)
+	if whole {
+		resp := q.fetch("", &catalog.AddressQuery{Address: ip.String()})
+		if resp.Code != wire.OK || resp.Answer == nil {
+			if len(q.cfg.Recursors) == 0 {
+				q.failed(resp)
+				return
+			}
+		} else if found := resp.Answer.Value.(*catalog.NodeServices); found != nil {
 			q.pointer(found)
-			return true
+			return
 		}
 	}
-	q.m.Authoritative = len(q.cfg.Recursors) == 0
-	if !q.m.Authoritative {
-		return false
+	if len(q.cfg.Recursors) > 0 {
+		q.m.Authoritative, q.source = false, nil // what a recursor says is not to be remembered
+		q.recurse()
+	} else {
+		q.missing()
 	}
-	q.missing()
-	return true
+	if q.m.Rcode == dns.RcodeNameError && aboveAddresses(q.name) { // some of them may be ours (RFC 8020)
+		q.m.Rcode, q.m.AuthenticatedData, q.authority = dns.RcodeSuccess, false, nil
+	}
+}
+
+// aboveAddresses tells whether a name is that of a network, such as "0.10.in-addr.arpa.".
+func aboveAddresses(name string) bool {
+	labels := 4
+	if strings.HasSuffix(name, "ip6.arpa.") {
+		labels = 32
+	}
+	missing := labels + 2 - strings.Count(name, ".")
+	_, ok := reverseAddress(strings.Repeat("0.", max(missing, 0)) + name)
+	return ok && missing > 0
 }
 
 func (q *query) pointer(found *catalog.NodeServices) {
@@ -35,7 +54,7 @@ func (q *query) pointer(found *catalog.NodeServices) {
 	for _, s := range found.Services {
 		target, ok = hostName(s.Service + ".service." + q.datacenter() + "." + q.apex())
 	}
-	if ok {
+	if ok && (q.kind == dns.TypePTR || q.kind == dns.TypeANY) {
 		q.answer = append(q.answer, &dns.PTR{Hdr: q.header(q.asked, dns.TypePTR, 0), Ptr: target})
 	}
 }
