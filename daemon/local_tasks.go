@@ -3,9 +3,12 @@ package daemon
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
+	"concord/internal/loglimit"
 	"concord/node"
 	"concord/node/local"
 	"concord/node/local/checks"
@@ -20,14 +23,22 @@ type localTasks struct {
 
 	services, members notifier // ring when the local services or the members of the gossip pools change
 
-	mu      sync.Mutex
-	unsaved map[local.Record]*definitions.SaveError
+	log *loglimit.Log
+
+	mu      sync.Mutex                              // also guards the store
+	unsaved map[local.Record]*definitions.SaveError // registrations that have to be taken back
+	overdue map[local.Record]local.PersistOp        // maintenance that is in force, but not on the disk yet
+	retry   *time.Timer                             // saves that; nil: none is set
 }
+
+// saveRetry is the pause between attempts to save maintenance mode.
+const saveRetry = 10 * time.Second
 
 func newLocalTasks(a *Agent) *localTasks {
 	return &localTasks{agent: a, checks: checks.New(checks.Config{TLS: a.certs.Check, Metadata: a.cfg.MetadataChecks,
 		Network: a.cfg.Network, Log: a.log}),
-		unsaved: map[local.Record]*definitions.SaveError{}}
+		log: loglimit.New(a.log), unsaved: map[local.Record]*definitions.SaveError{},
+		overdue: map[local.Record]local.PersistOp{}}
 }
 
 // restore reads the saved definitions. It returns a function that gives them, and those of the configuration, to the
@@ -74,15 +85,43 @@ func (h *localTasks) Carry(t node.AgentTask) {
 	if h.store == nil || len(t.Persist) == 0 {
 		return
 	}
-	failed := h.store.Apply(t.Persist, time.Now())
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for i := range t.Persist {
-		delete(h.unsaved, t.Persist[i].Record())
+	h.save(t.Persist)
+}
+
+// save writes records. If that fails, maintenance mode and the status of TTL checks stay in force: a host with a full
+// disk must be able to drain, and its services to report their health. mu is held.
+func (h *localTasks) save(ops []local.PersistOp) {
+	for i := range ops {
+		delete(h.unsaved, ops[i].Record())
+		delete(h.overdue, ops[i].Record())
 	}
-	for _, err := range failed {
-		h.unsaved[err.Op.Record()] = err
-		h.agent.log.Error("agent: failed to save a definition", "error", err)
+	for _, err := range h.store.Apply(ops, time.Now()) {
+		switch op := err.Op; {
+		case op.Kind == local.PersistCheckState:
+			h.log.Warn("agent: failed to save the status of a TTL check, which a restart would lose", "error", err)
+		case op.Check != nil && op.Check.Kind() == local.KindMaintenance:
+			h.overdue[op.Record()] = op
+			h.log.Warn("agent: maintenance mode is enabled, but would not survive a restart: free some disk space",
+				"error", err, "retry", saveRetry)
+		default:
+			h.unsaved[op.Record()] = err
+			h.agent.log.Error("agent: failed to save a definition", "error", err)
+		}
+	}
+	if len(h.overdue) > 0 && h.retry == nil && h.agent.ctx.Err() == nil {
+		h.retry = time.AfterFunc(saveRetry, h.saveOverdue)
+	}
+}
+
+func (h *localTasks) saveOverdue() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.retry != nil {
+		h.retry.Stop()
+		h.retry = nil
+		h.save(slices.Collect(maps.Values(h.overdue)))
 	}
 }
 
@@ -126,5 +165,6 @@ func (h *localTasks) result(id, status, output string) {
 
 func (h *localTasks) close() error {
 	h.checks.Close()
+	h.saveOverdue()
 	return nil
 }

@@ -25,6 +25,24 @@ func (q *request) rights() (*catalog.Rights, error) {
 	return nil, catalog.ErrNoToken
 }
 
+// knownRights are those of the client as this agent knows them, also without its servers. They are for responses that
+// need nothing else of the servers.
+func (q *request) knownRights() (*catalog.Rights, error) {
+	if q.dc != "" {
+		return q.rights()
+	}
+	return q.agent().Rights(q.r.Context())
+}
+
+// mayReadTemplates tells why the client may not read the built-in templates of policies.
+func (q *request) mayReadTemplates() error {
+	rights, err := q.knownRights()
+	if err != nil {
+		return err
+	}
+	return rights.Need(acl.ACL, acl.Read, "")
+}
+
 // needACL tells why the client may not read or write policies and the like.
 func (q *request) needACL(access acl.Access) error { return q.need(acl.ACL, access) }
 
@@ -65,7 +83,7 @@ func authorizeToken(q *request) (any, error) {
 	if len(asked) > maxPermissions {
 		return nil, badRequest("Refusing to process more than %d authorizations at once", maxPermissions)
 	}
-	rights, err := q.rights()
+	rights, err := q.knownRights()
 	if err != nil {
 		return nil, err
 	}

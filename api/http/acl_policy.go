@@ -82,7 +82,7 @@ func deletePolicy(q *request) (any, error) {
 
 // listTemplates are the built-in templates of policies, by name.
 func listTemplates(q *request) (any, error) {
-	if err := q.needACL(acl.Read); err != nil {
+	if err := q.mayReadTemplates(); err != nil {
 		return nil, err
 	}
 	out := map[string]template{}
@@ -100,7 +100,7 @@ func readTemplate(q *request) (any, error) {
 	if q.arg == "" {
 		return nil, badRequest("Missing templated policy Name")
 	}
-	if err := q.needACL(acl.Read); err != nil {
+	if err := q.mayReadTemplates(); err != nil {
 		return nil, err
 	}
 	if t := acl.FindTemplate(q.arg); t != nil {
@@ -118,7 +118,7 @@ func previewTemplate(q *request) (any, error) {
 	if err := q.decodeAs("Failed to decode request body", maxBody, &variables); err != nil {
 		return nil, err
 	}
-	if err := q.needACL(acl.Read); err != nil {
+	if err := q.mayReadTemplates(); err != nil {
 		return nil, err
 	}
 	t := acl.FindTemplate(q.arg)

@@ -41,6 +41,10 @@ func newKeeper(t *testing.T) *keeper {
 
 func (k *keeper) As(string) Agent { return k }
 
+func (k *keeper) Rights(context.Context) (*catalog.Rights, error) {
+	return catalog.NewRights("x", false, acl.Builtins[0].Rules), nil
+}
+
 func (k *keeper) Do(_ context.Context, req *wire.Request) *wire.Response {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -62,7 +62,7 @@ func TestAuthorize(t *testing.T) {
 	t.Parallel()
 	r := acl.NewRules()
 	r.AddPrefix(acl.Key, "a", acl.Rule{Policy: acl.MayRead})
-	f := &fake{resp: answer(catalog.NewRights("x", false, r))}
+	f := &datacenters{rights: map[string]*catalog.Rights{"": catalog.NewRights("x", false, r)}}
 	for body, want := range map[string]string{
 		`[{"Resource":"key","Access":"read","Segment":"ab"}]`:          `"Allow":true`,
 		`[{"Resource":"key","Access":"write","Segment":"ab"}]`:         `"Allow":false`,

@@ -97,6 +97,7 @@ func matchIntentions(q *request) (any, error) {
 		return nil, required("name")
 	}
 	found := map[string][]*intention{}
+	q.cacheable = true
 	for _, name := range q.params["name"] {
 		if err := notOfPeer(name); err != nil {
 			return nil, err
@@ -105,11 +106,10 @@ func matchIntentions(q *request) (any, error) {
 		if by == "destination" {
 			query = &catalog.IntentionsQuery{Destination: bareName(name)}
 		}
-		list, err := q.intentions(query)
-		if err != nil {
+		var err error
+		if found[name], err = q.intentions(query); err != nil {
 			return nil, err
 		}
-		found[name] = list
 	}
 	return found, nil
 }
