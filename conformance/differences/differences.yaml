@@ -285,7 +285,7 @@
   section: Services and checks
   subject: redirects in HTTP checks
   consul: ten, to any host
-  concord: five, to the same host and port, or to its HTTPS port
+  concord: ten, to the same host and port under any name, or to its HTTPS port
   reason: a service could probe others through the agent
 
 - id: check-http-proxy
@@ -315,6 +315,20 @@
   consul: repaired after a minute or two
   concord: repaired within seconds
   reason: clients would use wrong addresses
+
+- id: script-of-removed-check
+  section: Services and checks
+  subject: a running script whose check is changed or removed
+  consul: runs until its timeout
+  concord: is killed, with a warning in the log
+  reason: two versions of one script must not run at once
+
+- id: reload-keeps-watches
+  section: Services and checks
+  subject: an unchanged watch at a reload
+  consul: starts again, and runs its handler with the same value
+  concord: goes on, unless its requests are failing
+  reason: handlers deploy and restart services
 
 - id: reload-without-data-dir
   section: Services and checks
@@ -500,7 +514,7 @@
 
 - id: dns-empty-non-terminal
   section: DNS
-  subject: '`consul`, `service.consul` and other empty non-terminals'
+  subject: '`consul`, `service.consul`, `10.in-addr.arpa` and other empty non-terminals'
   consul: NXDOMAIN
   concord: NOERROR without records
   reason: strict resolvers stop at NXDOMAIN (RFC 8020)
@@ -525,6 +539,13 @@
   consul: those of `consul`
   concord: none
   reason: BIND discards them
+
+- id: dns-reverse-type
+  section: DNS
+  subject: a reverse name with a type other than PTR
+  consul: returns the PTR record
+  concord: returns no records
+  reason: the client did not ask for PTR
 
 - id: dns-aaaa-host-name
   section: DNS
