@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -28,6 +29,8 @@ const (
 // reached.
 type Cache struct {
 	ctx context.Context // ends with the agent
+
+	datacenters atomic.Pointer[knownDatacenters] // nil: no client has asked for them
 
 	mu    sync.Mutex
 	rate  rate.Limit // how often a second an answer is read again at most, after burst times

@@ -135,6 +135,9 @@ func catalogDeregister(q *request) (any, error) {
 // listDatacenters lists the datacenters that the servers of this one know, nearest first.
 func listDatacenters(q *request) (any, error) {
 	q.dc = ""
+	if q.has("cached") && !q.has("hash") && !q.s.cfg.DisableCache {
+		return q.cachedDatacenters()
+	}
 	r, err := q.callAndWait(&wire.Datacenters{})
 	if err != nil {
 		return nil, err

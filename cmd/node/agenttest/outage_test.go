@@ -68,6 +68,7 @@ var localCalls = []localCall{
 	{request: "GET /v1/agent/connect/state/web-sidecar-proxy"},
 	{request: `POST /v1/agent/connect/authorize {"Target":"web",
 		"ClientCertURI":"spiffe://a.consul/ns/default/dc/dc1/svc/db"}`},
+	{request: "GET /v1/catalog/datacenters?cached"},
 	{request: "GET /v1/catalog/services?cached"},
 	{request: "GET /v1/catalog/service/web?cached"},
 	{request: "GET /v1/catalog/connect/web?cached"},
@@ -190,6 +191,10 @@ func TestServersAway(t *testing.T) {
 		c.loseServers(3)
 		for _, request := range otherCalls(a) {
 			assert.GreaterOrEqual(w, c.send(request).Status, 400, "%s needs no server: add it to localCalls", request)
+		}
+		for header, ok := range map[string]bool{"max-age=10": false, "max-age=10, stale-if-error=3600": true} {
+			r := a.Do(time.Minute, "GET", "/v1/catalog/datacenters?cached", "", "Cache-Control", header)
+			assert.Equal(w, ok, r.OK(), header)
 		}
 		for _, l := range lookups {
 			assert.Equal(w, l.away, a.lookup(l.name, l.kind).Rcode, l.name)
