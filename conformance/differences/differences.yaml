@@ -586,15 +586,8 @@
   section: Clusters
   subject: '`retry_interval`'
   consul: the time between retries
-  concord: the maximum of a backoff of 1, 2, 4 ... s
+  concord: the maximum of a backoff of 1, 2, 4 ... s, unless `retry_max` is set
   reason: clusters form sooner
-
-- id: start-join
-  section: Clusters
-  subject: '`start_join`'
-  consul: one attempt
-  concord: retried like `retry_join`
-  reason: the other agents may start later
 
 - id: rejoin-age
   section: Clusters
@@ -637,6 +630,7 @@
   consul: keeps trying to join
   concord: exits, and names the other agent
   reason: two servers would share one vote
+  todo: if the copy has another name and the original has left, it keeps running outside the pool, and blames the first copy
 
 - id: duplicate-node-name
   section: Clusters
@@ -721,6 +715,21 @@
   consul: passes
   concord: fails, and gives the position
   reason: the agent would not start
+
+- id: reload-in-force
+  section: Commands and configuration
+  subject: a reload after a change of a key that needs a restart
+  consul: '`/v1/agent/self` shows the new value'
+  concord: it shows the value in force, and `reload` names the key on standard error
+  reason: the operator must know what the agent does
+
+- id: reload-needs-restart
+  section: Commands and configuration
+  subject: a reload of Raft's settings, and of [a few other keys](limits.md#configuration)
+  consul: applies them
+  concord: names them as needing a restart
+  reason: their parts read them only at the start
+  todo: let `node`, `transport/tcp`, `internal/telemetry` and running checks take new settings
 
 - id: surplus-arguments
   section: Commands and configuration
