@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"concord/api/survey"
 	"concord/node/archive"
 )
 
@@ -39,7 +40,7 @@ func saveSnapshot(q *request) (any, error) {
 }
 
 // restoreSnapshot answers once the whole cluster has the state of the archive in the body. If Concord could not take
-// everything, the answer says what is missing.
+// or use everything, the answer says what.
 func restoreSnapshot(q *request) (any, error) {
 	leave, err := q.s.room()
 	if err != nil {
@@ -56,21 +57,21 @@ func restoreSnapshot(q *request) (any, error) {
 	} else if now := clock(); q.conn != nil { // a short one, whose client would count as late while the restore runs
 		q.r.Body = &body{ReadCloser: q.r.Body, c: q.conn, due: now, left: now}
 	}
-	restored, err := archive.Restore(q.r.Context(), q, q.r.Body, q.s.cfg.TempDir)
+	state, err := archive.LoadFor(q.r.Context(), q, q.r.Body, q.s.cfg.TempDir)
 	if err != nil {
 		return nil, archiveFailure(err)
 	}
-	q.s.log.Info("http: restored a snapshot", "from", q.r.RemoteAddr, "id", restored.ID, "index", restored.Index)
-	if len(restored.Missing) == 0 {
+	defer state.Close()
+	if err := state.Restore(q.r.Context(), q); err != nil {
+		return nil, archiveFailure(err)
+	}
+	q.s.log.Info("http: restored a snapshot", "from", q.r.RemoteAddr, "id", state.ID, "index", state.Index)
+	found := survey.Of(state)
+	if found.Log(q.s.log, "http"); found.Empty() {
 		return nil, nil
 	}
 	q.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	fmt.Fprintln(q.w, "Not restored:")
-	for _, m := range restored.Missing {
-		q.s.log.Warn("http: records of the snapshot were not restored", "kind", m.Kind, "count", m.Count,
-			"records", m.Records)
-		fmt.Fprintln(q.w, m)
-	}
+	fmt.Fprintln(q.w, found)
 	return alreadyAnswered{}, nil
 }
 

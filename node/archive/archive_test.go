@@ -101,6 +101,15 @@ func save(t require.TestingT, c *cluster, dir string) []byte {
 	return b.Bytes()
 }
 
+// restoreFrom does what the endpoint does. The state is closed then.
+func restoreFrom(ctx context.Context, c Cluster, archive io.Reader, dir string) (*State, error) {
+	s, err := LoadFor(ctx, c, archive, dir)
+	if err != nil {
+		return nil, err
+	}
+	return s, errors.Join(s.Restore(ctx, c), s.Close())
+}
+
 func nothing(Record) error { return nil }
 
 func TestSaveAndRestore(t *testing.T) {
@@ -115,9 +124,10 @@ func TestSaveAndRestore(t *testing.T) {
 	require.Equal(t, Meta{Version: Version, ID: m.ID, Index: 40, Term: 7, Size: m.Size}, m)
 	require.Greater(t, m.Size, int64(40*100<<10))
 	for range 2 {
-		again, err := Restore(context.Background(), to, bytes.NewReader(archive), dir)
+		again, err := restoreFrom(context.Background(), to, bytes.NewReader(archive), dir)
 		require.NoError(t, err)
-		require.Equal(t, Restored{Meta: m}, again)
+		require.Equal(t, m, again.Meta)
+		require.Empty(t, again.Missing)
 		require.Equal(t, from.dump(t), to.dump(t))
 		to.put("new", "x")
 		require.Greater(t, to.dump(t)[40].ModifyIndex, m.Index)
@@ -127,7 +137,7 @@ func TestSaveAndRestore(t *testing.T) {
 	require.Empty(t, left)
 
 	empty := save(t, newCluster(t), dir)
-	_, err = Restore(context.Background(), to, bytes.NewReader(empty), dir)
+	_, err = restoreFrom(context.Background(), to, bytes.NewReader(empty), dir)
 	require.NoError(t, err)
 	require.Empty(t, to.dump(t))
 }
@@ -142,7 +152,7 @@ func TestKeysWithTTL(t *testing.T) {
 	}
 	from.put("b", "for ever")
 	archive := save(t, from, "")
-	done, err := Restore(context.Background(), to, bytes.NewReader(archive), "")
+	done, err := restoreFrom(context.Background(), to, bytes.NewReader(archive), "")
 	require.NoError(t, err)
 	require.Empty(t, done.Missing)
 	require.Equal(t, from.dump(t), to.dump(t))
@@ -190,7 +200,7 @@ func TestLocksAfterRestore(t *testing.T) {
 			last = max(last, r.LockIndex)
 		}
 	}
-	_, err := Restore(context.Background(), c, bytes.NewReader(archive), "")
+	_, err := restoreFrom(context.Background(), c, bytes.NewReader(archive), "")
 	require.NoError(t, err)
 	require.True(t, lock("kept", old).OK, "it still holds the key")
 	delays := read[[]*catalog.LockDelay](t, c, &catalog.LockDelaysQuery{})
@@ -229,7 +239,7 @@ func TestLostAnswers(t *testing.T) {
 		}
 		return nil
 	}
-	_, err := Restore(context.Background(), to, bytes.NewReader(archive), "")
+	_, err := restoreFrom(context.Background(), to, bytes.NewReader(archive), "")
 	require.NoError(t, err)
 	require.Equal(t, from.dump(t), to.dump(t))
 
@@ -254,17 +264,17 @@ func TestFailedRestore(t *testing.T) {
 		}
 		return nil
 	}
-	_, err := Restore(context.Background(), to, bytes.NewReader(archive), "")
+	_, err := restoreFrom(context.Background(), to, bytes.NewReader(archive), "")
 	var refused *RequestError
 	require.ErrorAs(t, err, &refused)
 	require.Equal(t, before, to.dump(t))
 	require.Equal(t, 4, steps, "it was given up")
-	_, err = Restore(context.Background(), to, bytes.NewReader(archive), "")
+	_, err = restoreFrom(context.Background(), to, bytes.NewReader(archive), "")
 	require.NoError(t, err)
 	require.Equal(t, from.dump(t), to.dump(t))
 
 	broken := errors.New("the caller hung up")
-	_, err = Restore(context.Background(), to, io.MultiReader(bytes.NewReader(archive[:len(archive)/2]), errorReader{broken}), "")
+	_, err = restoreFrom(context.Background(), to, io.MultiReader(bytes.NewReader(archive[:len(archive)/2]), errorReader{broken}), "")
 	require.ErrorIs(t, err, broken)
 }
 

@@ -32,11 +32,11 @@ const (
 	consul1_22 = "../../conformance/recorded/snapshots/full.snap"
 )
 
-func restoreFile(t *testing.T, c *cluster, path string) Restored {
+func restoreFile(t *testing.T, c *cluster, path string) *State {
 	f, err := os.Open(path)
 	require.NoError(t, err)
 	defer f.Close()
-	done, err := Restore(context.Background(), c, f, t.TempDir())
+	done, err := restoreFrom(context.Background(), c, f, t.TempDir())
 	require.NoError(t, err)
 	return done
 }
@@ -313,7 +313,7 @@ func TestACLsOfConsul(t *testing.T) {
 	c.do(&catalog.WriteAuthMethod{Method: method})
 
 	again := newCluster(t)
-	_, err := Restore(context.Background(), again, bytes.NewReader(save(t, c, "")), t.TempDir())
+	_, err := restoreFrom(context.Background(), again, bytes.NewReader(save(t, c, "")), t.TempDir())
 	require.NoError(t, err)
 	check(again)
 	methods := read[[]*catalog.AuthMethod](t, again, &catalog.AuthMethodsQuery{})
@@ -464,7 +464,7 @@ func TestVirtualAddressesStay(t *testing.T) {
 	}
 	require.Equal(t, []string{"240.0.0.2", "10.1.2.3", "240.0.0.3"}, addresses(c))
 	archive := save(t, c, "")
-	_, err := Restore(context.Background(), c, bytes.NewReader(archive), "")
+	_, err := restoreFrom(context.Background(), c, bytes.NewReader(archive), "")
 	require.NoError(t, err)
 	require.Equal(t, []string{"240.0.0.2", "10.1.2.3", "240.0.0.3"}, addresses(c))
 	require.Equal(t, recordsOf(t, bytes.NewReader(archive)), recordsOf(t, bytes.NewReader(save(t, c, ""))))
@@ -490,7 +490,7 @@ func TestAddressesStayWithoutRecords(t *testing.T) {
 	before, err := presentAddresses(context.Background(), c)
 	require.NoError(t, err)
 	require.Len(t, before, 2)
-	_, err = Restore(context.Background(), c, bytes.NewReader(archive), "")
+	_, err = restoreFrom(context.Background(), c, bytes.NewReader(archive), "")
 	require.NoError(t, err)
 	after, err := presentAddresses(context.Background(), c)
 	require.NoError(t, err)

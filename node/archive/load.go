@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"concord/catalog"
@@ -32,13 +30,14 @@ type load struct {
 	batch   cachingBatch
 	newest  uint64 // the greatest index of a record
 	needs   uint8  // what servers must know to have the records (catalog.Needs)
-	missing []Missing
+	missing Faults
 	// intentions are those of Consul 1.8 and earlier, by their destination.
 	intentions map[string][]*intention
 	authority  authority
 	// policies have rules whose meaning depends on who wrote the archive.
 	policies []*catalog.Policy
 	consuls  bool // Consul wrote it
+	origin   origin
 	agents   agents
 	// addressed tells that the archive has virtual addresses. If it has none, services keep the former ones.
 	addressed bool
@@ -82,6 +81,7 @@ func (l *load) add(r Record) error {
 		return nil
 	}
 	all, err := r.take()
+	l.origin.note(r)
 	l.consuls = l.consuls || r.Type == kindIndex && len(all) == 0 // Concord has no indexes of tables there
 	l.addressed = l.addressed || r.Type == kindVirtualIP
 	if err != nil && r.Type == kindPolicy && len(all) == 1 {
@@ -119,15 +119,7 @@ func (l *load) restore(p catalog.Portable, kind byte, title func() string) error
 }
 
 func (l *load) miss(kind byte, title string, why error) {
-	name := Record{Type: kind}.Kind()
-	i := slices.IndexFunc(l.missing, func(m Missing) bool { return m.Kind == name })
-	if i < 0 {
-		i, l.missing = len(l.missing), append(l.missing, Missing{Kind: name})
-	}
-	m := &l.missing[i]
-	if m.Count++; len(m.Records) < maxNamed {
-		m.Records = append(m.Records, strings.TrimSpace(title+": "+why.Error()))
-	}
+	l.missing.Add(Record{Type: kind}.Kind(), title, why)
 }
 
 func (l *load) commit() error {

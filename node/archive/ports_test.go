@@ -26,7 +26,7 @@ func TestPortsOfProxiesMove(t *testing.T) {
 	require.NotContains(t, string(recordsOf(t, bytes.NewReader(register()))[kindRegister][1].Value), "DestinationPort")
 	web, admin := catalog.Port{Name: "web", Port: 80, Default: true}, catalog.Port{Name: "admin", Port: 81}
 	register(web)
-	done, err := Restore(context.Background(), to, bytes.NewReader(register(admin, web)), "")
+	done, err := restoreFrom(context.Background(), to, bytes.NewReader(register(admin, web)), "")
 	require.NoError(t, err)
 	require.Empty(t, done.Missing)
 	chain, err := read[*catalog.CompiledChain](t, to, &catalog.ChainQuery{Service: "api", Datacenter: "dc1"}).Unfold()
@@ -46,7 +46,7 @@ func TestNamedPortsMove(t *testing.T) {
 	service := value.(map[string]any)["Service"].(map[string]any)
 	require.EqualValues(t, 80, service["Port"])
 	require.Equal(t, "admin", service["Ports"].([]any)[0].(map[string]any)["Name"])
-	done, err := Restore(context.Background(), to, bytes.NewReader(saved), "")
+	done, err := restoreFrom(context.Background(), to, bytes.NewReader(saved), "")
 	require.NoError(t, err)
 	require.Empty(t, done.Missing)
 	require.Equal(t, ports, read[[]*catalog.ServiceNode](t, to, &catalog.ServiceNodesQuery{Service: "s"})[0].ServicePorts)

@@ -23,7 +23,7 @@ func TestRateLimitInArchives(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, "the rate-limit config entry", ignored)
-	done, err := Restore(t.Context(), to, bytes.NewReader(saved), "")
+	done, err := restoreFrom(t.Context(), to, bytes.NewReader(saved), "")
 	require.NoError(t, err)
 	require.Empty(t, done.Missing)
 	all := read[[]*catalog.ConfigEntry](t, to, &catalog.ConfigEntriesQuery{})

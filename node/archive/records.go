@@ -51,6 +51,7 @@ const (
 	kindConfigEntry = 22
 	kindAuthMethod  = 27
 	kindIndex       = 16
+	kindFederation  = 30
 	kindVirtualIP   = 32
 	kindFreeIP      = 33
 	kindPeering     = 35
@@ -79,14 +80,14 @@ var kinds = map[byte]kind{
 	kindBindingRule: {"ACLBindingRule", one[catalog.BindingRule]},
 	kindAuthMethod:  {"ACLAuthMethod", one[catalog.AuthMethod]},
 	29:              {"ChunkingState", ignore},
-	30:              {"FederationState", ignore},
+	kindFederation:  {"FederationState", ignore},
 	31:              {"SystemMetadata", ignore},
 	kindVirtualIP:   {"ServiceVirtualIP", takeVirtualIP},
 	kindFreeIP:      {"FreeVirtualIP", ignore},
 	34:              {"KindServiceNames", ignore},
 	kindPeering:     {"PeeringWrite", takePeering},
-	38:              {"PeeringTrustBundleWrite", nil},
-	40:              {"PeeringSecretsWrite", nil},
+	38:              {"PeeringTrustBundleWrite", ignore}, // these two go with their peering, which is named
+	40:              {"PeeringSecretsWrite", ignore},
 	42:              {"ResourceOperation", nil},
 }
 

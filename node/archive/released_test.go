@@ -54,7 +54,7 @@ func TestReleasedRecordsStay(t *testing.T) {
 		require.NotEmpty(t, records[kind], kinds[kind].name)
 	}
 	c := newCluster(t)
-	done, err := Restore(context.Background(), c, bytes.NewReader(before), "")
+	done, err := restoreFrom(context.Background(), c, bytes.NewReader(before), "")
 	require.NoError(t, err)
 	require.Empty(t, done.Missing)
 	require.ElementsMatch(t, stored(t, before), stored(t, save(t, c, "")))
@@ -76,7 +76,7 @@ func TestNamelessRules(t *testing.T) {
 			require.True(t, rights.Allows(acl.Key, acl.Write, "policy"), of.path)
 			_, err := policy.Parse(p.Rules)
 			require.NoError(t, err, "clients can write it again")
-			_, err = Restore(context.Background(), c, bytes.NewReader(save(t, c, "")), "")
+			_, err = restoreFrom(context.Background(), c, bytes.NewReader(save(t, c, "")), "")
 			require.NoError(t, err)
 		}
 	}

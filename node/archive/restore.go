@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -24,32 +22,6 @@ const (
 	abortTimeout = 5 * time.Second
 )
 
-// Restored tells what a restore did.
-type Restored struct {
-	Meta
-	// Missing are the records that Concord could not take, by their kinds.
-	Missing []Missing
-}
-
-// Missing are the records of a kind that Concord could not take.
-type Missing struct {
-	Kind  string
-	Count int
-	// Records are the first maxNamed of them, each with its name and the reason.
-	Records []string
-}
-
-// maxNamed bounds what a restore says about a kind.
-const maxNamed = 100
-
-func (m Missing) String() string {
-	text := fmt.Sprintf("%d %s:\n  %s", m.Count, m.Kind, strings.Join(m.Records, "\n  "))
-	if more := m.Count - len(m.Records); more > 0 {
-		text += fmt.Sprintf("\n  and %d more", more)
-	}
-	return text
-}
-
 // Permitted tells whether the client may restore, so that nobody else makes an agent read an archive. It also finds out
 // whether there is a way to the datacenter.
 func Permitted(ctx context.Context, c Cluster) error {
@@ -62,40 +34,17 @@ func Permitted(ctx context.Context, c Cluster) error {
 	return nil
 }
 
-// Restore replaces the state of a cluster by an archive's, and returns once the leader serves it. It first reads the
-// archive into a store in dir (as Save does), and checks all of it. Nothing changes before that.
-func Restore(ctx context.Context, c Cluster, archive io.Reader, dir string) (done Restored, err error) {
-	l, err := newLoad(dir)
-	if err != nil {
-		return done, err
+// Restore replaces the state of a cluster, and returns once the leader serves this one.
+func (s *State) Restore(ctx context.Context, c Cluster) error {
+	r := &restore{c: c, id: uuid.NewString(), needs: s.l.needs}
+	if s.Cluster != "" && len(s.Cluster) < clusterid.MaxLength {
+		r.id += "@" + s.Cluster
 	}
-	defer func() { err = errors.Join(err, l.close()) }()
-	in := &io.LimitedReader{R: archive, N: MaxSize + 1}
-	done.Meta, err = Read(in, l.add)
-	if in.N <= 0 {
-		return done, ErrTooLarge
-	}
-	if err != nil {
-		return done, err
-	}
-	if !l.addressed {
-		if l.former, err = presentAddresses(ctx, c); err != nil {
-			return done, fmt.Errorf("failed to read the virtual addresses: %w", err)
-		}
-	}
-	if err := l.finish(done.Index); err != nil {
-		return done, err
-	}
-	r := &restore{c: c, id: uuid.NewString(), needs: l.needs}
-	if done.Cluster != "" && len(done.Cluster) < clusterid.MaxLength {
-		r.id += "@" + done.Cluster
-	}
-	if err := r.run(ctx, l, done.Index); err != nil {
+	if err := r.run(ctx, s.l, s.FirstIndex()-1); err != nil {
 		r.abort(ctx)
-		return done, fmt.Errorf("failed to restore snapshot: %w", err)
+		return fmt.Errorf("failed to restore snapshot: %w", err)
 	}
-	done.Missing = l.missing
-	return done, nil
+	return nil
 }
 
 // restore is a restore under way.

@@ -32,7 +32,7 @@ func TestSessionChecksMove(t *testing.T) {
 			}
 			return nil
 		}
-		done, err := Restore(context.Background(), to, bytes.NewReader(saved), "")
+		done, err := restoreFrom(context.Background(), to, bytes.NewReader(saved), "")
 		require.NoError(t, err)
 		require.Empty(t, done.Missing)
 		require.Len(t, needs, 1)

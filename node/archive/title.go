@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"concord/internal/msgpack"
 )
 
@@ -28,6 +30,9 @@ func (r Record) title() string {
 		r.Value = inner.P
 	}
 	v, _ := r.Decode()
+	if message, ok := v.(string); ok && r.Type == kindPeering {
+		return peeringTitle([]byte(message))
+	}
 	if list, ok := v.([]any); ok && len(list) > 0 {
 		v = list[0]
 	}
@@ -51,6 +56,20 @@ func (r Record) title() string {
 		id = textAt(all, []string{"ID"})
 	}
 	return titleOf(strings.Join(names, "/"), id)
+}
+
+// peeringTitle reads a protocol buffer of Consul, which begins with the ID and the name.
+func peeringTitle(p []byte) string {
+	var texts [2]string
+	for i := range texts {
+		number, kind, n := protowire.ConsumeTag(p)
+		if n < 0 || int(number) != i+1 || kind != protowire.BytesType {
+			break
+		}
+		text, length := protowire.ConsumeString(p[n:])
+		texts[i], p = text, p[n+max(length, 0):]
+	}
+	return titleOf(texts[1], texts[0])
 }
 
 // textAt is the text in maps of maps.

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"concord/api/survey"
 	"concord/node/archive"
 )
 
@@ -25,11 +26,12 @@ var snapshotVerbs = []verb{
 		example: "snapshot save backup.snap", setup: snapshotSave},
 	{name: "snapshot restore", usage: "[options] FILE", synopsis: "Restores a snapshot of the servers' state",
 		about: "Atomically replaces the whole state of the servers with that in FILE. Anything that is not in FILE is " +
-			"deleted. FILE can also be a Consul snapshot: the command then lists what Concord cannot restore.",
-		example: "snapshot restore backup.snap", setup: none(snapshotRestore)},
+			"deleted. FILE can also be a Consul snapshot: the command then lists what Concord cannot restore or use.",
+		example: "snapshot restore backup.snap", setup: snapshotRestore},
 	{name: "snapshot inspect", usage: "[options] FILE", synopsis: "Displays information about a snapshot file",
-		about: "Verifies the integrity of FILE, and summarizes its contents.", example: "snapshot inspect backup.snap",
-		offline: true, setup: snapshotInspect},
+		about: "Verifies the integrity of FILE, and summarizes its contents. For a Consul snapshot it also lists what " +
+			"Concord cannot restore or use.",
+		example: "snapshot inspect backup.snap", offline: true, setup: snapshotInspect},
 	{name: "snapshot decode", usage: "[options] FILE", synopsis: "Prints the records of a snapshot file as JSON",
 		offline: true,
 		about:   "Prints each record in FILE as a line of JSON. The output includes tokens and other secrets.",
@@ -145,24 +147,59 @@ func (c *call) openSnapshot() (*os.File, error) {
 	return f, nil
 }
 
-func snapshotRestore(c *call) error {
-	f, err := c.openSnapshot()
-	if err != nil {
-		return err
+func snapshotRestore(fs *flag.FlagSet) func(*call) error {
+	strict := fs.Bool("strict", false, "Change nothing, and exit with 2, if a record would be left out or would not work.")
+	return func(c *call) error {
+		f, err := c.openSnapshot()
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if *strict {
+			found, err := surveyFile(f)
+			if err != nil {
+				return fmt.Errorf("Error reading snapshot: %w", err)
+			}
+			if len(found.Missing)+len(found.Unusable) > 0 {
+				c.ui.Error("Nothing was changed, because of -strict. A restore would report:\n" + found.String())
+				return exit(2)
+			}
+		}
+		return c.restore(f)
 	}
-	defer f.Close()
+}
+
+// restore succeeds if the state was replaced, even without some records: scripts must not take it for the old one.
+func (c *call) restore(from io.Reader) error {
 	p := c.progress("Restoring the snapshot")
 	defer p.end()
-	answer, err := c.api.Stream(http.MethodPut, "/v1/snapshot", io.TeeReader(f, p))
+	answer, err := c.api.Stream(http.MethodPut, "/v1/snapshot", io.TeeReader(from, p))
 	if err != nil {
 		return fmt.Errorf("Error restoring snapshot: %w", err)
 	}
 	defer answer.Close()
-	c.ui.Output("Restored snapshot")
-	if missing, _ := io.ReadAll(io.LimitReader(answer, maxMissing)); len(missing) > 0 {
-		c.ui.Warn(strings.TrimSpace(string(missing)))
+	missing, _ := io.ReadAll(io.LimitReader(answer, maxMissing))
+	if len(missing) == 0 {
+		c.ui.Output("Restored snapshot")
+		return nil
 	}
+	c.ui.Output("Restored snapshot, with exceptions")
+	c.ui.Warn(strings.TrimSpace(string(missing)))
 	return nil
+}
+
+// surveyFile reads a file from its beginning, and returns there.
+func surveyFile(f *os.File) (*survey.Survey, error) {
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return nil, err
+	}
+	state, err := archive.Load(f, "")
+	if err != nil {
+		return nil, err
+	}
+	defer state.Close()
+	_, err = f.Seek(0, io.SeekStart)
+	return survey.Of(state), err
 }
 
 // maxMissing bounds the list of what was not restored.

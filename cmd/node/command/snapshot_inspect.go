@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,6 +84,9 @@ func snapshotInspect(fs *flag.FlagSet) func(*call) error {
 		if err != nil {
 			return fmt.Errorf("Error reading snapshot: %w", err)
 		}
+		if m.Cluster == "" { // it may be Consul's
+			defer c.warnOfLosses(f)
+		}
 		out := inspection{Meta: metadata{m.ID, m.Size, m.Index, m.Term, m.Version}}
 		out.Stats, out.TotalSize = kinds.sorted()
 		out.StatsKV, out.TotalSizeKV = keys.sorted()
@@ -97,6 +101,16 @@ func snapshotInspect(fs *flag.FlagSet) func(*call) error {
 			return fmt.Errorf("Error outputting enhanced snapshot data: Unknown format: %s", *format)
 		}
 		return nil
+	}
+}
+
+// warnOfLosses writes to standard error, because scripts parse the rest.
+func (c *call) warnOfLosses(f *os.File) {
+	switch found, err := surveyFile(f); {
+	case err != nil:
+		c.ui.Warn("Could not check what a restore would leave out: " + err.Error())
+	case !found.Empty():
+		c.ui.Warn("\nA restore into Concord would report:\n" + found.String())
 	}
 }
 

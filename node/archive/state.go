@@ -1,0 +1,70 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"concord/catalog"
+)
+
+// State is what servers would have after they restored an archive. It is in a temporary store until Close.
+type State struct {
+	Meta
+	// Missing are the records that Concord could not take.
+	Missing Faults
+	// Leaps tells that new indexes begin far above the archive's (FirstIndex). It is set for an archive of Consul.
+	Leaps bool
+
+	l *load
+}
+
+// Load reads an archive into a store in dir (as Save does), and checks all of it. It asks no cluster.
+func Load(archive io.Reader, dir string) (*State, error) {
+	return loadState(archive, dir, func() ([]*catalog.VirtualAddresses, error) { return nil, nil })
+}
+
+// LoadFor is Load for a cluster that has a state. If the archive has no virtual addresses, services keep theirs.
+func LoadFor(ctx context.Context, c Cluster, archive io.Reader, dir string) (*State, error) {
+	return loadState(archive, dir, func() ([]*catalog.VirtualAddresses, error) { return presentAddresses(ctx, c) })
+}
+
+func loadState(archive io.Reader, dir string, former func() ([]*catalog.VirtualAddresses, error)) (_ *State,
+	err error) {
+	l, err := newLoad(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, l.close())
+		}
+	}()
+	in := &io.LimitedReader{R: archive, N: MaxSize + 1}
+	meta, err := Read(in, l.add)
+	if in.N <= 0 {
+		return nil, ErrTooLarge
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !l.addressed {
+		if l.former, err = former(); err != nil {
+			return nil, fmt.Errorf("failed to read the virtual addresses: %w", err)
+		}
+	}
+	if err := l.finish(meta.Index); err != nil {
+		return nil, err
+	}
+	return &State{Meta: meta, Missing: l.missing, Leaps: l.consuls, l: l}, nil
+}
+
+// Close removes the store.
+func (s *State) Close() error { return s.l.close() }
+
+// Read answers a query.
+func (s *State) Read(q catalog.Query) (any, error) {
+	a, err := catalog.Run(s.l.st, q)
+	return a.Value, err
+}
