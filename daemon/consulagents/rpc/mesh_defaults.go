@@ -5,9 +5,11 @@ import (
 	"errors"
 	"strings"
 
+	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/daemon/consulagents/rpc/codec"
+	"concord/node/archive"
 	"concord/wire"
 )
 
@@ -62,11 +64,10 @@ func resolveDefaults(c *call) (any, error) {
 	if err := c.decode(&r); err != nil {
 		return nil, err
 	}
-	v, err := c.news(func() (any, error) { return r.resolve(c) })
+	d, meta, err := r.await(c)
 	if err != nil {
 		return nil, err
 	}
-	d := v.(*defaults)
 	var byPeer, byID []upstreamDefaults
 	byName := map[string]map[string]any{}
 	for _, u := range d.upstreams {
@@ -75,10 +76,26 @@ func resolveDefaults(c *call) (any, error) {
 		byID, byName[name] = append(byID, upstreamDefaults{serviceID{name}, u.Config}), u.Config
 	}
 	if newest {
-		return codec.Packed{codec.Record{d, codec.Field{Name: "UpstreamConfigs", Value: byPeer}, c.Meta()}}, nil
+		return codec.Packed{codec.Record{d, codec.Field{Name: "UpstreamConfigs", Value: byPeer}, meta}}, nil
 	}
 	return codec.Packed{codec.Record{d, codec.Field{Name: "UpstreamConfigs", Value: byName},
-		codec.Field{Name: "UpstreamIDConfigs", Value: byID}, c.Meta()}}, nil
+		codec.Field{Name: "UpstreamIDConfigs", Value: byID}, meta}}, nil
+}
+
+// await waits for other defaults than the agent has. After an answer with a higher index, an agent registers the proxy
+// again, which may reset its checks to critical. So it keeps an index of Consul while the entries are still those.
+func (r *defaultsRequest) await(c *call) (*defaults, httpapi.Meta, error) {
+	has := c.options.MinQueryIndex
+	if _, err := r.resolve(c); err == nil && has > failedIndex && archive.SameEntries(has, c.Meta().Index) {
+		c.options.MinQueryIndex = c.Meta().Index
+	}
+	v, err := c.news(func() (any, error) { return r.resolve(c) })
+	d, _ := v.(*defaults)
+	meta := c.Meta()
+	if meta.Index == c.options.MinQueryIndex {
+		meta.Index = has
+	}
+	return d, meta, err
 }
 
 // proxy is one that has nothing but what the request says.
