@@ -53,11 +53,11 @@ func Introduced(dataDir string) (*Certified, error) {
 	if err == nil {
 		err = json.Unmarshal(text, got)
 	}
+	if err == nil && got.Node == "" {
+		got, err = introducedToConsul(text)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: remove the file to repeat auto_config with an intro token", path, err)
-	}
-	if got.Node == "" { // the file is Consul's
-		return nil, nil
 	}
 	return got, nil
 }

@@ -166,7 +166,7 @@ func TestOneTokenForEachAgent(t *testing.T) {
 	}
 }
 
-// Consul's file has the same name and another form. An agent that finds it has to introduce itself.
+// Consul's file has the same name and another form. Without credentials in it, an agent has to introduce itself.
 func TestIntroductionOfConsul(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -16,6 +16,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/need"
 	"concord/internal/testcluster"
 )
 
@@ -120,4 +121,43 @@ func TestAutoConfig(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+// A host keeps the credentials that Consul's agent has received. Its intro token has usually expired by then.
+func TestAutoConfigAfterConsul(t *testing.T) {
+	t.Parallel()
+	consul := need.Program(t, "consul")
+	const management = "10000000-0000-4000-8000-000000000001"
+	a, robot := newAuthority(t), newIssuer(t)
+	server := testcluster.NewAgent(t, "server", map[string]any{"server": true, "bootstrap_expect": 1, "encrypt": firstKey,
+		"consul_agents": true, "auto_config": robot.config(), "acl": map[string]any{"enabled": true,
+			"default_policy": "deny", "tokens": map[string]any{"initial_management": management}}})
+	write(t, server, "ca.pem", a.cert())
+	a.certify(server, "server")
+	testcluster.AddConfig(server, secured(server, map[string]any{"verify_incoming": true,
+		"verify_server_hostname": true}), nil)
+	server.Start()
+	server.WaitForLeader()
+
+	host, token := testcluster.NewAgent(t, "host", nil), robot.token("host")
+	write(t, host, "ca.pem", a.cert())
+	run := func(program string) {
+		write(t, host, "host.hcl", fmt.Sprintf(`node_name = "host", data_dir = %q, bind_addr = "127.0.0.1"
+			disable_update_check = true, ports { http = %d, serf_lan = %d, dns = -1 }, node_meta { runs = %q }
+			ca_file = %q, verify_outgoing = true, verify_server_hostname = true
+			auto_config { enabled = true, intro_token_file = %q, server_addresses = [%q] }`, filepath.Join(host.Dir, "data"),
+			host.HTTP, host.LAN, program, filepath.Join(host.Dir, "ca.pem"), token, server.RPCAddr()))
+		host.Args = []string{"agent", "-config-file", filepath.Join(host.Dir, "host.hcl")}
+		host.Start()
+		server.WaitFor(t, program+" has written its node", with(management, "/v1/catalog/nodes?node-meta=runs:"+program), 1)
+	}
+	host.Binary = consul
+	run("consul")
+	host.Kill()
+	require.NoError(t, os.WriteFile(token, []byte("expired"), 0o600))
+	host.Binary = ""
+	run("concord")
+	out, code := host.Run("kv", "put", "a", "1")
+	require.Equal(t, 1, code, "the agent knows that ACLs are on: %s", out)
+	require.Contains(t, out, "Permission denied")
 }
