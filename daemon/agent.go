@@ -71,6 +71,7 @@ type Agent struct {
 	sockets sockets
 	ways    *federation.Ways // nil: servers of other datacenters are dialled directly
 	foreign foreign
+	initial initialSnapshot
 	dns     []*dnsapi.Server
 
 	dnsOverGRPC *dnsapi.Server
@@ -102,8 +103,8 @@ func Start(cfg Config) (*Agent, error) {
 			"for example with LimitNOFILE=65536 in the systemd unit", "limit", s.Limit, "http_connections", s.HTTP)
 	}
 	for _, step := range []func() error{a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
-		a.checkAbsence, a.openDisk, a.forgetForeign, a.openSockets, a.listenGRPC,
-		a.openNode, a.openReports, a.openMesh,
+		a.checkAbsence, a.openDisk, a.openInitial, a.forgetForeign, a.openSockets, a.listenGRPC,
+		a.openNode, a.startInitial, a.openReports, a.openMesh,
 		a.openAPIs,
 		func() error { return a.serveForeign(consulagents.New(host{a})) },
 	} {
@@ -204,7 +205,7 @@ func (a *Agent) diskFailed(err error) {
 
 func (a *Agent) openNode() error {
 	cfg := a.cfg.Node
-	cfg.ID, cfg.Address, cfg.Admit = a.id, a.cfg.Advertise.String(), a.limits.take
+	cfg.ID, cfg.Address, cfg.Admit = a.id, a.cfg.Advertise.String(), a.admit
 	if err := a.gossipIdentity(&cfg); err != nil {
 		return err
 	}
@@ -283,6 +284,9 @@ func (a *Agent) openAPIs() error {
 
 // Do sends a request to a node that can answer it.
 func (a *Agent) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	if refused := a.awaitState(ctx, req); refused != nil {
+		return refused
+	}
 	refused := a.limits.own(req)
 	if _, ok := req.Procedure.(*wire.CoordinateUpdate); ok && refused == nil {
 		refused = a.limits.write(catalog.MethodCoordinate)
@@ -300,6 +304,9 @@ func (a *Agent) Do(ctx context.Context, req *wire.Request) *wire.Response {
 
 // Quick answers a read if this server can do that without waiting; nil: it cannot.
 func (a *Agent) Quick(req *wire.Request) *wire.Response {
+	if a.initial.loading.Load() {
+		return nil
+	}
 	resp := a.runner.Quick(req)
 	if resp == nil {
 		return nil

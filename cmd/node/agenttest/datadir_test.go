@@ -31,6 +31,8 @@ var dataFiles = []dataFile{
 	{"acl-bootstrap-reset", "servers", "Written by an operator, to allow another ACL bootstrap."},
 	{"auto-config.json", "client agents", "**Secret.** With 'auto_config': the certificate, its private key, and the " +
 		"settings that the servers sent."},
+	{"initial.snap*", "servers", "**Secret.** Placed by an operator: a snapshot that a new cluster " +
+		"[loads at its first start](guides/from-consul.md#3-start-concord). The server appends '.loading', and then '.loaded'."},
 	{"server_metadata.json", "", "When the server last ran, for 'server_rejoin_age_max'."},
 	{"secure/ca.pem", "", "With 'secure': the certificate of the agent CA."},
 	{"secure/member.json", "", "**Secret.** With 'secure': the gossip key and the agent token. On a server also the " +
