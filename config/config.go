@@ -90,8 +90,19 @@ func Validate(paths []string, format string) ([]string, error) {
 	sources, warnings, problems := o.sources()
 	b := newBuilder(false)
 	b.noFlags = true
-	_, warnings, err := b.merge(sources, warnings, problems)
+	rt, warnings, err := b.merge(sources, warnings, problems)
+	if rt.Agent.Node.Server && hasConsulsLog(rt.Agent.DataDir) {
+		warnings = append(warnings, "data_dir has the state of a Consul server. Concord neither federates nor peers with "+
+			"Consul, and some records may not move: run 'migrate check' before you stop Consul")
+	}
 	return warnings, err
+}
+
+func hasConsulsLog(dataDir string) bool {
+	return slices.ContainsFunc([]string{"raft.db", "wal"}, func(name string) bool {
+		_, err := os.Stat(filepath.Join(dataDir, "raft", name))
+		return err == nil
+	})
 }
 
 func (o *options) knownFormat() bool {

@@ -26,6 +26,10 @@ type foreignAgents interface {
 	ServerConn(c net.Conn, first byte) bool
 	GossipConn(c net.Conn, first byte) bool
 	Datagram(p []byte, from netip.AddrPort) bool
+	// AtWAN is the same for the port of the WAN pool, where they are refused. Federating is the address of one that has
+	// tried lately; empty: none has.
+	AtWAN(first byte, from string) bool
+	Federating() string
 	// Take takes a task of the node, and does not wait.
 	Take(node.ForeignTask)
 	// Join returns errors.ErrUnsupported while there is no pool of such agents. Keys and ForceLeave return false then,
@@ -56,6 +60,9 @@ func (f *foreign) addStats(stats map[string]string) {
 	f.with(func(to foreignAgents) {
 		if why := to.Mixed(); why != nil {
 			stats["consul_agents_mixed"] = why.Error()
+		}
+		if from := to.Federating(); from != "" {
+			stats["consul_in_wan"] = from
 		}
 	})
 }
@@ -95,6 +102,11 @@ func (f *foreign) gossipConn(c net.Conn, first byte) bool {
 func (f *foreign) datagram(p []byte, from netip.AddrPort) bool {
 	to := f.agents.Load()
 	return to != nil && (*to).Datagram(p, from)
+}
+
+func (f *foreign) atWAN(first byte, from string) bool {
+	to := f.agents.Load()
+	return to != nil && (*to).AtWAN(first, from)
 }
 
 // host is a server as foreignAgents need it.

@@ -126,6 +126,9 @@ func (a *Agent) openGossip(name string, bind netip.Addr, advertise netip.AddrPor
 	if packets == transport.Gossip && a.cfg.Node.Server {
 		a.sockets.lan, cfg.Foreign = u, a.foreign.gossipConn
 		u.Share(a.foreign.datagram)
+	} else if packets == transport.WANGossip {
+		cfg.Foreign = func(c net.Conn, first byte) bool { return a.foreign.atWAN(first, c.RemoteAddr().String()) }
+		u.Share(func(p []byte, from netip.AddrPort) bool { return a.foreign.atWAN(p[0], from.String()) })
 	}
 	t, err := tcp.New(cfg)
 	if err != nil {

@@ -19,6 +19,7 @@ type Switch struct {
 
 	looks   atomic.Int32 // that are wanted; one goroutine works them off
 	knocked atomic.Int64 // when a knock last led to a look, in seconds since 1970
+	inWAN   atomic.Pointer[sighting]
 
 	turning sync.Mutex
 	closed  bool

@@ -52,6 +52,14 @@ func mixedServers(v *view) string {
 	return fmt.Sprintf("%s reports: %s.", v.name(), why)
 }
 
+func consulInWAN(v *view) string {
+	from := v.self.Stats["consul"]["consul_in_wan"]
+	if from == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s has refused a Consul server at %s in the WAN pool.", v.name(), from)
+}
+
 func unserving(v *view) []string {
 	servers := map[bool][]string{}
 	for _, m := range v.members {

@@ -186,6 +186,8 @@ func faulty(t *testing.T) map[string]struct {
 			strings.Replace(memberJSON("c"), "1.22", "1.21", 1)),
 		"servers-mixed": one("a reports: the pool has a server.", self, `"Stats":{`,
 			`"Stats":{"consul":{"consul_agents_mixed":"the pool has a server"},`),
+		"federation-mixed": one("a has refused a Consul server at 10.0.0.9:8302 in the WAN pool.", self, `"Stats":{`,
+			`"Stats":{"consul":{"consul_in_wan":"10.0.0.9:8302"},`),
 		"agents-unserved": one("These servers do not serve Consul agents: a, b.", members,
 			`"id":"c"`, `"id":"c","consul_agents":"1"`),
 		"agents-unheard": one("a cannot reach 2 of 2 Consul agents by gossip.", members, `[`,

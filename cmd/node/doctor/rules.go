@@ -114,6 +114,10 @@ var rules = []rule{
 	{"views-differ", Warning, "An agent is running, but another one has marked it as failed or does not know it.",
 		differingViews, nil,
 		"Open port 8301 for TCP and UDP in both directions. If the agents do not know each other, use 'PROGRAM join'."},
+	{"federation-mixed", Warning, "A Consul server has contacted the WAN gossip port in the last five minutes.",
+		each(consulInWAN), nil,
+		"Migrate that datacenter, too: Concord does not federate with Consul. Until then, requests between the two fail, " +
+			"and changes of tokens and intentions are not replicated."},
 	{"agents-unserved", Warning, "Some or all servers do not serve Consul agents.", first(unserving), nil,
 		"Remove consul_agents = false from all servers, and look for 'consul_agents' in their logs."},
 	{"agents-unheard", Warning, "An agent cannot reach most of the Consul agents by gossip.", each(unheard), nil,

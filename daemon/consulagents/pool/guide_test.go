@@ -3,6 +3,8 @@ package pool_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -27,18 +29,21 @@ func TestGuideLosesNoWrite(t *testing.T) {
 			w := startWriters(t, client, old[0])
 			w.awaitMore(e)
 
+			out, code := client.Run("migrate", "check", old[0].HTTPAddr())
+			require.Zero(t, code, out)
+
 			last := e.fence(old, n == 3)
 			archive := last.Must("GET", "/v1/snapshot?stale", nil)
 			last.Stop(syscall.SIGTERM)
 
-			spare := tc.FreePort(t)
 			for i := range n {
 				s := e.concord(i+1, config{"bootstrap_expect": n})
-				s.HTTP, s.Args = spare, append(s.Args, fmt.Sprint("-http-port=", spare), "-https-port=-1")
+				data := filepath.Join(s.Dir, "data")
+				require.NoError(t, os.MkdirAll(data, 0o700))
+				require.NoError(t, os.WriteFile(filepath.Join(data, "initial.snap"), archive, 0o600))
 				e.servers = append(e.servers, s)
 			}
-			start(e.servers...)[0].WaitForLeader()
-			e.servers[0].Must("PUT", "/v1/snapshot", archive)
+			start(e.servers...)
 			w.awaitMore(e)
 
 			acknowledged := w.stop()
@@ -46,6 +51,25 @@ func TestGuideLosesNoWrite(t *testing.T) {
 			require.Subset(t, stored, acknowledged)
 		})
 	}
+}
+
+// A datacenter that still runs Consul cannot reach this one. The log and doctor say why.
+func TestConsulInTheWAN(t *testing.T) {
+	e := newEstate(t)
+	e.ports.WAN = tc.FreePort(t)
+	server := e.concord(1, config{"bootstrap_expect": 1, "retry_join": []string{}})
+	start(server)[0].WaitForLeader()
+	out, _ := server.Run("doctor")
+	require.NotContains(t, out, "federation-mixed")
+
+	other := e.consul(2, config{"datacenter": "dc2", "retry_join": []string{},
+		"retry_join_wan": []string{fmt.Sprint(hostAt(1), ":", e.ports.WAN)}})
+	other.Args = append(other.Args, fmt.Sprint("-serf-wan-port=", e.ports.WAN))
+	start(other)
+	e.await("the warning", 0, func() bool { return strings.Contains(server.Log(), "does not federate with Consul") })
+	out, code := server.Run("doctor")
+	require.Equal(t, 2, code)
+	require.Contains(t, out, "federation-mixed")
 }
 
 // startConsulServers starts n voters. A single one gets a second, without which it could not be fenced.
