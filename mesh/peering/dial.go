@@ -220,7 +220,7 @@ func (k *Keeper) serve(conn *wire) {
 	if err = k.converse(k.ctx, conn, p, hello); errors.Is(err, errEnded) {
 		err = k.terminate(k.ctx, p.Name, p.Key)
 	}
-	if err != nil && k.ctx.Err() == nil {
+	if err != nil && k.ctx.Err() == nil && hello.Token == "" { // the dialling side closes the one with the token
 		k.note(p.Name, err)
 	}
 }

@@ -32,6 +32,7 @@ func TestPeering(t *testing.T) {
 		require.Equal(w, "web\n", east.run("peering", "exported-services", "-name=west"))
 		require.Regexp(w, `^Service +Source Peer\nweb +east\n$`, west.run("services", "imported-services"))
 		require.Contains(w, west.run("peering", "list"), "ACTIVE  1              0")
+		require.NotContains(w, east.Log(), "peering: lost the connection")
 		findsImports(w, west)
 		require.Contains(w, west.refuses("peering", "establish", "-name=again", token), "the peering token was already used")
 
