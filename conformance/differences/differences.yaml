@@ -245,6 +245,7 @@
   consul: the weight in state `warning` is 0
   concord: it is 1
   reason: the instance still serves
+  todo: in `node/local/decode.go`, default `Warning` to 0 in API requests and to 1 only in files
 
 - id: first-check-run
   section: Services and checks
@@ -293,7 +294,7 @@
   subject: the agent's `HTTP_PROXY`
   consul: used by checks
   concord: ignored
-  reason: checks must reach only their target
+  reason: a proxy would respond in place of the service, and bypass the guards against redirects and metadata services
 
 - id: check-response-size
   section: Services and checks
@@ -570,15 +571,15 @@
 
 - id: dns-cname-loop
   section: DNS
-  subject: CNAME loops
+  subject: CNAME loops through several names
   consul: followed up to a limit
   concord: resolved to the node's address
   reason: clients get an address
 
 - id: dns-invalid-node-name
   section: DNS
-  subject: a node name that is invalid in DNS
-  consul: hides the service
+  subject: a node name that is too long for DNS
+  consul: SRV queries for its services get no response
   concord: the SRV target encodes the address
   reason: the instances must still be found
 
