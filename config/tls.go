@@ -27,8 +27,8 @@ func (b *builder) tlsKeys() []key {
 	return slices.Concat(tlsSection("internal_rpc", "TLS.InternalRPC.", &c.RPC, b.tls.defaults),
 		tlsSection("https", "TLS.HTTPS.", &c.HTTPS, web), tlsSection("grpc", "TLS.GRPC.", &c.GRPC, web), []key{
 			{name: "server_name", to: &b.tls.serverName, shown: "ServerName",
-				help: "With enable_agent_tls_for_checks: the name expected in the certificates of checked services; by default " +
-					"the node name."},
+				help: "With enable_agent_tls_for_checks: a name that the certificates of checked services may have " +
+					"instead of their host's; by default the node name."},
 			{name: "auto_encrypt.allow_tls", to: &c.Enrolls, shown: "AutoEncryptAllowTLS",
 				help: "Let this server issue certificates to client agents."},
 			{name: "auto_encrypt.tls", to: &c.Enroll, shown: "AutoEncryptTLS",

@@ -415,18 +415,23 @@ func (s *Store) unsigned(name string) (*tls.Certificate, error) {
 	return s.own, err
 }
 
-// Check is for the connections of a health check, which may name its service or believe any certificate; nil: checks do
-// not use the agent's certificate. Each new connection uses the files that count then.
-func (s *Store) Check(name string, believe bool) *tls.Config {
+// Check is for the connections of a health check to a host; nil: checks do not use the agent's certificate. The check
+// may name its service or believe any certificate. Otherwise the certificate must be for the host, or for ServerName.
+// Each new connection uses the files that count then.
+func (s *Store) Check(host, name string, believe bool) *tls.Config {
 	now := s.now.Load()
 	if !now.cfg.Checks {
 		return nil
 	}
 	c := now.rpc.common()
-	c.ServerName, c.InsecureSkipVerify = cmp.Or(name, now.cfg.ServerName), true // VerifyConnection takes its place
+	c.ServerName, c.InsecureSkipVerify = name, true // VerifyConnection takes its place
 	if !believe {
 		c.VerifyConnection = func(peer tls.ConnectionState) error {
-			return verify(peer, s.now.Load().rpc.roots, peer.ServerName)
+			roots := s.now.Load().rpc.roots
+			if name == "" && now.cfg.ServerName != "" && verify(peer, roots, now.cfg.ServerName) == nil {
+				return nil
+			}
+			return verify(peer, roots, cmp.Or(peer.ServerName, name, host)) // the handshake names no IP address
 		}
 	}
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

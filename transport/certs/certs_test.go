@@ -227,7 +227,7 @@ func TestSettingsThatCannotWork(t *testing.T) {
 	require.NoError(t, err)
 	_, err = s.HTTPS()
 	require.ErrorIs(t, err, ErrNoCert)
-	require.Nil(t, s.Check("", false))
+	require.Nil(t, s.Check("db", "", false))
 }
 
 // Checks show the agent's certificate, and believe services that one of its authorities has signed for their name.
@@ -240,18 +240,24 @@ func TestCertificatesOfChecks(t *testing.T) {
 	s, err := Open(Config{RPC: a.settings("node"), ServerName: "node", Checks: true})
 	require.NoError(t, err)
 	for _, c := range []struct {
-		name    string
-		believe bool
-		want    string
-	}{{"web", false, ""}, {"", false, "not node"}, {"", true, ""}} {
-		_, _, err := shake(t, incoming, s.Check(c.name, c.believe))
+		host, name, own string
+		believe         bool
+		want            string
+	}{
+		{"db", "web", "node", false, ""}, {"web", "", "node", false, ""}, {"db", "", "web", false, ""},
+		{"db", "", "node", true, ""},
+		{"db", "", "node", false, "not db"}, {"web", "db", "web", false, "not db"},
+		{"192.0.2.1", "", "node", false, "192.0.2.1"},
+	} {
+		require.NoError(t, s.Reload(Config{RPC: a.settings("node"), Checks: true, ServerName: c.own}))
+		_, _, err := shake(t, incoming, s.Check(c.host, c.name, c.believe))
 		if c.want == "" {
 			require.NoError(t, err)
 		} else {
 			require.ErrorContains(t, err, c.want)
 		}
 	}
-	check := s.Check("web", false)
+	check := s.Check("db", "web", false)
 	require.NoError(t, s.Reload(Config{RPC: b.settings("node"), Checks: true}))
 	_, _, err = shake(t, incoming, check)
 	require.ErrorContains(t, err, "unknown authority")

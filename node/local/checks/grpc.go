@@ -33,7 +33,7 @@ func newGRPC(def *local.CheckDefinition, cfg *Config) probe {
 	p.addr, p.service, _ = strings.Cut(def.GRPC, "/")
 	security := insecure.NewCredentials()
 	if def.GRPCUseTLS {
-		security = credentials.NewTLS(tlsConfig(def, cfg))
+		security = credentials.NewTLS(tlsConfig(def, cfg, hostOf(p.addr)))
 	}
 	p.options = []grpc.DialOption{grpc.WithTransportCredentials(security), grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(), grpc.WithUserAgent(userAgent),
@@ -67,7 +67,7 @@ type pingProbe struct {
 func newPing(def *local.CheckDefinition, cfg *Config) probe {
 	d := cfg.plain()
 	if def.H2PingUseTLS {
-		d.TLS = tlsConfig(def, cfg)
+		d.TLS = tlsConfig(def, cfg, hostOf(def.H2PING))
 		d.TLS.NextProtos = []string{http2.NextProtoTLS}
 	}
 	return &pingProbe{def.H2PING, d.DialContext}

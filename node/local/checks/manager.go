@@ -47,7 +47,7 @@ type Config struct {
 	DockerHost string
 	// TLS is the configuration for checks that use the agent's certificate: their service may have a name, and any
 	// certificate if believe is true. It returns nil if checks do not use it; without the function they never do.
-	TLS func(name string, believe bool) *tls.Config
+	TLS func(host, name string, believe bool) *tls.Config
 	// Network leads to the services; nil: the operating system.
 	Network network.Network
 	// Metadata lets HTTP checks ask the metadata services of clouds.

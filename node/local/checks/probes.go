@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"concord/catalog"
@@ -39,7 +40,7 @@ func newHTTP(def *local.CheckDefinition, cfg *Config) probe {
 	// Use no proxy, whatever the agent's environment says: the check is about the service at its address.
 	p.client = &http.Client{CheckRedirect: server.checkRedirect, Transport: &http.Transport{
 		DialContext:            server.dial,
-		TLSClientConfig:        tlsConfig(def, cfg),
+		TLSClientConfig:        tlsConfig(def, cfg, server.address.host),
 		ForceAttemptHTTP2:      true,
 		DisableKeepAlives:      true, // a service that takes no new connections is not healthy
 		MaxResponseHeaderBytes: maxHeaderBytes,
@@ -50,14 +51,16 @@ func newHTTP(def *local.CheckDefinition, cfg *Config) probe {
 	return p
 }
 
-func tlsConfig(def *local.CheckDefinition, cfg *Config) *tls.Config {
+func tlsConfig(def *local.CheckDefinition, cfg *Config, host string) *tls.Config {
 	if cfg.TLS != nil {
-		if own := cfg.TLS(def.TLSServerName, def.TLSSkipVerify); own != nil {
+		if own := cfg.TLS(host, def.TLSServerName, def.TLSSkipVerify); own != nil {
 			return own
 		}
 	}
 	return &tls.Config{ServerName: def.TLSServerName, InsecureSkipVerify: def.TLSSkipVerify, MinVersion: tls.VersionTLS12}
 }
+
+func hostOf(address string) string { return endpointOf(&url.URL{Host: address}).host }
 
 func (p *httpProbe) run(ctx context.Context) (status, output string) {
 	req, err := p.request(ctx)
@@ -126,7 +129,7 @@ func (c *Config) plain() network.Dialer { return network.Dialer{Network: c.Netwo
 func newTCP(def *local.CheckDefinition, cfg *Config) probe {
 	protocol, dialer := "TCP", cfg.plain()
 	if def.TCPUseTLS {
-		protocol, dialer.TLS = "TCP+TLS", tlsConfig(def, cfg)
+		protocol, dialer.TLS = "TCP+TLS", tlsConfig(def, cfg, hostOf(def.TCP))
 	}
 	return &tcpProbe{protocol, def.TCP, dialer.DialContext}
 }
