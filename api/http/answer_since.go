@@ -33,7 +33,7 @@ func (q *request) since(what catalog.Query, f *filter.Filter) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	changes := v.(*catalog.Changes).Choose(func(list any) any { return q.translateWAN(f.Apply(list)) })
+	changes := v.(*catalog.Changes).Choose(func(list any) any { return q.translateWAN(q.datacenter(), f.Apply(list)) })
 	out := &increment{Index: max(1, q.applied), Since: changes.Since, Changed: changes.Changed, Removed: changes.Removed}
 	if out.Removed == nil {
 		out.Removed = []catalog.Removed{}

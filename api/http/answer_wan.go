@@ -4,8 +4,8 @@ import "concord/catalog"
 
 // translateWAN gives the nodes and services of another datacenter the addresses at which this one reaches them, if the
 // configuration asks for it. Others share the values, so the changed ones are copies.
-func (q *request) translateWAN(v any) any {
-	if !q.s.cfg.TranslateWAN || q.dc == "" {
+func (q *request) translateWAN(from string, v any) any {
+	if !q.s.cfg.TranslateWAN || from == q.s.cfg.Datacenter {
 		return v
 	}
 	switch v := v.(type) {

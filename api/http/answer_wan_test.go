@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http/httptest"
 	"strings"
@@ -44,6 +45,41 @@ func TestAddressesAbroad(t *testing.T) {
 		there := get(t, Config{TranslateWAN: true}, b, path+"?dc=dc2")
 		require.NotContains(t, there, `"near"`)
 		require.False(t, strings.Contains(there, `Port":80,`), there)
+	}
+}
+
+// A prepared query has the WAN addresses if it found its instances elsewhere, whichever datacenter stores it.
+func TestAddressesOfPreparedQueries(t *testing.T) {
+	t.Parallel()
+	web := &catalog.CheckServiceNode{
+		Node:    &catalog.Node{Node: "n", Address: "near", TaggedAddresses: map[string]string{"wan": "far"}},
+		Service: &catalog.NodeService{ID: "w", Service: "web", Weights: &catalog.Weights{}}}
+	stored := &catalog.PreparedQuery{Name: "q", Service: catalog.ServiceQuery{Service: "web",
+		Failover: catalog.QueryFailoverOptions{Datacenters: []string{"dc1", "dc2"}}}}
+	for _, c := range []struct {
+		translate          bool
+		asked, found, want string
+	}{
+		{true, "dc1", "dc1", "near"},
+		{true, "dc1", "dc2", "far"},
+		{true, "dc2", "dc2", "far"},
+		{true, "dc2", "dc1", "near"},
+		{false, "dc1", "dc2", "near"},
+	} {
+		b := &fake{respond: func(req *wire.Request) *wire.Response {
+			if req.Read == nil {
+				return &wire.Response{Reply: &wire.Reply{Datacenters: []string{"dc1", "dc2"}}}
+			}
+			if _, ok := req.Read.Query.(*catalog.FindQuery); ok {
+				return answer([]*catalog.PreparedQuery{stored})
+			}
+			if cmp.Or(req.Datacenter, "dc1") == c.found {
+				return answer([]*catalog.CheckServiceNode{web})
+			}
+			return answer([]*catalog.CheckServiceNode{})
+		}}
+		body := get(t, Config{TranslateWAN: c.translate}, b, "/v1/query/q/execute?dc="+c.asked)
+		require.Contains(t, body, `"Node":"n","Address":"`+c.want+`"`, "%+v", c)
 	}
 }
 

@@ -42,7 +42,7 @@ func list[T any](q *request, what catalog.Query) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return q.translateWAN(f.Apply(v)), nil
+	return q.translateWAN(q.datacenter(), f.Apply(v)), nil
 }
 
 // filterOf compiles the filter of a read. The read refuses a bad one at once, and not only when it has waited.
@@ -188,7 +188,7 @@ func (q *request) node(merged bool) (*catalog.NodeServices, error) {
 		return nil, nil
 	}
 	n = &catalog.NodeServices{Node: n.Node, Services: f.Apply(n.Services).(map[string]*catalog.NodeService)}
-	return q.translateWAN(n).(*catalog.NodeServices), nil
+	return q.translateWAN(q.datacenter(), n).(*catalog.NodeServices), nil
 }
 
 // catalogNode answers null for a missing node, as Consul does.

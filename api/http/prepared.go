@@ -176,7 +176,9 @@ func executeQuery(q *request) (any, error) {
 	if !q.hold(found.Nodes, len(found.Nodes)*entrySize) {
 		return nil, errNoRoom
 	}
-	return queryAnswer{found.Query.Service.Service, found.Nodes, found.Query.DNS, found.Datacenter,
+	// After a failover, the instances are not in the datacenter that the client asked.
+	nodes := q.translateWAN(found.Datacenter, found.Nodes).([]*catalog.CheckServiceNode)
+	return queryAnswer{found.Query.Service.Service, nodes, found.Query.DNS, found.Datacenter,
 		found.PeerName, found.Failovers, metaOf(resp)}, nil
 }
 
