@@ -31,8 +31,8 @@ var conditions = words("cas acquire release")
 type parameter struct {
 	value, effect string
 	// narrows are the reads whose answers the parameter could make smaller. If such a read does not know the parameter,
-	// it refuses it, because a client that asks for a part must not get all. Elsewhere it has no meaning, and clients
-	// send it all the same.
+	// the log says so, because the client gets more than it asked for. Elsewhere it has no meaning, and clients send it
+	// all the same.
 	narrows []string
 }
 
@@ -182,9 +182,10 @@ func (q *request) checkEdition(path string) error {
 	return nil
 }
 
-// checkParams refuses unknown parameters that matter. With reads, those are the ones that narrow an answer. With writes
-// they are the conditions, also misspelt ones: without its "cas" a write would be unconditional. It logs the other
-// unknown parameters of a write.
+// checkParams refuses the unknown parameters that cannot be ignored. With writes those are the conditions, also
+// misspelt ones: without its "cas" a write would be unconditional. With reads it is "since", which changes the form of
+// the answer. It logs the other unknown parameters of a write, and the filters that a read does not have: Consul
+// ignores them, so programs send "?passing" to the catalog.
 func (q *request) checkParams(path string, known []string) error {
 	if err := q.checkEdition(path); err != nil {
 		return err
@@ -197,17 +198,21 @@ func (q *request) checkParams(path string, known []string) error {
 		var matters bool
 		if q.r.Method == http.MethodGet {
 			begins := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
-			matters = slices.ContainsFunc(parameters[name].narrows, begins)
+			if !slices.ContainsFunc(parameters[name].narrows, begins) {
+				continue
+			}
+			matters = name == "since"
 		} else {
 			meant := func(condition string) bool {
 				return name == condition || slices.Contains(known, condition) && typo.Slip(name, condition)
 			}
-			matters, ignored = slices.ContainsFunc(conditions, meant), append(ignored, name)
+			matters = slices.ContainsFunc(conditions, meant)
 		}
 		if matters {
 			return badRequest("Invalid query parameter: %q - %s %s accepts %s", name, q.r.Method, path,
 				strings.Join(slices.Concat(known, commonNames), ", "))
 		}
+		ignored = append(ignored, name)
 	}
 	if ignored != nil {
 		q.logIgnored(path, ignored)
@@ -215,11 +220,11 @@ func (q *request) checkParams(path string, known []string) error {
 	return nil
 }
 
-// logIgnored names the parameters of a write that had no effect. Their values may be secrets. Anybody can cause such
-// lines, so there are few for each group of endpoints.
+// logIgnored names the parameters that had no effect. Their values may be secrets. Anybody can cause such lines, so
+// there are few for each group of endpoints.
 func (q *request) logIgnored(path string, names []string) {
 	slices.Sort(names)
-	q.s.conns.log.Hint(hclog.Warn, "parameters "+groupOf(path), "agent.http: Ignoring unknown parameters of a write",
+	q.s.conns.log.Hint(hclog.Warn, "parameters "+groupOf(path), "agent.http: Ignoring parameters that the endpoint lacks",
 		"method", q.r.Method, "path", path, "parameters", cut(strings.Join(names, " ")), "from", q.r.RemoteAddr)
 }
 

@@ -250,3 +250,27 @@ func TestUnknownParametersOfWritesAreLogged(t *testing.T) {
 	require.Equal(t, "/v1/kv/: DC Token", first.Path+": "+first.Parameters)
 	require.NotContains(t, out.String(), "hush")
 }
+
+// Programs send filters to endpoints that lack them, and Consul responds as if they were not there.
+func TestFiltersThatAReadLacksAreLogged(t *testing.T) {
+	t.Parallel()
+	for target, logged := range map[string]string{
+		"/v1/catalog/service/web?passing=true": `"parameters":"passing"`,
+		"/v1/health/checks/web?tag=a&passing":  `"parameters":"passing tag"`,
+		"/v1/health/node/n?node-meta=a:b":      `"parameters":"node-meta"`,
+		"/v1/catalog/nodes?segment=a":          `"parameters":"segment"`,
+		"/v1/coordinate/nodes?peer=a":          `"parameters":"peer"`,
+		"/v1/catalog/nodes?tag=&recurse":       "",
+		"/v1/kv/a?node-meta=a:b":               "",
+	} {
+		var out bytes.Buffer
+		f, plain := &fake{resp: &wire.Response{Code: wire.Refused}}, &fake{resp: noPath}
+		r, w := newRequest(http.MethodGet, target)
+		New(Config{}, f, logging.New(hclog.Warn, true, &out)).ServeHTTP(w, r)
+		serve(t, plain, http.MethodGet, r.URL.Path, "")
+		require.NotNil(t, f.asked, "%s: %s", target, w.Body)
+		require.Equal(t, plain.asked.Read.Query, f.asked.Read.Query, target)
+		require.Contains(t, out.String(), logged, target)
+		require.Equal(t, logged != "", strings.Contains(out.String(), "Ignoring"), target)
+	}
+}

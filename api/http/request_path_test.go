@@ -58,7 +58,7 @@ func TestPaths(t *testing.T) {
 	}
 }
 
-// Each part of a request has an effect or is refused.
+// A parameter is refused if the request would reach another place without it, or be unconditional.
 func TestParametersWithoutEffectAreRefused(t *testing.T) {
 	t.Parallel()
 	health := answer([]*catalog.CheckServiceNode{{Node: &catalog.Node{}, Service: &catalog.NodeService{}}})
@@ -76,14 +76,7 @@ func TestParametersWithoutEffectAreRefused(t *testing.T) {
 		{"GET", "/v1/health/service/web?sg=a", 500, "sameness groups are not supported"},
 		{"GET", "/v1/health/service/web?peer=a", 200, `"Service"`},
 		{"GET", "/v1/health/service/web?colour=a&near=_agent&token=x", 200, `"Service"`},
-		{"GET", "/v1/coordinate/nodes?peer=a", 400, `Invalid query parameter: "peer"`},
-		{"GET", "/v1/health/node/a?node-meta=a:b", 400, `Invalid query parameter: "node-meta" - GET /v1/health/node/ ` +
-			`accepts filter, peer, since, dc,`},
 		{"DELETE", "/v1/kv/a?acquire=x", 400, `Invalid query parameter: "acquire"`},
-		{"GET", "/v1/coordinate/nodes?node-meta=a:b", 400, `Invalid query parameter: "node-meta"`},
-		{"GET", "/v1/agent/services?tag=a", 400, `Invalid query parameter: "tag"`},
-		{"GET", "/v1/health/state/any?passing", 400, `Invalid query parameter: "passing"`},
-		{"GET", "/v1/catalog/nodes?segment=&segment=a", 400, `Invalid query parameter: "segment"`},
 		{"PUT", "/v1/kv/a?csa=", 400, `Invalid query parameter: "csa"`},
 		{"PUT", "/v1/kv/a?csa=1", 400, `Invalid query parameter: "csa" - PUT /v1/kv/ accepts flags, cas, acquire, release,`},
 		{"DELETE", "/v1/kv/a?CAS=1", 400, `Invalid query parameter: "CAS"`},

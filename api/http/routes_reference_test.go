@@ -83,8 +83,8 @@ ACLs are enabled. A request without a permission gets 403, and a list omits the 
 ` + "`peer`" + `, a token sees everything that the peer exports if it can read all nodes and services, or write any service.
 
 An endpoint ignores unknown parameters, with two exceptions. A write is rejected if one looks like a condition, such as a
-misspelled ` + "`cas`" + `. A read is rejected if one would have filtered the results. The agent logs the parameters that a write
-ignored.
+misspelled ` + "`cas`" + `. A read of a list is rejected if it does not support ` + "`since`" + `. The agent logs the parameters that
+a write ignored, and the filters that a read ignored, such as ` + "`passing`" + ` in the catalog.
 ` + strings.ReplaceAll(keysReference, "'", "`"))
 	group := ""
 	for _, r := range routes {
