@@ -98,15 +98,20 @@ func catalogServices(q *request) (any, error) {
 }
 
 func catalogRegister(q *request) (any, error) {
-	type RegisterRequest catalog.Register // errors name the type as in Consul
+	type RegisterRequest struct { // errors name the type as in Consul
+		catalog.Register
+		catalog.RaftIndex // of a record that the client has read
+		unusedToken
+		PeerName string
+	}
 	var body RegisterRequest
 	if err := q.decode(&body); err != nil {
-		if strings.HasSuffix(err.Error(), `unknown field "PeerName"`) {
-			err = &userError{"cannot register requests with PeerName in them"}
-		}
 		return nil, err
 	}
-	c := catalog.Register(body)
+	if body.PeerName != "" {
+		return nil, &userError{catalog.ErrPeerName.Error()}
+	}
+	c := body.Register
 	if slices.Contains(c.Checks, nil) {
 		return nil, badRequest("Request decode failed: Checks has a null")
 	}
@@ -122,10 +127,15 @@ func catalogRegister(q *request) (any, error) {
 func catalogDeregister(q *request) (any, error) {
 	var body struct {
 		catalog.Deregister
-		Address string // old clients send it, and nothing ever read it
+		unusedToken
+		Address  string // old clients send it, and nothing ever read it
+		PeerName string
 	}
 	if err := q.decode(&body); err != nil {
 		return nil, err
+	}
+	if body.PeerName != "" {
+		return nil, badRequest("PeerName cannot be deregistered: remove the service from the peer's exported-services")
 	}
 	q.inDatacenter(body.Datacenter)
 	_, err := q.write(&body.Deregister)

@@ -62,6 +62,7 @@ type coordinateUpdate struct {
 		Vec                       []float64
 		Error, Adjustment, Height float64
 	}
+	unusedToken
 }
 
 // updateCoordinate answers before the coordinate is written, because the servers write them in batches.

@@ -231,10 +231,14 @@ func stateOf(c *catalog.AuthorityConfig) (state map[string]string, err error) {
 }
 
 func writeCAConfiguration(q *request) (any, error) {
-	var body caConfiguration
+	var body struct {
+		caConfiguration
+		Force bool `json:"force_without_cross_signing"` // Consul takes this spelling, too
+	}
 	if err := q.decode(&body); err != nil {
 		return nil, err
 	}
+	body.ForceWithoutCrossSigning = body.ForceWithoutCrossSigning || body.Force
 	if len(body.State) > 0 {
 		c, err := q.caConfig()
 		if err != nil {

@@ -38,12 +38,15 @@ func (q *request) decodeKnown(v any) error {
 	return nil
 }
 
+// unusedToken is a field that Consul accepts in some bodies and ignores: only the header and the URL authenticate.
+type unusedToken struct{ Token string }
+
 // typeNames replace the names of our types in errors by those of Consul, which users find in its documentation.
 var typeNames = strings.NewReplacer(
 	"[]*httpapi.txnOp", "api.TxnOps", "field .KV.", "field KVTxnOp.KV.",
-	"field NodeService.Service.Service.", "field AgentService.Service.Service.",
+	"field .Service.Service.NodeService.", "field AgentService.Service.Service.",
 	"httpapi.coordinateUpdate", "structs.CoordinateUpdateRequest", "field .Coord.", "field Coordinate.Coord.",
-	"caConfiguration.", ".Alias.",
+	".Register.", ".", ".caConfiguration.", ".Alias.",
 	"httpapi.session", "struct { LockDelay interface {}; *structs.Alias }", "field session.", "field .Alias.",
 	"tokenBody.Token.Grants.", ".Alias.", "tokenBody.Token.", ".Alias.", "Role.Grants.", ".Alias.", "Role.", ".Alias.",
 	"Policy.", ".Alias.", "catalog.Link", "structs.ACLTokenPolicyLink",

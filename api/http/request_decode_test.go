@@ -89,6 +89,14 @@ func TestBodies(t *testing.T) {
 	}{
 		"typo that removed a node":   {"/v1/catalog/deregister", `{"Node":"web9","ServiceName":"redis"}`, 400, `unknown field "ServiceName"`},
 		"address of old clients":     {"/v1/catalog/deregister", `{"Node":"n","Address":"1.2.3.4","CheckID":"c"}`, 200, "true"},
+		"token of a registration":    {"/v1/catalog/register", node + `"Token":"t","PeerName":"","CreateIndex":1,"ModifyIndex":2}`, 200, "true"},
+		"token of a removal":         {"/v1/catalog/deregister", `{"Node":"n","Token":"t","PeerName":""}`, 200, "true"},
+		"registration for a peer":    {"/v1/catalog/register", node + `"PeerName":"east"}`, 500, "with PeerName in them"},
+		"removal for a peer":         {"/v1/catalog/deregister", `{"Node":"n","PeerName":"east"}`, 400, "PeerName cannot be deregistered"},
+		"service read from an agent": {"/v1/txn", `[{"Service":{"Verb":"set","Node":"n","Service":{"ID":"s","Service":"s","ContentHash":"1f","Datacenter":"dc1","Namespace":""}}}]`, 200, `"Errors":null`},
+		"default place of a node":    {"/v1/txn", `[{"Node":{"Verb":"set","Node":` + node + `"Partition":"default"}}}]`, 200, `"Errors":null`},
+		"default place of a check":   {"/v1/txn", `[{"Check":{"Verb":"set","Check":{"Node":"n","CheckID":"c","Namespace":"default"}}}]`, 200, `"Errors":null`},
+		"other place of a check":     {"/v1/txn", `[{"Check":{"Verb":"delete","Check":{"Node":"n","CheckID":"c","Partition":"a"}}}]`, 400, "a Consul Enterprise feature"},
 		"any case":                   {"/v1/catalog/deregister", `{"node":"n","serviceid":"s"}`, 200, "true"},
 		"zero byte at the end":       {"/v1/catalog/deregister", "{\"Node\":\"n\"}\x00", 200, "true"},
 		"namespace":                  {"/v1/catalog/deregister", `{"Node":"n","Namespace":"a"}`, 400, "Namespaces are a Consul Enterprise feature"},
@@ -114,5 +122,15 @@ func TestBodies(t *testing.T) {
 			require.Equal(t, c.status, w.Code, w.Body.String())
 			require.Contains(t, w.Body.String(), c.want)
 		})
+	}
+}
+
+func TestBothSpellingsForceARotation(t *testing.T) {
+	t.Parallel()
+	for field, want := range map[string]bool{`"ForceWithoutCrossSigning":true`: true,
+		`"force_without_cross_signing":true`: true, `"force_without_cross_signing":false`: false} {
+		f := &fake{resp: &wire.Response{}}
+		serveFor(t.Context(), Config{Connect: true}, f, http.MethodPut, "/v1/connect/ca/configuration", "{"+field+"}")
+		require.Equal(t, want, f.asked.Procedure.(*wire.ConfigureAuthority).Config.ForceWithoutCrossSigning, field)
 	}
 }

@@ -24,20 +24,31 @@ type txnOp struct {
 	}
 	Node *struct {
 		Verb catalog.TxnVerb
-		Node catalog.Node
+		Node struct {
+			catalog.Node
+			Partition onlyDefault
+		}
 	}
 	Service *struct {
 		Verb    catalog.TxnVerb
 		Node    string
-		Service catalog.NodeService
+		Service struct {
+			catalog.NodeService
+			place
+			// ContentHash and Datacenter are ignored. They are in a service that a client has read from its agent.
+			ContentHash, Datacenter string
+		}
 	}
 	Check *struct {
 		Verb  catalog.TxnVerb
-		Check catalog.HealthCheck
+		Check struct {
+			catalog.HealthCheck
+			place
+		}
 	}
 }
 
-// place is a field of Consul Enterprise for the place of a key. Clients may name the only place that there is.
+// place is a field of Consul Enterprise for the place of a record. Clients may name the only place that there is.
 type place struct{ Namespace, Partition onlyDefault }
 
 type onlyDefault struct{}
@@ -118,16 +129,16 @@ func (in *txnOp) op(datacenter string) *catalog.TxnOp {
 			Session:   kv.Session,
 			RaftIndex: catalog.RaftIndex{ModifyIndex: kv.Index}}}
 	case in.Node != nil:
-		n := in.Node.Node
+		n := in.Node.Node.Node
 		if n.Datacenter == "" {
 			n.Datacenter = datacenter
 		}
 		return &catalog.TxnOp{Verb: in.Node.Verb, Node: &n}
 	case in.Service != nil:
-		s := in.Service.Service
+		s := in.Service.Service.NodeService
 		return &catalog.TxnOp{Verb: in.Service.Verb, ServiceNode: in.Service.Node, Service: &s}
 	case in.Check != nil:
-		return &catalog.TxnOp{Verb: in.Check.Verb, Check: &in.Check.Check}
+		return &catalog.TxnOp{Verb: in.Check.Verb, Check: &in.Check.Check.HealthCheck}
 	}
 	return nil
 }
