@@ -28,6 +28,7 @@ func TestBodiesOfIntentions(t *testing.T) {
 		{"POST", "/v1/connect/intentions", `{"SourceName":"a","DestinationName":"b","action":"allow","x":1}`, 500,
 			`unknown field "x"`},
 		{"PUT", exact, `{"Action":"allow"}`, 200, "true"},
+		{"PUT", exact, `{"Action":"allow","DefaultAddr":"","DefaultPort":0}`, 200, "true"},
 		{"PUT", exact, `{"Action":"allow","SourceNS":"ns"}`, 400, "Invalid SourceNS(ns): Namespaces is a Consul Enterprise"},
 		{"PUT", exact, `{"Action":"allow","DestinationPartition":"p"}`, 400, "Partitions are a Consul Enterprise feature"},
 		{"PUT", "/v1/connect/intentions/exact?source=default/a&destination=b", `{"SourceNS":"default","Action":"allow"}`, 200,
