@@ -3,23 +3,24 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"concord/catalog"
+	"concord/internal/sleep"
 	"concord/wire"
 )
 
 // Bounds of what an agent keeps for clients that ask with ?cached.
 const (
-	maxKept     = 1024             // answers
-	maxKeptSize = 64 << 20         // their memory in bytes
-	keptUnused  = 20 * time.Minute // after that, an answer that nobody asked for is forgotten
+	maxKept     = 1024           // answers
+	maxKeptSize = 64 << 20       // their memory in bytes
+	keptUnused  = 72 * time.Hour // after that, an answer that nobody asked for is forgotten
 
 	followWait            = 5 * time.Minute          // for a change
 	firstRetry, lastRetry = time.Second, time.Minute // when servers do not answer
@@ -29,8 +30,6 @@ const (
 // reached.
 type Cache struct {
 	ctx context.Context // ends with the agent
-
-	datacenters atomic.Pointer[knownDatacenters] // nil: no client has asked for them
 
 	mu    sync.Mutex
 	rate  rate.Limit // how often a second an answer is read again at most, after burst times
@@ -94,6 +93,9 @@ func parseFreshness(h http.Header) (f Freshness, err error) {
 // servers for the client, and sees names what it may see: clients that see the same share answers.
 func (c *Cache) Read(ctx context.Context, from servers, sees string, req *wire.Request,
 	want Freshness) (resp *wire.Response, hit bool, age time.Duration) {
+	if req.Procedure != nil {
+		from, req = followedCall{from}, &wire.Request{Procedure: req.Procedure, Read: &wire.Read{}}
+	}
 	k, hit := c.find(from, sees, req)
 	if req.Read.MinIndex > 0 {
 		var cancel context.CancelFunc
@@ -137,7 +139,12 @@ func (c *Cache) Read(ctx context.Context, from servers, sees string, req *wire.R
 
 // find returns the answer in the cache, and begins to follow it if it was not there.
 func (c *Cache) find(from servers, sees string, req *wire.Request) (k *cachedAnswer, hit bool) {
-	key := string(wire.AppendQuery([]byte(sees+"\x00"+req.Datacenter+"\x00"+req.Prepared+"\x00"), req.Read.Query))
+	key := sees + "\x00" + req.Datacenter + "\x00" + req.Prepared + "\x00"
+	if req.Procedure != nil {
+		key += reflect.TypeOf(req.Procedure).String() // those that can be followed have no arguments
+	} else {
+		key = string(wire.AppendQuery([]byte(key), req.Read.Query))
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if k = c.all[key]; k != nil {
@@ -152,7 +159,8 @@ func (c *Cache) find(from servers, sees string, req *wire.Request) (k *cachedAns
 	k = &cachedAnswer{key: key, stop: stop, limit: rate.NewLimiter(c.rate, c.burst), used: time.Now(),
 		changed: make(chan struct{})}
 	c.all[key] = k
-	go c.follow(ctx, k, from, wire.Request{Datacenter: req.Datacenter, Prepared: req.Prepared}, *req.Read)
+	again := wire.Request{Datacenter: req.Datacenter, Prepared: req.Prepared, Procedure: req.Procedure}
+	go c.follow(ctx, k, from, again, *req.Read)
 	return k, false
 }
 
@@ -222,4 +230,21 @@ func (c *Cache) learn(k *cachedAnswer, resp *wire.Response) bool {
 		return false
 	}
 	return true
+}
+
+// followedCall lets the cache follow a procedure as it follows a read: the version of the reply serves as the index.
+type followedCall struct{ servers }
+
+// unversioned is the index of a reply from a server of an earlier release, which cannot wait for a change.
+const unversioned = 1
+
+func (f followedCall) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	if req.Read.MinIndex == unversioned {
+		sleep.For(ctx, sampling)
+	}
+	resp := *f.servers.Do(ctx, &wire.Request{Procedure: req.Procedure, Seen: req.Read.MinIndex, Wait: req.Read.Wait})
+	if resp.Code == wire.OK {
+		resp.Answer = &catalog.Answer{Index: max(resp.Reply.Version, unversioned)}
+	}
+	return &resp
 }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/time/rate"
 
@@ -96,6 +97,8 @@ func TestCache(t *testing.T) {
 		require.Equal(t, "s3", name)
 		require.False(t, hit)
 
+		time.Sleep(48 * time.Hour) // as in Consul, an answer outlasts a weekend without clients
+		expect(Freshness{}, 0, "s3", true, 0)
 		time.Sleep(2 * keptUnused)
 		c.mu.Lock()
 		require.Empty(t, c.all)
@@ -227,5 +230,65 @@ func TestNoCacheForTheMesh(t *testing.T) {
 		require.Equal(t, 200, w.Code, w.Body)
 		require.NotNil(t, f.asked, target)
 		require.Empty(t, w.Header().Get("X-Cache"), target)
+	}
+}
+
+// The list of datacenters follows the servers, and outlasts them.
+func TestCachedDatacenters(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		list := func(version uint64, names ...string) *wire.Response {
+			return &wire.Response{Reply: &wire.Reply{Datacenters: names, Version: version}}
+		}
+		back := &replying{next: make(chan *wire.Response, 1)}
+		s := New(Config{Datacenter: "dc1"}, back, hclog.NewNullLogger())
+		defer s.cancel()
+		get := func(query string, next *wire.Response) string {
+			if next != nil {
+				back.next <- next
+			}
+			synctest.Wait()
+			r, w := newRequest(http.MethodGet, "/v1/catalog/datacenters"+query)
+			s.ServeHTTP(w, r)
+			synctest.Wait()
+			return w.Header().Get("X-Cache") + " " + w.Body.String()
+		}
+		require.Equal(t, ` ["dc1"]`, get("", list(9, "dc1")))
+		require.Equal(t, `MISS ["dc1"]`, get("?cached", list(9, "dc1")))
+		require.Equal(t, uint64(9), back.seen.Load(), "the cache waits for another list")
+		require.Equal(t, `HIT ["dc1","dc2"]`, get("?cached&dc=dc2", list(5, "dc1", "dc2")))
+		require.Equal(t, `HIT ["dc1","dc2"]`, get("?cached", &wire.Response{Code: wire.NoLeader}))
+		require.Equal(t, " No cluster leader", get("", &wire.Response{Code: wire.NoLeader}))
+		require.Equal(t, ` ["dc3"]`, get("?cached&hash=5", list(6, "dc3")), "a client that waits asks the servers")
+
+		time.Sleep(lastRetry)
+		require.Equal(t, `HIT ["old"]`, get("?cached", list(0, "old")))
+		back.next <- list(0, "older")
+		synctest.Wait()
+		require.Equal(t, `HIT ["old"]`, get("?cached", nil), "a server that cannot wait is not asked all the time")
+		time.Sleep(sampling)
+		require.Equal(t, `HIT ["older"]`, get("?cached", nil))
+	})
+}
+
+// replying is a backend that gives each request the next response.
+type replying struct {
+	fake
+	next chan *wire.Response
+	seen atomic.Uint64
+}
+
+func (r *replying) As(string) Agent { return r }
+
+// Sees fails as for an unknown token, which may list the datacenters all the same.
+func (r *replying) Sees(context.Context) (string, error) { return "", catalog.ErrNoToken }
+
+func (r *replying) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	r.seen.Store(req.Seen)
+	select {
+	case resp := <-r.next:
+		return resp
+	case <-ctx.Done():
+		return &wire.Response{Code: wire.Unknown}
 	}
 }

@@ -144,10 +144,7 @@ func catalogDeregister(q *request) (any, error) {
 
 // listDatacenters lists the datacenters that the servers of this one know, nearest first.
 func listDatacenters(q *request) (any, error) {
-	q.dc = ""
-	if q.has("cached") && !q.has("hash") && !q.s.cfg.DisableCache {
-		return q.cachedDatacenters()
-	}
+	q.dc, q.cacheable = "", !q.has("hash")
 	r, err := q.callAndWait(&wire.Datacenters{})
 	if err != nil {
 		return nil, err

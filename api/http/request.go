@@ -162,7 +162,11 @@ func (q *request) Do(ctx context.Context, req *wire.Request) *wire.Response {
 		}
 		return agent.Do(ctx, req)
 	}
-	sees, err := agent.Sees(ctx)
+	var sees string
+	var err error
+	if _, public := req.Procedure.(*wire.Datacenters); !public {
+		sees, err = agent.Sees(ctx)
+	}
 	if denied := new(catalog.Denied); errors.As(err, &denied) {
 		return &wire.Response{Code: wire.Denied, Err: err.Error()}
 	} else if err != nil {
