@@ -3,21 +3,32 @@
 
 - id: impossible-input
   section: General rules
-  subject: a value that cannot work or that contradicts another, such as a service without a name, a check of two types, or a negative duration
+  subject: input that cannot work or that contradicts itself, such as a service without a name, a check of two types, a negative duration, `key { policy = "write" }` without a key, or a resolver that contradicts a router
   consul: stored, or partly ignored
-  concord: refused with 400
+  concord: refused
   reason: the client must learn of its mistake
+  checked: Patroni, Vault, Nomad and Spring Cloud Consul name each service, and give each check one type
+
+- id: refused-fields
+  section: General rules
+  subject: 'in `/v1/catalog/register`: `TTL`, `ScriptArgs` or an unknown field in a `Definition`, and `snake_case` in a `Proxy`; at an agent: `disable_redirects` and `access_logs`; options in the body of a keyring request'
+  consul: accepted
+  concord: '400'
+  reason: Concord does not read them
+  checked: none of the five programs sends these; the `WriteRequest` of Ecwid/consul-api is refused by Consul too
+  todo: accept them in CheckDefinition and Proxy of catalog, in snakes of node/local, and in changeKeys of api/http
 
 - id: client-error-status
   section: General rules
-  subject: a client's mistake; an unknown token in `event fire`
-  consul: often 500
-  concord: '400; 403. Filters, sessions, prepared queries and the operator endpoints keep Consul''s 500'
+  subject: a few mistakes of clients, such as a query string that cannot be parsed; an unknown token in `event fire`
+  consul: '500'
+  concord: '400; 403'
   reason: clients retry after a 500
+  checked: Patroni retries after a 500 and parses two of its texts, and Spring Cloud Consul registers again after a 404 or 5xx of a TTL update; those statuses are Consul's
 
 - id: lenient-input
   section: General rules
-  subject: unambiguous input, such as `?wait=5`, `?ns=default`, `HEAD` in place of `GET`, `"8500"` for a number in a configuration file, a route for the method `PURGE`, or the ingress host `*` with TLS
+  subject: unambiguous input, such as `?wait=5`, `?ns=default`, `HEAD` in place of `GET`, `"8500"` for a number in a configuration file, the DNS name `NAME.query.DC.dc.consul`, a route for the method `PURGE`, or the ingress host `*` with TLS
   consul: refused
   concord: accepted
   reason: earlier releases accepted it
@@ -28,13 +39,15 @@
   consul: often names internal types
   concord: starts with Consul's words where programs match them, and says what to do
   reason: users can act on it
+  checked: Patroni matches "Invalid Session TTL" and "invalid session", Vault "is too large", and consul-template "Invalid URL path"; Concord has these words
 
 - id: misspelt-condition
   section: Requests
-  subject: an unknown parameter that looks like a condition, such as `?csa=5`
-  consul: ignored
+  subject: 'a condition that the write does not have, or has twice: `?csa=5`, `?cas=0&cas=5`'
+  consul: ignored; the first counts
   concord: '400'
   reason: the write would be unconditional
+  checked: Patroni and Vault send one condition, and spell it right
 
 - id: recurse-false
   section: Requests
@@ -42,6 +55,7 @@
   consul: deletes the whole tree
   concord: deletes one key
   reason: '`false` must not delete more'
+  checked: Patroni sends recurse only to delete a tree
 
 - id: index-moves-less
   section: Requests
@@ -49,13 +63,16 @@
   consul: also grows with unrelated writes
   concord: grows only if the response may differ
   reason: blocking queries wake less often
+  checked: consul-template compares the data, and starts again at a lower index; Spring Cloud Consul Config needs a new index only for changed keys
 
-- id: cache-expiry
+- id: services-index
   section: Requests
-  subject: an entry of `?cached`
-  consul: expires after three days
-  concord: expires 20 minutes after its last use
-  reason: memory is bounded
+  subject: the index of `/v1/catalog/services` when a listed service gains or loses an instance
+  consul: grows
+  concord: grows only if the names or tags change
+  reason: blocking queries wake less often
+  checked: Spring Cloud Consul relies on Consul. It publishes this index as its HeartbeatEvent, and Spring Boot Admin looks for new instances only when it changes
+  todo: let ServicesQuery in catalog wait on TopicInstances
 
 - id: stale-read-at-start
   section: Requests
@@ -63,6 +80,7 @@
   consul: served from any state
   concord: served once it has replayed its log
   reason: keys must not seem to be missing
+  checked: consul-template reads stale by default, and would render the missing keys
 
 - id: abandoned-write
   section: Requests
@@ -77,6 +95,7 @@
   consul: fails
   concord: is retried at the next one, also in another datacenter, and a write is applied at most once
   reason: clients need not guess the outcome
+  checked: Patroni retries failed writes itself, and needs no failure
 
 - id: blocking-after-rebuild
   section: Requests
@@ -84,13 +103,15 @@
   consul: blocks until `wait` expires
   concord: returns early, if the agent knew the former cluster
   reason: clients would miss changes
+  checked: consul-template starts again at a lower index
 
 - id: catalog-write-dc
   section: Requests
-  subject: '`?dc=` on `/v1/catalog/register`'
+  subject: '`?dc=` on catalog writes and some operator endpoints'
   consul: ignored
   concord: selects the datacenter
   reason: as on all other endpoints
+  checked: none of the five programs writes to the catalog
 
 - id: agent-ca-dc
   section: Requests
@@ -98,20 +119,15 @@
   consul: forwarded to that datacenter
   concord: served by the agent's own datacenter
   reason: all datacenters have the same roots
+  checked: consul-template's caRoots and caLeaf name no datacenter
 
-- id: peer-on-nodes
+- id: ignored-filters
   section: Requests
-  subject: '`?peer=` on nodes and checks'
-  consul: ignored
-  concord: returns nothing
-  reason: local records are not the peer's
-
-- id: tag-on-proxies
-  section: Requests
-  subject: '`?tag=` on proxies; tags before `.connect` in DNS'
+  subject: '`?peer=` on nodes and checks; `?tag=` on proxies, and tags before `.connect` in DNS'
   consul: ignored
   concord: filter the response
   reason: the client asked for it
+  checked: consul-template sends peer only for a service, and the tag of its connect function; Consul's streaming backend applies that tag too
 
 - id: merged-node-address
   section: Requests
@@ -122,10 +138,11 @@
 
 - id: query-empty-lists
   section: Requests
-  subject: empty lists in prepared queries
+  subject: empty `Checks` and tags in the results of prepared queries
   consul: '`null`'
   concord: '`[]`'
   reason: typed clients fail on `null`
+  checked: of the five programs and Ecwid/consul-api only the last runs queries, and it reads both forms
 
 - id: nesting-and-utf8
   section: Requests
@@ -154,6 +171,7 @@
   consul: stay open; beyond `http_max_conns_per_client` new ones are refused
   concord: are closed after 15 s; beyond the limit the longest idle one is closed, and if none is idle, 429
   reason: they would lock out other clients
+  checked: consul-template keeps a connection for each blocking query, and those count as active
 
 - id: response-memory
   section: Requests
@@ -168,6 +186,7 @@
   consul: HTTP/1.1 and HTTP/2
   concord: HTTP/1.1
   reason: one limit covers all connections
+  checked: Vault offers HTTP/2 and falls back to HTTP/1.1, where a max_parallel above http_max_conns_per_client gets refusals; consul-template uses HTTP/1.1
 
 - id: metrics-retention
   section: Requests
@@ -175,6 +194,7 @@
   consul: disappear
   concord: stay
   reason: gaps look like restarts
+  todo: expire them in internal/telemetry; the gain is small
 
 - id: lock-index
   section: Keys, sessions and locks
@@ -182,6 +202,7 @@
   consul: '0 after a plain write, 1 after a deletion'
   concord: never decreases
   reason: it serves as a fencing token
+  checked: Patroni and Vault read Session and ModifyIndex only; consul-template passes LockIndex on to templates
 
 - id: invalid-session-text
   section: Keys, sessions and locks
@@ -189,6 +210,7 @@
   consul: '`raft apply failed: invalid session`'
   concord: '`invalid session`'
   reason: Patroni matches the first words
+  checked: Patroni creates a new session only if the text starts with "invalid session"
 
 - id: session-check
   section: Keys, sessions and locks
@@ -203,6 +225,7 @@
   consul: is lost
   concord: is kept
   reason: it must also protect after a failover
+  checked: Patroni sets a lock-delay of 1 ms; Vault's lock tries again until the delay is over
 
 - id: key-double-slash
   section: Keys, sessions and locks
@@ -210,6 +233,7 @@
   consul: redirected to `a/b`
   concord: writes `a//b`; reads are redirected unless `a//b...` exists
   reason: they are different names, and old keys are still found
+  checked: Patroni removes double slashes; Vault trims them from a prefix; the watch of Spring Cloud Consul can send them in reads, which are redirected
 
 - id: key-characters
   section: Keys, sessions and locks
@@ -217,6 +241,7 @@
   consul: redirected or refused in URLs
   concord: only a new key with `..` in a URL gets 400, unless `disable_kv_key_validation` is set
   reason: '`kv put ../agent/leave` must not stop the agent, and stored keys must work'
+  checked: Vault writes the names that its users choose, and Concord accepts more of them than Consul
 
 - id: renamed-service
   section: Services and checks
@@ -224,6 +249,7 @@
   consul: its checks keep the old name
   concord: its checks get the new name and tags
   reason: they describe the current service
+  checked: Nomad, Vault and Patroni change only the tags of a service, and do not read those of its checks
 
 - id: failure-leaves-nothing
   section: Services and checks
@@ -238,6 +264,16 @@
   consul: refused; `Port` is often 0 in responses
   concord: accepted if it equals the default port, which responses show
   reason: old clients need `Port`
+  checked: Nomad compares Port with what it registered, and sends no Ports
+
+- id: service-port-range
+  section: Services and checks
+  subject: an agent's service with a port below 0 or above 65535
+  consul: accepted
+  concord: '400'
+  reason: no such port exists
+  checked: Vault relies on Consul. It registers the port -1 if its api_addr is a Unix socket
+  todo: accept it in node/local/validate.go
 
 - id: warning-weight
   section: Services and checks
@@ -245,6 +281,7 @@
   consul: the weight in state `warning` is 0
   concord: it is 1
   reason: the instance still serves
+  checked: Nomad always sends both weights
   todo: in `node/local/decode.go`, default `Warning` to 0 in API requests and to 1 only in files
 
 - id: first-check-run
@@ -253,6 +290,7 @@
   consul: within one interval
   concord: within a second, with early retries until the service responds
   reason: new instances get traffic sooner
+  checked: Nomad's deployments wait for passing checks, and only finish sooner
 
 - id: os-service
   section: Services and checks
@@ -277,9 +315,9 @@
 
 - id: metadata-checks
   section: Services and checks
-  subject: HTTP checks of a cloud's metadata service
-  consul: run, and show the response
-  concord: refused, unless `enable_metadata_checks` is set
+  subject: a cloud's metadata service as the target of an HTTP check, or in an auth method
+  consul: is called, and a check shows its response
+  concord: refused; for checks, unless `enable_metadata_checks` is set
   reason: the responses contain credentials
 
 - id: check-redirects
@@ -288,6 +326,7 @@
   consul: ten, to any host
   concord: ten, to the same host and port under any name, or to its HTTPS port
   reason: a service could probe others through the agent
+  checked: Patroni, Nomad and Spring Cloud Consul register checks of the instance's own address
 
 - id: check-http-proxy
   section: Services and checks
@@ -310,12 +349,13 @@
   concord: started again only after it exits
   reason: processes would pile up in the container
 
-- id: anti-entropy-speed
+- id: sooner
   section: Services and checks
-  subject: an agent's services that somebody else changed in the catalog
-  consul: repaired after a minute or two
-  concord: repaired within seconds
-  reason: clients would use wrong addresses
+  subject: repairing an agent's services that somebody else changed in the catalog; `leave`
+  consul: takes a minute or two; takes 5 s
+  concord: takes seconds; returns once the others know, after 5 s at most
+  reason: clients would use wrong addresses; nothing is left to wait for
+  checked: Patroni sets EnableTagOverride, whose tags anti-entropy keeps
 
 - id: script-of-removed-check
   section: Services and checks
@@ -379,6 +419,7 @@
   consul: the agent's token must allow it
   concord: the service's token is tried too
   reason: the service must leave the catalog
+  checked: Nomad registers a workload's services with the token of its login
 
 - id: node-rename-permission
   section: ACLs and login
@@ -414,6 +455,8 @@
   consul: the auth method's type and name
   concord: the auth method's name
   reason: older servers need not store it
+  checked: Nomad logs in, and does not read the name
+  todo: store the name in node/login once all servers know the field; the gain is small
 
 - id: missing-claim
   section: ACLs and login
@@ -421,6 +464,7 @@
   consul: '`!=` and `not in` match'
   concord: the rule grants nothing
   reason: no permission is granted by accident, and a ban by group must hold
+  checked: Nomad's rule `"nomad_service" not in value` asks whether the claim exists, which matches as in Consul
 
 - id: oidc-acr
   section: ACLs and login
@@ -435,20 +479,6 @@
   consul: succeeds
   concord: must be retried
   reason: a removed key must admit nobody
-
-- id: auth-method-metadata-urls
-  section: ACLs and login
-  subject: URLs in auth methods
-  consul: 'any'
-  concord: no cloud metadata services
-  reason: those credentials belong to the host
-
-- id: unlabelled-rule
-  section: ACLs and login
-  subject: '`key { policy = "write" }`'
-  consul: a rule for the key `policy`
-  concord: refused
-  reason: it is always a mistake
 
 - id: node-certificate
   section: ACLs and login
@@ -498,20 +528,14 @@
   consul: also needs `node:read`
   concord: needs only `service:read`
   reason: it shows no nodes
+  checked: consul-template and Spring Cloud Consul list services, and need no filtering by node
 
-- id: node-and-peer-permissions
+- id: more-permissions
   section: ACLs and login
-  subject: '`Meta` in `/v1/operator/autopilot/state`; services of peers in `/v1/internal/ui/services`'
+  subject: '`Meta` in `/v1/operator/autopilot/state`; services of peers in `/v1/internal/ui/services`; the upstreams of a transparent proxy, over RPC'
   consul: need no further permission
-  concord: need `node:read`; `peering:read`
-  reason: they are read with the client's token
-
-- id: upstreams-permission
-  section: ACLs and login
-  subject: the upstreams of a transparent proxy, over RPC
-  consul: filtered by `service:read`
-  concord: also need `intentions:read` on the source
-  reason: they reveal its intentions
+  concord: need `node:read`; `peering:read`; `intentions:read` on the source
+  reason: they reveal nodes, peers and intentions
 
 - id: dns-empty-non-terminal
   section: DNS
@@ -527,40 +551,12 @@
   concord: SERVFAIL
   reason: the name may exist
 
-- id: dns-query-dc
+- id: dns-unasked-records
   section: DNS
-  subject: '`NAME.query.DC.dc.consul`'
-  consul: NXDOMAIN
-  concord: resolved
-  reason: all names have the same form
-
-- id: dns-ns-soa
-  section: DNS
-  subject: NS and SOA of names below `consul`
-  consul: those of `consul`
-  concord: none
-  reason: BIND discards them
-
-- id: dns-reverse-type
-  section: DNS
-  subject: a reverse name with a type other than PTR
-  consul: returns the PTR record
-  concord: returns no records
-  reason: the client did not ask for PTR
-
-- id: dns-aaaa-host-name
-  section: DNS
-  subject: AAAA of an instance whose address is a host name
-  consul: also returns the A record
-  concord: returns the CNAME
-  reason: the client did not ask for A
-
-- id: dns-alt-domain-soa
-  section: DNS
-  subject: SOA of an `alt_domain` with a trailing dot
-  consul: that of `domain`
-  concord: its own
-  reason: resolvers discard the other
+  subject: 'records of another name or type than the question: NS and SOA of `consul` for names below it or for an `alt_domain` with a trailing dot, A for AAAA, PTR for other types'
+  consul: returned
+  concord: left out; the `alt_domain` gets its own SOA
+  reason: resolvers such as BIND discard them
 
 - id: dns-udp-answer-limit
   section: DNS
@@ -568,6 +564,7 @@
   consul: no records
   concord: eight records
   reason: an empty response is useless
+  todo: return no records in api/dns; the gain is small
 
 - id: dns-cname-loop
   section: DNS
@@ -603,6 +600,7 @@
   consul: fast gossip timing
   concord: the usual timing
   reason: agents on a busy laptop must not be marked as failed
+  todo: use the fast timing in config; the gain is small
 
 - id: systemd-ready
   section: Clusters
@@ -675,13 +673,6 @@
   concord: all gossip uses TCP
   reason: failures and events must still spread
 
-- id: leave-duration
-  section: Clusters
-  subject: '`leave`'
-  consul: takes 5 s
-  concord: returns once the others know, after 5 s at most
-  reason: nothing is left to wait for
-
 - id: force-leave-live
   section: Clusters
   subject: '`force-leave` of a live member'
@@ -726,18 +717,19 @@
 
 - id: reload-needs-restart
   section: Commands and configuration
-  subject: a reload of Raft's settings, and of [a few other keys](limits.md#configuration)
+  subject: 'a reload of Raft''s settings, and of [a few other keys](limits.md#configuration)'
   consul: applies them
   concord: names them as needing a restart
   reason: their parts read them only at the start
   todo: let `node`, `transport/tcp`, `internal/telemetry` and running checks take new settings
 
-- id: surplus-arguments
+- id: command-mistakes
   section: Commands and configuration
-  subject: '`leave web1`, and other surplus arguments'
-  consul: ignored
+  subject: a surplus argument, as in `leave web1`; invalid base64 for `kv put -base64`; an invalid value in `CONSUL_HTTP_SSL`
+  consul: the command runs anyway
   concord: refused
-  reason: '`leave` stops *this* agent'
+  reason: it would stop *this* agent, write a wrong value, or send the token unencrypted
+  checked: Nomad runs `connect envoy` with flags only, and sets CONSUL_HTTP_SSL to true or false
 
 - id: kv-delete-without-key
   section: Commands and configuration
@@ -746,26 +738,12 @@
   concord: refused; `""` deletes everything
   reason: an empty shell variable must delete nothing
 
-- id: kv-put-bad-base64
-  section: Commands and configuration
-  subject: '`kv put -base64` with invalid base64'
-  consul: writes it as it is
-  concord: refused
-  reason: that value is never intended
-
 - id: restore-lists-losses
   section: Commands and configuration
   subject: '`snapshot restore`'
   consul: restores everything
   concord: lists what Concord cannot import
   reason: nothing is lost silently
-
-- id: invalid-ssl-variable
-  section: Commands and configuration
-  subject: an invalid value in `CONSUL_HTTP_SSL`
-  consul: plain HTTP
-  concord: refused
-  reason: tokens would be sent unencrypted
 
 - id: unread-log
   section: Commands and configuration
@@ -892,6 +870,7 @@
   consul: need `service:write`
   concord: also need `mesh:write`, as in Consul 2.0.4
   reason: they run in the callers' proxies
+  checked: Nomad's own settings (envoy_stats_tags, envoy_gateway_*) are none of these; a job that has raw resources needs the permission
 
 - id: named-ports
   section: The service mesh
@@ -934,6 +913,7 @@
   consul: the gateway's kind
   concord: its name
   reason: the web UI looks them up by name
+  checked: Nomad starts gateways with -proxy-id and without -service, and does not read their metrics
 
 - id: peer-through-gateways
   section: The service mesh
@@ -949,13 +929,6 @@
   concord: at most 2,048 splits
   reason: memory is bounded
 
-- id: contradicting-resolver
-  section: The service mesh
-  subject: a resolver that contradicts a router
-  consul: accepted, and some clients fail
-  concord: refused
-  reason: all clients must find the service
-
 - id: exported-services-secondary
   section: The service mesh
   subject: '`exported-services` in a secondary datacenter'
@@ -970,16 +943,10 @@
   concord: passed through
   reason: only the services should read them
 
-- id: imported-services-permission
-  section: The service mesh
-  subject: '`/v1/imported-services`'
-  consul: no documented permission
-  concord: needs `peering:read`
-  reason: peerings show the same data
-
 - id: cached-leaf
   section: The service mesh
   subject: a leaf certificate in the agent's cache
   consul: anyone gets it, with its key
   concord: needs `service:write`
   reason: the private key is a secret
+  checked: consul-template's caLeaf needs service:write in Consul too, unless another client has filled the cache
