@@ -220,9 +220,7 @@ func (a *Agent) openNode() error {
 		return err
 	}
 	a.resolver.agent = a
-	if cfg.ACL.Enabled {
-		cfg.Agent.Tokens = a.tokens.now.Load().own()
-	}
+	cfg.Agent.Tokens = a.nodeTokens()
 	a.tasks = newLocalTasks(a)
 	restore, err := a.tasks.restore()
 	if err != nil {

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -25,15 +26,8 @@ import (
 func (a *Agent) As(secret string) httpapi.Agent { return a.as(secret) }
 
 func (a *Agent) as(secret string) *authorizedAgent {
-	c := &authorizedAgent{agent: a}
-	switch {
-	case !a.cfg.Node.ACL.Enabled:
-	case secret == "":
-		c.token = catalog.Fingerprint(a.tokens.now.Load().Default)
-	default:
-		c.token, c.given = catalog.Fingerprint(secret), true
-	}
-	return c
+	return &authorizedAgent{agent: a, token: a.fingerprintOf(cmp.Or(secret, a.tokens.now.Load().Default)),
+		given: secret != "" && a.cfg.Node.ACL.Enabled}
 }
 
 // authorizedAgent is this agent for one client (httpapi.Agent). Each of its methods asks for a permission first, and
@@ -105,7 +99,7 @@ func (c *authorizedAgent) MayTrace(ctx context.Context) error {
 func (c *authorizedAgent) Token() string { return c.token }
 
 func (c *authorizedAgent) Accessor(ctx context.Context) string {
-	if c.token == "" && !c.agent.cfg.Node.ACL.Enabled {
+	if !c.agent.cfg.Node.ACL.Enabled {
 		return ""
 	}
 	if rights, err := c.rights(ctx); err == nil {

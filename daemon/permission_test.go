@@ -245,16 +245,17 @@ func TestRecoveryToken(t *testing.T) {
 func TestWithoutACLs(t *testing.T) {
 	t.Parallel()
 	for _, debug := range []bool{false, true} {
-		a := start(t, "own", func(c *Config) { c.HTTP.Debug = debug }).As("unknown")
+		agent := start(t, "own", func(c *Config) { c.HTTP.Debug = debug })
+		a := agent.As("unknown")
 		profiler, err := a.Profiler(within(t))
 		require.NoError(t, err)
 		require.Equal(t, debug, profiler != nil)
 		require.NoError(t, a.SeesAll(within(t)))
 		require.Empty(t, a.Accessor(within(t)))
-		require.Empty(t, a.Token())
-		sees, err := a.Sees(within(t))
+		require.Equal(t, catalog.Fingerprint("unknown"), a.Token(), "another datacenter may have ACLs")
+		sees, err := agent.As("").Sees(within(t))
 		require.NoError(t, err)
-		require.Empty(t, sees, "all clients share cached answers")
+		require.Empty(t, sees, "clients without a token share cached answers")
 	}
 }
 

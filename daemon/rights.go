@@ -115,7 +115,7 @@ var (
 // recovers tells whether a token is the agent's recovery token.
 func (r *resolver) recovers(token string) bool {
 	secret := r.agent.tokens.now.Load().Recovery
-	return secret != "" && token == catalog.Fingerprint(secret)
+	return r.agent.cfg.Node.ACL.Enabled && secret != "" && token == catalog.Fingerprint(secret)
 }
 
 // whileDown is what a token allows while no server answers.

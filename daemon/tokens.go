@@ -172,19 +172,30 @@ func (a asker) Quick(req *wire.Request) *wire.Response {
 
 // fingerprint is that of the token at the moment.
 func (a asker) fingerprint() string {
-	if !a.cfg.Node.ACL.Enabled {
-		return ""
-	}
 	t := a.tokens.now.Load()
-	return catalog.Fingerprint(cmp.Or(a.token(t), t.Default))
+	return a.fingerprintOf(cmp.Or(a.token(t), t.Default))
 }
 
-// tellTokens gives the node the tokens for its own requests.
-func (a *Agent) tellTokens(now time.Duration, s *local.State) {
-	if a.cfg.Node.ACL.Enabled {
-		s.SetTokens(now, a.tokens.now.Load().own())
+// fingerprintOf is what requests carry in place of a secret. They also do so without ACLs, because another datacenter
+// may have them.
+func (a *Agent) fingerprintOf(secret string) string {
+	if secret == "" && !a.cfg.Node.ACL.Enabled {
+		return ""
 	}
+	return catalog.Fingerprint(secret)
 }
+
+// nodeTokens are those for the node's own requests. Without ACLs here, only the primary datacenter may ask for one.
+func (a *Agent) nodeTokens() local.Tokens {
+	t := a.tokens.now.Load()
+	if !a.cfg.Node.ACL.Enabled {
+		return local.Tokens{Replication: a.fingerprintOf(t.Replication)}
+	}
+	return t.own()
+}
+
+// tellTokens gives them to the running node.
+func (a *Agent) tellTokens(now time.Duration, s *local.State) { s.SetTokens(now, a.nodeTokens()) }
 
 // setToken gives the running agent another token.
 func (a *Agent) setToken(name, secret string) error {

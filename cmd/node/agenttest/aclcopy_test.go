@@ -146,3 +146,27 @@ func asksForTokens(w *World, one, three *Agent) {
 		}
 	}
 }
+
+// ACLs are enabled in the primary first. The secondary does not check tokens yet, but passes them on.
+func TestSecondaryWithoutACLs(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		primary := w.Cluster(Spec{Servers: 1, ACL: true})
+		two := w.Cluster(Spec{Datacenter: "dc2", Prefix: "dc2-", Servers: 1, Clients: 1, Primary: primary,
+			ServerConfig: `acl { tokens { replication = "` + RootToken + `" } }`})
+		one, c := primary.Servers[0], two.Clients[0]
+		one.Put("/v1/agent/service/register", `{"Name": "db"}`)
+		one.awaitLen("/v1/health/service/db", 1)
+		const entry = `{"Kind": "service-defaults", "Name": "web"}`
+		require.Equal(w, 403, c.Try("PUT", "/v1/config", entry).Status)
+		require.Equal(w, 403, c.as("unknown", "PUT /v1/kv/a?dc=dc1", "v").Status)
+		require.True(w, c.as("unknown", "PUT /v1/kv/a", "v").OK())
+		require.True(w, c.as(RootToken, "PUT /v1/config", entry).OK())
+		c.awaitLen("/v1/config/service-defaults", 1)
+		w.await("a certificate", func() bool { return c.Try("GET", "/v1/agent/connect/ca/leaf/web", "").OK() })
+
+		const cached = "/v1/health/service/db?dc=dc1&cached"
+		require.Contains(w, c.as(RootToken, "GET "+cached, "").Body, `"db"`)
+		require.NotContains(w, c.Get(cached), `"db"`, "it got what another token may read")
+	})
+}
