@@ -915,13 +915,6 @@
   reason: the web UI looks them up by name
   checked: Nomad starts gateways with -proxy-id and without -service, and does not read their metrics
 
-- id: peer-through-gateways
-  section: The service mesh
-  subject: '`PeerThroughMeshGateways` in the dialling cluster'
-  consul: also connects through its own gateways
-  concord: connects directly
-  reason: firewalls rarely block outgoing connections
-
 - id: nested-splitters
   section: The service mesh
   subject: nested splitters
