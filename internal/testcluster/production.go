@@ -127,7 +127,7 @@ func (p *Production) Await() {
 	for _, d := range p.Datacenters() {
 		for _, a := range d.All() {
 			a = a.As(ManagementToken)
-			a.awaitText("GET", "/v1/health/node/"+a.Name, nil, `"passing"`)
+			a.awaitText("GET", "/v1/health/node/"+a.Name+"?consistent", nil, `"passing"`)
 			a.awaitText("GET", "/v1/catalog/node/"+a.Name, nil, `"wan"`)
 		}
 		d.Servers[0].awaitText("GET", "/v1/connect/ca/roots", nil, "BEGIN CERTIFICATE")
