@@ -32,8 +32,8 @@ const (
 )
 
 const (
-	// initialPoll is the time between two looks at the new cluster, and initialPatience bounds each request of one.
-	initialPoll, initialPatience = 20 * time.Millisecond, 250 * time.Millisecond
+	// initialPoll is the pause between two looks at the new cluster.
+	initialPoll = 20 * time.Millisecond
 	// initialRetry is the pause after a restore that failed.
 	initialRetry = time.Second
 )
@@ -143,11 +143,7 @@ func (a *Agent) startInitial() error {
 // returns the index of its last restore, or 0.
 func (a *Agent) tryInitial() (restore uint64, decided bool) {
 	term := a.ledTerm()
-	ask := func(req *wire.Request) *wire.Response {
-		ctx, cancel := context.WithTimeout(a.ctx, initialPatience)
-		defer cancel()
-		return a.runner.Do(ctx, req)
-	}
+	ask := func(req *wire.Request) *wire.Response { return a.runner.Do(a.ctx, req) }
 	read := func(level wire.Consistency) *catalog.Answer {
 		return ask(&wire.Request{Trusted: true, Read: &wire.Read{Query: &catalog.AutopilotQuery{}, Consistency: level}}).Answer
 	}

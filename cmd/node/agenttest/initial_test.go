@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"concord/sim/memnet"
 )
 
 // The recorded snapshot of Consul has this token and this key.
@@ -79,6 +81,7 @@ func TestInitialSnapshot(t *testing.T) {
 	})
 }
 
+// The cluster has a log, and no leader yet. It goes on over slow links.
 func TestInitialSnapshotSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
@@ -95,8 +98,13 @@ func TestInitialSnapshotSurvivesARestart(t *testing.T) {
 			a.Stop()
 			require.FileExists(w, a.initialFile(".loading"))
 		}
-		c.Start()
-		require.Equal(w, "value 7", c.Servers[0].Get(consulsKey+"?raw"))
+		w.Net.Add(memnet.Rule{Port: 8300, Delay: 300 * time.Millisecond})
+		for _, a := range c.Servers {
+			a.Start()
+		}
+		for _, a := range c.Servers {
+			a.awaitBody(consulsKey+"?raw&stale", "value 7")
+		}
 	})
 }
 
