@@ -143,7 +143,7 @@ func (k key) written() any {
 func (k key) unset(v any) bool {
 	switch k.to.(type) {
 	case *string, *[]netip.Addr:
-		return v == "" && strings.HasPrefix(k.name, "addresses.") // then client_addr counts
+		return false
 	}
 	return v == "" && k.name != "bind_addr"
 }

@@ -27,7 +27,8 @@ var zeros = map[string]string{
 	"an error": `datacenter check_output_max_size bind_addr ports.server ports.serf_lan performance.raft_multiplier
 		acl.default_policy acl.down_policy cache.entry_fetch_rate cache.entry_fetch_max_burst http_config.read_header_timeout
 		http_config.idle_timeout data_dir`,
-	"itself": `node_name check_update_interval client_addr ports.http ports.https ports.dns ports.grpc ports.grpc_tls ports.serf_wan
+	"itself": `addresses.http addresses.https addresses.dns addresses.grpc addresses.grpc_tls
+		node_name check_update_interval client_addr ports.http ports.https ports.dns ports.grpc ports.grpc_tls ports.serf_wan
 		ports.sidecar_min_port ports.sidecar_max_port ports.expose_min_port ports.expose_max_port
 		performance.grpc_keepalive_interval performance.grpc_keepalive_timeout limits.grpc_max_conns_per_client
 		xds.update_max_per_second retry_interval retry_interval_wan raft_protocol limits.rpc_max_conns_per_client
@@ -95,4 +96,12 @@ func TestSizesAboveTheMaximum(t *testing.T) {
 	require.EqualValues(t, 4<<20, rt.Agent.HTTP.MaxValue)
 	require.EqualValues(t, 4<<20, rt.Agent.Debug["KVMaxValueSize"])
 	require.Equal(t, []string{"limits.kv_max_value_size cannot be 10485760: this agent uses the maximum, 4194304"}, warnings)
+}
+
+// Consul takes client_addr for an empty address. Earlier releases do not listen, and an upgrade must not open an API.
+func TestEmptyAddressKeepsAnAPIOff(t *testing.T) {
+	t.Parallel()
+	rt, _, err := Load([]string{"-dev", "-node=n1", "-hcl", `addresses { dns = "" }`})
+	require.NoError(t, err)
+	require.Empty(t, rt.Agent.DNSAddrs)
 }

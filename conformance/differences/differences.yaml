@@ -708,6 +708,13 @@
   concord: fails, and gives the position
   reason: the agent would not start
 
+- id: empty-address
+  section: Commands and configuration
+  subject: '`""` for a key in `addresses`'
+  consul: listens on `client_addr`
+  concord: does not listen
+  reason: an upgrade of Concord must not open an API that was off
+
 - id: reload-in-force
   section: Commands and configuration
   subject: a reload after a change of a key that needs a restart
