@@ -21,8 +21,10 @@ import (
 const (
 	recentAge  = time.Second // an SOA record has the time
 	recentSize = 8 << 20     // bytes of all answers
-	sliceSize  = 24          // bytes, of a place for an answer
-	idSize     = 2           // bytes, of the ID at the start of a message
+	// maxOrders bounds the answers to one question. Otherwise those for a large service would never be complete.
+	maxOrders = 64
+	sliceSize = 24 // bytes, of a place for an answer
+	idSize    = 2  // bytes, of the ID at the start of a message
 )
 
 // recent has the answers of the last moments.
@@ -37,8 +39,8 @@ type recent struct {
 type told struct {
 	read  *wire.Request // found what they say
 	state []byte        // the mark of what it found
-	// orders has one answer for each instance, in which that one comes first. They are used once none is missing, so
-	// that clients spread evenly over the instances.
+	// orders are answers in which different instances come first. They are used once none is missing, so that
+	// clients spread evenly over the instances.
 	orders  [][]byte
 	missing int
 }
@@ -60,14 +62,14 @@ func (r *recent) keep(question []byte, q *query, state, answer []byte, now time.
 	if now.Sub(r.began) > recentAge || r.size > recentSize {
 		r.began, r.size, r.answers = now, 0, map[string]*told{}
 	}
-	t, orders := r.answers[string(question)], max(q.among, 1)
+	t, orders := r.answers[string(question)], min(max(q.among, 1), maxOrders)
 	if t == nil || !bytes.Equal(t.state, state) || len(t.orders) != orders {
 		t = &told{read: q.source, state: state, orders: make([][]byte, orders), missing: orders}
 		r.answers[string(question)] = t
 		r.size += len(question) + orders*sliceSize
 	}
-	if t.orders[q.first] == nil {
-		t.orders[q.first] = answer
+	if i := q.first % orders; t.orders[i] == nil {
+		t.orders[i] = answer
 		t.missing--
 		r.size += len(answer)
 	}
