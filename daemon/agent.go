@@ -93,6 +93,7 @@ type Agent struct {
 // Start starts an agent. After an error it closes everything that it had opened.
 func Start(cfg Config) (*Agent, error) {
 	a := &Agent{cfg: cfg, log: cfg.Log, events: newEvents(), limits: newLimits(cfg), reloading: make(chan struct{}, 1)}
+	a.reloading <- struct{}{} // until all parts exist, because HTTP is served before that
 	a.cfg.TLS.Enroll = cfg.TLS.Enroll || cfg.Introduction != nil
 	a.limits.leads = func() bool { return a.runner.Leads() }
 	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, Cache: cfg.Cache})
@@ -115,6 +116,7 @@ func Start(cfg Config) (*Agent, error) {
 	if err := writePid(cfg.PidFile); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
+	<-a.reloading
 	a.joinAtStart()
 	if a.cfg.Node.Server {
 		go a.followRateLimit()
