@@ -153,8 +153,10 @@ func TestArchives(t *testing.T) {
 	first, consuls := kept(t, "state/archive.snap", nil), kept(t, "state/archive-consul.snap", now.Bytes())
 	for _, then := range [][]byte{now.Bytes(), first, consuls} {
 		to = memory(t)
-		done, err := archive.Restore(t.Context(), cluster{t, to}, bytes.NewReader(then), t.TempDir())
+		done, err := archive.LoadFor(t.Context(), cluster{t, to}, bytes.NewReader(then), t.TempDir())
 		require.NoError(t, err)
+		require.NoError(t, done.Restore(t.Context(), cluster{t, to}))
+		require.NoError(t, done.Close())
 		require.Empty(t, done.Missing)
 		require.EqualValues(t, len(history()), done.Index)
 		require.Equal(t, nonsense.ReplaceAllString(string(want), ""), contents(t, to))
