@@ -39,10 +39,7 @@ func TestMetrics(t *testing.T) {
 	require.NoError(t, err)
 	p.Must("PUT", "/v1/config", map[string]any{"Kind": "inline-certificate", "Name": "site",
 		"Certificate": string(site.Cert), "PrivateKey": string(site.Key)})
-	secondary := testcluster.NewAgent(t, "secondary", map[string]any{"server": true, "bootstrap_expect": 1,
-		"telemetry": scraped, "primary_datacenter": "absent",
-		"acl": map[string]any{"enabled": true, "enable_token_replication": true}})
-	secondary.Start()
+	secondary := startCutOff(t)
 	var text string
 	testcluster.Eventually(t, "the metrics of the certificate authority", func() string {
 		p.Try("GET", "/v1/agent/connect/ca/leaf/web", nil) // it fails until there is an authority
@@ -53,7 +50,6 @@ func TestMetrics(t *testing.T) {
 		return ""
 	})
 	p.Must("POST", "/v1/peering/token", map[string]any{"PeerName": "west", "ServerExternalAddresses": []string{"lb:1"}})
-	secondary.WaitForLeader()
 	for _, a := range []*testcluster.Agent{p, secondary} {
 		text += string(a.Must("GET", "/v1/agent/metrics?format=prometheus", nil))
 	}
@@ -87,6 +83,17 @@ func TestMetrics(t *testing.T) {
 			require.Contains(t, rows, base, "%s names %s", file, name)
 		}
 	}
+}
+
+// startCutOff starts the server of a secondary datacenter whose primary does not exist.
+func startCutOff(t *testing.T) *testcluster.Agent {
+	t.Helper()
+	p := testcluster.NewAgent(t, "secondary", map[string]any{"server": true, "bootstrap_expect": 1,
+		"telemetry": scraped, "primary_datacenter": "absent",
+		"acl": map[string]any{"enabled": true, "enable_token_replication": true}})
+	p.Start()
+	p.WaitForLeader()
+	return p
 }
 
 // TestAlertRules has promtool cause each alert with made-up values.
@@ -146,7 +153,8 @@ func TestAlerts(t *testing.T) {
 	poor, faults := startPoor(t)
 	c := testcluster.StartDatacenter(t, "dc1", map[string]any{"telemetry": scraped})
 	c.Servers[0].Must("PUT", "/v1/operator/autopilot/configuration", `{"CleanupDeadServers": false}`)
-	older := startOlder(t, limited)
+	older, secondary := startOlder(t, limited), startCutOff(t)
+	limited.Must("POST", "/v1/peering/token", map[string]any{"PeerName": "west", "ServerExternalAddresses": []string{"lb:1"}})
 	targets := func(agents ...*testcluster.Agent) string {
 		var list []string
 		for _, p := range agents {
@@ -160,8 +168,9 @@ rule_files: [%q]
 scrape_configs:
 - {job_name: concord, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
 - {job_name: others, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
-`, file, targets(c.Servers...), targets(limited, older, unheard, poor)))}
+`, file, targets(c.Servers...), targets(limited, older, unheard, poor, secondary)))}
 	f.await("others", "ConcordFewFiles", "ConcordCertificateEnds", "ConcordVersionsMixed", "ConcordUDPLost")
+	f.await("others", "ConcordReplicationFails", "ConcordDatacenterUnreachable", "ConcordPeeringFails")
 	f.await("", "ConcordRootEnds")
 	disks := map[string]string{"disk-full": "ConcordDiskFull", "disk-slow": "ConcordDiskSlow"}
 	for _, name := range faults {
