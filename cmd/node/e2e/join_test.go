@@ -20,6 +20,10 @@ func TestLeaveWhileJoining(t *testing.T) {
 	p := testcluster.NewAgent(t, "solo", nil)
 	p.Args = append(p.Args, "-retry-join="+silent.Addr().String())
 	p.Start()
+	go func() {
+		<-p.Exited
+		silent.Close()
+	}()
 	c, err := silent.Accept()
 	require.NoError(t, err, "the agent must have asked")
 	defer c.Close()
