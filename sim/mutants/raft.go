@@ -105,7 +105,7 @@ var membership = []Mutant{
 	{Name: "log-before-demotion", What: "a voter that lost its log gets entries before its demotion is committed",
 		File: "raft/leader.go", Old: "m.Voter = n.configs.hasVoter(m.To)", New: "m.Voter = n.config().HasVoter(m.To)"},
 	{Name: "lost-voter-not-demoted", What: "a voter that lost its log is not made a nonvoter", File: "node/server_quorum.go",
-		Old: "	if !s.config.HasVoter(id) {", New: "	if s.config.HasVoter(id) {"},
+		Old: "if !s.config.HasVoter(id) || empty", New: "if true || empty"},
 	{Name: "promoted-never", What: "nonvoters are never promoted", File: "raft/autopilot/autopilot.go",
 		Old: "raft.Change{Type: raft.AddVoter, Server: m}", New: "raft.Change{Type: raft.AddNonvoter, Server: m}"},
 }
