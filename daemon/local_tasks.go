@@ -35,8 +35,9 @@ type localTasks struct {
 const saveRetry = 10 * time.Second
 
 func newLocalTasks(a *Agent) *localTasks {
-	return &localTasks{agent: a, checks: checks.New(checks.Config{TLS: a.certs.Check, Metadata: a.cfg.MetadataChecks,
-		Network: a.cfg.Network, Log: a.log}),
+	return &localTasks{agent: a, checks: checks.New(checks.Config{TLS: a.certs.CheckHost,
+		Metadata: a.cfg.MetadataChecks,
+		Network:  a.cfg.Network, Log: a.log}),
 		log: loglimit.New(a.log), unsaved: map[local.Record]*definitions.SaveError{},
 		overdue: map[local.Record]local.PersistOp{}}
 }

@@ -415,10 +415,15 @@ func (s *Store) unsigned(name string) (*tls.Certificate, error) {
 	return s.own, err
 }
 
-// Check is for the connections of a health check to a host; nil: checks do not use the agent's certificate. The check
-// may name its service or believe any certificate. Otherwise the certificate must be for the host, or for ServerName.
-// Each new connection uses the files that count then.
-func (s *Store) Check(host, name string, believe bool) *tls.Config {
+// Check is CheckHost for a check that expects ServerName, unless it names its service.
+func (s *Store) Check(name string, believe bool) *tls.Config {
+	return s.CheckHost("", cmp.Or(name, s.now.Load().cfg.ServerName), believe)
+}
+
+// CheckHost is for the connections of a health check to a host; nil: checks do not use the agent's certificate. The
+// check may name its service or believe any certificate. Otherwise the certificate must be for the host, or for
+// ServerName. Each new connection uses the files that count then.
+func (s *Store) CheckHost(host, name string, believe bool) *tls.Config {
 	now := s.now.Load()
 	if !now.cfg.Checks {
 		return nil

@@ -227,7 +227,7 @@ func TestSettingsThatCannotWork(t *testing.T) {
 	require.NoError(t, err)
 	_, err = s.HTTPS()
 	require.ErrorIs(t, err, ErrNoCert)
-	require.Nil(t, s.Check("db", "", false))
+	require.Nil(t, s.Check("", false))
 }
 
 // Checks show the agent's certificate, and believe services that one of its authorities has signed for their name.
@@ -250,14 +250,14 @@ func TestCertificatesOfChecks(t *testing.T) {
 		{"192.0.2.1", "", "node", false, "192.0.2.1"},
 	} {
 		require.NoError(t, s.Reload(Config{RPC: a.settings("node"), Checks: true, ServerName: c.own}))
-		_, _, err := shake(t, incoming, s.Check(c.host, c.name, c.believe))
+		_, _, err := shake(t, incoming, s.CheckHost(c.host, c.name, c.believe))
 		if c.want == "" {
 			require.NoError(t, err)
 		} else {
 			require.ErrorContains(t, err, c.want)
 		}
 	}
-	check := s.Check("db", "web", false)
+	check := s.Check("web", false)
 	require.NoError(t, s.Reload(Config{RPC: b.settings("node"), Checks: true}))
 	_, _, err = shake(t, incoming, check)
 	require.ErrorContains(t, err, "unknown authority")
