@@ -24,7 +24,11 @@ func StartVault(t *testing.T) string {
 	log, err := os.Create(filepath.Join(dir, "log"))
 	require.NoError(t, err)
 	defer log.Close()
-	at := fmt.Sprintf("127.0.0.1:%d", FreePort(t))
+	port := FreePort(t)
+	for next := FreePort(t); next != port+1; next = FreePort(t) { // Vault's cluster listener takes the next port
+		port = next
+	}
+	at := fmt.Sprintf("127.0.0.1:%d", port)
 	cmd := exec.Command(program, "server", "-dev", "-dev-no-store-token", "-dev-root-token-id="+VaultToken,
 		"-dev-listen-address="+at)
 	cmd.Env = append(os.Environ(), "HOME="+dir)
