@@ -29,6 +29,7 @@ func TestGuideLosesNoWrite(t *testing.T) {
 			w := startWriters(t, client, old[0])
 			w.awaitMore(e)
 
+			e.awaitVoters(old)
 			out, code := client.Run("migrate", "check", old[0].HTTPAddr())
 			require.Zero(t, code, out)
 
@@ -90,9 +91,8 @@ func raftInfo(a *tc.Agent) map[string]string {
 	return self.Stats["raft"]
 }
 
-// fence takes the quorum away, and returns the server that has all acknowledged writes. With disturb, the first attempt
-// meets an election.
-func (e *estate) fence(servers []*tc.Agent, disturb bool) *tc.Agent {
+// awaitVoters waits until all servers vote, and returns their leader.
+func (e *estate) awaitVoters(servers []*tc.Agent) *tc.Agent {
 	var leader *tc.Agent
 	e.await("all are voters, and one leads", 0, func() bool {
 		return slices.ContainsFunc(servers, func(a *tc.Agent) bool {
@@ -101,6 +101,13 @@ func (e *estate) fence(servers []*tc.Agent, disturb bool) *tc.Agent {
 			return info["state"] == "Leader" && strings.Count(info["latest_configuration"], ":Voter") == len(servers)
 		})
 	})
+	return leader
+}
+
+// fence takes the quorum away, and returns the server that has all acknowledged writes. With disturb, the first attempt
+// meets an election.
+func (e *estate) fence(servers []*tc.Agent, disturb bool) *tc.Agent {
+	leader := e.awaitVoters(servers)
 	followers := slices.DeleteFunc(slices.Clone(servers), func(a *tc.Agent) bool { return a == leader })
 	minority := (len(servers) - 1) / 2
 	for _, a := range followers[:minority] {
