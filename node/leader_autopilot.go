@@ -183,11 +183,13 @@ func (p *pilot) facts(st raft.Status) autopilot.Input {
 	return in
 }
 
-// answers tells whether the leader heard from a follower within an election timeout, or within a second if that is
-// shorter.
+// answers tells whether the leader has heard from a follower lately.
 func (s *server) answers(f raft.FollowerStatus) bool {
-	return f.LastContact != 0 && s.n.now-f.LastContact <= max(s.n.cfg.Raft.ElectionTimeout, time.Second)
+	return f.LastContact != 0 && s.n.now-f.LastContact <= s.maxSilence()
 }
+
+// maxSilence is how long a server counts as responding after its last message.
+func (s *server) maxSilence() time.Duration { return max(s.n.cfg.Raft.ElectionTimeout, time.Second) }
 
 // health is autopilot's report as of now, since an operator may just have stopped a server. In it StableSince is the
 // time since the last change. nil: this server does not lead.

@@ -22,8 +22,8 @@ type server struct {
 	leader raft.ID
 	// lostLeader is the address of a leader that refuses connections, until there is another leader.
 	lostLeader transport.Addr
-	addrs      map[raft.ID]transport.Addr
 	config     raft.Configuration // as of the last look
+	addressBook
 
 	log     logWriter
 	applied uint64
@@ -45,7 +45,7 @@ type server struct {
 
 func newServer(n *Node, disk Disk) (*server, error) {
 	s := &server{n: n, role: raft.Follower, term: disk.Raft.HardState.Term, applied: disk.Raft.Applied}
-	s.addrs, s.replay = map[raft.ID]transport.Addr{}, newReplay(disk, n.now+n.cfg.HoldTimeout)
+	s.addressBook, s.replay = newAddressBook(), newReplay(disk, n.now+n.cfg.HoldTimeout)
 	s.compact.s, s.heartbeats = s, heartbeats{}
 	s.dedup = newDedup(s, disk.Receipts)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
@@ -69,7 +69,7 @@ func (s *server) nextDeadline() time.Duration {
 	if s.mayVote() {
 		raftAt = s.raft.NextDeadline()
 	}
-	return min(raftAt, s.watches.queue.Next(), s.reads.timers.Next(), s.duties.deadline())
+	return min(raftAt, s.recheckAt, s.watches.queue.Next(), s.reads.timers.Next(), s.duties.deadline())
 }
 
 func (s *server) tick() {
@@ -77,6 +77,7 @@ func (s *server) tick() {
 	if s.mayVote() && s.raft.NextDeadline() <= now {
 		s.raft.Tick(now)
 	}
+	s.recheckAddresses()
 	s.watches.expire()
 	s.reads.expire()
 	s.duties.tick(now)
@@ -96,21 +97,14 @@ func (s *server) leaderAddr() transport.Addr {
 	return ""
 }
 
-// learnAddresses takes the addresses of servers from the configuration. Gossip's are newer, and replace them where it
-// has some.
+// learnAddresses reads the configuration again, and updates the addresses of its servers.
 func (s *server) learnAddresses() {
-	clear(s.addrs)
 	before := s.config
 	st := s.raft.Status()
 	s.config = st.Config
 	s.learnCluster(&st)
 	s.logConfiguration(before)
-	for _, v := range s.config.Servers {
-		s.addrs[v.ID] = transport.Addr(v.Address)
-	}
-	for _, v := range s.n.servers() {
-		s.addrs[raft.ID(v.ID)] = v.Addr
-	}
+	s.updateAddresses()
 	s.replyWaiters.soon()
 }
 
@@ -141,9 +135,6 @@ func (s *server) gossipChanged() {
 	s.reconcile.soon()
 }
 
-// maxAddrs bounds the servers with a known address, because strangers may invent some.
-const maxAddrs = 256
-
 func (s *server) onRaft(e transport.Envelope) {
 	m, err := wire.DecodeRaft(e.Payload)
 	if err != nil {
@@ -161,9 +152,7 @@ func (s *server) onRaft(e transport.Envelope) {
 		s.lostLeader = ""
 		s.detour.heardAgain()
 	}
-	if _, known := s.addrs[m.From]; !known && len(s.addrs) < maxAddrs {
-		s.addrs[m.From] = e.From // until gossip tells
-	}
+	s.heardFrom(m.From, e.From, s.n.now)
 	s.quorum.received(&m)
 	s.replay.heard(&m)
 	s.heartbeats.received(&m)
@@ -178,6 +167,9 @@ func (s *server) onPeerLost(ev transport.Event) {
 		if ev.Class == transport.Raft {
 			s.raft.PeerUnreachable(s.n.now, v.ID)
 			s.autopilot.connectionLost(v.ID)
+		}
+		if ev.Type == transport.Refused {
+			s.refusedBy(v.ID, s.n.now)
 		}
 		if ev.Type == transport.Refused && v.ID == s.leader && !s.leads() {
 			s.lostLeader = ev.Peer

@@ -48,7 +48,7 @@ func (r *reconciler) nextChange(st raft.Status) (change raft.Change, found bool)
 			if change, found = r.admit(st, info); found {
 				return change, true
 			}
-		case have.Address != string(info.Addr):
+		case have.Address != string(info.Addr) && r.s.addrs[have.ID] == info.Addr:
 			n.log(Info, "server", "updating server address", "server", info.Name, "id", info.ID, "address", string(info.Addr))
 			change.Type = raft.AddNonvoter
 			if have.Suffrage == raft.Voter {
