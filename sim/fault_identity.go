@@ -62,6 +62,39 @@ func (n *nemesis) twin(r *prng.Rand) string {
 	return kind + h.name + " as " + t.name
 }
 
+// usurperFaultKinds are the faults of the preset usurper. They need a stable leader, so no other preset has them.
+var usurperFaultKinds = []faultKind{{"usurper", 8 * second, 12 * second, (*nemesis).usurper}}
+
+// usurper makes gossip give up a running follower, and starts an empty clone of it, which must get no entries.
+func (n *nemesis) usurper(r *prng.Rand) string {
+	h, leader := n.anyServer(r), n.w.leader()
+	if leader == nil || h == leader {
+		return ""
+	}
+	undo := n.w.net.blockUDP([]*Host{h})
+	left := &swim.Update{State: swim.StateLeft, Name: h.name, ID: h.id, Addr: strangerAddr,
+		Incarnation: swim.LatestIncarnation(leader.wallTime())}
+	for _, to := range n.w.hosts {
+		if to != h {
+			n.gossipTo(to, left)
+		}
+	}
+	t := n.w.newTwin(true)
+	t.id, t.name, h.copied = h.id, h.name, true
+	t.restart()
+	n.lasts(r, second, 3*second, func() {
+		if t.node != nil {
+			if st, _ := t.node.RaftStatus(); st.LastIndex > 0 {
+				n.w.fail("votes", "a clone of %s has taken its place, although the original responds", h.name)
+			}
+		}
+		t.remove()
+		h.copied = false
+		undo()
+	})
+	return "a clone of " + h.name
+}
+
 // newTwin adds another machine for a while.
 func (w *World) newTwin(server bool) *Host {
 	w.twins++
@@ -118,7 +151,7 @@ func (n *nemesis) forge(r *prng.Rand) string {
 	if n.w.Options.Encrypted || to.state != hostUp {
 		return ""
 	}
-	u := &swim.Update{State: swim.StateAlive, Name: victim.name, ID: victim.id, Addr: netip.MustParseAddrPort("10.9.9.9:8301"), Incarnation: 2 + r.Uint64N(20)}
+	u := &swim.Update{State: swim.StateAlive, Name: victim.name, ID: victim.id, Addr: strangerAddr, Incarnation: 2 + r.Uint64N(20)}
 	what := "that " + victim.name + " has moved"
 	switch r.IntN(4) {
 	case 0:
@@ -136,11 +169,20 @@ func (n *nemesis) forge(r *prng.Rand) string {
 		u.Incarnation = []uint64{1 << 62, swim.LatestIncarnation(to.wallTime())}[r.IntN(2)]
 		what += fmt.Sprintf(" (incarnation %d)", u.Incarnation)
 	}
+	n.gossipTo(to, u)
+	return what + ", to " + to.name
+}
+
+// strangerAddr is where forged gossip comes from.
+var strangerAddr = netip.MustParseAddrPort("10.9.9.9:8301")
+
+// gossipTo delivers a stranger's claim about a server.
+func (n *nemesis) gossipTo(to *Host, u *swim.Update) {
 	u.From = u.Name
 	u.Tags = map[string]string{"role": "consul", "dc": n.w.Datacenter, "id": u.ID, "port": "8300", "build": "sim"}
 	p := swim.Packet{Message: swim.Message{Type: swim.MsgGossip, From: u.Name}, Updates: []*swim.Update{u}}
-	e := transport.Envelope{From: "10.9.9.9:8301", Class: transport.Gossip, Payload: wire.AppendPacket(nil, &p)}
+	e := transport.Envelope{From: transport.Addr(strangerAddr.String()), Class: transport.Gossip,
+		Payload: wire.AppendPacket(nil, &p)}
 	n.w.trace.Bytes(e.Payload)
 	to.input(func() { to.node.OnMessage(e) })
-	return what + ", to " + to.name
 }

@@ -50,7 +50,7 @@ func schedule(o Options, rng *prng.Rand) []Fault {
 
 func kindOf(name string) *faultKind {
 	for _, kinds := range [][]faultKind{faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds,
-		clusterFaultKinds} {
+		clusterFaultKinds, usurperFaultKinds} {
 		for i := range kinds {
 			if kinds[i].name == name {
 				return &kinds[i]

@@ -17,6 +17,7 @@ var presets = map[string]func(seed uint64) Options{
 	"clusters": clusters,
 	"real":     realistic,
 	"liveness": liveness,
+	"usurper":  usurper,
 }
 
 // Presets lists the names that Preset knows.
@@ -35,6 +36,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	real     the shipped timing, TCP, and the faults of real networks among the others
 //	liveness the same network, and only a majority is repaired, which must make progress
 //	restore  two datacenters that are restored from archives, and a primary that is rebuilt empty
+//	usurper  gossip gives up a running server, and admits its clone
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]
 	if !ok {
@@ -138,6 +140,15 @@ func foreign(seed uint64) Options {
 		if every := r.Duration(15*time.Second, 40*time.Second); r.Chance(1, 2) {
 			o.Faults.Every[kind] = every
 		}
+	}
+	return o
+}
+
+func usurper(seed uint64) Options {
+	r := prng.New(seed).Fork("options/usurper")
+	o := base("usurper", seed, r)
+	for _, k := range usurperFaultKinds {
+		o.Faults.Every[k.name] = r.Duration(k.lo, k.hi)
 	}
 	return o
 }

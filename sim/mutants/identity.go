@@ -14,6 +14,8 @@ var identity = []Mutant{
 		Old: "	if n.isSettled() == m.Join { // only one of them is\n", New: "	if r.ID != n.cfg.ID {\n		return n.cfg.ID > r.ID\n	}\n	if n.isSettled() == m.Join {\n"},
 	{Name: "two-at-one-address", What: "a server that was replaced counts as alive until gossip finds that it has failed", File: "node/gossip_servers.go",
 		Old: "	if r.replaced[id] {\n", New: "	if false {\n"},
+	{Name: "raft-follows-gossip", What: "Raft follows gossip to a clone, although the original responds",
+		File: "node/server_addresses.go", Preset: "usurper", Old: "		b.heard[id] = now\n", New: ""},
 
 	{Name: "client-forgets-cluster", What: "a client agent that restarts takes any cluster", File: "node/identity.go", Preset: "clusters",
 		Old: "	a := cfg.Affiliation\n", New: "	a := cfg.Affiliation\n	if !cfg.Server {\n		a = Affiliation{}\n	}\n"},
