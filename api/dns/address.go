@@ -1,6 +1,7 @@
 package dnsapi
 
 import (
+	"encoding/hex"
 	"net/netip"
 	"slices"
 	"strings"
@@ -34,8 +35,10 @@ func (q *query) instanceAddress(i *catalog.CheckServiceNode) (addr string, own b
 	return addr, true
 }
 
-// abroad tells whether the answer has the WAN addresses of another datacenter.
-func (q *query) abroad() bool { return q.cfg.TranslateWAN && q.dc != "" && q.dc != q.cfg.Datacenter }
+// abroad tells whether the answer has the WAN addresses of another datacenter, or of a peer.
+func (q *query) abroad() bool {
+	return q.cfg.TranslateWAN && (q.peer != "" || q.datacenter() != q.cfg.Datacenter)
+}
 
 func (q *query) nodeAddress(n *catalog.Node) string {
 	if q.abroad() {
@@ -89,6 +92,15 @@ func (q *query) nodeName(node string) (string, bool) {
 		place = q.peer + ".peer"
 	}
 	return hostName(node + ".node." + place + "." + q.apex())
+}
+
+// addressName is the name that encodes an IP address. That of a peer's instance names no datacenter.
+func (q *query) addressName(ip netip.Addr) string {
+	name := hex.EncodeToString(ip.Unmap().AsSlice()) + ".addr."
+	if q.peer != "" {
+		return name + q.apex()
+	}
+	return name + q.datacenter() + "." + q.apex()
 }
 
 // datacenter is the datacenter of the answer.

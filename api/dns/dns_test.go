@@ -77,6 +77,8 @@ func (f *fake) Do(_ context.Context, req *wire.Request) *wire.Response {
 		return answer(&catalog.CompiledChain{Text: `{"AutoVirtualIPs":["240.0.0.1"],"PortVirtualIPs":{"a":"240.0.0.2"}}`})
 	case *catalog.FindQuery:
 		return answer(preparedQueries(q.Name))
+	case *catalog.PeerQuery:
+		return f.Do(context.Background(), &wire.Request{Read: &wire.Read{Query: q.Query}})
 	case *catalog.NearQuery:
 		return f.Do(context.Background(), &wire.Request{Read: &wire.Read{Query: q.Query}, Datacenter: req.Datacenter})
 	case *catalog.HealthServiceQuery:
@@ -191,6 +193,7 @@ func TestAnswers(t *testing.T) {
 		{"v1.web.service.dc2.consul.", dns.TypeSRV, 0, []string{"v1.web.service.dc2.consul. 0 IN SRV 1 5 80 Node1.node.dc2.consul."}},
 		{"_web._v2.service.dc2.consul.", dns.TypeSRV, 0, []string{"_web._v2.service.dc2.consul. 0 IN SRV 1 2 81 0a000002.addr.dc2.consul."}},
 		{"nobody.node.consul.", dns.TypeA, dns.RcodeNameError, []string{}},
+		{"nobody.node.consul.", dns.TypeSRV, 0, []string{}},
 		{"v1.web.service.consul.", dns.TypeA, 0, []string{"v1.web.service.consul. 0 IN A 10.0.0.1"}},
 		{"v1.web.service.consul.", dns.TypeANY, 0, []string{"v1.web.service.consul. 0 IN A 10.0.0.1"}},
 		{"_web._v1.service.consul.", dns.TypeSRV, 0, []string{"_web._v1.service.consul. 0 IN SRV 1 5 80 Node1.node.dc1.consul."}},
@@ -429,19 +432,32 @@ func TestMaxStale(t *testing.T) {
 	}
 }
 
-// With translate_wan_addrs, what is in another datacenter has its WAN addresses.
+// With translate_wan_addrs, what is in another datacenter or at a peer has its WAN addresses.
 func TestAddressesAbroad(t *testing.T) {
 	t.Parallel()
 	node := &catalog.Node{Node: "n", Address: "10.0.0.1", TaggedAddresses: map[string]string{"wan": "192.0.2.1", "lan_ipv4": "10.0.0.1", "wan_ipv4": "192.0.2.1"}}
 	web := &catalog.CheckServiceNode{Node: node, Service: &catalog.NodeService{ID: "w", Service: "web", Address: "10.0.0.2", Port: 80,
 		TaggedAddresses: map[string]catalog.ServiceAddress{"wan": {Address: "192.0.2.2", Port: 8080}, "lan_ipv4": {Address: "10.0.0.2", Port: 80}}}}
-	s := New(Config{Datacenter: "dc1", TranslateWAN: true}, &fake{services: map[string][]*catalog.CheckServiceNode{"web": {web}}}, nil)
+	db := &catalog.CheckServiceNode{Node: node, Service: &catalog.NodeService{ID: "d", Service: "db", Port: 81}}
+	backend := &fake{services: map[string][]*catalog.CheckServiceNode{"web": {web}, "db": {db}}}
+	s := New(Config{Datacenter: "dc1", TranslateWAN: true}, backend, nil)
 	for name, want := range map[string]string{"n.node.dc2.consul.": "192.0.2.1", "web.service.dc2.consul.": "192.0.2.2",
-		"n.node.consul.": "10.0.0.1", "web.service.dc1.consul.": "10.0.0.2"} {
+		"n.node.east.peer.consul.": "192.0.2.1", "web.service.east.peer.consul.": "192.0.2.2",
+		"c0000202.addr.consul.": "192.0.2.2", "n.node.consul.": "10.0.0.1", "web.service.dc1.consul.": "10.0.0.2"} {
 		m := answers(t, s, name, dns.TypeA)
 		require.Len(t, m.Answer, 1, name)
 		require.Equal(t, want, m.Answer[0].(*dns.A).A.String(), name)
 	}
-	require.EqualValues(t, 8080, answers(t, s, "web.service.dc2.consul.", dns.TypeSRV).Answer[0].(*dns.SRV).Port)
-	require.EqualValues(t, 80, answers(t, s, "web.service.consul.", dns.TypeSRV).Answer[0].(*dns.SRV).Port)
+	for name, want := range map[string]string{
+		"web.service.consul.":           "80 0a000002.addr.dc1.consul.",
+		"web.service.dc2.consul.":       "8080 c0000202.addr.dc2.consul.",
+		"web.service.east.peer.consul.": "8080 c0000202.addr.consul.",
+		"db.service.consul.":            "81 n.node.dc1.consul.",
+		"db.service.dc2.consul.":        "81 c0000201.addr.dc2.consul.",
+		"db.service.east.peer.consul.":  "81 c0000201.addr.consul.",
+	} {
+		require.Equal(t, []string{name + " 0 IN SRV 1 1 " + want}, shown(answers(t, s, name, dns.TypeSRV).Answer))
+	}
+	untranslated := answers(t, New(Config{Datacenter: "dc1"}, backend, nil), "db.service.east.peer.consul.", dns.TypeSRV)
+	require.Equal(t, []string{"n.node.east.peer.consul. 0 IN A 10.0.0.1"}, shown(untranslated.Extra))
 }

@@ -17,6 +17,9 @@ import (
 
 // node answers the name of a node, which may have dots.
 func (q *query) node(labels []string) {
+	if !slices.Contains([]uint16{dns.TypeA, dns.TypeAAAA, dns.TypeANY, dns.TypeTXT}, q.kind) {
+		return // no node has such records, so Consul does not look whether this one exists
+	}
 	value, ok := q.read(&catalog.NodeServicesQuery{Node: strings.Join(labels, ".")})
 	if !ok {
 		return
@@ -26,7 +29,7 @@ func (q *query) node(labels []string) {
 		q.missing()
 		return
 	}
-	if q.kind == dns.TypeA || q.kind == dns.TypeAAAA || q.kind == dns.TypeANY {
+	if q.kind != dns.TypeTXT {
 		q.host(q.nodeAddress(found.Node), q.cfg.NodeTTL)
 	}
 	switch {
@@ -290,8 +293,8 @@ func (q *query) servers(instances []*catalog.CheckServiceNode, ttl time.Duration
 		target, ok := node, true
 		if err != nil {
 			target, ok = hostName(addr)
-		} else if own || !named {
-			target = hex.EncodeToString(ip.Unmap().AsSlice()) + ".addr." + q.datacenter() + "." + q.apex()
+		} else if own || !named || q.abroad() && addr != i.Node.Address { // elsewhere the node's name has its LAN address
+			target = q.addressName(ip)
 		}
 		port := q.portOf(i.Service)
 		at := place{target, port}
