@@ -214,7 +214,9 @@ func (o *oracle) txnKV(i uint64, op *TxnOp) (results []TxnResult, ok bool) {
 	case TxnCheckSession:
 		ok = exists && e.Session == op.KV.Session
 	case TxnGetOrEmpty:
-		e.Key = name
+		if !exists {
+			e.Key, e.Flags = name, op.KV.Flags
+		}
 		return []TxnResult{{KV: &e}}, true
 	default:
 		ok, _ = o.write(i, &KVWrite{Op: txnKVOps[op.Verb], Key: name, Value: op.KV.Value, Flags: op.KV.Flags,

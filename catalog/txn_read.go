@@ -53,7 +53,9 @@ func (r *reader) txnKV(op *TxnOp) (results []TxnResult, refusal string) {
 		}
 		return []TxnResult{{KV: &e}}, ""
 	case TxnGetOrEmpty:
-		e.Key = name
+		if !exists {
+			e = DirEntry{Key: name, Flags: op.KV.Flags} // Consul returns those of the request
+		}
 		return []TxnResult{{KV: &e}}, ""
 	case TxnCheckIndex:
 		if !exists {

@@ -176,3 +176,14 @@ func TestTxnBounds(t *testing.T) {
 	tooMuch[0].OpIndex = 1
 	require.Equal(t, tooMuch, got.Errors)
 }
+
+func TestGetOrEmptyHasTheFlagsOfTheRequestOnlyForAMissingKey(t *testing.T) {
+	t.Parallel()
+	s := newScript(t)
+	s.do(&KVWrite{Op: KVSet, Key: "a", Flags: 1})
+	answer, _ := s.txn(TxnOp{Verb: TxnGetOrEmpty, KV: &DirEntry{Key: "a", Flags: 7}},
+		TxnOp{Verb: TxnGetOrEmpty, KV: &DirEntry{Key: "b", Flags: 7, Value: []byte("v")}})
+	require.Equal(t, "a", answer.Results[0].KV.Key)
+	require.EqualValues(t, 1, answer.Results[0].KV.Flags)
+	require.Equal(t, &DirEntry{Key: "b", Flags: 7}, answer.Results[1].KV)
+}
