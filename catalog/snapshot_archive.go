@@ -43,8 +43,8 @@ func Needs(p Portable) uint8 {
 
 // Settle ends the restoring of records into a state. It frees keys whose sessions did not come, after the usual
 // lock-delay, because their holders may still be there. Services without a virtual address of their own get one that no
-// other has. It also removes the indexes of topics. Watchers do not need them, because the restore of a state changes
-// every topic.
+// other has. It also removes the indexes of topics. The restore of a state changes every topic, unless PastIndexes
+// follow.
 func Settle(txn Txn) error {
 	a := applier{reader: reader{view: txn}, txn: txn}
 	free := map[string]string{} // keys, by their rows in tableLocks

@@ -103,7 +103,7 @@ func (a *Agent) openInitial() error {
 			a.inData(name), err)
 	}
 	a.onClose(a.initial.state.Close)
-	a.initial.state.Leaps = true // clients may have seen greater indexes in the cluster that this one replaces
+	a.initial.state.Initial = true
 	a.initial.over = make(chan struct{})
 	a.initial.loading.Store(true)
 	a.log.Info("agent: found an initial snapshot: this server refuses requests until the new cluster has loaded it",

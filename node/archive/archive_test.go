@@ -63,6 +63,7 @@ func (c *cluster) carry(req *wire.Request) *wire.Response {
 		if err != nil {
 			return &wire.Response{Code: wire.Failed, Err: err.Error()}
 		}
+		a.Epoch = catalog.Epoch{Cluster: 1, Restore: c.m.EpochAt(applied).Restore}
 		return &wire.Response{Answer: &a, Applied: applied}
 	}
 	out, err := c.m.Apply([]raft.Entry{{Index: c.m.Applied().Index + 1, Term: 7, Type: raft.EntryCommand, Data: req.Command}})

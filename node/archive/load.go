@@ -38,6 +38,7 @@ type load struct {
 	policies []*catalog.Policy
 	consuls  bool // Consul wrote it
 	origin   origin
+	indexes  indexes
 	agents   agents
 	// addressed tells that the archive has virtual addresses. If it has none, services keep the former ones.
 	addressed bool
@@ -57,7 +58,7 @@ func newLoad(dir string) (*load, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(own))
 	}
-	return &load{dir: own, st: st, batch: cachingBatch{Batch: st.NewBatch()}}, nil
+	return &load{dir: own, st: st, batch: cachingBatch{Batch: st.NewBatch()}, indexes: newIndexes()}, nil
 }
 
 // removeStale removes what a process left when it crashed during a restore.
@@ -82,6 +83,7 @@ func (l *load) add(r Record) error {
 	}
 	all, err := r.take()
 	l.origin.note(r)
+	l.indexes.note(r)
 	l.consuls = l.consuls || r.Type == kindIndex && len(all) == 0 // Concord has no indexes of tables there
 	l.addressed = l.addressed || r.Type == kindVirtualIP
 	if err != nil && r.Type == kindPolicy && len(all) == 1 {
@@ -119,6 +121,7 @@ func (l *load) restore(p catalog.Portable, kind byte, title func() string) error
 }
 
 func (l *load) miss(kind byte, title string, why error) {
+	l.indexes.miss(kind)
 	l.missing.Add(Record{Type: kind}.Kind(), title, why)
 }
 

@@ -37,6 +37,7 @@ const (
 	kindKV          = 2
 	kindSession     = 3
 	kindOldToken    = 4 // of Consul before 1.4
+	kindTombstone   = 5
 	kindCoordinates = 6
 	kindQuery       = 7
 	kindAutopilot   = 9
@@ -63,7 +64,7 @@ var kinds = map[byte]kind{
 	kindKV:          {"KVS", takeEntry},
 	kindSession:     {"Session", one[catalog.Session]},
 	kindOldToken:    {"ACL", nil},
-	5:               {"Tombstone", ignore},
+	kindTombstone:   {"Tombstone", ignore},
 	kindCoordinates: {"CoordinateBatchUpdate", takeCoordinates},
 	kindQuery:       {"PreparedQuery", one[catalog.PreparedQuery]},
 	kindAutopilot:   {"Autopilot", one[catalog.AutopilotConfig]},

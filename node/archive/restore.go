@@ -40,7 +40,7 @@ func (s *State) Restore(ctx context.Context, c Cluster) error {
 	if s.Cluster != "" && len(s.Cluster) < clusterid.MaxLength {
 		r.id += "@" + s.Cluster
 	}
-	if err := r.run(ctx, s.l, s.FirstIndex()-1); err != nil {
+	if err := r.run(ctx, s); err != nil {
 		r.abort(ctx)
 		return fmt.Errorf("failed to restore snapshot: %w", err)
 	}
@@ -57,11 +57,14 @@ type restore struct {
 }
 
 // run carries out a restore. The servers keep their state until the last step.
-func (r *restore) run(ctx context.Context, l *load, index uint64) error {
+func (r *restore) run(ctx context.Context, s *State) error {
 	if err := r.step(ctx, wire.Restore{Step: wire.RestoreBegin}); err != nil {
 		return err
 	}
-	err := l.blocks(func(rows []byte) error {
+	if err := s.keepIndexes(ctx, r.c); err != nil {
+		return err
+	}
+	err := s.l.blocks(func(rows []byte) error {
 		err := r.step(ctx, wire.Restore{Step: wire.RestoreChunk, Seq: r.chunks, Data: rows})
 		r.chunks++
 		r.checksum = crc32.Update(r.checksum, castagnoli, rows)
@@ -70,7 +73,7 @@ func (r *restore) run(ctx context.Context, l *load, index uint64) error {
 	if err != nil {
 		return err
 	}
-	return r.step(ctx, wire.Restore{Step: wire.RestoreEnd, Seq: r.chunks, Checksum: r.checksum, Index: index})
+	return r.step(ctx, wire.Restore{Step: wire.RestoreEnd, Seq: r.chunks, Checksum: r.checksum, Index: s.FirstIndex() - 1})
 }
 
 // step makes a command, and repeats it while its outcome is unknown: a step that comes twice takes effect once.

@@ -14,8 +14,8 @@ type State struct {
 	Meta
 	// Missing are the records that Concord could not take.
 	Missing Faults
-	// Leaps tells that new indexes begin far above the archive's (FirstIndex). It is set for an archive of Consul.
-	Leaps bool
+	// Initial tells that this is the first state of a cluster, which has answered nobody yet.
+	Initial bool
 
 	l *load
 }
@@ -57,7 +57,7 @@ func loadState(archive io.Reader, dir string, former func() ([]*catalog.VirtualA
 	if err := l.finish(meta.Index); err != nil {
 		return nil, err
 	}
-	return &State{Meta: meta, Missing: l.missing, Leaps: l.consuls, l: l}, nil
+	return &State{Meta: meta, Missing: l.missing, l: l}, nil
 }
 
 // Close removes the store.

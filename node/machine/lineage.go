@@ -18,9 +18,21 @@ type lineage struct {
 	// offset is added to a Raft index to get the catalog's, because a restored state may have greater indexes than this
 	// log.
 	offset uint64
-	// floor is the catalog's index of the last restore, or 0. No answer has a lower one, because the restore changed
-	// everything.
+	// floor is the catalog's index of the last restore, or 0.
 	floor uint64
+	// least is the lowest index of an answer. It follows from the rest and the state (findLeast), and is not stored.
+	least uint64
+}
+
+// findLeast sets least. That is the floor, because a restore changes everything, unless the state has kept the indexes
+// of another cluster. Answers then only have to be above what this cluster has told before. Only its first restore
+// keeps indexes, so those were Raft's.
+func (l *lineage) findLeast(r store.Reader) error {
+	kept, err := catalog.LeastIndex(l.view(r))
+	if l.least = l.floor; kept != 0 {
+		l.least = min(kept, l.floor-l.offset)
+	}
+	return err
 }
 
 // topBit of the first byte tells the halves of the catalog's keys apart.
@@ -137,5 +149,6 @@ func readIndex(r store.Reader) (a Applied, l lineage, err error) {
 		return a, l, errors.New("state: the applied index is unreadable: the state store is corrupt, or of a newer version")
 	}
 	l.upper, l.offset, l.floor = p[0] == 1, binary.BigEndian.Uint64(p[1:]), binary.BigEndian.Uint64(p[9:])
-	return a, l, nil
+	err = l.findLeast(r)
+	return a, l, err
 }

@@ -64,7 +64,7 @@ func (m *Machine) readList(c *catalog.Client, now time.Time, q *catalog.KVListQu
 		return catalog.Answer{}, 0, err
 	}
 	a, err := catalog.Page(l.line.view(l.snap), l.rights, now, q, m.chunkBytes)
-	a.Index = max(a.Index, l.line.floor)
+	a.Index = max(a.Index, l.line.least)
 	switch {
 	case q.From != "":
 		m.lists.read(l, a.Next == "")

@@ -286,7 +286,7 @@ func (m *Machine) readKey(q *catalog.KVGetQuery) (catalog.Answer, uint64, error)
 	if err != nil || answer.Value.(*catalog.DirEntry) == nil {
 		return m.evaluate(q)
 	}
-	answer.Index = max(answer.Index, line.floor)
+	answer.Index = max(answer.Index, line.least)
 	return answer, line.index(index), nil
 }
 
@@ -327,7 +327,7 @@ func (m *Machine) look(read func(view catalog.View, floor uint64) error) (applie
 	if err != nil {
 		return 0, err
 	}
-	return line.index(a.Index), read(line.view(snap), line.floor)
+	return line.index(a.Index), read(line.view(snap), line.least)
 }
 
 // Flush begins to make the state durable. The function that it returns does the rest, and tells what the durable state

@@ -108,7 +108,8 @@ func (p *progress) end(b store.Batch, l *lineage, raftIndex uint64, c wire.Resto
 	}
 	l.upper, l.floor = !was, l.index(raftIndex)
 	p.done = true
-	return "", errors.Join(catalog.InheritLockDelays(l.txn(b), before, l.floor), clearHalf(b, was), b.Set(keyRestore, p.encode()))
+	return "", errors.Join(l.findLeast(b), catalog.InheritLockDelays(l.txn(b), before, l.floor), clearHalf(b, was),
+		b.Set(keyRestore, p.encode()))
 }
 
 func clearHalf(b store.Batch, upper bool) error {

@@ -9,7 +9,6 @@ import (
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/daemon/consulagents/rpc/codec"
-	"concord/node/archive"
 	"concord/wire"
 )
 
@@ -83,11 +82,14 @@ func resolveDefaults(c *call) (any, error) {
 }
 
 // await waits for other defaults than the agent has. After an answer with a higher index, an agent registers the proxy
-// again, which may reset its checks to critical. So it keeps an index of Consul while the entries are still those.
+// again, which may reset its checks to critical. Consul gave it failedIndex if there never was an entry, so it keeps
+// that index while there is none.
 func (r *defaultsRequest) await(c *call) (*defaults, httpapi.Meta, error) {
 	has := c.options.MinQueryIndex
-	if _, err := r.resolve(c); err == nil && has > failedIndex && archive.SameEntries(has, c.Meta().Index) {
-		c.options.MinQueryIndex = c.Meta().Index
+	if has == failedIndex {
+		if all, err := c.defaultEntries(r.Name); err == nil && len(all) == 0 {
+			c.options.MinQueryIndex = c.Meta().Index
+		}
 	}
 	v, err := c.news(func() (any, error) { return r.resolve(c) })
 	d, _ := v.(*defaults)

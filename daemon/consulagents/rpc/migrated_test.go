@@ -16,26 +16,43 @@ func TestDefaultsKeepConsulsIndex(t *testing.T) {
 	archive, err := os.ReadFile("../../../conformance/recorded/snapshots/full.snap")
 	require.NoError(t, err)
 	s.must("PUT /v1/snapshot", string(archive))
-	const lastEntry, wait = 90, 50 * time.Millisecond
+	const lastEntry = 90
+	after := defaultsAfter(t, s)
+	begun := time.Now()
+	require.EqualValues(t, lastEntry, after(lastEntry))
+	require.GreaterOrEqual(t, time.Since(begun), defaultsWait)
+	require.EqualValues(t, lastEntry, after(lastEntry-1), "it has missed a change")
+
+	s.must("PUT /v1/config", `{"Kind": "service-defaults", "Name": "web", "Protocol": "http", "Meta": {"a": "b"}}`)
+	require.Greater(t, after(lastEntry), uint64(100_000_000))
+}
+
+// Without any entry, Consul has given its agents the index 1.
+func TestNoDefaultsKeepConsulsIndex(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	archive, err := os.ReadFile("../../../conformance/recorded/snapshots/empty.snap")
+	require.NoError(t, err)
+	s.must("PUT /v1/snapshot", string(archive))
+	after := defaultsAfter(t, s)
+	require.EqualValues(t, 1, after(1))
+	s.must("PUT /v1/config", `{"Kind": "service-defaults", "Name": "web", "Protocol": "http"}`)
+	require.Greater(t, after(1), uint64(1))
+}
+
+const defaultsWait = 50 * time.Millisecond
+
+// defaultsAfter returns a function that tells the index of a sidecar's defaults, for an agent that has seen one.
+func defaultsAfter(t *testing.T, s *site) func(seen uint64) uint64 {
 	l := s.line()
-	after := func(seen uint64) uint64 {
+	return func(seen uint64) uint64 {
 		packed, err := l.call("ConfigEntry.ResolveServiceConfig",
-			obj{"Name": "web", "MinQueryIndex": seen, "MaxQueryTime": wait})
+			obj{"Name": "web", "MinQueryIndex": seen, "MaxQueryTime": defaultsWait})
 		require.NoError(t, err)
 		var reply struct{ Index uint64 }
 		require.NoError(t, msgpack.Unmarshal([]byte(packed.(string)), &reply))
 		return reply.Index
 	}
-	begun := time.Now()
-	require.EqualValues(t, lastEntry, after(lastEntry))
-	require.GreaterOrEqual(t, time.Since(begun), wait)
-	restored := after(0)
-	require.Equal(t, restored, after(lastEntry-1), "it has missed a change")
-	require.Equal(t, restored, after(lastEntry+1), "it has seen one that the snapshot lacks")
-	require.Equal(t, restored, after(restored))
-
-	s.must("PUT /v1/config", `{"Kind": "service-defaults", "Name": "web", "Protocol": "http", "Meta": {"a": "b"}}`)
-	require.Greater(t, after(lastEntry), restored)
 }
 
 // A destination has a method of its own. As a service, it would give proxies a cluster without instances.
