@@ -28,6 +28,9 @@ func (b *builder) serverKeys() []key {
 		{name: "consul_agents", to: &b.consulAgents,
 			help: "Serve Consul's client agents, for a migration. If unset, they are served while the catalog has any, and " +
 				"only those that are members or have a certificate."},
+		{name: "consul_agents_switch_time", to: &n.SwitchTime, def: 6 * time.Second, zero: unsupported,
+			help: "On servers that serve Consul's agents: how long a host that has left keeps its services and sessions, " +
+				"so that the other program can take over there."},
 		{name: "raft_snapshot_threshold", to: &n.FlushEntries, def: 16384, shown: "RaftSnapshotThreshold", zero: usual,
 			help: "Number of log entries after which the state is flushed to disk, so that the log can be compacted."},
 		{name: "raft_snapshot_interval", to: &n.FlushInterval, def: 30 * time.Second,

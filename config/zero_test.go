@@ -20,7 +20,7 @@ var zeros = map[string]string{
 	"the default, with a warning": `performance.rpc_hold_timeout limits.rpc_handshake_timeout limits.rpc_client_timeout
 		default_query_time max_query_time limits.kv_max_value_size domain primary_gateways_interval
 		sync_coordinate_interval_min sync_coordinate_rate_target consul.coordinate.update_period
-		consul.coordinate.update_batch_size consul.coordinate.update_max_batches
+		consul.coordinate.update_batch_size consul.coordinate.update_max_batches consul_agents_switch_time
 		GOSSIP.gossip_interval GOSSIP.gossip_nodes GOSSIP.gossip_to_the_dead_time GOSSIP.probe_interval GOSSIP.probe_timeout
 		GOSSIP.indirect_checks GOSSIP.suspicion_mult GOSSIP.suspicion_max_timeout_mult GOSSIP.awareness_max_multiplier
 		GOSSIP.retransmit_mult GOSSIP.push_pull_interval GOSSIP.reconnect_interval`,

@@ -79,6 +79,9 @@ type Config struct {
 	GRPCPort, GRPCTLSPort int
 	// HoldTimeout is how long a request waits for a leader (performance.rpc_hold_timeout).
 	HoldTimeout time.Duration
+	// SwitchTime is how long a host that has left keeps its services and sessions while Consul's agents are served. The
+	// other kind of agent may take over, and Consul's runs for three more seconds after it has left.
+	SwitchTime time.Duration
 	// RequestTimeout bounds a request that does not block.
 	RequestTimeout time.Duration
 	// MaxRequests bounds the requests under way.
@@ -108,6 +111,7 @@ func (c Config) WithDefaults() Config {
 		}
 	}
 	def(&c.HoldTimeout, 7*time.Second)
+	def(&c.SwitchTime, 6*time.Second)
 	def(&c.RequestTimeout, 10*time.Second)
 	def(&c.LeaveTimeout, 5*time.Second)
 	def(&c.ACL.GuestTTL, 30*time.Second)

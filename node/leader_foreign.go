@@ -37,9 +37,6 @@ const (
 const (
 	// meetTime is how long an agent of the catalog may be unknown to the pool before the leader asks for it.
 	meetTime = 10 * time.Second
-	// switchTime is how long a host that has left keeps its services and sessions. The other kind of agent may take
-	// over, and Consul's runs for three more seconds after it has left.
-	switchTime = 6 * time.Second
 	// askSoon is the time between two questions while a doubt is younger than youngDoubt, askLater that afterwards.
 	askSoon, askLater, youngDoubt = time.Second, 10 * time.Second, 20 * time.Second
 	// askTimeout is how long the leader waits for a Testimony, and testimonyAge how long one counts.
@@ -76,7 +73,7 @@ type doubted struct {
 func (d *doubted) unmet() bool { return d.member.State == 0 }
 
 // due is when the leader begins to ask.
-func (d *doubted) due() time.Duration {
+func (d *doubted) due(switchTime time.Duration) time.Duration {
 	switch {
 	case d.unmet():
 		return d.since + meetTime
@@ -244,11 +241,12 @@ func (r *reconciler) ask(l leadership) {
 	var due []*doubted
 	pause := askLater
 	for _, d := range f.doubts {
-		if at := d.due(); at > now {
+		at := d.due(l.n.cfg.SwitchTime)
+		if at > now {
 			r.by(at)
 			continue
 		}
-		if due = append(due, d); d.asked == 0 || now-d.due() < youngDoubt {
+		if due = append(due, d); d.asked == 0 || now-at < youngDoubt {
 			pause = askSoon
 		}
 	}

@@ -134,7 +134,7 @@ func TestLifeOfAForeignAgent(t *testing.T) {
 	require.Equal(t, catalog.HealthPassing, becomes(swim.StateAlive, time.Second).Status)
 	require.Equal(t, m.ID, c.idOf(m.Name))
 
-	require.NotNil(t, becomes(swim.StateLeft, switchTime-2*time.Second))
+	require.NotNil(t, becomes(swim.StateLeft, 4*time.Second))
 	require.Nil(t, becomes(swim.StateLeft, 3*time.Second))
 
 	becomes(swim.StateAlive, time.Second)
@@ -178,5 +178,19 @@ func TestHostChangesItsAgent(t *testing.T) {
 		c.hear(m)
 		stays(30 * time.Second)
 		require.False(t, c.check(m.Name).MarksForeign())
+		require.True(t, c.check(m.Name).AliveSince(1), "its checks may keep their status")
 	}
+}
+
+func TestSwitchTime(t *testing.T) {
+	t.Parallel()
+	c := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.SwitchTime = time.Minute })
+	c.finds(Testimony{Agent: true}, Ended)
+	c.hear(foreignAgents(1, swim.StateAlive)...)
+	c.until("it is there", func() bool { return len(c.passing()) == 2 })
+	c.hear(foreignAgents(1, swim.StateLeft)...)
+	c.pass(55 * time.Second)
+	require.Len(t, c.passing(), 2)
+	c.pass(10 * time.Second)
+	require.Nil(t, c.check("c0"))
 }

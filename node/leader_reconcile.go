@@ -266,6 +266,9 @@ func (r *reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register
 	// Metadata and other addresses are the node's own to update. It may have done so since the pass read the catalog.
 	cmd.SkipNodeUpdate = known || node == nil
 	same := known && check != nil && check.Status == catalog.HealthPassing && !check.MarksForeign()
+	if known && check.MarksForeign() && check.Status == catalog.HealthPassing {
+		cmd.Check.Notes = catalog.SerfSwitchedNotes
+	}
 	if info, ok := r.s.n.cfg.serverOf(m); ok {
 		cmd.Service = consulService(info)
 		have := reg.servers[m.Name]
@@ -320,7 +323,7 @@ func (r *reconciler) onLeft(l leadership, m swim.Member, reg memberRecords) {
 		r.onFailed(l, m, reg)
 		return
 	}
-	if wait := m.Since + switchTime - r.s.n.now; wait > 0 && node != nil && r.maySwitch(m) {
+	if wait := m.Since + r.s.n.cfg.SwitchTime - r.s.n.now; wait > 0 && node != nil && r.maySwitch(m) {
 		r.within(wait)
 		return
 	}

@@ -78,7 +78,7 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	}
 	switch {
 	case c == nil:
-		c = &check{}
+		c = &check{untried: true}
 		l.checks[id] = c
 	case c.deleted:
 		l.leaveService(c)
@@ -252,6 +252,7 @@ func (l *State) setStatus(c *check, status, output string) {
 	if l.cfg.DiscardOutput {
 		output = ""
 	}
+	c.untried = false
 	fails := status == catalog.HealthCritical && !c.critical
 	l.noteCritical(c, status)
 	same := c.record.Status == status && c.record.Output == output

@@ -20,6 +20,10 @@ func (l *State) compared(reply Reply) {
 	known := node != nil && node.Node != nil
 	l.sync.nodeInSync, l.sync.nodeRefused, l.sync.nodeDenied = known && l.cfg.sameNode(node.Node), false, false
 	l.sync.foreign = known && node.Node.ID != l.cfg.NodeID
+	if !l.sync.resumed && !l.sync.foreign {
+		l.resume(checks)
+	}
+	l.sync.resumed = true
 	if l.sync.foreign {
 		return // these records are another agent's, unless the catalog gives this one the name
 	}
@@ -32,6 +36,25 @@ func (l *State) compared(reply Reply) {
 	}
 	l.compareServices(services)
 	l.compareChecks(checks)
+}
+
+// resume gives checks without a result the status that they had before the agent started. Otherwise a short restart
+// would make them critical, which takes instances out of discovery and invalidates sessions.
+func (l *State) resume(stored []*catalog.HealthCheck) {
+	i := slices.IndexFunc(stored, func(h *catalog.HealthCheck) bool { return h.CheckID == catalog.SerfCheckID })
+	if i < 0 {
+		return
+	}
+	for _, there := range stored {
+		c := l.check(keyOf(there.CheckID))
+		if c == nil || !c.untried || !c.def.runs() && c.def.Kind() != KindAlias ||
+			keyOf(c.record.ServiceID) != keyOf(there.ServiceID) || !stored[i].AliveSince(there.ModifyIndex) {
+			continue
+		}
+		c.record.Status, c.record.Output = there.Status, there.Output
+		l.aliasesStale = true
+	}
+	l.refreshAliases()
 }
 
 func (l *State) compareServices(stored map[key]*catalog.NodeService) {

@@ -74,6 +74,7 @@ type check struct {
 	deleted    bool
 	inSync     bool
 	deferred   bool   // only its output is not in sync
+	untried    bool   // nothing has set its status since it was added
 	moved      bool   // the catalog may have it as a check of another service
 	flight     uint64 // the Op that carries it, or 0
 

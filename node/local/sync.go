@@ -42,6 +42,7 @@ type syncer struct {
 	watch      uint64 // the Op that watches this node's services in the catalog, or 0
 	watchAfter uint64
 	comparedAt time.Duration
+	resumed    bool // the first full sync is over
 
 	nodeInSync  bool
 	nodeRefused bool          // since the last full sync
