@@ -28,13 +28,14 @@ import (
 // DNS and the ports of services are not filtered.
 type Production struct {
 	Primary, Secondary *Datacenter // dc1 and dc2
-	Peer               *Datacenter // the cluster "partner", which dials dc1; nil with Consul18
+	Peer               *Datacenter // the cluster "partner", which dials dc1; nil with NoPeer or Consul18
 }
 
 // ProductionOptions vary the fixture.
 type ProductionOptions struct {
 	Binary   string         // Concord or Consul; empty: the program of this module
 	Servers  int            // in each datacenter; 0: one
+	NoPeer   bool           // leaves the peer out
 	Consul18 bool           // uses only what Consul 1.8 has: its configuration keys, and no peer
 	Config   map[string]any // a second configuration file for each agent
 }
@@ -95,7 +96,7 @@ func StartProduction(t testing.TB, o ProductionOptions) *Production {
 	p := &Production{Primary: newDatacenter(t, o, "dc1", 1, nil)}
 	p.Secondary = newDatacenter(t, o, "dc2", 2, p.Primary)
 	p.Primary.startServers()
-	if !o.Consul18 {
+	if !o.NoPeer && !o.Consul18 {
 		p.Peer = newDatacenter(t, o, "partner", 3, nil)
 		p.Peer.startServers()
 	}
