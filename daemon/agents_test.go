@@ -132,10 +132,8 @@ func TestBackendOfAPair(t *testing.T) {
 		resp := a.Do(within(t), &wire.Request{Read: &wire.Read{Query: &catalog.NodesQuery{}}})
 		require.Equal(t, wire.OK, resp.Code, resp.Err)
 	}
-	_, err := client.Keyring(within(t), httpapi.KeyringRequest{})
-	require.ErrorIs(t, err, errKeyringServer)
 	list := httpapi.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}}
-	keys, err := server.Keyring(within(t), list)
+	keys, err := client.As("").Keyring(within(t), list)
 	require.NoError(t, err)
 	require.Len(t, keys, 1)
 	require.Equal(t, map[string]int{keyA: 2}, keys[0].Keys)

@@ -65,8 +65,14 @@ func (a *Agent) trustAuthority(now *catalog.Authority) error {
 	return a.certs.TrustClients([]byte(all.String()))
 }
 
-// certify carries out a procedure of the certificate authority, or of the connections to other clusters.
+// certify carries out a procedure of the certificate authority, of the connections to other clusters, or of keyrings.
 func (a *Agent) certify(ctx context.Context, request wire.Procedure) *wire.Response {
+	switch p := request.(type) {
+	case *wire.ListAllKeys:
+		return a.keyringForClient(ctx, p.Sealed, false)
+	case *wire.ChangeAllKeys:
+		return a.keyringForClient(ctx, p.Sealed, true)
+	}
 	if a.keeper == nil {
 		return &wire.Response{Code: wire.Refused, Err: "Connect must be enabled in order to use this endpoint"}
 	}

@@ -233,6 +233,9 @@ func (c *authorizedAgent) Keyring(ctx context.Context, req httpapi.KeyringReques
 	if err := c.need(ctx, acl.Keyring, access, ""); err != nil {
 		return nil, err
 	}
+	if !c.agent.cfg.Node.Server && !req.LocalOnly {
+		return c.keyringAtServer(ctx, req)
+	}
 	return c.agent.Keyring(ctx, req)
 }
 

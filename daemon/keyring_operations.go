@@ -11,15 +11,9 @@ import (
 	"concord/wire"
 )
 
-// errKeyringServer begins with the words of Consul's earlier releases.
-var errKeyringServer = errors.New("keyring operations must run against a server node, because only servers are in " +
-	"the WAN pool: a client agent can only list the keys of its LAN pool, with -local-only")
-
 // Keyring carries out a key operation in the WAN pool and in the LAN pools of all datacenters, one after the other.
+// A client agent reaches only its own pool.
 func (a *Agent) Keyring(ctx context.Context, req httpapi.KeyringRequest) ([]httpapi.KeyringResponse, error) {
-	if !a.cfg.Node.Server && !req.LocalOnly {
-		return nil, errKeyringServer
-	}
 	var out []httpapi.KeyringResponse
 	own := a.cfg.Node.Datacenter
 	add := func(wan bool, dc string, r gossip.KeyResponse) {

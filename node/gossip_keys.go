@@ -44,6 +44,12 @@ func (n *Node) LANKeys() []string {
 	return n.lan.Keyring().List()
 }
 
+// SealInLAN encrypts something that only members of the LAN pool may read. The network may not encrypt requests.
+func (n *Node) SealInLAN(data []byte) ([]byte, error) { return n.lan.SealSecret(data) }
+
+// OpenInLAN decrypts that, once.
+func (n *Node) OpenInLAN(sealed []byte) ([]byte, error) { return n.lan.OpenSecret(sealed) }
+
 func (d *KeyringDone) tell(n *Node) {
 	for _, p := range n.pools {
 		if p.keyring == d.Task.Name {

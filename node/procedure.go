@@ -34,6 +34,8 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 			return &wire.Reply{Maps: s.n.datacenterMaps()}
 		}),
 		handle(atAnyServer, free, (*server).manageKeys), // who can seal the request has the keys already
+		delegate[*wire.ListAllKeys](always(acl.Keyring, acl.Read)),
+		delegate[*wire.ChangeAllKeys](always(acl.Keyring, acl.Write)),
 		handle(atAnyServer, firesEvent, (*server).fireFor),
 		lead(free, leadership.renewSession), // it asks itself, when it knows the node of the session
 		lead(free, func(l leadership, c *call, p *wire.Login) { l.beginLogin(c, p.Proof, false) }),

@@ -47,6 +47,8 @@ var procedures = [...]Procedure{
 	25: &EstablishPeering{},
 	26: &PeerLinks{},
 	27: &FindWrite{},
+	28: &ListAllKeys{},
+	29: &ChangeAllKeys{},
 }
 
 // Procedures returns each procedure, without arguments.
@@ -89,6 +91,11 @@ type (
 	CoordinateDatacenters struct{ none }
 	// Keyring carries out a key operation in the LAN pool. Sealed is a KeyringRequest, encoded and sealed.
 	Keyring struct{ Sealed []byte }
+	// ListAllKeys asks a server for the keys of all pools, for a client agent. Sealed is as in Keyring, but with the key
+	// of the LAN pool.
+	ListAllKeys struct{ Sealed []byte }
+	// ChangeAllKeys is the same for the operations that change keys, which need another permission.
+	ChangeAllKeys struct{ Sealed []byte }
 	// FireEvent fires a user event (/v1/event/fire).
 	FireEvent struct{ Event *userevent.Event }
 
@@ -216,7 +223,8 @@ type Reply struct {
 	Datacenters []string
 	// Maps answers CoordinateDatacenters.
 	Maps []catalog.DatacenterMap
-	// Keyring answers Keyring: a KeyringAnswer, encoded and sealed.
+	// Keyring answers Keyring: a KeyringAnswer, encoded and sealed. It also answers ListAllKeys and ChangeAllKeys:
+	// the responses of all pools as JSON, sealed.
 	Keyring []byte
 	// URL answers LoginURL.
 	URL string
@@ -288,6 +296,8 @@ func (p *RenewSession) place(c *columns)       { c.id = &p.ID }
 func (p *Bootstrap) place(c *columns)          { c.id, c.set, c.attempt = &p.ID, &p.Set, &p.Attempt }
 func (p *CoordinateUpdate) place(c *columns)   { c.coordinate = &p.Coordinate }
 func (p *Keyring) place(c *columns)            { c.keyring = &p.Sealed }
+func (p *ListAllKeys) place(c *columns)        { c.keyring = &p.Sealed }
+func (p *ChangeAllKeys) place(c *columns)      { c.keyring = &p.Sealed }
 func (p *FireEvent) place(c *columns)          { c.event = &p.Event }
 func (p *Login) place(c *columns)              { c.proof = &p.Proof }
 func (p *LoginURL) place(c *columns)           { c.proof = &p.Proof }

@@ -52,7 +52,7 @@ func TestKeyRotation(t *testing.T) {
 		require.Contains(w, s.refuses("keyring", "-install", "AAAA"), "key size must be 16, 24 or 32 bytes")
 		require.Contains(w, s.refuses("keyring", "-use", firstKey), "Requested key is not in the keyring")
 		require.Contains(w, s.refuses("keyring", "-remove", next), "Removing the primary key is not allowed")
-		require.Contains(w, c.Clients[0].refuses("keyring", "-list"), "keyring operations must run against a server node")
+		require.Contains(w, c.Clients[0].refuses("keyring", "-remove", next), "Removing the primary key is not allowed")
 		require.Contains(w, c.Clients[0].run("keyring", "-list", "-local-only"), next+" [4/4]")
 		restartsWithItsKeyring(w, c, next)
 		strangerStaysOut(w, c)
@@ -123,20 +123,25 @@ func TestRollingEncryptionIn(t *testing.T) {
 	})
 }
 
-// An operation at one server reaches the agents of every datacenter.
+// An operation at a server or a client agent reaches the agents of every datacenter.
 func TestKeysOfAllDatacenters(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
-		one := w.Cluster(Spec{Servers: 1, Config: withFirstKey}).Servers[0]
+		first := w.Cluster(Spec{Servers: 1, Clients: 1, Config: withFirstKey})
+		one, client := first.Servers[0], first.Clients[0]
 		two := w.Cluster(Spec{Datacenter: "dc2", Servers: 1, Config: withFirstKey}).Servers[0]
 		one.run("join", "-wan", two.IP.String())
 		awaitAlive(wanPool, 2, one, two)
 		next := strings.TrimSpace(one.run("keygen"))
-		one.run("keyring", "-install", next)
-		one.run("keyring", "-use", next)
+		client.run("keyring", "-install", next)
+		client.run("keyring", "-use", next)
 		one.run("keyring", "-remove", firstKey)
+		one.run("keyring", "-install", firstKey)
+		client.run("keyring", "-remove", firstKey)
+		require.Equal(w, one.run("keyring", "-list"), client.run("keyring", "-list"))
+		require.NotContains(w, client.run("keyring", "-list"), firstKey)
 		require.Contains(w, two.run("keyring", "-list-primary"),
-			"WAN:\n  "+next+" [2/2]\n\ndc2 (LAN):\n  "+next+" [1/1]\n\ndc1 (LAN):\n  "+next+" [1/1]\n")
+			"WAN:\n  "+next+" [2/2]\n\ndc2 (LAN):\n  "+next+" [1/1]\n\ndc1 (LAN):\n  "+next+" [2/2]\n")
 		out := two.run("keyring", "-list", "-local-only")
 		require.NotContains(w, out, "dc1")
 		require.NotContains(w, out, "WAN")

@@ -172,10 +172,10 @@ var operatorCalls = []routeCall{
 	{request: "GET /v1/operator/autopilot/health", shows: `{"Healthy":true`, awaits: true},
 	{request: "GET /v1/operator/autopilot/state", only: "operator:read", shows: "in-server"},
 	{request: "GET /v1/operator/autopilot/state", shows: "consul-version", awaits: true},
-	{request: "GET /v1/operator/keyring", at: "server"},
-	{request: "POST /v1/operator/keyring " + secondGossipKey, at: "server"},
-	{request: "PUT /v1/operator/keyring " + firstGossipKey, at: "server"},
-	{request: "DELETE /v1/operator/keyring " + secondGossipKey, at: "server"},
+	{request: "GET /v1/operator/keyring"},
+	{request: "POST /v1/operator/keyring " + secondGossipKey},
+	{request: "PUT /v1/operator/keyring " + firstGossipKey},
+	{request: "DELETE /v1/operator/keyring " + secondGossipKey},
 	{request: "GET /v1/operator/usage"},
 }
 

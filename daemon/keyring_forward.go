@@ -1,0 +1,83 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	httpapi "concord/api/http"
+	"concord/gossip"
+	"concord/node"
+	"concord/wire"
+)
+
+// Only servers reach the WAN pool and other datacenters, so a client agent forwards key operations. Requests and
+// responses contain keys, and are sealed with the key of the LAN pool.
+
+// keyringWait is how long a server may take for all pools.
+const keyringWait = 5 * node.KeyringTimeout
+
+// keyringAtServer has a server carry out a key operation. That checks the token again: the key of one pool must not be
+// enough to learn or change those of the others.
+func (c *authorizedAgent) keyringAtServer(ctx context.Context, req httpapi.KeyringRequest) (
+	all []httpapi.KeyringResponse, err error) {
+	plain := wire.AppendKeyringRequest(nil, &wire.KeyringRequest{Op: uint8(req.Op), Key: req.Key, Relay: int64(req.Relay)})
+	sealed, err := c.agent.inLAN(ctx, (*node.Node).SealInLAN, plain)
+	if errors.Is(err, gossip.ErrNotEncrypted) { // no key leaves in the clear, and the pool words the refusal
+		req.LocalOnly = true
+		return c.agent.Keyring(ctx, req)
+	} else if err != nil {
+		return nil, err
+	}
+	var p wire.Procedure = &wire.ChangeAllKeys{Sealed: sealed}
+	if req.Op == gossip.ListKeys {
+		p = &wire.ListAllKeys{Sealed: sealed}
+	}
+	resp := c.Do(ctx, &wire.Request{Procedure: p, Timeout: keyringWait})
+	if resp.Code != wire.OK || resp.Reply == nil {
+		return nil, fmt.Errorf("the key operation failed at a server: %s", resp.Err)
+	}
+	if plain, err = c.agent.inLAN(ctx, (*node.Node).OpenInLAN, resp.Reply.Keyring); err != nil {
+		return nil, fmt.Errorf("cannot decrypt the server's response to the key operation: %w", err)
+	}
+	return all, json.Unmarshal(plain, &all)
+}
+
+// keyringForClient is the server's side. mayChange tells which permission the node has checked.
+func (a *Agent) keyringForClient(ctx context.Context, sealed []byte, mayChange bool) *wire.Response {
+	refuse := func(err error) *wire.Response { return &wire.Response{Code: wire.Refused, Err: err.Error()} }
+	plain, err := a.inLAN(ctx, (*node.Node).OpenInLAN, sealed)
+	if err != nil {
+		return refuse(fmt.Errorf("cannot decrypt the request, so run the command at a server: %w", err))
+	}
+	req, err := wire.DecodeKeyringRequest(plain)
+	if err != nil {
+		return refuse(err)
+	}
+	op := gossip.KeyRequest{Op: gossip.KeyOp(req.Op), Key: req.Key, Relay: int(req.Relay)}
+	if op.Op != gossip.ListKeys && !mayChange {
+		return refuse(errors.New("a request to list keys cannot change them"))
+	}
+	all, err := a.Keyring(ctx, httpapi.KeyringRequest{KeyRequest: op})
+	if err == nil {
+		plain, err = json.Marshal(all)
+	}
+	if err == nil {
+		sealed, err = a.inLAN(ctx, (*node.Node).SealInLAN, plain)
+	}
+	if err != nil {
+		return refuse(err)
+	}
+	return &wire.Response{Reply: &wire.Reply{Keyring: sealed}}
+}
+
+// inLAN seals or opens in the event loop, which owns the keys.
+func (a *Agent) inLAN(ctx context.Context, f func(*node.Node, []byte) ([]byte, error), in []byte) ([]byte, error) {
+	var out []byte
+	var failed error
+	if err := a.runner.Call(ctx, func(n *node.Node) { out, failed = f(n, in) }); err != nil {
+		return nil, err
+	}
+	return out, failed
+}
