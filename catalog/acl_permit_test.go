@@ -248,6 +248,7 @@ var queryNeeds = []struct {
 	{&ImportedQuery{"east"}, "peering:read"},
 	{&PeerQuery{"east", &ServicesQuery{}}, "service:write any"}, // or to read all
 	{&TrustQuery{Peer: "east"}, "peering:read"},                 // or to write any service
+	{&RoutingQuery{Peer: "east"}, "peering:read"},               // the same
 	{&TrustQuery{Service: "web"}, "service:write web"},
 	{&ACLChangesQuery{}, "acl:read"},
 	{&ACLChangesQuery{Tokens: true}, "acl:write"},

@@ -76,6 +76,7 @@ const (
 	sincePorts         = 46
 	sinceConsul2       = 47
 	sinceDigests       = SinceWriteIDs
+	sinceRouting       = SinceWriteIDs
 )
 
 // SinceWriteIDs is known to the servers that keep the receipts of writes. No entry needs it: others skip a write's ID.
@@ -153,6 +154,7 @@ var queries = numbered("query", []Query{
 	52:        new(MeshGatewaysQuery),
 	53:        new(VirtualRangesQuery),
 	54:        new(InitialTokensQuery),
+	55:        new(RoutingQuery),
 }, typeOf)
 
 // Some queries contain another one, which is one of innerQueries.

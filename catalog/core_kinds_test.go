@@ -54,7 +54,7 @@ var unchecked = []string{"WriteAuthMethod", "DeleteAuthMethod", "WriteBindingRul
 	"BindGateways", "BindingsQuery", "IntentionsQuery", "ChainQuery",
 	"GatewayServicesQuery", "AssignAddresses", "SetVirtualRanges", "VirtualRangesQuery",
 	"WritePeering", "DeletePeering", "WriteImported", "PeeringsQuery", "ExportedQuery", "ExportQuery", "ImportedQuery",
-	"PeerQuery", "WriteTrust", "TrustQuery", "MeshGatewaysQuery", "InitialTokensQuery"}
+	"PeerQuery", "RoutingQuery", "WriteTrust", "TrustQuery", "MeshGatewaysQuery", "InitialTokensQuery"}
 
 // TestEveryKindIsChecked: the oracle answers each kind of command and query.
 func TestEveryKindIsChecked(t *testing.T) {

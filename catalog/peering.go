@@ -20,9 +20,10 @@ type Peering struct {
 	State  string
 	Remote PeerPlace
 	// The cluster that dials knows these from the token, and later from the other cluster.
-	PeerID              string   `json:",omitempty"` // of the peering in the other cluster
-	PeerCAPems          []string `json:",omitempty"`
-	PeerServerName      string   `json:",omitempty"` // in the certificates of its servers
+	PeerID         string   `json:",omitempty"` // of the peering in the other cluster
+	PeerCAPems     []string `json:",omitempty"`
+	PeerServerName string   `json:",omitempty"` // in the certificates of its servers
+	// PeerServerAddresses are those that are dialled. The accepting cluster stores the external ones of its token here.
 	PeerServerAddresses []string `json:",omitempty"`
 	RaftIndex
 
@@ -190,7 +191,7 @@ func (r *reader) peerings() []*Peering {
 // PeeringsQuery lists the peerings by name: []*Peering.
 type PeeringsQuery struct {
 	Name string // only that one; empty: all
-	// Secrets shows Token and Key, too. Only servers need them.
+	// Secrets shows the records as they are stored, with Token and Key. Only servers need that.
 	Secrets bool
 }
 
@@ -212,8 +213,11 @@ func (q *PeeringsQuery) redact(s *redactor, v any) any {
 func (q *PeeringsQuery) run(r *reader) Answer {
 	list := slices.DeleteFunc(r.peerings(), func(p *Peering) bool { return q.Name != "" && q.Name != p.Name })
 	for _, p := range list {
-		if !q.Secrets {
-			p.Token, p.Key = "", ""
+		if q.Secrets {
+			continue
+		}
+		if p.Token, p.Key = "", ""; !p.Dials() { // clients take any address as a sign that this cluster dials
+			p.PeerServerAddresses, p.PeerCAPems = nil, p.TrustRoots
 		}
 	}
 	return r.answer(q, list)

@@ -17,13 +17,18 @@ import (
 type Imported struct {
 	Peer, Service string
 	Instances     []*CheckServiceNode
+	// Routing says where calls through the mesh go, as JSON (state.Routing); empty: to the proxies among the instances.
+	Routing string
 	RaftIndex
 	// Size is that of the record, and Digest its Sum. They are only in answers, which then lack the instances.
 	Size   int
 	Digest string
 }
 
-// Sum is a hash of the instances.
+// Empty tells that the other cluster shows nothing under the name.
+func (i *Imported) Empty() bool { return len(i.Instances) == 0 && i.Routing == "" }
+
+// Sum is a hash of the instances and the routing.
 func (i *Imported) Sum() string {
 	w := field.Writer(field.Wire, nil)
 	w.Record((*instancesOf)(i))
@@ -58,10 +63,14 @@ func (i *Imported) Fields(c *field.Coder) {
 	}
 }
 
-// instancesOf describes the instances of an Imported.
+// instancesOf describes the instances and the routing of an Imported.
 type instancesOf Imported
 
-func (i *instancesOf) Fields(c *field.Coder) { field.List(c, &i.Instances, field.Ref) }
+func (i *instancesOf) Fields(c *field.Coder) {
+	field.List(c, &i.Instances, field.Ref)
+	c.Since(sinceRouting)
+	c.String(&i.Routing)
+}
 
 // ProxySuffix is what the names of a service's proxies end in, as another cluster sees them.
 const ProxySuffix = "-sidecar-proxy"
@@ -71,7 +80,7 @@ const MaxInstances = 4096
 
 var errImported = errors.New("a peer may only show complete instances of the service that it names")
 
-// WriteImported replaces the instances of a service of another cluster; none: it is no longer there. It has no effect
+// WriteImported replaces a service of another cluster; if it is Empty, it is no longer there. It has no effect
 // if the peering is another one by now.
 type WriteImported struct {
 	PeeringID string
@@ -129,9 +138,9 @@ func (w *WriteImported) apply(a *applier) Result {
 	k := key(tableImported, esc(i.Peer), fold(i.Service))
 	old := find[Imported](&a.reader, k)
 	switch {
-	case len(i.Instances) == 0 && old == nil:
+	case i.Empty() && old == nil:
 		return Result{OK: true}
-	case len(i.Instances) == 0:
+	case i.Empty():
 		a.delete(k)
 		a.touchImported(i.Peer, i.Service)
 		a.retire(topicImported(i.Peer, i.Service))
@@ -193,7 +202,7 @@ func (q *ImportedQuery) run(r *reader) Answer {
 	list := r.imported(q.Peer, nil)
 	for _, i := range list {
 		i.Size, i.Digest = len(encode(i)), i.Sum()
-		i.Instances = nil
+		i.Instances, i.Routing = nil, ""
 	}
 	return r.answer(q, list)
 }
@@ -355,6 +364,9 @@ func (q *ExportQuery) Fields(c *field.Coder) { c.String(&q.Service) }
 
 func (q *ExportQuery) topics() []Topic {
 	list := append((&HealthServiceQuery{Service: q.Service}).topics(), meshTopics(q.Service)...)
+	for _, kind := range routingKinds { // for the routing that a peer gets with it
+		list = append(list, topicEntry(kind, q.Service))
+	}
 	return append(list, meshGateways) // for BehindMeshGateways
 }
 

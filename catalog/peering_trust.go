@@ -132,15 +132,26 @@ func (w *WriteTrust) apply(a *applier) Result {
 
 // TrustQuery tells how to know the services of other clusters: []*Trust. It is about one peer, or about those that may
 // use a service of this cluster. Without both, it is about all.
-type TrustQuery struct{ Peer, Service string }
+type TrustQuery struct {
+	Peer, Service string
+	Datacenter    string // this one, which entries may name on their way to the Service
+}
 
 func (q *TrustQuery) Fields(c *field.Coder) {
 	c.String(&q.Peer)
 	c.String(&q.Service)
+	c.Rare()
+	c.String(&q.Datacenter)
 }
 
-func (*TrustQuery) topics() []Topic {
-	return []Topic{{Kind: TopicPeerings}, topicEntry(kindExported, "default")}
+func (q *TrustQuery) topics() []Topic {
+	list := []Topic{{Kind: TopicPeerings}, topicEntry(kindExported, "default")}
+	if q.Service != "" {
+		for _, kind := range routingKinds {
+			list = append(list, Topic{Kind: TopicConfigEntries, Name: kind})
+		}
+	}
+	return list
 }
 
 func (*TrustQuery) effort() Effort { return Light }
@@ -165,16 +176,10 @@ func (q *TrustQuery) run(r *reader) Answer {
 			names = append(names, p.Name)
 		}
 	case q.Service != "":
-		names = nil
-		for _, s := range r.exports() {
-			if s.Name == "*" || strings.EqualFold(s.Name, q.Service) {
-				names = append(names, s.Peers()...)
-			}
-		}
-		slices.Sort(names)
+		names = r.callers(q.Service, q.Datacenter)
 	}
 	list := []*Trust{}
-	for _, name := range slices.Compact(names) {
+	for _, name := range names {
 		if p := r.peering(name); p != nil && p.TrustDomain != "" {
 			list = append(list, &Trust{Peer: p.Name, Datacenter: p.Remote.Datacenter, Domain: p.TrustDomain,
 				Roots: p.TrustRoots, NameThere: p.NameThere})

@@ -147,10 +147,6 @@ func (q *request) peerings(name string) ([]*peeringBody, error) {
 	}
 	list, used := []*peeringBody{}, false
 	for _, p := range v.([]*catalog.Peering) {
-		if !p.Dials() { // its addresses are those of this cluster. Clients take any as a sign that it dials
-			own := *p
-			own.PeerServerAddresses, p = nil, &own
-		}
 		list = append(list, &peeringBody{Peering: p, State: p.State})
 		used = used || p.State != catalog.PeeringPending
 	}

@@ -178,7 +178,10 @@ func Services(e Entry) []string {
 }
 
 // checkChains checks the chains that lead to a service.
-func checkChains(s State, service string) error {
+func checkChains(s State, service string) error { return checkEach(s, Reaching(s, service)) }
+
+// Reaching lists a service, and then those whose entries lead to it, also by way of others.
+func Reaching(s State, service string) []string {
 	names := []string{service}
 	for i := 0; i < len(names); i++ {
 		for _, user := range s.Users(names[i]) {
@@ -187,7 +190,7 @@ func checkChains(s State, service string) error {
 			}
 		}
 	}
-	return checkEach(s, names)
+	return names
 }
 
 // checkAllChains checks each chain that is more than a service of its own.

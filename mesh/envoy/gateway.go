@@ -121,6 +121,8 @@ func (b *builder) localNames() []string {
 	for name := range b.MeshGateway.Imported {
 		if _, domain, ok := strings.Cut(name, ".external."); ok {
 			names = append(names, "*.external."+domain)
+		} else if at := strings.LastIndex(name, ".internal."); at >= 0 { // a target of a peer's discovery chain
+			names = append(names, "*"+name[at:])
 		}
 	}
 	return unique(names)

@@ -119,8 +119,11 @@ func (b *builder) toTarget(t *entry.ChainTarget) *core.TransportSocket {
 	if p == nil { // nobody has such a certificate
 		return b.outbound(t.SNI, identity("unknown", t.Peer, t.Service))
 	}
-	return b.connection(cmp.Or(p.ServerName(t.Service), t.SNI),
-		trust(bundle(p.Roots), identity(p.Domain, p.Datacenter, t.Service)))
+	sni := t.SNI
+	if t.Datacenter == "" { // else it is from the peer's own chain
+		sni = cmp.Or(p.ServerName(t.Service), sni)
+	}
+	return b.connection(sni, trust(bundle(p.Roots), identity(p.Domain, p.Datacenter, t.Service)))
 }
 
 // outbound connects to a service in the mesh.

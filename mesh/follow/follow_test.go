@@ -430,7 +430,7 @@ func TestGatewayToPeerServers(t *testing.T) {
 	for name, server := range map[string]string{"east": east, "self": catalog.PeeringServer("dc1", domain),
 		"service": "db.default.dc1.internal." + domain, "acceptor": ""} {
 		a.apply(&catalog.WritePeering{Peering: catalog.Peering{ID: name, Name: name, State: catalog.PeeringActive,
-			PeerServerName: server, PeerServerAddresses: []string{"192.0.2.1:8503", "no-port", "big:70000"}}})
+			PeerID: server, PeerServerName: server, PeerServerAddresses: []string{"192.0.2.1:8503", "no-port", "big:70000"}}})
 	}
 	a.write(&entry.Mesh{Head: entry.Head{Kind: "mesh", Name: "mesh"}, Peering: &entry.MeshPeering{
 		PeerThroughMeshGateways: true}})

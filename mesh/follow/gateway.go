@@ -142,6 +142,7 @@ func (b *builder) meshGateway(p *state.Proxy) {
 	}
 	for _, t := range b.trust(&catalog.TrustQuery{}) {
 		maps.Copy(g.Imported, b.imported(t))
+		maps.Copy(g.Imported, b.routedAbroad(t))
 	}
 }
 

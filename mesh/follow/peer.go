@@ -13,7 +13,7 @@ import (
 
 // callers finds the other clusters that may use a service.
 func (b *builder) callers(p *state.Proxy, service string) (peers []string) {
-	for _, t := range b.trust(&catalog.TrustQuery{Service: service}) {
+	for _, t := range b.trust(&catalog.TrustQuery{Service: service, Datacenter: p.Datacenter}) {
 		peers = append(peers, t.Peer)
 		know(p, t)
 	}
@@ -39,8 +39,16 @@ func (b *builder) abroad(p *state.Proxy, t *entry.ChainTarget) []state.Endpoint 
 	q := &catalog.PeerQuery{Peer: t.Peer,
 		Query: &catalog.HealthServiceQuery{Service: t.Service, Mesh: !b.plain()}}
 	return derive(b.read("", q), "", func(list []*catalog.CheckServiceNode) []state.Endpoint {
-		return endpointsOf(list, true, false)
+		return state.EndpointsOf(list, true, false)
 	})
+}
+
+// leaving are endpoints in another cluster, or the mesh gateways here if connections leave through these.
+func (b *builder) leaving(p *state.Proxy, mode string, list []state.Endpoint) []state.Endpoint {
+	if cmp.Or(mode, p.Registration.Config.MeshGateway.Mode) == "local" && b.p.Calls == "" {
+		return state.Through(b.gateways(""), list)
+	}
+	return list
 }
 
 // imported are the proxies or gateways that lead to the services of another cluster, by the names that clients ask for.

@@ -1,19 +1,16 @@
 package follow
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	"concord/catalog"
 	"concord/catalog/entry"
-	"concord/catalog/filter"
 	"concord/internal/sleep"
 	"concord/mesh/authority"
 	"concord/mesh/state"
@@ -41,6 +38,7 @@ func (b *builder) upstream(p *state.Proxy, u catalog.Upstream) *state.Upstream {
 			up.Endpoints[id] = list
 		}
 	}
+	b.continueAbroad(p, up)
 	return up
 }
 
@@ -58,11 +56,7 @@ func withTwins(c *entry.Chain) *entry.Chain {
 // say which gateways lead to other clusters, so the upstream's mode does.
 func (b *builder) endpoints(p *state.Proxy, t *entry.ChainTarget, mode string) []state.Endpoint {
 	if t.Peer != "" {
-		list := b.abroad(p, t)
-		if cmp.Or(mode, p.Registration.Config.MeshGateway.Mode) == "local" && b.p.Calls == "" {
-			return through(b.gateways(""), list)
-		}
-		return list
+		return b.leaving(p, mode, b.abroad(p, t))
 	}
 	datacenter := t.Datacenter
 	if datacenter == p.Datacenter {
@@ -73,27 +67,12 @@ func (b *builder) endpoints(p *state.Proxy, t *entry.ChainTarget, mode string) [
 		switch t.MeshGateway.Mode {
 		case "local":
 			if others := b.gateways(datacenter); others != nil {
-				list = through(others, list)
+				list = state.Through(others, list)
 			}
-			return through(b.gateways(""), list)
+			return state.Through(b.gateways(""), list)
 		case "remote":
-			return through(b.gateways(datacenter), list)
+			return state.Through(b.gateways(datacenter), list)
 		}
-	}
-	return list
-}
-
-// through are the gateways on the way to instances. While none of these is healthy, no gateway helps: then proxies fail
-// over to another target.
-func through(gateways, instances []state.Endpoint) []state.Endpoint {
-	if instances == nil {
-		return nil
-	}
-	serves := slices.ContainsFunc(instances, func(e state.Endpoint) bool { return e.Healthy })
-	list := make([]state.Endpoint, len(gateways))
-	for i, g := range gateways {
-		g.Healthy = g.Healthy && serves
-		list[i] = g
 	}
 	return list
 }
@@ -105,16 +84,12 @@ func (b *builder) instances(datacenter string, q *catalog.HealthServiceQuery, of
 		if of != (entry.Subset{}) && q.Mesh {
 			list = slices.DeleteFunc(slices.Clone(list), leadsOut)
 		}
-		if of.Filter != "" {
-			f, err := filter.Compile(of.Filter, reflect.TypeFor[*catalog.CheckServiceNode]())
-			if err != nil {
-				b.p.f.log.Warn("mesh: the filter of a subset is not valid for service instances",
-					"service", q.Service, "error", err)
-				return []state.Endpoint{}
-			}
-			list = f.Apply(list).([]*catalog.CheckServiceNode)
+		found, err := state.InSubset(list, of, datacenter != "")
+		if err != nil {
+			b.p.f.log.Warn("mesh: the filter of a subset is not valid for service instances",
+				"service", q.Service, "error", err)
 		}
-		return endpointsOf(list, datacenter != "", of.OnlyPassing)
+		return found
 	})
 	if of == (entry.Subset{}) || !q.Mesh {
 		return own
@@ -135,27 +110,19 @@ func leadsOut(i *catalog.CheckServiceNode) bool {
 func (b *builder) outsideSubset(datacenter string, q *catalog.HealthServiceQuery, of entry.Subset) []state.Endpoint {
 	gateways := derive(b.read(datacenter, q), "out", func(list []*catalog.CheckServiceNode) []state.Endpoint {
 		list = slices.DeleteFunc(slices.Clone(list), func(i *catalog.CheckServiceNode) bool { return !leadsOut(i) })
-		return endpointsOf(list, datacenter != "", false)
+		return state.EndpointsOf(list, datacenter != "", false)
 	})
 	if len(gateways) == 0 {
 		return nil
 	}
-	return through(gateways, b.instances(datacenter, &catalog.HealthServiceQuery{Service: q.Service}, of))
-}
-
-func endpointsOf(list []*catalog.CheckServiceNode, wan, onlyPassing bool) []state.Endpoint {
-	out := make([]state.Endpoint, 0, len(list))
-	for _, i := range list {
-		out = append(out, state.EndpointOf(i, wan, onlyPassing))
-	}
-	return out
+	return state.Through(gateways, b.instances(datacenter, &catalog.HealthServiceQuery{Service: q.Service}, of))
 }
 
 // gateways are the mesh gateways of a datacenter.
 func (b *builder) gateways(datacenter string) []state.Endpoint {
 	from := b.read(datacenter, &catalog.MeshGatewaysQuery{})
 	return derive(from, "", func(list []*catalog.CheckServiceNode) []state.Endpoint {
-		return endpointsOf(list, datacenter != "", false)
+		return state.EndpointsOf(list, datacenter != "", false)
 	})
 }
 
@@ -308,7 +275,7 @@ func (b *builder) found(u *catalog.Upstream) *found {
 		case resp.Code != wire.OK:
 			return nil, 0, &authority.Refusal{Response: resp}
 		}
-		list := endpointsOf(result.Nodes, result.Datacenter != f.cfg.Datacenter, false)
+		list := state.EndpointsOf(result.Nodes, result.Datacenter != f.cfg.Datacenter, false)
 		slices.SortFunc(list, func(a, b state.Endpoint) int {
 			return strings.Compare(fmt.Sprint(a.Address, a.Port, a.SocketPath), fmt.Sprint(b.Address, b.Port, b.SocketPath))
 		})

@@ -237,44 +237,37 @@ func (l *link) export(ctx context.Context, g *errgroup.Group) error {
 	}
 }
 
-// follow shows the instances of a service, and again when they change, until the context ends.
+// follow shows a service, and again when it changes, until the context ends.
 func (l *link) follow(ctx context.Context, service string) error {
-	last := ""
-	for index := uint64(0); ; {
-		list, next, err := l.visible(ctx, service, index)
+	for last, omitted := "", ""; ; {
+		v, err := l.k.see(ctx, service)
+		if err == nil {
+			if v.omitted != omitted && v.omitted != "" {
+				l.k.cfg.Log.Warn("peering: calls of the peer do not follow all config entries of an exported service",
+					"peer", l.name, "service", service, "ignored", v.omitted)
+			}
+			f := l.fit(service, v)
+			p := string(f.encode())
+			if p != last && ctx.Err() == nil && l.send(f) != nil {
+				return errors.New("the other cluster is not reading the exported services")
+			}
+			last, omitted, err = p, v.omitted, v.await(ctx)
+		}
 		if ctx.Err() != nil {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		f := l.fit(service, list)
-		if p := string(f.encode()); p != last {
-			if last = p; l.send(f) != nil {
-				return errors.New("the other cluster is not reading the exported services")
-			}
-		}
-		index = next
 	}
-}
-
-// visible is what the other cluster sees of a service, once that may have changed. Mesh gateways stand for the proxies.
-func (l *link) visible(ctx context.Context, service string, after uint64) ([]*catalog.CheckServiceNode, uint64, error) {
-	type list = []*catalog.CheckServiceNode
-	all, index, err := read[list](ctx, l.k, &catalog.ExportQuery{Service: service}, after, idle)
-	if err != nil {
-		return nil, 0, err
-	}
-	gateways, _, err := read[list](ctx, l.k, &catalog.MeshGatewaysQuery{}, 0, 0)
-	return catalog.BehindMeshGateways(gateways, all), index, err
 }
 
 // fit makes a frame of as many instances as it can have.
-func (l *link) fit(service string, list []*catalog.CheckServiceNode) *frame {
-	whole := len(list)
-	list = list[:min(whole, catalog.MaxInstances)]
+func (l *link) fit(service string, v *view) *frame {
+	whole := len(v.instances)
+	list := v.instances[:min(whole, catalog.MaxInstances)]
 	for {
-		f := &frame{Service: &catalog.Imported{Service: service, Instances: list}}
+		f := &frame{Service: &catalog.Imported{Service: service, Instances: list, Routing: v.routing}}
 		if len(f.encode()) <= maxFrame {
 			if len(list) < whole {
 				l.k.log.Warn("peering: a service has too many instances: the other cluster sees only some", "peer", l.name,
@@ -384,20 +377,20 @@ func (l *link) take(ctx context.Context, s *shown, i *catalog.Imported) error {
 	if err := l.put(ctx, s, i); err != nil {
 		return err
 	}
-	if len(i.Instances) > 0 {
+	if !i.Empty() {
 		s.services[name] = size
 	}
 	return nil
 }
 
-// put writes the instances of a service; none: it is gone. The name of the peer is ours, whatever the other side says.
+// put writes a service, or deletes an empty one. The name of the peer is ours, whatever the other side says.
 func (l *link) put(ctx context.Context, s *shown, i *catalog.Imported) error {
 	if err := s.limit.Wait(ctx); err != nil {
 		return err
 	}
 	err := l.k.writeImported(ctx, &catalog.WriteImported{PeeringID: l.id, Imported: catalog.Imported{Peer: l.name,
-		Service: i.Service, Instances: i.Instances}})
-	if name := strings.ToLower(i.Service); err == nil && len(i.Instances) == 0 {
+		Service: i.Service, Instances: i.Instances, Routing: i.Routing}})
+	if name := strings.ToLower(i.Service); err == nil && i.Empty() {
 		delete(s.services, name)
 		delete(s.digests, name)
 	} else if err == nil {

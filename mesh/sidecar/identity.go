@@ -141,7 +141,7 @@ func (i *identity) dial(r *reach) *tls.Config {
 	}
 	by, dc := i.own, r.dc
 	if r.peer != "" {
-		if by = i.peers[r.peer]; by != nil {
+		if by = i.peers[r.peer]; by != nil && dc == "" { // a target of the peer's own chain has both already
 			dc, c.ServerName = by.datacenter, cmp.Or(i.known[r.peer].ServerName(r.service), r.sni)
 		}
 	}

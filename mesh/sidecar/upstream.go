@@ -151,11 +151,7 @@ func (c *candidates) next() (*target, *balance.Member) {
 
 // order lists the targets of a resolver, in the order in which they are tried.
 func (w *ways) order(r *entry.ChainResolver) (list []*target) {
-	ids := []string{r.Target}
-	if r.Failover != nil {
-		ids = append(ids, r.Failover.Targets...)
-	}
-	for _, id := range ids {
+	for _, id := range r.Order() {
 		if t := w.targets[id]; t != nil && !slices.Contains(list, t) {
 			list = append(list, t)
 		}

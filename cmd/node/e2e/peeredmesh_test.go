@@ -90,6 +90,8 @@ func peersTalk(t *testing.T, envoy string) {
 	west.await("a request is denied", api+"secret", nil, "403")
 	west.await("others are not", api, nil, "200 api-1")
 
+	followsChain(east, west, api)
+
 	before := east.issuer("api-1")
 	east.client.Must("PUT", "/v1/connect/ca/configuration", `{"Provider":"consul","ForceWithoutCrossSigning":true,
 		"Config":{"PrivateKeyType":"ec","PrivateKeyBits":384}}`)
@@ -103,6 +105,28 @@ func peersTalk(t *testing.T, envoy string) {
 	if envoy == "" {
 		endsWithPeering(t, west, east)
 	}
+}
+
+// followsChain has the entries of the east send calls for api to a service that is not exported. Its intentions decide.
+func followsChain(east, west *envoyMesh, api string) {
+	east.builtIn["next-1"], east.builtIn["next-2"] = true, east.program == ""
+	east.serve("next-1", "next", "1", 0)
+	east.serve("next-2", "next", "2", 0)
+	east.write(`{"Kind":"service-defaults","Name":"next","Protocol":"http"}`)
+	east.write(`{"Kind":"service-resolver","Name":"next","DefaultSubset":"v1","Failover":{"v1":{"ServiceSubset":"v2"}},
+		"Subsets":{"v1":{"Filter":"Service.Meta.version == 1"},"v2":{"Filter":"Service.Meta.version == 2"}}}`)
+	east.write(`{"Kind":"service-router","Name":"api","Routes":[{"Match":{"HTTP":{"PathPrefix":"/v2/"}},
+		"Destination":{"Service":"next","PrefixRewrite":"/"}}]}`)
+	west.await("a route to a default subset", api+"v2/a", nil, "200 next-1 /a")
+	west.await("other requests", api, nil, "200 api-1")
+	east.client.Must("PUT", "/v1/agent/check/fail/next-1-ttl", nil)
+	west.await("a failover", api+"v2/a", nil, "200 next-2 /a")
+	east.write(`{"Kind":"service-splitter","Name":"api","Splits":[{"Weight":0},{"Weight":100,"Service":"next"}]}`)
+	west.await("a split", api, nil, "200 next-2")
+	east.write(`{"Kind":"service-intentions","Name":"next","Sources":[{"Name":"web","Peer":"west","Action":"deny"}]}`)
+	west.await("the target's intentions", api+"v2/a", nil, "403")
+	east.client.Must("DELETE", "/v1/config/service-splitter/api", nil)
+	west.await("the service's own instances", api, nil, "200 api-1")
 }
 
 // endsWithPeering checks that a connection to api ends when the peering does. Any program with a certificate of the
