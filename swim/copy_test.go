@@ -69,6 +69,37 @@ func TestCopiesAfterPartition(t *testing.T) {
 	require.Less(t, old.Local().Incarnation, incarnation+3, "a race of incarnations")
 }
 
+// Two hosts boot from an image that has a data directory. The second ends and names the first, however long it ran
+// before it reached the pool.
+func TestSecondCloneOfAnImage(t *testing.T) {
+	t.Parallel()
+	for _, alone := range []time.Duration{time.Second, 2 * settleTime} {
+		for at := range 2 { // another member, or the first clone itself
+			w := newNetwork(t, 74)
+			w.refuses = true
+			w.cluster(3, Config{})
+			clone := func(name string, i int) *peer {
+				cfg := Config{Name: name, ID: "image", Addr: address(i), Former: Former{"image", address(800)}}
+				p := &peer{name: name, cfg: cfg, addr: cfg.Addr}
+				w.start(p)
+				return p
+			}
+			first := clone("first", 900)
+			w.join(first, w.peers[1])
+			w.run(3 * time.Second)
+			second := clone("second", 901)
+			w.run(alone)
+			w.join(second, []*peer{w.peers[0], first}[at])
+			w.run(time.Minute)
+			require.True(t, second.copy, "alone for %v, at %d", alone, at)
+			require.Equal(t, &SameIDError{Name: "first", ID: "image", Addr: first.addr}, second.joined[0].Err)
+			require.Zero(t, errorsOf(second), "it blames nobody")
+			require.False(t, first.copy)
+			require.True(t, w.locates(first)())
+		}
+	}
+}
+
 // locates tells whether all running peers, except those of its name, believe that p is where it is.
 func (w *network) locates(p *peer) func() bool {
 	return func() bool {

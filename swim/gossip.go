@@ -172,6 +172,9 @@ func (n *Node) onPushPullReply(p *Packet) {
 	if twin := n.twinIn(p.Message.Members); twin != nil && p.Message.Join {
 		if n.challenge(twin); n.rival.claim == nil || n.rival.claim.Name != twin.Name {
 			n.joined(p.Message.Seq, n.takenBy(twin))
+		} else {
+			other := func(u *Update) bool { return isLive(u) && u.ID != n.cfg.ID }
+			n.rival.inPool = slices.ContainsFunc(p.Message.Members, other)
 		}
 		return // the join waits for the answer
 	}

@@ -119,6 +119,7 @@ type rival struct {
 	seq     uint64
 	refused bool // it was not accepted, so nobody needs to hear that it is gone
 	again   bool // it was asked twice, because connections may break
+	inPool  bool // it is a member of a pool that this member asked to join
 }
 
 // challenge asks a live node with this member's name or ID whether it is really there. It may be this member's former
@@ -196,14 +197,14 @@ func (n *Node) meetTwin(name string) {
 // rivalAnswers takes a rival's answer. Of two nodes with one ID, the one that is not in the pool yet has to go. If
 // neither is, the one with the greater address goes.
 func (n *Node) rivalAnswers(m *Message) {
-	r := n.rival.claim
+	r, outside := n.rival.claim, n.rival.inPool && !n.settled // however long it has run alone
 	n.rival = rival{}
 	n.timers.Clear(timerRival)
 	if r.ID != n.cfg.ID {
 		n.namesakeAnswers(r, m)
 		return
 	}
-	if !n.isSettled() {
+	if !n.isSettled() || outside {
 		n.endJoins(n.takenBy(r))
 		if !m.Join || r.Addr.Compare(n.self.claim.Addr) < 0 {
 			n.stop(r)
@@ -265,7 +266,7 @@ func (n *Node) settle() {
 	if n.doubt {
 		n.doubt, n.out.Proofs = false, true
 	}
-	n.settled = n.settled || n.table.len() > 0
+	n.settled = n.settled || len(n.table.lists[live]) > 0 // its own former name is no company
 	for _, j := range n.joins {
 		n.pushPull(j.addr, j.seq, true)
 	}

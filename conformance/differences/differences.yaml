@@ -629,7 +629,6 @@
   consul: keeps trying to join
   concord: exits, and names the other agent
   reason: two servers would share one vote
-  todo: if the copy has another name and the original has left, it keeps running outside the pool, and blames the first copy
 
 - id: duplicate-node-name
   section: Clusters
