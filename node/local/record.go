@@ -85,6 +85,6 @@ func sameButOutput(a, b *catalog.HealthCheck) bool {
 
 // sameNode tells whether the catalog's record of the node agrees with this agent.
 func (c *Config) sameNode(n *catalog.Node) bool {
-	return n.ID == c.NodeID && n.Address == c.Address &&
+	return n.ID == c.NodeID && n.Address == c.Address && n.Datacenter == c.Datacenter &&
 		maps.Equal(n.TaggedAddresses, c.TaggedAddresses) && maps.Equal(n.Meta, c.Meta)
 }

@@ -69,7 +69,7 @@ func (o *oracle) register(c *catalog.Register) catalog.Result {
 	}
 	if o.node == nil || !c.SkipNodeUpdate {
 		o.node = &catalog.Node{ID: c.ID, Node: c.Node, Address: c.Address, TaggedAddresses: c.TaggedAddresses,
-			Meta: c.NodeMeta}
+			Meta: c.NodeMeta, Datacenter: c.Datacenter}
 	}
 	if c.Service != nil {
 		s := *c.Service
