@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"runtime"
@@ -54,31 +53,6 @@ func (a *Agent) member(m swim.Member) httpapi.Member {
 	return httpapi.Member{Name: m.Name, Addr: m.Addr.Addr().String(), Port: m.Addr.Port(), Tags: tags,
 		Status: memberStatus[m.State], Suspect: m.State == swim.StateSuspect,
 		ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4}
-}
-
-// ForceLeave turns a failed member into one that has left. If the name is this agent's own, nothing happens: it lives.
-func (a *Agent) ForceLeave(ctx context.Context, name string, wan, prune bool) error {
-	return a.forceLeave(ctx, name, wan, prune, a.Do)
-}
-
-func (a *Agent) forceLeave(ctx context.Context, name string, wan, prune bool, do requester) error {
-	var refused error
-	if err := a.runner.Call(ctx, func(n *node.Node) { refused = n.ForceLeave(name, wan, prune) }); err != nil {
-		return err
-	}
-	if !wan && (refused == nil || errors.Is(refused, swim.ErrUnknownMember)) {
-		if known, err := a.forceForeign(ctx, name, prune, do); known {
-			return err
-		}
-	}
-	switch {
-	case errors.Is(refused, swim.ErrSelf):
-		a.log.Warn("agent: ignored force-leave for this agent itself: use leave", "node", name)
-		return nil
-	case errors.Is(refused, swim.ErrUnknownMember):
-		return fmt.Errorf("agent: No node found with name '%s'", name) // an internal error to Consul's clients
-	}
-	return refused
 }
 
 // Services lists the local services.
