@@ -93,7 +93,8 @@ func (a *Agent) resolveAgain(log hclog.Logger, j Joining, wan bool) []netip.Addr
 }
 
 // clusterStats names the agent's cluster, and the servers of others that it has refused, as NAME@IP=CLUSTER. It
-// also names the servers that it refuses in the WAN pool, and those that refuse it.
+// also names the servers that it refuses in the WAN pool, and those that refuse it, and why it is in no working
+// cluster.
 func clusterStats(n *node.Node) map[string]string {
 	stats := map[string]string{"cluster_id": string(n.Cluster())}
 	add := func(key, item string) { stats[key] = strings.TrimPrefix(stats[key]+","+item, ",") }
@@ -105,6 +106,9 @@ func clusterStats(n *node.Node) map[string]string {
 	}
 	for _, r := range n.WANRefusals() {
 		add(map[bool]string{false: "wan_refused", true: "wan_refused_by"}[r.ByIt], r.Server)
+	}
+	if b := n.Blocker(); b.Kind != "" {
+		stats["blocker"], stats["blocker_cause"], stats["blocker_remedy"] = string(b.Kind), b.String(), b.Remedy
 	}
 	return stats
 }

@@ -93,6 +93,7 @@ type serverInfo struct {
 
 	grpc, grpcTLS string // the ports of its gRPC API; empty: none
 	commands      uint8  // the newest kind of command that it can apply
+	alone         bool   // it was told to form a cluster alone
 }
 
 // serverOf reads a member's tags, if it is a server of this datacenter.
@@ -118,6 +119,7 @@ func serverAt(m swim.Member) (serverInfo, bool) {
 		Cluster: clusterid.ID(m.Tags[TagCluster]), State: m.State,
 		Addr: transport.Addr(netip.AddrPortFrom(m.Addr.Addr(), uint16(port)).String()),
 		grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS], commands: commandsOf(m.Tags[TagCommands]),
+		alone: m.Tags[tagBootstrap] != "",
 	}, true
 }
 
@@ -288,6 +290,7 @@ func (n *Node) gossipChanged(p *pool) {
 			n.server.bootstrap.saveOthers()
 			n.server.gossipChanged()
 		}
+		n.logBlocker(false)
 	}
 	if p == n.wan {
 		lost := n.remotes.Count(n.cfg.ACL.Primary) == 0

@@ -39,7 +39,7 @@ func (e *OtherClusterError) Error() string {
 		what = "a server"
 	}
 	if e.Bound {
-		remedy = ", and a server joins one only with an empty data directory"
+		remedy = ", and a server joins one only with an empty data directory (with -dev: at its start, with -retry-join)"
 	}
 	return fmt.Sprintf("Member '%s' is %s of another cluster%s", e.Member, what, remedy)
 }

@@ -153,6 +153,7 @@ func (n *Node) noteOther(o otherServer) {
 	}
 	i.others = slices.DeleteFunc(i.others, func(p otherServer) bool { return p.ID == o.ID })
 	i.others = append(i.others[max(0, len(i.others)+1-maxOthers):], o)
+	n.logBlocker(false)
 	related := o.cluster.Root() == i.Cluster.Root()
 	if related {
 		i.recheckAt = min(i.recheckAt, n.now+recheckInterval)

@@ -69,6 +69,7 @@ type Node struct {
 	trusted    [2]*gossip.Keyring // whose secrets were published
 
 	toldMembers uint64 // how many changes of members clients were told of
+	toldBlocker string // the Blocker that was logged last
 }
 
 // New returns a node that has done nothing yet. Only a server uses disk.

@@ -15,8 +15,8 @@ import (
 
 // bootstrap forms a cluster out of servers that have none, once (flags -bootstrap and -bootstrap-expect).
 //
-// With -bootstrap-expect N, the server with the lowest ID of N servers asks the others for a promise: to form their
-// first cluster with this set and no other. A server writes its promise to disk before it gives it, and gives one only.
+// With -bootstrap-expect N, the first of N servers (see expected) asks the others for a promise: to form their first
+// cluster with this set and no other. A server writes its promise to disk before it gives it, and gives one only.
 // So two sets that overlap can never both form, however differently the servers see each other at the time
 // (DESIGN.md). A server that does not respond is also asked through those that have promised.
 type bootstrap struct {
@@ -26,7 +26,7 @@ type bootstrap struct {
 	writing bool   // the first entry is being written; Raft must not see messages meanwhile
 	done    bool   // this server has a cluster
 	told    bool   // and gossip says so
-	blocker string // the server with a cluster that keeps this one from forming its own
+	yielded bool   // it formed no cluster alone, because other servers have one
 	saved   string // SavedServers
 
 	promise string // the set that it gave its promise for, "" none
@@ -58,26 +58,15 @@ func (n *Node) FormCluster() {
 	}
 }
 
-// othersHaveCluster tells whether gossip knows a server with a cluster that has not left. A server that was told to
-// form one may have been its member, and have lost its disk.
-func (b *bootstrap) othersHaveCluster() bool {
-	for _, m := range b.s.n.lan.Members() {
-		if v, server := b.s.n.cfg.serverOf(m); server && v.Cluster != "" && v.State != swim.StateLeft {
-			b.blocker = v.Name
-			b.s.n.log(Warn, "server", waitsForCluster, "server", v.Name)
-			return true
-		}
-	}
-	b.blocker = ""
-	return false
+// holders names the servers with a cluster that have not left. A server that was told to form one may have been its
+// member, and have lost its disk.
+func (b *bootstrap) holders() (live, failed []string) {
+	return b.s.n.gossipedServers(func(v serverInfo) bool { return v.Cluster != "" })
 }
-
-const waitsForCluster = "other servers already have a cluster: this server does not bootstrap, and waits to be " +
-	"added. If all of them are lost for good, use 'force-leave NAME' for each, and it bootstraps an empty cluster"
 
 // onMember decides again when an operator has given up a server.
 func (b *bootstrap) onMember(ev swim.Event) {
-	if b.blocker != "" && ev.Type == swim.EventLeave && ev.Member.Tags[TagCluster] != "" {
+	if b.yielded && ev.Type == swim.EventLeave && ev.Member.Tags[TagCluster] != "" {
 		b.by(b.s.n.now)
 	}
 }
@@ -104,7 +93,11 @@ func (b *bootstrap) saveOthers() {
 func (b *bootstrap) tick() {
 	b.at = never
 	if b.s.n.cfg.Alone() {
-		if !b.hasCluster() && !b.othersHaveCluster() {
+		if b.hasCluster() {
+			return
+		}
+		live, failed := b.holders()
+		if b.yielded = len(live)+len(failed) > 0; !b.yielded {
 			b.form([]string{b.s.n.cfg.ID})
 		}
 		return
@@ -160,7 +153,14 @@ func (b *bootstrap) check() {
 	if s.n.cfg.Expect < 2 || b.waiting != nil || b.hasCluster() {
 		return
 	}
-	set, ok := b.expected()
+	if live, _ := b.holders(); len(live) > 0 { // new servers that join it together must not form a second cluster
+		if b.set != nil {
+			b.release()
+		}
+		return
+	}
+	set, _ := b.expected()
+	ok := set != nil
 	if b.set != nil && !slices.Equal(set, b.set) {
 		// The others may hold a promise for the earlier set: finish with that set, or free them.
 		if set, ok = b.set, b.allAlive(b.set); !ok {
@@ -168,14 +168,8 @@ func (b *bootstrap) check() {
 			return
 		}
 	}
-	if !ok || set[0] != s.n.cfg.ID {
-		return // the lowest asks
-	}
-	if b.promise != "" && b.promise != promiseOf(set) {
-		s.n.log(Warn, "server", "this server has already voted to bootstrap with a different set of servers; "+
-			"waiting for them",
-			"promise", b.promise)
-		return
+	if !ok || set[0] != s.n.cfg.ID || b.promise != "" && b.promise != promiseOf(set) {
+		return // the first asks, unless it has promised another set
 	}
 	s.n.log(Info, "server", "Found expected number of peers, attempting bootstrap", "peers", strings.Join(b.s.addressesOf(set), ","))
 	retry := b.set != nil && !b.released[promiseOf(set)]
@@ -212,26 +206,47 @@ func (b *bootstrap) askThroughOthers(id string) {
 
 const malformedSet = "malformed set of servers"
 
-// expected returns the servers to form the cluster with, lowest ID first.
-func (b *bootstrap) expected() (set []string, ok bool) {
-	s := b.s
-	for _, v := range s.n.servers() {
-		if v.State != swim.StateAlive {
-			continue
-		}
-		if v.Expect != 0 && v.Expect != s.n.cfg.Expect {
-			s.n.log(Error, "server", "member has a conflicting expect value. All nodes should expect the same number.",
-				"member", v.Name)
-			return nil, false
-		}
-		if v.Expect == s.n.cfg.Expect {
+// expected returns the servers to form the cluster with, or why there are none. Those with this server's number come
+// first, in the order of their IDs, because a server without a number asks nobody.
+func (b *bootstrap) expected() (set []string, why Blocker) {
+	n := b.s.n
+	var numberless, names, differ []string
+	for _, v := range n.servers() {
+		switch {
+		case v.State != swim.StateAlive:
+		case v.Expect == n.cfg.Expect:
 			set = append(set, v.ID)
+		case v.Expect != 0:
+			differ = append(differ, fmt.Sprintf("%d on %s", v.Expect, v.Name))
+		case v.Cluster == "":
+			numberless, names = append(numberless, v.ID), append(names, v.Name)
 		}
 	}
-	if len(set) < s.n.cfg.Expect {
-		return nil, false
+	facts := []any{"bootstrap_expect", n.cfg.Expect, "servers", len(set) + len(numberless) + len(differ)}
+	switch {
+	case len(differ) > 0:
+		return nil, Blocker{NotBootstrapped, "member has a conflicting expect value",
+			"set the same bootstrap_expect on all servers, and restart them",
+			append(facts, "conflicting", strings.Join(differ, ", "))}
+	case len(set)+len(numberless) < n.cfg.Expect:
+		return nil, Blocker{NotBootstrapped, "no known peers, aborting election", "this server waits until it sees " +
+			"as many servers as bootstrap_expect says, or one that has a cluster", facts}
+	case len(set) < n.cfg.Expect && !b.firstStart():
+		return nil, Blocker{NotBootstrapped, "servers without bootstrap_expect do not count, because they may belong " +
+			"to another cluster", "start the servers that have its data, or set bootstrap_expect on all new servers",
+			append(facts, "not-counted", strings.Join(names, ", "))}
 	}
-	return set[:s.n.cfg.Expect], true
+	return append(set, numberless...)[:n.cfg.Expect], Blocker{}
+}
+
+// firstStart tells whether no member has been in a cluster, or is about to form one alone. Only then do servers
+// without a number count. Otherwise they may wait for a leader, or have lost their data. Earlier releases do not tell.
+func (b *bootstrap) firstStart() bool {
+	n := b.s.n
+	return !slices.ContainsFunc(n.lan.Members(), func(m swim.Member) bool {
+		v, server := n.cfg.serverOf(m)
+		return poolOfTags(m.Tags) != "" || server && (v.alone || v.Expect == 0 && v.knowsNoLineage())
+	})
 }
 
 // wish is this server's request to the others.
@@ -333,7 +348,7 @@ func (b *bootstrap) form(set []string) {
 	s := b.s
 	b.writing, b.waiting = true, nil
 	config := raft.Configuration{Cluster: string(s.n.identity.pool.HeirNamed(b.newName()))}
-	for _, id := range set {
+	for _, id := range slices.Sorted(slices.Values(set)) {
 		addr := s.addrs[raft.ID(id)]
 		if id == s.n.cfg.ID {
 			addr = s.n.cfg.RPCAddr

@@ -65,3 +65,42 @@ func TestServerForwardsOnlyForTheSetThatItPromised(t *testing.T) {
 	require.Equal(t, wire.OK, ask(target.cfg.ID).Code)
 	require.Equal(t, promiseOf(set), target.server.bootstrap.promise)
 }
+
+// Servers may name no number, whichever of them has the lowest ID.
+func TestServersWithoutANumberCount(t *testing.T) {
+	t.Parallel()
+	for _, numbers := range [][]int{{3, 0, 0}, {0, 0, 3}, {0, 3, 3}, {0, 0, 0, 3, 3}} {
+		c := &cluster{t: t, now: time.Hour}
+		for _, expect := range numbers {
+			c.start(true, func(cfg *Config) { cfg.Expect = expect })
+		}
+		c.until("all vote", func() bool { return c.boss() != nil && c.boss().server.config.Voters() == len(numbers) })
+		for _, h := range c.hosts {
+			require.Equal(t, c.boss().Cluster(), h.Cluster(), numbers)
+		}
+	}
+}
+
+// A server whose data was damaged names no number either. It must not help to replace the cluster by an empty one.
+func TestServersWithoutANumberDoNotCountAfterACluster(t *testing.T) {
+	t.Parallel()
+	c := &cluster{t: t, now: time.Hour}
+	c.start(true, func(cfg *Config) { cfg.Affiliation.Cluster = "0123456789abcdef" })
+	three := func(cfg *Config) { cfg.Expect = 3 }
+	numbered := []*host{c.start(true, three), c.start(true, three)}
+	c.pass(time.Minute)
+	require.Zero(t, c.formed())
+	for _, h := range numbered {
+		require.Contains(t, h.Blocker().String(), "not-counted: n0")
+	}
+}
+
+// As many new servers as they expect join a running cluster at once, as when all servers are being replaced.
+func TestNewServersFormNoSecondCluster(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 0)
+	for range 3 {
+		c.start(true, func(cfg *Config) { cfg.Expect = 3 })
+	}
+	c.until("all are in one cluster", func() bool { return len(c.boss().server.config.Servers) == 6 })
+}

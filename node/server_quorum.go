@@ -1,8 +1,6 @@
 package node
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
 	"concord/raft"
@@ -34,7 +32,15 @@ func newQuorum(s *server) *quorum {
 }
 
 func (q *quorum) onNoLeader() {
-	q.at, q.since = q.s.n.now+2*q.s.n.cfg.Raft.ElectionTimeout, q.s.n.now
+	q.at, q.since = q.s.n.now+q.s.n.cfg.electionTime(), q.s.n.now
+}
+
+// electionTime is how long an ordinary election may take.
+func (c *Config) electionTime() time.Duration { return 2 * c.Raft.ElectionTimeout }
+
+// overdue tells whether this server has had no leader for longer than that.
+func (q *quorum) overdue() bool {
+	return q.s.leader == "" && q.s.n.now-q.since >= q.s.n.cfg.electionTime()
 }
 
 // onLeader notes the present leader; "": there is none.
@@ -75,7 +81,7 @@ func (q *quorum) tick() {
 		return
 	}
 	q.at = q.s.n.now + quorumWarning
-	q.logNoLeader()
+	q.s.n.logBlocker(true)
 }
 
 // logSilent logs followers that do not answer, and says when they answer again.
@@ -93,49 +99,6 @@ func (q *quorum) logSilent() {
 				"address", string(s.addrs[f.ID]), "voter", f.Voter, "for", s.n.now-max(f.LastContact, q.since))
 		}
 	}
-}
-
-// logNoLeader logs that there is no leader, and which servers would have to answer.
-func (q *quorum) logNoLeader() {
-	s, own := q.s, q.s.n.cfg.Raft.ID
-	if len(s.config.Servers) == 0 && s.bootstrap.blocker != "" {
-		s.n.log(Warn, "server", waitsForCluster, "server", s.bootstrap.blocker)
-		return
-	}
-	if len(s.config.Servers) == 0 {
-		s.n.log(Warn, "server", "no known peers, aborting election: this server waits until it sees as many servers as "+
-			"bootstrap_expect says, or one that has a cluster",
-			"bootstrap_expect", s.n.cfg.Expect, "servers", len(s.n.Servers()), "for", (s.n.now - q.since).Round(time.Second))
-		return
-	}
-	if !s.config.HasVoter(own) {
-		return // nobody asks it for its vote, so it does not know which others answer
-	}
-	var silent []string
-	for _, v := range s.config.Servers {
-		heard, ever := q.heard[v.ID]
-		if v.Suffrage != raft.Voter || v.ID == own || ever && s.n.now-heard < 2*s.n.cfg.Raft.ElectionTimeout {
-			continue
-		}
-		since := (s.n.now - max(heard, q.since)).Round(time.Second)
-		silent = append(silent, fmt.Sprintf("%s at %s for %v", s.nameOf(v.ID), s.addrs[v.ID], since))
-	}
-	voters := s.config.Voters()
-	needed, answer := voters/2+1, voters-len(silent)
-	args := []any{"for", (s.n.now - q.since).Round(time.Second), "last-leader", q.lastLeader(),
-		"voters", voters, "needed", needed, "answer", answer, "silent", strings.Join(silent, ", ")}
-	if with, without := s.n.Holders(); len(without) > 0 && len(with) < needed && s.config.Cluster != "" {
-		s.n.log(Warn, "raft", "no cluster leader, because too few servers have the cluster's data: "+
-			"start others that have it; if there are none, see 'operator raft recover -help'",
-			append(args, "with-data", strings.Join(with, ", "), "without-data", strings.Join(without, ", "))...)
-		return
-	}
-	if answer >= needed {
-		s.n.log(Warn, "raft", "no cluster leader, although a quorum of voters responds", args...)
-		return
-	}
-	s.n.log(Warn, "raft", "no cluster leader, because the quorum is lost: start the voters that do not respond; "+
-		"if they are lost for good, see 'operator raft recover -help'", args...)
 }
 
 func (q *quorum) lastLeader() string {

@@ -12,6 +12,7 @@ import (
 	"concord/internal/prng"
 	"concord/raft"
 	"concord/raft/autopilot"
+	"concord/swim"
 	"concord/transport"
 	"concord/wire"
 )
@@ -152,27 +153,37 @@ func TestWhatHoldsUpAnElection(t *testing.T) {
 		with, without := own.Holders()
 		return len(with) == 3 && len(without) == 0
 	})
-	for answer, want := range []string{"the quorum is lost", "although a quorum of voters responds", "although a quorum"} {
-		clear(own.server.quorum.heard)
+	c.pass(own.cfg.electionTime())
+	s := own.server
+	require.Zero(t, own.Blocker())
+	s.leader, s.quorum.since = "", own.now
+	require.Zero(t, own.Blocker(), "an election has just begun")
+	s.quorum.since -= own.cfg.electionTime()
+	for answer, want := range []string{"although gossip reaches enough voters", "although a quorum of voters responds"} {
+		clear(s.quorum.heard)
 		for _, h := range c.hosts {
-			if h != own && len(own.server.quorum.heard) < answer {
-				own.server.quorum.heard[h.cfg.Raft.ID] = own.now
+			if h != own && len(s.quorum.heard) < answer {
+				s.quorum.heard[h.cfg.Raft.ID] = own.now
 			}
 		}
-		own.lines = nil
-		own.server.quorum.logNoLeader()
-		require.Len(t, own.lines, 1)
-		require.Contains(t, own.lines[0], want, "%d of 2 others answer", answer)
+		require.Equal(t, NoLeader, own.Blocker().Kind)
+		require.Contains(t, own.Blocker().Cause, want, "%d of 2 others answer", answer)
 	}
-	for id, s := range own.roster.servers {
-		if id != own.cfg.ID {
-			s.Cluster = ""
-			own.roster.servers[id] = s
+	others := func(change func(*serverInfo)) {
+		for id, v := range own.roster.servers {
+			if id != own.cfg.ID {
+				change(&v)
+				own.roster.servers[id] = v
+			}
 		}
 	}
-	own.lines = nil
-	own.server.quorum.logNoLeader()
-	require.Contains(t, own.lines[0], "too few servers have the cluster's data", "though all of them answer")
+	others(func(v *serverInfo) { v.Cluster, v.since = "", own.now })
+	require.Equal(t, NoLeader, own.Blocker().Kind, "new servers have lost nothing")
+	others(func(v *serverInfo) { v.since -= own.cfg.electionTime() })
+	require.Equal(t, DataLost, own.Blocker().Kind, "though a quorum answers")
+	clear(s.quorum.heard)
+	others(func(v *serverInfo) { v.State = swim.StateDead })
+	require.Equal(t, QuorumLost, own.Blocker().Kind)
 }
 
 // A server that leaves has to know whether others can go on without it.

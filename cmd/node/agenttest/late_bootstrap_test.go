@@ -35,7 +35,7 @@ func TestDoctorNamesServersThatExpectAnotherNumber(t *testing.T) {
 		awaitAlive(lanPool, 3, c.Servers[0])
 		advice, _ := c.Servers[0].CLI("doctor")
 		require.Contains(w, advice, "2 on s2")
-		require.Contains(w, advice, "0 on s3")
+		require.NotContains(w, advice, "on s3", "a server may name no number")
 		require.NotContains(w, advice, "on s1")
 		for _, s := range c.Servers[1:] {
 			s.Config = s.Config[:len(s.Config)-1]

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // clusterVerbs are about the agent and its pool.
@@ -21,13 +22,15 @@ var clusterVerbs = []verb{
 		about:   "Lists the members of the gossip pool, as this agent sees them.",
 		example: "members -detailed", setup: members},
 	{name: "join", usage: "[options] ADDRESS...", synopsis: "Joins the agent to a cluster",
-		about:   "Makes the agent join the gossip pool of the members at the addresses.",
+		about: "Makes the agent join the gossip pool of the members at the addresses. If the agent is still in no " +
+			"working cluster after two seconds, it prints the reason as a warning.",
 		example: "join 10.0.0.1 10.0.0.2:8301", setup: join},
 	{name: "leave", usage: "[options]", synopsis: "Gracefully leaves the cluster and shuts down",
 		about:   "Makes the agent leave the cluster gracefully, and exit.",
 		example: "leave", checks: true, setup: none(leave)},
 	{name: "force-leave", usage: "[options] NODE", synopsis: "Forces a failed member into the left state",
-		about:   "Marks a failed member as left, so that agents stop trying to reconnect to it.",
+		about: "Marks a failed member as left, so that agents stop trying to reconnect to it. A failed node that only the " +
+			"catalog has, as after a restore, is deregistered. That also needs node:write.",
 		example: "force-leave -prune web-7", setup: forceLeave},
 	{name: "info", lenient: true, usage: "[options]", synopsis: "Shows the agent's statistics",
 		about: "Shows the agent's internal statistics, for debugging.", example: "info", setup: none(info)},
@@ -167,7 +170,28 @@ func join(fs *flag.FlagSet) func(*call) error {
 			return fmt.Errorf("Failed to join any nodes.")
 		}
 		c.ui.Output(fmt.Sprintf("Successfully joined cluster by contacting %d nodes.", joined))
+		if !*wan {
+			c.warnOfBlocker()
+		}
 		return nil
+	}
+}
+
+// joinTime is how long an agent that has joined may take to confirm the servers, and to be added by their leader.
+const joinTime = 2 * time.Second
+
+// warnOfBlocker prints why the agent is in no working cluster, if that lasts. The join has succeeded in any case.
+func (c *call) warnOfBlocker() {
+	for end := time.Now().Add(joinTime); ; time.Sleep(joinTime / 20) {
+		var self struct{ Stats map[string]map[string]string }
+		if c.api.Get("/v1/agent/self", nil, &self) != nil || self.Stats["consul"]["blocker"] == "" {
+			return
+		}
+		if stats := self.Stats["consul"]; time.Now().After(end) {
+			c.ui.Warn(fmt.Sprintf("The agent is not in a working cluster yet: %s: %s.", stats["blocker_cause"],
+				stats["blocker_remedy"]))
+			return
+		}
 	}
 }
 

@@ -49,7 +49,7 @@ func sound(t *testing.T, name string, changes ...string) fake {
 	f := fake{
 		"/v1/agent/self": `{"Config":{"NodeName":"` + name + `","Datacenter":"dc1","Server":true},"DebugConfig":{
 			"ACLsEnabled":true,"ACLResolverSettings":{"ACLDefaultPolicy":"deny"},"AdvertiseAddrLAN":"10.0.0.1",
-			"ClientAddrs":["10.0.0.1"],"BootstrapExpect":3},"Stats":{"serf_lan":{"encrypted":"true"}}}`,
+			"ClientAddrs":["10.0.0.1"]},"Stats":{"serf_lan":{"encrypted":"true"}}}`,
 		"/v1/catalog/datacenters":  `["dc1","dc2"]`,
 		"/v1/status/leader?dc=dc2": `"10.2.0.1:8300"`,
 		"/v1/peerings":             `[{"Name":"east","State":"ACTIVE"},{"Name":"new","State":"PENDING"}]`,
@@ -118,34 +118,29 @@ func faulty(t *testing.T) map[string]struct {
 		return []string{self, `"Stats":{`,
 			`"Stats":{"raft":{"commit_index":"` + index + `"},"consul":{` + more + `"cluster_id":"` + id + `"},`}
 	}
+	reports := func(kind string, changes ...string) fault {
+		return one("a reports: a cause.", slices.Concat(headless, changes,
+			of("A", "9", `"blocker":"`+kind+`","blocker_cause":"a cause",`))...)
+	}
 	const met = `"other_clusters":"x@10.9.0.1=X",`
 	return map[string]fault{
 		"two-clusters": {[]fake{sound(t, "a", of("B/A", "40", "")...),
 			sound(t, "b", append(of("A", "31", ""), leader, "0.1", "0.2")...)},
 			"Cluster B/A, with the leader 10.0.0.1:8300: a (index 40). Cluster A, which a recovery has replaced, with the " +
 				"leader 10.0.0.2:8300: b (index 31)."},
-		"recovery-incomplete": one("a was recovered and has no leader. It ignores these servers, which were not "+
-			"recovered: x at 10.9.0.1.", slices.Concat(headless, of("/X", "9", met))...),
+		"recovery-incomplete": reports("recovery-incomplete", gone("b", "c")...),
 		"wan-refused": one("These servers refuse a in the WAN pool: x.dc2, y.dc2.",
 			of("A", "9", `"wan_refused_by":"x.dc2,y.dc2",`)...),
-		"other-cluster": one("a has refused servers of another cluster: x at 10.9.0.1.", of("A", "9", met)...),
-		"cluster-gone": one("a reaches no server of its cluster, and refuses those of another one: x at 10.9.0.1.",
-			slices.Concat(headless, of("A", "", met), gone("b", "c"), []string{self, `"Server":true`, `"Server":false`,
-				members, `"a","role":"consul"`, `"a","role":"node"`})...),
-		"waits-for-lost": one("a has no data, and waits for servers that have failed: b, c.", slices.Concat(headless,
-			gone("b", "c"), []string{configuration, sound(t, "a")[configuration], "{}", self, `Expect":3`, `Expect":0`})...),
-		"agent-silent": {[]fake{sound(t, "a"), {}}, "Cannot query the agent at agent-1: connection refused."},
+		"other-cluster":  one("a has refused servers of another cluster: x at 10.9.0.1.", of("A", "9", met)...),
+		"cluster-gone":   reports("cluster-gone", gone("b", "c")...),
+		"waits-for-lost": reports("waits-for-lost", gone("b", "c")...),
+		"agent-silent":   {[]fake{sound(t, "a"), {}}, "Cannot query the agent at agent-1: connection refused."},
 		"quorum-lost": one("The quorum is lost, so there is no leader. Voters alive: 1 of 3. Down: b, c.", append(headless,
 			gone("b", "c")...)...),
-		"data-lost": one("There is no leader. Servers without the cluster's data: b, c. Servers that have it: a.",
-			append(headless, self, `"Stats":{`,
-				`"Stats":{"consul":{"servers_with_data":"a","servers_without_data":"b,c"},`)...),
-		"not-bootstrapped": one("a has not bootstrapped a cluster yet: it knows 3 servers, and bootstrap_expect is 3.",
-			append(headless, "/v1/agent/members", `"role":"consul"`, `"role":"consul","expect":"3"`,
-				configuration, sound(t, "a")[configuration], "{}")...),
-		"no-server": one("a knows no server.", append(headless, self, `"Server":true`, `"Server":false`,
-			"/v1/agent/members", `"role":"consul"`, `"role":"node"`, configuration, sound(t, "a")[configuration], "none")...),
-		"no-leader": one("a knows no leader, though enough servers seem to be alive.", headless...),
+		"data-lost":        reports("data-lost"),
+		"not-bootstrapped": reports("not-bootstrapped"),
+		"no-server":        reports("no-server"),
+		"no-leader":        one("a knows no leader, and no reason for that.", headless...),
 		"server-port": one("Gossip reaches the server b, but Raft does not reach 10.0.0.2:8300. Last contact: never.",
 			health, `"LastContact":"20ms"`, `"Address":"10.0.0.2:8300","LastContact":"never"`),
 		"disk-full": one("a has 953 MiB left of 95367 MiB on its disk.", "/v1/agent/host", "50000000000",

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"concord/internal/descriptors"
+	"concord/node"
 )
 
 // Where the doctor draws the line.
@@ -42,7 +43,8 @@ var rules = []rule{
 		"The log of the refusing server has the reason. If a new cluster replaces a datacenter, run " +
 			"'PROGRAM force-leave -wan NAME.DATACENTER' in another datacenter for each old server. Otherwise give the " +
 			"new cluster another datacenter name."},
-	{"cluster-gone", Problem, "A client agent reaches only servers of another cluster.", each(stranded), nil,
+	{"cluster-gone", Problem, "A client agent reaches only servers of another cluster.",
+		each(blocked(node.ClusterGone)), nil,
 		"Start its own servers. If the others replace them, restore a snapshot of the old cluster there, or use " +
 			"'PROGRAM join -switch-cluster ADDRESS' at the client."},
 	{"server-replaced", Problem, "The data directory belongs to a cluster that was recovered without this server.",
@@ -53,23 +55,24 @@ var rules = []rule{
 		unreachable, nil,
 		"Start the agent, or read its log. If it is running, check the address, the token, TLS and firewalls."},
 	{"quorum-lost", Problem, "There is no leader, and gossip reports at least half of the voters as down.",
-		first(quorumLost), nil,
+		once(quorumLost), nil,
 		"Start the lost servers. If they are lost for good, stop all surviving servers and run 'PROGRAM operator " +
 			"raft recover' on each with the same flags: one -peer=NODE_ID=IP:8300 for every survivor. Then start them all."},
 	{"data-lost", Problem, "There is no leader, and most servers have lost their data. " +
 		"At least one server still has it.",
-		first(dataLost), nil,
+		once(blocked(node.DataLost)), nil,
 		"If more servers have the data, start them. Otherwise stop one that has it, " +
 			"run 'PROGRAM operator raft recover' there, and start it. The others then replicate the data from it."},
 	{"waits-for-lost", Problem, "A new server does not bootstrap, " +
 		"because the servers of the old cluster may come back.",
-		each(waitsForLost), nil,
+		each(blocked(node.WaitsForLost)), nil,
 		"Start the old servers. If they are lost for good, run 'PROGRAM force-leave NAME' for each, " +
 			"with bootstrap_expect = 1 on the new server. It then bootstraps an empty cluster: restore a snapshot."},
-	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.", each(notBootstrapped),
-		nil,
-		"Start as many servers as bootstrap_expect says, and let each join another with retry_join."},
-	{"no-server", Problem, "A client agent knows no server, or all servers have left.", each(knowsNoServer), nil,
+	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.",
+		each(blocked(node.NotBootstrapped)), nil,
+		"Set the same bootstrap_expect on all servers, start that many, and let each join another with retry_join."},
+	{"no-server", Problem, "A client agent knows no server, or all servers have left.",
+		each(blocked(node.NoServer)), nil,
 		"Start the servers. Then run 'PROGRAM join ADDRESS' on the client agent, or set retry_join."},
 	{"no-leader", Problem, "There is no leader, although a quorum of voters is alive.", each(noLeader), nil,
 		"Open the server port (TCP, 8300) between all servers, and look for 'raft:' in their logs."},

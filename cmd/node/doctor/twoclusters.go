@@ -81,16 +81,12 @@ func (c *cluster) sides(datacenter string) (all []*side) {
 func incompleteRecovery(v *view) string {
 	own, met := v.clusterID(), v.refused()
 	for _, id := range slices.Sorted(maps.Keys(met)) {
-		switch others := strings.Join(met[id], ", "); {
-		case own.Pending() && own.Replaces(id) && v.leader == "":
-			return fmt.Sprintf("%s was recovered and has no leader. It ignores these servers, which were not recovered: %s.",
-				v.name(), others)
-		case id.Pending() && id.Replaces(own):
+		if id.Pending() && id.Replaces(own) {
 			return fmt.Sprintf("These servers were recovered and have no leader: %s. They ignore the cluster of %s.",
-				others, v.name())
+				strings.Join(met[id], ", "), v.name())
 		}
 	}
-	return ""
+	return blocked(node.RecoveryIncomplete)(v)
 }
 
 // refusedInWAN finds a cluster that has the name of another datacenter in the WAN pool, from either side.
@@ -150,29 +146,11 @@ func (v *view) unrelated() string {
 	return strings.Join(servers, ", ")
 }
 
-// stranded finds a client agent that reaches only servers of another cluster.
-func stranded(v *view) string {
-	if up, _ := v.servers(); v.self.Config.Server || len(up) > 0 || v.leader != "" || v.unrelated() == "" {
-		return ""
-	}
-	return fmt.Sprintf("%s reaches no server of its cluster, and refuses those of another one: %s.", v.name(), v.unrelated())
-}
-
 func metOtherCluster(v *view) string {
-	if stranded(v) != "" || v.unrelated() == "" {
+	if v.blocker() == node.ClusterGone || v.unrelated() == "" {
 		return ""
 	}
 	return fmt.Sprintf("%s has refused servers of another cluster: %s.", v.name(), v.unrelated())
-}
-
-// waitsForLost finds a new server that forms no cluster, because it knows servers of a former one that have all failed.
-func waitsForLost(v *view) string {
-	up, down := v.servers()
-	if !v.self.Config.Server || !v.known[configuration] || len(v.raft.Servers) > 0 || len(up) != 1 || len(down) == 0 ||
-		v.self.DebugConfig.BootstrapExpect > 1 {
-		return ""
-	}
-	return fmt.Sprintf("%s has no data, and waits for servers that have failed: %s.", v.name(), strings.Join(down, ", "))
 }
 
 func replaced(d *directory) []string {

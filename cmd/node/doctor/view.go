@@ -64,7 +64,6 @@ type self struct {
 		ACLsEnabled         bool
 		ACLResolverSettings struct{ ACLDefaultPolicy string }
 		AdvertiseAddrLAN    string
-		BootstrapExpect     int
 		ClientAddrs         []string
 	}
 	Stats map[string]map[string]string

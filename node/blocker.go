@@ -1,0 +1,236 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"concord/raft"
+	"concord/swim"
+)
+
+// Blocker is why an agent is not in a working cluster. The log, join and doctor print it. The zero value means that the
+// agent knows no reason: it has a leader, an election has just begun, or it is a client agent with live servers.
+type Blocker struct {
+	Kind          BlockerKind
+	Cause, Remedy string
+	// Facts are pairs of a name and a value, such as the servers that are meant.
+	Facts []any
+}
+
+// BlockerKind is the name of doctor's finding for a Blocker.
+type BlockerKind string
+
+// The kinds of Blocker.
+const (
+	NoServer           BlockerKind = "no-server"
+	ClusterGone        BlockerKind = "cluster-gone"
+	NotBootstrapped    BlockerKind = "not-bootstrapped"
+	WaitsForLost       BlockerKind = "waits-for-lost"
+	RecoveryIncomplete BlockerKind = "recovery-incomplete"
+	DataLost           BlockerKind = "data-lost"
+	QuorumLost         BlockerKind = "quorum-lost"
+	NoLeader           BlockerKind = "no-leader"
+)
+
+// String is the cause with its facts.
+func (b Blocker) String() string {
+	var facts []string
+	for pair := range slices.Chunk(b.Facts, 2) {
+		facts = append(facts, fmt.Sprintf("%v: %v", pair[0], pair[1]))
+	}
+	if len(facts) == 0 {
+		return b.Cause
+	}
+	return b.Cause + " (" + strings.Join(facts, "; ") + ")"
+}
+
+// Blocker derives from the present state why this agent is not in a working cluster.
+func (n *Node) Blocker() Blocker {
+	s := n.server
+	switch {
+	case n.leave.phase != staying, s != nil && s.leader != "":
+		return Blocker{}
+	case s == nil && len(n.Servers()) == 0:
+		return n.withoutServers()
+	}
+	if others := n.notRecovered(); others != "" {
+		return Blocker{RecoveryIncomplete, "no cluster leader, because this server was recovered and ignores servers " +
+			"that were not", "stop them, and give them the same peers.json or 'operator raft recover'",
+			[]any{"not-recovered", others}}
+	}
+	if b := n.withoutData(); b.Kind != "" || s == nil {
+		return b
+	}
+	if len(s.config.Servers) == 0 {
+		return s.bootstrap.blocker()
+	}
+	return s.quorum.blocker()
+}
+
+// logBlocker logs the Blocker if it has changed, or again. It leaves out what every start and election passes through.
+func (n *Node) logBlocker(again bool) {
+	s := n.server
+	if s == nil && len(n.Servers()) > 0 || s != nil && !s.quorum.overdue() {
+		n.toldBlocker = ""
+		return
+	}
+	b, component := n.Blocker(), "agent"
+	told := n.toldBlocker
+	if n.toldBlocker = b.String(); b.Kind == "" || told == n.toldBlocker && !again || n.now == n.identity.started {
+		return
+	}
+	if s != nil {
+		component = "server"
+		b.Facts = append(b.Facts, "for", (n.now - s.quorum.since).Round(time.Second))
+	}
+	if s != nil && len(s.config.Servers) > 0 {
+		component = "raft"
+	}
+	n.log(Warn, component, b.Cause+": "+b.Remedy, b.Facts...)
+}
+
+// withoutServers is the Blocker of a client agent that has no live server.
+func (n *Node) withoutServers() Blocker {
+	live, failed := n.gossipedServers(func(serverInfo) bool { return true })
+	others := n.nameOthers(func(o OtherServer) bool { return !o.Related })
+	switch {
+	case len(live) > 0: // they have not confirmed it yet
+		return Blocker{}
+	case others != "":
+		return Blocker{ClusterGone, "this agent reaches no server of its cluster, and refuses those of another one",
+			"start its own servers, or use 'join -switch-cluster ADDRESS'", []any{"refused", others}}
+	case len(failed) > 0:
+		return Blocker{QuorumLost, "all servers have failed, or this agent cannot reach them",
+			"start them, or check the network", []any{"failed", strings.Join(failed, ", ")}}
+	}
+	return Blocker{NoServer, "this agent knows no server", "use 'join ADDRESS', or set retry_join", nil}
+}
+
+// gossipedServers names those of the chosen servers that gossip says are live, and those that have failed. Unlike the
+// roster, it includes servers that have not confirmed that.
+func (n *Node) gossipedServers(chosen func(serverInfo) bool) (live, failed []string) {
+	for _, m := range n.lan.Members() {
+		switch v, server := n.cfg.serverOf(m); {
+		case !server || !chosen(v) || v.State == swim.StateLeft:
+		case v.State.IsLive():
+			live = append(live, v.Name)
+		default:
+			failed = append(failed, v.Name)
+		}
+	}
+	return live, failed
+}
+
+// nameOthers lists the chosen ones of OtherServers.
+func (n *Node) nameOthers(chosen func(OtherServer) bool) string {
+	var names []string
+	for _, o := range n.OtherServers() {
+		if chosen(o) {
+			names = append(names, o.Name+" at "+o.Addr.String())
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
+// notRecovered lists the servers that a recovered server has met, and that still have the old cluster.
+func (n *Node) notRecovered() string {
+	own := n.identity.Cluster
+	return n.nameOthers(func(o OtherServer) bool { return own.Pending() && own.Replaces(o.Cluster) })
+}
+
+// serverIsNew tells whether a server has joined so lately that the first election, which gives it the data, may still
+// be under way.
+func (n *Node) serverIsNew() bool {
+	return slices.ContainsFunc(n.servers(), func(v serverInfo) bool {
+		return v.State.IsLive() && n.now-v.since < n.cfg.electionTime()
+	})
+}
+
+// withoutData is the Blocker if servers wait for the cluster's data, while those that have it are too few to elect a
+// leader.
+func (n *Node) withoutData() Blocker {
+	with, without := n.Holders()
+	voters := len(with) + len(without)
+	if s := n.server; s != nil && len(s.config.Servers) > 0 {
+		voters = s.config.Voters()
+	}
+	if len(with) == 0 || len(without) == 0 || len(with) > voters/2 || n.serverIsNew() {
+		return Blocker{}
+	}
+	return Blocker{DataLost, "no cluster leader, because too few servers have the cluster's data",
+		"start others that have it; if there are none, see 'operator raft recover -help'",
+		[]any{"with-data", strings.Join(with, ", "), "without-data", strings.Join(without, ", ")}}
+}
+
+// blocker says why a server without a log has none yet.
+func (b *bootstrap) blocker() Blocker {
+	n := b.s.n
+	switch live, failed := b.holders(); {
+	case len(live) > 0 && b.promise != "" && n.serverIsNew():
+		return Blocker{}
+	case len(live) > 0:
+		return Blocker{NoLeader, "other servers already have a cluster, and this server waits to be added",
+			"they need a leader that reaches this server's port for Raft", []any{"servers", strings.Join(live, ", ")}}
+	case len(failed) > 0 && n.cfg.Expect < 2:
+		return Blocker{WaitsForLost, "this server does not bootstrap, because the servers that have a cluster may " +
+			"come back", "start them. If all of them are lost for good, use 'force-leave NAME' for each, and a server " +
+			"with bootstrap_expect = 1 bootstraps an empty cluster", []any{"failed", strings.Join(failed, ", ")}}
+	case n.cfg.Alone():
+		return Blocker{NotBootstrapped, "this server asks the addresses in retry_join for a cluster",
+			"it bootstraps one by itself if none of them has one", nil}
+	case n.cfg.Expect == 0:
+		return Blocker{NotBootstrapped, "no known peers, aborting election", "this server waits to be added by a " +
+			"leader or by a server with bootstrap_expect, so let it join one", []any{"servers", len(n.Servers())}}
+	}
+	set, why := b.expected()
+	switch {
+	case why.Kind != "":
+		return why
+	case b.promise != "" && b.promise != promiseOf(set):
+		return Blocker{NotBootstrapped, "this server has already voted to bootstrap with a different set of servers, " +
+			"and is waiting for them", "start them; if they are lost for good, remove this server's data directory",
+			[]any{"promise", b.promise}}
+	case n.serverIsNew():
+		return Blocker{}
+	}
+	return Blocker{NotBootstrapped, "enough servers have joined, but not all have voted to bootstrap",
+		"open the server port between them, and read the log of the first",
+		[]any{"peers", strings.Join(b.s.addressesOf(set), ", ")}}
+}
+
+// blocker says why an election takes too long, and which voters would have to respond.
+func (q *quorum) blocker() Blocker {
+	s, own := q.s, q.s.n.cfg.Raft.ID
+	if !q.overdue() || !s.config.HasVoter(own) {
+		return Blocker{} // nobody asks a nonvoter for its vote, so it does not know which others respond
+	}
+	var silent []string
+	voters, down := s.config.Voters(), 0
+	for _, v := range s.config.Servers {
+		heard, ever := q.heard[v.ID]
+		if v.Suffrage != raft.Voter || v.ID == own || ever && s.n.now-heard < s.n.cfg.electionTime() {
+			continue
+		}
+		silent = append(silent, fmt.Sprintf("%s at %s", s.nameOf(v.ID), s.addrs[v.ID]))
+		if known := s.n.roster.server(string(v.ID)); known.ID == "" || !known.State.IsLive() {
+			down++
+		}
+	}
+	needed, answer := voters/2+1, voters-len(silent)
+	facts := []any{"last-leader", q.lastLeader(), "voters", voters, "needed", needed, "answer", answer}
+	if len(silent) > 0 {
+		facts = append(facts, "silent", strings.Join(silent, ", "))
+	}
+	const lost, port = "no cluster leader, because the quorum is lost", "open the server port in both directions"
+	switch {
+	case answer >= needed:
+		return Blocker{NoLeader, "no cluster leader, although a quorum of voters responds", port, facts}
+	case voters-down >= needed:
+		return Blocker{NoLeader, lost + ", although gossip reaches enough voters", port, facts}
+	}
+	return Blocker{QuorumLost, lost, "start the voters that do not respond; if they are lost for good, see " +
+		"'operator raft recover -help'", facts}
+}
