@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"concord/daemon"
+	"concord/node"
 )
 
 // Reloaded is what an agent that was started with r takes over from its present configuration.
@@ -28,10 +29,13 @@ func (r Runtime) Reloaded(present Runtime) (daemon.Reloaded, error) {
 		present = b.out
 	}
 	a := &present.Agent
+	tuned := node.Config{Raft: a.Node.Raft, RequestTimeout: a.Node.RequestTimeout, TrailingLogs: a.Node.TrailingLogs,
+		FlushEntries: a.Node.FlushEntries, FlushInterval: a.Node.FlushInterval}
 	return daemon.Reloaded{Restart: restart, Debug: a.Debug, Meta: a.Node.Meta, Services: a.Services, Checks: a.Checks,
 		Watches: a.Watches, ConfigEntries: a.Node.ConfigEntries, DiscardOutput: a.Node.Agent.DiscardOutput,
 		Tokens: a.ACL.Tokens, TokensFile: a.ACL.TokensFile, LogLevel: present.Log.Level, TLS: a.TLS, DNS: a.DNS,
-		HTTP: a.HTTP, Cache: a.Cache, RPC: a.RPC, UpdateRate: a.GRPCConfig.UpdateRate}, nil
+		HTTP: a.HTTP, Cache: a.Cache, RPC: a.RPC, UpdateRate: a.GRPCConfig.UpdateRate, Node: tuned,
+		Allowed: a.Telemetry.Allowed, Blocked: a.Telemetry.Blocked}, nil
 }
 
 // needRestart names the keys that changed in an agent's files since it started, and that a reload does not apply. Keys

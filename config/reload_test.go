@@ -38,10 +38,7 @@ var consulReloads = map[string]string{
 	"ui_config.dashboard_url_templates": `{"service": "http://d"}`, "ui_config.metrics_provider": `"prometheus"`,
 	"ui_config.metrics_proxy.base_url": `"http://m"`, "ui_config.metrics_proxy.path_allowlist": `["/q"]`,
 	"ui_config.metrics_proxy.add_headers": `[{"name": "a", "value": "b"}]`,
-}
 
-// consulAloneReloads are those that need a restart here. docs/limits.md names them.
-var consulAloneReloads = map[string]string{
 	"raft_snapshot_threshold": "5", "raft_snapshot_interval": `"5s"`, "raft_trailing_logs": "5",
 	"performance.raft_multiplier": "2", "limits.rpc_client_timeout": `"5s"`, "limits.rpc_max_conns_per_client": "5",
 	"telemetry.prefix_filter": `["-consul.raft"]`, "server_name": `"other"`, "enable_agent_tls_for_checks": "true",
@@ -98,11 +95,9 @@ func TestReloadKeepsOtherKeys(t *testing.T) {
 	running := load(t, "-config-file", setting(t, "alt_domain", `"alt"`))
 	before := reloaded(t, running, "-alt-domain=alt")
 	others := map[string]string{"datacenter": `"dc2"`, "domain": `"other"`, "ports.http": "9500", "acl.enabled": "true"}
-	for _, table := range []map[string]string{consulAloneReloads, others} {
-		for name, value := range table {
-			before.Restart = []string{name}
-			require.Equal(t, before, reloaded(t, running, "-alt-domain=alt", "-config-file", setting(t, name, value)), name)
-		}
+	for name, value := range others {
+		before.Restart = []string{name}
+		require.Equal(t, before, reloaded(t, running, "-alt-domain=alt", "-config-file", setting(t, name, value)), name)
 	}
 	before.Restart = []string{"alt_domain"}
 	require.Equal(t, before, reloaded(t, running), "a key that was removed")

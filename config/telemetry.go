@@ -22,7 +22,7 @@ func (b *builder) telemetryKeys() []key {
 			help: "Prefix of all metric names."},
 		{name: "telemetry.disable_hostname", to: &m.noHostname, shown: "Telemetry.DisableHostname",
 			help: "Omit the hostname from the names of gauges."},
-		{name: "telemetry.prefix_filter", to: &m.filter,
+		{name: "telemetry.prefix_filter", to: &m.filter, reloads: true,
 			help: "Prefixes of metric names to report (+prefix) or to block (-prefix). Include metrics_prefix in them."},
 		{name: "telemetry.filter_default", to: &c.Others, def: true, shown: "Telemetry.FilterDefault",
 			help: "Report metrics that match no rule of prefix_filter."},

@@ -26,7 +26,7 @@ func (b *builder) tlsKeys() []key {
 	web.VerifyServerHostname = false
 	return slices.Concat(tlsSection("internal_rpc", "TLS.InternalRPC.", &c.RPC, b.tls.defaults),
 		tlsSection("https", "TLS.HTTPS.", &c.HTTPS, web), tlsSection("grpc", "TLS.GRPC.", &c.GRPC, web), []key{
-			{name: "server_name", to: &b.tls.serverName, shown: "ServerName",
+			{name: "server_name", to: &b.tls.serverName, shown: "ServerName", reloads: true,
 				help: "With enable_agent_tls_for_checks: a name that the certificates of checked services may have " +
 					"instead of their host's; by default the node name."},
 			{name: "auto_encrypt.allow_tls", to: &c.Enrolls, shown: "AutoEncryptAllowTLS",
@@ -37,7 +37,7 @@ func (b *builder) tlsKeys() []key {
 				help: "DNS name to add to the certificate, besides localhost."},
 			{name: "auto_encrypt.ip_san", to: &b.out.Agent.Enrollment.IPs, shown: "AutoEncryptIPSAN",
 				help: "IP address to add to the certificate, besides 127.0.0.1 and ::1."},
-			{name: "enable_agent_tls_for_checks", to: &c.Checks, shown: "EnableAgentTLSForChecks",
+			{name: "enable_agent_tls_for_checks", to: &c.Checks, shown: "EnableAgentTLSForChecks", reloads: true,
 				help: "Use the agent's certificate and CAs for health checks over TLS."},
 		})
 }

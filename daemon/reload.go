@@ -13,6 +13,7 @@ import (
 	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/daemon/watch"
+	"concord/node"
 	"concord/node/local"
 	"concord/transport/certs"
 	"concord/wire"
@@ -26,6 +27,10 @@ type Reloaded struct {
 	Debug map[string]any
 	// Meta is the metadata of the node; nil: it stays as it is.
 	Meta map[string]string
+	// Node has what node.Node.Reload takes over.
+	Node node.Config
+	// Allowed and Blocked are those of telemetry.Config.
+	Allowed, Blocked []string
 
 	Services      []local.ServiceDefinition
 	Checks        []local.CheckDefinition
@@ -76,6 +81,10 @@ func (a *Agent) Reload(ctx context.Context) error {
 		return err
 	}
 	a.tune(&c) // first, since the limits that are being raised may hold up the registrations
+	var refused error
+	if err := a.runner.Call(a.ctx, func(n *node.Node) { refused = n.Reload(c.Node) }); err != nil || refused != nil {
+		return fmt.Errorf("reload: %w", errors.Join(err, refused))
+	}
 	err = a.change(a.ctx, func(now time.Duration, s *local.State) error {
 		if c.Meta != nil {
 			s.SetMeta(now, c.Meta)
@@ -101,6 +110,8 @@ func (a *Agent) tune(c *Reloaded) {
 	a.live.Store(c)
 	a.log.SetLevel(c.LogLevel)
 	a.limits.configure(c.RPC)
+	a.sockets.server.SetMaxConnsPerIP(c.RPC.connsPerIP())
+	a.report.SetFilter(c.Allowed, c.Blocked)
 	a.cache.SetRate(c.Cache.fetchRate(), c.Cache.FetchBurst)
 	a.http.server.Reload(c.HTTP)
 	for _, s := range append(slices.Clone(a.dns), a.dnsOverGRPC) {

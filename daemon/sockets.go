@@ -28,6 +28,7 @@ type sockets struct {
 	all     []runner.Socket
 	classes [][]transport.Class
 	lan     *udp.Transport // one of all
+	server  *tcp.Transport // likewise
 }
 
 func (s *sockets) add(t runner.Socket, classes ...transport.Class) {
@@ -58,6 +59,8 @@ func (a *Agent) network() network.Network { return network.Or(a.cfg.Network) }
 // dialer opens connections to other agents.
 func (a *Agent) dialer() network.Dialer { return network.Dialer{Network: a.leavingFrom(a.cfg.Bind)} }
 
+func (l RPCLimits) connsPerIP() int { return cmp.Or(l.ConnsPerClient, math.MaxInt) }
+
 func (a *Agent) openSockets() error {
 	a.onClose(a.sockets.close)
 	admit, err := a.openGatekeeper()
@@ -72,7 +75,7 @@ func (a *Agent) openSockets() error {
 	}
 	rpc := tcp.Config{Advertise: transport.Addr("node:" + a.id), Log: a.log, MaxConns: descriptors.Own().Server,
 		Network: a.leavingFrom(a.cfg.Bind), HelloTimeout: a.cfg.RPC.HandshakeTimeout,
-		MaxConnsPerIP: cmp.Or(a.cfg.RPC.ConnsPerClient, math.MaxInt),
+		MaxConnsPerIP: a.cfg.RPC.connsPerIP(),
 		Credentials:   func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs, Preconnect: true}
 	if a.enrolls() {
 		rpc.Guests = newEnroller(a).serve
@@ -90,7 +93,7 @@ func (a *Agent) openSockets() error {
 	if err != nil {
 		return portError("server", a.cfg.ServerPort, err)
 	}
-	a.certs.Changed = server.Renew
+	a.sockets.server, a.certs.Changed = server, server.Renew
 	if a.cfg.Federation.Enabled {
 		a.addTunnel(server)
 	} else {

@@ -12,7 +12,7 @@ func (n *Node) ClockJumped(now time.Duration) {
 		n.lead.leaseAfter = n.now
 	}
 	if n.promise.made && n.role != Leader {
-		n.promise.until = max(n.promise.until, n.now+n.cfg.LeaseTimeout)
+		n.promise.until = max(n.promise.until, n.now+n.promised)
 		n.timers.Set(timerElection, max(n.timers.At(timerElection), n.promise.until))
 	}
 	n.checkInvariants()

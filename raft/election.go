@@ -107,7 +107,7 @@ func (n *Node) heardLeader(m *Message) {
 	if m.Transfer {
 		return // the leader asks for no lease
 	}
-	p.made, p.until = true, max(p.until, n.now+n.cfg.LeaseTimeout)
+	p.made, p.until = true, max(p.until, n.now+n.promised)
 	if p.term != m.Term {
 		p.term, p.sentAt = m.Term, m.SentAt
 	}

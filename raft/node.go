@@ -33,6 +33,7 @@ type Node struct {
 	configs configs
 
 	promise  promise
+	promised time.Duration // how long a promise lasts: LeaseTimeout, but see Retime
 	votes    votes
 	forming  bool        // see MayForm
 	lead     *leadership // while Leader
@@ -62,7 +63,7 @@ func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node
 		rand = prng.New(0).Fork(string(cfg.ID))
 	}
 	n := &Node{
-		cfg: cfg, rand: rand, now: now, timers: tick.New(timerCount),
+		cfg: cfg, rand: rand, now: now, timers: tick.New(timerCount), promised: cfg.LeaseTimeout,
 		hs: st.HardState, role: Follower,
 		log:     newLog(st, cfg.CacheBytes),
 		configs: configs{{index: st.ConfigIndex, config: st.Config}},

@@ -106,6 +106,14 @@ func (c Config) sinks() (out metrics.FanoutSink, err error) {
 	return out, nil
 }
 
+// SetFilter replaces Config.Allowed and Config.Blocked.
+func (r *Reporter) SetFilter(allowed, blocked []string) {
+	r.names.UpdateFilter(allowed, blocked)
+	if r.push != nil {
+		r.push.UpdateFilter(allowed, blocked)
+	}
+}
+
 // Close ends the reports to other programs.
 func (r *Reporter) Close() error {
 	close(r.stop)

@@ -2,9 +2,11 @@ package telemetry
 
 import (
 	"bytes"
+	"maps"
 	"math"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -112,6 +114,19 @@ func still(t *testing.T, cfg Config, gauges func(Set)) (*Reporter, *metrics.Inme
 	require.NoError(t, err)
 	t.Cleanup(r.push.Shutdown)
 	return r, sink
+}
+
+func TestSetFilterReachesReportsAndOtherPrograms(t *testing.T) {
+	r, sink := still(t, Config{Others: true}, func(set Set) {
+		set("test.size", "", 7)
+		set("test.kept", "", 7)
+	})
+	r.SetFilter([]string{"test.kept"}, []string{"test"})
+	r.second(10, r.last)
+	require.Len(t, r.Summary().Gauges, 1)
+	require.Equal(t, []string{"test.kept"}, slices.Collect(maps.Keys(sink.Data()[0].Gauges)))
+	r.SetFilter(nil, nil)
+	require.Len(t, r.Summary().Gauges, 2)
 }
 
 // A summary is about the last whole interval of ten seconds.

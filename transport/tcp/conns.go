@@ -48,6 +48,13 @@ type conn struct {
 
 func (t *Transport) now() int64 { return int64(time.Since(t.start)) }
 
+// SetMaxConnsPerIP replaces Config.MaxConnsPerIP. Open connections stay until new ones need their place.
+func (t *Transport) SetMaxConnsPerIP(n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.maxPerIP = Config{MaxConnsPerIP: n}.WithDefaults().MaxConnsPerIP
+}
+
 // admit registers a connection that another side opened. If there are too many, it closes the least useful one; if all
 // are in use, the new one.
 func (t *Transport) admit(nc net.Conn) *conn {
@@ -58,7 +65,7 @@ func (t *Transport) admit(nc net.Conn) *conn {
 	full := true
 	var worst *conn
 	switch own := t.perIP[c.from]; {
-	case len(own) >= t.cfg.MaxConnsPerIP:
+	case len(own) >= t.maxPerIP:
 		worst = t.leastUseful(maps.Keys(own))
 	case len(t.inbound) >= t.cfg.MaxConns:
 		worst = t.leastUseful(maps.Values(t.inbound))

@@ -67,6 +67,8 @@ type Transport struct {
 	lastID  uint64
 	pinged  time.Time // when pingAll did so last
 	closed  bool
+
+	maxPerIP int // see SetMaxConnsPerIP
 }
 
 // key names a conversation.
@@ -81,7 +83,7 @@ type key struct {
 func New(cfg Config) (*Transport, error) {
 	cfg = cfg.WithDefaults()
 	t := &Transport{cfg: cfg, peers: map[key]*peer{}, conns: map[*conn]bool{}, inbound: map[uint64]*conn{}, perIP: map[netip.Addr]map[*conn]bool{},
-		log: loglimit.New(cfg.Log), start: time.Now(), buffers: systemSendBuffers()}
+		log: loglimit.New(cfg.Log), start: time.Now(), buffers: systemSendBuffers(), maxPerIP: cfg.MaxConnsPerIP}
 	t.dialer = network.Dialer{Network: cfg.Network, Options: network.Options{KeepAlive: cfg.KeepAlive}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	if cfg.Listen == "" {

@@ -1,15 +1,21 @@
 package agenttest
 
 import (
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
+	"log"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-metrics"
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
@@ -60,6 +66,32 @@ func cacheLags(a *Agent) bool {
 	return !strings.Contains(a.Get(path), name)
 }
 
+// closesOneOfFive opens five connections to a server's RPC port, and tells whether it closes the first.
+func closesOneOfFive(server, from *Agent) bool {
+	var conns []net.Conn
+	for range 5 {
+		c, err := network.Dialer{Network: from.Host}.DialContext(server.w.Context(), "tcp", server.rpcAddr())
+		require.NoError(server.w, err)
+		defer c.Close()
+		conns = append(conns, c)
+		time.Sleep(100 * time.Millisecond)
+	}
+	require.NoError(server.w, conns[0].SetReadDeadline(time.Now().Add(time.Second)))
+	_, err := io.ReadAll(conns[0])
+	return !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// compactsSoon tells whether a server's log is short after some writes.
+func compactsSoon(a *Agent) bool {
+	for range 20 {
+		a.Put("/v1/kv/w", "")
+		time.Sleep(100 * time.Millisecond)
+	}
+	gauges := a.Process().Metrics().Summary().Gauges
+	entries := slices.IndexFunc(gauges, func(g metrics.GaugeValue) bool { return strings.HasSuffix(g.Name, "log_entries") })
+	return gauges[entries].Value < 10
+}
+
 // Each setting has its effect after a reload, and loses it at the next one.
 func TestReloadAppliesSettings(t *testing.T) {
 	t.Parallel()
@@ -88,6 +120,17 @@ func TestReloadAppliesSettings(t *testing.T) {
 			{client, `ui_config { metrics_proxy { base_url = "http://127.0.0.1:9090"  path_allowlist = ["/q"]
 				add_headers = [{ name = "Tenant", value = "shop" }] } }`, pageHas("/v1/internal/ui/metrics-proxy/q", "got shop")},
 			{client, `cache { entry_fetch_rate = 0.1  entry_fetch_max_burst = 1 }`, cacheLags},
+			{server, `telemetry { prefix_filter = ["-consul"] }`, func(a *Agent) bool {
+				return !pageHas("/v1/agent/metrics", "raft.applied_index")(a)
+			}},
+			{server, `limits { rpc_max_conns_per_client = 3 }`, func(a *Agent) bool { return closesOneOfFive(a, w.NewAgent("far")) }},
+			{server, `raft_trailing_logs = 2  raft_snapshot_threshold = 2  raft_snapshot_interval = "1ms"`, compactsSoon},
+			{client, `limits { rpc_client_timeout = "500ms" }`, func(a *Agent) bool {
+				defer w.Net.Cut(a.Host, server.Host)()
+				began := time.Now()
+				a.Try("GET", "/v1/kv/k", "")
+				return time.Since(began) < time.Second
+			}},
 			{client, `dns_config { use_cache = true }`, func(a *Agent) bool {
 				a.lookup("consul.service.consul.", dns.TypeA)
 				defer w.Net.Cut(a.Host, server.Host)()
@@ -109,18 +152,65 @@ func TestReloadAppliesSettings(t *testing.T) {
 	})
 }
 
+func TestReloadRetimesRaft(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3, Config: `performance { raft_multiplier = 1 }`})
+		leader, followers := c.Leader(), c.Followers()
+		for _, s := range c.Servers {
+			s.Config = append(s.Config, `performance { raft_multiplier = 10 }`)
+			require.Equal(w, "Configuration reload triggered\n", s.run("reload"))
+		}
+		time.Sleep(time.Second)
+		for _, f := range followers {
+			defer w.Net.Cut(leader.Host, f.Host)()
+		}
+		took := w.Within(time.Minute, "a new leader", func() bool {
+			return slices.ContainsFunc(followers, func(f *Agent) bool {
+				return strings.Contains(f.Try("GET", "/v1/agent/self", "").Body, `"leader":"true"`)
+			})
+		})
+		require.Greater(w, took, 5*time.Second, "the election timeout is 6 s now")
+	})
+}
+
+// A check that is running, and that no file defines, follows the agent's TLS settings.
+func TestReloadChangesTLSOfChecks(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a, service := w.Cluster(Spec{Servers: 1, TLS: true}).Servers[0], w.NewAgent("service")
+		w.certify(service, "web.test")
+		files := filepath.Join(w.dir, service.IP.String())
+		cert, err := tls.LoadX509KeyPair(files+".pem", files+"-key.pem")
+		require.NoError(w, err)
+		l, err := service.Host.Listen(service.IP.String()+":443", network.Options{})
+		require.NoError(w, err)
+		defer l.Close()
+		go (&http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
+			ErrorLog: log.New(io.Discard, "", 0)}).Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}}))
+		a.Put("/v1/agent/check/register", `{"Name": "web", "Interval": "1s", "HTTP": "https://`+service.IP.String()+`"}`)
+		for _, step := range [][2]string{{`enable_agent_tls_for_checks = true  server_name = "web.test"`, "200 OK"},
+			{`server_name = "other.test"`, "certificate is valid for"}, {`server_name = "web.test"`, "200 OK"},
+			{`enable_agent_tls_for_checks = false`, "failed to verify"}} {
+			a.Config = append(a.Config, step[0])
+			require.Equal(w, "Configuration reload triggered\n", a.run("reload"))
+			w.await(step[0], func() bool { return pageHas("/v1/agent/checks", step[1])(a) })
+		}
+	})
+}
+
 func TestReloadNamesWhatNeedsARestart(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
 		a := w.Cluster(Spec{Servers: 1}).Servers[0]
 		usual := a.Config
-		a.Config = append(usual, `raft_trailing_logs = 5  alt_domain = "test"  limits { http_max_conns_per_client = 500 }`)
+		a.Config = append(usual, `session_ttl_min = "5s"  alt_domain = "test"  limits { http_max_conns_per_client = 500 }`)
 		for range 2 { // until the restart
-			require.Contains(w, a.run("reload"), "only after a restart: alt_domain, raft_trailing_logs\n")
+			require.Contains(w, a.run("reload"), "only after a restart: alt_domain, session_ttl_min\n")
 		}
 		require.Empty(w, a.Put("/v1/agent/reload", ""), "Consul's clients expect no body")
 		shown := get[struct{ DebugConfig map[string]any }](a, "/v1/agent/self").DebugConfig
-		require.EqualValues(w, 10240, shown["RaftTrailingLogs"])
+		require.Equal(w, "", shown["DNSAltDomain"])
 		require.EqualValues(w, 500, shown["HTTPMaxConnsPerClient"])
 		a.Config = usual
 		require.NotContains(w, a.run("reload"), "restart")

@@ -174,10 +174,24 @@ func (m *Manager) Close() {
 }
 
 // probes makes the probe of each kind of check.
-var probes = map[string]func(*local.CheckDefinition, *Config) probe{
-	local.KindHTTP: newHTTP, local.KindTCP: newTCP, local.KindUDP: newUDP, local.KindGRPC: newGRPC,
-	local.KindH2Ping: newPing, local.KindScript: newScript, local.KindDocker: newDocker, local.KindOSService: newOSService,
+var probes = map[string]probeMaker{
+	local.KindHTTP: eachRun(newHTTP), local.KindTCP: eachRun(newTCP), local.KindGRPC: eachRun(newGRPC),
+	local.KindH2Ping: eachRun(newPing), local.KindUDP: newUDP, local.KindScript: newScript, local.KindDocker: newDocker,
+	local.KindOSService: newOSService,
 }
+
+type probeMaker func(*local.CheckDefinition, *Config) probe
+
+// eachRun makes a new probe for each run, so that a check follows the agent's TLS settings through a reload.
+func eachRun(newProbe probeMaker) probeMaker {
+	return func(def *local.CheckDefinition, cfg *Config) probe {
+		return freshProbe(func() probe { return newProbe(def, cfg) })
+	}
+}
+
+type freshProbe func() probe
+
+func (f freshProbe) run(ctx context.Context) (status, output string) { return f().run(ctx) }
 
 // connects has the kinds of checks that fail at little cost until their service listens.
 var connects = map[string]bool{local.KindTCP: true, local.KindHTTP: true, local.KindGRPC: true, local.KindH2Ping: true}

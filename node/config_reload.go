@@ -1,0 +1,19 @@
+package node
+
+// Reload takes over RequestTimeout, FlushEntries, FlushInterval, TrailingLogs and the timing of Raft. Requests under
+// way keep their deadlines. After an error nothing has changed.
+func (n *Node) Reload(c Config) error {
+	n.begin()
+	c.ID, c.FaultPoints = n.cfg.ID, n.cfg.FaultPoints
+	c = c.WithDefaults()
+	if n.server != nil {
+		election, err := n.server.raft.Retime(n.now, c.Raft)
+		if err != nil {
+			return err
+		}
+		c.Raft.ElectionTimeout = election
+	}
+	n.cfg.Raft, n.cfg.RequestTimeout, n.cfg.TrailingLogs = c.Raft, c.RequestTimeout, c.TrailingLogs
+	n.cfg.FlushEntries, n.cfg.FlushInterval = c.FlushEntries, c.FlushInterval
+	return nil
+}

@@ -1,0 +1,26 @@
+package raft
+
+import "time"
+
+// Retime gives a running server the ElectionTimeout, ElectionSpread, HeartbeatInterval and LeaseTimeout of cfg, and
+// returns the ElectionTimeout that is then in force. After an error nothing has changed.
+//
+// Servers are retimed one after the other, and no follower's promise may be shorter than its leader's lease. So until
+// it restarts, a server leads with the shortest LeaseTimeout that it has had, and promises the longest. Its
+// ElectionTimeout is at least that promise.
+func (n *Node) Retime(now time.Duration, cfg Config) (time.Duration, error) {
+	cfg.ID = n.cfg.ID
+	cfg = cfg.WithDefaults()
+	next, promised := n.cfg, max(n.promised, cfg.LeaseTimeout)
+	next.ElectionTimeout, next.ElectionSpread = max(cfg.ElectionTimeout, promised), cfg.ElectionSpread
+	next.HeartbeatInterval, next.LeaseTimeout = cfg.HeartbeatInterval, min(n.cfg.LeaseTimeout, cfg.LeaseTimeout)
+	for _, c := range []Config{cfg, next} {
+		if err := c.Validate(); err != nil {
+			return 0, err
+		}
+	}
+	n.advance(now)
+	n.cfg, n.promised = next, promised // a running timer ends as it was set
+	n.checkInvariants()
+	return next.ElectionTimeout, nil
+}
