@@ -10,6 +10,7 @@ import (
 
 	"concord/catalog/entry"
 	"concord/internal/field"
+	"concord/internal/spelling"
 )
 
 // Mesh has a service's settings for the service mesh.
@@ -83,19 +84,57 @@ func (c *ProxyConfig) Proxy() Proxy {
 	return Proxy(text)
 }
 
-// UnmarshalJSON reads a ProxyConfig. It refuses unknown fields, and null as Consul does.
+// UnmarshalJSON reads a ProxyConfig, also with keys in snake_case. It refuses unknown fields, and null as Consul does.
 func (p *Proxy) UnmarshalJSON(text []byte) error {
 	if string(text) == "null" {
 		return errors.New("Proxy is null: leave it out")
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
 	var c ProxyConfig
-	if err := d.Decode(&c); err != nil {
-		return err
+	read := func(text []byte) error {
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.DisallowUnknownFields()
+		c = ProxyConfig{}
+		return d.Decode(&c)
 	}
-	*p = c.Proxy()
-	return nil
+	var v any
+	err := read(text)
+	if err != nil && json.Unmarshal(text, &v) == nil {
+		if text, err = json.Marshal(withoutUnderscores(v)); err == nil {
+			err = read(text)
+		}
+	}
+	if err == nil {
+		*p = c.Proxy()
+	}
+	return err
+}
+
+// withoutUnderscores renames the keys of a parsed ProxyConfig, except in free-form values. A key that is also given in
+// its other spelling stays, and so is refused.
+func withoutUnderscores(v any) any {
+	switch v := v.(type) {
+	case []any:
+		for i := range v {
+			v[i] = withoutUnderscores(v[i])
+		}
+	case map[string]any:
+		out, spellings := map[string]any{}, map[string]int{}
+		for key := range v {
+			spellings[spelling.Key(key)]++
+		}
+		for key, value := range v {
+			name := spelling.Key(key)
+			if name != "config" && name != "envoyextensions" {
+				value = withoutUnderscores(value)
+			}
+			if spellings[name] == 1 {
+				key = strings.ReplaceAll(key, "_", "")
+			}
+			out[key] = value
+		}
+		return out
+	}
+	return v
 }
 
 // MarshalJSON writes a ProxyConfig as clients see it.

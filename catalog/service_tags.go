@@ -17,7 +17,8 @@ func (q *ServicesQuery) topics() []Topic {
 	if len(q.NodeMeta) > 0 {
 		return []Topic{{Kind: TopicInstances}, {Kind: TopicNodes}}
 	}
-	return []Topic{{Kind: TopicServices}}
+	// Not only when the list changes: Spring Boot Admin looks for new instances when this index grows.
+	return []Topic{{Kind: TopicInstances}}
 }
 
 func (*ServicesQuery) effort() Effort { return Kept }

@@ -46,20 +46,26 @@ func useKey(q *request) (any, error)     { return nil, q.changeKeys(gossip.UseKe
 func removeKey(q *request) (any, error)  { return nil, q.changeKeys(gossip.RemoveKey) }
 
 func (q *request) changeKeys(op gossip.KeyOp) error {
-	var body struct{ Key string }
+	var body struct {
+		Key         string
+		RelayFactor uint8
+		LocalOnly   bool
+		unusedToken
+	}
 	if err := q.decodeAs("Request decode failed", maxKeyringBody, &body); err != nil {
 		return err
 	}
-	_, err := q.keyring(gossip.KeyRequest{Op: op, Key: body.Key})
+	_, err := q.keyring(KeyringRequest{LocalOnly: body.LocalOnly,
+		KeyRequest: gossip.KeyRequest{Op: op, Key: body.Key, Relay: int(body.RelayFactor)}})
 	return err
 }
 
 func listKeys(q *request) (any, error) {
-	return q.keyring(gossip.KeyRequest{Op: gossip.ListKeys})
+	return q.keyring(KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}})
 }
 
-func (q *request) keyring(op gossip.KeyRequest) ([]KeyringResponse, error) {
-	req, err := q.keyringRequest(op)
+func (q *request) keyring(req KeyringRequest) ([]KeyringResponse, error) {
+	req, err := q.keyringRequest(req)
 	if err != nil {
 		return nil, err
 	}
@@ -70,26 +76,23 @@ func (q *request) keyring(op gossip.KeyRequest) ([]KeyringResponse, error) {
 	return responses, err
 }
 
-func (q *request) keyringRequest(op gossip.KeyRequest) (KeyringRequest, error) {
-	req := KeyringRequest{KeyRequest: op}
+// keyringRequest adds the parameters, which override the body.
+func (q *request) keyringRequest(req KeyringRequest) (_ KeyringRequest, err error) {
 	if v := q.params.Get("relay-factor"); v != "" {
-		n, err := strconv.Atoi(v)
-		if err != nil {
+		if req.Relay, err = strconv.Atoi(v); err != nil {
 			return req, badRequest("Error parsing relay factor: %v", err)
 		}
-		if n < 0 || n > maxRelay {
-			return req, badRequest("Invalid relay-factor: Relay factor must be in range: [0, %d]", maxRelay)
-		}
-		req.Relay = n
+	}
+	if req.Relay < 0 || req.Relay > maxRelay {
+		return req, badRequest("Invalid relay-factor: Relay factor must be in range: [0, %d]", maxRelay)
 	}
 	if v := q.params.Get("local-only"); v != "" {
-		var err error
 		if req.LocalOnly, err = strconv.ParseBool(v); err != nil {
 			return req, badRequest("Error parsing local-only: %v", err)
 		}
-		if req.LocalOnly && req.Op != gossip.ListKeys {
-			return req, badRequest("Invalid use of local-only: local-only can only be set for list requests")
-		}
+	}
+	if req.LocalOnly && req.Op != gossip.ListKeys {
+		return req, badRequest("Invalid use of local-only: local-only can only be set for list requests")
 	}
 	return req, nil
 }

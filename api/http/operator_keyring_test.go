@@ -36,6 +36,8 @@ func TestKeyringRequests(t *testing.T) {
 		{"GET", "?local-only=true", "", KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}, LocalOnly: true}},
 		{"POST", "?relay-factor=5", `{"Key":"abc"}`, KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.InstallKey, Key: "abc", Relay: 5}}},
 		{"PUT", "", `{"Key":"abc"}`, KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.UseKey, Key: "abc"}}},
+		{"PUT", "", `{"Key":"abc","Token":"","RelayFactor":2,"LocalOnly":false}`,
+			KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.UseKey, Key: "abc", Relay: 2}}},
 		{"DELETE", "", `{"Key":"abc"}`, KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.RemoveKey, Key: "abc"}}},
 	} {
 		f := &keyringFake{}
@@ -46,6 +48,8 @@ func TestKeyringRequests(t *testing.T) {
 	for _, c := range []struct{ method, target, body, want string }{
 		{"POST", "", "{", "Request decode failed: unexpected EOF"},
 		{"GET", "?relay-factor=6", "", "Invalid relay-factor: Relay factor must be in range: [0, 5]"},
+		{"PUT", "", `{"RelayFactor":6}`, "Invalid relay-factor"},
+		{"PUT", "", `{"LocalOnly":true}`, "Invalid use of local-only"},
 		{"GET", "?relay-factor=x", "", "Error parsing relay factor"},
 		{"GET", "?local-only=x", "", "Error parsing local-only"},
 		{"PUT", "?local-only=1", `{}`, "Invalid use of local-only: local-only can only be set for list requests"},

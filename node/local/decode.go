@@ -87,7 +87,8 @@ func canonical(key string) string { return spelling.Key(key) }
 // snakes are the keys that the API also takes with underscores. Files take all keys so, and in the API's form.
 var snakes = func() map[string]bool {
 	out := map[string]bool{}
-	for key := range strings.FieldsSeq(`deregister_critical_service_after destination_name destination_namespace
+	for key := range strings.FieldsSeq(`access_logs deregister_critical_service_after destination_name
+		destination_namespace disable_redirects
 		destination_partition destination_peer destination_service_id destination_service_name destination_type
 		destination_port local_service_ports
 		docker_container_id enable_tag_override grpc_use_tls h2ping_use_tls listener_port local_bind_address local_bind_port

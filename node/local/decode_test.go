@@ -61,6 +61,16 @@ func TestDecodeService(t *testing.T) {
 		Checks: []CheckDefinition{{TTL: time.Second}, {TCP: "x:1"}}}, got)
 }
 
+func TestDecodeSnakeCaseInRequests(t *testing.T) {
+	t.Parallel()
+	check, err := DecodeCheck(object(t, `{"name":"c","http":"http://x","disable_redirects":true}`))
+	require.NoError(t, err)
+	require.True(t, check.DisableRedirects)
+	service, err := DecodeService(object(t, `{"name":"p","proxy":{"access_logs":{"Enabled":true}}}`))
+	require.NoError(t, err)
+	require.True(t, service.Proxy.Config().AccessLogs.Enabled)
+}
+
 // Null is an empty value at any depth.
 func TestDecodeNull(t *testing.T) {
 	t.Parallel()

@@ -683,6 +683,7 @@ func TestValidation(t *testing.T) {
 			Meta: map[string]string{"a": strings.Repeat("x", 600)}},
 		"Status for checks must": webService(CheckDefinition{TTL: 1,
 			Status: "fine"}),
+		"Invalid service port -2":        {Name: "x", Port: -2},
 		"Invalid service port 65536":     {Name: "x", Port: 65536},
 		"Invalid service address":        {Name: "x", Address: "0.0.0.0"},
 		"Passing must be greater than 0": {Name: "x", Weights: &catalog.Weights{}},

@@ -68,6 +68,7 @@ func TestSameRecords(t *testing.T) {
 func TestValidDefinitions(t *testing.T) {
 	t.Parallel()
 	for _, def := range []ServiceDefinition{
+		{Name: "vault", Port: -1, Address: "/run/vault.sock"},
 		{Name: "a", Port: 65535}, {Name: "a", Address: "10.0.0.1"}, {Name: "a", Address: "db.example.com"},
 		{Name: "a", Weights: &catalog.Weights{Passing: 1}}, {Name: "a", Weights: &catalog.Weights{Passing: 65535,
 			Warning: 65535}},

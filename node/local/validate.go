@@ -137,7 +137,7 @@ func (d *ServiceDefinition) Validate() error {
 	if d.Name == "" {
 		return invalid("Missing service name")
 	}
-	if d.Port < 0 || d.Port > 65535 {
+	if d.Port < -1 || d.Port > 65535 { // Vault registers -1 if it listens on a Unix socket
 		return invalid("Invalid service port %d: it must be between 0 and 65535", d.Port)
 	}
 	if err := d.Ports.Validate(d.Port); err != nil {
