@@ -3,7 +3,7 @@
 
 - id: impossible-input
   section: General rules
-  subject: input that cannot work or that contradicts itself, such as a service without a name, a check of two types, a negative duration, `key { policy = "write" }` without a key, or a resolver that contradicts a router
+  subject: input that cannot work or that contradicts itself, such as a service without a name, a check of two types, a negative duration, an invalid `?filter` on an agent without checks, `key { policy = "write" }` without a key, or a resolver that contradicts a router
   consul: stored, or partly ignored
   concord: refused
   reason: the client must learn of its mistake
@@ -28,7 +28,7 @@
 
 - id: lenient-input
   section: General rules
-  subject: unambiguous input, such as `?wait=5`, `?ns=default`, `HEAD` in place of `GET`, `"8500"` for a number in a configuration file, the DNS name `NAME.query.DC.dc.consul`, a route for the method `PURGE`, or the ingress host `*` with TLS
+  subject: unambiguous input, such as `?wait=5`, `?ns=default`, `HEAD` in place of `GET`, `"8500"` for a number in a configuration file, the DNS name `NAME.query.DC.dc.consul`, a route for the method `PURGE`, an intention with an ID beside others without one, or the ingress host `*` with TLS
   consul: refused
   concord: accepted
   reason: earlier releases accepted it
@@ -40,6 +40,20 @@
   concord: starts with Consul's words where programs match them, and says what to do
   reason: users can act on it
   checked: Patroni matches "Invalid Session TTL" and "invalid session", Vault "is too large", and consul-template "Invalid URL path"; Concord has these words
+
+- id: order-of-errors
+  section: General rules
+  subject: a request with two faults, such as an invalid body or a missing record, and a token without the permission
+  consul: reports one of them
+  concord: may report the other
+  reason: it fails either way, and changes nothing
+
+- id: lost-errors
+  section: General rules
+  subject: a blocking query for a service's health with an unknown token or datacenter; a transaction's `cas` of a check whose node or service is missing
+  consul: '200, with an empty result'
+  concord: the error, as without `?index` or with `set`
+  reason: a client would drop all instances, or take the check for written
 
 - id: misspelt-condition
   section: Requests
@@ -107,8 +121,8 @@
 
 - id: catalog-write-dc
   section: Requests
-  subject: '`?dc=` on catalog writes and some operator endpoints'
-  consul: ignored
+  subject: '`?dc=` on writes of the catalog, policies, roles and tokens, and on some operator endpoints'
+  consul: ignored; a transaction is forwarded, but its nodes get the agent's own datacenter
   concord: selects the datacenter
   reason: as on all other endpoints
   checked: none of the five programs writes to the catalog
@@ -129,6 +143,13 @@
   reason: the client asked for it
   checked: consul-template sends peer only for a service, and the tag of its connect function; Consul's streaming backend applies that tag too
 
+- id: further-query-headers
+  section: Requests
+  subject: '`X-Consul-Index` and `X-Consul-KnownLeader` for autopilot''s configuration, and for single intentions'
+  consul: missing
+  concord: sent
+  reason: earlier releases sent them, and blocking queries need the index
+
 - id: merged-node-address
   section: Requests
   subject: '`?merge-central-config`'
@@ -138,7 +159,7 @@
 
 - id: query-empty-lists
   section: Requests
-  subject: empty `Checks` and tags in the results of prepared queries
+  subject: empty `Checks` and tags in the results of prepared queries; a name without matching intentions
   consul: '`null`'
   concord: '`[]`'
   reason: typed clients fail on `null`
@@ -257,6 +278,13 @@
   consul: an error, but the service stays registered; the session stays until its TTL expires
   concord: an error, and nothing stays
   reason: a failed request changes nothing
+
+- id: default-checks-of-sidecar
+  section: Services and checks
+  subject: a sidecar that was registered over the API with its own checks, after a reload
+  consul: also gets the two default checks
+  concord: keeps only its own
+  reason: a reload must not add a check that can fail
 
 - id: port-with-ports
   section: Services and checks
@@ -544,6 +572,13 @@
   concord: NOERROR without records
   reason: strict resolvers stop at NXDOMAIN (RFC 8020)
 
+- id: dns-negative-soa
+  section: DNS
+  subject: some responses without an answer, such as AAAA for a node with only IPv4, or NS without a healthy server
+  consul: no SOA; a node's metadata as additional records
+  concord: only the SOA
+  reason: resolvers need it to cache the response (RFC 2308)
+
 - id: dns-servfail
   section: DNS
   subject: an unreachable datacenter, or an unknown token
@@ -553,7 +588,7 @@
 
 - id: dns-unasked-records
   section: DNS
-  subject: 'records of another name or type than the question: NS and SOA of `consul` for names below it or for an `alt_domain` with a trailing dot, A for AAAA, PTR for other types'
+  subject: 'records of another name or type than the question: NS and SOA of `consul` for names below it or for an `alt_domain` with a trailing dot, A for AAAA, addresses for TXT, PTR for other types'
   consul: returned
   concord: left out; the `alt_domain` gets its own SOA
   reason: resolvers such as BIND discard them
@@ -912,6 +947,20 @@
   consul: reachable through a service that points to it
   concord: unreachable
   reason: it exposes everything
+
+- id: virtual-address-of-intention
+  section: The service mesh
+  subject: a service that only intentions name
+  consul: has a virtual address
+  concord: gets one with its first instance in the mesh, or with another config entry
+  reason: until then the address leads nowhere
+
+- id: virtual-address-at-agent
+  section: The service mesh
+  subject: a sidecar's tagged address `consul-virtual`
+  consul: in the catalog, and after the next anti-entropy also in `/v1/agent/services`
+  concord: only in the catalog
+  reason: the agent's response does not depend on timing
 
 - id: gateway-local-cluster
   section: The service mesh

@@ -37,6 +37,9 @@ var (
 
 // normalise replaces the values that differ between two runs of one program.
 func (s *side) normalise(key string, value any, sorted bool) any {
+	if key == "LastHeartbeat" { // a peering has none in its first seconds
+		return "$any"
+	}
 	if placeholder, ok := normal.Volatile[key]; ok && value != "" && value != 0.0 && value != nil {
 		return placeholder
 	}
@@ -67,6 +70,8 @@ func (s *side) normalise(key string, value any, sorted bool) any {
 		switch key {
 		case "What": // of a transaction
 			return errorText(v)
+		case "PeerServerAddresses":
+			return portPattern.ReplaceAllString(v, "$$port")
 		case "version", "consul-version", "grpc_tls_port":
 			return "$" + key
 		}

@@ -45,10 +45,22 @@ func sequences(agents []string, disruptEvery int) *rapid.Generator[[]operation] 
 			return drawn
 		}
 		if disruptEvery == 0 || !d.oneIn(disruptEvery) {
-			return some(20 + d.below(20))
+			return withoutReloadedSidecars(some(20 + d.below(20)))
 		}
-		return slices.Concat(some(12), d.disruption(some), some(8))
+		return withoutReloadedSidecars(slices.Concat(some(12), d.disruption(some), some(8)))
 	})
+}
+
+// withoutReloadedSidecars drops the sidecars that an agent could load from its disk. Consul would add the default
+// checks to them (the row default-checks-of-sidecar), and one of those connects to the sidecar's address.
+func withoutReloadedSidecars(sequence []operation) (kept []operation) {
+	for _, o := range sequence {
+		if o.verb == restart || o.verb == stop || strings.HasSuffix(o.target, "reload") {
+			kept = slices.DeleteFunc(kept, func(o operation) bool { return strings.Contains(o.body, "SidecarService") })
+		}
+		kept = append(kept, o)
+	}
+	return kept
 }
 
 func (d *drawer) disruption(some func(int) []operation) []operation {

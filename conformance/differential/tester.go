@@ -123,7 +123,7 @@ func (t *tester) step(o operation) (fresh []difference, diverged bool) {
 			diverged = true
 		}
 		fresh = slices.DeleteFunc(slices.Clone(all), func(d difference) bool {
-			return t.reported[d.kind(o)] || t.rules.excuse(o, d) != ""
+			return t.reported[d.kind(o)] || t.excuse(o, d) != ""
 		})
 		if len(fresh) > 0 && o.reads() && !diverged {
 			return errors.New("they differ")
@@ -131,13 +131,21 @@ func (t *tester) step(o operation) (fresh []difference, diverged bool) {
 		return nil
 	})
 	for _, d := range all {
-		if name := t.rules.excuse(o, d); name != "" {
+		if name := t.excuse(o, d); name != "" {
 			t.excused[name]++
 		}
 		outcome := d.place == "body" || d.place == "status" && succeeded(d.concord) != succeeded(d.consul)
 		diverged = diverged || outcome && !o.reads()
 	}
 	return fresh, diverged
+}
+
+// excuse returns why a difference is none of Concord's faults, or nothing.
+func (t *tester) excuse(o operation, d difference) string {
+	if d.place == settling && d.concord == string(missing) {
+		return "Consul not settling"
+	}
+	return t.rules.excuse(o, d)
 }
 
 func succeeded(status string) bool { return status == "200" || status == "0" }

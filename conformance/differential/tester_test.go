@@ -73,6 +73,17 @@ func TestIntendedDifferencesAreListed(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestNoAgentLoadsASidecar(t *testing.T) {
+	t.Parallel()
+	sidecar := operation{verb: "PUT", target: "agent/service/register", body: `{"Connect":{"SidecarService":{}}}`}
+	plain := operation{verb: "PUT", target: "agent/service/register", body: "{}"}
+	for _, load := range []operation{{verb: "PUT", target: "agent/reload"}, {verb: command, target: "reload"},
+		{verb: restart}, {verb: stop}} {
+		require.Equal(t, []operation{plain, load, sidecar},
+			withoutReloadedSidecars([]operation{sidecar, plain, load, sidecar}))
+	}
+}
+
 func TestRules(t *testing.T) {
 	t.Parallel()
 	read := func(text string) (rules, error) {
