@@ -57,7 +57,7 @@ func (k *Keeper) see(ctx context.Context, service string) (*view, error) {
 // route adds the chain of the service, with the endpoints of its targets.
 func (v *view) route(ctx context.Context, chain *entry.Chain, gateways []state.Endpoint) {
 	seen, omitted, err := chain.ForPeers()
-	if v.omitted = strings.Join(omitted, "; "); err != nil {
+	if v.omitted = strings.Join(omitted, "; "); err != nil || direct(seen) {
 		return
 	}
 	r := &state.Routing{Chain: seen, Endpoints: map[string][]state.Endpoint{}}
@@ -75,6 +75,16 @@ func (v *view) route(ctx context.Context, chain *entry.Chain, gateways []state.E
 	if v.routing = r.Text(); len(v.routing) > maxRouting {
 		v.routing, v.omitted = "", "all its routing, because its targets have too many instances: start a mesh gateway"
 	}
+}
+
+// direct tells that a chain asks nothing of a peer, as with a resolver that only names subsets or other datacenters.
+func direct(c *entry.Chain) bool {
+	n := c.Nodes[c.StartNode]
+	if n.Resolver == nil || n.Resolver.Failover != nil || n.Resolver.RequestTimeout != 0 || n.LoadBalancer != nil {
+		return false
+	}
+	t := c.Targets[n.Resolver.Target]
+	return t.Service == c.ServiceName && t.ServiceSubset == ""
 }
 
 // proxies are the sidecars of a subset, and the terminating gateways of a service that has instances in it.

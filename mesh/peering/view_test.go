@@ -70,6 +70,12 @@ func TestPeerGetsRouting(t *testing.T) {
 	west.sees("east", "next")
 	east.apply(&catalog.DeleteConfigEntry{Kind: "service-resolver", Name: "api"})
 	west.routes(map[string][]int{})
+
+	east.resolver("api", `"Failover":{"*":{"Datacenters":["dc2"]}}`)
+	v, err := east.now().see(t.Context(), "api")
+	require.NoError(t, err)
+	require.Empty(t, v.routing, "nothing is left for a peer to follow")
+	require.Equal(t, "its target api in the datacenter dc2", v.omitted)
 }
 
 // While a server cannot store routing, the instances arrive without it. It follows once all servers can.
