@@ -987,9 +987,16 @@
 - id: peer-requests-at-gateway
   section: The service mesh
   subject: requests from peers at a mesh gateway
-  consul: decrypted
-  concord: passed through
+  consul: decrypted, and routed there
+  concord: passed through, and routed by the peer's proxies, without `RequestHeaders` and `ResponseHeaders`
   reason: only the services should read them
+
+- id: exported-service-in-other-datacenter
+  section: The service mesh
+  subject: a resolver that leads from an exported service to another datacenter or peer
+  consul: refused
+  concord: stored; peers skip that target, and `doctor` warns
+  reason: local callers can use it, and an export must not block the replication of the primary's entries
 
 - id: cached-leaf
   section: The service mesh
