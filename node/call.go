@@ -182,7 +182,7 @@ func (n *Node) start(c *call) {
 		n.answer(c, busy())
 		return
 	}
-	if n.server == nil || !n.cfg.hasGuests() || !n.server.guests.awaitToken(c) {
+	if n.server == nil || !n.cfg.copiesACLs() || !n.server.guests.awaitToken(c) {
 		n.proceed(c)
 	}
 }

@@ -16,6 +16,7 @@ type primaryCopy struct {
 	s       *server
 	records replicated
 	running bool
+	denied  bool // the primary datacenter rejected the replication token when it last answered
 
 	since uint64        // index of the primary datacenter that was copied last; 0: a comparison is due
 	epoch catalog.Epoch // that since belongs to
@@ -44,6 +45,8 @@ type replicated interface {
 	compare(l leadership)
 	// paged tells whether a comparison is too expensive to make at each change.
 	paged() bool
+	// accessChanged tells that the primary datacenter has begun to reject the replication token, or to accept it.
+	accessChanged()
 }
 
 // resyncReason says why a replica is compared again; empty: the leader is new, or a request has failed.
@@ -143,6 +146,7 @@ func (p *primaryCopy) await(l leadership) {
 	l.n.ask(l.n.toPrimary(read), func(resp *wire.Response) {
 		if p.waiting == read {
 			p.waiting = nil
+			p.noteAccess(l, resp)
 			answered(resp)
 		}
 	})
@@ -198,7 +202,18 @@ func (p *primaryCopy) check(l leadership) {
 
 // ask asks the primary datacenter, which answers only while it has a leader.
 func (p *primaryCopy) ask(l leadership, q catalog.Query, then func(leadership, *wire.Response)) {
-	l.n.ask(l.n.toPrimary(&wire.Read{Query: q}), p.answered(l, then))
+	l.n.ask(l.n.toPrimary(&wire.Read{Query: q}), func(resp *wire.Response) {
+		p.noteAccess(l, resp)
+		p.answered(l, then)(resp)
+	})
+}
+
+// noteAccess notes whether the primary datacenter accepts the replication token.
+func (p *primaryCopy) noteAccess(l leadership, resp *wire.Response) {
+	if denied := resp.Code == wire.Denied; l.lasts() && denied != p.denied && (denied || resp.Code == wire.OK) {
+		p.denied = denied
+		p.records.accessChanged()
+	}
 }
 
 // askOwn asks this datacenter, with all that earlier leaders wrote.

@@ -22,7 +22,30 @@ func newACLReplica(s *server) *aclReplica {
 // copiesACLs tells whether this datacenter has its policies from another one.
 func (c *Config) copiesACLs() bool { return c.ACL.Enabled && c.copiesEntries() }
 
-func (r *aclReplica) lead(leadership) { r.begin(r.s.n.cfg.copiesACLs()) }
+func (r *aclReplica) lead(leadership) {
+	r.begin(r.s.n.cfg.copiesACLs())
+	r.denied = r.lacksToken()
+}
+
+func (r *aclReplica) lacksToken() bool {
+	token := r.s.n.local.Tokens().Replication
+	return token == "" || token == catalog.Fingerprint("")
+}
+
+// lockedOut tells that this secondary cannot replicate ACLs for want of a valid replication token. Only the leader
+// learns that a token is rejected. Followers go by whether they have one.
+func (r *aclReplica) lockedOut() bool {
+	if r.running {
+		return r.denied
+	}
+	return r.s.n.cfg.copiesACLs() && r.lacksToken()
+}
+
+func (r *aclReplica) accessChanged() {
+	if r.denied {
+		r.s.guests.start()
+	}
+}
 
 func (r *aclReplica) paged() bool { return r.s.n.cfg.ACL.CopyTokens }
 

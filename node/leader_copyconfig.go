@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/wire"
 )
 
 // configReplica copies the configuration entries of the primary datacenter.
@@ -22,6 +23,8 @@ func (r *configReplica) lead(leadership) { r.begin(r.s.n.cfg.copiesEntries()) }
 
 func (*configReplica) paged() bool { return false }
 
+func (*configReplica) accessChanged() {}
+
 func (*configReplica) changes(since uint64, digestAt time.Duration) catalog.Query {
 	return &catalog.ConfigChangesQuery{Since: since, Digest: digestAt != 0}
 }
@@ -36,4 +39,15 @@ func (r *configReplica) compare(l leadership) {
 		differing := changes.Subtract(own.Value.(*catalog.ConfigChanges))
 		repair(&r.primaryCopy, l, changes.Commands(), differing, theirs)
 	})
+}
+
+// describe tells how the copy is getting on; nil: there is nothing to copy.
+func (r *configReplica) describe() *wire.Replication {
+	cfg := &r.s.n.cfg
+	if !cfg.copiesEntries() {
+		return nil
+	}
+	status := r.status
+	status.Source, status.Running = cfg.ACL.Primary, r.s.leads()
+	return &status
 }

@@ -13,6 +13,9 @@ import (
 // request with such a token waits until the leader has asked the primary datacenter, and has written the token into the
 // log. So all servers judge the requests of its client alike. From then on the leader asks now and then whether the
 // token still counts. While the primary datacenter cannot be reached, the tokens stay as they are, or end soon.
+//
+// A secondary that cannot replicate for want of a token does the same, and caches each token's policies and roles with
+// it. Otherwise no operator could give it a replication token. The first comparison replaces all of these records.
 type guests struct {
 	timer // when the leader looks at all guests
 	s     *server
@@ -22,6 +25,7 @@ type guests struct {
 	refusals map[string]refusal
 	pause    copyPause
 	hashes   map[string]string // of the guests at the last look, as the primary datacenter has them
+	started  bool              // this leader looks at the guests
 	again    bool              // the next look comes at once, and does not trust hashes
 	// begun is when the last look began, and reached when the primary datacenter last said anything about a token.
 	begun, reached time.Duration
@@ -57,27 +61,34 @@ func newGuests(s *server) *guests {
 // hasGuests tells whether tokens that this datacenter lacks may be those of the primary one.
 func (c *Config) hasGuests() bool { return c.copiesACLs() && !c.ACL.CopyTokens }
 
+// wanted tells whether this server asks the primary datacenter for tokens at present.
+func (g *guests) wanted() bool { return g.s.n.cfg.hasGuests() || g.s.aclCopy.lockedOut() }
+
 // MayBeGuest tells whether an answer from this server's state can be another one once the primary datacenter was asked
 // about the token. Any goroutine may call it.
 func (n *Node) MayBeGuest(resp *wire.Response) bool {
-	return resp.Code == wire.Denied && resp.Err == catalog.ErrNoToken.Error() && n.cfg.hasGuests()
+	return resp.Code == wire.Denied && resp.Err == catalog.ErrNoToken.Error() && n.cfg.copiesACLs()
 }
 
 // awaitToken finds out about the token of a call, before the call goes on. It tells whether it took the call.
 func (g *guests) awaitToken(c *call) bool {
-	n, token := g.s.n, c.req.Token
-	if c.req.Trusted || token == "" || token == catalog.Fingerprint("") || n.forOtherDatacenter(c.req) ||
-		!g.s.serves(c) {
+	if c.req.Trusted || !g.wanted() {
 		return false
 	}
-	client := n.Client(c.req)
-	client.Prepared = ""
-	g.s.reads.own(nil, &catalog.RightsQuery{Client: *client}, func(t *ReadTask) {
-		if t.Response.Code == wire.OK && t.Response.Answer.Value.(*catalog.Rights).Valid(n.wallTime()) != nil {
-			g.find(c, client)
-			return
-		}
-		n.proceed(c)
+	n, token := g.s.n, c.req.Token
+	anonymous := (token == "" || token == catalog.Fingerprint("")) && c.req.Prepared == ""
+	if anonymous || n.forOtherDatacenter(c.req) || !g.s.serves(c) {
+		return false
+	}
+	g.s.storedToken(c, func(stored string) {
+		client := n.Client(&wire.Request{Token: cmp.Or(stored, token)})
+		g.s.reads.own(nil, &catalog.RightsQuery{Client: *client}, func(t *ReadTask) {
+			if t.Response.Code == wire.OK && t.Response.Answer.Value.(*catalog.Rights).Valid(n.wallTime()) != nil {
+				g.find(c, client)
+				return
+			}
+			n.proceed(c)
+		})
 	})
 	return true
 }
@@ -129,6 +140,10 @@ func (g *guests) fetch(l leadership, token string) {
 			return
 		}
 		g.s.reads.own(nil, &catalog.TokensQuery{Accessor: t.AccessorID}, func(task *ReadTask) {
+			if !g.wanted() { // replication has begun, and may have a later record
+				g.release(token, nil)
+				return
+			}
 			if old := tokenIn(task.Response); task.Response.Code != wire.OK || old != nil && !old.IsGuest() {
 				l.n.log(Warn, "acl", "rejected a token of the primary datacenter, "+
 					"because a different token in this datacenter has the same accessor ID", "accessor", t.AccessorID)
@@ -155,7 +170,7 @@ func notAsked(resp *wire.Response) *wire.Response {
 
 // ask asks the primary datacenter for a token: nil and its answer if no token there counts here.
 func (g *guests) ask(token string, timeout time.Duration, then func(*catalog.Token, *wire.Response)) {
-	req := g.s.n.toPrimary(&wire.Read{Query: &catalog.TokensQuery{Secret: token}})
+	req := g.s.n.toPrimary(&wire.Read{Query: &catalog.TokensQuery{Secret: token, Expanded: g.s.aclCopy.lockedOut()}})
 	req.Token, req.Timeout = token, timeout
 	g.s.n.ask(req, func(resp *wire.Response) {
 		if resp.Code == wire.OK || resp.Code == wire.Denied {
@@ -175,7 +190,7 @@ func (g *guests) ask(token string, timeout time.Duration, then func(*catalog.Tok
 }
 
 func (g *guests) write(l leadership, t *catalog.Token, then func(*wire.Response)) {
-	l.propose(&catalog.CopyACL{Part: true, ACLChanges: catalog.ACLChanges{Tokens: []catalog.Token{*t}}}, then)
+	l.propose(t.Cache(g.s.aclCopy.lockedOut()), then)
 }
 
 // release lets the calls with a token go on. Without an answer the state has the token now.
@@ -215,12 +230,20 @@ func (g *guests) goOn(c *call, resp *wire.Response) {
 
 func (g *guests) lead(l leadership) {
 	g.hashes, g.reached = map[string]string{}, l.n.now // a new leader may know no way there yet
-	if l.n.cfg.hasGuests() {
+	if g.started = g.wanted(); g.started {
 		g.at = l.n.now
 	}
 }
 
-func (g *guests) follow() { g.at = never }
+func (g *guests) follow() { g.at, g.started = never, false }
+
+// start is for a leader whose replication token the primary datacenter has just rejected.
+func (g *guests) start() {
+	if g.reached = g.s.n.now; !g.started {
+		g.at, g.started = g.s.n.now, true
+	}
+	g.recheck()
+}
 
 // recheck asks for a look at all guests, because the state here or in the primary datacenter was replaced.
 func (g *guests) recheck() {
@@ -235,6 +258,10 @@ func (g *guests) tick(l leadership) {
 	g.at, g.begun = never, l.n.now
 	if g.again {
 		g.hashes, g.again = nil, false
+	}
+	if !g.wanted() {
+		g.started = false
+		return
 	}
 	l.read(&catalog.TokensQuery{Accessor: catalog.AnonymousID}, func(l leadership, anonymous *wire.Response) {
 		l.read(&catalog.TokensQuery{Expiring: true}, func(l leadership, expiring *wire.Response) {
@@ -266,7 +293,7 @@ func (g *guests) interval() time.Duration {
 
 // look asks the primary datacenter for one guest after the other, which bounds the load.
 func (g *guests) look(l leadership, list []*catalog.Token, hashes map[string]string) {
-	if len(list) == 0 {
+	if len(list) == 0 || !g.wanted() {
 		g.hashes, g.pause, g.at = hashes, 0, max(g.begun+g.interval(), l.n.now+MinGuestTTL/2)
 		if g.again {
 			g.at = l.n.now
@@ -280,15 +307,21 @@ func (g *guests) look(l leadership, list []*catalog.Token, hashes map[string]str
 			g.look(l, list[1:], hashes)
 		}
 	}
-	g.ask(token, min(lookupTimeout, g.interval()), func(t *catalog.Token, resp *wire.Response) {
+	timeout := min(lookupTimeout, g.interval())
+	if left := g.endTime() - l.n.now; left > 0 { // a silent primary datacenter must not delay the end
+		timeout = min(timeout, left)
+	}
+	g.ask(token, timeout, func(t *catalog.Token, resp *wire.Response) {
 		switch {
 		case !l.lasts():
+		case !g.wanted(): // replication has begun, and may have a later record
+			next(nil)
 		case t == nil && resp.Code == wire.Denied:
 			l.propose(&catalog.CopyACL{Part: true, ACLChanges: catalog.ACLChanges{Gone: []string{token}}}, next)
 		case t == nil: // the rest cannot be asked either
 			g.extend(l, list)
 		default:
-			hashes[token] = string(t.Hash)
+			hashes[token] = t.ExpandedHash()
 			guest := t.Guest(l.n.wallTime(), old)
 			if g.hashes[token] == hashes[token] && guest.ExpirationTime.Equal(old.ExpirationTime) {
 				next(nil)

@@ -30,7 +30,7 @@ func (s *server) sendHome(c *call) bool {
 	case home == catalog.HomeOfToken && !c.running && (c.write.Key != nil || n.ageOf(c) > 0):
 		return false // the leader looks for its receipt first: an earlier attempt may have deleted a local token
 	case home == catalog.HomeOfToken:
-		s.findToken(c, catalog.TokenOf(cmd, c.req.Token), func(t *catalog.Token) { s.sendToHomeOf(c, t) })
+		s.findToken(c.req.Token, catalog.TokenOf(cmd, c.req.Token), func(t *catalog.Token) { s.sendToHomeOf(c, t) })
 	default:
 		s.sendToPrimary(c)
 	}

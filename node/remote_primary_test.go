@@ -25,19 +25,26 @@ type federation struct {
 }
 
 func newFederation(t *testing.T, replicateTokens bool) *federation {
+	f := startFederation(t, func(cfg *Config) { cfg.ACL.CopyTokens = replicateTokens }, loginRoot)
+	f.until("ACLs are replicated", func() bool { return f.leader("dc2").server.aclCopy.status.Index > 0 })
+	f.pass(5 * time.Second)
+	return f
+}
+
+// startFederation waits only for the leaders. replication is the secret of the servers' replication token.
+func startFederation(t *testing.T, configure func(*Config), replication string) *federation {
 	f := &federation{&cluster{t: t, now: time.Hour}, map[string][]*host{}}
 	for _, dc := range []string{"dc1", "dc2"} {
 		for i := range 4 {
 			h := f.start(i < 3, func(cfg *Config) {
 				cfg.Datacenter = dc
-				cfg.ACL = ACLConfig{Enabled: true, Primary: "dc1", InitialManagement: loginRoot, CopyTokens: replicateTokens}
+				cfg.ACL = ACLConfig{Enabled: true, Primary: "dc1", InitialManagement: loginRoot}
+				configure(cfg)
 				if cfg.Server {
 					cfg.Expect, cfg.WAN.Swim.Addr = 3, netip.AddrPortFrom(cfg.LAN.Swim.Addr.Addr(), 8302)
 				}
 			})
-			h.WithAgent(func(now time.Duration, l *local.State) {
-				l.SetTokens(now, local.Tokens{Replication: catalog.Fingerprint(loginRoot)})
-			})
+			h.replicateWith(replication)
 			if h.server != nil && h != f.hosts[0] {
 				require.NoError(t, h.JoinWAN([]netip.AddrPort{f.hosts[0].cfg.WAN.Swim.Addr}, func(swim.JoinResult) {}))
 			}
@@ -45,16 +52,19 @@ func newFederation(t *testing.T, replicateTokens bool) *federation {
 			f.in[dc] = append(f.in[dc], h)
 		}
 	}
-	f.until("ACLs are replicated", func() bool {
-		return f.leader("dc1") != nil && f.leader("dc2") != nil && f.leader("dc2").server.aclCopy.status.Index > 0
-	})
-	f.pass(5 * time.Second)
+	f.until("both have a leader", func() bool { return f.leader("dc1") != nil && f.leader("dc2") != nil })
 	return f
+}
+
+func (h *host) replicateWith(secret string) {
+	h.WithAgent(func(now time.Duration, l *local.State) {
+		l.SetTokens(now, local.Tokens{Replication: catalog.Fingerprint(secret)})
+	})
 }
 
 func (f *federation) leader(dc string) *host {
 	for _, h := range f.in[dc] {
-		if h.server != nil && h.server.leads() {
+		if !h.down && h.server != nil && h.server.leads() {
 			return h
 		}
 	}

@@ -7,19 +7,71 @@ import (
 	"concord/wire"
 )
 
-// routeAbroad routes a client's call to another datacenter. A local token never leaves its own: its client is anonymous
-// elsewhere, as in Consul. So a sidecar with the token of a login finds its upstreams there.
+// credential is the fingerprint of a token, and this datacenter's record of that token, or nil.
+type credential struct {
+	token  string
+	record *catalog.Token
+}
+
+// tokenAbroad decides which token a request takes to another datacenter, whichever API it came from. own is the
+// client's, and stored that of a prepared query that fails over, if there is one. A local token never leaves its
+// datacenter. All others do, even unknown and expired ones: the target accepts or rejects them. The table is in
+// docs/guides/cluster.md.
+func tokenAbroad(now time.Time, own, stored credential) string {
+	local := func(t *catalog.Token) bool {
+		return t != nil && t.Local && (t.ExpirationTime.IsZero() || now.Before(t.ExpirationTime))
+	}
+	switch {
+	case stored.token != "" && !local(stored.record):
+		return stored.token
+	case !local(own.record):
+		return own.token
+	}
+	return catalog.Fingerprint("") // as in Consul, so a sidecar with the token of a login finds its upstreams there
+}
+
+// routeAbroad routes a client's call to another datacenter, with the token that tokenAbroad chooses.
 func (s *server) routeAbroad(c *call) {
-	n, anonymous := s.n, catalog.Fingerprint("")
-	if !n.cfg.ACL.Enabled || c.done != nil || c.req.Token == anonymous {
-		n.route(c)
+	if c.done != nil {
+		s.n.route(c)
 		return
 	}
-	s.findToken(c, &catalog.TokensQuery{Secret: c.req.Token}, func(t *catalog.Token) {
-		if t != nil && t.Local && (t.ExpirationTime.IsZero() || n.wallTime().Before(t.ExpirationTime)) {
-			c.req = withToken(c.req, anonymous)
-		}
-		n.route(c)
+	s.storedToken(c, func(token string) {
+		s.credential(token, func(stored credential) {
+			s.credential(c.req.Token, func(own credential) {
+				if token := tokenAbroad(s.n.wallTime(), own, stored); token != own.token {
+					c.req = withToken(c.req, token)
+				}
+				s.n.route(c)
+			})
+		})
+	})
+}
+
+func (s *server) credential(token string, then func(credential)) {
+	if !s.n.cfg.ACL.Enabled || token == catalog.Fingerprint("") {
+		then(credential{token: token})
+		return
+	}
+	s.findToken(token, &catalog.TokensQuery{Secret: token}, func(t *catalog.Token) { then(credential{token, t}) })
+}
+
+// storedToken finds the token that a prepared query of this datacenter lends to a call; empty: none does.
+func (s *server) storedToken(c *call, then func(token string)) {
+	var client catalog.Client
+	failover := ""
+	if s.n.forOtherDatacenter(c.req) {
+		failover = c.req.Datacenter
+	}
+	if r := c.req.Read; r != nil && (failover == "" || r.FailoverFrom == s.n.cfg.Datacenter) {
+		client = catalog.Client{Prepared: c.req.Prepared}.ForQuery(r.Query)
+	}
+	if client.Prepared == "" {
+		then("")
+		return
+	}
+	s.reads.own(nil, &catalog.FindQuery{Name: client.Prepared}, func(task *ReadTask) {
+		then(firstIn[catalog.PreparedQuery](task.Response).TokenFor(client, failover))
 	})
 }
 
@@ -40,9 +92,9 @@ func withToken(req *wire.Request, token string) *wire.Request {
 // leaderLookup is how long a follower waits for the leader to look up a token.
 const leaderLookup = time.Second
 
-// findToken looks up one token for a call; then gets nil if this datacenter has none. A follower may lack a token that
+// findToken looks up one token for a client; then gets nil if this datacenter has none. A follower may lack a token that
 // was just created, so it asks the leader, with the client's permissions.
-func (s *server) findToken(c *call, q *catalog.TokensQuery, then func(*catalog.Token)) {
+func (s *server) findToken(client string, q *catalog.TokensQuery, then func(*catalog.Token)) {
 	if q.Accessor+q.Secret == "" { // the query would list all
 		then(nil)
 		return
@@ -52,17 +104,20 @@ func (s *server) findToken(c *call, q *catalog.TokensQuery, then func(*catalog.T
 			then(t)
 			return
 		}
-		s.n.sendOn(&call{req: &wire.Request{Token: c.req.Token, Read: &wire.Read{Query: q}},
+		s.n.sendOn(&call{req: &wire.Request{Token: client, Read: &wire.Read{Query: q}},
 			deadline: s.n.now + leaderLookup, done: func(resp *wire.Response) { then(tokenIn(resp)) }}, s.leaderAddr())
 	})
 }
 
 // tokenIn returns the token that a TokensQuery found, or nil.
-func tokenIn(resp *wire.Response) *catalog.Token {
+func tokenIn(resp *wire.Response) *catalog.Token { return firstIn[catalog.Token](resp) }
+
+// firstIn returns the first record of a list, or nil.
+func firstIn[T any](resp *wire.Response) *T {
 	if resp.Code != wire.OK {
 		return nil
 	}
-	if list := resp.Answer.Value.([]*catalog.Token); len(list) > 0 {
+	if list := resp.Answer.Value.([]*T); len(list) > 0 {
 		return list[0]
 	}
 	return nil

@@ -116,12 +116,18 @@ func appendRead(p []byte, q *Read) []byte {
 	if q.Cluster != 0 {
 		fields = 5
 	}
+	if q.FailoverFrom != "" {
+		fields = 6
+	}
 	p = AppendQuery(msgpack.AppendArray(p, fields), q.Query)
 	p = msgpack.AppendUint(p, uint64(q.Consistency))
 	p = msgpack.AppendUint(p, q.MinIndex)
 	p = msgpack.AppendInt(p, int64(q.Wait))
 	if fields > 4 {
 		p = msgpack.AppendUint(p, q.Cluster)
+	}
+	if fields > 5 {
+		p = msgpack.AppendString(p, q.FailoverFrom)
 	}
 	return p
 }
@@ -130,6 +136,7 @@ func (r *reader) read() *Read {
 	more := r.fields(4)
 	q := &Read{Query: r.query(), Consistency: r.consistency(), MinIndex: r.Uint(), Wait: time.Duration(r.Int())}
 	q.Cluster = added(r, &more, func(r *reader) uint64 { return r.Uint() })
+	q.FailoverFrom = added(r, &more, (*reader).string)
 	r.Skip(more)
 	return q
 }

@@ -31,6 +31,8 @@ type Read struct {
 	Wait     time.Duration
 	// Cluster is the catalog.Epoch.Cluster that MinIndex is of; 0: unknown. Another cluster answers at once.
 	Cluster uint64
+	// FailoverFrom is the datacenter that stores Request.Prepared, if that query has a token and fails over.
+	FailoverFrom string
 }
 
 // Request is a request of one node to another. Exactly one of Command, Read and Procedure is set.

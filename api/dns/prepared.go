@@ -47,6 +47,7 @@ func (q *query) ask(datacenter string, req *wire.Request) *wire.Response {
 		datacenter = q.dc
 	}
 	if q.running = req.Prepared; req.Read != nil {
+		q.failoverFrom = req.Read.FailoverFrom
 		return q.fetch(datacenter, req.Read.Query)
 	}
 	req.Datacenter, req.Timeout = datacenter, q.cfg.QueryTimeout

@@ -33,6 +33,8 @@ type query struct {
 	peer    string // the other cluster that the name is about; empty: none is
 	port    string // the named port that the name is about; empty: the default one
 	running string // the prepared query that runs; empty: none does
+	// failoverFrom is the wire.Read.FailoverFrom of its latest read.
+	failoverFrom string
 
 	m         *dns.Msg // the answer, of which only the header is filled in here
 	answer    []dns.RR
@@ -170,8 +172,8 @@ func (q *query) fetch(datacenter string, query catalog.Query) *wire.Response {
 	}
 	ask := func(level wire.Consistency) *wire.Response {
 		q.reads++
-		req := &wire.Request{Read: &wire.Read{Query: query, Consistency: level}, Timeout: q.cfg.QueryTimeout,
-			Datacenter: datacenter, Prepared: q.running}
+		req := &wire.Request{Read: &wire.Read{Query: query, Consistency: level, FailoverFrom: q.failoverFrom},
+			Timeout: q.cfg.QueryTimeout, Datacenter: datacenter, Prepared: q.running}
 		resp := q.backend.Do(q.s.deadline(), req)
 		if q.source, q.found = nil, nil; datacenter == "" && q.running == "" {
 			q.source, q.found = req, resp.Answer

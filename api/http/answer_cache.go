@@ -143,7 +143,7 @@ func (c *Cache) find(from servers, sees string, req *wire.Request) (k *cachedAns
 	if req.Procedure != nil {
 		key += reflect.TypeOf(req.Procedure).String() // those that can be followed have no arguments
 	} else {
-		key = string(wire.AppendQuery([]byte(key), req.Read.Query))
+		key = string(wire.AppendQuery([]byte(key+req.Read.FailoverFrom+"\x00"), req.Read.Query))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

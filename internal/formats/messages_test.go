@@ -80,7 +80,11 @@ func TestRequests(t *testing.T) {
 		if peer, ok := (*q).(*catalog.PeerQuery); ok {
 			peer.Query = &catalog.NodesQuery{}
 		}
-		all["Read "+name] = &wire.Request{ID: 7, Read: filled(&wire.Read{Query: *q, Consistency: wire.Stale})}
+		read := filled(&wire.Read{Query: *q, Consistency: wire.Stale})
+		if _, failsOver := (*q).(*catalog.HealthServiceQuery); !failsOver {
+			read.FailoverFrom = ""
+		}
+		all["Read "+name] = &wire.Request{ID: 7, Read: read}
 	}
 	for _, p := range wire.Procedures() {
 		arguments := reflect.ValueOf(p).Elem()
@@ -146,6 +150,7 @@ func replies() map[string]*wire.Reply {
 		"keyring":     {Keyring: []byte("sealed")},
 		"URL":         {URL: "https://id.example"},
 		"replication": {Replication: filled(&wire.Replication{})},
+		"entries":     {ConfigReplication: filled(&wire.Replication{})},
 		"token":       {Token: "token"},
 		"links":       {Links: []wire.PeerLink{*filled(&wire.PeerLink{})}},
 	}

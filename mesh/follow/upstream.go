@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -265,8 +266,8 @@ func (b *builder) found(u *catalog.Upstream) *found {
 			}
 			return f.agent.Do(ctx, req)
 		}
-		result, resp, err := prepared.Execute(to, name, prepared.Client{Datacenter: f.cfg.Datacenter, Node: f.cfg.Node,
-			Connect: true, Consistency: wire.Stale, Seed: 1})
+		result, resp, err := prepared.Execute(to, name, prepared.Client{Datacenter: cmp.Or(datacenter, f.cfg.Datacenter),
+			Node: f.cfg.Node, Connect: true, Consistency: wire.Stale, Seed: 1})
 		switch {
 		case errors.Is(err, prepared.ErrNotFound):
 			return &found{list: []state.Endpoint{}}, after + 1, nil

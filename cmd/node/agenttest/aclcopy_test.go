@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 )
 
@@ -168,5 +169,44 @@ func TestSecondaryWithoutACLs(t *testing.T) {
 		const cached = "/v1/health/service/db?dc=dc1&cached"
 		require.Contains(w, c.as(RootToken, "GET "+cached, "").Body, `"db"`)
 		require.NotContains(w, c.Get(cached), `"db"`, "it got what another token may read")
+	})
+}
+
+// An operator gives a new secondary its replication token with a token of the primary, as Consul's guide says.
+func TestReplicationTokenIsSetLater(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		primary := w.Cluster(Spec{Servers: 1, ACL: true})
+		two := w.Cluster(Spec{Datacenter: "dc2", Prefix: "dc2-", Servers: 3, ACL: true, Primary: primary,
+			ServerConfig: `acl { tokens { replication = "" } }`})
+		require.NotContains(w, two.Servers[0].Get("/v1/acl/policies"), "global-read-only")
+		for _, s := range two.Servers {
+			require.Equal(w, 403, s.as(unknownToken, "PUT /v1/agent/token/replication", `{"Token": "x"}`).Status)
+			s.run("acl", "set-agent-token", "replication", RootToken)
+		}
+		two.Servers[0].awaitText("/v1/acl/policies", "global-read-only", true)
+	})
+}
+
+// A prepared query takes its token to the datacenter that it fails over to, for DNS and HTTP clients without one.
+func TestQueryFailsOverWithItsToken(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		primary := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true,
+			Config: `acl { tokens { dns = "anonymous" } }`})
+		two := w.Cluster(Spec{Datacenter: "dc2", Prefix: "dc2-", Servers: 1, ACL: true, Primary: primary}).Servers[0]
+		c := primary.Clients[0]
+		token := c.create("/v1/acl/token", `{"ServiceIdentities": [{"ServiceName": "web"}]}`)
+		two.awaitText("/v1/acl/tokens", token.AccessorID, true)
+		two.Put("/v1/catalog/register", `{"Node": "far", "Address": "192.0.2.1", "Service": {"Service": "db"}}`)
+		for name, secret := range map[string]string{"with": token.SecretID, "without": ""} {
+			c.Must("POST", "/v1/query", fmt.Sprintf(
+				`{"Name": %q, "Token": %q, "Service": {"Service": "db", "Failover": {"NearestN": 1}}}`, name, secret))
+			for _, cached := range []string{"", "?cached"} {
+				r := c.as("anonymous", "GET /v1/query/"+name+"/execute"+cached, "")
+				require.Equal(w, secret != "", strings.Contains(r.Body, "192.0.2.1"), r.Body)
+			}
+			require.Equal(w, secret != "", len(c.lookup(name+".query.consul", dns.TypeA).Answer) == 1, name)
+		}
 	})
 }
