@@ -162,9 +162,18 @@ func (m *AuthMethod) restore(a *applier) (refusal string) {
 }
 
 // DeleteAuthMethod removes an auth method, if it is there, with its binding rules and the tokens that it made.
-type DeleteAuthMethod struct{ Name string }
+type DeleteAuthMethod struct {
+	Name string
+	// LocalOnly spares global tokens. The leader sets it where those are replicas, and so come from an auth method of
+	// the primary datacenter.
+	LocalOnly bool
+}
 
-func (d *DeleteAuthMethod) Fields(c *field.Coder) { c.String(&d.Name) }
+func (d *DeleteAuthMethod) Fields(c *field.Coder) {
+	c.String(&d.Name)
+	c.Since(SinceLocalOnly)
+	c.Bool(&d.LocalOnly)
+}
 
 func (*DeleteAuthMethod) validate() error                     { return nil }
 func (*DeleteAuthMethod) prepare() error                      { return nil }
@@ -180,7 +189,7 @@ func (d *DeleteAuthMethod) apply(a *applier) Result {
 		a.deleteBindingRule(b)
 	}
 	for _, record := range a.values(key(tableTokens)) {
-		if t := read[Token](&a.reader, record); t != nil && t.AuthMethod == m.Name {
+		if t := read[Token](&a.reader, record); t != nil && t.AuthMethod == m.Name && (t.Local || !d.LocalOnly) {
 			a.deleteToken(t)
 		}
 	}

@@ -78,7 +78,7 @@ func drawLogin(t *rapid.T, index uint64) Command {
 		return &WriteAuthMethod{AuthMethod{Name: method, Type: pick(t, []string{"jwt", "jwt", "oidc"}, "type"),
 			Config: pick(t, []Settings{"", `{"a":1}`}, "config")}}
 	case 2:
-		return &DeleteAuthMethod{method}
+		return &DeleteAuthMethod{Name: method}
 	case 3, 4:
 		return &WriteBindingRule{BindingRule{ID: rule, AuthMethod: method, BindType: "service",
 			BindName: pick(t, []string{"a", "b"}, "name")},

@@ -128,7 +128,7 @@ var commandNeeds = []struct {
 	{&WriteRole{Role{ID: idB, Name: "b"}, true}, "acl:write"},
 	{&DeleteRole{idA}, "acl:write"},
 	{&WriteAuthMethod{AuthMethod{Name: "m", Type: "jwt"}}, "acl:write"},
-	{&DeleteAuthMethod{"jwt"}, "acl:write"},
+	{&DeleteAuthMethod{Name: "jwt"}, "acl:write"},
 	{&WriteBindingRule{BindingRule{ID: idB, AuthMethod: "jwt", BindType: BindRole, BindName: "r"}, true}, "acl:write"},
 	{&DeleteBindingRule{idA}, "acl:write"},
 	{&Login{Token: Token{AccessorID: idB, SecretID: idB}}, nobody},

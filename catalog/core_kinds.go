@@ -82,6 +82,9 @@ const (
 // SinceWriteIDs is known to the servers that keep the receipts of writes. No entry needs it: others skip a write's ID.
 const SinceWriteIDs = 49
 
+// SinceLocalOnly is known to the servers that heed DeleteAuthMethod.LocalOnly.
+const SinceLocalOnly = SinceWriteIDs
+
 // needsSince ends a command whose content, and not a field, needs a number.
 func needsSince(c *field.Coder, number uint8, needs bool) {
 	c.Since(number)

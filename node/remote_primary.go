@@ -37,6 +37,21 @@ func (s *server) sendHome(c *call) bool {
 	return true
 }
 
+// spareReplicas keeps the deletion of an auth method from deleting replicated tokens. A server of an earlier release
+// would delete them anyway. So while there is one, all servers do, and the next comparison restores the tokens.
+func (s *server) spareReplicas(c *call) {
+	if !s.n.cfg.copiesACLs() || !s.n.cfg.ACL.CopyTokens || wire.IsKVWrite(c.req.Command) {
+		return
+	}
+	cmd, _ := wire.DecodeCommand(c.req.Command)
+	if d, ok := cmd.(*catalog.DeleteAuthMethod); ok {
+		d.LocalOnly = s.allKnow(catalog.SinceLocalOnly) == nil
+		req := *c.req
+		req.Command = wire.AppendCommand(nil, d)
+		c.req = &req
+	}
+}
+
 func (s *server) sendToPrimary(c *call) {
 	req := *c.req
 	req.Datacenter = s.n.cfg.ACL.Primary

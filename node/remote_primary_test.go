@@ -324,3 +324,49 @@ func TestStrayTokensCanBeRevoked(t *testing.T) {
 	require.Equal(t, wire.OK, resp.Code, resp.Err)
 	require.Contains(t, writesAs(f.leader("dc2"), ""), "Permission denied")
 }
+
+// A secondary's auth method has the name of one in the primary. Its deletion revokes only its own tokens, unless a
+// server of an earlier release would disagree.
+func TestDeletedAuthMethodSparesReplicas(t *testing.T) {
+	t.Parallel()
+	f := newFederation(t, true)
+	login := func(dc string, i int) {
+		f.must(dc, &catalog.WriteAuthMethod{Method: catalog.AuthMethod{Name: "m", Type: "jwt"}})
+		token := numberedToken(i, dc == "dc2", onlyOther)
+		token.AuthMethod = "m"
+		method := f.leader(dc).records(&catalog.AuthMethodsQuery{}).([]*catalog.AuthMethod)[0]
+		f.must(dc, &catalog.Login{Token: token, MethodIndex: method.ModifyIndex})
+	}
+	remove := func(dc string) {
+		resp := way{f.in[dc][3], ""}.send(loginRoot, &catalog.DeleteAuthMethod{Name: "m"})
+		require.Equal(t, wire.OK, resp.Code, resp.Err)
+		f.pass(time.Second)
+	}
+	allHave := func(want bool, i int) {
+		t.Helper()
+		for _, h := range f.in["dc2"][:3] {
+			require.Equal(t, want, len(h.records(&catalog.TokensQuery{Accessor: numberedID(i)}).([]*catalog.Token)) == 1)
+		}
+	}
+	login("dc1", 1)
+	login("dc2", 2)
+	f.pass(time.Second)
+	remove("dc2")
+	allHave(true, 1)
+	allHave(false, 2)
+
+	login("dc2", 3)
+	roster := f.leader("dc2").roster.servers
+	for id, s := range roster {
+		s.commands = catalog.SinceLocalOnly - 1
+		roster[id] = s
+	}
+	remove("dc2")
+	allHave(false, 1)
+	allHave(false, 3)
+	f.pass(checkInterval)
+	allHave(true, 1)
+
+	remove("dc1")
+	allHave(false, 1)
+}

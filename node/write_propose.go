@@ -36,6 +36,7 @@ func newProposals(s *server) *proposals {
 
 // add takes in a command.
 func (p *proposals) add(c *call) {
+	p.s.spareReplicas(c)
 	err := p.s.allCanApply(c.req.Command)
 	if err == nil {
 		err = acceptable(c, p.s.n.cfg.SessionTTLMin)
