@@ -36,8 +36,8 @@ func (r *reports) links(ctx context.Context, set telemetry.Set, leads bool) {
 		"1 if the leader of a secondary datacenter knows a live server of the primary, else 0.",
 		one(live[n.ACL.Primary] > 0))
 	resp := r.agent.Do(ctx, &wire.Request{Procedure: &wire.ReplicationStatus{}, Timeout: time.Second})
-	if resp.Code == wire.OK && resp.Reply.Replication != nil {
-		replicationGauges(set, resp.Reply.Replication)
+	if resp.Code == wire.OK {
+		replicationGauges(set, resp.Reply)
 	}
 }
 
@@ -53,17 +53,23 @@ func liveServers(wan []swim.Member) map[string]int {
 }
 
 // replicationGauges has Consul's names. Concord replicates all kinds of ACL records together.
-func replicationGauges(set telemetry.Set, s *wire.Replication) {
-	kinds := []string{"policies", "roles"}
-	if s.Tokens {
-		kinds = append(kinds, "tokens")
-	}
-	for _, kind := range kinds {
-		set("leader.replication.acl-"+kind+".status",
-			"1 if the last replication of ACL "+kind+" from the primary datacenter succeeded, else 0.",
+func replicationGauges(set telemetry.Set, r *wire.Reply) {
+	gauges := func(name, records string, s *wire.Replication) {
+		set("leader.replication."+name+".status",
+			"1 if the last replication of "+records+" from the primary datacenter succeeded, else 0.",
 			one(s.Succeeded != 0 && s.Succeeded >= s.Failed))
-		set("leader.replication.acl-"+kind+".index",
-			"Index in the primary datacenter up to which ACL "+kind+" are replicated.", float64(s.Index))
+		set("leader.replication."+name+".index",
+			"Index in the primary datacenter up to which "+records+" are replicated.", float64(s.Index))
+	}
+	if s := r.Replication; s != nil {
+		gauges("acl-policies", "ACL policies", s)
+		gauges("acl-roles", "ACL roles", s)
+		if s.Tokens {
+			gauges("acl-tokens", "ACL tokens", s)
+		}
+	}
+	if s := r.ConfigReplication; s != nil {
+		gauges("config-entries", "config entries", s)
 	}
 }
 

@@ -45,7 +45,7 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 		}),
 		lead(free, leadership.introduce), // its arguments have the proof
 		reply[*wire.ReplicationStatus](atLeader, free, func(s *server) *wire.Reply {
-			return &wire.Reply{Replication: s.aclCopy.describe()}
+			return &wire.Reply{Replication: s.aclCopy.describe(), ConfigReplication: s.configCopy.describe()}
 		}),
 		handle(atReceiver, free, (*server).whoAreYou),
 		certify[*wire.SignLeaf](signsLeaf),

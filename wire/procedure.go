@@ -110,7 +110,7 @@ type (
 	// TryAuthMethod asks whether the servers reach what the settings of an auth method name.
 	TryAuthMethod struct{ Method *catalog.AuthMethod }
 
-	// ReplicationStatus asks how the copy of the primary datacenter's ACLs is getting on (/v1/acl/replication).
+	// ReplicationStatus asks how the replication of ACLs and config entries is getting on (/v1/acl/replication).
 	ReplicationStatus struct{ none }
 
 	// Introduce asks whether the servers believe a new client agent, whose Bearer says that it may have the name Node.
@@ -230,6 +230,8 @@ type Reply struct {
 	URL string
 	// Replication answers ReplicationStatus; nil: nothing is copied.
 	Replication *Replication
+	// ConfigReplication does so for config entries. Earlier releases leave it out.
+	ConfigReplication *Replication
 	// Certificate answers SignLeaf and SignAuthority: PEM, with the certificates that lead to a root.
 	Certificate string
 	// Token answers MakePeeringToken. It is secret.
@@ -240,7 +242,7 @@ type Reply struct {
 	Version uint64
 }
 
-// Replication tells how a datacenter copies the policies, roles and tokens of the primary one.
+// Replication tells how a datacenter copies the ACLs or the config entries of the primary one.
 type Replication struct {
 	Source  string // the primary datacenter
 	Tokens  bool   // tokens, too

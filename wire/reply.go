@@ -28,6 +28,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	c.Uint64(&r.Version)
 	c.Rare()
 	c.String(&r.Cluster)
+	c.Rare()
+	field.Optional(c, &r.ConfigReplication)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.

@@ -169,11 +169,14 @@ func readReplication(q *request) (any, error) {
 	if r.Tokens {
 		out.ReplicationType, out.ReplicatedTokenIndex = "tokens", r.Index
 	}
-	if r.Succeeded != 0 {
-		out.LastSuccess = time.Unix(0, r.Succeeded).UTC().Truncate(time.Second)
-	}
-	if r.Failed != 0 {
-		out.LastError = time.Unix(0, r.Failed).UTC().Truncate(time.Second)
-	}
+	out.LastSuccess, out.LastError = secondOf(r.Succeeded), secondOf(r.Failed)
 	return out, nil
+}
+
+// secondOf converts a time of wire.Replication.
+func secondOf(ns int64) time.Time {
+	if ns == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, ns).UTC().Truncate(time.Second)
 }

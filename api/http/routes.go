@@ -297,6 +297,8 @@ var routes = []route{
 		"Lists the mesh gateways that the client may see", nothing, map[string][]*catalog.CheckServiceNode{}},
 	{"GET /v1/internal/federation-state/{datacenter}", readFederationState, reads(acl.Operator),
 		"Lists the mesh gateways of a datacenter", nothing, federationAnswer{}},
+	{"GET /v1/internal/config-replication", readConfigReplication, reads(acl.Operator),
+		"Reads the status of config entry replication from the primary datacenter", nothing, configReplication{}},
 	{"GET /v1/internal/rpc/methods", listMethods, reads(acl.Operator),
 		"Lists the methods that the rate-limit config entry can exclude", nothing, []string{}},
 	{"PUT /v1/internal/service-virtual-ip", assignAddresses, writes(acl.Mesh),

@@ -101,11 +101,11 @@ groups:
       summary: "No server responds to {{ humanizePercentage $value }} of the requests from {{ $labels.instance }}"
       remedy: "Run 'concord doctor' beside that agent."
   - alert: ConcordReplicationFails
-    expr: consul_leader_replication_acl_policies_status == 0
+    expr: consul_leader_replication_acl_policies_status == 0 or consul_leader_replication_config_entries_status == 0
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }} cannot replicate from the primary datacenter, so deleted tokens stay valid"
+      summary: "{{ $labels.instance }} cannot replicate from the primary datacenter, so deleted tokens or old intentions stay valid"
       remedy: "Run 'concord doctor' in that datacenter, and check the replication token of its servers."
   - alert: ConcordDatacenterUnreachable
     expr: consul_federation_servers == 0

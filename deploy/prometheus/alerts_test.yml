@@ -5,6 +5,8 @@ tests:
 - interval: 1m
   input_series:
   - {series: 'consul_leader_replication_acl_policies_status{instance="a"}', values: '0x10'}
+  - {series: 'consul_leader_replication_config_entries_status{instance="a"}', values: '0x10'}
+  - {series: 'consul_leader_replication_config_entries_status{instance="b"}', values: '0x10'}
   - {series: 'consul_federation_servers{instance="a",datacenter="dc1"}', values: '0x10'}
   - {series: 'consul_federation_servers{instance="a",datacenter="dc2"}', values: '3x10'}
   - {series: 'consul_peering_healthy{instance="a",peer_name="east"}', values: '0x10'}
@@ -12,7 +14,7 @@ tests:
   promql_expr_test:
   - expr: count(ALERTS{alertstate="firing",alertname="ConcordReplicationFails"})
     eval_time: 3m
-    exp_samples: [{value: 1}]
+    exp_samples: [{value: 2}]
   - expr: count(ALERTS{alertstate="firing",alertname="ConcordDatacenterUnreachable"})
     eval_time: 3m
     exp_samples: [{value: 1}]

@@ -80,6 +80,28 @@ func (a *Agent) awaitGauge(want float64, name string, labels ...string) {
 	})
 }
 
+// Config entries are replicated without ACLs, too, and that can fail alone.
+func TestBrokenReplicationOfConfigEntries(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		const status = "leader.replication.config-entries.status"
+		primary := w.Cluster(Spec{Servers: 1, ACL: true})
+		primary.Servers[0].Put("/v1/config", `{"Kind": "service-defaults", "Name": "web"}`)
+		two := w.Cluster(Spec{Datacenter: "dc2", Prefix: "dc2-", Servers: 1, Primary: primary,
+			Config: `acl { tokens { replication = "` + unknownToken + `" } }`}).Servers[0]
+		two.awaitFinding("replication-fails")
+		two.awaitGauge(0, status)
+		out, _ := two.CLI("doctor")
+		require.Contains(w, out, "dc2 cannot replicate config entries from dc1")
+
+		primary.Servers[0].Put("/v1/acl/token", `{"SecretID": "`+unknownToken+`", "Policies": [{"Name": "global-management"}]}`)
+		two.awaitGauge(1, status)
+		require.Positive(w, two.gauge("leader.replication.config-entries.index"))
+		out, _ = two.CLI("doctor")
+		require.NotContains(w, out, "replication-fails")
+	})
+}
+
 // A secondary loses its peer, its replication token and its primary. Gauges and the doctor tell of each.
 func TestBrokenLinksAreLoud(t *testing.T) {
 	t.Parallel()

@@ -200,7 +200,7 @@ func faulty(t *testing.T) map[string]struct {
 			`"Local":true,"Policies":[{"ID":"00000000-0000-0000-0000-000000000001"}]`),
 		"tokens-unchecked": one("The tokens of dc2 were not checked: the token lacks acl:read", "/v1/acl/tokens?dc=dc1",
 			sound(t, "a")["/v1/acl/tokens?dc=dc1"], "403"),
-		"replication-fails": one("dc1 cannot replicate from dc0: ACL not found. Last success: 2020-01-01T00:00:00Z.",
+		"replication-fails": one("dc1 cannot replicate ACLs from dc0: ACL not found. Last success: 2020-01-01T00:00:00Z.",
 			"/v1/acl/replication", "2019", "2021"),
 		"datacenter-unreachable": one("The datacenter dc2 has no leader.", leader+"?dc=dc2", "10.2.0.1:8300", ""),
 		"peering-fails":          one("The peer east is not connected", "/v1/peerings", "ACTIVE", "FAILING"),

@@ -62,20 +62,26 @@ func (l *links) checkDatacenters(ctx context.Context, api API, v *view) {
 }
 
 func (l *links) checkReplication(ctx context.Context, api API, v *view) {
+	if v.self.DebugConfig.ACLsEnabled {
+		l.checkReplicationOf(ctx, api, v, "ACLs", "/v1/acl/replication")
+	}
+	l.checkReplicationOf(ctx, api, v, "config entries", "/v1/internal/config-replication")
+}
+
+func (l *links) checkReplicationOf(ctx context.Context, api API, v *view, records, path string) {
 	var s struct {
 		SourceDatacenter, LastErrorMessage string
 		LastSuccess, LastError             time.Time
 	}
-	if !v.self.DebugConfig.ACLsEnabled || get(ctx, api, "/v1/acl/replication", nil, &s) != nil ||
-		!s.LastError.After(s.LastSuccess) {
+	if get(ctx, api, path, nil, &s) != nil || !s.LastError.After(s.LastSuccess) {
 		return
 	}
 	last := "none under this leader"
 	if !s.LastSuccess.IsZero() {
 		last = s.LastSuccess.Format(time.RFC3339)
 	}
-	l.replication = []string{fmt.Sprintf("%s cannot replicate from %s: %s. Last success: %s.", v.self.Config.Datacenter,
-		s.SourceDatacenter, s.LastErrorMessage, last)}
+	l.replication = append(l.replication, fmt.Sprintf("%s cannot replicate %s from %s: %s. Last success: %s.",
+		v.self.Config.Datacenter, records, s.SourceDatacenter, s.LastErrorMessage, last))
 }
 
 func (l *links) checkPeerings(ctx context.Context, api API) {

@@ -87,10 +87,11 @@ var rules = []rule{
 		"Delete it with 'PROGRAM acl token delete -datacenter NAME -accessor-id ID'. If you did not create it, an " +
 			"intruder may have read the secrets of other tokens: rotate them. " +
 			"A token that was just deleted disappears within acl.token_ttl."},
-	{"replication-fails", Problem, "A secondary datacenter's last attempt to replicate ACLs failed.",
+	{"replication-fails", Problem, "A secondary datacenter's last attempt to replicate ACLs or config entries failed.",
 		failingReplication, nil,
-		"Until it works, deleted tokens stay valid there. Check that the primary is reachable, and give all servers a " +
-			"global token with acl:write and operator:write: 'PROGRAM acl set-agent-token replication TOKEN'."},
+		"Until it works, deleted tokens and old intentions stay valid there. Check that the primary is reachable, and " +
+			"give all servers a global token with acl:write and operator:write: " +
+			"'PROGRAM acl set-agent-token replication TOKEN'."},
 	{"disk-full", Problem, "The file system of the data directory has less than 5 % or 1 GiB free.",
 		each(fullDisk), fullDirectory,
 		"Free some space or enlarge the file system. A server exits when its disk is full."},

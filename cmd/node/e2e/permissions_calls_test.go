@@ -234,6 +234,7 @@ var internalCalls = []routeCall{
 	{request: "GET /v1/internal/federation-states"},
 	{request: "GET /v1/internal/federation-states/mesh-gateways", shows: "in-mesh"},
 	{request: "GET /v1/internal/federation-state/dc1"},
+	{request: "GET /v1/internal/config-replication"},
 	{request: "GET /v1/internal/rpc/methods"},
 	{request: `PUT /v1/internal/service-virtual-ip {"Service":"in-web","ManualVIPs":["192.0.2.1"]}`},
 	{request: "GET /v1/internal/ui/nodes", shows: "in-mesh"},
