@@ -92,8 +92,8 @@ func withToken(req *wire.Request, token string) *wire.Request {
 // leaderLookup is how long a follower waits for the leader to look up a token.
 const leaderLookup = time.Second
 
-// findToken looks up one token for a client; then gets nil if this datacenter has none. A follower may lack a token that
-// was just created, so it asks the leader, with the client's permissions.
+// findToken looks up one token for a client; then gets nil if this datacenter has none. A follower may lack a token
+// that was just created, so it asks the leader, with the client's permissions.
 func (s *server) findToken(client string, q *catalog.TokensQuery, then func(*catalog.Token)) {
 	if q.Accessor+q.Secret == "" { // the query would list all
 		then(nil)
