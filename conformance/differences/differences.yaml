@@ -3,20 +3,19 @@
 
 - id: impossible-input
   section: General rules
-  subject: input that cannot work or that contradicts itself, such as a service without a name, a check of two types, a negative duration, an invalid `?filter` on an agent without checks, `key { policy = "write" }` without a key, or a resolver that contradicts a router
+  subject: input that cannot work or that contradicts itself, such as a service without a name, a port above 65535 or below -1, a check of two types, a negative duration, an invalid `?filter` on an agent without checks, `key { policy = "write" }` without a key, or a resolver that contradicts a router
   consul: stored, or partly ignored
   concord: refused
   reason: the client must learn of its mistake
-  checked: Patroni, Vault, Nomad and Spring Cloud Consul name each service, and give each check one type
+  checked: Patroni, Vault, Nomad and Spring Cloud Consul name each service, and give each check one type; Vault registers the port -1 for a Unix socket, which is accepted
 
 - id: refused-fields
   section: General rules
-  subject: 'in `/v1/catalog/register`: `TTL`, `ScriptArgs` or an unknown field in a `Definition`, and `snake_case` in a `Proxy`; at an agent: `disable_redirects` and `access_logs`; options in the body of a keyring request'
-  consul: accepted
+  subject: 'in the `Definition` of a check in `/v1/catalog/register`: `TTL`, `ScriptArgs`, or an unknown field'
+  consul: stored; an unknown field is ignored
   concord: '400'
-  reason: Concord does not read them
-  checked: none of the five programs sends these; the `WriteRequest` of Ecwid/consul-api is refused by Consul too
-  todo: accept them in CheckDefinition and Proxy of catalog, in snakes of node/local, and in changeKeys of api/http
+  reason: no agent runs such a check, so its TTL would never expire
+  checked: none of the five programs registers in the catalog, and the HealthCheckDefinition of Consul's Go client has no such field
 
 - id: client-error-status
   section: General rules
@@ -78,15 +77,6 @@
   concord: grows only if the response may differ
   reason: blocking queries wake less often
   checked: consul-template compares the data, and starts again at a lower index; Spring Cloud Consul Config needs a new index only for changed keys
-
-- id: services-index
-  section: Requests
-  subject: the index of `/v1/catalog/services` when a listed service gains or loses an instance
-  consul: grows
-  concord: grows only if the names or tags change
-  reason: blocking queries wake less often
-  checked: Spring Cloud Consul relies on Consul. It publishes this index as its HeartbeatEvent, and Spring Boot Admin looks for new instances only when it changes
-  todo: let ServicesQuery in catalog wait on TopicInstances
 
 - id: stale-read-at-start
   section: Requests
@@ -172,13 +162,6 @@
   concord: refused
   reason: they can crash agents and proxies
 
-- id: large-body-denied
-  section: Requests
-  subject: a large body from a client with none of the route's permissions
-  consul: parsed; the 403 names the service or key
-  concord: '403 before it is parsed'
-  reason: parsing is expensive
-
 - id: cross-origin
   section: Requests
   subject: cross-origin requests from browsers
@@ -214,8 +197,7 @@
   subject: metrics not updated for `prometheus_retention_time`
   consul: disappear
   concord: stay
-  reason: gaps look like restarts
-  todo: expire them in internal/telemetry; the gain is small
+  reason: gaps look like restarts, and alerts written for earlier releases rely on the series
 
 - id: lock-index
   section: Keys, sessions and locks
@@ -294,23 +276,13 @@
   reason: old clients need `Port`
   checked: Nomad compares Port with what it registered, and sends no Ports
 
-- id: service-port-range
-  section: Services and checks
-  subject: an agent's service with a port below 0 or above 65535
-  consul: accepted
-  concord: '400'
-  reason: no such port exists
-  checked: Vault relies on Consul. It registers the port -1 if its api_addr is a Unix socket
-  todo: accept it in node/local/validate.go
-
 - id: warning-weight
   section: Services and checks
-  subject: '`Weights` with only `Passing`'
+  subject: '`Weights` with only `Passing`, in a request to an agent'
   consul: the weight in state `warning` is 0
   concord: it is 1
-  reason: the instance still serves
-  checked: Nomad always sends both weights
-  todo: in `node/local/decode.go`, default `Warning` to 0 in API requests and to 1 only in files
+  reason: an instance registered with an earlier release would lose its traffic at a warning
+  checked: Nomad always sends both weights; Patroni, Vault and Spring Cloud Consul send none
 
 - id: first-check-run
   section: Services and checks
@@ -326,6 +298,7 @@
   consul: checks a Windows service
   concord: checks a systemd unit
   reason: Concord runs on Linux
+  checked: none of the five programs registers such a check
 
 - id: check-without-result
   section: Services and checks
@@ -333,6 +306,7 @@
   consul: no result; passing
   concord: critical
   reason: nothing shows that it is healthy
+  checked: none of the five programs registers a UDP check; Nomad's alias checks name a service of the same agent, and no node
 
 - id: saved-script-check
   section: Services and checks
@@ -340,6 +314,7 @@
   consul: dropped
   concord: critical
   reason: its service must not look healthy
+  checked: Nomad runs its scripts itself, and reports to a TTL check; so the rows on scripts and Docker do not concern it
 
 - id: metadata-checks
   section: Services and checks
@@ -362,6 +337,7 @@
   consul: used by checks
   concord: ignored
   reason: a proxy would respond in place of the service, and bypass the guards against redirects and metadata services
+  checked: Patroni and Nomad check the instance's own address, and so does Spring Cloud Consul unless health-check-url is set
 
 - id: check-response-size
   section: Services and checks
@@ -369,6 +345,7 @@
   consul: read completely
   concord: read up to 256 KiB
   reason: a response may be endless
+  checked: Nomad's deployments read only the status of a check
 
 - id: hanging-docker-check
   section: Services and checks
@@ -482,9 +459,8 @@
   subject: '`Name` of a token from a login, without `TokenNameFormat`'
   consul: the auth method's type and name
   concord: the auth method's name
-  reason: older servers need not store it
+  reason: earlier releases show this name, and the type would have to be stored in each token
   checked: Nomad logs in, and does not read the name
-  todo: store the name in node/login once all servers know the field; the gain is small
 
 - id: missing-claim
   section: ACLs and login
@@ -571,6 +547,7 @@
   consul: NXDOMAIN
   concord: NOERROR without records
   reason: strict resolvers stop at NXDOMAIN (RFC 8020)
+  checked: for all rows on DNS, only Nomad is a client. It resolves vault.service.consul by default, and makes the agent the name server of jobs with a transparent proxy
 
 - id: dns-negative-soa
   section: DNS
@@ -598,8 +575,7 @@
   subject: '`udp_answer_limit = 0`'
   consul: no records
   concord: eight records
-  reason: an empty response is useless
-  todo: return no records in api/dns; the gain is small
+  reason: earlier releases document 0 as no limit, and empty responses would be an outage
 
 - id: dns-cname-loop
   section: DNS
@@ -634,8 +610,8 @@
   subject: '`-dev`'
   consul: fast gossip timing
   concord: the usual timing
-  reason: agents on a busy laptop must not be marked as failed
-  todo: use the fast timing in config; the gain is small
+  reason: agents on a busy laptop must not be marked as failed; `gossip_lan.preset = "fast"` shortens the timing
+  checked: Nomad's examples start a single -dev agent, which gossips with nobody
 
 - id: systemd-ready
   section: Clusters
@@ -643,6 +619,7 @@
   consul: after joining
   concord: once all ports are listening
   reason: the first server has nobody to join
+  checked: Nomad's unit suggests After=consul.service, so that it can restore its allocations; its requests wait up to rpc_hold_timeout for the join
 
 - id: nodes-missing-from-gossip
   section: Clusters
@@ -748,6 +725,7 @@
   consul: listens on `client_addr`
   concord: does not listen
   reason: an upgrade of Concord must not open an API that was off
+  checked: Nomad finds the DNS address in DNSAddrs, which lists the real listeners
 
 - id: reload-in-force
   section: Commands and configuration
@@ -755,14 +733,7 @@
   consul: '`/v1/agent/self` shows the new value'
   concord: it shows the value in force, and `reload` names the key on standard error
   reason: the operator must know what the agent does
-
-- id: reload-needs-restart
-  section: Commands and configuration
-  subject: 'a reload of Raft''s settings, and of [a few other keys](limits.md#configuration)'
-  consul: applies them
-  concord: names them as needing a restart
-  reason: their parts read them only at the start
-  todo: let `node`, `transport/tcp`, `internal/telemetry` and running checks take new settings
+  checked: Nomad takes GRPCPort, GRPCTLSPort and DNSAddrs from DebugConfig, and needs the values in force
 
 - id: command-mistakes
   section: Commands and configuration
