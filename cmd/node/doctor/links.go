@@ -13,6 +13,7 @@ import (
 // links has a sentence for each broken connection to another datacenter or to a peer.
 type links struct {
 	unreachable, replication, peerings []string
+	exports                            []string // parts of discovery chains that peers ignore
 	unchecked                          []string // the token may not read them
 }
 
@@ -97,6 +98,9 @@ func (l *links) checkPeerings(ctx context.Context, api API) {
 		case "TERMINATED":
 			l.peerings = append(l.peerings, fmt.Sprintf("The peer %s has deleted the peering.", p.Name))
 		}
+	}
+	if len(all) > 0 {
+		l.checkExports(ctx, api)
 	}
 }
 

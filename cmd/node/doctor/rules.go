@@ -112,6 +112,9 @@ var rules = []rule{
 	{"peering-fails", Warning, "A peering is not connected, or the peer has deleted it.", failingPeerings, nil,
 		"Look for 'peering:' in the logs of both leaders. The dialling cluster must reach the other's ports.grpc_tls " +
 			"or mesh gateways. If the secret or the addresses are outdated, establish the peering with a new token."},
+	{"export-incomplete", Warning, "Peers cannot follow all config entries of an exported service.", partialExports, nil,
+		"Peers reach only this datacenter, and get no header changes. Export the service in the other datacenter, too, " +
+			"and let the peer fail over. Set headers in the service itself."},
 	{"other-cluster", Warning, "An agent has refused servers of another cluster in the last two minutes.",
 		each(metOtherCluster), nil,
 		"Remove addresses of the other cluster from retry_join, on both sides. Give each cluster its own gossip key."},
@@ -178,8 +181,8 @@ var rules = []rule{
 	{"tokens-unchecked", Note, "The tokens of a datacenter could not be compared with the primary's.",
 		uncheckedStrays, nil,
 		"Pass a global token with acl:read in -token, and check that the datacenter is reachable."},
-	{"peerings-unchecked", Note, "The token may not read peerings.", uncheckedPeerings, nil,
-		"If the cluster has peers, pass a token with peering:read in -token."},
+	{"peerings-unchecked", Note, "The token may not read peerings or exported services.", uncheckedPeerings, nil,
+		"If the cluster has peers, pass a token with peering:read, mesh:read and service:read in -token."},
 	{"versions-mixed", Note, "Live members have different versions.", first(mixedVersions), nil,
 		"Finish the rolling upgrade: one server at a time, the leader last."},
 	{"consul-agents", Note, "Consul client agents use the cluster.", first(consulAgents), nil,
