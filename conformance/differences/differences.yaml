@@ -413,10 +413,10 @@
 
 - id: query-token-failover
   section: ACLs and login
-  subject: a prepared query with a token that fails over
-  consul: its token is used in the other datacenter
+  subject: a prepared query with a token that fails over to a peer, or that an agent of another datacenter runs
+  consul: its token is used for the failover
   concord: the client's token is used
-  reason: secrets stay in their datacenter
+  reason: the token is lent only where the servers that store the query forward the request to another datacenter
 
 - id: deregister-with-service-token
   section: ACLs and login
