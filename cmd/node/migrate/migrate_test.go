@@ -62,7 +62,7 @@ func TestNothingInTheWay(t *testing.T) {
 	problems, notes := check(t, nil, healthy("a", nil), healthy("b", nil))
 	require.Empty(t, problems)
 	require.Len(t, notes, 1)
-	require.Contains(t, notes["pause"], "Expect no writes for up to")
+	require.Contains(t, notes["pause"], "Expect no writes for about")
 
 	_, notes = check(t, nil, healthy("a", nil))
 	require.Equal(t, "The settings of these servers were not checked: b.", notes["servers-unchecked"])

@@ -157,6 +157,6 @@ func pause(d *datacenter) string {
 	}
 	fixed := time.Duration(multiplier)*stepDown + start + 2*node.RaftTiming(multiplier).ElectionTimeout
 	const exact = 10 * time.Millisecond
-	return fmt.Sprintf("Expect no writes for up to %s. The snapshot has %d KiB, and took %s to save and %s to load here.",
+	return fmt.Sprintf("Expect no writes for about %s. The snapshot has %d KiB, and took %s to save and %s to load here.",
 		(fixed + d.save + 2*d.load).Round(time.Second), d.bytes>>10+1, d.save.Round(exact), d.load.Round(exact))
 }
