@@ -40,6 +40,8 @@ type foreignAgents interface {
 	Leave()
 	// Mixed names a live server of another cluster in their pool; nil: there is none.
 	Mixed() error
+	// Denied describes a service of theirs that ACLs keep out of the catalog; empty: there is none.
+	Denied() string
 }
 
 // foreign has the foreignAgents of a server, which come later than its sockets. Without them it does nothing.
@@ -60,6 +62,9 @@ func (f *foreign) addStats(stats map[string]string) {
 	f.with(func(to foreignAgents) {
 		if why := to.Mixed(); why != nil {
 			stats["consul_agents_mixed"] = why.Error()
+		}
+		if what := to.Denied(); what != "" {
+			stats["consul_agents_denied"] = what
 		}
 		if from := to.Federating(); from != "" {
 			stats["consul_in_wan"] = from

@@ -79,6 +79,14 @@ func (s *Switch) Mixed() error {
 	return nil
 }
 
+// Denied describes a service of an agent that ACLs keep out of the catalog; empty: there is none.
+func (s *Switch) Denied() string {
+	if on := s.on.Load(); on != nil {
+		return on.calls.Denied()
+	}
+	return ""
+}
+
 // Leave tells the agents to use other servers.
 func (s *Switch) Leave() {
 	if on := s.on.Load(); on != nil {

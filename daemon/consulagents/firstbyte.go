@@ -24,7 +24,7 @@ func (s *Switch) ServerConn(c net.Conn, first byte) bool {
 	}
 	if on := s.knock(c.RemoteAddr()); on != nil && s.admits(on, c.RemoteAddr(), first) {
 		defer context.AfterFunc(on.ctx, func() { c.Close() })()
-		on.serve(c)
+		on.calls.Serve(c)
 	}
 	return true
 }

@@ -2,7 +2,6 @@ package consulagents
 
 import (
 	"context"
-	"net"
 
 	"concord/daemon/consulagents/pool"
 	"concord/daemon/consulagents/rpc"
@@ -14,8 +13,7 @@ type service struct {
 	ctx   context.Context // ends when the switch is turned off
 	close context.CancelFunc
 	pool  *pool.Pool
-	// serve serves a connection to the server port from its first byte on, and returns when it ends.
-	serve func(net.Conn)
+	calls *rpc.Server
 }
 
 func openService(a Agent) (*service, error) {
@@ -23,7 +21,7 @@ func openService(a Agent) (*service, error) {
 		HandshakeTimeout: a.HandshakeTimeout()}
 	streams := subscribe.New(a, calls.Relay, a.Logger())
 	calls.GRPC = streams.Serve
-	s := &service{serve: rpc.New(calls).Serve}
+	s := &service{calls: rpc.New(calls)}
 	s.ctx, s.close = context.WithCancel(a.Context())
 	context.AfterFunc(s.ctx, streams.Close)
 	return s, nil

@@ -60,6 +60,14 @@ func consulInWAN(v *view) string {
 	return fmt.Sprintf("%s has refused a Consul server at %s in the WAN pool.", v.name(), from)
 }
 
+func deniedRegistration(v *view) string {
+	what := v.self.Stats["consul"]["consul_agents_denied"]
+	if what == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s has denied the registration of %s.", v.name(), what)
+}
+
 func unserving(v *view) []string {
 	servers := map[bool][]string{}
 	for _, m := range v.members {

@@ -187,6 +187,8 @@ func faulty(t *testing.T) map[string]struct {
 			`"Stats":{"consul":{"consul_agents_mixed":"the pool has a server"},`),
 		"federation-mixed": one("a has refused a Consul server at 10.0.0.9:8302 in the WAN pool.", self, `"Stats":{`,
 			`"Stats":{"consul":{"consul_in_wan":"10.0.0.9:8302"},`),
+		"agents-denied": one("a has denied the registration of web.", self, `"Stats":{`,
+			`"Stats":{"consul":{"consul_agents_denied":"web"},`),
 		"agents-unserved": one("These servers do not serve Consul agents: a, b.", members,
 			`"id":"c"`, `"id":"c","consul_agents":"1"`),
 		"agents-unheard": one("a cannot reach 2 of 2 Consul agents by gossip.", members, `[`,

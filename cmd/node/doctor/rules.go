@@ -125,6 +125,9 @@ var rules = []rule{
 		each(consulInWAN), nil,
 		"Migrate that datacenter, too: Concord does not federate with Consul. Until then, requests between the two fail, " +
 			"and changes of tokens and intentions are not replicated."},
+	{"agents-denied", Warning, "ACLs have kept a service of a Consul agent out of the catalog in the last 15 minutes.",
+		each(deniedRegistration), nil,
+		"Give the service's token the permission. Unlike in Consul, a proxy with raw Envoy settings needs mesh:write."},
 	{"agents-unserved", Warning, "Some or all servers do not serve Consul agents.", first(unserving), nil,
 		"Remove consul_agents = false from all servers, and look for 'consul_agents' in their logs."},
 	{"agents-unheard", Warning, "An agent cannot reach most of the Consul agents by gossip.", each(unheard), nil,

@@ -1,6 +1,7 @@
 package rpc_test
 
 import (
+	"encoding/json"
 	"os"
 	"testing"
 	"time"
@@ -53,6 +54,29 @@ func defaultsAfter(t *testing.T, s *site) func(seen uint64) uint64 {
 		require.NoError(t, msgpack.Unmarshal([]byte(packed.(string)), &reply))
 		return reply.Index
 	}
+}
+
+// Consul accepts such a sidecar with its service's token, and its agent does not tell the client of a denial.
+func TestDeniedRegistrationIsReported(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, withACLs)
+	token := s.made("PUT /v1/acl/token", `{"ServiceIdentities": [{"ServiceName": "web"}],
+		"NodeIdentities": [{"NodeName": "host", "Datacenter": "dc1"}]}`, "SecretID")
+	register := func(token string, config obj) (denied string) {
+		s.line().call("Catalog.Register", obj{"Token": token, "Node": "host", "Address": "10.0.0.1",
+			"ID": "11111111-2222-3333-4444-555555555555", "NodeMeta": obj{"consul-network-segment": ""},
+			"Service": obj{"Kind": "connect-proxy", "ID": "proxy", "Service": "web-sidecar-proxy", "Port": 1,
+				"Proxy": obj{"DestinationServiceName": "web", "Config": config}}})
+		var self struct{ Stats map[string]map[string]string }
+		require.NoError(t, json.Unmarshal([]byte(s.must("GET /v1/agent/self", "")), &self))
+		return self.Stats["consul"]["consul_agents_denied"]
+	}
+	raw := obj{"envoy_local_cluster_json": "{}"}
+	require.Empty(t, register(token, nil))
+	denied := register(token, raw)
+	require.Regexp(t, `^"proxy" on "host": .*mesh:write`, denied)
+	require.NotContains(t, denied, token)
+	require.Empty(t, register(rootToken, raw))
 }
 
 // A destination has a method of its own. As a service, it would give proxies a cluster without instances.

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"hash/maphash"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
 
+	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/daemon/consulagents/rpc/codec"
 	"concord/wire"
@@ -72,6 +74,9 @@ func register(c *call, r *registration) (any, error) {
 		return nil, err
 	}
 	resp, err := c.Do(&wire.Request{Command: wire.AppendCommand(nil, cmd)})
+	if r.Service != nil && ofAgent(cmd) && (err == nil || httpapi.StatusOf(err) == http.StatusForbidden) {
+		c.server.noteRegistration(cmd, err)
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -72,6 +72,7 @@ type Server struct {
 	room       *room.Room // for the bytes of requests
 	writers    *room.Room // takes its place for a connection on which a write has succeeded
 	habits     habits
+	denial     atomic.Pointer[denial]
 }
 
 // New returns a server.
