@@ -50,7 +50,8 @@ func (b *builder) httpKeys() []key {
 			help: "Serve catalog and health queries as stale reads, from servers that had contact with the leader within " +
 				"this time; 0s: read from the leader."},
 		{name: "translate_wan_addrs", to: &c.TranslateWAN, shown: "TranslateWANAddrs",
-			help: "Return WAN addresses for nodes and services in other datacenters, over HTTP and DNS."},
+			help: "Return WAN addresses for nodes and services in other datacenters, over HTTP and DNS. DNS also does " +
+				"so for peers."},
 		{name: "limits.kv_max_value_size", to: &b.maxValue, def: 512 << 10, shown: "KVMaxValueSize", zero: unsupported,
 			help: "Maximum size of a KV value in bytes, up to 4 MiB."},
 		{name: "limits.txn_max_req_len", to: &b.maxTxn, def: 512 << 10, shown: "TxnMaxReqLen", zero: usual,
