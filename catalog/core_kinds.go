@@ -67,6 +67,7 @@ var commands = numbered("command", []Command{
 	48: new(SetVirtualRanges),
 
 	SinceWriteIDs: nil,
+	50:            nil, // sinceRouting: Imported.Routing and DeleteAuthMethod.LocalOnly
 }, typeOf)
 
 const (
@@ -76,14 +77,14 @@ const (
 	sincePorts         = 46
 	sinceConsul2       = 47
 	sinceDigests       = SinceWriteIDs
-	sinceRouting       = SinceWriteIDs
+	sinceRouting       = 50
 )
 
 // SinceWriteIDs is known to the servers that keep the receipts of writes. No entry needs it: others skip a write's ID.
 const SinceWriteIDs = 49
 
 // SinceLocalOnly is known to the servers that heed DeleteAuthMethod.LocalOnly.
-const SinceLocalOnly = SinceWriteIDs
+const SinceLocalOnly = sinceRouting
 
 // needsSince ends a command whose content, and not a field, needs a number.
 func needsSince(c *field.Coder, number uint8, needs bool) {
