@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"strconv"
 	"strings"
@@ -32,40 +31,6 @@ func (t *Token) Guest(now time.Time, before *Token) *Token {
 		g.ExpirationTime = last
 	}
 	return &g
-}
-
-// Cache returns the command that writes a guest. withGrants adds the policies and roles of its Expansion.
-func (t *Token) Cache(withGrants bool) *CopyACL {
-	c := &CopyACL{Part: true, ACLChanges: ACLChanges{Tokens: []Token{*t}}}
-	c.ACLChanges.Tokens[0].Expansion = nil
-	if t.Expansion == nil || !withGrants {
-		return c
-	}
-	for _, p := range t.Expansion.Policies {
-		if !strings.HasSuffix(p.ID, syntheticSuffix) {
-			c.Policies = append(c.Policies, *p)
-		}
-	}
-	for _, r := range t.Expansion.Roles {
-		c.Roles = append(c.Roles, *r)
-	}
-	return c
-}
-
-// ExpandedHash changes with a token from a TokensQuery, and with the policies and roles of its Expansion.
-func (t *Token) ExpandedHash() string {
-	if t.Expansion == nil {
-		return string(t.Hash)
-	}
-	all := sha256.New()
-	all.Write(t.Hash)
-	for _, p := range t.Expansion.Policies {
-		all.Write(p.Hash)
-	}
-	for _, r := range t.Expansion.Roles {
-		all.Write(r.Hash)
-	}
-	return string(all.Sum(nil))
 }
 
 // IsGuest tells whether a record is that of a guest.

@@ -189,10 +189,6 @@ func (g *guests) ask(token string, timeout time.Duration, then func(*catalog.Tok
 	})
 }
 
-func (g *guests) write(l leadership, t *catalog.Token, then func(*wire.Response)) {
-	l.propose(t.Cache(g.s.aclCopy.lockedOut()), then)
-}
-
 // release lets the calls with a token go on. Without an answer the state has the token now.
 func (g *guests) release(token string, resp *wire.Response) {
 	calls := g.waiting[token]
@@ -297,6 +293,9 @@ func (g *guests) look(l leadership, list []*catalog.Token, hashes map[string]str
 		g.hashes, g.pause, g.at = hashes, 0, max(g.begun+g.interval(), l.n.now+MinGuestTTL/2)
 		if g.again {
 			g.at = l.n.now
+		}
+		if g.s.aclCopy.lockedOut() {
+			g.evict(l)
 		}
 		return
 	}
