@@ -39,7 +39,16 @@ func (n *Node) Client(req *wire.Request) *catalog.Client {
 		return nil
 	}
 	return &catalog.Client{Token: req.Token, Datacenter: c.Datacenter, Open: c.ACL.Open, ListKeys: c.ACL.ListKeys,
-		Prepared: req.Prepared}
+		Prepared: queryOf(req)}
+}
+
+// queryOf is the prepared query whose token counts where a request is served. A failover has none: a query of the same
+// name there may show fewer instances.
+func queryOf(req *wire.Request) string {
+	if req.Read != nil && req.Read.FailoverFrom != "" {
+		return ""
+	}
+	return req.Prepared
 }
 
 // demand is the permission that a procedure needs. The zero value is none.

@@ -42,6 +42,10 @@ func (s *server) routeAbroad(c *call) {
 				if token := tokenAbroad(s.n.wallTime(), own, stored); token != own.token {
 					c.req = withToken(c.req, token)
 				}
+				if name := queryOf(c.req); name != c.req.Prepared { // earlier releases do not know FailoverFrom
+					req := *c.req
+					req.Prepared, c.req = name, &req
+				}
 				s.n.route(c)
 			})
 		})
@@ -59,11 +63,11 @@ func (s *server) credential(token string, then func(credential)) {
 // storedToken finds the token that a prepared query of this datacenter lends to a call; empty: none does.
 func (s *server) storedToken(c *call, then func(token string)) {
 	var client catalog.Client
-	failover := ""
+	from, failover := "", ""
 	if s.n.forOtherDatacenter(c.req) {
-		failover = c.req.Datacenter
+		from, failover = s.n.cfg.Datacenter, c.req.Datacenter
 	}
-	if r := c.req.Read; r != nil && (failover == "" || r.FailoverFrom == s.n.cfg.Datacenter) {
+	if r := c.req.Read; r != nil && r.FailoverFrom == from {
 		client = catalog.Client{Prepared: c.req.Prepared}.ForQuery(r.Query)
 	}
 	if client.Prepared == "" {

@@ -297,3 +297,61 @@ func TestNewLocalTokenAtALaggingFollower(t *testing.T) {
 		Read: &wire.Read{Query: &catalog.NodesQuery{}}})
 	require.Equal(t, wire.OK, resp.Code, resp.Err)
 }
+
+// A local token may link to a policy or a role that was only cached with a guest. It must not outlive that in the primary.
+func TestCachedGrantsDoNotOutliveTheirGuests(t *testing.T) {
+	t.Parallel()
+	const ttl = 5 * time.Second
+	for name, revoke := range map[string][]catalog.Command{
+		"deleted":         {&catalog.DeleteRole{ID: numberedID(1)}, &catalog.DeletePolicy{ID: numberedID(2)}},
+		"out of sight":    {&catalog.DeleteToken{AccessorID: numberedID(1)}, &catalog.DeleteToken{AccessorID: numberedID(2)}},
+		"once replicated": nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := startFederation(t, func(cfg *Config) { cfg.ACL.GuestTTL = ttl }, "")
+			secrets := f.withReaders()
+			replicate := func(token string) {
+				for _, h := range f.in["dc2"] {
+					h.replicateWith(token)
+				}
+				f.pass(4 * ttl)
+			}
+			want := ""
+			if revoke == nil { // replicas stay, as the local tokens of a working datacenter need them
+				replicate(loginRoot)
+				replicate("wrong")
+				revoke, want = []catalog.Command{&catalog.DeleteToken{AccessorID: numberedID(1)}}, "global stored"
+			}
+			leader := f.leader("dc2")
+			require.Equal(t, "global", leader.sees(secrets["global"], wire.Request{}))
+			require.Equal(t, "stored", leader.sees(secrets["stored"], wire.Request{}))
+			local := numberedToken(30, true, catalog.Grants{Policies: []catalog.Link{{ID: numberedID(2)}}})
+			local.Roles = []catalog.Link{{ID: numberedID(1)}}
+			f.must("dc2", &catalog.WriteToken{Create: true, Token: local})
+			f.pass(3 * ttl)
+			require.Equal(t, "global stored", leader.sees(local.SecretID, wire.Request{}))
+
+			for _, cmd := range revoke {
+				f.must("dc1", cmd)
+			}
+			f.pass(ttl + time.Second)
+			require.Equal(t, want, leader.sees(local.SecretID, wire.Request{}))
+		})
+	}
+}
+
+// A query's token goes with that query's filters. So a failover gets nothing from a query of the same name elsewhere.
+func TestFailoverBorrowsNoToken(t *testing.T) {
+	t.Parallel()
+	f := newFederation(t, true)
+	f.storeQuery("dc2", 1, "q", f.withReaders()["stored"], "db")
+	f.storeQuery("dc1", 1, "q", "", "db", "dc2")
+	f.pass(time.Minute)
+	for _, h := range f.hosts {
+		req := wire.Request{Datacenter: "dc2", Prepared: "q"}
+		require.Equal(t, "stored", h.sees("", req), "the query of dc2 itself")
+		req.Read = &wire.Read{FailoverFrom: "dc1"}
+		require.Equal(t, "anonymous", h.sees("", req), "at %s of %s", h.cfg.Name, h.cfg.Datacenter)
+	}
+}

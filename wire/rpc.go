@@ -31,7 +31,7 @@ type Read struct {
 	Wait     time.Duration
 	// Cluster is the catalog.Epoch.Cluster that MinIndex is of; 0: unknown. Another cluster answers at once.
 	Cluster uint64
-	// FailoverFrom is the datacenter that stores Request.Prepared, if that query has a token and fails over.
+	// FailoverFrom is the datacenter that stores Request.Prepared, if that query fails over. No other lends its token.
 	FailoverFrom string
 }
 

@@ -78,7 +78,7 @@ func Execute(ask Ask, name string, c Client) (*Result, *wire.Response, error) {
 	if q == nil || err != nil {
 		return nil, resp, err
 	}
-	r := &run{ask: ask, name: name, client: c, query: &q.Service, hasToken: q.Token != "", rng: prng.New(c.Seed)}
+	r := &run{ask: ask, name: name, client: c, query: &q.Service, rng: prng.New(c.Seed)}
 	result := &Result{Query: q, Nodes: []*catalog.CheckServiceNode{}, Datacenter: c.Datacenter,
 		PeerName: q.Service.Peer}
 	if result.PeerName != "" {
@@ -106,8 +106,6 @@ type run struct {
 	client Client
 	query  *catalog.ServiceQuery
 	rng    *prng.Rand
-
-	hasToken bool // the query stores one
 }
 
 // near returns the instances in the datacenter that keeps the query, those on the nearest nodes first.
@@ -143,7 +141,7 @@ func (r *run) near() ([]*catalog.CheckServiceNode, *wire.Response) {
 
 func (r *run) read(datacenter string, q catalog.Query) *wire.Response {
 	read := &wire.Read{Query: q, Consistency: r.client.Consistency}
-	if datacenter != "" && r.hasToken {
+	if datacenter != "" {
 		read.FailoverFrom = r.client.Datacenter
 	}
 	return r.ask(datacenter, &wire.Request{Read: read, Prepared: r.name})
