@@ -1,8 +1,7 @@
-//go:build federation
-
 package pool_test
 
 import (
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -23,11 +22,14 @@ import (
 	tc "concord/internal/testcluster"
 )
 
+var _ = flag.Bool("federation", false, "migrate two datacenters of a recent Consul under load")
+
 // observed is how long the load goes on after the migration. Consul's agents repeat a failed watch within that time.
 const observed = 30 * time.Second
 
 // Two datacenters follow docs/guides/from-consul.md under 200 writes a second. Their client agents follow last.
 func TestFederationMigratesUnderLoad(t *testing.T) {
+	need.Flag(t, "federation")
 	need.Program(t, "consul-template")
 	e := newEstate(t)
 	p := tc.StartProduction(t, tc.ProductionOptions{Binary: e.programs[0], Servers: 3, NoPeer: true,

@@ -1,5 +1,3 @@
-//go:build federation
-
 package pool_test
 
 import (
