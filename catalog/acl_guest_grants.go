@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A secondary that cannot replicate caches the policies and roles of its guests. It learns of their changes only through
-// those guests, so it must not keep one that no guest has. Their descriptions tell them from replicas.
+// A secondary that cannot replicate caches the policies and roles of its guests. It learns of their changes only
+// through those guests, so it must not keep one that no guest has. Their descriptions tell them from replicas.
 
 const cachedMark = "(cached) "
 
