@@ -41,14 +41,17 @@ func (b *addressBook) refusedBy(id raft.ID, now time.Duration) {
 	}
 }
 
-// updateAddresses takes the addresses from the configuration. Gossip's are newer, and replace them where it has some.
+// updateAddresses takes the addresses from the configuration. Gossip's are newer, and replace them for live servers. A
+// failed member may have been a clone.
 func (s *server) updateAddresses() {
 	next := map[raft.ID]transport.Addr{}
 	for _, v := range s.config.Servers {
 		next[v.ID] = transport.Addr(v.Address)
 	}
 	for _, v := range s.n.servers() {
-		next[raft.ID(v.ID)] = v.Addr
+		if id := raft.ID(v.ID); v.State.IsLive() || next[id] == "" {
+			next[id] = v.Addr
+		}
 	}
 	s.recheckAt = never
 	for id, addr := range next {
@@ -68,7 +71,7 @@ func (s *server) recheckAddresses() {
 	s.learnAddresses()
 	s.reconcile.soon()
 	for _, v := range s.n.servers() {
-		if addr := s.addrs[raft.ID(v.ID)]; addr != v.Addr {
+		if addr := s.addrs[raft.ID(v.ID)]; addr != v.Addr && v.State.IsLive() {
 			s.n.reportTwin(v.ID, v.Name, string(addr), v.Name, string(v.Addr))
 		}
 	}

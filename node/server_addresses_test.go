@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -13,6 +14,13 @@ import (
 // clone starts an empty server with the name and the ID of another, at a new address.
 func (c *cluster) clone(of *host) *host {
 	return c.start(true, func(cfg *Config) { cfg.ID, cfg.Name = of.cfg.ID, of.cfg.Name })
+}
+
+// cutGossip leaves a server only its server port.
+func (c *cluster) cutGossip(h *host) {
+	c.intercept = func(from, to *host, e transport.Envelope) bool {
+		return (from == h || to == h) && e.Class != transport.Raft && e.Class != transport.RPC
+	}
 }
 
 // addressOf is the address to which this server sends Raft's messages for another.
@@ -30,9 +38,7 @@ func TestCloneDoesNotReplaceARespondingServer(t *testing.T) {
 			original, peer := pick(c)
 			leader := c.boss()
 			want := leader.server.config
-			c.intercept = func(from, to *host, e transport.Envelope) bool {
-				return (from == original || to == original) && e.Class != transport.Raft && e.Class != transport.RPC
-			}
+			c.cutGossip(original)
 			c.until("gossip gives the original up", func() bool { return !peer.roster.server(original.cfg.ID).State.IsLive() })
 			clone := c.clone(original)
 			c.until("gossip has the clone", func() bool { return peer.roster.server(original.cfg.ID).Addr == clone.cfg.RPCAddr })
@@ -54,4 +60,19 @@ func TestCloneDoesNotReplaceARespondingServer(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A follower hears nothing from another, so it follows gossip to a clone. It must find the original again once that is gone.
+func TestFailedCloneLeavesNoAddress(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 0)
+	leader, original := c.boss(), c.follower()
+	other := c.hosts[slices.IndexFunc(c.hosts, func(h *host) bool { return h != leader && h != original })]
+	c.cutGossip(original)
+	c.until("gossip gives the original up", func() bool { return !other.roster.server(original.cfg.ID).State.IsLive() })
+	clone := c.clone(original)
+	c.until("gossip has the clone", func() bool { return other.addressOf(original) == clone.cfg.RPCAddr })
+	clone.crash()
+	leader.crash()
+	c.until("the survivors elect a leader", func() bool { return c.boss() != nil })
 }
