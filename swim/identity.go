@@ -22,7 +22,8 @@ type SameNameError SameIDError
 // Error names the other node.
 func (e *SameIDError) Error() string {
 	return fmt.Sprintf("Member '%s' has conflicting node ID '%s' with this agent's ID: it runs at %v. If this agent's data directory is a copy "+
-		"of that one's, remove it and start again; if the node was renamed or has moved, stop the former one first", e.Name, e.ID, e.Addr)
+		"of that one's, move it aside and start again; if the node was renamed or has moved, stop the former one first",
+		e.Name, e.ID, e.Addr)
 }
 
 // Error names the other node, and says what to do.
@@ -221,8 +222,8 @@ func (n *Node) rivalAnswers(m *Message) {
 
 func (n *Node) reportCopy(r *Update) {
 	if n.mayReport(r.Name) {
-		n.notice(Error, r.Name, "a copy of this member, with node ID '%s', runs at %v as '%s': stop it, and remove its data "+
-			"directory", r.ID, r.Addr, r.Name)
+		n.notice(Error, r.Name, "a copy of this member, with node ID '%s', runs at %v as '%s': stop it, and move its data "+
+			"directory aside", r.ID, r.Addr, r.Name)
 	}
 }
 
