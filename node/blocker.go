@@ -24,6 +24,7 @@ type BlockerKind string
 
 // The kinds of Blocker.
 const (
+	TwoClusters        BlockerKind = "two-clusters"
 	NoServer           BlockerKind = "no-server"
 	ClusterGone        BlockerKind = "cluster-gone"
 	NotBootstrapped    BlockerKind = "not-bootstrapped"
@@ -50,6 +51,10 @@ func (b Blocker) String() string {
 func (n *Node) Blocker() Blocker {
 	s := n.server
 	switch {
+	case s != nil && s.quorum.lately(s.quorum.conflictAt):
+		return Blocker{TwoClusters, "the leader's log conflicts with entries committed here, so this server rejects it",
+			"there are two clusters, and each may have the only copy of some writes. Delete no data, and see " +
+				"'Two clusters' in the outage guide", []any{"leader", s.nameOf(s.quorum.conflict)}}
 	case n.leave.phase != staying, s != nil && s.leader != "":
 		return Blocker{}
 	case s == nil && len(n.Servers()) == 0:
@@ -72,7 +77,7 @@ func (n *Node) Blocker() Blocker {
 // logBlocker logs the Blocker if it has changed, or again. It leaves out what every start and election passes through.
 func (n *Node) logBlocker(again bool) {
 	s := n.server
-	if s == nil && len(n.Servers()) > 0 || s != nil && !s.quorum.overdue() {
+	if s == nil && len(n.Servers()) > 0 || s != nil && !s.quorum.overdue() && !s.quorum.lately(s.quorum.conflictAt) {
 		n.toldBlocker = ""
 		return
 	}
@@ -88,7 +93,11 @@ func (n *Node) logBlocker(again bool) {
 	if s != nil && len(s.config.Servers) > 0 {
 		component = "raft"
 	}
-	n.log(Warn, component, b.Cause+": "+b.Remedy, b.Facts...)
+	level := Warn
+	if b.Kind == TwoClusters {
+		level = Error
+	}
+	n.log(level, component, b.Cause+": "+b.Remedy, b.Facts...)
 }
 
 // withoutServers is the Blocker of a client agent that has no live server.
@@ -157,12 +166,27 @@ func (n *Node) withoutData() Blocker {
 	if s := n.server; s != nil && len(s.config.Servers) > 0 {
 		voters = s.config.Voters()
 	}
-	if len(with) == 0 || len(without) == 0 || len(with) > voters/2 || n.serverIsNew() {
+	if len(with) == 0 || len(without) == 0 || len(with) > voters/2 || n.serverIsNew() ||
+		n.server != nil && n.server.quorum.mayBeCutOff() {
 		return Blocker{}
 	}
 	return Blocker{DataLost, "no cluster leader, because too few servers have the cluster's data",
 		"start others that have it; if there are none, see 'operator raft recover -help'",
 		[]any{"with-data", strings.Join(with, ", "), "without-data", strings.Join(without, ", ")}}
+}
+
+// mayBeCutOff tells whether a closed server port would also explain why servers have no data. Those that have it may
+// then have a leader, and a recovery would replace their cluster.
+func (q *quorum) mayBeCutOff() bool {
+	s := q.s
+	if len(s.config.Servers) == 0 {
+		return !q.lately(q.campaignAt)
+	}
+	empty := slices.DeleteFunc(s.n.servers(), func(v serverInfo) bool {
+		return !v.State.IsLive() || v.Cluster != "" || !s.config.HasVoter(raft.ID(v.ID))
+	})
+	responds := func(v serverInfo) bool { return q.lately(q.heard[raft.ID(v.ID)]) }
+	return len(empty) > 0 && !slices.ContainsFunc(empty, responds)
 }
 
 // blocker says why a server without a log has none yet.
@@ -210,8 +234,7 @@ func (q *quorum) blocker() Blocker {
 	var silent []string
 	voters, down := s.config.Voters(), 0
 	for _, v := range s.config.Servers {
-		heard, ever := q.heard[v.ID]
-		if v.Suffrage != raft.Voter || v.ID == own || ever && s.n.now-heard < s.n.cfg.electionTime() {
+		if v.Suffrage != raft.Voter || v.ID == own || q.lately(q.heard[v.ID]) {
 			continue
 		}
 		silent = append(silent, fmt.Sprintf("%s at %s", s.nameOf(v.ID), s.addrs[v.ID]))

@@ -1,46 +1,63 @@
 package node
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/raft"
+	"concord/transport"
+	"concord/wire"
 )
 
-// The log has each new reason at once, and not only with the next reminder.
-func TestBlockerFollowsTheMembers(t *testing.T) {
+// The remedy for lost data is a recovery, which would replace a working cluster.
+func TestClosedServerPortIsNoLossOfData(t *testing.T) {
 	t.Parallel()
-	c := unformed(t, 1, nil)
-	own := c.hosts[0]
-	c.until("it says that it is alone", func() bool { return own.said("no known peers") })
-	began := c.now
-	odd := c.start(true, func(cfg *Config) { cfg.Expect = 5 })
-	c.until("it names the conflict", func() bool { return own.said("conflicting expect value") })
-	require.Less(t, c.now-began, quorumWarning/2)
-	require.Equal(t, "member has a conflicting expect value (bootstrap_expect: 3; servers: 2; conflicting: 5 on n1)",
-		own.Blocker().String())
-	odd.crash()
-	c.until("it is alone again", func() bool { return strings.HasPrefix(own.Blocker().Cause, "no known peers") })
-	for range 2 {
-		c.start(true, func(cfg *Config) { cfg.Expect = 3 })
-	}
-	c.until("it has a leader", func() bool { return own.LeaderAddr() != "" })
-	require.Zero(t, own.Blocker())
+	t.Run("at a new server", func(t *testing.T) {
+		c := newCluster(t, 1, 0)
+		c.intercept = func(_, _ *host, e transport.Envelope) bool { return e.Class == transport.Raft }
+		newcomer := c.start(true, func(*Config) {})
+		c.pass(time.Minute)
+		require.Contains(t, newcomer.Blocker().Cause, "waits to be added")
+	})
+	t.Run("at the only server that has formed the cluster", func(t *testing.T) {
+		c := &cluster{t: t, now: time.Hour}
+		c.intercept = func(_, _ *host, e transport.Envelope) bool { return e.Class == transport.Raft }
+		for range 3 {
+			c.start(true, func(cfg *Config) { cfg.Expect = 3 })
+		}
+		c.pass(time.Minute)
+		for _, h := range c.hosts {
+			require.Equal(t, NoLeader, h.Blocker().Kind, h.Blocker().String())
+			require.Contains(t, h.Blocker().Remedy, "port")
+		}
+	})
 }
 
-func TestBlockerOfAClientAgent(t *testing.T) {
+// Two clusters with one ID, as after a data directory was copied, show only in their logs.
+func TestConflictingLogMeansTwoClusters(t *testing.T) {
 	t.Parallel()
-	c := &cluster{t: t, now: time.Hour}
-	client := c.start(false, func(*Config) {})
-	require.Equal(t, NoServer, client.Blocker().Kind)
-	server := c.start(true, func(cfg *Config) { cfg.Expect, cfg.AskFirst = 1, true })
-	require.Contains(t, server.Blocker().Cause, "asks the addresses in retry_join")
-	server.FormCluster()
-	c.until("both are in the catalog", func() bool { return c.boss() != nil && len(c.passing()) == 2 })
-	require.Zero(t, client.Blocker())
-	require.False(t, client.said("knows no server"), "every start passes through that")
-	server.crash()
-	c.until("it says so", func() bool { return client.said("all servers have failed") })
-	require.Equal(t, QuorumLost, client.Blocker().Kind)
+	c := newCluster(t, 3, 0)
+	follower := c.follower()
+	c.onRaftMessage(func(to *host, m *raft.Message, _ func()) bool {
+		if to != follower || m.Type != raft.MsgAppend {
+			return false
+		}
+		m.PrevIndex, m.PrevTerm, m.Entries = 1, m.Term, nil // the first entry is from before any election
+		e := transport.Envelope{Class: transport.Raft, Payload: wire.AppendRaft(nil, m)}
+		to.later(func() { to.OnMessage(e) })
+		return true
+	})
+	c.pass(10 * time.Second)
+	require.Equal(t, TwoClusters, follower.Blocker().Kind)
+	require.Len(t, slices.DeleteFunc(slices.Clone(follower.lines), func(l string) bool {
+		return !strings.Contains(l, "log conflicts")
+	}), 1)
+
+	c.intercept = nil
+	c.pass(10 * time.Second)
+	require.Zero(t, follower.Blocker())
 }

@@ -141,6 +141,9 @@ func (s *server) onRaft(e transport.Envelope) {
 		s.n.log(Warn, "raft", "dropped a malformed message", "from", string(e.From), "error", err)
 		return
 	}
+	if m.Type == raft.MsgPreVote { // also for the server that had this address, and whose data is lost
+		s.quorum.campaignAt = s.n.now
+	}
 	if m.To != s.n.cfg.Raft.ID || s.bootstrap.writing || !s.mayVote() {
 		return
 	}
@@ -246,10 +249,7 @@ func (s *server) drain() bool {
 		s.n.env.Apply(ApplyTask{Chunk: rd.ChunkWrite})
 	}
 	if rd.Contradicted != "" {
-		s.n.log(Error, "server", "the leader's log conflicts with entries committed here, so this server rejects it: "+
-			"there are two clusters, and each may have the only copy of some writes. Delete no data. "+
-			"Run 'doctor' with the addresses of all servers, and see 'Two clusters' in the outage guide",
-			"leader", s.nameOf(rd.Contradicted))
+		s.quorum.onConflict(rd.Contradicted)
 	}
 	for _, id := range rd.Lost {
 		s.quorum.onLost(id)

@@ -19,6 +19,10 @@ type quorum struct {
 	silent map[raft.ID]time.Duration
 	lost   map[raft.ID]bool // followers that were reported to have lost their logs
 	empty  map[raft.ID]bool // voters whose present report is of an empty log, and not of a shortened one
+
+	campaignAt time.Duration // when another server last asked for a pre-vote; 0: never
+	conflict   raft.ID       // the last leader whose log contradicted this server's
+	conflictAt time.Duration
 }
 
 // quorumWarning is the time between two log lines about the same problem.
@@ -41,6 +45,17 @@ func (c *Config) electionTime() time.Duration { return 2 * c.Raft.ElectionTimeou
 // overdue tells whether this server has had no leader for longer than that.
 func (q *quorum) overdue() bool {
 	return q.s.leader == "" && q.s.n.now-q.since >= q.s.n.cfg.electionTime()
+}
+
+// lately tells whether something happened within the time of an election. 0: it never did.
+func (q *quorum) lately(at time.Duration) bool {
+	return at != 0 && q.s.n.now-at < q.s.n.cfg.electionTime()
+}
+
+// onConflict notes a leader whose log contradicts entries that are committed here.
+func (q *quorum) onConflict(leader raft.ID) {
+	q.conflict, q.conflictAt = leader, q.s.n.now
+	q.s.n.logBlocker(false)
 }
 
 // onLeader notes the present leader; "": there is none.

@@ -11,10 +11,11 @@ import (
 
 // blocker is the agent's own reason why it is in no working cluster; empty: it knows none, or is of an earlier release.
 func (v *view) blocker() node.BlockerKind {
-	if v.leader != "" {
+	kind := node.BlockerKind(v.self.Stats["consul"]["blocker"])
+	if v.leader != "" && kind != node.TwoClusters {
 		return ""
 	}
-	return node.BlockerKind(v.self.Stats["consul"]["blocker"])
+	return kind
 }
 
 // blocked finds the agents that report a kind of reason.

@@ -61,7 +61,7 @@ var rules = []rule{
 	{"data-lost", Problem, "There is no leader, and most servers have lost their data. " +
 		"At least one server still has it.",
 		once(blocked(node.DataLost)), nil,
-		"If more servers have the data, start them. Otherwise stop one that has it, " +
+		"If more servers have the data, start them. Otherwise check that those that have it know no leader, stop one, " +
 			"run 'PROGRAM operator raft recover' there, and start it. The others then replicate the data from it."},
 	{"waits-for-lost", Problem, "A new server does not bootstrap, " +
 		"because the servers of the old cluster may come back.",
@@ -70,7 +70,8 @@ var rules = []rule{
 			"with bootstrap_expect = 1 on the new server. It then bootstraps an empty cluster: restore a snapshot."},
 	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.",
 		each(blocked(node.NotBootstrapped)), nil,
-		"Set the same bootstrap_expect on all servers, start that many, and let each join another with retry_join."},
+		"Set the same bootstrap_expect on all servers, start that many, and let each join another with retry_join. " +
+			"Open the server port (TCP, 8300) between them."},
 	{"no-server", Problem, "A client agent knows no server, or all servers have left.",
 		each(blocked(node.NoServer)), nil,
 		"Start the servers. Then run 'PROGRAM join ADDRESS' on the client agent, or set retry_join."},
@@ -103,7 +104,8 @@ var rules = []rule{
 	{"data-unwritable", Problem, "A test file cannot be written.", nil, unwritable,
 		"Make the agent's user the owner of the directory, and check that the file system is not read-only."},
 	{"server-failed", Warning, "Gossip reports a server as failed.", first(failedServers), nil,
-		"Restart the server. If the cluster was recovered without it, use an empty data directory. " +
+		"If it is running, open the gossip port (TCP and UDP, 8301). Otherwise start it, with an empty data directory " +
+			"if the cluster was recovered without it. " +
 			"If it is lost for good, run 'PROGRAM force-leave NAME'."},
 	{"datacenter-unreachable", Warning, "A federated datacenter does not respond or has no leader, " +
 		"or the primary was never joined.", unreachableDatacenters, nil,

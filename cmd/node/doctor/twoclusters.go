@@ -117,7 +117,7 @@ func twoClusters(c *cluster) (out []string) {
 		}
 		out = append(out, text)
 	}
-	return out
+	return append(out, each(blocked(node.TwoClusters))(c)...)
 }
 
 func (s *side) describe(all []*side) string {
