@@ -179,8 +179,11 @@ func (n *Node) withoutData() Blocker {
 // then have a leader, and a recovery would replace their cluster.
 func (q *quorum) mayBeCutOff() bool {
 	s := q.s
-	if len(s.config.Servers) == 0 {
-		return !q.lately(q.campaignAt)
+	switch {
+	case len(s.config.Servers) == 0: // unless it remembers a cluster, it may be new
+		return s.n.cfg.Affiliation.Cluster == "" && !q.lately(q.campaignAt)
+	case !s.config.HasVoter(s.n.cfg.Raft.ID):
+		return false // it asks nobody, but knows how many voters there are
 	}
 	empty := slices.DeleteFunc(s.n.servers(), func(v serverInfo) bool {
 		return !v.State.IsLive() || v.Cluster != "" || !s.config.HasVoter(raft.ID(v.ID))
