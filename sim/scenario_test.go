@@ -186,7 +186,8 @@ func TestLostQuorumIsTold(t *testing.T) {
 	left := others[1].name
 	require.Equal(t, 1, told(left, "entering pre-candidate state", "last-leader "+leader.name, "reason"), lines)
 	require.GreaterOrEqual(t, told(left, "the quorum is lost", "needed 2", "answer 1", leader.name, others[0].name, "operator raft recover"), 2, lines)
-	require.Less(t, told(left, "the quorum is lost"), 4, lines)
+	require.Less(t, told(left, "the quorum is lost", "operator raft recover"), 4, lines)
+	require.LessOrEqual(t, told(left, "the quorum is lost, although"), 1, "until gossip gives the leader up")
 	var resp *wire.Response
 	others[1].request(&wire.Request{Procedure: &wire.RaftConfigurationHere{}}, func(r *wire.Response) { resp = r })
 	w.runUntil(w.now + 10*time.Millisecond)
