@@ -185,6 +185,10 @@ func wholeCommand(c catalog.Command) []byte {
 		p[1]++
 		return msgpack.AppendBool(p, false)
 	}
+	if d, ok := c.(*catalog.DeleteAuthMethod); ok && !d.LocalOnly {
+		p[1]++
+		return msgpack.AppendBool(p, false)
+	}
 	if w, ok := c.(*catalog.WriteConfigEntry); ok && !w.Recent {
 		p[1]++
 		p = msgpack.AppendBool(p, false)
