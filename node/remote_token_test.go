@@ -298,7 +298,7 @@ func TestNewLocalTokenAtALaggingFollower(t *testing.T) {
 	require.Equal(t, wire.OK, resp.Code, resp.Err)
 }
 
-// A local token may link to a policy or a role that was only cached with a guest. It must not outlive that in the primary.
+// A local token may link to a policy or a role that was cached with a guest. That must not outlive the original.
 func TestCachedGrantsDoNotOutliveTheirGuests(t *testing.T) {
 	t.Parallel()
 	const ttl = 5 * time.Second

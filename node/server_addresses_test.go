@@ -62,7 +62,7 @@ func TestCloneDoesNotReplaceARespondingServer(t *testing.T) {
 	}
 }
 
-// A follower hears nothing from another, so it follows gossip to a clone. It must find the original again once that is gone.
+// Followers exchange no messages, so one follows gossip to a clone. It must find the original once the clone is gone.
 func TestFailedCloneLeavesNoAddress(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 0)
