@@ -22,6 +22,8 @@ func TestClosedServerPortIsNoLossOfData(t *testing.T) {
 		newcomer := c.start(true, func(*Config) {})
 		c.pass(time.Minute)
 		require.Contains(t, newcomer.Blocker().Cause, "waits to be added")
+		newcomer.cfg.Affiliation.Cluster = c.boss().Cluster()
+		require.Equal(t, DataLost, newcomer.Blocker().Kind, "one that remembers the cluster has lost its data")
 	})
 	t.Run("at the only server that has formed the cluster", func(t *testing.T) {
 		c := &cluster{t: t, now: time.Hour}

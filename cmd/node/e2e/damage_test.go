@@ -53,7 +53,9 @@ func TestDamageHeals(t *testing.T) {
 		require.Contains(t, follower.Log(), "the server's data is damaged", files)
 		require.DirExists(t, filepath.Join(data, "server.damaged"))
 	}
-	require.Len(t, c.Client.RaftServers(), 3)
+	for _, p := range c.Servers { // a nonvoter without data cannot tell that it has lost any
+		p.WaitFor(t, "all voters", "/v1/status/peers", len(c.Servers))
+	}
 	t.Run("most servers", func(t *testing.T) { loseMost(t, c) })
 }
 
