@@ -2,8 +2,10 @@ package e2e
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -54,7 +56,13 @@ func TestDamageHeals(t *testing.T) {
 		require.DirExists(t, filepath.Join(data, "server.damaged"))
 	}
 	for _, p := range c.Servers { // a nonvoter without data cannot tell that it has lost any
-		p.WaitFor(t, "all voters", "/v1/status/peers", len(c.Servers))
+		testcluster.Eventually(t, "all servers vote at "+p.Name, func() string {
+			_, _, body, err := p.Try("GET", "/v1/operator/raft/configuration?stale", nil)
+			if strings.Count(string(body), `"Voter":true`) != len(c.Servers) {
+				return fmt.Sprint(string(body), err)
+			}
+			return ""
+		})
 	}
 	t.Run("most servers", func(t *testing.T) { loseMost(t, c) })
 }
