@@ -180,6 +180,7 @@ var answers = []answer{
 	{"/v1/exported-services", []api.ResolvedExportedService{}},
 	{"/v1/imported-services", []api.ImportedService{}},
 	{"/v1/internal/rpc/methods", []string{}},
+	{"/v1/internal/config-replication", nil},
 	{"/v1/agent/metrics/certificates", nil},
 
 	{"/v1/peering/east", &api.Peering{}},
