@@ -116,7 +116,7 @@ type ServiceNode struct {
 	ServiceProxy             Proxy
 	ServiceConnect           Connect
 	PeerName                 string `json:",omitempty"` // in answers about another cluster
-	ServicePorts             Ports  `bexpr:"-"`
+	ServicePorts             Ports  `json:",omitempty" bexpr:"-"`
 }
 
 func (s *ServiceNode) Fields(c *field.Coder) {

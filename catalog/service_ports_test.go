@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -57,11 +56,4 @@ func TestTheWANPortIsTheDefaultOne(t *testing.T) {
 	require.Equal(t, want, s.WithWANAddress().Ports)
 	require.Equal(t, want, newServiceNode(&Node{}, withWeights(s)).WithWANAddress().ServicePorts)
 	require.Equal(t, 80, s.Ports.Default(), "readers share it")
-}
-
-func TestAnInstanceWithoutNamedPortsShowsNull(t *testing.T) {
-	t.Parallel()
-	text, err := json.Marshal(newServiceNode(&Node{}, withWeights(&NodeService{Port: 80})))
-	require.NoError(t, err)
-	require.Contains(t, string(text), `"ServicePorts":null`)
 }

@@ -268,6 +268,13 @@
   concord: keeps only its own
   reason: a reload must not add a check that can fail
 
+- id: empty-service-ports
+  section: Services and checks
+  subject: '`ServicePorts` of an instance without named ports'
+  consul: '`null` in 1.23, and omitted in 1.22'
+  concord: omitted
+  reason: strict clients of earlier versions do not know the field
+
 - id: port-with-ports
   section: Services and checks
   subject: '`Port` together with `Ports`'

@@ -201,8 +201,7 @@ func stored(p *testcluster.Agent) map[string]string {
 		"config/ingress-gateway", "config/terminating-gateway", "config/api-gateway", "config/http-route",
 		"config/exported-services", "catalog/gateway-services/edge"} {
 		_, _, out, err := p.Try("GET", "/v1/"+path, nil)
-		text := strings.ReplaceAll(string(out), `,"ServicePorts":null`, "") // earlier releases omit it
-		all[path] = indexes.ReplaceAllString(fmt.Sprintf("%s%v", text, err), "")
+		all[path] = indexes.ReplaceAllString(fmt.Sprintf("%s%v", out, err), "")
 	}
 	return all
 }
