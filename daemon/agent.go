@@ -51,7 +51,8 @@ type Agent struct {
 	limits *limits
 	report *telemetry.Reporter
 	cache  *httpapi.Cache
-	exec   *rexec.Executor // nil: commands from elsewhere are not run
+	conns  *descriptors.Pool // of all listeners
+	exec   *rexec.Executor   // nil: commands from elsewhere are not run
 	// tokens are the agent's own ACL tokens, resolver knows what those of clients allow.
 	tokens   *tokens
 	resolver resolver
@@ -99,9 +100,10 @@ func Start(cfg Config) (*Agent, error) {
 	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, Cache: cfg.Cache})
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
 	a.cache = httpapi.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
+	a.conns = descriptors.NewPool(descriptors.Own().Pool)
 	if s := descriptors.Own(); s.Limit < descriptors.Enough {
 		a.log.Warn("agent: the open file limit is low, so few clients can connect at once: raise it, "+
-			"for example with LimitNOFILE=65536 in the systemd unit", "limit", s.Limit, "http_connections", s.HTTP)
+			"for example with LimitNOFILE=65536 in the systemd unit", "limit", s.Limit, "http_connections", s.Pool)
 	}
 	for _, step := range []func() error{a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
 		a.checkAbsence, a.openDisk, a.openInitial, a.forgetForeign, a.openSockets, a.listenGRPC,

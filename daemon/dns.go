@@ -40,7 +40,7 @@ func (a *Agent) dnsConfig(cfg dnsapi.Config) (dnsapi.Config, error) {
 	shares, listeners := descriptors.Own(), max(1, len(a.cfg.DNSAddrs))
 	cfg.Datacenter, cfg.NodeName, cfg.Network = a.cfg.Node.Datacenter, a.cfg.Node.Name, a.cfg.Network
 	cfg.Domain, cfg.AltDomain, cfg.TranslateWAN = a.cfg.DNS.Domain, a.cfg.DNS.AltDomain, a.cfg.DNS.TranslateWAN
-	cfg.MaxConns, cfg.MaxRecursions = shares.DNS/listeners, shares.Recursions/listeners
+	cfg.MaxConns, cfg.MaxRecursions, cfg.Descriptors = shares.DNS/listeners, shares.Recursions/listeners, a.conns
 	var err error
 	cfg.Recursors, err = a.recursors(cfg.Recursors)
 	return cfg, err

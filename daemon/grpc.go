@@ -124,7 +124,7 @@ func (b grpcBackend) Lookup(secret string, question []byte, client string, tcp b
 func (a *Agent) serveGRPC(dns *dnsapi.Server, own dnsapi.Backend) {
 	for i, g := range a.grpc {
 		cfg := a.cfg.GRPCConfig
-		cfg.Datacenter, cfg.MaxConns = a.cfg.Node.Datacenter, descriptors.Own().GRPC
+		cfg.Datacenter, cfg.MaxConns, cfg.Descriptors = a.cfg.Node.Datacenter, descriptors.Own().GRPC, a.conns
 		if a.peers != nil {
 			cfg.Other = a.peers.Take
 		}

@@ -28,7 +28,7 @@ func (a *Agent) httpConfig() httpapi.Config {
 	cfg.Datacenter, cfg.NodeName, cfg.DisableCoordinates = n.Datacenter, n.Name, !n.LAN.Swim.Coordinates
 	cfg.Domains = []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}
 	cfg.MaxConns, cfg.TempDir, cfg.Cache = descriptors.Own().HTTP, a.cfg.DataDir, a.cache
-	cfg.DownPolicy, cfg.Network = string(a.cfg.ACL.Down), a.cfg.Network
+	cfg.DownPolicy, cfg.Network, cfg.Descriptors = string(a.cfg.ACL.Down), a.cfg.Network, a.conns
 	return cfg
 }
 

@@ -75,8 +75,8 @@ func (a *Agent) openSockets() error {
 	}
 	rpc := tcp.Config{Advertise: transport.Addr("node:" + a.id), Log: a.log, MaxConns: descriptors.Own().Server,
 		Network: a.leavingFrom(a.cfg.Bind), HelloTimeout: a.cfg.RPC.HandshakeTimeout,
-		MaxConnsPerIP: a.cfg.RPC.connsPerIP(),
-		Credentials:   func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs, Preconnect: true}
+		MaxConnsPerIP: a.cfg.RPC.connsPerIP(), Descriptors: a.conns,
+		Credentials: func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs, Preconnect: true}
 	if a.enrolls() {
 		rpc.Guests = newEnroller(a).serve
 	}
@@ -125,7 +125,7 @@ func (a *Agent) openGossip(name string, bind netip.Addr, advertise netip.AddrPor
 	}
 	a.sockets.add(u, packets)
 	cfg := tcp.Config{Network: a.leavingFrom(bind), Listen: listen, Advertise: transport.Addr(advertise.String()),
-		MaxConns: descriptors.Own().Gossip, Joiners: joiners, Log: a.log}
+		MaxConns: descriptors.Own().Gossip, Descriptors: a.conns, Joiners: joiners, Log: a.log}
 	if packets == transport.Gossip && a.cfg.Node.Server {
 		a.sockets.lan, cfg.Foreign = u, a.foreign.gossipConn
 		u.Share(a.foreign.datagram)

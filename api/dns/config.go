@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"concord/internal/descriptors"
 	"concord/transport/network"
 	"concord/wire"
 )
@@ -62,6 +63,8 @@ type Config struct {
 	RecursorTimeout time.Duration
 	// MaxRecursions bounds the questions that wait for a recursor, MaxConns the connections of clients.
 	MaxRecursions, MaxConns int
+	// Descriptors lends connections beyond MaxConns; nil: nothing does.
+	Descriptors *descriptors.Pool
 	// QueryTimeout bounds a read from the catalog.
 	QueryTimeout time.Duration
 	SOA          SOA

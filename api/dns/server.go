@@ -72,7 +72,7 @@ func (s *Server) Listen(addr string) error {
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
-	bounded := descriptors.Bounded(l, s.cfg.Load().MaxConns, connsPerClient, s.notAccepted)
+	bounded := descriptors.Bounded(l, s.cfg.Load().Descriptors, s.cfg.Load().MaxConns, connsPerClient, s.notAccepted)
 	for _, d := range []*dns.Server{{Listener: bounded, Handler: s}, {PacketConn: p, Handler: s}} {
 		d.ReadTimeout, d.UDPSize = 10*time.Second, dns.DefaultMsgSize
 		d.IdleTimeout = func() time.Duration { return idleTimeout }

@@ -56,6 +56,8 @@ type Config struct {
 	// MaxConns bounds the connections of a listener; 0: there is no bound. One client can have at most half of them, and
 	// not more than ConnsPerClient, if that is set. They count from the beginning, before any handshake.
 	MaxConns, ConnsPerClient int
+	// Descriptors lends connections beyond MaxConns; nil: nothing does.
+	Descriptors *descriptors.Pool
 	// Other takes connections with TLS that speak another protocol. It must return at once.
 	Other Other
 }
@@ -150,7 +152,7 @@ func (s *Server) SetUpdateRate(perSecond float64) {
 // Serve answers the connections of a listener until Close.
 func (s *Server) Serve(l net.Listener) error {
 	if s.cfg.MaxConns > 0 {
-		bounded := descriptors.Bounded(l, s.cfg.MaxConns, s.cfg.ConnsPerClient, func(err error) {
+		bounded := descriptors.Bounded(l, s.cfg.Descriptors, s.cfg.MaxConns, s.cfg.ConnsPerClient, func(err error) {
 			s.rare.Warn("grpc: failed to accept a connection", "error", err)
 		})
 		bounded.Crowded = func(client netip.Addr) {

@@ -1,12 +1,13 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
-	"fmt"
 	"io"
 	"iter"
 	"maps"
+	"math"
 	"net"
 	"net/http"
 	"os"
@@ -33,11 +34,13 @@ const (
 	usualIdle = 2 * time.Minute
 )
 
-// conns are the connections of clients, at most limit from each address and total from all (0: no bound). If a new one
-// is too many, it replaces a silent one, if there is any. Attackers may have opened the silent ones to shut the others
-// out.
+// conns are the connections of clients, at most limit from each address (0: no bound), and from all their share and
+// what they can borrow. If a new one is too many, it replaces a silent one, if there is any. Attackers may have opened
+// the silent ones to shut the others out.
 type conns struct {
-	limit, total int
+	limit, share int
+	part         *descriptors.Part
+	refusals     chan struct{} // is held while a refused connection is open
 	patience     time.Duration
 	handshake    time.Duration // the patience with a client that has made no request over HTTPS yet
 	header, idle time.Duration // and with one that sends the header of a request, or nothing
@@ -45,8 +48,17 @@ type conns struct {
 	log          *loglimit.Log
 	mu           sync.Mutex
 	turns        chan struct{} // see newTurns
-	all          int
 	byHost       map[string]map[*conn]struct{}
+	// Each connection is in one of these. Those that wait for a change are waiting.
+	active, waiting map[*conn]struct{}
+}
+
+// bound sets the share of the connections; 0: there is no bound.
+func (cs *conns) bound(pool *descriptors.Pool, share int) {
+	cs.share = cmp.Or(share, math.MaxInt32)
+	cs.active, cs.waiting = map[*conn]struct{}{}, map[*conn]struct{}{}
+	cs.refusals = make(chan struct{}, min(maxRefusals, 1+cs.share/reserved))
+	cs.part = pool.Part(cs.share, cs.shed)
 }
 
 // clock is a monotonic time since the start of the program.
@@ -128,7 +140,7 @@ func (cs *conns) endSilent() {
 type listener struct {
 	net.Listener
 	conns  *conns
-	secure bool // for HTTPS
+	secure *tls.Config // nil: it is not for HTTPS
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -145,20 +157,12 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 }
 
-const tooManyConns = "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nRetry-After: 1\r\nDate: %s\r\n" +
-	"Connection: close\r\n\r\n%s"
-
-const (
-	tooManyOfClient = "This address has too many connections open (limits.http_max_conns_per_client).\n"
-	tooManyOfAll    = "This agent has too many connections open: raise its open file limit (LimitNOFILE).\n"
-)
-
 // admit returns the connection, or nil after refusing it.
-func (cs *conns) admit(from net.Conn, secure bool) net.Conn {
+func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
 	c := &conn{Conn: from, of: cs}
-	c.shaking.Store(secure)
+	c.shaking.Store(secure != nil)
 	c.host, _, _ = net.SplitHostPort(from.RemoteAddr().String())
-	if c.owes(cs.header); secure {
+	if c.owes(cs.header); secure != nil {
 		c.owes(cs.handshake)
 	}
 	cs.mu.Lock()
@@ -167,20 +171,12 @@ func (cs *conns) admit(from net.Conn, secure bool) net.Conn {
 	switch mine := cs.byHost[c.host]; {
 	case cs.limit > 0 && len(mine) >= cs.limit:
 		full, silent = tooManyOfClient, mostSilent(maps.Keys(mine), grace, true)
-	case cs.total > 0 && cs.all >= cs.total:
-		full = tooManyOfAll
-		if silent = mostSilent(cs.sample, grace/10, false); silent == nil {
-			silent = mostSilent(cs.sample, 0, true) // strangers may open as many within that time
-		}
+	case len(cs.active)+len(cs.waiting) >= cs.part.Limit():
+		full, silent = tooManyOfAll, cs.dispensable()
 	}
 	if full != "" && silent == nil {
 		cs.mu.Unlock()
-		if !secure { // a client that waits for a handshake could not read it
-			_ = from.SetWriteDeadline(time.Now().Add(10 * time.Millisecond))
-			now := time.Now().UTC().Format(http.TimeFormat)
-			_, _ = fmt.Fprintf(from, tooManyConns, now, full) // it fits into the empty buffer of the connection
-		}
-		_ = from.Close()
+		cs.refuse(from, secure, full)
 		return nil
 	}
 	if silent != nil {
@@ -190,12 +186,25 @@ func (cs *conns) admit(from net.Conn, secure bool) net.Conn {
 		cs.byHost[c.host] = map[*conn]struct{}{}
 	}
 	cs.byHost[c.host][c] = struct{}{}
-	cs.all++
+	cs.active[c] = struct{}{}
+	cs.part.Take()
 	cs.mu.Unlock()
 	if silent != nil {
 		_ = silent.Conn.Close()
 	}
+	cs.part.Settle()
 	return c
+}
+
+// dispensable is the connection to close if there are too many in all; nil: all are in use. mu is held.
+func (cs *conns) dispensable() *conn {
+	if c := cs.surplus(); c != nil {
+		return c
+	}
+	if c := mostSilent(cs.sample, grace/10, false); c != nil {
+		return c
+	}
+	return mostSilent(cs.sample, 0, true) // strangers may open as many within that time
 }
 
 // remove frees the place of a connection that still has one. mu is held.
@@ -204,20 +213,20 @@ func (cs *conns) remove(c *conn) {
 	if _, has := mine[c]; !has {
 		return
 	}
-	cs.all--
+	cs.part.Give()
+	delete(cs.active, c)
+	delete(cs.waiting, c)
 	if delete(mine, c); len(mine) == 0 {
 		delete(cs.byHost, c.host)
 	}
 }
 
-// sample returns up to a thousand random connections, because strangers decide how often it is called.
+// sample returns up to a thousand random connections that do not wait, because strangers decide how often it is called.
 func (cs *conns) sample(yield func(*conn) bool) {
 	left := 1000
-	for _, mine := range cs.byHost {
-		for c := range mine {
-			if left--; left < 0 || !yield(c) {
-				return
-			}
+	for c := range cs.active {
+		if left--; left < 0 || !yield(c) {
+			return
 		}
 	}
 }

@@ -393,7 +393,7 @@ func TestSilentClientsOfManyAddresses(t *testing.T) {
 	open := func() int {
 		s.conns.mu.Lock()
 		defer s.conns.mu.Unlock()
-		return s.conns.all
+		return len(s.conns.active) + len(s.conns.waiting)
 	}
 	for i := range 50 {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 23, byte(i+1))}}

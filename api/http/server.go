@@ -20,6 +20,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"concord/api/audit"
+	"concord/internal/descriptors"
 	"concord/internal/loglimit"
 	"concord/internal/telemetry"
 	"concord/transport/network"
@@ -94,6 +95,8 @@ type Config struct {
 	ReadTimeout, WriteTimeout time.Duration
 	// MaxConns bounds those of all; 0: no bound.
 	MaxConns int
+	// Descriptors lends connections beyond MaxConns; nil: nothing does.
+	Descriptors *descriptors.Pool
 	// DefaultWait is how long a blocking query waits that does not say, MaxWait the longest time; 0: 5 and 10 minutes.
 	DefaultWait, MaxWait time.Duration
 	// DiscoveryMaxStale lets any server answer queries about the catalog and health that has heard from the leader
@@ -152,10 +155,11 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 	s := &Server{cfg: cfg, backend: backend, log: log, guard: newGuard(cfg.Headers), archives: make(chan struct{}, maxArchives),
 		monitors: make(chan struct{}, maxMonitors), pages: make(chan struct{}, maxPages),
 		held: newHoldings(), metrics: metricsTransport(cfg.Network)}
-	s.conns = conns{handshake: cmp.Or(cfg.HandshakeTimeout, patience), total: cfg.MaxConns,
+	s.conns = conns{handshake: cmp.Or(cfg.HandshakeTimeout, patience),
 		header: cmp.Or(cfg.HeaderTimeout, patience), idle: cmp.Or(cfg.IdleTimeout, usualIdle), read: cfg.ReadTimeout,
 		write: cfg.WriteTimeout, patience: patience, log: loglimit.New(log),
 		byHost: map[string]map[*conn]struct{}{}, turns: newTurns()}
+	s.conns.bound(cfg.Descriptors, cfg.MaxConns)
 	s.Reload(cfg)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.feeds.s, s.feeds.heartbeat, s.feeds.spent, s.find = s, heartbeat, processorTime, findEndpoint
@@ -200,7 +204,7 @@ func (s *Server) Serve(l net.Listener, secure *tls.Config) error {
 	stop := make(chan struct{})
 	defer close(stop)
 	go s.conns.watch(stop)
-	l = listener{l, &s.conns, secure != nil}
+	l = listener{l, &s.conns, secure}
 	if secure != nil {
 		l = tls.NewListener(l, secure)
 	}

@@ -49,7 +49,15 @@ const (
 )
 
 // begin begins a stream, which goes on after the request.
-func (q *request) begin(named []namedRead) (any, error) {
+func (q *request) begin(named []namedRead) (_ any, err error) {
+	if err := q.admitWaiting(); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			q.conn.stopWaiting()
+		}
+	}()
 	agent := q.agent()
 	sees, err := agent.Sees(q.r.Context())
 	if err != nil {

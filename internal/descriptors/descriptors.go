@@ -11,22 +11,26 @@ import (
 )
 
 const (
-	// useful is the greatest number that the parts can use.
-	useful = 1 << 16
+	// Ample is the limit above which the shares grow no more. What a higher one adds, any listener may borrow.
+	Ample = 1 << 16
+	// useful is the greatest number that the parts can use. A limit may be infinite.
+	useful = 1 << 20
 	// Enough is a number that is enough for any agent.
 	Enough = 4096
 	// pause is how long a listener waits after it failed to accept a connection.
 	pause = 50 * time.Millisecond
 )
 
-// Shares are the most descriptors that each part may have. The rest is for checks, logs and the connections that the
-// agent itself opens.
+// Shares are the descriptors that each part is guaranteed. An eighth is left for checks, logs and the connections that
+// the agent itself opens. Listeners borrow from each other, but never from that, the stores or the recursions.
 type Shares struct {
 	Limit int // of the process
 	Store int // files of a store, of which there are two while a snapshot is installed
 	// HTTP, Server, Gossip and DNS are connections that others open: to the HTTP API, to the server port, to each pool of
 	// gossip, to DNS, and to each port of gRPC. Recursions are the questions that wait for a DNS server elsewhere.
 	HTTP, Server, Gossip, DNS, GRPC, Recursions int
+	// Pool is for all listeners together.
+	Pool int
 }
 
 // Own are the shares of this process. Go has raised its limit as far as the system allows.
@@ -40,11 +44,13 @@ var Own = sync.OnceValue(func() Shares {
 
 // Divide returns the shares of a limit. HTTP gets the rest.
 func Divide(limit uint64) Shares {
-	n := int(min(limit, useful))
-	s := Shares{Limit: n, Store: min(n/8, 1000), Server: n / 8, Gossip: n / 16, DNS: n / 16, GRPC: n / 32,
+	all := int(min(limit, useful))
+	n := min(all, Ample)
+	s := Shares{Limit: all, Store: min(n/8, 1000), Server: n / 8, Gossip: n / 16, DNS: n / 16, GRPC: n / 32,
 		Recursions: min(n/16, 1024)}
 	own := n / 8
 	s.HTTP = n - own - 2*s.Store - s.Server - 2*s.Gossip - s.DNS - 2*s.GRPC - s.Recursions
+	s.Pool = all - all/8 - 2*s.Store - s.Recursions
 	return s
 }
 

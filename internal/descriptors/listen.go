@@ -18,23 +18,27 @@ const writeTimeout = 10 * time.Second
 type Listener struct {
 	net.Listener
 	// Crowded is called when a connection ends because its client opens more than its share; nil: nobody wants to know.
-	Crowded      func(client netip.Addr)
-	limit, share int
-	failed       func(error)
+	Crowded func(client netip.Addr)
+	part    *Part
+	share   int // of one client
+	failed  func(error)
 
 	mu   sync.Mutex
 	all  map[*conn]struct{}
 	open map[netip.Addr]map[*conn]struct{}
 }
 
-// Bounded limits the connections of a TCP listener. One client may have half of them, and at most perClient; 0: just
-// half. It calls failed with errors of Accept, after which it goes on.
-func Bounded(l net.Listener, limit, perClient int, failed func(error)) *Listener {
+// Bounded limits the connections of a TCP listener to its share, and what it can borrow from a pool, which may be nil.
+// One client may have half of the share, and at most perClient; 0: just half. It calls failed with errors of Accept,
+// after which it goes on.
+func Bounded(l net.Listener, pool *Pool, share, perClient int, failed func(error)) *Listener {
 	if perClient <= 0 {
-		perClient = limit
+		perClient = share
 	}
-	return &Listener{Listener: l, limit: limit, share: max(1, min(perClient, limit/2)), failed: failed,
+	b := &Listener{Listener: l, share: max(1, min(perClient, share/2)), failed: failed,
 		all: map[*conn]struct{}{}, open: map[netip.Addr]map[*conn]struct{}{}}
+	b.part = pool.Part(share, b.shed)
+	return b
 }
 
 // Accept returns the next connection.
@@ -51,6 +55,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 			l.Crowded(c.client)
 		}
 	}
+	l.part.Settle()
 	return c, nil
 }
 
@@ -61,13 +66,14 @@ func (l *Listener) admit(c *conn) (oldest *conn) {
 	switch mine := l.open[c.client]; {
 	case len(mine) >= l.share:
 		oldest = longestUnserved(maps.Keys(mine))
-	case len(l.all) >= l.limit:
+	case len(l.all) >= l.part.Limit():
 		oldest = longestUnserved(maps.Keys(l.all))
 	}
 	if oldest != nil {
 		l.remove(oldest)
 	}
 	l.all[c] = struct{}{}
+	l.part.Take()
 	if l.open[c.client] == nil {
 		l.open[c.client] = map[*conn]struct{}{}
 	}
@@ -75,8 +81,22 @@ func (l *Listener) admit(c *conn) (oldest *conn) {
 	return oldest
 }
 
-// remove frees the place of a connection. mu is held.
+// shed closes a connection whose descriptor another listener needs.
+func (l *Listener) shed() {
+	l.mu.Lock()
+	oldest := longestUnserved(maps.Keys(l.all))
+	l.mu.Unlock()
+	if oldest != nil {
+		_ = oldest.Close()
+	}
+}
+
+// remove frees the place of a connection that still has one. mu is held.
 func (l *Listener) remove(c *conn) {
+	if _, has := l.all[c]; !has {
+		return
+	}
+	l.part.Give()
 	delete(l.all, c)
 	mine := l.open[c.client]
 	if delete(mine, c); len(mine) == 0 {

@@ -13,7 +13,7 @@ func TestBounded(t *testing.T) {
 	t.Parallel()
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	l := Bounded(tcp, 4, 0, nil)
+	l := Bounded(tcp, nil, 4, 0, nil)
 	defer l.Close()
 	crowds := 0
 	l.Crowded = func(client netip.Addr) {
@@ -36,7 +36,7 @@ func TestBounded(t *testing.T) {
 	}
 	require.Len(t, l.all, 3, "of the second client only its share is left")
 	require.Equal(t, 3, crowds)
-	require.Equal(t, 1, Bounded(tcp, 4, 1, nil).share)
+	require.Equal(t, 1, Bounded(tcp, nil, 4, 1, nil).share)
 	_, err = first.Write([]byte("x"))
 	require.NoError(t, err, "the first one is not disturbed")
 	for i := range byte(9) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"concord/internal/descriptors"
 	"concord/transport"
 	"concord/transport/internal/stream"
 	"concord/transport/network"
@@ -69,6 +70,8 @@ type Config struct {
 	// MaxConns bounds the connections that others open, MaxConnsPerIP those from one address. Beyond that, silent ones are
 	// closed.
 	MaxConns, MaxConnsPerIP int
+	// Descriptors lends connections beyond MaxConns. Only an agent has such a pool; nil: nothing does.
+	Descriptors *descriptors.Pool
 
 	// DialTimeout bounds the opening of a connection.
 	DialTimeout time.Duration
@@ -136,7 +139,8 @@ func (c Config) inner() stream.Config {
 		MaxHeld: c.MaxHeld, MaxConns: c.MaxConns, MaxConnsPerIP: c.MaxConnsPerIP, DialTimeout: c.DialTimeout,
 		BackoffMax: c.BackoffMax, WriteTimeout: c.WriteTimeout, AckTimeout: c.AckTimeout,
 		StallTimeout: c.StallTimeout, HelloTimeout: c.HelloTimeout, FrameTimeout: c.FrameTimeout,
-		IdleTimeout: c.IdleTimeout, RenewTimeout: c.RenewTimeout, KeepAlive: c.KeepAlive, Log: c.Log}
+		IdleTimeout: c.IdleTimeout, RenewTimeout: c.RenewTimeout, KeepAlive: c.KeepAlive, Log: c.Log,
+		Descriptors: c.Descriptors}
 	if c.Detours != nil {
 		in.Detours = detours{c.Detours}
 	}

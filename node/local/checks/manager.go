@@ -60,7 +60,7 @@ type Config struct {
 
 // WithDefaults returns a copy in which unset values have their defaults.
 func (c Config) WithDefaults() Config {
-	c.OpenFiles = cmp.Or(c.OpenFiles, descriptors.Own().Limit)
+	c.OpenFiles = cmp.Or(c.OpenFiles, min(descriptors.Own().Limit, descriptors.Ample))
 	if c.After == nil {
 		c.After = time.After
 	}

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"concord/internal/descriptors"
 	"concord/internal/loglimit/quota"
 	"concord/transport"
 	"concord/transport/network"
@@ -37,6 +38,7 @@ type Config struct {
 	QueueLen, QueueBytes    int
 	MaxHeld                 int
 	MaxConns, MaxConnsPerIP int
+	Descriptors             *descriptors.Pool
 
 	DialTimeout  time.Duration
 	BackoffMax   time.Duration

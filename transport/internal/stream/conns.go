@@ -67,7 +67,7 @@ func (t *Transport) admit(nc net.Conn) *conn {
 	switch own := t.perIP[c.from]; {
 	case len(own) >= t.maxPerIP:
 		worst = t.leastUseful(maps.Keys(own))
-	case len(t.inbound) >= t.cfg.MaxConns:
+	case len(t.inbound) >= t.part.Limit():
 		worst = t.leastUseful(maps.Values(t.inbound))
 	default:
 		full = false
@@ -80,6 +80,7 @@ func (t *Transport) admit(nc net.Conn) *conn {
 		t.lastID++
 		c.id = t.lastID
 		t.inbound[c.id] = c
+		t.part.Take()
 		if t.perIP[c.from] == nil {
 			t.perIP[c.from] = map[*conn]bool{}
 		}
@@ -93,11 +94,42 @@ func (t *Transport) admit(nc net.Conn) *conn {
 		return nil
 	}
 	if worst != nil {
-		t.count.rejected.Add(1)
-		t.run(func() { t.goodbye(worst, farewell); worst.Close() })
+		t.dismiss(worst)
 	}
+	t.part.Settle()
 	t.tune(nc, unsentResponses)
 	return c
+}
+
+// dismiss closes a connection that has lost its place.
+func (t *Transport) dismiss(c *conn) {
+	t.count.rejected.Add(1)
+	t.run(func() { t.goodbye(c, farewell); c.Close() })
+}
+
+// shed closes a connection whose descriptor another listener needs. If all are in use, it takes the newest, because
+// those of Raft are old.
+func (t *Transport) shed() {
+	t.mu.Lock()
+	worst := t.leastUseful(maps.Values(t.inbound))
+	if worst == nil {
+		left := looked
+		for _, c := range t.inbound {
+			if worst == nil || c.id > worst.id {
+				worst = c
+			}
+			if left--; left == 0 {
+				break
+			}
+		}
+	}
+	if worst != nil {
+		t.forget(worst)
+	}
+	t.mu.Unlock()
+	if worst != nil {
+		t.dismiss(worst)
+	}
 }
 
 const (
@@ -174,6 +206,9 @@ func (t *Transport) drop(c *conn) {
 
 // forget makes room for another connection in place of one that another side opened. t.mu is held.
 func (t *Transport) forget(c *conn) {
+	if t.inbound[c.id] == c {
+		t.part.Give()
+	}
 	delete(t.inbound, c.id)
 	if conns := t.perIP[c.from]; conns[c] {
 		if delete(conns, c); len(conns) == 0 {

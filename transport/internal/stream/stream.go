@@ -63,7 +63,8 @@ type Transport struct {
 	pinged  time.Time // when pingAll did so last
 	closed  bool
 
-	maxPerIP int // see SetMaxConnsPerIP
+	part     *descriptors.Part // counts inbound
+	maxPerIP int               // see SetMaxConnsPerIP
 }
 
 // key names a conversation.
@@ -79,6 +80,7 @@ func New(cfg Config) (*Transport, error) {
 	cfg = cfg.WithDefaults()
 	t := &Transport{cfg: cfg, peers: map[key]*peer{}, conns: map[*conn]bool{}, inbound: map[uint64]*conn{}, perIP: map[netip.Addr]map[*conn]bool{},
 		log: quota.New(cfg.Log), start: time.Now(), buffers: systemSendBuffers(), maxPerIP: cfg.MaxConnsPerIP}
+	t.part = cfg.Descriptors.Part(cfg.MaxConns, t.shed)
 	t.dialer = network.Dialer{Network: cfg.Network, Options: network.Options{KeepAlive: cfg.KeepAlive}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	if cfg.Listen == "" {

@@ -1,0 +1,153 @@
+package httpapi
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"concord/internal/sleep"
+)
+
+// Blocking queries and streams keep their connections for minutes, and are never silent. So they must leave some for
+// requests that do not block.
+const (
+	// reserved is the part of the connections that they leave.
+	reserved = 16
+	// refusalPause is how long one that is too many waits for its refusal, if there is room for that. Its
+	// client may retry at once.
+	refusalPause = time.Second
+)
+
+var errManyWaiting = &status{http.StatusTooManyRequests, "This agent has too many blocking queries and streams: " +
+	"retry later, or raise its open file limit (LimitNOFILE)"}
+
+// maxWaiting is how many connections may wait for a change, if there may be so many in all.
+func (cs *conns) maxWaiting(limit int) int { return max(cs.share, limit-limit/reserved) }
+
+// wait notes that a connection waits for a change, until stopWaiting or its end; false: too many do.
+func (c *conn) wait() bool {
+	cs := c.of
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if len(cs.waiting) >= cs.maxWaiting(cs.part.Limit()) {
+		return false
+	}
+	move(c, cs.active, cs.waiting)
+	return true
+}
+
+func (c *conn) stopWaiting() {
+	if c == nil {
+		return
+	}
+	c.of.mu.Lock()
+	defer c.of.mu.Unlock()
+	move(c, c.of.waiting, c.of.active)
+}
+
+// move leaves out a connection that has lost its place.
+func move(c *conn, from, to map[*conn]struct{}) {
+	if _, there := from[c]; there {
+		delete(from, c)
+		to[c] = struct{}{}
+	}
+}
+
+// admitWaiting lets the request wait for a change, or refuses it. The refusal ends the connection.
+func (q *request) admitWaiting() error {
+	if q.conn == nil || q.conn.wait() {
+		return nil
+	}
+	if q.conn.of.roomy() {
+		sleep.For(q.r.Context(), refusalPause)
+	}
+	q.w.Header().Set("Connection", "close")
+	return errManyWaiting
+}
+
+// roomy tells whether half of the reserved connections are free.
+func (cs *conns) roomy() bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	limit := cs.part.Limit()
+	return len(cs.active)+len(cs.waiting) <= limit-limit/reserved/2
+}
+
+// surplus returns a connection that waits although too many do, because another listener has taken back what it had
+// lent; nil: there is none. mu is held.
+func (cs *conns) surplus() *conn {
+	if len(cs.waiting) > cs.maxWaiting(cs.part.Limit()) {
+		return anyOf(cs.waiting)
+	}
+	return nil
+}
+
+func anyOf(all map[*conn]struct{}) *conn {
+	for c := range all {
+		return c
+	}
+	return nil
+}
+
+// shed closes a connection whose descriptor another listener needs.
+func (cs *conns) shed() {
+	cs.mu.Lock()
+	c := cs.dispensable()
+	if c == nil {
+		c = anyOf(cs.active)
+	}
+	if c != nil {
+		cs.remove(c)
+	}
+	cs.mu.Unlock()
+	if c != nil {
+		_ = c.Conn.Close()
+	}
+}
+
+const tooManyConns = "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nRetry-After: 1\r\nDate: %s\r\n" +
+	"Content-Length: %d\r\nConnection: close\r\n\r\n%s"
+
+const (
+	tooManyOfClient = "This address has too many connections open (limits.http_max_conns_per_client).\n"
+	tooManyOfAll    = "This agent has too many connections open: raise its open file limit (LimitNOFILE).\n"
+)
+
+const (
+	// maxRefusals bounds the refused connections that are still open, and linger is how long each step with one may take.
+	maxRefusals = 64
+	linger      = 500 * time.Millisecond
+)
+
+// refuse tells a client why it gets no connection. Closing a socket with an unread request would reset it, and the
+// client might lose the response. So it reads until the client closes, unless too many are being refused.
+func (cs *conns) refuse(c net.Conn, secure *tls.Config, why string) {
+	response := fmt.Appendf(nil, tooManyConns, time.Now().UTC().Format(http.TimeFormat), len(why), why)
+	select {
+	case cs.refusals <- struct{}{}:
+	default:
+		if secure == nil { // a client that waits for a handshake could not read it
+			_ = c.SetWriteDeadline(time.Now().Add(10 * time.Millisecond))
+			_, _ = c.Write(response) // it fits into the empty buffer of the connection
+		}
+		_ = c.Close()
+		return
+	}
+	go func() {
+		defer func() { <-cs.refusals }()
+		defer c.Close()
+		client := c
+		if secure != nil {
+			client = tls.Server(c, secure)
+		}
+		_ = c.SetDeadline(time.Now().Add(linger))
+		_, _ = client.Read(make([]byte, 1)) // Go's client drops a response that comes before its request
+		_ = c.SetDeadline(time.Now().Add(linger))
+		if _, err := client.Write(response); err == nil {
+			_, _ = io.CopyN(io.Discard, c, maxBody)
+		}
+	}()
+}

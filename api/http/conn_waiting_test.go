@@ -1,0 +1,81 @@
+package httpapi
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/internal/descriptors"
+)
+
+// Blocking queries borrow what other listeners do not use, but leave room for requests that do not block.
+func TestWaitingClientsLeaveRoom(t *testing.T) {
+	t.Parallel()
+	const size, most = 64, 64 - 64/reserved
+	f := &lockFake{asked: make(chan struct{}, 2*size), release: make(chan struct{})}
+	pool := descriptors.NewPool(size)
+	other := pool.Part(size/2, nil)
+	s, addr := listen(t, Config{MaxConns: 8, Descriptors: pool}, f, nil)
+	var patient []net.Conn
+	for range most {
+		patient = append(patient, client(t, addr, waiting))
+		<-f.asked
+	}
+	var refused []net.Conn
+	for _, path := range []string{"/v1/kv/a?index=9", "/v1/agent/members?hash=1", "/v1/stream?read=a:/v1/kv/a"} {
+		refused = append(refused, client(t, addr, "GET "+path+" HTTP/1.1\r\nHost: x\r\n\r\n"))
+	}
+	for _, c := range refused {
+		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+		require.NoError(t, err)
+		text, _ := io.ReadAll(resp.Body)
+		require.Equal(t, errManyWaiting.text, string(text))
+		require.Equal(t, http.StatusTooManyRequests, resp.StatusCode)
+		require.Equal(t, "1", resp.Header.Get("Retry-After"))
+		require.True(t, resp.Close)
+	}
+	served := func() {
+		for range 2 * size / reserved { // each stays open, until a later one needs its place
+			require.Equal(t, http.StatusOK, status1(t, client(t, addr, "GET / HTTP/1.1\r\nHost: x\r\n\r\n")))
+		}
+	}
+	served()
+	for range size / 2 {
+		other.Take()
+		other.Settle()
+	}
+	s.conns.mu.Lock()
+	require.LessOrEqual(t, len(s.conns.active)+len(s.conns.waiting), size/2, "the lender gets its share back")
+	s.conns.mu.Unlock()
+	served()
+	close(f.release)
+	answered := 0
+	for _, c := range patient {
+		if _, err := http.ReadResponse(bufio.NewReader(c), nil); err == nil {
+			answered++
+		}
+	}
+	require.Equal(t, most/2, answered)
+}
+
+// A client whose connection is refused reads why, also if it is still sending a body.
+func TestRefusalIsNoReset(t *testing.T) {
+	t.Parallel()
+	f := &lockFake{asked: make(chan struct{}, 1), release: make(chan struct{})}
+	defer close(f.release)
+	_, addr := listen(t, Config{MaxConnsPerClient: 1}, f, nil)
+	client(t, addr, waiting)
+	<-f.asked
+	for range 20 {
+		resp, err := http.Post("http://"+addr+"/v1/txn", "", strings.NewReader(strings.Repeat("x", 20<<10)))
+		require.NoError(t, err)
+		text, err := io.ReadAll(resp.Body)
+		require.NoError(t, err)
+		require.Equal(t, tooManyOfClient, string(text))
+	}
+}
