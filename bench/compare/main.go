@@ -1,37 +1,54 @@
-// Command compare measures two commits in turns, and fails if the newer one is slower.
+// Command compare measures Concord in turns with Consul, etcd and another commit, and writes docs/figures.md.
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
-	"encoding/json"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
+	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
-	"text/tabwriter"
+	"syscall"
 	"time"
 )
 
 const usage = `Usage: go run ./bench/compare [options]
 
-  Builds the benchmarks of another commit and of the files as they are, and runs them in turns. The table has the medians
-  of their rates, and the median of the ratios within each round, so that a disturbance affects both sides. It exits
-  with 1 if a ratio is below -least. The machine should be quiet.
+  Measures the files as they are in turns with other programs. The tables have medians, and the median of the ratios
+  within each round, so that a disturbance affects both sides. The machine should be quiet. It exits with 1 if Concord
+  had errors, or if a rate is below -least times that of -base.
+
+  Servers on loopback, beside those of Consul, etcd and another Concord that you name:
+
+      $ go run ./bench/compare -consul PATH -etcd PATH -base 5264a38b
+      $ go run ./bench/compare -rows put3,get -rounds 1 -profile /tmp/profiles
+      $ go run ./bench/compare -rows put3 -rate 2000 -consul PATH
+
+  The Go benchmarks of two commits. They run if you give -bench, or only options that have a * below:
 
       $ go run ./bench/compare -base main~10
       $ go run ./bench/compare -base v1.0 -bench 'Health|DNS' -rounds 9 -record
 
+Rows, of which "table" names all without a +, and "all" names all:
+%s
 Options:
 `
+
+// subcommands are chosen by the first argument, and get the others.
+var subcommands = map[string]func(ctx context.Context, args []string) error{
+	"bare": serveBare,
+}
+
+// The load for which the aims hold.
+const (
+	usualClients = 64
+	usualScale   = 1
+)
 
 type options struct {
 	base, bench, history string
@@ -39,194 +56,125 @@ type options struct {
 	time                 time.Duration
 	least                float64
 	record               bool
+
+	concord, consul, etcd          string
+	works                          []*work
+	clients, rate                  int
+	scale                          float64
+	dir, profile, save, load, page string
 }
 
 func main() {
-	var o options
-	flag.Usage = func() { fmt.Fprint(os.Stderr, usage); flag.PrintDefaults() }
-	flag.StringVar(&o.base, "base", "HEAD~1", "the commit to compare with")
-	flag.StringVar(&o.bench, "bench", "HTTP|DNS|Health|Register", "the benchmarks to run, as for go test")
-	flag.IntVar(&o.rounds, "rounds", 5, "how often both sides are measured")
-	flag.DurationVar(&o.time, "time", time.Second, "how long each benchmark runs")
-	flag.Float64Var(&o.least, "least", 0.9, "the least ratio that is no loss")
-	flag.BoolVar(&o.record, "record", false, "print the table as a line of JSON, too")
-	flag.StringVar(&o.history, "history", "", "with -record: add the line to this file instead")
-	flag.Parse()
-	if err := run(o, os.Stdout); err != nil {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	context.AfterFunc(ctx, stop) // a second signal ends the program at once
+	if err := run(ctx, os.Args[1:], os.Stdout, os.Stderr); err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, "compare:", err)
+		if errors.Is(err, errUsage) {
+			os.Exit(2)
+		}
 		os.Exit(1)
 	}
 }
 
-// side is one of the two programs.
-type side struct {
-	commit, program string
-	dir             string // of its benchmarks
-}
-
-func run(o options, out io.Writer) (err error) {
-	temp, err := os.MkdirTemp("", "compare")
+func run(ctx context.Context, args []string, out, progress io.Writer) (err error) {
+	if len(args) > 0 && subcommands[args[0]] != nil {
+		return subcommands[args[0]](ctx, args[1:])
+	}
+	o, err := parse(args, progress)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(temp)
-	tree := filepath.Join(temp, "tree")
-	if _, err := command("git", "worktree", "add", "--detach", tree, o.base); err != nil {
-		return err
-	}
-	defer func() {
-		_, end := command("git", "worktree", "remove", "--force", tree)
-		err = errors.Join(err, end)
-	}()
-	var sides [2]side
-	for i, root := range []string{tree, "."} {
-		s := &sides[i]
-		if s.commit, err = command("git", "-C", root, "describe", "--always", "--dirty"); err != nil {
+	b := &bench{options: o, out: out, progress: progress, began: time.Now()}
+	if o.load != "" {
+		r, err := loadResults(o.load)
+		if err != nil {
 			return err
 		}
-		s.dir, s.program = filepath.Join(root, "bench"), filepath.Join(temp, fmt.Sprint(i))
-		if _, err := command("go", "-C", root, "test", "-c", "-o", s.program, "./bench"); err != nil {
-			return err
-		}
+		return b.publish(r)
 	}
-	all := map[string]*[2][]float64{}
-	for round := range o.rounds {
-		fmt.Fprintf(os.Stderr, "round %d of %d\n", round+1, o.rounds)
-		for i, s := range sides {
-			if err := s.measure(o, func(name string, rate float64) {
-				if all[name] == nil {
-					all[name] = &[2][]float64{}
-				}
-				all[name][i] = append(all[name][i], rate)
-			}); err != nil {
-				return err
-			}
-		}
-	}
-	rows := rowsOf(all)
-	if err := print(out, sides, rows); err != nil {
+	defer func() { err = errors.Join(err, b.clean()) }()
+	if err := b.prepare(ctx); err != nil {
 		return err
 	}
-	if o.record {
-		if err := record(out, o.history, sides, rows); err != nil {
-			return err
+	if o.works != nil {
+		err = b.servers(ctx)
+	}
+	if o.bench != "" && ctx.Err() == nil {
+		err = errors.Join(err, b.goBenchmarks(ctx))
+	}
+	return err
+}
+
+var errUsage = errors.New("see -help")
+
+func (o *options) flags(rows *string) *flag.FlagSet {
+	f := flag.NewFlagSet("compare", flag.ContinueOnError)
+	f.StringVar(&o.base, "base", "", "* another commit or binary of Concord (default: none for rows, else HEAD~1)")
+	f.StringVar(&o.bench, "bench", "", "* the Go benchmarks to run, as for go test (default HTTP|DNS|Health|Register)")
+	f.IntVar(&o.rounds, "rounds", 0, "* how often each program is measured (default: 3 for rows, else 5)")
+	f.DurationVar(&o.time, "time", 0, "* how long each load runs, after a warm-up (default: 2s for rows, else 1s)")
+	f.Float64Var(&o.least, "least", noLoss, "* the least ratio to -base that is no loss")
+	f.BoolVar(&o.record, "record", false, "* print the rates beside those of -base as a line of JSON, too")
+	f.StringVar(&o.history, "history", "", "* with -record: add the line to this `file` instead")
+	f.StringVar(&o.consul, "consul", "", "the `path` of Consul")
+	f.StringVar(&o.etcd, "etcd", "", "the `path` of etcd, 3.4 or later")
+	f.StringVar(&o.concord, "concord", "", "the `path` of a Concord to measure instead of the files as they are")
+	f.StringVar(rows, "rows", "table", "the rows to measure, with commas between them")
+	f.IntVar(&o.clients, "clients", usualClients, "concurrent clients")
+	f.IntVar(&o.rate, "rate", 0, "open loop: start so many operations a second, and count latency from the planned start")
+	f.Float64Var(&o.scale, "scale", usualScale, "multiplies the numbers of keys, watchers and instances")
+	f.StringVar(&o.dir, "dir", os.TempDir(), "the `folder` for data directories, on the disk that you want to measure")
+	f.StringVar(&o.profile, "profile", "", "save CPU profiles of Concord's servers in this `folder`, each -time long")
+	f.StringVar(&o.save, "save", "", "save the raw results in this `file`")
+	f.StringVar(&o.load, "load", "", "measure nothing, and show the results that -save wrote to this `file`")
+	f.StringVar(&o.page, "page", "", "write the tables between the markers of this `file`, and the chart beside it")
+	return f
+}
+
+func parse(args []string, help io.Writer) (o options, err error) {
+	var rows string
+	f := o.flags(&rows)
+	f.SetOutput(io.Discard)
+	if err := f.Parse(args); errors.Is(err, flag.ErrHelp) {
+		fmt.Fprintf(help, usage, listWorks())
+		f.SetOutput(help)
+		f.PrintDefaults()
+		return o, err
+	} else if err != nil {
+		return o, fmt.Errorf("%w: %w", err, errUsage)
+	}
+	given, servers := map[string]bool{}, isFile(o.base)
+	f.Visit(func(f *flag.Flag) {
+		given[f.Name], servers = true, servers || !strings.HasPrefix(f.Usage, "*")
+	})
+	if servers {
+		if o.works, err = chooseWorks(rows); err != nil {
+			return o, err
 		}
+		o.rounds, o.time = cmp.Or(o.rounds, 3), cmp.Or(o.time, 2*time.Second)
+	} else {
+		o.base, o.bench = cmp.Or(o.base, "HEAD~1"), cmp.Or(o.bench, "HTTP|DNS|Health|Register")
+		o.rounds, o.time = cmp.Or(o.rounds, 5), cmp.Or(o.time, time.Second)
 	}
-	return losses(rows, o.least)
+	delete(given, "page")
+	switch {
+	case f.NArg() > 0:
+		err = fmt.Errorf("%q is no option", f.Arg(0))
+	case o.load != "" && len(given) > 1:
+		err = fmt.Errorf("-load goes only with -page, but there is -%s", strings.Join(slices.Sorted(maps.Keys(given)), ", -"))
+	case o.rounds < 1 || o.time < time.Millisecond || o.clients < 1 || !(o.scale > 0) || o.rate < 0:
+		err = errors.New("-rounds, -time, -clients, -scale and -rate must be positive")
+	case o.bench != "" && (o.base == "" || isFile(o.base)):
+		err = errors.New("-bench needs a commit as -base")
+	case o.record && (o.base == "" || o.rate > 0):
+		err = errors.New("-record needs -base, and no -rate")
+	default:
+		return o, nil
+	}
+	return o, fmt.Errorf("%w: %w", err, errUsage)
 }
 
-func command(name string, args ...string) (string, error) {
-	var complaint bytes.Buffer
-	c := exec.Command(name, args...)
-	c.Stderr = &complaint
-	text, err := c.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w: %s", strings.Join(c.Args, " "), err, &complaint)
-	}
-	return strings.TrimSpace(string(text)), nil
-}
-
-func (s *side) measure(o options, each func(name string, rate float64)) error {
-	c := exec.Command(s.program, "-test.run=^$", "-test.bench="+o.bench, "-test.benchtime="+o.time.String())
-	c.Dir = s.dir
-	text, err := c.Output()
-	if err != nil {
-		return fmt.Errorf("benchmarks of %s: %w\n%s", s.commit, err, text)
-	}
-	return rates(bytes.NewReader(text), each)
-}
-
-// result is a line of a benchmark that reports how many operations it did in a second.
-var result = regexp.MustCompile(`^Benchmark(\S+?)(?:-\d+)?\s.*?([0-9.e+]+) ops/s`)
-
-func rates(r io.Reader, each func(name string, rate float64)) error {
-	lines := bufio.NewScanner(r)
-	for lines.Scan() {
-		if m := result.FindStringSubmatch(lines.Text()); m != nil {
-			rate, err := strconv.ParseFloat(m[2], 64)
-			if err != nil {
-				return err
-			}
-			each(m[1], rate)
-		}
-	}
-	return lines.Err()
-}
-
-// row compares the two sides in one benchmark.
-type row struct {
-	Name  string  `json:"name"`
-	Base  float64 `json:"base_per_s"`
-	Head  float64 `json:"head_per_s"`
-	Ratio float64 `json:"ratio"`
-}
-
-func rowsOf(all map[string]*[2][]float64) (rows []row) {
-	for name, r := range all {
-		if len(r[0]) == 0 || len(r[0]) != len(r[1]) {
-			continue // only one side has it
-		}
-		ratios := make([]float64, len(r[0]))
-		for i := range ratios {
-			ratios[i] = r[1][i] / r[0][i]
-		}
-		rows = append(rows, row{name, median(r[0]), median(r[1]), median(ratios)})
-	}
-	slices.SortFunc(rows, func(a, b row) int { return cmp.Compare(a.Name, b.Name) })
-	return rows
-}
-
-func median(of []float64) float64 {
-	sorted := slices.Sorted(slices.Values(of))
-	n := len(sorted)
-	return (sorted[(n-1)/2] + sorted[n/2]) / 2
-}
-
-func print(out io.Writer, sides [2]side, rows []row) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "operations/s\t%s\t%s\tratio\t\n", sides[0].commit, sides[1].commit)
-	for _, r := range rows {
-		fmt.Fprintf(w, "%s\t%.0f\t%.0f\t%.2f\t\n", r.Name, r.Base, r.Head, r.Ratio)
-	}
-	return w.Flush()
-}
-
-// record adds the line to a file, or prints it if there is no path.
-func record(out io.Writer, path string, sides [2]side, rows []row) error {
-	line, err := json.Marshal(struct {
-		Time time.Time `json:"time"`
-		Kind string    `json:"kind"`
-		Base string    `json:"base"`
-		Head string    `json:"head"`
-		Rows []row     `json:"rows"`
-	}{time.Now().UTC().Truncate(time.Second), "compare", sides[0].commit, sides[1].commit, rows})
-	if err != nil {
-		return err
-	}
-	if path == "" {
-		_, err = out.Write(append(line, '\n'))
-		return err
-	}
-	f, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY|os.O_CREATE, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(append(line, '\n'))
-	return errors.Join(err, f.Close())
-}
-
-func losses(rows []row, least float64) error {
-	if len(rows) == 0 {
-		return errors.New("no benchmark that both commits have reports operations per second")
-	}
-	var slower []string
-	for _, r := range rows {
-		if r.Ratio < least {
-			slower = append(slower, fmt.Sprintf("%s (%.2f)", r.Name, r.Ratio))
-		}
-	}
-	if slower != nil {
-		return fmt.Errorf("slower than before: %s", strings.Join(slower, ", "))
-	}
-	return nil
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }

@@ -1,30 +1,183 @@
 package main
 
 import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/bench/cluster"
+	"concord/internal/testcluster"
 )
 
-func TestCompared(t *testing.T) {
-	t.Parallel()
-	all := map[string]*[2][]float64{}
-	for i, text := range []string{
-		"goos: linux\nBenchmarkDNS/A-2 \t 100\t 163445 ns/op\t 6118 ops/s\nBenchmarkOld 1 5 ns/op 7 ops/s\nBenchmarkNone-2 5 7 ns/op\nPASS",
-		"BenchmarkDNS/A-2 \t 100\t 163445 ns/op\t 1.5e+03 ops/s\n",
-	} {
-		require.NoError(t, rates(strings.NewReader(text), func(name string, rate float64) {
-			if all[name] == nil {
-				all[name] = &[2][]float64{}
-			}
-			all[name][i] = append(all[name][i], rate)
-		}))
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "bare" { // the command starts itself
+		main()
+		return
 	}
-	rows := rowsOf(all)
-	require.Equal(t, []row{{"DNS/A", 6118, 1500, 1500.0 / 6118}}, rows)
-	require.ErrorContains(t, losses(rows, 0.9), "slower than before: DNS/A (0.25)")
-	require.NoError(t, losses(rows, 0.2))
-	require.Error(t, losses(nil, 0.2), "nothing was compared")
-	require.Equal(t, 2.5, median([]float64{4, 1, 2, 3}))
+	defer testcluster.Clean()
+	m.Run()
+}
+
+func TestConcordAlone(t *testing.T) {
+	t.Parallel()
+	dir, data := t.TempDir(), t.TempDir()
+	page, saved := filepath.Join(dir, "page.md"), filepath.Join(dir, "raw.json")
+	require.NoError(t, os.WriteFile(page, []byte("before\n"+beginMarker+"stale\n"+endMarker+"after\n"), 0o644))
+	rows := []string{"put1", "http", "get", "watch-key", "watch-service", "health1000", "dns-srv", "folders", "restore"}
+	var out, progress, again bytes.Buffer
+	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows", strings.Join(rows, ","), "-rounds=1",
+		"-rate=20", "-time=200ms", "-clients=2", "-scale=0.002", "-dir", data, "-save", saved}, &out, &progress)
+	require.NoError(t, err, "%s", &progress)
+
+	r, err := loadResults(saved)
+	require.NoError(t, err)
+	require.Len(t, r.works(), len(rows))
+	for _, w := range r.works() {
+		require.Contains(t, progress.String(), w.name)
+		for _, m := range []metric{r.main(w), serverCPU, memory} {
+			require.Positive(t, r.figure(w.name, w.roles()[0], m).median, "%s: %s", w.name, m)
+		}
+	}
+	left, err := os.ReadDir(data)
+	require.NoError(t, err)
+	require.Empty(t, left)
+
+	require.NoError(t, run(t.Context(), []string{"-load", saved, "-page", page}, &again, io.Discard))
+	require.Equal(t, out.String(), again.String())
+	text, err := os.ReadFile(page)
+	require.NoError(t, err)
+	require.Equal(t, "before\n"+beginMarker+"\n"+out.String()+"\n"+endMarker+"after\n", string(text))
+}
+
+func TestMistakesAreNamed(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"-consul /no/consul":         "-consul: ",
+		"-etcd true":                 "-etcd: true is not etcd",
+		"-rows get,nothing":          `there is no row "nothing"`,
+		"-rows get -rounds -1":       "must be positive",
+		"-rows get -record":          "-record needs -base",
+		"-rows get -bench DNS":       "-bench needs a commit",
+		"-rows get -page main.go":    "needs these two lines",
+		"-rows get -dir /no/dir":     "-dir: ",
+		"-rows get -base no-such-id": "neither a file nor a commit",
+		"-load main.go":              "is no file that",
+		"-load x -rounds 2":          "-load goes only with -page",
+		"get":                        `"get" is no option`,
+	} {
+		require.ErrorContains(t, run(t.Context(), strings.Fields(args), io.Discard, io.Discard), want, args)
+	}
+}
+
+func TestOptionsOfTheReleaseRunGoBenchmarks(t *testing.T) {
+	t.Parallel()
+	o, err := parse([]string{"-least=0.8", "-record", "-history=h"}, io.Discard)
+	require.NoError(t, err)
+	require.Empty(t, o.works)
+	require.Equal(t, []any{"HEAD~1", "HTTP|DNS|Health|Register", 5, time.Second}, []any{o.base, o.bench, o.rounds, o.time})
+}
+
+func TestReport(t *testing.T) {
+	t.Parallel()
+	r := &results{Rounds: 3, Clients: usualClients, Scale: usualScale, Programs: map[role]cluster.Program{
+		concord: {Product: "Concord", Version: "new"}, consul: {Product: "Consul", Version: "1"}}}
+	add := func(row string, who role, m metric, values ...float64) {
+		for round, v := range values {
+			r.Samples = append(r.Samples, sample{Row: row, Role: who, Round: round, Values: map[metric]float64{m: v}})
+		}
+	}
+	add("get", concord, rate, 40_000, 20_000, 35_000)
+	add("get", consul, rate, 10_000, 10_000, 10_000)
+	add("get", concord, serverCPU, 30)
+	add("http", machine, serverCPU, 20)
+	add("watch-key", concord, elapsed, 50)
+	add("watch-key", consul, elapsed, 100)
+	add("leader-vanishes", concord, elapsed, 1500)
+	add("consistent", concord, rate, 900)
+	add("consistent", consul, rate, 100)
+	r.Samples = append(r.Samples, sample{Row: "consistent", Role: concord, Round: 1, Errors: 7, FirstError: "broken"})
+	text := strings.Join(strings.Fields(r.markdown()), " ")
+	for _, want := range []string{
+		"| 35,000 (20,000–40,000) | 10,000, **3.50×** (2.00–4.00) | 3× Consul: met, not in each round |",
+		"the bare handler's: **missed** with 1.50×",
+		"| 50 | 100, **2.00×** | 1/3 of Consul's: **missed** |", "1/3 of Consul's: not measured",
+		"at most 2,000: met",
+		"| 900, errors: 7 | 100, **9.00×** | 3× Consul: **missed**, by errors |", `The first: "broken"`,
+	} {
+		require.Contains(t, text, want)
+	}
+	require.ErrorContains(t, r.failures(), "consistent")
+
+	page := filepath.Join(t.TempDir(), "page.md")
+	require.NoError(t, os.WriteFile(page, []byte(beginMarker+endMarker), 0o644))
+	require.NoError(t, (&bench{options: options{page: page}, out: io.Discard}).publish(r))
+	chart, err := os.ReadFile(strings.TrimSuffix(page, "md") + "svg")
+	require.NoError(t, err)
+	require.Contains(t, string(chart), "GET of 10,000 keys")
+}
+
+func TestWrongResponsesAreNoSpeed(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch key := filepath.Base(r.URL.Path); key {
+		case "good":
+			io.WriteString(w, key+strings.Repeat(" ", 9000)+string(encoded)) // in chunks
+		case "refused":
+			http.Error(w, key+string(encoded), http.StatusTooManyRequests)
+		case "empty":
+			io.WriteString(w, key)
+		case "cut":
+			w.Header().Set("Content-Length", "9000")
+			io.WriteString(w, key+string(encoded))
+		default:
+			w.Write(encoded)
+		}
+	}))
+	defer server.Close()
+	h := newHTTP(t.Context(), server.Listener.Addr().String())
+	for _, key := range []string{"refused", "empty", "cut", "other"} {
+		require.Error(t, h.get(key, false), key)
+		require.NoError(t, h.get("good", false))
+	}
+
+	s := &sample{Role: machine, Values: map[metric]float64{}}
+	(&trial{bench: &bench{options: options{time: 50 * time.Millisecond, rate: 1000}}, sample: s,
+		work: &work{run: func(t *trial, ctx context.Context) error {
+			return t.drive(ctx, 1, func() operation { return func(i int) error { return []error{nil, io.EOF}[i%2] } })
+		}}}).run(t.Context())
+	require.Positive(t, s.Errors)
+	require.Empty(t, s.Values)
+}
+
+// A closed loop would show a stall in one operation only.
+func TestOpenLoopCountsFromThePlannedStart(t *testing.T) {
+	t.Parallel()
+	const stall = 100 * time.Millisecond
+	var behind atomic.Int64
+	l := &load{rate: 1000, clients: []operation{func(i int) error {
+		if i == 1 {
+			time.Sleep(stall)
+		}
+		return nil
+	}}, fail: func(err error) {
+		if errors.Is(err, errBehind) {
+			behind.Add(1)
+		}
+	}}
+	latencies, _ := l.run(t.Context(), stall/2)
+	require.Len(t, latencies, 50-int(behind.Load()))
+	for _, latency := range latencies {
+		require.Greater(t, latency, stall/2)
+	}
 }

@@ -1,0 +1,180 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/shirou/gopsutil/v4/cpu"
+	"github.com/shirou/gopsutil/v4/disk"
+
+	"concord/bench/cluster"
+)
+
+// bench is one run of the command.
+type bench struct {
+	options
+	out, progress io.Writer
+	began         time.Time
+	saying        sync.Mutex
+
+	temp       string // of binaries and data directories
+	root, tree string // the sources as they are, and those of -base
+	programs   map[role]cluster.Program
+}
+
+func (b *bench) say(format string, args ...any) {
+	b.saying.Lock()
+	defer b.saying.Unlock()
+	fmt.Fprintf(b.progress, format+"\n", args...)
+}
+
+// prepare finds all mistakes in the options before anything takes time.
+func (b *bench) prepare(ctx context.Context) (err error) {
+	b.programs = map[role]cluster.Program{}
+	paths := map[role]string{concord: b.concord, consul: b.consul, etcd: b.etcd}
+	if isFile(b.base) {
+		paths[base], _ = filepath.Abs(b.base) // not from the PATH
+	}
+	for who, path := range paths {
+		if path == "" {
+			continue
+		}
+		if b.programs[who], err = cluster.Open(ctx, products[who], path); err != nil {
+			return fmt.Errorf("-%s: %w", who, err)
+		}
+	}
+	if err := b.checkOutputs(); err != nil {
+		return err
+	}
+	if b.temp, err = os.MkdirTemp(b.dir, "compare"); err != nil {
+		return fmt.Errorf("-dir: %w", err)
+	}
+	if b.temp, err = filepath.Abs(b.temp); err != nil {
+		return err
+	}
+	commit := b.base != "" && paths[base] == ""
+	if b.concord != "" && !commit {
+		return nil
+	}
+	if b.root, err = cluster.Output(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "concord"); err != nil {
+		return fmt.Errorf("run the command in Concord's repository: %w", err)
+	}
+	if commit {
+		tree := filepath.Join(b.temp, "tree")
+		if _, err := cluster.Output(ctx, "git", "-C", b.root, "worktree", "add", "--detach", tree, b.base); err != nil {
+			return fmt.Errorf("-base: %s is neither a file nor a commit: %w", b.base, err)
+		}
+		b.tree = tree
+	}
+	return nil
+}
+
+func (b *bench) checkOutputs() error {
+	if b.page != "" {
+		if _, _, err := cutPage(b.page); err != nil {
+			return err
+		}
+	}
+	if b.save != "" {
+		f, err := os.OpenFile(b.save, os.O_CREATE|os.O_WRONLY, 0o644)
+		if err != nil {
+			return fmt.Errorf("-save: %w", err)
+		}
+		f.Close()
+	}
+	if b.profile != "" {
+		return os.MkdirAll(b.profile, 0o755)
+	}
+	return nil
+}
+
+func (b *bench) clean() (err error) {
+	if b.tree != "" {
+		_, err = cluster.Output(context.Background(), "git", "-C", b.root, "worktree", "remove", "--force", b.tree)
+	}
+	return errors.Join(err, os.RemoveAll(b.temp))
+}
+
+// servers measures the rows, and publishes them. After an interrupt it shows and saves what it has.
+func (b *bench) servers(ctx context.Context) (err error) {
+	for who, root := range map[role]string{concord: b.root, base: b.tree} {
+		if _, have := b.programs[who]; !have && root != "" {
+			b.say("building %s", who)
+			if b.programs[who], err = cluster.Build(ctx, root, filepath.Join(b.temp, string(who))); err != nil {
+				return err
+			}
+		}
+	}
+	r := b.describe(ctx)
+	for round := range b.rounds {
+		for _, w := range b.works {
+			r.Samples = append(r.Samples, b.turns(ctx, w, round)...)
+		}
+	}
+	if b.save != "" {
+		err = r.save(b.save)
+	}
+	if ctx.Err() != nil {
+		fmt.Fprint(b.out, r.markdown())
+		return errors.Join(err, errors.New("interrupted"))
+	}
+	err = errors.Join(err, b.publish(r), r.failures())
+	if rows := r.rates(); len(rows) > 0 {
+		sides := [2]side{{commit: b.programs[base].Version}, {commit: b.programs[concord].Version}}
+		err = errors.Join(err, b.judge(sides, rows))
+	}
+	return err
+}
+
+// turns measures one row with each program. Another one begins in each round.
+func (b *bench) turns(ctx context.Context, w *work, round int) []sample {
+	var samples []sample
+	for _, who := range w.roles() {
+		if _, have := b.programs[who]; have || who == machine {
+			samples = append(samples, sample{Row: w.name, Role: who, Round: round, Values: map[metric]float64{}})
+		}
+	}
+	var all sync.WaitGroup
+	for i := 0; i < len(samples) && ctx.Err() == nil; i++ {
+		s := &samples[(i+round)%len(samples)]
+		all.Go(func() {
+			if (&trial{bench: b, sample: s, work: w}).run(ctx); ctx.Err() == nil {
+				b.say("%v round %d of %d: %s", time.Since(b.began).Round(time.Second), round+1, b.rounds, s)
+			}
+		})
+		if !w.waits {
+			all.Wait()
+		}
+	}
+	if all.Wait(); ctx.Err() != nil {
+		return nil
+	}
+	return samples
+}
+
+// describe begins the results, and warns of what would spoil them.
+func (b *bench) describe(ctx context.Context) *results {
+	r := &results{Format: format, Date: time.Now().UTC().Format(time.DateOnly), Programs: b.programs,
+		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Profiled: b.profile != "",
+		Rounds: b.rounds, Seconds: b.time.Seconds(), Clients: b.clients, Rate: b.rate, Scale: b.scale}
+	if info, err := cpu.InfoWithContext(ctx); err == nil && len(info) > 0 {
+		r.Machine += " (" + info[0].ModelName + ")"
+	}
+	if use, err := disk.UsageWithContext(ctx, b.temp); err == nil && (use.Fstype == "tmpfs" || use.Fstype == "ramfs") {
+		r.InMemory = true
+		b.say("warning: %s", inMemory)
+	}
+	used := startMeter(func() time.Duration { return 0 })
+	time.Sleep(leastForOthers)
+	if share := used().others; share > busyShare {
+		b.say("warning: other programs use %.0f %% of the machine: stop them for figures that you can trust", share)
+	}
+	return r
+}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http/httputil"
+	"strconv"
+	"time"
+)
+
+// dial opens a connection that ends with ctx.
+func dial(ctx context.Context, network, address string) (net.Conn, error) {
+	c, err := (&net.Dialer{Timeout: patience}).DialContext(ctx, network, address)
+	if err == nil {
+		context.AfterFunc(ctx, func() { c.Close() })
+	}
+	return c, err
+}
+
+// httpClient is one keep-alive connection. The client of net/http would take as much CPU time as the server.
+type httpClient struct {
+	ctx      context.Context
+	address  string
+	patience time.Duration
+	keep     int64 // how much of a body is kept
+
+	conn    net.Conn
+	in      *bufio.Reader
+	request []byte
+
+	// Of the last response:
+	body  bytes.Buffer
+	size  int64
+	index uint64
+}
+
+func newHTTP(ctx context.Context, address string) *httpClient {
+	return &httpClient{ctx: ctx, address: address, patience: patience, keep: math.MaxInt64}
+}
+
+// do makes a request that must have the status 200, and want in its body.
+func (h *httpClient) do(method, path string, body, want []byte) error {
+	if err := h.send(method, path, body); err != nil {
+		return err
+	}
+	return h.receive(want)
+}
+
+func (h *httpClient) send(method, path string, body []byte) (err error) {
+	if h.conn == nil {
+		if h.conn, err = dial(h.ctx, "tcp", h.address); err != nil {
+			return err
+		}
+		h.in = bufio.NewReader(h.conn)
+	}
+	r := h.request[:0]
+	for _, part := range [...]string{method, " ", path, " HTTP/1.1\r\nHost: ", h.address} {
+		r = append(r, part...)
+	}
+	if body != nil {
+		r = strconv.AppendInt(append(r, "\r\nContent-Length: "...), int64(len(body)), 10)
+	}
+	h.request = append(append(r, "\r\n\r\n"...), body...)
+	h.conn.SetDeadline(time.Now().Add(h.patience))
+	if _, err = h.conn.Write(h.request); err != nil {
+		h.close()
+	}
+	return err
+}
+
+func (h *httpClient) close() {
+	h.conn.Close()
+	h.conn = nil
+}
+
+func (h *httpClient) receive(want []byte) error {
+	head, err := h.readHead()
+	if err == nil {
+		err = h.readBody(head)
+	}
+	if err != nil || head.closes {
+		h.close()
+	}
+	if err == nil && (head.status != 200 || !bytes.Contains(h.body.Bytes(), want)) {
+		request, _, _ := bytes.Cut(h.request, []byte(" HTTP/"))
+		return fmt.Errorf("%s: wrong response: status %d, %.100q", request, head.status, h.body.Bytes())
+	}
+	return err
+}
+
+type head struct {
+	status, length  int
+	chunked, closes bool
+}
+
+func (h *httpClient) readHead() (r head, err error) {
+	line, err := h.in.ReadSlice('\n')
+	if err != nil {
+		return r, err
+	}
+	if len(line) < len("HTTP/1.1 200") {
+		return r, fmt.Errorf("%q is no status line", line)
+	}
+	r.status, err = strconv.Atoi(string(line[9:12]))
+	for h.index = 0; err == nil; {
+		if line, err = h.in.ReadSlice('\n'); err != nil || len(line) <= len("\r\n") {
+			break
+		}
+		name, value, _ := bytes.Cut(line[:len(line)-2], []byte(": "))
+		switch string(name) { // as net/http spells them
+		case "Content-Length":
+			r.length, err = strconv.Atoi(string(value))
+		case "Transfer-Encoding":
+			r.chunked = true
+		case "Connection":
+			r.closes = string(value) == "close"
+		case "X-Consul-Index":
+			h.index, err = strconv.ParseUint(string(value), 10, 64)
+		}
+	}
+	return r, err
+}
+
+func (h *httpClient) readBody(r head) (err error) {
+	body := io.LimitReader(h.in, int64(r.length))
+	if r.chunked {
+		body = httputil.NewChunkedReader(h.in)
+	}
+	h.body.Reset()
+	if h.size, err = h.body.ReadFrom(io.LimitReader(body, h.keep)); h.size == h.keep {
+		var rest int64
+		rest, err = io.Copy(io.Discard, body)
+		h.size += rest
+	}
+	switch {
+	case err == nil && r.chunked:
+		_, err = h.in.Discard(len("\r\n"))
+	case err == nil && h.size < int64(r.length):
+		err = io.ErrUnexpectedEOF
+	}
+	return err
+}

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"time"
+)
+
+var (
+	value   = bytes.Repeat([]byte("0123456789abcdef"), 16)
+	encoded = base64Of(value)
+	yes     = []byte("true")
+)
+
+func base64Of(b []byte) []byte { return base64.StdEncoding.AppendEncode(nil, b) }
+
+// kvClient reads and writes keys, all of which have the same value.
+type kvClient interface {
+	put(key string) error
+	putAll(keys []string) error
+	get(key string, consistent bool) error
+}
+
+func (h *httpClient) put(key string) error { return h.do("PUT", "/v1/kv/"+key, value, yes) }
+
+func (h *httpClient) putAll(keys []string) error {
+	txn := []byte("[")
+	for _, key := range keys {
+		txn = fmt.Appendf(txn, `{"KV":{"Verb":"set","Key":%q,"Value":"%s"}},`, key, encoded)
+	}
+	txn[len(txn)-1] = ']'
+	return h.do("PUT", "/v1/txn", txn, []byte(keys[len(keys)-1]))
+}
+
+func (h *httpClient) get(key string, consistent bool) error {
+	path := "/v1/kv/" + key
+	if consistent {
+		path += "?consistent"
+	}
+	err := h.do("GET", path, nil, encoded)
+	if err == nil && !bytes.Contains(h.body.Bytes(), []byte(key)) {
+		return fmt.Errorf("GET %s: the response is for another key", path)
+	}
+	return err
+}
+
+// kv returns a source of operations, each with a client of its own.
+func (t *trial) kv(ctx context.Context, address string, perConn int, do func(kvClient, int) error) func() operation {
+	newEtcd := etcdClients(ctx, address, perConn)
+	return func() operation {
+		var c kvClient = newHTTP(ctx, address)
+		if t.Role == etcd {
+			c = newEtcd()
+		}
+		return func(i int) error { return do(c, i) }
+	}
+}
+
+// puts writes new keys. Their order spreads them over the key space as that of independent clients would.
+func (t *trial) puts(ctx context.Context) error {
+	key := func(i int) string { return "put/" + strconv.Itoa(i%usualClients) + "/" + strconv.Itoa(i) }
+	put := t.kv(ctx, t.leader.HTTP, sharing, func(c kvClient, i int) error { return c.put(key(i)) })
+	if err := t.drive(ctx, t.clients, put); err != nil {
+		return err
+	}
+	return t.check(ctx, key(1))
+}
+
+// check reads a key that was written.
+func (t *trial) check(ctx context.Context, key string) error {
+	return t.kv(ctx, t.leader.HTTP, 1, func(c kvClient, _ int) error { return c.get(key, true) })()(0)
+}
+
+const keysInFolder = 10_000
+
+func keyName(i int) string { return fmt.Sprintf("load/%03d/%04d", i/keysInFolder, i%keysInFolder) }
+
+// loadKeys writes keys in transactions of the largest size that Consul allows.
+func (t *trial) loadKeys(ctx context.Context, n int) error {
+	const batch, loaders = 64, 4
+	err := fill(ctx, loaders, (n+batch-1)/batch, t.kv(ctx, t.leader.HTTP, 1, func(c kvClient, b int) error {
+		var keys []string
+		for i := b * batch; i < min(n, (b+1)*batch); i++ {
+			keys = append(keys, keyName(i))
+		}
+		return c.putAll(keys)
+	}))
+	if err != nil {
+		return err
+	}
+	return t.check(ctx, keyName(n-1))
+}
+
+func gets(consistent bool) func(*trial, context.Context) error {
+	return func(t *trial, ctx context.Context) error {
+		keys := make([]string, t.sized(t.work.size))
+		for i := range keys {
+			keys[i] = keyName(i)
+		}
+		if err := t.loadKeys(ctx, len(keys)); err != nil {
+			return err
+		}
+		const stride = 7919 // a prime: neighbours are not read together
+		return t.drive(ctx, t.clients, t.kv(ctx, t.leader.HTTP, sharing, func(c kvClient, i int) error {
+			return c.get(keys[i*stride%len(keys)], consistent)
+		}))
+	}
+}
+
+func (t *trial) memoryOfKeys(ctx context.Context) error {
+	_, err := t.measured(ctx, func() error {
+		err := t.loadKeys(ctx, t.sized(t.work.size))
+		t.Values[memory] = t.leader.Memory()
+		return err
+	})
+	return err
+}
+
+// folders lists the folders of many keys. A write comes before each request, so that no cache has the response.
+func (t *trial) folders(ctx context.Context) error {
+	const requests = 5
+	n := t.sized(t.work.size)
+	if err := t.loadKeys(ctx, n); err != nil {
+		return err
+	}
+	t.settle(ctx)
+	var latencies []time.Duration
+	c, err := t.measured(ctx, func() error {
+		for i := range requests {
+			if err := newHTTP(ctx, t.leader.HTTP).put(keyName(0) + strconv.Itoa(i)); err != nil {
+				return err
+			}
+			var folders []string
+			began := time.Now()
+			if err := t.leader.Call(ctx, "GET", "/v1/kv/load/?keys&separator=/", nil, &folders); err != nil {
+				return err
+			}
+			latencies = append(latencies, time.Since(began))
+			if want := (n + keysInFolder - 1) / keysInFolder; len(folders) != want {
+				return fmt.Errorf("%d folders instead of %d", len(folders), want)
+			}
+		}
+		return nil
+	})
+	t.note(latencies, c)
+	t.Values[elapsed], t.Values[memory] = t.Values[p50], t.leader.Memory()
+	return err
+}

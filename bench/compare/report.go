@@ -1,0 +1,303 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"concord/sim/study/report"
+)
+
+// A page has the report between these lines.
+const (
+	beginMarker = "<!-- bench/compare writes from here: do not edit -->\n"
+	endMarker   = "<!-- to here -->\n"
+)
+
+const inMemory = "The data directories were in memory, where fsync costs nothing: give -dir a folder on a disk."
+
+// publish prints the report, and writes the page and its chart.
+func (b *bench) publish(r *results) error {
+	text := r.markdown()
+	if fmt.Fprint(b.out, text); b.page == "" {
+		return nil
+	}
+	before, after, err := cutPage(b.page)
+	if err != nil {
+		return err
+	}
+	if bars := r.bars(); bars != nil {
+		file := strings.TrimSuffix(b.page, filepath.Ext(b.page)) + ".svg"
+		chart := report.Bars("Concord "+r.Programs[concord].Version+" beside other programs",
+			fmt.Sprintf("median, least and most of %d rounds", r.Rounds), "Concord is so many times as good", bars)
+		if err := os.WriteFile(file, []byte(chart), 0o644); err != nil {
+			return err
+		}
+		text = fmt.Sprintf("![The ratios of the table below](%s)\n\n%s", filepath.Base(file), text)
+	}
+	return os.WriteFile(b.page, []byte(before+beginMarker+"\n"+text+"\n"+endMarker+after), 0o644)
+}
+
+func cutPage(path string) (before, after string, err error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return "", "", fmt.Errorf("-page: %w", err)
+	}
+	before, rest, _ := strings.Cut(string(text), beginMarker)
+	_, after, found := strings.Cut(rest, endMarker)
+	if !found {
+		return "", "", fmt.Errorf("-page: %s needs these two lines:\n%s%s", path, beginMarker, endMarker)
+	}
+	return before, after, nil
+}
+
+func (r *results) bars() (bars []report.Bar) {
+	for _, w := range r.works() {
+		for _, who := range []role{consul, etcd, base} {
+			if s := r.lead(w.name, who, r.main(w)); s.median > 0 {
+				group := strings.ReplaceAll(r.title(w), "`", "") + ", " + string(r.main(w))
+				bars = append(bars, report.Bar{Group: group, Series: r.name(who), Value: s.median, Low: s.low, High: s.high})
+			}
+		}
+	}
+	return bars
+}
+
+func (r *results) markdown() string {
+	parts := []string{fmt.Sprintf("Measured on %s with %s. Rounds: %d. Each load: %v s, %d clients.\n",
+		r.Date, r.Machine, r.Rounds, r.Seconds, r.Clients), r.summary(), r.costs(), r.limits(), r.warnings()}
+	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "\n")
+}
+
+func (r *results) name(who role) string {
+	if who == base && r.Programs[base] == r.Programs[concord] || r.Programs[who].Version == "" {
+		return string(who)
+	}
+	return r.Programs[who].Product + " " + r.Programs[who].Version
+}
+
+func (r *results) title(w *work) string {
+	if w.main == p99 || w.main == rate && r.Rate > 0 {
+		return w.label(r.Scale) + " at " + number(float64(w.paced(r.Rate))) + "/s"
+	}
+	return w.label(r.Scale)
+}
+
+// main is the metric that matters most. In an open loop, the rate is given.
+func (r *results) main(w *work) metric {
+	if w.main == rate && r.Rate > 0 {
+		return p99
+	}
+	return w.main
+}
+
+// columns returns a cell for each program that was measured.
+func (r *results) columns(cell func(role) string) (cells []string) {
+	for _, who := range contestants {
+		if _, have := r.Programs[who]; have {
+			cells = append(cells, cell(who))
+		}
+	}
+	return cells
+}
+
+// summary has a line for the main metric of each row, and for each other one that has an aim.
+func (r *results) summary() string {
+	lines := [][]string{slices.Concat([]string{"work", "unit"}, r.columns(r.name), []string{"aim"})}
+	for _, w := range r.works() {
+		metrics, title := []metric{r.main(w)}, r.title(w)
+		for _, a := range w.aims {
+			if !slices.Contains(metrics, a.metric) {
+				metrics = append(metrics, a.metric)
+			}
+		}
+		for _, m := range metrics {
+			var verdicts []string
+			for _, a := range w.aims {
+				if a.metric == m {
+					verdicts = append(verdicts, a.String()+": "+r.verdict(w, a))
+				}
+			}
+			if cells := r.columns(func(who role) string { return r.cell(w, who, m) }); w.servers > 0 {
+				lines = append(lines, slices.Concat([]string{title, string(m)}, cells, []string{strings.Join(verdicts, "; ")}))
+			}
+			title = ""
+		}
+	}
+	return table(lines)
+}
+
+func (r *results) cell(w *work, who role, m metric) string {
+	var parts []string
+	if own := r.figure(w.name, who, m); own.median > 0 && who == w.roles()[0] {
+		parts = append(parts, number(own.median)+own.bounds(number))
+	} else if own.median > 0 {
+		parts = append(parts, number(own.median))
+	}
+	if lead := r.lead(w.name, who, m); lead.median > 0 && who != w.roles()[0] {
+		parts = append(parts, "**"+ratio(lead.median)+"×**"+lead.bounds(ratio))
+	}
+	if n, _ := r.errorsOf(w.name, who); n > 0 {
+		parts = append(parts, fmt.Sprintf("errors: %d", n))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (s spread) bounds(show func(float64) string) string {
+	if show(s.low) == show(s.high) {
+		return ""
+	}
+	return " (" + show(s.low) + "–" + show(s.high) + ")"
+}
+
+func (a aim) String() string {
+	switch {
+	case a.against == "":
+		return "at most " + number(a.factor)
+	case a.against == base:
+		return "no loss"
+	case a.against == machine:
+		return fmt.Sprintf("at most %v× the bare handler's", 1/a.factor)
+	case a.metric == rate:
+		return fmt.Sprintf("%v× %s", a.factor, products[a.against])
+	case a.factor == 1:
+		return "below " + products[a.against] + "'s"
+	}
+	return fmt.Sprintf("1/%v of %s's", a.factor, products[a.against])
+}
+
+func (r *results) verdict(w *work, a aim) string {
+	got, least := r.lead(w.name, a.against, a.metric), a.factor
+	if own := r.figure(w.name, concord, a.metric); a.against == "" && own.median > 0 {
+		got, least = spread{a.factor / own.median, a.factor / own.high, a.factor / own.low}, 1
+	}
+	verdict := "met"
+	switch failed, _ := r.errorsOf(w.name, concord); {
+	case failed > 0:
+		return "**missed**, by errors"
+	case got.median == 0:
+		return "not measured"
+	case w.size > 0 && r.Scale != usualScale, w.main == rate && (r.Rate > 0 || r.Clients != usualClients):
+		return "not for this load"
+	case got.median < least:
+		verdict = "**missed**"
+	}
+	if a.against == machine {
+		verdict += fmt.Sprintf(" with %.2f×", 1/got.median)
+	}
+	if got.low < least && least <= got.high {
+		verdict += ", not in each round"
+	}
+	return verdict
+}
+
+var costMetrics = []metric{p50, p99, serverCPU, clientCPU, memory}
+
+func (r *results) costsOf(w *work, who role) (cells []string) {
+	for _, m := range costMetrics {
+		cells = append(cells, number(r.figure(w.name, who, m).median))
+	}
+	return cells
+}
+
+func costNames() (names []string) {
+	for _, m := range costMetrics {
+		names = append(names, string(m))
+	}
+	return names
+}
+
+func (r *results) costs() string {
+	lines := [][]string{append([]string{strings.Join(costNames(), " / ")}, r.columns(r.name)...)}
+	for _, w := range r.works() {
+		if r.figure(w.name, concord, p50).median == 0 {
+			continue
+		}
+		lines = append(lines, append([]string{r.title(w)}, r.columns(func(who role) string {
+			if r.figure(w.name, who, p50).median == 0 {
+				return ""
+			}
+			return strings.Join(r.costsOf(w, who), " / ")
+		})...))
+	}
+	return table(lines)
+}
+
+func (r *results) limits() string {
+	lines := [][]string{append([]string{"limit of the machine", string(rate)}, costNames()...)}
+	for _, w := range r.works() {
+		if w.servers == 0 {
+			lines = append(lines, append([]string{r.title(w), r.cell(w, machine, rate)}, r.costsOf(w, machine)...))
+		}
+	}
+	return table(lines)
+}
+
+func (r *results) warnings() (list string) {
+	if r.InMemory {
+		list += "- " + inMemory + "\n"
+	}
+	if r.Profiled {
+		list += "- Concord was profiled, which slows it down.\n"
+	}
+	busy := slices.DeleteFunc(slices.Clone(r.Samples), func(s sample) bool { return s.Values[others] <= busyShare })
+	if len(busy) > 0 {
+		list += fmt.Sprintf("- Other programs used more than %d %% of the machine in %d of %d measurements.\n",
+			busyShare, len(busy), len(r.Samples))
+	}
+	for _, w := range r.works() {
+		for _, who := range w.roles() {
+			if n, first := r.errorsOf(w.name, who); n > 0 {
+				list += fmt.Sprintf("- Errors of %s in %s: %d. The first: %.300q\n", r.name(who), w.name, n, first)
+			}
+		}
+	}
+	return list
+}
+
+// table is Markdown that a terminal can show, too. The first line is the head. Without others it is empty.
+func table(lines [][]string) string {
+	if len(lines) == 1 {
+		return ""
+	}
+	widths, rule := make([]int, len(lines[0])), make([]string, len(lines[0]))
+	for _, line := range lines {
+		for i, cell := range line {
+			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
+			rule[i] = strings.Repeat("-", widths[i])
+		}
+	}
+	var text strings.Builder
+	for _, line := range slices.Insert(lines, 1, rule) {
+		for i, cell := range line {
+			fmt.Fprintf(&text, "| %-*s ", widths[i], cell)
+		}
+		text.WriteString("|\n")
+	}
+	return text.String()
+}
+
+// number has three significant digits, and commas between thousands.
+func number(v float64) string {
+	if v == 0 {
+		return "-"
+	}
+	v, _ = strconv.ParseFloat(fmt.Sprintf("%.3g", v), 64)
+	text := strconv.FormatFloat(math.Round(v*1000)/1000, 'f', -1, 64)
+	for i := len(text) - 3; v >= 1000 && i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+func ratio(v float64) string {
+	if v >= 10 {
+		return number(math.Round(v))
+	}
+	return fmt.Sprintf("%.2f", v)
+}

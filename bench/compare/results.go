@@ -1,0 +1,188 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"concord/bench/cluster"
+)
+
+// role is who is measured. A program's role is the name of its flag.
+type role string
+
+const (
+	concord role = "concord"
+	base    role = "base"
+	consul  role = "consul"
+	etcd    role = "etcd"
+	machine role = "machine"
+)
+
+var (
+	contestants = []role{concord, base, consul, etcd}
+	products    = map[role]string{
+		concord: cluster.Concord, base: cluster.Concord, consul: cluster.Consul, etcd: cluster.Etcd}
+)
+
+// metric is a figure with its unit. Less is better, except for the rate.
+type metric string
+
+const (
+	rate      metric = "operations/s"
+	elapsed   metric = "ms"
+	p50       metric = "p50 ms"
+	p99       metric = "p99 ms"
+	serverCPU metric = "CPU µs"        // of all servers, for each operation
+	clientCPU metric = "client CPU µs" // of this program, for each operation
+	memory    metric = "MiB"           // resident, of the leader
+	others    metric = "% others"      // of the machine, used by other programs
+)
+
+// sample is the outcome of a trial. It has no values if the trial failed.
+type sample struct {
+	Row        string
+	Role       role
+	Round      int
+	Values     map[metric]float64 `json:",omitempty"`
+	Errors     int                `json:",omitempty"`
+	FirstError string             `json:",omitempty"`
+}
+
+func (s sample) String() string {
+	var parts []string
+	for _, m := range []metric{rate, elapsed, p99, serverCPU, memory} {
+		if s.Values[m] > 0 {
+			parts = append(parts, number(s.Values[m])+" "+string(m))
+		}
+	}
+	if s.Values[others] > busyShare {
+		parts = append(parts, fmt.Sprintf("warning: other programs used %.0f %% of the machine", s.Values[others]))
+	}
+	if s.Errors > 0 {
+		parts = append(parts, fmt.Sprintf("%d errors, first: %s", s.Errors, s.FirstError))
+	}
+	return fmt.Sprintf("%s, %s: %s", s.Row, s.Role, strings.Join(parts, ", "))
+}
+
+// format is the version of saved results.
+const format = 1
+
+// results are all that a report needs.
+type results struct {
+	Format                int
+	Date, Machine         string
+	Programs              map[role]cluster.Program
+	Rounds, Clients, Rate int
+	Seconds, Scale        float64
+	InMemory, Profiled    bool
+	Samples               []sample
+}
+
+func (r *results) save(path string) error {
+	text, err := json.MarshalIndent(r, "", " ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, append(text, '\n'), 0o644)
+}
+
+func loadResults(path string) (*results, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("-load: %w", err)
+	}
+	r := &results{}
+	if json.Unmarshal(text, r) != nil || r.Format != format {
+		return nil, fmt.Errorf("-load: %s is no file that this version's -save has written", path)
+	}
+	return r, nil
+}
+
+// spread is the median over the rounds, with the least and the most. It is zero if nothing was measured.
+type spread struct{ median, low, high float64 }
+
+func spreadOf(values []float64) spread {
+	if len(values) == 0 {
+		return spread{}
+	}
+	return spread{median(values), slices.Min(values), slices.Max(values)}
+}
+
+// values returns a metric by round.
+func (r *results) values(row string, who role, m metric) map[int]float64 {
+	values := map[int]float64{}
+	for _, s := range r.Samples {
+		if s.Row == row && s.Role == who && s.Values[m] > 0 {
+			values[s.Round] = s.Values[m]
+		}
+	}
+	return values
+}
+
+func (r *results) figure(row string, who role, m metric) spread {
+	return spreadOf(slices.Collect(maps.Values(r.values(row, who, m))))
+}
+
+// lead tells how many times as good as another Concord is. It compares within each round.
+func (r *results) lead(row string, other role, m metric) spread {
+	theirRow := row
+	if other == machine {
+		theirRow = bareRow
+	}
+	var ratios []float64
+	theirs := r.values(theirRow, other, m)
+	for round, own := range r.values(row, concord, m) {
+		switch their := theirs[round]; {
+		case their == 0:
+		case m == rate:
+			ratios = append(ratios, own/their)
+		default:
+			ratios = append(ratios, their/own)
+		}
+	}
+	return spreadOf(ratios)
+}
+
+// errorsOf returns the number of errors in all rounds, and the first one.
+func (r *results) errorsOf(row string, who role) (n int, first string) {
+	for _, s := range slices.Backward(r.Samples) {
+		if s.Row == row && s.Role == who && s.Errors > 0 {
+			n, first = n+s.Errors, s.FirstError
+		}
+	}
+	return n, first
+}
+
+// works returns the rows that were tried.
+func (r *results) works() []*work {
+	return slices.DeleteFunc(slices.Clone(works), func(w *work) bool {
+		return !slices.ContainsFunc(r.Samples, func(s sample) bool { return s.Row == w.name })
+	})
+}
+
+func (r *results) failures() error {
+	var rows []string
+	for _, w := range r.works() {
+		if n, _ := r.errorsOf(w.name, w.roles()[0]); n > 0 {
+			rows = append(rows, w.name)
+		}
+	}
+	if rows != nil {
+		return fmt.Errorf("there were errors in %s", strings.Join(rows, ", "))
+	}
+	return nil
+}
+
+// rates compares the closed loops with those of the base.
+func (r *results) rates() (rows []row) {
+	for _, w := range r.works() {
+		if lead := r.lead(w.name, base, rate).median; lead > 0 && w.paced(r.Rate) == 0 {
+			rows = append(rows, row{w.name, r.figure(w.name, base, rate).median, r.figure(w.name, concord, rate).median, lead})
+		}
+	}
+	return rows
+}

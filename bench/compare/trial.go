@@ -1,0 +1,171 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"concord/bench/cluster"
+	"concord/internal/sleep"
+)
+
+const (
+	// trialLimit bounds a trial, apart from its load.
+	trialLimit = 15 * time.Minute
+	// tolerance is the share of failed operations above which a trial has no figures.
+	tolerance = 0.001
+	// busyShare is the percentage of the machine that other programs may use without a warning.
+	busyShare = 10
+	// leastForOthers is the time that the kernel's ticks need to show that share.
+	leastForOthers = 300 * time.Millisecond
+)
+
+// trial measures one row once, with one program and a new cluster.
+type trial struct {
+	*bench
+	*sample
+	work    *work
+	cluster *cluster.Cluster
+	leader  *cluster.Process
+
+	mu        sync.Mutex // of the sample's errors, and of succeeded
+	succeeded int
+}
+
+func (t *trial) run(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, trialLimit+3*t.time)
+	defer cancel() // closes the clients' connections, too
+	err := t.start(ctx)
+	if t.cluster != nil {
+		defer t.cluster.Close()
+	}
+	if err == nil {
+		err = t.work.run(t, ctx)
+	}
+	if err != nil {
+		t.fail(err)
+	}
+	if err != nil || float64(t.Errors) > tolerance*float64(t.succeeded) {
+		t.Values = nil
+	}
+}
+
+func (t *trial) start(ctx context.Context) (err error) {
+	if t.Role == machine {
+		return nil
+	}
+	o := cluster.Options{Servers: t.work.servers, Dir: t.temp, DefaultTimers: t.work.defaultTimers}
+	if t.profiled() {
+		o.Config = map[string]any{"enable_debug": true}
+	}
+	c, err := cluster.Start(ctx, t.programs[t.Role], o)
+	if err != nil {
+		return err
+	}
+	t.cluster = c
+	t.leader, err = c.Leader(ctx)
+	return err
+}
+
+// fail counts an error or a wrong response, and keeps the first one.
+func (t *trial) fail(err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.Errors++
+	t.FirstError = cmp.Or(t.FirstError, err.Error())
+}
+
+// sized applies -scale.
+func (t *trial) sized(n int) int { return scaled(n, t.scale) }
+
+func scaled(n int, scale float64) int { return max(1, int(math.Round(float64(n)*scale))) }
+
+// cost is what a part of a trial took.
+type cost struct {
+	elapsed, servers, clients time.Duration
+	others                    float64 // percentage of the machine; 0 if the time was too short to tell
+}
+
+func startMeter(servers func() time.Duration) (stop func() cost) {
+	began, theirs, own, all := time.Now(), servers(), cluster.CPU(os.Getpid()), cluster.MachineCPU()
+	return func() cost {
+		c := cost{elapsed: time.Since(began), servers: servers() - theirs, clients: cluster.CPU(os.Getpid()) - own}
+		if rest := cluster.MachineCPU() - all - c.servers - c.clients; c.elapsed >= leastForOthers {
+			c.others = 100 * min(max(rest.Seconds()/c.elapsed.Seconds()/float64(runtime.NumCPU()), 0), 1)
+		}
+		return c
+	}
+}
+
+func (t *trial) serverCPU() time.Duration {
+	switch {
+	case t.cluster != nil:
+		return t.cluster.CPU()
+	case t.leader != nil:
+		return t.leader.CPU()
+	}
+	return 0
+}
+
+// measured runs the part of a trial that counts. It notes what other programs used meanwhile, and takes the profiles.
+func (t *trial) measured(ctx context.Context, part func() error) (cost, error) {
+	var profiles errgroup.Group
+	if t.profiled() {
+		for _, s := range t.cluster.Servers {
+			profiles.Go(func() error { return t.saveProfile(ctx, s) })
+		}
+	}
+	stop := startMeter(t.serverCPU)
+	err := part()
+	c := stop()
+	t.Values[others] = c.others
+	return c, cmp.Or(err, profiles.Wait())
+}
+
+func (t *trial) profiled() bool { return t.profile != "" && t.Role == concord }
+
+func (t *trial) saveProfile(ctx context.Context, s *cluster.Process) error {
+	var profile []byte
+	path := fmt.Sprintf("/debug/pprof/profile?seconds=%.0f", math.Ceil(t.time.Seconds()))
+	if err := s.Call(ctx, "GET", path, nil, &profile); err != nil {
+		return err
+	}
+	name := s.Name
+	if s == t.leader {
+		name = "leader"
+	}
+	return os.WriteFile(filepath.Join(t.profile, fmt.Sprintf("%s-%d-%s.pprof", t.Row, t.Round+1, name)), profile, 0o644)
+}
+
+// note sets the figures of operations that succeeded.
+func (t *trial) note(latencies []time.Duration, c cost) {
+	if t.succeeded += len(latencies); len(latencies) == 0 {
+		return
+	}
+	slices.Sort(latencies)
+	n := float64(len(latencies))
+	t.Values[p50], t.Values[p99] = millis(latencies[int(n*0.5)]), millis(latencies[int(n*0.99)])
+	t.Values[serverCPU], t.Values[clientCPU] = 1000*millis(c.servers)/n, 1000*millis(c.clients)/n
+}
+
+func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+
+// settle waits until the servers have next to nothing to do, or for long enough.
+func (t *trial) settle(ctx context.Context) {
+	const step, steps = 100 * time.Millisecond, 300
+	for range steps {
+		before := t.serverCPU()
+		if !sleep.For(ctx, step) || t.serverCPU()-before < step/20 {
+			return
+		}
+	}
+}

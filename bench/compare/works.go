@@ -1,0 +1,142 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/miekg/dns"
+
+	"concord/bench/cluster"
+)
+
+// work is a row of the table.
+type work struct {
+	name  string
+	title string // with a # for the size
+	size  int    // before -scale
+	run   func(*trial, context.Context) error
+	main  metric
+	aims  []aim
+
+	servers       int // 0: it measures the machine
+	defaultTimers bool
+	rate          int  // of an open loop, unless -rate is given
+	etcd          bool // etcd can do it
+	waits         bool // it needs next to no CPU time, so all programs run at once
+	onRequest     bool
+}
+
+// aim is met if Concord is at least factor times as good as the other, in the median. Without another, factor is the
+// most that the metric may be.
+type aim struct {
+	metric  metric
+	against role
+	factor  float64
+}
+
+// noLoss is the least ratio to another commit that may be noise.
+const noLoss = 0.9
+
+// bareRow is what an aim against the machine refers to.
+const bareRow = "http"
+
+var keepsRate = []aim{{rate, base, noLoss}}
+
+// works is the table. To add a row, add it here.
+var works = []*work{
+	{name: "put3", title: "durable PUT, three servers", run: (*trial).puts, main: rate, servers: 3, etcd: true,
+		aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
+	{name: "put3-paced", title: "durable PUT, three servers, open loop", run: (*trial).puts, main: p99, servers: 3,
+		etcd: true, rate: 1000},
+	{name: "put1", title: "durable PUT, one server", run: (*trial).puts, main: rate, servers: 1, etcd: true,
+		aims: []aim{{rate, consul, 4.5}, {rate, etcd, 3}}},
+	{name: "fsync", title: "append 4 KiB and fsync, one writer", run: (*trial).fsync, main: rate},
+	{name: bareRow, title: "bare `net/http` handler", run: (*trial).bareHTTP, main: rate},
+	{name: "get", title: "GET of # keys, one server", size: 10_000, run: gets(false), main: rate, servers: 1, etcd: true,
+		aims: []aim{{rate, consul, 3}, {serverCPU, machine, 1 / 1.25}}},
+	{name: "consistent", title: "`consistent` GET of # keys, three servers", size: 10_000, run: gets(true), main: rate,
+		servers: 3, etcd: true, aims: []aim{{rate, consul, 3}}},
+	{name: "watch-key", title: "# blocking queries on a key woken", size: 5000, run: (*trial).watchKey, main: elapsed,
+		servers: 1, aims: []aim{{elapsed, consul, 3}, {memory, consul, 3}}},
+	{name: "watch-service", title: "# blocking queries on a service woken", size: 5000, main: elapsed, servers: 1,
+		run:  func(t *trial, ctx context.Context) error { return t.watchService(ctx, t.sized(t.work.size), 1) },
+		aims: []aim{{elapsed, consul, 3}, {memory, consul, 3}}},
+	{name: "memory", title: "after loading # keys", size: 100_000, run: (*trial).memoryOfKeys, main: memory, servers: 1,
+		etcd: true, aims: []aim{{memory, etcd, 1}}},
+	{name: "leader-vanishes", title: "the leader's machine vanishes", run: failover((*cluster.Process).Freeze),
+		main: elapsed, servers: 3, etcd: true, waits: true, defaultTimers: true, aims: []aim{{elapsed, "", 2000}}},
+	{name: "host-vanishes", title: "a vanished host leaves DNS", run: (*trial).hostVanishes, main: elapsed, servers: 3,
+		waits: true, defaultTimers: true, aims: []aim{{elapsed, consul, 2}}},
+	{name: "leader-killed", title: "the leader is killed", run: failover(kill), main: elapsed, servers: 3, etcd: true,
+		waits: true, aims: []aim{{elapsed, base, noLoss}}},
+	{name: "health10", title: "health of # instances", size: 10, run: (*trial).health, main: rate, servers: 1,
+		aims: keepsRate},
+	{name: "health1000", title: "health of # instances", size: 1000, run: (*trial).health, main: rate, servers: 1,
+		aims: keepsRate},
+	{name: "udp", title: "UDP echo", run: (*trial).bareUDP, main: rate},
+	{name: "dns-a", title: "DNS A, # instances", size: 3, run: lookups(dns.TypeA), main: rate, servers: 1,
+		aims: keepsRate},
+	{name: "dns-srv", title: "DNS SRV, # instances", size: 30, run: lookups(dns.TypeSRV), main: rate, servers: 1,
+		aims: keepsRate},
+	{name: "register1", title: "registration, one server", run: (*trial).registrations, main: rate, servers: 1,
+		aims: keepsRate},
+	{name: "register3", title: "registration, three servers", run: (*trial).registrations, main: rate, servers: 3,
+		aims: keepsRate},
+	{name: "folders", title: "`?keys&separator=/` over # keys", size: 1_000_000, run: (*trial).folders, main: elapsed,
+		servers: 1, onRequest: true},
+	{name: "watch-wide", title: "300 blocking queries on # instances woken", size: 10_000, main: elapsed, servers: 1,
+		run:       func(t *trial, ctx context.Context) error { return t.watchService(ctx, 300, t.sized(t.work.size)) },
+		onRequest: true},
+	{name: "restore", title: "restore of # keys, with a service and 4 checks for every 20", size: 1_000_000,
+		run: (*trial).restore, main: elapsed, servers: 1, onRequest: true, aims: []aim{{elapsed, "", 10_000}}},
+}
+
+func (w *work) roles() []role {
+	switch {
+	case w.servers == 0:
+		return []role{machine}
+	case w.etcd:
+		return contestants
+	}
+	return []role{concord, base, consul}
+}
+
+// paced returns the rate of the row's open loop, or 0.
+func (w *work) paced(given int) int { return cmp.Or(given, w.rate) }
+
+func (w *work) label(scale float64) string {
+	return strings.Replace(w.title, "#", number(float64(scaled(w.size, scale))), 1)
+}
+
+// chooseWorks returns the rows in the order of the table.
+func chooseWorks(list string) (chosen []*work, err error) {
+	names := strings.Split(list, ",")
+	is := func(w *work, name string) bool {
+		return name == w.name || name == "all" || name == "table" && !w.onRequest
+	}
+	for _, name := range names {
+		if !slices.ContainsFunc(works, func(w *work) bool { return is(w, name) }) {
+			return nil, fmt.Errorf("-rows: there is no row %q: %w", name, errUsage)
+		}
+	}
+	for _, w := range works {
+		if slices.ContainsFunc(names, func(name string) bool { return is(w, name) }) {
+			chosen = append(chosen, w)
+		}
+	}
+	return chosen, nil
+}
+
+func listWorks() (list string) {
+	for _, w := range works {
+		mark := " "
+		if w.onRequest {
+			mark = "+"
+		}
+		list += fmt.Sprintf("  %s %-16s %s\n", mark, w.name, w.label(usualScale))
+	}
+	return list
+}
