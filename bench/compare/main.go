@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"concord/bench/compare/scale"
 )
 
 const usage = `Usage: go run ./bench/compare [options]
@@ -34,6 +36,10 @@ const usage = `Usage: go run ./bench/compare [options]
       $ go run ./bench/compare -base main~10
       $ go run ./bench/compare -base v1.0 -bench 'Health|DNS' -rounds 9 -record
 
+  Thousands of played client agents against three servers. "scale -help" lists its own options:
+
+      $ go run ./bench/compare scale -agents 1000,10000 -consul PATH
+
 Rows, of which "table" names all without a +, and "all" names all:
 %s
 Options:
@@ -41,7 +47,8 @@ Options:
 
 // subcommands are chosen by the first argument, and get the others.
 var subcommands = map[string]func(ctx context.Context, args []string) error{
-	"bare": serveBare,
+	"bare":  serveBare,
+	"scale": func(ctx context.Context, args []string) error { return scale.Main(ctx, args, os.Stdout, os.Stderr) },
 }
 
 // The load for which the aims hold.

@@ -1,0 +1,247 @@
+package scale
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"concord/bench/cluster"
+	"concord/internal/sleep"
+)
+
+// Options say how a run goes.
+type Options struct {
+	Estate
+	Duration time.Duration // for which the changes are measured
+	Patience time.Duration // for each other step
+	Files    int           // that the process may open
+	Dir      string        // for the servers' data; empty: among the temporary files
+	Profile  string        // the file for a CPU profile of the leader while checks change; empty: none
+	Progress func(line string)
+}
+
+// Result has the figures of the steps that were completed. The others are zero.
+type Result struct {
+	WatchingAgents int
+	Load           time.Duration // until all agents had registered everything
+
+	Offered, Stored          float64 // changes each second
+	LeaderCores, ServerCores float64 // the second is that of all servers together
+	OwnCores                 float64
+	LeaderMiB                float64
+	Failures                 int           // of calls, which were repeated
+	Missed                   int           // changes that some watcher never saw
+	P50, P99                 time.Duration // from a change to its last watcher
+	UntilWrite, UntilCurrent time.Duration // from the restart
+}
+
+const (
+	pollInterval     = 10 * time.Millisecond
+	progressInterval = 3 * time.Second
+)
+
+// run is a run under way.
+type run struct {
+	*play
+	Result
+	opts    Options
+	cluster *cluster.Cluster
+}
+
+// Run plays an estate against three new servers. If they do not survive, the error names the step.
+func Run(ctx context.Context, program cluster.Program, opts Options) (_ Result, err error) {
+	r := &run{opts: opts}
+	if r.WatchingAgents, err = opts.watchingAgents(opts.Files); err != nil {
+		return r.Result, err
+	}
+	config := map[string]any{"enable_debug": opts.Profile != ""}
+	if program.Product == cluster.Concord {
+		config["consul_agents"] = true
+	}
+	r.cluster, err = cluster.Start(ctx, program, cluster.Options{Servers: 3, Dir: opts.Dir, DefaultTimers: true,
+		Config: config})
+	if err != nil {
+		return r.Result, err
+	}
+	defer r.cluster.Close()
+	var servers []string
+	for _, s := range r.cluster.Servers {
+		servers = append(servers, s.RPC)
+	}
+	r.play = newPlay(opts.Estate, servers)
+	ctx, cancel := context.WithCancel(ctx)
+	defer r.running.Wait()
+	defer cancel()
+	for _, step := range []func(context.Context) error{r.load, r.steady, r.restart} {
+		if err = step(ctx); err != nil {
+			break
+		}
+	}
+	return r.Result, err
+}
+
+// await waits until nothing is left, and reports the progress.
+func (r *run) await(ctx context.Context, what string, left func() int) error {
+	began, told, failed := time.Now(), time.Now(), r.failures.count.Load()
+	for n := left(); n > 0; n = left() {
+		state := fmt.Sprintf("%s: %d left after %.0f s", what, n, time.Since(began).Seconds())
+		if more := r.failures.count.Load() - failed; more > 0 {
+			state += fmt.Sprintf(", and %d calls failed, the last with: %v", more, *r.failures.last.Load())
+		}
+		if time.Since(told) >= progressInterval {
+			told = time.Now()
+			r.opts.Progress(state)
+		}
+		if i := slices.IndexFunc(r.cluster.Servers, func(s *cluster.Process) bool { return !s.Alive() }); i >= 0 {
+			return fmt.Errorf("a server exited while %s; its log ends with: %s", state, r.cluster.Servers[i].Log())
+		}
+		if time.Since(began) > r.opts.Patience {
+			return fmt.Errorf("gave up %s", state)
+		}
+		if !sleep.For(ctx, pollInterval) {
+			return context.Cause(ctx)
+		}
+	}
+	r.opts.Progress(fmt.Sprintf("%s: done after %.1f s", what, time.Since(began).Seconds()))
+	return nil
+}
+
+func (r *run) load(ctx context.Context) error {
+	began := time.Now()
+	if err := r.await(ctx, "registering the agents", r.startAgents(ctx)); err != nil {
+		return err
+	}
+	r.Load = time.Since(began)
+	left, err := r.startWatchers(ctx, r.WatchingAgents)
+	if err != nil {
+		return err
+	}
+	return r.await(ctx, "starting the watchers", left)
+}
+
+// sample is the state at one moment.
+type sample struct {
+	leader, servers, own time.Duration // of CPU
+	at                   time.Time
+	made, failed         int
+}
+
+// sampleAfter lets the changes go on for a time.
+func (r *run) sampleAfter(ctx context.Context, d time.Duration, leader *cluster.Process) (s sample, err error) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		if !sleep.For(ctx, min(time.Until(end), progressInterval)) {
+			return s, context.Cause(ctx)
+		}
+		made := r.ledger.made()
+		r.opts.Progress(fmt.Sprintf("changing checks: %d so far, %d on their way", made, r.ledger.missing(made)))
+	}
+	s.leader, s.servers, s.own = leader.CPU(), r.cluster.CPU(), cluster.CPU(os.Getpid())
+	s.at, s.made, s.failed = time.Now(), r.ledger.made(), int(r.failures.count.Load())
+	return s, nil
+}
+
+// steady measures the changes, after a fifth of the time to warm up. They go on until the measured ones have arrived,
+// or for another fifth, so that the last of them do not find idle servers.
+func (r *run) steady(ctx context.Context) error {
+	leader, err := r.cluster.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	stop := r.churn(ctx)
+	defer stop()
+	from, err := r.sampleAfter(ctx, r.opts.Duration/5, leader)
+	if err != nil {
+		return err
+	}
+	var profiling errgroup.Group
+	profiling.Go(func() error { return r.profile(ctx, leader) })
+	to, err := r.sampleAfter(ctx, r.opts.Duration, leader)
+	if err != nil {
+		return err
+	}
+	r.noteCost(from, to)
+	r.LeaderMiB = leader.Memory()
+	defer time.AfterFunc(r.opts.Duration/5, stop).Stop()
+	err = r.await(ctx, "delivering the changes", func() int { return r.ledger.missing(to.made) })
+	if r.Missed = r.ledger.missing(to.made); err == nil {
+		r.noteDelays(r.ledger.between(from.made, to.made))
+		err = r.stillLeads(ctx, leader)
+	}
+	return errors.Join(err, profiling.Wait())
+}
+
+func (r *run) stillLeads(ctx context.Context, leader *cluster.Process) error {
+	now, err := r.cluster.Leader(ctx)
+	if err == nil && now != leader {
+		return errors.New("the leader lost its leadership while checks changed")
+	}
+	return err
+}
+
+func (r *run) profile(ctx context.Context, leader *cluster.Process) error {
+	if r.opts.Profile == "" {
+		return nil
+	}
+	var profile []byte
+	path := fmt.Sprint("/debug/pprof/profile?seconds=", max(1, int(r.opts.Duration.Seconds())))
+	if err := leader.Call(ctx, "GET", path, nil, &profile); err != nil {
+		return err
+	}
+	return os.WriteFile(r.opts.Profile, profile, 0o644)
+}
+
+func (r *run) noteCost(from, to sample) {
+	seconds := to.at.Sub(from.at).Seconds()
+	r.Offered, r.Failures = float64(to.made-from.made)/seconds, to.failed-from.failed
+	for _, c := range r.ledger.between(0, to.made) {
+		if c.stored.After(from.at) && !c.stored.After(to.at) {
+			r.Stored += 1 / seconds
+		}
+	}
+	r.LeaderCores = (to.leader - from.leader).Seconds() / seconds
+	r.ServerCores = (to.servers - from.servers).Seconds() / seconds
+	r.OwnCores = (to.own - from.own).Seconds() / seconds
+}
+
+func (r *run) noteDelays(changes []change) {
+	var delays []time.Duration
+	for _, c := range changes {
+		delays = append(delays, c.delivered.Sub(c.due))
+	}
+	if slices.Sort(delays); len(delays) > 0 {
+		r.P50, r.P99 = delays[len(delays)/2], delays[len(delays)*99/100]
+	}
+}
+
+// restart measures the recovery, while the checks go on changing. At the first write it changes a check of each
+// service. A watcher is current when it has seen that change and all earlier ones.
+func (r *run) restart(ctx context.Context) error {
+	defer r.churn(ctx)()
+	began := time.Now()
+	for _, s := range r.cluster.Servers {
+		s.Kill()
+	}
+	for _, s := range r.cluster.Servers {
+		if err := s.Start(ctx); err != nil {
+			return err
+		}
+	}
+	if err := r.await(ctx, "waiting for a write after the restart", r.awaitWrite(ctx)); err != nil {
+		return err
+	}
+	r.UntilWrite = time.Since(began)
+	for service := range r.services() {
+		r.flip(service, time.Now()) // its first instance has the same number
+	}
+	made := r.ledger.made()
+	err := r.await(ctx, "delivering the changes after the restart", func() int { return r.ledger.missing(made) })
+	if err == nil {
+		r.UntilCurrent = time.Since(began)
+	}
+	return err
+}
