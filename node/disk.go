@@ -7,6 +7,7 @@ import (
 
 	"concord/catalog"
 	"concord/node/machine"
+	"concord/raft"
 	"concord/store/raftlog"
 	"concord/store/raftlog/wal"
 	"concord/wire"
@@ -27,11 +28,7 @@ const Remedy = "if the other servers have a quorum, remove the data directory an
 func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 	applied := m.Applied()
 	d := Disk{Applied: applied, Promise: l.Promise(), Receipts: m.Receipts()}
-	same, err := l.Contains(applied.Meta())
-	if err == nil && !same && applied.Index <= l.State().LastIndex {
-		err = fmt.Errorf("%w: entry %d has term %d in the state, and another in the log: one of them is another server's",
-			ErrMismatch, applied.Index, applied.Term)
-	}
+	err := checkConflict(l, applied.Meta())
 	if err == nil {
 		d.Raft, err = l.Resume(applied.Meta())
 	}
@@ -43,6 +40,23 @@ func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 	}
 	d.Raft.Receiving = m.Receiving()
 	return d, nil
+}
+
+// checkConflict fails if the log has another entry at the state's last index, and no crash explains that. A crash can
+// leave a leader's snapshot beside the uncommitted entries that it replaces. Those are from a leader that lacked a
+// committed entry, so the last of them is older than the server's term.
+func checkConflict(l *raftlog.Log, state raft.SnapshotMeta) error {
+	s := l.State()
+	same, err := l.Contains(state)
+	if err != nil || same || state.Index > s.LastIndex {
+		return err
+	}
+	current, err := l.Contains(raft.SnapshotMeta{Index: s.LastIndex, Term: s.HardState.Term})
+	if err != nil || !current {
+		return err
+	}
+	return fmt.Errorf("%w: entry %d has term %d in the state, and another in the log: one of them is another server's",
+		ErrMismatch, state.Index, state.Term)
 }
 
 // ApplyTo carries out an ApplyTask, unless that is for Flush.

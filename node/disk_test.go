@@ -39,6 +39,7 @@ func TestRecover(t *testing.T) {
 	for name, c := range map[string]struct {
 		term       uint64 // of the hard state
 		log        int    // entries written
+		logOf      uint64 // their term from the third on, 0: term 1
 		compacted  int    // up to here, 0: not
 		applied    int    // entries in the state
 		appliedOf  uint64 // their term from the third on
@@ -53,14 +54,16 @@ func TestRecover(t *testing.T) {
 		"compacted":               {term: 2, log: 9, compacted: 4, applied: 6, appliedOf: 1, wantFirst: 5, wantBehind: 3},
 		"compacted to the end":    {term: 2, log: 9, compacted: 9, applied: 9, appliedOf: 1, wantFirst: 10},
 		"installed, log not yet":  {term: 2, log: 3, applied: 8, appliedOf: 2, wantFirst: 9},
+		"installed over a tail":   {term: 2, log: 9, applied: 5, appliedOf: 2, wantFirst: 6},
+		"over a later term's":     {term: 4, log: 9, logOf: 3, applied: 9, appliedOf: 2, wantFirst: 10},
 		"joined by snapshot":      {term: 2, applied: 8, appliedOf: 2, wantFirst: 9},
 		"state rolled back":       {term: 2, log: 9, compacted: 6, applied: 4, appliedOf: 1, problem: "the state was rolled back"},
 		"state missing":           {term: 2, log: 9, compacted: 6, problem: "the state is missing"},
 		"log missing":             {applied: 8, appliedOf: 1, problem: "the log is missing"},
 		"log rolled back":         {term: 1, log: 3, applied: 8, appliedOf: 2, problem: "the log was rolled back"},
-		"state of another server": {term: 3, log: 9, applied: 5, appliedOf: 2, problem: "one of them is another server's"},
-		"another first entry":     {term: 3, log: 9, compacted: 5, applied: 6, appliedOf: 2, problem: "one of them is another"},
-		"another last entry":      {term: 3, log: 9, applied: 9, appliedOf: 2, problem: "one of them is another server's"},
+		"state of another server": {term: 3, log: 9, logOf: 3, applied: 5, appliedOf: 2, problem: "another server's"},
+		"another first entry":     {term: 3, log: 9, logOf: 3, compacted: 5, applied: 6, appliedOf: 2, problem: "another server"},
+		"another last entry":      {term: 3, log: 9, logOf: 3, applied: 9, appliedOf: 2, problem: "another server's"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -73,11 +76,11 @@ func TestRecover(t *testing.T) {
 				require.NoError(t, w.Add(&raft.HardState{Term: c.term}, nil))
 			}
 			if c.log > 0 {
-				require.NoError(t, w.Add(nil, noops(c.log, c.log+1, 0)))
+				require.NoError(t, w.Add(nil, noops(c.log, 3, max(c.logOf, 1))))
 			}
 			require.NoError(t, w.Commit())
 			if c.compacted > 0 {
-				require.NoError(t, l.CompactTo(raft.SnapshotMeta{Index: uint64(c.compacted), Term: 1}))
+				require.NoError(t, l.CompactTo(raft.SnapshotMeta{Index: uint64(c.compacted), Term: max(c.logOf, 1)}))
 			}
 			if c.applied > 0 {
 				_, err := m.Apply(noops(c.applied, 3, c.appliedOf))
