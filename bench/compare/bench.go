@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -113,10 +114,18 @@ func (b *bench) servers(ctx context.Context) (err error) {
 		}
 	}
 	r := b.describe(ctx)
-	for round := range b.rounds {
+	for round := 0; round < b.rounds && ctx.Err() == nil; round++ {
+		var waiting []*trial
 		for _, w := range b.works {
-			r.Samples = append(r.Samples, b.turns(ctx, w, round)...)
+			for _, t := range b.turns(w, round) {
+				if w.waits {
+					waiting = append(waiting, t)
+				} else {
+					r.Samples = append(r.Samples, b.together(ctx, t)...)
+				}
+			}
 		}
+		r.Samples = append(r.Samples, b.together(ctx, waiting...)...)
 	}
 	if b.save != "" {
 		err = r.save(b.save)
@@ -133,28 +142,34 @@ func (b *bench) servers(ctx context.Context) (err error) {
 	return err
 }
 
-// turns measures one row with each program. Another one begins in each round.
-func (b *bench) turns(ctx context.Context, w *work, round int) []sample {
-	var samples []sample
+// turns returns the trials of a row. Another program begins in each round.
+func (b *bench) turns(w *work, round int) (trials []*trial) {
 	for _, who := range w.roles() {
 		if _, have := b.programs[who]; have || who == machine {
-			samples = append(samples, sample{Row: w.name, Role: who, Round: round, Values: map[metric]float64{}})
+			s := &sample{Row: w.name, Role: who, Round: round, Values: map[metric]float64{}}
+			trials = append(trials, &trial{bench: b, sample: s, work: w})
 		}
 	}
-	var all sync.WaitGroup
-	for i := 0; i < len(samples) && ctx.Err() == nil; i++ {
-		s := &samples[(i+round)%len(samples)]
-		all.Go(func() {
-			if (&trial{bench: b, sample: s, work: w}).run(ctx); ctx.Err() == nil {
-				b.say("%v round %d of %d: %s", time.Since(b.began).Round(time.Second), round+1, b.rounds, s)
+	first := round % len(trials)
+	return slices.Concat(trials[first:], trials[:first])
+}
+
+// together runs trials at the same time. After an interrupt, their samples mean nothing.
+func (b *bench) together(ctx context.Context, trials ...*trial) (samples []sample) {
+	var started, ended sync.WaitGroup
+	started.Add(len(trials))
+	for _, t := range trials {
+		ended.Go(func() {
+			if t.run(ctx, &started); ctx.Err() == nil {
+				b.say("%v round %d of %d: %s", time.Since(b.began).Round(time.Second), t.Round+1, b.rounds, t.sample)
 			}
 		})
-		if !w.waits {
-			all.Wait()
-		}
 	}
-	if all.Wait(); ctx.Err() != nil {
+	if ended.Wait(); ctx.Err() != nil {
 		return nil
+	}
+	for _, t := range trials {
+		samples = append(samples, *t.sample)
 	}
 	return samples
 }

@@ -28,15 +28,15 @@ func (t *trial) drive(ctx context.Context, clients int, newClient func() operati
 	}
 	l.run(ctx, t.time/4)
 	var latencies []time.Duration
-	var inTime int
+	var took time.Duration
 	c, err := t.measured(ctx, func() error {
-		if latencies, inTime = l.run(ctx, t.time); len(latencies) == 0 {
+		if latencies, took = l.run(ctx, t.time); len(latencies) == 0 {
 			return errors.New("no operation succeeded")
 		}
 		return nil
 	})
 	t.note(latencies, c)
-	t.Values[rate] = float64(inTime) / t.time.Seconds()
+	t.Values[rate] = float64(len(latencies)) / max(took, t.time).Seconds()
 	if t.leader != nil {
 		t.Values[memory] = t.leader.Memory()
 	}
@@ -52,8 +52,9 @@ type load struct {
 	next    atomic.Int64
 }
 
-// run returns the latencies of the operations that succeeded, and how many of them ended within the time.
-func (l *load) run(ctx context.Context, length time.Duration) (latencies []time.Duration, inTime int) {
+// run returns the latencies of the operations that succeeded, and when the last of them ended. To leave out those
+// that end late would be unfair to a slow server.
+func (l *load) run(ctx context.Context, length time.Duration) (latencies []time.Duration, took time.Duration) {
 	began := time.Now()
 	end := began.Add(length)
 	start := func() (time.Time, bool) {
@@ -69,8 +70,7 @@ func (l *load) run(ctx context.Context, length time.Duration) (latencies []time.
 		}
 	}
 	var all sync.WaitGroup
-	var late atomic.Int64
-	each := make([][]time.Duration, len(l.clients))
+	each, lasts := make([][]time.Duration, len(l.clients)), make([]time.Duration, len(l.clients))
 	for c, do := range l.clients {
 		all.Go(func() {
 			for from, more := start(); more; from, more = start() {
@@ -79,15 +79,12 @@ func (l *load) run(ctx context.Context, length time.Duration) (latencies []time.
 					continue
 				}
 				now := time.Now()
-				if each[c] = append(each[c], now.Sub(from)); now.After(end) {
-					late.Add(1)
-				}
+				each[c], lasts[c] = append(each[c], now.Sub(from)), now.Sub(began)
 			}
 		})
 	}
 	all.Wait()
-	latencies = slices.Concat(each...)
-	return latencies, len(latencies) - int(late.Load())
+	return slices.Concat(each...), slices.Max(lasts)
 }
 
 // pace hands out the planned starts. Clients that are behind may catch up for a while after the end.

@@ -152,10 +152,11 @@ func TestWrongResponsesAreNoSpeed(t *testing.T) {
 	}
 
 	s := &sample{Role: machine, Values: map[metric]float64{}}
-	(&trial{bench: &bench{options: options{time: 50 * time.Millisecond, rate: 1000}}, sample: s,
+	b := &bench{options: options{time: 50 * time.Millisecond, rate: 1000}, progress: io.Discard}
+	b.together(t.Context(), &trial{bench: b, sample: s,
 		work: &work{run: func(t *trial, ctx context.Context) error {
 			return t.drive(ctx, 1, func() operation { return func(i int) error { return []error{nil, io.EOF}[i%2] } })
-		}}}).run(t.Context())
+		}}})
 	require.Positive(t, s.Errors)
 	require.Empty(t, s.Values)
 }

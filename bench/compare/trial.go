@@ -41,14 +41,17 @@ type trial struct {
 	succeeded int
 }
 
-func (t *trial) run(ctx context.Context) {
+// run begins to measure when all trials that run with it have started their clusters, which takes CPU time.
+func (t *trial) run(ctx context.Context, started *sync.WaitGroup) {
 	ctx, cancel := context.WithTimeout(ctx, trialLimit+3*t.time)
 	defer cancel() // closes the clients' connections, too
 	err := t.start(ctx)
 	if t.cluster != nil {
 		defer t.cluster.Close()
 	}
-	if err == nil {
+	started.Done()
+	started.Wait()
+	if err = cmp.Or(err, ctx.Err()); err == nil {
 		err = t.work.run(t, ctx)
 	}
 	if err != nil {
@@ -60,7 +63,7 @@ func (t *trial) run(ctx context.Context) {
 }
 
 func (t *trial) start(ctx context.Context) (err error) {
-	if t.Role == machine {
+	if t.Role == machine || ctx.Err() != nil {
 		return nil
 	}
 	o := cluster.Options{Servers: t.work.servers, Dir: t.temp, DefaultTimers: t.work.defaultTimers}

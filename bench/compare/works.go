@@ -25,7 +25,7 @@ type work struct {
 	defaultTimers bool
 	rate          int  // of an open loop, unless -rate is given
 	etcd          bool // etcd can do it
-	waits         bool // it needs next to no CPU time, so all programs run at once
+	waits         bool // it needs next to no CPU time, so all such trials run at once
 	onRequest     bool
 }
 
