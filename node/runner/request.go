@@ -30,22 +30,30 @@ func (r *Runner) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	if resp := r.Quick(req); resp != nil {
 		return resp
 	}
+	if resp := r.confirmed(ctx, req); resp != nil {
+		return resp
+	}
 	if req.Once() && r.pauses.gone(ctx, r.now()) {
 		return abandoned()
 	}
+	return r.finish(r.await(ctx, req))
+}
+
+// await gives a request to the loop, and waits for the result.
+func (r *Runner) await(ctx context.Context, req *wire.Request) result {
 	w, _ := r.idle.Get().(*waiter)
 	if w == nil {
 		w = &waiter{reply: make(chan result, 1)}
 	}
 	w.req = req
 	if !r.inbox.put(event{request: w}) {
-		return &wire.Response{Code: wire.Failed, Err: ErrStopped.Error()}
+		return result{resp: &wire.Response{Code: wire.Failed, Err: ErrStopped.Error()}}
 	}
 	select {
 	case res := <-w.reply:
 		w.req = nil
 		r.idle.Put(w)
-		return r.finish(res)
+		return res
 	case <-ctx.Done():
 		return r.abandon(w)
 	}
@@ -100,7 +108,7 @@ func (r *Runner) finish(res result) *wire.Response {
 }
 
 // abandon tells the node that the caller no longer waits. The answer may have come meanwhile.
-func (r *Runner) abandon(w *waiter) *wire.Response {
+func (r *Runner) abandon(w *waiter) result {
 	w.gone.Store(true)
 	done := make(chan struct{})
 	cancel := func() {
@@ -118,9 +126,9 @@ func (r *Runner) abandon(w *waiter) *wire.Response {
 	}
 	select {
 	case res := <-w.reply:
-		return r.finish(res)
+		return res
 	default:
-		return abandoned()
+		return result{resp: abandoned()}
 	}
 }
 

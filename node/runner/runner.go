@@ -78,6 +78,7 @@ type Runner struct {
 	work     counts
 	pauses   pauses
 	large    large
+	rounds   rounds
 
 	proofs    context.Context // of the clients that log in, or want certificates
 	endProofs context.CancelFunc
@@ -118,6 +119,7 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 		large: large{claimed: map[uint64]int{}},
 	}
 	r.proofs, r.endProofs = context.WithCancel(context.Background())
+	r.rounds.ask = r.askQuorum
 	r.hosts, r.saves = work(r, r.carry), work(r, r.save)
 	var disk node.Disk
 	if opts.Disk != nil {
