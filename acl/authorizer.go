@@ -196,6 +196,12 @@ func (a *Authorizer) allowsTree(prefix string, access Access) bool {
 	return a.grants(a.prefixRule(Key, prefix).Policy, access)
 }
 
+// KeyRules is the number of rules about keys. ReadsTree and ReadsWithin look at each.
+func (a *Authorizer) KeyRules() int {
+	n := a.rules.named[Key]
+	return len(n.exact) + len(n.prefix)
+}
+
 // ReadsWithin tells whether the token may read any key that could begin with a prefix.
 func (a *Authorizer) ReadsWithin(prefix string) bool {
 	n := a.rules.named[Key]

@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"bytes"
-	"fmt"
+	"sort"
 
 	"concord/acl"
 	"concord/internal/field"
@@ -48,38 +48,86 @@ func (q readableKeys) redact(s *redactor, value any) any {
 
 func (q *KVKeysQuery) run(r *reader) Answer { return q.list(r, nil) }
 
-// list skips the keys that rights do not let a client read; nil: none.
+// stepsPerSeek is about how many keys can be read in the time of one seek.
+const stepsPerSeek = 16
+
+// list skips the keys that rights do not let a client read; nil: none. It seeks past keys that cannot change the list,
+// so its time depends on the number of names, and not on the number of keys behind them.
 func (q *KVKeysQuery) list(r *reader, rights *Rights) Answer {
-	list := []string{}
-	index := r.deletedIndex(q.Prefix, true)
-	separator := []byte(q.Separator)
-	var last string // the last name cut at a separator
-	hidden := false
-	r.scan(key(tableKV, q.Prefix), func(k, record []byte) bool {
-		modified, err := entryModifyIndex(record)
-		if err != nil {
-			r.fail(fmt.Errorf("%w: KV entry %q", err, k[1:]))
-			return false
-		}
-		index = max(index, modified)
-		name := k[1:]
-		listed := last != "" && bytes.HasPrefix(name, []byte(last))
-		if rights != nil && (!listed || !hidden) && !rights.Allows(acl.Key, acl.Read, string(name)) {
-			hidden = true
-			return true
-		}
-		if listed {
-			return true
-		}
-		if len(separator) > 0 {
-			if i := bytes.Index(name[len(q.Prefix):], separator); i >= 0 {
-				last = string(name[:len(q.Prefix)+i+len(separator)])
-				list = append(list, last)
-				return true
+	l := keyLister{KVKeysQuery: q, rights: rights, names: []string{}}
+	next := key(tableKV, q.Prefix)
+	for end := prefixEnd(next); next != nil && bytes.Compare(next, end) < 0; {
+		from, useless := next, 0
+		next = nil
+		r.scanRange(from, end, func(k, _ []byte) bool {
+			if l.add(k[1:]) {
+				useless = 0
+			} else if useless++; useless%l.patience(k[1:]) == 0 {
+				if n := l.uselessPrefix(string(k[1:])); n < len(k) {
+					next = prefixEnd(k[:1+n])
+				}
 			}
-		}
-		list = append(list, string(name))
-		return true
-	})
-	return Answer{Value: list, Index: index, Filtered: hidden}
+			return next == nil
+		})
+	}
+	return Answer{Value: l.names, Index: r.prefixIndex(q.Prefix), Filtered: l.hidden}
+}
+
+// keyLister collects the answer to a KVKeysQuery from keys in ascending order.
+type keyLister struct {
+	*KVKeysQuery
+	rights *Rights // nil: all keys may be read
+	names  []string
+	folder string // the last name that was cut at a separator
+	hidden bool   // a key may not be read
+}
+
+// listed tells whether the folder of a key is in the list.
+func (l *keyLister) listed(name []byte) bool {
+	return l.folder != "" && len(name) >= len(l.folder) && string(name[:len(l.folder)]) == l.folder
+}
+
+// settled tells whether no key in the folder of this one can change the answer, whatever the rules say of it.
+func (l *keyLister) settled(name []byte) bool { return (l.rights == nil || l.hidden) && l.listed(name) }
+
+// add takes the next key, and tells whether the list grew.
+func (l *keyLister) add(key []byte) bool {
+	if l.settled(key) {
+		return false
+	}
+	name := string(key)
+	if l.rights != nil && !l.rights.Allows(acl.Key, acl.Read, name) {
+		l.hidden = true
+		return false
+	}
+	if l.listed(key) {
+		return false
+	}
+	name, cut := l.cut(name)
+	if cut {
+		l.folder = name
+	}
+	l.names = append(l.names, name)
+	return true
+}
+
+// patience is after how many useless keys it pays to call uselessPrefix, which may look at every rule.
+func (l *keyLister) patience(name []byte) int {
+	if l.settled(name) {
+		return stepsPerSeek
+	}
+	return stepsPerSeek + l.rights.may.KeyRules()
+}
+
+// uselessPrefix takes a key that did not make the list grow. It returns the length of its shortest prefix under which
+// no key can change the answer, and more than the key's length if there is none.
+func (l *keyLister) uselessPrefix(name string) int {
+	if l.settled([]byte(name)) {
+		return len(l.folder)
+	}
+	least, useless := len(l.Prefix), func(prefix string) bool { return !l.rights.may.ReadsWithin(prefix) }
+	if l.listed([]byte(name)) { // only a hidden key would be news
+		least, useless = len(l.folder), l.rights.may.ReadsTree
+	}
+	return least + sort.Search(len(name)+1-least, func(n int) bool { return useless(name[:least+n]) })
 }

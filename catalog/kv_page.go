@@ -17,7 +17,7 @@ func WholeList(q Query) Query {
 }
 
 // Page answers with entries of a list from q.From on, of about so many bytes, and with the key of the next one. The
-// first page has the index of the whole list, and tells whether the client may see all of it. So it looks at all keys.
+// first page has the index of the whole list, and tells whether the client may see all of it.
 func Page(view View, rights *Rights, now time.Time, q *KVListQuery, size int) (Answer, error) {
 	list := []*DirEntry{}
 	a, err := Redact(rights, now, q, Answer{Value: list}) // the client may have no right to any list
@@ -25,9 +25,9 @@ func Page(view View, rights *Rights, now time.Time, q *KVListQuery, size int) (A
 		return a, err
 	}
 	r, s := &reader{view: view}, &redactor{Rights: rights}
-	first, readsAll := q.From == "", s.readsAll(acl.Key)
+	first, readsAll := q.From == "", rights.may.ReadsTree(q.Prefix)
 	if a.Index = 1; first {
-		a.Index = r.deletedIndex(q.Prefix, true)
+		a.Index = r.prefixIndex(q.Prefix)
 	}
 	used := 0
 	r.scanRange(key(tableKV, max(q.From, q.Prefix)), prefixEnd(key(tableKV, q.Prefix)), func(k, record []byte) bool {
@@ -37,13 +37,12 @@ func Page(view View, rights *Rights, now time.Time, q *KVListQuery, size int) (A
 			return false
 		}
 		a.Index = max(a.Index, modified)
-		full := a.Next != ""
-		if full && (readsAll || s.dropped) || !readsAll && !s.read(acl.Key, string(k[1:])) || full {
-			return true
+		if full := a.Next != ""; !readsAll && !s.read(acl.Key, string(k[1:])) || full {
+			return !full || !s.dropped
 		}
 		if used += len(k) + len(record); len(list) > 0 && used > size {
 			a.Next = string(k[1:])
-			return first
+			return first && !readsAll && !s.dropped // a later key may be hidden
 		}
 		e, err := decodeEntry(string(k[1:]), bytes.Clone(record))
 		if err != nil {

@@ -33,7 +33,8 @@ func (q *request) pathWithOneSlash() string {
 	if place == "" || hasParentPart(q.arg) {
 		return ""
 	}
-	resp := q.do(&wire.Request{Read: &wire.Read{Query: &catalog.KVKeysQuery{Prefix: q.arg}, Consistency: q.level}})
+	names := &catalog.KVKeysQuery{Prefix: q.arg, Separator: "/"}
+	resp := q.do(&wire.Request{Read: &wire.Read{Query: names, Consistency: q.level}})
 	if resp.Code == wire.OK && len(resp.Answer.Value.([]string)) == 0 {
 		return place
 	}
@@ -101,10 +102,10 @@ func (q *request) rawValue(e *catalog.DirEntry) (any, error) {
 
 // kvEntry answers with one entry. It is written by hand because this is the most frequent answer.
 func (q *request) kvEntry(e *catalog.DirEntry) (any, error) {
-	b := make([]byte, 0, 160+len(e.Key)+base64.StdEncoding.EncodedLen(len(e.Value)))
-	b = append(b, '[')
-	b = e.AppendJSON(b)
-	b = append(b, ']')
+	buffer := newBuffer()
+	defer freeBuffer(buffer)
+	buffer.Grow(160 + len(e.Key) + base64.StdEncoding.EncodedLen(len(e.Value)))
+	b := append(e.AppendJSON(append(buffer.AvailableBuffer(), '[')), ']')
 	h := q.w.Header()
 	h["Content-Type"] = typeJSON
 	setLength(h, len(b))

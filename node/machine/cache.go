@@ -22,6 +22,7 @@ type cache struct {
 	watches  catalog.Watches
 	last     uint64
 	weight   int
+	keys     cachedKeys
 }
 
 type cached struct {
@@ -88,12 +89,15 @@ func (c *cache) grow(key string, id uint64, kilobytes int) bool {
 	return true
 }
 
-// begin closes the cache before the state changes.
-func (c *cache) begin() {
+// begin closes the cache before the topics are touched, or before the whole state is replaced.
+func (c *cache) begin(topics []catalog.Topic, replaced bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.applying = true
 	c.version++
+	if c.keys.forget(topics); replaced {
+		c.keys = cachedKeys{}
+	}
 }
 
 // end opens it again after the topics were touched.

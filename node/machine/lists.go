@@ -63,7 +63,7 @@ func (m *Machine) readList(c *catalog.Client, now time.Time, q *catalog.KVListQu
 	if err != nil {
 		return catalog.Answer{}, 0, err
 	}
-	a, err := catalog.Page(l.line.view(l.snap), l.rights, now, q, m.chunkBytes)
+	a, err := catalog.Page(m.ranges.over(l.line.view(l.snap), l.index), l.rights, now, q, m.chunkBytes)
 	a.Index = max(a.Index, l.line.least)
 	switch {
 	case q.From != "":

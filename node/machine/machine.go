@@ -70,6 +70,7 @@ type Machine struct {
 	known   catalog.CommandCache // of the applying goroutine
 	cache   cache
 	journal journal
+	ranges  ranges
 	noting  catalog.TouchRecorder // of the applying goroutine
 	notes   bool                  // the same: whether the journal is in use
 	turns   chan struct{}         // held while lists of keys are read
@@ -109,6 +110,8 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 	}
 	m.cache.clear(m.line.index(m.applied.Index))
 	m.journal.reset(m.line.index(m.applied.Index))
+	m.ranges.span = 1 + chunkBytes>>10
+	m.ranges.reset(m.line.index(m.applied.Index))
 	m.noting.Note = m.journal.add
 	m.index.Store(m.applied.Index)
 	m.setLine(m.line)
@@ -190,11 +193,12 @@ func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
 	}
 	if out.Restored {
 		m.journal.reset(line.index(next.Index))
+		m.ranges.reset(line.index(next.Index))
 	}
 	if out.Restored || next.ConfigIndex != m.applied.ConfigIndex {
 		m.setEpoch(next.Config, line)
 	}
-	m.cache.begin()
+	m.cache.begin(out.Topics, out.Restored)
 	if err := batch.Commit(store.NoSync); err != nil {
 		return out, fmt.Errorf("apply up to entry %d: %w", next.Index, err)
 	}
@@ -238,6 +242,7 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 		txn = &m.noting
 	}
 	r, topics, err := catalog.Apply(txn, line.index(e.Index), cmd, &m.known)
+	m.ranges.touch(line.index(e.Index), topics)
 	out.Results[i], out.Topics = r, append(out.Topics, topics...)
 	return err
 }
@@ -280,20 +285,6 @@ func (m *Machine) Read(q catalog.Query) (catalog.Answer, uint64, error) {
 	return answer, applied, err
 }
 
-// readKey answers the most frequent query. An existing key is one record, so it needs no snapshot of the store. The
-// record is then at least as new as the index in the answer.
-func (m *Machine) readKey(q *catalog.KVGetQuery) (catalog.Answer, uint64, error) {
-	m.mu.RLock()
-	index, line := m.index.Load(), m.readers.Load()
-	answer, err := catalog.Run(line.view(m.st), q)
-	m.mu.RUnlock()
-	if err != nil || answer.Value.(*catalog.DirEntry) == nil {
-		return m.evaluate(q)
-	}
-	answer.Index = max(answer.Index, line.least)
-	return answer, line.index(index), nil
-}
-
 // readNear sorts an answer that other readers share, so that its records are in memory once. Coordinates may be newer
 // than the answer: they always are older than the network.
 func (m *Machine) readNear(q *catalog.NearQuery) (catalog.Answer, uint64, error) {
@@ -331,7 +322,7 @@ func (m *Machine) look(read func(view catalog.View, floor uint64) error) (applie
 	if err != nil {
 		return 0, err
 	}
-	return line.index(a.Index), read(line.view(snap), line.least)
+	return line.index(a.Index), read(m.ranges.over(line.view(snap), line.index(a.Index)), line.least)
 }
 
 // Flush begins to make the state durable. The function that it returns does the rest, and tells what the durable state

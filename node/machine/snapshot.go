@@ -141,7 +141,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 	m.sending.mu.Lock() // until the end, so that nobody begins to send from the store that is about to close
 	defer m.sending.mu.Unlock()
 	m.sending.closeAll()
-	m.cache.begin()
+	m.cache.begin(nil, true)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lists.closeAll()
@@ -155,6 +155,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 	m.setLine(line)
 	m.cache.clear(line.index(a.Index))
 	m.journal.reset(line.index(a.Index))
+	m.ranges.reset(line.index(a.Index))
 	m.known.Reset()
 	return m.receipts.load(st, a.Index)
 }
