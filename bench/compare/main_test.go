@@ -124,7 +124,7 @@ func TestReport(t *testing.T) {
 	require.NoError(t, (&bench{options: options{page: page}, out: io.Discard}).publish(r))
 	chart, err := os.ReadFile(strings.TrimSuffix(page, "md") + "svg")
 	require.NoError(t, err)
-	require.Contains(t, string(chart), "GET of 10,000 keys")
+	require.Contains(t, string(chart), "GET, 10,000 keys")
 }
 
 func TestWrongResponsesAreNoSpeed(t *testing.T) {

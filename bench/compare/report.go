@@ -34,7 +34,7 @@ func (b *bench) publish(r *results) error {
 	if bars := r.bars(); bars != nil {
 		file := strings.TrimSuffix(b.page, filepath.Ext(b.page)) + ".svg"
 		chart := report.Bars("Concord "+r.Programs[concord].Version+" beside other programs",
-			fmt.Sprintf("median, least and most of %d rounds", r.Rounds), "Concord is so many times as good", bars)
+			fmt.Sprintf("median, least and most; rounds: %d", r.Rounds), "ratio: above 1, Concord is better", bars)
 		if err := os.WriteFile(file, []byte(chart), 0o644); err != nil {
 			return err
 		}

@@ -8,7 +8,7 @@ type Bar struct {
 	Value, Low, High float64
 }
 
-// Bars draws figures that come from no study as SVG, on a logarithmic axis that includes 1.
+// Bars draws ratios that come from no study as SVG. The bars begin at 1, on a logarithmic axis.
 func Bars(title, method, label string, bars []Bar) string {
 	c := &chart{kind: "bars", title: title, method: method, y: axis{label: label, log: true}}
 	place := map[string]float64{}
@@ -19,6 +19,6 @@ func Bars(title, method, label string, bars []Bar) string {
 		}
 		c.add(b.Series, point{place[b.Group], stats.Estimate{Value: b.Value, Low: b.Low, High: b.High}})
 	}
-	c.y.includes = 1
+	c.y.origin = 1
 	return c.svg()
 }

@@ -22,8 +22,8 @@ type chart struct {
 type axis struct {
 	label string
 	log   bool
-	// includes is a value that the y axis shows in any case.
-	includes float64
+	// origin is where bars begin. The y axis shows it in any case.
+	origin float64
 	// ticks, if not nil, are the places to label. names are their labels, if they are not numbers.
 	ticks []float64
 	names []string

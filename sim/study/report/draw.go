@@ -86,6 +86,7 @@ type frame struct {
 	draw.Canvas
 	x, y     *plot.Axis
 	sideways bool
+	origin   float64
 }
 
 // at returns the place of a value. One that is beyond an axis lies on the edge.
@@ -100,7 +101,7 @@ func (f frame) at(x, y float64) vg.Point {
 
 // Plot draws the data.
 func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
-	f := frame{on, &p.X, &p.Y, c.kind == "bars"}
+	f := frame{on, &p.X, &p.Y, c.kind == "bars", c.y.origin}
 	if f.sideways {
 		f.x, f.y = f.y, f.x
 	}
@@ -200,10 +201,14 @@ func (f frame) bars(p pen, points []point, shift, thickness float64) {
 		if at.Value == study.Never {
 			end = 0
 		}
-		f.FillPolygon(p.glyph.Color, []vg.Point{f.at(from, 0), f.at(from, end), f.at(to, end), f.at(to, 0)})
+		f.FillPolygon(p.glyph.Color,
+			[]vg.Point{f.at(from, f.origin), f.at(from, end), f.at(to, end), f.at(to, f.origin)})
 		f.interval(color.Black, at)
 		if at.High > end && end != 0 {
 			end = at.High
+		}
+		if f.origin > 0 {
+			end = max(end, f.origin)
 		}
 		note, label, place := style(8), short(at.Value), f.at(at.x, end).Add(vg.Point{X: 4})
 		if at.Censored > 0 {
@@ -211,7 +216,7 @@ func (f frame) bars(p pen, points []point, shift, thickness float64) {
 			label = cell(at.Estimate)
 		}
 		if note.YAlign = draw.YCenter; place.X+note.Width(label) > f.Max.X+10 {
-			note.Color, place = color.White, f.at(at.x, 0).Add(vg.Point{X: 4})
+			note.Color, place = color.White, f.at(at.x, f.origin).Add(vg.Point{X: 4})
 		}
 		f.FillText(note, place, label)
 	}

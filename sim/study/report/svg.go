@@ -104,7 +104,7 @@ func (c *chart) plot() *plot.Plot {
 		x, y, grid.Horizontal.Color = y, x, nil
 	}
 	c.x.apply(x, xs, 0.04)
-	c.y.apply(y, append(ys, c.y.includes), 0.1)
+	c.y.apply(y, append(ys, c.y.origin), 0.1)
 	switch c.kind {
 	case "bars":
 		x.Min, x.Max, x.Scale = -0.5, float64(len(c.x.names))-0.5, plot.InvertedScale{Normalizer: plot.LinearScale{}}
