@@ -88,6 +88,8 @@ type conn struct {
 	interrupted atomic.Bool
 	// working tells that a long answer is made for the client, which takes turns with others.
 	working atomic.Bool
+	// leaving is its request, from the decision to park that until the end of ServeHTTP.
+	leaving atomic.Pointer[parked]
 }
 
 // owes notes that the client has to act within a time. The clock goes first, because endSilent looks at both.
@@ -252,8 +254,10 @@ func (c *conn) Close() error {
 }
 
 // CloseWrite lets net/http end an answer before the whole request has come.
-func (c *conn) CloseWrite() error {
-	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+func (c *conn) CloseWrite() error { return closeWrite(c.Conn) }
+
+func closeWrite(c net.Conn) error {
+	if half, ok := c.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
 	return nil
@@ -320,6 +324,9 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 
 // under is the connection below TLS, if there is any; nil in tests that have no such one.
 func under(c net.Conn) *conn {
+	if r, ok := c.(*resumed); ok {
+		c = r.Conn
+	}
 	if secure, ok := c.(*tls.Conn); ok {
 		c = secure.NetConn()
 	}

@@ -27,16 +27,16 @@ var errManyWaiting = &status{http.StatusTooManyRequests, "This agent has too man
 // maxWaiting is how many connections may wait for a change, if there may be so many in all.
 func (cs *conns) maxWaiting(limit int) int { return max(cs.share, limit-limit/reserved) }
 
-// wait notes that a connection waits for a change, until stopWaiting or its end; false: too many do.
-func (c *conn) wait() bool {
+// wait notes that a connection waits for a change, until stopWaiting or its end, unless too many others do.
+func (c *conn) wait() (others int, ok bool) {
 	cs := c.of
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if len(cs.waiting) >= cs.maxWaiting(cs.part.Limit()) {
-		return false
+	others = len(cs.waiting)
+	if ok = others < cs.maxWaiting(cs.part.Limit()); ok {
+		move(c, cs.active, cs.waiting)
 	}
-	move(c, cs.active, cs.waiting)
-	return true
+	return others, ok
 }
 
 func (c *conn) stopWaiting() {
@@ -56,16 +56,19 @@ func move(c *conn, from, to map[*conn]struct{}) {
 	}
 }
 
-// admitWaiting lets the request wait for a change, or refuses it. The refusal ends the connection.
-func (q *request) admitWaiting() error {
-	if q.conn == nil || q.conn.wait() {
-		return nil
+// admitWaiting lets the request wait beside so many others, or refuses it. The refusal ends the connection.
+func (q *request) admitWaiting() (others int, err error) {
+	if q.conn == nil {
+		return 0, nil
+	}
+	if others, ok := q.conn.wait(); ok {
+		return others, nil
 	}
 	if q.conn.of.roomy() {
 		sleep.For(q.r.Context(), refusalPause)
 	}
 	q.w.Header().Set("Connection", "close")
-	return errManyWaiting
+	return 0, errManyWaiting
 }
 
 // roomy tells whether half of the reserved connections are free.

@@ -20,7 +20,7 @@ func TestWaitingClientsLeaveRoom(t *testing.T) {
 	f := &lockFake{asked: make(chan struct{}, 2*size), release: make(chan struct{})}
 	pool := descriptors.NewPool(size)
 	other := pool.Part(size/2, nil)
-	s, addr := listen(t, Config{MaxConns: 8, Descriptors: pool}, f, nil)
+	s, addr := listen(t, Config{MaxConns: 8, Descriptors: pool}, f, func(s *Server) { s.cohorts.gathering = 0 })
 	var patient []net.Conn
 	for range most {
 		patient = append(patient, client(t, addr, waiting))

@@ -51,6 +51,7 @@ type request struct {
 	combined bool           // see combine
 	newest   uint64         // the highest index of what was combined
 
+	head      bool // the method is HEAD, although handlers see GET
 	notUTF8   bool // the JSON of the body has bytes that decoding replaces
 	inPages   bool // the answer goes to a client while the rest of it is read
 	cacheable bool // the agent may keep the answer for clients that ask with ?cached
@@ -62,8 +63,9 @@ type request struct {
 	bound    time.Duration // of the parameter max_stale
 	minIndex uint64
 	wait     time.Duration
-	key      *idempotency // nil: the client sent no key
-	trace    *trace       // nil: nobody wants to know the path of the request
+	jitter   time.Duration // the random part of wait
+	key      *idempotency  // nil: the client sent no key
+	trace    *trace        // nil: nobody wants to know the path of the request
 }
 
 // status is an error with its HTTP status.
@@ -218,8 +220,12 @@ func (q *request) waitFor(wait time.Duration) {
 	}
 	q.wait = min(wait, q.s.cfg.MaxWait)
 	// Many clients may watch the same thing. They must not all come back at once.
-	q.wait += time.Duration(rand.Int64N(int64(q.wait)/16 + 1))
+	q.jitter = rand.N(q.wait/jitterShare + 1)
+	q.wait += q.jitter
 }
+
+// jitterShare is the greatest part of its wait that a request waits longer.
+const jitterShare = 16
 
 func (q *request) has(name string) bool {
 	_, ok := q.params[name]

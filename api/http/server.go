@@ -140,6 +140,7 @@ type Server struct {
 	pages    chan struct{} // is held while a page of a list is on its way
 	monitors chan struct{} // is held while a client follows the log
 	feeds    feeds
+	cohorts  cohorts
 	// find is the function of that name. Its table names the handler of streams, so that cannot name the function.
 	find func(path string) (*endpoint, string)
 	// describe makes the description of the API once, for the same reason.
@@ -160,6 +161,7 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 		write: cfg.WriteTimeout, patience: patience, log: loglimit.New(log),
 		byHost: map[string]map[*conn]struct{}{}, turns: newTurns()}
 	s.conns.bound(cfg.Descriptors, cfg.MaxConns)
+	s.cohorts.from, s.cohorts.gathering = parkFrom, longestGathering
 	s.Reload(cfg)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.feeds.s, s.feeds.heartbeat, s.feeds.spent, s.find = s, heartbeat, processorTime, findEndpoint
@@ -184,7 +186,7 @@ func (s *Server) Reload(cfg Config) {
 }
 
 // compressed compresses answers of a kilobyte and more, for clients that ask for it.
-func compressed(s *Server) http.Handler {
+func compressed(s http.Handler) http.Handler {
 	wrap, err := gzhttp.NewWrapper(gzhttp.MinSize(gzhttp.DefaultMinSize), gzhttp.CompressionLevel(gzip.BestSpeed))
 	if err != nil {
 		panic(err) // an option that the library does not know
@@ -219,17 +221,18 @@ func (s *Server) Close(ctx context.Context) error {
 	s.cancel()
 	s.feeds.close()
 	if err := s.http.Shutdown(ctx); err != nil {
-		return errors.Join(err, s.http.Close())
+		return errors.Join(err, s.http.Close(), s.cohorts.close(ctx))
 	}
-	return nil
+	return s.cohorts.close(ctx)
 }
 
 // ServeHTTP answers a request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if s.log.IsDebug() {
-		defer s.logEnd(r, time.Now())
-	}
 	c := connOf(r)
+	defer s.park(c, w)
+	if s.log.IsDebug() {
+		defer s.logEnd(c, r, time.Now())
+	}
 	if c != nil {
 		own := r.Body
 		c.begin(r)
@@ -301,7 +304,7 @@ func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpo
 	if r.Method == http.MethodHead && e.before != streamPath {
 		if m = e.method(http.MethodGet); m != nil { // net/http leaves out the body
 			r = r.WithContext(r.Context())
-			r.Method, q.r = http.MethodGet, r
+			r.Method, q.r, q.head = http.MethodGet, r, true
 		}
 	}
 	if m == nil {
@@ -320,7 +323,7 @@ func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpo
 		q.answerError(&status{http.StatusForbidden, "Access is restricted"})
 		return
 	}
-	defer m.took.Since(telemetry.Now())
+	defer c.timed(m.took, telemetry.Now())
 	if s.cfg.Tracer != nil {
 		defer q.export(e, m)()
 	}
@@ -340,6 +343,15 @@ func (q *request) answer(e *endpoint, m *method) {
 		}
 		r.Body, r.ContentLength = http.NoBody, 0
 	}
+	if q.blocks() && m.name == http.MethodGet && e.before != streamPath { // a stream waits beyond its handler
+		q.block(e, m)
+		return
+	}
+	q.respond(e, m)
+}
+
+// respond sends what the handler returns.
+func (q *request) respond(e *endpoint, m *method) {
 	body, err := q.run(e, m)
 	if err != nil {
 		q.answerError(err)

@@ -46,7 +46,11 @@ func (s *Server) audited(w http.ResponseWriter, r *http.Request, q *request, ser
 		q.answerError(s.refuseUnaudited(err))
 		return
 	}
-	defer func() { end(audit.Response{Status: seen.status}) }()
+	defer func() {
+		if !q.conn.postpone(func(status int) { end(audit.Response{Status: status}) }) {
+			end(audit.Response{Status: seen.status})
+		}
+	}()
 	serve(q)
 }
 

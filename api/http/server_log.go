@@ -34,9 +34,15 @@ func (s *Server) logRefusal(r *http.Request, code int, why string) {
 }
 
 // logEnd tells at the level debug that a request is done.
-func (s *Server) logEnd(r *http.Request, begun time.Time) {
-	s.log.Debug("agent.http: Request finished", "method", cut(r.Method), "url", logged(r.URL), "from", r.RemoteAddr,
-		"latency", time.Since(begun).String())
+func (s *Server) logEnd(c *conn, r *http.Request, begun time.Time) {
+	method, url, from := cut(r.Method), logged(r.URL), r.RemoteAddr
+	end := func(int) {
+		s.log.Debug("agent.http: Request finished", "method", method, "url", url, "from", from,
+			"latency", time.Since(begun).String())
+	}
+	if !c.postpone(end) {
+		end(0)
+	}
 }
 
 // maxLogged bounds each part of a line that a client chooses, in bytes.

@@ -1,21 +1,12 @@
 package httpapi
 
-import (
-	"context"
-	"net/http"
-)
+import "context"
 
 // runHandler carries out a request. When the agent ends, clients that wait for a change get what there is, as if their
 // time were over. Other requests are answered as always.
 func (q *request) runHandler(handle func(*request) (any, error)) (any, error) {
-	if q.minIndex == 0 && q.params.Get("hash") == "" {
+	if !q.blocks() {
 		return handle(q)
-	}
-	if q.r.Method == http.MethodGet && q.r.URL.Path != streamPath { // a stream waits beyond its handler
-		if err := q.admitWaiting(); err != nil {
-			return nil, err
-		}
-		defer q.conn.stopWaiting()
 	}
 	whole := q.r
 	ctx, cancel := context.WithCancel(whole.Context())

@@ -50,7 +50,7 @@ const (
 
 // begin begins a stream, which goes on after the request.
 func (q *request) begin(named []namedRead) (_ any, err error) {
-	if err := q.admitWaiting(); err != nil {
+	if _, err := q.admitWaiting(); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -104,11 +104,10 @@ func (q *request) takeOver() (net.Conn, error) {
 		h.Set(gzhttp.HeaderNoCompression, "")
 	}
 	_, _ = q.w.Write([]byte(":\n\n")) // a client learns at once that the stream has begun
-	control := http.NewResponseController(q.w)
-	if err := control.Flush(); err != nil {
+	if err := http.NewResponseController(q.w).Flush(); err != nil {
 		return nil, err
 	}
-	conn, _, err := control.Hijack()
+	conn, _, err := hijack(q.w)
 	return conn, err
 }
 

@@ -1,0 +1,266 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"net"
+	"net/http"
+	"reflect"
+	"runtime"
+	"strconv"
+	"sync/atomic"
+	"time"
+)
+
+// broadcast is the http.ResponseWriter of a cohort. It sends the same bytes to all members.
+//
+// It keeps the whole response while there is room, so that each member reads at its own pace. Otherwise it sends
+// pieces, and all members get one before the next is encoded.
+type broadcast struct {
+	s    *Server
+	conn *conn // stands for all members, when they take turns or room
+	seal func() []*parked
+
+	header  http.Header
+	status  int
+	members []*member // nil until the response begins
+	kept    bytes.Buffer
+	room    *reader // for kept; nil: it is small
+	length  int     // of the body, if the header has it; else -1
+	written int
+	begun   bool // the header is sent
+	ended   bool
+
+	cut atomic.Bool // others need the room
+}
+
+// member is a receiver of a broadcast.
+type member struct {
+	*parked
+	writing atomic.Bool
+	failed  bool
+	counted int64 // of its conn.sent
+}
+
+// scissors is the connection that holdings closes if a cohort hardly reads.
+type scissors struct {
+	net.Conn
+	b *broadcast
+}
+
+func (s scissors) Close() error {
+	s.b.cut.Store(true)
+	return nil
+}
+
+func newBroadcast(s *Server, seal func() []*parked) *broadcast {
+	b := &broadcast{s: s, seal: seal, header: http.Header{}, length: -1}
+	b.conn = &conn{Conn: scissors{b: b}, of: &s.conns}
+	return b
+}
+
+func (b *broadcast) Header() http.Header { return b.header }
+
+func (b *broadcast) WriteHeader(status int) {
+	if b.status != 0 {
+		return
+	}
+	sealed := b.seal()
+	all := make([]member, len(sealed))
+	b.status, b.members = status, make([]*member, len(sealed))
+	for i, p := range sealed {
+		all[i].parked, all[i].counted, b.members[i] = p, p.own.sent.Load(), &all[i]
+	}
+	if n, err := strconv.Atoi(b.header.Get("Content-Length")); err == nil {
+		b.length = n
+	}
+}
+
+func (b *broadcast) Write(p []byte) (int, error) {
+	if b.WriteHeader(http.StatusOK); b.ended {
+		return 0, http.ErrContentLength
+	}
+	if b.written == 0 && len(p) > 0 && b.header["Content-Type"] == nil && b.header["Content-Encoding"] == nil {
+		b.header.Set("Content-Type", http.DetectContentType(p))
+	}
+	b.written += len(p)
+	if b.hasRoom(b.kept.Len() + len(p)) {
+		return b.kept.Write(p)
+	}
+	if !b.send(p, b.written == b.length) {
+		return 0, errGone
+	}
+	return len(p), nil
+}
+
+// hasRoom tells whether so many bytes are to be kept. A body of known length is in memory already.
+func (b *broadcast) hasRoom(size int) bool {
+	if size <= max(pieceOfList, b.kept.Cap()) {
+		return true
+	}
+	if len(b.members) < 2 || b.length >= 0 {
+		return false
+	}
+	r := b.s.held.enlarge(b.room, reflect.ValueOf(b).Pointer(), 2*size, b.conn) // so the buffer grows
+	if r != nil {
+		b.room = r
+		b.kept = *bytes.NewBuffer(append(make([]byte, 0, 2*size), b.kept.Bytes()...))
+	}
+	return r != nil
+}
+
+// finish sends the rest. If the response is not whole, it closes the connections, so that it does not look so.
+func (b *broadcast) finish(whole bool) {
+	b.WriteHeader(http.StatusOK)
+	switch {
+	case b.ended:
+	case whole:
+		b.send(nil, true)
+	default:
+		for _, m := range b.members {
+			_ = m.own.Close()
+			m.end(http.StatusInternalServerError)
+			m.rest()
+		}
+	}
+	if b.room != nil {
+		b.s.held.give(b.room)
+	}
+}
+
+// send sends what is kept and p, and tells whether any member has read it.
+func (b *broadcast) send(p []byte, last bool) bool {
+	parts := b.frame(p, last)
+	b.ended = last
+	defer b.kept.Reset()
+	defer b.conn.resume(b.conn.pause())
+	var read atomic.Bool
+	b.each(b.kept.Len()+len(p), &read, func(m *member) {
+		if last {
+			m.end(b.status)
+			defer m.rest()
+		}
+		for i := 0; i < len(parts) && !m.failed; i++ {
+			if _, err := m.conn.Write(parts[i]); err != nil {
+				m.failed = true
+				_ = m.own.Close()
+			}
+		}
+		if !m.failed {
+			read.Store(true)
+		}
+	})
+	return read.Load()
+}
+
+// frame returns the next bytes of the response, in one part if they are few.
+func (b *broadcast) frame(p []byte, last bool) (parts [][]byte) {
+	var head, tail bytes.Buffer
+	size := b.kept.Len() + len(p)
+	if !b.begun {
+		if last {
+			b.length = size
+			b.header.Set("Content-Length", strconv.Itoa(size))
+		} else if b.length < 0 {
+			b.header.Set("Transfer-Encoding", "chunked")
+		}
+		b.header.Set("Date", cmp.Or(b.header.Get("Date"), time.Now().UTC().Format(http.TimeFormat)))
+		fmt.Fprintf(&head, "HTTP/1.1 %d %s\r\n", b.status, http.StatusText(b.status))
+		_ = b.header.Write(&head) // a buffer takes everything
+		head.WriteString("\r\n")
+		b.begun = true
+	}
+	if b.length < 0 && size > 0 {
+		fmt.Fprintf(&head, "%x\r\n", size)
+		tail.WriteString("\r\n")
+	}
+	if b.length < 0 && last {
+		tail.WriteString("0\r\n\r\n")
+	}
+	for _, part := range [][]byte{head.Bytes(), b.kept.Bytes(), p, tail.Bytes()} {
+		if len(part) > 0 {
+			parts = append(parts, part)
+		}
+	}
+	if size <= pieceSize {
+		return [][]byte{bytes.Join(parts, nil)}
+	}
+	return parts
+}
+
+// moreWriters is how often the writers of a broadcast are doubled, until each member has had one.
+const moreWriters = 10 * time.Millisecond
+
+// each calls write for all members, and waits for that. Few goroutines do it unless writes block. size is how much is
+// written, and read tells whether a member has all of it.
+func (b *broadcast) each(size int, read *atomic.Bool, write func(*member)) {
+	var taken, finished atomic.Int64
+	all, done := int64(len(b.members)), make(chan struct{})
+	writer := func() {
+		for i := taken.Add(1); i <= all; i = taken.Add(1) {
+			m := b.members[i-1]
+			m.writing.Store(true)
+			write(m)
+			m.writing.Store(false)
+			if finished.Add(1) == all {
+				close(done)
+			}
+		}
+	}
+	if all == 0 || all == 1 && size <= pieceSize {
+		writer()
+		return
+	}
+	defer b.supervise(false)
+	look := time.NewTicker(moreWriters)
+	defer look.Stop()
+	begun, fair := clock(), fairTime+time.Duration(size)*time.Second/fairPace
+	for writers := int64(runtime.GOMAXPROCS(0)); ; writers = min(2*writers, all) {
+		left := all - taken.Load()
+		for range min(writers, left) {
+			go writer()
+		}
+		if left <= 0 {
+			look.Reset(lookAgain)
+		}
+		select {
+		case <-done:
+			return
+		case <-look.C:
+			b.supervise(!b.ended && read.Load() && clock()-begun > fair)
+		}
+	}
+}
+
+// supervise shows holdings how the members read, and closes the connections of those that are still reading if they
+// must make room, or are late for others that wait for the next piece.
+func (b *broadcast) supervise(late bool) {
+	var sent, behind int64
+	for _, m := range b.members {
+		now := m.own.sent.Load()
+		if sent, m.counted = sent+now-m.counted, now; !m.writing.Load() {
+			continue
+		}
+		if late || b.cut.Load() {
+			_ = m.own.Close()
+		}
+		behind = max(behind, m.own.behind.Load())
+	}
+	b.conn.sent.Add(sent)
+	b.conn.behind.Store(behind)
+}
+
+// enlarge sets the size of a value that is being made, if half of the room is enough for all; nil: it is not. r is the
+// result of the last call for the value, or nil.
+func (h *holdings) enlarge(r *reader, at uintptr, size int, c *conn) *reader {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.used+size > h.limit/2 {
+		return nil
+	}
+	h.remove(r)
+	r = &reader{since: clock(), conn: c, sent: c.sent.Load()}
+	h.enter(r, at, size)
+	return r
+}
