@@ -72,7 +72,8 @@ func (s *server) nextDeadline() time.Duration {
 	if s.mayVote() {
 		raftAt = s.raft.NextDeadline()
 	}
-	return min(raftAt, s.recheckAt, s.watches.queue.Next(), s.reads.timers.Next(), s.duties.deadline())
+	return min(raftAt, s.recheckAt, s.watches.queue.Next(), s.reads.timers.Next(), s.duties.deadline(),
+		s.proposals.deadline())
 }
 
 func (s *server) tick() {

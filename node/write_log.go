@@ -23,6 +23,7 @@ func (s *server) Durable(w *logwriter.Write) {
 		s.send(&w.Messages[i])
 	}
 	s.proposals.trails.persisted(w.LastIndex, s.n.now)
+	s.proposals.pace.persisted(s.n.now, w)
 	if w.Ready != 0 {
 		s.raft.Persisted(s.n.now, w.Ready)
 	}

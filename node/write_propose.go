@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"concord/catalog"
 	"concord/node/machine"
@@ -18,11 +19,12 @@ import (
 // proposals are the calls that wait for an entry of the Raft log to be applied.
 type proposals struct {
 	s       *server
-	queue   []*call             // commands to be proposed at the next drain
+	queue   []*call             // commands to be proposed at the next drain that the pace allows
 	pending map[uint64]proposal // proposed commands, by index
 	changes map[uint64][]*call  // wait until the membership change with this index is applied
 	made    uint64              // commands, since the start
 	trails  trails
+	pace    pacer
 }
 
 type proposal struct {
@@ -69,10 +71,20 @@ const maxOwnCommand = transport.MaxStream / 2
 
 func (s *server) leadsIn(term uint64) bool { return s.leads() && s.term == term }
 
-// flush gives Raft all commands since the last drain at once.
+// deadline is when commands that wait are proposed at the latest. The drain behind the tick does that.
+func (p *proposals) deadline() time.Duration {
+	if len(p.queue) == 0 || !p.waits() {
+		return never
+	}
+	return p.pace.until
+}
+
+func (p *proposals) waits() bool { return p.pace.holds(p.s.n.now, p.s.raft.CommitIndex()) }
+
+// flush gives Raft all commands of the queue at once.
 func (p *proposals) flush() {
 	n := p.s.n
-	if len(p.queue) == 0 || n.cfg.FaultPoints.Fire("node/late-proposal") {
+	if len(p.queue) == 0 || p.waits() || n.cfg.FaultPoints.Fire("node/late-proposal") {
 		return
 	}
 	queue := p.queue
@@ -93,6 +105,9 @@ func (p *proposals) flush() {
 		}
 	}
 	first, term, err := p.s.raft.Propose(n.now, data...)
+	if err == nil && len(data) > 0 {
+		p.pace.proposed(n.now, p.s.raft.LastIndex())
+	}
 	for i, c := range calls {
 		switch err {
 		case nil:
@@ -165,6 +180,7 @@ func outcome(result *catalog.Result) *wire.Response {
 
 // giveUp answers calls whose outcome this server can no longer know. The next leader may still commit them.
 func (p *proposals) giveUp() {
+	p.pace = pacer{}
 	clear(p.trails)
 	clear(p.s.dedup.running)
 	p.dropFrom(0, math.MaxUint64)

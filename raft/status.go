@@ -72,6 +72,9 @@ func (n *Node) Fresh() time.Duration {
 // LastIndex is the index of the last entry of the log.
 func (n *Node) LastIndex() uint64 { return n.log.last() }
 
+// CommitIndex is the highest index that is known to be committed.
+func (n *Node) CommitIndex() uint64 { return n.log.committed }
+
 // Status returns the server's present state. It allocates, so hot paths do not call it.
 func (n *Node) Status() Status {
 	cur := n.configs.current()
