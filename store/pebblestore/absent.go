@@ -31,6 +31,14 @@ const (
 	scanStep = 1 << 12
 )
 
+// begin gives an empty store its filter at once, because that takes no scan.
+func (a *absences) begin(s *Store) {
+	empty := true
+	if s.Scan(nil, nil, func(_, _ []byte) bool { empty = false; return false }) == nil && empty {
+		a.filter.Store(newKeyFilter(0))
+	}
+}
+
 // lacks tells that the store certainly does not have the key.
 func (a *absences) lacks(key []byte) bool {
 	f := a.filter.Load()
@@ -67,7 +75,7 @@ func (a *absences) searchedInVain(s *Store) {
 
 // scan makes a new filter. If the store fails or is closed meanwhile, nobody needs one.
 func (a *absences) scan(s *Store) {
-	f := &keyFilter{seed: maphash.MakeSeed()}
+	f := newKeyFilter(s.Size())
 	a.commits.Lock()
 	busy := a.filling != nil
 	if !busy {
@@ -87,10 +95,15 @@ func (a *absences) scan(s *Store) {
 	}
 }
 
-// keyFilter has four bits of one word for each key. With 4 million keys it takes 3 % of the others for one of them.
+// keyFilter has four bits of one word for each key. With 8 keys in a word, it takes 3 % of the others for one of them.
 type keyFilter struct {
 	seed  maphash.Seed
-	words [1 << 19]atomic.Uint64
+	words []atomic.Uint64
+}
+
+// newKeyFilter makes a filter of 512 KiB to 4 MiB for a store with so many bytes on disk, and for its growth.
+func newKeyFilter(size uint64) *keyFilter {
+	return &keyFilter{seed: maphash.MakeSeed(), words: make([]atomic.Uint64, min(max(size/32, 1<<16), 1<<19))}
 }
 
 func (f *keyFilter) place(key []byte) (word *atomic.Uint64, bits uint64) {

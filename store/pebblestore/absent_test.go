@@ -57,9 +57,17 @@ func TestNoKeyIsMissedWhileFiltersAreMade(t *testing.T) {
 
 func TestSearchesInVainMakeAFilter(t *testing.T) {
 	t.Parallel()
-	s := opener(Options{FS: vfs.NewMem()})(t).(*Store)
-	defer s.Close()
+	o := Options{FS: vfs.NewMem()}
+	s, err := Open("db", o)
+	require.NoError(t, err)
 	require.NoError(t, commit(s, "there", []byte("1")))
+	require.NoError(t, s.Flush())
+	require.True(t, s.absent.lacks([]byte("other")), "a new store has one at once")
+	require.False(t, s.absent.lacks([]byte("there")))
+	require.NoError(t, s.Close())
+	s, err = Open("db", o)
+	require.NoError(t, err)
+	defer s.Close()
 	b := s.NewBatch()
 	defer b.Close()
 	for i := range leastInVain {

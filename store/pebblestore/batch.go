@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -22,22 +20,17 @@ type batch struct {
 	b     *pebble.Batch
 	ended bool
 
-	writes  map[string]*write // nil: the batch is never read, and b has them all
-	waiting []*write          // those that b lacks
-	size    int               // of these
-	ranges  bool              // a range was deleted, and writes has only what came later
-}
-
-// write is the last one of a key.
-type write struct {
-	key     string
-	value   []byte // nil: deleted
-	waiting bool
+	writes *writeSet // nil: the batch is never read, and b has them all
+	ranges bool      // a range was deleted, and writes has only what came later
 }
 
 // NewBatch returns an empty batch, which reads its own writes.
 func (s *Store) NewBatch() store.Batch {
-	return &batch{s: s, b: s.db.NewBatch(), writes: map[string]*write{}}
+	ws := s.spare.Swap(nil)
+	if ws == nil {
+		ws = newWriteSet()
+	}
+	return &batch{s: s, b: s.db.NewBatch(), writes: ws}
 }
 
 // NewWriteBatch returns an empty batch that cannot be read from, and so costs less.
@@ -50,7 +43,7 @@ func (b *batch) Set(key, value []byte) error {
 	case b.writes == nil:
 		return b.b.Set(key, value, nil)
 	}
-	b.keep(key, append([]byte{}, value...))
+	b.writes.put(key, value, false)
 	return nil
 }
 
@@ -61,39 +54,16 @@ func (b *batch) Delete(key []byte) error {
 	case b.writes == nil:
 		return b.b.Delete(key, nil)
 	}
-	b.keep(key, nil)
+	b.writes.put(key, nil, true)
 	return nil
-}
-
-func (b *batch) keep(key, value []byte) {
-	w := b.writes[string(key)]
-	if w == nil {
-		w = &write{key: string(key)}
-		b.writes[w.key] = w
-	}
-	if !w.waiting {
-		b.waiting = append(b.waiting, w)
-	}
-	w.value, w.waiting = value, true
-	b.size += len(key) + len(value) + 1
 }
 
 // pass gives Pebble the writes that wait.
-func (b *batch) pass() (err error) {
-	slices.SortFunc(b.waiting, func(v, w *write) int { return strings.Compare(v.key, w.key) })
-	var key []byte
-	for _, w := range b.waiting {
-		if key, w.waiting = append(key[:0], w.key...), false; w.value == nil {
-			err = b.b.Delete(key, nil)
-		} else {
-			err = b.b.Set(key, w.value, nil)
-		}
-		if err != nil {
-			return err
-		}
+func (b *batch) pass() error {
+	if b.writes == nil {
+		return nil
 	}
-	b.waiting, b.size = b.waiting[:0], 0
-	return nil
+	return b.writes.pass(b.b)
 }
 
 func (b *batch) DeleteRange(lo, hi []byte) error {
@@ -106,17 +76,21 @@ func (b *batch) DeleteRange(lo, hi []byte) error {
 		if _, err := b.look(); err != nil {
 			return err
 		}
-		clear(b.writes)
+		b.writes.forget()
 		b.ranges = true
 	}
 	return b.b.DeleteRange(lo, hi, nil)
 }
 
 func (b *batch) Len() int {
-	if b.ended || b.b.Empty() && b.size == 0 {
+	waiting := 0
+	if b.writes != nil {
+		waiting = b.writes.size
+	}
+	if b.ended || b.b.Empty() && waiting == 0 {
 		return 0
 	}
-	return b.b.Len() + b.size
+	return b.b.Len() + waiting
 }
 
 func (b *batch) readable() error {
@@ -149,9 +123,11 @@ func (b *batch) Get(key []byte) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	b.s.leave()
-	switch w := b.writes[string(key)]; {
+	switch w := b.writes.find(key); {
+	case w != nil && w.deleted:
+		return nil, false, nil
 	case w != nil:
-		return bytes.Clone(w.value), w.value != nil, nil
+		return bytes.Clone(w.value), true, nil
 	case b.ranges:
 		return reader{b.s, b.b}.Get(key)
 	case b.s.absent.lacks(key):
@@ -208,5 +184,10 @@ func (b *batch) Close() error {
 		return nil
 	}
 	b.ended = true
+	if ws := b.writes; ws != nil {
+		b.writes = nil
+		ws.forget()
+		b.s.spare.Store(ws)
+	}
 	return b.b.Close()
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"concord/store"
@@ -25,7 +26,7 @@ var ErrLocked = errors.New("pebblestore: the directory is in use by another proc
 type Options struct {
 	// FS is where the store lives; nil: the real disk.
 	FS vfs.FS
-	// MemTableSize is how many bytes are collected before they are flushed; default 16 MiB.
+	// MemTableSize is how many bytes are collected before they are flushed; default 8 MiB.
 	MemTableSize uint64
 	// CacheSize is how many bytes of blocks are cached, the memtables included; default 64 MiB, used as needed.
 	CacheSize int64
@@ -41,7 +42,7 @@ func (o Options) withDefaults() Options {
 		o.FS = vfs.Default
 	}
 	if o.MemTableSize == 0 {
-		o.MemTableSize = 16 << 20
+		o.MemTableSize = 8 << 20
 	}
 	if o.CacheSize == 0 {
 		o.CacheSize = 64 << 20
@@ -61,6 +62,7 @@ type Store struct {
 	broken chan struct{} // closed after failed is set
 
 	absent absences
+	spare  atomic.Pointer[writeSet] // of the last batch
 
 	mu   sync.Mutex // guards open
 	open map[*snapshot]bool
@@ -93,6 +95,7 @@ func Open(dir string, o Options) (*Store, error) {
 		err = errors.Join(store.Explain(err), s.disk.unlock())
 		return nil, fmt.Errorf("pebblestore: open %s: %w%s", dir, err, advice(err))
 	}
+	s.absent.begin(s)
 	return s, nil
 }
 
@@ -101,9 +104,11 @@ func Open(dir string, o Options) (*Store, error) {
 const format = pebble.FormatValueSeparation
 
 func (s *Store) options(o Options) *pebble.Options {
-	return &pebble.Options{
+	options := &pebble.Options{
 		FS: s.disk, DisableWAL: true, MemTableSize: o.MemTableSize, MaxOpenFiles: o.MaxOpenFiles,
-		FormatMajorVersion: format, MemTableStopWritesThreshold: 4, L0CompactionThreshold: 4,
+		FormatMajorVersion: format, MemTableStopWritesThreshold: 8,
+		// Memtables are small to save memory. So that compactions do not run more often, each takes more of them.
+		L0CompactionThreshold: 8, L0StopWritesThreshold: 24,
 		Logger: (*logger)(s),
 		EventListener: &pebble.EventListener{
 			BackgroundError: s.backgroundError,
@@ -112,6 +117,8 @@ func (s *Store) options(o Options) *pebble.Options {
 			},
 		},
 	}
+	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
+	return options
 }
 
 // Flush returns once everything committed before is durable.
