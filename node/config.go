@@ -135,6 +135,9 @@ func (c Config) WithDefaults() Config {
 	c.WAN.Swim.Name, c.WAN.Swim.ID = wanName(c.Name, c.Datacenter), c.ID
 	c.WAN.Swim.Tags = c.wanTags()
 	c.Raft.ID = raft.ID(c.ID)
+	if c.Raft.CacheBytes == 0 {
+		c.Raft.CacheBytes = 2 << 20 // a follower that is further behind gets its entries from the log's files
+	}
 	c.Raft = c.Raft.WithDefaults()
 	c.Raft.FaultPoints = c.FaultPoints
 	c.Coordinates = c.Coordinates.withDefaults()

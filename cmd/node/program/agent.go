@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -188,7 +187,7 @@ func openLog(rt config.Runtime, con *console) (hclog.Logger, error) {
 
 // tune sets what the runtime cannot know, unless the environment says otherwise. A goroutine that waits for the disk in
 // a system call occupies a processor until the scheduler notices. With a few more processors than cores, the others go
-// on meanwhile. The heap is small, so collecting it half as often costs little.
+// on meanwhile.
 //
 // A container with a quota gets fewer processors than there are cores. More would use up its time at once, and then the
 // whole program stands still. The runtime also follows changes of the quota, unless it is told a number.
@@ -197,7 +196,7 @@ func tune() {
 		runtime.GOMAXPROCS(2 * runtime.NumCPU())
 	}
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(200)
+		paceCollector()
 	}
 }
 

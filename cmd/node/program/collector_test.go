@@ -1,0 +1,17 @@
+package program
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestGarbageFollowsWhatIsScanned(t *testing.T) {
+	t.Parallel()
+	const MiB = 1 << 20
+	require.Equal(t, 200, gcPercent(0, 0), "before the first collection")
+	require.Equal(t, 200, gcPercent(6*MiB, 4*MiB), "a client agent")
+	require.Equal(t, 50, gcPercent(48*MiB, 4*MiB), "memtables and blocks")
+	require.Equal(t, 25, gcPercent(1000*MiB, 4*MiB), "large responses")
+	require.Equal(t, 180, gcPercent(100*MiB, 90*MiB), "records and stacks")
+}
