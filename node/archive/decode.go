@@ -409,8 +409,12 @@ var errStrange = errors.New("Concord does not support its field")
 
 // behindNil tells whether a field belongs to an embedded structure that is not there.
 func behindNil(v reflect.Value, at []int) bool {
-	_, err := v.FieldByIndexErr(at)
-	return err != nil
+	for _, i := range at[:len(at)-1] { // FieldByIndexErr would make an error each time
+		if v = reflect.Indirect(v.Field(i)); !v.IsValid() {
+			return true
+		}
+	}
+	return false
 }
 
 // reach returns a field, and makes the embedded structures on the way.

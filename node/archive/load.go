@@ -14,7 +14,7 @@ import (
 
 const (
 	// batchBytes is the size of a batch that load commits, and blockBytes that of a block that it gives out.
-	batchBytes = 4 << 20
+	batchBytes = 512 << 10
 	blockBytes = 512 << 10
 	// staleAfter is the age at which the store of another restore is taken for that of a process that crashed.
 	staleAfter = 24 * time.Hour
@@ -28,6 +28,7 @@ type load struct {
 	dir     string
 	st      store.Store
 	batch   cachingBatch
+	keys    keyFile
 	newest  uint64 // the greatest index of a record
 	needs   uint8  // what servers must know to have the records (catalog.Needs)
 	missing Faults
@@ -58,7 +59,11 @@ func newLoad(dir string) (*load, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(own))
 	}
-	return &load{dir: own, st: st, batch: cachingBatch{Batch: st.NewBatch()}, indexes: newIndexes()}, nil
+	l := &load{dir: own, st: st, batch: cachingBatch{Batch: st.NewBatch()}, indexes: newIndexes()}
+	if l.keys.f, err = os.CreateTemp(own, "keys-*"); err != nil {
+		return nil, errors.Join(err, l.batch.Close(), st.Close(), os.RemoveAll(own))
+	}
+	return l, nil
 }
 
 // removeStale removes what a process left when it crashed during a restore.
@@ -72,7 +77,7 @@ func removeStale(dir string) {
 }
 
 func (l *load) close() error {
-	return errors.Join(l.batch.Close(), l.st.Close(), os.RemoveAll(l.dir))
+	return errors.Join(l.batch.Close(), l.st.Close(), l.keys.f.Close(), os.RemoveAll(l.dir))
 }
 
 // add takes a record, or notes that this is impossible.
@@ -112,8 +117,11 @@ func (l *load) add(r Record) error {
 
 // restore puts a record into the state, or notes that the catalog refuses it.
 func (l *load) restore(p catalog.Portable, kind byte, title func() string) error {
-	l.needs = max(l.needs, catalog.Needs(p))
-	refusal, err := catalog.Restore(&l.batch, p)
+	var to catalog.Txn = &l.keys
+	if e, ok := p.(*catalog.DirEntry); !ok || !l.keys.takes(e) {
+		to, l.needs = &l.batch, max(l.needs, catalog.Needs(p))
+	}
+	refusal, err := catalog.Restore(to, p)
 	if err == nil && refusal != "" {
 		l.miss(kind, title(), errors.New(refusal))
 	}
@@ -147,13 +155,16 @@ func (l *load) finish(index uint64) error {
 	return l.commit()
 }
 
-// blocks calls fn with the rows of the state, in blocks of encoded rows.
+// blocks calls fn with the rows of the state, in blocks of encoded rows. A block is valid during the call.
 func (l *load) blocks(fn func(rows []byte) error) error {
+	if err := l.keys.blocks(fn); err != nil {
+		return err
+	}
 	var block []byte
 	var failed error
 	flush := func() bool {
 		failed = fn(block)
-		block = nil // fn may have kept it
+		block = block[:0]
 		return failed == nil
 	}
 	err := l.st.Scan([]byte{catalog.FirstKey}, []byte{catalog.LastKey}, func(k, v []byte) bool {

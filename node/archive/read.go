@@ -3,11 +3,13 @@ package archive
 import (
 	"archive/tar"
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/klauspost/compress/gzip"
 )
@@ -62,13 +64,14 @@ func readParts(t *tar.Reader, each func(Record) error) (m Meta, err error) {
 		return m, ErrTooLarge
 	}
 	hash := sha256.New()
-	state := bufio.NewReaderSize(io.TeeReader(t, hash), 64<<10)
+	state, stop := readAhead(io.TeeReader(t, hash))
+	defer stop() // also if each panics
 	if own {
 		err = readOwn(state, m.Index, each)
 	} else {
 		err = readState(state, each)
 	}
-	if err != nil {
+	if stop(); err != nil {
 		return m, fmt.Errorf("failed to read or write snapshot data: %w", err)
 	}
 	list, err := readSmall(t, sumsName)
@@ -84,6 +87,24 @@ func readParts(t *tar.Reader, each func(Record) error) (m Meta, err error) {
 		return m, err
 	}
 	return m, nil
+}
+
+// aheadBytes is how much of a state is decompressed ahead.
+const aheadBytes = 256 << 10
+
+// readAhead reads r in a goroutine, so that decompression has a core of its own. After stop, r is not read any more.
+func readAhead(r io.Reader) (ahead *bufio.Reader, stop func()) {
+	from, to := io.Pipe()
+	var copying sync.WaitGroup
+	copying.Go(func() {
+		w := bufio.NewWriterSize(to, aheadBytes)
+		_, err := w.ReadFrom(r)
+		to.CloseWithError(cmp.Or(w.Flush(), err))
+	})
+	return bufio.NewReaderSize(from, aheadBytes), func() {
+		from.Close()
+		copying.Wait()
+	}
 }
 
 // next goes on to the part of that name and returns its size.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"concord/catalog"
 )
@@ -63,8 +64,11 @@ func loadState(archive io.Reader, dir string, former func() ([]*catalog.VirtualA
 // Close removes the store.
 func (s *State) Close() error { return s.l.close() }
 
-// Read answers a query.
+// Read answers a query, unless it is for the KV store.
 func (s *State) Read(q catalog.Query) (any, error) {
+	if slices.ContainsFunc(catalog.Topics(q), catalog.Topic.OfKeys) {
+		return nil, errOnlySets
+	}
 	a, err := catalog.Run(s.l.st, q)
 	return a.Value, err
 }

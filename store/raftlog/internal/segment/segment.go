@@ -41,6 +41,10 @@ func (s Sizes) withDefaults() Sizes {
 // or in ten as large as those of a busy server.
 const zeroAhead = 1 << 20
 
+// largeGroup is the size from which a group gets no zeros behind it. For a series of such groups, they would double
+// what is written and save few changes of the size.
+const largeGroup = zeroAhead / 4
+
 var zeros [zeroAhead]byte
 
 // Place is where the bytes of a group begin.
@@ -129,6 +133,9 @@ func (f *file) append(p []byte, s Sizes) error {
 		return nil
 	}
 	f.size = max(f.end, min(f.end+s.Ahead, s.Segment))
+	if len(p) >= largeGroup {
+		f.size = f.end
+	}
 	if f.size == f.end {
 		return nil
 	}

@@ -263,3 +263,20 @@ func broken(t *testing.T, b *book, cause error, what string) {
 		require.ErrorIs(t, failed, store.ErrFull)
 	}
 }
+
+func TestLargeGroupsAreWrittenOnce(t *testing.T) {
+	t.Parallel()
+	b, err := open(vfs.NewMem(), Sizes{})
+	require.NoError(t, err)
+	defer b.Close()
+	beyond := func(size int) int64 {
+		_, err := b.Append(make([]byte, size))
+		require.NoError(t, err)
+		has, err := b.current().f.Size()
+		require.NoError(t, err)
+		return has - b.current().end
+	}
+	require.Zero(t, beyond(2*zeroAhead))
+	require.Zero(t, beyond(largeGroup))
+	require.EqualValues(t, zeroAhead, beyond(100))
+}
