@@ -36,10 +36,10 @@ func (q *request) secret() string {
 	if t := q.params.Get("token"); t != "" {
 		return t
 	}
-	if t := strings.TrimSpace(q.r.Header.Get("X-Consul-Token")); t != "" {
+	if t := strings.TrimSpace(q.header("X-Consul-Token")); t != "" {
 		return t
 	}
-	words := strings.Fields(q.r.Header.Get("Authorization"))
+	words := strings.Fields(q.header("Authorization"))
 	if len(words) > 1 && strings.EqualFold(words[0], "bearer") {
 		return words[1]
 	}

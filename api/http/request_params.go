@@ -156,10 +156,18 @@ func (q *request) placeExists(param, place string) bool {
 		param == "ns" && q.r.Method == http.MethodGet && slices.Contains(withoutNamespace, q.r.URL.Path)
 }
 
+// header is Header.Get for a name that is canonical already.
+func (q *request) header(name string) string {
+	if values := q.r.Header[name]; len(values) > 0 {
+		return values[0]
+	}
+	return ""
+}
+
 // checkPlace refuses requests about a place that does not exist here.
 func (q *request) checkPlace() error {
 	for _, e := range enterprise {
-		if !q.placeExists(e.param, q.r.Header.Get(e.header)) {
+		if !q.placeExists(e.param, q.header(e.header)) {
 			return badRequest("Invalid header: %q - %s a Consul Enterprise feature", e.header, e.what)
 		}
 	}

@@ -134,6 +134,7 @@ type Server struct {
 	conns    conns
 	held     holdings
 	guard    *guard
+	policy   []string        // DefaultPolicy, as the value of a header
 	metrics  *http.Transport // of the metrics proxy
 	// archives is held while a request saves or restores a snapshot, because each is on disk for a while.
 	archives chan struct{}
@@ -162,6 +163,7 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 		byHost: map[string]map[*conn]struct{}{}, turns: newTurns()}
 	s.conns.bound(cfg.Descriptors, cfg.MaxConns)
 	s.cohorts.from, s.cohorts.gathering = parkFrom, longestGathering
+	s.policy = []string{cmp.Or(cfg.DefaultPolicy, "allow")}
 	s.Reload(cfg)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.feeds.s, s.feeds.heartbeat, s.feeds.spent, s.find = s, heartbeat, processorTime, findEndpoint
@@ -291,8 +293,7 @@ func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpoint, arg string) {
-	w.Header()["X-Consul-Default-Acl-Policy"] = []string{cmp.Or(s.cfg.DefaultPolicy,
-		"allow")} // Consul's web UI shows nothing without it
+	w.Header()["X-Consul-Default-Acl-Policy"] = s.policy // Consul's web UI shows nothing without it
 	q := &request{s: s, w: w, r: r, conn: c, arg: arg}
 	defer q.release()
 	defer q.endTurns()
