@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"reflect"
 	"strconv"
@@ -78,16 +79,22 @@ var varyEncoding = []string{"Accept-Encoding"}
 type sender struct {
 	q      *request
 	b      *bytes.Buffer
-	begun  bool // a part is encoded
-	sent   bool // a part is on its way
-	pretty bool // parts are indented
-	whole  bool // nothing is sent: the buffer keeps everything
+	begun  bool      // a part is encoded
+	sent   bool      // a part is on its way
+	pretty bool      // parts are indented
+	copy   io.Writer // takes the parts in place of the client; nil: the client does
 }
 
 var errGone = errors.New("the client stopped reading")
 
 // send sends the encoded part.
 func (a *sender) send() error {
+	if a.copy != nil {
+		defer a.b.Reset()
+		a.q.conn.resume(a.q.conn.pause()) // others get their turn
+		_, err := a.copy.Write(a.b.Bytes())
+		return err
+	}
 	if !a.sent {
 		setVary(a.q.w.Header(), a.b.Len())
 		if a.q.code != 0 {
@@ -138,7 +145,7 @@ func (a *sender) encode(body any) error {
 	if !pretty {
 		a.b.Truncate(a.b.Len() - 1) // the encoder's line feed
 	}
-	if !a.whole && !a.sent && !a.q.hold(a.b.Bytes(), a.b.Cap()) { // the last piece of a list needs no room of its own
+	if a.copy == nil && !a.sent && !a.q.hold(a.b.Bytes(), a.b.Cap()) { // the last piece of a list needs no room of its own
 		return errNoRoom
 	}
 	return nil
@@ -210,7 +217,7 @@ func sendElements[T element](a *sender, list []T) error {
 
 // sendPiece sends the encoded part once it is large enough.
 func (a *sender) sendPiece() error {
-	if a.whole || a.b.Len() < pieceOfList {
+	if a.b.Len() < pieceOfList {
 		return nil
 	}
 	a.q.takeTurns()

@@ -82,7 +82,7 @@ func TestAnswersAreEncodedOnce(t *testing.T) {
 			require.Equal(t, "application/json", resp.Header.Get("Content-Type"))
 			return string(all), resp.Header
 		}
-		forms := 1
+		forms := 2 // compact and indented
 		for range 3 {
 			body, h := get("", "identity")
 			require.Equal(t, plain, body)
@@ -90,7 +90,7 @@ func TestAnswersAreEncodedOnce(t *testing.T) {
 			body, h = get("", "gzip")
 			require.Equal(t, plain, body)
 			if len(plain) > 1024 {
-				forms = 2
+				forms = 3
 				require.Equal(t, "gzip", h.Get("Content-Encoding"))
 			}
 			body, _ = get("?pretty", "identity")

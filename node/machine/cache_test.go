@@ -2,8 +2,11 @@ package machine
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
@@ -91,12 +94,88 @@ func TestCacheServesTheSameAnswerUntilItChanges(t *testing.T) {
 	require.Same(t, first.Value.([]*catalog.CheckServiceNode)[0], second.Value.([]*catalog.CheckServiceNode)[0], "it was evaluated again")
 }
 
+// Writes to other topics do not make readers evaluate again, whenever they come. Writes to the query's topics do.
+func TestCacheDuringWrites(t *testing.T) {
+	t.Parallel()
+	own, other := catalog.Topics(lookup), []catalog.Topic{catalog.AllKeys}
+	for name, test := range map[string]struct {
+		before, during, after string // the evaluation: begin (b) and end (e) of a write, in capitals to its topics
+		kept                  bool
+	}{
+		"another write overlaps":       {during: "be", kept: true},
+		"another write is under way":   {after: "b", kept: true},
+		"another write began before":   {before: "b", after: "e", kept: true},
+		"its write overlaps":           {during: "BE"},
+		"its write began meanwhile":    {during: "B"},
+		"its write is under way":       {after: "B"},
+		"its write began before":       {before: "B"},
+		"its write ended meanwhile":    {before: "B", during: "E"},
+		"its write ended afterwards":   {before: "B", after: "E"},
+		"the state is being replaced":  {after: "r"},
+		"the state was replaced since": {before: "r", during: "c"},
+	} {
+		var c cache
+		play := func(steps string) {
+			for _, step := range steps {
+				map[rune]func(){'b': func() { c.begin(other, false) }, 'e': func() { c.end(1, other) },
+					'B': func() { c.begin(own, false) }, 'E': func() { c.end(1, own) },
+					'r': func() { c.begin(nil, true) }, 'c': func() { c.clear(1) }}[step]()
+			}
+		}
+		read := func(index uint64, during string) uint64 {
+			a, _, err := c.read(lookup, func(catalog.Query) (catalog.Answer, uint64, error) {
+				play(during)
+				return catalog.Answer{Index: index, Value: []*catalog.CheckServiceNode{}}, 0, nil
+			})
+			require.NoError(t, err)
+			return a.Index
+		}
+		play(test.before)
+		read(1, test.during)
+		play(test.after)
+		require.Equal(t, test.kept, read(2, "") == 1, name)
+	}
+}
+
+// Readers share an evaluation that is under way, unless its data has changed before they came.
+func TestReadersShareAnEvaluation(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var c cache
+		var evaluations atomic.Uint64
+		release := make(chan struct{})
+		read := func(want uint64) {
+			go func() {
+				a, _, _ := c.read(lookup, func(catalog.Query) (catalog.Answer, uint64, error) {
+					index := evaluations.Add(1)
+					<-release
+					return catalog.Answer{Index: index, Value: []*catalog.CheckServiceNode{}}, 0, nil
+				})
+				assert.Equal(t, want, a.Index)
+			}()
+			synctest.Wait()
+		}
+		read(1)
+		read(1)
+		c.begin(catalog.Topics(lookup), false)
+		c.end(1, catalog.Topics(lookup))
+		read(2)
+		read(2)
+		close(release)
+		synctest.Wait()
+		read(2)
+	})
+}
+
 func TestCacheIsBounded(t *testing.T) {
 	t.Parallel()
 	var c cache
 	for i := range 4 * maxWeight {
 		q := &catalog.HealthServiceQuery{Service: string(rune('a'+i%26)) + string(rune('a'+i/26%26)) + string(rune('a'+i/676))}
-		c.put(string(cacheKey(q)), 0, q, catalog.Answer{Value: []*catalog.CheckServiceNode{}})
+		_, _, err := c.read(q, func(catalog.Query) (catalog.Answer, uint64, error) {
+			return catalog.Answer{Value: []*catalog.CheckServiceNode{}}, 0, nil
+		})
+		require.NoError(t, err)
 		require.LessOrEqual(t, c.weight, maxWeight)
 	}
 }

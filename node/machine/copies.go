@@ -13,30 +13,64 @@ type copies struct {
 	id    uint64
 	value any
 
-	mu    sync.Mutex // held while a copy is made, because clients that ask at the same time want the same one
-	forms map[string][]byte
-	full  bool // there was no room for a copy
+	mu    sync.Mutex      // held while a copy is made, because clients that ask at the same time want the same one
+	forms map[form][]byte // nil for a form: there was no room for it
+	parts int             // how many forms are of a part
 }
 
-// Of returns a copy of the value.
-func (c *copies) Of(value any, form string, encode func() []byte) []byte {
-	if !same(c.value, value) {
-		return nil
+// form names a copy. A part of a list, such as what a filter or a token leaves, has a bit for each record.
+type form struct{ name, part string }
+
+// A part gets copies only if it has so many elements, and only so many for one answer. Clients choose their filters.
+const (
+	leastPart = 64
+	maxParts  = 16
+)
+
+// Of returns a copy of the value, or of a part of it.
+func (c *copies) Of(value any, name string, encode func() []byte) []byte {
+	f, ok := form{name: name}, same(c.value, value)
+	if !ok {
+		if f.part, ok = partOf(c.value, value); !ok {
+			return nil
+		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p := c.forms[form]; p != nil || c.full {
+	if p, made := c.forms[f]; made {
 		return p
 	}
-	p := encode()
-	if c.full = !c.cache.grow(c.key, c.id, len(p)>>10+1); c.full {
-		return p
+	if f.part != "" {
+		if c.parts >= maxParts {
+			return nil
+		}
+		c.parts++
 	}
 	if c.forms == nil {
-		c.forms = map[string][]byte{}
+		c.forms = map[form][]byte{}
 	}
-	c.forms[form] = p
+	p := encode()
+	if c.forms[f] = nil; c.cache.grow(c.key, c.id, (len(p)+len(f.part))>>10+1) {
+		c.forms[f] = p
+	}
 	return p
+}
+
+// partOf tells which records of a list another one has, if it has only these, and in the same order.
+func partOf(whole, part any) (bits string, ok bool) {
+	all, some := reflect.ValueOf(whole), reflect.ValueOf(part)
+	if all.Kind() != reflect.Slice || some.Kind() != reflect.Slice || some.Len() < leastPart ||
+		all.Type() != some.Type() || all.Type().Elem().Kind() != reflect.Pointer {
+		return "", false
+	}
+	has, found := make([]byte, all.Len()/8+1), 0
+	for i := 0; i < all.Len() && found < some.Len(); i++ {
+		if all.Index(i).Pointer() == some.Index(found).Pointer() {
+			has[i/8] |= 1 << (i % 8)
+			found++
+		}
+	}
+	return string(has), found == some.Len()
 }
 
 // same tells whether two values are one in memory. Only lists and maps can be.

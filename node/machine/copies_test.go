@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -52,6 +53,32 @@ func TestCopiesAreThoseOfTheirAnswer(t *testing.T) {
 		}
 	})
 	require.Positive(t, made)
+}
+
+// Clients whose filters or tokens leave the same part of a list share its copy.
+func TestCopiesOfParts(t *testing.T) {
+	t.Parallel()
+	all := make([]*catalog.Node, 2*leastPart)
+	for i := range all {
+		all[i] = &catalog.Node{Node: fmt.Sprint(i)}
+	}
+	c, made := &copies{cache: &cache{}, value: all}, 0
+	without := func(i int) []*catalog.Node { return slices.Delete(slices.Clone(all), i, i+1) }
+	of := func(list []*catalog.Node, text string) string {
+		return string(c.Of(list, "json", func() []byte { made++; return []byte(text) }))
+	}
+	reversed, changed := without(0), without(0)
+	slices.Reverse(reversed)
+	changed[9] = &catalog.Node{Node: changed[9].Node}
+	require.Empty(t, of(reversed, "x")+of(changed, "x")+of(all[:leastPart-1], "x"))
+	for range 2 {
+		for i := range maxParts {
+			require.Equal(t, fmt.Sprint(i), of(without(i), fmt.Sprint(i)))
+		}
+	}
+	require.Equal(t, maxParts, made)
+	require.Empty(t, of(without(maxParts), "one too many"))
+	require.Equal(t, "all", of(all, "all"))
 }
 
 // Copies share the bound of the answers. What does not fit any more is not made for every client in turn.

@@ -273,16 +273,7 @@ func (m *Machine) Read(q catalog.Query) (catalog.Answer, uint64, error) {
 		defer func() { <-m.turns }()
 		return m.evaluate(q)
 	}
-	key := cacheKey(q)
-	answer, applied, version, ok := m.cache.get(key)
-	if ok {
-		return answer, applied, nil
-	}
-	answer, applied, err := m.evaluate(q)
-	if err == nil {
-		answer = m.cache.put(string(key), version, q, answer)
-	}
-	return answer, applied, err
+	return m.cache.read(q, m.evaluate)
 }
 
 // readNear sorts an answer that other readers share, so that its records are in memory once. Coordinates may be newer
