@@ -209,6 +209,7 @@ func (d *disk) apply() {
 			return
 		}
 		h.w.checks.applied(h, done)
+		h.w.checks.keyCaches(h, done)
 		d.busy = false
 		h.completed("applied", func() {
 			h.input(func() { h.node.OnDone(done) })

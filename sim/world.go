@@ -25,6 +25,7 @@ type World struct {
 	conditions     []func() // each ends a fault that outlasts those of the schedule
 	asked          *Host    // the server that a client agent asked last
 	bulkBytes      int      // that bulk writers asked to write
+	lastKeys       []string // that were written or deleted
 	checks         checkers
 	keys           *keyRotator
 	foreign        *foreignPool // nil: there are none of Consul's agents

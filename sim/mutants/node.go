@@ -106,6 +106,12 @@ var watching = []Mutant{
 		Old: "if g.answer.Index > wt.call.req.Read.MinIndex || wt.late {", New: "if g.answer.Index >= wt.call.req.Read.MinIndex || wt.late {"},
 	{Name: "cached-answer-kept", What: "a cached answer stays after its data changed", File: "node/machine/cache.go",
 		Old: "	for _, id := range c.watches.Touched(topics) {\n", New: "	for _, id := range c.watches.Touched(topics[:len(topics)/2]) {\n"},
+	{Name: "cached-key-outlives-tree", What: "a cached key stays after its tree was deleted",
+		File: "node/machine/cache_keys.go", Old: "			*k = cachedKeys{}\n", New: ""},
+	{Name: "cached-key-outlives-state", What: "a cached key stays after a restore or a snapshot from the leader",
+		File: "node/machine/cache.go", Old: "= cachedKeys{}, nil, 0", New: "= c.keys, nil, 0"},
+	{Name: "range-keeps-bound", What: "a write does not raise the bound of its range of keys",
+		File: "node/machine/ranges.go", Old: "		rs.all[i].newest = index\n", New: ""},
 }
 
 var gossip = []Mutant{
