@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"reflect"
+	"time"
 
 	"concord/catalog"
 	"concord/node"
@@ -43,7 +44,8 @@ type checkers struct {
 	locks        invariants.Locks
 	once         invariants.Once
 	permissions  invariants.Permissions
-	forked       bool // by a recovery: there is more than one log, and only check_clusters.go applies
+	clocksFaulty time.Duration // until when a fault of a clock may have broken a lease
+	forked       bool          // by a recovery: there is more than one log, and only check_clusters.go applies
 	namesakes    []*namesake
 	readers      []*changeReader
 	proposed     raft.Configuration   // the last one that a leader appended
@@ -68,7 +70,25 @@ func (c *checkers) elected(h *Host, st raft.Status) {
 	c.verify("election safety", c.election.Elected(st.ID, st.Term))
 	m := &h.disk.issued
 	c.verify("leader completeness", c.completeness.Elected(st.ID, st.Term, m.first, m.term))
+	c.verify("lease", c.leasesEnded(h, &st))
 }
+
+// leasesEnded checks that no other voter of a new leader's cluster still serves reads under a lease.
+func (c *checkers) leasesEnded(leader *Host, st *raft.Status) error {
+	if c.w.Now() < c.clocksFaulty || c.w.Options.Faults.DriftPercent > maxSafeDrift {
+		return nil
+	}
+	for _, h := range c.w.hosts {
+		left := h.view.Until - h.Now()
+		if left > 0 && !h.view.Sole && h.state != hostDown && h.role.term < st.Term && st.Config.HasVoter(h.raftID()) {
+			return fmt.Errorf("%s leads in term %d, but the lease of %s lasts another %v", leader.name, st.Term, h.name, left)
+		}
+	}
+	return nil
+}
+
+// maxSafeDrift is the largest Faults.DriftPercent under which leases hold.
+const maxSafeDrift = 4
 
 // sending sees every message of Raft.
 func (c *checkers) sending(h *Host, payload []byte) {

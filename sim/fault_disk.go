@@ -92,6 +92,7 @@ func (n *nemesis) clockFreeze(r *prng.Rand) string {
 // setClock changes a host's clock, so the node's deadlines come earlier or later.
 func (h *Host) setClock(rate int64, jump time.Duration) {
 	h.clock.Change(h.w.Now(), rate, jump)
+	h.w.checks.clocksFaulty = h.w.Now() + 10*second // longer than such a fault and a lease
 	if h.state == hostUp {
 		h.wake = never
 		h.schedule()

@@ -206,7 +206,7 @@ func (n *nemesis) reset(r *prng.Rand) string {
 }
 
 // falseAlarm tells servers that the leader refuses connections, although it does not: another process may have had its
-// address for a moment.
+// address for a moment. In half of the cases a firewall is the cause, which also cuts the leader off.
 func (n *nemesis) falseAlarm(r *prng.Rand) string {
 	leader := n.w.leader()
 	if leader == nil {
@@ -216,6 +216,9 @@ func (n *nemesis) falseAlarm(r *prng.Rand) string {
 		if h != leader && h.state != hostDown && r.Chance(2, 3) {
 			n.w.net.tell(h, leader.rpc, transport.Raft, transport.Refused, r.Duration(0, 50*ms))
 		}
+	}
+	if r.Chance(1, 2) {
+		return "about " + n.isolateLeader(r)
 	}
 	return "about " + leader.name
 }

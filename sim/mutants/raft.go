@@ -53,6 +53,8 @@ var reads = []Mutant{
 		Old: "f.ackedAt = max(f.ackedAt, m.SentAt)", New: "f.ackedAt = n.now + 2*n.cfg.ElectionTimeout"},
 	{Name: "promise-not-kept", What: "followers elect another leader while one has their promise", File: "raft/election.go",
 		Old: "func (n *Node) bound(m *Message) bool {\n", New: "func (n *Node) bound(m *Message) bool {\n\tif n.role != Leader {\n\t\treturn false\n\t}\n"},
+	{Name: "hint-ends-promise", What: "a hint that the leader is gone ends a follower's promise", File: "raft/election.go",
+		Old: "n.promise.suspect = true\n", New: "n.promise.suspect, n.promise.until = true, n.now\n"},
 	{Name: "promise-lost-in-crash", What: "a follower votes at once after a restart", File: "raft/node.go",
 		Old: "n.promise.restart(now + cfg.LeaseTimeout)", New: "n.promise.restart(now)"},
 	{Name: "lease-in-transfer", What: "a leader keeps its lease while it hands over", File: "raft/read.go",
