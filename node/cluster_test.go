@@ -59,6 +59,8 @@ type host struct {
 	log      *raftlog.Log
 	machine  *machine.Machine
 	down     bool
+	paused   bool // it does not run, and its events wait
+	backlog  []func()
 	bare     bool // it has no certificate, so only gossip reaches it
 	stuck    bool // its disk is: what is written waits
 	waiting  []PersistTask
@@ -157,13 +159,13 @@ func (c *cluster) step() {
 	}
 	next := Never
 	for _, h := range c.hosts {
-		if !h.down {
+		if !h.down && !h.paused {
 			next = min(next, h.NextDeadline())
 		}
 	}
 	c.now = max(c.now, next)
 	for _, h := range c.hosts {
-		if !h.down && h.NextDeadline() <= c.now {
+		if !h.down && !h.paused && h.NextDeadline() <= c.now {
 			h.OnTick()
 			h.Drain()
 		}
@@ -190,7 +192,7 @@ func (c *cluster) pass(d time.Duration) {
 // boss is the leader of the first datacenter, nil if there is none.
 func (c *cluster) boss() *host {
 	for _, h := range c.hosts {
-		if h.cfg.Datacenter == c.hosts[0].cfg.Datacenter && !h.down && h.server != nil && h.server.leads() {
+		if h.cfg.Datacenter == c.hosts[0].cfg.Datacenter && !h.down && !h.paused && h.server != nil && h.server.leads() {
 			return h
 		}
 	}
@@ -249,6 +251,14 @@ func (h *host) put(key string) *wire.Response {
 // crash ends the node at once. Durable writes stay.
 func (h *host) crash() { h.down = true }
 
+// resume ends a pause.
+func (h *host) resume() {
+	for _, f := range h.backlog {
+		h.later(f)
+	}
+	h.paused, h.backlog = false, nil
+}
+
 // restart starts a node that has crashed.
 func (h *host) restart() { h.boot(h.cfg) }
 
@@ -265,7 +275,9 @@ func (h *host) leaves() {
 // later gives the node something as an event of its own.
 func (h *host) later(f func()) {
 	h.c.events = append(h.c.events, func() {
-		if !h.down {
+		if h.paused {
+			h.backlog = append(h.backlog, f)
+		} else if !h.down {
 			f()
 			h.Drain()
 			require.False(h.c.t, h.server != nil && h.server.raft.HasReady(), "Drain left something undone")

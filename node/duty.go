@@ -65,6 +65,7 @@ type duties struct {
 	guests       *guests
 	ranges       *rangeKeeper
 	detour       *detour
+	silence      *silence
 
 	list []duty
 }
@@ -93,12 +94,13 @@ func newDuties(s *server, disk Disk) duties {
 		guests:       newGuests(s),
 		ranges:       newRangeKeeper(s),
 		detour:       newDetour(s),
+		silence:      newSilence(s),
 	}
 	only := func(led leaderDuty) duty { return leaderOnly{s, led} }
 	d.list = []duty{d.bootstrap, only(d.reconcile), only(d.autopilot), d.transfer, only(d.coordinates), d.diskWatch,
 		d.quorum, only(d.sessions), only(d.delays), only(d.keys), only(d.tokens), only(d.aclStart),
 		only(d.aclCopy), only(d.configStart), only(d.configCopy), only(d.gateways),
-		d.claims, d.replyWaiters, only(d.guests), only(d.ranges), d.detour}
+		d.claims, d.replyWaiters, only(d.guests), only(d.ranges), d.detour, d.silence}
 	return d
 }
 

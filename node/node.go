@@ -84,6 +84,9 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	n.clock = clock.New(rng.Fork("clock"))
 	cfg.LAN.Swim.Refuse, cfg.WAN.Swim.Refuse = n.refuseFromLAN, n.refuseFromWAN
 	cfg.LAN.Swim.Keeper, cfg.LAN.Swim.Witnesses = hasToKnow, n.witnesses
+	if cfg.Server {
+		cfg.LAN.Swim.ProveEarly = n.provesEarly
+	}
 	var err error
 	if n.identity, err = newIdentity(&cfg, &disk, n.now); err != nil {
 		return nil, err

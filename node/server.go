@@ -158,6 +158,7 @@ func (s *server) onRaft(e transport.Envelope) {
 	if m.From == s.leader {
 		s.lostLeader = ""
 		s.detour.heardAgain()
+		s.silence.signOfLife(s.n.now)
 	}
 	s.heardFrom(m.From, e.From, s.n.now)
 	s.quorum.received(&m)
@@ -339,6 +340,7 @@ func (s *server) onRole(c raft.RoleChange) {
 	}
 	if c.Leader != "" && c.Role != raft.Leader {
 		s.detour.heardLeader()
+		s.silence.begin()
 	}
 	if c.Leader != "" {
 		s.n.releaseHeld()

@@ -133,6 +133,8 @@ func (q *quorum) whyCampaign() string {
 		return "this server was the leader, and lost contact with its followers"
 	case s.lostLeader != "":
 		return "the leader refuses connections"
+	case s.silence.hinted:
+		return "the leader responds neither to this server nor to others"
 	}
 	return "no heartbeat from the leader for " + (s.n.now - s.raft.LastContact()).Round(time.Millisecond).String()
 }

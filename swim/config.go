@@ -89,6 +89,9 @@ type Config struct {
 	// Witnesses, if not nil, names the members that may ask a silent member on behalf of Prove. Their word counts as that
 	// member's own, so the driver must trust them for a reason other than gossip.
 	Witnesses func() []string
+	// ProveEarly, if not nil, selects the suspects that are asked about themselves during the suspicion. If one of them
+	// fails, Prove has its result at once, and not after two more ProbeTimeouts.
+	ProveEarly func(*Update) bool
 
 	// Coordinates: keep a network coordinate, from the round trips of probes.
 	Coordinates bool

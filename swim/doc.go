@@ -43,6 +43,7 @@
 //	node.go        the inputs and the clock
 //	rules.go       the rules that can be switched off
 //	probe.go       failure detection: ping, ping-req, ack, nack
+//	demand.go      probes that the driver asks for
 //	guard.go       a killed process is known dead at once
 //	suspicion.go   the timeout that confirmations shorten
 //	awareness.go   the local health multiplier
@@ -61,6 +62,7 @@
 //	identity.go    two live nodes with one ID
 //	namesake.go    two live nodes with one name
 //	proof.go       members confirm what gossip says of them
+//	early.go       suspects are asked before they have failed
 //	witness.go     they do so through trusted members if a link is broken
 //	fallback.go    streams in place of datagrams that do not arrive
 //	exile.go       failed members are asked again, even after they were forgotten

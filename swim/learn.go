@@ -175,6 +175,9 @@ func (n *Node) accept(m *member, c *Update, spread bool) {
 	}
 	m.claim = c
 	n.succeed(old, c)
+	if old.State == StateSuspect {
+		n.endSuspicion(m, old)
+	}
 	n.stats.UpdatesAccepted++
 	n.changes++
 	wasGone := m.isGone()
@@ -269,6 +272,7 @@ func (n *Node) suspect(m *member, told uint64) {
 	w := n.deadlines.set(m, s.end())
 	w.since, w.told, w.suspicion = n.now, told, s
 	n.notice(Info, m.claim.Name, "Suspect %s has failed, no acks received: %s says so", m.claim.Name, m.claim.From)
+	n.inquireEarly(m)
 }
 
 // confirm takes in another member's suspicion, which shortens the one under way, and passes it on: "we also re-gossip

@@ -62,6 +62,7 @@ type Node struct {
 	checks    checks
 	seq       uint64
 	probe     probe
+	demand    demand
 	relays    []relay
 	inquiries []inquiry // the oldest first
 	joins     []join
@@ -76,6 +77,7 @@ type Node struct {
 	first     netip.AddrPort           // where a copy of this member runs that was here first; zero: nowhere
 	holders   map[string]*Update       // former holders of members' names, which may still answer (Prove)
 	conflicts map[string]time.Duration // names with two holders, and when that was last reported
+	slow      map[string]time.Duration // members that refuted a suspicion, and until when that counts
 	asker     asker                    // the sender of the stream that is being handled
 	farewell  farewell                 // only while it leaves
 	left      bool                     // departed: it begins nothing any more
@@ -110,7 +112,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 		cfg: cfg, rng: rng, now: now, born: now, timers: tick.New(timers),
 		table: newTable(rng.Uint64()), queue: newQueue(), health: newAwareness(&cfg),
 		conflicts: make(map[string]time.Duration), holders: make(map[string]*Update), company: tick.Never,
-		events: newEvents(&cfg, now), queries: newQueries(&cfg),
+		slow: make(map[string]time.Duration), events: newEvents(&cfg, now), queries: newQueries(&cfg),
 		seq: rng.Uint64() >> 33, // so that the answer to a former life's probe does not look like an answer to ours
 	}
 	n.locator = n.newLocator()

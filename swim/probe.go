@@ -368,7 +368,7 @@ func (n *Node) onAck(p *Packet, stream bool) {
 		n.rivalAnswers(m)
 		return
 	}
-	if n.proved(p) || n.wardAnswers(m.Seq) || n.goodbyeAnswered(m.Seq) {
+	if n.proved(p) || n.wardAnswers(m.Seq) || n.goodbyeAnswered(m.Seq) || n.answersDemand(m) {
 		return
 	}
 	i := slices.IndexFunc(n.relays, func(r relay) bool { return r.seq == m.Seq })
@@ -389,7 +389,7 @@ func (n *Node) onAck(p *Packet, stream bool) {
 
 // onNack notes that a helper is well but got no answer from the target.
 func (n *Node) onNack(m *Message) {
-	if n.testify(m) {
+	if n.testify(m) || n.answersDemand(m) {
 		return
 	}
 	if !n.probe.active || m.Seq != n.probe.seq || n.probe.nacks >= n.probe.helpers {

@@ -33,11 +33,14 @@ type inquiry struct {
 	claim *Update       // who is asked
 	until time.Duration // then it is asked again
 	tries int
+	early bool // of a suspect (early.go): it lasts until the suspicion ends, and no Prove waits for it
 }
 
 const (
 	// maxInquiries bounds the questions under way.
 	maxInquiries = 4096
+	// proofTries is how many questions a member that is gone must leave unanswered.
+	proofTries = 2
 	// maxPressed is how many members at a time are also asked over a stream.
 	maxPressed = 16
 	// inquirySeq keeps the numbers of inquiries apart from those of probes.
@@ -102,6 +105,10 @@ func (n *Node) proved(p *Packet) bool {
 		return false
 	}
 	q := &n.inquiries[i]
+	if q.early {
+		n.inquiries = slices.Delete(n.inquiries, i, i+1)
+		return true
+	}
 	if n.asksHolder(q) {
 		n.table.get(q.claim.Name).proof = Unproven // the two settle it between them
 		n.inquiries = slices.Delete(n.inquiries, i, i+1)
@@ -130,7 +137,7 @@ func (n *Node) conclude(i int, p Proof) {
 	n.inquiries = slices.Delete(n.inquiries, i, i+1)
 	m := n.table.get(q.claim.Name)
 	switch {
-	case m == nil || m.proof != asked:
+	case m == nil || m.proof != asked || q.early:
 	case n.asksHolder(&q):
 		delete(n.holders, q.claim.Name)
 		m.proof = Unproven
@@ -146,8 +153,7 @@ func (n *Node) pressInquiries() {
 	for len(n.inquiries) > 0 && n.inquiries[0].until <= n.now {
 		q := n.inquiries[0]
 		m := n.table.get(q.claim.Name)
-		holder := n.asksHolder(&q)
-		if m == nil || m.proof != asked || !holder && !sameStatement(m.claim, q.claim) || (holder || m.isGone()) && q.tries > 1 {
+		if m == nil || n.isOver(&q, m) {
 			n.conclude(0, Unanswered)
 			continue
 		}
@@ -159,6 +165,16 @@ func (n *Node) pressInquiries() {
 	if len(n.inquiries) > 0 {
 		n.timers.Set(timerProof, n.inquiries[0].until)
 	}
+}
+
+// isOver tells whether a question without an answer need not be repeated.
+func (n *Node) isOver(q *inquiry, m *member) bool {
+	if q.early {
+		return m.claim.State != StateSuspect
+	}
+	holder := n.asksHolder(q)
+	stale := m.proof != asked || !holder && !sameStatement(m.claim, q.claim)
+	return stale || (holder || m.isGone()) && q.tries >= proofTries
 }
 
 // nobodyAt ends the inquiries at an address where no process listens, if they are about departed members or former

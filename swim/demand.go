@@ -1,0 +1,58 @@
+package swim
+
+import "time"
+
+// A driver may need to know of one member sooner than the round of probes tells: a follower that misses its leader's
+// heartbeats, for example. A probe on demand only gathers evidence. It starts no suspicion and changes no local health,
+// so it cannot make a member fail.
+
+// Reach is the evidence from probes on demand. Each time is when the last such response came; 0: none has.
+type Reach struct {
+	// Ack is from the member, directly or through a helper.
+	Ack time.Duration
+	// Nack is from a helper that got no response. It shows that this member's own network works.
+	Nack time.Duration
+}
+
+// demand has the probes on demand of one member.
+type demand struct {
+	name string
+	seq  uint64
+	Reach
+}
+
+// Probe pings the named member now, directly and through Config.IndirectChecks helpers, and returns the evidence from
+// earlier calls. The driver repeats it as often as it needs. A call for another member forgets the evidence.
+func (n *Node) Probe(now time.Duration, name string) Reach {
+	n.advance(now)
+	m, d := n.table.get(name), &n.demand
+	if m == nil || n.leaving() {
+		return Reach{}
+	}
+	if d.name != name {
+		n.seq++
+		*d = demand{name: name, seq: n.seq}
+	}
+	// The packets take no news along, which would be lost on a dead member.
+	n.emit(Packet{Addr: m.claim.Addr, Message: Message{Type: MsgPing, Seq: d.seq, Target: name, From: n.cfg.Name}})
+	req := Message{Type: MsgPingReq, Seq: d.seq, Target: name, Addr: m.claim.Addr, From: n.cfg.Name}
+	n.targets = n.table.pick(n.targets[:0], n.cfg.IndirectChecks, live, live, m, n.rng)
+	for _, helper := range n.targets {
+		n.emit(Packet{Addr: helper.claim.Addr, Message: req})
+	}
+	return d.Reach
+}
+
+// answersDemand takes an ack or a nack, and tells whether it belongs to a probe on demand.
+func (n *Node) answersDemand(m *Message) bool {
+	d := &n.demand
+	switch {
+	case d.name == "" || m.Seq != d.seq:
+		return false
+	case m.Type == MsgAck:
+		d.Ack = n.now
+	default:
+		d.Nack = n.now
+	}
+	return true
+}
