@@ -170,7 +170,7 @@ func TestReloadRetimesRaft(t *testing.T) {
 				return strings.Contains(f.Try("GET", "/v1/agent/self", "").Body, `"leader":"true"`)
 			})
 		})
-		require.Greater(w, took, 5*time.Second, "the election timeout is 6 s now")
+		require.Greater(w, took, 3*time.Second, "the election timeout is 6 s now, and a silent leader gets 3.5 s")
 	})
 }
 
