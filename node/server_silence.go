@@ -58,9 +58,9 @@ func (w *silence) remembered(at time.Duration) time.Duration {
 // overdue is the silence at which probes begin.
 func (w *silence) overdue() time.Duration { return 2 * w.s.n.cfg.Raft.HeartbeatInterval }
 
-// least is the silence that a punctual leader may keep. It grows with raft_multiplier.
-func (w *silence) least() time.Duration {
-	return max(leastSilence, w.s.n.cfg.Raft.ElectionTimeout*7/12)
+// tolerated is the silence that causes a hint. It grows with raft_multiplier, and for a leader that has been slow.
+func (w *silence) tolerated() time.Duration {
+	return max(leastSilence, w.s.n.cfg.Raft.ElectionTimeout*7/12, silenceFactor*w.longest)
 }
 
 func (w *silence) tick() {
@@ -74,8 +74,8 @@ func (w *silence) tick() {
 		w.at = w.heard + w.overdue()
 		return
 	}
-	if w.least() >= n.cfg.Raft.ElectionTimeout {
-		return
+	if w.tolerated() >= n.cfg.Raft.ElectionTimeout || !s.config.HasVoter(n.cfg.Raft.ID) {
+		return // there will be no hint, and probes would only burden a congested leader
 	}
 	reach := n.lan.Probe(n.now, n.roster.server(string(s.leader)).Name)
 	if reach.Ack > w.heard {
@@ -93,14 +93,12 @@ func (w *silence) tick() {
 // helper, this server's own network may be at fault.
 func (w *silence) judge(reach swim.Reach) {
 	n := w.s.n
-	tolerated := max(w.least(), silenceFactor*w.longest)
-	due := w.heard + w.away + tolerated
+	due := w.heard + w.away + w.tolerated()
 	if w.at = n.now + leaderProbeEvery; n.now < due {
 		w.at = min(w.at, due)
 		return
 	}
-	confirmed := reach.Nack > n.now-3*leaderProbeEvery
-	if confirmed && tolerated < n.cfg.Raft.ElectionTimeout && w.s.config.HasVoter(n.cfg.Raft.ID) {
+	if reach.Nack > n.now-3*leaderProbeEvery {
 		w.hinted = true
 		w.s.raft.LeaderConnectionLost(w.s.n.now)
 	}
