@@ -253,9 +253,17 @@ type instance struct {
 // instances returns the instances of a service that have the tags, on nodes with that metadata,
 // by node and service ID.
 func (r *reader) instances(service string, tags []string, meta map[string]string) []instance {
+	return r.instancesOn(anyNode, service, tags, meta)
+}
+
+// anyNode stands for all nodes where a node is given as a part.
+const anyNode = ""
+
+// instancesOn returns only those on a node.
+func (r *reader) instancesOn(node, service string, tags []string, meta map[string]string) []instance {
 	prefix := key(tableServices, fold(service))
 	var list []instance
-	r.scan(prefix, func(k, record []byte) bool {
+	r.scan(key(tableServices, fold(service), node), func(k, record []byte) bool {
 		s := read[NodeService](r, record)
 		if s != nil && hasTags(s.Tags, tags) {
 			list = append(list, instance{service: s, suffix: string(k[len(prefix):])})

@@ -99,14 +99,19 @@ func (r *reader) healthService(q *HealthServiceQuery) []*CheckServiceNode {
 	if q.Mesh || q.Ingress {
 		return r.healthMesh(q)
 	}
+	return r.healthOn(q, anyNode)
+}
+
+// healthOn does so for the instances on a node.
+func (r *reader) healthOn(q *HealthServiceQuery, part string) []*CheckServiceNode {
 	list := []*CheckServiceNode{}
-	instances := r.instances(q.Service, q.Tags, q.NodeMeta)
+	instances := r.instancesOn(part, q.Service, q.Tags, q.NodeMeta)
 	if len(instances) == 0 {
 		return list
 	}
 	var checks []keyedCheck
 	prefix := key(tableChecks, fold(q.Service))
-	r.scan(prefix, func(k, record []byte) bool {
+	r.scan(key(tableChecks, fold(q.Service), part), func(k, record []byte) bool {
 		checks = append(checks, keyedCheck{string(k[len(prefix):]), read[HealthCheck](r, record)})
 		return true
 	})

@@ -69,6 +69,7 @@ type Machine struct {
 	newest  uint8                // see keyNewest
 	known   catalog.CommandCache // of the applying goroutine
 	cache   cache
+	bases   bases
 	journal journal
 	ranges  ranges
 	noting  catalog.TouchRecorder // of the applying goroutine
@@ -109,6 +110,7 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 		return nil, errors.Join(err, st.Close())
 	}
 	m.cache.clear(m.line.index(m.applied.Index))
+	m.bases.reset(m.line.index(m.applied.Index))
 	m.journal.reset(m.line.index(m.applied.Index))
 	m.ranges.span = 1 + chunkBytes>>10
 	m.ranges.reset(m.line.index(m.applied.Index))
@@ -194,6 +196,7 @@ func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
 	if out.Restored {
 		m.journal.reset(line.index(next.Index))
 		m.ranges.reset(line.index(next.Index))
+		m.bases.reset(line.index(next.Index))
 	}
 	if out.Restored || next.ConfigIndex != m.applied.ConfigIndex {
 		m.setEpoch(next.Config, line)
@@ -243,6 +246,7 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 	}
 	r, topics, err := catalog.Apply(txn, line.index(e.Index), cmd, &m.known)
 	m.ranges.touch(line.index(e.Index), topics)
+	m.bases.note(line.index(e.Index), topics)
 	out.Results[i], out.Topics = r, append(out.Topics, topics...)
 	return err
 }
@@ -273,7 +277,7 @@ func (m *Machine) Read(q catalog.Query) (catalog.Answer, uint64, error) {
 		defer func() { <-m.turns }()
 		return m.evaluate(q)
 	}
-	return m.cache.read(q, m.evaluate)
+	return m.cache.read(q, m.refresh)
 }
 
 // readNear sorts an answer that other readers share, so that its records are in memory once. Coordinates may be newer
@@ -291,7 +295,7 @@ func (m *Machine) readNear(q *catalog.NearQuery) (catalog.Answer, uint64, error)
 
 // evaluate answers a query from a snapshot.
 func (m *Machine) evaluate(q catalog.Query) (a catalog.Answer, applied uint64, err error) {
-	applied, err = m.look(func(view catalog.View, floor uint64) error {
+	applied, err = m.look(func(view catalog.View, _, floor uint64) error {
 		a, err = catalog.Run(view, q)
 		a.Index = max(a.Index, floor)
 		return err
@@ -299,9 +303,9 @@ func (m *Machine) evaluate(q catalog.Query) (a catalog.Answer, applied uint64, e
 	return a, applied, err
 }
 
-// look calls a function with a snapshot of the catalog, and returns the index of that state. No answer from it has an
-// index below the floor.
-func (m *Machine) look(read func(view catalog.View, floor uint64) error) (applied uint64, err error) {
+// look calls a function with a snapshot of the catalog and the index of that state, which it returns, too. No answer
+// from it has an index below the floor.
+func (m *Machine) look(read func(view catalog.View, index, floor uint64) error) (applied uint64, err error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	snap, err := m.st.NewSnapshot()
@@ -313,7 +317,8 @@ func (m *Machine) look(read func(view catalog.View, floor uint64) error) (applie
 	if err != nil {
 		return 0, err
 	}
-	return line.index(a.Index), read(m.ranges.over(line.view(snap), line.index(a.Index)), line.least)
+	applied = line.index(a.Index)
+	return applied, read(m.ranges.over(line.view(snap), applied), applied, line.least)
 }
 
 // Flush begins to make the state durable. The function that it returns does the rest, and tells what the durable state

@@ -157,7 +157,7 @@ func TestRangesAndSnapshotsOfOtherTimes(t *testing.T) {
 	names := &catalog.KVKeysQuery{}
 	older := func(meanwhile func()) uint64 {
 		var a catalog.Answer
-		_, err := g.look(func(view catalog.View, _ uint64) (err error) {
+		_, err := g.look(func(view catalog.View, _, _ uint64) (err error) {
 			meanwhile()
 			a, err = catalog.Run(view, names)
 			return err

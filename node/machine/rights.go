@@ -48,7 +48,7 @@ func (m *Machine) ReadFor(c catalog.Client, now time.Time, q catalog.Query) (cat
 // evaluateFor reads the rights and the answer from one snapshot.
 func (m *Machine) evaluateFor(rights *catalog.RightsQuery, now time.Time, q catalog.Query) (a catalog.Answer,
 	applied uint64, err error) {
-	applied, err = m.look(func(view catalog.View, floor uint64) error {
+	applied, err = m.look(func(view catalog.View, _, floor uint64) error {
 		r, err := catalog.Run(view, rights)
 		if err != nil {
 			return err

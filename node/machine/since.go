@@ -34,7 +34,7 @@ func (m *Machine) readSince(q *catalog.SinceQuery) (catalog.Answer, uint64, erro
 func (m *Machine) keysSince(q *catalog.SinceQuery) (a catalog.Answer, applied uint64, ok bool, err error) {
 	m.turns <- struct{}{}
 	defer func() { <-m.turns }()
-	applied, err = m.look(func(view catalog.View, floor uint64) error {
+	applied, err = m.look(func(view catalog.View, _, floor uint64) error {
 		past, known := m.journal.since(q.Class(), q.Since)
 		if !known {
 			return nil
@@ -49,7 +49,7 @@ func (m *Machine) keysSince(q *catalog.SinceQuery) (a catalog.Answer, applied ui
 // recordsSince finds the changes in a list. The snapshot is not older than the list, and the journal not older than the
 // snapshot.
 func (m *Machine) recordsSince(q *catalog.SinceQuery, whole catalog.Answer) (a catalog.Answer, ok bool, err error) {
-	_, err = m.look(func(view catalog.View, _ uint64) error {
+	_, err = m.look(func(view catalog.View, _, _ uint64) error {
 		var past iter.Seq[catalog.Touch]
 		if past, ok = m.journal.since(q.Class(), q.Since); !ok {
 			return nil

@@ -156,6 +156,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 	m.cache.clear(line.index(a.Index))
 	m.journal.reset(line.index(a.Index))
 	m.ranges.reset(line.index(a.Index))
+	m.bases.reset(line.index(a.Index))
 	m.known.Reset()
 	return m.receipts.load(st, a.Index)
 }

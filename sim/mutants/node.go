@@ -112,6 +112,10 @@ var watching = []Mutant{
 		File: "node/machine/cache.go", Old: "= cachedKeys{}, nil, 0", New: "= c.keys, nil, 0"},
 	{Name: "range-keeps-bound", What: "a write does not raise the bound of its range of keys",
 		File: "node/machine/ranges.go", Old: "		rs.all[i].newest = index\n", New: ""},
+	{Name: "instances-not-refreshed", What: "a list of instances keeps those of a node that has changed",
+		File: "catalog/service_refresh.go", Old: "t.Kind == TopicNode || t.Kind", New: "t.Kind"},
+	{Name: "instances-of-another-state", What: "after a snapshot a server refreshes its old lists of instances",
+		File: "node/machine/snapshot.go", Old: "	m.bases.reset(line.index(a.Index))\n", New: ""},
 }
 
 var gossip = []Mutant{

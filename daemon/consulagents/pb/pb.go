@@ -103,7 +103,7 @@ func (f Fields) WithText(n number, s string) Fields {
 // have any.
 func (f Fields) WithTexts(n number, all ...string) Fields {
 	for _, s := range all {
-		s = validText(s)
+		s = ValidText(s)
 		f = append(f.Head(n, len(s)), s...)
 	}
 	return f
@@ -121,7 +121,7 @@ func (f Fields) WithInt(n number, i int) Fields { return f.WithUint(n, uint64(i)
 func (f Fields) WithBool(n number, b bool) Fields { return f.WithUint(n, protowire.EncodeBool(b)) }
 
 func (f Fields) WithTextMap(n number, m map[string]string) Fields {
-	return WithMap(f, n, m, func(s string) Fields { return Fields(validText(s)) })
+	return WithMap(f, n, m, func(s string) Fields { return Fields(ValidText(s)) })
 }
 
 // WithMap appends a map in the order of its keys, so that equal maps are equal bytes.
@@ -135,7 +135,8 @@ func WithMap[V any](f Fields, n number, m map[string]V, value func(V) Fields) Fi
 	return f
 }
 
-func validText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+// ValidText is a text as it is sent.
+func ValidText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
 // WithStruct appends values that came from JSON. A Struct can have all of those.
 func (f Fields) WithStruct(n number, values map[string]any) Fields {

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strings"
 
 	"concord/catalog"
+	"concord/daemon/consulagents/pb"
 )
 
 // Fields of an Event, of an EventBatch, and of a ServiceHealthUpdate.
@@ -21,19 +23,45 @@ const (
 // batchSize is where a list is cut into several messages, in bytes. Older agents take 4 MiB at most.
 const batchSize = 1 << 20
 
+// encoding is a list of instances with its registrations.
+type encoding struct {
+	instances []*catalog.CheckServiceNode
+	list      fields
+}
+
 // registrations encodes instances as an EventBatch, in the order of their names. This one form serves for all: it is
 // what a new subscriber gets, and two of them are compared without decoding more than names.
-func registrations(list []*catalog.CheckServiceNode, trust *catalog.Trust) fields {
-	instances := make([]fields, len(list))
-	for i := range list {
-		instances[i] = checkServiceNode(list[i], trust)
+//
+// Most changes concern one instance. The others are then the very records of the earlier list, and keep their bytes.
+func registrations(list []*catalog.CheckServiceNode, trust *catalog.Trust, earlier encoding) fields {
+	old, rest := slices.Clone(earlier.instances), earlier.list
+	list = slices.Clone(list)
+	slices.SortFunc(old, bySentNames)
+	slices.SortFunc(list, bySentNames)
+	events := make([]fields, len(list))
+	for n, i := range list {
+		for ; events[n] == nil && len(old) > 0 && bySentNames(old[0], i) <= 0; old = old[1:] {
+			var event fields
+			if event, rest = rest.Cut(); old[0] == i {
+				events[n] = event
+			}
+		}
+		if events[n] == nil {
+			events[n] = withUpdate(nil, fields{}.With(updateInstance, checkServiceNode(i, trust)))
+		}
 	}
-	slices.SortFunc(instances, byNames)
-	batch := fields{}
-	for _, i := range instances {
-		batch = withUpdate(batch, fields{}.With(updateInstance, i))
+	return slices.Concat(events...)
+}
+
+// bySentNames is the order of byNames, before encoding.
+func bySentNames(a, b *catalog.CheckServiceNode) int {
+	if a == b {
+		return 0
 	}
-	return bytes.Clone(batch) // it lasts, so it has no room to spare
+	if order := strings.Compare(pb.ValidText(a.Node.Node), pb.ValidText(b.Node.Node)); order != 0 {
+		return order
+	}
+	return strings.Compare(pb.ValidText(a.Service.ID), pb.ValidText(b.Service.ID))
 }
 
 func withUpdate(f, update fields) fields {

@@ -54,7 +54,8 @@ type feed struct {
 	subscribers int // of.mu guards it
 	stop        context.CancelFunc
 	now         atomic.Pointer[state]
-	own         int // its part of of.own
+	own         int      // its part of of.own
+	earlier     encoding // of the last answer, if this server's watches hold its instances anyway
 
 	mu    sync.Mutex
 	again bool               // the next read does not wait
@@ -249,7 +250,7 @@ func (f *feed) learn(ctx context.Context, last *state, resp *wire.Response, conf
 		return err
 	}
 	began := time.Now()
-	list, own := encode(resp, trust)
+	list, own := f.encode(resp, trust)
 	if !f.hold(own) {
 		return status.Error(codes.ResourceExhausted, "the streams of Consul agents have reached this "+
 			"server's memory limit")
@@ -269,15 +270,19 @@ func (f *feed) learn(ctx context.Context, last *state, resp *wire.Response, conf
 }
 
 // encode returns the registrations of an answer, and their size unless the feeds of other tokens have the same bytes.
-func encode(resp *wire.Response, trust *catalog.Trust) (list fields, own int) {
-	fresh := func() []byte { return registrations(instances(resp), trust) }
+func (f *feed) encode(resp *wire.Response, trust *catalog.Trust) (list fields, own int) {
+	fresh := func() []byte { return registrations(instances(resp), trust, f.earlier) }
 	if copies := resp.Answer.Copies; copies != nil && trust == nil {
-		if list = copies.Of(resp.Answer.Value, "subscribe", fresh); list != nil {
-			return list, 0
-		}
+		list = copies.Of(resp.Answer.Value, "subscribe", fresh)
 	}
-	list = fresh()
-	return list, len(list)
+	if list == nil {
+		list = fresh()
+		own = len(list)
+	}
+	if f.datacenter == "" && f.peer == "" { // the bytes for a peer depend on its trust, too
+		f.earlier = encoding{instances(resp), list}
+	}
+	return list, own
 }
 
 // trust tells how to know the services of the subject's cluster; nil: it is this one, or the token is not a proxy's.

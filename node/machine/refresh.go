@@ -1,0 +1,135 @@
+package machine
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"concord/catalog"
+)
+
+// bases keep the last list of instances of each health query, with the nodes that have changed since. The next
+// evaluation reads only those, so a change of one check costs little in a service of any size.
+//
+// A command is noted before it is committed. So a reader that takes its snapshot first finds all that the snapshot has.
+type bases struct {
+	mu      sync.Mutex
+	noted   uint64 // the index of the last command that was noted
+	byKey   map[string]*base
+	byID    map[uint64]*base
+	watches catalog.Watches
+	last    uint64
+	weight  int
+}
+
+type base struct {
+	id      uint64
+	key     string
+	list    []*catalog.CheckServiceNode // nil: there is none yet
+	at      uint64                      // the index of the list's state
+	touched map[string]uint64           // by node, the last change; it has all after at
+}
+
+// maxBases bounds the instances of all bases. The answers in the cache and those of blocking queries share them.
+const maxBases = 1 << 17
+
+// spareNodes is how many more nodes than it has instances a base may have to read. Beyond that it saves nothing.
+const spareNodes = 4
+
+func (b *base) weight() int { return len(b.list) + spareNodes }
+
+// note notes the topics that one command has touched.
+func (all *bases) note(index uint64, topics []catalog.Topic) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.noted = index
+	for _, id := range all.watches.Touched(topics) {
+		b := all.byID[id]
+		for _, t := range topics {
+			if node := t.Node(); node != "" {
+				b.touched[node] = index
+			}
+		}
+		if len(b.touched) > b.weight() {
+			all.drop(b)
+		}
+	}
+}
+
+// reset forgets everything, before the state is replaced by one with this index.
+func (all *bases) reset(index uint64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.noted, all.weight, all.watches = index, 0, catalog.Watches{}
+	all.byKey, all.byID = map[string]*base{}, map[uint64]*base{}
+}
+
+// get returns what the state at an index can be read from. The list is nil if there is none. Then it begins to note.
+func (all *bases) get(key string, q catalog.Query, index uint64) (list []*catalog.CheckServiceNode, nodes []string) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	b := all.byKey[key]
+	if b == nil {
+		all.last++
+		b = &base{id: all.last, key: key, at: all.noted, touched: map[string]uint64{}}
+		all.byKey[key], all.byID[b.id] = b, b
+		all.watches.Add(b.id, catalog.Topics(q))
+		all.grow(b.weight())
+	}
+	if b.at > index {
+		return nil, nil
+	}
+	return b.list, slices.Sorted(maps.Keys(b.touched))
+}
+
+// put keeps the list of the state at an index, if all later changes are noted.
+func (all *bases) put(key string, index uint64, list []*catalog.CheckServiceNode) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	b := all.byKey[key]
+	if b == nil || b.at > index {
+		return
+	}
+	more := len(list) - len(b.list)
+	b.list, b.at = list, index
+	maps.DeleteFunc(b.touched, func(_ string, at uint64) bool { return at <= index })
+	all.grow(more)
+}
+
+// grow drops random bases while there are too many. So most still serve if a few more are in use than fit.
+func (all *bases) grow(weight int) {
+	all.weight += weight
+	for _, b := range all.byID {
+		if all.weight <= maxBases {
+			return
+		}
+		all.drop(b)
+	}
+}
+
+func (all *bases) drop(b *base) {
+	all.weight -= b.weight()
+	all.watches.Remove(b.id)
+	delete(all.byKey, b.key)
+	delete(all.byID, b.id)
+}
+
+// refresh evaluates a query, from its base if it can.
+func (m *Machine) refresh(q catalog.Query) (a catalog.Answer, applied uint64, err error) {
+	if !catalog.Refreshable(q) {
+		return m.evaluate(q)
+	}
+	key := string(cacheKey(q))
+	applied, err = m.look(func(view catalog.View, index, floor uint64) error {
+		if earlier, nodes := m.bases.get(key, q, index); earlier != nil {
+			a, err = catalog.Refresh(view, q, earlier, nodes)
+		} else {
+			a, err = catalog.Run(view, q)
+		}
+		if a.Index = max(a.Index, floor); err == nil {
+			m.bases.put(key, index, a.Value.([]*catalog.CheckServiceNode))
+		}
+		return err
+	})
+	return a, applied, err
+}
