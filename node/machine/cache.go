@@ -121,7 +121,7 @@ func (c *cache) remove(id uint64) {
 func (c *cache) put(key string, q catalog.Query, e *cached) {
 	w := maxWeight + 1
 	if e.err == nil {
-		w = e.answer.Weight()
+		w = e.answer.Weight() + len(key)>>10 // clients choose how long a query is
 	}
 	if w <= maxWeight {
 		e.answer.Copies = &copies{cache: c, key: key, id: e.id, value: e.answer.Value}

@@ -28,15 +28,18 @@ type base struct {
 	list    []*catalog.CheckServiceNode // nil: there is none yet
 	at      uint64                      // the index of the list's state
 	touched map[string]uint64           // by node, the last change; it has all after at
+	unread  int                         // commands that were noted since the list was put
 }
 
 // maxBases bounds the instances of all bases. The answers in the cache and those of blocking queries share them.
 const maxBases = 1 << 17
 
-// spareNodes is how many more nodes than it has instances a base may have to read. Beyond that it saves nothing.
+// spareNodes is how many more nodes or commands than it has instances a base may note. Beyond that it saves nothing,
+// and one that nobody reads would slow down each write.
 const spareNodes = 4
 
-func (b *base) weight() int { return len(b.list) + spareNodes }
+// weight counts a kilobyte of the query as an instance, because clients choose how long it is.
+func (b *base) weight() int { return len(b.list) + spareNodes + len(b.key)>>10 }
 
 // note notes the topics that one command has touched.
 func (all *bases) note(index uint64, topics []catalog.Topic) {
@@ -50,7 +53,7 @@ func (all *bases) note(index uint64, topics []catalog.Topic) {
 				b.touched[node] = index
 			}
 		}
-		if len(b.touched) > b.weight() {
+		if b.unread++; max(b.unread, len(b.touched)) > len(b.list)+spareNodes {
 			all.drop(b)
 		}
 	}
@@ -91,7 +94,7 @@ func (all *bases) put(key string, index uint64, list []*catalog.CheckServiceNode
 		return
 	}
 	more := len(list) - len(b.list)
-	b.list, b.at = list, index
+	b.list, b.at, b.unread = list, index, 0
 	maps.DeleteFunc(b.touched, func(_ string, at uint64) bool { return at <= index })
 	all.grow(more)
 }

@@ -2,11 +2,15 @@ package machine
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"concord/catalog"
+	"concord/raft"
+	"concord/wire"
 )
 
 func checked(node, status string) *catalog.Register {
@@ -91,4 +95,89 @@ func TestBasesAreBounded(t *testing.T) {
 	}
 	require.Empty(t, all.byKey, "nobody asks, and all nodes have changed")
 	require.Zero(t, all.weight)
+}
+
+func TestBasesThatNobodyReadsAreDropped(t *testing.T) {
+	t.Parallel()
+	m := machineOn(t, newDisks())
+	flap := func(i int) { do(t, m, checked("n", []string{catalog.HealthPassing, catalog.HealthCritical}[i%2])) }
+	do(t, m, checked("steady", catalog.HealthPassing))
+	steady := current(t, m)[0]
+	for i := range 4 * spareNodes {
+		flap(i)
+		require.Same(t, steady, current(t, m)[1], "a base that is read stays")
+	}
+	for i := range 4 * spareNodes {
+		flap(i)
+	}
+	require.Empty(t, m.bases.byKey)
+}
+
+func TestLongQueriesCountForTheirMemory(t *testing.T) {
+	t.Parallel()
+	m := machineOn(t, newDisks())
+	_, _, err := m.Read(&catalog.HealthServiceQuery{Service: "web", Tags: []string{strings.Repeat("x", 100<<10)}})
+	require.NoError(t, err)
+	require.Greater(t, m.bases.weight, 100)
+	require.Greater(t, m.cache.weight, 100)
+}
+
+// drawInstanceChange changes nodes, instances and checks whose names collide, also in their case.
+func drawInstanceChange(t *rapid.T) catalog.Command {
+	one := func(what string, of ...string) string { return rapid.SampledFrom(of).Draw(t, what) }
+	node := one("node", "n1", "N1", "n2", "n", "n\x00", "\xff")
+	id := one("id", "", "", "11111111-aaaa-1111-1111-111111111111") // under another name it renames its node
+	meta := map[string]string{"os": one("os", "a", "b")}
+	service := &catalog.NodeService{ID: one("instance", "web", "WEB", "w2"), Service: one("service", "web", "Web", "db"),
+		Tags: []string{one("tag", "a", "b")}}
+	check := &catalog.HealthCheck{Node: node, CheckID: one("check", "c", "C", "d"), ServiceID: one("of", "", service.ID),
+		Status: one("status", catalog.HealthPassing, catalog.HealthCritical)}
+	switch one("kind", "all", "all", "node", "check", "deregister", "transaction") {
+	case "all":
+		return &catalog.Register{Node: node, ID: id, Address: "192.0.2.1", NodeMeta: meta, Service: service, Check: check}
+	case "node":
+		return &catalog.Register{Node: node, ID: id, Address: "192.0.2.2", NodeMeta: meta}
+	case "check":
+		return &catalog.Register{Node: node, SkipNodeUpdate: true, Check: check}
+	case "deregister":
+		return &catalog.Deregister{Node: node, ServiceID: one("instance", "", service.ID), CheckID: one("check", "", "c")}
+	}
+	verb := catalog.TxnVerb(one("verb", "set", "delete"))
+	return &catalog.TxnWrite{Ops: []catalog.TxnOp{
+		{Verb: catalog.TxnSet, Node: &catalog.Node{Node: node, ID: id, Address: "192.0.2.3", Meta: meta}},
+		{Verb: verb, Service: service, ServiceNode: one("on", node, "steady0")},
+		{Verb: verb, Check: check},
+	}}
+}
+
+// Commands come in batches, and each query is read only now and then. So a base has several commands to catch up with.
+func TestRefreshedAnswersEqualFreshOnes(t *testing.T) {
+	t.Parallel()
+	queries := []*catalog.HealthServiceQuery{lookup, {Service: "WEB", PassingOnly: true}, {Service: "db"},
+		{Service: "web", Tags: []string{"A"}}, {Service: "web", NodeMeta: map[string]string{"os": "a"}}}
+	rapid.Check(t, func(t *rapid.T) {
+		m := machineOn(t, memory{})
+		for i := range 4 {
+			steady := checked(fmt.Sprint("steady", i), catalog.HealthPassing)
+			steady.NodeMeta, steady.Service.Tags = map[string]string{"os": "a"}, []string{"a"}
+			do(t, m, steady)
+		}
+		for range 20 {
+			var batch []raft.Entry
+			for i := range rapid.Uint64Range(1, 3).Draw(t, "commands") {
+				batch = append(batch, raft.Entry{Index: m.Index() + 1 + i, Term: 1, Type: raft.EntryCommand,
+					Data: wire.AppendCommand(nil, drawInstanceChange(t))})
+			}
+			_, err := m.Apply(batch)
+			require.NoError(t, err)
+			for _, q := range rapid.SliceOfN(rapid.SampledFrom(queries), 0, len(queries)).Draw(t, "reads") {
+				got, _, err := m.Read(q)
+				require.NoError(t, err)
+				want, _, err := m.evaluate(q)
+				require.NoError(t, err)
+				got.Copies = nil
+				require.Equal(t, want, got, "%+v", q)
+			}
+		}
+	})
 }
