@@ -12,6 +12,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/prng"
+	"concord/node/machine"
 	"concord/sim/invariants"
 	"concord/wire"
 )
@@ -127,10 +128,27 @@ func (c *changeReader) noteState(h *Host) {
 	if err != nil {
 		return
 	}
+	c.w.checks.verify("same state", sameAsWhole(h.disk.machine, c.query, answer.Value))
 	if !reflect.DeepEqual(answer.Value, c.noted) { // most entries change another list
 		c.noted, c.notedText = answer.Value, listText(elements(answer.Value))
 	}
 	c.rule.Was(index, c.notedText)
+}
+
+// sameAsWhole compares a refreshed list of instances with one that is read whole, as a merged one always is. Merging
+// changes only proxies and gateways.
+func sameAsWhole(m *machine.Machine, q catalog.Query, list any) error {
+	if !catalog.Refreshable(q) {
+		return nil
+	}
+	merged := *q.(*catalog.HealthServiceQuery)
+	merged.Merged = true
+	whole, _, err := m.Read(&merged)
+	if err == nil && !reflect.DeepEqual(list, whole.Value) {
+		return fmt.Errorf("service %q is read as %s, and stored as %s", merged.Service, listText(elements(list)),
+			listText(elements(whole.Value)))
+	}
+	return err
 }
 
 func listText(elements map[string]string) string {
