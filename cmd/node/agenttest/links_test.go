@@ -142,6 +142,7 @@ func TestClientAgentWithoutGossip(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		require.Len(w, get[[]any](client, "/v1/catalog/nodes"), 3)
 		open()
+		time.Sleep(4 * time.Second) // a join would fail with a dial that began while the port was closed
 		client.run("join", server.IP.String())
 		w.Within(10*time.Second, "the service", func() bool {
 			return len(get[[]any](server, "/v1/health/service/web?passing")) == 1
