@@ -17,7 +17,6 @@ func (q *request) runHandler(handle func(*request) (any, error)) (any, error) {
 	if q.r = whole; err == nil || q.s.ctx.Err() == nil || whole.Context().Err() != nil {
 		return body, err
 	}
-	q.minIndex = 0
-	q.params.Del("hash")
+	q.stopBlocking()
 	return handle(q)
 }

@@ -19,6 +19,12 @@ var parkable = words("kv catalog health session coordinate config discovery-chai
 // blocks tells whether the request waits for a change.
 func (q *request) blocks() bool { return q.minIndex > 0 || q.params.Get("hash") != "" }
 
+// stopBlocking makes the request ask for the present state, as if its wait were over.
+func (q *request) stopBlocking() {
+	q.minIndex = 0
+	q.params.Del("hash")
+}
+
 // block answers a blocking query, or prepares to park it.
 func (q *request) block(e *endpoint, m *method) {
 	others, err := q.admitWaiting()

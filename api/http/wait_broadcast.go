@@ -15,12 +15,13 @@ import (
 
 // broadcast is the http.ResponseWriter of a cohort. It sends the same bytes to all members.
 //
-// It keeps the whole response while there is room, so that each member reads at its own pace. Otherwise it sends
-// pieces, and all members get one before the next is encoded.
+// It keeps the whole response while there is room, so that each member reads at its own pace. Otherwise it must
+// send pieces at the pace of the slowest. So it goes on with one member, and the others get responses of their own.
 type broadcast struct {
-	s    *Server
-	conn *conn // stands for all members, when they take turns or room
-	seal func() []*parked
+	s        *Server
+	conn     *conn // stands for all members, when they take turns or room
+	seal     func() []*parked
+	separate func(*parked)
 
 	header  http.Header
 	status  int
@@ -54,8 +55,8 @@ func (s scissors) Close() error {
 	return nil
 }
 
-func newBroadcast(s *Server, seal func() []*parked) *broadcast {
-	b := &broadcast{s: s, seal: seal, header: http.Header{}, length: -1}
+func newBroadcast(s *Server, seal func() []*parked, separate func(*parked)) *broadcast {
+	b := &broadcast{s: s, seal: seal, separate: separate, header: http.Header{}, length: -1}
 	b.conn = &conn{Conn: scissors{b: b}, of: &s.conns}
 	return b
 }
@@ -88,7 +89,14 @@ func (b *broadcast) Write(p []byte) (int, error) {
 	if b.hasRoom(b.kept.Len() + len(p)) {
 		return b.kept.Write(p)
 	}
-	if !b.send(p, b.written == b.length) {
+	last := b.written == b.length
+	if !last && len(b.members) > 1 {
+		for _, m := range b.members[1:] {
+			b.separate(m.parked)
+		}
+		b.members = b.members[:1]
+	}
+	if !b.send(p, last) {
 		return 0, errGone
 	}
 	return len(p), nil
@@ -136,7 +144,7 @@ func (b *broadcast) send(p []byte, last bool) bool {
 	defer b.kept.Reset()
 	defer b.conn.resume(b.conn.pause())
 	var read atomic.Bool
-	b.each(b.kept.Len()+len(p), &read, func(m *member) {
+	b.each(b.kept.Len()+len(p), func(m *member) {
 		if last {
 			m.end(b.status)
 			defer m.rest()
@@ -193,8 +201,8 @@ func (b *broadcast) frame(p []byte, last bool) (parts [][]byte) {
 const moreWriters = 10 * time.Millisecond
 
 // each calls write for all members, and waits for that. Few goroutines do it unless writes block. size is how much is
-// written, and read tells whether a member has all of it.
-func (b *broadcast) each(size int, read *atomic.Bool, write func(*member)) {
+// written.
+func (b *broadcast) each(size int, write func(*member)) {
 	var taken, finished atomic.Int64
 	all, done := int64(len(b.members)), make(chan struct{})
 	writer := func() {
@@ -212,10 +220,9 @@ func (b *broadcast) each(size int, read *atomic.Bool, write func(*member)) {
 		writer()
 		return
 	}
-	defer b.supervise(false)
+	defer b.supervise()
 	look := time.NewTicker(moreWriters)
 	defer look.Stop()
-	begun, fair := clock(), fairTime+time.Duration(size)*time.Second/fairPace
 	for writers := int64(runtime.GOMAXPROCS(0)); ; writers = min(2*writers, all) {
 		left := all - taken.Load()
 		for range min(writers, left) {
@@ -228,21 +235,21 @@ func (b *broadcast) each(size int, read *atomic.Bool, write func(*member)) {
 		case <-done:
 			return
 		case <-look.C:
-			b.supervise(!b.ended && read.Load() && clock()-begun > fair)
+			b.supervise()
 		}
 	}
 }
 
 // supervise shows holdings how the members read, and closes the connections of those that are still reading if they
-// must make room, or are late for others that wait for the next piece.
-func (b *broadcast) supervise(late bool) {
+// must make room.
+func (b *broadcast) supervise() {
 	var sent, behind int64
 	for _, m := range b.members {
 		now := m.own.sent.Load()
 		if sent, m.counted = sent+now-m.counted, now; !m.writing.Load() {
 			continue
 		}
-		if late || b.cut.Load() {
+		if b.cut.Load() {
 			_ = m.own.Close()
 		}
 		behind = max(behind, m.own.behind.Load())

@@ -69,14 +69,28 @@ func (all *cohorts) join(p *parked, header http.Header) {
 		if g != nil {
 			ahead = g.sealed
 		}
-		ctx, cancel := context.WithCancel(context.Background())
-		g = &cohort{key: key, cancel: cancel, sealed: make(chan struct{}), members: map[*parked]struct{}{}}
-		all.newest[key] = g
-		q := *a.q // without what leads to the buffers of net/http
-		q.w, q.r = nil, q.r.WithContext(ctx)
-		go all.run(g, ahead, &asking{&q, a.e, a.m}, header)
+		g = all.start(a, ahead, header)
+		g.key, all.newest[key] = key, g
 	}
 	p.asked, p.cohort, g.members[p] = nil, g, struct{}{}
+}
+
+// start begins a cohort for a copy of a request. mu is held until it has its first member.
+func (all *cohorts) start(a *asking, ahead <-chan struct{}, header http.Header) *cohort {
+	ctx, cancel := context.WithCancel(context.Background())
+	g := &cohort{cancel: cancel, sealed: make(chan struct{}), members: map[*parked]struct{}{}}
+	q := *a.q // without what leads to the buffers of net/http
+	q.w, q.r, q.params = nil, q.r.WithContext(ctx), maps.Clone(q.params)
+	go all.run(g, ahead, &asking{&q, a.e, a.m}, header)
+	return g
+}
+
+// separate gives a member of a sealed cohort a response of its own.
+func (all *cohorts) separate(p *parked, a *asking, header http.Header) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	p.cohort = all.start(a, nil, header)
+	p.cohort.members[p] = struct{}{}
 }
 
 // leave forgets a request whose client has gone, unless its response has begun.
@@ -126,7 +140,11 @@ func (all *cohorts) run(g *cohort, ahead <-chan struct{}, a *asking, header http
 	all.mu.Lock()
 	g.begun = true
 	all.mu.Unlock()
-	out := newBroadcast(q.s, func() []*parked { return all.seal(g) })
+	now := *q // before the handler changes it
+	now.params = maps.Clone(q.params)
+	now.stopBlocking()
+	out := newBroadcast(q.s, func() []*parked { return all.seal(g) },
+		func(p *parked) { all.separate(p, &asking{&now, a.e, a.m}, header) })
 	defer func() {
 		why := recover() // as net/http does
 		if why != nil && why != http.ErrAbortHandler {

@@ -264,34 +264,53 @@ func TestParkedResponsesAreTheSame(t *testing.T) {
 	l.settled()
 }
 
-// A member that does not read holds up no other. If there is no room for the whole response, it loses its connection.
+// A member that does not read holds up no other. It keeps the room for the response until somebody needs it.
 func TestMemberThatDoesNotRead(t *testing.T) {
 	t.Parallel()
 	list := manyEntries(3000)
-	for _, limit := range []int{maxHeld, 1} {
-		l := newLot(t, Config{}, false, func(s *Server) { s.held.limit = limit })
-		all, read := l.gather(2, getting(watchList))
-		read.reply <- answer(list)
-		var got []json.RawMessage
-		require.NoError(t, json.Unmarshal([]byte(all[0].body()), &got))
-		require.Len(t, got, len(list))
-		all[0].send(getting("/robots.txt"))
-		require.Equal(t, robots, all[0].body())
-		if limit == maxHeld { // the other one keeps the room until somebody needs it
-			require.Eventually(t, func() bool {
-				r := l.held.take(1, limit, nil)
-				if r != nil {
-					l.held.give(r)
-				}
-				return r != nil
-			}, time.Minute, lookAgain)
+	l := newLot(t, Config{}, false)
+	all, read := l.gather(2, getting(watchList))
+	read.reply <- answer(list)
+	all[0].readsList(len(list))
+	require.Eventually(t, func() bool {
+		r := l.held.take(1, maxHeld, nil)
+		if r != nil {
+			l.held.give(r)
 		}
-		l.settled()
-		resp, err := http.ReadResponse(all[1].r, nil)
-		require.NoError(t, err)
-		_, err = io.Copy(io.Discard, resp.Body)
-		require.Error(t, err)
+		return r != nil
+	}, time.Minute, lookAgain)
+	l.settled()
+	resp, err := http.ReadResponse(all[1].r, nil)
+	require.NoError(t, err)
+	_, err = io.Copy(io.Discard, resp.Body)
+	require.Error(t, err)
+}
+
+// Without room for the whole response, each member reads one of its own at its own pace, and none waits again.
+func TestMembersOfAHugeResponseAreSeparated(t *testing.T) {
+	t.Parallel()
+	list := manyEntries(3000)
+	l := newLot(t, Config{}, false, func(s *Server) { s.held.limit = 32 << 20 })
+	all, read := l.gather(3, getting(watchList))
+	read.reply <- answer(list)
+	for range all[1:] {
+		read = <-l.reads
+		require.Zero(t, read.read.MinIndex)
+		read.reply <- answer(list)
 	}
+	for _, a := range all {
+		a.readsList(len(list))
+	}
+	l.settled()
+}
+
+// readsList expects a list, and that the connection serves another request.
+func (a *asker) readsList(entries int) {
+	var got []json.RawMessage
+	require.NoError(a.t, json.Unmarshal([]byte(a.body()), &got))
+	require.Len(a.t, got, entries)
+	a.send(getting("/robots.txt"))
+	require.Equal(a.t, robots, a.body())
 }
 
 // lockedBuffer is an output that the test reads while others write.
