@@ -70,8 +70,8 @@ type Config struct {
 	// MaxConns bounds the connections that others open, MaxConnsPerIP those from one address. Beyond that, silent ones are
 	// closed.
 	MaxConns, MaxConnsPerIP int
-	// Descriptors lends connections beyond MaxConns. Only an agent has such a pool; nil: nothing does.
-	Descriptors *descriptors.Pool
+	// Descriptors lends connections beyond MaxConns; nil: nothing does.
+	Descriptors *DescriptorPool
 
 	// DialTimeout bounds the opening of a connection.
 	DialTimeout time.Duration
@@ -99,6 +99,9 @@ type Config struct {
 
 	Log hclog.Logger
 }
+
+// DescriptorPool has the file descriptors that the listeners of an agent share. Other programs need none.
+type DescriptorPool = descriptors.Pool
 
 // Detours lead to the peers of other datacenters through gateways. A gateway passes a connection on by the name that it
 // asks for in TLS (SNI), and cannot read it.
