@@ -16,7 +16,7 @@ import (
 type keyFile struct {
 	f        *os.File
 	greatest string // of the keys so far
-	block    []byte
+	block    []byte // the last one, which is not in the file
 	written  []blockHead
 }
 
@@ -47,7 +47,7 @@ func (k *keyFile) Set(key, value []byte) error {
 	return nil
 }
 
-// blocks calls fn with each block, which is valid during the call.
+// blocks calls fn with each block of the file, which is valid during the call.
 func (k *keyFile) blocks(fn func(rows []byte) error) error {
 	var block []byte
 	at := int64(0)
@@ -64,10 +64,7 @@ func (k *keyFile) blocks(fn func(rows []byte) error) error {
 		}
 		at += int64(head.size)
 	}
-	if len(k.block) == 0 {
-		return nil
-	}
-	return fn(k.block)
+	return nil
 }
 
 var errOnlySets = errors.New("archive: the keys of a load can only be set")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"concord/catalog"
@@ -160,7 +161,7 @@ func (l *load) blocks(fn func(rows []byte) error) error {
 	if err := l.keys.blocks(fn); err != nil {
 		return err
 	}
-	var block []byte
+	block := slices.Clone(l.keys.block) // the last keys share a block with the first rows of the store
 	var failed error
 	flush := func() bool {
 		failed = fn(block)
