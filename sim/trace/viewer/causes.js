@@ -182,13 +182,13 @@ class Causes {
     }
   }
 
-  /** The latest entries that were sent to a named node again, with their first sending. */
+  /** The latest entries that were sent to a named node again, with their first sending. Responses have no term. */
   repeats() {
     /** @type {Map<string, Step>} */
     const firsts = new Map(), again = [];
     for (const step of this.past) {
       const send = step.message?.send;
-      if (!send?.last || send.idle || !this.about.nodes.includes(send.peer ?? "")) continue;
+      if (!send?.last || !send.term || send.idle || !this.about.nodes.includes(send.peer ?? "")) continue;
       const content = JSON.stringify([send.node, send.peer, send.type, send.term, send.first]);
       if (firsts.has(content)) again.push([firsts.get(content), step]);
       else firsts.set(content, step);
