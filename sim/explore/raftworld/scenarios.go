@@ -143,7 +143,7 @@ func reads() []explore.Scenario {
 	}, {
 		Name: "raft/lease-hint", About: "both followers get a false hint that the leader is gone",
 		World: three(""), Setup: elected + "pass 100ms\ntick a\nsettle", Alike: followers,
-		May: moves{may(2, "lost b", "lost c"), may(2, "pass 100ms"), may(1, "tick b", "tick c")},
+		May: moves{may(2, "lost b", "lost c"), may(2, "pass 100ms"), may(1, "tick a"), may(1, "tick b", "tick c")},
 	}, {
 		Name: "raft/lease-crash", About: "a follower crashes under a lease, and the other reads",
 		World: three(""), Setup: elected + "pass 100ms\ntick a\ndrop to=c",
