@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -91,6 +92,9 @@ func (b *bench) checkOutputs() error {
 		f.Close()
 	}
 	if b.profile != "" {
+		if _, err := exec.LookPath("go"); err != nil {
+			return fmt.Errorf("-profile needs Go, for its pprof: %w", err)
+		}
 		return os.MkdirAll(b.profile, 0o755)
 	}
 	return nil
@@ -145,7 +149,7 @@ func (b *bench) servers(ctx context.Context) (err error) {
 // turns returns the trials of a row. Another program begins in each round.
 func (b *bench) turns(w *work, round int) (trials []*trial) {
 	for _, who := range w.roles() {
-		if _, have := b.programs[who]; have || who == machine {
+		if _, have := b.programs[who.program()]; have || who == machine {
 			s := &sample{Row: w.name, Role: who, Round: round, Values: map[metric]float64{}}
 			trials = append(trials, &trial{bench: b, sample: s, work: w})
 		}
@@ -177,7 +181,7 @@ func (b *bench) together(ctx context.Context, trials ...*trial) (samples []sampl
 // describe begins the results, and warns of what would spoil them.
 func (b *bench) describe(ctx context.Context) *results {
 	r := &results{Format: format, Date: time.Now().UTC().Format(time.DateOnly), Programs: b.programs,
-		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Profiled: b.profile != "",
+		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Cores: runtime.NumCPU(), Profiled: b.profile != "",
 		Rounds: b.rounds, Seconds: b.time.Seconds(), Clients: b.clients, Rate: b.rate, Scale: b.scale}
 	if info, err := cpu.InfoWithContext(ctx); err == nil && len(info) > 0 {
 		r.Machine += " (" + info[0].ModelName + ")"

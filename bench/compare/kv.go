@@ -59,14 +59,16 @@ func (t *trial) kv(ctx context.Context, address string, perConn int, do func(kvC
 	}
 }
 
-// puts writes new keys. Their order spreads them over the key space as that of independent clients would.
+// newKey spreads keys over the key space as independent clients would.
+func newKey(i int) string { return "put/" + strconv.Itoa(i%usualClients) + "/" + strconv.Itoa(i) }
+
+// puts writes new keys.
 func (t *trial) puts(ctx context.Context) error {
-	key := func(i int) string { return "put/" + strconv.Itoa(i%usualClients) + "/" + strconv.Itoa(i) }
-	put := t.kv(ctx, t.leader.HTTP, sharing, func(c kvClient, i int) error { return c.put(key(i)) })
+	put := t.kv(ctx, t.leader.HTTP, sharing, func(c kvClient, i int) error { return c.put(newKey(i)) })
 	if err := t.drive(ctx, t.clients, put); err != nil {
 		return err
 	}
-	return t.check(ctx, key(1))
+	return t.check(ctx, newKey(1))
 }
 
 // check reads a key that was written.
@@ -94,16 +96,24 @@ func (t *trial) loadKeys(ctx context.Context, n int) error {
 	return t.check(ctx, keyName(n-1))
 }
 
+// stride is a prime, so that neighbouring keys are not used together.
+const stride = 7919
+
+// loadedKeys loads as many keys as the row has, and returns their names.
+func (t *trial) loadedKeys(ctx context.Context) ([]string, error) {
+	keys := make([]string, t.sized(t.work.size))
+	for i := range keys {
+		keys[i] = keyName(i)
+	}
+	return keys, t.loadKeys(ctx, len(keys))
+}
+
 func gets(consistent bool) func(*trial, context.Context) error {
 	return func(t *trial, ctx context.Context) error {
-		keys := make([]string, t.sized(t.work.size))
-		for i := range keys {
-			keys[i] = keyName(i)
-		}
-		if err := t.loadKeys(ctx, len(keys)); err != nil {
+		keys, err := t.loadedKeys(ctx)
+		if err != nil {
 			return err
 		}
-		const stride = 7919 // a prime: neighbours are not read together
 		return t.drive(ctx, t.clients, t.kv(ctx, t.leader.HTTP, sharing, func(c kvClient, i int) error {
 			return c.get(keys[i*stride%len(keys)], consistent)
 		}))

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"time"
 
 	"github.com/miekg/dns"
@@ -17,14 +18,41 @@ import (
 	"concord/bench/cluster"
 	"concord/internal/freeport"
 	"concord/internal/sleep"
+	"concord/store/files"
 )
 
-const hello = "hello"
+const (
+	hello    = "hello"
+	pageSize = 4096
+	// bareGCPercent gives a tiny heap as much room for garbage as Concord has, so that a limit is not set too low.
+	bareGCPercent = 600
+)
+
+// bareHandler returns the handler of a row. It may keep a file in dir.
+func bareHandler(ctx context.Context, row, dir string) (http.Handler, error) {
+	switch row {
+	case bareGetRow:
+		debug.SetGCPercent(bareGCPercent)
+		return http.HandlerFunc(bareGet), nil
+	case barePutRow:
+		debug.SetGCPercent(bareGCPercent)
+		file, err := files.OS.Create(filepath.Join(dir, "bare.log"))
+		if err != nil {
+			return nil, err
+		}
+		return startBareLog(ctx, file)
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, hello) }), nil
+}
 
 // serveBare is a server that does nothing: it has a bare HTTP handler and a UDP echo at a port of loopback.
 func serveBare(ctx context.Context, args []string) error {
-	if len(args) != 1 {
-		return errors.New("bare takes a port")
+	if len(args) != 3 {
+		return errors.New("bare takes a port, a row and a folder")
+	}
+	handler, err := bareHandler(ctx, args[1], args[2])
+	if err != nil {
+		return err
 	}
 	address := "127.0.0.1:" + args[0]
 	packets, err := net.ListenPacket("udp", address)
@@ -44,8 +72,7 @@ func serveBare(ctx context.Context, args []string) error {
 			}
 		}()
 	}
-	server := &http.Server{Addr: address,
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, hello) })}
+	server := &http.Server{Addr: address, Handler: handler}
 	context.AfterFunc(ctx, func() { server.Close() })
 	return server.ListenAndServe()
 }
@@ -61,7 +88,7 @@ func (t *trial) bare(ctx context.Context, clients func(address string) func() op
 		return err
 	}
 	p := &cluster.Process{Name: "the bare server", Dir: t.temp, HTTP: fmt.Sprint("127.0.0.1:", port),
-		Command: []string{self, "bare", fmt.Sprint(port)}}
+		Command: []string{self, "bare", fmt.Sprint(port), t.Row, t.temp}}
 	if err := p.Start(ctx); err != nil {
 		return err
 	}
@@ -84,6 +111,22 @@ func (t *trial) bareHTTP(ctx context.Context) error {
 	})
 }
 
+func (t *trial) bareGets(ctx context.Context) error {
+	var keys []string
+	for i := range keysInFolder {
+		keys = append(keys, keyName(i))
+	}
+	return t.bare(ctx, func(address string) func() operation {
+		return t.kv(ctx, address, 1, func(c kvClient, i int) error { return c.get(keys[i%len(keys)], false) })
+	})
+}
+
+func (t *trial) barePuts(ctx context.Context) error {
+	return t.bare(ctx, func(address string) func() operation {
+		return t.kv(ctx, address, 1, func(c kvClient, i int) error { return c.put(newKey(i)) })
+	})
+}
+
 func (t *trial) bareUDP(ctx context.Context) error {
 	return t.bare(ctx, func(address string) func() operation { return datagrams(ctx, address, dns.TypeA, 0) })
 }
@@ -94,7 +137,7 @@ func (t *trial) fsync(ctx context.Context) error {
 		return err
 	}
 	defer f.Close()
-	page := make([]byte, 4096)
+	page := make([]byte, pageSize)
 	return t.drive(ctx, 1, func() operation {
 		return func(int) error {
 			_, err := f.Write(page)

@@ -40,7 +40,7 @@ const usage = `Usage: go run ./bench/compare [options]
 
       $ go run ./bench/compare scale -agents 1000,10000 -consul PATH
 
-Rows, of which "table" names all without a +, and "all" names all:
+Rows, of which "table" names all without a +, "history" those with and without the history, and "all" names all:
 %s
 Options:
 `
@@ -131,7 +131,7 @@ func (o *options) flags(rows *string) *flag.FlagSet {
 	f.IntVar(&o.rate, "rate", 0, "open loop: start so many operations a second, and count latency from the planned start")
 	f.Float64Var(&o.scale, "scale", usualScale, "multiplies the numbers of keys, watchers and instances")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "the `folder` for data directories, on the disk that you want to measure")
-	f.StringVar(&o.profile, "profile", "", "save CPU profiles of Concord's servers in this `folder`, each -time long")
+	f.StringVar(&o.profile, "profile", "", "profile Concord's servers for -time, save that in this `folder`, and sum it up")
 	f.StringVar(&o.save, "save", "", "save the raw results in this `file`")
 	f.StringVar(&o.load, "load", "", "measure nothing, and show the results that -save wrote to this `file`")
 	f.StringVar(&o.page, "page", "", "write the tables between the markers of this `file`, and the chart beside it")

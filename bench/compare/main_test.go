@@ -12,12 +12,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"concord/bench/cluster"
 	"concord/internal/testcluster"
+	"concord/store/files"
 )
 
 func TestMain(m *testing.M) {
@@ -34,7 +36,8 @@ func TestConcordAlone(t *testing.T) {
 	dir, data := t.TempDir(), t.TempDir()
 	page, saved := filepath.Join(dir, "page.md"), filepath.Join(dir, "raw.json")
 	require.NoError(t, os.WriteFile(page, []byte("before\n"+beginMarker+"stale\n"+endMarker+"after\n"), 0o644))
-	rows := []string{"put1", "http", "get", "watch-key", "watch-service", "health1000", "dns-srv", "folders", "restore"}
+	rows := []string{"put1", "http", "http-put", "http-get", "get", "watch-key", "watch-service", "health1000", "dns-srv",
+		"folders", "restore"}
 	var out, progress, again bytes.Buffer
 	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows", strings.Join(rows, ","), "-rounds=1",
 		"-rate=20", "-time=200ms", "-clients=2", "-scale=0.002", "-dir", data, "-save", saved}, &out, &progress)
@@ -125,6 +128,78 @@ func TestReport(t *testing.T) {
 	chart, err := os.ReadFile(strings.TrimSuffix(page, "md") + "svg")
 	require.NoError(t, err)
 	require.Contains(t, string(chart), "GET, 10,000 keys")
+}
+
+func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
+	t.Parallel()
+	r := &results{Cores: 2, Clients: usualClients, Scale: usualScale}
+	add := func(row string, who role, values map[metric]float64) {
+		r.Samples = append(r.Samples, sample{Row: row, Role: who, Values: values})
+	}
+	for _, row := range []string{"put1", "put3", "get"} {
+		add(row, concord, map[metric]float64{rate: 10_000, serverCPU: 80})
+		add(row, consul, map[metric]float64{rate: 3000})
+		add(row, etcd, map[metric]float64{rate: 8000})
+	}
+	add(barePutRow, machine, map[metric]float64{rate: 18_000, serverCPU: 50, clientCPU: 30})
+	add(bareGetRow, machine, map[metric]float64{rate: 20_000, serverCPU: 52})
+	add(bareRow, machine, map[metric]float64{serverCPU: 40})
+	add("history-put1", concord, map[metric]float64{rate: 8800})
+	add("history-put1", noHistory, map[metric]float64{rate: 10_000})
+	text := strings.Join(strings.Fields(r.markdown()), " ")
+	for _, want := range []string{
+		"three servers | operations/s | 3× etcd | 1.25× | 3.12× | a bound by CPU time | not ruled out |",
+		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | measured | not ruled out |",
+		"one server | operations/s | 3× etcd | 1.25× | 2.25× | measured | **out of reach** |",
+		"the bare handler's | 2.00× | 1.30× | measured | **out of reach** |",
+		"| 8,800 | 10,000, **0.88×** | loses at most 10 %: **missed** |",
+	} {
+		require.Contains(t, text, want)
+	}
+	require.NotContains(t, r.reach(), "3× Consul", "it is met")
+}
+
+// syncedFile ends each sync with the result that it is sent.
+type syncedFile struct {
+	files.File
+	syncs chan error
+}
+
+func (syncedFile) Write(p []byte) (int, error)            { return len(p), nil }
+func (syncedFile) WriteAt(p []byte, _ int64) (int, error) { return len(p), nil }
+func (syncedFile) Sync() error                            { return nil }
+func (f syncedFile) SyncData() error                      { return <-f.syncs }
+
+func TestBareWritesWaitForOneSharedSync(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		file, results := syncedFile{syncs: make(chan error)}, make(chan error, 4)
+		l, err := startBareLog(t.Context(), file)
+		require.NoError(t, err)
+		for range cap(results) { // the first is in its sync when the others come
+			go func() { results <- l.append(value) }()
+			synctest.Wait()
+		}
+		require.Empty(t, results)
+		file.syncs <- nil
+		require.NoError(t, <-results)
+		file.syncs <- io.ErrShortWrite
+		for range 3 {
+			require.ErrorIs(t, <-results, io.ErrShortWrite)
+		}
+	})
+}
+
+func TestProfileCountsEachTraceOnce(t *testing.T) {
+	t.Parallel()
+	const rule = "\n-----------+-------------------------------------------------------\n"
+	traces := strings.Join([]string{"File: concord\nDuration: 2s, Total samples = 2s",
+		"     1.20s   syscall.write\n   net.(*netFD).Write\n   net/http.(*conn).serve",
+		"       key:  value\n     400ms   runtime.memmove\n   concord/api/http.(*Server).serve (inline)\n   net/http.(*conn).serve",
+		"     300ms   runtime.mallocgcTiny\n   concord/catalog.key",
+		"     100ms   runtime._System", ""}, rule)
+	r := &results{Samples: []sample{{Row: "get", Role: concord, Profile: secondsByStage(traces)}}}
+	require.Contains(t, r.markdown(), "| sockets 60, `api/http` 20, allocation and GC 15, other 5 |")
 }
 
 func TestWrongResponsesAreNoSpeed(t *testing.T) {

@@ -70,7 +70,8 @@ func (r *results) bars() (bars []report.Bar) {
 
 func (r *results) markdown() string {
 	parts := []string{fmt.Sprintf("Measured on %s with %s. Rounds: %d. Each load: %v s, %d clients.\n",
-		r.Date, r.Machine, r.Rounds, r.Seconds, r.Clients), r.summary(), r.costs(), r.limits(), r.warnings()}
+		r.Date, r.Machine, r.Rounds, r.Seconds, r.Clients),
+		r.summary(), r.costs(), r.limits(), r.reach(), r.history(), r.profiles(), r.warnings()}
 	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "\n")
 }
 
@@ -123,7 +124,7 @@ func (r *results) summary() string {
 					verdicts = append(verdicts, a.String()+": "+r.verdict(w, a))
 				}
 			}
-			if cells := r.columns(func(who role) string { return r.cell(w, who, m) }); w.servers > 0 {
+			if cells := r.columns(func(who role) string { return r.cell(w, who, m) }); w.servers > 0 && !w.history {
 				lines = append(lines, slices.Concat([]string{title, string(m)}, cells, []string{strings.Join(verdicts, "; ")}))
 			}
 			title = ""
@@ -161,6 +162,8 @@ func (a aim) String() string {
 		return "at most " + number(a.factor)
 	case a.against == base:
 		return "no loss"
+	case a.against == noHistory:
+		return fmt.Sprintf("loses at most %.0f %%", 100*(1-a.factor))
 	case a.against == machine:
 		return fmt.Sprintf("at most %v× the bare handler's", 1/a.factor)
 	case a.metric == rate:
@@ -182,7 +185,7 @@ func (r *results) verdict(w *work, a aim) string {
 		return "**missed**, by errors"
 	case got.median == 0:
 		return "not measured"
-	case w.size > 0 && r.Scale != usualScale, w.main == rate && (r.Rate > 0 || r.Clients != usualClients):
+	case !r.usual(w):
 		return "not for this load"
 	case got.median < least:
 		verdict = "**missed**"
@@ -194,6 +197,11 @@ func (r *results) verdict(w *work, a aim) string {
 		verdict += ", not in each round"
 	}
 	return verdict
+}
+
+// usual tells whether a row had the load for which its aims hold.
+func (r *results) usual(w *work) bool {
+	return (w.size == 0 || r.Scale == usualScale) && (w.main != rate || r.Rate == 0 && r.Clients == usualClients)
 }
 
 var costMetrics = []metric{p50, p99, serverCPU, clientCPU, memory}
@@ -215,7 +223,7 @@ func costNames() (names []string) {
 func (r *results) costs() string {
 	lines := [][]string{append([]string{strings.Join(costNames(), " / ")}, r.columns(r.name)...)}
 	for _, w := range r.works() {
-		if r.figure(w.name, concord, p50).median == 0 {
+		if r.figure(w.name, concord, p50).median == 0 || w.history {
 			continue
 		}
 		lines = append(lines, append([]string{r.title(w)}, r.columns(func(who role) string {

@@ -20,7 +20,17 @@ const (
 	consul  role = "consul"
 	etcd    role = "etcd"
 	machine role = "machine"
+	// noHistory is Concord with its history turned off.
+	noHistory role = "concord without history"
 )
+
+// program is the role whose binary plays this one.
+func (r role) program() role {
+	if r == noHistory {
+		return concord
+	}
+	return r
+}
 
 var (
 	contestants = []role{concord, base, consul, etcd}
@@ -48,6 +58,7 @@ type sample struct {
 	Role       role
 	Round      int
 	Values     map[metric]float64 `json:",omitempty"`
+	Profile    map[string]float64 `json:",omitempty"` // seconds of CPU time, by stage
 	Errors     int                `json:",omitempty"`
 	FirstError string             `json:",omitempty"`
 }
@@ -76,6 +87,7 @@ type results struct {
 	Format                int
 	Date, Machine         string
 	Programs              map[role]cluster.Program
+	Cores                 int
 	Rounds, Clients, Rate int
 	Seconds, Scale        float64
 	InMemory, Profiled    bool
@@ -129,15 +141,22 @@ func (r *results) figure(row string, who role, m metric) spread {
 
 // lead tells how many times as good as another Concord is. It compares within each round.
 func (r *results) lead(row string, other role, m metric) spread {
-	theirRow := row
+	return leadOf(r.values(row, concord, m), r.rival(row, other, m), m)
+}
+
+// rival returns the values that those of a row are compared with.
+func (r *results) rival(row string, other role, m metric) map[int]float64 {
 	if other == machine {
-		theirRow = bareRow
+		row = bareRow
 	}
+	return r.values(row, other, m)
+}
+
+func leadOf(ours, theirs map[int]float64, m metric) spread {
 	var ratios []float64
-	theirs := r.values(theirRow, other, m)
-	for round, own := range r.values(row, concord, m) {
+	for round, own := range ours {
 		switch their := theirs[round]; {
-		case their == 0:
+		case own == 0 || their == 0:
 		case m == rate:
 			ratios = append(ratios, own/their)
 		default:
@@ -167,7 +186,8 @@ func (r *results) works() []*work {
 func (r *results) failures() error {
 	var rows []string
 	for _, w := range r.works() {
-		if n, _ := r.errorsOf(w.name, w.roles()[0]); n > 0 {
+		own, _ := r.errorsOf(w.name, w.roles()[0])
+		if without, _ := r.errorsOf(w.name, noHistory); own+without > 0 {
 			rows = append(rows, w.name)
 		}
 	}

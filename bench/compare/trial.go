@@ -3,16 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"concord/bench/cluster"
 	"concord/internal/sleep"
@@ -70,13 +66,15 @@ func (t *trial) start(ctx context.Context) (err error) {
 	if t.profiled() {
 		o.Config = map[string]any{"enable_debug": true}
 	}
-	c, err := cluster.Start(ctx, t.programs[t.Role], o)
+	c, err := cluster.Start(ctx, t.programs[t.Role.program()], o)
 	if err != nil {
 		return err
 	}
 	t.cluster = c
-	t.leader, err = c.Leader(ctx)
-	return err
+	if t.leader, err = c.Leader(ctx); err != nil || !t.work.history {
+		return err
+	}
+	return t.setHistory(ctx)
 }
 
 // fail counts an error or a wrong response, and keeps the first one.
@@ -121,32 +119,12 @@ func (t *trial) serverCPU() time.Duration {
 
 // measured runs the part of a trial that counts. It notes what other programs used meanwhile, and takes the profiles.
 func (t *trial) measured(ctx context.Context, part func() error) (cost, error) {
-	var profiles errgroup.Group
-	if t.profiled() {
-		for _, s := range t.cluster.Servers {
-			profiles.Go(func() error { return t.saveProfile(ctx, s) })
-		}
-	}
+	profiled := t.startProfiles(ctx)
 	stop := startMeter(t.serverCPU)
 	err := part()
 	c := stop()
 	t.Values[others] = c.others
-	return c, cmp.Or(err, profiles.Wait())
-}
-
-func (t *trial) profiled() bool { return t.profile != "" && t.Role == concord }
-
-func (t *trial) saveProfile(ctx context.Context, s *cluster.Process) error {
-	var profile []byte
-	path := fmt.Sprintf("/debug/pprof/profile?seconds=%.0f", math.Ceil(t.time.Seconds()))
-	if err := s.Call(ctx, "GET", path, nil, &profile); err != nil {
-		return err
-	}
-	name := s.Name
-	if s == t.leader {
-		name = "leader"
-	}
-	return os.WriteFile(filepath.Join(t.profile, fmt.Sprintf("%s-%d-%s.pprof", t.Row, t.Round+1, name)), profile, 0o644)
+	return c, cmp.Or(err, profiled())
 }
 
 // note sets the figures of operations that succeeded.

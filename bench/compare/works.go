@@ -20,12 +20,14 @@ type work struct {
 	run   func(*trial, context.Context) error
 	main  metric
 	aims  []aim
+	limit string // the row of the bare handler that does the least of this work
 
 	servers       int // 0: it measures the machine
 	defaultTimers bool
 	rate          int  // of an open loop, unless -rate is given
 	etcd          bool // etcd can do it
 	waits         bool // it needs next to no CPU time, so all such trials run at once
+	history       bool // it compares Concord with itself, without its history
 	onRequest     bool
 }
 
@@ -40,25 +42,31 @@ type aim struct {
 // noLoss is the least ratio to another commit that may be noise.
 const noLoss = 0.9
 
-// bareRow is what an aim against the machine refers to.
-const bareRow = "http"
+// The rows of bare handlers.
+const (
+	bareRow    = "http" // what an aim against the machine refers to
+	bareGetRow = "http-get"
+	barePutRow = "http-put"
+)
 
 var keepsRate = []aim{{rate, base, noLoss}}
 
 // works is the table. To add a row, add it here.
 var works = []*work{
 	{name: "put3", title: "durable PUT, three servers", run: (*trial).puts, main: rate, servers: 3, etcd: true,
-		aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
+		limit: barePutRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
+	{name: barePutRow, title: "bare durable PUT, with group commit", run: (*trial).barePuts, main: rate},
+	{name: "put1", title: "durable PUT, one server", run: (*trial).puts, main: rate, servers: 1, etcd: true,
+		limit: barePutRow, aims: []aim{{rate, consul, 4.5}, {rate, etcd, 3}}},
 	{name: "put3-paced", title: "durable PUT, three servers, open loop", run: (*trial).puts, main: p99, servers: 3,
 		etcd: true, rate: 1000},
-	{name: "put1", title: "durable PUT, one server", run: (*trial).puts, main: rate, servers: 1, etcd: true,
-		aims: []aim{{rate, consul, 4.5}, {rate, etcd, 3}}},
 	{name: "fsync", title: "append 4 KiB and fsync, one writer", run: (*trial).fsync, main: rate},
 	{name: bareRow, title: "bare `net/http` handler", run: (*trial).bareHTTP, main: rate},
 	{name: "get", title: "GET, # keys, one server", size: 10_000, run: gets(false), main: rate, servers: 1, etcd: true,
-		aims: []aim{{rate, consul, 3}, {serverCPU, machine, 1 / 1.25}}},
+		limit: bareGetRow, aims: []aim{{rate, consul, 3}, {serverCPU, machine, 1 / 1.25}}},
+	{name: bareGetRow, title: "bare GET, with Consul's headers and body", run: (*trial).bareGets, main: rate},
 	{name: "consistent", title: "`consistent` GET, # keys, three servers", size: 10_000, run: gets(true), main: rate,
-		servers: 3, etcd: true, aims: []aim{{rate, consul, 3}}},
+		servers: 3, etcd: true, limit: bareGetRow, aims: []aim{{rate, consul, 3}}},
 	{name: "watch-key", title: "# blocking queries on a key woken", size: 5000, run: (*trial).watchKey, main: elapsed,
 		servers: 1, aims: []aim{{elapsed, consul, 3}, {memory, consul, 3}}},
 	{name: "watch-service", title: "# blocking queries on a service woken", size: 5000, main: elapsed, servers: 1,
@@ -92,12 +100,18 @@ var works = []*work{
 		onRequest: true},
 	{name: "restore", title: "restore of # keys, with a service and 4 checks for every 20", size: 1_000_000,
 		run: (*trial).restore, main: elapsed, servers: 1, onRequest: true, aims: []aim{{elapsed, "", 10_000}}},
+	historyWork("put1", "PUT of new keys, one server", 1, 0, (*trial).puts),
+	historyWork("put3", "PUT of new keys, three servers", 3, 0, (*trial).puts),
+	historyWork("overwrite1", "PUT over # keys, one server", 1, 10_000, (*trial).overwrites),
+	historyWork("overwrite3", "PUT over # keys, three servers", 3, 10_000, (*trial).overwrites),
 }
 
 func (w *work) roles() []role {
 	switch {
 	case w.servers == 0:
 		return []role{machine}
+	case w.history:
+		return []role{concord, noHistory}
 	case w.etcd:
 		return contestants
 	}
@@ -115,7 +129,7 @@ func (w *work) label(scale float64) string {
 func chooseWorks(list string) (chosen []*work, err error) {
 	names := strings.Split(list, ",")
 	is := func(w *work, name string) bool {
-		return name == w.name || name == "all" || name == "table" && !w.onRequest
+		return name == w.name || name == "all" || name == "table" && !w.onRequest || name == historyRows && w.history
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(works, func(w *work) bool { return is(w, name) }) {
@@ -136,7 +150,7 @@ func listWorks() (list string) {
 		if w.onRequest {
 			mark = "+"
 		}
-		list += fmt.Sprintf("  %s %-16s %s\n", mark, w.name, w.label(usualScale))
+		list += fmt.Sprintf("  %s %-19s %s\n", mark, w.name, w.label(usualScale))
 	}
 	return list
 }
