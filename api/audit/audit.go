@@ -1,6 +1,7 @@
 // Package audit records who did what over the HTTP API: one line of JSON when an operation begins, and one when it has
 // ended. The fields are those of Consul Enterprise's audit log, which programs read
-// (https://developer.hashicorp.com/consul/docs/monitor/log/audit). Secrets, bodies and values are never in it.
+// (https://developer.hashicorp.com/consul/docs/monitor/log/audit). The end of a write also names its subjects and its
+// outcome. Secrets, bodies and values are never in it.
 package audit
 
 import (
@@ -97,6 +98,12 @@ type Auth struct {
 type Response struct {
 	Status int    `json:"status"`
 	Error  string `json:"error,omitempty"`
+	// Only writes have the rest.
+	Outcome    Outcome   `json:"outcome,omitempty"`
+	Replayed   bool      `json:"replayed,omitempty"`   // the outcome is that of an earlier request with its idempotency key
+	Datacenter string    `json:"datacenter,omitempty"` // that the agent sent it to, if that is not its own
+	Subjects   []Subject `json:"subjects,omitempty"`
+	Omitted    int       `json:"subjects_omitted,omitempty"` // how many more there are
 }
 
 type event struct {
@@ -131,6 +138,7 @@ func (l *Log) Begin(who Auth, r Request) (end func(Response), err error) {
 		return nil, err
 	}
 	return func(resp Response) {
+		resp.bound()
 		e.Created, e.Payload.Response, e.Payload.Stage = time.Now().UTC(), &resp, "OperationComplete"
 		_ = l.write(&e) // too late to refuse it
 	}, nil

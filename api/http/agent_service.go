@@ -81,6 +81,7 @@ func definition[T any](q *request, decode func(map[string]any) (T, error)) (def 
 	if err != nil {
 		return def, badRequest("Request decode failed: %v", err)
 	}
+	q.trail.noteBody(def)
 	return def, nil
 }
 

@@ -65,6 +65,7 @@ func writeConfig(q *request) (any, error) {
 	if err != nil {
 		return nil, badRequest("Request decoding failed: %v", err)
 	}
+	q.trail.noteBody(fields)
 	if err := writable(fields.ID().Kind); err != nil {
 		return nil, err
 	}

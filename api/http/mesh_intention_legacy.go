@@ -25,6 +25,7 @@ func (q *request) legacyIntention() (*intention, error) {
 	if err := unmarshalStrictly(p, body); err != nil {
 		return nil, &userError{"Failed to decode request body: " + err.Error()}
 	}
+	q.trail.noteBody(body)
 	return body, body.checkTenants()
 }
 
@@ -100,6 +101,7 @@ func (q *request) editByID(verb string, change func(all *entry.ServiceIntentions
 	if err != nil {
 		return err
 	}
+	q.trail.noteBody(found)
 	return q.editIntentions(found.DestinationName, func(all *entry.ServiceIntentions) error {
 		i := slices.IndexFunc(all.Sources, func(s *entry.Source) bool { return s.LegacyID == q.arg })
 		if i < 0 {

@@ -66,6 +66,7 @@ type request struct {
 	jitter   time.Duration // the random part of wait
 	key      *idempotency  // nil: the client sent no key
 	trace    *trace        // nil: nobody wants to know the path of the request
+	trail    *trail        // nil: it is no write, or there is no audit log
 }
 
 // status is an error with its HTTP status.
@@ -160,9 +161,9 @@ func (q *request) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	agent := q.agent()
 	if !q.cached() {
 		if q.trace != nil {
-			return q.traced(ctx, agent, req)
+			return q.trail.noteResponse(req, q.traced(ctx, agent, req))
 		}
-		return agent.Do(ctx, req)
+		return q.trail.noteResponse(req, agent.Do(ctx, req))
 	}
 	var sees string
 	var err error
@@ -355,6 +356,7 @@ func (q *request) write(c catalog.Command) (*catalog.Result, error) {
 	if t := writeTimer(c); t != nil {
 		defer t.Since(telemetry.Now())
 	}
+	q.trail.noteCommand(c)
 	if err := catalog.Prepare(c); err != nil {
 		return nil, &userError{err.Error()}
 	}

@@ -23,6 +23,7 @@ func (q *request) decodeAs(failed string, limit int64, v any) error {
 	if err := unmarshalStrictly(p, v); err != nil {
 		return badRequest("%s: %v", failed, err)
 	}
+	q.trail.noteBody(v)
 	return nil
 }
 

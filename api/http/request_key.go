@@ -69,6 +69,13 @@ func notASCII(r rune) bool { return r < ' ' || r > '~' }
 
 // doOnce is do for a write. An empty request only asks for the first result.
 func (q *request) doOnce(req *wire.Request) *wire.Response {
+	resp := q.doKeyed(req)
+	q.trail.noteResult(resp.Result)
+	return resp
+}
+
+// doKeyed gives a write the ID of its idempotency key, if it has one.
+func (q *request) doKeyed(req *wire.Request) *wire.Response {
 	if q.key == nil {
 		return q.do(req)
 	}

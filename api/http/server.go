@@ -298,7 +298,7 @@ func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpo
 	defer q.release()
 	defer q.endTurns()
 	if s.switchedOff(r.URL.Path) {
-		q.answerError(errSwitchedOff)
+		s.audited(q, e, func(q *request) { q.answerError(errSwitchedOff) })
 		return
 	}
 	m := e.method(r.Method)
@@ -321,14 +321,14 @@ func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpo
 		return
 	}
 	if !s.mayWrite(r) {
-		q.answerError(&status{http.StatusForbidden, "Access is restricted"})
+		s.audited(q, e, func(q *request) { q.answerError(&status{http.StatusForbidden, "Access is restricted"}) })
 		return
 	}
 	defer c.timed(m.took, telemetry.Now())
 	if s.cfg.Tracer != nil {
 		defer q.export(e, m)()
 	}
-	s.audited(q.w, r, q, func(q *request) { q.answer(e, m) })
+	s.audited(q, e, func(q *request) { q.answer(e, m) })
 }
 
 // answer does what the client asks for.
@@ -358,6 +358,7 @@ func (q *request) respond(e *endpoint, m *method) {
 		q.answerError(err)
 		return
 	}
+	q.trail.noteAnswer(body)
 	q.reply(body)
 }
 

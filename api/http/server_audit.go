@@ -32,12 +32,12 @@ func (w *statusRecorder) Unwrap() http.ResponseWriter { return w.ResponseWriter 
 
 // audited calls serve between two records of the request, if there is an audit log. Without a first record that has to
 // be there, the request is refused.
-func (s *Server) audited(w http.ResponseWriter, r *http.Request, q *request, serve func(*request)) {
+func (s *Server) audited(q *request, e *endpoint, serve func(*request)) {
 	if s.cfg.Audit == nil {
 		serve(q)
 		return
 	}
-	seen := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
+	r, seen := q.r, &statusRecorder{ResponseWriter: q.w, status: http.StatusOK}
 	q.w, q.params = seen, r.URL.Query() // the token may be there
 	who := audit.Auth{Accessor: q.agent().Accessor(r.Context())}
 	end, err := s.cfg.Audit.Begin(who, audit.Request{Operation: r.Method, Endpoint: r.URL.Path, Remote: r.RemoteAddr,
@@ -46,12 +46,15 @@ func (s *Server) audited(w http.ResponseWriter, r *http.Request, q *request, ser
 		q.answerError(s.refuseUnaudited(err))
 		return
 	}
+	q.trail = q.newTrail(e, who.Accessor)
 	defer func() {
 		if !q.conn.postpone(func(status int) { end(audit.Response{Status: status}) }) {
-			end(audit.Response{Status: seen.status})
+			end(q.auditResponse(seen.status))
 		}
 	}()
-	serve(q)
+	if serve(q); q.trail != nil {
+		q.trail.answered = true
+	}
 }
 
 // refuseUnaudited refuses a request whose record the audit log does not take.

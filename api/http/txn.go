@@ -69,6 +69,7 @@ func runTxn(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	q.trail.noteBody(ops)
 	return q.txn(ops)
 }
 

@@ -1,0 +1,312 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"concord/api/audit"
+	"concord/catalog"
+	"concord/catalog/entry"
+	"concord/node/local"
+	"concord/wire"
+)
+
+// trail collects the subjects and the outcome of a write for its audit record. It takes names from what the handler has
+// parsed, and never parses a body itself: two parsers could disagree. It copies only the fields that are named here, so
+// no secret or value can reach the log. A nil trail collects nothing.
+type trail struct {
+	subjects []audit.Subject // never empty; the first has the kind of the route
+	txn      bool            // the subjects are the operations of a transaction
+	failed   []catalog.TxnError
+	refused  bool        // the condition of the last command did not hold
+	unsure   atomic.Bool // a request to the servers may still take effect
+	answered bool        // the handler has returned, and has not panicked
+}
+
+// subjectKinds say what the writes are about whose path begins so. The first match counts. Without one, the kind is the
+// first part of the path. An empty kind is for routes that change nothing.
+var subjectKinds = []struct {
+	path, kind string
+	byID       bool // the argument in the path is no name
+}{
+	{"/v1/kv/", "key", false},
+	{"/v1/catalog/", "node", false},
+	{"/v1/coordinate/", "node", false},
+	{"/v1/session/", "session", true},
+	{"/v1/query", "query", true},
+	{"/v1/agent/service/", "service", true},
+	{"/v1/agent/check/", "check", true},
+	{"/v1/agent/token/", "agent-token", false},
+	{"/v1/agent/join/", "address", false},
+	{"/v1/agent/switch-cluster/", "address", false},
+	{"/v1/agent/connect/", "", false},
+	{"/v1/agent/", "node", false},
+	{"/v1/operator/raft/", "server", false},
+	{"/v1/operator/autopilot/", "autopilot", false},
+	{"/v1/operator/keyring", "gossip-key", false},
+	{"/v1/acl/policy", "policy", true},
+	{"/v1/acl/role", "role", true},
+	{"/v1/acl/binding-rule", "binding-rule", true},
+	{"/v1/acl/auth-method", "auth-method", false},
+	{"/v1/acl/login", "auth-method", false},
+	{"/v1/acl/oidc/callback", "auth-method", false},
+	{"/v1/acl/oidc/", "", false},
+	{"/v1/acl/templated-policy/", "", false},
+	{"/v1/acl/", "token", true},
+	{"/v1/config", "config-entry", false},
+	{"/v1/connect/ca/", "mesh-ca", false},
+	{"/v1/connect/intentions", "intention", true},
+	{"/v1/internal/service-virtual-ip", "service", false},
+	{"/v1/internal/acl/", "", false},
+	{"/v1/internal/ui/", "", false},
+	{"/v1/discovery-chain/", "", false},
+	{streamPath, "", false},
+}
+
+// newTrail begins with what the URL says. It is nil for a request that changes nothing.
+func (q *request) newTrail(e *endpoint, accessor string) *trail {
+	s := audit.Subject{Kind: groupOf(e.before), Name: q.arg}
+	for _, k := range subjectKinds {
+		if strings.HasPrefix(e.before, k.path) {
+			if s.Kind = k.kind; k.byID {
+				s.Name, s.ID = "", q.arg
+			}
+			break
+		}
+	}
+	if m := q.r.Method; s.Kind == "" || m != http.MethodPut && m != http.MethodPost && m != http.MethodDelete {
+		return nil
+	}
+	switch own := groupOf(e.before) == "agent"; {
+	case own && s.Kind == "node":
+		s.Name = cmp.Or(s.Name, q.s.cfg.NodeName)
+	case own:
+		s.Node = q.s.cfg.NodeName
+	case s.Kind == "server":
+		s.Name, s.ID = q.params.Get("address"), q.params.Get("id")
+	case e.before == "/v1/connect/intentions/exact":
+		s.Name = intentionName(q.params.Get("source"), q.params.Get("destination"))
+	case e.before == "/v1/acl/logout":
+		s.ID = accessor
+	}
+	return &trail{subjects: []audit.Subject{s}}
+}
+
+func intentionName(source, destination string) string { return source + " => " + destination }
+
+// name completes the first subject. What is known already stays, so a body cannot disguise the URL.
+func (t *trail) name(name, id string) {
+	s := &t.subjects[0]
+	s.Name, s.ID = cmp.Or(s.Name, name), cmp.Or(s.ID, id)
+}
+
+// noteBody takes the names in a parsed body.
+func (t *trail) noteBody(body any) {
+	if t == nil {
+		return
+	}
+	switch b := body.(type) {
+	case *catalog.Policy:
+		t.name(b.Name, "")
+	case *catalog.Role:
+		t.name(b.Name, "")
+	case *catalog.AuthMethod:
+		t.name(b.Name, "")
+	case *catalog.BindingRule:
+		t.name(b.BindName, "")
+	case *catalog.PreparedQuery:
+		t.name(b.Name, "")
+	case *ACLLoginParams:
+		t.name(b.AuthMethod, "")
+	case *browserBody:
+		t.name(b.AuthMethod, "")
+	case *peeringTokenBody:
+		t.name(b.PeerName, "")
+	case *establishBody:
+		t.name(b.PeerName, "")
+	case *coordinateUpdate:
+		t.name(b.Node, "")
+	case *addressesBody:
+		t.name(b.Service, "")
+	case *intention:
+		t.name(intentionName(b.SourceName, b.DestinationName), "")
+	case entry.Entry:
+		t.name(b.ID().Kind+"/"+entry.Name(b), "")
+	case local.ServiceDefinition:
+		if t.name(b.Name, b.Key()); b.Sidecar != nil {
+			names := b.Writes()
+			t.subjects = append(t.subjects, audit.Subject{Kind: "service", Name: names[len(names)-1], ID: b.Sidecar.ID,
+				Node: t.subjects[0].Node})
+		}
+	case local.CheckDefinition:
+		t.name(b.Name, b.Key())
+		t.subjects[0].Service = b.ServiceID
+	case []catalog.TxnOp:
+		t.noteTxn(b)
+	}
+}
+
+func (t *trail) noteTxn(ops []catalog.TxnOp) {
+	if t.txn = len(ops) > 0; t.txn {
+		t.subjects = make([]audit.Subject, len(ops))
+	}
+	for i, op := range ops {
+		s := &t.subjects[i]
+		switch {
+		case op.KV != nil:
+			*s = audit.Subject{Kind: "key", Name: op.KV.Key}
+		case op.Node != nil:
+			*s = audit.Subject{Kind: "node", Name: op.Node.Node, ID: op.Node.ID}
+		case op.Service != nil:
+			*s = serviceSubject(op.ServiceNode, op.Service)
+		case op.Check != nil:
+			*s = checkSubject("", op.Check)
+		}
+		s.Verb = string(op.Verb)
+	}
+}
+
+func serviceSubject(node string, s *catalog.NodeService) audit.Subject {
+	return audit.Subject{Kind: "service", Name: s.Service, ID: cmp.Or(s.ID, s.Service), Node: node}
+}
+
+func checkSubject(node string, c *catalog.HealthCheck) audit.Subject {
+	return audit.Subject{Kind: "check", Name: c.Name, ID: cmp.Or(c.CheckID, c.Name), Node: cmp.Or(c.Node, node),
+		Service: c.ServiceID}
+}
+
+// keyVerbs name the writes of a key as a transaction does.
+var keyVerbs = map[catalog.KVOp]catalog.TxnVerb{catalog.KVSet: catalog.TxnSet, catalog.KVCAS: catalog.TxnCAS,
+	catalog.KVDelete: catalog.TxnDelete, catalog.KVDeleteCAS: catalog.TxnDeleteCAS,
+	catalog.KVDeleteTree: catalog.TxnDeleteTree, catalog.KVLock: catalog.TxnLock, catalog.KVUnlock: catalog.TxnUnlock}
+
+// noteCommand takes the names in a command.
+func (t *trail) noteCommand(command catalog.Command) {
+	if t == nil {
+		return
+	}
+	switch c := command.(type) {
+	case *catalog.KVWrite:
+		t.subjects[0].Verb = string(keyVerbs[c.Op])
+	case *catalog.WriteWithTTL:
+		t.noteCommand(&c.Write)
+	case *catalog.WriteToken:
+		if id := t.subjects[0].ID; id == "" || id == c.Token.AccessorID { // otherwise it is a clone
+			t.name(c.Token.Name, "")
+		}
+	case *catalog.CreateSession:
+		t.name(c.Session.Name, "")
+		t.subjects[0].Node = c.Session.Node
+	case *catalog.Register:
+		t.name(c.Node, c.ID)
+		if c.Service != nil {
+			t.subjects = append(t.subjects, serviceSubject(c.Node, c.Service))
+		}
+		for _, check := range append([]*catalog.HealthCheck{c.Check}, c.Checks...) {
+			if check != nil {
+				t.subjects = append(t.subjects, checkSubject(c.Node, check))
+			}
+		}
+	case *catalog.Deregister:
+		switch {
+		case c.ServiceID != "":
+			t.subjects[0] = audit.Subject{Kind: "service", ID: c.ServiceID, Node: c.Node}
+		case c.CheckID != "":
+			t.subjects[0] = audit.Subject{Kind: "check", ID: c.CheckID, Node: c.Node}
+		default:
+			t.name(c.Node, "")
+		}
+	}
+}
+
+// noteResponse sees each response of the servers, and returns it. It is safe for concurrent use.
+func (t *trail) noteResponse(req *wire.Request, resp *wire.Response) *wire.Response {
+	if t != nil && req.Read == nil && resp.Code == wire.Unknown {
+		t.unsure.Store(true)
+	}
+	return resp
+}
+
+// noteResult takes the result of a command, if there is one, with the names of the ACL object that it wrote.
+func (t *trail) noteResult(r *catalog.Result) {
+	if t == nil || r == nil {
+		return
+	}
+	if t.refused = !r.OK; r.Record == nil {
+		return
+	}
+	switch written := r.Record.Value.(type) {
+	case []*catalog.Token:
+		token := audit.Subject{Kind: "token", Name: written[0].Name, ID: written[0].AccessorID}
+		if first := t.subjects[0]; first.Kind == token.Kind && cmp.Or(first.ID, token.ID) == token.ID {
+			t.subjects[0] = token
+		} else { // a login or a clone
+			t.subjects = append(t.subjects, token)
+		}
+	case []*catalog.Policy:
+		t.name("", written[0].ID)
+	case []*catalog.Role:
+		t.name("", written[0].ID)
+	case []*catalog.BindingRule:
+		t.name("", written[0].ID)
+	}
+}
+
+// noteAnswer takes what a handler returns without an error.
+func (t *trail) noteAnswer(body any) {
+	if t == nil {
+		return
+	}
+	switch b := body.(type) {
+	case bool:
+		t.refused = !b
+	case struct{ ID string }:
+		t.name("", b.ID)
+	case intentionID:
+		t.name("", b.ID)
+	case *catalog.TxnAnswer:
+		t.failed = b.Errors
+	case *txnReadAnswer:
+		t.failed = b.Errors
+	}
+}
+
+// outcome is that of a request that ended with a status. If its client has gone, the agent may not have waited for it.
+func (t *trail) outcome(status int, gone bool) audit.Outcome {
+	switch {
+	case !t.answered, status >= http.StatusInternalServerError && (gone || t.unsure.Load()):
+		return audit.Unknown
+	case status == http.StatusUnauthorized, status == http.StatusForbidden:
+		return audit.Denied
+	case len(t.failed) > 0:
+		return audit.RolledBack
+	case status >= http.StatusMultipleChoices:
+		return audit.Failed
+	case t.refused:
+		return audit.Refused
+	}
+	return audit.Success
+}
+
+// auditResponse is the end of the request, for its audit record.
+func (q *request) auditResponse(status int) audit.Response {
+	t := q.trail
+	if t == nil {
+		return audit.Response{Status: status}
+	}
+	outcome := t.outcome(status, q.r.Context().Err() != nil)
+	if t.txn {
+		for i := range t.subjects {
+			t.subjects[i].Outcome = outcome
+		}
+		for _, e := range t.failed {
+			if e.OpIndex >= 0 && e.OpIndex < len(t.subjects) {
+				t.subjects[e.OpIndex].Outcome = audit.Refused
+			}
+		}
+	}
+	return audit.Response{Status: status, Outcome: outcome, Subjects: t.subjects, Datacenter: q.dc,
+		Replayed: q.w.Header().Get(keyStatusHeader) == "replayed"}
+}
