@@ -286,6 +286,9 @@ func (a *Agent) openAPIs() error {
 
 // Do sends a request to a node that can answer it.
 func (a *Agent) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	if req.Origin.Agent == "" {
+		req.Origin.Agent = a.cfg.Node.Name
+	}
 	if refused := a.awaitState(ctx, req); refused != nil {
 		return refused
 	}

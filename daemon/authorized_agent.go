@@ -36,7 +36,11 @@ type authorizedAgent struct {
 	agent *Agent
 	token string
 	given bool // by the client; else it is the agent's default
+	from  wire.Origin
 }
+
+// From implements httpapi.Attributed.
+func (c *authorizedAgent) From(client wire.Origin) { c.from = client }
 
 // rights are those of the client's token.
 func (c *authorizedAgent) rights(ctx context.Context) (*catalog.Rights, error) {
@@ -71,7 +75,9 @@ func visible[T any](ctx context.Context, c *authorizedAgent, list func() ([]T, e
 }
 
 func (c *authorizedAgent) Do(ctx context.Context, req *wire.Request) *wire.Response {
-	req.Token = c.token
+	if req.Token = c.token; req.Origin.Agent == "" {
+		req.Origin = c.from
+	}
 	if req.Read == nil || !c.agent.cfg.Node.Server || !c.agent.resolver.recovers(c.token) {
 		return c.agent.Do(ctx, req)
 	}

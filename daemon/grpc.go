@@ -102,11 +102,13 @@ func (b grpcBackend) Client(ctx context.Context, secret string) (string, error) 
 }
 
 func (b grpcBackend) Do(ctx context.Context, secret string, req *wire.Request) *wire.Response {
-	return b.agent.As(secret).Do(ctx, req)
+	c := b.agent.as(secret)
+	c.from = grpcapi.OriginOf(ctx)
+	return c.Do(ctx, req)
 }
 
 func (b grpcBackend) Own(ctx context.Context, req *wire.Request) *wire.Response {
-	if b.agent.cfg.Node.Server {
+	if req.Origin = grpcapi.OriginOf(ctx); b.agent.cfg.Node.Server {
 		req.Trusted = true
 		return b.agent.Do(ctx, req)
 	}

@@ -140,6 +140,7 @@ func (n *Node) startCall(o Origin, req *wire.Request) {
 
 // ask makes a request by this node itself.
 func (n *Node) ask(req *wire.Request, done func(*wire.Response)) {
+	n.sign(&req.Origin, false)
 	n.start(&call{done: done, req: req})
 }
 
@@ -305,9 +306,11 @@ func (n *Node) sendRequest(to transport.Addr, req *wire.Request) {
 	if req.Cluster = n.clusterFor(req); detour {
 		req.Cluster = string(n.identity.Cluster)
 	}
+	abroad := n.server != nil && n.forOtherDatacenter(req) && !detour // a client agent sends it to a server of its own
+	n.sign(&req.Origin, abroad)
 	e := transport.Envelope{To: to, Class: transport.RPC, Payload: wire.AppendRequest([]byte{rpcRequest}, req)}
 	e.Lane = requestLane(req, len(e.Payload))
-	if n.server != nil && n.forOtherDatacenter(req) && !detour { // a client agent sends it to a server of its own
+	if abroad {
 		e.Datacenter = req.Datacenter
 	}
 	n.env.Send(e)
@@ -366,6 +369,7 @@ func (n *Node) onRPC(e transport.Envelope) {
 			if e.Sender.Node != "" {
 				req.Agent = e.Sender.Node
 			}
+			n.attribute(&req, &e)
 			n.startCall(Origin{Peer: e.From, Conn: e.Conn, ID: req.ID, Client: e.Sender.Client,
 				Remote: e.Sender.Remote}, &req)
 			return

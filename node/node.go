@@ -52,6 +52,7 @@ type Node struct {
 	wan         *pool   // nil: not a server, or it has none
 	pools       []*pool // those that there are
 	roster      roster
+	peerNames   peerNames
 	identity    identity
 	flood       flood
 	local       *local.State

@@ -62,7 +62,12 @@ func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Res
 		done(refused(fmt.Sprintf("%T is too large for the log: %d bytes", cmd, len(data))))
 		return
 	}
-	l.n.start(&call{done: done, req: &wire.Request{Trusted: true, Command: data}, term: l.term, onBehalf: c})
+	req := &wire.Request{Trusted: true, Command: data}
+	if c != nil {
+		req.Origin = c.req.Origin
+	}
+	l.n.sign(&req.Origin, false)
+	l.n.start(&call{done: done, req: req, term: l.term, onBehalf: c})
 }
 
 // maxOwnCommand bounds what a leader proposes by itself. An entry that is larger than a message never gets to the

@@ -94,6 +94,9 @@ var genRequest = rapid.Custom(func(t *rapid.T) Request {
 		q.Until = time.Duration(draw(t, rapid.Int64Min(1)))
 	}
 	q.Cluster = draw(t, genText)
+	if draw(t, genBool) {
+		q.Origin = Origin{"a" + draw(t, genText), draw(t, genText), draw(t, genText), draw(t, genBool), draw(t, genBool)}
+	}
 	switch draw(t, rapid.IntRange(0, 3)) {
 	case 0:
 		q.Command = draw(t, genBytes)

@@ -13,7 +13,7 @@ import (
 
 // AppendRequest appends an encoded request to dst.
 func AppendRequest(dst []byte, q *Request) []byte {
-	dst = slices.Grow(dst, 128+len(q.Command))
+	dst = slices.Grow(dst, 192+len(q.Command))
 	fields := 7
 	if q.Token != "" {
 		fields = 8
@@ -40,6 +40,9 @@ func AppendRequest(dst []byte, q *Request) []byte {
 	if q.Write.HasID() {
 		fields, asked = 16, &Request{}
 	}
+	if q.Origin != (Origin{}) {
+		fields = 17
+	}
 	p := msgpack.AppendArray(append(dst, Version), fields)
 	p = msgpack.AppendUint(p, q.ID)
 	p = msgpack.AppendUint(p, uint64(q.Hops))
@@ -48,6 +51,11 @@ func AppendRequest(dst []byte, q *Request) []byte {
 	p = codec.AppendOptional(p, q.Read, appendRead)
 	p = appendProcedure(p, asked.Procedure)
 	p = msgpack.AppendString(p, q.Datacenter)
+	return appendAdded(p, q, fields, asked.Until)
+}
+
+// appendAdded appends the fields that a request leaves out if they and all later ones are empty.
+func appendAdded(p []byte, q *Request, fields int, until time.Duration) []byte {
 	if fields > 7 {
 		p = msgpack.AppendString(p, q.Token)
 	}
@@ -64,13 +72,16 @@ func AppendRequest(dst []byte, q *Request) []byte {
 		p = msgpack.AppendInt(msgpack.AppendUint(p, q.Seen), int64(q.Wait))
 	}
 	if fields > 13 {
-		p = msgpack.AppendInt(p, int64(asked.Until))
+		p = msgpack.AppendInt(p, int64(until))
 	}
 	if fields > 14 {
 		p = msgpack.AppendString(p, q.Cluster)
 	}
 	if fields > 15 {
 		p = appendWrite(p, q)
+	}
+	if fields > 16 {
+		p = appendOrigin(p, &q.Origin)
 	}
 	return p
 }
@@ -94,6 +105,7 @@ func DecodeRequest(p []byte) (Request, error) {
 	q.Until = time.Duration(codec.Added(r, &more, (*reader).Int))
 	q.Cluster = codec.Added(r, &more, (*reader).Str)
 	q.Write = codec.Added(r, &more, func(r *reader) Write { return readWrite(r, &q) })
+	q.Origin = codec.Added(r, &more, readOrigin)
 	r.Skip(more)
 	if q.Command != nil && q.Read != nil || q.Procedure != nil && (q.Command != nil || q.Read != nil) {
 		r.Fail("a request for several things")

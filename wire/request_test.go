@@ -29,7 +29,7 @@ func TestRequestWithoutDatacenter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q := genRequest.Draw(t, "request")
 		q.Datacenter, q.Token, q.Prepared, q.Agent, q.Trace, q.Seen, q.Wait, q.Until = "", "", "", "", false, 0, 0, 0
-		q.Cluster, q.Write = "", Write{}
+		q.Cluster, q.Write, q.Origin = "", Write{}, Origin{}
 		p := AppendRequest(nil, &q)
 		older := bytes.Clone(p[:len(p)-1]) // without the empty text
 		require.Equal(t, byte(0x97), older[1])

@@ -66,6 +66,10 @@ type Request struct {
 	Cluster string
 	// Write has the ID of a write. A request with nothing else asks for the outcome of earlier attempts.
 	Write Write
+	// Origin is the client that made the request.
+	Origin Origin
+	// Forwarded tells that another server of this datacenter had the request first. The receiver sets it: it is not sent.
+	Forwarded bool
 	// Trusted tells that this program asks for itself, so permissions do not matter. It is not sent: others have to prove
 	// what they may do.
 	Trusted bool

@@ -138,8 +138,12 @@ func wholeRaft(m raft.Message) []byte {
 // wholeRequest writes the last fields even if they are empty.
 func wholeRequest(q Request) []byte {
 	p := AppendRequest(nil, &q)
-	if q.Write.HasID() {
+	if q.Origin != (Origin{}) {
 		return p
+	}
+	if q.Write.HasID() {
+		p[3]++
+		return append(p, msgpack.CodeNil)
 	}
 	for ; p[1]&15 < 10; p[1]++ {
 		p = msgpack.AppendString(p, "")
@@ -155,7 +159,7 @@ func wholeRequest(q Request) []byte {
 		p[1]++
 		p = msgpack.AppendString(p, "")
 	}
-	return append(append(msgpack.AppendArray([]byte{Version}, 16), p[2:]...), msgpack.CodeNil)
+	return append(append(msgpack.AppendArray([]byte{Version}, 17), p[2:]...), msgpack.CodeNil, msgpack.CodeNil)
 }
 
 // wholeResponse writes the last fields even if they are empty.

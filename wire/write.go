@@ -57,6 +57,9 @@ const NothingAsked = "the request asks for nothing"
 
 // appendWrite appends that field.
 func appendWrite(p []byte, q *Request) []byte {
+	if !q.Write.HasID() {
+		return append(p, msgpack.CodeNil)
+	}
 	var name [len(WriteID{}) + keySize]byte
 	p = msgpack.AppendBytes(msgpack.AppendArray(p, 5), q.Write.Key.append(append(name[:0], q.Write.ID[:]...)))
 	p = msgpack.AppendInt(msgpack.AppendInt(p, int64(q.Write.Age)), int64(q.Until))

@@ -127,7 +127,8 @@ func (q *query) follow(target string, kind uint16) []dns.RR {
 	if q.cfg.ours(name) == "" {
 		return q.resolve(target, kind)
 	}
-	next := &query{s: q.s, backend: q.backend, cfg: q.cfg, req: q.req, m: new(dns.Msg), tcp: q.tcp, asked: target, name: name, kind: kind, trail: slices.Clip(q.trail), links: q.links}
+	next := &query{s: q.s, backend: q.backend, cfg: q.cfg, req: q.req, m: new(dns.Msg), tcp: q.tcp, client: q.client,
+		asked: target, name: name, kind: kind, trail: slices.Clip(q.trail), links: q.links}
 	next.find()
 	if next.m.Rcode == dns.RcodeServerFailure {
 		q.m.Rcode = dns.RcodeServerFailure

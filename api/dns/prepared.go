@@ -50,6 +50,6 @@ func (q *query) ask(datacenter string, req *wire.Request) *wire.Response {
 		q.failoverFrom = req.Read.FailoverFrom
 		return q.fetch(datacenter, req.Read.Query)
 	}
-	req.Datacenter, req.Timeout = datacenter, q.cfg.QueryTimeout
+	req.Datacenter, req.Timeout, req.Origin = datacenter, q.cfg.QueryTimeout, q.origin()
 	return q.backend.Do(q.s.deadline(), req)
 }

@@ -162,6 +162,11 @@ func (q *query) read(query catalog.Query) (any, bool) {
 	return resp.Answer.Value, true
 }
 
+// origin describes the client for the servers.
+func (q *query) origin() wire.Origin {
+	return wire.Origin{Agent: q.cfg.NodeName, Address: q.client, DNS: true}
+}
+
 // staleAnswer is the age of the last contact with the leader from which on an answer counts as old, as in Consul.
 const staleAnswer = 5 * time.Second
 
@@ -173,7 +178,7 @@ func (q *query) fetch(datacenter string, query catalog.Query) *wire.Response {
 	ask := func(level wire.Consistency) *wire.Response {
 		q.reads++
 		req := &wire.Request{Read: &wire.Read{Query: query, Consistency: level, FailoverFrom: q.failoverFrom},
-			Timeout: q.cfg.QueryTimeout, Datacenter: datacenter, Prepared: q.running}
+			Timeout: q.cfg.QueryTimeout, Datacenter: datacenter, Prepared: q.running, Origin: q.origin()}
 		resp := q.backend.Do(q.s.deadline(), req)
 		if q.source, q.found = nil, nil; datacenter == "" && q.running == "" {
 			q.source, q.found = req, resp.Answer
@@ -205,7 +210,8 @@ func (q *query) failed(resp *wire.Response) {
 
 // outOfReach tells whether the name's datacenter exists, although no server of it can be asked.
 func (q *query) outOfReach() bool {
-	resp := q.backend.Do(q.s.deadline(), &wire.Request{Procedure: &wire.Datacenters{}, Timeout: q.cfg.QueryTimeout})
+	resp := q.backend.Do(q.s.deadline(), &wire.Request{Procedure: &wire.Datacenters{}, Timeout: q.cfg.QueryTimeout,
+		Origin: q.origin()})
 	return resp.Code != wire.OK || resp.Reply == nil || slices.Contains(resp.Reply.Datacenters, q.datacenter())
 }
 

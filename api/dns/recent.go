@@ -87,7 +87,8 @@ func mark(a *catalog.Answer) []byte {
 }
 
 // again appends to b the answer to a question, if there is a recent one that still holds. Otherwise it returns nil.
-func (s *Server) again(b, question []byte) []byte {
+func (d *datagrams) again(b, question []byte, from net.Addr) []byte {
+	s := d.s
 	if len(question) < idSize {
 		return nil
 	}
@@ -96,7 +97,12 @@ func (s *Server) again(b, question []byte) []byte {
 	if t == nil {
 		return nil
 	}
-	resp := s.backend.Quick(t.read)
+	if a, ok := from.(*net.UDPAddr); ok && !a.IP.Equal(d.ip) {
+		d.ip, d.client = a.IP, a.AddrPort().Addr().Unmap().String()
+	}
+	d.read = *t.read
+	d.read.Origin.Address = d.client
+	resp := s.backend.Quick(&d.read)
 	if resp == nil || resp.Code != wire.OK || s.cfg.Load().tooOld(resp) || !bytes.Equal(mark(resp.Answer), t.state) {
 		return nil
 	}
@@ -122,6 +128,10 @@ type datagrams struct {
 	dns.Reader
 	s              *Server
 	buffer, answer []byte
+	// These are of the last question, and save allocations for the next.
+	read   wire.Request
+	ip     net.IP
+	client string
 }
 
 // ReadPacketConn is for sockets that are not the operating system's. Each question goes to the library.
@@ -139,7 +149,7 @@ func (d *datagrams) ReadUDP(conn *net.UDPConn, _ time.Duration) ([]byte, *dns.Se
 		}
 		var answer []byte
 		if !d.s.log.IsDebug() { // the log is to have each question
-			answer = d.s.again(d.answer[:0], d.buffer[:n])
+			answer = d.again(d.answer[:0], d.buffer[:n], from.RemoteAddr())
 		}
 		if answer == nil {
 			return bytes.Clone(d.buffer[:n]), from, nil

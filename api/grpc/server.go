@@ -181,6 +181,15 @@ func clientOf(ctx context.Context) (host string) {
 	return host
 }
 
+// OriginOf describes the client of a call, except for its agent.
+func OriginOf(ctx context.Context) wire.Origin {
+	o := wire.Origin{Address: clientOf(ctx)}
+	if said := metadata.ValueFromIncomingContext(ctx, "user-agent"); len(said) > 0 {
+		o.UserAgent = said[0]
+	}
+	return o.Bounded()
+}
+
 // secretOf returns the client's ACL token, which is where Consul's clients put it.
 func secretOf(ctx context.Context) string {
 	return strings.Join(metadata.ValueFromIncomingContext(ctx, "x-consul-token"), "")

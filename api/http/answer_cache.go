@@ -159,7 +159,8 @@ func (c *Cache) find(from servers, sees string, req *wire.Request) (k *cachedAns
 	k = &cachedAnswer{key: key, stop: stop, limit: rate.NewLimiter(c.rate, c.burst), used: time.Now(),
 		changed: make(chan struct{})}
 	c.all[key] = k
-	again := wire.Request{Datacenter: req.Datacenter, Prepared: req.Prepared, Procedure: req.Procedure}
+	again := wire.Request{Datacenter: req.Datacenter, Prepared: req.Prepared, Procedure: req.Procedure,
+		Origin: req.Origin}
 	go c.follow(ctx, k, from, again, *req.Read)
 	return k, false
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,11 +40,20 @@ type Caller struct {
 	Secret string // of the token; empty: the anonymous one
 	// Agent is the node that the other agent's certificate names, as NAME.DATACENTER; empty: none.
 	Agent       string
+	Address     string // of the other agent, as "host:port"
 	Datacenter  string // that answers; empty: this one
 	Consistency wire.Consistency
 	// MinIndex, if not 0, lets reads wait for a higher index. They wait for Wait at most; 0: for the usual time.
 	MinIndex uint64
 	Wait     time.Duration
+}
+
+// Origin describes another agent, which says nothing about its own clients. node and address are as in Caller. Without
+// a certificate, its IP address stands for its name.
+func (r *Relay) Origin(node, address string) wire.Origin {
+	host, _, _ := net.SplitHostPort(address)
+	name := strings.TrimSuffix(node, "."+r.s.cfg.Datacenter)
+	return wire.Origin{Agent: cmp.Or(name, host), Address: host, UserAgent: "Consul agent"}.Bounded()
 }
 
 // Call is a request of another agent. One goroutine uses it, and calls End when it has sent the answer.
@@ -57,7 +67,7 @@ func (r *Relay) Begin(ctx context.Context, name string, by Caller) *Call {
 	c := &Call{out: collector{header: http.Header{}, status: http.StatusOK}}
 	asked := http.Request{Method: http.MethodGet, URL: &url.URL{Path: name}, Body: http.NoBody}
 	c.q = request{s: r.s, w: &c.out, r: asked.WithContext(ctx), level: by.Consistency, minIndex: by.MinIndex,
-		relayed: cmp.Or(by.Secret, catalog.AnonymousSecret), through: by.Agent}
+		relayed: cmp.Or(by.Secret, catalog.AnonymousSecret), through: by.Agent, origin: r.Origin(by.Agent, by.Address)}
 	c.q.inDatacenter(by.Datacenter)
 	c.q.waitFor(by.Wait)
 	return c
@@ -69,7 +79,7 @@ func (c *Call) Again(level wire.Consistency, minIndex uint64, wait time.Duration
 	clear(c.out.header)
 	q := &c.q
 	*q = request{s: q.s, w: q.w, r: q.r, relayed: q.relayed, through: q.through, atNode: q.atNode, dc: q.dc,
-		level: level, minIndex: minIndex}
+		origin: q.origin, level: level, minIndex: minIndex}
 	q.waitFor(wait)
 }
 

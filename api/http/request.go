@@ -38,6 +38,7 @@ type request struct {
 	arg    string // what follows the route's path
 	params url.Values
 	code   int // of the answer, if it is not 200 nor an error
+	origin wire.Origin
 
 	relayed string // the secret of a client that asks through another agent; empty: it is this agent's own client
 	through string // Caller.Agent

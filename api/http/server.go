@@ -294,7 +294,7 @@ func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpoint, arg string) {
 	w.Header()["X-Consul-Default-Acl-Policy"] = s.policy // Consul's web UI shows nothing without it
-	q := &request{s: s, w: w, r: r, conn: c, arg: arg}
+	q := &request{s: s, w: w, r: r, conn: c, arg: arg, origin: s.originOf(c, r)}
 	defer q.release()
 	defer q.endTurns()
 	if s.switchedOff(r.URL.Path) {

@@ -3,9 +3,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"net/http"
 
 	"concord/catalog"
+	"concord/wire"
 )
 
 // Backend is a running agent. The front door reaches it only for a client, so it cannot forget to ask for permissions.
@@ -34,8 +37,32 @@ type Agent interface {
 	tracers
 }
 
+// Attributed is an Agent that tells the servers which client it asks for.
+type Attributed interface {
+	From(client wire.Origin)
+}
+
 // agent is this agent for the client of the request.
-func (q *request) agent() Agent { return q.s.backend.As(q.secret()) }
+func (q *request) agent() Agent {
+	agent := q.s.backend.As(q.secret())
+	if a, ok := agent.(Attributed); ok {
+		a.From(q.origin)
+	}
+	return agent
+}
+
+// originOf describes the client of a request.
+func (s *Server) originOf(c *conn, r *http.Request) wire.Origin {
+	o := wire.Origin{}
+	if said := r.Header["User-Agent"]; len(said) > 0 {
+		o.UserAgent = said[0]
+		o = o.Bounded()
+	}
+	if o.Agent = s.cfg.NodeName; c != nil {
+		o.Address = cmp.Or(c.host, wire.UnixAddress)
+	}
+	return o
+}
 
 // partial sets the header that tells that the client may not see everything.
 func (q *request) partial(is bool) {

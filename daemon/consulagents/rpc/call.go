@@ -87,7 +87,8 @@ func (c *call) begin(st *stream, h *header) error {
 	}
 	o := &c.options
 	c.Call = st.s.cfg.Relay.Begin(st.ctx, known(h.ServiceMethod), httpapi.Caller{Secret: o.Token, Agent: st.peer.node,
-		Datacenter: o.Datacenter, Consistency: o.consistency(), MinIndex: o.minIndex(), Wait: o.MaxQueryTime})
+		Address: st.peer.conn.RemoteAddr().String(), Datacenter: o.Datacenter, Consistency: o.consistency(),
+		MinIndex: o.minIndex(), Wait: o.MaxQueryTime})
 	return nil
 }
 

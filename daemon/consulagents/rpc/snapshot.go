@@ -35,7 +35,7 @@ func (s *Server) serveSnapshot(p *peer) (err error) {
 		return codec.Encode(conn, header{Error: fmt.Sprintf("unrecognized snapshot op %d", args.Op)})
 	}
 	c := s.cfg.Relay.Begin(context.Background(), "snapshot", httpapi.Caller{Secret: args.Token, Agent: p.node,
-		Datacenter: args.Datacenter, Consistency: args.consistency()})
+		Address: p.conn.RemoteAddr().String(), Datacenter: args.Datacenter, Consistency: args.consistency()})
 	defer c.End()
 	defer func() {
 		if why := recover(); why == http.ErrAbortHandler {

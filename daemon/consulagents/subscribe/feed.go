@@ -86,7 +86,7 @@ func (s *state) changesFrom(old *state) fields {
 	return changes(old.list, s.list)
 }
 
-func (all *feeds) join(a asker, sub subject) *feed {
+func (all *feeds) join(a asker, sub subject, by wire.Origin) *feed {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.byAsker == nil {
@@ -102,7 +102,7 @@ func (all *feeds) join(a asker, sub subject) *feed {
 	if f == nil || f.now.Load().err != nil {
 		f = &feed{of: all, asker: a, subject: sub}
 		f.now.Store(&state{outdated: make(chan struct{})})
-		f.stop = all.start(f.follow)
+		f.stop = all.start(func(ctx context.Context) { f.follow(context.WithValue(ctx, originKey{}, by)) })
 		au.feeds[sub] = f
 	}
 	f.subscribers++

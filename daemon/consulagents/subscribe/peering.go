@@ -32,6 +32,7 @@ func relayed(answer func(*httpapi.Call, fields) (fields, error)) func(*Server, *
 		if err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
+		by.Address = c.conn.RemoteAddr().String()
 		name, _ := grpc.Method(c.Context())
 		call := s.relay.Begin(c.Context(), name, by)
 		defer call.End()

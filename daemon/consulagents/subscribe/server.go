@@ -258,8 +258,12 @@ func (s *Server) asker(datacenter, secret string) (a asker) {
 }
 
 func (s *Server) read(ctx context.Context, a asker, r wire.Read) *wire.Response {
-	return s.agent.Do(ctx, &wire.Request{Datacenter: a.datacenter, Token: a.token, Read: &r})
+	by, _ := ctx.Value(originKey{}).(wire.Origin)
+	return s.agent.Do(ctx, &wire.Request{Datacenter: a.datacenter, Token: a.token, Read: &r, Origin: by})
 }
+
+// originKey leads from the context of a feed to the agent that asked for it first.
+type originKey struct{}
 
 // failure is the error in a response; nil: it has an answer. Agents know a refusal by its words. They drop what they
 // know after the code Aborted, and then answer with empty lists, so it is never used.

@@ -78,7 +78,8 @@ func (s *Server) subscribe(c *call, request fields) error {
 	if err != nil {
 		return err
 	}
-	f := s.feeds.join(s.asker(sub.datacenter, sub.secret), sub.subject)
+	by := s.relay.Origin("", c.conn.RemoteAddr().String())
+	f := s.feeds.join(s.asker(sub.datacenter, sub.secret), sub.subject, by)
 	defer s.feeds.leave(f)
 	has, err := f.since(c.Context(), sub.index)
 	if err != nil {

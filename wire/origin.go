@@ -1,0 +1,79 @@
+package wire
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"concord/internal/msgpack"
+)
+
+// Origin says which client made a request. The first agent writes it, and it is forwarded unchanged.
+type Origin struct {
+	// Agent is the node name of the agent that received the client's request, or that asks for itself. In another
+	// datacenter it is NAME.DATACENTER.
+	Agent string
+	// Address is the client's IP address as that agent sees it, or UnixAddress. Empty: the agent asks for itself, or is
+	// of a release that does not tell.
+	Address string
+	// UserAgent is what the client says about itself.
+	UserAgent string
+	// DNS tells that the client made a DNS query.
+	DNS bool
+	// Remote tells that Agent is in another datacenter, and ends with its name.
+	Remote bool
+}
+
+// UnixAddress is the Origin.Address of all clients of a Unix socket.
+const UnixAddress = "unix"
+
+// Bounds of the parts of an origin, in bytes.
+const (
+	maxOriginAgent   = 256
+	maxOriginAddress = 64
+	maxUserAgent     = 128
+)
+
+// Bounded returns the origin with texts that are short, and safe to store and to print.
+func (o Origin) Bounded() Origin {
+	o.Agent, o.Address = Printable(o.Agent, maxOriginAgent), Printable(o.Address, maxOriginAddress)
+	o.UserAgent = Printable(o.UserAgent, maxUserAgent)
+	return o
+}
+
+// Printable returns at most limit bytes of a text, with "?" for invalid UTF-8 and for what cannot be printed.
+func Printable(text string, limit int) string {
+	plain := len(text) <= limit
+	for i := 0; plain && i < len(text); i++ {
+		plain = ' ' <= text[i] && text[i] <= '~'
+	}
+	if plain {
+		return text
+	}
+	var b strings.Builder
+	for _, r := range text {
+		if r == utf8.RuneError || !unicode.IsPrint(r) {
+			r = '?'
+		}
+		if b.Len()+utf8.RuneLen(r) > limit {
+			break
+		}
+		b.WriteRune(r)
+	}
+	return b.String()
+}
+
+func appendOrigin(p []byte, o *Origin) []byte {
+	p = msgpack.AppendString(msgpack.AppendString(msgpack.AppendArray(p, 5), o.Agent), o.Address)
+	return msgpack.AppendBool(msgpack.AppendBool(msgpack.AppendString(p, o.UserAgent), o.DNS), o.Remote)
+}
+
+func readOrigin(r *reader) Origin {
+	if r.Nil() {
+		return Origin{}
+	}
+	more := r.Fields(5)
+	o := Origin{Agent: r.Str(), Address: r.Str(), UserAgent: r.Str(), DNS: r.Bool(), Remote: r.Bool()}
+	r.Skip(more)
+	return o
+}
