@@ -191,15 +191,15 @@ func (d *decoder) value(v reflect.Value) {
 	if d.Err != nil || d.Nil() { // for Consul, too, nothing is the empty value of any type
 		return
 	}
-	switch to := v.Addr().Interface().(type) {
-	case *catalog.Proxy:
-		d.proxy(to)
+	switch v.Type() {
+	case reflect.TypeFor[catalog.Proxy]():
+		d.proxy(v.Addr().Interface().(*catalog.Proxy))
 		return
-	case *catalog.Settings:
-		d.settings(to)
+	case reflect.TypeFor[catalog.Settings]():
+		d.settings(v.Addr().Interface().(*catalog.Settings))
 		return
-	case *time.Time:
-		d.time(to)
+	case reflect.TypeFor[time.Time]():
+		d.time(v.Addr().Interface().(*time.Time))
 		return
 	}
 	switch v.Kind() {
@@ -233,9 +233,7 @@ func (d *decoder) value(v reflect.Value) {
 
 // proxy reads the configuration of a proxy, which the catalog has as JSON.
 func (d *decoder) proxy(to *catalog.Proxy) {
-	rest := msgpack.Reader{P: d.P}
-	if skipEmpty(&rest) {
-		d.P = rest.P
+	if d.skipEmpty() {
 		return
 	}
 	all := d.P
@@ -389,13 +387,10 @@ func (d *decoder) record(v reflect.Value) {
 			i = slices.IndexFunc(fields, func(f member) bool { return f.name == string(name) })
 		}
 		next = i + 1
-		rest := msgpack.Reader{P: d.P}
-		empty := skipEmpty(&rest)
 		switch {
-		case i >= 0 && !(empty && behindNil(to, fields[i].at)):
+		case (i < 0 || behindNil(to, fields[i].at)) && d.skipEmpty():
+		case i >= 0:
 			d.value(reach(to, fields[i].at))
-		case empty:
-			d.P = rest.P
 		default:
 			if d.strange == nil && d.Err == nil {
 				d.strange = fmt.Errorf("%w: %s", errStrange, name)
@@ -431,8 +426,9 @@ func reach(v reflect.Value, at []int) reflect.Value {
 	return v
 }
 
-// skipEmpty skips a value and tells whether it says nothing. A map whose values are all empty says nothing, either.
-func skipEmpty(r *msgpack.Reader) bool {
+// skipEmpty skips a value if it says nothing. A map whose values are all empty says nothing, either.
+func (d *decoder) skipEmpty() bool {
+	r := msgpack.Reader{P: d.P}
 	for values := 1; values > 0; values-- {
 		if len(r.P) == 0 {
 			return false
@@ -454,6 +450,9 @@ func skipEmpty(r *msgpack.Reader) bool {
 		if values > 1 {
 			r.Skip(1) // the name of the next value
 		}
+	}
+	if r.Err == nil {
+		d.P = r.P
 	}
 	return r.Err == nil
 }

@@ -15,6 +15,7 @@ import (
 // It is a catalog.Txn that can only set.
 type keyFile struct {
 	f        *os.File
+	table    byte   // the first byte of the rows' keys
 	greatest string // of the keys so far
 	block    []byte // the last one, which is not in the file
 	written  []blockHead
@@ -43,7 +44,7 @@ func (k *keyFile) Set(key, value []byte) error {
 		k.written = append(k.written, blockHead{len(k.block), crc32.Checksum(k.block, castagnoli)})
 		k.block = k.block[:0]
 	}
-	k.block = catalog.AppendRecord(k.block, key, value)
+	k.table, k.block = key[0], catalog.AppendRecord(k.block, key, value)
 	return nil
 }
 

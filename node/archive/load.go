@@ -17,6 +17,8 @@ const (
 	// batchBytes is the size of a batch that load commits, and blockBytes that of a block that it gives out.
 	batchBytes = 512 << 10
 	blockBytes = 512 << 10
+	// memTableBytes spares the store of a large catalog most compactions. Memtables grow to that size as needed.
+	memTableBytes = 16 << 20
 	// staleAfter is the age at which the store of another restore is taken for that of a process that crashed.
 	staleAfter = 24 * time.Hour
 
@@ -56,7 +58,7 @@ func newLoad(dir string) (*load, error) {
 	if err != nil {
 		return nil, fmt.Errorf("failed to create temp snapshot directory: %w", err)
 	}
-	st, err := pebblestore.Open(own, pebblestore.Options{})
+	st, err := pebblestore.Open(own, pebblestore.Options{MemTableSize: memTableBytes})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(own))
 	}
@@ -82,12 +84,12 @@ func (l *load) close() error {
 }
 
 // add takes a record, or notes that this is impossible.
-func (l *load) add(r Record) error {
+func (l *load) add(t taken) error {
+	r, all, err := t.Record, t.all, t.err
 	if r.Type == kindIntention {
 		l.keep(r)
 		return nil
 	}
-	all, err := r.take()
 	l.origin.note(r)
 	l.indexes.note(r)
 	l.consuls = l.consuls || r.Type == kindIndex && len(all) == 0 // Concord has no indexes of tables there
@@ -157,27 +159,35 @@ func (l *load) finish(index uint64) error {
 }
 
 // blocks calls fn with the rows of the state, in blocks of encoded rows. A block is valid during the call.
+//
+// The file of keys comes at the place of its table. If rows from both sides of it came together, a server's store
+// would flush them into one file, and then rewrite all the keys between them.
 func (l *load) blocks(fn func(rows []byte) error) error {
+	table := []byte{catalog.FirstKey}
+	if len(l.keys.written) > 0 {
+		table[0] = l.keys.table
+	}
+	if err := l.scan(nil, []byte{catalog.FirstKey}, table, fn); err != nil {
+		return err
+	}
 	if err := l.keys.blocks(fn); err != nil {
 		return err
 	}
-	block := slices.Clone(l.keys.block) // the last keys share a block with the first rows of the store
+	return l.scan(slices.Clone(l.keys.block), table, []byte{catalog.LastKey}, fn)
+}
+
+// scan is blocks for the rows of the store in [lo, hi). The first ones are added to block.
+func (l *load) scan(block, lo, hi []byte, fn func(rows []byte) error) error {
 	var failed error
-	flush := func() bool {
-		failed = fn(block)
-		block = block[:0]
-		return failed == nil
-	}
-	err := l.st.Scan([]byte{catalog.FirstKey}, []byte{catalog.LastKey}, func(k, v []byte) bool {
-		if len(block) > 0 && len(block)+len(k)+len(v) > blockBytes && !flush() {
-			return false
+	err := l.st.Scan(lo, hi, func(k, v []byte) bool {
+		if len(block) > 0 && len(block)+len(k)+len(v) > blockBytes {
+			block, failed = block[:0], fn(block)
 		}
 		block = catalog.AppendRecord(block, k, v)
-		return true
+		return failed == nil
 	})
-	if err = errors.Join(err, failed); err == nil && len(block) > 0 {
-		flush()
-		err = failed
+	if err = errors.Join(err, failed); err != nil || len(block) == 0 {
+		return err
 	}
-	return err
+	return fn(block)
 }

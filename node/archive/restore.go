@@ -49,39 +49,43 @@ func (s *State) Restore(ctx context.Context, c Cluster) error {
 
 // restore is a restore under way.
 type restore struct {
-	c        Cluster
-	id       string
-	needs    uint8
-	chunks   uint64
-	checksum uint32
+	c     Cluster
+	id    string
+	needs uint8
 }
 
 // run carries out a restore. The servers keep their state until the last step.
 func (r *restore) run(ctx context.Context, s *State) error {
-	if err := r.step(ctx, wire.Restore{Step: wire.RestoreBegin}); err != nil {
+	if err := r.step(ctx, r.encode(wire.Restore{Step: wire.RestoreBegin})); err != nil {
 		return err
 	}
 	if err := s.keepIndexes(ctx, r.c); err != nil {
 		return err
 	}
-	err := s.l.blocks(func(rows []byte) error {
-		err := r.step(ctx, wire.Restore{Step: wire.RestoreChunk, Seq: r.chunks, Data: rows})
-		r.chunks++
-		r.checksum = crc32.Update(r.checksum, castagnoli, rows)
-		return err
-	})
+	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1}
+	err := overlap(func(pass func([]byte) error) error {
+		return s.l.blocks(func(rows []byte) error {
+			chunk := wire.Restore{Step: wire.RestoreChunk, Seq: end.Seq, Data: rows}
+			end.Seq, end.Checksum = end.Seq+1, crc32.Update(end.Checksum, castagnoli, rows)
+			return pass(r.encode(chunk))
+		})
+	}, func(chunk []byte) error { return r.step(ctx, chunk) })
 	if err != nil {
 		return err
 	}
-	return r.step(ctx, wire.Restore{Step: wire.RestoreEnd, Seq: r.chunks, Checksum: r.checksum, Index: s.FirstIndex() - 1})
+	return r.step(ctx, r.encode(end))
+}
+
+func (r *restore) encode(cmd wire.Restore) []byte {
+	cmd.ID, cmd.Needs = r.id, r.needs
+	return wire.AppendRestore(nil, &cmd)
 }
 
 // step makes a command, and repeats it while its outcome is unknown: a step that comes twice takes effect once.
-func (r *restore) step(ctx context.Context, cmd wire.Restore) error {
+func (r *restore) step(ctx context.Context, command []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	cmd.ID, cmd.Needs = r.id, r.needs
-	req := &wire.Request{Command: wire.AppendRestore(nil, &cmd)}
+	req := &wire.Request{Command: command}
 	for {
 		resp := r.c.Do(ctx, req)
 		switch {

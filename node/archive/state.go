@@ -43,7 +43,7 @@ func loadState(archive io.Reader, dir string, former func() ([]*catalog.VirtualA
 		}
 	}()
 	in := &io.LimitedReader{R: archive, N: MaxSize + 1}
-	meta, err := Read(in, l.add)
+	meta, err := readTaken(in, l.add)
 	if in.N <= 0 {
 		return nil, ErrTooLarge
 	}

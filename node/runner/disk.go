@@ -126,7 +126,7 @@ func (s *diskStores) path(number int) string { return filepath.Join(s.dir, strco
 
 func (s *diskStores) open(number int) (store.Store, error) {
 	return pebblestore.Open(s.path(number), pebblestore.Options{FS: private{vfs.Default}, OnFatal: s.onFatal,
-		MaxOpenFiles: descriptors.Own().Store})
+		MaxOpenFiles: descriptors.Own().Store, Splits: machine.Parts()})
 }
 
 // findFresh finds the newest store that was not adopted before a restart, and removes all others.

@@ -6,8 +6,10 @@
 package pebblestore
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,6 +34,9 @@ type Options struct {
 	CacheSize int64
 	// MaxOpenFiles is about how many files are kept open; default 1000. Pebble keeps 64 at least.
 	MaxOpenFiles int
+	// Splits are keys, in ascending order, that no file spans. If every commit writes some key, each flushed file
+	// reaches from that key to the others. Then compactions rewrite all that is between them, unless a split is there.
+	Splits [][]byte
 	// OnFatal is called once, with a *store.FailedError, when the disk of an open store fails. It must return soon and not
 	// use the store.
 	OnFatal func(error)
@@ -118,6 +123,12 @@ func (s *Store) options(o Options) *pebble.Options {
 		},
 	}
 	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
+	options.Experimental.SpanPolicyFunc = func(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+		if i := slices.IndexFunc(o.Splits, func(split []byte) bool { return bytes.Compare(first, split) < 0 }); i >= 0 {
+			end = o.Splits[i]
+		}
+		return pebble.SpanPolicy{}, end, nil
+	}
 	return options
 }
 

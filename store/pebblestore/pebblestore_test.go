@@ -36,6 +36,26 @@ func TestConformance(t *testing.T) {
 	t.Run("disk", func(t *testing.T) { t.Parallel(); storetest.Run(t, opener(Options{}), false) })
 }
 
+func TestNoFileSpansASplit(t *testing.T) {
+	t.Parallel()
+	s, err := Open("db", Options{FS: vfs.NewMem(), Splits: [][]byte{[]byte("c"), []byte("e"), []byte("x")}})
+	require.NoError(t, err)
+	defer s.Close()
+	b := s.NewBatch()
+	for _, key := range "abcdyz" {
+		require.NoError(t, b.Set([]byte{byte(key)}, nil))
+	}
+	require.NoError(t, b.Commit(store.NoSync))
+	require.NoError(t, s.Flush())
+	levels, err := s.db.SSTables()
+	require.NoError(t, err)
+	var spans []string
+	for _, file := range slices.Concat(levels...) {
+		spans = append(spans, string(file.Smallest.UserKey)+string(file.Largest.UserKey))
+	}
+	require.ElementsMatch(t, []string{"ab", "cd", "yz"}, spans)
+}
+
 // TestCrash loses unsynced data at a random moment: the store is then what it was after one of the
 // commits, none before the last that was durable.
 func TestCrash(t *testing.T) {
