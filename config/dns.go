@@ -32,6 +32,8 @@ func (b *builder) dnsKeys() []key {
 			help: "Serve lookups from the agent's cache, which is refreshed in the background."},
 		{name: "dns_config.cache_max_age", to: &b.out.Agent.Cache.DNSMaxAge, shown: "DNSCacheMaxAge", reloads: true,
 			help: "Maximum age of a cached response while no server is reachable; 0s: no limit."},
+		{name: "dns_config.stale_if_error", to: &b.out.Agent.Cache.DNSStaleIfError, shown: "DNSStaleIfError", reloads: true,
+			help: "How long a client agent serves its last DNS answers while no server responds; 0s: not at all."},
 		{name: "dns_config.enable_truncate", to: &c.EnableTruncate, reloads: true, shown: "DNSEnableTruncate",
 			help: "Set the truncation bit when records are omitted, so that clients retry over TCP."},
 		{name: "dns_config.udp_answer_limit", to: &c.UDPAnswerLimit, def: 3, reloads: true, shown: "DNSUDPAnswerLimit",
@@ -69,6 +71,10 @@ func (b *builder) dns() {
 	b.notNegative("dns_config.a_record_limit", c.ARecordLimit)
 	if c.UDPAnswerLimit == 0 {
 		c.UDPAnswerLimit = dnsapi.MaxUDPAnswers
+	}
+	if b.out.Agent.Node.Server && b.out.Agent.Cache.DNSStaleIfError > 0 {
+		b.warn("dns_config.stale_if_error has no effect on a server, which answers from its own state: " +
+			"set it on client agents")
 	}
 	if !slices.Contains([]string{"sequential", "random"}, b.recursorStrategy) {
 		b.invalid("dns_config.recursor_strategy", "invalid strategy: %q", b.recursorStrategy)

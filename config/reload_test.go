@@ -33,7 +33,7 @@ var consulReloads = map[string]string{
 	"dns_config.udp_answer_limit": "5", "dns_config.a_record_limit": "5", "dns_config.disable_compression": "true",
 	"dns_config.enable_additional_node_meta_txt": "false", "dns_config.recursor_strategy": `"random"`,
 	"dns_config.recursor_timeout": `"5s"`, "dns_config.soa.refresh": "5", "dns_config.soa.retry": "5",
-	"dns_config.soa.expire": "5", "dns_config.soa.min_ttl": "5",
+	"dns_config.soa.expire": "5", "dns_config.soa.min_ttl": "5", "dns_config.stale_if_error": `"5s"`,
 
 	"ui_config.dashboard_url_templates": `{"service": "http://d"}`, "ui_config.metrics_provider": `"prometheus"`,
 	"ui_config.metrics_proxy.base_url": `"http://m"`, "ui_config.metrics_proxy.path_allowlist": `["/q"]`,

@@ -132,6 +132,8 @@ type CacheConfig struct {
 	// DNS lets the cache answer DNS. DNSMaxAge is how old such an answer may be; 0: any age.
 	DNS       bool
 	DNSMaxAge time.Duration
+	// DNSStaleIfError is how long a client agent repeats its last DNS answers while no server responds.
+	DNSStaleIfError time.Duration
 }
 
 func (c CacheConfig) fetchRate() float64 { return cmp.Or(c.FetchRate, math.MaxFloat64) }

@@ -2,12 +2,14 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
 
 	dnsapi "concord/api/dns"
 	httpapi "concord/api/http"
+	"concord/catalog"
 	"concord/internal/descriptors"
 	"concord/wire"
 )
@@ -18,7 +20,7 @@ func (a *Agent) openDNS() error {
 	if err != nil {
 		return err
 	}
-	asked := a.asks(func(t *Tokens) string { return t.DNS })
+	asked := a.withStaleAnswers(a.asks(func(t *Tokens) string { return t.DNS }))
 	a.dnsOverGRPC = dnsapi.New(cfg, asked, a.log)
 	a.serveGRPC(a.dnsOverGRPC, asked)
 	for _, addr := range a.cfg.DNSAddrs {
@@ -63,7 +65,13 @@ func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response
 	// The cache follows an answer with the token of the moment. Another token gets answers of its own.
 	now := &authorizedAgent{agent: c.Agent, token: c.fingerprint()}
 	sees, err := now.Sees(ctx)
-	if err != nil {
+	var denied *catalog.Denied
+	switch {
+	case errors.As(err, &denied):
+		return &wire.Response{Code: wire.Denied, Err: err.Error()}
+	case errors.Is(err, wire.ErrBusy):
+		return &wire.Response{Code: wire.Busy, Err: err.Error()}
+	case err != nil:
 		return &wire.Response{Code: wire.Failed, Err: err.Error()}
 	}
 	resp, _, age := c.cache.Read(ctx, now, sees, req, httpapi.Freshness{MaxAge: cfg.DNSMaxAge})

@@ -117,6 +117,7 @@ func (a *Agent) tune(c *Reloaded) {
 	for _, s := range append(slices.Clone(a.dns), a.dnsOverGRPC) {
 		s.Reload(c.DNS)
 	}
+	a.reloadStaleAnswers()
 	for _, g := range a.grpc {
 		g.server.SetUpdateRate(c.UpdateRate)
 	}

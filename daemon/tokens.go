@@ -202,6 +202,7 @@ func (a *Agent) setToken(name, secret string) error {
 	if err := a.tokens.set(name, secret); err != nil {
 		return err
 	}
+	a.reloadStaleAnswers()
 	a.log.Info("agent: Updated agent's ACL token", "token", name)
 	return a.runner.Call(a.ctx, func(n *node.Node) { n.WithAgent(a.tellTokens) })
 }

@@ -88,7 +88,7 @@ func (q *query) refusedOptions() int {
 	return dns.RcodeSuccess
 }
 
-// options answers a client's EDNS options (RFC 6891): its size, and its subnet (RFC 7871).
+// options answers a client's EDNS options (RFC 6891): its size, and its subnet (RFC 7871). It marks a stale answer.
 func (q *query) options() []dns.RR {
 	asked := q.req.IsEdns0()
 	if asked == nil {
@@ -103,6 +103,9 @@ func (q *query) options() []dns.RR {
 		echo := *s
 		echo.SourceScope = q.ecsScope
 		o.Option = append(o.Option, &echo)
+	}
+	if stale := q.staleOption(); stale != nil {
+		o.Option = append(o.Option, stale)
 	}
 	return []dns.RR{o}
 }

@@ -192,7 +192,7 @@ func (q *query) respond() ([]byte, error) {
 	default:
 		q.asked, q.kind = req.Question[0].Name, req.Question[0].Qtype
 		q.name = strings.ToLower(q.asked)
-		q.find()
+		q.findWithStore()
 	}
 	if m.Rcode == dns.RcodeServerFailure {
 		q.answer, q.beside, q.ends, q.notes = nil, nil, nil, nil // half an answer is none
