@@ -25,8 +25,6 @@
 //     TestFirewallAdmitsOnlyBindAddresses in agenttest checks it.
 //   - A new agent sends its claim before it has seen who replies (swim.Node.AskFirst). A simulated agent without a pool
 //     has seeds in only one cluster; TestNewAgentJoinsTwoClustersAtOnce in node checks it.
-//   - The cache keeps an evaluation although a change came during it. That is impossible in the simulator's one thread;
-//     TestCacheIsNeverBehind checks it.
 package mutants
 
 import (
