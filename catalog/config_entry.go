@@ -126,13 +126,17 @@ func (w *WriteConfigEntry) Fields(c *field.Coder) {
 	c.Bool(&w.CAS)
 	c.Since(sinceGatewayFields)
 	c.Bool(&w.Recent)
-	needsSince(c, sinceConsul2, w.Entry.isYounger())
+	needsSince(c, sinceConsul2, w.Entry.since() == sinceConsul2)
 	c.Since(sinceRouting)
 	c.Bool(&w.AnyBehindTCP)
+	needsSince(c, sinceRequestLimit, w.Entry.since() == sinceRequestLimit)
 }
 
-// isYounger tells that earlier releases do not know the kind. They would deny every client to write or delete it.
-func (e *ConfigEntry) isYounger() bool { return e.Kind == entry.KindRateLimit }
+// since is the number that a server must know to have the entry; 0: none. Earlier releases would deny every client to
+// write or delete it.
+func (e *ConfigEntry) since() uint8 { return sinceKind[e.Kind] }
+
+var sinceKind = map[string]uint8{entry.KindRateLimit: sinceConsul2, entry.KindRequestLimit: sinceRequestLimit}
 
 // maxConfigEntry bounds the text of an entry in bytes.
 const maxConfigEntry = 512 << 10

@@ -26,12 +26,23 @@ func (c *ConfigChanges) weight() int { return 4*len(c.Entries) + len(c.There)/16
 type ConfigChangesQuery struct {
 	Since  uint64
 	Digest bool // asks for Answer.Digest
+	// Knows is the greatest number of a command that all servers of the replica know. It gets no younger entries, which it
+	// could neither enforce nor write into an archive.
+	Knows uint8
+}
+
+// wants tells whether the replica can have entries of a kind. Releases that do not tell what they know get all that
+// they always got.
+func (q *ConfigChangesQuery) wants(kind string) bool {
+	return sinceKind[kind] <= max(q.Knows, sinceRouting)
 }
 
 func (q *ConfigChangesQuery) Fields(c *field.Coder) {
 	c.Uint64(&q.Since)
 	c.Rare()
 	c.Bool(&q.Digest)
+	c.Rare()
+	c.Uint8(&q.Knows)
 }
 
 func (*ConfigChangesQuery) topics() []Topic { return []Topic{{Kind: TopicConfigEntries}} }
@@ -52,6 +63,9 @@ func (*ConfigChangesQuery) redact(s *redactor, v any) any {
 func (q *ConfigChangesQuery) run(r *reader) Answer {
 	c := &ConfigChanges{}
 	r.scan(key(tableConfigEntries), func(k, record []byte) bool {
+		if kind, _, _ := cut(string(k[1:])); !q.wants(unesc(kind)) {
+			return true
+		}
 		c.There = append(c.There, string(k))
 		if modified(record) > q.Since {
 			if e := read[ConfigEntry](r, record); e != nil {
@@ -102,6 +116,9 @@ type CopyConfigEntries struct {
 func (c *CopyConfigEntries) Fields(f *field.Coder) {
 	c.ConfigChanges.Fields(f)
 	f.Bool(&c.More)
+	needsSince(f, sinceRequestLimit, slices.ContainsFunc(c.Entries, func(e ConfigEntry) bool {
+		return e.since() == sinceRequestLimit
+	}))
 }
 
 func (*CopyConfigEntries) validate() error                { return nil }

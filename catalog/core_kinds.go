@@ -68,6 +68,7 @@ var commands = numbered("command", []Command{
 
 	SinceWriteIDs: nil,
 	50:            nil, // sinceRouting: Imported.Routing, DeleteAuthMethod.LocalOnly and AnyBehindTCP
+	51:            nil, // sinceRequestLimit: the entry control-plane-request-limit
 }, typeOf)
 
 const (
@@ -78,6 +79,7 @@ const (
 	sinceConsul2       = 47
 	sinceDigests       = SinceWriteIDs
 	sinceRouting       = 50
+	sinceRequestLimit  = 51
 )
 
 // SinceWriteIDs is known to the servers that keep the receipts of writes. No entry needs it: others skip a write's ID.

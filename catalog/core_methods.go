@@ -152,17 +152,19 @@ func checkMethods(e entry.Entry) error {
 	return nil
 }
 
-// AboutRateLimit tells whether a Command or a Query writes, deletes or reads the entry.RateLimit and nothing else.
+// AboutRateLimit tells whether a Command or a Query writes, deletes or reads entries that limit requests, and nothing
+// else.
 func AboutRateLimit(v any) bool {
+	var kind string
 	switch v := v.(type) {
 	case *Guarded:
 		return AboutRateLimit(v.Command)
 	case *WriteConfigEntry:
-		return v.Entry.Kind == entry.KindRateLimit
+		kind = v.Entry.Kind
 	case *DeleteConfigEntry:
-		return v.Kind == entry.KindRateLimit
+		kind = v.Kind
 	case *ConfigEntriesQuery:
-		return v.Kind == entry.KindRateLimit
+		kind = v.Kind
 	}
-	return false
+	return kind == entry.KindRateLimit || kind == entry.KindRequestLimit
 }

@@ -35,10 +35,10 @@ func (q *ACLChangesQuery) digests(t *Token) bool {
 }
 
 // digest leaves out what each datacenter has for itself: its exports, and the status and bindings of gateways.
-func (*ConfigChangesQuery) digest(r *reader) string {
+func (q *ConfigChangesQuery) digest(r *reader) string {
 	sum, row := sha256.New(), []byte(nil)
 	for _, e := range r.configEntries("") {
-		if homeOfEntry(e.Kind) != HomeHere && e.Kind != entry.Bound {
+		if homeOfEntry(e.Kind) != HomeHere && e.Kind != entry.Bound && q.wants(e.Kind) {
 			row = AppendRecord(row[:0], e.key(), []byte(e.Text))
 			sum.Write(row)
 		}

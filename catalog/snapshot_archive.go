@@ -35,6 +35,9 @@ func Needs(p Portable) uint8 {
 	if r, ok := p.(record); ok && encode(r)[0] != codecVersion {
 		return encode(r)[0]
 	}
+	if e, ok := p.(*ConfigEntry); ok {
+		return e.since()
+	}
 	if r, ok := p.(interface{ isYounger() bool }); ok && r.isYounger() {
 		return sinceConsul2
 	}

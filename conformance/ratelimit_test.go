@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -39,4 +40,33 @@ func TestRateLimitEntry(t *testing.T) {
 	_, err = c.ConfigEntries().Delete(api.RateLimit, "global", nil)
 	require.NoError(t, err)
 	await(false)
+}
+
+// Consul's client sends 0 for each rate that its caller leaves out. That limits nothing.
+func TestRequestLimitEntry(t *testing.T) {
+	t.Parallel()
+	a, _ := fullServer(t)
+	c, err := api.NewClient(&api.Config{Address: fmt.Sprint("127.0.0.1:", a.HTTP)})
+	require.NoError(t, err)
+	limit := &api.RateLimitIPConfigEntry{Kind: api.RateLimitIPConfig, Name: "all", Mode: "enforcing",
+		Meta: map[string]string{"by": "test"}, WriteRate: 1000, KV: &api.ReadWriteRatesConfig{WriteRate: 0.001},
+		DNS: &api.ReadWriteRatesConfig{ReadRate: 5}}
+	_, _, err = c.ConfigEntries().Set(limit, nil)
+	require.NoError(t, err)
+	testcluster.Eventually(t, "the limit", func() string {
+		if _, err := c.KV().Put(&api.KVPair{Key: "a"}, nil); err == nil {
+			return "a write passed"
+		} else if status := (api.StatusError{}); !errors.As(err, &status) || status.Code != 429 {
+			return err.Error()
+		}
+		return ""
+	})
+	_, _, err = c.KV().Get("a", nil)
+	require.NoError(t, err)
+	all, _, err := c.ConfigEntries().List(api.RateLimitIPConfig, nil)
+	require.NoError(t, err)
+	limit.CreateIndex, limit.ModifyIndex = all[0].GetCreateIndex(), all[0].GetModifyIndex()
+	require.Equal(t, []api.ConfigEntry{limit}, all)
+	_, err = c.ConfigEntries().Delete(api.RateLimitIPConfig, "all", nil)
+	require.NoError(t, err)
 }

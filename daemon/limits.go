@@ -19,8 +19,11 @@ type limits struct {
 	sent   atomic.Pointer[rate.Limiter] // of a client agent, to the servers; nil: no limit
 	// The rates of a server. Those of the entry rate-limit, if there are any, override the configured ones.
 	configured, byEntry atomic.Pointer[rates]
+	clients             atomic.Pointer[[]*clientLimit]
 	leads               func() bool // tells whether this server leads
-	log                 *loglimit.Log
+	// accessor names the token with a fingerprint in the log; nil: the agent is still starting.
+	accessor atomic.Pointer[func(token string) string]
+	log      *loglimit.Log
 }
 
 // rates bound what a server takes from everybody.
@@ -56,6 +59,14 @@ func (l *limits) configure(c RPCLimits) {
 // now returns the rates that are in force at a server.
 func (l *limits) now() *rates { return cmp.Or(l.byEntry.Load(), l.configured.Load()) }
 
+// ofClients returns the limits for single clients.
+func (l *limits) ofClients() []*clientLimit {
+	if all := l.clients.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
 // own counts a request that came in through this agent's APIs. It answers it if there are too many; nil: go on.
 // What a server asks for itself does not count.
 func (l *limits) own(req *wire.Request) *wire.Response {
@@ -80,59 +91,116 @@ var (
 		"Requests that this server received, from other agents and from its own clients.")
 	servedReads = telemetry.NewCounter("rpc.query", "Read requests that this server received.")
 	overRate    = telemetry.NewCounter("rpc.rate_limit.exceeded",
-		"Requests that exceeded limits.request_limits or the rate-limit config entry, whether or not they were rejected.")
+		"Requests that exceeded limits.request_limits or the rate of a config entry, whether or not they were rejected.")
 )
 
-// take counts a request that this server is to answer. Procedures keep the cluster together, so they always pass.
+// work is what a request asks for.
+type work struct {
+	what      any // a command, query or procedure
+	write     bool
+	methods   []string
+	continues bool // it is a part of a snapshot, whose refusal would waste the others
+}
+
+// workOf describes a request; false: no rate limits it. Most procedures keep the cluster together.
+func workOf(req *wire.Request) (w work, limited bool) {
+	switch {
+	case req.Command != nil && wire.IsRestore(req.Command):
+		return work{write: true, methods: []string{catalog.MethodRestore}, continues: true}, true
+	case req.Command != nil:
+		c, _ := wire.DecodeCommand(req.Command) // the node refuses what nobody can decode
+		return work{what: c, write: true, methods: catalog.MethodsOf(c)}, !exempt(c)
+	case req.Read != nil:
+		q := req.Read.Query
+		page, _ := q.(*catalog.SnapshotQuery)
+		return work{what: q, methods: catalog.MethodsOf(q), continues: page != nil && len(page.Cursor) > 0},
+			!exempt(q) && !vital(req)
+	}
+	switch req.Procedure.(type) {
+	case *wire.CoordinateUpdate:
+		return work{what: req.Procedure, write: true, methods: []string{catalog.MethodCoordinate}}, true
+	case *wire.FireEvent:
+		return work{what: req.Procedure, write: true, methods: []string{catalog.MethodEvent}}, true
+	}
+	return w, false
+}
+
+// take counts a request that this server is to answer. It answers it if there are too many; nil: go on.
 func (l *limits) take(req *wire.Request) *wire.Response {
 	served.Add(1)
 	if req.Read != nil {
 		servedReads.Add(1)
 	}
-	switch r := l.now(); {
-	case req.Command != nil && r.writes != nil:
-		if wire.IsRestore(req.Command) {
-			return l.count(r, true, catalog.MethodRestore)
-		}
-		c, _ := wire.DecodeCommand(req.Command) // the node refuses what nobody can decode
-		methods := catalog.MethodsOf(c)
-		if req.Exempt = exempt(c) || r.excludes(methods); !req.Exempt {
-			return l.count(r, true, methods...)
-		}
-	case req.Read != nil && r.reads != nil && !exempt(req.Read.Query) && !vital(req):
-		return l.count(r, false, catalog.MethodsOf(req.Read.Query)...)
+	r, clients := l.now(), l.ofClients()
+	overall := req.Command != nil && r.writes != nil || req.Read != nil && r.reads != nil
+	if !overall && len(clients) == 0 {
+		return nil
 	}
-	return nil
+	w, limited := workOf(req)
+	if req.Command != nil {
+		req.Exempt = !limited || r.excludes(w.methods)
+	}
+	if !limited {
+		return nil
+	}
+	if byClient(req, &w) { // first, so that a flood does not use up the rate that all clients share
+		for _, c := range clients {
+			if c.allows(req, &w) {
+				continue
+			}
+			if l.exceeds(req, &w, c.refusal != "", c.name); c.refusal != "" {
+				return &wire.Response{Code: wire.Busy, Err: c.refusal}
+			}
+		}
+	}
+	if !overall {
+		return nil
+	}
+	return l.count(r, req, &w)
 }
 
 // write counts what a client of this agent changes without a command: events and coordinates.
 func (l *limits) write(method string) *wire.Response {
 	if r := l.now(); l.server && r.writes != nil {
-		return l.count(r, true, method)
+		return l.count(r, &wire.Request{}, &work{write: true, methods: []string{method}})
 	}
 	return nil
 }
 
-// count counts a request with the names of its method.
-func (l *limits) count(r *rates, write bool, methods ...string) *wire.Response {
-	limiter := r.reads
-	if write {
-		limiter = r.writes
-	}
-	if r.excludes(methods) || limiter.Allow() {
+// count counts a request against the rates that all clients share.
+func (l *limits) count(r *rates, req *wire.Request, w *work) *wire.Response {
+	if r.excludes(w.methods) || pick(w.write, r.reads, r.writes).Allow() {
 		return nil
 	}
-	overRate.Add(1)
-	l.log.Warn("agent: RPC exceeded allowed rate limit", "write", write, "enforced", r.enforced, "method", methods)
+	l.exceeds(req, w, r.enforced, "")
 	switch {
 	case !r.enforced:
 		return nil
-	case write && l.leads():
+	case w.write && l.leads():
 		return &wire.Response{Code: wire.Overloaded,
 			Err: "rate limit exceeded for operation that can only be performed by the leader, try again later" + r.reason}
 	}
 	return &wire.Response{Code: wire.Busy,
 		Err: "rate limit exceeded, try again later or against a different server" + r.reason}
+}
+
+// exceeds counts and logs a request above a rate. name is that of a limit for single clients; empty: all share it.
+func (l *limits) exceeds(req *wire.Request, w *work, enforced bool, name string) {
+	overRate.Add(1)
+	l.log.WarnLazily(name, "agent: RPC exceeded allowed rate limit", func() []any {
+		args := []any{"write", w.write, "enforced", enforced, "method", w.methods}
+		o, accessor := &req.Origin, ""
+		if find := l.accessor.Load(); find != nil && o.Agent != "" {
+			accessor = (*find)(req.Token)
+		}
+		for _, known := range [][2]string{{"agent", o.Agent}, {"address", o.Address}, {"user_agent", o.UserAgent},
+			{"accessor", accessor}, {"entry", name}} {
+			if known[1] != "" {
+				args = append(args, known[0], known[1])
+			}
+		}
+		return args
+	})
 }
 
 func (r *rates) excludes(methods []string) bool {

@@ -109,7 +109,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	candidates.Add(int(load.Campaigns - r.load.Campaigns))
 	repaired.Add(int(load.Repaired - r.load.Repaired))
 	r.load = load
-	others := func(reads int) float64 { return float64(max(reads-1, 0)) } // one is that of followRateLimit
+	others := func(reads int) float64 { return float64(max(reads-ownWatches, 0)) }
 	set("rpc.queries_blocking", "Blocking queries that are waiting on this server.", others(load.Waiting))
 	set("rpc.queries_blocking.groups",
 		"Distinct blocking queries that are waiting on this server. Identical ones are evaluated once.", others(load.Groups))

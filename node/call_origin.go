@@ -13,6 +13,7 @@ import (
 // an earlier release claims nothing, and stands for its clients.
 func (n *Node) attribute(req *wire.Request, e *transport.Envelope) {
 	o := &req.Origin
+	o.Opaque = o.Agent == ""
 	req.Forwarded = !e.Sender.Client && n.serverHas(e.From)
 	if e.Sender.Node != "" || o.Agent == "" && req.Agent != "" {
 		name := cutDatacenter(req.Agent, n.cfg.Datacenter)

@@ -39,6 +39,7 @@ func TestOriginAtTheReceiver(t *testing.T) {
 		n.cfg.Admit = func(req *wire.Request) *wire.Response { got = req; return busy() }
 		n.OnMessage(transport.Envelope{From: c.from, Conn: 3, Class: transport.RPC, Sender: c.sender,
 			Payload: wire.AppendRequest([]byte{rpcRequest}, &wire.Request{Origin: c.claimed, Procedure: &wire.Peers{}})})
+		c.want.Opaque = c.claimed == wire.Origin{}
 		require.Equal(t, c.want, got.Origin, name)
 		require.Equal(t, c.forwarded, got.Forwarded, name)
 	}

@@ -8,7 +8,10 @@ import (
 )
 
 // configReplica copies the configuration entries of the primary datacenter.
-type configReplica struct{ primaryCopy }
+type configReplica struct {
+	primaryCopy
+	knows uint8 // see catalog.ConfigChangesQuery
+}
 
 func newConfigReplica(s *server) *configReplica {
 	r := &configReplica{}
@@ -25,8 +28,16 @@ func (*configReplica) paged() bool { return false }
 
 func (*configReplica) accessChanged() {}
 
-func (*configReplica) changes(since uint64, digestAt time.Duration) catalog.Query {
-	return &catalog.ConfigChangesQuery{Since: since, Digest: digestAt != 0}
+// tick compares all entries again after an upgrade, which may admit kinds that were left out.
+func (r *configReplica) tick(l leadership) {
+	if knows := r.s.knownToAll(); knows != r.knows {
+		r.knows, r.since = knows, 0
+	}
+	r.primaryCopy.tick(l)
+}
+
+func (r *configReplica) changes(since uint64, digestAt time.Duration) catalog.Query {
+	return &catalog.ConfigChangesQuery{Since: since, Digest: digestAt != 0, Knows: r.knows}
 }
 
 func (r *configReplica) write(l leadership, a *catalog.Answer, then func(leadership)) {

@@ -55,6 +55,15 @@ func (s *server) allKnow(kind uint8) error {
 	return nil
 }
 
+// knownToAll is the greatest number of a command that all servers know.
+func (s *server) knownToAll() uint8 {
+	kind := catalog.NewestCommand()
+	for s.allKnow(kind) != nil {
+		kind--
+	}
+	return kind
+}
+
 func tooNew(server string) error {
 	return fmt.Errorf("the server %s runs an earlier release that does not support this change: %w", server, errUpgrade)
 }

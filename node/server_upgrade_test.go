@@ -75,3 +75,19 @@ func TestFollowerNamesTheEarlierRelease(t *testing.T) {
 		require.Equal(t, "Must provide node", refusal(newer))
 	}
 }
+
+// Servers of the last release get no limit for single clients, neither by a write nor by replication.
+func TestRequestLimitsWaitForTheUpgrade(t *testing.T) {
+	t.Parallel()
+	n := &Node{roster: newRoster()}
+	s := &server{n: n, config: raft.Configuration{Servers: []raft.Server{{ID: "b"}}}}
+	limit := catalog.ConfigEntry{Kind: "control-plane-request-limit", Name: "a"}
+	for _, c := range []catalog.Command{&catalog.WriteConfigEntry{Entry: limit},
+		&catalog.CopyConfigEntries{ConfigChanges: catalog.ConfigChanges{Entries: []catalog.ConfigEntry{limit}}}} {
+		for commands, allowed := range map[uint8]bool{50: false, 51: true} {
+			n.roster.servers["b"] = serverInfo{ID: "b", commands: commands}
+			require.Equal(t, allowed, s.allCanApply(wire.AppendCommand(nil, c)) == nil)
+			require.Equal(t, commands, s.knownToAll())
+		}
+	}
+}

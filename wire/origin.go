@@ -22,6 +22,9 @@ type Origin struct {
 	DNS bool
 	// Remote tells that Agent is in another datacenter, and ends with its name.
 	Remote bool
+	// Opaque tells that Agent is Consul's or of an earlier release, so the request may be its own or any client's. The
+	// receiver sets it: it is not sent.
+	Opaque bool
 }
 
 // UnixAddress is the Origin.Address of all clients of a Unix socket.

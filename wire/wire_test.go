@@ -198,14 +198,14 @@ func wholeCommand(c catalog.Command) []byte {
 	missing := 0 // booleans; drawn commands have no content that needs a number
 	switch c := c.(type) {
 	case *catalog.WriteConfigEntry:
-		if !c.AnyBehindTCP {
-			missing = map[bool]int{false: 3, true: 2}[c.Recent]
+		if missing = 1; !c.AnyBehindTCP {
+			missing = map[bool]int{false: 4, true: 3}[c.Recent]
 		}
 	case *catalog.DeleteConfigEntry:
 		if !c.AnyBehindTCP {
 			missing = 1
 		}
-	case *catalog.WriteAuthMethod:
+	case *catalog.WriteAuthMethod, *catalog.CopyConfigEntries:
 		missing = 1
 	}
 	for range missing {

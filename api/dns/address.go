@@ -130,8 +130,8 @@ func (q *query) follow(target string, kind uint16) []dns.RR {
 	next := &query{s: q.s, backend: q.backend, cfg: q.cfg, req: q.req, m: new(dns.Msg), tcp: q.tcp, client: q.client,
 		asked: target, name: name, kind: kind, trail: slices.Clip(q.trail), links: q.links}
 	next.find()
-	if next.m.Rcode == dns.RcodeServerFailure {
-		q.m.Rcode = dns.RcodeServerFailure
+	if next.m.Rcode == dns.RcodeServerFailure || next.m.Rcode == dns.RcodeRefused {
+		q.m.Rcode = next.m.Rcode
 	}
 	return slices.DeleteFunc(next.answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeTXT })
 }

@@ -200,6 +200,10 @@ func (q *query) fetch(datacenter string, query catalog.Query) *wire.Response {
 
 // failed answers for a read that has no answer.
 func (q *query) failed(resp *wire.Response) {
+	if resp.Limited() { // the servers log it
+		q.m.Rcode = dns.RcodeRefused
+		return
+	}
 	if resp.Code == wire.NoPath && !q.outOfReach() {
 		q.missing()
 		return

@@ -103,11 +103,23 @@ func (d *datagrams) again(b, question []byte, from net.Addr) []byte {
 	d.read = *t.read
 	d.read.Origin.Address = d.client
 	resp := s.backend.Quick(&d.read)
+	if resp != nil && resp.Limited() {
+		return appendRefusal(b, question)
+	}
 	if resp == nil || resp.Code != wire.OK || s.cfg.Load().tooOld(resp) || !bytes.Equal(mark(resp.Answer), t.state) {
 		return nil
 	}
 	nameQueries.Add(time.Since(now))
 	return append(append(b, question[:idSize]...), answer[idSize:]...)
+}
+
+// appendRefusal appends the answer REFUSED to a well-formed question. It is the question with other flags.
+func appendRefusal(b, question []byte) []byte {
+	const isResponse = 0x80
+	flags := len(b) + idSize
+	b = append(b, question...)
+	b[flags], b[flags+1] = b[flags]|isResponse, dns.RcodeRefused
+	return b
 }
 
 // remember keeps an answer if nothing but one read of the catalog decided on it, beside the question.

@@ -18,7 +18,7 @@ func (q *query) reverse() {
 	if whole {
 		resp := q.fetch("", &catalog.AddressQuery{Address: ip.String()})
 		if resp.Code != wire.OK || resp.Answer == nil {
-			if len(q.cfg.Recursors) == 0 {
+			if len(q.cfg.Recursors) == 0 || resp.Limited() {
 				q.failed(resp)
 				return
 			}

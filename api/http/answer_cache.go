@@ -126,6 +126,9 @@ func (c *Cache) Read(ctx context.Context, from servers, sees string, req *wire.R
 	if resp == nil {
 		return &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}, hit, 0
 	}
+	if hit && resp.Limited() { // that was meant for the client that asked first
+		return from.Do(ctx, req), false, 0
+	}
 	if want.MaxAge > 0 && age > want.MaxAge {
 		now := from.Do(ctx, req)
 		if now.Code == wire.OK || age > want.MaxAge+want.StaleIfError {
@@ -195,6 +198,10 @@ func (c *Cache) follow(ctx context.Context, k *cachedAnswer, from servers, req w
 		next := req
 		next.Read = &again
 		resp := from.Do(ctx, &next)
+		if shared := next.Origin.Shared(); resp.Limited() && read.MinIndex > 0 && next.Origin != shared {
+			req.Origin = shared // others rely on the answer, too
+			continue
+		}
 		if !c.learn(k, resp) {
 			return
 		}

@@ -53,7 +53,7 @@ type Caller struct {
 func (r *Relay) Origin(node, address string) wire.Origin {
 	host, _, _ := net.SplitHostPort(address)
 	name := strings.TrimSuffix(node, "."+r.s.cfg.Datacenter)
-	return wire.Origin{Agent: cmp.Or(name, host), Address: host, UserAgent: "Consul agent"}.Bounded()
+	return wire.Origin{Agent: cmp.Or(name, host), Address: host, UserAgent: "Consul agent", Opaque: true}.Bounded()
 }
 
 // Call is a request of another agent. One goroutine uses it, and calls End when it has sent the answer.

@@ -69,6 +69,7 @@ type feed struct {
 	read   *followed
 	secret string
 	now    atomic.Pointer[state] // nil: there is no answer yet
+	shared atomic.Bool           // clients at several addresses have followed it, so no limit for one of them applies
 	size   int                   // of the answer as feeds counts it
 
 	// These belong to the goroutine that reads.
@@ -175,6 +176,11 @@ func (f *feed) add(st *stream, read int) {
 	defer f.mu.Unlock()
 	st.reads[read].at = len(f.hearing)
 	f.hearing = append(f.hearing, subscription{st, read})
+	if st.host != f.host && !f.shared.Swap(true) {
+		if s := f.now.Load(); s == nil || s.status == http.StatusTooManyRequests {
+			f.interrupt()
+		}
+	}
 	upTo := st.has.wants(read)
 	if s := f.now.Load(); upTo > f.need && (s == nil || s.applied < upTo) {
 		f.need = upTo
@@ -344,6 +350,9 @@ func (f *feed) ask(ctx context.Context, at mark) (*state, mark) {
 	q := f.read.parsed
 	defer q.release()
 	q.w, q.r = out, q.r.WithContext(ctx)
+	if f.shared.Load() {
+		q.origin = q.origin.Shared()
+	}
 	if f.secret != "" {
 		q.r.Header = http.Header{"X-Consul-Token": {f.secret}}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"concord/internal/telemetry"
+	"concord/wire"
 )
 
 // parkFrom is how many clients may wait before further blocking queries are parked. Parking costs a few microseconds,
@@ -47,6 +48,7 @@ type parked struct {
 	own      *conn
 	conn     net.Conn // the same, or TLS over it
 	asked    *asking  // until it has a cohort
+	origin   wire.Origin
 	cohort   *cohort
 	ends     []func(status int) // of the audit record, the metric and the log line
 	answered chan struct{}

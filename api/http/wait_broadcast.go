@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"reflect"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -21,7 +22,8 @@ type broadcast struct {
 	s        *Server
 	conn     *conn // stands for all members, when they take turns or room
 	seal     func() []*parked
-	separate func(*parked)
+	separate func(p *parked, waits bool) // waits: for a change, as it asked
+	asker    string                      // the address of the client in whose name the handler runs
 
 	header  http.Header
 	status  int
@@ -55,7 +57,7 @@ func (s scissors) Close() error {
 	return nil
 }
 
-func newBroadcast(s *Server, seal func() []*parked, separate func(*parked)) *broadcast {
+func newBroadcast(s *Server, seal func() []*parked, separate func(*parked, bool)) *broadcast {
 	b := &broadcast{s: s, seal: seal, separate: separate, header: http.Header{}, length: -1}
 	b.conn = &conn{Conn: scissors{b: b}, of: &s.conns}
 	return b
@@ -68,6 +70,15 @@ func (b *broadcast) WriteHeader(status int) {
 		return
 	}
 	sealed := b.seal()
+	if status == http.StatusTooManyRequests { // the limit may be one for the asker alone
+		sealed = slices.DeleteFunc(sealed, func(p *parked) bool {
+			other := p.origin.Address != b.asker
+			if other {
+				b.separate(p, true)
+			}
+			return other
+		})
+	}
 	all := make([]member, len(sealed))
 	b.status, b.members = status, make([]*member, len(sealed))
 	for i, p := range sealed {
@@ -92,7 +103,7 @@ func (b *broadcast) Write(p []byte) (int, error) {
 	last := b.written == b.length
 	if !last && len(b.members) > 1 {
 		for _, m := range b.members[1:] {
-			b.separate(m.parked)
+			b.separate(m.parked, false)
 		}
 		b.members = b.members[:1]
 	}

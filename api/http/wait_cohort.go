@@ -72,7 +72,7 @@ func (all *cohorts) join(p *parked, header http.Header) {
 		g = all.start(a, ahead, header)
 		g.key, all.newest[key] = key, g
 	}
-	p.asked, p.cohort, g.members[p] = nil, g, struct{}{}
+	p.asked, p.origin, p.cohort, g.members[p] = nil, a.q.origin, g, struct{}{}
 }
 
 // start begins a cohort for a copy of a request. mu is held until it has its first member.
@@ -142,9 +142,15 @@ func (all *cohorts) run(g *cohort, ahead <-chan struct{}, a *asking, header http
 	all.mu.Unlock()
 	now := *q // before the handler changes it
 	now.params = maps.Clone(q.params)
-	now.stopBlocking()
-	out := newBroadcast(q.s, func() []*parked { return all.seal(g) },
-		func(p *parked) { all.separate(p, &asking{&now, a.e, a.m}, header) })
+	out := newBroadcast(q.s, func() []*parked { return all.seal(g) }, func(p *parked, waits bool) {
+		own := now
+		own.params, own.origin = maps.Clone(now.params), p.origin
+		if !waits {
+			own.stopBlocking()
+		}
+		all.separate(p, &asking{&own, a.e, a.m}, header)
+	})
+	out.asker = q.origin.Address
 	defer func() {
 		why := recover() // as net/http does
 		if why != nil && why != http.ErrAbortHandler {

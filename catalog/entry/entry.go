@@ -106,6 +106,8 @@ var Kinds = []Kind{
 		New: func() Entry { return new(JWTProvider) }, What: "an issuer of the JWTs that intentions require"},
 	{Name: KindRateLimit, Only: RateLimitName, Read: acl.Operator, Write: acl.Operator,
 		New: func() Entry { return new(RateLimit) }, What: "rate limits for requests to the servers"},
+	{Name: KindRequestLimit, Read: acl.Operator, Write: acl.Operator,
+		New: func() Entry { return new(RequestLimit) }, What: "rate limits for single clients of the servers"},
 }
 
 var byName = func() map[string]*Kind {
@@ -119,8 +121,7 @@ var byName = func() map[string]*Kind {
 // UnknownKind is the error for a kind that there is not.
 func UnknownKind(name string) error {
 	return fmt.Errorf("invalid config entry kind: %s%s", name, map[string]string{
-		"product-usage":               ": Concord reports no usage to anybody, so leave this entry out",
-		"control-plane-request-limit": ": use the kind " + KindRateLimit}[name])
+		"product-usage": ": Concord reports no usage to anybody, so leave this entry out"}[name])
 }
 
 // Find returns the kind of that name, or why there is none.

@@ -1,9 +1,6 @@
 package entry
 
-import (
-	"fmt"
-	"math"
-)
+import "fmt"
 
 // The kind and the name of the one RateLimit.
 const (
@@ -33,7 +30,7 @@ type Rates struct {
 
 func (e *RateLimit) check() error {
 	for i, rate := range []*float64{e.Config.ReadRate, e.Config.WriteRate} {
-		if rate != nil && (*rate < 0 || math.IsNaN(*rate) || math.IsInf(*rate, 0)) {
+		if !validRate(rate) {
 			return fmt.Errorf("Config.%s must be a number from 0 on: leave it out for no limit",
 				[]string{"ReadRate", "WriteRate"}[i])
 		}

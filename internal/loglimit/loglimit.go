@@ -39,6 +39,13 @@ func New(log hclog.Logger) *Log {
 // stranger's text is in the arguments.
 func (l *Log) Warn(message string, args ...any) { l.write(hclog.Warn, message, Few, message, args) }
 
+// WarnLazily writes one of the Few warnings of a kind. It calls args only if it does, so a flood costs little.
+func (l *Log) WarnLazily(kind, message string, args func() []any) {
+	if leftOut, ok := l.gate.Pass(kind, Few, nil); ok {
+		l.log.Warn(message, append(args(), leftOut...)...)
+	}
+}
+
 // Hint writes one of the Few lines of a kind.
 func (l *Log) Hint(level hclog.Level, kind, message string, args ...any) {
 	l.write(level, kind, Few, message, args)

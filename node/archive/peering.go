@@ -15,6 +15,8 @@ type index struct {
 	Peering *peering
 	// RateLimit is here, because a Consul ends if it meets an entry of a kind that it does not know.
 	RateLimit *catalog.ConfigEntry
+	// RequestLimit has a field of its own, so that releases without the kind ignore it, too.
+	RequestLimit *catalog.ConfigEntry
 }
 
 // peering is a catalog.Peering in the form of earlier releases, where the state is a number.
@@ -49,6 +51,8 @@ func takeIndex(value []byte) ([]catalog.Portable, error) {
 		return i.Peering.take()
 	case i.RateLimit != nil:
 		return []catalog.Portable{i.RateLimit}, nil
+	case i.RequestLimit != nil:
+		return []catalog.Portable{i.RequestLimit}, nil
 	}
 	return nil, nil
 }

@@ -118,6 +118,8 @@ func (r Record) Ignored() string {
 		return "peerings"
 	case table.RateLimit != nil:
 		return "the rate-limit config entry"
+	case table.RequestLimit != nil:
+		return "control-plane-request-limit config entries"
 	}
 	return ""
 }

@@ -31,11 +31,13 @@ func (t *translator) row(k, value []byte) error {
 	}
 	switch v := from.(type) {
 	case *catalog.ConfigEntry:
-		if v.Kind == entry.Bound { // the servers make it of the others
+		switch v.Kind {
+		case entry.Bound: // the servers make it of the others
 			return nil
-		}
-		if v.Kind == entry.KindRateLimit {
+		case entry.KindRateLimit:
 			return t.emit(kindIndex, &index{Key: v.Kind, Value: v.ModifyIndex, RateLimit: v})
+		case entry.KindRequestLimit:
+			return t.emit(kindIndex, &index{Key: v.Kind, Value: v.ModifyIndex, RequestLimit: v})
 		}
 		t.virtual.noteEntry(v)
 		t.buffer = appendConfigEntry(t.buffer[:0], v)

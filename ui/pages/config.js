@@ -49,6 +49,10 @@ const kinds = {
   "jwt-provider": ["An issuer of JSON Web Tokens", { Name: "sso", Issuer: "https://sso.example", JSONWebKeySet: {} }],
   "exported-services": ["Services exported to peers", { Name: "default", Services: [] }],
   "rate-limit": ["Rate limits of the servers", { Name: "global", Config: { WriteRate: 1000, Priority: true } }],
+  "control-plane-request-limit": [
+    "Rate limits for single clients",
+    { Name: "flood", Mode: "enforcing", Overrides: [{ Node: "web-1", Address: "127.0.0.1", WriteRate: 10 }] },
+  ],
   mesh: ["Mesh-wide settings", { Name: "mesh" }],
 };
 
@@ -68,11 +72,11 @@ export function reads(r) {
   };
 }
 
-/** permitted tells whether the token may write an entry: some belong to a service, the others to the whole mesh. */
+/** permitted tells whether the token may write an entry: it belongs to a service, the servers or the mesh. */
 function permitted(may, kind, name) {
   if (kind === "service-intentions") return !name || may("intention", "write", name);
   if (/^service-/.test(kind)) return !name || may("service", "write", name);
-  return may("mesh", "write");
+  return may(kind.endsWith("-limit") ? "operator" : "mesh", "write");
 }
 
 export function draw(view) {

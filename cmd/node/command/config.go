@@ -68,6 +68,9 @@ func writeConfig(fs *flag.FlagSet) func(*call) error {
 			return fmt.Errorf("Config entry not updated: %s", name)
 		}
 		c.ui.Output("Config entry written: " + name)
+		for _, warning := range entry.Warnings(e) {
+			c.ui.Warn("Warning: " + warning)
+		}
 		return nil
 	}
 }

@@ -185,6 +185,9 @@ func (f *feed) follow(ctx context.Context) {
 		if resp == nil {
 			continue
 		}
+		if by, _ := ctx.Value(originKey{}).(wire.Origin); resp.Limited() && last.version > 0 && by != by.Shared() {
+			ctx = context.WithValue(ctx, originKey{}, by.Shared()) // other agents may have subscribed since
+		}
 		err := failure(resp)
 		if err == nil {
 			failing, ends = time.Time{}, resp.Answer.Ends
