@@ -153,15 +153,26 @@ func (u *Usage) Fields(c *field.Coder) {
 }
 
 // UsageQuery counts: *Usage. Keys are many, so they are only counted on request, and then nobody can wait for a change.
-type UsageQuery struct{ Keys bool }
+type UsageQuery struct {
+	Keys bool
+	// Bare counts no nodes and services. The answer's index tells whether they have changed.
+	Bare bool
+}
 
-func (q *UsageQuery) Fields(c *field.Coder) { c.Bool(&q.Keys) }
+func (q *UsageQuery) Fields(c *field.Coder) {
+	c.Bool(&q.Keys)
+	c.Rare()
+	c.Bool(&q.Bare)
+}
+
+// usageTopics cover all counts but that of keys.
+var usageTopics = []Topic{{Kind: TopicNodes}, {Kind: TopicInstances}}
 
 func (q *UsageQuery) topics() []Topic {
 	if q.Keys {
 		return nil
 	}
-	return []Topic{{Kind: TopicNodes}, {Kind: TopicInstances}}
+	return usageTopics
 }
 
 func (q *UsageQuery) effort() Effort {
@@ -177,6 +188,13 @@ func (q *UsageQuery) run(r *reader) Answer {
 	u := &Usage{Kinds: map[string]uint64{}}
 	count := func(table byte, n *uint64) {
 		r.scan(key(table), func(_, _ []byte) bool { *n++; return true })
+	}
+	if q.Keys {
+		count(tableKV, &u.Keys)
+	}
+	answer := Answer{Value: u, Index: r.topicsIndex(usageTopics)}
+	if q.Bare {
+		return answer
 	}
 	count(tableNodes, &u.Nodes)
 	last := ""
@@ -200,8 +218,5 @@ func (q *UsageQuery) run(r *reader) Answer {
 		}
 		return true
 	})
-	if q.Keys {
-		count(tableKV, &u.Keys)
-	}
-	return r.answer(q, u)
+	return answer
 }

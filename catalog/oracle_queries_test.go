@@ -67,7 +67,8 @@ func (q *NodeChecksQuery) expected(o *oracle) any {
 
 func (q *StateChecksQuery) expected(o *oracle) any {
 	return o.list(func(k [2]string, c HealthCheck) bool {
-		return (q.State == HealthAny || c.Status == q.State) && HasMeta(o.nodes[k[0]].Meta, q.NodeMeta)
+		return (q.State == HealthAny || c.Status == q.State) && HasMeta(o.nodes[k[0]].Meta, q.NodeMeta) &&
+			(!q.OfNodes || c.ServiceID == "")
 	}, false)
 }
 
@@ -301,6 +302,9 @@ func (q *UsageQuery) expected(o *oracle) any {
 		}
 	}
 	u.Services = uint64(len(names))
+	if q.Bare {
+		u = &Usage{Kinds: map[string]uint64{}}
+	}
 	if q.Keys {
 		u.Keys = uint64(len(o.kv))
 	}

@@ -236,7 +236,7 @@ func watchedQueries() []Query {
 	for _, meta := range someMetas[1:] {
 		all = append(all, &NodesQuery{meta}, &ServicesQuery{meta}, &InstancesQuery{meta})
 		for _, s := range append([]string{"passing", "odd"}, "any", "critical") {
-			all = append(all, &StateChecksQuery{s, meta})
+			all = append(all, &StateChecksQuery{s, meta, false}, &StateChecksQuery{s, meta, true})
 		}
 		for _, s := range append([]string{"WEB", ""}, someServices...) {
 			all = append(all, &ServiceChecksQuery{s, meta}, &ServiceNodesQuery{Service: s, Tags: []string{"A"},
@@ -332,7 +332,8 @@ func checkAgainstOracle(t *rapid.T, graves, batch uint64, of subject) {
 
 // drawQueries draws queries without topics for all their changes.
 func drawQueries(t *rapid.T, o *oracle, index uint64) []Query {
-	list := []Query{&TxnQuery{drawTxn(t, o, index, readVerbs)}, &UsageQuery{Keys: true}}
+	list := []Query{&TxnQuery{drawTxn(t, o, index, readVerbs)}, &UsageQuery{Keys: true},
+		&UsageQuery{Keys: true, Bare: true}}
 	for _, id := range someSessions {
 		list = append(list, &LocksQuery{id})
 	}

@@ -262,11 +262,15 @@ func (r *reader) serviceChecks(service string) []*HealthCheck {
 type StateChecksQuery struct {
 	State    string
 	NodeMeta map[string]string
+	// OfNodes leaves out the checks of services, which are most, without reading them. Earlier releases return them too.
+	OfNodes bool
 }
 
 func (q *StateChecksQuery) Fields(c *field.Coder) {
 	c.String(&q.State)
 	c.StringMap(&q.NodeMeta)
+	c.Rare()
+	c.Bool(&q.OfNodes)
 }
 
 func (q *StateChecksQuery) topics() []Topic {
@@ -283,7 +287,16 @@ func (q *StateChecksQuery) redact(s *redactor, v any) any {
 }
 
 func (q *StateChecksQuery) run(r *reader) Answer {
-	return r.answer(q, r.onNodes(q.NodeMeta, r.stateChecks(q.State)))
+	if !q.OfNodes {
+		return r.answer(q, r.onNodes(q.NodeMeta, r.stateChecks(q.State)))
+	}
+	list := []*HealthCheck{}
+	for _, c := range r.checks(key(tableChecks, noService)) {
+		if strings.EqualFold(q.State, HealthAny) || strings.EqualFold(q.State, c.Status) {
+			list = append(list, c)
+		}
+	}
+	return r.answer(q, r.onNodes(q.NodeMeta, list))
 }
 
 func (r *reader) stateChecks(state string) []*HealthCheck {

@@ -31,8 +31,8 @@ func (a *Agent) trusted(ctx context.Context, req *wire.Request) *wire.Response {
 
 // markedNodes are the nodes that the catalog has as those of foreign agents. Their ports are 0.
 func markedNodes(ctx context.Context, do requester) (out []swim.Member, err error) {
-	resp := do(ctx, &wire.Request{Read: &wire.Read{Query: &catalog.StateChecksQuery{State: catalog.HealthAny},
-		Consistency: wire.Stale}})
+	checks := &catalog.StateChecksQuery{State: catalog.HealthAny, OfNodes: true}
+	resp := do(ctx, &wire.Request{Read: &wire.Read{Query: checks, Consistency: wire.Stale}})
 	if resp.Code != wire.OK {
 		return nil, errors.New(resp.Err)
 	}

@@ -45,14 +45,13 @@ var (
 type reports struct {
 	agent *Agent
 
-	mu      sync.Mutex
-	load    node.Load    // is counted already
-	lan     gossip.Stats // likewise
-	work    runner.Work  // likewise
-	at      time.Time    // when it was counted
-	led     uint64       // is the last term in which this server was the leader
-	keys    uint64       // when they were last counted
-	recount time.Time
+	mu    sync.Mutex
+	load  node.Load    // is counted already
+	lan   gossip.Stats // likewise
+	work  runner.Work  // likewise
+	at    time.Time    // when it was counted
+	led   uint64       // is the last term in which this server was the leader
+	usage usage
 }
 
 // Metrics reports what the agent counts and times.
@@ -207,23 +206,16 @@ func (r *reports) members(set telemetry.Set, members, foreign []swim.Member) {
 	set("members.servers", "Servers that are alive.", float64(counts["consul"]), r.here())
 }
 
-// catalog counts what this server's own state has. It never spends more than a fiftieth of its time on counting keys.
+// catalog tells what this server's own state has.
 func (r *reports) catalog(ctx context.Context, set telemetry.Set) {
-	began := time.Now()
-	withKeys := began.After(r.recount)
-	resp := r.agent.Do(ctx, &wire.Request{Trusted: true, Read: &wire.Read{Query: &catalog.UsageQuery{Keys: withKeys},
-		Consistency: wire.Stale}})
-	if resp.Code != wire.OK {
+	u := &r.usage
+	if !u.update(ctx, r.agent.Do) {
 		return
-	}
-	u := resp.Answer.Value.(*catalog.Usage)
-	if withKeys {
-		r.keys, r.recount = u.Keys, time.Now().Add(50*time.Since(began))
 	}
 	set("state.nodes", "Nodes in the catalog.", float64(u.Nodes), r.here())
 	set("state.services", "Services in the catalog.", float64(u.Services), r.here())
 	set("state.service_instances", "Instances of services in the catalog.", float64(u.Instances), r.here())
-	set("state.kv_entries", "Keys in the KV store.", float64(r.keys), r.here())
+	set("state.kv_entries", "Keys in the KV store.", float64(u.keys), r.here())
 	sessions := r.agent.Do(ctx, &wire.Request{Trusted: true,
 		Read: &wire.Read{Query: &catalog.SessionsQuery{}, Consistency: wire.Stale}})
 	if sessions.Code != wire.OK {

@@ -96,7 +96,8 @@ func (r *reconciler) tick(l leadership) {
 }
 
 // reconciled has the catalog's records for a pass.
-var reconciled = []catalog.Query{&catalog.NodesQuery{}, &catalog.StateChecksQuery{State: catalog.HealthAny},
+var reconciled = []catalog.Query{&catalog.NodesQuery{},
+	&catalog.StateChecksQuery{State: catalog.HealthAny, OfNodes: true},
 	&catalog.ServiceNodesQuery{Service: catalog.ConsulServiceName}, &catalog.SessionsQuery{}}
 
 // memberRecords are the catalog's records of gossip's members, by name.
