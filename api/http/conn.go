@@ -5,8 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
-	"iter"
-	"maps"
 	"math"
 	"net"
 	"net/http"
@@ -47,6 +45,8 @@ type conns struct {
 	read, write  time.Duration // how long it may make the server wait for a body, and for a part of an answer; 0: any time
 	log          *loglimit.Log
 	mu           sync.Mutex
+	stalls       stalls
+	tardy        time.Duration // see usualTardy
 	turns        chan struct{} // see newTurns
 	byHost       map[string]map[*conn]struct{}
 	// Each connection is in one of these. Those that wait for a change are waiting.
@@ -58,6 +58,7 @@ func (cs *conns) bound(pool *descriptors.Pool, share int) {
 	cs.share = cmp.Or(share, math.MaxInt32)
 	cs.active, cs.waiting = map[*conn]struct{}{}, map[*conn]struct{}{}
 	cs.refusals = make(chan struct{}, min(maxRefusals, 1+cs.share/reserved))
+	cs.stalls.burst, cs.tardy = longestStall, usualTardy
 	cs.part = pool.Part(cs.share, cs.shed)
 }
 
@@ -70,8 +71,9 @@ var started = time.Now()
 // are late for too long. That costs less than the deadlines that net/http would set several times for each request.
 type conn struct {
 	net.Conn
-	of   *conns
-	host string
+	of     *conns
+	host   string
+	opened time.Duration
 	// behind is since when the client is late or, if idle, since when it may send a request. 0: the server has to act.
 	behind atomic.Int64
 	// allowed is how long it may be that.
@@ -159,56 +161,6 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 }
 
-// admit returns the connection, or nil after refusing it.
-func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
-	c := &conn{Conn: from, of: cs}
-	c.shaking.Store(secure != nil)
-	c.host, _, _ = net.SplitHostPort(from.RemoteAddr().String())
-	if c.owes(cs.header); secure != nil {
-		c.owes(cs.handshake)
-	}
-	cs.mu.Lock()
-	var full string
-	var silent *conn
-	switch mine := cs.byHost[c.host]; {
-	case cs.limit > 0 && len(mine) >= cs.limit:
-		full, silent = tooManyOfClient, mostSilent(maps.Keys(mine), grace, true)
-	case len(cs.active)+len(cs.waiting) >= cs.part.Limit():
-		full, silent = tooManyOfAll, cs.dispensable()
-	}
-	if full != "" && silent == nil {
-		cs.mu.Unlock()
-		cs.refuse(from, secure, full)
-		return nil
-	}
-	if silent != nil {
-		cs.remove(silent)
-	}
-	if cs.byHost[c.host] == nil {
-		cs.byHost[c.host] = map[*conn]struct{}{}
-	}
-	cs.byHost[c.host][c] = struct{}{}
-	cs.active[c] = struct{}{}
-	cs.part.Take()
-	cs.mu.Unlock()
-	if silent != nil {
-		_ = silent.Conn.Close()
-	}
-	cs.part.Settle()
-	return c
-}
-
-// dispensable is the connection to close if there are too many in all; nil: all are in use. mu is held.
-func (cs *conns) dispensable() *conn {
-	if c := cs.surplus(); c != nil {
-		return c
-	}
-	if c := mostSilent(cs.sample, grace/10, false); c != nil {
-		return c
-	}
-	return mostSilent(cs.sample, 0, true) // strangers may open as many within that time
-}
-
 // remove frees the place of a connection that still has one. mu is held.
 func (cs *conns) remove(c *conn) {
 	mine := cs.byHost[c.host]
@@ -221,28 +173,6 @@ func (cs *conns) remove(c *conn) {
 	if delete(mine, c); len(mine) == 0 {
 		delete(cs.byHost, c.host)
 	}
-}
-
-// sample returns up to a thousand random connections that do not wait, because strangers decide how often it is called.
-func (cs *conns) sample(yield func(*conn) bool) {
-	left := 1000
-	for c := range cs.active {
-		if left--; left < 0 || !yield(c) {
-			return
-		}
-	}
-}
-
-// mostSilent is the connection whose client has been late for longest, and for longer than a time; nil: there is none.
-// It can leave out idle connections that had an answer before.
-func mostSilent(all iter.Seq[*conn], atLeast time.Duration, idle bool) (silent *conn) {
-	first := int64(clock() - atLeast)
-	for c := range all {
-		if behind := c.behind.Load(); behind != 0 && behind < first && (idle || !c.idle.Load()) {
-			silent, first = c, behind
-		}
-	}
-	return silent
 }
 
 // Close ends the connection and frees its place.

@@ -37,23 +37,17 @@ func TestFootprint(t *testing.T) {
 func TestMostSilent(t *testing.T) {
 	t.Parallel()
 	all := map[*conn]struct{}{}
-	since := func(late time.Duration, idle bool) *conn {
+	since := func(late time.Duration) *conn {
 		c := &conn{}
 		c.behind.Store(int64(clock() - late))
-		c.idle.Store(idle)
 		all[c] = struct{}{}
 		return c
 	}
 	all[&conn{}] = struct{}{} // the server has to act
-	since(time.Minute, false)
-	longest, idle := since(time.Hour, false), since(2*time.Hour, true)
-	for _, c := range []struct {
-		atLeast time.Duration
-		idle    bool
-		want    *conn
-	}{{0, true, idle}, {0, false, longest}, {90 * time.Minute, false, nil}, {90 * time.Minute, true, idle}} {
-		require.Same(t, c.want, mostSilent(maps.Keys(all), c.atLeast, c.idle), "%+v", c)
-	}
+	since(time.Minute)
+	longest := since(time.Hour)
+	require.Same(t, longest, mostSilent(maps.Keys(all), 0))
+	require.Nil(t, mostSilent(maps.Keys(all), 90*time.Minute))
 }
 
 // Services show what they have in the mesh, and gateways that they are in it.

@@ -387,7 +387,8 @@ func TestSnapshotsAtOnceAreBounded(t *testing.T) {
 func TestSilentClientsOfManyAddresses(t *testing.T) {
 	t.Parallel()
 	f := &lockFake{asked: make(chan struct{}, 10), release: make(chan struct{})}
-	s, addr := listen(t, Config{MaxConns: 3, MaxConnsPerClient: 2}, f, nil)
+	s, addr := listen(t, Config{MaxConns: 3, MaxConnsPerClient: 2}, f,
+		func(s *Server) { s.conns.stalls.burst = 20 * time.Millisecond })
 	patient := client(t, addr, waiting)
 	<-f.asked
 	open := func() int {

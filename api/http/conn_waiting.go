@@ -1,10 +1,6 @@
 package httpapi
 
 import (
-	"crypto/tls"
-	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"time"
 
@@ -98,7 +94,7 @@ func anyOf(all map[*conn]struct{}) *conn {
 // shed closes a connection whose descriptor another listener needs.
 func (cs *conns) shed() {
 	cs.mu.Lock()
-	c := cs.dispensable()
+	c, _ := cs.dispensable()
 	if c == nil {
 		c = anyOf(cs.active)
 	}
@@ -109,48 +105,4 @@ func (cs *conns) shed() {
 	if c != nil {
 		_ = c.Conn.Close()
 	}
-}
-
-const tooManyConns = "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nRetry-After: 1\r\nDate: %s\r\n" +
-	"Content-Length: %d\r\nConnection: close\r\n\r\n%s"
-
-const (
-	tooManyOfClient = "This address has too many connections open (limits.http_max_conns_per_client).\n"
-	tooManyOfAll    = "This agent has too many connections open: raise its open file limit (LimitNOFILE).\n"
-)
-
-const (
-	// maxRefusals bounds the refused connections that are still open, and linger is how long each step with one may take.
-	maxRefusals = 64
-	linger      = 500 * time.Millisecond
-)
-
-// refuse tells a client why it gets no connection. Closing a socket with an unread request would reset it, and the
-// client might lose the response. So it reads until the client closes, unless too many are being refused.
-func (cs *conns) refuse(c net.Conn, secure *tls.Config, why string) {
-	response := fmt.Appendf(nil, tooManyConns, time.Now().UTC().Format(http.TimeFormat), len(why), why)
-	select {
-	case cs.refusals <- struct{}{}:
-	default:
-		if secure == nil { // a client that waits for a handshake could not read it
-			_ = c.SetWriteDeadline(time.Now().Add(10 * time.Millisecond))
-			_, _ = c.Write(response) // it fits into the empty buffer of the connection
-		}
-		_ = c.Close()
-		return
-	}
-	go func() {
-		defer func() { <-cs.refusals }()
-		defer c.Close()
-		client := c
-		if secure != nil {
-			client = tls.Server(c, secure)
-		}
-		_ = c.SetDeadline(time.Now().Add(linger))
-		_, _ = client.Read(make([]byte, 1)) // Go's client drops a response that comes before its request
-		_ = c.SetDeadline(time.Now().Add(linger))
-		if _, err := client.Write(response); err == nil {
-			_, _ = io.CopyN(io.Discard, c, maxBody)
-		}
-	}()
 }

@@ -5,8 +5,11 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -78,4 +81,77 @@ func TestRefusalIsNoReset(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, tooManyOfClient, string(text))
 	}
+}
+
+// burst sends requests on new connections before the server accepts any, and returns the connections.
+func burst(t *testing.T, s *Server, requests []string) (conns []net.Conn) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	for _, text := range requests {
+		conns = append(conns, client(t, l.Addr().String(), text))
+	}
+	go func() { _ = s.Serve(l, nil) }()
+	return conns
+}
+
+// unhurried lets the listeners stall for as long as a busy machine needs.
+func unhurried(s *Server) {
+	s.conns.stalls.burst, s.conns.tardy, s.cohorts.gathering = time.Minute, time.Minute, 0
+}
+
+// A burst of blocking queries over the limit costs no other client its connection, whether that is idle or new.
+func TestABurstAtTheLimitClosesNobody(t *testing.T) {
+	t.Parallel()
+	const size, most, quick = 128, 128 - 128/reserved, "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
+	f := &lockFake{asked: make(chan struct{}, size), release: make(chan struct{})}
+	defer close(f.release)
+	s, addr := listen(t, Config{MaxConns: 8, Descriptors: descriptors.NewPool(size)}, f, unhurried)
+	for range most {
+		client(t, addr, waiting)
+		<-f.asked
+	}
+	idle := client(t, addr, quick)
+	require.Equal(t, http.StatusOK, status1(t, idle))
+	var requests []string
+	for range 20 {
+		requests = append(requests, waiting, waiting, waiting, waiting, "GET / HTTP/1.0\r\n\r\n")
+	}
+	for i, c := range burst(t, s, requests) {
+		want := http.StatusOK
+		if requests[i] == waiting {
+			want = http.StatusTooManyRequests
+		}
+		require.Equal(t, want, status1(t, c), "request %d", i)
+	}
+	_, err := io.WriteString(idle, quick)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusOK, status1(t, idle))
+}
+
+func TestEachOfManyRefusalsArrives(t *testing.T) {
+	t.Parallel()
+	f := &lockFake{asked: make(chan struct{}, 1), release: make(chan struct{})}
+	defer close(f.release)
+	s, addr := listen(t, Config{MaxConns: 2 * reserved, MaxConnsPerClient: 1}, f, unhurried)
+	client(t, addr, waiting)
+	<-f.asked
+	for _, c := range burst(t, s, slices.Repeat([]string{waiting}, 100)) {
+		text, err := io.ReadAll(c)
+		require.NoError(t, err, "it was reset")
+		require.Contains(t, string(text), tooManyOfClient)
+	}
+}
+
+// Strangers cannot keep the listeners from accepting for more than half of the time.
+func TestStallsAreBounded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cs := &conns{stalls: stalls{burst: longestStall}}
+		began := time.Now()
+		for cs.stall() {
+		}
+		require.InDelta(t, 2*longestStall, time.Since(began), float64(10*stallStep))
+		time.Sleep(10 * stallStep)
+		require.True(t, cs.stall())
+	})
 }

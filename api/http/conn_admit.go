@@ -1,0 +1,202 @@
+package httpapi
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"iter"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// At the limit, a burst of new connections is mostly blocking queries that will be refused at once, and so free their
+// places. The listener therefore stalls, and leaves the rest of the burst in the system's backlog. Closing a connection
+// instead would hit a writer that is idle, or a request that has not been read yet.
+const (
+	// usualTardy is how long a client may be late before it loses its place to a new one.
+	usualTardy = grace / 2
+	// longestStall is how long the listeners may stall beyond half of the time, and stallStep is how long they do at once.
+	longestStall, stallStep = time.Second, time.Millisecond
+)
+
+// stalls bounds the time in which listeners accept nothing, because attackers may open connections to cause that.
+type stalls struct {
+	burst, debt time.Duration
+	at          time.Time
+}
+
+// stall waits for a moment; false: the listeners have waited too much.
+func (cs *conns) stall() bool {
+	s := &cs.stalls
+	cs.mu.Lock()
+	now := time.Now()
+	s.debt, s.at = max(0, s.debt-now.Sub(s.at)/2), now
+	may := s.debt < s.burst
+	if may {
+		s.debt += stallStep
+	}
+	cs.mu.Unlock()
+	if may {
+		time.Sleep(stallStep)
+	}
+	return may
+}
+
+// admit returns the connection, or nil after refusing it.
+func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
+	c := &conn{Conn: from, of: cs}
+	c.shaking.Store(secure != nil)
+	c.host, _, _ = net.SplitHostPort(from.RemoteAddr().String())
+	cs.mu.Lock()
+	full, silent, soon := cs.placeFor(c.host)
+	for stalled := true; soon && stalled; full, silent, soon = cs.placeFor(c.host) {
+		cs.mu.Unlock()
+		stalled = cs.stall()
+		cs.mu.Lock()
+	}
+	if full != "" && silent == nil {
+		cs.mu.Unlock()
+		cs.refuse(from, secure, full)
+		return nil
+	}
+	if silent != nil {
+		cs.remove(silent)
+	}
+	c.opened = clock()
+	if c.owes(cs.header); secure != nil {
+		c.owes(cs.handshake)
+	}
+	if cs.byHost[c.host] == nil {
+		cs.byHost[c.host] = map[*conn]struct{}{}
+	}
+	cs.byHost[c.host][c] = struct{}{}
+	cs.active[c] = struct{}{}
+	cs.part.Take()
+	cs.mu.Unlock()
+	if silent != nil {
+		_ = silent.Conn.Close()
+	}
+	cs.part.Settle()
+	return c
+}
+
+// placeFor tells which limit a new connection exceeds, if any, and which one it can replace. soon: it should rather wait
+// for a free place. mu is held.
+func (cs *conns) placeFor(host string) (full string, silent *conn, soon bool) {
+	switch mine := cs.byHost[host]; {
+	case cs.limit > 0 && len(mine) >= cs.limit:
+		return tooManyOfClient, mostSilent(maps.Keys(mine), grace), false
+	case len(cs.active)+len(cs.waiting) >= cs.part.Limit():
+		silent, soon = cs.dispensable()
+		return tooManyOfAll, silent, soon
+	}
+	return "", nil, false
+}
+
+// dispensable is the connection to close if there are too many in all; nil: all are in use. soon: a newcomer, which
+// may be waiting for its refusal, will probably free its place. Idle connections make way only until newcomers have
+// half of the reserve. mu is held.
+func (cs *conns) dispensable() (_ *conn, soon bool) {
+	if c := cs.surplus(); c != nil {
+		return c, false
+	}
+	var idle, busy []*conn
+	newcomers, since := 0, clock()-cs.tardy-refusalPause
+	for c := range cs.sample {
+		if c.idle.Load() {
+			idle = append(idle, c)
+		} else if busy = append(busy, c); c.opened > since {
+			newcomers++
+		}
+	}
+	late, rested := mostSilent(slices.Values(busy), 0), mostSilent(slices.Values(idle), 0)
+	if late != nil && late.silent(cs.tardy) {
+		return late, false
+	}
+	newcomers = newcomers * len(cs.active) / max(1, len(idle)+len(busy))
+	if rested != nil && newcomers < max(1, cs.part.Limit()/reserved/2) {
+		return rested, false
+	}
+	return cmp.Or(late, rested), newcomers > 0
+}
+
+// sample returns up to a thousand random connections that do not wait, because strangers decide how often it is called.
+func (cs *conns) sample(yield func(*conn) bool) {
+	left := 1000
+	for c := range cs.active {
+		if left--; left < 0 || !yield(c) {
+			return
+		}
+	}
+}
+
+// mostSilent is the connection whose client has been late for longest, and for longer than a time; nil: there is none.
+func mostSilent(all iter.Seq[*conn], atLeast time.Duration) (silent *conn) {
+	first := int64(clock() - atLeast)
+	for c := range all {
+		if behind := c.behind.Load(); behind != 0 && behind < first {
+			silent, first = c, behind
+		}
+	}
+	return silent
+}
+
+const tooManyConns = "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nRetry-After: 1\r\nDate: %s\r\n" +
+	"Content-Length: %d\r\nConnection: close\r\n\r\n%s"
+
+const (
+	tooManyOfClient = "This address has too many connections open (limits.http_max_conns_per_client).\n"
+	tooManyOfAll    = "This agent has too many connections open: raise its open file limit (LimitNOFILE).\n"
+)
+
+const (
+	// maxRefusals bounds the refused connections that are still open, and linger is how long each step with one may take.
+	maxRefusals = 64
+	linger      = 500 * time.Millisecond
+	// refusedHeader is how much of the header of a refused request is parsed.
+	refusedHeader = 16 << 10
+)
+
+// refuse tells a client why it gets no connection. If too many are being refused, it stalls until one of them is done.
+func (cs *conns) refuse(c net.Conn, secure *tls.Config, why string) {
+	response := fmt.Appendf(nil, tooManyConns, time.Now().UTC().Format(http.TimeFormat), len(why), why)
+	for again := true; again; again = cs.stall() {
+		select {
+		case cs.refusals <- struct{}{}:
+			go func() {
+				defer func() { <-cs.refusals }()
+				respondAndClose(c, secure, response)
+			}()
+			return
+		default:
+		}
+	}
+	if secure == nil { // a client that waits for a handshake could not read it
+		_ = c.SetWriteDeadline(time.Now().Add(10 * time.Millisecond))
+		_, _ = c.Write(response) // it fits into the empty buffer of the connection
+	}
+	_ = c.Close()
+}
+
+// respondAndClose responds to any request. Closing a socket with unread data would reset it, and the client might lose
+// the response. So if more may come, it reads until the client closes.
+func respondAndClose(c net.Conn, secure *tls.Config, response []byte) {
+	defer c.Close()
+	client := c
+	if secure != nil {
+		client = tls.Server(c, secure)
+	}
+	_ = c.SetDeadline(time.Now().Add(linger))
+	// Go's client drops a response that comes before its request.
+	r, err := http.ReadRequest(bufio.NewReader(io.LimitReader(client, refusedHeader)))
+	complete := err == nil && r.Body == http.NoBody
+	_ = c.SetDeadline(time.Now().Add(linger))
+	if _, err := client.Write(response); err == nil && !complete {
+		_, _ = io.CopyN(io.Discard, c, maxBody)
+	}
+}
