@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/internal/turnstile"
 	"concord/raft"
 	"concord/replica/chunk"
 	"concord/store"
@@ -75,6 +76,7 @@ type Machine struct {
 	noting  catalog.TouchRecorder // of the applying goroutine
 	notes   bool                  // the same: whether the journal is in use
 	turns   chan struct{}         // held while lists of keys are read
+	whole   turnstile.Turnstile   // before all instances of a service are read
 	sending senders
 	lists   lists
 	receive receiver
@@ -97,6 +99,7 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 		return nil, fmt.Errorf("open state: %w", err)
 	}
 	m := &Machine{stores: stores, st: st, chunkBytes: chunkBytes, turns: make(chan struct{}, 2*runtime.GOMAXPROCS(0))}
+	m.whole = turnstile.New(1)
 	if m.applied, m.line, err = readApplied(st); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}

@@ -71,6 +71,23 @@ func (all *bases) reset(index uint64) {
 func (all *bases) get(key string, q catalog.Query, index uint64) (list []*catalog.CheckServiceNode, nodes []string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	b := all.of(key, q)
+	if b.at > index {
+		return nil, nil
+	}
+	return b.list, slices.Sorted(maps.Keys(b.touched))
+}
+
+// begin begins to note for a query, and tells whether it has a list already. A list is only kept if its state is not
+// older than that moment, and a busy server notes far ahead of its state.
+func (all *bases) begin(key string, q catalog.Query) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.of(key, q).list != nil
+}
+
+// of returns the base of a query, which may be a new one. mu is held.
+func (all *bases) of(key string, q catalog.Query) *base {
 	b := all.byKey[key]
 	if b == nil {
 		all.last++
@@ -79,10 +96,7 @@ func (all *bases) get(key string, q catalog.Query, index uint64) (list []*catalo
 		all.watches.Add(b.id, catalog.Topics(q))
 		all.grow(b.weight())
 	}
-	if b.at > index {
-		return nil, nil
-	}
-	return b.list, slices.Sorted(maps.Keys(b.touched))
+	return b
 }
 
 // put keeps the list of the state at an index, if all later changes are noted.
@@ -117,12 +131,19 @@ func (all *bases) drop(b *base) {
 	delete(all.byID, b.id)
 }
 
-// refresh evaluates a query, from its base if it can.
+// refresh evaluates a query, from its base if it can. After a start or a restore, all services are read whole at once.
+// That takes seconds, so those reads pass a turnstile.
 func (m *Machine) refresh(q catalog.Query) (a catalog.Answer, applied uint64, err error) {
 	if !catalog.Refreshable(q) {
+		if _, ofService := q.(*catalog.HealthServiceQuery); ofService {
+			m.whole.Pass()
+		}
 		return m.evaluate(q)
 	}
 	key := string(cacheKey(q))
+	if !m.bases.begin(key, q) {
+		m.whole.Pass()
+	}
 	applied, err = m.look(func(view catalog.View, index, floor uint64) error {
 		if earlier, nodes := m.bases.get(key, q, index); earlier != nil {
 			a, err = catalog.Refresh(view, q, earlier, nodes)

@@ -85,7 +85,11 @@ func (e *env) Read(t node.ReadTask) {
 			"try again"}))
 		return // the loop must not wait for reads of others
 	}
-	e.reads <- t // the workers never wait for the loop, so this ends
+	select {
+	case e.reads <- t:
+	default: // nor for its own: each group of blocking queries may have one
+		e.excess.force(t)
+	}
 }
 
 // Stop ends the loop. Later effects of the node are not carried out.

@@ -41,6 +41,35 @@ func (r *Runner) handle(e *event) {
 	}
 }
 
+const (
+	// longestTurn is how long the loop handles other inputs before it looks after heartbeats again.
+	longestTurn = 20 * time.Millisecond
+	// lookEvery is after how many inputs it reads the clock.
+	lookEvery = 16
+)
+
+// turn handles the urgent inputs, some of the others, and the timers, and carries out their effects. It returns the
+// inputs that are left.
+func (r *Runner) turn(events []event) []event {
+	urgent := r.urgent.take()
+	for i := range urgent {
+		r.handle(&urgent[i])
+	}
+	for i, end := 1, r.now()+longestTurn; len(events) > 0 && (i%lookEvery != 0 || r.now() < end); i++ {
+		r.handle(&events[0])
+		events = events[1:]
+	}
+	if r.node.NextDeadline() <= r.now() {
+		r.node.OnTick()
+	}
+	r.node.Drain()
+	for _, done := range r.called {
+		close(done)
+	}
+	r.called = r.called[:0]
+	return events
+}
+
 // loop is the node's one thread.
 func (r *Runner) loop() {
 	defer r.endLoop()
@@ -49,6 +78,7 @@ func (r *Runner) loop() {
 	for {
 		select {
 		case <-r.inbox.ready:
+		case <-r.urgent.ready:
 		case <-timer.C:
 		}
 		if r.inbox.isClosed() {
@@ -56,18 +86,9 @@ func (r *Runner) loop() {
 		}
 		begun := r.now()
 		r.pauses.runs(begun)
-		events := r.inbox.take()
-		for i := range events {
-			r.handle(&events[i])
+		for left := r.turn(r.inbox.take()); len(left) > 0; {
+			left = r.turn(left)
 		}
-		if r.node.NextDeadline() <= r.now() {
-			r.node.OnTick()
-		}
-		r.node.Drain()
-		for _, done := range r.called {
-			close(done)
-		}
-		r.called = r.called[:0]
 		r.work.loop.Add(uint64(r.now() - begun))
 		next := r.node.NextDeadline()
 		r.pauses.due.Store(int64(max(begun, next)))
@@ -98,19 +119,27 @@ func (r *Runner) endLoop() {
 }
 
 // Deliver takes an envelope from a transport (transport.Handler). While the node is too busy, it drops datagrams, and
-// streams wait.
+// streams wait. Raft and gossip overtake requests.
 func (r *Runner) Deliver(e transport.Envelope) {
 	ev := event{message: e}
 	if e.Class.Datagram() {
-		r.inbox.offer(ev)
+		r.urgent.offer(ev)
 		return
 	}
-	r.inbox.put(ev)
+	r.inboxOf(e.Class).put(ev)
+}
+
+// inboxOf keeps the messages and events of a class of streams in order.
+func (r *Runner) inboxOf(c transport.Class) *mailbox[event] {
+	if c == transport.Raft {
+		return r.urgent
+	}
+	return r.inbox
 }
 
 // PeerEvent takes an event of a transport (transport.Handler).
 func (r *Runner) PeerEvent(e transport.Event) {
-	r.inbox.put(event{do: func() { r.node.OnPeerEvent(e) }})
+	r.inboxOf(e.Class).put(event{do: func() { r.node.OnPeerEvent(e) }})
 }
 
 // Call runs f on the node's loop, and returns when the workers have its effects. If it fails, f has not run and will

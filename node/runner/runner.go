@@ -61,10 +61,12 @@ type Runner struct {
 	named map[string]hclog.Logger
 
 	inbox   *mailbox[event]
-	workers []worker // one for each of the next mailboxes
+	urgent  *mailbox[event] // inputs on which heartbeats and probes depend
+	workers []worker        // one for each of the next mailboxes
 	writes  *mailbox[node.PersistTask]
 	applies *mailbox[node.ApplyTask]
 	reads   chan node.ReadTask
+	excess  *mailbox[node.ReadTask]
 	tells   *mailbox[answer]
 	fetches *mailbox[node.FetchTask]
 	hosts   *mailbox[hostJob]
@@ -116,7 +118,7 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 	r := &Runner{
 		opts: opts, start: time.Now(), log: opts.Log, named: map[string]hclog.Logger{},
 		inbox: newMailbox[event](inboxLimit), reads: make(chan node.ReadTask, 4096), waiters: map[uint64]*waiter{}, stopped: make(chan struct{}),
-		large: large{claimed: map[uint64]int{}},
+		urgent: newMailbox[event](inboxLimit), large: large{claimed: map[uint64]int{}},
 	}
 	r.proofs, r.endProofs = context.WithCancel(context.Background())
 	r.rounds.ask = r.askQuorum
@@ -125,6 +127,7 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 	if opts.Disk != nil {
 		disk = opts.Disk.Initial()
 		r.writes, r.applies, r.fetches, r.tells = work(r, r.write), work(r, r.apply), work(r, r.fetch), work(r, r.tell)
+		r.excess = work(r, r.readExcess)
 	}
 	cfg.LAN.Swim.Wall, cfg.WAN.Swim.Wall = time.Now, time.Now
 	n, err := node.New(cfg, (*env)(r), prng.New(opts.Seed), disk)
@@ -210,6 +213,7 @@ func work[T any](r *Runner, f func([]T)) *mailbox[T] {
 // Stop ends the loop and the workers, and waits for them. Close the transports before, so that nothing new comes in.
 func (r *Runner) Stop() error {
 	r.inbox.close()
+	r.urgent.close()
 	r.endProofs()
 	r.wg.Wait()
 	if r.opts.Disk == nil {
@@ -244,6 +248,7 @@ func (r *Runner) end(why error) bool {
 	first := r.fatal.CompareAndSwap(nil, &why)
 	if first {
 		r.inbox.close()
+		r.urgent.close()
 	}
 	return first
 }

@@ -115,15 +115,15 @@ func TestFloods(t *testing.T) {
 	for range inboxLimit + 1 {
 		r.Deliver(transport.Envelope{Class: transport.Gossip})
 	}
-	require.Len(t, r.inbox.items, inboxLimit)
+	require.Len(t, r.urgent.items, inboxLimit)
 	delivered := make(chan struct{})
 	go func() {
-		r.Deliver(transport.Envelope{Class: transport.RPC})
+		r.Deliver(transport.Envelope{Class: transport.Raft})
 		close(delivered)
 	}()
-	r.inbox.take()
+	r.urgent.take()
 	<-delivered
-	require.Len(t, r.inbox.take(), 1)
+	require.Len(t, r.urgent.take(), 1)
 }
 
 func TestCredentials(t *testing.T) {

@@ -5,9 +5,11 @@ import (
 	"net/netip"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
@@ -213,6 +215,44 @@ func TestTooManyReads(t *testing.T) {
 	require.Len(t, r.reads, cap(r.reads)/2+1, "the node's own reads are not refused")
 	(*env)(r).Read(node.ReadTask{To: node.Origin{Token: 5}})
 	require.Len(t, r.reads, cap(r.reads)/2+1, "its caller is gone")
+}
+
+// After a restore, each group of blocking queries is evaluated again. The loop must go on sending heartbeats.
+func TestTheLoopDoesNotWaitForItsOwnReads(t *testing.T) {
+	t.Parallel()
+	r, _ := server(t, memory(t), Options{}) // nobody reads: it does not run
+	for i := range cap(r.reads) + 3 {
+		(*env)(r).Read(node.ReadTask{Internal: uint64(i + 1), Query: &catalog.NodesQuery{}, Response: &wire.Response{}})
+	}
+	r.readExcess(r.excess.take())
+	done := r.inbox.take()
+	require.Len(t, done, 3)
+	require.NotNil(t, done[2].done.(*node.ReadTask).Response.Answer)
+}
+
+// Raft and gossip find room in a full inbox, and wait only for one turn of the slow inputs before them.
+func TestRaftAndGossipOvertakeRequests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r, handled, before := client(t), 0, 0
+		arrive := func() {
+			for r.inbox.offer(event{do: func() {}}) {
+			}
+			r.Deliver(transport.Envelope{Class: transport.Raft})
+			r.Deliver(transport.Envelope{Class: transport.Gossip})
+			assert.Len(t, r.urgent.items, 2)
+			r.urgent.put(event{do: func() { before = handled }})
+		}
+		r.inbox.put(event{do: arrive})
+		for range 1000 {
+			r.inbox.put(event{do: func() { handled++; time.Sleep(time.Millisecond) }})
+		}
+		r.Start()
+		time.Sleep(2 * time.Second)
+		require.NoError(t, r.Stop())
+		require.Equal(t, 1000, handled)
+		require.InDelta(t, longestTurn.Milliseconds(), before, lookEvery)
+	})
 }
 
 // TestSave: the newest version of each piece is kept, and the node learns whether its keys were saved.

@@ -16,7 +16,7 @@ func (r *Runner) write(tasks []node.PersistTask) {
 		return
 	}
 	r.wrote(tasks, begun)
-	r.inbox.force(event{done: node.Persisted(tasks[len(tasks)-1].Seq)})
+	r.urgent.force(event{done: node.Persisted(tasks[len(tasks)-1].Seq)})
 }
 
 // apply changes the state machine.
@@ -65,13 +65,24 @@ func (r *Runner) fetch(tasks []node.FetchTask) {
 // readWorker answers the reads of other nodes, and the node's own.
 func (r *Runner) readWorker() {
 	for t := range r.reads {
-		if t.Internal != 0 {
-			r.read(&t)
-			r.inbox.force(event{done: &t})
-			continue
-		}
-		r.answer(t)
+		r.serveRead(t)
 	}
+}
+
+// readExcess answers the node's own reads for which the other workers had no room.
+func (r *Runner) readExcess(tasks []node.ReadTask) {
+	for _, t := range tasks {
+		r.serveRead(t)
+	}
+}
+
+func (r *Runner) serveRead(t node.ReadTask) {
+	if t.Internal == 0 {
+		r.answer(t)
+		return
+	}
+	r.read(&t)
+	r.inbox.force(event{done: &t})
 }
 
 // answer is one of many: for a caller here, or for another node.

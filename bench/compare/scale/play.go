@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"concord/internal/sleep"
+	"concord/internal/turnstile"
 )
 
 // play is the agents and watchers of one run.
@@ -45,14 +46,16 @@ func (f *failures) note(err error) {
 	}
 }
 
-// starting is how many agents or watchers start at the same time.
-const starting = 256
+// starting is how many agents or watchers start at the same time. retrying is the width of their turnstile.
+const starting, retrying = 256, 16
 
 // start runs n actors until ctx ends, each again after a failure. An actor calls ready when it has started. The result
 // tells how many have not yet.
 func (p *play) start(ctx context.Context, n int, actor func(number int, ready func()) error) (left func() int) {
 	var started atomic.Int64
 	turns := make(chan struct{}, starting)
+	// Real agents have their own processors. Thousands of runnable ones here would take seconds for each handshake.
+	retries := turnstile.New(retrying)
 	for i := range n {
 		p.running.Go(func() {
 			select {
@@ -62,6 +65,7 @@ func (p *play) start(ctx context.Context, n int, actor func(number int, ready fu
 			}
 			ready := sync.OnceFunc(func() { started.Add(1); <-turns })
 			for again := true; again; again = sleep.For(ctx, rand.N(p.retryStagger())) {
+				retries.Pass()
 				p.failures.note(actor(i, ready))
 			}
 		})

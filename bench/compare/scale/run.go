@@ -235,13 +235,18 @@ func (r *run) restart(ctx context.Context) error {
 		return err
 	}
 	r.UntilWrite = time.Since(began)
+	leader, err := r.cluster.Leader(ctx)
+	if err != nil {
+		return err
+	}
 	for service := range r.services() {
 		r.flip(service, time.Now()) // its first instance has the same number
 	}
 	made := r.ledger.made()
-	err := r.await(ctx, "delivering the changes after the restart", func() int { return r.ledger.missing(made) })
-	if err == nil {
-		r.UntilCurrent = time.Since(began)
+	err = r.await(ctx, "delivering the changes after the restart", func() int { return r.ledger.missing(made) })
+	if err != nil {
+		return err
 	}
-	return err
+	r.UntilCurrent = time.Since(began)
+	return r.stillLeads(ctx, leader)
 }

@@ -59,6 +59,7 @@ type call struct {
 func (st *stream) answer(r *request) {
 	c := &call{server: st.s, peer: st.peer, request: r}
 	defer c.end()
+	st.s.calls.Pass()
 	var h header
 	var reply any
 	err := c.begin(st, &h)

@@ -18,6 +18,7 @@ import (
 	httpapi "concord/api/http"
 	"concord/daemon/consulagents/room"
 	"concord/internal/loglimit"
+	"concord/internal/turnstile"
 	"concord/transport"
 )
 
@@ -38,6 +39,8 @@ const (
 	silence = 3 * time.Minute
 	// An agent has a stream for each call under way. Beyond maxStreams in all, a connection may only have fairStreams.
 	maxOwnStreams, maxStreams, fairStreams = 16 << 10, 128 << 10, 64
+	// callsAtOnce is the width of the turnstile for calls, for each processor.
+	callsAtOnce = 2
 )
 
 // Certificates say what connections have to prove.
@@ -72,13 +75,14 @@ type Server struct {
 	room       *room.Room // for the bytes of requests
 	writers    *room.Room // takes its place for a connection on which a write has succeeded
 	habits     habits
+	calls      turnstile.Turnstile // all agents sync at once when a server comes back
 	denial     atomic.Pointer[denial]
 }
 
 // New returns a server.
 func New(cfg Config) *Server {
 	return &Server{cfg: cfg, log: loglimit.New(cfg.Log), patience: patience, ownStreams: maxOwnStreams,
-		room: room.New(allRequests), writers: room.New(allWrites)}
+		room: room.New(allRequests), writers: room.New(allWrites), calls: turnstile.New(callsAtOnce)}
 }
 
 // peer is the agent at the other end of a connection.

@@ -252,6 +252,7 @@ func (f *feed) learn(ctx context.Context, last *state, resp *wire.Response, conf
 	if err != nil {
 		return err
 	}
+	f.of.s.encodings.Pass()
 	began := time.Now()
 	list, own := f.encode(resp, trust)
 	if !f.hold(own) {

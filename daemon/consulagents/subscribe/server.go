@@ -28,6 +28,7 @@ import (
 	"concord/daemon/consulagents/room"
 	"concord/internal/loglimit"
 	"concord/internal/telemetry"
+	"concord/internal/turnstile"
 	"concord/wire"
 )
 
@@ -39,6 +40,7 @@ const (
 	allRequests   = 64 << 20
 	streamCost    = 12 << 10 // what a stream counts for until its request is complete
 	maxHeaders    = 16 << 10
+	callsAtOnce   = 1 // the width of each turnstile, for each processor
 	setupTime     = 10 * time.Second
 	// stallTime is how long a client may take to send its request, or to read a message. Then its connection ends,
 	// because nothing else frees what waits to be sent.
@@ -66,13 +68,15 @@ type Server struct {
 	streams atomic.Int64
 	stall   time.Duration
 	room    *room.Room
+	// All agents subscribe at once when a server comes back, and then all lists are encoded.
+	calls, encodings turnstile.Turnstile
 }
 
 // New returns a server that works until Close.
 func New(agent Agent, relay *httpapi.Relay, log hclog.Logger) *Server {
 	s := &Server{relay: relay, agent: agent, log: loglimit.New(log), stall: stallTime, room: room.New(allRequests),
 		door: door{conns: make(chan net.Conn), closed: make(chan struct{})}}
-	s.feeds.s = s
+	s.feeds.s, s.calls, s.encodings = s, turnstile.New(callsAtOnce), turnstile.New(callsAtOnce)
 	s.grpc = grpc.NewServer(grpc.UnknownServiceHandler(s.handle), grpc.ForceServerCodecV2(codec{}),
 		grpc.MaxConcurrentStreams(streamsOfConn), grpc.MaxRecvMsgSize(maxRequest), grpc.MaxHeaderListSize(maxHeaders),
 		grpc.ConnectionTimeout(setupTime), grpc.WaitForHandlers(true), grpc.InTapHandle(opened),
@@ -182,6 +186,7 @@ func (s *Server) handle(_ any, stream grpc.ServerStream) error {
 	}
 	c.conn.share.Add(len(request))
 	defer c.conn.share.Add(-len(request))
+	s.calls.Pass()
 	return m.answer(s, c, request)
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"concord/internal/descriptors"
 	"concord/internal/loglimit/quota"
+	"concord/internal/turnstile"
 	"concord/transport"
 	"concord/transport/network"
 )
@@ -63,6 +64,9 @@ type Transport struct {
 	pinged  time.Time // when pingAll did so last
 	closed  bool
 
+	handshakes turnstile.Turnstile
+	raftHosts  map[netip.Addr]bool // that this side has sent Raft messages to
+
 	part     *descriptors.Part // counts inbound
 	maxPerIP int               // see SetMaxConnsPerIP
 }
@@ -80,6 +84,7 @@ func New(cfg Config) (*Transport, error) {
 	cfg = cfg.WithDefaults()
 	t := &Transport{cfg: cfg, peers: map[key]*peer{}, conns: map[*conn]bool{}, inbound: map[uint64]*conn{}, perIP: map[netip.Addr]map[*conn]bool{},
 		log: quota.New(cfg.Log), start: time.Now(), buffers: systemSendBuffers(), maxPerIP: cfg.MaxConnsPerIP}
+	t.handshakes, t.raftHosts = turnstile.New(handshakesAtOnce), map[netip.Addr]bool{}
 	t.part = cfg.Descriptors.Part(cfg.MaxConns, t.shed)
 	t.dialer = network.Dialer{Network: cfg.Network, Options: network.Options{KeepAlive: cfg.KeepAlive}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
@@ -186,6 +191,7 @@ func (t *Transport) peer(k key) *peer {
 	if p == nil && !t.closed {
 		p = newPeer(t, k)
 		t.peers[k] = p
+		t.noteRaftHost(k)
 		t.wg.Go(p.run)
 	}
 	return p

@@ -63,6 +63,7 @@ func (t *Transport) meet(c *conn) (hello, error) {
 	if err != nil {
 		return hello{}, err
 	}
+	t.awaitTurn(c)
 	raw := &begun{c.Conn, first}
 	if t.cfg.Foreign != nil && first[0] != clientHello && first[0] != magic[0] {
 		return hello{foreign: raw}, nil
