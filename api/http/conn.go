@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -159,6 +160,33 @@ func (l listener) Accept() (net.Conn, error) {
 			return c, nil
 		}
 	}
+}
+
+// dispensable is the connection to close if there are too many in all; nil: all are in use. soon: a newcomer, which
+// may be waiting for its refusal, will probably free its place. Idle connections make way only until newcomers have
+// half of the reserve. mu is held.
+func (cs *conns) dispensable() (_ *conn, soon bool) {
+	if c := cs.surplus(); c != nil {
+		return c, false
+	}
+	var idle, busy []*conn
+	newcomers, since := 0, clock()-cs.tardy-refusalPause
+	for c := range cs.sample {
+		if c.idle.Load() {
+			idle = append(idle, c)
+		} else if busy = append(busy, c); c.opened > since {
+			newcomers++
+		}
+	}
+	late, rested := mostSilent(slices.Values(busy), 0), mostSilent(slices.Values(idle), 0)
+	if late != nil && late.silent(cs.tardy) {
+		return late, false
+	}
+	newcomers = newcomers * len(cs.active) / max(1, len(idle)+len(busy))
+	if rested != nil && newcomers < max(1, cs.part.Limit()/reserved/2) {
+		return rested, false
+	}
+	return cmp.Or(late, rested), newcomers > 0
 }
 
 // remove frees the place of a connection that still has one. mu is held.

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bufio"
-	"cmp"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"slices"
 	"time"
 )
 
@@ -85,8 +83,8 @@ func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
 	return c
 }
 
-// placeFor tells which limit a new connection exceeds, if any, and which one it can replace. soon: it should rather wait
-// for a free place. mu is held.
+// placeFor tells which limit a new connection exceeds, if any, and which one it can replace. soon: it should rather
+// wait for a free place. mu is held.
 func (cs *conns) placeFor(host string) (full string, silent *conn, soon bool) {
 	switch mine := cs.byHost[host]; {
 	case cs.limit > 0 && len(mine) >= cs.limit:
@@ -96,33 +94,6 @@ func (cs *conns) placeFor(host string) (full string, silent *conn, soon bool) {
 		return tooManyOfAll, silent, soon
 	}
 	return "", nil, false
-}
-
-// dispensable is the connection to close if there are too many in all; nil: all are in use. soon: a newcomer, which
-// may be waiting for its refusal, will probably free its place. Idle connections make way only until newcomers have
-// half of the reserve. mu is held.
-func (cs *conns) dispensable() (_ *conn, soon bool) {
-	if c := cs.surplus(); c != nil {
-		return c, false
-	}
-	var idle, busy []*conn
-	newcomers, since := 0, clock()-cs.tardy-refusalPause
-	for c := range cs.sample {
-		if c.idle.Load() {
-			idle = append(idle, c)
-		} else if busy = append(busy, c); c.opened > since {
-			newcomers++
-		}
-	}
-	late, rested := mostSilent(slices.Values(busy), 0), mostSilent(slices.Values(idle), 0)
-	if late != nil && late.silent(cs.tardy) {
-		return late, false
-	}
-	newcomers = newcomers * len(cs.active) / max(1, len(idle)+len(busy))
-	if rested != nil && newcomers < max(1, cs.part.Limit()/reserved/2) {
-		return rested, false
-	}
-	return cmp.Or(late, rested), newcomers > 0
 }
 
 // sample returns up to a thousand random connections that do not wait, because strangers decide how often it is called.
