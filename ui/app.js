@@ -14,7 +14,11 @@ import * as overview from "./pages/overview.js";
  * @typedef {import("./route.js").Route} Route
  * @typedef {(resource: string, access: string, name?: string) => boolean} May
  * @typedef {{route: Route, data: Record<string, any>, may: May, problem: string, busy: boolean, draw: () => void,
- *   answers: () => Record<string, any>, follow: (r: Route) => void, settings: any}} View
+ *   answers: () => Record<string, any>, follow: (r: Route) => void, settings: any, outage?: Outage,
+ *   failed: (name: string) => boolean}} View
+ * `failed` tells whether a read fails now, or with "" the connection. In an outage a datacenter has no leader, and
+ * `silent` is the agent's error if no server responds at all.
+ * @typedef {{dc: string, silent: string}} Outage
  * @typedef {{title: (r: Route) => string, trail?: (r: Route) => any[],
  *   reads?: (r: Route, leaderless?: boolean) => Record<string, string>,
  *   asks?: (r: Route) => Record<string, string>, stands?: boolean, draw: (v: View) => any}} Page
@@ -56,8 +60,10 @@ home.datacenter = settings.datacenter ?? "dc1";
 const byId = id => /** @type {HTMLElement} */ (document.getElementById(id));
 
 let leave = new AbortController();
-let shown = { place: "", secret: "", leaderless: false }; // what the page reads, and how
-let leaderless = false; // so only old answers can be had
+/** @type {{place: string, secret: string, outage?: Outage}} */
+let shown = { place: "", secret: "" }; // what the page reads, and how
+/** @type {Outage | undefined} */
+let outage; // so only old answers can be had, or none
 /** @type {View | undefined} */
 let view;
 let arrived = false; // the page that the address names can be seen
@@ -88,10 +94,11 @@ async function go() {
   ]);
   document.title = page.title(route) + " – Concord";
   const same = place === shown.place && token() === shown.secret;
-  if (same && leaderless === shown.leaderless) return view?.follow(route);
+  if (outage?.dc !== route.dc) outage = undefined;
+  if (same && outage === shown.outage) return view?.follow(route);
   if (view) past.set(shown.place, typed() ? view.data : view.answers());
   if (past.size > mostPast) past.delete([...past.keys()][0]);
-  shown = { place, secret: token(), leaderless };
+  shown = { place, secret: token(), outage };
   leave.abort();
   leave = new AbortController();
   arrived = same;
@@ -144,7 +151,7 @@ function drawMenu() {
  * @param {Record<string, string>} [reads]
  */
 const possible = (reads = {}) =>
-  !leaderless
+  !outage
     ? reads
     : Object.fromEntries(
         Object.entries(reads)
@@ -163,16 +170,20 @@ const possible = (reads = {}) =>
 function start(page, route, end, data = {}, there = false) {
   const main = byId("main"),
     problems = new Map(),
-    reads = { leader: within("/v1/status/leader", route.dc), ...possible(page.reads?.(route, leaderless)) },
+    reads = { leader: within("/v1/status/leader", route.dc), ...possible(page.reads?.(route, Boolean(outage))) },
     asks = page.asks?.(route) ?? {},
     missing = new Set([...Object.keys(reads), ...Object.keys(asks)]),
     wanted = [...missing].filter(name => name !== "leader");
   const known = () => wanted.some(name => name in self.data);
   /** silent tells whether there is no answer at all. Then a page must not say that something does not exist. */
   const silent = () =>
-    !page.stands && wanted.length > 0 && !known() && (problems.has("") || wanted.every(name => problems.has(name)));
+    !page.stands &&
+    wanted.length > 0 &&
+    !known() &&
+    (problems.has("") || outage?.silent || wanted.every(name => problems.has(name)));
   // The overview says itself what it means that there is no leader.
-  if (leaderless && page !== overview) problems.set("no leader", { message: noLeader, status: 500 });
+  if (outage && page !== overview) problems.set("outage", { message: outage.silent ? noServer : noLeader });
+  if (outage?.silent) missing.clear(); // the agent would wait for a server before each error
   let frame = 0,
     first = !there;
 
@@ -213,6 +224,8 @@ function start(page, route, end, data = {}, there = false) {
     answers: () => Object.fromEntries(["leader", ...wanted].filter(n => n in data).map(n => [n, data[n]])),
     draw,
     settings,
+    outage,
+    failed: name => problems.has(name),
     follow: next => {
       self.route = route = next;
       draw();
@@ -221,8 +234,8 @@ function start(page, route, end, data = {}, there = false) {
 
   const state = (problem, status) => {
     const live = byId("live");
-    live.textContent = problem ? "disconnected" : "live";
-    live.className = problem ? "lost" : "";
+    live.textContent = problem ? "disconnected" : !outage ? "live" : outage.silent ? "no servers" : "no leader";
+    live.className = problem || outage ? "lost" : "";
     if (problem && status) missing.clear(); // the agent has refused: there is nothing to wait for
     const old = problem && !status && known() ? " This page shows its last response." : "";
     told("", undefined, problem && { message: problem.message + old, status });
@@ -234,8 +247,10 @@ function start(page, route, end, data = {}, there = false) {
       return go(); // some pages look at the others, too
     }
     told(Name, Error ? undefined : Body, Error && { message: Error, status: Status });
-    if (Name !== "leader" || Error || leaderless === (Body === "")) return;
-    leaderless = !leaderless;
+    if (Name !== "leader" || (Error && Status !== 500)) return;
+    const now = Error || Body === "" ? { dc: route.dc, silent: Error ?? "" } : undefined;
+    if (now?.silent === outage?.silent) return;
+    outage = now;
     go();
   };
   follow({ ...reads, datacenters: "/v1/catalog/datacenters" }, news, state, end);
@@ -276,22 +291,23 @@ async function askAgain(asks, told, end) {
 }
 
 const noLeader = "There is no leader, so writes fail. This page shows stale data.";
+const noServer = "No server responds. What this page shows may be old.";
 
 /**
  * notices shows problems, each once, and what the user can do.
  * @param {{message: string, status?: number}[]} problems
  */
 function notices(problems) {
-  const known = problems.filter(p => !leaderless || p.message !== "No cluster leader"),
+  const known = problems.filter(p => !outage || !["No cluster leader", outage.silent].includes(p.message)),
     refused = new Map(known.map(p => [p.message, p.status === 403]));
   return [...refused].map(([message, login]) =>
     h(
       "p",
-      { class: "notice" },
+      { class: message === noServer ? "notice error" : "notice" },
       message,
       " ",
       login && link(to("access"), token() ? "Log in with another token." : "Log in with a token."),
-      message === noLeader && link(to("members"), "See the servers."),
+      [noLeader, noServer].includes(message) && link(to("members"), "See the servers."),
       message === "ACL support disabled" && "Every client has full access. Set acl.enabled to change that.",
     ),
   );

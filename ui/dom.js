@@ -53,7 +53,9 @@ export function morph(old, next) {
     if (!next.hasAttribute(name) && !usersOwn.has(name)) old.removeAttribute(name);
   }
   for (const { name, value } of next.attributes) {
-    if (old.getAttribute(name) !== value && !usersOwn.has(name)) old.setAttribute(name, value);
+    if (old.getAttribute(name) === value || usersOwn.has(name)) continue;
+    if (name === "style") old.style.cssText = value; // the page's policy forbids setting that attribute
+    else old.setAttribute(name, value);
   }
   for (const key of Object.keys({ ...old.handlers, ...next.handlers })) old[key] = next.handlers?.[key] ?? null;
   old.handlers = next.handlers;
@@ -88,9 +90,12 @@ export const link = (to, text, props) => h("a", { href: to, ...props }, text);
 /** button does something. One that deletes or removes things has the class danger. */
 export const button = (text, onclick, kind) => h("button", { type: "button", class: kind, onclick }, text);
 
-/** status shows the status of a check by its colour, its shape and a word. @param {string} s @param {string} [word] */
-export const status = (s, word = s) =>
-  h("span", { class: "status " + (["passing", "warning"].includes(s) ? s : "critical") }, word);
+/** colour is the class for a status of a check, or for a verdict. @param {string} s */
+export const colour = s =>
+  s === "degraded" ? "warning" : ["passing", "warning", "maintenance"].includes(s) ? s : "critical";
+
+/** status shows a status by its colour, its shape and a word. @param {string} s @param {string} [word] */
+export const status = (s, word = s) => h("span", { class: "status " + (s === "unknown" ? s : colour(s)) }, word);
 
 /** tags shows short texts. @param {string[] | null} [list] */
 export const tags = list => (list ?? []).map(t => h("span", { class: "tag", title: t }, t));

@@ -72,15 +72,3 @@ export const distinct = texts =>
     .filter(t => t)
     .sort()
     .slice(0, 500);
-
-/** worst is the worst status among checks. @param {{Status: string}[] | null} [checks] */
-export const worst = checks => ["critical", "warning"].find(s => checks?.some(c => c.Status === s)) ?? "passing";
-
-/**
- * illFirst compares things by their health, so that sorting shows the ill ones first.
- * @param {(thing: any) => string} health
- */
-export const illFirst = health => {
-  const rank = thing => ["critical", "warning"].indexOf(health(thing)) + 1 || 3;
-  return (a, b) => rank(a) - rank(b);
-};

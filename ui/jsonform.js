@@ -1,6 +1,7 @@
 // A form for a record of the cluster as JSON. What the servers manage themselves is not in it.
 import { attempt } from "./api.js";
-import { button, confirm, empty, h } from "./dom.js";
+import { button, confirm, h } from "./dom.js";
+import { nothing } from "./rights.js";
 import { cancel, editor } from "./editor.js";
 
 const ofServers = [
@@ -27,7 +28,7 @@ const text = record =>
  */
 export function jsonForm(view, { now, blank, language, write, list, save, remove, loses }) {
   const base = (view.data.base ??= now ?? blank);
-  if (!base) return empty("It does not exist any more, or your token may not see it.");
+  if (!base) return nothing("It does not exist any more, or your token may not see it.");
   const changed = now && now.ModifyIndex !== base.ModifyIndex;
   if (!write) return h("pre", { class: "value", tabindex: 0, "aria-label": "Record" }, text(now ?? base));
   const submit = e => {

@@ -1,5 +1,14 @@
 // What the user's token may do, so that pages offer nothing else.
-import { ask, within } from "./api.js";
+import { ask, settings, token, within } from "./api.js";
+import { empty, link } from "./dom.js";
+import { to } from "./route.js";
+
+/** anonymous tells whether ACLs are on, and the user has not logged in. */
+export const anonymous = () => settings.acls !== false && !token();
+
+/** nothing is `empty` where ACLs may be the reason. A user without a token hears that first. @param {...any} text */
+export const nothing = (...text) =>
+  empty(anonymous() && [link(to("access"), "Log in"), " first: without a token, ACLs may hide things. "], text);
 
 /**
  * rights makes the question whether the token has a permission, for one page. An answer that is not there yet is no,

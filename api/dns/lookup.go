@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"concord/catalog"
+	"concord/catalog/health"
 	"concord/wire"
 )
 
@@ -174,7 +175,7 @@ func (q *query) serving(labels []string, query *catalog.HealthServiceQuery) ([]*
 	if !ok {
 		return nil, false
 	}
-	return healthy(value.([]*catalog.CheckServiceNode)), true
+	return healthy(value.([]*catalog.CheckServiceNode), q.cfg.OnlyPassing), true
 }
 
 // show answers with instances in the form that the question asks for.
@@ -191,11 +192,11 @@ func (q *query) show(list []*catalog.CheckServiceNode, ttl time.Duration) {
 	}
 }
 
-// healthy leaves out instances with a critical check. It copies the list, because readers share the answer of a read.
-func healthy(all []*catalog.CheckServiceNode) []*catalog.CheckServiceNode {
+// healthy leaves out the unhealthy instances. It copies the list, because readers share the answer of a read.
+func healthy(all []*catalog.CheckServiceNode, onlyPassing bool) []*catalog.CheckServiceNode {
 	out := make([]*catalog.CheckServiceNode, 0, len(all))
 	for _, i := range all {
-		if !slices.ContainsFunc(i.Checks, func(c *catalog.HealthCheck) bool { return c.Status == catalog.HealthCritical }) {
+		if health.Judge(i.Checks, onlyPassing).Healthy {
 			out = append(out, i)
 		}
 	}

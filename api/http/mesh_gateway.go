@@ -100,6 +100,7 @@ func uiGatewayServices(q *request) (any, error) {
 		}
 		out = append(out, s)
 	}
+	q.judgeServices(v.([]*catalog.NodeOverview), slices.Values(out))
 	return out, nil
 }
 

@@ -109,6 +109,7 @@ var parameters = map[string]parameter{
 	"token":       {"text", "the secret of an ACL token; prefer a header, because URLs are often logged", nil},
 	"ttl":         {"duration", "the key expires after this time, unless it is written again", nil},
 	"trace":       {"flag", "return a trace of the request in the header `X-Concord-Trace`", nil},
+	"verdict":     {"flag", "add the health as DNS sees it", nil},
 	"wait":        {"duration", "the timeout of a blocking query", nil},
 	"wan":         {"flag", "use the WAN pool", nil},
 }

@@ -6,6 +6,7 @@ import (
 	"concord/acl"
 	"concord/ca/expiry"
 	"concord/catalog"
+	"concord/catalog/health"
 	"concord/catalog/userevent"
 	"concord/internal/telemetry"
 	"concord/mesh/authority"
@@ -303,9 +304,9 @@ var routes = []route{
 		"Lists the methods that the rate-limit config entry can exclude", nothing, []string{}},
 	{"PUT /v1/internal/service-virtual-ip", assignAddresses, writes(acl.Mesh),
 		"Assigns manual virtual IPs to a service", input{"a service with addresses", addressesBody{}}, object{}},
-	{"GET /v1/internal/ui/nodes?filter", uiNodes, reads(acl.Node, acl.Service),
+	{"GET /v1/internal/ui/nodes?filter&verdict", uiNodes, reads(acl.Node, acl.Service),
 		"Lists nodes with their checks, for a UI", nothing, []*uiNode{}},
-	{"GET /v1/internal/ui/node/{node}?peer", readUINode, reads(acl.Node, acl.Service),
+	{"GET /v1/internal/ui/node/{node}?peer&verdict", readUINode, reads(acl.Node, acl.Service),
 		"Reads a node with services and checks, for a UI", nothing, &uiNode{}},
 	{"GET /v1/internal/ui/services?filter&peer", uiServices, reads(acl.Node, acl.Service, acl.Peering),
 		"Lists services with their health, for a UI. With `peering:read` it adds those of all peers",
@@ -314,11 +315,18 @@ var routes = []route{
 		"Lists the services exported to a peer, for a UI", nothing, []*uiService{}},
 	{"GET /v1/internal/ui/catalog-overview", uiOverview, reads(acl.Operator),
 		"Counts nodes, services and checks by health, for a UI", nothing, map[string][]*uiCount{}},
-	{"GET /v1/internal/ui/gateway-services-nodes/{gateway}", uiGatewayServices, reads(acl.Node, acl.Service),
+	{"GET /v1/internal/ui/health", uiHealth, reads(acl.Node, acl.Service),
+		"Judges the datacenter's services and nodes as DNS does, and lists the most urgent", nothing, &health.Summary{}},
+	{"GET /v1/internal/ui/health/services", uiHealthServices, reads(acl.Node, acl.Service, acl.Peering),
+		"Judges all services as DNS does. With `peering:read` it adds those of all peers", nothing, &judgedServices{}},
+	{"GET /v1/internal/ui/health/service/{service}?peer", uiHealthService, reads(acl.Node, acl.Service),
+		"Judges a service and its instances as DNS does", nothing, &judgedInstances{}},
+	{"GET /v1/internal/ui/gateway-services-nodes/{gateway}?verdict", uiGatewayServices, reads(acl.Node, acl.Service),
 		"Lists the services of a gateway, for a UI", nothing, []*uiService{}},
 	{"GET /v1/internal/ui/gateway-intentions/{gateway}", uiGatewayIntentions, reads(acl.Service, acl.Intentions),
 		"Lists the intentions for the services of a gateway, for a UI", nothing, []*intention{}},
-	{"GET /v1/internal/ui/service-topology/{service}?kind", uiTopology, reads(acl.Node, acl.Service, acl.Intentions),
+	{"GET /v1/internal/ui/service-topology/{service}?kind&verdict", uiTopology,
+		reads(acl.Node, acl.Service, acl.Intentions),
 		"Reads the upstreams and downstreams of a service, for a UI", nothing, &topology{}},
 	{"GET /v1/internal/ui/locks?session", uiLocks, reads(acl.Key),
 		"Lists the keys that sessions lock, for a UI", nothing, []uiLock{}},

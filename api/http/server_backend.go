@@ -35,6 +35,7 @@ type Agent interface {
 	localServices
 	certificates
 	tracers
+	nameServer
 }
 
 // Attributed is an Agent that tells the servers which client it asks for.

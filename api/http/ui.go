@@ -5,8 +5,10 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"concord/catalog"
+	"concord/catalog/health"
 )
 
 // uiNode is a node for Consul's web UI: with all that is registered on it.
@@ -18,6 +20,9 @@ type uiNode struct {
 	Meta            map[string]string
 	Services        []*catalog.NodeService
 	Checks          []*catalog.HealthCheck
+
+	Verdict  *health.Verdict `json:",omitempty" bexpr:"-"` // with ?verdict: the health of the node itself
+	Statuses []health.Status `json:",omitempty" bexpr:"-"` // with ?verdict: the status of each of its Services
 }
 
 // forUI has null in place of empty lists of tags, as Consul has it here.
@@ -25,7 +30,8 @@ func forUI(list []*catalog.NodeOverview) []*uiNode {
 	out := make([]*uiNode, len(list))
 	for i, o := range list {
 		n := o.Node
-		out[i] = &uiNode{n.ID, n.Node, n.Address, n.TaggedAddresses, n.Meta, slices.Clone(o.Services), slices.Clone(o.Checks)}
+		out[i] = &uiNode{ID: n.ID, Node: n.Node, Address: n.Address, TaggedAddresses: n.TaggedAddresses, Meta: n.Meta,
+			Services: slices.Clone(o.Services), Checks: slices.Clone(o.Checks)}
 		for j, s := range o.Services {
 			if len(s.Tags) == 0 {
 				bare := *s
@@ -51,7 +57,7 @@ func uiNodes(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.Apply(forUI(v.([]*catalog.NodeOverview))), nil
+	return f.Apply(q.judgeNodes(v.([]*catalog.NodeOverview))), nil
 }
 
 func readUINode(q *request) (any, error) {
@@ -62,7 +68,7 @@ func readUINode(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if found := forUI(v.([]*catalog.NodeOverview)); len(found) > 0 {
+	if found := q.judgeNodes(v.([]*catalog.NodeOverview)); len(found) > 0 {
 		return found[0], nil
 	}
 	return q.noSuchKey()
@@ -87,7 +93,8 @@ type uiService struct {
 	ConnectedWithProxy   bool
 	ConnectedWithGateway bool
 
-	PeerName string `json:",omitempty"` // the other cluster that shows it
+	PeerName string          `json:",omitempty"` // the other cluster that shows it
+	Verdict  *health.Service `json:",omitempty"` // with ?verdict: the health of the service, as DNS sees it
 
 	seen map[[3]string]bool // checks by node and ID, and tags and nodes, each with its sort
 }
@@ -168,7 +175,7 @@ func instances(list []*catalog.NodeOverview) []*catalog.CheckServiceNode {
 		for _, s := range o.Services {
 			checks := []*catalog.HealthCheck{}
 			for _, c := range o.Checks {
-				if c.ServiceID == "" || c.ServiceID == s.ID {
+				if c.ServiceID == "" || strings.EqualFold(c.ServiceID, s.ID) {
 					checks = append(checks, c)
 				}
 			}

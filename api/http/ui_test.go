@@ -8,6 +8,8 @@ import (
 	"concord/catalog"
 )
 
+func (*fake) OnlyPassing() bool { return false }
+
 func TestUI(t *testing.T) {
 	t.Parallel()
 	check := func(id, service, status string) *catalog.HealthCheck {
@@ -40,10 +42,17 @@ func TestUI(t *testing.T) {
 				{"Name": "c2", "Total": 1, "Passing": 0, "Warning": 0, "Critical": 1},
 				{"Name": "c3", "Total": 1, "Passing": 0, "Warning": 0, "Critical": 1}]}`,
 		"nodes?filter=Services.ID==zz": `[]`,
+		"health/services": `{"Unseen": [], "Services": [
+			{"Name": "web-proxy", "Kind": "connect-proxy", "Status": "down", "Total": 1, "Healthy": 0, "Failing": 1,
+				"Maintenance": 0, "Reason": {"Node": "a", "Check": "c3", "OfNode": false, "Text": ""}, "Nodes": ["a"]},
+			{"Name": "web", "Status": "degraded", "Total": 3, "Healthy": 2, "Failing": 1, "Maintenance": 0,
+				"Reason": {"Node": "a", "Check": "c2", "OfNode": false, "Text": ""}, "Tags": ["x", "y"], "Nodes": ["a", "b"]}]}`,
 	} {
 		require.JSONEq(t, want, serve(t, f, "GET", "/v1/internal/ui/"+target, "").Body.String(), target)
 	}
 	require.Contains(t, serve(t, f, "GET", "/v1/internal/ui/node/a", "").Body.String(), `"Address":"10.0.0.1"`)
+	require.Contains(t, serve(t, f, "GET", "/v1/internal/ui/node/a?verdict", "").Body.String(),
+		`"Verdict":{"Status":"passing","Healthy":true},"Statuses":["critical","warning","critical"]`)
 	f.resp = answer([]*catalog.NodeOverview{})
 	require.Equal(t, 404, serve(t, f, "GET", "/v1/internal/ui/node/zz", "").Code)
 }

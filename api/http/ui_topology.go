@@ -63,7 +63,7 @@ func uiTopology(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	hidden := q.w.Header()["X-Consul-Results-Filtered-By-Acls"] != nil
+	hidden := q.wasFiltered()
 	compiled, err := q.read(chain)
 	if err != nil {
 		return nil, err
@@ -76,6 +76,7 @@ func uiTopology(q *request) (any, error) {
 	s := neighbourFinder{q: q, of: q.arg, services: q.summaries(all), intentions: intentions, hidden: hidden,
 		absent: map[string]bool{},
 		out:    &topology{Upstreams: []*neighbour{}, Downstreams: []*neighbour{}}}
+	q.judgeServices(v.([]*catalog.NodeOverview), maps.Values(s.services))
 	if chain, err := compiled.(*catalog.CompiledChain).Unfold(); err == nil && kind == "" {
 		s.out.Protocol = chain.Protocol
 	}

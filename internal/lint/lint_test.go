@@ -41,7 +41,8 @@ var folders = func() []string {
 // pure are the packages that act only through their results: they have no goroutines, clocks, files or sockets. Time
 // and randomness are arguments.
 var pure = []string{
-	"acl", "catalog", "catalog/entry", "catalog/filter", "catalog/template", "mesh/xds", "node/clock", "node/route",
+	"acl", "catalog", "catalog/entry", "catalog/filter", "catalog/health", "catalog/template",
+	"mesh/xds", "node/clock", "node/route",
 	"raft", "raft/autopilot", "raft/progress", "raft/quorum", "raft/rafttest", "swim", "swim/coordinate",
 	"prng", "internal/checksum", "internal/faultpoint", "internal/field", "internal/formats", "internal/invariant",
 	"internal/fielddocs", "internal/msgpack", "internal/pattern", "internal/prng", "internal/tick", "internal/typo",

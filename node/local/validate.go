@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"concord/catalog"
+	"concord/catalog/health"
 )
 
 // Kinds of checks, as Consul shows them in a check's Type.
@@ -26,8 +27,8 @@ const (
 
 // Check IDs of maintenance mode.
 const (
-	NodeMaintenance          = "_node_maintenance"
-	ServiceMaintenancePrefix = "_service_maintenance:"
+	NodeMaintenance          = health.NodeMaintenance
+	ServiceMaintenancePrefix = health.ServiceMaintenancePrefix
 )
 
 // Kind returns the kind of this check, or "" if the definition does not say.
@@ -76,9 +77,7 @@ func (d *CheckDefinition) probe() string {
 // runs tells whether the check runs at an interval.
 func (d *CheckDefinition) runs() bool { return d.probe() != "" }
 
-func isMaintenance(id string) bool {
-	return id == NodeMaintenance || strings.HasPrefix(id, ServiceMaintenancePrefix)
-}
+func isMaintenance(id string) bool { return health.IsMaintenance(id) }
 
 // ValidStatus tells whether a check can be in this state.
 func ValidStatus(status string) bool {

@@ -2,7 +2,7 @@
 import { h, status, table } from "../dom.js";
 
 /** order puts the worst status first. */
-export const order = { critical: 0, warning: 1, passing: 2 };
+const order = { critical: 0, warning: 1, passing: 2 };
 
 /** checkList shows the worst first. @param {any[] | null} checks */
 export const checkList = checks =>
@@ -16,8 +16,8 @@ export const checkList = checks =>
           h("div", { class: "soft" }, [c.Type, c.Interval && "every " + c.Interval].filter(t => t).join(" ")),
           c.Notes && h("div", { class: "soft" }, c.Notes),
         ],
-        status(c.Status),
-        c.Output ? h("pre", {}, c.Output) : h("span", { class: "soft" }, "no output yet"),
+        status(c.Type === "maintenance" ? c.Type : c.Status),
+        c.Output ? h("pre", {}, c.Output) : c.Type !== "maintenance" && h("span", { class: "soft" }, "no output yet"),
       ]),
     "There are no checks. Without checks, it is considered healthy.",
   );

@@ -1,8 +1,9 @@
 // Configuration entries: how services, routes and gateways behave.
 import { ask, within } from "../api.js";
-import { empty, h, link } from "../dom.js";
+import { h, link } from "../dom.js";
 import { distinct, filters, matches } from "../filters.js";
 import { jsonForm } from "../jsonform.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { longTable } from "../table.js";
 import { own, shown } from "../words.js";
@@ -124,7 +125,7 @@ export function draw(view) {
       ),
     ),
     all.length === 0
-      ? empty("There are no entries that your token may see. They configure services, routes and gateways.")
+      ? nothing("There are no entries that your token may see. They configure services, routes and gateways.")
       : [
           filters(view, { kind: distinct(all.map(e => e.Kind)) }),
           longTable({

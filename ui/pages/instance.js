@@ -1,7 +1,7 @@
 // One instance of a service: its checks with their output, where it is, and what it connects to.
 import { within } from "../api.js";
-import { empty, facts, h, link, pairs, status, table, tags } from "../dom.js";
-import { worst } from "../filters.js";
+import { facts, h, link, pairs, status, table, tags } from "../dom.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { hostPort } from "../words.js";
 import { checkList } from "./checks.js";
@@ -10,16 +10,16 @@ const node = r => r.query.get("node") ?? "";
 
 export const title = r => r.name;
 export const trail = r => [link(to("services"), "Services"), link(to("nodes", node(r)), node(r))];
-export const reads = r => ({ node: within("/v1/internal/ui/node/" + encodeURIComponent(node(r)), r.dc) });
+export const reads = r => ({ node: within(`/v1/internal/ui/node/${encodeURIComponent(node(r))}?verdict`, r.dc) });
 
 export function draw({ route, data }) {
   const n = data.node,
     s = n?.Services?.find(s => s.ID === route.name);
-  if (!s) return empty("This instance is not registered any more, or your token may not see it.");
+  if (!s) return nothing("This instance is not registered any more, or your token may not see it.");
   const checks = (n.Checks ?? []).filter(c => !c.ServiceID || c.ServiceID === s.ID);
   return [
     facts({
-      Health: status(worst(checks)),
+      Health: status(n.Statuses[n.Services.indexOf(s)]),
       Service: link(to("services", s.Service), s.Service),
       Address: hostPort(s.Address || n.Address, s.Port),
       Ports: s.Ports && pairs(Object.fromEntries(s.Ports.map(p => [p.Name, p.Port + (p.Default ? " (default)" : "")]))),

@@ -1,8 +1,9 @@
 // Intentions: which services may open connections to which others.
 import { ask, attempt, within } from "../api.js";
-import { button, confirm, empty, h, link, status } from "../dom.js";
+import { button, confirm, h, link, status } from "../dom.js";
 import { cancel, editor } from "../editor.js";
 import { distinct, filters, matches } from "../filters.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { longTable } from "../table.js";
 import { count, own, shown } from "../words.js";
@@ -48,7 +49,7 @@ export function draw(view) {
         link(to("intentions", "", { edit: "new" }), "New intention", { class: "button main" }),
     ),
     all.length === 0
-      ? empty(
+      ? nothing(
           "There are no intentions that your token may see. Without one, the default policy decides who may connect.",
         )
       : [
@@ -89,7 +90,7 @@ function form(view) {
     [source, destination] = ends(route);
   const now = data.all?.find(i => i.SourceName === source && i.DestinationName === destination);
   const base = (data.base ??= isNew ? { SourceName: source, DestinationName: destination, Action: "allow" } : now);
-  if (!base) return empty("There is no such intention, or your token may not see it.");
+  if (!base) return nothing("There is no such intention, or your token may not see it.");
   const action = data.action ?? (base.Permissions?.length ? "" : base.Action);
   const submit = e => {
     e.preventDefault();

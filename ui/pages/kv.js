@@ -1,6 +1,7 @@
 // Keys and values: folders, a view of each value, and an editor that never overwrites what it has not shown.
 import { ask, attempt, keyPath, within } from "../api.js";
 import { button, confirm, empty, facts, h, link, status, table } from "../dom.js";
+import { nothing } from "../rights.js";
 import { cancel, editor, indented } from "../editor.js";
 import { filters, matches } from "../filters.js";
 import { exportFolder, importFolder, save } from "../keyfile.js";
@@ -71,7 +72,7 @@ function folder(view) {
         button("Delete the folder…", () => removeFolder(view), "danger"),
     ),
     all.length === 0 && !nested
-      ? empty("There are no keys here that your token may see.")
+      ? nothing("There are no keys here that your token may see.")
       : [
           filters(
             view,

@@ -1,14 +1,15 @@
 // One node: its checks, services and sessions, and how far the others are.
 import { within } from "../api.js";
 import { empty, facts, h, link, pairs, status, table, tabs, tags } from "../dom.js";
-import { worst } from "../filters.js";
+import { because } from "../health.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { checkList } from "./checks.js";
 
 export const title = r => r.name;
 export const trail = () => [link(to("nodes"), "Nodes")];
 export const reads = r => ({
-  node: within("/v1/internal/ui/node/" + encodeURIComponent(r.name), r.dc),
+  node: within(`/v1/internal/ui/node/${encodeURIComponent(r.name)}?verdict`, r.dc),
   sessions: within("/v1/session/node/" + encodeURIComponent(r.name), r.dc),
   locks: within("/v1/internal/ui/locks", r.dc),
   ...(r.query.get("view") === "times" && { coordinates: within("/v1/coordinate/nodes", r.dc) }),
@@ -17,16 +18,14 @@ export const reads = r => ({
 /** @param {import("../app.js").View} view */
 export function draw({ route, data }) {
   const { node: n, sessions } = data;
-  if (!n) return empty("There is no node of this name that your token may see.");
-  const checks = n.Checks ?? [],
-    health = worst(checks.filter(c => !c.ServiceID));
+  if (!n) return nothing("There is no node of this name that your token may see.");
   return [
     tabs(route, { node: "Node", times: "Round trips" }),
     route.query.get("view") === "times"
       ? roundTrips(route.name, data.coordinates ?? [])
       : [
           facts({
-            Health: status(health),
+            Health: [status(n.Verdict.Status), " ", because(n.Verdict)],
             Address: n.Address,
             ID: n.ID && h("span", { class: "mono" }, n.ID),
             Version: n.Meta?.["consul-version"],
@@ -36,9 +35,9 @@ export function draw({ route, data }) {
           h("h2", {}, "Services"),
           table(
             ["Instance", "Health", "Service", "Port", "Tags"],
-            (n.Services ?? []).map(s => [
+            (n.Services ?? []).map((s, i) => [
               link(to("instance", s.ID, { node: n.Node }), s.ID),
-              status(worst(checks.filter(c => !c.ServiceID || c.ServiceID === s.ID))),
+              status(n.Statuses[i]),
               link(to("services", s.Service), s.Service),
               s.Ports?.map(p => `${p.Name} ${p.Port}`).join(", ") ?? (s.Port ? String(s.Port) : ""),
               tags(s.Tags),
@@ -46,7 +45,7 @@ export function draw({ route, data }) {
             "There are no services on this node.",
           ),
           h("h2", {}, "Checks"),
-          checkList(checks),
+          checkList(n.Checks),
           h("h2", {}, "Sessions"),
           table(
             ["Session", "Locks"],

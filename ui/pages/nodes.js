@@ -1,16 +1,18 @@
 // All nodes, with a search over names, addresses and metadata.
 import { within } from "../api.js";
-import { empty, link, status } from "../dom.js";
-import { distinct, filters, illFirst, matches, worst } from "../filters.js";
+import { link, status } from "../dom.js";
+import { distinct, filters, matches } from "../filters.js";
+import { present, urgency } from "../health.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { longTable } from "../table.js";
 import { shown } from "../words.js";
 
 export const title = () => "Nodes";
-export const reads = r => ({ nodes: within("/v1/internal/ui/nodes", r.dc) });
+export const reads = r => ({ nodes: within("/v1/internal/ui/nodes?verdict", r.dc) });
 
 /** health is that of the node itself. Its services have their own. */
-const health = n => worst(n.Checks?.filter(c => !c.ServiceID));
+const health = n => n.Verdict.Status;
 const version = n => n.Meta?.["consul-version"] ?? "";
 
 export function draw(view) {
@@ -25,16 +27,16 @@ export function draw(view) {
       (!ofVersion || version(n) === ofVersion) &&
       found([n.Node, n.Address, ...Object.entries(n.Meta ?? {}).flat()].join(" ")),
   );
-  rows.sort(illFirst(health));
-  if (all.length === 0) return empty("There are no nodes that your token may see.");
+  rows.sort((a, b) => urgency.indexOf(health(a)) - urgency.indexOf(health(b)));
+  if (all.length === 0) return nothing("There are no nodes that your token may see.");
   return [
-    filters(view, { health: ["passing", "warning", "critical"], version: distinct(all.map(version)) }),
+    filters(view, { health: present(all.map(health)), version: distinct(all.map(version)) }),
     longTable({
       view,
       caption: shown(rows, all, "node"),
       heads: [
         { name: "Node", by: n => n.Node },
-        { name: "Health", width: "8rem" },
+        { name: "Health", width: "10.2rem" },
         { name: "Address", width: "11rem", wide: true },
         { name: "Services", width: "7rem", wide: true, by: n => -(n.Services ?? []).length },
         { name: "Version", wide: true, by: version },

@@ -1,60 +1,65 @@
 // The state of the cluster in one look, and what is wrong now, in words.
 import { within } from "../api.js";
-import { h, link, status, table } from "../dom.js";
-import { to } from "../route.js";
+import { colour, h, link, status, table } from "../dom.js";
+import { because, inWords, unseen, urgency } from "../health.js";
+import { anonymous } from "../rights.js";
+import { home, to } from "../route.js";
 import { contact, count, plain } from "../words.js";
 
 export const title = r => "Datacenter " + r.dc;
+export const stands = true; // that nobody responds is a verdict, too
 export const reads = (r, leaderless) => ({
   ...(leaderless && { members: "/v1/internal/ui/members" }), // only gossip knows then which servers have failed
-  counts: within("/v1/internal/ui/catalog-overview", r.dc),
-  failing: within("/v1/health/state/critical", r.dc),
-  warned: within("/v1/health/state/warning", r.dc),
+  health: within("/v1/internal/ui/health", r.dc),
   state: within("/v1/operator/autopilot/state", r.dc),
 });
 
-const most = 20; // problems of a kind
-
-export function draw({ data }) {
-  const { leader, counts, failing, warned } = data,
-    state = leader && data.state; // what an earlier leader said is not so any more
+/** @param {import("../app.js").View} view */
+export function draw(view) {
+  const { data, failed, outage } = view,
+    health = outage?.silent ? undefined : data.health,
+    state = !outage && !failed("state") && data.state; // what an earlier leader said is not so any more
   const servers = Object.values(state?.Servers ?? {}).sort((a, b) => a.Name.localeCompare(b.Name)),
-    voters = servers.filter(s => s.Status !== "non-voter");
+    voters = servers.filter(s => s.Status !== "non-voter"),
+    dead = outage ? lost(view) : servers.filter(s => !s.Healthy && s.NodeStatus !== "alive");
+  const of = (...statuses) => statuses.flatMap(status => ofCatalog(health, status, dead));
   const wrong = [
-    ...ofServers(leader, state, servers, voters),
-    ...(leader ? [] : lost(data.members?.LAN ?? [])),
-    ...ofChecks(
-      (failing ?? []).filter(c => !servers.some(s => s.Name === c.Node && !s.Healthy)),
-      counts,
-      "",
-    ),
-  ];
-  const doubtful = [...ofCluster(servers, voters), ...ofChecks(warned ?? [], counts, "warning")];
+      ...(outage ? ofOutage(outage, dead) : ofServers(state, servers, voters)),
+      ...of("down", "unknown", "critical"),
+    ],
+    doubtful = [...of("degraded", "warning"), ...ofCluster(servers, voters)];
+  const gaps = [
+    ...(health?.Unseen ?? ["Services and nodes could not be checked."]),
+    health && failed("health") && "Services and nodes cannot be read now. This is their last known health.",
+    !state && !outage && "The health of the servers could not be checked.",
+    outage && failed("members") && "Gossip could not be asked which servers have failed.",
+  ].filter(text => text);
   return [
-    verdict(wrong.length, doubtful.length, state || counts),
-    h("ul", { class: "problems" }, wrong, doubtful),
-    counts &&
+    verdict(view, weight(wrong), weight(doubtful), gaps.length === 0),
+    unseen(gaps),
+    h("ul", { class: "problems" }, wrong, doubtful, of("maintenance", "passing")),
+    Object.keys(health?.Counts.Nodes ?? {}).length > 0 &&
       h(
         "ul",
         { class: "cards" },
-        card("Nodes", sum(counts.Nodes), to("nodes")),
-        card("Services", perService(counts.Services), to("services")),
-        card("Instances", sum(counts.Services), to("services")),
-        card("Checks", sum(counts.Checks)),
+        card("Nodes", health.Counts.Nodes, to("nodes")),
+        card("Services", health.Counts.Services, to("services")),
+        card("Instances", health.Counts.Instances, to("services")),
+        card("Checks", health.Counts.Checks),
       ),
     state && [h("h2", {}, "Servers"), consensus(state, servers, voters)],
   ];
 }
 
-function verdict(wrong, doubtful, known) {
-  const [kind, text] = wrong
-    ? ["critical", count(wrong, "problem needs", "problems need") + " attention"]
-    : doubtful
-      ? ["warning", "The cluster is available. " + count(doubtful, "warning")]
-      : known
-        ? ["", "The cluster is healthy"]
-        : ["warning", "The cluster's health is unknown"];
-  return h("p", { class: "verdict " + kind }, text);
+/** verdict is the headline. It is green only if everything was seen. @param {import("../app.js").View} view */
+function verdict({ outage, failed }, wrong, doubtful, complete) {
+  const say = (kind, ...text) => h("p", { class: "verdict " + kind }, h("span", {}, text));
+  if (failed("")) return say("critical", "The agent cannot be asked, so the cluster's health is unknown");
+  if (outage) return say("critical", outage.silent ? "No server responds" : "The cluster has no leader");
+  if (wrong) return say("critical", count(wrong, "problem needs", "problems need") + " attention");
+  if (!complete && anonymous()) return say("warning", link(to("access"), "Log in"), " to see the cluster's health");
+  if (doubtful) return say("warning", "The cluster is available. " + count(doubtful, "warning"));
+  return complete ? say("", "The cluster is healthy") : say("warning", "No problem found, but not all was checked");
 }
 
 /** consensus shows the servers, and what the cluster can bear. */
@@ -87,42 +92,19 @@ function consensus(state, servers, voters) {
   ];
 }
 
-const sum = list =>
-  list.reduce(
-    (all, c) => ({
-      Total: all.Total + c.Total,
-      Passing: all.Passing + c.Passing,
-      Warning: all.Warning + c.Warning,
-      Critical: all.Critical + c.Critical,
-    }),
-    { Total: 0, Passing: 0, Warning: 0, Critical: 0 },
-  );
-
-const perService = list =>
-  sum(
-    list.map(s => ({
-      Total: 1,
-      Passing: s.Critical + s.Warning ? 0 : 1,
-      Warning: s.Warning && !s.Critical ? 1 : 0,
-      Critical: s.Critical ? 1 : 0,
-    })),
-  );
-
-/** card shows a number, and how much of it is healthy. */
-const card = (name, { Total, Passing, Warning, Critical }, href) =>
-  h(
+/** card shows a number, and how much of it is healthy. @param {Record<string, number>} counts by status */
+function card(name, counts, href = "") {
+  const total = plain(Object.values(counts).reduce((sum, n) => sum + n, 0)),
+    statuses = urgency.filter(s => counts[s]);
+  return h(
     "li",
     {},
-    h("b", {}, href ? link(href, plain(Total)) : plain(Total)),
+    h("b", {}, href ? link(href, total) : total),
     name,
-    Critical > 0 && `, ${plain(Critical)} critical`,
-    Warning > 0 && `, ${plain(Warning)} warning`,
-    bar([
-      ["passing", Passing],
-      ["warning", Warning],
-      ["critical", Critical],
-    ]),
+    statuses.map(s => s !== "passing" && `, ${plain(counts[s])}\u00a0${s === "maintenance" ? "in " + s : s}`),
+    bar(statuses.reverse().map(s => [colour(s), counts[s]])),
   );
+}
 
 const bar = parts =>
   h(
@@ -137,15 +119,26 @@ const bar = parts =>
 
 const item = (kind, ...content) => h("li", { class: kind }, content);
 
-function ofServers(leader, state, servers, voters) {
-  const see = () => link(to("members"), "See the servers");
+/** weight counts problems. The last item of a kind may stand for many. */
+const weight = items => items.reduce((sum, li) => sum + Number(li.dataset.count ?? 1), 0);
+
+const see = () => link(to("members"), "See the servers");
+
+const ofOutage = ({ silent }, dead) => [
+  item(
+    "",
+    silent
+      ? `Reads, writes and DNS lookups that need a server fail. The agent says: ${silent}. `
+      : "There is no leader, so writes fail. A quorum of the servers must reach each other. ",
+    see(),
+  ),
+  ...dead.map(m =>
+    item("", h("b", {}, m.Name), ` is a server that does not respond. Gossip reports it as ${m.State}. Restart it.`),
+  ),
+];
+
+function ofServers(state, servers, voters) {
   return [
-    !leader &&
-      item(
-        "",
-        "There is no leader, so writes fail. A quorum of the servers must reach each other. ",
-        see(),
-      ),
     ...servers
       .filter(s => !s.Healthy)
       .map(s =>
@@ -165,13 +158,17 @@ function ofServers(leader, state, servers, voters) {
   ].filter(w => w);
 }
 
-/** lost are the servers that gossip does not reach. */
-const lost = members =>
-  members
-    .filter(m => m.Role === "server" && (m.State === "failed" || m.State === "suspect"))
-    .map(m =>
-      item("", h("b", {}, m.Name), ` is a server that does not respond. Gossip reports it as ${m.State}. Restart it.`),
-    );
+/** lost are the servers of the datacenter that gossip does not reach. Those of another one are in the WAN pool. */
+function lost({ data, route: { dc } }) {
+  const pool =
+    dc === home.datacenter
+      ? data.members?.LAN
+      : data.members?.WAN?.filter(m => m.Name.endsWith("." + dc)).map(m => ({
+          ...m,
+          Name: m.Name.slice(0, -dc.length - 1),
+        }));
+  return (pool ?? []).filter(m => m.Role === "server" && (m.State === "failed" || m.State === "suspect"));
+}
 
 function ofCluster(servers, voters) {
   const versions = [...new Set(servers.map(s => s.Version))].sort();
@@ -184,48 +181,25 @@ function ofCluster(servers, voters) {
   ].filter(w => w);
 }
 
-/** ofChecks has one problem for each node and each service, with what the first check says. */
-function ofChecks(checks, counts, kind) {
-  const nodes = Map.groupBy(
-      checks.filter(c => !c.ServiceID),
-      c => c.Node,
-    ),
-    services = Map.groupBy(
-      checks.filter(c => c.ServiceID),
-      c => c.ServiceName,
-    );
-  const total = new Map((counts?.Services ?? []).map(s => [s.Name, s.Total]));
+/** ofCatalog lists the services and nodes of a status. Dead servers are named already. */
+function ofCatalog(health, status, dead) {
+  if (!health) return [];
+  const kind = status === "passing" ? "maintenance" : colour(status); // a part of such a service is in maintenance
+  const list = (page, all, total, say) => {
+    const listed = all.filter(x => x.Status === status),
+      more = status === "passing" ? 0 : (total[status] ?? 0) - listed.length,
+      rest = link(to(page, "", { health: status }), `${plain(more)} more ${page} with the status ${status}`);
+    return listed
+      .filter(x => page !== "nodes" || !dead.some(s => s.Name === x.Name))
+      .map(x => item(kind, h("b", {}, link(to(page, x.Name), x.Name)), say(x)))
+      .concat(more > 0 ? [h("li", { class: kind, "data-count": more }, rest)] : []);
+  };
   return [
-    ...few([...nodes], "nodes", kind, ([name, all]) => [
-      h("b", {}, link(to("nodes", name), name)),
-      kind ? " is a node with a warning" : " is a failing node, so DNS omits its services",
-      output(all),
+    ...list("services", health.Services, health.Counts.Services, s => [inWords(s), h("pre", {}, because(s, true))]),
+    ...list("nodes", health.Nodes, health.Counts.Nodes, n => [
+      { critical: " is a failing node", warning: " is a node with a warning" }[status] ?? " is a node in maintenance",
+      !n.Healthy && ", so DNS omits its services",
+      h("pre", {}, because(n)),
     ]),
-    ...few([...services], "services", kind, ([name, all]) => {
-      const bad = new Set(all.map(c => c.Node + " " + c.ServiceID)).size,
-        of = Math.max(bad, total.get(name) ?? 0);
-      return [
-        h("b", {}, link(to("services", name), name)),
-        kind
-          ? ` has a warning on ${bad} of ${count(of, "instance")}`
-          : bad === of
-            ? " is down: no instance is healthy"
-            : ` has ${bad} failing of ${count(of, "instance")}`,
-        output(all),
-      ];
-    }),
   ];
 }
-
-const output = ([first]) =>
-  h("pre", {}, [first.Name, first.ServiceID && " on " + first.Node, first.Output && ": " + first.Output.slice(0, 300)]);
-
-const few = (list, page, kind, say) =>
-  list
-    .slice(0, most)
-    .map(x => item(kind, say(x)))
-    .concat(
-      list.length <= most
-        ? []
-        : [item(kind, link(to(page, "", { health: kind || "critical" }), `${list.length - most} more ${page}`))],
-    );

@@ -1,7 +1,8 @@
 // A policy with its rules, and which tokens have it.
 import { ask, attempt, within } from "../api.js";
-import { button, confirm, empty, h, link, table } from "../dom.js";
+import { button, confirm, h, link, table } from "../dom.js";
 import { cancel, editor } from "../editor.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { count } from "../words.js";
 
@@ -23,7 +24,7 @@ export function draw(view) {
   const { data, may, route } = view,
     now = data.policy,
     tokens = data.tokens ?? [];
-  if (route.name && !now) return empty("There is no such policy, or your token may not see it.");
+  if (route.name && !now) return nothing("There is no such policy, or your token may not see it.");
   const base = (data.base ??= now ?? { Name: "", Description: "", Rules: example }),
     write = may("acl", "write") && !builtIn.test(base.ID);
   const submit = e => {

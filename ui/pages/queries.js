@@ -1,8 +1,9 @@
 // Prepared queries, and what one of them finds now.
 import { ask, attempt, within } from "../api.js";
-import { button, confirm, empty, facts, h, link, status, table, tags } from "../dom.js";
-import { filters, matches, worst } from "../filters.js";
+import { button, confirm, facts, h, link, status, table, tags } from "../dom.js";
+import { filters, matches } from "../filters.js";
 import { jsonForm } from "../jsonform.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { longTable } from "../table.js";
 import { hostPort, shown } from "../words.js";
@@ -35,14 +36,14 @@ export function draw(view) {
       loses: "",
     });
   if (route.name)
-    return all[0] ? one(view, all[0], path) : empty("There is no such query, or your token may not see it.");
+    return all[0] ? one(view, all[0], path) : nothing("There is no such query, or your token may not see it.");
   const found = matches(route.query),
     rows = all.filter(q => found([q.Name, q.Service.Service, q.ID].join(" ")));
   return [
     may("query", "write") &&
       h("div", { class: "row" }, link(to("queries", "", { edit: "new" }), "New query", { class: "button main" })),
     all.length === 0
-      ? empty(
+      ? nothing(
           "There are no prepared queries that your token may see. One finds instances, over DNS too, and " +
             "fails over to other datacenters if there are none.",
         )
@@ -101,12 +102,12 @@ function one(view, q, path) {
     data.result && [
       h("h2", {}, "Found in " + data.result.Datacenter),
       table(
-        ["Instance", "Node", "Address", "Health"],
+        ["Instance", "Node", "Address", "Checks that do not pass"],
         data.result.Nodes.map(i => [
           link(to("instance", i.Service.ID, { node: i.Node.Node }), i.Service.ID),
           i.Node.Node,
           hostPort(i.Service.Address || i.Node.Address, i.Service.Port),
-          status(worst(i.Checks)),
+          (i.Checks ?? []).map(c => c.Status !== "passing" && status(c.Status, c.Name)),
         ]),
         "It finds no healthy instance.",
       ),

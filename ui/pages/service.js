@@ -1,11 +1,12 @@
 // One service: its instances, which services it calls or that call it, and how connections to it find an instance.
 import { within } from "../api.js";
-import { empty, h, link, status, tabs, tags } from "../dom.js";
-import { distinct, filters, matches, worst } from "../filters.js";
+import { colour, h, link, status, tabs, tags } from "../dom.js";
+import { filters, matches } from "../filters.js";
+import { aside, badge, because, inWords, present, reason, unseen } from "../health.js";
+import { nothing } from "../rights.js";
 import { others, to } from "../route.js";
 import { longTable } from "../table.js";
-import { count, hostPort, shown } from "../words.js";
-import { order } from "./checks.js";
+import { hostPort, shown } from "../words.js";
 import { metrics, queries } from "./metrics.js";
 import { routing } from "./routing.js";
 import { topology } from "./topology.js";
@@ -19,17 +20,18 @@ export const trail = () => [link(to("services"), "Services")];
 export const reads = r => {
   const name = encodeURIComponent(r.name),
     view = r.query.get("view"),
+    health = "/v1/internal/ui/health/service/" + name,
     elsewhere = path => Object.fromEntries(others(r).map(dc => ["in " + dc, within(path, dc)]));
-  if (peer(r)) return { instances: within(`/v1/health/service/${name}?peer=${encodeURIComponent(peer(r))}`, r.dc) };
+  if (peer(r)) return { instances: within(`${health}?peer=${encodeURIComponent(peer(r))}`, r.dc) };
   if (view === "topology")
     return {
-      topology: within(`/v1/internal/ui/service-topology/${name}?kind=`, r.dc),
-      ...elsewhere(`/v1/internal/ui/service-topology/${name}?kind=`),
+      topology: within(`/v1/internal/ui/service-topology/${name}?kind=&verdict`, r.dc),
+      ...elsewhere(`/v1/internal/ui/service-topology/${name}?kind=&verdict`),
       intentions: within("/v1/connect/intentions/match?by=destination&name=" + name, r.dc),
-      behind: within("/v1/internal/ui/gateway-services-nodes/" + name, r.dc), // if it is a gateway
+      behind: within(`/v1/internal/ui/gateway-services-nodes/${name}?verdict`, r.dc), // if it is a gateway
     };
   if (view === "routing") return { chain: within("/v1/discovery-chain/" + name, r.dc) };
-  return { instances: within("/v1/health/service/" + name, r.dc), ...elsewhere("/v1/health/service/" + name) };
+  return { instances: within(health, r.dc), ...elsewhere(health) };
 };
 export const asks = r => (r.query.get("view") === "metrics" ? queries(r.name) : {});
 
@@ -56,74 +58,62 @@ export function draw(view) {
 }
 
 function instances(view) {
-  const all = view.data.instances ?? [],
+  const { Service: service, Instances: all = [], Unseen: gaps = [] } = view.data.instances ?? {},
     { query } = view.route,
     found = matches(query),
     wanted = query.get("health");
-  const address = i => hostPort(i.Service.Address || i.Node.Address, i.Service.Port);
-  const rows = all
-    .filter(
-      i =>
-        (!wanted || worst(i.Checks) === wanted) &&
-        found([i.Service.ID, i.Node.Node, address(i), ...(i.Service.Tags ?? [])].join(" ")),
-    )
-    .sort((a, b) => order[worst(a.Checks)] - order[worst(b.Checks)]);
+  const address = i => hostPort(i.Address, i.Port);
+  const rows = all.filter(
+    i => (!wanted || i.Status === wanted) && found([i.ID, i.Node, address(i), ...(i.Tags ?? [])].join(" ")),
+  );
   if (all.length === 0)
-    return [empty("There is no instance of this service that your token may see."), elsewhere(view)];
+    return [nothing("There is no instance of this service that your token may see."), elsewhere(view)];
   return [
+    h("p", { class: "verdict " + colour(service.Status) }, service.Name + inWords(service)),
+    unseen(gaps),
     elsewhere(view),
-    filters(view, { health: distinct(all.map(i => worst(i.Checks))) }),
+    filters(view, { health: present(all.map(i => i.Status)) }),
     longTable({
       view,
       caption: shown(rows, all, "instance"),
       rows,
-      key: i => i.Node.Node + " " + i.Service.ID,
+      key: i => i.Node + " " + i.ID,
       heads: [
-        { name: "Instance", width: "24%", by: i => i.Service.ID },
-        { name: "Health", width: "7.5rem" },
-        { name: "Node", width: "7.5rem", wide: true, by: i => i.Node.Node },
+        { name: "Instance", width: "16%", by: i => i.ID },
+        { name: "Health", width: "10.2rem" },
+        { name: "Node", width: "7.5rem", wide: true, by: i => i.Node },
         { name: "Address", width: "10rem", wide: true, by: address },
-        { name: "Failing checks or tags" },
+        { name: "Reason or tags", wide: true },
       ],
       cells: i => [
-        peer(view.route) ? i.Service.ID : link(to("instance", i.Service.ID, { node: i.Node.Node }), i.Service.ID),
-        status(worst(i.Checks)),
-        peer(view.route) ? i.Node.Node : link(to("nodes", i.Node.Node), i.Node.Node),
+        [peer(view.route) ? i.ID : link(to("instance", i.ID, { node: i.Node }), i.ID), aside(briefly(i))],
+        status(i.Status),
+        peer(view.route) ? i.Node : link(to("nodes", i.Node), i.Node),
         address(i),
-        problem(i.Checks) ?? tags(i.Service.Tags),
+        reason(i) ?? tags(i.Tags),
       ],
     }),
   ];
 }
 
+/** briefly says where an instance is, and what is wrong with it. */
+const briefly = i => i.Node + (i.Reason ? ": " + (i.Reason.Text || because(i)) : "");
+
 /** elsewhere tells which other datacenters have the service. */
 const elsewhere = ({ data, route }) => {
-  const found = others(route).filter(dc => data["in " + dc]?.length > 0);
+  const found = others(route).filter(dc => data["in " + dc]?.Service?.Total > 0);
   return (
     found.length > 0 &&
     h(
       "p",
       { class: "row" },
       "Also in",
-      found.map(dc => {
-        const all = data["in " + dc];
-        return h(
-          "span",
-          {},
-          link(to("services", route.name, {}, dc), dc),
-          ` (${count(all.length, "instance")}) `,
-          status(worst(all.flatMap(i => i.Checks))),
-        );
-      }),
+      found.map(dc =>
+        h("span", {}, link(to("services", route.name, {}, dc), dc), " ", badge(data["in " + dc].Service)),
+      ),
     )
   );
 };
-
-/** problem is what the worst check says. */
-function problem(checks) {
-  const bad = (checks ?? []).filter(c => c.Status !== "passing").sort((a, b) => order[a.Status] - order[b.Status])[0];
-  return bad && h("span", { title: bad.Output }, bad.Name + ": " + bad.Output);
-}
 
 /** dashboards are the operator's links. A value becomes a part of a link only in its encoded form. */
 const dashboards = (settings, { name, dc }) =>

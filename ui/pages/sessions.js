@@ -1,7 +1,8 @@
 // Sessions, and one session with the keys that it locks.
 import { ask, attempt, within } from "../api.js";
-import { button, confirm, empty, facts, h, link, table } from "../dom.js";
+import { button, confirm, facts, h, link, table } from "../dom.js";
 import { filters, matches } from "../filters.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 import { longTable } from "../table.js";
 import { count, shown } from "../words.js";
@@ -19,12 +20,12 @@ export function draw(view) {
   if (view.route.name)
     return all[0]
       ? one(view, all[0], locks.get(all[0].ID) ?? [])
-      : empty("This session was invalidated, or your token may not see it.");
+      : nothing("This session was invalidated, or your token may not see it.");
   const keys = s => (locks.get(s.ID) ?? []).map(k => k.Key),
     found = matches(view.route.query),
     rows = all.filter(s => found([s.ID, s.Name, s.Node, ...keys(s)].join(" ")));
   return all.length === 0
-    ? empty(
+    ? nothing(
         "There are no sessions that your token may see. Clients hold locks through sessions.",
       )
     : [

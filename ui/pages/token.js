@@ -1,6 +1,7 @@
 // A token with its policies and roles. Its secret stays hidden until the user asks for it.
 import { ask, attempt, login, within } from "../api.js";
-import { button, confirm, empty, facts, h, link } from "../dom.js";
+import { button, confirm, facts, h, link } from "../dom.js";
+import { nothing } from "../rights.js";
 import { to } from "../route.js";
 
 export const title = r => (r.name ? "Token" : "New token");
@@ -14,7 +15,7 @@ export const reads = r => ({
 
 export function draw(view) {
   const { data, may, route } = view;
-  if (route.name && !data.token) return empty("There is no such token, or your token may not see it.");
+  if (route.name && !data.token) return nothing("There is no such token, or your token may not see it.");
   const base = (data.base ??= data.token ?? { Description: "", Policies: [], Roles: [], Local: false }),
     path = within("/v1/acl/token" + (base.AccessorID ? "/" + base.AccessorID : ""), route.dc);
   const submit = e => {

@@ -1,7 +1,8 @@
 // The neighbours of a service: which call it, which it calls, and whether the intentions let them.
 import { empty, h, link, status, table } from "../dom.js";
+import { share } from "../health.js";
 import { others, to } from "../route.js";
-import { count, own } from "../words.js";
+import { own } from "../words.js";
 import { decision } from "./intentions.js";
 
 const most = 100; // neighbours at each side
@@ -78,7 +79,7 @@ const gateways = { "ingress-gateway": "an ingress gateway, ", "api-gateway": "an
 const described = n =>
   n.Source === "routing-config"
     ? "routes to other services"
-    : (gateways[n.Kind] ?? "") + count(n.InstanceCount, "instance");
+    : (gateways[n.Kind] ?? "") + (n.Verdict ? share(n.Verdict) + " healthy" : "no instances");
 
 const neighbour = n =>
   h(
@@ -86,7 +87,7 @@ const neighbour = n =>
     { class: "box" },
     link(to("services", n.Name, { view: "topology" }, n.Datacenter || undefined), n.Name),
     " ",
-    n.Source !== "routing-config" && status(n.ChecksCritical ? "critical" : n.ChecksWarning ? "warning" : "passing"),
+    n.Verdict && status(n.Verdict.Status),
     h("small", { class: "soft" }, described(n)),
   );
 

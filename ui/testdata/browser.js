@@ -37,13 +37,17 @@ const agree = async (says, name) => {
   await dialog.getByText(says).waitFor();
   await dialog.getByRole("button", { name }).click();
 };
+const loginAs = async secret => {
+  await page.evaluate(t => sessionStorage.setItem("concord-token", t), secret);
+  await page.reload();
+};
 const read = async key => Buffer.from((await api("GET", "/v1/kv/" + key))[0].Value, "base64").toString();
 
 /** What each page shows of the shop, and the pages in the screenshots. */
 const places = {
   overview: "connection refused",
   services: "pgbouncer",
-  "services/shop": "connection refused",
+  "services/shop": "shop is degraded",
   "services/shop?view=topology": "some requests",
   "services/catalog?view=topology": "Who may connect",
   "services/shop?view=routing": "90 %",
@@ -78,7 +82,9 @@ const shown = [
 const steps = {
   async "a client without a token sees why it sees nothing"() {
     await page.goto(address);
-    await sees("lacks permission 'operator:read'");
+    await sees("Log in to see the cluster's health");
+    await open("services", "Log in first");
+    await open("overview", "lacks permission 'operator:read'");
     await page.getByRole("link", { name: "Log in with a token." }).click();
     await page.getByLabel("Secret ID of your token").fill("wrong");
     await page.keyboard.press("Enter");
@@ -111,6 +117,37 @@ const steps = {
     await sees("shop-web-2");
   },
 
+  async "a verdict is that of DNS, and says what it could not see"() {
+    const register = (Node, Status, Service, checks = []) =>
+      api("PUT", "/v1/catalog/register", { Node, Address: "10.0.4.1", Check: { Name: "host", Status } }).then(() =>
+        api("PUT", "/v1/catalog/register", instance(Node, Service, checks)),
+      );
+    const busy = check("http", "critical", `HTTP GET http://10.0.4.1/${"long/".repeat(30)}: 503 Busy Output: `);
+    await register("n1", "critical", "pay");
+    await register("n2", "passing", "pay", [busy]);
+    await register("n1", "critical", "api");
+    await register("n2", "passing", "api");
+    await api("PUT", "/v1/agent/service/register", { Name: "mailer" });
+    await api("PUT", "/v1/agent/service/maintenance/mailer?enable=true&reason=new+disk");
+    const says = () => page.locator("main").innerText();
+    await open("overview", "new disk");
+    assert.match(await says(), /pay is down: 0 of 2[^]*api is degraded: 1 of 2[^]*mailer is in maintenance/);
+    await page.setViewportSize({ width: 375, height: 700 });
+    await open("services", "0 of 2 healthy");
+    assert.match(await says(), /pay\s+0 of 2 healthy\s+down\s+api\s+1 of 2 healthy\s+degraded/);
+    await open("services/pay", "n2: 503 Busy");
+    await page.setViewportSize(desktop);
+    const Rules = 'node "n1" { policy = "read" } service_prefix "" { policy = "read" }',
+      policy = await api("PUT", "/v1/acl/policy", { Name: "one-node", Rules }),
+      weak = await api("PUT", "/v1/acl/token", { Policies: [{ ID: policy.ID }] });
+    await loginAs(weak.SecretID);
+    await open("overview", "api may be down: 0 of 1 visible");
+    await sees("may not read all nodes");
+    await loginAs(token);
+    for (const Node of ["n1", "n2"]) await api("PUT", "/v1/catalog/deregister", { Node });
+    await api("PUT", "/v1/agent/service/deregister/mailer");
+  },
+
   async "the keyboard alone is enough"() {
     await open("overview", "leads");
     const first = await work(async () => {
@@ -126,11 +163,11 @@ const steps = {
     }
     assert(reached.includes("Services") && reached.includes("shop"), "Tab reaches only " + reached);
     await page.keyboard.press("Enter");
-    await sees("connection refused");
+    await sees("shop-web-1");
   },
 
   async "a change shows at once, and leaves alone what the user types"() {
-    await open("services", "postgres");
+    await open("services", "pgbouncer");
     await page.keyboard.press("/");
     await page.keyboard.type("sho");
     await page.getByRole("link", { name: "postgres" }).waitFor({ state: "detached" });
@@ -241,8 +278,7 @@ const steps = {
     await open("kv/shop/config?edit=yes", "No errors found.");
     await click("button", "Save");
     await sees("lacks permission 'key:write'");
-    await page.evaluate(t => sessionStorage.setItem("concord-token", t), token);
-    await page.reload();
+    await loginAs(token);
   },
 
   async "a person logs in at a provider, and comes back"() {
@@ -266,8 +302,7 @@ const steps = {
     await sees("service storefront");
     assert(page.url().endsWith("/ui/#/dc1/access"), page.url());
     provider.close();
-    await page.evaluate(t => sessionStorage.setItem("concord-token", t), token);
-    await page.reload();
+    await loginAs(token);
   },
 
   async "hostile texts stay texts"() {
@@ -389,16 +424,24 @@ const steps = {
     console.log("start " + leader);
   },
 
+  async "a datacenter whose servers do not respond gets a red verdict"() {
+    await page.goto(address + "/ui/#/dc9/overview");
+    await page.locator(".verdict.critical").getByText("No server responds").waitFor();
+    await page.locator("#live.lost").getByText("no servers").waitFor();
+    await open("overview", "leads"); // this one's do
+    assert.equal(await page.innerText("#live"), "live");
+  },
+
   async "a lost agent shows, and its return"() {
-    await open("services?search=postgres", "primary");
+    await open("services?search=postgres", "97 % full");
     const { Config } = await api("GET", "/v1/agent/self");
     console.log("stop " + Config.NodeName);
     await sees("disconnected");
-    await sees("primary");
+    await sees("97 % full");
     await click("link", "Peers"); // nobody has seen that page lately
     await page.getByRole("heading", { name: "Peers" }).waitFor();
     await page.goBack();
-    await sees("primary");
+    await sees("97 % full");
     console.log("start " + Config.NodeName);
     await page.locator("#live").getByText("live", { exact: true }).waitFor();
   },
@@ -417,7 +460,9 @@ const steps = {
     await open("members", "A quorum of these servers must reach each other");
     await sees(others[0]);
     await open("overview", "does not respond");
-    for (const name of others) await page.locator(".problems").getByText(name).waitFor();
+    for (const name of others) await page.locator(".problems b").getByText(name).waitFor();
+    await sees("This is the last known health.");
+    assert.equal(await page.innerText("#live.lost"), "no leader");
     await open("members", "A quorum of these servers must reach each other");
     for (const name of others) console.log("start " + name);
     await sees("leads in term");

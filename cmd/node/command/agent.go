@@ -88,6 +88,9 @@ func members(fs *flag.FlagSet) func(*call) error {
 		if err := c.api.Get("/v1/agent/members", query, &all); err != nil {
 			return fmt.Errorf("Error retrieving members: %w", err)
 		}
+		if len(all) == 0 && !*wan && *filter == "" && *segment == "_all" { // the agent itself is always one
+			c.ui.Warn("ACLs hide all members. Log in first: set CONSUL_HTTP_TOKEN or -token to a token with node:read.")
+		}
 		all = slices.DeleteFunc(all, func(m member) bool { return !match.MatchString(memberStatus[m.Status]) })
 		if len(all) == 0 {
 			return exit(2) // as Consul: nobody matches

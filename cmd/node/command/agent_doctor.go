@@ -99,7 +99,8 @@ func (c *call) findings(found []doctor.Finding, asJSON bool) error {
 		c.ui.Output("Nothing is wrong.")
 	}
 	for _, f := range found {
-		c.ui.Output(fmt.Sprintf("%s: %s (%s)\n    %s", strings.ToUpper(string(f.Severity)), f.What, f.Name, f.Remedy))
+		c.ui.Output(fmt.Sprintf("%s: %s (%s)\n    %s", strings.ToUpper(string(f.Severity)), line(f.What), f.Name,
+			f.Remedy))
 	}
 	return nil
 }

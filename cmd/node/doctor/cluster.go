@@ -14,10 +14,11 @@ import (
 
 // cluster has the views of all agents that were asked, by address.
 type cluster struct {
-	views  []*view // that answered
-	silent []*view
-	tokens strayTokens
-	links  links
+	views    []*view // that answered
+	silent   []*view
+	tokens   strayTokens
+	links    links
+	services services
 }
 
 func (c *cluster) add(v *view) {
@@ -55,7 +56,19 @@ func first(find func(v *view) []string) func(*cluster) []string {
 
 func unreachable(c *cluster) (out []string) {
 	for _, v := range c.silent {
-		out = append(out, fmt.Sprintf("Cannot query the agent at %s: %s.", v.address, v.failed))
+		if !v.forbids {
+			out = append(out, fmt.Sprintf("Cannot query the agent at %s: %s.", v.address, v.failed))
+		}
+	}
+	return out
+}
+
+func refusedToken(c *cluster) (out []string) {
+	for _, v := range c.silent {
+		if v.forbids {
+			out = append(out, fmt.Sprintf("The agent at %s is running, but denies access, so nothing was checked there.",
+				v.address))
+		}
 	}
 	return out
 }

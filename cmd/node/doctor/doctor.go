@@ -43,6 +43,7 @@ func Cluster(ctx context.Context, agents map[string]API) []Finding {
 	if i := slices.IndexFunc(c.views, func(v *view) bool { return v.leader != "" }); i >= 0 {
 		all.Go(func() { c.links.check(ctx, agents[c.views[i].address], c.views[i]) })
 	}
+	all.Go(func() { c.services.check(ctx, agents, c.views) })
 	if i := slices.IndexFunc(c.views, (*view).servesACLs); i >= 0 {
 		c.tokens.check(ctx, agents[c.views[i].address])
 	}

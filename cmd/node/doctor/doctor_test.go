@@ -24,7 +24,7 @@ import (
 	"concord/store"
 )
 
-// fake is an agent with prepared answers by path. "403" is an answer of its own.
+// fake is an agent with prepared answers by path. "403" and "404" are answers of their own.
 type fake map[string]string
 
 func (f fake) Read(_ context.Context, path string, query url.Values) (int, http.Header, []byte, error) {
@@ -37,6 +37,8 @@ func (f fake) Read(_ context.Context, path string, query url.Values) (int, http.
 		return 0, nil, nil, errors.New("connection refused")
 	case text == "403":
 		return http.StatusForbidden, nil, []byte("Permission denied"), nil
+	case text == "404":
+		return http.StatusNotFound, nil, nil, nil
 	case path == "/v1/agent/host" && !strings.Contains(text, "CollectionTime"):
 		return http.StatusOK, nil, fmt.Appendf(nil, `{"CollectionTime":%d,%s`, time.Now().UnixNano(), text[1:]), nil
 	}
@@ -63,6 +65,7 @@ func sound(t *testing.T, name string, changes ...string) fake {
 		"/v1/acl/replication?dc=dc2": `{"SourceDatacenter":"dc1"}`,
 		"/v1/acl/tokens?dc=dc1":      `[{"AccessorID":"global"},{"AccessorID":"unused"}]`,
 		"/v1/acl/tokens?dc=dc2":      `[{"AccessorID":"global"},{"AccessorID":"own","Local":true}]`,
+		verdicts:                     `{"Services":[],"Nodes":[],"Counts":{"Services":{"passing":9}},"Unseen":[]}`,
 		"/v1/status/leader":          `"10.0.0.1:8300"`,
 		"/v1/agent/members":          "[" + memberJSON("a") + "," + memberJSON("b") + "," + memberJSON("c") + "]",
 		configuration: `{"Servers":[{"ID":"a","Node":"a","Voter":true},
@@ -126,6 +129,9 @@ func faulty(t *testing.T) map[string]struct {
 		return one("a reports: a cause.", slices.Concat(headless, changes,
 			of("A", "9", `"blocker":"`+kind+`","blocker_cause":"a cause",`))...)
 	}
+	service := func(says, fields string) fault {
+		return one(says, verdicts, `"Services":[]`, `"Services":[{"Name":"db","Total":3,`+fields+`}]`)
+	}
 	const met = `"other_clusters":"x@10.9.0.1=X",`
 	return map[string]fault{
 		"two-clusters": {[]fake{sound(t, "a", of("B/A", "40", "")...),
@@ -141,6 +147,16 @@ func faulty(t *testing.T) map[string]struct {
 		"agent-silent":   {[]fake{sound(t, "a"), {}}, "Cannot query the agent at agent-1: connection refused."},
 		"quorum-lost": one("The quorum is lost, so there is no leader. Voters alive: 1 of 3. Down: b, c.", append(headless,
 			gone("b", "c")...)...),
+		"token-refused": one("The agent at agent-0 is running, but denies access", self, sound(t, "a")[self], "403"),
+		"service-down": service(`The service db is down: 0 of 3 instances healthy. The check "up" on n1 says: "no\nway".`,
+			`"Status":"down","Reason":{"Node":"n1","Check":"up","Text":"no\nway"}`),
+		"service-unknown":  service("db may be down: 0 of 3 visible instances", `"Status":"unknown","Partial":true`),
+		"service-degraded": one("5 more services have the status degraded.", verdicts, `"passing":9`, `"degraded":25`),
+		"maintenance":      service("The service db is in maintenance", `"Status":"maintenance"`),
+		"node-failing": one(`The node n1 fails. See the check "disk" on n1.`, verdicts, `"Nodes":[]`,
+			`"Nodes":[{"Name":"n1","Status":"critical","Reason":{"Node":"n1","Check":"disk"}}]`),
+		"services-unchecked": one("The services were not checked: a runs an earlier release.", verdicts,
+			sound(t, "a")[verdicts], "404"),
 		"data-lost":        reports("data-lost"),
 		"not-bootstrapped": reports("not-bootstrapped"),
 		"no-server":        reports("no-server"),
@@ -266,6 +282,15 @@ func TestTwoClustersComeFirst(t *testing.T) {
 	}
 }
 
+// During an upgrade, any agent that can judge the services does.
+func TestServicesAreJudgedByTheNextAgent(t *testing.T) {
+	t.Parallel()
+	found := Cluster(t.Context(), map[string]API{"1": sound(t, "a", verdicts, sound(t, "a")[verdicts], "404"),
+		"2": sound(t, "b", verdicts, `"Services":[]`, `"Services":[{"Name":"db","Status":"down"}]`)})
+	require.Len(t, found, 1)
+	require.Equal(t, "service-down", found[0].Name)
+}
+
 // A server with another gossip key has met none of Consul's agents, and lists them as the catalog has them.
 func TestAgentsThatWereNeverHeard(t *testing.T) {
 	t.Parallel()
@@ -295,7 +320,7 @@ func TestClientWithoutServers(t *testing.T) {
 func TestNoServerToSpare(t *testing.T) {
 	t.Parallel()
 	v := &view{}
-	v.health.Servers = []health{{Name: "new", StableSince: time.Now()}}
+	v.health.Servers = []serverHealth{{Name: "new", StableSince: time.Now()}}
 	for voters, warns := range map[int]bool{1: false, 2: true, 3: false, 4: false} {
 		v.raft.Servers = slices.Repeat([]server{{Voter: true}}, voters)
 		require.Equal(t, warns, len(evenVoters(v)) > 0, voters)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"concord/catalog/health"
 	"concord/internal/descriptors"
 	"concord/node"
 )
@@ -51,9 +52,13 @@ var rules = []rule{
 		nil, replaced,
 		"Move the directory aside, and start the server: it joins the recovered cluster. The old data may have writes " +
 			"that the recovery lost."},
-	{"agent-silent", Problem, "An agent that you named does not respond, or denies your token access.",
+	{"agent-silent", Problem, "An agent that you named does not respond.",
 		unreachable, nil,
-		"Start the agent, or read its log. If it is running, check the address, the token, TLS and firewalls."},
+		"Start the agent, or read its log. If it is running, check the address, TLS and firewalls."},
+	{"token-refused", Problem, "An agent that you named denies access: the token is missing, unknown or lacks agent:read.",
+		refusedToken, nil,
+		"Log in first: set CONSUL_HTTP_TOKEN or -token to a token with operator:read, agent:read, node:read, " +
+			"service:read and keyring:read."},
 	{"quorum-lost", Problem, "There is no leader, and gossip reports at least half of the voters as down.",
 		once(quorumLost), nil,
 		"Start the lost servers. If they are lost for good, stop all surviving servers and run 'PROGRAM operator " +
@@ -93,6 +98,10 @@ var rules = []rule{
 		"Until it works, deleted tokens and old intentions stay valid there. Check that the primary is reachable, and " +
 			"give all servers a global token with acl:write and operator:write: " +
 			"'PROGRAM acl set-agent-token replication TOKEN'."},
+	{"service-down", Problem, "A service has no healthy instance, and not all are in maintenance.",
+		servicesThatAre(health.Down), nil,
+		"DNS returns no address for it. Repair the check or the node that is named, or deregister a service that is " +
+			"gone for good."},
 	{"disk-full", Problem, "The file system of the data directory has less than 5 % or 1 GiB free.",
 		each(fullDisk), fullDirectory,
 		"Free some space or enlarge the file system. A server exits when its disk is full."},
@@ -107,6 +116,9 @@ var rules = []rule{
 		"If it is running, open the gossip port (TCP and UDP, 8301). Otherwise start it, with an empty data directory " +
 			"if the cluster was recovered without it. " +
 			"If it is lost for good, run 'PROGRAM force-leave NAME'."},
+	{"service-unknown", Warning, "No visible instance of a service is healthy, and the token may not read all nodes.",
+		servicesThatAre(health.Unknown), nil,
+		"Pass a token with node:read for all nodes in -token, to see whether it has healthy instances elsewhere."},
 	{"datacenter-unreachable", Warning, "A federated datacenter does not respond or has no leader, " +
 		"or the primary was never joined.", unreachableDatacenters, nil,
 		"Run 'PROGRAM members -wan', and 'PROGRAM doctor' in that datacenter. Open ports 8300 and 8302 between all " +
@@ -184,6 +196,17 @@ var rules = []rule{
 			"remove its data directory first."},
 	{"token-weak", Warning, "The token lacks permissions that the doctor needs.", each(denied), nil,
 		"Pass a token with operator:read, agent:read, node:read and keyring:read in -token."},
+	{"service-degraded", Note, "Some instances of a service fail, and others are healthy.",
+		servicesThatAre(health.Degraded), nil,
+		"DNS returns only the healthy ones. Repair the check or the node that is named."},
+	{"node-failing", Note, "A check of a node that is not a failed server fails.", failingNodes, nil,
+		"DNS omits the node's services. Repair it, or run 'PROGRAM force-leave NAME' if it is gone for good."},
+	{"maintenance", Note, "A node, or every instance of a service, is in maintenance mode.", inMaintenance, nil,
+		"DNS omits it. When the work is done, run 'PROGRAM maint -disable' at its agent, with -service=ID for a service."},
+	{"services-unchecked", Note, "The health of services could not be read, or only in part, or without a leader.",
+		uncheckedServices, nil,
+		"Solve the problems above first. For all services, ask an agent of this release with a token that has node:read " +
+			"and service:read for all names."},
 	{"token-local-manager", Note, "A secondary datacenter has a local token with the policy global-management.",
 		localManagers, nil,
 		"That is fine if you created it. Otherwise an intruder has bootstrapped ACLs there: delete it, and rotate all tokens."},

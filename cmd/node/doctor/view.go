@@ -35,13 +35,15 @@ const patience = 15 * time.Second
 type view struct {
 	address string
 	failed  string          // why the agent did not answer
+	forbids bool            // it did answer, with a denial
 	denied  []string        // paths that the token may not read, or not in full
 	known   map[string]bool // paths that were answered in full
 	self    self
+	reaches bool // a server
 	leader  string
 	members []member
 	raft    struct{ Servers []server }
-	health  struct{ Servers []health }
+	health  struct{ Servers []serverHealth }
 	keys    []keyring
 	machine struct {
 		Disk           *struct{ Total, Free uint64 }
@@ -90,8 +92,8 @@ type server struct {
 	Voter             bool
 }
 
-// health is autopilot's opinion of a server.
-type health struct {
+// serverHealth is autopilot's opinion of a server.
+type serverHealth struct {
 	Name, Address, SerfStatus, LastContact string
 	Leader, Healthy, Voter                 bool
 	StableSince                            time.Time
@@ -128,14 +130,14 @@ func look(ctx context.Context, address string, api API) *view {
 		if wrapped := new(url.Error); errors.As(err, &wrapped) {
 			err = wrapped.Err // the address is told already
 		}
-		v.failed = err.Error()
+		v.failed, v.forbids = err.Error(), errors.Is(err, errDenied)
 		return v
 	}
 	paths := map[string]any{members: &v.members,
 		configuration: &v.raft, "/v1/operator/autopilot/health": &v.health,
 		keyrings: &v.keys, "/v1/agent/metrics": &v.metrics,
 		"/v1/agent/metrics/certificates": &v.ends, rateLimits: &v.limits}
-	if read(ctx, api, "/v1/status/leader", &v.leader) != nil || v.leader == "" {
+	if v.reaches = read(ctx, api, "/v1/status/leader", &v.leader) == nil; v.leader == "" {
 		delete(paths, "/v1/operator/autopilot/health") // only a leader knows it, and the agent would wait for one
 		delete(paths, rateLimits)
 	}
@@ -181,17 +183,33 @@ func read(ctx context.Context, api API, path string, to any) error {
 	return err
 }
 
+// get reads an answer that must be complete.
 func get(ctx context.Context, api API, path string, query url.Values, to any) error {
+	body, filtered, err := fetch(ctx, api, path, query)
+	if err != nil {
+		return err
+	}
+	if filtered {
+		return errDenied
+	}
+	return json.Unmarshal(body, to)
+}
+
+var errNoRoute = errors.New("status 404")
+
+func fetch(ctx context.Context, api API, path string, query url.Values) (body []byte, filtered bool, err error) {
 	status, header, body, err := api.Read(ctx, path, query)
 	switch {
 	case err != nil:
-		return err
-	case status == http.StatusForbidden, header.Get("X-Consul-Results-Filtered-By-ACLs") == "true":
-		return errDenied
-	case status != http.StatusOK && status != http.StatusTooManyRequests: // autopilot's answer if a server is unhealthy
-		return fmt.Errorf("status %d: %s", status, strings.TrimSpace(string(body)))
+	case status == http.StatusForbidden:
+		err = errDenied
+	case status == http.StatusNotFound:
+		err = fmt.Errorf("%w: %s", errNoRoute, strings.TrimSpace(string(body)))
+	case status == http.StatusTooManyRequests && json.Valid(body): // autopilot's answer if a server is unhealthy
+	case status != http.StatusOK:
+		err = fmt.Errorf("status %d: %s", status, strings.TrimSpace(string(body)))
 	}
-	return json.Unmarshal(body, to)
+	return body, header.Get("X-Consul-Results-Filtered-By-ACLs") == "true", err
 }
 
 func (v *view) name() string { return v.self.Config.NodeName }

@@ -1,0 +1,144 @@
+package doctor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"concord/catalog/health"
+)
+
+// verdicts is where an agent judges its datacenter as its DNS does.
+const verdicts = "/v1/internal/ui/health"
+
+// services has the verdict on each datacenter of the agents that were asked.
+type services struct {
+	judged    []judged
+	unchecked []string
+}
+
+type judged struct {
+	health.Summary
+	by *view
+	in string // " in DATACENTER" if there are several
+}
+
+// check asks one agent of each datacenter, and the next if that one cannot tell. Those with a leader come first.
+func (s *services) check(ctx context.Context, agents map[string]API, views []*view) {
+	byDatacenter, names := map[string][]*view{}, []string{}
+	for _, led := range []bool{true, false} {
+		for _, v := range views {
+			if dc := v.self.Config.Datacenter; led == (v.leader != "") {
+				byDatacenter[dc], names = append(byDatacenter[dc], v), append(names, dc)
+			}
+		}
+	}
+	slices.Sort(names)
+	for _, dc := range slices.Compact(names) {
+		in := ""
+		if len(byDatacenter) > 1 {
+			in = " in " + dc
+		}
+		s.checkOne(ctx, agents, byDatacenter[dc], in)
+	}
+}
+
+func (s *services) checkOne(ctx context.Context, agents map[string]API, views []*view, in string) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	why := "no server responds"
+	for _, v := range views {
+		if !v.reaches {
+			continue
+		}
+		query, j := url.Values{}, judged{by: v, in: in}
+		if v.leader == "" {
+			query.Set("stale", "")
+		}
+		body, _, err := fetch(ctx, agents[v.address], verdicts, query) // it says itself what ACLs hide
+		if err == nil {
+			err = json.Unmarshal(body, &j.Summary)
+		}
+		switch {
+		case err == nil:
+			if s.judged = append(s.judged, j); len(j.Unseen) > 0 {
+				s.unchecked = append(s.unchecked,
+					fmt.Sprintf("The services%s were not fully checked. %s", in, strings.Join(j.Unseen, " ")))
+			}
+			return
+		case errors.Is(err, errNoRoute):
+			why = v.name() + " runs an earlier release"
+		default:
+			why = err.Error()
+		}
+	}
+	s.unchecked = append(s.unchecked, fmt.Sprintf("The services%s were not checked: %s.", in, why))
+}
+
+// servicesThatAre finds the services of a status.
+func servicesThatAre(status health.Status) func(*cluster) []string {
+	verb := map[health.Status]string{health.Down: "is down", health.Unknown: "may be down",
+		health.Degraded: "is degraded", health.Maintenance: "is in maintenance"}[status]
+	return func(c *cluster) (out []string) {
+		for _, j := range c.services.judged {
+			for _, s := range j.Services {
+				if s.Status != status {
+					continue
+				}
+				visible := ""
+				if s.Partial {
+					visible = " visible"
+				}
+				out = append(out, fmt.Sprintf("The service %s%s %s: %d of %d%s instances healthy. %s", s.Name, j.in, verb,
+					s.Healthy, s.Total, visible, because(s.Reason)))
+			}
+			out = append(out, j.more(j.Counts.Services, "services", status)...)
+		}
+		return out
+	}
+}
+
+// nodesThatAre finds the nodes of a status. Failed servers are a finding of their own.
+func nodesThatAre(c *cluster, status health.Status, verb string) (out []string) {
+	for _, j := range c.services.judged {
+		_, down := j.by.servers()
+		for _, n := range j.Nodes {
+			if n.Status == status && !slices.Contains(down, n.Name) {
+				out = append(out, fmt.Sprintf("The node %s%s %s. %s", n.Name, j.in, verb, because(n.Reason)))
+			}
+		}
+		out = append(out, j.more(j.Counts.Nodes, "nodes", status)...)
+	}
+	return out
+}
+
+// more counts those that a summary does not list.
+func (j *judged) more(counts map[health.Status]int, things string, status health.Status) []string {
+	n := counts[status] - health.MaxListed
+	if n <= 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%d more %s%s have the status %s.", n, things, j.in, status)}
+}
+
+// because quotes the text of a reason, which a checked program has written.
+func because(r *health.Reason) string {
+	switch {
+	case r == nil:
+		return ""
+	case r.Text == "":
+		return fmt.Sprintf("See the check %q on %s.", r.Check, r.Node)
+	}
+	return fmt.Sprintf("The check %q on %s says: %q.", r.Check, r.Node, r.Text)
+}
+
+func failingNodes(c *cluster) []string      { return nodesThatAre(c, health.Critical, "fails") }
+func uncheckedServices(c *cluster) []string { return c.services.unchecked }
+
+func inMaintenance(c *cluster) []string {
+	return append(nodesThatAre(c, health.Maintenance, "is in maintenance"), servicesThatAre(health.Maintenance)(c)...)
+}

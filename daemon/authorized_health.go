@@ -1,0 +1,3 @@
+package daemon
+
+func (c *authorizedAgent) OnlyPassing() bool { return c.agent.live.Load().DNS.OnlyPassing }
