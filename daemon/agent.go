@@ -20,6 +20,7 @@ import (
 	"concord/daemon/consulagents"
 	"concord/daemon/federation"
 	"concord/daemon/rexec"
+	"concord/daemon/tally"
 	"concord/internal/descriptors"
 	"concord/internal/loglimit"
 	"concord/internal/prng"
@@ -49,6 +50,7 @@ type Agent struct {
 	tasks  *localTasks
 	events *events
 	limits *limits
+	tally  *tally.Table // nil at a client agent
 	report *telemetry.Reporter
 	cache  *httpapi.Cache
 	conns  *descriptors.Pool // of all listeners
@@ -77,6 +79,7 @@ type Agent struct {
 
 	dnsOverGRPC *dnsapi.Server
 	http        *httpAPI
+	sharing     atomic.Pointer[httpapi.Server] // the same, for the counts of clients that share reads
 	grpc        []grpcListeners
 	watches     *watches
 
@@ -210,6 +213,10 @@ func (a *Agent) diskFailed(err error) {
 func (a *Agent) openNode() error {
 	cfg := a.cfg.Node
 	cfg.ID, cfg.Address, cfg.Admit = a.id, a.cfg.Advertise.String(), a.admit
+	if cfg.Server {
+		a.tally, cfg.Meter = tally.New(time.Now()), a.meter
+		go a.advanceTally()
+	}
 	if err := a.gossipIdentity(&cfg); err != nil {
 		return err
 	}
@@ -277,6 +284,7 @@ func (a *Agent) openAPIs() error {
 		return err
 	}
 	a.http = api
+	a.sharing.Store(api.server)
 	a.onClose(api.close)
 	a.watches = &watches{agent: a}
 	a.onClose(a.watches.close)
@@ -289,6 +297,12 @@ func (a *Agent) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	if req.Origin.Agent == "" {
 		req.Origin.Agent = a.cfg.Node.Name
 	}
+	resp := a.do(ctx, req)
+	a.count(req, resp)
+	return resp
+}
+
+func (a *Agent) do(ctx context.Context, req *wire.Request) *wire.Response {
 	if refused := a.awaitState(ctx, req); refused != nil {
 		return refused
 	}
@@ -320,6 +334,7 @@ func (a *Agent) Quick(req *wire.Request) *wire.Response {
 		return refused
 	}
 	requests.Add(1)
+	a.count(req, resp) // a refused one goes on to Do
 	return resp
 }
 

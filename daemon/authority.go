@@ -69,6 +69,8 @@ func (a *Agent) trustAuthority(now *catalog.Authority) error {
 func (a *Agent) certify(ctx context.Context, t node.CertifyTask) *wire.Response {
 	request := t.Procedure
 	switch p := request.(type) {
+	case *wire.Clients:
+		return a.tellClients(ctx, t.Token, p)
 	case *wire.ListAllKeys:
 		return a.keyringForClient(ctx, t.Token, p.Sealed, false)
 	case *wire.ChangeAllKeys:

@@ -43,6 +43,9 @@ func (a *Agent) dnsConfig(cfg dnsapi.Config) (dnsapi.Config, error) {
 	cfg.Datacenter, cfg.NodeName, cfg.Network = a.cfg.Node.Datacenter, a.cfg.Node.Name, a.cfg.Network
 	cfg.Domain, cfg.AltDomain, cfg.TranslateWAN = a.cfg.DNS.Domain, a.cfg.DNS.AltDomain, a.cfg.DNS.TranslateWAN
 	cfg.MaxConns, cfg.MaxRecursions, cfg.Descriptors = shares.DNS/listeners, shares.Recursions/listeners, a.conns
+	if a.cfg.Node.Server {
+		cfg.Unread = a.countUnread
+	}
 	var err error
 	cfg.Recursors, err = a.recursors(cfg.Recursors)
 	return cfg, err
@@ -74,7 +77,10 @@ func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response
 	case err != nil:
 		return &wire.Response{Code: wire.Failed, Err: err.Error()}
 	}
-	resp, _, age := c.cache.Read(ctx, now, sees, req, httpapi.Freshness{MaxAge: cfg.DNSMaxAge})
+	resp, hit, age := c.cache.Read(ctx, now, sees, req, httpapi.Freshness{MaxAge: cfg.DNSMaxAge})
+	if req.Token = now.token; hit {
+		c.count(req, resp)
+	}
 	aged := *resp
 	aged.LastContact += age
 	return &aged

@@ -236,7 +236,7 @@ func (n *Node) route(c *call) {
 		n.sendToDatacenter(c)
 		return
 	}
-	if n.server != nil && n.server.serves(c) {
+	if n.server != nil && n.server.serves(c) && !n.forOneServer(c.req) {
 		n.server.serve(c)
 		return
 	}
@@ -370,8 +370,11 @@ func (n *Node) onRPC(e transport.Envelope) {
 				req.Agent = e.Sender.Node
 			}
 			n.attribute(&req, &e)
-			n.startCall(Origin{Peer: e.From, Conn: e.Conn, ID: req.ID, Client: e.Sender.Client,
-				Remote: e.Sender.Remote}, &req)
+			from := Origin{Peer: e.From, Conn: e.Conn, ID: req.ID, Client: e.Sender.Client, Remote: e.Sender.Remote}
+			if n.cfg.Meter != nil {
+				from.Meter = n.cfg.Meter(&req)
+			}
+			n.startCall(from, &req)
 			return
 		}
 	case rpcResponse:
@@ -453,6 +456,9 @@ func (n *Node) answer(c *call, resp *wire.Response) {
 func ResponseEnvelope(o Origin, resp *wire.Response) transport.Envelope {
 	r := *resp
 	r.ID = o.ID
-	return transport.Envelope{To: o.Peer, Conn: o.Conn, Class: transport.RPC,
-		Payload: wire.AppendResponse([]byte{rpcResponse}, &r)}
+	payload := wire.AppendResponse([]byte{rpcResponse}, &r)
+	if o.Meter != nil {
+		o.Meter.Responded(resp, len(payload))
+	}
+	return transport.Envelope{To: o.Peer, Conn: o.Conn, Class: transport.RPC, Payload: payload}
 }

@@ -39,6 +39,8 @@ type Config struct {
 	// Admit answers a request of another node in place of the server, if there are too many of them; nil: it answers
 	// none.
 	Admit func(*wire.Request) *wire.Response
+	// Meter begins to count a request of another node; nil: none is counted. It returns nil for one that is not.
+	Meter func(*wire.Request) Meter
 
 	// Bootstrap: form a cluster of this server alone, at once. Expect: form one when so many servers
 	// have met. At most one of them; neither: join an existing cluster.

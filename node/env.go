@@ -172,6 +172,7 @@ type Origin struct {
 	ID    uint64         // its number of the request
 	// Client tells that the sender has proven to be no server of this datacenter, Remote that it is one of another.
 	Client, Remote bool
+	Meter          Meter // nil: nobody counts the request
 }
 
 // Told is an answer to one of many callers, which share the response.

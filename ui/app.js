@@ -21,7 +21,7 @@ import * as overview from "./pages/overview.js";
  * @typedef {{dc: string, silent: string}} Outage
  * @typedef {{title: (r: Route) => string, trail?: (r: Route) => any[],
  *   reads?: (r: Route, leaderless?: boolean) => Record<string, string>,
- *   asks?: (r: Route) => Record<string, string>, stands?: boolean, draw: (v: View) => any}} Page
+ *   asks?: (r: Route) => Record<string, string>, every?: number, stands?: boolean, draw: (v: View) => any}} Page
  */
 
 /** The menu: groups with their pages, by their names in the address. */
@@ -30,7 +30,7 @@ const menu = {
   Catalog: { services: "Services", nodes: "Nodes", queries: "Prepared queries" },
   Data: { kv: "Key/Value", sessions: "Sessions" },
   Mesh: { intentions: "Intentions", config: "Configuration", peers: "Peers" },
-  Operate: { members: "Servers and gossip", access: "Access" },
+  Operate: { members: "Servers and gossip", clients: "Top clients", access: "Access" },
 };
 
 /**
@@ -49,6 +49,7 @@ const pages = {
   config: { all: () => import("./pages/config.js") },
   peers: { all: () => import("./pages/peers.js") },
   members: { all: () => import("./pages/members.js") },
+  clients: { all: () => import("./pages/clients.js") },
   access: { all: () => import("./pages/access.js") },
   token: { all: () => import("./pages/token.js"), within: "access" },
   policy: { all: () => import("./pages/policy.js"), within: "access" },
@@ -254,7 +255,7 @@ function start(page, route, end, data = {}, there = false) {
     go();
   };
   follow({ ...reads, datacenters: "/v1/catalog/datacenters" }, news, state, end);
-  askAgain(asks, told, end);
+  askAgain(asks, told, end, page.every);
   draw();
   return self;
 }
@@ -277,7 +278,7 @@ function arrive(content) {
  * @param {(name: string, body: any, problem?: any) => void} told
  * @param {AbortSignal} end
  */
-async function askAgain(asks, told, end) {
+async function askAgain(asks, told, end, every = again) {
   const one = ([name, path]) =>
     ask("GET", path, undefined, end).then(
       body => told(name, body),
@@ -286,7 +287,7 @@ async function askAgain(asks, told, end) {
   while (Object.keys(asks).length > 0 && !end.aborted) {
     await seen(end);
     await Promise.all(Object.entries(asks).map(one));
-    await pause(again, end);
+    await pause(every, end);
   }
 }
 

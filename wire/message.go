@@ -166,7 +166,7 @@ func readConsistency(r *reader) Consistency {
 func AppendResponse(dst []byte, s *Response) []byte {
 	size := 64 + len(s.Err) + len(s.Leader)
 	if s.Answer != nil {
-		size += answerSize(s.Answer)
+		size += AnswerSize(s.Answer)
 	}
 	fields := 11
 	if len(s.Trace) > 0 {

@@ -49,6 +49,7 @@ var procedures = [...]Procedure{
 	27: &FindWrite{},
 	28: &ListAllKeys{},
 	29: &ChangeAllKeys{},
+	30: &Clients{},
 }
 
 // Procedures returns each procedure, without arguments.
@@ -238,6 +239,8 @@ type Reply struct {
 	Token string
 	// Links answers PeerLinks.
 	Links []PeerLink
+	// Loads answers Clients.
+	Loads []ServerLoad
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.
 	Version uint64
 }

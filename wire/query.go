@@ -46,8 +46,8 @@ func appendDirEntry(p []byte, e *catalog.DirEntry) []byte {
 	return msgpack.AppendUint(msgpack.AppendUint(p, e.CreateIndex), e.ModifyIndex)
 }
 
-// answerSize is about how long an encoded answer gets, for types that can tell quickly.
-func answerSize(a *catalog.Answer) int {
+// AnswerSize is about how long an encoded answer gets, for types that can tell quickly.
+func AnswerSize(a *catalog.Answer) int {
 	size := 40
 	switch v := a.Value.(type) {
 	case *catalog.SnapshotPage:

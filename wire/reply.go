@@ -30,6 +30,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	c.String(&r.Cluster)
 	c.Rare()
 	field.Optional(c, &r.ConfigReplication)
+	c.Rare()
+	field.List(c, &r.Loads, field.Value)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.

@@ -27,6 +27,8 @@ const MaxUDPAnswers = 8
 
 // Config has the settings of the front door. Durations are whole seconds where DNS counts in seconds.
 type Config struct {
+	// Unread hears of each query that needs no read of the catalog, such as for a malformed name; nil: nothing does.
+	Unread func(client wire.Origin)
 	// Network has the sockets of the server, and leads to the recursors; nil: the operating system.
 	Network network.Network
 

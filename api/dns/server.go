@@ -135,6 +135,9 @@ func (s *Server) serve(w dns.ResponseWriter, req *dns.Msg) {
 	client, _, _ := net.SplitHostPort(w.RemoteAddr().String())
 	q := s.query(s.backend, req, client, w.LocalAddr().Network() == "tcp")
 	data, err := q.respond()
+	if q.reads == 0 && q.cfg.Unread != nil {
+		q.cfg.Unread(q.origin())
+	}
 	if err == nil {
 		if !q.tcp {
 			s.remember(q, data)

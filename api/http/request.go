@@ -31,14 +31,15 @@ type servers interface {
 
 // request is a request being answered.
 type request struct {
-	s      *Server
-	w      http.ResponseWriter
-	r      *http.Request
-	conn   *conn  // nil in tests that have none
-	arg    string // what follows the route's path
-	params url.Values
-	code   int // of the answer, if it is not 200 nor an error
-	origin wire.Origin
+	s        *Server
+	w        http.ResponseWriter
+	r        *http.Request
+	conn     *conn  // nil in tests that have none
+	arg      string // what follows the route's path
+	params   url.Values
+	code     int // of the answer, if it is not 200 nor an error
+	origin   wire.Origin
+	audience *audience // nil: the request is answered for its own client alone
 
 	relayed string // the secret of a client that asks through another agent; empty: it is this agent's own client
 	through string // Caller.Agent
@@ -160,11 +161,20 @@ func (q *request) datacenter() string {
 func (q *request) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	req.Datacenter, req.Agent = q.dc, q.through
 	agent := q.agent()
+	if q.s.cfg.Tally != nil && (q.audience != nil || q.cached()) {
+		return q.tallied(ctx, agent, req)
+	}
+	resp, _ := q.send(ctx, agent, req)
+	return resp
+}
+
+// send asks the servers or the agent's cache, and tells whether that had the answer.
+func (q *request) send(ctx context.Context, agent Agent, req *wire.Request) (_ *wire.Response, hit bool) {
 	if !q.cached() {
 		if q.trace != nil {
-			return q.trail.noteResponse(req, q.traced(ctx, agent, req))
+			return q.trail.noteResponse(req, q.traced(ctx, agent, req)), false
 		}
-		return q.trail.noteResponse(req, agent.Do(ctx, req))
+		return q.trail.noteResponse(req, agent.Do(ctx, req)), false
 	}
 	var sees string
 	var err error
@@ -172,9 +182,9 @@ func (q *request) Do(ctx context.Context, req *wire.Request) *wire.Response {
 		sees, err = agent.Sees(ctx)
 	}
 	if denied := new(catalog.Denied); errors.As(err, &denied) {
-		return &wire.Response{Code: wire.Denied, Err: err.Error()}
+		return &wire.Response{Code: wire.Denied, Err: err.Error()}, false
 	} else if err != nil {
-		return &wire.Response{Code: wire.Failed, Err: err.Error()}
+		return &wire.Response{Code: wire.Failed, Err: err.Error()}, false
 	}
 	resp, hit, age := q.s.cache.Read(ctx, agent, sees, req, q.freshness)
 	h := q.w.Header()
@@ -184,7 +194,7 @@ func (q *request) Do(ctx context.Context, req *wire.Request) *wire.Response {
 		cacheHits.Add(1)
 		h["X-Cache"], h["Age"] = hitCache, []string{strconv.Itoa(int(age.Seconds()))}
 	}
-	return resp
+	return resp, hit
 }
 
 // cached tells whether the agent's own cache answers.

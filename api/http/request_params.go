@@ -41,7 +41,8 @@ var parameters = map[string]parameter{
 	"acquire":    {"session", "acquire the lock on the key for this session", nil},
 	"address":    {"text", "the server's address, instead of its ID", nil},
 	"authmethod": {"text", "only results of this auth method", nil},
-	"by":         {"source or destination", "the side of the intention that `name` must match", nil},
+	"by": {"text", "of intentions: the side that `name` must match, source or destination; of clients: what to " +
+		"group them by, client (the default), agent, address, token, method or name", nil},
 	"cached": {"flag",
 		"allow a response from the agent's cache, which is refreshed in the background; see Cache-Control", nil},
 	"cas": {"number",
@@ -111,6 +112,7 @@ var parameters = map[string]parameter{
 	"trace":       {"flag", "return a trace of the request in the header `X-Concord-Trace`", nil},
 	"verdict":     {"flag", "add the health as DNS sees it", nil},
 	"wait":        {"duration", "the timeout of a blocking query", nil},
+	"window":      {"10s, 1m or 15m", "the time that the counts cover; default: 1m", nil},
 	"wan":         {"flag", "use the WAN pool", nil},
 }
 

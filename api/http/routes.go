@@ -211,6 +211,8 @@ var routes = []route{
 		"Makes a gossip key the primary key", input{"a key", keyBody{}}, nil},
 	{"DELETE /v1/operator/keyring?local-only", removeKey, writes(acl.Keyring),
 		"Removes a gossip key from all members", input{"a key", keyBody{}}, nil},
+	{"GET /v1/operator/clients?by&window", listClients, reads(acl.Operator),
+		"Lists the clients that load the servers. It needs no leader", nothing, ClientReport{}},
 	{"GET /v1/operator/usage?global", countUsage, reads(acl.Operator),
 		"Counts nodes, services and instances", nothing, object{}},
 

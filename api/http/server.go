@@ -53,6 +53,8 @@ type Config struct {
 	Audit *audit.Log
 	// Tracer gets the paths of requests; nil: nobody does.
 	Tracer Tracer
+	// Tally counts the clients of a server; nil: this is none.
+	Tally Tally
 	// DisableCache lets the servers answer requests with ?cached as well.
 	DisableCache bool
 	// Cache is the agent's; nil: the server makes one.

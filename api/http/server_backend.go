@@ -29,6 +29,7 @@ type Agent interface {
 	// Sees tells apart clients that may see different things.
 	Sees(ctx context.Context) (string, error)
 	keyrings
+	loads
 	events
 	self
 	pools

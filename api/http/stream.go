@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/gzhttp"
 
 	"concord/api/audit"
+	"concord/wire"
 )
 
 // heartbeat is how long streams are silent. Proxies end connections that are silent for a minute.
@@ -23,11 +24,12 @@ const heartbeat = 20 * time.Second
 // stream sends what its client lacks of some reads, whenever one of them changes. While nothing does, it is one
 // goroutine that waits for the end of the connection. net/http has no part in it any more.
 type stream struct {
-	of    *feeds
-	conn  net.Conn
-	host  string // of the client
-	reads []fedRead
-	has   progress // belongs to the goroutine that writes
+	of     *feeds
+	conn   net.Conn
+	host   string // of the client
+	origin wire.Origin
+	reads  []fedRead
+	has    progress // belongs to the goroutine that writes
 	// writing says whether a goroutine writes, and whether it has to look again after that.
 	writing atomic.Int32
 	beat    atomic.Bool // the client has to hear something
@@ -64,7 +66,7 @@ func (q *request) begin(named []namedRead) (_ any, err error) {
 		return nil, err
 	}
 	host, _, _ := net.SplitHostPort(q.r.RemoteAddr) // empty for a unix socket
-	st := &stream{of: &q.s.feeds, host: host, reads: make([]fedRead, len(named)),
+	st := &stream{of: &q.s.feeds, host: host, origin: q.origin, reads: make([]fedRead, len(named)),
 		has: progress{view: viewOf(named, sees), reads: make([]clientHas, 0, len(named))}}
 	for i := range named {
 		r := &named[i]

@@ -63,6 +63,7 @@ type feeds struct {
 // feed follows one read for all streams that have it, with the permissions of one token. It keeps the newest answer
 // alone, so a client that reads slowly gets that and no queue.
 type feed struct {
+	audience
 	of     *feeds
 	key    string
 	host   string // of the client that asked first
@@ -111,7 +112,7 @@ func (all *feeds) join(st *stream, secret, sees string) error {
 		f, others := all.all[key]
 		if !others {
 			f = &feed{of: all, key: key, host: st.host, read: r.read, secret: secret}
-			all.all[key] = f
+			all.all[key], f.clients = f, f.origins
 		}
 		r.feed, r.read = f, nil
 		if f.add(st, i); !others {
@@ -349,7 +350,7 @@ func (f *feed) ask(ctx context.Context, at mark) (*state, mark) {
 	out := &collector{header: http.Header{}, status: http.StatusOK}
 	q := f.read.parsed
 	defer q.release()
-	q.w, q.r = out, q.r.WithContext(ctx)
+	q.w, q.r, q.audience = out, q.r.WithContext(ctx), &f.audience
 	if f.shared.Load() {
 		q.origin = q.origin.Shared()
 	}

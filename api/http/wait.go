@@ -48,8 +48,8 @@ type parked struct {
 	own      *conn
 	conn     net.Conn // the same, or TLS over it
 	asked    *asking  // until it has a cohort
-	origin   wire.Origin
 	cohort   *cohort
+	origin   wire.Origin
 	ends     []func(status int) // of the audit record, the metric and the log line
 	answered chan struct{}
 }

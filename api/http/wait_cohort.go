@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"concord/wire"
 )
 
 // longestGathering is how long a cohort takes members at most, while an equal one is waiting for a change.
@@ -26,6 +28,7 @@ type cohorts struct {
 // cohort is equal blocking queries, for which the handler runs once. It begins after the last of them has come. So each
 // gets a response that it might have got alone, and nothing is cached.
 type cohort struct {
+	audience
 	key    string
 	cancel context.CancelFunc
 	sealed chan struct{} // is closed when the response begins
@@ -66,10 +69,12 @@ func (all *cohorts) join(p *parked, header http.Header) {
 	g := all.newest[key]
 	if g == nil || g.begun {
 		var ahead <-chan struct{}
+		var asked *wire.Request
 		if g != nil {
-			ahead = g.sealed
+			ahead, asked = g.sealed, g.asked.Load()
 		}
 		g = all.start(a, ahead, header)
+		g.asked.CompareAndSwap(nil, asked) // its members wait already
 		g.key, all.newest[key] = key, g
 	}
 	p.asked, p.origin, p.cohort, g.members[p] = nil, a.q.origin, g, struct{}{}
@@ -81,6 +86,7 @@ func (all *cohorts) start(a *asking, ahead <-chan struct{}, header http.Header) 
 	g := &cohort{cancel: cancel, sealed: make(chan struct{}), members: map[*parked]struct{}{}}
 	q := *a.q // without what leads to the buffers of net/http
 	q.w, q.r, q.params = nil, q.r.WithContext(ctx), maps.Clone(q.params)
+	q.audience, g.clients = &g.audience, func() []*wire.Origin { return all.origins(g) }
 	go all.run(g, ahead, &asking{&q, a.e, a.m}, header)
 	return g
 }

@@ -69,6 +69,7 @@ const places = {
   peers: "Establish a peering",
   "access?view=tokens": "Initial Management Token",
   members: "leads in term",
+  clients: "Requests/s",
 };
 const shown = [
   "overview",

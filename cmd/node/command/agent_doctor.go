@@ -101,6 +101,13 @@ func (c *call) findings(found []doctor.Finding, asJSON bool) error {
 	for _, f := range found {
 		c.ui.Output(fmt.Sprintf("%s: %s (%s)\n    %s", strings.ToUpper(string(f.Severity)), line(f.What), f.Name,
 			f.Remedy))
+		if f.Entry != nil { // no line of JSON is EOF, and the quotes keep the shell from expanding a client's names
+			text, err := json.MarshalIndent(f.Entry, "", "  ")
+			if err != nil {
+				return err
+			}
+			c.ui.Output(fmt.Sprintf("\n%s config write - <<'EOF'\n%s\nEOF\n", version.Program(), text))
+		}
 	}
 	return nil
 }

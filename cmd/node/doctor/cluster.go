@@ -19,6 +19,7 @@ type cluster struct {
 	tokens   strayTokens
 	links    links
 	services services
+	clients  clients
 }
 
 func (c *cluster) add(v *view) {

@@ -6,6 +6,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"concord/catalog/entry"
 )
 
 // Severity says how soon a finding matters.
@@ -24,6 +26,7 @@ type Finding struct {
 	Severity Severity
 	What     string // is wrong, and where
 	Remedy   string
+	Entry    *entry.RequestLimit `json:",omitempty"` // that the remedy is to write
 }
 
 // Cluster asks the agents at some addresses, and returns what is wrong: problems first.
@@ -40,6 +43,7 @@ func Cluster(ctx context.Context, agents map[string]API) []Finding {
 		})
 	}
 	all.Wait()
+	all.Go(func() { c.clients.check(ctx, agents, c.views) })
 	if i := slices.IndexFunc(c.views, func(v *view) bool { return v.leader != "" }); i >= 0 {
 		all.Go(func() { c.links.check(ctx, agents[c.views[i].address], c.views[i]) })
 	}
@@ -48,12 +52,12 @@ func Cluster(ctx context.Context, agents map[string]API) []Finding {
 		c.tokens.check(ctx, agents[c.views[i].address])
 	}
 	all.Wait()
-	return examine(func(r *rule) []string {
+	return c.clients.withEntry(examine(func(r *rule) []string {
 		if r.cluster == nil {
 			return nil
 		}
 		return r.cluster(&c)
-	})
+	}))
 }
 
 // Directory looks at the data directory of a server that does not run. It writes a small file there to time the disk.
@@ -73,7 +77,7 @@ func examine(ask func(*rule) []string) []Finding {
 		for i := range rules {
 			if r := &rules[i]; r.severity == severity {
 				for _, what := range ask(r) {
-					out = append(out, Finding{r.name, severity, what, r.remedy})
+					out = append(out, Finding{Name: r.name, Severity: severity, What: what, Remedy: r.remedy})
 				}
 			}
 		}

@@ -215,6 +215,9 @@ func faulty(t *testing.T) map[string]struct {
 		"single-server": one("a is the only server: while it is down, the cluster is unavailable.", configuration,
 			sound(t, "a")[configuration],
 			`{"Servers":[{"ID":"a","Node":"a","Voter":true}]}`),
+		"client-floods":     {[]fake{loaded(t, "", flooding)}, "The client 10.0.0.7 at the agent web makes 90 % of the load"},
+		"client-limited":    {[]fake{loaded(t, limitOfFlooding, flooding)}, `The config entry "mine" limits it.`},
+		"clients-scattered": {[]fake{loaded(t, "", `{"Agent":"web","Address":"*","Requests":9000}`)}, "more addresses"},
 		"token-stray": one(`The global token x ("Bootstrap Token", bootstrapped 2026-01-02T03:04:05Z) is in dc2, but not `+
 			"in the primary dc1.", "/v1/acl/tokens?dc=dc2", `[`,
 			`[{"AccessorID":"x","Description":"Bootstrap Token","CreateTime":"2026-01-02T03:04:05Z"},`),

@@ -178,6 +178,9 @@ var rules = []rule{
 	{"gateway-certificate-ends", Warning, "The certificate in an inline-certificate config entry expires within 30 " +
 		"days, or within the threshold in telemetry.certificate.", first(endingAtGateways), nil,
 		"Run 'PROGRAM config write' with a new certificate. Gateways load it without a restart."},
+	{clientFloods, Warning, "One client makes half of a load of at least 200 small requests a second.", dominantClient, nil,
+		"Watch it with 'PROGRAM operator top'. To limit that client alone, write the config entry that the doctor " +
+			"prints. It changes no other entry, and 'PROGRAM config delete' lifts the limit."},
 	{"requests-stopped", Warning, "The rate-limit config entry has a rate of 0.", first(stoppedRequests), nil,
 		"When you no longer need the limit, run 'PROGRAM config delete -kind rate-limit -name global'."},
 	{"gossip-keys", Warning, "Members have different gossip keys.", first(differingKeys), nil,
@@ -207,6 +210,12 @@ var rules = []rule{
 		uncheckedServices, nil,
 		"Solve the problems above first. For all services, ask an agent of this release with a token that has node:read " +
 			"and service:read for all names."},
+	{"client-limited", Note, "One client makes half of a high load, and a config entry limits it.", limitedClient, nil,
+		"Refusals cost the servers work, too. Repair the client, and then delete the entry."},
+	{"clients-scattered", Note, "Half of a high load comes from more addresses than the servers count.",
+		scatteredClient, nil,
+		"See 'PROGRAM operator top -by=token'. If it is one client, limit its token or its CIDR block in a " +
+			"control-plane-request-limit config entry."},
 	{"token-local-manager", Note, "A secondary datacenter has a local token with the policy global-management.",
 		localManagers, nil,
 		"That is fine if you created it. Otherwise an intruder has bootstrapped ACLs there: delete it, and rotate all tokens."},

@@ -176,6 +176,7 @@ var operatorCalls = []routeCall{
 	{request: "POST /v1/operator/keyring " + secondGossipKey},
 	{request: "PUT /v1/operator/keyring " + firstGossipKey},
 	{request: "DELETE /v1/operator/keyring " + secondGossipKey},
+	{request: "GET /v1/operator/clients"},
 	{request: "GET /v1/operator/usage"},
 }
 

@@ -1,0 +1,249 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	httpapi "concord/api/http"
+	"concord/catalog/entry"
+	"concord/wire"
+)
+
+// Loads are in small requests a second (wire.Counts.Load).
+const (
+	highLoad = 200 // of all servers together
+	fairLoad = 50  // what the printed entry leaves a client at each server
+	// fewAgents is how many agents one client may use. More of them with one address are containers on many hosts.
+	fewAgents = 7
+)
+
+// clients finds the one that makes half of a high load.
+type clients struct {
+	dominant, limited, scattered []string // at most one sentence in all
+	entry                        *entry.RequestLimit
+}
+
+// client is as much of a client as a limit can select. Empty parts select all.
+type client struct{ agent, address, accessor string }
+
+// selectors name a row's client in ever wider ways; false: that way would select strangers, too.
+var selectors = []func(*httpapi.ClientRow) (client, bool){
+	func(r *httpapi.ClientRow) (client, bool) {
+		return client{r.Agent, r.Address, r.Accessor}, r.Accessor != wire.Several && r.Accessor != wire.UnknownToken
+	},
+	func(r *httpapi.ClientRow) (client, bool) { // it asks several servers
+		return client{"", r.Address, r.Accessor}, routable(r.Address) && r.Accessor != wire.Several &&
+			r.Accessor != wire.UnknownToken
+	},
+	func(r *httpapi.ClientRow) (client, bool) { return client{r.Agent, r.Address, ""}, true }, // it varies its tokens
+	func(r *httpapi.ClientRow) (client, bool) { return client{"", r.Address, ""}, routable(r.Address) },
+}
+
+func routable(address string) bool {
+	ip, err := netip.ParseAddr(address)
+	return err == nil && !ip.IsLoopback()
+}
+
+// check looks at the last seconds, and then at the last minute. Agents of earlier releases cannot tell.
+func (c *clients) check(ctx context.Context, agents map[string]API, views []*view) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for _, v := range views {
+		var err error
+		for _, window := range []string{"10s", "1m"} {
+			var report httpapi.ClientReport
+			err = getPart(ctx, agents[v.address], "/v1/operator/clients", url.Values{"window": {window}}, &report)
+			if err != nil {
+				break
+			}
+			if c.judge(ctx, agents[v.address], v, &report) {
+				return
+			}
+		}
+		if err == nil {
+			return
+		}
+	}
+}
+
+// getPart is get for an answer that is useful although ACLs have filtered it.
+func getPart(ctx context.Context, api API, path string, query url.Values, to any) error {
+	_, _, body, err := api.Read(ctx, path, query)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(body, to) // errors are plain text
+}
+
+// judge tells whether a report has a finding.
+func (c *clients) judge(ctx context.Context, api API, v *view, report *httpapi.ClientReport) bool {
+	report.Seconds = max(report.Seconds, 1)
+	if work(report.Total)/report.Seconds < highLoad {
+		return false
+	}
+	who, rows := dominant(report)
+	if rows == nil {
+		return false
+	}
+	what := describe(who, rows, report)
+	if who.address == wire.Several {
+		c.scattered = []string{what}
+		return true
+	}
+	var existing []entry.RequestLimit
+	_ = getPart(ctx, api, "/v1/config/"+entry.KindRequestLimit, url.Values{"stale": {""}}, &existing) // see newEntry
+	o := overrideFor(who, rows, v.self.Config.Datacenter)
+	if i := slices.IndexFunc(existing, func(e entry.RequestLimit) bool { return enforces(&e, &o) }); i >= 0 {
+		c.limited = []string{fmt.Sprintf("%s The config entry %q limits it.", what, existing[i].Name)}
+		return true
+	}
+	c.dominant, c.entry = []string{what + sharing(who, rows)}, newEntry(o, existing)
+	return true
+}
+
+// work is the load without waiting queries: no rate ends those.
+func work(c wire.Counts) float64 {
+	c.Waiting = 0
+	return float64(c.Load())
+}
+
+func sum(rows []*httpapi.ClientRow) (all wire.Counts) {
+	for _, r := range rows {
+		all.Add(r.Counts)
+	}
+	return all
+}
+
+// dominant returns the narrowest client that makes half of the load, and its rows; nil: there is none.
+func dominant(report *httpapi.ClientReport) (client, []*httpapi.ClientRow) {
+	for _, selector := range selectors {
+		groups := map[client][]*httpapi.ClientRow{}
+		for i := range report.Clients {
+			r := &report.Clients[i]
+			who, ok := selector(r)
+			if !ok || r.Agent == wire.Several {
+				continue
+			}
+			groups[who] = append(groups[who], r)
+		}
+		for _, who := range slices.SortedFunc(maps.Keys(groups), func(a, b client) int {
+			return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b))
+		}) {
+			agents := distinct(groups[who], func(r *httpapi.ClientRow) string { return r.Agent })
+			if 2*work(sum(groups[who])) >= work(report.Total) && len(agents) <= fewAgents {
+				return who, groups[who]
+			}
+		}
+	}
+	return client{}, nil
+}
+
+// distinct returns the values of a field, sorted.
+func distinct(rows []*httpapi.ClientRow, field func(*httpapi.ClientRow) string) (all []string) {
+	for _, r := range rows {
+		all = append(all, field(r))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func describe(who client, rows []*httpapi.ClientRow, report *httpapi.ClientReport) string {
+	text := "The client " + who.address
+	switch who.address {
+	case "":
+		text = "The agent " + who.agent + ", or a client of it if it runs an earlier release,"
+	case wire.Several:
+		text = "A group of more addresses than are counted"
+	}
+	if who.agent != "" && who.address != "" {
+		text += " at the agent " + who.agent
+	}
+	if who.accessor != "" {
+		text += " with the token " + who.accessor
+	}
+	all, most := sum(rows), rows[0]
+	text += fmt.Sprintf(" makes %.0f %% of the load: %.0f requests and %.0f KiB a second, mostly %s",
+		100*work(all)/work(report.Total), float64(all.Requests)/report.Seconds, float64(all.Bytes)/1024/report.Seconds,
+		strings.TrimSpace(most.Method+" "+most.Name))
+	if most.UserAgent != "" {
+		text += fmt.Sprintf(" by %q", most.UserAgent)
+	}
+	return text + "."
+}
+
+// sharing warns if the limit cannot tell the client from others.
+func sharing(who client, rows []*httpapi.ClientRow) string {
+	programs := distinct(rows, func(r *httpapi.ClientRow) string { return r.UserAgent + " " + r.Accessor })
+	if len(programs) == 1 {
+		return ""
+	}
+	return fmt.Sprintf(" %d user agents or tokens share that address, and would share the limit: "+
+		"a token of its own tells a client apart.", len(programs))
+}
+
+// overrideFor limits reads, writes or both, whichever the client makes many of.
+func overrideFor(who client, rows []*httpapi.ClientRow, datacenter string) entry.LimitOverride {
+	o := entry.LimitOverride{Node: who.agent, Address: who.address, Accessor: who.accessor}
+	if o.Node != "" && !rows[0].Remote { // all datacenters get the entry, and may have a node of that name
+		o.Node += "." + datacenter
+	}
+	all := sum(rows)
+	served := max(1, all.Requests-min(all.Refusals, all.Requests))
+	cost := work(wire.Counts{Requests: served, Bytes: all.Bytes}) / float64(served)
+	rate := max(1, float64(int(fairLoad/cost+0.5)))
+	if all.Requests-all.Writes >= all.Requests/10 {
+		o.ReadRate = &rate
+	}
+	if all.Writes > all.Requests/10 {
+		o.WriteRate = &rate
+	}
+	return o
+}
+
+// enforces tells whether an entry already keeps the client of an override to a fair rate.
+func enforces(e *entry.RequestLimit, want *entry.LimitOverride) bool {
+	fair := func(has, wanted *float64) bool { return wanted == nil || has != nil && *has <= fairLoad }
+	return e.Mode == entry.LimitEnforcing && slices.ContainsFunc(e.Overrides, func(o entry.LimitOverride) bool {
+		return o.Node == want.Node && o.Address == want.Address && o.Accessor == want.Accessor &&
+			fair(o.ReadRate, want.ReadRate) && fair(o.WriteRate, want.WriteRate)
+	})
+}
+
+var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+
+// newEntry is an entry for one client alone. A request must pass all entries, so the others stay as they are. Its name
+// is that of the client, so it replaces no other client's entry, even if those could not be read.
+func newEntry(o entry.LimitOverride, existing []entry.RequestLimit) *entry.RequestLimit {
+	name := strings.ToLower(strings.Join([]string{"client", o.Node, o.Address, o.Accessor[:min(8, len(o.Accessor))]}, " "))
+	name = strings.Trim(notInNames.ReplaceAllString(name, "-"), "-")
+	e := &entry.RequestLimit{Mode: entry.LimitEnforcing, Overrides: []entry.LimitOverride{o}}
+	e.Kind, e.Name = entry.KindRequestLimit, name
+	for i := 2; slices.ContainsFunc(existing, func(x entry.RequestLimit) bool { return x.Name == e.Name }); i++ {
+		e.Name = fmt.Sprint(name, "-", i)
+	}
+	return e
+}
+
+// withEntry adds the entry to the finding that it is for.
+func (c *clients) withEntry(found []Finding) []Finding {
+	for i := range found {
+		if found[i].Name == clientFloods {
+			found[i].Entry = c.entry
+		}
+	}
+	return found
+}
+
+const clientFloods = "client-floods"
+
+func dominantClient(c *cluster) []string  { return c.clients.dominant }
+func limitedClient(c *cluster) []string   { return c.clients.limited }
+func scatteredClient(c *cluster) []string { return c.clients.scattered }

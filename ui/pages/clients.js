@@ -1,0 +1,77 @@
+// The clients that load the servers.
+import { within } from "../api.js";
+import { h, link, table, tabs } from "../dom.js";
+import { to } from "../route.js";
+import { count, own } from "../words.js";
+
+const groupings = {
+  client: "Clients",
+  agent: "Agents",
+  address: "Addresses",
+  token: "Tokens",
+  method: "Methods",
+  name: "Names",
+};
+const windows = { "1m": "1 minute", "15m": "15 minutes" };
+const mostRows = 50;
+
+/** chosen is a parameter of the address, or its first value. */
+const chosen = (r, name, all) => (own(all, r.query.get(name)) ? r.query.get(name) : Object.keys(all)[0]);
+
+export const title = () => "Top clients";
+export const every = 2000;
+export const asks = r => ({
+  report: within(
+    `/v1/operator/clients?by=${chosen(r, "view", groupings)}&window=${chosen(r, "window", windows)}`,
+    r.dc,
+  ),
+});
+
+export function draw({ route, data: { report } }) {
+  if (!report) return [];
+  const rate = n => Number((n / Math.max(report.Seconds, 1)).toFixed(n < 10 * report.Seconds ? 1 : 0)),
+    { Total, Clients, Window, By } = report,
+    other = Object.keys(windows).find(w => w !== Window) ?? "";
+  return [
+    tabs(route, groupings),
+    report.Missing.map(m => h("p", { class: "notice" }, `The clients of ${m.Server} are missing: ${m.Error}.`)),
+    h(
+      "p",
+      {},
+      `In the last ${Math.round(report.Seconds)} s, ${count(report.Servers.length, "server")} had `,
+      `${count(rate(Total.Requests), "request")} a second. `,
+      link(to("clients", "", { view: By, window: other }), "Show " + windows[other]),
+    ),
+    table(
+      ["Client", "Token", "Mostly", "Share in %", "Requests/s", "KiB/s", "Refused/s", "Waiting"],
+      Clients.slice(0, mostRows).map(c => [
+        [h("span", {}, address(c), " at ", agent(c)), h("br"), program(c.UserAgent)],
+        token(c.Accessor),
+        [several(c.Method), h("br"), h("small", {}, c.Name === "*" ? "" : c.Name)],
+        Math.round(100 * c.Share),
+        ...[c.Requests, c.Bytes / 1024, c.Refusals].map(rate),
+        c.Waiting,
+      ]),
+      "No client has made a request.",
+    ),
+    h(
+      "p",
+      { class: "soft" },
+      Clients.length > mostRows && `These are the heaviest ${mostRows} of ${count(Clients.length, "row")}. `,
+      "If one client makes half of a high load, ",
+      h("code", {}, "concord doctor"),
+      " prints the config entry that limits it.",
+    ),
+  ];
+}
+
+const program = text => h("small", { title: text }, text === "*" ? "" : text.slice(0, 32));
+const several = text => (text === "*" ? "several" : text);
+const address = c => (c.Address === "*" ? "several addresses" : c.Address || "the agent");
+const agent = c => (c.Agent === "*" ? "several agents" : c.Remote ? c.Agent : link(to("nodes", c.Agent), c.Agent));
+
+function token(accessor) {
+  if (accessor.length !== 36) return several(accessor);
+  const name = accessor === "00000000-0000-0000-0000-000000000002" ? "anonymous" : accessor.slice(0, 8);
+  return link(to("token", accessor), name, { title: accessor });
+}
