@@ -149,6 +149,7 @@ func (a *applier) putAuthMethod(m, old *AuthMethod) {
 			return
 		}
 	}
+	a.noteAuthMethod(m.Name, old, true)
 	a.set(authMethodKey(m.Name), encode(m))
 	a.touch(Topic{Kind: TopicAuthMethods})
 }
@@ -193,6 +194,7 @@ func (d *DeleteAuthMethod) apply(a *applier) Result {
 			a.deleteToken(t)
 		}
 	}
+	a.noteAuthMethod(m.Name, m, false)
 	a.delete(authMethodKey(m.Name))
 	a.touch(Topic{Kind: TopicAuthMethods})
 	return Result{OK: true}

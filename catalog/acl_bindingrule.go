@@ -103,6 +103,7 @@ func (a *applier) putBindingRule(b, old *BindingRule) {
 			return
 		}
 	}
+	noteRecord(a, recordedChange{kind: kindBindingRule, name: b.AuthMethod, id: b.ID}, old, true)
 	a.set(bindingRuleKey(b.ID), encode(b))
 	a.touch(Topic{Kind: TopicBindingRules})
 }
@@ -136,6 +137,7 @@ func (d *DeleteBindingRule) apply(a *applier) Result {
 }
 
 func (a *applier) deleteBindingRule(b *BindingRule) {
+	noteRecord(a, recordedChange{kind: kindBindingRule, name: b.AuthMethod, id: b.ID}, b, false)
 	a.delete(bindingRuleKey(b.ID))
 	a.touch(Topic{Kind: TopicBindingRules})
 }

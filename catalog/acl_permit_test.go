@@ -55,7 +55,7 @@ func populated(t *testing.T) *machine {
 	gateway := withService("n", "web", "")
 	gateway.Service.ID, gateway.Service.Kind, gateway.SkipNodeUpdate = "gateway", KindMeshGateway, true
 	p := acl.Builtins[0]
-	for i, c := range []Command{r, &UpdateCoordinates{[]Coordinate{{Node: "n", Coord: coordinate.New()}}}, &SetAutopilot{},
+	for i, c := range []Command{&TendHistory{Found: true}, r, &UpdateCoordinates{[]Coordinate{{Node: "n", Coord: coordinate.New()}}}, &SetAutopilot{},
 		&CreateSession{Session{ID: idA, Node: "n", Behavior: BehaviorRelease}}, &KVWrite{Op: KVLock, Key: "k", Session: idA},
 		&CreateSession{Session{ID: idB, Node: "n", Behavior: BehaviorRelease, LockDelay: 1}},
 		&KVWrite{Op: KVLock, Key: "late", Session: idB}, &DestroySession{idB},
@@ -143,6 +143,9 @@ var commandNeeds = []struct {
 	{&WriteTrust{PeeringID: idA, Trust: Trust{Peer: "east", Domain: "east.consul", Roots: []string{"PEM"}}}, nobody},
 	{&DeletePeering{"east"}, "peering:write"},
 	{&SetVirtualRanges{}, "operator:write"},
+	{&TendHistory{}, nobody},
+	{&RevertKeys{Scope: KeyScope{Key: "mortal"}, At: Moment{Index: 10}}, "key:write mortal"},
+	{&PurgeHistory{Kind: "key"}, "operator:write"},
 	{&AssignAddresses{Service: "web", Addresses: []string{"10.0.0.1"}}, "mesh:write"},
 }
 
@@ -216,6 +219,9 @@ var queryNeeds = []struct {
 	{&InstancesQuery{}, "node:read n, service:read web"},
 	{&OverviewQuery{}, "node:read n, service:read web"},
 	{&UsageQuery{}, "operator:read"},
+	{&HistoryConfigQuery{}, everybody},
+	{&HistoryStatusQuery{}, "operator:read"},
+	{&RevertQuery{RevertKeys{Scope: KeyScope{Key: "mortal"}, At: Moment{Index: 10}}}, "key:write mortal"},
 	{&AuthorityQuery{}, "operator:write"}, // it has the key
 	{&AuthorityConfigQuery{}, "operator:write"},
 	{&RootsQuery{}, everybody},
@@ -258,7 +264,7 @@ var queryNeeds = []struct {
 func TestQueriesNeedPermissions(t *testing.T) {
 	t.Parallel()
 	m, now := populated(t), time.Now()
-	var tried []Query
+	tried := []Query{&HistoryQuery{}, &PastQuery{}} // in TestARecordNeedsThePermissionForItsSubject
 	for _, q := range queryNeeds {
 		tried = append(tried, q.Query)
 		whole := Answer{Value: &SnapshotPage{}} // the keeper of the state answers that query

@@ -142,6 +142,7 @@ func (a *applier) putPolicy(p, old *Policy) {
 		}
 		a.dropName(tablePolicyNames, strings.ToLower(old.Name), primary)
 	}
+	noteRecord(a, recordedChange{kind: kindPolicy, name: p.Name, id: p.ID}, old, true)
 	a.set(primary, encode(p))
 	a.set(key(tablePolicyNames, strings.ToLower(p.Name)), primary)
 	a.touch(Topic{Kind: TopicPolicies})
@@ -187,6 +188,7 @@ func (d *DeletePolicy) apply(a *applier) Result {
 	p := a.policy(d.ID)
 	if p != nil {
 		primary := key(tablePolicies, strings.ToLower(p.ID))
+		noteRecord(a, recordedChange{kind: kindPolicy, name: p.Name, id: p.ID}, p, false)
 		a.delete(primary)
 		a.dropName(tablePolicyNames, strings.ToLower(p.Name), primary)
 		a.touch(Topic{Kind: TopicPolicies})

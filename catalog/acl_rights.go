@@ -408,6 +408,9 @@ func (g *Guarded) refuse(a *applier) *Result {
 type CommandCache struct {
 	rights map[Client]*Rights // of clients that have sent commands, until a token or a policy changes
 	alive  map[Topic]bool     // topics whose record is no grave
+
+	history     *history // nil: it is off
+	historyRead bool
 }
 
 // maxCached bounds the clients in a CommandCache, and the topics.

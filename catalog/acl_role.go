@@ -106,6 +106,7 @@ func (a *applier) putRole(role, old *Role) {
 		}
 		a.dropName(tableRoleNames, strings.ToLower(old.Name), primary)
 	}
+	noteRecord(a, recordedChange{kind: kindRole, name: role.Name, id: role.ID}, old, true)
 	a.set(primary, encode(role))
 	a.set(key(tableRoleNames, strings.ToLower(role.Name)), primary)
 	a.touch(Topic{Kind: TopicRoles})
@@ -133,6 +134,7 @@ func (d *DeleteRole) apply(a *applier) Result {
 	role := a.role(d.ID)
 	if role != nil {
 		primary := key(tableRoles, strings.ToLower(role.ID))
+		noteRecord(a, recordedChange{kind: kindRole, name: role.Name, id: role.ID}, role, false)
 		a.delete(primary)
 		a.dropName(tableRoleNames, strings.ToLower(role.Name), primary)
 		a.touch(Topic{Kind: TopicRoles})

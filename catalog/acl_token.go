@@ -192,8 +192,10 @@ func (a *applier) putToken(t, old *Token) {
 		}
 		if t.SecretID != old.SecretID { // the primary datacenter has made the token again
 			a.deleteToken(old)
+			old = nil
 		}
 	}
+	a.noteToken(t.AccessorID, old, true)
 	primary := key(tableTokens, strings.ToLower(t.AccessorID))
 	a.set(primary, encode(t))
 	a.set(key(tableTokenSecrets, Fingerprint(t.SecretID)), primary)
@@ -209,6 +211,7 @@ func topicToken(fingerprint string) Topic { return Topic{Kind: TopicToken, Name:
 
 func (a *applier) deleteToken(t *Token) {
 	primary := key(tableTokens, strings.ToLower(t.AccessorID))
+	a.noteToken(t.AccessorID, t, false)
 	a.delete(primary)
 	a.dropName(tableTokenSecrets, Fingerprint(t.SecretID), primary)
 	a.touchToken(t)

@@ -42,6 +42,8 @@ func configRow(k, value []byte) (row, error) {
 		return archivedRow[Authority](k, value)
 	case bytes.Equal(k, authorityConfigKey):
 		return archivedRow[AuthorityConfig](k, value)
+	case bytes.Equal(k, foundingKey):
+		return archivedRow[Founding](k, value)
 	case bytes.Equal(k, virtualRangesKey):
 		return localRow[storedRanges](k, value) // the leader says them again
 	case bytes.Equal(k, aclStartKey):

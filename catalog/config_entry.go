@@ -130,13 +130,15 @@ func (w *WriteConfigEntry) Fields(c *field.Coder) {
 	c.Since(sinceRouting)
 	c.Bool(&w.AnyBehindTCP)
 	needsSince(c, sinceRequestLimit, w.Entry.since() == sinceRequestLimit)
+	needsSince(c, SinceHistory, w.Entry.since() == SinceHistory)
 }
 
 // since is the number that a server must know to have the entry; 0: none. Earlier releases would deny every client to
 // write or delete it.
 func (e *ConfigEntry) since() uint8 { return sinceKind[e.Kind] }
 
-var sinceKind = map[string]uint8{entry.KindRateLimit: sinceConsul2, entry.KindRequestLimit: sinceRequestLimit}
+var sinceKind = map[string]uint8{entry.KindRateLimit: sinceConsul2, entry.KindRequestLimit: sinceRequestLimit,
+	entry.KindHistory: SinceHistory}
 
 // maxConfigEntry bounds the text of an entry in bytes.
 const maxConfigEntry = 512 << 10
@@ -176,9 +178,10 @@ func (w *WriteConfigEntry) prepare() error {
 
 func (w *WriteConfigEntry) home() Home { return homeOfEntry(w.Entry.Kind) }
 
-// homeOfEntry gives each datacenter its own exports, because it has its own peers. All other entries are replicated.
+// homeOfEntry gives each datacenter its own exports, because it has its own peers, and its own history. All other
+// entries are replicated.
 func homeOfEntry(kind string) Home {
-	if kind == kindExported {
+	if kind == kindExported || kind == entry.KindHistory {
 		return HomeHere
 	}
 	return HomePrimary
@@ -244,6 +247,7 @@ func (a *applier) putConfigEntry(e, old *ConfigEntry) {
 		}
 		a.unlinkEntry(old)
 	}
+	a.noteEntry(old, e)
 	a.set(e.key(), encode(e))
 	for _, service := range entry.Services(e.Entry()) {
 		a.set(entryUserKey(service, e), e.key())
@@ -328,6 +332,7 @@ func (d *DeleteConfigEntry) apply(a *applier) Result {
 
 func (a *applier) deleteConfigEntry(e *ConfigEntry) {
 	a.unlinkEntry(e)
+	a.noteEntry(e, nil)
 	a.delete(e.key())
 	a.touchEntry(e)
 	a.retire(topicEntry(e.Kind, e.Name))

@@ -34,7 +34,7 @@ type ConfigChangesQuery struct {
 // wants tells whether the replica can have entries of a kind. Releases that do not tell what they know get all that
 // they always got.
 func (q *ConfigChangesQuery) wants(kind string) bool {
-	return sinceKind[kind] <= max(q.Knows, sinceRouting)
+	return kind != entry.KindHistory && sinceKind[kind] <= max(q.Knows, sinceRouting)
 }
 
 func (q *ConfigChangesQuery) Fields(c *field.Coder) {
@@ -132,7 +132,7 @@ func (c *CopyConfigEntries) apply(a *applier) Result {
 		there[k] = true
 	}
 	for _, e := range a.configEntries("") {
-		if !c.More && !there[string(e.key())] {
+		if !c.More && !there[string(e.key())] && e.Kind != entry.KindHistory {
 			a.deleteConfigEntry(e)
 		}
 	}

@@ -49,6 +49,8 @@ type applier struct {
 	known *CommandCache // nil: rights are looked up each time
 	by    *Rights       // of the client; nil: the servers themselves do it
 	time  time.Time     // when the leader took a client's command in
+
+	recorder
 }
 
 // Apply applies the command at an index of the log, which must be greater than that of any earlier command. It returns
@@ -58,8 +60,13 @@ type applier struct {
 //
 // known may keep the rights of clients between the commands of one state; nil keeps none.
 func Apply(txn Txn, index uint64, cmd Command, known *CommandCache) (Result, []Topic, error) {
+	return ApplyFrom(txn, index, Origin{}, cmd, known)
+}
+
+// ApplyFrom is Apply for a command with an origin, which the history records.
+func ApplyFrom(txn Txn, index uint64, origin Origin, cmd Command, known *CommandCache) (Result, []Topic, error) {
 	a := applier{reader: reader{view: txn}, txn: txn, index: index, maxGraves: maxGraves, graveBatch: graveBatch,
-		known: known}
+		known: known, recorder: recorder{origin: origin}}
 	return a.apply(cmd)
 }
 
@@ -67,7 +74,9 @@ func (a *applier) apply(cmd Command) (Result, []Topic, error) {
 	if err := cmd.validate(); err != nil {
 		return Result{Err: err.Error(), Index: a.index}, nil, nil
 	}
+	a.openHistory()
 	result := cmd.apply(a)
+	a.closeHistory(causeOf(cmd))
 	result.Index = a.index
 	if a.err != nil {
 		return Result{}, nil, fmt.Errorf("catalog: apply %T at index %d: %w", cmd, a.index, a.err)

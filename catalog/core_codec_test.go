@@ -43,7 +43,7 @@ func records() []example {
 		Ports: Ports{{"p", 1, true}}, Mesh: Mesh{Proxy: "{}", Connect: Connect{Native: true}}}
 	check := &HealthCheck{Node: "n", CheckID: "c", Name: "x", Status: "passing", Notes: "no", Output: "out", ServiceID: "s", ServiceName: "t", ServiceTags: []string{"u"}, Type: "http",
 		Definition: CheckDefinition{&Probe{HTTP: "h", TLSSkipVerify: true, Header: map[string][]string{"a": {"b", "c"}, "d": nil}, Method: "M", TCP: "t", Interval: "1s", Timeout: "2s", DeregisterCriticalServiceAfter: "3m", TLSServerName: "n", Body: "b", UDP: "u", GRPC: "g", H2PING: "p", OSService: "o", DisableRedirects: true, TCPUseTLS: true, GRPCUseTLS: true, H2PingUseTLS: true, SessionName: "s"}},
-		RaftIndex:  RaftIndex{7, 8}, Interval: "1s", Timeout: "2s", ExposedPort: 80}
+		RaftIndex:  RaftIndex{7, 8}, Interval: "1s", Timeout: "2s", ExposedPort: 80, StatusSince: dawn}
 	place := &Coordinate{Node: "n", Coord: coordinate.New(), RaftIndex: RaftIndex{1 << 40, 3}}
 	place.Coord.Vec[7], place.Coord.Adjustment = -0.25, math.Pi
 	config := &AutopilotConfig{autopilot.Config{CleanupDeadServers: true, LastContactThreshold: -5, MaxTrailingLogs: 6, MinQuorum: 7}, RaftIndex{9, 10}, AutopilotExtras{RedundancyZoneTag: "zone", UpgradeVersionTag: "version"}}

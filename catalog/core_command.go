@@ -54,4 +54,6 @@ type Result struct {
 	LockIndex uint64
 	// Record is what the command wrote, as a query shows it; nil if clients need not see it.
 	Record *Answer
+	// Tree counts what a KVDeleteTree has deleted. It is nil while the history is off.
+	Tree *TreeDeletion
 }

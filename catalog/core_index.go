@@ -49,7 +49,7 @@ func (a *applier) touch(t Topic) {
 		return
 	}
 	if a.known != nil && (t.Kind == TopicToken || t.Kind == TopicPolicies || t.Kind == TopicRoles) {
-		a.known.Reset()
+		a.known.rights = nil
 	}
 	if a.live[t] {
 		return

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // AppendJSON appends the same as encoding/json, several times as fast. Lookups of healthy instances and of keys are the
@@ -44,7 +45,7 @@ func (e *DirEntry) AppendJSON(b []byte) []byte {
 	if e.Session != "" {
 		o = o.text(`,"Session":`, e.Session)
 	}
-	return append(o.indexes(e.RaftIndex), '}')
+	return append(o.indexes(e.RaftIndex).time(`,"ModifyTime":`, e.ModifyTime), '}')
 }
 
 // object is an unfinished JSON object. Names of fields come with the brace or comma before them.
@@ -57,6 +58,14 @@ func (o object) number(name string, v int) object {
 }
 
 func (o object) flag(name string, v bool) object { return strconv.AppendBool(append(o, name...), v) }
+
+// time leaves out a zero time.
+func (o object) time(name string, v time.Time) object {
+	if v.IsZero() {
+		return o
+	}
+	return append(v.AppendFormat(append(append(o, name...), '"'), time.RFC3339Nano), '"')
+}
 
 func (o object) indexes(i RaftIndex) object {
 	o = strconv.AppendUint(append(o, `,"CreateIndex":`...), i.CreateIndex, 10)
@@ -177,7 +186,7 @@ func (o object) check(c *HealthCheck) object {
 	if c.PeerName != "" {
 		o = o.text(`,"PeerName":`, c.PeerName)
 	}
-	return append(o, '}')
+	return append(o.time(`,"StatusSince":`, c.StatusSince), '}')
 }
 
 // appendJSONString appends a text as encoding/json writes it.

@@ -6,7 +6,7 @@ import (
 )
 
 // The first byte of each key names its table. Keys with a first byte below 0x10 belong to the package that keeps the
-// applied index and the like beside the catalog.
+// applied index and the like beside the catalog, except for those of the history (history.go).
 //
 // If something follows a part of a key, the part is escaped and terminated (esc). So names may hold any byte and still
 // sort as themselves. As in Consul, node names, service names and the IDs of services and checks are found whatever

@@ -69,7 +69,23 @@ var commands = numbered("command", []Command{
 	SinceWriteIDs: nil,
 	50:            nil, // sinceRouting: Imported.Routing, DeleteAuthMethod.LocalOnly and AnyBehindTCP
 	51:            nil, // sinceRequestLimit: the entry control-plane-request-limit
+
+	SinceHistory: nil, // a command with its origin (wire.WithOrigin), the entry history, ModifyTime and StatusSince
+	54:           new(TendHistory),
+	kindRevert:   new(RevertKeys),
+	kindPurge:    new(PurgeHistory),
 }, typeOf)
+
+// SinceHistory is known to the servers that can record changes.
+const SinceHistory = 53
+
+const (
+	kindRevert = 55
+	kindPurge  = 56
+)
+
+// NeedsHistory tells whether commands of a kind have an effect only while the history is on.
+func NeedsHistory(kind uint8) bool { return kind == kindRevert || kind == kindPurge }
 
 const (
 	sinceParts         = 43
@@ -161,6 +177,11 @@ var queries = numbered("query", []Query{
 	53:        new(VirtualRangesQuery),
 	54:        new(InitialTokensQuery),
 	55:        new(RoutingQuery),
+	56:        new(HistoryConfigQuery),
+	57:        new(HistoryStatusQuery),
+	58:        new(HistoryQuery),
+	59:        new(PastQuery),
+	60:        new(RevertQuery),
 }, typeOf)
 
 // Some queries contain another one, which is one of innerQueries.
@@ -217,6 +238,12 @@ var answers = numbered("answer", []answerKind{
 	39:          listOf[Exported](1),
 	40:          listOf[Imported](1),
 	41:          listOf[Trust](1),
+	42:          valueOf(field.Ref, alone[*HistoryConfig]),
+	43:          valueOf(field.Ref, alone[*HistoryStatus]),
+	44:          valueOf(field.Ref, (*HistoryPage).weight),
+	45:          valueOf(field.Ref, (*PastKeys).weight),
+	46:          valueOf(field.Ref, (*Reverted).weight),
+	47:          valueOf(field.Ref, alone[*Purged]),
 }, func(k answerKind) reflect.Type { return k.is })
 
 // kindChanges is the answer that contains another one, which is one of innerAnswers.

@@ -54,7 +54,10 @@ var unchecked = []string{"WriteAuthMethod", "DeleteAuthMethod", "WriteBindingRul
 	"BindGateways", "BindingsQuery", "IntentionsQuery", "ChainQuery",
 	"GatewayServicesQuery", "AssignAddresses", "SetVirtualRanges", "VirtualRangesQuery",
 	"WritePeering", "DeletePeering", "WriteImported", "PeeringsQuery", "ExportedQuery", "ExportQuery", "ImportedQuery",
-	"PeerQuery", "RoutingQuery", "WriteTrust", "TrustQuery", "MeshGatewaysQuery", "InitialTokensQuery"}
+	"PeerQuery", "RoutingQuery", "WriteTrust", "TrustQuery", "MeshGatewaysQuery", "InitialTokensQuery",
+	// history_test.go compares these with earlier reads.
+	"TendHistory", "RevertKeys", "PurgeHistory", "HistoryConfigQuery", "HistoryStatusQuery", "HistoryQuery", "PastQuery",
+	"RevertQuery"}
 
 // TestEveryKindIsChecked: the oracle answers each kind of command and query.
 func TestEveryKindIsChecked(t *testing.T) {

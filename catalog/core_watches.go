@@ -52,6 +52,8 @@ const (
 	TopicPeerings                           // the connections to other clusters
 	TopicImported                           // what another cluster shows, or one service of it
 	TopicLocks                              // which keys sessions lock
+	TopicHistory                            // the records of the history; it has no index of its own
+	TopicHistoryConfig                      // whether the history is on
 )
 
 // AllKeys is watched by those who wait for a change of any key.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"concord/acl"
 	"concord/internal/field"
@@ -33,6 +34,8 @@ type DirEntry struct {
 	Value     []byte
 	Session   string `json:",omitempty"`
 	RaftIndex
+	// ModifyTime is that of the last change, if the history was on then.
+	ModifyTime time.Time `json:",omitzero" archive:"-"`
 }
 
 // Fields describes a DirEntry as it is sent. On disk it has a form of its own (appendEntry).
@@ -43,6 +46,8 @@ func (e *DirEntry) Fields(c *field.Coder) {
 	c.Bytes(&e.Value)
 	c.String(&e.Session)
 	e.indexes(c)
+	c.Since(SinceHistory)
+	describeTime(c, &e.ModifyTime)
 }
 
 // KVOp names the operation of a KVWrite.
@@ -115,6 +120,9 @@ func (c *KVWrite) apply(a *applier) (r Result) {
 		e, _ := a.entry(c.Key)
 		r.LockIndex = e.LockIndex
 	}
+	if c.Op == KVDeleteTree && a.recording != nil {
+		r.Tree = new(a.tree)
+	}
 	return r
 }
 
@@ -177,9 +185,14 @@ func (a *applier) kvSet(c *KVWrite, old *DirEntry, exists bool, session string) 
 		LockIndex: old.LockIndex,
 		Session:   session,
 		RaftIndex: RaftIndex{CreateIndex: a.index, ModifyIndex: a.index},
+
+		ModifyTime: a.changeTime,
 	}
 	if exists {
 		e.CreateIndex = old.CreateIndex
+		a.noteKey(c.Key, old, &e)
+	} else {
+		a.noteKey(c.Key, nil, &e)
 	}
 	if session != old.Session {
 		if session != "" {
@@ -206,6 +219,7 @@ func (a *applier) kvDelete(name string, old *DirEntry, exists bool) {
 	if !exists {
 		return
 	}
+	a.noteKey(name, old, nil)
 	a.moveLock(name, old.Session, "")
 	a.endTTL(name)
 	a.delete(key(tableKV, name))
@@ -220,6 +234,7 @@ func (a *applier) kvDeleteTree(prefix string) {
 	if !a.exists(lo) {
 		return
 	}
+	a.noteTree(prefix)
 	a.deleteRange(lo, prefixEnd(lo))
 	a.forgetLocks(prefix)
 	if ttls := key(tableKeyTTLs, prefix); a.exists(ttls) {
@@ -368,13 +383,17 @@ func commonPrefix(a, b string) int {
 }
 
 // kvHeadSize is the least size of a KV record without session and value.
-const kvHeadSize = 1 + 5*binary.MaxVarintLen64
+const kvHeadSize = 1 + 6*binary.MaxVarintLen64
 
 // appendEntry appends the record of a KV entry, without its key. ModifyIndex comes first and the value last, because a
-// list of keys only needs the index.
+// list of keys only needs the index. A record with a ModifyTime has that next, and the version SinceHistory.
 func appendEntry(b []byte, e *DirEntry) []byte {
-	b = append(b, codecVersion)
-	b = binary.AppendUvarint(b, e.ModifyIndex)
+	if e.ModifyTime.IsZero() {
+		b = binary.AppendUvarint(append(b, codecVersion), e.ModifyIndex)
+	} else {
+		b = binary.AppendUvarint(append(b, SinceHistory), e.ModifyIndex)
+		b = binary.AppendUvarint(b, uint64(e.ModifyTime.UnixNano()))
+	}
 	b = binary.AppendUvarint(b, e.CreateIndex)
 	b = binary.AppendUvarint(b, e.Flags)
 	b = binary.AppendUvarint(b, e.LockIndex)
@@ -398,7 +417,9 @@ func decodeEntry(key string, record []byte) (e DirEntry, err error) {
 		return v
 	}
 	e.Key = key
-	e.ModifyIndex = number()
+	if e.ModifyIndex = number(); record[0] >= SinceHistory {
+		e.ModifyTime = time.Unix(0, int64(number())).UTC()
+	}
 	e.CreateIndex = number()
 	e.Flags = number()
 	e.LockIndex = number()

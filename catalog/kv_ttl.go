@@ -72,7 +72,9 @@ func (c *WriteWithTTL) apply(a *applier) Result {
 		e, _ := a.entry(c.Write.Key)
 		t := &KeyTTL{c.Write.Key, c.TTL, e.ModifyIndex, RaftIndex{CreateIndex: a.index, ModifyIndex: a.index}}
 		a.set(key(tableKeyTTLs, t.Key), encode(t))
-		a.touch(Topic{Kind: TopicKeyTTLs})
+		if a.touch(Topic{Kind: TopicKeyTTLs}); a.recording != nil {
+			a.recording.ttls = true
+		}
 	}
 	return r
 }
@@ -109,10 +111,10 @@ func (c *EndKeys) apply(a *applier) Result {
 		if t == nil || t.CreateIndex != c.Keys[i].CreateIndex {
 			continue
 		}
-		a.endTTL(name)
 		if e, exists := a.entry(name); e.ModifyIndex == t.Written {
 			a.kvDelete(name, &e, exists)
 		}
+		a.endTTL(name)
 	}
 	return Result{OK: true}
 }

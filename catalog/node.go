@@ -270,6 +270,7 @@ func (a *applier) writeNode(plan *nodePlan) {
 	if old := plan.current; old != nil && old.ID != "" && !strings.EqualFold(old.ID, n.ID) {
 		a.deleteNodeID(old.ID)
 	}
+	a.noteNode(n.Node, plan.current, true)
 	a.set(key(tableNodes, part), encode(n))
 	if n.ID != "" {
 		a.set(key(tableNodeIDs, strings.ToLower(n.ID)), []byte(part))
@@ -296,6 +297,7 @@ func (a *applier) deleteNode(n *Node) {
 	a.deleteCoordinates(n)
 	a.endSessions(part, "")
 	a.retire(topicNodeSessions(n.Node))
+	a.noteNode(n.Node, n, false)
 	a.delete(key(tableNodes, part))
 	a.touch(Topic{Kind: TopicNodes})
 	a.touchNode(n)

@@ -384,6 +384,7 @@ func (a *applier) putService(n *Node, s *NodeService) {
 			return
 		}
 	}
+	a.noteService(n.Node, old, s)
 	primary := serviceKey(part, s)
 	moved := old != nil && string(primary) != string(oldKey)
 	if moved {
@@ -424,6 +425,7 @@ func (a *applier) deleteService(n *Node, s *NodeService) {
 	for _, check := range a.checks(key(tableChecks, fold(s.Service), part, fold(s.ID))) {
 		a.deleteCheck(part, check)
 	}
+	a.noteService(n.Node, s, nil)
 	a.delete(serviceKey(part, s))
 	a.delete(key(tableNodeServices, part, fold(s.ID)))
 	a.leaveMesh(part, s)

@@ -188,6 +188,7 @@ func (c *DestroySession) apply(a *applier) Result {
 func (a *applier) endSession(s *Session) (critical []string) {
 	a.delete(key(tableSessions, s.ID))
 	a.delete(key(tableNodeSessions, fold(s.Node), s.ID))
+	a.keyCause = "session ended"
 	for _, held := range a.values(key(tableLocks, esc(s.ID))) {
 		name := string(held[1:])
 		e, _ := a.entry(name)
@@ -198,6 +199,7 @@ func (a *applier) endSession(s *Session) (critical []string) {
 			a.kvSet(&KVWrite{Key: name, Value: e.Value, Flags: e.Flags}, &e, true, "")
 		}
 	}
+	a.keyCause = ""
 	for _, primary := range a.values(key(tableQueryNames, bySession, esc(s.ID))) {
 		if q := find[PreparedQuery](&a.reader, primary); q != nil {
 			a.dropQuery(q)

@@ -5,12 +5,13 @@ import "fmt"
 // apply carries out a transaction on an overlay. The overlay is written to the state only if nothing failed.
 func (c *TxnWrite) apply(a *applier) Result {
 	over := &overlay{base: a.txn}
-	t := applier{reader: reader{view: over}, txn: over, index: a.index, maxGraves: a.maxGraves, graveBatch: a.graveBatch}
+	t := applier{reader: reader{view: over}, txn: over, index: a.index, maxGraves: a.maxGraves, graveBatch: a.graveBatch,
+		recorder: a.recorder}
 	answer := answerTxn(c.Ops, t.txnOp)
 	a.fail(t.err)
 	if a.err == nil && len(answer.Errors) == 0 {
 		a.fail(over.commit())
-		a.topics = t.topics
+		a.topics, a.changes = t.topics, t.changes
 		if a.known != nil {
 			a.known.alive = nil // some may have been buried
 		}

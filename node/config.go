@@ -97,6 +97,8 @@ type Config struct {
 	SessionTTLMin time.Duration
 	// StrictSessionTTL makes this server, while it leads, expire a session after its TTL and not after twice its TTL.
 	StrictSessionTTL bool
+	// HistoryByDefault turns the history on in a new cluster that this server is the first to lead.
+	HistoryByDefault bool
 	// TrailingLogs is how many entries stay behind a compaction, for followers that are a little late.
 	TrailingLogs uint64
 	// FaultPoints makes rare paths common, in the simulator; nil in the product.

@@ -66,6 +66,7 @@ type duties struct {
 	ranges       *rangeKeeper
 	detour       *detour
 	silence      *silence
+	history      *historyKeeper
 
 	list []duty
 }
@@ -95,12 +96,13 @@ func newDuties(s *server, disk Disk) duties {
 		ranges:       newRangeKeeper(s),
 		detour:       newDetour(s),
 		silence:      newSilence(s),
+		history:      newHistoryKeeper(s, &disk.Applied),
 	}
 	only := func(led leaderDuty) duty { return leaderOnly{s, led} }
 	d.list = []duty{d.bootstrap, only(d.reconcile), only(d.autopilot), d.transfer, only(d.coordinates), d.diskWatch,
 		d.quorum, only(d.sessions), only(d.delays), only(d.keys), only(d.tokens), only(d.aclStart),
 		only(d.aclCopy), only(d.configStart), only(d.configCopy), only(d.gateways),
-		d.claims, d.replyWaiters, only(d.guests), only(d.ranges), d.detour, d.silence}
+		d.claims, d.replyWaiters, only(d.guests), only(d.ranges), d.detour, d.silence, only(d.history)}
 	return d
 }
 

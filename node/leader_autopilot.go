@@ -140,6 +140,8 @@ func (s *server) noteTopics(topics []catalog.Topic) {
 			s.tokens.changed()
 		case t.Kind == catalog.TopicConfigEntries && slices.Contains(entry.BoundBy, t.Name):
 			s.gateways.changed()
+		case t.Kind == catalog.TopicHistoryConfig:
+			s.history.by(s.n.now)
 		case t.Kind == catalog.TopicAutopilot:
 			s.autopilot.stored, s.autopilot.at = false, s.n.now
 		case nodes && t.Kind == catalog.TopicNode && s.reconcile.names[t.Name],

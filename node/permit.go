@@ -92,10 +92,11 @@ func (s *server) permit(c *call, d demand, then func()) {
 const longCommand = 4 << 10
 
 // permitCommand calls then for a command. It first asks whether the client may give it if it is a long one, if no
-// rate limit bounds it, or if it brings code into proxies.
+// rate limit bounds it, if it brings code into proxies, or if it would prevent a downgrade.
 func (s *server) permitCommand(c *call, then func()) {
 	client, text := s.n.Client(c.req), c.req.Command
-	if client == nil || wire.IsRestore(text) || len(text) < longCommand && !c.req.Exempt && !bringsCode(text) {
+	if client == nil || wire.IsRestore(text) ||
+		len(text) < longCommand && !c.req.Exempt && wire.CommandKind(text) <= catalog.KnownToAll && !bringsCode(text) {
 		then()
 		return
 	}

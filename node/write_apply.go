@@ -29,6 +29,7 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 	s.hasApplied(last.Index, last.Term)
 	s.raft.Applied(s.n.now, last.Index)
 	s.dedup.applied(last.Term, d.Outcome.Stamped)
+	s.history.applied(&d.Outcome.Applied)
 	s.proposals.applied(entries, &d.Outcome)
 	s.watches.touched(d.Outcome.Topics)
 	s.noteTopics(d.Outcome.Topics)
@@ -86,6 +87,7 @@ func (s *server) onChunkWritten(d *ApplyDone) {
 		s.compact.since = 0
 		s.dedup.applied(meta.Term, true)
 		s.offset = d.Applied.Offset
+		s.history.applied(&d.Applied)
 		s.hasApplied(meta.Index, meta.Term)
 		s.raft.ChunkWritten(s.n.now, w, nil)
 		s.learnAddresses()

@@ -41,6 +41,9 @@ func (p *proposals) add(c *call) {
 	p.s.spareReplicas(c)
 	err := p.s.allCanApply(c.req.Command)
 	if err == nil {
+		err = p.s.history.admits(c.req.Command)
+	}
+	if err == nil {
 		err = acceptable(c, p.s.n.cfg.SessionTTLMin)
 	}
 	if err != nil {
@@ -89,10 +92,10 @@ func (p *proposals) waits() bool { return p.pace.holds(p.s.n.now, p.s.raft.Commi
 // flush gives Raft all commands of the queue at once.
 func (p *proposals) flush() {
 	n := p.s.n
-	if len(p.queue) == 0 || p.waits() || n.cfg.FaultPoints.Fire("node/late-proposal") {
+	if len(p.queue) == 0 || p.waits() || p.s.history.undecided() || n.cfg.FaultPoints.Fire("node/late-proposal") {
 		return
 	}
-	queue := p.queue
+	queue := p.s.history.found(p.queue)
 	p.queue = nil
 	calls, data := queue[:0], make([][]byte, 0, len(queue))
 	for _, c := range queue {
@@ -106,7 +109,8 @@ func (p *proposals) flush() {
 		case !p.s.dedup.mayPropose(write):
 			n.tryAgain(c)
 		default:
-			calls, data = append(calls, c), append(data, p.s.dedup.stamp(write, n.entry(c)))
+			entry := p.s.history.withOrigin(c, p.s.dedup.stamp(write, n.entry(c)), len(data))
+			calls, data = append(calls, c), append(data, entry)
 		}
 	}
 	first, term, err := p.s.raft.Propose(n.now, data...)

@@ -100,6 +100,30 @@ func readKVWrite(r *reader, more int) (catalog.Command, error) {
 	return c, nil
 }
 
+// WithOrigin wraps an encoded command for the log of a cluster that records its changes. Only the leader does that:
+// DecodeCommand refuses the result.
+func WithOrigin(o *catalog.Origin, command []byte) []byte {
+	p := make([]byte, 0, 32+len(o.Agent)+len(o.Address)+len(o.Token)+len(command))
+	p = append(msgpack.AppendArray(append(p, Version), 6), catalog.SinceHistory)
+	p = msgpack.AppendString(msgpack.AppendInt(p, o.Time.UnixNano()), o.Agent)
+	return msgpack.AppendBytes(msgpack.AppendString(msgpack.AppendString(p, o.Address), o.Token), command)
+}
+
+// CutOrigin undoes WithOrigin. Any other entry of the log is returned as it is. The command aliases the entry.
+func CutOrigin(entry []byte) (catalog.Origin, []byte) {
+	r := codec.Begin(entry)
+	more := r.Fields(1)
+	if r.Small() != catalog.SinceHistory || more < 5 {
+		return catalog.Origin{}, entry
+	}
+	o := catalog.Origin{Time: time.Unix(0, r.Int()).UTC(), Agent: r.Str(), Address: r.Str(), Token: r.Str()}
+	command := r.Bytes()
+	if r.Skip(more - 5); r.End() != nil {
+		return catalog.Origin{}, entry
+	}
+	return o, command
+}
+
 // AppendGuarded appends a catalog.Guarded with an encoded command to dst. The command is not decoded.
 func AppendGuarded(dst []byte, client *catalog.Client, now time.Time, command []byte) []byte {
 	dst = slices.Grow(dst, 64+len(command))

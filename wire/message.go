@@ -235,6 +235,8 @@ func readCode(r *reader) Code {
 func appendResult(p []byte, s *catalog.Result) []byte {
 	fields := 3
 	switch {
+	case s.Tree != nil:
+		fields = 7
 	case s.Record != nil:
 		fields = 6
 	case s.LockIndex != 0:
@@ -253,6 +255,9 @@ func appendResult(p []byte, s *catalog.Result) []byte {
 	if fields > 5 {
 		p = codec.AppendOptional(p, s.Record, appendAnswer)
 	}
+	if fields > 6 {
+		p = codec.AppendOptional(p, s.Tree, appendRecord)
+	}
 	return p
 }
 
@@ -262,6 +267,9 @@ func readResult(r *reader) *catalog.Result {
 	s.Txn = codec.Added(r, &more, readTxnAnswer)
 	s.LockIndex = codec.Added(r, &more, func(r *reader) uint64 { return r.Uint() })
 	s.Record = codec.Added(r, &more, func(r *reader) *catalog.Answer { return codec.ReadOptional(r, readAnswer) })
+	s.Tree = codec.Added(r, &more, func(r *reader) *catalog.TreeDeletion {
+		return codec.ReadOptional(r, readRecord[catalog.TreeDeletion])
+	})
 	r.Skip(more)
 	return s
 }

@@ -48,6 +48,9 @@ func (q *request) pathWithOneSlash() string {
 }
 
 func kvGet(q *request) (any, error) {
+	if q.has("at") {
+		return q.kvPast()
+	}
 	if place := q.pathWithOneSlash(); place != "" {
 		redirect(q.w, q.r, place)
 		return alreadyAnswered{}, nil
@@ -124,11 +127,16 @@ func (q *request) kvList() (any, error) {
 	return v, err
 }
 
-func (q *request) kvKeys() (any, error) {
+func (q *request) keysQuery() *catalog.KVKeysQuery {
 	what := &catalog.KVKeysQuery{Prefix: q.arg, Separator: q.params.Get("separator")}
 	if !q.has("separator") {
 		what.Separator = q.params.Get("seperator")
 	}
+	return what
+}
+
+func (q *request) kvKeys() (any, error) {
+	what := q.keysQuery()
 	if q.has("since") {
 		return q.since(what, nil)
 	}
@@ -136,7 +144,10 @@ func (q *request) kvKeys() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys := v.([]string)
+	return q.keyNames(v.([]string))
+}
+
+func (q *request) keyNames(keys []string) (any, error) {
 	switch {
 	case len(keys) > 0:
 		return keys, nil
@@ -254,6 +265,9 @@ func (q *request) kvWrite(c catalog.Command) (any, error) {
 	q.w.Header()["Content-Type"] = typeJSON
 	if result.LockIndex != 0 {
 		q.w.Header().Set("X-Consul-Lock-Index", strconv.FormatUint(result.LockIndex, 10))
+	}
+	if result.Tree != nil {
+		q.setTreeHeaders(result)
 	}
 	q.w.Write(kvAnswers[result.OK])
 	return alreadyAnswered{}, nil

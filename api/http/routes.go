@@ -16,12 +16,24 @@ import (
 // routes are all endpoints of Consul's free edition (https://developer.hashicorp.com/consul/api-docs). docs/api.md and
 // /v1/openapi.json are made from this table.
 var routes = []route{
-	{"GET /v1/kv/{key}?recurse&keys&separator&seperator&raw&since", kvGet, slices.Concat(reads(acl.Key), lists(acl.Key)),
+	{"GET /v1/kv/{key}?recurse&keys&separator&seperator&raw&since&at", kvGet,
+		slices.Concat(reads(acl.Key), lists(acl.Key)),
 		"Reads a key, or all keys with a prefix", nothing, either{[]*catalog.DirEntry{}, []string{}}},
 	{"PUT /v1/kv/{key}?flags&cas&acquire&release&ttl", kvPut, writes(acl.Key),
 		"Writes a key", input{"the value", anyBytes}, true},
 	{"DELETE /v1/kv/{key}?recurse&cas", kvDelete, writes(acl.Key),
 		"Deletes a key, or all keys with a prefix", nothing, true},
+
+	{"GET /v1/history?kind&name&prefix&service&node&accessor&from&to&limit", listHistory,
+		reads(acl.Key, acl.Node, acl.Service, acl.Intentions, acl.Mesh, acl.ACL, acl.Operator),
+		"Lists recorded changes, oldest first: the last ones, or the first after `from` or `index`. A record needs the " +
+			"permission to read its subject, and its origin `operator:read`", nothing, []*catalog.HistoryRecord{}},
+	{"DELETE /v1/history?kind&name&prefix", purgeHistory, writes(acl.Operator),
+		"Purges old values from the history, by default those of keys", nothing, catalog.Purged{}},
+	{"GET /v1/history/status", readHistoryStatus, reads(acl.Operator),
+		"Reads the settings of the history, its size, and how far back it reaches", nothing, catalog.HistoryStatus{}},
+	{"PUT /v1/history/revert", revertKeys, writes(acl.Key),
+		"Gives keys their former values, in one atomic write", input{"keys and a moment", revert{}}, reverted{}},
 
 	{"GET /v1/stream?read", followReads, none, "Streams many blocking queries over one connection", nothing, eventStream},
 	{"POST /v1/stream", followNamedReads, none,

@@ -108,6 +108,8 @@ var Kinds = []Kind{
 		New: func() Entry { return new(RateLimit) }, What: "rate limits for requests to the servers"},
 	{Name: KindRequestLimit, Read: acl.Operator, Write: acl.Operator,
 		New: func() Entry { return new(RequestLimit) }, What: "rate limits for single clients of the servers"},
+	{Name: KindHistory, Only: HistoryName, Read: acl.Operator, Write: acl.Operator,
+		New: func() Entry { return new(History) }, What: "whether and for how long this datacenter records changes"},
 }
 
 var byName = func() map[string]*Kind {
@@ -190,7 +192,7 @@ func Restore(e Entry) error {
 		return err
 	}
 	h.CreateIndex, h.ModifyIndex, h.Hash = 0, 0, 0
-	if k.Name == "proxy-defaults" && h.Name == "" {
+	if (k.Name == "proxy-defaults" || k.Name == KindHistory) && h.Name == "" {
 		h.Name = k.Only
 	}
 	if !k.Nameless {

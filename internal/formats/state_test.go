@@ -3,6 +3,7 @@ package formats
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"reflect"
@@ -31,7 +32,7 @@ func history() []raft.Entry {
 	web, gone := node("1"), node("2")
 	web.Service = filled(&catalog.NodeService{}, "RaftIndex", "Mesh", "Ports") // the file is older than these
 	web.Checks = []*catalog.HealthCheck{filled(&catalog.HealthCheck{Node: "1", Status: catalog.HealthPassing,
-		ServiceID: web.Service.ID}, "RaftIndex", "PeerName", "SessionName"), {Node: "1", CheckID: "plain", Status: catalog.HealthCritical}}
+		ServiceID: web.Service.ID}, "RaftIndex", "PeerName", "SessionName", "StatusSince"), {Node: "1", CheckID: "plain", Status: catalog.HealthCritical}}
 	place := filled(&catalog.Coordinate{Node: "1"}, "Segment", "RaftIndex")
 	server := raft.Server{ID: nodeID, Address: "127.0.0.1:8300", Suffrage: raft.Voter}
 	log := []raft.Entry{{Type: raft.EntryConfig, Config: &raft.Configuration{Servers: []raft.Server{server}}},
@@ -115,6 +116,34 @@ func TestReceipts(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, &wire.Receipt{Stamp: *stamp, Result: &out.Results[i]}, found)
 	}
+}
+
+// TestRecordedChanges: log entries with their origins, and the history that they leave in the state.
+func TestRecordedChanges(t *testing.T) {
+	t.Parallel()
+	from, to := memory(t), memory(t)
+	var log []raft.Entry
+	for i, c := range []catalog.Command{&catalog.TendHistory{Found: true, Elected: true},
+		&catalog.Register{Node: "n", Address: "192.0.2.1", Service: &catalog.NodeService{Service: "web"},
+			Check: &catalog.HealthCheck{CheckID: "c", Output: "down"}},
+		&catalog.KVWrite{Op: catalog.KVSet, Key: "a/b", Value: []byte("value")},
+		&catalog.KVWrite{Op: catalog.KVDeleteTree, Key: "a/"},
+		&catalog.RevertKeys{Scope: catalog.KeyScope{Prefix: true}, Undo: 4},
+	} {
+		data := wire.WithOrigin(filled(&catalog.Origin{}), wire.AppendCommand(nil, c))
+		log = append(log, raft.Entry{Index: uint64(i + 1), Term: 1, Type: raft.EntryCommand,
+			Data: frozen(t, fmt.Sprint("state/origin-", i), data)})
+	}
+	_, err := from.Machine.Apply(log)
+	require.NoError(t, err)
+	sent := send(t, from)
+	sent.Chunk = frozen(t, "state/history", sent.Chunk)
+	require.NoError(t, to.Machine.WriteChunk(sent))
+	a, _, err := to.Machine.Read(&catalog.HistoryQuery{})
+	require.NoError(t, err)
+	records, err := json.MarshalIndent(a.Value, "", "  ")
+	require.NoError(t, err)
+	described(t, "state/history.txt", string(records)+"\n")
 }
 
 // cluster answers as a cluster of one server would.

@@ -118,6 +118,9 @@ func (f *filler) fill(name string, v reflect.Value) {
 	example := f.example(name, v.Type())
 	if v.Kind() == reflect.Struct && example == nil {
 		for i := range v.NumField() {
+			if field := v.Type().Field(i); !field.IsExported() && !field.Anonymous { // it is in no message
+				continue
+			}
 			if embedded(v.Type().Field(i)) && v.Field(i).IsNil() {
 				v.Field(i).Set(reflect.New(v.Type().Field(i).Type.Elem()))
 			}

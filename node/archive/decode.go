@@ -41,7 +41,7 @@ func members(t reflect.Type) []member {
 	}
 	var list []member
 	for _, f := range reflect.VisibleFields(t) {
-		if f.IsExported() && !f.Anonymous && f.Tag.Get("json") != "-" {
+		if f.IsExported() && !f.Anonymous && f.Tag.Get("json") != "-" && f.Tag.Get("archive") != "-" {
 			list = append(list, member{f.Name, f.Index, f.Tag.Get("archive") == "rare"})
 		}
 	}

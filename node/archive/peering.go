@@ -17,7 +17,12 @@ type index struct {
 	RateLimit *catalog.ConfigEntry
 	// RequestLimit has a field of its own, so that releases without the kind ignore it, too.
 	RequestLimit *catalog.ConfigEntry
+	// History is the entry of that kind.
+	History *catalog.ConfigEntry `archive:"rare"`
 }
+
+// foundingIndex is the key of the index that stands for a catalog.Founding. Consul and earlier releases ignore it.
+const foundingIndex = "concord-founding"
 
 // peering is a catalog.Peering in the form of earlier releases, where the state is a number.
 type peering struct {
@@ -49,6 +54,10 @@ func takeIndex(value []byte) ([]catalog.Portable, error) {
 		return nil, err
 	case i.Peering != nil:
 		return i.Peering.take()
+	case i.History != nil:
+		return []catalog.Portable{i.History}, nil
+	case i.Key == foundingIndex:
+		return []catalog.Portable{&catalog.Founding{RaftIndex: catalog.RaftIndex{CreateIndex: i.Value, ModifyIndex: i.Value}}}, nil
 	case i.RateLimit != nil:
 		return []catalog.Portable{i.RateLimit}, nil
 	case i.RequestLimit != nil:

@@ -116,6 +116,8 @@ func (r Record) Ignored() string {
 		return "TTLs of keys"
 	case r.Type == kindIndex && decode(r.Value, &table) == nil && table.Peering != nil:
 		return "peerings"
+	case table.History != nil:
+		return "the history config entry"
 	case table.RateLimit != nil:
 		return "the rate-limit config entry"
 	case table.RequestLimit != nil:

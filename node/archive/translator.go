@@ -34,6 +34,8 @@ func (t *translator) row(k, value []byte) error {
 		switch v.Kind {
 		case entry.Bound: // the servers make it of the others
 			return nil
+		case entry.KindHistory:
+			return t.emit(kindIndex, &index{Key: v.Kind, Value: v.ModifyIndex, History: v})
 		case entry.KindRateLimit:
 			return t.emit(kindIndex, &index{Key: v.Kind, Value: v.ModifyIndex, RateLimit: v})
 		case entry.KindRequestLimit:
@@ -113,6 +115,8 @@ func (t *translator) portable(p catalog.Portable) (kind byte, value any) {
 		return kindBindingRule, v
 	case *catalog.AuthMethod:
 		return kindAuthMethod, v
+	case *catalog.Founding:
+		return kindIndex, &index{Key: foundingIndex, Value: v.ModifyIndex}
 	case *catalog.Peering:
 		return kindIndex, &index{Key: "peering", Value: v.ModifyIndex, Peering: newPeering(v)}
 	}

@@ -65,10 +65,10 @@ func (l lineage) txn(b store.Batch) catalog.Txn {
 	return b
 }
 
-// inHalf returns a copy of a catalog key as it is in one of the halves.
+// inHalf returns a copy of a catalog key as it is in one of the halves. They share the keys of the history.
 func inHalf(key []byte, upper bool) []byte {
 	key = bytes.Clone(key)
-	if upper && len(key) > 0 {
+	if upper && len(key) > 0 && key[0] >= catalog.FirstKey {
 		key[0] |= topBit
 	}
 	return key

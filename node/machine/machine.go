@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,7 +19,8 @@ import (
 	"concord/wire"
 )
 
-// The machine's own keys are below catalog.FirstKey. The others are the catalog's, in two halves (lineage).
+// The machine's own keys are below catalog.FirstKey, as is the history. The others are the catalog's, in two halves
+// (lineage).
 var (
 	keyApplied = []byte{0x00}
 	keyConfig  = []byte{0x01}
@@ -52,6 +54,17 @@ type Applied struct {
 	ConfigIndex uint64
 	// Offset is by how much the catalog's indexes are above Raft's, since a restore.
 	Offset uint64
+	// Used tells that a command has changed the catalog, and History that the catalog records its changes.
+	Used, History bool
+}
+
+// describe sets Used and History.
+func (a *Applied) describe(view catalog.View) error {
+	unused, err := catalog.Unused(view)
+	if a.Used = !unused; err == nil {
+		a.History, err = catalog.HistoryOn(view)
+	}
+	return err
 }
 
 // Meta returns a as the description of a snapshot.
@@ -174,26 +187,18 @@ func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
 				return out, err
 			}
 		case raft.EntryCommand:
-			if err := m.command(&out, batch, &line, i, e); err != nil {
+			origin, data := wire.CutOrigin(e.Data)
+			if err := m.command(&out, batch, &line, i, &logged{e.Index, origin, data}); err != nil {
 				return out, fmt.Errorf("apply entry %d: %w", e.Index, err)
 			}
-			newest = max(newest, wire.CommandKind(e.Data))
-			if stamp, ok := wire.StampOf(e.Data); ok {
+			newest = max(newest, wire.CommandKind(e.Data), wire.CommandKind(data))
+			if stamp, ok := wire.StampOf(data); ok {
 				m.receipts.add(&stamp, &out.Results[i])
 				out.Stamped = true
 			}
 		}
 	}
-	next.Offset = line.offset
-	if newest > m.newest {
-		if err := batch.Set(keyNewest, []byte{newest}); err != nil {
-			return out, err
-		}
-	}
-	if err := m.receipts.save(batch, next.Index, out.Restored); err != nil {
-		return out, err
-	}
-	if err := batch.Set(keyApplied, encodeApplied(*next, line)); err != nil {
+	if err := m.endBatch(&out, batch, line, newest); err != nil {
 		return out, err
 	}
 	if out.Restored {
@@ -219,15 +224,42 @@ func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
 	return out, nil
 }
 
+// endBatch completes the outcome, and writes the machine's own keys.
+func (m *Machine) endBatch(out *Outcome, batch store.Batch, line lineage, newest uint8) error {
+	next := &out.Applied
+	next.Offset = line.offset
+	if !next.Used || out.Restored || slices.Contains(out.Topics, catalog.Topic{Kind: catalog.TopicHistoryConfig}) {
+		if err := next.describe(line.view(batch)); err != nil {
+			return err
+		}
+	}
+	if newest > m.newest {
+		if err := batch.Set(keyNewest, []byte{newest}); err != nil {
+			return err
+		}
+	}
+	if err := m.receipts.save(batch, next.Index, out.Restored); err != nil {
+		return err
+	}
+	return batch.Set(keyApplied, encodeApplied(*next, line))
+}
+
+// logged is a command of the log.
+type logged struct {
+	Index  uint64
+	Origin catalog.Origin
+	Data   []byte
+}
+
 // command applies the command of entry i. Every server refuses one that it cannot decode, since the log must go on.
 // Only a command of an unknown kind stops the server. Leaders propose one if all servers know it, so a newer release
 // ran here.
-func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int, e *raft.Entry) error {
+func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int, e *logged) error {
 	if wire.CommandKind(e.Data) > catalog.NewestCommand() {
 		return store.ErrNewer
 	}
 	if wire.IsRestore(e.Data) {
-		r, replaced, err := restoreStep(batch, line, e.Index, e.Data)
+		r, replaced, err := restoreStep(batch, line, e)
 		out.Results[i], out.Restored = r, out.Restored || replaced
 		if replaced {
 			m.known.Reset()
@@ -247,7 +279,7 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 		m.noting.Txn, m.noting.Index = txn, line.index(e.Index)
 		txn = &m.noting
 	}
-	r, topics, err := catalog.Apply(txn, line.index(e.Index), cmd, &m.known)
+	r, topics, err := catalog.ApplyFrom(txn, line.index(e.Index), e.Origin, cmd, &m.known)
 	m.ranges.touch(line.index(e.Index), topics)
 	m.bases.note(line.index(e.Index), topics)
 	out.Results[i], out.Topics = r, append(out.Topics, topics...)
@@ -355,6 +387,9 @@ func (m *Machine) Close() error {
 
 func readApplied(r store.Reader) (a Applied, l lineage, err error) {
 	if a, l, err = readIndex(r); err != nil {
+		return a, l, err
+	}
+	if err := a.describe(l.view(r)); err != nil {
 		return a, l, err
 	}
 	p, ok, err := r.Get(keyConfig)

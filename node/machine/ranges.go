@@ -154,6 +154,9 @@ type rangedView struct {
 	applied uint64
 }
 
+// Index implements catalog.Indexed.
+func (v *rangedView) Index() uint64 { return v.applied }
+
 // Newest implements catalog.NewestFinder.
 func (v *rangedView) Newest(keys catalog.KeyRange, floor uint64) (uint64, error) {
 	parts := v.ranges.within(keys, floor, v.applied)

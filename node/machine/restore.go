@@ -37,9 +37,10 @@ type refusal string
 
 func refuse(format string, args ...any) refusal { return refusal(fmt.Sprintf(format, args...)) }
 
-// restoreStep carries out a command of a restore at a Raft index, and tells whether it replaced the state.
-func restoreStep(b store.Batch, l *lineage, raftIndex uint64, data []byte) (result catalog.Result, replaced bool, err error) {
-	c, err := wire.DecodeRestore(data)
+// restoreStep carries out a command of a restore, and tells whether it replaced the state.
+func restoreStep(b store.Batch, l *lineage, e *logged) (result catalog.Result, replaced bool, err error) {
+	raftIndex := e.Index
+	c, err := wire.DecodeRestore(e.Data)
 	if err != nil {
 		return catalog.Result{Err: err.Error(), Index: l.index(raftIndex)}, false, nil
 	}
@@ -60,7 +61,7 @@ func restoreStep(b store.Batch, l *lineage, raftIndex uint64, data []byte) (resu
 	case c.Step == wire.RestoreChunk:
 		why, err = p.add(b, *l, c)
 	case c.Step == wire.RestoreEnd:
-		why, err = p.end(b, l, raftIndex, c)
+		why, err = p.end(b, l, raftIndex, c, e.Origin)
 		replaced = why == "" && err == nil
 	case c.Step == wire.RestoreAbort:
 		err = errors.Join(clearHalf(b, !l.upper), b.Delete(keyRestore))
@@ -105,7 +106,7 @@ func (p *progress) add(b store.Batch, l lineage, c wire.Restore) (refusal, error
 }
 
 // end makes the free half the catalog's, and frees the other. From here on, indexes are greater than the archive's.
-func (p *progress) end(b store.Batch, l *lineage, raftIndex uint64, c wire.Restore) (refusal, error) {
+func (p *progress) end(b store.Batch, l *lineage, raftIndex uint64, c wire.Restore, from catalog.Origin) (refusal, error) {
 	if c.Seq != p.chunks || c.Checksum != p.checksum {
 		return refuse("restore %s is not complete: %d chunks came of %d, or they are not those of the archive", c.ID, p.chunks, c.Seq), nil
 	}
@@ -118,8 +119,8 @@ func (p *progress) end(b store.Batch, l *lineage, raftIndex uint64, c wire.Resto
 	}
 	l.upper, l.floor = !was, l.index(raftIndex)
 	p.done = true
-	return "", errors.Join(l.findLeast(b), catalog.InheritLockDelays(l.txn(b), before, l.floor), clearHalf(b, was),
-		b.Set(keyRestore, p.encode()))
+	return "", errors.Join(l.findLeast(b), catalog.InheritLockDelays(l.txn(b), before, l.floor),
+		catalog.RecordRestore(l.txn(b), before, l.floor, from), clearHalf(b, was), b.Set(keyRestore, p.encode()))
 }
 
 func clearHalf(b store.Batch, upper bool) error {

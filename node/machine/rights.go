@@ -22,7 +22,7 @@ func (m *Machine) ReadFor(c catalog.Client, now time.Time, q catalog.Query) (cat
 			return catalog.Answer{}, applied, catalog.ErrNoToken
 		}
 	}
-	if keys, ok := q.(*catalog.KVKeysQuery); ok && keys.Separator != "" { // its folders depend on the rights
+	if catalog.IsPersonal(q) {
 		m.turns <- struct{}{}
 		defer func() { <-m.turns }()
 		return m.evaluateFor(query, now, q)
@@ -53,8 +53,8 @@ func (m *Machine) evaluateFor(rights *catalog.RightsQuery, now time.Time, q cata
 		if err != nil {
 			return err
 		}
-		if keys, ok := q.(*catalog.KVKeysQuery); ok {
-			q = keys.AsSeenBy(r.Value.(*catalog.Rights))
+		if personal, ok := q.(catalog.Personal); ok {
+			q = personal.AsSeenBy(r.Value.(*catalog.Rights))
 		}
 		if a, err = catalog.Run(view, q); err != nil {
 			return err

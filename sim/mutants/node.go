@@ -22,11 +22,11 @@ var proposals = []Mutant{
 	{Name: "same-numbers-in-each-life", What: "requests are numbered from 1 in each life of a node", File: "node/call.go",
 		Old: "calls{last: rng.Uint64(),", New: "calls{last: rng.Uint64N(1),"},
 	{Name: "applied-twice", What: "a command is applied twice", File: "node/machine/machine.go",
-		Old: "	r, topics, err := catalog.Apply(", New: "	if _, _, err := catalog.Apply(line.txn(batch), line.index(e.Index), cmd); err != nil {\n		return err\n	}\n	r, topics, err := catalog.Apply("},
+		Old: "	r, topics, err := catalog.ApplyFrom(", New: "	if _, _, err := catalog.Apply(line.txn(batch), line.index(e.Index), cmd, nil); err != nil {\n		return err\n	}\n	r, topics, err := catalog.ApplyFrom("},
 	{Name: "apply-skipped", What: "a server leaves out a command now and then", File: "node/machine/machine.go",
 		Old: "		case raft.EntryCommand:\n", New: "		case raft.EntryCommand:\n			if len(entries) > 3 && i == 1 {\n				continue\n			}\n"},
 	{Name: "applied-out-of-order", What: "two commands of a batch are applied in the wrong order", File: "node/machine/machine.go",
-		Old: "			if err := m.command(&out, batch, &line, i, e); err != nil {\n", New: "			if i+1 < len(entries) && entries[i+1].Type == raft.EntryCommand {\n				if err := m.command(&out, batch, &line, i+1, &entries[i+1]); err != nil {\n					return out, err\n				}\n			}\n			if err := m.command(&out, batch, &line, i, e); err != nil {\n"},
+		Old: "			if err := m.command(&out, batch, &line, i, &logged{e.Index, origin, data}); err != nil {\n", New: "			if i+1 < len(entries) && entries[i+1].Type == raft.EntryCommand {\n				from, next := wire.CutOrigin(entries[i+1].Data)\n				if err := m.command(&out, batch, &line, i+1, &logged{e.Index + 1, from, next}); err != nil {\n					return out, err\n				}\n			}\n			if err := m.command(&out, batch, &line, i, &logged{e.Index, origin, data}); err != nil {\n"},
 }
 
 var data = []Mutant{
@@ -182,7 +182,7 @@ var permissions = []Mutant{
 	{Name: "permission-skipped-in-txn", What: "a transaction does what the client may not do", File: "catalog/acl_rights.go",
 		Old: "if denied := failing(txn.Ops, a.permitOp); len(denied) > 0 {", New: "if denied := failing(txn.Ops, a.permitOp); len(denied) > 99 {"},
 	{Name: "rights-outlive-policy", What: "servers remember what a token may do when a policy has changed", File: "catalog/core_index.go",
-		Old: "		a.known.Reset()\n", New: ""},
+		Old: "		a.known.rights = nil\n", New: ""},
 	{Name: "answer-of-another-token", What: "clients that wait for the same thing get the same answer", File: "node/read_watch.go",
 		Old: "return \"token \" + c.Token", New: "return \"token\""},
 	{Name: "list-shows-everything", What: "a list of keys has those that the client may not read", File: "catalog/kv.go",

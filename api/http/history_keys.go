@@ -1,0 +1,131 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"concord/catalog"
+)
+
+// kvPast reads keys as they were (?at=).
+func (q *request) kvPast() (any, error) {
+	at, err := pastMoment("at", q.params.Get("at"))
+	list := q.has("keys") || q.has("recurse")
+	switch {
+	case err != nil:
+		return nil, err
+	case q.params.Get("at") == "":
+		return nil, badRequest("Missing value of ?at: give an index, or a time such as 2026-01-31T03:00:00Z")
+	case q.has("since") || q.minIndex > 0:
+		return nil, badRequest("Cannot specify ?at with ?since or ?index: the past does not change")
+	case !list && q.arg == "":
+		return nil, badRequest("Missing key name")
+	}
+	past, err := askHistory[catalog.PastKeys](q, &catalog.PastQuery{Scope: catalog.KeyScope{Key: q.arg, Prefix: list}, At: at,
+		NamesOnly: q.has("keys")})
+	if err != nil {
+		return nil, err
+	}
+	if past.Error != nil {
+		return nil, historyError(past.Error)
+	}
+	q.w.Header().Set("X-Concord-At", strconv.FormatUint(past.Index, 10))
+	for _, prefix := range past.Excluded {
+		q.w.Header().Add("X-Concord-Excluded", (&url.URL{Path: prefix}).EscapedPath())
+	}
+	switch {
+	case q.has("keys"):
+		return q.keyNames(folders(past.Entries, q.keysQuery()))
+	case len(past.Entries) == 0:
+		return q.noSuchKey()
+	case q.has("raw") && !list:
+		return q.rawValue(past.Entries[0])
+	}
+	return past.Entries, nil
+}
+
+// folders returns the names of keys, cut as a query says.
+func folders(entries []*catalog.DirEntry, q *catalog.KVKeysQuery) []string {
+	names := make([]string, len(entries))
+	for i, e := range entries {
+		names[i] = e.Key
+		if at := strings.Index(e.Key[len(q.Prefix):], q.Separator); at >= 0 && q.Separator != "" {
+			names[i] = e.Key[:len(q.Prefix)+at+len(q.Separator)]
+		}
+	}
+	return slices.Compact(names)
+}
+
+// revert asks for keys to get their former values.
+type revert struct {
+	// Prefix selects all keys that begin with it. Give it or Key.
+	Prefix *string
+	// Key selects one key.
+	Key string
+	// At is the index or the time to go back to. Keys that were created since are deleted. Give it or Undo.
+	At indexOrTime
+	// Undo is the index of one write to take back. Other keys, and those that have changed again, stay as they are.
+	Undo uint64
+	// DryRun only reports what would change.
+	DryRun bool
+}
+
+// indexOrTime is a number or a text in JSON.
+type indexOrTime string
+
+func (t *indexOrTime) UnmarshalJSON(p []byte) error {
+	if json.Unmarshal(p, (*string)(t)) != nil {
+		*t = indexOrTime(p)
+	}
+	return nil
+}
+
+// reverted is the response to a revert.
+type reverted struct {
+	// Index is that of the revert, by which it can be undone. A dry run has none.
+	Index uint64 `json:",omitempty"`
+	catalog.Reverted
+}
+
+func revertKeys(q *request) (any, error) {
+	var in revert
+	if err := q.decodeAs("Request decode failed", maxBody, &in); err != nil {
+		return nil, err
+	}
+	if (in.Prefix == nil) == (in.Key == "") {
+		return nil, badRequest(`Give either Prefix or Key. "Prefix": "" reverts all keys`)
+	}
+	at, err := pastMoment("At", string(in.At))
+	if err != nil {
+		return nil, err
+	}
+	c := catalog.RevertKeys{Scope: catalog.KeyScope{Key: in.Key}, At: at, Undo: in.Undo}
+	if in.Prefix != nil {
+		c.Scope = catalog.KeyScope{Key: *in.Prefix, Prefix: true}
+	}
+	var done *catalog.Reverted
+	var index uint64
+	if in.DryRun {
+		done, err = askHistory[catalog.Reverted](q, &catalog.RevertQuery{Revert: c})
+	} else {
+		done, index, err = writeHistory[catalog.Reverted](q, &c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if done.Error != nil {
+		return nil, historyError(done.Error)
+	}
+	return reverted{index, *done}, nil
+}
+
+// setTreeHeaders says how many keys a recursive deletion has deleted, and which index undoes it.
+func (q *request) setTreeHeaders(r *catalog.Result) {
+	h := q.w.Header()
+	h.Set("X-Concord-Index", strconv.FormatUint(r.Index, 10))
+	h.Set("X-Concord-Deleted", strconv.FormatUint(r.Tree.Keys, 10))
+	h.Set("X-Concord-Recorded", strconv.FormatUint(r.Tree.Recorded, 10))
+}

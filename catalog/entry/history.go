@@ -1,0 +1,72 @@
+package entry
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// The kind and the name of the one History.
+const (
+	KindHistory = "history"
+	HistoryName = "global"
+)
+
+// History has the settings of the record of changes. Each datacenter has its own.
+type History struct {
+	Head
+	// Whether changes are recorded. The default is true. Turning it off deletes all records.
+	Enabled *bool
+	// How long a record is kept. The default is 72h.
+	MaxAge Span
+	// The size of all records on each server, in bytes. The default is 128 MiB.
+	MaxBytes int
+	// Keys with these prefixes are not recorded. The default is `["vault/"]`, which a list of your own replaces.
+	ExcludePrefixes []string
+}
+
+const (
+	defaultHistoryAge   = 72 * time.Hour
+	defaultHistoryBytes = 128 << 20
+	minHistoryBytes     = 16 << 10
+	// maxHistoryBytes also bounds what one deletion or revert holds in memory.
+	maxHistoryBytes = 1 << 30
+	maxExcluded     = 64
+)
+
+// DefaultHistory is what a new cluster does without an entry.
+func DefaultHistory() *History {
+	e := &History{Head: Head{Kind: KindHistory}}
+	e.complete()
+	return e
+}
+
+func (e *History) complete() {
+	if e.Enabled == nil {
+		e.Enabled = new(true)
+	}
+	if e.MaxAge == 0 {
+		e.MaxAge = Span(defaultHistoryAge)
+	}
+	if e.MaxBytes == 0 {
+		e.MaxBytes = defaultHistoryBytes
+	}
+	if e.ExcludePrefixes == nil {
+		e.ExcludePrefixes = []string{"vault/"}
+	}
+}
+
+func (e *History) check() error {
+	switch {
+	case time.Duration(e.MaxAge) < time.Second:
+		return errors.New(`MaxAge must be at least one second, and have a unit, such as "72h"`)
+	case e.MaxBytes < minHistoryBytes || e.MaxBytes > maxHistoryBytes:
+		return fmt.Errorf("MaxBytes must be from %d to %d", minHistoryBytes, maxHistoryBytes)
+	case len(e.ExcludePrefixes) > maxExcluded:
+		return fmt.Errorf("ExcludePrefixes may have at most %d prefixes", maxExcluded)
+	case slices.ContainsFunc(e.ExcludePrefixes, func(p string) bool { return p != "" && p[0] == '/' }):
+		return errors.New(`ExcludePrefixes are prefixes of keys, such as "vault/": leave out the leading slash`)
+	}
+	return nil
+}

@@ -1,0 +1,308 @@
+package catalog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"concord/acl"
+	"concord/catalog/entry"
+	"concord/internal/field"
+)
+
+// HistoryQuery lists records: *HistoryPage. With From or After it returns the first ones, and otherwise the last.
+type HistoryQuery struct {
+	Kinds []string // empty: all
+	// Names selects by HistoryRecord.Name. Its zero value selects all.
+	Names                   KeyScope
+	Service, Node, Accessor string
+	From, To                Moment // both included
+	// After is the Last of the page that the client has. It is an error if records after it have expired.
+	After uint64
+	// Limit is about how many records the page has: it never divides those of one command.
+	Limit int
+	viewer
+}
+
+// Bounds of a page of the history.
+const (
+	DefaultHistoryLimit = 100
+	MaxHistoryLimit     = 10_000
+	// pageBytes ends a page. One command may have twice as much of old values before they are omitted.
+	pageBytes = 4 << 20
+	// maxKeysBelow bounds HistoryRecord.Keys.
+	maxKeysBelow = 100
+)
+
+func (q *HistoryQuery) Fields(c *field.Coder) {
+	c.Strings(&q.Kinds)
+	c.Record(&q.Names)
+	c.String(&q.Service)
+	c.String(&q.Node)
+	c.String(&q.Accessor)
+	c.Record(&q.From)
+	c.Record(&q.To)
+	c.Uint64(&q.After)
+	c.Int(&q.Limit)
+}
+
+// HistoryPage is a part of the history.
+type HistoryPage struct {
+	Records []*HistoryRecord // oldest first
+	// More tells that the limit has ended the page.
+	More bool
+	// Last is the index up to which the page has all records. The next page is the one After it.
+	Last uint64
+	// Complete is the moment after which no record of the wanted kinds has expired.
+	Complete Moment
+	Error    *HistoryError
+}
+
+func (p *HistoryPage) Fields(c *field.Coder) {
+	field.List(c, &p.Records, field.Ref)
+	c.Bool(&p.More)
+	c.Uint64(&p.Last)
+	c.Record(&p.Complete)
+	field.Optional(c, &p.Error)
+}
+
+func (p *HistoryPage) weight() int { return 2 * len(p.Records) }
+
+func (*HistoryQuery) topics() []Topic {
+	return []Topic{{Kind: TopicHistory}, {Kind: TopicHistoryConfig}}
+}
+func (*HistoryQuery) effort() Effort { return Heavy }
+
+// AsSeenBy implements Personal.
+func (q HistoryQuery) AsSeenBy(rights *Rights) Query {
+	q.rights = rights
+	return &q
+}
+
+func (q *HistoryQuery) redact(s *redactor, v any) any {
+	if q.Accessor != "" {
+		s.demand(nil, acl.Operator, acl.Read, "")
+	}
+	return q.filtered(s, v)
+}
+
+func (q *HistoryQuery) run(r *reader) Answer {
+	h, configured := r.history(), r.topicIndex(Topic{Kind: TopicHistoryConfig})
+	if h == nil {
+		return Answer{Value: &HistoryPage{Error: ErrHistoryOff}, Index: configured}
+	}
+	l := newLister(r, h, q)
+	page := &HistoryPage{Records: []*HistoryRecord{}, Complete: h.begin, Last: max(h.newest.Index, q.After)}
+	for _, b := range l.budgets {
+		if h.expired[b].Index > page.Complete.Index {
+			page.Complete = h.expired[b].Moment
+		}
+	}
+	switch {
+	case q.After > 1 && q.After < page.Complete.Index:
+		page.Error = gone("Records after index %d have expired: the history is complete after %s", q.After, page.Complete.text())
+	case !q.To.IsZero() && q.To.before(l.earliest()):
+		page.Error = gone("The history begins at %s", l.earliest().text())
+	default:
+		l.fill(page)
+	}
+	return Answer{Value: page, Index: max(h.newest.Index, configured), Filtered: l.hidden}
+}
+
+// lister reads a page. It first finds the indexes that fit, and then decodes only their rows.
+type lister struct {
+	*HistoryQuery
+	r       *reader
+	h       *history
+	kinds   uint32 // a bit for each
+	budgets []budget
+	limit   int
+	forward bool
+	hidden  bool // a record was left out for the client's permissions
+	values  int  // bytes in the page so far
+}
+
+func newLister(r *reader, h *history, q *HistoryQuery) *lister {
+	l := &lister{HistoryQuery: q, r: r, h: h, forward: q.After > 0 || !q.From.IsZero(),
+		limit: min(max(1, cmp.Or(q.Limit, DefaultHistoryLimit)), MaxHistoryLimit)}
+	for i, name := range HistoryKinds {
+		if len(q.Kinds) > 0 && !slices.Contains(q.Kinds, name) {
+			continue
+		}
+		l.kinds |= 1 << i
+		if b := historyKind(i).budget(); !slices.Contains(l.budgets, b) && (b != budgetKeys || q.Service+q.Node == "") {
+			l.budgets = append(l.budgets, b)
+		}
+	}
+	return l
+}
+
+// earliest is the moment before which the wanted budgets have nothing.
+func (l *lister) earliest() Moment {
+	first := l.h.begin
+	for i, b := range l.budgets {
+		if e := l.h.expired[b]; e.Index == 0 {
+			return l.h.begin
+		} else if i == 0 || e.Index < first.Index {
+			first = e.Moment
+		}
+	}
+	return first
+}
+
+// bounds are the first and the last index that the query asks for in a budget.
+func (l *lister) bounds(b budget) (from, to uint64) {
+	from, to = l.From.Index, cmp.Or(l.To.Index, lastIndex)
+	if !l.From.Time.IsZero() {
+		from = l.r.indexAt(l.h, b, l.From.Time.Add(-time.Nanosecond)) + 1
+	}
+	if !l.To.Time.IsZero() {
+		to = l.r.indexAt(l.h, b, l.To.Time)
+	}
+	return max(from, min(l.After, lastIndex)+1, l.h.expired[b].Index+1, l.h.begin.Index), min(to, l.h.newest.Index)
+}
+
+// tally is how much of a page some records take.
+type tally struct{ records, bytes int }
+
+func (t tally) plus(o tally) tally  { return tally{t.records + o.records, t.bytes + o.bytes} }
+func (l *lister) full(t tally) bool { return t.records >= l.limit || t.bytes >= pageBytes }
+
+// fill puts the records into a page.
+func (l *lister) fill(page *HistoryPage) {
+	found := map[uint64]tally{}
+	for _, b := range l.budgets {
+		l.survey(b, found)
+	}
+	indexes := slices.Sorted(maps.Keys(found))
+	if !l.forward {
+		slices.Reverse(indexes)
+	}
+	var sum tally
+	for i, index := range indexes {
+		if sum = sum.plus(found[index]); l.full(sum) && i+1 < len(indexes) {
+			indexes, page.More = indexes[:i+1], true
+			break
+		}
+	}
+	if len(indexes) == 0 {
+		return
+	}
+	if page.More && l.forward {
+		page.Last = indexes[len(indexes)-1]
+	}
+	for _, b := range l.budgets {
+		from, to := l.bounds(b)
+		page.Records = l.read(page.Records, b, max(from, slices.Min(indexes)), min(to, slices.Max(indexes)))
+	}
+	slices.SortFunc(page.Records, func(a, b *HistoryRecord) int {
+		return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.place, b.place))
+	})
+}
+
+// survey adds the indexes of a budget that have wanted records, until they are more than a page. The store scans only
+// forward, so it goes back in windows that double.
+func (l *lister) survey(b budget, found map[uint64]tally) {
+	from, to := l.bounds(b)
+	var sum tally
+	for window, more := uint64(l.limit), false; from <= to && !more && l.r.err == nil; window *= 2 {
+		lo, last := from, uint64(0)
+		if !l.forward && to-from >= window {
+			lo = to - window + 1
+		}
+		was := l.full(sum)
+		l.each(b, lo, to, func(row *historyRow, begins bool) bool {
+			more = was || l.forward && row.index != last && l.full(sum)
+			t := tally{}
+			if begins {
+				t = tally{1, minRowSize + len(row.texts[textName]) + len(row.old)}
+			}
+			found[row.index], sum, last = found[row.index].plus(t), sum.plus(t), row.index
+			return !more
+		})
+		to = lo - 1
+	}
+}
+
+// each calls fn for the wanted rows. A group's own row comes before the first wanted key below it, and begins a record.
+func (l *lister) each(b budget, from, to uint64, fn func(row *historyRow, begins bool) bool) {
+	var group historyRow
+	var wanted, begun bool
+	l.r.scanRows(b, from, to, func(row *historyRow) bool {
+		if row.flags&rowBelow != 0 {
+			if !wanted || !l.selects(row) {
+				return true
+			}
+			goOn := begun || fn(&group, true)
+			begun = true
+			return goOn && fn(row, false)
+		}
+		wanted = l.Accessor == "" || strings.EqualFold(row.text(textAccessor), l.Accessor)
+		if row.op.groups() && row.flags&rowPurged == 0 {
+			l.r.decodeRow(&group, slices.Clone(row.key), appendRow(nil, row, &row.texts))
+			begun = false
+			return true
+		}
+		return !wanted || !l.selects(row) || fn(row, true)
+	})
+}
+
+// selects tells whether a row is about a subject that the client asks for, and may read.
+func (l *lister) selects(row *historyRow) bool {
+	name := row.texts[textName]
+	named := l.Names.Key == "" || l.Names.has(name) || row.op.groups() && l.Names.overlaps(string(name))
+	if !named || l.kinds&(1<<row.kind) == 0 ||
+		l.Service != "" && !strings.EqualFold(row.text(textService), l.Service) ||
+		l.Node != "" && !strings.EqualFold(row.text(textNode), l.Node) {
+		return false
+	}
+	may := l.rights == nil || row.readableBy(l.rights, l.oneName())
+	l.hidden = l.hidden || !may
+	return may
+}
+
+func (q *HistoryQuery) oneName() bool { return q.Names.Key != "" && !q.Names.Prefix }
+
+// readableBy tells whether a client may read the subject of a row. If it has not named the subject, it lists it.
+func (r *historyRow) readableBy(by *Rights, named bool) bool {
+	reads := func(kind acl.Resource, name string) bool { return by.Allows(kind, acl.Read, name) }
+	name := r.text(textName)
+	switch r.kind {
+	case kindKey:
+		return reads(acl.Key, name) && (!r.op.groups() || by.may.ReadsTree(name)) &&
+			(named || !by.ListKeys || by.Allows(acl.Key, acl.List, name))
+	case kindService, kindCheck, kindNode:
+		return reads(acl.Node, r.text(textNode)) && (len(r.texts[textService]) == 0 || reads(acl.Service, r.text(textService)))
+	case kindEntry:
+		kind, name, _ := strings.Cut(name, "/")
+		k, err := entry.Find(kind)
+		return err == nil && (k.Read == "" || reads(k.Read, entrySubject(k.Read, name)))
+	case kindPolicy, kindRole, kindToken, kindAuthMethod, kindBindingRule:
+		return reads(acl.ACL, "")
+	}
+	return reads(acl.Operator, "")
+}
+
+// read appends the wanted records of a budget. The keys below a group have their old values only if the client asks
+// for one key.
+func (l *lister) read(list []*HistoryRecord, b budget, from, to uint64) []*HistoryRecord {
+	origins := l.reads(acl.Operator, "")
+	l.each(b, from, to, func(row *historyRow, begins bool) bool {
+		if begins {
+			list = append(list, l.record(row, origins))
+			return true
+		}
+		group := list[len(list)-1]
+		if group.Count++; len(group.Keys) < maxKeysBelow {
+			k := HistoryKey{Name: row.text(textName), Op: historyOps[row.op]}
+			if l.oneName() {
+				k.OldValue = l.oldValue(row)
+			}
+			group.Keys = append(group.Keys, k)
+		}
+		return true
+	})
+	return list
+}

@@ -1,0 +1,274 @@
+package catalog
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"concord/acl"
+	"concord/internal/field"
+)
+
+// KeyScope is one key, or all with a prefix.
+type KeyScope struct {
+	Key    string
+	Prefix bool
+}
+
+func (s *KeyScope) Fields(c *field.Coder) {
+	c.String(&s.Key)
+	c.Bool(&s.Prefix)
+}
+
+func (s KeyScope) has(name []byte) bool {
+	return (len(name) == len(s.Key) || s.Prefix && len(name) > len(s.Key)) && string(name[:len(s.Key)]) == s.Key
+}
+
+// overlaps tells whether the scope has a key with a prefix.
+func (s KeyScope) overlaps(prefix string) bool {
+	return strings.HasPrefix(s.Key, prefix) || s.has([]byte(prefix))
+}
+
+// HistoryError says why the history cannot do what a client asks for.
+type HistoryError struct {
+	Reason HistoryReason
+	Text   string
+}
+
+// HistoryReason is the class of a HistoryError.
+type HistoryReason uint8
+
+const (
+	// HistoryGone says that the history is off, or does not reach back that far.
+	HistoryGone HistoryReason = iota + 1
+	// HistoryInvalid says that the request names a moment or a change that there is not.
+	HistoryInvalid
+	// HistoryLocked says that a revert would change a key that a session holds.
+	HistoryLocked
+)
+
+func (e *HistoryError) Error() string { return e.Text }
+
+func (e *HistoryError) Fields(c *field.Coder) {
+	c.Uint8((*uint8)(&e.Reason))
+	c.String(&e.Text)
+}
+
+func gone(format string, args ...any) *HistoryError {
+	return &HistoryError{HistoryGone, fmt.Sprintf(format, args...)}
+}
+
+// ErrHistoryOff is the error for every use of a history that is off.
+var ErrHistoryOff = gone(`History is off in this datacenter. To record changes from now on, write the config entry ` +
+	`{"Kind": "history"}`)
+
+func (m Moment) text() string {
+	return fmt.Sprintf("index %d (%s)", m.Index, m.Time.Format("2006-01-02T15:04:05.000Z07:00"))
+}
+
+// Indexed is a View that knows the index of its last command.
+type Indexed interface{ Index() uint64 }
+
+// past is how the keys in a scope were at an index, as far as they have changed since.
+type past struct {
+	index    uint64
+	versions map[string]*pastVersion
+	excluded []string // prefixes within the scope whose keys are not known
+}
+
+// pastVersion is what the first change of a key after the index has replaced.
+type pastVersion struct {
+	record      []byte // nil: the key did not exist
+	ttl         time.Duration
+	first, last uint64 // the indexes of that change, and of the key's last one
+	purged      bool
+}
+
+// openPast finds the index of a moment, and tells why a scope is not known at it. now is the state's index. A client
+// learns nothing about prefixes within which it may not read.
+func (r *reader) openPast(h *history, scope KeyScope, at Moment, now uint64, rights *Rights) (*past, *HistoryError) {
+	switch {
+	case h == nil:
+		return nil, ErrHistoryOff
+	case at.before(h.horizon):
+		return nil, gone("The history of keys begins at %s. Choose a later moment, or read an older snapshot with "+
+			"'kv export -snapshot'", h.horizon.text())
+	case at.Index > now:
+		return nil, &HistoryError{HistoryInvalid, fmt.Sprintf("Index %d is in the future: this server is at %d", at.Index, now)}
+	}
+	p := &past{index: at.Index, versions: map[string]*pastVersion{}}
+	if !at.Time.IsZero() {
+		p.index = min(now, r.indexAt(h, budgetKeys, at.Time))
+	}
+	gaps := slices.DeleteFunc(slices.Clone(h.gaps), func(g historyGap) bool { return !at.before(g.until) })
+	for _, prefix := range h.ExcludePrefixes {
+		gaps = append(gaps, historyGap{prefix: prefix, excluded: true})
+	}
+	for _, g := range gaps {
+		switch {
+		case !scope.overlaps(g.prefix) || rights != nil && !rights.may.ReadsWithin(g.prefix):
+		case !g.excluded:
+			return nil, gone("The deletion of %q at %s was too large for the history. Read the keys from a snapshot with "+
+				"'kv export -snapshot'", g.prefix, g.until.text())
+		case strings.HasPrefix(scope.Key, g.prefix):
+			return nil, gone("Keys with the prefix %q were not recorded: see ExcludePrefixes in the config entry history",
+				g.prefix)
+		default:
+			p.excluded = append(p.excluded, g.prefix)
+		}
+	}
+	return p, nil
+}
+
+// read finds the versions.
+func (p *past) read(r *reader, scope KeyScope) {
+	if !scope.Prefix {
+		if e, ok := r.entry(scope.Key); ok && e.ModifyIndex <= p.index {
+			return
+		}
+	}
+	r.scanRows(budgetKeys, p.index+1, lastIndex, func(row *historyRow) bool {
+		name := row.texts[textName]
+		if row.op.groups() || !scope.has(name) {
+			return true
+		}
+		if v := p.versions[string(name)]; v != nil {
+			v.last = row.index
+		} else if !hasAnyPrefix(string(name), p.excluded) {
+			v = &pastVersion{ttl: time.Duration(row.number), first: row.index, last: row.index, purged: row.flags&rowPurged != 0}
+			if len(row.old) > 0 {
+				v.record = bytes.Clone(row.old)
+			}
+			p.versions[string(name)] = v
+		}
+		return true
+	})
+}
+
+// entry returns a key that has changed since; nil: it did not exist.
+func (p *past) entry(r *reader, name string) (*DirEntry, *HistoryError) {
+	v := p.versions[name]
+	if v.purged {
+		return nil, gone("The value that %q had before index %d was purged from the history", name, v.first)
+	}
+	if v.record == nil {
+		return nil, nil
+	}
+	e, err := decodeEntry(name, v.record)
+	r.fail(err)
+	return &e, nil
+}
+
+func (p *past) names() []string { return slices.Sorted(maps.Keys(p.versions)) }
+
+// PastKeys are keys as they were at an index.
+type PastKeys struct {
+	Index   uint64
+	Entries []*DirEntry
+	// Excluded are the prefixes whose keys are missing, because they were not recorded.
+	Excluded []string
+	Error    *HistoryError
+}
+
+func (p *PastKeys) Fields(c *field.Coder) {
+	c.Uint64(&p.Index)
+	field.List(c, &p.Entries, field.Ref)
+	c.Strings(&p.Excluded)
+	field.Optional(c, &p.Error)
+}
+
+func (p *PastKeys) weight() int { return len(p.Entries) }
+
+// PastQuery reads keys as they were after the command at an index, or at a time: *PastKeys. It cannot be watched.
+type PastQuery struct {
+	Scope KeyScope
+	At    Moment
+	// NamesOnly leaves out all but the keys' names, which are known even if their values were purged.
+	NamesOnly bool
+	viewer
+}
+
+func (q *PastQuery) Fields(c *field.Coder) {
+	c.Record(&q.Scope)
+	c.Record(&q.At)
+	c.Bool(&q.NamesOnly)
+}
+
+func (*PastQuery) topics() []Topic { return nil }
+func (*PastQuery) effort() Effort  { return Heavy }
+
+// AsSeenBy implements Personal.
+func (q PastQuery) AsSeenBy(rights *Rights) Query {
+	q.rights = rights
+	return &q
+}
+
+func (q *PastQuery) redact(s *redactor, v any) any {
+	if q.Scope.Prefix {
+		s.mayList(q.Scope.Key)
+	} else {
+		s.demand(nil, acl.Key, acl.Read, q.Scope.Key)
+	}
+	return q.filtered(s, v)
+}
+
+func (q *PastQuery) run(r *reader) Answer {
+	p, refusal := r.openPast(r.history(), q.Scope, q.At, r.index(), q.rights)
+	if refusal != nil {
+		return Answer{Value: &PastKeys{Error: refusal}, Index: 1}
+	}
+	p.read(r, q.Scope)
+	out, hidden := &PastKeys{Index: p.index, Entries: q.unchanged(r, p), Excluded: p.excluded}, false
+	mayRead := func(name string) bool {
+		ok := q.reads(acl.Key, name)
+		hidden = hidden || !ok
+		return ok
+	}
+	out.Entries = visible(out.Entries, func(e *DirEntry) bool { return mayRead(e.Key) })
+	for _, name := range p.names() {
+		if v := p.versions[name]; v.record == nil && !v.purged || !mayRead(name) {
+			continue
+		}
+		e := &DirEntry{Key: name}
+		if !q.NamesOnly {
+			if e, refusal = p.entry(r, name); refusal != nil {
+				return Answer{Value: &PastKeys{Error: refusal}, Index: 1}
+			}
+		}
+		out.Entries = append(out.Entries, e)
+	}
+	slices.SortFunc(out.Entries, func(a, b *DirEntry) int { return strings.Compare(a.Key, b.Key) })
+	return Answer{Value: out, Index: max(1, p.index), Filtered: hidden}
+}
+
+// unchanged returns the keys that are still as they were.
+func (q *PastQuery) unchanged(r *reader, p *past) []*DirEntry {
+	list := []*DirEntry{}
+	r.scan(key(tableKV, q.Scope.Key), func(k, record []byte) bool {
+		if !q.Scope.has(k[1:]) {
+			return false
+		}
+		e, err := DirEntry{Key: string(k[1:])}, error(nil)
+		if p.versions[e.Key] != nil || hasAnyPrefix(e.Key, p.excluded) {
+			return true
+		}
+		if !q.NamesOnly {
+			e, err = decodeEntry(e.Key, bytes.Clone(record))
+		}
+		r.fail(err)
+		list = append(list, &e)
+		return true
+	})
+	return list
+}
+
+// index is that of the state's last command, if the view knows it.
+func (r *reader) index() uint64 {
+	if v, ok := r.view.(Indexed); ok {
+		return v.Index()
+	}
+	return lastIndex
+}

@@ -1,0 +1,204 @@
+package catalog
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"time"
+
+	"concord/internal/field"
+)
+
+// RevertKeys gives keys the values and flags that they had, in one write. A key gets its old TTL again, but no lock.
+// Its Result.Record is a *Reverted.
+type RevertKeys struct {
+	Scope KeyScope
+	// At is the moment to go back to. Keys that were created since are deleted.
+	At Moment
+	// Undo is the index of one command, in place of At. Only its changes are taken back, and keys that have changed again
+	// since stay as they are.
+	Undo uint64
+}
+
+func (c *RevertKeys) Fields(f *field.Coder) {
+	f.Record(&c.Scope)
+	f.Record(&c.At)
+	f.Uint64(&c.Undo)
+}
+
+var errRevertTarget = errors.New("Give either At, an index or a time to go back to, or Undo, the index of one change")
+
+func (c *RevertKeys) validate() error {
+	switch {
+	case c.Scope.Key == "" && !c.Scope.Prefix:
+		return ErrNoKey
+	case len(c.Scope.Key) > MaxKeySize:
+		return ErrKeySize
+	case c.At.IsZero() == (c.Undo == 0):
+		return errRevertTarget
+	}
+	return nil
+}
+
+func (*RevertKeys) prepare() error { return nil }
+func (*RevertKeys) home() Home     { return HomeHere }
+
+// permit asks for what a deletion of the scope needs.
+func (c *RevertKeys) permit(a *applier, by *Rights) error {
+	deletion := KVWrite{Op: KVDelete, Key: c.Scope.Key}
+	if c.Scope.Prefix {
+		deletion.Op = KVDeleteTree
+	}
+	return deletion.permit(a, by)
+}
+
+// Reverted says what a revert changes.
+type Reverted struct {
+	// At is the index whose state the keys get.
+	At uint64
+	// Created, Updated and Deleted count the keys that the revert changes.
+	Created, Updated, Deleted uint64
+	// Skipped counts the keys that an Undo leaves alone, because they have changed again.
+	Skipped uint64
+	// Keys are the first 1,000 of these.
+	Keys []RevertedKey
+	// Excluded are the prefixes that the revert leaves alone, because their keys were not recorded.
+	Excluded []string      `json:",omitempty"`
+	Error    *HistoryError `json:"-"`
+}
+
+// RevertedKey is a key of a revert.
+type RevertedKey struct {
+	Key string
+	// Op is create, update, delete or skip.
+	Op string
+}
+
+const maxRevertedKeys = 1000
+
+func (r *Reverted) Fields(c *field.Coder) {
+	for _, n := range []*uint64{&r.At, &r.Created, &r.Updated, &r.Deleted, &r.Skipped} {
+		c.Uint64(n)
+	}
+	field.List(c, &r.Keys, field.Value)
+	c.Strings(&r.Excluded)
+	field.Optional(c, &r.Error)
+}
+
+func (k *RevertedKey) Fields(c *field.Coder) {
+	c.String(&k.Key)
+	c.String(&k.Op)
+}
+
+func (r *Reverted) weight() int { return len(r.Keys) }
+
+func (r *Reverted) add(name, op string, count *uint64) {
+	if *count++; len(r.Keys) < maxRevertedKeys {
+		r.Keys = append(r.Keys, RevertedKey{name, op})
+	}
+}
+
+// revertStep is the write of one key.
+type revertStep struct {
+	write KVWrite
+	ttl   time.Duration
+}
+
+// plan returns the writes of a revert, and their summary. now is the state's index.
+func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Reverted) {
+	at := c.At
+	if c.Undo != 0 {
+		at = Moment{Index: c.Undo - 1}
+	}
+	p, refusal := r.openPast(h, c.Scope, at, now, nil)
+	if refusal != nil {
+		return nil, &Reverted{Error: refusal}
+	}
+	p.read(r, c.Scope)
+	var steps []revertStep
+	out, found := &Reverted{At: p.index, Keys: []RevertedKey{}, Excluded: p.excluded}, c.Undo == 0
+	for _, name := range p.names() {
+		v := p.versions[name]
+		if c.Undo != 0 && v.first != c.Undo {
+			continue
+		}
+		if found = true; c.Undo != 0 && v.last != c.Undo {
+			out.add(name, "skip", &out.Skipped)
+			continue
+		}
+		step, refusal := p.step(r, name, out)
+		if refusal != nil {
+			return nil, &Reverted{Error: refusal}
+		}
+		if step != nil {
+			steps = append(steps, *step)
+		}
+	}
+	if !found {
+		return nil, &Reverted{Error: &HistoryError{HistoryInvalid,
+			fmt.Sprintf("The history has no change of %q at index %d", c.Scope.Key, c.Undo)}}
+	}
+	return steps, out
+}
+
+// step returns the write that gives a key its past version, and counts it; nil: the key has that value.
+func (p *past) step(r *reader, name string, out *Reverted) (*revertStep, *HistoryError) {
+	then, refusal := p.entry(r, name)
+	now, exists := r.entry(name)
+	switch {
+	case refusal != nil:
+		return nil, refusal
+	case then == nil && !exists, then != nil && exists && then.Flags == now.Flags && bytes.Equal(then.Value, now.Value):
+		return nil, nil
+	case now.Session != "":
+		return nil, &HistoryError{HistoryLocked, fmt.Sprintf("The key %q is locked by session %s, so nothing was reverted. "+
+			"Release the lock, or revert a narrower prefix", name, now.Session)}
+	case then == nil:
+		out.add(name, "delete", &out.Deleted)
+		return &revertStep{write: KVWrite{Op: KVDelete, Key: name}}, nil
+	case exists:
+		out.add(name, "update", &out.Updated)
+	default:
+		out.add(name, "create", &out.Created)
+	}
+	return &revertStep{KVWrite{Op: KVSet, Key: name, Value: then.Value, Flags: then.Flags}, p.versions[name].ttl}, nil
+}
+
+func (c *RevertKeys) apply(a *applier) Result {
+	steps, out := c.plan(&a.reader, a.recording, a.index-1)
+	if len(steps) > 0 {
+		a.note(recordedChange{op: opRevert, name: c.Scope.Key, number: uint64(len(steps))})
+	}
+	a.keyFlags = rowBelow
+	for i := range steps {
+		if s := &steps[i]; s.ttl != 0 {
+			(&WriteWithTTL{s.write, s.ttl}).apply(a)
+		} else {
+			a.kvWrite(&s.write)
+		}
+	}
+	result := a.writtenRecord(out)
+	result.OK = out.Error == nil
+	return result
+}
+
+// RevertQuery is the dry run of a revert: *Reverted. It needs the same permission.
+type RevertQuery struct{ Revert RevertKeys }
+
+func (q *RevertQuery) Fields(c *field.Coder) { c.Record(&q.Revert) }
+
+func (*RevertQuery) topics() []Topic { return nil }
+func (*RevertQuery) effort() Effort  { return Heavy }
+
+func (q *RevertQuery) redact(s *redactor, v any) any {
+	s.denied = q.Revert.permit(nil, s.Rights)
+	return v
+}
+
+func (q *RevertQuery) run(r *reader) Answer {
+	if err := q.Revert.validate(); err != nil {
+		return Answer{Value: &Reverted{Error: &HistoryError{HistoryInvalid, err.Error()}}, Index: 1}
+	}
+	_, out := q.Revert.plan(r, r.history(), r.index())
+	return Answer{Value: out, Index: max(1, out.At)}
+}

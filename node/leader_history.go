@@ -1,0 +1,117 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"concord/catalog"
+	"concord/node/machine"
+	"concord/wire"
+)
+
+// historyKeeper is the leader's part in the history (catalog/DESIGN.md). It adds the origin to each command, turns the
+// history on in a new cluster, and lets old records expire. While the history is off it writes nothing that an earlier
+// release cannot apply.
+type historyKeeper struct {
+	timer
+	s        *server
+	used, on bool   // as of the applied state
+	opening  uint64 // the index of a proposed command that may turn the history on
+	founded  uint64 // the term in which this server has decided whether its cluster is new
+	elected  uint64 // the term whose election is recorded
+}
+
+// The leader looks for old records sixteen times in MaxAge, within these bounds.
+const (
+	minHistoryLook = time.Second
+	maxHistoryLook = time.Minute
+)
+
+func newHistoryKeeper(s *server, a *machine.Applied) *historyKeeper {
+	return &historyKeeper{timer: timer{never}, s: s, used: a.Used, on: a.History}
+}
+
+func (*historyKeeper) lead(leadership) {}
+func (h *historyKeeper) follow()       { h.at, h.opening = never, 0 }
+
+// applied follows the state.
+func (h *historyKeeper) applied(a *machine.Applied) {
+	if h.on && !a.History && h.s.replay.done {
+		h.s.n.log(Warn, "server", "history is off, and its records are deleted")
+	}
+	if a.History && !h.on && h.s.dedup.ready() {
+		h.elected, h.at = h.s.term, h.s.n.now // its election is older than the history
+	}
+	if h.used, h.on = a.Used, a.History; h.on && h.elected != h.s.term && h.s.dedup.ready() {
+		h.elected = h.s.term
+		h.tend(leadership{h.s, h.s.term}, &catalog.TendHistory{Elected: true})
+	}
+}
+
+// undecided tells that the cluster may be new. A leader knows that once it has applied the entries of earlier terms.
+// Its commands wait until then.
+func (h *historyKeeper) undecided() bool {
+	return h.s.n.cfg.HistoryByDefault && !h.used && h.s.leads() && !h.s.dedup.ready()
+}
+
+// found puts the command that marks a new cluster before its first commands. Every leader of an unused state does so,
+// so a log with any command begins with that one.
+func (h *historyKeeper) found(queue []*call) []*call {
+	s := h.s
+	if !s.n.cfg.HistoryByDefault || h.used || h.founded == s.term || !s.dedup.ready() {
+		return queue
+	}
+	if h.founded = s.term; s.allKnow(catalog.NewestCommand()) != nil {
+		return queue
+	}
+	req := &wire.Request{Trusted: true, Command: wire.AppendCommand(nil, &catalog.TendHistory{Found: true, Elected: true})}
+	return slices.Insert(queue, 0, &call{req: req, term: s.term, done: func(*wire.Response) {}})
+}
+
+// admits refuses the commands that need a history while there is none. In the log they would prevent a downgrade.
+func (h *historyKeeper) admits(command []byte) error {
+	if !h.on && h.s.dedup.ready() && catalog.NeedsHistory(wire.CommandKind(command)) {
+		return catalog.ErrHistoryOff
+	}
+	return nil
+}
+
+// withOrigin returns the log entry of a call, which so many others precede in its proposal.
+func (h *historyKeeper) withOrigin(c *call, entry []byte, place int) []byte {
+	s := h.s
+	if !h.on && wire.CommandKind(entry) >= catalog.SinceHistory {
+		h.opening = s.raft.LastIndex() + uint64(place) + 1
+	}
+	if !h.on && h.opening <= s.applied {
+		return entry
+	}
+	from := c.req.Origin
+	s.n.sign(&from, false)
+	origin := catalog.Origin{Time: s.n.wallTime(), Agent: from.Agent, Address: from.Address}
+	if client := s.n.Client(c.req); client != nil && wire.IsRestore(entry) {
+		origin.Token = client.Token
+	}
+	return wire.WithOrigin(&origin, entry)
+}
+
+func (h *historyKeeper) tick(l leadership) {
+	if h.at = never; !h.on {
+		return
+	}
+	l.read(&catalog.HistoryStatusQuery{}, func(l leadership, resp *wire.Response) {
+		if resp.Code != wire.OK {
+			h.by(l.n.now + minHistoryLook)
+			return
+		}
+		status := resp.Answer.Value.(*catalog.HistoryStatus)
+		h.by(l.n.now + min(max(time.Duration(status.MaxAge)/16, minHistoryLook), maxHistoryLook))
+		if status.Overdue(l.n.wallTime()) {
+			h.tend(l, &catalog.TendHistory{})
+		}
+	})
+}
+
+func (h *historyKeeper) tend(l leadership, cmd *catalog.TendHistory) {
+	h.by(l.n.now + minHistoryLook)
+	l.propose(cmd, func(*wire.Response) {})
+}
