@@ -131,12 +131,9 @@ func (r *reconciler) onForeignAlive(l leadership, m swim.Member, reg memberRecor
 		cmd.TaggedAddresses, cmd.NodeMeta, cmd.Locality = node.TaggedAddresses, node.Meta, node.Locality
 	}
 	if !cmd.SkipNodeUpdate && node.ID != "" && check != nil && !reg.critical(m.Name) {
-		l.n.log(Info, "server", "node name taken over by a new ID, marking the old node failed",
-			"member", m.Name, "id", m.ID, "other", node.ID)
-		r.failForeign(l, node)
+		r.mark(l, reg, r.foreignFailure(node), nameTaken, "id", m.ID, "other", node.ID)
 	}
-	l.n.log(Info, "server", "member joined, marking health alive", "member", m.Name, TagAgent, "consul")
-	r.propose(l, cmd, m.Name)
+	r.mark(l, reg, cmd, memberJoined, TagAgent, "consul")
 }
 
 // foreignGone handles the foreign agents that do not seem to live. One without a state is unknown to the pool.
@@ -199,8 +196,7 @@ func (r *reconciler) judge(l leadership, reg memberRecords) {
 			r.removeForeign(l, name, "left")
 			continue
 		}
-		l.n.log(Info, "server", "member failed, marking health critical", "member", name, TagAgent, "consul")
-		r.failForeign(l, reg.nodes[name])
+		r.mark(l, reg, r.foreignFailure(reg.nodes[name]), memberFailed, TagAgent, "consul")
 	}
 }
 
@@ -282,9 +278,10 @@ func unmetForeign(node *catalog.Node) swim.Member {
 	return swim.Member{Update: swim.Update{Name: node.Node, ID: node.ID, Addr: netip.AddrPortFrom(ip, 0)}}
 }
 
-func (r *reconciler) failForeign(l leadership, node *catalog.Node) {
-	r.propose(l, &catalog.Register{ID: node.ID, Node: node.Node, Address: node.Address, Datacenter: l.n.cfg.Datacenter,
-		SkipNodeUpdate: true, Check: foreignCheck(node.Node, catalog.HealthCritical, catalog.SerfFailedOutput)}, node.Node)
+func (r *reconciler) foreignFailure(node *catalog.Node) *catalog.Register {
+	cmd := r.failure(node.ID, node.Node, node.Address)
+	cmd.Check = foreignCheck(node.Node, catalog.HealthCritical, catalog.SerfFailedOutput)
+	return cmd
 }
 
 func (r *reconciler) removeForeign(l leadership, name, reason string) {

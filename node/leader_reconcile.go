@@ -22,6 +22,7 @@ type reconciler struct {
 	again   bool            // something changed since the pass began
 	reaped  map[string]bool // members that gossip has given up, until the catalog has
 	names   map[string]bool // of members, in lower case, at the last pass
+	marks   marks
 	foreign foreignRecords
 }
 
@@ -54,7 +55,7 @@ func (c *Config) repairDelay() time.Duration {
 func newReconciler(s *server) *reconciler { return &reconciler{timer: timer{never}, s: s} }
 
 func (r *reconciler) lead(l leadership) {
-	*r = reconciler{timer: timer{l.n.now}, s: r.s, leading: true, reaped: map[string]bool{},
+	*r = reconciler{timer: timer{l.n.now}, s: r.s, leading: true, reaped: map[string]bool{}, marks: marks{},
 		foreign: newForeignRecords(l.n.now)}
 	l.n.tellForeign(ForeignTask{Resync: true})
 }
@@ -91,6 +92,7 @@ func (r *reconciler) tick(l leadership) {
 		return
 	}
 	r.running = true
+	r.marks.forgetEnded()
 	r.servers()
 	r.read(l, newMemberRecords(), reconciled)
 }
@@ -237,9 +239,7 @@ func (r *reconciler) evictNamesakes(l leadership, reg memberRecords) (any bool) 
 			continue
 		}
 		any = true
-		s.n.log(Info, "server", "node name taken over by a new ID, marking the old node failed",
-			"member", m.Name, "id", m.ID, "other", node.ID)
-		r.fail(l, node.ID, node.Node, node.Address)
+		r.mark(l, reg, r.failure(node.ID, node.Node, node.Address), nameTaken, "id", m.ID, "other", node.ID)
 	}
 	return any
 }
@@ -249,8 +249,7 @@ func (r *reconciler) onAlive(l leadership, m swim.Member, reg memberRecords) {
 	if cmd == nil || !r.s.n.proven(m) {
 		return // another pass follows once the member itself has confirmed its identity
 	}
-	r.s.n.log(Info, "server", "member joined, marking health alive", "member", m.Name)
-	r.propose(l, cmd, m.Name)
+	r.mark(l, reg, cmd, memberJoined)
 }
 
 // missing is the command that adds a live member's missing records to the catalog, nil if there are none. In a closed
@@ -287,7 +286,7 @@ func (r *reconciler) onFailed(l leadership, m swim.Member, reg memberRecords) {
 		return
 	}
 	if node.ID != "" && !r.same(node, m) {
-		r.onNameTakenOver(l, node, m)
+		r.onNameTakenOver(l, node, m, reg)
 		return
 	}
 	if !r.s.n.proven(m) {
@@ -297,21 +296,19 @@ func (r *reconciler) onFailed(l leadership, m swim.Member, reg memberRecords) {
 		r.within(wait)
 		return
 	}
-	r.s.n.log(Info, "server", "member failed, marking health critical", "member", m.Name)
-	r.fail(l, m.ID, m.Name, m.Addr.Addr().String())
+	r.mark(l, reg, r.failure(m.ID, m.Name, m.Addr.Addr().String()), memberFailed)
 }
 
 // onNameTakenOver handles a node whose name another member had when that one failed. If the node lives, it claims its
 // name back, and gossip takes it for alive. If it does not, it has failed as well.
-func (r *reconciler) onNameTakenOver(l leadership, node *catalog.Node, m swim.Member) {
+func (r *reconciler) onNameTakenOver(l leadership, node *catalog.Node, m swim.Member, reg memberRecords) {
 	if wait := m.Since + reclaimTime - r.s.n.now; wait > 0 {
 		r.within(wait)
 		return
 	}
-	r.s.n.log(Info, "server", "another member with this node's name failed, and the node has not reclaimed the name, "+
-		"marking health critical",
-		"member", m.Name, "id", node.ID, "other", m.ID)
-	r.fail(l, node.ID, node.Node, node.Address)
+	r.mark(l, reg, r.failure(node.ID, node.Node, node.Address),
+		"another member with this node's name failed, and the node has not reclaimed the name, marking health critical",
+		"id", node.ID, "other", m.ID)
 }
 
 // onLeft removes a member that left. If others claim that it left from an address where it was never found, it only
@@ -347,8 +344,7 @@ func (r *reconciler) onUnknownToGossip(l leadership, node *catalog.Node, reg mem
 		r.deregister(l, node.Node, "reaped", reg)
 	case absence == swim.Unheard && !reg.critical(node.Node):
 		const unheard = "member has not been seen since this server started, marking health critical"
-		s.n.log(Info, "server", unheard, "member", node.Node)
-		r.fail(l, node.ID, node.Node, node.Address)
+		r.mark(l, reg, r.failure(node.ID, node.Node, node.Address), unheard)
 	}
 }
 
@@ -367,15 +363,16 @@ func (reg memberRecords) critical(name string) bool {
 	return check != nil && check.Status == catalog.HealthCritical
 }
 
-// fail tells the catalog that a node failed.
-func (r *reconciler) fail(l leadership, id, name, address string) {
+// failure is the command that tells the catalog that a node failed.
+func (r *reconciler) failure(id, name, address string) *catalog.Register {
 	check := serfCheck(name, catalog.HealthCritical, catalog.SerfFailedOutput)
-	r.propose(l, &catalog.Register{ID: id, Node: name, Address: address, Datacenter: r.s.n.cfg.Datacenter,
-		SkipNodeUpdate: true, Check: check}, name)
+	return &catalog.Register{ID: id, Node: name, Address: address, Datacenter: r.s.n.cfg.Datacenter,
+		SkipNodeUpdate: true, Check: check}
 }
 
 func (r *reconciler) propose(l leadership, cmd catalog.Command, member string) {
 	l.propose(cmd, l.still(func(l leadership, resp *wire.Response) {
+		r.marks.end(member)
 		err := resp.Err
 		if resp.Result != nil {
 			err = resp.Result.Err

@@ -244,23 +244,23 @@ func cut(text string, limit int) string {
 	return strings.ToValidUTF8(text[:limit], "\uFFFD")
 }
 
-// setStatus gives a check a state. If only the output changed, it does not write at once. Otherwise a check whose
-// output differs each time would keep the servers busy. The first failure of a check that counts as critical from the
-// start is news: it has the reason. The log has the reason of each. An alias has no runs of its own, so only its
-// changes are logged.
+// setStatus gives a check a state, and logs it.
 func (l *State) setStatus(c *check, status, output string) {
+	l.logStatus(c, "Check is now "+status, status, output)
+	l.putStatus(c, status, output)
+}
+
+// putStatus gives a check a state. If only the output changed, it does not write at once. Otherwise a check whose
+// output differs each time would keep the servers busy. The first failure of a check that counts as critical from the
+// start is news: it has the reason.
+func (l *State) putStatus(c *check, status, output string) {
 	if l.cfg.DiscardOutput {
 		output = ""
 	}
 	c.untried = false
 	fails := status == catalog.HealthCritical && !c.critical
 	l.noteCritical(c, status)
-	same := c.record.Status == status && c.record.Output == output
-	if status == catalog.HealthCritical && (fails || !same || c.def.Kind() != KindAlias) {
-		reason := strings.Join(strings.Fields(output), " ")
-		l.log(LevelWarn, "Check is now critical", "check", c.record.CheckID, "output", cut(reason, maxReason))
-	}
-	if same {
+	if c.record.Status == status && c.record.Output == output {
 		return
 	}
 	onlyOutput := c.record.Status == status
@@ -272,9 +272,6 @@ func (l *State) setStatus(c *check, status, output string) {
 	}
 	l.touch(c)
 }
-
-// maxReason is how many bytes of a check's output reach the log.
-const maxReason = 256
 
 func (l *State) deferOutput(c *check) {
 	if c.deferred {

@@ -323,7 +323,7 @@ func TestTakeBack(t *testing.T) {
 	w.requireInSync()
 }
 
-// A check that never passes says why, at once: in the log and in the catalog. The log has later failures, too.
+// A check that never passes says why, at once: in the log and in the catalog.
 func TestFirstFailure(t *testing.T) {
 	t.Parallel()
 	w := start(t, testConfig())
@@ -334,9 +334,10 @@ func TestFirstFailure(t *testing.T) {
 		w.serve()
 	}
 	require.Equal(t, "refused\n\n by x", w.oracle.checks["c"].Output)
-	for _, reason := range []string{"refused by x", "refused again"} {
-		require.Contains(t, w.logs, Log{LevelWarn, "Check is now critical", []any{"check", "c", "output", reason}})
-	}
+	require.Contains(t, w.logs, Log{LevelWarn, "Check is now critical",
+		[]any{"check", "c", "old_status", "none", "new_status", "critical", "service", "web", "output", "refused by x"}})
+	require.Contains(t, w.logs, Log{LevelDebug, "Check is still critical",
+		[]any{"check", "c", "service", "web", "output", "refused again"}})
 }
 
 // An alias has no runs, so the log has a line for each change of it, and none when other checks change.
@@ -362,7 +363,7 @@ func TestAliasIsLoggedOnce(t *testing.T) {
 	require.NoError(t, w.local.AddService(w.now, ServiceDefinition{Name: "none"}))
 	require.NoError(t, w.local.RemoveService(w.now, "none"))
 	w.serve()
-	require.Equal(t, 3, logged("a"), "the check h fails it, and then the service is gone again")
+	require.Equal(t, 1, logged("a"), "the check h fails it, and then the service is gone again: it stays critical")
 }
 
 // Consul's files may have checks of a node without a name. Its catalog has them with an empty one.

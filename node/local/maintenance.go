@@ -1,6 +1,7 @@
 package local
 
 import (
+	"slices"
 	"time"
 
 	"concord/catalog"
@@ -40,11 +41,13 @@ func (l *State) Maintenance(now time.Duration, serviceID string, enable bool, re
 		subject, details = "Service", []any{"service", serviceID}
 	}
 	if enable {
-		l.log(LevelInfo, subject+" entered maintenance mode", details...)
+		l.log(LevelInfo, subject+" entered maintenance mode", slices.Concat(details,
+			Transition(def.ID, NoStatus, catalog.HealthCritical), []any{"reason", cut(reason, maxReason)})...)
 		l.putCheck(def.normalize(l.cfg), false, false)
 		l.persistCheck(keyOf(def.ID))
 	} else {
-		l.log(LevelInfo, subject+" left maintenance mode", details...)
+		l.log(LevelInfo, subject+" left maintenance mode",
+			append(details, Transition(def.ID, catalog.HealthCritical, NoStatus)...)...)
 		l.dropCheck(keyOf(def.ID))
 	}
 	l.settle()

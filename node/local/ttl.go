@@ -37,8 +37,8 @@ func (l *State) ttlExpired(c *check) {
 	if last := c.record.Output; last != "" && !strings.HasPrefix(last, output) {
 		output += " (last output before timeout follows): " + last
 	}
-	l.log(LevelWarn, "Check missed TTL, is now critical", "check", c.record.CheckID)
-	l.setStatus(c, catalog.HealthCritical, cut(output, c.def.OutputMaxSize+maxPreamble))
+	l.logStatus(c, "Check missed TTL, is now critical", catalog.HealthCritical, output)
+	l.putStatus(c, catalog.HealthCritical, cut(output, c.def.OutputMaxSize+maxPreamble))
 	l.persistState(c.key())
 }
 
@@ -63,5 +63,5 @@ func (l *State) restoreState(id key, s CheckState) {
 		return
 	}
 	l.timers.set(timerKey{timerTTL, c.timers()}, l.now+min(s.Remaining, c.def.TTL))
-	l.setStatus(c, s.Status, s.Output)
+	l.putStatus(c, s.Status, s.Output) // it is no change, so the log has no line
 }
