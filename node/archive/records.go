@@ -99,12 +99,21 @@ func (r Record) Kind() string {
 
 // Key is the key of a record of the KV store; false if it is another record.
 func (r Record) Key() (key string, ok bool) {
-	if r.Type != kindKV {
-		return "", false
+	if e, _ := r.Entry(); e != nil { // whatever else it may have
+		return e.Key, true
 	}
-	var e catalog.DirEntry
-	decode(r.Value, &e) // whatever else it may have
-	return e.Key, true
+	return "", false
+}
+
+// Entry is a record of the KV store, whose memory it shares; nil if it is another record. With an error, it has the
+// part that could be read.
+func (r Record) Entry() (*catalog.DirEntry, error) {
+	if r.Type != kindKV {
+		return nil, nil
+	}
+	var e mortal
+	err := decode(r.Value, &e)
+	return &e.DirEntry, err
 }
 
 // Ignored names what Consul ignores in the record; empty: nothing.
@@ -132,6 +141,28 @@ const maxDepth = 64
 // Decode returns the record's value as JSON would have it. Bytes are strings, because Consul makes no difference.
 func (r Record) Decode() (any, error) {
 	return untyped(other.NewDecoder(bytes.NewReader(r.Value)), maxDepth)
+}
+
+// Unpack is Decode, and also decodes the MessagePack in the strings of a config entry. Its kind becomes the field Kind.
+func (r Record) Unpack() (any, error) {
+	if r.Type != kindConfigEntry {
+		return r.Decode()
+	}
+	outer := decoder{Reader: msgpack.Reader{P: r.Value}}
+	inner := decoder{Reader: msgpack.Reader{P: outer.text()}}
+	kind := string(inner.text())
+	v, err := Record{Value: inner.P}.Decode()
+	all, ok := v.(map[string]any)
+	if err != nil || !ok {
+		return r.Decode()
+	}
+	if packed, ok := all["Entry"].(string); ok {
+		if fields, err := (Record{Value: []byte(packed)}).Decode(); err == nil {
+			all["Entry"] = fields
+		}
+	}
+	all["Kind"] = kind
+	return all, nil
 }
 
 func untyped(d *other.Decoder, depth int) (any, error) {

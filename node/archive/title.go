@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
-
-	"concord/internal/msgpack"
 )
 
 // titleOf is how people know a record.
@@ -22,14 +20,7 @@ func titleOf(name, id string) string {
 
 // title names a record for people. It has no secrets.
 func (r Record) title() string {
-	kind := ""
-	if r.Type == kindConfigEntry {
-		outer := decoder{Reader: msgpack.Reader{P: r.Value}}
-		inner := decoder{Reader: msgpack.Reader{P: outer.text()}}
-		kind = string(inner.text())
-		r.Value = inner.P
-	}
-	v, _ := r.Decode()
+	v, _ := r.Unpack()
 	if message, ok := v.(string); ok && r.Type == kindPeering {
 		return peeringTitle([]byte(message))
 	}
@@ -37,10 +28,6 @@ func (r Record) title() string {
 		v = list[0]
 	}
 	all, _ := v.(map[string]any)
-	if inner, ok := all["Entry"].(string); ok {
-		v, _ = Record{Value: []byte(inner)}.Decode()
-		all["Entry"] = v
-	}
 	var names []string
 	for _, path := range [][]string{{"Name"}, {"Key"}, {"Node"}, {"Service", "ID"}, {"Check", "CheckID"},
 		{"Entry", "Name"}} {
@@ -48,7 +35,7 @@ func (r Record) title() string {
 			names = append(names, name)
 		}
 	}
-	if kind != "" {
+	if kind := textAt(all, []string{"Kind"}); kind != "" && r.Type == kindConfigEntry {
 		names = append([]string{kind}, names...)
 	}
 	id := textAt(all, []string{"AccessorID"})

@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -29,8 +28,9 @@ var kvVerbs = []verb{
 	{name: "kv delete", usage: "[options] KEY_OR_PREFIX", synopsis: "Deletes keys",
 		about:   "Deletes a key, or with -recurse all keys with a prefix.",
 		example: "kv delete -recurse config/", setup: kvDelete},
-	{name: "kv export", usage: "[options] [PREFIX]", synopsis: "Exports data as JSON", about: "Prints all keys below a prefix as JSON, for kv import.",
-		example: "kv export config/ >config.json", setup: none(kvExport)},
+	{name: "kv export", usage: "[options] [PREFIX]", synopsis: "Exports data as JSON",
+		about:   "Prints all keys below a prefix as JSON, for kv import. With -snapshot it takes them from a backup.",
+		example: "kv export config/ >config.json", setup: kvExport},
 	{name: "kv import", usage: "[options] [DATA]", synopsis: "Imports data from JSON",
 		about: "Imports the JSON of kv export from DATA, from a file with @FILE, or from standard input with - or without " +
 			"DATA.", example: "kv import @config.json", setup: kvImport},
@@ -300,84 +300,11 @@ type exported struct {
 	Key   string `json:"key"`
 	Flags uint64 `json:"flags"`
 	Value string `json:"value"`
+	// ExactKey replaces a Key that is not UTF-8, which JSON cannot hold.
+	ExactKey []byte `json:"key_base64,omitempty"`
 	// Consul Enterprise writes these. The agent decides about them.
 	Namespace string `json:"namespace,omitempty"`
 	Partition string `json:"partition,omitempty"`
-}
-
-func kvExport(c *call) error {
-	prefix := ""
-	if len(c.args) > 1 {
-		return badUsage("Too many arguments (expected 1, got %d)", len(c.args))
-	}
-	if len(c.args) == 1 {
-		prefix = c.args[0]
-	}
-	p := c.progress("Reading the keys")
-	defer p.end()
-	body, err := c.followKeys(prefix)
-	if notFound(err) {
-		c.ui.Output("[]")
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("Error querying Consul agent: %w", err)
-	}
-	defer body.Close()
-	if err := c.exportKeys(json.NewDecoder(io.TeeReader(body, p))); err != nil {
-		return fmt.Errorf("Error exporting KV data: the output is not complete: %w", err)
-	}
-	return nil
-}
-
-// followKeys does the same as getKeys with all keys below a prefix, of which there may be many.
-func (c *call) followKeys(prefix string) (io.ReadCloser, error) {
-	all := url.Values{"recurse": {""}}
-	body, err := c.api.Follow(context.Background(), kvPath(prefix), all)
-	if short, slash := strings.CutPrefix(prefix, "/"); slash && notFound(err) {
-		return c.api.Follow(context.Background(), kvPath(short), all)
-	}
-	return body, err
-}
-
-// exportAtOnce is how much kv export prints at once, in bytes.
-const exportAtOnce = 64 << 10
-
-// exportKeys prints a list of keys while it reads it. The last bracket tells that nothing is missing.
-func (c *call) exportKeys(list *json.Decoder) error {
-	if _, err := list.Token(); err != nil {
-		return err
-	}
-	text := []byte("[")
-	for list.More() {
-		var found struct { // a pair whose value stays in base64
-			Key, Value string
-			Flags      uint64
-		}
-		if err := list.Decode(&found); err != nil {
-			return err
-		}
-		p, err := json.MarshalIndent(exported{Key: found.Key, Flags: found.Flags, Value: found.Value}, "\t", "\t")
-		if err != nil {
-			return err
-		}
-		if len(text) > exportAtOnce {
-			c.ui.Output(string(text))
-			text = text[:0]
-		} else {
-			text = append(text, '\n')
-		}
-		text = append(append(append(text, '\t'), p...), ',')
-	}
-	if _, err := list.Token(); err != nil {
-		return err
-	}
-	end := "\n]"
-	if len(text) == len("[") {
-		end = "]"
-	}
-	c.ui.Output(strings.TrimSuffix(string(text), ",") + end)
-	return nil
 }
 
 func kvImport(fs *flag.FlagSet) func(*call) error {
@@ -410,6 +337,9 @@ func (c *call) kvImport(prefix string) error {
 	}
 	var refused error
 	for _, e := range entries {
+		if e.ExactKey != nil {
+			e.Key = string(e.ExactKey)
+		}
 		if prefix = strings.Trim(prefix, "/"); prefix != "" {
 			e.Key = prefix + "/" + strings.TrimPrefix(e.Key, "/")
 		}

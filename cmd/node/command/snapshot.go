@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -34,7 +33,9 @@ var snapshotVerbs = []verb{
 		example: "snapshot inspect backup.snap", offline: true, setup: snapshotInspect},
 	{name: "snapshot decode", usage: "[options] FILE", synopsis: "Prints the records of a snapshot file as JSON",
 		offline: true,
-		about:   "Prints each record in FILE as a line of JSON. The output includes tokens and other secrets.",
+		about: "Prints each record in FILE as a line of JSON. The output includes tokens and other secrets. A string " +
+			"that is not UTF-8 is printed in base64, and the line's field Base64 lists its JSON pointer, such as " +
+			"/Data/Value. Base64Names does the same for the names of fields.",
 		example: "snapshot decode backup.snap", setup: none(snapshotDecode)},
 }
 
@@ -204,37 +205,3 @@ func surveyFile(f *os.File) (*survey.Survey, error) {
 
 // maxMissing bounds the list of what was not restored.
 const maxMissing = 64 << 10
-
-// snapshotDecode prints what Consul prints: first the description, and then the records.
-func snapshotDecode(c *call) error {
-	f, err := c.openSnapshot()
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	m, err := archive.Read(f, onlyCheck)
-	if err != nil {
-		return fmt.Errorf("Error reading snapshot: %w", err)
-	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return fmt.Errorf("Error reading snapshot: %w", err)
-	}
-	line := func(kind string, data any) error {
-		text, err := json.Marshal(map[string]any{"Type": kind, "Data": data})
-		if err == nil {
-			c.ui.Output(string(text))
-		}
-		return err
-	}
-	if err := line("SnapshotHeader", m); err != nil {
-		return err
-	}
-	_, err = archive.Read(f, func(r archive.Record) error {
-		data, err := r.Decode()
-		if err != nil {
-			return err
-		}
-		return line(r.Kind(), data)
-	})
-	return err
-}
