@@ -127,7 +127,7 @@ func TestVerbs(t *testing.T) {
 		{"info", map[string]string{"GET /v1/agent/self": `{"Stats":{"b":{"k":"v"},"a":{}}}`}, 0, "a:\nb:\n\tk = v\n", ""},
 		{"kv get k", map[string]string{"GET /v1/kv/k": `[{"Key":"k","Value":"aGk="}]`}, 0, "hi\n", ""},
 		{"kv get missing", nil, 1, "Error! No key exists at: missing\n", ""},
-		{"kv get k", map[string]string{"GET /v1/kv/k": "500!No cluster leader"}, 1, "Error querying Consul agent: Unexpected response code: 500 (No cluster leader)\n", ""},
+		{"kv get k", map[string]string{"GET /v1/kv/k": "500!no disk"}, 1, "Error querying Consul agent: Unexpected response code: 500 (no disk)\n", ""},
 		{"kv get -recurse p", map[string]string{"GET /v1/kv/p": `[{"Key":"p/a","Value":"MQ=="},{"Key":"p/b","Value":null}]`}, 0, "p/a:1\np/b:\n", "GET /v1/kv/p?recurse="},
 		{"kv get -keys p/", map[string]string{"GET /v1/kv/p/": `["p/a"]`}, 0, "p/a\n", "GET /v1/kv/p/?keys=&separator=%2F"},
 		{"kv put -flags 4 k v", map[string]string{"PUT /v1/kv/k": "true"}, 0, "Success! Data written to: k\n", "PUT /v1/kv/k?flags=4 v"},
@@ -181,6 +181,23 @@ func TestVerbs(t *testing.T) {
 }
 
 // import can read the output of export.
+func TestAdviceWithoutALeader(t *testing.T) {
+	t.Parallel()
+	const peers = "GET /v1/operator/raft/configuration"
+	a := &agent{answers: map[string]string{peers: "500!No cluster leader", "GET /v1/snapshot": "500!No cluster leader"}}
+	for _, args := range [][]string{{"operator", "raft", "list-peers"}, {"snapshot", "save", t.TempDir() + "/a"}} {
+		code, _, errs := run(t, a, "", args...)
+		require.Equal(t, 1, code)
+		require.Regexp(t, `500 \(No cluster leader\)\n.* doctor.* -stale`, errs)
+	}
+	for leader, warns := range map[string]bool{"false": true, "true": false} {
+		a.answers[peers] = `{"Servers":[{"Node":"n","Leader":` + leader + `}]}`
+		code, _, errs := run(t, a, "", "operator", "raft", "list-peers", "-stale")
+		require.Zero(t, code)
+		require.Equal(t, warns, strings.Contains(errs, "There is no leader"))
+	}
+}
+
 func TestExportImport(t *testing.T) {
 	t.Parallel()
 	_, out, _ := run(t, &agent{answers: map[string]string{"GET /v1/kv/p": `[{"Key":"p/a","Flags":7,"Value":"MQ=="},{"Key":"p/b","Value":null}]`}}, "", "kv", "export", "p")

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"concord/internal/version"
 )
 
 // operatorVerbs: https://developer.hashicorp.com/consul/commands/operator
@@ -51,9 +53,10 @@ func listPeers(c *call) error {
 		return fmt.Errorf("Error getting peers: Failed to retrieve raft configuration: %w", err)
 	}
 	var last uint64 // of the leader
+	led := false
 	for _, s := range r.Servers {
 		if s.Leader {
-			last = s.LastIndex
+			last, led = s.LastIndex, true
 		}
 	}
 	rows := [][]string{{"Node", "ID", "Address", "State", "Voter", "RaftProtocol", "Commit Index", "Trails Leader By"}}
@@ -71,7 +74,10 @@ func listPeers(c *call) error {
 		voter := strconv.FormatBool(s.Voter)
 		rows = append(rows, []string{s.Node, s.ID, s.Address, state, voter, s.ProtocolVersion, index, trails})
 	}
-	c.table(rows)
+	if c.table(rows); !led {
+		c.ui.Warn("There is no leader. A server that is down is listed as a follower, too: run '" + version.Program() +
+			" doctor' to see which are alive.")
+	}
 	return nil
 }
 
