@@ -21,7 +21,7 @@ func (w *attentive) Log(_ Level, _, message string, args ...any) {
 	}
 }
 
-// With a slow disk, several passes read the old status. The log has the change once, and has it again if it happens again.
+// With a slow disk, several passes read the old status. The log has each change once.
 func TestSerfHealthIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	w := &attentive{}
