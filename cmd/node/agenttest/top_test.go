@@ -72,7 +72,9 @@ func TestClientsAreCounted(t *testing.T) {
 		for _, secret := range []string{"payroll", "missing", token.SecretID, catalog.Fingerprint(token.SecretID)} {
 			require.NotContains(w, r.Body, secret)
 		}
+		require.Contains(w, agent.run("operator", "top", "-by=name"), "key:payroll/")
 		require.Equal(w, 403, agent.as("anonymous", "GET /v1/operator/clients", "").Status)
+		require.Contains(w, agent.refuses("operator", "top", "-window=5m"), "use 10s, 1m or 15m")
 
 		time.Sleep(61 * time.Second)
 		require.NotContains(w, agent.Get("/v1/operator/clients?by=name"), "key:shop/")
@@ -85,7 +87,7 @@ func TestClientsAreCounted(t *testing.T) {
 		}
 		for _, a := range []*Agent{agent, follower} {
 			var report httpapi.ClientReport
-			require.NoError(w, json.Unmarshal([]byte(a.Get("/v1/operator/clients?window=15m")), &report))
+			require.NoError(w, json.Unmarshal([]byte(a.run("operator", "top", "-format=json", "-window=15m")), &report))
 			require.Equal(w, []string{follower.Name}, report.Servers)
 			require.Len(w, report.Missing, 2)
 		}

@@ -294,6 +294,7 @@ var allVerbs = [][]verb{
 	tlsVerbs,
 	inviteVerbs,
 	troubleshootVerbs,
+	topVerbs,
 	usageVerbs,
 	versionVerbs,
 }
