@@ -126,6 +126,15 @@ func (t *trail) noteBody(body any) {
 		t.name(b.PeerName, "")
 	case *establishBody:
 		t.name(b.PeerName, "")
+	case *revert:
+		s := audit.Subject{Kind: "key", Name: b.Key, Verb: "revert"}
+		if b.Prefix != nil {
+			s.Name, s.Verb = *b.Prefix, "revert-tree"
+		}
+		if b.DryRun {
+			s.Verb += "-dry-run"
+		}
+		t.subjects[0] = s
 	case *coordinateUpdate:
 		t.name(b.Node, "")
 	case *addressesBody:

@@ -116,6 +116,7 @@ func TestAuditNamesSubjectsAndOutcomes(t *testing.T) {
 		{"PUT /v1/agent/check/register", `{"Name":"c","ServiceID":"web1","TTL":"1s"}`, "success: check c c here web1"},
 		{"PUT /v1/agent/token/agent", `{"Token":"` + secret + `"}`, "success: agent-token agent here"},
 		{"PUT /v1/agent/maintenance?enable=true", "", "success: node here"},
+		{"PUT /v1/history/revert", `{"Prefix":"shop/","At":"never"}`, "failed: revert-tree key shop/"},
 		{"PUT /v1/agent/force-leave/n", "", "failed: node n"},
 	} {
 		line, got := auditOf(t, k, Config{}, strings.ReplaceAll(c[0], "{id}", id), c[1])
