@@ -98,7 +98,7 @@ func (w *World) replicated() (all []string) {
 	}
 	entries, _ := read(&catalog.ConfigEntriesQuery{}).([]*catalog.ConfigEntry)
 	for _, e := range entries {
-		if e.Kind != "exported-services" {
+		if e.Kind != "exported-services" && e.Kind != "history" {
 			all = append(all, e.Text)
 		}
 	}

@@ -44,6 +44,7 @@ type checkers struct {
 	locks        invariants.Locks
 	once         invariants.Once
 	permissions  invariants.Permissions
+	past         pastModel
 	clocksFaulty time.Duration // until when a fault of a clock may have broken a lease
 	forked       bool          // by a recovery: there is more than one log, and only check_clusters.go applies
 	namesakes    []*namesake
@@ -165,6 +166,7 @@ func (c *checkers) committed(h *Host, entries []raft.Entry) {
 	for i := range entries {
 		c.completeness.Committed(entries[i].Index, entries[i].Term, term)
 		c.committedOne(h, &entries[i])
+		c.follows(&entries[i])
 	}
 	if last := entries[len(entries)-1]; h.role.role == raft.Leader {
 		st, _ := h.node.RaftStatus()
@@ -188,7 +190,8 @@ func (c *checkers) committedOne(h *Host, e *raft.Entry) {
 	if e.Type != raft.EntryCommand {
 		return
 	}
-	cmd, err := wire.DecodeCommand(e.Data)
+	_, data := wire.CutOrigin(e.Data)
+	cmd, err := wire.DecodeCommand(data)
 	if err != nil {
 		return // a part of a restore
 	}
@@ -203,7 +206,7 @@ func (c *checkers) committedOne(h *Host, e *raft.Entry) {
 	if d, ok := cmd.(*catalog.Deregister); ok {
 		c.deregisters(d)
 	}
-	c.checkOnce(cmd, e.Data, e.Index)
+	c.checkOnce(cmd, data, e.Index)
 	if v, ok := writtenValue(cmd); ok {
 		c.placed[v] = e.Index
 		c.verify("datacenter", c.datacenter.Written(c.w.Datacenter, c.w.datacenterOf(v)))
@@ -262,7 +265,8 @@ func (c *checkers) permitted(e *raft.Entry, r *catalog.Result) {
 	if !c.w.Options.ACLs || e.Type != raft.EntryCommand {
 		return
 	}
-	cmd, err := wire.DecodeCommand(e.Data)
+	_, data := wire.CutOrigin(e.Data)
+	cmd, err := wire.DecodeCommand(data)
 	if g, ok := cmd.(*catalog.Guarded); ok && err == nil {
 		c.verify("permissions", c.permissions.Applied(e.Index, g, r))
 		c.w.checkHome(g.Command)

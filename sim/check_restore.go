@@ -56,7 +56,9 @@ func valuesIn(a *machinetest.Archive) map[string]string {
 	for _, record := range a.Records {
 		switch r := record.(type) {
 		case *catalog.DirEntry:
-			values[r.Key] = string(r.Value)
+			if !strings.HasPrefix(r.Key, pastPrefix) {
+				values[r.Key] = string(r.Value)
+			}
 		case *catalog.Instance:
 			if strings.HasPrefix(r.ID, service) {
 				values[r.ID] = r.Meta["value"]
@@ -80,10 +82,11 @@ func (w *World) rebuiltSince(at time.Duration) bool {
 
 // applied notes the entry that completes a restore. Later copies of that step change nothing.
 func (p *past) applied(e *raft.Entry, r *catalog.Result) {
-	if !r.OK || !wire.IsRestore(e.Data) {
+	_, data := wire.CutOrigin(e.Data)
+	if !r.OK || !wire.IsRestore(data) {
 		return
 	}
-	step, _ := wire.DecodeRestore(e.Data)
+	step, _ := wire.DecodeRestore(data)
 	x := p.restores[slices.IndexFunc(p.restores, func(x *restore) bool { return x.id == step.ID })]
 	if step.Step == wire.RestoreEnd && !slices.ContainsFunc(p.epochs, func(e epoch) bool { return e.restore == x }) {
 		p.epochs = append(p.epochs, epoch{x, e.Index, r.Index})

@@ -41,6 +41,11 @@ func TestGolden(t *testing.T) {
 	for _, c := range catalog.Commands() {
 		require.Positive(t, coverage[committed(c)], "nothing in the simulator leads to a %T", c)
 	}
+	for _, kind := range []string{"compared, and changed since", "refused: below the horizon", "refused: excluded",
+		"refused: purged", "refused: in the future"} {
+		require.Positive(t, coverage["a read of the past: "+kind], kind)
+	}
+	require.Positive(t, coverage["keys reverted"])
 	const file = "testdata/golden.txt"
 	if *update {
 		require.NoError(t, os.MkdirAll("testdata", 0o755))

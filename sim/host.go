@@ -124,7 +124,7 @@ func (h *Host) config() node.Config {
 	o := h.w.Options
 	c := node.Config{ID: h.id, Name: h.name, Datacenter: h.w.Datacenter, Server: h.server, Build: "sim",
 		Address: addr.Addr().String(), RPCAddr: h.rpc, FlushBytes: o.FlushBytes, TrailingLogs: o.TrailingLogs,
-		SessionTTLMin: sessionTTL}
+		SessionTTLMin: sessionTTL, HistoryByDefault: o.HistoryByDefault}
 	c.LAN.Swim = swim.LAN()
 	c.LAN.Swim.Addr, c.LAN.Swim.Wall = addr, h.wallTime
 	if saved, err := strconv.ParseUint(string(h.disk.files[node.SavedIncarnation]), 10, 64); err == nil {

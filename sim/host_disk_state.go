@@ -73,10 +73,15 @@ func (p *pebbleDisk) Close() error {
 type stateDisk struct {
 	make           func() engine
 	current, fresh engine
+	open           store.Store // in current
 	receiving      store.Store // in fresh
 }
 
-func (s *stateDisk) Open() (store.Store, error) { return s.current.Open() }
+func (s *stateDisk) Open() (store.Store, error) {
+	var err error
+	s.open, err = s.current.Open()
+	return s.open, err
+}
 
 func (s *stateDisk) Fresh() (store.Store, error) {
 	s.fresh = s.make()
@@ -90,7 +95,7 @@ func (s *stateDisk) Adopt(fresh store.Store) error {
 		return err
 	}
 	old := s.current
-	s.current, s.fresh, s.receiving = s.fresh, nil, nil
+	s.current, s.open, s.fresh, s.receiving = s.fresh, fresh, nil, nil
 	return old.Close()
 }
 

@@ -114,7 +114,7 @@ func namesOf(kinds []faultKind) (names string) {
 func (o Options) requirements() []requirement {
 	clients, remote := o.Clients+o.Remote.Clients > 0, o.Remote.Servers > 0
 	return []requirement{
-		{"clients watchers keys think_ns operations bulk foreign restores liveness_ns", "clusters off", !o.Clusters},
+		{"clients watchers keys think_ns operations bulk foreign restores history liveness_ns", "clusters off", !o.Clusters},
 		{"bulk foreign", "restores off", !o.Restores},
 		{"keys think_ns operations", "clients", clients},
 		{"quiet stranded_leader", "liveness_ns", o.Liveness > 0},

@@ -38,6 +38,7 @@ func clusters(seed uint64) Options {
 	r := prng.New(seed).Fork("options/clusters")
 	o := base("clusters", seed, r)
 	o.Clusters, o.Agents, o.Clients, o.Watchers = true, 1+r.IntN(2), 0, 0
+	o.History, o.HistoryByDefault = false, o.History // its model needs one log
 	o.Duration = r.Duration(30*second, 60*second)
 	o.Faults.LossPercent = r.Uint64N(3)
 	for _, k := range clusterFaultKinds {

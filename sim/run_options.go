@@ -43,6 +43,10 @@ type Options struct {
 	Encrypted bool `json:"encrypted,omitempty"`
 	// ACLs makes servers ask for permissions, which change all the time.
 	ACLs bool `json:"acls,omitempty"`
+	// History adds an operator who turns the history of changes on and uses it, and checks reads of the past.
+	History bool `json:"history,omitempty"`
+	// HistoryByDefault turns the history on when a cluster is founded, as the product does.
+	HistoryByDefault bool `json:"history_by_default,omitempty"`
 	// Foreign is how many of Consul's own client agents there are.
 	Foreign int `json:"foreign,omitempty"`
 	// Restores leaves out the workloads that take an acknowledged write for final, so that archives can be restored.

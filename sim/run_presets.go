@@ -56,6 +56,9 @@ func base(preset string, seed uint64, r *prng.Rand) Options {
 	o.Faults.Latency = r.Duration(100*time.Microsecond, 3*time.Millisecond)
 	o.Faults.FsyncTime = r.Duration(50*time.Microsecond, 4*time.Millisecond)
 	o.Faults.Every = map[string]time.Duration{}
+	hr := r.Fork("history")
+	o.History = hr.Chance(1, 2)
+	o.HistoryByDefault = o.History && hr.Chance(1, 2)
 	return o
 }
 

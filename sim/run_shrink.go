@@ -108,6 +108,8 @@ func (s *shrinker) knobs() {
 		func(o *Options) { o.Pebble = false },
 		func(o *Options) { o.Encrypted = false },
 		func(o *Options) { o.ACLs = false },
+		func(o *Options) { o.History = false },
+		func(o *Options) { o.HistoryByDefault = false },
 		func(o *Options) { o.Faults.Every = nil }, // the schedule has taken its place
 	} {
 		o := s.best.Options

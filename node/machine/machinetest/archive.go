@@ -17,6 +17,7 @@ type Archive struct {
 	Index   uint64
 	Records []catalog.Portable
 	chunks  [][]byte
+	needs   uint8
 }
 
 // chunkBytes is small, so that a restore has several steps.
@@ -62,6 +63,7 @@ func (a *Archive) load() error {
 	b := st.NewBatch()
 	defer b.Close()
 	for _, r := range a.Records {
+		a.needs = max(a.needs, catalog.Needs(r))
 		refusal, err := catalog.Restore(b, r)
 		if err != nil {
 			return err
@@ -86,7 +88,7 @@ func (a *Archive) load() error {
 // Commands are the steps that restore the archive. No two restores may have the same ID.
 func (a *Archive) Commands(id string) (steps [][]byte) {
 	add := func(step wire.Restore) {
-		step.ID = id
+		step.ID, step.Needs = id, a.needs
 		steps = append(steps, wire.AppendRestore(nil, &step))
 	}
 	add(wire.Restore{Step: wire.RestoreBegin})

@@ -1,0 +1,162 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"reflect"
+	"slices"
+	"time"
+
+	"concord/catalog"
+	"concord/catalog/entry"
+	"concord/node/machine"
+	"concord/raft"
+	"concord/sim/invariants"
+	"concord/store"
+	"concord/wire"
+)
+
+// pastModel follows the committed log with a state machine of its own, which applies one entry at a time and never
+// fails. It reads only the present keys of that machine, and so learns each state without the history's help.
+type pastModel struct {
+	invariants.Past
+	machine *machine.Machine
+	rows    invariants.SameState
+}
+
+// follows gives the model an entry that some server is about to apply.
+func (c *checkers) follows(e *raft.Entry) {
+	p := &c.past
+	if !c.w.Options.History || c.w.Options.Clusters {
+		return
+	}
+	if p.machine == nil {
+		make := newEngine(Options{})
+		var err error
+		if p.machine, err = machine.Open(&stateDisk{make: make, current: make()}); err != nil {
+			panic(err) // the store is empty, and in memory
+		}
+	}
+	if e.Index != p.machine.Index()+1 {
+		return
+	}
+	out, err := p.machine.Apply([]raft.Entry{*e})
+	if c.verify("storage", err); err != nil || e.Type != raft.EntryCommand {
+		return
+	}
+	origin, data := wire.CutOrigin(e.Data)
+	before := p.Newest()
+	s := &invariants.State{Index: e.Index + out.Applied.Offset, Time: origin.Time, Keys: before.Keys,
+		Settings: before.Settings, Restored: out.Restored, Result: &out.Results[0]}
+	s.Command, _ = wire.DecodeCommand(data)
+	if g, ok := s.Command.(*catalog.Guarded); ok {
+		s.Command = g.Command
+	}
+	if out.Restored || slices.ContainsFunc(out.Topics, func(t catalog.Topic) bool {
+		return t.Kind == catalog.TopicKV || t.Kind == catalog.TopicKVTree
+	}) {
+		s.Keys = p.keys(before.Keys)
+	}
+	switch s.Command.(type) {
+	case nil, *catalog.TendHistory, *catalog.WriteConfigEntry, *catalog.DeleteConfigEntry, *catalog.CopyConfigEntries:
+		s.Settings = p.settings()
+	}
+	status := readNow[*catalog.HistoryStatus](p.machine, &catalog.HistoryStatusQuery{})
+	if s.Horizon = status.Horizon.Index; status.Enabled != (s.Settings != nil) {
+		c.w.fail("history", "at index %d the history is on: %v, and its settings are %+v", s.Index, status.Enabled, s.Settings)
+	}
+	if s.Settings != nil && origin.Time.IsZero() {
+		c.w.fail("history", "the history is on at index %d, but the leader has given that entry no time", s.Index)
+	}
+	c.verify("history", p.Add(s))
+}
+
+// readNow answers a query from a state in memory.
+func readNow[T any](m *machine.Machine, q catalog.Query) T {
+	answer, _, err := m.Read(q)
+	if err != nil {
+		panic(err)
+	}
+	return answer.Value.(T)
+}
+
+// keys are the present ones. They share the entries that have not changed with those before.
+func (p *pastModel) keys(before map[string]*catalog.DirEntry) map[string]*catalog.DirEntry {
+	keys := map[string]*catalog.DirEntry{}
+	for _, e := range readNow[[]*catalog.DirEntry](p.machine, &catalog.KVListQuery{}) {
+		if keys[e.Key] = e; reflect.DeepEqual(e, before[e.Key]) {
+			keys[e.Key] = before[e.Key]
+		}
+	}
+	return keys
+}
+
+// settings are those that the config entry or the founding of the cluster asks for, nil for no history.
+func (p *pastModel) settings() *entry.History {
+	for _, e := range readNow[[]*catalog.ConfigEntry](p.machine, &catalog.ConfigEntriesQuery{Kind: entry.KindHistory}) {
+		if h := e.Entry().(*entry.History); *h.Enabled {
+			return h
+		}
+		return nil
+	}
+	if readNow[*catalog.HistoryConfig](p.machine, &catalog.HistoryConfigQuery{}).Founded {
+		return entry.DefaultHistory()
+	}
+	return nil
+}
+
+// pastRead checks the answer to a read of the past, from the state at an index.
+func (c *checkers) pastRead(who string, q *catalog.PastQuery, answer *catalog.Answer, now uint64) {
+	kind, err := c.past.Read(q, now, answer.Value.(*catalog.PastKeys))
+	if err != nil {
+		c.w.fail("history", "%s: %v", who, err)
+		return
+	}
+	c.w.cover("a read of the past: " + kind)
+}
+
+// historyRows is the table of the history's rows in a store.
+const historyRows = 0x0c
+
+// records compares the rows in a server's store with those of the others, and with MaxBytes.
+func (c *checkers) records(h *Host) {
+	status, index, err := h.disk.machine.Read(&catalog.HistoryStatusQuery{})
+	size, sum, err2 := measureRows(h.disk.state.open)
+	if err = cmp.Or(err, err2); err != nil {
+		c.verify("storage", err)
+		return
+	}
+	s, counted := status.Value.(*catalog.HistoryStatus), uint64(0)
+	for _, b := range s.Budgets {
+		counted += b.Bytes
+	}
+	if size > counted || counted > s.MaxBytes || size == 0 && counted > 0 { // a purge leaves less than is counted
+		c.w.fail("history", "at index %d %s has %d bytes of records, and counts %d of %d", index, h.name, size, counted, s.MaxBytes)
+	}
+	c.verify("history", c.past.rows.At(h.name, index, fmt.Sprint(size, sum, s)))
+}
+
+func measureRows(r store.Reader) (size uint64, sum uint32, err error) {
+	err = r.Scan([]byte{historyRows}, []byte{historyRows + 1}, func(k, value []byte) bool {
+		size += uint64(len(k) + len(value))
+		sum = crc32.Update(crc32.Update(sum, crc32.IEEETable, k), crc32.IEEETable, value)
+		return true
+	})
+	return size, sum, err
+}
+
+// recordTimes checks that a server's last records have the times of their commands, which never go back.
+func (c *checkers) recordTimes(h *Host, limit int) {
+	answer, _, err := h.disk.machine.Read(&catalog.HistoryQuery{Limit: limit})
+	if c.verify("storage", err); err != nil {
+		return
+	}
+	var last time.Time
+	for _, r := range answer.Value.(*catalog.HistoryPage).Records {
+		if want := c.past.TimeOf(r.Index); r.Time.Before(last) || !r.Time.Equal(want) {
+			c.w.fail("history", "%s has %+v after a record of %v, and its command is of %v", h.name, r, last, want)
+		}
+		last = r.Time
+	}
+}

@@ -1,0 +1,260 @@
+package invariants
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"concord/catalog"
+	"concord/catalog/entry"
+)
+
+// Past: a read of keys at an earlier index shows what they were then. It is refused only if the history is off, for the
+// future, below the horizon or in a gap. The horizon moves only as far as the settings ask for.
+//
+// It keeps the whole state after each command, where the product goes back from the present one.
+type Past struct{ states []*State }
+
+// State is how things are from an index on.
+type State struct {
+	Index uint64
+	// Time is the leader's.
+	Time time.Time
+	// Keys share their entries with the state before, as far as they have not changed.
+	Keys map[string]*catalog.DirEntry
+	// Settings are nil while the history is off.
+	Settings *entry.History
+	// Horizon is the one that the product claims.
+	Horizon uint64
+	// Restored tells that the state came from an archive.
+	Restored bool
+	// Command has led to the state, with Result. It is nil for the steps of a restore.
+	Command catalog.Command
+	Result  *catalog.Result
+
+	bytes int // at least the size of the records of keys that the command has left
+}
+
+// recordBytes is more than a record of a key has, beside its name and value.
+const recordBytes = 320
+
+// Newest is the last state.
+func (p *Past) Newest() *State { return p.at(^uint64(0)) }
+
+// place is the number of states up to an index.
+func (p *Past) place(index uint64) int {
+	return sort.Search(len(p.states), func(i int) bool { return p.states[i].Index > index })
+}
+
+func (p *Past) at(index uint64) *State {
+	if n := p.place(index); n > 0 {
+		return p.states[n-1]
+	}
+	return &State{}
+}
+
+// between are the states after one index, up to another.
+func (p *Past) between(after, until uint64) []*State {
+	return p.states[min(p.place(after), p.place(until)):p.place(until)]
+}
+
+// TimeOf is the time of the last command up to an index.
+func (p *Past) TimeOf(index uint64) time.Time { return p.at(index).Time }
+
+// Add tells the state after the next command.
+func (p *Past) Add(s *State) error {
+	before := p.Newest()
+	if s.Time.Before(before.Time) {
+		s.Time = before.Time
+	}
+	for _, name := range changed(before, s) {
+		if s.bytes += recordBytes + len(name); before.Keys[name] != nil {
+			s.bytes += len(before.Keys[name].Value)
+		}
+	}
+	p.states = append(p.states, s)
+	return cmp.Or(p.horizon(before, s), p.reverted(before, s))
+}
+
+// changed are the names of the keys that differ between two states.
+func changed(a, b *State) []string {
+	return slices.DeleteFunc(names(a, b), func(name string) bool { return a.Keys[name] == b.Keys[name] })
+}
+
+func names(states ...*State) (all []string) {
+	for _, s := range states {
+		all = slices.AppendSeq(all, maps.Keys(s.Keys))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// horizon checks that a command has moved the horizon no further than it had a reason to. Keys have more than half of
+// MaxBytes, also just after an expiry.
+func (p *Past) horizon(before, s *State) error {
+	if s.Settings == nil || s.Horizon == before.Horizon || s.Horizon == s.Index && (s.Restored || before.Settings == nil) {
+		return nil
+	}
+	bytes := 0
+	for _, later := range p.between(s.Horizon-1, s.Index) {
+		bytes += later.bytes
+	}
+	age := s.Time.Sub(p.TimeOf(s.Horizon))
+	if s.Horizon < before.Horizon || age < time.Duration(s.Settings.MaxAge) && bytes < s.Settings.MaxBytes/2 {
+		return fmt.Errorf("at index %d the horizon moves from %d to %d, which is %v old, with at most %d bytes since",
+			s.Index, before.Horizon, s.Horizon, age, bytes)
+	}
+	return nil
+}
+
+func has(scope catalog.KeyScope, name string) bool {
+	return name == scope.Key || scope.Prefix && strings.HasPrefix(name, scope.Key)
+}
+
+func under(prefixes []string, name string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+// excluded are the prefixes that were not recorded at some time from one index to another.
+func (p *Past) excluded(from, to uint64) (prefixes []string) {
+	var seen *entry.History
+	for _, s := range append([]*State{p.at(from)}, p.between(from, to)...) {
+		if s.Settings != nil && s.Settings != seen {
+			prefixes, seen = append(prefixes, s.Settings.ExcludePrefixes...), s.Settings
+		}
+	}
+	return prefixes
+}
+
+// excuse is why the state at now may not know a scope at an index, "" if it must.
+func (p *Past) excuse(scope catalog.KeyScope, index, now uint64) string {
+	switch s := p.at(now); {
+	case s.Settings == nil:
+		return "the history is off"
+	case index > now:
+		return "in the future"
+	case index < s.Horizon:
+		return "below the horizon"
+	case under(p.excluded(index, now), scope.Key):
+		return "excluded"
+	}
+	then := p.at(index)
+	for _, s := range p.between(index, now) {
+		switch c := s.Command.(type) {
+		case *catalog.KVWrite:
+			overlaps := has(scope, c.Key) || strings.HasPrefix(scope.Key, c.Key)
+			if c.Op == catalog.KVDeleteTree && overlaps && s.Settings != nil && s.bytes > s.Settings.MaxBytes/2 {
+				return "too large a deletion"
+			}
+		case *catalog.PurgeHistory:
+			if slices.ContainsFunc(changed(then, s), func(name string) bool {
+				return then.Keys[name] != nil && has(scope, name) && has(c.Names, name)
+			}) {
+				return "purged"
+			}
+		}
+	}
+	return ""
+}
+
+// indexAt is the greatest index, up to now, that no command after a time precedes.
+func (p *Past) indexAt(t time.Time, now uint64) uint64 {
+	later := sort.Search(len(p.states), func(i int) bool { return p.states[i].Time.After(t) })
+	if later == len(p.states) {
+		return now
+	}
+	return min(now, p.states[later].Index-1)
+}
+
+// Read tells the answer of a server that has applied everything up to now. It returns what kind of answer that is.
+func (p *Past) Read(q *catalog.PastQuery, now uint64, got *catalog.PastKeys) (kind string, err error) {
+	index := q.At.Index
+	if !q.At.Time.IsZero() {
+		index = p.indexAt(q.At.Time, now)
+	}
+	what := fmt.Sprintf("a read of %+v at index %d (%+v), from the state at %d,", q.Scope, index, q.At, now)
+	excuse := p.excuse(q.Scope, index, now)
+	switch {
+	case got.Error != nil && excuse == "":
+		return "", fmt.Errorf("%s is refused: %w", what, got.Error)
+	case got.Error != nil:
+		return "refused: " + excuse, nil
+	case index > now || p.at(now).Settings == nil:
+		return "", fmt.Errorf("%s is answered: %s", what, excuse)
+	}
+	if err := p.mayOmit(got.Excluded, index, now); err != nil {
+		return "", fmt.Errorf("%s %w", what, err)
+	}
+	then := p.at(index)
+	var want []*catalog.DirEntry
+	for _, name := range names(then) {
+		if has(q.Scope, name) && !under(got.Excluded, name) {
+			want = append(want, then.Keys[name])
+		}
+	}
+	if a, b := shown(got.Entries, q.NamesOnly), shown(want, q.NamesOnly); !slices.Equal(a, b) {
+		return "", fmt.Errorf("%s shows %.120q, but there was %.120q", what, a, b)
+	}
+	if slices.ContainsFunc(changed(then, p.at(now)), func(name string) bool { return has(q.Scope, name) }) {
+		return "compared, and changed since", nil
+	}
+	return "compared, and the same since", nil
+}
+
+// mayOmit checks the prefixes that an answer says it lacks.
+func (p *Past) mayOmit(prefixes []string, index, now uint64) error {
+	for _, prefix := range prefixes {
+		if !slices.Contains(p.excluded(index, now), prefix) {
+			return fmt.Errorf("leaves out %q, which was recorded", prefix)
+		}
+	}
+	return nil
+}
+
+func shown(entries []*catalog.DirEntry, namesOnly bool) (lines []string) {
+	for _, e := range entries {
+		line := e.Key
+		if !namesOnly {
+			line += fmt.Sprint(" ", e.CreateIndex, e.ModifyIndex, e.LockIndex, e.Flags, e.ModifyTime.UnixNano(), " ",
+				e.Session, " ") + string(e.Value)
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// reverted checks that a revert has given its keys their old values and flags, and has changed no others.
+func (p *Past) reverted(before, s *State) error {
+	c, ok := s.Command.(*catalog.RevertKeys)
+	if !ok || s.Result.Record == nil {
+		return nil
+	}
+	out, index := s.Result.Record.Value.(*catalog.Reverted), cmp.Or(c.At.Index, c.Undo-1)
+	what := fmt.Sprintf("the revert %+v at index %d", *c, s.Index)
+	if out.Error != nil && out.Error.Reason == catalog.HistoryGone && p.excuse(c.Scope, index, s.Index-1) == "" {
+		return fmt.Errorf("%s is refused: %w", what, out.Error)
+	}
+	if err := p.mayOmit(out.Excluded, index, s.Index); err != nil {
+		return fmt.Errorf("%s %w", what, err)
+	}
+	for _, name := range names(p.at(index), before, s) {
+		want, got := before.Keys[name], s.Keys[name]
+		if out.Error == nil && has(c.Scope, name) && !under(out.Excluded, name) && p.stillAt(name, c.Undo, before) {
+			want = p.at(index).Keys[name]
+		}
+		if (want == nil) != (got == nil) || want != nil && (want.Flags != got.Flags || !slices.Equal(want.Value, got.Value)) {
+			return fmt.Errorf("%s leaves %s as %+v, not as %+v", what, name, got, want)
+		}
+	}
+	return nil
+}
+
+// stillAt tells whether no command after the one to undo has changed a key. Without an undo that does not matter.
+func (p *Past) stillAt(name string, undo uint64, now *State) bool {
+	then := p.at(undo).Keys[name]
+	return undo == 0 || !slices.ContainsFunc(p.between(undo, now.Index), func(s *State) bool { return s.Keys[name] != then })
+}
