@@ -201,6 +201,11 @@ func (t *trail) noteCommand(command catalog.Command) {
 		t.subjects[0].Verb = string(keyVerbs[c.Op])
 	case *catalog.WriteWithTTL:
 		t.noteCommand(&c.Write)
+	case *catalog.PurgeHistory:
+		t.subjects[0] = audit.Subject{Kind: c.Kind, Name: c.Names.Key, Verb: "purge"}
+		if c.Names.Prefix {
+			t.subjects[0].Verb = "purge-tree"
+		}
 	case *catalog.WriteToken:
 		if id := t.subjects[0].ID; id == "" || id == c.Token.AccessorID { // otherwise it is a clone
 			t.name(c.Token.Name, "")

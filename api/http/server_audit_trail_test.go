@@ -69,6 +69,8 @@ func TestAuditNamesSubjectsAndOutcomes(t *testing.T) {
 		{"PUT /v1/txn", `[{"KV":{"Verb":"delete","Key":"c"}},{},{"KV":{"Verb":"cas","Key":"a","Index":99}}]`,
 			"rolled-back: delete key c rolled-back, cas key a refused"},
 		{"PUT /v1/txn", `[{"KV":{"Verb":"get","Key":"none"}}]`, "rolled-back: get key none refused"},
+		{"DELETE /v1/history?kind=policy&name=a", "", "success: purge policy a"},
+		{"DELETE /v1/history?prefix=shop/", "", "success: purge-tree key shop/"},
 		{"PUT /v1/txn", `[{"KV":"5ec2e7"}]`, "failed: txn"},
 		{"PUT /v1/txn", `[{"Node":{"Verb":"set","Node":{"Node":"m","Address":"10.0.0.2"}}},
 			{"Service":{"Verb":"set","Node":"m","Service":{"ID":"db1","Service":"db"}}},

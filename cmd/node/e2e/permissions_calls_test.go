@@ -3,7 +3,7 @@ package e2e
 import "slices"
 
 // routeCalls are made in this order. The last one stops the agent.
-var routeCalls = slices.Concat(keyCalls, catalogCalls, sessionAndQueryCalls, agentCalls, operatorCalls, aclCalls,
+var routeCalls = slices.Concat(keyCalls, historyCalls, catalogCalls, sessionAndQueryCalls, agentCalls, operatorCalls, aclCalls,
 	internalCalls, meshCalls, datacenterCalls, peeringCalls, []routeCall{
 		{request: "GET /v1/snapshot"},
 		{request: "PUT /v1/snapshot $response", before: "GET /v1/snapshot"},
@@ -44,6 +44,29 @@ var keyCalls = []routeCall{
 		only: "service:write"},
 	{request: `PUT /v1/txn [{"Service":{"Verb":"set","Node":"in-txn","Service":{"ID":"in-code","Service":"in-code",` +
 		proxyWithCode + `}}}]`, only: "service:write mesh:write"},
+}
+
+// historyCalls make their own changes, because those of the fixture may be older than the history.
+var historyCalls = []routeCall{
+	{request: "GET /v1/history/status", before: `PUT /v1/config {"Kind":"history"}`, shows: "Horizon"},
+	{request: "GET /v1/history?name=in-past", before: `PUT /v1/txn [{"KV":{"Verb":"set","Key":"in-past"}},
+		{"KV":{"Verb":"set","Key":"out-past"}}]`, only: "key:read", shows: "in-past"},
+	{request: "GET /v1/history?kind=key", only: "key:list", shows: "in-past"},
+	{request: "GET /v1/history?node=in-then", only: "node:read", shows: "in-then",
+		before: `PUT /v1/catalog/register {"Node":"in-then","Address":"127.0.0.5","Service":{"Service":"in-old"}}`},
+	{request: "GET /v1/history?kind=service", only: "node:read service:read", shows: "in-old"},
+	{request: "GET /v1/history?kind=entry", only: "intentions:read", shows: "service-intentions/in-old",
+		before: `PUT /v1/connect/intentions/exact?source=in-a&destination=in-old {"Action":"allow"}`},
+	{request: "GET /v1/history?kind=entry", only: "mesh:read", shows: "file-system-certificate/in-old",
+		before: `PUT /v1/config {"Kind":"file-system-certificate","Name":"in-old","Certificate":"/a","PrivateKey":"/b"}`},
+	{request: "GET /v1/history?kind=policy", only: "acl:read", shows: "in-old",
+		before: `PUT /v1/acl/policy {"Name":"in-old"}`},
+	{request: "GET /v1/history?kind=history", only: "operator:read", shows: "enable"},
+	{request: "GET /v1/kv/in-past?at=$now", only: "key:read", shows: "in-past"},
+	{request: "GET /v1/kv/in-?recurse&at=$now", only: "key:list", shows: "in-past"},
+	{request: `PUT /v1/history/revert {"Prefix":"in-past","At":"$now","DryRun":true}`},
+	{request: `PUT /v1/history/revert {"Key":"in-past","At":"$now"}`},
+	{request: "DELETE /v1/history?prefix=in-past"},
 }
 
 var catalogCalls = []routeCall{

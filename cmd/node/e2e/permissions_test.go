@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -231,6 +232,9 @@ func (f *routeFixture) await(request, shows string) {
 
 func (f *routeFixture) expand(text string) string {
 	return os.Expand(text, func(name string) string {
+		if name == "now" {
+			return time.Now().UTC().Format(time.RFC3339Nano)
+		}
 		require.NotEmpty(f.t, f.values[name], "$%s in %s", name, text)
 		return f.values[name]
 	})
