@@ -636,6 +636,13 @@
   concord: refused; `""` deletes everything
   reason: an empty shell variable must delete nothing
 
+- id: kv-delete-reports
+  section: Commands and configuration
+  subject: '`kv delete -recurse`'
+  consul: prints one line
+  concord: 'also prints the count and [the command that undoes it](guides/history.md#undo-a-deletion) to standard error'
+  reason: a mistake must be noticed, and scripts read standard output
+
 - id: deny-closes-connections
   section: The service mesh
   subject: open connections after a new deny intention

@@ -127,6 +127,12 @@ func (c *Client) Trigger(path string) (http.Header, error) {
 	return header, err
 }
 
+// Delete makes a DELETE, and returns the header of the answer.
+func (c *Client) Delete(path string, query url.Values) (http.Header, error) {
+	_, header, err := c.whole(context.Background(), http.MethodDelete, path, query, nil)
+	return header, err
+}
+
 // whole makes a request and reads the whole answer.
 func (c *Client) whole(ctx context.Context, method, path string, query url.Values, body io.Reader) ([]byte, http.Header,
 	error) {

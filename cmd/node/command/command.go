@@ -275,6 +275,7 @@ var allVerbs = [][]verb{
 	eventVerbs,
 	exportVerbs,
 	gossipVerbs,
+	historyVerbs,
 	intentionVerbs,
 	keyringVerbs,
 	kvVerbs,

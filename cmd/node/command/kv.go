@@ -26,7 +26,7 @@ var kvVerbs = []verb{
 	{name: "kv put", usage: "[options] KEY [DATA]", synopsis: "Writes a key",
 		about: "Writes a value: DATA, the content of a file with @FILE, or standard input with -.", example: "kv put -flags=42 config/db @db.json", setup: kvPut},
 	{name: "kv delete", usage: "[options] KEY_OR_PREFIX", synopsis: "Deletes keys",
-		about:   "Deletes a key, or with -recurse all keys with a prefix.",
+		about:   "Deletes a key, or with -recurse all keys with a prefix. That prints the command that undoes it.",
 		example: "kv delete -recurse config/", setup: kvDelete},
 	{name: "kv export", usage: "[options] [PREFIX]", synopsis: "Exports data as JSON",
 		about:   "Prints all keys below a prefix as JSON, for kv import. With -snapshot it takes them from a backup.",
@@ -70,6 +70,8 @@ func kvGet(fs *flag.FlagSet) func(*call) error {
 	encode := fs.Bool("base64", false, "Print values in base64.")
 	consistent := fs.Bool("consistent", false,
 		"Use the consistency mode consistent: the leader first confirms its leadership.")
+	var at moment
+	fs.Var(&at, "at", atUsage)
 	return func(c *call) error {
 		key, query := "", url.Values{}
 		switch len(c.args) {
@@ -84,6 +86,9 @@ func kvGet(fs *flag.FlagSet) func(*call) error {
 		}
 		if *consistent {
 			query.Set("consistent", "")
+		}
+		if err := c.readAt(at, key, *keys || *recurse, query); err != nil {
+			return err
 		}
 		if *keys && *recurse {
 			*separator = "" // all of them, and no folders
@@ -274,7 +279,7 @@ func kvDelete(fs *flag.FlagSet) func(*call) error {
 			}
 		}
 		if *recurse {
-			query.Set("recurse", "")
+			return c.deleteTree(key)
 		}
 		if *cas {
 			query.Set("cas", strconv.FormatUint(*modifyIndex, 10))
@@ -286,11 +291,7 @@ func kvDelete(fs *flag.FlagSet) func(*call) error {
 		if string(bytes.TrimSpace(out)) != "true" {
 			return fmt.Errorf("Error! Did not delete key %s: CAS failed", key)
 		}
-		if *recurse {
-			c.ui.Output("Success! Deleted keys with prefix: " + key)
-		} else {
-			c.ui.Output("Success! Deleted key: " + key)
-		}
+		c.ui.Output("Success! Deleted key: " + key)
 		return nil
 	}
 }

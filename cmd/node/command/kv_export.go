@@ -17,6 +17,8 @@ import (
 
 func kvExport(fs *flag.FlagSet) func(*call) error {
 	file := fs.String("snapshot", "", "Read the keys from this snapshot file of Concord or Consul, without an agent.")
+	var at moment
+	fs.Var(&at, "at", atUsage)
 	return func(c *call) error {
 		if len(c.args) > 1 {
 			return badUsage("Too many arguments (expected 1, got %d)", len(c.args))
@@ -30,7 +32,10 @@ func kvExport(fs *flag.FlagSet) func(*call) error {
 			}
 		})
 		if !offline {
-			return c.exportLive(prefix)
+			return c.exportLive(prefix, at)
+		}
+		if at.given {
+			return badUsage("Cannot specify both -at and -snapshot: a snapshot has no history")
 		}
 		if len(others) > 0 {
 			c.ui.Warn("-snapshot asks no agent: ignoring " + strings.Join(others, ", "))
@@ -39,10 +44,14 @@ func kvExport(fs *flag.FlagSet) func(*call) error {
 	}
 }
 
-func (c *call) exportLive(prefix string) error {
+func (c *call) exportLive(prefix string, at moment) error {
+	all := url.Values{"recurse": {""}}
+	if err := c.readAt(at, prefix, true, all); err != nil {
+		return err
+	}
 	p := c.progress("Reading the keys")
 	defer p.end()
-	body, err := c.followKeys(prefix)
+	body, err := c.followKeys(prefix, all)
 	if notFound(err) {
 		c.ui.Output("[]")
 		return nil
@@ -58,8 +67,7 @@ func (c *call) exportLive(prefix string) error {
 }
 
 // followKeys does the same as getKeys with all keys below a prefix, of which there may be many.
-func (c *call) followKeys(prefix string) (io.ReadCloser, error) {
-	all := url.Values{"recurse": {""}}
+func (c *call) followKeys(prefix string, all url.Values) (io.ReadCloser, error) {
 	body, err := c.api.Follow(context.Background(), kvPath(prefix), all)
 	if short, slash := strings.CutPrefix(prefix, "/"); slash && notFound(err) {
 		return c.api.Follow(context.Background(), kvPath(short), all)

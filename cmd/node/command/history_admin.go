@@ -1,0 +1,105 @@
+package command
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"concord/catalog"
+	"concord/internal/version"
+)
+
+// historyOff says how to turn the history on.
+func (c *call) historyOff() string {
+	return fmt.Sprintf("History is off in this datacenter. To record changes from now on, run this once all servers are "+
+		"upgraded. It ends rollbacks to concord.2:\n    echo '{\"Kind\": \"history\"}' | %s", c.commandLine("config write", "-"))
+}
+
+func historyStatus(fs *flag.FlagSet) func(*call) error {
+	format := formatFlag(fs)
+	return func(c *call) error {
+		if badFormat(*format) {
+			return badUsage(errFormat)
+		}
+		var s catalog.HistoryStatus
+		switch err := c.api.Get(historyPath+"/status", nil, &s); {
+		case err != nil:
+			return historyFailure(err)
+		case *format == "json":
+			return c.indented(s)
+		case !s.Enabled:
+			c.ui.Output(c.historyOff())
+			return nil
+		}
+		c.table([][]string{{"History:", "on"},
+			{"Keys go back to:", fmt.Sprintf("%s (index %d)", localTime(s.Horizon.Time), s.Horizon.Index)},
+			{"MaxAge:", time.Duration(s.MaxAge).String()}, {"MaxBytes:", byteSize(int(s.MaxBytes))},
+			{"ExcludePrefixes:", fmt.Sprintf("%q", s.ExcludePrefixes)}})
+		rows := [][]string{{"Used", "Budget", "Oldest record", "Kinds"}}
+		for _, b := range s.Budgets {
+			oldest := "-"
+			if !b.Oldest.IsZero() {
+				oldest = localTime(b.Oldest)
+			}
+			rows = append(rows, []string{byteSize(int(b.Bytes)), byteSize(int(b.MaxBytes)), oldest, strings.Join(b.Kinds, ", ")})
+		}
+		c.ui.Output("")
+		c.table(rows)
+		return nil
+	}
+}
+
+func purgeHistory(fs *flag.FlagSet) func(*call) error {
+	kind := fs.String("kind", "key", "Kind of the records, as 'PROGRAM history' shows it; by default key.")
+	recurse := fs.Bool("recurse", false, "Purge the values of all names that begin with NAME.")
+	return func(c *call) (err error) {
+		if len(c.args) == 0 || c.args[0] == "" && !*recurse {
+			return badUsage("Error! Missing NAME argument")
+		}
+		if len(c.args) > 1 {
+			return badUsage("Too many arguments (expected 1, got %d)", len(c.args))
+		}
+		name, scope := c.args[0], map[bool]string{true: "prefix", false: "name"}[*recurse]
+		if *kind == "key" {
+			if name, err = c.recordedKey(name); err != nil {
+				return err
+			}
+		}
+		body, err := c.api.Do(http.MethodDelete, historyPath, url.Values{"kind": {*kind}, scope: {name}}, nil)
+		if err != nil {
+			return historyFailure(err)
+		}
+		var purged catalog.Purged
+		if err := json.Unmarshal(body, &purged); err != nil {
+			return err
+		}
+		c.ui.Output(fmt.Sprintf("Purged %s from the history of %q.", counted(purged.Values, "old value"), name))
+		c.warnOfPresentValue(*kind, name, *recurse)
+		c.ui.Warn("The Raft log, snapshots and backups may still have the values. Rotate a secret that has leaked.")
+		return nil
+	}
+}
+
+// warnOfPresentValue says that a purge leaves what is stored now, which the next change will record.
+func (c *call) warnOfPresentValue(kind, name string, recurse bool) {
+	what := "Present values stay."
+	if kind == "key" {
+		var names []string
+		err := c.api.Get(kvPath(name), url.Values{"keys": {""}, "separator": {"/"}}, &names)
+		switch {
+		case notFound(err), err == nil && !recurse && !slices.Contains(names, name):
+			return
+		case err == nil && recurse:
+			what = fmt.Sprintf("Keys with the prefix %q still have a value.", name)
+		case err == nil:
+			what = fmt.Sprintf("The key %q still has a value.", name)
+		}
+	}
+	c.ui.Warn(fmt.Sprintf("Warning: %s If the secret is still there, replace it and run '%s history purge' again: "+
+		"that change records the old value.", what, version.Program()))
+}

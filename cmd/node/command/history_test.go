@@ -1,0 +1,79 @@
+package command
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/cmd/node/cli/clitest"
+	"concord/internal/need"
+)
+
+func TestMoments(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 3, 1, 3, 30, 0, 0, time.FixedZone("", 2*60*60))
+	for text, want := range map[string]string{"03:00": "2026-03-01T01:00:00Z", "03:30:01": "2026-02-28T01:30:01Z",
+		"10m": "2026-03-01T01:20:00Z", "2026-01-31 03:00": "2026-01-31T01:00:00Z", "42": "42",
+		"2026-01-31T03:00:00.5-01:00": "2026-01-31T04:00:00.5Z"} {
+		m, err := parseMoment(text, now)
+		require.NoError(t, err, text)
+		require.Equal(t, want, (&moment{m, true}).String(), text)
+	}
+	for _, text := range []string{"", "-10m", "25:00", "yesterday"} {
+		_, err := parseMoment(text, now)
+		require.Error(t, err, text)
+	}
+}
+
+func TestShellWordsSurviveAShell(t *testing.T) {
+	t.Parallel()
+	need.Programs(t, "bash")
+	words, script := []string{"shop/", "", "a b", "it's", "$HOME*", "~", "=a", "a\nb\x1b1'\\", "\xff", "größe"}, `printf '%s|'`
+	for _, word := range words {
+		script += " " + shellWord(word)
+	}
+	require.Equal(t, script, line(script))
+	out, err := exec.Command("bash", "-c", script).Output()
+	require.NoError(t, err)
+	require.Equal(t, strings.Join(words, "|")+"|", string(out))
+}
+
+func TestDiffKeepsCommonLines(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, []string{"-   2  b", "+   2  B", "-   4  d", "+   5  f"},
+		diffLines(strings.Fields("a b c d e z"), strings.Fields("a B c e f z")))
+}
+
+// An agent without a history ignores ?at. Its present value must not pass for a past one.
+func TestAgentsWithoutHistory(t *testing.T) {
+	t.Parallel()
+	answers := map[string]string{"GET /v1/kv/a": `[{"Key":"a","Value":"MQ=="}]`}
+	refusal := errNoHistory.Error() + "\n"
+	play(t, []scene{{"kv get -at=1m a", answers, 1, refusal, ""}, {"kv export -at=1m a", answers, 1, refusal, ""},
+		{"history", answers, 1, refusal, ""}, {"kv revert -to=1m a", answers, 1, refusal, ""}})
+}
+
+func TestFollowContinuesUntilAGap(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		after, _ := strconv.Atoi(r.FormValue("index"))
+		if after == 2 {
+			http.Error(w, "Records after index 2 have expired", http.StatusGone)
+			return
+		}
+		w.Header().Set("X-Consul-Index", strconv.Itoa(after+1))
+		fmt.Fprintf(w, `[{"Index":%d,"Kind":"key","Name":"a\nb","Op":"update"}]`, after+1)
+	}))
+	defer server.Close()
+	ui := new(clitest.UI)
+	require.Equal(t, 1, Commands(ui)["history"].Run([]string{"-http-addr", server.URL, "-follow"}))
+	require.Regexp(t, `^Time .*\n.* 1 +key +a\S+b +update +-\n.* 2 +key .*\n$`, ui.Stdout())
+	require.Equal(t, "Error! Records after index 2 have expired\n", ui.Stderr())
+}

@@ -1,0 +1,209 @@
+package command
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"concord/catalog"
+)
+
+// keyVersion is a key after one change. Records have the key before the change, so the next one completes it.
+type keyVersion struct {
+	Index uint64    `json:",omitempty"`
+	Time  time.Time `json:",omitzero"`
+	// Op is that of the record. A version that no record explains has none.
+	Op                              string `json:",omitempty"`
+	Cause, Accessor, Agent, Address string `json:",omitempty"`
+	Deleted                         bool   `json:",omitempty"`
+	Flags                           uint64
+	Value                           []byte
+	// Omitted says why the value is missing.
+	Omitted string `json:",omitempty"`
+}
+
+func kvHistory(fs *flag.FlagSet) func(*call) error {
+	limit := fs.Int("limit", catalog.DefaultHistoryLimit, "How many of the last changes to show: 100 by default.")
+	whole := fs.Bool("values", false, "Show whole values, and no diffs.")
+	format := formatFlag(fs)
+	return func(c *call) error {
+		switch {
+		case len(c.args) == 0 || c.args[0] == "":
+			return badUsage("Error! Missing KEY argument")
+		case len(c.args) > 1:
+			return badUsage("Too many arguments (expected 1, got %d)", len(c.args))
+		case badFormat(*format):
+			return badUsage(errFormat)
+		}
+		key, err := c.recordedKey(c.args[0])
+		if err != nil {
+			return err
+		}
+		p, err := c.readHistory(context.Background(),
+			url.Values{"kind": {"key"}, "name": {key}, "limit": {strconv.Itoa(*limit)}})
+		if err != nil {
+			return historyFailure(err)
+		}
+		var last []json.RawMessage // at the end of the page, so a write since then does not pass for the last record's
+		if err := c.api.Get(kvPath(key), url.Values{"at": {fmt.Sprint(p.last)}}, &last); err != nil && !notFound(err) {
+			return historyFailure(err)
+		}
+		all, err := versionsOf(p.records, append(last, nil)[0])
+		switch {
+		case err != nil:
+			return err
+		case len(all) == 0:
+			c.warnOfGaps(p, moment{})
+			return fmt.Errorf("Error! No key exists at %s, and the history has no change of it", line(key))
+		case *format == "json":
+			err = c.indented(all)
+		default:
+			c.printVersions(all, *whole)
+		}
+		if p.more {
+			c.ui.Warn("There are earlier versions: raise -limit.")
+		} else if all[0].Op != "create" {
+			c.warnOfGaps(p, moment{})
+		}
+		return err
+	}
+}
+
+// versionsOf takes the records of one key, and its JSON after the last one; nil: it does not exist.
+func versionsOf(records []catalog.HistoryRecord, last json.RawMessage) (all []keyVersion, err error) {
+	for _, r := range records {
+		op, old := r.Op, r.OldValue
+		if len(r.Keys) > 0 {
+			op, old = r.Keys[0].Op, r.Keys[0].OldValue
+		}
+		if all, err = withValue(all, old); err != nil {
+			return nil, err
+		}
+		v := keyVersion{Index: r.Index, Time: r.Time, Op: r.Op, Cause: r.Cause, Accessor: r.Accessor, Agent: r.Agent,
+			Address: r.Address, Deleted: op == "delete" || op == "delete-tree"}
+		if !v.Deleted {
+			v.Omitted = "not recorded"
+		}
+		all = append(all, v)
+	}
+	return withValue(all, catalog.OldValue{Old: last})
+}
+
+// withValue completes the last version. A value of another write, as after a restore, is a version of its own.
+func withValue(all []keyVersion, old catalog.OldValue) ([]keyVersion, error) {
+	var e catalog.DirEntry
+	if old.Old == nil && old.Omitted == "" {
+		return all, nil
+	} else if old.Old != nil {
+		if err := json.Unmarshal(old.Old, &e); err != nil {
+			return nil, err
+		}
+	}
+	if n := len(all); n == 0 || all[n-1].Deleted || old.Old != nil && all[n-1].Index != e.ModifyIndex {
+		all = append(all, keyVersion{Index: e.ModifyIndex, Time: e.ModifyTime})
+	}
+	v := &all[len(all)-1]
+	v.Flags, v.Value, v.Omitted = e.Flags, e.Value, old.Omitted
+	return all, nil
+}
+
+func (c *call) printVersions(all []keyVersion, whole bool) {
+	var by authors
+	before := &keyVersion{Deleted: true}
+	for i := range all {
+		v := &all[i]
+		var head []string
+		if !v.Time.IsZero() {
+			head = append(head, localTime(v.Time))
+		}
+		if v.Index != 0 {
+			head = append(head, fmt.Sprint("index ", v.Index))
+		}
+		head = append(head, changeOf(&catalog.HistoryRecord{Op: cmp.Or(v.Op, "(no record of this write)"), Cause: v.Cause}))
+		if v.Flags != 0 {
+			head = append(head, fmt.Sprint("flags ", v.Flags))
+		}
+		if author := by.author(c.api, v.Accessor, v.Agent, v.Address); author != "" {
+			head = append(head, author)
+		}
+		c.ui.Output(line(strings.Join(head, "  ")))
+		for _, text := range v.lines(before, whole) {
+			c.ui.Output("    " + line(strings.ReplaceAll(text, "\t", "    ")))
+		}
+		before = v
+	}
+}
+
+func (v *keyVersion) isText() bool {
+	return !v.Deleted && v.Omitted == "" && utf8.Valid(v.Value) && !bytes.Contains(v.Value, []byte{0})
+}
+
+// lines show the value, or how it differs from the one before.
+func (v *keyVersion) lines(before *keyVersion, whole bool) []string {
+	split := func(value []byte) []string { return strings.Split(string(value), "\n") }
+	switch {
+	case v.Deleted:
+		return []string{"(deleted)"}
+	case v.Omitted != "":
+		return []string{"(value omitted: " + v.Omitted + ")"}
+	case len(v.Value) == 0:
+		return []string{"(empty)"}
+	case !v.isText():
+		return []string{fmt.Sprintf("(%s of binary data: see -format=json)", byteSize(len(v.Value)))}
+	}
+	lines := split(bytes.TrimSuffix(v.Value, []byte("\n")))
+	switch {
+	case whole || len(lines) == 1 || !before.isText():
+		return lines
+	case bytes.Equal(v.Value, before.Value):
+		return []string{"(the same value)"}
+	}
+	return diffLines(split(before.Value), split(v.Value))
+}
+
+// maxDiffCells bounds the table of a diff. Beyond it, all between the first and the last difference counts as changed.
+const maxDiffCells = 4 << 20
+
+// diffLines returns the lines that were removed (-) and added (+), each with its number. It keeps the longest common
+// subsequence.
+func diffLines(a, b []string) (out []string) {
+	first := 1
+	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
+		a, b, first = a[1:], b[1:], first+1
+	}
+	for len(a) > 0 && len(b) > 0 && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	common, exact := func(int, int) int32 { return 0 }, len(a)*len(b) <= maxDiffCells // of a[i:] and b[j:]
+	if exact {
+		width := len(b) + 1
+		table := make([]int32, (len(a)+1)*width)
+		common = func(i, j int) int32 { return table[i*width+j] }
+		for i := len(a) - 1; i >= 0; i-- {
+			for j := len(b) - 1; j >= 0; j-- {
+				if table[i*width+j] = max(common(i+1, j), common(i, j+1)); a[i] == b[j] {
+					table[i*width+j] = common(i+1, j+1) + 1
+				}
+			}
+		}
+	}
+	for i, j := 0, 0; i < len(a) || j < len(b); {
+		switch {
+		case exact && i < len(a) && j < len(b) && a[i] == b[j]:
+			i, j = i+1, j+1
+		case j == len(b) || i < len(a) && common(i+1, j) >= common(i, j+1):
+			out, i = append(out, fmt.Sprintf("-%4d  %s", first+i, a[i])), i+1
+		default:
+			out, j = append(out, fmt.Sprintf("+%4d  %s", first+j, b[j])), j+1
+		}
+	}
+	return out
+}

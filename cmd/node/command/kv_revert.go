@@ -1,0 +1,225 @@
+package command
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"concord/catalog"
+	"concord/internal/version"
+)
+
+// revertRequest is the body of /v1/history/revert.
+type revertRequest struct {
+	Prefix *string `json:",omitempty"`
+	Key    string  `json:",omitempty"`
+	At     string  `json:",omitempty"`
+	Undo   uint64  `json:",omitempty"`
+	DryRun bool    `json:",omitempty"`
+}
+
+func kvRevert(fs *flag.FlagSet) func(*call) error {
+	var to moment
+	var in revertRequest
+	fs.Var(&to, "to", "Return to this moment, and delete the keys that were created since: "+momentForms)
+	fs.Uint64Var(&in.Undo, "undo", 0, "Take back only the write with this index. Keys that have changed again stay.")
+	fs.BoolVar(&in.DryRun, "dry-run", false, "List what would change, and change nothing.")
+	exact := fs.Bool("exact", false, "Revert exactly one key, and not all keys that begin with PREFIX.")
+	format := formatFlag(fs)
+	return func(c *call) error {
+		switch {
+		case len(c.args) == 0 || c.args[0] == "" && *exact:
+			return badUsage(`Error! Missing PREFIX argument. "" reverts all keys`)
+		case len(c.args) > 1:
+			return badUsage("Too many arguments (expected 1, got %d). Put options before the prefix", len(c.args))
+		case to.given == (in.Undo != 0):
+			return badUsage("Specify either -to, a moment to return to, or -undo, the index of one write")
+		case badFormat(*format):
+			return badUsage(errFormat)
+		case !utf8.ValidString(c.args[0]): // JSON would name another one
+			return badUsage("The prefix is not UTF-8: revert a shorter one")
+		}
+		name, err := c.recordedKey(c.args[0])
+		if err != nil {
+			return err
+		}
+		if in.At, in.Prefix = to.String(), &name; *exact {
+			in.Key, in.Prefix = name, nil
+		}
+		body, err := c.api.Do(http.MethodPut, historyPath+"/revert", nil, in)
+		if err != nil {
+			return historyFailure(err)
+		}
+		var out reverted
+		if err := json.Unmarshal(body, &out); err != nil {
+			return err
+		}
+		if *format == "json" {
+			return c.indented(out)
+		}
+		target := "to " + to.shown()
+		if !to.given {
+			target = fmt.Sprint("to before the write at index ", in.Undo)
+		}
+		c.printRevert(&out, &in, name, target)
+		return nil
+	}
+}
+
+type reverted struct {
+	Index uint64 `json:",omitempty"`
+	catalog.Reverted
+}
+
+func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) {
+	changed := r.Created + r.Updated + r.Deleted
+	for _, k := range r.Keys {
+		if in.DryRun || k.Op == "skip" {
+			c.ui.Output(fmt.Sprintf("%-6s  %s", line(k.Op), line(k.Key)))
+		}
+	}
+	if unlisted := changed + r.Skipped - uint64(len(r.Keys)); in.DryRun && unlisted > 0 {
+		c.ui.Output(fmt.Sprintf("... and %d more", unlisted))
+	}
+	verdict := "Success! Reverted"
+	if in.DryRun {
+		verdict = "Dry run: would revert"
+	} else if changed == 0 {
+		verdict = "Nothing changed in reverting"
+	}
+	c.ui.Output(fmt.Sprintf("%s %q %s: %d created, %d updated, %d deleted.", verdict, name, target, r.Created, r.Updated,
+		r.Deleted))
+	if r.Skipped > 0 {
+		c.ui.Output(fmt.Sprintf("Skipped %s that changed again since. -to=%d reverts all later changes, too.",
+			counted(r.Skipped, "key"), r.At))
+	}
+	for _, prefix := range r.Excluded {
+		c.ui.Warn(fmt.Sprintf("Keys with the prefix %q stay as they are: the history does not record them.", prefix))
+	}
+	if !in.DryRun && changed > 0 {
+		c.ui.Output(c.undoAdvice(r.Index, name, in.Prefix == nil))
+	}
+}
+
+func (c *call) undoAdvice(index uint64, name string, exact bool) string {
+	args := []string{fmt.Sprint("-undo=", index)}
+	if exact {
+		args = append(args, "-exact")
+	}
+	if strings.HasPrefix(name, "-") {
+		args = append(args, "--")
+	}
+	return "To undo this, run:\n    " + c.commandLine("kv revert", append(args, name)...)
+}
+
+// commandLine is a verb for a shell that reaches the same agent and datacenter as this one. It never has the token.
+func (c *call) commandLine(verb string, args ...string) string {
+	words, o := []string{version.Program(), verb}, c.http
+	for _, f := range [][2]string{{"http-addr", o.Addr}, {"datacenter", o.Datacenter}, {"token-file", o.TokenFile},
+		{"ca-file", o.CAFile}, {"ca-path", o.CAPath}, {"client-cert", o.ClientCert}, {"client-key", o.ClientKey},
+		{"tls-server-name", o.ServerName}} {
+		if f[1] != "" {
+			words = append(words, "-"+f[0]+"="+shellWord(f[1]))
+		}
+	}
+	for _, arg := range args {
+		words = append(words, shellWord(arg))
+	}
+	return strings.Join(words, " ")
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+:,./=-]*$`)
+
+// shellWord quotes a text for a shell, in printable characters.
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	if line(text) == text && utf8.ValidString(text) {
+		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	}
+	quoted := []byte("$'")
+	for _, b := range []byte(text) {
+		if b < ' ' || b > '~' || b == '\'' || b == '\\' || b == '!' {
+			quoted = fmt.Appendf(quoted, `\%03o`, b)
+		} else {
+			quoted = append(quoted, b)
+		}
+	}
+	return string(quoted) + "'"
+}
+
+// countPatience bounds how long a deletion waits for what only its report needs.
+const countPatience = 3 * time.Second
+
+// deleteTree deletes all keys with a prefix. Its report goes to the error output, because scripts compare the other
+// one with Consul's.
+func (c *call) deleteTree(prefix string) error {
+	unrecorded := c.reportWithoutHistory(prefix)
+	h, err := c.api.Delete(kvPath(prefix), url.Values{"recurse": {""}})
+	if err != nil {
+		return fmt.Errorf("Error deleting key %s: %w", prefix, err)
+	}
+	c.ui.Output("Success! Deleted keys with prefix: " + prefix)
+	if h.Get("X-Concord-Deleted") == "" {
+		if unrecorded != "" {
+			c.ui.Warn(unrecorded)
+		}
+		return nil
+	}
+	deleted, recorded := headerNumber(h, "X-Concord-Deleted"), headerNumber(h, "X-Concord-Recorded")
+	report := "Deleted " + counted(deleted, "key") + "."
+	switch {
+	case recorded == 0 && deleted > 0:
+		report += " The history cannot bring them back: it excludes them, or they are too large for it."
+	case recorded < deleted:
+		report += fmt.Sprintf(" The history cannot bring back %d of them, which it excludes.", deleted-recorded)
+	}
+	if recorded > 0 {
+		report += " " + c.undoAdvice(headerNumber(h, "X-Concord-Index"), prefix, false)
+	}
+	c.ui.Warn(report)
+	return nil
+}
+
+// reportWithoutHistory is the report of a deletion that is about to be made, if the history is off. The servers count
+// the keys only while it is on.
+func (c *call) reportWithoutHistory(prefix string) string {
+	ctx, cancel := context.WithTimeout(context.Background(), countPatience)
+	defer cancel()
+	_, err := c.readHistory(ctx, url.Values{"kind": {"history"}, "from": {time.Now().UTC().Format(time.RFC3339)}})
+	if !isStatus(err, http.StatusGone) {
+		return ""
+	}
+	report := "This cannot be undone. " + c.historyOff()
+	if n, err := c.countKeys(ctx, prefix); err == nil && n == 0 {
+		return "Deleted 0 keys."
+	} else if err == nil {
+		return "Deleted " + counted(n, "key") + ". " + report
+	}
+	return report
+}
+
+func (c *call) countKeys(ctx context.Context, prefix string) (uint64, error) {
+	status, h, body, err := c.api.Read(ctx, kvPath(prefix), url.Values{"keys": {""}})
+	switch {
+	case err != nil:
+		return 0, err
+	case h.Get("X-Consul-Results-Filtered-By-ACLs") == "true", status != http.StatusOK && status != http.StatusNotFound:
+		return 0, errors.New("the keys cannot be listed: status " + strconv.Itoa(status))
+	case status == http.StatusNotFound:
+		return 0, nil
+	}
+	var names []string
+	err = json.Unmarshal(body, &names)
+	return uint64(len(names)), err
+}
