@@ -77,6 +77,7 @@ func sound(t *testing.T, name string, changes ...string) fake {
 				"StableSince":"` + at + `"}]}`,
 		"/v1/operator/keyring": `[{"Datacenter":"dc1","Keys":{"first":3},"PrimaryKeys":{"first":3},"NumNodes":3}]`,
 		rateLimits:             `[{"Config":{"ReadRate":500,"Priority":true}}]`,
+		historyStatus:          `{"Enabled":true}`,
 		"/v1/agent/host":       `{"Disk":{"total":100000000000,"free":50000000000}}`,
 		"/v1/agent/metrics/certificates": `{"certificates":[
 			{"type":"gateway","name":"site","seconds_remaining":7200,"severity":"INFO"},
@@ -218,6 +219,7 @@ func faulty(t *testing.T) map[string]struct {
 		"client-floods":     {[]fake{loaded(t, "", flooding)}, "The client 10.0.0.7 at the agent web makes 90 % of the load"},
 		"client-limited":    {[]fake{loaded(t, limitOfFlooding, flooding)}, `The config entry "mine" limits it.`},
 		"clients-scattered": {[]fake{loaded(t, "", `{"Agent":"web","Address":"*","Requests":9000}`)}, "more addresses"},
+		"history-off":       one("The history is off in dc1", historyStatus, "true", "false"),
 		"token-stray": one(`The global token x ("Bootstrap Token", bootstrapped 2026-01-02T03:04:05Z) is in dc2, but not `+
 			"in the primary dc1.", "/v1/acl/tokens?dc=dc2", `[`,
 			`[{"AccessorID":"x","Description":"Bootstrap Token","CreateTime":"2026-01-02T03:04:05Z"},`),

@@ -216,6 +216,7 @@ var rules = []rule{
 		scatteredClient, nil,
 		"See 'PROGRAM operator top -by=token'. If it is one client, limit its token or its CIDR block in a " +
 			"control-plane-request-limit config entry."},
+	historyOffRule,
 	{"token-local-manager", Note, "A secondary datacenter has a local token with the policy global-management.",
 		localManagers, nil,
 		"That is fine if you created it. Otherwise an intruder has bootstrapped ACLs there: delete it, and rotate all tokens."},
