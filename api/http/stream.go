@@ -29,6 +29,7 @@ type stream struct {
 	host   string // of the client
 	origin wire.Origin
 	reads  []fedRead
+	share  int      // of maxFollowed
 	has    progress // belongs to the goroutine that writes
 	// writing says whether a goroutine writes, and whether it has to look again after that.
 	writing atomic.Int32
@@ -73,7 +74,13 @@ func (q *request) begin(named []namedRead) (_ any, err error) {
 		r.parsed.origin = q.origin
 		name, _ := json.Marshal(r.name) // a text can always be encoded
 		st.reads[i] = fedRead{name: name, read: &r.followed}
-		st.has.add(r.datacenter, r.upTo)
+		if r.isLog() {
+			st.has.addLog(r)
+			st.share += logShare
+		} else {
+			st.has.add(r.datacenter, r.upTo)
+			st.share++
+		}
 	}
 	st.has.resume(q.r.Header.Get("Last-Event-ID"))
 	if st.closed, err = q.auditReads(named); err != nil {
@@ -198,7 +205,13 @@ func (st *stream) write() {
 func (st *stream) send(w *bufio.Writer) error {
 	beat := st.beat.Swap(false)
 	sent, err := st.has.deliver(func(i int) *state { return st.reads[i].feed.now.Load() },
-		func(i int, s *state, id string) error { return st.event(w, id, st.reads[i].name, s) })
+		func(i int, s *state, id string) error {
+			err := st.event(w, id, st.reads[i].name, s)
+			if s.page && err == nil {
+				st.reads[i].feed.written <- struct{}{}
+			}
+			return err
+		})
 	if beat && !sent && err == nil {
 		_, err = w.WriteString(":\n\n")
 	}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net"
@@ -72,6 +73,8 @@ type feed struct {
 	now    atomic.Pointer[state] // nil: there is no answer yet
 	shared atomic.Bool           // clients at several addresses have followed it, so no limit for one of them applies
 	size   int                   // of the answer as feeds counts it
+	// written says that the stream has written the page of a log. There is only one page at a time.
+	written chan struct{}
 
 	// These belong to the goroutine that reads.
 	took  time.Duration // processor time of a reading that does not wait for a change
@@ -97,25 +100,31 @@ func (all *feeds) join(st *stream, secret, sees string) error {
 	if all.closed {
 		return errClosing
 	}
-	if all.byHost[st.host]+len(st.reads) > maxFollowed || len(all.all)+len(st.reads) > maxFeeds {
+	if all.byHost[st.host]+st.share > maxFollowed || len(all.all)+len(st.reads) > maxFeeds {
 		return errManyReads
 	}
 	if all.all == nil {
 		all.all, all.byHost, all.streams = map[string]*feed{}, map[string]int{}, map[*stream]struct{}{}
 		all.sizes = map[string]int{}
 	}
-	all.byHost[st.host] += len(st.reads)
+	all.byHost[st.host] += st.share
 	all.streams[st] = struct{}{}
 	for i := range st.reads {
 		r := &st.reads[i]
 		key := sees + " " + r.read.url.String()
+		if r.read.isLog() {
+			key = fmt.Sprintf("%p", r)
+		}
 		f, others := all.all[key]
 		if !others {
 			f = &feed{of: all, key: key, host: st.host, read: r.read, secret: secret}
 			all.all[key], f.clients = f, f.origins
 		}
 		r.feed, r.read = f, nil
-		if f.add(st, i); !others {
+		if f.add(st, i); f.read.isLog() {
+			f.written = make(chan struct{}, 1)
+			go f.followLog(st.has.reads[i].upTo)
+		} else if !others {
 			go f.next(mark{}, 0)
 		}
 	}
@@ -134,7 +143,7 @@ func (all *feeds) leave(st *stream) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	delete(all.streams, st)
-	if all.byHost[st.host] -= len(st.reads); all.byHost[st.host] == 0 {
+	if all.byHost[st.host] -= st.share; all.byHost[st.host] == 0 {
 		delete(all.byHost, st.host)
 	}
 	for i := range st.reads {
@@ -382,7 +391,7 @@ func (q *request) state(handle handler, out *collector, room func(size int) bool
 		return &state{status: statusOf(err), err: err.Error()}, mark{}
 	}
 	s.index, _ = strconv.ParseUint(out.header.Get("X-Consul-Index"), 10, 64) // 0 if there is a hash in its place
-	s.applied = q.applied
+	s.applied, s.more = q.applied, out.header.Get("X-Concord-More") != ""
 	return s, mark{s.index, out.header.Get("X-Consul-Contenthash")}
 }
 

@@ -21,11 +21,13 @@ type state struct {
 	status  int
 	err     string // why there is no answer; empty: there is one
 	body    []byte // JSON without line feeds
+	page    bool   // of a log: the client has to get it
+	more    bool   // the next page is ready
 }
 
 // same tells whether two states tell a client the same.
 func (s *state) same(as *state) bool {
-	return s.status == as.status && s.err == as.err && bytes.Equal(s.body, as.body)
+	return !s.page && s.status == as.status && s.err == as.err && bytes.Equal(s.body, as.body)
 }
 
 // progress is what the client of a stream has of its reads. When it comes back, its Last-Event-ID tells so. Then it
@@ -48,6 +50,7 @@ type reach struct {
 	name          string
 	least, newest uint64
 	before        uint64 // newest when the stream began: no answer may be older
+	log           bool   // it is no datacenter, but one read of the history
 }
 
 // add adds a read of a datacenter, or one whose answers have no index (""). The client has everything up to an index.
@@ -95,6 +98,12 @@ func (p *progress) news(read int, s *state) bool {
 	}
 	d := &p.dcs[r.dc]
 	lacks := s.version != r.version
+	if d.log {
+		if r.version = s.version; s.page {
+			r.upTo, d.newest = s.index, s.index
+		}
+		return lacks
+	}
 	if r.version == 0 && s.err == "" {
 		if s.applied < d.before && s.asked < d.before {
 			return false // the client may have a newer one, so the feed asks again
@@ -173,7 +182,7 @@ func (p *progress) resume(id string) {
 		upTo, _ := strconv.ParseUint(newest, 10, 64) // 0 if it is no number: the client has nothing
 		d.newest = max(d.newest, upTo)
 		d.before = d.newest
-		if view == p.view {
+		if view == p.view || d.log {
 			d.least, _ = strconv.ParseUint(least, 10, 64)
 		}
 		for i := range p.reads {

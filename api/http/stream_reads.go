@@ -18,21 +18,21 @@ const (
 // blocking are the beginnings of the paths of reads that wait for a change when they have an index or a hash.
 var blocking = words(`/v1/kv/ /v1/catalog/ /v1/health/ /v1/coordinate/nod /v1/session/ /v1/query /v1/event/list
 	/v1/agent/service/ /v1/agent/members /v1/status/ /v1/operator/raft/configuration /v1/operator/autopilot/
-	/v1/acl/ /v1/internal/ui/ /v1/config/ /v1/connect/
+	/v1/history /v1/acl/ /v1/internal/ui/ /v1/config/ /v1/connect/
 	/v1/agent/connect/ca/ /v1/discovery-chain/ /v1/exported-services /v1/imported-services /v1/peering`)
 
 // notBlocking are exceptions, without the argument in the path.
 var notBlocking = words(`/v1/query//execute /v1/query//explain /v1/acl/replication
 	/v1/acl/templated-policies /v1/acl/templated-policy/name/ /v1/internal/ui/metrics-proxy/
 	/v1/internal/ui/proofread
-	/v1/connect/ca/configuration`)
+	/v1/connect/ca/configuration /v1/history/status`)
 
 // hashed are the beginnings of the paths of answers that have a hash in place of an index.
 var hashed = words(`/v1/agent/ /v1/event/ /v1/status/ /v1/operator/raft/ /v1/operator/autopilot/health
 	/v1/operator/autopilot/state /v1/catalog/datacenters /v1/peerings /v1/internal/ui/members /v1/internal/ui/log`)
 
 // formatParameters are parameters that say how one answer is given.
-var formatParameters = words("wait hash raw pretty token since")
+var formatParameters = words("wait hash raw pretty token since at")
 
 // followed is a read that a stream can follow.
 type followed struct {

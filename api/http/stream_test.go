@@ -325,7 +325,7 @@ func TestWhatCanBeFollowed(t *testing.T) {
 		}
 		found := source.reads(rows[i])
 		waits := found.functions["read"] || found.functions["listEvents"] || found.functions["listAgentRoots"] ||
-			found.functions["issueLeaf"] || found.params["hash"]
+			found.functions["issueLeaf"] || found.functions["historyQuery"] || found.params["hash"]
 		e, _ := findEndpoint(path)
 		require.Equal(t, waits, e.blocks(), "%s: mend the list blocking", r.request)
 	}
