@@ -33,7 +33,8 @@ func (b *builder) dnsKeys() []key {
 		{name: "dns_config.cache_max_age", to: &b.out.Agent.Cache.DNSMaxAge, shown: "DNSCacheMaxAge", reloads: true,
 			help: "Maximum age of a cached response while no server is reachable; 0s: no limit."},
 		{name: "dns_config.stale_if_error", to: &b.out.Agent.Cache.DNSStaleIfError, shown: "DNSStaleIfError", reloads: true,
-			help: "How long a client agent serves its last DNS answers while no server responds; 0s: not at all."},
+			help: "How long a client agent serves its last DNS answers while no server responds; 0s: not at all. " +
+				"If it is not set: 1h in a cluster that concord.3 or later founded, and 0s in an upgraded or migrated one."},
 		{name: "dns_config.enable_truncate", to: &c.EnableTruncate, reloads: true, shown: "DNSEnableTruncate",
 			help: "Set the truncation bit when records are omitted, so that clients retry over TCP."},
 		{name: "dns_config.udp_answer_limit", to: &c.UDPAnswerLimit, def: 3, reloads: true, shown: "DNSUDPAnswerLimit",
@@ -72,6 +73,7 @@ func (b *builder) dns() {
 	if c.UDPAnswerLimit == 0 {
 		c.UDPAnswerLimit = dnsapi.MaxUDPAnswers
 	}
+	b.out.Agent.Cache.DNSStaleByCluster = !b.given("dns_config.stale_if_error")
 	if b.out.Agent.Node.Server && b.out.Agent.Cache.DNSStaleIfError > 0 {
 		b.warn("dns_config.stale_if_error has no effect on a server, which answers from its own state: " +
 			"set it on client agents")

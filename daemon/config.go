@@ -134,6 +134,8 @@ type CacheConfig struct {
 	DNSMaxAge time.Duration
 	// DNSStaleIfError is how long a client agent repeats its last DNS answers while no server responds.
 	DNSStaleIfError time.Duration
+	// DNSStaleByCluster tells that it is not set, and so depends on how the cluster began.
+	DNSStaleByCluster bool
 }
 
 func (c CacheConfig) fetchRate() float64 { return cmp.Or(c.FetchRate, math.MaxFloat64) }

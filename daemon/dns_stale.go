@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"time"
 
 	dnsapi "concord/api/dns"
 	"concord/api/dns/stale"
@@ -26,9 +27,21 @@ func (a *Agent) withStaleAnswers(b dnsapi.Backend) dnsapi.Backend {
 	if a.data != nil {
 		opts.Path = filepath.Join(a.cfg.DataDir, staleFile)
 	}
-	store := stale.Open(opts, a.cfg.Cache.DNSStaleIfError)
+	founded := a.foundedCluster()
+	if id, _, _ := a.clusterNow(); id != "" && id == founded {
+		opts.Default = foundedStaleIfError
+	}
+	store := stale.Open(opts, a.cfg.Cache.staleIfError())
+	go a.followFounding(store, founded)
 	a.onClose(store.Close)
 	return dnsapi.WithStore{Backend: b, Store: store}
+}
+
+func (c CacheConfig) staleIfError() time.Duration {
+	if c.DNSStaleByCluster {
+		return stale.Unset
+	}
+	return c.DNSStaleIfError
 }
 
 // clusterNow is the ID of this agent's cluster, and the last epoch seen of it; false: the agent has stopped.
@@ -40,6 +53,6 @@ func (a *Agent) clusterNow() (id string, epoch catalog.Epoch, ok bool) {
 // reloadStaleAnswers takes over a changed setting or token.
 func (a *Agent) reloadStaleAnswers() {
 	if store := a.dnsOverGRPC.Store(); store != nil {
-		store.Reload(a.live.Load().Cache.DNSStaleIfError)
+		store.Reload(a.live.Load().Cache.staleIfError())
 	}
 }

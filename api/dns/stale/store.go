@@ -31,6 +31,8 @@ type Servers interface {
 type Options struct {
 	// Path is the file; empty: there is none.
 	Path string
+	// Default is the limit that Unset stands for, until SetDefault.
+	Default time.Duration
 	// Datacenter is the agent's.
 	Datacenter string
 	// Token returns the secret that requests are made with. It is called for each request.
@@ -47,6 +49,7 @@ type Store struct {
 	stop    func()
 
 	mu               sync.Mutex
+	setting, usual   time.Duration // which decide on the limit
 	limit            time.Duration // of an answer's age; 0: none is stored
 	token, cluster   string        // that the answers are for
 	datacenters      map[string]*datacenter
@@ -92,12 +95,16 @@ type shelf struct {
 	size, most int
 }
 
+// Unset in place of a limit stands for the default.
+const Unset time.Duration = -1
+
 // Open reads the file, and keeps it up to date until Close. Answers are repeated until they are as old as limit.
 func Open(opts Options, limit time.Duration) *Store {
-	s := &Store{opts: opts, changed: make(chan struct{}, 1), limit: limit, token: opts.Token(),
+	s := &Store{opts: opts, changed: make(chan struct{}, 1), setting: limit, usual: opts.Default, token: opts.Token(),
 		proven: shelf{most: maxProven}, unproven: shelf{most: maxUnproven},
 		datacenters: map[string]*datacenter{"": {entries: map[string]*entry{}}}, serving: map[string]bool{},
 		flights: map[flightKey]*flight{}}
+	s.applyLimit()
 	s.cluster, _, _ = opts.Cluster()
 	s.stop = s.openFile()
 	return s
@@ -113,10 +120,26 @@ func (s *Store) Close() error {
 func (s *Store) Reload(limit time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.limit = limit; limit == 0 {
+	s.setting = limit
+	s.applyLimit()
+	s.checkToken()
+}
+
+// SetDefault sets the limit that Unset stands for.
+func (s *Store) SetDefault(limit time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.usual = limit
+	s.applyLimit()
+}
+
+func (s *Store) applyLimit() {
+	if s.limit = s.setting; s.limit == Unset {
+		s.limit = s.usual
+	}
+	if s.limit == 0 {
 		s.drop("")
 	}
-	s.checkToken()
 }
 
 // checkToken forgets the answers and the requests of another token.

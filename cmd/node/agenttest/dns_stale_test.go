@@ -286,6 +286,23 @@ func TestWhatServersTookBackIsNotServedStale(t *testing.T) {
 	}
 }
 
+func TestStaleAnswersAreOnInANewCluster(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 1, Clients: 2, ACL: true})
+		a, off := c.Clients[0], c.Clients[1]
+		off.Config = append(off.Config, `dns_config { stale_if_error = "0s" }`)
+		off.Restart()
+		time.Sleep(5 * time.Second)
+		want := a.fresh("consul.service.consul", dns.TypeA)
+		require.Equal(w, want, off.fresh("consul.service.consul", dns.TypeA))
+		c.Servers[0].Stop()
+		a.Restart()
+		require.Equal(w, want, a.stale("consul.service.consul", dns.TypeA))
+		require.Equal(w, dns.RcodeServerFailure, off.rcode("consul.service.consul"))
+	})
+}
+
 func TestStaleAnswersStayInTheirCluster(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
