@@ -31,7 +31,7 @@ type builder struct {
 
 	// Values that several fields of the configuration depend on, or that no field has in their written form.
 	bootstrap, verifyIncoming, verifyOutgoing, noCoordinates, noExec, syslog, metaTXT, useCache    bool
-	audited                                                                                        bool
+	audited, noHistory                                                                             bool
 	sinks                                                                                          any
 	defaultPolicy                                                                                  string
 	keepTokens                                                                                     bool

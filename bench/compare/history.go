@@ -18,8 +18,8 @@ func historyWork(name, title string, servers, size int, run func(*trial, context
 
 // setHistory does not rely on the default, so that the two sides of a row differ for certain.
 func (t *trial) setHistory(ctx context.Context) error {
-	body := fmt.Appendf(nil, `{"Enabled": %t}`, t.Role != noHistory)
-	if err := t.leader.Call(ctx, "PUT", "/v1/history/config", body, nil); err != nil {
+	body := fmt.Appendf(nil, `{"Kind": "history", "Enabled": %t}`, t.Role != noHistory)
+	if err := t.leader.Call(ctx, "PUT", "/v1/config", body, nil); err != nil {
 		return fmt.Errorf("this row needs a Concord that has a history: %w", err)
 	}
 	return nil

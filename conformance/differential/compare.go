@@ -47,7 +47,9 @@ func (s *side) normalise(key string, value any, sorted bool) any {
 	case map[string]any:
 		out := map[string]any{}
 		for k, e := range v {
-			out[k] = s.normalise(k, e, sorted)
+			if !normal.Added(k) {
+				out[k] = s.normalise(k, e, sorted)
+			}
 		}
 		if v["Key"] != nil && v["CreateIndex"] == v["ModifyIndex"] && v["CreateIndex"] != nil {
 			out["ModifyIndex"] = "$unmodified"
