@@ -58,6 +58,15 @@ func (t *TendHistory) apply(a *applier) Result {
 	return Result{OK: true}
 }
 
+// AboutHistory tells whether only servers that know SinceHistory can answer a query.
+func AboutHistory(q Query) bool {
+	switch q.(type) {
+	case *HistoryConfigQuery, *HistoryStatusQuery, *HistoryQuery, *PastQuery, *RevertQuery:
+		return true
+	}
+	return false
+}
+
 // HistoryConfig tells whether a datacenter records its changes.
 type HistoryConfig struct {
 	Enabled bool

@@ -1,15 +1,13 @@
 package daemon
 
 import (
-	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	"concord/api/dns/stale"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node"
-	"concord/swim"
 	"concord/wire"
 )
 
@@ -66,25 +64,17 @@ func (a *Agent) followFounding(store *stale.Store, saved string) {
 	}
 }
 
-// askFounded tells whether the cluster began with a release that has stale answers, and whether that is known. Servers
-// of earlier releases are not asked: they would log the query as malformed, and not respond.
+// askFounded tells whether the cluster began with a release that has stale answers, and whether that is known.
 func (a *Agent) askFounded() (founded, known bool) {
-	member, old := false, false
-	err := a.runner.Call(a.ctx, func(n *node.Node) {
-		if member = n.Cluster() != "" && len(n.Servers()) > 0; member {
-			old = slices.ContainsFunc(n.Members(), func(m swim.Member) bool {
-				commands, _ := strconv.Atoi(m.Tags[node.TagCommands])
-				return m.Tags["role"] == "consul" && m.State.IsLive() && commands < catalog.SinceHistory
-			})
-		}
-	})
-	if err != nil || !member || old {
-		return false, old
+	member := false
+	err := a.runner.Call(a.ctx, func(n *node.Node) { member = n.Cluster() != "" && len(n.Servers()) > 0 })
+	if err != nil || !member {
+		return false, false
 	}
 	resp := asker{a, func(t *Tokens) string { return t.DNS }}.Do(a.ctx,
 		&wire.Request{Read: &wire.Read{Query: &catalog.HistoryConfigQuery{}}, Exempt: true})
 	if resp.Code != wire.OK {
-		return false, false
+		return false, strings.HasPrefix(resp.Err, wire.NoHistoryYet)
 	}
 	return resp.Answer.Value.(*catalog.HistoryConfig).Founded, true
 }

@@ -232,6 +232,10 @@ func (n *Node) route(c *call) {
 		n.answer(c, leadershipLost())
 		return
 	}
+	if err := n.allCanRead(c.req); err != nil {
+		n.answer(c, refused(err.Error()))
+		return
+	}
 	if n.server != nil && n.forOtherDatacenter(c.req) {
 		n.sendToDatacenter(c)
 		return

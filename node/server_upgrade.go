@@ -35,6 +35,28 @@ func (s *server) allCanApply(command []byte) error {
 	return s.allKnow(kind)
 }
 
+// allCanRead refuses a query about the history while a live server of its datacenter runs an earlier release. That one
+// would drop the query without a response, and the history is off until it is upgraded.
+func (n *Node) allCanRead(req *wire.Request) error {
+	if req.Read == nil || !catalog.AboutHistory(req.Read.Query) {
+		return nil
+	}
+	servers := n.servers()
+	if n.wan != nil && n.forOtherDatacenter(req) {
+		for _, m := range n.wan.Members() {
+			if s, ok := serverAt(m); ok && m.Tags[tagDatacenter] == req.Datacenter {
+				servers = append(servers, s)
+			}
+		}
+	}
+	for _, s := range servers {
+		if s.State.IsLive() && s.commands < catalog.SinceHistory {
+			return fmt.Errorf("%s: the server %s runs an earlier release: %w", wire.NoHistoryYet, s.Name, errUpgrade)
+		}
+	}
+	return nil
+}
+
 // explainRefusal names the cause if a leader of an earlier release calls a newer command malformed. A follower refuses
 // nothing by itself, because its gossip may be out of date.
 func (s *server) explainRefusal(command []byte, resp *wire.Response) *wire.Response {

@@ -100,6 +100,9 @@ func readKVWrite(r *reader, more int) (catalog.Command, error) {
 	return c, nil
 }
 
+// NoHistoryYet begins the refusal of a query about the history during an upgrade.
+const NoHistoryYet = "History is off"
+
 // WithOrigin wraps an encoded command for the log of a cluster that records its changes. Only the leader does that:
 // DecodeCommand refuses the result.
 func WithOrigin(o *catalog.Origin, command []byte) []byte {

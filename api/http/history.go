@@ -47,11 +47,11 @@ func historyError(e *catalog.HistoryError) error {
 	return &status{cmp.Or(historyStatuses[e.Reason], http.StatusInternalServerError), e.Text}
 }
 
-// askHistory returns the answer to a query that servers of earlier releases cannot decode.
+// askHistory returns the answer to a query about the history.
 func askHistory[T any](q *request, what catalog.Query) (*T, error) {
 	resp := q.query(what)
-	if resp.Code != wire.OK && strings.HasPrefix(resp.Err, wire.ErrMalformed.Error()) {
-		return nil, &status{http.StatusGone, "A server runs a release without history: upgrade all servers first"}
+	if resp.Code != wire.OK && strings.HasPrefix(resp.Err, wire.NoHistoryYet) {
+		return nil, &status{http.StatusGone, resp.Err}
 	}
 	v, err := q.valueOf(resp)
 	if err != nil {

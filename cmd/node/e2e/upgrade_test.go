@@ -265,6 +265,11 @@ func upgradeAndBack(t *testing.T, before, now string) {
 	for _, program := range []string{now, before} {
 		roll(t, c, program)
 		if program == now {
+			// None of these may write what would prevent the way back.
+			refuses(t, c.Client, "GET", "/v1/history", nil, 410, "History is off")
+			refuses(t, c.Client, "PUT", "/v1/history/revert", `{"Prefix": "app", "At": 1}`, 410, "History is off")
+			refuses(t, c.Client, "DELETE", "/v1/history?prefix=app", nil, 410, "History is off")
+			refuses(t, c.Client, "PUT", "/v1/config?token=anonymous", `{"Kind": "history"}`, 403, "operator:write")
 			moves(t, c.Client.Must("GET", "/v1/snapshot", nil), before, was)
 		}
 		for _, p := range c.All() {
@@ -285,4 +290,50 @@ func upgradeAndBack(t *testing.T, before, now string) {
 	for _, p := range c.Servers {
 		l.check(t, p)
 	}
+}
+
+func refuses(t *testing.T, p *testcluster.Agent, method, path string, body any, want int, why string) {
+	t.Helper()
+	status, _, out, err := p.Try(method, path, body)
+	require.NoError(t, err)
+	require.Equal(t, want, status, "%s %s: %s", method, path, out)
+	require.Contains(t, string(out), why)
+}
+
+// TestHistoryAfterAnUpgrade enables the history once all servers have it. A client agent of the last release keeps
+// working, and the keys of that release can be brought back.
+func TestHistoryAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	name, err := os.ReadFile("../../../.ci/released")
+	require.NoError(t, err)
+	c := testcluster.StartClusterOf(t, released(t, strings.TrimSpace(string(name))), guarded())
+	c.Client.Must("PUT", "/v1/kv/shop/a", "old")
+	const enable = `{"Kind": "history"}`
+	for i, p := range c.Servers {
+		p.Stop(syscall.SIGINT)
+		p.Binary = testcluster.Program(t)
+		p.Start()
+		p.WaitForLeader()
+		if i == 0 {
+			refuses(t, p, "GET", "/v1/history", nil, 410, "upgrade all servers first")
+			refuses(t, p, "PUT", "/v1/config", enable, 400, "upgrade all servers first")
+		}
+	}
+	server := c.Servers[0]
+	testcluster.Eventually(t, "the history is enabled", func() string {
+		if status, _, out, err := server.Try("PUT", "/v1/config", enable); status != 200 {
+			return fmt.Sprint(string(out), err)
+		}
+		return ""
+	})
+	c.Client.Must("DELETE", "/v1/kv/shop/?recurse", nil)
+	var records []struct {
+		Index     uint64
+		Op, Agent string
+	}
+	require.NoError(t, json.Unmarshal(server.Must("GET", "/v1/history?kind=key", nil), &records))
+	require.Len(t, records, 1)
+	require.Equal(t, []string{"delete-tree", c.Client.Name}, []string{records[0].Op, records[0].Agent})
+	server.Must("PUT", "/v1/history/revert", fmt.Sprintf(`{"Prefix": "shop/", "Undo": %d}`, records[0].Index))
+	require.Equal(t, "old", string(c.Client.Must("GET", "/v1/kv/shop/a?raw", nil)))
 }
