@@ -298,7 +298,8 @@ func (n *Node) askCluster(s serverInfo, done func(id clusterid.ID, told bool)) {
 }
 
 // noteRestore tells others whose snapshot the cluster has restored, if a committed command ends a restore.
-func (s *server) noteRestore(command []byte) {
+func (s *server) noteRestore(entry []byte) {
+	_, command := wire.CutOrigin(entry)
 	if !wire.IsRestore(command) {
 		return
 	}

@@ -96,7 +96,8 @@ func compactsSoon(a *Agent) bool {
 func TestReloadAppliesSettings(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
-		c := w.Cluster(Spec{Servers: 1, Clients: 1, Config: `ui_config { enabled = true }`})
+		c := w.Cluster(Spec{Servers: 1, Clients: 1,
+			Config: `ui_config { enabled = true }, dns_config { stale_if_error = "0s" }`}) // that would look like use_cache
 		server, client := c.Servers[0], c.Clients[0]
 		metrics, err := client.Host.Listen("127.0.0.1:9090", network.Options{})
 		require.NoError(w, err)
