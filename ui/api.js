@@ -67,13 +67,17 @@ export const above = folder.endsWith(settings.path) ? folder.slice(0, -settings.
  * @param {AbortSignal} [signal]
  * @returns {Promise<any>}
  */
-export async function ask(method, path, body, signal) {
+export const ask = async (method, path, body, signal) => (await respond(method, path, body, signal)).body;
+
+/** respond is `ask` for those who need the headers, too. @returns {Promise<{body: any, headers: Headers}>} */
+export async function respond(method, path, body, signal) {
   const limit = AbortSignal.timeout(30000);
   let answer;
   try {
     answer = await fetch(above + path, {
       method,
       headers: headers(),
+      cache: "no-store", // or a browser keeps old values on its disk, and the status 410 for ever
       body: body === undefined || typeof body === "string" ? body : JSON.stringify(body),
       signal: signal ? AbortSignal.any([signal, limit]) : limit,
     });
@@ -84,9 +88,9 @@ export async function ask(method, path, body, signal) {
   const text = await answer.text();
   if (!answer.ok) throw new Refusal(answer.status, text);
   try {
-    return text ? JSON.parse(text) : null;
+    return { body: text ? JSON.parse(text) : null, headers: answer.headers };
   } catch {
-    return text;
+    return { body: text, headers: answer.headers };
   }
 }
 

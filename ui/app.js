@@ -1,5 +1,6 @@
 import { ask, login, settings, token, within } from "./api.js";
 import { button, h, link, morphChildren, nodes } from "./dom.js";
+import { feed } from "./feed.js";
 import { returned } from "./oidc.js";
 import { rights } from "./rights.js";
 import { current, home, to } from "./route.js";
@@ -11,6 +12,7 @@ import * as overview from "./pages/overview.js";
  * A page is a module. `reads` names what the agent sends whenever it changes. `asks` names what only another program
  * knows, so we have to ask for it again and again. `draw` makes the content of all that. It runs after every change,
  * and changes nothing itself. `may` tells whether the user has a permission, such as `may("key", "write", "a/b")`.
+ * `records` selects the part of the history that it shows.
  * @typedef {import("./route.js").Route} Route
  * @typedef {(resource: string, access: string, name?: string) => boolean} May
  * @typedef {{route: Route, data: Record<string, any>, may: May, problem: string, busy: boolean, draw: () => void,
@@ -21,12 +23,13 @@ import * as overview from "./pages/overview.js";
  * @typedef {{dc: string, silent: string}} Outage
  * @typedef {{title: (r: Route) => string, trail?: (r: Route) => any[],
  *   reads?: (r: Route, leaderless?: boolean) => Record<string, string>,
+ *   records?: (r: Route) => Record<string, string> | false,
  *   asks?: (r: Route) => Record<string, string>, every?: number, stands?: boolean, draw: (v: View) => any}} Page
  */
 
 /** The menu: groups with their pages, by their names in the address. */
 const menu = {
-  "": { overview: "Overview" },
+  "": { overview: "Overview", history: "History" },
   Catalog: { services: "Services", nodes: "Nodes", queries: "Prepared queries" },
   Data: { kv: "Key/Value", sessions: "Sessions" },
   Mesh: { intentions: "Intentions", config: "Configuration", peers: "Peers" },
@@ -39,6 +42,7 @@ const menu = {
  */
 const pages = {
   overview: { all: () => overview },
+  history: { all: () => import("./pages/history.js") },
   services: { all: () => import("./pages/services.js"), one: () => import("./pages/service.js") },
   instance: { all: () => import("./pages/instance.js"), within: "services" },
   nodes: { all: () => import("./pages/nodes.js"), one: () => import("./pages/node.js") },
@@ -229,6 +233,7 @@ function start(page, route, end, data = {}, there = false) {
     failed: name => problems.has(name),
     follow: next => {
       self.route = route = next;
+      feed(self, page.records?.(route), end);
       draw();
     },
   };
@@ -256,7 +261,7 @@ function start(page, route, end, data = {}, there = false) {
   };
   follow({ ...reads, datacenters: "/v1/catalog/datacenters" }, news, state, end);
   askAgain(asks, told, end, page.every);
-  draw();
+  self.follow(route);
   return self;
 }
 
@@ -341,6 +346,7 @@ document.querySelector(".skip")?.addEventListener("click", e => {
   e.preventDefault();
   byId("main").focus();
 });
+setInterval(() => view?.draw(), again); // "for 12 minutes" grows
 await returned();
 await go();
 // The other pages must be there when the agent is not.

@@ -64,6 +64,7 @@ func TestInBrowser(t *testing.T) {
 		"http_config": map[string]any{"response_headers": map[string]any{"Access-Control-Allow-Origin": "*",
 			"Access-Control-Allow-Headers": "*", "Access-Control-Allow-Methods": "*", "Access-Control-Expose-Headers": "*"}}})
 	_, agent := cluster.Leader(cluster.Servers...)
+	agent.Must("PUT", "/v1/config", `{"Kind": "history"}`)
 	agent.Must("PUT", "/v1/agent/token/default", `{"Token": ""}`) // whose clients have tokens of their own
 	steps, err := filepath.Glob("testdata/*.js")
 	require.NoError(t, err)

@@ -31,7 +31,7 @@ export function filters(view, choices, otherwise, labels = {}) {
     h(
       "label",
       {},
-      "Search",
+      labels.search ?? "Search",
       h("input", {
         type: "search",
         placeholder: "Press /",
@@ -50,7 +50,9 @@ export function filters(view, choices, otherwise, labels = {}) {
             "select",
             { onchange: e => choose(view, name, e.target.value) },
             h("option", { value: "" }, otherwise?.[name] ?? "all"),
-            values.map(v => h("option", { value: v, selected: v === query.get(name) }, own(labels, v) ?? v)),
+            values.map(v =>
+              h("option", { "data-key": v, value: v, selected: v === query.get(name) }, own(labels, v) ?? v),
+            ),
           ),
         ),
       ),

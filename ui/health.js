@@ -1,6 +1,6 @@
 // Shows the agent's verdicts on services, instances and nodes. No page judges checks itself.
 import { h, status } from "./dom.js";
-import { plain } from "./words.js";
+import { lasting, plain } from "./words.js";
 
 /** urgency lists the statuses, the most urgent first. */
 export const urgency = ["down", "unknown", "critical", "degraded", "warning", "maintenance", "passing"];
@@ -26,10 +26,13 @@ export function inWords(s) {
   return ` ${verb[s.Status] ?? "has"} ${counts}`;
 }
 
+/** held says for how long a reason has had its status. */
+export const held = r => (r.Since ? `, ${r.Status === "maintenance" ? "" : r.Status + " "}${lasting(r.Since)}` : "");
+
 /** because says which check has decided, and what it says. With `where` it names the node, too. */
 export function because({ Reason: r }, where = false) {
   if (!r) return "";
-  const check = r.Check + (where ? (r.OfNode ? " of the node " : " on ") + r.Node : "");
+  const check = r.Check + (where ? (r.OfNode ? " of the node " : " on ") + r.Node : "") + held(r);
   return r.Text ? check + ": " + r.Text : "Check " + check;
 }
 

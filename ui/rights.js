@@ -21,10 +21,10 @@ export const nothing = (...text) =>
 export function rights(dc, acls, draw) {
   /** @type {Map<string, boolean | undefined>} */
   const known = new Map();
-  let asked = [];
+  const asked = [];
   const send = async () => {
-    const now = asked;
-    asked = [];
+    const now = asked.splice(0, 64); // the agent takes no more at once
+    if (asked.length > 0) queueMicrotask(send);
     const told = await ask("POST", within("/v1/internal/acl/authorize", dc), now).catch(() => []);
     now.forEach((a, i) => known.set(JSON.stringify(a), told[i]?.Allow ?? true));
     draw();

@@ -37,3 +37,22 @@ export const plain = n => n.toLocaleString("en");
 
 /** hostPort is an address with its port, if it has one. @param {string} host @param {number} [port] */
 export const hostPort = (host, port) => (!port ? host : host?.includes(":") ? `[${host}]:${port}` : `${host}:${port}`);
+
+/** age says how long ago a time was. The browser's clock may lag. @param {string} time */
+function age(time) {
+  const minutes = Math.floor((Date.now() - Date.parse(time)) / 60000);
+  if (minutes < 1) return "under a minute";
+  if (minutes < 120) return count(minutes, "minute");
+  return minutes < 48 * 60 ? count(Math.floor(minutes / 60), "hour") : count(Math.floor(minutes / 1440), "day");
+}
+
+export const ago = time => age(time) + " ago";
+
+/** lasting follows a status, if it is known since when it holds. @param {string} [since] */
+export const lasting = since => (since ? "for " + age(since) : "");
+
+const clock = new Intl.DateTimeFormat("en", { timeStyle: "medium", hourCycle: "h23" });
+const calendar = new Intl.DateTimeFormat("en", { month: "short", day: "numeric" });
+
+/** moment writes a time in the user's zone. @param {string} time */
+export const moment = time => calendar.format(new Date(time)) + ", " + clock.format(new Date(time));

@@ -44,9 +44,11 @@ func TestUI(t *testing.T) {
 		"nodes?filter=Services.ID==zz": `[]`,
 		"health/services": `{"Unseen": [], "Services": [
 			{"Name": "web-proxy", "Kind": "connect-proxy", "Status": "down", "Total": 1, "Healthy": 0, "Failing": 1,
-				"Maintenance": 0, "Reason": {"Node": "a", "Check": "c3", "OfNode": false, "Text": ""}, "Nodes": ["a"]},
+				"Maintenance": 0, "Reason": {"Node": "a", "Check": "c3", "OfNode": false, "Text": "", "Status": "critical"},
+				"Nodes": ["a"]},
 			{"Name": "web", "Status": "degraded", "Total": 3, "Healthy": 2, "Failing": 1, "Maintenance": 0,
-				"Reason": {"Node": "a", "Check": "c2", "OfNode": false, "Text": ""}, "Tags": ["x", "y"], "Nodes": ["a", "b"]}]}`,
+				"Reason": {"Node": "a", "Check": "c2", "OfNode": false, "Text": "", "Status": "critical"},
+				"Tags": ["x", "y"], "Nodes": ["a", "b"]}]}`,
 	} {
 		require.JSONEq(t, want, serve(t, f, "GET", "/v1/internal/ui/"+target, "").Body.String(), target)
 	}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"concord/catalog"
 )
@@ -88,6 +89,10 @@ type Reason struct {
 	Check  string // the name of the check
 	OfNode bool   // whether the check is the node's, and so affects all its instances
 	Text   string // the beginning of the check's result, or the reason for maintenance
+	// Status is critical, warning or maintenance.
+	Status string
+	// Since is when the check got its status, if the history was on then.
+	Since time.Time `json:",omitzero"`
 }
 
 // maxText bounds the text of a reason, in bytes.
@@ -109,5 +114,6 @@ func (j Judgement) reason() *Reason {
 		text = strings.ToValidUTF8(text[:maxText], "") + "…"
 	}
 	text = strings.TrimSuffix(strings.Join(strings.Fields(text), " "), " Output:")
-	return &Reason{Node: c.Node, Check: c.Name, OfNode: c.ServiceID == "", Text: text}
+	return &Reason{Node: c.Node, Check: c.Name, OfNode: c.ServiceID == "", Text: text, Status: string(j.Status),
+		Since: c.StatusSince}
 }

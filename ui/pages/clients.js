@@ -27,6 +27,7 @@ export const asks = r => ({
   ),
 });
 
+/** @param {import("../app.js").View} view */
 export function draw({ route, data: { report } }) {
   if (!report) return [];
   const rate = n => Number((n / Math.max(report.Seconds, 1)).toFixed(n < 10 * report.Seconds ? 1 : 0)),
@@ -68,7 +69,8 @@ export function draw({ route, data: { report } }) {
 const program = text => h("small", { title: text }, text === "*" ? "" : text.slice(0, 32));
 const several = text => (text === "*" ? "several" : text);
 const address = c => (c.Address === "*" ? "several addresses" : c.Address || "the agent");
-const agent = c => (c.Agent === "*" ? "several agents" : c.Remote ? c.Agent : link(to("nodes", c.Agent), c.Agent));
+const agent = c =>
+  c.Agent === "*" ? "several agents" : c.Remote ? c.Agent : link(to("nodes", c.Agent), c.Agent, { class: "inline" });
 
 function token(accessor) {
   if (accessor.length !== 36) return several(accessor);

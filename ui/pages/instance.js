@@ -24,6 +24,7 @@ export function draw({ route, data }) {
       Address: hostPort(s.Address || n.Address, s.Port),
       Ports: s.Ports && pairs(Object.fromEntries(s.Ports.map(p => [p.Name, p.Port + (p.Default ? " (default)" : "")]))),
       Node: link(to("nodes", n.Node), n.Node),
+      Changes: link(to("history", "", { service: s.Service, node: n.Node }), "History of this service on this node"),
       Kind: s.Kind,
       Tags: tags(s.Tags),
       Metadata: pairs(s.Meta),

@@ -7,7 +7,9 @@ import { filters, matches } from "../filters.js";
 import { exportFolder, importFolder, save } from "../keyfile.js";
 import { current, to } from "../route.js";
 import { longTable } from "../table.js";
-import { count, own } from "../words.js";
+import { bytesOf, textOf } from "../values.js";
+import { ago, count, moment, own } from "../words.js";
+import { versions } from "./versions.js";
 
 const isFolder = name => name === "" || name.endsWith("/");
 const parent = name => name.slice(0, name.lastIndexOf("/", name.length - 2) + 1);
@@ -33,8 +35,11 @@ export function reads(r) {
   return { keys: within(path + "?keys" + (r.query.get("nested") ? "" : "&separator=/"), r.dc) };
 }
 
+export const records = r =>
+  !r.query.get("edit") && !isFolder(r.name) && { kind: "key", name: r.name, limit: "20" };
+
 export const draw = view =>
-  view.route.query.get("edit") ? form(view) : isFolder(view.route.name) ? folder(view) : key(view);
+  view.route.query.get("edit") ? form(view) : isFolder(view.route.name) ? folder(view) : [key(view), versions(view)];
 
 function folder(view) {
   const { may, route } = view,
@@ -52,6 +57,7 @@ function folder(view) {
       "div",
       { class: "row" },
       may("key", "write", route.name) && link(to("kv", name, { edit: "new" }), "New key", { class: "button main" }),
+      link(to("history", "", { kind: "key", search: name }), "History", { class: "button" }),
       all.length > 0 && button("Export", () => attempt(view, () => exportFolder(name, dc))),
       may("key", "write", route.name) &&
         h(
@@ -118,6 +124,7 @@ function key(view) {
       ],
       Size: count(bytesOf(entry.Value).length, "byte"),
       Flags: entry.Flags ? String(entry.Flags) : "",
+      Changed: entry.ModifyTime && `${moment(entry.ModifyTime)} (${ago(entry.ModifyTime)})`,
       "Changed at index": String(entry.ModifyIndex),
     }),
     h(
@@ -126,6 +133,7 @@ function key(view) {
       may("key", "write", route.name) &&
         text !== null &&
         link(to("kv", entry.Key, { edit: "yes" }), "Edit", { class: "button main" }),
+      button("Versions", () => document.querySelector("[data-key=versions]")?.scrollIntoView()),
       button("Download", () => save(bytesOf(entry.Value), last(entry.Key))),
       text !== null &&
         navigator.clipboard &&
@@ -257,17 +265,6 @@ const change = (operation, dc, conflict) =>
   ask("PUT", within("/v1/txn", dc), [{ KV: operation }]).catch(e => {
     throw conflict && /index is stale/.test(e.message) ? new Error(conflict) : e;
   });
-
-const bytesOf = value => Uint8Array.from(atob(value ?? ""), c => c.charCodeAt(0));
-
-/** textOf decodes a value; null: it is not text. */
-function textOf(value) {
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytesOf(value));
-  } catch {
-    return null;
-  }
-}
 
 /** sameEnds gives lines the ends that they had. The browser changes them in what is edited. */
 const sameEnds = (text, before) => (before?.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text);

@@ -18,7 +18,11 @@ export const reads = r => ({
 /** @param {import("../app.js").View} view */
 export function draw({ route, data }) {
   const { node: n, sessions } = data;
-  if (!n) return nothing("There is no node of this name that your token may see.");
+  if (!n)
+    return nothing(
+      "There is no node of this name that your token may see. ",
+      link(to("history", "", { node: route.name }), "See its history."),
+    );
   return [
     tabs(route, { node: "Node", times: "Round trips" }),
     route.query.get("view") === "times"
@@ -26,6 +30,7 @@ export function draw({ route, data }) {
       : [
           facts({
             Health: [status(n.Verdict.Status), " ", because(n.Verdict)],
+            Changes: link(to("history", "", { node: n.Node }), "History of this node"),
             Address: n.Address,
             ID: n.ID && h("span", { class: "mono" }, n.ID),
             Version: n.Meta?.["consul-version"],

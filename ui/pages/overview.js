@@ -5,6 +5,7 @@ import { because, inWords, unseen, urgency } from "../health.js";
 import { anonymous } from "../rights.js";
 import { home, to } from "../route.js";
 import { contact, count, plain } from "../words.js";
+import { change } from "./changes.js";
 
 export const title = r => "Datacenter " + r.dc;
 export const stands = true; // that nobody responds is a verdict, too
@@ -13,6 +14,9 @@ export const reads = (r, leaderless) => ({
   health: within("/v1/internal/ui/health", r.dc),
   state: within("/v1/operator/autopilot/state", r.dc),
 });
+
+const latest = 5; // changes, without those of checks: the problems have these
+export const records = () => ({ kind: "key,service,node,entry,policy,role,token", limit: String(latest) });
 
 /** @param {import("../app.js").View} view */
 export function draw(view) {
@@ -47,8 +51,23 @@ export function draw(view) {
         card("Instances", health.Counts.Instances, to("services")),
         card("Checks", health.Counts.Checks),
       ),
+    recent(view),
     state && [h("h2", {}, "Servers"), consensus(state, servers, voters)],
   ];
+}
+
+/** recent shows the latest changes, because one of them may be the cause of a problem. */
+function recent(view) {
+  const rows = (view.data.history.records ?? []).slice(0, latest).map(r => change(view, r));
+  return h(
+    "section",
+    { "data-key": "recent" },
+    rows.length > 0 && [
+      h("h2", {}, "Latest changes"),
+      h("ol", { class: "timeline" }, rows),
+      link(to("history"), "All changes"),
+    ],
+  );
 }
 
 /** verdict is the headline. It is green only if everything was seen. @param {import("../app.js").View} view */

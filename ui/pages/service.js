@@ -2,7 +2,7 @@
 import { within } from "../api.js";
 import { colour, h, link, status, tabs, tags } from "../dom.js";
 import { filters, matches } from "../filters.js";
-import { aside, badge, because, inWords, present, reason, unseen } from "../health.js";
+import { aside, badge, held, inWords, present, reason, unseen } from "../health.js";
 import { nothing } from "../rights.js";
 import { others, to } from "../route.js";
 import { longTable } from "../table.js";
@@ -46,6 +46,7 @@ export function draw(view) {
       routing: "Routing",
       ...(settings.metrics && { metrics: "Metrics" }),
     }),
+    h("p", {}, link(to("history", "", { service: route.name }), "History of this service")),
     dashboards(settings, route),
     chosen === "topology"
       ? topology(view)
@@ -97,7 +98,7 @@ function instances(view) {
 }
 
 /** briefly says where an instance is, and what is wrong with it. */
-const briefly = i => i.Node + (i.Reason ? ": " + (i.Reason.Text || because(i)) : "");
+const briefly = ({ Node, Reason: r }) => Node + (r ? ": " + (r.Text || "Check " + r.Check) + held(r) : "");
 
 /** elsewhere tells which other datacenters have the service. */
 const elsewhere = ({ data, route }) => {

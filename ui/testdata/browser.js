@@ -10,12 +10,13 @@ const { createServer, request } = require("node:http");
 const { check, config, fill, instance } = require("./shop.js");
 const { provide } = require("./provider.js");
 const { visit } = require("./foreign.js");
+const history = require("./history.js");
 const [address, token, shots] = process.argv.slice(2);
 
-async function api(method, path, body) {
+async function api(method, path, body, secret = token) {
   const answer = await fetch(address + path, {
     method,
-    headers: { "X-Consul-Token": token },
+    headers: { "X-Consul-Token": secret },
     body: body && (typeof body === "string" ? body : JSON.stringify(body)),
   });
   const text = await answer.text();
@@ -100,16 +101,7 @@ const steps = {
     const { session, query } = await fill(api);
     for (const [place, text] of Object.entries(places)) {
       await open(place, text);
-      await accessible(place, ["wcag2a", "wcag2aa"]);
-      if (shots && shown.includes(place)) await shot(place);
-      await page.emulateMedia({ colorScheme: "dark" });
-      await page.setViewportSize({ width: 375, height: 700 });
-      if (shown.includes(place)) await accessible(place + " in the dark", ["cat.color"]); // they have all colours
-      const [needs, has] = await page.evaluate(() => [document.documentElement.scrollWidth, innerWidth]);
-      assert(needs <= has, `${place} needs ${needs} pixels of a telephone's ${has}`);
-      if (shots && place === "overview") await shot("overview phone dark");
-      await page.emulateMedia({ colorScheme: "light" });
-      await page.setViewportSize(desktop);
+      await look(place, shown.includes(place));
     }
     await open("sessions/" + session, "leader of shop");
     await sees("shop/leader");
@@ -198,7 +190,7 @@ const steps = {
     assert.equal(await read("shop/limits.yaml"), "theirs: 1");
     await click("button", "Allow overwriting it");
     await click("button", "Save");
-    await page.locator("pre").getByText("mine").waitFor();
+    await page.locator("pre[aria-label=Value]").getByText("mine").waitFor();
     assert.equal(await read("shop/limits.yaml"), "mine: 1");
   },
 
@@ -319,6 +311,7 @@ const steps = {
     for (const place of [
       ...[
         "overview",
+        "history",
         "services",
         "services/bad",
         "instance/bad-evil?node=evil",
@@ -351,6 +344,8 @@ const steps = {
       await open("services/" + place + "?view=topology", "No proxy in the mesh names this service");
     }
   },
+
+  ...history.steps({ api, tab: () => page, sees, open, click, agree, read, look, loginAs, token }),
 
   async "Consul's own UI may be served from elsewhere"() {
     assert.deepEqual(await visit(page, address, token), []);
@@ -470,6 +465,21 @@ const steps = {
     await page.getByText("There is no leader").waitFor({ state: "detached" });
   },
 };
+
+/** look checks a page on a desktop, and on a phone in the dark. The pages in the screenshots have all colours. */
+async function look(place, pictured = false) {
+  await page.locator("main[aria-busy=false]").waitFor(); // the last page may have had the same text
+  await accessible(place, ["wcag2a", "wcag2aa"]);
+  if (shots && pictured) await shot(place);
+  await page.emulateMedia({ colorScheme: "dark" });
+  await page.setViewportSize({ width: 375, height: 700 });
+  if (pictured) await accessible(place + " in the dark", ["cat.color"]);
+  const [needs, has] = await page.evaluate(() => [document.documentElement.scrollWidth, innerWidth]);
+  assert(needs <= has, `${place} needs ${needs} pixels of a telephone's ${has}`);
+  if (shots && place === "overview") await shot("overview phone dark");
+  await page.emulateMedia({ colorScheme: "light" });
+  await page.setViewportSize(desktop);
+}
 
 /** work is the time in ms that the page computes while f runs. What else the machine does does not count. */
 async function work(f) {

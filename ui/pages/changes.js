@@ -1,0 +1,223 @@
+// Records of the history as a timeline: what has changed, when, who did it, and the way back.
+import { ask, attempt, within } from "../api.js";
+import { button, confirm, empty, h, link, status, table } from "../dom.js";
+import { older } from "../feed.js";
+import { anonymous, nothing } from "../rights.js";
+import { to } from "../route.js";
+import { diff } from "../values.js";
+import { ago, count, moment, own, plain } from "../words.js";
+
+/** kinds are those of records, with their names for people. */
+export const kinds = {
+  ...{ key: "key", service: "service", check: "check", node: "node", entry: "config entry", policy: "policy" },
+  ...{ role: "role", token: "token", "auth-method": "auth method", "binding-rule": "binding rule" },
+  ...{ leader: "leader", snapshot: "snapshot", history: "history" },
+};
+
+const verbs = {
+  ...{ create: "created", update: "changed", delete: "deleted", lock: "locked", unlock: "unlocked" },
+  ...{ "delete-tree": "deleted", revert: "reverted", elect: "elected", restore: "restored", enable: "enabled" },
+  purge: "purged",
+};
+
+/** omissions say why a record lacks its old value. */
+const omissions = { purged: "was purged", secret: "is secret, and was not recorded", "too large": "is too large" };
+export const omitted = why => h("p", { class: "soft" }, `The old value ${own(omissions, why) ?? "is not known"}.`);
+
+export const grouped = r => r.Op === "delete-tree" || r.Op === "revert";
+
+/** tokenName is the description of a token, or the beginning of its accessor. */
+export const tokenName = (view, id) => view.data.history.tokens.get(id) || id.slice(0, 8);
+
+/**
+ * timeline shows the page's feed, and says what is missing from it.
+ * @param {import("../app.js").View} view
+ * @param {(record: any, i: number) => any} row
+ * @param {string} none what to say when there are no records
+ */
+export function timeline(view, row, none) {
+  const { records, problem, filtered, more, complete } = view.data.history;
+  const off = problem?.status === 410 && problem.message.startsWith("History is off");
+  if (off)
+    return empty(
+      "History is off in this datacenter. It keeps old values, also of deleted keys. To enable it, run ",
+      h("code", {}, `echo '{"Kind": "history"}' | concord config write -`),
+    );
+  return [
+    problem && h("p", { class: "notice" }, "The history cannot be read now: ", problem.message),
+    records && filtered && h("p", { class: "notice" }, "ACLs hide some changes from your token."),
+    records?.length > 0 && anonymous() && nothing(),
+    !records
+      ? !problem && h("p", { class: "soft" }, "Loading…")
+      : records.length === 0
+        ? nothing(none)
+        : h("ol", { class: "timeline" }, records.map(row)),
+    records &&
+      (more
+        ? button("Show older changes", () => attempt(view, () => older(view)))
+        : h(
+            "p",
+            { class: "soft" },
+            `The history is complete since ${moment(complete)}. Earlier changes have expired, or it was off then.`,
+          )),
+  ];
+}
+
+/** line is a record in a timeline. `action` is its button, and `more` what follows its origin. */
+export function line(view, r, what, action, more) {
+  const { outcome } = view.data;
+  return h(
+    "li",
+    { "data-key": r.id },
+    h("time", { datetime: r.Time, title: "Index " + r.Index }, moment(r.Time), " ", h("small", {}, ago(r.Time))),
+    h("div", {}, h("div", {}, what), h("div", { class: "soft" }, origin(view, r))),
+    h("div", {}, action),
+    h(
+      "div",
+      { class: "more" },
+      outcome?.id === r.id && h("p", { role: "alert", class: outcome.kind }, outcome.text),
+      more,
+    ),
+  );
+}
+
+/** origin says who made a change. */
+function origin(view, r) {
+  const token = id => link(to("history", "", { accessor: id }), tokenName(view, id), { title: "Accessor " + id });
+  const parts = [
+    r.Accessor && ["by token ", token(r.Accessor)],
+    r.Address && "from " + r.Address,
+    r.Agent && (r.Address ? "via agent " : "on agent ") + r.Agent,
+    r.Cause && `(${r.Cause})`,
+    !r.Agent && !view.may("operator", "read") && "Seeing who did it needs operator:read.",
+  ];
+  return parts.filter(p => p).map(p => [p, " "]);
+}
+
+/** fold shows a part of a record on demand. Until then it costs nothing. @param {() => any} content */
+export function fold(view, r, label, content, atFirst = false) {
+  const open = view.data.opened?.get(r.id) ?? atFirst;
+  const ontoggle = ({ target }) => {
+    if (!target.isConnected) return; // a redraw has made it, only to compare
+    (view.data.opened ??= new Map()).set(r.id, target.open);
+    view.draw();
+  };
+  return h("details", { open, ontoggle }, h("summary", {}, label), open && content());
+}
+
+/** change is a record of any kind in a timeline. */
+export function change(view, r) {
+  const undoable = r.Kind === "key" && !["lock", "unlock"].includes(r.Op) && !r.Omitted;
+  return line(
+    view,
+    r,
+    sentence(view, r),
+    undoable && view.may("key", "write", r.Name) && button("Undo…", () => undo(view, r)),
+    r.Kind === "check"
+      ? r.Output && h("pre", { class: "soft" }, r.Output)
+      : r.Keys && !ofOneKey(r)
+        ? fold(view, r, "Keys", () => keyTable(r.Keys, r.Count, k => link(to("kv", k.Name), k.Name)))
+        : r.Omitted
+          ? omitted(r.Omitted)
+          : r.Old && fold(view, r, "Old value", () => oldValue(r)),
+  );
+}
+
+const ofOneKey = r => !grouped(r) || (r.Count === 1 && r.Keys?.[0].Name === r.Name);
+
+/** oldValue shows a subject as it was. The rules of a policy keep their lines. */
+function oldValue({ Kind, Old: { Rules, Hash: _, ...old } }) {
+  if (Kind === "key") return diff(old, undefined);
+  return [JSON.stringify(old, null, 2), Rules].map(text => text && h("pre", { class: "value", tabindex: 0 }, text));
+}
+
+/** sentence says what has changed. */
+export function sentence(view, r) {
+  const verb = own(verbs, r.Op) ?? r.Op,
+    did = h("b", { class: verb === "deleted" && "error" }, verb[0].toUpperCase() + verb.slice(1)),
+    node = r.Node && r.Kind !== "node" && [" on ", link(to("nodes", r.Node), r.Node)];
+  if (!ofOneKey(r))
+    return [did, ` ${count(r.Count ?? 0, "key")} `, r.Name ? ["under ", subject(view, r)] : "of the whole store"];
+  if (r.Kind === "history")
+    return [did, r.Op === "purge" ? ` ${count(r.Count ?? 0, "old value")} ` : " history ", r.Name];
+  if (r.Kind !== "check")
+    return [did, ` ${own(kinds, r.Kind) ?? r.Kind} `, subject(view, r), r.Service && r.ID && ` (${r.ID})`, node];
+  return [
+    r.Status ? status(r.Status) : did,
+    " check " + r.Name,
+    r.Service && [" of ", link(to("services", r.Service), r.Service)],
+    node,
+    r.Old && ", was " + r.Old.Status,
+  ];
+}
+
+/** subject leads to what a record is about, unless that is gone. The page of a deleted key has its versions. */
+function subject(view, r) {
+  const name = r.Kind === "token" ? tokenName(view, r.Name) : r.Name,
+    page = own({ key: "kv", service: "services", node: "nodes", entry: "config", token: "token" }, r.Kind);
+  if (r.Kind !== "key" && r.Op === "delete") return name;
+  return page ? link(to(page, r.Name), name) : r.Kind === "policy" ? link(to("policy", r.ID), name) : name;
+}
+
+/** keyTable lists some of so many keys. @param {(key: any) => any} cell */
+const keyTable = (keys, total, cell) =>
+  table(
+    ["Key"],
+    keys.map(k => [cell(k)]).concat(total > keys.length ? [[`and ${plain(total - keys.length)} more`]] : []),
+    "",
+  );
+
+const undo = (view, r) =>
+  revert(view, r, { [ofOneKey(r) ? "Key" : "Prefix"]: r.Name, Undo: r.Index }, "Undo", plan => [
+    keyTable(plan.Keys.slice(0, 6), changed(plan) + plan.Skipped, k => [h("span", { class: "tag" }, k.Op), k.Key]),
+  ]);
+
+const changed = plan => plan.Created + plan.Updated + plan.Deleted;
+
+/** effects puts the counts of a revert in words. @param {string[]} words for creating, changing and deleting */
+const effects = (plan, words) =>
+  [plan.Created, plan.Updated, plan.Deleted]
+    .flatMap((n, i) => (n ? [words[i] + " " + count(n, "key")] : []))
+    .join(", ");
+
+const skipped = plan =>
+  plan.Skipped ? ` Skipped: ${count(plan.Skipped, "key")} that changed again since.` : "";
+
+const refusals = {
+  403: "Your token may not do this.",
+  409: "A lock is in the way.",
+  410: "The history does not have what this needs.",
+};
+
+/**
+ * revert makes a dry run, shows its result, and carries it out if the user agrees. The record shows the outcome.
+ * @param {import("../app.js").View} view
+ * @param {any} r
+ * @param {object} request
+ * @param {string} verb
+ * @param {(plan: any) => any[]} details for the question
+ * @param {() => void} [check] throws if the user has agreed to something that is not so any more
+ */
+export function revert(view, r, request, verb, details, check) {
+  const here = location.hash,
+    send = DryRun => ask("PUT", within("/v1/history/revert", view.route.dc), { ...request, DryRun }),
+    say = (kind, text) => void (view.data.outcome = { id: r.id, kind, text });
+  const work = async () => {
+    view.data.outcome = undefined;
+    const plan = await send(true);
+    if (changed(plan) === 0) return say("notice", "There is nothing to change." + skipped(plan));
+    const says = [
+      `This ${effects(plan, ["brings back", "changes", "deletes"])}, in one write.` + skipped(plan),
+      ...(plan.Excluded ?? []).map(prefix => `Keys under ${prefix} were not recorded, and stay as they are.`),
+      ...details(plan),
+    ];
+    if (!(await confirm(verb + (verb === "Undo" ? " this change?" : " this version?"), says, verb, here))) return;
+    check?.();
+    const done = await send(false);
+    const did = effects(done, ["brought back", "changed", "deleted"]) || "no change";
+    say("notice done", `Done: ${did}.` + skipped(done));
+  };
+  return attempt(view, () =>
+    work().catch(e => say("notice error", [refusals[e.status], e.message].filter(t => t).join(" "))),
+  );
+}

@@ -1,0 +1,40 @@
+// What has changed in the datacenter, newest first.
+import { button, h, link } from "../dom.js";
+import { distinct, filters } from "../filters.js";
+import { to } from "../route.js";
+import { change, kinds, timeline, tokenName } from "./changes.js";
+
+const param = (r, name) => r.query.get(name) ?? "";
+
+export const title = r =>
+  "History" +
+  ["service", "node"].map(name => param(r, name) && ` of the ${name} ${param(r, name)}`).join("");
+export const trail = r => (param(r, "service") || param(r, "node")) && [link(to("history"), "All changes")];
+export const records = r => ({
+  ...Object.fromEntries(["kind", "accessor", "service", "node"].map(name => [name, param(r, name)])),
+  prefix: param(r, "search"),
+});
+
+/** @param {import("../app.js").View} view */
+export function draw(view) {
+  const feed = view.data.history,
+    accessor = distinct([param(view.route, "accessor"), ...(feed.records ?? []).map(r => r.Accessor)]);
+  const labels = { ...Object.fromEntries(accessor.map(id => [id, tokenName(view, id)])), ...kinds };
+  const toggle = () => {
+    feed.paused = !feed.paused;
+    view.draw();
+  };
+  return [
+    h(
+      "div",
+      { class: "toolbar" },
+      filters(view, { kind: Object.keys(kinds), accessor }, accessor.length > 0 ? { accessor: "all" } : {}, {
+        ...labels,
+        search: "Name begins with",
+        accessor: "Token",
+      }),
+      feed.records && button(feed.paused ? "Resume updates" : "Pause updates", toggle),
+    ),
+    timeline(view, r => change(view, r), "The history has no such change."),
+  ];
+}

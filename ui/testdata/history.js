@@ -1,0 +1,124 @@
+// The steps of browser.js for the history: what has changed, who did it, and undo.
+"use strict";
+const assert = require("node:assert/strict");
+const { check, instance } = require("./shop.js");
+
+/** steps get the helpers of browser.js. `look` checks a page on a desktop and a phone. */
+const steps = ({ api, tab, sees, open, click, agree, read, look, loginAs, token }) => {
+  const row = text => tab().locator(".timeline > li").filter({ hasText: text }).first();
+  const press = (text, name) => row(text).getByRole("button", { name }).click();
+  const set = (Key, value) => ({ KV: { Verb: "set", Key, Value: Buffer.from(value, "latin1").toString("base64") } });
+  const write = (key, value) => api("PUT", "/v1/txn", [set(key, value)]);
+  const tokenWith = async (Name, Rules) => {
+    await api("PUT", "/v1/acl/policy", { Name, Rules });
+    return api("PUT", "/v1/acl/token", { Description: Name, Policies: [{ Name }] });
+  };
+  const lines = async mark => tab().locator(`.timeline > li:first-child .diff ${mark}`).allInnerTexts();
+  return {
+    async "history: the overview says who has deleted a tree, and two clicks undo that"() {
+      await api("PUT", "/v1/config", { Kind: "history" });
+      await open("overview", "Datacenter dc1");
+      await loginAs(token);
+      const job = await tokenWith("cleanup-job", 'key_prefix "night/" { policy = "write" }');
+      for (let i = 0; i < 150; i += 50)
+        await api(
+          "PUT",
+          "/v1/txn",
+          Array.from({ length: 50 }, (_, j) => set("night/" + (i + j), "old")),
+        );
+      await api("DELETE", "/v1/kv/night/?recurse", undefined, job.SecretID);
+      await api("DELETE", "/v1/acl/token/" + job.AccessorID);
+      await write("night/7", "newer");
+      await open("overview", "Latest changes");
+      await row("Deleted 150 keys under night/").getByText("by token cleanup-job from 127.0.0.1 via agent").waitFor();
+      await press("Deleted 150 keys", "Undo…");
+      await sees("This brings back 149 keys, in one write. Skipped: 1 key");
+      await look("history undo", true);
+      assert.equal((await api("GET", "/v1/kv/night/?keys")).length, 1);
+      await agree("night/0", "Undo");
+      await sees("Reverted 149 keys under night/");
+      assert.deepEqual([await read("night/149"), await read("night/7")], ["old", "newer"]);
+    },
+
+    async "history: the timeline has filters, older pages and old values, and follows changes"() {
+      await click("link", "History");
+      await row("Deleted 150 keys").getByText("Keys", { exact: true }).click();
+      await sees("and 50 more");
+      await row("Deleted 150 keys").getByText("Keys", { exact: true }).click();
+      await api("PUT", "/v1/config", { Kind: "service-defaults", Name: "till", Protocol: "grpc" });
+      await api("PUT", "/v1/config", { Kind: "service-defaults", Name: "till", Protocol: "tcp" });
+      await row("Changed config entry service-defaults/till").getByText("Old value").click();
+      await sees('"Protocol": "grpc"');
+      await api("PUT", "/v1/catalog/register", instance("till-1", "till", [check("http", "critical", "paper jam")]));
+      await sees("paper jam");
+      await tab().getByLabel("Kind").selectOption("key");
+      await tab().getByLabel("Name begins with").pressSequentially("night/");
+      await tab().waitForURL(url => url.hash.endsWith("search=night%2F"));
+      await click("button", "Show older changes");
+      await row("Created key night/0").waitFor();
+      await sees("The history is complete since");
+      await tab().getByLabel(/^Token/).selectOption({ label: "cleanup-job" });
+      await tab().waitForFunction(() => document.querySelectorAll(".timeline > li").length === 1);
+      await open("nodes/till-1", "for under a minute");
+      await click("link", "History of this node");
+      await sees("Created service till");
+      await open("services/till", "critical for under a minute");
+      await click("link", "History of this service");
+      await sees("Changed config entry service-defaults/till");
+      assert.equal(await row("night/").count(), 0);
+      await look("history", true);
+    },
+
+    async "history: a key has versions with diffs, also after its deletion"() {
+      for (const retries of [3, 30]) await write("till/config", JSON.stringify({ currency: "EUR", retries }));
+      await open("kv/till/config", "From the previous version");
+      assert.deepEqual([await lines("del"), await lines("ins")], [['-   "retries": 3'], ['+   "retries": 30']]);
+      await look("history key", true);
+      await write("till/config", "\xff\xfe");
+      await sees("A value is not text, so there is no diff. Before: 31 bytes. After: 2 bytes.");
+      for (const word of ["a", "b"]) await write("till/config", (word + "\n").repeat(100000));
+      await sees("The diff is too large to show in full. Before: 200,000 bytes.");
+      const hostile = "<img src=x onerror=pwned=1>";
+      await write("till/config", hostile);
+      await api("DELETE", "/v1/kv/till/?recurse");
+      await sees("There is no such key");
+      await press("Deleted 1 key under till/", "Restore previous…");
+      await agree("+ " + hostile, "Restore");
+      await sees("Done: brought back 1 key.");
+      assert.equal(await read("till/config"), hostile);
+      assert.equal(await tab().locator("main img").count(), 0);
+    },
+
+    async "history: a restore says why it is refused"() {
+      for (const value of ["first", "second"]) await write("till/lock", value);
+      await open("kv/till/lock", "From the previous version");
+      await press("Changed key", "Restore previous…");
+      await sees("This changes 1 key");
+      await write("till/lock", "third");
+      await tab().getByLabel("Value").getByText("third").waitFor();
+      await agree("+ first", "Restore");
+      await sees("Another client has changed this key meanwhile.");
+      const { ID } = await api("PUT", "/v1/session/create", {});
+      await api("PUT", "/v1/kv/till/lock?acquire=" + ID, "held");
+      await press("Locked key", "Restore previous…");
+      await sees(/A lock is in the way.*locked by session/);
+      await api("DELETE", "/v1/history?name=till/lock");
+      await press("Locked key", "Restore previous…");
+      await sees(/The history does not have what this needs.*purged/);
+      await loginAs((await tokenWith("till-reader", 'key_prefix "till/" { policy = "read" }')).SecretID);
+      await sees("The old value was purged.");
+      await open("kv/till/config", "Restoring needs key:write for this key.");
+      await open("history", "ACLs hide some changes from your token.");
+      await sees("Seeing who did it needs operator:read.");
+      assert.equal(await tab().getByRole("button", { name: "Undo…" }).count(), 0);
+      await loginAs(token);
+      await api("PUT", "/v1/config", { Kind: "history", Enabled: false });
+      await sees("History is off in this datacenter.");
+      await api("PUT", "/v1/config", { Kind: "history" });
+      await tab().reload();
+      await sees("Enabled history");
+    },
+  };
+};
+
+module.exports = { steps };
