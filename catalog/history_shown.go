@@ -68,7 +68,9 @@ type OldValue struct {
 }
 
 func (v *OldValue) fields(c *field.Coder) {
-	c.Bytes((*[]byte)(&v.Old))
+	if c.Bytes((*[]byte)(&v.Old)); c.Reading() && !json.Valid(v.Old) { // or no response with it could be encoded
+		v.Old = nil
+	}
 	c.String(&v.Omitted)
 }
 

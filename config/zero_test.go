@@ -35,6 +35,7 @@ var zeros = map[string]string{
 		limits.rpc_rate limits.request_limits.read_rate limits.request_limits.write_rate autopilot.last_contact_threshold
 		autopilot.max_trailing_logs autopilot.server_stabilization_time acl.token_ttl acl.policy_ttl
 		limits.http_max_conns_per_client limits.https_handshake_timeout http_config.read_timeout http_config.write_timeout
+		dns_config.stale_if_error
 		dns_config.max_stale dns_config.udp_answer_limit dns_config.soa.refresh dns_config.soa.retry dns_config.soa.expire
 		tls.defaults.tls_min_version tls.internal_rpc.tls_min_version tls.https.tls_min_version tls.grpc.tls_min_version
 		telemetry.metrics_prefix telemetry.otlp_ratio telemetry.certificate.critical_threshold_days

@@ -52,8 +52,9 @@ func TestAgentAsksForPermissions(t *testing.T) {
 	free := map[string]bool{"Token": true, "Sees": true, "Version": true,
 		"ServicesChanged": true, "MembersChanged": true, "Roots": true,
 		"Accessor": true, "Rights": true, "From": true, // the client's own
-		"Clients": true, // the servers of its datacenter ask
-		"Change":  true} // each change asks for itself
+		"Clients":     true, // the servers of its datacenter ask
+		"OnlyPassing": true, // every DNS answer shows it
+		"Change":      true} // each change asks for itself
 	nobody := reflect.ValueOf(a.As(""))
 	for i := range nobody.NumMethod() {
 		name := nobody.Type().Method(i).Name

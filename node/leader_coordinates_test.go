@@ -25,6 +25,7 @@ func leading(c CoordinateConfig) leadership {
 		calls: newCalls(prng.New(1))}
 	s := &server{n: n, role: raft.Leader, term: 1}
 	s.proposals, s.coordinates = newProposals(s), newCoordinateWriter(s)
+	s.dedup, s.history = &dedup{s: s}, &historyKeeper{s: s}
 	n.server = s
 	l, _ := s.leadership()
 	return l

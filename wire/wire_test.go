@@ -198,8 +198,8 @@ func wholeCommand(c catalog.Command) []byte {
 	missing := 0 // booleans; drawn commands have no content that needs a number
 	switch c := c.(type) {
 	case *catalog.WriteConfigEntry:
-		if missing = 1; !c.AnyBehindTCP {
-			missing = map[bool]int{false: 4, true: 3}[c.Recent]
+		if missing = 2; !c.AnyBehindTCP {
+			missing = map[bool]int{false: 5, true: 4}[c.Recent]
 		}
 	case *catalog.DeleteConfigEntry:
 		if !c.AnyBehindTCP {
@@ -369,6 +369,7 @@ func TestOfLaterReleases(t *testing.T) {
 	extended(t, "answer", filtered, appendAnswer, readAnswer)
 	locked := rapid.Map(genTxnWritten, func(r *catalog.Result) *catalog.Result { // else its last field is left out
 		r.LockIndex, r.Record = 1, &catalog.Answer{Value: []*catalog.Role{}, Digest: "digest"}
+		r.Tree = &catalog.TreeDeletion{Keys: 2, Recorded: 1}
 		return r
 	})
 	extended(t, "result", locked, appendResult, readResult)

@@ -113,7 +113,7 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 	}
 	m := &Machine{stores: stores, st: st, chunkBytes: chunkBytes, turns: make(chan struct{}, 2*runtime.GOMAXPROCS(0))}
 	m.whole = turnstile.New(1)
-	if m.applied, m.line, err = readApplied(st); err != nil {
+	if m.applied, m.line, err = readState(st); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	if m.newest, err = readNewest(st); err != nil {
@@ -385,11 +385,16 @@ func (m *Machine) Close() error {
 	return errors.Join(m.st.Flush(), m.receive.close(), m.st.Close())
 }
 
+// readState is readApplied for a state that the machine goes on with.
+func readState(r store.Reader) (a Applied, l lineage, err error) {
+	if a, l, err = readApplied(r); err == nil {
+		err = a.describe(l.view(r))
+	}
+	return a, l, err
+}
+
 func readApplied(r store.Reader) (a Applied, l lineage, err error) {
 	if a, l, err = readIndex(r); err != nil {
-		return a, l, err
-	}
-	if err := a.describe(l.view(r)); err != nil {
 		return a, l, err
 	}
 	p, ok, err := r.Get(keyConfig)

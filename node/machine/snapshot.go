@@ -127,7 +127,7 @@ func (s *senders) closeIdle(sending []raft.ID) {
 
 func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 	st := m.receive.st
-	a, line, err := readApplied(st)
+	a, line, err := readState(st)
 	if err == nil && (a.Index != meta.Index || a.Term != meta.Term) {
 		err = fmt.Errorf("receive snapshot: it contains index %d term %d, not %d term %d", a.Index, a.Term, meta.Index, meta.Term)
 	}

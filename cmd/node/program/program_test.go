@@ -11,7 +11,7 @@ import (
 
 func TestDispatch(t *testing.T) {
 	t.Parallel()
-	const all, kv = `(?s)^Usage: \S+ \[--version\].*\n    kv  +Reads and writes.*\n\n$`, `\n\nSubcommands:\n    delete    Deletes`
+	const all, kv = `(?s)^Usage: \S+ \[--version\].*\n    kv  +Reads and writes.*\n\n$`, `\n\nSubcommands:\n    delete     Deletes`
 	for args, want := range map[string]struct {
 		code      int
 		out, errs string
