@@ -25,7 +25,8 @@ var routes = []route{
 		"Deletes a key, or all keys with a prefix", nothing, true},
 
 	{"GET /v1/history?kind&name&prefix&service&node&accessor&from&to&limit", listHistory,
-		reads(acl.Key, acl.Node, acl.Service, acl.Intentions, acl.Mesh, acl.ACL, acl.Operator),
+		slices.Concat(lists(acl.Key),
+			reads(acl.Key, acl.Node, acl.Service, acl.Intentions, acl.Mesh, acl.ACL, acl.Operator)),
 		"Lists recorded changes, oldest first: the last ones, or the first after `from` or `index`. A record needs the " +
 			"permission to read its subject, and its origin `operator:read`", nothing, []*catalog.HistoryRecord{}},
 	{"DELETE /v1/history?kind&name&prefix", purgeHistory, writes(acl.Operator),
