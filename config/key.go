@@ -70,6 +70,7 @@ var topics = []topic{
 	{"Servers", (*builder).serverKeys, (*builder).servers},
 	{"ACLs", (*builder).aclKeys, (*builder).acl},
 	{"Config entries", (*builder).entryKeys, (*builder).configEntries},
+	{"History", (*builder).historyKeys, (*builder).history},
 	{"Network coordinates", (*builder).coordinateKeys, (*builder).coordinates},
 	{"HTTP", (*builder).httpKeys, nil},
 	{"", (*builder).webKeys, (*builder).http},

@@ -25,9 +25,6 @@ func (b *builder) serverKeys() []key {
 			help: "How long a request is held while there is no leader."},
 		{name: "server_rejoin_age_max", to: &b.out.Agent.RejoinAgeMax, shown: "ServerRejoinAgeMax",
 			help: "A server that was offline for longer refuses to start. At least 6h; 0s: no limit."},
-		{name: "disable_history", to: &b.noHistory,
-			help: "On servers: a new cluster begins without [history](guides/history.md), so an earlier release can still " +
-				"open its data. In an existing cluster, only the config entry `history` decides."},
 		{name: "consul_agents", to: &b.consulAgents,
 			help: "Serve Consul's client agents, for a migration. If unset, they are served while the catalog has any, and " +
 				"only those that are members or have a certificate."},
@@ -83,7 +80,6 @@ func (b *builder) serverKeys() []key {
 }
 
 func (b *builder) servers() {
-	b.out.Agent.Node.HistoryByDefault = !b.noHistory
 	if b.raftProtocol != 3 {
 		b.warn("raft_protocol version %d is not supported. Servers use version 3", b.raftProtocol)
 	}
