@@ -188,6 +188,7 @@ func faulty(t *testing.T) map[string]struct {
 		"gateway-certificate-ends": one("The inline-certificate site expires in 2h0m0s.", metrics+"/certificates",
 			`7200,"severity":"INFO"`, `7200,"severity":"CRITICAL"`),
 		"requests-stopped": one("The rate-limit config entry blocks all reads.", rateLimits, "500", "0"),
+		"limit-idle":       one("has no effect without Priority = true", rateLimits, "true", "false"),
 		"gossip-keys": one("Only 2 of 3 members of the LAN pool of dc1 have the gossip key that begins with firs.",
 			"/v1/operator/keyring", `"Keys":{"first":3}`, `"Keys":{"first":2}`),
 		"log-grows": one("a has not applied 20000 committed entries yet.", metrics, `fsm_pending","Value":0`,

@@ -183,6 +183,7 @@ var rules = []rule{
 			"prints. It changes no other entry, and 'PROGRAM config delete' lifts the limit."},
 	{"requests-stopped", Warning, "The rate-limit config entry has a rate of 0.", first(stoppedRequests), nil,
 		"When you no longer need the limit, run 'PROGRAM config delete -kind rate-limit -name global'."},
+	idleLimitRule,
 	{"gossip-keys", Warning, "Members have different gossip keys.", first(differingKeys), nil,
 		"Run 'PROGRAM keyring -list'. Then finish the key rotation: install the missing key, make one key primary, " +
 			"and remove the others."},

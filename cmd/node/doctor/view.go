@@ -53,6 +53,8 @@ type view struct {
 	ends    expiry.Report
 	limits  []entry.RateLimit
 	history struct{ Enabled bool }
+	// clientLimits stay empty at an agent of an earlier release.
+	clientLimits []entry.RequestLimit
 	// ahead is how far the agent's clock is ahead of the one here, to within the time that the answer took.
 	ahead, within time.Duration
 }
@@ -137,10 +139,12 @@ func look(ctx context.Context, address string, api API) *view {
 	paths := map[string]any{members: &v.members,
 		configuration: &v.raft, "/v1/operator/autopilot/health": &v.health,
 		keyrings: &v.keys, "/v1/agent/metrics": &v.metrics,
-		"/v1/agent/metrics/certificates": &v.ends, rateLimits: &v.limits, historyStatus: &v.history}
+		"/v1/agent/metrics/certificates": &v.ends, rateLimits: &v.limits, historyStatus: &v.history,
+		requestLimits: &v.clientLimits}
 	if v.reaches = read(ctx, api, "/v1/status/leader", &v.leader) == nil; v.leader == "" {
 		delete(paths, "/v1/operator/autopilot/health") // only a leader knows it, and the agent would wait for one
 		delete(paths, rateLimits)
+		delete(paths, requestLimits)
 		delete(paths, historyStatus)
 	}
 	if v.self.Stats["serf_lan"]["encrypted"] != "true" {
