@@ -115,7 +115,7 @@ var commandNeeds = []struct {
 	{&WriteWithTTL{KVWrite{Op: KVSet, Key: "k"}, time.Hour}, "key:write k"},
 	{&EndKeys{}, "operator:write"},
 	{&Guarded{Command: &DestroySession{idA}}, nobody},
-	{&WriteAuthority{Authority{ID: "a", PrivateKey: "k", RootCert: "c", RaftIndex: RaftIndex{ModifyIndex: 25}}},
+	{&WriteAuthority{Authority{ID: "a", PrivateKey: "k", RootCert: "c", RaftIndex: RaftIndex{ModifyIndex: 26}}},
 		"operator:write"},
 	{&StartACL{}, nobody},
 	{&CopyACL{}, nobody},
