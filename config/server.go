@@ -62,13 +62,11 @@ func (b *builder) serverKeys() []key {
 			shown: "RequestLimitsWriteRate", reloads: true,
 			help: "Rate limit of a server in writes per second; 0 or -1: no limit. Other values below 1 reject all writes, " +
 				"except those to the autopilot configuration."},
-		{name: "autopilot.cleanup_dead_servers", to: &a.CleanupDeadServers,
-			shown: "AutopilotCleanupDeadServers",
+		{name: "autopilot.cleanup_dead_servers", to: &a.CleanupDeadServers, shown: "AutopilotCleanupDeadServers",
 			help: "Remove servers that have been failed for server_stabilization_time, as long as a majority of the voters " +
 				"is alive. See also min_quorum."},
-		{name: "autopilot.last_contact_threshold", to: &a.LastContactThreshold,
-			shown: "AutopilotLastContactThreshold",
-			help:  "A server is unhealthy if it has had no contact with the leader for longer."},
+		{name: "autopilot.last_contact_threshold", to: &a.LastContactThreshold, shown: "AutopilotLastContactThreshold",
+			help: "A server is unhealthy if it has had no contact with the leader for longer."},
 		{name: "autopilot.max_trailing_logs", to: &a.MaxTrailingLogs,
 			shown: "AutopilotMaxTrailingLogs", help: "A server is unhealthy if its log lags by more entries."},
 		{name: "autopilot.min_quorum", to: &a.MinQuorum, shown: "AutopilotMinQuorum",
