@@ -94,16 +94,17 @@ func (p *pastModel) keys(before map[string]*catalog.DirEntry) map[string]*catalo
 
 // settings are those that the config entry or the founding of the cluster asks for, nil for no history.
 func (p *pastModel) settings() *entry.History {
-	for _, e := range readNow[[]*catalog.ConfigEntry](p.machine, &catalog.ConfigEntriesQuery{Kind: entry.KindHistory}) {
-		if h := e.Entry().(*entry.History); *h.Enabled {
-			return h
-		}
+	var h *entry.History
+	written := readNow[[]*catalog.ConfigEntry](p.machine, &catalog.ConfigEntriesQuery{Kind: entry.KindHistory})
+	if len(written) > 0 {
+		h = written[0].Entry().(*entry.History)
+	} else if readNow[*catalog.HistoryConfig](p.machine, &catalog.HistoryConfigQuery{}).Founded {
+		h = entry.DefaultHistory()
+	}
+	if h == nil || !*h.Enabled {
 		return nil
 	}
-	if readNow[*catalog.HistoryConfig](p.machine, &catalog.HistoryConfigQuery{}).Founded {
-		return entry.DefaultHistory()
-	}
-	return nil
+	return h
 }
 
 // pastRead checks the answer to a read of the past, from the state at an index.
