@@ -47,7 +47,7 @@ var commands = numbered("command", []Command{
 	31: new(Logout),
 	32: new(WriteAuthority),
 	33: new(WriteConfigEntry),
-	34: new(DeleteConfigEntry),
+	34: new(DeleteConfigEntry), // kindDeleteEntry
 	35: new(CopyConfigEntries),
 	36: new(BindGateways),
 	37: new(AssignAddresses),
@@ -80,9 +80,16 @@ var commands = numbered("command", []Command{
 const SinceHistory = 53
 
 const (
-	kindRevert = 55
-	kindPurge  = 56
+	kindDeleteEntry = 34
+	kindRevert      = 55
+	kindPurge       = 56
 )
+
+// MayEnableHistory tells whether a command of a kind may turn the history on. In a cluster that was founded with it,
+// the deletion of its entry does.
+func MayEnableHistory(kind uint8, founded bool) bool {
+	return kind >= SinceHistory || founded && kind == kindDeleteEntry
+}
 
 // NeedsHistory tells whether commands of a kind have an effect only while the history is on.
 func NeedsHistory(kind uint8) bool { return kind == kindRevert || kind == kindPurge }

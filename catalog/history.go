@@ -149,12 +149,6 @@ func Unused(view View) (bool, error) {
 	return unused, r.err
 }
 
-// HistoryOn tells whether a state records its changes.
-func HistoryOn(view View) (bool, error) {
-	_, on, err := view.Get(key(tableHistoryHead))
-	return on, err
-}
-
 // openHistory prepares a command for recording. Its time is never before that of the newest record.
 func (a *applier) openHistory() {
 	if a.known == nil || !a.known.historyRead {

@@ -37,6 +37,7 @@ func leader(t testing.TB, w *obedient) *Node {
 	now := &w.now
 	for range 1000 {
 		if n.server.leads() {
+			n.server.dedup.applied(n.server.term, false) // this world applies nothing, and commands wait for that
 			return n
 		}
 		*now = max(*now, min(n.NextDeadline(), *now+time.Second))

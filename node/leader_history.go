@@ -14,11 +14,12 @@ import (
 // release cannot apply.
 type historyKeeper struct {
 	timer
-	s        *server
-	used, on bool   // as of the applied state
-	opening  uint64 // the index of a proposed command that may turn the history on
-	founded  uint64 // the term in which this server has decided whether its cluster is new
-	elected  uint64 // the term whose election is recorded
+	s         *server
+	used, on  bool   // as of the applied state, as is byDefault
+	byDefault bool   // it is on without its config entry
+	opening   uint64 // the index of a proposed command that may turn the history on
+	founded   uint64 // the term in which this server has decided whether its cluster is new
+	elected   uint64 // the term whose election is recorded
 }
 
 // The leader looks for old records sixteen times in MaxAge, within these bounds.
@@ -28,7 +29,7 @@ const (
 )
 
 func newHistoryKeeper(s *server, a *machine.Applied) *historyKeeper {
-	return &historyKeeper{timer: timer{never}, s: s, used: a.Used, on: a.History}
+	return &historyKeeper{timer: timer{never}, s: s, used: a.Used, on: a.History, byDefault: a.Founded}
 }
 
 func (*historyKeeper) lead(leadership) {}
@@ -42,17 +43,16 @@ func (h *historyKeeper) applied(a *machine.Applied) {
 	if a.History && !h.on && h.s.dedup.ready() {
 		h.elected, h.at = h.s.term, h.s.n.now // its election is older than the history
 	}
-	if h.used, h.on = a.Used, a.History; h.on && h.elected != h.s.term && h.s.dedup.ready() {
+	h.used, h.on, h.byDefault = a.Used, a.History, a.Founded
+	if h.on && h.elected != h.s.term && h.s.dedup.ready() {
 		h.elected = h.s.term
 		h.tend(leadership{h.s, h.s.term}, &catalog.TendHistory{Elected: true})
 	}
 }
 
-// undecided tells that the cluster may be new. A leader knows that once it has applied the entries of earlier terms.
-// Its commands wait until then.
-func (h *historyKeeper) undecided() bool {
-	return h.s.n.cfg.HistoryByDefault && !h.used && h.s.leads() && !h.s.dedup.ready()
-}
+// undecided tells that the cluster may be new, or that an entry of an earlier term may turn the history on. A leader
+// knows once it has applied those. Its commands wait until then.
+func (h *historyKeeper) undecided() bool { return !h.on && h.s.leads() && !h.s.dedup.ready() }
 
 // found puts the command that marks a new cluster before its first commands. Every leader of an unused state does so,
 // so a log with any command begins with that one.
@@ -79,7 +79,7 @@ func (h *historyKeeper) admits(command []byte) error {
 // withOrigin returns the log entry of a call, which so many others precede in its proposal.
 func (h *historyKeeper) withOrigin(c *call, entry []byte, place int) []byte {
 	s := h.s
-	if !h.on && wire.CommandKind(entry) >= catalog.SinceHistory {
+	if !h.on && catalog.MayEnableHistory(wire.CommandKind(entry), h.byDefault) {
 		h.opening = s.raft.LastIndex() + uint64(place) + 1
 	}
 	if !h.on && h.opening <= s.applied {

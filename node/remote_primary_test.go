@@ -169,6 +169,8 @@ func homeCases() []homeCase {
 			Text: fmt.Sprintf(`{"Kind":%q,"Name":%q}`, kind, name)}}
 	}
 	set := catalog.KVWrite{Op: catalog.KVSet, Key: "k"}
+	history := &catalog.WriteConfigEntry{Entry: catalog.ConfigEntry{Kind: "history", Name: "global",
+		Text: `{"Kind":"history","Name":"global","Enabled":true,"MaxAge":"1h0m0s","MaxBytes":65536}`}}
 	here := func(cmd catalog.Command) homeCase { return homeCase{cmd: cmd, home: inSecondary} }
 	primary := func(cmd catalog.Command) homeCase { return homeCase{cmd: cmd, home: inPrimary} }
 	leaders := func(cmd catalog.Command) homeCase { return homeCase{cmd: cmd, home: inSecondary, forbidden: true} }
@@ -228,6 +230,10 @@ func homeCases() []homeCase {
 		leaders(&catalog.WriteTrust{PeeringID: id, Trust: catalog.Trust{Peer: "east", Domain: "east.consul",
 			Roots: []string{"PEM"}}}),
 		leaders(&catalog.Guarded{Client: catalog.Client{Token: catalog.Fingerprint(loginRoot)}, Command: &set}),
+		leaders(&catalog.TendHistory{Elected: true}),
+		here(history),
+		after(history, here(&catalog.RevertKeys{Scope: catalog.KeyScope{Key: "k"}, Undo: 1})),
+		after(history, here(&catalog.PurgeHistory{Kind: "key"})),
 	}
 }
 

@@ -67,7 +67,7 @@ func (c *checkers) follows(e *raft.Entry) {
 		c.w.fail("history", "at index %d the history is on: %v, and its settings are %+v", s.Index, status.Enabled, s.Settings)
 	}
 	if s.Settings != nil && origin.Time.IsZero() {
-		c.w.cover("a command without a time was recorded")
+		c.w.fail("history", "the history is on at index %d, but the leader has given that entry no time", s.Index)
 	}
 	c.verify("history", p.Add(s))
 }
@@ -155,7 +155,7 @@ func (c *checkers) recordTimes(h *Host, limit int) {
 	}
 	var last time.Time
 	for _, r := range answer.Value.(*catalog.HistoryPage).Records {
-		if want := c.past.TimeOf(r.Index); r.Time.Before(last) || !r.Time.Equal(want) && !c.past.Untimed {
+		if want := c.past.TimeOf(r.Index); r.Time.Before(last) || !r.Time.Equal(want) {
 			c.w.fail("history", "%s has %+v after a record of %v, and its command is of %v", h.name, r, last, want)
 		}
 		last = r.Time

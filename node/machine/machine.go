@@ -56,15 +56,22 @@ type Applied struct {
 	Offset uint64
 	// Used tells that a command has changed the catalog, and History that the catalog records its changes.
 	Used, History bool
+	Founded       bool // see catalog.HistoryConfig
 }
 
-// describe sets Used and History.
+// describe sets what follows from the catalog.
 func (a *Applied) describe(view catalog.View) error {
 	unused, err := catalog.Unused(view)
-	if a.Used = !unused; err == nil {
-		a.History, err = catalog.HistoryOn(view)
+	if err != nil {
+		return err
 	}
-	return err
+	answer, err := catalog.Run(view, &catalog.HistoryConfigQuery{})
+	if err != nil {
+		return err
+	}
+	config := answer.Value.(*catalog.HistoryConfig)
+	a.Used, a.History, a.Founded = !unused, config.Enabled, config.Founded
+	return nil
 }
 
 // Meta returns a as the description of a snapshot.

@@ -17,12 +17,7 @@ import (
 // future, below the horizon or in a gap. The horizon moves only as far as the settings ask for.
 //
 // It keeps the whole state after each command, where the product goes back from the present one.
-type Past struct {
-	// Untimed tells that a recorded command had no time, because its leader did not know yet that the history is on. Its
-	// records then have an earlier time. From then on, reads at a time and expiries by age are not checked.
-	Untimed bool
-	states  []*State
-}
+type Past struct{ states []*State }
 
 // State is how things are from an index on.
 type State struct {
@@ -73,7 +68,6 @@ func (p *Past) TimeOf(index uint64) time.Time { return p.at(index).Time }
 // Add tells the state after the next command.
 func (p *Past) Add(s *State) error {
 	before := p.Newest()
-	p.Untimed = p.Untimed || s.Settings != nil && s.Time.IsZero()
 	if s.Time.Before(before.Time) {
 		s.Time = before.Time
 	}
@@ -110,8 +104,7 @@ func (p *Past) horizon(before, s *State) error {
 		bytes += later.bytes
 	}
 	age := s.Time.Sub(p.TimeOf(s.Horizon))
-	young := age < time.Duration(s.Settings.MaxAge) && !p.Untimed
-	if s.Horizon < before.Horizon || young && bytes < s.Settings.MaxBytes/2 {
+	if s.Horizon < before.Horizon || age < time.Duration(s.Settings.MaxAge) && bytes < s.Settings.MaxBytes/2 {
 		return fmt.Errorf("at index %d the horizon moves from %d to %d, which is %v old, with at most %d bytes since",
 			s.Index, before.Horizon, s.Horizon, age, bytes)
 	}
@@ -181,9 +174,6 @@ func (p *Past) indexAt(t time.Time, now uint64) uint64 {
 func (p *Past) Read(q *catalog.PastQuery, now uint64, got *catalog.PastKeys) (kind string, err error) {
 	index := q.At.Index
 	if !q.At.Time.IsZero() {
-		if p.Untimed {
-			return "not checked, after a command without a time", nil
-		}
 		index = p.indexAt(q.At.Time, now)
 	}
 	what := fmt.Sprintf("a read of %+v at index %d (%+v), from the state at %d,", q.Scope, index, q.At, now)
