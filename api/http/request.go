@@ -477,6 +477,9 @@ func (q *request) answerError(err error) {
 	if tooMany {
 		q.w.Header().Set("Retry-After", "1")
 	}
+	if code == http.StatusGone { // browsers would cache it for good, although a history can be turned on
+		q.w.Header().Set("Cache-Control", "no-store")
+	}
 	q.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	q.w.WriteHeader(code)
 	io.WriteString(q.w, err.Error())
