@@ -197,6 +197,10 @@ func TestMatrix(t *testing.T) {
 					if strings.Contains(out, "192.0.2.7") {
 						t.Errorf("%s %s tells the token %s where the service is", d.method, d.url(), name)
 					}
+				case strings.HasPrefix(d.path, "/v1/internal/ui/health/service/") && status < 300: // so does this one
+					if strings.Count(out, planted) > 1 || !strings.Contains(out, `"Status":"unknown","Total":0`) {
+						t.Errorf("%s %s tells the token %s how the service is: %s", d.method, d.url(), name, out)
+					}
 				case status < 300 && strings.Contains(out, planted):
 					t.Errorf("%s %s tells the token %s at %s: %d %s", d.method, d.url(), name, a.Name, status, out)
 				}
