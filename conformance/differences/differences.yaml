@@ -193,6 +193,13 @@
   reason: they are different names, and old keys are still found
   checked: Patroni removes double slashes; Vault trims them from a prefix; the watch of Spring Cloud Consul can send them in reads, which are redirected
 
+- id: history-times
+  section: Keys, sessions and locks
+  subject: when a key or a check's status changed
+  consul: not known
+  concord: in `ModifyTime` and `StatusSince`, while the [history](guides/history.md) is on
+  reason: operators need it; clients ignore fields that they do not know
+
 - id: key-characters
   section: Keys, sessions and locks
   subject: keys with a segment `..`, a leading or trailing space, a line break or a tab
