@@ -37,13 +37,21 @@ func appendAnswer(p []byte, a *catalog.Answer) []byte {
 func readAnswer(r *reader) *catalog.Answer { return readRecord[catalog.Answer](r) }
 
 func appendDirEntry(p []byte, e *catalog.DirEntry) []byte {
-	p = msgpack.AppendArray(p, 7)
+	timed := !e.ModifyTime.IsZero()
+	if timed {
+		p = msgpack.AppendArray(p, 8)
+	} else {
+		p = msgpack.AppendArray(p, 7)
+	}
 	p = msgpack.AppendUint(p, e.LockIndex)
 	p = msgpack.AppendString(p, e.Key)
 	p = msgpack.AppendUint(p, e.Flags)
 	p = msgpack.AppendBytes(p, e.Value)
 	p = msgpack.AppendString(p, e.Session)
-	return msgpack.AppendUint(msgpack.AppendUint(p, e.CreateIndex), e.ModifyIndex)
+	if p = msgpack.AppendUint(msgpack.AppendUint(p, e.CreateIndex), e.ModifyIndex); timed {
+		p = msgpack.AppendInt(p, e.ModifyTime.UnixNano())
+	}
+	return p
 }
 
 // AnswerSize is about how long an encoded answer gets, for types that can tell quickly.

@@ -561,3 +561,12 @@ func TestAppendGuarded(t *testing.T) {
 		require.Equal(t, guarded, decoded)
 	}
 }
+
+// The answer for one key has an encoder of its own, which TestResponse draws too seldom.
+func TestOneKeyIsWrittenAsItsFieldsSay(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		a := &catalog.Answer{Value: new(drawn[catalog.DirEntry]().Draw(t, "key")), Index: 7,
+			Epoch: catalog.Epoch{Cluster: 1, Restore: 1}}
+		require.Equal(t, appendRecord(nil, a), appendAnswer(nil, a))
+	})
+}
