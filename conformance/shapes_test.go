@@ -31,6 +31,10 @@ var answers = []answer{
 	{"/v1/kv/?recurse", api.KVPairs{}},
 	{"/v1/kv/?keys", []string{}},
 	{"/v1/openapi.json", nil},
+	{"/v1/history", nil},
+	{"/v1/history?name=none", nil},
+	{"/v1/history/status", nil},
+	{"/v1/operator/clients", nil},
 
 	{"/v1/catalog/datacenters", []string{}},
 	{"/v1/catalog/nodes", []*api.Node{}},
@@ -160,6 +164,10 @@ var answers = []answer{
 	{"/v1/internal/ui/gateway-services-nodes/none", nil},
 	{"/v1/internal/ui/gateway-intentions/exit", nil},
 	{"/v1/internal/ui/service-topology/web?kind=", nil},
+	{"/v1/internal/ui/health", nil},
+	{"/v1/internal/ui/health/services", nil},
+	{"/v1/internal/ui/health/service/web", nil},
+	{"/v1/internal/ui/health/service/none", nil},
 	{"/v1/internal/ui/locks", nil},
 	{"/v1/internal/ui/members", nil},
 	{"/v1/internal/ui/log", nil},
@@ -306,6 +314,8 @@ var allowed = []string{
 	"IntermediateCerts is null",       // for the built-in proxy
 	"HTTPHeaderFilter.Remove is null", // as in Consul, whose recorded filters have all three
 	"HTTPHeaderFilter.Set is null",
+	"KVPair.ModifyTime is unknown", // the difference history-times
+	"HealthCheck.StatusSince is unknown",
 }
 
 func typeOf(into any) reflect.Type {

@@ -198,7 +198,7 @@
   subject: when a key or a check's status changed
   consul: not known
   concord: in `ModifyTime` and `StatusSince`, while the [history](guides/history.md) is on
-  reason: operators need it; clients ignore fields that they do not know
+  reason: operators need it; a client that refuses unknown fields needs `disable_history`
 
 - id: key-characters
   section: Keys, sessions and locks
