@@ -406,8 +406,10 @@ func startCluster(t testing.TB, server, client string, config map[string]any, be
 	for _, p := range c.All() {
 		p.WaitForLeader()
 		Eventually(t, p.Name+" sees the members", func() string {
-			if n := len(Get[[]any](p, "/v1/agent/members")); n != 4 {
-				return fmt.Sprint(n, " of 4")
+			var members []any
+			status, _, out, err := p.Try("GET", "/v1/agent/members", nil)
+			if json.Unmarshal(out, &members) != nil || len(members) != 4 { // 403 until the leader has made the initial token
+				return fmt.Sprint(len(members), " of 4: ", status, " ", string(out), err)
 			}
 			return ""
 		})
