@@ -161,6 +161,11 @@ func (a *applier) register(c *Register) (refusal string) {
 	if refusal != "" {
 		return refusal
 	}
+	return a.registerBy(&plan, c)
+}
+
+// registerBy is register after the decision about the node.
+func (a *applier) registerBy(plan *nodePlan, c *Register) (refusal string) {
 	service, checks := normalized(c)
 	part := fold(c.Node)
 	for _, check := range checks {
@@ -168,7 +173,7 @@ func (a *applier) register(c *Register) (refusal string) {
 			return refusal
 		}
 	}
-	a.writeNode(&plan)
+	a.writeNode(plan)
 	if a.bare = ""; plan.current == nil {
 		a.bare = part
 	}

@@ -16,15 +16,67 @@ type Portable interface {
 
 // Restore puts a record into the state with the indexes that it had. What the record belongs to, such as its node, must
 // be there already. Call Settle at the end.
-func Restore(txn Txn, r Portable) (refusal string, err error) {
-	at := r.at()
-	a := applier{reader: reader{view: txn}, txn: txn, index: max(1, at.ModifyIndex), created: at.CreateIndex,
-		unwatched: true, maxGraves: maxGraves, graveBatch: graveBatch}
-	refusal = r.restore(&a)
-	if a.err != nil {
-		return "", fmt.Errorf("catalog: restore %T: %w", r, a.err)
+func Restore(txn Txn, r Portable) (refusal string, err error) { return new(Restorer).Restore(txn, r) }
+
+// Restorer restores many records into one state. In an archive, the records of a node or the checks of an instance
+// follow one another, so it keeps the last node and instance that it has read. Between two calls, nothing else may
+// change those tables.
+type Restorer struct {
+	a applier
+
+	node    *Node        // as the state has it; nil: unknown
+	host    string       // the node of service, as a part
+	service *NodeService // as node
+}
+
+// Restore is the function of that name.
+func (r *Restorer) Restore(txn Txn, p Portable) (refusal string, err error) {
+	at := p.at()
+	r.a = applier{reader: reader{view: txn, coder: r.a.coder}, txn: txn, index: max(1, at.ModifyIndex),
+		created: at.CreateIndex, unwatched: true, maxGraves: maxGraves, graveBatch: graveBatch}
+	switch p := p.(type) {
+	case *HealthCheck:
+		refusal = r.check(p)
+	case *Node:
+		refusal = r.putNode(p)
+	case *Instance:
+		r.service, refusal = nil, p.restore(&r.a)
+	default:
+		r.node, r.service, refusal = nil, nil, p.restore(&r.a)
+	}
+	if r.a.err != nil {
+		return "", fmt.Errorf("catalog: restore %T: %w", p, r.a.err)
 	}
 	return refusal, nil
+}
+
+// putNode skips a node that the state has already. Consul repeats it with each of its services and checks.
+func (r *Restorer) putNode(n *Node) (refusal string) {
+	if r.node != nil && sameBody(encode(n), encode(r.node)) {
+		return ""
+	}
+	refusal = n.restore(&r.a)
+	r.node, r.service = r.a.node(fold(n.Node)), nil
+	return refusal
+}
+
+// check restores a check with one look at its instance. An instance has a node, so that needs no look.
+func (r *Restorer) check(h *HealthCheck) (refusal string) {
+	part, c := fold(h.Node), Register{Node: h.Node, Check: h, SkipNodeUpdate: true}
+	if h.ServiceID == "" || c.validate() != nil {
+		return h.restore(&r.a)
+	}
+	if r.service == nil || r.host != part || r.service.ID != h.ServiceID {
+		// The name spares the look at the index. If it is wrong, the usual way finds the instance.
+		primary := key(tableServices, fold(h.ServiceName), part, fold(h.ServiceID))
+		r.host, r.service = part, find[NodeService](&r.a.reader, primary)
+	}
+	if r.service == nil {
+		return h.restore(&r.a)
+	}
+	_, checks := normalized(&c)
+	r.a.writeCheck(part, checks[0], r.service)
+	return ""
 }
 
 // Newest is the greatest index of a record.
@@ -143,13 +195,6 @@ func (n *Node) restore(a *applier) (refusal string) {
 		TaggedAddresses: n.TaggedAddresses, NodeMeta: n.Meta, Locality: n.Locality})
 }
 
-func (a *applier) restoreBy(r *Register) (refusal string) {
-	if err := r.validate(); err != nil {
-		return err.Error()
-	}
-	return a.register(r)
-}
-
 // Instance is a service instance of a node.
 type Instance struct {
 	Node string // in any case
@@ -171,11 +216,15 @@ func (h *HealthCheck) restore(a *applier) (refusal string) {
 
 // registerOn registers a service or a check of a node that is there.
 func (a *applier) registerOn(node string, r *Register) (refusal string) {
-	if a.node(fold(node)) == nil {
+	n := a.node(fold(node))
+	if n == nil {
 		return fmt.Sprintf("its node %q is missing", node)
 	}
 	r.Node, r.SkipNodeUpdate = node, true
-	return a.restoreBy(r)
+	if err := r.validate(); err != nil {
+		return err.Error()
+	}
+	return a.registerBy(&nodePlan{current: n}, r)
 }
 
 // instanceRow reads a row of tableServices, whose key names the node.
@@ -192,6 +241,9 @@ func instanceRow(k, value []byte) (row, error) {
 	return row{index: max(s.CreateIndex, s.ModifyIndex), portable: &Instance{Node: unesc(node), NodeService: *s}}, nil
 }
 
+// entryHead is room for what the record of a key has besides its value and its session.
+const entryHead = 32
+
 func (e *DirEntry) restore(a *applier) (refusal string) {
 	if e.Key == "" {
 		return ErrNoKey.Error()
@@ -199,7 +251,7 @@ func (e *DirEntry) restore(a *applier) (refusal string) {
 	if len(e.Key) > MaxKeySize {
 		return ErrKeySize.Error()
 	}
-	a.set(key(tableKV, e.Key), appendEntry(nil, e))
+	a.set(key(tableKV, e.Key), appendEntry(make([]byte, 0, entryHead+len(e.Value)), e))
 	a.moveLock(e.Key, "", e.Session) // the session may come later
 	return ""
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,14 +13,14 @@ import (
 // restoreAll puts the records of a state into a new one, in the order of their keys.
 func restoreAll(t require.TestingT, from *machine) (to *machine, refusals []string) {
 	to = newMachine()
-	b := to.store.NewBatch()
+	b, restorer := to.store.NewBatch(), new(Restorer)
 	require.NoError(t, from.store.Scan([]byte{FirstKey}, []byte{LastKey}, func(k, v []byte) bool {
 		r, err := Export(k, v)
 		require.NoError(t, err)
 		if r == nil {
 			return true
 		}
-		refusal, err := Restore(b, r)
+		refusal, err := restorer.Restore(b, r)
 		require.NoError(t, err)
 		if refusal != "" {
 			refusals = append(refusals, refusal)
@@ -70,4 +71,70 @@ func TestRestoreOfOrphans(t *testing.T) {
 		require.NoError(t, b.Commit(store.NoSync))
 	}
 	require.Empty(t, m.dump(t, FirstKey, LastKey))
+}
+
+// drawRecord returns a function that makes a node, an instance or a check. They often collide, or belong to nothing.
+func drawRecord(t *rapid.T) func() Portable {
+	one := func(of ...string) string { return rapid.SampledFrom(of).Draw(t, "field") }
+	node, id, service := one("n", "n", "N", "m"), one("", "a", "a", "A", "b"), one("web", "web", "db")
+	switch tag := one("x", "y"); one("node", "instance", "check", "check") {
+	case "node":
+		nodeID := one("", "11111111-1111-1111-1111-111111111111")
+		return func() Portable { return &Node{ID: nodeID, Node: node, Address: tag} }
+	case "instance":
+		return func() Portable {
+			return &Instance{Node: node, NodeService: NodeService{ID: id, Service: service, Tags: []string{tag}}}
+		}
+	}
+	check := HealthCheck{Node: node, CheckID: one("", "c", "d"), ServiceID: id, ServiceName: service, Status: one("", "passing")}
+	return func() Portable { c := check; return &c }
+}
+
+// What a Restorer keeps changes neither the state nor a refusal.
+func TestRestorerEqualsRegistrations(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		quick, plain, restorer := newMachine(), newMachine(), new(Restorer)
+		to, want := quick.store.NewBatch(), plain.store.NewBatch()
+		for range 100 {
+			record := drawRecord(t)
+			refusal, err := restorer.Restore(to, record())
+			require.NoError(t, err)
+			a := applier{reader: reader{view: want}, txn: want, index: 1, unwatched: true}
+			require.Equal(t, record().restore(&a), refusal)
+		}
+		require.NoError(t, errors.Join(to.Commit(store.NoSync), want.Commit(store.NoSync)))
+		require.Equal(t, plain.dump(t, FirstKey, LastKey), quick.dump(t, FirstKey, LastKey))
+	})
+}
+
+// tableReads counts the reads of single rows, by table.
+type tableReads struct {
+	Txn
+	of map[byte]int
+}
+
+func (r tableReads) Get(k []byte) ([]byte, bool, error) {
+	r.of[k[0]]++
+	return r.Txn.Get(k)
+}
+
+func TestRestorerReadsAnInstanceOnceForItsChecks(t *testing.T) {
+	t.Parallel()
+	txn, restorer := tableReads{newMachine().store.NewBatch(), map[byte]int{}}, new(Restorer)
+	restore := func(p Portable) {
+		refusal, err := restorer.Restore(txn, p)
+		require.NoError(t, err)
+		require.Empty(t, refusal)
+	}
+	restore(&Node{Node: "n"})
+	clear(txn.of)
+	restore(&Instance{Node: "n", NodeService: NodeService{ID: "a", Service: "web"}})
+	require.Equal(t, 1, txn.of[tableNodes])
+	clear(txn.of)
+	for _, id := range []string{"c", "d", "e"} {
+		restore(&Node{Node: "n"}) // as in an archive of Consul
+		restore(&HealthCheck{Node: "n", CheckID: id, ServiceID: "a", ServiceName: "web", Status: HealthPassing})
+	}
+	require.Equal(t, map[byte]int{tableServices: 1, tableNodeChecks: 3}, txn.of)
 }

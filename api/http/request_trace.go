@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"concord/wire"
@@ -41,6 +42,7 @@ func (q *request) export(e *endpoint, m *method) func() {
 // trace is the path of a request.
 type trace struct {
 	begun time.Time
+	mu    sync.Mutex // a restore sends several requests at a time
 	spans []wire.Span
 	shown bool // to the client
 }
@@ -64,13 +66,15 @@ func (q *request) wantsTrace() error {
 // traced sends a request to the servers, and adds its path to the trace.
 func (q *request) traced(ctx context.Context, agent servers, req *wire.Request) *wire.Response {
 	t := q.trace
-	var last time.Duration
-	for _, s := range t.spans {
-		last = max(last, s.Start+s.Took)
-	}
 	req.Trace = true
 	begun := time.Since(t.begun)
 	resp := agent.Do(ctx, req)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var last time.Duration
+	for _, s := range t.spans {
+		last = min(max(last, s.Start+s.Took), begun)
+	}
 	t.spans = append(t.spans, wire.Span{Node: q.s.cfg.NodeName, Stage: "agent", Start: last, Took: begun - last})
 	t.spans, _ = wire.Nest(t.spans, resp.Trace, begun, time.Since(t.begun)-begun)
 	if t.shown {

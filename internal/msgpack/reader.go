@@ -180,11 +180,29 @@ func (r *Reader) Nil() bool {
 // Skip skips n values of any kind. It does not recurse, because values may be nested as deeply as the message is long.
 func (r *Reader) Skip(n int) {
 	for left := uint64(n); left > 0 && r.Err == nil; {
-		left += r.skipHead() - 1
+		if left = r.skipShort(left); left > 0 {
+			left += r.skipHead() - 1
+		}
 		if left > uint64(len(r.P)) {
 			r.Fail("truncated")
 		}
 	}
+}
+
+// skipShort skips values whose first byte tells their size, which most do. It returns how many are left to skip.
+func (r *Reader) skipShort(left uint64) uint64 {
+	p, at := r.P, 0
+	for ; left > 0 && at < len(p); left-- {
+		if c := p[at]; c < CodeMap || c == CodeNil || c == CodeFalse {
+			at++
+		} else if size := 1 + int(c&31); c&0xe0 == CodeStr && at+size <= len(p) {
+			at += size
+		} else {
+			break
+		}
+	}
+	r.P = p[at:]
+	return left
 }
 
 // skipHead skips a value, but of a list or map only the head. It returns the number of elements.

@@ -37,7 +37,7 @@ func (l *load) markAgents() error {
 			continue
 		}
 		c.CheckID, c.Notes = catalog.SerfCheckID, catalog.SerfForeignNotes
-		if _, err := catalog.Restore(&l.batch, &c); err != nil { // a refusal was reported at the first time
+		if _, err := catalog.Restore(l.batch, &c); err != nil { // a refusal was reported at the first time
 			return err
 		}
 	}

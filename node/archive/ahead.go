@@ -57,8 +57,8 @@ type parcel struct {
 }
 
 const (
-	parcelBytes   = 256 << 10
-	parcelRecords = 1 << 10
+	parcelBytes   = 1 << 20
+	parcelRecords = 4 << 10
 )
 
 func (p *parcel) add(r Record) (full bool) {

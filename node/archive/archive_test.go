@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,7 +26,8 @@ import (
 
 // cluster is one server's state, without a cluster around it.
 type cluster struct {
-	m *machine.Machine
+	mu sync.Mutex
+	m  *machine.Machine
 	// fail, if not nil, is called before each request, lose after it was carried out.
 	fail, lose func(*wire.Request) *wire.Response
 }
@@ -43,6 +45,8 @@ func newCluster(t require.TestingT) *cluster {
 }
 
 func (c *cluster) Do(_ context.Context, req *wire.Request) *wire.Response {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.fail != nil {
 		if resp := c.fail(req); resp != nil {
 			return resp
@@ -258,9 +262,9 @@ func TestFailedRestore(t *testing.T) {
 	from.fill(20, 100<<10)
 	archive := save(t, from, "")
 	to.put("old", "x")
-	before, steps := to.dump(t), 0
-	to.fail = func(*wire.Request) *wire.Response {
-		if steps++; steps == 3 {
+	before, last := to.dump(t), wire.Restore{}
+	to.fail = func(req *wire.Request) *wire.Response {
+		if last, _ = wire.DecodeRestore(req.Command); last.Seq == 1 {
 			return &wire.Response{Code: wire.Refused, Err: "no"}
 		}
 		return nil
@@ -269,7 +273,8 @@ func TestFailedRestore(t *testing.T) {
 	var refused *RequestError
 	require.ErrorAs(t, err, &refused)
 	require.Equal(t, before, to.dump(t))
-	require.Equal(t, 4, steps, "it was given up")
+	require.Equal(t, wire.RestoreAbort, last.Step, "it was given up")
+	to.fail = nil
 	_, err = restoreFrom(context.Background(), to, bytes.NewReader(archive), "")
 	require.NoError(t, err)
 	require.Equal(t, from.dump(t), to.dump(t))

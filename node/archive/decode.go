@@ -31,7 +31,13 @@ type member struct {
 	name string
 	at   []int
 	rare bool // it is left out if it is empty, because earlier releases would refuse it
+	zero byte // the code of its empty value
 }
+
+// zeroCodes has the types of most fields. For all others, nil is the empty value.
+var zeroCodes = map[reflect.Type]byte{reflect.TypeFor[string](): msgpack.CodeStr,
+	reflect.TypeFor[bool](): msgpack.CodeFalse, reflect.TypeFor[int](): 0, reflect.TypeFor[uint64](): 0,
+	reflect.TypeFor[time.Duration](): 0}
 
 var membersOf sync.Map // reflect.Type -> []member
 
@@ -42,7 +48,11 @@ func members(t reflect.Type) []member {
 	var list []member
 	for _, f := range reflect.VisibleFields(t) {
 		if f.IsExported() && !f.Anonymous && f.Tag.Get("json") != "-" && f.Tag.Get("archive") != "-" {
-			list = append(list, member{f.Name, f.Index, f.Tag.Get("archive") == "rare"})
+			zero, ok := zeroCodes[f.Type]
+			if !ok {
+				zero = msgpack.CodeNil
+			}
+			list = append(list, member{f.Name, f.Index, f.Tag.Get("archive") == "rare", zero})
 		}
 	}
 	membersOf.Store(t, list)
@@ -388,6 +398,8 @@ func (d *decoder) record(v reflect.Value) {
 		}
 		next = i + 1
 		switch {
+		case i >= 0 && len(d.P) > 0 && d.P[0] == fields[i].zero: // most are empty, and reflection is slow
+			d.Byte()
 		case (i < 0 || behindNil(to, fields[i].at)) && d.skipEmpty():
 		case i >= 0:
 			d.value(reach(to, fields[i].at))

@@ -121,7 +121,7 @@ func (s *State) keepIndexes(ctx context.Context, c Cluster) error {
 	if s.Initial {
 		p.Least = 1
 	}
-	if err := p.Keep(&s.l.batch); err != nil {
+	if err := p.Keep(s.l.batch); err != nil {
 		return err
 	}
 	return s.l.commit()

@@ -30,7 +30,8 @@ const (
 type load struct {
 	dir     string
 	st      store.Store
-	batch   cachingBatch
+	batch   store.Batch
+	records catalog.Restorer
 	keys    keyFile
 	newest  uint64 // the greatest index of a record
 	needs   uint8  // what servers must know to have the records (catalog.Needs)
@@ -62,7 +63,7 @@ func newLoad(dir string) (*load, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(own))
 	}
-	l := &load{dir: own, st: st, batch: cachingBatch{Batch: st.NewBatch()}, indexes: newIndexes()}
+	l := &load{dir: own, st: st, batch: st.NewBatch(), indexes: newIndexes()}
 	if l.keys.f, err = os.CreateTemp(own, "keys-*"); err != nil {
 		return nil, errors.Join(err, l.batch.Close(), st.Close(), os.RemoveAll(own))
 	}
@@ -122,9 +123,9 @@ func (l *load) add(t taken) error {
 func (l *load) restore(p catalog.Portable, kind byte, title func() string) error {
 	var to catalog.Txn = &l.keys
 	if e, ok := p.(*catalog.DirEntry); !ok || !l.keys.takes(e) {
-		to, l.needs = &l.batch, max(l.needs, catalog.Needs(p))
+		to, l.needs = l.batch, max(l.needs, catalog.Needs(p))
 	}
-	refusal, err := catalog.Restore(to, p)
+	refusal, err := l.records.Restore(to, p)
 	if err == nil && refusal != "" {
 		l.miss(kind, title(), errors.New(refusal))
 	}
@@ -140,7 +141,7 @@ func (l *load) commit() error {
 	if err := l.batch.Commit(store.NoSync); err != nil {
 		return err
 	}
-	l.batch.Batch = l.st.NewBatch()
+	l.batch = l.st.NewBatch()
 	return nil
 }
 
@@ -152,7 +153,7 @@ func (l *load) finish(index uint64) error {
 	if err := errors.Join(l.addPolicies(), l.addIntentions(), l.addAuthority(), l.markAgents()); err != nil {
 		return err
 	}
-	if err := errors.Join(catalog.KeepAddresses(&l.batch, l.former), catalog.Settle(&l.batch)); err != nil {
+	if err := errors.Join(catalog.KeepAddresses(l.batch, l.former), catalog.Settle(l.batch)); err != nil {
 		return err
 	}
 	return l.commit()

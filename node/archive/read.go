@@ -90,7 +90,7 @@ func readParts(t *tar.Reader, each func(Record) error) (m Meta, err error) {
 }
 
 // aheadBytes is how much of a state is decompressed ahead.
-const aheadBytes = 256 << 10
+const aheadBytes = 1 << 20
 
 // readAhead reads r in a goroutine, so that decompression has a core of its own. After stop, r is not read any more.
 func readAhead(r io.Reader) (ahead *bufio.Reader, stop func()) {

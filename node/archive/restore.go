@@ -1,8 +1,8 @@
 package archive
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"time"
@@ -63,14 +63,15 @@ func (r *restore) run(ctx context.Context, s *State) error {
 		return err
 	}
 	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1}
+	chunks := pipeline{step: r.step}
 	err := overlap(func(pass func([]byte) error) error {
 		return s.l.blocks(func(rows []byte) error {
 			chunk := wire.Restore{Step: wire.RestoreChunk, Seq: end.Seq, Data: rows}
 			end.Seq, end.Checksum = end.Seq+1, crc32.Update(end.Checksum, castagnoli, rows)
 			return pass(r.encode(chunk))
 		})
-	}, func(chunk []byte) error { return r.step(ctx, chunk) })
-	if err != nil {
+	}, func(chunk []byte) error { return chunks.send(ctx, chunk) })
+	if err := cmp.Or(err, chunks.await(ctx, 0)); err != nil {
 		return err
 	}
 	return r.step(ctx, r.encode(end))
@@ -80,6 +81,11 @@ func (r *restore) encode(cmd wire.Restore) []byte {
 	cmd.ID, cmd.Needs = r.id, r.needs
 	return wire.AppendRestore(nil, &cmd)
 }
+
+// refusedStep is the reason why the servers' state did not take a step.
+type refusedStep string
+
+func (r refusedStep) Error() string { return string(r) }
 
 // step makes a command, and repeats it while its outcome is unknown: a step that comes twice takes effect once.
 func (r *restore) step(ctx context.Context, command []byte) error {
@@ -92,7 +98,7 @@ func (r *restore) step(ctx context.Context, command []byte) error {
 		case resp.Code == wire.OK && resp.Result.Err == "":
 			return nil
 		case resp.Code == wire.OK:
-			return errors.New(resp.Result.Err)
+			return refusedStep(resp.Result.Err)
 		case resp.Code == wire.Refused, resp.Code == wire.Denied:
 			return &RequestError{resp}
 		}

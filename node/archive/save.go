@@ -15,7 +15,7 @@ import (
 	"concord/wire"
 )
 
-// Cluster sends requests to servers that can answer them.
+// Cluster sends requests to servers that can answer them. A restore sends several at a time.
 type Cluster interface {
 	Do(ctx context.Context, req *wire.Request) *wire.Response
 }

@@ -22,3 +22,14 @@ var Cache = []Mutant{
 	{Name: "key-kept-during-write", What: "a key is kept that was read just before its commit",
 		File: "node/machine/cache_keys.go", Old: " && !c.applying", New: ""},
 }
+
+const restorerFile = "catalog/snapshot_archive.go"
+
+// Restorer are the bugs that need an archive with records out of order, which no server saves. A property of package
+// catalog has to find them: go test ./sim/mutants -run OfTheRestorer -all -v.
+var Restorer = []Mutant{
+	{Name: "replaced-instance-kept", What: "a check gets the tags of an instance that was replaced", File: restorerFile,
+		Old: "r.service, refusal = nil, p.restore(&r.a)\n	default", New: "refusal = p.restore(&r.a)\n	default"},
+	{Name: "instance-of-any-node", What: "a check gets the instance of another node", File: restorerFile,
+		Old: " || r.host != part", New: ""},
+}

@@ -19,6 +19,11 @@ func TestStepsFindTheBugsOfTheCache(t *testing.T) {
 	huntWithTests(t, Cache, 1, `--- FAIL: \w+`, "./node/machine", "-run", "CacheDuringWrites|CacheAroundACommit")
 }
 
+func TestAPropertyFindsTheBugsOfTheRestorer(t *testing.T) {
+	huntWithTests(t, Restorer, 0, `--- FAIL: \w+`, "./catalog", "-run", "RestorerEquals", "-rapid.nofailfile",
+		"-rapid.shrinktime=1s")
+}
+
 // huntWithTests plants the first bugs in turn, and looks for a sign of each in the output of go test.
 func huntWithTests(t *testing.T, bugs []Mutant, first int, sign string, args ...string) {
 	if testing.Short() {

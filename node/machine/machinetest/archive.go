@@ -62,9 +62,10 @@ func (a *Archive) load() error {
 	defer st.Close()
 	b := st.NewBatch()
 	defer b.Close()
+	var restorer catalog.Restorer
 	for _, r := range a.Records {
 		a.needs = max(a.needs, catalog.Needs(r))
-		refusal, err := catalog.Restore(b, r)
+		refusal, err := restorer.Restore(b, r)
 		if err != nil {
 			return err
 		}
