@@ -207,7 +207,11 @@ func (h *Host) boot() error {
 	h.waiting = map[uint64]func(*wire.Response){}
 	h.role, h.view = roleView{}, node.ReadView{}
 	h.points = newFaultPoints(h)
-	n, err := node.New(h.config(), h, h.rng.Fork("boot-"+strconv.Itoa(h.epoch)), found)
+	cfg := h.config()
+	if h.w.tune != nil {
+		h.w.tune(&cfg)
+	}
+	n, err := node.New(cfg, h, h.rng.Fork("boot-"+strconv.Itoa(h.epoch)), found)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"concord/internal/prng"
 	lin "concord/linearizability"
+	"concord/node"
 	"concord/sim/virtual"
 )
 
@@ -17,6 +18,7 @@ type World struct {
 	Options    Options // of this datacenter
 	Datacenter string
 	rng        *prng.Rand
+	tune       func(*node.Config) // nil: agents keep the configuration that the options give them
 
 	hosts          []*Host
 	base           int // index of the first host
