@@ -27,7 +27,7 @@ type command struct {
 func (c *command) flags(help io.Writer) *flag.FlagSet {
 	f := flag.NewFlagSet("scale", flag.ContinueOnError)
 	f.SetOutput(help)
-	f.StringVar(&c.concord, "concord", "", "the `path` of Concord's binary (default: it is built from this directory)")
+	f.StringVar(&c.concord, "concord", "", "the `path` of Concord's binary, or none (default: it is built from here)")
 	f.StringVar(&c.consul, "consul", "", "the `path` of Consul's binary, to measure that too")
 	f.StringVar(&c.agents, "agents", "1000", "the `numbers` of client agents, with commas: one run for each")
 	f.IntVar(&c.instances, "instances", 10, "service instances on each agent, each with one check")
@@ -120,9 +120,14 @@ func (c *command) programs(ctx context.Context, dir string, progress io.Writer) 
 		}
 		list = append(list, consul)
 	}
-	if c.concord != "" {
+	switch {
+	case c.concord == "none" && list == nil:
+		return nil, errors.New("-concord none leaves nothing to measure: give -consul")
+	case c.concord == "none":
+		return list, nil
+	case c.concord != "":
 		concord, err = cluster.Open(ctx, cluster.Concord, c.concord)
-	} else {
+	default:
 		fmt.Fprintln(progress, "building Concord")
 		concord, err = cluster.Build(ctx, ".", filepath.Join(dir, "concord"))
 	}

@@ -53,6 +53,7 @@ func TestBadFlagsStartNothing(t *testing.T) {
 		"-service-size=7":  "choose a divisor",
 		"-service-size=0":  "choose a divisor",
 		"-service-size=1":  "add watchers",
+		"-concord=none":    "give -consul",
 		"-churn=NaN":       "the churn must be",
 		"-duration=0s":     "must be positive",
 		"1000":             "takes only flags",
