@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"errors"
 	"time"
 )
 
@@ -14,9 +13,10 @@ const (
 	quickStep = 250 * time.Millisecond
 )
 
-// pipeline sends chunks without waiting for each. Servers refuse one that overtakes another, and it is sent again.
+// pipeline sends chunks without waiting for each. Servers refuse one that overtakes another. Chunks that fail are
+// repeated one at a time, so that they neither overtake again nor share a link that has become slow.
 type pipeline struct {
-	step     func(context.Context, []byte) error
+	r        *restore
 	underWay []flight
 	quick    bool
 }
@@ -24,15 +24,15 @@ type pipeline struct {
 type flight struct {
 	chunk []byte
 	began time.Time
-	ended chan error
+	done  chan bool // the result of restore.try
 }
 
 // send begins a chunk, and returns when there is room for the next.
 func (p *pipeline) send(ctx context.Context, chunk []byte) error {
-	f, runs := flight{chunk, time.Now(), make(chan error, 1)}, make(chan struct{})
+	f, runs := flight{chunk, time.Now(), make(chan bool, 1)}, make(chan struct{})
 	go func() {
 		close(runs)
-		f.ended <- p.step(ctx, chunk)
+		f.done <- p.r.try(ctx, chunk)
 	}()
 	<-runs // or the next would often run first
 	if p.underWay = append(p.underWay, f); p.quick {
@@ -42,20 +42,19 @@ func (p *pipeline) send(ctx context.Context, chunk []byte) error {
 }
 
 // await returns when at most so many chunks are under way. After an error, none is.
-func (p *pipeline) await(ctx context.Context, left int) (err error) {
+func (p *pipeline) await(ctx context.Context, left int) error {
+	var failed [][]byte
 	for len(p.underWay) > left {
 		f := p.underWay[0]
-		p.underWay = p.underWay[1:]
-		failed := <-f.ended
-		if failed != nil {
-			left = 0 // those behind it were refused, too
+		if p.underWay = p.underWay[1:]; !<-f.done {
+			failed, left = append(failed, f.chunk), 0
 		}
-		if err == nil && errors.As(failed, new(refusedStep)) {
-			failed = p.step(ctx, f.chunk) // now all before it are there
-		}
-		if p.quick = time.Since(f.began) < quickStep; err == nil {
-			err = failed
+		p.quick = failed == nil && time.Since(f.began) < quickStep
+	}
+	for _, chunk := range failed {
+		if err := p.r.step(ctx, chunk); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

@@ -52,13 +52,13 @@ func TestChunksAreSentAhead(t *testing.T) {
 	}{
 		"in order":    {func(seq uint64) time.Duration { return time.Duration(10+seq) * ms }, 2, chunks},
 		"a slow link": {func(uint64) time.Duration { return time.Second }, 1, chunks},
-		// Chunk 3 is sent again, and no other.
+		// Chunks 3 and 4 are sent again, and no others.
 		"one is overtaken": {func(seq uint64) time.Duration {
 			if seq == 2 {
 				return 100 * ms
 			}
 			return time.Duration(10+seq) * ms
-		}, 2, chunks + 1},
+		}, 2, chunks + 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			to := &link{cluster: newCluster(t), delay: c.delay}

@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"time"
@@ -63,7 +64,7 @@ func (r *restore) run(ctx context.Context, s *State) error {
 		return err
 	}
 	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1}
-	chunks := pipeline{step: r.step}
+	chunks := pipeline{r: r}
 	err := overlap(func(pass func([]byte) error) error {
 		return s.l.blocks(func(rows []byte) error {
 			chunk := wire.Restore{Step: wire.RestoreChunk, Seq: end.Seq, Data: rows}
@@ -82,10 +83,13 @@ func (r *restore) encode(cmd wire.Restore) []byte {
 	return wire.AppendRestore(nil, &cmd)
 }
 
-// refusedStep is the reason why the servers' state did not take a step.
-type refusedStep string
-
-func (r refusedStep) Error() string { return string(r) }
+// try makes a command once, and tells whether it is certain to have taken effect.
+func (r *restore) try(ctx context.Context, command []byte) bool {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	resp := r.c.Do(ctx, &wire.Request{Command: command})
+	return resp.Code == wire.OK && resp.Result.Err == ""
+}
 
 // step makes a command, and repeats it while its outcome is unknown: a step that comes twice takes effect once.
 func (r *restore) step(ctx context.Context, command []byte) error {
@@ -98,7 +102,7 @@ func (r *restore) step(ctx context.Context, command []byte) error {
 		case resp.Code == wire.OK && resp.Result.Err == "":
 			return nil
 		case resp.Code == wire.OK:
-			return refusedStep(resp.Result.Err)
+			return errors.New(resp.Result.Err)
 		case resp.Code == wire.Refused, resp.Code == wire.Denied:
 			return &RequestError{resp}
 		}
