@@ -9,6 +9,7 @@ import (
 	"concord/acl"
 	"concord/catalog"
 	"concord/catalog/health"
+	"concord/wire"
 )
 
 // nameServer is the agent's DNS, as far as verdicts depend on it.
@@ -32,10 +33,31 @@ func (q *request) sight() (view health.View, unseen []string) {
 	if unseen = q.outdated(); nodes {
 		unseen = append(unseen, unseenNodes)
 	}
-	if services {
-		unseen = append(unseen, unseenServices)
+	if view = q.view(nodes); services {
+		view.Hides, unseen = q.hidesInstances(), append(unseen, unseenServices)
 	}
-	return q.view(nodes), unseen
+	return view, unseen
+}
+
+// maxHiddenLookups bounds the services that one request asks about. Any others count as partly hidden.
+const maxHiddenLookups = 100
+
+// hidesInstances returns a health.View.Hides that asks the servers. They tell a client without a token nothing.
+func (q *request) hidesInstances() func(service string) bool {
+	left := maxHiddenLookups
+	return func(service string) bool {
+		if left--; left < 0 || q.isAnonymous() {
+			return true
+		}
+		query := &catalog.HealthServiceQuery{Service: service}
+		resp := q.do(&wire.Request{Read: &wire.Read{Query: query, Consistency: wire.Stale}})
+		return resp.Code != wire.OK || resp.Answer.Filtered
+	}
+}
+
+func (q *request) isAnonymous() bool {
+	rights, err := q.rights()
+	return err != nil || rights.Accessor == catalog.AnonymousID
 }
 
 // view judges as this agent's DNS does, for any datacenter.
@@ -172,7 +194,7 @@ func uiHealthService(q *request) (any, error) {
 	}
 	list := q.translateWAN(q.datacenter(), v).([]*catalog.CheckServiceNode)
 	nodes, services := q.hidden()
-	view := q.view(q.wasFiltered() || nodes || services && len(list) == 0)
+	view := q.view(q.wasFiltered() || nodes || services && (len(list) == 0 || q.isAnonymous()))
 	out := &judgedInstances{view.Service(q.arg, list), make([]*judgedInstance, len(list)), q.outdated()}
 	if view.Partial {
 		out.Unseen = append(out.Unseen, unseenInstances)
@@ -206,9 +228,9 @@ func (q *request) judgeServices(nodes []*catalog.NodeOverview, list iter.Seq[*ui
 	if !q.has("verdict") {
 		return
 	}
-	partial, _ := q.hidden()
+	view, _ := q.sight()
 	byName := map[string]*health.Service{}
-	for _, s := range q.view(partial).Services(nodes) {
+	for _, s := range view.Services(nodes) {
 		byName[strings.ToLower(s.Name)] = s
 	}
 	for s := range list {

@@ -13,6 +13,9 @@ import (
 type View struct {
 	OnlyPassing bool // dns_config.only_passing
 	Partial     bool // ACLs may hide instances
+	// Hides tells whether ACLs may hide instances of one service: rules tell "web" from "Web", but DNS does not. It is
+	// asked only about a service that would be down, and may be nil.
+	Hides func(service string) bool
 }
 
 // Service is the verdict on a service.
@@ -49,11 +52,12 @@ func (s *Service) add(i *catalog.NodeService, j Judgement) {
 
 // conclude gives the verdict once all instances are counted. It is never Down without the total.
 func (s *Service) conclude(v View) {
-	s.Partial, s.Reason = v.Partial, s.worst.reason()
+	down := s.Healthy == 0 && s.Failing > 0
+	s.Partial, s.Reason = v.Partial || down && v.Hides != nil && v.Hides(s.Name), s.worst.reason()
 	switch {
-	case s.Total == 0, s.Healthy == 0 && s.Failing > 0 && v.Partial:
+	case s.Total == 0, down && s.Partial:
 		s.Status = Unknown
-	case s.Healthy == 0 && s.Failing > 0:
+	case down:
 		s.Status = Down
 	case s.Healthy == 0:
 		s.Status = Maintenance

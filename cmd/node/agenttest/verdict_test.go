@@ -152,3 +152,30 @@ func TestVerdictKnowsItsLimits(t *testing.T) {
 		require.Contains(w, out, "The services were not checked: no server responds.")
 	})
 }
+
+// Rules tell "web" from "Web", but DNS does not.
+func TestVerdictMindsHiddenSpellings(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true}).Clients[0]
+		for i, c := range [][2]string{{"web", "critical"}, {"Web", "passing"}} {
+			a.Put("/v1/catalog/register", fmt.Sprintf(`{"Node":"n%d","Address":"10.9.0.1","Service":{"Service":%q},
+				"Check":{"Name":"host","Status":%q}}`, i, c[0], c[1]))
+		}
+		a.Put("/v1/acl/policy", fmt.Sprintf(`{"Name":"web","Rules":%q}`,
+			`node_prefix "" { policy = "read" } service "web" { policy = "read" }`))
+		const grant = `{"Policies":[{"Name":"web"}]}`
+		a.Put("/v1/acl/token/00000000-0000-0000-0000-000000000002", grant)
+		token := a.create("/v1/acl/token", grant).SecretID
+		paths := []string{verdicts, verdicts + "/services", verdicts + "/service/web"}
+		for _, path := range paths {
+			for _, secret := range []string{token, "anonymous"} {
+				require.Contains(w, a.as(secret, "GET "+path, "").Body, `"Status":"unknown"`, path)
+			}
+		}
+		a.Put("/v1/catalog/deregister", `{"Node":"n1"}`)
+		for _, path := range paths {
+			require.Contains(w, a.as(token, "GET "+path, "").Body, `"Status":"down"`, path)
+		}
+	})
+}

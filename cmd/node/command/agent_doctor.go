@@ -17,8 +17,9 @@ var doctorVerbs = []verb{{
 	synopsis: "Diagnoses a cluster and suggests fixes",
 	about: "Inspects a cluster through the HTTP API of an agent, and reports each problem with a remedy.\n  Give the " +
 		"HTTP addresses of more agents to compare their views and clocks. The token is sent to all of\n  them. It needs " +
-		"operator:read, agent:read, node:read and keyring:read.\n\n  Exit codes: 0 if there is no problem, 2 if there is " +
-		"one, 1 for a usage error.\n  Notes are not problems.\n\n  All servers of a cluster:\n\n      $ PROGRAM doctor " +
+		"operator:read, agent:read, node:read, service:read and keyring:read.\n\n  Exit codes: 0 if there is no problem, " +
+		"2 if there is one, 1 for a usage error.\n  Notes are not problems." +
+		"\n\n  All servers of a cluster:\n\n      $ PROGRAM doctor " +
 		"10.0.0.1:8500 10.0.0.2:8500 10.0.0.3:8500\n\n  A server that does not start:\n\n      $ PROGRAM doctor " +
 		"-data-dir=/var/lib/concord\n\n  For a script:",
 	example: "doctor -json", setup: examine,

@@ -199,7 +199,7 @@ var rules = []rule{
 		"Start it: it rejoins if it reaches the other servers. If it does not rejoin, " +
 			"remove its data directory first."},
 	{"token-weak", Warning, "The token lacks permissions that the doctor needs.", each(denied), nil,
-		"Pass a token with operator:read, agent:read, node:read and keyring:read in -token."},
+		"Pass a token with operator:read, agent:read, node:read, service:read and keyring:read in -token."},
 	{"service-degraded", Note, "Some instances of a service fail, and others are healthy.",
 		servicesThatAre(health.Degraded), nil,
 		"DNS returns only the healthy ones. Repair the check or the node that is named."},
