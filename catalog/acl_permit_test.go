@@ -144,6 +144,7 @@ var commandNeeds = []struct {
 	{&DeletePeering{"east"}, "peering:write"},
 	{&SetVirtualRanges{}, "operator:write"},
 	{&TendHistory{}, nobody},
+	{&UseTokens{}, nobody}, // but see TestUsesAreRecordedHourly
 	{&RevertKeys{Scope: KeyScope{Key: "mortal"}, At: Moment{Index: 10}}, "key:write mortal"},
 	{&PurgeHistory{Kind: "key"}, "operator:write"},
 	{&AssignAddresses{Service: "web", Addresses: []string{"10.0.0.1"}}, "mesh:write"},

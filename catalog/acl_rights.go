@@ -391,11 +391,12 @@ func (g *Guarded) refuse(a *applier) *Result {
 	if rights == nil || rights.endedAt(g.Time) {
 		return &Result{Err: ErrNoToken.Error(), Denied: true}
 	}
+	a.time = g.Time
 	if err := g.Command.permit(a, rights); err != nil {
 		var denied *Denied
 		return &Result{Err: err.Error(), Denied: errors.As(err, &denied)}
 	}
-	a.by, a.time = rights, g.Time
+	a.by = rights
 	if txn, ok := g.Command.(*TxnWrite); ok {
 		if denied := failing(txn.Ops, a.permitOp); len(denied) > 0 {
 			return &Result{Txn: &TxnAnswer{Errors: denied}}

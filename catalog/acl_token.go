@@ -24,6 +24,7 @@ type Token struct {
 	AuthMethod     string    `json:",omitempty"` // empty if the token is not from a login
 	ExpirationTime time.Time `json:",omitzero"`
 	CreateTime     time.Time
+	LastUsedTime   time.Time `json:",omitzero" archive:"-"` // its last use in this datacenter, to within about an hour
 	Hash           []byte
 	RaftIndex
 	Expansion *Expansion `json:"-"` // only in answers that are to have it
@@ -50,6 +51,10 @@ func (t *Token) Fields(c *field.Coder) {
 	}
 	c.Since(sinceConsul2)
 	c.String(&t.Name)
+	if c.On(field.Wire) {
+		c.Since(kindUseTokens)
+		describeTime(c, &t.LastUsedTime)
+	}
 }
 
 // Empty tells that the token gives no permissions.
@@ -82,6 +87,7 @@ func (w *WriteToken) validate() error {
 
 func (w *WriteToken) prepare() error {
 	t := &w.Token
+	t.LastUsedTime = time.Time{} // clients write back what they have read
 	if t.dropLoginName(); w.Create {
 		for _, id := range []struct{ what, value string }{{"AccessorID", t.AccessorID}, {"SecretID", t.SecretID}} {
 			if validateUUID(id.value) != nil {
@@ -213,6 +219,9 @@ func (a *applier) deleteToken(t *Token) {
 	primary := key(tableTokens, strings.ToLower(t.AccessorID))
 	a.noteToken(t.AccessorID, t, false)
 	a.delete(primary)
+	if !a.lastUse(t).IsZero() {
+		a.delete(useKey(t))
+	}
 	a.dropName(tableTokenSecrets, Fingerprint(t.SecretID), primary)
 	a.touchToken(t)
 	a.retire(topicToken(Fingerprint(t.SecretID)))
@@ -295,6 +304,7 @@ type TokensQuery struct {
 	AuthMethod  string
 	Expiring    bool // those that expire
 	Expanded    bool // with what they grant
+	Used        bool // with LastUsedTime, whose changes wake no watcher
 }
 
 func (q *TokensQuery) Fields(c *field.Coder) {
@@ -303,6 +313,8 @@ func (q *TokensQuery) Fields(c *field.Coder) {
 	}
 	c.Bool(&q.Expiring)
 	c.Bool(&q.Expanded)
+	c.Rare()
+	c.Bool(&q.Used)
 }
 
 func (*TokensQuery) topics() []Topic {
@@ -341,13 +353,16 @@ func (q *TokensQuery) redact(s *redactor, value any) any {
 const Hidden = "<hidden>"
 
 func (q *TokensQuery) run(r *reader) Answer {
-	list := []*Token{}
+	list, used := []*Token{}, q.Used && r.recordsUses()
 	take := func(t *Token) {
 		if t == nil || !q.wants(t) || !q.wants(r.shownToken(t)) { // names cost more than the token, and may be gone
 			return
 		}
 		if list = append(list, t); q.Expanded {
 			t.Expansion = r.expand(t)
+		}
+		if used {
+			t.LastUsedTime = r.lastUse(t)
 		}
 	}
 	switch {

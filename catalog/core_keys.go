@@ -56,6 +56,8 @@ const (
 	tableImported byte = 0x33 // peer, service -> Imported
 
 	tableSessionChecks byte = 0x34 // node, name of a session, check ID -> key in tableChecks
+
+	tableTokenUses byte = 0x35 // accessor -> tokenUse
 )
 
 const (

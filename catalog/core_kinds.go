@@ -70,10 +70,14 @@ var commands = numbered("command", []Command{
 	50:            nil, // sinceRouting: Imported.Routing, DeleteAuthMethod.LocalOnly and AnyBehindTCP
 	51:            nil, // sinceRequestLimit: the entry control-plane-request-limit
 
+	kindUseTokens: new(UseTokens),
+
 	SinceHistory: nil, // a command with its origin (wire.WithOrigin), the entry history, ModifyTime and StatusSince
 	54:           new(TendHistory),
 	kindRevert:   new(RevertKeys),
 	kindPurge:    new(PurgeHistory),
+
+	sinceCheckedRevert: nil, // RevertKeys.UnchangedSince
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.
@@ -81,8 +85,11 @@ const SinceHistory = 53
 
 const (
 	kindDeleteEntry = 34
+	kindUseTokens   = 52
 	kindRevert      = 55
 	kindPurge       = 56
+
+	sinceCheckedRevert = 57
 )
 
 // MayEnableHistory tells whether a command of a kind may turn the history on. In a cluster that was founded with it,
@@ -91,8 +98,10 @@ func MayEnableHistory(kind uint8, founded bool) bool {
 	return kind >= SinceHistory || founded && kind == kindDeleteEntry
 }
 
-// NeedsHistory tells whether commands of a kind have an effect only while the history is on.
-func NeedsHistory(kind uint8) bool { return kind == kindRevert || kind == kindPurge }
+// NeedsHistory tells whether commands of a kind are accepted only while the history is on.
+func NeedsHistory(kind uint8) bool {
+	return kind == kindRevert || kind == sinceCheckedRevert || kind == kindPurge || kind == kindUseTokens
+}
 
 const (
 	sinceParts         = 43
@@ -303,6 +312,8 @@ var tables = [...]func(k, value []byte) (row, error){
 	tableImported: localRow[Imported],
 
 	tableSessionChecks: pointerRow(tableChecks),
+
+	tableTokenUses: localRow[tokenUse],
 }
 
 // kinds is such a list.

@@ -55,6 +55,7 @@ var unchecked = []string{"WriteAuthMethod", "DeleteAuthMethod", "WriteBindingRul
 	"GatewayServicesQuery", "AssignAddresses", "SetVirtualRanges", "VirtualRangesQuery",
 	"WritePeering", "DeletePeering", "WriteImported", "PeeringsQuery", "ExportedQuery", "ExportQuery", "ImportedQuery",
 	"PeerQuery", "RoutingQuery", "WriteTrust", "TrustQuery", "MeshGatewaysQuery", "InitialTokensQuery",
+	"UseTokens", // TestUsesAreRecordedHourly
 	// history_test.go compares these with earlier reads.
 	"TendHistory", "RevertKeys", "PurgeHistory", "HistoryConfigQuery", "HistoryStatusQuery", "HistoryQuery", "PastQuery",
 	"RevertQuery"}
@@ -106,6 +107,9 @@ func TestEveryTableIsTakenOver(t *testing.T) {
 		&WriteWithTTL{KVWrite{Op: KVSet, Key: "d"}, time.Hour},
 		&WriteQuery{Query: PreparedQuery{ID: idA, Name: "q"}}, &WritePolicy{Policy{ID: idA, Name: "p"}, true},
 		&WriteRole{Role{ID: idA, Name: "r"}, true}, &WriteToken{Token{AccessorID: idA, SecretID: idB}, true},
+		historyEntry(t, ""),
+		&Guarded{Client: Client{Token: Fingerprint(idB)}, Time: dawn, Command: &UseTokens{[]string{Fingerprint(idB)}}},
+		historyEntry(t, `,"Enabled":false`),
 		&WriteAuthMethod{AuthMethod{Name: "m"}}, &WriteBindingRule{BindingRule{ID: idA, AuthMethod: "m"}, true},
 		&WriteAuthority{Authority{ID: "a", PrivateKey: "k", RootCert: "c", Config: &AuthorityConfig{},
 			Roots: []*Root{{ID: "r", Active: true}}}},

@@ -48,6 +48,8 @@ const (
 	HistoryInvalid
 	// HistoryLocked says that a revert would change a key that a session holds.
 	HistoryLocked
+	// HistoryChanged says that a key has changed since the dry run of a revert.
+	HistoryChanged
 )
 
 func (e *HistoryError) Error() string { return e.Text }

@@ -18,12 +18,17 @@ type RevertKeys struct {
 	// Undo is the index of one command, in place of At. Only its changes are taken back, and keys that have changed again
 	// since stay as they are.
 	Undo uint64
+	// UnchangedSince is the Seen of a dry run, or 0. Nothing is reverted if a key in the scope has changed after that
+	// index. For an Undo, only the keys of its command count.
+	UnchangedSince uint64
 }
 
 func (c *RevertKeys) Fields(f *field.Coder) {
 	f.Record(&c.Scope)
 	f.Record(&c.At)
 	f.Uint64(&c.Undo)
+	f.Since(sinceCheckedRevert)
+	f.Uint64(&c.UnchangedSince)
 }
 
 var errRevertTarget = errors.New("Give either At, an index or a time to go back to, or Undo, the index of one change")
@@ -56,6 +61,8 @@ func (c *RevertKeys) permit(a *applier, by *Rights) error {
 type Reverted struct {
 	// At is the index whose state the keys get.
 	At uint64
+	// Seen is the index of the state that a dry run has seen. Give it to the revert as UnchangedSince.
+	Seen uint64 `json:",omitempty"`
 	// Created, Updated and Deleted count the keys that the revert changes.
 	Created, Updated, Deleted uint64
 	// Skipped counts the keys that an Undo leaves alone, because they have changed again.
@@ -83,6 +90,8 @@ func (r *Reverted) Fields(c *field.Coder) {
 	field.List(c, &r.Keys, field.Value)
 	c.Strings(&r.Excluded)
 	field.Optional(c, &r.Error)
+	c.Rare()
+	c.Uint64(&r.Seen)
 }
 
 func (k *RevertedKey) Fields(c *field.Coder) {
@@ -115,6 +124,9 @@ func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Rev
 		return nil, &Reverted{Error: refusal}
 	}
 	p.read(r, c.Scope)
+	if refusal := c.outdated(p, now); refusal != nil {
+		return nil, &Reverted{Error: refusal}
+	}
 	var steps []revertStep
 	out, found := &Reverted{At: p.index, Keys: []RevertedKey{}, Excluded: p.excluded}, c.Undo == 0
 	for _, name := range p.names() {
@@ -139,6 +151,24 @@ func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Rev
 			fmt.Sprintf("The history has no change of %q at index %d", c.Scope.Key, c.Undo)}}
 	}
 	return steps, out
+}
+
+// outdated tells why the revert may differ from its dry run.
+func (c *RevertKeys) outdated(p *past, now uint64) *HistoryError {
+	if c.UnchangedSince == 0 {
+		return nil
+	}
+	if c.UnchangedSince < p.index || c.UnchangedSince > now {
+		return &HistoryError{HistoryInvalid, fmt.Sprintf("UnchangedSince must be from index %d, which the keys return to, "+
+			"to the present one. Take it from a dry run of this revert", p.index)}
+	}
+	for _, name := range p.names() {
+		if v := p.versions[name]; (c.Undo == 0 || v.first == c.Undo) && v.last > c.UnchangedSince {
+			return &HistoryError{HistoryChanged, fmt.Sprintf("The key %q has changed at index %d, after the dry run at "+
+				"index %d, so nothing was reverted. Repeat the dry run", name, v.last, c.UnchangedSince)}
+		}
+	}
+	return nil
 }
 
 // step returns the write that gives a key its past version, and counts it; nil: the key has that value.
@@ -200,5 +230,6 @@ func (q *RevertQuery) run(r *reader) Answer {
 		return Answer{Value: &Reverted{Error: &HistoryError{HistoryInvalid, err.Error()}}, Index: 1}
 	}
 	_, out := q.Revert.plan(r, r.history(), r.index())
+	out.Seen = r.index()
 	return Answer{Value: out, Index: max(1, out.At)}
 }

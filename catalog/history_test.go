@@ -76,7 +76,7 @@ func (s *recorded) keys(prefix string) []*DirEntry {
 func (s *recorded) revert(c RevertKeys) *Reverted {
 	dry := s.run(s, &RevertQuery{c}).Value.(*Reverted)
 	done := s.do(&c).Record.Value.(*Reverted)
-	dry.At = done.At // the test's view does not know its index
+	dry.At, dry.Seen = done.At, 0 // the test's view does not know its index
 	require.Equal(s, dry, done)
 	return done
 }
@@ -316,4 +316,32 @@ func TestTimeDoesNotGoBack(t *testing.T) {
 	s.index++
 	s.from(s.machine, nil, Origin{Time: dawn.Add(-time.Hour)}, &KVWrite{Op: KVSet, Key: "b"})
 	require.Equal(t, timeOf(at), s.keys("b")[0].ModifyTime)
+}
+
+func TestRevertChecksWhatItsDryRunSaw(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]*KVWrite{
+		"updated": {Op: KVSet, Key: "shop/a", Value: []byte("3")},
+		"deleted": {Op: KVDelete, Key: "shop/a"},
+		"tree":    {Op: KVDeleteTree, Key: "sh"},
+		"created": {Op: KVSet, Key: "shop/new"},
+	} {
+		s, shop := newRecorded(t), KeyScope{"shop/", true}
+		at := Moment{Index: s.set("shop/a", "1")}
+		seen := s.set("shop/a", "2")
+		s.set("other", "1")
+		s.do(change)
+		before := s.keys("")
+		require.Equal(t, HistoryChanged, s.revert(RevertKeys{Scope: shop, At: at, UnchangedSince: seen}).Error.Reason, name)
+		require.Equal(t, HistoryInvalid, s.revert(RevertKeys{Scope: shop, At: at, UnchangedSince: 1}).Error.Reason)
+		require.False(t, s.do(&RevertKeys{Scope: shop, At: at, UnchangedSince: s.index + 1}).OK, "it is in the future")
+		require.Equal(t, before, s.keys(""))
+
+		undone := s.revert(RevertKeys{Scope: shop, Undo: seen, UnchangedSince: seen})
+		require.Equal(t, name == "created", undone.Error == nil, "%s: an undo minds only its own keys", name)
+		seen = s.index
+		s.set("other", "2")
+		require.Nil(t, s.revert(RevertKeys{Scope: shop, At: at, UnchangedSince: seen}).Error)
+		require.Equal(t, []string{"shop/a=1/0"}, values(s.keys("shop/")))
+	}
 }

@@ -316,6 +316,9 @@ var allowed = []string{
 	"HTTPHeaderFilter.Set is null",
 	"KVPair.ModifyTime is unknown", // the difference history-times
 	"HealthCheck.StatusSince is unknown",
+	"ACLToken.LastUsedTime is unknown",
+	"ACLTokenListEntry.LastUsedTime is unknown",
+	"ACLTokenExpanded.LastUsedTime is unknown",
 }
 
 func typeOf(into any) reflect.Type {

@@ -51,6 +51,7 @@ type Agent struct {
 	events *events
 	limits *limits
 	tally  *tally.Table // nil at a client agent
+	uses   *tokenUses   // nil there, too, and without ACLs
 	report *telemetry.Reporter
 	cache  *httpapi.Cache
 	conns  *descriptors.Pool // of all listeners
@@ -217,6 +218,10 @@ func (a *Agent) openNode() error {
 		a.tally, cfg.Meter = tally.New(time.Now()), a.meter
 		go a.advanceTally()
 	}
+	if cfg.Server && cfg.ACL.Enabled {
+		a.uses = &tokenUses{seen: map[string]bool{}}
+		cfg.Syncs = a.uses.note
+	}
 	if err := a.gossipIdentity(&cfg); err != nil {
 		return err
 	}
@@ -254,6 +259,9 @@ func (a *Agent) openNode() error {
 	a.onClose(a.stopRunner)
 	a.onClose(a.endJobs)
 	go a.watchRunner()
+	if a.uses != nil {
+		go a.recordUses()
+	}
 	return nil
 }
 
@@ -368,13 +376,13 @@ const syncWait = 500 * time.Millisecond
 
 // change changes the local agent, and waits until registrations are on disk. Those that cannot be saved have no effect.
 // It also waits for the servers, because programs look for a service right after they have registered it.
-func (a *Agent) change(ctx context.Context, f func(time.Duration, *local.State) error) error {
+func (a *Agent) change(ctx context.Context, client string, f func(time.Duration, *local.State) error) error {
 	var refused error
 	var records []local.Record
 	synced := make(chan struct{})
 	err := a.runner.Call(ctx, func(n *node.Node) {
 		n.WithAgent(func(now time.Duration, s *local.State) {
-			s.Note()
+			s.Note(client)
 			refused, records = f(now, s), s.Unsaved()
 			s.Await(func() { close(synced) })
 		})

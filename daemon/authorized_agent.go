@@ -336,7 +336,7 @@ func (c *authorizedAgent) Change(ctx context.Context, f httpapi.AgentChange) err
 	if c.given {
 		own = []byte(c.token)
 	}
-	return c.agent.change(ctx, func(now time.Duration, s *local.State) error {
+	return c.agent.change(ctx, c.from.Address, func(now time.Duration, s *local.State) error {
 		return f(authorizedChange{now: now, state: s, by: rights, node: c.agent.cfg.Node.Name, token: own})
 	})
 }

@@ -26,7 +26,7 @@ func (a *Agent) counts(req *wire.Request) bool {
 
 // count counts a request of this server's own client, which has its response.
 func (a *Agent) count(req *wire.Request, resp *wire.Response) {
-	if a.counts(req) {
+	if a.uses.note(req); a.counts(req) {
 		k, c := tally.Describe(req)
 		a.tally.Add(&k, tally.Outcome(c, resp, tally.Size(resp)))
 	}
@@ -34,6 +34,7 @@ func (a *Agent) count(req *wire.Request, resp *wire.Response) {
 
 // Count implements httpapi.Tally.
 func (a *Agent) Count(req *wire.Request, resp *wire.Response, clients ...*wire.Origin) {
+	a.uses.note(req)
 	k, c := tally.Describe(req)
 	c = tally.Outcome(c, resp, tally.Size(resp))
 	for _, o := range clients {
@@ -53,6 +54,7 @@ func (a *Agent) meter(req *wire.Request) node.Meter {
 	if req.Forwarded {
 		return nil
 	}
+	a.uses.note(req)
 	m := &meter{table: a.tally}
 	m.key, m.counts = tally.Describe(req)
 	return m

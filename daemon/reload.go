@@ -85,7 +85,7 @@ func (a *Agent) Reload(ctx context.Context) error {
 	if err := a.runner.Call(a.ctx, func(n *node.Node) { refused = n.Reload(c.Node) }); err != nil || refused != nil {
 		return fmt.Errorf("reload: %w", errors.Join(err, refused))
 	}
-	err = a.change(a.ctx, func(now time.Duration, s *local.State) error {
+	err = a.change(a.ctx, "", func(now time.Duration, s *local.State) error {
 		if c.Meta != nil {
 			s.SetMeta(now, c.Meta)
 		}

@@ -40,7 +40,8 @@ func (n *Node) syncCommand(op local.Op) {
 		n.local.Replied(n.now, op.ID, local.Reply{Err: errOutsideGossip})
 		return
 	}
-	n.ask(&wire.Request{Token: op.Token, Command: wire.AppendCommand(nil, op.Command)}, func(resp *wire.Response) {
+	req := &wire.Request{Token: op.Token, Command: wire.AppendCommand(nil, op.Command), Origin: wire.Origin{For: op.For}}
+	n.askToSync(req, func(resp *wire.Response) {
 		var r local.Reply
 		switch resp.Code {
 		case wire.OK:
@@ -54,6 +55,13 @@ func (n *Node) syncCommand(op local.Op) {
 	})
 }
 
+func (n *Node) askToSync(req *wire.Request, done func(*wire.Response)) {
+	if n.cfg.Syncs != nil {
+		n.cfg.Syncs(req)
+	}
+	n.ask(req, done)
+}
+
 // syncQueries asks one query after the other and answers the op with all of them.
 func (n *Node) syncQueries(op local.Op, r local.Reply, rest []catalog.Query) {
 	if len(rest) == 0 {
@@ -64,7 +72,7 @@ func (n *Node) syncQueries(op local.Op, r local.Reply, rest []catalog.Query) {
 	if op.After != 0 {
 		read.MinIndex, read.Wait, read.Consistency = op.After, op.Wait, wire.Stale
 	}
-	n.ask(&wire.Request{Token: op.Token, Read: read}, func(resp *wire.Response) {
+	n.askToSync(&wire.Request{Token: op.Token, Read: read}, func(resp *wire.Response) {
 		if err := ResponseError(resp); err != nil {
 			n.local.Replied(n.now, op.ID, local.Reply{Err: err})
 			return

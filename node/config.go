@@ -41,6 +41,8 @@ type Config struct {
 	Admit func(*wire.Request) *wire.Response
 	// Meter begins to count a request of another node; nil: none is counted. It returns nil for one that is not.
 	Meter func(*wire.Request) Meter
+	// Syncs hears of the requests of this node's own anti-entropy, which no Meter does. It may be nil.
+	Syncs func(*wire.Request)
 
 	// Bootstrap: form a cluster of this server alone, at once. Expect: form one when so many servers
 	// have met. At most one of them; neither: join an existing cluster.

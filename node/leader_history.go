@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -87,7 +88,7 @@ func (h *historyKeeper) withOrigin(c *call, entry []byte, place int) []byte {
 	}
 	from := c.req.Origin
 	s.n.sign(&from, false)
-	origin := catalog.Origin{Time: s.n.wallTime(), Agent: from.Agent, Address: from.Address}
+	origin := catalog.Origin{Time: s.n.wallTime(), Agent: from.Agent, Address: cmp.Or(from.Address, from.For)}
 	if client := s.n.Client(c.req); client != nil && wire.IsRestore(entry) {
 		origin.Token = client.Token
 	}

@@ -225,6 +225,7 @@ func homeCases() []homeCase {
 		leaders(&catalog.CopyACL{Part: true, ACLChanges: catalog.ACLChanges{Tokens: []catalog.Token{global}}}),
 		leaders(&catalog.CopyConfigEntries{More: true}),
 		leaders(&catalog.BindGateways{}),
+		leaders(&catalog.UseTokens{}),
 		leaders(&catalog.WritePeering{Peering: catalog.Peering{ID: id, Name: "west", State: catalog.PeeringPending}}),
 		leaders(&catalog.WriteImported{PeeringID: id, Imported: catalog.Imported{Peer: "east", Service: "db"}}),
 		leaders(&catalog.WriteTrust{PeeringID: id, Trust: catalog.Trust{Peer: "east", Domain: "east.consul",

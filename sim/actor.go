@@ -26,7 +26,7 @@ var workloads = [...]func(*World) []actor{clients, watchers, eventSenders, keyRo
 	ttlWriters, queryClients, permissionActors, tokenIssuers, authorityCreators, loginClients, changeReaders,
 	entryWriters, peeringClients, impatientWriters, onOffWriters, foreignPools, secondaryWriters,
 	bulkWriters,
-	forwardedWriters, replicaCheckers, pastUsers}
+	forwardedWriters, replicaCheckers, pastUsers, useRecorders}
 
 // makeActors makes the actors of all datacenters.
 func (w *simulation) makeActors() {

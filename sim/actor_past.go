@@ -63,7 +63,11 @@ func (x *pastWriter) command() catalog.Command {
 	case n < 2:
 		return &catalog.PurgeHistory{Kind: "key", Names: scope}
 	case n < 6:
-		return &catalog.RevertKeys{Scope: scope, At: catalog.Moment{Index: max(1, recent)}}
+		revert := &catalog.RevertKeys{Scope: scope, At: catalog.Moment{Index: max(1, recent)}}
+		if r.Chance(1, 3) {
+			revert.UnchangedSince = recent + r.Uint64N(now.Index-recent+1)
+		}
+		return revert
 	case n < 9:
 		if e := now.Keys[key]; e != nil && r.Chance(3, 4) {
 			recent = e.ModifyIndex

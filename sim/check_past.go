@@ -69,6 +69,7 @@ func (c *checkers) follows(e *raft.Entry) {
 	if s.Settings != nil && origin.Time.IsZero() {
 		c.w.fail("history", "the history is on at index %d, but the leader has given that entry no time", s.Index)
 	}
+	c.usesAreQuiet(s.Command, s.Index, out.Topics, s.Result.OK, s.Settings != nil)
 	c.verify("history", p.Add(s))
 }
 

@@ -17,7 +17,7 @@ var restoreFaultKinds = []faultKind{
 }
 
 // restoreWorkloads are the workloads whose checks know that a restore undoes acknowledged writes.
-var restoreWorkloads = []func(*World) []actor{clients, watchers, entryWriters, replicaCheckers, pastUsers}
+var restoreWorkloads = []func(*World) []actor{clients, watchers, entryWriters, replicaCheckers, pastUsers, useRecorders}
 
 // restoring is the preset with two datacenters that operators restore and rebuild.
 func restoring(seed uint64) Options {

@@ -16,6 +16,9 @@ type Origin struct {
 	// Address is the client's IP address as that agent sees it, or UnixAddress. Empty: the agent asks for itself, or is
 	// of a release that does not tell.
 	Address string
+	// For is the address of the client whose change of an agent's services that agent writes for itself. It is only for
+	// the history: limits and counts treat the request as the agent's own.
+	For string
 	// UserAgent is what the client says about itself.
 	UserAgent string
 	// DNS tells that the client made a DNS query.
@@ -40,7 +43,7 @@ const (
 // Bounded returns the origin with texts that are short, and safe to store and to print.
 func (o Origin) Bounded() Origin {
 	o.Agent, o.Address = Printable(o.Agent, maxOriginAgent), Printable(o.Address, maxOriginAddress)
-	o.UserAgent = Printable(o.UserAgent, maxUserAgent)
+	o.For, o.UserAgent = Printable(o.For, maxOriginAddress), Printable(o.UserAgent, maxUserAgent)
 	return o
 }
 
@@ -67,8 +70,12 @@ func Printable(text string, limit int) string {
 }
 
 func appendOrigin(p []byte, o *Origin) []byte {
-	p = msgpack.AppendString(msgpack.AppendString(msgpack.AppendArray(p, 5), o.Agent), o.Address)
-	return msgpack.AppendBool(msgpack.AppendBool(msgpack.AppendString(p, o.UserAgent), o.DNS), o.Remote)
+	p = msgpack.AppendString(msgpack.AppendString(msgpack.AppendArray(p, 5+min(1, len(o.For))), o.Agent), o.Address)
+	p = msgpack.AppendBool(msgpack.AppendBool(msgpack.AppendString(p, o.UserAgent), o.DNS), o.Remote)
+	if o.For != "" {
+		p = msgpack.AppendString(p, o.For)
+	}
+	return p
 }
 
 func readOrigin(r *reader) Origin {
@@ -77,6 +84,9 @@ func readOrigin(r *reader) Origin {
 	}
 	more := r.Fields(5)
 	o := Origin{Agent: r.Str(), Address: r.Str(), UserAgent: r.Str(), DNS: r.Bool(), Remote: r.Bool()}
+	if more > 0 {
+		o.For, more = r.Str(), more-1
+	}
 	r.Skip(more)
 	return o
 }

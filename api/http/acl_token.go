@@ -14,7 +14,7 @@ import (
 
 func listTokens(q *request) (any, error) {
 	list := &catalog.TokensQuery{Policy: q.params.Get("policy"), Role: q.params.Get("role"),
-		ServiceName: q.params.Get("servicename"), AuthMethod: q.params.Get("authmethod")}
+		ServiceName: q.params.Get("servicename"), AuthMethod: q.params.Get("authmethod"), Used: true}
 	given := 0
 	for _, by := range []string{list.Policy, list.Role, list.ServiceName, list.AuthMethod} {
 		if by != "" {
@@ -90,7 +90,7 @@ func readToken(q *request) (any, error) {
 	if err := checkID("token", q.arg); err != nil {
 		return nil, q.lookupError(err)
 	}
-	t, err := q.findToken(&catalog.TokensQuery{Accessor: q.arg, Expanded: q.has("expanded")})
+	t, err := q.findToken(&catalog.TokensQuery{Accessor: q.arg, Expanded: q.has("expanded"), Used: true})
 	if err != nil || t.Expansion == nil {
 		return t, err
 	}
@@ -105,7 +105,7 @@ func readOwnToken(q *request) (any, error) {
 	if q.secret() == "" && token == catalog.Fingerprint("") {
 		return nil, q.lookupError(errNoSuchToken)
 	}
-	t, err := q.findToken(&catalog.TokensQuery{Secret: token})
+	t, err := q.findToken(&catalog.TokensQuery{Secret: token, Used: true})
 	if err != nil && err.Error() == catalog.ErrNoToken.Error() {
 		return nil, errNoSuchToken
 	}

@@ -41,7 +41,8 @@ func pastMoment(name, text string) (catalog.Moment, error) {
 }
 
 var historyStatuses = map[catalog.HistoryReason]int{catalog.HistoryGone: http.StatusGone,
-	catalog.HistoryInvalid: http.StatusBadRequest, catalog.HistoryLocked: http.StatusConflict}
+	catalog.HistoryInvalid: http.StatusBadRequest, catalog.HistoryLocked: http.StatusConflict,
+	catalog.HistoryChanged: http.StatusPreconditionFailed}
 
 func historyError(e *catalog.HistoryError) error {
 	return &status{cmp.Or(historyStatuses[e.Reason], http.StatusInternalServerError), e.Text}

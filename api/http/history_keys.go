@@ -71,6 +71,8 @@ type revert struct {
 	Undo uint64
 	// DryRun only reports what would change.
 	DryRun bool
+	// UnchangedSince is the Seen of a dry run. If one of the keys has changed since, the revert fails with 412.
+	UnchangedSince uint64
 }
 
 // indexOrTime is a number or a text in JSON.
@@ -102,7 +104,7 @@ func revertKeys(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := catalog.RevertKeys{Scope: catalog.KeyScope{Key: in.Key}, At: at, Undo: in.Undo}
+	c := catalog.RevertKeys{Scope: catalog.KeyScope{Key: in.Key}, At: at, Undo: in.Undo, UnchangedSince: in.UnchangedSince}
 	if in.Prefix != nil {
 		c.Scope = catalog.KeyScope{Key: *in.Prefix, Prefix: true}
 	}

@@ -195,9 +195,9 @@
 
 - id: history-times
   section: Keys, sessions and locks
-  subject: when a key or a check's status changed
+  subject: when a key or a check's status changed, and when a token was last used
   consul: not known
-  concord: in `ModifyTime` and `StatusSince`, while the [history](guides/history.md) is on
+  concord: in `ModifyTime`, `StatusSince` and `LastUsedTime`, while the [history](guides/history.md) is on
   reason: operators need it; a client that refuses unknown fields needs `disable_history`
 
 - id: key-characters

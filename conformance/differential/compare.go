@@ -35,6 +35,9 @@ var (
 	virtualIPPattern = regexp.MustCompile(`\b240\.0\.\d+\.\d+\b`) // each side has its own history of assignments
 )
 
+// lastUse is the line in which commands print a token's LastUsedTime (normal.Added).
+var lastUse = regexp.MustCompile(`(?m)^Last Used Time:.*\n`)
+
 // normalise replaces the values that differ between two runs of one program.
 func (s *side) normalise(key string, value any, sorted bool) any {
 	if key == "LastHeartbeat" { // a peering has none in its first seconds

@@ -235,7 +235,7 @@ func (s *side) command(o operation) response {
 	case json.Unmarshal(out.Bytes(), &body) == nil:
 		r["body"] = body
 	default:
-		r["output"] = normal.Squeeze(out.String())
+		r["output"] = normal.Squeeze(lastUse.ReplaceAllString(out.String(), ""))
 	}
 	return r
 }

@@ -33,8 +33,10 @@ var Volatile = map[string]string{
 	"X-Consul-Index": "$index", "X-Consul-Contenthash": "$hash", "Age": "$any",
 }
 
-// Added tells whether a field is one that Concord's history adds to keys and checks. Consul has none of them.
-func Added(field string) bool { return field == "ModifyTime" || field == "StatusSince" }
+// Added tells whether a field is one that Concord's history adds to keys, checks and tokens. Consul has none.
+func Added(field string) bool {
+	return field == "ModifyTime" || field == "StatusSince" || field == "LastUsedTime"
+}
 
 // Known tells identifiers with a meaning of their own, such as the anonymous token's.
 func Known(uuid string) bool { return strings.HasPrefix(uuid, "00000000-0000-0000-0000-") }

@@ -6,15 +6,21 @@ type await struct {
 	noting bool
 	noted  map[group]bool // out of sync since Note
 	told   map[group][]func()
+	client string           // who makes the change since Note
+	causes map[group]string // who has put a group out of sync; empty: the agent, or several
 }
 
-// Note begins a change of which a client wants to know when the servers have it (Await).
-func (l *State) Note() { l.sync.await.noting, l.sync.await.noted = true, map[group]bool{} }
+// Note begins a change of which a client wants to know when the servers have it (Await). The client's address
+// becomes Op.For.
+func (l *State) Note(client string) {
+	w := &l.sync.await
+	w.noting, w.noted, w.client = true, map[group]bool{}, client
+}
 
 // Await calls done once the servers have answered to what changed since Note, or cannot be asked now.
 func (l *State) Await(done func()) {
 	w := &l.sync.await
-	w.noting = false
+	w.noting, w.client = false, ""
 	left := 1
 	one := func() {
 		if left--; left == 0 {
@@ -34,12 +40,18 @@ func (w *await) note(g group) {
 	if w.noting {
 		w.noted[g] = true
 	}
+	if earlier, ok := w.causes[g]; ok && earlier != w.client {
+		w.causes[g] = ""
+	} else {
+		w.causes[g] = w.client
+	}
 }
 
 // over tells the clients that wait for a group.
 func (w *await) over(g group) {
 	told := w.told[g]
 	delete(w.told, g)
+	delete(w.causes, g)
 	for _, f := range told {
 		f()
 	}

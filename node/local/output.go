@@ -29,6 +29,8 @@ type Op struct {
 	Token string
 	// Command has to be committed.
 	Command catalog.Command
+	// For is the client (Note) whose change the command carries. It is empty if there is none, or more than one cause.
+	For string
 	// Queries have to be answered with default consistency. No answer may be older than the reply to any earlier Op.
 	Queries []catalog.Query
 	// After, if not 0, makes the one query a watch. Any server may answer it, as soon as its answer is newer than this

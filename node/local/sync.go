@@ -69,7 +69,7 @@ func newSyncer() syncer {
 	return syncer{
 		queued: map[group]bool{}, busy: map[group]bool{}, flights: map[uint64]*flight{},
 		polls: map[uint64]CheckDefinition{}, refusals: map[group]int{}, wantFull: true, clusterSize: 1,
-		refusalTold: -refusalSpacing, await: await{told: map[group][]func(){}},
+		refusalTold: -refusalSpacing, await: await{told: map[group][]func(){}, causes: map[group]string{}},
 	}
 }
 
@@ -132,8 +132,14 @@ func (s *syncer) scale() time.Duration {
 	return time.Duration(1 + bits.Len(uint(s.clusterSize-1)/scaleThreshold))
 }
 
+// enqueue notes that a group has changed.
 func (l *State) enqueue(g group) {
 	l.sync.await.note(g)
+	l.requeue(g)
+}
+
+// requeue looks at a group again, which has no new change.
+func (l *State) requeue(g group) {
 	if !l.sync.queued[g] {
 		l.sync.queued[g] = true
 		l.sync.queue = append(l.sync.queue, g)
@@ -195,7 +201,8 @@ func (l *State) send(f *flight, cmd catalog.Command, queries ...catalog.Query) {
 	if f.removed != "" {
 		l.checks[f.removed].flight = id
 	}
-	l.out.Requests = append(l.out.Requests, Op{ID: id, Token: l.tokenFor(f), Command: cmd, Queries: queries})
+	l.out.Requests = append(l.out.Requests, Op{ID: id, Token: l.tokenFor(f), Command: cmd, Queries: queries,
+		For: l.sync.await.causes[f.group]})
 }
 
 // change returns the next command that brings a group in sync, or nil if it is in sync.
@@ -305,7 +312,7 @@ func (l *State) Replied(now time.Duration, id uint64, reply Reply) {
 		l.compared(reply)
 	} else {
 		delete(l.sync.busy, f.group)
-		l.enqueue(f.group)
+		l.requeue(f.group)
 		l.changed(f, reply)
 	}
 	l.settle()
@@ -315,7 +322,7 @@ func (l *State) Replied(now time.Duration, id uint64, reply Reply) {
 func (l *State) landed(check key, id uint64) {
 	if c := l.checks[check]; c != nil && c.flight == id {
 		c.flight = 0
-		l.enqueue(c.group()) // which may not be the one that it was sent for
+		l.requeue(c.group()) // which may not be the one that it was sent for
 	}
 }
 

@@ -245,6 +245,9 @@ func (p *Past) reverted(before, s *State) error {
 		want, got := before.Keys[name], s.Keys[name]
 		if out.Error == nil && has(c.Scope, name) && !under(out.Excluded, name) && p.stillAt(name, c.Undo, before) {
 			want = p.at(index).Keys[name]
+			if c.Undo == 0 && !p.stillAt(name, c.UnchangedSince, before) {
+				return fmt.Errorf("%s is not refused, although %s has changed", what, name)
+			}
 		}
 		if (want == nil) != (got == nil) || want != nil && (want.Flags != got.Flags || !slices.Equal(want.Value, got.Value)) {
 			return fmt.Errorf("%s leaves %s as %+v, not as %+v", what, name, got, want)
@@ -253,7 +256,7 @@ func (p *Past) reverted(before, s *State) error {
 	return nil
 }
 
-// stillAt tells whether no command after the one to undo has changed a key. Without an undo that does not matter.
+// stillAt tells whether no command after an index, such as the one to undo, has changed a key. 0 is no index.
 func (p *Past) stillAt(name string, undo uint64, now *State) bool {
 	then := p.at(undo).Keys[name]
 	return undo == 0 || !slices.ContainsFunc(p.between(undo, now.Index), func(s *State) bool { return s.Keys[name] != then })

@@ -11,4 +11,8 @@ var history = []Mutant{
 		File: "catalog/history_expire.go", Old: "h.raiseHorizon(last.moment())", New: "h.raiseHorizon(a.moment())"},
 	{Name: "history-unbounded", What: "a full history drops no records", Preset: "lite",
 		File: "catalog/history.go", Old: "		a.expireBytes()\n", New: ""},
+	{Name: "use-wakes-watchers", What: "the use of a token counts as a change of it", Preset: "restore",
+		File: "catalog/acl_token_use.go", Old: "			a.set(useKey(t), ", New: "			a.touchToken(t)\n			a.set(useKey(t), "},
+	{Name: "revert-ignores-changes", What: "a revert overwrites keys that have changed since its dry run", Preset: "lite",
+		File: "catalog/history_revert.go", Old: "v.last > c.UnchangedSince {", New: "v.last > now {"},
 }

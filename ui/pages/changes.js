@@ -187,6 +187,7 @@ const refusals = {
   403: "Your token may not do this.",
   409: "A lock is in the way.",
   410: "The history does not have what this needs.",
+  412: "Another client was faster.",
 };
 
 /**
@@ -200,11 +201,11 @@ const refusals = {
  */
 export function revert(view, r, request, verb, details, check) {
   const here = location.hash,
-    send = DryRun => ask("PUT", within("/v1/history/revert", view.route.dc), { ...request, DryRun }),
+    send = more => ask("PUT", within("/v1/history/revert", view.route.dc), { ...request, ...more }),
     say = (kind, text) => void (view.data.outcome = { id: r.id, kind, text });
   const work = async () => {
     view.data.outcome = undefined;
-    const plan = await send(true);
+    const plan = await send({ DryRun: true });
     if (changed(plan) === 0) return say("notice", "There is nothing to change." + skipped(plan));
     const says = [
       `This ${effects(plan, ["brings back", "changes", "deletes"])}, in one write.` + skipped(plan),
@@ -213,7 +214,7 @@ export function revert(view, r, request, verb, details, check) {
     ];
     if (!(await confirm(verb + (verb === "Undo" ? " this change?" : " this version?"), says, verb, here))) return;
     check?.();
-    const done = await send(false);
+    const done = await send({ UnchangedSince: plan.Seen });
     const did = effects(done, ["brought back", "changed", "deleted"]) || "no change";
     say("notice done", `Done: ${did}.` + skipped(done));
   };

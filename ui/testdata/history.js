@@ -35,8 +35,12 @@ const steps = ({ api, tab, sees, open, click, agree, read, look, loginAs, token 
       await sees("This brings back 149 keys, in one write. Skipped: 1 key");
       await look("history undo", true);
       assert.equal((await api("GET", "/v1/kv/night/?keys")).length, 1);
+      await write("night/8", "meanwhile");
       await agree("night/0", "Undo");
-      await sees("Reverted 149 keys under night/");
+      await sees(/Another client was faster.*night\/8.*nothing was reverted/);
+      await press("Deleted 150 keys", "Undo…");
+      await agree("night/0", "Undo");
+      await sees("Reverted 148 keys under night/");
       assert.deepEqual([await read("night/149"), await read("night/7")], ["old", "newer"]);
     },
 

@@ -22,7 +22,7 @@ func (w *World) recording(s Spec) (*Cluster, *Agent) {
 // undo runs the command that an output offers.
 func (a *Agent) undo(output string) string {
 	a.w.Helper()
-	command := regexp.MustCompile(`To undo this, run:\n +\S+ (kv revert .*)`).FindStringSubmatch(output)
+	command := regexp.MustCompile(`To (?:undo|do exactly) this, run:\n +\S+ (kv revert .*)`).FindStringSubmatch(output)
 	require.NotNil(a.w, command, output)
 	return a.run(strings.Fields(command[1])...)
 }
@@ -77,7 +77,7 @@ func TestVersionsAndReverts(t *testing.T) {
 			`.* update .*\n    short\n$`, a.run("kv", "history", "/k"))
 		require.Equal(w, "a\nb\nc\n", a.run("kv", "get", "-at=150s", "k"))
 		require.Equal(w, "k\nk2\n", a.run("kv", "get", "-keys", "-at=150s", "k"))
-		require.Regexp(w, `^update  k\nupdate  k2\nDry run: .* 0 created, 2 updated, 0 deleted.\n$`,
+		require.Regexp(w, `^update  k\nupdate  k2\nDry run: .* 0 created, 2 updated, 0 deleted.\nTo do exactly`,
 			a.run("kv", "revert", "-to=150s", "-dry-run", "k"))
 		require.Equal(w, "short", a.Get("/v1/kv/k?raw"))
 		revert := a.run("kv", "revert", "-to="+time.Now().Add(-150*time.Second).Format(time.TimeOnly), "-exact", "k")
@@ -158,5 +158,25 @@ func TestHistoryThatIsOff(t *testing.T) {
 		a.Put("/v1/config", `{"Kind":"history"}`)
 		out, _ := a.CLI("doctor")
 		require.NotContains(w, out, "history-off")
+	})
+}
+
+func TestRevertDoesWhatItsDryRunSaid(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		_, a := w.recording(Spec{ACL: true})
+		a.fill("shop/", 2)
+		time.Sleep(time.Minute)
+		a.Put("/v1/kv/shop/0", "wrong")
+		dry := a.run("kv", "revert", "-to=30s", "-dry-run", "shop/")
+		a.Put("/v1/kv/shop/new", "meanwhile")
+		_, command, _ := strings.Cut(dry, " kv revert ")
+		require.Contains(w, a.refuses(strings.Fields("kv revert "+command)...), `"shop/new" has changed at index`)
+		require.Equal(w, "wrong", a.Get("/v1/kv/shop/0?raw"))
+
+		dry = a.run("kv", "revert", "-to=30s", "-dry-run", "shop/")
+		a.Put("/v1/kv/other", "meanwhile")
+		time.Sleep(time.Minute)
+		require.Contains(w, a.undo(dry), "0 created, 1 updated, 1 deleted")
 	})
 }

@@ -51,7 +51,7 @@ func repeatKeyedWrites(w *World, c *Cluster) {
 	client.Put("/v1/kv/deleted", "later")
 	state := func() (all []string) {
 		for _, path := range []string{"/v1/kv/?recurse", "/v1/session/list", "/v1/acl/tokens?dc=dc1", "/v1/acl/policies?dc=dc1"} {
-			all = append(all, client.Get(path))
+			all = append(all, lastUses.ReplaceAllString(client.Get(path), ""))
 		}
 		return all
 	}

@@ -42,6 +42,7 @@ type token struct {
 	ExpirationTTL  time.Duration `json:",omitempty"`
 	ExpirationTime time.Time     `json:",omitzero"`
 	CreateTime     time.Time     `json:",omitzero"`
+	LastUsedTime   time.Time     `json:",omitzero"`
 	Hash           []byte        `json:",omitempty"`
 	catalog.RaftIndex
 }
@@ -49,16 +50,20 @@ type token struct {
 func (o *output) token(c *call, t *token) error { return o.print(c, t, o.tokenText(t)) }
 
 func (o *output) tokenText(t *token) string {
-	method, ends := "", ""
+	method, ends, used := "", "", ""
 	if t.AuthMethod != "" {
 		method = t.AuthMethod + " (Namespace: )"
 	}
 	if !t.ExpirationTime.IsZero() {
 		ends = t.ExpirationTime.String()
 	}
+	if !t.LastUsedTime.IsZero() {
+		used = t.LastUsedTime.String()
+	}
 	return lines("", 18, "AccessorID", t.AccessorID, "SecretID", t.SecretID, "?Name", t.Name,
 		"Description", t.Description, "Local", strconv.FormatBool(t.Local), "?Auth Method", method,
-		"Create Time", t.CreateTime.String(), "?Expiration Time", ends) + o.indexes("", 18, t.RaftIndex) +
+		"Create Time", t.CreateTime.String(), "?Expiration Time", ends, "?Last Used Time", used) +
+		o.indexes("", 18, t.RaftIndex) +
 		links("", "Policies", t.Policies) + links("", "Roles", t.Roles) + t.identities("")
 }
 

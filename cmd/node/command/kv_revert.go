@@ -25,6 +25,8 @@ type revertRequest struct {
 	At     string  `json:",omitempty"`
 	Undo   uint64  `json:",omitempty"`
 	DryRun bool    `json:",omitempty"`
+
+	UnchangedSince uint64 `json:",omitempty"`
 }
 
 func kvRevert(fs *flag.FlagSet) func(*call) error {
@@ -33,6 +35,8 @@ func kvRevert(fs *flag.FlagSet) func(*call) error {
 	fs.Var(&to, "to", "Return to this moment, and delete the keys that were created since: "+momentForms)
 	fs.Uint64Var(&in.Undo, "undo", 0, "Take back only the write with this index. Keys that have changed again stay.")
 	fs.BoolVar(&in.DryRun, "dry-run", false, "List what would change, and change nothing.")
+	fs.Uint64Var(&in.UnchangedSince, "unchanged-since", 0,
+		"Revert nothing if one of the keys has changed after this index, which -dry-run prints.")
 	exact := fs.Bool("exact", false, "Revert exactly one key, and not all keys that begin with PREFIX.")
 	format := formatFlag(fs)
 	return func(c *call) error {
@@ -105,20 +109,32 @@ func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) 
 	for _, prefix := range r.Excluded {
 		c.ui.Warn(fmt.Sprintf("Keys with the prefix %q stay as they are: the history does not record them.", prefix))
 	}
-	if !in.DryRun && changed > 0 {
+	switch {
+	case changed == 0:
+	case !in.DryRun:
 		c.ui.Output(c.undoAdvice(r.Index, name, in.Prefix == nil))
+	case r.Seen != 0:
+		which := fmt.Sprint("-to=", r.At) // a moment such as 10m would move on
+		if in.Undo != 0 {
+			which = fmt.Sprint("-undo=", in.Undo)
+		}
+		c.ui.Output("To do exactly this, run:\n    " +
+			c.revertLine(name, in.Prefix == nil, which, fmt.Sprint("-unchanged-since=", r.Seen)))
 	}
 }
 
 func (c *call) undoAdvice(index uint64, name string, exact bool) string {
-	args := []string{fmt.Sprint("-undo=", index)}
+	return "To undo this, run:\n    " + c.revertLine(name, exact, fmt.Sprint("-undo=", index))
+}
+
+func (c *call) revertLine(name string, exact bool, args ...string) string {
 	if exact {
 		args = append(args, "-exact")
 	}
 	if strings.HasPrefix(name, "-") {
 		args = append(args, "--")
 	}
-	return "To undo this, run:\n    " + c.commandLine("kv revert", append(args, name)...)
+	return c.commandLine("kv revert", append(args, name)...)
 }
 
 // commandLine is a verb for a shell that reaches the same agent and datacenter as this one. It never has the token.

@@ -168,7 +168,7 @@ func TestMatrix(t *testing.T) {
 			"config/", "connect/intentions", "acl/tokens", "acl/policies", "acl/roles", "operator/autopilot/configuration",
 			"event/list",
 			"peerings"} {
-			text += path + root("GET", "/v1/"+path, "") + "\n"
+			text += path + withoutUses(root("GET", "/v1/"+path, "")) + "\n"
 		}
 		for _, path := range []string{"agent/services", "agent/checks"} {
 			status, out, err := withToken(client, managementToken, "GET", "/v1/"+path, "")

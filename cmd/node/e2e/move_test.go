@@ -39,7 +39,7 @@ var shop = []struct{ method, path, body string }{
 func same(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
-		for _, younger := range []string{"Hash", "consul-virtual", "ServiceKind", "DaysRemaining"} {
+		for _, younger := range []string{"Hash", "consul-virtual", "ServiceKind", "DaysRemaining", "LastUsedTime"} {
 			delete(v, younger)
 		}
 		for name, e := range v {

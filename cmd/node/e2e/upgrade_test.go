@@ -188,6 +188,11 @@ func store(t *testing.T, p *testcluster.Agent) {
 // tell the days of roots.
 var indexes = regexp.MustCompile(`"(Create|Modify)Index":\s*\d+,?|"DaysRemaining":\s*\d+|"consul-version":\s*"[^"]*"`)
 
+var lastUses = regexp.MustCompile(`"LastUsedTime":\s*"[^"]*",\s*`)
+
+// withoutUses removes the LastUsedTime of tokens, which servers write when they choose.
+func withoutUses(text string) string { return lastUses.ReplaceAllString(text, "") }
+
 // stored are the answers that tell what store wrote.
 func stored(p *testcluster.Agent) map[string]string {
 	all := map[string]string{}
@@ -201,7 +206,7 @@ func stored(p *testcluster.Agent) map[string]string {
 		"config/ingress-gateway", "config/terminating-gateway", "config/api-gateway", "config/http-route",
 		"config/exported-services", "catalog/gateway-services/edge"} {
 		_, _, out, err := p.Try("GET", "/v1/"+path, nil)
-		all[path] = indexes.ReplaceAllString(fmt.Sprintf("%s%v", out, err), "")
+		all[path] = indexes.ReplaceAllString(withoutUses(fmt.Sprintf("%s%v", out, err)), "")
 	}
 	return all
 }
