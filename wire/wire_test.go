@@ -195,6 +195,10 @@ func wholeCommand(c catalog.Command) []byte {
 		p[1]++
 		return msgpack.AppendBool(p, false)
 	}
+	if r, ok := c.(*catalog.RevertKeys); ok && r.UnchangedSince == 0 {
+		p[1]++
+		return msgpack.AppendUint(p, 0)
+	}
 	missing := 0 // booleans; drawn commands have no content that needs a number
 	switch c := c.(type) {
 	case *catalog.WriteConfigEntry:
