@@ -153,6 +153,10 @@ func TestOneTokenForEachAgent(t *testing.T) {
 		require.True(t, there)
 		return of
 	}
+	require.Eventually(t, func() bool {
+		there, _ := a.hasToken(within(t), management)
+		return there
+	}, time.Minute, 5*time.Millisecond, "the leader creates the initial token")
 	for range 2 {
 		secret, err := a.tokenFor(within(t), "new")
 		require.NoError(t, err)
