@@ -22,6 +22,8 @@ type batch struct {
 
 	writes *writeSet // nil: the batch is never read, and b has them all
 	ranges bool      // a range was deleted, and writes has only what came later
+
+	deleted []keyRange // for the reclaimer
 }
 
 // NewBatch returns an empty batch, which reads its own writes.
@@ -78,6 +80,9 @@ func (b *batch) DeleteRange(lo, hi []byte) error {
 		}
 		b.writes.forget()
 		b.ranges = true
+	}
+	if bytes.Compare(lo, hi) < 0 && len(b.deleted) < maxDeleted {
+		b.deleted = append(b.deleted, keyRange{bytes.Clone(lo), bytes.Clone(hi)})
 	}
 	return b.b.DeleteRange(lo, hi, nil)
 }
@@ -174,6 +179,9 @@ func (b *batch) Commit(d store.Durability) error {
 	if err := b.s.absent.commit(b.b, func() error { return b.s.await(commit) }); err != nil {
 		b.ended = true // but not closed: Pebble may still hold it
 		return fmt.Errorf("pebblestore: commit: %w", err)
+	}
+	for _, d := range b.deleted {
+		b.s.rangeDeleted(d)
 	}
 	return b.Close()
 }

@@ -7,6 +7,7 @@ package pebblestore
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -69,6 +70,8 @@ type Store struct {
 	absent absences
 	spare  atomic.Pointer[writeSet] // of the last batch
 
+	reclaimer reclaimer
+
 	mu   sync.Mutex // guards open
 	open map[*snapshot]bool
 }
@@ -101,6 +104,7 @@ func Open(dir string, o Options) (*Store, error) {
 		return nil, fmt.Errorf("pebblestore: open %s: %w%s", dir, err, advice(err))
 	}
 	s.absent.begin(s)
+	s.reclaimer.ctx, s.reclaimer.stop = context.WithCancel(context.Background())
 	return s, nil
 }
 
@@ -160,6 +164,7 @@ func (s *Store) Size() uint64 {
 // Close waits for the calls in progress and releases the directory. Unflushed data may be lost. If the store has
 // failed, it returns the reason.
 func (s *Store) Close() error {
+	s.reclaimer.close()
 	if !s.gate.shut() {
 		return store.ErrClosed
 	}

@@ -1,0 +1,109 @@
+package pebblestore
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// reclaimDelay is how long after a deletion of a range its files are looked at.
+	reclaimDelay = 5 * time.Second
+	// Deleted ranges are compacted if they take a quarter of the store, within these bounds. That limits how much is
+	// rewritten for each byte that is freed.
+	minReclaim = 1 << 20
+	maxReclaim = 32 << 20
+	// maxDeleted bounds the ranges that are remembered.
+	maxDeleted = 64
+)
+
+// keyRange is [lo, hi).
+type keyRange struct{ lo, hi []byte }
+
+// reclaimer frees the disk of deleted ranges. Pebble does that only when later writes fill its memtables and its first
+// level, so an idle store would keep them for ever.
+type reclaimer struct {
+	ctx  context.Context
+	stop context.CancelFunc
+
+	mu      sync.Mutex
+	deleted []keyRange  // they do not overlap; the latest is last
+	timer   *time.Timer // nil: no look is due
+}
+
+// rangeDeleted notes a committed deletion. It keeps the keys.
+func (s *Store) rangeDeleted(d keyRange) {
+	r := &s.reclaimer
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.deleted = slices.DeleteFunc(r.deleted, func(old keyRange) bool {
+		touches := bytes.Compare(old.lo, d.hi) <= 0 && bytes.Compare(d.lo, old.hi) <= 0
+		if touches {
+			d.lo = slices.MinFunc([][]byte{d.lo, old.lo}, bytes.Compare)
+			d.hi = slices.MaxFunc([][]byte{d.hi, old.hi}, bytes.Compare)
+		}
+		return touches
+	})
+	r.deleted = append(r.deleted[max(0, len(r.deleted)+1-maxDeleted):], d)
+	if r.timer == nil {
+		r.timer = time.AfterFunc(reclaimDelay, s.reclaim)
+	}
+}
+
+// reclaim compacts the deleted ranges, if that is worth it. A failure has reached the store by other ways.
+func (s *Store) reclaim() {
+	if s.enter() != nil {
+		return
+	}
+	defer s.leave()
+	_ = s.await(func() error {
+		dead, size := s.deadRanges()
+		if size < min(max(s.db.Metrics().DiskSpaceUsage()/4, minReclaim), maxReclaim) {
+			return nil
+		}
+		for _, d := range dead {
+			if err := s.db.Compact(s.reclaimer.ctx, d.lo, d.hi, false); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// deadRanges returns the deleted ranges that are still on disk, and their size there. It forgets those that have keys
+// again.
+func (s *Store) deadRanges() (dead []keyRange, size uint64) {
+	r := &s.reclaimer
+	r.mu.Lock()
+	all := slices.Clone(r.deleted)
+	r.timer = nil
+	r.mu.Unlock()
+	for _, d := range all {
+		if _, _, used, err := s.Last(d.lo, d.hi); err != nil || used {
+			r.forget(d)
+		} else if n, _ := s.db.EstimateDiskUsage(d.lo, d.hi); n > 0 {
+			dead, size = append(dead, d), size+n
+		}
+	}
+	return dead, size
+}
+
+func (r *reclaimer) forget(d keyRange) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.deleted = slices.DeleteFunc(r.deleted, func(old keyRange) bool {
+		return bytes.Equal(old.lo, d.lo) && bytes.Equal(old.hi, d.hi)
+	})
+}
+
+// close ends the wait for a compaction, and for the next look.
+func (r *reclaimer) close() {
+	r.stop()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.timer != nil {
+		r.timer.Stop()
+	}
+}
