@@ -213,7 +213,7 @@ func (a *applier) reconfigure() {
 		a.recording, a.topics = nil, append(a.topics, Topic{Kind: TopicHistory})
 	case h == nil:
 		a.recording = &history{historyHead: historyHead{historySettings: *wanted, begin: a.moment(), horizon: a.moment()},
-			ttls: true, dirty: true}
+			ttls: a.exists(key(tableKeyTTLs)), dirty: true}
 		a.note(recordedChange{kind: kindHistory, op: opEnable})
 	default:
 		a.changeExclusions(h.ExcludePrefixes, wanted.ExcludePrefixes)

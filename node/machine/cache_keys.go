@@ -8,58 +8,25 @@ import (
 
 // cachedKeys are the KV entries that were read lately. Unlike other answers they stay readable while entries are
 // applied, because those that change are dropped before the store has the change. cache.mu guards them.
-type cachedKeys struct {
-	entries map[string]*cachedKey
-	bytes   int
-	refused uint // entries that found the cache full
-}
+type cachedKeys struct{ boundedMap[*cachedKey] }
 
 type cachedKey struct {
 	catalog.DirEntry
 	index uint64 // of the answer
 }
 
-const (
-	// maxKeyBytes bounds the cached entries, and maxEntryBytes each of them.
-	maxKeyBytes   = 8 << 20
-	maxEntryBytes = 32 << 10
-	// admitEvery tells that a full cache takes one of so many entries. Keys that are read often soon get in, and a
-	// client that reads each key once neither pushes them out nor pays for it.
-	admitEvery = 32
-)
+func (k *cachedKey) size() int { return entryBytes(&k.DirEntry) }
 
 // entryBytes is about how much memory a cached entry takes.
 func entryBytes(e *catalog.DirEntry) int { return 192 + len(e.Key) + 2*len(e.Session) + len(e.Value) }
 
 func (k *cachedKeys) add(e *catalog.DirEntry, index uint64) {
-	size := entryBytes(e)
-	if size > maxEntryBytes || k.entries[e.Key] != nil {
+	if k.entries[e.Key] != nil || !k.admits(entryBytes(e)) {
 		return
-	}
-	if k.bytes+size > maxKeyBytes {
-		if k.refused++; k.refused%admitEvery != 0 {
-			return
-		}
-		for name := range k.entries { // in random order
-			if k.remove(name); k.bytes+size <= maxKeyBytes {
-				break
-			}
-		}
-	}
-	if k.entries == nil {
-		k.entries = map[string]*cachedKey{}
 	}
 	own := &cachedKey{*e, index}
 	own.Key = strings.Clone(e.Key) // the query's may be part of a long request
-	k.entries[own.Key] = own
-	k.bytes += size
-}
-
-func (k *cachedKeys) remove(name string) {
-	if e := k.entries[name]; e != nil {
-		k.bytes -= entryBytes(&e.DirEntry)
-		delete(k.entries, name)
-	}
+	k.put(own.Key, own)
 }
 
 // forget drops the entries that are about to change. A deleted tree drops all, because finding its keys would make

@@ -70,10 +70,10 @@ func TestCachedKeysAreBounded(t *testing.T) {
 	for i := range 20000 {
 		k.add(&catalog.DirEntry{Key: strconv.Itoa(i), Value: value}, 1)
 	}
-	require.Less(t, len(k.entries)*len(value), maxKeyBytes)
+	require.Less(t, len(k.entries)*len(value), maxBoundedBytes)
 	for range admitEvery {
 		k.add(&catalog.DirEntry{Key: "often", Value: append(value, value...)}, 1)
 	}
 	require.Contains(t, k.entries, "often")
-	require.LessOrEqual(t, k.bytes, maxKeyBytes)
+	require.LessOrEqual(t, k.bytes, maxBoundedBytes)
 }

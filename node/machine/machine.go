@@ -88,7 +88,8 @@ type Machine struct {
 	applied Applied // of the applying goroutine, as are line and newest
 	line    lineage
 	newest  uint8                // see keyNewest
-	known   catalog.CommandCache // of the applying goroutine
+	known   catalog.CommandCache // of the applying goroutine, as is rows
+	rows    cachedRows
 	cache   cache
 	bases   bases
 	journal journal
@@ -176,7 +177,7 @@ type Outcome struct {
 // Apply applies entries as one batch. They must follow directly on the last applied one. An error means that the store
 // failed and the server must stop.
 func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
-	batch := m.st.NewBatch()
+	batch := &rowBatch{Batch: m.st.NewBatch(), rows: &m.rows}
 	defer batch.Close()
 	out := Outcome{Results: make([]catalog.Result, len(entries)), Applied: m.applied}
 	next, line, newest := &out.Applied, m.line, m.newest

@@ -158,6 +158,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 	m.ranges.reset(line.index(a.Index))
 	m.bases.reset(line.index(a.Index))
 	m.known.Reset()
+	m.rows = cachedRows{}
 	return m.receipts.load(st, a.Index)
 }
 
