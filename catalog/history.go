@@ -13,7 +13,7 @@ import (
 // restore and is in no archive.
 const (
 	tableHistoryHead byte = 0x0b // -> historyHead; it exists while the history is on
-	tableHistory     byte = 0x0c // budget, index, number within the command -> historyRow
+	tableHistory     byte = 0x0c // queue, index, number within the command -> historyRow
 )
 
 // Origin is when and where a command came in. The leader adds it to the log entry.
@@ -75,12 +75,12 @@ type historyHead struct {
 	begin Moment // when it was turned on
 	// horizon is the earliest moment of which the keys are known: the beginning, a restore or the last expiry.
 	horizon Moment
-	expired [budgetCount]expired
+	expired [queueCount]expired
 	gaps    []historyGap
 	RaftIndex
 }
 
-// expired is the last record that a budget has dropped, and that record's end (historyRow.end).
+// expired is the last record that a queue has dropped, and that record's end (historyRow.end).
 type expired struct {
 	Moment
 	end uint64
@@ -103,20 +103,23 @@ func (h *historyHead) Fields(c *field.Coder) {
 	h.historySettings.Fields(c)
 	h.begin.Fields(c)
 	h.horizon.Fields(c)
-	for i := range h.expired {
-		h.expired[i].Fields(c)
-		c.Uint64(&h.expired[i].end)
+	for q := range queueCount {
+		if q == queueDeletions {
+			field.List(c, &h.gaps, field.Value)
+			c.Rare()
+		}
+		h.expired[q].Fields(c)
+		c.Uint64(&h.expired[q].end)
 	}
-	field.List(c, &h.gaps, field.Value)
 }
 
 // history is the head, and what follows from the newest records.
 type history struct {
 	historyHead
-	end    [budgetCount]uint64 // of the newest record of each budget
-	newest Moment              // of the newest record of all
-	ttls   bool                // some key may have a TTL
-	dirty  bool                // the head has changed
+	end    [queueCount]uint64 // of the newest record of each queue
+	newest Moment             // of the newest record of all
+	ttls   bool               // some key may have a TTL
+	dirty  bool               // the head has changed
 }
 
 // history returns the state of the history, nil if it is off.
@@ -126,12 +129,12 @@ func (r *reader) history() *history {
 		return nil
 	}
 	h := &history{historyHead: *head, newest: head.horizon, ttls: r.exists(key(tableKeyTTLs))}
-	for b := range budgetCount {
-		last := head.expired[b]
-		if row, ok := r.lastRow(b, lastIndex); ok {
+	for q := range queueCount {
+		last := head.expired[q]
+		if row, ok := r.lastRow(q, lastIndex); ok {
 			last = expired{row.moment(), row.end}
 		}
-		if h.end[b] = last.end; last.Index > h.newest.Index {
+		if h.end[q] = last.end; last.Index > h.newest.Index {
 			h.newest = last.Moment
 		}
 	}

@@ -153,12 +153,16 @@ func (*HistoryStatusQuery) run(r *reader) Answer {
 		return Answer{Value: &HistoryStatus{}, Index: 1}
 	}
 	s := &HistoryStatus{Enabled: true, historySettings: h.historySettings, Horizon: h.horizon}
-	for b := range budgetCount {
-		usage := HistoryBudget{Kinds: b.kinds(), Bytes: h.used(b), MaxBytes: h.room(b)}
-		r.scanRows(b, h.expired[b].Index+1, lastIndex, func(row *historyRow) bool {
-			usage.Oldest = row.moment().Time
-			return false
-		})
+	for _, b := range budgets {
+		usage := HistoryBudget{Kinds: b.kinds(), Bytes: h.used(b.queues...), MaxBytes: h.room(b)}
+		for _, q := range b.queues {
+			r.scanRows(q, h.expired[q].Index+1, lastIndex, func(row *historyRow) bool {
+				if t := row.moment().Time; usage.Oldest.IsZero() || t.Before(usage.Oldest) {
+					usage.Oldest = t
+				}
+				return false
+			})
+		}
 		s.Budgets = append(s.Budgets, usage)
 	}
 	return Answer{Value: s, Index: h.newest.Index}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,36 +12,55 @@ import (
 	"concord/internal/field"
 )
 
-func (h *history) room(b budget) uint64 { return h.MaxBytes / 8 * eighths[b] }
-func (h *history) used(b budget) uint64 { return h.end[b] - h.expired[b].end }
-
 // expireBytes drops the oldest records of each budget that is full. It frees a sixteenth, so that it is seldom needed.
 func (a *applier) expireBytes() {
 	h := a.recording
-	for b := range budgetCount {
-		if h.used(b) > h.room(b) {
-			least := h.end[b] - h.room(b)/16*15
-			a.expire(b, a.search(h, b, func(row *historyRow) bool { return row.end >= least }))
+	for _, b := range budgets {
+		if used := h.used(b.queues...); used > h.room(b) {
+			a.free(b, used-h.room(b)/16*15)
 		}
+	}
+}
+
+// free drops so many bytes of a budget's oldest records, except those that their queues have reserved.
+func (a *applier) free(b budget, bytes uint64) {
+	h := a.recording
+	var unreserved [queueCount]uint64 // up to this index
+	for _, q := range b.queues {
+		if reserved := h.room(b) / 8 * reservedEighths[q]; h.used(q) > reserved {
+			unreserved[q] = a.search(h, q, func(row *historyRow) bool { return row.end >= h.end[q]-reserved })
+		}
+	}
+	until := leastIndex(h.begin.Index-1, a.index, func(index uint64) bool {
+		freed := uint64(0)
+		for _, q := range b.queues {
+			if row, ok := a.lastRow(q, min(index, unreserved[q])); ok {
+				freed += row.end - h.expired[q].end
+			}
+		}
+		return freed >= bytes
+	})
+	for _, q := range b.queues {
+		a.expire(q, min(until, unreserved[q]))
 	}
 }
 
 // expireAge drops the records that are older than MaxAge.
 func (a *applier) expireAge() {
-	for b := range budgetCount {
-		a.expire(b, a.indexAt(a.recording, b, a.origin.Time.Add(-time.Duration(a.recording.MaxAge))))
+	for q := range queueCount {
+		a.expire(q, a.indexAt(a.recording, q, a.origin.Time.Add(-time.Duration(a.recording.MaxAge))))
 	}
 }
 
-// expire drops the records of a budget up to an index.
-func (a *applier) expire(b budget, index uint64) {
+// expire drops the records of a queue up to an index.
+func (a *applier) expire(q queue, index uint64) {
 	h := a.recording
-	last, ok := a.lastRow(b, index)
+	last, ok := a.lastRow(q, index)
 	if !ok {
 		return
 	}
-	a.deleteRange(rowKey(b, h.expired[b].Index), rowKey(b, last.index+1))
-	if h.expired[b], h.dirty = (expired{last.moment(), last.end}), true; b == budgetKeys {
+	a.deleteRange(rowKey(q, h.expired[q].Index), rowKey(q, last.index+1))
+	if h.expired[q], h.dirty = (expired{last.moment(), last.end}), true; slices.Contains(keyQueues, q) {
 		h.raiseHorizon(last.moment())
 	}
 	a.topics = append(a.topics, Topic{Kind: TopicHistory})
@@ -98,13 +118,15 @@ func (p *PurgeHistory) apply(a *applier) Result {
 // purge removes the values in the records of a kind, and counts them. The rows keep their ends.
 func (a *applier) purge(kind historyKind, names KeyScope) uint64 {
 	var rows []write
-	a.scanRows(kind.budget(), 0, lastIndex, func(row *historyRow) bool {
-		if row.kind == kind && len(row.old)+len(row.texts[textOutput]) > 0 && names.has(row.texts[textName]) {
-			row.old, row.texts[textOutput], row.flags = nil, nil, row.flags|rowPurged
-			rows = append(rows, write{key: bytes.Clone(row.key), value: appendRow(nil, row, &row.texts)})
-		}
-		return true
-	})
+	for _, q := range kind.budget().queues {
+		a.scanRows(q, 0, lastIndex, func(row *historyRow) bool {
+			if row.kind == kind && len(row.old)+len(row.texts[textOutput]) > 0 && names.has(row.texts[textName]) {
+				row.old, row.texts[textOutput], row.flags = nil, nil, row.flags|rowPurged
+				rows = append(rows, write{key: bytes.Clone(row.key), value: appendRow(nil, row, &row.texts)})
+			}
+			return true
+		})
+	}
 	for _, row := range rows {
 		a.set(row.key, row.value)
 	}

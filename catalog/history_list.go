@@ -23,6 +23,8 @@ type HistoryQuery struct {
 	After uint64
 	// Limit is about how many records the page has: it never divides those of one command.
 	Limit int
+	// Deletions selects only those. Of keys, it has the writes of clients that did nothing else to keys.
+	Deletions bool
 	viewer
 }
 
@@ -46,6 +48,8 @@ func (q *HistoryQuery) Fields(c *field.Coder) {
 	c.Record(&q.To)
 	c.Uint64(&q.After)
 	c.Int(&q.Limit)
+	c.Rare()
+	c.Bool(&q.Deletions)
 }
 
 // HistoryPage is a part of the history.
@@ -94,19 +98,12 @@ func (q *HistoryQuery) run(r *reader) Answer {
 		return Answer{Value: &HistoryPage{Error: ErrHistoryOff}, Index: configured}
 	}
 	l := newLister(r, h, q)
-	page := &HistoryPage{Records: []*HistoryRecord{}, Complete: h.begin, Last: max(h.newest.Index, q.After)}
-	for _, b := range l.budgets {
-		if h.expired[b].Index > page.Complete.Index {
-			page.Complete = h.expired[b].Moment
-		}
-	}
-	switch {
-	case q.After > 1 && q.After < page.Complete.Index:
-		page.Error = gone("Records after index %d have expired: the history is complete after %s", q.After, page.Complete.text())
-	case !q.To.IsZero() && q.To.before(l.earliest()):
-		page.Error = gone("The history begins at %s", l.earliest().text())
-	default:
-		l.fill(page)
+	earliest, complete := l.reach()
+	page := &HistoryPage{Records: []*HistoryRecord{}, Complete: complete, Last: max(h.newest.Index, q.After)}
+	if q.After > 1 && q.After < complete.Index {
+		page.Error = gone("Records after index %d have expired: the history is complete after %s", q.After, complete.text())
+	} else if l.fill(page); len(page.Records) == 0 && !q.To.IsZero() && q.To.before(earliest) {
+		page.Error = gone("The history begins at %s", earliest.text())
 	}
 	return Answer{Value: page, Index: max(h.newest.Index, configured), Filtered: l.hidden}
 }
@@ -116,8 +113,10 @@ type lister struct {
 	*HistoryQuery
 	r       *reader
 	h       *history
-	kinds   uint32 // a bit for each
-	budgets []budget
+	kinds   uint32   // a bit for each
+	budgets []budget // with their wanted queues
+	queues  []queue
+	hosts   map[string]bool // the nodes that have the wanted service now
 	limit   int
 	forward bool
 	hidden  bool // a record was left out for the client's permissions
@@ -132,36 +131,61 @@ func newLister(r *reader, h *history, q *HistoryQuery) *lister {
 			continue
 		}
 		l.kinds |= 1 << i
-		if b := historyKind(i).budget(); !slices.Contains(l.budgets, b) && (b != budgetKeys || q.Service+q.Node == "") {
-			l.budgets = append(l.budgets, b)
+		b := historyKind(i).budget()
+		if historyKind(i) == kindKey && q.Deletions {
+			b.queues = keyQueues[1:]
 		}
+		if !slices.Contains(l.queues, b.queues[0]) && (historyKind(i) != kindKey || q.Service+q.Node == "") {
+			l.budgets, l.queues = append(l.budgets, b), append(l.queues, b.queues...)
+		}
+	}
+	if q.Service != "" && q.reads(acl.Service, q.Service) {
+		l.hosts = r.hosts(q.Service)
 	}
 	return l
 }
 
-// earliest is the moment before which the wanted budgets have nothing.
-func (l *lister) earliest() Moment {
-	first := l.h.begin
-	for i, b := range l.budgets {
-		if e := l.h.expired[b]; e.Index == 0 {
-			return l.h.begin
-		} else if i == 0 || e.Index < first.Index {
-			first = e.Moment
-		}
-	}
-	return first
+// hosts are the nodes that have a service, as parts.
+func (r *reader) hosts(service string) map[string]bool {
+	hosts, prefix := map[string]bool{}, key(tableServices, fold(service))
+	r.scan(prefix, func(k, _ []byte) bool {
+		node, _, _ := cut(string(k[len(prefix):]))
+		hosts[node] = true
+		return true
+	})
+	return hosts
 }
 
-// bounds are the first and the last index that the query asks for in a budget.
-func (l *lister) bounds(b budget) (from, to uint64) {
+// reach returns the moments after which one of the wanted budgets has all its records, and after which all have.
+func (l *lister) reach() (one, all Moment) {
+	one, all = l.h.begin, l.h.begin
+	for i, b := range l.budgets {
+		complete := l.h.begin
+		for _, q := range b.queues {
+			if e := l.h.expired[q]; e.Index > complete.Index {
+				complete = e.Moment
+			}
+		}
+		if complete.Index > all.Index {
+			all = complete
+		}
+		if i == 0 || complete.Index < one.Index {
+			one = complete
+		}
+	}
+	return one, all
+}
+
+// bounds are the first and the last index that the query asks for in a queue.
+func (l *lister) bounds(q queue) (from, to uint64) {
 	from, to = l.From.Index, cmp.Or(l.To.Index, lastIndex)
 	if !l.From.Time.IsZero() {
-		from = l.r.indexAt(l.h, b, l.From.Time.Add(-time.Nanosecond)) + 1
+		from = l.r.indexAt(l.h, q, l.From.Time.Add(-time.Nanosecond)) + 1
 	}
 	if !l.To.Time.IsZero() {
-		to = l.r.indexAt(l.h, b, l.To.Time)
+		to = l.r.indexAt(l.h, q, l.To.Time)
 	}
-	return max(from, min(l.After, lastIndex)+1, l.h.expired[b].Index+1, l.h.begin.Index), min(to, l.h.newest.Index)
+	return max(from, min(l.After, lastIndex)+1, l.h.expired[q].Index+1, l.h.begin.Index), min(to, l.h.newest.Index)
 }
 
 // tally is how much of a page some records take.
@@ -173,8 +197,8 @@ func (l *lister) full(t tally) bool { return t.records >= l.limit || t.bytes >= 
 // fill puts the records into a page.
 func (l *lister) fill(page *HistoryPage) {
 	found := map[uint64]tally{}
-	for _, b := range l.budgets {
-		l.survey(b, found)
+	for _, q := range l.queues {
+		l.survey(q, found)
 	}
 	indexes := slices.Sorted(maps.Keys(found))
 	if !l.forward {
@@ -193,19 +217,19 @@ func (l *lister) fill(page *HistoryPage) {
 	if page.More && l.forward {
 		page.Last = indexes[len(indexes)-1]
 	}
-	for _, b := range l.budgets {
-		from, to := l.bounds(b)
-		page.Records = l.read(page.Records, b, max(from, slices.Min(indexes)), min(to, slices.Max(indexes)))
+	for _, q := range l.queues {
+		from, to := l.bounds(q)
+		page.Records = l.read(page.Records, q, max(from, slices.Min(indexes)), min(to, slices.Max(indexes)))
 	}
 	slices.SortFunc(page.Records, func(a, b *HistoryRecord) int {
 		return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.place, b.place))
 	})
 }
 
-// survey adds the indexes of a budget that have wanted records, until they are more than a page. The store scans only
+// survey adds the indexes of a queue that have wanted records, until they are more than a page. The store scans only
 // forward, so it goes back in windows that double.
-func (l *lister) survey(b budget, found map[uint64]tally) {
-	from, to := l.bounds(b)
+func (l *lister) survey(q queue, found map[uint64]tally) {
+	from, to := l.bounds(q)
 	var sum tally
 	for window, more := uint64(l.limit), false; from <= to && !more && l.r.err == nil; window *= 2 {
 		lo, last := from, uint64(0)
@@ -213,7 +237,7 @@ func (l *lister) survey(b budget, found map[uint64]tally) {
 			lo = to - window + 1
 		}
 		was := l.full(sum)
-		l.each(b, lo, to, func(row *historyRow, begins bool) bool {
+		l.each(q, lo, to, func(row *historyRow, begins bool) bool {
 			more = was || l.forward && row.index != last && l.full(sum)
 			t := tally{}
 			if begins {
@@ -227,10 +251,10 @@ func (l *lister) survey(b budget, found map[uint64]tally) {
 }
 
 // each calls fn for the wanted rows. A group's own row comes before the first wanted key below it, and begins a record.
-func (l *lister) each(b budget, from, to uint64, fn func(row *historyRow, begins bool) bool) {
+func (l *lister) each(q queue, from, to uint64, fn func(row *historyRow, begins bool) bool) {
 	var group historyRow
 	var wanted, begun bool
-	l.r.scanRows(b, from, to, func(row *historyRow) bool {
+	l.r.scanRows(q, from, to, func(row *historyRow) bool {
 		if row.flags&rowBelow != 0 {
 			if !wanted || !l.selects(row) {
 				return true
@@ -253,14 +277,22 @@ func (l *lister) each(b budget, from, to uint64, fn func(row *historyRow, begins
 func (l *lister) selects(row *historyRow) bool {
 	name := row.texts[textName]
 	named := l.Names.Key == "" || l.Names.has(name) || row.op.groups() && l.Names.overlaps(string(name))
-	if !named || l.kinds&(1<<row.kind) == 0 ||
-		l.Service != "" && !strings.EqualFold(row.text(textService), l.Service) ||
+	if !named || l.kinds&(1<<row.kind) == 0 || l.Deletions && row.op != opDelete && row.op != opDeleteTree ||
+		l.Service != "" && !l.concerns(row) ||
 		l.Node != "" && !strings.EqualFold(row.text(textNode), l.Node) {
 		return false
 	}
 	may := l.rights == nil || row.readableBy(l.rights, l.oneName())
 	l.hidden = l.hidden || !may
 	return may
+}
+
+// concerns tells whether a row is about the wanted service, or about a check of one of its nodes, which counts for it.
+func (l *lister) concerns(row *historyRow) bool {
+	if row.kind == kindCheck && len(row.texts[textService]) == 0 {
+		return l.hosts[fold(row.text(textNode))]
+	}
+	return strings.EqualFold(row.text(textService), l.Service)
 }
 
 func (q *HistoryQuery) oneName() bool { return q.Names.Key != "" && !q.Names.Prefix }
@@ -282,14 +314,33 @@ func (r *historyRow) readableBy(by *Rights, named bool) bool {
 	case kindPolicy, kindRole, kindToken, kindAuthMethod, kindBindingRule:
 		return reads(acl.ACL, "")
 	}
-	return reads(acl.Operator, "")
+	return reads(acl.Operator, "") && (r.op != opPurge || purgedBy(name).readableBy(by, named))
 }
 
-// read appends the wanted records of a budget. The keys below a group have their old values only if the client asks
+// purgedBy is a row about the subject that a purge names. The name of a check tells neither its node nor its service,
+// and that of a service no node, so they count as the empty name.
+func purgedBy(purge string) *historyRow {
+	kind, name, _ := strings.Cut(purge, " ")
+	r := &historyRow{}
+	r.kind, _ = kindNamed(kind)
+	switch r.texts[textName] = []byte(name); r.kind {
+	case kindService:
+		r.texts[textService] = r.texts[textName]
+	case kindNode:
+		r.texts[textNode] = r.texts[textName]
+	case kindEntry:
+		if !strings.Contains(name, "/") { // a prefix of kinds names no entry
+			r.kind = kindHistory
+		}
+	}
+	return r
+}
+
+// read appends the wanted records of a queue. The keys below a group have their old values only if the client asks
 // for one key.
-func (l *lister) read(list []*HistoryRecord, b budget, from, to uint64) []*HistoryRecord {
+func (l *lister) read(list []*HistoryRecord, q queue, from, to uint64) []*HistoryRecord {
 	origins := l.reads(acl.Operator, "")
-	l.each(b, from, to, func(row *historyRow, begins bool) bool {
+	l.each(q, from, to, func(row *historyRow, begins bool) bool {
 		if begins {
 			list = append(list, l.record(row, origins))
 			return true

@@ -79,6 +79,8 @@ type past struct {
 	index    uint64
 	versions map[string]*pastVersion
 	excluded []string // prefixes within the scope whose keys are not known
+	// partial tells that the index is before the horizon: only the deletions of the next command are known for certain.
+	partial bool
 }
 
 // pastVersion is what the first change of a key after the index has replaced.
@@ -90,20 +92,23 @@ type pastVersion struct {
 }
 
 // openPast finds the index of a moment, and tells why a scope is not known at it. now is the state's index. A client
-// learns nothing about prefixes within which it may not read.
-func (r *reader) openPast(h *history, scope KeyScope, at Moment, now uint64, rights *Rights) (*past, *HistoryError) {
+// learns nothing about prefixes within which it may not read. An undo needs only the command after the moment.
+func (r *reader) openPast(h *history, scope KeyScope, at Moment, undo bool, now uint64, rights *Rights) (*past, *HistoryError) {
 	switch {
 	case h == nil:
 		return nil, ErrHistoryOff
-	case at.before(h.horizon):
+	case at.before(h.horizon) && !(undo && r.keepsDeletion(at.Index+1)):
 		return nil, gone("The history of keys begins at %s. Choose a later moment, or read an older snapshot with "+
-			"'kv export -snapshot'", h.horizon.text())
+			"'kv export -snapshot'. A deletion that 'history -deletions' still lists can be undone by its index", h.horizon.text())
 	case at.Index > now:
 		return nil, &HistoryError{HistoryInvalid, fmt.Sprintf("Index %d is in the future: this server is at %d", at.Index, now)}
 	}
-	p := &past{index: at.Index, versions: map[string]*pastVersion{}}
+	p := &past{index: at.Index, versions: map[string]*pastVersion{}, partial: at.before(h.horizon)}
 	if !at.Time.IsZero() {
-		p.index = min(now, r.indexAt(h, budgetKeys, at.Time))
+		p.index = now
+		for _, q := range keyQueues {
+			p.index = min(p.index, r.indexAt(h, q, at.Time))
+		}
 	}
 	gaps := slices.DeleteFunc(slices.Clone(h.gaps), func(g historyGap) bool { return !at.before(g.until) })
 	for _, prefix := range h.ExcludePrefixes {
@@ -125,29 +130,48 @@ func (r *reader) openPast(h *history, scope KeyScope, at Moment, now uint64, rig
 	return p, nil
 }
 
+// keepsDeletion tells whether the command at an index has only deleted keys, and the history has their values.
+func (r *reader) keepsDeletion(index uint64) bool {
+	return slices.ContainsFunc(keyQueues[1:], func(q queue) bool {
+		row, ok := r.lastRow(q, index)
+		return ok && row.index == index && !row.op.groups()
+	})
+}
+
 // read finds the versions.
 func (p *past) read(r *reader, scope KeyScope) {
-	if !scope.Prefix {
+	if !scope.Prefix && !p.partial {
 		if e, ok := r.entry(scope.Key); ok && e.ModifyIndex <= p.index {
 			return
 		}
 	}
-	r.scanRows(budgetKeys, p.index+1, lastIndex, func(row *historyRow) bool {
-		name := row.texts[textName]
-		if row.op.groups() || !scope.has(name) {
-			return true
-		}
-		if v := p.versions[string(name)]; v != nil {
-			v.last = row.index
-		} else if !hasAnyPrefix(string(name), p.excluded) {
-			v = &pastVersion{ttl: time.Duration(row.number), first: row.index, last: row.index, purged: row.flags&rowPurged != 0}
-			if len(row.old) > 0 {
-				v.record = bytes.Clone(row.old)
+	for _, q := range keyQueues {
+		r.scanRows(q, p.index+1, lastIndex, func(row *historyRow) bool {
+			if !row.op.groups() && scope.has(row.texts[textName]) {
+				p.add(row)
 			}
-			p.versions[string(name)] = v
+			return true
+		})
+	}
+}
+
+// add notes a change of a key. Those of one command come in their order.
+func (p *past) add(row *historyRow) {
+	v := p.versions[string(row.texts[textName])]
+	if v == nil {
+		name := row.text(textName)
+		if hasAnyPrefix(name, p.excluded) {
+			return
 		}
-		return true
-	})
+		v = &pastVersion{first: lastIndex}
+		p.versions[name] = v
+	}
+	if v.last = max(v.last, row.index); row.index < v.first {
+		v.first, v.record, v.ttl, v.purged = row.index, nil, time.Duration(row.number), row.flags&rowPurged != 0
+		if len(row.old) > 0 {
+			v.record = bytes.Clone(row.old)
+		}
+	}
 }
 
 // entry returns a key that has changed since; nil: it did not exist.
@@ -172,7 +196,9 @@ type PastKeys struct {
 	Entries []*DirEntry
 	// Excluded are the prefixes whose keys are missing, because they were not recorded.
 	Excluded []string
-	Error    *HistoryError
+	// Purged are the keys whose values are missing, because they were purged.
+	Purged []string
+	Error  *HistoryError
 }
 
 func (p *PastKeys) Fields(c *field.Coder) {
@@ -180,6 +206,8 @@ func (p *PastKeys) Fields(c *field.Coder) {
 	field.List(c, &p.Entries, field.Ref)
 	c.Strings(&p.Excluded)
 	field.Optional(c, &p.Error)
+	c.Rare()
+	c.Strings(&p.Purged)
 }
 
 func (p *PastKeys) weight() int { return len(p.Entries) }
@@ -218,7 +246,7 @@ func (q *PastQuery) redact(s *redactor, v any) any {
 }
 
 func (q *PastQuery) run(r *reader) Answer {
-	p, refusal := r.openPast(r.history(), q.Scope, q.At, r.index(), q.rights)
+	p, refusal := r.openPast(r.history(), q.Scope, q.At, false, r.index(), q.rights)
 	if refusal != nil {
 		return Answer{Value: &PastKeys{Error: refusal}, Index: 1}
 	}
@@ -231,8 +259,14 @@ func (q *PastQuery) run(r *reader) Answer {
 	}
 	out.Entries = visible(out.Entries, func(e *DirEntry) bool { return mayRead(e.Key) })
 	for _, name := range p.names() {
-		if v := p.versions[name]; v.record == nil && !v.purged || !mayRead(name) {
+		v := p.versions[name]
+		if v.record == nil && !v.purged || !mayRead(name) {
 			continue
+		}
+		if v.purged && q.Scope.Prefix {
+			if out.Purged = append(out.Purged, name); !q.NamesOnly {
+				continue
+			}
 		}
 		e := &DirEntry{Key: name}
 		if !q.NamesOnly {

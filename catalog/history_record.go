@@ -39,7 +39,7 @@ func (a *applier) note(c recordedChange) { a.changes = append(a.changes, c) }
 
 // writeRecords writes the changes of the command.
 func (a *applier) writeRecords(cause string) {
-	h, accessor := a.recording, ""
+	h, accessor, keys := a.recording, "", keyQueueOf(a.changes, cause)
 	if a.by != nil {
 		accessor = a.by.Accessor
 	}
@@ -52,10 +52,13 @@ func (a *applier) writeRecords(cause string) {
 			texts[textAgent], texts[textAddress] = a.origin.Agent, a.origin.Address
 		}
 		row := historyRow{time: a.origin.Time.UnixNano(), kind: c.kind, op: c.op, flags: c.flags, number: c.number, old: c.old}
-		b, value := c.kind.budget(), appendRow(make([]byte, 0, recordSize+len(c.old)), &row, &texts)
-		h.end[b] += uint64(rowKeySize + len(value))
-		setRowEnd(value, h.end[b])
-		a.set(binary.BigEndian.AppendUint32(rowKey(b, a.index), uint32(i)), value)
+		q, value := c.kind.queue(), appendRow(make([]byte, 0, recordSize+len(c.old)), &row, &texts)
+		if c.kind == kindKey {
+			q = keys
+		}
+		h.end[q] += uint64(rowKeySize + len(value))
+		setRowEnd(value, h.end[q])
+		a.set(binary.BigEndian.AppendUint32(rowKey(q, a.index), uint32(i)), value)
 		if c.op == opDeleteTree && c.flags&rowPurged != 0 {
 			a.addGap(historyGap{prefix: c.name, until: a.moment()})
 		}
@@ -140,7 +143,7 @@ func (a *applier) noteTree(prefix string) {
 	}
 	var below []recordedChange
 	a.tree = TreeDeletion{}
-	size, room := uint64(0), h.room(budgetKeys)/8*7
+	size, room := uint64(0), h.room(keyBudget)/4*3
 	a.scan(key(tableKV, prefix), func(k, record []byte) bool {
 		if a.tree.Keys++; h.excludes(string(k[1:])) {
 			return true

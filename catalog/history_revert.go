@@ -67,6 +67,8 @@ type Reverted struct {
 	Created, Updated, Deleted uint64
 	// Skipped counts the keys that an Undo leaves alone, because they have changed again.
 	Skipped uint64
+	// Purged counts the keys that stay as they are, because their old values were purged.
+	Purged uint64 `json:",omitempty"`
 	// Keys are the first 1,000 of these.
 	Keys []RevertedKey
 	// Excluded are the prefixes that the revert leaves alone, because their keys were not recorded.
@@ -77,7 +79,7 @@ type Reverted struct {
 // RevertedKey is a key of a revert.
 type RevertedKey struct {
 	Key string
-	// Op is create, update, delete or skip.
+	// Op is create, update, delete, skip or purged.
 	Op string
 }
 
@@ -92,6 +94,7 @@ func (r *Reverted) Fields(c *field.Coder) {
 	field.Optional(c, &r.Error)
 	c.Rare()
 	c.Uint64(&r.Seen)
+	c.Uint64(&r.Purged)
 }
 
 func (k *RevertedKey) Fields(c *field.Coder) {
@@ -119,7 +122,7 @@ func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Rev
 	if c.Undo != 0 {
 		at = Moment{Index: c.Undo - 1}
 	}
-	p, refusal := r.openPast(h, c.Scope, at, now, nil)
+	p, refusal := r.openPast(h, c.Scope, at, c.Undo != 0, now, nil)
 	if refusal != nil {
 		return nil, &Reverted{Error: refusal}
 	}
@@ -134,8 +137,12 @@ func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Rev
 		if c.Undo != 0 && v.first != c.Undo {
 			continue
 		}
-		if found = true; c.Undo != 0 && v.last != c.Undo {
+		if found = true; c.Undo != 0 && (v.last != c.Undo || p.partial && r.hasKey(name)) {
 			out.add(name, "skip", &out.Skipped)
+			continue
+		}
+		if v.purged && c.Scope.Prefix {
+			out.add(name, "purged", &out.Purged)
 			continue
 		}
 		step, refusal := p.step(r, name, out)
@@ -151,6 +158,11 @@ func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Rev
 			fmt.Sprintf("The history has no change of %q at index %d", c.Scope.Key, c.Undo)}}
 	}
 	return steps, out
+}
+
+func (r *reader) hasKey(name string) bool {
+	_, ok := r.get(key(tableKV, name))
+	return ok
 }
 
 // outdated tells why the revert may differ from its dry run.

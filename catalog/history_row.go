@@ -59,41 +59,6 @@ var historyOps = []string{"create", "update", "delete", "lock", "unlock", "delet
 // groups tells whether the rows of keys follow a row with this operation.
 func (op historyOp) groups() bool { return op == opDeleteTree || op == opRevert }
 
-// budget is a share of MaxBytes, with its own range of rows. The numbers are stored.
-type budget uint8
-
-const (
-	budgetKeys budget = iota
-	budgetChecks
-	budgetServices
-	budgetOthers
-	budgetCount
-)
-
-// eighths of MaxBytes are the budgets' shares.
-var eighths = [budgetCount]uint64{5, 1, 1, 1}
-
-func (k historyKind) budget() budget {
-	switch k {
-	case kindKey:
-		return budgetKeys
-	case kindCheck:
-		return budgetChecks
-	case kindService, kindNode:
-		return budgetServices
-	}
-	return budgetOthers
-}
-
-func (b budget) kinds() (names []string) {
-	for k, name := range HistoryKinds {
-		if historyKind(k).budget() == b {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // Flags of a row.
 const (
 	rowBelow  = 1 << iota // it belongs to the group before it, and has that one's origin
@@ -130,7 +95,7 @@ const (
 type historyRow struct {
 	key   []byte
 	index uint64
-	// end is the size of all rows that its budget has ever had, including this one. So the budget's size is a
+	// end is the size of all rows that its queue has ever had, including this one. So the queue's size is a
 	// difference of two ends, and no counter has to be written.
 	end    uint64
 	time   int64
@@ -146,9 +111,9 @@ func (r *historyRow) moment() Moment { return Moment{r.index, time.Unix(0, r.tim
 
 func (r *historyRow) text(which int) string { return string(r.texts[which]) }
 
-// rowKey is the least key of the rows of a budget from an index on.
-func rowKey(b budget, index uint64) []byte {
-	return binary.BigEndian.AppendUint64(append(make([]byte, 0, rowKeySize), tableHistory, byte(b)), index)
+// rowKey is the least key of the rows of a queue from an index on.
+func rowKey(q queue, index uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(make([]byte, 0, rowKeySize), tableHistory, byte(q)), index)
 }
 
 // appendRow encodes a row with the given texts in place of its own.
@@ -194,35 +159,41 @@ func (r *reader) decodeRow(row *historyRow, k, value []byte) bool {
 	return err == nil
 }
 
-// scanRows calls fn for the rows of a budget from one index to another, both included, until it returns false.
-func (r *reader) scanRows(b budget, from, to uint64, fn func(*historyRow) bool) {
+// scanRows calls fn for the rows of a queue from one index to another, both included, until it returns false.
+func (r *reader) scanRows(q queue, from, to uint64, fn func(*historyRow) bool) {
 	if to = min(to, lastIndex); from > to {
 		return
 	}
 	var row historyRow
-	r.scanRange(rowKey(b, from), rowKey(b, to+1), func(k, value []byte) bool {
+	r.scanRange(rowKey(q, from), rowKey(q, to+1), func(k, value []byte) bool {
 		return r.decodeRow(&row, k, value) && fn(&row)
 	})
 }
 
-// lastRow returns the last row of a budget up to an index.
-func (r *reader) lastRow(b budget, index uint64) (row historyRow, ok bool) {
-	k, value, ok := r.last(rowKey(b, 0), rowKey(b, min(index, lastIndex)+1))
+// lastRow returns the last row of a queue up to an index.
+func (r *reader) lastRow(q queue, index uint64) (row historyRow, ok bool) {
+	k, value, ok := r.last(rowKey(q, 0), rowKey(q, min(index, lastIndex)+1))
 	return row, ok && r.decodeRow(&row, k, value)
 }
 
-// search returns the least index at which the last row of a budget has a property, 0 if the newest row lacks it. All
+// search returns the least index at which the last row of a queue has a property, 0 if the newest row lacks it. All
 // rows after one with the property must have it too.
-func (r *reader) search(h *history, b budget, has func(*historyRow) bool) uint64 {
-	newest, ok := r.lastRow(b, lastIndex)
+func (r *reader) search(h *history, q queue, has func(*historyRow) bool) uint64 {
+	newest, ok := r.lastRow(q, lastIndex)
 	if !ok || !has(&newest) {
 		return 0
 	}
-	lacks, found := h.expired[b].Index, newest.index
-	for lacks+1 < found && r.err == nil {
-		middle := lacks + (found-lacks)/2
-		if row, ok := r.lastRow(b, middle); ok && has(&row) {
-			found = row.index
+	return leastIndex(h.expired[q].Index, newest.index, func(index uint64) bool {
+		row, ok := r.lastRow(q, index)
+		return ok && has(&row)
+	})
+}
+
+// leastIndex is a binary search between an index that lacks a property and one that has it.
+func leastIndex(lacks, found uint64, has func(index uint64) bool) uint64 {
+	for lacks+1 < found {
+		if middle := lacks + (found-lacks)/2; has(middle) {
+			found = middle
 		} else {
 			lacks = middle
 		}
@@ -230,9 +201,9 @@ func (r *reader) search(h *history, b budget, has func(*historyRow) bool) uint64
 	return found
 }
 
-// indexAt returns the greatest index up to which a budget has no row after a time, lastIndex if it has none at all.
-func (r *reader) indexAt(h *history, b budget, t time.Time) uint64 {
-	if later := r.search(h, b, func(row *historyRow) bool { return row.moment().Time.After(t) }); later != 0 {
+// indexAt returns the greatest index up to which a queue has no row after a time, lastIndex if it has none at all.
+func (r *reader) indexAt(h *history, q queue, t time.Time) uint64 {
+	if later := r.search(h, q, func(row *historyRow) bool { return row.moment().Time.After(t) }); later != 0 {
 		return later - 1
 	}
 	return lastIndex

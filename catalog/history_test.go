@@ -257,7 +257,10 @@ func TestSecretsStayOut(t *testing.T) {
 	require.NotContains(t, stored(), idB)
 
 	require.Equal(t, &Purged{2}, s.do(&PurgeHistory{"key", KeyScope{Key: "leak"}}).Record.Value)
-	require.Contains(t, s.past("", Moment{Index: leaked}).Error.Text, "purged")
+	rest := s.past("", Moment{Index: leaked})
+	require.Equal(t, [][]string{{"db/a=SECRET/0"}, {"leak"}}, [][]string{values(rest.Entries), rest.Purged})
+	dry := s.run(t, &RevertQuery{RevertKeys{Scope: KeyScope{Prefix: true}, At: Moment{Index: leaked}}}).Value.(*Reverted)
+	require.Equal(t, []RevertedKey{{"db/a", "create"}, {"leak", "purged"}}, dry.Keys, "the other keys come back")
 	require.Equal(t, HistoryGone, s.revert(RevertKeys{Scope: KeyScope{Key: "leak"}, At: Moment{Index: leaked}}).Error.Reason)
 	s.do(historyEntry(t, `,"ExcludePrefixes":["db/"]`))
 	require.NotContains(t, stored(), "SECRET")

@@ -32,15 +32,21 @@ func pastUsers(w *World) []actor {
 // pastWriter changes keys, reverts them, purges their old values, and changes the settings of the history.
 type pastWriter struct {
 	loop
-	count int
+	count   int
+	deleted uint64 // the index of its last deletion of a tree
 }
 
 func (x *pastWriter) next() {
 	x.w.askAny(x.rng, commandBy(managementSecret, x.command()), func(resp *wire.Response) {
 		if resp.Code == wire.OK && resp.Result.Record != nil {
 			if r, ok := resp.Result.Record.Value.(*catalog.Reverted); ok && r.Created+r.Updated+r.Deleted > 0 {
-				x.w.cover("keys reverted")
+				if x.w.cover("keys reverted"); r.At < x.w.checks.past.Newest().Horizon {
+					x.w.cover("a deletion undone below the horizon")
+				}
 			}
+		}
+		if resp.Code == wire.OK && resp.Result.Tree != nil && resp.Result.Tree.Recorded > 0 {
+			x.deleted = resp.Result.Index
 		}
 		x.later()
 	})
@@ -69,7 +75,9 @@ func (x *pastWriter) command() catalog.Command {
 		}
 		return revert
 	case n < 9:
-		if e := now.Keys[key]; e != nil && r.Chance(3, 4) {
+		if e := now.Keys[key]; r.Chance(1, 2) {
+			recent = x.deleted
+		} else if e != nil && r.Chance(3, 4) {
 			recent = e.ModifyIndex
 		}
 		return &catalog.RevertKeys{Scope: scope, Undo: max(2, recent)}

@@ -113,6 +113,9 @@ func (q *request) historyQuery() (what catalog.HistoryQuery, err error) {
 	if what.To.IsZero() && q.params.Get("to") != "" {
 		what.To.Index = 1
 	}
+	if what.Deletions, err = q.flag("deletions"); err != nil {
+		return what, err
+	}
 	what.Names, err = q.names()
 	return what, err
 }

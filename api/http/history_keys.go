@@ -36,6 +36,9 @@ func (q *request) kvPast() (any, error) {
 	for _, prefix := range past.Excluded {
 		q.w.Header().Add("X-Concord-Excluded", (&url.URL{Path: prefix}).EscapedPath())
 	}
+	if len(past.Purged) > 0 {
+		q.w.Header().Set("X-Concord-Purged", strconv.Itoa(len(past.Purged)))
+	}
 	switch {
 	case q.has("keys"):
 		return q.keyNames(folders(past.Entries, q.keysQuery()))

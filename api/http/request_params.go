@@ -54,6 +54,7 @@ var parameters = map[string]parameter{
 	"consistent":           {"flag", "the leader confirms its leadership with a quorum before it responds", nil},
 	"datacenter":           {"text", "the same as `dc`, and takes precedence over it", nil},
 	"dc":                   {"text", "the datacenter to send the request to", nil},
+	"deletions":            {"flag", "only deletions; of keys, only writes that did nothing else to keys", nil},
 	"destination":          {"text", "the destination service", nil},
 	"enable":               {"true or false", "enable or disable maintenance mode", nil},
 	"expanded":             {"flag", "include the token's policies and roles", nil},

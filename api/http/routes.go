@@ -24,7 +24,7 @@ var routes = []route{
 	{"DELETE /v1/kv/{key}?recurse&cas", kvDelete, writes(acl.Key),
 		"Deletes a key, or all keys with a prefix", nothing, true},
 
-	{"GET /v1/history?kind&name&prefix&service&node&accessor&from&to&limit", listHistory,
+	{"GET /v1/history?kind&name&prefix&service&node&accessor&deletions&from&to&limit", listHistory,
 		slices.Concat(lists(acl.Key),
 			reads(acl.Key, acl.Node, acl.Service, acl.Intentions, acl.Mesh, acl.ACL, acl.Operator)),
 		"Lists recorded changes, oldest first: the last ones, or the first after `from` or `index`. A record needs the " +

@@ -93,8 +93,8 @@ func names(states ...*State) (all []string) {
 	return slices.Compact(all)
 }
 
-// horizon checks that a command has moved the horizon no further than it had a reason to. Keys have more than half of
-// MaxBytes, also just after an expiry.
+// horizon checks that a command has moved the horizon no further than it had a reason to. Writes have more than a
+// quarter of MaxBytes, also beside what deletions have reserved and just after an expiry.
 func (p *Past) horizon(before, s *State) error {
 	if s.Settings == nil || s.Horizon == before.Horizon || s.Horizon == s.Index && (s.Restored || before.Settings == nil) {
 		return nil
@@ -104,7 +104,7 @@ func (p *Past) horizon(before, s *State) error {
 		bytes += later.bytes
 	}
 	age := s.Time.Sub(p.TimeOf(s.Horizon))
-	if s.Horizon < before.Horizon || age < time.Duration(s.Settings.MaxAge) && bytes < s.Settings.MaxBytes/2 {
+	if s.Horizon < before.Horizon || age < time.Duration(s.Settings.MaxAge) && bytes < s.Settings.MaxBytes/4 {
 		return fmt.Errorf("at index %d the horizon moves from %d to %d, which is %v old, with at most %d bytes since",
 			s.Index, before.Horizon, s.Horizon, age, bytes)
 	}
@@ -142,23 +142,50 @@ func (p *Past) excuse(scope catalog.KeyScope, index, now uint64) string {
 	case under(p.excluded(index, now), scope.Key):
 		return "excluded"
 	}
-	then := p.at(index)
 	for _, s := range p.between(index, now) {
-		switch c := s.Command.(type) {
-		case *catalog.KVWrite:
-			overlaps := has(scope, c.Key) || strings.HasPrefix(scope.Key, c.Key)
-			if c.Op == catalog.KVDeleteTree && overlaps && s.Settings != nil && s.bytes > s.Settings.MaxBytes/2 {
-				return "too large a deletion"
-			}
-		case *catalog.PurgeHistory:
-			if slices.ContainsFunc(changed(then, s), func(name string) bool {
-				return then.Keys[name] != nil && has(scope, name) && has(c.Names, name)
-			}) {
-				return "purged"
-			}
+		if c := treeDeletion(s); c != nil && (has(scope, c.Key) || strings.HasPrefix(scope.Key, c.Key)) &&
+			s.Settings != nil && s.bytes > s.Settings.MaxBytes*2/5 {
+			return "too large a deletion"
 		}
 	}
+	if !scope.Prefix && p.purged(scope.Key, index, now) {
+		return "purged"
+	}
 	return ""
+}
+
+func treeDeletion(s *State) *catalog.KVWrite {
+	if c, ok := s.Command.(*catalog.KVWrite); ok && c.Op == catalog.KVDeleteTree {
+		return c
+	}
+	return nil
+}
+
+// purged tells whether the value that a key had at an index was purged, or its prefix excluded, up to now.
+func (p *Past) purged(name string, index, now uint64) bool {
+	then := p.at(index).Keys[name]
+	return then != nil && (under(p.excluded(index, now), name) || slices.ContainsFunc(p.between(index, now), func(s *State) bool {
+		c, ok := s.Command.(*catalog.PurgeHistory)
+		return ok && has(c.Names, name) && s.Keys[name] != then
+	}))
+}
+
+// reserved tells whether the command at an index has deleted a tree that no other write may have pushed out of the
+// history up to now. Deleted trees have more than a fifth of MaxBytes.
+func (p *Past) reserved(index, now uint64) bool {
+	deleted, bytes := p.at(index), 0
+	if deleted.Index != index || treeDeletion(deleted) == nil || deleted.bytes == 0 || len(p.excluded(index-1, now)) > 0 {
+		return false
+	}
+	for _, s := range p.between(index-1, now) {
+		if treeDeletion(s) != nil {
+			bytes += recordBytes + s.bytes
+		}
+		if s.Settings == nil || bytes > s.Settings.MaxBytes/5 || s.Time.Sub(deleted.Time) >= time.Duration(s.Settings.MaxAge) {
+			return false
+		}
+	}
+	return true
 }
 
 // indexAt is the greatest index, up to now, that no command after a time precedes.
@@ -186,13 +213,13 @@ func (p *Past) Read(q *catalog.PastQuery, now uint64, got *catalog.PastKeys) (ki
 	case index > now || p.at(now).Settings == nil:
 		return "", fmt.Errorf("%s is answered: %s", what, excuse)
 	}
-	if err := p.mayOmit(got.Excluded, index, now); err != nil {
+	if err := p.mayOmit(got.Excluded, got.Purged, index, now); err != nil {
 		return "", fmt.Errorf("%s %w", what, err)
 	}
 	then := p.at(index)
 	var want []*catalog.DirEntry
 	for _, name := range names(then) {
-		if has(q.Scope, name) && !under(got.Excluded, name) {
+		if has(q.Scope, name) && !under(got.Excluded, name) && (q.NamesOnly || !slices.Contains(got.Purged, name)) {
 			want = append(want, then.Keys[name])
 		}
 	}
@@ -205,8 +232,13 @@ func (p *Past) Read(q *catalog.PastQuery, now uint64, got *catalog.PastKeys) (ki
 	return "compared, and the same since", nil
 }
 
-// mayOmit checks the prefixes that an answer says it lacks.
-func (p *Past) mayOmit(prefixes []string, index, now uint64) error {
+// mayOmit checks the prefixes and the purged values that an answer says it lacks.
+func (p *Past) mayOmit(prefixes, purged []string, index, now uint64) error {
+	for _, name := range purged {
+		if !p.purged(name, index, now) {
+			return fmt.Errorf("leaves out %q, which was not purged", name)
+		}
+	}
 	for _, prefix := range prefixes {
 		if !slices.Contains(p.excluded(index, now), prefix) {
 			return fmt.Errorf("leaves out %q, which was recorded", prefix)
@@ -235,15 +267,30 @@ func (p *Past) reverted(before, s *State) error {
 	}
 	out, index := s.Result.Record.Value.(*catalog.Reverted), cmp.Or(c.At.Index, c.Undo-1)
 	what := fmt.Sprintf("the revert %+v at index %d", *c, s.Index)
-	if out.Error != nil && out.Error.Reason == catalog.HistoryGone && p.excuse(c.Scope, index, s.Index-1) == "" {
+	excuse := p.excuse(c.Scope, index, s.Index-1)
+	if c.Undo != 0 && c.Scope.Prefix && p.reserved(c.Undo, s.Index-1) {
+		excuse = ""
+	}
+	if out.Error != nil && out.Error.Reason == catalog.HistoryGone && excuse == "" {
 		return fmt.Errorf("%s is refused: %w", what, out.Error)
 	}
-	if err := p.mayOmit(out.Excluded, index, s.Index); err != nil {
+	var purged []string
+	for _, k := range out.Keys {
+		if k.Op == "purged" {
+			purged = append(purged, k.Key)
+		}
+	}
+	if err := p.mayOmit(out.Excluded, purged, index, s.Index); err != nil {
 		return fmt.Errorf("%s %w", what, err)
 	}
 	for _, name := range names(p.at(index), before, s) {
 		want, got := before.Keys[name], s.Keys[name]
-		if out.Error == nil && has(c.Scope, name) && !under(out.Excluded, name) && p.stillAt(name, c.Undo, before) {
+		reverts := out.Error == nil && has(c.Scope, name) && !slices.Contains(purged, name)
+		known := !under(out.Excluded, name) && p.stillAt(name, c.Undo, before)
+		if index < before.Horizon && want == nil && (!known || under(p.excluded(index, s.Index), name)) {
+			known = got != nil // below the horizon, the history has forgotten what else became of a missing key
+		}
+		if reverts && known {
 			want = p.at(index).Keys[name]
 			if c.Undo == 0 && !p.stillAt(name, c.UnchangedSince, before) {
 				return fmt.Errorf("%s is not refused, although %s has changed", what, name)

@@ -9,6 +9,8 @@ var history = []Mutant{
 		File: "catalog/history_expire.go", Old: "		h.raiseHorizon(last.moment())\n", New: ""},
 	{Name: "horizon-too-high", What: "an expiry makes the whole past unreadable", Preset: "lite",
 		File: "catalog/history_expire.go", Old: "h.raiseHorizon(last.moment())", New: "h.raiseHorizon(a.moment())"},
+	{Name: "writes-push-out-deletions", What: "a flood of writes ends the undo of a deleted tree", Preset: "lite",
+		File: "catalog/history_budget.go", Old: ", queueTrees: 3}", New: "}"},
 	{Name: "history-unbounded", What: "a full history drops no records", Preset: "lite",
 		File: "catalog/history.go", Old: "		a.expireBytes()\n", New: ""},
 	{Name: "use-wakes-watchers", What: "the use of a token counts as a change of it", Preset: "restore",

@@ -181,7 +181,8 @@ const effects = (plan, words) =>
     .join(", ");
 
 const skipped = plan =>
-  plan.Skipped ? ` Skipped: ${count(plan.Skipped, "key")} that changed again since.` : "";
+  (plan.Skipped ? ` Skipped: ${count(plan.Skipped, "key")} that changed again since.` : "") +
+  (plan.Purged ? ` Left out: ${count(plan.Purged, "key")} with a purged value.` : "");
 
 const refusals = {
   403: "Your token may not do this.",

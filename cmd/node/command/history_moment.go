@@ -110,6 +110,9 @@ func (c *call) readAt(at moment, name string, list bool, query url.Values) error
 	case h.Get("X-Concord-At") == "":
 		return errNoHistory
 	}
+	if n := headerNumber(h, "X-Concord-Purged"); n > 0 {
+		c.ui.Warn(fmt.Sprintf("The values of %s are left out: they were purged from the history.", counted(n, "key")))
+	}
 	for _, prefix := range h.Values("X-Concord-Excluded") {
 		c.ui.Warn(fmt.Sprintf("Keys with the prefix %s are left out: the history does not record them.", line(prefix)))
 	}

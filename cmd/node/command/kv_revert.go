@@ -87,11 +87,11 @@ type reverted struct {
 func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) {
 	changed := r.Created + r.Updated + r.Deleted
 	for _, k := range r.Keys {
-		if in.DryRun || k.Op == "skip" {
+		if in.DryRun || k.Op == "skip" || k.Op == "purged" {
 			c.ui.Output(fmt.Sprintf("%-6s  %s", line(k.Op), line(k.Key)))
 		}
 	}
-	if unlisted := changed + r.Skipped - uint64(len(r.Keys)); in.DryRun && unlisted > 0 {
+	if unlisted := changed + r.Skipped + r.Purged - uint64(len(r.Keys)); in.DryRun && unlisted > 0 {
 		c.ui.Output(fmt.Sprintf("... and %d more", unlisted))
 	}
 	verdict := "Success! Reverted"
@@ -105,6 +105,9 @@ func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) 
 	if r.Skipped > 0 {
 		c.ui.Output(fmt.Sprintf("Skipped %s that changed again since. -to=%d reverts all later changes, too.",
 			counted(r.Skipped, "key"), r.At))
+	}
+	if r.Purged > 0 {
+		c.ui.Warn(fmt.Sprintf("Left out %s: the old values were purged from the history.", counted(r.Purged, "key")))
 	}
 	for _, prefix := range r.Excluded {
 		c.ui.Warn(fmt.Sprintf("Keys with the prefix %q stay as they are: the history does not record them.", prefix))

@@ -1,0 +1,83 @@
+package catalog
+
+import "slices"
+
+// queue is a range of rows, of which the oldest expire first. The numbers are stored.
+type queue uint8
+
+const (
+	queueKeys queue = iota
+	queueChecks
+	queueServices
+	queueOthers
+	// queueDeletions has the commands of clients that only delete keys, and queueTrees those of them that delete a tree.
+	queueDeletions
+	queueTrees
+	queueCount
+)
+
+var keyQueues = []queue{queueKeys, queueDeletions, queueTrees}
+
+// budget is a share of MaxBytes, for the rows of some queues.
+type budget struct {
+	eighths uint64
+	queues  []queue
+}
+
+var (
+	keyBudget = budget{5, keyQueues}
+	budgets   = [...]budget{queueKeys: keyBudget, queueChecks: {1, []queue{queueChecks}},
+		queueServices: {1, []queue{queueServices}}, queueOthers: {1, []queue{queueOthers}}}
+)
+
+// reservedEighths of its budget belong to a queue: the others cannot push its newest rows out of them. So a flood of
+// writes leaves the means to undo a deletion.
+var reservedEighths = [queueCount]uint64{queueDeletions: 1, queueTrees: 3}
+
+// queue is the first one of a kind's budget.
+func (k historyKind) queue() queue {
+	switch k {
+	case kindKey:
+		return queueKeys
+	case kindCheck:
+		return queueChecks
+	case kindService, kindNode:
+		return queueServices
+	}
+	return queueOthers
+}
+
+func (k historyKind) budget() budget { return budgets[k.queue()] }
+
+func (b budget) kinds() (names []string) {
+	for k, name := range HistoryKinds {
+		if slices.Contains(b.queues, historyKind(k).queue()) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// keyQueueOf is the one queue for all changes of keys of a command, so that they expire together.
+func keyQueueOf(changes []recordedChange, cause string) queue {
+	q := queueDeletions
+	for i := range changes {
+		switch c := &changes[i]; {
+		case c.kind != kindKey:
+		case cause != "" || c.cause != "" || c.op != opDelete && c.op != opDeleteTree:
+			return queueKeys
+		case c.op == opDeleteTree:
+			q = queueTrees
+		}
+	}
+	return q
+}
+
+func (h *history) room(b budget) uint64 { return h.MaxBytes / 8 * b.eighths }
+
+func (h *history) used(queues ...queue) (bytes uint64) {
+	for _, q := range queues {
+		bytes += h.end[q] - h.expired[q].end
+	}
+	return bytes
+}
