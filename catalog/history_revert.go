@@ -94,6 +94,7 @@ func (r *Reverted) Fields(c *field.Coder) {
 	field.Optional(c, &r.Error)
 	c.Rare()
 	c.Uint64(&r.Seen)
+	c.Rare()
 	c.Uint64(&r.Purged)
 }
 

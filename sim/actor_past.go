@@ -33,7 +33,7 @@ func pastUsers(w *World) []actor {
 type pastWriter struct {
 	loop
 	count   int
-	deleted uint64 // the index of its last deletion of a tree
+	deleted []uint64 // the indexes of its deletions of trees that it has not tried to undo
 }
 
 func (x *pastWriter) next() {
@@ -46,7 +46,7 @@ func (x *pastWriter) next() {
 			}
 		}
 		if resp.Code == wire.OK && resp.Result.Tree != nil && resp.Result.Tree.Recorded > 0 {
-			x.deleted = resp.Result.Index
+			x.deleted = append(x.deleted, resp.Result.Index)
 		}
 		x.later()
 	})
@@ -64,6 +64,10 @@ func (x *pastWriter) command() catalog.Command {
 		set.Value = append(set.Value, strings.Repeat(".", largeValue)...)
 	}
 	switch n := r.IntN(40); {
+	case len(x.deleted) > 0 && x.deleted[0] <= now.Horizon:
+		undo := &catalog.RevertKeys{Scope: catalog.KeyScope{Key: folder, Prefix: true}, Undo: x.deleted[0]}
+		x.deleted = x.deleted[1:]
+		return undo
 	case n == 0 || n < 6 && now.Settings == nil:
 		return x.settings()
 	case n < 2:
@@ -75,9 +79,7 @@ func (x *pastWriter) command() catalog.Command {
 		}
 		return revert
 	case n < 9:
-		if e := now.Keys[key]; r.Chance(1, 2) {
-			recent = x.deleted
-		} else if e != nil && r.Chance(3, 4) {
+		if e := now.Keys[key]; e != nil && r.Chance(3, 4) {
 			recent = e.ModifyIndex
 		}
 		return &catalog.RevertKeys{Scope: scope, Undo: max(2, recent)}

@@ -121,7 +121,7 @@ func TestReceipts(t *testing.T) {
 // TestRecordedChanges: log entries with their origins, and the history that they leave in the state.
 func TestRecordedChanges(t *testing.T) {
 	t.Parallel()
-	from, to := memory(t), memory(t)
+	from := memory(t)
 	var log []raft.Entry
 	for i, c := range []catalog.Command{&catalog.TendHistory{Found: true, Elected: true},
 		&catalog.Register{Node: "n", Address: "192.0.2.1", Service: &catalog.NodeService{Service: "web"},
@@ -137,13 +137,17 @@ func TestRecordedChanges(t *testing.T) {
 	_, err := from.Machine.Apply(log)
 	require.NoError(t, err)
 	sent := send(t, from)
-	sent.Chunk = frozen(t, "state/history", sent.Chunk)
-	require.NoError(t, to.Machine.WriteChunk(sent))
-	a, _, err := to.Machine.Read(&catalog.HistoryQuery{})
+	oneQueue, err := os.ReadFile(path("state/history-one-queue")) // it has the deletion among the other changes of keys
 	require.NoError(t, err)
-	records, err := json.MarshalIndent(a.Value, "", "  ")
-	require.NoError(t, err)
-	described(t, "state/history.txt", string(records)+"\n")
+	for _, sent.Chunk = range [][]byte{frozen(t, "state/history", sent.Chunk), oneQueue} {
+		to := memory(t)
+		require.NoError(t, to.Machine.WriteChunk(sent))
+		a, _, err := to.Machine.Read(&catalog.HistoryQuery{})
+		require.NoError(t, err)
+		records, err := json.MarshalIndent(a.Value, "", "  ")
+		require.NoError(t, err)
+		described(t, "state/history.txt", string(records)+"\n")
+	}
 }
 
 // cluster answers as a cluster of one server would.

@@ -115,6 +115,10 @@ func has(scope catalog.KeyScope, name string) bool {
 	return name == scope.Key || scope.Prefix && strings.HasPrefix(name, scope.Key)
 }
 
+func overlaps(scope catalog.KeyScope, prefix string) bool {
+	return has(scope, prefix) || strings.HasPrefix(scope.Key, prefix)
+}
+
 func under(prefixes []string, name string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
@@ -143,7 +147,7 @@ func (p *Past) excuse(scope catalog.KeyScope, index, now uint64) string {
 		return "excluded"
 	}
 	for _, s := range p.between(index, now) {
-		if c := treeDeletion(s); c != nil && (has(scope, c.Key) || strings.HasPrefix(scope.Key, c.Key)) &&
+		if c := treeDeletion(s); c != nil && overlaps(scope, c.Key) &&
 			s.Settings != nil && s.bytes > s.Settings.MaxBytes*2/5 {
 			return "too large a deletion"
 		}
@@ -172,10 +176,15 @@ func (p *Past) purged(name string, index, now uint64) bool {
 
 // reserved tells whether the command at an index has deleted a tree that no other write may have pushed out of the
 // history up to now. Deleted trees have more than a fifth of MaxBytes.
-func (p *Past) reserved(index, now uint64) bool {
+func (p *Past) reserved(scope catalog.KeyScope, index, now uint64) bool {
 	deleted, bytes := p.at(index), 0
-	if deleted.Index != index || treeDeletion(deleted) == nil || deleted.bytes == 0 || len(p.excluded(index-1, now)) > 0 {
+	if deleted.Index != index || treeDeletion(deleted) == nil || deleted.bytes == 0 {
 		return false
+	}
+	for _, prefix := range p.excluded(index-1, now) {
+		if overlaps(scope, prefix) || overlaps(catalog.KeyScope{Key: treeDeletion(deleted).Key, Prefix: true}, prefix) {
+			return false
+		}
 	}
 	for _, s := range p.between(index-1, now) {
 		if treeDeletion(s) != nil {
@@ -268,7 +277,7 @@ func (p *Past) reverted(before, s *State) error {
 	out, index := s.Result.Record.Value.(*catalog.Reverted), cmp.Or(c.At.Index, c.Undo-1)
 	what := fmt.Sprintf("the revert %+v at index %d", *c, s.Index)
 	excuse := p.excuse(c.Scope, index, s.Index-1)
-	if c.Undo != 0 && c.Scope.Prefix && p.reserved(c.Undo, s.Index-1) {
+	if c.Undo != 0 && c.Scope.Prefix && p.reserved(c.Scope, c.Undo, s.Index-1) {
 		excuse = ""
 	}
 	if out.Error != nil && out.Error.Reason == catalog.HistoryGone && excuse == "" {
