@@ -75,6 +75,9 @@ func (x *watcher) answered(asked time.Duration, min uint64, resp *wire.Response)
 	if x.w.rebuiltSince(x.since) {
 		x.rule, early = invariants.Watch{}, false
 	}
+	if min == 0 && catalog.NoKeys(x.query, resp.Answer) { // only who waits for such keys gets the index of all others
+		x.rule = invariants.Watch{}
+	}
 	x.w.checks.verify("watch", x.rule.Answered(resp.Answer.Index, min, early))
 	x.index, x.since = resp.Answer.Index, asked
 	x.w.After(x.rng.Duration(0, 10*ms), "watcher", -1, x.ask)
