@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
@@ -32,13 +33,44 @@ func bareGet(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, `","CreateIndex":100,"ModifyIndex":100}]`)
 }
 
-// bareLogSize is the size of a bareLog's file, which is a ring.
+// bareLogSize is the size of a ring.
 const bareLogSize = 16 << 20
+
+// ring is a log in a file of a fixed size.
+type ring struct {
+	file files.File
+	at   int
+}
+
+// createRingFile fills the file first, as the logs of servers do, so that a sync has no metadata to write.
+func createRingFile(dir string) (files.File, error) {
+	file, err := files.OS.Create(filepath.Join(dir, "bare.log"))
+	if err != nil {
+		return nil, err
+	}
+	page := make([]byte, pageSize)
+	for range bareLogSize / pageSize {
+		if _, err := file.Write(page); err != nil {
+			return nil, err
+		}
+	}
+	return file, file.Sync()
+}
+
+func (r *ring) sync(bodies []byte) error {
+	if r.at+len(bodies) > bareLogSize {
+		r.at = 0
+	}
+	n, err := r.file.WriteAt(bodies, int64(r.at))
+	r.at += n
+	return errors.Join(err, r.file.SyncData())
+}
 
 // bareLog is the least that a durable write needs: one file, and one sync for all requests that wait.
 type bareLog struct {
-	file files.File
-	wake chan struct{}
+	ring
+	followers *bareFollowers
+	wake      chan struct{}
 
 	mu   sync.Mutex
 	next *group
@@ -51,21 +83,14 @@ type group struct {
 	err    error
 }
 
-// startBareLog fills the file first, as the logs of servers do, so that a sync has no metadata to write.
-func startBareLog(ctx context.Context, file files.File) (*bareLog, error) {
-	page := make([]byte, pageSize)
-	for range bareLogSize / pageSize {
-		if _, err := file.Write(page); err != nil {
-			return nil, err
-		}
-	}
-	l := &bareLog{file: file, wake: make(chan struct{}, 1)}
+func startBareLog(ctx context.Context, file files.File, followers *bareFollowers) *bareLog {
+	l := &bareLog{ring: ring{file: file}, followers: followers, wake: make(chan struct{}, 1)}
 	go l.write(ctx)
-	return l, file.Sync()
+	return l
 }
 
 func (l *bareLog) write(ctx context.Context) {
-	for at := 0; ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return
@@ -76,11 +101,9 @@ func (l *bareLog) write(ctx context.Context) {
 		g := l.next
 		l.next = nil
 		l.mu.Unlock()
-		if at+len(g.bodies) > bareLogSize {
-			at = 0
+		if g.err = errors.Join(l.followers.send(g.bodies), l.sync(g.bodies)); g.err == nil {
+			g.err = l.followers.await()
 		}
-		n, err := l.file.WriteAt(g.bodies, int64(at))
-		at, g.err = at+n, errors.Join(err, l.file.SyncData())
 		close(g.synced)
 	}
 }

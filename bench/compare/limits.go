@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/miekg/dns"
@@ -18,7 +19,6 @@ import (
 	"concord/bench/cluster"
 	"concord/internal/freeport"
 	"concord/internal/sleep"
-	"concord/store/files"
 )
 
 const (
@@ -28,33 +28,40 @@ const (
 	bareGCPercent = 600
 )
 
-// bareHandler returns the handler of a row. It may keep a file in dir.
-func bareHandler(ctx context.Context, row, dir string) (http.Handler, error) {
+// bareFollower is the role of a bare server that is no row of its own.
+const bareFollower = "follower"
+
+// bareHandler returns the handler of a row. It may keep a file in dir, and replicate it to followers.
+func bareHandler(ctx context.Context, row, dir string, followers []string) (http.Handler, error) {
 	switch row {
 	case bareGetRow:
 		debug.SetGCPercent(bareGCPercent)
 		return http.HandlerFunc(bareGet), nil
-	case barePutRow:
+	case barePutRow, bareReplicatedRow:
 		debug.SetGCPercent(bareGCPercent)
-		file, err := files.OS.Create(filepath.Join(dir, "bare.log"))
+		file, err := createRingFile(dir)
 		if err != nil {
 			return nil, err
 		}
-		return startBareLog(ctx, file)
+		dialed, err := dialFollowers(followers)
+		return startBareLog(ctx, file, dialed), err
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, hello) }), nil
 }
 
 // serveBare is a server that does nothing: it has a bare HTTP handler and a UDP echo at a port of loopback.
 func serveBare(ctx context.Context, args []string) error {
-	if len(args) != 3 {
-		return errors.New("bare takes a port, a row and a folder")
+	if len(args) < 3 {
+		return errors.New("bare takes an address, a row, a folder, and the addresses of followers")
 	}
-	handler, err := bareHandler(ctx, args[1], args[2])
+	address, row, dir := args[0], args[1], args[2]
+	if row == bareFollower {
+		return serveBareFollower(address, dir)
+	}
+	handler, err := bareHandler(ctx, row, dir, args[3:])
 	if err != nil {
 		return err
 	}
-	address := "127.0.0.1:" + args[0]
 	packets, err := net.ListenPacket("udp", address)
 	if err != nil {
 		return err
@@ -77,29 +84,73 @@ func serveBare(ctx context.Context, args []string) error {
 	return server.ListenAndServe()
 }
 
-// bare measures serveBare in a process of its own, as a server would be.
-func (t *trial) bare(ctx context.Context, clients func(address string) func() operation) error {
-	self, err := os.Executable()
+func serveBareFollower(address, dir string) error {
+	file, err := createRingFile(dir)
 	if err != nil {
 		return err
+	}
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	fmt.Println(bareReady)
+	leader, err := l.Accept()
+	if err != nil {
+		return err
+	}
+	return followBare(leader, file)
+}
+
+// bareReady is what a bare follower prints when its leader may connect.
+const bareReady = "ready"
+
+// startBare runs serveBare in a process of its own, as a server would be, until the trial ends.
+func (t *trial) startBare(ctx context.Context, row string, followers ...string) (*cluster.Process, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
 	}
 	port, err := freeport.Find()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	p := &cluster.Process{Name: "the bare server", Dir: t.temp, HTTP: fmt.Sprint("127.0.0.1:", port),
-		Command: []string{self, "bare", fmt.Sprint(port), t.Row, t.temp}}
+	p := &cluster.Process{Name: "the bare server", HTTP: fmt.Sprint("127.0.0.1:", port)}
+	if p.Dir, err = os.MkdirTemp(t.temp, "bare"); err != nil {
+		return nil, err
+	}
+	p.Command = append([]string{self, "bare", p.HTTP, row, p.Dir}, followers...)
 	if err := p.Start(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	defer p.Kill()
-	for p.Call(ctx, "GET", "/", nil, nil) != nil {
+	t.cluster.Servers = append(t.cluster.Servers, p)
+	ready := func() bool { return p.Call(ctx, "GET", "/", nil, nil) == nil }
+	if row == bareFollower {
+		ready = func() bool { return strings.Contains(p.Log(), bareReady) }
+	}
+	for !ready() {
 		if !sleep.For(ctx, 10*time.Millisecond) || !p.Alive() {
-			return fmt.Errorf("%s has ended: %s", p.Name, p.Log())
+			return nil, fmt.Errorf("%s has ended: %s", p.Name, p.Log())
 		}
 	}
-	t.leader = p
-	return t.drive(ctx, t.clients, clients(p.HTTP))
+	return p, nil
+}
+
+// bare measures the bare server of the row.
+func (t *trial) bare(ctx context.Context, clients func(address string) func() operation) (err error) {
+	t.cluster = &cluster.Cluster{}
+	defer t.cluster.Close()
+	var followers []string
+	for t.Row == bareReplicatedRow && len(followers) < 2 {
+		p, err := t.startBare(ctx, bareFollower)
+		if err != nil {
+			return err
+		}
+		followers = append(followers, p.HTTP)
+	}
+	if t.leader, err = t.startBare(ctx, t.Row, followers...); err != nil {
+		return err
+	}
+	return t.drive(ctx, t.clients, clients(t.leader.HTTP))
 }
 
 func (t *trial) bareHTTP(ctx context.Context) error {

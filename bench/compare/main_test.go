@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -36,7 +38,7 @@ func TestConcordAlone(t *testing.T) {
 	dir, data := t.TempDir(), t.TempDir()
 	page, saved := filepath.Join(dir, "page.md"), filepath.Join(dir, "raw.json")
 	require.NoError(t, os.WriteFile(page, []byte("before\n"+beginMarker+"stale\n"+endMarker+"after\n"), 0o644))
-	rows := []string{"put1", "http", "http-put", "http-get", "get", "watch-key", "watch-service", "health1000", "dns-srv",
+	rows := []string{"put1", "http", "http-put3", "http-get", "get", "watch-key", "watch-service", "health1000", "dns-srv",
 		"folders", "restore"}
 	var out, progress, again bytes.Buffer
 	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows", strings.Join(rows, ","), "-rounds=1",
@@ -136,19 +138,21 @@ func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
 	add := func(row string, who role, values map[metric]float64) {
 		r.Samples = append(r.Samples, sample{Row: row, Role: who, Values: values})
 	}
-	for _, row := range []string{"put1", "put3", "get"} {
+	for _, row := range []string{"put1", "put3", "get", "consistent"} {
 		add(row, concord, map[metric]float64{rate: 10_000, serverCPU: 80})
-		add(row, consul, map[metric]float64{rate: 3000})
+		add(row, consul, map[metric]float64{rate: map[bool]float64{false: 3000, true: 5000}[row == "consistent"]})
 		add(row, etcd, map[metric]float64{rate: 8000})
 	}
 	add(barePutRow, machine, map[metric]float64{rate: 18_000, serverCPU: 50, clientCPU: 30})
-	add(bareGetRow, machine, map[metric]float64{rate: 20_000, serverCPU: 52})
+	add(bareReplicatedRow, machine, map[metric]float64{rate: 12_000})
+	add(bareGetRow, machine, map[metric]float64{rate: 20_000, serverCPU: 52, clientCPU: 28})
 	add(bareRow, machine, map[metric]float64{serverCPU: 40})
 	add("history-put1", concord, map[metric]float64{rate: 8800})
 	add("history-put1", noHistory, map[metric]float64{rate: 10_000})
 	text := strings.Join(strings.Fields(r.markdown()), " ")
 	for _, want := range []string{
-		"three servers | operations/s | 3× etcd | 1.25× | 3.12× | a bound by CPU time | not ruled out |",
+		"three servers | operations/s | 3× etcd | 1.25× | 1.50× | measured | **out of reach** |",
+		"three servers | operations/s | 3× Consul | 2.00× | 5.00× | a bound by CPU time | not ruled out |",
 		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | measured | not ruled out |",
 		"one server | operations/s | 3× etcd | 1.25× | 2.25× | measured | **out of reach** |",
 		"the bare handler's | 2.00× | 1.30× | measured | **out of reach** |",
@@ -156,7 +160,7 @@ func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
 	} {
 		require.Contains(t, text, want)
 	}
-	require.NotContains(t, r.reach(), "3× Consul", "it is met")
+	require.Equal(t, 1, strings.Count(r.reach(), "3× Consul"), "the others are met")
 }
 
 // syncedFile ends each sync with the result that it is sent.
@@ -165,17 +169,14 @@ type syncedFile struct {
 	syncs chan error
 }
 
-func (syncedFile) Write(p []byte) (int, error)            { return len(p), nil }
 func (syncedFile) WriteAt(p []byte, _ int64) (int, error) { return len(p), nil }
-func (syncedFile) Sync() error                            { return nil }
 func (f syncedFile) SyncData() error                      { return <-f.syncs }
 
 func TestBareWritesWaitForOneSharedSync(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		file, results := syncedFile{syncs: make(chan error)}, make(chan error, 4)
-		l, err := startBareLog(t.Context(), file)
-		require.NoError(t, err)
+		l := startBareLog(t.Context(), file, &bareFollowers{})
 		for range cap(results) { // the first is in its sync when the others come
 			go func() { results <- l.append(value) }()
 			synctest.Wait()
@@ -187,6 +188,27 @@ func TestBareWritesWaitForOneSharedSync(t *testing.T) {
 		for range 3 {
 			require.ErrorIs(t, <-results, io.ErrShortWrite)
 		}
+	})
+}
+
+func TestBareReplicationWaitsForOneFollower(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		followers, syncs := &bareFollowers{acks: make(chan int, 4)}, make(chan error)
+		for range 2 {
+			near, far := net.Pipe()
+			defer far.Close()
+			followers.conns = append(followers.conns, near)
+			go followers.readAcks(bufio.NewReader(near))
+			go followBare(far, syncedFile{syncs: syncs})
+		}
+		committed := make(chan error, 1)
+		go func() { committed <- errors.Join(followers.send(value), followers.await()) }()
+		synctest.Wait()
+		require.Empty(t, committed)
+		syncs <- nil
+		require.NoError(t, <-committed)
+		close(syncs)
 	})
 }
 

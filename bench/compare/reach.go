@@ -14,7 +14,7 @@ func (r *results) reach() string {
 				continue
 			}
 			basis, verdict := "measured", "not ruled out"
-			if w.servers > 1 && a.metric == rate {
+			if w.onlyBounded(a.metric) {
 				basis = "a bound by CPU time"
 			}
 			switch {
@@ -30,10 +30,10 @@ func (r *results) reach() string {
 	return table(lines)
 }
 
-// limit returns a metric of the row's bare handler by round. That handler replicates nothing, so for several servers
-// the rate is only bounded: by what the cores could do if they did nothing but run it and the load generator.
+// limit returns a metric of the row's bare handler by round. If that lacks the row's other servers, the rate is only
+// bounded: by what the cores could do if they did nothing but run it and the load generator.
 func (r *results) limit(w *work, m metric) map[int]float64 {
-	if w.servers == 1 || m != rate {
+	if !w.onlyBounded(m) {
 		return r.values(w.limit, machine, m)
 	}
 	bounds, clients := map[int]float64{}, r.values(w.limit, machine, clientCPU)
@@ -41,6 +41,10 @@ func (r *results) limit(w *work, m metric) map[int]float64 {
 		bounds[round] = float64(r.Cores) * 1e6 / (server + clients[round])
 	}
 	return bounds
+}
+
+func (w *work) onlyBounded(m metric) bool {
+	return m == rate && w.servers > 1 && w.limit != bareReplicatedRow
 }
 
 // terms shows a lead as the aim is worded: against the bare handler, that is a multiple of its cost.

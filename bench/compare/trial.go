@@ -108,13 +108,10 @@ func startMeter(servers func() time.Duration) (stop func() cost) {
 }
 
 func (t *trial) serverCPU() time.Duration {
-	switch {
-	case t.cluster != nil:
-		return t.cluster.CPU()
-	case t.leader != nil:
-		return t.leader.CPU()
+	if t.cluster == nil {
+		return 0
 	}
-	return 0
+	return t.cluster.CPU()
 }
 
 // measured runs the part of a trial that counts. It notes what other programs used meanwhile, and takes the profiles.

@@ -47,6 +47,8 @@ const (
 	bareRow    = "http" // what an aim against the machine refers to
 	bareGetRow = "http-get"
 	barePutRow = "http-put"
+
+	bareReplicatedRow = "http-put3"
 )
 
 var keepsRate = []aim{{rate, base, noLoss}}
@@ -54,7 +56,8 @@ var keepsRate = []aim{{rate, base, noLoss}}
 // works is the table. To add a row, add it here.
 var works = []*work{
 	{name: "put3", title: "durable PUT, three servers", run: (*trial).puts, main: rate, servers: 3, etcd: true,
-		limit: barePutRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
+		limit: bareReplicatedRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
+	{name: bareReplicatedRow, title: "bare durable PUT, with two followers", run: (*trial).barePuts, main: rate},
 	{name: barePutRow, title: "bare durable PUT, with group commit", run: (*trial).barePuts, main: rate},
 	{name: "put1", title: "durable PUT, one server", run: (*trial).puts, main: rate, servers: 1, etcd: true,
 		limit: barePutRow, aims: []aim{{rate, consul, 4.5}, {rate, etcd, 3}}},
