@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"concord/catalog"
@@ -153,13 +154,13 @@ func (s *Store) keepSaving(ctx context.Context) {
 // save writes the file, and tells its size and when it is due again. Without answers there is no file. If it cannot be
 // written, the old one is removed, because it may have answers that were dropped.
 func (s *Store) save() (size int, again time.Duration, err error) {
-	f, limit := s.snapshot()
+	f, limit, revocations := s.snapshot()
 	if again = refresh; limit > 0 {
 		again = min(refresh, max(limit/4, settle))
 	}
 	if len(f.Answers) > 0 {
 		text, _ := json.Marshal(f) // never fails
-		if err = durable.WriteFile(s.opts.Path, checksum.Append(text)); err == nil {
+		if err = s.replaceFile(checksum.Append(text), revocations); err == nil {
 			return len(text), again, nil
 		}
 	}
@@ -169,7 +170,31 @@ func (s *Store) save() (size int, again time.Duration, err error) {
 	return 0, again, err
 }
 
-func (s *Store) snapshot() (_ *file, limit time.Duration) {
+// revokeFile removes the file at once, so that a crash cannot bring back answers that were taken back. The store is
+// locked. The next save writes the other answers again, and reports a file that cannot be removed.
+func (s *Store) revokeFile() {
+	if s.revocations++; s.opts.Path != "" {
+		_ = os.Remove(s.opts.Path)
+	}
+}
+
+// replaceFile writes the file, unless it was revoked since the snapshot that the data is from.
+func (s *Store) replaceFile(data []byte, revocations int) error {
+	next := s.opts.Path + ".next"
+	err := durable.Replace(next, data, true)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(next)
+	s.mu.Lock()
+	if s.revocations == revocations {
+		err = os.Rename(next, s.opts.Path)
+	}
+	s.mu.Unlock()
+	return errors.Join(err, durable.SyncDir(filepath.Dir(s.opts.Path)))
+}
+
+func (s *Store) snapshot() (_ *file, limit time.Duration, revocations int) {
 	s.lockChecked()
 	defer s.mu.Unlock()
 	select {
@@ -185,5 +210,5 @@ func (s *Store) snapshot() (_ *file, limit time.Duration) {
 			f.Answers = append(f.Answers, saved{[]byte(e.dc), []byte(e.key), []byte(e.untagged), e.data, e.age(now)})
 		}
 	}
-	return f, s.limit
+	return f, s.limit, s.revocations
 }

@@ -119,6 +119,9 @@ func (s *Store) learn(f *flight, resp *wire.Response, now time.Time) {
 	case resp.Code == wire.Denied && resp.Err == catalog.ErrNoToken.Error() && f.req.Prepared == "":
 		s.drop(f.dc)
 	case resp.Code == wire.Denied:
+		if e := s.find(f.place); e != nil && e.data != nil && e.shelf == &s.proven {
+			s.revokeFile()
+		}
 		s.forget(&f.read, now)
 	case resp.Code != wire.OK:
 		if resp.From == "" { // a limit of this agent

@@ -380,6 +380,34 @@ func TestTheFile(t *testing.T) {
 	})
 }
 
+func TestACrashBringsNoDroppedAnswerBack(t *testing.T) {
+	t.Parallel()
+	for name, takeBack := range map[string]func(*world){
+		"token":   func(w *world) { w.always(&wire.Response{Code: wire.Denied, Err: catalog.ErrNoToken.Error()}) },
+		"denial":  func(w *world) { w.always(&wire.Response{Code: wire.Denied, From: "server"}) },
+		"restore": func(w *world) { w.set(func() { w.epoch.Cluster++ }) },
+	} {
+		path := filepath.Join(t.TempDir(), name)
+		synctest.Test(t, func(t *testing.T) {
+			w := open(t, path)
+			w.expect("a", "web")
+			time.Sleep(2 * settle)
+			text, err := os.ReadFile(path)
+			require.NoError(t, err)
+			_, _, revocations := w.snapshot()
+			takeBack(w)
+			w.ask(request("web"))
+			require.NoFileExists(t, path)
+			require.NoError(t, w.replaceFile(text, revocations))
+			require.NoFileExists(t, path, "after a write that was under way")
+			w.always(nil)
+			w.expect("a", "db")
+			time.Sleep(2 * pause)
+			require.FileExists(t, path)
+		})
+	}
+}
+
 // What a question costs beside its request.
 func BenchmarkLookup(b *testing.B) {
 	w := &world{nodes: []string{"a", "b", "c"}}

@@ -58,6 +58,7 @@ type Store struct {
 	flights          map[flightKey]*flight
 	waiting          int // for flights of others
 	timer            responseTimer
+	revocations      int // how often the file was removed because answers were taken back
 }
 
 // datacenter has the answers of one. The agent's own is named "", and is always there. Others exist while they have
@@ -178,12 +179,16 @@ func (s *Store) noteEpoch(dc string, epoch catalog.Epoch) {
 
 // drop forgets the answers of a datacenter. The others depend on the agent's own.
 func (s *Store) drop(dc string) {
+	had := s.proven.Len()
 	for name, d := range s.datacenters {
 		if dc == "" || dc == name {
 			for _, e := range d.entries {
 				s.remove(e)
 			}
 		}
+	}
+	if s.proven.Len() < had {
+		s.revokeFile()
 	}
 	s.endServing(dc)
 }

@@ -1,0 +1,10 @@
+package mutants
+
+// Stale are the bugs of a client agent's stale DNS answers. The tests of api/dns/stale have to find them:
+// go test ./sim/mutants -run StaleAnswers -all -v.
+var Stale = []Mutant{
+	{Name: "stale-after-refusal", What: "an answer that ACLs have refused is served during the next outage",
+		File: "api/dns/stale/store.go", Old: "now; e.data != nil {", New: "now; false {"},
+	{Name: "stale-file-outlives-drop", What: "a write that was under way brings dropped answers back to the disk",
+		File: "api/dns/stale/file.go", Old: "if s.revocations == revocations {", New: "if true {"},
+}
