@@ -56,6 +56,9 @@ func Save(ctx context.Context, c Cluster, level wire.Consistency, dir string) (*
 		if !errors.As(err, &refused) || ctx.Err() != nil {
 			break
 		}
+		if s.First == nil && refused.Response.Code != wire.Unknown { // the agent has already waited for a leader
+			break
+		}
 	}
 	return nil, errors.Join(err, s.Close())
 }
