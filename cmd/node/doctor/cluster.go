@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -66,9 +67,26 @@ func unreachable(c *cluster) (out []string) {
 
 func refusedToken(c *cluster) (out []string) {
 	for _, v := range c.silent {
-		if v.forbids {
-			out = append(out, fmt.Sprintf("The agent at %s is running, but denies access, so nothing was checked there.",
-				v.address))
+		if !v.forbids || v.cutOff() {
+			continue
+		}
+		what := fmt.Sprintf("The agent at %s is running, but denies access, so nothing was checked there.", v.address)
+		if v.reaches && v.leader == "" {
+			what += " It also knows no leader, and a server without data knows no token."
+		}
+		out = append(out, what)
+	}
+	return out
+}
+
+// cutOff tells whether an agent reaches no server. It then denies every token that it does not remember.
+func (v *view) cutOff() bool { return !v.reaches && !errors.Is(v.alone, errDenied) }
+
+func uncheckedToken(c *cluster) (out []string) {
+	for _, v := range c.silent {
+		if v.forbids && v.cutOff() {
+			out = append(out, fmt.Sprintf("The agent at %s reaches no server (%v), so it cannot check the token, and "+
+				"nothing else was checked there.", v.address, v.alone))
 		}
 	}
 	return out

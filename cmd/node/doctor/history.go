@@ -1,8 +1,14 @@
 package doctor
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
+	"net/url"
 	"slices"
+	"time"
+
+	"concord/catalog"
 )
 
 const historyStatus = "/v1/history/status"
@@ -18,6 +24,57 @@ func historyOff(c *cluster) (found []string) {
 			"changed what.", v.self.Config.Datacenter)
 		if v.known[historyStatus] && !v.history.Enabled && !slices.Contains(found, what) {
 			found = append(found, what)
+		}
+	}
+	return found
+}
+
+var historyShortRule = rule{"history-short", Warning,
+	"The history's budget for keys is full, and reaches back less than a quarter of MaxAge.", historyShort, nil,
+	"Keys cannot be reverted to an earlier moment. In the history config entry, add the prefix of busy keys " +
+		`to ExcludePrefixes, beside "vault/", or raise MaxBytes. 'PROGRAM history status' shows the budgets.`}
+
+// history is the status of a datacenter's history.
+type history struct {
+	catalog.HistoryStatus
+	short string // how a full budget has cut the history of keys to a fraction of MaxAge; empty: it has not
+}
+
+// checkReach reads the latest changes of keys if their budget is full. The status alone does not say up to when they
+// have expired: a restore moves the horizon, too, and old deletions outlast other records.
+func (h *history) checkReach(ctx context.Context, api API) {
+	short := func(since time.Time) bool { return time.Since(since) < time.Duration(h.MaxAge)/4 }
+	i := slices.IndexFunc(h.Budgets, func(b catalog.HistoryBudget) bool {
+		return slices.Contains(b.Kinds, "key") && b.Bytes >= b.MaxBytes/8*7 // a full one frees a part of itself
+	})
+	if i < 0 || !short(h.Horizon.Time) {
+		return
+	}
+	complete := h.Horizon.Time
+	var records []struct{ Name string }
+	if _, header, body, err := api.Read(ctx, "/v1/history", url.Values{"kind": {"key"}}); err == nil &&
+		json.Unmarshal(body, &records) == nil {
+		complete, _ = time.Parse(time.RFC3339, header.Get("X-Concord-Complete-Time"))
+	}
+	if !short(complete) {
+		return
+	}
+	changes, most, busiest := map[string]int{}, max(1, len(records)/4), ""
+	for _, r := range records {
+		if changes[r.Name]++; changes[r.Name] > most {
+			most = changes[r.Name]
+			busiest = fmt.Sprintf(" The key %.100q has %d of the latest %d changes.", r.Name, most, len(records))
+		}
+	}
+	h.short = fmt.Sprintf("reaches back only %v, although MaxAge is %v: its budget of %d KiB is full.%s",
+		max(0, time.Since(complete)).Round(time.Second), time.Duration(h.MaxAge), h.Budgets[i].MaxBytes>>10, busiest)
+}
+
+func historyShort(c *cluster) (found []string) {
+	told := map[string]bool{}
+	for _, v := range c.views {
+		if dc := v.self.Config.Datacenter; v.history.short != "" && !told[dc] {
+			told[dc], found = true, append(found, "The history of keys in "+dc+" "+v.history.short)
 		}
 	}
 	return found

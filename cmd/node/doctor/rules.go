@@ -29,6 +29,10 @@ type rule struct {
 	remedy    string
 }
 
+// justStopped begins a remedy for servers that seem to be alive.
+const justStopped = "Check that all servers are running: gossip needs up to a minute to notice one that has stopped. " +
+	"If they are, "
+
 var rules = []rule{
 	{"two-clusters", Problem, "Agents of one datacenter have different cluster IDs or leaders, " +
 		"or one has met another cluster of the same origin.", twoClusters, nil,
@@ -55,6 +59,10 @@ var rules = []rule{
 	{"agent-silent", Problem, "An agent that you named does not respond.",
 		unreachable, nil,
 		"Start the agent, or read its log. If it is running, check the address, TLS and firewalls."},
+	{"servers-unreachable", Problem, "An agent that you named reaches no server, so it cannot check the token.",
+		uncheckedToken, nil,
+		"Start the servers. If they are running, run 'PROGRAM doctor' with their addresses, and check retry_join and " +
+			"ports 8300 and 8301. The agent's acl.tokens.agent_recovery works without servers."},
 	{"token-refused", Problem, "An agent that you named denies access: the token is missing, unknown or lacks agent:read.",
 		refusedToken, nil,
 		"Log in first: set CONSUL_HTTP_TOKEN or -token to a token with operator:read, agent:read, node:read, " +
@@ -80,11 +88,11 @@ var rules = []rule{
 	{"no-server", Problem, "A client agent knows no server, or all servers have left.",
 		each(blocked(node.NoServer)), nil,
 		"Start the servers. Then run 'PROGRAM join ADDRESS' on the client agent, or set retry_join."},
-	{"no-leader", Problem, "There is no leader, although a quorum of voters is alive.", each(noLeader), nil,
-		"Open the server port (TCP, 8300) between all servers, and look for 'raft:' in their logs."},
+	{"no-leader", Problem, "There is no leader, although gossip reports a quorum of voters as alive.",
+		each(noLeader), nil, justStopped + "open the server port (TCP, 8300) between them, and look for 'raft:' in their logs."},
 	{"server-port", Problem, "Autopilot reports a server as reachable by gossip, but not by Raft.",
 		first(closedServerPort), nil,
-		"Open the server port (TCP, 8300) between all servers, in both directions. If it is open, look at the server's log."},
+		justStopped + "open the server port (TCP, 8300) between them in both directions, and read the server's log."},
 	{"servers-mixed", Problem, "The gossip pool of the Consul agents contains a live server of another cluster.",
 		each(mixedServers), nil,
 		"Stop all servers of the other cluster. Until then, new servers do not join that pool."},
@@ -119,6 +127,8 @@ var rules = []rule{
 	{"service-unknown", Warning, "No visible instance of a service is healthy, and the token may not read all nodes.",
 		servicesThatAre(health.Unknown), nil,
 		"Pass a token with node:read for all nodes in -token, to see whether it has healthy instances elsewhere."},
+	{"node-failing", Warning, "A check of a node that is not a failed server fails.", failingNodes, nil,
+		"DNS omits the node's services. Repair it, or run 'PROGRAM force-leave NAME' if it is gone for good."},
 	{"datacenter-unreachable", Warning, "A federated datacenter does not respond or has no leader, " +
 		"or the primary was never joined.", unreachableDatacenters, nil,
 		"Run 'PROGRAM members -wan', and 'PROGRAM doctor' in that datacenter. Open ports 8300 and 8302 between all " +
@@ -184,6 +194,7 @@ var rules = []rule{
 	{"requests-stopped", Warning, "The rate-limit config entry has a rate of 0.", first(stoppedRequests), nil,
 		"When you no longer need the limit, run 'PROGRAM config delete -kind rate-limit -name global'."},
 	idleLimitRule,
+	historyShortRule,
 	{"gossip-keys", Warning, "Members have different gossip keys.", first(differingKeys), nil,
 		"Run 'PROGRAM keyring -list'. Then finish the key rotation: install the missing key, make one key primary, " +
 			"and remove the others."},
@@ -203,8 +214,6 @@ var rules = []rule{
 	{"service-degraded", Note, "Some instances of a service fail, and others are healthy.",
 		servicesThatAre(health.Degraded), nil,
 		"DNS returns only the healthy ones. Repair the check or the node that is named."},
-	{"node-failing", Note, "A check of a node that is not a failed server fails.", failingNodes, nil,
-		"DNS omits the node's services. Repair it, or run 'PROGRAM force-leave NAME' if it is gone for good."},
 	{"maintenance", Note, "A node, or every instance of a service, is in maintenance mode.", inMaintenance, nil,
 		"DNS omits it. When the work is done, run 'PROGRAM maint -disable' at its agent, with -service=ID for a service."},
 	{"services-unchecked", Note, "The health of services could not be read, or only in part, or without a leader.",

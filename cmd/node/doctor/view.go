@@ -39,7 +39,8 @@ type view struct {
 	denied  []string        // paths that the token may not read, or not in full
 	known   map[string]bool // paths that were answered in full
 	self    self
-	reaches bool // a server
+	reaches bool  // a server
+	alone   error // why it reaches none
 	leader  string
 	members []member
 	raft    struct{ Servers []server }
@@ -52,7 +53,7 @@ type view struct {
 	metrics metrics
 	ends    expiry.Report
 	limits  []entry.RateLimit
-	history struct{ Enabled bool }
+	history history
 	// clientLimits stay empty at an agent of an earlier release.
 	clientLimits []entry.RequestLimit
 	// ahead is how far the agent's clock is ahead of the one here, to within the time that the answer took.
@@ -129,7 +130,11 @@ func look(ctx context.Context, address string, api API) *view {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	v := &view{address: address, known: map[string]bool{}}
-	if err := read(ctx, api, "/v1/agent/self", &v.self); err != nil {
+	var all sync.WaitGroup
+	all.Go(func() { v.alone = read(ctx, api, "/v1/status/leader", &v.leader) }) // each may wait for a server
+	err := read(ctx, api, "/v1/agent/self", &v.self)
+	all.Wait()
+	if v.reaches = v.alone == nil; err != nil {
 		if wrapped := new(url.Error); errors.As(err, &wrapped) {
 			err = wrapped.Err // the address is told already
 		}
@@ -139,9 +144,9 @@ func look(ctx context.Context, address string, api API) *view {
 	paths := map[string]any{members: &v.members,
 		configuration: &v.raft, "/v1/operator/autopilot/health": &v.health,
 		keyrings: &v.keys, "/v1/agent/metrics": &v.metrics,
-		"/v1/agent/metrics/certificates": &v.ends, rateLimits: &v.limits, historyStatus: &v.history,
+		"/v1/agent/metrics/certificates": &v.ends, rateLimits: &v.limits, historyStatus: &v.history.HistoryStatus,
 		requestLimits: &v.clientLimits}
-	if v.reaches = read(ctx, api, "/v1/status/leader", &v.leader) == nil; v.leader == "" {
+	if v.leader == "" {
 		delete(paths, "/v1/operator/autopilot/health") // only a leader knows it, and the agent would wait for one
 		delete(paths, rateLimits)
 		delete(paths, requestLimits)
@@ -150,7 +155,6 @@ func look(ctx context.Context, address string, api API) *view {
 	if v.self.Stats["serf_lan"]["encrypted"] != "true" {
 		delete(paths, keyrings) // there is none, which would be an error in the agent's log
 	}
-	var all sync.WaitGroup
 	var mu sync.Mutex
 	for path, to := range paths {
 		all.Go(func() {
@@ -164,6 +168,7 @@ func look(ctx context.Context, address string, api API) *view {
 		})
 	}
 	all.Wait()
+	v.history.checkReach(ctx, api)
 	// Last and alone, because other requests would make the time of the answer longer.
 	begun := time.Now()
 	if err := read(ctx, api, "/v1/agent/host", &v.machine); err == nil && v.machine.CollectionTime != 0 {
