@@ -12,18 +12,19 @@ import * as overview from "./pages/overview.js";
  * A page is a module. `reads` names what the agent sends whenever it changes. `asks` names what only another program
  * knows, so we have to ask for it again and again. `draw` makes the content of all that. It runs after every change,
  * and changes nothing itself. `may` tells whether the user has a permission, such as `may("key", "write", "a/b")`.
- * `records` selects the part of the history that it shows.
+ * `records` selects the part of the history that it shows. `extras` are like `asks`, but the page does not wait for
+ * them, and does without those that fail.
  * @typedef {import("./route.js").Route} Route
  * @typedef {(resource: string, access: string, name?: string) => boolean} May
  * @typedef {{route: Route, data: Record<string, any>, may: May, problem: string, busy: boolean, draw: () => void,
  *   answers: () => Record<string, any>, follow: (r: Route) => void, settings: any, outage?: Outage,
- *   failed: (name: string) => boolean}} View
+ *   failed: (name: string) => boolean, end: AbortSignal}} View
  * `failed` tells whether a read fails now, or with "" the connection. In an outage a datacenter has no leader, and
  * `silent` is the agent's error if no server responds at all.
  * @typedef {{dc: string, silent: string}} Outage
  * @typedef {{title: (r: Route) => string, trail?: (r: Route) => any[],
  *   reads?: (r: Route, leaderless?: boolean) => Record<string, string>,
- *   records?: (r: Route) => Record<string, string> | false,
+ *   records?: (r: Route) => Record<string, string> | false, extras?: (r: Route) => Record<string, string>,
  *   asks?: (r: Route) => Record<string, string>, every?: number, stands?: boolean, draw: (v: View) => any}} Page
  */
 
@@ -230,6 +231,7 @@ function start(page, route, end, data = {}, there = false) {
     draw,
     settings,
     outage,
+    end,
     failed: name => problems.has(name),
     follow: next => {
       self.route = route = next;
@@ -261,6 +263,13 @@ function start(page, route, end, data = {}, there = false) {
   };
   follow({ ...reads, datacenters: "/v1/catalog/datacenters" }, news, state, end);
   askAgain(asks, told, end, page.every);
+  const extras = (!outage && page.extras?.(route)) || {};
+  const extra = (name, body, problem) => {
+    if (problem?.status === 403) delete extras[name];
+    self.data[name] = body;
+    draw();
+  };
+  askAgain(extras, extra, end, again / 3);
   self.follow(route);
   return self;
 }

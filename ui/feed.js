@@ -1,14 +1,12 @@
 // Follows the records of the history that a page shows. A stream would send all of them again for each new one.
-import { ask, respond, within } from "./api.js";
+import { respond, within } from "./api.js";
 import { pause, seen } from "./stream.js";
 
 /**
  * A Feed has the newest records of a selection, newest first. `more`: there are older ones. `complete` is the time
- * since which none has expired. `last` is the index up to which it has all; 0: it has to begin anew. `tokens` has
- * descriptions by accessor, unless the feed is `nameless`: the user may not read them.
+ * since which none has expired. `last` is the index up to which it has all; 0: it has to begin anew.
  * @typedef {{selection: string, records?: any[], more?: boolean, complete?: string, filtered?: boolean, last: number,
- *   paused?: boolean, problem?: any, tokens: Map<string, string>, nameless?: boolean, stop: AbortController,
- *   end: AbortSignal}} Feed
+ *   paused?: boolean, problem?: any, stop: AbortController, end: AbortSignal}} Feed
  */
 
 const most = 300; // records that live updates pile up
@@ -27,9 +25,8 @@ export function feed(view, wanted, end) {
     running = old && !old.end.aborted;
   if (!wanted || (running && old.selection === selection)) return;
   old?.stop.abort();
-  const stop = new AbortController(),
-    tokens = old?.tokens ?? new Map();
-  const next = { selection, last: 0, tokens, stop, end: AbortSignal.any([end, stop.signal]) };
+  const stop = new AbortController();
+  const next = { selection, last: 0, stop, end: AbortSignal.any([end, stop.signal]) };
   view.data.history = old?.selection === selection ? { ...old, ...next } : next;
   follow(view, view.data.history, running ? 250 : 0); // the user may be typing
 }
@@ -48,7 +45,6 @@ async function follow(view, f, wait) {
       if (e.status === 403 || e.status === 410) f.records = undefined;
     }
     view.draw();
-    await nameTokens(view, f);
   }
 }
 
@@ -83,40 +79,24 @@ export async function older(view) {
   const { records, more, filtered } = await read(view, f, "&to=" + (had.at(-1).Index - 1));
   if (f.records !== had) return; // it has begun anew, so there would be a gap
   Object.assign(f, { records: [...f.records, ...records], more, filtered: f.filtered || filtered });
-  nameTokens(view, f);
 }
 
-/** read returns a page. A record gets an `id`, because those of a transaction have the same index. */
+/** newestFirst gives each record of a response an `id`, because those of a transaction have the same index. */
+export function newestFirst(body) {
+  let place = 0;
+  body.forEach((r, i) => (r.id = r.Index + "." + (place = r.Index === body[i - 1]?.Index ? place + 1 : 0)));
+  return body.toReversed();
+}
+
+/** read returns a page. */
 async function read(view, f, more) {
   const path = within("/v1/history?" + f.selection + more + (view.outage ? "&stale" : ""), view.route.dc),
     { body, headers } = await respond("GET", path, undefined, f.end);
-  let place = 0;
-  body.forEach((r, i) => (r.id = r.Index + "." + (place = r.Index === body[i - 1]?.Index ? place + 1 : 0)));
   return {
-    records: body.reverse(),
+    records: newestFirst(body),
     more: headers.has("X-Concord-More"),
     complete: headers.get("X-Concord-Complete-Time"),
     filtered: headers.get("X-Consul-Results-Filtered-By-ACLs") === "true",
     last: Number(headers.get("X-Consul-Index")) || 1,
   };
-}
-
-/** nameTokens finds the descriptions of the records' tokens. That of a deleted one is in the history. */
-async function nameTokens({ route, draw }, f) {
-  const get = path => ask("GET", within(path, route.dc), undefined, f.end);
-  for (const id of new Set((f.records ?? []).flatMap(r => [r.Accessor, r.Kind === "token" && r.Name]))) {
-    if (!id || f.tokens.has(id) || f.nameless) continue;
-    const name = encodeURIComponent(id);
-    try {
-      const token = await get("/v1/acl/token/" + name).catch(async e => {
-        if (!/not found|not exist/i.test(e.message)) throw e;
-        return (await get("/v1/history?kind=token&limit=1&name=" + name))[0]?.Old;
-      });
-      f.tokens.set(id, token?.Description ?? "");
-      draw();
-    } catch (e) {
-      f.nameless = e.status === 401 || e.status === 403;
-      return;
-    }
-  }
 }

@@ -4,6 +4,7 @@ import { button, confirm, empty, h, link, status, table } from "../dom.js";
 import { older } from "../feed.js";
 import { anonymous, nothing } from "../rights.js";
 import { to } from "../route.js";
+import { tokenName } from "../tokens.js";
 import { diff } from "../values.js";
 import { ago, count, moment, own, plain } from "../words.js";
 
@@ -26,16 +27,13 @@ export const omitted = why => h("p", { class: "soft" }, `The old value ${own(omi
 
 export const grouped = r => r.Op === "delete-tree" || r.Op === "revert";
 
-/** tokenName is the description of a token, or the beginning of its accessor. */
-export const tokenName = (view, id) => view.data.history.tokens.get(id) || id.slice(0, 8);
-
 /**
  * timeline shows the page's feed, and says what is missing from it.
  * @param {import("../app.js").View} view
- * @param {(record: any, i: number) => any} row
+ * @param {(records: any[]) => any[]} rows
  * @param {string} none what to say when there are no records
  */
-export function timeline(view, row, none) {
+export function timeline(view, rows, none) {
   const { records, problem, filtered, more, complete } = view.data.history;
   const off = problem?.status === 410 && problem.message.startsWith("History is off");
   if (off)
@@ -51,7 +49,7 @@ export function timeline(view, row, none) {
       ? !problem && h("p", { class: "soft" }, "Loading…")
       : records.length === 0
         ? nothing(none)
-        : h("ol", { class: "timeline" }, records.map(row)),
+        : h("ol", { class: "timeline" }, rows(records)),
     records &&
       (more
         ? button("Show older changes", () => attempt(view, () => older(view)))
@@ -105,13 +103,43 @@ export function fold(view, r, label, content, atFirst = false) {
   return h("details", { open, ontoggle }, h("summary", {}, label), open && content());
 }
 
-/** change is a record of any kind in a timeline. */
-export function change(view, r) {
+/** alike tells whether a record repeats another. Deletions and reverts never do: they are what people look for. */
+const alike = (a, b) =>
+  [a, b].every(r => r.Op !== "delete" && !grouped(r)) &&
+  ["Kind", "Name", "ID", "Node", "Accessor", "Agent", "Address"].every(field => a[field] === b[field]);
+
+/** runs groups consecutive changes of one subject from one origin, if there are at least three. @returns {any[][]} */
+export function runs(records) {
+  const all = [];
+  for (const r of records) {
+    if (all.length > 0 && alike(all.at(-1)[0], r)) all.at(-1).push(r);
+    else all.push([r]);
+  }
+  return all.flatMap(run => (run.length < 3 ? run.map(r => [r]) : [run]));
+}
+
+/** folded shows a run as its newest record, so that a busy key does not bury the other changes. */
+export function folded(view, run) {
+  const { history, unfolded } = view.data;
+  if (run.length === 1 || run.some(r => unfolded?.has(r.id))) return run.map(r => change(view, r));
+  const unfold = () => {
+    view.data.unfolded = new Set([...(unfolded ?? []), run[0].id]);
+    view.draw();
+  };
+  const least = history.more && run.at(-1) === history.records.at(-1) ? "at least " : "",
+    times = button(`${least}${plain(run.length)} times`, unfold),
+    li = change(view, run[0], [", ", times, " since " + moment(run.at(-1).Time)]);
+  li.dataset.key = "run " + run.at(-1).id; // it stays while the run grows
+  return [li];
+}
+
+/** change is a record of any kind in a timeline. `repeats` follows its sentence. */
+export function change(view, r, repeats) {
   const undoable = r.Kind === "key" && !["lock", "unlock"].includes(r.Op) && !r.Omitted;
   return line(
     view,
     r,
-    sentence(view, r),
+    [sentence(view, r), repeats],
     undoable && view.may("key", "write", r.Name) && button("Undo…", () => undo(view, r)),
     r.Kind === "check"
       ? r.Output && h("pre", { class: "soft" }, r.Output)

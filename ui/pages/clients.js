@@ -2,6 +2,7 @@
 import { within } from "../api.js";
 import { h, link, table, tabs } from "../dom.js";
 import { to } from "../route.js";
+import { tokenName } from "../tokens.js";
 import { count, own } from "../words.js";
 
 const groupings = {
@@ -28,7 +29,9 @@ export const asks = r => ({
 });
 
 /** @param {import("../app.js").View} view */
-export function draw({ route, data: { report } }) {
+export function draw(view) {
+  const { route } = view,
+    { report } = view.data;
   if (!report) return [];
   const rate = n => Number((n / Math.max(report.Seconds, 1)).toFixed(n < 10 * report.Seconds ? 1 : 0)),
     { Total, Clients, Window, By } = report,
@@ -47,7 +50,7 @@ export function draw({ route, data: { report } }) {
       ["Client", "Token", "Mostly", "Share in %", "Requests/s", "KiB/s", "Refused/s", "Waiting"],
       Clients.slice(0, mostRows).map(c => [
         [h("span", {}, address(c), " at ", agent(c)), h("br"), program(c.UserAgent)],
-        token(c.Accessor),
+        token(view, c.Accessor),
         [several(c.Method), h("br"), h("small", {}, c.Name === "*" ? "" : c.Name)],
         Math.round(100 * c.Share),
         ...[c.Requests, c.Bytes / 1024, c.Refusals].map(rate),
@@ -72,8 +75,23 @@ const address = c => (c.Address === "*" ? "several addresses" : c.Address || "th
 const agent = c =>
   c.Agent === "*" ? "several agents" : c.Remote ? c.Agent : link(to("nodes", c.Agent), c.Agent, { class: "inline" });
 
-function token(accessor) {
-  if (accessor.length !== 36) return several(accessor);
-  const name = accessor === "00000000-0000-0000-0000-000000000002" ? "anonymous" : accessor.slice(0, 8);
-  return link(to("token", accessor), name, { title: accessor });
+function token(view, id) {
+  if (id.length !== 36) return several(id);
+  const name = tokenName(view, id);
+  return link(to("token", id), name, { title: name + ", accessor " + id, class: "whole" });
+}
+
+/** flood says who makes half of a high load, as `concord doctor` does. @param {import("../app.js").View} view */
+export function flood(view, report) {
+  const seconds = Math.max(report?.Seconds, 1),
+    work = c => (c.Requests + c.Bytes / 4096) / seconds, // waiting queries are no flood
+    c = report?.Clients.find(c => 2 * work(c) >= work(report.Total));
+  if (!c || work(report.Total) < 200) return undefined;
+  return [
+    h("b", {}, "One client"),
+    ` makes ${Math.round((100 * work(c)) / work(report.Total))} % of the load on the servers: `,
+    [address(c), " at ", agent(c), c.Accessor.length === 36 && " with the token " + tokenName(view, c.Accessor)],
+    `, ${count(Math.round(c.Requests / seconds), "request")} a second. `,
+    link(to("clients"), "See the top clients"),
+  ];
 }

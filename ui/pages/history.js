@@ -2,7 +2,8 @@
 import { button, h, link } from "../dom.js";
 import { distinct, filters } from "../filters.js";
 import { to } from "../route.js";
-import { change, kinds, timeline, tokenName } from "./changes.js";
+import { tokenName } from "../tokens.js";
+import { folded, kinds, runs, timeline } from "./changes.js";
 
 const param = (r, name) => r.query.get(name) ?? "";
 
@@ -13,6 +14,7 @@ export const trail = r => (param(r, "service") || param(r, "node")) && [link(to(
 export const records = r => ({
   ...Object.fromEntries(["kind", "accessor", "service", "node"].map(name => [name, param(r, name)])),
   prefix: param(r, "search"),
+  deletions: param(r, "only") === "deletions" ? "true" : "",
 });
 
 /** @param {import("../app.js").View} view */
@@ -28,13 +30,14 @@ export function draw(view) {
     h(
       "div",
       { class: "toolbar" },
-      filters(view, { kind: Object.keys(kinds), accessor }, accessor.length > 0 ? { accessor: "all" } : {}, {
-        ...labels,
-        search: "Name begins with",
-        accessor: "Token",
-      }),
+      filters(
+        view,
+        { kind: Object.keys(kinds), only: ["deletions"], accessor },
+        { only: "all changes", ...(accessor.length > 0 && { accessor: "all" }) },
+        { ...labels, search: "Name begins with", only: "Show", accessor: "Token" },
+      ),
       feed.records && button(feed.paused ? "Resume updates" : "Pause updates", toggle),
     ),
-    timeline(view, r => change(view, r), "The history has no such change."),
+    timeline(view, records => runs(records).flatMap(run => folded(view, run)), "The history has no such change."),
   ];
 }

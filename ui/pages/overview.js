@@ -1,11 +1,13 @@
 // The state of the cluster in one look, and what is wrong now, in words.
 import { within } from "../api.js";
 import { colour, h, link, status, table } from "../dom.js";
+import { newestFirst } from "../feed.js";
 import { because, inWords, unseen, urgency } from "../health.js";
 import { anonymous } from "../rights.js";
 import { home, to } from "../route.js";
 import { contact, count, plain } from "../words.js";
-import { change } from "./changes.js";
+import { change, folded, runs } from "./changes.js";
+import { flood } from "./clients.js";
 
 export const title = r => "Datacenter " + r.dc;
 export const stands = true; // that nobody responds is a verdict, too
@@ -16,7 +18,11 @@ export const reads = (r, leaderless) => ({
 });
 
 const latest = 5; // changes, without those of checks: the problems have these
-export const records = () => ({ kind: "key,service,node,entry,policy,role,token", limit: String(latest) });
+export const records = () => ({ kind: "key,service,node,entry,policy,role,token", limit: "30" });
+export const extras = r => ({
+  deletions: within("/v1/history?kind=key&deletions=true&limit=3", r.dc),
+  load: within("/v1/operator/clients?window=10s", r.dc),
+});
 
 /** @param {import("../app.js").View} view */
 export function draw(view) {
@@ -27,11 +33,13 @@ export function draw(view) {
     voters = servers.filter(s => s.Status !== "non-voter"),
     dead = outage ? lost(view) : servers.filter(s => !s.Healthy && s.NodeStatus !== "alive");
   const of = (...statuses) => statuses.flatMap(status => ofCatalog(health, status, dead));
-  const wrong = [
-      ...(outage ? ofOutage(outage, dead) : ofServers(state, servers, voters)),
-      ...of("down", "unknown", "critical"),
-    ],
-    doubtful = [...of("degraded", "warning"), ...ofCluster(servers, voters)];
+  const wrong = [...(outage ? ofOutage(outage, dead) : ofServers(state, servers, voters)), ...of("down", "unknown")],
+    flooder = !outage && flood(view, data.load),
+    doubtful = [
+      ...(flooder ? [item("warning", flooder)] : []),
+      ...of("critical", "degraded", "warning"),
+      ...ofCluster(servers, voters),
+    ];
   const gaps = [
     ...(health?.Unseen ?? ["Services and nodes could not be checked."]),
     health && failed("health") && "Services and nodes cannot be read now. This is their last known health.",
@@ -58,7 +66,11 @@ export function draw(view) {
 
 /** recent shows the latest changes, because one of them may be the cause of a problem. */
 function recent(view) {
-  const rows = (view.data.history.records ?? []).slice(0, latest).map(r => change(view, r));
+  const shown = runs(view.data.history.records ?? []).slice(0, latest),
+    rows = shown.flatMap(run => folded(view, run)),
+    oldest = shown.at(-1)?.at(-1).Index,
+    above = r => r.Index > oldest || shown.flat().some(s => s.Index === r.Index && s.Name === r.Name),
+    deletions = newestFirst(view.data.deletions ?? []).filter(r => !above(r));
   return h(
     "section",
     { "data-key": "recent" },
@@ -66,6 +78,11 @@ function recent(view) {
       h("h2", {}, "Latest changes"),
       h("ol", { class: "timeline" }, rows),
       link(to("history"), "All changes"),
+      deletions.length > 0 && [
+        h("h2", {}, "Earlier deletions of keys"),
+        h("ol", { class: "timeline" }, deletions.map(r => change(view, r))),
+        link(to("history", "", { kind: "key", only: "deletions" }), "All deletions"),
+      ],
     ],
   );
 }
@@ -203,7 +220,8 @@ function ofCluster(servers, voters) {
 /** ofCatalog lists the services and nodes of a status. Dead servers are named already. */
 function ofCatalog(health, status, dead) {
   if (!health) return [];
-  const kind = status === "passing" ? "maintenance" : colour(status); // a part of such a service is in maintenance
+  // A passing service is listed if a part of it is in maintenance. A failing node is a warning, as in `concord doctor`.
+  const kind = { passing: "maintenance", critical: "warning" }[status] ?? colour(status);
   const list = (page, all, total, say) => {
     const listed = all.filter(x => x.Status === status),
       more = status === "passing" ? 0 : (total[status] ?? 0) - listed.length,

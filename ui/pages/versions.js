@@ -27,7 +27,11 @@ export function versions(view) {
     { "data-key": "versions" },
     h("h2", {}, "Versions"),
     !writes && data.history.records?.length > 0 && h("p", { class: "soft" }, "Restoring needs key:write for this key."),
-    timeline(view, row, "The history has no change of this key. It is older, or its prefix is excluded."),
+    timeline(
+      view,
+      records => records.map(row),
+      "The history has no change of this key. It is older, or its prefix is excluded.",
+    ),
   );
 }
 

@@ -73,6 +73,28 @@ const steps = ({ api, tab, sees, open, click, agree, read, look, loginAs, token 
       await look("history", true);
     },
 
+    async "history: a busy key buries no deletion, and the overview names its client"() {
+      const job = await tokenWith("batch-job", 'key_prefix "jobs/" { policy = "write" }');
+      await write("buried/a", "treasure");
+      await api("DELETE", "/v1/kv/buried/?recurse");
+      for (let i = 0; i < 32; i++) await api("PUT", "/v1/kv/jobs/state", "v" + i, job.SecretID);
+      await api("PUT", "/v1/kv/jobs/large", "v".repeat(400000), job.SecretID);
+      await Promise.all(Array.from({ length: 40 }, () => api("GET", "/v1/kv/jobs/large", undefined, job.SecretID)));
+      await open("overview", /One client makes \d+ % of the load.* with the token batch-job/);
+      await row("jobs/state").getByRole("button", { name: "at least 29 times" }).waitFor();
+      await sees("Earlier deletions of keys");
+      await look("overview flooded");
+      await press("Deleted 1 key under buried/", "Undo…");
+      await agree("buried/a", "Undo");
+      await sees("Reverted 1 key under buried/");
+      await open("clients", "batch-job");
+      await open("history", "32 times");
+      await press("jobs/state", "32 times");
+      await row("Created key jobs/state").waitFor();
+      await tab().getByLabel("Show").selectOption("deletions");
+      await tab().locator(".timeline > li:first-child").filter({ hasText: "Deleted 1 key under buried/" }).waitFor();
+    },
+
     async "history: a key has versions with diffs, also after its deletion"() {
       for (const retries of [3, 30]) await write("till/config", JSON.stringify({ currency: "EUR", retries }));
       await open("kv/till/config", "From the previous version");
