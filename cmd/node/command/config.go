@@ -60,6 +60,7 @@ func writeConfig(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		name := e.ID().Kind + "/" + entry.Name(e)
+		reportHistory := c.watchEntry(e.ID().Kind)
 		done, err := c.api.Do(http.MethodPut, "/v1/config", f.query(), e)
 		if err != nil {
 			return fmt.Errorf("Error writing config entry %s: %w%s", name, err, c.obstacles(e, err))
@@ -71,6 +72,8 @@ func writeConfig(fs *flag.FlagSet) func(*call) error {
 		for _, warning := range entry.Warnings(e) {
 			c.ui.Warn("Warning: " + warning)
 		}
+		reportHistory()
+		c.warnOfRecordedSecrets(e)
 		return nil
 	}
 }
@@ -171,6 +174,7 @@ func deleteConfig(fs *flag.FlagSet) func(*call) error {
 		if only.cas && only.index == 0 {
 			return errors.New("Must specify a -modify-index greater than 0 with -cas")
 		}
+		reportHistory := c.watchEntry(f.kind)
 		done, err := c.api.Do(http.MethodDelete, f.path(), only.query(), nil)
 		if err != nil {
 			return fmt.Errorf("Error deleting config entry %s/%s: %w", f.kind, f.name, err)
@@ -179,6 +183,7 @@ func deleteConfig(fs *flag.FlagSet) func(*call) error {
 			return fmt.Errorf("Config entry not deleted: %s/%s", f.kind, f.name)
 		}
 		c.ui.Output(fmt.Sprintf("Config entry deleted: %s/%s", f.kind, f.name))
+		reportHistory()
 		return nil
 	}
 }

@@ -114,6 +114,7 @@ func listHistory(fs *flag.FlagSet) func(*call) error {
 	fs.Var(&l.from, "from", "Only changes from this moment on: "+momentForms)
 	fs.Var(&l.to, "to", "Only changes up to this moment, in the forms of -from.")
 	fs.BoolVar(&l.follow, "follow", false, "Go on, and print each new change. In JSON, each record is one line.")
+	deletions := fs.Bool("deletions", false, "Only deletions. Of keys, only writes that did nothing but delete.")
 	fs.Func("kind", "Only these kinds, separated by commas: "+strings.Join(catalog.HistoryKinds, ", ")+".",
 		func(v string) error { l.query.Add("kind", v); return nil })
 	for name, usage := range map[string]string{
@@ -135,6 +136,9 @@ func listHistory(fs *flag.FlagSet) func(*call) error {
 			return badUsage("Cannot specify both -follow and -to")
 		case since.given:
 			l.from = since
+		}
+		if *deletions {
+			l.query.Set("deletions", "true")
 		}
 		l.call, l.json = c, *format == "json"
 		l.from.addTo(l.query, "from")
@@ -171,6 +175,8 @@ func (l *historyListing) run() error {
 func (c *call) warnOfGaps(p *historyPage, from moment) {
 	if p.hidden {
 		c.ui.Warn("ACLs hide some changes: the token may not read their subjects.")
+	} else if c.anonymous() { // servers do not tell such a client what they hide
+		c.ui.Warn("Without a token, ACLs may hide changes. Log in first: set CONSUL_HTTP_TOKEN or -token.")
 	}
 	if !from.given && p.more {
 		from.Index = p.records[0].Index
@@ -179,6 +185,16 @@ func (c *call) warnOfGaps(p *historyPage, from moment) {
 		c.ui.Warn(fmt.Sprintf("The history is complete after %s (index %d). Earlier changes have expired, "+
 			"or were not recorded.", localTime(p.complete.Time), p.complete.Index))
 	}
+}
+
+// anonymous tells whether ACLs are on, and neither the caller nor the agent supplies a token.
+func (c *call) anonymous() bool {
+	if c.api.Token() != "" {
+		return false
+	}
+	var self struct{ AccessorID string }
+	err := c.api.Get("/v1/acl/token/self", nil, &self)
+	return isStatus(err, http.StatusForbidden) || self.AccessorID == catalog.AnonymousID
 }
 
 // followFrom prints the changes after a page. It outlasts an outage, and ends if it would miss a change.
@@ -284,11 +300,13 @@ func counted(n uint64, noun string) string {
 // authors names those who made changes. It reads the description of each token once.
 type authors struct {
 	descriptions map[string]string // by accessor
-	denied       bool              // the caller may not read tokens
+	next         time.Time         // no token is read before, because the last read was denied or failed
 }
 
-// maxAuthors bounds how many tokens one command reads.
-const maxAuthors = 200
+const (
+	maxAuthors     = 200 // how many tokens one command reads
+	authorPatience = 2 * time.Second
+)
 
 func (a *authors) author(api *client.Client, accessor, agent, address string) string {
 	var parts []string
@@ -303,13 +321,21 @@ func (a *authors) author(api *client.Client, accessor, agent, address string) st
 	return strings.Join(parts, " ")
 }
 
+// description needs no leader, and does not wait long: the commands that show it are for clusters in trouble.
 func (a *authors) description(api *client.Client, accessor string) string {
-	if d, known := a.descriptions[accessor]; known || accessor == "" || a.denied || len(a.descriptions) >= maxAuthors {
+	d, known := a.descriptions[accessor]
+	if known || accessor == "" || time.Now().Before(a.next) || len(a.descriptions) >= maxAuthors {
 		return d
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), authorPatience)
+	defer cancel()
+	status, _, body, err := api.Read(ctx, "/v1/acl/token/"+accessor, url.Values{"stale": {""}})
+	if err != nil || status != http.StatusOK && !strings.Contains(string(body), catalog.ErrNoToken.Error()) {
+		a.next = time.Now().Add(time.Minute)
+		return ""
+	}
 	var token struct{ Name, Description string }
-	err := api.Get("/v1/acl/token/"+accessor, nil, &token) // a deleted token has no description
-	a.denied = isStatus(err, http.StatusForbidden) && strings.Contains(err.Error(), "Permission denied")
+	_ = json.Unmarshal(body, &token) // a deleted token has no description
 	if a.descriptions == nil {
 		a.descriptions = map[string]string{}
 	}

@@ -16,8 +16,12 @@ import (
 
 // historyOff says how to turn the history on.
 func (c *call) historyOff() string {
-	return fmt.Sprintf("History is off in this datacenter. To record changes from now on, run this once all servers are "+
-		"upgraded. It ends rollbacks to concord.2:\n    echo '{\"Kind\": \"history\"}' | %s", c.commandLine("config write", "-"))
+	return "History is off in this datacenter. To record changes from now on, run this once all servers are " +
+		"upgraded. It ends rollbacks to concord.2:\n    " + c.enableHistory()
+}
+
+func (c *call) enableHistory() string {
+	return `echo '{"Kind": "history"}' | ` + c.commandLine("config write", "-")
 }
 
 func historyStatus(fs *flag.FlagSet) func(*call) error {

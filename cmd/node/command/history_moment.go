@@ -57,6 +57,9 @@ func (m *moment) shown() string {
 // parseMoment reads one of the momentForms. Local times are in the zone of now.
 func parseMoment(text string, now time.Time) (catalog.Moment, error) {
 	if index, err := strconv.ParseUint(text, 10, 64); err == nil {
+		if len(text) > 1 && text[0] == '0' {
+			return catalog.Moment{}, errors.New("write a time with a colon, as in 03:00, and an index without a leading zero")
+		}
 		return catalog.Moment{Index: index}, nil
 	}
 	if ago, err := time.ParseDuration(text); err == nil && ago >= 0 {

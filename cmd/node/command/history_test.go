@@ -20,13 +20,13 @@ func TestMoments(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 3, 1, 3, 30, 0, 0, time.FixedZone("", 2*60*60))
 	for text, want := range map[string]string{"03:00": "2026-03-01T01:00:00Z", "03:30:01": "2026-02-28T01:30:01Z",
-		"10m": "2026-03-01T01:20:00Z", "2026-01-31 03:00": "2026-01-31T01:00:00Z", "42": "42",
+		"10m": "2026-03-01T01:20:00Z", "2026-01-31 03:00": "2026-01-31T01:00:00Z", "42": "42", "0": "0",
 		"2026-01-31T03:00:00.5-01:00": "2026-01-31T04:00:00.5Z"} {
 		m, err := parseMoment(text, now)
 		require.NoError(t, err, text)
 		require.Equal(t, want, (&moment{m, true}).String(), text)
 	}
-	for _, text := range []string{"", "-10m", "25:00", "yesterday"} {
+	for _, text := range []string{"", "-10m", "25:00", "yesterday", "0300", "00"} {
 		_, err := parseMoment(text, now)
 		require.Error(t, err, text)
 	}

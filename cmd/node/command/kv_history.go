@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"math"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,7 +58,11 @@ func kvHistory(fs *flag.FlagSet) func(*call) error {
 		if err := c.api.Get(kvPath(key), url.Values{"at": {fmt.Sprint(p.last)}}, &last); err != nil && !notFound(err) {
 			return historyFailure(err)
 		}
-		all, err := versionsOf(p.records, append(last, nil)[0])
+		restores, err := c.readHistory(context.Background(), url.Values{"kind": {"snapshot"}})
+		if err != nil {
+			return historyFailure(err)
+		}
+		all, err := versionsOf(p.records, restores.records, append(last, nil)[0])
 		switch {
 		case err != nil:
 			return err
@@ -77,37 +83,66 @@ func kvHistory(fs *flag.FlagSet) func(*call) error {
 	}
 }
 
-// versionsOf takes the records of one key, and its JSON after the last one; nil: it does not exist.
-func versionsOf(records []catalog.HistoryRecord, last json.RawMessage) (all []keyVersion, err error) {
+// versionsOf takes the records of one key and of restores, and the key's JSON after the last one; nil: it does not exist.
+func versionsOf(records, restores []catalog.HistoryRecord, last json.RawMessage) (all []keyVersion, err error) {
 	for _, r := range records {
 		op, old := r.Op, r.OldValue
 		if len(r.Keys) > 0 {
 			op, old = r.Keys[0].Op, r.Keys[0].OldValue
 		}
-		if all, err = withValue(all, old); err != nil {
+		if all, err = withValue(all, old, lastBefore(restores, r.Index)); err != nil {
 			return nil, err
 		}
-		v := keyVersion{Index: r.Index, Time: r.Time, Op: r.Op, Cause: r.Cause, Accessor: r.Accessor, Agent: r.Agent,
-			Address: r.Address, Deleted: op == "delete" || op == "delete-tree"}
-		if !v.Deleted {
-			v.Omitted = "not recorded"
-		}
-		all = append(all, v)
+		all = append(all, versionBy(&r, op == "delete" || op == "delete-tree"))
 	}
-	return withValue(all, catalog.OldValue{Old: last})
+	return withValue(all, catalog.OldValue{Old: last}, lastBefore(restores, math.MaxUint64))
 }
 
-// withValue completes the last version. A value of another write, as after a restore, is a version of its own.
-func withValue(all []keyVersion, old catalog.OldValue) ([]keyVersion, error) {
+// versionBy is the version that a record has made, as yet without its value.
+func versionBy(r *catalog.HistoryRecord, deleted bool) keyVersion {
+	v := keyVersion{Index: r.Index, Time: r.Time, Op: r.Op, Cause: r.Cause, Accessor: r.Accessor, Agent: r.Agent,
+		Address: r.Address, Deleted: deleted}
+	if !deleted {
+		v.Omitted = "not recorded"
+	}
+	return v
+}
+
+// lastBefore is the last record before an index, or an empty one.
+func lastBefore(records []catalog.HistoryRecord, index uint64) *catalog.HistoryRecord {
+	for _, r := range slices.Backward(records) {
+		if r.Index < index {
+			return &r
+		}
+	}
+	return &catalog.HistoryRecord{}
+}
+
+// withValue completes the last version. A value of another write is a version of its own, which the last restore may
+// explain.
+func withValue(all []keyVersion, old catalog.OldValue, restore *catalog.HistoryRecord) ([]keyVersion, error) {
 	var e catalog.DirEntry
+	before := keyVersion{Deleted: true}
+	if len(all) > 0 {
+		before = all[len(all)-1]
+	}
 	if old.Old == nil && old.Omitted == "" {
+		if !before.Deleted && restore.Index > before.Index {
+			all = append(all, versionBy(restore, true))
+		}
 		return all, nil
 	} else if old.Old != nil {
 		if err := json.Unmarshal(old.Old, &e); err != nil {
 			return nil, err
 		}
 	}
-	if n := len(all); n == 0 || all[n-1].Deleted || old.Old != nil && all[n-1].Index != e.ModifyIndex {
+	switch {
+	case !before.Deleted && (old.Old == nil || before.Index == e.ModifyIndex):
+	case restore.Index > max(before.Index, e.ModifyIndex):
+		all = append(all, versionBy(restore, false))
+	case old.Old != nil && e.ModifyIndex < before.Index: // the caller may not read the record of the restore
+		all = append(all, keyVersion{Op: "restore"})
+	default:
 		all = append(all, keyVersion{Index: e.ModifyIndex, Time: e.ModifyTime})
 	}
 	v := &all[len(all)-1]
@@ -127,7 +162,8 @@ func (c *call) printVersions(all []keyVersion, whole bool) {
 		if v.Index != 0 {
 			head = append(head, fmt.Sprint("index ", v.Index))
 		}
-		head = append(head, changeOf(&catalog.HistoryRecord{Op: cmp.Or(v.Op, "(no record of this write)"), Cause: v.Cause}))
+		op := cmp.Or(map[string]string{"": "(no record of this write)", "restore": "restore of a snapshot"}[v.Op], v.Op)
+		head = append(head, changeOf(&catalog.HistoryRecord{Op: op, Cause: v.Cause}))
 		if v.Flags != 0 {
 			head = append(head, fmt.Sprint("flags ", v.Flags))
 		}

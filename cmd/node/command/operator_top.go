@@ -44,6 +44,7 @@ func top(fs *flag.FlagSet) func(*call) error {
 			return badUsage("-interval must be at least 100ms")
 		}
 		var report httpapi.ClientReport
+		var tokens authors
 		read := func() error {
 			report = httpapi.ClientReport{}
 			if err := c.api.Get("/v1/operator/clients", url.Values{"by": {*by}, "window": {*window}}, &report); err != nil {
@@ -61,14 +62,14 @@ func top(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		if *once || !isTerminal(os.Stdout) {
-			c.showClients(&report, *rows)
+			c.showClients(&report, *rows, &tokens)
 			return nil
 		}
 		for ; ; err = read() { // the agent may be in trouble, so a failure is no reason to end
 			if c.raw(clearScreen + time.Now().Format(time.TimeOnly)); err != nil {
 				c.ui.Error(err.Error())
 			} else {
-				c.showClients(&report, *rows)
+				c.showClients(&report, *rows, &tokens)
 			}
 			time.Sleep(*interval)
 		}
@@ -82,7 +83,7 @@ func isTerminal(f *os.File) bool {
 	return isDevice(f) && !os.SameFile(own, null)
 }
 
-func (c *call) showClients(r *httpapi.ClientReport, most int) {
+func (c *call) showClients(r *httpapi.ClientReport, most int, tokens *authors) {
 	rate := func(n uint64) string { return perSecond(float64(n) / max(r.Seconds, 1)) }
 	bytes := func(n uint64) string { return perSecond(float64(n) / 1024 / max(r.Seconds, 1)) }
 	c.ui.Output(fmt.Sprintf("Last %.0f s on %s: %s requests/s, %s KiB/s, %s refused/s, %d waiting", r.Seconds,
@@ -99,9 +100,15 @@ func (c *call) showClients(r *httpapi.ClientReport, most int) {
 		"User-Agent"}}
 	shown := r.Clients[:min(len(r.Clients), cmp.Or(most, len(r.Clients)))]
 	for _, row := range shown {
+		token := cmp.Or(row.Accessor, "-")
+		if token != wire.Several && token != wire.UnknownToken {
+			if d := tokens.description(c.api, row.Accessor); d != "" {
+				token += fmt.Sprintf(" %.32q", d)
+			}
+		}
 		table = append(table, []string{fmt.Sprintf("%.0f%%", 100*row.Share), rate(row.Requests), bytes(row.Bytes),
 			rate(row.Refusals), strconv.FormatUint(row.Waiting, 10), row.Agent, cmp.Or(row.Address, "-"),
-			cmp.Or(row.Accessor, "-"), row.Method, cmp.Or(wire.Printable(row.Name, 40), "-"),
+			token, row.Method, cmp.Or(wire.Printable(row.Name, 40), "-"),
 			cmp.Or(wire.Printable(row.UserAgent, 32), "-")})
 	}
 	c.ui.Output("")

@@ -172,12 +172,14 @@ func snapshotRestore(fs *flag.FlagSet) func(*call) error {
 
 // restore succeeds if the state was replaced, even without some records: scripts must not take it for the old one.
 func (c *call) restore(from io.Reader) error {
+	reportHistory := c.watchHistory()
 	p := c.progress("Restoring the snapshot")
 	defer p.end()
 	answer, err := c.api.Stream(http.MethodPut, "/v1/snapshot", io.TeeReader(from, p))
 	if err != nil {
 		return fmt.Errorf("Error restoring snapshot: %w", err)
 	}
+	defer reportHistory()
 	defer answer.Close()
 	missing, _ := io.ReadAll(io.LimitReader(answer, maxMissing))
 	if len(missing) == 0 {
