@@ -120,8 +120,9 @@ export function runs(records) {
 
 /** folded shows a run as its newest record, so that a busy key does not bury the other changes. */
 export function folded(view, run) {
-  const { history, unfolded } = view.data;
-  if (run.length === 1 || run.some(r => unfolded?.has(r.id))) return run.map(r => change(view, r));
+  const { history, unfolded, outcome } = view.data;
+  if (run.length === 1 || run.some(r => unfolded?.has(r.id) || r.id === outcome?.id))
+    return run.map(r => change(view, r));
   const unfold = () => {
     view.data.unfolded = new Set([...(unfolded ?? []), run[0].id]);
     view.draw();
@@ -129,7 +130,7 @@ export function folded(view, run) {
   const least = history.more && run.at(-1) === history.records.at(-1) ? "at least " : "",
     times = button(`${least}${plain(run.length)} times`, unfold),
     li = change(view, run[0], [", ", times, " since " + moment(run.at(-1).Time)]);
-  li.dataset.key = "run " + run.at(-1).id; // it stays while the run grows
+  li.dataset.key = "run " + (least || run.at(-1).id); // it stays while the run grows
   return [li];
 }
 

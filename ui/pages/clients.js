@@ -47,10 +47,9 @@ export function draw(view) {
       link(to("clients", "", { view: By, window: other }), "Show " + windows[other]),
     ),
     table(
-      ["Client", "Token", "Mostly", "Share in %", "Requests/s", "KiB/s", "Refused/s", "Waiting"],
+      ["Client", "Mostly", "Share in %", "Requests/s", "KiB/s", "Refused/s", "Waiting"],
       Clients.slice(0, mostRows).map(c => [
-        [h("span", {}, address(c), " at ", agent(c)), h("br"), program(c.UserAgent)],
-        token(view, c.Accessor),
+        [h("span", {}, address(c), " at ", agent(c)), token(view, c.Accessor), program(c.UserAgent)],
         [several(c.Method), h("br"), h("small", {}, c.Name === "*" ? "" : c.Name)],
         Math.round(100 * c.Share),
         ...[c.Requests, c.Bytes / 1024, c.Refusals].map(rate),
@@ -69,16 +68,15 @@ export function draw(view) {
   ];
 }
 
-const program = text => h("small", { title: text }, text === "*" ? "" : text.slice(0, 32));
+const program = text => h("div", {}, h("small", { title: text }, text === "*" ? "" : text.slice(0, 32)));
 const several = text => (text === "*" ? "several" : text);
 const address = c => (c.Address === "*" ? "several addresses" : c.Address || "the agent");
 const agent = c =>
   c.Agent === "*" ? "several agents" : c.Remote ? c.Agent : link(to("nodes", c.Agent), c.Agent, { class: "inline" });
 
 function token(view, id) {
-  if (id.length !== 36) return several(id);
-  const name = tokenName(view, id);
-  return link(to("token", id), name, { title: name + ", accessor " + id, class: "whole" });
+  if (id.length !== 36) return id && h("div", {}, id === "*" ? "several tokens" : id + " token");
+  return h("div", {}, "token ", link(to("token", id), tokenName(view, id), { title: id, class: "inline" }));
 }
 
 /** flood says who makes half of a high load, as `concord doctor` does. @param {import("../app.js").View} view */

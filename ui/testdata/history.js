@@ -87,7 +87,8 @@ const steps = ({ api, tab, sees, open, click, agree, read, look, loginAs, token 
       await press("Deleted 1 key under buried/", "Undo…");
       await agree("buried/a", "Undo");
       await sees("Reverted 1 key under buried/");
-      await open("clients", "batch-job");
+      await open("clients", "token batch-job");
+      await sees("token Initial Management Token");
       await open("history", "32 times");
       await press("jobs/state", "32 times");
       await row("Created key jobs/state").waitFor();
