@@ -38,6 +38,10 @@ func TestCommandsSayWhenTheySwitchTheHistory(t *testing.T) {
 			require.NotContains(w, out, "has turned")
 		}
 		require.Contains(w, a.run("config", "delete", "-kind=history", "-name=global"), off)
+
+		founded := w.Cluster(Spec{Datacenter: "new", Prefix: "new-", Servers: 1}).Servers[0]
+		founded.writeEntry(`{"Kind":"history","Enabled":false}`)
+		require.Contains(w, founded.run("config", "delete", "-kind=history", "-name=global"), on)
 	})
 }
 

@@ -83,7 +83,7 @@ func kvHistory(fs *flag.FlagSet) func(*call) error {
 	}
 }
 
-// versionsOf takes the records of one key and of restores, and the key's JSON after the last one; nil: it does not exist.
+// versionsOf takes the records of one key and of restores, and the key's JSON after the last one, if it exists.
 func versionsOf(records, restores []catalog.HistoryRecord, last json.RawMessage) (all []keyVersion, err error) {
 	for _, r := range records {
 		op, old := r.Op, r.OldValue
