@@ -90,6 +90,9 @@ func (q *request) names() (catalog.KeyScope, error) {
 func (q *request) historyQuery() (what catalog.HistoryQuery, err error) {
 	what = catalog.HistoryQuery{Service: q.params.Get("service"), Node: q.params.Get("node"),
 		Accessor: q.params.Get("accessor"), After: q.minIndex}
+	if q.minIndex == 0 { // a request that may not block any longer still wants only later records
+		what.After, _ = strconv.ParseUint(q.params.Get("index"), 10, 64)
+	}
 	for _, kinds := range q.params["kind"] {
 		what.Kinds = slices.AppendSeq(what.Kinds, strings.FieldsFuncSeq(kinds, func(r rune) bool { return r == ',' }))
 	}
@@ -136,7 +139,7 @@ func listHistory(q *request) (any, error) {
 			return nil, historyError(page.Error)
 		}
 		// Servers wake the query for every record. Asking for what follows spares them the same rows again.
-		if len(page.Records) == 0 && what.After > 0 && time.Until(end) > calm {
+		if len(page.Records) == 0 && q.minIndex > 0 && time.Until(end) > calm {
 			if !sleep.For(q.r.Context(), calm-time.Since(asked)) {
 				return nil, q.r.Context().Err()
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -105,5 +106,27 @@ func TestStreamsSkipNoRecord(t *testing.T) {
 		expired := a.streamHistory(slow.id, start)
 		require.Equal(w, http.StatusGone, expired.next().Status)
 		expired.close()
+	})
+}
+
+func TestAnAgentThatStopsRepeatsNoRecord(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		_, a := w.recording(Spec{})
+		a.Put("/v1/kv/k", "v")
+		resp := make(chan *http.Response, 1)
+		url := a.URL("/v1/history?kind=key&index=" + a.Must("GET", "/v1/history", "").Index())
+		go func() {
+			r, _ := a.HTTP.Get(url)
+			resp <- r
+		}()
+		time.Sleep(time.Second) // virtual: the request waits at the server
+		a.Restart()
+		r := <-resp
+		require.NotNil(w, r)
+		defer r.Body.Close()
+		body, err := io.ReadAll(r.Body)
+		require.NoError(w, err)
+		require.Equal(w, "[]", strings.TrimSpace(string(body)))
 	})
 }
