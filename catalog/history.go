@@ -106,6 +106,8 @@ func (h *historyHead) Fields(c *field.Coder) {
 	for q := range queueCount {
 		if q == queueDeletions {
 			field.List(c, &h.gaps, field.Value)
+		}
+		if q >= queueDeletions {
 			c.Rare()
 		}
 		h.expired[q].Fields(c)
@@ -177,8 +179,9 @@ func (a *applier) closeHistory(cause string) {
 	}
 	h := a.recording
 	if h != nil && len(a.changes) > 0 {
+		before := h.end[queueLarge]
 		a.writeRecords(cause)
-		a.expireBytes()
+		a.expireBytes(h.end[queueLarge] - before)
 	}
 	if h != nil && h.dirty {
 		h.dirty, h.RaftIndex = false, a.now()

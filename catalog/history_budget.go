@@ -13,10 +13,12 @@ const (
 	// queueDeletions has the commands of clients that only delete keys, and queueTrees those of them that delete a tree.
 	queueDeletions
 	queueTrees
+	// queueLarge has such commands if they are larger than the share of their queue, whose other rows they would push out.
+	queueLarge
 	queueCount
 )
 
-var keyQueues = []queue{queueKeys, queueDeletions, queueTrees}
+var keyQueues = []queue{queueKeys, queueDeletions, queueTrees, queueLarge}
 
 // budget is a share of MaxBytes, for the rows of some queues.
 type budget struct {
@@ -59,10 +61,11 @@ func (b budget) kinds() (names []string) {
 }
 
 // keyQueueOf is the one queue for all changes of keys of a command, so that they expire together.
-func keyQueueOf(changes []recordedChange, cause string) queue {
-	q := queueDeletions
+func (h *history) keyQueueOf(changes []recordedChange, cause string) queue {
+	q, size := queueDeletions, 0
 	for i := range changes {
-		switch c := &changes[i]; {
+		c := &changes[i]
+		switch size += minRowSize + len(c.name) + len(c.old); {
 		case c.kind != kindKey:
 		case cause != "" || c.cause != "" || c.op != opDelete && c.op != opDeleteTree:
 			return queueKeys
@@ -70,8 +73,13 @@ func keyQueueOf(changes []recordedChange, cause string) queue {
 			q = queueTrees
 		}
 	}
+	if uint64(size) > h.reserved(keyBudget, q) {
+		return queueLarge
+	}
 	return q
 }
+
+func (h *history) reserved(b budget, q queue) uint64 { return h.room(b) / 8 * reservedEighths[q] }
 
 func (h *history) room(b budget) uint64 { return h.MaxBytes / 8 * b.eighths }
 

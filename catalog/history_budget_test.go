@@ -45,17 +45,27 @@ func TestAFloodOfWritesLeavesTheUndoOfADeletion(t *testing.T) {
 	}
 }
 
-func TestALargeDeletionPushesOutOlderRecordsFirst(t *testing.T) {
+// The reserves are full, or have one small tree.
+func TestADeletionThatIsLargerThanItsReserve(t *testing.T) {
 	t.Parallel()
-	s := newRecorded(t)
-	s.do(historyEntry(t, `,"MaxBytes":16384`))
-	s.set("big/a", strings.Repeat("x", 7000))
-	for i := range 100 {
-		s.set("other", fmt.Sprint(i))
-		s.do(&KVWrite{Op: []KVOp{KVDelete, KVDeleteTree}[i%2], Key: "other"})
+	for size, earlier := range map[int]int{7000: 100, 5000: 0} {
+		s := newRecorded(t)
+		s.do(historyEntry(t, `,"MaxBytes":16384`))
+		s.set("big/a", strings.Repeat("x", size))
+		for i := range earlier {
+			s.set("other", fmt.Sprint(i))
+			s.do(&KVWrite{Op: []KVOp{KVDelete, KVDeleteTree}[i%2], Key: "other"})
+		}
+		s.set("small/a", "old")
+		small, big := s.do(&KVWrite{Op: KVDeleteTree, Key: "small/"}).Index, s.do(&KVWrite{Op: KVDeleteTree, Key: "big/"}).Index
+		require.Equal(t, []string{"key delete-tree big/"}, lines(s.page(HistoryQuery{Deletions: true, Limit: 1})))
+		require.Equal(t, uint64(1), s.revert(RevertKeys{Scope: KeyScope{"big/", true}, Undo: big}).Created)
+		for i := range 200 {
+			s.set("busy", fmt.Sprint(i))
+		}
+		require.Equal(t, uint64(1), s.revert(RevertKeys{Scope: KeyScope{"small/", true}, Undo: small}).Created,
+			"the large one does not take others with it")
 	}
-	deleted := s.do(&KVWrite{Op: KVDeleteTree, Key: "big/"}).Index
-	require.Equal(t, uint64(1), s.revert(RevertKeys{Scope: KeyScope{"big/", true}, Undo: deleted}).Created)
 }
 
 func TestTheHistoryOfAServiceHasTheChecksOfItsNodes(t *testing.T) {

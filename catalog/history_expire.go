@@ -13,21 +13,30 @@ import (
 )
 
 // expireBytes drops the oldest records of each budget that is full. It frees a sixteenth, so that it is seldom needed.
-func (a *applier) expireBytes() {
+// large is the size of what the command has put into queueLarge. If that does not fit beside the reserved rows, they
+// expire like others, because the latest deletion is the likeliest to be undone.
+func (a *applier) expireBytes(large uint64) {
 	h := a.recording
 	for _, b := range budgets {
-		if used := h.used(b.queues...); used > h.room(b) {
-			a.free(b, used-h.room(b)/16*15)
+		used, goal, kept := h.used(b.queues...), h.room(b)/16*15, large
+		if used <= h.room(b) {
+			continue
 		}
+		for _, q := range b.queues {
+			kept += min(h.used(q), h.reserved(b, q))
+		}
+		a.free(b, used-goal, kept <= goal)
 	}
 }
 
-// free drops so many bytes of a budget's oldest records, except those that their queues have reserved.
-func (a *applier) free(b budget, bytes uint64) {
+// free drops so many bytes of a budget's oldest records. It may spare those that their queues have reserved.
+func (a *applier) free(b budget, bytes uint64, spare bool) {
 	h := a.recording
 	var unreserved [queueCount]uint64 // up to this index
 	for _, q := range b.queues {
-		if reserved := h.room(b) / 8 * reservedEighths[q]; h.used(q) > reserved {
+		if reserved := h.reserved(b, q); !spare {
+			unreserved[q] = lastIndex
+		} else if h.used(q) > reserved {
 			unreserved[q] = a.search(h, q, func(row *historyRow) bool { return row.end >= h.end[q]-reserved })
 		}
 	}

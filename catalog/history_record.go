@@ -39,7 +39,7 @@ func (a *applier) note(c recordedChange) { a.changes = append(a.changes, c) }
 
 // writeRecords writes the changes of the command.
 func (a *applier) writeRecords(cause string) {
-	h, accessor, keys := a.recording, "", keyQueueOf(a.changes, cause)
+	h, accessor, keys := a.recording, "", a.recording.keyQueueOf(a.changes, cause)
 	if a.by != nil {
 		accessor = a.by.Accessor
 	}

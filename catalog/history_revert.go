@@ -155,8 +155,11 @@ func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Rev
 		}
 	}
 	if !found {
-		return nil, &Reverted{Error: &HistoryError{HistoryInvalid,
-			fmt.Sprintf("The history has no change of %q at index %d", c.Scope.Key, c.Undo)}}
+		text := fmt.Sprintf("The history has no change of %q at index %d", c.Scope.Key, c.Undo)
+		if len(p.excluded) > 0 {
+			text += fmt.Sprintf(". It excludes the prefixes %q", p.excluded)
+		}
+		return nil, &Reverted{Error: &HistoryError{HistoryInvalid, text}}
 	}
 	return steps, out
 }

@@ -187,8 +187,8 @@ func (p *Past) reserved(scope catalog.KeyScope, index, now uint64) bool {
 		}
 	}
 	for _, s := range p.between(index-1, now) {
-		if treeDeletion(s) != nil {
-			bytes += recordBytes + s.bytes
+		if c, ok := s.Command.(*catalog.KVWrite); ok && (c.Op == catalog.KVDelete || c.Op == catalog.KVDeleteTree) {
+			bytes += recordBytes + s.bytes // a large single key may push out trees, too
 		}
 		if s.Settings == nil || bytes > s.Settings.MaxBytes/5 || s.Time.Sub(deleted.Time) >= time.Duration(s.Settings.MaxAge) {
 			return false

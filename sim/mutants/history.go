@@ -12,7 +12,7 @@ var history = []Mutant{
 	{Name: "writes-push-out-deletions", What: "a flood of writes ends the undo of a deleted tree", Preset: "lite",
 		File: "catalog/history_budget.go", Old: ", queueTrees: 3}", New: "}"},
 	{Name: "history-unbounded", What: "a full history drops no records", Preset: "lite",
-		File: "catalog/history.go", Old: "		a.expireBytes()\n", New: ""},
+		File: "catalog/history.go", Old: "		a.expireBytes(h.end[queueLarge] - before)\n", New: "		_ = before\n"},
 	{Name: "use-wakes-watchers", What: "the use of a token counts as a change of it", Preset: "restore",
 		File: "catalog/acl_token_use.go", Old: "			a.set(useKey(t), ", New: "			a.touchToken(t)\n			a.set(useKey(t), "},
 	{Name: "revert-ignores-changes", What: "a revert overwrites keys that have changed since its dry run", Preset: "lite",

@@ -103,8 +103,8 @@ func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) 
 	c.ui.Output(fmt.Sprintf("%s %q %s: %d created, %d updated, %d deleted.", verdict, name, target, r.Created, r.Updated,
 		r.Deleted))
 	if r.Skipped > 0 {
-		c.ui.Output(fmt.Sprintf("Skipped %s that changed again since. -to=%d reverts all later changes, too.",
-			counted(r.Skipped, "key"), r.At))
+		c.ui.Output(fmt.Sprintf("Skipped %s that changed again since. Within the retention, -to=%d reverts all later "+
+			"changes, too.", counted(r.Skipped, "key"), r.At))
 	}
 	if r.Purged > 0 {
 		c.ui.Warn(fmt.Sprintf("Left out %s: the old values were purged from the history.", counted(r.Purged, "key")))
