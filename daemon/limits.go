@@ -108,7 +108,7 @@ func workOf(req *wire.Request) (w work, limited bool) {
 	case req.Command != nil && wire.IsRestore(req.Command):
 		return work{write: true, methods: []string{catalog.MethodRestore}, continues: true}, true
 	case req.Command != nil:
-		c, _ := wire.DecodeCommand(req.Command) // the node refuses what nobody can decode
+		c := req.Subject()
 		return work{what: c, write: true, methods: catalog.MethodsOf(c)}, !exempt(c)
 	case req.Read != nil:
 		q := req.Read.Query

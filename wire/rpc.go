@@ -79,6 +79,17 @@ type Request struct {
 	Counted bool
 	// At is the address of the server to ask, because only that one can answer; empty: any. It is not sent.
 	At string
+	// Asked is what the front door has encoded as Command; nil: the request came another way. It is not sent.
+	Asked catalog.Command
+}
+
+// Subject spares counts and limits a decoding of the command; nil: it has none that the node would accept.
+func (r *Request) Subject() catalog.Command {
+	if r.Asked != nil {
+		return r.Asked
+	}
+	c, _ := DecodeCommand(r.Command)
+	return c
 }
 
 // Once tells that the request changes something, and that doing it twice is not the same as doing it once. So it is not

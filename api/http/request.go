@@ -371,7 +371,7 @@ func (q *request) write(c catalog.Command) (*catalog.Result, error) {
 	if err := catalog.Prepare(c); err != nil {
 		return nil, &userError{err.Error()}
 	}
-	return resultOf(q.doOnce(&wire.Request{Command: wire.AppendCommand(nil, c)}))
+	return resultOf(q.doOnce(&wire.Request{Command: wire.AppendCommand(nil, c), Asked: c}))
 }
 
 // resultOf is the result of a command, or why it has none.

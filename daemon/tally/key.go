@@ -69,7 +69,7 @@ func Describe(req *wire.Request) (k Key, c wire.Counts) {
 	case wire.IsRestore(req.Command):
 		k.parts[method], c.Writes = catalog.MethodRestore, 1
 	default:
-		cmd, _ := wire.DecodeCommand(req.Command) // the node refuses what nobody can decode
+		cmd := req.Subject()
 		k.parts[method], c.Writes = methodOf(cmd), 1
 		k.kind, k.parts[name] = subjectOf(cmd)
 	}
