@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	httpapi "concord/api/http"
@@ -293,18 +294,23 @@ func TestGauges(t *testing.T) {
 		r.gauges(func(name, _ string, value float64, _ ...telemetry.Label) { out[name] = value })
 		return out
 	}
-	require.Eventually(t, func() bool { return gauges(server)["state.nodes"] == 2 }, soon, 10*time.Millisecond)
-	have := gauges(server)
-	for name, want := range map[string]float64{"server.isLeader": 1, "raft.peers": 1, "members.clients": 1,
-		"members.servers": 1,
-		"state.services":  1, "state.service_instances": 1, "state.kv_entries": 0, "session_ttl.active": 0,
-		"autopilot.healthy":           1,
-		"autopilot.failure_tolerance": 0, "rpc.queries_blocking": 0} {
-		value, ok := have[name]
-		require.True(t, ok, name)
-		require.Equal(t, want, value, name)
-	}
-	have = gauges(client)
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		var agents, own float64 // each agent watches its services, from some time after its start
+		require.NoError(t, server.runner.Call(context.Background(), func(n *node.Node) {
+			n.EachWaiting(func(req *wire.Request) {
+				if _, ofAgent := req.Read.Query.(*catalog.NodeServicesQuery); ofAgent {
+					agents++
+				} else {
+					own++
+				}
+			})
+		}))
+		require.EqualValues(t, ownWatches, own)
+		require.Subset(t, gauges(server), map[string]float64{"server.isLeader": 1, "raft.peers": 1, "members.clients": 1,
+			"members.servers": 1, "state.nodes": 2, "state.services": 1, "state.service_instances": 1, "state.kv_entries": 0,
+			"session_ttl.active": 0, "autopilot.healthy": 1, "autopilot.failure_tolerance": 0, "rpc.queries_blocking": agents})
+	}, soon, 10*time.Millisecond)
+	have := gauges(client)
 	require.Contains(t, have, "memberlist.health.score")
 	require.NotContains(t, have, "server.isLeader")
 }
