@@ -20,6 +20,9 @@ const (
 
 var keyQueues = []queue{queueKeys, queueDeletions, queueTrees, queueLarge}
 
+// RecordedWrites are the bounds of the rows of writes to keys. These only get a newer end and lose their oldest.
+func RecordedWrites() (lo, hi []byte) { return rowKey(queueKeys, 0), rowKey(queueKeys+1, 0) }
+
 // budget is a share of MaxBytes, for the rows of some queues.
 type budget struct {
 	eighths uint64

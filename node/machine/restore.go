@@ -16,12 +16,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // maxIndex bounds the index in an archive, so that there is always room above it.
 const maxIndex = 1 << 62
 
-// Parts returns the keys at which the halves of a store begin. The machine's own keys, the active half and the half
-// that a restore fills are written at the same time, and should not share files.
+// Parts returns the keys at which the parts of a store begin. The machine's own keys, the history of writes, the rest
+// of the history, the active half and the half that a restore fills are written at the same time, and should not share
+// files. A compaction would rewrite all that is between them.
 func Parts() [][]byte {
 	lower, _ := bounds(false)
 	upper, _ := bounds(true)
-	return [][]byte{lower, upper}
+	writes, others := catalog.RecordedWrites()
+	return [][]byte{writes, others, lower, upper}
 }
 
 // progress is how far the newest restore is.
