@@ -337,6 +337,9 @@ addEventListener("hashchange", () => {
 addEventListener("concord-login", () => {
   past.clear(); // the next user must not see what this one saw
   view = undefined;
+  shown = { place: "", secret: "" };
+  byId("main").replaceChildren(); // nor type into this one's page while the next one loads
+  byId("main").focus();
   go();
 });
 addEventListener("beforeunload", e => {

@@ -89,7 +89,15 @@ const steps = {
     await open("overview", "lacks permission 'operator:read'");
     await page.getByRole("link", { name: "Log in with a token." }).click();
     await page.getByLabel("Secret ID of your token").fill("wrong");
+    // The page waits for the new token's permissions. What was typed into the former page meanwhile would be lost.
+    let release;
+    const held = new Promise(resolve => (release = resolve));
+    await page.route("**/v1/internal/acl/authorize*", route => held.then(() => route.continue()), { times: 1 });
     await page.keyboard.press("Enter");
+    await page.locator("#who").getByText("Log out").waitFor();
+    assert.equal(await page.getByLabel("Secret ID of your token").count(), 0, "the former user's page is still there");
+    release();
+    await sees("Your token could not be read");
     await sees("ACL not found");
     await click("button", "Log out");
     await page.getByLabel("Secret ID of your token").fill(token);

@@ -46,6 +46,7 @@ const steps = ({ api, tab, sees, open, click, agree, read, look, loginAs, token 
 
     async "history: the timeline has filters, older pages and old values, and follows changes"() {
       await click("link", "History");
+      await tab().getByRole("heading", { name: "History", level: 1 }).waitFor(); // the overview has the same row
       await row("Deleted 150 keys").getByText("Keys", { exact: true }).click();
       await sees("and 50 more");
       await row("Deleted 150 keys").getByText("Keys", { exact: true }).click();
