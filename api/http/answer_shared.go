@@ -44,7 +44,7 @@ func (q *request) replyCopy(body any) bool {
 		h["Content-Encoding"], h["Vary"] = gzipped, varyEncoding
 	}
 	setLength(h, len(p))
-	_, _ = q.w.Write(p) // who does not read it does not wait for it
+	q.writeBody(p)
 	return true
 }
 

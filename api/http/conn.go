@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -93,6 +94,9 @@ type conn struct {
 	working atomic.Bool
 	// leaving is its request, from the decision to park that until the end of ServeHTTP.
 	leaving atomic.Pointer[parked]
+	// coming is the length of a body that net/http is about to write, and first the part of it that waits for the rest.
+	coming int
+	first  *bytes.Buffer
 }
 
 // owes notes that the client has to act within a time. The clock goes first, because endSilent looks at both.
@@ -231,8 +235,8 @@ func (c *conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write writes as long as the client goes on reading.
-func (c *conn) Write(p []byte) (n int, err error) {
+// write writes as long as the client goes on reading.
+func (c *conn) write(p []byte) (n int, err error) {
 	defer c.resume(c.pause())
 	if c.shaking.Load() || c.reading.Load() { // whatever is written, the client still owes its request
 		return c.Conn.Write(p)

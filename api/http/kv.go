@@ -99,7 +99,7 @@ func (q *request) rawValue(e *catalog.DirEntry) (any, error) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", "sandbox")
 	setLength(h, len(e.Value))
-	q.w.Write(e.Value)
+	q.writeBody(e.Value)
 	return alreadyAnswered{}, nil
 }
 
@@ -112,7 +112,7 @@ func (q *request) kvEntry(e *catalog.DirEntry) (any, error) {
 	h := q.w.Header()
 	h["Content-Type"] = typeJSON
 	setLength(h, len(b))
-	q.w.Write(b)
+	q.writeBody(b)
 	return alreadyAnswered{}, nil
 }
 
