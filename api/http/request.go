@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -383,43 +382,6 @@ func resultOf(resp *wire.Response) (*catalog.Result, error) {
 		return nil, &status{http.StatusInternalServerError, resp.Result.Err}
 	}
 	return resp.Result, nil
-}
-
-// promised is how much memory a body gets for its length alone. Beyond that, it gets as much as has come.
-const promised = 64 << 10
-
-// body reads the request's body, at most limit bytes.
-func (q *request) body(limit int64) ([]byte, error) { return q.bodyWithin(limit, "") }
-
-// bodyWithin does the same. A key of the configuration sets the limit, if it has a name.
-func (q *request) bodyWithin(limit int64, key string) ([]byte, error) {
-	n := q.r.ContentLength
-	if n > limit {
-		return nil, tooLarge(fmt.Sprintf("(%d bytes)", n), limit, key)
-	}
-	b := bytes.NewBuffer(make([]byte, 0, min(max(n, 0), promised)+bytes.MinRead))
-	got, err := b.ReadFrom(io.LimitReader(q.r.Body, limit+1))
-	switch {
-	case err != nil && n >= 0:
-		return nil, badRequest("Request body is shorter than its length: %v", err)
-	case err != nil:
-		return nil, badRequest("Failed to read the request body: %v", err)
-	case got > limit:
-		return nil, tooLarge("", limit, key)
-	}
-	if q.conn != nil {
-		q.conn.behind.Store(0)
-	}
-	return b.Bytes(), nil
-}
-
-// tooLarge refuses a body beyond a limit, which a key of the configuration may set.
-func tooLarge(size string, limit int64, key string) error {
-	text := fmt.Sprintf("Request body%s too large, max size: %d bytes.", size, limit)
-	if key != "" {
-		text += " See https://developer.hashicorp.com/docs/agent/config/config-files#" + key + "."
-	}
-	return &status{http.StatusRequestEntityTooLarge, text}
 }
 
 // badFilter is what errors about filters begin with.
