@@ -11,11 +11,15 @@ import (
 
 // Commands that are written here. Those of the catalog have their numbers in catalog/core_kinds.go.
 const (
-	kindKVWrite = 3
-	kindRestore = 5
-	kindGuarded = 15
-	kindMarked  = 42
+	kindRegister = 1
+	kindKVWrite  = 3
+	kindRestore  = 5
+	kindGuarded  = 15
+	kindMarked   = 42
 )
+
+// usualCommand is more bytes than most commands have.
+const usualCommand = 256
 
 // AppendCommand appends an encoded command to dst.
 func AppendCommand(dst []byte, c catalog.Command) []byte {
@@ -25,6 +29,7 @@ func AppendCommand(dst []byte, c catalog.Command) []byte {
 	w := newCoder()
 	defer w.release()
 	w.command.Command, w.command.Needs = c, 0
+	dst = slices.Grow(dst, usualCommand)
 	p := w.append(append(dst, Version), &w.command)
 	if w.command.Needs = w.fields.Needs(); w.command.Needs > 0 {
 		p = w.append(append(dst, Version), &w.command)

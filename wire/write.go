@@ -143,7 +143,12 @@ func Stamped(command []byte, s *Stamp) []byte {
 	if len(r.P) == 0 {
 		return command
 	}
-	if kind := r.P[0]; kind != kindKVWrite && kind != kindGuarded && !IsRestore(command) { // these omit no field
+	var omitted []byte
+	switch kind := r.P[0]; {
+	case kind == kindKVWrite || kind == kindGuarded || IsRestore(command): // these omit no field
+	case kind == kindRegister && n == usualRegister: // it is too frequent to be encoded again
+		omitted = []byte{msgpack.CodeStr}
+	default:
 		c, err := DecodeCommand(command)
 		if err != nil {
 			return command
@@ -155,9 +160,13 @@ func Stamped(command []byte, s *Stamp) []byte {
 		p := appendMessage(make([]byte, 0, len(command)+64), whole)
 		return s.append(p[:len(p)-1])
 	}
-	p := make([]byte, 0, len(command)+stampHead+3+binary.MaxVarintLen64)
-	return s.append(append(msgpack.AppendArray(append(p, Version), n+1), r.P...))
+	p := make([]byte, 0, len(command)+len(omitted)+stampHead+3+binary.MaxVarintLen64)
+	p = append(msgpack.AppendArray(append(p, Version), n+len(omitted)+1), r.P...)
+	return s.append(append(p, omitted...))
 }
+
+// usualRegister is the number of elements in a catalog.Register that omits only its NodeID.
+const usualRegister = 12
 
 // paddedCommand has all fields of a command, the empty ones too, and then one byte in place of the stamp.
 type paddedCommand struct{ catalog.AnyCommand }

@@ -9,6 +9,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/field"
+	"concord/wire/internal/codec"
 )
 
 // A stamp changes nothing else about a command.
@@ -28,6 +29,17 @@ func TestStamps(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, plain, AppendCommand(nil, cmd))
 	})
+}
+
+// Earlier releases would take a stamp in place of the NodeID for that field.
+func TestStampedRegistrationHasAllFields(t *testing.T) {
+	t.Parallel()
+	stamp := &Stamp{ID: WriteID{1}}
+	for _, c := range []*catalog.Register{{Node: "n"}, {Node: "n", NodeID: "id"}, {Locality: &catalog.Locality{Zone: "z"}}} {
+		padded := appendMessage(nil, &paddedCommand{catalog.AnyCommand{Command: c}})
+		require.Equal(t, stamp.append(padded[:len(padded)-1]), Stamped(AppendCommand(nil, c), stamp))
+	}
+	require.Equal(t, usualRegister, codec.Begin(AppendCommand(nil, &catalog.Register{Node: "n"})).Array())
 }
 
 // grown is a command of a later release, which has one more field.
