@@ -150,7 +150,7 @@ func (a *applier) putAuthMethod(m, old *AuthMethod) {
 		}
 	}
 	a.noteAuthMethod(m.Name, old, true)
-	a.set(authMethodKey(m.Name), encode(m))
+	a.setRecord(authMethodKey(m.Name), m)
 	a.touch(Topic{Kind: TopicAuthMethods})
 }
 

@@ -104,7 +104,7 @@ func (a *applier) putBindingRule(b, old *BindingRule) {
 		}
 	}
 	noteRecord(a, recordedChange{kind: kindBindingRule, name: b.AuthMethod, id: b.ID}, old, true)
-	a.set(bindingRuleKey(b.ID), encode(b))
+	a.setRecord(bindingRuleKey(b.ID), b)
 	a.touch(Topic{Kind: TopicBindingRules})
 }
 

@@ -84,7 +84,7 @@ func (s *StartACL) record(a *applier) {
 			a.touch(Topic{Kind: TopicTokens})
 		}
 	}
-	a.set(aclStartKey, encode(start))
+	a.setRecord(aclStartKey, start)
 }
 
 // InitialTokensQuery lists the fingerprints of the initial management tokens that the cluster has had, deleted ones
@@ -143,6 +143,6 @@ func (b *BootstrapACL) apply(a *applier) Result {
 	}
 	t.Grants = Grants{Policies: []Link{{ID: acl.ManagementID}}}
 	a.putToken(&t, nil)
-	a.set(aclStartKey, encode(&aclStart{a.now(), a.initialTokens()}))
+	a.setRecord(aclStartKey, &aclStart{a.now(), a.initialTokens()})
 	return a.writtenRecord([]*Token{a.shownToken(&t)})
 }

@@ -143,7 +143,7 @@ func (a *applier) putPolicy(p, old *Policy) {
 		a.dropName(tablePolicyNames, strings.ToLower(old.Name), primary)
 	}
 	noteRecord(a, recordedChange{kind: kindPolicy, name: p.Name, id: p.ID}, old, true)
-	a.set(primary, encode(p))
+	a.setRecord(primary, p)
 	a.set(key(tablePolicyNames, strings.ToLower(p.Name)), primary)
 	a.touch(Topic{Kind: TopicPolicies})
 }

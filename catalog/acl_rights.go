@@ -412,6 +412,8 @@ type CommandCache struct {
 
 	history     *history // nil: it is off
 	historyRead bool
+
+	spare applier
 }
 
 // maxCached bounds the clients in a CommandCache, and the topics.

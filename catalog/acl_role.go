@@ -107,7 +107,7 @@ func (a *applier) putRole(role, old *Role) {
 		a.dropName(tableRoleNames, strings.ToLower(old.Name), primary)
 	}
 	noteRecord(a, recordedChange{kind: kindRole, name: role.Name, id: role.ID}, old, true)
-	a.set(primary, encode(role))
+	a.setRecord(primary, role)
 	a.set(key(tableRoleNames, strings.ToLower(role.Name)), primary)
 	a.touch(Topic{Kind: TopicRoles})
 }

@@ -203,7 +203,7 @@ func (a *applier) putToken(t, old *Token) {
 	}
 	a.noteToken(t.AccessorID, old, true)
 	primary := key(tableTokens, strings.ToLower(t.AccessorID))
-	a.set(primary, encode(t))
+	a.setRecord(primary, t)
 	a.set(key(tableTokenSecrets, Fingerprint(t.SecretID)), primary)
 	a.touchToken(t)
 }
@@ -233,7 +233,7 @@ func (t *Token) restore(a *applier) (refusal string) {
 	}
 	a.putToken(t, nil)
 	if t.AccessorID != AnonymousID && find[aclStart](&a.reader, aclStartKey) == nil {
-		a.set(aclStartKey, encode(&aclStart{RaftIndex: a.now()})) // nobody may bootstrap the ACLs of a restored cluster
+		a.setRecord(aclStartKey, &aclStart{RaftIndex: a.now()}) // nobody may bootstrap the ACLs of a restored cluster
 	}
 	return ""
 }

@@ -72,7 +72,7 @@ func (u *UseTokens) permit(a *applier, _ *Rights) error {
 func (u *UseTokens) apply(a *applier) Result {
 	for _, f := range u.Fingerprints {
 		if t := a.dueToken(f); t != nil {
-			a.set(useKey(t), encode(&tokenUse{a.time, a.now()}))
+			a.setRecord(useKey(t), &tokenUse{a.time, a.now()})
 		}
 	}
 	return Result{OK: true}

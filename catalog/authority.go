@@ -100,7 +100,7 @@ func (c *WriteAuthority) apply(a *applier) Result {
 	} else if version != 0 {
 		return Result{}
 	}
-	a.set(authorityKey, encode(&own))
+	a.setRecord(authorityKey, &own)
 	a.touch(Topic{Kind: TopicAuthority})
 	if own.Config != nil {
 		a.putAuthorityConfig(*own.Config)
@@ -113,7 +113,7 @@ func (r *Authority) restore(a *applier) (refusal string) {
 	if err := r.validate(); err != nil {
 		return err.Error()
 	}
-	a.set(authorityKey, encode(r))
+	a.setRecord(authorityKey, r)
 	return ""
 }
 

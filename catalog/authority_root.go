@@ -36,11 +36,11 @@ func (a *applier) putAuthorityConfig(next AuthorityConfig) {
 		}
 		next.CreateIndex = old.CreateIndex
 	}
-	a.set(authorityConfigKey, encode(&next))
+	a.setRecord(authorityConfigKey, &next)
 }
 
 func (r *AuthorityConfig) restore(a *applier) (refusal string) {
-	a.set(authorityConfigKey, encode(r))
+	a.setRecord(authorityConfigKey, r)
 	return ""
 }
 
@@ -165,7 +165,7 @@ func (a *applier) putRoots(next []*Root) {
 			}
 			own.CreateIndex = before.CreateIndex
 		}
-		a.set(rootKey(own.ID), encode(&own))
+		a.setRecord(rootKey(own.ID), &own)
 		changed = true
 	}
 	for id := range old {
@@ -181,7 +181,7 @@ func (r *Root) restore(a *applier) (refusal string) {
 	if r.ID == "" {
 		return "A root needs an ID"
 	}
-	a.set(rootKey(r.ID), encode(r))
+	a.setRecord(rootKey(r.ID), r)
 	return ""
 }
 

@@ -248,7 +248,7 @@ func (a *applier) putConfigEntry(e, old *ConfigEntry) {
 		a.unlinkEntry(old)
 	}
 	a.noteEntry(old, e)
-	a.set(e.key(), encode(e))
+	a.setRecord(e.key(), e)
 	for _, service := range entry.Services(e.Entry()) {
 		a.set(entryUserKey(service, e), e.key())
 	}

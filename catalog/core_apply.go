@@ -10,6 +10,8 @@ package catalog
 import (
 	"fmt"
 	"time"
+
+	"concord/internal/field"
 )
 
 // View is the ordered key-value state that queries read. store.Reader has these methods.
@@ -19,7 +21,8 @@ type View interface {
 	Last(lo, hi []byte) (key, value []byte, ok bool, err error)
 }
 
-// Txn is the state that commands change. It reads its own writes. store.Batch has these methods.
+// Txn is the state that commands change. It reads its own writes, and copies their keys and values. store.Batch has
+// these methods.
 type Txn interface {
 	View
 	Set(key, value []byte) error
@@ -51,6 +54,9 @@ type applier struct {
 	time  time.Time     // when the leader took a client's command in
 
 	recorder
+
+	writer field.Coder
+	buffer []byte // of the last value that was set
 }
 
 // Apply applies the command at an index of the log, which must be greater than that of any earlier command. It returns
@@ -65,9 +71,36 @@ func Apply(txn Txn, index uint64, cmd Command, known *CommandCache) (Result, []T
 
 // ApplyFrom is Apply for a command with an origin, which the history records.
 func ApplyFrom(txn Txn, index uint64, origin Origin, cmd Command, known *CommandCache) (Result, []Topic, error) {
-	a := applier{reader: reader{view: txn}, txn: txn, index: index, maxGraves: maxGraves, graveBatch: graveBatch,
-		known: known, recorder: recorder{origin: origin}}
+	a := known.applier()
+	defer a.recycle()
+	a.view, a.txn, a.index, a.known, a.origin = txn, txn, index, known, origin
+	a.maxGraves, a.graveBatch = maxGraves, graveBatch
 	return a.apply(cmd)
+}
+
+// applier returns an empty applier, with the memory of the last one if there is a cache.
+func (k *CommandCache) applier() *applier {
+	if k == nil {
+		return new(applier)
+	}
+	return &k.spare
+}
+
+// Bounds of the memory that the next command reuses.
+const (
+	reusedItems = 64
+	reusedBytes = 16 << 10
+)
+
+// recycle empties the applier. It keeps nothing of the command but memory.
+func (a *applier) recycle() {
+	live, topics, changes, buffer := a.live, a.topics, a.changes, a.buffer
+	if *a = (applier{}); max(len(topics), len(changes)) <= reusedItems && cap(buffer) <= reusedBytes {
+		clear(live)
+		clear(topics)
+		clear(changes)
+		a.live, a.topics, a.changes, a.buffer = live, topics[:0], changes[:0], buffer
+	}
 }
 
 func (a *applier) apply(cmd Command) (Result, []Topic, error) {
@@ -81,13 +114,18 @@ func (a *applier) apply(cmd Command) (Result, []Topic, error) {
 	if a.err != nil {
 		return Result{}, nil, fmt.Errorf("catalog: apply %T at index %d: %w", cmd, a.index, a.err)
 	}
-	return result, a.topics, nil
+	return result, append([]Topic(nil), a.topics...), nil
 }
 
 func (a *applier) set(key, value []byte) {
 	if a.err == nil {
 		a.fail(a.txn.Set(key, value))
 	}
+}
+
+func (a *applier) setRecord(key []byte, r record) {
+	a.buffer = encodeWith(&a.writer, a.buffer, r)
+	a.set(key, a.buffer)
 }
 
 func (a *applier) delete(key []byte) {

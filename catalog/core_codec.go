@@ -52,11 +52,12 @@ func (i *RaftIndex) at() *RaftIndex { return i }
 // recordSize is more than most records have.
 const recordSize = 192
 
-func encode(r record) []byte {
-	b := append(make([]byte, 0, recordSize), codecVersion)
-	b = binary.AppendUvarint(b, r.at().CreateIndex)
-	b = binary.AppendUvarint(b, r.at().ModifyIndex)
-	c := field.Writer(field.Disk, b)
+func encode(r record) []byte { return encodeWith(new(field.Coder), make([]byte, 0, recordSize), r) }
+
+// encodeWith overwrites a buffer with the record.
+func encodeWith(c *field.Coder, buffer []byte, r record) []byte {
+	b := binary.AppendUvarint(append(buffer[:0], codecVersion), r.at().CreateIndex)
+	c.Write(field.Disk, binary.AppendUvarint(b, r.at().ModifyIndex))
 	r.Fields(c)
 	if b = c.Written(); c.Needs() > 0 {
 		b[0] = c.Needs()

@@ -51,10 +51,11 @@ func (a *applier) touch(t Topic) {
 	if a.known != nil && (t.Kind == TopicToken || t.Kind == TopicPolicies || t.Kind == TopicRoles) {
 		a.known.rights = nil
 	}
-	if a.live[t] {
+	live, again := a.live[t]
+	if live {
 		return
 	}
-	if _, again := a.live[t]; !again {
+	if !again {
 		a.topics = append(a.topics, t)
 	}
 	if a.live == nil {
@@ -63,9 +64,9 @@ func (a *applier) touch(t Topic) {
 	a.live[t] = true
 	if a.known == nil || !a.known.alive[t] {
 		a.removeGrave(t)
+		a.setAlive(t)
 	}
 	a.set(indexKey(t), encodeIndex(indexRecord{index: a.index}))
-	a.setAlive(t)
 }
 
 // setAlive remembers that the record of a topic is no grave. So a frequent change need not look.
@@ -73,8 +74,10 @@ func (a *applier) setAlive(t Topic) {
 	if a.known == nil {
 		return
 	}
-	if a.known.alive == nil || len(a.known.alive) >= maxCached {
+	if a.known.alive == nil {
 		a.known.alive = map[Topic]bool{}
+	} else if len(a.known.alive) >= maxCached {
+		clear(a.known.alive)
 	}
 	a.known.alive[t] = true
 }
@@ -161,7 +164,7 @@ type indexRecord struct {
 }
 
 func encodeIndex(r indexRecord) []byte {
-	head := []byte{codecVersion, 0}
+	head := append(make([]byte, 0, 10), codecVersion, 0)
 	if r.dead {
 		head[1] = 1
 	}

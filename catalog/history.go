@@ -185,7 +185,7 @@ func (a *applier) closeHistory(cause string) {
 	}
 	if h != nil && h.dirty {
 		h.dirty, h.RaftIndex = false, a.now()
-		a.set(key(tableHistoryHead), encode(&h.historyHead))
+		a.setRecord(key(tableHistoryHead), &h.historyHead)
 	}
 	if a.known != nil {
 		a.known.history, a.known.historyRead = h, true

@@ -16,7 +16,7 @@ var foundingKey = key(tableConfig, "founding")
 func (*Founding) Fields(c *field.Coder) { needsSince(c, SinceHistory, true) }
 
 func (f *Founding) restore(a *applier) (refusal string) {
-	a.set(foundingKey, encode(f))
+	a.setRecord(foundingKey, f)
 	return ""
 }
 

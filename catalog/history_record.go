@@ -52,7 +52,8 @@ func (a *applier) writeRecords(cause string) {
 			texts[textAgent], texts[textAddress] = a.origin.Agent, a.origin.Address
 		}
 		row := historyRow{time: a.origin.Time.UnixNano(), kind: c.kind, op: c.op, flags: c.flags, number: c.number, old: c.old}
-		q, value := c.kind.queue(), appendRow(make([]byte, 0, recordSize+len(c.old)), &row, &texts)
+		a.buffer = appendRow(a.buffer[:0], &row, &texts)
+		q, value := c.kind.queue(), a.buffer
 		if c.kind == kindKey {
 			q = keys
 		}

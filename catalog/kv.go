@@ -201,8 +201,8 @@ func (a *applier) kvSet(c *KVWrite, old *DirEntry, exists bool, session string) 
 		}
 		a.moveLock(c.Key, old.Session, session)
 	}
-	record := make([]byte, 0, kvHeadSize+len(e.Session)+len(e.Value))
-	a.set(key(tableKV, c.Key), appendEntry(record, &e))
+	a.buffer = appendEntry(a.buffer[:0], &e)
+	a.set(key(tableKV, c.Key), a.buffer)
 	a.topics = append(a.topics, Topic{Kind: TopicKV, Name: c.Key})
 }
 

@@ -41,7 +41,7 @@ func (a *applier) addLockDelay(name string, delay time.Duration) {
 		return
 	}
 	d := &LockDelay{name, min(delay, MaxLockDelay), RaftIndex{CreateIndex: a.index, ModifyIndex: a.index}}
-	a.set(key(tableLockDelays, name), encode(d))
+	a.setRecord(key(tableLockDelays, name), d)
 	a.touch(Topic{Kind: TopicLockDelays})
 }
 

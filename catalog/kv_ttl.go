@@ -71,7 +71,7 @@ func (c *WriteWithTTL) apply(a *applier) Result {
 	if r.OK {
 		e, _ := a.entry(c.Write.Key)
 		t := &KeyTTL{c.Write.Key, c.TTL, e.ModifyIndex, RaftIndex{CreateIndex: a.index, ModifyIndex: a.index}}
-		a.set(key(tableKeyTTLs, t.Key), encode(t))
+		a.setRecord(key(tableKeyTTLs, t.Key), t)
 		if a.touch(Topic{Kind: TopicKeyTTLs}); a.recording != nil {
 			a.recording.ttls = true
 		}

@@ -177,11 +177,13 @@ func wholeExtension(fields map[string]any) map[string]any {
 func (p Proxy) Unfold() any { return p.Config() }
 
 // Config returns the fields.
-func (p Proxy) Config() (c ProxyConfig) {
-	if p != "" && json.Unmarshal([]byte(p), &c) != nil {
-		return ProxyConfig{}
+func (p Proxy) Config() ProxyConfig {
+	if p != "" {
+		if c := new(ProxyConfig); json.Unmarshal([]byte(p), c) == nil {
+			return *c
+		}
 	}
-	return c
+	return ProxyConfig{}
 }
 
 // Connect says how a service takes part in the mesh.

@@ -271,7 +271,7 @@ func (a *applier) writeNode(plan *nodePlan) {
 		a.deleteNodeID(old.ID)
 	}
 	a.noteNode(n.Node, plan.current, true)
-	a.set(key(tableNodes, part), encode(n))
+	a.setRecord(key(tableNodes, part), n)
 	if n.ID != "" {
 		a.set(key(tableNodeIDs, strings.ToLower(n.ID)), []byte(part))
 	}

@@ -109,7 +109,7 @@ func (c *UpdateCoordinates) apply(a *applier) Result {
 			}
 			u.CreateIndex = old.CreateIndex
 		}
-		a.set(k, encode(&u))
+		a.setRecord(k, &u)
 		a.touch(Topic{Kind: TopicCoordinates})
 		a.touch(topicCoordinate(n.Node))
 	}

@@ -144,7 +144,7 @@ func (w *WritePeering) apply(a *applier) Result {
 	if old != nil && old.ID == p.ID && old.Key == p.Key {
 		p.TrustDomain, p.TrustRoots, p.NameThere = old.TrustDomain, old.TrustRoots, old.NameThere
 	}
-	a.set(key(tablePeerings, p.Name), encode(&p))
+	a.setRecord(key(tablePeerings, p.Name), &p)
 	a.touch(Topic{Kind: TopicPeerings})
 	return Result{OK: true}
 }
@@ -153,7 +153,7 @@ func (p *Peering) restore(a *applier) (refusal string) {
 	if err := p.validate(); err != nil {
 		return err.Error()
 	}
-	a.set(key(tablePeerings, p.Name), encode(p))
+	a.setRecord(key(tablePeerings, p.Name), p)
 	return ""
 }
 

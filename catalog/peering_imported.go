@@ -150,7 +150,7 @@ func (w *WriteImported) apply(a *applier) Result {
 			return Result{OK: true}
 		}
 	}
-	a.set(k, encode(&i))
+	a.setRecord(k, &i)
 	a.touchImported(i.Peer, i.Service)
 	return Result{OK: true}
 }

@@ -125,7 +125,7 @@ func (w *WriteTrust) apply(a *applier) Result {
 		return Result{OK: true}
 	}
 	p.TrustDomain, p.TrustRoots, p.NameThere = domain, w.Trust.Roots, w.Trust.NameThere
-	a.set(key(tablePeerings, p.Name), encode(p))
+	a.setRecord(key(tablePeerings, p.Name), p)
 	a.touch(Topic{Kind: TopicPeerings})
 	return Result{OK: true}
 }

@@ -205,7 +205,7 @@ func (c *WriteQuery) apply(a *applier) Result {
 		a.dropQuery(old)
 	}
 	k := preparedKey(q.ID)
-	a.set(k, encode(q))
+	a.setRecord(k, q)
 	for _, way := range q.ways() {
 		a.set(way, k)
 	}

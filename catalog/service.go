@@ -391,7 +391,7 @@ func (a *applier) putService(n *Node, s *NodeService) {
 		a.delete(oldKey)
 		a.touch(topicService(old.Service))
 	}
-	a.set(primary, encode(s))
+	a.setRecord(primary, s)
 	a.set(key(tableNodeServices, part, fold(s.ID)), primary)
 	if old != nil && !strings.EqualFold(old.destination(), s.destination()) {
 		// The new instance may be all that keeps the virtual address of the old one's service.

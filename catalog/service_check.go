@@ -322,7 +322,7 @@ func (a *applier) storeCheck(node string, c *HealthCheck, s *NodeService) (chang
 		}
 		a.touchCheck(node, old, of)
 	}
-	a.set(primary, encode(c))
+	a.setRecord(primary, c)
 	a.set(key(tableNodeChecks, node, fold(c.CheckID)), primary)
 	a.set(key(tableStateChecks, fold(c.Status), node, fold(c.CheckID)), primary)
 	a.indexFollower(node, old, c, primary)

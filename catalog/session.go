@@ -111,7 +111,7 @@ func (c *CreateSession) apply(a *applier) Result {
 	}
 	s.RaftIndex = a.now()
 	primary := key(tableSessions, s.ID)
-	a.set(primary, encode(&s))
+	a.setRecord(primary, &s)
 	a.set(key(tableNodeSessions, fold(s.Node), s.ID), primary)
 	a.touchSession(&s)
 	a.updateFollowers(&s)

@@ -33,7 +33,7 @@ type Restorer struct {
 func (r *Restorer) Restore(txn Txn, p Portable) (refusal string, err error) {
 	at := p.at()
 	r.a = applier{reader: reader{view: txn, coder: r.a.coder}, txn: txn, index: max(1, at.ModifyIndex),
-		created: at.CreateIndex, unwatched: true, maxGraves: maxGraves, graveBatch: graveBatch}
+		created: at.CreateIndex, unwatched: true, maxGraves: maxGraves, graveBatch: graveBatch, buffer: r.a.buffer}
 	switch p := p.(type) {
 	case *HealthCheck:
 		refusal = r.check(p)
@@ -260,7 +260,7 @@ func (t *KeyTTL) restore(a *applier) (refusal string) {
 	if t.TTL < MinKeyTTL || t.TTL > MaxKeyTTL {
 		return ErrKeyTTL.Error()
 	}
-	a.set(key(tableKeyTTLs, t.Key), encode(t))
+	a.setRecord(key(tableKeyTTLs, t.Key), t)
 	return ""
 }
 
@@ -279,11 +279,11 @@ func (p *Coordinate) restore(a *applier) (refusal string) {
 	if a.node(fold(p.Node)) == nil {
 		return fmt.Sprintf("its node %q is missing", p.Node)
 	}
-	a.set(key(tableCoordinates, fold(p.Node), p.Segment), encode(p))
+	a.setRecord(key(tableCoordinates, fold(p.Node), p.Segment), p)
 	return ""
 }
 
 func (c *AutopilotConfig) restore(a *applier) (refusal string) {
-	a.set(autopilotKey, encode(c))
+	a.setRecord(autopilotKey, c)
 	return ""
 }

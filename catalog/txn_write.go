@@ -1,12 +1,16 @@
 package catalog
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // apply carries out a transaction on an overlay. The overlay is written to the state only if nothing failed.
 func (c *TxnWrite) apply(a *applier) Result {
 	over := &overlay{base: a.txn}
 	t := applier{reader: reader{view: over}, txn: over, index: a.index, maxGraves: a.maxGraves, graveBatch: a.graveBatch,
 		recorder: a.recorder}
+	t.changes = slices.Clip(t.changes) // a failed transaction leaves none in the memory that is reused
 	answer := answerTxn(c.Ops, t.txnOp)
 	a.fail(t.err)
 	if a.err == nil && len(answer.Errors) == 0 {

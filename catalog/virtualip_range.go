@@ -119,7 +119,7 @@ func (m *SetVirtualRanges) apply(a *applier) Result {
 	if a.virtualRanges() == m.Ranges {
 		return Result{OK: true}
 	}
-	a.set(virtualRangesKey, encode(&storedRanges{m.Ranges, a.now()}))
+	a.setRecord(virtualRangesKey, &storedRanges{m.Ranges, a.now()})
 	a.touch(Topic{Kind: TopicAutopilot})
 	within := a.virtualRange()
 	last := within.Addr()

@@ -89,7 +89,7 @@ func (a *applier) settleVirtual() {
 		if s := find[NodeService](&a.reader, primary); s != nil {
 			given := s.TaggedAddresses
 			if a.withVirtualAddress(s); !maps.Equal(given, s.TaggedAddresses) {
-				a.set(primary, encode(s))
+				a.setRecord(primary, s)
 			}
 		}
 	}

@@ -68,8 +68,11 @@ func checkJSON(text []byte, member func(key, value []byte) error) (values int, e
 
 // checkEmbedded checks the settings that hold JSON in a string, such as envoy_listener_json and JSONFormat.
 func checkEmbedded(key, value []byte) error {
+	if len(value) <= MaxDepth {
+		return nil
+	}
 	var name, inner string
-	if len(value) <= MaxDepth || json.Unmarshal(key, &name) != nil || !strings.Contains(spelling.Key(name), "json") ||
+	if json.Unmarshal(key, &name) != nil || !strings.Contains(spelling.Key(name), "json") ||
 		json.Unmarshal(value, &inner) != nil {
 		return nil
 	}

@@ -290,6 +290,9 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 	r, topics, err := catalog.ApplyFrom(txn, line.index(e.Index), e.Origin, cmd, &m.known)
 	m.ranges.touch(line.index(e.Index), topics)
 	m.bases.note(line.index(e.Index), topics)
+	if out.Topics == nil { // the commands of a batch are mostly alike
+		out.Topics = slices.Grow(out.Topics, min(len(topics)*(len(out.Results)-i), 1<<10))
+	}
 	out.Results[i], out.Topics = r, append(out.Topics, topics...)
 	return err
 }

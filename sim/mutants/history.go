@@ -14,7 +14,8 @@ var history = []Mutant{
 	{Name: "history-unbounded", What: "a full history drops no records", Preset: "lite",
 		File: "catalog/history.go", Old: "		a.expireBytes(h.end[queueLarge] - before)\n", New: "		_ = before\n"},
 	{Name: "use-wakes-watchers", What: "the use of a token counts as a change of it", Preset: "restore",
-		File: "catalog/acl_token_use.go", Old: "			a.set(useKey(t), ", New: "			a.touchToken(t)\n			a.set(useKey(t), "},
+		File: "catalog/acl_token_use.go", Old: "			a.setRecord(useKey(t), ",
+		New: "			a.touchToken(t)\n			a.setRecord(useKey(t), "},
 	{Name: "revert-ignores-changes", What: "a revert overwrites keys that have changed since its dry run", Preset: "lite",
 		File: "catalog/history_revert.go", Old: "v.last > c.UnchangedSince {", New: "v.last > now {"},
 }

@@ -51,7 +51,7 @@ var data = []Mutant{
 		File: "node/prepared/prepared.go",
 		Old:  "bad := c.Status == catalog.HealthCritical || ", New: "bad := "},
 	{Name: "query-write-lost", What: "a prepared query keeps its first definition", File: "catalog/prepared.go",
-		Old: "	a.set(k, encode(q))\n", New: "	if old == nil {\n		a.set(k, encode(q))\n	}\n"},
+		Old: "	a.setRecord(k, q)\n", New: "	if old == nil {\n		a.setRecord(k, q)\n	}\n"},
 	{Name: "session-expires-early", What: "a session expires after its TTL, not after twice its TTL",
 		File: "node/leader_expiry.go", Old: "grace: true, ", New: ""},
 	{Name: "lock-index-stays", What: "a new holder of a lock gets the LockIndex of the last one", File: "catalog/kv.go",

@@ -112,8 +112,9 @@ func (f *keyFilter) place(key []byte) (word *atomic.Uint64, bits uint64) {
 }
 
 func (f *keyFilter) add(key []byte) {
-	word, bits := f.place(key)
-	word.Or(bits)
+	if word, bits := f.place(key); word.Load()&bits != bits {
+		word.Or(bits)
+	}
 }
 
 func (f *keyFilter) mayHave(key []byte) bool {

@@ -26,8 +26,6 @@ type write struct {
 const (
 	keptWrites = 1 << 13
 	keptBytes  = 1 << 20
-	// fewWrites cost nothing to clear. Room for more is kept only while batches use it.
-	fewWrites = 1 << 8
 )
 
 func (ws *writeSet) find(key []byte) *write {
@@ -77,11 +75,17 @@ func (ws *writeSet) pass(b *pebble.Batch) (err error) {
 
 // forget removes all writes.
 func (ws *writeSet) forget() {
-	if room := cap(ws.all); room > keptWrites || room > max(fewWrites, 8*len(ws.all)) || cap(ws.values) > keptBytes {
+	switch room := cap(ws.all); {
+	case room > keptWrites || cap(ws.values) > keptBytes:
 		*ws = *newWriteSet()
 		return
+	case room > 16*len(ws.all): // clearing takes time for all the room
+		for i := range ws.all {
+			delete(ws.at, ws.all[i].key)
+		}
+	default:
+		clear(ws.at)
 	}
-	clear(ws.at)
 	clear(ws.all)
 	*ws = writeSet{at: ws.at, all: ws.all[:0], waiting: ws.waiting[:0], values: ws.values[:0]}
 }
