@@ -3,14 +3,15 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"maps"
 	"net/http"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
 
-	"concord/store/files"
+	"concord/catalog"
 )
 
 // keyHeaders are those of Consul's response to a GET of a key.
@@ -20,55 +21,27 @@ var keyHeaders = http.Header{
 	"X-Consul-Query-Backend": {"blocking-query"},
 }
 
-// bareGet sends what Consul sends for a key, and looks nothing up.
-func bareGet(w http.ResponseWriter, r *http.Request) {
-	header := w.Header()
-	for name, values := range keyHeaders {
-		header[name] = values
+// bareKeys is the least that a read needs: a map with a finished body for each path.
+type bareKeys map[string][]byte
+
+func newBareKeys() bareKeys {
+	all := bareKeys{}
+	for i := range keysInFolder {
+		all["/v1/kv/"+keyName(i)] = fmt.Appendf(nil,
+			`[{"LockIndex":0,"Key":%q,"Flags":0,"Value":"%s","CreateIndex":100,"ModifyIndex":100}]`, keyName(i), encoded)
 	}
-	io.WriteString(w, `[{"LockIndex":0,"Key":"`)
-	io.WriteString(w, strings.TrimPrefix(r.URL.Path, "/v1/kv/"))
-	io.WriteString(w, `","Flags":0,"Value":"`)
-	w.Write(encoded)
-	io.WriteString(w, `","CreateIndex":100,"ModifyIndex":100}]`)
+	return all
 }
 
-// bareLogSize is the size of a ring.
-const bareLogSize = 16 << 20
-
-// ring is a log in a file of a fixed size.
-type ring struct {
-	file files.File
-	at   int
-}
-
-// createRingFile fills the file first, as the logs of servers do, so that a sync has no metadata to write.
-func createRingFile(dir string) (files.File, error) {
-	file, err := files.OS.Create(filepath.Join(dir, "bare.log"))
-	if err != nil {
-		return nil, err
-	}
-	page := make([]byte, pageSize)
-	for range bareLogSize / pageSize {
-		if _, err := file.Write(page); err != nil {
-			return nil, err
-		}
-	}
-	return file, file.Sync()
-}
-
-func (r *ring) sync(bodies []byte) error {
-	if r.at+len(bodies) > bareLogSize {
-		r.at = 0
-	}
-	n, err := r.file.WriteAt(bodies, int64(r.at))
-	r.at += n
-	return errors.Join(err, r.file.SyncData())
+// ServeHTTP sends what Consul sends for a key.
+func (all bareKeys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	maps.Copy(w.Header(), keyHeaders)
+	w.Write(all[r.URL.Path])
 }
 
 // bareLog is the least that a durable write needs: one file, and one sync for all requests that wait.
 type bareLog struct {
-	ring
+	disk      *bareDisk
 	followers *bareFollowers
 	wake      chan struct{}
 
@@ -76,15 +49,15 @@ type bareLog struct {
 	next *group
 }
 
-// group is the bodies that share a sync.
+// group is the requests that share a sync and a round trip to the followers.
 type group struct {
-	bodies []byte
-	synced chan struct{}
-	err    error
+	records []byte
+	synced  chan struct{}
+	err     error
 }
 
-func startBareLog(ctx context.Context, file files.File, followers *bareFollowers) *bareLog {
-	l := &bareLog{ring: ring{file: file}, followers: followers, wake: make(chan struct{}, 1)}
+func startBareLog(ctx context.Context, disk *bareDisk, followers *bareFollowers) *bareLog {
+	l := &bareLog{disk: disk, followers: followers, wake: make(chan struct{}, 1)}
 	go l.write(ctx)
 	return l
 }
@@ -101,22 +74,24 @@ func (l *bareLog) write(ctx context.Context) {
 		g := l.next
 		l.next = nil
 		l.mu.Unlock()
-		if g.err = errors.Join(l.followers.send(g.bodies), l.sync(g.bodies)); g.err == nil {
-			g.err = l.followers.await()
+		if g.err = errors.Join(l.followers.send(g.records), l.disk.sync(g.records)); g.err == nil {
+			g.err = errors.Join(l.followers.await(), l.disk.apply(g.records))
 		}
 		close(g.synced)
 	}
 }
 
-// append returns when the body is durable.
-func (l *bareLog) append(body []byte) error {
+// append returns when a key and its value are durable. Without a key, it only waits for a follower's response.
+func (l *bareLog) append(key string, value []byte) error {
 	l.mu.Lock()
 	if l.next == nil {
 		l.next = &group{synced: make(chan struct{})}
 		l.wake <- struct{}{}
 	}
 	g := l.next
-	g.bodies = append(g.bodies, body...)
+	if key != "" {
+		g.records = catalog.AppendRecord(g.records, []byte(key), value)
+	}
 	l.mu.Unlock()
 	<-g.synced
 	return g.err
@@ -127,7 +102,7 @@ func (l *bareLog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body := make([]byte, min(max(r.ContentLength, 0), int64(len(value))))
 	_, err := io.ReadFull(r.Body, body)
 	if err == nil {
-		err = l.append(body)
+		err = l.append(strings.TrimPrefix(r.URL.Path, "/v1/kv/"), body)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -135,4 +110,15 @@ func (l *bareLog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header()["Content-Type"] = keyHeaders["Content-Type"]
 	w.Write(yes)
+}
+
+// confirmed lets each read wait for a round trip that began after it arrived, as a consistent read must.
+func (l *bareLog) confirmed(read http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := l.append("", nil); err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		read.ServeHTTP(w, r)
+	})
 }

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"io"
 	"net"
-
-	"concord/store/files"
 )
 
 // bareFollowers are the least that replication needs: each group of writes goes to all followers, and is committed
@@ -41,10 +39,10 @@ func (f *bareFollowers) readAcks(r io.ByteReader) {
 	}
 }
 
-func (f *bareFollowers) send(bodies []byte) (err error) {
+func (f *bareFollowers) send(records []byte) (err error) {
 	f.sent++
 	for _, conn := range f.conns {
-		frame := net.Buffers{binary.BigEndian.AppendUint32(nil, uint32(len(bodies))), bodies}
+		frame := net.Buffers{binary.BigEndian.AppendUint32(nil, uint32(len(records))), records}
 		_, failed := frame.WriteTo(conn)
 		err = errors.Join(err, failed)
 	}
@@ -63,21 +61,24 @@ func (f *bareFollowers) await() error {
 	return nil
 }
 
-// followBare syncs and acknowledges the groups of one leader.
-func followBare(leader net.Conn, file files.File) error {
-	log, r := &ring{file: file}, bufio.NewReaderSize(leader, 64<<10)
-	for bodies, head := []byte(nil), make([]byte, 4); ; {
+// followBare syncs, acknowledges and applies the groups of one leader.
+func followBare(leader net.Conn, disk *bareDisk) error {
+	r := bufio.NewReaderSize(leader, 64<<10)
+	for records, head := []byte(nil), make([]byte, 4); ; {
 		if _, err := io.ReadFull(r, head); err != nil {
 			return err
 		}
-		bodies = append(bodies[:0], make([]byte, min(binary.BigEndian.Uint32(head), bareLogSize))...)
-		if _, err := io.ReadFull(r, bodies); err != nil {
+		records = append(records[:0], make([]byte, min(binary.BigEndian.Uint32(head), bareLogSize))...)
+		if _, err := io.ReadFull(r, records); err != nil {
 			return err
 		}
-		if err := log.sync(bodies); err != nil {
+		if err := disk.sync(records); err != nil {
 			return err
 		}
 		if _, err := leader.Write(head[:1]); err != nil {
+			return err
+		}
+		if err := disk.apply(records); err != nil {
 			return err
 		}
 	}

@@ -181,7 +181,7 @@ func (b *bench) together(ctx context.Context, trials ...*trial) (samples []sampl
 // describe begins the results, and warns of what would spoil them.
 func (b *bench) describe(ctx context.Context) *results {
 	r := &results{Format: format, Date: time.Now().UTC().Format(time.DateOnly), Programs: b.programs,
-		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Cores: runtime.NumCPU(), Profiled: b.profile != "",
+		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Profiled: b.profile != "",
 		Rounds: b.rounds, Seconds: b.time.Seconds(), Clients: b.clients, Rate: b.rate, Scale: b.scale}
 	if info, err := cpu.InfoWithContext(ctx); err == nil && len(info) > 0 {
 		r.Machine += " (" + info[0].ModelName + ")"

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,35 +29,43 @@ const (
 	bareGCPercent = 600
 )
 
-// bareFollower is the role of a bare server that is no row of its own.
+// bareFollower is the argument that makes a bare server a follower.
 const bareFollower = "follower"
 
 // bareHandler returns the handler of a row. It may keep a file in dir, and replicate it to followers.
 func bareHandler(ctx context.Context, row, dir string, followers []string) (http.Handler, error) {
 	switch row {
+	case bareRow, bareUDPRow:
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, hello) }), nil
 	case bareGetRow:
-		debug.SetGCPercent(bareGCPercent)
-		return http.HandlerFunc(bareGet), nil
-	case barePutRow, bareReplicatedRow:
-		debug.SetGCPercent(bareGCPercent)
-		file, err := createRingFile(dir)
-		if err != nil {
-			return nil, err
-		}
-		dialed, err := dialFollowers(followers)
-		return startBareLog(ctx, file, dialed), err
+		return newBareKeys(), nil
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, hello) }), nil
+	disk, err := createBareDisk(row, dir)
+	if err != nil {
+		return nil, err
+	}
+	dialed, err := dialFollowers(followers)
+	if err != nil {
+		return nil, err
+	}
+	l := startBareLog(ctx, disk, dialed)
+	if row == bareConsistentRow {
+		return l.confirmed(newBareKeys()), nil
+	}
+	return l, nil
 }
 
 // serveBare is a server that does nothing: it has a bare HTTP handler and a UDP echo at a port of loopback.
 func serveBare(ctx context.Context, args []string) error {
 	if len(args) < 3 {
-		return errors.New("bare takes an address, a row, a folder, and the addresses of followers")
+		return errors.New("bare takes an address, a row, a folder, and the addresses of followers or `follower`")
 	}
 	address, row, dir := args[0], args[1], args[2]
-	if row == bareFollower {
-		return serveBareFollower(address, dir)
+	if row != bareRow && row != bareUDPRow {
+		debug.SetGCPercent(bareGCPercent)
+	}
+	if slices.Contains(args[3:], bareFollower) {
+		return serveBareFollower(address, row, dir)
 	}
 	handler, err := bareHandler(ctx, row, dir, args[3:])
 	if err != nil {
@@ -84,8 +93,8 @@ func serveBare(ctx context.Context, args []string) error {
 	return server.ListenAndServe()
 }
 
-func serveBareFollower(address, dir string) error {
-	file, err := createRingFile(dir)
+func serveBareFollower(address, row, dir string) error {
+	disk, err := createBareDisk(row, dir)
 	if err != nil {
 		return err
 	}
@@ -98,14 +107,14 @@ func serveBareFollower(address, dir string) error {
 	if err != nil {
 		return err
 	}
-	return followBare(leader, file)
+	return followBare(leader, disk)
 }
 
 // bareReady is what a bare follower prints when its leader may connect.
 const bareReady = "ready"
 
 // startBare runs serveBare in a process of its own, as a server would be, until the trial ends.
-func (t *trial) startBare(ctx context.Context, row string, followers ...string) (*cluster.Process, error) {
+func (t *trial) startBare(ctx context.Context, args ...string) (*cluster.Process, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -118,13 +127,13 @@ func (t *trial) startBare(ctx context.Context, row string, followers ...string) 
 	if p.Dir, err = os.MkdirTemp(t.temp, "bare"); err != nil {
 		return nil, err
 	}
-	p.Command = append([]string{self, "bare", p.HTTP, row, p.Dir}, followers...)
+	p.Command = append([]string{self, "bare", p.HTTP, t.Row, p.Dir}, args...)
 	if err := p.Start(ctx); err != nil {
 		return nil, err
 	}
 	t.cluster.Servers = append(t.cluster.Servers, p)
 	ready := func() bool { return p.Call(ctx, "GET", "/", nil, nil) == nil }
-	if row == bareFollower {
+	if slices.Contains(args, bareFollower) {
 		ready = func() bool { return strings.Contains(p.Log(), bareReady) }
 	}
 	for !ready() {
@@ -140,14 +149,15 @@ func (t *trial) bare(ctx context.Context, clients func(address string) func() op
 	t.cluster = &cluster.Cluster{}
 	defer t.cluster.Close()
 	var followers []string
-	for t.Row == bareReplicatedRow && len(followers) < 2 {
+	replicated := t.Row == bareReplicatedRow || t.Row == bareStoredRow || t.Row == bareConsistentRow
+	for replicated && len(followers) < 2 {
 		p, err := t.startBare(ctx, bareFollower)
 		if err != nil {
 			return err
 		}
 		followers = append(followers, p.HTTP)
 	}
-	if t.leader, err = t.startBare(ctx, t.Row, followers...); err != nil {
+	if t.leader, err = t.startBare(ctx, followers...); err != nil {
 		return err
 	}
 	return t.drive(ctx, t.clients, clients(t.leader.HTTP))
@@ -168,7 +178,9 @@ func (t *trial) bareGets(ctx context.Context) error {
 		keys = append(keys, keyName(i))
 	}
 	return t.bare(ctx, func(address string) func() operation {
-		return t.kv(ctx, address, 1, func(c kvClient, i int) error { return c.get(keys[i%len(keys)], false) })
+		return t.kv(ctx, address, 1, func(c kvClient, i int) error {
+			return c.get(keys[i*stride%len(keys)], t.Row == bareConsistentRow)
+		})
 	})
 }
 

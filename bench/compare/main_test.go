@@ -38,8 +38,8 @@ func TestConcordAlone(t *testing.T) {
 	dir, data := t.TempDir(), t.TempDir()
 	page, saved := filepath.Join(dir, "page.md"), filepath.Join(dir, "raw.json")
 	require.NoError(t, os.WriteFile(page, []byte("before\n"+beginMarker+"stale\n"+endMarker+"after\n"), 0o644))
-	rows := []string{"put1", "http", "http-put3", "http-get", "get", "watch-key", "watch-service", "health1000", "dns-srv",
-		"folders", "restore"}
+	rows := []string{"put1", "http", bareStoredRow, bareGetRow, bareConsistentRow, "get", "watch-key", "watch-service",
+		"health1000", "dns-srv", "folders", "restore"}
 	var out, progress, again bytes.Buffer
 	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows", strings.Join(rows, ","), "-rounds=1",
 		"-rate=20", "-time=200ms", "-clients=2", "-scale=0.002", "-dir", data, "-save", saved}, &out, &progress)
@@ -134,7 +134,7 @@ func TestReport(t *testing.T) {
 
 func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
 	t.Parallel()
-	r := &results{Cores: 2, Clients: usualClients, Scale: usualScale}
+	r := &results{Clients: usualClients, Scale: usualScale}
 	add := func(row string, who role, values map[metric]float64) {
 		r.Samples = append(r.Samples, sample{Row: row, Role: who, Values: values})
 	}
@@ -144,18 +144,19 @@ func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
 		add(row, etcd, map[metric]float64{rate: 8000})
 	}
 	add(barePutRow, machine, map[metric]float64{rate: 18_000, serverCPU: 50, clientCPU: 30})
-	add(bareReplicatedRow, machine, map[metric]float64{rate: 12_000})
+	add(bareStoredRow, machine, map[metric]float64{rate: 12_000})
+	add(bareConsistentRow, machine, map[metric]float64{rate: 16_000})
 	add(bareGetRow, machine, map[metric]float64{rate: 20_000, serverCPU: 52, clientCPU: 28})
 	add(bareRow, machine, map[metric]float64{serverCPU: 40})
 	add("history-put1", concord, map[metric]float64{rate: 8800})
 	add("history-put1", noHistory, map[metric]float64{rate: 10_000})
 	text := strings.Join(strings.Fields(r.markdown()), " ")
 	for _, want := range []string{
-		"three servers | operations/s | 3× etcd | 1.25× | 1.50× | measured | **out of reach** |",
-		"three servers | operations/s | 3× Consul | 2.00× | 5.00× | a bound by CPU time | not ruled out |",
-		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | measured | not ruled out |",
-		"one server | operations/s | 3× etcd | 1.25× | 2.25× | measured | **out of reach** |",
-		"the bare handler's | 2.00× | 1.30× | measured | **out of reach** |",
+		"three servers | operations/s | 3× etcd | 1.25× | 1.50× | **out of reach** |",
+		"three servers | operations/s | 3× Consul | 2.00× | 3.20× | not ruled out |",
+		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | not ruled out |",
+		"one server | operations/s | 3× etcd | 1.25× | 2.25× | **out of reach** |",
+		"the bare handler's | 2.00× | 1.30× | **out of reach** |",
 		"| 8,800 | 10,000, **0.88×** | loses at most 10 %: **missed** |",
 	} {
 		require.Contains(t, text, want)
@@ -176,9 +177,9 @@ func TestBareWritesWaitForOneSharedSync(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		file, results := syncedFile{syncs: make(chan error)}, make(chan error, 4)
-		l := startBareLog(t.Context(), file, &bareFollowers{})
+		l := startBareLog(t.Context(), &bareDisk{file: file}, &bareFollowers{})
 		for range cap(results) { // the first is in its sync when the others come
-			go func() { results <- l.append(value) }()
+			go func() { results <- l.append("k", value) }()
 			synctest.Wait()
 		}
 		require.Empty(t, results)
@@ -200,7 +201,7 @@ func TestBareReplicationWaitsForOneFollower(t *testing.T) {
 			defer far.Close()
 			followers.conns = append(followers.conns, near)
 			go followers.readAcks(bufio.NewReader(near))
-			go followBare(far, syncedFile{syncs: syncs})
+			go followBare(far, &bareDisk{file: syncedFile{syncs: syncs}})
 		}
 		committed := make(chan error, 1)
 		go func() { committed <- errors.Join(followers.send(value), followers.await()) }()
@@ -209,6 +210,37 @@ func TestBareReplicationWaitsForOneFollower(t *testing.T) {
 		syncs <- nil
 		require.NoError(t, <-committed)
 		close(syncs)
+	})
+}
+
+func TestBareWritesAreStored(t *testing.T) {
+	t.Parallel()
+	disk, err := createBareDisk(bareStoredRow, t.TempDir())
+	require.NoError(t, err)
+	defer disk.file.Close()
+	defer disk.state.Close()
+	w := httptest.NewRecorder()
+	startBareLog(t.Context(), disk, &bareFollowers{}).ServeHTTP(w, httptest.NewRequest("PUT", "/v1/kv/a/b", bytes.NewReader(value)))
+	require.Equal(t, yes, w.Body.Bytes())
+	stored, _, err := disk.state.Get([]byte("a/b"))
+	require.NoError(t, err)
+	require.Equal(t, value, stored)
+}
+
+func TestBareConsistentReadWaitsForAFollower(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer far.Close()
+		followers, w := &bareFollowers{conns: []net.Conn{near}, acks: make(chan int, 1)}, httptest.NewRecorder()
+		go io.Copy(io.Discard, far)
+		read := startBareLog(t.Context(), &bareDisk{}, followers).confirmed(newBareKeys())
+		go read.ServeHTTP(w, httptest.NewRequest("GET", "/v1/kv/"+keyName(1), nil))
+		synctest.Wait()
+		require.Empty(t, w.Body.String())
+		followers.acks <- 1
+		synctest.Wait()
+		require.Contains(t, w.Body.String(), keyName(1))
 	})
 }
 

@@ -87,7 +87,6 @@ type results struct {
 	Format                int
 	Date, Machine         string
 	Programs              map[role]cluster.Program
-	Cores                 int
 	Rounds, Clients, Rate int
 	Seconds, Scale        float64
 	InMemory, Profiled    bool

@@ -45,10 +45,13 @@ const noLoss = 0.9
 // The rows of bare handlers.
 const (
 	bareRow    = "http" // what an aim against the machine refers to
+	bareUDPRow = "udp"
 	bareGetRow = "http-get"
 	barePutRow = "http-put"
 
 	bareReplicatedRow = "http-put3"
+	bareStoredRow     = "http-put3-stored"
+	bareConsistentRow = "http-consistent"
 )
 
 var keepsRate = []aim{{rate, base, noLoss}}
@@ -56,7 +59,8 @@ var keepsRate = []aim{{rate, base, noLoss}}
 // works is the table. To add a row, add it here.
 var works = []*work{
 	{name: "put3", title: "durable PUT, three servers", run: (*trial).puts, main: rate, servers: 3, etcd: true,
-		limit: bareReplicatedRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
+		limit: bareStoredRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
+	{name: bareStoredRow, title: "bare durable PUT, with two followers and Pebble", run: (*trial).barePuts, main: rate},
 	{name: bareReplicatedRow, title: "bare durable PUT, with two followers", run: (*trial).barePuts, main: rate},
 	{name: barePutRow, title: "bare durable PUT, with group commit", run: (*trial).barePuts, main: rate},
 	{name: "put1", title: "durable PUT, one server", run: (*trial).puts, main: rate, servers: 1, etcd: true,
@@ -69,7 +73,8 @@ var works = []*work{
 		limit: bareGetRow, aims: []aim{{rate, consul, 3}, {serverCPU, machine, 1 / 1.25}}},
 	{name: bareGetRow, title: "bare GET, with Consul's headers and body", run: (*trial).bareGets, main: rate},
 	{name: "consistent", title: "`consistent` GET, # keys, three servers", size: 10_000, run: gets(true), main: rate,
-		servers: 3, etcd: true, limit: bareGetRow, aims: []aim{{rate, consul, 3}}},
+		servers: 3, etcd: true, limit: bareConsistentRow, aims: []aim{{rate, consul, 3}}},
+	{name: bareConsistentRow, title: "bare GET, confirmed by one of two followers", run: (*trial).bareGets, main: rate},
 	{name: "watch-key", title: "# blocking queries on a key woken", size: 5000, run: (*trial).watchKey, main: elapsed,
 		servers: 1, aims: []aim{{elapsed, consul, 3}, {memory, consul, 3}}},
 	{name: "watch-service", title: "# blocking queries on a service woken", size: 5000, main: elapsed, servers: 1,
@@ -87,7 +92,7 @@ var works = []*work{
 		aims: keepsRate},
 	{name: "health1000", title: "health of # instances", size: 1000, run: (*trial).health, main: rate, servers: 1,
 		aims: keepsRate},
-	{name: "udp", title: "UDP echo", run: (*trial).bareUDP, main: rate},
+	{name: bareUDPRow, title: "UDP echo", run: (*trial).bareUDP, main: rate},
 	{name: "dns-a", title: "DNS A, # instances", size: 3, run: lookups(dns.TypeA), main: rate, servers: 1,
 		aims: keepsRate},
 	{name: "dns-srv", title: "DNS SRV, # instances", size: 30, run: lookups(dns.TypeSRV), main: rate, servers: 1,
