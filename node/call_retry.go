@@ -108,15 +108,25 @@ func (n *Node) overdueIn(c *call, d time.Duration) {
 	n.calls.overdue = min(n.calls.overdue, c.overdue)
 }
 
+// callsPerMillisecond is how many waiting calls delay the next look for overdue ones by a millisecond.
+const callsPerMillisecond = 100
+
 func (n *Node) retryOverdue() {
 	if n.now < n.calls.overdue {
 		return
 	}
-	n.calls.overdue = never
-	for _, c := range n.calls.sentWhere(func(c *call) bool { return c.overdue != 0 }) {
+	next := never
+	due := n.calls.sentWhere(func(c *call) bool {
+		if c.overdue > n.now {
+			next = min(next, c.overdue)
+		}
+		return c.overdue != 0 && c.overdue <= n.now
+	})
+	// One look takes time for all calls. A look for each of them would cost the square of their number.
+	n.calls.overdue = max(next, n.now+time.Duration(len(n.calls.sent)/callsPerMillisecond)*time.Millisecond)
+	for _, c := range due {
 		switch {
-		case c.overdue > n.now:
-			n.calls.overdue = min(n.calls.overdue, c.overdue)
+		case c.overdue > n.now: // one before it has made it begin anew
 		case !c.req.Once() || c.bytes > bulkRequest:
 			n.askForSign(c)
 		case c.relayed:

@@ -107,3 +107,16 @@ func TestLateResponseEndsARead(t *testing.T) {
 	require.NotNil(t, agent.answers[100])
 	require.Equal(t, wire.OK, agent.answers[100].Code)
 }
+
+// After a restart, a server has thousands of calls that become overdue one after the other.
+func TestManyCallsShareALookForOverdueOnes(t *testing.T) {
+	t.Parallel()
+	for count, want := range map[int]time.Duration{3: time.Microsecond, 5000: 50 * time.Millisecond} {
+		n := &Node{calls: &calls{sent: map[uint64]*call{}}}
+		for i := range count {
+			n.calls.sent[uint64(i)] = &call{overdue: time.Duration(i+1) * time.Microsecond}
+		}
+		n.retryOverdue()
+		require.Equal(t, want, n.calls.overdue, "%d calls", count)
+	}
+}
