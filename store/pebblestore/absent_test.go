@@ -1,6 +1,7 @@
 package pebblestore
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -51,6 +52,35 @@ func TestNoKeyIsMissedWhileFiltersAreMade(t *testing.T) {
 		require.NoError(t, b.Commit(store.NoSync))
 		for former := range round + 1 {
 			require.False(t, s.absent.lacks(name(former, round%each)), "key of round %d in round %d", former, round)
+		}
+		snap, err := s.NewSnapshot()
+		require.NoError(t, err)
+		_, found, err := snap.Get(name(round, 0))
+		require.NoError(t, errors.Join(err, snap.Close()))
+		require.True(t, found, "round %d", round)
+	}
+}
+
+// A new filter lacks the keys that were deleted, and an old one those that are new.
+func TestSnapshotsKeepTheirFilter(t *testing.T) {
+	t.Parallel()
+	s := opener(Options{FS: vfs.NewMem()})(t).(*Store)
+	defer s.Close()
+	var snapshots []store.Snapshot
+	for i := range 3 {
+		b := s.NewWriteBatch()
+		require.NoError(t, errors.Join(b.Delete([]byte{byte(i - 1)}), b.Set([]byte{byte(i)}, nil), b.Commit(store.NoSync)))
+		snap, err := s.NewSnapshot()
+		require.NoError(t, err)
+		require.NotNil(t, snap.(*snapshot).keys)
+		snapshots = append(snapshots, snap)
+		s.absent.scan(s)
+	}
+	for i, snap := range snapshots {
+		for k := range snapshots {
+			_, found, err := snap.Get([]byte{byte(k)})
+			require.NoError(t, err)
+			require.Equal(t, i == k, found, "key %d in snapshot %d", k, i)
 		}
 	}
 }

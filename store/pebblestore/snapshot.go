@@ -10,6 +10,7 @@ type snapshot struct {
 	s    *Store
 	p    *pebble.Snapshot
 	gate gate
+	keys *keyFilter // has all of its keys; nil: there is none
 }
 
 // NewSnapshot returns the store as it is now. Its Close waits for the reads in progress, so that none of them may
@@ -20,10 +21,14 @@ func (s *Store) NewSnapshot() (store.Snapshot, error) {
 	}
 	defer s.leave()
 	var p *pebble.Snapshot
+	keys := s.absent.filter.Load()
 	if err := s.await(func() error { p = s.db.NewSnapshot(); return nil }); err != nil {
 		return nil, err
 	}
-	snap := &snapshot{s: s, p: p, gate: newGate()}
+	if keys != s.absent.filter.Load() { // the old one may lack new keys, and the new one deleted keys
+		keys = nil
+	}
+	snap := &snapshot{s: s, p: p, gate: newGate(), keys: keys}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.open[snap] = true
@@ -35,6 +40,13 @@ func (s *snapshot) Get(key []byte) ([]byte, bool, error) {
 		return nil, false, store.ErrClosed
 	}
 	defer s.gate.leave()
+	if s.keys != nil && !s.keys.mayHave(key) {
+		err := s.s.enter()
+		if err == nil {
+			s.s.leave()
+		}
+		return nil, false, err
+	}
 	return reader{s.s, s.p}.Get(key)
 }
 
