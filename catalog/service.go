@@ -374,7 +374,10 @@ func (a *applier) putService(n *Node, s *NodeService) {
 	var old *NodeService
 	var oldKey []byte
 	if a.bare != part {
-		old, oldKey = a.service(part, fold(s.ID))
+		oldKey = serviceKey(part, s) // it seldom changes, so the index is seldom needed
+		if old = find[NodeService](&a.reader, oldKey); old == nil {
+			old, oldKey = a.service(part, fold(s.ID))
+		}
 	}
 	a.withVirtualAddress(s)
 	s.RaftIndex = a.now()

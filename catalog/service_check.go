@@ -295,7 +295,10 @@ func (a *applier) storeCheck(node string, c *HealthCheck, s *NodeService) (chang
 	var old *HealthCheck
 	var oldKey []byte
 	if a.bare != node {
-		old, oldKey = a.check(node, fold(c.CheckID))
+		oldKey = checkKey(node, c) // it seldom changes, so the index is seldom needed
+		if old = find[HealthCheck](&a.reader, oldKey); old == nil {
+			old, oldKey = a.check(node, fold(c.CheckID))
+		}
 	}
 	a.bare = ""
 	if c.StatusSince = a.changeTime; old != nil && old.Status == c.Status {

@@ -136,5 +136,19 @@ func TestRestorerReadsAnInstanceOnceForItsChecks(t *testing.T) {
 		restore(&Node{Node: "n"}) // as in an archive of Consul
 		restore(&HealthCheck{Node: "n", CheckID: id, ServiceID: "a", ServiceName: "web", Status: HealthPassing})
 	}
-	require.Equal(t, map[byte]int{tableServices: 1, tableNodeChecks: 3}, txn.of)
+	require.Equal(t, map[byte]int{tableServices: 1, tableChecks: 3, tableNodeChecks: 3}, txn.of)
+}
+
+func TestUpdateReadsNoIndex(t *testing.T) {
+	t.Parallel()
+	txn := tableReads{newMachine().store.NewBatch(), map[byte]int{}}
+	for i, status := range []string{HealthPassing, HealthWarning} {
+		clear(txn.of)
+		r, _, err := Apply(txn, uint64(1+i), &Register{Node: "n", Address: "a", Service: &NodeService{Service: "web"},
+			Check: &HealthCheck{CheckID: "c", ServiceID: "web", Status: status}}, nil)
+		require.NoError(t, err)
+		require.True(t, r.OK, r.Err)
+	}
+	require.Equal(t, 1, txn.of[tableChecks])
+	require.Zero(t, txn.of[tableNodeServices]+txn.of[tableNodeChecks])
 }

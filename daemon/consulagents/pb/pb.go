@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -136,7 +137,12 @@ func WithMap[V any](f Fields, n number, m map[string]V, value func(V) Fields) Fi
 }
 
 // ValidText is a text as it is sent.
-func ValidText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+func ValidText(s string) string {
+	if utf8.ValidString(s) { // several times as fast
+		return s
+	}
+	return strings.ToValidUTF8(s, "\uFFFD")
+}
 
 // WithStruct appends values that came from JSON. A Struct can have all of those.
 func (f Fields) WithStruct(n number, values map[string]any) Fields {
