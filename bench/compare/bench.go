@@ -135,7 +135,9 @@ func (b *bench) servers(ctx context.Context) (err error) {
 		err = r.save(b.save)
 	}
 	if ctx.Err() != nil {
-		fmt.Fprint(b.out, r.markdown())
+		if len(r.Samples) > 0 {
+			fmt.Fprint(b.out, r.markdown())
+		}
 		return errors.Join(err, errors.New("interrupted"))
 	}
 	err = errors.Join(err, b.publish(r), r.failures())

@@ -152,11 +152,11 @@ func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
 	add("history-put1", noHistory, map[metric]float64{rate: 10_000})
 	text := strings.Join(strings.Fields(r.markdown()), " ")
 	for _, want := range []string{
-		"three servers | operations/s | 3× etcd | 1.25× | 1.50× | **out of reach** |",
-		"three servers | operations/s | 3× Consul | 2.00× | 3.20× | not ruled out |",
-		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | not ruled out |",
-		"one server | operations/s | 3× etcd | 1.25× | 2.25× | **out of reach** |",
-		"the bare handler's | 2.00× | 1.30× | **out of reach** |",
+		"three servers | operations/s | 3× etcd | 1.25× | 1.50× | bare durable PUT, with two followers and Pebble | **out of reach** |",
+		"three servers | operations/s | 3× Consul | 2.00× | 3.20× | bare GET, confirmed by one of two followers | not ruled out |",
+		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | bare durable PUT, with group commit | not ruled out |",
+		"one server | operations/s | 3× etcd | 1.25× | 2.25× | bare durable PUT, with group commit | **out of reach** |",
+		"the bare handler's | 2.00× | 1.30× | bare GET, with Consul's headers and body | **out of reach** |",
 		"| 8,800 | 10,000, **0.88×** | loses at most 10 %: **missed** |",
 	} {
 		require.Contains(t, text, want)

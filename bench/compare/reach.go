@@ -1,11 +1,14 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // reach sets each missed aim beside what the row's bare handler reaches in the same run. No server on net/http does
 // better than that handler, so an aim that it misses too is out of reach on this machine.
 func (r *results) reach() string {
-	lines := [][]string{{"missed aim", "unit", "aim", "Concord", "its limit", "so the aim is"}}
+	lines := [][]string{{"missed aim", "unit", "aim", "Concord", "its limit", "which is that of", "so the aim is"}}
 	for _, w := range r.works() {
 		for _, a := range w.aims {
 			limit := leadOf(r.values(w.limit, machine, a.metric), r.rival(w.name, a.against, a.metric), a.metric)
@@ -20,8 +23,9 @@ func (r *results) reach() string {
 			case limit.median < a.factor:
 				verdict = "**out of reach**, not in each round"
 			}
+			bare := works[slices.IndexFunc(works, func(b *work) bool { return b.name == w.limit })]
 			lines = append(lines,
-				[]string{r.title(w), string(a.metric), a.String(), a.terms(own), a.terms(limit), verdict})
+				[]string{r.title(w), string(a.metric), a.String(), a.terms(own), a.terms(limit), bare.title, verdict})
 		}
 	}
 	return table(lines)
