@@ -302,13 +302,13 @@ func (l *link) receive(ctx context.Context) error {
 		s.services[name], s.digests[name] = i.Size, i.Digest
 	}
 	for beat := l.k.cfg.Beat; ; {
-		f, err := l.conn.receive(maxFrame+maxHello, missed*beat)
+		f, err := l.conn.receive(maxFrame+maxHello, missed*max(beat, pulse))
 		if err != nil {
 			return fmt.Errorf("no message from the other cluster: %w", err)
 		}
 		l.note(func(s *messages.PeerLink, now int64) { s.Received, s.Heartbeat = now, now })
 		if f.Pulse > 0 {
-			beat = min(max(f.Pulse, pulse), l.k.cfg.Beat)
+			beat = min(f.Pulse, l.k.cfg.Beat)
 		}
 		switch {
 		case f.Ended:

@@ -172,16 +172,16 @@ func (c *cluster) Do(ctx context.Context, req *messages.Request) *messages.Respo
 	}
 	end := time.After(req.Read.Wait)
 	for {
-		if _, ok := req.Read.Query.(*catalog.PeeringsQuery); ok && req.Read.Wait == idle {
-			if late := c.late.Load(); late != nil {
-				<-(*late).Done()
-			}
-		}
 		c.mu.Lock()
 		a, applied, err := c.m.Read(req.Read.Query)
 		a.Epoch = c.m.EpochAt(applied)
 		changed := c.changed
 		c.mu.Unlock()
+		if _, ok := req.Read.Query.(*catalog.PeeringsQuery); ok && req.Read.Wait == idle {
+			if late := c.late.Load(); late != nil {
+				<-(*late).Done()
+			}
+		}
 		if err != nil {
 			return &messages.Response{Code: messages.Failed, Err: err.Error()}
 		}
