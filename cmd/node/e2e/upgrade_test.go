@@ -211,6 +211,25 @@ func stored(p *testcluster.Agent) map[string]string {
 	return all
 }
 
+// unsettled returns an answer that will still change without a request, or "".
+func unsettled(answers map[string]string, agents int) string {
+	for _, path := range []string{"health/service/web", "health/connect/web"} {
+		if health := answers[path]; strings.Contains(health, "critical") || !strings.Contains(health, `"disk"`) {
+			return health
+		}
+	}
+	// The leader registers a member without its metadata. That follows with the member's first anti-entropy sync.
+	if nodes := answers["catalog/nodes"]; strings.Count(nodes, "consul-network-segment") != agents {
+		return nodes
+	}
+	for _, path := range []string{"config/api-gateway", "config/http-route"} {
+		if !strings.Contains(answers[path], "LastTransitionTime") {
+			return answers[path]
+		}
+	}
+	return ""
+}
+
 // another is in answers that differ in another cluster: they show its agents, or when its leader judged a gateway.
 var another = regexp.MustCompile(`client-1|server-1|LastTransitionTime`)
 
@@ -257,12 +276,9 @@ func upgradeAndBack(t *testing.T, before, now string) {
 	c := testcluster.StartClusterOf(t, before, guarded())
 	store(t, c.Client)
 	var was map[string]string
-	testcluster.Eventually(t, "the agent's services and checks are in the catalog", func() string {
+	testcluster.Eventually(t, "agents and the leader have written their part", func() string {
 		was = stored(c.Client)
-		if web := was["health/service/web"]; strings.Contains(web, "critical") || !strings.Contains(web, `"disk"`) {
-			return web
-		}
-		return ""
+		return unsettled(was, len(c.All()))
 	})
 	moves(t, c.Client.Must("GET", "/v1/snapshot", nil), now, was)
 	l := startTraffic(c.All(), 4)
