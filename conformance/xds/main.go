@@ -28,7 +28,7 @@ func main() {
 	flag.StringVar(&o.bin, "bin", "", "program that has the verbs agent and connect envoy")
 	flag.StringVar(&o.envoy, "envoy", "envoy", "the Envoy")
 	known := flag.String("known", "", "list of what is known to differ, with reasons")
-	flag.BoolVar(&o.quiet, "quiet", false, "only the line for each file and the sum")
+	flag.BoolVar(&o.quiet, "quiet", false, "leave out the known differences")
 	flag.Parse()
 	if o.bin == "" || flag.NArg() == 0 {
 		flag.Usage()
@@ -68,11 +68,10 @@ func (r *result) print(file string, quiet bool, err error) {
 	if err != nil {
 		fmt.Printf("  stopped: %v\n", err)
 	}
-	if quiet {
-		return
-	}
-	for _, line := range r.known {
-		fmt.Printf("  known: %s\n", line)
+	if !quiet {
+		for _, line := range r.known {
+			fmt.Printf("  known: %s\n", line)
+		}
 	}
 	for _, d := range r.differ {
 		fmt.Printf("  %s %s\n", d.Type, d.Name)

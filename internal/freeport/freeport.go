@@ -15,9 +15,10 @@ import (
 )
 
 // Ports below the ephemeral range (32768 on Linux): no outgoing connection takes one while its server is down.
+// They lie above those of sidecars, exposed paths and recorded Envoys, where tests expect that nobody listens.
 const (
-	first = 20000
-	last  = 32000
+	first = 22000
+	last  = 32768
 )
 
 var given = struct {

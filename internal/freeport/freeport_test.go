@@ -3,6 +3,10 @@ package freeport
 import (
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,6 +23,23 @@ func TestFind(t *testing.T) {
 		require.True(t, free(port))
 		require.False(t, hold(port), "another process could take %d", port)
 		seen[port] = true
+	}
+}
+
+// Recorded Envoys got unhealthy endpoints. A server on the port of one would make its check pass.
+func TestRangeHasNoRecordedPort(t *testing.T) {
+	t.Parallel()
+	files, err := filepath.Glob("../../conformance/recorded/xds/*.json")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	port := regexp.MustCompile(`(?:Port"|port"|port_value"|127\.0\.0\.1): ?(\d+)`)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for _, match := range port.FindAllSubmatch(text, -1) {
+			n, _ := strconv.Atoi(string(match[1]))
+			require.False(t, first <= n && n < last, "%s has port %d", file, n)
+		}
 	}
 }
 
