@@ -4,12 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/miekg/dns"
 
 	"concord/catalog"
 	"concord/wire"
@@ -86,42 +83,6 @@ func mark(a *catalog.Answer) []byte {
 	return a.Copies.Of(a.Value, "dns", func() []byte { return binary.LittleEndian.AppendUint64(nil, marks.Add(1)) })
 }
 
-// again appends to b the answer to a question, if there is a recent one that still holds. Otherwise it returns nil.
-func (d *datagrams) again(b, question []byte, from net.Addr) []byte {
-	s := d.s
-	if len(question) < idSize {
-		return nil
-	}
-	now := time.Now()
-	t, answer := s.recent.find(question[idSize:], now)
-	if t == nil {
-		return nil
-	}
-	if a, ok := from.(*net.UDPAddr); ok && !a.IP.Equal(d.ip) {
-		d.ip, d.client = a.IP, a.AddrPort().Addr().Unmap().String()
-	}
-	d.read = *t.read
-	d.read.Origin.Address = d.client
-	resp := s.backend.Quick(&d.read)
-	if resp != nil && resp.Limited() {
-		return appendRefusal(b, question)
-	}
-	if resp == nil || resp.Code != wire.OK || s.cfg.Load().tooOld(resp) || !bytes.Equal(mark(resp.Answer), t.state) {
-		return nil
-	}
-	nameQueries.Add(time.Since(now))
-	return append(append(b, question[:idSize]...), answer[idSize:]...)
-}
-
-// appendRefusal appends the answer REFUSED to a well-formed question. It is the question with other flags.
-func appendRefusal(b, question []byte) []byte {
-	const isResponse = 0x80
-	flags := len(b) + idSize
-	b = append(b, question...)
-	b[flags], b[flags+1] = b[flags]|isResponse, dns.RcodeRefused
-	return b
-}
-
 // remember keeps an answer if nothing but one read of the catalog decided on it, beside the question.
 func (s *Server) remember(q *query, answer []byte) {
 	if o := q.req.IsEdns0(); q.reads != 1 || q.left != maxLinks || q.source == nil || o != nil && len(o.Option) > 0 {
@@ -131,44 +92,5 @@ func (s *Server) remember(q *query, answer []byte) {
 	question, err := q.req.Pack()
 	if state != nil && err == nil {
 		s.recent.keep(question[idSize:], q, state, answer, time.Now())
-	}
-}
-
-// datagrams reads questions, and answers those itself whose answer is at hand. The others go to the library, which
-// starts a goroutine for each.
-type datagrams struct {
-	dns.Reader
-	s              *Server
-	buffer, answer []byte
-	// These are of the last question, and save allocations for the next.
-	read   wire.Request
-	ip     net.IP
-	client string
-}
-
-// ReadPacketConn is for sockets that are not the operating system's. Each question goes to the library.
-func (d *datagrams) ReadPacketConn(conn net.PacketConn, _ time.Duration) ([]byte, net.Addr, error) {
-	n, from, err := conn.ReadFrom(d.buffer)
-	return bytes.Clone(d.buffer[:n]), from, err
-}
-
-// ReadUDP returns the next question without an answer. It has no deadline: the library ends it when the server closes.
-func (d *datagrams) ReadUDP(conn *net.UDPConn, _ time.Duration) ([]byte, *dns.SessionUDP, error) {
-	for {
-		n, from, err := dns.ReadFromSessionUDP(conn, d.buffer)
-		if err != nil {
-			return nil, nil, err
-		}
-		var answer []byte
-		if !d.s.log.IsDebug() { // the log is to have each question
-			answer = d.again(d.answer[:0], d.buffer[:n], from.RemoteAddr())
-		}
-		if answer == nil {
-			return bytes.Clone(d.buffer[:n]), from, nil
-		}
-		d.answer = answer
-		if _, err := dns.WriteToSessionUDP(conn, answer, from); err != nil {
-			d.s.log.Debug("dns: failed to respond", "client", from.RemoteAddr().String(), "error", err)
-		}
 	}
 }

@@ -73,7 +73,7 @@ func (s *Server) Listen(addr string) error {
 		return errors.Join(err, l.Close())
 	}
 	bounded := descriptors.Bounded(l, s.cfg.Load().Descriptors, s.cfg.Load().MaxConns, connsPerClient, s.notAccepted)
-	for _, d := range []*dns.Server{{Listener: bounded, Handler: s}, {PacketConn: p, Handler: s}} {
+	for _, d := range []*dns.Server{{Listener: bounded, Handler: s}, {PacketConn: forLibrary(p), Handler: s}} {
 		d.ReadTimeout, d.UDPSize = 10*time.Second, dns.DefaultMsgSize
 		d.IdleTimeout = func() time.Duration { return idleTimeout }
 		d.MaxTCPQueries = 1024
