@@ -32,7 +32,7 @@ func createBareDisk(row, dir string) (*bareDisk, error) {
 			return nil, err
 		}
 	}
-	if row == bareStoredRow {
+	if row == bareStoredRow || row == bareAloneRow {
 		d.state, err = pebblestore.Open(filepath.Join(dir, "state"), pebblestore.Options{})
 	}
 	return d, errors.Join(err, file.Sync())

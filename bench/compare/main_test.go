@@ -143,7 +143,7 @@ func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
 		add(row, consul, map[metric]float64{rate: map[bool]float64{false: 3000, true: 5000}[row == "consistent"]})
 		add(row, etcd, map[metric]float64{rate: 8000})
 	}
-	add(barePutRow, machine, map[metric]float64{rate: 18_000, serverCPU: 50, clientCPU: 30})
+	add(bareAloneRow, machine, map[metric]float64{rate: 18_000, serverCPU: 50, clientCPU: 30})
 	add(bareStoredRow, machine, map[metric]float64{rate: 12_000})
 	add(bareConsistentRow, machine, map[metric]float64{rate: 16_000})
 	add(bareGetRow, machine, map[metric]float64{rate: 20_000, serverCPU: 52, clientCPU: 28})
@@ -154,8 +154,8 @@ func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
 	for _, want := range []string{
 		"three servers | operations/s | 3× etcd | 1.25× | 1.50× | bare durable PUT, with two followers and Pebble | **out of reach** |",
 		"three servers | operations/s | 3× Consul | 2.00× | 3.20× | bare GET, confirmed by one of two followers | not ruled out |",
-		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | bare durable PUT, with group commit | not ruled out |",
-		"one server | operations/s | 3× etcd | 1.25× | 2.25× | bare durable PUT, with group commit | **out of reach** |",
+		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | bare durable PUT, with Pebble | not ruled out |",
+		"one server | operations/s | 3× etcd | 1.25× | 2.25× | bare durable PUT, with Pebble | **out of reach** |",
 		"the bare handler's | 2.00× | 1.30× | bare GET, with Consul's headers and body | **out of reach** |",
 		"| 8,800 | 10,000, **0.88×** | loses at most 10 %: **missed** |",
 	} {

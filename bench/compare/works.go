@@ -49,6 +49,7 @@ const (
 	bareGetRow = "http-get"
 	barePutRow = "http-put"
 
+	bareAloneRow      = "http-put-stored"
 	bareReplicatedRow = "http-put3"
 	bareStoredRow     = "http-put3-stored"
 	bareConsistentRow = "http-consistent"
@@ -62,9 +63,10 @@ var works = []*work{
 		limit: bareStoredRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
 	{name: bareStoredRow, title: "bare durable PUT, with two followers and Pebble", run: (*trial).barePuts, main: rate},
 	{name: bareReplicatedRow, title: "bare durable PUT, with two followers", run: (*trial).barePuts, main: rate},
+	{name: bareAloneRow, title: "bare durable PUT, with Pebble", run: (*trial).barePuts, main: rate},
 	{name: barePutRow, title: "bare durable PUT, with group commit", run: (*trial).barePuts, main: rate},
 	{name: "put1", title: "durable PUT, one server", run: (*trial).puts, main: rate, servers: 1, etcd: true,
-		limit: barePutRow, aims: []aim{{rate, consul, 4.5}, {rate, etcd, 3}}},
+		limit: bareAloneRow, aims: []aim{{rate, consul, 4.5}, {rate, etcd, 3}}},
 	{name: "put3-paced", title: "durable PUT, three servers, open loop", run: (*trial).puts, main: p99, servers: 3,
 		etcd: true, rate: 1000},
 	{name: "fsync", title: "append 4 KiB and fsync, one writer", run: (*trial).fsync, main: rate},
