@@ -28,8 +28,9 @@ const (
 	slowest = 4 << 10
 	// grace is how long a client may be late, or idle, before another one of its address may replace it.
 	grace = time.Second
-	// pieceSize is the size of one write. A client has to read it within its patience.
-	pieceSize = 64 << 10
+	// pieceSize is the size of one write. A client has to read it within its patience. With the headers of TCP
+	// and IP it fits into one packet of the kernel; a full 64 KiB would send a second one for the last few bytes.
+	pieceSize = 63 << 10
 	// usualIdle is how long a connection may be kept between two requests, unless the configuration says otherwise.
 	usualIdle = 2 * time.Minute
 )
