@@ -121,12 +121,10 @@ func (b *bench) servers(ctx context.Context) (err error) {
 	for round := 0; round < b.rounds && ctx.Err() == nil; round++ {
 		var waiting []*trial
 		for _, w := range b.works {
-			for _, t := range b.turns(w, round) {
-				if w.waits {
-					waiting = append(waiting, t)
-				} else {
-					r.Samples = append(r.Samples, b.together(ctx, t)...)
-				}
+			if w.waits {
+				waiting = append(waiting, b.turns(w, round)...)
+			} else {
+				r.addQuiet(b.redo, func() []sample { return b.inTurns(ctx, w, round) })
 			}
 		}
 		r.Samples = append(r.Samples, b.together(ctx, waiting...)...)
@@ -160,6 +158,14 @@ func (b *bench) turns(w *work, round int) (trials []*trial) {
 	return slices.Concat(trials[first:], trials[:first])
 }
 
+// inTurns measures a row with one program after the other.
+func (b *bench) inTurns(ctx context.Context, w *work, round int) (samples []sample) {
+	for _, t := range b.turns(w, round) {
+		samples = append(samples, b.together(ctx, t)...)
+	}
+	return samples
+}
+
 // together runs trials at the same time. After an interrupt, their samples mean nothing.
 func (b *bench) together(ctx context.Context, trials ...*trial) (samples []sample) {
 	var started, ended sync.WaitGroup
@@ -183,8 +189,9 @@ func (b *bench) together(ctx context.Context, trials ...*trial) (samples []sampl
 // describe begins the results, and warns of what would spoil them.
 func (b *bench) describe(ctx context.Context) *results {
 	r := &results{Format: format, Date: time.Now().UTC().Format(time.DateOnly), Programs: b.programs,
-		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Profiled: b.profile != "",
-		Rounds: b.rounds, Seconds: b.time.Seconds(), Clients: b.clients, Rate: b.rate, Scale: b.scale}
+		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Rounds: b.rounds, Seconds: b.time.Seconds(),
+		Clients: b.clients, Rate: b.rate, Scale: b.scale}
+	r.Profiled = b.profile != "" && slices.ContainsFunc(b.works, func(w *work) bool { return w.servers > 0 })
 	if info, err := cpu.InfoWithContext(ctx); err == nil && len(info) > 0 {
 		r.Machine += " (" + info[0].ModelName + ")"
 	}

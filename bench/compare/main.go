@@ -66,7 +66,7 @@ type options struct {
 
 	concord, consul, etcd          string
 	works                          []*work
-	clients, rate                  int
+	clients, rate, redo            int
 	scale                          float64
 	dir, profile, save, load, page string
 }
@@ -112,7 +112,10 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (err error
 	return err
 }
 
-var errUsage = errors.New("see -help")
+var (
+	errUsage       = errors.New("see -help")
+	errNotPositive = errors.New("-rounds, -time, -clients, -scale, -rate and -redo must be positive")
+)
 
 func (o *options) flags(rows *string) *flag.FlagSet {
 	f := flag.NewFlagSet("compare", flag.ContinueOnError)
@@ -129,6 +132,7 @@ func (o *options) flags(rows *string) *flag.FlagSet {
 	f.StringVar(rows, "rows", "table", "the rows to measure, with commas between them")
 	f.IntVar(&o.clients, "clients", usualClients, "concurrent clients")
 	f.IntVar(&o.rate, "rate", 0, "open loop: start so many operations a second, and count latency from the planned start")
+	f.IntVar(&o.redo, "redo", 0, "measure a row of a round again if other programs disturbed it, at most so many `times`")
 	f.Float64Var(&o.scale, "scale", usualScale, "multiplies the numbers of keys, watchers and instances")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "the `folder` for data directories, on the disk that you want to measure")
 	f.StringVar(&o.profile, "profile", "", "profile Concord's servers for -time, save that in this `folder`, and sum it up")
@@ -154,6 +158,9 @@ func parse(args []string, help io.Writer) (o options, err error) {
 	f.Visit(func(f *flag.Flag) {
 		given[f.Name], servers = true, servers || !strings.HasPrefix(f.Usage, "*")
 	})
+	if given["rounds"] && o.rounds == 0 || given["time"] && o.time == 0 {
+		return o, fmt.Errorf("%w: %w", errNotPositive, errUsage)
+	}
 	if servers {
 		if o.works, err = chooseWorks(rows); err != nil {
 			return o, err
@@ -169,8 +176,8 @@ func parse(args []string, help io.Writer) (o options, err error) {
 		err = fmt.Errorf("%q is no option", f.Arg(0))
 	case o.load != "" && len(given) > 1:
 		err = fmt.Errorf("-load goes only with -page, but there is -%s", strings.Join(slices.Sorted(maps.Keys(given)), ", -"))
-	case o.rounds < 1 || o.time < time.Millisecond || o.clients < 1 || !(o.scale > 0) || o.rate < 0:
-		err = errors.New("-rounds, -time, -clients, -scale and -rate must be positive")
+	case o.rounds < 1 || o.time < time.Millisecond || o.clients < 1 || !(o.scale > 0) || o.rate < 0 || o.redo < 0:
+		err = errNotPositive
 	case o.bench != "" && (o.base == "" || isFile(o.base)):
 		err = errors.New("-bench needs a commit as -base")
 	case o.record && (o.base == "" || o.rate > 0):

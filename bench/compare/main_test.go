@@ -72,6 +72,9 @@ func TestMistakesAreNamed(t *testing.T) {
 		"-etcd true":                 "-etcd: true is not etcd",
 		"-rows get,nothing":          `there is no row "nothing"`,
 		"-rows get -rounds -1":       "must be positive",
+		"-rows get -rounds 0":        "must be positive",
+		"-time 0":                    "must be positive",
+		"-redo -1":                   "must be positive",
 		"-rows get -record":          "-record needs -base",
 		"-rows get -bench DNS":       "-bench needs a commit",
 		"-rows get -page main.go":    "needs these two lines",
@@ -82,6 +85,29 @@ func TestMistakesAreNamed(t *testing.T) {
 		"get":                        `"get" is no option`,
 	} {
 		require.ErrorContains(t, run(t.Context(), strings.Fields(args), io.Discard, io.Discard), want, args)
+	}
+}
+
+func TestRedoReplacesADisturbedRow(t *testing.T) {
+	t.Parallel()
+	quiet, busy := sample{Values: map[metric]float64{others: 10}}, sample{Values: map[metric]float64{others: 11}}
+	failed := sample{Errors: 1}
+	for name, c := range map[string]struct {
+		redo int
+		rows [][]sample // what is measured, of which the last stays
+	}{
+		"quiet":         {3, [][]sample{{quiet, quiet}}},
+		"not asked for": {0, [][]sample{{busy, quiet}}},
+		"until quiet":   {3, [][]sample{{quiet, busy}, {busy, quiet}, {quiet, quiet}}},
+		"never quiet":   {1, [][]sample{{busy, busy}, {quiet, busy}}},
+		"an error":      {3, [][]sample{{busy, failed}}},
+	} {
+		var r results
+		measured := 0
+		r.addQuiet(c.redo, func() []sample { measured++; return c.rows[measured-1] })
+		require.Equal(t, c.rows[len(c.rows)-1], r.Samples, name)
+		require.Equal(t, 2*(len(c.rows)-1), r.Discarded, name)
+		require.Equal(t, r.Discarded > 0, strings.Contains(r.warnings(), "`-redo` discarded"), name)
 	}
 }
 

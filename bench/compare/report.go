@@ -253,10 +253,13 @@ func (r *results) warnings() (list string) {
 	if r.Profiled {
 		list += "- Concord was profiled, which slows it down.\n"
 	}
-	busy := slices.DeleteFunc(slices.Clone(r.Samples), func(s sample) bool { return s.Values[others] <= busyShare })
+	busy := slices.DeleteFunc(slices.Clone(r.Samples), func(s sample) bool { return !s.disturbed() })
 	if len(busy) > 0 {
 		list += fmt.Sprintf("- Other programs used more than %d %% of the machine in %d of %d measurements.\n",
 			busyShare, len(busy), len(r.Samples))
+	}
+	if r.Discarded > 0 {
+		list += fmt.Sprintf("- `-redo` discarded %d measurements, because other programs disturbed their row.\n", r.Discarded)
 	}
 	for _, w := range r.works() {
 		for _, who := range w.roles() {

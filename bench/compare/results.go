@@ -63,6 +63,9 @@ type sample struct {
 	FirstError string             `json:",omitempty"`
 }
 
+func (s sample) disturbed() bool { return s.Values[others] > busyShare }
+func (s sample) failed() bool    { return s.Errors > 0 }
+
 func (s sample) String() string {
 	var parts []string
 	for _, m := range []metric{rate, elapsed, p99, serverCPU, memory} {
@@ -70,10 +73,10 @@ func (s sample) String() string {
 			parts = append(parts, number(s.Values[m])+" "+string(m))
 		}
 	}
-	if s.Values[others] > busyShare {
+	if s.disturbed() {
 		parts = append(parts, fmt.Sprintf("warning: other programs used %.0f %% of the machine", s.Values[others]))
 	}
-	if s.Errors > 0 {
+	if s.failed() {
 		parts = append(parts, fmt.Sprintf("%d errors, first: %s", s.Errors, s.FirstError))
 	}
 	return fmt.Sprintf("%s, %s: %s", s.Row, s.Role, strings.Join(parts, ", "))
@@ -91,6 +94,21 @@ type results struct {
 	Seconds, Scale        float64
 	InMemory, Profiled    bool
 	Samples               []sample
+	Discarded             int `json:",omitempty"` // samples that -redo replaced
+}
+
+// addQuiet adds the samples of one row and round. While one is disturbed, it replaces all of them, so that ratios still
+// compare neighbours in time. It never looks at their figures, and never discards an error.
+func (r *results) addQuiet(redo int, measure func() []sample) {
+	samples := measure()
+	for range redo {
+		if !slices.ContainsFunc(samples, sample.disturbed) || slices.ContainsFunc(samples, sample.failed) {
+			break
+		}
+		r.Discarded += len(samples)
+		samples = measure()
+	}
+	r.Samples = append(r.Samples, samples...)
 }
 
 func (r *results) save(path string) error {
