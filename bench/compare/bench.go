@@ -124,15 +124,15 @@ func (b *bench) servers(ctx context.Context) (err error) {
 			if w.waits {
 				waiting = append(waiting, b.turns(w, round)...)
 			} else {
-				r.addQuiet(b.redo, func() []sample { return b.inTurns(ctx, w, round) })
+				r.addQuiet(b.redo, func(attempt int) ([]sample, bool) { return b.inTurns(ctx, w, round, attempt) })
 			}
 		}
 		r.Samples = append(r.Samples, b.together(ctx, waiting...)...)
 	}
-	if b.save != "" {
+	if r.Interrupted = ctx.Err() != nil; b.save != "" {
 		err = r.save(b.save)
 	}
-	if ctx.Err() != nil {
+	if r.Interrupted {
 		if len(r.Samples) > 0 {
 			fmt.Fprint(b.out, r.markdown())
 		}
@@ -158,12 +158,15 @@ func (b *bench) turns(w *work, round int) (trials []*trial) {
 	return slices.Concat(trials[first:], trials[:first])
 }
 
-// inTurns measures a row with one program after the other.
-func (b *bench) inTurns(ctx context.Context, w *work, round int) (samples []sample) {
+// inTurns measures a row with one program after the other. After an interrupt, it is not whole.
+func (b *bench) inTurns(ctx context.Context, w *work, round, attempt int) (samples []sample, whole bool) {
+	if attempt > 0 {
+		b.say("discarding %s of round %d, which was disturbed: redo %d of at most %d", w.name, round+1, attempt, b.redo)
+	}
 	for _, t := range b.turns(w, round) {
 		samples = append(samples, b.together(ctx, t)...)
 	}
-	return samples
+	return samples, ctx.Err() == nil
 }
 
 // together runs trials at the same time. After an interrupt, their samples mean nothing.
@@ -190,8 +193,7 @@ func (b *bench) together(ctx context.Context, trials ...*trial) (samples []sampl
 func (b *bench) describe(ctx context.Context) *results {
 	r := &results{Format: format, Date: time.Now().UTC().Format(time.DateOnly), Programs: b.programs,
 		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Rounds: b.rounds, Seconds: b.time.Seconds(),
-		Clients: b.clients, Rate: b.rate, Scale: b.scale}
-	r.Profiled = b.profile != "" && slices.ContainsFunc(b.works, func(w *work) bool { return w.servers > 0 })
+		Clients: b.clients, Rate: b.rate, Scale: b.scale, Profiled: b.profile != ""}
 	if info, err := cpu.InfoWithContext(ctx); err == nil && len(info) > 0 {
 		r.Machine += " (" + info[0].ModelName + ")"
 	}

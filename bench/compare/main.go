@@ -112,10 +112,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (err error
 	return err
 }
 
-var (
-	errUsage       = errors.New("see -help")
-	errNotPositive = errors.New("-rounds, -time, -clients, -scale, -rate and -redo must be positive")
-)
+var errUsage = errors.New("see -help")
 
 func (o *options) flags(rows *string) *flag.FlagSet {
 	f := flag.NewFlagSet("compare", flag.ContinueOnError)
@@ -158,8 +155,8 @@ func parse(args []string, help io.Writer) (o options, err error) {
 	f.Visit(func(f *flag.Flag) {
 		given[f.Name], servers = true, servers || !strings.HasPrefix(f.Usage, "*")
 	})
-	if given["rounds"] && o.rounds == 0 || given["time"] && o.time == 0 {
-		return o, fmt.Errorf("%w: %w", errNotPositive, errUsage)
+	if err := o.checkNumbers(given); err != nil {
+		return o, fmt.Errorf("%w: %w", err, errUsage)
 	}
 	if servers {
 		if o.works, err = chooseWorks(rows); err != nil {
@@ -176,8 +173,8 @@ func parse(args []string, help io.Writer) (o options, err error) {
 		err = fmt.Errorf("%q is no option", f.Arg(0))
 	case o.load != "" && len(given) > 1:
 		err = fmt.Errorf("-load goes only with -page, but there is -%s", strings.Join(slices.Sorted(maps.Keys(given)), ", -"))
-	case o.rounds < 1 || o.time < time.Millisecond || o.clients < 1 || !(o.scale > 0) || o.rate < 0 || o.redo < 0:
-		err = errNotPositive
+	case o.profile != "" && !slices.ContainsFunc(o.works, func(w *work) bool { return w.servers > 0 }):
+		err = errors.New("-profile needs a row that runs Concord, but these rows measure only the machine")
 	case o.bench != "" && (o.base == "" || isFile(o.base)):
 		err = errors.New("-bench needs a commit as -base")
 	case o.record && (o.base == "" || o.rate > 0):
@@ -186,6 +183,25 @@ func parse(args []string, help io.Writer) (o options, err error) {
 		return o, nil
 	}
 	return o, fmt.Errorf("%w: %w", err, errUsage)
+}
+
+// checkNumbers runs before -rounds and -time get their defaults.
+func (o *options) checkNumbers(given map[string]bool) error {
+	switch {
+	case given["rounds"] && o.rounds < 1:
+		return errors.New("-rounds must be positive")
+	case given["time"] && o.time < time.Millisecond:
+		return errors.New("-time must be at least 1ms")
+	case o.clients < 1:
+		return errors.New("-clients must be positive")
+	case !(o.scale > 0):
+		return errors.New("-scale must be positive")
+	case o.rate < 0:
+		return errors.New("-rate must not be negative")
+	case o.redo < 0:
+		return errors.New("-redo must not be negative")
+	}
+	return nil
 }
 
 func isFile(path string) bool {

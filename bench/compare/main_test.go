@@ -71,10 +71,14 @@ func TestMistakesAreNamed(t *testing.T) {
 		"-consul /no/consul":         "-consul: ",
 		"-etcd true":                 "-etcd: true is not etcd",
 		"-rows get,nothing":          `there is no row "nothing"`,
-		"-rows get -rounds -1":       "must be positive",
-		"-rows get -rounds 0":        "must be positive",
-		"-time 0":                    "must be positive",
-		"-redo -1":                   "must be positive",
+		"-rows get -rounds -1":       "-rounds must be positive",
+		"-rows get -rounds 0":        "-rounds must be positive",
+		"-time 0":                    "-time must be at least",
+		"-clients 0":                 "-clients must be positive",
+		"-scale NaN":                 "-scale must be positive",
+		"-rate -1":                   "-rate must not be negative",
+		"-redo -1":                   "-redo must not be negative",
+		"-rows udp -profile /no/dir": "-profile needs a row that runs Concord",
 		"-rows get -record":          "-record needs -base",
 		"-rows get -bench DNS":       "-bench needs a commit",
 		"-rows get -page main.go":    "needs these two lines",
@@ -103,12 +107,41 @@ func TestRedoReplacesADisturbedRow(t *testing.T) {
 		"an error":      {3, [][]sample{{busy, failed}}},
 	} {
 		var r results
-		measured := 0
-		r.addQuiet(c.redo, func() []sample { measured++; return c.rows[measured-1] })
+		r.addQuiet(c.redo, func(attempt int) ([]sample, bool) { return c.rows[attempt], true })
 		require.Equal(t, c.rows[len(c.rows)-1], r.Samples, name)
 		require.Equal(t, 2*(len(c.rows)-1), r.Discarded, name)
 		require.Equal(t, r.Discarded > 0, strings.Contains(r.warnings(), "`-redo` discarded"), name)
 	}
+}
+
+func TestAnInterruptedRedoKeepsTheRowOrAnError(t *testing.T) {
+	t.Parallel()
+	busy := sample{Values: map[metric]float64{others: 11}}
+	row, failed := []sample{busy, busy}, []sample{{Errors: 1}}
+	for name, c := range map[string]struct{ part, want []sample }{
+		"nothing": {nil, row}, "a part": {row[:1], row}, "an error": {failed, failed},
+	} {
+		var r results
+		r.addQuiet(3, func(attempt int) ([]sample, bool) { return [][]sample{row, c.part}[attempt], attempt == 0 })
+		require.Equal(t, c.want, r.Samples, name)
+	}
+}
+
+// writerFunc is called for each write.
+type writerFunc func()
+
+func (f writerFunc) Write(p []byte) (int, error) { f(); return len(p), nil }
+
+func TestSavedResultsTellOfAnInterrupt(t *testing.T) {
+	t.Parallel()
+	ctx, interrupt := context.WithCancel(t.Context())
+	saved := filepath.Join(t.TempDir(), "raw.json")
+	err := run(ctx, []string{"-concord", testcluster.Program(t), "-rows=fsync", "-time=1ms", "-save", saved}, io.Discard,
+		writerFunc(interrupt))
+	require.ErrorContains(t, err, "interrupted")
+	var out bytes.Buffer
+	require.NoError(t, run(t.Context(), []string{"-load", saved}, &out, io.Discard))
+	require.Contains(t, out.String(), "The run was interrupted")
 }
 
 func TestOptionsOfTheReleaseRunGoBenchmarks(t *testing.T) {

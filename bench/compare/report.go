@@ -247,6 +247,9 @@ func (r *results) limits() string {
 }
 
 func (r *results) warnings() (list string) {
+	if r.Interrupted {
+		list += "- The run was interrupted, so measurements are missing.\n"
+	}
 	if r.InMemory {
 		list += "- " + inMemory + "\n"
 	}
@@ -259,7 +262,7 @@ func (r *results) warnings() (list string) {
 			busyShare, len(busy), len(r.Samples))
 	}
 	if r.Discarded > 0 {
-		list += fmt.Sprintf("- `-redo` discarded %d measurements, because other programs disturbed their row.\n", r.Discarded)
+		list += fmt.Sprintf("- Measurements that `-redo` discarded, because other programs disturbed their row: %d.\n", r.Discarded)
 	}
 	for _, w := range r.works() {
 		for _, who := range w.roles() {

@@ -94,19 +94,22 @@ type results struct {
 	Seconds, Scale        float64
 	InMemory, Profiled    bool
 	Samples               []sample
-	Discarded             int `json:",omitempty"` // samples that -redo replaced
+	Discarded             int  `json:",omitempty"` // samples that -redo replaced
+	Interrupted           bool `json:",omitempty"`
 }
 
 // addQuiet adds the samples of one row and round. While one is disturbed, it replaces all of them, so that ratios still
-// compare neighbours in time. It never looks at their figures, and never discards an error.
-func (r *results) addQuiet(redo int, measure func() []sample) {
-	samples := measure()
-	for range redo {
+// compare neighbours in time. It never looks at their figures, and never discards an error. The first attempt is 0.
+func (r *results) addQuiet(redo int, measure func(attempt int) (_ []sample, whole bool)) {
+	samples, whole := measure(0)
+	for attempt := 1; whole && attempt <= redo; attempt++ {
 		if !slices.ContainsFunc(samples, sample.disturbed) || slices.ContainsFunc(samples, sample.failed) {
 			break
 		}
-		r.Discarded += len(samples)
-		samples = measure()
+		var again []sample
+		if again, whole = measure(attempt); whole || slices.ContainsFunc(again, sample.failed) {
+			r.Discarded, samples = r.Discarded+len(samples), again
+		}
 	}
 	r.Samples = append(r.Samples, samples...)
 }

@@ -83,8 +83,11 @@ func Main(ctx context.Context, args []string, out, progress io.Writer) error {
 
 // estates checks the flags before anything starts, and returns the estate of each size.
 func (c *command) estates() (list []Estate, _ error) {
-	if c.opts.Duration <= 0 || c.opts.Patience <= 0 {
-		return nil, errors.New("-duration and -patience must be positive")
+	if c.opts.Duration <= 0 {
+		return nil, errors.New("-duration must be positive")
+	}
+	if c.opts.Patience <= 0 {
+		return nil, errors.New("-patience must be positive")
 	}
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

@@ -34,7 +34,7 @@ type Result struct {
 	LeaderCores, ServerCores float64 // the second is that of all servers together
 	OwnCores                 float64
 	LeaderMiB                float64
-	Failures                 int           // of calls, which were repeated
+	Failures                 int           // of calls, until the changes had arrived
 	Missed                   int           // changes that some watcher never saw
 	P50, P99                 time.Duration // from a change to its last watcher
 	UntilWrite, UntilCurrent time.Duration // from the restart
@@ -168,6 +168,7 @@ func (r *run) steady(ctx context.Context) error {
 	r.LeaderMiB = leader.Memory()
 	defer time.AfterFunc(r.opts.Duration/5, stop).Stop()
 	err = r.await(ctx, "delivering the changes", func() int { return r.ledger.missing(to.made) })
+	r.Failures = int(r.failures.count.Load()) - from.failed
 	if r.Missed = r.ledger.missing(to.made); err == nil {
 		r.noteDelays(r.ledger.between(from.made, to.made))
 		err = r.stillLeads(ctx, leader)
@@ -197,7 +198,7 @@ func (r *run) profile(ctx context.Context, leader *cluster.Process) error {
 
 func (r *run) noteCost(from, to sample) {
 	seconds := to.at.Sub(from.at).Seconds()
-	r.Offered, r.Failures = float64(to.made-from.made)/seconds, to.failed-from.failed
+	r.Offered = float64(to.made-from.made) / seconds
 	for _, c := range r.ledger.between(0, to.made) {
 		if c.stored.After(from.at) && !c.stored.After(to.at) {
 			r.Stored += 1 / seconds

@@ -55,7 +55,8 @@ func TestBadFlagsStartNothing(t *testing.T) {
 		"-service-size=1":  "add watchers",
 		"-concord=none":    "give -consul",
 		"-churn=NaN":       "the churn must be",
-		"-duration=0s":     "must be positive",
+		"-duration=0s":     "-duration must be positive",
+		"-patience=0s":     "-patience must be positive",
 		"1000":             "takes only flags",
 		"-consul=/nowhere": "give the path",
 	} {
