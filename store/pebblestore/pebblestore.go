@@ -116,8 +116,9 @@ func (s *Store) options(o Options) *pebble.Options {
 	options := &pebble.Options{
 		FS: s.disk, DisableWAL: true, MemTableSize: o.MemTableSize, MaxOpenFiles: o.MaxOpenFiles,
 		FormatMajorVersion: format, MemTableStopWritesThreshold: 8,
-		// Memtables are small to save memory. So that compactions do not run more often, each takes more of them.
-		L0CompactionThreshold: 8, L0StopWritesThreshold: 24,
+		// Memtables are small to save memory. A compaction of level 0 may rewrite the whole next level, so it waits for
+		// eight of them: Pebble begins at half the threshold. More would slow down scans, which merge them all.
+		L0CompactionThreshold: 16, L0StopWritesThreshold: 32,
 		Logger: (*logger)(s),
 		EventListener: &pebble.EventListener{
 			BackgroundError: s.backgroundError,
