@@ -318,7 +318,7 @@ func (s *server) onRole(c raft.RoleChange) {
 		var why []any
 		if c.Role == raft.PreCandidate {
 			why = []any{"last-leader", s.quorum.lastLeader(), "reason", s.quorum.whyCampaign()}
-			s.n.log(Warn, "raft", "heartbeat timeout reached, starting election", "last-leader", s.quorum.lastLeader())
+			s.n.log(Warn, "raft", "heartbeat timeout reached, starting election", why...)
 		}
 		s.n.log(Info, "raft", "entering "+roleNames[c.Role]+" state: term="+fmt.Sprint(c.Term), why...)
 	}

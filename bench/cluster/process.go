@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -97,6 +98,12 @@ func (p *Process) status(name string) float64 {
 func (p *Process) Log() string {
 	text, _ := os.ReadFile(filepath.Join(p.Dir, "log"))
 	return strings.TrimSpace(string(text[max(0, len(text)-1000):]))
+}
+
+// Logged returns the lines of the process's output that contain a text.
+func (p *Process) Logged(text string) []string {
+	log, _ := os.ReadFile(filepath.Join(p.Dir, "log"))
+	return slices.DeleteFunc(strings.Split(string(log), "\n"), func(l string) bool { return !strings.Contains(l, text) })
 }
 
 // CPU reads the CPU clock of any process. The ticks of /proc are too coarse for a single event.

@@ -176,12 +176,19 @@ func (r *run) steady(ctx context.Context) error {
 	return errors.Join(err, profiling.Wait())
 }
 
+// stillLeads fails if another server is the leader by now. The error quotes why the servers campaigned.
 func (r *run) stillLeads(ctx context.Context, leader *cluster.Process) error {
 	now, err := r.cluster.Leader(ctx)
-	if err == nil && now != leader {
-		return errors.New("the leader lost its leadership while checks changed")
+	if err != nil || now == leader {
+		return err
 	}
-	return err
+	text := leader.Name + " lost its leadership while checks changed"
+	for _, s := range r.cluster.Servers {
+		for _, line := range s.Logged("starting election") {
+			text += fmt.Sprintf("\n%s: %s", s.Name, line)
+		}
+	}
+	return errors.New(text)
 }
 
 func (r *run) profile(ctx context.Context, leader *cluster.Process) error {

@@ -2,6 +2,8 @@ package scale
 
 import (
 	"bytes"
+	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -43,6 +45,28 @@ func TestATinyEstate(t *testing.T) {
 			require.Empty(t, left)
 		})
 	}
+}
+
+func TestAChangeOfTheLeaderIsAnErrorWithItsReason(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	program, err := cluster.Open(ctx, cluster.Concord, testcluster.Program(t))
+	require.NoError(t, err)
+	c, err := cluster.Start(ctx, program, cluster.Options{Servers: 3, Dir: t.TempDir()})
+	require.NoError(t, err)
+	defer c.Close()
+	leader, err := c.Leader(ctx)
+	require.NoError(t, err)
+	leader.Kill()
+
+	r, reason := &run{cluster: c}, "starting election: last-leader="+leader.Name+" reason="
+	require.ErrorContains(t, r.stillLeads(ctx, leader), leader.Name+" lost its leadership")
+	require.NoError(t, c.Await(ctx, "the reason", func(ctx context.Context) error { // logs are written in the background
+		if err := r.stillLeads(ctx, leader); !strings.Contains(fmt.Sprint(err), reason) {
+			return fmt.Errorf("it is not in: %w", err)
+		}
+		return nil
+	}))
 }
 
 func TestBadFlagsStartNothing(t *testing.T) {
