@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// reclaimDelay is how long after a deletion of a range its files are looked at.
-	reclaimDelay = 5 * time.Second
+	// reclaimDelay is how long after a deletion of a range its files are looked at. What a queue such as the history
+	// drops in that time may stay on disk: its files overlap too little for Pebble to compact them.
+	reclaimDelay = time.Second
 	// Deleted ranges are compacted if they take a quarter of the store, within these bounds. That limits how much is
 	// rewritten for each byte that is freed.
 	minReclaim = 1 << 20

@@ -33,7 +33,7 @@ func TestAnIdleStoreFreesDeletedRanges(t *testing.T) {
 				require.NoError(t, b.Set([]byte{lo}, nil))
 			}
 			require.NoError(t, b.Commit(store.NoSync))
-			time.Sleep(time.Minute)
+			time.Sleep(1500 * time.Millisecond)
 			return s.Size() / piece
 		}
 		require.EqualValues(t, 32, piecesAfter(1, 6, false), "too little to rewrite the rest")
