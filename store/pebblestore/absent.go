@@ -101,9 +101,9 @@ type keyFilter struct {
 	words []atomic.Uint64
 }
 
-// newKeyFilter makes a filter of 512 KiB to 4 MiB for a store with so many bytes on disk, and for its growth.
+// newKeyFilter makes a filter of 2 to 4 MiB for a store with so many bytes on disk, and for its growth.
 func newKeyFilter(size uint64) *keyFilter {
-	return &keyFilter{seed: maphash.MakeSeed(), words: make([]atomic.Uint64, min(max(size/32, 1<<16), 1<<19))}
+	return &keyFilter{seed: maphash.MakeSeed(), words: make([]atomic.Uint64, min(max(size/32, 1<<18), 1<<19))}
 }
 
 func (f *keyFilter) place(key []byte) (word *atomic.Uint64, bits uint64) {
