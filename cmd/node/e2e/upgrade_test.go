@@ -287,8 +287,16 @@ func upgradeAndBack(t *testing.T, before, now string) {
 		roll(t, c, program)
 		if program == now {
 			// None of these may write what would prevent the way back.
+			const revert = `{"Prefix": "app", "At": 1}`
+			testcluster.Eventually(t, "gossip has told the leader that all servers are upgraded", func() string {
+				status, _, out, err := c.Client.Try("PUT", "/v1/history/revert", revert)
+				if err != nil || status == 400 && strings.Contains(string(out), "upgrade all servers first") {
+					return fmt.Sprint(string(out), err)
+				}
+				return ""
+			})
 			refuses(t, c.Client, "GET", "/v1/history", nil, 410, "History is off")
-			refuses(t, c.Client, "PUT", "/v1/history/revert", `{"Prefix": "app", "At": 1}`, 410, "History is off")
+			refuses(t, c.Client, "PUT", "/v1/history/revert", revert, 410, "History is off")
 			refuses(t, c.Client, "DELETE", "/v1/history?prefix=app", nil, 410, "History is off")
 			refuses(t, c.Client, "PUT", "/v1/config?token=anonymous", `{"Kind": "history"}`, 403, "operator:write")
 			moves(t, c.Client.Must("GET", "/v1/snapshot", nil), before, was)
