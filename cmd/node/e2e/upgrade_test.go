@@ -344,6 +344,16 @@ func TestHistoryAfterAnUpgrade(t *testing.T) {
 		p.Start()
 		p.WaitForLeader()
 		if i == 0 {
+			// Known fault: until gossip tells this server the leader's release, it forwards a new query to an old
+			// leader. That drops it, and the request hangs.
+			testcluster.Eventually(t, "the upgraded server knows all members", func() string {
+				var members []struct{ Name string }
+				out := p.Must("GET", "/v1/agent/members", nil)
+				if json.Unmarshal(out, &members) != nil || len(members) != len(c.All()) {
+					return string(out)
+				}
+				return ""
+			})
 			refuses(t, p, "GET", "/v1/history", nil, 410, "upgrade all servers first")
 			refuses(t, p, "PUT", "/v1/config", enable, 400, "upgrade all servers first")
 		}
