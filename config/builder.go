@@ -80,6 +80,7 @@ func (b *builder) build() {
 			t.finish(b)
 		}
 	}
+	b.plainGRPC() // it depends on the ports, TLS, auto_config and secure
 	b.judge(all)
 	b.out.Agent.Debug = b.show(all)
 }

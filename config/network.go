@@ -41,7 +41,8 @@ func (b *builder) addressKeys() []key {
 		{name: "addresses.grpc_tls", to: &b.onGRPCTLS,
 			help: "Addresses to listen on for gRPC with TLS; by default client_addr."},
 		{name: "ports.grpc", to: &b.grpcPort, def: when(b.dev, 8502, -1), flag: "grpc-port", shown: "GRPCPort",
-			help: "Port for gRPC, conventionally 8502; -1: disabled."},
+			help: "Port for gRPC without TLS, conventionally 8502; -1: disabled. An agent with a certificate for gRPC " +
+				"also needs ports.grpc_tls, which may be -1."},
 		{name: "ports.grpc_tls", to: &b.grpcTLSPort, def: when(p.Node.Server, 8503, -1), flag: "grpc-tls-port",
 			shown: "GRPCTLSPort", help: "Port for gRPC with TLS; -1: disabled."},
 		{name: "performance.grpc_keepalive_interval", to: &p.GRPCConfig.KeepaliveInterval, def: 30 * time.Second,

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"concord/daemon"
@@ -17,6 +18,7 @@ func (r Runtime) Reloaded(present Runtime) (daemon.Reloaded, error) {
 		// Reloadable settings depend on others, such as TLS on the datacenter. So build them again, with those in force.
 		b := newBuilder(r.dev)
 		b.sources, b.written = present.sources, maps.Clone(present.written)
+		b.tls.plainGRPCMeant = slices.Equal(r.Agent.GRPC.Addrs, present.Agent.GRPC.Addrs)
 		for _, name := range restart {
 			if b.written[name] = r.written[name]; r.written[name] == nil {
 				delete(b.written, name)

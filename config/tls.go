@@ -13,6 +13,8 @@ import (
 type tlsWritten struct {
 	defaults   certs.Settings
 	serverName string
+	// plainGRPCMeant tells a reload that the new files keep the plaintext gRPC port on purpose.
+	plainGRPCMeant bool
 }
 
 // tlsDefaultKeys come first, because the sections take their defaults from them.
@@ -127,6 +129,26 @@ func (b *builder) finishTLS() {
 	}
 	if b.given("tls.grpc.verify_outgoing") {
 		b.fail("verify_outgoing is not valid in the tls.grpc stanza")
+	}
+}
+
+// plainGRPC refuses a plaintext gRPC port that may be meant to have TLS. Before Consul 1.14, ports.grpc used the
+// agent's certificate. Only a configuration that also sets ports.grpc_tls shows that its author knows the difference.
+func (b *builder) plainGRPC() {
+	p := &b.out.Agent
+	if len(p.GRPC.Addrs) == 0 || p.GRPCTLS.Given || b.tls.plainGRPCMeant {
+		return
+	}
+	const advice = "For TLS, move the port to ports.grpc_tls and set ports.grpc = -1. To keep it in plaintext, set " +
+		"ports.grpc_tls to another port, or to -1"
+	// The certificate that secure adds does not count: secure itself keeps plaintext on loopback addresses.
+	certified := p.TLS.GRPC.CertFile != "" && (!p.Secure || b.given("tls.grpc.cert_file"))
+	switch {
+	case certified || value[bool](b, "tls.grpc.use_auto_cert") || value[bool](b, "tls.grpc.verify_incoming"):
+		b.fail("ports.grpc: the `ports.grpc` listener no longer supports TLS, but gRPC is configured to use TLS. " + advice)
+	case !p.Secure && (p.TLS.Enroll || b.intro.on) && (p.TLS.GRPC.VerifyIncoming || len(p.HTTPSAddrs) > 0):
+		// This is also the usual way to give a local Envoy a plaintext port, so Consul accepts it.
+		b.warn("ports.grpc is plaintext, and does not use the certificate from auto_encrypt or auto_config. " + advice)
 	}
 }
 

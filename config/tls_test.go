@@ -1,6 +1,7 @@
 package config
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,4 +25,16 @@ func TestSectionsOfTLS(t *testing.T) {
 	old := load(t, "-datacenter", "dc2", "-hcl", `ca_file = "ca" cert_file = "cert" key_file = "key" verify_incoming_rpc = true
 		verify_server_hostname = true tls { https { cert_file = "web" tls_min_version = "TLSv1_3" } }`)
 	require.Equal(t, want, old.Agent.TLS)
+}
+
+// With a certificate from the servers, a plaintext gRPC port is usual. But before Consul 1.14 it had TLS.
+func TestPlaintextGRPCWithAutoEncryptWarns(t *testing.T) {
+	t.Parallel()
+	for more, warns := range map[string]bool{"": false, "ports { https = 8501 }": true, "verify_incoming = true": true,
+		"ports { https = 8501, grpc_tls = -1 }": false} {
+		_, warnings, err := Load([]string{"-bind=127.0.0.1", "-data-dir", t.TempDir(), "-grpc-port=8502", "-hcl", more,
+			"-hcl", `ca_file = "ca", auto_encrypt { tls = true }`})
+		require.NoError(t, err)
+		require.Equal(t, warns, strings.Contains(strings.Join(warnings, "\n"), "ports.grpc is plaintext"), more)
+	}
 }

@@ -210,6 +210,9 @@ func (d *Datacenter) newAgent(name, role string, host int) *Agent {
 	maps.Copy(c, d.tlsConfig(role))
 	if role == "client" {
 		tokens["agent"] = FixedID(name)
+		if !d.options.Consul18 {
+			ports["grpc_tls"] = -1 // so that a test may add a plaintext ports.grpc
+		}
 	} else {
 		maps.Copy(c, map[string]any{"server": true, "bootstrap_expect": d.options.Servers,
 			"bind_addr": d.wan(host), "serf_lan": d.lan(host), "retry_interval_wan": "200ms",

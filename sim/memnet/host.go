@@ -3,6 +3,7 @@ package memnet
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -56,6 +57,13 @@ func (h *Host) Received() int {
 	h.n.mu.Lock()
 	defer h.n.mu.Unlock()
 	return h.received
+}
+
+// Listeners are the TCP addresses on which the host listens, in no order.
+func (h *Host) Listeners() []netip.AddrPort {
+	h.n.mu.Lock()
+	defer h.n.mu.Unlock()
+	return slices.Collect(maps.Keys(h.listeners))
 }
 
 // ResetConnections aborts the host's connections to other hosts, and tells the peers if they can be reached.

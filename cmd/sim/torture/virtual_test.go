@@ -154,7 +154,7 @@ func (r *virtualRun) inBubble(w *agenttest.World) {
 
 func (r *virtualRun) startClusters() {
 	spec := agenttest.Spec{Servers: 3, Clients: 2, TLS: r.rng.Chance(1, 3), Encrypt: r.rng.Chance(1, 3),
-		ACL: r.rng.Chance(1, 3), ServerConfig: "ports { grpc = 8502 }"}
+		ACL: r.rng.Chance(1, 3), ServerConfig: "ports { grpc = 8502, grpc_tls = 8503 }"}
 	if r.rng.Chance(1, 8) {
 		spec.Servers = 5
 	}
