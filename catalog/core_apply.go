@@ -108,8 +108,9 @@ func (a *applier) apply(cmd Command) (Result, []Topic, error) {
 		return Result{Err: err.Error(), Index: a.index}, nil, nil
 	}
 	a.openHistory()
+	a.cause = causeOf(cmd)
 	result := cmd.apply(a)
-	a.closeHistory(causeOf(cmd))
+	a.closeHistory()
 	result.Index = a.index
 	if a.err != nil {
 		return Result{}, nil, fmt.Errorf("catalog: apply %T at index %d: %w", cmd, a.index, a.err)

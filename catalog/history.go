@@ -173,14 +173,14 @@ func (a *applier) openHistory() {
 }
 
 // closeHistory writes the records of a command, and keeps the history within its bounds.
-func (a *applier) closeHistory(cause string) {
+func (a *applier) closeHistory() {
 	if a.reconfigured {
 		a.reconfigure()
 	}
 	h := a.recording
-	if h != nil && len(a.changes) > 0 {
+	if h != nil && a.spending.places > 0 {
 		before := h.end[queueLarge]
-		a.writeRecords(cause)
+		a.writeRecords()
 		a.expireBytes(h.end[queueLarge] - before)
 	}
 	if h != nil && h.dirty {
@@ -273,7 +273,7 @@ func RecordRestore(txn Txn, before View, index uint64, origin Origin) error {
 		a.recording.raiseHorizon(a.moment())
 		a.note(recordedChange{kind: kindSnapshot, op: opRestore})
 	}
-	a.closeHistory("")
+	a.closeHistory()
 	a.fail(old.err)
 	return a.err
 }

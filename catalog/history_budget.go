@@ -63,20 +63,28 @@ func (b budget) kinds() (names []string) {
 	return names
 }
 
-// keyQueueOf is the one queue for all changes of keys of a command, so that they expire together.
-func (h *history) keyQueueOf(changes []recordedChange, cause string) queue {
-	q, size := queueDeletions, 0
-	for i := range changes {
-		c := &changes[i]
-		switch size += minRowSize + len(c.name) + len(c.old); {
-		case c.kind != kindKey:
-		case cause != "" || c.cause != "" || c.op != opDelete && c.op != opDeleteTree:
-			return queueKeys
-		case c.op == opDeleteTree:
-			q = queueTrees
-		}
+// keyChanges choose the one queue for all changes of keys of a command, so that they expire together.
+type keyChanges struct {
+	size          uint64 // roughly that of all the command's rows
+	writes, trees bool
+}
+
+func (k *keyChanges) add(c *recordedChange, cause string) {
+	if k.size += uint64(minRowSize + len(c.name) + len(c.old)); c.kind == kindKey {
+		k.writes = k.writes || cause != "" || c.cause != "" || c.op != opDelete && c.op != opDeleteTree
+		k.trees = k.trees || c.op == opDeleteTree
 	}
-	if uint64(size) > h.reserved(keyBudget, q) {
+}
+
+func (k *keyChanges) queue(h *history) queue {
+	q := queueDeletions
+	if k.trees {
+		q = queueTrees
+	}
+	switch {
+	case k.writes:
+		return queueKeys
+	case k.size > h.reserved(keyBudget, q):
 		return queueLarge
 	}
 	return q

@@ -17,7 +17,9 @@ type recorder struct {
 	origin    Origin
 	// changeTime is the ModifyTime or StatusSince of what the command changes; zero while the history is off.
 	changeTime   time.Time
+	cause        string // of the whole command
 	changes      []recordedChange
+	spending     spending
 	keyFlags     uint8 // of the next changes of keys, as is keyCause
 	keyCause     string
 	tree         TreeDeletion // the last one
@@ -29,39 +31,72 @@ type recordedChange struct {
 	kind   historyKind
 	op     historyOp
 	flags  uint8
+	place  uint32 // within the command
 	number uint64 // as in historyRow
 	old    []byte
 
 	name, node, service, id, status, output, cause string
 }
 
-func (a *applier) note(c recordedChange) { a.changes = append(a.changes, c) }
+// leavesGap tells whether a change stands for keys that have no rows.
+func (c *recordedChange) leavesGap() bool {
+	return c.kind == kindKey && c.op.groups() && c.flags&rowPurged != 0
+}
+
+// texts are those of the row of a change.
+func (a *applier) texts(c *recordedChange) [textCount]string {
+	texts := [textCount]string{textName: c.name, textNode: c.node, textService: c.service, textID: c.id,
+		textStatus: c.status, textOutput: c.output}
+	if c.flags&rowBelow == 0 {
+		texts[textCause], texts[textAgent], texts[textAddress] = cmp.Or(c.cause, a.cause), a.origin.Agent, a.origin.Address
+		if a.by != nil {
+			texts[textAccessor] = a.by.Accessor
+		}
+	}
+	return texts
+}
+
+// encodeRow puts the row of a change into the buffer, without its end.
+func (a *applier) encodeRow(c *recordedChange, old []byte) []byte {
+	texts := a.texts(c)
+	row := historyRow{time: a.origin.Time.UnixNano(), kind: c.kind, op: c.op, flags: c.flags, number: c.number, old: old}
+	a.buffer = appendRow(a.buffer[:0], &row, &texts)
+	return a.buffer
+}
+
+func (a *applier) rowSize(c *recordedChange) uint64 {
+	return uint64(rowKeySize + len(a.encodeRow(c, nil)) + len(c.old))
+}
+
+// queueOf is the queue for the command's rows in the budget that begins with another one.
+func (a *applier) queueOf(first queue) queue {
+	if first == queueKeys {
+		return a.spending.keys.queue(a.recording)
+	}
+	return first
+}
 
 // writeRecords writes the changes of the command.
-func (a *applier) writeRecords(cause string) {
-	h, accessor, keys := a.recording, "", a.recording.keyQueueOf(a.changes, cause)
-	if a.by != nil {
-		accessor = a.by.Accessor
+func (a *applier) writeRecords() {
+	h := a.recording
+	write := func(q queue, place uint32, value []byte, size uint64) {
+		h.end[q] += size
+		setRowEnd(value, h.end[q])
+		a.set(binary.BigEndian.AppendUint32(rowKey(q, a.index), place), value)
 	}
 	for i := range a.changes {
 		c := &a.changes[i]
-		texts := [textCount]string{textName: c.name, textNode: c.node, textService: c.service, textID: c.id,
-			textStatus: c.status, textOutput: c.output}
-		if c.flags&rowBelow == 0 {
-			texts[textAccessor], texts[textCause] = accessor, cmp.Or(c.cause, cause)
-			texts[textAgent], texts[textAddress] = a.origin.Agent, a.origin.Address
+		if first := c.kind.queue(); !a.spending.budgets[first].dropped {
+			value := a.encodeRow(c, c.old)
+			write(a.queueOf(first), c.place, value, uint64(rowKeySize+len(value)))
 		}
-		row := historyRow{time: a.origin.Time.UnixNano(), kind: c.kind, op: c.op, flags: c.flags, number: c.number, old: c.old}
-		a.buffer = appendRow(a.buffer[:0], &row, &texts)
-		q, value := c.kind.queue(), a.buffer
-		if c.kind == kindKey {
-			q = keys
-		}
-		h.end[q] += uint64(rowKeySize + len(value))
-		setRowEnd(value, h.end[q])
-		a.set(binary.BigEndian.AppendUint32(rowKey(q, a.index), uint32(i)), value)
-		if c.op == opDeleteTree && c.flags&rowPurged != 0 {
+		if c.leavesGap() {
 			a.addGap(historyGap{prefix: c.name, until: a.moment()})
+		}
+	}
+	for first, s := range a.spending.budgets {
+		if s.dropped { // an empty row with their size stands in for them, until expireBytes deletes it
+			write(a.queueOf(queue(first)), 0, a.encodeRow(&recordedChange{}, nil), s.bytes)
 		}
 	}
 	h.newest, a.topics = a.moment(), append(a.topics, Topic{Kind: TopicHistory})
@@ -241,9 +276,10 @@ func (a *applier) noteEntry(old, now *ConfigEntry) {
 	if k, err := entry.Find(e.Kind); err == nil && entrySubject(k.Read, e.Name) != "" {
 		c.service = e.Name
 	}
-	if noteRecord(a, c, old, now != nil); e.Kind == "inline-certificate" {
-		a.changes[len(a.changes)-1].old = nil
+	if c.op = opOf(old != nil, now != nil); old != nil && e.Kind != "inline-certificate" {
+		c.old = encode(old)
 	}
+	a.note(c)
 }
 
 // noteToken records the change of a token, without its secret.

@@ -9,13 +9,13 @@ import (
 func (c *TxnWrite) apply(a *applier) Result {
 	over := &overlay{base: a.txn}
 	t := applier{reader: reader{view: over}, txn: over, index: a.index, maxGraves: a.maxGraves, graveBatch: a.graveBatch,
-		recorder: a.recorder}
+		by: a.by, recorder: a.recorder}
 	t.changes = slices.Clip(t.changes) // a failed transaction leaves none in the memory that is reused
 	answer := answerTxn(c.Ops, t.txnOp)
 	a.fail(t.err)
 	if a.err == nil && len(answer.Errors) == 0 {
 		a.fail(over.commit())
-		a.topics, a.changes = t.topics, t.changes
+		a.topics, a.recorder = t.topics, t.recorder
 		if a.known != nil {
 			a.known.alive = nil // some may have been buried
 		}

@@ -30,7 +30,7 @@ const (
 	defaultHistoryAge   = 72 * time.Hour
 	defaultHistoryBytes = 128 << 20
 	minHistoryBytes     = 16 << 10
-	// maxHistoryBytes also bounds what one deletion or revert holds in memory.
+	// maxHistoryBytes also bounds the old values that one command holds in memory.
 	maxHistoryBytes = 1 << 30
 	maxExcluded     = 64
 )

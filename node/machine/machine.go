@@ -174,15 +174,36 @@ type Outcome struct {
 	Stamped bool
 }
 
-// Apply applies entries as one batch. They must follow directly on the last applied one. An error means that the store
-// failed and the server must stop.
+// fullBatch ends a batch. A short entry may write much, such as the old values of a tree, and a server that starts
+// replays many entries at once.
+const fullBatch = 16 << 20
+
+// Apply applies entries, as one batch unless that gets too large. They must follow directly on the last applied one. An
+// error means that the store failed and the server must stop.
 func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
+	out, err := m.applyBatch(entries)
+	for err == nil && len(out.Results) < len(entries) {
+		var more Outcome
+		more, err = m.applyBatch(entries[len(out.Results):])
+		out = Outcome{Applied: more.Applied, Results: append(out.Results, more.Results...),
+			Topics: append(out.Topics, more.Topics...), Restored: out.Restored || more.Restored,
+			Foreign: out.Foreign || more.Foreign, Stamped: out.Stamped || more.Stamped}
+	}
+	return out, err
+}
+
+// applyBatch applies the first entries. The outcome has a result for each of them.
+func (m *Machine) applyBatch(entries []raft.Entry) (Outcome, error) {
 	batch := &rowBatch{Batch: m.st.NewBatch(), rows: &m.rows}
 	defer batch.Close()
 	out := Outcome{Results: make([]catalog.Result, len(entries)), Applied: m.applied}
 	next, line, newest := &out.Applied, m.line, m.newest
 	m.notes = m.journal.begin(line.index(next.Index))
 	for i := range entries {
+		if batch.Len() >= fullBatch {
+			out.Results = out.Results[:i]
+			break
+		}
 		e := &entries[i]
 		if e.Index != next.Index+1 {
 			return out, fmt.Errorf("apply: entry %d does not follow on %d", e.Index, next.Index)
