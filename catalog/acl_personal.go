@@ -27,6 +27,14 @@ func (v viewer) reads(kind acl.Resource, name string) bool {
 	return v.rights == nil || v.rights.Allows(kind, acl.Read, name)
 }
 
+// readsAnyKey tells whether a scope can have a key that the client may read.
+func (v viewer) readsAnyKey(s KeyScope) bool {
+	if !s.Prefix {
+		return v.reads(acl.Key, s.Key)
+	}
+	return v.rights == nil || v.rights.may.ReadsWithin(s.Key)
+}
+
 // filtered is the end of redact. It refuses an answer that was not made for a client.
 func (v viewer) filtered(s *redactor, value any) any {
 	if v.rights == nil && s.denied == nil {

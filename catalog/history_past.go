@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"concord/acl"
 	"concord/internal/field"
 )
 
@@ -178,7 +177,7 @@ func (p *past) add(row *historyRow) {
 func (p *past) entry(r *reader, name string) (*DirEntry, *HistoryError) {
 	v := p.versions[name]
 	if v.purged {
-		return nil, gone("The value that %q had before index %d was purged from the history", name, v.first)
+		return nil, purgedValue(name, v.first)
 	}
 	if v.record == nil {
 		return nil, nil
@@ -188,118 +187,11 @@ func (p *past) entry(r *reader, name string) (*DirEntry, *HistoryError) {
 	return &e, nil
 }
 
+func purgedValue(name string, changed uint64) *HistoryError {
+	return gone("The value that %q had before index %d was purged from the history", name, changed)
+}
+
 func (p *past) names() []string { return slices.Sorted(maps.Keys(p.versions)) }
-
-// PastKeys are keys as they were at an index.
-type PastKeys struct {
-	Index   uint64
-	Entries []*DirEntry
-	// Excluded are the prefixes whose keys are missing, because they were not recorded.
-	Excluded []string
-	// Purged are the keys whose values are missing, because they were purged.
-	Purged []string
-	Error  *HistoryError
-}
-
-func (p *PastKeys) Fields(c *field.Coder) {
-	c.Uint64(&p.Index)
-	field.List(c, &p.Entries, field.Ref)
-	c.Strings(&p.Excluded)
-	field.Optional(c, &p.Error)
-	c.Rare()
-	c.Strings(&p.Purged)
-}
-
-func (p *PastKeys) weight() int { return len(p.Entries) }
-
-// PastQuery reads keys as they were after the command at an index, or at a time: *PastKeys. It cannot be watched.
-type PastQuery struct {
-	Scope KeyScope
-	At    Moment
-	// NamesOnly leaves out all but the keys' names, which are known even if their values were purged.
-	NamesOnly bool
-	viewer
-}
-
-func (q *PastQuery) Fields(c *field.Coder) {
-	c.Record(&q.Scope)
-	c.Record(&q.At)
-	c.Bool(&q.NamesOnly)
-}
-
-func (*PastQuery) topics() []Topic { return nil }
-func (*PastQuery) effort() Effort  { return Heavy }
-
-// AsSeenBy implements Personal.
-func (q PastQuery) AsSeenBy(rights *Rights) Query {
-	q.rights = rights
-	return &q
-}
-
-func (q *PastQuery) redact(s *redactor, v any) any {
-	if q.Scope.Prefix {
-		s.mayList(q.Scope.Key)
-	} else {
-		s.demand(nil, acl.Key, acl.Read, q.Scope.Key)
-	}
-	return q.filtered(s, v)
-}
-
-func (q *PastQuery) run(r *reader) Answer {
-	p, refusal := r.openPast(r.history(), q.Scope, q.At, false, r.index(), q.rights)
-	if refusal != nil {
-		return Answer{Value: &PastKeys{Error: refusal}, Index: 1}
-	}
-	p.read(r, q.Scope)
-	out, hidden := &PastKeys{Index: p.index, Entries: q.unchanged(r, p), Excluded: p.excluded}, false
-	mayRead := func(name string) bool {
-		ok := q.reads(acl.Key, name)
-		hidden = hidden || !ok
-		return ok
-	}
-	out.Entries = visible(out.Entries, func(e *DirEntry) bool { return mayRead(e.Key) })
-	for _, name := range p.names() {
-		v := p.versions[name]
-		if v.record == nil && !v.purged || !mayRead(name) {
-			continue
-		}
-		if v.purged && q.Scope.Prefix {
-			if out.Purged = append(out.Purged, name); !q.NamesOnly {
-				continue
-			}
-		}
-		e := &DirEntry{Key: name}
-		if !q.NamesOnly {
-			if e, refusal = p.entry(r, name); refusal != nil {
-				return Answer{Value: &PastKeys{Error: refusal}, Index: 1}
-			}
-		}
-		out.Entries = append(out.Entries, e)
-	}
-	slices.SortFunc(out.Entries, func(a, b *DirEntry) int { return strings.Compare(a.Key, b.Key) })
-	return Answer{Value: out, Index: max(1, p.index), Filtered: hidden}
-}
-
-// unchanged returns the keys that are still as they were.
-func (q *PastQuery) unchanged(r *reader, p *past) []*DirEntry {
-	list := []*DirEntry{}
-	r.scan(key(tableKV, q.Scope.Key), func(k, record []byte) bool {
-		if !q.Scope.has(k[1:]) {
-			return false
-		}
-		e, err := DirEntry{Key: string(k[1:])}, error(nil)
-		if p.versions[e.Key] != nil || hasAnyPrefix(e.Key, p.excluded) {
-			return true
-		}
-		if !q.NamesOnly {
-			e, err = decodeEntry(e.Key, bytes.Clone(record))
-		}
-		r.fail(err)
-		list = append(list, &e)
-		return true
-	})
-	return list
-}
 
 // index is that of the state's last command, if the view knows it.
 func (r *reader) index() uint64 {

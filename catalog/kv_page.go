@@ -8,10 +8,34 @@ import (
 	"concord/acl"
 )
 
+// Paged is a query for a list of keys that node/machine can send in pages. KVListQuery explains view and from.
+type Paged interface {
+	Query
+	// WithPage returns the query for a page of the same list, or without a view for all of it.
+	WithPage(view, from string) Paged
+	page() (view, from string)
+}
+
+// WithPage implements Paged.
+func (q KVListQuery) WithPage(view, from string) Paged {
+	q.View, q.From = view, from
+	return &q
+}
+
+func (q *KVListQuery) page() (view, from string) { return q.View, q.From }
+
+// PageOf tells which page a query asks for. The view is empty if it asks for none.
+func PageOf(q Query) (view, from string) {
+	if list, ok := q.(Paged); ok {
+		return list.page()
+	}
+	return "", ""
+}
+
 // WholeList is the query for a whole list, if q asks for a page of it.
 func WholeList(q Query) Query {
-	if list, ok := q.(*KVListQuery); ok && list.View != "" {
-		return &KVListQuery{Prefix: list.Prefix}
+	if view, _ := PageOf(q); view != "" {
+		return q.(Paged).WithPage("", "")
 	}
 	return q
 }

@@ -17,7 +17,7 @@ import (
 // client reads. So neither has the whole list in memory.
 type pages struct {
 	q     *request
-	what  catalog.KVListQuery
+	what  catalog.Paged
 	at    string // the server
 	first []*catalog.DirEntry
 	next  string // the key with which the second page begins
@@ -44,7 +44,21 @@ func (q *request) kvEntries() (any, error) {
 	if q.next == "" {
 		return list, nil
 	}
-	return &pages{q: q, what: what, at: q.from, first: list, next: q.next}, nil
+	return q.pagesOf(&what, list), nil
+}
+
+// pagesOf returns the list whose first page the request has just read.
+func (q *request) pagesOf(what catalog.Paged, first []*catalog.DirEntry) *pages {
+	return &pages{q: q, what: what, at: q.from, first: first, next: q.next}
+}
+
+// entriesOf returns the keys of a page.
+func entriesOf(page *catalog.Answer) []*catalog.DirEntry {
+	if past, ok := page.Value.(*catalog.PastKeys); ok {
+		return past.Entries
+	}
+	list, _ := page.Value.([]*catalog.DirEntry)
+	return list
 }
 
 // each calls send for all pages, and reads the next one meanwhile.
@@ -65,7 +79,7 @@ func (p *pages) each(send func([]*catalog.DirEntry) error) error {
 		if err = errors.Join(err, failed); err != nil {
 			return err
 		}
-		list, next = coming.Value.([]*catalog.DirEntry), coming.Next
+		list, next = entriesOf(coming), coming.Next
 	}
 	return send(list)
 }
@@ -75,14 +89,14 @@ var errCut = errors.New("the rest of the list cannot be read")
 
 // read reads the page that begins with a key. The server may be busy, or the connection to it may break.
 func (p *pages) read(from string) (*catalog.Answer, error) {
-	what := p.what
-	what.From = from
+	view, _ := catalog.PageOf(p.what)
+	what := p.what.WithPage(view, from)
 	ctx := p.q.r.Context()
 	for begun := clock(); ; {
-		resp := p.ask(ctx, &what)
+		resp := p.ask(ctx, what)
 		if resp.Code == wire.OK {
 			// A server of an earlier release, started since at this address, answers with the whole list.
-			if list, _ := resp.Answer.Value.([]*catalog.DirEntry); len(list) > 0 && list[0].Key == from {
+			if list := entriesOf(resp.Answer); len(list) > 0 && list[0].Key == from {
 				return resp.Answer, nil
 			}
 			resp = &wire.Response{Code: wire.Refused, Err: "the server has restarted"}
@@ -100,7 +114,7 @@ func (p *pages) read(from string) (*catalog.Answer, error) {
 }
 
 // ask asks the server that keeps the list, in its turn.
-func (p *pages) ask(ctx context.Context, what *catalog.KVListQuery) *wire.Response {
+func (p *pages) ask(ctx context.Context, what catalog.Query) *wire.Response {
 	select {
 	case p.q.s.pages <- struct{}{}:
 		defer func() { <-p.q.s.pages }()

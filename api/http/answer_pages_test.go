@@ -105,3 +105,28 @@ func TestTurns(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return len(s.conns.turns) == 0 }, 10*time.Second, time.Millisecond)
 }
+
+// Past keys come in pages, too. A folder whose keys are in several pages is listed once.
+func TestPagesOfPastKeys(t *testing.T) {
+	t.Parallel()
+	next := map[string]string{"": "a/2", "a/2": "b"}
+	s := New(Config{Datacenter: "dc1"}, &crowded{fake{respond: func(req *wire.Request) *wire.Response {
+		q := req.Read.Query.(*catalog.PastQuery)
+		require.NotEmpty(t, q.View)
+		resp := answer(&catalog.PastKeys{Index: 7, PurgedInAll: 2, Entries: []*catalog.DirEntry{{Key: max(q.From, "a/1")}}})
+		resp.Answer.Next = next[q.From]
+		return resp
+	}}}, hclog.NewNullLogger())
+	get := func(params string, into any) {
+		w := httptest.NewRecorder()
+		s.ServeHTTP(w, httptest.NewRequest("GET", "/v1/kv/?at=7&"+params, nil))
+		require.Equal(t, "2", w.Header().Get("X-Concord-Purged"))
+		require.NoError(t, json.Unmarshal(w.Body.Bytes(), into))
+	}
+	var entries []struct{ Key string }
+	get("recurse", &entries)
+	require.Equal(t, []struct{ Key string }{{"a/1"}, {"a/2"}, {"b"}}, entries)
+	var names []string
+	get("keys&separator=/", &names)
+	require.Equal(t, []string{"a/", "b"}, names)
+}

@@ -3,9 +3,10 @@ package httpapi
 import (
 	"encoding/json"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/google/uuid"
 
 	"concord/catalog"
 )
@@ -24,8 +25,11 @@ func (q *request) kvPast() (any, error) {
 	case !list && q.arg == "":
 		return nil, badRequest("Missing key name")
 	}
-	past, err := askHistory[catalog.PastKeys](q, &catalog.PastQuery{Scope: catalog.KeyScope{Key: q.arg, Prefix: list}, At: at,
-		NamesOnly: q.has("keys")})
+	what := &catalog.PastQuery{Scope: catalog.KeyScope{Key: q.arg, Prefix: list}, At: at, NamesOnly: q.has("keys")}
+	if list && q.inPages {
+		what.View = uuid.NewString()
+	}
+	past, err := askHistory[catalog.PastKeys](q, what)
 	if err != nil {
 		return nil, err
 	}
@@ -36,12 +40,14 @@ func (q *request) kvPast() (any, error) {
 	for _, prefix := range past.Excluded {
 		q.w.Header().Add("X-Concord-Excluded", (&url.URL{Path: prefix}).EscapedPath())
 	}
-	if len(past.Purged) > 0 {
-		q.w.Header().Set("X-Concord-Purged", strconv.Itoa(len(past.Purged)))
+	if purged := max(len(past.Purged), past.PurgedInAll); purged > 0 {
+		q.w.Header().Set("X-Concord-Purged", strconv.Itoa(purged))
 	}
 	switch {
 	case q.has("keys"):
-		return q.keyNames(folders(past.Entries, q.keysQuery()))
+		return q.pastNames(q.pagesOf(what, past.Entries))
+	case q.next != "":
+		return q.pagesOf(what, past.Entries), nil
 	case len(past.Entries) == 0:
 		return q.noSuchKey()
 	case q.has("raw") && !list:
@@ -50,16 +56,26 @@ func (q *request) kvPast() (any, error) {
 	return past.Entries, nil
 }
 
-// folders returns the names of keys, cut as a query says.
-func folders(entries []*catalog.DirEntry, q *catalog.KVKeysQuery) []string {
-	names := make([]string, len(entries))
-	for i, e := range entries {
-		names[i] = e.Key
-		if at := strings.Index(e.Key[len(q.Prefix):], q.Separator); at >= 0 && q.Separator != "" {
-			names[i] = e.Key[:len(q.Prefix)+at+len(q.Separator)]
+// pastNames answers with the names of keys, cut as the request says.
+func (q *request) pastNames(list *pages) (any, error) {
+	var names []string
+	cut := q.keysQuery()
+	err := list.each(func(entries []*catalog.DirEntry) error {
+		for _, e := range entries {
+			name := e.Key
+			if at := strings.Index(name[len(cut.Prefix):], cut.Separator); at >= 0 && cut.Separator != "" {
+				name = name[:len(cut.Prefix)+at+len(cut.Separator)]
+			}
+			if len(names) == 0 || names[len(names)-1] != name {
+				names = append(names, name)
+			}
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	return slices.Compact(names)
+	return q.keyNames(names)
 }
 
 // revert asks for keys to get their former values.

@@ -59,7 +59,7 @@ func Describe(req *wire.Request) (k Key, c wire.Counts) {
 	c.Requests = 1
 	switch {
 	case req.Read != nil:
-		if page, ok := req.Read.Query.(*catalog.KVListQuery); ok && page.From != "" {
+		if _, from := catalog.PageOf(req.Read.Query); from != "" {
 			c.Requests = 0 // a further page of a list
 		}
 		k.parts[method] = methodOf(req.Read.Query)

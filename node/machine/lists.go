@@ -1,8 +1,11 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,8 +14,11 @@ import (
 )
 
 // maxLists bounds the long lists that clients read in pages. The one whose last page is longest ago makes room. An open
-// one keeps overwritten data on the disk, and nothing in memory.
+// one keeps overwritten data on the disk, and in memory at most a window of the history.
 const maxLists = 256
+
+// maxWindowBytes bounds the windows of all lists of past keys. A list that has lost its window scans the history again.
+const maxWindowBytes = 32 << 20
 
 // maxIdle is how often the state is flushed before a list is closed of which nobody reads the next page. So a client
 // has time while little is written, and an open list keeps only so much on the disk.
@@ -37,15 +43,18 @@ type list struct {
 	rights *catalog.Rights
 	idle   int    // how often the state was flushed since its last page was read
 	order  uint64 // when that was; 0: it was the end
+
+	window *catalog.PastWindow // of the last page of past keys; lists.mu guards it
 }
 
 // everything is what this server itself may see.
 var everything = catalog.NewRights("", true)
 
 // readList reads a page of a list of keys. A list that fits into one is not kept.
-func (m *Machine) readList(c *catalog.Client, now time.Time, q *catalog.KVListQuery) (catalog.Answer, uint64, error) {
+func (m *Machine) readList(c *catalog.Client, now time.Time, q catalog.Query) (catalog.Answer, uint64, error) {
+	view, from := catalog.PageOf(q)
 	rights, known, err := everything, uint64(0), error(nil)
-	if c != nil && q.From == "" {
+	if c != nil && from == "" {
 		if rights, known, err = m.rightsOf(*c, q); err != nil {
 			return catalog.Answer{}, known, err
 		}
@@ -55,25 +64,37 @@ func (m *Machine) readList(c *catalog.Client, now time.Time, q *catalog.KVListQu
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	var l *list
-	if q.From == "" {
+	if from == "" {
 		l, err = m.beginList(c, q, rights, known)
 	} else {
-		l, err = m.lists.find(q.View, c)
+		l, err = m.lists.find(view, c)
 	}
 	if err != nil {
 		return catalog.Answer{}, 0, err
 	}
-	a, err := catalog.Page(m.ranges.over(l.line.view(l.snap), l.index), l.rights, now, q, m.chunkBytes)
+	a, err := m.page(l, now, q)
 	a.Index = max(a.Index, l.line.least)
 	switch {
-	case q.From != "":
+	case from != "":
 		m.lists.read(l, a.Next == "")
 	case err == nil && a.Next != "":
-		m.lists.keep(q.View, l)
+		m.lists.keep(view, l)
 	default:
 		err = errors.Join(err, l.snap.Close())
 	}
 	return a, l.index, err
+}
+
+// page reads a page from the moment of a list.
+func (m *Machine) page(l *list, now time.Time, q catalog.Query) (catalog.Answer, error) {
+	view := m.ranges.over(l.line.view(l.snap), l.index)
+	past, ok := q.(*catalog.PastQuery)
+	if !ok {
+		return catalog.Page(view, l.rights, now, q.(*catalog.KVListQuery), m.chunkBytes)
+	}
+	a, window, err := catalog.PastPage(view, l.rights, now, past, m.chunkBytes, m.lists.window(l))
+	m.lists.setWindow(l, window)
+	return a, err
 }
 
 // rightsOf returns the rights of a client, and the index of the state in which it has them.
@@ -154,6 +175,30 @@ func (s *lists) read(l *list, last bool) {
 	}
 	s.last++
 	l.order = s.last
+}
+
+func (s *lists) window(l *list) *catalog.PastWindow {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return l.window
+}
+
+// setWindow keeps a window for the next page of a list. The lists that were read last keep theirs, as far as they fit.
+func (s *lists) setWindow(l *list, w *catalog.PastWindow) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l.window == w {
+		return
+	}
+	l.window = nil
+	used := w.Bytes()
+	lastFirst := func(a, b *list) int { return cmp.Compare(b.order, a.order) }
+	for _, other := range slices.SortedFunc(maps.Values(s.open), lastFirst) {
+		if used += other.window.Bytes(); used > maxWindowBytes {
+			other.window = nil
+		}
+	}
+	l.window = w
 }
 
 // close closes a list. s.mu is held.

@@ -332,7 +332,7 @@ func (m *Machine) Read(q catalog.Query) (catalog.Answer, uint64, error) {
 	if q, ok := q.(*catalog.SinceQuery); ok {
 		return m.readSince(q)
 	}
-	if q, ok := q.(*catalog.KVListQuery); ok && q.View != "" {
+	if view, _ := catalog.PageOf(q); view != "" {
 		return m.readList(nil, time.Time{}, q)
 	}
 	switch catalog.EffortOf(q) {

@@ -9,8 +9,8 @@ import (
 // ReadFor answers a query of a client as far as its token allows. The answer and the permissions belong to the same
 // state: a client never sees what was written while it was not allowed to.
 func (m *Machine) ReadFor(c catalog.Client, now time.Time, q catalog.Query) (catalog.Answer, uint64, error) {
-	if list, ok := q.(*catalog.KVListQuery); ok && list.View != "" {
-		return m.readList(&c, now, list)
+	if view, _ := catalog.PageOf(q); view != "" {
+		return m.readList(&c, now, q)
 	}
 	query := &catalog.RightsQuery{Client: c.ForQuery(q)}
 	if catalog.EffortOf(q) == catalog.Heavy { // strangers must not cause one

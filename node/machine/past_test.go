@@ -1,0 +1,129 @@
+package machine
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"concord/catalog"
+)
+
+// pastPages reads a list of past keys in pages. It returns the first one with the entries of all, and the largest
+// number of entries in one.
+func (g *guarded) pastPages(c *catalog.Client, q catalog.PastQuery, between func()) (first catalog.Answer, most int) {
+	for q.View = "one"; ; between() {
+		a, _, err := g.readList(c, time.Now(), &q)
+		require.NoError(g.t, err)
+		entries := a.Value.(*catalog.PastKeys).Entries
+		if most = max(most, len(entries)); q.From == "" {
+			first = a
+		} else {
+			require.Equal(g.t, q.From, entries[0].Key)
+			all := first.Value.(*catalog.PastKeys)
+			all.Entries = append(all.Entries, entries...)
+		}
+		if q.From = a.Next; a.Next == "" {
+			return first, most
+		}
+	}
+}
+
+// The pages of past keys are the list that the same client got at that moment, except for purged values.
+func TestPastPagesAreTheListOfThatMoment(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		g := newGuarded(t)
+		g.apply(&catalog.TendHistory{Found: true})
+		g.chunkBytes = rapid.SampledFrom([]int{1, 20, 400}).Draw(t, "size of a page")
+		change := func() {
+			for range rapid.IntRange(0, 25).Draw(t, "changes") {
+				g.apply(&catalog.KVWrite{Key: rapid.StringMatching("[jkl][0-5]?").Draw(t, "key"), Value: fmt.Append(nil, g.Index()),
+					Op: rapid.SampledFrom([]catalog.KVOp{catalog.KVSet, catalog.KVSet, catalog.KVSet, catalog.KVDelete,
+						catalog.KVDeleteTree}).Draw(t, "op")})
+			}
+		}
+		change()
+		prefix := rapid.SampledFrom([]string{"", "k"}).Draw(t, "prefix")
+		client := rapid.SampledFrom([]*catalog.Client{nil, &g.client}).Draw(t, "client")
+		list := &catalog.KVListQuery{Prefix: prefix}
+		want, at, err := g.Read(list)
+		if client != nil {
+			want, at, err = g.ReadFor(*client, time.Now(), list)
+		}
+		require.NoError(t, err)
+		change()
+		q := catalog.PastQuery{Scope: catalog.KeyScope{Key: prefix, Prefix: true}, At: catalog.Moment{Index: at}}
+		got, _ := g.pastPages(client, q, func() { g.set(fmt.Sprint(g.Index())) })
+		require.Equal(t, want.Value, got.Value.(*catalog.PastKeys).Entries)
+		require.Equal(t, want.Filtered, got.Filtered)
+
+		g.apply(&catalog.PurgeHistory{Kind: "key", Names: catalog.KeyScope{Key: "k", Prefix: true}})
+		q.NamesOnly = rapid.Bool().Draw(t, "only names")
+		whole, _, err := g.Read(&q)
+		require.NoError(t, err)
+		got, _ = g.pastPages(nil, q, func() {})
+		left := whole.Value.(*catalog.PastKeys)
+		left.Purged, left.PurgedInAll = nil, len(left.Purged)
+		require.Equal(t, left, got.Value)
+	})
+}
+
+// churned has 100 keys below k and 100 that its client may not read. Each has changed ten times since the moment.
+func churned(t *testing.T) (*guarded, catalog.Moment) {
+	g := newGuarded(t)
+	g.apply(&catalog.TendHistory{Found: true})
+	for i := range 2200 {
+		g.write(fmt.Sprintf("%c/%02d", "kz"[i%2], i/2%100), fmt.Appendf(make([]byte, 100), "%d", i))
+	}
+	return g, catalog.Moment{Index: g.Index() - 2000}
+}
+
+func TestPastKeysComeInPagesThatShareAScan(t *testing.T) {
+	t.Parallel()
+	g, at := churned(t)
+	g.chunkBytes = 1000
+	q := catalog.PastQuery{Scope: catalog.KeyScope{Prefix: true}, At: at}
+	reads := readsOf(g.Machine, func() {
+		a, most := g.pastPages(&g.client, q, func() {})
+		require.Len(t, a.Value.(*catalog.PastKeys).Entries, 100)
+		require.Less(t, most, 10)
+	})
+	require.Less(t, reads, 2*2000)
+
+	reads = readsOf(g.Machine, func() {
+		a, _ := g.pastPages(&catalog.Client{}, q, func() {})
+		require.Empty(t, a.Value.(*catalog.PastKeys).Entries)
+	})
+	require.Less(t, reads, 20, "without a token")
+}
+
+func TestWindowsOfPastKeysAreBounded(t *testing.T) {
+	t.Parallel()
+	g := newGuarded(t)
+	g.apply(&catalog.TendHistory{Found: true})
+	const names, length = 500, 500
+	for i := range 2 * names {
+		g.write(fmt.Sprintf("%0*d", length, i%names), fmt.Append(nil, i))
+	}
+	read := func(view int) *catalog.PastWindow {
+		_, _, err := g.Read(&catalog.PastQuery{Scope: catalog.KeyScope{Prefix: true}, View: fmt.Sprint(view),
+			At: catalog.Moment{Index: g.Index() - names}})
+		require.NoError(t, err)
+		return g.lists.open[fmt.Sprint(view)].window
+	}
+	g.chunkBytes = 1000
+	require.Less(t, read(0).Bytes(), names*length/10)
+	g.chunkBytes = 20_000
+	for view := range maxWindowBytes/(names*length) + 2 {
+		require.Greater(t, read(view).Bytes(), names*length)
+	}
+	kept := 0
+	for _, l := range g.lists.open {
+		kept += l.window.Bytes()
+	}
+	require.LessOrEqual(t, kept, maxWindowBytes)
+	require.Nil(t, g.lists.open["0"].window, "it was read first")
+}
