@@ -78,10 +78,14 @@ var commands = numbered("command", []Command{
 	kindPurge:    new(PurgeHistory),
 
 	sinceCheckedRevert: nil, // RevertKeys.UnchangedSince
+	SinceAllowance:     nil, // Origin.Limited and RevertKeys.Force
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.
 const SinceHistory = 53
+
+// SinceAllowance is known to the servers that can record a command without its old values.
+const SinceAllowance = 58
 
 const (
 	kindDeleteEntry = 34
@@ -100,7 +104,8 @@ func MayEnableHistory(kind uint8, founded bool) bool {
 
 // NeedsHistory tells whether commands of a kind are accepted only while the history is on.
 func NeedsHistory(kind uint8) bool {
-	return kind == kindRevert || kind == sinceCheckedRevert || kind == kindPurge || kind == kindUseTokens
+	return kind == kindRevert || kind == sinceCheckedRevert || kind == SinceAllowance || kind == kindPurge ||
+		kind == kindUseTokens
 }
 
 const (

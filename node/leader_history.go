@@ -62,7 +62,7 @@ func (h *historyKeeper) found(queue []*call) []*call {
 	if !s.n.cfg.HistoryByDefault || h.used || h.founded == s.term || !s.dedup.ready() {
 		return queue
 	}
-	if h.founded = s.term; s.allKnow(catalog.NewestCommand()) != nil {
+	if h.founded = s.term; s.allKnow(catalog.SinceHistory) != nil {
 		return queue
 	}
 	req := &wire.Request{Trusted: true, Command: wire.AppendCommand(nil, &catalog.TendHistory{Found: true, Elected: true})}
