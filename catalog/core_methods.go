@@ -137,8 +137,26 @@ func Methods() []string {
 	return slices.Compact(all)
 }
 
-// checkMethods refuses a rate limit that excludes a method that there is not. Its author would rely on it.
+// Limitable tells whether `operator top` shows requests under a method that a rate can limit.
+func Limitable(method string) bool {
+	names := func(v any) bool { return MethodsOf(v) != nil && MethodsOf(v)[0] == method }
+	return method == MethodEvent || method == MethodCoordinate || method == MethodRestore ||
+		slices.ContainsFunc(Commands(), func(c Command) bool { return names(c) }) ||
+		slices.ContainsFunc(Queries(), func(q Query) bool { return names(q) })
+}
+
+// checkMethods refuses a rate limit that selects or excludes a method that there is not. Its author would rely on it.
 func checkMethods(e entry.Entry) error {
+	if limit, ok := e.(*entry.RequestLimit); ok {
+		for _, o := range limit.Overrides {
+			for _, r := range o.Requests {
+				if r.Method != "" && !Limitable(r.Method) {
+					return fmt.Errorf("Requests cannot limit the method %q: use one that 'operator top' shows, such as "+
+						"KVS.Get. DNS, session renewals and the cluster's own requests are not among them", r.Method)
+				}
+			}
+		}
+	}
 	limit, ok := e.(*entry.RateLimit)
 	if !ok {
 		return nil

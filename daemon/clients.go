@@ -28,7 +28,9 @@ func (a *Agent) counts(req *wire.Request) bool {
 func (a *Agent) count(req *wire.Request, resp *wire.Response) {
 	if a.uses.note(req); a.counts(req) {
 		k, c := tally.Describe(req)
-		a.tally.Add(&k, tally.Outcome(c, resp, tally.Size(resp)))
+		size := tally.Size(resp)
+		a.tally.Add(&k, tally.Outcome(c, resp, size))
+		a.limits.weigh(req, resp, size)
 	}
 }
 
@@ -55,13 +57,14 @@ func (a *Agent) meter(req *wire.Request) node.Meter {
 		return nil
 	}
 	a.uses.note(req)
-	m := &meter{table: a.tally}
+	m := &meter{agent: a, req: req}
 	m.key, m.counts = tally.Describe(req)
 	return m
 }
 
 type meter struct {
-	table  *tally.Table
+	agent  *Agent
+	req    *wire.Request
 	key    tally.Key
 	counts wire.Counts
 	done   atomic.Bool // a large response may be encoded twice
@@ -70,7 +73,8 @@ type meter struct {
 func (m *meter) Responded(resp *wire.Response, size int) {
 	again := resp.Code == wire.Late || resp.Code == wire.Missing || resp.Code == wire.NotLeader // it comes once more
 	if !again && !m.done.Swap(true) {
-		m.table.Add(&m.key, tally.Outcome(m.counts, resp, size))
+		m.agent.tally.Add(&m.key, tally.Outcome(m.counts, resp, size))
+		m.agent.limits.weigh(m.req, resp, size)
 	}
 }
 

@@ -34,6 +34,7 @@ type override struct {
 	address       string
 	block         netip.Prefix
 	reads, writes *rate.Limiter // nil: the override does not apply to them
+	requests      []*requestRate
 }
 
 func newClientLimit(e *entry.RequestLimit, datacenter string) *clientLimit {
@@ -44,13 +45,18 @@ func newClientLimit(e *entry.RequestLimit, datacenter string) *clientLimit {
 	for _, o := range e.Overrides {
 		c.overrides = append(c.overrides, &override{accessor: o.Accessor, node: o.Node, address: o.Address,
 			block: o.Block(), localNode: strings.TrimSuffix(strings.ToLower(o.Node), "."+datacenter),
-			reads: limiterOf(o.ReadRate), writes: limiterOf(o.WriteRate)})
+			reads: limiterOf(o.ReadRate), writes: limiterOf(o.WriteRate), requests: requestRates(o.Requests)})
 	}
 	return c
 }
 
 // allows counts a request, and tells whether it is within the rates.
 func (c *clientLimit) allows(req *wire.Request, w *work) bool {
+	for r, subject := range c.ratesFor(req) {
+		if !r.allows(req, subject) {
+			return false
+		}
+	}
 	for _, o := range c.overrides {
 		if limiter := pick(w.write, o.reads, o.writes); limiter != nil && o.selects(req) {
 			return limiter.Allow()

@@ -83,8 +83,8 @@ func (c *Counts) Add(o Counts) {
 	c.Waiting += o.Waiting
 }
 
-// bytesPerRequest cost a server about as much as a small request does.
-const bytesPerRequest = 4 << 10
+// BytesPerRequest cost a server about as much as a small request does.
+const BytesPerRequest = 4 << 10
 
 // Load weighs the counts, in small requests. So a few large lists rank with many reads of keys.
-func (c *Counts) Load() uint64 { return c.Requests + c.Bytes/bytesPerRequest + c.Waiting }
+func (c *Counts) Load() uint64 { return c.Requests + c.Bytes/BytesPerRequest + c.Waiting }

@@ -87,9 +87,43 @@ type LimitOverride struct {
 	ReadRate *float64 `json:",omitempty"`
 	// Writes per second, in the same way.
 	WriteRate *float64 `json:",omitempty"`
+	// Rates for only some requests of the matching clients, in place of `ReadRate` and `WriteRate`. They apply in
+	// addition to the entry's other rates, and never to DNS queries.
+	Requests []RequestRate `json:",omitempty"`
 }
 
-// maxOverrides bounds what a server compares with each request.
+// RequestRate limits the requests that match all of UserAgent, Method and Name that are set.
+//
+// Earlier releases skip these fields. The rates are therefore here, and not in the override: such a server then limits
+// nobody, where it would otherwise limit all requests of a host.
+type RequestRate struct {
+	// The `User-Agent` header, as `operator top` shows it. An empty string selects the requests without one.
+	UserAgent *string `json:",omitempty"`
+	// The RPC method, as `operator top` shows it, such as `KVS.Get`.
+	Method string `json:",omitempty"`
+	// The first part of a key, or a service, node or prepared query, as `operator top` shows it, such as `key:shop/`.
+	Name string `json:",omitempty"`
+	// Requests per second that each server accepts from all matching clients together. 0 rejects all.
+	Rate *float64 `json:",omitempty"`
+	// Bytes per second of writes and responses above 4 KiB, in the same way. Smaller ones are never rejected by this rate.
+	ByteRate *float64 `json:",omitempty"`
+}
+
+// requestName is a name of `operator top` that stands for one subject.
+var requestName = regexp.MustCompile(`^(key:[^/]*/?|(service|node|query):.+)$`)
+
+func (r *RequestRate) check(f *Faults, at string) {
+	f.Add(r.Rate == nil && r.ByteRate == nil, "%s has no rate: set Rate or ByteRate", at)
+	f.Add(!validRate(r.Rate), "%s.Rate must be a number from 0 on: leave it out for no limit", at)
+	f.Add(!validRate(r.ByteRate) || r.ByteRate != nil && *r.ByteRate < 1,
+		"%s.ByteRate must be a number from 1 on: leave it out for no limit", at)
+	f.Add(r.Name != "" && (!requestName.MatchString(r.Name) || strings.HasSuffix(r.Name, wildcard)),
+		`%s.Name must be one name of 'operator top', such as "service:web", or "key:shop/" for all keys below that first `+
+			"part, not %q", at, r.Name)
+	f.Add(r.UserAgent != nil && *r.UserAgent == wildcard, "%s.UserAgent takes no wildcard: leave it out to select all", at)
+}
+
+// maxOverrides bounds what a server compares with each request: the overrides, and their Requests.
 const maxOverrides = 256
 
 // Rates returns the rates that are set, by their category. Those for all requests have the empty name.
@@ -130,15 +164,24 @@ func (e *RequestLimit) check() error {
 		return fmt.Errorf("Overrides has %d elements, and may have %d: combine addresses into CIDR blocks",
 			len(e.Overrides), maxOverrides)
 	}
+	requests := 0
 	for i, o := range e.Overrides {
 		at := fmt.Sprintf("Overrides[%d]", i)
+		if requests += len(o.Requests); requests > maxOverrides {
+			return fmt.Errorf("Overrides may have %d Requests in all: select fewer names", maxOverrides)
+		}
 		f.Add(o.Accessor+o.Node+o.Address == "", "%s selects no client: set Accessor, Node or Address", at)
 		f.Add(o.Accessor != "" && !accessorID.MatchString(o.Accessor),
 			"%s.Accessor is not a UUID: use the token's whole AccessorID", at)
 		f.Add(strings.Contains(o.Node, wildcard), "%s.Node takes no wildcard: leave it out to select all agents", at)
 		f.Add(o.Address != "" && o.Address != "unix" && !o.Block().IsValid(),
 			"%s.Address must be an IP address without a port, or a CIDR block, not %q", at, o.Address)
-		f.Add(o.ReadRate == nil && o.WriteRate == nil, "%s has no rate: set ReadRate or WriteRate", at)
+		rated := o.ReadRate != nil || o.WriteRate != nil
+		f.Add(!rated && len(o.Requests) == 0, "%s has no rate: set ReadRate, WriteRate or Requests", at)
+		f.Add(rated && len(o.Requests) > 0, "%s has both Requests and a rate for all requests: use two overrides", at)
+		for j := range o.Requests {
+			o.Requests[j].check(&f, fmt.Sprintf("%s.Requests[%d]", at, j))
+		}
 		checkRate(at+".ReadRate", o.ReadRate)
 		checkRate(at+".WriteRate", o.WriteRate)
 	}

@@ -17,6 +17,7 @@ func requestLimit(t *testing.T, fields string) Entry {
 func TestRequestLimitsAreChecked(t *testing.T) {
 	t.Parallel()
 	override := func(fields string) string { return `,"Overrides":[{` + fields + `}]` }
+	requests := func(fields string) string { return override(`"Node":"n","Requests":[{` + fields + `}]`) }
 	for fields, why := range map[string]string{
 		`,"Mode":""`:             `Mode must be "enforcing", "permissive" or "disabled", not ""`,
 		`,"ReadRate":-1`:         "* ReadRate must be a number from 0 on",
@@ -32,6 +33,17 @@ func TestRequestLimitsAreChecked(t *testing.T) {
 		override(strings.Repeat(`},{`, maxOverrides)):        "may have 256",
 		override(`"Address":"unix","Node":"n","ReadRate":0`): "",
 		override(`"Address":"fd00::/8","ReadRate":0.5`):      "",
+
+		requests(`"Name":"key:a/"`):                                 "Requests[0] has no rate",
+		requests(`"Rate":-1`):                                       "Requests[0].Rate must be",
+		requests(`"ByteRate":0`):                                    "Requests[0].ByteRate must be",
+		requests(`"Name":"shop/","Rate":1`):                         "must be one name",
+		requests(`"Name":"key:shop/a","Rate":1`):                    "must be one name",
+		requests(`"Name":"service:web*","Rate":1`):                  "must be one name",
+		requests(`"UserAgent":"*","Rate":1`):                        "takes no wildcard",
+		requests(strings.Repeat(`},{`, maxOverrides)):               "256 Requests",
+		override(`"Node":"n","ReadRate":1,"Requests":[{"Rate":1}]`): "use two overrides",
+		requests(`"UserAgent":"","Name":"key:","ByteRate":1`):       "",
 	} {
 		if err := Finish(requestLimit(t, fields)); why == "" {
 			require.NoError(t, err, fields)

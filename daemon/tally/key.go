@@ -55,15 +55,34 @@ const (
 
 // Describe returns the key of a request, and its counts without a response.
 func Describe(req *wire.Request) (k Key, c wire.Counts) {
+	k, c, _ = describe(req)
+	return k, c
+}
+
+// About returns the method and the name of a request as its row shows them. whole is the name with the rest of a key.
+func About(req *wire.Request) (rpcMethod, shown, whole string) {
+	k, _, whole := describe(req)
+	return k.parts[method], kinds[k.kind].label + wire.Printable(k.parts[name], maxName), whole
+}
+
+// FurtherPage tells whether a request continues a list.
+func FurtherPage(req *wire.Request) bool {
+	if req.Read == nil {
+		return false
+	}
+	_, from := catalog.PageOf(req.Read.Query)
+	return from != ""
+}
+
+func describe(req *wire.Request) (k Key, c wire.Counts, subject string) {
 	k.parts[token] = req.Token[:min(len(req.Token), maxToken)]
-	c.Requests = 1
+	if !FurtherPage(req) {
+		c.Requests = 1
+	}
 	switch {
 	case req.Read != nil:
-		if _, from := catalog.PageOf(req.Read.Query); from != "" {
-			c.Requests = 0 // a further page of a list
-		}
 		k.parts[method] = methodOf(req.Read.Query)
-		k.kind, k.parts[name] = subjectOf(req.Read.Query)
+		k.kind, subject = subjectOf(req.Read.Query)
 	case req.Procedure != nil:
 		k.parts[method] = procedureName(req.Procedure)
 	case wire.IsRestore(req.Command):
@@ -71,14 +90,17 @@ func Describe(req *wire.Request) (k Key, c wire.Counts) {
 	default:
 		cmd := req.Subject()
 		k.parts[method], c.Writes = methodOf(cmd), 1
-		k.kind, k.parts[name] = subjectOf(cmd)
+		k.kind, subject = subjectOf(cmd)
+	}
+	if k.parts[name] = subject; k.kind == keyName {
+		k.parts[name] = folder(subject)
 	}
 	if len(k.parts[name]) > maxName {
 		k.parts[name] = wire.Several
 	}
 	c.Bytes = uint64(len(req.Command))
 	k.From(&req.Origin)
-	return k, c
+	return k, c, subject
 }
 
 // From makes the key that of another client with the same token.
@@ -175,15 +197,15 @@ func procedureName(p wire.Procedure) string {
 func subjectOf(what any) (kind, string) {
 	switch v := what.(type) {
 	case *catalog.KVGetQuery:
-		return folder(v.Key)
+		return keyName, v.Key
 	case *catalog.KVListQuery:
-		return folder(v.Prefix)
+		return keyName, v.Prefix
 	case *catalog.KVKeysQuery:
-		return folder(v.Prefix)
+		return keyName, v.Prefix
 	case *catalog.KVWrite:
-		return folder(v.Key)
+		return keyName, v.Key
 	case *catalog.WriteWithTTL:
-		return folder(v.Write.Key)
+		return keyName, v.Write.Key
 	case *catalog.TxnWrite:
 		return firstKey(v.Ops)
 	case *catalog.TxnQuery:
@@ -228,15 +250,13 @@ func inCatalog(what any) (kind, string) {
 }
 
 // folder is the first part of a key, with its slash.
-func folder(key string) (kind, string) {
-	return keyName, cmp.Or(key[:strings.IndexByte(key, '/')+1], key)
-}
+func folder(key string) string { return cmp.Or(key[:strings.IndexByte(key, '/')+1], key) }
 
 func firstKey(ops []catalog.TxnOp) (kind, string) {
 	if len(ops) == 0 || ops[0].KV == nil {
 		return noName, ""
 	}
-	return folder(ops[0].KV.Key)
+	return keyName, ops[0].KV.Key
 }
 
 // Outcome adds what a response says to the counts of its request. size is that of the response in bytes.

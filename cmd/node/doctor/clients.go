@@ -27,8 +27,8 @@ const (
 
 // clients finds the one that makes half of a high load.
 type clients struct {
-	dominant, limited, scattered []string // at most one sentence in all
-	entry                        *entry.RequestLimit
+	dominant, mingled, limited, scattered []string // at most one sentence in all
+	entry                                 *entry.RequestLimit
 }
 
 // client is as much of a client as a limit can select. Empty parts select all.
@@ -100,12 +100,20 @@ func (c *clients) judge(ctx context.Context, api API, v *view, report *httpapi.C
 	}
 	var existing []entry.RequestLimit
 	_ = getPart(ctx, api, "/v1/config/"+entry.KindRequestLimit, url.Values{"stale": {""}}, &existing) // see newEntry
-	o := overrideFor(who, rows, v.self.Config.Datacenter)
-	if i := slices.IndexFunc(existing, func(e entry.RequestLimit) bool { return enforces(&e, &o) }); i >= 0 {
-		c.limited = []string{fmt.Sprintf("%s The config entry %q limits it.", what, existing[i].Name)}
-		return true
+	requests, why := requestsOf(who, rows)
+	o := entry.LimitOverride{Node: who.agent, Address: who.address, Accessor: who.accessor,
+		Requests: []entry.RequestRate{requests}}
+	if o.Node != "" && !rows[0].Remote { // all datacenters get the entry, and may have a node of that name
+		o.Node += "." + v.self.Config.Datacenter
 	}
-	c.dominant, c.entry = []string{what + sharing(who, rows)}, newEntry(o, existing)
+	switch i := slices.IndexFunc(existing, func(e entry.RequestLimit) bool { return enforces(&e, &o, sum(rows)) }); {
+	case i >= 0:
+		c.limited = []string{fmt.Sprintf("%s The config entry %q limits it.", what, existing[i].Name)}
+	case why != "":
+		c.mingled = []string{what + " " + why}
+	default:
+		c.dominant, c.entry = []string{what + reach(&requests)}, newEntry(o, existing)
+	}
 	return true
 }
 
@@ -179,51 +187,14 @@ func describe(who client, rows []*httpapi.ClientRow, report *httpapi.ClientRepor
 	return text + "."
 }
 
-// sharing warns if the limit cannot tell the client from others.
-func sharing(who client, rows []*httpapi.ClientRow) string {
-	programs := distinct(rows, func(r *httpapi.ClientRow) string { return r.UserAgent + " " + r.Accessor })
-	if len(programs) == 1 {
-		return ""
-	}
-	return fmt.Sprintf(" %d user agents or tokens share that address, and would share the limit: "+
-		"a token of its own tells a client apart.", len(programs))
-}
-
-// overrideFor limits reads, writes or both, whichever the client makes many of.
-func overrideFor(who client, rows []*httpapi.ClientRow, datacenter string) entry.LimitOverride {
-	o := entry.LimitOverride{Node: who.agent, Address: who.address, Accessor: who.accessor}
-	if o.Node != "" && !rows[0].Remote { // all datacenters get the entry, and may have a node of that name
-		o.Node += "." + datacenter
-	}
-	all := sum(rows)
-	served := max(1, all.Requests-min(all.Refusals, all.Requests))
-	cost := work(wire.Counts{Requests: served, Bytes: all.Bytes}) / float64(served)
-	rate := max(1, float64(int(fairLoad/cost+0.5)))
-	if all.Requests-all.Writes >= all.Requests/10 {
-		o.ReadRate = &rate
-	}
-	if all.Writes > all.Requests/10 {
-		o.WriteRate = &rate
-	}
-	return o
-}
-
-// enforces tells whether an entry already keeps the client of an override to a fair rate.
-func enforces(e *entry.RequestLimit, want *entry.LimitOverride) bool {
-	fair := func(has, wanted *float64) bool { return wanted == nil || has != nil && *has <= fairLoad }
-	return e.Mode == entry.LimitEnforcing && slices.ContainsFunc(e.Overrides, func(o entry.LimitOverride) bool {
-		return o.Node == want.Node && o.Address == want.Address && o.Accessor == want.Accessor &&
-			fair(o.ReadRate, want.ReadRate) && fair(o.WriteRate, want.WriteRate)
-	})
-}
-
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
 // newEntry is an entry for one client alone. A request must pass all entries, so the others stay as they are. Its name
 // is that of the client, so it replaces no other client's entry, even if those could not be read.
 func newEntry(o entry.LimitOverride, existing []entry.RequestLimit) *entry.RequestLimit {
-	name := strings.ToLower(strings.Join([]string{"client", o.Node, o.Address, o.Accessor[:min(8, len(o.Accessor))]}, " "))
-	name = strings.Trim(notInNames.ReplaceAllString(name, "-"), "-")
+	r := &o.Requests[0]
+	words := []string{"client", o.Node, o.Address, o.Accessor[:min(8, len(o.Accessor))], *r.UserAgent, r.Method, r.Name}
+	name := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(strings.Join(words, " ")), "-"), "-")
 	e := &entry.RequestLimit{Mode: entry.LimitEnforcing, Overrides: []entry.LimitOverride{o}}
 	e.Kind, e.Name = entry.KindRequestLimit, name
 	for i := 2; slices.ContainsFunc(existing, func(x entry.RequestLimit) bool { return x.Name == e.Name }); i++ {
@@ -245,5 +216,6 @@ func (c *clients) withEntry(found []Finding) []Finding {
 const clientFloods = "client-floods"
 
 func dominantClient(c *cluster) []string  { return c.clients.dominant }
+func mingledClient(c *cluster) []string   { return c.clients.mingled }
 func limitedClient(c *cluster) []string   { return c.clients.limited }
 func scatteredClient(c *cluster) []string { return c.clients.scattered }
