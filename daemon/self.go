@@ -183,8 +183,10 @@ func localStats(s *local.State) map[string]string {
 			ttls++
 		}
 	}
-	return map[string]string{"check_monitors": "0", "check_ttls": strconv.Itoa(ttls),
+	stats := map[string]string{"check_monitors": "0", "check_ttls": strconv.Itoa(ttls),
 		"checks": strconv.Itoa(len(checks)), "services": strconv.Itoa(len(s.Services()))}
+	maps.Copy(stats, denialStats(s.Denials()))
+	return stats
 }
 
 func serfStats(members int, s gossip.Stats, encrypted bool) map[string]string {

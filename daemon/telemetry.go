@@ -87,13 +87,15 @@ func (r *reports) gauges(set telemetry.Set) {
 	var lan gossip.Stats
 	var now time.Duration
 	var members, foreign []swim.Member
+	var denials []local.Denial
 	if err := r.agent.runner.Call(ctx, func(n *node.Node) {
 		st, _ = n.RaftStatus()
 		load, lan, members, foreign = n.Load(), n.GossipStats(), n.Members(), n.ForeignMembers()
-		n.WithAgent(func(t time.Duration, _ *local.State) { now = t })
+		n.WithAgent(func(t time.Duration, s *local.State) { now, denials = t, s.Denials() })
 	}); err != nil {
 		return
 	}
+	denialGauges(set, denials)
 	set("memberlist.health.score",
 		"Lifeguard's local health score: 0 is healthy, and higher values slow this agent's probes.", float64(lan.Health))
 	tcpOnly.Add(int(lan.FallbackAcks - r.lan.FallbackAcks))

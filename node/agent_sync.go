@@ -74,7 +74,7 @@ func (n *Node) syncQueries(op local.Op, r local.Reply, rest []catalog.Query) {
 	}
 	n.askToSync(&wire.Request{Token: op.Token, Read: read}, func(resp *wire.Response) {
 		if err := ResponseError(resp); err != nil {
-			n.local.Replied(n.now, op.ID, local.Reply{Err: err})
+			n.local.Replied(n.now, op.ID, local.Reply{Err: err, Denied: resp.Code == wire.Denied})
 			return
 		}
 		r.Answers = append(r.Answers, *resp.Answer)

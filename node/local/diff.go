@@ -10,15 +10,25 @@ import (
 // others may change.
 func (l *State) compared(reply Reply) {
 	node, checks, err := nodeAnswer(reply)
-	if err != nil {
+	switch {
+	case reply.Denied:
+		l.readDenied(err.Error())
+		return
+	case err != nil:
 		l.failed(err)
 		return
+	case node == nil && reply.Answers[0].Filtered:
+		l.readDenied("Permission denied: the token may not read this node")
+		return
 	}
-	l.sync.failures, l.sync.comparedAt = 0, l.now
+	l.sync.failures, l.sync.comparedAt, l.sync.deniedReads, l.sync.resendAt = 0, l.now, 0, 0
 	interval := l.cfg.SyncInterval
 	l.timers.set(timerKey{kind: timerFullSync}, l.now+interval+l.rng.Duration(0, l.sync.scale()*interval))
 	known := node != nil && node.Node != nil
 	l.sync.nodeInSync, l.sync.nodeRefused, l.sync.nodeDenied = known && l.cfg.sameNode(node.Node), false, false
+	if l.sync.nodeInSync {
+		l.sync.agentDenial = ""
+	}
 	l.sync.foreign = known && node.Node.ID != l.cfg.NodeID
 	if !l.sync.resumed && !l.sync.foreign {
 		l.resume(checks)
@@ -36,6 +46,21 @@ func (l *State) compared(reply Reply) {
 	}
 	l.compareServices(services)
 	l.compareChecks(checks)
+}
+
+// readDenied goes on without the catalog's records, because changes may have valid tokens of their own. The agent
+// cannot see what the catalog has lost, so it writes everything again, but only as often as it would compare. It
+// repeats the read sooner, because a new token may not have reached the servers yet.
+func (l *State) readDenied(why string) {
+	s := &l.sync
+	s.failures, s.deniedReads, s.nodeInSync = 0, s.deniedReads+1, false
+	l.timers.set(timerKey{kind: timerFullSync}, l.now+l.backoff(s.deniedReads))
+	l.agentDenied("Full sync blocked by ACLs: replace the token with 'acl set-agent-token agent'", why)
+	if l.now >= s.resendAt {
+		s.resendAt = l.now + s.scale()*l.cfg.SyncInterval
+		l.compareServices(nil)
+		l.compareChecks(nil)
+	}
 }
 
 // resume gives checks without a result the status that they had before the agent started. Otherwise a short restart
@@ -66,12 +91,9 @@ func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 	for _, id := range sortedKeys(l.services) {
 		s, there := l.services[id], stored[id]
 		switch {
-		case s.deleted && there == nil:
-			delete(l.services, id)
-			continue
-		case s.deleted:
-		case there == nil:
-			s.inSync = false
+		case s.deleted: // also if it is not in the answer, where ACLs may hide it
+		case there == nil: // if the agent could not look, it must not overwrite tags that others may have changed
+			s.inSync = s.inSync && l.sync.deniedReads > 0 && s.record.EnableTagOverride
 		default:
 			// A client that changes the tags need not repeat the flag.
 			if s.record.EnableTagOverride && !slices.Equal(s.record.Tags, there.Tags) {
@@ -104,9 +126,6 @@ func (l *State) compareChecks(list []*catalog.HealthCheck) {
 		c, there := l.checks[id], stored[id]
 		c.moved = there != nil && keyOf(c.record.ServiceID) != keyOf(there.ServiceID)
 		switch {
-		case c.deleted && there == nil:
-			l.purgeCheck(c)
-			continue
 		case c.deleted:
 		case there == nil:
 			l.settleOutput(c)

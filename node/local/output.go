@@ -47,6 +47,8 @@ type Reply struct {
 	Answers []catalog.Answer
 	// Err is set if the outcome is not known; the command may still have taken effect.
 	Err error
+	// Denied tells that Err is the servers' denial of the token of Queries.
+	Denied bool
 }
 
 // PersistKind is what a PersistOp is about.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+	"strings"
 	"time"
 
 	"concord/catalog"
@@ -44,6 +45,10 @@ type syncer struct {
 	comparedAt time.Duration
 	resumed    bool // the first full sync is over
 
+	deniedReads int           // full syncs in a row that could not read the catalog with the agent's token
+	resendAt    time.Duration // from when such a full sync writes everything again
+	agentDenial string        // why the agent's token was denied; empty: it works
+
 	nodeInSync  bool
 	nodeRefused bool          // since the last full sync
 	nodeDenied  bool          // the same, because of permissions
@@ -63,6 +68,11 @@ type flight struct {
 	service *catalog.NodeService
 	checks  []catalog.HealthCheck
 	removed key // the check it removes
+}
+
+// removes tells whether a write is a deregistration.
+func (f *flight) removes() bool {
+	return f.group.kind != groupNode && f.service == nil && len(f.checks) == 0
 }
 
 func newSyncer() syncer {
@@ -102,7 +112,7 @@ func (l *State) SetClusterSize(n int) { l.sync.clusterSize = max(1, n) }
 func (l *State) ServerUp(now time.Duration) {
 	l.now = now
 	at := l.soon()
-	l.sync.failures = 0
+	l.sync.failures, l.sync.resendAt = 0, 0
 	l.fullSyncAt(at)
 	retry := timerKey{kind: timerRetry}
 	if due := l.timers.at(retry); due != tick.Never && at < due {
@@ -335,7 +345,7 @@ func (l *State) changed(f *flight, reply Reply) {
 	case reply.Result.Denied:
 		l.denied(f, reply.Result.Err)
 		return
-	case reply.Result.Err != "":
+	case reply.Result.Err != "" && !(f.removes() && isMissing(reply.Result.Err)):
 		l.refused(f, reply.Result.Err)
 		return
 	}
@@ -347,7 +357,7 @@ func (l *State) changed(f *flight, reply Reply) {
 		if c := l.checks[f.removed]; c != nil && c.deleted && c.group() == f.group {
 			l.purgeCheck(c)
 		}
-	case f.group.kind == groupNode || f.service != nil || len(f.checks) > 0:
+	case !f.removes():
 		l.registered(f)
 	default:
 		l.log(LevelInfo, "Deregistered service", "service", f.group.id)
@@ -355,9 +365,15 @@ func (l *State) changed(f *flight, reply Reply) {
 	}
 }
 
+// isMissing tells whether the catalog has refused a command because it lacks the service or check. A result has only
+// the text, which is Consul's.
+func isMissing(refusal string) bool {
+	return strings.HasPrefix(refusal, "Unknown service ID") || strings.HasPrefix(refusal, "Unknown check ID")
+}
+
 func (l *State) registered(f *flight) {
 	if f.group.kind == groupNode {
-		l.sync.nodeInSync = true
+		l.sync.nodeInSync, l.sync.agentDenial = true, ""
 		l.sync.wantFull = l.sync.wantFull || l.sync.foreign // remove the other node's records
 		l.log(LevelInfo, "Synced node info")
 	}
@@ -448,7 +464,7 @@ func (l *State) unqueue(g group) {
 func (l *State) failed(err error) {
 	l.sync.await.giveUp()
 	l.sync.failures++
-	l.sync.wantFull = true
+	l.sync.wantFull, l.sync.resendAt = true, 0
 	wait := l.backoff(l.sync.failures)
 	l.log(LevelError, "failed to sync remote state, will retry", "error", err, "wait", wait.Round(time.Millisecond))
 	l.timers.set(timerKey{kind: timerRetry}, l.now+wait)

@@ -25,7 +25,7 @@ func (l *State) SetTokens(now time.Duration, t Tokens) {
 	if l.tokens == t {
 		return
 	}
-	l.now, l.tokens = now, t
+	l.now, l.tokens, l.sync.resendAt = now, t, 0
 	l.fullSyncAt(now)
 	l.settle()
 }
@@ -79,11 +79,7 @@ func (l *State) denied(f *flight, why string) {
 	}
 	switch {
 	case f.group.kind == groupNode:
-		l.sync.nodeDenied = true
-		if l.now-l.sync.refusalTold >= refusalSpacing {
-			l.sync.refusalTold = l.now
-			l.log(LevelWarn, "Node info update blocked by ACLs", "node", l.cfg.Node, "error", why)
-		}
+		l.agentDenied("Node info update blocked by ACLs", why)
 		return
 	case f.removed != "":
 		l.log(LevelWarn, "Check deregistration blocked by ACLs", "check", f.removed, "error", why)

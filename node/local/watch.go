@@ -17,6 +17,8 @@ func (l *State) startWatch(after uint64) {
 func (l *State) watched(reply Reply) {
 	l.sync.watch = 0
 	switch {
+	case reply.Denied: // the full sync reports the token
+		l.fullSyncAt(max(l.soon(), l.sync.comparedAt+watchSpacing))
 	case reply.Err != nil || len(reply.Answers) != 1:
 	case reply.Answers[0].Index == l.sync.watchAfter:
 		l.startWatch(l.sync.watchAfter)

@@ -242,6 +242,8 @@ func faulty(t *testing.T) map[string]struct {
 			"/v1/discovery-chain/api", `"next","Datacenter":"dc1"`, `"next","Datacenter":"dc2"`),
 		"peer-routes-ignored": one("2 of the proxies at a send calls to a peer's service without its routes and splits.",
 			"/v1/agent/metrics", `"Gauges":[`, `"Gauges":[{"Name":"consul.a.mesh.peer_routes_ignored","Value":2},`),
+		"agent-token-denied": one("a cannot use the agent token to sync its node (ACL not found).", "/v1/agent/self",
+			`"Stats":{`, `"Stats":{"agent":{"denied_token_agent":"its node (ACL not found)"},`),
 		"token-weak": one("a denies this token access to /v1/agent/members, so the diagnosis is incomplete.",
 			"/v1/agent/members", sound(t, "a")["/v1/agent/members"], "403"),
 	}

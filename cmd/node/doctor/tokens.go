@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"concord/acl"
+	"concord/node/local"
 )
 
 // strayTokens compares the global tokens of secondary datacenters with those of their primary.
@@ -92,3 +93,23 @@ func localManagers(c *cluster) []string   { return c.tokens.managers }
 func uncheckedStrays(c *cluster) []string { return c.tokens.unchecked }
 
 func (v *view) servesACLs() bool { return v.self.DebugConfig.ACLsEnabled && v.leader != "" }
+
+var agentTokenRule = rule{"agent-token-denied", Warning, "The servers deny a token from acl.tokens of an agent that you " +
+	"named: it was deleted, has expired, or lacks a permission.", deniedTokens(local.RoleAgent), nil,
+	"Until you replace it, failing instances may stay in DNS. Create a token, for the agent token with " +
+		"'PROGRAM acl token create -node-identity=NODE:DATACENTER', and run 'PROGRAM acl set-agent-token ROLE SECRET' " +
+		"at that agent. Put it into acl.tokens, too, unless acl.enable_token_persistence is set."}
+
+// deniedTokens finds the tokens of some roles with which agents cannot sync.
+func deniedTokens(roles ...local.Role) func(*cluster) []string {
+	return func(c *cluster) (out []string) {
+		for _, v := range c.views {
+			for _, role := range roles {
+				if what := v.self.Stats["agent"]["denied_token_"+string(role)]; what != "" {
+					out = append(out, fmt.Sprintf("%s cannot use the %s token to sync %s.", v.name(), role, what))
+				}
+			}
+		}
+		return out
+	}
+}

@@ -1,0 +1,44 @@
+package daemon
+
+import (
+	"fmt"
+	"strings"
+
+	"concord/internal/telemetry"
+	"concord/node/local"
+)
+
+// maxDenialsShown bounds the denials of one role in /v1/agent/self. The log has all.
+const maxDenialsShown = 5
+
+func byRole(denials []local.Denial) map[local.Role][]local.Denial {
+	roles := map[local.Role][]local.Denial{}
+	for _, d := range denials {
+		roles[d.Role] = append(roles[d.Role], d)
+	}
+	return roles
+}
+
+// denialStats tells the doctor what the agent cannot sync with the token of each role, and why.
+func denialStats(denials []local.Denial) map[string]string {
+	stats := map[string]string{}
+	for role, all := range byRole(denials) {
+		var parts []string
+		for _, d := range all[:min(len(all), maxDenialsShown)] {
+			parts = append(parts, fmt.Sprintf("%s (%s)", d.Subject, d.Why))
+		}
+		if more := len(all) - len(parts); more > 0 {
+			parts = append(parts, fmt.Sprintf("and %d more", more))
+		}
+		stats["denied_token_"+string(role)] = strings.Join(parts, ", ")
+	}
+	return stats
+}
+
+func denialGauges(set telemetry.Set, denials []local.Denial) {
+	roles := byRole(denials)
+	for _, role := range local.Roles {
+		set("agent.sync.denied", "Records that this agent cannot sync with their own ACL token, by the token's role.",
+			float64(len(roles[role])), telemetry.Label{Name: "token", Value: string(role)})
+	}
+}
