@@ -116,7 +116,8 @@ type lister struct {
 	kinds   uint32   // a bit for each
 	budgets []budget // with their wanted queues
 	queues  []queue
-	hosts   map[string]bool // the nodes that have the wanted service now
+	until   [queueCount]uint64 // see readableUntil
+	hosts   map[string]bool    // the nodes that have the wanted service now
 	limit   int
 	forward bool
 	hidden  bool // a record was left out for the client's permissions
@@ -138,6 +139,9 @@ func newLister(r *reader, h *history, q *HistoryQuery) *lister {
 		if !slices.Contains(l.queues, b.queues[0]) && (historyKind(i) != kindKey || q.Service+q.Node == "") {
 			l.budgets, l.queues = append(l.budgets, b), append(l.queues, b.queues...)
 		}
+	}
+	for _, queue := range l.queues {
+		l.until[queue] = l.readableUntil(queue)
 	}
 	if q.Service != "" && q.reads(acl.Service, q.Service) {
 		l.hosts = r.hosts(q.Service)
@@ -176,8 +180,14 @@ func (l *lister) reach() (one, all Moment) {
 	return one, all
 }
 
-// bounds are the first and the last index that the query asks for in a queue.
+// bounds are the first and the last index in a queue that can have a record for the page.
 func (l *lister) bounds(q queue) (from, to uint64) {
+	from, to = l.asked(q)
+	return from, min(to, l.until[q])
+}
+
+// asked are the first and the last index that the query asks for in a queue.
+func (l *lister) asked(q queue) (from, to uint64) {
 	from, to = l.From.Index, cmp.Or(l.To.Index, lastIndex)
 	if !l.From.Time.IsZero() {
 		from = l.r.indexAt(l.h, q, l.From.Time.Add(-time.Nanosecond)) + 1
@@ -199,6 +209,7 @@ func (l *lister) fill(page *HistoryPage) {
 	found := map[uint64]tally{}
 	for _, q := range l.queues {
 		l.survey(q, found)
+		l.noteHidden(q)
 	}
 	indexes := slices.Sorted(maps.Keys(found))
 	if !l.forward {

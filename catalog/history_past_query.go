@@ -92,10 +92,10 @@ const wholeList = math.MaxInt
 
 // PastPage is Page for past keys. It takes the window that it has returned for another page of the same list, or nil.
 func PastPage(view View, rights *Rights, now time.Time, q *PastQuery, size int, w *PastWindow) (Answer, *PastWindow, error) {
-	own := q.AsSeenBy(rights).(*PastQuery)
-	if _, err := Redact(rights, now, own, Answer{}); err != nil {
+	if err := Admit(rights, now, q); err != nil {
 		return Answer{}, nil, err
 	}
+	own := q.AsSeenBy(rights).(*PastQuery)
 	l := pastLister{PastQuery: own, r: &reader{view: view}, size: size, window: w}
 	a := l.list(q.From)
 	if l.r.err != nil {

@@ -57,6 +57,15 @@ func (l lineage) view(r store.Reader) catalog.View {
 	return r
 }
 
+// restoredView is a snapshot that knows the floor of its lineage.
+type restoredView struct {
+	*rangedView
+	floor uint64
+}
+
+// RestoreIndex implements catalog.Restored.
+func (v restoredView) RestoreIndex() uint64 { return v.floor }
+
 // txn is the catalog's state in a batch.
 func (l lineage) txn(b store.Batch) catalog.Txn {
 	if l.upper {

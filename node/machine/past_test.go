@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"concord/acl"
 	"concord/catalog"
 )
 
@@ -126,4 +127,66 @@ func TestWindowsOfPastKeysAreBounded(t *testing.T) {
 	}
 	require.LessOrEqual(t, kept, maxWindowBytes)
 	require.Nil(t, g.lists.open["0"].window, "it was read first")
+}
+
+// A client does not cause a scan of records of which it may read none.
+func TestHistoryChecksThePermissionFirst(t *testing.T) {
+	t.Parallel()
+	g, at := churned(t)
+	g.apply(meshEntry(t))
+	for i := range 500 {
+		g.apply(&catalog.Register{Node: fmt.Sprint("n", i), Address: "192.0.2.1",
+			Check: &catalog.HealthCheck{CheckID: "c", Status: catalog.HealthCritical}})
+		g.policy([]acl.Level{acl.Denied, acl.MayRead}[i%2])
+	}
+	hidden := catalog.KeyScope{Key: "z/", Prefix: true}
+	for _, c := range []struct {
+		query  catalog.Query
+		denied bool
+	}{
+		{&catalog.HistoryQuery{Names: hidden}, false},
+		{&catalog.HistoryQuery{Names: catalog.KeyScope{Key: "z/01"}, After: at.Index}, false},
+		{&catalog.HistoryQuery{Kinds: catalog.HistoryKinds[1:]}, false},
+		{&catalog.HistoryQuery{Accessor: tokenID}, true},
+		{&catalog.PastQuery{Scope: hidden, At: at}, false},
+		{&catalog.PastQuery{Scope: catalog.KeyScope{Key: "z"}, At: at}, true},
+		{&catalog.RevertQuery{Revert: catalog.RevertKeys{Scope: catalog.KeyScope{Key: "k"}, At: at}}, true},
+	} {
+		for _, client := range []catalog.Client{{}, g.client} {
+			require.Less(t, readsOf(g.Machine, func() {
+				a, _, err := g.ReadFor(client, time.Now(), c.query)
+				require.Equal(t, c.denied, err != nil, "%+v: %v", c.query, err)
+				require.Equal(t, !c.denied && client == g.client, a.Filtered, "%+v", c.query)
+			}), 50, "%+v", c.query)
+		}
+	}
+	require.Less(t, readsOf(g.Machine, func() {
+		a, _, err := g.ReadFor(catalog.Client{}, time.Now(), &catalog.HistoryQuery{})
+		require.NoError(t, err)
+		require.Len(t, a.Value.(*catalog.HistoryPage).Records, 1, "everybody may read that entry")
+	}), 50)
+	a, _, err := g.ReadFor(g.client, time.Now(), &catalog.HistoryQuery{Names: catalog.KeyScope{Key: "k/01"}})
+	require.NoError(t, err)
+	require.False(t, a.Filtered, "no hidden record has that name")
+}
+
+// The records of an entry stay readable when a restore has removed its topic.
+func TestPublicRecordsSurviveARestore(t *testing.T) {
+	t.Parallel()
+	g := newGuarded(t)
+	g.apply(&catalog.TendHistory{Found: true})
+	before := save(t, g.Machine, "a")
+	g.apply(meshEntry(t))
+	for _, c := range before.steps("a", 1) {
+		require.Empty(t, step(t, g.Machine, c).Err)
+	}
+	a, _, err := g.ReadFor(catalog.Client{}, time.Now(), &catalog.HistoryQuery{})
+	require.NoError(t, err)
+	require.Len(t, a.Value.(*catalog.HistoryPage).Records, 1)
+}
+
+func meshEntry(t *testing.T) catalog.Command {
+	c := &catalog.WriteConfigEntry{Entry: catalog.ConfigEntry{Kind: "mesh", Name: "mesh", Text: `{"Kind":"mesh"}`}}
+	require.NoError(t, catalog.Prepare(c))
+	return c
 }

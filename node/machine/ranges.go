@@ -144,7 +144,7 @@ func (rs *ranges) learn(found bounded, few bool, applied uint64) {
 
 // over returns a view that finds the last change of keys with the help of the ranges. The given one is a snapshot of
 // the state of an index.
-func (rs *ranges) over(view catalog.View, applied uint64) catalog.View {
+func (rs *ranges) over(view catalog.View, applied uint64) *rangedView {
 	return &rangedView{view, rs, applied}
 }
 

@@ -18,8 +18,8 @@ func (m *Machine) ReadFor(c catalog.Client, now time.Time, q catalog.Query) (cat
 		if err != nil {
 			return catalog.Answer{}, applied, err
 		}
-		if rights.Value.(*catalog.Rights) == nil {
-			return catalog.Answer{}, applied, catalog.ErrNoToken
+		if err := catalog.Admit(rights.Value.(*catalog.Rights), now, q); err != nil {
+			return catalog.Answer{}, applied, err
 		}
 	}
 	if catalog.IsPersonal(q) {
