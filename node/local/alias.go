@@ -97,9 +97,12 @@ func (l *State) pollAlias(c *check) {
 		l.timers.set(again, l.now+aliasBusy)
 		return
 	}
-	id := l.sync.nextID()
+	id, token := l.sync.nextID(), l.tokens.Agent
+	if l.sync.deniedReads > 0 { // otherwise the alias would keep its last status for good
+		token, _ = l.checkToken(c)
+	}
 	l.sync.polls[id] = c.def
-	l.out.Requests = append(l.out.Requests, Op{ID: id, Token: l.tokens.Agent, Queries: []catalog.Query{
+	l.out.Requests = append(l.out.Requests, Op{ID: id, Token: token, Queries: []catalog.Query{
 		&catalog.NodeServicesQuery{Node: c.def.AliasNode},
 		&catalog.NodeChecksQuery{Node: c.def.AliasNode},
 	}})

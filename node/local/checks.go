@@ -85,7 +85,10 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 		*c = check{flight: c.flight, moved: c.moved}
 	default: // a check that is registered again must not flap
 		record.Status, record.Output, record.ExposedPort = c.record.Status, c.record.Output, c.record.ExposedPort
-		c.inSync = c.inSync && sameCheck(&c.record, &record)
+		c.inSync, c.denied = c.inSync && sameCheck(&c.record, &record), nil
+		if !sameCheck(&c.record, &record) {
+			c.stored = ""
+		}
 		l.leaveService(c)
 		if c.bundled && c.record.ServiceID != "" && (!bundled || keyOf(c.record.ServiceID) != keyOf(record.ServiceID)) {
 			l.persistService(keyOf(c.record.ServiceID))
@@ -182,7 +185,7 @@ func (l *State) dropCheck(id key) {
 	}
 	l.forgetAlias(id)
 	l.runnersDirty[id] = struct{}{}
-	c.deleted, c.inSync, c.deferred = true, false, false
+	c.deleted, c.inSync, c.deferred, c.attempts = true, false, false, attempts{}
 	l.enqueue(c.group())
 	l.aliasesStale = true
 }
@@ -264,6 +267,9 @@ func (l *State) putStatus(c *check, status, output string) {
 		return
 	}
 	onlyOutput := c.record.Status == status
+	if !onlyOutput {
+		c.denied = nil
+	}
 	c.record.Status, c.record.Output = status, output
 	l.aliasesStale = true
 	if onlyOutput && !fails && c.inSync && l.cfg.CheckUpdateInterval > 0 {

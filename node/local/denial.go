@@ -1,22 +1,30 @@
 package local
 
-import "concord/catalog"
+import (
+	"fmt"
 
-// Role says which of an agent's tokens is meant. The agent's own have the names of the keys in acl.tokens.
+	"concord/catalog"
+)
+
+// Role says which of an agent's tokens is meant.
 type Role string
 
-// The roles.
+// The agent's own tokens have the names of their keys in acl.tokens. The others came with a registration.
 const (
-	RoleAgent Role = "agent"
+	RoleAgent      Role = "agent"
+	RoleDefault    Role = "default"
+	RoleConfigured Role = "config_file_service_registration"
+	RoleService    Role = "service"
+	RoleCheck      Role = "check"
 )
 
 // Roles lists all roles.
-var Roles = []Role{RoleAgent}
+var Roles = []Role{RoleAgent, RoleDefault, RoleConfigured, RoleService, RoleCheck}
 
 // Denial says that the servers deny a token what the agent needs it for.
 type Denial struct {
 	Role Role
-	// Subject is what the agent could not sync with it, such as: service "web".
+	// Subject is what the agent could not sync with it, such as: the service "web".
 	Subject string
 	// Why is the servers' reason. It may have the token's accessor, but never its secret.
 	Why string
@@ -24,9 +32,37 @@ type Denial struct {
 
 // Denials lists the tokens that were denied when they were last used, and that nobody has replaced since.
 func (l *State) Denials() (all []Denial) {
-	// An agent may run without a token of its own.
-	if why := l.sync.agentDenial; why != "" && l.tokens.Agent != catalog.Fingerprint("") {
-		all = append(all, Denial{RoleAgent, "its node", why})
+	listed := map[Denial]bool{}
+	add := func(a *attempts, token string, role Role, subject, id string) {
+		if a.denial == "" || a.of != token {
+			return
+		}
+		if d := (Denial{Role: role, Subject: fmt.Sprintf("the %s %q", subject, cut(id, maxLogged))}); !listed[d] {
+			listed[d], d.Why = true, a.denial
+			all = append(all, d)
+		}
+	}
+	for _, id := range sortedKeys(l.services) {
+		s := l.services[id]
+		if own, role := l.serviceToken(s); !s.deleted {
+			add(&s.attempts, own, role, "service", s.record.ID)
+		}
+		add(&s.removal, l.tokens.Agent, RoleAgent, "removal of the service", s.record.ID)
+	}
+	for _, id := range sortedKeys(l.checks) {
+		c := l.checks[id]
+		switch own, role := l.checkToken(c); {
+		case c.deleted:
+			add(&c.attempts, l.tokens.Agent, RoleAgent, "removal of the check", c.record.CheckID)
+		case role != RoleCheck && c.record.ServiceID != "":
+			add(&c.attempts, own, role, "service", c.record.ServiceID)
+		default:
+			add(&c.attempts, own, role, "check", c.record.CheckID)
+		}
+	}
+	// An agent may run without a token of its own, as long as it does not need one.
+	if why := l.sync.agentDenial; why != "" && (len(all) > 0 || l.tokens.Agent != catalog.Fingerprint("")) {
+		all = append([]Denial{{RoleAgent, "its node", why}}, all...)
 	}
 	return all
 }
@@ -38,5 +74,40 @@ func (l *State) agentDenied(message, why string) {
 	if l.now-l.sync.refusalTold >= refusalSpacing {
 		l.sync.refusalTold = l.now
 		l.log(LevelWarn, message, "node", l.cfg.Node, "token", RoleAgent, "error", why)
+	}
+}
+
+// denied notes that the token of a write may not do it, so that the next token gets its turn. If none is left, the
+// write waits for the next full sync, because only an operator can allow it.
+func (l *State) denied(f *flight, why string) {
+	note := func(a *attempts, own string, role Role, message, kind string, id key) {
+		if a.denied = append(a.denied, f.token); f.token == own {
+			a.denial, a.of = why, own
+			l.log(LevelWarn, message+" blocked by ACLs", kind, id, "token", role, "error", why)
+		}
+	}
+	s := l.services[f.group.id]
+	switch {
+	case f.group.kind == groupNode:
+		l.agentDenied("Node info update blocked by ACLs", why)
+	case f.removed != "":
+		if c := l.checks[f.removed]; c != nil && c.deleted {
+			note(&c.attempts, l.tokens.Agent, RoleAgent, "Check deregistration", "check", f.removed)
+		}
+	case f.removes():
+		note(&s.removal, l.tokens.Agent, RoleAgent, "Service deregistration", "service", f.group.id)
+	case f.service == nil:
+		for i := range f.checks {
+			if c := l.check(keyOf(f.checks[i].CheckID)); c != nil {
+				own, role := l.checkToken(c)
+				note(&c.attempts, own, role, "Check registration", "check", c.key())
+			}
+		}
+	case !l.withoutCode(f, why):
+		own, role := l.serviceToken(s)
+		note(&s.attempts, own, role, "Service registration", "service", f.group.id)
+		if _, left := s.next(l.tokensToRegister(s)); !left {
+			l.sync.await.over(f.group)
+		}
 	}
 }

@@ -90,6 +90,7 @@ func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 	}
 	for _, id := range sortedKeys(l.services) {
 		s, there := l.services[id], stored[id]
+		s.denied, s.removal, s.absent, s.stranded = nil, attempts{}, false, false
 		switch {
 		case s.deleted: // also if it is not in the answer, where ACLs may hide it
 		case there == nil: // if the agent could not look, it must not overwrite tags that others may have changed
@@ -101,8 +102,8 @@ func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 				l.renameInChecks(s)
 				l.out.ServicesChanged = true
 			}
-			s.plain = false // the token may have got the permission
-			s.inSync = sameService(&s.record, there)
+			s.plain = false                                            // the token may have got the permission
+			s.inSync = sameService(&s.record, there) && s.denial == "" // a write tells whether the token works again
 		}
 		if !s.inSync {
 			l.enqueue(group{groupService, id})
@@ -124,6 +125,8 @@ func (l *State) compareChecks(list []*catalog.HealthCheck) {
 	}
 	for _, id := range sortedKeys(l.checks) {
 		c, there := l.checks[id], stored[id]
+		c.denied = nil
+		c.noteStored(there)
 		c.moved = there != nil && keyOf(c.record.ServiceID) != keyOf(there.ServiceID)
 		switch {
 		case c.deleted:
@@ -145,5 +148,5 @@ func (l *State) compareCheck(c *check, there *catalog.HealthCheck) {
 		return
 	}
 	l.settleOutput(c)
-	c.inSync = sameCheck(&c.record, there)
+	c.inSync = sameCheck(&c.record, there) && c.denial == "" // a write tells whether the token works again
 }

@@ -63,6 +63,11 @@ type service struct {
 	deleted    bool
 	inSync     bool
 	plain      bool // the catalog gets it without the code of its proxy, which the token may not bring
+	absent     bool // since the last full sync it was withdrawn, or the catalog has said that it lacks it
+	stranded   bool // since the last full sync the log has said that it cannot be withdrawn
+
+	attempts          // to register it
+	removal  attempts // to deregister or withdraw it
 }
 
 // check is the entry of a check. It outlives the check until the catalog has forgotten that.
@@ -77,6 +82,9 @@ type check struct {
 	untried    bool   // nothing has set its status since it was added
 	moved      bool   // the catalog may have it as a check of another service
 	flight     uint64 // the Op that carries it, or 0
+	stored     string // its status in the catalog; empty: not known, or the catalog has another definition
+
+	attempts // to register it or, once it is deleted, to deregister it
 
 	successes, failures int // results in a row; at first as many as it takes
 	critical            bool

@@ -77,7 +77,11 @@ func sameCheck(a, b *catalog.HealthCheck) bool {
 }
 
 func sameButOutput(a, b *catalog.HealthCheck) bool {
-	return a.CheckID == b.CheckID && a.Name == b.Name && a.Status == b.Status && a.Notes == b.Notes &&
+	return a.Status == b.Status && sameButResult(a, b)
+}
+
+func sameButResult(a, b *catalog.HealthCheck) bool {
+	return a.CheckID == b.CheckID && a.Name == b.Name && a.Notes == b.Notes &&
 		a.ServiceID == b.ServiceID && a.ServiceName == b.ServiceName && a.Type == b.Type &&
 		a.Interval == b.Interval && a.Timeout == b.Timeout && a.ExposedPort == b.ExposedPort &&
 		reflect.DeepEqual(a.Definition, b.Definition)

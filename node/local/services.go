@@ -134,6 +134,7 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 		s.inSync = false
 	}
 	s.record, s.def, s.fromConfig, s.deleted = record, def, fromConfig, false
+	s.denied, s.removal = nil, attempts{}
 	l.enqueue(group{groupService, id})
 	l.noteExposing(id)
 	l.dropOtherChecks(id, checks, k)
@@ -188,7 +189,7 @@ func (l *State) RemoveService(now time.Duration, id string) error {
 
 func (l *State) dropService(id key) {
 	s := l.services[id]
-	s.deleted, s.inSync = true, false
+	s.deleted, s.inSync, s.removal = true, false, attempts{}
 	for _, checkID := range slices.Clone(l.members[id]) {
 		if l.check(checkID) != nil {
 			l.dropCheck(checkID)

@@ -48,6 +48,7 @@ type syncer struct {
 	deniedReads int           // full syncs in a row that could not read the catalog with the agent's token
 	resendAt    time.Duration // from when such a full sync writes everything again
 	agentDenial string        // why the agent's token was denied; empty: it works
+	unseen      []key         // checks of the node that failed when no token was left to write them
 
 	nodeInSync  bool
 	nodeRefused bool          // since the last full sync
@@ -68,6 +69,9 @@ type flight struct {
 	service *catalog.NodeService
 	checks  []catalog.HealthCheck
 	removed key // the check it removes
+	token   string
+
+	withdraws bool // it removes a service that the agent keeps
 }
 
 // removes tells whether a write is a deregistration.
@@ -166,7 +170,7 @@ func (l *State) dispatch() {
 		if len(s.flights) == 0 {
 			s.wantFull, s.reading = false, true
 			l.timers.clear(timerKey{kind: timerFullSync})
-			l.send(&flight{read: true}, nil, &catalog.NodeServicesQuery{Node: l.cfg.Node},
+			l.send(&flight{read: true, token: l.tokens.Agent}, nil, &catalog.NodeServicesQuery{Node: l.cfg.Node},
 				&catalog.NodeChecksQuery{Node: l.cfg.Node})
 		}
 		return
@@ -195,7 +199,7 @@ func (l *State) dispatch() {
 // claim registers the node. Until the catalog accepts that, this agent must change nothing under its name, which may be
 // that of another node.
 func (l *State) claim() {
-	s, f := &l.sync, &flight{group: group{kind: groupNode}}
+	s, f := &l.sync, &flight{group: group{kind: groupNode}, token: l.tokens.Agent}
 	if !s.nodeRefused && !s.busy[f.group] && len(s.flights) < l.cfg.MaxInFlight {
 		s.busy[f.group] = true
 		l.send(f, l.registration(f))
@@ -211,87 +215,8 @@ func (l *State) send(f *flight, cmd catalog.Command, queries ...catalog.Query) {
 	if f.removed != "" {
 		l.checks[f.removed].flight = id
 	}
-	l.out.Requests = append(l.out.Requests, Op{ID: id, Token: l.tokenFor(f), Command: cmd, Queries: queries,
+	l.out.Requests = append(l.out.Requests, Op{ID: id, Token: f.token, Command: cmd, Queries: queries,
 		For: l.sync.await.causes[f.group]})
-}
-
-// change returns the next command that brings a group in sync, or nil if it is in sync.
-func (l *State) change(g group) (catalog.Command, *flight) {
-	f := &flight{group: g}
-	switch g.kind {
-	case groupNode: // claim does it
-		return nil, nil
-	case groupService:
-		s := l.services[g.id]
-		if s != nil && s.deleted {
-			return l.deregistration(s.record.ID, ""), f
-		}
-		if cmd := l.removal(f, l.members[g.id]); cmd != nil {
-			return cmd, f
-		}
-		if s != nil && !s.inSync {
-			f.service = s.public()
-		}
-		f.checks = l.outOfSync(g, l.members[g.id], f.service != nil)
-	case groupCheck:
-		if cmd := l.removal(f, []key{g.id}); cmd != nil {
-			return cmd, f
-		}
-		f.checks = l.outOfSync(g, []key{g.id}, false)
-	}
-	if f.service == nil && len(f.checks) == 0 {
-		return nil, nil
-	}
-	return l.registration(f), f
-}
-
-// removal returns the command that removes the first check that has to go.
-func (l *State) removal(f *flight, ids []key) catalog.Command {
-	for _, id := range ids {
-		if c := l.checks[id]; c != nil && c.deleted && c.flight == 0 && c.group() == f.group {
-			f.removed = id
-			return l.deregistration("", c.record.CheckID)
-		}
-	}
-	return nil
-}
-
-// outOfSync returns the checks that have to be registered. If there are any, it adds those whose output is deferred,
-// because that costs nothing more.
-func (l *State) outOfSync(g group, ids []key, some bool) []catalog.HealthCheck {
-	var changed []catalog.HealthCheck
-	for _, id := range ids {
-		if c := l.check(id); c != nil && c.flight == 0 && c.group() == g && (!c.inSync || c.deferred) {
-			some = some || !c.inSync
-			changed = append(changed, c.record)
-		}
-	}
-	if !some {
-		return nil
-	}
-	return changed
-}
-
-func (l *State) deregistration(serviceID, checkID string) *catalog.Deregister {
-	return &catalog.Deregister{Datacenter: l.cfg.Datacenter, Node: l.cfg.Node, NodeID: l.cfg.NodeID,
-		ServiceID: serviceID, CheckID: checkID}
-}
-
-// A registration always has the node, too. So the catalog checks which node has the name.
-func (l *State) registration(f *flight) *catalog.Register {
-	r := &catalog.Register{
-		ID: l.cfg.NodeID, Node: l.cfg.Node, Address: l.cfg.Address, Datacenter: l.cfg.Datacenter,
-		TaggedAddresses: l.cfg.TaggedAddresses, NodeMeta: l.cfg.Meta,
-		Service: f.service,
-	}
-	if f.group.kind != groupNode && l.sync.nodeDenied {
-		r.SkipNodeUpdate, r.NodeID = true, l.cfg.NodeID
-	}
-	for i := range f.checks {
-		record := f.checks[i]
-		r.Checks = append(r.Checks, &record)
-	}
-	return r
 }
 
 // Replied ends the Op with this ID.
@@ -345,7 +270,10 @@ func (l *State) changed(f *flight, reply Reply) {
 	case reply.Result.Denied:
 		l.denied(f, reply.Result.Err)
 		return
-	case reply.Result.Err != "" && !(f.removes() && isMissing(reply.Result.Err)):
+	case isMissing(reply.Result.Err) && !f.removes():
+		l.serviceMissing(f, reply.Result.Err)
+		return
+	case reply.Result.Err != "" && !isMissing(reply.Result.Err):
 		l.refused(f, reply.Result.Err)
 		return
 	}
@@ -359,6 +287,10 @@ func (l *State) changed(f *flight, reply Reply) {
 		}
 	case !f.removes():
 		l.registered(f)
+	case f.withdraws:
+		l.log(LevelWarn, "Withdrew a failing service from the catalog, because no token may mark it critical",
+			"service", f.group.id)
+		l.serviceRemoved(f.group.id)
 	default:
 		l.log(LevelInfo, "Deregistered service", "service", f.group.id)
 		l.serviceRemoved(f.group.id)
@@ -379,12 +311,16 @@ func (l *State) registered(f *flight) {
 	}
 	if f.service != nil {
 		s := l.services[f.group.id]
-		s.inSync = !s.deleted && sameService(s.public(), f.service)
+		s.inSync, s.absent = !s.deleted && sameService(s.public(), f.service), false
+		own, _ := l.serviceToken(s)
+		s.accepted(f.token, own)
 		l.log(LevelInfo, "Synced service", "service", f.group.id)
 	}
 	for i := range f.checks {
 		sent := &f.checks[i]
 		if c := l.check(keyOf(sent.CheckID)); c != nil {
+			own, _ := l.checkToken(c)
+			c.accepted(f.token, own)
 			l.checkIsAt(c, sent)
 			l.log(LevelDebug, "Synced check", "check", sent.CheckID)
 		}
@@ -394,6 +330,7 @@ func (l *State) registered(f *flight) {
 // checkIsAt notes the catalog's record of a check.
 func (l *State) checkIsAt(c *check, stored *catalog.HealthCheck) {
 	c.moved = keyOf(c.record.ServiceID) != keyOf(stored.ServiceID)
+	c.noteStored(stored)
 	switch {
 	case sameCheck(&c.record, stored):
 		l.settleOutput(c)
@@ -406,6 +343,22 @@ func (l *State) checkIsAt(c *check, stored *catalog.HealthCheck) {
 	}
 }
 
+// noteStored remembers the status in the catalog's record of a check, which may be nil.
+func (c *check) noteStored(there *catalog.HealthCheck) {
+	if c.stored = ""; there != nil && sameButResult(&c.record, there) {
+		c.stored = there.Status
+	}
+}
+
+// serviceMissing takes the refusal of checks whose service the catalog lacks. That is expected if the service could not
+// be registered.
+func (l *State) serviceMissing(f *flight, why string) {
+	expected := !l.services[f.group.id].inSync
+	if l.serviceRemoved(f.group.id); !expected {
+		l.refused(f, why)
+	}
+}
+
 // serviceRemoved notes that the catalog has neither the service nor any of its checks. A check that moved to this
 // service may still be there under another one, and has to be removed by itself.
 func (l *State) serviceRemoved(id key) {
@@ -413,6 +366,7 @@ func (l *State) serviceRemoved(id key) {
 	for _, checkID := range slices.Clone(l.members[id]) {
 		switch c := l.checks[checkID]; {
 		case !c.deleted:
+			c.stored = ""
 			l.touch(c)
 		case c.flight == 0 && !c.moved:
 			l.purgeCheck(c)
@@ -422,7 +376,7 @@ func (l *State) serviceRemoved(id key) {
 		delete(l.services, id)
 		return
 	}
-	s.inSync = false
+	s.inSync, s.absent, s.removal = false, true, attempts{}
 }
 
 // refused tries again later with the whole group. Most refusals come because the catalog lost something that the record

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"slices"
 	"time"
 
 	"concord/catalog"
@@ -30,72 +31,97 @@ func (l *State) SetTokens(now time.Duration, t Tokens) {
 	l.settle()
 }
 
-// tokenFor is the token for a request.
-func (l *State) tokenFor(f *flight) string {
-	s := l.services[f.group.id]
-	own := []byte(nil)
-	if f.group.kind == groupService && s != nil {
-		own = s.def.Token
-	}
-	switch {
-	case f.read, f.group.kind == groupNode:
-		return l.tokens.Agent
-	case f.service == nil && len(f.checks) == 0:
-		// The token of a service may be gone before the service is. So the agent's comes first, and both take turns.
-		if len(own) > 0 && l.sync.refusals[f.group]%2 == 1 {
-			return string(own)
+// attempts has the servers' denials of the writes of one record. Each write has a list of tokens, which are tried in
+// turn.
+type attempts struct {
+	denied []string // these tokens wait for the next change or full sync
+	denial string   // why the token that should work does not; empty: it does
+	of     string   // that token
+}
+
+// next returns the first of the tokens that was not denied.
+func (a *attempts) next(tokens []string) (token string, ok bool) {
+	for _, t := range tokens {
+		if !slices.Contains(a.denied, t) {
+			return t, true
 		}
-		return l.tokens.Agent
-	case f.service != nil:
-		return l.tokenOr(own, s.fromConfig)
 	}
-	c := l.checks[keyOf(f.checks[0].CheckID)]
+	return "", false
+}
+
+// accepted notes that a write with a token has succeeded; own is the token that should work.
+func (a *attempts) accepted(token, own string) {
+	if token == own {
+		a.denial = ""
+	}
+}
+
+// serviceToken is the token with which a service was registered, or the agent's token for those without one.
+func (l *State) serviceToken(s *service) (string, Role) { return l.tokenOr(s.def.Token, s.fromConfig) }
+
+// checkToken is the same for a check. One without a token has that of its service.
+func (l *State) checkToken(c *check) (string, Role) {
 	if len(c.def.Token) > 0 {
-		own = c.def.Token
+		return string(c.def.Token), RoleCheck
 	}
-	return l.tokenOr(own, c.fromConfig)
+	if s := l.services[keyOf(c.record.ServiceID)]; s != nil {
+		return l.tokenOr(s.def.Token, c.fromConfig)
+	}
+	return l.tokenOr(nil, c.fromConfig)
 }
 
-func (l *State) tokenOr(own []byte, fromConfig bool) string {
+func (l *State) tokenOr(ofService []byte, fromConfig bool) (string, Role) {
 	switch {
-	case len(own) > 0:
-		return string(own)
+	case len(ofService) > 0:
+		return string(ofService), RoleService
 	case fromConfig:
-		return l.tokens.Configured
+		return l.tokens.Configured, RoleConfigured
 	}
-	return l.tokens.Default
+	return l.tokens.Default, RoleDefault
 }
 
-// denied leaves a change for the next full sync, because only an operator can allow it. If the agent may not write its
-// node, it can still write services under the node that the catalog has.
-func (l *State) denied(f *flight, why string) {
-	if f.service != nil && l.withoutCode(f) {
-		return
+// tokensToRegister may write a service. The agent lends it none of its own, or a revoked token could still publish an
+// address.
+func (l *State) tokensToRegister(s *service) []string {
+	own, _ := l.serviceToken(s)
+	return []string{own}
+}
+
+// tokensToUpdate may write a check. The agent lends other tokens only to report a failure, or the status of a check
+// that the catalog has accepted.
+func (l *State) tokensToUpdate(c *check) []string {
+	own, _ := l.checkToken(c)
+	if !l.fails(c) && c.stored == "" {
+		return []string{own}
 	}
-	what := "registration"
-	if f.service == nil && len(f.checks) == 0 {
-		what = "deregistration"
-		l.sync.refusals[f.group]++ // for tokenFor
+	return append([]string{own}, l.spareTokens(keyOf(c.record.ServiceID))...)
+}
+
+// tokensToRemove may deregister a service with these checks, or only the checks. The agent's token comes first, because
+// that of a service is often gone before the service is.
+func (l *State) tokensToRemove(serviceID key, checks ...key) []string {
+	tokens := []string{l.tokens.Agent}
+	for _, id := range checks {
+		if own := l.checks[id].def.Token; len(own) > 0 {
+			tokens = append(tokens, string(own))
+		}
 	}
-	switch {
-	case f.group.kind == groupNode:
-		l.agentDenied("Node info update blocked by ACLs", why)
-		return
-	case f.removed != "":
-		l.log(LevelWarn, "Check deregistration blocked by ACLs", "check", f.removed, "error", why)
-	case f.service == nil && len(f.checks) > 0:
-		l.log(LevelWarn, "Check registration blocked by ACLs", "check", f.checks[0].CheckID, "error", why)
-	default:
-		l.log(LevelWarn, "Service "+what+" blocked by ACLs", "service", f.group.id, "error", why)
+	return append(tokens, l.spareTokens(serviceID)...)
+}
+
+// spareTokens are the token of a service, if there is one, and the agent's.
+func (l *State) spareTokens(serviceID key) (tokens []string) {
+	if s := l.services[serviceID]; s != nil && len(s.def.Token) > 0 {
+		tokens = append(tokens, string(s.def.Token))
 	}
-	l.unqueue(f.group)
+	return append(tokens, l.tokens.Agent, l.tokens.Configured, l.tokens.Default)
 }
 
 // withoutCode registers a service again, but without the code of its proxy if that may be what the servers denied. So
 // others find the service, and its own proxy still gets the code from this agent.
-func (l *State) withoutCode(f *flight) bool {
+func (l *State) withoutCode(f *flight, why string) bool {
 	s := l.services[f.group.id]
-	if s == nil || s.plain || len(f.service.Proxy.Code()) == 0 {
+	if s.plain || len(f.service.Proxy.Code()) == 0 || why == catalog.ErrNoToken.Error() {
 		return false
 	}
 	s.plain = true

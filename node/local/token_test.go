@@ -62,7 +62,8 @@ func TestTokensOfRequests(t *testing.T) {
 	require.NoError(t, s.l.LoadConfigServices(0, []ServiceDefinition{{Name: "db"}}, nil))
 	require.NoError(t, s.l.AddService(0, ServiceDefinition{Name: "web", Token: []byte("web")}))
 	require.NoError(t, s.l.AddService(0, ServiceDefinition{Name: "api"}))
-	require.NoError(t, s.l.AddCheck(0, CheckDefinition{Name: "disk", TTL: time.Hour, Token: []byte("ops")}))
+	require.NoError(t, s.l.AddCheck(0, CheckDefinition{Name: "disk", TTL: time.Hour, Token: []byte("ops"),
+		Status: catalog.HealthPassing}))
 	s.l.Tick(0)
 	require.Equal(t, []string{"agent node", "files db", "web web", "any api", "ops disk"}, s.serve())
 	require.Empty(t, s.serve(), "what is denied waits")
@@ -76,10 +77,7 @@ func TestTokensOfRequests(t *testing.T) {
 
 	s.may = map[string]bool{"web": true} // the agent's token comes first, and then that of the service
 	require.NoError(t, s.l.RemoveService(0, "web"))
-	require.Equal(t, []string{"agent -web"}, s.serve())
-	s.l.enqueue(group{groupService, "web"})
-	s.l.settle()
-	require.Equal(t, []string{"web -web"}, s.serve())
+	require.Equal(t, []string{"agent -web", "web -web"}, s.serve())
 }
 
 // A service whose token may not bring code into proxies is in the catalog all the same, without the code. This agent

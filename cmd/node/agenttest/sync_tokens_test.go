@@ -3,6 +3,8 @@ package agenttest
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -96,7 +98,7 @@ func TestChangesReachTheCatalogWithoutTheAgentsToken(t *testing.T) {
 				a.putAs(web, "check/fail/service:fails", "")
 				a.awaitHealthy(syncBound, "leaves", "new", "stays")
 				a.putAs(web, "service/deregister/leaves", "")
-				a.awaitHealthy(3*time.Minute, "new", "stays")
+				a.awaitHealthy(syncBound, "new", "stays")
 				require.Regexp(w, `blocked by ACLs.*token=agent`, a.Log())
 				require.NotContains(w, a.Log(), own.SecretID)
 
@@ -139,5 +141,74 @@ func TestAntiEntropyWithoutTheAgentsToken(t *testing.T) {
 		a.putAs(web, "check/fail/service:lost", "")
 		a.awaitHealthy(syncBound)
 		require.Contains(w, a.deniedTokens(), "agent token")
+	})
+}
+
+// An agent token that may write the service keeps its status up to date. One that may only write the node withdraws it.
+func TestFailingInstanceWhoseTokenIsGone(t *testing.T) {
+	t.Parallel()
+	for name, rules := range map[string]string{"marked": nodeRules + serviceRules, "withdrawn": nodeRules} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			Run(t, func(w *World) {
+				a := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true}).Clients[0]
+				a.run("acl", "set-agent-token", "agent", a.grant("agent", rules, "").SecretID)
+				a.Put("/v1/agent/token/config_file_service_registration", `{"Token": ""}`)
+				old, other := a.grant("old", serviceRules, ""), a.grant("other", serviceRules, "")
+				const definition = `{"Name": "web", "ID": "fails", "Port": 80, "Check": {"TTL": "20s", "Status": "passing"},
+					"Connect": {"SidecarService": {"Check": {"AliasService": "fails"}}}}`
+				a.putAs(old, "service/register", definition)
+				a.registerWeb(old, "stays", "1h")
+				a.registerWeb(other, "other", "1h")
+				a.awaitHealthy(syncBound, "fails", "other", "stays")
+				a.awaitLen("/v1/health/connect/web?passing", 1)
+				a.revoke(old)
+
+				// The agent still has the token in its cache.
+				a.registerWeb(old, "late", "1h")
+				a.awaitHealthy(20*time.Second+syncBound, "other", "stays")
+				require.Equal(w, "[]", strings.TrimSpace(a.Get("/v1/health/connect/web?passing")))
+				require.Equal(w, name == "marked", strings.Contains(a.Get("/v1/catalog/service/web"), `"fails"`))
+				a.putAs(old, "service/deregister/late", "")
+				a.awaitGauge(2, "agent.sync.denied", "service")
+				require.Regexp(w, `blocked by ACLs.*service:fails token=service`, a.Log())
+
+				advice := a.deniedTokens()
+				require.Contains(w, advice, `c1 cannot use the service token to sync the service "fails" (ACL not found)`)
+				require.Contains(w, advice, "acl token create -service-identity=NAME")
+				require.Contains(w, advice, "services register -token=SECRET FILE")
+				require.NotContains(w, a.Log()+advice, old.SecretID)
+				var fresh aclRecord
+				require.NoError(w, json.Unmarshal([]byte(a.run("acl", "token", "create", "-service-identity=web",
+					"-format=json")), &fresh))
+				file := filepath.Join(w.TempDir(), "web.json")
+				require.NoError(w, os.WriteFile(file, []byte(`{"Service": `+definition+`}`), 0o600))
+				a.run("services", "register", "-token="+fresh.SecretID, file)
+				a.putAs(fresh, "check/pass/service:fails", "")
+				a.awaitHealthy(syncBound, "fails", "other", "stays")
+				require.Empty(w, a.deniedTokens())
+				a.awaitLen("/v1/health/connect/web?passing", 1)
+			})
+		})
+	}
+}
+
+// Services and checks of the configuration have the agent's token for them, and the doctor's remedy replaces it.
+func TestConfiguredServiceWhoseTokenIsGone(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		const role = "config_file_service_registration"
+		a := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true, ClientConfig: `service { name = "web", port = 80,
+			check { ttl = "1m", status = "passing" } }`}).Clients[0]
+		files := a.grant("files", serviceRules, "")
+		a.run("acl", "set-agent-token", "agent", a.grant("agent", nodeRules, "").SecretID)
+		a.run("acl", "set-agent-token", role, files.SecretID)
+		a.awaitHealthy(syncBound, "web")
+		a.revoke(files)
+		a.awaitHealthy(time.Minute + syncBound)
+		require.Contains(w, a.deniedTokens(), "c1 cannot use the "+role+` token to sync the service "web"`)
+		a.run("acl", "set-agent-token", role, a.grant("new", serviceRules, "").SecretID)
+		a.awaitLen("/v1/catalog/service/web", 1)
+		require.Empty(w, a.deniedTokens())
 	})
 }

@@ -244,6 +244,8 @@ func faulty(t *testing.T) map[string]struct {
 			"/v1/agent/metrics", `"Gauges":[`, `"Gauges":[{"Name":"consul.a.mesh.peer_routes_ignored","Value":2},`),
 		"agent-token-denied": one("a cannot use the agent token to sync its node (ACL not found).", "/v1/agent/self",
 			`"Stats":{`, `"Stats":{"agent":{"denied_token_agent":"its node (ACL not found)"},`),
+		"service-token-denied": one("a cannot use the check token to sync the check disk.", "/v1/agent/self",
+			`"Stats":{`, `"Stats":{"agent":{"denied_token_check":"the check disk"},`),
 		"token-weak": one("a denies this token access to /v1/agent/members, so the diagnosis is incomplete.",
 			"/v1/agent/members", sound(t, "a")["/v1/agent/members"], "403"),
 	}

@@ -154,6 +154,7 @@ var rules = []rule{
 		"Migrate that datacenter, too: Concord does not federate with Consul. Until then, requests between the two fail, " +
 			"and changes of tokens and intentions are not replicated."},
 	agentTokenRule,
+	serviceTokenRule,
 	{"agents-denied", Warning, "ACLs have kept a service of a Consul agent out of the catalog in the last 15 minutes.",
 		each(deniedRegistration), nil,
 		"Give the service's token the permission. Unlike in Consul, a proxy with raw Envoy settings needs mesh:write."},

@@ -95,10 +95,20 @@ func uncheckedStrays(c *cluster) []string { return c.tokens.unchecked }
 func (v *view) servesACLs() bool { return v.self.DebugConfig.ACLsEnabled && v.leader != "" }
 
 var agentTokenRule = rule{"agent-token-denied", Warning, "The servers deny a token from acl.tokens of an agent that you " +
-	"named: it was deleted, has expired, or lacks a permission.", deniedTokens(local.RoleAgent), nil,
-	"Until you replace it, failing instances may stay in DNS. Create a token, for the agent token with " +
-		"'PROGRAM acl token create -node-identity=NODE:DATACENTER', and run 'PROGRAM acl set-agent-token ROLE SECRET' " +
-		"at that agent. Put it into acl.tokens, too, unless acl.enable_token_persistence is set."}
+	"named: it was deleted, has expired, or lacks a permission.",
+	deniedTokens(local.RoleAgent, local.RoleDefault, local.RoleConfigured), nil,
+	"Until you replace it, failing instances may stay in DNS. Create the agent token with " +
+		"'PROGRAM acl token create -node-identity=NODE:DATACENTER'; the others need write permission on what they sync. " +
+		"Run 'PROGRAM acl set-agent-token ROLE SECRET' at that agent, with the role that is named. Put the secret into " +
+		"acl.tokens, too, unless acl.enable_token_persistence is set. All requests without a token get the permissions " +
+		"of the default token, so rather register a service again with a token of its own."}
+
+var serviceTokenRule = rule{"service-token-denied", Warning, "The servers deny the token with which a service or check " +
+	"was registered at an agent that you named.", deniedTokens(local.RoleService, local.RoleCheck), nil,
+	"An instance that has failed may stay out of the catalog until it has a valid token. Create one with " +
+		"'PROGRAM acl token create -service-identity=NAME', and register the whole definition again at that agent: " +
+		"'PROGRAM services register -token=SECRET FILE'. If it is in the agent's configuration, change its token there " +
+		"and run 'PROGRAM reload'. Register a separate check again, too; one of the node needs node:write."}
 
 // deniedTokens finds the tokens of some roles with which agents cannot sync.
 func deniedTokens(roles ...local.Role) func(*cluster) []string {

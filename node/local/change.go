@@ -1,0 +1,123 @@
+package local
+
+import (
+	"slices"
+
+	"concord/catalog"
+)
+
+// change returns the next command that brings a group in sync. It is nil if the group is in sync, or if no token is
+// left for what it lacks.
+func (l *State) change(g group) (catalog.Command, *flight) {
+	f := &flight{group: g}
+	switch g.kind {
+	case groupService:
+		return l.serviceChange(f), f
+	case groupCheck:
+		cmd := l.removal(f, []key{g.id})
+		if cmd == nil {
+			cmd = l.update(f, []key{g.id})
+		}
+		if cmd == nil {
+			l.reviewNodeCheck(g)
+		}
+		return cmd, f
+	}
+	return nil, nil // claim does it
+}
+
+func (l *State) serviceChange(f *flight) catalog.Command {
+	s, checks := l.services[f.group.id], l.members[f.group.id]
+	if s != nil && s.deleted {
+		return l.serviceRemoval(f, s)
+	}
+	if cmd := l.removal(f, checks); cmd != nil || s == nil {
+		return cmd
+	}
+	if !s.inSync && !l.nodeFailsUnseen() && f.choose(&s.attempts, l.tokensToRegister(s)) {
+		f.service = s.public()
+		for _, c := range l.outOfSync(f.group, checks) {
+			f.checks = append(f.checks, c.record)
+		}
+		return l.registration(f)
+	}
+	if s.absent {
+		return nil
+	}
+	if cmd := l.update(f, checks); cmd != nil {
+		return cmd
+	}
+	return l.withdrawal(f, s)
+}
+
+// choose gives a write the first of the tokens that was not denied, and tells whether there is one.
+func (f *flight) choose(a *attempts, tokens []string) (ok bool) {
+	f.token, ok = a.next(tokens)
+	return ok
+}
+
+func (l *State) serviceRemoval(f *flight, s *service) catalog.Command {
+	if !f.choose(&s.removal, l.tokensToRemove(f.group.id, l.members[f.group.id]...)) {
+		return nil
+	}
+	return l.deregistration(s.record.ID, "")
+}
+
+// removal returns the command that removes the first check that has to go.
+func (l *State) removal(f *flight, ids []key) catalog.Command {
+	for _, id := range ids {
+		if c := l.checks[id]; c != nil && c.deleted && c.flight == 0 && c.group() == f.group &&
+			f.choose(&c.attempts, l.tokensToRemove(keyOf(c.record.ServiceID), id)) {
+			f.removed = id
+			return l.deregistration("", c.record.CheckID)
+		}
+	}
+	return nil
+}
+
+// update returns the command that registers the first check that is out of sync and has a token left. It takes along
+// those with the same token, also if only their output is deferred, because that costs nothing more.
+func (l *State) update(f *flight, ids []key) catalog.Command {
+	changed := l.outOfSync(f.group, ids)
+	if !slices.ContainsFunc(changed, func(c *check) bool { return !c.inSync && f.choose(&c.attempts, l.tokensToUpdate(c)) }) {
+		return nil
+	}
+	for _, c := range changed {
+		if token, ok := c.next(l.tokensToUpdate(c)); ok && token == f.token {
+			f.checks = append(f.checks, c.record)
+		}
+	}
+	return l.registration(f)
+}
+
+// outOfSync returns the checks that differ from the catalog's, if only in their output.
+func (l *State) outOfSync(g group, ids []key) (changed []*check) {
+	for _, id := range ids {
+		if c := l.check(id); c != nil && c.flight == 0 && c.group() == g && (!c.inSync || c.deferred) {
+			changed = append(changed, c)
+		}
+	}
+	return changed
+}
+
+func (l *State) deregistration(serviceID, checkID string) *catalog.Deregister {
+	return &catalog.Deregister{Datacenter: l.cfg.Datacenter, Node: l.cfg.Node, NodeID: l.cfg.NodeID,
+		ServiceID: serviceID, CheckID: checkID}
+}
+
+// A registration always has the node, too. So the catalog checks which node has the name.
+func (l *State) registration(f *flight) *catalog.Register {
+	r := &catalog.Register{
+		ID: l.cfg.NodeID, Node: l.cfg.Node, Address: l.cfg.Address, Datacenter: l.cfg.Datacenter,
+		TaggedAddresses: l.cfg.TaggedAddresses, NodeMeta: l.cfg.Meta,
+		Service: f.service,
+	}
+	if f.group.kind != groupNode && l.sync.nodeDenied {
+		r.SkipNodeUpdate, r.NodeID = true, l.cfg.NodeID
+	}
+	for i := range f.checks {
+		record := f.checks[i]
+		r.Checks = append(r.Checks, &record)
+	}
+	return r
+}
