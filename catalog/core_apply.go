@@ -25,6 +25,10 @@ type View interface {
 // these methods.
 type Txn interface {
 	View
+	writer
+}
+
+type writer interface {
 	Set(key, value []byte) error
 	Delete(key []byte) error
 	DeleteRange(lo, hi []byte) error

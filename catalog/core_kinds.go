@@ -102,10 +102,14 @@ func MayEnableHistory(kind uint8, founded bool) bool {
 	return kind >= SinceHistory || founded && kind == kindDeleteEntry
 }
 
+// IsRevert tells whether a client's command of a kind is a RevertKeys.
+func IsRevert(kind uint8) bool {
+	return kind == kindRevert || kind == sinceCheckedRevert || kind == SinceAllowance
+}
+
 // NeedsHistory tells whether commands of a kind are accepted only while the history is on.
 func NeedsHistory(kind uint8) bool {
-	return kind == kindRevert || kind == sinceCheckedRevert || kind == SinceAllowance || kind == kindPurge ||
-		kind == kindUseTokens
+	return IsRevert(kind) || kind == kindPurge || kind == kindUseTokens
 }
 
 const (

@@ -22,6 +22,9 @@ type Origin struct {
 	Agent, Address string
 	// Token is the Fingerprint of the client's token, for a restore. Other commands have it in Guarded.
 	Token string
+	// Limited records the command without old values if those exceed its allowance. Otherwise they would push out all
+	// older records, and then expire themselves. Only servers that know SinceAllowance can apply such a command.
+	Limited bool
 }
 
 // Moment is a point in the history. A request names an index or a time, and the state knows both.
@@ -90,7 +93,7 @@ type expired struct {
 type historyGap struct {
 	prefix   string
 	until    Moment
-	excluded bool // the settings said so; otherwise their deletion was too large to record
+	excluded bool // the settings said so; otherwise their change was too large to record
 }
 
 func (g *historyGap) Fields(c *field.Coder) {
@@ -179,6 +182,9 @@ func (a *applier) closeHistory() {
 	}
 	h := a.recording
 	if h != nil && a.spending.places > 0 {
+		if a.origin.Limited {
+			a.limit()
+		}
 		before := h.end[queueLarge]
 		a.writeRecords()
 		a.expireBytes(h.end[queueLarge] - before)

@@ -7,14 +7,17 @@ type spending struct {
 	budgets [len(budgets)]spent
 	places  uint32 // how many changes it has made
 	keys    keyChanges
+	// rest has a row for each kind of which a limited command has too many changes even to name them.
+	rest []recordedChange
 }
 
 // spent is what a command needs of one budget.
 type spent struct {
-	bytes uint64 // of its rows, including those that the recorder has let go
-	// dropped tells that the rows are larger than the whole budget. They would expire in the same command, so the
-	// recorder only counts them. That bounds the memory and the batch of any command.
+	bytes uint64 // of its rows, including what the recorder has let go
+	// dropped tells that the rows are too large to stay. They would expire in the same command, so the recorder lets go of
+	// them. That bounds the memory and the batch of any command.
 	dropped bool
+	named   uint64 // bytes of the rows that a limited command has kept without values
 }
 
 // note takes in a change. All changes pass here.
@@ -22,15 +25,94 @@ func (a *applier) note(c recordedChange) {
 	c.place = a.spending.places
 	a.spending.places++
 	a.spending.keys.add(&c, a.cause)
-	b := c.kind.queue()
-	s := &a.spending.budgets[b]
+	first := c.kind.queue()
+	s := &a.spending.budgets[first]
 	s.bytes += a.rowSize(&c)
 	// A command that changes the settings may raise the budget. It has only that one change.
-	if !s.dropped && s.bytes > a.recording.room(budgets[b]) && !a.reconfigured {
-		s.dropped = true
-		a.changes = slices.DeleteFunc(a.changes, func(c recordedChange) bool { return c.kind.queue() == b && !c.leavesGap() })
+	if !s.dropped && s.bytes > a.recording.room(budgets[first]) && !a.reconfigured {
+		a.drop(first)
 	}
-	if !s.dropped || c.leavesGap() { // even a gap that expires at once shows in the head's encoding
+	a.keep(c)
+}
+
+// drop lets go of the changes so far in the budget that begins with a queue.
+func (a *applier) drop(first queue) {
+	a.spending.budgets[first].dropped = true
+	all := a.changes
+	a.changes = nil
+	for _, c := range all {
+		if c.kind.queue() == first {
+			a.keep(c)
+		} else {
+			a.changes = append(a.changes, c)
+		}
+	}
+}
+
+func (a *applier) keep(c recordedChange) {
+	switch s := &a.spending.budgets[c.kind.queue()]; {
+	case a.rehearsing:
+	case s.dropped && a.origin.Limited:
+		a.keepName(c, s)
+	case !s.dropped, c.leavesGap(): // even a gap that expires at once shows in the head's encoding
 		a.changes = append(a.changes, c)
 	}
+}
+
+// keepName keeps a change without its old value, and a group without its keys. Such rows may take a sixteenth of the
+// budget, so that they push out few others. Further changes are only counted.
+func (a *applier) keepName(c recordedChange, s *spent) {
+	if c.flags&rowBelow != 0 {
+		return
+	}
+	if len(c.old) > 0 || c.op.groups() {
+		c.old, c.flags = nil, c.flags|rowPurged|rowTooLarge
+	}
+	if s.named += a.rowSize(&c); s.named <= a.recording.room(c.kind.budget())/16 {
+		a.changes = append(a.changes, c)
+		return
+	}
+	rest := &a.spending.rest
+	i := slices.IndexFunc(*rest, func(r recordedChange) bool { return r.kind == c.kind })
+	if i < 0 {
+		i, *rest = len(*rest), append(*rest, recordedChange{kind: c.kind, op: opMany, flags: rowPurged | rowTooLarge, place: c.place})
+		if c.kind == kindKey { // the prefix of other names would have no permission of its own
+			(*rest)[i].name = c.name
+		}
+	}
+	r := &(*rest)[i]
+	if r.name = r.name[:commonPrefix(r.name, c.name)]; c.op.groups() {
+		r.number += c.number
+	} else {
+		r.number++
+	}
+}
+
+// allowance is how many bytes of rows the command may have in the budget that begins with a queue. With more, the
+// expiry that follows would take them, after the older rows of all other commands.
+func (a *applier) allowance(first queue) uint64 {
+	h, b := a.recording, budgets[first]
+	allowance := h.goal(b)
+	if a.queueOf(first) == queueKeys { // deletions may push out what others have reserved, and writes may not
+		for _, q := range b.queues {
+			allowance -= a.spared(b, q)
+		}
+	}
+	return max(allowance, h.room(b)-min(h.room(b), h.used(b.queues...)))
+}
+
+// exceeds tells whether the command has more rows than its allowance in the budget that begins with a queue.
+func (a *applier) exceeds(first queue) bool {
+	bytes := a.spending.budgets[first].bytes
+	return bytes > 0 && bytes > a.allowance(first)
+}
+
+// limit holds a limited command to its allowance.
+func (a *applier) limit() {
+	for first := range queue(len(budgets)) {
+		if !a.spending.budgets[first].dropped && a.exceeds(first) {
+			a.drop(first)
+		}
+	}
+	a.changes = append(a.changes, a.spending.rest...)
 }

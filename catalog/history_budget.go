@@ -94,6 +94,9 @@ func (h *history) reserved(b budget, q queue) uint64 { return h.room(b) / 8 * re
 
 func (h *history) room(b budget) uint64 { return h.MaxBytes / 8 * b.eighths }
 
+// goal is what an expiry leaves of a full budget. It frees a sixteenth, so that it is seldom needed.
+func (h *history) goal(b budget) uint64 { return h.room(b) / 16 * 15 }
+
 func (h *history) used(queues ...queue) (bytes uint64) {
 	for _, q := range queues {
 		bytes += h.end[q] - h.expired[q].end

@@ -12,13 +12,13 @@ import (
 	"concord/internal/field"
 )
 
-// expireBytes drops the oldest records of each budget that is full. It frees a sixteenth, so that it is seldom needed.
+// expireBytes drops the oldest records of each budget that is full.
 // large is the size of what the command has put into queueLarge. If that does not fit beside the reserved rows, they
 // expire like others, because the latest deletion is the likeliest to be undone.
 func (a *applier) expireBytes(large uint64) {
 	h := a.recording
 	for _, b := range budgets {
-		used, goal, kept := h.used(b.queues...), h.room(b)/16*15, large
+		used, goal, kept := h.used(b.queues...), h.goal(b), large
 		if used <= h.room(b) {
 			continue
 		}
@@ -34,10 +34,8 @@ func (a *applier) free(b budget, bytes uint64, spare bool) {
 	h := a.recording
 	var unreserved [queueCount]uint64 // up to this index
 	for _, q := range b.queues {
-		if reserved := h.reserved(b, q); !spare {
-			unreserved[q] = lastIndex
-		} else if h.used(q) > reserved {
-			unreserved[q] = a.search(h, q, func(row *historyRow) bool { return row.end >= h.end[q]-reserved })
+		if unreserved[q] = lastIndex; spare {
+			unreserved[q] = a.unreserved(b, q)
 		}
 	}
 	until := leastIndex(h.begin.Index-1, a.index, func(index uint64) bool {
@@ -52,6 +50,27 @@ func (a *applier) free(b budget, bytes uint64, spare bool) {
 	for _, q := range b.queues {
 		a.expire(q, min(until, unreserved[q]))
 	}
+}
+
+// unreserved is the index up to which the rows of a queue are beyond its reserve, 0 if none is.
+func (a *applier) unreserved(b budget, q queue) uint64 {
+	h, reserved := a.recording, a.recording.reserved(b, q)
+	if h.used(q) <= reserved {
+		return 0
+	}
+	return a.search(h, q, func(row *historyRow) bool { return row.end >= h.end[q]-reserved })
+}
+
+// spared is the size of the rows of a queue that writes cannot push out.
+func (a *applier) spared(b budget, q queue) uint64 {
+	h := a.recording
+	if h.reserved(b, q) == 0 {
+		return 0
+	}
+	if row, ok := a.lastRow(q, a.unreserved(b, q)); ok {
+		return h.end[q] - row.end
+	}
+	return h.used(q)
 }
 
 // expireAge drops the records that are older than MaxAge.

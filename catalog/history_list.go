@@ -321,7 +321,7 @@ func (r *historyRow) readableBy(by *Rights, named bool) bool {
 	case kindEntry:
 		kind, name, _ := strings.Cut(name, "/")
 		k, err := entry.Find(kind)
-		return err == nil && (k.Read == "" || reads(k.Read, entrySubject(k.Read, name)))
+		return r.op == opMany && reads(acl.Operator, "") || err == nil && (k.Read == "" || reads(k.Read, entrySubject(k.Read, name)))
 	case kindPolicy, kindRole, kindToken, kindAuthMethod, kindBindingRule:
 		return reads(acl.ACL, "")
 	}

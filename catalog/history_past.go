@@ -117,7 +117,7 @@ func (r *reader) openPast(h *history, scope KeyScope, at Moment, undo bool, now 
 		switch {
 		case !scope.overlaps(g.prefix) || rights != nil && !rights.may.ReadsWithin(g.prefix):
 		case !g.excluded:
-			return nil, gone("The deletion of %q at %s was too large for the history. Read the keys from a snapshot with "+
+			return nil, gone("The change of %q at %s was too large for the history. Read the keys from a snapshot with "+
 				"'kv export -snapshot'", g.prefix, g.until.text())
 		case strings.HasPrefix(scope.Key, g.prefix):
 			return nil, gone("Keys with the prefix %q were not recorded: see ExcludePrefixes in the config entry history",

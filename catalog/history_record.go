@@ -20,6 +20,7 @@ type recorder struct {
 	cause        string // of the whole command
 	changes      []recordedChange
 	spending     spending
+	rehearsing   bool  // the changes are only weighed
 	keyFlags     uint8 // of the next changes of keys, as is keyCause
 	keyCause     string
 	tree         TreeDeletion // the last one
@@ -86,7 +87,7 @@ func (a *applier) writeRecords() {
 	}
 	for i := range a.changes {
 		c := &a.changes[i]
-		if first := c.kind.queue(); !a.spending.budgets[first].dropped {
+		if first := c.kind.queue(); a.origin.Limited || !a.spending.budgets[first].dropped {
 			value := a.encodeRow(c, c.old)
 			write(a.queueOf(first), c.place, value, uint64(rowKeySize+len(value)))
 		}
@@ -95,7 +96,7 @@ func (a *applier) writeRecords() {
 		}
 	}
 	for first, s := range a.spending.budgets {
-		if s.dropped { // an empty row with their size stands in for them, until expireBytes deletes it
+		if s.dropped && !a.origin.Limited { // an empty row with their size stands in for them, until expireBytes deletes it
 			write(a.queueOf(queue(first)), 0, a.encodeRow(&recordedChange{}, nil), s.bytes)
 		}
 	}

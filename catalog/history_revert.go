@@ -21,6 +21,8 @@ type RevertKeys struct {
 	// UnchangedSince is the Seen of a dry run, or 0. Nothing is reverted if a key in the scope has changed after that
 	// index. For an Undo, only the keys of its command count.
 	UnchangedSince uint64
+	// Force tells the leader to accept a revert that destroys values for good. It is in no log entry.
+	Force bool
 }
 
 func (c *RevertKeys) Fields(f *field.Coder) {
@@ -29,6 +31,8 @@ func (c *RevertKeys) Fields(f *field.Coder) {
 	f.Uint64(&c.Undo)
 	f.Since(sinceCheckedRevert)
 	f.Uint64(&c.UnchangedSince)
+	f.Since(SinceAllowance)
+	f.Bool(&c.Force)
 }
 
 var errRevertTarget = errors.New("Give either At, an index or a time to go back to, or Undo, the index of one change")
@@ -69,6 +73,9 @@ type Reverted struct {
 	Skipped uint64
 	// Purged counts the keys that stay as they are, because their old values were purged.
 	Purged uint64 `json:",omitempty"`
+	// Irreversible tells that the history has no room for the revert's changes, so that it cannot be undone. It then needs
+	// Force, unless it only creates keys.
+	Irreversible bool `json:",omitempty"`
 	// Keys are the first 1,000 of these.
 	Keys []RevertedKey
 	// Excluded are the prefixes that the revert leaves alone, because their keys were not recorded.
@@ -96,7 +103,12 @@ func (r *Reverted) Fields(c *field.Coder) {
 	c.Uint64(&r.Seen)
 	c.Rare()
 	c.Uint64(&r.Purged)
+	c.Rare()
+	c.Bool(&r.Irreversible)
 }
+
+// NeedsForce tells whether the revert destroys values that the history cannot bring back.
+func (r *Reverted) NeedsForce() bool { return r.Irreversible && r.Updated+r.Deleted > 0 }
 
 func (k *RevertedKey) Fields(c *field.Coder) {
 	c.String(&k.Key)
@@ -223,6 +235,7 @@ func (c *RevertKeys) apply(a *applier) Result {
 			a.kvWrite(&s.write)
 		}
 	}
+	out.Irreversible = a.origin.Limited && a.exceeds(queueKeys)
 	result := a.writtenRecord(out)
 	result.OK = out.Error == nil
 	return result
@@ -245,7 +258,7 @@ func (q *RevertQuery) run(r *reader) Answer {
 	if err := q.Revert.validate(); err != nil {
 		return Answer{Value: &Reverted{Error: &HistoryError{HistoryInvalid, err.Error()}}, Index: 1}
 	}
-	_, out := q.Revert.plan(r, r.history(), r.index())
+	out := (&Rehearsal{Command: &q.Revert}).rehearse(r).Result.Record.Value.(*Reverted)
 	out.Seen = r.index()
 	return Answer{Value: out, Index: max(1, out.At)}
 }

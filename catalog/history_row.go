@@ -51,18 +51,20 @@ const (
 	opRestore
 	opEnable
 	opPurge
+	opMany // changes that a limited command has only counted
 )
 
 var historyOps = []string{"create", "update", "delete", "lock", "unlock", "delete-tree", "revert", "elect", "restore",
-	"enable", "purge"}
+	"enable", "purge", "many"}
 
-// groups tells whether the rows of keys follow a row with this operation.
-func (op historyOp) groups() bool { return op == opDeleteTree || op == opRevert }
+// groups tells whether a row with this operation stands for several changes. Their rows follow, unless it is purged.
+func (op historyOp) groups() bool { return op == opDeleteTree || op == opRevert || op == opMany }
 
 // Flags of a row.
 const (
-	rowBelow  = 1 << iota // it belongs to the group before it, and has that one's origin
-	rowPurged             // its old value was removed
+	rowBelow    = 1 << iota // it belongs to the group before it, and has that one's origin
+	rowPurged               // its old value was removed
+	rowTooLarge             // and that was because of its command's allowance
 )
 
 // The texts of a row, in their order. The old value follows them.

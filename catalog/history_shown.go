@@ -22,7 +22,7 @@ type HistoryRecord struct {
 	// object, or a token's accessor.
 	Name string
 	// Op is create, update or delete; for keys also lock, unlock, delete-tree or revert. Other kinds have elect,
-	// restore, enable and purge.
+	// restore, enable and purge. many stands for the changes of a write that are too many to record.
 	Op string
 	// Node is that of a service or a check.
 	Node string `json:",omitempty"`
@@ -43,7 +43,8 @@ type HistoryRecord struct {
 	// Address is the client's. It is empty if the agent made the write itself.
 	Address string `json:",omitempty"`
 	OldValue
-	// Count is how many wanted keys a delete-tree or a revert has changed, or how many values a purge has removed.
+	// Count is how many wanted keys a delete-tree or a revert has changed, how many values a purge has removed, or
+	// how many changes a many stands for.
 	Count uint64 `json:",omitempty"`
 	// Keys are the first 100 of these keys.
 	Keys []HistoryKey `json:",omitempty"`
@@ -109,7 +110,7 @@ func (l *lister) record(row *historyRow, origin bool) *HistoryRecord {
 
 func (l *lister) oldValue(row *historyRow) OldValue {
 	switch l.values += len(row.old); {
-	case row.flags&rowPurged != 0 && !row.op.groups():
+	case row.flags&(rowPurged|rowTooLarge) == rowPurged && !row.op.groups():
 		return OldValue{Omitted: "purged"}
 	case row.flags&rowPurged != 0, len(row.old) > 0 && l.values > 3*pageBytes:
 		return OldValue{Omitted: "too large"}

@@ -49,6 +49,7 @@ type call struct {
 	leaderless bool // a target had no leader
 	atHome     bool // this server found that its command belongs in this datacenter
 	toPrimary  bool // or that it belongs in the primary
+	screened   bool // see reverts.screens
 }
 
 // calls are the requests that wait for another node, or for a leader.
@@ -265,7 +266,9 @@ func (n *Node) route(c *call) {
 		n.hold(c)
 		return
 	}
-	n.sendOn(c, target)
+	if n.server == nil || !n.server.proposals.reverts.screens(c) {
+		n.sendOn(c, target)
+	}
 }
 
 // target is the node for a request that is not served here.

@@ -77,8 +77,8 @@ func (h *historyKeeper) admits(command []byte) error {
 	return nil
 }
 
-// withOrigin returns the log entry of a call, which so many others precede in its proposal.
-func (h *historyKeeper) withOrigin(c *call, entry []byte, place int) []byte {
+// withOrigin returns the log entry of a call, which so many others precede in its proposal. rehearsed may be nil.
+func (h *historyKeeper) withOrigin(c *call, entry []byte, place int, rehearsed *catalog.Rehearsed) []byte {
 	s := h.s
 	if !h.on && catalog.MayEnableHistory(wire.CommandKind(entry), h.byDefault) {
 		h.opening = s.raft.LastIndex() + uint64(place) + 1
@@ -86,13 +86,22 @@ func (h *historyKeeper) withOrigin(c *call, entry []byte, place int) []byte {
 	if !h.on && h.opening <= s.applied {
 		return entry
 	}
-	from := c.req.Origin
-	s.n.sign(&from, false)
-	origin := catalog.Origin{Time: s.n.wallTime(), Agent: from.Agent, Address: cmp.Or(from.Address, from.For)}
+	origin := h.origin(c)
+	if rehearsed != nil && rehearsed.Exceeds && s.allKnow(catalog.SinceAllowance) == nil {
+		origin.Limited = true
+		s.n.log(Warn, "server", "a write is too large for the history, and is recorded without old values",
+			"index", s.raft.LastIndex()+s.offset+uint64(place)+1)
+	}
 	if client := s.n.Client(c.req); client != nil && wire.IsRestore(entry) {
 		origin.Token = client.Token
 	}
 	return wire.WithOrigin(&origin, entry)
+}
+
+func (h *historyKeeper) origin(c *call) catalog.Origin {
+	from := c.req.Origin
+	h.s.n.sign(&from, false)
+	return catalog.Origin{Time: h.s.n.wallTime(), Agent: from.Agent, Address: cmp.Or(from.Address, from.For)}
 }
 
 func (h *historyKeeper) tick(l leadership) {

@@ -129,11 +129,11 @@ func bringsCode(command []byte) bool {
 
 func (n *Node) wallTime() time.Time { return time.Unix(0, int64(n.wall)) }
 
-// entry is the command of a call as the log has it.
-func (n *Node) entry(c *call) []byte {
+// entry is a command of a call as the log has it.
+func (n *Node) entry(c *call, command []byte) []byte {
 	client := n.Client(c.req)
-	if client == nil || wire.IsRestore(c.req.Command) {
-		return c.req.Command
+	if client == nil || wire.IsRestore(command) {
+		return command
 	}
-	return wire.AppendGuarded(nil, client, n.wallTime(), c.req.Command)
+	return wire.AppendGuarded(nil, client, n.wallTime(), command)
 }

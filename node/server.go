@@ -224,6 +224,7 @@ func (s *server) serve(c *call) {
 func (s *server) drain() bool {
 	s.bootstrap.tellCluster()
 	s.proposals.flush()
+	s.proposals.reverts.next()
 	if !s.raft.HasReady() {
 		return false
 	}

@@ -23,17 +23,22 @@ type proposals struct {
 	pending map[uint64]proposal // proposed commands, by index
 	changes map[uint64][]*call  // wait until the membership change with this index is applied
 	made    uint64              // commands, since the start
-	trails  trails
-	pace    pacer
+	// logged counts the bytes of all proposed commands, and settled is that count at the last one with an outcome.
+	logged, settled uint64
+	reverts         reverts
+	trails          trails
+	pace            pacer
 }
 
 type proposal struct {
 	call *call
 	term uint64
+	end  uint64 // proposals.logged after it
 }
 
 func newProposals(s *server) *proposals {
-	return &proposals{s: s, pending: map[uint64]proposal{}, changes: map[uint64][]*call{}, trails: trails{}}
+	return &proposals{s: s, pending: map[uint64]proposal{}, changes: map[uint64][]*call{}, trails: trails{},
+		reverts: reverts{s: s}}
 }
 
 // add takes in a command.
@@ -50,7 +55,13 @@ func (p *proposals) add(c *call) {
 		p.s.n.answer(c, refused(err.Error()))
 		return
 	}
-	p.s.permitCommand(c, func() { p.queue = append(p.queue, c) })
+	p.s.permitCommand(c, func() {
+		if isRevert(c) {
+			p.reverts.add(c, p.s.term)
+		} else {
+			p.queue = append(p.queue, c)
+		}
+	})
 }
 
 // propose makes a command that this server decided on as the leader. No other leader gets it: that one may know better.
@@ -97,7 +108,7 @@ func (p *proposals) flush() {
 	}
 	queue := p.s.history.found(p.queue)
 	p.queue = nil
-	calls, data := queue[:0], make([][]byte, 0, len(queue))
+	calls, data, end := queue[:0], make([][]byte, 0, len(queue)), p.logged
 	for _, c := range queue {
 		switch write := cmp.Or(c.onBehalf, c); {
 		case write.abandoned:
@@ -109,7 +120,9 @@ func (p *proposals) flush() {
 		case !p.s.dedup.mayPropose(write):
 			n.tryAgain(c)
 		default:
-			entry := p.s.history.withOrigin(c, p.s.dedup.stamp(write, n.entry(c)), len(data))
+			command, rehearsed := p.reverts.logged(c, p.s.raft.LastIndex()+uint64(len(data))+1)
+			entry := p.s.history.withOrigin(c, p.s.dedup.stamp(write, n.entry(c, command)), len(data), rehearsed)
+			p.logged += uint64(len(entry))
 			calls, data = append(calls, c), append(data, entry)
 		}
 	}
@@ -120,7 +133,8 @@ func (p *proposals) flush() {
 	for i, c := range calls {
 		switch err {
 		case nil:
-			p.pending[first+uint64(i)] = proposal{c, term}
+			end += uint64(len(data[i]))
+			p.pending[first+uint64(i)] = proposal{c, term, end}
 			p.made++
 			if c.trail != nil {
 				c.trail.end("propose", n.now)
@@ -175,6 +189,7 @@ func (p *proposals) resolve(e *raft.Entry, out *machine.Outcome, i int) {
 		return
 	}
 	was.call.trail.end("apply", p.s.n.now)
+	p.settled = was.end
 	result := out.Results[i]
 	p.s.n.answer(was.call, final(outcome(&result)))
 }
@@ -189,7 +204,7 @@ func outcome(result *catalog.Result) *wire.Response {
 
 // giveUp answers calls whose outcome this server can no longer know. The next leader may still commit them.
 func (p *proposals) giveUp() {
-	p.pace = pacer{}
+	p.pace, p.settled = pacer{}, p.logged
 	clear(p.trails)
 	clear(p.s.dedup.running)
 	p.dropFrom(0, math.MaxUint64)

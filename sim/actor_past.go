@@ -73,7 +73,7 @@ func (x *pastWriter) command() catalog.Command {
 	case n < 2:
 		return &catalog.PurgeHistory{Kind: "key", Names: scope}
 	case n < 6:
-		revert := &catalog.RevertKeys{Scope: scope, At: catalog.Moment{Index: max(1, recent)}}
+		revert := &catalog.RevertKeys{Scope: scope, At: catalog.Moment{Index: max(1, recent)}, Force: r.Chance(1, 4)}
 		if r.Chance(1, 3) {
 			revert.UnchangedSince = recent + r.Uint64N(now.Index-recent+1)
 		}

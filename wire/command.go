@@ -112,7 +112,11 @@ const NoHistoryYet = "History is off"
 // DecodeCommand refuses the result.
 func WithOrigin(o *catalog.Origin, command []byte) []byte {
 	p := make([]byte, 0, 32+len(o.Agent)+len(o.Address)+len(o.Token)+len(command))
-	p = append(msgpack.AppendArray(append(p, Version), 6), catalog.SinceHistory)
+	kind := byte(catalog.SinceHistory)
+	if o.Limited {
+		kind = catalog.SinceAllowance
+	}
+	p = append(msgpack.AppendArray(append(p, Version), 6), kind)
 	p = msgpack.AppendString(msgpack.AppendInt(p, o.Time.UnixNano()), o.Agent)
 	return msgpack.AppendBytes(msgpack.AppendString(msgpack.AppendString(p, o.Address), o.Token), command)
 }
@@ -121,10 +125,12 @@ func WithOrigin(o *catalog.Origin, command []byte) []byte {
 func CutOrigin(entry []byte) (catalog.Origin, []byte) {
 	r := codec.Begin(entry)
 	more := r.Fields(1)
-	if r.Small() != catalog.SinceHistory || more < 5 {
+	kind := r.Small()
+	if kind != catalog.SinceHistory && kind != catalog.SinceAllowance || more < 5 {
 		return catalog.Origin{}, entry
 	}
-	o := catalog.Origin{Time: time.Unix(0, r.Int()).UTC(), Agent: r.Str(), Address: r.Str(), Token: r.Str()}
+	o := catalog.Origin{Time: time.Unix(0, r.Int()).UTC(), Agent: r.Str(), Address: r.Str(), Token: r.Str(),
+		Limited: kind == catalog.SinceAllowance}
 	command := r.Bytes()
 	if r.Skip(more - 5); r.End() != nil {
 		return catalog.Origin{}, entry

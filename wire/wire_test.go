@@ -195,9 +195,12 @@ func wholeCommand(c catalog.Command) []byte {
 		p[1]++
 		return msgpack.AppendBool(p, false)
 	}
-	if r, ok := c.(*catalog.RevertKeys); ok && r.UnchangedSince == 0 {
-		p[1]++
-		return msgpack.AppendUint(p, 0)
+	if r, ok := c.(*catalog.RevertKeys); ok && !r.Force {
+		if p[1]++; r.UnchangedSince == 0 {
+			p[1]++
+			p = msgpack.AppendUint(p, 0)
+		}
+		return msgpack.AppendBool(p, false)
 	}
 	missing := 0 // booleans; drawn commands have no content that needs a number
 	switch c := c.(type) {

@@ -92,6 +92,8 @@ type revert struct {
 	DryRun bool
 	// UnchangedSince is the Seen of a dry run. If one of the keys has changed since, the revert fails with 412.
 	UnchangedSince uint64
+	// Force accepts that the revert deletes or overwrites more than the history can bring back.
+	Force bool
 }
 
 // indexOrTime is a number or a text in JSON.
@@ -132,6 +134,7 @@ func revertKeys(q *request) (any, error) {
 	if in.DryRun {
 		done, err = askHistory[catalog.Reverted](q, &catalog.RevertQuery{Revert: c})
 	} else {
+		c.Force = in.Force
 		done, index, err = writeHistory[catalog.Reverted](q, &c)
 	}
 	if err != nil {

@@ -122,6 +122,10 @@ func TestReceipts(t *testing.T) {
 func TestRecordedChanges(t *testing.T) {
 	t.Parallel()
 	from := memory(t)
+	origin := filled(&catalog.Origin{})
+	rehearsed, _ := wire.CutOrigin(frozen(t, "state/origin-rehearsed", wire.WithOrigin(origin, []byte("command"))))
+	require.Equal(t, origin, &rehearsed)
+	origin.Limited = false
 	var log []raft.Entry
 	for i, c := range []catalog.Command{&catalog.TendHistory{Found: true, Elected: true},
 		&catalog.Register{Node: "n", Address: "192.0.2.1", Service: &catalog.NodeService{Service: "web"},
@@ -130,7 +134,7 @@ func TestRecordedChanges(t *testing.T) {
 		&catalog.KVWrite{Op: catalog.KVDeleteTree, Key: "a/"},
 		&catalog.RevertKeys{Scope: catalog.KeyScope{Prefix: true}, Undo: 4},
 	} {
-		data := wire.WithOrigin(filled(&catalog.Origin{}), wire.AppendCommand(nil, c))
+		data := wire.WithOrigin(origin, wire.AppendCommand(nil, c))
 		log = append(log, raft.Entry{Index: uint64(i + 1), Term: 1, Type: raft.EntryCommand,
 			Data: frozen(t, fmt.Sprint("state/origin-", i), data)})
 	}

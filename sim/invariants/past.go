@@ -32,6 +32,8 @@ type State struct {
 	Horizon uint64
 	// Restored tells that the state came from an archive.
 	Restored bool
+	// Limited tells that the leader let the command be recorded without its old values.
+	Limited bool
 	// Command has led to the state, with Result. It is nil for the steps of a restore.
 	Command catalog.Command
 	Result  *catalog.Result
@@ -77,7 +79,7 @@ func (p *Past) Add(s *State) error {
 		}
 	}
 	p.states = append(p.states, s)
-	return cmp.Or(p.horizon(before, s), p.reverted(before, s))
+	return cmp.Or(p.horizon(before, s), p.reverted(before, s), p.announced(before, s))
 }
 
 // changed are the names of the keys that differ between two states.
@@ -151,6 +153,9 @@ func (p *Past) excuse(scope catalog.KeyScope, index, now uint64) string {
 			s.Settings != nil && s.bytes > s.Settings.MaxBytes*2/5 {
 			return "too large a deletion"
 		}
+		if s.Limited && s.bytes > 0 {
+			return "too large a change"
+		}
 	}
 	if !scope.Prefix && p.purged(scope.Key, index, now) {
 		return "purged"
@@ -170,7 +175,7 @@ func (p *Past) purged(name string, index, now uint64) bool {
 	then := p.at(index).Keys[name]
 	return then != nil && (under(p.excluded(index, now), name) || slices.ContainsFunc(p.between(index, now), func(s *State) bool {
 		c, ok := s.Command.(*catalog.PurgeHistory)
-		return ok && has(c.Names, name) && s.Keys[name] != then
+		return (s.Limited || ok && has(c.Names, name)) && s.Keys[name] != then
 	}))
 }
 
@@ -190,7 +195,7 @@ func (p *Past) reserved(scope catalog.KeyScope, index, now uint64) bool {
 		if c, ok := s.Command.(*catalog.KVWrite); ok && (c.Op == catalog.KVDelete || c.Op == catalog.KVDeleteTree) {
 			bytes += recordBytes + s.bytes // a large single key may push out trees, too
 		}
-		if s.Settings == nil || bytes > s.Settings.MaxBytes/5 || s.Time.Sub(deleted.Time) >= time.Duration(s.Settings.MaxAge) {
+		if s.Settings == nil || s.Limited || bytes > s.Settings.MaxBytes/5 || s.Time.Sub(deleted.Time) >= time.Duration(s.Settings.MaxAge) {
 			return false
 		}
 	}
@@ -308,6 +313,29 @@ func (p *Past) reverted(before, s *State) error {
 		if (want == nil) != (got == nil) || want != nil && (want.Flags != got.Flags || !slices.Equal(want.Value, got.Value)) {
 			return fmt.Errorf("%s leaves %s as %+v, not as %+v", what, name, got, want)
 		}
+	}
+	return nil
+}
+
+// announced checks that a revert says so if it destroys more than the keys' budget. The leader cannot know of settings
+// that are written at the same time, so the largest budget of late counts.
+func (p *Past) announced(before, s *State) error {
+	if _, ok := s.Command.(*catalog.RevertKeys); !ok || s.Result.Record == nil {
+		return nil
+	}
+	destroyed, budget := 0, 0
+	for _, name := range changed(before, s) {
+		if e := before.Keys[name]; e != nil {
+			destroyed += len(e.Value)
+		}
+	}
+	for _, earlier := range p.states[max(0, len(p.states)-50):] {
+		if earlier.Settings != nil {
+			budget = max(budget, earlier.Settings.MaxBytes/8*5)
+		}
+	}
+	if destroyed > budget && !s.Result.Record.Value.(*catalog.Reverted).Irreversible {
+		return fmt.Errorf("the revert at index %d destroys %d bytes, and does not say that it cannot be undone", s.Index, destroyed)
 	}
 	return nil
 }

@@ -18,14 +18,14 @@ export const kinds = {
 const verbs = {
   ...{ create: "created", update: "changed", delete: "deleted", lock: "locked", unlock: "unlocked" },
   ...{ "delete-tree": "deleted", revert: "reverted", elect: "elected", restore: "restored", enable: "enabled" },
-  purge: "purged",
+  ...{ purge: "purged", many: "changed" },
 };
 
 /** omissions say why a record lacks its old value. */
 const omissions = { purged: "was purged", secret: "is secret, and was not recorded", "too large": "is too large" };
 export const omitted = why => h("p", { class: "soft" }, `The old value ${own(omissions, why) ?? "is not known"}.`);
 
-export const grouped = r => r.Op === "delete-tree" || r.Op === "revert";
+export const grouped = r => r.Op === "delete-tree" || r.Op === "revert" || r.Op === "many";
 
 /**
  * timeline shows the page's feed, and says what is missing from it.
@@ -165,6 +165,7 @@ export function sentence(view, r) {
   const verb = own(verbs, r.Op) ?? r.Op,
     did = h("b", { class: verb === "deleted" && "error" }, verb[0].toUpperCase() + verb.slice(1)),
     node = r.Node && r.Kind !== "node" && [" on ", link(to("nodes", r.Node), r.Node)];
+  if (r.Op === "many" && r.Kind !== "key") return [did, ` ${own(kinds, r.Kind) ?? r.Kind} records: ${plain(r.Count ?? 0)} more`];
   if (!ofOneKey(r))
     return [did, ` ${count(r.Count ?? 0, "key")} `, r.Name ? ["under ", subject(view, r)] : "of the whole store"];
   if (r.Kind === "history")
@@ -239,12 +240,14 @@ export function revert(view, r, request, verb, details, check) {
     if (changed(plan) === 0) return say("notice", "There is nothing to change." + skipped(plan));
     const says = [
       `This ${effects(plan, ["brings back", "changes", "deletes"])}, in one write.` + skipped(plan),
+      ...(plan.Irreversible ? ["This cannot be undone: the history has no room for it. Save a snapshot first."] : []),
       ...(plan.Excluded ?? []).map(prefix => `Keys under ${prefix} were not recorded, and stay as they are.`),
       ...details(plan),
     ];
     if (!(await confirm(verb + (verb === "Undo" ? " this change?" : " this version?"), says, verb, here))) return;
     check?.();
-    const done = await send({ UnchangedSince: plan.Seen });
+    const force = plan.Irreversible && plan.Updated + plan.Deleted > 0,
+      done = await send({ UnchangedSince: plan.Seen, ...(force && { Force: true }) });
     const did = effects(done, ["brought back", "changed", "deleted"]) || "no change";
     say("notice done", `Done: ${did}.` + skipped(done));
   };

@@ -33,7 +33,7 @@ var historyVerbs = []verb{
 		example: "kv history shop/timeout", setup: kvHistory},
 	{name: "kv revert", usage: "[options] PREFIX", synopsis: "Gives keys their former values",
 		about: "Returns all keys with a prefix to a moment with -to, or takes back one write with -undo. " +
-			"A revert is atomic, and can be undone itself.",
+			"A revert is atomic, and can be undone itself. One that is too large for that needs -force.",
 		example: "kv revert -to=03:00 -dry-run shop/", setup: kvRevert},
 }
 
@@ -271,6 +271,8 @@ func subjectOf(r *catalog.HistoryRecord) string {
 func changeOf(r *catalog.HistoryRecord) string {
 	text := r.Op
 	switch {
+	case r.Op == "many":
+		text = counted(r.Count, "change") + ", too many to record"
 	case r.Kind == "check":
 		var old struct{ Status string }
 		_ = json.Unmarshal(r.Old, &old) // a new check has none, nor has a purged one

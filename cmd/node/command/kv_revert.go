@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"concord/catalog"
+	"concord/cmd/node/client"
 	"concord/internal/version"
 )
 
@@ -25,6 +26,7 @@ type revertRequest struct {
 	At     string  `json:",omitempty"`
 	Undo   uint64  `json:",omitempty"`
 	DryRun bool    `json:",omitempty"`
+	Force  bool    `json:",omitempty"`
 
 	UnchangedSince uint64 `json:",omitempty"`
 }
@@ -37,6 +39,7 @@ func kvRevert(fs *flag.FlagSet) func(*call) error {
 	fs.BoolVar(&in.DryRun, "dry-run", false, "List what would change, and change nothing.")
 	fs.Uint64Var(&in.UnchangedSince, "unchanged-since", 0,
 		"Revert nothing if one of the keys has changed after this index, which -dry-run prints.")
+	fs.BoolVar(&in.Force, "force", false, "Revert even if that deletes or overwrites more than the history can bring back.")
 	exact := fs.Bool("exact", false, "Revert exactly one key, and not all keys that begin with PREFIX.")
 	format := formatFlag(fs)
 	return func(c *call) error {
@@ -114,20 +117,46 @@ func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) 
 	}
 	switch {
 	case changed == 0:
+	case !in.DryRun && r.Irreversible:
+		c.ui.Warn("This cannot be undone: the history had no room for it.")
 	case !in.DryRun:
 		c.ui.Output(c.undoAdvice(r.Index, name, in.Prefix == nil))
 	case r.Seen != 0:
-		which := fmt.Sprint("-to=", r.At) // a moment such as 10m would move on
+		args := []string{fmt.Sprint("-to=", r.At), fmt.Sprint("-unchanged-since=", r.Seen)} // a moment such as 10m would move on
 		if in.Undo != 0 {
-			which = fmt.Sprint("-undo=", in.Undo)
+			args[0] = fmt.Sprint("-undo=", in.Undo)
 		}
-		c.ui.Output("To do exactly this, run:\n    " +
-			c.revertLine(name, in.Prefix == nil, which, fmt.Sprint("-unchanged-since=", r.Seen)))
+		if r.Irreversible {
+			c.ui.Warn("This revert cannot be undone: the history has no room for it. Save a snapshot first.")
+		}
+		if r.NeedsForce() {
+			args = append(args, "-force")
+		}
+		c.ui.Output("To do exactly this, run:\n    " + c.revertLine(name, in.Prefix == nil, args...))
 	}
 }
 
+// undoAdvice is the command that undoes a write, or why there is none. A dry run tells which: a leader of an earlier
+// release does not say that a write has pushed its own record out of the history.
 func (c *call) undoAdvice(index uint64, name string, exact bool) string {
-	return "To undo this, run:\n    " + c.revertLine(name, exact, fmt.Sprint("-undo=", index))
+	in := revertRequest{Prefix: &name, Undo: index, DryRun: true}
+	if exact {
+		in.Key, in.Prefix = name, nil
+	}
+	var plan reverted
+	var refusal *client.StatusError
+	body, err := c.api.Do(http.MethodPut, historyPath+"/revert", nil, in)
+	switch {
+	case errors.As(err, &refusal) && refusal.Code == http.StatusGone:
+		return "This cannot be undone. " + line(strings.TrimSpace(refusal.Body))
+	case err == nil && json.Unmarshal(body, &plan) == nil && plan.NeedsForce():
+		return "The undo is too large to be undone itself. " + c.undoLine(index, name, exact, "-force")
+	}
+	return c.undoLine(index, name, exact)
+}
+
+func (c *call) undoLine(index uint64, name string, exact bool, args ...string) string {
+	return "To undo this, run:\n    " + c.revertLine(name, exact, append(args, fmt.Sprint("-undo=", index))...)
 }
 
 func (c *call) revertLine(name string, exact bool, args ...string) string {
@@ -204,7 +233,7 @@ func (c *call) deleteTree(prefix string) error {
 		report += fmt.Sprintf(" The history cannot bring back %d of them, which it excludes.", deleted-recorded)
 	}
 	if recorded > 0 {
-		report += " " + c.undoAdvice(headerNumber(h, "X-Concord-Index"), prefix, false)
+		report += " " + c.undoLine(headerNumber(h, "X-Concord-Index"), prefix, false)
 	}
 	c.ui.Warn(report)
 	return nil

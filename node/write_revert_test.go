@@ -1,0 +1,136 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/catalog"
+	"concord/wire"
+)
+
+// smallHistory is a cluster whose history has room for nine values of fileSize.
+type smallHistory struct {
+	*cluster
+	before uint64 // the index before all files
+}
+
+const fileSize = 4 << 10
+
+func newSmallHistory(t *testing.T, servers, files int) *smallHistory {
+	c := &smallHistory{cluster: newCluster(t, servers, 0)}
+	settings := &catalog.WriteConfigEntry{Entry: catalog.ConfigEntry{Kind: "history", Name: "global",
+		Text: `{"Kind":"history","MaxBytes":65536}`}}
+	require.NoError(t, catalog.Prepare(settings))
+	c.before = c.boss().writes(settings).Result.Index
+	for i := range files {
+		c.boss().writes(file(i))
+	}
+	return c
+}
+
+func file(i int) *catalog.KVWrite {
+	return &catalog.KVWrite{Op: catalog.KVSet, Key: fmt.Sprint("files/", i), Value: make([]byte, fileSize)}
+}
+
+func (c *smallHistory) revert(force bool) *catalog.RevertKeys {
+	return &catalog.RevertKeys{Scope: catalog.KeyScope{Key: "files/", Prefix: true}, At: catalog.Moment{Index: c.before},
+		Force: force}
+}
+
+func (h *host) writes(cmd catalog.Command) *wire.Response { return h.together(cmd)[0] }
+
+// together makes requests in one drain, and waits for their responses.
+func (h *host) together(cmds ...catalog.Command) (responses []*wire.Response) {
+	first := h.token + 1
+	for _, cmd := range cmds {
+		h.token++
+		h.OnRequest(h.token, &wire.Request{Command: wire.AppendCommand(nil, cmd)})
+	}
+	h.Drain()
+	for i := range uint64(len(cmds)) {
+		h.c.until("there is an answer", func() bool { return h.answers[first+i] != nil })
+		responses = append(responses, h.answers[first+i])
+	}
+	return responses
+}
+
+// takesForEarlier makes a host believe that another one runs concord.3.
+func (h *host) takesForEarlier(other *host) {
+	earlier := h.roster.servers[string(other.cfg.Raft.ID)]
+	earlier.commands = catalog.SinceAllowance - 1
+	h.roster.servers[string(other.cfg.Raft.ID)] = earlier
+}
+
+func (c *cluster) aFollower() *host {
+	return c.hosts[slices.IndexFunc(c.hosts, func(h *host) bool { return h != c.boss() })]
+}
+
+// endsRollback tells whether the host has applied an entry that concord.3 does not know.
+func (h *host) endsRollback() bool {
+	return slices.ContainsFunc(h.commands, func(e []byte) bool {
+		_, command := wire.CutOrigin(e)
+		return max(wire.CommandKind(e), wire.CommandKind(command)) >= catalog.SinceAllowance
+	})
+}
+
+func revertOf(resp *wire.Response) *catalog.Reverted {
+	return resp.Result.Record.Value.(*catalog.Reverted)
+}
+
+func TestWritesThatOvertakeARevertCannotMakeItIrreversible(t *testing.T) {
+	t.Parallel()
+	c := newSmallHistory(t, 1, 1)
+	done := revertOf(c.boss().together(c.revert(false), file(1))[0])
+	require.EqualValues(t, 2, done.Deleted, "a revert of busy keys succeeds while it is sure to fit")
+
+	cmds := []catalog.Command{c.revert(false)}
+	for i := range 12 {
+		cmds = append(cmds, file(i))
+	}
+	require.Equal(t, catalog.HistoryChanged, revertOf(c.boss().together(cmds...)[0]).Error.Reason)
+	require.Equal(t, irreversible, c.boss().writes(c.revert(false)).Err)
+	require.False(t, c.boss().endsRollback())
+}
+
+func TestOnlyAnIrreversibleRevertEndsTheRollback(t *testing.T) {
+	t.Parallel()
+	c := newSmallHistory(t, 1, 2)
+	require.False(t, revertOf(c.boss().writes(c.revert(true))).Irreversible)
+	require.False(t, c.boss().endsRollback())
+	for i := range 12 {
+		c.boss().writes(file(i))
+	}
+	require.True(t, revertOf(c.boss().writes(c.revert(true))).Irreversible)
+	require.True(t, c.boss().endsRollback())
+}
+
+func TestAHalfUpgradedClusterRefusesAnIrreversibleRevert(t *testing.T) {
+	t.Parallel()
+	c := newSmallHistory(t, 3, 12)
+	leader, follower := c.boss(), c.aFollower()
+	leader.takesForEarlier(follower)
+	require.Equal(t, irreversible, leader.writes(c.revert(false)).Err)
+	require.Equal(t, tooNew(follower.cfg.Name).Error(), leader.writes(c.revert(true)).Err)
+
+	follower.takesForEarlier(leader)
+	rehearsals := leader.server.reads.internal.last
+	require.Equal(t, irreversible, follower.writes(c.revert(false)).Err)
+	require.Equal(t, rehearsals, leader.server.reads.internal.last, "a leader of concord.3 would not refuse it")
+	one := c.revert(false)
+	one.Scope = catalog.KeyScope{Key: "files/1"}
+	require.EqualValues(t, 1, revertOf(follower.writes(one)).Deleted)
+}
+
+func TestAWriteDoesNotWaitForAFloodOfReverts(t *testing.T) {
+	t.Parallel()
+	c := newSmallHistory(t, 1, 0)
+	responses := c.boss().together(append(slices.Repeat([]catalog.Command{c.revert(false)}, 32), &catalog.KVWrite{
+		Op: catalog.KVSet, Key: "other"})...)
+	for _, revert := range responses[:32] {
+		require.True(t, revert.Result.OK)
+		require.Less(t, responses[32].Result.Index, revert.Result.Index)
+	}
+}
