@@ -192,19 +192,29 @@ func (q *quorum) mayBeCutOff() bool {
 	return len(empty) > 0 && !slices.ContainsFunc(empty, responds)
 }
 
+// startAfresh is how new servers bootstrap without meeting the old pool. Unlike force-leave it needs no token.
+const startAfresh = "stop all new servers, empty their data directories, and start them together, with " +
+	"bootstrap_expect and only each other in retry_join"
+
 // blocker says why a server without a log has none yet.
 func (b *bootstrap) blocker() Blocker {
 	n := b.s.n
-	switch live, failed := b.holders(); {
+	awaited, waits := b.awaited()
+	set, why := b.expected()
+	switch live, _ := b.holders(); {
 	case len(live) > 0 && b.promise != "" && n.serverIsNew():
 		return Blocker{}
 	case len(live) > 0:
 		return Blocker{NoLeader, "other servers already have a cluster, and this server waits to be added",
 			"they need a leader that reaches this server's port for Raft", []any{"servers", strings.Join(live, ", ")}}
-	case len(failed) > 0 && n.cfg.Expect < 2:
+	case len(awaited) > 0:
 		return Blocker{WaitsForLost, "this server does not bootstrap, because the servers that have a cluster may " +
-			"come back", "start them. If all of them are lost for good, use 'force-leave NAME' for each, and a server " +
-			"with bootstrap_expect = 1 bootstraps an empty cluster", []any{"failed", strings.Join(failed, ", ")}}
+			"come back", "start them, or finish their recovery. If all of them are lost for good, use 'force-leave " +
+			"NAME' for each at every new server, or " + startAfresh, []any{"failed", strings.Join(awaited, ", ")}}
+	case waits && (n.cfg.Alone() || len(set) > 0):
+		return Blocker{WaitsForLost, "this server does not bootstrap, because it has joined agents of a cluster whose " +
+			"servers may come back", "start them, or finish their recovery. If all of them are lost for good, " +
+			startAfresh, []any{"cluster", n.identity.pool.Root()}}
 	case n.cfg.Alone():
 		return Blocker{NotBootstrapped, "this server asks the addresses in retry_join for a cluster",
 			"it bootstraps one by itself if none of them has one", nil}
@@ -212,7 +222,6 @@ func (b *bootstrap) blocker() Blocker {
 		return Blocker{NotBootstrapped, "no known peers, aborting election", "this server waits to be added by a " +
 			"leader or by a server with bootstrap_expect, so let it join one", []any{"servers", len(n.Servers())}}
 	}
-	set, why := b.expected()
 	switch {
 	case why.Kind != "":
 		return why

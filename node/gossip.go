@@ -192,6 +192,9 @@ func (n *Node) ForceLeave(name string, wan, prune bool) error {
 		return n.wan.ForceLeave(n.now, name, prune)
 	}
 	err := n.lan.ForceLeave(n.now, name, prune)
+	if n.server != nil && !errors.Is(err, swim.ErrSelf) && n.server.bootstrap.giveUp(name) {
+		err = nil
+	}
 	if n.wan == nil {
 		return err
 	}
@@ -286,6 +289,7 @@ func (n *Node) gossipChanged(p *pool) {
 		n.local.SetClusterSize(n.lan.NumAlive())
 		n.updateRoutes(p, n.lanRoutes())
 		if n.server != nil {
+			n.server.bootstrap.noteFormerServers()
 			n.server.bootstrap.saveOthers()
 			n.server.gossipChanged()
 		}

@@ -87,6 +87,9 @@ func (n *Node) admitPacket(p *swim.Packet, stream bool) bool {
 	if sender != nil && i.pool == "" && poolOfTags(sender.Tags) != "" {
 		n.setPool(poolOfTags(sender.Tags))
 	}
+	if n.server != nil && sender != nil {
+		n.server.bootstrap.notePredecessor(m.Members)
+	}
 	if reply && slices.Contains(i.named, p.Addr) {
 		i.Seeds, i.RetryJoin = i.named, digestOf(n.cfg.RetryJoin)
 		n.saveAffiliation()

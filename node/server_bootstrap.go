@@ -28,6 +28,7 @@ type bootstrap struct {
 	told    bool   // and gossip says so
 	yielded bool   // it formed no cluster alone, because other servers have one
 	saved   string // SavedServers
+	former  formerServers
 
 	promise string // the set that it gave its promise for, "" none
 	given   uint64 // the attempt that got its last promise; not kept over a restart, after which no attempt can release it
@@ -43,7 +44,8 @@ type bootstrap struct {
 const bootstrapRetry = 2 * time.Second
 
 func newBootstrap(s *server, disk Disk) *bootstrap {
-	b := &bootstrap{timer: timer{never}, s: s, promise: disk.Promise, released: map[string]bool{}}
+	b := &bootstrap{timer: timer{never}, s: s, promise: disk.Promise, released: map[string]bool{},
+		former: newFormerServers(s.n)}
 	b.done = len(disk.Raft.Config.Servers) > 0 || len(disk.Raft.Entries) > 0
 	if !b.done && b.s.n.cfg.Alone() && !b.s.n.cfg.AskFirst {
 		b.at = 0
@@ -64,9 +66,17 @@ func (b *bootstrap) holders() (live, failed []string) {
 	return b.s.n.gossipedServers(func(v serverInfo) bool { return v.Cluster != "" })
 }
 
-// onMember decides again when an operator has given up a server.
+// onMember notes a server that gossip may forget at once, as after force-leave -prune.
 func (b *bootstrap) onMember(ev swim.Event) {
-	if b.yielded && ev.Type == swim.EventLeave && ev.Member.Tags[TagCluster] != "" {
+	if !b.hasCluster() {
+		b.former.note(&b.s.n.cfg, ev.Member)
+		b.decideAgain()
+	}
+}
+
+// decideAgain lets a server that has yielded look whether the former servers are given up now.
+func (b *bootstrap) decideAgain() {
+	if b.yielded {
 		b.by(b.s.n.now)
 	}
 }
@@ -96,8 +106,7 @@ func (b *bootstrap) tick() {
 		if b.hasCluster() {
 			return
 		}
-		live, failed := b.holders()
-		if b.yielded = len(live)+len(failed) > 0; !b.yielded {
+		if _, b.yielded = b.awaited(); !b.yielded {
 			b.form([]string{b.s.n.cfg.ID})
 		}
 		return
@@ -153,7 +162,7 @@ func (b *bootstrap) check() {
 	if s.n.cfg.Expect < 2 || b.waiting != nil || b.hasCluster() {
 		return
 	}
-	if live, _ := b.holders(); len(live) > 0 { // new servers that join it together must not form a second cluster
+	if _, waits := b.awaited(); waits {
 		if b.set != nil {
 			b.release()
 		}
@@ -276,9 +285,14 @@ func (b *bootstrap) onPromise(from string, attempt uint64, resp *wire.Response) 
 		return
 	}
 	delete(b.waiting, from)
-	if len(b.waiting) == 0 && !b.hasCluster() {
-		b.form(b.set)
+	if len(b.waiting) > 0 || b.hasCluster() {
+		return
 	}
+	if _, waits := b.awaited(); waits { // it has met the pool of a cluster meanwhile
+		b.release()
+		return
+	}
+	b.form(b.set)
 }
 
 // release frees the servers that were asked for a promise.
@@ -305,9 +319,12 @@ func (b *bootstrap) allAlive(set []string) bool {
 func (b *bootstrap) givePromise(c *call, p *wire.BootstrapPromise) {
 	n, want := b.s.n, promiseOf(p.Set)
 	refuse := func(why string) { n.answer(c, refused(why)) }
+	_, waits := b.awaited()
 	switch {
 	case b.hasCluster():
 		refuse("already part of a cluster")
+	case waits:
+		refuse("it has seen a cluster whose servers may come back")
 	case b.promise == want && slices.Index(p.Set, p.ID) > 0 && p.ID != n.cfg.ID:
 		wish := wire.Bootstrap{ID: p.Set[0], Set: p.Set, Attempt: p.Attempt}
 		b.ask(p.ID, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) {

@@ -26,6 +26,9 @@ func (c *twoClusters) checkAgent(h *Host) {
 	if h.server && h.has(keyOf(other)) {
 		c.fail("cluster", "%s has a write of the other cluster's agents", h.name)
 	}
+	if id := h.node.Cluster(); id.Heir() {
+		c.fail("cluster", "%s is in the empty cluster %s, though no operator has given up the old one", h.name, id)
+	}
 	c.checkPool(h, h.node.Members())
 	if _, term := h.node.Role(); c.stale[h] != nil && term > c.stale[h].term+leap {
 		c.fail("fencing", "%s was replaced, and has the term %d of its successor, which it can depose", h.name, term)

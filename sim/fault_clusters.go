@@ -18,6 +18,7 @@ var clusterFaultKinds = []faultKind{
 	{"join-neighbour", 4 * second, 12 * second, (*nemesis).joinNeighbour},
 	{"outage", 15 * second, 30 * second, (*nemesis).outage},
 	{"recover", 8 * second, 16 * second, (*nemesis).recoverCluster},
+	{"replace-quorum", 15 * second, 30 * second, (*nemesis).replaceQuorum},
 }
 
 // pair draws an agent of each cluster that runs, and knows its cluster.
@@ -130,6 +131,40 @@ func (n *nemesis) recoverCluster(r *prng.Rand) string {
 	}
 	n.lasts(r, second, 15*second, func() { n.lostReturn(r, lost) })
 	return fmt.Sprintf("%d of %d servers (apart: %v)", kept, len(all), c.split[n.w])
+}
+
+// replaceQuorum puts empty servers in the place of most servers, while the others are stopped for their recovery. The
+// empty ones are enough to bootstrap, and must not.
+func (n *nemesis) replaceQuorum(r *prng.Rand) string {
+	c := n.w.clusters
+	if c == nil || c.split[n.w] {
+		return ""
+	}
+	all := n.voters()
+	if len(all) < 3 || len(all) < n.w.Options.Servers || slices.ContainsFunc(all, func(h *Host) bool { return c.moved[h] }) {
+		return ""
+	}
+	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	survivors, lost := all[:(len(all)-1)/2], all[(len(all)-1)/2:]
+	n.w.checks.forked = true
+	for _, h := range all {
+		delete(c.emptied, h)
+		h.crash("lost its quorum")
+	}
+	for _, h := range survivors {
+		h.recoverWith(survivors)
+		n.lasts(r, 25*second, 30*second, h.restart)
+	}
+	for _, h := range lost {
+		h.disk, c.settled[h], c.expect[h] = newDisk(h), false, len(lost)
+		h.restart()
+		h.later(r.Duration(16*second, 20*second), "restart", func() {
+			if !n.over {
+				n.crashFor(r, h, 50*ms, second)
+			}
+		})
+	}
+	return fmt.Sprintf("%d of %d servers", len(lost), len(all))
 }
 
 // recoverWith gives a stopped server another configuration.

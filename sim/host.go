@@ -144,6 +144,9 @@ func (h *Host) config() node.Config {
 	if o.Clusters {
 		c.RetryJoin = []string{"servers"}
 	}
+	if two := h.w.clusters; two != nil && two.expect[h] > 0 && c.Affiliation.Pool != "" {
+		c.Expect = two.expect[h]
+	}
 	h.encrypt(&c)
 	c.ACL = node.ACLConfig{Enabled: o.ACLs, Open: true, InitialManagement: managementSecret, Primary: h.w.worlds[0].Datacenter,
 		CopyTokens: true}

@@ -25,6 +25,7 @@ type twoClusters struct {
 	stale   map[*Host]*staleServer
 	split   map[*World]bool // was recovered twice, apart
 	emptied map[*Host]bool  // has returned without data, and so joins the cluster that it meets first
+	expect  map[*Host]int   // the bootstrap_expect of a replacement, from its first start in the pool on
 	former  []clusterid.ID  // of the clusters that were recovered
 }
 
@@ -59,7 +60,7 @@ func (t *simulation) addNeighbour(w *World) {
 	newDatacenter(t, w.Options, w.Datacenter, w.rng.Fork("neighbour"))
 	t.clusters = &twoClusters{simulation: t, first: map[*Host]string{}, moved: map[*Host]bool{},
 		settled: map[*Host]bool{}, stale: map[*Host]*staleServer{}, split: map[*World]bool{},
-		emptied: map[*Host]bool{}}
+		emptied: map[*Host]bool{}, expect: map[*Host]int{}}
 	for _, h := range t.all() {
 		t.clusters.first[h] = h.gossip
 	}

@@ -33,6 +33,9 @@ var identity = []Mutant{
 		Old: "	case successor, n.server == nil &&", New: "	case n.server == nil &&"},
 	{Name: "two-clusters-unnoticed", What: "two recoveries of one cluster do not report each other", File: "node/identity_meet.go", Preset: "clusters",
 		Old: "	default:\n		n.noteOther(o)\n", New: ""},
+	{Name: "replacements-bootstrap", What: "empty servers form a cluster while those with the data are stopped",
+		File: "node/server_bootstrap_former.go", Preset: "clusters",
+		Old: "	return names, len(names) > 0 ||", New: "	return names, len(live) > 0 || false &&"},
 	{Name: "pool-forgotten", What: "an agent that restarts before it has a cluster joins whoever has a remembered address", File: "node/identity.go", Preset: "clusters",
 		Old: "		i.Pool = i.pool.Root()\n", New: ""},
 }

@@ -79,8 +79,10 @@ var rules = []rule{
 	{"waits-for-lost", Problem, "A new server does not bootstrap, " +
 		"because the servers of the old cluster may come back.",
 		each(blocked(node.WaitsForLost)), nil,
-		"Start the old servers. If they are lost for good, run 'PROGRAM force-leave NAME' for each, " +
-			"with bootstrap_expect = 1 on the new server. It then bootstraps an empty cluster: restore a snapshot."},
+		"Start the old servers, or finish their recovery. Only if all are lost for good, run 'PROGRAM force-leave NAME' " +
+			"at every new server for each one that it names. If it names none, or ACLs deny that, stop all new servers, " +
+			"empty their data directories, and start them together with only each other in retry_join. With " +
+			"bootstrap_expect they then form an empty cluster: restore a snapshot."},
 	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.",
 		each(blocked(node.NotBootstrapped)), nil,
 		"Set the same bootstrap_expect on all servers, start that many, and let each join another with retry_join. " +
