@@ -90,13 +90,18 @@ func (a *aclStart) changed(token string) {
 	}
 }
 
-// noteIf notes the initial management token if it exists, or if it does not.
+// noteIf notes the initial management token if it exists, or if it does not. A closed cluster instead creates it if it
+// may be missing: it is the servers' own, and without it they can neither register themselves nor admit an agent.
 func (a *aclStart) noteIf(exists bool) {
 	l, leads := a.s.leadership()
 	if !leads || !l.n.hasInitialToken() {
 		return
 	}
 	l.read(&catalog.TokensQuery{Secret: l.n.initialToken()}, func(l leadership, resp *wire.Response) {
+		if l.n.cfg.Closed && (resp.Code != wire.OK || tokenIn(resp) == nil) {
+			a.create(l)
+			return
+		}
 		if resp.Code != wire.OK || (tokenIn(resp) != nil) != exists {
 			return
 		}
