@@ -76,6 +76,14 @@ func (s *Server) Found() Found {
 	return f
 }
 
+// LastTerm is the term of the last entry. With that entry's index it decides which log is the newest.
+func (s *Server) LastTerm() uint64 {
+	if entries := s.disk.Initial().Raft.Entries; len(entries) > 0 {
+		return entries[len(entries)-1].Term
+	}
+	return s.disk.Machine.Applied().Meta().Term
+}
+
 // Plan is the configuration of the given servers. If there are none, this server is the only voter in it, with its
 // present address.
 func (s *Server) Plan(servers []raft.Server) (raft.Configuration, error) {

@@ -171,7 +171,9 @@ To recover:
 
     "id" is the first line of the file node-id in the data directory, "address" is the IP and server port, and a
     server with "non_voter" true is a nonvoter (the default is false).
- 3. Start them. They elect a leader. Writes that were unacknowledged when the quorum was lost may be kept.
+ 3. Start them. They elect a leader. With three or more, a majority could do so without the newest log: see
+    "Recover several survivors" in the outage guide.
+    Writes that were unacknowledged when the quorum was lost may be kept.
 
 The same can be done with 'operator raft recover -data-dir=...' while the server is stopped; with -dry-run it only
 shows the current state and what it would change.

@@ -15,12 +15,13 @@ var recoverVerbs = []verb{{
 	name: "operator raft recover", usage: "-data-dir=<path> [options]", offline: true,
 	synopsis: "Recovers a stopped server after the quorum is lost",
 	about: "Rewrites the Raft configuration in the data directory of a stopped server, after the quorum is permanently " +
-		"lost.\n  Writes that the remaining servers do not have are lost. Without -peer, this server becomes the only " +
-		"voter: run\n  the command on one server only, or you create several clusters. If several servers survive, run it " +
-		"on each\n  with the same -peer flags: the longest log can lack writes that a shorter one has.\n  A lost server " +
+		"lost.\n  Writes that the remaining servers do not have are lost. If several servers still have their data, " +
+		"run it on\n  each with the same flags: one -peer for every survivor. Do not pick one: it may lack writes that " +
+		"another has.\n  Without -peer, this server becomes the only voter. That is right only if no other survives.\n" +
+		"  A lost server " +
 		"that returns with its old data exits when it meets the recovered cluster.\n\n  Inspect first:\n\n" +
-		"      $ PROGRAM operator raft recover -data-dir=/var/lib/concord -dry-run\n\n  Keep one server:",
-	example: "operator raft recover -data-dir=/var/lib/concord\n\n  Keep two:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord " +
+		"      $ PROGRAM operator raft recover -data-dir=/var/lib/concord -dry-run\n\n  The only survivor:",
+	example: "operator raft recover -data-dir=/var/lib/concord\n\n  Each of two survivors:\n\n      $ PROGRAM operator raft recover -data-dir=/var/lib/concord " +
 		"\\\n          -peer=adf4238a-882b-9ddc-4a9d-5b6758e4159e=10.1.0.1:8300 \\\n          -peer=8b6dda82-3103-11e7-93ae-92361f002671=10.1.0.2:8300",
 	setup: recoverRaft,
 }}
@@ -63,6 +64,9 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 	if f.Last >= f.First {
 		log = fmt.Sprintf("entries %d to %d", f.First, f.Last)
 	}
+	if f.Last > 0 {
+		log += fmt.Sprintf("\nLast entry:     term %d, index %d", s.LastTerm(), f.Last)
+	}
 	applied := strconv.FormatUint(f.Applied, 10)
 	if f.Applied == 0 && f.Last > 0 {
 		applied += " (the state was not flushed yet: the server rebuilds it from the log)"
@@ -76,6 +80,11 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 	}
 	c.ui.Output("\nNew configuration:")
 	c.configuration(config)
+	if len(config.Servers) == 1 && len(f.Config.Servers) > 1 {
+		c.ui.Output("\nWarning: This keeps only the writes that this server has. If another server still has its data, " +
+			"do not start this one yet. Run this command on every survivor instead, also here, with the same flags: one " +
+			"-peer for each. Survivors that are recovered separately form separate clusters.")
+	}
 	if dry {
 		c.ui.Output("\nNothing was changed (-dry-run).")
 		return nil
@@ -83,12 +92,23 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 	if err := s.Replace(config); err != nil {
 		return fmt.Errorf("Error replacing the configuration: %w: it is safe to try again", err)
 	}
-	next := "Start it. Do not run this command on any other server: that would create a second cluster."
-	if len(config.Servers) > 1 {
-		next = "Run the same command on the other servers of the new configuration, then start them all."
-	}
-	c.ui.Output("\nThe server now has the new configuration. " + next + " Start lost servers only with empty data directories.")
+	c.ui.Output("\nThe server now has the new configuration. " + afterRecovery(config.Voters()) +
+		" Start lost servers only with empty data directories.")
 	return nil
+}
+
+// afterRecovery says how to start the survivors. A quorum of them could elect a leader without the one that has the
+// newest log. If no more than a quorum runs, each has a veto, so the newest log among them wins.
+func afterRecovery(voters int) string {
+	const others = "Run the same command on the other servers of the new configuration"
+	switch quorum := voters/2 + 1; {
+	case voters == 1:
+		return "If no other server has data, start it."
+	case quorum < voters:
+		return fmt.Sprintf(others+". Then start only %d of them, including the one whose last entry has the highest term, "+
+			"and among those the highest index. Start the rest once there is a leader.", quorum)
+	}
+	return others + ", then start them all."
 }
 
 func (c *call) configuration(config raft.Configuration) {

@@ -52,12 +52,12 @@ func Cluster(ctx context.Context, agents map[string]API) []Finding {
 		c.tokens.check(ctx, agents[c.views[i].address])
 	}
 	all.Wait()
-	return c.clients.withEntry(examine(func(r *rule) []string {
+	return c.withRecovery(c.clients.withEntry(examine(func(r *rule) []string {
 		if r.cluster == nil {
 			return nil
 		}
 		return r.cluster(&c)
-	}))
+	})))
 }
 
 // Directory looks at the data directory of a server that does not run. It writes a small file there to time the disk.

@@ -68,14 +68,10 @@ var rules = []rule{
 		"Log in first: set CONSUL_HTTP_TOKEN or -token to a token with operator:read, agent:read, node:read, " +
 			"service:read and keyring:read."},
 	{"quorum-lost", Problem, "There is no leader, and gossip reports at least half of the voters as down.",
-		once(quorumLost), nil,
-		"Start the lost servers. If they are lost for good, stop all surviving servers and run 'PROGRAM operator " +
-			"raft recover' on each with the same flags: one -peer=NODE_ID=IP:8300 for every survivor. Then start them all."},
+		once(quorumLost), nil, recoverTogether},
 	{"data-lost", Problem, "There is no leader, and most servers have lost their data. " +
 		"At least one server still has it.",
-		once(blocked(node.DataLost)), nil,
-		"If more servers have the data, start them. Otherwise check that those that have it know no leader, stop one, " +
-			"run 'PROGRAM operator raft recover' there, and start it. The others then replicate the data from it."},
+		once(blocked(node.DataLost)), nil, recoverTogether},
 	{"waits-for-lost", Problem, "A new server does not bootstrap, " +
 		"because the servers of the old cluster may come back.",
 		each(blocked(node.WaitsForLost)), nil,

@@ -36,7 +36,7 @@ func (e *CorruptError) Error() string {
 	}
 	return "the raft log is corrupt: " + what + ": if a quorum of the other servers is up, remove this server's data " +
 		"directory, so that it joins again and gets a snapshot; if not, run `operator raft recover` first, " +
-		"on a server whose data is intact"
+		"on all servers whose data is intact, with one -peer for each"
 }
 
 // State is everything in the log besides its entries.
