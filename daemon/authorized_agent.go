@@ -128,6 +128,11 @@ func (c *authorizedAgent) Sees(ctx context.Context) (string, error) {
 
 func (c *authorizedAgent) Version() map[string]any { return c.agent.Version() }
 
+// Votes needs no permission, because a readiness probe has no token.
+func (c *authorizedAgent) Votes(ctx context.Context, applied uint64) (bool, error) {
+	return c.agent.Votes(ctx, applied)
+}
+
 func (c *authorizedAgent) Self(ctx context.Context) (map[string]any, error) {
 	if err := c.needAgent(ctx, acl.Read); err != nil {
 		return nil, err

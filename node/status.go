@@ -15,6 +15,17 @@ func (n *Node) LeaderAddr() transport.Addr {
 	return n.server.leaderAddr()
 }
 
+// Votes tells whether this server is a voter and knows a leader. Its Raft configuration may be out of date, as after a
+// restart, so known is false until it has applied an index of the catalog.
+func (n *Node) Votes(applied uint64) (votes, known bool) {
+	s := n.server
+	if s == nil {
+		return false, true
+	}
+	st := s.raft.Status()
+	return s.leader != "" && s.mayVote() && st.ConfigCommitted && st.Config.HasVoter(st.ID), s.catalogIndex() >= applied
+}
+
 // RaftStatus is the server's view of Raft; false on a client agent.
 func (n *Node) RaftStatus() (raft.Status, bool) {
 	if n.server == nil {

@@ -20,6 +20,8 @@ type self interface {
 	Self(ctx context.Context) (map[string]any, error)
 	// Version is the body of /v1/agent/version.
 	Version() map[string]any
+	// Votes tells whether this agent is a voter, and catches up with an index of the catalog soon.
+	Votes(ctx context.Context, applied uint64) (bool, error)
 	// Metrics reports what the agent counts and times.
 	Metrics(ctx context.Context) (*telemetry.Reporter, error)
 	// Log is the agent's log, to follow it.

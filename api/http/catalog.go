@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"maps"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,8 +16,22 @@ func catalogNodes(q *request) (any, error) {
 	return list[*catalog.Node](q, q.near(&catalog.NodesQuery{NodeMeta: q.nodeMeta()}))
 }
 
+// healthNode is also the readiness probe of servers, with ?voter. That is no route of its own, so that the probe still
+// waits for a leader at an earlier release, which ignores the parameter.
 func healthNode(q *request) (any, error) {
-	return listNamed[*catalog.HealthCheck](q, "node name", &catalog.NodeChecksQuery{Node: q.arg})
+	voter, err := q.flag("voter")
+	if err != nil {
+		return nil, err
+	}
+	checks, err := listNamed[*catalog.HealthCheck](q, "node name", &catalog.NodeChecksQuery{Node: q.arg})
+	if err != nil || !voter {
+		return checks, err
+	}
+	votes, err := q.agent().Votes(q.r.Context(), q.applied)
+	if err == nil && !votes {
+		err = &status{http.StatusServiceUnavailable, "This agent is not a voter, or has not caught up with the leader"}
+	}
+	return checks, err
 }
 
 func healthChecks(q *request) (any, error) {

@@ -117,6 +117,7 @@ var parameters = map[string]parameter{
 	"ttl":         {"duration", "the key expires after this time, unless it is written again", nil},
 	"trace":       {"flag", "return a trace of the request in the header `X-Concord-Trace`", nil},
 	"verdict":     {"flag", "add the health as DNS sees it", nil},
+	"voter":       {"flag", "fail with 503 unless the agent that you ask is a voter that has caught up", nil},
 	"wait":        {"duration", "the timeout of a blocking query", nil},
 	"window":      {"10s, 1m or 15m", "the time that the counts cover; default: 1m", nil},
 	"wan":         {"flag", "use the WAN pool", nil},

@@ -72,7 +72,7 @@ var routes = []route{
 	{"GET /v1/catalog/gateway-services/{gateway}", listGatewayServices, reads(acl.Service),
 		"Lists the services that a gateway routes to", nothing, []*catalog.GatewayService{}},
 
-	{"GET /v1/health/node/{node}?filter&peer&since", healthNode, reads(acl.Node, acl.Service),
+	{"GET /v1/health/node/{node}?filter&peer&since&voter", healthNode, reads(acl.Node, acl.Service),
 		"Lists the checks of a node", nothing, []*catalog.HealthCheck{}},
 	{"GET /v1/health/checks/{service}?filter&node-meta&peer&since", healthChecks, reads(acl.Node, acl.Service),
 		"Lists the checks of a service", nothing, []*catalog.HealthCheck{}},

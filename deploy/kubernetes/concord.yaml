@@ -40,6 +40,10 @@ metadata:
     app.kubernetes.io/instance: concord
     app.kubernetes.io/component: server
 data:
+  # A server that is away keeps its vote, unless three voters remain. A higher number would keep the servers that a
+  # smaller "replicas" removes. Agents read this file first, so that server.hcl can override it.
+  chart.hcl: |
+    autopilot { min_quorum = 3 }
   server.hcl: |
     ui_config { enabled = true }
 ---
@@ -283,8 +287,9 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 6
           # An agent is ready as long as it finds the leader. Without a token the list is empty, but it is still an answer.
+          # A server must also vote, or a rolling update would stop the next one too early.
           readinessProbe:
-            httpGet: {path: "/v1/health/node/none?consistent", port: http}
+            httpGet: {path: "/v1/health/node/none?consistent&voter", port: http}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

@@ -9,6 +9,9 @@ data_dir = "/var/lib/concord"
 # server = true
 # bootstrap_expect = 3
 
+# Also of servers: one that is away keeps its vote, unless this many voters remain.
+# autopilot { min_quorum = 3 }
+
 # Some servers, or a name that DNS has for them.
 # retry_join = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 

@@ -17,6 +17,12 @@ metadata:
   name: {{ include "concord.name" . }}
   labels: {{- include "concord.labels" . | nindent 4 }}
 data:
+  {{- if eq .role "server" }}
+  # A server that is away keeps its vote, unless three voters remain. A higher number would keep the servers that a
+  # smaller "replicas" removes. Agents read this file first, so that server.hcl can override it.
+  chart.hcl: |
+    autopilot { min_quorum = {{ min 3 .settings.replicas }} }
+  {{- end }}
   {{ .role }}.hcl: |
     {{- .config | nindent 4 }}
 {{- end }}
@@ -95,8 +101,11 @@ livenessProbe:
   timeoutSeconds: 10
   failureThreshold: 6
 # An agent is ready as long as it finds the leader. Without a token the list is empty, but it is still an answer.
+{{- if eq .role "server" }}
+# A server must also vote, or a rolling update would stop the next one too early.
+{{- end }}
 readinessProbe:
-  httpGet: {path: "/v1/health/node/none?consistent", port: http}
+  httpGet: {path: "/v1/health/node/none?consistent{{ if eq .role "server" }}&voter{{ end }}", port: http}
   periodSeconds: 5
   timeoutSeconds: 5
 {{- end }}
