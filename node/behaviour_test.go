@@ -39,7 +39,7 @@ func TestMembersInTheCatalog(t *testing.T) {
 	require.Len(t, c.serfHealth(), 4)
 }
 
-// A member that is only restarted keeps its sessions. Without any, its failure is known at once.
+// A member that is only restarted keeps its sessions. Without any, one whose host vanishes fails at once.
 func TestRestartKeepsSessions(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 2)
@@ -47,8 +47,7 @@ func TestRestartKeepsSessions(t *testing.T) {
 	s := catalog.Session{ID: sessionID, Node: "n3", Behavior: catalog.BehaviorRelease,
 		NodeChecks: []string{catalog.SerfCheckID}}
 	require.True(t, holder.command(&catalog.CreateSession{Session: s}).OK)
-	holder.crash()
-	other.crash()
+	holder.paused, other.paused = true, true
 	failed := func(name string) func() bool {
 		return func() bool { m, _ := c.boss().Member(name); return m.State == swim.StateDead }
 	}
@@ -56,6 +55,7 @@ func TestRestartKeepsSessions(t *testing.T) {
 	c.until("one of them in the catalog", func() bool { return c.serfHealth()["n4"] == catalog.HealthCritical })
 	c.pass(returnTime / 2)
 	require.Equal(t, catalog.HealthPassing, c.serfHealth()["n3"])
+	holder.crash()
 	holder.restart()
 	c.pass(time.Minute)
 	require.Equal(t, 1, holder.sessions())

@@ -227,6 +227,9 @@ func (n *Node) gossipUnreachable(p *pool, ev *transport.Event) {
 	switch {
 	case err != nil || p == nil:
 	case ev.Type == transport.Refused:
+		if p == n.lan && n.server != nil {
+			n.server.reconcile.onRefused(a)
+		}
 		p.StreamRefused(n.now, a)
 	default:
 		p.StreamFailed(n.now, a)

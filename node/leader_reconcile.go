@@ -22,6 +22,8 @@ type reconciler struct {
 	again   bool            // something changed since the pass began
 	reaped  map[string]bool // members that gossip has given up, until the catalog has
 	names   map[string]bool // of members, in lower case, at the last pass
+	// refused is when the host at a gossip address last refused a connection.
+	refused map[netip.AddrPort]time.Duration
 	marks   marks
 	foreign foreignRecords
 }
@@ -38,8 +40,8 @@ const (
 	welcomeDelay = time.Second
 	// reclaimTime is how long a live node may take to claim its name back from a member that failed (swim/namesake.go).
 	reclaimTime = 20 * time.Second
-	// returnTime is how long a failed member keeps its sessions, and so its locks. Gossip notices within a second that
-	// a process was killed. But it may only be restarted, and that can take some seconds.
+	// returnTime is how long a failed member stays healthy if it has sessions, or if only its process has ended. Gossip
+	// notices that within a second. But it may only be restarted, and that can take some seconds.
 	returnTime = 3 * time.Second
 	// reconcileRetry is the pause after a failed pass.
 	reconcileRetry = time.Second
@@ -56,7 +58,7 @@ func newReconciler(s *server) *reconciler { return &reconciler{timer: timer{neve
 
 func (r *reconciler) lead(l leadership) {
 	*r = reconciler{timer: timer{l.n.now}, s: r.s, leading: true, reaped: map[string]bool{}, marks: marks{},
-		foreign: newForeignRecords(l.n.now)}
+		refused: map[netip.AddrPort]time.Duration{}, foreign: newForeignRecords(l.n.now)}
 	l.n.tellForeign(ForeignTask{Resync: true})
 }
 func (r *reconciler) follow() { *r = *newReconciler(r.s) }
@@ -68,6 +70,19 @@ func (r *reconciler) onMember(ev swim.Event) {
 		r.reaped[ev.Member.Name] = true
 	}
 	r.soon()
+}
+
+// onRefused notes that a host runs, though no agent listens at the address.
+func (r *reconciler) onRefused(addr netip.AddrPort) {
+	if r.leading {
+		r.refused[addr] = r.s.n.now
+	}
+}
+
+// mayRestart tells whether a failed member is a client agent whose host still runs, and so probably its services.
+func (r *reconciler) mayRestart(m swim.Member) bool {
+	_, refused := r.refused[m.Addr]
+	return refused && m.Tags[tagRole] == roleClient
 }
 
 // soon asks for a pass because something changed.
@@ -93,6 +108,7 @@ func (r *reconciler) tick(l leadership) {
 	}
 	r.running = true
 	r.marks.forgetEnded()
+	maps.DeleteFunc(r.refused, func(_ netip.AddrPort, at time.Duration) bool { return l.n.now-at > 2*returnTime })
 	r.servers()
 	r.read(l, newMemberRecords(), reconciled)
 }
@@ -292,7 +308,8 @@ func (r *reconciler) onFailed(l leadership, m swim.Member, reg memberRecords) {
 	if !r.s.n.proven(m) {
 		return
 	}
-	if wait := m.Since + returnTime - r.s.n.now; wait > 0 && (reg.holders[strings.ToLower(m.Name)] || r.maySwitch(m)) {
+	mayReturn := reg.holders[strings.ToLower(m.Name)] || r.mayRestart(m) || r.maySwitch(m)
+	if wait := m.Since + returnTime - r.s.n.now; wait > 0 && mayReturn {
 		r.within(wait)
 		return
 	}
