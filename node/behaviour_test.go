@@ -55,7 +55,7 @@ func TestRestartKeepsSessions(t *testing.T) {
 	c.until("one of them in the catalog", func() bool { return c.serfHealth()["n4"] == catalog.HealthCritical })
 	c.pass(returnTime / 2)
 	require.Equal(t, catalog.HealthPassing, c.serfHealth()["n3"])
-	holder.crash()
+	holder.paused, holder.backlog = false, nil
 	holder.restart()
 	c.pass(time.Minute)
 	require.Equal(t, 1, holder.sessions())
