@@ -274,7 +274,7 @@ func (l *lister) each(q queue, from, to uint64, fn func(row *historyRow, begins 
 			begun = true
 			return goOn && fn(row, false)
 		}
-		wanted = l.Accessor == "" || strings.EqualFold(row.text(textAccessor), l.Accessor)
+		wanted = l.Accessor == "" || row.isBy(l.Accessor)
 		if row.op.groups() && row.flags&rowPurged == 0 {
 			l.r.decodeRow(&group, slices.Clone(row.key), appendRow(nil, row, &row.texts))
 			begun = false

@@ -100,7 +100,8 @@ func (l *lister) record(row *historyRow, origin bool) *HistoryRecord {
 		Status: row.text(textStatus), Output: row.text(textOutput), Cause: row.text(textCause),
 		OldValue: l.oldValue(row), place: binary.BigEndian.Uint32(row.key[rowKeySize-4:])}
 	if origin {
-		r.Accessor, r.Agent, r.Address = row.text(textAccessor), row.text(textAgent), row.text(textAddress)
+		r.Agent = row.text(textAgent)
+		r.Accessor, r.Address = row.author()
 	}
 	if row.op == opPurge || row.op.groups() && row.flags&rowPurged != 0 {
 		r.Count = row.number

@@ -188,7 +188,7 @@ func (c *DestroySession) apply(a *applier) Result {
 func (a *applier) endSession(s *Session) (critical []string) {
 	a.delete(key(tableSessions, s.ID))
 	a.delete(key(tableNodeSessions, fold(s.Node), s.ID))
-	a.keyCause = "session ended"
+	a.keyCause = causeSessionEnded
 	for _, held := range a.values(key(tableLocks, esc(s.ID))) {
 		name := string(held[1:])
 		e, _ := a.entry(name)

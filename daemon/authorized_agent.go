@@ -342,6 +342,9 @@ func (c *authorizedAgent) Change(ctx context.Context, f httpapi.AgentChange) err
 		own = []byte(c.token)
 	}
 	return c.agent.change(ctx, c.from.Address, func(now time.Duration, s *local.State) error {
+		if c.agent.cfg.Node.ACL.Enabled {
+			s.Caller(c.token)
+		}
 		return f(authorizedChange{now: now, state: s, by: rights, node: c.agent.cfg.Node.Name, token: own})
 	})
 }

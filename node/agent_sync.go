@@ -41,6 +41,9 @@ func (n *Node) syncCommand(op local.Op) {
 		return
 	}
 	req := &wire.Request{Token: op.Token, Command: wire.AppendCommand(nil, op.Command), Origin: wire.Origin{For: op.For}}
+	if op.Unattributed && n.cfg.ACL.Enabled {
+		req.Origin.For = catalog.Unattributed + op.For
+	}
 	n.askToSync(req, func(resp *wire.Response) {
 		var r local.Reply
 		switch resp.Code {

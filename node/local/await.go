@@ -7,6 +7,7 @@ type await struct {
 	noted  map[group]bool // out of sync since Note
 	told   map[group][]func()
 	client string           // who makes the change since Note
+	caller string           // and with which token
 	causes map[group]string // who has put a group out of sync; empty: the agent, or several
 }
 
@@ -17,10 +18,14 @@ func (l *State) Note(client string) {
 	w.noting, w.noted, w.client = true, map[group]bool{}, client
 }
 
+// Caller gives the token of the client since Note, as a catalog.Fingerprint. The agent first tries to write the change
+// with it, so that the history names who made it.
+func (l *State) Caller(token string) { l.sync.await.caller = token }
+
 // Await calls done once the servers have answered to what changed since Note, or cannot be asked now.
 func (l *State) Await(done func()) {
 	w := &l.sync.await
-	w.noting, w.client = false, ""
+	w.noting, w.client, w.caller = false, "", ""
 	left := 1
 	one := func() {
 		if left--; left == 0 {

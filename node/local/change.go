@@ -37,7 +37,7 @@ func (l *State) serviceChange(f *flight) catalog.Command {
 	if !s.inSync && !l.nodeFailsUnseen() && f.choose(&s.attempts, l.tokensToRegister(s)) {
 		f.service = s.public()
 		for _, c := range l.outOfSync(f.group, checks) {
-			f.checks = append(f.checks, c.record)
+			f.carry(c)
 		}
 		return l.registration(f)
 	}
@@ -53,7 +53,14 @@ func (l *State) serviceChange(f *flight) catalog.Command {
 // choose gives a write the first of the tokens that was not denied, and tells whether there is one.
 func (f *flight) choose(a *attempts, tokens []string) (ok bool) {
 	f.token, ok = a.next(tokens)
+	f.unattributed = f.token != a.caller
 	return ok
+}
+
+// carry adds a check to a write. The history ignores a change of only its output.
+func (f *flight) carry(c *check) {
+	f.checks = append(f.checks, c.record)
+	f.unattributed = f.unattributed || c.stored != c.record.Status && f.token != c.caller
 }
 
 func (l *State) serviceRemoval(f *flight, s *service) catalog.Command {
@@ -84,7 +91,7 @@ func (l *State) update(f *flight, ids []key) catalog.Command {
 	}
 	for _, c := range changed {
 		if token, ok := c.next(l.tokensToUpdate(c)); ok && token == f.token {
-			f.checks = append(f.checks, c.record)
+			f.carry(c)
 		}
 	}
 	return l.registration(f)

@@ -101,6 +101,9 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 		l.persistState(id)
 	}
 	c.record, c.def, c.bundled, c.fromConfig, c.deleted = record, def, bundled, fromConfig, false
+	if !c.inSync {
+		c.caller = l.sync.await.caller
+	}
 	// The first result counts at once, however many later ones take.
 	c.successes, c.failures = def.SuccessBeforePassing, def.FailuresBeforeCritical
 	c.moved = c.moved || was != group{} && was != c.group()
@@ -185,7 +188,7 @@ func (l *State) dropCheck(id key) {
 	}
 	l.forgetAlias(id)
 	l.runnersDirty[id] = struct{}{}
-	c.deleted, c.inSync, c.deferred, c.attempts = true, false, false, attempts{}
+	c.deleted, c.inSync, c.deferred, c.attempts = true, false, false, attempts{caller: l.sync.await.caller}
 	l.enqueue(c.group())
 	l.aliasesStale = true
 }

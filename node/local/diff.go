@@ -90,7 +90,7 @@ func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 	}
 	for _, id := range sortedKeys(l.services) {
 		s, there := l.services[id], stored[id]
-		s.denied, s.removal, s.absent, s.stranded = nil, attempts{}, false, false
+		s.denied, s.removal, s.absent, s.stranded = nil, attempts{caller: s.removal.caller}, false, false
 		switch {
 		case s.deleted: // also if it is not in the answer, where ACLs may hide it
 		case there == nil: // if the agent could not look, it must not overwrite tags that others may have changed
@@ -102,8 +102,12 @@ func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 				l.renameInChecks(s)
 				l.out.ServicesChanged = true
 			}
-			s.plain = false                                            // the token may have got the permission
-			s.inSync = sameService(&s.record, there) && s.denial == "" // a write tells whether the token works again
+			s.plain = false // the token may have got the permission
+			same := sameService(&s.record, there)
+			if same {
+				s.published, s.caller = true, ""
+			}
+			s.inSync = same && s.denial == "" // a write tells whether the token works again
 		}
 		if !s.inSync {
 			l.enqueue(group{groupService, id})

@@ -63,6 +63,7 @@ type service struct {
 	deleted    bool
 	inSync     bool
 	plain      bool // the catalog gets it without the code of its proxy, which the token may not bring
+	published  bool // the catalog has accepted this definition
 	absent     bool // since the last full sync it was withdrawn, or the catalog has said that it lacks it
 	stranded   bool // since the last full sync the log has said that it cannot be withdrawn
 

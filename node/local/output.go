@@ -31,6 +31,9 @@ type Op struct {
 	Command catalog.Command
 	// For is the client (Note) whose change the command carries. It is empty if there is none, or more than one cause.
 	For string
+	// Unattributed tells that Token is not that of the client (Caller) who made the change, so the history must not
+	// name it.
+	Unattributed bool
 	// Queries have to be answered with default consistency. No answer may be older than the reply to any earlier Op.
 	Queries []catalog.Query
 	// After, if not 0, makes the one query a watch. Any server may answer it, as soon as its answer is newer than this

@@ -131,7 +131,10 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 	case !s.deleted && reflect.DeepEqual(s.def, def):
 		record = s.record // its tags may be the catalog's
 	default:
-		s.inSync = false
+		s.inSync, s.published = false, false
+	}
+	if !s.inSync {
+		s.caller = l.sync.await.caller
 	}
 	s.record, s.def, s.fromConfig, s.deleted = record, def, fromConfig, false
 	s.denied, s.removal = nil, attempts{}
@@ -189,7 +192,7 @@ func (l *State) RemoveService(now time.Duration, id string) error {
 
 func (l *State) dropService(id key) {
 	s := l.services[id]
-	s.deleted, s.inSync, s.removal = true, false, attempts{}
+	s.deleted, s.inSync, s.removal = true, false, attempts{caller: l.sync.await.caller}
 	for _, checkID := range slices.Clone(l.members[id]) {
 		if l.check(checkID) != nil {
 			l.dropCheck(checkID)

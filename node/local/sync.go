@@ -71,7 +71,8 @@ type flight struct {
 	removed key // the check it removes
 	token   string
 
-	withdraws bool // it removes a service that the agent keeps
+	unattributed bool // as in Op
+	withdraws    bool // it removes a service that the agent keeps
 }
 
 // removes tells whether a write is a deregistration.
@@ -216,7 +217,7 @@ func (l *State) send(f *flight, cmd catalog.Command, queries ...catalog.Query) {
 		l.checks[f.removed].flight = id
 	}
 	l.out.Requests = append(l.out.Requests, Op{ID: id, Token: f.token, Command: cmd, Queries: queries,
-		For: l.sync.await.causes[f.group]})
+		For: l.sync.await.causes[f.group], Unattributed: f.unattributed})
 }
 
 // Replied ends the Op with this ID.
@@ -312,6 +313,9 @@ func (l *State) registered(f *flight) {
 	if f.service != nil {
 		s := l.services[f.group.id]
 		s.inSync, s.absent = !s.deleted && sameService(s.public(), f.service), false
+		if s.inSync {
+			s.published, s.caller = true, ""
+		}
 		own, _ := l.serviceToken(s)
 		s.accepted(f.token, own)
 		l.log(LevelInfo, "Synced service", "service", f.group.id)
@@ -343,10 +347,14 @@ func (l *State) checkIsAt(c *check, stored *catalog.HealthCheck) {
 	}
 }
 
-// noteStored remembers the status in the catalog's record of a check, which may be nil.
+// noteStored remembers the status in the catalog's record of a check, which may be nil. It forgets the caller whose
+// change has arrived.
 func (c *check) noteStored(there *catalog.HealthCheck) {
 	if c.stored = ""; there != nil && sameButResult(&c.record, there) {
 		c.stored = there.Status
+	}
+	if c.stored != "" && !c.deleted && (c.def.Kind() != KindTTL || sameCheck(&c.record, there)) {
+		c.caller = "" // clients set only the definition, and the result of a TTL check
 	}
 }
 

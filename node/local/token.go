@@ -34,13 +34,17 @@ func (l *State) SetTokens(now time.Duration, t Tokens) {
 // attempts has the servers' denials of the writes of one record. Each write has a list of tokens, which are tried in
 // turn.
 type attempts struct {
+	caller string   // the token of the client whose change the catalog lacks, which comes first; empty: there is none
 	denied []string // these tokens wait for the next change or full sync
 	denial string   // why the token that should work does not; empty: it does
 	of     string   // that token
 }
 
-// next returns the first of the tokens that was not denied.
+// next returns the first token that was not denied: the caller's, or one of these.
 func (a *attempts) next(tokens []string) (token string, ok bool) {
+	if a.caller != "" && !slices.Contains(a.denied, a.caller) {
+		return a.caller, true
+	}
 	for _, t := range tokens {
 		if !slices.Contains(a.denied, t) {
 			return t, true
@@ -81,17 +85,25 @@ func (l *State) tokenOr(ofService []byte, fromConfig bool) (string, Role) {
 }
 
 // tokensToRegister may write a service. The agent lends it none of its own, or a revoked token could still publish an
-// address.
+// address. A client that updates one of its checks may bring it back as the catalog had it.
 func (l *State) tokensToRegister(s *service) []string {
 	own, _ := l.serviceToken(s)
-	return []string{own}
+	tokens := []string{own}
+	if s.absent && s.published {
+		for _, id := range l.members[keyOf(s.record.ID)] {
+			if c := l.check(id); c != nil && c.caller != "" {
+				tokens = append(tokens, c.caller)
+			}
+		}
+	}
+	return tokens
 }
 
 // tokensToUpdate may write a check. The agent lends other tokens only to report a failure, or the status of a check
-// that the catalog has accepted.
+// that the catalog has accepted. A client whose token was revoked cannot make a check pass with them.
 func (l *State) tokensToUpdate(c *check) []string {
 	own, _ := l.checkToken(c)
-	if !l.fails(c) && c.stored == "" {
+	if !l.fails(c) && (c.stored == "" || c.caller != "") {
 		return []string{own}
 	}
 	return append([]string{own}, l.spareTokens(keyOf(c.record.ServiceID))...)
@@ -121,7 +133,8 @@ func (l *State) spareTokens(serviceID key) (tokens []string) {
 // others find the service, and its own proxy still gets the code from this agent.
 func (l *State) withoutCode(f *flight, why string) bool {
 	s := l.services[f.group.id]
-	if s.plain || len(f.service.Proxy.Code()) == 0 || why == catalog.ErrNoToken.Error() {
+	if own, _ := l.serviceToken(s); f.token != own || s.plain || len(f.service.Proxy.Code()) == 0 ||
+		why == catalog.ErrNoToken.Error() {
 		return false
 	}
 	s.plain = true

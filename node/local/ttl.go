@@ -27,6 +27,10 @@ func (l *State) SetTTL(now time.Duration, id, status, output string) error {
 	}
 	l.timers.set(timerKey{timerTTL, c.timers()}, now+c.def.TTL)
 	l.setStatus(c, status, output)
+	if caller := l.sync.await.caller; (!c.inSync || c.deferred) && c.caller != caller {
+		c.caller = caller
+		l.requeue(c.group()) // the tokens so far may have been denied
+	}
 	l.persistState(c.key())
 	l.settle()
 	return nil
@@ -34,6 +38,7 @@ func (l *State) SetTTL(now time.Duration, id, status, output string) error {
 
 func (l *State) ttlExpired(c *check) {
 	output := "TTL expired"
+	c.caller = ""
 	if last := c.record.Output; last != "" && !strings.HasPrefix(last, output) {
 		output += " (last output before timeout follows): " + last
 	}

@@ -278,3 +278,59 @@ func TestNoTokenIsLeft(t *testing.T) {
 	require.Empty(t, g.healthy())
 	require.Empty(t, g.denials())
 }
+
+// as makes a client's change, and returns who the history would name for each write that follows.
+func (g *guardedCatalog) as(token string, change func() error) (authors []string) {
+	g.writes = nil
+	g.l.Note("client")
+	g.l.Caller(string(tokenNamed(token)))
+	require.NoError(g, change())
+	g.l.Await(func() {})
+	g.serve()
+	for _, op := range g.writes {
+		author := "another token"
+		if op.Unattributed {
+			author = "nobody"
+		} else if op.Token == string(tokenNamed(token)) {
+			author = token
+		}
+		authors = append(authors, author)
+	}
+	return authors
+}
+
+func TestHeartbeatNeedsAValidTokenToPass(t *testing.T) {
+	t.Parallel()
+	for _, agent := range []catalog.Grants{ofNode, ofBoth} {
+		g := newGuardedCatalog(t, agent)
+		g.grant("new", ofWeb)
+		beat := func(status string) func() error {
+			return func() error { return g.l.SetTTL(g.now, "ttl", status, "") }
+		}
+		require.NoError(t, g.l.AddCheck(0, CheckDefinition{Name: "ttl", ServiceID: "web", TTL: time.Hour,
+			Status: catalog.HealthPassing}))
+		g.serve()
+		g.revoke("web")
+		require.Equal(t, []string{"nobody"}, g.as("web", beat(catalog.HealthCritical)))
+		require.Empty(t, g.as("web", beat(catalog.HealthPassing)))
+		g.advance(5 * time.Minute)
+		require.Empty(t, g.healthy())
+		require.NotContains(t, g.as("new", beat(catalog.HealthPassing)), "another token")
+		require.Equal(t, []string{"web"}, g.healthy())
+	}
+}
+
+func TestMergedChangesNameNobody(t *testing.T) {
+	t.Parallel()
+	g := newGuardedCatalog(t, ofNode)
+	g.grant("ops", ofWeb)
+	g.l.Pause()
+	g.as("ops", func() error { return g.l.Maintenance(0, "web", true, "", tokenNamed("ops")) })
+	changed := probedWeb("web")
+	changed.Port++
+	require.Equal(t, []string{"nobody"}, g.as("web", func() error {
+		defer g.l.Resume(0)
+		return g.l.AddService(0, changed)
+	}))
+	require.Equal(t, []string{"ops"}, g.as("ops", func() error { return g.l.RemoveService(0, "web") }))
+}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
+
+	"concord/catalog"
 )
 
 // syncBound is how long a change at an agent may take to reach the catalog, whatever happens to other tokens.
@@ -210,5 +212,56 @@ func TestConfiguredServiceWhoseTokenIsGone(t *testing.T) {
 		a.run("acl", "set-agent-token", role, a.grant("new", serviceRules, "").SecretID)
 		a.awaitLen("/v1/catalog/service/web", 1)
 		require.Empty(w, a.deniedTokens())
+	})
+}
+
+// The agent writes its clients' changes. Their records name the client's token or none, but never another one.
+func TestHistoryNamesTheCallerAtAnAgent(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c, a := w.recording(Spec{ACL: true})
+		const rules = nodeRules + serviceRules
+		names := map[string]string{"": "nobody"}
+		token := func(name string) aclRecord {
+			made := a.grant(name, rules, "")
+			names[made.AccessorID] = name
+			return made
+		}
+		own, owner, deploy := token("agent"), token("owner"), token("deploy")
+		a.run("acl", "set-agent-token", "agent", own.SecretID)
+		var seen uint64
+		authors := func() (all []string) {
+			time.Sleep(syncBound)
+			records := get[[]catalog.HistoryRecord](c.Servers[0], "/v1/history?node=c1")
+			for _, r := range records {
+				if r.Index > seen {
+					all = append(all, strings.TrimSpace(names[r.Accessor]+" "+r.Address))
+				}
+			}
+			seen = records[len(records)-1].Index
+			slices.Sort(all)
+			return slices.Compact(all)
+		}
+		a.registerWeb(owner, "web", "1h")
+		authors()
+		for _, request := range [][2]string{{"check/fail/service:web"}, {"check/warn/service:web"},
+			{"check/update/service:web", `{"Status": "passing"}`}, {"service/maintenance/web?enable=true"},
+			{"service/maintenance/web?enable=false"}, {"maintenance?enable=true"}, {"maintenance?enable=false"},
+			{"check/register", `{"Name": "extra", "ServiceID": "web", "TTL": "1h"}`}, {"check/deregister/extra"},
+			{"check/fail/service:web"}, {"service/register?replace-existing-checks", `{"Name": "web", "Port": 81,
+				"Connect": {"SidecarService": {"Check": {"TTL": "1h"}}}}`}, {"service/deregister/web"}} {
+			a.putAs(deploy, request[0], request[1])
+			require.Equal(w, []string{"deploy 127.0.0.1"}, authors(), request[0])
+		}
+
+		a.registerWeb(owner, "web", "7s")
+		require.Equal(w, []string{"owner 127.0.0.1"}, authors())
+		require.Equal(w, []string{"nobody"}, authors(), "the TTL has expired")
+		a.putAs(deploy, "check/fail/service:web", "") // the agent now has the token in its cache
+		a.revoke(deploy)
+		a.putAs(deploy, "service/deregister/web", "")
+		require.Equal(w, []string{"nobody 127.0.0.1"}, authors())
+		require.Empty(w, a.changes("kind=service&accessor="+own.AccessorID))
+		require.Contains(w, a.changes("kind=service&accessor="+deploy.AccessorID), "service delete by c1 127.0.0.1")
 	})
 }
