@@ -25,6 +25,8 @@ type Origin struct {
 	// Limited records the command without old values if those exceed its allowance. Otherwise they would push out all
 	// older records, and then expire themselves. Only servers that know SinceAllowance can apply such a command.
 	Limited bool
+	// Rows spare a revert the scan of the history, and change nothing else (history_locate.go).
+	Rows string
 }
 
 // Moment is a point in the history. A request names an index or a time, and the state knows both.

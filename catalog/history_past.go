@@ -137,23 +137,6 @@ func (r *reader) keepsDeletion(index uint64) bool {
 	})
 }
 
-// read finds the versions.
-func (p *past) read(r *reader, scope KeyScope) {
-	if !scope.Prefix && !p.partial {
-		if e, ok := r.entry(scope.Key); ok && e.ModifyIndex <= p.index {
-			return
-		}
-	}
-	for _, q := range keyQueues {
-		r.scanRows(q, p.index+1, lastIndex, func(row *historyRow) bool {
-			if !row.op.groups() && scope.has(row.texts[textName]) {
-				p.add(row)
-			}
-			return true
-		})
-	}
-}
-
 // add notes a change of a key. Those of one command come in their order.
 func (p *past) add(row *historyRow) {
 	v := p.versions[string(row.texts[textName])]

@@ -21,6 +21,8 @@ type Rehearsed struct {
 	Exceeds bool
 	// Spare is what it leaves of its allowance for keys, in bytes.
 	Spare uint64
+	// Rows are for Origin.Rows.
+	Rows string
 }
 
 func (*Rehearsal) Fields(*field.Coder)               {}
@@ -39,6 +41,9 @@ func (q *Rehearsal) rehearse(r *reader) *Rehearsed {
 	a.origin.Limited = true
 	a.openHistory()
 	out := &Rehearsed{Result: q.Command.apply(a), Seen: r.index()}
+	if len(a.origin.Rows) <= maxLocated {
+		out.Rows = a.origin.Rows
+	}
 	if a.recording != nil {
 		for first := range queue(len(budgets)) {
 			out.Exceeds = out.Exceeds || a.exceeds(first)

@@ -129,9 +129,9 @@ type revertStep struct {
 	ttl   time.Duration
 }
 
-// plan returns the writes of a revert, and their summary. now is the state's index.
-func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Reverted) {
-	at := c.At
+// plan returns the writes of a revert, and their summary.
+func (c *RevertKeys) plan(a *applier) ([]revertStep, *Reverted) {
+	r, h, now, at := &a.reader, a.recording, a.index-1, c.At
 	if c.Undo != 0 {
 		at = Moment{Index: c.Undo - 1}
 	}
@@ -139,7 +139,10 @@ func (c *RevertKeys) plan(r *reader, h *history, now uint64) ([]revertStep, *Rev
 	if refusal != nil {
 		return nil, &Reverted{Error: refusal}
 	}
-	p.read(r, c.Scope)
+	if a.rehearsing {
+		a.origin.Rows = p.locate(r, h, c.Scope)
+	}
+	p.read(r, c.Scope, a.origin.Rows)
 	if refusal := c.outdated(p, now); refusal != nil {
 		return nil, &Reverted{Error: refusal}
 	}
@@ -223,7 +226,7 @@ func (p *past) step(r *reader, name string, out *Reverted) (*revertStep, *Histor
 }
 
 func (c *RevertKeys) apply(a *applier) Result {
-	steps, out := c.plan(&a.reader, a.recording, a.index-1)
+	steps, out := c.plan(a)
 	if len(steps) > 0 {
 		a.note(recordedChange{op: opRevert, name: c.Scope.Key, number: uint64(len(steps))})
 	}

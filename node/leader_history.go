@@ -87,6 +87,9 @@ func (h *historyKeeper) withOrigin(c *call, entry []byte, place int, rehearsed *
 		return entry
 	}
 	origin := h.origin(c)
+	if rehearsed != nil {
+		origin.Rows = rehearsed.Rows
+	}
 	if rehearsed != nil && rehearsed.Exceeds && s.allKnow(catalog.SinceAllowance) == nil {
 		origin.Limited = true
 		s.n.log(Warn, "server", "a write is too large for the history, and is recorded without old values",

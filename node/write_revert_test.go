@@ -133,4 +133,6 @@ func TestAWriteDoesNotWaitForAFloodOfReverts(t *testing.T) {
 		require.True(t, revert.Result.OK)
 		require.Less(t, responses[32].Result.Index, revert.Result.Index)
 	}
+	last, _ := wire.CutOrigin(c.boss().commands[len(c.boss().commands)-1])
+	require.NotEmpty(t, last.Rows, "or each would scan the history while it is applied")
 }

@@ -111,14 +111,21 @@ const NoHistoryYet = "History is off"
 // WithOrigin wraps an encoded command for the log of a cluster that records its changes. Only the leader does that:
 // DecodeCommand refuses the result.
 func WithOrigin(o *catalog.Origin, command []byte) []byte {
-	p := make([]byte, 0, 32+len(o.Agent)+len(o.Address)+len(o.Token)+len(command))
-	kind := byte(catalog.SinceHistory)
+	p := make([]byte, 0, 40+len(o.Agent)+len(o.Address)+len(o.Token)+len(command)+len(o.Rows))
+	kind, fields := byte(catalog.SinceHistory), 6
 	if o.Limited {
 		kind = catalog.SinceAllowance
 	}
-	p = append(msgpack.AppendArray(append(p, Version), 6), kind)
+	if o.Rows != "" {
+		fields++
+	}
+	p = append(msgpack.AppendArray(append(p, Version), fields), kind)
 	p = msgpack.AppendString(msgpack.AppendInt(p, o.Time.UnixNano()), o.Agent)
-	return msgpack.AppendBytes(msgpack.AppendString(msgpack.AppendString(p, o.Address), o.Token), command)
+	p = msgpack.AppendBytes(msgpack.AppendString(msgpack.AppendString(p, o.Address), o.Token), command)
+	if o.Rows != "" {
+		p = msgpack.AppendString(p, o.Rows)
+	}
+	return p
 }
 
 // CutOrigin undoes WithOrigin. Any other entry of the log is returned as it is. The command aliases the entry.
@@ -132,7 +139,10 @@ func CutOrigin(entry []byte) (catalog.Origin, []byte) {
 	o := catalog.Origin{Time: time.Unix(0, r.Int()).UTC(), Agent: r.Str(), Address: r.Str(), Token: r.Str(),
 		Limited: kind == catalog.SinceAllowance}
 	command := r.Bytes()
-	if r.Skip(more - 5); r.End() != nil {
+	if more -= 5; more > 0 {
+		o.Rows, more = r.Str(), more-1
+	}
+	if r.Skip(more); r.End() != nil {
 		return catalog.Origin{}, entry
 	}
 	return o, command

@@ -125,7 +125,7 @@ func TestRecordedChanges(t *testing.T) {
 	origin := filled(&catalog.Origin{})
 	rehearsed, _ := wire.CutOrigin(frozen(t, "state/origin-rehearsed", wire.WithOrigin(origin, []byte("command"))))
 	require.Equal(t, origin, &rehearsed)
-	origin.Limited = false
+	origin.Limited, origin.Rows = false, ""
 	var log []raft.Entry
 	for i, c := range []catalog.Command{&catalog.TendHistory{Found: true, Elected: true},
 		&catalog.Register{Node: "n", Address: "192.0.2.1", Service: &catalog.NodeService{Service: "web"},
