@@ -142,6 +142,11 @@ func (r *Rights) NeedAny(kind acl.Resource, access acl.Access) error {
 	return r.lacks(kind, access, "")
 }
 
+func (r *Rights) writesAnything() bool {
+	writes := func(kind acl.Resource) bool { return r.may.AllowsAny(acl.Need{Resource: kind, Access: acl.Write}) }
+	return slices.ContainsFunc(acl.Named, writes) || slices.ContainsFunc(acl.Scalars, writes) || writes(acl.Intentions)
+}
+
 // At does the same as Need at a time. r may be nil: there is no such token.
 func (r *Rights) At(now time.Time, kind acl.Resource, access acl.Access, name string) error {
 	if err := r.Valid(now); err != nil {
@@ -397,7 +402,9 @@ func (g *Guarded) apply(a *applier) Result {
 	if refused := g.refuse(a); refused != nil {
 		return *refused
 	}
-	return g.Command.apply(a)
+	result := g.Command.apply(a)
+	result.Powerless = len(a.topics) == 0 && !a.by.writesAnything()
+	return result
 }
 
 // refuse returns the result if the client may not do that. Otherwise its rights count from then on.
@@ -414,7 +421,7 @@ func (g *Guarded) refuse(a *applier) *Result {
 	a.by = rights
 	if txn, ok := g.Command.(*TxnWrite); ok {
 		if denied := failing(txn.Ops, a.permitOp); len(denied) > 0 {
-			return &Result{Txn: &TxnAnswer{Errors: denied}}
+			return &Result{Txn: &TxnAnswer{Errors: denied, Denied: true}}
 		}
 	}
 	return nil

@@ -50,6 +50,8 @@ type Result struct {
 	Txn *TxnAnswer
 	// Denied tells that Err is about permissions.
 	Denied bool
+	// Powerless tells that nothing was changed, for a client that may write nothing. It is in no message.
+	Powerless bool
 	// LockIndex is that of the key that a KVLock locked. A resource can refuse writes that come with a lower one.
 	LockIndex uint64
 	// Record is what the command wrote, as a query shows it; nil if clients need not see it.
@@ -57,3 +59,6 @@ type Result struct {
 	// Tree counts what a KVDeleteTree has deleted. It is nil while the history is off.
 	Tree *TreeDeletion
 }
+
+// IsDenial tells whether a command, or an operation of a transaction, was refused for a missing permission.
+func (r *Result) IsDenial() bool { return r.Denied || r.Txn != nil && r.Txn.Denied }

@@ -127,11 +127,15 @@ func (e *TxnError) Fields(c *field.Coder) {
 type TxnAnswer struct {
 	Results []TxnResult
 	Errors  []TxnError
+	// Denied tells that a write was not tried, because the Errors are about permissions.
+	Denied bool `json:"-"`
 }
 
 func (a *TxnAnswer) Fields(c *field.Coder) {
 	field.List(c, &a.Results, field.Value)
 	field.List(c, &a.Errors, field.Value)
+	c.Rare()
+	c.Bool(&a.Denied)
 }
 
 // size is the approximate length of the record; 0 if there is none, because reading it back failed.

@@ -13,6 +13,7 @@ import (
 	"concord/internal/version"
 	"concord/node"
 	"concord/node/local"
+	"concord/node/machine"
 	"concord/node/runner"
 	"concord/raft"
 	"concord/swim"
@@ -116,10 +117,24 @@ func (r *reports) gauges(set telemetry.Set) {
 		"Distinct blocking queries that are waiting on this server. Identical ones are evaluated once.", others(load.Groups))
 	set("raft.lease", "1 if this server holds the leader lease, else 0.", one(load.Lease))
 	r.threads(set)
+	r.keyRoom(ctx, set)
 	r.members(set, members, foreign)
 	r.catalog(ctx, set)
 	r.autopilot(ctx, set, st.Role == raft.Leader)
 	r.links(ctx, set, st.Role == raft.Leader)
+}
+
+func (r *reports) keyRoom(ctx context.Context, set telemetry.Set) {
+	var room machine.KeyRoom
+	if r.agent.runner.Call(ctx, func(n *node.Node) { room = n.KeyRoom() }) != nil {
+		return
+	}
+	set("idempotency.used_bytes", "Bytes that idempotency keys and their results take on this server.", float64(room.Used))
+	set("idempotency.share_bytes",
+		"Bytes of idempotency keys at which a token's next key is refused. At 0, the keys of all tokens are refused.",
+		float64(room.Share))
+	set("idempotency.full_shares", "Tokens whose share is full, so that their new idempotency keys are refused.",
+		float64(room.FullShares))
 }
 
 func (r *reports) runtime(set telemetry.Set) {

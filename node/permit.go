@@ -92,11 +92,11 @@ func (s *server) permit(c *call, d demand, then func()) {
 const longCommand = 4 << 10
 
 // permitCommand calls then for a command. It first asks whether the client may give it if it is a long one, if no
-// rate limit bounds it, if it brings code into proxies, or if it would prevent a downgrade.
+// rate limit bounds it, if it would prevent a downgrade, or if needsTrial says so.
 func (s *server) permitCommand(c *call, then func()) {
 	client, text := s.n.Client(c.req), c.req.Command
 	if client == nil || wire.IsRestore(text) ||
-		len(text) < longCommand && !c.req.Exempt && wire.CommandKind(text) <= catalog.KnownToAll && !bringsCode(text) {
+		len(text) < longCommand && !c.req.Exempt && wire.CommandKind(text) <= catalog.KnownToAll && !needsTrial(c) {
 		then()
 		return
 	}
@@ -119,12 +119,15 @@ func (s *server) permitCommand(c *call, then func()) {
 	})
 }
 
-func bringsCode(command []byte) bool {
-	if wire.IsKVWrite(command) { // most are
+// needsTrial tells whether a command brings code into proxies, or is a transaction with an idempotency key. If such a
+// transaction were denied in the log, followers of an earlier release would give it the room of keys.
+func needsTrial(c *call) bool {
+	if wire.IsKVWrite(c.req.Command) { // most are
 		return false
 	}
-	cmd, err := wire.DecodeCommand(command)
-	return err == nil && catalog.BringsCode(cmd)
+	cmd, err := wire.DecodeCommand(c.req.Command)
+	_, txn := cmd.(*catalog.TxnWrite)
+	return err == nil && (txn && c.write.Key != nil || catalog.BringsCode(cmd))
 }
 
 func (n *Node) wallTime() time.Time { return time.Unix(0, int64(n.wall)) }

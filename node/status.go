@@ -2,6 +2,7 @@ package node
 
 import (
 	"concord/node/local"
+	"concord/node/machine"
 	"concord/raft"
 	"concord/transport"
 )
@@ -64,6 +65,11 @@ func (n *Node) Load() Load {
 	s := n.server
 	return Load{s.proposals.made, s.watches.queue.Len(), len(s.watches.groups), s.campaigns, n.now < s.view.Until,
 		s.aclCopy.repaired + s.configCopy.repaired}
+}
+
+// KeyRoom tells how full this server's room for idempotency keys is. It must be a server.
+func (n *Node) KeyRoom() machine.KeyRoom {
+	return n.server.dedup.receipts.KeyRoom(n.server.dedup.sinceStamp())
 }
 
 // Servers lists the addresses of the servers that gossip takes for alive.

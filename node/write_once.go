@@ -67,9 +67,9 @@ func (d *dedup) takes(c *call) bool {
 		n.answer(c, &wire.Response{Code: wire.Missing, Err: "this server has not seen the write"})
 	case c.write.Key != nil && d.s.allKnow(catalog.SinceWriteIDs) != nil: // a follower would not keep it
 		n.answer(c, noKeys())
-	case c.write.Key != nil && !d.receipts.TakesKeys(d.sinceStamp()):
+	case c.write.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
 		n.answer(c, &wire.Response{Code: wire.Busy,
-			Err: "the servers have no room for more idempotency keys: try again later, or without a key"})
+			Err: "the servers have no room for more idempotency keys of this token: try again later, or without a key"})
 	case c.write.Key == nil && age > 0 && covered-covered/clock.MaxDrift*2-promptly < age:
 		n.answer(c, final(unknown("the write is too old to look up")))
 	default:

@@ -421,3 +421,13 @@ func TestParkingIsBounded(t *testing.T) {
 	p.expire(n.now + parkedFor)
 	require.Zero(t, p.bytes+len(p.writes))
 }
+
+// A follower of an earlier release would give the room of keys to a transaction that is denied in the log.
+func TestDeniedTransactionWithAKeyStaysOutOfTheLog(t *testing.T) {
+	t.Parallel()
+	h := newFederation(t, false).in["dc1"][0]
+	txn := &catalog.TxnWrite{Ops: []catalog.TxnOp{{Verb: catalog.TxnDelete, KV: &catalog.DirEntry{Key: "forbidden"}}}}
+	resp := h.ask(keyed(&wire.Request{Command: wire.AppendCommand(nil, txn)}, 1, 1))
+	require.True(t, resp.Result.IsDenial())
+	require.Zero(t, resp.Result.Index)
+}

@@ -194,9 +194,12 @@ type Receipt struct {
 // maxKeptResult bounds the result in a receipt.
 const maxKeptResult = 1 << 20
 
-// AppendReceipt appends the receipt of a write to dst.
+// AppendReceipt appends the receipt of a write to dst. The result is nil if there is no room for it.
 func AppendReceipt(dst []byte, s *Stamp, result *catalog.Result) []byte {
-	head := msgpack.AppendBool(s.append(append(dst, Version)), result.Denied)
+	head := msgpack.AppendBool(s.append(append(dst, Version)), result != nil && result.Denied)
+	if result == nil {
+		return append(head, msgpack.CodeNil)
+	}
 	if p := appendResult(head, result); len(p)-len(head) <= maxKeptResult {
 		return p
 	}

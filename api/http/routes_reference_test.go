@@ -49,7 +49,7 @@ agent. The servers apply it once, and return the first result, such as the same 
 Use a new random value for each write: 1 to 255 printable ASCII characters, with or without quotes.
 
 A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys.
-The servers keep a key for at least 10 minutes, also across restarts and leader changes. A 403 is kept for a shorter time.
+The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a shorter time, if at all.
 A retry gets the first result even if its token was deleted since, or a snapshot was restored that undid the write.
 
 | status | 'Idempotency-Status' | meaning |
@@ -59,9 +59,13 @@ A retry gets the first result even if its token was deleted since, or a snapshot
 | as usual | 'ignored' | the key had no effect: the request was invalid, or the endpoint does not support keys |
 | 400 | | the key is empty, too long, or sent twice |
 | 422 | | the key was used with another method, path, query or body |
-| 429 | | keys and their results fill 64 MiB, about 700,000 small writes. No key is dropped early: retry later |
+| 429 | | the token's share of the room for keys is full. No key is dropped early: retry later |
 | 503 | | a server runs a release without keys, and nothing was written. Retry after the upgrade |
-| 500 | | the outcome is unknown: retry. Or the body says that the write was applied, but its result is over 1 MiB |
+| 500 | | the outcome is unknown: retry. Or the body says that the write was applied, but its result is over 1 MiB or did not fit into the share |
+
+Keys and their results have 128 MiB. The first 64 MiB, about 700,000 small writes, are open to all tokens. Beyond that,
+a token gets new keys only while its own take less than 1/32 of the free room: about 2 MiB if one other token has filled
+the first half. Denied writes take none of it. 'doctor' and the metric 'consul_idempotency_full_shares' report a full share.
 
 Keys work for keys and values, transactions, the catalog, creating and destroying sessions, prepared queries, ACLs and
 logins, config entries, intentions, the autopilot configuration, and deleting a peering. '/v1/acl/bootstrap' supports

@@ -25,13 +25,14 @@ type Receipts struct {
 	used   bool          // there ever was a stamp
 	recent receipts.Window
 	keyed  receipts.Window // of writes with an idempotency key
+	// old and young have the bytes of each token in the generations of keyed, by wire.Stamp.Owner.
+	old, young map[uint64]int
+	stale      uint64 // the store has expired receipts of keys up to this index
 }
 
 const (
 	// KeyRetention is how long the receipt of an idempotency key is kept at least.
 	KeyRetention = 10 * time.Minute
-	// maxKeyedBytes bounds these receipts. Beyond it, the leader takes no new keys.
-	maxKeyedBytes = 64 << 20
 	// always is the floor of a state that has all receipts.
 	always = -24 * time.Hour
 )
@@ -58,30 +59,22 @@ func (r *Receipts) Find(w *wire.Write) (found *wire.Receipt, covered time.Durati
 	return nil, r.time - r.floor, nil
 }
 
-// TakesKeys tells whether there is room for another idempotency key, at a time after the last stamp.
-func (r *Receipts) TakesKeys(after time.Duration) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	size := 0
-	for _, g := range []*receipts.Generation{&r.keyed.Young, &r.keyed.Old} {
-		if r.time+after-g.Time < KeyRetention {
-			size += len(g.Data)
-		}
-	}
-	return size < maxKeyedBytes
-}
-
-// add keeps the result of a stamped command. Anybody can cause a denial, so none takes the room of keys.
+// add keeps the result of a stamped command. A result that anybody can cause does not take the room of keys. The leader
+// has checked the room, but not for the writes that were in flight. So a large result is not kept beyond it.
 func (r *Receipts) add(s *wire.Stamp, result *catalog.Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.used = true
 	r.time += min(max(s.Tick, 0), -always)
-	w := &r.recent
-	if s.Key != nil && !result.Denied {
-		w = &r.keyed
+	if s.Key == nil || result.IsDenial() || result.Powerless {
+		addWithin(&r.recent, s, result, maxRecentBytes-len(r.recent.Young.Data))
+		return
 	}
-	w.Add(s.ID, s.Retry, func(p []byte) []byte { return wire.AppendReceipt(p, s, result) })
+	r.dropStaleKeys()
+	if r.young == nil {
+		r.young = map[uint64]int{}
+	}
+	r.young[s.Owner] += addWithin(&r.keyed, s, result, r.roomOf(s.Owner, 0))
 }
 
 func receiptID(p []byte) receipts.ID { return wire.ReceiptID(p) }
@@ -104,8 +97,13 @@ func (r *Receipts) save(b store.Batch, index uint64, restored bool) error {
 		}
 		err = errors.Join(err, r.expire(b, w, tableRecent))
 	}
+	if r.stale > 0 {
+		err = errors.Join(err, b.DeleteRange(receiptsKey(tableKeyed, 0), receiptsKey(tableKeyed, r.stale+1)))
+		r.stale = 0
+	}
 	if r.time-r.keyed.Old.Time >= KeyRetention {
 		err = errors.Join(err, r.expire(b, &r.keyed, tableKeyed))
+		r.old, r.young = r.young, nil
 	}
 	head := binary.BigEndian.AppendUint64(make([]byte, 0, 24), index)
 	head = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(head, uint64(r.time)), uint64(r.floor))
@@ -142,7 +140,8 @@ func (r *Receipts) load(st store.Reader, applied uint64) error {
 		floor = now
 	}
 	recent, keyed := receipts.Generation{Time: now}, receipts.Generation{Time: now}
-	err = errors.Join(err, loadReceipts(&recent, st, tableRecent), loadReceipts(&keyed, st, tableKeyed))
+	owners := map[uint64]int{}
+	err = errors.Join(err, loadReceipts(&recent, st, tableRecent, nil), loadReceipts(&keyed, st, tableKeyed, owners))
 	if err != nil {
 		return fmt.Errorf("read receipts: %w", err)
 	}
@@ -150,16 +149,21 @@ func (r *Receipts) load(st store.Reader, applied uint64) error {
 	defer r.mu.Unlock()
 	r.time, r.floor, r.used = now, floor, len(head) > 0
 	r.recent, r.keyed = receipts.Window{Old: recent}, receipts.Window{Old: keyed}
+	r.old, r.young = owners, nil
 	return nil
 }
 
-func loadReceipts(g *receipts.Generation, st store.Reader, table byte) error {
+// loadReceipts reads a table. It adds the bytes of each token to owners, unless that is nil.
+func loadReceipts(g *receipts.Generation, st store.Reader, table byte, owners map[uint64]int) error {
 	err := st.Scan(receiptsKey(table, 0), []byte{table + 1}, func(k, v []byte) bool {
 		g.Data, g.Index = append(g.Data, v...), binary.BigEndian.Uint64(k[len(k)-8:])
 		return true
 	})
 	return errors.Join(err, g.Verify(func(p []byte) (receipts.ID, bool, error) {
 		r, err := wire.DecodeReceipt(p)
+		if owners != nil {
+			owners[r.Owner] += receipts.HeadBytes + len(p)
+		}
 		return r.ID, r.Retry, err
 	}))
 }

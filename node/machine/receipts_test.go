@@ -117,11 +117,11 @@ func TestReceiptsAreBounded(t *testing.T) {
 	}))
 	require.Less(t, stored, 3*receipts.GenerationBytes)
 
-	for m.Receipts().TakesKeys(0) {
+	for m.Receipts().TakesKeys(0, 0) {
 		applyStamped(t, m, 0, &wire.Key{}, readsLarge)
 	}
-	require.False(t, m.Receipts().TakesKeys(KeyRetention-1))
-	require.True(t, m.Receipts().TakesKeys(KeyRetention))
+	require.False(t, m.Receipts().TakesKeys(0, KeyRetention-1))
+	require.True(t, m.Receipts().TakesKeys(0, KeyRetention))
 	applyStamped(t, m, KeyRetention-40*tick-1, nil, smallWrite)
 	r, _ := find(t, m, keyed)
 	require.NotNil(t, r)

@@ -22,6 +22,9 @@ const (
 	GenerationBytes = 4 << 20
 )
 
+// HeadBytes is what a generation needs for each receipt, beside the receipt itself.
+const HeadBytes = 4
+
 const usualReceipt = 512 // most are smaller
 
 // ErrCorrupt says that stored receipts cannot be read.
@@ -58,7 +61,7 @@ func (w *Window) Add(id ID, retry bool, encode func([]byte) []byte) {
 		g.Data = slices.Grow(g.Data, max(usualReceipt, min(at, GenerationBytes)))
 	}
 	g.Data = encode(append(g.Data, 0, 0, 0, 0))
-	binary.BigEndian.PutUint32(g.Data[at:], uint32(len(g.Data)-at-4))
+	binary.BigEndian.PutUint32(g.Data[at:], uint32(len(g.Data)-at-HeadBytes))
 	g.note(id, retry)
 }
 
@@ -85,7 +88,7 @@ func (w *Window) Find(id ID, first bool, idOf func(receipt []byte) ID) []byte {
 		for g.indexed < len(g.Data) {
 			receipt := g.receiptAt(g.indexed)
 			g.at[idOf(receipt)] = g.indexed
-			g.indexed += 4 + len(receipt)
+			g.indexed += HeadBytes + len(receipt)
 		}
 		if at, ok := g.at[id]; ok {
 			return g.receiptAt(at)
@@ -95,7 +98,7 @@ func (w *Window) Find(id ID, first bool, idOf func(receipt []byte) ID) []byte {
 }
 
 func (g *Generation) receiptAt(at int) []byte {
-	return g.Data[at+4:][:binary.BigEndian.Uint32(g.Data[at:])]
+	return g.Data[at+HeadBytes:][:binary.BigEndian.Uint32(g.Data[at:])]
 }
 
 // Seal dates the receipts that were added since the last call, and returns them.
@@ -128,7 +131,7 @@ func (w *Window) Rotate(now time.Duration) Generation {
 func (g *Generation) Verify(decode func(receipt []byte) (id ID, retry bool, err error)) error {
 	for at := 0; at < len(g.Data); {
 		rest := g.Data[at:]
-		if len(rest) < 4 || uint64(binary.BigEndian.Uint32(rest)) > uint64(len(rest)-4) {
+		if len(rest) < HeadBytes || uint64(binary.BigEndian.Uint32(rest)) > uint64(len(rest)-HeadBytes) {
 			return ErrCorrupt
 		}
 		receipt := g.receiptAt(at)
@@ -137,7 +140,7 @@ func (g *Generation) Verify(decode func(receipt []byte) (id ID, retry bool, err 
 			return err
 		}
 		g.note(id, retry)
-		at += 4 + len(receipt)
+		at += HeadBytes + len(receipt)
 	}
 	return nil
 }

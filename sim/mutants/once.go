@@ -11,7 +11,7 @@ var exactlyOnce = []Mutant{
 	{Name: "earlier-terms-not-applied", What: "a new leader takes writes before it has the receipts of earlier terms",
 		File: "node/write_once.go", Old: "return d.s.leadsIn(d.term)", New: "return d.s.leads()"},
 	{Name: "receipts-lost-in-restart", What: "a server that starts again has no receipts",
-		File: "node/machine/receipts.go", Old: "loadReceipts(&recent, st, tableRecent), ", New: ""},
+		File: "node/machine/receipts.go", Old: "loadReceipts(&recent, st, tableRecent, nil), ", New: ""},
 	{Name: "earlier-attempt-forgotten", What: "a client hears that its write failed, although an earlier attempt was applied",
 		File: "node/call.go", Preset: "torture", Old: "c.trail.on(inDoubt(c, resp))", New: "c.trail.on(resp)"},
 	{Name: "late-window-grows", What: "each attempt of a write may take as long as its client has waited",

@@ -240,6 +240,8 @@ func faulty(t *testing.T) map[string]struct {
 		"peerings-unchecked":     one("lacks peering:read", "/v1/peerings", sound(t, "a")["/v1/peerings"], "403"),
 		"export-incomplete": one("Peers that call api ignore its target next in the datacenter dc2.",
 			"/v1/discovery-chain/api", `"next","Datacenter":"dc1"`, `"next","Datacenter":"dc2"`),
+		"idempotency-full": one("every write with a new key gets 429.", metrics, `"Gauges":[`,
+			`"Gauges":[{"Name":"consul.a.idempotency.share_bytes","Value":0},`),
 		"peer-routes-ignored": one("2 of the proxies at a send calls to a peer's service without its routes and splits.",
 			"/v1/agent/metrics", `"Gauges":[`, `"Gauges":[{"Name":"consul.a.mesh.peer_routes_ignored","Value":2},`),
 		"agent-token-denied": one("a cannot use the agent token to sync its node (ACL not found).", "/v1/agent/self",

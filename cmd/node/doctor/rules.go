@@ -199,6 +199,7 @@ var rules = []rule{
 	{"requests-stopped", Warning, "The rate-limit config entry has a rate of 0.", first(stoppedRequests), nil,
 		"When you no longer need the limit, run 'PROGRAM config delete -kind rate-limit -name global'."},
 	idleLimitRule,
+	keysFullRule,
 	historyShortRule,
 	{"gossip-keys", Warning, "Members have different gossip keys.", first(differingKeys), nil,
 		"Run 'PROGRAM keyring -list'. Then finish the key rotation: install the missing key, make one key primary, " +
