@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/google/uuid"
@@ -51,10 +52,7 @@ func (q *request) noteKey() {
 
 // keyedWrite is the identity of the request's write.
 func (q *request) keyedWrite() (w wire.Write, ok bool) {
-	key := q.key.values[0]
-	if len(key) >= 2 && key[0] == '"' && key[len(key)-1] == '"' { // the IETF draft has quotes, most clients have none
-		key = key[1 : len(key)-1]
-	}
+	key := parseKey(q.key.values[0])
 	if len(q.key.values) > 1 || key == "" || len(key) > maxKeyLength || strings.ContainsFunc(key, notASCII) {
 		return w, false
 	}
@@ -63,6 +61,31 @@ func (q *request) keyedWrite() (w wire.Write, ok bool) {
 	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", q.agent().Token(), key, q.key.step))
 	digest := sha256.Sum256(q.key.body.Sum(fmt.Appendf(nil, "%q %q %q ", q.r.Method, q.r.URL.Path, params.Encode())))
 	return wire.Write{ID: wire.WriteID(id[:]), Key: &wire.Key{Digest: digest, Nonce: q.key.nonce}}, true
+}
+
+// keyItem is a string with parameters (RFC 8941, 3.3), which the IETF draft prescribes. A comma after it begins the next
+// member of a list.
+var keyItem = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"` +
+	`(?:; *[a-z*][a-z0-9_.*-]*(?:=(?:"(?:[^"\\]|\\["\\])*"|[^",; ]+))?)*([ \t]*,|$)`)
+
+var unescapeKey = strings.NewReplacer(`\\`, `\`, `\"`, `"`)
+
+// parseKey returns the key in a header; empty: a proxy has joined two headers. Most clients send no quotes, and then a
+// comma may be part of the key, unless the key is repeated after it.
+func parseKey(value string) string {
+	if m := keyItem.FindStringSubmatch(value); m != nil {
+		if m[2] != "" {
+			return ""
+		}
+		return unescapeKey.Replace(m[1])
+	}
+	if first, second, _ := strings.Cut(value, ","); first == strings.TrimSpace(second) {
+		return ""
+	}
+	if len(value) >= 2 && value[0] == '"' && value[len(value)-1] == '"' { // the client has escaped nothing
+		return value[1 : len(value)-1]
+	}
+	return value
 }
 
 func notASCII(r rune) bool { return r < ' ' || r > '~' }
@@ -87,10 +110,12 @@ func (q *request) doKeyed(req *wire.Request) *wire.Response {
 	resp := q.do(req)
 	q.key.first = q.key.nonce
 	switch h := q.w.Header(); {
+	case resp.Code == wire.Denied || resp.Result != nil && resp.Result.IsDenial():
+		h.Del(keyStatusHeader)
 	case len(resp.Nonce) == len(q.key.nonce) && uuid.UUID(resp.Nonce) != q.key.nonce:
 		q.key.first = uuid.UUID(resp.Nonce)
 		h.Set(keyStatusHeader, "replayed")
-	case resp.Code == wire.OK || resp.Code == wire.Denied && resp.Final:
+	case resp.Code == wire.OK:
 		h.Set(keyStatusHeader, "applied")
 	case resp.Code != wire.Missing:
 		h.Del(keyStatusHeader)

@@ -108,7 +108,8 @@ func TestKeyNamesOneRequestOfOneToken(t *testing.T) {
 func TestInvalidKeys(t *testing.T) {
 	t.Parallel()
 	s, longest := newKeyedServers(t), strings.Repeat("k", maxKeyLength)
-	for _, keys := range [][]string{{""}, {`""`}, {longest + "k"}, {"a", "b"}, {"ä"}} {
+	for _, keys := range [][]string{{""}, {`""`}, {longest + "k"}, {"a", "b"}, {"ä"}, {`"d", "d"`},
+		{`"d";v="x","e"`}, {"d, d"}} {
 		require.Equal(t, http.StatusBadRequest, s.send("PUT", "/v1/kv/a", "v", keys...).Code, keys)
 	}
 	require.Empty(t, s.receipts)
@@ -125,4 +126,30 @@ func TestIgnoredKeys(t *testing.T) {
 	require.Empty(t, s.receipts)
 	require.Empty(t, s.send("GET", "/v1/kv/a", "", "key").Header().Get(keyStatusHeader))
 	require.Empty(t, s.send("PUT", "/v1/kv/a", "").Header().Get(keyStatusHeader))
+}
+
+func TestSpellingsOfAKey(t *testing.T) {
+	t.Parallel()
+	s := newKeyedServers(t)
+	for _, same := range [][]string{{"a", `"a";v=1`, `"a"; x;y="1,\";2"`}, {`b\c`, `"b\\c"`, `"b\c"`},
+		{`c"d`, `"c\"d"`, `"c"d"`}, {"a, b", `"a, b"`}, {"a;v=1"}} {
+		for i, key := range same {
+			status := s.send("PUT", "/v1/kv/a", "v", key).Header().Get(keyStatusHeader)
+			require.Equal(t, []string{"applied", "replayed"}[min(i, 1)], status, key)
+		}
+	}
+}
+
+func TestADenialIsNotCalledApplied(t *testing.T) {
+	t.Parallel()
+	denied := &catalog.Result{Txn: &catalog.TxnAnswer{Errors: []catalog.TxnError{{What: "no"}}, Denied: true}}
+	for status, resp := range map[int]*wire.Response{http.StatusForbidden: {Code: wire.Denied, Final: true},
+		http.StatusConflict: {Result: denied, Final: true}} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("PUT", "/v1/txn",
+			strings.NewReader(`[{"KV":{"Verb":"delete","Key":"a"}}]`))
+		r.Header.Set(keyHeader, "key")
+		New(Config{}, &fake{respond: func(*wire.Request) *wire.Response { return resp }}, hclog.NewNullLogger()).ServeHTTP(w, r)
+		require.Equal(t, status, w.Code)
+		require.Empty(t, w.Header().Get(keyStatusHeader))
+	}
 }

@@ -46,7 +46,8 @@ const keysReference = `
 
 A write that timed out may have been applied. With the header 'Idempotency-Key' you can safely retry it, at any
 agent. The servers apply it once, and return the first result, such as the same session ID or the same failed 'cas'.
-Use a new random value for each write: 1 to 255 printable ASCII characters, with or without quotes.
+Use a new random value for each write: 1 to 255 printable ASCII characters, with or without quotes. In quotes it is
+a string of RFC 8941, as in the IETF draft of the header: escapes are decoded, and parameters are ignored.
 
 A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys.
 The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a shorter time, if at all.
@@ -55,9 +56,10 @@ A retry gets the first result even if its token was deleted since, or a snapshot
 | status | 'Idempotency-Status' | meaning |
 |---|---|---|
 | as usual | 'applied' | this request was applied |
-| as the first time | 'replayed' | an earlier request was applied, and this is its result. If that is still running, this one waits for it |
+| as the first time | 'replayed' | an earlier request was applied, and this is its result. If that is still running, this one waits for it, where the draft has a 409 |
 | as usual | 'ignored' | the key had no effect: the request was invalid, or the endpoint does not support keys |
 | 400 | | the key is empty, too long, or sent twice |
+| 403, or 409 for a transaction | | the token lacks a permission, and nothing was written |
 | 422 | | the key was used with another method, path, query or body |
 | 429 | | the token's share of the room for keys is full. No key is dropped early: retry later |
 | 503 | | a server runs a release without keys, and nothing was written. Retry after the upgrade |
