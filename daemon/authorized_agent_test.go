@@ -54,6 +54,7 @@ func TestAgentAsksForPermissions(t *testing.T) {
 		"Accessor": true, "Rights": true, "From": true, // the client's own
 		"Clients":     true, // the servers of its datacenter ask
 		"OnlyPassing": true, // every DNS answer shows it
+		"Votes":       true, // a readiness probe has no token
 		"Change":      true} // each change asks for itself
 	nobody := reflect.ValueOf(a.As(""))
 	for i := range nobody.NumMethod() {
