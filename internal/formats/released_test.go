@@ -53,17 +53,6 @@ func promises(name, page string) map[string]bool {
 	return all
 }
 
-// corrected are promises of the last release that broke a promise of the one before it, or that its pages got wrong.
-var corrected = map[string]bool{
-	"`limits.grpc_max_conns_per_client` number 100 ":  true, // the release before it accepted more
-	"`http_config.read_header_timeout` duration 10s ": true, // and waited longer
-
-	// The page lacked the defaults of servers.
-	"`leave_on_terminate` boolean true ":                       true,
-	"`skip_leave_on_interrupt` boolean (-dev: true) ":          true,
-	"`ports.grpc_tls` number -1 (-dev: 8503) `-grpc-tls-port`": true,
-}
-
 // What programs and people use of the last release has the same names in this one.
 func TestReleasedNames(t *testing.T) {
 	t.Parallel()
@@ -79,7 +68,7 @@ func TestReleasedNames(t *testing.T) {
 		released := promises(name, string(was))
 		require.Greater(t, len(released), least, name)
 		for promise := range released {
-			if !has[promise] && !corrected[promise] {
+			if !has[promise] {
 				t.Errorf("%s had %s", name, promise)
 			}
 		}

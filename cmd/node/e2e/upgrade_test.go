@@ -281,23 +281,22 @@ func upgradeAndBack(t *testing.T, before, now string) {
 		return unsettled(was, len(c.All()))
 	})
 	moves(t, c.Client.Must("GET", "/v1/snapshot", nil), now, was)
+	status, _, _, err := c.Client.Try("GET", "/v1/history", nil)
+	require.NoError(t, err)
+	hasHistory := status == 200 // It is on in the clusters that concord.3 or later founded.
 	l := startTraffic(c.All(), 4)
 	t.Cleanup(l.stop)
 	for _, program := range []string{now, before} {
 		roll(t, c, program)
 		if program == now {
 			// None of these may write what would prevent the way back.
-			const revert = `{"Prefix": "app", "At": 1}`
-			testcluster.Eventually(t, "gossip has told the leader that all servers are upgraded", func() string {
-				status, _, out, err := c.Client.Try("PUT", "/v1/history/revert", revert)
-				if err != nil || status == 400 && strings.Contains(string(out), "upgrade all servers first") {
-					return fmt.Sprint(string(out), err)
-				}
-				return ""
-			})
-			refuses(t, c.Client, "GET", "/v1/history", nil, 410, "History is off")
-			refuses(t, c.Client, "PUT", "/v1/history/revert", revert, 410, "History is off")
-			refuses(t, c.Client, "DELETE", "/v1/history?prefix=app", nil, 410, "History is off")
+			if hasHistory {
+				c.Client.Must("PUT", "/v1/kv/undone/a", "a")
+				c.Client.Must("DELETE", "/v1/kv/undone/?recurse", nil)
+				undoDeletion(t, c.Client, c.Client, "undone/")
+			} else {
+				refusesHistory(t, c.Client)
+			}
 			refuses(t, c.Client, "PUT", "/v1/config?token=anonymous", `{"Kind": "history"}`, 403, "operator:write")
 			moves(t, c.Client.Must("GET", "/v1/snapshot", nil), before, was)
 		}
@@ -321,6 +320,35 @@ func upgradeAndBack(t *testing.T, before, now string) {
 	}
 }
 
+// refusesHistory checks that an upgraded cluster whose history is off refuses all that needs it.
+func refusesHistory(t *testing.T, p *testcluster.Agent) {
+	t.Helper()
+	const revert = `{"Prefix": "app", "At": 1}`
+	testcluster.Eventually(t, "gossip has told the leader that all servers are upgraded", func() string {
+		status, _, out, err := p.Try("PUT", "/v1/history/revert", revert)
+		if err != nil || status == 400 && strings.Contains(string(out), "upgrade all servers first") {
+			return fmt.Sprint(string(out), err)
+		}
+		return ""
+	})
+	refuses(t, p, "GET", "/v1/history", nil, 410, "History is off")
+	refuses(t, p, "PUT", "/v1/history/revert", revert, 410, "History is off")
+	refuses(t, p, "DELETE", "/v1/history?prefix=app", nil, 410, "History is off")
+}
+
+// undoDeletion undoes the newest change below a prefix, which must be a recursive deletion through an agent.
+func undoDeletion(t *testing.T, at, through *testcluster.Agent, prefix string) {
+	t.Helper()
+	var records []struct {
+		Index     uint64
+		Op, Agent string
+	}
+	require.NoError(t, json.Unmarshal(at.Must("GET", "/v1/history?kind=key&prefix="+prefix, nil), &records))
+	require.NotEmpty(t, records)
+	require.Equal(t, []string{"delete-tree", through.Name}, []string{records[0].Op, records[0].Agent})
+	at.Must("PUT", "/v1/history/revert", fmt.Sprintf(`{"Prefix": %q, "Undo": %d}`, prefix, records[0].Index))
+}
+
 func refuses(t *testing.T, p *testcluster.Agent, method, path string, body any, want int, why string) {
 	t.Helper()
 	status, _, out, err := p.Try(method, path, body)
@@ -329,13 +357,11 @@ func refuses(t *testing.T, p *testcluster.Agent, method, path string, body any, 
 	require.Contains(t, string(out), why)
 }
 
-// TestHistoryAfterAnUpgrade enables the history once all servers have it. A client agent of the last release keeps
-// working, and the keys of that release can be brought back.
+// TestHistoryAfterAnUpgrade enables the history once all servers have it. A client agent of concord.2, the last
+// release without it, keeps working, and the keys of that release can be brought back.
 func TestHistoryAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	name, err := os.ReadFile("../../../.ci/released")
-	require.NoError(t, err)
-	c := testcluster.StartClusterOf(t, released(t, strings.TrimSpace(string(name))), guarded())
+	c := testcluster.StartClusterOf(t, released(t, "5264a38b"), guarded())
 	c.Client.Must("PUT", "/v1/kv/shop/a", "old")
 	const enable = `{"Kind": "history"}`
 	for i, p := range c.Servers {
@@ -366,13 +392,9 @@ func TestHistoryAfterAnUpgrade(t *testing.T) {
 		return ""
 	})
 	c.Client.Must("DELETE", "/v1/kv/shop/?recurse", nil)
-	var records []struct {
-		Index     uint64
-		Op, Agent string
-	}
+	var records []struct{}
 	require.NoError(t, json.Unmarshal(server.Must("GET", "/v1/history?kind=key", nil), &records))
 	require.Len(t, records, 1)
-	require.Equal(t, []string{"delete-tree", c.Client.Name}, []string{records[0].Op, records[0].Agent})
-	server.Must("PUT", "/v1/history/revert", fmt.Sprintf(`{"Prefix": "shop/", "Undo": %d}`, records[0].Index))
+	undoDeletion(t, server, c.Client, "shop/")
 	require.Equal(t, "old", string(c.Client.Must("GET", "/v1/kv/shop/a?raw", nil)))
 }
