@@ -1,7 +1,11 @@
 package escape
 
 import (
+	"encoding/json"
+	"strings"
 	"testing"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
@@ -9,4 +13,21 @@ import (
 func TestControls(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, `é"\xff\x1b\u009b\u202e\r`+"\n", Controls("é\"\xff\x1b\u009b\u202e\r\n", "\n"))
+}
+
+func TestJSONKeepsEveryCharacter(t *testing.T) {
+	t.Parallel()
+	var all strings.Builder
+	for r := range rune(unicode.MaxRune + 1) {
+		if utf8.ValidRune(r) {
+			all.WriteRune(r)
+		}
+	}
+	plain, err := json.MarshalIndent([]string{all.String()}, "", "\t")
+	require.NoError(t, err)
+	escaped := JSON(string(plain))
+	require.True(t, escaped == Controls(escaped, "\n\t"), "a character can still control a terminal")
+	var decoded []string
+	require.NoError(t, json.Unmarshal([]byte(escaped), &decoded))
+	require.True(t, decoded[0] == all.String(), "a character has changed")
 }

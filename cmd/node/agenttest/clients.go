@@ -135,11 +135,14 @@ func (a *Agent) GRPC() *grpc.ClientConn {
 // that catch signals or start programs cannot run in a bubble.
 func (a *Agent) CLI(args ...string) (output string, code int) {
 	var out strings.Builder
-	ui := cli.Streams{Out: &out, Err: &out}
+	code = a.command(cli.Streams{Out: &out, Err: &out}, args)
+	return out.String(), code
+}
+
+func (a *Agent) command(ui cli.UI, args []string) (code int) {
 	host := &commandHost{Network: a.Host}
 	defer host.exit()
-	code = command.CommandsFor(client.Options{Network: host, Token: a.Token}, ui).Run(ui, "concord", "", args)
-	return out.String(), code
+	return command.CommandsFor(client.Options{Network: host, Token: a.Token}, ui).Run(ui, "concord", "", args)
 }
 
 // commandHost closes the connections of a command when that ends, as the end of its process would.

@@ -9,6 +9,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/entry/entrytext"
+	"concord/internal/escape"
 )
 
 // authMethodVerbs: https://developer.hashicorp.com/consul/commands/acl/auth-method
@@ -59,7 +60,7 @@ func (o *output) authMethod(c *call, m *catalog.AuthMethod) error {
 	if err != nil {
 		return err
 	}
-	return o.print(c, m, text+"Config:\n"+string(config))
+	return o.print(c, m, text+"Config:\n"+escape.JSON(string(config)))
 }
 
 // authMethodFlags are the flags of verbs that write an auth method.

@@ -155,7 +155,7 @@ func (o *output) print(c *call, v any, pretty string) error {
 	if err := e.Encode(v); err != nil {
 		return err
 	}
-	c.ui.Output(strings.TrimSuffix(b.String(), "\n"))
+	c.outputJSON(strings.TrimSuffix(b.String(), "\n"))
 	return nil
 }
 

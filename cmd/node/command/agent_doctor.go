@@ -9,6 +9,7 @@ import (
 
 	"concord/cmd/node/client"
 	"concord/cmd/node/doctor"
+	"concord/internal/escape"
 	"concord/internal/version"
 )
 
@@ -92,22 +93,24 @@ func agentsAt(at client.Options, addresses []string) (map[string]doctor.API, err
 
 func (c *call) findings(found []doctor.Finding, asJSON bool) error {
 	if asJSON {
-		text, err := json.MarshalIndent(found, "", "  ")
-		c.ui.Output(string(text))
-		return err
+		return c.printJSON(found, "  ")
 	}
 	if len(found) == 0 {
 		c.ui.Output("Nothing is wrong.")
 	}
 	for _, f := range found {
-		c.ui.Output(fmt.Sprintf("%s: %s (%s)\n    %s", strings.ToUpper(string(f.Severity)), line(f.What), f.Name,
-			f.Remedy))
+		what := f.What
+		if !f.Lines {
+			what = line(what)
+		}
+		c.ui.Output(fmt.Sprintf("%s: %s (%s)\n    %s", strings.ToUpper(string(f.Severity)), what, f.Name, f.Remedy))
 		if f.Entry != nil { // no line of JSON is EOF, and the quotes keep the shell from expanding a client's names
 			text, err := json.MarshalIndent(f.Entry, "", "  ")
 			if err != nil {
 				return err
 			}
-			c.ui.Output(fmt.Sprintf("\n%s config write - <<'EOF'\n%s\nEOF\n", version.Program(), text))
+			c.ui.Output(fmt.Sprintf("\n%s config write - <<'EOF'\n%s\nEOF\n", version.Program(),
+				escape.JSON(string(text))))
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"net/http"
@@ -165,9 +164,7 @@ func listShared[T any](fs *flag.FlagSet, how string, rows func([]T) [][]string) 
 			return nil
 		}
 		if *format == "json" {
-			text, err := json.MarshalIndent(all, "", "    ")
-			c.ui.Output(string(text))
-			return err
+			return c.printJSON(all, "    ")
 		}
 		c.table(rows(all))
 		return nil

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"maps"
@@ -138,9 +137,7 @@ func (c *call) named(do func(*catalog.PreparedQuery) error) error {
 
 func readQuery(c *call) error {
 	return c.named(func(q *catalog.PreparedQuery) error {
-		text, err := json.MarshalIndent(q, "", "    ")
-		c.ui.Output(string(text))
-		return err
+		return c.printJSON(q, "    ")
 	})
 }
 

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"bytes"
+	"encoding/json"
 	"strings"
 
 	"concord/cmd/node/cli"
@@ -22,6 +24,26 @@ func (c *call) raw(text string) {
 		ui = s.UI
 	}
 	ui.Output(text)
+}
+
+// outputJSON prints JSON, or some of its lines. The screen's own escapes would make it invalid.
+func (c *call) outputJSON(text string) { c.raw(escape.JSON(text)) }
+
+// printJSON prints a value as JSON. Without an indent, that is one line.
+func (c *call) printJSON(v any, indent string) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	if indent != "" {
+		var b bytes.Buffer
+		if err := json.Indent(&b, text, "", indent); err != nil {
+			return err
+		}
+		text = b.Bytes()
+	}
+	c.outputJSON(string(text))
+	return nil
 }
 
 // line makes a text of others one line, so that it cannot forge the next one.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -100,12 +99,7 @@ func (c *call) watchOnce(w *watch.Watch) error {
 	if err != nil {
 		return fmt.Errorf("Error querying Consul agent: %w", err)
 	}
-	text, err := json.MarshalIndent(value, "", "    ")
-	if err != nil {
-		return err
-	}
-	c.ui.Output(string(text))
-	return nil
+	return c.printJSON(value, "    ")
 }
 
 // watchWith runs the command with every new value until ctx ends or the command fails.

@@ -3,7 +3,6 @@ package command
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"maps"
@@ -94,20 +93,16 @@ func withAgent(f func(*call, *ipc.Client) error) func(*call) error {
 
 // format prints v as JSON, or the result of text.
 func (c *call) format(format string, v any, text func() string) error {
-	var out string
 	switch format {
 	case "text":
-		out = text()
+		c.ui.Output(strings.TrimSpace(text()))
 	case "json":
-		data, err := json.MarshalIndent(v, "", "  ")
-		if err != nil {
+		if err := c.indented(v); err != nil {
 			return fmt.Errorf("Encoding error: %w", err)
 		}
-		out = string(data)
 	default:
 		return fmt.Errorf("Encoding error: Invalid output format %q", format)
 	}
-	c.ui.Output(strings.TrimSpace(out))
 	return nil
 }
 

@@ -1,10 +1,12 @@
 package command
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -130,5 +132,18 @@ func TestReachability(t *testing.T) {
 		err := (&call{ui: ui}).judge(map[string]bool{"a": true, "b": true}, heard)
 		require.Contains(t, ui.Stdout(), want, acks)
 		require.Equal(t, acks == "a b", err == nil, fmt.Sprint(acks, err))
+	}
+}
+
+func TestGossipVerbsPrintJSON(t *testing.T) {
+	t.Parallel()
+	const text = "a\x7f\u202e\U000e0067"
+	at, _ := gossipAgent(t, "-node=one", "-tag=role="+text, "-event-handler=query:echo=cat")
+	for _, args := range [][]string{{"members"}, {"info"}, {"query", "-timeout=3s", "-node=one", "echo", text}} {
+		code, out := gossip(t, at, slices.Insert(args, 1, "-format=json")...)
+		require.Zero(t, code, out)
+		var decoded any
+		require.NoError(t, json.Unmarshal([]byte(out), &decoded), out)
+		require.Contains(t, fmt.Sprint(decoded), text)
 	}
 }

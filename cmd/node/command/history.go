@@ -240,11 +240,9 @@ func (l *historyListing) print(records []catalog.HistoryRecord, first bool) erro
 				changeOf(r), cmp.Or(l.author(l.api, r.Accessor, r.Agent, r.Address), "-")})
 			continue
 		}
-		text, err := json.Marshal(r)
-		if err != nil {
+		if err := l.printJSON(r, ""); err != nil {
 			return err
 		}
-		l.ui.Output(string(text))
 	}
 	if len(rows) > 0 {
 		l.table(rows)

@@ -139,7 +139,7 @@ func (x *export) add(e exported) error {
 	case x.keys == 1:
 		x.text = []byte("[\n")
 	case len(x.text) > exportAtOnce:
-		x.c.ui.Output(string(x.text) + ",")
+		x.c.outputJSON(string(x.text) + ",")
 		x.text = x.text[:0]
 	default:
 		x.text = append(x.text, ",\n"...)
@@ -153,7 +153,7 @@ func (x *export) end() {
 		x.c.ui.Output("[]")
 		return
 	}
-	x.c.ui.Output(string(x.text) + "\n]")
+	x.c.outputJSON(string(x.text) + "\n]")
 }
 
 // addSnapshot adds the keys below a prefix in a file, and verifies the whole file.

@@ -31,7 +31,7 @@ func getCAConfig(c *call) error {
 	if err := json.Indent(&b, out, "", "\t"); err != nil {
 		return fmt.Errorf("Error formatting CA configuration: %w", err)
 	}
-	c.ui.Output(b.String())
+	c.outputJSON(b.String())
 	return nil
 }
 

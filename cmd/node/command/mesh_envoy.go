@@ -153,7 +153,7 @@ func (f *envoyFlags) run(c *call) error {
 		return err
 	}
 	if f.bootstrap {
-		c.ui.Output(string(config))
+		c.outputJSON(string(config))
 		return nil
 	}
 	return f.start(config, c.args)

@@ -16,6 +16,7 @@ import (
 
 	"concord/catalog/entry/entrytext"
 	"concord/cmd/node/client"
+	"concord/internal/escape"
 )
 
 // intentionVerbs: https://developer.hashicorp.com/consul/commands/intention
@@ -239,7 +240,7 @@ func (c *call) showIntention(i *intention) error {
 		if err := json.Indent(&indented, all, "", "  "); err != nil {
 			return err
 		}
-		text += "Permissions:\n" + indented.String()
+		text += "Permissions:\n" + escape.JSON(indented.String())
 	}
 	c.ui.Output(strings.TrimSuffix(text, "\n"))
 	return nil

@@ -137,11 +137,7 @@ func generateToken(fs *flag.FlagSet) func(*call) error {
 }
 
 // indented shows a value as JSON.
-func (c *call) indented(v any) error {
-	text, err := json.MarshalIndent(v, "", "  ")
-	c.ui.Output(string(text))
-	return err
-}
+func (c *call) indented(v any) error { return c.printJSON(v, "  ") }
 
 func listPeerings(fs *flag.FlagSet) func(*call) error {
 	format := formatFlag(fs)

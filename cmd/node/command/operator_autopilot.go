@@ -71,7 +71,7 @@ func autopilotState(fs *flag.FlagSet) func(*call) error {
 			if err := json.Indent(&b, out, "", "   "); err != nil {
 				return fmt.Errorf("Error decoding Autopilot state: %w", err)
 			}
-			c.ui.Output(b.String())
+			c.outputJSON(b.String())
 			return nil
 		}
 		var state struct {

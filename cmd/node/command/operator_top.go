@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"net/url"
@@ -57,9 +56,7 @@ func top(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		if *asJSON || *format == "json" {
-			text, err := json.MarshalIndent(report, "", "  ")
-			c.ui.Output(string(text))
-			return err
+			return c.printJSON(report, "  ")
 		}
 		if *once || !isTerminal(os.Stdout) {
 			c.showClients(&report, *rows, &tokens)

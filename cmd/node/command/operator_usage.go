@@ -136,6 +136,6 @@ func utilization(c *call) error {
 	if err != nil {
 		return fmt.Errorf("Error generating report: %w", err)
 	}
-	c.ui.Output(string(text))
+	c.outputJSON(string(text))
 	return nil
 }

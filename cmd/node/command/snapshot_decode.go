@@ -2,7 +2,6 @@ package command
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -31,11 +30,7 @@ func snapshotDecode(c *call) error {
 	line := func(kind string, data any) error {
 		out := decoded{Type: kind}
 		out.Data = out.encode(data, "/Data")
-		text, err := json.Marshal(out)
-		if err == nil {
-			c.ui.Output(string(text))
-		}
-		return err
+		return c.printJSON(out, "")
 	}
 	if err := line("SnapshotHeader", m); err != nil {
 		return err

@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -94,9 +93,7 @@ func snapshotInspect(fs *flag.FlagSet) func(*call) error {
 		case "pretty":
 			c.ui.Output(out.text())
 		case "json":
-			text, err := json.MarshalIndent(out, "", "   ")
-			c.ui.Output(string(text))
-			return err
+			return c.printJSON(out, "   ")
 		default:
 			return fmt.Errorf("Error outputting enhanced snapshot data: Unknown format: %s", *format)
 		}

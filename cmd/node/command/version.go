@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 
@@ -24,13 +23,11 @@ func printVersion(fs *flag.FlagSet) func(*call) error {
 			c.ui.Output(Version() + "\n")
 			return nil
 		case "json":
-			text, err := json.MarshalIndent(struct {
+			return c.printJSON(struct {
 				Version, Revision, Prerelease, BuildDate string
 				RPC                                      struct{ Default, Min, Max int }
 			}{Version: version.Version, Revision: version.Revision(), BuildDate: version.BuildDate(),
-				RPC: struct{ Default, Min, Max int }{protocol, minProtocol, maxProtocol}}, "", "    ")
-			c.ui.Output(string(text))
-			return err
+				RPC: struct{ Default, Min, Max int }{protocol, minProtocol, maxProtocol}}, "    ")
 		}
 		return badUsage("Unknown format: %s", *format)
 	}
