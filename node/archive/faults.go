@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"concord/internal/escape"
 )
 
 // Faults name records that have something wrong with them, by their kinds.
@@ -20,7 +22,7 @@ type Faulty struct {
 // maxNamed bounds what is said about a kind.
 const maxNamed = 100
 
-// Add notes a record. Its title must have no secret.
+// Add notes a record. Its title must have no secret. The note is one line, so that a name cannot forge another record.
 func (all *Faults) Add(kind, title string, why error) {
 	i := slices.IndexFunc(*all, func(f Faulty) bool { return f.Kind == kind })
 	if i < 0 {
@@ -28,7 +30,7 @@ func (all *Faults) Add(kind, title string, why error) {
 	}
 	f := &(*all)[i]
 	if f.Count++; len(f.Records) < maxNamed {
-		f.Records = append(f.Records, strings.TrimSpace(title+": "+why.Error()))
+		f.Records = append(f.Records, escape.Controls(strings.TrimSpace(title+": "+why.Error()), ""))
 	}
 }
 

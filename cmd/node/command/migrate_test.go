@@ -57,6 +57,7 @@ func TestLossesAreNamedBeforeTheMigration(t *testing.T) {
 			require.Contains(t, out, name, c.verb)
 		}
 		require.NotContains(t, out, "api-proxy")
+		require.Regexp(t, `(?m)^ *1 DiscoveryChain:$`, out, "%s lists the records on lines of their own", c.verb)
 		require.Equal(t, c.verb == "migrate check", strings.Contains(out, "auto_config: host."))
 	}
 	code, out := do("migrate check", at, "-accept=typo")

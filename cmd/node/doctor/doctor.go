@@ -27,6 +27,8 @@ type Finding struct {
 	What     string // is wrong, and where
 	Remedy   string
 	Entry    *entry.RequestLimit `json:",omitempty"` // that the remedy is to write
+	// Lines tells that What may list records on lines of their own, because the names in it are escaped already.
+	Lines bool `json:"-"`
 }
 
 // Cluster asks the agents at some addresses, and returns what is wrong: problems first.

@@ -137,7 +137,8 @@ func (d *datacenter) rehearse(ctx context.Context, api API) error {
 func (d *datacenter) findings(accepted []string) []doctor.Finding {
 	var problems, notes []doctor.Finding
 	for _, r := range rules {
-		switch f := (doctor.Finding{Name: r.name, Severity: r.severity, What: r.find(d), Remedy: r.remedy}); {
+		f := doctor.Finding{Name: r.name, Severity: r.severity, What: r.find(d), Remedy: r.remedy, Lines: true}
+		switch {
 		case f.What == "":
 		case f.Severity == doctor.Problem && !slices.Contains(accepted, f.Name):
 			problems = append(problems, f)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"concord/cmd/node/doctor"
+	"concord/internal/escape"
 	"concord/node"
 	"concord/node/archive"
 )
@@ -75,7 +76,7 @@ func named(format string, nodes []string) string {
 	case len(nodes) > maxNames:
 		nodes = append(nodes[:maxNames], fmt.Sprint("and ", len(nodes)-maxNames, " more"))
 	}
-	return fmt.Sprintf(format, strings.Join(nodes, ", "))
+	return escape.Controls(fmt.Sprintf(format, strings.Join(nodes, ", ")), "")
 }
 
 // asked names those of the asked agents that have a property.
