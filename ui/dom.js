@@ -19,7 +19,21 @@ export function h(name, props, ...children) {
       e.setAttribute(key, value === true ? "" : String(value));
     }
   }
-  e.append(...nodes(children));
+  e.append(...nodes(children).map(n => (onlyText.has(name) ? n : isolated(n))));
+  return e;
+}
+
+// These elements cannot contain others.
+const onlyText = new Set(["option", "textarea"]);
+
+/**
+ * isolated keeps a text that overrides the writing direction from reversing what follows it, such as a change's origin.
+ * @param {any} node
+ */
+function isolated(node) {
+  if (node.nodeType !== Node.TEXT_NODE || !/[\u202a-\u202e\u2066-\u2069]/.test(node.data)) return node;
+  const e = document.createElement("bdi");
+  e.append(node);
   return e;
 }
 

@@ -117,6 +117,25 @@ const steps = ({ api, tab, sees, open, click, agree, read, look, loginAs, token 
       assert.equal(await tab().locator("main img").count(), 0);
     },
 
+    async "history: a token's description cannot reverse the origin of a change"() {
+      for (const [i, Description] of ["job\u202e", "\u2069job\u202e"].entries()) {
+        const job = await api("PUT", "/v1/acl/token", { Description, Policies: [{ Name: "global-management" }] });
+        await api("PUT", "/v1/kv/reversed/" + i, "a", job.SecretID);
+        await open("history", "reversed/" + i);
+        await row("reversed/" + i).getByText(Description).waitFor();
+        const [f, m] = await row("reversed/" + i).evaluate(li => {
+          const text = [...li.querySelector("div > .soft").childNodes].find(n => n.data?.startsWith("from "));
+          return [0, 3].map(at => {
+            const letter = new Range();
+            letter.setStart(text, at);
+            letter.setEnd(text, at + 1);
+            return letter.getBoundingClientRect().left;
+          });
+        });
+        assert.ok(f < m, "the word 'from' is written from right to left");
+      }
+    },
+
     async "history: a restore says why it is refused"() {
       for (const value of ["first", "second"]) await write("till/lock", value);
       await open("kv/till/lock", "From the previous version");
