@@ -50,6 +50,9 @@ type applier struct {
 	// bare is a node that the command made, as part of a key. It has no check yet, and no service but the command's. So
 	// nothing needs to look for them.
 	bare string
+	// sessionChecks are, while a node is deleted, the checks that its sessions depend on; nil at other times. Without them
+	// each deleted check would read all sessions of the node.
+	sessionChecks []string
 
 	maxGraves, graveBatch uint64
 

@@ -97,11 +97,11 @@ func (o *overlay) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 		}
 		return true
 	}
-	err := o.base.Scan(lo, hi, func(key, value []byte) bool {
+	err := o.scanBase(lo, hi, func(key, value []byte) bool {
 		if !before(key) {
 			return false
 		}
-		if len(writes) > 0 && bytes.Equal(writes[0].key, key) || o.covered(key) {
+		if len(writes) > 0 && bytes.Equal(writes[0].key, key) {
 			return true
 		}
 		stopped = !fn(key, value)
@@ -111,6 +111,32 @@ func (o *overlay) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 		return err
 	}
 	before(nil)
+	return nil
+}
+
+// scanBase scans the base between the deleted ranges. It does not visit their keys, which each operation of a
+// transaction would otherwise do again.
+func (o *overlay) scanBase(lo, hi []byte, fn func(key, value []byte) bool) error {
+	for more := true; more && (hi == nil || bytes.Compare(lo, hi) < 0); {
+		if i := slices.IndexFunc(o.deleted, func(r keyRange) bool { return r.has(lo) }); i >= 0 {
+			lo = o.deleted[i].hi
+			continue
+		}
+		end := hi
+		for _, r := range o.deleted {
+			if bytes.Compare(r.lo, lo) > 0 && (end == nil || bytes.Compare(r.lo, end) < 0) {
+				end = r.lo
+			}
+		}
+		err := o.base.Scan(lo, end, func(key, value []byte) bool {
+			more = fn(key, value)
+			return more
+		})
+		if err != nil || end == nil {
+			return err
+		}
+		lo = end
+	}
 	return nil
 }
 

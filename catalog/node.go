@@ -288,12 +288,14 @@ func (a *applier) writeNode(plan *nodePlan) {
 
 func (a *applier) deleteNode(n *Node) {
 	part := fold(n.Node)
+	a.sessionChecks = a.checksOfSessions(part)
 	for _, s := range a.nodeServices(part) {
 		a.deleteService(n, s)
 	}
 	for _, check := range a.checks(key(tableChecks, noService, part)) {
 		a.deleteCheck(part, check)
 	}
+	a.sessionChecks = nil
 	a.deleteCoordinates(n)
 	a.endSessions(part, "")
 	a.retire(topicNodeSessions(n.Node))

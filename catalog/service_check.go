@@ -344,7 +344,9 @@ func (a *applier) deleteCheck(node string, c *HealthCheck) {
 	a.delete(key(tableStateChecks, fold(c.Status), node, fold(c.CheckID)))
 	s, _ := a.service(node, fold(c.ServiceID))
 	a.touchCheck(node, c, s)
-	a.endSessions(node, c.CheckID)
+	if a.sessionChecks == nil || hasCheck(a.sessionChecks, c.CheckID) {
+		a.endSessions(node, c.CheckID)
+	}
 }
 
 // touchCheck touches all topics that c, a check of s, is in.

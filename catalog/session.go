@@ -75,8 +75,10 @@ func (s *Session) checks() []string {
 }
 
 // dependsOn tells whether a check is one of them.
-func (s *Session) dependsOn(check string) bool {
-	return slices.ContainsFunc(s.checks(), func(id string) bool { return strings.EqualFold(id, check) })
+func (s *Session) dependsOn(check string) bool { return hasCheck(s.checks(), check) }
+
+func hasCheck(ids []string, check string) bool {
+	return slices.ContainsFunc(ids, func(id string) bool { return strings.EqualFold(id, check) })
 }
 
 // CreateSession creates a session. Its ID must be new.
@@ -223,6 +225,19 @@ func (a *applier) endSessions(node string, checks ...string) {
 			}
 		}
 	}
+}
+
+// checksOfSessions returns the checks that the sessions on a node depend on. The list is never nil, and has the empty
+// ID, which ends all sessions.
+func (r *reader) checksOfSessions(node string) []string {
+	ids := []string{""}
+	for _, primary := range r.values(key(tableNodeSessions, node)) {
+		if s := find[Session](r, primary); s != nil {
+			ids = append(ids, s.checks()...)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // moveLock notes which session holds a key: to, in place of from; "": none.
