@@ -2,20 +2,25 @@ package catalog
 
 import "concord/acl"
 
-// Personal is a query that cannot be redacted afterwards, because what it reads depends on what its client may see.
+// Personal is a query that filters while it scans. So it neither copies nor visits all that its client may not see.
 type Personal interface {
 	Query
-	// AsSeenBy returns the query whose answer only that client may get.
+	// AsSeenBy returns the query whose answer only that client may get. Its effort is not Kept, unless it is the same.
 	AsSeenBy(*Rights) Query
 }
 
-// IsPersonal tells whether a client's query must be run as seen by it.
-func IsPersonal(q Query) bool {
-	if keys, ok := q.(*KVKeysQuery); ok {
-		return keys.Separator != ""
+// AsSeenBy returns the query to run for a client. The answer still needs Redact, with the same rights and that query.
+func AsSeenBy(rights *Rights, q Query) Query {
+	if rights == nil {
+		return q
 	}
-	_, ok := q.(Personal)
-	return ok
+	if rights.Accessor == AnonymousID && rights.readsNothingOf(q) {
+		return unread{q}
+	}
+	if personal, ok := q.(Personal); ok {
+		return personal.AsSeenBy(rights)
+	}
+	return q
 }
 
 // viewer is the client of a Personal query. It is in no message.

@@ -327,28 +327,12 @@ func (s *redactor) checks(list []*HealthCheck) []*HealthCheck {
 	return visible(list, func(c *HealthCheck) bool { return s.readInstance(c.Node, c.ServiceName) })
 }
 
-// Admit returns the Denied that Redact would return for any answer to a Heavy query, so that it need not run.
-func Admit(rights *Rights, now time.Time, q Query) error {
-	if err := rights.Valid(now); err != nil {
-		return err
-	}
-	switch q := q.(type) {
-	case *HistoryQuery, *PastQuery:
-		_, err := Redact(rights, now, q.(Personal).AsSeenBy(rights), Answer{})
-		return err
-	case *RevertQuery:
-		return q.Revert.permit(nil, rights)
-	}
-	return nil
-}
-
 // Redact returns what a client may see of the answer to a query, or a Denied. now is the time.
 func Redact(rights *Rights, now time.Time, q Query, a Answer) (Answer, error) {
-	if find, ok := q.(*FindQuery); ok && !find.Explain { // the client's token need not count for what follows
-		a.Value = withoutTokens(a.Value.([]*PreparedQuery))
-		return a, nil
-	}
-	if _, roots := q.(*RootsQuery); roots { // everybody may know them, with whatever token
+	if isPublic(q) {
+		if list, ok := a.Value.([]*PreparedQuery); ok {
+			a.Value = withoutTokens(list)
+		}
 		return a, nil
 	}
 	if rights == nil || rights.endedAt(now) {

@@ -381,7 +381,7 @@ func TestKVKeysWithSeparator(t *testing.T) {
 		{"", "/b", []string{"a/b", "a/e", "b", "x"}},
 		{"nos", "/", []string{}},
 	} {
-		keys, _ := ask[[]string](s, &KVKeysQuery{c.prefix, c.separator})
+		keys, _ := ask[[]string](s, &KVKeysQuery{Prefix: c.prefix, Separator: c.separator})
 		require.Equal(t, c.want, keys, "%q %q", c.prefix, c.separator)
 	}
 }
@@ -525,8 +525,8 @@ func TestCorruptRecordsAreReported(t *testing.T) {
 	require.NoError(t, b.Commit(store.NoSync))
 	for _, q := range []Query{&NodesQuery{}, &NodeServicesQuery{Node: "n"}, &NodeServicesQuery{Node: idA},
 		&NodeChecksQuery{"n"}, &HealthServiceQuery{Service: "web"},
-		&ServiceChecksQuery{Service: "web"}, &KVGetQuery{"k"}, &KVListQuery{}, &KVKeysQuery{"", "/"}, &TxnQuery{[]TxnOp{kvOp(TxnGet, "k", 0)}},
-		&TxnQuery{[]TxnOp{kvOp(TxnGetTree, "k", 0)}}, &TxnQuery{[]TxnOp{serviceOp(TxnGet, "n", "web", 0)}}} {
+		&ServiceChecksQuery{Service: "web"}, &KVGetQuery{"k"}, &KVListQuery{}, &KVKeysQuery{Prefix: "", Separator: "/"}, &TxnQuery{Ops: []TxnOp{kvOp(TxnGet, "k", 0)}},
+		&TxnQuery{Ops: []TxnOp{kvOp(TxnGetTree, "k", 0)}}, &TxnQuery{Ops: []TxnOp{serviceOp(TxnGet, "n", "web", 0)}}} {
 		_, err := Run(s.store, q)
 		require.ErrorIs(t, err, ErrVersion, "%#v", q)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"concord/acl"
@@ -290,6 +291,8 @@ type KVListQuery struct {
 	View string
 	// From is the key with which the page begins: Answer.Next of the page before. Empty: this is the first page.
 	From string
+
+	viewer
 }
 
 func (q *KVListQuery) Fields(c *field.Coder) {
@@ -303,8 +306,16 @@ func (q *KVListQuery) topics() []Topic { return []Topic{{Kind: TopicKV, Name: q.
 func (*KVListQuery) effort() Effort    { return Heavy }
 
 func (q *KVListQuery) redact(s *redactor, value any) any {
-	s.mayList(q.Prefix)
+	if s.mayList(q.Prefix); q.rights != nil {
+		return value
+	}
 	return visible(value.([]*DirEntry), func(e *DirEntry) bool { return s.read(acl.Key, e.Key) })
+}
+
+// AsSeenBy implements Personal.
+func (q KVListQuery) AsSeenBy(rights *Rights) Query {
+	q.viewer = viewerOfTree(rights, q.Prefix)
+	return &q
 }
 
 // mayList demands the permission to list keys, if the configuration asks for it.
@@ -315,6 +326,9 @@ func (s *redactor) mayList(prefix string) {
 }
 
 func (q *KVListQuery) run(r *reader) Answer {
+	if q.rights != nil {
+		return q.read(r, math.MaxInt)
+	}
 	list := []*DirEntry{}
 	index := r.deletedIndex(q.Prefix, true)
 	r.scan(key(tableKV, q.Prefix), func(k, record []byte) bool {

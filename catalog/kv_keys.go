@@ -9,7 +9,11 @@ import (
 )
 
 // KVKeysQuery lists the names of keys with a prefix, cut behind the first Separator after it: []string.
-type KVKeysQuery struct{ Prefix, Separator string }
+type KVKeysQuery struct {
+	Prefix, Separator string
+
+	viewer
+}
 
 func (q *KVKeysQuery) Fields(c *field.Coder) {
 	c.String(&q.Prefix)
@@ -20,41 +24,26 @@ func (q *KVKeysQuery) topics() []Topic { return []Topic{{Kind: TopicKV, Name: q.
 func (*KVKeysQuery) effort() Effort    { return Heavy }
 
 func (q *KVKeysQuery) redact(s *redactor, value any) any {
-	s.mayList(q.Prefix)
+	if s.mayList(q.Prefix); q.rights != nil && q.Separator != "" {
+		return value
+	}
 	return visible(value.([]string), func(name string) bool { return s.read(acl.Key, name) })
 }
 
-// AsSeenBy returns the query whose answer only one client may get. A folder is listed if the client may read a key in
-// it, whatever the rule for the folder's own name. So keys must be filtered before they are cut.
-func (q *KVKeysQuery) AsSeenBy(rights *Rights) Query {
-	if rights == nil || rights.may.ReadsTree(q.Prefix) {
-		return q
-	}
-	return readableKeys{q, rights}
+// AsSeenBy implements Personal. A folder is listed if the client may read a key in it, whatever the rule for the
+// folder's own name. So keys must be filtered before they are cut.
+func (q KVKeysQuery) AsSeenBy(rights *Rights) Query {
+	q.viewer = viewerOfTree(rights, q.Prefix)
+	return &q
 }
-
-// readableKeys is a KVKeysQuery over the keys that a client may read. It is in no message.
-type readableKeys struct {
-	*KVKeysQuery
-	rights *Rights
-}
-
-func (q readableKeys) run(r *reader) Answer { return q.list(r, q.rights) }
-
-func (q readableKeys) redact(s *redactor, value any) any {
-	s.mayList(q.Prefix)
-	return value
-}
-
-func (q *KVKeysQuery) run(r *reader) Answer { return q.list(r, nil) }
 
 // stepsPerSeek is about how many keys can be read in the time of one seek.
 const stepsPerSeek = 16
 
-// list skips the keys that rights do not let a client read; nil: none. It seeks past keys that cannot change the list,
-// so its time depends on the number of names, and not on the number of keys behind them.
-func (q *KVKeysQuery) list(r *reader, rights *Rights) Answer {
-	l := keyLister{KVKeysQuery: q, rights: rights, names: []string{}}
+// run skips the keys that the viewer may not read. It seeks past keys that cannot change the list, so its time depends
+// on the number of names, and not on the number of keys behind them.
+func (q *KVKeysQuery) run(r *reader) Answer {
+	l := keyLister{KVKeysQuery: q, names: []string{}}
 	next := key(tableKV, q.Prefix)
 	for end := prefixEnd(next); next != nil && bytes.Compare(next, end) < 0; {
 		from, useless := next, 0
@@ -76,7 +65,6 @@ func (q *KVKeysQuery) list(r *reader, rights *Rights) Answer {
 // keyLister collects the answer to a KVKeysQuery from keys in ascending order.
 type keyLister struct {
 	*KVKeysQuery
-	rights *Rights // nil: all keys may be read
 	names  []string
 	folder string // the last name that was cut at a separator
 	hidden bool   // a key may not be read
@@ -125,9 +113,9 @@ func (l *keyLister) uselessPrefix(name string) int {
 	if l.settled([]byte(name)) {
 		return len(l.folder)
 	}
-	least, useless := len(l.Prefix), func(prefix string) bool { return !l.rights.may.ReadsWithin(prefix) }
-	if l.listed([]byte(name)) { // only a hidden key would be news
-		least, useless = len(l.folder), l.rights.may.ReadsTree
+	if !l.listed([]byte(name)) {
+		return l.rights.closedPrefix(name, len(l.Prefix))
 	}
-	return least + sort.Search(len(name)+1-least, func(n int) bool { return useless(name[:least+n]) })
+	least := len(l.folder) // only a hidden key would be news
+	return least + sort.Search(len(name)+1-least, func(n int) bool { return l.rights.may.ReadsTree(name[:least+n]) })
 }

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"time"
-
-	"concord/acl"
 )
 
 // Paged is a query for a list of keys that node/machine can send in pages. KVListQuery explains view and from.
@@ -43,42 +41,39 @@ func WholeList(q Query) Query {
 // Page answers with entries of a list from q.From on, of about so many bytes, and with the key of the next one. The
 // first page has the index of the whole list, and tells whether the client may see all of it.
 func Page(view View, rights *Rights, now time.Time, q *KVListQuery, size int) (Answer, error) {
-	list := []*DirEntry{}
-	a, err := Redact(rights, now, q, Answer{Value: list}) // the client may have no right to any list
-	if err != nil {
-		return a, err
+	if _, err := Redact(rights, now, q, Answer{Value: []*DirEntry{}}); err != nil { // it may have no right to any list
+		return Answer{}, err
 	}
-	r, s := &reader{view: view}, &redactor{Rights: rights}
-	first, readsAll := q.From == "", rights.may.ReadsTree(q.Prefix)
-	if a.Index = 1; first {
-		a.Index = r.prefixIndex(q.Prefix)
-	}
-	used := 0
-	r.scanRange(key(tableKV, max(q.From, q.Prefix)), prefixEnd(key(tableKV, q.Prefix)), func(k, record []byte) bool {
-		modified, err := entryModifyIndex(record)
-		if err != nil {
-			r.fail(fmt.Errorf("%w: KV entry %q", err, k[1:]))
-			return false
-		}
-		a.Index = max(a.Index, modified)
-		if full := a.Next != ""; !readsAll && !s.read(acl.Key, string(k[1:])) || full {
-			return !full || !s.dropped
-		}
-		if used += len(k) + len(record); len(list) > 0 && used > size {
-			a.Next = string(k[1:])
-			return first && !readsAll && !s.dropped // a later key may be hidden
-		}
-		e, err := decodeEntry(string(k[1:]), bytes.Clone(record))
-		if err != nil {
-			r.fail(fmt.Errorf("%w: KV entry %q", err, k[1:]))
-			return false
-		}
-		list = append(list, &e)
-		return true
-	})
+	r, own := &reader{view: view}, q.AsSeenBy(rights).(*KVListQuery)
+	a := own.read(r, size)
 	if r.err != nil {
 		return Answer{}, fmt.Errorf("catalog: read a page of a list: %w", r.err)
 	}
-	a.Value, a.Filtered = list, s.filtered()
-	return a, nil
+	return Redact(rights, now, own, a)
+}
+
+// read returns the entries from q.From on that its viewer may read, of about so many bytes.
+func (q *KVListQuery) read(r *reader, size int) Answer {
+	list, a, used := []*DirEntry{}, Answer{Index: 1}, 0
+	if q.From == "" {
+		a.Index = r.prefixIndex(q.Prefix)
+	}
+	keys := keyScanner{viewer: q.viewer}
+	keys.scan(r, q.Prefix, q.From, func(name, record []byte) bool {
+		if used += 1 + len(name) + len(record); a.Next == "" && len(list) > 0 && used > size {
+			a.Next = string(name)
+		}
+		if a.Next != "" {
+			return q.From == "" && q.rights != nil && !keys.hidden // a later key may be hidden
+		}
+		e, err := decodeEntry(string(name), bytes.Clone(record))
+		if err != nil {
+			r.fail(fmt.Errorf("%w: KV entry %q", err, name))
+			return false
+		}
+		a.Index, list = max(a.Index, e.ModifyIndex), append(list, &e)
+		return true
+	})
+	a.Value, a.Filtered = list, keys.hidden
+	return a
 }

@@ -253,7 +253,7 @@ func watchedQueries() []Query {
 	}
 	for _, k := range somePrefixes {
 		all = append(all, &KVGetQuery{k}, &KVListQuery{Prefix: k})
-		all = append(all, &KVKeysQuery{k, ""}, &KVKeysQuery{k, "/"}, &KVKeysQuery{k, "b/"})
+		all = append(all, &KVKeysQuery{Prefix: k, Separator: ""}, &KVKeysQuery{Prefix: k, Separator: "/"}, &KVKeysQuery{Prefix: k, Separator: "b/"})
 	}
 	return all
 }
@@ -332,7 +332,7 @@ func checkAgainstOracle(t *rapid.T, graves, batch uint64, of subject) {
 
 // drawQueries draws queries without topics for all their changes.
 func drawQueries(t *rapid.T, o *oracle, index uint64) []Query {
-	list := []Query{&TxnQuery{drawTxn(t, o, index, readVerbs)}, &UsageQuery{Keys: true},
+	list := []Query{&TxnQuery{Ops: drawTxn(t, o, index, readVerbs)}, &UsageQuery{Keys: true},
 		&UsageQuery{Keys: true, Bare: true}}
 	for _, id := range someSessions {
 		list = append(list, &LocksQuery{id})

@@ -47,7 +47,15 @@ func (*SinceQuery) effort() Effort    { return Heavy }
 
 func (q *SinceQuery) run(r *reader) Answer {
 	answer := q.Query.run(r)
-	return Answer{Value: &Changes{Changed: answer.Value}, Index: answer.Index}
+	return Answer{Value: &Changes{Changed: answer.Value}, Index: answer.Index, Filtered: answer.Filtered}
+}
+
+// AsSeenBy implements Personal. The changes of folders are found from all keys, and redacted by the folders' names.
+func (q SinceQuery) AsSeenBy(rights *Rights) Query {
+	if keys, ok := q.Query.(*KVKeysQuery); !ok || keys.Separator == "" {
+		q.Query = AsSeenBy(rights, q.Query)
+	}
+	return &q
 }
 
 // Changes are what a client has to do to its copy of a list. First it drops what was removed, and then it takes over
@@ -154,7 +162,7 @@ func Since(view View, q *SinceQuery, whole Answer, past iter.Seq[Touch]) (answer
 	var changes *Changes
 	switch of := q.Query.(type) {
 	case *KVListQuery:
-		changes, answer.Index = r.entriesSince(of, past)
+		changes, answer.Index, answer.Filtered = r.entriesSince(of, past)
 	case *KVKeysQuery:
 		changes, answer.Index = r.namesSince(of, past)
 	default:
@@ -198,16 +206,20 @@ func keysSince(prefix string, past iter.Seq[Touch]) *touchedKeys {
 	return t
 }
 
-func (r *reader) entriesSince(q *KVListQuery, past iter.Seq[Touch]) (*Changes, uint64) {
+func (r *reader) entriesSince(q *KVListQuery, past iter.Seq[Touch]) (_ *Changes, index uint64, hidden bool) {
 	t := keysSince(q.Prefix, past)
 	if t == nil {
-		return nil, 0
+		return nil, 0, false
 	}
 	changes, list := &Changes{Removed: []Removed{}}, []*DirEntry{}
 	for _, tree := range slices.Sorted(maps.Keys(t.trees)) {
 		changes.Removed = append(changes.Removed, Removed{Prefix: tree})
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.names)) {
+		if !q.reads(acl.Key, name) {
+			hidden = hidden || r.hasKey(name)
+			continue
+		}
 		if e, ok := r.entry(name); ok {
 			list = append(list, &e)
 			continue
@@ -215,7 +227,7 @@ func (r *reader) entriesSince(q *KVListQuery, past iter.Seq[Touch]) (*Changes, u
 		changes.Removed = append(changes.Removed, Removed{Key: name})
 	}
 	changes.Changed = list
-	return changes, t.index
+	return changes, t.index, hidden
 }
 
 // namesSince does the same for names that end at a separator. Such a name is there while any key begins so.

@@ -70,7 +70,11 @@ type TxnWrite struct{ Ops []TxnOp }
 func (w *TxnWrite) Fields(c *field.Coder) { field.List(c, &w.Ops, field.Value) }
 
 // TxnQuery does the same with operations that only read: *TxnAnswer. It cannot be watched.
-type TxnQuery struct{ Ops []TxnOp }
+type TxnQuery struct {
+	Ops []TxnOp
+
+	viewer
+}
 
 func (q *TxnQuery) Fields(c *field.Coder) { field.List(c, &q.Ops, field.Value) }
 
@@ -92,7 +96,16 @@ func (q *TxnQuery) run(r *reader) Answer {
 		r.fail(err)
 		return Answer{}
 	}
-	return r.answer(q, answerTxn(q.Ops, r.txnRead))
+	keys := keyScanner{viewer: q.viewer}
+	a := r.answer(q, answerTxn(q.Ops, func(op *TxnOp) ([]TxnResult, string) { return r.txnRead(op, &keys) }))
+	a.Filtered = keys.hidden && len(a.Value.(*TxnAnswer).Errors) == 0
+	return a
+}
+
+// AsSeenBy implements Personal.
+func (q TxnQuery) AsSeenBy(rights *Rights) Query {
+	q.viewer = viewerOfTree(rights, "")
+	return &q
 }
 
 // TxnResult is the record that an operation wrote or read; exactly one field is set. Only verbs that read return the
@@ -261,8 +274,12 @@ func (op *TxnOp) check() error {
 func answerTxn(ops []TxnOp, do func(*TxnOp) (results []TxnResult, refusal string)) *TxnAnswer {
 	answer := &TxnAnswer{Results: []TxnResult{}, Errors: failing(ops, (*TxnOp).check)}
 	if len(answer.Errors) == 0 {
-		size := 0
+		size, full := 0, false
 		for i := range ops {
+			if full && ops[i].Verb == TxnGetTree { // the transaction has failed, so another scan would be in vain
+				answer.Errors = append(answer.Errors, TxnError{i, readTooMuch})
+				continue
+			}
 			results, refusal := do(&ops[i])
 			for _, r := range results {
 				size += r.size()
@@ -270,7 +287,7 @@ func answerTxn(ops []TxnOp, do func(*TxnOp) (results []TxnResult, refusal string
 			if refusal == "" && size > maxTxnRead {
 				refusal = readTooMuch
 			}
-			if refusal != "" {
+			if full = full || refusal == readTooMuch; refusal != "" {
 				answer.Errors = append(answer.Errors, TxnError{i, refusal})
 				continue
 			}

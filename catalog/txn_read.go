@@ -3,13 +3,21 @@ package catalog
 import (
 	"bytes"
 	"fmt"
+
+	"concord/acl"
 )
 
 // txnRead carries out an operation that only reads. Any other one has an unknown verb.
-func (r *reader) txnRead(op *TxnOp) (results []TxnResult, refusal string) {
+func (r *reader) txnRead(op *TxnOp, keys *keyScanner) (results []TxnResult, refusal string) {
 	switch {
+	case op.KV != nil && op.Verb == TxnGetTree:
+		return r.txnTree(op.KV.Key, keys)
 	case op.KV != nil:
-		return r.txnKV(op)
+		results, refusal = r.txnKV(op)
+		if len(results) > 0 && !keys.reads(acl.Key, op.KV.Key) {
+			results = withoutValue(*results[0].KV) // redact drops it
+		}
+		return results, refusal
 	case op.Verb != TxnGet:
 		return nil, op.unknownVerb()
 	case op.Node != nil:
@@ -42,9 +50,6 @@ func (r *reader) txnNode(n *Node) *Node {
 
 func (r *reader) txnKV(op *TxnOp) (results []TxnResult, refusal string) {
 	name := op.KV.Key
-	if op.Verb == TxnGetTree {
-		return r.txnTree(name)
-	}
 	e, exists := r.entry(name)
 	switch op.Verb {
 	case TxnGet:
@@ -88,12 +93,12 @@ func withoutValue(e DirEntry) []TxnResult {
 }
 
 // txnTree reads all entries with a prefix, unless they are too large.
-func (r *reader) txnTree(prefix string) (results []TxnResult, refusal string) {
+func (r *reader) txnTree(prefix string, keys *keyScanner) (results []TxnResult, refusal string) {
 	size := 0
-	r.scan(key(tableKV, prefix), func(k, record []byte) bool {
-		e, err := decodeEntry(string(k[1:]), bytes.Clone(record))
+	keys.scan(r, prefix, "", func(name, record []byte) bool {
+		e, err := decodeEntry(string(name), bytes.Clone(record))
 		if err != nil {
-			r.fail(fmt.Errorf("%w: KV entry %q", err, k[1:]))
+			r.fail(fmt.Errorf("%w: KV entry %q", err, name))
 			return false
 		}
 		results = append(results, TxnResult{KV: &e})

@@ -33,7 +33,7 @@ func (s *script) txn(ops ...TxnOp) (*TxnAnswer, []Topic) {
 		readOnly = readOnly && ops[i].ReadOnly()
 	}
 	if readOnly {
-		asked, _ = ask[*TxnAnswer](s, &TxnQuery{ops})
+		asked, _ = ask[*TxnAnswer](s, &TxnQuery{Ops: ops})
 	}
 	s.index++
 	r, topics := s.apply(s, s.index, &TxnWrite{ops})
@@ -160,7 +160,7 @@ func TestTxnBounds(t *testing.T) {
 	s.refused(&TxnWrite{make([]TxnOp, 1)}, ErrTxnKind.Error())
 	both := kvOp(TxnGet, "a", 0)
 	both.Node = &Node{}
-	_, err := Run(s.store, &TxnQuery{[]TxnOp{both}})
+	_, err := Run(s.store, &TxnQuery{Ops: []TxnOp{both}})
 	require.ErrorIs(t, err, ErrTxnKind)
 
 	value := make([]byte, maxTxnRead/16)

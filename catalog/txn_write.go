@@ -29,7 +29,8 @@ func (c *TxnWrite) apply(a *applier) Result {
 func (a *applier) txnOp(op *TxnOp) (results []TxnResult, refusal string) {
 	switch {
 	case op.ReadOnly():
-		return a.txnRead(op)
+		// Hidden keys count towards maxTxnRead here, because servers of earlier releases must reach the same outcome.
+		return a.txnRead(op, new(keyScanner))
 	case op.KV != nil:
 		return a.txnKVWrite(op)
 	case op.Node != nil:

@@ -13,49 +13,51 @@ func (m *Machine) ReadFor(c catalog.Client, now time.Time, q catalog.Query) (cat
 		return m.readList(&c, now, q)
 	}
 	query := &catalog.RightsQuery{Client: c.ForQuery(q)}
-	if catalog.EffortOf(q) == catalog.Heavy { // strangers must not cause one
-		rights, applied, err := m.Read(query)
-		if err != nil {
-			return catalog.Answer{}, applied, err
-		}
-		if err := catalog.Admit(rights.Value.(*catalog.Rights), now, q); err != nil {
-			return catalog.Answer{}, applied, err
-		}
+	before, known, err := m.Read(query)
+	if err != nil {
+		return catalog.Answer{}, known, err
 	}
-	if catalog.IsPersonal(q) {
-		m.turns <- struct{}{}
-		defer func() { <-m.turns }()
-		return m.evaluateFor(query, now, q)
+	rights := before.Value.(*catalog.Rights)
+	if err := catalog.Admit(rights, now, q); err != nil {
+		return catalog.Answer{}, known, err
 	}
-	answer, applied, err := m.Read(q)
+	own := catalog.AsSeenBy(rights, q)
+	answer, applied, err := m.Read(own)
 	if err != nil {
 		return answer, applied, err
 	}
-	rights, _, err := m.Read(query)
-	if err != nil {
-		return catalog.Answer{}, applied, err
+	after := before
+	if applied > known {
+		if after, _, err = m.Read(query); err != nil {
+			return catalog.Answer{}, applied, err
+		}
 	}
-	if _, page := q.(*catalog.SnapshotQuery); rights.Index > applied && !page {
-		return m.evaluateFor(query, now, q) // the rights have changed since the answer was read
+	if _, page := q.(*catalog.SnapshotQuery); page { // all pages are of one state, which may be older than the rights
+		rights = after.Value.(*catalog.Rights)
+	} else if after.Index > min(known, applied) {
+		return m.evaluateFor(query, now, q) // the rights have changed meanwhile
 	}
-	if changes, ok := answer.Value.(*catalog.Changes); ok && changes.Since > 0 && rights.Index > changes.Since {
+	if changes, ok := answer.Value.(*catalog.Changes); ok && changes.Since > 0 && after.Index > changes.Since {
 		return m.evaluateFor(query, now, q) // the client may see more now, or less, of what has not changed
 	}
-	answer, err = catalog.Redact(rights.Value.(*catalog.Rights), now, q, answer)
+	answer, err = catalog.Redact(rights, now, own, answer)
 	return answer, applied, err
 }
 
 // evaluateFor reads the rights and the answer from one snapshot.
 func (m *Machine) evaluateFor(rights *catalog.RightsQuery, now time.Time, q catalog.Query) (a catalog.Answer,
 	applied uint64, err error) {
+	m.turns <- struct{}{} // nobody shares this evaluation
+	defer func() { <-m.turns }()
 	applied, err = m.look(func(view catalog.View, _, floor uint64) error {
 		r, err := catalog.Run(view, rights)
 		if err != nil {
 			return err
 		}
-		if personal, ok := q.(catalog.Personal); ok {
-			q = personal.AsSeenBy(r.Value.(*catalog.Rights))
+		if err := catalog.Admit(r.Value.(*catalog.Rights), now, q); err != nil {
+			return err
 		}
+		q = catalog.AsSeenBy(r.Value.(*catalog.Rights), q)
 		if a, err = catalog.Run(view, q); err != nil {
 			return err
 		}
