@@ -182,7 +182,7 @@ func (a *Agent) openDisk() error {
 	defer func(begun time.Time) { a.opened = time.Since(begun) }(time.Now())
 	var err error
 	if a.data == nil {
-		a.disk, err = runner.OpenMemory(a.id)
+		a.disk, err = runner.OpenMemoryWith(a.cfg.State, a.id)
 	} else {
 		err = a.openData()
 	}

@@ -19,6 +19,7 @@ import (
 	"concord/internal/telemetry"
 	"concord/node"
 	"concord/node/local"
+	"concord/store"
 	"concord/transport/certs"
 	"concord/transport/network"
 )
@@ -31,6 +32,8 @@ type Config struct {
 	NodeID string
 	// DataDir has all of the agent's data; empty: nothing is kept (-dev).
 	DataDir string
+	// State is the empty store for the state of a server without a DataDir; nil: a new one. Tests count its accesses.
+	State store.Store
 
 	// Secure tells that this is a member of a closed cluster (package admission).
 	Secure bool

@@ -34,12 +34,18 @@ func (d *Disk) Initial() node.Disk { return d.found }
 var memoryLog = raftlog.Sizes{Segment: 4 << 20, Ahead: 16 << 10}
 
 // OpenMemory returns a disk that forgets everything when the process ends (-dev).
-func OpenMemory(nodeID string) (*Disk, error) {
+func OpenMemory(nodeID string) (*Disk, error) { return OpenMemoryWith(nil, nodeID) }
+
+// OpenMemoryWith is OpenMemory with an empty store for the state; nil: a new one.
+func OpenMemoryWith(state store.Store, nodeID string) (*Disk, error) {
+	if state == nil {
+		state = memstore.Open(memstore.NewDisk())
+	}
 	log, err := raftlog.OpenSized(vfs.NewMem(), "raft", memoryLog)
 	if err != nil {
 		return nil, err
 	}
-	return open(log, memoryStores{}, nodeID)
+	return open(log, memoryStores{state}, nodeID)
 }
 
 // OpenDisk opens the log and the state below dir, or makes them. onFatal is called if the disk of the state fails
@@ -83,11 +89,11 @@ func Damaged(err error) bool {
 func (d *Disk) Close() error { return errors.Join(d.Machine.Close(), d.Log.Close()) }
 
 // memoryStores gives a machine stores in memory.
-type memoryStores struct{}
+type memoryStores struct{ first store.Store }
 
-func (memoryStores) Open() (store.Store, error)  { return memstore.Open(memstore.NewDisk()), nil }
-func (memoryStores) Fresh() (store.Store, error) { return memstore.Open(memstore.NewDisk()), nil }
-func (memoryStores) Adopt(store.Store) error     { return nil }
+func (s memoryStores) Open() (store.Store, error) { return s.first, nil }
+func (memoryStores) Fresh() (store.Store, error)  { return memstore.Open(memstore.NewDisk()), nil }
+func (memoryStores) Adopt(store.Store) error      { return nil }
 
 // diskStores keeps a machine's stores in folders named by number. The file CURRENT names the one that counts. It is
 // replaced atomically, so after a crash there is the old state or the new one.

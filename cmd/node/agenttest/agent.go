@@ -15,6 +15,7 @@ import (
 	"concord/daemon"
 	"concord/internal/logging"
 	"concord/sim/memnet"
+	"concord/store"
 	"concord/transport/network"
 )
 
@@ -29,6 +30,8 @@ type Agent struct {
 	Config []string
 	// Flags are further arguments, for what no file can say: -dev.
 	Flags []string
+	// State is the store of an agent with -dev; nil: a new one.
+	State store.Store
 	// Token is sent with all requests and commands.
 	Token string
 	// HTTP makes requests from the agent's host.
@@ -60,7 +63,7 @@ func (a *Agent) load() (config.Runtime, error) {
 		args = append(args, "-hcl", piece)
 	}
 	rt, _, err := config.Load(append(args, a.Flags...))
-	rt.Agent.Network = a.Host
+	rt.Agent.Network, rt.Agent.State = a.Host, a.State
 	rt.Agent.Log = logging.New(rt.Log.Level, rt.Log.JSON, logWriter{&a.w.log, a.who})
 	return rt, err
 }
