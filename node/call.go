@@ -41,6 +41,12 @@ type call struct {
 	earlier  []uint64      // the numbers of its overdue attempts
 	trail    *trail
 
+	watch    *tick.Item[*call] // see watchSilence
+	heard    time.Duration     // when the watch began, or a server was last heard
+	asked    time.Duration     // when it first asked for a sign of life after that; 0: it has not
+	pathless bool              // see notePathless
+	failed   bool              // the watch has answered it
+
 	relayed    bool // its client asked another agent
 	abandoned  bool // its client no longer waits
 	running    bool // see dedup
@@ -65,6 +71,7 @@ type calls struct {
 	queue   tick.Queue[*call]
 	local   map[uint64]*call // those of callers on this machine, by token
 	parking parking
+	hearing hearing
 	seeking bool // see seekServer
 }
 
@@ -94,11 +101,12 @@ func hopsLeft(req *wire.Request) bool {
 func newCalls(rng *prng.Rand) *calls {
 	return &calls{last: rng.Uint64(), sent: map[uint64]*call{}, retry: never, overdue: never, local: map[uint64]*call{},
 		earlier: map[uint64]attempt{}, ids: rng.Fork("writes"),
-		parking: parking{writes: map[parkedAs]parked{}, sweep: never}}
+		parking: parking{writes: map[parkedAs]parked{}, sweep: never},
+		hearing: hearing{remote: map[string]time.Duration{}, asking: map[[2]string]bool{}}}
 }
 
 func (cs *calls) nextDeadline() time.Duration {
-	return min(cs.queue.Next(), cs.retry, cs.overdue, cs.parking.sweep)
+	return min(cs.queue.Next(), cs.retry, cs.overdue, cs.parking.sweep, cs.hearing.watched.Next())
 }
 
 // cancel forgets a request whose caller no longer waits.
@@ -106,7 +114,7 @@ func (cs *calls) cancel(token uint64) {
 	if c := cs.local[token]; c != nil {
 		cs.forget(c)
 		delete(cs.local, token)
-		cs.dropEarlier(c)
+		cs.finish(c)
 		c.abandoned = true
 	}
 }
@@ -169,6 +177,7 @@ func (n *Node) start(c *call) {
 		n.calls.local[c.origin.Token] = c
 	}
 	n.identify(c)
+	n.watchSilence(c)
 	n.renewHold(c)
 	if c.origin.Peer != "" && asksForSecret(c.req) {
 		n.answer(c, &wire.Response{Code: wire.Denied, Err: "Permission denied: only a server itself may read that"})
@@ -325,6 +334,7 @@ func (n *Node) sendRequest(to transport.Addr, req *wire.Request) {
 
 func (n *Node) expireCalls() {
 	n.retryOverdue()
+	n.checkSilences()
 	n.calls.parking.expire(n.now)
 	if n.calls.retry <= n.now {
 		n.releaseHeld()
@@ -397,6 +407,9 @@ func (n *Node) onRPC(e transport.Envelope) {
 // onResponse takes an answer. It counts only if it came over a connection that this node opened to the node that it
 // asked.
 func (n *Node) onResponse(e *transport.Envelope, resp *wire.Response) {
+	if e.Conn == 0 {
+		n.hear(e.From)
+	}
 	n.onEarlierResponse(e, resp)
 	c, from := n.calls.sent[resp.ID], e.From
 	if c == nil || c.target != from || e.Conn != 0 {
@@ -439,10 +452,14 @@ func (n *Node) follow(c *call, resp *wire.Response) {
 // answer ends a call, unless it is a write that can be retried.
 func (n *Node) answer(c *call, resp *wire.Response) {
 	n.stopRunning(c)
-	if n.retried(c, resp) {
-		return
+	if !c.failed && !n.retried(c, resp) {
+		n.reply(c, resp)
 	}
-	n.calls.dropEarlier(c)
+}
+
+// reply gives a call's origin the response.
+func (n *Node) reply(c *call, resp *wire.Response) {
+	n.calls.finish(c)
 	resp = c.trail.on(inDoubt(c, resp))
 	switch {
 	case c.done != nil:

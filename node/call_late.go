@@ -118,7 +118,7 @@ func (n *Node) tooLate(c *call) *wire.Response {
 	switch {
 	case c.tries > 0 && c.leaderless:
 		why = noLeader().Err
-	case c.tries > 0:
+	case c.tries > 0 || c.pathless:
 		why = noPath().Err
 	}
 	return &wire.Response{Code: wire.Late, Err: why, Parked: n.park(c)}
@@ -148,6 +148,9 @@ func (n *Node) sendInTime(c *call, late *wire.Response) {
 // endsWithoutWay ends a write whose attempts have found no path to another datacenter, or no leader there, for as long
 // as a call waits for one. No single attempt waits that long. why is the failure of the one that was sent at that time.
 func (n *Node) endsWithoutWay(c *call, sent time.Duration, why string) bool {
+	if why == noPath().Err {
+		n.notePathless(c)
+	}
 	for _, failure := range []*wire.Response{noLeader(), noPath()} {
 		if why != failure.Err {
 			continue

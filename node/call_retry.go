@@ -180,7 +180,10 @@ func (n *Node) onEarlierResponse(e *transport.Envelope, resp *wire.Response) {
 	}
 }
 
-func (cs *calls) dropEarlier(c *call) {
+// finish drops what a call that has ended keeps from one attempt to the next.
+func (cs *calls) finish(c *call) {
+	cs.hearing.watched.Remove(c.watch)
+	c.watch = nil
 	for _, id := range c.earlier {
 		delete(cs.earlier, id)
 	}

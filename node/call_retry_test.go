@@ -120,3 +120,35 @@ func TestManyCallsShareALookForOverdueOnes(t *testing.T) {
 		require.Equal(t, want, n.calls.overdue, "%d calls", count)
 	}
 }
+
+// Only silence ends a write early. One server that responds to liveness checks gives it its whole time.
+func TestAWriteWaitsWhileAServerResponds(t *testing.T) {
+	t.Parallel()
+	const whole, hold = 40 * time.Second, 7 * time.Second
+	for alive, want := range map[time.Duration][2]time.Duration{0: {hold, hold}, time.Hour: {whole, whole},
+		20 * time.Second: {20*time.Second + hold/2, 20*time.Second + hold}} {
+		n, w := agentOf(t, 5)
+		servers := routesTo(remoteMembers(5))
+		for i := range servers {
+			servers[i].KnowsIDs = true
+		}
+		n.router.Update(0, servers)
+		write := setKey("k", "v")
+		write.Timeout = whole
+		n.OnRequest(1, write)
+		last := n.router.All()[4]
+		for seen := 0; len(w.answers) == 0; {
+			w.now = n.NextDeadline()
+			n.OnTick()
+			for ; seen < len(w.sent); seen++ {
+				if w.sent[seen].To == last && w.request(seen).Command == nil && w.now < alive {
+					w.respond(n, w.sent[seen], &wire.Response{Reply: &wire.Reply{}})
+				}
+			}
+		}
+		require.Equal(t, wire.Unknown, w.lastAnswer().Code)
+		require.GreaterOrEqual(t, w.now, want[0], "alive for %s", alive)
+		require.LessOrEqual(t, w.now, want[1], "alive for %s", alive)
+		require.Zero(t, n.calls.hearing.watched.Len())
+	}
+}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"net/netip"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -100,7 +101,8 @@ func TestWhoseAnswerCounts(t *testing.T) {
 	require.Equal(t, 1, answer(asked, 0, id), "it is answered once")
 }
 
-// A server that says nothing is not waited for any longer than the request has time. A write may have taken effect.
+// A server that says nothing is not waited for any longer than the request has time. A write waits only as long as for
+// a leader, and may have taken effect.
 func TestNoAnswerInTime(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -114,10 +116,14 @@ func TestNoAnswerInTime(t *testing.T) {
 			w.now = n.NextDeadline()
 			n.OnTick()
 		}
-		require.Equal(t, n.cfg.RequestTimeout, w.now)
+		require.Equal(t, map[bool]time.Duration{false: n.cfg.RequestTimeout, true: n.cfg.HoldTimeout}[c.req.Once()], w.now)
 		require.Equal(t, c.code, w.lastAnswer().Code)
 		require.Contains(t, w.lastAnswer().Err, "no response from "+string(w.sent[0].To)+" in time")
-		require.NotEqual(t, w.sent[0].To, n.remotes.Pick(w.now, "dc2", n.distance), "the other server is next")
+		last := len(w.sent) - 1
+		for reflect.DeepEqual(w.request(last).Procedure, &wire.WhoAreYou{}) {
+			last--
+		}
+		require.NotEqual(t, w.sent[last].To, n.remotes.Pick(w.now, "dc2", n.distance), "the other server is next")
 	}
 }
 

@@ -80,6 +80,7 @@ func (n *Node) sendToDatacenter(c *call) {
 		n.answer(c, noPath())
 		return
 	}
+	n.watchSilence(c)
 	n.sendOn(c, n.wayTo(target, c))
 }
 

@@ -161,6 +161,7 @@ func (s *server) onRaft(e transport.Envelope) {
 		s.silence.signOfLife(s.n.now)
 	}
 	s.heardFrom(m.From, e.From, s.n.now)
+	s.n.calls.hearing.local = s.n.now
 	s.quorum.received(&m)
 	s.replay.heard(&m)
 	s.heartbeats.received(&m)

@@ -72,6 +72,9 @@ func (l *Local) Update(now time.Duration, servers []Server) {
 // Len is the number of live servers.
 func (l *Local) Len() int { return len(l.order) }
 
+// All are the live servers.
+func (l *Local) All() []transport.Addr { return slices.Clone(l.order) }
+
 // Has tells whether a live server has the address.
 func (l *Local) Has(a transport.Addr) bool { return l.known[a] }
 

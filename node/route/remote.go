@@ -14,6 +14,7 @@ import (
 type Remote struct {
 	rng      *prng.Rand
 	servers  map[string][]candidate
+	homes    map[transport.Addr]string  // the datacenter of each
 	failures map[transport.Addr]failure // of servers that others go before
 	count    uint64                     // of failures
 	lost     map[transport.Addr]bool    // the connection failed, and no response has come since
@@ -58,7 +59,7 @@ func (r *Remote) Update(own string, servers []Server) {
 		}
 	}
 	clear(r.servers)
-	live := map[transport.Addr]bool{}
+	r.homes = map[transport.Addr]string{}
 	for _, s := range servers {
 		dc := s.Datacenter
 		if dc == own || !s.Live {
@@ -68,16 +69,27 @@ func (r *Remote) Update(own string, servers []Server) {
 		if !known {
 			chance = r.rng.Uint64()
 		}
-		live[s.Addr] = true
+		r.homes[s.Addr] = dc
 		r.servers[dc] = append(r.servers[dc], candidate{name: s.Name, addr: s.Addr, chance: chance, knowsIDs: s.KnowsIDs})
 	}
-	maps.DeleteFunc(r.failures, func(a transport.Addr, _ failure) bool { return !live[a] })
-	maps.DeleteFunc(r.lost, func(a transport.Addr, _ bool) bool { return !live[a] })
+	maps.DeleteFunc(r.failures, func(a transport.Addr, _ failure) bool { return r.homes[a] == "" })
+	maps.DeleteFunc(r.lost, func(a transport.Addr, _ bool) bool { return r.homes[a] == "" })
 	maps.DeleteFunc(r.probed, func(dc string, _ time.Duration) bool { return r.Count(dc) == 0 })
 }
 
 // Count is how many live servers a datacenter has.
 func (r *Remote) Count(dc string) int { return len(r.servers[dc]) }
+
+// All are the live servers of a datacenter.
+func (r *Remote) All(dc string) (all []transport.Addr) {
+	for _, c := range r.servers[dc] {
+		all = append(all, c.addr)
+	}
+	return all
+}
+
+// DatacenterOf names the datacenter of a live server; empty: there is none.
+func (r *Remote) DatacenterOf(a transport.Addr) string { return r.homes[a] }
 
 // KnowIDs tells whether all live servers of a datacenter know write IDs.
 func (r *Remote) KnowIDs(dc string) bool {
@@ -117,10 +129,7 @@ func (r *Remote) Probes(now time.Duration, dc string) (all []transport.Addr) {
 		return nil
 	}
 	r.probed[dc] = now
-	for _, c := range r.servers[dc] {
-		all = append(all, c.addr)
-	}
-	return all
+	return r.All(dc)
 }
 
 // Pick returns the server of a datacenter to ask, "" if none is known to be alive. It is the nearest server that has
