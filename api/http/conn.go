@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"concord/internal/descriptors"
+	"concord/internal/framing"
 	"concord/internal/hangup"
 	"concord/internal/loglimit"
 )
@@ -98,6 +99,9 @@ type conn struct {
 	// coming is the length of a body that net/http is about to write, and first the part of it that waits for the rest.
 	coming int
 	first  *bytes.Buffer
+
+	framing framing.Watch
+	ahead   ahead
 }
 
 // owes notes that the client has to act within a time. The clock goes first, because endSilent looks at both.
@@ -290,8 +294,11 @@ func under(c net.Conn) *conn {
 	if r, ok := c.(*resumed); ok {
 		c = r.Conn
 	}
-	if secure, ok := c.(*tls.Conn); ok {
-		c = secure.NetConn()
+	switch c := c.(type) {
+	case *plain:
+		return c.own
+	case *decrypted:
+		return c.own
 	}
 	own, _ := c.(*conn)
 	return own

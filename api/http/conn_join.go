@@ -5,6 +5,7 @@ package httpapi
 func (q *request) writeBody(p []byte) {
 	// With TLS or HTTP/2, other goroutines write to the connection, too.
 	if c := q.conn; c != nil && len(p) <= pieceSize && q.r.TLS == nil && q.r.ProtoMajor == 1 {
+		c.ahead.take(0) // no other goroutine may write from now on
 		c.coming = len(p)
 		defer func() { c.coming = 0 }()
 	}

@@ -10,6 +10,7 @@ func newTurns() chan struct{} { return make(chan struct{}, max(1, runtime.GOMAXP
 // writes: this one would keep its turn while it waits for that, for as long as the client likes.
 func (q *request) takeTurns() {
 	if q.conn != nil && q.r.ProtoMajor == 1 && !q.conn.working.Load() {
+		q.conn.ahead.take(0) // a write by another goroutine would give this one's turn back
 		q.conn.of.turns <- struct{}{}
 		q.conn.working.Store(true)
 	}

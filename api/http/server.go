@@ -210,10 +210,7 @@ func (s *Server) Serve(l net.Listener, secure *tls.Config) error {
 	stop := make(chan struct{})
 	defer close(stop)
 	go s.conns.watch(stop)
-	l = listener{l, &s.conns, secure}
-	if secure != nil {
-		l = tls.NewListener(l, secure)
-	}
+	l = plainListener{listener{l, &s.conns, secure}, s.log}
 	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
@@ -241,6 +238,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		own := r.Body
 		c.begin(r)
 		defer func() { r.Body = own }() // so net/http knows how much is left, and answers without waiting for it
+		if !c.framing.Admit(w, r) {
+			return
+		}
 	}
 	for k, v := range s.cfg.Headers {
 		w.Header().Set(k, v)

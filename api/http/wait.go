@@ -33,12 +33,18 @@ func (q *request) block(e *endpoint, m *method) {
 		q.answerError(err)
 		return
 	}
+	if q.conn != nil {
+		q.conn.ahead.allow()
+	}
 	if r := q.r; q.conn != nil && others >= q.s.cohorts.from && r.Proto == "HTTP/1.1" && !r.Close && !q.head &&
 		q.trace == nil && slices.Contains(parkable, groupOf(e.before)) {
 		q.conn.leaving.Store(&parked{own: q.conn, asked: &asking{q, e, m}, answered: make(chan struct{})})
 		return
 	}
 	defer q.conn.stopWaiting()
+	if q.conn != nil {
+		defer q.outlastHalfClose()()
+	}
 	q.respond(e, m)
 }
 
@@ -128,7 +134,9 @@ func (s *Server) follow(p *parked, unread []byte) {
 		unread = make([]byte, usualRequest)
 		n, err := p.conn.Read(unread)
 		if unread = unread[:n]; n == 0 && err != nil {
-			s.cohorts.leave(p)
+			if p.own.ahead.gone(p.answered) {
+				s.cohorts.leave(p)
+			}
 			break
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"net"
 	"net/http"
+
+	"concord/internal/framing"
 )
 
 // greatestHeaders is the greatest limit that a setting can give to the headers of a request, as with Envoy.
@@ -41,7 +43,8 @@ func (l *listener) limitHeaders(limit int) {
 		MaxHeaderBytes: most, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams, SendPingTimeout: pingAfter},
 		DisableGeneralOptionsHandler: true, ErrorLog: silent,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return context.WithValue(ctx, connKey{}, c)
+			f := c.(*framed)
+			return context.WithValue(context.WithValue(ctx, framingKey{}, &f.watch), connKey{}, f.Conn)
 		}}
 	l.web.Store(web)
 	q := queue{listener: l}
@@ -57,10 +60,10 @@ func (l *listener) limitHeaders(limit int) {
 	go web.Serve(q)
 }
 
-// ServeHTTP gives a request to the service, unless its headers are too long.
+// ServeHTTP gives a request to the service, unless its headers are too long or its body cannot be read.
 func (l *listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	admit(w, r)
-	if fits(w, r, int(l.headers.Load())) {
+	if r.Context().Value(framingKey{}).(*framing.Watch).Admit(w, r) && fits(w, r, int(l.headers.Load())) {
 		l.service.ServeHTTP(w, r)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"concord/internal/framing"
 	"concord/internal/loopback"
 )
 
@@ -70,6 +71,26 @@ func (g *guarded) NetConn() net.Conn { return g.Conn }
 func (g *guarded) CloseWrite() error { return closeWrite(g.Conn) }
 
 type connKey struct{}
+
+// framed is a connection as the HTTP server reads it.
+type framed struct {
+	net.Conn
+	watch framing.Watch
+}
+
+type framingKey struct{}
+
+func (f *framed) Read(p []byte) (int, error) {
+	n, err := f.Conn.Read(p)
+	f.watch.Scan(p[:n])
+	return n, err
+}
+
+// NetConn is the connection below.
+func (f *framed) NetConn() net.Conn { return f.Conn }
+
+// CloseWrite tells the peer that nothing more comes.
+func (f *framed) CloseWrite() error { return closeWrite(f.Conn) }
 
 // listen opens an address: host:port, or the path of a socket.
 func listen(network, address, mode string) (net.Listener, error) {
@@ -144,7 +165,7 @@ func (l *listener) closed() {
 // http gives a connection to the HTTP server.
 func (l *listener) http(c net.Conn) {
 	select {
-	case l.requests <- c:
+	case l.requests <- &framed{Conn: c}:
 	case <-l.closing.Done():
 		c.Close()
 	}

@@ -128,7 +128,7 @@ func newDownstream(w http.ResponseWriter, r *http.Request, t *timeouts) *downstr
 
 // respond begins the headers of the final response.
 func (d *downstream) respond() {
-	if d.body.complete.Load() {
+	if d.body.complete.Load() && !d.request.Close {
 		delete(d.own, "Connection") // see admit
 	}
 	maps.Copy(d.Header(), d.own)

@@ -78,6 +78,19 @@ func TestEarlyResponseEndsTheConnection(t *testing.T) {
 	require.True(t, res.Close)
 }
 
+// What follows a request with faulty framing is no new request.
+func TestFaultyFramingEndsTheConnection(t *testing.T) {
+	t.Parallel()
+	for head, want := range map[string]int{"1.0\r\nConnection: keep-alive": 400, "1.1\r\nContent-Length: 1": 200} {
+		c := behindSidecars(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
+		fmt.Fprintf(c, "POST / HTTP/%s\r\nHost: api\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", head)
+		res, err := http.ReadResponse(bufio.NewReader(c), nil)
+		require.NoError(t, err)
+		require.Equal(t, want, res.StatusCode)
+		require.True(t, res.Close)
+	}
+}
+
 // An abandoned attempt takes nothing away from the next one, even if it was waiting for the client.
 func TestRetryGetsTheWholeBody(t *testing.T) {
 	t.Parallel()
