@@ -39,7 +39,8 @@ func kvRevert(fs *flag.FlagSet) func(*call) error {
 	fs.BoolVar(&in.DryRun, "dry-run", false, "List what would change, and change nothing.")
 	fs.Uint64Var(&in.UnchangedSince, "unchanged-since", 0,
 		"Revert nothing if one of the keys has changed after this index, which -dry-run prints.")
-	fs.BoolVar(&in.Force, "force", false, "Revert even if that deletes or overwrites more than the history can bring back.")
+	fs.BoolVar(&in.Force, "force", false,
+		"Revert even if that deletes or overwrites more than the history can bring back.")
 	exact := fs.Bool("exact", false, "Revert exactly one key, and not all keys that begin with PREFIX.")
 	format := formatFlag(fs)
 	return func(c *call) error {
@@ -110,7 +111,8 @@ func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) 
 			"changes, too.", counted(r.Skipped, "key"), r.At))
 	}
 	if r.Purged > 0 {
-		c.ui.Warn(fmt.Sprintf("Left out %s: the old values were purged from the history.", counted(r.Purged, "key")))
+		c.ui.Warn(fmt.Sprintf("Left out %s: the old values were purged from the history, or too large for it.",
+			counted(r.Purged, "key")))
 	}
 	for _, prefix := range r.Excluded {
 		c.ui.Warn(fmt.Sprintf("Keys with the prefix %q stay as they are: the history does not record them.", prefix))
@@ -122,7 +124,8 @@ func (c *call) printRevert(r *reverted, in *revertRequest, name, target string) 
 	case !in.DryRun:
 		c.ui.Output(c.undoAdvice(r.Index, name, in.Prefix == nil))
 	case r.Seen != 0:
-		args := []string{fmt.Sprint("-to=", r.At), fmt.Sprint("-unchanged-since=", r.Seen)} // a moment such as 10m would move on
+		// A moment such as 10m would move on.
+		args := []string{fmt.Sprint("-to=", r.At), fmt.Sprint("-unchanged-since=", r.Seen)}
 		if in.Undo != 0 {
 			args[0] = fmt.Sprint("-undo=", in.Undo)
 		}
@@ -149,6 +152,9 @@ func (c *call) undoAdvice(index uint64, name string, exact bool) string {
 	switch {
 	case errors.As(err, &refusal) && refusal.Code == http.StatusGone:
 		return "This cannot be undone. " + line(strings.TrimSpace(refusal.Body))
+	case errors.As(err, &refusal) && refusal.Code == http.StatusForbidden:
+		return fmt.Sprintf("The undo needs a token that may write all keys with the prefix %q. %s", name,
+			c.undoLine(index, name, exact))
 	case err == nil && json.Unmarshal(body, &plan) == nil && plan.NeedsForce():
 		return "The undo is too large to be undone itself. " + c.undoLine(index, name, exact, "-force")
 	}
@@ -232,11 +238,24 @@ func (c *call) deleteTree(prefix string) error {
 	case recorded < deleted:
 		report += fmt.Sprintf(" The history cannot bring back %d of them, which it excludes.", deleted-recorded)
 	}
-	if recorded > 0 {
-		report += " " + c.undoLine(headerNumber(h, "X-Concord-Index"), prefix, false)
+	// A revert's prefix must be UTF-8. A shorter one selects the same keys of this write, if the token may write all of it.
+	switch index, named := headerNumber(h, "X-Concord-Index"), textPrefix(prefix); {
+	case recorded == 0:
+	case named == prefix:
+		report += " " + c.undoLine(index, prefix, false)
+	default:
+		report += " " + c.undoAdvice(index, named, false)
 	}
 	c.ui.Warn(report)
 	return nil
+}
+
+// textPrefix is the longest prefix of a name that is UTF-8.
+func textPrefix(name string) string {
+	for !utf8.ValidString(name) {
+		name = name[:len(name)-1]
+	}
+	return name
 }
 
 // reportWithoutHistory is the report of a deletion that is about to be made, if the history is off. The servers count
