@@ -118,7 +118,9 @@ func (a *applier) apply(cmd Command) (Result, []Topic, error) {
 	a.cause = causeOf(cmd)
 	result := cmd.apply(a)
 	a.closeHistory()
-	result.Index = a.index
+	if result.Index = a.index; a.origin.Limited && a.spending.budgets[queueKeys].dropped {
+		result.Tree = &TreeDeletion{}
+	}
 	if a.err != nil {
 		return Result{}, nil, fmt.Errorf("catalog: apply %T at index %d: %w", cmd, a.index, a.err)
 	}

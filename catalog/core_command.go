@@ -56,7 +56,8 @@ type Result struct {
 	LockIndex uint64
 	// Record is what the command wrote, as a query shows it; nil if clients need not see it.
 	Record *Answer
-	// Tree counts what a KVDeleteTree has deleted. It is nil while the history is off.
+	// Tree counts what a KVDeleteTree has deleted. It is nil while the history is off. Another command has an empty one
+	// if the history has none of its keys' old values, because they exceed its allowance.
 	Tree *TreeDeletion
 }
 

@@ -75,7 +75,8 @@ func (a *applier) keepName(c recordedChange, s *spent) {
 	rest := &a.spending.rest
 	i := slices.IndexFunc(*rest, func(r recordedChange) bool { return r.kind == c.kind })
 	if i < 0 {
-		i, *rest = len(*rest), append(*rest, recordedChange{kind: c.kind, op: opMany, flags: rowPurged | rowTooLarge, place: c.place})
+		i = len(*rest)
+		*rest = append(*rest, recordedChange{kind: c.kind, op: opMany, flags: rowPurged | rowTooLarge, place: c.place})
 		if c.kind == kindKey { // the prefix of other names would have no permission of its own
 			(*rest)[i].name = c.name
 		}

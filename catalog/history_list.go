@@ -321,7 +321,8 @@ func (r *historyRow) readableBy(by *Rights, named bool) bool {
 	case kindEntry:
 		kind, name, _ := strings.Cut(name, "/")
 		k, err := entry.Find(kind)
-		return r.op == opMany && reads(acl.Operator, "") || err == nil && (k.Read == "" || reads(k.Read, entrySubject(k.Read, name)))
+		return err == nil && (k.Read == "" || reads(k.Read, entrySubject(k.Read, name))) ||
+			r.op == opMany && reads(acl.Operator, "")
 	case kindPolicy, kindRole, kindToken, kindAuthMethod, kindBindingRule:
 		return reads(acl.ACL, "")
 	}

@@ -52,7 +52,8 @@ func TestARehearsedRevertScansOnlyLaterRows(t *testing.T) {
 		s.set(fmt.Sprint("busy/", i%5), fmt.Sprint(i))
 	}
 	for _, c := range []*RevertKeys{{Scope: KeyScope{Key: "missing"}, At: at}, {Scope: KeyScope{"busy/", true}, At: at},
-		{Scope: KeyScope{Key: "busy/0"}, At: Moment{Time: timeOf(at.Index)}}, {Scope: KeyScope{Prefix: true}, Undo: at.Index}} {
+		{Scope: KeyScope{Key: "busy/0"}, At: Moment{Time: timeOf(at.Index)}},
+		{Scope: KeyScope{Prefix: true}, Undo: at.Index}} {
 		located := s.rehearse(c).Rows
 		s.set("later", fmt.Sprint(s.index))
 		result, _, rows := s.try(Origin{Rows: located}, c)

@@ -171,7 +171,7 @@ func (p *past) entry(r *reader, name string) (*DirEntry, *HistoryError) {
 }
 
 func purgedValue(name string, changed uint64) *HistoryError {
-	return gone("The value that %q had before index %d was purged from the history", name, changed)
+	return gone("The value that %q had before index %d was purged from the history, or too large for it", name, changed)
 }
 
 func (p *past) names() []string { return slices.Sorted(maps.Keys(p.versions)) }

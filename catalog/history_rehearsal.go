@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"slices"
+
 	"concord/acl"
 	"concord/internal/field"
 )
@@ -54,6 +56,35 @@ func (q *Rehearsal) rehearse(r *reader) *Rehearsed {
 	}
 	r.fail(a.err)
 	return out
+}
+
+// MayExceed tells whether a command other than a revert can change so much that it needs a rehearsal. The others have
+// a few rows, or bound themselves as a deleted tree does.
+func MayExceed(cmd Command, maxBytes uint64) bool {
+	switch c := cmd.(type) {
+	case *DestroySession, *Deregister, *EndKeys, *EndTokens, *DeleteAuthMethod, *CopyACL, *CopyConfigEntries:
+		return true
+	case *Register: // a critical check ends sessions, and so does a new name for a node's ID
+		return c.ID != "" && !c.SkipNodeUpdate || c.Check.mayEndSessions() ||
+			slices.ContainsFunc(c.Checks, (*HealthCheck).mayEndSessions)
+	case *TxnWrite:
+		var values uint64
+		for i := range c.Ops {
+			switch op := &c.Ops[i]; {
+			case op.ReadOnly():
+			case op.KV == nil, op.Verb == TxnDeleteTree:
+				return true
+			default:
+				values += MaxValueSize + MaxKeySize
+			}
+		}
+		return values > maxBytes/4 // the least allowance of keys is more
+	}
+	return false
+}
+
+func (c *HealthCheck) mayEndSessions() bool {
+	return c != nil && c.Status != HealthPassing && c.Status != HealthWarning
 }
 
 // stage is the state of a rehearsal. It forgets the writes that come with each key, which may be many and large. What a

@@ -26,7 +26,8 @@ func (l *lavish) key() string          { return fmt.Sprint(l.tree(), l.rng.IntN(
 
 func (l *lavish) txn() Command {
 	c := &TxnWrite{}
-	verbs := [][]TxnVerb{{TxnSet}, {TxnSet}, {TxnDelete, TxnDeleteTree}, {TxnDeleteTree}, {TxnSet, TxnDeleteTree}}[l.rng.IntN(5)]
+	verbs := [][]TxnVerb{{TxnSet}, {TxnSet}, {TxnDelete, TxnDeleteTree}, {TxnDeleteTree},
+		{TxnSet, TxnDeleteTree}}[l.rng.IntN(5)]
 	for range 1 + l.rng.IntN(8) {
 		op := TxnOp{Verb: verbs[l.rng.IntN(len(verbs))], KV: &DirEntry{Key: l.key(), Value: []byte(l.text(6000))}}
 		if op.Verb == TxnDeleteTree {
@@ -74,7 +75,8 @@ func (l *lavish) command() Command {
 			return all
 		}()}
 	case n < 33: // the entry itself may be larger than its old budget, and smaller than its new one
-		return historyEntry(l, fmt.Sprintf(`,"MaxBytes":%d,"ExcludePrefixes":["%sy"]`, 16384<<(l.rng.IntN(3)/2*2), l.text(6000)))
+		return historyEntry(l, fmt.Sprintf(`,"MaxBytes":%d,"ExcludePrefixes":["%sy"]`,
+			16384<<(l.rng.IntN(3)/2*2), l.text(6000)))
 	case n < 37:
 		return &WriteWithTTL{set, time.Hour}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/catalog"
 	"concord/internal/prng"
 	"concord/internal/tick"
 	"concord/transport"
@@ -46,6 +47,9 @@ type call struct {
 	asked    time.Duration     // when it first asked for a sign of life after that; 0: it has not
 	pathless bool              // see notePathless
 	failed   bool              // the watch has answered it
+
+	rehearsed  *catalog.Rehearsed // see proposals.enqueue, as for rehearsing
+	rehearsing bool
 
 	relayed    bool // its client asked another agent
 	abandoned  bool // its client no longer waits

@@ -18,6 +18,7 @@ type historyKeeper struct {
 	s         *server
 	used, on  bool   // as of the applied state, as is byDefault
 	byDefault bool   // it is on without its config entry
+	maxBytes  uint64 // of its settings
 	opening   uint64 // the index of a proposed command that may turn the history on
 	founded   uint64 // the term in which this server has decided whether its cluster is new
 	elected   uint64 // the term whose election is recorded
@@ -30,7 +31,8 @@ const (
 )
 
 func newHistoryKeeper(s *server, a *machine.Applied) *historyKeeper {
-	return &historyKeeper{timer: timer{never}, s: s, used: a.Used, on: a.History, byDefault: a.Founded}
+	return &historyKeeper{timer: timer{never}, s: s, used: a.Used, on: a.History, byDefault: a.Founded,
+		maxBytes: a.HistoryBytes}
 }
 
 func (*historyKeeper) lead(leadership) {}
@@ -44,7 +46,7 @@ func (h *historyKeeper) applied(a *machine.Applied) {
 	if a.History && !h.on && h.s.dedup.ready() {
 		h.elected, h.at = h.s.term, h.s.n.now // its election is older than the history
 	}
-	h.used, h.on, h.byDefault = a.Used, a.History, a.Founded
+	h.used, h.on, h.byDefault, h.maxBytes = a.Used, a.History, a.Founded, a.HistoryBytes
 	if h.on && h.elected != h.s.term && h.s.dedup.ready() {
 		h.elected = h.s.term
 		h.tend(leadership{h.s, h.s.term}, &catalog.TendHistory{Elected: true})

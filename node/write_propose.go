@@ -20,6 +20,7 @@ import (
 type proposals struct {
 	s       *server
 	queue   []*call             // commands to be proposed at the next drain that the pace allows
+	own     []*call             // the leader's own commands keep their order while one of them is rehearsed
 	pending map[uint64]proposal // proposed commands, by index
 	changes map[uint64][]*call  // wait until the membership change with this index is applied
 	made    uint64              // commands, since the start
@@ -55,13 +56,7 @@ func (p *proposals) add(c *call) {
 		p.s.n.answer(c, refused(err.Error()))
 		return
 	}
-	p.s.permitCommand(c, func() {
-		if isRevert(c) {
-			p.reverts.add(c, p.s.term)
-		} else {
-			p.queue = append(p.queue, c)
-		}
-	})
+	p.s.permitCommand(c, func() { p.enqueue(c) })
 }
 
 // propose makes a command that this server decided on as the leader. No other leader gets it: that one may know better.

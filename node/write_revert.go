@@ -31,7 +31,8 @@ type revert struct {
 const rowsPerByte = 4
 
 const irreversible = "nothing was reverted, because this revert could not be undone: the history has no room for the " +
-	"values that it would delete or overwrite. To accept that, save a snapshot, and repeat it with -force (Force in the API)"
+	"values that it would delete or overwrite. To accept that, save a snapshot, and repeat it with -force " +
+	"(Force in the API)"
 
 func isRevert(c *call) bool {
 	return c.req.Command != nil && catalog.IsRevert(wire.CommandKind(c.req.Command))
@@ -45,7 +46,7 @@ func (rs *reverts) add(c *call, term uint64) {
 	rs.waiting = append(rs.waiting, &revert{call: c, term: term})
 }
 
-// screens takes a revert that is on its way to a leader of an earlier release, which would apply it whatever it destroys.
+// screens takes a revert that is on its way to a leader of an earlier release, which would apply it unchecked.
 func (rs *reverts) screens(c *call) bool {
 	s := rs.s
 	if c.screened || !isRevert(c) || s.n.roster.server(string(s.leader)).commands >= catalog.SinceAllowance {
@@ -115,7 +116,7 @@ func (rs *reverts) decide(r *revert) {
 func (rs *reverts) logged(c *call, index uint64) ([]byte, *catalog.Rehearsed) {
 	r := rs.current
 	if r == nil || r.call != c || r.rehearsed == nil {
-		return c.req.Command, nil
+		return c.req.Command, c.rehearsed
 	}
 	r.index = index
 	cmd, grown := *r.cmd, rowsPerByte*(rs.s.proposals.logged-r.settled)
@@ -127,25 +128,4 @@ func (rs *reverts) logged(c *call, index uint64) ([]byte, *catalog.Rehearsed) {
 	}
 	cmd.Force = false // or even a small revert would prevent a downgrade
 	return wire.AppendCommand(nil, &cmd), r.rehearsed
-}
-
-// rehearse finds out what the command of a call would do, with its client's permissions. then gets the client's command,
-// and either that or the response to the call.
-func (s *server) rehearse(c *call, then func(catalog.Command, *catalog.Rehearsed, *wire.Response)) {
-	cmd, err := wire.DecodeCommand(c.req.Command)
-	if err != nil {
-		then(nil, nil, refused(err.Error()))
-		return
-	}
-	q := &catalog.Rehearsal{Command: cmd, Origin: s.history.origin(c)}
-	if client := s.n.Client(c.req); client != nil {
-		q.Command = &catalog.Guarded{Client: *client, Time: s.n.wallTime(), Command: cmd}
-	}
-	s.reads.own(nil, q, func(t *ReadTask) {
-		if t.Response.Code != wire.OK {
-			then(nil, nil, t.Response)
-			return
-		}
-		then(cmd, t.Response.Answer.Value.(*catalog.Rehearsed), nil)
-	})
 }

@@ -33,7 +33,8 @@ func pastUsers(w *World) []actor {
 type pastWriter struct {
 	loop
 	count   int
-	deleted []uint64 // the indexes of its deletions of trees that it has not tried to undo
+	planned []catalog.Command // its next commands
+	deleted []uint64          // the indexes of its deletions of trees that it has not tried to undo
 }
 
 func (x *pastWriter) next() {
@@ -68,6 +69,16 @@ func (x *pastWriter) command() catalog.Command {
 		undo := &catalog.RevertKeys{Scope: catalog.KeyScope{Key: folder, Prefix: true}, Undo: x.deleted[0]}
 		x.deleted = x.deleted[1:]
 		return undo
+	case len(x.planned) > 0:
+		next := x.planned[0]
+		x.planned = x.planned[1:]
+		return next
+	case n == 39 && x.w.Options.Liveness == 0: // two large values, and a revert that the smallest history cannot hold
+		set.Value = append(set.Value, strings.Repeat(".", largeValue)...)
+		other := set
+		other.Key, other.Value = folder+"3", append(slices.Clone(set.Value), '.')
+		x.planned = []catalog.Command{&other, &catalog.RevertKeys{Scope: catalog.KeyScope{Key: folder, Prefix: true},
+			At: catalog.Moment{Index: now.Index}, Force: r.Chance(1, 2)}}
 	case n == 0 || n < 6 && now.Settings == nil:
 		return x.settings()
 	case n < 2:

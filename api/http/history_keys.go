@@ -151,5 +151,4 @@ func (q *request) setTreeHeaders(r *catalog.Result) {
 	h := q.w.Header()
 	h.Set("X-Concord-Index", strconv.FormatUint(r.Index, 10))
 	h.Set("X-Concord-Deleted", strconv.FormatUint(r.Tree.Keys, 10))
-	h.Set("X-Concord-Recorded", strconv.FormatUint(r.Tree.Recorded, 10))
 }

@@ -370,7 +370,11 @@ func (q *request) write(c catalog.Command) (*catalog.Result, error) {
 	if err := catalog.Prepare(c); err != nil {
 		return nil, &userError{err.Error()}
 	}
-	return resultOf(q.doOnce(&wire.Request{Command: wire.AppendCommand(nil, c), Asked: c}))
+	result, err := resultOf(q.doOnce(&wire.Request{Command: wire.AppendCommand(nil, c), Asked: c}))
+	if err == nil && result.Tree != nil {
+		q.w.Header().Set("X-Concord-Recorded", strconv.FormatUint(result.Tree.Recorded, 10))
+	}
+	return result, err
 }
 
 // resultOf is the result of a command, or why it has none.

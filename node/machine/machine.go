@@ -57,6 +57,8 @@ type Applied struct {
 	// Used tells that a command has changed the catalog, and History that the catalog records its changes.
 	Used, History bool
 	Founded       bool // see catalog.HistoryConfig
+	// HistoryBytes is the history's MaxBytes.
+	HistoryBytes uint64
 }
 
 // describe sets what follows from the catalog.
@@ -71,6 +73,10 @@ func (a *Applied) describe(view catalog.View) error {
 	}
 	config := answer.Value.(*catalog.HistoryConfig)
 	a.Used, a.History, a.Founded = !unused, config.Enabled, config.Founded
+	if answer, err = catalog.Run(view, &catalog.HistoryStatusQuery{}); err != nil {
+		return err
+	}
+	a.HistoryBytes = answer.Value.(*catalog.HistoryStatus).MaxBytes
 	return nil
 }
 

@@ -195,7 +195,8 @@ func (p *Past) reserved(scope catalog.KeyScope, index, now uint64) bool {
 		if c, ok := s.Command.(*catalog.KVWrite); ok && (c.Op == catalog.KVDelete || c.Op == catalog.KVDeleteTree) {
 			bytes += recordBytes + s.bytes // a large single key may push out trees, too
 		}
-		if s.Settings == nil || s.Limited || bytes > s.Settings.MaxBytes/5 || s.Time.Sub(deleted.Time) >= time.Duration(s.Settings.MaxAge) {
+		if s.Settings == nil || s.Limited || bytes > s.Settings.MaxBytes/5 ||
+			s.Time.Sub(deleted.Time) >= time.Duration(s.Settings.MaxAge) {
 			return false
 		}
 	}
@@ -335,7 +336,8 @@ func (p *Past) announced(before, s *State) error {
 		}
 	}
 	if destroyed > budget && !s.Result.Record.Value.(*catalog.Reverted).Irreversible {
-		return fmt.Errorf("the revert at index %d destroys %d bytes, and does not say that it cannot be undone", s.Index, destroyed)
+		return fmt.Errorf("the revert at index %d destroys %d bytes, and does not say that it cannot be undone",
+			s.Index, destroyed)
 	}
 	return nil
 }

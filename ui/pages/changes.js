@@ -165,7 +165,8 @@ export function sentence(view, r) {
   const verb = own(verbs, r.Op) ?? r.Op,
     did = h("b", { class: verb === "deleted" && "error" }, verb[0].toUpperCase() + verb.slice(1)),
     node = r.Node && r.Kind !== "node" && [" on ", link(to("nodes", r.Node), r.Node)];
-  if (r.Op === "many" && r.Kind !== "key") return [did, ` ${own(kinds, r.Kind) ?? r.Kind} records: ${plain(r.Count ?? 0)} more`];
+  if (r.Op === "many" && r.Kind !== "key")
+    return [did, ` ${own(kinds, r.Kind) ?? r.Kind} records: ${plain(r.Count ?? 0)} more`];
   if (!ofOneKey(r))
     return [did, ` ${count(r.Count ?? 0, "key")} `, r.Name ? ["under ", subject(view, r)] : "of the whole store"];
   if (r.Kind === "history")

@@ -38,7 +38,8 @@ func TestARevertThatCannotBeUndoneNeedsForce(t *testing.T) {
 		a.Put("/v1/kv/other", "third")
 		a.fillSizeable("large/", 20, "")
 		require.Contains(w, a.refuses("kv", "revert", "-to="+before, "large/"), "repeat it with -force")
-		require.Equal(w, http.StatusBadRequest, a.Try("PUT", "/v1/history/revert", `{"Prefix":"large/","At":`+before+`}`).Status)
+		require.Equal(w, http.StatusBadRequest,
+			a.Try("PUT", "/v1/history/revert", `{"Prefix":"large/","At":`+before+`}`).Status)
 		require.Equal(w, sizeable, a.Get("/v1/kv/large/19?raw"))
 
 		dry := a.run("kv", "revert", "-to="+before, "-dry-run", "large/")
@@ -52,7 +53,7 @@ func TestARevertThatCannotBeUndoneNeedsForce(t *testing.T) {
 	})
 }
 
-// Both deletions fit into the budget. The undo of an undo counts as a write, which does not fit beside the reserved one.
+// Both deletions fit into the budget. The undo of an undo is a write, which does not fit beside the reserved one.
 func TestAPrintedUndoHasForceIfItNeedsIt(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
@@ -65,4 +66,66 @@ func TestAPrintedUndoHasForceIfItNeedsIt(t *testing.T) {
 		require.Contains(w, back, "The undo is too large to be undone itself")
 		require.Contains(w, a.undo(back), "7 deleted")
 	})
+}
+
+func TestThePrintedUndoOfKeysThatAreNotText(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a, _ := w.smallHistory()
+		a.Put("/v1/kv/bin/%FF/a", "old")
+		deletion := a.run("kv", "delete", "-recurse", "bin/\xff/")
+		a.Put("/v1/kv/bin/later", "stays")
+		require.Contains(w, a.undo(deletion), "1 created, 0 updated, 0 deleted")
+		require.Equal(w, "old", a.Get("/v1/kv/bin/%FF/a?raw"))
+	})
+}
+
+// Each write replaces or deletes several times the keys' budget.
+func TestALargeWriteLeavesTheOtherRecords(t *testing.T) {
+	t.Parallel()
+	locked := func(a *Agent, behavior string) string {
+		a.Put("/v1/catalog/register",
+			`{"Node":"n","Address":"192.0.2.1","Check":{"CheckID":"c","Name":"c","Status":"passing"}}`)
+		session := a.create("/v1/session/create", `{"Node":"n","NodeChecks":["c"],"Behavior":"`+behavior+`"}`).ID
+		a.fillSizeable("large/", 30, "?acquire="+session)
+		return session
+	}
+	txn := func(verb string, keys int, name string) func(*Agent) (path, body string) {
+		return func(a *Agent) (string, string) {
+			var ops []string
+			for i := range keys {
+				a.fillSizeable(fmt.Sprint("large/", i, "/"), 30/keys, "")
+				ops = append(ops, fmt.Sprintf(`{"KV":{"Verb":"%s","Key":"large/%d/%s"}}`, verb, i, name))
+			}
+			return "/v1/txn", "[" + strings.Join(ops, ",") + "]"
+		}
+	}
+	for name, prepare := range map[string]func(*Agent) (path, body string){
+		"trees":    txn("delete-tree", 6, ""),
+		"values":   txn("set", 30, "0"),
+		"session":  func(a *Agent) (string, string) { return "/v1/session/destroy/" + locked(a, "delete"), "" },
+		"released": func(a *Agent) (string, string) { return "/v1/session/destroy/" + locked(a, "release"), "" },
+		"node": func(a *Agent) (string, string) {
+			locked(a, "delete")
+			return "/v1/catalog/deregister", `{"Node":"n"}`
+		},
+		"check": func(a *Agent) (string, string) {
+			locked(a, "delete")
+			return "/v1/catalog/register", `{"Node":"n","SkipNodeUpdate":true,"Check":{"CheckID":"c","Name":"c"}}`
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			Run(t, func(w *World) {
+				a, before := w.smallHistory()
+				path, body := prepare(a)
+				resp := a.Try("PUT", path, body)
+				require.Equal(w, "0", resp.Header.Get("X-Concord-Recorded"), resp.Body)
+				require.Contains(w, a.Get("/v1/history?kind=key&prefix=large/&limit=1"), `"too large"`)
+				a.Put("/v1/kv/other", "third")
+				require.Contains(w, a.run("kv", "revert", "-to="+before, "other"), "1 updated")
+				require.Contains(w, a.run("kv", "history", "other"), "first")
+			})
+		})
+	}
 }
