@@ -144,7 +144,7 @@ func (s *server) noteTopics(topics []catalog.Topic) {
 			s.history.by(s.n.now)
 		case t.Kind == catalog.TopicAutopilot:
 			s.autopilot.stored, s.autopilot.at = false, s.n.now
-		case nodes && t.Kind == catalog.TopicNode && s.reconcile.names[t.Name],
+		case nodes && t.Kind == catalog.TopicNode && s.reconcile.concerns(t.Name),
 			t.Kind == catalog.TopicService && t.Name == catalog.ConsulServiceName:
 			s.reconcile.within(s.n.cfg.repairDelay())
 		}

@@ -85,6 +85,12 @@ func (r *reconciler) mayRestart(m swim.Member) bool {
 	return refused && m.Tags[tagRole] == roleClient
 }
 
+// concerns tells whether a change of a node's record needs a pass. In a closed cluster a new member registers itself,
+// and may do so after its first pass has read the catalog, but before that pass has listed the members.
+func (r *reconciler) concerns(name string) bool {
+	return r.names[name] || r.running && r.s.n.cfg.Closed
+}
+
 // soon asks for a pass because something changed.
 func (r *reconciler) soon() {
 	if r.leading {

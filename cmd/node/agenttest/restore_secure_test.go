@@ -34,7 +34,7 @@ func TestServersKeepTheirOwnToken(t *testing.T) {
 			Run(t, func(w *World) {
 				s := closedServer(w)
 				remove(w, s)
-				w.Within(time.Minute, "the healthy server", shows(s, "/v1/health/service/consul?passing", s.IP.String()))
+				w.Within(30*time.Second, "the healthy server", shows(s, "/v1/health/service/consul?passing", s.IP.String()))
 				admit(s, "client")
 			})
 		})
