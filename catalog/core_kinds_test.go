@@ -40,7 +40,7 @@ func TestEveryKindHasANumber(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, found["apply"], kindsOf(Commands()))
-	require.ElementsMatch(t, found["run"], append(kindsOf(Queries()), "Trial", "Rehearsal")) // which are in no message
+	require.ElementsMatch(t, found["run"], append(kindsOf(Queries()), "Replay", "Trial", "Rehearsal")) // which are in no message
 }
 
 // unchecked are kinds that this oracle does not know. TestLoginsAgainstMaps and TestConfigEntriesAgainstMaps have their

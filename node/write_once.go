@@ -62,9 +62,9 @@ func (d *dedup) takes(c *call) bool {
 	case err != nil:
 		n.answer(c, unknown(err.Error()))
 	case receipt != nil:
-		n.answer(c, firstOutcome(c, receipt))
+		d.replay(c, receipt)
 	case c.req.Command == nil && c.req.Procedure == nil:
-		n.answer(c, &wire.Response{Code: wire.Missing, Err: "this server has not seen the write"})
+		n.answer(c, notSeen())
 	case c.write.Key != nil && d.s.allKnow(catalog.SinceWriteIDs) != nil: // a follower would not keep it
 		n.answer(c, noKeys())
 	case c.write.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
@@ -76,28 +76,6 @@ func (d *dedup) takes(c *call) bool {
 		return false
 	}
 	return true
-}
-
-// firstOutcome is the response to a write that has a receipt.
-func firstOutcome(c *call, r *wire.Receipt) *wire.Response {
-	key := c.write.Key
-	switch {
-	case r.Owner != ownerOf(c) || (key == nil) != (r.Key == nil):
-		return final(unknown("the write was first sent with a different token"))
-	case key != nil && key.Digest != r.Key.Digest:
-		return final(&wire.Response{Code: wire.Conflict,
-			Err: "the idempotency key was used for another request: use a new key for each request"})
-	case r.Result == nil:
-		return final(&wire.Response{Code: wire.Unknown, Err: "the write was applied, but its result is too large to keep"})
-	}
-	resp := final(outcome(r.Result))
-	if c.req.Procedure != nil {
-		resp = loginOutcome(resp)
-	}
-	if key != nil {
-		resp.Nonce = r.Key.Nonce[:]
-	}
-	return resp
 }
 
 func final(resp *wire.Response) *wire.Response {

@@ -51,7 +51,11 @@ a string of RFC 8941, as in the IETF draft of the header: escapes are decoded, a
 
 A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys.
 The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a shorter time, if at all.
-A retry gets the first result even if its token was deleted since, or a snapshot was restored that undid the write.
+A retry gets the first result even if a snapshot was restored that undid the write.
+
+If the token was deleted since, or has lost the permission, a retry gets only the outcome: a created ID is all zeros, an
+ACL record is empty, and a transaction has no results. Values that were [purged](guides/history.md#secrets-and-permissions)
+since are left out for every token.
 
 | status | 'Idempotency-Status' | meaning |
 |---|---|---|

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -119,5 +120,76 @@ func TestRoomOfIdempotencyKeys(t *testing.T) {
 		require.Equal(w, http.StatusOK, hogs())
 		out, _ = leader.CLI("doctor", "-token="+RootToken)
 		require.NotContains(w, out, "idempotency-full")
+	})
+}
+
+// A recorded request tells nothing but its outcome once its token is deleted, or has lost the permission.
+func TestReplayAfterARevocation(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true}).Clients[0]
+		a.Put("/v1/kv/read", "marked")
+		const rules = `acl = "write"
+			key_prefix "" { policy = "write" }
+			session_prefix "" { policy = "write" }
+			service_prefix "" { policy = "read" }
+			query_prefix "" { policy = "write" }`
+		for _, name := range []string{"deleted", "narrowed"} {
+			token := tokenOfRules(a, name, rules)
+			writes := [][3]string{ // the path, the body, and the field that must not come again
+				{"/v1/acl/token", `{"Policies": [{"Name": "global-management"}]}`, "SecretID"},
+				{"/v1/acl/policy", `{"Name": "by-` + name + `"}`, "ID"},
+				{"/v1/acl/role", `{"Name": "by-` + name + `"}`, "ID"},
+				{"/v1/session/create", `{}`, "ID"},
+				{"/v1/txn", `[{"KV": {"Verb": "get", "Key": "read"}}, {"KV": {"Verb": "set", "Key": "seen"}}]`, "Value"},
+			}
+			var secrets []string
+			for _, x := range writes {
+				first := putKeyed(a, token.SecretID, x[0], x[0], x[1])
+				secret := regexp.MustCompile(`"` + x[2] + `": ?"([^"]+)"`).FindStringSubmatch(first.Body)
+				require.NotNil(w, secret, first.Body)
+				require.Equal(w, first.Body, putKeyed(a, token.SecretID, x[0], x[0], x[1]).Body)
+				secrets = append(secrets, secret[1])
+			}
+			if name == "deleted" {
+				a.Must("DELETE", "/v1/acl/token/"+token.AccessorID, "")
+			} else {
+				a.Put("/v1/acl/token/"+token.AccessorID, `{"NodeIdentities": [{"NodeName": "n", "Datacenter": "dc1"}]}`)
+			}
+			for i, x := range writes {
+				again := putKeyed(a, token.SecretID, x[0], x[0], x[1])
+				require.True(w, again.OK(), "%s: %s", x[0], again.Body)
+				require.Equal(w, "replayed", again.Header.Get("Idempotency-Status"), x[0])
+				require.NotContains(w, again.Body, secrets[i], x[0])
+			}
+		}
+	})
+}
+
+// A retry gets the value that a transaction has read and deleted, until that is purged in any way.
+func TestReplayAfterAPurge(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1}).Servers[0]
+		configure := func(fields string) { a.Put("/v1/config", `{"Kind": "history", `+fields+`}`) }
+		for key, purge := range map[string]func(){
+			"named":    func() { a.Must("DELETE", "/v1/history?name=named", "") },
+			"below/a":  func() { a.Must("DELETE", "/v1/history?prefix=below/", "") },
+			"excluded": func() { configure(`"ExcludePrefixes": ["ex"]`); configure(`"ExcludePrefixes": []`) },
+			"off":      func() { configure(`"Enabled": false`); configure(`"Enabled": true`) },
+		} {
+			a.Put("/v1/kv/"+key, "leaked")
+			a.Put("/v1/kv/stays", "current")
+			pop := func() string {
+				return putKeyed(a, "", key, "/v1/txn", fmt.Sprintf(`[{"KV": {"Verb": "get", "Key": %q}},
+					{"KV": {"Verb": "get", "Key": "stays"}}, {"KV": {"Verb": "delete", "Key": %[1]q}}]`, key)).Body
+			}
+			first := pop()
+			a.Must("DELETE", "/v1/history?name=other", "")
+			require.Equal(w, first, pop(), key)
+			purge()
+			require.Equal(w, strings.Replace(first, `"bGVha2Vk"`, "null", 1), pop(), key)
+			require.Contains(w, first, "bGVha2Vk")
+		}
 	})
 }
