@@ -12,6 +12,7 @@ import (
 	"concord/daemon/tally"
 	"concord/internal/sleep"
 	"concord/node"
+	"concord/node/machine"
 	"concord/wire"
 )
 
@@ -178,7 +179,20 @@ func (a *Agent) tellClients(ctx context.Context, token string, p *wire.Clients) 
 		row.Counts = counts
 		load.Rows, load.Filtered = append(load.Rows, row), load.Filtered || hidden
 	}
+	room, err := a.keyRoom(ctx)
+	if err != nil {
+		return &wire.Response{Code: wire.Failed, Err: err.Error()}
+	}
+	load.FullKeyShares, load.KeysFull = room.FullShares, room.Share == 0
 	return &wire.Response{Reply: &wire.Reply{Loads: []wire.ServerLoad{load}}}
+}
+
+func (a *Agent) keyRoom(ctx context.Context) (machine.KeyRoom, error) {
+	var room machine.KeyRoom
+	if err := a.runner.Call(ctx, func(n *node.Node) { room = n.KeyRoom() }); err != nil {
+		return machine.KeyRoom{}, err
+	}
+	return room, nil
 }
 
 // waitingClients counts the blocking queries that wait now.

@@ -13,7 +13,6 @@ import (
 	"concord/internal/version"
 	"concord/node"
 	"concord/node/local"
-	"concord/node/machine"
 	"concord/node/runner"
 	"concord/raft"
 	"concord/swim"
@@ -125,8 +124,8 @@ func (r *reports) gauges(set telemetry.Set) {
 }
 
 func (r *reports) keyRoom(ctx context.Context, set telemetry.Set) {
-	var room machine.KeyRoom
-	if r.agent.runner.Call(ctx, func(n *node.Node) { room = n.KeyRoom() }) != nil {
+	room, err := r.agent.keyRoom(ctx)
+	if err != nil {
 		return
 	}
 	set("idempotency.used_bytes", "Bytes that idempotency keys and their results take on this server.", float64(room.Used))

@@ -25,6 +25,9 @@ type ServerLoad struct {
 	// Filtered tells that the token may not read some names.
 	Filtered bool
 	Rows     []ClientLoad
+	// FullKeyShares counts the tokens whose new idempotency keys are refused. KeysFull tells that those of all are.
+	FullKeyShares int
+	KeysFull      bool
 }
 
 func (s *ServerLoad) Fields(c *field.Coder) {
@@ -33,6 +36,9 @@ func (s *ServerLoad) Fields(c *field.Coder) {
 	c.Int64((*int64)(&s.Covered))
 	c.Bool(&s.Filtered)
 	field.List(c, &s.Rows, field.Value)
+	c.Rare()
+	c.Int(&s.FullKeyShares)
+	c.Bool(&s.KeysFull)
 }
 
 // Special values in a ClientLoad.

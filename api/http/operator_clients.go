@@ -26,6 +26,9 @@ type ClientReport struct {
 	Clients []ClientRow // The heaviest 1,024 groups, the heaviest first.
 	Servers []string    // The names of the servers whose counts are included.
 	Missing []NoCounts  // The servers whose counts are not.
+
+	FullKeyShares int  `json:",omitempty"` // How many tokens have filled their share of the room for idempotency keys.
+	KeysFull      bool `json:",omitempty"` // The whole room is full.
 }
 
 // NoCounts is a server that is missing in a ClientReport.
@@ -90,6 +93,7 @@ func listClients(q *request) (any, error) {
 			continue
 		}
 		q.partial(s.Filtered)
+		report.FullKeyShares, report.KeysFull = max(report.FullKeyShares, s.FullKeyShares), report.KeysFull || s.KeysFull
 		report.Servers = append(report.Servers, s.Name)
 		report.Seconds = max(report.Seconds, s.Covered.Round(time.Millisecond).Seconds())
 		for i := range s.Rows {

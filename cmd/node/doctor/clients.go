@@ -27,6 +27,8 @@ const (
 
 // clients finds the one that makes half of a high load.
 type clients struct {
+	keysFull []string // see fullKeyRoom
+
 	dominant, mingled, limited, scattered []string // at most one sentence in all
 	entry                                 *entry.RequestLimit
 }
@@ -64,7 +66,7 @@ func (c *clients) check(ctx context.Context, agents map[string]API, views []*vie
 			if err != nil {
 				break
 			}
-			if c.judge(ctx, agents[v.address], v, &report) {
+			if c.keysFull = fullKeyRoom(&report); c.judge(ctx, agents[v.address], v, &report) {
 				return
 			}
 		}
