@@ -50,6 +50,7 @@ type Agent struct {
 	tasks  *localTasks
 	events *events
 	limits *limits
+	keys   keySharing
 	tally  *tally.Table // nil at a client agent
 	uses   *tokenUses   // nil there, too, and without ACLs
 	report *telemetry.Reporter

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"hash/crc64"
 	"time"
 
@@ -49,14 +50,14 @@ func (d *dedup) takes(c *call) bool {
 		n.hold(c)
 		return true
 	}
-	if first := d.running[c.write.ID]; first != nil {
+	if first := cmp.Or(d.running[c.write.ID], d.running[c.write.OtherID]); first != nil {
 		first.repeats = append(first.repeats, c)
 		n.calls.wait(c, c.deadline)
 		return true
 	}
 	write := c.write
 	write.Age = n.ageOf(c)
-	receipt, covered, err := d.receipts.Find(&write)
+	receipt, covered, err := d.find(write, ownerOf(c))
 	covered += d.sinceStamp()
 	switch age := write.Age; {
 	case err != nil:
@@ -76,6 +77,19 @@ func (d *dedup) takes(c *call) bool {
 		return false
 	}
 	return true
+}
+
+// find is Receipts.Find for both IDs of a write. The denial of another token says nothing about this one.
+func (d *dedup) find(w wire.Write, owner uint64) (r *wire.Receipt, covered time.Duration, err error) {
+	r, covered, err = d.receipts.Find(&w)
+	if err == nil && r != nil && w.Key != nil && r.Owner != owner && r.Result != nil && r.Result.IsDenial() {
+		r = nil
+	}
+	if err == nil && r == nil && w.OtherID != (wire.WriteID{}) {
+		w.ID, w.OtherID = w.OtherID, wire.WriteID{}
+		return d.find(w, owner)
+	}
+	return r, covered, err
 }
 
 func final(resp *wire.Response) *wire.Response {

@@ -431,3 +431,18 @@ func TestDeniedTransactionWithAKeyStaysOutOfTheLog(t *testing.T) {
 	require.True(t, resp.Result.IsDenial())
 	require.Zero(t, resp.Result.Index)
 }
+
+// An agent of an earlier release may have given the same key another ID.
+func TestWriteIsFoundByItsOtherID(t *testing.T) {
+	t.Parallel()
+	h := newFederation(t, false).in["dc1"][3]
+	send := func(id byte, other wire.WriteID) *wire.Request {
+		req := keyed(setKey("k", "v"), id, 1)
+		req.Token, req.Write.OtherID = catalog.Fingerprint(loginRoot), other
+		return req
+	}
+	first := send(1, wire.WriteID{})
+	applied := h.ask(first).Result
+	require.True(t, applied.OK)
+	require.Equal(t, applied, h.ask(send(2, first.Write.ID)).Result)
+}

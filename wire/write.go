@@ -22,6 +22,9 @@ type Write struct {
 	Age time.Duration
 	// Key is set if the client chose the ID.
 	Key *Key
+	// OtherID is the one that another agent may have derived from the same key; zero: there is none. Earlier releases
+	// skip it.
+	OtherID WriteID
 }
 
 // Key describes a client's request that has an idempotency key.
@@ -61,9 +64,16 @@ func appendWrite(p []byte, q *Request) []byte {
 		return append(p, msgpack.CodeNil)
 	}
 	var name [len(WriteID{}) + keySize]byte
-	p = msgpack.AppendBytes(msgpack.AppendArray(p, 5), q.Write.Key.append(append(name[:0], q.Write.ID[:]...)))
+	fields := 5
+	if q.Write.OtherID != (WriteID{}) {
+		fields++
+	}
+	p = msgpack.AppendBytes(msgpack.AppendArray(p, fields), q.Write.Key.append(append(name[:0], q.Write.ID[:]...)))
 	p = msgpack.AppendInt(msgpack.AppendInt(p, int64(q.Write.Age)), int64(q.Until))
-	return appendProcedure(msgpack.AppendBytes(p, q.Command), q.Procedure)
+	if p = appendProcedure(msgpack.AppendBytes(p, q.Command), q.Procedure); fields > 5 {
+		p = msgpack.AppendBytes(p, q.Write.OtherID[:])
+	}
+	return p
 }
 
 // readWrite reads that field, and puts what it asks for into q.
@@ -84,6 +94,10 @@ func readWrite(r *reader, q *Request) (w Write) {
 	}
 	if _, later := q.Procedure.(*UnknownProcedure); q.Read != nil || q.Procedure != nil && !later && !q.Logged() {
 		r.Fail("a write ID without a write")
+	}
+	if more > 0 {
+		copy(w.OtherID[:], r.Bytes())
+		more--
 	}
 	r.Skip(more)
 	return w

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"hash"
@@ -58,9 +59,26 @@ func (q *request) keyedWrite() (w wire.Write, ok bool) {
 	}
 	params := maps.Clone(q.params)
 	params.Del("token")
-	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", q.agent().Token(), key, q.key.step))
 	digest := sha256.Sum256(q.key.body.Sum(fmt.Appendf(nil, "%q %q %q ", q.r.Method, q.r.URL.Path, params.Encode())))
-	return wire.Write{ID: wire.WriteID(id[:]), Key: &wire.Key{Digest: digest, Nonce: q.key.nonce}}, true
+	idOf := func(token string) wire.WriteID {
+		id := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", token, key, q.key.step))
+		return wire.WriteID(id[:])
+	}
+	agent := q.agent()
+	w = wire.Write{ID: idOf(agent.Token()), Key: &wire.Key{Digest: digest, Nonce: q.key.nonce}}
+	if sharer, ok := agent.(KeySharer); ok && q.secret() == "" {
+		if owner, other := sharer.KeyOwners(q.r.Context()); owner != other {
+			w.ID, w.OtherID = idOf(owner), idOf(other)
+		}
+	}
+	return w, true
+}
+
+// KeySharer is an Agent that may have a default token for clients without one.
+type KeySharer interface {
+	// KeyOwners returns the fingerprint of the token to which the keys of such a client belong, and of the one to which
+	// another agent may have given them.
+	KeyOwners(ctx context.Context) (owner, other string)
 }
 
 // keyItem is a string with parameters (RFC 8941, 3.3), which the IETF draft prescribes. A comma after it begins the next

@@ -49,7 +49,9 @@ agent. The servers apply it once, and return the first result, such as the same 
 Use a new random value for each write: 1 to 255 printable ASCII characters, with or without quotes. In quotes it is
 a string of RFC 8941, as in the IETF draft of the header: escapes are decoded, and parameters are ignored.
 
-A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys.
+A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys,
+whatever default tokens their agents have. While an agent of concord.3 is a member, only agents with the same
+default token share them.
 The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a shorter time, if at all.
 A retry gets the first result even if a snapshot was restored that undid the write.
 

@@ -92,9 +92,9 @@ func putKeyed(a *Agent, secret, key, path, body string) Response {
 func TestRoomOfIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
-		c := w.Cluster(Spec{Servers: 3, ACL: true,
+		c := w.Cluster(Spec{Servers: 3, Clients: 1, ACL: true,
 			Config: `telemetry { prometheus_retention_time = "1m", disable_hostname = true }`})
-		leader, a := c.Leader(), c.Followers()[0]
+		leader, a := c.Leader(), c.Clients[0]
 		const readAndWrite = `[{"KV": {"Verb": "get-tree", "Key": "big/"}}, {"KV": {"Verb": "delete", "Key": "k"}}]`
 		require.Equal(w, http.StatusConflict, putKeyed(a, "anonymous", "denied", "/v1/txn", readAndWrite).Status)
 		require.Contains(w, leader.Get("/v1/agent/metrics?format=prometheus"), "\nconsul_idempotency_used_bytes 0\n")
@@ -113,12 +113,13 @@ func TestRoomOfIdempotencyKeys(t *testing.T) {
 		leader = c.Leader()
 		require.Equal(w, http.StatusTooManyRequests, hogs())
 		require.True(w, a.Do(time.Minute, "PUT", "/v1/kv/order", "paid", "Idempotency-Key", "order").OK())
-		out, _ = leader.CLI("doctor", "-token="+RootToken)
+		out, _ = a.CLI("doctor", "-token="+RootToken)
 		require.Contains(w, out, "idempotency-full")
+		require.Contains(w, leader.Get("/v1/agent/metrics?format=prometheus"), "\nconsul_idempotency_full_shares 1\n")
 
 		time.Sleep(10 * time.Minute)
 		require.Equal(w, http.StatusOK, hogs())
-		out, _ = leader.CLI("doctor", "-token="+RootToken)
+		out, _ = a.CLI("doctor", "-token="+RootToken)
 		require.NotContains(w, out, "idempotency-full")
 	})
 }
@@ -191,5 +192,25 @@ func TestReplayAfterAPurge(t *testing.T) {
 			require.Equal(w, strings.Replace(first, `"bGVha2Vk"`, "null", 1), pop(), key)
 			require.Contains(w, first, "bGVha2Vk")
 		}
+	})
+}
+
+// A client without a token may retry at an agent with another default token, if that could make the write, too.
+func TestIdempotencyKeyWithDefaultTokens(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 1, Clients: 2, ACL: true})
+		server, one, other := c.Servers[0], c.Clients[0], c.Clients[1]
+		for _, a := range c.Clients {
+			token := tokenOfRules(server, a.Name, `key_prefix "" { policy = "write" }`)
+			a.Put("/v1/agent/token/default", `{"Token": "`+token.SecretID+`"}`)
+		}
+		pay := func(a *Agent) Response { return putKeyed(a, "", "key", "/v1/kv/order", "paid") }
+		require.Equal(w, http.StatusForbidden, pay(server).Status)
+		require.Equal(w, "applied", pay(one).Header.Get("Idempotency-Status"), "the denial of another token does not count")
+		server.Put("/v1/kv/order", "shipped")
+		require.Equal(w, "replayed", pay(other).Header.Get("Idempotency-Status"))
+		require.Contains(w, pay(server).Body, "first sent with a different token")
+		require.Equal(w, "shipped", server.Get("/v1/kv/order?raw"))
 	})
 }
