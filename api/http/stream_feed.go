@@ -275,7 +275,8 @@ func (f *feed) next(at mark, failures int) {
 		cost += f.took
 	}
 	pause = max(pause, time.Duration(told)*perWaking, f.of.turn(cost))
-	f.looks = next != at && at != (mark{}) && next.hash == ""
+	// A new index alone is no change: an empty list of keys has a higher one after waiting than without.
+	f.looks = next != at && at != (mark{}) && next.hash == "" && !s.same(last)
 	if pause > time.Millisecond {
 		sleep.For(ctx, pause)
 	}
