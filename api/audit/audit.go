@@ -85,7 +85,7 @@ type Request struct {
 	Remote    string `json:"remote_addr"`
 	UserAgent string `json:"user_agent"`
 	Host      string `json:"host"`
-	// Parameters are those of the URL. Record leaves the token out.
+	// Parameters are those of the URL. The caller hides the secrets in them, and in Endpoint.
 	Parameters url.Values `json:"query_params,omitempty"`
 }
 
@@ -127,10 +127,6 @@ type payload struct {
 // have the record does not take it; then the operation must not begin.
 func (l *Log) Begin(who Auth, r Request) (end func(Response), err error) {
 	now := time.Now().UTC()
-	if r.Parameters.Has("token") {
-		r.Parameters = clone(r.Parameters)
-		r.Parameters.Set("token", "<hidden>")
-	}
 	e := event{now, "audit", payload{ID: uuid.NewString(), Version: "1", Type: "HTTPEvent", Time: now, Auth: who,
 		Request: r,
 		Stage:   "OperationStart"}}
@@ -142,14 +138,6 @@ func (l *Log) Begin(who Auth, r Request) (end func(Response), err error) {
 		e.Created, e.Payload.Response, e.Payload.Stage = time.Now().UTC(), &resp, "OperationComplete"
 		_ = l.write(&e) // too late to refuse it
 	}, nil
-}
-
-func clone(v url.Values) url.Values {
-	out := url.Values{}
-	for name, values := range v {
-		out[name] = values
-	}
-	return out
 }
 
 func (l *Log) write(e *event) error {

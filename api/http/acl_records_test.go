@@ -39,7 +39,13 @@ func newKeeper(t *testing.T) *keeper {
 	return &keeper{state: m}
 }
 
-func (k *keeper) As(string) Agent { return k }
+// As takes a client without a token for an operator, and knows no other.
+func (k *keeper) As(secret string) Agent {
+	if secret != "" {
+		return stranger{k}
+	}
+	return k
+}
 
 func (k *keeper) Rights(context.Context) (*catalog.Rights, error) {
 	return catalog.NewRights("x", false, acl.Builtins[0].Rules), nil

@@ -230,7 +230,7 @@ func (q *request) checkParams(path string, known []string) error {
 			return badRequest("Invalid query parameter: %q - %s %s accepts %s", name, q.r.Method, path,
 				strings.Join(slices.Concat(known, commonNames), ", "))
 		}
-		ignored = append(ignored, name)
+		ignored = append(ignored, shownName(name))
 	}
 	if ignored != nil {
 		q.logIgnored(path, ignored)

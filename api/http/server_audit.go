@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"concord/api/audit"
 )
@@ -40,13 +41,13 @@ func (s *Server) audited(q *request, e *endpoint, serve func(*request)) {
 	r, seen := q.r, &statusRecorder{ResponseWriter: q.w, status: http.StatusOK}
 	q.w, q.params = seen, r.URL.Query() // the token may be there
 	who := audit.Auth{Accessor: q.agent().Accessor(r.Context())}
-	end, err := s.cfg.Audit.Begin(who, audit.Request{Operation: r.Method, Endpoint: r.URL.Path, Remote: r.RemoteAddr,
-		UserAgent: r.UserAgent(), Host: r.Host, Parameters: r.URL.Query()})
+	asked := q.auditRequest(r.Method, r.URL, q.publicIDs())
+	end, err := s.cfg.Audit.Begin(who, asked)
 	if err != nil {
 		q.answerError(s.refuseUnaudited(err))
 		return
 	}
-	q.trail = q.newTrail(e, who.Accessor)
+	q.trail = q.newTrail(e, asked, who.Accessor)
 	defer func() {
 		if !q.conn.postpone(func(status int) { end(audit.Response{Status: status}) }) {
 			end(q.auditResponse(seen.status))
@@ -55,6 +56,13 @@ func (s *Server) audited(q *request, e *endpoint, serve func(*request)) {
 	if serve(q); q.trail != nil {
 		q.trail.answered = true
 	}
+}
+
+// auditRequest describes the request, or one read of its stream, without secrets.
+func (q *request) auditRequest(method string, u *url.URL, public func(id string) bool) audit.Request {
+	r := audit.Request{Operation: method, Remote: q.r.RemoteAddr, UserAgent: q.r.UserAgent(), Host: q.r.Host}
+	r.Endpoint, r.Parameters = auditedURL(u, public)
+	return r
 }
 
 // refuseUnaudited refuses a request whose record the audit log does not take.

@@ -66,12 +66,13 @@ var subjectKinds = []struct {
 }
 
 // newTrail begins with what the URL says. It is nil for a request that changes nothing.
-func (q *request) newTrail(e *endpoint, accessor string) *trail {
-	s := audit.Subject{Kind: groupOf(e.before), Name: q.arg}
+func (q *request) newTrail(e *endpoint, asked audit.Request, accessor string) *trail {
+	arg := strings.TrimSuffix(strings.TrimPrefix(asked.Endpoint, e.before), e.after) // which has no secret
+	s := audit.Subject{Kind: groupOf(e.before), Name: arg}
 	for _, k := range subjectKinds {
 		if strings.HasPrefix(e.before, k.path) {
 			if s.Kind = k.kind; k.byID {
-				s.Name, s.ID = "", q.arg
+				s.Name, s.ID = "", arg
 			}
 			break
 		}

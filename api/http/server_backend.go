@@ -45,8 +45,11 @@ type Attributed interface {
 }
 
 // agent is this agent for the client of the request.
-func (q *request) agent() Agent {
-	agent := q.s.backend.As(q.secret())
+func (q *request) agent() Agent { return q.agentWith(q.secret()) }
+
+// agentWith is agent for a token that need not be the client's.
+func (q *request) agentWith(secret string) Agent {
+	agent := q.s.backend.As(secret)
 	if a, ok := agent.(Attributed); ok {
 		a.From(q.origin)
 	}

@@ -2,8 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -30,7 +28,7 @@ func (s *Server) logRefusal(r *http.Request, code int, why string) {
 		group = groupOf(e.before)
 	}
 	s.conns.log.Hint(level, "request "+group, "agent.http: Request error", "method", cut(r.Method), "url", logged(r.URL),
-		"from", r.RemoteAddr, "status", code, "error", cut(why))
+		"from", r.RemoteAddr, "status", code, "error", cut(withoutSecrets(why)))
 }
 
 // logEnd tells at the level debug that a request is done.
@@ -53,32 +51,4 @@ func cut(text string) string {
 		return text
 	}
 	return strings.ToValidUTF8(text[:maxLogged], "") + "..."
-}
-
-// harmless are the parameters whose values the log may have. Others may be secrets, such as tokens.
-var harmless = []string{
-	"acquire", "cached", "cas", "consistent", "datacenter", "dc", "filter", "flags", "index", "keys", "near", "ns",
-	"partition", "passing", "peer", "pretty", "raw", "recurse", "release", "separator", "stale", "tag", "wait", "wan",
-}
-
-// logged is the URL of a request without secrets. Old clients of ACLs have them in the path.
-func logged(u *url.URL) string {
-	path := u.Path
-	if rest, old := strings.CutPrefix(path, "/v1/acl/"); old {
-		verb, secret, _ := strings.Cut(rest, "/")
-		if secret != "" && slices.Contains([]string{"clone", "create", "destroy", "info", "list", "update"}, verb) {
-			path = "/v1/acl/" + verb + "/<hidden>"
-		}
-	}
-	if u.RawQuery == "" {
-		return cut(path)
-	}
-	parameters := strings.Split(u.RawQuery, "&")
-	for i, p := range parameters {
-		name, value, _ := strings.Cut(p, "=")
-		if value != "" && !slices.Contains(harmless, name) {
-			parameters[i] = name + "=<hidden>"
-		}
-	}
-	return cut(path + "?" + strings.Join(parameters, "&"))
 }

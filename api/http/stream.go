@@ -244,10 +244,9 @@ func (q *request) auditReads(all []namedRead) (ends []func(audit.Response), err 
 	if q.s.cfg.Audit == nil {
 		return nil, nil
 	}
-	who := audit.Auth{Accessor: q.agent().Accessor(q.r.Context())}
+	who, public := audit.Auth{Accessor: q.agent().Accessor(q.r.Context())}, q.publicIDs()
 	for i := range all {
-		end, err := q.s.cfg.Audit.Begin(who, audit.Request{Operation: http.MethodGet, Endpoint: all[i].url.Path,
-			Remote: q.r.RemoteAddr, UserAgent: q.r.UserAgent(), Host: q.r.Host, Parameters: all[i].url.Query()})
+		end, err := q.s.cfg.Audit.Begin(who, q.auditRequest(http.MethodGet, all[i].url, public))
 		if err != nil {
 			for _, end := range ends {
 				end(audit.Response{Status: http.StatusInternalServerError})

@@ -90,11 +90,11 @@ func (q *request) follow(reads []asked) (any, error) {
 	for i, r := range reads {
 		var err error
 		if all[i], err = q.s.resolve(r.Path); err != nil {
-			return nil, badRequest("Cannot follow %q: %v", r.Path, err)
+			return nil, badRequest("Cannot follow %q: %v", shownRead(r.Path), err)
 		}
 		name := cmp.Or(r.Name, r.Path)
 		if all[i].name = name; names[name] {
-			return nil, badRequest("Two reads have the name %q", name)
+			return nil, badRequest("Two reads have the name %q", shownRead(name))
 		}
 		names[name] = true
 	}
@@ -149,7 +149,7 @@ func (s *Server) locate(r *followed) error {
 	}
 	for name := range r.parsed.params { // else equal reads would look different
 		if !slices.Contains(commonNames, name) && !slices.Contains(m.params, name) {
-			return badRequest("the read has no parameter %s", name)
+			return badRequest("the read has no parameter %s", shownName(name))
 		}
 	}
 	if !e.hashed() {
