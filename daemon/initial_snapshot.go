@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,6 +42,7 @@ const (
 // initialSnapshot is the loading of such a file. Its zero value has nothing to load.
 type initialSnapshot struct {
 	state   *archive.State
+	release func() error // frees the state's store
 	loading atomic.Bool
 	over    chan struct{} // closed when loading is false again
 }
@@ -83,6 +85,9 @@ func (a *Agent) openInitial() error {
 	if a.data == nil {
 		return nil
 	}
+	if err := archive.RemoveLoads(a.data.Path()); err != nil {
+		a.log.Warn("agent: failed to remove the temporary copy of a snapshot, which contains secrets: remove it", "error", err)
+	}
 	name := loadingFile // of an earlier start
 	if _, err := os.Lstat(a.inData(initialFile)); err == nil && a.disk != nil && a.disk.Empty() {
 		name = initialFile
@@ -102,7 +107,8 @@ func (a *Agent) openInitial() error {
 		return fmt.Errorf("read the initial snapshot %s: %w: replace the file, or remove it to start without its state",
 			a.inData(name), err)
 	}
-	a.onClose(a.initial.state.Close)
+	a.initial.release = sync.OnceValue(a.initial.state.Close)
+	a.onClose(a.initial.release)
 	a.initial.state.Initial = true
 	a.initial.over = make(chan struct{})
 	a.initial.loading.Store(true)
@@ -120,7 +126,7 @@ func (a *Agent) renameInData(from, to string) error {
 	return durable.SyncDir(a.data.Path())
 }
 
-// startInitial loads the file in the background. Close waits for that before it removes the state's store.
+// startInitial loads the file in the background. Close waits for that.
 func (a *Agent) startInitial() error {
 	if a.initial.state == nil {
 		return nil
@@ -129,6 +135,7 @@ func (a *Agent) startInitial() error {
 	a.onClose(func() error { <-ended; return nil })
 	go func() {
 		defer close(ended)
+		defer a.initial.release() // whose error Close reports
 		for sleep.For(a.ctx, initialPoll) {
 			if restore, decided := a.tryInitial(); decided {
 				a.endInitial(restore)

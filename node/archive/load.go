@@ -3,10 +3,10 @@ package archive
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"concord/catalog"
 	"concord/store"
@@ -19,16 +19,11 @@ const (
 	blockBytes = 512 << 10
 	// memTableBytes spares the store of a large catalog most compactions. Memtables grow to that size as needed.
 	memTableBytes = 16 << 20
-	// staleAfter is the age at which the store of another restore is taken for that of a process that crashed.
-	staleAfter = 24 * time.Hour
-
-	loadPattern = "snapshot-*.load"
 )
 
 // load makes a state of the records in an archive, in a store of its own. So it finds records that belong to nothing
 // before a server sees them. What follows from records, such as the list of tags, it makes itself.
 type load struct {
-	dir     string
 	st      store.Store
 	batch   store.Batch
 	records catalog.Restorer
@@ -50,39 +45,31 @@ type load struct {
 	former    []*catalog.VirtualAddresses
 }
 
+// newLoad keeps its records in files without names, because they have secrets that must not outlive the process.
 func newLoad(dir string) (*load, error) {
-	if dir == "" {
-		dir = os.TempDir()
-	}
-	removeStale(dir)
-	own, err := os.MkdirTemp(dir, loadPattern)
+	create := func() (*os.File, error) { return tempFile(dir) }
+	keys, err := create()
 	if err != nil {
-		return nil, fmt.Errorf("failed to create temp snapshot directory: %w", err)
+		return nil, err
 	}
-	st, err := pebblestore.Open(own, pebblestore.Options{MemTableSize: memTableBytes})
+	st, err := pebblestore.OpenUnnamed(create, pebblestore.Options{MemTableSize: memTableBytes})
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(own))
+		return nil, errors.Join(err, keys.Close())
 	}
-	l := &load{dir: own, st: st, batch: st.NewBatch(), indexes: newIndexes()}
-	if l.keys.f, err = os.CreateTemp(own, "keys-*"); err != nil {
-		return nil, errors.Join(err, l.batch.Close(), st.Close(), os.RemoveAll(own))
-	}
-	return l, nil
+	return &load{st: st, batch: st.NewBatch(), keys: keyFile{f: keys}, indexes: newIndexes()}, nil
 }
 
-// removeStale removes what a process left when it crashed during a restore.
-func removeStale(dir string) {
-	left, _ := filepath.Glob(filepath.Join(dir, loadPattern))
-	for _, path := range left {
-		if i, err := os.Stat(path); err == nil && time.Since(i.ModTime()) > staleAfter {
-			os.RemoveAll(path) // if it stays, the next restore tries again
-		}
+// RemoveLoads removes the copies of archives that concord.3 and earlier left in a directory when they were killed. No
+// other process may be using the directory.
+func RemoveLoads(dir string) error {
+	left, err := fs.Glob(os.DirFS(dir), "snapshot-*.load")
+	for _, name := range left {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
+	return err
 }
 
-func (l *load) close() error {
-	return errors.Join(l.batch.Close(), l.st.Close(), l.keys.f.Close(), os.RemoveAll(l.dir))
-}
+func (l *load) close() error { return errors.Join(l.batch.Close(), l.st.Close(), l.keys.f.Close()) }
 
 // add takes a record, or notes that this is impossible.
 func (l *load) add(t taken) error {

@@ -81,6 +81,21 @@ func TestInitialSnapshot(t *testing.T) {
 	})
 }
 
+// Whenever a server is killed, its directory has no other copy of the snapshot.
+func TestLoadsLeaveNoCopies(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.NewCluster(Spec{Servers: 3}).Servers[0]
+		giveInitial(recordedSnapshot(w), a)
+		earlier := filepath.Join(a.DataDir, "snapshot-1.load")
+		require.NoError(w, os.Mkdir(earlier, 0o700))
+		require.NoError(w, os.WriteFile(filepath.Join(earlier, "keys-1"), nil, 0o600))
+		a.Start()
+		require.FileExists(w, a.initialFile(".loading"))
+		require.NotContains(w, strings.Join(a.files(), " "), "snapshot-")
+	})
+}
+
 // The cluster has a log, and no leader yet. It goes on over slow links.
 func TestInitialSnapshotSurvivesARestart(t *testing.T) {
 	t.Parallel()

@@ -1,0 +1,51 @@
+package pebblestore
+
+import (
+	"fmt"
+	"os"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/store"
+)
+
+// The memtable is small, and each key is written again, so the store flushes and compacts.
+func TestUnnamedStore(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	var mu sync.Mutex
+	var files []*os.File
+	st, err := OpenUnnamed(func() (*os.File, error) {
+		f, err := os.CreateTemp(dir, "")
+		if err != nil {
+			return nil, err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		files = append(files, f)
+		return f, os.Remove(f.Name())
+	}, Options{MemTableSize: 64 << 10})
+	require.NoError(t, err)
+	const keys, rounds = 500, 40
+	for round := range rounds {
+		b := st.NewBatch()
+		for k := range keys {
+			require.NoError(t, b.Set(fmt.Appendf(nil, "k%03d", k), fmt.Appendf(nil, "%200d", round)))
+		}
+		require.NoError(t, b.Commit(store.NoSync))
+	}
+	require.NoError(t, st.(unnamedStore).Flush())
+	found := 0
+	require.NoError(t, st.Scan([]byte("k"), []byte("l"), func(_, v []byte) bool {
+		found++
+		return string(v) == fmt.Sprintf("%200d", rounds-1)
+	}))
+	require.Equal(t, keys, found)
+	require.NoError(t, st.Close())
+	require.Greater(t, len(files), 16)
+	for _, f := range files {
+		require.ErrorIs(t, f.Close(), os.ErrClosed)
+	}
+}
