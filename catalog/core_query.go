@@ -55,7 +55,7 @@ type Answer struct {
 	Epoch Epoch
 	// Digest is a hash of all records that the query is about, if it asks for one; empty from earlier releases.
 	Digest string
-	// Ends is when the client's token expires, so that nobody may give it the answer later; zero: never. It stays here.
+	// Ends is when the client's token expires, so that nobody may give it the answer later; zero: never.
 	Ends time.Time
 	// Copies has encoded copies of the value, if other clients may get the same one; nil: it does not last.
 	Copies Copies
@@ -99,6 +99,8 @@ func (a *Answer) Fields(c *field.Coder) {
 	a.Epoch.fields(c)
 	c.Rare()
 	c.String(&a.Digest)
+	c.Rare()
+	describeTime(c, &a.Ends)
 }
 
 // Weight is about how many records an answer has.

@@ -25,7 +25,8 @@ func readQuery(r *reader) catalog.Query {
 const kindDirEntry = 7
 
 func appendAnswer(p []byte, a *catalog.Answer) []byte {
-	if e, ok := a.Value.(*catalog.DirEntry); ok && !a.Filtered && a.Next == "" && a.Digest == "" && a.Epoch.Known() {
+	if e, ok := a.Value.(*catalog.DirEntry); ok && !a.Filtered && a.Next == "" && a.Digest == "" && a.Epoch.Known() &&
+		a.Ends.IsZero() {
 		// As its fields say, but faster.
 		p = codec.AppendOptional(append(msgpack.AppendUint(msgpack.AppendArray(p, 7), a.Index), kindDirEntry), e, appendDirEntry)
 		p = msgpack.AppendString(msgpack.AppendBool(p, false), "")

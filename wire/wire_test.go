@@ -370,7 +370,7 @@ func TestDeregisterOfFormerReleases(t *testing.T) {
 // TestOfLaterReleases adds an unknown field to answers and results.
 func TestOfLaterReleases(t *testing.T) {
 	filtered := rapid.Map(genAnswer, func(a *catalog.Answer) *catalog.Answer { // else its last field is left out
-		a.Digest = "digest"
+		a.Digest, a.Ends = "digest", time.Unix(7, 0).UTC()
 		return a
 	})
 	extended(t, "answer", filtered, appendAnswer, readAnswer)

@@ -16,7 +16,8 @@ import (
 const staleTTL = 30
 
 var repeatedAnswers = telemetry.NewCounter("dns.stale_if_error",
-	"DNS responses that a client agent made from its last answers, because no server responded.")
+	"DNS responses that a client agent made from its last answers, because no server responded or a rate limit "+
+		"refused the read.")
 
 // WithStore is the backend of a client agent. Its equal reads share a request, and the store has their last answers.
 type WithStore struct {

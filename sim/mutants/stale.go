@@ -7,4 +7,8 @@ var Stale = []Mutant{
 		File: "api/dns/stale/store.go", Old: "now; e.data != nil {", New: "now; false {"},
 	{Name: "stale-file-outlives-drop", What: "a write that was under way brings dropped answers back to the disk",
 		File: "api/dns/stale/file.go", Old: "if s.revocations == revocations {", New: "if true {"},
+	{Name: "stale-outlives-token", What: "an answer is served after the token that got it has expired",
+		File: "api/dns/stale/store.go", Old: "e.ends.IsZero() || now.Before(e.ends)", New: "true"},
+	{Name: "stale-file-keeps-hidden", What: "a crash brings back an instance that ACLs have hidden",
+		File: "api/dns/stale/store.go", Old: "on == &s.proven && s.hides(e, a, data)", New: "false"},
 }

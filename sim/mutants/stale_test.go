@@ -3,5 +3,5 @@ package mutants
 import "testing"
 
 func TestTestsFindTheBugsOfStaleAnswers(t *testing.T) {
-	huntWithTests(t, Stale, 1, `--- FAIL: \w+`, "./api/dns/stale", "-run", "ARefusal|ACrash")
+	huntWithTests(t, Stale, 1, `--- FAIL: \w+`, "./api/dns/stale", "-run", "ARefusal|ACrash|TheirToken")
 }

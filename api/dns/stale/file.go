@@ -22,6 +22,8 @@ import (
 const (
 	version = 1
 	maxFile = 2 * maxProven // bytes
+	// nextSuffix ends the name of the file until it replaces the last one.
+	nextSuffix = ".next"
 
 	// The file is written settle after a change, and then not for a pause, which grows with its size.
 	settle       = time.Second
@@ -46,6 +48,7 @@ type saved struct {
 	Key, Untagged []byte        `json:",omitempty"`
 	Data          []byte        `json:",omitempty"`
 	Age           time.Duration // when the file was written
+	Ends          time.Time     `json:",omitzero"`
 }
 
 func (s *Store) owner() string {
@@ -57,6 +60,9 @@ func (s *Store) owner() string {
 func (s *Store) openFile() (stop func()) {
 	if s.opts.Path == "" {
 		return func() {}
+	}
+	for _, suffix := range []string{nextSuffix, nextSuffix + durable.TempSuffix} {
+		_ = os.Remove(s.opts.Path + suffix) // a crash may have left it, with answers that were dropped since
 	}
 	if err := s.load(time.Now()); err != nil {
 		s.opts.Log.Warn("dns: ignored the file of stale answers; new answers will replace it", "path", s.opts.Path,
@@ -101,7 +107,7 @@ func (s *Store) load(now time.Time) error {
 		if e == nil {
 			e = s.add(p, string(a.Untagged), f.Epochs[p.dc])
 		}
-		e.confirmed = now.Add(-away - a.Age)
+		e.confirmed, e.ends = now.Add(-away-a.Age), a.Ends
 		s.shelve(e, a.Data, &s.proven)
 	}
 	return nil
@@ -180,7 +186,7 @@ func (s *Store) revokeFile() {
 
 // replaceFile writes the file, unless it was revoked since the snapshot that the data is from.
 func (s *Store) replaceFile(data []byte, revocations int) error {
-	next := s.opts.Path + ".next"
+	next := s.opts.Path + nextSuffix
 	err := durable.Replace(next, data, true)
 	if err != nil {
 		return err
@@ -205,9 +211,10 @@ func (s *Store) snapshot() (_ *file, limit time.Duration, revocations int) {
 	f := &file{Version: version, Owner: s.owner(), Written: now, Epochs: map[string]catalog.Epoch{}}
 	f.Epochs[""] = s.datacenters[""].epoch
 	for at := s.proven.Back(); at != nil; at = at.Prev() {
-		if e := at.Value.(*entry); e.age(now) < s.limit {
+		if e := at.Value.(*entry); e.lasts(s.limit, now) {
 			f.Epochs[e.dc] = s.datacenters[e.dc].epoch
-			f.Answers = append(f.Answers, saved{[]byte(e.dc), []byte(e.key), []byte(e.untagged), e.data, e.age(now)})
+			f.Answers = append(f.Answers, saved{[]byte(e.dc), []byte(e.key), []byte(e.untagged), e.data, e.age(now),
+				e.ends})
 		}
 	}
 	return f, s.limit, s.revocations

@@ -53,16 +53,16 @@ func (l *Lookup) End(found bool) {
 	}
 }
 
-// Do returns the response of a server or, if there is none in time, the last one. The request goes on until ctx ends,
-// also after Do has returned. The caller must not change the request or the response.
+// Do returns the response of a server or, if there is none in time or a rate limit refuses, the last one. The request
+// goes on until ctx ends, also after Do has returned. The caller must not change the request or the response.
 func (l *Lookup) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	own := &flight{read: readOf(req), servers: l.servers, ctx: ctx, maxStale: l.maxStale}
 	if own.key = (flightKey{place: own.place, near: own.near}); req.Read != nil {
 		own.key.level = req.Read.Consistency
 	}
 	resp := l.await(own)
-	if s := l.store; unanswered(resp) || resp.Code == wire.Busy && resp.From == "" && s.inOutage(own.dc) {
-		if last := l.repeat(&own.read, resp == overdue); last != nil {
+	if unanswered(resp) || resp.Code == wire.Busy { // RFC 8767 counts a refusal for load as a failure to refresh
+		if last := l.repeat(&own.read, resp); last != nil {
 			return last
 		}
 	}
@@ -74,12 +74,6 @@ var (
 	crowded = &wire.Response{Code: wire.Failed, Err: "no server responds, and too many questions wait for one"}
 	nowhere = &wire.Response{Answer: &catalog.Answer{Value: (*catalog.NodeServices)(nil)}}
 )
-
-func (s *Store) inOutage(dc string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.silent(dc, time.Now())
-}
 
 // await returns the response to a flight, or to an equal one that is under way.
 func (l *Lookup) await(own *flight) *wire.Response {
@@ -182,20 +176,21 @@ func (s *Store) follow(ctx context.Context, f *flight, wait time.Duration, bound
 
 // repeat returns the stored answer to a read; nil: there is none. A prepared query whose own datacenter responds rather
 // fails over to one that responds, too.
-func (l *Lookup) repeat(r *read, late bool) *wire.Response {
+func (l *Lookup) repeat(r *read, failure *wire.Response) *wire.Response {
 	s := l.store
 	if r.failsOver() && !l.stale {
 		return nil
 	}
 	s.lockChecked()
 	now := time.Now()
-	if late && !l.stale && s.limit > 0 {
+	if failure == overdue && !l.stale && s.limit > 0 {
 		s.noteSilence(r.dc, now)
 	}
 	var data []byte
 	if e := s.last(r, s.find(r.place), now); e != nil {
-		data = e.data
-		s.beginServing(r.dc)
+		if data = e.data; unanswered(failure) { // under a rate limit, each other question would begin or end an outage
+			s.beginServing(r.dc)
+		}
 	}
 	on := s.limit > 0
 	s.mu.Unlock()

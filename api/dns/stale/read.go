@@ -1,6 +1,7 @@
 package stale
 
 import (
+	"encoding/json"
 	"hash/maphash"
 	"slices"
 	"strings"
@@ -119,6 +120,25 @@ func signatureOf(resp *wire.Response) uint64 {
 	return sum
 }
 
+// subjects are the instances and the node in an answer.
+func subjects(value any) map[[2]string]bool {
+	all := map[[2]string]bool{}
+	switch v := value.(type) {
+	case []*catalog.CheckServiceNode:
+		for _, i := range v {
+			all[[2]string{i.Node.Node, i.Service.ID}] = true
+		}
+	case *catalog.NodeServices:
+		if v != nil {
+			all[[2]string{v.Node.Node}] = true
+			for id := range v.Services {
+				all[[2]string{v.Node.Node, id}] = true
+			}
+		}
+	}
+	return all
+}
+
 // encode returns what DNS needs of an answer; nil: ACLs hide all of it.
 func encode(r *read, resp *wire.Response) []byte {
 	if resp.Answer == nil {
@@ -127,12 +147,14 @@ func encode(r *read, resp *wire.Response) []byte {
 	value, empty := resp.Answer.Value, false
 	switch v := value.(type) {
 	case []*catalog.CheckServiceNode:
-		value, empty = brief(v), len(v) == 0
+		value, empty = brief(v, r.req.Prepared != ""), len(v) == 0
 	case *catalog.NodeServices:
-		if _, node := r.query.(*catalog.NodeServicesQuery); node && v != nil {
-			value = &catalog.NodeServices{Node: v.Node}
+		if empty = v == nil; !empty {
+			_, node := r.query.(*catalog.NodeServicesQuery)
+			value = briefNode(v, !node)
 		}
-		empty = v == nil
+	case *catalog.CompiledChain:
+		value = briefChain(v)
 	}
 	if empty && resp.Answer.Filtered {
 		return nil
@@ -141,19 +163,46 @@ func encode(r *read, resp *wire.Response) []byte {
 }
 
 // brief leaves out the output and the definitions of checks, and the settings of proxies. They are large, change
-// often, and may have secrets.
-func brief(instances []*catalog.CheckServiceNode) []*catalog.CheckServiceNode {
+// often, and may have secrets. So may the Meta of services, by which only prepared queries select.
+func brief(instances []*catalog.CheckServiceNode, withMeta bool) []*catalog.CheckServiceNode {
 	out := make([]*catalog.CheckServiceNode, len(instances))
 	for n, i := range instances {
-		service := *i.Service
-		service.Mesh = catalog.Mesh{}
-		out[n] = &catalog.CheckServiceNode{Node: i.Node, Service: &service}
+		out[n] = &catalog.CheckServiceNode{Node: i.Node, Service: briefService(*i.Service, withMeta)}
 		for _, c := range i.Checks {
 			out[n].Checks = append(out[n].Checks, &catalog.HealthCheck{CheckID: c.CheckID, Status: c.Status,
 				ServiceID: c.ServiceID})
 		}
 	}
 	return out
+}
+
+func briefService(s catalog.NodeService, withMeta bool) *catalog.NodeService {
+	if s.Mesh = (catalog.Mesh{}); !withMeta {
+		s.Meta = nil
+	}
+	return &s
+}
+
+func briefNode(n *catalog.NodeServices, withServices bool) *catalog.NodeServices {
+	out := &catalog.NodeServices{Node: n.Node, Services: map[string]*catalog.NodeService{}}
+	if withServices {
+		for id, s := range n.Services {
+			out.Services[id] = briefService(*s, false)
+		}
+	}
+	return out
+}
+
+// briefChain leaves out what a chain has of config entries, since DNS only asks for its virtual addresses.
+func briefChain(c *catalog.CompiledChain) *catalog.CompiledChain {
+	chain, err := c.Unfold()
+	if err != nil {
+		return &catalog.CompiledChain{Err: err.Error()}
+	}
+	addresses := *chain
+	addresses.ServiceMeta, addresses.EnvoyExtensions, addresses.Nodes, addresses.Targets = nil, nil, nil, nil
+	text, _ := json.Marshal(addresses) // never fails
+	return &catalog.CompiledChain{Text: string(text)}
 }
 
 // decode returns a stored answer to the read. It may be about the whole service.

@@ -77,7 +77,8 @@ func (w *world) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	if name := req.Read.Query.(*catalog.HealthServiceQuery).Service; !strings.HasPrefix(name, "no") {
 		for _, node := range nodes {
 			list = append(list, &catalog.CheckServiceNode{Node: &catalog.Node{Node: node},
-				Service: &catalog.NodeService{ID: name}, Checks: []*catalog.HealthCheck{{Output: "a secret"}}})
+				Service: &catalog.NodeService{ID: name, Meta: map[string]string{"password": "a secret"}},
+				Checks:  []*catalog.HealthCheck{{Output: "a secret"}}})
 		}
 	}
 	return &wire.Response{From: "server", Answer: &catalog.Answer{Value: list, Index: 7, Epoch: epoch}}
@@ -206,17 +207,19 @@ func TestKeysTellQueriesApart(t *testing.T) {
 	}
 }
 
-func TestARefusalIsAResponse(t *testing.T) {
+func TestARefusalEndsAnAnswerButARateLimitDoesNot(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.expect("a", "web")
 		w.always(&wire.Response{Code: wire.Busy}) // by this agent
-		w.expect("failed", "web")
+		w.expect("stale a", "web")
+		w.expect("failed", "db")
+		require.Empty(t, w.logged())
 		w.always(noServers)
 		w.expect("stale a", "web")
 		w.always(&wire.Response{Code: wire.Busy})
 		w.expect("stale a", "web")
 		w.always(&wire.Response{Code: wire.Busy, From: "server"})
-		w.expect("failed", "web")
+		w.expect("stale a", "web")
 		require.Equal(t, 1, strings.Count(w.logged(), "no server responds"))
 		require.Equal(t, 1, strings.Count(w.logged(), "stopped serving"))
 		w.always(noServers)
@@ -360,7 +363,7 @@ func TestTheFile(t *testing.T) {
 			o.Cluster = func() (string, catalog.Epoch, bool) { return "B", catalog.Epoch{}, true }
 		})
 		for _, e := range w.datacenters[""].entries {
-			require.NotContains(t, string(e.data), "secret", "the output of checks is not kept")
+			require.NotContains(t, string(e.data), "secret", "neither the output of checks nor Meta is kept")
 		}
 
 		time.Sleep(50 * time.Minute)
@@ -386,6 +389,9 @@ func TestACrashBringsNoDroppedAnswerBack(t *testing.T) {
 		"token":   func(w *world) { w.always(&wire.Response{Code: wire.Denied, Err: catalog.ErrNoToken.Error()}) },
 		"denial":  func(w *world) { w.always(&wire.Response{Code: wire.Denied, From: "server"}) },
 		"restore": func(w *world) { w.set(func() { w.epoch.Cluster++ }) },
+		"hidden":  func(w *world) { w.always(answerOf(catalog.Answer{Index: 8, Filtered: true})) },
+		"partly":  func(w *world) { w.always(answerOf(catalog.Answer{Index: 8, Filtered: true}, "b")) },
+		"unsaid":  func(w *world) { w.always(answerOf(catalog.Answer{Index: 7}, "b")) },
 	} {
 		path := filepath.Join(t.TempDir(), name)
 		synctest.Test(t, func(t *testing.T) {
@@ -406,6 +412,68 @@ func TestACrashBringsNoDroppedAnswerBack(t *testing.T) {
 			require.FileExists(t, path)
 		})
 	}
+}
+
+// answerOf completes an answer with an instance of web on each node.
+func answerOf(a catalog.Answer, nodes ...string) *wire.Response {
+	list := []*catalog.CheckServiceNode{}
+	for _, node := range nodes {
+		list = append(list, &catalog.CheckServiceNode{Node: &catalog.Node{Node: node}, Service: &catalog.NodeService{ID: "web"}})
+	}
+	a.Value, a.Epoch = list, catalog.Epoch{Cluster: 1}
+	return &wire.Response{From: "server", Answer: &a}
+}
+
+func TestOnlyWhatACLsMayHaveHiddenRemovesTheFile(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		token, tag string
+		next       *wire.Response
+		removed    bool
+	}{
+		"deregistered":        {"secret", "", answerOf(catalog.Answer{Index: 8}), false},
+		"one more is hidden":  {"secret", "", answerOf(catalog.Answer{Index: 8, Filtered: true}, "b", "a"), false},
+		"a tag's service":     {"secret", "blue", answerOf(catalog.Answer{Index: 7, Filtered: true}), true},
+		"anonymous, moved":    {"", "", answerOf(catalog.Answer{Index: 8}, "b"), false},
+		"anonymous, all gone": {"", "", answerOf(catalog.Answer{Index: 8}), true},
+	} {
+		path := filepath.Join(t.TempDir(), "file")
+		synctest.Test(t, func(t *testing.T) {
+			w := open(t, path, func(o *Options) { o.Token = func() string { return tt.token } })
+			first := request("web")
+			first.Read.Query.(*catalog.HealthServiceQuery).Tags = strings.Fields(tt.tag)
+			w.ask(first)
+			time.Sleep(2 * settle)
+			require.FileExists(t, path, name)
+			w.always(tt.next)
+			w.ask(request("web"))
+			_, err := os.Stat(path)
+			require.Equal(t, tt.removed, err != nil, name)
+		})
+	}
+}
+
+func TestAnswersEndWithTheirToken(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "file")
+	synctest.Test(t, func(t *testing.T) {
+		w := open(t, path)
+		sent, err := wire.DecodeResponse(wire.AppendResponse(nil,
+			answerOf(catalog.Answer{Index: 7, Ends: time.Now().Add(time.Minute)}, "a")))
+		require.NoError(t, err)
+		w.always(&sent)
+		w.expect("a", "web")
+		time.Sleep(2 * settle)
+		both := []*world{w, open(t, w.crashed())}
+		for _, want := range []string{"stale a", "failed"} {
+			for _, w := range both {
+				w.always(noServers)
+				w.expect(want, "web")
+			}
+			time.Sleep(time.Minute)
+		}
+		require.NoFileExists(t, path)
+	})
 }
 
 // What a question costs beside its request.

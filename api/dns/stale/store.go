@@ -75,7 +75,9 @@ type entry struct {
 	untagged  string // the key of the same read without its tag; empty: it has none
 	data      []byte // an encoded wire.Response, which never changes; nil: there is no answer to repeat
 	signature uint64
+	index     uint64    // of the answer; 0: unknown
 	confirmed time.Time // zero: never
+	ends      time.Time // when the token that got the answer expires; zero: never
 	shelf     *shelf
 	element   *list.Element
 }
@@ -88,6 +90,11 @@ func (e *entry) size() int { return entrySize + len(e.dc) + len(e.key) + len(e.u
 // age is by the clock that gives more: the wall clock may go back, and the monotonic one stops while a host sleeps.
 func (e *entry) age(now time.Time) time.Duration {
 	return max(now.Sub(e.confirmed), now.Round(0).Sub(e.confirmed))
+}
+
+// lasts tells whether the entry may still be repeated.
+func (e *entry) lasts(limit time.Duration, now time.Time) bool {
+	return e.age(now) < limit && (e.ends.IsZero() || now.Before(e.ends))
 }
 
 // shelf has entries, the most recently confirmed first.
@@ -273,27 +280,56 @@ func (s *Store) touch(changed *shelf) {
 
 // keep stores a server's answer.
 func (s *Store) keep(r *read, resp *wire.Response, now time.Time) {
-	var epoch catalog.Epoch
-	if resp.Answer != nil {
-		epoch = resp.Answer.Epoch
-		s.noteEpoch(r.dc, epoch)
+	a := resp.Answer
+	if a == nil {
+		a = &catalog.Answer{}
+	} else {
+		s.noteEpoch(r.dc, a.Epoch)
 	}
 	e, on := s.find(r.place), &s.unproven
 	if e == nil {
-		e = s.add(r.place, r.untagged(), epoch)
+		e = s.add(r.place, r.untagged(), a.Epoch)
 	} else {
 		on = e.shelf
 	}
-	e.confirmed = now.Add(-resp.LastContact)
+	data := e.data
 	if signature := signatureOf(resp); signature == 0 || signature != e.signature {
-		e.signature = signature
-		if data := encode(r, resp); e.shelf == nil || string(data) != string(e.data) {
-			s.shelve(e, data, on)
-			return
+		if e.signature, data = signature, encode(r, resp); on == &s.proven && s.hides(e, a, data) {
+			s.revokeFile()
+			s.touch(on)
 		}
+	}
+	e.index, e.confirmed, e.ends = a.Index, now.Add(-resp.LastContact), a.Ends
+	if e.shelf == nil || string(data) != string(e.data) {
+		s.shelve(e, data, on)
+		return
 	}
 	on.MoveToFront(e.element)
 	s.keepUntagged(e)
+}
+
+// hides tells whether ACLs may have taken something from an entry with an answer, whose encoding is data. They do not
+// refuse such a read. Servers say that they have filtered it, except to the anonymous token, for which a loss counts if
+// no change of the catalog explains it, or if nothing is left.
+func (s *Store) hides(e *entry, a *catalog.Answer, data []byte) bool {
+	if e.confirmed.IsZero() { // it holds the place for answers about tags
+		return a.Filtered || s.token == "" && len(subjects(a.Value)) == 0
+	}
+	unexplained := a.Filtered || e.index == 0 || a.Index == e.index
+	if e.data == nil || string(data) == string(e.data) || !unexplained && s.token != "" {
+		return false
+	}
+	now := subjects(a.Value)
+	old, err := wire.DecodeResponse(e.data)
+	if err != nil || old.Answer == nil || !unexplained && len(now) > 0 {
+		return false
+	}
+	for subject := range subjects(old.Answer.Value) {
+		if !now[subject] {
+			return true
+		}
+	}
+	return false
 }
 
 // forget drops the answer to a read. The entry stays, to overrule those about tags.
@@ -319,7 +355,7 @@ func (s *Store) last(r *read, e *entry, now time.Time) *entry {
 			e = whole
 		}
 	}
-	if e == nil || e.data == nil || e.age(now) >= s.limit {
+	if e == nil || e.data == nil || !e.lasts(s.limit, now) {
 		return nil
 	}
 	return e

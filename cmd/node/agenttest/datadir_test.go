@@ -33,8 +33,11 @@ var dataFiles = []dataFile{
 		"settings that the servers sent."},
 	{"initial.snap*", "servers", "**Secret.** Placed by an operator: a snapshot that a new cluster " +
 		"[loads at its first start](guides/from-consul.md#3-start-concord). The server appends '.loading', and then '.loaded'."},
-	{"dns-answers.json", "client agents", "With 'dns_config.stale_if_error': the " +
-		"[last DNS answers](guides/dns.md#stale-answers-during-an-outage). It may be removed while the agent is stopped."},
+	{"dns-answers.json", "client agents", "**Secret.** With 'dns_config.stale_if_error': the " +
+		"[last DNS answers](guides/dns.md#stale-answers-during-an-outage). It has the IDs of the prepared queries that " +
+		"were asked for, and the 'Meta' of their services. It may be removed while the agent is stopped."},
+	{"snapshot-*.load", "all agents", "**Secret.** The copy of a snapshot that concord.3 or earlier was restoring when " +
+		"it was killed. The agent removes it when it starts."},
 	{"server_metadata.json", "", "When the server last ran, for 'server_rejoin_age_max'."},
 	{"secure/ca.pem", "", "With 'secure': the certificate of the agent CA."},
 	{"secure/member.json", "", "**Secret.** With 'secure': the gossip key and the agent token. On a server also the " +

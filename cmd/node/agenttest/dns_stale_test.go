@@ -286,6 +286,27 @@ func TestWhatServersTookBackIsNotServedStale(t *testing.T) {
 	}
 }
 
+func TestStaleAnswersEndWhenTheirTokenExpires(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true, ClientConfig: staleFor10m})
+		s, a := c.Servers[0], c.Clients[0]
+		s.external("n1", "192.0.2.1", "web", "")
+		s.Put("/v1/config", `{"Kind": "service-resolver", "Name": "web"}`)
+		token := s.create("/v1/acl/token", `{"ExpirationTTL": "2m", "Policies": [{"Name": "builtin/global-read-only"}]}`)
+		a.Put("/v1/agent/token/dns", fmt.Sprintf(`{"Token": %q}`, token.SecretID))
+		want, virtual := a.fresh("web.service.consul", dns.TypeA), a.fresh("web.virtual.consul", dns.TypeA)
+		require.NotEmpty(w, virtual)
+		s.Put("/v1/config", `{"Kind": "rate-limit", "Name": "global", "Config": {"Priority": true, "ReadRate": 0}}`)
+		time.Sleep(time.Second)
+		require.Equal(w, want, a.stale("web.service.consul", dns.TypeA))
+		s.Stop()
+		require.Equal(w, virtual, a.stale("web.virtual.consul", dns.TypeA))
+		time.Sleep(2 * time.Minute)
+		require.Equal(w, dns.RcodeServerFailure, a.rcode("web.service.consul"))
+	})
+}
+
 func TestStaleAnswersAreOnInANewCluster(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
