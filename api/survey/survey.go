@@ -25,13 +25,16 @@ type Survey struct {
 	Missing, Unusable archive.Faults
 	// Guarded work, but ACLs refuse the next registration of their kind without a further permission.
 	Guarded archive.Faults
+	// Replaced are settings of the state before the restore, and what has become of them.
+	Replaced archive.Faults
 
 	datacenters []string // of Consul's federation
 }
 
 // Of surveys a state. Concord has accepted all that is in its own snapshots, so there it only tells what is missing.
 func Of(state *archive.State) *Survey {
-	s := &surveyor{Survey: Survey{Missing: state.Missing, datacenters: state.Datacenters()}, state: state}
+	s := &surveyor{Survey: Survey{Missing: state.Missing, Replaced: state.Replaced, datacenters: state.Datacenters()},
+		state: state}
 	if state.OfConsul() {
 		s.entries()
 		s.authMethods()
@@ -53,6 +56,7 @@ func (s *Survey) parts() []part {
 		{"Restored, but will not work:", "restored records will not work", s.Unusable},
 		{"Restored, but new instances need another permission:", "new instances of restored proxies need mesh:write",
 			s.Guarded},
+		{"Settings from before the restore:", "the snapshot lacks settings from before the restore", s.Replaced},
 	}, func(p part) bool { return len(p.faults) == 0 })
 }
 

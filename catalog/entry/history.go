@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -32,7 +33,8 @@ const (
 	minHistoryBytes     = 16 << 10
 	// maxHistoryBytes also bounds the old values that one command holds in memory.
 	maxHistoryBytes = 1 << 30
-	maxExcluded     = 64
+	// MaxExcluded bounds ExcludePrefixes.
+	MaxExcluded = 64
 )
 
 // DefaultHistory is what a new cluster does without an entry.
@@ -63,10 +65,36 @@ func (e *History) check() error {
 		return errors.New(`MaxAge must be at least one second, and have a unit, such as "72h"`)
 	case e.MaxBytes < minHistoryBytes || e.MaxBytes > maxHistoryBytes:
 		return fmt.Errorf("MaxBytes must be from %d to %d", minHistoryBytes, maxHistoryBytes)
-	case len(e.ExcludePrefixes) > maxExcluded:
-		return fmt.Errorf("ExcludePrefixes may have at most %d prefixes", maxExcluded)
+	case len(e.ExcludePrefixes) > MaxExcluded:
+		return fmt.Errorf("ExcludePrefixes may have at most %d prefixes", MaxExcluded)
 	case slices.ContainsFunc(e.ExcludePrefixes, func(p string) bool { return p != "" && p[0] == '/' }):
 		return errors.New(`ExcludePrefixes are prefixes of keys, such as "vault/": leave out the leading slash`)
 	}
 	return nil
+}
+
+// PrefixMistake says why a prefix probably does not match what its author means; empty: it looks right. Names may have
+// any character, so none of these can be refused.
+func PrefixMistake(prefix string) string {
+	switch {
+	case strings.ContainsAny(prefix, ",;") || strings.Contains(strings.TrimSpace(prefix), "/ "):
+		return "A prefix is no list: give each prefix separately"
+	case strings.ContainsAny(prefix, "*?[{|") || strings.HasPrefix(prefix, "^") || strings.HasSuffix(prefix, "$") ||
+		slices.Contains(strings.Split(prefix, "/"), "+"):
+		return `A prefix is no pattern: give only the beginning of the names, such as "secrets/"`
+	case strings.Trim(prefix, " \t\r\n\"'") != prefix:
+		return "Spaces and quotes are part of a prefix: leave them out"
+	}
+	return ""
+}
+
+// ExclusionMistakes name the ExcludePrefixes that probably leave in the history what their author wants out of it.
+func ExclusionMistakes(prefixes []string) (all []string) {
+	for _, prefix := range prefixes {
+		if why := PrefixMistake(prefix); why != "" {
+			all = append(all, fmt.Sprintf("ExcludePrefixes has %q, which excludes only keys that begin with exactly "+
+				"these characters. The history keeps the old values of all others. %s.", prefix, why))
+		}
+	}
+	return all
 }

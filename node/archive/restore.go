@@ -63,6 +63,10 @@ func (r *restore) run(ctx context.Context, s *State) error {
 	if err := s.keepIndexes(ctx, r.c); err != nil {
 		return err
 	}
+	if err := s.keepExclusions(ctx, r.c); err != nil {
+		return err
+	}
+	r.needs = s.l.needs
 	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1}
 	chunks := pipeline{r: r}
 	err := overlap(func(pass func([]byte) error) error {

@@ -15,6 +15,8 @@ type State struct {
 	Meta
 	// Missing are the records that Concord could not take.
 	Missing Faults
+	// Replaced says what Restore has made of settings of the replaced state that should outlast it.
+	Replaced Faults
 	// Initial tells that this is the first state of a cluster, which has answered nobody yet.
 	Initial bool
 

@@ -1,20 +1,15 @@
 package archive
 
 import (
-	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
-
 	"concord/catalog"
 	"concord/catalog/entry"
-	"concord/wire"
 )
 
 // Consul has a record for the virtual address of each service. Only transparent proxies use such addresses. Consul
@@ -167,47 +162,4 @@ func takeVirtualIP(value []byte) ([]catalog.Portable, error) {
 		all = append(all, &catalog.VirtualAddresses{Service: of.Service, Port: port, Chosen: ip})
 	}
 	return all, nil
-}
-
-// presentAddresses are those of a cluster.
-func presentAddresses(ctx context.Context, c Cluster) (all []*catalog.VirtualAddresses, err error) {
-	for range saveAttempts {
-		if all, err = readAddresses(ctx, c); err == nil || ctx.Err() != nil {
-			break
-		}
-	}
-	return all, err
-}
-
-// readAddresses reads the rows in a snapshot of the state. The first page is the state's, but then it goes on at them.
-func readAddresses(ctx context.Context, c Cluster) (all []*catalog.VirtualAddresses, err error) {
-	from, to := catalog.VirtualKeys()
-	for q := (&catalog.SnapshotQuery{ID: uuid.NewString()}); ; {
-		resp := c.Do(ctx, &wire.Request{Read: &wire.Read{Query: q}})
-		if resp.Code != wire.OK {
-			return nil, &RequestError{resp}
-		}
-		page, ok := resp.Answer.Value.(*catalog.SnapshotPage)
-		if !ok {
-			return nil, errOtherVersion
-		}
-		for p := page.Records; len(p) > 0; {
-			k, v, rest, ok := catalog.CutRecord(p)
-			if !ok {
-				return nil, catalog.ErrCorrupt
-			}
-			if p = rest; bytes.Compare(k, from) < 0 || bytes.Compare(k, to) >= 0 {
-				continue
-			}
-			of, err := catalog.Export(k, v)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, of.(*catalog.VirtualAddresses))
-		}
-		if page.Next == nil || bytes.Compare(page.Next, to) >= 0 {
-			return all, nil
-		}
-		q = &catalog.SnapshotQuery{ID: q.ID, Cursor: slices.MaxFunc([][]byte{page.Next, from}, bytes.Compare)}
-	}
 }
