@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/hashicorp/go-hclog"
+
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/catalog/entry/entrytext"
@@ -82,6 +84,17 @@ func writeConfig(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	written, err := q.writeEntry(e)
+	if h, ok := fields.(*entry.History); ok && written == true { // a program's response has no place for warnings
+		for _, mistake := range entry.ExclusionMistakes(h.ExcludePrefixes) {
+			q.s.conns.log.Hint(hclog.Warn, "exclusions", "agent.http: The history config entry may not exclude what it should",
+				"warning", cut(mistake))
+		}
+	}
+	return written, err
+}
+
+func (q *request) writeEntry(e *catalog.ConfigEntry) (_ any, err error) {
 	w := &catalog.WriteConfigEntry{Entry: *e, CAS: q.params.Get("cas") != ""}
 	if !w.CAS {
 		return q.changeConfig(w)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/catalog/entry"
 	"concord/internal/version"
 )
 
@@ -83,7 +85,11 @@ func purgeHistory(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		c.ui.Output(fmt.Sprintf("Purged %s from the history of %q.", counted(purged.Values, "old value"), name))
+		if why := entry.PrefixMistake(name); why != "" && purged.Values == 0 {
+			c.ui.Warn("Warning: " + why + ". To purge all names with a prefix, pass -recurse.")
+		}
 		c.warnOfPresentValue(*kind, name, *recurse)
+		c.warnOfOtherDatacenters(*kind, name, *recurse)
 		c.ui.Warn("The Raft log, snapshots and backups may still have the values. Rotate a secret that has leaked.")
 		return nil
 	}
@@ -106,4 +112,38 @@ func (c *call) warnOfPresentValue(kind, name string, recurse bool) {
 	}
 	c.ui.Warn(fmt.Sprintf("Warning: %s If the secret is still there, replace it and run '%s history purge' again: "+
 		"that change records the old value.", what, version.Program()))
+}
+
+// replicatedKinds are the kinds of records whose subjects secondary datacenters copy, and record in their own history.
+var replicatedKinds = []string{"entry", "policy", "role", "token"}
+
+// warnOfOtherDatacenters prints the commands that purge the copies of a replicated value. It does not run them, because
+// the token may be valid only here.
+func (c *call) warnOfOtherDatacenters(kind, name string, recurse bool) {
+	if !slices.Contains(replicatedKinds, kind) {
+		return
+	}
+	const why = "Warning: Datacenters replicate this kind, and each has its own history."
+	var all []string // the agent's own is the first
+	if err := c.api.Get("/v1/catalog/datacenters", nil, &all); err != nil || len(all) == 0 {
+		c.ui.Warn(why + " If there are others, run this command for each, with -datacenter.")
+		return
+	}
+	verb, args := "history purge -kind="+kind, []string{name}
+	if recurse {
+		verb += " -recurse"
+	}
+	if strings.HasPrefix(name, "-") {
+		args = []string{"--", name}
+	}
+	var commands string
+	for _, dc := range all {
+		if there := *c; dc != cmp.Or(c.http.Datacenter, all[0]) {
+			there.http.Datacenter = dc
+			commands += "\n    " + there.commandLine(verb, args...)
+		}
+	}
+	if commands != "" {
+		c.ui.Warn(why + " Once the others have the new value, run:" + commands)
+	}
 }

@@ -225,7 +225,8 @@ func faulty(t *testing.T) map[string]struct {
 		"servers-unreachable": {[]fake{{self: "403"}}, "The agent at agent-0 reaches no server"},
 		"history-short": one("reaches back only 1h0m", historyStatus, "true", `true,"MaxAge":"72h","Budgets":[{"Kinds":["key"],
 			"Bytes":95,"MaxBytes":100}],"Horizon":{"Time":"`+time.Now().Add(-time.Hour).Format(time.RFC3339)+`"}`),
-		"history-off": one("The history is off in dc1", historyStatus, "true", "false"),
+		"history-pattern": one(`In dc1, ExcludePrefixes has "a/*"`, historyStatus, "true", `true,"ExcludePrefixes":["a/*"]`),
+		"history-off":     one("The history is off in dc1", historyStatus, "true", "false"),
 		"token-stray": one(`The global token x ("Bootstrap Token", bootstrapped 2026-01-02T03:04:05Z) is in dc2, but not `+
 			"in the primary dc1.", "/v1/acl/tokens?dc=dc2", `[`,
 			`[{"AccessorID":"x","Description":"Bootstrap Token","CreateTime":"2026-01-02T03:04:05Z"},`),

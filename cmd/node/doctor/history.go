@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/catalog/entry"
 )
 
 const historyStatus = "/v1/history/status"
@@ -33,6 +34,21 @@ var historyShortRule = rule{"history-short", Warning,
 	"The history's budget for keys is full, and reaches back less than a quarter of MaxAge.", historyShort, nil,
 	"Keys cannot be reverted to an earlier moment. In the history config entry, add the prefix of busy keys " +
 		`to ExcludePrefixes, beside "vault/", or raise MaxBytes. 'PROGRAM history status' shows the budgets.`}
+
+var historyPatternRule = rule{"history-pattern", Warning,
+	"One of the history's ExcludePrefixes looks like a pattern or a list.", historyPatterns, nil,
+	"Correct the history config entry with 'PROGRAM config write'. That also purges the old values of those keys."}
+
+func historyPatterns(c *cluster) (found []string) {
+	for _, v := range c.views {
+		for _, mistake := range entry.ExclusionMistakes(v.history.ExcludePrefixes) {
+			if what := "In " + v.self.Config.Datacenter + ", " + mistake; !slices.Contains(found, what) {
+				found = append(found, what)
+			}
+		}
+	}
+	return found
+}
 
 // history is the status of a datacenter's history.
 type history struct {

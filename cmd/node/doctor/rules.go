@@ -201,6 +201,7 @@ var rules = []rule{
 	idleLimitRule,
 	keysFullRule,
 	historyShortRule,
+	historyPatternRule,
 	{"gossip-keys", Warning, "Members have different gossip keys.", first(differingKeys), nil,
 		"Run 'PROGRAM keyring -list'. Then finish the key rotation: install the missing key, make one key primary, " +
 			"and remove the others."},
