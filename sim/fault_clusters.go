@@ -141,7 +141,8 @@ func (n *nemesis) replaceQuorum(r *prng.Rand) string {
 		return ""
 	}
 	all := n.voters()
-	if len(all) < 3 || len(all) < n.w.Options.Servers || slices.ContainsFunc(all, func(h *Host) bool { return c.moved[h] }) {
+	moved := slices.ContainsFunc(all, func(h *Host) bool { return c.moved[h] })
+	if len(all) < 3 || len(all) < n.w.Options.Servers || moved {
 		return ""
 	}
 	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })

@@ -91,7 +91,8 @@ func startAsAdvised(w *World, survivors []*Agent, said map[*Agent]string) {
 	}
 	if !strings.Contains(said[survivors[0]], "then start them all") {
 		const last = `Last entry: +term (\d+), index (\d+)`
-		newest := slices.MaxFunc(survivors, func(a, b *Agent) int { return slices.Compare(numbers(a, last), numbers(b, last)) })
+		byLog := func(a, b *Agent) int { return slices.Compare(numbers(a, last), numbers(b, last)) }
+		newest := slices.MaxFunc(survivors, byLog)
 		others := slices.DeleteFunc(slices.Clone(survivors), func(a *Agent) bool { return a == newest })
 		first := numbers(newest, `start only (\d+) of them`)[0]
 		each(append(others[:first-1], newest), func(a *Agent) { a.Start() })

@@ -14,8 +14,8 @@ import (
 // recoverTogether is the remedy for a lost quorum. Gossip does not tell which survivor has the newest log, and the
 // others may lack acknowledged writes.
 const recoverTogether = "Start every server that still has its data, and ask the doctor again. If there is still no " +
-	"leader, stop all servers that have data. Run 'PROGRAM operator raft recover' on each with the same flags, one -peer " +
-	"for every survivor, and start them as it says. Do not pick one survivor: it may lack acknowledged writes."
+	"leader, stop all servers that have data. Run 'PROGRAM operator raft recover' on each with the same flags, one " +
+	"-peer for every survivor, and start them as it says. Do not pick one survivor: it may lack acknowledged writes."
 
 // withRecovery adds the command to the findings whose remedy is a recovery.
 func (c *cluster) withRecovery(found []Finding) []Finding {
