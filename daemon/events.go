@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"sync"
 
 	"concord/catalog"
@@ -52,7 +51,7 @@ func (a *Agent) Events() ([]userevent.Event, <-chan struct{}) {
 // FireEvent sends an event to the agents of this datacenter.
 func (a *Agent) FireEvent(ctx context.Context, e userevent.Event) error {
 	if refused := a.limits.write(catalog.MethodEvent); refused != nil {
-		return errors.New(refused.Err)
+		return refused.AsError()
 	}
 	var refused error
 	if err := a.runner.Call(ctx, func(n *node.Node) { refused = n.FireEvent(e) }); err != nil {

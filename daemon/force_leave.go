@@ -49,6 +49,9 @@ func forceOutOfCatalog(ctx context.Context, name string, do requester) error {
 	reading, cancel := context.WithTimeout(ctx, catalogTime)
 	defer cancel()
 	resp := do(reading, &wire.Request{Read: &wire.Read{Query: &catalog.NodeChecksQuery{Node: name}}})
+	if resp.Code == wire.Busy {
+		return resp.AsError()
+	}
 	if resp.Code != wire.OK {
 		return noSuchMember(name)
 	}

@@ -34,7 +34,7 @@ func markedNodes(ctx context.Context, do requester) (out []swim.Member, err erro
 	checks := &catalog.StateChecksQuery{State: catalog.HealthAny, OfNodes: true}
 	resp := do(ctx, &wire.Request{Read: &wire.Read{Query: checks, Consistency: wire.Stale}})
 	if resp.Code != wire.OK {
-		return nil, errors.New(resp.Err)
+		return nil, resp.AsError()
 	}
 	states := map[string]swim.State{}
 	for _, c := range resp.Answer.Value.([]*catalog.HealthCheck) {
@@ -51,7 +51,7 @@ func markedNodes(ctx context.Context, do requester) (out []swim.Member, err erro
 	}
 	resp = do(ctx, &wire.Request{Read: &wire.Read{Query: &catalog.NodesQuery{}, Consistency: wire.Stale}})
 	if resp.Code != wire.OK {
-		return nil, errors.New(resp.Err)
+		return nil, resp.AsError()
 	}
 	for _, n := range resp.Answer.Value.([]*catalog.Node) {
 		if state, marked := states[n.Node]; marked {

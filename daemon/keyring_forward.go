@@ -37,7 +37,7 @@ func (c *authorizedAgent) keyringAtServer(ctx context.Context, req httpapi.Keyri
 		return nil, catalog.Deny(resp.Err)
 	}
 	if resp.Code != wire.OK || resp.Reply == nil {
-		return nil, fmt.Errorf("the key operation failed at a server: %s", resp.Err)
+		return nil, fmt.Errorf("the key operation failed at a server: %w", resp.AsError())
 	}
 	if plain, err = c.agent.inLAN(ctx, (*node.Node).OpenInLAN, resp.Reply.Keyring); err != nil {
 		return nil, fmt.Errorf("cannot decrypt the server's response to the key operation: %w", err)

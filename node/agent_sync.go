@@ -97,5 +97,5 @@ func ResponseError(resp *wire.Response) error {
 	case wire.Refused:
 		return fmt.Errorf("%s: %w", resp.Err, ErrRefused)
 	}
-	return errors.New(resp.Err)
+	return resp.AsError()
 }

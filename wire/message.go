@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -283,7 +282,7 @@ func readTxnAnswer(r *reader) *catalog.TxnAnswer {
 func (s *Response) Failure(raced error) error {
 	switch {
 	case s.Code != OK:
-		return errors.New(cmp.Or(s.Err, "no answer"))
+		return s.AsError()
 	case s.Result.Err != "":
 		return errors.New(s.Result.Err)
 	case !s.Result.OK:

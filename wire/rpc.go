@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -142,6 +143,24 @@ const (
 
 // ErrBusy is wrapped by errors that stand for a Response with the code Busy.
 var ErrBusy = errors.New("busy")
+
+// ErrOverloaded is the same for the code Overloaded.
+var ErrOverloaded = errors.New("overloaded")
+
+// AsError is the error of a response whose code is not OK. Unlike its text alone, it still tells an API that the client
+// should try again later.
+func (s *Response) AsError() error { return &responseError{s.Code, cmp.Or(s.Err, "no answer")} }
+
+type responseError struct {
+	code Code
+	text string
+}
+
+func (e *responseError) Error() string { return e.text }
+
+func (e *responseError) Is(target error) bool {
+	return target == ErrBusy && e.code == Busy || target == ErrOverloaded && e.code == Overloaded
+}
 
 // Response answers a Request.
 type Response struct {

@@ -430,6 +430,8 @@ func statusOf(err error) int {
 		return http.StatusForbidden
 	case errors.Is(err, wire.ErrBusy):
 		return http.StatusTooManyRequests
+	case errors.Is(err, wire.ErrOverloaded):
+		return http.StatusServiceUnavailable
 	}
 	return http.StatusInternalServerError
 }

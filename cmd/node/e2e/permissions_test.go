@@ -214,6 +214,14 @@ func (f *routeFixture) token(rules string) string {
 func (f *routeFixture) manage(request string) {
 	status, text := f.send(testcluster.ManagementToken, request, false)
 	require.Equal(f.t, http.StatusOK, status, "%s: %s", request, text)
+	f.keep(status, text)
+}
+
+// keep takes $id, $secret and $response from a request that has succeeded.
+func (f *routeFixture) keep(status int, text string) {
+	if status != http.StatusOK {
+		return
+	}
 	var record struct{ ID, AccessorID, SecretID string }
 	_ = json.Unmarshal([]byte(text), &record) // other responses have no such fields
 	maps.Copy(f.values, map[string]string{"id": cmp.Or(record.AccessorID, record.ID), "secret": record.SecretID,
