@@ -89,3 +89,41 @@ func TestTheDoctorsLimitSparesTheHost(t *testing.T) {
 		})
 	}
 }
+
+// The doctor reports servers that refuse most writes, whatever the reason, until the cause is gone.
+func TestTheDoctorReportsRefusedWrites(t *testing.T) {
+	t.Parallel()
+	for name, cause := range map[string]struct{ entry, config, token string }{
+		"rate-limit": {entry: `{"Kind":"rate-limit","Name":"global","Config":{"WriteRate":1,"Priority":true}}`},
+		"control-plane-request-limit": {
+			entry: `{"Kind":"control-plane-request-limit","Name":"global","Mode":"enforcing","WriteRate":1}`},
+		"configuration": {config: `limits { request_limits { mode = "enforcing", write_rate = 1 } }`},
+		"ACLs":          {token: "anonymous"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			Run(t, func(w *World) {
+				c := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: cause.token != ""})
+				server, client := c.Servers[0], c.Clients[0]
+				writeAndAsk := func(token string, seconds int) string {
+					for range 25 * seconds {
+						client.as(token, "PUT /v1/kv/k", "v")
+						time.Sleep(40 * time.Millisecond)
+					}
+					out, _ := client.CLI("doctor", "-token="+client.Token)
+					return out
+				}
+				server.Config = append(server.Config, cause.config)
+				if server.run("reload"); cause.entry != "" {
+					server.Put("/v1/config", cause.entry)
+				}
+				require.Regexp(w, `PROBLEM: The servers have refused \d+ of \d+ writes`, writeAndAsk(cause.token, 13))
+				server.Config = server.Config[:len(server.Config)-1]
+				if server.run("reload"); cause.entry != "" {
+					server.run("config", "delete", "-kind", name, "-name", "global")
+				}
+				require.NotContains(w, writeAndAsk(client.Token, 15), "writes-refused")
+			})
+		})
+	}
+}

@@ -30,6 +30,8 @@ type clients struct {
 	keysFull []string // see fullKeyRoom
 
 	dominant, mingled, limited, scattered []string // at most one sentence in all
+	limitsWrites                          bool     // the limited client makes most writes
+	refused                               []string // see checkRefusals
 	entry                                 *entry.RequestLimit
 }
 
@@ -67,10 +69,13 @@ func (c *clients) check(ctx context.Context, agents map[string]API, views []*vie
 				break
 			}
 			if c.keysFull = fullKeyRoom(&report); c.judge(ctx, agents[v.address], v, &report) {
-				return
+				break
 			}
 		}
 		if err == nil {
+			if !c.limitsWrites { // the operator has meant to refuse those, and the note about that client tells of them
+				c.checkRefusals(ctx, agents[v.address])
+			}
 			return
 		}
 	}
@@ -111,6 +116,7 @@ func (c *clients) judge(ctx context.Context, api API, v *view, report *httpapi.C
 	switch i := slices.IndexFunc(existing, func(e entry.RequestLimit) bool { return enforces(&e, &o, sum(rows)) }); {
 	case i >= 0:
 		c.limited = []string{fmt.Sprintf("%s The config entry %q limits it.", what, existing[i].Name)}
+		c.limitsWrites = 2*sum(rows).Writes > report.Total.Writes
 	case why != "":
 		c.mingled = []string{what + " " + why}
 	default:

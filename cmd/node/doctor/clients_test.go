@@ -67,3 +67,11 @@ func TestTheEntryReplacesNone(t *testing.T) {
 	f := loaded(t, `{"Name":"client-web-dc1-10-0-0-7","Mode":"permissive"}`, flooding)
 	require.Equal(t, "client-web-dc1-10-0-0-7-2", Cluster(t.Context(), map[string]API{"1": f})[0].Entry.Name)
 }
+
+// refusing is an agent whose servers refuse most writes, and some reads.
+func refusing(t *testing.T) fake {
+	f := sound(t, "a")
+	f["/v1/operator/clients"] = `{"Seconds":10,"Total":{"Writes":322},
+		"Clients":[{"Writes":322,"Refusals":309},{"Refusals":5}]}`
+	return f
+}

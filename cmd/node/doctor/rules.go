@@ -118,6 +118,7 @@ var rules = []rule{
 			"remove the directory and let this server rejoin."},
 	{"data-unwritable", Problem, "A test file cannot be written.", nil, unwritable,
 		"Make the agent's user the owner of the directory, and check that the file system is not read-only."},
+	refusedWritesRule,
 	{"server-failed", Warning, "Gossip reports a server as failed.", first(failedServers), nil,
 		"If it is running, open the gossip port (TCP and UDP, 8301). Otherwise start it, with an empty data directory " +
 			"if the cluster was recovered without it. " +
@@ -192,8 +193,8 @@ var rules = []rule{
 		"Watch it with 'PROGRAM operator top'. To limit that client alone, write the config entry that the doctor " +
 			"prints. It changes no other entry, and 'PROGRAM config delete' lifts the limit. Agents of concord.3 " +
 			"and earlier refuse it: upgrade the servers first."},
-	{"client-floods-unnamed", Warning, "Half of such a load comes from one address, and no limit could select that client " +
-		"alone.", mingledClient, nil,
+	{"client-floods-unnamed", Warning, "Half of such a load comes from one address, and no limit could select that " +
+		"client alone.", mingledClient, nil,
 		"Find the program with 'PROGRAM operator top -by=name', and repair it. If it uses HTTP, a User-Agent or a token of " +
 			"its own lets the doctor print a limit for it."},
 	{"requests-stopped", Warning, "The rate-limit config entry has a rate of 0.", first(stoppedRequests), nil,
