@@ -119,8 +119,8 @@ func (n *Node) checkSilence(c *call) {
 	}
 }
 
-// checkLiveness asks for a sign of life of a datacenter, unless that is under way. On a detour, the check passes through
-// the server to that datacenter.
+// checkLiveness asks for a sign of life of a datacenter, unless that is under way. On a detour, the check passes
+// through the server to that datacenter.
 func (n *Node) checkLiveness(server transport.Addr, dc string) {
 	h, check := &n.calls.hearing, [2]string{string(server), dc}
 	if h.asking[check] {

@@ -73,9 +73,9 @@ func (l plainListener) Accept() (net.Conn, error) {
 	return &decrypted{plain{own.ahead.to, own}, l.log}, nil
 }
 
-// A client that has only shut down its sending half still waits for its response (RFC 9112, section 9.6). A reader cannot
-// tell it from one that has gone, but a write to that one fails. So a blocking query sends the first bytes of its
-// response ahead, which are the same in all responses.
+// A client that has only shut down its sending half still waits for its response (RFC 9112, section 9.6). A reader
+// cannot tell it from one that has gone, but a write to that one fails. So a blocking query sends the first bytes of
+// its response ahead, which are the same in all responses.
 const statusLine = "HTTP/1."
 
 // aheadPauses come before those bytes. A write fails only after the reset for an earlier one has arrived.

@@ -1,6 +1,7 @@
 // Package framing finds HTTP/1 requests with faulty framing: Transfer-Encoding beside Content-Length, or in HTTP/1.0
 // (RFC 9112, section 6.1). Another server on the way may see such a body end elsewhere, which allows request smuggling.
-// Go's server removes the conflicting header before any handler sees it, so this package looks at the connection's bytes.
+// Go's server removes the conflicting header before any handler sees it, so this package looks at the connection's
+// bytes.
 package framing
 
 import (
@@ -106,8 +107,8 @@ func (w *Watch) endHeader(line []byte) {
 	}
 }
 
-// number reads a length. whole tells that it is complete even if the line is not. After one that it cannot read, it does
-// not know where the next request begins, so the connection must end.
+// number reads a length. whole tells that it is complete even if the line is not. After one that it cannot read, it
+// does not know where the next request begins, so the connection must end.
 func (w *Watch) number(text []byte, base int, whole bool) uint64 {
 	n, err := strconv.ParseUint(string(bytes.TrimSpace(text)), base, 63)
 	if err != nil || !whole && w.length > len(w.line) {

@@ -12,8 +12,8 @@ import (
 	"concord/sim/memnet"
 )
 
-// silenceServers drops what servers send to some agents from the server port, and what those send there. Gossip goes on,
-// so nobody is declared failed.
+// silenceServers drops what servers send to some agents from the server port, and what those send there. Gossip goes
+// on, so nobody is declared failed.
 func silenceServers(w *World, servers []*Agent, to ...*Agent) (heal func()) {
 	var rules []memnet.Rule
 	rpc := func(p memnet.Packet) bool { return p.From.Port() == 8300 || p.To.Port() == 8300 }
@@ -82,7 +82,8 @@ func TestAPromptFailureSaysThatTheOutcomeIsUnknown(t *testing.T) {
 			Run(t, func(w *World) {
 				writer, server := overLink(w, from, memnet.Rule{})
 				writer.Put("/v1/kv/k?dc=dc1", "old")
-				w.Net.Add(memnet.Rule{From: server.Host, Loss: 1, Match: func(p memnet.Packet) bool { return p.From.Port() == 8300 }})
+				w.Net.Add(memnet.Rule{From: server.Host, Loss: 1,
+					Match: func(p memnet.Packet) bool { return p.From.Port() == 8300 }})
 				r := writer.Do(7100*time.Millisecond, "PUT", "/v1/kv/k?dc=dc1", "new")
 				require.Contains(w, r.Body, "the write may still take effect")
 				require.Equal(w, "new", server.Get("/v1/kv/k?raw"))
