@@ -26,7 +26,7 @@ var workloads = [...]func(*World) []actor{clients, watchers, eventSenders, keyRo
 	ttlWriters, queryClients, permissionActors, tokenIssuers, authorityCreators, loginClients, changeReaders,
 	entryWriters, peeringClients, impatientWriters, onOffWriters, foreignPools, secondaryWriters,
 	bulkWriters,
-	forwardedWriters, replicaCheckers, pastUsers, useRecorders}
+	forwardedWriters, replicaCheckers, pastUsers, useRecorders, tokenHosts}
 
 // makeActors makes the actors of all datacenters.
 func (w *simulation) makeActors() {

@@ -64,7 +64,9 @@ type Host struct {
 	view       node.ReadView
 	trusts     transport.Credentials
 	services   map[string]local.ServiceDefinition // on its disk
-	ends       map[string]func()                  // of the spans under way
+	configured []local.ServiceDefinition          // in its configuration, as are tokens
+	tokens     local.Tokens
+	ends       map[string]func() // of the spans under way
 
 	wake    time.Duration // of the tick that is scheduled
 	held    []func()      // inputs that came while paused
@@ -82,6 +84,7 @@ type roleView struct {
 
 func newHost(w *World, index int, server bool) *Host {
 	h := &Host{w: w, index: index, server: server, ends: map[string]func(){}, drift: 1000}
+	h.tokens.Replication = catalog.Fingerprint(managementSecret)
 	h.rng = w.rng.Fork("host-" + strconv.Itoa(index))
 	ip := netip.AddrFrom4([4]byte{10, 0, byte(index >> 8), byte(index)})
 	h.outside = netip.AddrPortFrom(ip, 58302).String()
@@ -150,7 +153,7 @@ func (h *Host) config() node.Config {
 	h.encrypt(&c)
 	c.ACL = node.ACLConfig{Enabled: o.ACLs, Open: true, InitialManagement: managementSecret, Primary: h.w.worlds[0].Datacenter,
 		CopyTokens: true}
-	c.Agent.Tokens.Replication = catalog.Fingerprint(managementSecret)
+	c.Agent.Tokens = h.tokens
 	c.FaultPoints = h.faultPoint
 	c.Coordinates = node.CoordinateConfig{Interval: time.Second, Period: 500 * time.Millisecond, BatchSize: 2, MaxBatches: 1}
 	if o.Liveness > 0 { // frequent updates would move an agent away from a bad server, and hide that its clients do not

@@ -40,7 +40,7 @@ func (h *Host) restoreServices() {
 	}
 	h.run(func() {
 		h.node.WithAgent(func(now time.Duration, a *local.State) {
-			if err := a.LoadConfigServices(now, nil, nil); err != nil {
+			if err := a.LoadConfigServices(now, h.configured, nil); err != nil {
 				h.w.fail("recovery", "%s: %v", h.name, err)
 			}
 			a.Restore(now, p)

@@ -176,7 +176,7 @@ func TestEachOptionChangesTheRunOrIsRefused(t *testing.T) {
 		"stranded_leader": {"", `liveness_ns="1s" duration_ns="5s" servers=5`},
 		"network.thin":    {"2", thin}, "network.bandwidth": {"20000", thin},
 		"remote.agents": {"", remote}, "remote.clients": {"", remote}, "remote.abroad": {"", remote},
-		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote},
+		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote}, "tokens": {"", "acls=true"},
 	}
 	hash := func(settings string) (string, error) {
 		o, err := readOptions(withKeys(strings.Fields(short + " " + settings)...))

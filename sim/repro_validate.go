@@ -114,8 +114,11 @@ func namesOf(kinds []faultKind) (names string) {
 func (o Options) requirements() []requirement {
 	clients, remote := o.Clients+o.Remote.Clients > 0, o.Remote.Servers > 0
 	return []requirement{
-		{"clients watchers keys think_ns operations bulk foreign restores history liveness_ns", "clusters off", !o.Clusters},
-		{"bulk foreign", "restores off", !o.Restores},
+		{"clients watchers keys think_ns operations bulk foreign tokens restores history liveness_ns",
+			"clusters off", !o.Clusters},
+		{"bulk foreign tokens", "restores off", !o.Restores},
+		{"tokens", "acls", o.ACLs},
+		{namesOf(tokenFaultKinds), "tokens", o.Tokens},
 		{"keys think_ns operations", "clients", clients},
 		{"quiet stranded_leader", "liveness_ns", o.Liveness > 0},
 		{"stranded_leader", "4 servers", o.Servers >= 4},

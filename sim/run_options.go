@@ -43,6 +43,8 @@ type Options struct {
 	Encrypted bool `json:"encrypted,omitempty"`
 	// ACLs makes servers ask for permissions, which change all the time.
 	ACLs bool `json:"acls,omitempty"`
+	// Tokens gives agents, services and checks tokens of their own, and checks what reaches the catalog. It needs ACLs.
+	Tokens bool `json:"tokens,omitempty"`
 	// History adds an operator who turns the history of changes on and uses it, and checks reads of the past.
 	History bool `json:"history,omitempty"`
 	// HistoryByDefault turns the history on when a cluster is founded, as the product does.

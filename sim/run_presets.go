@@ -18,6 +18,7 @@ var presets = map[string]func(seed uint64) Options{
 	"real":     realistic,
 	"liveness": liveness,
 	"usurper":  usurper,
+	"tokens":   losingTokens,
 }
 
 // Presets lists the names that Preset knows.
@@ -37,6 +38,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	liveness the same network, and only a majority is repaired, which must make progress
 //	restore  two datacenters that are restored from archives, and a primary that is rebuilt empty
 //	usurper  gossip gives up a running server, and admits its clone
+//	tokens   the ACL tokens of agents, services and checks stop being valid
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]
 	if !ok {

@@ -107,7 +107,7 @@ func (s *shrinker) knobs() {
 		func(o *Options) { o.Remote.Clients = min(o.Remote.Clients, 1) },
 		func(o *Options) { o.Pebble = false },
 		func(o *Options) { o.Encrypted = false },
-		func(o *Options) { o.ACLs = false },
+		func(o *Options) { o.ACLs, o.Tokens = false, false },
 		func(o *Options) { o.History = false },
 		func(o *Options) { o.HistoryByDefault = false },
 		func(o *Options) { o.Faults.Every = nil }, // the schedule has taken its place

@@ -31,6 +31,7 @@ type World struct {
 	checks         checkers
 	keys           *keyRotator
 	foreign        *foreignPool // nil: there are none of Consul's agents
+	tokenHosts     []*tokenHost
 	wiretap        wiretap
 	history        *lin.History
 	past           past

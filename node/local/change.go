@@ -86,7 +86,8 @@ func (l *State) removal(f *flight, ids []key) catalog.Command {
 // those with the same token, also if only their output is deferred, because that costs nothing more.
 func (l *State) update(f *flight, ids []key) catalog.Command {
 	changed := l.outOfSync(f.group, ids)
-	if !slices.ContainsFunc(changed, func(c *check) bool { return !c.inSync && f.choose(&c.attempts, l.tokensToUpdate(c)) }) {
+	due := func(c *check) bool { return !c.inSync && f.choose(&c.attempts, l.tokensToUpdate(c)) }
+	if !slices.ContainsFunc(changed, due) {
 		return nil
 	}
 	for _, c := range changed {

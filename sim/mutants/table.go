@@ -18,7 +18,7 @@ func Find(name string) (Mutant, error) {
 // All returns every mutant.
 func All() []Mutant {
 	var all []Mutant
-	for _, group := range [][]Mutant{elections, replication, reads, membership, snapshots, storage, proposals, data, watching, gossip, duties, events, connections, datacenters, poolsOnly, secrets, identity, permissions, exactlyOnce, foreign, restores, history} {
+	for _, group := range [][]Mutant{elections, replication, reads, membership, snapshots, storage, proposals, data, watching, gossip, duties, events, connections, datacenters, poolsOnly, secrets, identity, permissions, exactlyOnce, foreign, restores, history, syncTokens} {
 		all = append(all, group...)
 	}
 	return all

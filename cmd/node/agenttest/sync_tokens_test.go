@@ -265,3 +265,53 @@ func TestHistoryNamesTheCallerAtAnAgent(t *testing.T) {
 		require.Contains(w, a.changes("kind=service&accessor="+deploy.AccessorID), "service delete by c1 127.0.0.1")
 	})
 }
+
+// A secondary datacenter asks the primary about tokens, and learns of their end only from there.
+func TestTokensEndInASecondaryDatacenter(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		primary := w.Cluster(Spec{Servers: 1, ACL: true, Prefix: "a-"})
+		a := w.Cluster(Spec{Datacenter: "dc2", Servers: 1, Clients: 1, ACL: true, Primary: primary}).Clients[0]
+		one := primary.Servers[0]
+		own := one.grant("agent", nodeRules, "")
+		old, web := one.grant("old", serviceRules, ""), one.grant("web", serviceRules, "")
+		a.awaitText("/v1/acl/policies", `"web"`, true)
+		a.Put("/v1/agent/token/config_file_service_registration", `{"Token": ""}`)
+		a.run("acl", "set-agent-token", "agent", own.SecretID)
+		a.registerWeb(old, "old", "2m")
+		a.registerWeb(web, "valid", "1h")
+		a.awaitHealthy(syncBound, "old", "valid")
+		one.revoke(old)
+		a.awaitHealthy(2*time.Minute+syncBound, "valid")
+		one.revoke(own)
+		a.awaitGauge(1, "agent.sync.denied", "agent")
+		a.putAs(web, "check/fail/service:valid", "")
+		a.awaitHealthy(syncBound)
+	})
+}
+
+// The doctor's remedy also covers a service in the configuration, and a separate check.
+func TestOwnTokensOfFilesAndChecksAreReplaced(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a := w.Cluster(Spec{Servers: 1, Clients: 1, ACL: true}).Clients[0]
+		base := slices.Clone(a.Config)
+		deploy := func(token aclRecord) {
+			a.Config = append(slices.Clone(base), fmt.Sprintf(`service { name = "web", port = 80, token = %q,
+				check { ttl = "10s", status = "passing" } }`, token.SecretID))
+			a.run("reload")
+			a.putAs(token, "check/register", `{"Name": "disk", "TTL": "10s", "Status": "passing"}`)
+		}
+		old := a.grant("old", nodeRules+serviceRules, "")
+		deploy(old)
+		a.awaitHealthy(syncBound, "web")
+		a.revoke(old)
+		a.awaitGauge(1, "agent.sync.denied", "check")
+		a.awaitHealthy(syncBound)
+		advice := a.deniedTokens()
+		require.Contains(w, advice, `the service token to sync the service "web"`)
+		require.Contains(w, advice, `the check token to sync the check "disk"`)
+		deploy(a.grant("new", nodeRules+serviceRules, ""))
+		require.Empty(w, a.deniedTokens())
+	})
+}

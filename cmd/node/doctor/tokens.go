@@ -94,8 +94,9 @@ func uncheckedStrays(c *cluster) []string { return c.tokens.unchecked }
 
 func (v *view) servesACLs() bool { return v.self.DebugConfig.ACLsEnabled && v.leader != "" }
 
-var agentTokenRule = rule{"agent-token-denied", Warning, "The servers deny a token from acl.tokens of an agent that you " +
-	"named: it was deleted, has expired, or lacks a permission.",
+var agentTokenRule = rule{"agent-token-denied", Warning,
+	"The servers deny a token from acl.tokens of an agent that you named: it was deleted, has expired, or lacks a " +
+		"permission.",
 	deniedTokens(local.RoleAgent, local.RoleDefault, local.RoleConfigured), nil,
 	"Until you replace it, failing instances may stay in DNS. Create the agent token with " +
 		"'PROGRAM acl token create -node-identity=NODE:DATACENTER'; the others need write permission on what they sync. " +
@@ -103,8 +104,9 @@ var agentTokenRule = rule{"agent-token-denied", Warning, "The servers deny a tok
 		"acl.tokens, too, unless acl.enable_token_persistence is set. All requests without a token get the permissions " +
 		"of the default token, so rather register a service again with a token of its own."}
 
-var serviceTokenRule = rule{"service-token-denied", Warning, "The servers deny the token with which a service or check " +
-	"was registered at an agent that you named.", deniedTokens(local.RoleService, local.RoleCheck), nil,
+var serviceTokenRule = rule{"service-token-denied", Warning,
+	"The servers deny the token with which a service or check was registered at an agent that you named.",
+	deniedTokens(local.RoleService, local.RoleCheck), nil,
 	"An instance that has failed may stay out of the catalog until it has a valid token. Create one with " +
 		"'PROGRAM acl token create -service-identity=NAME', and register the whole definition again at that agent: " +
 		"'PROGRAM services register -token=SECRET FILE'. If it is in the agent's configuration, change its token there " +
