@@ -597,6 +597,13 @@
   concord: the agent does not start
   reason: the configuration asked for TLS
 
+- id: plain-grpc-with-tls-settings
+  section: Commands and configuration
+  subject: '`ports.grpc` without `ports.grpc_tls`, and `verify_incoming` or `use_auto_cert` in `tls.grpc`'
+  consul: may serve plaintext
+  concord: the agent does not start
+  reason: the configuration asked for TLS
+
 - id: validate-finds-more
   section: Commands and configuration
   subject: '`validate` with an invalid node ID, log level, watch, service or check'
