@@ -86,7 +86,8 @@ func (a *Agent) openInitial() error {
 		return nil
 	}
 	if err := archive.RemoveLoads(a.data.Path()); err != nil {
-		a.log.Warn("agent: failed to remove the temporary copy of a snapshot, which contains secrets: remove it", "error", err)
+		a.log.Warn("agent: failed to remove the temporary copy of a snapshot, which contains secrets: remove it",
+			"error", err)
 	}
 	name := loadingFile // of an earlier start
 	if _, err := os.Lstat(a.inData(initialFile)); err == nil && a.disk != nil && a.disk.Empty() {

@@ -50,7 +50,8 @@ func withoutSecrets(text string) string { return hideSecrets(text, nil) }
 
 // hideSecrets is withoutSecrets, but leaves the IDs that are known to be no secrets. That function may be nil.
 func hideSecrets(text string, public func(id string) bool) string {
-	return inPlaceOfSecret.ReplaceAllStringFunc(strayToken.ReplaceAllString(text, "${1}"+hidden), func(found string) string {
+	text = strayToken.ReplaceAllString(text, "${1}"+hidden)
+	return inPlaceOfSecret.ReplaceAllStringFunc(text, func(found string) string {
 		parts := inPlaceOfSecret.FindStringSubmatch(found)
 		if slices.Contains(fixedParts, parts[2]) || public != nil && public(parts[2]) {
 			return found
@@ -151,6 +152,7 @@ func (q *request) isNoSecret(id string) bool {
 	if dc == q.s.cfg.Datacenter {
 		return true
 	}
-	resp := agent.Do(ctx, &wire.Request{Datacenter: dc, Read: &wire.Read{Query: &catalog.TokensQuery{Secret: agent.Token()}}})
+	self := &catalog.TokensQuery{Secret: agent.Token()}
+	resp := agent.Do(ctx, &wire.Request{Datacenter: dc, Read: &wire.Read{Query: self}})
 	return resp.Code == wire.Denied && resp.Err == catalog.ErrNoToken.Error()
 }

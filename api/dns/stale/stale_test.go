@@ -418,7 +418,8 @@ func TestACrashBringsNoDroppedAnswerBack(t *testing.T) {
 func answerOf(a catalog.Answer, nodes ...string) *wire.Response {
 	list := []*catalog.CheckServiceNode{}
 	for _, node := range nodes {
-		list = append(list, &catalog.CheckServiceNode{Node: &catalog.Node{Node: node}, Service: &catalog.NodeService{ID: "web"}})
+		list = append(list, &catalog.CheckServiceNode{Node: &catalog.Node{Node: node},
+			Service: &catalog.NodeService{ID: "web"}})
 	}
 	a.Value, a.Epoch = list, catalog.Epoch{Cluster: 1}
 	return &wire.Response{From: "server", Answer: &a}

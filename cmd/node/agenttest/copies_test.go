@@ -44,7 +44,8 @@ func (p *planter) start() {
 	config := fmt.Sprintf(`log_level = "trace", encrypt = %q, acl { enable_token_persistence = true }`,
 		p.marks["the gossip key"])
 	primary := w.NewCluster(Spec{Servers: 1, Clients: 1, ACL: true, Config: config, ClientConfig: staleFor10m})
-	secondary := w.NewCluster(Spec{Datacenter: "dc2", Prefix: "far-", Servers: 1, ACL: true, Primary: primary, Config: config})
+	secondary := w.NewCluster(Spec{Datacenter: "dc2", Prefix: "far-", Servers: 1, ACL: true, Primary: primary,
+		Config: config})
 	p.server, p.client, p.far = primary.Servers[0], primary.Clients[0], secondary.Servers[0]
 	for _, a := range []*Agent{p.server, p.client, p.far} {
 		a.Config = append(a.Config, fmt.Sprintf(`audit { enabled = true
@@ -120,12 +121,14 @@ func (p *planter) tokens() {
 	a := p.client
 	p.revoked = p.mark("the secret of a deleted token")
 	admin := p.write(RootToken, "/v1/acl/token", fmt.Sprintf(management, p.revoked))
-	p.reads = append(p.reads, []string{"/v1/txn", "PUT", "/v1/txn", `[{"KV":{"Verb":"get-tree","Key":"app/"}}]`, "X-Consul-Token", p.revoked})
+	p.reads = append(p.reads, []string{"/v1/txn", "PUT", "/v1/txn", `[{"KV":{"Verb":"get-tree","Key":"app/"}}]`,
+		"X-Consul-Token", p.revoked})
 	// The creator of this token may not get its secret again once it is deleted itself.
 	token := p.write(p.revoked, "/v1/acl/token", fmt.Sprintf(management, p.mark("the secret of a token")))
 	p.awaitCopy("/v1/acl/tokens", token.AccessorID)
 	for _, secret := range []string{p.revoked, token.SecretID} {
-		require.True(p.w, a.Do(time.Minute, "PUT", "/v1/agent/service/register", `{"Name":"job"}`, "X-Consul-Token", secret).OK())
+		r := a.Do(time.Minute, "PUT", "/v1/agent/service/register", `{"Name":"job"}`, "X-Consul-Token", secret)
+		require.True(p.w, r.OK(), r.Body)
 		a.Put("/v1/agent/token/dns", fmt.Sprintf(`{"Token":%q}`, secret))
 		a.fresh("consul.service.consul", dns.TypeA)
 		for _, at := range []*Agent{a, p.server, p.far} {
@@ -205,7 +208,7 @@ func (p *planter) subjects() {
 func documentedCopies(t *testing.T) map[sighting]bool {
 	page, err := os.ReadFile("../../../docs/threat-model.md")
 	require.NoError(t, err)
-	_, table, ok := strings.Cut(string(page), "| in the primary datacenter | in a secondary datacenter |\n|---|---|---|\n")
+	_, table, ok := strings.Cut(string(page), "| in a secondary datacenter |\n|---|---|---|\n")
 	require.True(t, ok)
 	table, _, _ = strings.Cut(table, "\n\n")
 	all := map[sighting]bool{}

@@ -87,9 +87,11 @@ func TestAPurgePrintsTheCommandsForOtherDatacenters(t *testing.T) {
 			at                *Agent
 			args              []string
 		}{
-			"entry": {"/v1/config", "/v1/config/service-defaults/web", `{"Kind":"service-defaults","Name":"web","Meta":{"a":"$"}}`,
+			"entry": {"/v1/config", "/v1/config/service-defaults/web",
+				`{"Kind":"service-defaults","Name":"web","Meta":{"a":"$"}}`,
 				a, []string{"-recurse", "service-defaults/"}},
-			"policy": {"/v1/acl/policy/" + id, "/v1/acl/policy/" + id, `{"Name":"-p","Description":"$"}`, far, []string{"--", "-p"}},
+			"policy": {"/v1/acl/policy/" + id, "/v1/acl/policy/" + id, `{"Name":"-p","Description":"$"}`,
+				far, []string{"--", "-p"}},
 		} {
 			for _, value := range []string{"leaked", "rotated"} {
 				a.Put(tt.write, strings.Replace(tt.body, "$", value, 1))
