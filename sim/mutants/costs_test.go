@@ -1,0 +1,7 @@
+package mutants
+
+import "testing"
+
+func TestTestsFindTheBugsOfCosts(t *testing.T) {
+	huntWithTests(t, Costs, 1, `--- FAIL: \w+`, "./node/machine", "-run", "Room|ShareAScan|PermissionFirst")
+}
