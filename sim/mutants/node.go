@@ -201,7 +201,7 @@ var permissions = []Mutant{
 	{Name: "txn-reads-everything", What: "a transaction shows keys that the client may not read", File: "catalog/txn_permit.go",
 		Old: "	answer.Results = visible(answer.Results, s.result)\n	return", New: "	return"},
 	{Name: "commands-without-client", What: "the leader forgets the client of a command", File: "node/permit.go",
-		Old: "client == nil || wire.IsRestore(c.req.Command)", New: "client == nil || len(c.req.Command) > 0"},
+		Old: "client == nil || wire.IsRestore(command)", New: "client == nil || len(c.req.Command) > 0"},
 	{Name: "waits-without-permission", What: "a client goes on waiting when it has lost its permission, and gets an old answer",
 		File: "node/read_watch.go", Old: "w.index.Add(g.id, catalog.Topics(&catalog.RightsQuery{Client: *client}))", New: "_ = client"},
 	{Name: "rights-do-not-follow-policies", What: "the cache does not learn that a policy has changed", File: "catalog/acl_rights.go",
