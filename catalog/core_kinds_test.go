@@ -40,7 +40,8 @@ func TestEveryKindHasANumber(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, found["apply"], kindsOf(Commands()))
-	require.ElementsMatch(t, found["run"], append(kindsOf(Queries()), "Replay", "Trial", "Rehearsal")) // which are in no message
+	inNoMessage := []string{"Replay", "Trial", "Rehearsal"}
+	require.ElementsMatch(t, found["run"], append(kindsOf(Queries()), inNoMessage...))
 }
 
 // unchecked are kinds that this oracle does not know. TestLoginsAgainstMaps and TestConfigEntriesAgainstMaps have their

@@ -91,7 +91,8 @@ func (q *PastQuery) run(r *reader) Answer {
 const wholeList = math.MaxInt
 
 // PastPage is Page for past keys. It takes the window that it has returned for another page of the same list, or nil.
-func PastPage(view View, rights *Rights, now time.Time, q *PastQuery, size int, w *PastWindow) (Answer, *PastWindow, error) {
+func PastPage(view View, rights *Rights, now time.Time, q *PastQuery, size int,
+	w *PastWindow) (Answer, *PastWindow, error) {
 	if err := Admit(rights, now, q); err != nil {
 		return Answer{}, nil, err
 	}

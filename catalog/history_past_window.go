@@ -10,7 +10,8 @@ import (
 )
 
 // PastWindow has the first change after a moment of each key in a range of names. The history is not ordered by name,
-// so it takes a scan to find them. The pages of a list share a window, and so do not need a scan each. It never changes.
+// so it takes a scan to find them. The pages of a list share a window, and so do not need a scan each. It never
+// changes.
 type PastWindow struct {
 	from, until string        // until is the first name after the range; empty: there is none
 	changes     []firstChange // by name, and only of keys that the client may read

@@ -11,8 +11,8 @@ import (
 )
 
 // KeyOwners implements httpapi.KeySharer. Clients without a token share the keys of the anonymous one, because the
-// default token may differ at the agent of a retry. An agent of concord.3 knows only those of the default token. So these
-// stay in use while such an agent is a member.
+// default token may differ at the agent of a retry. An agent of concord.3 knows only those of the default token. So
+// these stay in use while such an agent is a member.
 func (c *authorizedAgent) KeyOwners(ctx context.Context) (owner, other string) {
 	switch shared := c.agent.fingerprintOf(""); {
 	case c.token == shared:
@@ -24,7 +24,8 @@ func (c *authorizedAgent) KeyOwners(ctx context.Context) (owner, other string) {
 	}
 }
 
-// keySharing remembers whether all members share the keys of clients without a token. A look takes time for each member.
+// keySharing remembers whether all members share the keys of clients without a token. A look takes time for each
+// member.
 type keySharing struct {
 	mu   sync.Mutex
 	all  bool

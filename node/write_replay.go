@@ -15,7 +15,8 @@ func (d *dedup) replay(c *call, r *wire.Receipt) {
 		n.answer(c, final(&wire.Response{Code: wire.Conflict,
 			Err: "the idempotency key was used for another request: use a new key for each request"}))
 	case r.Result == nil:
-		n.answer(c, final(&wire.Response{Code: wire.Unknown, Err: "the write was applied, but its result is too large to keep"}))
+		n.answer(c, final(&wire.Response{Code: wire.Unknown,
+			Err: "the write was applied, but its result is too large to keep"}))
 	case key == nil || c.req.Procedure != nil: // only this agent knows such an ID, and a login needs no token
 		n.answer(c, firstOutcome(c, r))
 	case foreign && c.req.Command == nil: // the command has to prove the permission

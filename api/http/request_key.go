@@ -81,8 +81,8 @@ type KeySharer interface {
 	KeyOwners(ctx context.Context) (owner, other string)
 }
 
-// keyItem is a string with parameters (RFC 8941, 3.3), which the IETF draft prescribes. A comma after it begins the next
-// member of a list.
+// keyItem is a string with parameters (RFC 8941, 3.3), which the IETF draft prescribes. A comma after it begins the
+// next member of a list.
 var keyItem = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"` +
 	`(?:; *[a-z*][a-z0-9_.*-]*(?:=(?:"(?:[^"\\]|\\["\\])*"|[^",; ]+))?)*([ \t]*,|$)`)
 

@@ -148,7 +148,8 @@ func TestADenialIsNotCalledApplied(t *testing.T) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("PUT", "/v1/txn",
 			strings.NewReader(`[{"KV":{"Verb":"delete","Key":"a"}}]`))
 		r.Header.Set(keyHeader, "key")
-		New(Config{}, &fake{respond: func(*wire.Request) *wire.Response { return resp }}, hclog.NewNullLogger()).ServeHTTP(w, r)
+		servers := &fake{respond: func(*wire.Request) *wire.Response { return resp }}
+		New(Config{}, servers, hclog.NewNullLogger()).ServeHTTP(w, r)
 		require.Equal(t, status, w.Code)
 		require.Empty(t, w.Header().Get(keyStatusHeader))
 	}

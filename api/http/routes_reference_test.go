@@ -52,12 +52,12 @@ a string of RFC 8941, as in the IETF draft of the header: escapes are decoded, a
 A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys,
 whatever default tokens their agents have. While an agent of concord.3 is a member, only agents with the same
 default token share them.
-The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a shorter time, if at all.
-A retry gets the first result even if a snapshot was restored that undid the write.
+The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a
+shorter time, if at all. A retry gets the first result even if a snapshot was restored that undid the write.
 
 If the token was deleted since, or has lost the permission, a retry gets only the outcome: a created ID is all zeros, an
-ACL record is empty, and a transaction has no results. Values that were [purged](guides/history.md#secrets-and-permissions)
-since are left out for every token.
+ACL record is empty, and a transaction has no results. Values that were
+[purged](guides/history.md#secrets-and-permissions) since are left out for every token.
 
 | status | 'Idempotency-Status' | meaning |
 |---|---|---|
@@ -73,7 +73,8 @@ since are left out for every token.
 
 Keys and their results have 128 MiB. The first 64 MiB, about 700,000 small writes, are open to all tokens. Beyond that,
 a token gets new keys only while its own take less than 1/32 of the free room: about 2 MiB if one other token has filled
-the first half. Denied writes take none of it. 'doctor' and the metric 'consul_idempotency_full_shares' report a full share.
+the first half. Denied writes take none of it. 'doctor' and the metric 'consul_idempotency_full_shares' report a
+full share.
 
 Keys work for keys and values, transactions, the catalog, creating and destroying sessions, prepared queries, ACLs and
 logins, config entries, intentions, the autopilot configuration, and deleting a peering. '/v1/acl/bootstrap' supports
