@@ -63,7 +63,8 @@ func TestSeekingPastHiddenTreesMissesNoKey(t *testing.T) {
 	rules.AddPrefix(acl.Key, "d/", acl.Rule{Policy: acl.MayRead})
 	rules.AddPrefix(acl.Key, "d/1", acl.Rule{Policy: acl.Denied})
 	rights := NewRights(idA, false, rules)
-	for _, q := range []Query{&KVListQuery{}, &KVListQuery{Prefix: "b/"}, &KVKeysQuery{}, &SinceQuery{Query: &KVListQuery{}},
+	for _, q := range []Query{&KVListQuery{}, &KVListQuery{Prefix: "b/"}, &KVKeysQuery{},
+		&SinceQuery{Query: &KVListQuery{}},
 		&TxnQuery{Ops: []TxnOp{kvOp(TxnGetTree, "b", 0), kvOp(TxnGetTree, "c", 0)}}} {
 		want, err := Redact(rights, time.Now(), q, m.run(t, q))
 		require.NoError(t, err)

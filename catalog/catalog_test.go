@@ -525,7 +525,8 @@ func TestCorruptRecordsAreReported(t *testing.T) {
 	require.NoError(t, b.Commit(store.NoSync))
 	for _, q := range []Query{&NodesQuery{}, &NodeServicesQuery{Node: "n"}, &NodeServicesQuery{Node: idA},
 		&NodeChecksQuery{"n"}, &HealthServiceQuery{Service: "web"},
-		&ServiceChecksQuery{Service: "web"}, &KVGetQuery{"k"}, &KVListQuery{}, &KVKeysQuery{Prefix: "", Separator: "/"}, &TxnQuery{Ops: []TxnOp{kvOp(TxnGet, "k", 0)}},
+		&ServiceChecksQuery{Service: "web"}, &KVGetQuery{"k"}, &KVListQuery{}, &KVKeysQuery{Separator: "/"},
+		&TxnQuery{Ops: []TxnOp{kvOp(TxnGet, "k", 0)}},
 		&TxnQuery{Ops: []TxnOp{kvOp(TxnGetTree, "k", 0)}}, &TxnQuery{Ops: []TxnOp{serviceOp(TxnGet, "n", "web", 0)}}} {
 		_, err := Run(s.store, q)
 		require.ErrorIs(t, err, ErrVersion, "%#v", q)

@@ -253,7 +253,8 @@ func watchedQueries() []Query {
 	}
 	for _, k := range somePrefixes {
 		all = append(all, &KVGetQuery{k}, &KVListQuery{Prefix: k})
-		all = append(all, &KVKeysQuery{Prefix: k, Separator: ""}, &KVKeysQuery{Prefix: k, Separator: "/"}, &KVKeysQuery{Prefix: k, Separator: "b/"})
+		all = append(all, &KVKeysQuery{Prefix: k}, &KVKeysQuery{Prefix: k, Separator: "/"},
+			&KVKeysQuery{Prefix: k, Separator: "b/"})
 	}
 	return all
 }

@@ -2,6 +2,7 @@ package agenttest
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,9 +25,9 @@ func query[T any](s *largeState, q catalog.Query) T {
 	return answer.Value.(T)
 }
 
-// costlyCommands are the forms of each kind of command that touch the most, including those that only a leader proposes.
+// costlyCommands are the forms of each kind of command that touch the most, also of those that only leaders propose.
 func (s *largeState) costlyCommands() []catalog.Command {
-	return append(append(s.keyCommands(), s.catalogCommands()...), append(s.aclCommands(), s.meshCommands()...)...)
+	return slices.Concat(s.keyCommands(), s.catalogCommands(), s.aclCommands(), s.meshCommands())
 }
 
 func (s *largeState) keyCommands() []catalog.Command {
@@ -73,7 +74,8 @@ func (s *largeState) catalogCommands() []catalog.Command {
 		&catalog.SetAutopilot{},
 		&catalog.CreateSession{Session: catalog.Session{ID: newID, Node: "busy", Behavior: catalog.BehaviorDelete}},
 		&catalog.DestroySession{ID: s.values["session"]},
-		&catalog.WriteQuery{Query: catalog.PreparedQuery{ID: newID, Name: "own", Service: catalog.ServiceQuery{Service: "own"}}},
+		&catalog.WriteQuery{Query: catalog.PreparedQuery{ID: newID, Name: "own",
+			Service: catalog.ServiceQuery{Service: "own"}}},
 		&catalog.DeleteQuery{ID: s.values["query"]},
 	}
 }
@@ -138,6 +140,7 @@ func (s *largeState) meshCommands() []catalog.Command {
 		&catalog.WritePeering{Peering: peering},
 		&catalog.DeletePeering{Name: "east"},
 		&catalog.WriteImported{PeeringID: peering.ID, Imported: imported},
-		&catalog.WriteTrust{PeeringID: peering.ID, Trust: catalog.Trust{Peer: "east", Domain: "a.consul", Roots: []string{"a"}}},
+		&catalog.WriteTrust{PeeringID: peering.ID,
+			Trust: catalog.Trust{Peer: "east", Domain: "a.consul", Roots: []string{"a"}}},
 	}
 }

@@ -23,7 +23,8 @@ func calls(requests ...string) (all []costlyCall) {
 func repeated(op string) string { return "[" + strings.Repeat(op+",", 127) + op + "]" }
 
 // costlyCalls are made in this order, so those that destroy the state come last.
-var costlyCalls = slices.Concat(costlyReads, costlyInternalReads, costlyOddCalls, costlyAgentCalls, costlyWrites, costlyDeletions)
+var costlyCalls = slices.Concat(costlyReads, costlyInternalReads, costlyOddCalls, costlyAgentCalls, costlyWrites,
+	costlyDeletions)
 
 var costlyReads = calls(
 	"GET /v1/kv/large/00000",
@@ -153,7 +154,8 @@ var costlyOddCalls = []costlyCall{
 	{request: "PUT /v1/txn " + repeated(`{"KV":{"Verb":"get-tree","Key":"small/"}}`), status: 409},
 	{request: "PUT /v1/txn " + repeated(`{"KV":{"Verb":"get","Key":"large/00000"}}`), status: 409},
 	{request: `PUT /v1/txn [{"KV":{"Verb":"set","Key":"own/a"}},` +
-		strings.Repeat(`{"KV":{"Verb":"get-tree","Key":"small/"}},`, 126) + `{"KV":{"Verb":"get","Key":"own/a"}}]`, status: 409},
+		strings.Repeat(`{"KV":{"Verb":"get-tree","Key":"small/"}},`, 126) +
+		`{"KV":{"Verb":"get","Key":"own/a"}}]`, status: 409},
 	{request: `PUT /v1/txn [{"Node":{"Verb":"get","Node":{"Node":"busy"}}}` +
 		strings.Repeat(`,{"KV":{"Verb":"get-tree","Key":"small/"}}`, 127) + `]`, status: 409},
 	{request: "GET /v1/coordinate/node/busy", status: 404},

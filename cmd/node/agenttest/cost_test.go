@@ -65,7 +65,8 @@ var callers = []caller{
 		`KVWrite`: {applied: manyRecords + 100},
 	}},
 	// The state has about 30,000 rows. No command visits them much more than once.
-	{"a management token", RootToken, cost{read: 45_000, applied: 45_000, stored: historyBudget, memory: 4 * historyBudget},
+	{"a management token", RootToken,
+		cost{read: 45_000, applied: 45_000, stored: historyBudget, memory: 4 * historyBudget},
 		map[string]cost{
 			// A list that blocks, or that has changes, is not sent in pages.
 			`^GET /v1/(kv/\?recurse&(since|index)|stream\?)`: {memory: 20 * historyBudget},

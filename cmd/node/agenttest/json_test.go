@@ -25,7 +25,8 @@ const everyClass = "é\"\\<&\x01\x1b\x7f\u0085\u009b\u00a0\u00ad\u200d\u202e\u20
 
 // jwtSettings are those of an auth method that needs no other server.
 const jwtSettings = `{"JWTValidationPubKeys":["-----BEGIN PUBLIC KEY-----\n` +
-	`MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEDKX2CIiT+mVxBF3js3zWi+QgEXkT\nIZaOQDZHBzJAfWPCWKEDEScmzhF3tWhs7E8GpemwlJULMKz+Pr+96zOb3A==\n-----END PUBLIC KEY-----"]}`
+	`MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEDKX2CIiT+mVxBF3js3zWi+QgEXkT\n` +
+	`IZaOQDZHBzJAfWPCWKEDEScmzhF3tWhs7E8GpemwlJULMKz+Pr+96zOb3A==\n-----END PUBLIC KEY-----"]}`
 
 // jsonCommands print JSON. TEXT stands for everyClass, and $id for the ID of the last record that was printed.
 var jsonCommands = []struct {
@@ -166,7 +167,8 @@ func plantEveryClass(w *World, a *Agent) map[string]string {
 	a.Put("/v1/kv/"+url.PathEscape(everyClass), "value")
 	for _, request := range []string{
 		`PUT /v1/config {"Kind":"service-defaults","Name":"web","Meta":{"a":TEXT}}`,
-		`PUT /v1/config {"Kind":"exported-services","Name":"default","Services":[{"Name":TEXT,"Consumers":[{"Peer":"east"}]}]}`,
+		`PUT /v1/config {"Kind":"exported-services","Name":"default",
+			"Services":[{"Name":TEXT,"Consumers":[{"Peer":"east"}]}]}`,
 		`PUT /v1/agent/service/register {"Name":"web","Port":80,"Connect":{"SidecarService":{"Check":{"TTL":"1h"}}}}`,
 		`PUT /v1/catalog/register {"Node":"n","Address":"10.9.9.9","Service":{"Service":TEXT},
 			"Check":{"Name":"down","Status":"critical","ServiceID":TEXT}}`,
