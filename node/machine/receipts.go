@@ -25,8 +25,8 @@ type Receipts struct {
 	used   bool          // there ever was a stamp
 	recent receipts.Window
 	keyed  receipts.Window // of writes with an idempotency key
-	// old and young have the bytes of each token in the generations of keyed, by wire.Stamp.Owner.
-	old, young map[uint64]int
+	// old and young belong to the generations of keyed.
+	old, young bytesByOwner
 	stale      uint64 // the store has expired receipts of keys up to this index
 }
 
@@ -71,10 +71,17 @@ func (r *Receipts) add(s *wire.Stamp, result *catalog.Result) {
 		return
 	}
 	r.dropStaleKeys()
-	if r.young == nil {
-		r.young = map[uint64]int{}
+	r.young.add(s.Owner, addWithin(&r.keyed, s, result, r.roomOf(s.Owner, 0)))
+}
+
+// bytesByOwner are the sizes of the receipts of each token, by wire.Stamp.Owner.
+type bytesByOwner map[uint64]int
+
+func (b *bytesByOwner) add(owner uint64, bytes int) {
+	if *b == nil {
+		*b = bytesByOwner{}
 	}
-	r.young[s.Owner] += addWithin(&r.keyed, s, result, r.roomOf(s.Owner, 0))
+	(*b)[owner] += bytes
 }
 
 func receiptID(p []byte) receipts.ID { return wire.ReceiptID(p) }
@@ -140,8 +147,8 @@ func (r *Receipts) load(st store.Reader, applied uint64) error {
 		floor = now
 	}
 	recent, keyed := receipts.Generation{Time: now}, receipts.Generation{Time: now}
-	owners := map[uint64]int{}
-	err = errors.Join(err, loadReceipts(&recent, st, tableRecent, nil), loadReceipts(&keyed, st, tableKeyed, owners))
+	var owners bytesByOwner
+	err = errors.Join(err, loadReceipts(&recent, st, tableRecent, nil), loadReceipts(&keyed, st, tableKeyed, &owners))
 	if err != nil {
 		return fmt.Errorf("read receipts: %w", err)
 	}
@@ -154,7 +161,7 @@ func (r *Receipts) load(st store.Reader, applied uint64) error {
 }
 
 // loadReceipts reads a table. It adds the bytes of each token to owners, unless that is nil.
-func loadReceipts(g *receipts.Generation, st store.Reader, table byte, owners map[uint64]int) error {
+func loadReceipts(g *receipts.Generation, st store.Reader, table byte, owners *bytesByOwner) error {
 	err := st.Scan(receiptsKey(table, 0), []byte{table + 1}, func(k, v []byte) bool {
 		g.Data, g.Index = append(g.Data, v...), binary.BigEndian.Uint64(k[len(k)-8:])
 		return true
@@ -162,7 +169,7 @@ func loadReceipts(g *receipts.Generation, st store.Reader, table byte, owners ma
 	return errors.Join(err, g.Verify(func(p []byte) (receipts.ID, bool, error) {
 		r, err := wire.DecodeReceipt(p)
 		if owners != nil {
-			owners[r.Owner] += receipts.HeadBytes + len(p)
+			owners.add(r.Owner, receipts.HeadBytes+len(p))
 		}
 		return r.ID, r.Retry, err
 	}))
