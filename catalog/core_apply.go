@@ -9,6 +9,7 @@ package catalog
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"concord/internal/field"
@@ -120,6 +121,9 @@ func (a *applier) apply(cmd Command) (Result, []Topic, error) {
 	a.closeHistory()
 	if result.Index = a.index; a.origin.Limited && a.spending.budgets[queueKeys].dropped {
 		result.Tree = &TreeDeletion{}
+	}
+	if result.Txn != nil && slices.ContainsFunc(a.changes, func(c recordedChange) bool { return c.leavesGap() }) {
+		result.Tree = &TreeDeletion{} // one of its trees was too large by itself
 	}
 	if a.err != nil {
 		return Result{}, nil, fmt.Errorf("catalog: apply %T at index %d: %w", cmd, a.index, a.err)

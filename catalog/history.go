@@ -82,6 +82,8 @@ type historyHead struct {
 	horizon Moment
 	expired [queueCount]expired
 	gaps    []historyGap
+	// limited tells that a limited command has left a gap. No server then runs a release that refuses every undo in a gap.
+	limited bool
 	RaftIndex
 }
 
@@ -118,6 +120,8 @@ func (h *historyHead) Fields(c *field.Coder) {
 		h.expired[q].Fields(c)
 		c.Uint64(&h.expired[q].end)
 	}
+	c.Rare()
+	c.Bool(&h.limited)
 }
 
 // history is the head, and what follows from the newest records.
@@ -256,6 +260,7 @@ const maxGaps = 64
 
 func (a *applier) addGap(g historyGap) {
 	h := a.recording
+	h.limited = h.limited || a.origin.Limited
 	if h.gaps, h.dirty = append(h.gaps, g), true; len(h.gaps) > maxGaps {
 		h.raiseHorizon(h.gaps[0].until)
 	}

@@ -1,6 +1,9 @@
 package catalog
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // spending is what a command has recorded so far.
 type spending struct {
@@ -9,6 +12,8 @@ type spending struct {
 	keys    keyChanges
 	// rest has a row for each kind of which a limited command has too many changes even to name them.
 	rest []recordedChange
+	// lost is the common prefix of the single keys that a limited command has recorded without values; nil: none.
+	lost *string
 }
 
 // spent is what a command needs of one budget.
@@ -64,6 +69,10 @@ func (a *applier) keep(c recordedChange) {
 func (a *applier) keepName(c recordedChange, s *spent) {
 	if c.flags&rowBelow != 0 {
 		return
+	}
+	if c.kind == kindKey && len(c.old) > 0 {
+		lost := *cmp.Or(a.spending.lost, &c.name)
+		a.spending.lost = new(lost[:commonPrefix(lost, c.name)])
 	}
 	if len(c.old) > 0 || c.op.groups() {
 		c.old, c.flags = nil, c.flags|rowPurged|rowTooLarge

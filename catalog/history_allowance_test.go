@@ -93,3 +93,28 @@ func TestChangesThatAreTooManyToName(t *testing.T) {
 		require.Contains(t, s.past(prefix, at).Error.Text, "too large")
 	}
 }
+
+// Few large values fit the rows for names. The command still leaves a gap, in which a deletion can be undone.
+func TestTheGapOfALimitedCommand(t *testing.T) {
+	t.Parallel()
+	const maxBytes = 64 << 10
+	s := newRecorded(t)
+	s.do(node("n"))
+	s.do(&CreateSession{Session{ID: idA, Node: "n", Behavior: BehaviorDelete}})
+	for _, name := range []string{"a/1", "a/2", "z/1"} {
+		s.do(&KVWrite{Op: KVLock, Key: name, Session: idA, Value: make([]byte, maxBytes/2)})
+	}
+	s.do(historyEntry(t, fmt.Sprint(`,"MaxBytes":`, maxBytes)))
+	at := Moment{Index: s.set("shop/x", "old")}
+	deletion := s.do(&KVWrite{Op: KVDeleteTree, Key: "shop/"}).Index
+	ended, limited := s.lead(&DestroySession{ID: idA}, maxBytes)
+	require.True(t, limited)
+
+	require.Contains(t, s.past("a/", at).Error.Text, "too large")
+	for _, c := range []RevertKeys{{At: at}, {Undo: ended.Index}} {
+		c.Scope = KeyScope{Key: "a/", Prefix: true}
+		require.Contains(t, s.revert(c).Error.Text, "too large")
+	}
+	require.Nil(t, s.revert(RevertKeys{Scope: KeyScope{Key: "shop/", Prefix: true}, Undo: deletion}).Error)
+	require.Equal(t, []string{"shop/x=old/0"}, values(s.keys("shop/")))
+}

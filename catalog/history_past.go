@@ -78,7 +78,8 @@ type past struct {
 	index    uint64
 	versions map[string]*pastVersion
 	excluded []string // prefixes within the scope whose keys are not known
-	// partial tells that the index is before the horizon: only the deletions of the next command are known for certain.
+	// partial tells that the index is before the horizon or a gap: only the deletions of the next command are known for
+	// certain.
 	partial bool
 }
 
@@ -116,6 +117,8 @@ func (r *reader) openPast(h *history, scope KeyScope, at Moment, undo bool, now 
 	for _, g := range gaps {
 		switch {
 		case !scope.overlaps(g.prefix) || rights != nil && !rights.may.ReadsWithin(g.prefix):
+		case !g.excluded && h.limited && undo && at.Index+1 < g.until.Index && r.keepsDeletion(at.Index+1):
+			p.partial = true
 		case !g.excluded:
 			return nil, gone("The change of %q at %s was too large for the history. Read the keys from a snapshot with "+
 				"'kv export -snapshot'", g.prefix, g.until.text())

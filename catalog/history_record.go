@@ -95,6 +95,9 @@ func (a *applier) writeRecords() {
 			a.addGap(historyGap{prefix: c.name, until: a.moment()})
 		}
 	}
+	if lost := a.spending.lost; lost != nil { // or a list of past keys would lack them as if they were purged
+		a.addGap(historyGap{prefix: *lost, until: a.moment()})
+	}
 	for first, s := range a.spending.budgets {
 		if s.dropped && !a.origin.Limited { // an empty row with their size stands in for them, until expireBytes deletes it
 			write(a.queueOf(queue(first)), 0, a.encodeRow(&recordedChange{}, nil), s.bytes)

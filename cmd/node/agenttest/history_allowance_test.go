@@ -102,6 +102,7 @@ func TestALargeWriteLeavesTheOtherRecords(t *testing.T) {
 	}
 	for name, prepare := range map[string]func(*Agent) (path, body string){
 		"trees":    txn("delete-tree", 6, ""),
+		"tree":     txn("delete-tree", 1, ""),
 		"values":   txn("set", 30, "0"),
 		"session":  func(a *Agent) (string, string) { return "/v1/session/destroy/" + locked(a, "delete"), "" },
 		"released": func(a *Agent) (string, string) { return "/v1/session/destroy/" + locked(a, "release"), "" },
