@@ -54,6 +54,21 @@ func TestExclusionsOutlastARestore(t *testing.T) {
 	})
 }
 
+func TestThePrintedEntryKeepsExclusionsAfterARestoreHasEndedTheHistory(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		a, file := w.Cluster(Spec{Servers: 1}).Servers[0], filepath.Join(w.TempDir(), "off")
+		a.writeEntry(`{"Kind":"history","Enabled":false}`)
+		a.run("snapshot", "save", file)
+		a.writeEntry(`{"Kind":"history","ExcludePrefixes":["vault/","secrets/"]}`)
+		printed := regexp.MustCompile(`'(.*)' \| \S+ config write -`).FindStringSubmatch(a.run("snapshot", "restore", file))
+		require.NotNil(w, printed)
+		a.writeEntry(printed[1])
+		require.False(w, a.recordsValuesOf("secrets/db"))
+		require.True(w, a.recordsValuesOf("shop/db"))
+	})
+}
+
 func TestNearMissesOfPrefixesAreNamed(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {

@@ -13,6 +13,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/entry"
+	"concord/internal/escape"
 	"concord/internal/version"
 )
 
@@ -22,8 +23,15 @@ func (c *call) historyOff() string {
 		"upgraded. It ends rollbacks to concord.2:\n    " + c.enableHistory()
 }
 
-func (c *call) enableHistory() string {
-	return `echo '{"Kind": "history"}' | ` + c.commandLine("config write", "-")
+// enableHistory is the command that turns the history on. Without prefixes to exclude, it has the default ones.
+func (c *call) enableHistory(excluded ...string) string {
+	source := `echo '{"Kind": "history"}'`
+	if len(excluded) > 0 && !slices.Equal(excluded, entry.DefaultHistory().ExcludePrefixes) {
+		list, _ := json.Marshal(excluded) // strings always have an encoding
+		// Some shells' echo interprets backslashes.
+		source = "printf %s " + shellWord(`{"Kind": "history", "ExcludePrefixes": `+escape.JSON(string(list))+`}`)
+	}
+	return source + " | " + c.commandLine("config write", "-")
 }
 
 func historyStatus(fs *flag.FlagSet) func(*call) error {

@@ -39,7 +39,7 @@ func (c *call) watchHistory() (report func()) {
 				"Check with '%s history status' and a token that is valid now.", version.Program()))
 		case was && !on:
 			c.ui.Warn("Warning: This has turned the history off, and deleted all its records. To record changes again, " +
-				"run:\n    " + c.enableHistory())
+				"run:\n    " + c.enableHistory(excluded...))
 		case on && knew && !was:
 			c.ui.Warn("This has turned the history on: from now on, the servers keep old and deleted values.")
 		case known && !knew:

@@ -238,7 +238,8 @@ func (c *call) deleteTree(prefix string) error {
 	case recorded < deleted:
 		report += fmt.Sprintf(" The history cannot bring back %d of them, which it excludes.", deleted-recorded)
 	}
-	// A revert's prefix must be UTF-8. A shorter one selects the same keys of this write, if the token may write all of it.
+	// A revert's prefix must be UTF-8. A shorter one selects the same keys of this write, if the token may write
+	// all of it.
 	switch index, named := headerNumber(h, "X-Concord-Index"), textPrefix(prefix); {
 	case recorded == 0:
 	case named == prefix:
