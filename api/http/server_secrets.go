@@ -34,8 +34,9 @@ var (
 	// strayToken is a parameter that a wrong separator or a wrong escape has made a part of something else.
 	strayToken = regexp.MustCompile(`(?i)((?:[?&;]|%3f|%26|%3b)[\w-]*token(?:=|%3d))[^&\s"]+`)
 	// inPlaceOfSecret is the part of a path that users mistake for the place of a secret. The old ACL API had one there.
+	// The error of /v1/agent/token quotes that part.
 	inPlaceOfSecret = regexp.MustCompile(
-		`(/v1/(?:acl/(?:token|clone|create|destroy|info|list|update)|agent/token)/+)([^/?"]+)`)
+		`(/v1/(?:acl/(?:token/self|tokens?|clone|create|destroy|info|list|update)|agent/token)/+|^Token ")([^/?"]+)`)
 	// plainWord cannot be a generated secret. It is what the name of a parameter looks like.
 	plainWord = regexp.MustCompile(`^[A-Za-z%][\w%.-]{0,30}$`)
 	onlyUUID  = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)

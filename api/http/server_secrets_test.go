@@ -59,12 +59,17 @@ func TestMisplacedSecretsAreNotLogged(t *testing.T) {
 		"GET /v1/stream?read=/v1/kv/a%3F$", "GET /v1/stream?read=/v1/acl/token/$&read=/v1/acl/token/$",
 		"GET /v1/acl/token/$", "GET /v1/acl/token/$%20", "GET /v1/acl/token/%20$", "GET /v1/acl/token/$/",
 		"PUT /v1/acl/token/$", "PUT /v1/acl/token/$/clone", "DELETE /v1/acl/token/$", "PUT /v1/agent/token/$",
-		"GET /v1/acl/info/$",
+		"GET /v1/acl/info/$", "GET /v1/acl/tokens/$", "GET /v1/acl/token/self/$",
 	} {
 		agent, audited := logsOf(t, strings.ReplaceAll(request, "$", plantedSecret))
 		require.Contains(t, agent, "Request finished", request)
 		require.NotContains(t, agent+audited, "5ec2e7", request)
 	}
+}
+
+func TestTheErrorAboutAnAgentsTokenHidesItsName(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, `Token "<hidden>" is unknown`, withoutSecrets(`Token "`+plantedSecret+`" is unknown`))
 }
 
 func TestAuditKeepsWhatIsNoSecret(t *testing.T) {
