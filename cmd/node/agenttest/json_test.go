@@ -31,7 +31,7 @@ const jwtSettings = `{"JWTValidationPubKeys":["-----BEGIN PUBLIC KEY-----\n` +
 // jsonCommands print JSON. TEXT stands for everyClass, and $id for the ID of the last record that was printed.
 var jsonCommands = []struct {
 	verb, args string
-	plain      bool // it prints no text that a user has chosen
+	plain      bool // everyClass does not appear in it
 }{
 	{verb: "acl policy create", args: "-name=p -description=TEXT -rules=operator=\"read\""},
 	{verb: "acl policy update", args: "-name=p"},
@@ -67,11 +67,11 @@ var jsonCommands = []struct {
 	{verb: "kv history", args: "TEXT", plain: true},
 	{verb: "kv revert", args: "-dry-run -to=$index TEXT"},
 	{verb: "operator autopilot state"},
-	{verb: "operator top"},
+	{verb: "operator top", args: "-by=name", plain: true},
 	{verb: "peering generate-token", args: "-name=east -meta=a=TEXT", plain: true},
 	{verb: "peering read", args: "-name=east"},
 	{verb: "peering list"},
-	{verb: "peering exported-services", args: "-name=east"},
+	{verb: "peering exported-services", args: "-name=east", plain: true},
 	{verb: "query read", args: "q"},
 	{verb: "services exported-services"},
 	{verb: "snapshot decode", args: "$snapshot"},

@@ -70,7 +70,9 @@ func TestManyAgents(t *testing.T) {
 			heard, err := time.Parse("2006-01-02T15:04:05.000Z0700", m[1])
 			require.NoError(w, err)
 			require.Contains(w, critical, m[2])
-			require.Less(w, critical[m[2]].Sub(heard), time.Second, "from gossip to the catalog")
+			// The hosts still run, so the leader gives their agents three seconds to restart.
+			require.WithinRange(w, critical[m[2]], heard.Add(2*time.Second), heard.Add(4*time.Second),
+				"from gossip to the catalog")
 		}
 
 		c.prune(dead[0])

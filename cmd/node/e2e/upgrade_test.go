@@ -233,6 +233,11 @@ func unsettled(answers map[string]string, agents int) string {
 // another is in answers that differ in another cluster: they show its agents, or when its leader judged a gateway.
 var another = regexp.MustCompile(`client-1|server-1|LastTransitionTime`)
 
+var changeTimes = regexp.MustCompile(`"(ModifyTime|StatusSince)":\s*"[^"]*"|,`)
+
+// withoutTimes removes the times that the history adds to records, because archives lack them. The commas go, too.
+func withoutTimes(text string) string { return changeTimes.ReplaceAllString(text, "") }
+
 // moves restores an archive into a server of another release. What belongs to no agent is the same there.
 func moves(t *testing.T, archive []byte, program string, was map[string]string) {
 	t.Helper()
@@ -251,7 +256,7 @@ func moves(t *testing.T, archive []byte, program string, was map[string]string) 
 	})
 	for path, is := range stored(p) {
 		if !another.MatchString(was[path]) && path != "catalog/services" {
-			require.Equal(t, was[path], is, path)
+			require.Equal(t, withoutTimes(was[path]), withoutTimes(is), path)
 		}
 	}
 }
@@ -345,8 +350,9 @@ func undoDeletion(t *testing.T, at, through *testcluster.Agent, prefix string) {
 	}
 	require.NoError(t, json.Unmarshal(at.Must("GET", "/v1/history?kind=key&prefix="+prefix, nil), &records))
 	require.NotEmpty(t, records)
-	require.Equal(t, []string{"delete-tree", through.Name}, []string{records[0].Op, records[0].Agent})
-	at.Must("PUT", "/v1/history/revert", fmt.Sprintf(`{"Prefix": %q, "Undo": %d}`, prefix, records[0].Index))
+	newest := records[len(records)-1]
+	require.Equal(t, []string{"delete-tree", through.Name}, []string{newest.Op, newest.Agent})
+	at.Must("PUT", "/v1/history/revert", fmt.Sprintf(`{"Prefix": %q, "Undo": %d}`, prefix, newest.Index))
 }
 
 func refuses(t *testing.T, p *testcluster.Agent, method, path string, body any, want int, why string) {
