@@ -184,9 +184,10 @@ func store(t *testing.T, p *testcluster.Agent) {
 	p.Must("PUT", "/v1/agent/check/warn/disk", nil)
 }
 
-// indexes differ after a client agent has registered itself again, and so does its release. Earlier releases do not
-// tell the days of roots.
-var indexes = regexp.MustCompile(`"(Create|Modify)Index":\s*\d+,?|"DaysRemaining":\s*\d+|"consul-version":\s*"[^"]*"`)
+// indexes differ after a client agent has registered itself again, and so do its release and the times of its
+// checks. Earlier releases do not tell the days of roots.
+var indexes = regexp.MustCompile(`"(Create|Modify)Index":\s*\d+,?|"DaysRemaining":\s*\d+|"consul-version":\s*"[^"]*"|` +
+	`,\s*"StatusSince":\s*"[^"]*"`)
 
 var lastUses = regexp.MustCompile(`"LastUsedTime":\s*"[^"]*",\s*`)
 
@@ -233,10 +234,10 @@ func unsettled(answers map[string]string, agents int) string {
 // another is in answers that differ in another cluster: they show its agents, or when its leader judged a gateway.
 var another = regexp.MustCompile(`client-1|server-1|LastTransitionTime`)
 
-var changeTimes = regexp.MustCompile(`"(ModifyTime|StatusSince)":\s*"[^"]*"|,`)
+var modifyTimes = regexp.MustCompile(`"ModifyTime":\s*"[^"]*"`)
 
-// withoutTimes removes the times that the history adds to records, because archives lack them. The commas go, too.
-func withoutTimes(text string) string { return changeTimes.ReplaceAllString(text, "") }
+// withoutTimes removes the times that the history adds to keys, because archives lack them.
+func withoutTimes(text string) string { return modifyTimes.ReplaceAllString(text, "") }
 
 // moves restores an archive into a server of another release. What belongs to no agent is the same there.
 func moves(t *testing.T, archive []byte, program string, was map[string]string) {
