@@ -88,7 +88,7 @@ func (n *Node) admitPacket(p *swim.Packet, stream bool) bool {
 		n.setPool(poolOfTags(sender.Tags))
 	}
 	if n.server != nil && sender != nil {
-		n.server.bootstrap.notePredecessor(m.Members)
+		n.server.bootstrap.noteState(m.Members)
 	}
 	if reply && slices.Contains(i.named, p.Addr) {
 		i.Seeds, i.RetryJoin = i.named, digestOf(n.cfg.RetryJoin)

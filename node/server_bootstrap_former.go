@@ -49,13 +49,18 @@ func (b *bootstrap) noteFormerServers() {
 	}
 }
 
-// notePredecessor looks in another member's state for the server whose name this one has taken. Gossip does not list
-// that one.
-func (b *bootstrap) notePredecessor(state []*swim.Update) {
-	cfg := &b.s.n.cfg
-	if i := slices.IndexFunc(state, func(u *swim.Update) bool { return u.Name == cfg.Name }); i >= 0 && !b.hasCluster() {
-		b.former.note(cfg, swim.Member{Update: *state[i]})
+// noteState takes the former servers from another member's state. Gossip never lists the one whose name this server
+// has taken, and it lists none while that name is contested. Other empty servers may have joined by then.
+func (b *bootstrap) noteState(state []*swim.Update) {
+	if b.hasCluster() {
+		return
 	}
+	for _, u := range state {
+		if _, known := b.former[u.Name]; !known { // the state may be older than what this server knows
+			b.former.note(&b.s.n.cfg, swim.Member{Update: *u})
+		}
+	}
+	b.noteFormerServers()
 }
 
 // giveUp is force-leave for a former server, which gossip may have forgotten. It tells whether the name is of one.

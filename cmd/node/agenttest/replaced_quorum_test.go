@@ -150,6 +150,41 @@ func TestReplacementsWaitForARecovery(t *testing.T) {
 	}
 }
 
+// The replacements have the names of the lost servers, which gossip still takes for alive. So their joins have to wait,
+// while they already find each other.
+func TestReplacementsWithTheLostNamesWait(t *testing.T) {
+	t.Parallel()
+	for _, stopAfter := range []time.Duration{2 * time.Second, 30 * time.Second} {
+		t.Run(fmt.Sprint("the survivors stop after ", stopAfter), func(t *testing.T) {
+			t.Parallel()
+			Run(t, func(w *World) {
+				f := newFleet(w, Spec{Servers: 5, ServerConfig: "bootstrap_expect = 3"})
+				survivors, command := f.old[:2], []string{"operator", "raft", "recover"}
+				each(survivors, func(a *Agent) { command = append(command, "-peer="+a.Process().ID()+"="+a.rpcAddr()) })
+				for _, lost := range f.old[2:] {
+					w.Net.Cut(lost.Host, nil)
+					lost.Stop()
+					f.replacement = append(f.replacement,
+						w.NewAgent(lost.Name, retryJoin(fleetName), "server = true, bootstrap_expect = 3"))
+				}
+				time.Sleep(2 * time.Second)
+				f.publish(slices.Concat(survivors, f.replacement)...)
+				each(f.replacement, func(a *Agent) { a.Start() })
+				time.Sleep(stopAfter)
+				each(survivors, (*Agent).Stop)
+				time.Sleep(time.Minute)
+				for _, a := range f.replacement {
+					require.NotContains(w, a.Log(), "election won", a.Name)
+				}
+
+				each(survivors, func(a *Agent) { a.run(append(command, "-data-dir="+a.DataDir)...) })
+				each(survivors, func(a *Agent) { a.Start() })
+				f.isOne(slices.Concat(survivors, f.replacement))
+			})
+		})
+	}
+}
+
 // All servers are lost, and the new ones have met the client agent. The operator does what they say.
 func TestRebuildInTheOldPool(t *testing.T) {
 	t.Parallel()
