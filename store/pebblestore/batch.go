@@ -23,6 +23,9 @@ type batch struct {
 	writes *writeSet // nil: the batch is never read, and b has them all
 	ranges bool      // a range was deleted, and writes has only what came later
 
+	written int    // bytes of all values
+	spill   *spill // nil: they are in memory
+
 	deleted []keyRange // for the reclaimer
 }
 
@@ -45,8 +48,24 @@ func (b *batch) Set(key, value []byte) error {
 	case b.writes == nil:
 		return b.b.Set(key, value, nil)
 	}
+	b.spill.forget(key)
+	if b.written += len(value); b.written > b.s.spilling.after && len(value) >= b.s.spilling.least {
+		return b.setSpilled(key, value)
+	}
 	b.writes.put(key, value, false)
 	return nil
+}
+
+func (b *batch) setSpilled(key, value []byte) error {
+	if b.spill == nil {
+		p, err := b.s.newSpill()
+		if err != nil {
+			return err
+		}
+		b.spill = p
+	}
+	b.writes.put(key, nil, false)
+	return b.spill.put(key, value)
 }
 
 func (b *batch) Delete(key []byte) error {
@@ -56,6 +75,7 @@ func (b *batch) Delete(key []byte) error {
 	case b.writes == nil:
 		return b.b.Delete(key, nil)
 	}
+	b.spill.forget(key)
 	b.writes.put(key, nil, true)
 	return nil
 }
@@ -79,6 +99,7 @@ func (b *batch) DeleteRange(lo, hi []byte) error {
 			return err
 		}
 		b.writes.forget()
+		b.spill.forgetRange(lo, hi)
 		b.ranges = true
 	}
 	if bytes.Compare(lo, hi) < 0 && len(b.deleted) < maxDeleted {
@@ -91,6 +112,9 @@ func (b *batch) Len() int {
 	waiting := 0
 	if b.writes != nil {
 		waiting = b.writes.size
+	}
+	if b.spill != nil {
+		waiting += int(b.spill.size)
 	}
 	if b.ended || b.b.Empty() && waiting == 0 {
 		return 0
@@ -121,6 +145,14 @@ func (b *batch) look() (reader, error) {
 }
 
 func (b *batch) Get(key []byte) ([]byte, bool, error) {
+	value, ok, err := b.get(key)
+	if ok && err == nil {
+		value, err = b.spill.value(key, value)
+	}
+	return value, ok, err
+}
+
+func (b *batch) get(key []byte) ([]byte, bool, error) {
 	if err := b.readable(); err != nil {
 		return nil, false, err
 	}
@@ -150,7 +182,15 @@ func (b *batch) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	if err != nil {
 		return err
 	}
-	return r.Scan(lo, hi, fn)
+	if b.spill == nil {
+		return r.Scan(lo, hi, fn)
+	}
+	var unread error
+	err = r.Scan(lo, hi, func(key, value []byte) bool {
+		value, unread = b.spill.value(key, value)
+		return unread == nil && fn(key, value)
+	})
+	return errors.Join(err, unread)
 }
 
 func (b *batch) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
@@ -158,7 +198,10 @@ func (b *batch) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
 	if err != nil {
 		return nil, nil, false, err
 	}
-	return r.Last(lo, hi)
+	if key, value, ok, err = r.Last(lo, hi); ok && err == nil {
+		value, err = b.spill.value(key, value)
+	}
+	return key, value, ok, err
 }
 
 func (b *batch) Commit(d store.Durability) error {
@@ -172,10 +215,16 @@ func (b *batch) Commit(d store.Durability) error {
 	if d == store.Sync {
 		return errors.Join(ErrNoLog, b.Close())
 	}
+	commit := func() error { return b.b.Commit(pebble.NoSync) }
+	if b.spill != nil {
+		if _, err := b.look(); err != nil {
+			return errors.Join(err, b.Close())
+		}
+		commit = func() error { return b.spill.ingest(b.b) }
+	}
 	if err := b.pass(); err != nil {
 		return errors.Join(err, b.Close())
 	}
-	commit := func() error { return b.b.Commit(pebble.NoSync) }
 	if err := b.s.absent.commit(b.b, func() error { return b.s.await(commit) }); err != nil {
 		b.ended = true // but not closed: Pebble may still hold it
 		return fmt.Errorf("pebblestore: commit: %w", err)
@@ -197,5 +246,5 @@ func (b *batch) Close() error {
 		ws.forget()
 		b.s.spare.Store(ws)
 	}
-	return b.b.Close()
+	return errors.Join(b.spill.close(), b.b.Close())
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"concord/store"
@@ -41,7 +42,12 @@ type Options struct {
 	// OnFatal is called once, with a *store.FailedError, when the disk of an open store fails. It must return soon and not
 	// use the store.
 	OnFatal func(error)
+
+	spilling spilling // only tests set it
 }
+
+// spilling says which values of a batch go into a spill: those of some size, once the batch has so many bytes.
+type spilling struct{ after, least int }
 
 func (o Options) withDefaults() Options {
 	if o.FS == nil {
@@ -52,6 +58,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.CacheSize == 0 {
 		o.CacheSize = 64 << 20
+	}
+	if o.spilling == (spilling{}) {
+		o.spilling = spilling{after: 64 << 20, least: 256}
 	}
 	return o
 }
@@ -70,6 +79,11 @@ type Store struct {
 	absent absences
 	spare  atomic.Pointer[writeSet] // of the last batch
 
+	dir          string
+	spilling     spilling
+	spills       atomic.Uint64 // counts them, for their names
+	tableOptions sstable.WriterOptions
+
 	reclaimer reclaimer
 
 	mu   sync.Mutex // guards open
@@ -80,7 +94,7 @@ type Store struct {
 func Open(dir string, o Options) (*Store, error) {
 	o = o.withDefaults()
 	s := &Store{onFatal: o.OnFatal, gate: newGate(), broken: make(chan struct{}), open: map[*snapshot]bool{}}
-	s.disk = &disk{FS: o.FS, s: s}
+	s.disk, s.dir, s.spilling = &disk{FS: o.FS, s: s}, dir, o.spilling
 	cache := pebble.NewCache(o.CacheSize)
 	defer cache.Unref()
 	options := s.options(o)
@@ -103,6 +117,11 @@ func Open(dir string, o Options) (*Store, error) {
 		err = errors.Join(store.Explain(err), s.disk.unlock())
 		return nil, fmt.Errorf("pebblestore: open %s: %w%s", dir, err, advice(err))
 	}
+	if err := s.removeSpills(); err != nil {
+		return nil, errors.Join(fmt.Errorf("pebblestore: open %s: %w", dir, err), s.db.Close(), s.disk.unlock())
+	}
+	options.EnsureDefaults()
+	s.tableOptions = options.MakeWriterOptions(0, s.db.TableFormat())
 	s.absent.begin(s)
 	s.reclaimer.ctx, s.reclaimer.stop = context.WithCancel(context.Background())
 	return s, nil

@@ -30,10 +30,17 @@ func opener(o Options) storetest.Open {
 	}
 }
 
+// early spills most values of the tests, but not all.
+var early = spilling{after: 2, least: 1}
+
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	t.Run("memory", func(t *testing.T) { t.Parallel(); storetest.Run(t, opener(Options{FS: vfs.NewMem()}), false) })
 	t.Run("disk", func(t *testing.T) { t.Parallel(); storetest.Run(t, opener(Options{}), false) })
+	t.Run("spilling", func(t *testing.T) {
+		t.Parallel()
+		storetest.Run(t, opener(Options{FS: vfs.NewMem(), spilling: early}), false)
+	})
 }
 
 func TestNoFileSpansASplit(t *testing.T) {
@@ -65,7 +72,7 @@ func TestCrash(t *testing.T) {
 
 func crash(t *rapid.T) {
 	fs := vfs.NewCrashableMem()
-	s, err := Open("db", Options{FS: fs})
+	s, err := Open("db", Options{FS: fs, spilling: rapid.SampledFrom([]spilling{{}, early}).Draw(t, "spilling")})
 	require.NoError(t, err)
 	model := map[string]string{}
 	states, durable := [][]string{{}}, 0
