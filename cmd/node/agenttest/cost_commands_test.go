@@ -73,7 +73,7 @@ func (s *largeState) catalogCommands() []catalog.Command {
 		places,
 		&catalog.SetAutopilot{},
 		&catalog.CreateSession{Session: catalog.Session{ID: newID, Node: "busy", Behavior: catalog.BehaviorDelete}},
-		&catalog.DestroySession{ID: s.values["session"]},
+		&catalog.DestroySession{ID: s.values["holder"]},
 		&catalog.WriteQuery{Query: catalog.PreparedQuery{ID: newID, Name: "own",
 			Service: catalog.ServiceQuery{Service: "own"}}},
 		&catalog.DeleteQuery{ID: s.values["query"]},

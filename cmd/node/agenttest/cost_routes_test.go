@@ -254,7 +254,7 @@ var costlyDeletions = append(calls(
 	"DELETE /v1/acl/role/$role",
 	"DELETE /v1/acl/binding-rule/$rule",
 	"DELETE /v1/acl/auth-method/ci",
-	"PUT /v1/session/destroy/$session",
+	"PUT /v1/session/destroy/$holder",
 	`PUT /v1/catalog/deregister {"Node":"busy"}`,
 	"DELETE /v1/history?prefix=small/",
 	"PUT /v1/txn "+repeated(`{"KV":{"Verb":"delete-tree","Key":"small/"}}`),

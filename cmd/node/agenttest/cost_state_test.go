@@ -20,6 +20,7 @@ const (
 	historyBudget = 4 << 20
 	largeKeys     = 320 // below large/, which together have ten times the budget
 	largeValue    = 128 << 10
+	heldKeys      = 64     // as large, and locked by $holder on the node busy
 	smallKeys     = 12_000 // below small/
 	manyRecords   = 300    // of each other kind
 )
@@ -94,6 +95,11 @@ func newLargeState(w *World) *largeState {
 
 // fillKeys fills the history with small records, which make a scan longest. At $before, large/ was still empty.
 func (s *largeState) fillKeys() {
+	s.manage(`PUT /v1/session/create {"Node":"busy","NodeChecks":[]}`)
+	s.values["holder"] = s.values["id"]
+	for i := range heldKeys {
+		s.Put(fmt.Sprintf("/v1/kv/held/%d?acquire=%s", i, s.values["holder"]), strings.Repeat("h", largeValue))
+	}
 	s.setKeys("small/", smallKeys, 200, 'a')
 	s.setKeys("small/", smallKeys, 200, 'b')
 	s.Put("/v1/kv/own/key", "old")

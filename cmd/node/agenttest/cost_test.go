@@ -62,16 +62,19 @@ var callers = []caller{
 		// The history has no index by name.
 		`/v1/history|^POST /v1/stream|at=`: {read: 25_000, memory: 4 << 20},
 		// The deletion of a tree visits all locks.
-		`KVWrite`: {applied: manyRecords + 100},
+		`KVWrite`: {applied: manyRecords + heldKeys + 100},
 	}},
 	// The state has about 30,000 rows. No command visits them much more than once.
 	{"a management token", RootToken,
 		cost{read: 45_000, applied: 45_000, stored: historyBudget, memory: 4 * historyBudget},
 		map[string]cost{
 			// A list that blocks, or that has changes, is not sent in pages.
-			`^GET /v1/(kv/\?recurse&(since|index)|stream\?)`: {memory: 20 * historyBudget},
+			`^GET /v1/(kv/\?recurse&(since|index)|stream\?)`: {memory: 24 * historyBudget},
+			// The release of a lock rewrites its value. Unlike the store of -dev, that on a disk spills a large batch.
+			`DestroySession|Deregister|/session/destroy`: {stored: heldKeys*largeValue + historyBudget,
+				memory: 6 * historyBudget},
 			// With -dev, the log and the new state are in memory.
-			`^PUT /v1/snapshot`: {stored: 12 * historyBudget, memory: 30 * historyBudget},
+			`^PUT /v1/snapshot`: {stored: 14 * historyBudget, memory: 36 * historyBudget},
 		}},
 }
 
