@@ -11,7 +11,7 @@ import (
 	"concord/store"
 )
 
-// The memtable is small, and each key is written again, so the store flushes and compacts.
+// Each round writes all keys again and flushes them into a table, so the store also compacts.
 func TestUnnamedStore(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -35,8 +35,8 @@ func TestUnnamedStore(t *testing.T) {
 			require.NoError(t, b.Set(fmt.Appendf(nil, "k%03d", k), fmt.Appendf(nil, "%200d", round)))
 		}
 		require.NoError(t, b.Commit(store.NoSync))
+		require.NoError(t, st.(unnamedStore).Flush())
 	}
-	require.NoError(t, st.(unnamedStore).Flush())
 	found := 0
 	require.NoError(t, st.Scan([]byte("k"), []byte("l"), func(_, v []byte) bool {
 		found++
@@ -44,7 +44,7 @@ func TestUnnamedStore(t *testing.T) {
 	}))
 	require.Equal(t, keys, found)
 	require.NoError(t, st.Close())
-	require.Greater(t, len(files), 16)
+	require.GreaterOrEqual(t, len(files), rounds)
 	for _, f := range files {
 		require.ErrorIs(t, f.Close(), os.ErrClosed)
 	}
