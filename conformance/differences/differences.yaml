@@ -153,6 +153,14 @@
   reason: busy clients must not keep services out of the catalog, or proxies without certificates
   checked: Nomad, Vault, Patroni and Spring Cloud Consul register at the agent, and only gain
 
+- id: limited-event-status
+  section: Requests
+  subject: a `PUT /v1/event/fire` that a rate limit refuses
+  consul: '500'
+  concord: 429 or 503, as on other routes
+  reason: the client must be able to tell that it should try again later
+  checked: Consul's Go client returns an error for each of these statuses
+
 - id: own-web-ui
   section: Requests
   subject: unknown paths below `/ui/`; in `/v1/internal/ui/services`, a service that has only a sidecar; in `/v1/internal/ui/nodes`, the nodes of peers
