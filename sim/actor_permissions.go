@@ -165,8 +165,9 @@ func (x *tokenUser) query() catalog.Query {
 	switch x.rng.IntN(3) {
 	case 0:
 		return &catalog.KVListQuery{Prefix: guardedKey}
-	case 1:
-		return &catalog.TxnQuery{Ops: []catalog.TxnOp{{Verb: catalog.TxnGetTree, KV: &catalog.DirEntry{Key: guardedKey}}}}
+	case 1: // a tree is filtered while it is scanned, and a single key afterwards
+		key := &catalog.DirEntry{Key: guardedKey}
+		return &catalog.TxnQuery{Ops: []catalog.TxnOp{{Verb: catalog.TxnGetTree, KV: key}, {Verb: catalog.TxnGet, KV: key}}}
 	}
 	return &catalog.KVGetQuery{Key: guardedKey}
 }

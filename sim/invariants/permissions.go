@@ -93,7 +93,7 @@ func (p *Permissions) Known() uint64 { return p.known }
 func (p *Permissions) Read(since uint64, e *catalog.DirEntry, denied, list bool) error {
 	version := uint64(0)
 	if e != nil {
-		version = e.ModifyIndex
+		version, denied = e.ModifyIndex, false // an answer that has the key shows it, even if it claims to be filtered
 	}
 	for i := range len(p.changes) + 1 {
 		s := p.state(i)
