@@ -67,7 +67,7 @@ ACL record is empty, and a transaction has no results. Values that were
 | 400 | | the key is empty, too long, or sent twice |
 | 403, or 409 for a transaction | | the token lacks a permission, and nothing was written |
 | 422 | | the key was used with another method, path, query or body |
-| 429 | | the token's share of the room for keys is full. No key is dropped early: retry later |
+| 429 | | the token has filled its share of the room for keys. No key is dropped early: retry later |
 | 503 | | a server runs a release without keys, and nothing was written. Retry after the upgrade |
 | 500 | | the outcome is unknown: retry. Or the body says that the write was applied, but its result is over 1 MiB or did not fit into the share |
 
