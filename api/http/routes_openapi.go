@@ -11,8 +11,18 @@ import (
 	"concord/internal/version"
 )
 
-// readOpenAPI answers with the description of this API.
-func readOpenAPI(q *request) (any, error) { return json.RawMessage(q.s.describe()), nil }
+// readOpenAPI answers with the description of this API. All requests share its bytes, because it is large and needs no
+// token.
+func readOpenAPI(q *request) (any, error) {
+	text := q.s.describe()
+	if q.has("pretty") {
+		return json.RawMessage(text), nil
+	}
+	q.w.Header()["Content-Type"] = typeJSON
+	setLength(q.w.Header(), len(text))
+	q.writeBody(text)
+	return alreadyAnswered{}, nil
+}
 
 var argument = regexp.MustCompile(`\{([a-z]+)\}`)
 
