@@ -1,3 +1,5 @@
+//go:build system
+
 package examples
 
 import (
@@ -33,10 +35,9 @@ func needOtherModules(t *testing.T) {
 	}
 	t.Parallel()
 	need.Programs(t, "bash", "curl", "git")
-	if err := exec.Command("go", "mod", "graph").Run(); err != nil { // `go mod tidy` needs each go.mod in the cache
+	if err := exec.Command(need.Go(t), "mod", "graph").Run(); err != nil { // `go mod tidy` needs each go.mod in the cache
 		need.Missing(t, "modules", "the graph of the modules cannot be fetched: %v", err)
 	}
-	watchSources(t)
 }
 
 // TestOtherModule does what docs/libraries.md says, outside the checkout and without a network.

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package examples tests that other modules can use the offered packages. Its folders are small programs that do so.
 package examples
 
@@ -17,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/gossip"
+	"concord/internal/need"
 	"concord/raft"
 	"concord/swim"
 	"concord/swim/coordinate"
@@ -31,7 +34,7 @@ func offered(t *testing.T) []string {
 
 // list returns what `go list` prints in the root of the checkout: for each first word the rest of its line.
 func list(t *testing.T, format string, args ...string) map[string]string {
-	cmd := exec.Command("go", append([]string{"list", "-f", format}, args...)...)
+	cmd := exec.Command(need.Go(t), append([]string{"list", "-f", format}, args...)...)
 	cmd.Dir, cmd.Stderr = "..", t.Output()
 	out, err := cmd.Output()
 	require.NoError(t, err)
@@ -43,22 +46,12 @@ func list(t *testing.T, format string, args ...string) map[string]string {
 	return found
 }
 
-// watchSources tells the cache of `go test` that the test depends on the sources, which only other processes read.
-func watchSources(t *testing.T) {
-	const ours = "{{with .Module}}{{if .Main}}{{$.ImportPath}} {{$.Dir}}{{end}}{{end}}"
-	for _, dir := range list(t, ours, append([]string{"-deps", "./examples/..."}, offered(t)...)...) {
-		_, err := os.ReadDir(dir)
-		require.NoError(t, err)
-	}
-}
-
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }
 
 // Another module cannot name a type of an internal package. So no exported name may lead to one, however far, except
 // through an alias that is exported itself. Such types stay where they were released, because .ci/api compares paths.
 func TestNothingInternalIsExported(t *testing.T) {
 	t.Parallel()
-	watchSources(t)
 	compiled := list(t, "{{.ImportPath}} {{.Export}}", append([]string{"-export"}, offered(t)...)...)
 	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 		return os.Open(compiled[path])

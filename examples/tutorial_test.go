@@ -1,3 +1,5 @@
+//go:build system
+
 package examples
 
 import (
@@ -69,7 +71,6 @@ func TestExamplesAreShort(t *testing.T) {
 // The table of docs/libraries.md.
 func TestImportsAreLight(t *testing.T) {
 	t.Parallel()
-	watchSources(t)
 	for packages, most := range map[string]int{
 		"./raft/... ./swim ./gossip ./replica ./protocol ./protocol/runner ./transport/memory ./store/raftlog/wal": 0,
 		"./transport/sockets ./protocol/console":          1,

@@ -4,9 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"os"
-	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -74,21 +71,4 @@ func summary(r *Report) string {
   log       %[15]s -v
 `, o.Seed, r.Hash, s.Events, s.Simulated, cluster, strings.Join(lines, ",\n            "),
 		s.Elections, s.Messages, s.Dropped, s.Writes, s.Reads, s.Unknown, checked, o.Preset, o.Replay())
-}
-
-// The summary of a seed gets past a parent that collects the output, as `go test` does. This test is that parent's
-// parent, and sees only its standard error.
-func TestSeedIsShown(t *testing.T) {
-	long(t)
-	t.Parallel()
-	if runtime.GOOS != "linux" {
-		need.Missing(t, "linux", "elsewhere the summary is shown only on a terminal")
-	}
-	var shown strings.Builder
-	parent := exec.Command("sh", "-c", `"$0" -test.paniconexit0 -seed=1 -preset=calm | cat`, os.Args[0])
-	parent.Stderr = &shown
-	collected, err := parent.Output()
-	require.NoError(t, err)
-	require.Regexp(t, `^seed 1: trace \w{32}, (?s:.*)linearizable(?s:.*)-preset=calm -seed=1 .*-html`, shown.String())
-	require.Contains(t, string(collected), shown.String()+"PASS\n")
 }

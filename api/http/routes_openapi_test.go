@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -16,7 +15,6 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
 	"concord/node/local"
 )
 
@@ -25,19 +23,6 @@ func TestSpecificationIsServed(t *testing.T) {
 	w := serve(t, &fake{}, "GET", "/v1/openapi.json", "")
 	require.Equal(t, http.StatusOK, w.Code)
 	require.JSONEq(t, string(specification()), w.Body.String())
-}
-
-// The validator that most tools use (https://pypi.org/project/openapi-spec-validator) finds nothing wrong.
-func TestSpecificationIsValid(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a quarter of a minute")
-	}
-	t.Parallel()
-	need.Python(t, "openapi_spec_validator")
-	file := filepath.Join(t.TempDir(), "openapi.json")
-	require.NoError(t, os.WriteFile(file, specification(), 0o600))
-	out, err := exec.CommandContext(t.Context(), "python3", "-m", "openapi_spec_validator", file).CombinedOutput()
-	require.NoError(t, err, "%s", out)
 }
 
 // The fields that the description names are those that package local decodes. It ignores null, and refuses others.

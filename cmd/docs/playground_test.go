@@ -1,3 +1,5 @@
+//go:build system
+
 package main
 
 import (
@@ -68,6 +70,7 @@ func TestPlaygroundTypes(t *testing.T) {
 // The page shows this response, so a student who has broken the code learns where.
 func TestServeTellsWhyThePlaygroundDoesNotCompile(t *testing.T) {
 	t.Parallel()
+	need.Go(t)
 	root := t.TempDir()
 	require.NoError(t, write(root, map[string][]byte{"go.mod": []byte("module broken\n"),
 		playgroundFolder + "wasm/main.go": []byte("pakage main\n")}))

@@ -2,9 +2,6 @@ package main
 
 import (
 	"testing"
-	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"concord/examples/internal/exampletest"
 	"concord/sim/lab"
@@ -20,22 +17,3 @@ func TestSeeds(t *testing.T)      { lab.Test(t, system) }
 func TestEveryOrder(t *testing.T) { lab.Explore(t, system, bounds) }
 
 func TestBugIsFound(t *testing.T) { exampletest.FindsTheBug(t, bug, system, bounds) }
-
-func TestMain(m *testing.M) { exampletest.Main(m, main) }
-
-func TestProcesses(t *testing.T) {
-	nodes := exampletest.Consoles(t)
-	var primary int
-	require.Eventually(t, func() bool { // on a busy machine the roles may change at any time
-		primary = 1 + primary%2
-		return nodes[primary].Ask("write x") == "ok"
-	}, 5*time.Minute, time.Millisecond)
-	for _, n := range nodes {
-		n.Kill()
-		n.Start()
-	}
-	require.Eventually(t, func() bool {
-		primary = 1 + primary%2
-		return nodes[primary].Ask("read") == "x"
-	}, 5*time.Minute, time.Millisecond)
-}

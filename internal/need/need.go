@@ -2,7 +2,10 @@
 //
 // The test skips, and says so even without -v. Where the variable CONCORD_MAY_LACK is set, as in .ci/run, it lists all
 // that may be missing, and a test that misses anything else fails. CONCORD_SKIPS names a file that gets a line for each
-// skip.
+// skip. Such tests belong in the system tier (see internal/tier).
+//
+// The cache of `go test` does not see what another process reads. So the result of a test that asks for a program is
+// never cached.
 package need
 
 import (
@@ -15,6 +18,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"concord/internal/tier"
 )
 
 const (
@@ -25,11 +30,18 @@ const (
 // Program returns the path of a program.
 func Program(t testing.TB, name string) string {
 	t.Helper()
+	doNotCache()
 	path, err := exec.LookPath(name)
 	if err != nil {
 		Missing(t, name, "it is not installed")
 	}
 	return path
+}
+
+// Go returns the path of the go command.
+func Go(t testing.TB) string {
+	t.Helper()
+	return Program(t, "go")
 }
 
 // Programs asks for several programs.
@@ -41,8 +53,13 @@ func Programs(t testing.TB, names ...string) {
 }
 
 // Optional is Program for a test that can go on without it. Then the path is empty, and a subtest skips in its place.
+// In the first tier the path is always empty, and nothing skips: the system tier runs such a test again.
 func Optional(t testing.TB, name string) string {
 	t.Helper()
+	if !tier.System {
+		return ""
+	}
+	doNotCache()
 	path, err := exec.LookPath(name)
 	if err != nil {
 		PartMissing(t, name, "it is not installed")
@@ -54,6 +71,7 @@ func Optional(t testing.TB, name string) string {
 // Python asks for a module of Python.
 func Python(t testing.TB, module string) {
 	t.Helper()
+	doNotCache()
 	if err := exec.Command("python3", "-c", "import "+module).Run(); err != nil {
 		Missing(t, "python:"+module, "python3 cannot import it")
 	}
@@ -62,6 +80,7 @@ func Python(t testing.TB, module string) {
 // Node asks for a package of Node.js.
 func Node(t testing.TB, name string) {
 	t.Helper()
+	doNotCache()
 	if err := exec.Command("node", "-e", fmt.Sprintf("require.resolve(%q)", name)).Run(); err != nil {
 		Missing(t, "node:"+name, "node cannot find it")
 	}
@@ -86,6 +105,7 @@ func Flag(t testing.TB, name string) {
 // Commit returns the full hash of a commit of this repository.
 func Commit(t testing.TB, name string) string {
 	t.Helper()
+	doNotCache()
 	out, err := exec.Command("git", "rev-parse", "--verify", "--quiet", name+"^{commit}").Output()
 	if err != nil {
 		Missing(t, "history", "this copy of the repository does not have %s", name)
@@ -134,8 +154,8 @@ func decide(t testing.TB, what, why string) string {
 	return reason
 }
 
-// doNotCache keeps `go test` from caching this run: it would repeat the "ok" without the skips, even after the missing
-// program is installed. It caches no run whose log of inputs is gone.
+// doNotCache keeps `go test` from caching this run. It would repeat the "ok" after a program or its sources have
+// changed, or without the skips. It caches no run whose log of inputs is gone.
 func doNotCache() {
 	if log := flag.Lookup("test.testlogfile"); log != nil && log.Value.String() != "" {
 		os.Remove(log.Value.String())

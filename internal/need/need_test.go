@@ -1,3 +1,5 @@
+//go:build system
+
 package need
 
 import (
@@ -14,7 +16,7 @@ import (
 
 // goTest runs the tests of testdata/sample as a user does, and returns what that user sees.
 func goTest(t *testing.T, env ...string) (string, error) {
-	cmd := exec.Command("go", "test", "./testdata/sample")
+	cmd := exec.Command(Go(t), "test", "-tags=system", "./testdata/sample")
 	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "CONCORD_") }),
 		env...)
 	out, err := cmd.CombinedOutput()

@@ -50,18 +50,15 @@ type live struct {
 	app  int                       // the port of a program that is all services, and answers with their name and the path
 }
 
-func newLive(t *testing.T) *live {
-	need.Program(t, "envoy")
-	return newMesh(t)
-}
-
 // withBoth runs a test with an Envoy, and with built-in proxies.
 func withBoth(t *testing.T, test func(*testing.T, *live)) {
 	t.Parallel()
-	t.Run("Envoy", func(t *testing.T) {
-		t.Parallel()
-		test(t, newLive(t))
-	})
+	if need.Optional(t, "envoy") != "" {
+		t.Run("Envoy", func(t *testing.T) {
+			t.Parallel()
+			test(t, newMesh(t))
+		})
+	}
 	t.Run("built-in", func(t *testing.T) {
 		t.Parallel()
 		v := newMesh(t)

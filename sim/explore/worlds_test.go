@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
+	"concord/internal/tier"
 	"concord/sim/explore"
 	"concord/sim/explore/raftworld"
 	"concord/sim/explore/swimworld"
@@ -34,9 +34,7 @@ func exhaust(t *testing.T, sc explore.Scenario, o explore.Options) explore.Resul
 	return r
 }
 
-var _ = flag.Bool("large", false, "also explore the large scenarios, which takes a minute")
-
-// large scenarios take a second or more.
+// large scenarios take a second or more, so only the search tier explores them.
 var large = strings.Fields(`raft/conflict raft/three-terms raft/from-nothing raft/takeover raft/pipeline raft/crash
 	raft/lost-disk raft/rival-changes raft/nonvoters raft/read swim/probe swim/refute swim/leave`)
 
@@ -51,13 +49,13 @@ func TestScenariosSettle(t *testing.T) {
 func TestScenariosHold(t *testing.T) {
 	t.Parallel()
 	for _, sc := range scenarios {
+		if slices.Contains(large, sc.Name) && !tier.Search {
+			continue
+		}
 		t.Run(sc.Name, func(t *testing.T) {
 			t.Parallel()
 			if testing.Short() {
 				t.Skip("takes seconds")
-			}
-			if slices.Contains(large, sc.Name) {
-				need.Flag(t, "large")
 			}
 			require.Greater(t, exhaust(t, sc, explore.Options{}).States, 100, "hardly anything happens")
 		})

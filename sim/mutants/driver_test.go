@@ -1,3 +1,5 @@
+//go:build system
+
 package mutants
 
 import (
@@ -7,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/need"
 )
 
 var huntAll = flag.Bool("all", false, "hunt all bugs of the driver and the cache, not only the first ones")
@@ -39,7 +43,7 @@ func huntWithTests(t *testing.T, bugs []Mutant, first int, sign string, args ...
 		t.Run(m.Name, func(t *testing.T) {
 			overlay, err := m.overlay("../..", t.TempDir())
 			require.NoError(t, err)
-			cmd := exec.CommandContext(t.Context(), "go", append([]string{"test", "-overlay", overlay}, args...)...)
+			cmd := exec.CommandContext(t.Context(), need.Go(t), append([]string{"test", "-overlay", overlay}, args...)...)
 			cmd.Dir, cmd.Env = "../..", append(cmd.Environ(), "TMPDIR="+t.TempDir()) // for the report
 			out, _ := cmd.CombinedOutput()
 			found := regexp.MustCompile(sign).Find(out)

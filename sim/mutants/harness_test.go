@@ -1,3 +1,5 @@
+//go:build system
+
 package mutants
 
 import (
@@ -8,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/need"
 )
 
 // small is a program that behaves as cmd/sim does with a mutant, and without one.
@@ -58,7 +62,7 @@ func TestTry(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(root, "go.mod"), []byte("module small\n\ngo 1.26\n"), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(root, "cmd/sim/main.go"), []byte(small), 0o600))
 	plain := filepath.Join(root, "plain")
-	build := exec.Command("go", "build", "-o", plain, "./cmd/sim")
+	build := exec.Command(need.Go(t), "build", "-o", plain, "./cmd/sim")
 	build.Dir = root
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)

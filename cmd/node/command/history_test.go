@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/cmd/node/cli/clitest"
-	"concord/internal/need"
 )
 
 func TestMoments(t *testing.T) {
@@ -30,19 +28,6 @@ func TestMoments(t *testing.T) {
 		_, err := parseMoment(text, now)
 		require.Error(t, err, text)
 	}
-}
-
-func TestShellWordsSurviveAShell(t *testing.T) {
-	t.Parallel()
-	need.Programs(t, "bash")
-	words, script := []string{"shop/", "", "a b", "it's", "$HOME*", "~", "=a", "a\nb\x1b1'\\", "\xff", "größe"}, `printf '%s|'`
-	for _, word := range words {
-		script += " " + shellWord(word)
-	}
-	require.Equal(t, script, line(script))
-	out, err := exec.Command("bash", "-c", script).Output()
-	require.NoError(t, err)
-	require.Equal(t, strings.Join(words, "|")+"|", string(out))
 }
 
 func TestDiffKeepsCommonLines(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build system
+
 // Package e2e starts the real binary and uses it as a person does.
 package e2e
 

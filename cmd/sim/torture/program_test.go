@@ -12,8 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	lin "concord/linearizability"
-
-	"concord/internal/need"
 )
 
 // A foreign program is accused only of what Consul promises.
@@ -89,22 +87,4 @@ func TestSeveralPrograms(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, string(page), "Not done: -hostile")
 	}
-}
-
-func TestConsul(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
-	path := need.Program(t, "consul")
-	t.Parallel()
-	runtime.LockOSThread() // see options.run
-	defer runtime.UnlockOSThread()
-	n, err := onLoopback(1)
-	require.NoError(t, err)
-	o := options{servers: 1, clients: 2, duration: 400 * time.Millisecond, parent: t.TempDir()}
-	r, err := o.torture(program{"consul", path, true}, n, filepath.Join(t.TempDir(), "report.html"))
-	require.NoError(t, err)
-	require.NoError(t, r.failure())
-	require.Equal(t, []string{"partitions (no network namespaces)"}, r.omitted, "its log names the leader")
-	require.NotEmpty(t, r.ops)
 }

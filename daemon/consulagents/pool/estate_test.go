@@ -1,3 +1,5 @@
+//go:build system
+
 package pool_test
 
 import (
@@ -23,7 +25,6 @@ import (
 
 var (
 	consuls = flag.String("consuls", "consul", "programs of Consul, with commas; the first makes servers, too")
-	long    = flag.Bool("long", false, "also run the tests that wait for Consul's timers")
 	timed   = flag.Bool("timed", false, "also check how long each step takes, which needs an idle machine")
 )
 
@@ -55,12 +56,6 @@ func newEstate(t *testing.T) *estate {
 	t.Parallel()
 	e := &estate{t: t, ports: tc.FreePorts(t), programs: strings.Split(*consuls, ",")}
 	need.Program(t, e.programs[0])
-	return e
-}
-
-func newLongEstate(t *testing.T) *estate {
-	e := newEstate(t)
-	need.Flag(t, "long") // it waits for Consul's timers
 	return e
 }
 

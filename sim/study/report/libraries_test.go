@@ -1,3 +1,5 @@
+//go:build system
+
 package report
 
 import (
@@ -7,13 +9,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/need"
 )
 
 // The plotting library brings megabytes of fonts, which neither an agent nor a user's program should carry.
 func TestOnlyTheSimulatorLinksGonum(t *testing.T) {
 	t.Parallel()
 	gonum := func(patterns ...string) bool {
-		list := exec.Command("go", append([]string{"list", "-deps"}, patterns...)...)
+		list := exec.Command(need.Go(t), append([]string{"list", "-deps"}, patterns...)...)
 		list.Dir = "../../.."
 		out, err := list.CombinedOutput()
 		require.NoError(t, err, "%s", out)

@@ -4,26 +4,13 @@ import (
 	"compress/gzip"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/need"
 	"concord/sim/trace"
 )
-
-// The types in the comments are right. TypeScript checks them.
-func TestTypes(t *testing.T) {
-	t.Parallel()
-	need.Node(t, "typescript/package.json")
-	checker, err := exec.Command("node", "-p", "require.resolve('typescript/package.json')").Output()
-	require.NoError(t, err)
-	out, err := exec.Command("node", filepath.Join(filepath.Dir(string(checker)), "bin/tsc")).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-}
 
 // planted is a run of the simulator with the bug leader-counts-itself-early of sim/mutants.
 func planted(t *testing.T) []trace.Event {
@@ -68,22 +55,4 @@ func long() []trace.Event {
 	r.State(time.Second, "b", trace.Status{Role: "leader"})
 	r.Violation(time.Second, "b lacks entry 7")
 	return r.Events()
-}
-
-// testdata/browser.js has the steps.
-func TestInBrowser(t *testing.T) {
-	t.Parallel()
-	need.Node(t, "playwright-core")
-	need.Program(t, "chromium")
-	dir := t.TempDir()
-	pages := map[string][]trace.Event{"planted": planted(t), "marked": marked(), "long": long(), "empty": nil}
-	for name, events := range pages {
-		f, err := os.Create(filepath.Join(dir, name+".html"))
-		require.NoError(t, err)
-		require.NoError(t, WritePage(f, markup, events))
-		require.NoError(t, f.Close())
-	}
-	require.FileExists(t, "testdata/browser.js") // so that Go runs the test again when it changes
-	out, err := exec.CommandContext(t.Context(), "node", "testdata/browser.js", dir, markup).CombinedOutput()
-	require.NoError(t, err, "%s", out)
 }

@@ -1,0 +1,75 @@
+//go:build system
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/internal/testcluster"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "bare" { // the command starts itself
+		main()
+		return
+	}
+	defer testcluster.Clean()
+	m.Run()
+}
+
+func TestConcordAlone(t *testing.T) {
+	t.Parallel()
+	dir, data := t.TempDir(), t.TempDir()
+	page, saved := filepath.Join(dir, "page.md"), filepath.Join(dir, "raw.json")
+	require.NoError(t, os.WriteFile(page, []byte("before\n"+beginMarker+"stale\n"+endMarker+"after\n"), 0o644))
+	rows := []string{"put1", "http", bareStoredRow, bareGetRow, bareConsistentRow, "get", "watch-key", "watch-service",
+		"health1000", "dns-srv", "folders", "restore"}
+	var out, progress, again bytes.Buffer
+	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows", strings.Join(rows, ","), "-rounds=1",
+		"-rate=20", "-time=200ms", "-clients=2", "-scale=0.002", "-dir", data, "-save", saved}, &out, &progress)
+	require.NoError(t, err, "%s", &progress)
+
+	r, err := loadResults(saved)
+	require.NoError(t, err)
+	require.Len(t, r.works(), len(rows))
+	for _, w := range r.works() {
+		require.Contains(t, progress.String(), w.name)
+		for _, m := range []metric{r.main(w), serverCPU, memory} {
+			require.Positive(t, r.figure(w.name, w.roles()[0], m).median, "%s: %s", w.name, m)
+		}
+	}
+	left, err := os.ReadDir(data)
+	require.NoError(t, err)
+	require.Empty(t, left)
+
+	require.NoError(t, run(t.Context(), []string{"-load", saved, "-page", page}, &again, io.Discard))
+	require.Equal(t, out.String(), again.String())
+	text, err := os.ReadFile(page)
+	require.NoError(t, err)
+	require.Equal(t, "before\n"+beginMarker+"\n"+out.String()+"\n"+endMarker+"after\n", string(text))
+}
+
+// writerFunc is called for each write.
+type writerFunc func()
+
+func (f writerFunc) Write(p []byte) (int, error) { f(); return len(p), nil }
+
+func TestSavedResultsTellOfAnInterrupt(t *testing.T) {
+	t.Parallel()
+	ctx, interrupt := context.WithCancel(t.Context())
+	saved := filepath.Join(t.TempDir(), "raw.json")
+	err := run(ctx, []string{"-concord", testcluster.Program(t), "-rows=fsync", "-time=1ms", "-save", saved}, io.Discard,
+		writerFunc(interrupt))
+	require.ErrorContains(t, err, "interrupted")
+	var out bytes.Buffer
+	require.NoError(t, run(t.Context(), []string{"-load", saved}, &out, io.Discard))
+	require.Contains(t, out.String(), "The run was interrupted")
+}

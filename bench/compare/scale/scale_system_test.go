@@ -1,0 +1,69 @@
+//go:build system
+
+package scale
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/bench/cluster"
+	"concord/internal/testcluster"
+)
+
+func TestMain(m *testing.M) {
+	defer testcluster.Clean()
+	m.Run()
+}
+
+// Concord has all figures, and a Consul that exits is reported without failing the command.
+func TestATinyEstate(t *testing.T) {
+	t.Parallel()
+	for _, watch := range []string{"-blocking=false", "-blocking"} {
+		t.Run(watch, func(t *testing.T) {
+			t.Parallel()
+			data, consul := t.TempDir(), filepath.Join(t.TempDir(), "consul")
+			require.NoError(t, os.WriteFile(consul, []byte("#!/bin/sh\necho Consul v1.22.0\n"), 0o755))
+			var out, progress bytes.Buffer
+			err := Main(t.Context(), []string{"-concord", testcluster.Program(t), "-consul", consul, "-dir", data, watch,
+				"-agents=7", "-instances=3", "-service-size=7", "-churn=50", "-duration=500ms"}, &out, &progress)
+			require.NoError(t, err, "%s", &progress)
+			require.Contains(t, out.String(), "| changes that a watcher missed | 0 | - |")
+			require.Regexp(t, `restart to all watchers current, s \| [0-9.]+ \| - \|`, out.String())
+			require.NotContains(t, out.String(), "| - | - |")
+			require.Contains(t, out.String(), "Consul, 7 agents: did not finish")
+			require.Contains(t, progress.String(), "Concord, 7 agents: registering the agents: done")
+			left, err := os.ReadDir(data)
+			require.NoError(t, err)
+			require.Empty(t, left)
+		})
+	}
+}
+
+func TestAChangeOfTheLeaderIsAnErrorWithItsReason(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	program, err := cluster.Open(ctx, cluster.Concord, testcluster.Program(t))
+	require.NoError(t, err)
+	c, err := cluster.Start(ctx, program, cluster.Options{Servers: 3, Dir: t.TempDir()})
+	require.NoError(t, err)
+	defer c.Close()
+	leader, err := c.Leader(ctx)
+	require.NoError(t, err)
+	leader.Kill()
+
+	r, reason := &run{cluster: c}, "starting election: last-leader="+leader.Name+" reason="
+	require.ErrorContains(t, r.stillLeads(ctx, leader), leader.Name+" lost its leadership")
+	require.NoError(t, c.Await(ctx, "the reason", func(ctx context.Context) error { // logs are written in the background
+		if err := r.stillLeads(ctx, leader); !strings.Contains(fmt.Sprint(err), reason) {
+			return fmt.Errorf("it is not in: %w", err)
+		}
+		return nil
+	}))
+}

@@ -1,0 +1,16 @@
+// Package tier tells a test which tier it runs in. Build tags select the tiers:
+//
+//	go test ./...               all that runs inside the test's process
+//	go test -tags system ./...  also real processes, other programs and the compiler
+//	go test -tags search ./...  the same tests as the first, with all their seeds and cases
+//
+// A file that belongs to one tier has that tag as its build constraint. docs/HACKING.md describes the tiers.
+package tier
+
+// Size returns how many seeds or cases a test tries: few in the first tier, and all in the search tier.
+func Size[T any](few, all T) T {
+	if Search {
+		return all
+	}
+	return few
+}
