@@ -38,6 +38,9 @@ type meter struct {
 // accessesPerLook spares most accesses the question of how much was allocated, which takes longer than they do.
 const accessesPerLook = 8
 
+// maxInherited bounds the bytes that earlier work has left on the heap and that count for the next measurement.
+const maxInherited = 512 << 10
+
 func newMeter() *meter { return &meter{Store: memstore.Open(memstore.NewDisk())} }
 
 func heap(name string) int {
@@ -51,7 +54,9 @@ func (m *meter) weigh(unlessBelow int) {
 	if allocated := heap("/gc/heap/allocs:bytes"); allocated-m.allocated >= unlessBelow {
 		runtime.GC()
 		m.live, m.allocated = heap("/gc/heap/live:bytes"), allocated
-		m.sum.memory = max(m.sum.memory, m.live-m.before)
+		// The collector takes for live all that other goroutines allocate meanwhile, and on a busy machine that is much.
+		meanwhile := heap("/gc/heap/allocs:bytes") - allocated
+		m.sum.memory = max(m.sum.memory, m.live-meanwhile-m.before)
 	}
 }
 
@@ -60,7 +65,7 @@ func (m *meter) weigh(unlessBelow int) {
 func (m *meter) measure(precision int, work func()) cost {
 	m.mu.Lock()
 	m.precision = precision
-	m.weigh(precision / 2)
+	m.weigh(maxInherited)
 	m.sum, m.before = cost{}, m.live
 	m.mu.Unlock()
 	work()
