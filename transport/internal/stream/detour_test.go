@@ -4,17 +4,19 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
+	"net/netip"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/freeport"
-	"concord/internal/need"
+	"concord/sim/memnet"
 	"concord/transport"
 	"concord/transport/certs"
+	"concord/transport/network"
 )
 
 // oneDetour leads everywhere in the same way. A gateway passes all bytes on, so the server itself can stand for one.
@@ -74,33 +76,39 @@ func (h hanging) Write(p []byte) (int, error) {
 	return h.Writer.Write(p)
 }
 
+// In virtual time the gateway is never left before it hangs, however slow the machine is.
 func TestGatewayHangs(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, gatewayHangs)
+}
+
+func gatewayHangs(t *testing.T) {
+	host := memnet.New(1).Host(netip.MustParseAddr("10.0.0.1"))
 	own, name := issuer(t), certs.AtGateways("A", "dc1")
 	named := func(s *certs.Settings) { s.VerifyIncoming, s.VerifyServerHostname = true, true }
-	_, got, addr := open(t, Config{TLS: own("server", named), Names: []transport.Addr{transport.Addr(name)}})
-	gateway, err := net.Listen("tcp", "127.0.0.1:0")
+	_, got, addr := open(t, Config{Network: host, Listen: "10.0.0.1:1", TLS: own("server", named),
+		Names: []transport.Addr{transport.Addr(name)}})
+	gateway, err := host.Listen("10.0.0.1:2", network.Options{})
 	require.NoError(t, err)
 	defer gateway.Close()
 	var hangs atomic.Bool
 	go func() {
 		for in, err := gateway.Accept(); err == nil; in, err = gateway.Accept() {
-			if out, err := net.Dial("tcp", string(addr)); err == nil {
+			if out, err := host.Dial(t.Context(), "tcp", string(addr), network.Options{}); err == nil {
 				go func() { io.Copy(hanging{in, &hangs}, out) }()
 				go func() { io.Copy(hanging{out, &hangs}, in); in.Close(); out.Close() }()
 			}
 		}
 	}()
 	way := oneDetour{Detour{[]string{gateway.Addr().String(), string(addr)}, name}, make(chan string, 64)}
-	tr, events, _ := open(t, Config{TLS: own("server", named), Detours: way, HelloTimeout: time.Second})
+	tr, events, _ := open(t, Config{Network: host, Listen: "10.0.0.1:3", TLS: own("server", named), Detours: way,
+		HelloTimeout: time.Second})
 	send := func(text string) {
 		tr.Send(transport.Envelope{To: addr, Datacenter: "dc1", Class: transport.RPC, Payload: []byte(text)})
 	}
 	send("before")
 	require.Equal(t, "before", string(got.next(t).Payload))
-	if len(way.silent) > 0 {
-		need.Missing(t, "speed", "the machine is so slow that the gateway was left already")
-	}
+	require.Empty(t, way.silent)
 	hangs.Store(true)
 	send("lost")
 	require.Equal(t, transport.Unreachable, events.event(t).Type)
