@@ -3,14 +3,15 @@ package catalog
 import (
 	"flag"
 	"testing"
+
+	"concord/internal/tier"
 )
 
-// TestMain lets -short draw less. Of these cases rapid draws a fifth then, and each takes a sixth of a second.
+// TestMain draws fewer cases outside the search tier, because one takes up to a sixth of a second. With -short, rapid
+// draws a fifth of those. The flag -rapid.checks is parsed later, and wins.
 func TestMain(m *testing.M) {
-	if flag.Parse(); testing.Short() {
-		if err := flag.Set("rapid.checks", "20"); err != nil {
-			panic(err)
-		}
+	if err := flag.Set("rapid.checks", tier.Size("25", "100")); err != nil {
+		panic(err)
 	}
 	m.Run()
 }

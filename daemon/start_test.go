@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/freeport"
+	"concord/internal/tier"
 	"concord/node"
 )
 
@@ -30,10 +31,7 @@ func port(t *testing.T) int {
 // It has no tests beside it: a program that one of them starts keeps a copy of closed sockets for a moment, and with it
 // their ports.
 func TestStartAmongBusyPeers(t *testing.T) {
-	starts := 1000
-	if testing.Short() {
-		starts = 50
-	}
+	starts := tier.Size(50, 1000)
 	p := []int{port(t), port(t), port(t)}
 	loopback := netip.MustParseAddr("127.0.0.1")
 	var over atomic.Bool

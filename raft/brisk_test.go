@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"concord/internal/prng"
+	"concord/internal/tier"
 	"concord/raft"
 	"concord/raft/rafttest"
 )
@@ -118,11 +119,7 @@ func (w *world) briskly(s *rafttest.Server) {
 // TestReadsAreNeverStale checks leases and read rounds where leaders change often.
 func TestReadsAreNeverStale(t *testing.T) {
 	t.Parallel()
-	seeds := 500
-	if testing.Short() {
-		seeds = 50
-	}
-	for seed := range seeds {
+	for seed := range tier.Size(50, 500) {
 		r := prng.New(uint64(seed) + 1<<32)
 		w := newWorld(uint64(seed), 3+2*(seed%2), r.IntN)
 		for range 400 {

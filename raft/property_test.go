@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"concord/internal/prng"
+	"concord/internal/tier"
 	"concord/raft"
 	"concord/raft/rafttest"
 )
@@ -255,11 +256,7 @@ func runWorld(t require.TestingT, seed uint64, servers, steps int) {
 // TestManySeeds is the same without shrinking, cheaper for each seed.
 func TestManySeeds(t *testing.T) {
 	t.Parallel()
-	seeds := 300
-	if testing.Short() {
-		seeds = 30
-	}
-	for seed := range seeds {
+	for seed := range tier.Size(30, 300) {
 		runWorld(t, uint64(seed), 3+2*(seed%2), 2000)
 	}
 }

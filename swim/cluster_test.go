@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/tier"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden traces in testdata")
@@ -653,7 +655,7 @@ func TestGoldenDigest(t *testing.T) {
 func TestLeaveAfterOthersDied(t *testing.T) {
 	long(t)
 	t.Parallel()
-	for seed := range uint64(20) {
+	for seed := range tier.Size[uint64](4, 20) {
 		for _, refuses := range []bool{true, false} {
 			w := newNetwork(t, 700+seed)
 			w.refuses = refuses

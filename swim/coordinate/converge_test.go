@@ -9,6 +9,7 @@ import (
 
 	"concord/internal/prng"
 
+	"concord/internal/tier"
 	"github.com/stretchr/testify/require"
 )
 
@@ -124,10 +125,7 @@ func places(n int, seed uint64) func(i, j int) float64 {
 // random, all alike, or slowly.
 func TestConvergence(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(3)
-	if testing.Short() {
-		seeds = 1
-	}
+	seeds := tier.Size[uint64](1, 3)
 	const n, honest = 40, 0.08
 	for name, rtt := range map[string]func(i, j int) float64{
 		"flat": flat, "line": line, "datacenters": datacenters, "minority": minority, "places": places(n, 7),
