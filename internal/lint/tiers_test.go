@@ -1,0 +1,52 @@
+package lint
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+var (
+	systemTag = regexp.MustCompile(`\A//go:build system\b`)
+	// startsProcess matches what starts a process, or skips without one.
+	startsProcess = regexp.MustCompile(`exec\.Command|os\.StartProcess|exampletest\.(Command|Consoles)|` +
+		`testcluster\.(Program|Start|NewAgent)|need\.(Go|Program|Python|Node|Root|Flag|Commit|Missing|PartMissing)`)
+	startsGo = regexp.MustCompile(`exec\.Command(Context)?\(([^"\n]*, )?"go"`)
+)
+
+// behindOptional are the files of the first tier that start a program only if need.Optional has found it.
+var behindOptional = map[string]bool{"ca/chain_test.go": true, "mesh/envoy/check_test.go": true,
+	"mesh/envoy/live_test.go": true, "mesh/judges/proxy_test.go": true}
+
+// `go test ./...` needs only Go, starts no compiler, and skips nothing.
+func TestFirstTierStaysInItsProcess(t *testing.T) {
+	t.Parallel()
+	for name, text := range goFiles(t) {
+		otherModule := strings.HasPrefix(name, "conformance/") || strings.HasPrefix(name, "bench/peers/")
+		benchmarks := name == "bench_test.go" || filepath.Dir(name) == "bench" && !strings.Contains(text, "\nfunc Test")
+		if !strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/testdata/") || otherModule || benchmarks ||
+			name == "internal/lint/tiers_test.go" {
+			continue
+		}
+		assert.Empty(t, startsGo.FindString(text), "%s: get the go command from need.Go, or a stale result is cached", name)
+		if !systemTag.MatchString(text) {
+			assert.Equal(t, behindOptional[name], startsProcess.MatchString(text),
+				"%s: %s belongs in a file with //go:build system", name, startsProcess.FindString(text))
+		}
+	}
+}
+
+// `go test` passes a package without a word if a build constraint hides its tests, so a wrong one must not get in.
+func TestEveryTestIsInATier(t *testing.T) {
+	t.Parallel()
+	known := regexp.MustCompile(`^(system|search|!?(linux|unix|race))( && (search|linux|unix))*$`)
+	for name, text := range goFiles(t) {
+		first, _, _ := strings.Cut(text, "\n")
+		if constraint, ok := strings.CutPrefix(first, "//go:build "); ok && strings.HasSuffix(name, "_test.go") {
+			assert.Regexp(t, known, constraint, "%s: no step of .ci/run builds this file", name)
+		}
+	}
+}
