@@ -73,3 +73,30 @@ func TestSavedResultsTellOfAnInterrupt(t *testing.T) {
 	require.NoError(t, run(t.Context(), []string{"-load", saved}, &out, io.Discard))
 	require.Contains(t, out.String(), "The run was interrupted")
 }
+
+func TestMistakesAreNamed(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"-consul /no/consul":         "-consul: ",
+		"-etcd true":                 "-etcd: true is not etcd",
+		"-rows get,nothing":          `there is no row "nothing"`,
+		"-rows get -rounds -1":       "-rounds must be positive",
+		"-rows get -rounds 0":        "-rounds must be positive",
+		"-time 0":                    "-time must be at least",
+		"-clients 0":                 "-clients must be positive",
+		"-scale NaN":                 "-scale must be positive",
+		"-rate -1":                   "-rate must not be negative",
+		"-redo -1":                   "-redo must not be negative",
+		"-rows udp -profile /no/dir": "-profile needs a row that runs Concord",
+		"-rows get -record":          "-record needs -base",
+		"-rows get -bench DNS":       "-bench needs a commit",
+		"-rows get -page main.go":    "needs these two lines",
+		"-rows get -dir /no/dir":     "-dir: ",
+		"-rows get -base no-such-id": "neither a file nor a commit",
+		"-load main.go":              "is no file that",
+		"-load x -rounds 2":          "-load goes only with -page",
+		"get":                        `"get" is no option`,
+	} {
+		require.ErrorContains(t, run(t.Context(), strings.Fields(args), io.Discard, io.Discard), want, args)
+	}
+}

@@ -1,0 +1,111 @@
+//go:build system
+
+package rexec
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestJobs(t *testing.T) {
+	t.Parallel()
+	x, s := start(t)
+	for session, c := range map[string]struct {
+		spec      Spec
+		out, exit string
+	}{
+		"shell":   {Spec{Command: "echo hi; echo there >&2; exit 3"}, "hi\nthere\n", "3"},
+		"args":    {Spec{Args: []string{"printf", "a b\n"}}, "a b\n", "0"},
+		"script":  {Spec{Script: []byte("for i in 1 2; do echo $i; done\n")}, "1\n2\n", "0"},
+		"silent":  {Spec{Command: "true"}, "", "0"},
+		"missing": {Spec{Args: []string{"/does/not/exist"}}, "fork/exec /does/not/exist: no such file or directory\n", "255"},
+	} {
+		t.Run(session, func(t *testing.T) {
+			t.Parallel()
+			begin(t, x, s, session, c.spec)
+			require.Equal(t, c.exit, s.await(t, "_rexec/"+session+"/n1/exit"))
+			s.await(t, "_rexec/"+session+"/n1/ack")
+			require.Equal(t, c.out, s.output(session))
+			if c.out == "" {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				require.NotContains(t, s.keys, "_rexec/"+session+"/n1/out/00000")
+			}
+		})
+	}
+}
+
+func TestLongOutputComesInPieces(t *testing.T) {
+	t.Parallel()
+	x, s := start(t)
+	begin(t, x, s, "long", Spec{Command: "i=0; while [ $i -lt 3000 ]; do echo $i; i=$((i+1)); done"})
+	require.Equal(t, "0", s.await(t, "_rexec/long/n1/exit"))
+	require.Equal(t, 3000, strings.Count(s.output("long"), "\n"))
+	require.LessOrEqual(t, len(s.await(t, "_rexec/long/n1/out/00000")), pieceSize)
+}
+
+func TestTooMuchOutputEndsAJob(t *testing.T) {
+	t.Parallel()
+	x, s := start(t)
+	begin(t, x, s, "much", Spec{Command: "yes"})
+	require.Equal(t, "255", s.await(t, "_rexec/much/n1/exit"))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := strings.Builder{}
+	for key, value := range s.keys {
+		if strings.Contains(key, "/out/") {
+			all.WriteString(value)
+		}
+	}
+	require.LessOrEqual(t, all.Len(), MaxOutput+100)
+	require.Contains(t, all.String(), "killed: it printed more than 1048576 bytes")
+}
+
+// A silent job gives signs of life. When nobody waits for it any more, it is killed with all its children.
+func TestJobsEndWhenNobodyWaits(t *testing.T) {
+	t.Parallel()
+	x, s := start(t)
+	pid := filepath.Join(t.TempDir(), "pid")
+	begin(t, x, s, "idle", Spec{Command: "sleep 1000 & echo $! >" + pid + "; wait", Wait: 10 * time.Millisecond})
+	require.Empty(t, s.await(t, "_rexec/idle/n1/out/00001"))
+	s.mu.Lock()
+	delete(s.keys, "_rexec/idle/job")
+	s.mu.Unlock()
+	x.wg.Wait()
+	text, err := os.ReadFile(pid)
+	require.NoError(t, err)
+	_, err = os.Stat("/proc/" + strings.TrimSpace(string(text)) + "/fd/0")
+	require.Error(t, err, "the child still runs")
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	require.NotContains(t, s.keys, "_rexec/idle/n1/exit")
+}
+
+func TestTooManyJobs(t *testing.T) {
+	t.Parallel()
+	x, s := start(t)
+	for i := range MaxJobs {
+		session := string(rune('a' + i))
+		begin(t, x, s, session, Spec{Command: "sleep 1000"})
+		s.await(t, "_rexec/"+session+"/n1/ack")
+	}
+	begin(t, x, s, "more", Spec{Command: "true"})
+	require.Equal(t, "255", s.await(t, "_rexec/more/n1/exit"))
+	require.Contains(t, s.output("more"), "8 jobs are running on this node already")
+	x.Close() // ends them
+	begin(t, x, s, "late", Spec{Command: "true"})
+	require.NotContains(t, s.keys, "_rexec/late/n1/ack")
+}
+
+// An operator sees a line soon, and does not wait until there are more or the job ends.
+func TestOutputComesSoon(t *testing.T) {
+	t.Parallel()
+	x, s := start(t)
+	begin(t, x, s, "slow", Spec{Command: "echo begun; sleep 1000", Wait: time.Hour})
+	require.Equal(t, "begun\n", s.await(t, "_rexec/slow/n1/out/00000"))
+}
