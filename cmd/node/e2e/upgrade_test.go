@@ -24,6 +24,9 @@ import (
 	"concord/internal/testcluster"
 )
 
+// withoutHistory is concord.2, the last release that knows neither the history's commands nor its queries.
+const withoutHistory = "5264a38b"
+
 // released builds a release, and keeps the program for later runs.
 func released(t *testing.T, release string) string {
 	t.Helper()
@@ -370,7 +373,7 @@ func refuses(t *testing.T, p *testcluster.Agent, method, path string, body any, 
 // release without it, keeps working, and the keys of that release can be brought back.
 func TestHistoryAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	c := testcluster.StartClusterOf(t, released(t, "5264a38b"), guarded())
+	c := testcluster.StartClusterOf(t, released(t, withoutHistory), guarded())
 	c.Client.Must("PUT", "/v1/kv/shop/a", "old")
 	const enable = `{"Kind": "history"}`
 	for i, p := range c.Servers {
@@ -379,8 +382,7 @@ func TestHistoryAfterAnUpgrade(t *testing.T) {
 		p.Start()
 		p.WaitForLeader()
 		if i == 0 {
-			// Known fault: until gossip tells this server the leader's release, it forwards a new query to an old
-			// leader. That drops it, and the request hangs.
+			// This wait avoids the known bug of TestNewQueryBeforeGossipKnowsTheLeader. Delete it with the fix.
 			testcluster.Eventually(t, "the upgraded server knows all members", func() string {
 				var members []struct{ Name string }
 				out := p.Must("GET", "/v1/agent/members", nil)

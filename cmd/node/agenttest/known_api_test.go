@@ -1,0 +1,111 @@
+package agenttest
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
+
+	"concord/internal/known"
+)
+
+// withServer runs a test with a cluster of one server.
+func withServer(t *testing.T, config string, test func(w *World, a *Agent)) {
+	t.Parallel()
+	Run(t, func(w *World) { test(w, w.Cluster(Spec{Servers: 1, Config: config}).Servers[0]) })
+}
+
+func TestPeeringTokenOfAServerWithAWANAddress(t *testing.T) {
+	withServer(t, `advertise_addr_wan = "10.1.0.1", addresses { grpc_tls = "0.0.0.0" }`, func(w *World, a *Agent) {
+		text, err := base64.StdEncoding.DecodeString(strings.TrimSpace(a.run("peering", "generate-token", "-name=west")))
+		require.NoError(w, err)
+		var token struct{ ServerAddresses []string }
+		require.NoError(w, json.Unmarshal(text, &token))
+		known.Bug(w, "peering-lan-address", fmt.Sprintf(`actual : []string{"%v:8503"}`, a.IP), func(t require.TestingT) {
+			require.Equal(t, []string{"10.1.0.1:8503"}, token.ServerAddresses)
+		})
+	})
+}
+
+func TestZoneTransfer(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		answer, err := a.DNS("tcp", "consul", dns.TypeAXFR)
+		require.NoError(w, err)
+		known.Bug(w, "dns-zone-transfer", `actual : "NOERROR"`, func(t require.TestingT) {
+			require.Equal(t, "REFUSED", dns.RcodeToString[answer.Rcode])
+		})
+	})
+}
+
+func TestReverseLookupOfAnUnknownAddress(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		const name = "9.9.9.127.in-addr.arpa."
+		answer := a.lookup(name, dns.TypePTR)
+		require.Empty(w, answer.Answer)
+		known.Bug(w, "dns-foreign-soa", "consul. 0 IN SOA", func(t require.TestingT) {
+			for _, record := range answer.Ns {
+				require.True(t, dns.IsSubDomain(record.Header().Name, name), record.String())
+			}
+		})
+	})
+}
+
+func TestImportOfAKeyWithDots(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		a.Put("/v1/txn", `[{"KV": {"Verb": "set", "Key": "a/../b"}}, {"KV": {"Verb": "set", "Key": "z"}}]`)
+		exported := a.run("kv", "export")
+		a.Must("DELETE", "/v1/kv/?recurse", "")
+		out, code := a.CLI("kv", "import", exported)
+		known.Bug(w, "import-dot-segments", "key a/../b: Unexpected response code: 400", func(t require.TestingT) {
+			require.Zero(t, code, out)
+			require.Equal(t, exported, a.run("kv", "export"))
+		})
+	})
+}
+
+func TestWriteBelowAPrefixWithALeadingSlash(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		a.Put("/v1/kv/shop/db", "old")
+		a.Put("/v1/kv/shop/port", "80")
+		before := get[[]string](a, "/v1/kv//shop/?keys")
+		require.Len(w, before, 2)
+		a.Try("PUT", "/v1/kv//shop/db", "new") // A refusal would be right, too.
+		after := get[[]string](a, "/v1/kv//shop/?keys")
+		known.Bug(w, "leading-slash", `actual : []string{"/shop/db"}`, func(t require.TestingT) {
+			require.Equal(t, before, after)
+		})
+	})
+}
+
+// schema is a part of the OpenAPI description.
+type schema struct {
+	Ref        string `json:"$ref"`
+	AnyOf      []schema
+	Properties map[string]schema
+}
+
+func TestSchemaOfANodeInATransaction(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		all := get[struct {
+			Components struct{ Schemas map[string]schema }
+		}](a, "/v1/openapi.json").Components.Schemas
+		fields := func(s schema) map[string]schema {
+			if len(s.AnyOf) > 0 { // The other one is null.
+				s = s.AnyOf[0]
+			}
+			if name, ok := strings.CutPrefix(s.Ref, "#/components/schemas/"); ok {
+				s = all[name]
+			}
+			return s.Properties
+		}
+		node := fields(fields(all["TxnOp"].Properties["Node"])["Node"])
+		require.Contains(w, node, "Address")
+		known.Bug(w, "openapi-txn-node", `does not contain "Node"`, func(t require.TestingT) {
+			require.Contains(t, node, "Node")
+		})
+	})
+}
