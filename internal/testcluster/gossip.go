@@ -13,7 +13,7 @@ import (
 // the path of a file for its handlers' output.
 func NewGossipAgent(t testing.TB, name, host string, ports Ports, args ...string) *Agent {
 	t.Helper()
-	p := &Agent{t: t, Name: name, Dir: t.TempDir(), Host: host, Ports: ports}
+	p := newAgent(t, name, host, ports)
 	p.Args = append([]string{"gossip", "agent", "-node=" + name, "-bind=" + p.LANAddr(), "-rpc-addr=" + p.RPCAddr(), "-profile=local"}, args...)
 	p.Env = []string{"HANDLED=" + p.handled(), "SERF_RPC_ADDR=" + p.RPCAddr()}
 	return p

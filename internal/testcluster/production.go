@@ -322,6 +322,6 @@ func (p *Agent) awaitText(method, path string, body any, text string) (out []byt
 			return fmt.Sprintf("%d %s %v, want %s", status, got, err, text)
 		}
 		return ""
-	})
+	}, p.Process)
 	return out
 }

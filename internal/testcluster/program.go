@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/agentproc"
 	"concord/internal/need"
 	"concord/internal/version"
 )
@@ -40,10 +42,7 @@ func Program(t testing.TB) string {
 			return
 		}
 		binary = filepath.Join(dir, "node")
-		out, err := build(binary)
-		if err != nil {
-			buildErr = fmt.Errorf("%w: %s", err, out)
-		}
+		buildErr = build(binary)
 	})
 	require.NoError(t, buildErr)
 	return binary
@@ -79,20 +78,17 @@ func ProgramWith(t testing.TB, changes ...Change) string {
 	require.NoError(t, err)
 	overlay := filepath.Join(dir, "overlay.json")
 	require.NoError(t, os.WriteFile(overlay, list, 0o600))
-	out, err := build(filepath.Join(dir, "node"), "-overlay="+overlay)
-	require.NoError(t, err, "%s", out)
+	require.NoError(t, build(filepath.Join(dir, "node"), "-overlay="+overlay))
 	return filepath.Join(dir, "node")
 }
 
 // build builds the binary of this module, even for tests of another module.
-func build(to string, flags ...string) ([]byte, error) {
-	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "concord").Output()
+func build(to string, flags ...string) error {
+	root, err := agentproc.Output(context.Background(), "go", "list", "-m", "-f", "{{.Dir}}", "concord")
 	if err != nil {
-		return nil, fmt.Errorf("find the module: %w", err)
+		return fmt.Errorf("find the module: %w", err)
 	}
-	cmd := exec.Command("go", append(append([]string{"build"}, flags...), "-o", to, "./cmd/node")...)
-	cmd.Dir = strings.TrimSpace(string(root))
-	return cmd.CombinedOutput()
+	return agentproc.Build(context.Background(), root, to, flags...)
 }
 
 // Clean removes the built binary; call it from TestMain when the tests are done.

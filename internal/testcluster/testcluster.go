@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -24,6 +25,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/agentproc"
 	"concord/internal/freeport"
 )
 
@@ -39,21 +41,20 @@ func FreePort(t testing.TB) int {
 }
 
 // Ports are those that an agent listens on.
-type Ports struct {
-	HTTP, DNS, RPC, LAN int
-	WAN                 int // -1: none
-}
+type Ports = agentproc.Ports
 
 // FreePorts returns ports that are free, none for a WAN pool.
 func FreePorts(t testing.TB) Ports {
 	t.Helper()
-	return Ports{HTTP: FreePort(t), DNS: FreePort(t), RPC: FreePort(t), LAN: FreePort(t), WAN: -1}
+	ports, err := agentproc.FreePorts()
+	require.NoError(t, err)
+	return ports
 }
 
 // Agent is one agent.
 type Agent struct {
-	Name, Dir string
-	Host      string // the address that it listens at
+	*agentproc.Process
+	Host string // the address that it listens at
 	Ports
 	Args     []string
 	Env      []string // more of the environment, for the agent and its command line
@@ -62,10 +63,7 @@ type Agent struct {
 	Binary   string   // the program; empty: that of this module
 	Token    string   // the ACL token of the test's requests and commands; empty: none
 	Under    []string // a command that runs the program, such as strace
-	Cmd      *exec.Cmd
-	Exited   chan struct{} // closed when the process has ended
 	t        testing.TB
-	log      *os.File
 }
 
 // NewAgent prepares an agent on 127.0.0.1, with ports of its own, without starting it. A server whose configuration
@@ -83,23 +81,17 @@ func NewAgent(t testing.TB, name string, config map[string]any) *Agent {
 // different machines.
 func NewAgentAt(t testing.TB, name, host string, ports Ports, config map[string]any) *Agent {
 	t.Helper()
-	p := &Agent{t: t, Name: name, Dir: t.TempDir(), Host: host, Ports: ports}
-	c := map[string]any{
-		"node_name": name, "datacenter": "dc1", "data_dir": filepath.Join(p.Dir, "data"), "bind_addr": host, "client_addr": host,
-		"retry_interval": "200ms", "log_level": "debug",
-		"ports": map[string]any{"http": p.HTTP, "dns": p.DNS, "server": p.RPC, "serf_lan": p.LAN, "serf_wan": p.WAN,
-			"grpc": -1, "grpc_tls": -1},
-		"performance": map[string]any{"raft_multiplier": 1},
-	}
-	for k, v := range config {
-		c[k] = v
-	}
-	text, err := json.MarshalIndent(c, "", "  ")
-	require.NoError(t, err)
-	file := filepath.Join(p.Dir, "agent.json")
-	require.NoError(t, os.WriteFile(file, text, 0o644))
-	p.Args = []string{"agent", "-config-file", file}
+	p := newAgent(t, name, host, ports)
+	c := agentproc.Config(name, p.Dir, host, ports)
+	c["datacenter"], c["log_level"] = "dc1", "debug"
+	maps.Copy(c, config)
+	p.Args = []string{"agent"}
+	AddConfigFile(p, "agent.json", c)
 	return p
+}
+
+func newAgent(t testing.TB, name, host string, ports Ports) *Agent {
+	return &Agent{Process: &agentproc.Process{Name: name, Dir: t.TempDir()}, Host: host, Ports: ports, t: t}
 }
 
 func (p *Agent) at(port int) string { return net.JoinHostPort(p.Host, strconv.Itoa(port)) }
@@ -110,77 +102,45 @@ func (p *Agent) HTTPAddr() string { return p.at(p.HTTP) }
 // LANAddr is the address that others join it at.
 func (p *Agent) LANAddr() string { return p.at(p.LAN) }
 
-// Log is the agent's log so far.
-func (p *Agent) Log() string {
-	text, err := os.ReadFile(filepath.Join(p.Dir, "log"))
-	require.NoError(p.t, err)
-	return string(text)
-}
-
+// Start starts the agent, also after it has ended. The end of the test kills it.
 func (p *Agent) Start() {
 	p.t.Helper()
-	log, err := os.OpenFile(filepath.Join(p.Dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	require.NoError(p.t, err)
-	p.log = log
 	program := p.Binary
 	if program == "" {
 		program = Program(p.t)
 	}
-	command := append(append(slices.Clone(p.Under), program), p.Args...)
-	p.Cmd = exec.Command(command[0], command[1:]...)
+	command := slices.Concat(p.Under, []string{program}, p.Args)
 	if p.MaxFiles > 0 {
-		limited := fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, p.MaxFiles)
-		p.Cmd = exec.Command("sh", append([]string{"-c", limited, program}, p.Args...)...)
+		command = append([]string{"sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, p.MaxFiles)}, command...)
 	}
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Env = append(os.Environ(), p.Env...)
 	if p.Output != nil {
-		log = p.Output
+		cmd.Stdout = p.Output
 	}
-	p.Cmd.Stdout, p.Cmd.Stderr = log, log
-	p.Cmd.Env = append(os.Environ(), p.Env...)
-	require.NoError(p.t, p.Cmd.Start())
-	p.Exited = make(chan struct{})
-	go func(cmd *exec.Cmd, exited chan struct{}) {
-		cmd.Wait()
-		close(exited)
-	}(p.Cmd, p.Exited)
+	require.NoError(p.t, p.Process.Start(cmd))
 	p.t.Cleanup(p.cleanup)
 }
 
 func (p *Agent) cleanup() {
-	if p.Cmd == nil {
-		return
-	}
 	p.Kill()
-	p.log.Close()
-	p.Cmd = nil
-	if p.t.Failed() {
-		text, _ := os.ReadFile(filepath.Join(p.Dir, "log"))
-		lines := strings.Split(string(text), "\n")
-		p.t.Logf("--- log of %s\n%s", p.Name, strings.Join(lines[max(0, len(lines)-60):], "\n"))
+	if p.Cmd != nil && p.t.Failed() {
+		p.t.Logf("--- log of %s\n%s", p.Name, p.Tail(10_000))
 	}
+	p.Cmd = nil // each start adds a cleanup, but the log is told once
 }
 
-// kill ends the process at once.
-func (p *Agent) Kill() {
-	p.Cmd.Process.Kill()
-	<-p.Exited
-}
-
-// signal sends a signal and waits for the end of the process.
+// Stop sends a signal to an agent that must still run, waits for its end, and returns its exit code.
 func (p *Agent) Stop(s syscall.Signal) int {
 	p.t.Helper()
-	require.NoError(p.t, p.Cmd.Process.Signal(s))
-	select {
-	case <-p.Exited:
-	case <-time.After(Patience):
-		p.t.Fatalf("%s does not end on %v", p.Name, s)
-	}
+	require.True(p.t, p.Alive(), "%s has ended before %v", p.Name, s)
+	require.True(p.t, p.End(s, Patience), "%s does not end on %v", p.Name, s)
 	return p.Cmd.ProcessState.ExitCode()
 }
 
 var client = &http.Client{Timeout: 30 * time.Second}
 
-// try makes a request, and tells status and body.
+// Try makes a request, and tells status and body.
 func (p *Agent) Try(method, path string, body any) (int, http.Header, []byte, error) {
 	var r io.Reader
 	switch b := body.(type) {
@@ -196,23 +156,14 @@ func (p *Agent) Try(method, path string, body any) (int, http.Header, []byte, er
 		}
 		r = bytes.NewReader(text)
 	}
-	req, err := http.NewRequest(method, "http://"+p.HTTPAddr()+path, r)
-	if err != nil {
-		return 0, nil, nil, err
-	}
+	header := http.Header{}
 	if p.Token != "" {
-		req.Header.Set("X-Consul-Token", p.Token)
+		header.Set("X-Consul-Token", p.Token)
 	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return 0, nil, nil, err
-	}
-	defer resp.Body.Close()
-	out, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, resp.Header, out, err
+	return agentproc.Ask(context.Background(), client, method, "http://"+p.HTTPAddr()+path, header, r)
 }
 
-// must makes a request that has to succeed.
+// Must makes a request that has to succeed.
 func (p *Agent) Must(method, path string, body any) []byte {
 	p.t.Helper()
 	status, _, out, err := p.Try(method, path, body)
@@ -221,7 +172,7 @@ func (p *Agent) Must(method, path string, body any) []byte {
 	return out
 }
 
-// get decodes what a GET returns.
+// Get decodes what a GET returns.
 func Get[T any](p *Agent, path string) T {
 	p.t.Helper()
 	var v T
@@ -230,27 +181,22 @@ func Get[T any](p *Agent, path string) T {
 	return v
 }
 
-// Eventually waits until f returns nothing. Until then f says what is missing.
-func Eventually(t testing.TB, what string, f func() (missing string)) {
+// Eventually waits until f returns nothing. Until then f says what is missing. It fails at once if one of the
+// processes ends by itself.
+func Eventually(t testing.TB, what string, f func() (missing string), processes ...*agentproc.Process) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		missing := f()
-		if missing == "" {
-			return
+	err := agentproc.Await(context.Background(), Patience, func(context.Context) error {
+		if missing := f(); missing != "" {
+			return errors.New(missing)
 		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: %s", what, missing)
-		case <-tick.C:
-		}
+		return nil
+	}, processes...)
+	if err != nil {
+		t.Fatalf("%s: %v", what, err)
 	}
 }
 
-// lookup asks the agent's DNS.
+// Lookup asks the agent's DNS.
 func (p *Agent) Lookup(name string, kind uint16) *dns.Msg {
 	m := new(dns.Msg)
 	m.SetQuestion(name, kind)
@@ -261,7 +207,7 @@ func (p *Agent) Lookup(name string, kind uint16) *dns.Msg {
 	return r
 }
 
-// run runs a command of the binary against the agent.
+// Run runs a command of the binary against the agent.
 func (p *Agent) Run(args ...string) (string, int) {
 	p.t.Helper()
 	cmd := exec.Command(Program(p.t), args...)
@@ -281,15 +227,11 @@ type Cluster struct {
 
 func (c *Cluster) All() []*Agent { return append(append([]*Agent{}, c.Servers...), c.Client) }
 
-func StartCluster(t testing.TB) *Cluster { return startCluster(t, "server-%d", "client-1", nil, nil) }
+func StartCluster(t testing.TB) *Cluster { return StartClusterOf(t, "", nil) }
 
 // StartClusterOf starts a cluster of another release, whose program it gets, with a configuration for each agent.
 func StartClusterOf(t testing.TB, program string, config map[string]any) *Cluster {
-	return startCluster(t, "server-%d", "client-1", config, func(servers []*Agent) {
-		for _, p := range servers {
-			p.Binary = program
-		}
-	})
+	return startCluster(t, "server-%d", "client-1", program, config)
 }
 
 // StartDatacenter starts a cluster in a datacenter of its own, whose servers have a WAN pool. Each agent's
@@ -298,21 +240,18 @@ func StartDatacenter(t testing.TB, name string, config map[string]any) *Cluster 
 	t.Helper()
 	all := map[string]any{"datacenter": name}
 	maps.Copy(all, config)
-	return startCluster(t, name+"-server-%d", name+"-client", all, nil)
+	return startCluster(t, name+"-server-%d", name+"-client", "", all)
 }
 
-// startCluster starts three servers and a client agent; before, if not nil, is called before any of them runs.
-func startCluster(t testing.TB, server, client string, config map[string]any, before func(servers []*Agent)) *Cluster {
+// startCluster starts three servers and a client agent.
+func startCluster(t testing.TB, server, client, program string, config map[string]any) *Cluster {
 	t.Helper()
 	c := &Cluster{}
 	var join []string
 	for i := range 3 {
 		p := NewAgent(t, fmt.Sprintf(server, i+1), config)
-		c.Servers = append(c.Servers, p)
-		join = append(join, fmt.Sprintf("127.0.0.1:%d", p.LAN))
-	}
-	if before != nil {
-		before(c.Servers)
+		p.Binary, c.Servers = program, append(c.Servers, p)
+		join = append(join, p.LANAddr())
 	}
 	asServer := map[string]any{"server": true, "bootstrap_expect": 3, "autopilot": map[string]any{"server_stabilization_time": "2s"}}
 	for _, p := range c.Servers {
@@ -320,19 +259,12 @@ func startCluster(t testing.TB, server, client string, config map[string]any, be
 		p.Start()
 	}
 	c.Client = NewAgent(t, client, config)
-	c.Client.Binary = c.Servers[0].Binary
+	c.Client.Binary = program
 	AddConfig(c.Client, nil, join)
 	c.Client.Start()
 	for _, p := range c.All() {
 		p.WaitForLeader()
-		Eventually(t, p.Name+" sees the members", func() string {
-			var members []any
-			status, _, out, err := p.Try("GET", "/v1/agent/members", nil)
-			if json.Unmarshal(out, &members) != nil || len(members) != 4 { // 403 until the leader has made the initial token
-				return fmt.Sprint(len(members), " of 4: ", status, " ", string(out), err)
-			}
-			return ""
-		})
+		p.WaitFor(t, "the members", "/v1/agent/members", 4) // 403 until the leader has made the initial token
 	}
 	return c
 }
@@ -340,29 +272,21 @@ func startCluster(t testing.TB, server, client string, config map[string]any, be
 // AddConfig adds to the configuration of an agent that has not started.
 func AddConfig(p *Agent, more map[string]any, join []string) {
 	p.t.Helper()
-	var own []string
-	for _, a := range join {
-		if a != p.at(p.LAN) {
-			own = append(own, a)
-		}
-	}
+	own := slices.DeleteFunc(slices.Clone(join), func(a string) bool { return a == p.LANAddr() })
 	extra := map[string]any{"retry_join": own}
-	for k, v := range more {
-		extra[k] = v
-	}
+	maps.Copy(extra, more)
 	AddConfigFile(p, "more.json", extra)
 }
 
 // AddConfigFile adds a file to the configuration of a stopped agent.
 func AddConfigFile(p *Agent, name string, config map[string]any) {
 	p.t.Helper()
-	text, err := json.Marshal(config)
-	require.NoError(p.t, err)
 	file := filepath.Join(p.Dir, name)
-	require.NoError(p.t, os.WriteFile(file, text, 0o644))
+	require.NoError(p.t, agentproc.WriteJSON(file, config))
 	p.Args = append(p.Args, "-config-file", file)
 }
 
+// WaitForLeader waits until the agent knows a leader, and returns its address.
 func (p *Agent) WaitForLeader() string {
 	p.t.Helper()
 	var leader string
@@ -372,11 +296,11 @@ func (p *Agent) WaitForLeader() string {
 			return fmt.Sprint(status, string(out), err)
 		}
 		return ""
-	})
+	}, p.Process)
 	return leader
 }
 
-// leader returns the leading server, and another one.
+// Leader returns the leading server, and another one.
 func (c *Cluster) Leader(among ...*Agent) (leader, follower *Agent) {
 	addr := among[0].WaitForLeader()
 	for _, p := range among {
@@ -390,7 +314,7 @@ func (c *Cluster) Leader(among ...*Agent) (leader, follower *Agent) {
 	return leader, follower
 }
 
-// waitFor waits until a list has so many elements.
+// WaitFor waits until a list has so many elements.
 func (p *Agent) WaitFor(t testing.TB, what, path string, n int) {
 	t.Helper()
 	Eventually(t, what+" at "+p.Name, func() string {

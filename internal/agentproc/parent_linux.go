@@ -1,0 +1,7 @@
+package agentproc
+
+import "syscall"
+
+func tiedToParent() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+}
