@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,8 +16,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"concord/internal/freeport"
-	"concord/internal/sleep"
+	"concord/internal/agentproc"
 )
 
 // Patience bounds each wait for a cluster.
@@ -97,14 +96,13 @@ func (c *Cluster) CPU() (sum time.Duration) {
 }
 
 func (c *Cluster) prepare(name string) (*Process, error) {
-	p := &Process{Name: name, Dir: filepath.Join(c.dir, name)}
-	for _, address := range []*string{&p.HTTP, &p.DNS, &p.RPC, &p.LAN} {
-		port, err := freeport.Find()
-		if err != nil {
-			return nil, err
-		}
-		*address = fmt.Sprint("127.0.0.1:", port)
+	ports, err := agentproc.FreePorts()
+	if err != nil {
+		return nil, err
 	}
+	at := func(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+	p := &Process{HTTP: at(ports.HTTP), DNS: at(ports.DNS), RPC: at(ports.RPC), LAN: at(ports.LAN), ports: ports}
+	p.Name, p.Dir = name, filepath.Join(c.dir, name)
 	return p, os.Mkdir(p.Dir, 0o755)
 }
 
@@ -118,12 +116,8 @@ func (c *Cluster) launch(ctx context.Context, p *Process, role map[string]any) e
 		if len(config) == 0 {
 			continue
 		}
-		text, err := json.Marshal(config)
-		if err != nil {
-			return err
-		}
 		file := filepath.Join(p.Dir, fmt.Sprint(i, ".json"))
-		if err := os.WriteFile(file, text, 0o644); err != nil {
+		if err := agentproc.WriteJSON(file, config); err != nil {
 			return err
 		}
 		p.Command = append(p.Command, "-config-file", file)
@@ -132,26 +126,22 @@ func (c *Cluster) launch(ctx context.Context, p *Process, role map[string]any) e
 }
 
 func (c *Cluster) agentConfig(p *Process) map[string]any {
-	port := func(address string) json.Number { return json.Number(strings.TrimPrefix(address, "127.0.0.1:")) }
-	ports := map[string]any{"http": port(p.HTTP), "dns": port(p.DNS), "server": port(p.RPC), "serf_lan": port(p.LAN),
-		"serf_wan": -1, "grpc": -1}
-	if !c.Program.lacksGRPCTLS() {
-		ports["grpc_tls"] = -1
-	}
 	join := []string{}
 	for _, s := range c.Servers {
 		if s != p {
 			join = append(join, s.LAN)
 		}
 	}
-	config := map[string]any{
-		"node_name": p.Name, "node_id": uuid.NewString(), "data_dir": filepath.Join(p.Dir, "data"),
-		"bind_addr": "127.0.0.1", "ports": ports, "retry_join": join, "retry_interval": "200ms",
-		"log_level": "warn", "disable_update_check": true,
+	config := agentproc.Config(p.Name, p.Dir, "127.0.0.1", p.ports)
+	maps.Copy(config, map[string]any{
+		"node_id": uuid.NewString(), "retry_join": join, "log_level": "warn", "disable_update_check": true,
 		"limits": map[string]any{"http_max_conns_per_client": 15000}, // all clients have one address
+	})
+	if c.Program.lacksGRPCTLS() {
+		delete(config["ports"].(map[string]any), "grpc_tls")
 	}
-	if !c.options.DefaultTimers {
-		config["performance"] = map[string]any{"raft_multiplier": 1}
+	if c.options.DefaultTimers {
+		delete(config, "performance")
 	}
 	return config
 }
@@ -219,22 +209,14 @@ func (c *Cluster) leads(ctx context.Context, s *Process) bool {
 
 // Await repeats try until it succeeds. It gives up after Patience, or if a process has ended by itself.
 func (c *Cluster) Await(ctx context.Context, what string, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
-	defer cancel()
-	for {
-		err := try(ctx)
-		if err == nil {
-			return nil
-		}
-		if !sleep.For(ctx, 20*time.Millisecond) {
-			return fmt.Errorf("waiting for %s: %w: %w", what, ctx.Err(), err)
-		}
-		for _, p := range slices.Concat(c.Servers, c.Clients) {
-			if !p.Alive() && p.cmd != nil && p.cmd.ProcessState.Exited() {
-				return fmt.Errorf("%s of %s has ended: %s", p.Name, c.Program.Product, p.Log())
-			}
-		}
+	var all []*agentproc.Process
+	for _, p := range slices.Concat(c.Servers, c.Clients) {
+		all = append(all, &p.Process)
 	}
+	if err := agentproc.Await(ctx, Patience, try, all...); err != nil {
+		return fmt.Errorf("waiting for %s of %s: %w", what, c.Program.Product, err)
+	}
+	return nil
 }
 
 // client follows no proxy, and keeps enough connections for callers that load data in parallel.
@@ -243,21 +225,12 @@ var client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64, Di
 // Call makes a request that must have the status 200. A result of type *[]byte gets the body as it is, and any other
 // but nil gets its JSON.
 func (p *Process) Call(ctx context.Context, method, path string, body []byte, result any) error {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+p.HTTP+path, bytes.NewReader(body))
+	status, _, text, err := agentproc.Ask(ctx, client, method, "http://"+p.HTTP+path, nil, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	response, err := client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		return err
-	}
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s %s: status %d: %.200s", method, path, response.StatusCode, bytes.TrimSpace(text))
+	if status != http.StatusOK {
+		return fmt.Errorf("%s %s: status %d: %.200s", method, path, status, bytes.TrimSpace(text))
 	}
 	switch result := result.(type) {
 	case nil:

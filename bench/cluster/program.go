@@ -2,13 +2,14 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"concord/internal/agentproc"
 )
 
 // The products that a Program can be.
@@ -52,7 +53,7 @@ func Open(ctx context.Context, product, path string) (Program, error) {
 
 // Build builds Concord from the tree at root. Its version is the commit.
 func Build(ctx context.Context, root, to string) (Program, error) {
-	if _, err := Output(ctx, "go", "-C", root, "build", "-o", to, "./cmd/node"); err != nil {
+	if err := agentproc.Build(ctx, root, to); err != nil {
 		return Program{}, err
 	}
 	commit, err := Output(ctx, "git", "-C", root, "describe", "--always", "--dirty")
@@ -63,16 +64,7 @@ func Build(ctx context.Context, root, to string) (Program, error) {
 }
 
 // Output runs a command. An error includes what it complained of.
-func Output(ctx context.Context, name string, args ...string) (string, error) {
-	var complaint bytes.Buffer
-	c := exec.CommandContext(ctx, name, args...)
-	c.Stderr, c.WaitDelay = &complaint, time.Second
-	text, err := c.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w: %s", strings.Join(c.Args, " "), err, bytes.TrimSpace(complaint.Bytes()))
-	}
-	return strings.TrimSpace(string(text)), nil
-}
+var Output = agentproc.Output
 
 // lacksGRPCTLS tells that the program refuses ports.grpc_tls, which Consul has since 1.14.
 func (p Program) lacksGRPCTLS() bool {
