@@ -41,7 +41,7 @@ func tame(t *testing.T) *test {
 		run.workload.targets[0].http.CloseIdleConnections() // otherwise the agent gives them some time
 		_ = p.Close()                                       // an attacker may hold a connection for longer than the agent waits
 	})
-	s.cmd = &exec.Cmd{Process: &os.Process{Pid: os.Getpid()}}
+	s.Cmd = &exec.Cmd{Process: &os.Process{Pid: os.Getpid()}}
 	return run
 }
 

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"time"
 
+	"concord/internal/agentproc"
 	"concord/internal/sleep"
 )
 
@@ -99,18 +99,9 @@ func (t *test) configured(ctx context.Context, at target) error {
 func (t *target) ask(ctx context.Context, method, path, body string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, t.url(path), strings.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	resp, err := t.http.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s %s at %s: status %d: %s", method, path, t.name, resp.StatusCode, text)
+	status, _, text, err := agentproc.Ask(ctx, t.http, method, t.url(path), nil, strings.NewReader(body))
+	if err == nil && status != http.StatusOK {
+		err = fmt.Errorf("%s %s at %s: status %d: %s", method, path, t.name, status, text)
 	}
 	return text, err
 }

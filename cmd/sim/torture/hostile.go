@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -81,7 +80,7 @@ func (a *attacker) fill(ctx context.Context) {
 }
 
 func (a *attacker) ask(ctx context.Context, s *server, method, path, body string) ([]byte, error) {
-	return (&target{name: s.name, url: s.url, http: a.http}).ask(ctx, method, path, body)
+	return (&target{name: s.Name, url: s.url, http: a.http}).ask(ctx, method, path, body)
 }
 
 // hold opens connections, sends the same over each, and keeps them open in silence.
@@ -101,15 +100,15 @@ func (a *attacker) hold(ctx context.Context, addr, text string) {
 	}
 }
 
-func (s *server) httpAddr() string { return fmt.Sprintf("%s:%d", s.place.client, s.place.http) }
+func (s *server) httpAddr() string { return fmt.Sprintf("%s:%d", s.place.client, s.place.HTTP) }
 
 // tcpAddrs are all addresses at which the server takes connections.
 func (s *server) tcpAddrs() []string {
-	return []string{s.httpAddr(), fmt.Sprintf("%s:%d", s.place.client, s.place.dns), rpcAddr(s)}
+	return []string{s.httpAddr(), fmt.Sprintf("%s:%d", s.place.client, s.place.DNS), rpcAddr(s)}
 }
 
 func (s *server) gossipAddr() netip.AddrPort {
-	return netip.AddrPortFrom(netip.MustParseAddr(s.place.bind), uint16(s.place.lan))
+	return netip.AddrPortFrom(netip.MustParseAddr(s.place.bind), uint16(s.place.LAN))
 }
 
 func (a *attacker) dontRead(ctx context.Context, s *server, _ *prng.Rand) {
@@ -139,7 +138,7 @@ func (a *attacker) impostor(ctx context.Context, s *server, r *prng.Rand) {
 	a.hold(ctx, to, string(hello))
 }
 
-func rpcAddr(s *server) string { return fmt.Sprintf("%s:%d", s.place.bind, s.place.rpc) }
+func rpcAddr(s *server) string { return fmt.Sprintf("%s:%d", s.place.bind, s.place.RPC) }
 
 func (a *attacker) noise(ctx context.Context, s *server, r *prng.Rand) {
 	for _, addr := range s.tcpAddrs() {
@@ -156,7 +155,7 @@ func (a *attacker) costlyFilters(ctx context.Context, s *server, _ *prng.Rand) {
 }
 
 func (a *attacker) datagrams(_ context.Context, s *server, r *prng.Rand) {
-	for _, addr := range []string{s.gossipAddr().String(), fmt.Sprintf("%s:%d", s.place.client, s.place.dns)} {
+	for _, addr := range []string{s.gossipAddr().String(), fmt.Sprintf("%s:%d", s.place.client, s.place.DNS)} {
 		if c, err := net.Dial("udp", addr); err == nil {
 			for range 20 {
 				c.Write(random(r, 1+r.IntN(600)))
@@ -236,7 +235,7 @@ func (t *test) harm() error {
 	var found []error
 	var invented []string
 	for _, n := range nodes {
-		if n.Node != external && !slices.ContainsFunc(t.servers, func(s *server) bool { return s.name == n.Node }) {
+		if n.Node != external && !slices.ContainsFunc(t.servers, func(s *server) bool { return s.Name == n.Node }) {
 			invented = append(invented, n.Node)
 		}
 	}
@@ -244,30 +243,16 @@ func (t *test) harm() error {
 		found = append(found, fmt.Errorf("the catalog has %d nodes that do not exist, such as %s", len(invented), invented[0]))
 	}
 	for _, s := range t.servers {
-		peak, err := s.peakMemory()
+		peak, err := s.KiB("VmHWM")
 		log, err2 := s.lines.file.Stat()
 		if err := errors.Join(err, err2); err != nil {
-			return err
+			return fmt.Errorf("read the peak memory and the log of %s: %w", s.Name, err)
 		}
-		fmt.Printf("%s: at most %d MiB of memory, %d KiB of log\n", s.name, peak>>20, log.Size()>>10)
-		if peak > maxMemory || log.Size() > maxLog {
-			found = append(found, fmt.Errorf("%s took %d MiB of memory (most: %d) and wrote %d KiB of log (most: %d)", s.name,
-				peak>>20, maxMemory>>20, log.Size()>>10, maxLog>>10))
+		fmt.Printf("%s: at most %d MiB of memory, %d KiB of log\n", s.Name, peak>>10, log.Size()>>10)
+		if peak<<10 > maxMemory || log.Size() > maxLog {
+			found = append(found, fmt.Errorf("%s took %d MiB of memory (most: %d) and wrote %d KiB of log (most: %d)", s.Name,
+				peak>>10, maxMemory>>20, log.Size()>>10, maxLog>>10))
 		}
 	}
 	return errors.Join(found...)
-}
-
-// peakMemory is the most that the process had in memory so far, in bytes.
-func (s *server) peakMemory() (int64, error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(string(status), "VmHWM:")
-	var kib int64
-	if _, err := fmt.Sscan(rest, &kib); err != nil {
-		return 0, fmt.Errorf("read the peak memory of %s: %w", s.name, err)
-	}
-	return kib << 10, nil
 }

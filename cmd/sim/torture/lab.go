@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"concord/cmd/sim/torture/netlab"
+	"concord/internal/agentproc"
 	"concord/internal/prng"
 	"concord/internal/sleep"
 	lin "concord/linearizability"
@@ -86,14 +86,11 @@ func (l *lab) addAgents(servers, clients int) {
 func (l *lab) addAgent(name string, address netip.Addr) *agent {
 	host, err := l.net.AddHost(address)
 	l.must(err)
-	dir := filepath.Join(l.dir, name)
-	l.must(os.MkdirAll(dir, 0o755))
-	log, err := os.Create(filepath.Join(dir, "log"))
+	at := place{client: "127.0.0.1", Ports: agentproc.Ports{HTTP: 8500}}
+	s, err := prepareServer(name, filepath.Join(l.dir, name), at, l.program, l.watch)
 	l.must(err)
-	a := &agent{lab: l, host: host, address: address}
-	a.server = &server{name: name, dir: dir, ended: map[*exec.Cmd]bool{}, place: place{client: "127.0.0.1", http: 8500},
-		lines: &lines{server: name, file: log, watch: l.watch}}
-	a.args = []string{l.program.Path, "agent", "-config-file", filepath.Join(dir, "agent.json")}
+	s.Enter = host.Do
+	a := &agent{server: s, lab: l, host: host, address: address}
 	a.config = map[string]any{"node_name": name, "data_dir": a.data(), "disable_update_check": true}
 	a.http = &http.Client{Transport: &http.Transport{DialContext: host.Dial, MaxIdleConnsPerHost: 16}}
 	a.api = target{name: name, url: a.url, http: a.http, watch: l.watch}
@@ -143,7 +140,7 @@ func (l *lab) start(agents ...*agent) {
 		a.boot()
 	}
 	for _, a := range agents {
-		l.await(a.name+" writes", a.writes)
+		l.await(a.Name+" writes", a.writes)
 	}
 }
 
@@ -157,7 +154,7 @@ func (l *lab) whole() bool {
 
 func (l *lab) leader() (leader *agent) {
 	l.await("a server logs that it leads", func() bool {
-		i := slices.IndexFunc(l.servers, func(a *agent) bool { return a.name == l.watch.leading() })
+		i := slices.IndexFunc(l.servers, func(a *agent) bool { return a.Name == l.watch.leading() })
 		leader = l.servers[max(0, i)]
 		return i >= 0
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/miekg/dns"
 
 	"concord/cmd/sim/torture/netlab"
+	"concord/internal/agentproc"
 )
 
 // agent is a server or client agent of a lab. Its clients run on its host, so no fault parts them from it.
@@ -31,7 +32,7 @@ type agent struct {
 // clientTimeout is how long an impatient client waits. Patroni waits 3.3 s.
 const clientTimeout = 3 * time.Second
 
-func (a *agent) data() string { return filepath.Join(a.dir, "data") }
+func (a *agent) data() string { return filepath.Join(a.Dir, "data") }
 
 // set changes the configuration of the next start.
 func (a *agent) set(key string, value any) *agent {
@@ -49,14 +50,14 @@ func (a *agent) joins(others ...*agent) *agent {
 
 // spawn starts the process.
 func (a *agent) spawn() {
-	a.lab.must(writeJSON(filepath.Join(a.dir, "agent.json"), a.set("bind_addr", a.address).config))
-	a.lab.must(a.host.Do(a.start))
+	a.lab.must(agentproc.WriteJSON(a.configFile(), a.set("bind_addr", a.address).config))
+	a.lab.must(a.start())
 }
 
 // boot starts the process, and waits until it serves HTTP.
 func (a *agent) boot() {
 	a.spawn()
-	a.lab.await(a.name+" serves HTTP", func() bool { return a.aliveMembers() > 0 })
+	a.lab.await(a.Name+" serves HTTP", func() bool { return a.aliveMembers() > 0 })
 }
 
 // response is what an agent answered. The status is 0 if it did not in time.
@@ -100,7 +101,7 @@ func (a *agent) call(method, path, body string, timeout time.Duration) response 
 func (a *agent) must(method, path, body string) response {
 	r := a.call(method, path, body, 30*time.Second)
 	if r.status != http.StatusOK {
-		a.lab.must(fmt.Errorf("%s %s at %s: status %d: %.200s", method, path, a.name, r.status, r.body))
+		a.lab.must(fmt.Errorf("%s %s at %s: status %d: %.200s", method, path, a.Name, r.status, r.body))
 	}
 	return r
 }
@@ -136,7 +137,7 @@ func (a *agent) aliveMembers() (alive int) {
 // healthOf is the status of a node's serfHealth, or "".
 func (a *agent) healthOf(node *agent) string {
 	var checks []struct{ CheckID, Status string }
-	a.get("/v1/health/node/"+node.name, &checks)
+	a.get("/v1/health/node/"+node.Name, &checks)
 	for _, c := range checks {
 		if c.CheckID == "serfHealth" {
 			return c.Status

@@ -22,7 +22,7 @@ func (w *writer) run(ctx context.Context) {
 	now := w.at.lab.watch.now
 	w.times = append(w.times, now())
 	for n := 0; sleep.For(ctx, 100*time.Millisecond); n++ {
-		key := fmt.Sprintf("once/%s/%d", w.at.name, n)
+		key := fmt.Sprintf("once/%s/%d", w.at.Name, n)
 		switch w.at.call("PUT", "/v1/kv/"+key+"?cas=0", "", clientTimeout).body {
 		case "false": // nobody else writes this key, so the write has met its own first copy
 			w.twice++
@@ -60,7 +60,7 @@ func (l *lab) meanwhile(jobs ...func(context.Context)) (stop func()) {
 // lostAt counts the acknowledged keys that an agent's cluster lacks.
 func (l *lab) lostAt(a *agent, writers []*writer) (lost int) {
 	var keys []string
-	l.await(a.name+" lists the keys", func() bool { return a.get("/v1/kv/?keys&consistent", &keys) })
+	l.await(a.Name+" lists the keys", func() bool { return a.get("/v1/kv/?keys&consistent", &keys) })
 	slices.Sort(keys)
 	for _, w := range writers {
 		for _, key := range w.keys {
@@ -98,7 +98,7 @@ func (l *lab) endure(lasts time.Duration, fault func()) (gaps []float64, electio
 	for _, w := range writers {
 		gaps = append(gaps, longestGap(w.times).Seconds())
 		if w.twice > 0 {
-			l.violations = append(l.violations, fmt.Errorf("%d writes at %s were applied twice", w.twice, w.at.name))
+			l.violations = append(l.violations, fmt.Errorf("%d writes at %s were applied twice", w.twice, w.at.Name))
 		}
 	}
 	return gaps, elections

@@ -100,7 +100,7 @@ func (n *nemesis) any() *server { return n.servers[n.rng.IntN(len(n.servers))] }
 func (n *nemesis) leader() *server {
 	name, other := n.watch.leading(), n.any() // always drawn, so that a seed gives all programs the same faults
 	for _, s := range n.servers {
-		if s.name == name {
+		if s.Name == name {
 			return s
 		}
 	}
@@ -136,12 +136,12 @@ func (n *nemesis) restart(victims ...*server) (string, error) {
 	return "restart of " + names(victims), nil
 }
 
-func pauses(s *server) string { return s.name + " paused" }
+func pauses(s *server) string { return s.Name + " paused" }
 
 func (n *nemesis) pause(victims ...*server) string {
 	for _, s := range victims {
 		s.pause()
-		n.watch.begin(pauses(s), lin.Span{Lane: s.name, Kind: "paused", Text: "paused"})
+		n.watch.begin(pauses(s), lin.Span{Lane: s.Name, Kind: "paused", Text: "paused"})
 	}
 	return "SIGSTOP of " + names(victims)
 }
@@ -176,7 +176,7 @@ func (n *nemesis) flap() (string, error) {
 func names(servers []*server) string {
 	var out []string
 	for _, s := range servers {
-		out = append(out, s.name)
+		out = append(out, s.Name)
 	}
 	return strings.Join(out, ", ")
 }

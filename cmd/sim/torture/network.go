@@ -1,22 +1,20 @@
 package torture
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os/exec"
 	"syscall"
 
-	"concord/internal/freeport"
+	"concord/internal/agentproc"
 )
 
 // place is a server's place in the network.
 type place struct {
-	bind   string // address to the other servers
-	client string // address to the clients
-	http   int
-	dns    int
-	rpc    int
-	lan    int
+	agentproc.Ports
+	bind   string   // address to the other servers
+	client string   // address to the clients
 	enter  []string // command that runs another in the server's network namespace
 }
 
@@ -41,14 +39,11 @@ func (n *network) isolated() bool { return len(n.holders) > 0 }
 func onLoopback(servers int) (*network, error) {
 	n := &network{}
 	for range servers {
-		p := place{bind: "127.0.0.1", client: "127.0.0.1"}
-		for _, port := range []*int{&p.http, &p.dns, &p.rpc, &p.lan} {
-			var err error
-			if *port, err = freeport.Find(); err != nil {
-				return nil, err
-			}
+		ports, err := agentproc.FreePorts()
+		if err != nil {
+			return nil, err
 		}
-		n.places = append(n.places, p)
+		n.places = append(n.places, place{Ports: ports, bind: "127.0.0.1", client: "127.0.0.1"})
 	}
 	return n, nil
 }
@@ -96,7 +91,8 @@ func (n *network) addNamespace(i int) (place, error) {
 	n.holders = append(n.holders, holder)
 	pid := fmt.Sprint(holder.Process.Pid)
 	inside := []string{"nsenter", "-t", pid, "-n", "--"}
-	p := place{bind: fmt.Sprintf("10.77.0.%d", 11+i), client: fmt.Sprintf("10.78.0.%d", 11+i), http: 8500, dns: 8600, rpc: 8300, lan: 8301, enter: inside}
+	p := place{bind: fmt.Sprintf("10.77.0.%d", 11+i), client: fmt.Sprintf("10.78.0.%d", 11+i), enter: inside,
+		Ports: agentproc.Ports{HTTP: 8500, DNS: 8600, RPC: 8300, LAN: 8301, WAN: -1}}
 	for _, side := range []struct{ outer, inner, bridge, addr string }{
 		{port(i), "eth0", bridge, p.bind},
 		{fmt.Sprintf("c%d", i), "eth1", clientsSide, p.client},
@@ -147,8 +143,6 @@ func (n *network) close() {
 func ip(args ...string) error { return run(append([]string{"ip"}, args...)) }
 
 func run(args []string) error {
-	if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%v: %w: %s", args, err, out)
-	}
-	return nil
+	_, err := agentproc.Output(context.Background(), args[0], args[1:]...)
+	return err
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"concord/internal/agentproc"
 )
 
 // ours is the word of -program for this checkout's server.
@@ -70,7 +72,7 @@ func build() (path string, clean func(), err error) {
 	}
 	fmt.Println("building the server; the first time this takes minutes")
 	path = filepath.Join(dir, "node")
-	if err := run([]string{"go", "build", "-o", path, "concord/cmd/node"}); err != nil {
+	if err := agentproc.Build(context.Background(), ".", path); err != nil {
 		os.RemoveAll(dir)
 		return "", func() {}, fmt.Errorf("build the server: %w", err)
 	}
@@ -81,10 +83,7 @@ func build() (path string, clean func(), err error) {
 func (p program) ask(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, p.Path, args...)
-	cmd.WaitDelay = time.Second
-	out, err := cmd.Output()
-	return string(out), err
+	return agentproc.Output(ctx, p.Path, args...)
 }
 
 // version is the first line of what the program says about itself.

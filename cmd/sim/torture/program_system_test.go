@@ -4,7 +4,6 @@ package torture
 
 import (
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
@@ -19,8 +18,6 @@ func TestConsul(t *testing.T) {
 	}
 	path := need.Program(t, "consul")
 	t.Parallel()
-	runtime.LockOSThread() // see options.run
-	defer runtime.UnlockOSThread()
 	n, err := onLoopback(1)
 	require.NoError(t, err)
 	o := options{servers: 1, clients: 2, duration: 400 * time.Millisecond, parent: t.TempDir()}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -70,8 +69,6 @@ func TestUndecidedIsNoAccusation(t *testing.T) {
 // Each program gets its run and its report, even after one that failed.
 func TestSeveralPrograms(t *testing.T) {
 	t.Parallel()
-	runtime.LockOSThread() // see options.run
-	defer runtime.UnlockOSThread()
 	dir := t.TempDir()
 	o := options{servers: 1, clients: 1, duration: time.Minute, parent: t.TempDir(), html: filepath.Join(dir, "r.html"),
 		programs: []string{"false", "false"}, hostile: true}

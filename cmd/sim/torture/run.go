@@ -46,7 +46,7 @@ func newTest(o options, dir string, p program, n *network) (*test, error) {
 		}
 		t.servers = append(t.servers, s)
 		transport := &http.Transport{MaxIdleConnsPerHost: o.clients, DisableCompression: true}
-		t.workload.targets = append(t.workload.targets, target{name: s.name, url: s.url, http: &http.Client{Transport: transport}, watch: t.watch})
+		t.workload.targets = append(t.workload.targets, target{name: s.Name, url: s.url, http: &http.Client{Transport: transport}, watch: t.watch})
 	}
 	t.nemesis = &nemesis{servers: t.servers, network: n, watch: t.watch, tally: t.tally, rng: t.rng.Fork("nemesis")}
 	return t, nil
@@ -103,7 +103,7 @@ func (t *test) interruptible() (context.Context, context.CancelFunc) {
 		select {
 		case <-signals:
 			fmt.Println("data and logs:", t.dir)
-			os.Exit(exitUsage) // the kernel ends the servers with this process (see server.start)
+			os.Exit(exitUsage) // the kernel ends the servers with this process (see package agentproc)
 		case <-over:
 		}
 	}()

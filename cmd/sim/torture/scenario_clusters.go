@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"concord/internal/agentproc"
 )
 
 func afterRecovery(l *lab) {
@@ -16,7 +18,7 @@ func afterRecovery(l *lab) {
 	}
 	id, err := os.ReadFile(filepath.Join(survivor.data(), "node-id"))
 	l.must(err)
-	l.must(writeJSON(filepath.Join(survivor.data(), "raft", "peers.json"), []map[string]string{
+	l.must(agentproc.WriteJSON(filepath.Join(survivor.data(), "raft", "peers.json"), []map[string]string{
 		{"id": strings.TrimSpace(string(id)), "address": survivor.address.String() + ":8300"}}))
 	l.start(survivor)
 	survivor.must("PUT", "/v1/kv/recovered", "1")
@@ -24,7 +26,7 @@ func afterRecovery(l *lab) {
 	writers, stop := l.write(l.agents...)
 	for _, s := range lost {
 		s.spawn()
-		s.mayStop()
+		s.mayEnd.Store(true)
 	}
 	l.sleep(15 * time.Second)
 	c.kill()

@@ -83,7 +83,7 @@ func readWhileBehind(l *lab) {
 	l.await("the follower knows the leader and all members", func() bool { return f.hasLeader() && f.aliveMembers() == 3 })
 	l.sleep(time.Second)
 	if f.applied() >= goal {
-		l.must(fmt.Errorf("%s has caught up before the read", f.name))
+		l.must(fmt.Errorf("%s has caught up before the read", f.Name))
 	}
 	var plain, consistent response
 	l.meanwhile(

@@ -84,7 +84,7 @@ func TestAnInterruptLeavesNothingBehind(t *testing.T) {
 		s := l.servers[0]
 		s.args = []string{"sleep", "600"}
 		s.spawn()
-		pid = s.cmd.Process.Pid
+		pid = s.Cmd.Process.Pid
 		interrupt()
 		l.await("the end of time", func() bool { return false })
 	}}}, 1, o.parent)

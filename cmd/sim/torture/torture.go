@@ -161,7 +161,7 @@ func (o options) run() (int, error) {
 	if o.net.on {
 		return o.runNetwork(os.Stdout)
 	}
-	// Servers end with the thread that started them (see server.start), so this thread must not end before.
+	// The processes that hold namespaces end with the thread that started them, so this thread must not end before.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if inside := os.Getenv(insideVar); inside != "" {

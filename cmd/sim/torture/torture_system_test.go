@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -25,8 +24,6 @@ func TestMain(m *testing.M) {
 
 func tortured(t *testing.T, path string, duration time.Duration) (code int, report string) {
 	t.Helper()
-	runtime.LockOSThread() // see options.run
-	defer runtime.UnlockOSThread()
 	parent := t.TempDir()
 	o := options{servers: 3, clients: 4, duration: duration, seed: 7, parent: parent,
 		html: filepath.Join(t.TempDir(), "report.html")}
@@ -63,8 +60,6 @@ func TestACrash(t *testing.T) {
 // The nemesis pauses processes and ends them. Only one that ends by itself has crashed.
 func TestProcesses(t *testing.T) {
 	t.Parallel()
-	runtime.LockOSThread() // see server.start
-	defer runtime.UnlockOSThread()
 	n, err := onLoopback(1)
 	require.NoError(t, err)
 	w := newWatch()
@@ -74,7 +69,7 @@ func TestProcesses(t *testing.T) {
 	s.args = []string{"sleep", "1000"}
 	for _, end := range []func(){s.kill, s.terminate} {
 		require.NoError(t, s.start())
-		pid := s.cmd.Process.Pid
+		pid := s.Cmd.Process.Pid
 		group, err := syscall.Getpgid(pid)
 		require.NoError(t, err)
 		require.Equal(t, pid, group, "an interrupt at the terminal is for the torturer only")
@@ -86,7 +81,7 @@ func TestProcesses(t *testing.T) {
 		}
 		require.Eventually(t, func() bool { return stat() == "T" }, 10*time.Second, time.Millisecond)
 		end()
-		<-s.exited
+		<-s.Exited
 	}
 	_, crashes, _ := w.result()
 	require.Empty(t, crashes)
