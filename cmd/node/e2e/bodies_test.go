@@ -5,6 +5,8 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +17,25 @@ import (
 
 	"concord/internal/testcluster"
 )
+
+const managementToken = "0f000000-0000-4000-8000-00000000000f"
+
+func withToken(a *testcluster.Agent, token, method, path, body string) (int, string, error) {
+	req, err := http.NewRequest(method, "http://"+a.HTTPAddr()+path, strings.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	if token != "" {
+		req.Header.Set("X-Consul-Token", token)
+	}
+	resp, err := (&http.Client{Timeout: testcluster.Patience}).Do(req)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	out, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(out), err
+}
 
 // hostileBodies are the deepest and the most expensive bodies of a size.
 func hostileBodies(size int) map[string]string {

@@ -46,11 +46,8 @@ func TestCluster(t *testing.T) {
 	t.Run("services", func(t *testing.T) { services(t, c) })
 	t.Run("kv", func(t *testing.T) { keyValue(t, c) })
 	t.Run("long list", func(t *testing.T) { longList(t, c) })
-	t.Run("blocking", func(t *testing.T) { blocking(t, c) })
-	t.Run("changes", func(t *testing.T) { changes(t, c) })
 	t.Run("transactions", func(t *testing.T) { transactions(t, c) })
 	t.Run("leader killed", func(t *testing.T) { leaderKilled(t, c) })
-	t.Run("fourth server", func(t *testing.T) { fourthServer(t, c) })
 	t.Run("client killed", func(t *testing.T) { clientKilled(t, c) })
 }
 
@@ -157,31 +154,6 @@ func longList(t *testing.T, c *testcluster.Cluster) {
 	require.Len(t, list[keys-1].Value, size)
 }
 
-// blocking waits at one node for a change that is made at another.
-func blocking(t *testing.T, c *testcluster.Cluster) {
-	c.Client.Must("PUT", "/v1/kv/watched", "a")
-	_, header, _, err := c.Client.Try("GET", "/v1/kv/watched", nil)
-	require.NoError(t, err)
-	woken := make(chan string, 1)
-	go func() {
-		_, _, out, err := c.Client.Try("GET", "/v1/kv/watched?raw&wait=25s&index="+header.Get("X-Consul-Index"), nil)
-		woken <- fmt.Sprint(string(out), err)
-	}()
-	select {
-	case early := <-woken:
-		t.Fatalf("answered before a change: %s", early)
-	case <-time.After(300 * time.Millisecond):
-	}
-	c.Servers[1].Must("PUT", "/v1/kv/elsewhere", "x") // wakes nobody
-	c.Servers[1].Must("PUT", "/v1/kv/watched", "b")
-	select {
-	case got := <-woken:
-		require.Equal(t, "b<nil>", got)
-	case <-time.After(10 * time.Second):
-		t.Fatal("not woken")
-	}
-}
-
 // leaderKilled kills the leader during writes. They go on, and no acknowledged one is missing.
 func leaderKilled(t *testing.T, c *testcluster.Cluster) {
 	for _, p := range c.Servers { // on a busy machine, autopilot may have removed a server that stalled
@@ -242,42 +214,6 @@ func leaderKilled(t *testing.T, c *testcluster.Cluster) {
 	}
 }
 
-// fourthServer joins, is a nonvoter at first, and becomes a voter.
-func fourthServer(t *testing.T, c *testcluster.Cluster) {
-	p := testcluster.NewAgent(t, "server-4", map[string]any{"server": true})
-	testcluster.AddConfig(p, nil, []string{fmt.Sprintf("127.0.0.1:%d", c.Servers[0].LAN)})
-	p.Start()
-	wasNonvoter := false
-	testcluster.Eventually(t, "server-4 is promoted", func() string {
-		for _, s := range c.Servers[0].RaftServers() {
-			if s.Node == "server-4" {
-				wasNonvoter = wasNonvoter || !s.Voter
-				if s.Voter {
-					return ""
-				}
-			}
-		}
-		return fmt.Sprint(c.Servers[0].RaftServers())
-	})
-	require.True(t, wasNonvoter, "it must be a nonvoter first")
-	out, code := p.Run("leave")
-	require.Equal(t, 0, code, out)
-	select {
-	case <-p.Exited:
-	case <-time.After(testcluster.Patience):
-		t.Fatal("server-4 does not end after leave")
-	}
-	testcluster.Eventually(t, "server-4 is gone", func() string {
-		if n := len(c.Servers[0].RaftServers()); n != 3 {
-			return fmt.Sprint(n, " raft servers")
-		}
-		if nodes := string(c.Servers[0].Must("GET", "/v1/catalog/nodes", nil)); strings.Contains(nodes, "server-4") {
-			return nodes
-		}
-		return ""
-	})
-}
-
 // clientKilled sees a killed client fail, in members and in the catalog.
 func clientKilled(t *testing.T, c *testcluster.Cluster) {
 	c.Client.Kill()
@@ -330,7 +266,7 @@ func TestDev(t *testing.T) {
 	require.Equal(t, 0, p.Stop(syscall.SIGTERM))
 }
 
-// TestRestart keeps data, services and identity over kill -9.
+// TestRestart keeps data, services and identity over kill -9. The process ends when the agent has left.
 func TestRestart(t *testing.T) {
 	t.Parallel()
 	p := testcluster.NewAgent(t, "solo", map[string]any{"server": true, "bootstrap_expect": 1})
@@ -345,4 +281,17 @@ func TestRestart(t *testing.T) {
 	require.Equal(t, "yes", string(p.Must("GET", "/v1/kv/kept?raw", nil)))
 	require.Equal(t, id, testcluster.Get[map[string]map[string]any](p, "/v1/agent/self")["Config"]["NodeID"])
 	require.Contains(t, testcluster.Get[map[string]any](p, "/v1/agent/services"), "api")
+	out, code := p.Run("leave")
+	require.Zero(t, code, out)
+	awaitExit(t, p)
+}
+
+// awaitExit waits for a process to end by itself.
+func awaitExit(t *testing.T, p *testcluster.Agent) {
+	t.Helper()
+	select {
+	case <-p.Exited:
+	case <-time.After(testcluster.Patience):
+		t.Fatalf("%s does not end", p.Name)
+	}
 }

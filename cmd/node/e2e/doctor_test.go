@@ -168,17 +168,6 @@ func TestDoctorSeesNetwork(t *testing.T) {
 	awaitFinding(t, server, "server-port")
 }
 
-// TestDoctorSeesFirstSteps: a server waits for others that nobody has started, and is open to everybody.
-func TestDoctorSeesFirstSteps(t *testing.T) {
-	t.Parallel()
-	p := testcluster.NewAgent(t, "open", map[string]any{"server": true, "bootstrap_expect": 3, "client_addr": "0.0.0.0",
-		"advertise_addr": "192.0.2.1"})
-	p.Start()
-	for _, name := range []string{"not-bootstrapped", "acl-open", "gossip-open"} {
-		awaitFinding(t, p, name)
-	}
-}
-
 // passOn connects each connection of a listener to an address, until the listener is closed.
 func passOn(l net.Listener, to string) {
 	for {

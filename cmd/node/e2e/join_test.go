@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"net"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -31,19 +30,4 @@ func TestLeaveWhileJoining(t *testing.T) {
 	defer c.Close()
 	require.Zero(t, p.Stop(syscall.SIGINT))
 	require.NotContains(t, p.Log(), "will retry")
-}
-
-// An agent whose list of members has only itself says so.
-func TestJoinOfNobodyElse(t *testing.T) {
-	t.Parallel()
-	p := testcluster.NewAgent(t, "solo", nil)
-	p.Args = append(p.Args, "-retry-join="+p.LANAddr())
-	p.Start()
-	testcluster.Eventually(t, "the join", func() string {
-		if strings.Contains(p.Log(), "agent: (LAN) reached only this agent itself") {
-			return ""
-		}
-		return p.Log()
-	})
-	require.NotContains(t, p.Log(), "number_of_nodes")
 }

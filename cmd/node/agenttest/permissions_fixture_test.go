@@ -1,6 +1,4 @@
-//go:build system
-
-package e2e
+package agenttest
 
 import (
 	"crypto/ecdsa"
@@ -10,37 +8,29 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strconv"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/stretchr/testify/require"
-
-	"concord/internal/testcluster"
 )
 
-// newRouteFixture fills the production fixture. role is the agent of dc1 to call: "server" or "client".
-func newRouteFixture(t *testing.T, role string) *routeFixture {
-	metrics := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, "some metrics")
-	}))
-	t.Cleanup(metrics.Close)
-	p := testcluster.StartProduction(t, testcluster.ProductionOptions{Config: map[string]any{
-		"encrypt": "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=", "acl": map[string]any{"enable_key_list_policy": true},
-		"ui_config": map[string]any{"metrics_proxy": map[string]any{"base_url": metrics.URL}}}})
-	server := p.Primary.Servers[0]
-	agents := map[string]*testcluster.Agent{"server": server, "client": p.Primary.Client, "secondary": p.Secondary.Client}
-	f := &routeFixture{t: t, agent: agents[role], others: agents, tokens: map[string]string{}}
-	f.values = map[string]string{"agent": f.agent.Name, "gossip": server.LANAddr(),
-		"invitation": p.Peer.PeeringToken("again")}
-	p.Peer.Servers[0].Must("PUT", "/v1/catalog/register", `{"Node":"n","Address":"127.0.0.9","Service":{"Service":"far"}}`)
-	p.Peer.Servers[0].Must("PUT", "/v1/config",
+// newRouteFixture fills a production-like federation. role is the agent of dc1 to call: "server" or "client".
+func newRouteFixture(w *World, role string) *routeFixture {
+	metrics := serveHTTP(w, func(out http.ResponseWriter, _ *http.Request) { fmt.Fprint(out, "some metrics") })
+	p := startProduction(w, fmt.Sprintf(`encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="
+		acl { enable_key_list_policy = true }, ui_config { metrics_proxy { base_url = %q } }`, metrics))
+	server, partner := p.primary.Servers[0], p.peer.Servers[0]
+	agents := map[string]*Agent{"server": server, "client": p.primary.Clients[0], "secondary": p.secondary.Clients[0]}
+	f := &routeFixture{w: w, agent: agents[role], others: agents, tokens: map[string]string{}}
+	f.values = map[string]string{"agent": f.agent.Name, "gossip": server.lanAddr(),
+		"invitation": partner.peeringToken("again")}
+	partner.Put("/v1/catalog/register", `{"Node":"n","Address":"127.0.0.9","Service":{"Service":"far"}}`)
+	partner.Put("/v1/config",
 		`{"Kind":"exported-services","Name":"default","Services":[{"Name":"far","Consumers":[{"Peer":"dc1"}]}]}`)
-	f.values["publicKey"], f.values["jwt"] = signedJWT(t)
-	f.values["domain"] = testcluster.Get[struct{ TrustDomain string }](f.agent, "/v1/connect/ca/roots").TrustDomain
+	f.values["publicKey"], f.values["jwt"] = signedJWT(w)
+	f.values["domain"] = get[struct{ TrustDomain string }](f.agent, "/v1/connect/ca/roots").TrustDomain
 	for _, prefix := range []string{"out-", "in-"} {
 		for _, r := range routeRecords {
 			if f.manage(strings.ReplaceAll(r.request, "%", prefix)); r.name != "" {
@@ -91,16 +81,16 @@ var sharedRouteRecords = []string{
 }
 
 // signedJWT returns a public key as a JSON string, and a token that it verifies.
-func signedJWT(t *testing.T) (publicKey, jwt string) {
+func signedJWT(w *World) (publicKey, jwt string) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	require.NoError(t, err)
+	require.NoError(w, err)
 	der, err := x509.MarshalPKIXPublicKey(key.Public())
-	require.NoError(t, err)
+	require.NoError(w, err)
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, nil)
-	require.NoError(t, err)
+	require.NoError(w, err)
 	signed, err := signer.Sign(fmt.Appendf(nil, `{"nbf":1,"exp":%d}`, time.Now().Add(time.Hour).Unix()))
-	require.NoError(t, err)
+	require.NoError(w, err)
 	jwt, err = signed.CompactSerialize()
-	require.NoError(t, err)
+	require.NoError(w, err)
 	return strconv.Quote(string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))), jwt
 }

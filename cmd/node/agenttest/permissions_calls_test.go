@@ -1,6 +1,4 @@
-//go:build system
-
-package e2e
+package agenttest
 
 import "slices"
 

@@ -1,6 +1,4 @@
-//go:build system
-
-package e2e
+package agenttest
 
 import (
 	"cmp"
@@ -18,8 +16,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"concord/internal/testcluster"
 )
 
 // routeCall is one way through a route. The tokens have their permissions for the names that begin with "in", and
@@ -93,37 +89,34 @@ func TestEveryDocumentedPermissionHasACall(t *testing.T) {
 // Each call works with exactly its documented permissions. If any one of them is a level lower, the call is refused, or
 // its response is filtered. A server resolves tokens itself and a client agent asks for them, so both are called.
 func TestDocumentedPermissionsAreSufficientAndNecessary(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts agents")
-	}
 	t.Parallel()
 	all := documentedRoutes(t)
 	for _, role := range []string{"server", "client"} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
-			f, weaker := newRouteFixture(t, role), 0
-			for _, c := range routeCalls {
-				_, needs := c.route(t, all)
-				f.tokensFor(c, needs)
-			}
-			f.await(fmt.Sprintf("GET /v1/acl/policy/name/p%d?dc=dc2", len(f.tokens)-1), "Rules")
-			for _, c := range routeCalls {
-				_, needs := c.route(t, all)
-				f.check(c, needs)
-				weaker += len(needs)
-			}
-			t.Logf("%d routes: %d calls with their permissions, %d with one less", len(all), len(routeCalls), weaker)
+			Run(t, func(w *World) {
+				f := newRouteFixture(w, role)
+				for _, c := range routeCalls {
+					_, needs := c.route(w.T, all)
+					f.tokensFor(c, needs)
+				}
+				f.await(fmt.Sprintf("GET /v1/acl/policy/name/p%d?dc=dc2", len(f.tokens)-1), "Rules")
+				for _, c := range routeCalls {
+					_, needs := c.route(w.T, all)
+					f.check(c, needs)
+				}
+			})
 		})
 	}
 }
 
 // routeFixture is a cluster with ACLs and a record of each kind.
 type routeFixture struct {
-	t      *testing.T
-	agent  *testcluster.Agent            // takes the requests
-	others map[string]*testcluster.Agent // by routeCall.at
-	values map[string]string             // of $NAME
-	tokens map[string]string             // secrets by their rules
+	w      *World
+	agent  *Agent            // takes the requests
+	others map[string]*Agent // by routeCall.at
+	values map[string]string // of $NAME
+	tokens map[string]string // secrets by their rules
 }
 
 // tokensFor returns a token with the permissions of a call, and for each of them one that has it a level lower.
@@ -137,7 +130,7 @@ func (f *routeFixture) tokensFor(c routeCall, needs []string) (exact string, wea
 func (f *routeFixture) check(c routeCall, needs []string) {
 	exact, weaker := f.tokensFor(c, needs)
 	if c.at != "" {
-		defer func(usual *testcluster.Agent) { f.agent = usual }(f.agent)
+		defer func(usual *Agent) { f.agent = usual }(f.agent)
 		f.agent = f.others[c.at]
 	}
 	if c.before != "" {
@@ -152,13 +145,13 @@ func (f *routeFixture) check(c routeCall, needs []string) {
 		refused := status == http.StatusForbidden ||
 			status == http.StatusConflict && strings.Contains(text, "Permission denied") // a transaction
 		filtered := (status == http.StatusOK || status == http.StatusNotFound) && !strings.Contains(text, shows)
-		assert.True(f.t, refused || filtered, "%s works with less than %s: %d %.300s", c.request, needs[i], status, text)
+		assert.True(f.w, refused || filtered, "%s works with less than %s: %d %.300s", c.request, needs[i], status, text)
 	}
 	status, text := f.send(exact, c.request, c.endless)
-	assert.True(f.t, status == cmp.Or(c.status, http.StatusOK) && strings.Contains(text, shows),
+	assert.True(f.w, status == cmp.Or(c.status, http.StatusOK) && strings.Contains(text, shows),
 		"%s fails with %s: %d %.300s", c.request, needs, status, text)
 	if slices.ContainsFunc(needs, isNamed) && !c.allNames {
-		assert.False(f.t, hiddenRecord.MatchString(text), "%s shows too much with %s: %.300s", c.request, needs, text)
+		assert.False(f.w, hiddenRecord.MatchString(text), "%s shows too much with %s: %.300s", c.request, needs, text)
 	}
 }
 
@@ -214,8 +207,8 @@ func (f *routeFixture) token(rules string) string {
 
 // manage makes a request with the management token, and keeps $id, $secret and $response.
 func (f *routeFixture) manage(request string) {
-	status, text := f.send(testcluster.ManagementToken, request, false)
-	require.Equal(f.t, http.StatusOK, status, "%s: %s", request, text)
+	status, text := f.send(RootToken, request, false)
+	require.Equal(f.w, http.StatusOK, status, "%s: %s", request, text)
 	f.keep(status, text)
 }
 
@@ -232,11 +225,9 @@ func (f *routeFixture) keep(status int, text string) {
 
 // await repeats a request with the management token until its response shows a text.
 func (f *routeFixture) await(request, shows string) {
-	testcluster.Eventually(f.t, request, func() string {
-		if status, text := f.send(testcluster.ManagementToken, request, false); !strings.Contains(text, shows) {
-			return fmt.Sprint(status, text)
-		}
-		return ""
+	f.w.await(fmt.Sprintf("%q in %s", shows, request), func() bool {
+		_, text := f.send(RootToken, request, false)
+		return strings.Contains(text, shows)
 	})
 }
 
@@ -245,26 +236,24 @@ func (f *routeFixture) expand(text string) string {
 		if name == "now" {
 			return time.Now().UTC().Format(time.RFC3339Nano)
 		}
-		require.NotEmpty(f.t, f.values[name], "$%s in %s", name, text)
+		require.NotEmpty(f.w, f.values[name], "$%s in %s", name, text)
 		return f.values[name]
 	})
 }
 
-var routeClient = &http.Client{Timeout: testcluster.Patience}
-
 func (f *routeFixture) send(token, request string, endless bool) (status int, text string) {
 	method, rest, _ := strings.Cut(request, " ")
 	path, body, _ := strings.Cut(rest, " ")
-	req, err := http.NewRequest(method, "http://"+f.agent.HTTPAddr()+f.expand(path), strings.NewReader(f.expand(body)))
-	require.NoError(f.t, err)
+	req, err := http.NewRequest(method, f.agent.URL(f.expand(path)), strings.NewReader(f.expand(body)))
+	require.NoError(f.w, err)
 	req.Header.Set("X-Consul-Token", token)
-	resp, err := routeClient.Do(req)
-	require.NoError(f.t, err, request)
+	resp, err := (&http.Client{Transport: f.agent.HTTP.Transport, Timeout: time.Minute}).Do(req)
+	require.NoError(f.w, err, request)
 	defer resp.Body.Close()
 	if endless {
 		return resp.StatusCode, ""
 	}
 	out, err := io.ReadAll(resp.Body)
-	require.NoError(f.t, err, request)
+	require.NoError(f.w, err, request)
 	return resp.StatusCode, string(out)
 }
