@@ -151,11 +151,12 @@ func TestAlerts(t *testing.T) {
 	few := bytes.Replace(hasty, []byte("log_entries > 1000000"), []byte("log_entries > 1000"), 1)
 	require.NotEqual(t, hasty, few)
 	require.NoError(t, os.WriteFile(file, few, 0o600))
+	program := next(t) // first, so that no agent runs while it compiles
 	limited, unheard := startLimited(t), startUnheard(t)
 	poor, faults := startPoor(t)
 	c := testcluster.StartDatacenter(t, "dc1", map[string]any{"telemetry": scraped})
 	c.Servers[0].Must("PUT", "/v1/operator/autopilot/configuration", `{"CleanupDeadServers": false}`)
-	older, secondary := startOlder(t, limited), startCutOff(t)
+	newer, secondary := startNewer(t, program, limited), startCutOff(t)
 	limited.Must("POST", "/v1/peering/token", map[string]any{"PeerName": "west", "ServerExternalAddresses": []string{"lb:1"}})
 	targets := func(agents ...*testcluster.Agent) string {
 		var list []string
@@ -170,7 +171,7 @@ rule_files: [%q]
 scrape_configs:
 - {job_name: concord, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
 - {job_name: others, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
-`, file, targets(c.Servers...), targets(limited, older, unheard, poor, secondary)))}
+`, file, targets(c.Servers...), targets(limited, newer, unheard, poor, secondary)))}
 	f.await("others", "ConcordFewFiles", "ConcordCertificateEnds", "ConcordVersionsMixed", "ConcordUDPLost")
 	f.await("others", "ConcordReplicationFails", "ConcordDatacenterUnreachable", "ConcordPeeringFails")
 	f.await("", "ConcordRootEnds")

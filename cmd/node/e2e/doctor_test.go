@@ -68,8 +68,7 @@ func startLimited(t *testing.T) *testcluster.Agent {
 	return p
 }
 
-// TestDoctorSeesLimits: an agent may open few files, and its certificate ends tomorrow. Another one was not upgraded,
-// and has another time.
+// TestDoctorSeesLimits: an agent may open few files, and its certificate ends tomorrow.
 func TestDoctorSeesLimits(t *testing.T) {
 	t.Parallel()
 	p := startLimited(t)
@@ -77,9 +76,6 @@ func TestDoctorSeesLimits(t *testing.T) {
 	awaitFinding(t, p, "certificate-ends")
 	awaitFinding(t, p, "root-ends")
 	awaitFinding(t, p, "single-server")
-	older := startOlder(t, p)
-	awaitFinding(t, p, "versions-mixed")
-	awaitFinding(t, p, "clock-skew", fmt.Sprintf("127.0.0.1:%d", p.HTTP), fmt.Sprintf("127.0.0.1:%d", older.HTTP))
 }
 
 // startPoor starts a server whose disk is small and slow, as far as this machine can do that: mounting needs the rights
@@ -122,21 +118,6 @@ func TestDoctorSeesDisk(t *testing.T) {
 	for _, name := range faults {
 		awaitFinding(t, p, name)
 	}
-}
-
-// early makes an agent say that it is an hour later. Nothing but the host can change the clock of a program in Go.
-var early = testcluster.Change{File: "daemon/hostinfo.go", Old: "time.Now().UnixNano()",
-	New: "time.Now().Add(time.Hour).UnixNano()"}
-
-// startOlder starts a client agent of an earlier version beside a server, with another time.
-func startOlder(t *testing.T, server *testcluster.Agent) *testcluster.Agent {
-	t.Helper()
-	p := testcluster.NewAgent(t, "older", map[string]any{"telemetry": scraped})
-	testcluster.AddConfig(p, nil, []string{server.LANAddr()})
-	p.Binary = testcluster.ProgramWith(t, testcluster.OfRelease("1.21.0"), early)
-	p.Start()
-	p.WaitForLeader()
-	return p
 }
 
 // startUnheard starts a server, and a second one that gossip reaches over TCP alone, and Raft not at all.

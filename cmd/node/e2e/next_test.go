@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -14,13 +15,23 @@ import (
 	"concord/internal/testcluster"
 )
 
-// next builds a release that comes after this one. It has one more field, command and table, and a newer hello.
-// Sessions with the names "field" and "command" use them.
+// nextBuild lets one test compile the next release, so that the other finds it in the build cache.
+var nextBuild sync.Mutex
+
+// next builds a release that comes after this one. It has a higher version, one more field, command and table, and a
+// newer hello. Sessions with the names "field" and "command" use them. It also says that it is an hour later, since
+// nothing but the host can change the clock of a program in Go.
+//
+// Each set of changes compiles most of the module again, so all tests share this one.
 func next(t *testing.T) string {
 	t.Helper()
+	nextBuild.Lock()
+	defer nextBuild.Unlock()
 	const keys, kinds, session = "catalog/core_keys.go", "catalog/core_kinds.go", "catalog/session.go"
 	number := int(catalog.NewestCommand()) + 1
-	return testcluster.ProgramWith(t,
+	return testcluster.ProgramWith(t, testcluster.OfRelease("1.99.0"),
+		testcluster.Change{File: "daemon/hostinfo.go", Old: "time.Now().UnixNano()",
+			New: "time.Now().Add(time.Hour).UnixNano()"},
 		testcluster.Change{File: keys, Old: "const (\n\ttable", New: "const (\n\ttableNext byte = 0x7e\n\ttable"},
 		testcluster.Change{File: kinds, Old: "}, typeOf)\n", New: fmt.Sprintf("\t%d: nil,\n\t%d: new(Next),\n}, typeOf)\n", number, number+1)},
 		testcluster.Change{File: kinds, Old: "\ttableNodes: ", New: "\ttableNext: tagRow,\n\ttableNodes: "},
@@ -53,11 +64,30 @@ func (n *Next) apply(a *applier) Result {
 	)
 }
 
+// startNewer starts a client agent of the next release beside a server.
+func startNewer(t *testing.T, program string, server *testcluster.Agent) *testcluster.Agent {
+	t.Helper()
+	p := testcluster.NewAgent(t, "newer", map[string]any{"telemetry": scraped})
+	testcluster.AddConfig(p, nil, []string{server.LANAddr()})
+	p.Binary = program
+	p.Start()
+	p.WaitForLeader()
+	return p
+}
+
 // This release refuses what a later one wrote, and says why, before it harms anything. It works beside that one as long
-// as the cluster upgrades.
+// as the cluster upgrades, and the doctor tells the two apart.
 func TestNextRelease(t *testing.T) {
 	t.Parallel()
 	program := next(t)
+	t.Run("doctor", func(t *testing.T) {
+		t.Parallel()
+		p := testcluster.NewAgent(t, "server", map[string]any{"server": true, "bootstrap": true})
+		p.Start()
+		newer := startNewer(t, program, p)
+		awaitFinding(t, p, "versions-mixed")
+		awaitFinding(t, p, "clock-skew", p.HTTPAddr(), newer.HTTPAddr())
+	})
 	t.Run("data", func(t *testing.T) {
 		t.Parallel()
 		for _, news := range []string{"field", "command"} {
