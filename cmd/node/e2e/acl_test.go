@@ -73,12 +73,13 @@ func TestClosedCluster(t *testing.T) {
 		p.WaitForLeader()
 		p.WaitFor(t, "all nodes are registered", with(management, "/v1/catalog/nodes?filter=TaggedAddresses.lan!=nothing"), 4)
 	}
+	awaitCommand := runsCommandsOfAToken(t, c)
 	deniesStrangers(t, c)
 	takesNewTokensAtOnce(t, c)
 	token := servesAToken(t, c)
 	capturesATokenInAQuery(t, c, token)
 	logsIn(t, c)
-	runsCommandsOfAToken(t, c)
+	awaitCommand()
 	worksWithoutServers(t, c, token)
 }
 
@@ -139,7 +140,7 @@ func servesAToken(t *testing.T, c *testcluster.Cluster) string {
 		require.Equal(t, `{"web":[]}`, string(other.Must("GET", with(made.SecretID, "/v1/catalog/services"), nil)))
 		out, code := other.Run("acl", "set-agent-token", "-token", management, "dns", made.SecretID)
 		require.Zero(t, code, out)
-		require.Len(t, other.Lookup("web.service.consul.", dns.TypeA).Answer, 1)
+		awaitAddress(t, other, "web.service.consul.")
 		require.Equal(t, dns.RcodeNameError, other.Lookup("consul.service.consul.", dns.TypeA).Rcode)
 	}
 	return made.SecretID
@@ -157,14 +158,17 @@ func capturesATokenInAQuery(t *testing.T, c *testcluster.Cluster, token string) 
 }
 
 // runsCommandsOfAToken: the agent that runs a command has the permissions of its own token, and the operator those of
-// another.
-func runsCommandsOfAToken(t *testing.T, c *testcluster.Cluster) {
-	out, code := c.Servers[0].Run("exec", "-token", management, "-wait=1s", "-node=client", "echo hi")
-	require.Zero(t, code, out)
-	require.Contains(t, out, "client: hi\n")
-	out, code = c.Client.Run("exec", "-wait=1s", "echo hi")
+// another. It returns what waits for the end of that command.
+func runsCommandsOfAToken(t *testing.T, c *testcluster.Cluster) (wait func()) {
+	permitted := startExec(c.Servers[0], "-token", management, "-node=client", "echo hi")
+	out, code := c.Client.Run("exec", "echo hi")
 	require.Equal(t, 1, code, out)
 	require.Contains(t, out, "Permission denied")
+	return func() {
+		out, code := permitted()
+		require.Zero(t, code, out)
+		require.Contains(t, out, "client: hi\n")
+	}
 }
 
 // worksWithoutServers: the client agent goes on with what it knows of tokens, and its recovery token always works.

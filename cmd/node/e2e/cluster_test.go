@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -64,7 +65,7 @@ func services(t *testing.T, c *testcluster.Cluster) {
 	c.Client.Must("PUT", "/v1/agent/service/register", map[string]any{
 		"ID": "web-1", "Name": "web", "Port": 8080, "Tags": []string{"v1"}, "Meta": map[string]string{"k": "v"}, "Address": "127.0.0.9",
 		"Checks": []map[string]any{
-			{"CheckID": "web-ttl", "TTL": "60s"},
+			{"CheckID": "web-ttl", "TTL": "1h"},
 			{"CheckID": "web-http", "HTTP": backend.URL, "Interval": "1s", "Timeout": "2s"},
 		},
 	})
@@ -154,11 +155,34 @@ func longList(t *testing.T, c *testcluster.Cluster) {
 	require.Len(t, list[keys-1].Value, size)
 }
 
+// awaitVoters waits until the cluster can lose a server. On a busy machine, autopilot may have removed one that
+// stalled, or that took long to start again.
+func awaitVoters(t *testing.T, c *testcluster.Cluster) {
+	t.Helper()
+	testcluster.Eventually(t, "all servers vote", func() string {
+		servers := c.Servers[0].RaftServers()
+		lacksVote := func(s testcluster.RaftServer) bool { return !s.Voter }
+		if len(servers) != len(c.Servers) || slices.ContainsFunc(servers, lacksVote) {
+			return fmt.Sprint(servers)
+		}
+		return ""
+	})
+}
+
+// awaitAddress waits until an agent resolves a name to one address. DNS reads the state of any server, which may lag.
+func awaitAddress(t *testing.T, p *testcluster.Agent, name string) {
+	t.Helper()
+	testcluster.Eventually(t, name+" at "+p.Name, func() string {
+		if r := p.Lookup(name, dns.TypeA); len(r.Answer) != 1 {
+			return r.String()
+		}
+		return ""
+	})
+}
+
 // leaderKilled kills the leader during writes. They go on, and no acknowledged one is missing.
 func leaderKilled(t *testing.T, c *testcluster.Cluster) {
-	for _, p := range c.Servers { // on a busy machine, autopilot may have removed a server that stalled
-		p.WaitFor(t, "all voters", "/v1/status/peers", len(c.Servers))
-	}
+	awaitVoters(t, c)
 	leader, follower := c.Leader(c.Servers...)
 	var acked sync.Map
 	var wg sync.WaitGroup
@@ -180,9 +204,13 @@ func leaderKilled(t *testing.T, c *testcluster.Cluster) {
 			}
 		}()
 	}
-	follower.Must("PUT", "/v1/kv/before", "x")
+	testcluster.Eventually(t, "an acknowledged write", func() string {
+		for range acked.Range {
+			return ""
+		}
+		return "there is none"
+	})
 	leader.Kill()
-	began := time.Now()
 	testcluster.Eventually(t, "a write after the leader was killed", func() string {
 		status, _, out, err := follower.Try("PUT", "/v1/kv/after", "x")
 		if err != nil || status != 200 {
@@ -190,16 +218,11 @@ func leaderKilled(t *testing.T, c *testcluster.Cluster) {
 		}
 		return ""
 	})
-	t.Logf("first write %v after kill -9 of the leader", time.Since(began))
 	close(stop)
 	wg.Wait()
-	n := 0
-	acked.Range(func(k, _ any) bool {
-		n++
-		require.Equal(t, k, string(follower.Must("GET", "/v1/kv/"+k.(string)+"?raw", nil)))
-		return true
-	})
-	require.Positive(t, n)
+	for key := range acked.Range {
+		require.Equal(t, key, string(follower.Must("GET", "/v1/kv/"+key.(string)+"?raw", nil)))
+	}
 	leader.Start()
 	leader.WaitForLeader()
 	testcluster.Eventually(t, "the restarted server catches up", func() string {
@@ -217,7 +240,6 @@ func leaderKilled(t *testing.T, c *testcluster.Cluster) {
 // clientKilled sees a killed client fail, in members and in the catalog.
 func clientKilled(t *testing.T, c *testcluster.Cluster) {
 	c.Client.Kill()
-	began := time.Now()
 	testcluster.Eventually(t, "client-1 failed", func() string {
 		out, _ := c.Servers[0].Run("members")
 		for _, line := range strings.Split(out, "\n") {
@@ -227,7 +249,6 @@ func clientKilled(t *testing.T, c *testcluster.Cluster) {
 		}
 		return out
 	})
-	t.Logf("failed in members %v after kill -9", time.Since(began))
 	testcluster.Eventually(t, "client-1 critical in the catalog", func() string {
 		var checks []struct{ CheckID, Status string }
 		status, _, out, err := c.Servers[1].Try("GET", "/v1/health/node/client-1", nil)
@@ -248,10 +269,8 @@ func TestDev(t *testing.T) {
 	p := testcluster.NewAgent(t, "dev", nil)
 	p.Args = []string{"agent", "-dev", "-node", "dev", "-bind", "127.0.0.1", fmt.Sprint("-http-port=", p.HTTP), fmt.Sprint("-dns-port=", p.DNS),
 		fmt.Sprint("-server-port=", p.RPC), fmt.Sprint("-serf-lan-port=", p.LAN), "-serf-wan-port=-1"}
-	began := time.Now()
 	p.Start()
 	p.WaitForLeader()
-	t.Logf("exec to leader: %v", time.Since(began))
 	require.Equal(t, "true", strings.TrimSpace(string(p.Must("PUT", "/v1/kv/a", "1"))))
 	p.WaitFor(t, "the consul service", "/v1/catalog/service/consul", 1)
 	testcluster.Eventually(t, "dev.node.consul", func() string {

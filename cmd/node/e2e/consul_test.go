@@ -121,7 +121,7 @@ func TestDirectoryOfConsul(t *testing.T) {
 
 	p.Binary = ""
 	p.Start()
-	<-p.Exited
+	awaitExit(t, p)
 	require.Contains(t, p.Log(), "a Consul server has left its state in the data directory: "+raft)
 	require.NoError(t, os.Rename(raft, aside))
 	p.Start()

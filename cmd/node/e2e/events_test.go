@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -50,18 +51,28 @@ func TestEvents(t *testing.T) {
 		return strings.Join(names, " ")
 	}
 	watched := watchEvents(t, a)
-	for _, args := range [][]string{{"-name=deploy", "v1"}, {"-name=web-only", "-service=^w", "-tag=^blue$"}, {"-name=a-only", "-node=-a$"}, {"-name=deploy", "v2"}} {
-		out, code := server.Run(append([]string{"event"}, args...)...)
+	want := map[*testcluster.Agent][]string{}
+	for _, e := range []struct {
+		args, listed string
+		at           []*testcluster.Agent
+	}{
+		{"-name=deploy v1", "deploy=v1", all},
+		{"-name=web-only -service=^w -tag=^blue$", "web-only=", []*testcluster.Agent{b}},
+		{"-name=a-only -node=-a$", "a-only=", []*testcluster.Agent{a}},
+		{"-name=deploy v2", "deploy=v2", all},
+	} {
+		out, code := server.Run(strings.Fields("event " + e.args)...)
 		require.Equal(t, 0, code, out)
 		require.Regexp(t, "^Event ID: [0-9a-f-]{36}\n$", out)
-	}
-	for p, want := range map[*testcluster.Agent]string{server: "deploy=v1 deploy=v2", a: "deploy=v1 a-only= deploy=v2", b: "deploy=v1 web-only= deploy=v2"} {
-		testcluster.Eventually(t, "events at "+p.Name, func() string {
-			if got := names(p); got != want {
-				return got
-			}
-			return ""
-		})
+		for _, p := range e.at { // gossip keeps no order, so the next event waits for this one
+			want[p] = append(want[p], e.listed)
+			testcluster.Eventually(t, "events at "+p.Name, func() string {
+				if got := names(p); got != strings.Join(want[p], " ") {
+					return fmt.Sprintf("%q", got)
+				}
+				return ""
+			})
+		}
 	}
 	testcluster.Eventually(t, "the watch", func() string {
 		text, _ := os.ReadFile(watched)
@@ -93,26 +104,49 @@ func watchEvents(t *testing.T, p *testcluster.Agent) string {
 		require.NoError(t, cmd.Process.Signal(os.Interrupt))
 		require.NoError(t, cmd.Wait(), out.String())
 	})
-	testcluster.Eventually(t, "the first list", func() string {
-		if _, err := os.Stat(file); err != nil {
+	awaitFile(t, file) // the first list
+	return file
+}
+
+func awaitFile(t *testing.T, path string) {
+	t.Helper()
+	testcluster.Eventually(t, "a file", func() string {
+		if _, err := os.Stat(path); err != nil {
 			return err.Error()
 		}
 		return ""
 	})
-	return file
+}
+
+// execWait is how long exec waits for agents to respond. It always waits that long, so tests run it beside other work.
+const execWait = "-wait=8s"
+
+// startExec runs the command exec in the background, and returns what waits for its output and exit code.
+func startExec(p *testcluster.Agent, args ...string) (wait func() (string, int)) {
+	var out string
+	var code int
+	var running sync.WaitGroup
+	running.Go(func() { out, code = p.Run(append([]string{"exec", execWait}, args...)...) })
+	return func() (string, int) {
+		running.Wait()
+		return out, code
+	}
 }
 
 func remoteExec(t *testing.T, all []*testcluster.Agent, server, b *testcluster.Agent) {
-	out, code := server.Run("exec", "-wait=3s", "echo hi; echo there >&2; exit 3")
+	failing := startExec(server, "echo hi; echo there >&2; exit 3")
+	withoutShell := startExec(b, "-service=web", "-shell=false", "printf", "a b")
+	disabled := startExec(b, "-node=server", "true")
+	out, code := failing()
 	require.Equal(t, 2, code, out)
 	require.Equal(t, "    client-b: hi\n    client-b: there\n    client-b: \n==> client-b: finished with exit code 3\n1 / 1 node(s) completed / acknowledged\n", out)
-	out, code = b.Run("exec", "-wait=3s", "-service=web", "-shell=false", "printf", "a b")
+	out, code = withoutShell()
 	require.Equal(t, 0, code, out)
 	require.Contains(t, out, "    client-b: a b\n")
-	out, code = b.Run("exec", "-wait=1s", "-node=server", "true")
+	out, code = disabled()
 	require.Equal(t, 0, code, out)
 	require.Contains(t, out, "0 / 0 node(s) completed / acknowledged")
-	require.Contains(t, server.Log(), "ignoring remote exec event, disabled.")
+	logs(t, server, "ignoring remote exec event, disabled.")
 	for _, p := range all {
 		status, _, _, err := p.Try("GET", "/v1/kv/_rexec?recurse", nil)
 		require.NoError(t, err)

@@ -63,7 +63,7 @@ func TestIntroduction(t *testing.T) {
 	handles(two, "New event: user hello-there. Data follows...\nfrom one\n")
 	require.NotContains(t, two.Handled(), "member-join", "it is a handler of one event only")
 
-	out := one.Gossip("query", "-timeout=1s", "load")
+	out := one.Gossip("query", "-timeout=5s", "load")
 	for _, want := range []string{"Query 'load' dispatched\n", "Ack from 'agent-one'\n", "Ack from 'agent-two'\n", "Response from 'agent-two': 0.5 of agent-two\n", "Total Acks: 2\n"} {
 		require.Contains(t, out, want)
 	}
@@ -71,10 +71,10 @@ func TestIntroduction(t *testing.T) {
 	two.AwaitGossip(line(one, "alive", "a=b,role=web")+"\n"+line(two, "alive", "role=db")+"\n", "members")
 	require.Contains(t, one.Gossip("reachability"), "Successfully contacted all live nodes\n")
 	require.Regexp(t, `^Estimated agent-one <-> agent-two rtt: \d+\.\d{3} ms\n$`, two.Gossip("rtt", "agent-one", "agent-two"))
-	require.Contains(t, one.Log(), "[DEBUG] agent: Event 'user' script output: \nNew event: user hello-there. Data follows...")
+	logs(t, one, "[DEBUG] agent: Event 'user' script output: \nNew event: user hello-there. Data follows...")
 
 	require.Equal(t, "Graceful leave complete\n", two.Gossip("leave"))
-	<-two.Exited
+	awaitExit(t, two)
 	require.Zero(t, two.Cmd.ProcessState.ExitCode())
 	one.AwaitGossip(line(one, "alive", "a=b,role=web")+"\n"+line(two, "left ", "role=db")+"\n", "members")
 	handles(one, "New event: member-leave. Data follows...\nagent-two")

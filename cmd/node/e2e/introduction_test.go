@@ -109,7 +109,7 @@ func TestAutoConfig(t *testing.T) {
 	client.Kill()
 	client.Start()
 	testcluster.Eventually(t, "the agent starts without servers", func() string {
-		if _, _, _, err := client.Try("GET", "/v1/status/leader", nil); err != nil {
+		if _, _, _, err := client.Try("GET", "/ui/", nil); err != nil {
 			return err.Error()
 		}
 		return ""

@@ -74,10 +74,17 @@ func (l *load) look(p *testcluster.Agent, members int) {
 
 func (l *load) stop(t *testing.T) {
 	t.Helper()
+	testcluster.Eventually(t, "enough writes", func() string {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.writes <= 100 {
+			return fmt.Sprint(l.writes)
+		}
+		return ""
+	})
 	close(l.end)
 	l.wg.Wait()
 	require.Empty(t, l.failed)
-	require.Greater(t, l.writes, 100)
 	t.Logf("%d writes, none failed", l.writes)
 }
 

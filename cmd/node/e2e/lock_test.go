@@ -49,7 +49,9 @@ func TestLock(t *testing.T) {
 		return session
 	}
 
-	first := run("job", "trap 'echo stopped; exit 0' TERM; sleep 60 & wait")
+	trapped := filepath.Join(p.Dir, "trapped")
+	first := run("job", "trap 'echo stopped; exit 0' TERM; sleep 1000 & : >"+trapped+"; wait")
+	awaitFile(t, trapped)
 	session := holder("job/.lock")
 	late := ended{"Shutdown triggered or timeout during lock acquisition\n", 1}
 	require.Equal(t, late, <-run("-try=300ms", "job", "true"))

@@ -105,7 +105,7 @@ func TestNextRelease(t *testing.T) {
 			p.Stop(syscall.SIGINT)
 			p.Binary = ""
 			p.Start()
-			<-p.Exited
+			awaitExit(t, p)
 			require.Equal(t, 1, p.Cmd.ProcessState.ExitCode())
 			require.Contains(t, p.Log(), "start the newer release again")
 			p.Binary = program
@@ -132,14 +132,9 @@ func TestNextRelease(t *testing.T) {
 			require.Equal(t, "true", strings.TrimSpace(string(newer.Must("PUT", "/v1/kv/k", "v"))))
 		}
 		refused()
-		id := ""
-		for _, s := range leader.RaftServers() {
-			if s.Node == newer.Name {
-				id = s.ID
-			}
-		}
+		awaitVoters(t, c)
 		testcluster.Eventually(t, "the newer server leads", func() string {
-			_, _, out, _ := leader.Try("POST", "/v1/operator/raft/transfer-leader?id="+id, nil)
+			_, _, out, _ := leader.Try("POST", "/v1/operator/raft/transfer-leader?id="+idOf(t, newer), nil)
 			if now, _ := c.Leader(c.Servers...); now != newer {
 				return string(out)
 			}

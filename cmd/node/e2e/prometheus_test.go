@@ -133,7 +133,7 @@ func TestPrometheus(t *testing.T) {
 	register := func(id string, tags ...string) {
 		p.Must("PUT", "/v1/agent/service/register", map[string]any{"ID": id, "Name": "shop", "Address": "127.0.0.1",
 			"Port": address.Port, "Tags": tags, "Meta": map[string]string{"team": "web"},
-			"Check": map[string]any{"TTL": "60s", "Status": "passing"}})
+			"Check": map[string]any{"TTL": "1h", "Status": "passing"}})
 	}
 	register("shop-1", "metrics", "v1")
 	register("shop-2", "v1") // without the tag

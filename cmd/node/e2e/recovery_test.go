@@ -52,7 +52,7 @@ func writePeers(t *testing.T, p *testcluster.Agent, peers ...map[string]any) str
 func peersFile(t *testing.T, c *testcluster.Cluster, a, b *testcluster.Agent) {
 	path := writePeers(t, a, peerOf(t, b))
 	a.Start()
-	<-a.Exited
+	awaitExit(t, a)
 	require.Equal(t, 1, a.Cmd.ProcessState.ExitCode())
 	require.FileExists(t, path, "a file that is refused stays")
 

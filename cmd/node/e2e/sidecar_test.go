@@ -79,6 +79,7 @@ func echoes(t *testing.T, port int) net.Conn {
 	c.SetDeadline(time.Now().Add(testcluster.Patience))
 	fmt.Fprintln(c, "hello")
 	if line, _ := bufio.NewReader(c).ReadString('\n'); line != "hello\n" {
+		c.Close()
 		return nil
 	}
 	return c
@@ -146,6 +147,7 @@ func TestSidecars(t *testing.T) {
 	p.Must("PUT", "/v1/connect/intentions/exact?source=web&destination=api", map[string]any{"Action": "deny"})
 	_, err = io.ReadAll(standing)
 	require.Error(t, err, "the new deny ends a connection that stands")
+	standing.Close()
 	reaches(t, local, false, "a deny")
 	require.Contains(t, explained(), "web may NOT connect to api, because the intention web => api denies it")
 	require.Contains(t, explained(), "exit status 1")

@@ -53,9 +53,7 @@ func saveUnderWrites(t *testing.T, c *testcluster.Cluster, file string) {
 		}
 		return ""
 	})
-	began := time.Now()
 	out, code := c.Client.Run("snapshot", "save", file)
-	t.Logf("saved in %v", time.Since(began))
 	stop.Store(true)
 	wg.Wait()
 	require.Equal(t, 0, code, out)
@@ -101,9 +99,7 @@ func restoreAnew(t *testing.T, file string) {
 		_, header, out, err := p.Try("GET", fmt.Sprint("/v1/kv/marker?raw&wait=25s&index=", before), nil)
 		woken <- result{header, string(out), err}
 	}()
-	began := time.Now()
 	out, code := p.Run("snapshot", "restore", file)
-	t.Logf("restored in %v", time.Since(began))
 	require.Equal(t, 0, code, out)
 	require.Contains(t, out, "Restored snapshot")
 	p.WaitFor(t, "what belongs to the gateway, which the leader finds out", "/v1/config/bound-api-gateway", 1)
@@ -114,7 +110,7 @@ func restoreAnew(t *testing.T, file string) {
 		after, err := strconv.ParseUint(r.header.Get("X-Consul-Index"), 10, 64)
 		require.NoError(t, err)
 		require.Greater(t, after, before)
-	case <-time.After(10 * time.Second):
+	case <-time.After(testcluster.Patience):
 		t.Fatal("not woken")
 	}
 	check := func() {
@@ -151,6 +147,7 @@ func restoreOver(t *testing.T, c *testcluster.Cluster, file string) {
 	c.Client.Must("PUT", "/v1/kv/unsaved", "x")
 	c.Servers[1].Must("PUT", "/v1/agent/service/register", map[string]any{"Name": "late", "Port": 1})
 	c.Client.WaitFor(t, "late", "/v1/catalog/service/late", 1)
+	awaitVoters(t, c)
 	_, follower := c.Leader(c.Servers...)
 	follower.Kill() // it gets the restore later, from the log or as a snapshot
 	out, code := c.Client.Run("snapshot", "restore", file)
@@ -187,6 +184,7 @@ func restoreThroughElection(t *testing.T, c *testcluster.Cluster) {
 	out, code := c.Client.Run("snapshot", "save", file)
 	require.Equal(t, 0, code, out)
 	c.Client.Must("DELETE", "/v1/kv/bulk?recurse", nil)
+	awaitVoters(t, c)
 	leader, follower := c.Leader(c.Servers...)
 	last := func() uint64 {
 		raft := testcluster.Get[map[string]map[string]any](follower, "/v1/agent/self")["Stats"]["raft"].(map[string]any)

@@ -119,6 +119,7 @@ func TestTLS(t *testing.T) {
 
 	// All connections are new after a restart.
 	for _, p := range c.All() {
+		awaitVoters(t, c)
 		p.Kill()
 		p.Start()
 		p.WaitForLeader()

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/testcluster"
@@ -59,7 +58,7 @@ func transactions(t *testing.T, c *testcluster.Cluster) {
 	require.Equal(t, 200, status, string(out))
 	for _, p := range c.All() {
 		p.WaitFor(t, "db passing", "/v1/health/service/db?passing&stale", 1)
-		require.Len(t, p.Lookup("db.service.consul.", dns.TypeA).Answer, 1)
+		awaitAddress(t, p, "db.service.consul.")
 	}
 	status, a := txn(c.Servers[1], "", kvOp("delete", "leader/db", nil), op{"Service": {"Verb": "delete", "Node": "machine", "Service": map[string]any{"ID": "db-1", "Service": "db"}}},
 		op{"Node": {"Verb": "delete-cas", "Node": map[string]any{"Node": "machine", "ModifyIndex": 1}}})
@@ -82,7 +81,6 @@ func bank(t *testing.T, c *testcluster.Cluster) {
 	}
 	status, _ := txn(c.Client, "", open...)
 	require.Equal(t, 200, status)
-	leader, _ := c.Leader(c.Servers...)
 	var moved, seen atomic.Int64
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
@@ -110,6 +108,8 @@ func bank(t *testing.T, c *testcluster.Cluster) {
 		})
 	}
 	progress(20)
+	awaitVoters(t, c)
+	leader, _ := c.Leader(c.Servers...)
 	leader.Kill()
 	progress(20)
 	leader.Start()
