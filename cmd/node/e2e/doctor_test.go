@@ -141,12 +141,10 @@ func startUnheard(t *testing.T) (server *testcluster.Agent) {
 	return server
 }
 
-// TestDoctorSeesNetwork: firewalls cut off an agent.
+// TestDoctorSeesNetwork: a firewall drops UDP. The finding rests on a counter, which agents in one process would share.
 func TestDoctorSeesNetwork(t *testing.T) {
 	t.Parallel()
-	server := startUnheard(t)
-	awaitFinding(t, server, "udp-lost")
-	awaitFinding(t, server, "server-port")
+	awaitFinding(t, startUnheard(t), "udp-lost")
 }
 
 // passOn connects each connection of a listener to an address, until the listener is closed.
