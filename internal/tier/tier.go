@@ -4,7 +4,7 @@
 //	go test -tags system ./...  also real processes, other programs and the compiler
 //	go test -tags search ./...  the same tests as the first, with all their seeds and cases
 //
-// A file that belongs to one tier has that tag as its build constraint. docs/HACKING.md describes the tiers.
+// A file that belongs to one tier has that tag as its build constraint. docs/testing.md describes the tiers.
 package tier
 
 // Size returns how many seeds or cases a test tries: few in the first tier, and all in the search tier.

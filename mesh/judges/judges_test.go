@@ -2,7 +2,7 @@
 // built-in proxy and a real Envoy, each as a sidecar and as a terminating gateway, and the endpoint that programs
 // without a proxy ask. An oracle says what nobody may allow.
 //
-//	go test ./mesh/judges -v -timeout=1h -seed=7 -laws=2000
+//	go test -tags system ./mesh/judges -v -timeout=1h -seed=7 -laws=2000
 package judges
 
 import (

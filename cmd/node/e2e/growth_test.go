@@ -39,7 +39,7 @@ const (
 
 // TestGrowth has a server do the same work on some data and on 10 times as much. No row may grow much faster than that:
 //
-//	go test ./cmd/node/e2e -run TestGrowth -v -timeout 1h -scale 1
+//	go test -tags system ./cmd/node/e2e -run TestGrowth -v -timeout 1h -scale 1
 func TestGrowth(t *testing.T) {
 	t.Parallel()
 	require.GreaterOrEqual(t, *scale, 0.01, "less is not measurable")
