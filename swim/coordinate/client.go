@@ -22,8 +22,9 @@ type Client struct {
 	seen int // round trips
 	// The latest round trips, in seconds: their length, by how much they contradicted the coordinates before the move, and
 	// how much longer than the raw distance they were after it.
-	rtts, residuals, samples [window]float64
-	peers                    peers
+	rtts, residuals recent
+	samples         [window]float64
+	peers           peers
 }
 
 // NewClient returns a client at the origin. It remembers the coordinates of the last maxPeers members that it heard.
@@ -109,12 +110,9 @@ func (c *Client) vivaldi(other *Coordinate, rtt float64) {
 // they count fully. So a member that is far from its place gets there soon. The idea is that of "Newton" (Seibert,
 // Becker, Nita-Rotaru and Lumezanu, 2014).
 func (c *Client) limit(residual, rtt float64) float64 {
-	c.residuals[c.seen%window], c.rtts[c.seen%window] = residual, rtt
+	residuals, rtts := c.residuals.add(c.seen, residual), c.rtts.add(c.seen, rtt)
 	c.seen++
-	n := min(c.seen, window)
-	residuals, rtts := c.residuals, c.rtts
-	slices.Sort(residuals[:n])
-	slices.Sort(rtts[:n])
+	n := len(rtts)
 	common := n * 2 / 5 // less than the median: among twenty samples, a fifth of liars may by chance have many
 	limit := min(mul(2, residuals[common]), rtts[common])
 	if n == window {
