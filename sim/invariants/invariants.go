@@ -4,20 +4,20 @@ package invariants
 
 import (
 	"fmt"
-	"hash/fnv"
 
 	"concord/raft"
+	"concord/sim/trace"
 )
 
 // fingerprint identifies the content of an entry.
-func fingerprint(e *raft.Entry) uint64 {
-	h := fnv.New64a()
-	fmt.Fprintf(h, "%d/", e.Type)
-	h.Write(e.Data)
+func fingerprint(e *raft.Entry) trace.Hash {
+	h := trace.New()
+	h.Word(uint64(e.Type))
+	h.Bytes(e.Data)
 	if e.Config != nil {
-		fmt.Fprintf(h, "%v", *e.Config)
+		h.Text(fmt.Sprint(*e.Config))
 	}
-	return h.Sum64()
+	return h
 }
 
 // slot is a place in a log: by the Log Matching property its entry is the same wherever it is.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"concord/raft"
+	"concord/sim/trace"
 )
 
 // LogMatching: "If two logs contain an entry with the same index and term, then the logs are identical in all entries
@@ -13,7 +14,7 @@ type LogMatching struct{ seen map[slot]matched }
 
 type matched struct {
 	prevTerm    uint64
-	fingerprint uint64
+	fingerprint trace.Hash
 }
 
 // Written tells that a server writes an entry to its log behind an entry of prevTerm.

@@ -83,8 +83,19 @@ func (p *Past) Add(s *State) error {
 }
 
 // changed are the names of the keys that differ between two states.
-func changed(a, b *State) []string {
-	return slices.DeleteFunc(names(a, b), func(name string) bool { return a.Keys[name] == b.Keys[name] })
+func changed(a, b *State) (differ []string) {
+	for name, e := range a.Keys {
+		if b.Keys[name] != e {
+			differ = append(differ, name)
+		}
+	}
+	for name := range b.Keys {
+		if a.Keys[name] == nil {
+			differ = append(differ, name)
+		}
+	}
+	slices.Sort(differ)
+	return differ
 }
 
 func names(states ...*State) (all []string) {

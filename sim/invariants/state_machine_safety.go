@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"concord/raft"
+	"concord/sim/trace"
 )
 
 // StateMachineSafety: "If a server has applied a log entry at a given index to its state machine, no other server will
@@ -12,7 +13,7 @@ type StateMachineSafety struct{ applied map[uint64]applied }
 
 type applied struct {
 	term        uint64
-	fingerprint uint64
+	fingerprint trace.Hash
 }
 
 // Applied tells that a server applies an entry.

@@ -14,12 +14,13 @@ type owner struct {
 }
 
 func (p *Incarnations) of(name string) *owner {
+	if o := p.owners[name]; o != nil {
+		return o
+	}
 	if p.owners == nil {
 		p.owners = map[string]*owner{}
 	}
-	if p.owners[name] == nil {
-		p.owners[name] = &owner{}
-	}
+	p.owners[name] = &owner{}
 	return p.owners[name]
 }
 
