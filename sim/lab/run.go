@@ -103,14 +103,15 @@ func (r *Run) Shrink() *Run {
 	if r.Violation == nil || r.Violation.Property == "undecided" {
 		return r
 	}
-	best, runs := r, 0
+	// Only nondeterminism needs the many replays of a thorough check to show again, and they cost more than the run.
+	best, runs, thorough := r, 0, r.Violation.Property == "determinism"
 	try := func(change func(*plan)) bool {
 		p := best.plan
 		if change(&p); runs >= maxShrinks {
 			return false
 		}
 		runs++
-		smaller := r.system.newWorld(r.Seed, p).play(true)
+		smaller := r.system.newWorld(r.Seed, p).play(thorough)
 		same := smaller.Violation != nil && smaller.Violation.Property == r.Violation.Property
 		if same {
 			best = smaller
