@@ -21,9 +21,7 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	flag.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	run := flag.Lookup("test.run").Value
-	if given["seed"] && run.String() == "" {
-		run.Set("^TestSeed$")
-	}
+	run.Set(selected(given, run.String()))
 	if err := checkFlags(given, run.String(), testing.Short()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -34,16 +32,24 @@ func TestMain(m *testing.M) {
 // given are the flags of the command line.
 var given = map[string]bool{}
 
+// selected returns the pattern of the tests that run, given that of -run.
+func selected(given map[string]bool, pattern string) string {
+	if given["seed"] && pattern == "" {
+		return "^TestSeed$"
+	}
+	return pattern
+}
+
 // readers are the tests that read each flag of this package.
 var readers = map[string][]string{"seed": {"TestSeed"}, "preset": {"TestSeed", "TestSmoke"}, "seeds": {"TestSmoke"},
 	"update": {"TestGolden"}}
 
 // checkFlags refuses a flag if no test that reads it will run.
 func checkFlags(given map[string]bool, pattern string, short bool) error {
-	pattern, _, _ = strings.Cut(pattern, "/")
+	pattern, _, _ = strings.Cut(selected(given, pattern), "/")
 	runs := func(test string) bool {
 		matches, _ := regexp.MatchString(pattern, test)
-		return matches && given["seed"] == (test == "TestSeed") && !(short && test == "TestGolden")
+		return matches && !(short && test == "TestGolden")
 	}
 	for name, tests := range readers {
 		if given[name] && !slices.ContainsFunc(tests, runs) {

@@ -213,7 +213,10 @@ func TestEachOptionChangesTheRunOrIsRefused(t *testing.T) {
 			after, err := hash(s.needs + setting)
 			require.NoError(t, err)
 			require.NotEqual(t, before, after)
-			if alone, err := hash(setting); s.needs != "" && s.needs != snapshots && path != "settle_ns" && err == nil {
+			if s.needs == "" || s.needs == snapshots || path == "settle_ns" {
+				return
+			}
+			if alone, err := hash(setting); err == nil {
 				require.NotEqual(t, plain, alone, "without %s it must be refused", s.needs)
 			}
 		})

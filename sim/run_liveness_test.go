@@ -14,7 +14,7 @@ func TestLiveness(t *testing.T) {
 	t.Parallel()
 	outside := 0
 	for s := uint64(goldenSeeds + 1); s <= uint64(len(conditions)); s++ {
-		r := Run(liveness(s), nil)
+		r := presetSeed{"liveness", s}.report(t)
 		require.NoError(t, r.Err())
 		outside += r.Stats.Coverage["a server outside the core"]
 	}

@@ -14,27 +14,31 @@ import (
 )
 
 var (
-	seed   = flag.Uint64("seed", 0, "run this seed alone, and say what happened")
+	seed   = flag.Uint64("seed", 1, "run this seed alone, and say what happened")
 	preset = flag.String("preset", "swarm", "the preset of -seed, or the only one of the smoke set")
 )
 
-// TestSeed replays the seed given by -seed. With -v it prints the log of all nodes, too.
+// TestSeed checks the summary of a seed. With -seed it shows the summary, and with -v the log of all nodes, too.
 func TestSeed(t *testing.T) {
-	if !given["seed"] {
-		t.Skip("no -seed is given")
+	s := presetSeed{*preset, *seed}
+	var r Report
+	if given["seed"] && testing.Verbose() {
+		r = Run(s.options(t), func(format string, args ...any) { fmt.Printf(format+"\n", args...) })
+	} else {
+		r = *s.report(t)
 	}
-	o, err := Preset(*preset, *seed)
-	require.NoError(t, err)
-	var log func(string, ...any)
-	if testing.Verbose() {
-		log = func(format string, args ...any) { fmt.Printf(format+"\n", args...) }
+	text := summary(&r)
+	if given["seed"] {
+		fmt.Print(text)
 	}
-	r := Run(o, log)
-	fmt.Print(summary(&r))
 	if r.Failure != nil {
 		t.Fatal(r.Err())
 	}
-	need.Show(summary(&r))
+	require.Regexp(t, fmt.Sprintf(`^seed %d: trace %s, (?s:.*)linearizable(?s:.*)-preset=%s -seed=%[1]d .*-html`,
+		s.seed, r.Hash, s.preset), text)
+	if given["seed"] {
+		need.Show(text)
+	}
 }
 
 // summary says what a run simulated and checked, and how to see more.

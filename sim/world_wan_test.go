@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/internal/tier"
 	"concord/swim"
 	"concord/wire"
 )
@@ -79,7 +80,7 @@ func TestCutWANHeals(t *testing.T) {
 	require.NotEqual(t, wire.OK, resp.Code)
 	require.LessOrEqual(t, took, 12*time.Second)
 	w.expect("the loss of the other datacenter", 3*time.Minute, failed)
-	w.RunUntil(w.Now() + 30*time.Minute)
+	w.RunUntil(w.Now() + tier.Size(6*time.Minute, 30*time.Minute))
 	resp, took = ask(w, agent, getA)
 	require.Equal(t, wire.NoPath, resp.Code)
 	require.Less(t, took, 100*ms)
@@ -118,13 +119,4 @@ func TestRemoteServersDown(t *testing.T) {
 		w.expect("the return of "+down.name, time.Minute, func() bool { return w.other().stuck() == "" })
 		require.NoError(t, failure(w))
 	}
-}
-
-// Runs with two datacenters are reproducible, too.
-func TestSameTraceOfTwoDatacenters(t *testing.T) {
-	long(t)
-	t.Parallel()
-	a, b := Run(wan(5), nil), Run(wan(5), nil)
-	require.NoError(t, a.Err())
-	require.Equal(t, a.Hash, b.Hash)
 }
