@@ -62,7 +62,8 @@ func TestScenariosHold(t *testing.T) {
 	}
 }
 
-var compared = flag.String("compare", "raft/votes,raft/shrink,raft/figure8,swim/restart",
+var compared = flag.String("compare",
+	tier.Size("raft/figure8,swim/restart", "raft/votes,raft/shrink,raft/figure8,swim/restart"),
 	"scenarios to search with and without merging")
 
 // A merged search meets the same combinations of views as one that merges only equal states. Views of Raft have no

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/gossip"
+	"concord/internal/tier"
 	"concord/sim/virtual"
 	"concord/swim"
 )
@@ -31,11 +32,12 @@ func TestSeeds(t *testing.T) {
 		require.NoError(t, r.Err())
 		return
 	}
-	n := uint64(120)
+	// The first 14 seeds make each kind of fault. Seeds 21 and 31 have the two configurations that those lack.
+	seeds := tier.Size(append(upTo(14), 21, 31), upTo(120))
 	if testing.Short() {
-		n = 2
+		seeds = upTo(2)
 	}
-	for s := uint64(1); s <= n; s++ {
+	for _, s := range seeds {
 		t.Run(fmt.Sprint(s), func(t *testing.T) {
 			t.Parallel()
 			r := Run(s, nil)
@@ -43,6 +45,14 @@ func TestSeeds(t *testing.T) {
 			require.NotZero(t, r.Events)
 		})
 	}
+}
+
+// upTo returns the seeds 1 to n.
+func upTo(n uint64) (seeds []uint64) {
+	for s := range n {
+		seeds = append(seeds, s+1)
+	}
+	return seeds
 }
 
 // long skips a test that takes seconds, with -short.
@@ -58,7 +68,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 	t.Parallel()
 	a := Run(7, nil)
 	require.Equal(t, a.Hash, Run(7, nil).Hash)
-	require.NotEqual(t, a.Hash, Run(8, nil).Hash)
+	require.NotEqual(t, a.Hash, Run(tier.Size[uint64](20, 8), nil).Hash)
 }
 
 // TestForm: a pool that forms by joins comes to rest, and stays there.
@@ -94,7 +104,7 @@ func TestLoadUnderLoss(t *testing.T) {
 func TestHostile(t *testing.T) {
 	long(t)
 	t.Parallel()
-	for s := uint64(1); s <= 20; s++ {
+	for _, s := range upTo(tier.Size[uint64](5, 20)) {
 		r := RunHostile(s, nil)
 		require.NoError(t, r.Err())
 		require.Len(t, r.Met, len(attacks), "each kind of attack was made")
