@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -43,18 +42,18 @@ var (
 
 // Each flag that -help lists is tried in each mode of its command. It must be refused by name, or change the output.
 func TestEachFlagIsHeededOrRefused(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(800)) // as main does
 	const options = `{"options": {"servers": 1, "duration_ns": 0}}`
 	byType := map[string]string{"": "true", "int": "2", "uint": "2", "duration": "1ns", "string": "out", "path": "out"}
-	byName := map[string]string{"preset": "usurper", "scenario": "raft/votes", "only": "endless-lease", "memory": "1",
+	byName := map[string]string{"preset": "lite", "scenario": "raft/votes", "only": "endless-lease", "memory": "1",
+		"seed": "87", "from": "87", // seeds 87 to 89 of calm are over soon
 		"repro": file(t, `{"options": {"servers": 2, "duration_ns": 0}}`), "replay": file(t, "cluster b\n----\n")}
 	for _, mode := range []struct {
 		args []string
 		// unseen are the flags whose effect this test cannot see: it needs a failure, a long run or other programs.
 		unseen string
 	}{
-		{[]string{"-seeds=1", "-from=306", "-preset=calm", "-hashes=1"}, "parallel duration first shrink quiet hashes"},
-		{[]string{"-seed=306", "-preset=calm"}, "shrink parallel first"}, // that seed is over soon
+		{[]string{"-seeds=1", "-from=88", "-preset=calm", "-hashes=1"}, "parallel duration first shrink quiet hashes"},
+		{[]string{"-seed=88", "-preset=calm"}, "shrink parallel first"},
 		{[]string{"-repro", file(t, options)}, "parallel first"},
 		{[]string{"explore", "-scenario=raft/figure8"}, "unmerged memory"},
 		{[]string{"explore", "-list=1"}, "list"},
@@ -120,7 +119,7 @@ func TestBadFlags(t *testing.T) {
 
 // A script may give the same bounds to one seed as to many.
 func TestOneSeedTakesTheBoundsOfMany(t *testing.T) {
-	code, printed := call(t, "-seed=306", "-preset=calm", "-quiet", "-parallel=2", "-first")
+	code, printed := call(t, "-seed=88", "-preset=calm", "-quiet", "-parallel=2", "-first")
 	require.Zero(t, code, printed)
 }
 

@@ -31,12 +31,13 @@ func output(t *testing.T, args string) (string, error) {
 
 func TestEachFlagChangesTheRunOrIsRefused(t *testing.T) {
 	t.Parallel()
+	// Seeds 31 and 32 have small pools, so they are over soon.
 	others := map[string]string{"seed": "0", "seeds": "2", "from": "0", "parallel": "7", "duration": "1ns", "nodes": "5",
 		"quiet-pool": "2s", "loss": "30", "first": "true", "hashes": "false", "quiet": "true", "hostile": "true"}
 	for mode, heeded := range map[string]string{
-		"-seed=7":                  "seed quiet hostile hashes quiet-pool",
-		"-seeds=1 -from=7 -hashes": "seeds from duration hashes hostile quiet",
-		"-quiet-pool=5s -nodes=4":  "seed nodes loss quiet-pool quiet",
+		"-seed=31":                  "seed quiet hostile hashes quiet-pool",
+		"-seeds=1 -from=31 -hashes": "seeds from duration hashes hostile quiet",
+		"-quiet-pool=5s -nodes=4":   "seed nodes loss quiet-pool quiet",
 	} {
 		plain, err := output(t, mode)
 		require.NoError(t, err)
@@ -45,10 +46,10 @@ func TestEachFlagChangesTheRunOrIsRefused(t *testing.T) {
 		new(flags).define().VisitAll(func(fl *flag.Flag) {
 			args := mode + " -" + fl.Name + "=" + others[fl.Name]
 			switch {
-			case args == "-seed=7 -quiet-pool=2s":
+			case args == "-seed=31 -quiet-pool=2s":
 				args += " -nodes=4" // the default is large
-			case args == "-seed=7 -hashes=false":
-				args = "-seed=7 -hashes"
+			case args == "-seed=31 -hashes=false":
+				args = "-seed=31 -hashes"
 			case fl.Name == "first" || fl.Name == "parallel": // bounds, which TestFirstAndParallel reaches
 				got, err := output(t, args)
 				require.NoError(t, err, args)
@@ -57,7 +58,7 @@ func TestEachFlagChangesTheRunOrIsRefused(t *testing.T) {
 			}
 			got, err := output(t, args)
 			require.Equal(t, strings.Contains(" "+heeded+" ", " "+fl.Name+" "), err == nil, "%s: %v", args, err)
-			if fl.Name != "quiet" || mode == "-seed=7" { // so short a run has no progress to leave out
+			if fl.Name != "quiet" || mode == "-seed=31" { // so short a run has no progress to leave out
 				require.NotEqual(t, plain, got, args)
 			}
 		})

@@ -23,7 +23,7 @@ const formByJoins = 500
 func quietPool(f flags) int {
 	// A pool of 10,000 takes some GiB, little of which becomes garbage. Collecting at each doubling would be a waste.
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(50)
+		defer debug.SetGCPercent(debug.SetGCPercent(50))
 	}
 	o := pool.Options{Seed: f.seed, Hosts: f.nodes, Swim: swim.LAN(), Net: virtual.Quality{Latency: time.Millisecond}, Share: true}
 	o.Swim.MaxMembers = max(o.Swim.WithDefaults().MaxMembers, 2*f.nodes)
