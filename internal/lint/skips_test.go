@@ -15,12 +15,12 @@ import (
 var (
 	// skipCall matches a skip of a test, with the line before it. Decoders have a Skip, too, which takes a number.
 	skipCall = regexp.MustCompile(`.*\n.*\.(Skip\("|Skipf\(|SkipNow\(|Skip\(err|Skip\(fmt).*|.*\n.*\b(t|tb|b|f)\.Skip\(.*`)
-	// askedFor matches the conditions under which the user has asked for fewer tests.
-	askedFor = regexp.MustCompile(`^\s*if (testing\.Short\(\)|!?given\["seed"\]( \|\| testing\.Short\(\))?) \{\n`)
+	// askedFor matches the condition under which the user has asked for fewer tests.
+	askedFor = regexp.MustCompile(`^\s*if testing\.Short\(\) \{\n`)
 )
 
 // notSkips are calls of Skip that leave out no test.
-var notSkips = []string{"b.SkipNow() // the time of the whole table", `t.Skip("it would wait, or connect to a provider")`}
+var notSkips = []string{"b.SkipNow() // the time of the whole table"}
 
 // goFiles returns the text of each file of Go by its path, those of the other modules too.
 func goFiles(t *testing.T) map[string]string {

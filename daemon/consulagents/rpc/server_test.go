@@ -330,7 +330,7 @@ func FuzzCall(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method uint8, args []byte) {
 		name := methods[int(method)%len(methods)]
 		if bytes.Contains(args, []byte("MinQueryIndex")) || strings.HasPrefix(name, "ConnectCA.Conf") {
-			t.Skip("it would wait, or connect to a provider")
+			return // It would wait, or connect to a provider.
 		}
 		c, ended := piped(t, server, 0)
 		go func() { _, _ = c.Write(append(bytes.TrimSuffix(encoded(name, nil), []byte{0xc0}), args...)) }()
