@@ -15,6 +15,7 @@ import (
 	"concord/cmd/sim/study"
 	"concord/cmd/sim/torture"
 	"concord/sim"
+	"concord/sim/mutants"
 )
 
 const usage = `Usage: sim [options]
@@ -89,7 +90,7 @@ func run(args []string) int {
 	if len(args) > 0 {
 		switch args[0] {
 		case "mutants":
-			return plant(args[1:])
+			return plant(mutants.All(), args[1:])
 		case "view":
 			return view(args[1:])
 		case "check":

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -11,7 +10,10 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"concord/cmd/sim/arguments"
 	"concord/sim/mutants"
@@ -19,15 +21,20 @@ import (
 
 const plantUsage = `Usage: sim mutants [options]
 
-  Plants known bugs into the source, one at a time, builds the simulator with each and looks for a seed that finds it. The
-  seed must trigger the checker that sim/mutants/testdata/found.txt names, and must pass without the bug. Run this
-  command in the repository. Exits with 0 if all were found, 1 if not.
+  Builds the simulator with known bugs, activates one at a time and looks for a seed that finds it, beginning with the one
+  in sim/mutants/testdata/found.txt. The seed must trigger the checker that this file names, and must pass without the
+  bug. Run this command in the repository. Exits with 0 if all were found, 1 if not.
 
-      $ go run ./cmd/sim mutants -only=endless-lease,ack-before-disk -html=reports
-      $ go run ./cmd/sim mutants -write=sim/mutants/testdata/found.txt
+      $ go run ./cmd/sim mutants -only=ack-before-disk,nobody-helps -html=reports
       $ go run ./cmd/sim mutants -list
 
-  With -explore, it builds the explorer with each bug of raft and swim, and looks for the shortest path to a violation.
+  -check only replays the stored seeds and traces, and exits with 1 if one no longer finds its bug. Most seeds go stale
+  when nodes change their behaviour. -update replaces those, and exits with 1 if it loses a bug.
+
+      $ go run ./cmd/sim mutants -check
+      $ go run ./cmd/sim mutants -update
+
+  With -explore, it builds the explorer with the bugs of raft and swim, and looks for the shortest path to a violation.
   Then it exits with 1 if it misses a bug that sim/mutants/testdata/explored.txt has as found, or that -only names.
 
       $ go run ./cmd/sim mutants -explore -only=old-term-commit
@@ -38,176 +45,196 @@ Options:
 
 const (
 	records = "sim/mutants/testdata"
-	// record says which checker found each bug.
+	// record says which seed and checker find each bug.
 	record = records + "/found.txt"
 )
 
+// planter is a run of the command mutants.
+type planter struct {
+	mutants.Harness
+	bugs, chosen                 []mutants.Mutant
+	only, write                  string
+	list, explore, check, update bool
+	workers                      int // mutants at once
+
+	mu       sync.Mutex
+	record   mutants.Record
+	explored map[string]mutants.Exploration
+	done     int       // mutants
+	shown    time.Time // the last progress
+}
+
 // plant is the command mutants.
-func plant(args []string) int {
-	fs := flag.NewFlagSet("sim mutants", flag.ContinueOnError)
-	only := fs.String("only", "", "comma-separated mutants; empty: all")
-	list := fs.Bool("list", false, "list the mutants, and exit")
-	write := fs.String("write", "", "write the seed and checker that found each mutant to this file")
-	explore := fs.Bool("explore", false, "use the explorer, not seeds; a single mutant's trace is printed")
-	update := fs.Bool("update", false, "with -explore: write what it finds into "+records)
-	h := mutants.Harness{Root: "."}
-	fs.StringVar(&h.Reports, "html", "", "write a report of each mutant that is found into this folder")
-	fs.IntVar(&h.Seeds, "seeds", 1000, "maximum number of seeds per mutant")
-	fs.DurationVar(&h.Duration, "duration", 3*time.Minute, "time limit per mutant")
-	fs.IntVar(&h.Parallel, "parallel", runtime.NumCPU(), "number of seeds to run in parallel")
+func plant(bugs []mutants.Mutant, args []string) int {
+	p := &planter{bugs: bugs, Harness: mutants.Harness{Root: "."}}
+	fs := p.define()
 	if err := arguments.Parse(fs, plantUsage, args); err != nil {
 		return arguments.Code(err)
 	}
-	chosen, err := choose(*only)
-	if err = errors.Join(err, checkPlanting(fs, h, *list, *explore)); err != nil {
+	if err := errors.Join(p.choose(), p.checkFlags(fs)); err != nil {
 		return complain(err)
 	}
-	if *list {
-		for _, m := range chosen {
+	if p.list {
+		for _, m := range p.chosen {
 			fmt.Printf("%-28s %s\n", m.Name, m.What)
 		}
 		return 0
 	}
-	named, err := os.ReadFile(record)
-	if err != nil {
-		return complain(fmt.Errorf("run it in the repository: %w", err))
-	}
-	h.Checkers = mutants.ReadCheckers(string(named))
-	if h.Plain, err = os.Executable(); err != nil {
-		return complain(err)
-	}
-	if h.Reports != "" {
-		if err := os.MkdirAll(h.Reports, 0o755); err != nil {
-			return complain(fmt.Errorf("-html needs a folder: %w", err))
-		}
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if *explore {
-		return exploreAll(ctx, h, chosen, *only != "", *update)
+	switch found, err := p.run(ctx); {
+	case ctx.Err() != nil:
+		return 2
+	case err != nil:
+		return complain(err)
+	case !found:
+		return 1
 	}
-	results, code := tryAll(ctx, h, chosen)
-	if *write != "" {
-		if err := os.WriteFile(*write, []byte(mutants.Record(results)), 0o644); err != nil {
-			return complain(err)
-		}
-	}
-	return code
+	return 0
 }
 
-// checkPlanting refuses the flags that are out of range, or would have no effect.
-func checkPlanting(fs *flag.FlagSet, h mutants.Harness, list, explore bool) error {
+func (p *planter) define() *flag.FlagSet {
+	fs := flag.NewFlagSet("sim mutants", flag.ContinueOnError)
+	fs.StringVar(&p.only, "only", "", "comma-separated mutants; empty: all")
+	fs.BoolVar(&p.list, "list", false, "list the mutants, and exit")
+	fs.StringVar(&p.write, "write", "", "write the seed and checker that found each mutant to this file")
+	fs.BoolVar(&p.explore, "explore", false, "use the explorer, not seeds; a single mutant's trace is printed")
+	fs.BoolVar(&p.check, "check", false, "replay the stored seeds and traces, and search for no others")
+	fs.BoolVar(&p.update, "update", false,
+		"renew the stale seeds and traces in "+records+"; with -explore: write all that it finds there")
+	fs.StringVar(&p.Reports, "html", "", "write a report of each mutant that is found into this folder")
+	fs.IntVar(&p.Seeds, "seeds", 1000, "maximum number of seeds per mutant")
+	fs.DurationVar(&p.Duration, "duration", 3*time.Minute, "time limit per mutant")
+	fs.IntVar(&p.Parallel, "parallel", runtime.NumCPU(), "number of seeds to run in parallel")
+	return fs
+}
+
+// checkFlags refuses the flags that are out of range, or would have no effect.
+func (p *planter) checkFlags(fs *flag.FlagSet) error {
 	switch {
-	case h.Seeds < 1 || h.Parallel < 1 || h.Duration <= 0:
+	case p.Seeds < 1 || p.Parallel < 1 || p.Duration <= 0:
 		return errors.New("-seeds, -parallel and -duration must be positive")
-	case list:
+	case p.list:
 		return arguments.Only(fs, "-list", "only")
-	case explore:
+	case p.explore:
 		return arguments.Only(fs, "-explore", "only", "update", "duration", "html")
-	case arguments.Given(fs, "update"):
-		return errors.New("-update needs -explore")
+	case p.check:
+		return arguments.Only(fs, "-check", "only", "parallel")
+	case p.update:
+		return arguments.Only(fs, "-update", "only", "seeds", "duration", "parallel")
 	}
 	return arguments.Outputs(fs, "write")
 }
 
-func choose(only string) ([]mutants.Mutant, error) {
-	if only == "" {
-		return mutants.All(), nil
+// choose finds the mutants of -only. If none are named, the explorer passes over those outside the cores.
+func (p *planter) choose() error {
+	outside := func(m mutants.Mutant) bool { return p.explore && len(m.Scenarios()) == 0 }
+	if p.only == "" {
+		p.chosen = slices.DeleteFunc(slices.Clone(p.bugs), outside)
+		return nil
 	}
-	var chosen []mutants.Mutant
-	for _, name := range strings.Split(only, ",") {
-		m, err := mutants.Find(name)
-		if err != nil {
-			return nil, err
+	for name := range strings.SplitSeq(p.only, ",") {
+		at := slices.IndexFunc(p.bugs, func(m mutants.Mutant) bool { return m.Name == name })
+		if at < 0 {
+			return fmt.Errorf("there is no mutant %q", name)
 		}
-		chosen = append(chosen, m)
+		if outside(p.bugs[at]) {
+			return fmt.Errorf("the explorer does not run %s: hunt %s without -explore", p.bugs[at].File, name)
+		}
+		p.chosen = append(p.chosen, p.bugs[at])
 	}
-	return chosen, nil
+	return nil
 }
 
-func tryAll(ctx context.Context, h mutants.Harness, chosen []mutants.Mutant) (results []mutants.Result, code int) {
-	for i, m := range chosen {
-		h.Progress = progressOf(m, i, len(chosen))
-		r, err := h.Try(ctx, m)
-		if ctx.Err() != nil {
-			return results, 2
-		}
-		if err != nil {
-			code = complain(err)
-			continue
-		}
-		results = append(results, r)
-		found := fmt.Sprintf("found by %s with %s seed %d", r.Checker, r.Preset, r.Seed)
-		if !r.Found {
-			found, code = "NOT FOUND", 1
-			if r.Checker != "" {
-				found += " by " + r.Checker
-			}
-		}
-		took := r.Took.Truncate(time.Millisecond)
-		fmt.Printf("%2d/%d %-28s %s (%d seeds, %v) %s\n", i+1, len(chosen), m.Name, found, r.Seeds, took, r.Message)
-		tellReport(h, r.Found, r.Report)
+// run builds the programs of the mode, and runs it.
+func (p *planter) run(ctx context.Context) (found bool, err error) {
+	if err := p.readRecords(); err != nil {
+		return false, err
 	}
-	return results, code
-}
-
-// tellReport names the report of a mutant. It keeps out of the standard output, which may be a trace.
-func tellReport(h mutants.Harness, found bool, path string) {
-	if h.Reports != "" && found {
-		fmt.Fprintln(os.Stderr, "report:", cmp.Or(path, "none, because a pool or a crashed process leaves no events"))
-	}
-}
-
-// progressOf shows what happens to a mutant: the first news at once, and later news every few seconds.
-func progressOf(m mutants.Mutant, i, all int) func(string) {
-	var shown time.Time
-	return func(text string) {
-		if time.Since(shown) >= 3*time.Second {
-			shown = time.Now()
-			fmt.Fprintf(os.Stderr, "%2d/%d %-28s %s\n", i+1, all, m.Name, text)
+	if p.Reports != "" {
+		if err := os.MkdirAll(p.Reports, 0o755); err != nil {
+			return false, fmt.Errorf("-html needs a folder: %w", err)
 		}
 	}
-}
-
-// exploreAll lets the explorer hunt mutants. If they were not named, it passes over those outside the cores.
-func exploreAll(ctx context.Context, h mutants.Harness, chosen []mutants.Mutant, named, update bool) (code int) {
-	outside := func(m mutants.Mutant) bool { return len(m.Scenarios()) == 0 }
-	if at := slices.IndexFunc(chosen, outside); named && at >= 0 {
-		m := chosen[at]
-		return complain(fmt.Errorf("the explorer does not run %s: hunt %s without -explore", m.File, m.Name))
+	mode, programs := p.tryAll, []string{mutants.Simulator}
+	p.Progress, p.workers = p.progress, min(p.Parallel, len(p.chosen))
+	switch {
+	case p.explore: // a search may take all the memory
+		mode, programs, p.workers = p.exploreAll, []string{mutants.Explorer}, 1
+	case p.check:
+		mode, programs = p.checkAll, append(programs, mutants.Explorer)
+	case p.update:
+		mode, programs = p.renewAll, append(programs, mutants.Explorer)
 	}
-	chosen = slices.DeleteFunc(chosen, outside)
-	known, err := mutants.ReadExplorations(records)
+	p.Parallel /= p.workers
+	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
-		return complain(err)
+		return false, err
 	}
-	for i, m := range chosen {
-		h.Progress = progressOf(m, i, len(chosen))
-		e, err := h.Explore(ctx, m, known[m.Name].Scenario)
-		if ctx.Err() != nil {
-			return 2
-		}
-		if err != nil {
-			code = complain(err)
-			continue
-		}
-		found := fmt.Sprintf("found by %s in %d steps (%d states) %s", e.Scenario, e.Steps, e.States, e.Violation)
-		if e.Scenario == "" {
-			if found = "NOT FOUND"; named || known[m.Name].Scenario != "" {
-				code = max(code, 1)
-			}
-		}
-		if len(chosen) == 1 {
-			fmt.Printf("# %s %s\n%s", m.Name, found, e.Trace) // a comment, so that all of it can be replayed
-		} else {
-			fmt.Printf("%2d/%d %-28s %s\n", i+1, len(chosen), m.Name, found)
-		}
-		tellReport(h, e.Scenario != "", e.Report)
-		if known[m.Name] = e; update {
-			if err := mutants.WriteExplorations(records, known); err != nil {
-				return complain(err)
-			}
-		}
+	defer os.RemoveAll(dir)
+	// All bugs are built in, also with -only, so that each run finds the packages in the go command's cache.
+	fmt.Fprintf(os.Stderr, "building %s with %d bugs\n", strings.Join(programs, " and "), len(p.bugs))
+	if err := p.Build(ctx, dir, p.bugs, programs...); err != nil {
+		return false, err
 	}
-	return code
+	return mode(ctx)
+}
+
+func (p *planter) readRecords() error {
+	text, err := os.ReadFile(record)
+	if err != nil {
+		return fmt.Errorf("run it in the repository: %w", err)
+	}
+	if p.record, err = mutants.ParseRecord(string(text)); err != nil {
+		return fmt.Errorf("%s: %w", record, err)
+	}
+	p.explored, err = mutants.ReadExplorations(records)
+	return err
+}
+
+// each works on the chosen mutants, several at once. work gets what is stored of one, and returns a function that takes
+// in its result. Only one of those runs at a time. An error with one mutant does not stop the others.
+func (p *planter) each(ctx context.Context, work func(mutants.Mutant, mutants.Evidence) (func() error, error)) error {
+	var workers errgroup.Group
+	workers.SetLimit(p.workers)
+	var errs []error
+	for _, m := range p.chosen {
+		workers.Go(func() error {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			p.mu.Lock()
+			stored := p.stored(m)
+			p.mu.Unlock()
+			finish, err := work(m, stored)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			if p.done++; err == nil && ctx.Err() == nil {
+				err = finish()
+			}
+			errs = append(errs, err)
+			return ctx.Err()
+		})
+	}
+	interrupted := workers.Wait()
+	return errors.Join(append(errs, interrupted)...)
+}
+
+func (p *planter) stored(m mutants.Mutant) mutants.Evidence {
+	return mutants.Evidence{Finding: p.record.Findings[m.Name], Exploration: p.explored[m.Name]}
+}
+
+// line is a line about a mutant, behind the number of those that are done.
+func (p *planter) line(m mutants.Mutant, text string) string {
+	return fmt.Sprintf("%2d/%d %-28s %s", p.done, len(p.chosen), m.Name, text)
+}
+
+// progress shows what happens: the first news at once, and later news every few seconds.
+func (p *planter) progress(m mutants.Mutant, text string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.shown) >= 3*time.Second {
+		p.shown = time.Now()
+		fmt.Fprintln(os.Stderr, p.line(m, text))
+	}
 }

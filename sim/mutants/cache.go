@@ -3,7 +3,7 @@ package mutants
 const cacheFile = "node/machine/cache.go"
 
 // Cache are the bugs that need a read during a write, which the simulator's one thread never has. Tests in node/machine
-// play those orders step by step, and have to find them: go test ./sim/mutants -run OfTheCache -all -v.
+// play those orders step by step, and have to find them: go test -tags system ./sim/mutants -run OfTheCache -v.
 var Cache = []Mutant{
 	{Name: "evaluation-not-hidden", What: "an evaluation that began during a write is shared before that has ended",
 		File: cacheFile, Old: " && (!c.applying || e.version < c.version)", New: ""},
@@ -26,7 +26,7 @@ var Cache = []Mutant{
 const restorerFile = "catalog/snapshot_archive.go"
 
 // Restorer are the bugs that need an archive with records out of order, which no server saves. A property of package
-// catalog has to find them: go test ./sim/mutants -run OfTheRestorer -all -v.
+// catalog has to find them: go test -tags system ./sim/mutants -run OfTheRestorer -v.
 var Restorer = []Mutant{
 	{Name: "replaced-instance-kept", What: "a check gets the tags of an instance that was replaced", File: restorerFile,
 		Old: "r.service, refusal = nil, p.restore(&r.a)\n	default", New: "refusal = p.restore(&r.a)\n	default"},

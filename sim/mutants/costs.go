@@ -1,7 +1,7 @@
 package mutants
 
 // Costs are bugs with which a client uses up a server's memory, time or room for keys. The simulator's states are too
-// small for them, so tests of node/machine have to find them: go test ./sim/mutants -run OfCosts -all -v.
+// small for them, so tests of node/machine have to find them: go test -tags system ./sim/mutants -run OfCosts -v.
 var Costs = []Mutant{
 	{Name: "hog-takes-all-keys", What: "one token can fill the whole room for idempotency keys",
 		File: "node/machine/receipts_room.go", Old: "shareAt(used) - old[owner] - young[owner]",

@@ -1,14 +1,15 @@
 package mutants
 
 // Driver are the bugs of package replica. The lab has to find them with the counter of the examples:
-// go test ./sim/mutants -run Driver -all -v.
+// go test -tags system ./sim/mutants -run Driver -v.
 var Driver = []Mutant{
 	{Name: "retry-applied", What: "a batch that is in the log twice is applied twice", File: "replica/apply.go",
 		Old: "if l.receipt(id) == nil && notBefore(batch) > l.Expired {", New: "if notBefore(batch) > l.Expired {"},
 	{Name: "read-before-apply", What: "a read does not wait until its index is applied", File: "replica/reads.go",
 		Old: " && round.index <= s.applied.Meta.Index", New: ""},
-	{Name: "receipts-not-saved", What: "a snapshot has no receipts", File: "replica/apply.go",
-		Old: "Receipts       receipts.Window", New: "Receipts       receipts.Window `json:\"-\"`"},
+	{Name: "receipts-not-saved", What: "a snapshot has no receipts", File: "replica/snapshot_store.go",
+		Old: "	header, _ := json.Marshal(&c.ledger)",
+		New: "	saved := c.ledger\n	saved.Receipts = ledger{}.Receipts\n	header, _ := json.Marshal(&saved)"},
 	{Name: "snapshot-not-synced", What: "a snapshot gets its name before it is durable", File: "store/files/files.go",
 		Old: "errors.Join(f.Sync(), f.Close())", New: "f.Close()"},
 	{Name: "rename-not-synced", What: "the log is reset before the name of the snapshot is durable",

@@ -43,26 +43,17 @@ func (m Mutant) Scenarios() (names []string) {
 
 var explored = regexp.MustCompile(`^# \S+ violated in (\d+) steps; (\d+) states.*\n`)
 
-// Explore builds the explorer with a mutant, and searches its scenarios until one finds it, beginning with first. A
-// violation in a setup counts only if no search finds one.
-func (h Harness) Explore(ctx context.Context, m Mutant, first string) (Exploration, error) {
-	e := Exploration{Mutant: m.Name}
-	dir, err := os.MkdirTemp("", "mutant")
-	if err != nil {
-		return e, err
-	}
-	defer os.RemoveAll(dir)
-	bin := filepath.Join(dir, "explore")
-	if err := h.build(ctx, m, "./cmd/sim/explore/alone", bin); err != nil {
-		return e, err
-	}
+// Explore searches the scenarios of a mutant until one finds it, beginning with first. A violation in a setup counts
+// only if no search finds one.
+func (h *Harness) Explore(ctx context.Context, m Mutant, first string) (e Exploration, err error) {
+	e.Mutant = m.Name
 	names := m.Scenarios()
 	if at := slices.Index(names, first); at >= 0 {
 		names = slices.Insert(slices.Delete(names, at, at+1), 0, first)
 	}
 	for _, name := range names {
-		h.tell("searching " + name)
-		out, err := h.search(ctx, bin, name)
+		h.tell(m, "searching "+name)
+		out, err := h.search(ctx, m, name)
 		if err != nil {
 			return e, fmt.Errorf("mutant %s: %w", m.Name, err)
 		}
@@ -74,22 +65,24 @@ func (h Harness) Explore(ctx context.Context, m Mutant, first string) (Explorati
 		e.Steps, _ = strconv.Atoi(head[1])
 		e.States, _ = strconv.Atoi(head[2])
 		e.Violation = explore.ViolationIn(e.Trace)
-		if explore.ViolationIn(Replay(e.Trace)) != "" {
+		if anyway, err := h.replay(ctx, noBug, e.Trace); err != nil {
+			return e, err
+		} else if anyway != "" {
 			return e, fmt.Errorf("mutant %s: %s also fails without it:\n%s", m.Name, name, e.Trace)
 		}
 		if e.Steps > 0 {
 			break
 		}
 	}
-	e.Report, err = h.reportTrace(ctx, bin, m, e.Trace)
+	e.Report, err = h.reportTrace(ctx, m, e.Trace)
 	return e, err
 }
 
 // search returns what the explorer prints of a scenario. A mutant may keep a setup from reaching its state, and that is
 // no find.
-func (h Harness) search(ctx context.Context, bin, scenario string) (string, error) {
-	cmd := exec.CommandContext(ctx, bin, "-scenario="+scenario, "-duration="+h.Duration.String())
-	log := &teller{tell: h.tell}
+func (h *Harness) search(ctx context.Context, m Mutant, scenario string) (string, error) {
+	cmd := h.command(ctx, Explorer, m, "-scenario="+scenario, "-duration="+h.Duration.String())
+	log := &teller{tell: func(text string) { h.tell(m, text) }}
 	cmd.Stderr = log
 	out, err := cmd.Output()
 	var exit *exec.ExitError
@@ -116,13 +109,44 @@ func (t *teller) Write(p []byte) (int, error) {
 	return t.text.Write(p)
 }
 
-// Replay plays a trace on the code of this program.
-func Replay(trace string) string {
-	if swimworld.IsTrace(trace) {
-		return swimworld.Replay(trace)
+// traceFinds tells whether a trace violates its property with the mutant, and none without it.
+func (h *Harness) traceFinds(ctx context.Context, m Mutant, e Exploration) (bool, error) {
+	with, err := h.replay(ctx, m, e.Trace)
+	if err != nil || with == "" || (Exploration{Violation: with}).Property() != e.Property() {
+		return false, err
 	}
-	return raftworld.Replay(trace)
+	without, err := h.replay(ctx, noBug, e.Trace)
+	return without == "", err
 }
+
+// replay returns the violation that a trace leads to, if any.
+func (h *Harness) replay(ctx context.Context, m Mutant, trace string) (violation string, err error) {
+	dir, err := h.folderWith(trace)
+	if err != nil {
+		return "", err
+	}
+	cmd := h.command(ctx, Explorer, m, "-replay="+traceFile)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	if violation = explore.ViolationIn(string(out)); violation == "" && err != nil {
+		return "", fmt.Errorf("replay of a trace: %w\n%s", err, out)
+	}
+	return violation, nil
+}
+
+const traceFile = "trace.txt"
+
+// folderWith makes a folder in which the explorer can replay a trace.
+func (h *Harness) folderWith(trace string) (string, error) {
+	dir, err := os.MkdirTemp(h.dir, "run")
+	if err != nil {
+		return "", err
+	}
+	return dir, os.WriteFile(filepath.Join(dir, traceFile), []byte(trace), 0o600)
+}
+
+// notFound stands in the explorer's record in place of the scenario.
+const notFound = "not found"
 
 // ReadExplorations reads the record and the traces in a folder, by the names of their mutants.
 func ReadExplorations(dir string) (map[string]Exploration, error) {
@@ -150,12 +174,12 @@ func ReadExplorations(dir string) (map[string]Exploration, error) {
 
 func tracePath(dir, mutant string) string { return filepath.Join(dir, "traces", mutant+".txt") }
 
-// WriteExplorations writes the record and the traces into a folder.
-func WriteExplorations(dir string, all map[string]Exploration) error {
+// WriteExplorations writes the record and the traces of the bugs into a folder.
+func WriteExplorations(dir string, bugs []Mutant, all map[string]Exploration) error {
 	traces := filepath.Join(dir, "traces")
 	err := errors.Join(os.RemoveAll(traces), os.Mkdir(traces, 0o755))
 	var record strings.Builder
-	for _, m := range All() {
+	for _, m := range bugs {
 		switch e, tried := all[m.Name]; {
 		case !tried:
 		case e.Scenario == "":

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/sim/explore"
+	"concord/sim/explore/raftworld"
+	"concord/sim/explore/swimworld"
 )
 
 // The record has every mutant of the cores. Without its mutant, no trace violates anything.
@@ -25,12 +27,16 @@ func TestTracesHoldWithoutTheirBugs(t *testing.T) {
 		found++
 		require.Contains(t, m.Scenarios(), e.Scenario)
 		require.NotEmpty(t, e.Violation, m.Name)
-		require.Empty(t, explore.ViolationIn(Replay(e.Trace)), m.Name)
+		replay := raftworld.Replay
+		if swimworld.IsTrace(e.Trace) {
+			replay = swimworld.Replay
+		}
+		require.Empty(t, explore.ViolationIn(replay(e.Trace)), m.Name)
 	}
 	require.GreaterOrEqual(t, found, 20)
 
 	dir := t.TempDir()
-	require.NoError(t, WriteExplorations(dir, all))
+	require.NoError(t, WriteExplorations(dir, All(), all))
 	written, err := os.ReadFile(filepath.Join(dir, "explored.txt"))
 	require.NoError(t, err)
 	kept, err := os.ReadFile("testdata/explored.txt")

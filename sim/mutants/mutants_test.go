@@ -1,82 +1,96 @@
 package mutants
 
 import (
-	"go/parser"
-	"go/token"
 	"os"
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// TestMutantsFitTheSource: every mutant changes exactly one place, and the result is valid Go.
+// TestMutantsFitTheSource: every mutant changes exactly one place, and all of them together are valid Go.
 func TestMutantsFitTheSource(t *testing.T) {
 	t.Parallel()
+	all := slices.Concat(All(), Driver, Cache, Restorer, Costs, Stale)
 	names := map[string]bool{}
-	for _, m := range All() {
+	for _, m := range all {
 		require.False(t, names[m.Name], "two mutants are called %s", m.Name)
 		names[m.Name] = true
-		source, err := m.Source("../..")
-		if err != nil {
-			t.Error(err)
-			continue
-		}
-		if _, err := parser.ParseFile(token.NewFileSet(), m.File, source, 0); err != nil {
-			t.Errorf("mutant %s: %v", m.Name, err)
-		}
 	}
 	require.GreaterOrEqual(t, len(names), 30)
+	files, err := schemata("../..", all)
+	require.NoError(t, err)
+	for path, text := range files {
+		_, err := parse(path, text)
+		require.NoError(t, err)
+	}
+}
+
+func TestMutantsThatCannotBePlantedAreRefused(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ old, new, problem string }{
+		{"bugs()", "", "0 places"},
+		{"Bug", "", "2 places"},
+		{`"none"`, "(", "expected operand"},
+		{"is what", "is not what", "changes no declaration"},
+		{"Shift = 0", "Shift = 1", "cannot switch to this const"},
+		{"func Bug", "func Other", "cannot switch to this func"},
+	} {
+		_, err := schemata("testdata/small", []Mutant{{Name: "m", File: "raft/raft.go", Old: c.old, New: c.new}})
+		require.ErrorContains(t, err, "mutant m: ")
+		require.ErrorContains(t, err, c.problem)
+	}
 }
 
 // TestResultIsRead: the harness understands the output of cmd/sim, and counts only failures that the mutant caused.
 func TestResultIsRead(t *testing.T) {
 	t.Parallel()
-	const out = "12 seeds, 3.0/s; 8m0s simulated\nkeyring violated at 9.1s of seed 13: two keys\nreplay: go test ./sim -seed=13\n" +
-		"log matching violated at 9.1s of seed 14: a and b differ\nlog matching violated at 9.1s of seed 17: c and d differ\n18 seeds, 3.1/s; 9m\n"
-	for _, test := range []struct {
-		name, checker string
-		failsAnyway   uint64
+	failed := readOutcome("seed 14: trace 00\nlog matching violated at 9.1s of seed 14: they differ:\na\nreplay: sim\n")
+	require.Equal(t, outcome{checker: "log matching", message: "they differ:\na"}, failed)
+	for name, c := range map[string]struct {
+		checker       string
+		with, without outcome
 		found         bool
-		by            string
-		seed          uint64
 	}{
-		{"any checker", "", 0, true, "keyring", 13},
-		{"the right checker", "log matching", 0, true, "log matching", 14},
-		{"a seed that fails anyway", "log matching", 14, true, "log matching", 17},
-		{"another checker", "votes", 0, false, "votes", 0},
+		"any checker":              {"", failed, outcome{}, true},
+		"the right checker":        {"log matching", failed, outcome{}, true},
+		"a seed that fails anyway": {"log matching", failed, outcome{checker: "votes"}, false},
+		"another checker":          {"votes", failed, outcome{}, false},
+		"a run without an end":     {"", outcome{checker: hung}, outcome{}, false},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			r := Result{Checker: test.checker}
-			var told []string
-			failsAnyway := func(seed uint64) (bool, error) { return seed == test.failsAnyway, nil }
-			require.NoError(t, r.read(strings.NewReader(out), failsAnyway, func(line string) { told = append(told, line) }))
-			require.Equal(t, "12 seeds, 3.0/s; 8m0s simulated", told[0])
-			require.Equal(t, test.found, r.Found)
-			require.Equal(t, test.by, r.Checker)
-			require.Equal(t, test.seed, r.Seed)
-			require.NotEmpty(t, r.Message)
-		})
+		r := Result{Finding: Finding{Checker: c.checker}}
+		want := r.Finding
+		if c.found {
+			want = Finding{"swarm", 14, "log matching"}
+		}
+		require.NoError(t, r.judge("swarm", 14, c.with, func() outcome { return c.without }), name)
+		require.Equal(t, want, r.Finding, name)
+		require.NotEmpty(t, r.Message, name)
 	}
 }
 
-// TestCheckersAreRead: the record has every mutant, and says which checker has to find it.
-func TestCheckersAreRead(t *testing.T) {
+// TestEveryMutantIsRecorded: each has a seed or a trace, or else says why it has neither.
+func TestEveryMutantIsRecorded(t *testing.T) {
 	t.Parallel()
-	record := Record([]Result{
-		{Mutant: Mutant{Name: "endless-lease"}, Found: true, Seeds: 3, Checker: "log matching"},
-		{Mutant: Mutant{Name: "kept"}, Seeds: 90, Checker: "votes"},
-	})
-	require.Equal(t, map[string]string{"endless-lease": "log matching"}, ReadCheckers(record))
-	found, err := os.ReadFile("testdata/found.txt")
+	text, err := os.ReadFile("testdata/found.txt")
 	require.NoError(t, err)
-	require.Greater(t, len(ReadCheckers(string(found))), 100)
-	var recorded, all []string
-	for line := range strings.Lines(string(found)) {
-		recorded = append(recorded, strings.Fields(line)[0])
-	}
+	record, err := ParseRecord(string(text))
+	require.NoError(t, err)
+	require.Equal(t, string(text), record.Text(All()), "go run ./cmd/sim mutants -update")
+	explored, err := ReadExplorations("testdata")
+	require.NoError(t, err)
 	for _, m := range All() {
-		all = append(all, m.Name)
+		f, recorded := record.Findings[m.Name]
+		require.True(t, recorded, "go run ./cmd/sim mutants -update -only=%s", m.Name)
+		require.Equal(t, m.Missed == "", f.Found() || explored[m.Name].Trace != "",
+			"%s needs either a seed or trace, or a reason in Missed", m.Name)
 	}
-	require.Equal(t, all, recorded, "a mutant needs a line in the record: go run ./cmd/sim mutants -only=NAME")
+}
+
+func TestABrokenRecordIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"a", "a swarm", "a swarm 1", "a 1 log matching"} {
+		_, err := ParseRecord(line)
+		require.ErrorContains(t, err, "needs a name, a preset, a seed and a checker", line)
+	}
 }

@@ -16,5 +16,7 @@ var exactlyOnce = []Mutant{
 		File: "node/call.go", Preset: "torture", Old: "c.trail.on(inDoubt(c, resp))", New: "c.trail.on(resp)"},
 	{Name: "late-window-grows", What: "each attempt of a write may take as long as its client has waited",
 		File: "node/call_late.go", Preset: "real",
-		Old: "left, way := promptly,", New: "left, way := max(promptly, n.elapsed()-c.arrived),"},
+		Old: "left, way := promptly,", New: "left, way := max(promptly, n.elapsed()-c.arrived),",
+		Missed: "the retry of an abandoned write is hardly ever that late; " +
+			"TestAbandonedWriteNeverOverwrites in node finds it"},
 }

@@ -84,7 +84,9 @@ var reads = []Mutant{
 	{Name: "watch-needs-lease", What: "a blocking read is answered only under the lease",
 		Preset: "liveness", File: "node/read_watch.go", Old: "confirmed: true, ", New: ""},
 	{Name: "one-raft-lane", What: "heartbeats and read indexes wait in one connection behind entries",
-		Preset: "liveness", File: "node/lanes.go", Old: "if m.Urgent() {", New: "if false {"},
+		Preset: "liveness", File: "node/lanes.go", Old: "if m.Urgent() {", New: "if false {",
+		Missed: "a quorum on thin links still makes progress; " +
+			"TestTransferWaitsUntilItsTargetHasCaughtUp in node finds it"},
 	{Name: "chunk-resent-after-timeout", What: "chunks of a snapshot that are not acknowledged soon are sent again",
 		Preset: "liveness", File: "raft/leader.go", Old: "			n.retrySnapshot(f)\n",
 		New: "			if s := f.snap; len(s.inflight) > 0 && n.now-s.inflight[0].at > 2*n.cfg.HeartbeatInterval {\n" +

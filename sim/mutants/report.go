@@ -13,33 +13,37 @@ import (
 	"concord/sim/trace/viewer"
 )
 
-func (h Harness) reportPath(m Mutant) string { return filepath.Join(h.Reports, m.Name+".html") }
+func (h *Harness) reportPath(m Mutant) string { return filepath.Join(h.Reports, m.Name+".html") }
 
 // reportSeed lets the program with the bug shrink the run that found it, and write its page. Pools and crashed
 // processes leave none.
-func (h Harness) reportSeed(ctx context.Context, bin string, r *Result) (path string, err error) {
-	if h.Reports == "" || r.Preset == Pools || r.Checker == broke {
+func (h *Harness) reportSeed(ctx context.Context, m Mutant, f Finding) (path string, err error) {
+	if h.Reports == "" || f.Preset == Pools || f.Checker == broke {
 		return "", nil
 	}
-	h.tell(fmt.Sprintf("shrinking seed %d for its report", r.Seed))
-	page, err := produce(ctx, bin, "-html", "-quiet", "-preset="+r.Preset, fmt.Sprint("-seed=", r.Seed),
-		"-shrink="+(h.Duration/3).String())
+	dir, err := os.MkdirTemp(h.dir, "run")
 	if err != nil {
-		return "", fmt.Errorf("report of %s: %w", r.Mutant.Name, err)
+		return "", err
 	}
-	return h.reportPath(r.Mutant), os.WriteFile(h.reportPath(r.Mutant), page, 0o644)
+	h.tell(m, fmt.Sprintf("shrinking seed %d for its report", f.Seed))
+	page, err := produce(dir, "-html", h.command(ctx, Simulator, m, "-quiet", "-preset="+f.Preset,
+		fmt.Sprint("-seed=", f.Seed), "-shrink="+(h.Duration/3).String()))
+	if err != nil {
+		return "", fmt.Errorf("report of %s: %w", m.Name, err)
+	}
+	return h.reportPath(m), os.WriteFile(h.reportPath(m), page, 0o644)
 }
 
 // reportTrace lets the explorer with the bug replay a golden trace, and draws its events.
-func (h Harness) reportTrace(ctx context.Context, bin string, m Mutant, golden string) (path string, err error) {
+func (h *Harness) reportTrace(ctx context.Context, m Mutant, golden string) (path string, err error) {
 	if h.Reports == "" || golden == "" {
 		return "", nil
 	}
-	script := filepath.Join(filepath.Dir(bin), "trace.txt")
-	if err := os.WriteFile(script, []byte(golden), 0o600); err != nil {
+	dir, err := h.folderWith(golden)
+	if err != nil {
 		return "", err
 	}
-	lines, err := produce(ctx, bin, "-trace", "-replay="+script)
+	lines, err := produce(dir, "-trace", h.command(ctx, Explorer, m, "-replay="+traceFile))
 	var events []trace.Event
 	if err == nil {
 		events, err = trace.Read(bytes.NewReader(lines))
@@ -51,11 +55,10 @@ func (h Harness) reportTrace(ctx context.Context, bin string, m Mutant, golden s
 	return h.reportPath(m), os.WriteFile(h.reportPath(m), page.Bytes(), 0o644)
 }
 
-// produce runs a program in its own folder, and returns the file that it writes for a flag. The exit code only tells of
+// produce runs a program in a folder, and returns the file that it writes for a flag. The exit code only tells of
 // the violation.
-func produce(ctx context.Context, bin, flag string, args ...string) ([]byte, error) {
-	cmd := exec.CommandContext(ctx, bin, append(args, flag+"=product")...)
-	cmd.Dir = filepath.Dir(bin)
+func produce(dir, flag string, cmd *exec.Cmd) ([]byte, error) {
+	cmd.Dir, cmd.Args = dir, append(cmd.Args, flag+"=product")
 	out, failure := cmd.CombinedOutput()
 	data, err := os.ReadFile(filepath.Join(cmd.Dir, "product"))
 	if err != nil {

@@ -1,7 +1,7 @@
 package mutants
 
 // Stale are the bugs of a client agent's stale DNS answers. The tests of api/dns/stale have to find them:
-// go test ./sim/mutants -run StaleAnswers -all -v.
+// go test -tags system ./sim/mutants -run StaleAnswers -v.
 var Stale = []Mutant{
 	{Name: "stale-after-refusal", What: "an answer that ACLs have refused is served during the next outage",
 		File: "api/dns/stale/store.go", Old: "now; e.data != nil {", New: "now; false {"},
