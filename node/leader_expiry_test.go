@@ -210,3 +210,20 @@ func TestNoSessionIsRenewedAfterItsEnd(t *testing.T) {
 	c.until("the renewal is answered", func() bool { return leader.answers[1] != nil })
 	require.False(t, leader.renews(s.ID))
 }
+
+// A renewal may wait between its read and its response, for the client's permissions. If the session ends meanwhile and
+// the leader forgets it, what was read must not serve later renewals.
+func TestALateRenewalBringsNoSessionBack(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, 0)
+	leader := c.hosts[0]
+	s := catalog.Session{ID: sessionID, Node: "n0", Behavior: catalog.BehaviorRelease, TTL: "10s"}
+	require.True(t, leader.command(&catalog.CreateSession{Session: s}).OK)
+	read := sessionEnds([]*catalog.Session{&s})[0]
+	require.True(t, leader.command(&catalog.DestroySession{ID: s.ID}).OK)
+	c.until("the leader forgets the session", func() bool { return len(leader.server.sessions.ends) == 0 })
+	l, leads := leader.server.leadership()
+	require.True(t, leads)
+	l.sessions.renew(l, read)
+	require.False(t, leader.renews(s.ID))
+}

@@ -183,3 +183,22 @@ func anyKeyWakes(t *testing.T, c *cluster) {
 		require.Empty(t, last().Value)
 	}
 }
+
+// An evaluation may have read the state before a change that came while it ran. So another one follows.
+func TestAChangeDuringAnEvaluationWakes(t *testing.T) {
+	t.Parallel()
+	w := &reader{}
+	cfg := Config{ID: "11111111-0000-4000-8000-000000000001", Name: "own", Server: true, Address: "10.1.0.1",
+		RPCAddr: "10.1.0.1:8300"}
+	cfg.LAN.Swim.Addr = netip.MustParseAddrPort("10.1.0.1:8301")
+	n, err := New(cfg, w, prng.New(1), Disk{})
+	require.NoError(t, err)
+	n.server.replay.done = true // stale reads are served
+	query := &catalog.KVGetQuery{Key: "a"}
+	n.OnRequest(1, &wire.Request{Read: &wire.Read{Query: query, Consistency: wire.Stale, MinIndex: 5, Wait: time.Hour}})
+	n.server.watches.touched(catalog.Topics(query))
+	w.evaluate(t, n, 5)
+	require.Empty(t, w.answers)
+	w.evaluate(t, n, 6)
+	require.EqualValues(t, 6, w.lastAnswer().Answer.Index)
+}

@@ -46,3 +46,14 @@ func TestInstallWaitsForTheTerm(t *testing.T) {
 	s.persist(rd)
 	require.NotNil(t, s.n.Ready().ChunkWrite)
 }
+
+// A server that was removed while it received a snapshot may still acknowledge a chunk.
+func TestSnapshotReplyOfARemovedServerIsIgnored(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.lead()
+	before := s.status()
+	require.Empty(t, s.step(raft.Message{Type: raft.MsgSnapshotReply, From: "removed", Term: before.Term, Done: true,
+		Snapshot: &raft.SnapshotMeta{Index: 1, Term: 1}}))
+	require.Equal(t, before, s.status())
+}

@@ -66,7 +66,8 @@ var data = []Mutant{
 	{Name: "renewal-brings-back", What: "a renewal that waited keeps a session that was destroyed meanwhile", File: "node/leader_expiry.go",
 		Preset: "torture",
 		Old:    "	x.record = nil\n	if item, known := e.ends[x.name]; known {", New: "	if item, known := e.ends[x.name]; known {",
-		Missed: "a simulated session is hardly ever destroyed between the read of a renewal and its response"},
+		Missed: "a simulated session is hardly ever destroyed between the read of a renewal and its response; " +
+			"TestALateRenewalBringsNoSessionBack in node finds it"},
 	{Name: "former-leader-goes-on", What: "a leader that steps down goes on with the calls that waited", File: "node/leader.go",
 		Old: "	if !l.lasts() {\n		l.n.tryAgain(c)\n		return\n	}\n	then(l)", New: "	then(l)"},
 	{Name: "late-write-taken", What: "a server begins with a write that waited for long, and whose client is gone",
@@ -102,7 +103,8 @@ var data = []Mutant{
 var watching = []Mutant{
 	{Name: "missed-wake-up", What: "a change during an evaluation is forgotten", File: "node/read_watch.go",
 		Old: "	if g.dirty {\n		g.answer = nil\n", New: "	if g.dirty && g.answer == nil {\n		g.answer = nil\n",
-		Missed: "a simulated read sees the state at its end, and the next change wakes a watcher that was missed"},
+		Missed: "a simulated read sees the state at its end, and the next change wakes a watcher that was missed; " +
+			"TestAChangeDuringAnEvaluationWakes in node finds it"},
 	{Name: "prefix-not-woken", What: "a client that watches a prefix is not woken by a key below it", File: "catalog/core_watches.go",
 		Old: "				if length <= len(t.Name) {\n", New: "				if length == len(t.Name) {\n"},
 	{Name: "tree-not-woken", What: "nobody is woken by the deletion of a tree", File: "catalog/core_watches.go",
