@@ -26,11 +26,9 @@ func (m *Machine) ReadFor(c catalog.Client, now time.Time, q catalog.Query) (cat
 	if err != nil {
 		return answer, applied, err
 	}
-	after := before
-	if applied > known {
-		if after, _, err = m.Read(query); err != nil {
-			return catalog.Answer{}, applied, err
-		}
+	after, _, err := m.Read(query) // even if applied has not grown: a key may be newer than that says
+	if err != nil {
+		return catalog.Answer{}, applied, err
 	}
 	if _, page := q.(*catalog.SnapshotQuery); page { // all pages are of one state, which may be older than the rights
 		rights = after.Value.(*catalog.Rights)

@@ -10,6 +10,7 @@ import (
 	"concord/acl"
 	"concord/catalog"
 	"concord/raft"
+	"concord/store"
 	"concord/wire"
 )
 
@@ -109,6 +110,35 @@ func TestRightsAreThoseOfTheAnswer(t *testing.T) {
 	}
 	close(done)
 	readers.Wait()
+}
+
+// overtaken is a store that calls a function before the next read that takes no snapshot.
+type overtaken struct {
+	store.Store
+	before func()
+}
+
+func (s *overtaken) Get(key []byte) ([]byte, bool, error) {
+	if f := s.before; f != nil {
+		s.before = nil
+		f()
+	}
+	return s.Store.Get(key)
+}
+
+// A single key is read without a snapshot, so its value can be newer than the index that comes with it.
+func TestAKeyNewerThanTheRightsIsHidden(t *testing.T) {
+	t.Parallel()
+	g := newGuarded(t)
+	g.set("public")
+	st := &overtaken{g.st, func() {
+		g.policy(acl.Denied)
+		g.set("secret")
+	}}
+	g.st = st
+	a, _, _ := g.ReadFor(g.client, time.Now(), &catalog.KVGetQuery{Key: "k"})
+	require.Nil(t, st.before, "the writes have not overtaken the read")
+	require.False(t, containsSecret(a.Value))
 }
 
 func containsSecret(value any) bool {

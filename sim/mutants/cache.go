@@ -19,6 +19,8 @@ var Cache = []Mutant{
 		Old: "	c.applying = true\n", New: ""},
 	{Name: "key-outlives-write", What: "a key is kept although a write ended while it was read", File: cacheFile,
 		Old: "	c.version++ // an evaluation", New: "	// an evaluation"},
+	{Name: "rights-older-than-key", What: "a key that was written during its read is shown with the earlier rights",
+		File: "node/machine/rights.go", Old: "} else if after.Index >", New: "} else if applied > known && after.Index >"},
 	{Name: "key-kept-during-write", What: "a key is kept that was read just before its commit",
 		File: "node/machine/cache_keys.go", Old: " && !c.applying", New: ""},
 }

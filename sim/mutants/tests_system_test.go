@@ -31,7 +31,7 @@ func TestLabFindsTheBugsOfTheDriver(t *testing.T) {
 
 func TestTestsFindTheBugsOfTheCacheAndOfCosts(t *testing.T) {
 	p := plantInTests(t, "./node/machine", slices.Concat(Cache, Costs))
-	p.hunt(Cache, failedTest, "-test.run=CacheDuringWrites|CacheAroundACommit")
+	p.hunt(Cache, failedTest, "-test.run=CacheDuringWrites|CacheAroundACommit|KeyNewerThanTheRights")
 	p.hunt(Costs, failedTest, "-test.run=Room|ShareAScan|PermissionFirst")
 }
 
