@@ -3,6 +3,7 @@
 package torture
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -26,4 +27,24 @@ func TestConsul(t *testing.T) {
 	require.NoError(t, r.failure())
 	require.Equal(t, []string{"partitions (no network namespaces)"}, r.omitted, "its log names the leader")
 	require.NotEmpty(t, r.ops)
+}
+
+// Each program gets its run and its report, even after one that failed.
+func TestSeveralPrograms(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	o := options{servers: 1, clients: 1, duration: time.Minute, parent: t.TempDir(), html: filepath.Join(dir, "r.html"),
+		programs: []string{"false", "false"}, hostile: true}
+	programs, _, err := o.findPrograms()
+	require.NoError(t, err)
+	n, err := onLoopback(1)
+	require.NoError(t, err)
+	code, err := o.compare(programs, n)
+	require.NoError(t, err)
+	require.Equal(t, exitCrash, code)
+	for _, name := range []string{"r-1-false.html", "r-2-false.html"} {
+		page, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
+		require.Contains(t, string(page), "Not done: -hostile")
+	}
 }
