@@ -217,10 +217,15 @@ func (k *Keeper) serve(conn *wire) {
 	if !stopped || conn.send(answer) != nil || p == nil {
 		return
 	}
+	if hello.Token != "" {
+		// The dialling side closes this connection, and opens one with its key. A link on this one could begin later,
+		// and would then end the link on that one.
+		return
+	}
 	if err = k.converse(k.ctx, conn, p, hello); errors.Is(err, errEnded) {
 		err = k.terminate(k.ctx, p.Name, p.Key)
 	}
-	if err != nil && k.ctx.Err() == nil && hello.Token == "" { // the dialling side closes the one with the token
+	if err != nil && k.ctx.Err() == nil {
 		k.note(p.Name, err)
 	}
 }

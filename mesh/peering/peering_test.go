@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"net"
 	"net/url"
 	"slices"
@@ -384,9 +385,14 @@ func TestHostilePeer(t *testing.T) {
 		parsed, err := parse(east.token("evil"))
 		require.NoError(t, err)
 		k := east.now()
-		conn, _, err := k.call(t.Context(), &catalog.Peering{PeerID: parsed.PeerID, PeerCAPems: parsed.CA, Key: "key",
-			PeerServerName: parsed.ServerName, PeerServerAddresses: parsed.ServerAddresses},
-			&frame{Token: parsed.EstablishmentSecret}, nil)
+		p := &catalog.Peering{PeerID: parsed.PeerID, PeerCAPems: parsed.CA, Key: "key",
+			PeerServerName: parsed.ServerName, PeerServerAddresses: parsed.ServerAddresses}
+		conn, _, err := k.call(t.Context(), p, &frame{Token: parsed.EstablishmentSecret}, nil)
+		require.NoError(t, err)
+		_, err = conn.receive(maxFrame, 20*time.Second)
+		require.ErrorIs(t, err, io.EOF, "the connection with the token becomes no link")
+		conn.Close()
+		conn, _, err = k.call(t.Context(), p, &frame{}, nil)
 		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close() })
 		return conn
