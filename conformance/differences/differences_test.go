@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/golden"
+	"concord/internal/need"
 )
 
 func TestPageIsCurrent(t *testing.T) {
@@ -24,6 +25,7 @@ func TestPageIsCurrent(t *testing.T) {
 	}
 	var page strings.Builder
 	require.NoError(t, template.Must(template.ParseFiles("testdata/page.tmpl")).Execute(&page, sections))
+	need.DoNotCache() // The page is outside this module.
 	golden.File(t, "../../docs/divergence.md", page.String())
 }
 

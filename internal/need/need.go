@@ -30,7 +30,7 @@ const (
 // Program returns the path of a program.
 func Program(t testing.TB, name string) string {
 	t.Helper()
-	doNotCache()
+	DoNotCache()
 	path, err := exec.LookPath(name)
 	if err != nil {
 		Missing(t, name, "it is not installed")
@@ -59,7 +59,7 @@ func Optional(t testing.TB, name string) string {
 	if !tier.System {
 		return ""
 	}
-	doNotCache()
+	DoNotCache()
 	path, err := exec.LookPath(name)
 	if err != nil {
 		PartMissing(t, name, "it is not installed")
@@ -71,7 +71,7 @@ func Optional(t testing.TB, name string) string {
 // Python asks for a module of Python.
 func Python(t testing.TB, module string) {
 	t.Helper()
-	doNotCache()
+	DoNotCache()
 	if err := exec.Command("python3", "-c", "import "+module).Run(); err != nil {
 		Missing(t, "python:"+module, "python3 cannot import it")
 	}
@@ -80,7 +80,7 @@ func Python(t testing.TB, module string) {
 // Node asks for a package of Node.js.
 func Node(t testing.TB, name string) {
 	t.Helper()
-	doNotCache()
+	DoNotCache()
 	if err := exec.Command("node", "-e", fmt.Sprintf("require.resolve(%q)", name)).Run(); err != nil {
 		Missing(t, "node:"+name, "node cannot find it")
 	}
@@ -105,7 +105,7 @@ func Flag(t testing.TB, name string) {
 // Commit returns the full hash of a commit of this repository.
 func Commit(t testing.TB, name string) string {
 	t.Helper()
-	doNotCache()
+	DoNotCache()
 	out, err := exec.Command("git", "rev-parse", "--verify", "--quiet", name+"^{commit}").Output()
 	if err != nil {
 		Missing(t, "history", "this copy of the repository does not have %s", name)
@@ -144,7 +144,7 @@ func decide(t testing.TB, what, why string) string {
 	if _, again := reported.LoadOrStore(test+what, true); again {
 		return reason
 	}
-	doNotCache()
+	DoNotCache()
 	if name := os.Getenv(skipFile); name == "" {
 		first, _, _ := strings.Cut(reason, "\n")
 		Show(fmt.Sprintf("skip\t%s %s\n", test, first))
@@ -154,9 +154,9 @@ func decide(t testing.TB, what, why string) string {
 	return reason
 }
 
-// doNotCache keeps `go test` from caching this run. It would repeat the "ok" after a program or its sources have
-// changed, or without the skips. It caches no run whose log of inputs is gone.
-func doNotCache() {
+// DoNotCache keeps `go test` from caching this run. It would repeat the "ok" after a program or its sources have
+// changed, or a file outside the test's module, or without the skips. It caches no run whose log of inputs is gone.
+func DoNotCache() {
 	if log := flag.Lookup("test.testlogfile"); log != nil && log.Value.String() != "" {
 		os.Remove(log.Value.String())
 	}
