@@ -38,7 +38,8 @@ func discover(root fs.FS) ([]kind, error) {
 	}
 	return []kind{
 		{"seeds", "seeds", 4, seeds},
-		{"full", "", 2, fullJobs(tests)},
+		{"full", "", 2, append(fullJobs(tests),
+			job{"expensive-invariants", 1, "go test -count=1 -tags=expensive_invariants ./raft/... ./swim ./node/local"})},
 		{"fuzz", "inputs", 2, fuzzJobs(tests)},
 		// A seed of whole agents does not replay, so a share has none. An hour takes up to four seeds: hence the 0.
 		{"agents", "cluster-hours", 0, []job{{"faults", 1,

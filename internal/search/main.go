@@ -76,7 +76,7 @@ func search(ctx context.Context, kinds []kind, args []string, out io.Writer) int
 	}
 	kinds = arrange(kinds, o.only, o.seed)
 	if len(kinds) == 0 {
-		fmt.Fprintf(out, "search: no job matches %q: try seeds, full, fuzz, agents or planted\n", o.only)
+		fmt.Fprintf(out, "search: no job matches %q: try ^seeds/, ^full/, ^fuzz/, ^agents/ or ^planted/\n", o.only)
 		return 2
 	}
 	r := newRunner(out)
@@ -92,6 +92,8 @@ func search(ctx context.Context, kinds []kind, args []string, out io.Writer) int
 	case len(r.failed) > 0:
 	case ctx.Err() != nil:
 		fmt.Fprintln(out, "the search was interrupted")
+	case len(r.covered) == 0 && o.budget == 0:
+		fmt.Fprintln(out, "no share has these jobs: run them with -budget")
 	case len(r.covered) == 0:
 		fmt.Fprintln(out, "no job has ended: give the search more time")
 	default:
