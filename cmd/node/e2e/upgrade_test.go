@@ -31,6 +31,9 @@ const withoutHistory = "5264a38b"
 func released(t *testing.T, release string) string {
 	t.Helper()
 	commit := need.Commit(t, release)
+	building, _ := releaseLocks.LoadOrStore(commit, new(sync.Mutex))
+	building.(*sync.Mutex).Lock()
+	defer building.(*sync.Mutex).Unlock()
 	cache, err := os.UserCacheDir()
 	require.NoError(t, err)
 	program := filepath.Join(cache, "concord-releases", commit)
@@ -46,6 +49,9 @@ func released(t *testing.T, release string) string {
 	require.NoError(t, os.Rename(fresh, program))
 	return program
 }
+
+// releaseLocks has a mutex for each commit, so that parallel tests build a release once.
+var releaseLocks sync.Map
 
 // traffic writes and reads keys without a pause, each client at all agents in turn.
 type traffic struct {
