@@ -46,7 +46,7 @@ func TestDamageHeals(t *testing.T) {
 		heals(removeFolder, "server/raft")
 		require.Equal(w, 3, strings.Count(follower.Log(), "the server's data is damaged"))
 		heals(removeFolder, "server/state") // which is no damage as long as the log has all entries
-		for _, s := range c.Servers { // a nonvoter without data cannot tell that it has lost any
+		for _, s := range c.Servers {       // a nonvoter without data cannot tell that it has lost any
 			w.await("all servers to vote at "+s.Name, func() bool {
 				peers := s.Try("GET", "/v1/operator/raft/configuration?stale", "")
 				return strings.Count(peers.Body, `"Voter":true`) == len(c.Servers)
