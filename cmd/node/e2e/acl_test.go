@@ -160,6 +160,7 @@ func capturesATokenInAQuery(t *testing.T, c *testcluster.Cluster, token string) 
 // runsCommandsOfAToken: the agent that runs a command has the permissions of its own token, and the operator those of
 // another. It returns what waits for the end of that command.
 func runsCommandsOfAToken(t *testing.T, c *testcluster.Cluster) (wait func()) {
+	c.Servers[0].WaitFor(t, "it can have sessions", with(management, serfHealthOf(c.Servers[0])), 1)
 	permitted := startExec(c.Servers[0], "-token", management, "-node=client", "echo hi")
 	out, code := c.Client.Run("exec", "echo hi")
 	require.Equal(t, 1, code, out)

@@ -90,7 +90,14 @@ func TestEvents(t *testing.T) {
 	b.WaitFor(t, "the members", "/v1/agent/members", 3)
 	b.WaitFor(t, "web", "/v1/health/service/web", 1)
 	require.Empty(t, names(b), "what was fired before it began is not for it")
+	b.WaitFor(t, "b can have sessions", serfHealthOf(b), 1)
+	server.WaitFor(t, "the server can have sessions", serfHealthOf(server), 1)
 	remoteExec(t, all, server, b)
+}
+
+// serfHealthOf is the path of the check that a session needs. The leader registers it some time after an agent joins.
+func serfHealthOf(p *testcluster.Agent) string {
+	return "/v1/health/node/" + p.Name + "?filter=CheckID==serfHealth"
 }
 
 // watchEvents starts a process that appends each list of new events at an agent to a file.

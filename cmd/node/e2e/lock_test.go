@@ -24,6 +24,7 @@ func TestLock(t *testing.T) {
 	p := testcluster.NewAgent(t, "dev", map[string]any{"server": true, "bootstrap_expect": 1})
 	p.Start()
 	p.WaitForLeader()
+	p.WaitFor(t, "it can have sessions", serfHealthOf(p), 1)
 	type ended struct {
 		out  string
 		code int
