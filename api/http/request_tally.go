@@ -41,8 +41,12 @@ func (s *Server) EachWaiting(f func(req *wire.Request, clients []*wire.Origin)) 
 	all := map[*audience]struct{}{}
 	s.cohorts.mu.Lock()
 	for p := range s.cohorts.all {
-		if p.cohort != nil {
-			all[&p.cohort.audience] = struct{}{}
+		if g := p.cohort; g != nil {
+			all[&g.audience] = struct{}{}
+			// A cohort that gathers members waits for the same read as the one ahead, which may have asked since.
+			if next := s.cohorts.newest[g.key]; next != nil {
+				next.asked.CompareAndSwap(nil, g.asked.Load())
+			}
 		}
 	}
 	s.cohorts.mu.Unlock()
