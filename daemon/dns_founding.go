@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"strings"
 	"time"
 
 	"concord/api/dns/stale"
@@ -74,7 +73,7 @@ func (a *Agent) askFounded() (founded, known bool) {
 	resp := asker{a, func(t *Tokens) string { return t.DNS }}.Do(a.ctx,
 		&wire.Request{Read: &wire.Read{Query: &catalog.HistoryConfigQuery{}}, Exempt: true})
 	if resp.Code != wire.OK {
-		return false, strings.HasPrefix(resp.Err, wire.NoHistoryYet)
+		return false, resp.Why() == wire.ReasonNoHistory
 	}
 	return resp.Answer.Value.(*catalog.HistoryConfig).Founded, true
 }

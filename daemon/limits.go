@@ -149,7 +149,7 @@ func (l *limits) take(req *wire.Request) *wire.Response {
 				continue
 			}
 			if l.exceeds(req, &w, c.refusal != "", c.name); c.refusal != "" {
-				return &wire.Response{Code: wire.Busy, Err: c.refusal}
+				return &wire.Response{Code: wire.Busy, Reason: wire.ReasonClientLimited, Err: c.refusal}
 			}
 		}
 	}

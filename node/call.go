@@ -227,6 +227,10 @@ func waitOf(req *wire.Request) *time.Duration {
 
 func refused(why string) *wire.Response { return &wire.Response{Code: wire.Refused, Err: why} }
 
+func emptyRequest() *wire.Response {
+	return &wire.Response{Code: wire.Refused, Reason: wire.ReasonEmptyRequest, Err: wire.NothingAsked}
+}
+
 func busy() *wire.Response {
 	return &wire.Response{Code: wire.Busy, Err: "too many requests are in flight, try again"}
 }
@@ -247,7 +251,7 @@ func (n *Node) route(c *call) {
 		return
 	}
 	if err := n.allCanRead(c.req); err != nil {
-		n.answer(c, refused(err.Error()))
+		n.answer(c, &wire.Response{Code: wire.Refused, Reason: wire.ReasonNoHistory, Err: err.Error()})
 		return
 	}
 	if n.server != nil && n.forOtherDatacenter(c.req) {
@@ -427,7 +431,7 @@ func (n *Node) onResponse(e *transport.Envelope, resp *wire.Response) {
 	n.learnClock(from, c.sent, resp)
 	if resp.Code == wire.NotLeader || resp.Code == wire.NoLeader {
 		n.targetFailed(from) // another server may know more
-		c.leaderless = resp.Err == noLeader().Err
+		c.leaderless = resp.Why() == wire.ReasonNoLeader
 	}
 	n.follow(c, resp)
 }
@@ -440,7 +444,7 @@ func (n *Node) follow(c *call, resp *wire.Response) {
 	case resp.Code == wire.Missing && c.req.Command != nil:
 		c.short, c.parkedIn = false, ""
 		n.route(c)
-	case resp.Code == wire.Refused && resp.Err == wire.NothingAsked && c.write.HasID():
+	case resp.Why() == wire.ReasonEmptyRequest && c.write.HasID():
 		n.withoutID(c)
 	case resp.Code == wire.Refused && n.server != nil && !n.forOtherDatacenter(c.req):
 		n.answer(c, n.server.explainRefusal(c.req.Command, resp))

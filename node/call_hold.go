@@ -56,7 +56,7 @@ func (n *Node) holdAndRetry(c *call) {
 // noServer is the answer to a call that no node could serve.
 func (n *Node) noServer(c *call) *wire.Response {
 	if n.sendsBack(c) {
-		return &wire.Response{Code: wire.NotLeader, Err: noLeader().Err}
+		return &wire.Response{Code: wire.NotLeader, Reason: wire.ReasonNoLeader, Err: noLeader().Err}
 	}
 	if n.late(c) {
 		return n.tooLate(c)
@@ -70,7 +70,9 @@ func (n *Node) noServer(c *call) *wire.Response {
 	return noLeader()
 }
 
-func noLeader() *wire.Response { return &wire.Response{Code: wire.NoLeader, Err: "No cluster leader"} }
+func noLeader() *wire.Response {
+	return &wire.Response{Code: wire.NoLeader, Reason: wire.ReasonNoLeader, Err: "No cluster leader"}
+}
 
 // releaseHeld tries the held calls again.
 func (n *Node) releaseHeld() {

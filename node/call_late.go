@@ -114,14 +114,15 @@ func (n *Node) late(c *call) bool {
 
 // tooLate refuses an attempt. It says so if the servers of another datacenter did not take it.
 func (n *Node) tooLate(c *call) *wire.Response {
-	why := "the request expired in transit"
+	resp := &wire.Response{Err: "the request expired in transit"}
 	switch {
 	case c.tries > 0 && c.leaderless:
-		why = noLeader().Err
+		resp = noLeader()
 	case c.tries > 0 || c.pathless:
-		why = noPath().Err
+		resp = noPath()
 	}
-	return &wire.Response{Code: wire.Late, Err: why, Parked: n.park(c)}
+	resp.Code, resp.Parked = wire.Late, n.park(c)
+	return resp
 }
 
 // sendInTime repeats a call that came too late. It has all the time again that calls have to find a leader, because the
@@ -131,7 +132,7 @@ func (n *Node) sendInTime(c *call, late *wire.Response) {
 	if late.Parked != "" {
 		c.short, c.parkedIn = true, late.Parked
 	}
-	if n.endsWithoutWay(c, c.sent, late.Err) {
+	if n.endsWithoutWay(c, c.sent, late.Why()) {
 		return
 	}
 	if c.relayed && c.wasLate {
@@ -147,12 +148,12 @@ func (n *Node) sendInTime(c *call, late *wire.Response) {
 
 // endsWithoutWay ends a write whose attempts have found no path to another datacenter, or no leader there, for as long
 // as a call waits for one. No single attempt waits that long. why is the failure of the one that was sent at that time.
-func (n *Node) endsWithoutWay(c *call, sent time.Duration, why string) bool {
-	if why == noPath().Err {
+func (n *Node) endsWithoutWay(c *call, sent time.Duration, why wire.Reason) bool {
+	if why == wire.ReasonNoPath {
 		n.notePathless(c)
 	}
 	for _, failure := range []*wire.Response{noLeader(), noPath()} {
-		if why != failure.Err {
+		if why != failure.Reason {
 			continue
 		}
 		if c.noWay = cmp.Or(c.noWay, sent+n.cfg.HoldTimeout); n.now >= c.noWay {

@@ -68,7 +68,7 @@ func (n *Node) withoutID(c *call) {
 	n.stopRunning(c)
 	switch {
 	case c.relayed:
-		n.answer(c, refused(wire.NothingAsked))
+		n.answer(c, emptyRequest())
 	case c.write.Key != nil || c.doubt != "":
 		n.answer(c, noKeys())
 	default:
@@ -169,7 +169,7 @@ func (n *Node) onEarlierResponse(e *transport.Envelope, resp *wire.Response) {
 	switch {
 	case a.call.timer == nil:
 	case resp.Code == wire.Late:
-		n.endsWithoutWay(a.call, a.sent, resp.Err)
+		n.endsWithoutWay(a.call, a.sent, resp.Why())
 	case resp.Code == wire.OK || resp.Final:
 		n.router.Prefer(a.target)
 		n.noteWay(a.target, a.call.req, resp)
@@ -280,7 +280,7 @@ func (n *Node) onPeerLost(ev transport.Event) {
 	unsent := unsentIDs(ev.Unsent)
 	for _, id := range slices.Sorted(maps.Keys(unsent)) {
 		if a, ok := n.calls.earlier[id]; ok && a.call.timer != nil && n.server != nil && n.forOtherDatacenter(a.call.req) {
-			n.endsWithoutWay(a.call, a.sent, noPath().Err)
+			n.endsWithoutWay(a.call, a.sent, wire.ReasonNoPath)
 		}
 	}
 	for _, c := range n.calls.sentWhere(func(c *call) bool { return c.target == ev.Peer }) {

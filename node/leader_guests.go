@@ -67,7 +67,7 @@ func (g *guests) wanted() bool { return g.s.n.cfg.hasGuests() || g.s.aclCopy.loc
 // MayBeGuest tells whether an answer from this server's state can be another one once the primary datacenter was asked
 // about the token. Any goroutine may call it.
 func (n *Node) MayBeGuest(resp *wire.Response) bool {
-	return resp.Code == wire.Denied && resp.Err == catalog.ErrNoToken.Error() && n.cfg.copiesACLs()
+	return resp.Why() == wire.ReasonUnknownToken && n.cfg.copiesACLs()
 }
 
 // awaitToken finds out about the token of a call, before the call goes on. It tells whether it took the call.

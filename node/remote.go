@@ -107,5 +107,5 @@ func (n *Node) resyncRemote(c *call) {
 }
 
 func noPath() *wire.Response {
-	return &wire.Response{Code: wire.NoPath, Err: "No path to datacenter"}
+	return &wire.Response{Code: wire.NoPath, Reason: wire.ReasonNoPath, Err: "No path to datacenter"}
 }

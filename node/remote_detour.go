@@ -36,7 +36,7 @@ func (n *Node) isDetour(to transport.Addr, req *wire.Request) bool {
 func (n *Node) noteWay(from transport.Addr, req *wire.Request, resp *wire.Response) {
 	n.router.Responded(from)
 	n.remotes.Responded(from)
-	if resp.Err == noPath().Err && n.isDetour(from, req) {
+	if resp.Why() == wire.ReasonNoPath && n.isDetour(from, req) {
 		n.router.Failed(from)
 	}
 }

@@ -91,7 +91,7 @@ func (l leadership) changeStray(c *call, t *catalog.Token) {
 		Timeout: c.deadline - l.n.now, Write: c.write, Origin: c.req.Origin}
 	req.Write.Age = l.n.ageOf(c)
 	l.n.start(&call{req: req, relayed: true, until: cmp.Or(c.until, l.n.elapsed()+promptly), done: func(resp *wire.Response) {
-		if !c.relayed && (resp.Code == wire.Late || resp.Err == wire.NothingAsked) {
+		if !c.relayed && (resp.Code == wire.Late || resp.Why() == wire.ReasonEmptyRequest) {
 			l.n.follow(c, resp)
 			return
 		}

@@ -217,7 +217,7 @@ func (s *server) serve(c *call) {
 	case c.req.Procedure != nil:
 		procedureOf(c.req).do(s, c)
 	default:
-		s.n.answer(c, refused(wire.NothingAsked))
+		s.n.answer(c, emptyRequest())
 	}
 }
 

@@ -206,7 +206,7 @@ func (b *bootstrap) askThroughOthers(id string) {
 			continue
 		}
 		b.ask(via, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) {
-			if resp.Err != malformedSet { // it has not promised yet, or runs an earlier release
+			if resp.Why() != wire.ReasonMalformedSet { // it has not promised yet, or runs an earlier release
 				b.onPromise(id, wish.Attempt, resp)
 			}
 		})
@@ -328,10 +328,10 @@ func (b *bootstrap) givePromise(c *call, p *wire.BootstrapPromise) {
 	case b.promise == want && slices.Index(p.Set, p.ID) > 0 && p.ID != n.cfg.ID:
 		wish := wire.Bootstrap{ID: p.Set[0], Set: p.Set, Attempt: p.Attempt}
 		b.ask(p.ID, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) {
-			n.answer(c, &wire.Response{Code: resp.Code, Err: resp.Err})
+			n.answer(c, &wire.Response{Code: resp.Code, Reason: resp.Reason, Err: resp.Err})
 		})
 	case len(p.Set) == 0 || p.Set[0] != p.ID || !slices.Contains(p.Set, n.cfg.ID):
-		refuse(malformedSet)
+		n.answer(c, &wire.Response{Code: wire.Refused, Reason: wire.ReasonMalformedSet, Err: malformedSet})
 	case b.waiting != nil || b.promise != "" && b.promise != want:
 		refuse("promised to form its first cluster with " + b.promise)
 	default:

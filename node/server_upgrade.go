@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"concord/catalog"
 	"concord/wire"
@@ -60,7 +59,7 @@ func (n *Node) allCanRead(req *wire.Request) error {
 // explainRefusal names the cause if a leader of an earlier release calls a newer command malformed. A follower refuses
 // nothing by itself, because its gossip may be out of date.
 func (s *server) explainRefusal(command []byte, resp *wire.Response) *wire.Response {
-	if err := s.allCanApply(command); err != nil && strings.HasPrefix(resp.Err, wire.ErrMalformed.Error()) {
+	if err := s.allCanApply(command); err != nil && resp.Why() == wire.ReasonMalformed {
 		resp.Err = err.Error()
 	}
 	return resp

@@ -177,6 +177,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	if s.Took != 0 || s.Final || s.Parked != "" || s.Nonce != nil {
 		fields = 17
 	}
+	if s.Reason != 0 && s.Reason != reasonInText(s.Code, s.Err) {
+		fields = 18
+	}
 	p := msgpack.AppendArray(append(slices.Grow(dst, size), Version), fields)
 	p = msgpack.AppendUint(p, s.ID)
 	p = msgpack.AppendUint(p, uint64(s.Code))
@@ -199,6 +202,9 @@ func AppendResponse(dst []byte, s *Response) []byte {
 		p = msgpack.AppendBool(msgpack.AppendInt(p, int64(s.Took)), s.Final)
 		p = msgpack.AppendBytes(msgpack.AppendString(p, s.Parked), s.Nonce)
 	}
+	if fields > 17 {
+		p = msgpack.AppendUint(p, uint64(s.Reason))
+	}
 	return p
 }
 
@@ -214,6 +220,7 @@ func DecodeResponse(p []byte) (Response, error) {
 	s.Now = time.Duration(codec.Added(r, &more, (*reader).Int))
 	s.Took, s.Final = codec.Added(r, &more, readDuration), codec.Added(r, &more, (*reader).Bool)
 	s.Parked, s.Nonce = codec.Added(r, &more, (*reader).Str), codec.Added(r, &more, (*reader).Bytes)
+	s.Reason = Reason(codec.Added(r, &more, (*reader).Small))
 	r.Skip(more)
 	if err := r.End(); err != nil {
 		return Response{}, err

@@ -166,6 +166,7 @@ func (e *responseError) Is(target error) bool {
 type Response struct {
 	ID     uint64
 	Code   Code
+	Reason Reason // read it with Why
 	Err    string
 	Leader string // the leader's server RPC address, if known
 

@@ -165,8 +165,12 @@ func wholeRequest(q Request) []byte {
 // wholeResponse writes the last fields even if they are empty.
 func wholeResponse(s Response) []byte {
 	p := AppendResponse(nil, &s)
-	if p[1] == msgpack.CodeArray16 {
+	if p[1] == msgpack.CodeArray16 && p[3] == 18 {
 		return p
+	}
+	if p[1] == msgpack.CodeArray16 {
+		p[3]++
+		return append(p, 0)
 	}
 	if p[1]&15 < 12 {
 		p[1]++
@@ -176,8 +180,8 @@ func wholeResponse(s Response) []byte {
 		p[1]++
 		p = msgpack.AppendInt(p, 0)
 	}
-	p = append(msgpack.AppendArray([]byte{Version}, 17), p[2:]...)
-	return append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil)
+	p = append(msgpack.AppendArray([]byte{Version}, 18), p[2:]...)
+	return append(p, 0, msgpack.CodeFalse, msgpack.CodeStr, msgpack.CodeNil, 0)
 }
 
 // wholeCommand writes the last field of a command even if it is empty.

@@ -54,11 +54,10 @@ func keyOf(p []byte) *Key {
 	return &Key{Digest: [sha256.Size]byte(p), Nonce: [16]byte(p[sha256.Size:])}
 }
 
-// NothingAsked is how servers refuse an empty request. Releases without write IDs take each request with one for empty,
-// because all that it asks for is in a field that they skip. So they never apply it.
+// NothingAsked is the text of a refusal with ReasonEmptyRequest.
 const NothingAsked = "the request asks for nothing"
 
-// appendWrite appends that field.
+// appendWrite appends the field that has a write with an ID. Releases without IDs skip it, and so never apply it.
 func appendWrite(p []byte, q *Request) []byte {
 	if !q.Write.HasID() {
 		return append(p, msgpack.CodeNil)

@@ -27,7 +27,7 @@ func failure(resp *wire.Response) error {
 	case wire.Refused:
 		code = codes.InvalidArgument
 	case wire.Denied:
-		if code = codes.PermissionDenied; resp.Err == catalog.ErrNoToken.Error() {
+		if code = codes.PermissionDenied; resp.Why() == wire.ReasonUnknownToken {
 			code = codes.Unauthenticated
 		}
 	case wire.Busy, wire.Overloaded:

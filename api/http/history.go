@@ -51,7 +51,7 @@ func historyError(e *catalog.HistoryError) error {
 // askHistory returns the answer to a query about the history.
 func askHistory[T any](q *request, what catalog.Query) (*T, error) {
 	resp := q.query(what)
-	if resp.Code != wire.OK && strings.HasPrefix(resp.Err, wire.NoHistoryYet) {
+	if resp.Why() == wire.ReasonNoHistory {
 		return nil, &status{http.StatusGone, resp.Err}
 	}
 	v, err := q.valueOf(resp)

@@ -155,5 +155,5 @@ func (q *request) isNoSecret(id string) bool {
 	}
 	self := &catalog.TokensQuery{Secret: agent.Token()}
 	resp := agent.Do(ctx, &wire.Request{Datacenter: dc, Read: &wire.Read{Query: self}})
-	return resp.Code == wire.Denied && resp.Err == catalog.ErrNoToken.Error()
+	return resp.Why() == wire.ReasonUnknownToken
 }

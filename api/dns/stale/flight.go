@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"concord/catalog"
 	"concord/wire"
 )
 
@@ -116,7 +115,7 @@ func (s *Store) learn(f *flight, resp *wire.Response, now time.Time) {
 			s.forget(&f.read, now)
 		}
 		return
-	case resp.Code == wire.Denied && resp.Err == catalog.ErrNoToken.Error() && f.req.Prepared == "":
+	case resp.Why() == wire.ReasonUnknownToken && f.req.Prepared == "":
 		s.drop(f.dc)
 	case resp.Code == wire.Denied:
 		if e := s.find(f.place); e != nil && e.data != nil && e.shelf == &s.proven {

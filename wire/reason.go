@@ -1,0 +1,60 @@
+package wire
+
+import "strings"
+
+// Reason names the cause of a failure, if a receiver acts on more than the Code. Receivers ask Response.Why, and never
+// look at the text. A reason that only a later release knows matches none of these.
+type Reason uint8
+
+const (
+	// ReasonNoLeader means that a server knows no leader.
+	ReasonNoLeader Reason = iota + 1
+	// ReasonNoPath means that a server reaches no server of the request's datacenter.
+	ReasonNoPath
+	// ReasonEmptyRequest means that a server found nothing to do in a request. Releases without write IDs refuse each
+	// request with an ID for this reason, because all that it asks for is in a field that they skip.
+	ReasonEmptyRequest
+	// ReasonMalformed means that a server could not decode a command, perhaps because it is of a later release.
+	ReasonMalformed
+	// ReasonMalformedSet means that a server has no part in the bootstrap vote that it was asked for.
+	ReasonMalformedSet
+	// ReasonNoHistory means that the history cannot be read until all servers are upgraded.
+	ReasonNoHistory
+	// ReasonClientLimited means that a rate limit for single clients refused the request. Another client may succeed.
+	ReasonClientLimited
+	// ReasonUnknownToken means that the request's token does not exist.
+	ReasonUnknownToken
+)
+
+// Why returns the reason for a failure, or 0 if no receiver needs one.
+func (s *Response) Why() Reason {
+	if s.Reason != 0 || s.Err == "" {
+		return s.Reason
+	}
+	return reasonInText(s.Code, s.Err)
+}
+
+// reasonInText knows the texts by which concord.3 and earlier releases give their reasons. These releases send no
+// Reason, so the strings here must never change. A response whose text already gives its reason is sent without the
+// field.
+func reasonInText(code Code, text string) Reason {
+	switch {
+	case text == "No cluster leader":
+		return ReasonNoLeader
+	case text == "No path to datacenter":
+		return ReasonNoPath
+	case text == "the request asks for nothing":
+		return ReasonEmptyRequest
+	case strings.HasPrefix(text, "wire: malformed message"):
+		return ReasonMalformed
+	case text == "malformed set of servers":
+		return ReasonMalformedSet
+	case strings.HasPrefix(text, "History is off"):
+		return ReasonNoHistory
+	case code == Busy && strings.HasPrefix(text, "RPC rate limit exceeded for this client"):
+		return ReasonClientLimited
+	case code == Denied && text == "ACL not found":
+		return ReasonUnknownToken
+	}
+	return 0
+}
