@@ -54,17 +54,17 @@ var errReset = errors.New("Permission denied: the ACL bootstrap can be reset onl
 // acceptable tells why a command must not be proposed. Front doors check commands of this machine. Rules that only
 // front doors have (catalog.Prepare) do not apply here, because an agent may keep a service from before them.
 func acceptable(c *call, sessionTTLMin time.Duration) error {
-	if c.origin.Peer == "" {
+	if c.Origin.Peer == "" {
 		return nil
 	}
-	if _, stamped := wire.StampOf(c.req.Command); stamped {
+	if _, stamped := wire.StampOf(c.Req.Command); stamped {
 		return errors.New("only the leader may stamp a command")
 	}
-	if wire.IsRestore(c.req.Command) {
-		_, err := wire.DecodeRestore(c.req.Command)
+	if wire.IsRestore(c.Req.Command) {
+		_, err := wire.DecodeRestore(c.Req.Command)
 		return err
 	}
-	cmd, err := wire.DecodeCommand(c.req.Command)
+	cmd, err := wire.DecodeCommand(c.Req.Command)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func acceptable(c *call, sessionTTLMin time.Duration) error {
 	switch {
 	case ok && len(kv.Value) > catalog.MaxValueSize:
 		return errValueSize
-	case !ok && len(c.req.Command) > catalog.MaxCommandSize:
+	case !ok && len(c.Req.Command) > catalog.MaxCommandSize:
 		return fmt.Errorf("the command is too long: the limit is %d bytes", catalog.MaxCommandSize)
 	}
 	if first, ok := cmd.(*catalog.BootstrapACL); ok && first.Reset != 0 {

@@ -9,6 +9,7 @@ import (
 
 	"concord/catalog"
 	"concord/node/clock"
+	"concord/node/forward"
 	"concord/transport"
 	"concord/wire"
 )
@@ -46,7 +47,7 @@ func TestWritesFromBeforeAWakeUp(t *testing.T) {
 	woke := h.elapsed()
 	for i, sent := range []time.Duration{woke, woke - 100*time.Millisecond} {
 		write := &catalog.KVWrite{Op: catalog.KVSet, Key: "k", Flags: uint64(2 - i)}
-		req := &wire.Request{Until: sent + promptly, Command: wire.AppendCommand(nil, write)}
+		req := &wire.Request{Until: sent + forward.MaxTransit, Command: wire.AppendCommand(nil, write)}
 		h.OnMessage(transport.Envelope{From: "10.9.9.9:1", Conn: 3, Class: transport.RPC,
 			Payload: wire.AppendRequest([]byte{rpcRequest}, req)})
 	}
@@ -66,10 +67,10 @@ func TestLateWritesAreSentAgain(t *testing.T) {
 	n.OnRequest(1, remoteWrite)
 	require.Equal(t, time.Duration(1), w.request(0).Until, "the clock of the server is not known")
 	w.respond(n, w.sent[0], &wire.Response{Code: wire.Late, Now: time.Minute})
-	require.Equal(t, time.Minute+promptly, w.request(1).Until)
+	require.Equal(t, time.Minute+forward.MaxTransit, w.request(1).Until)
 	w.now += 20 * time.Second
 	w.respond(n, w.sent[1], &wire.Response{Code: wire.Late, Now: time.Minute + 20*time.Second})
-	require.Equal(t, time.Minute+20*time.Second+promptly, w.request(2).Until)
+	require.Equal(t, time.Minute+20*time.Second+forward.MaxTransit, w.request(2).Until)
 	n.OnCancel(1)
 	w.respond(n, w.sent[2], &wire.Response{Code: wire.Late, Now: 2 * time.Minute})
 	require.Len(t, w.sent, 3, "its client does not wait any more")
@@ -84,7 +85,7 @@ func TestWritesAfterAJumpOfTheClock(t *testing.T) {
 	n.OnRequest(1, remoteWrite)
 	w.now, w.gained = w.now+20*time.Second, 20*time.Second
 	w.respond(n, w.sent[0], &wire.Response{Code: wire.Late, Now: time.Minute})
-	require.Equal(t, time.Minute+promptly, w.request(1).Until)
+	require.Equal(t, time.Minute+forward.MaxTransit, w.request(1).Until)
 }
 
 // On a machine that is too busy, each timer is late. Writes go on all the same.

@@ -58,7 +58,7 @@ func (n *Node) useProbed() {
 
 func (n *Node) probeTick() {
 	for _, s := range n.prober.Due(n.now) {
-		n.probe(s.Addr, s.Datacenter, func(resp *wire.Response) { n.onProbed(s, resp) })
+		n.calls.Probe(s.Addr, s.Datacenter, func(resp *wire.Response) { n.onProbed(s, resp) })
 	}
 }
 
@@ -76,9 +76,9 @@ func (n *Node) onProbed(s route.Server, resp *wire.Response) {
 	}
 	n.useProbed()
 	if responds {
-		n.releaseHeld()
+		n.calls.Wake()
 	} else {
-		n.recall(func(c *call) bool { return c.target == s.Addr })
+		n.calls.Recall(func(c *call) bool { return c.Target() == s.Addr })
 	}
 }
 

@@ -108,19 +108,6 @@ func TestLateResponseEndsARead(t *testing.T) {
 	require.Equal(t, wire.OK, agent.answers[100].Code)
 }
 
-// After a restart, a server has thousands of calls that become overdue one after the other.
-func TestManyCallsShareALookForOverdueOnes(t *testing.T) {
-	t.Parallel()
-	for count, want := range map[int]time.Duration{3: time.Microsecond, 5000: 50 * time.Millisecond} {
-		n := &Node{calls: &calls{sent: map[uint64]*call{}}}
-		for i := range count {
-			n.calls.sent[uint64(i)] = &call{overdue: time.Duration(i+1) * time.Microsecond}
-		}
-		n.retryOverdue()
-		require.Equal(t, want, n.calls.overdue, "%d calls", count)
-	}
-}
-
 // Only silence ends a write early. One server that responds to liveness checks gives it its whole time.
 func TestAWriteWaitsWhileAServerResponds(t *testing.T) {
 	t.Parallel()
@@ -149,6 +136,5 @@ func TestAWriteWaitsWhileAServerResponds(t *testing.T) {
 		require.Equal(t, wire.Unknown, w.lastAnswer().Code)
 		require.GreaterOrEqual(t, w.now, want[0], "alive for %s", alive)
 		require.LessOrEqual(t, w.now, want[1], "alive for %s", alive)
-		require.Zero(t, n.calls.hearing.watched.Len())
 	}
 }

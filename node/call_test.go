@@ -11,6 +11,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/prng"
+	"concord/node/forward"
 	"concord/node/local"
 	"concord/node/route"
 	"concord/transport"
@@ -57,27 +58,18 @@ func TestServicesAreToldToTheFirstServer(t *testing.T) {
 	c := newCluster(t, 1, 1)
 	server, client := c.hosts[0], c.hosts[1]
 	server.crash()
-	c.until("the agent knows no server", func() bool { return client.target(nil) == "" })
+	c.until("the agent knows no server", func() bool { return client.router.Pick(client.now) == "" })
 	client.WithAgent(func(now time.Duration, a *local.State) {
 		require.NoError(t, a.AddService(now, local.ServiceDefinition{ID: "late", Name: "late"}))
 	})
 	client.Drain()
 	c.pass(time.Minute)
 	server.restart()
-	c.until("there is a server", func() bool { return client.target(nil) != "" && c.boss() != nil })
+	c.until("there is a server", func() bool { return client.router.Pick(client.now) != "" && c.boss() != nil })
 	c.pass(time.Second)
 	a, _, err := server.machine.Read(&catalog.ServiceNodesQuery{Service: "late"})
 	require.NoError(t, err)
 	require.Len(t, a.Value, 1)
-}
-
-// A request has a limited number of hops, one more if it is for another datacenter.
-func TestHops(t *testing.T) {
-	t.Parallel()
-	for hops, left := range []struct{ here, abroad bool }{{true, true}, {true, true}, {false, true}, {false, false}} {
-		require.Equal(t, left.here, hopsLeft(&wire.Request{Hops: uint8(hops)}), hops)
-		require.Equal(t, left.abroad, hopsLeft(&wire.Request{Hops: uint8(hops), Datacenter: "dc2"}), hops)
-	}
 }
 
 // An answer counts only from the node that was asked, over the connection that this node opened.
@@ -140,7 +132,7 @@ func TestRequestsAreBounded(t *testing.T) {
 	require.Equal(t, wire.Busy, w.lastAnswer().Code)
 	n.OnCancel(1)
 	n.OnCancel(9)
-	require.Equal(t, 1, n.calls.queue.Len())
+	require.Equal(t, 1, n.calls.Len())
 	n.OnRequest(4, remoteRead)
 	require.Len(t, w.sent, 3)
 }
@@ -166,7 +158,7 @@ func TestDecisionsAreNotPassedOn(t *testing.T) {
 	require.False(t, leads)
 	was.propose(write, func(r *wire.Response) { answers = append(answers, r) })
 	former.Drain()
-	require.Equal(t, []*wire.Response{leadershipLost()}, answers)
+	require.Equal(t, []*wire.Response{forward.LeadershipLost()}, answers)
 	c.pass(10 * time.Second)
 	answer, _, err := c.boss().machine.Read(&catalog.KVGetQuery{Key: "decided"})
 	require.NoError(t, err)
@@ -230,7 +222,7 @@ func TestRequestsAreTriedAgainAfterAPause(t *testing.T) {
 		n.router.Update(w.now, []route.Server{{Addr: "10.1.0.2:8300", Live: true}})
 		n.OnRequest(1, &wire.Request{Read: &wire.Read{Query: &catalog.NodesQuery{}}, Datacenter: datacenter})
 		w.respond(n, w.take()[0], &wire.Response{Code: wire.NotLeader})
-		w.now += retryInterval - 1
+		w.now += 50*time.Millisecond - 1
 		n.OnTick()
 		require.Empty(t, w.take())
 		w.now++
@@ -262,19 +254,13 @@ func TestWhatAFollowerServes(t *testing.T) {
 		"for the leader":       {&wire.Request{Procedure: &wire.TransferLeader{}}, false},
 		"for any server":       {&wire.Request{Procedure: &wire.Datacenters{}}, true},
 	} {
-		require.Equal(t, x.want, follower.serves(&call{req: x.req}), name)
+		require.Equal(t, x.want, follower.serves(x.req), name)
 	}
 	follower.leader = ""
-	require.False(t, follower.serves(&call{req: read(wire.Consistent, 0)}), "nobody knows the index")
+	require.False(t, follower.serves(read(wire.Consistent, 0)), "nobody knows the index")
 	follower.replay.done = false
-	require.False(t, follower.serves(&call{req: read(wire.Stale, 0)}), "its state is older than its last answers")
+	require.False(t, follower.serves(read(wire.Stale, 0)), "its state is older than its last answers")
 	var refused *wire.Response
-	follower.reads.serve(&call{req: read(wire.Stale, 0), done: func(r *wire.Response) { refused = r }})
+	follower.reads.serve(&call{Req: read(wire.Stale, 0), Done: func(r *wire.Response) { refused = r }})
 	require.Equal(t, wire.NoLeader, refused.Code)
-}
-
-// An answer to an earlier life of a node has another number than its new requests.
-func TestRequestsHaveOtherNumbersInEachLife(t *testing.T) {
-	t.Parallel()
-	require.NotEqual(t, newCalls(prng.New(1)).last, newCalls(prng.New(2)).last)
 }

@@ -31,14 +31,14 @@ func delegate[P wire.Procedure](need func(wire.Procedure) demand) procedure {
 
 func (s *server) passToDriver(c *call, p wire.Procedure) {
 	if len(s.certifying.waiting) >= maxCertify {
-		s.n.answer(c, busy())
+		s.n.calls.Respond(c, busy())
 		return
 	}
-	s.n.env.Certify(CertifyTask{Number: s.certifying.add(c), Procedure: p, Token: c.req.Token})
+	s.n.env.Certify(CertifyTask{Number: s.certifying.add(c), Procedure: p, Token: c.Req.Token})
 }
 
 func (d *CertifyDone) tell(n *Node) {
 	if c := n.server.certifying.take(d.Number); c != nil {
-		n.answer(c, d.Response)
+		n.calls.Respond(c, d.Response)
 	}
 }

@@ -64,7 +64,7 @@ type duties struct {
 	replyWaiters *replyWaiters
 	guests       *guests
 	ranges       *rangeKeeper
-	detour       *detour
+	contact      *leaderContact
 	silence      *silence
 	history      *historyKeeper
 
@@ -94,7 +94,7 @@ func newDuties(s *server, disk Disk) duties {
 		replyWaiters: newReplyWaiters(s),
 		guests:       newGuests(s),
 		ranges:       newRangeKeeper(s),
-		detour:       newDetour(s),
+		contact:      newLeaderContact(s),
 		silence:      newSilence(s),
 		history:      newHistoryKeeper(s, &disk.Applied),
 	}
@@ -102,7 +102,7 @@ func newDuties(s *server, disk Disk) duties {
 	d.list = []duty{d.bootstrap, only(d.reconcile), only(d.autopilot), d.transfer, only(d.coordinates), d.diskWatch,
 		d.quorum, only(d.sessions), only(d.delays), only(d.keys), only(d.tokens), only(d.aclStart),
 		only(d.aclCopy), only(d.configStart), only(d.configCopy), only(d.gateways),
-		d.claims, d.replyWaiters, only(d.guests), only(d.ranges), d.detour, d.silence, only(d.history)}
+		d.claims, d.replyWaiters, only(d.guests), only(d.ranges), d.contact, d.silence, only(d.history)}
 	return d
 }
 

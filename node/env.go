@@ -164,17 +164,6 @@ type ApplyDone struct {
 	Err     error           // of a Chunk; any other failure stops the server
 }
 
-// Origin says where a request came from: a caller on this machine, another node, or this node itself.
-type Origin struct {
-	Token uint64         // of OnRequest, when not 0
-	Peer  transport.Addr // the claimed sender, on another machine
-	Conn  uint64         // the sender's connection, which also takes the answer
-	ID    uint64         // its number of the request
-	// Client tells that the sender has proven to be no server of this datacenter, Remote that it is one of another.
-	Client, Remote bool
-	Meter          Meter // nil: nobody counts the request
-}
-
 // Told is an answer to one of many callers, which share the response.
 type Told struct {
 	To       Origin

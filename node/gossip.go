@@ -302,7 +302,7 @@ func (n *Node) gossipChanged(p *pool) {
 		n.updateRoutes(p, routesTo(n.routableWAN()))
 	}
 	n.floodWAN()
-	n.releaseHeld()
+	n.calls.Wake()
 }
 
 // Taken tells whether a new client agent may not have a name. A member that lives has it, or a server that has not

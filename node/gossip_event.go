@@ -87,5 +87,5 @@ func (s *server) fireFor(c *call, p *wire.FireEvent) {
 	} else if err := s.n.FireEvent(*e); err != nil {
 		resp = refused(err.Error())
 	}
-	s.n.answer(c, resp)
+	s.n.calls.Respond(c, resp)
 }

@@ -157,7 +157,7 @@ func counts[To, From int | int64](m map[string]From) map[string]To {
 
 // manageKeys carries out a key operation for a server of another datacenter.
 func (s *server) manageKeys(c *call, p *wire.Keyring) {
-	refuse := func(err error) { s.n.answer(c, refused(err.Error())) }
+	refuse := func(err error) { s.n.calls.Respond(c, refused(err.Error())) }
 	if s.n.wan == nil {
 		refuse(ErrNoWAN)
 		return
@@ -188,6 +188,6 @@ func (s *server) manageKeys(c *call, p *wire.Keyring) {
 				refuse(err)
 				return
 			}
-			s.n.answer(c, &wire.Response{Reply: &wire.Reply{Keyring: sealed}})
+			s.n.calls.Respond(c, &wire.Response{Reply: &wire.Reply{Keyring: sealed}})
 		})
 }

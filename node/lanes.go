@@ -1,13 +1,11 @@
 package node
 
 import (
+	"concord/node/forward"
 	"concord/raft"
 	"concord/transport"
 	"concord/wire"
 )
-
-// bulkRequest is the size in bytes above which a request would hold up others: a quarter of a second at 1 Mbit/s.
-const bulkRequest = 32 << 10
 
 // raftLane keeps heartbeats, votes, read indexes and responses from waiting behind entries and snapshots.
 func raftLane(m *raft.Message) transport.Lane {
@@ -24,7 +22,7 @@ func requestLane(req *wire.Request, size int) transport.Lane {
 	case *wire.RenewSession, *wire.WhoAreYou:
 		return transport.Urgent
 	}
-	if size > bulkRequest {
+	if size > forward.Bulk {
 		return transport.Bulk
 	}
 	return transport.Ordinary

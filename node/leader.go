@@ -35,7 +35,7 @@ func (l leadership) read(q catalog.Query, then func(leadership, *wire.Response))
 func (l leadership) readFor(c *call, q catalog.Query, then func(leadership, *catalog.Answer)) {
 	l.n.ask(&wire.Request{Trusted: true, Read: &wire.Read{Query: q}}, func(resp *wire.Response) {
 		if resp.Code != wire.OK {
-			l.n.answer(c, resp)
+			l.n.calls.Respond(c, resp)
 			return
 		}
 		l.goOn(c, func(l leadership) { then(l, resp.Answer) })
@@ -50,7 +50,7 @@ func (l leadership) permit(c *call, d demand, then func(leadership)) {
 // goOn goes on with a call that has waited. If the leadership has ended, the next leader gets the call.
 func (l leadership) goOn(c *call, then func(leadership)) {
 	if !l.lasts() {
-		l.n.tryAgain(c)
+		l.n.calls.Retry(c)
 		return
 	}
 	then(l)

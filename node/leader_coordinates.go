@@ -124,22 +124,22 @@ func (g *coordinateWriter) follow()         { g.forget() } // the next leader ge
 func (g *coordinateWriter) take(l leadership, c *call, p *wire.CoordinateUpdate) {
 	s, u := l.server, p.Coordinate
 	if u == nil {
-		s.n.answer(c, refused(catalog.ErrCoordinate.Error()))
+		s.n.calls.Respond(c, refused(catalog.ErrCoordinate.Error()))
 		return
 	}
 	if err := u.Validate(); err != nil {
-		s.n.answer(c, refused(err.Error()))
+		s.n.calls.Respond(c, refused(err.Error()))
 		return
 	}
 	cfg, name := &s.n.cfg.Coordinates, strings.ToLower(u.Node)+"\x00"+u.Segment
 	if _, known := g.pending[name]; !known && len(g.pending) >= cfg.BatchSize*cfg.MaxBatches {
 		g.dropped++
-		s.n.answer(c, &wire.Response{Code: wire.Busy, Err: "too many pending coordinate updates, try again"})
+		s.n.calls.Respond(c, &wire.Response{Code: wire.Busy, Err: "too many pending coordinate updates, try again"})
 		return
 	}
 	g.pending[name] = *u
 	g.by(s.n.now + cfg.Period)
-	s.n.answer(c, &wire.Response{})
+	s.n.calls.Respond(c, &wire.Response{})
 }
 
 // tick writes the coordinates.

@@ -21,11 +21,12 @@ func (silent) Log(Level, string, string, ...any) {}
 
 // leading is a node that leads, as far as that is possible without a log.
 func leading(c CoordinateConfig) leadership {
-	n := &Node{cfg: Config{Coordinates: c.withDefaults(), MaxRequests: 100, RequestTimeout: time.Second}, env: silent{},
-		calls: newCalls(prng.New(1))}
+	n := &Node{cfg: Config{Server: true, Coordinates: c.withDefaults(), MaxRequests: 100, RequestTimeout: time.Second},
+		env: silent{}}
+	n.calls = newCalls(n, prng.New(1))
 	s := &server{n: n, role: raft.Leader, term: 1}
 	s.proposals, s.coordinates = newProposals(s), newCoordinateWriter(s)
-	s.dedup, s.history = &dedup{s: s}, &historyKeeper{s: s}
+	s.dedup, s.history, s.contact = &dedup{s: s}, &historyKeeper{s: s}, &leaderContact{s: s}
 	n.server = s
 	l, _ := s.leadership()
 	return l
@@ -34,14 +35,14 @@ func leading(c CoordinateConfig) leadership {
 func (s leadership) offer(name string, x float64) (code wire.Code) {
 	u := &catalog.Coordinate{Node: name, Coord: coordinate.New()}
 	u.Coord.Vec[0] = x
-	s.coordinates.take(s, &call{done: func(r *wire.Response) { code = r.Code }}, &wire.CoordinateUpdate{Coordinate: u})
+	s.coordinates.take(s, &call{Done: func(r *wire.Response) { code = r.Code }}, &wire.CoordinateUpdate{Coordinate: u})
 	return code
 }
 
 // batches are the names in the commands that were proposed.
 func (s *server) batches(t *testing.T) (names [][]string) {
 	for _, c := range s.proposals.queue {
-		cmd, err := wire.DecodeCommand(c.req.Command)
+		cmd, err := wire.DecodeCommand(c.Req.Command)
 		require.NoError(t, err)
 		var batch []string
 		for _, u := range cmd.(*catalog.UpdateCoordinates).Updates {
@@ -97,9 +98,9 @@ func TestWhenACoordinateIsTold(t *testing.T) {
 		own, _ := h.lan.Coordinate()
 		own.Height += change.moved.Seconds()
 		h.coordinate = coordinateSender{told: true, sent: own, then: h.now - change.age, at: h.now}
-		h.leave.phase, h.calls = change.phase, newCalls(prng.New(1))
+		h.leave.phase, h.calls = change.phase, newCalls(h.Node, prng.New(1))
 		h.coordinateTick()
 		require.Greater(t, h.coordinate.at, h.now)
-		require.Equal(t, change.told, len(h.calls.sent) > 0, name)
+		require.Equal(t, change.told, h.calls.Len() > 0, name)
 	}
 }

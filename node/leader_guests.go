@@ -72,12 +72,12 @@ func (n *Node) MayBeGuest(resp *wire.Response) bool {
 
 // awaitToken finds out about the token of a call, before the call goes on. It tells whether it took the call.
 func (g *guests) awaitToken(c *call) bool {
-	if c.req.Trusted || !g.wanted() {
+	if c.Req.Trusted || !g.wanted() {
 		return false
 	}
-	n, token := g.s.n, c.req.Token
-	anonymous := (token == "" || token == catalog.Fingerprint("")) && c.req.Prepared == ""
-	if anonymous || n.forOtherDatacenter(c.req) || !g.s.serves(c) {
+	n, token := g.s.n, c.Req.Token
+	anonymous := (token == "" || token == catalog.Fingerprint("")) && c.Req.Prepared == ""
+	if anonymous || n.forOtherDatacenter(c.Req) || !g.s.serves(c.Req) {
 		return false
 	}
 	g.s.storedToken(c, func(stored string) {
@@ -87,7 +87,7 @@ func (g *guests) awaitToken(c *call) bool {
 				g.find(c, client)
 				return
 			}
-			n.proceed(c)
+			g.s.proceed(c)
 		})
 	})
 	return true
@@ -102,7 +102,7 @@ func (g *guests) find(c *call, client *catalog.Client) {
 	}
 	others, asked := g.waiting[token]
 	if !asked && len(g.waiting) >= maxLookups || len(others) >= n.cfg.MaxRequests {
-		n.answer(c, busy())
+		n.calls.Respond(c, busy())
 		return
 	}
 	if g.waiting[token] = append(others, c); asked {
@@ -122,9 +122,9 @@ func (g *guests) find(c *call, client *catalog.Client) {
 			g.release(token, resp)
 			return
 		}
-		known := &call{req: &wire.Request{Trusted: true, Read: read}, deadline: n.now + lookupTimeout,
-			done: func(resp *wire.Response) { g.release(token, resp) }}
-		g.s.reads.fromUntil(known, g.s.raftIndex(resp.Applied), known.deadline)
+		known := &call{Req: &wire.Request{Trusted: true, Read: read}, Deadline: n.now + lookupTimeout,
+			Done: func(resp *wire.Response) { g.release(token, resp) }}
+		g.s.reads.fromUntil(known, g.s.raftIndex(resp.Applied), known.Deadline)
 	})
 }
 
@@ -210,18 +210,18 @@ func (g *guests) release(token string, resp *wire.Response) {
 // goOn serves a call after all, or tells its client that nobody could say what the token allows.
 func (g *guests) goOn(c *call, resp *wire.Response) {
 	if resp == nil || resp.Code == wire.Denied {
-		g.s.n.proceed(c)
+		g.s.proceed(c)
 		return
 	}
 	// Agents that ask what a token allows have an acl.down_policy of their own.
 	agent := false
-	if c.req.Read != nil {
-		_, agent = c.req.Read.Query.(*catalog.RightsQuery)
+	if c.Req.Read != nil {
+		_, agent = c.Req.Read.Query.(*catalog.RightsQuery)
 	}
 	if g.s.n.cfg.ACL.EndGuests && resp.Code == wire.Failed && !agent {
 		resp = &wire.Response{Code: wire.Denied, Err: "Permission denied: " + resp.Err}
 	}
-	g.s.n.answer(c, resp)
+	g.s.n.calls.Respond(c, resp)
 }
 
 func (g *guests) lead(l leadership) {

@@ -68,7 +68,7 @@ func (h *historyKeeper) found(queue []*call) []*call {
 		return queue
 	}
 	req := &wire.Request{Trusted: true, Command: wire.AppendCommand(nil, &catalog.TendHistory{Found: true, Elected: true})}
-	return slices.Insert(queue, 0, &call{req: req, term: s.term, done: func(*wire.Response) {}})
+	return slices.Insert(queue, 0, &call{Req: req, Term: s.term, Done: func(*wire.Response) {}})
 }
 
 // admits refuses the commands that need a history while there is none. In the log they would prevent a downgrade.
@@ -97,14 +97,14 @@ func (h *historyKeeper) withOrigin(c *call, entry []byte, place int, rehearsed *
 		s.n.log(Warn, "server", "a write is too large for the history, and is recorded without old values",
 			"index", s.raft.LastIndex()+s.offset+uint64(place)+1)
 	}
-	if client := s.n.Client(c.req); client != nil && wire.IsRestore(entry) {
+	if client := s.n.Client(c.Req); client != nil && wire.IsRestore(entry) {
 		origin.Token = client.Token
 	}
 	return wire.WithOrigin(&origin, entry)
 }
 
 func (h *historyKeeper) origin(c *call) catalog.Origin {
-	from := c.req.Origin
+	from := c.Req.Origin
 	h.s.n.sign(&from, false)
 	return catalog.Origin{Time: h.s.n.wallTime(), Agent: from.Agent, Address: cmp.Or(from.Address, from.For)}
 }

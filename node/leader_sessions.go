@@ -10,13 +10,13 @@ import (
 // and the next one will give the session its full time. So a renewal needs no entry in the log.
 func (l leadership) renewSession(c *call, p *wire.RenewSession) {
 	if p.ID == "" {
-		l.n.answer(c, refused("Missing session"))
+		l.n.calls.Respond(c, refused("Missing session"))
 		return
 	}
 	if index, leased := l.raft.LeaseRead(l.n.now); leased && index <= l.applied {
 		if x, ok := l.sessions.current(l, p.ID).(*catalog.Session); ok { // without a look at the state: most renewals
 			l.permit(c, writesSession(x), func(l leadership) {
-				l.n.answer(c, &wire.Response{Answer: &catalog.Answer{Value: []*catalog.Session{x}}})
+				l.n.calls.Respond(c, &wire.Response{Answer: &catalog.Answer{Value: []*catalog.Session{x}}})
 			})
 			return
 		}
@@ -24,7 +24,7 @@ func (l leadership) renewSession(c *call, p *wire.RenewSession) {
 	l.readFor(c, &catalog.SessionsQuery{ID: p.ID}, func(l leadership, a *catalog.Answer) {
 		found := a.Value.([]*catalog.Session)
 		if len(found) == 0 {
-			l.n.answer(c, &wire.Response{Answer: a})
+			l.n.calls.Respond(c, &wire.Response{Answer: a})
 			return
 		}
 		l.permit(c, writesSession(found[0]), func(l leadership) {
@@ -33,7 +33,7 @@ func (l leadership) renewSession(c *call, p *wire.RenewSession) {
 					a = &catalog.Answer{Value: []*catalog.Session{}}
 				}
 			}
-			l.n.answer(c, &wire.Response{Answer: a})
+			l.n.calls.Respond(c, &wire.Response{Answer: a})
 		})
 	})
 }

@@ -40,7 +40,7 @@ func TestProceduresEndWithTheLeadership(t *testing.T) {
 		for c.event() {
 		}
 		require.Nil(t, h.answers[token], "%T", p)
-		require.Len(t, h.calls.held, 1, "%T", p)
+		require.Equal(t, 1, h.calls.Len(), "%T is held", p)
 		h.server.onRole(raft.RoleChange{Role: raft.Leader, Term: term, Leader: h.cfg.Raft.ID})
 		c.until("the leader answers", func() bool { return h.answers[token] != nil || len(h.proofs) > 0 })
 	}

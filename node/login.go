@@ -33,20 +33,20 @@ func (l leadership) beginLogin(c *call, proof *wire.Proof, url bool) {
 	n := l.n
 	switch {
 	case !n.cfg.ACL.Enabled:
-		n.answer(c, refused("ACL support disabled"))
+		n.calls.Respond(c, refused("ACL support disabled"))
 		return
 	case proof == nil || proof.AuthMethod == "":
-		n.answer(c, &wire.Response{Code: wire.Denied, Err: catalog.NoAuthMethod("").Error()})
+		n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: catalog.NoAuthMethod("").Error()})
 		return
 	}
 	l.readFor(c, &catalog.AuthMethodsQuery{Name: proof.AuthMethod}, func(l leadership, found *catalog.Answer) {
 		methods := found.Value.([]*catalog.AuthMethod)
 		if len(methods) == 0 {
-			n.answer(c, &wire.Response{Code: wire.Denied, Err: catalog.NoAuthMethod(proof.AuthMethod).Error()})
+			n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: catalog.NoAuthMethod(proof.AuthMethod).Error()})
 			return
 		}
 		if methods[0].Global() && n.cfg.copiesACLs() {
-			n.answer(c, refused(fmt.Sprintf("global tokens are created in %q: log in there, "+
+			n.calls.Respond(c, refused(fmt.Sprintf("global tokens are created in %q: log in there, "+
 				"or set the TokenLocality of the auth method to local", n.cfg.ACL.Primary)))
 			return
 		}
@@ -60,7 +60,7 @@ func (l leadership) beginLogin(c *call, proof *wire.Proof, url bool) {
 // prove has a task carried out for a client, which waits.
 func (l leadership) prove(c *call, t ProofTask) {
 	if len(l.logins.waiting) >= maxLogins || t.Method == nil {
-		l.n.answer(c, busy())
+		l.n.calls.Respond(c, busy())
 		return
 	}
 	t.Number = l.logins.add(c)
@@ -73,13 +73,13 @@ func (d *ProofDone) tell(n *Node) {
 	switch {
 	case c == nil:
 	case d.Response != nil:
-		n.answer(c, d.Response)
-	case !leads || !l.dedup.mayPropose(c): // the next leader checks the proof itself
-		n.tryAgain(c)
+		n.calls.Respond(c, d.Response)
+	case !leads || !l.n.calls.MayPropose(c): // the next leader checks the proof itself
+		n.calls.Retry(c)
 	case isIntroduction(c):
 		l.admitAgent(c, d.Login)
 	default:
-		l.proposeFor(c, d.Login, func(resp *wire.Response) { n.answer(c, loginOutcome(resp)) })
+		l.proposeFor(c, d.Login, func(resp *wire.Response) { n.calls.Respond(c, loginOutcome(resp)) })
 	}
 }
 

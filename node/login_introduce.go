@@ -65,7 +65,7 @@ func (i *Introductions) Rule(node string) (*catalog.BindingRule, error) {
 
 // introduce has the token of a new client agent checked.
 func (l leadership) introduce(c *call, p *wire.Introduce) {
-	refuse := func(err error) { l.n.answer(c, refused(err.Error())) }
+	refuse := func(err error) { l.n.calls.Respond(c, refused(err.Error())) }
 	settings := l.n.cfg.Introductions
 	if settings == nil || p.Proof == nil {
 		refuse(errNoIntroductions)
@@ -80,19 +80,19 @@ func (l leadership) introduce(c *call, p *wire.Introduce) {
 }
 
 func isIntroduction(c *call) bool {
-	_, is := c.req.Procedure.(*wire.Introduce)
+	_, is := c.Req.Procedure.(*wire.Introduce)
 	return is
 }
 
 // admitAgent answers an agent whose token was checked. With ACLs, the agent first gets a token of the cluster.
 func (l leadership) admitAgent(c *call, checked *catalog.Login) {
-	p := c.req.Procedure.(*wire.Introduce)
+	p := c.Req.Procedure.(*wire.Introduce)
 	switch {
 	case len(checked.Token.NodeIdentities) == 0:
-		l.n.answer(c, &wire.Response{Code: wire.Denied, Err: errNotAsserted.Error()})
+		l.n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: errNotAsserted.Error()})
 		return
 	case !l.n.cfg.ACL.Enabled || p.Proof.SecretID == "":
-		l.n.answer(c, &wire.Response{})
+		l.n.calls.Respond(c, &wire.Response{})
 		return
 	}
 	t := AgentToken(p.Node, l.n.cfg.Datacenter, p.Proof.SecretID, l.n.wallTime())
@@ -100,11 +100,11 @@ func (l leadership) admitAgent(c *call, checked *catalog.Login) {
 	t.Description = fmt.Sprintf("Auto Config Token for Node %q", p.Node)
 	l.propose(&catalog.DeleteToken{AccessorID: t.AccessorID}, func(resp *wire.Response) {
 		if resp.Code != wire.OK {
-			l.n.answer(c, resp)
+			l.n.calls.Respond(c, resp)
 			return
 		}
 		l.proposeFor(c, &catalog.WriteToken{Token: *t, Create: true}, func(resp *wire.Response) {
-			l.n.answer(c, loginOutcome(resp))
+			l.n.calls.Respond(c, loginOutcome(resp))
 		})
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"concord/internal/prng"
 	"concord/internal/tick"
 	"concord/node/clock"
+	"concord/node/forward"
 	"concord/node/local"
 	"concord/node/machine"
 	"concord/node/route"
@@ -38,30 +39,28 @@ type Disk struct {
 
 // Node is a server or a client agent.
 type Node struct {
-	cfg         Config
-	env         Env
-	rng         *prng.Rand
-	now         time.Duration
-	wall        time.Duration // the wall clock, read with now
-	clock       clock.Clock
-	jumps       jumps
-	due         time.Duration // when the next timer fires
-	wakingUntil time.Duration // until then it has just woken up
-	woke        time.Duration // when it last did, by elapsed
-	lan         *pool
-	wan         *pool   // nil: not a server, or it has none
-	pools       []*pool // those that there are
-	roster      roster
-	peerNames   peerNames
-	identity    identity
-	flood       flood
-	local       *local.State
-	router      *route.Local
+	cfg       Config
+	env       Env
+	rng       *prng.Rand
+	now       time.Duration
+	wall      time.Duration // the wall clock, read with now
+	clock     clock.Clock
+	jumps     jumps
+	due       time.Duration // when the next timer fires
+	lan       *pool
+	wan       *pool   // nil: not a server, or it has none
+	pools     []*pool // those that there are
+	roster    roster
+	peerNames peerNames
+	identity  identity
+	flood     flood
+	local     *local.State
+	router    *route.Local
 	// remotes are the servers of the other datacenters.
 	remotes    *route.Remote
 	prober     *route.Prober
 	epochs     epochs
-	calls      *calls
+	calls      *forward.Forwarder
 	coordinate coordinateSender
 	server     *server // nil: a client agent
 	leave      leaving
@@ -116,7 +115,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	n.router = route.NewLocal(rng.Fork("router"), n.now)
 	n.remotes = route.NewRemote(rng.Fork("datacenters"))
 	n.prober = route.NewProber()
-	n.calls = newCalls(rng.Fork("calls"))
+	n.calls = newCalls(n, rng.Fork("calls"))
 	if cfg.Server {
 		if n.server, err = newServer(n, disk); err != nil {
 			return nil, err
@@ -134,7 +133,7 @@ func (n *Node) Config() Config { return n.cfg }
 // NextDeadline is when OnTick is due at the latest.
 func (n *Node) NextDeadline() time.Duration {
 	next := min(n.lan.nextDeadline(), n.wan.nextDeadline(), n.flood.at, n.local.NextDeadline(),
-		n.calls.nextDeadline(), n.leave.deadline(), n.coordinate.at, n.identity.confirmAt, n.identity.recheckAt,
+		n.calls.NextDeadline(), n.leave.deadline(), n.coordinate.at, n.identity.confirmAt, n.identity.recheckAt,
 		n.prober.NextDeadline())
 	if n.server != nil {
 		next = min(next, n.server.nextDeadline())
@@ -154,7 +153,7 @@ func (n *Node) OnTick() {
 	if n.local.NextDeadline() <= n.now {
 		n.local.Tick(n.now)
 	}
-	n.expireCalls()
+	n.calls.Tick()
 	n.probeTick()
 	n.leaveTick()
 	for _, p := range n.pools {
@@ -207,7 +206,7 @@ func (n *Node) OnDone(d Done) {
 func (n *Node) OnRequest(token uint64, req *wire.Request) {
 	invariant.Check(token != 0, "a request without a token")
 	n.begin()
-	n.startCall(Origin{Token: token}, req)
+	n.start(&call{Origin: Origin{Token: token}, Req: req})
 }
 
 // OnCancel tells that the caller of OnRequest no longer waits.
@@ -218,7 +217,7 @@ func (n *Node) OnCancel(token uint64) {
 		n.server.reads.cancel(token)
 		n.server.replyWaiters.cancel(token)
 	}
-	n.calls.cancel(token)
+	n.calls.Cancel(token)
 }
 
 // WithAgent changes the local agent: its services and checks.
@@ -227,12 +226,18 @@ func (n *Node) WithAgent(f func(now time.Duration, a *local.State)) {
 	f(n.now, n.local)
 }
 
+// stoodStill is how late a timer has to be for the machine to count as paused.
+const stoodStill = 250 * time.Millisecond
+
 // begin starts every input.
 func (n *Node) begin() {
 	now, wall := n.env.Clocks()
 	invariant.Check(now >= n.now, "the clock went back from %v to %v", n.now, now)
 	n.now, n.wall, n.foreign = now, wall, false
-	n.noteWakeUp()
+	n.calls.Advance(now, wall)
+	if n.due != 0 && now-n.due > stoodStill {
+		n.calls.OnResume()
+	}
 	n.watchClock()
 }
 

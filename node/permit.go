@@ -68,19 +68,19 @@ func free(wire.Procedure) demand { return demand{} }
 
 // permit calls then if the client of a call has a permission, and refuses the call otherwise.
 func (s *server) permit(c *call, d demand, then func()) {
-	client := s.n.Client(c.req)
+	client := s.n.Client(c.Req)
 	if client == nil || d == (demand{}) {
 		then()
 		return
 	}
 	s.reads.own(nil, &catalog.RightsQuery{Client: *client}, func(t *ReadTask) {
 		if t.Response.Code != wire.OK {
-			s.n.answer(c, t.Response)
+			s.n.calls.Respond(c, t.Response)
 			return
 		}
 		err := t.Response.Answer.Value.(*catalog.Rights).At(s.n.wallTime(), d.kind, d.access, d.name)
 		if err != nil {
-			s.n.answer(c, &wire.Response{Code: wire.Denied, Err: err.Error()})
+			s.n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: err.Error()})
 			return
 		}
 		then()
@@ -94,25 +94,25 @@ const longCommand = 4 << 10
 // permitCommand calls then for a command. It first asks whether the client may give it if it is a long one, if no
 // rate limit bounds it, if it would prevent a downgrade, or if needsTrial says so.
 func (s *server) permitCommand(c *call, then func()) {
-	client, text := s.n.Client(c.req), c.req.Command
+	client, text := s.n.Client(c.Req), c.Req.Command
 	if client == nil || wire.IsRestore(text) ||
-		len(text) < longCommand && !c.req.Exempt && wire.CommandKind(text) <= catalog.KnownToAll && !needsTrial(c) {
+		len(text) < longCommand && !c.Req.Exempt && wire.CommandKind(text) <= catalog.KnownToAll && !needsTrial(c) {
 		then()
 		return
 	}
-	cmd, err := wire.DecodeCommand(c.req.Command)
+	cmd, err := wire.DecodeCommand(c.Req.Command)
 	if err != nil {
-		s.n.answer(c, refused(err.Error()))
+		s.n.calls.Respond(c, refused(err.Error()))
 		return
 	}
 	trial := &catalog.Trial{Guarded: catalog.Guarded{Client: *client, Time: s.n.wallTime(), Command: cmd}}
 	s.reads.own(nil, trial, func(t *ReadTask) {
 		if t.Response.Code != wire.OK {
-			s.n.answer(c, t.Response)
+			s.n.calls.Respond(c, t.Response)
 			return
 		}
 		if denial := t.Response.Answer.Value.(*catalog.Result); denial != nil {
-			s.n.answer(c, outcome(denial))
+			s.n.calls.Respond(c, outcome(denial))
 			return
 		}
 		then()
@@ -122,19 +122,19 @@ func (s *server) permitCommand(c *call, then func()) {
 // needsTrial tells whether a command brings code into proxies, or is a transaction with an idempotency key. If such a
 // transaction were denied in the log, followers of an earlier release would give it the room of keys.
 func needsTrial(c *call) bool {
-	if wire.IsKVWrite(c.req.Command) { // most are
+	if wire.IsKVWrite(c.Req.Command) { // most are
 		return false
 	}
-	cmd, err := wire.DecodeCommand(c.req.Command)
+	cmd, err := wire.DecodeCommand(c.Req.Command)
 	_, txn := cmd.(*catalog.TxnWrite)
-	return err == nil && (txn && c.write.Key != nil || catalog.BringsCode(cmd))
+	return err == nil && (txn && c.Write.Key != nil || catalog.BringsCode(cmd))
 }
 
 func (n *Node) wallTime() time.Time { return time.Unix(0, int64(n.wall)) }
 
 // entry is a command of a call as the log has it.
 func (n *Node) entry(c *call, command []byte) []byte {
-	client := n.Client(c.req)
+	client := n.Client(c.Req)
 	if client == nil || wire.IsRestore(command) {
 		return command
 	}

@@ -15,17 +15,17 @@ var errServersOnly = errors.New("Permission denied: only servers may make this r
 // notItsOwn tells why the agent that a request came from may not do that, whatever its token allows; nil: it may. With
 // TLS, an agent is who its certificate says (transport/DESIGN.md).
 func (n *Node) notItsOwn(c *call) error {
-	_, authority := c.req.Procedure.(*wire.SignAuthority)
-	authority = authority && !c.origin.Remote       // that is how the other datacenters get theirs
-	_, asksWho := c.req.Procedure.(*wire.WhoAreYou) // that is how client agents learn their cluster
-	if c.origin.Client && !asksWho && (authority || c.req.Procedure != nil && procedureOf(c.req).at == atReceiver) {
+	_, authority := c.Req.Procedure.(*wire.SignAuthority)
+	authority = authority && !c.Origin.Remote       // that is how the other datacenters get theirs
+	_, asksWho := c.Req.Procedure.(*wire.WhoAreYou) // that is how client agents learn their cluster
+	if c.Origin.Client && !asksWho && (authority || c.Req.Procedure != nil && procedureOf(c.Req).at == atReceiver) {
 		return errServersOnly
 	}
-	if c.req.Agent == "" {
+	if c.Req.Agent == "" {
 		return nil
 	}
-	if subjects := subjects(c.req); len(subjects) > 0 {
-		return n.othersNode(c.req.Agent, subjects)
+	if subjects := subjects(c.Req); len(subjects) > 0 {
+		return n.othersNode(c.Req.Agent, subjects)
 	}
 	return nil
 }

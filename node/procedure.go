@@ -56,10 +56,10 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 		certify[*wire.EstablishPeering](always(acl.Peering, acl.Write)),
 		certify[*wire.PeerLinks](always(acl.Peering, acl.Read)),
 		handle(atAnyServer, free, func(s *server, c *call, _ *wire.FindWrite) { // so an older agent sends no write again
-			s.n.answer(c, refused("this server finds writes only by their ID"))
+			s.n.calls.Respond(c, refused("this server finds writes only by their ID"))
 		}),
 		lead(free, func(l leadership, c *call, _ *wire.UnknownProcedure) {
-			l.n.answer(c, refused("unknown operator request: the servers run an older version"))
+			l.n.calls.Respond(c, refused("unknown operator request: the servers run an older version"))
 		}),
 	}
 }
@@ -108,7 +108,7 @@ const (
 func lead[P wire.Procedure](need func(wire.Procedure) demand, f func(leadership, *call, P)) procedure {
 	return procedure{arguments: reflect.TypeFor[P](), at: atLeader, do: func(s *server, c *call) {
 		l, _ := s.leadership()
-		p := c.req.Procedure.(P)
+		p := c.Req.Procedure.(P)
 		l.permit(c, need(p), func(l leadership) { f(l, c, p) })
 	}}
 }
@@ -116,7 +116,7 @@ func lead[P wire.Procedure](need func(wire.Procedure) demand, f func(leadership,
 // handle does the same at another server.
 func handle[P wire.Procedure](at receiver, need func(wire.Procedure) demand, f func(*server, *call, P)) procedure {
 	return procedure{arguments: reflect.TypeFor[P](), at: at, do: func(s *server, c *call) {
-		p := c.req.Procedure.(P)
+		p := c.Req.Procedure.(P)
 		s.permit(c, need(p), func() { f(s, c, p) })
 	}}
 }
@@ -182,7 +182,7 @@ func (l leadership) removePeer(c *call, p *wire.RemovePeer) {
 		if p.Address != "" {
 			name = "address \"" + p.Address + "\""
 		}
-		l.n.answer(c, refused(name+" was not found in the Raft configuration"))
+		l.n.calls.Respond(c, refused(name+" was not found in the Raft configuration"))
 		return
 	}
 	l.n.log(Warn, "server", "removing raft peer on an operator's request", "id", string(target))

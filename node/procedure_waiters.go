@@ -31,10 +31,10 @@ func (o *replyWaiters) answer(c *call, r *wire.Reply) {
 	n := o.s.n
 	r.Version = r.Digest()
 	switch {
-	case c.req.Seen != r.Version:
-		n.answer(c, &wire.Response{Reply: r})
-	case c.origin.Peer != "" && len(o.waiting) >= watchesPerRequest*n.cfg.MaxRequests:
-		n.answer(c, busy())
+	case c.Req.Seen != r.Version:
+		n.calls.Respond(c, &wire.Response{Reply: r})
+	case c.Origin.Peer != "" && len(o.waiting) >= watchesPerRequest*n.cfg.MaxRequests:
+		n.calls.Respond(c, busy())
 	default:
 		o.waiting = append(o.waiting, c)
 		o.by(n.now + lookInterval)
@@ -54,18 +54,18 @@ func (o *replyWaiters) tick() {
 	o.looked, o.at, o.waiting = now, never, nil
 	versions := map[reflect.Type]uint64{} // such procedures have no arguments
 	for _, c := range waiting {
-		p := procedureOf(c.req)
+		p := procedureOf(c.Req)
 		version, known := versions[p.arguments]
 		if !known {
 			version = p.reply(o.s).Digest()
 			versions[p.arguments] = version
 		}
-		if c.req.Seen == version && now < c.blocked {
+		if c.Req.Seen == version && now < c.BlockUntil {
 			o.waiting = append(o.waiting, c)
 			continue
 		}
-		req := *c.req
-		req.Seen, c.req = 0, &req
+		req := *c.Req
+		req.Seen, c.Req = 0, &req
 		p.do(o.s, c) // it asks for the permission again, which the client may have lost
 	}
 	if len(o.waiting) > 0 {
@@ -80,15 +80,15 @@ func (o *replyWaiters) follow() {
 	waiting := o.waiting
 	o.waiting = nil
 	for _, c := range waiting {
-		if procedureOf(c.req).at != atLeader {
+		if procedureOf(c.Req).at != atLeader {
 			o.waiting = append(o.waiting, c)
 			continue
 		}
-		o.s.n.tryAgain(c)
+		o.s.n.calls.Retry(c)
 	}
 }
 
 // cancel forgets the call of a caller that is gone.
 func (o *replyWaiters) cancel(token uint64) {
-	o.waiting = slices.DeleteFunc(o.waiting, func(c *call) bool { return c.origin.Token == token })
+	o.waiting = slices.DeleteFunc(o.waiting, func(c *call) bool { return c.Origin.Token == token })
 }

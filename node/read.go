@@ -7,6 +7,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/tick"
+	"concord/node/forward"
 	"concord/raft"
 	"concord/wire"
 )
@@ -31,28 +32,15 @@ func newReads(s *server) *reads {
 	return rs
 }
 
-// passOn returns the read that another node gets. Only the first server that an agent asks has lists in pages, because
-// the agent asks that one for the others.
-func (n *Node) passOn(r *wire.Read) *wire.Read {
-	if r == nil {
-		return nil
-	}
-	read := *r
-	if n.server != nil {
-		read.Query = catalog.WholeList(read.Query)
-	}
-	return &read
-}
-
 // serve finds the index that the state must have reached before the call may be answered.
 func (rs *reads) serve(c *call) {
-	s, r := rs.s, c.req.Read
+	s, r := rs.s, c.Req.Read
 	if r.Consistency == wire.Stale && s.replay.done {
 		rs.run(c)
 		return
 	}
 	if r.Consistency == wire.Stale && !s.leads() {
-		s.n.answer(c, noLeader()) // the state has not caught up
+		s.n.calls.Respond(c, forward.NoLeader()) // the state has not caught up
 		return
 	}
 	if r.Consistency != wire.Consistent {
@@ -69,7 +57,7 @@ func (rs *reads) readIndex(c *call) {
 	s := rs.s
 	p := rs.park(c, rs.giveUpAt(c, s.n.cfg.Raft.ElectionTimeout))
 	p.ticket = rs.confirm.add(p)
-	s.raft.ReadIndex(s.n.now, p.ticket, c.req.Read.Consistency == wire.Default)
+	s.raft.ReadIndex(s.n.now, p.ticket, c.Req.Read.Consistency == wire.Default)
 }
 
 func (rs *reads) onReadState(r raft.ReadState) {
@@ -78,7 +66,7 @@ func (rs *reads) onReadState(r raft.ReadState) {
 		return
 	}
 	if c := rs.unpark(p); r.Err != nil {
-		rs.s.n.tryAgain(c)
+		rs.s.n.calls.Retry(c)
 	} else {
 		rs.from(c, r.Index)
 	}
@@ -122,7 +110,7 @@ func (rs *reads) reroute() {
 	}
 	for _, p := range waiting {
 		if p.call != nil {
-			rs.s.n.tryAgain(rs.unpark(p))
+			rs.s.n.calls.Retry(rs.unpark(p))
 		}
 	}
 }
@@ -130,32 +118,32 @@ func (rs *reads) reroute() {
 // run answers the call from the present state, or parks it if it blocks.
 func (rs *reads) run(c *call) {
 	s := rs.s
-	if c.req.Read.MinIndex > 0 && len(catalog.Topics(c.req.Read.Query)) > 0 { // without topics nothing would wake it
+	if c.Req.Read.MinIndex > 0 && len(catalog.Topics(c.Req.Read.Query)) > 0 { // without topics nothing would wake it
 		s.watches.add(c)
 		return
 	}
-	if c.done != nil {
-		rs.own(s.n.Client(c.req), c.req.Read.Query, func(t *ReadTask) {
+	if c.Done != nil {
+		rs.own(s.n.Client(c.Req), c.Req.Read.Query, func(t *ReadTask) {
 			resp := *t.Response
 			s.stamp(c, &resp)
-			c.done(&resp)
+			c.Done(&resp)
 		})
 		return
 	}
 	resp := &wire.Response{}
 	s.stamp(c, resp)
-	c.trail.end("agree", s.n.now)
-	resp = c.trail.on(resp)
-	s.n.env.Read(ReadTask{To: c.origin, Query: c.req.Read.Query, Client: s.n.Client(c.req), Time: s.n.wall,
+	c.Trail.End("agree", s.n.now)
+	resp = c.Trail.On(resp)
+	s.n.env.Read(ReadTask{To: c.Origin, Query: c.Req.Read.Query, Client: s.n.Client(c.Req), Time: s.n.wall,
 		Response: resp})
 }
 
 // stamp adds the facts about the server to the response: its index, the leader, and how old the state may be.
 func (s *server) stamp(c *call, resp *wire.Response) {
-	resp.Consistency = c.req.Read.Consistency
+	resp.Consistency = c.Req.Read.Consistency
 	resp.KnownLeader = s.leader != ""
 	resp.Leader = string(s.leaderAddr())
-	if until, _, _ := s.raft.Lease(s.n.now); c.req.Read.Consistency == wire.Stale && until == 0 {
+	if until, _, _ := s.raft.Lease(s.n.now); c.Req.Read.Consistency == wire.Stale && until == 0 {
 		resp.LastContact = contactAge(s.n.now, s.raft.Fresh())
 	}
 }

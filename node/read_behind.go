@@ -48,18 +48,18 @@ func isPage(r *wire.Read) bool {
 func (rs *reads) giveUpAt(c *call, patience time.Duration) time.Duration {
 	switch {
 	case !rs.s.leads():
-		return min(c.deadline, rs.s.n.now+patience)
-	case c.done != nil:
+		return min(c.Deadline, rs.s.n.now+patience)
+	case c.Done != nil:
 		return never
 	}
-	return c.deadline
+	return c.Deadline
 }
 
 func (rs *reads) park(c *call, until time.Duration) *parkedRead {
 	p := &parkedRead{call: c}
 	p.timer = rs.timers.Add(until, p)
-	if c.origin.Token != 0 {
-		rs.tokens[c.origin.Token] = p
+	if c.Origin.Token != 0 {
+		rs.tokens[c.Origin.Token] = p
 	}
 	return p
 }
@@ -70,7 +70,7 @@ func (rs *reads) unpark(p *parkedRead) *call {
 	p.call = nil
 	rs.timers.Remove(p.timer)
 	rs.confirm.take(p.ticket)
-	delete(rs.tokens, c.origin.Token)
+	delete(rs.tokens, c.Origin.Token)
 	return c
 }
 
@@ -97,11 +97,11 @@ func (rs *reads) expire() {
 		if p.ticket != 0 {
 			why = "timeout: a quorum has not confirmed the leader yet"
 		}
-		if c := rs.unpark(p); n.now >= c.deadline {
-			n.answer(c, &wire.Response{Code: wire.Failed, Err: why})
+		if c := rs.unpark(p); n.now >= c.Deadline {
+			n.calls.Respond(c, &wire.Response{Code: wire.Failed, Err: why})
 		} else {
 			rs.forwardUntil = n.now + n.cfg.Raft.ElectionTimeout
-			n.route(c)
+			n.calls.Route(c)
 		}
 		rs.sweep()
 	}
@@ -110,8 +110,8 @@ func (rs *reads) expire() {
 // followLeader takes forwarded reads back from other servers than the new leader, because those may never respond.
 func (rs *reads) followLeader() {
 	s := rs.s
-	s.n.recall(func(c *call) bool {
-		isTarget := func(v raft.Server) bool { return v.ID != s.leader && s.addrs[v.ID] == c.target }
-		return c.req.Read != nil && c.req.At == "" && slices.ContainsFunc(s.config.Servers, isTarget)
+	s.n.calls.Recall(func(c *call) bool {
+		isTarget := func(v raft.Server) bool { return v.ID != s.leader && s.addrs[v.ID] == c.Target() }
+		return c.Req.Read != nil && c.Req.At == "" && slices.ContainsFunc(s.config.Servers, isTarget)
 	})
 }

@@ -94,7 +94,7 @@ func TestAFollowerThatIsBehindForwardsReads(t *testing.T) {
 				c.intercept, f.stuck = nil, false
 				f.write()
 				c.pass(5 * time.Second)
-				require.True(t, f.server.serves(&call{req: keyRead(level)}), "it has caught up")
+				require.True(t, f.server.serves(keyRead(level)), "it has caught up")
 			})
 		}
 	}
@@ -274,8 +274,8 @@ func TestAWipedServerIsAdmittedSoon(t *testing.T) {
 func TestPagesOfASnapshotAreReadAtTheLeader(t *testing.T) {
 	t.Parallel()
 	c, follower := shippedCluster(t, func(*Config) {})
-	page := &call{req: &wire.Request{Read: &wire.Read{Query: &catalog.SnapshotQuery{ID: "save"}}}}
-	require.True(t, follower.server.serves(&call{req: keyRead(page.req.Read.Consistency)}))
+	page := &wire.Request{Read: &wire.Read{Query: &catalog.SnapshotQuery{ID: "save"}}}
+	require.True(t, follower.server.serves(keyRead(page.Read.Consistency)))
 	require.False(t, follower.server.serves(page))
 	require.True(t, c.boss().server.serves(page))
 }

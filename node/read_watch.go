@@ -58,27 +58,27 @@ func newWatches(s *server) *watches {
 
 // add parks a blocking read whose consistency is established.
 func (w *watches) add(c *call) {
-	if c.origin.Peer != "" && w.queue.Len() >= watchesPerRequest*w.s.n.cfg.MaxRequests {
-		w.s.n.answer(c, busy())
+	if c.Origin.Peer != "" && w.queue.Len() >= watchesPerRequest*w.s.n.cfg.MaxRequests {
+		w.s.n.calls.Respond(c, busy())
 		return
 	}
-	client := w.s.n.Client(c.req)
-	key := string(wire.AppendRequest(nil, &wire.Request{Read: &wire.Read{Query: c.req.Read.Query}, Token: token(client)}))
+	client := w.s.n.Client(c.Req)
+	key := string(wire.AppendRequest(nil, &wire.Request{Read: &wire.Read{Query: c.Req.Read.Query}, Token: token(client)}))
 	g := w.groups[key]
 	if g == nil {
 		w.last++
-		g = &group{id: w.last, key: key, query: c.req.Read.Query, client: client}
+		g = &group{id: w.last, key: key, query: c.Req.Read.Query, client: client}
 		w.groups[key], w.byID[g.id] = g, g
 		w.index.Add(g.id, catalog.Topics(g.query))
 		if client != nil { // without its permission a client must not wait any longer
 			w.index.Add(g.id, catalog.Topics(&catalog.RightsQuery{Client: *client}))
 		}
 	}
-	wt := &waiter{call: c, group: g, at: len(g.waiters), confirmed: true, late: c.blocked <= w.s.n.now}
+	wt := &waiter{call: c, group: g, at: len(g.waiters), confirmed: true, late: c.BlockUntil <= w.s.n.now}
 	g.waiters = append(g.waiters, wt)
-	wt.timer = w.queue.Add(c.blocked, wt)
-	if c.origin.Token != 0 {
-		w.tokens[c.origin.Token] = wt
+	wt.timer = w.queue.Add(c.BlockUntil, wt)
+	if c.Origin.Token != 0 {
+		w.tokens[c.Origin.Token] = wt
 	}
 	w.answer(g, wt)
 }
@@ -124,7 +124,7 @@ func (w *watches) evaluated(id uint64, t *ReadTask) {
 	if t.Response.Code != wire.OK {
 		for _, wt := range slices.Clone(g.waiters) {
 			w.drop(wt)
-			w.s.n.answer(wt.call, t.Response)
+			w.s.n.calls.Respond(wt.call, t.Response)
 		}
 		return
 	}
@@ -162,8 +162,8 @@ func (w *watches) settle(g *group, waiters ...*waiter) {
 		if g.dirty && !wt.round {
 			continue // it asked after a change that the answer may not show
 		}
-		wt.late = wt.late || ofOtherCluster(wt.call.req.Read, g.answer)
-		if g.answer.Index > wt.call.req.Read.MinIndex || wt.late {
+		wt.late = wt.late || ofOtherCluster(wt.call.Req.Read, g.answer)
+		if g.answer.Index > wt.call.Req.Read.MinIndex || wt.late {
 			t.add(wt)
 		}
 		wt.confirmed = false
@@ -186,7 +186,7 @@ type answerBatch struct {
 func (t *answerBatch) add(wt *waiter) {
 	c, s := wt.call, t.w.s
 	t.w.drop(wt)
-	level := c.req.Read.Consistency
+	level := c.Req.Read.Consistency
 	if level != wire.Stale && !wt.confirmed && !t.leased() {
 		s.reads.readIndex(c)
 		return
@@ -199,11 +199,11 @@ func (t *answerBatch) add(wt *waiter) {
 		}
 		t.responses[level] = resp
 	}
-	if c.done != nil {
-		c.done(resp)
+	if c.Done != nil {
+		c.Done(resp)
 		return
 	}
-	t.told = append(t.told, Told{c.origin, resp})
+	t.told = append(t.told, Told{c.Origin, resp})
 }
 
 // leased asks for the lease once for all waiters.
@@ -230,7 +230,7 @@ func (t *answerBatch) response(c *call) *wire.Response {
 // drop removes a waiter, and its group if it was the last one. The last waiter of the list takes the free place.
 func (w *watches) drop(wt *waiter) {
 	w.queue.Remove(wt.timer)
-	delete(w.tokens, wt.call.origin.Token)
+	delete(w.tokens, wt.call.Origin.Token)
 	g, last := wt.group, len(wt.group.waiters)-1
 	g.waiters[wt.at] = g.waiters[last]
 	g.waiters[wt.at].at = wt.at
@@ -292,9 +292,9 @@ func (w *watches) cancel(token uint64) {
 func (w *watches) reroute() {
 	for _, id := range slices.Sorted(maps.Keys(w.byID)) {
 		for _, wt := range slices.Clone(w.byID[id].waiters) {
-			if wt.call.req.Read.Consistency != wire.Stale {
+			if wt.call.Req.Read.Consistency != wire.Stale {
 				w.drop(wt)
-				w.s.n.tryAgain(wt.call)
+				w.s.n.calls.Retry(wt.call)
 			}
 		}
 	}

@@ -79,7 +79,7 @@ func TestWatchersAreBounded(t *testing.T) {
 	w := c.boss().server.watches
 	add := func(o Origin) (code wire.Code) {
 		read := &wire.Read{Query: &catalog.KVGetQuery{Key: "a"}, MinIndex: 1000}
-		w.add(&call{origin: o, req: &wire.Request{Read: read}, blocked: never, done: func(r *wire.Response) { code = r.Code }})
+		w.add(&call{Origin: o, Req: &wire.Request{Read: read}, BlockUntil: never, Done: func(r *wire.Response) { code = r.Code }})
 		return code
 	}
 	for w.queue.Len() < watchesPerRequest {

@@ -1,10 +1,10 @@
 package node
 
 import (
-	"cmp"
 	"fmt"
 
 	"concord/catalog"
+	"concord/node/forward"
 	"concord/wire"
 )
 
@@ -13,24 +13,24 @@ import (
 // proposes, so it does not matter how the command came. It reports whether it took the call.
 func (s *server) sendHome(c *call) bool {
 	n := s.n
-	if c.atHome || c.req.Command == nil || !n.cfg.copiesEntries() || wire.IsRestore(c.req.Command) {
+	if c.Home == forward.HomeHere || c.Req.Command == nil || !n.cfg.copiesEntries() || wire.IsRestore(c.Req.Command) {
 		return false
 	}
-	cmd, err := wire.DecodeCommand(c.req.Command)
+	cmd, err := wire.DecodeCommand(c.Req.Command)
 	if err != nil {
 		return false // a newer leader may know the command; this one refuses it
 	}
 	switch home := catalog.HomeOf(cmd); {
-	case home == catalog.HomeHere, home == catalog.HomeOfToken && c.req.Trusted:
-		c.atHome = true
+	case home == catalog.HomeHere, home == catalog.HomeOfToken && c.Req.Trusted:
+		c.Home = forward.HomeHere
 		return false
-	case home == catalog.HomePrimaryOnly, c.req.Trusted: // trust does not reach another datacenter
-		n.answer(c, &wire.Response{Code: wire.Denied, Err: fmt.Sprintf("Permission denied: %q is a secondary datacenter, "+
+	case home == catalog.HomePrimaryOnly, c.Req.Trusted: // trust does not reach another datacenter
+		n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: fmt.Sprintf("Permission denied: %q is a secondary datacenter, "+
 			"and only the primary may do this: send the request to an agent in %q", n.cfg.Datacenter, n.cfg.ACL.Primary)})
-	case home == catalog.HomeOfToken && !c.running && (c.write.Key != nil || n.ageOf(c) > 0):
+	case home == catalog.HomeOfToken && !c.Running() && (c.Write.Key != nil || n.calls.Age(c) > 0):
 		return false // the leader looks for its receipt first: an earlier attempt may have deleted a local token
 	case home == catalog.HomeOfToken:
-		s.findToken(c.req.Token, catalog.TokenOf(cmd, c.req.Token), func(t *catalog.Token) { s.sendToHomeOf(c, t) })
+		s.findToken(c.Req.Token, catalog.TokenOf(cmd, c.Req.Token), func(t *catalog.Token) { s.sendToHomeOf(c, t) })
 	default:
 		s.sendToPrimary(c)
 	}
@@ -40,22 +40,22 @@ func (s *server) sendHome(c *call) bool {
 // spareReplicas keeps the deletion of an auth method from deleting replicated tokens. A server of an earlier release
 // would delete them anyway. So while there is one, all servers do, and the next comparison restores the tokens.
 func (s *server) spareReplicas(c *call) {
-	if !s.n.cfg.copiesACLs() || !s.n.cfg.ACL.CopyTokens || wire.IsKVWrite(c.req.Command) {
+	if !s.n.cfg.copiesACLs() || !s.n.cfg.ACL.CopyTokens || wire.IsKVWrite(c.Req.Command) {
 		return
 	}
-	cmd, _ := wire.DecodeCommand(c.req.Command)
+	cmd, _ := wire.DecodeCommand(c.Req.Command)
 	if d, ok := cmd.(*catalog.DeleteAuthMethod); ok {
 		d.LocalOnly = s.allKnow(catalog.SinceLocalOnly) == nil
-		req := *c.req
+		req := *c.Req
 		req.Command = wire.AppendCommand(nil, d)
-		c.req = &req
+		c.Req = &req
 	}
 }
 
 func (s *server) sendToPrimary(c *call) {
-	req := *c.req
+	req := *c.Req
 	req.Datacenter = s.n.cfg.ACL.Primary
-	c.req, c.toPrimary = &req, true
+	c.Req, c.Home = &req, forward.HomePrimary
 	s.routeAbroad(c)
 }
 
@@ -64,14 +64,14 @@ func (s *server) sendToHomeOf(c *call, t *catalog.Token) {
 	l, leads := s.leadership()
 	switch {
 	case t != nil && t.Local:
-		c.atHome = true
-		s.n.route(c)
+		c.Home = forward.HomeHere
+		s.n.calls.Route(c)
 	case t == nil || !s.n.cfg.isStray(t):
 		s.sendToPrimary(c)
 	case leads:
 		l.changeStray(c, t)
 	default:
-		s.n.route(c)
+		s.n.calls.Route(c)
 	}
 }
 
@@ -84,19 +84,12 @@ func (c *Config) isStray(t *catalog.Token) bool {
 // changeStray lets the primary decide a command on a stray token, and then removes the stray record. Otherwise nobody
 // could revoke it. If the primary still has the token, its next use here fetches it.
 func (l leadership) changeStray(c *call, t *catalog.Token) {
-	if !l.n.inTime(c) {
+	if l.n.calls.Untimely(c) {
 		return
 	}
-	req := &wire.Request{Command: c.req.Command, Token: c.req.Token, Datacenter: l.n.cfg.ACL.Primary,
-		Timeout: c.deadline - l.n.now, Write: c.write, Origin: c.req.Origin}
-	req.Write.Age = l.n.ageOf(c)
-	l.n.start(&call{req: req, relayed: true, until: cmp.Or(c.until, l.n.elapsed()+promptly), done: func(resp *wire.Response) {
-		if !c.relayed && (resp.Code == wire.Late || resp.Why() == wire.ReasonEmptyRequest) {
-			l.n.follow(c, resp)
-			return
-		}
+	l.n.start(l.n.calls.Delegate(c, l.n.cfg.ACL.Primary, func(resp *wire.Response) {
 		if resp.Code != wire.OK || resp.Result == nil || resp.Result.Err != "" {
-			l.n.answer(c, resp)
+			l.n.calls.Respond(c, resp)
 			return
 		}
 		changes := catalog.ACLChanges{Gone: []string{catalog.Fingerprint(t.SecretID)}}
@@ -107,7 +100,7 @@ func (l leadership) changeStray(c *call, t *catalog.Token) {
 			if removed.Code == wire.OK {
 				removed = &wire.Response{Result: &catalog.Result{OK: true, Record: resp.Result.Record}}
 			}
-			l.n.answer(c, removed)
+			l.n.calls.Respond(c, removed)
 		})
-	}})
+	}))
 }

@@ -112,7 +112,7 @@ func TestRemoteServerDies(t *testing.T) {
 	n.OnRequest(1, &wire.Request{Procedure: &wire.FireEvent{}, Datacenter: "dc2"})
 	first := w.take()[0]
 	n.OnPeerEvent(transport.Event{Type: transport.Unreachable, Class: transport.RPC, Peer: first.To})
-	n.releaseHeld()
+	n.calls.Wake()
 	require.Empty(t, w.sent)
 	require.Equal(t, wire.Unknown, w.lastAnswer().Code)
 
@@ -171,9 +171,11 @@ func TestNoPath(t *testing.T) {
 	t.Parallel()
 	n, w := border(t, 1)
 	n.OnRequest(1, &wire.Request{Command: []byte("x"), Datacenter: "dc9"})
-	require.Equal(t, noPath(), w.lastAnswer())
+	require.Equal(t, &wire.Response{Code: wire.NoPath, Reason: wire.ReasonNoPath, Err: "No path to datacenter"},
+		w.lastAnswer())
 	// Only agents of its own datacenter may ask a server for another one: client, server, and then the border.
-	n.startCall(Origin{Peer: "10.2.0.9:8300", ID: 7}, &wire.Request{Command: []byte("x"), Datacenter: "dc2", Hops: 2})
+	n.start(&call{Origin: Origin{Peer: "10.2.0.9:8300", ID: 7},
+		Req: &wire.Request{Command: []byte("x"), Datacenter: "dc2", Hops: 2}})
 	resp, err := wire.DecodeResponse(w.take()[0].Payload[1:])
 	require.NoError(t, err)
 	require.Equal(t, wire.NoPath, resp.Code)

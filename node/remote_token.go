@@ -32,21 +32,21 @@ func tokenAbroad(now time.Time, own, stored credential) string {
 
 // routeAbroad routes a client's call to another datacenter, with the token that tokenAbroad chooses.
 func (s *server) routeAbroad(c *call) {
-	if c.done != nil {
-		s.n.route(c)
+	if c.Done != nil {
+		s.n.calls.Route(c)
 		return
 	}
 	s.storedToken(c, func(token string) {
 		s.credential(token, func(stored credential) {
-			s.credential(c.req.Token, func(own credential) {
+			s.credential(c.Req.Token, func(own credential) {
 				if token := tokenAbroad(s.n.wallTime(), own, stored); token != own.token {
-					c.req = withToken(c.req, token)
+					c.Req = withToken(c.Req, token)
 				}
-				if name := queryOf(c.req); name != c.req.Prepared { // earlier releases do not know FailoverFrom
-					req := *c.req
-					req.Prepared, c.req = name, &req
+				if name := queryOf(c.Req); name != c.Req.Prepared { // earlier releases do not know FailoverFrom
+					req := *c.Req
+					req.Prepared, c.Req = name, &req
 				}
-				s.n.route(c)
+				s.n.calls.Route(c)
 			})
 		})
 	})
@@ -64,11 +64,11 @@ func (s *server) credential(token string, then func(credential)) {
 func (s *server) storedToken(c *call, then func(token string)) {
 	var client catalog.Client
 	from, failover := "", ""
-	if s.n.forOtherDatacenter(c.req) {
-		from, failover = s.n.cfg.Datacenter, c.req.Datacenter
+	if s.n.forOtherDatacenter(c.Req) {
+		from, failover = s.n.cfg.Datacenter, c.Req.Datacenter
 	}
-	if r := c.req.Read; r != nil && r.FailoverFrom == from {
-		client = catalog.Client{Prepared: c.req.Prepared}.ForQuery(r.Query)
+	if r := c.Req.Read; r != nil && r.FailoverFrom == from {
+		client = catalog.Client{Prepared: c.Req.Prepared}.ForQuery(r.Query)
 	}
 	if client.Prepared == "" {
 		then("")
@@ -108,8 +108,8 @@ func (s *server) findToken(client string, q *catalog.TokensQuery, then func(*cat
 			then(t)
 			return
 		}
-		s.n.sendOn(&call{req: &wire.Request{Token: client, Read: &wire.Read{Query: q}},
-			deadline: s.n.now + leaderLookup, done: func(resp *wire.Response) { then(tokenIn(resp)) }}, s.leaderAddr())
+		s.n.calls.Ask(s.leaderAddr(), &wire.Request{Token: client, Read: &wire.Read{Query: q}}, leaderLookup,
+			func(resp *wire.Response) { then(tokenIn(resp)) })
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"concord/acl"
+	"concord/node/forward"
 	"concord/raft"
 	"concord/replica/logwriter"
 	"concord/transport"
@@ -157,11 +158,11 @@ func (s *server) onRaft(e transport.Envelope) {
 	}
 	if m.From == s.leader {
 		s.lostLeader = ""
-		s.detour.heardAgain()
+		s.contact.heardAgain()
 		s.silence.signOfLife(s.n.now)
 	}
 	s.heardFrom(m.From, e.From, s.n.now)
-	s.n.calls.hearing.local = s.n.now
+	s.n.calls.OnRaftMessage()
 	s.quorum.received(&m)
 	s.replay.heard(&m)
 	s.heartbeats.received(&m)
@@ -187,37 +188,37 @@ func (s *server) onPeerLost(ev transport.Event) {
 	}
 }
 
-// serves tells whether the call can be served here and need not be sent on.
-func (s *server) serves(c *call) bool {
-	if c.req.Read != nil && c.req.Read.Consistency == wire.Stale && s.servesStale() {
+// serves tells whether a request can be served here and need not be sent on.
+func (s *server) serves(req *wire.Request) bool {
+	if req.Read != nil && req.Read.Consistency == wire.Stale && s.servesStale() {
 		return true
 	}
-	if r := c.req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 && !isPage(r) &&
-		s.leader != "" && !s.reads.behind() && !s.detour.cutOff() {
+	if r := req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 && !isPage(r) &&
+		s.leader != "" && !s.reads.behind() && !s.contact.cutOff() {
 		return true // its index comes from the leader, its answer from here
 	}
-	return s.leads() || c.req.Procedure != nil && procedureOf(c.req).at != atLeader
+	return s.leads() || req.Procedure != nil && procedureOf(req).at != atLeader
 }
 
 func (s *server) serve(c *call) {
 	if err := s.n.notItsOwn(c); err != nil {
-		s.n.answer(c, &wire.Response{Code: wire.Denied, Err: err.Error()})
+		s.n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: err.Error()})
 		return
 	}
-	switch s.dedup.begin(c); {
+	switch {
 	case s.sendHome(c):
-	case c.req.Command != nil:
+	case c.Req.Command != nil:
 		d := demand{}
-		if wire.IsRestore(c.req.Command) {
+		if wire.IsRestore(c.Req.Command) {
 			d = demand{kind: acl.ACL, access: acl.Write}
 		}
 		s.permit(c, d, func() { s.proposals.add(c) })
-	case c.req.Read != nil:
+	case c.Req.Read != nil:
 		s.reads.serve(c)
-	case c.req.Procedure != nil:
-		procedureOf(c.req).do(s, c)
+	case c.Req.Procedure != nil:
+		procedureOf(c.Req).do(s, c)
 	default:
-		s.n.answer(c, emptyRequest())
+		s.n.calls.Respond(c, forward.EmptyRequest())
 	}
 }
 
@@ -341,11 +342,11 @@ func (s *server) onRole(c raft.RoleChange) {
 		s.gainedLeadership()
 	}
 	if c.Leader != "" && c.Role != raft.Leader {
-		s.detour.heardLeader()
+		s.contact.heardLeader()
 		s.silence.begin()
 	}
 	if c.Leader != "" {
-		s.n.releaseHeld()
+		s.n.calls.Wake()
 		if before == "" {
 			s.n.local.ServerUp(s.n.now)
 		}

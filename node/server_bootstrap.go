@@ -318,7 +318,7 @@ func (b *bootstrap) allAlive(set []string) bool {
 // givePromise answers another server that wants to form a cluster with this one.
 func (b *bootstrap) givePromise(c *call, p *wire.BootstrapPromise) {
 	n, want := b.s.n, promiseOf(p.Set)
-	refuse := func(why string) { n.answer(c, refused(why)) }
+	refuse := func(why string) { n.calls.Respond(c, refused(why)) }
 	_, waits := b.awaited()
 	switch {
 	case b.hasCluster():
@@ -328,22 +328,22 @@ func (b *bootstrap) givePromise(c *call, p *wire.BootstrapPromise) {
 	case b.promise == want && slices.Index(p.Set, p.ID) > 0 && p.ID != n.cfg.ID:
 		wish := wire.Bootstrap{ID: p.Set[0], Set: p.Set, Attempt: p.Attempt}
 		b.ask(p.ID, &wire.BootstrapPromise{Bootstrap: wish}, func(resp *wire.Response) {
-			n.answer(c, &wire.Response{Code: resp.Code, Reason: resp.Reason, Err: resp.Err})
+			n.calls.Respond(c, &wire.Response{Code: resp.Code, Reason: resp.Reason, Err: resp.Err})
 		})
 	case len(p.Set) == 0 || p.Set[0] != p.ID || !slices.Contains(p.Set, n.cfg.ID):
-		n.answer(c, &wire.Response{Code: wire.Refused, Reason: wire.ReasonMalformedSet, Err: malformedSet})
+		n.calls.Respond(c, &wire.Response{Code: wire.Refused, Reason: wire.ReasonMalformedSet, Err: malformedSet})
 	case b.waiting != nil || b.promise != "" && b.promise != want:
 		refuse("promised to form its first cluster with " + b.promise)
 	default:
 		b.given = p.Attempt
-		b.savePromise(want, func() { n.answer(c, &wire.Response{}) })
+		b.savePromise(want, func() { n.calls.Respond(c, &wire.Response{}) })
 	}
 }
 
 // takeBack ends the promise. The server that asked for it gave up before it wrote anything, so no server depends on it.
 func (b *bootstrap) takeBack(c *call, p *wire.BootstrapRelease) {
 	if b.promise == promiseOf(p.Set) && b.given == p.Attempt && len(p.Set) > 0 && p.Set[0] == p.ID && !b.hasCluster() {
-		b.savePromise("", func() { b.s.n.answer(c, &wire.Response{}) })
+		b.savePromise("", func() { b.s.n.calls.Respond(c, &wire.Response{}) })
 	}
 }
 

@@ -28,7 +28,7 @@ func newTransfer(s *server) *transfer { return &transfer{timer: timer{never}, s:
 func (t *transfer) begin(l leadership, c *call, p *wire.TransferLeader) {
 	s := l.server
 	if t.call != nil {
-		s.n.answer(c, refused("a leadership transfer is in progress"))
+		s.n.calls.Respond(c, refused("a leadership transfer is in progress"))
 		return
 	}
 	t.call, t.to, t.goal, t.began = c, raft.ID(p.ID), s.raft.LastIndex(), s.n.now
@@ -48,7 +48,7 @@ func (t *transfer) catchUp() {
 		if err := s.raft.TransferLeadership(now, t.to); err != nil {
 			t.end(refused(s.whyNot(t.to, err)))
 		}
-	case t.call.abandoned || now+timing.HeartbeatInterval >= t.call.deadline:
+	case t.call.Abandoned() || now+timing.HeartbeatInterval >= t.call.Deadline:
 		t.end(&wire.Response{Code: wire.Failed, Err: fmt.Sprintf("leadership transfer failed: the other server is "+
 			"still %d entries behind; retry when it has caught up", s.raft.LastIndex()-match)})
 	default:
@@ -109,6 +109,6 @@ func (t *transfer) end(resp *wire.Response) {
 	c := t.call
 	t.call, t.goal, t.at = nil, 0, never
 	if c != nil {
-		t.s.n.answer(c, resp)
+		t.s.n.calls.Respond(c, resp)
 	}
 }

@@ -58,11 +58,10 @@ func (n *Node) allCanRead(req *wire.Request) error {
 
 // explainRefusal names the cause if a leader of an earlier release calls a newer command malformed. A follower refuses
 // nothing by itself, because its gossip may be out of date.
-func (s *server) explainRefusal(command []byte, resp *wire.Response) *wire.Response {
+func (s *server) explainRefusal(command []byte, resp *wire.Response) {
 	if err := s.allCanApply(command); err != nil && resp.Why() == wire.ReasonMalformed {
 		resp.Err = err.Error()
 	}
-	return resp
 }
 
 // allKnow names a server that does not know the number of a command.

@@ -1,30 +1,30 @@
 package node
 
 import (
-	"cmp"
 	"hash/crc64"
 	"time"
 
 	"concord/catalog"
 	"concord/node/clock"
+	"concord/node/forward"
 	"concord/node/machine"
 	"concord/wire"
 )
 
-// dedup keeps a leader from proposing a write twice (DESIGN.md). A write is running here, or has a receipt, or is new.
+// dedup keeps a leader from proposing a write again that has a receipt (DESIGN.md). The forwarder does so for writes
+// that have none yet, because they are still running.
 type dedup struct {
 	s        *server
 	receipts *machine.Receipts
-	running  map[wire.WriteID]*call // in this term
-	term     uint64                 // of the last applied entry
-	stamped  time.Duration          // when this server made or applied the last stamp, by Clock.Counted
+	term     uint64        // of the last applied entry
+	stamped  time.Duration // when this server made or applied the last stamp, by Clock.Counted
 }
 
 func newDedup(s *server, receipts *machine.Receipts) *dedup {
 	if receipts == nil {
 		receipts = new(machine.Receipts)
 	}
-	return &dedup{s: s, receipts: receipts, running: map[wire.WriteID]*call{}, stamped: s.n.clock.Counted(s.n.now)}
+	return &dedup{s: s, receipts: receipts, stamped: s.n.clock.Counted(s.n.now)}
 }
 
 // ready tells whether this server leads, and has the receipts of all earlier terms.
@@ -37,42 +37,33 @@ func (d *dedup) applied(term uint64, stamps bool) {
 		d.stamped = d.s.n.clock.Counted(d.s.n.now)
 	}
 	if !was && d.ready() {
-		d.s.n.calls.retry = d.s.n.now
+		d.s.n.calls.WakeSoon()
 	}
 }
 
 func (d *dedup) sinceStamp() time.Duration { return max(0, d.s.n.clock.Counted(d.s.n.now)-d.stamped) }
 
-// takes answers a write that is not new, or lets it wait. It reports false if the write may begin.
+// takes responds to a write that is not new, or may not be. It reports false if the write may begin.
 func (d *dedup) takes(c *call) bool {
 	n := d.s.n
-	if !d.ready() {
-		n.hold(c)
-		return true
-	}
-	if first := cmp.Or(d.running[c.write.ID], d.running[c.write.OtherID]); first != nil {
-		first.repeats = append(first.repeats, c)
-		n.calls.wait(c, c.deadline)
-		return true
-	}
-	write := c.write
-	write.Age = n.ageOf(c)
+	write := c.Write
+	write.Age = n.calls.Age(c)
 	receipt, covered, err := d.find(write, ownerOf(c))
 	covered += d.sinceStamp()
 	switch age := write.Age; {
 	case err != nil:
-		n.answer(c, unknown(err.Error()))
+		n.calls.Respond(c, forward.Unknown(err.Error()))
 	case receipt != nil:
 		d.replay(c, receipt)
-	case c.req.Command == nil && c.req.Procedure == nil:
-		n.answer(c, notSeen())
-	case c.write.Key != nil && d.s.allKnow(catalog.SinceWriteIDs) != nil: // a follower would not keep it
-		n.answer(c, noKeys())
-	case c.write.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
-		n.answer(c, &wire.Response{Code: wire.Busy,
+	case c.Req.Command == nil && c.Req.Procedure == nil:
+		n.calls.Respond(c, notSeen())
+	case c.Write.Key != nil && d.s.allKnow(catalog.SinceWriteIDs) != nil: // a follower would not keep it
+		n.calls.Respond(c, forward.NoKeys())
+	case c.Write.Key != nil && !d.receipts.TakesKeys(ownerOf(c), d.sinceStamp()):
+		n.calls.Respond(c, &wire.Response{Code: wire.Busy,
 			Err: "the servers have no room for more idempotency keys of this token: try again later, or without a key"})
-	case c.write.Key == nil && age > 0 && covered-covered/clock.MaxDrift*2-promptly < age:
-		n.answer(c, final(unknown("the write is too old to look up")))
+	case c.Write.Key == nil && age > 0 && covered-covered/clock.MaxDrift*2-forward.MaxTransit < age:
+		n.calls.Respond(c, final(forward.Unknown("the write is too old to look up")))
 	default:
 		return false
 	}
@@ -100,42 +91,19 @@ func final(resp *wire.Response) *wire.Response {
 var ownerTable = crc64.MakeTable(crc64.ECMA)
 
 func ownerOf(c *call) uint64 {
-	if c.req.Token == "" {
+	if c.Req.Token == "" {
 		return 0
 	}
-	return crc64.Checksum([]byte(c.req.Token), ownerTable)
+	return crc64.Checksum([]byte(c.Req.Token), ownerTable)
 }
-
-// begin notes that the leader works on a write, until end.
-func (d *dedup) begin(c *call) {
-	if c.write.HasID() && d.ready() {
-		d.running[c.write.ID], c.running = c, true
-	}
-}
-
-// end lets the repetitions of a write look again.
-func (d *dedup) end(c *call) {
-	if c.running = false; d.running[c.write.ID] == c {
-		delete(d.running, c.write.ID)
-	}
-	for _, r := range c.repeats {
-		if cs := d.s.n.calls; r.timer != nil {
-			cs.held, cs.retry = append(cs.held, r), d.s.n.now
-		}
-	}
-	c.repeats = nil
-}
-
-// mayPropose tells whether a write is still known to be new. It is not if this server has lost its leadership since.
-func (d *dedup) mayPropose(c *call) bool { return !c.write.HasID() || d.running[c.write.ID] == c }
 
 // stamp adds the ID of a write to its entry.
 func (d *dedup) stamp(c *call, entry []byte) []byte {
-	if !c.write.HasID() {
+	if !c.Write.HasID() {
 		return entry
 	}
 	tick := d.sinceStamp()
 	d.stamped += tick
-	return wire.Stamped(entry, &wire.Stamp{ID: c.write.ID, Owner: ownerOf(c), Tick: tick, Key: c.write.Key,
-		Retry: d.s.n.ageOf(c) > 0})
+	return wire.Stamped(entry, &wire.Stamp{ID: c.Write.ID, Owner: ownerOf(c), Tick: tick, Key: c.Write.Key,
+		Retry: d.s.n.calls.Age(c) > 0})
 }

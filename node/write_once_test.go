@@ -250,8 +250,7 @@ func TestResponseToAnOverdueAttempt(t *testing.T) {
 		w.respond(n, e, &wire.Response{Result: &catalog.Result{OK: true}})
 		require.Len(t, w.answers, 1)
 	}
-	require.Equal(t, w.sent[0].To, n.target(nil))
-	require.Empty(t, n.calls.earlier)
+	require.Equal(t, w.sent[0].To, n.router.Pick(n.now))
 }
 
 // A retry that the receipts do not cover is not applied.
@@ -345,7 +344,7 @@ func TestServersWithoutIDs(t *testing.T) {
 	refusal := func() *wire.Response { return refused(wire.NothingAsked) }
 	lose := func(n *Node, w *world) {
 		n.OnPeerEvent(transport.Event{Type: transport.Unreachable, Class: transport.RPC, Peer: w.take()[0].To})
-		n.releaseHeld()
+		n.calls.Wake()
 	}
 	n, w := agentOf(t, 2)
 	n.OnRequest(1, setKey("k", "v"))
@@ -400,26 +399,6 @@ func TestForgedStamp(t *testing.T) {
 	require.Equal(t, wire.OK, c.hosts[1].ask(req).Code)
 	req.Command = wire.Stamped(req.Command, &wire.Stamp{ID: wire.WriteID{1}})
 	require.Equal(t, wire.Refused, c.hosts[1].ask(req).Code)
-}
-
-// A server keeps a bounded amount of late commands, for a bounded time, and only for their own client.
-func TestParkingIsBounded(t *testing.T) {
-	t.Parallel()
-	n, _ := border(t, 1)
-	p, command := &n.calls.parking, make([]byte, 1<<20)
-	attempt := func(id byte, token string, command []byte) *call {
-		return &call{write: wire.Write{ID: wire.WriteID{id}}, req: &wire.Request{Token: token, Command: command}}
-	}
-	for id := range byte(maxParked>>20 + 1) {
-		require.Equal(t, id < maxParked>>20, n.park(attempt(id+1, "own", command)) != "")
-	}
-	for token, found := range map[string]bool{"other": false, "own": true} {
-		c := attempt(1, token, nil)
-		p.unpark(c)
-		require.Equal(t, found, c.req.Command != nil)
-	}
-	p.expire(n.now + parkedFor)
-	require.Zero(t, p.bytes+len(p.writes))
 }
 
 // A follower of an earlier release would give the room of keys to a transaction that is denied in the log.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/node/forward"
 	"concord/node/machine"
 	"concord/raft"
 	"concord/transport"
@@ -37,6 +38,21 @@ type proposal struct {
 	end  uint64 // proposals.logged after it
 }
 
+// notes are what a server knows about the command of a call before it is proposed.
+type notes struct {
+	onBehalf   *call              // the client's write that this command of the leader completes, or nil
+	rehearsed  *catalog.Rehearsed // see enqueue
+	rehearsing bool
+	screened   bool // see reverts.screens
+}
+
+func notesOf(c *call) *notes {
+	if c.Notes == nil {
+		c.Notes = new(notes)
+	}
+	return c.Notes.(*notes)
+}
+
 func newProposals(s *server) *proposals {
 	return &proposals{s: s, pending: map[uint64]proposal{}, changes: map[uint64][]*call{}, trails: trails{},
 		reverts: reverts{s: s}}
@@ -45,15 +61,15 @@ func newProposals(s *server) *proposals {
 // add takes in a command.
 func (p *proposals) add(c *call) {
 	p.s.spareReplicas(c)
-	err := p.s.allCanApply(c.req.Command)
+	err := p.s.allCanApply(c.Req.Command)
 	if err == nil {
-		err = p.s.history.admits(c.req.Command)
+		err = p.s.history.admits(c.Req.Command)
 	}
 	if err == nil {
 		err = acceptable(c, p.s.n.cfg.SessionTTLMin)
 	}
 	if err != nil {
-		p.s.n.answer(c, refused(err.Error()))
+		p.s.n.calls.Respond(c, refused(err.Error()))
 		return
 	}
 	p.s.permitCommand(c, func() { p.enqueue(c) })
@@ -73,10 +89,10 @@ func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Res
 	}
 	req := &wire.Request{Trusted: true, Command: data}
 	if c != nil {
-		req.Origin = c.req.Origin
+		req.Origin = c.Req.Origin
 	}
 	l.n.sign(&req.Origin, false)
-	l.n.start(&call{done: done, req: req, term: l.term, onBehalf: c})
+	l.n.start(&call{Done: done, Req: req, Term: l.term, Notes: &notes{onBehalf: c}})
 }
 
 // maxOwnCommand bounds what a leader proposes by itself. An entry that is larger than a message never gets to the
@@ -105,15 +121,14 @@ func (p *proposals) flush() {
 	p.queue = nil
 	calls, data, end := queue[:0], make([][]byte, 0, len(queue)), p.logged
 	for _, c := range queue {
-		switch write := cmp.Or(c.onBehalf, c); {
-		case write.abandoned:
-			n.answer(c, final(unknown("the request was canceled by its caller")))
-		case n.late(c): // because a permission took long
-			n.answer(c, n.tooLate(c))
-		case !p.s.dedup.mayPropose(write) && c.onBehalf != nil:
-			n.answer(c, leadershipLost())
-		case !p.s.dedup.mayPropose(write):
-			n.tryAgain(c)
+		switch write := cmp.Or(notesOf(c).onBehalf, c); {
+		case write.Abandoned():
+			n.calls.Respond(c, final(forward.Unknown("the request was canceled by its caller")))
+		case n.calls.RefuseLate(c): // because a permission took long
+		case !n.calls.MayPropose(write) && write != c:
+			n.calls.Respond(c, forward.LeadershipLost())
+		case !n.calls.MayPropose(write):
+			n.calls.Retry(c)
 		default:
 			command, rehearsed := p.reverts.logged(c, p.s.raft.LastIndex()+uint64(len(data))+1)
 			entry := p.s.history.withOrigin(c, p.s.dedup.stamp(write, n.entry(c, command)), len(data), rehearsed)
@@ -131,14 +146,14 @@ func (p *proposals) flush() {
 			end += uint64(len(data[i]))
 			p.pending[first+uint64(i)] = proposal{c, term, end}
 			p.made++
-			if c.trail != nil {
-				c.trail.end("propose", n.now)
-				p.trails[first+uint64(i)] = c.trail
+			if c.Trail != nil {
+				c.Trail.End("propose", n.now)
+				p.trails[first+uint64(i)] = c.Trail
 			}
 		case raft.ErrTooMuchUncommitted:
-			n.answer(c, &wire.Response{Code: wire.Busy, Err: "too many writes are waiting to be committed, try again"})
+			n.calls.Respond(c, &wire.Response{Code: wire.Busy, Err: "too many writes are waiting to be committed, try again"})
 		default: // this server has no leadership, or is about to lose it: the next leader will take the command
-			n.tryAgain(c)
+			n.calls.Retry(c)
 		}
 	}
 }
@@ -150,9 +165,9 @@ func (p *proposals) change(c *call, change raft.Change) {
 	case err == nil:
 		p.changes[index] = append(p.changes[index], c)
 	case errors.Is(err, raft.ErrChangePending) || errors.Is(err, raft.ErrNotReady) || errors.Is(err, raft.ErrNotLeader):
-		p.s.n.tryAgain(c)
+		p.s.n.calls.Retry(c)
 	default:
-		p.s.n.answer(c, refused(err.Error()))
+		p.s.n.calls.Respond(c, refused(err.Error()))
 	}
 }
 
@@ -166,7 +181,7 @@ func (p *proposals) applied(entries []raft.Entry, out *machine.Outcome) {
 			return
 		}
 		for _, c := range p.changes[index] {
-			p.s.n.answer(c, &wire.Response{Reply: p.s.configuration()})
+			p.s.n.calls.Respond(c, &wire.Response{Reply: p.s.configuration()})
 		}
 		delete(p.changes, index)
 	}
@@ -180,13 +195,13 @@ func (p *proposals) resolve(e *raft.Entry, out *machine.Outcome, i int) {
 	}
 	delete(p.pending, e.Index)
 	if was.term != e.Term {
-		p.s.n.route(was.call) // another leader's entry is there: ours was never committed
+		p.s.n.calls.Route(was.call) // another leader's entry is there: ours was never committed
 		return
 	}
-	was.call.trail.end("apply", p.s.n.now)
+	was.call.Trail.End("apply", p.s.n.now)
 	p.settled = was.end
 	result := out.Results[i]
-	p.s.n.answer(was.call, final(outcome(&result)))
+	p.s.n.calls.Respond(was.call, final(outcome(&result)))
 }
 
 // outcome is the answer to a command with a result.
@@ -201,11 +216,11 @@ func outcome(result *catalog.Result) *wire.Response {
 func (p *proposals) giveUp() {
 	p.pace, p.settled = pacer{}, p.logged
 	clear(p.trails)
-	clear(p.s.dedup.running)
+	p.s.n.calls.OnStepDown()
 	p.dropFrom(0, math.MaxUint64)
 	for _, index := range slices.Sorted(maps.Keys(p.changes)) {
 		for _, c := range p.changes[index] {
-			p.s.n.answer(c, leadershipLost())
+			p.s.n.calls.Respond(c, forward.LeadershipLost())
 		}
 		delete(p.changes, index)
 	}
@@ -216,11 +231,29 @@ func (p *proposals) dropFrom(index, term uint64) {
 	for _, i := range slices.Sorted(maps.Keys(p.pending)) {
 		if was := p.pending[i]; i >= index && was.term < term {
 			delete(p.pending, i)
-			p.s.n.answer(was.call, leadershipLost())
+			p.s.n.calls.Respond(was.call, forward.LeadershipLost())
 		}
 	}
 }
 
-func leadershipLost() *wire.Response {
-	return &wire.Response{Code: wire.Unknown, Err: "leadership lost while committing log"}
+// trails are the traces of proposals on their way through Raft, by index. It is empty unless a client asks for one.
+type trails map[uint64]*forward.Trail
+
+// persisted notes that this server's disk has the entries up to an index.
+func (ts trails) persisted(index uint64, now time.Duration) {
+	for i, t := range ts {
+		if i <= index {
+			t.Beside("persist", now)
+		}
+	}
+}
+
+// committed notes that a quorum has the entries up to an index.
+func (ts trails) committed(index uint64, now time.Duration) {
+	for i, t := range ts {
+		if i <= index {
+			t.End("replicate", now)
+			delete(ts, i)
+		}
+	}
 }

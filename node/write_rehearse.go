@@ -2,6 +2,7 @@ package node
 
 import (
 	"concord/catalog"
+	"concord/node/forward"
 	"concord/wire"
 )
 
@@ -13,26 +14,27 @@ func (p *proposals) enqueue(c *call) {
 		p.reverts.add(c, s.term)
 		return
 	}
-	c.rehearsed, c.rehearsing = nil, s.history.mayExceed(c.req.Command)
+	noted := notesOf(c)
+	noted.rehearsed, noted.rehearsing = nil, s.history.mayExceed(c.Req.Command)
 	switch {
-	case c.term != 0 && (c.rehearsing || len(p.own) > 0):
+	case c.Term != 0 && (noted.rehearsing || len(p.own) > 0):
 		p.own = append(p.own, c)
-	case !c.rehearsing:
+	case !noted.rehearsing:
 		p.queue = append(p.queue, c)
 	}
-	if !c.rehearsing {
+	if !noted.rehearsing {
 		return
 	}
 	s.rehearse(c, func(_ catalog.Command, rehearsed *catalog.Rehearsed, _ *wire.Response) { // the log decides all else
-		if c.rehearsed, c.rehearsing = rehearsed, false; c.term == 0 {
+		if noted.rehearsed, noted.rehearsing = rehearsed, false; c.Term == 0 {
 			p.queue = append(p.queue, c)
 		}
-		for len(p.own) > 0 && !p.own[0].rehearsing {
+		for len(p.own) > 0 && !notesOf(p.own[0]).rehearsing {
 			own := p.own[0]
-			if p.own = p.own[1:]; s.leadsIn(own.term) {
+			if p.own = p.own[1:]; s.leadsIn(own.Term) {
 				p.queue = append(p.queue, own)
 			} else {
-				s.n.answer(own, leadershipLost())
+				s.n.calls.Respond(own, forward.LeadershipLost())
 			}
 		}
 	})
@@ -50,13 +52,13 @@ func (h *historyKeeper) mayExceed(command []byte) bool {
 // rehearse finds out what the command of a call would do, with its client's permissions. then gets the client's
 // command, and either that or the response to the call.
 func (s *server) rehearse(c *call, then func(catalog.Command, *catalog.Rehearsed, *wire.Response)) {
-	cmd, err := wire.DecodeCommand(c.req.Command)
+	cmd, err := wire.DecodeCommand(c.Req.Command)
 	if err != nil {
 		then(nil, nil, refused(err.Error()))
 		return
 	}
 	q := &catalog.Rehearsal{Command: cmd, Origin: s.history.origin(c)}
-	if client := s.n.Client(c.req); client != nil {
+	if client := s.n.Client(c.Req); client != nil {
 		q.Command = &catalog.Guarded{Client: *client, Time: s.n.wallTime(), Command: cmd}
 	}
 	s.reads.own(nil, q, func(t *ReadTask) {

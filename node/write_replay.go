@@ -2,25 +2,26 @@ package node
 
 import (
 	"concord/catalog"
+	"concord/node/forward"
 	"concord/wire"
 )
 
 // replay answers a write that has a receipt.
 func (d *dedup) replay(c *call, r *wire.Receipt) {
-	n, key, foreign := d.s.n, c.write.Key, r.Owner != ownerOf(c)
+	n, key, foreign := d.s.n, c.Write.Key, r.Owner != ownerOf(c)
 	switch {
 	case (key == nil) != (r.Key == nil) || key == nil && foreign:
-		n.answer(c, otherToken())
+		n.calls.Respond(c, otherToken())
 	case key != nil && key.Digest != r.Key.Digest:
-		n.answer(c, final(&wire.Response{Code: wire.Conflict,
+		n.calls.Respond(c, final(&wire.Response{Code: wire.Conflict,
 			Err: "the idempotency key was used for another request: use a new key for each request"}))
 	case r.Result == nil:
-		n.answer(c, final(&wire.Response{Code: wire.Unknown,
+		n.calls.Respond(c, final(&wire.Response{Code: wire.Unknown,
 			Err: "the write was applied, but its result is too large to keep"}))
-	case key == nil || c.req.Procedure != nil: // only this agent knows such an ID, and a login needs no token
-		n.answer(c, firstOutcome(c, r))
-	case foreign && c.req.Command == nil: // the command has to prove the permission
-		n.answer(c, notSeen())
+	case key == nil || c.Req.Procedure != nil: // only this agent knows such an ID, and a login needs no token
+		n.calls.Respond(c, firstOutcome(c, r))
+	case foreign && c.Req.Command == nil: // the command has to prove the permission
+		n.calls.Respond(c, notSeen())
 	default:
 		d.replayChecked(c, r, foreign)
 	}
@@ -31,35 +32,35 @@ func (d *dedup) replay(c *call, r *wire.Receipt) {
 // of another agent.
 func (d *dedup) replayChecked(c *call, r *wire.Receipt, foreign bool) {
 	n := d.s.n
-	q := &catalog.Replay{Client: n.Client(c.req), Time: n.wallTime(), Result: r.Result}
-	if c.req.Command != nil {
+	q := &catalog.Replay{Client: n.Client(c.Req), Time: n.wallTime(), Result: r.Result}
+	if c.Req.Command != nil {
 		var err error
-		if q.Command, err = wire.DecodeCommand(c.req.Command); err != nil {
-			n.answer(c, unknown(err.Error()))
+		if q.Command, err = wire.DecodeCommand(c.Req.Command); err != nil {
+			n.calls.Respond(c, forward.Unknown(err.Error()))
 			return
 		}
 	}
 	d.s.reads.own(nil, q, func(t *ReadTask) {
 		if t.Response.Code != wire.OK {
-			n.answer(c, unknown(t.Response.Err))
+			n.calls.Respond(c, forward.Unknown(t.Response.Err))
 			return
 		}
 		seen := t.Response.Answer.Value.(*catalog.Replayed)
 		if foreign && !seen.Permitted {
-			n.answer(c, otherToken())
+			n.calls.Respond(c, otherToken())
 			return
 		}
 		if r.Result = seen.Result; !seen.Permitted {
 			clear(r.Key.Nonce[:]) // it is the ID of what the write has created, which may be a secret
 		}
-		n.answer(c, firstOutcome(c, r))
+		n.calls.Respond(c, firstOutcome(c, r))
 	})
 }
 
 // firstOutcome is the response with the result in a receipt.
 func firstOutcome(c *call, r *wire.Receipt) *wire.Response {
 	resp := final(outcome(r.Result))
-	if c.req.Procedure != nil {
+	if c.Req.Procedure != nil {
 		resp = loginOutcome(resp)
 	}
 	if r.Key != nil {
@@ -69,7 +70,7 @@ func firstOutcome(c *call, r *wire.Receipt) *wire.Response {
 }
 
 func otherToken() *wire.Response {
-	return final(unknown("the write was first sent with a different token"))
+	return final(forward.Unknown("the write was first sent with a different token"))
 }
 
 func notSeen() *wire.Response {

@@ -35,12 +35,12 @@ const irreversible = "nothing was reverted, because this revert could not be und
 	"(Force in the API)"
 
 func isRevert(c *call) bool {
-	return c.req.Command != nil && catalog.IsRevert(wire.CommandKind(c.req.Command))
+	return c.Req.Command != nil && catalog.IsRevert(wire.CommandKind(c.Req.Command))
 }
 
 func (rs *reverts) add(c *call, term uint64) {
 	if len(rs.waiting) >= rs.s.n.cfg.MaxRequests {
-		rs.s.n.answer(c, busy())
+		rs.s.n.calls.Respond(c, busy())
 		return
 	}
 	rs.waiting = append(rs.waiting, &revert{call: c, term: term})
@@ -49,7 +49,8 @@ func (rs *reverts) add(c *call, term uint64) {
 // screens takes a revert that is on its way to a leader of an earlier release, which would apply it unchecked.
 func (rs *reverts) screens(c *call) bool {
 	s := rs.s
-	if c.screened || !isRevert(c) || s.n.roster.server(string(s.leader)).commands >= catalog.SinceAllowance {
+	if !isRevert(c) || notesOf(c).screened ||
+		s.n.roster.server(string(s.leader)).commands >= catalog.SinceAllowance {
 		return false
 	}
 	rs.add(c, 0)
@@ -66,11 +67,11 @@ func (rs *reverts) busy() bool {
 func (rs *reverts) next() {
 	s := rs.s
 	for len(rs.waiting) > 0 && !rs.busy() && (!s.leads() || s.dedup.ready()) {
-		i := max(0, slices.IndexFunc(rs.waiting, func(r *revert) bool { return r.call.req.Token != rs.token }))
+		i := max(0, slices.IndexFunc(rs.waiting, func(r *revert) bool { return r.call.Req.Token != rs.token }))
 		r := rs.waiting[i] // another client comes before the rest of a flood
-		rs.waiting, rs.token = slices.Delete(rs.waiting, i, i+1), r.call.req.Token
-		if r.call.abandoned || s.n.now >= r.call.deadline {
-			s.n.answer(r.call, busy())
+		rs.waiting, rs.token = slices.Delete(rs.waiting, i, i+1), r.call.Req.Token
+		if r.call.Abandoned() || s.n.now >= r.call.Deadline {
+			s.n.calls.Respond(r.call, busy())
 			continue
 		}
 		rs.current, r.settled = r, s.proposals.settled
@@ -78,7 +79,7 @@ func (rs *reverts) next() {
 			r.cmd, _ = cmd.(*catalog.RevertKeys)
 			if r.rehearsed = rehearsed; failure != nil {
 				rs.current = nil
-				s.n.answer(r.call, failure)
+				s.n.calls.Respond(r.call, failure)
 				return
 			}
 			rs.decide(r)
@@ -95,12 +96,12 @@ func (rs *reverts) decide(r *revert) {
 	}
 	switch {
 	case out != nil && out.NeedsForce() && !r.cmd.Force:
-		s.n.answer(c, refused(irreversible))
+		s.n.calls.Respond(c, refused(irreversible))
 	case r.term == 0 || !s.leadsIn(r.term):
-		c.screened = true
-		s.n.route(c)
+		notesOf(c).screened = true
+		s.n.calls.Route(c)
 	case out == nil: // the client may not
-		s.n.answer(c, outcome(result))
+		s.n.calls.Respond(c, outcome(result))
 	default:
 		if out.Error != nil { // the cause may be gone when it is applied, and nobody has weighed it
 			r.rehearsed.Spare = 0
@@ -116,7 +117,7 @@ func (rs *reverts) decide(r *revert) {
 func (rs *reverts) logged(c *call, index uint64) ([]byte, *catalog.Rehearsed) {
 	r := rs.current
 	if r == nil || r.call != c || r.rehearsed == nil {
-		return c.req.Command, c.rehearsed
+		return c.Req.Command, notesOf(c).rehearsed
 	}
 	r.index = index
 	cmd, grown := *r.cmd, rowsPerByte*(rs.s.proposals.logged-r.settled)

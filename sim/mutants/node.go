@@ -19,10 +19,10 @@ var storage = []Mutant{
 }
 
 var proposals = []Mutant{
-	{Name: "unknown-told-as-failed", What: "when a leader steps down, its clients hear that their writes failed", File: "node/write_propose.go",
+	{Name: "unknown-told-as-failed", What: "when a leader steps down, its clients hear that their writes failed", File: "node/forward/failures.go",
 		Old: "{Code: wire.Unknown, Err: \"leadership lost", New: "{Code: wire.Failed, Err: \"leadership lost"},
-	{Name: "same-numbers-in-each-life", What: "requests are numbered from 1 in each life of a node", File: "node/call.go",
-		Old: "calls{last: rng.Uint64(),", New: "calls{last: rng.Uint64N(1),"},
+	{Name: "same-numbers-in-each-life", What: "requests are numbered from 1 in each life of a node", File: "node/forward/forwarder.go",
+		Old: "lastID: rng.Uint64(),", New: "lastID: rng.Uint64N(1),"},
 	{Name: "applied-twice", What: "a command is applied twice", File: "node/machine/machine.go",
 		Old: "	r, topics, err := catalog.ApplyFrom(", New: "	if _, _, err := catalog.Apply(line.txn(batch), line.index(e.Index), cmd, nil); err != nil {\n		return err\n	}\n	r, topics, err := catalog.ApplyFrom("},
 	{Name: "apply-skipped", What: "a server leaves out a command now and then", File: "node/machine/machine.go",
@@ -69,10 +69,10 @@ var data = []Mutant{
 		Missed: "a simulated session is hardly ever destroyed between the read of a renewal and its response; " +
 			"TestALateRenewalBringsNoSessionBack in node finds it"},
 	{Name: "former-leader-goes-on", What: "a leader that steps down goes on with the calls that waited", File: "node/leader.go",
-		Old: "	if !l.lasts() {\n		l.n.tryAgain(c)\n		return\n	}\n	then(l)", New: "	then(l)"},
+		Old: "	if !l.lasts() {\n		l.n.calls.Retry(c)\n		return\n	}\n	then(l)", New: "	then(l)"},
 	{Name: "late-write-taken", What: "a server begins with a write that waited for long, and whose client is gone",
-		File: "node/call_late.go", Preset: "lite",
-		Old: "return c.until != 0 && (clock.Over(", New: "return false && (clock.Over("},
+		File: "node/forward/late.go", Preset: "lite",
+		Old: "return by != 0 && (clock.Over(", New: "return false && (clock.Over("},
 	{Name: "renewed-after-its-end", What: "the leader renews a session that was destroyed", File: "node/leader_autopilot.go",
 		Old: "			s.sessions.touched(t.Name)\n", New: ""},
 	{Name: "new-leader-ends-sessions", What: "a new leader gives sessions a fifth of their TTL", File: "node/leader_expiry.go",
@@ -110,7 +110,7 @@ var watching = []Mutant{
 	{Name: "tree-not-woken", What: "nobody is woken by the deletion of a tree", File: "catalog/core_watches.go",
 		Old: "			ids = w.appendTree(ids, t.Name)\n", New: ""},
 	{Name: "spurious-loop", What: "a blocking query is answered with the index that the client already has", File: "node/read_watch.go",
-		Old: "if g.answer.Index > wt.call.req.Read.MinIndex || wt.late {", New: "if g.answer.Index >= wt.call.req.Read.MinIndex || wt.late {"},
+		Old: "Index > wt.call.Req.Read.MinIndex", New: "Index >= wt.call.Req.Read.MinIndex"},
 	{Name: "cached-answer-kept", What: "a cached answer stays after its data changed", File: "node/machine/cache.go",
 		Old: "	for _, id := range c.watches.Touched(topics) {\n", New: "	for _, id := range c.watches.Touched(topics[:len(topics)/2]) {\n"},
 	{Name: "cached-key-outlives-tree", What: "a cached key stays after its tree was deleted",
@@ -154,8 +154,8 @@ var duties = []Mutant{
 	{Name: "stranger-kept", What: "an agent leaves services in the catalog that it does not have", File: "node/local/diff.go",
 		Old: "			l.services[id] = &service{record: *stored[id], deleted: true}\n", New: "			continue\n",
 		Missed: "no simulated run shows it; TestLeavesTheLeadersRecords in node/local finds it"},
-	{Name: "held-requests-forgotten", What: "requests that wait for a leader are not tried again when there is one", File: "node/call_hold.go",
-		Preset: "liveness", Old: "	held := n.calls.held\n	n.calls.held = nil\n", New: "	held := n.calls.held[:0]\n"},
+	{Name: "held-requests-forgotten", What: "requests that wait for a leader are not tried again when there is one", File: "node/forward/step.go",
+		Preset: "liveness", Old: "	calls := f.held\n	f.held, f.wakeAt = nil, never\n", New: "	calls := f.held[:0]\n	f.wakeAt = never\n"},
 	{Name: "new-server-not-added", What: "a server that joins is never added", File: "node/server_membership.go",
 		Old: "return raft.Change{Type: raft.AddNonvoter, Server", New: "return raft.Change{Type: raft.DemoteVoter, Server"},
 	{Name: "coordinate-unlimited", What: "one sample moves a coordinate without a bound", File: "swim/coordinate/client.go",
@@ -168,29 +168,29 @@ var duties = []Mutant{
 
 var connections = []Mutant{
 	{Name: "answer-of-anybody", What: "an answer counts, from any connection", File: "node/call.go",
-		Old: "c.target != from || e.Conn != 0 {", New: "c.target != from {"},
+		Old: "if e.Conn == 0 {", New: "if true {"},
 	{Name: "credentials-of-old-keys", What: "connections are opened with the keys of the start, however often they were changed", File: "node/gossip_keys.go",
 		Old: "	n.publishCredentials()\n	for _", New: "	for _"},
 }
 
 var datacenters = []Mutant{
-	{Name: "write-done-at-home", What: "a write for another datacenter takes effect in this one", File: "node/call.go", Preset: "wan",
-		Old: "	if n.server != nil && n.forOtherDatacenter(c.req) {\n		n.sendToDatacenter(c)",
-		New: "	if n.server != nil && n.forOtherDatacenter(c.req) && c.req.Command == nil {\n		n.sendToDatacenter(c)"},
+	{Name: "write-done-at-home", What: "a write for another datacenter takes effect in this one", File: "node/forward/route.go", Preset: "wan",
+		Old: "	case f.crosses(c.Req):\n",
+		New: "	case f.crosses(c.Req) && c.Req.Command == nil:\n"},
 	{Name: "secondary-bootstrapped", What: "a secondary datacenter bootstraps ACLs of its own", Preset: "wan",
 		File: "catalog/acl_bootstrap.go", Old: "return HomePrimaryOnly", New: "return HomeHere"},
 	{Name: "named-secondary-writes", What: "a secondary applies the primary's command if the request names it",
 		File: "node/remote_primary.go", Preset: "wan",
-		Old: "	if c.atHome || ", New: "	if c.req.Datacenter != \"\" || c.atHome || "},
+		Old: "	if c.Home == ", New: "	if c.Req.Datacenter != \"\" || c.Home == "},
 	{Name: "servers-not-flooded", What: "a server stays out of the WAN pool although others of its datacenter are in it", File: "node/gossip_wan.go", Preset: "wan",
 		Old: "		n.wan.Join(n.now, []netip.AddrPort{a})\n", New: ""},
 	{Name: "datacenters-mixed", What: "agents of another datacenter are let into the LAN pool", File: "node/gossip_wan.go", Preset: "wan",
 		Old: "	if err := n.refuseMember(u); err != nil ||", // neither the name nor the cluster's ID keeps them out
 		New: "	if u.Tags[tagDatacenter] != n.cfg.Datacenter {\n		return nil\n	}\n" +
 			"	if err := n.refuseMember(u); err != nil ||"},
-	{Name: "lost-told-as-no-path", What: "when the connection to another datacenter breaks, the client hears that its write was not sent", File: "node/call_retry.go", Preset: "wan",
-		Old: "		if !again && c.req.Once() {\n			n.answer(c, unknown(\"lost",
-		New: "		if !again && n.forOtherDatacenter(c.req) {\n			n.answer(c, noPath())\n			continue\n		}\n		if !again && c.req.Once() {\n			n.answer(c, unknown(\"lost"},
+	{Name: "lost-told-as-no-path", What: "when the connection to another datacenter breaks, the client hears that its write was not sent", File: "node/forward/retry.go", Preset: "wan",
+		Old: "	if !in.unsent && c.Req",
+		New: "	if !in.unsent && f.forOtherDatacenter(c.Req) {\n		f.respond(c, noPath())\n		return\n	}\n	if !in.unsent && c.Req"},
 }
 
 var permissions = []Mutant{
@@ -212,7 +212,7 @@ var permissions = []Mutant{
 	{Name: "txn-reads-everything", What: "a transaction shows keys that the client may not read", File: "catalog/txn_permit.go",
 		Old: "	answer.Results = visible(answer.Results, s.result)\n	return", New: "	return"},
 	{Name: "commands-without-client", What: "the leader forgets the client of a command", File: "node/permit.go",
-		Old: "client == nil || wire.IsRestore(command)", New: "client == nil || len(c.req.Command) > 0"},
+		Old: "client == nil || wire.IsRestore(command)", New: "client == nil || len(c.Req.Command) > 0"},
 	{Name: "waits-without-permission", What: "a client goes on waiting when it has lost its permission, and gets an old answer",
 		File: "node/read_watch.go", Preset: "tokens",
 		Old: "w.index.Add(g.id, catalog.Topics(&catalog.RightsQuery{Client: *client}))", New: "_ = client"},
@@ -221,7 +221,7 @@ var permissions = []Mutant{
 	{Name: "write-beats-deny", What: "a policy that allows something counts more than one that forbids it", File: "acl/rules.go",
 		Old: "return Rule{max(r.Policy, other.Policy), max(r.Intentions, other.Intentions)}", New: "return Rule{max(r.Policy, other.Policy) % Denied, 0}"},
 	{Name: "reads-without-client", What: "a read that need not wait does not ask for permissions", File: "node/read.go",
-		Old: "Client: s.n.Client(c.req), Time: s.n.wall,", New: ""},
+		Old: "Client: s.n.Client(c.Req), Time: s.n.wall,", New: ""},
 	{Name: "peer-outlives-peering", What: "what another cluster showed stays when the peering ends",
 		File: "catalog/peering.go", Old: "		a.dropImported(d.Name)\n", New: ""},
 	{Name: "change-lost", What: "the newest change is missing in answers that have only changes", File: "node/machine/journal.go",

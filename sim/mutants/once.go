@@ -2,21 +2,21 @@ package mutants
 
 var exactlyOnce = []Mutant{
 	{Name: "id-ends-in-secondary", What: "the primary cannot tell a retry that a secondary forwards from a new write",
-		File: "node/call_late.go", Preset: "wan", Old: "	if c.short && n.server == nil {",
-		New: "	if c.toPrimary && c.write.Key == nil {\n		req.Write.ID[0] ^= byte(c.sentAs)\n	}\n	if c.short && n.server == nil {"},
+		File: "node/forward/late.go", Preset: "wan", Old: "	if r.idOnly && !f.",
+		New: "	if c.Home == HomePrimary && c.Write.Key == nil {\n		req.Write.ID[0] ^= byte(c.attempt.id)\n	}\n	if r.idOnly && !f."},
 	{Name: "receipt-not-found", What: "the leader does not look for the receipt of a write",
 		File: "node/machine/receipts.go", Old: "w.Age == 0 && w.Key == nil", New: "w.Key == nil"},
 	{Name: "running-write-not-found", What: "the leader proposes a write again that waits to be committed",
-		File: "node/write_once.go", Old: "first != nil {", New: "first != nil && first.write.Key != nil {"},
+		File: "node/forward/duplicate.go", Old: "first != nil:", New: "first != nil && first.Write.Key != nil:"},
 	{Name: "earlier-terms-not-applied", What: "a new leader takes writes before it has the receipts of earlier terms",
 		File: "node/write_once.go", Old: "return d.s.leadsIn(d.term)", New: "return d.s.leads()"},
 	{Name: "receipts-lost-in-restart", What: "a server that starts again has no receipts",
 		File: "node/machine/receipts.go", Old: "loadReceipts(&recent, st, tableRecent, nil), ", New: ""},
 	{Name: "earlier-attempt-forgotten", What: "a client hears that its write failed, although an earlier attempt was applied",
-		File: "node/call.go", Preset: "torture", Old: "c.trail.on(inDoubt(c, resp))", New: "c.trail.on(resp)"},
+		File: "node/forward/retry.go", Preset: "torture", Old: "On(overall(c, resp))", New: "On(resp)"},
 	{Name: "late-window-grows", What: "each attempt of a write may take as long as its client has waited",
-		File: "node/call_late.go", Preset: "real",
-		Old: "left, way := promptly,", New: "left, way := max(promptly, n.elapsed()-c.arrived),",
+		File: "node/forward/late.go", Preset: "real",
+		Old: "left, trip := MaxTransit,", New: "left, trip := max(MaxTransit, f.elapsed()-c.times.arrived),",
 		Missed: "the retry of an abandoned write is hardly ever that late; " +
 			"TestAbandonedWriteNeverOverwrites in node finds it"},
 }

@@ -73,7 +73,7 @@ var reads = []Mutant{
 	{Name: "read-ahead-of-apply", What: "a read does not wait until its index is applied", File: "node/read.go",
 		Old: "if index > rs.s.applied {", New: "if index > rs.s.applied+1000000 {"},
 	{Name: "default-is-stale", What: "any server answers default reads", File: "node/server.go",
-		Old: "return s.leads() || c.req.Procedure", New: "if r := c.req.Read; r != nil && r.Consistency == wire.Default {\n\t\tr.Consistency = wire.Stale\n\t\treturn true\n\t}\n\treturn s.leads() || c.req.Procedure"},
+		Old: "return s.leads() || req.Procedure", New: "if r := req.Read; r != nil && r.Consistency == wire.Default {\n		r.Consistency = wire.Stale\n		return true\n	}\n	return s.leads() || req.Procedure"},
 	// These only show where links are thin or far.
 	{Name: "resend-after-timeout", What: "entries that are not acknowledged soon are sent again",
 		Preset: "liveness", File: "raft/leader.go", Old: "		if f.snap != nil {\n			n.retrySnapshot(f)\n",
@@ -96,7 +96,7 @@ var reads = []Mutant{
 	{Name: "leader-never-steps-down", What: "a leader that no quorum responds to stays leader",
 		Preset: "liveness", File: "raft/leader.go", Old: "if n.cfg.has(CheckQuorum) {", New: "if false {"},
 	{Name: "leaderless-server-holds", What: "a server that is cut off from the leader keeps the calls of client agents",
-		Preset: "liveness", File: "node/call_hold.go", Old: "return c.relayed && n.server", New: "return false && n.server"},
+		Preset: "liveness", File: "node/forward/route.go", Old: "return c.relayed && f.view", New: "return false && f.view"},
 }
 
 var membership = []Mutant{

@@ -1,0 +1,130 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"concord/internal/prng"
+	"concord/node/forward"
+	"concord/raft"
+	"concord/transport"
+	"concord/wire"
+)
+
+// callHost is the node as its forwarder sees it: a forward.Agent and, on a server, a forward.Server.
+type callHost struct{ n *Node }
+
+func newCalls(n *Node, rng *prng.Rand) *forward.Forwarder {
+	host := forward.Host{Agent: callHost{n}, Clock: &n.clock, Local: n.router, Remote: n.remotes, Prober: n.prober}
+	if n.cfg.Server {
+		host.Server = callHost{n}
+	}
+	f := forward.New(n.cfg.forwarding(), host, rng)
+	f.Advance(n.now, n.wall)
+	return f
+}
+
+func (c *Config) forwarding() forward.Config {
+	return forward.Config{Name: c.Name, Datacenter: c.Datacenter, Addr: c.RPCAddr, Timeout: c.RequestTimeout,
+		HoldTimeout: c.HoldTimeout, Heartbeat: c.Raft.HeartbeatInterval, FaultPoints: c.FaultPoints}
+}
+
+func (h callHost) Send(to transport.Addr, req wire.Request, detour bool) {
+	n := h.n
+	if req.Cluster = n.clusterFor(&req); detour {
+		req.Cluster = string(n.identity.Cluster)
+	}
+	abroad := n.server != nil && n.forOtherDatacenter(&req) && !detour // a client agent sends it to a server of its own
+	n.sign(&req.Origin, abroad)
+	e := transport.Envelope{To: to, Class: transport.RPC, Payload: wire.AppendRequest([]byte{rpcRequest}, &req)}
+	e.Lane = requestLane(&req, len(e.Payload))
+	if abroad {
+		e.Datacenter = req.Datacenter
+	}
+	n.env.Send(e)
+}
+
+func (h callHost) Reply(to Origin, resp *wire.Response) {
+	if to.Token != 0 {
+		h.n.env.Reply(to.Token, resp)
+		return
+	}
+	h.n.env.Send(ResponseEnvelope(to, resp))
+}
+
+func (h callHost) Received(req *wire.Request, resp *wire.Response) {
+	h.n.noteEpoch(req, resp)
+	if resp.Code == wire.Refused && h.n.server != nil && !h.n.forOtherDatacenter(req) {
+		h.n.server.explainRefusal(req.Command, resp)
+	}
+}
+
+func (h callHost) Unsupported(req *wire.Request) *wire.Response {
+	if err := h.n.allCanRead(req); err != nil {
+		return &wire.Response{Code: wire.Refused, Reason: wire.ReasonNoHistory, Err: err.Error()}
+	}
+	return nil
+}
+
+func (h callHost) Scope(req *wire.Request) forward.Scope {
+	switch {
+	case req.Procedure != nil && procedureOf(req).at == atReceiver:
+		return forward.ReceiverOnly
+	case h.n.server != nil && asksForSecret(req):
+		return forward.OwnState
+	}
+	return forward.Anywhere
+}
+
+func (h callHost) View() forward.View {
+	s := h.n.server
+	return forward.View{Leads: s.leads(), Term: s.term, CaughtUp: s.dedup.ready(),
+		SoleVoter: s.leads() && s.otherVoters() == 0, Leader: s.leaderAddr(), CutOff: s.contact.cutOff()}
+}
+
+// Peers falls back to the servers that this one has voted to form a cluster with, if no leader has reached it yet.
+func (h callHost) Peers() (peers []transport.Addr) {
+	s := h.n.server
+	add := func(id raft.ID) {
+		if addr := s.addrs[id]; id != h.n.cfg.Raft.ID && addr != "" {
+			peers = append(peers, addr)
+		}
+	}
+	for _, v := range s.config.Servers {
+		add(v.ID)
+	}
+	if len(s.config.Servers) == 0 {
+		for id := range strings.SplitSeq(s.bootstrap.promise, ",") {
+			add(raft.ID(id))
+		}
+	}
+	return peers
+}
+
+func (h callHost) IsServer(addr transport.Addr) bool {
+	return slices.ContainsFunc(h.n.servers(), func(s serverInfo) bool { return s.Addr == addr })
+}
+
+func (h callHost) Distance(name string) time.Duration { return h.n.distance(name) }
+
+// Resync shows a server this one's claim about it, once a minute. If its cluster was rebuilt, the request has named the
+// former one, and the server now refutes that.
+func (h callHost) Resync(datacenter string, server transport.Addr) {
+	n := h.n
+	for _, s := range n.identity.remote[datacenter].servers {
+		if s.Addr == server && n.roster.reports.due(n.now, "resync "+s.Name) {
+			n.wan.Resync(n.now, s.Name)
+		}
+	}
+}
+
+// CanServe leaves out a request for the counts of clients at a certain other server.
+func (h callHost) CanServe(req *wire.Request) bool {
+	p, counts := req.Procedure.(*wire.Clients)
+	return h.n.server.serves(req) && !(counts && req.At != "" && p.Server != h.n.cfg.ID)
+}
+
+func (h callHost) Serve(c *call)       { h.n.server.serve(c) }
+func (h callHost) Replay(c *call) bool { return h.n.server.dedup.takes(c) }
+func (h callHost) Screen(c *call) bool { return h.n.server.proposals.reverts.screens(c) }

@@ -1,0 +1,194 @@
+package forward
+
+import (
+	"cmp"
+	"time"
+
+	"concord/node/clock"
+	"concord/wire"
+)
+
+// A client that gives up on a write may send a newer one through another agent. The first write must not be applied
+// after the second, and overwrite it. So each attempt carries a deadline by which a server must begin with it. After
+// that, servers refuse it as Late, and the first agent sends it again if its client still waits.
+//
+// The deadline is on the receiver's clock, which its responses reveal (see package clock).
+
+// MaxTransit is how long an attempt of a write may be on its way, besides the usual round trips of its links.
+const MaxTransit = 500 * time.Millisecond
+
+// prepareWrite completes the request of a write's new attempt. If the target's clock is not known yet, the attempt is
+// late on purpose, and the refusal reveals the clock.
+func (f *Forwarder) prepareWrite(c *Call, req *wire.Request) {
+	r, target := &c.retries, c.attempt.target
+	left, trip := MaxTransit, f.allowedRoundTrip(c)
+	if req.Write = c.Write; f.Age(c) > 0 {
+		req.Write.Age = f.Age(c) + f.host.Clock.RoundTrip(target)
+	}
+	if r.idOnly = r.idOnly && c.Write.HasID() && len(req.Command) >= longCommand; r.idOnly {
+		req.Command = nil
+	}
+	if r.idOnly && !f.isServer() { // without the command, no server knows that it belongs in the primary datacenter
+		req.Datacenter = cmp.Or(r.parkedIn, req.Datacenter)
+	}
+	switch {
+	case c.relayed && c.times.startBy == 0: // an earlier release has sent it
+		return
+	case c.relayed:
+		left = c.times.startBy - f.elapsed()
+	case !c.Write.HasID(): // no server parks it, so it needs the time for its bytes
+		left += byteTime * time.Duration(len(req.Command))
+	}
+	if req.Until = 1; f.host.Clock.Of(target, f.now) != 0 {
+		req.Until = f.host.Clock.Of(target, f.now) + left + trip
+	}
+}
+
+// allowedRoundTrip is the time that an attempt gets for the link to its target. On a very long link, it gets the whole
+// round trip only once its client has waited as long, so the write of an impatient client still expires soon. A write
+// without an ID does not show a relay how long that was.
+func (f *Forwarder) allowedRoundTrip(c *Call) time.Duration {
+	trip := f.host.Clock.RoundTrip(c.attempt.target)
+	if !c.Write.HasID() {
+		return trip
+	}
+	return min(trip, max(time.Second, c.Write.Age+f.elapsed()-c.times.arrived))
+}
+
+// learnClock notes what a response reveals of its sender's clock, and of the round trip.
+func (f *Forwarder) learnClock(a *attempt, resp *wire.Response) {
+	if resp.Now != 0 {
+		f.host.Clock.Learn(a.target, resp.Now, f.now)
+		f.host.Clock.Measure(a.target, a.sent, f.now, resp.Took)
+	}
+}
+
+// receiveWrite takes over the deadline of a relayed write. What the sender allowed for the link may not be spent here.
+func (f *Forwarder) receiveWrite(c *Call) {
+	t := &c.times
+	if t.startBy = c.Req.Until; !c.Write.HasID() {
+		return
+	}
+	if !clock.Over(t.startBy, t.arrived) {
+		t.startBy = min(t.startBy, t.arrived+MaxTransit)
+	}
+	if c.Req.Command == nil && c.Req.Procedure == nil {
+		f.parking.unpark(c)
+	}
+}
+
+// pause is the last time that this machine did not run. Clients may have left meanwhile, which it notices only later.
+type pause struct {
+	ended   time.Duration // by Elapsed
+	settled time.Duration // when the cancellations of that time have arrived
+}
+
+// OnResume notes that this machine runs again after a pause.
+func (f *Forwarder) OnResume() { f.pause = pause{ended: f.elapsed(), settled: f.now + retryInterval} }
+
+// Untimely takes a call that must not go on now, and reports whether it did. It refuses a late one. After a pause, it
+// holds a write until it is clear that its client is still there. It does so only once for each write, because an
+// overloaded machine pauses all the time.
+func (f *Forwarder) Untimely(c *Call) bool {
+	if f.RefuseLate(c) {
+		return true
+	}
+	if c.times.notBefore == 0 && f.now < f.pause.settled && c.Origin.Token != 0 && c.Req.Once() {
+		c.times.notBefore = f.now + retryInterval
+		f.renewHold(c)
+	}
+	if f.now >= c.times.notBefore {
+		return false
+	}
+	f.holdBriefly(c)
+	return true
+}
+
+// RefuseLate responds to a call that this agent may no longer begin with, and reports whether it did.
+func (f *Forwarder) RefuseLate(c *Call) bool {
+	if !f.isLate(c) {
+		return false
+	}
+	f.respond(c, f.tooLate(c))
+	return true
+}
+
+// isLate reports whether a relayed write has missed its deadline. One that was sent before a pause ended is late even
+// if it has time left: its client may have left, and that client's next write may be first in line.
+func (f *Forwarder) isLate(c *Call) bool {
+	by := c.times.startBy
+	return by != 0 && (clock.Over(by, f.elapsed()) || by-MaxTransit < f.pause.ended)
+}
+
+// tooLate refuses an attempt. It gives the reason if the servers of another datacenter did not take the write.
+func (f *Forwarder) tooLate(c *Call) *wire.Response {
+	resp := &wire.Response{Err: "the request expired in transit"}
+	switch {
+	case c.retries.remote > 0 && c.retries.leaderless:
+		resp = NoLeader()
+	case c.retries.remote > 0 || c.silence.noPath:
+		resp = noPath()
+	}
+	resp.Parked = f.park(c)
+	return asLate(resp)
+}
+
+// resendLate repeats a write that arrived too late. If the target had it for long, it may have been paused, and the
+// time to find a leader starts again. A relay repeats a write only once, because it may not have known the target's
+// clock. Only the first agent knows whether the client still waits.
+func (f *Forwarder) resendLate(c *Call, resp *wire.Response) {
+	if resp.Parked != "" {
+		c.retries.idOnly, c.retries.parkedIn = true, resp.Parked
+	}
+	if f.failUnreachable(c, &c.attempt, resp.Why()) {
+		return
+	}
+	if c.relayed && c.retries.wasLate {
+		f.respond(c, f.tooLate(c))
+		return
+	}
+	c.retries.wasLate = true
+	if f.now-c.attempt.sent > maxConnect {
+		f.renewHold(c)
+	}
+	f.route(c)
+}
+
+// failUnreachable fails a write whose late attempts have found no path to another datacenter, or no leader there, for
+// HoldTimeout in all. No single attempt may wait that long. It reports whether the write has failed.
+func (f *Forwarder) failUnreachable(c *Call, a *attempt, why wire.Reason) bool {
+	var failure *wire.Response
+	switch why {
+	case wire.ReasonNoPath:
+		f.noteNoPath(c)
+		failure = noPath()
+	case wire.ReasonNoLeader:
+		failure = NoLeader()
+	default:
+		return false
+	}
+	if c.retries.giveUpAt = cmp.Or(c.retries.giveUpAt, a.sent+f.HoldTimeout); f.now < c.retries.giveUpAt {
+		return false
+	}
+	f.leave(c)
+	f.respond(c, failure)
+	return true
+}
+
+// Delegate returns a new call that has another datacenter apply the write that this server is serving, with the same ID
+// and deadline. done gets the response, unless that calls for another attempt of the original write.
+func (f *Forwarder) Delegate(c *Call, datacenter string, done func(*wire.Response)) *Call {
+	req := &wire.Request{Command: c.Req.Command, Token: c.Req.Token, Datacenter: datacenter,
+		Timeout: c.Deadline - f.now, Write: c.Write, Origin: c.Req.Origin}
+	req.Write.Age = f.Age(c)
+	startBy := cmp.Or(c.times.startBy, f.elapsed()+MaxTransit)
+	return &Call{Req: req, relayed: true, times: times{startBy: startBy}, Done: func(resp *wire.Response) {
+		if !c.relayed && (resp.Code == wire.Late || resp.Why() == wire.ReasonEmptyRequest) {
+			f.step(c, response, input{resp: resp})
+			return
+		}
+		done(resp)
+	}}
+}
+
+func (f *Forwarder) onDelegateFailed(c *Call, in input) { f.resendOrRespond(c, in.resp) }

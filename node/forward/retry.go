@@ -1,0 +1,203 @@
+package forward
+
+import (
+	"cmp"
+	"encoding/binary"
+	"time"
+
+	"concord/wire"
+)
+
+// identify gives an ID to a write of this agent's own client, unless an idempotency key has done so. A command that
+// the leader has decided on is never forwarded, so it needs none.
+func (f *Forwarder) identify(c *Call) {
+	if c.Write.HasID() || c.relayed || c.Term != 0 || !c.Req.Logged() {
+		return
+	}
+	binary.BigEndian.PutUint64(c.Write.ID[:], f.writeIDs.Uint64())
+	binary.BigEndian.PutUint64(c.Write.ID[8:], f.writeIDs.Uint64()^uint64(f.wall)) // a cloned machine draws the same
+}
+
+// Age is the time since a write began, if an earlier attempt may have been applied, and otherwise 0. The leader needs
+// it to know whether its receipts reach back far enough.
+func (f *Forwarder) Age(c *Call) time.Duration {
+	if c.retries.unknownOutcome == "" && c.Write.Age <= 0 {
+		return 0
+	}
+	return 1 + c.Write.Age + f.elapsed() - c.times.arrived
+}
+
+func (f *Forwarder) onResponse(c *Call, in input) {
+	resp := in.resp
+	f.leave(c)
+	f.accept(c, &c.attempt, resp)
+	c.Trail.nest(resp.Trace, f.now)
+	f.learnClock(&c.attempt, resp)
+	if resp.Code == wire.NotLeader || resp.Code == wire.NoLeader {
+		f.demote(c.attempt.target) // another server may know more
+		c.retries.leaderless = resp.Why() == wire.ReasonNoLeader
+	}
+	f.resendOrRespond(c, resp)
+}
+
+// accept notes a response that the call will act on.
+func (f *Forwarder) accept(c *Call, a *attempt, resp *wire.Response) {
+	resp.From = string(a.target)
+	f.host.Agent.Received(c.Req, resp)
+	f.host.Local.Responded(a.target)
+	f.host.Remote.Responded(a.target)
+	if resp.Why() == wire.ReasonNoPath && f.isDetour(a.target, c.Req) {
+		f.host.Local.Failed(a.target)
+	}
+}
+
+// resendOrRespond sends a call again if its attempt has changed nothing, and another one may succeed.
+func (f *Forwarder) resendOrRespond(c *Call, resp *wire.Response) {
+	switch {
+	case resp.Code == wire.Late:
+		f.resendLate(c, resp)
+	case resp.Code == wire.Missing && c.Req.Command != nil: // the attempt had only the ID, and the write is new
+		c.retries.idOnly, c.retries.parkedIn = false, ""
+		f.route(c)
+	case resp.Why() == wire.ReasonEmptyRequest && c.Write.HasID():
+		f.dropID(c)
+	case resp.Code == wire.NotLeader && f.now < c.times.holdUntil:
+		f.resend(c)
+	case resp.Code == wire.NotLeader && c.retries.leaderless:
+		f.respond(c, NoLeader())
+	default:
+		f.respond(c, resp)
+	}
+}
+
+// resend repeats a call whose attempt has changed nothing. If the target had it for long, its time to find a leader
+// starts again. Otherwise that time runs on, because a client agent may still list servers that are gone.
+func (f *Forwarder) resend(c *Call) {
+	if f.crosses(c.Req) && f.now < c.times.holdUntil {
+		f.sendToNextRemote(c)
+		return
+	}
+	if f.now-c.attempt.sent > maxConnect {
+		f.renewHold(c)
+	}
+	f.holdBriefly(c)
+}
+
+func (f *Forwarder) onRecalled(c *Call, _ input) {
+	f.leave(c)
+	f.resend(c)
+}
+
+func (f *Forwarder) onPeerLost(c *Call, in input) {
+	f.leave(c)
+	if !in.unsent && c.Req.Once() {
+		f.respond(c, Unknown("lost the connection to "+string(c.attempt.target)))
+		return
+	}
+	f.resend(c)
+}
+
+func (f *Forwarder) onNoResponse(c *Call, _ input) {
+	f.leave(c)
+	f.demote(c.attempt.target)
+	f.respond(c, noResponse(c))
+}
+
+func (f *Forwarder) onServed(c *Call, in input) { f.respond(c, in.resp) }
+
+// respond completes a call, unless it is a write that can be retried. Every result passes through here, so this is the
+// only place where a write that may have been applied is sent again.
+func (f *Forwarder) respond(c *Call, resp *wire.Response) {
+	f.stopRunning(c)
+	switch {
+	case c.client == timedOut:
+		c.state = done
+	case !f.retryUnknown(c, resp):
+		c.state = done
+		f.reply(c, resp)
+	}
+}
+
+// retryUnknown resends a write whose outcome is unknown, and reports whether it did. Only a write with an ID is
+// resent: the leader deduplicates by that ID, so the write is applied at most once.
+func (f *Forwarder) retryUnknown(c *Call, resp *wire.Response) bool {
+	if resp.Code != wire.Unknown || resp.Final || c.relayed || !c.Write.HasID() || f.now >= c.Deadline {
+		return false
+	}
+	c.retries.unknownOutcome, c.retries.idOnly = cmp.Or(c.retries.unknownOutcome, resp.Err), true
+	c.times.holdUntil = min(c.Deadline, f.now+max(f.HoldTimeout, maxConnect))
+	f.holdBriefly(c)
+	return true
+}
+
+// overall turns the response to the last attempt into that to the whole write. The failure of one attempt says nothing
+// about an earlier one, unless it comes from the leader's receipts.
+func overall(c *Call, resp *wire.Response) *wire.Response {
+	if c.retries.unknownOutcome == "" || resp.Code == wire.OK || resp.Code == wire.Missing || resp.Final {
+		return resp
+	}
+	return &wire.Response{Code: wire.Unknown, Err: c.retries.unknownOutcome}
+}
+
+// reply gives the response to whoever made the call.
+func (f *Forwarder) reply(c *Call, resp *wire.Response) {
+	f.release(c)
+	resp = c.Trail.On(overall(c, resp))
+	switch {
+	case c.Done != nil:
+		c.Done(resp)
+	case c.Origin.Token != 0:
+		f.host.Agent.Reply(c.Origin, resp)
+	case c.Origin.Peer != "":
+		timed := *resp // other calls may share the response
+		if c.times.startBy != 0 {
+			timed.Now, timed.Took = f.elapsed(), f.elapsed()-c.times.arrived
+		}
+		f.host.Agent.Reply(c.Origin, &timed)
+	}
+}
+
+// release drops all that refers to a call for the sake of its client, who no longer waits.
+func (f *Forwarder) release(c *Call) {
+	delete(f.tokens, c.Origin.Token)
+	f.liveness.watches.Remove(c.silence.timer)
+	c.silence.timer = nil
+	for _, id := range c.retries.overdue {
+		delete(f.earlier, id)
+	}
+}
+
+func (f *Forwarder) onCancel(c *Call, _ input) { f.abandon(c, canceled) }
+
+// abandon gives up a call for good. One that this server is serving stays there, until the server returns it.
+func (f *Forwarder) abandon(c *Call, why clientState) {
+	if c.client = why; c.state != serving {
+		f.leave(c)
+		c.state = done
+	}
+	f.release(c)
+}
+
+// nextHopKnowsIDs reports whether all live servers that may get a call next know write IDs. That only saves a refusal,
+// because gossip may be out of date.
+func (f *Forwarder) nextHopKnowsIDs(c *Call) bool {
+	if f.crosses(c.Req) {
+		return f.host.Remote.KnowIDs(c.Req.Datacenter)
+	}
+	return f.host.Local.KnowIDs()
+}
+
+// dropID sends a write without its ID, because a server of a release without IDs is on its way. Only the first agent
+// can do that, and only if nothing depends on the ID yet.
+func (f *Forwarder) dropID(c *Call) {
+	f.stopRunning(c)
+	switch {
+	case c.relayed:
+		f.respond(c, EmptyRequest())
+	case c.Write.Key != nil || c.retries.unknownOutcome != "":
+		f.respond(c, NoKeys())
+	default:
+		c.Write, c.retries.idOnly = wire.Write{}, false
+		f.route(c)
+	}
+}

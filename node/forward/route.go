@@ -1,0 +1,179 @@
+package forward
+
+import (
+	"cmp"
+	"time"
+
+	"concord/internal/tick"
+	"concord/transport"
+	"concord/wire"
+)
+
+const (
+	// retryInterval is the pause before a held call is routed again without a sign of a leader.
+	retryInterval = 50 * time.Millisecond
+	// maxHops stops a request that goes in circles. The longest path is client agent, server, leader. A request for
+	// another datacenter makes one more hop, from a server of one to a server of the other.
+	maxHops = 2
+
+	never = tick.Never
+)
+
+func (f *Forwarder) onRouted(c *Call, _ input) { f.route(c) }
+
+func (f *Forwarder) onWake(c *Call, _ input) {
+	f.leave(c)
+	f.route(c)
+}
+
+// route decides what happens to a call next. Each function in a condition reports whether it has dealt with the call.
+func (f *Forwarder) route(c *Call) {
+	if f.stopRunning(c); c.Abandoned() {
+		c.state = done
+		return
+	}
+	v := f.view()
+	if c.Write.HasID() && v.Leads && !f.crosses(c.Req) && f.deduplicate(c, v) || f.Untimely(c) {
+		return
+	}
+	if c.Term != 0 && !(v.Leads && v.Term == c.Term) {
+		f.respond(c, LeadershipLost())
+		return
+	}
+	switch refusal := f.host.Agent.Unsupported(c.Req); {
+	case refusal != nil:
+		f.respond(c, refusal)
+	case f.crosses(c.Req):
+		f.sendToDatacenter(c)
+	case f.isServer() && f.host.Server.CanServe(c.Req):
+		f.startRunning(c, v)
+		f.host.Server.Serve(c)
+	default:
+		f.sendToServer(c)
+	}
+}
+
+// sendToServer forwards a call within this datacenter.
+//
+// A server does not relay another server's write that has no ID. This one may have been paused, and others may have
+// written since. The sender asks the next leader itself, if its client still waits.
+func (f *Forwarder) sendToServer(c *Call) {
+	switch scope := f.host.Agent.Scope(c.Req); {
+	case !hopsLeft(c.Req) || c.Req.Once() && !c.Write.HasID() && f.fromServer(c):
+		f.respond(c, &wire.Response{Code: wire.NotLeader, Err: "this server is not the leader"})
+		return
+	case scope == ReceiverOnly:
+		f.respond(c, &wire.Response{Code: wire.Refused, Err: "this agent is not a server"})
+		return
+	case scope == OwnState:
+		f.holdBriefly(c)
+		return
+	}
+	target := cmp.Or(transport.Addr(c.Req.At), f.pick(c))
+	if f.FaultPoints.Fire("node/hold-request") {
+		target = ""
+		f.wakeBy(f.now + retryInterval)
+	}
+	switch {
+	case target == "" || target == f.Addr:
+		f.hold(c)
+	case !f.isServer() || !f.host.Server.Screen(c):
+		f.send(c, target)
+	}
+}
+
+// pick returns the server of this datacenter that should get a call, or "" if there is none now.
+func (f *Forwarder) pick(c *Call) transport.Addr {
+	switch v := f.view(); {
+	case !f.isServer():
+		return f.host.Local.Pick(f.now)
+	case v.CutOff:
+		return f.detourToLeader(c)
+	default:
+		return v.Leader
+	}
+}
+
+func hopsLeft(req *wire.Request) bool {
+	if req.Datacenter != "" {
+		return req.Hops <= maxHops
+	}
+	return req.Hops < maxHops
+}
+
+// fromServer reports whether another server of this datacenter has sent a call to this one.
+func (f *Forwarder) fromServer(c *Call) bool {
+	return f.isServer() && c.Origin.Peer != "" && f.host.Server.IsServer(c.Origin.Peer)
+}
+
+// hold keeps a call until there is a leader, as Consul does for rpc_hold_timeout. If that time is over, the call fails.
+func (f *Forwarder) hold(c *Call) {
+	f.stopRunning(c)
+	until, left := c.times.holdUntil, c.times.arrived+MaxTransit-f.elapsed()
+	if !f.isServer() {
+		until = min(until, f.host.Local.WaitUntil(f.HoldTimeout))
+	}
+	if f.redirects(c) && (c.BlockUntil == 0 || left > 0) {
+		until = min(until, f.now+left)
+	}
+	if f.now >= until {
+		f.respond(c, f.noServer(c))
+		return
+	}
+	if c.times.startBy != 0 {
+		until = min(until, f.now+c.times.startBy-f.elapsed())
+	}
+	f.enter(c, held, until)
+	f.held = append(f.held, c)
+}
+
+// holdBriefly holds a call, and routes it again after a pause even if no leader has appeared.
+func (f *Forwarder) holdBriefly(c *Call) {
+	f.hold(c)
+	f.wakeBy(f.now + retryInterval)
+}
+
+func (f *Forwarder) wakeBy(at time.Duration) { f.wakeAt = min(f.wakeAt, at) }
+
+// WakeSoon makes the next Tick, which is then due, route the held calls again.
+func (f *Forwarder) WakeSoon() { f.wakeAt = f.now }
+
+// renewHold gives a call the whole HoldTimeout to find a leader, from now on.
+func (f *Forwarder) renewHold(c *Call) { c.times.holdUntil = min(c.Deadline, f.now+f.HoldTimeout) }
+
+// onBounced holds a call for the next leader. A blocking query may have been served for minutes, so its time to find a
+// leader starts again.
+func (f *Forwarder) onBounced(c *Call, _ input) {
+	if c.BlockUntil != 0 {
+		f.renewHold(c)
+	}
+	f.holdBriefly(c)
+}
+
+// redirects reports whether this server should return a relayed call soon. It is cut off from the leader, and the
+// sender may know a server that is not.
+func (f *Forwarder) redirects(c *Call) bool {
+	return c.relayed && f.view().CutOff && !f.crosses(c.Req) && f.now < c.times.holdUntil
+}
+
+func (f *Forwarder) onNoServer(c *Call, _ input) {
+	f.leave(c)
+	f.respond(c, f.noServer(c))
+}
+
+// noServer is the response to a call that no server has taken.
+func (f *Forwarder) noServer(c *Call) *wire.Response {
+	switch {
+	case f.redirects(c):
+		resp := NoLeader()
+		resp.Code = wire.NotLeader
+		return resp
+	case f.isLate(c):
+		return f.tooLate(c)
+	case f.crosses(c.Req) && !c.retries.leaderless:
+		return noPath()
+	case !f.isServer() && f.pick(c) == "":
+		return &wire.Response{Code: wire.Failed, Err: "No known Consul servers"}
+	}
+	return NoLeader()
+}
