@@ -11,6 +11,8 @@ import (
 
 var (
 	systemTag = regexp.MustCompile(`\A//go:build system\b`)
+	// namesSystem matches any build constraint that depends on that tag.
+	namesSystem = regexp.MustCompile(`(?m)^//go:build .*\bsystem\b`)
 	// startsProcess matches what starts a process, or skips without one.
 	startsProcess = regexp.MustCompile(`exec\.Command|os\.StartProcess|exampletest\.(Command|Consoles)|` +
 		`testcluster\.(Program|Start|NewAgent)|need\.(Go|Program|Python|Node|Root|Flag|Commit|Missing|PartMissing)`)
@@ -35,6 +37,26 @@ func TestFirstTierStaysInItsProcess(t *testing.T) {
 		if !systemTag.MatchString(text) {
 			assert.Equal(t, behindOptional[name], startsProcess.MatchString(text),
 				"%s: %s belongs in a file with //go:build system", name, startsProcess.FindString(text))
+		}
+	}
+}
+
+// With the tag system, .ci/run runs only the tests in files that have it, and those of packages whose test files call
+// need.Optional. Any other test must do the same with the tag as without it.
+func TestTagSystemChangesNoOtherTest(t *testing.T) {
+	t.Parallel()
+	for name, text := range goFiles(t) {
+		isTest := strings.HasSuffix(name, "_test.go")
+		switch {
+		case name == "internal/lint/tiers_test.go" || name == "internal/need/need.go" || filepath.Dir(name) == "internal/tier":
+		case strings.Contains(text, "tier.System"):
+			t.Errorf("%s: instead of tier.System, use need.Optional or a file with //go:build system", name)
+		case !isTest && (strings.Contains(text, "need.Optional") || namesSystem.MatchString(text)):
+			t.Errorf("%s: only test files may call need.Optional or depend on the tag system", name)
+		case namesSystem.MatchString(text) && !systemTag.MatchString(text):
+			t.Errorf("%s: begin the file with //go:build system", name)
+		case systemTag.MatchString(text) && strings.Contains(text, "\nfunc init()"):
+			t.Errorf("%s: an init function could change the tests of the first tier", name)
 		}
 	}
 }
