@@ -73,13 +73,12 @@ func TestClosedCluster(t *testing.T) {
 		p.WaitForLeader()
 		p.WaitFor(t, "all nodes are registered", with(management, "/v1/catalog/nodes?filter=TaggedAddresses.lan!=nothing"), 4)
 	}
-	awaitCommand := runsCommandsOfAToken(t, c)
+	runsCommandsOfAToken(t, c)
 	deniesStrangers(t, c)
 	takesNewTokensAtOnce(t, c)
 	token := servesAToken(t, c)
 	capturesATokenInAQuery(t, c, token)
 	logsIn(t, c)
-	awaitCommand()
 	worksWithoutServers(t, c, token)
 }
 
@@ -158,18 +157,15 @@ func capturesATokenInAQuery(t *testing.T, c *testcluster.Cluster, token string) 
 }
 
 // runsCommandsOfAToken: the agent that runs a command has the permissions of its own token, and the operator those of
-// another. It returns what waits for the end of that command.
-func runsCommandsOfAToken(t *testing.T, c *testcluster.Cluster) (wait func()) {
+// another.
+func runsCommandsOfAToken(t *testing.T, c *testcluster.Cluster) {
 	c.Servers[0].WaitFor(t, "it can have sessions", with(management, serfHealthOf(c.Servers[0])), 1)
-	permitted := startExec(c.Servers[0], "-token", management, "-node=client", "echo hi")
 	out, code := c.Client.Run("exec", "echo hi")
 	require.Equal(t, 1, code, out)
 	require.Contains(t, out, "Permission denied")
-	return func() {
-		out, code := permitted()
-		require.Zero(t, code, out)
-		require.Contains(t, out, "client: hi\n")
-	}
+	out, code = runExec(c.Servers[0], hasExited, "-token", management, "-node=client", "echo hi")
+	require.Zero(t, code, out)
+	require.Contains(t, out, "client: hi\n")
 }
 
 // worksWithoutServers: the client agent goes on with what it knows of tokens, and its recovery token always works.

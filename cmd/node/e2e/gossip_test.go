@@ -63,13 +63,25 @@ func TestIntroduction(t *testing.T) {
 	handles(two, "New event: user hello-there. Data follows...\nfrom one\n")
 	require.NotContains(t, two.Handled(), "member-join", "it is a handler of one event only")
 
-	out := one.Gossip("query", "-timeout=5s", "load")
-	for _, want := range []string{"Query 'load' dispatched\n", "Ack from 'agent-one'\n", "Ack from 'agent-two'\n", "Response from 'agent-two': 0.5 of agent-two\n", "Total Acks: 2\n"} {
-		require.Contains(t, out, want)
+	// A query lasts until its timeout, but prints each response as it arrives.
+	query := testcluster.NewGossipAgent(t, "query", one.Host, ports)
+	query.Args = []string{"gossip", "query", "-timeout=1h", "load"}
+	query.Start()
+	for _, want := range []string{"Query 'load' dispatched\n", "Ack from 'agent-one'\n", "Ack from 'agent-two'\n",
+		"Response from 'agent-two': 0.5 of agent-two\n"} {
+		logs(t, query, want)
 	}
 	require.Equal(t, "Successfully updated agent tags\n", one.Gossip("tags", "-set", "role=web", "-set", "a=b"))
 	two.AwaitGossip(line(one, "alive", "a=b,role=web")+"\n"+line(two, "alive", "role=db")+"\n", "members")
 	require.Contains(t, one.Gossip("reachability"), "Successfully contacted all live nodes\n")
+	require.Equal(t, 2, strings.Count(query.Log(), "Ack from"), query.Log())
+	query.Kill()
+	testcluster.Eventually(t, "a probe brings the coordinate", func() string {
+		if out, code := two.Run("gossip", "rtt", "agent-one", "agent-two"); code != 0 {
+			return out
+		}
+		return ""
+	})
 	require.Regexp(t, `^Estimated agent-one <-> agent-two rtt: \d+\.\d{3} ms\n$`, two.Gossip("rtt", "agent-one", "agent-two"))
 	logs(t, one, "[DEBUG] agent: Event 'user' script output: \nNew event: user hello-there. Data follows...")
 
