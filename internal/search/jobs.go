@@ -46,7 +46,7 @@ func discover(root fs.FS) ([]kind, error) {
 			"go test ./cmd/sim/torture -timeout=0 -run=WholeAgents -agents.seed=$SEED0 -agents.hours=$SIZE"}}},
 		// .ci/run checks these on every commit, so a share has none.
 		{"planted", "", 0, []job{{"simulator", 1, "go run ./cmd/sim mutants -check"},
-			{"tests", 1, "go test -tags=system ./sim/mutants"}}},
+			{"tests", 1, "go test -count=1 -timeout=0 -tags=system ./sim/mutants"}}},
 	}, nil
 }
 
