@@ -84,7 +84,7 @@ func (c *Config) isStray(t *catalog.Token) bool {
 // changeStray lets the primary decide a command on a stray token, and then removes the stray record. Otherwise nobody
 // could revoke it. If the primary still has the token, its next use here fetches it.
 func (l leadership) changeStray(c *call, t *catalog.Token) {
-	if l.n.calls.Untimely(c) {
+	if l.n.calls.RefuseOrDelay(c) {
 		return
 	}
 	l.n.start(l.n.calls.Delegate(c, l.n.cfg.ACL.Primary, func(resp *wire.Response) {

@@ -70,7 +70,7 @@ type clientState uint8
 const (
 	waiting  clientState = iota
 	canceled             // the client has left
-	timedOut             // the client has got a failure, because no server was heard
+	answered             // the client has got a failure, because no server was heard
 )
 
 // times are the limits of a call. Those that other agents see too are on the clock of clock.Clock.Elapsed.

@@ -11,7 +11,9 @@
 //	duplicate  this leader works on another attempt of the write     -> held, serving, done
 //	sent       an attempt is under way                               -> probing, serving, done
 //	probing    the attempt is overdue, and its target is checked     -> sent, serving, done
-//	done       it has a response, or its client is gone
+//	done       the forwarder has nothing more to do for it
+//
+// A call whose client has left is done at once, unless the server is working on it. It is then never sent again.
 //
 // The table in step.go says what each state does with each event. Begin there, and then read route.go and retry.go.
 // The scripts in testdata show whole conversations.
@@ -19,29 +21,37 @@
 // # When a write is retried
 //
 // A write is a request that must not take effect twice ([wire.Request.Once]). The first agent gives a write an ID, by
-// which the leader recognizes a second attempt. User events have no ID, and a write loses its ID if a server of an
-// earlier release is on its way.
+// which the leader recognizes a second attempt. User events have no ID.
 //
-// If an attempt has certainly changed nothing, any agent may send the write again, with or without an ID. That is so if
-// the attempt never left this machine, or if the response is NotLeader, Late or Missing. All other failures, such as
-// NoLeader, Busy or Refused, go back to the client.
+// An attempt has certainly changed nothing if it never left this machine, or if its response is
 //
-// If an attempt may have been applied, only the first agent retries, and only a write with an ID. No relay knows
-// whether the client still waits. An attempt may have been applied if
+//   - NotLeader: the target does not lead, and cannot forward it;
+//   - Late: it has missed the time by which a server had to begin with it (late.go);
+//   - Missing: it had only the ID, and the leader needs the command (parking.go); or
+//   - the refusal of a release without IDs. The write then loses its ID, or fails if it has an idempotency key.
 //
-//   - its response is overdue: after [AttemptTimeout], or for a large write when its target also fails a probe;
-//   - its connection broke after it was sent; or
-//   - the response is Unknown, as from a leader that has stepped down.
+// The write is then sent again, with or without an ID. A relay does so only for about [MaxTransit]. It then responds
+// with Late, and leaves the next attempt to the first agent. All other failures, such as NoLeader or Busy, go back to
+// the client.
+//
+// An attempt may have been applied if
+//
+//   - its connection broke after it was sent;
+//   - the response is Unknown, as from a leader that has stepped down; or
+//   - it is overdue. Only a command with an ID can be: after [AttemptTimeout] and the time on the network, and later
+//     with each retry. One that is larger than [Bulk] stays with its target as long as that responds to probes.
+//
+// Such a write is retried only if it has an ID, and only by the first agent: no relay knows whether the client still
+// waits. A write without an ID waits for the response to its one attempt.
 //
 // # When its outcome is unknown
 //
 // The client gets [wire.Unknown] if an attempt may have been applied, and no attempt has brought the result by the time
-// that retries stop. A later attempt that fails does not change that: it says nothing about the earlier one. Retries
-// stop when
+// that the call ends. A later attempt that fails does not change that: it says nothing about the earlier one. Only a
+// response with [wire.Response.Final] speaks for all attempts, and reaches the client as it is. The call ends when
 //
-//   - the write has no ID, so they never begin;
-//   - a later attempt fails in a way that is not retried, or the failure is final ([wire.Response.Final]);
-//   - no leader was found, or no server was heard, for [Config.HoldTimeout]; or
+//   - an attempt fails in a way that is not retried;
+//   - no leader was found, or no server at all was heard, for about [Config.HoldTimeout] (silence.go); or
 //   - the request's own timeout is over.
 //
 // Reads change nothing, so any agent sends them again. node/DESIGN.md explains the leader's part, and the alternatives.

@@ -152,7 +152,7 @@ func (f *Forwarder) leave(c *Call) {
 		delete(f.sent, c.attempt.id)
 		f.bytes -= c.attempt.bytes
 	case held:
-		if i := slices.Index(f.held, c); i >= 0 { // Wake has taken the whole list
+		if i := slices.Index(f.held, c); i >= 0 { // it is absent if Wake has taken the list
 			f.held = slices.Delete(f.held, i, i+1)
 		}
 	}

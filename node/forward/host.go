@@ -7,7 +7,8 @@ import (
 	"concord/wire"
 )
 
-// Agent is the agent that a Forwarder works for. Its methods must not call the Forwarder.
+// Agent is the agent that a Forwarder works for. Its methods must not call the Forwarder. A [Call.Done] may, except
+// for Cancel.
 type Agent interface {
 	// Send transmits a request. On a detour, it goes through a server of this datacenter to another datacenter.
 	Send(to transport.Addr, req wire.Request, detour bool)

@@ -17,6 +17,9 @@ import (
 // MaxTransit is how long an attempt of a write may be on its way, besides the usual round trips of its links.
 const MaxTransit = 500 * time.Millisecond
 
+// longPast is a deadline that is over on every clock. 0 would mean that there is none.
+const longPast = 1
+
 // prepareWrite completes the request of a write's new attempt. If the target's clock is not known yet, the attempt is
 // late on purpose, and the refusal reveals the clock.
 func (f *Forwarder) prepareWrite(c *Call, req *wire.Request) {
@@ -39,7 +42,7 @@ func (f *Forwarder) prepareWrite(c *Call, req *wire.Request) {
 	case !c.Write.HasID(): // no server parks it, so it needs the time for its bytes
 		left += byteTime * time.Duration(len(req.Command))
 	}
-	if req.Until = 1; f.host.Clock.Of(target, f.now) != 0 {
+	if req.Until = longPast; f.host.Clock.Of(target, f.now) != 0 {
 		req.Until = f.host.Clock.Of(target, f.now) + left + trip
 	}
 }
@@ -86,10 +89,10 @@ type pause struct {
 // OnResume notes that this machine runs again after a pause.
 func (f *Forwarder) OnResume() { f.pause = pause{ended: f.elapsed(), settled: f.now + retryInterval} }
 
-// Untimely takes a call that must not go on now, and reports whether it did. It refuses a late one. After a pause, it
-// holds a write until it is clear that its client is still there. It does so only once for each write, because an
+// RefuseOrDelay takes a call that must not go on now, and reports whether it did. It refuses a late one. After a pause,
+// it holds a write until it is clear that its client is still there. It does so only once for each write, because an
 // overloaded machine pauses all the time.
-func (f *Forwarder) Untimely(c *Call) bool {
+func (f *Forwarder) RefuseOrDelay(c *Call) bool {
 	if f.RefuseLate(c) {
 		return true
 	}
@@ -176,7 +179,8 @@ func (f *Forwarder) failUnreachable(c *Call, a *attempt, why wire.Reason) bool {
 }
 
 // Delegate returns a new call that has another datacenter apply the write that this server is serving, with the same ID
-// and deadline. done gets the response, unless that calls for another attempt of the original write.
+// and deadline. done gets the response, unless that calls for another attempt of the original write, which is still in
+// the state serving.
 func (f *Forwarder) Delegate(c *Call, datacenter string, done func(*wire.Response)) *Call {
 	req := &wire.Request{Command: c.Req.Command, Token: c.Req.Token, Datacenter: datacenter,
 		Timeout: c.Deadline - f.now, Write: c.Write, Origin: c.Req.Origin}

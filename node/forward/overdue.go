@@ -94,7 +94,7 @@ func (f *Forwarder) onBelated(c *Call, in input) {
 	case resp.Code == wire.OK || resp.Final:
 		f.host.Local.Prefer(in.attempt.target)
 		f.leave(c)
-		f.accept(c, in.attempt, resp)
+		f.noteResponse(c, in.attempt, resp)
 		f.respond(c, resp)
 	}
 }

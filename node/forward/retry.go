@@ -24,13 +24,13 @@ func (f *Forwarder) Age(c *Call) time.Duration {
 	if c.retries.unknownOutcome == "" && c.Write.Age <= 0 {
 		return 0
 	}
-	return 1 + c.Write.Age + f.elapsed() - c.times.arrived
+	return 1 + c.Write.Age + f.elapsed() - c.times.arrived // at least 1, because 0 means a first attempt
 }
 
 func (f *Forwarder) onResponse(c *Call, in input) {
 	resp := in.resp
 	f.leave(c)
-	f.accept(c, &c.attempt, resp)
+	f.noteResponse(c, &c.attempt, resp)
 	c.Trail.nest(resp.Trace, f.now)
 	f.learnClock(&c.attempt, resp)
 	if resp.Code == wire.NotLeader || resp.Code == wire.NoLeader {
@@ -40,8 +40,8 @@ func (f *Forwarder) onResponse(c *Call, in input) {
 	f.resendOrRespond(c, resp)
 }
 
-// accept notes a response that the call will act on.
-func (f *Forwarder) accept(c *Call, a *attempt, resp *wire.Response) {
+// noteResponse tells the agent and the lists of servers about a response that the call will act on.
+func (f *Forwarder) noteResponse(c *Call, a *attempt, resp *wire.Response) {
 	resp.From = string(a.target)
 	f.host.Agent.Received(c.Req, resp)
 	f.host.Local.Responded(a.target)
@@ -105,12 +105,12 @@ func (f *Forwarder) onNoResponse(c *Call, _ input) {
 
 func (f *Forwarder) onServed(c *Call, in input) { f.respond(c, in.resp) }
 
-// respond completes a call, unless it is a write that can be retried. Every result passes through here, so this is the
-// only place where a write that may have been applied is sent again.
+// respond completes a call, unless it is a write that can be retried. This is the only place where a write that may
+// have been applied is sent again.
 func (f *Forwarder) respond(c *Call, resp *wire.Response) {
 	f.stopRunning(c)
 	switch {
-	case c.client == timedOut:
+	case c.client == answered:
 		c.state = done
 	case !f.retryUnknown(c, resp):
 		c.state = done
@@ -130,9 +130,9 @@ func (f *Forwarder) retryUnknown(c *Call, resp *wire.Response) bool {
 	return true
 }
 
-// overall turns the response to the last attempt into that to the whole write. The failure of one attempt says nothing
-// about an earlier one, unless it comes from the leader's receipts.
-func overall(c *Call, resp *wire.Response) *wire.Response {
+// keepUnknown turns the response to the last attempt into that to the whole write. The failure of one attempt says
+// nothing about an earlier one, unless it is final.
+func keepUnknown(c *Call, resp *wire.Response) *wire.Response {
 	if c.retries.unknownOutcome == "" || resp.Code == wire.OK || resp.Code == wire.Missing || resp.Final {
 		return resp
 	}
@@ -142,7 +142,7 @@ func overall(c *Call, resp *wire.Response) *wire.Response {
 // reply gives the response to whoever made the call.
 func (f *Forwarder) reply(c *Call, resp *wire.Response) {
 	f.release(c)
-	resp = c.Trail.On(overall(c, resp))
+	resp = c.Trail.On(keepUnknown(c, resp))
 	switch {
 	case c.Done != nil:
 		c.Done(resp)

@@ -33,7 +33,10 @@ func (f *Forwarder) route(c *Call) {
 		return
 	}
 	v := f.view()
-	if c.Write.HasID() && v.Leads && !f.crosses(c.Req) && f.deduplicate(c, v) || f.Untimely(c) {
+	if c.Write.HasID() && v.Leads && !f.crosses(c.Req) && f.deduplicate(c, v) {
+		return
+	}
+	if f.RefuseOrDelay(c) {
 		return
 	}
 	if c.Term != 0 && !(v.Leads && v.Term == c.Term) {

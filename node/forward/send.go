@@ -60,7 +60,8 @@ func (f *Forwarder) forwardedRead(r *wire.Read) *wire.Read {
 	return &read
 }
 
-// Ask sends a request of this agent to one server, which need not be the leader. It does not wait for a leader.
+// Ask sends a request of this agent to a certain server, which need not be the leader. If the connection breaks within
+// five seconds, the request fails. After that, it is routed like any other.
 func (f *Forwarder) Ask(server transport.Addr, req *wire.Request, limit time.Duration, done func(*wire.Response)) {
 	f.send(&Call{Req: req, Done: done, Deadline: f.now + limit}, server)
 }

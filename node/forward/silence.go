@@ -11,7 +11,7 @@ import (
 
 // The holder of a lock steps down only when its release or renewal returns. So a write or a renewal fails once no
 // server has been heard for HoldTimeout, even if it could be retried. A server that is only slow still responds to
-// probes, and the call then has its whole timeout.
+// probes, and the call then has its whole timeout, unless a server has reported that it has no path (noteNoPath).
 
 // liveness says when servers were last heard.
 type liveness struct {
@@ -172,8 +172,8 @@ func (f *Forwarder) onSilenceWhileSent(c *Call, _ input) {
 // failForGood responds without any further retry. An unknown outcome is marked as final, so that the first agent of a
 // relayed write does not retry it either.
 func (f *Forwarder) failForGood(c *Call, failure *wire.Response) {
-	resp := overall(c, failure)
+	resp := keepUnknown(c, failure)
 	resp.Final = resp.Code == wire.Unknown
-	f.abandon(c, timedOut)
+	f.abandon(c, answered)
 	f.reply(c, resp)
 }

@@ -31,7 +31,7 @@ const (
 	bounced                 // this server cannot serve it after all
 	wake                    // there may be a server for it now
 	firstEnded              // the leader has stopped working on the attempt that it duplicates
-	response                // to its latest attempt
+	response                // to its latest attempt, or to the call that Delegate has made of it
 	belated                 // a response to an attempt that was given up
 	overdue                 // the response to its attempt should have come
 	probed                  // a probe of its target has ended
@@ -89,7 +89,8 @@ func init() { // not in the declaration, because handlers cause further events
 
 func ignore(*Forwarder, *Call, input) {}
 
-// step passes an event to a call. A stray event is a bug, but affects one request only, so it stops no real agent.
+// step passes an event to a call. An event for an empty cell is a bug, but affects one request only. So it panics only
+// in a build with the expensive checks.
 func (f *Forwarder) step(c *Call, e event, in input) {
 	if handle := table[c.state][e]; handle != nil {
 		handle(f, c, in)
@@ -125,7 +126,8 @@ func (f *Forwarder) Respond(c *Call, resp *wire.Response) { f.step(c, served, in
 // Retry takes back a call that this server has not begun with, as after it has lost its leadership.
 func (f *Forwarder) Retry(c *Call) { f.step(c, bounced, input{}) }
 
-// Cancel drops the call of a caller on this machine that no longer waits.
+// Cancel drops the call of a caller on this machine that no longer waits. A read that the server is serving is the
+// server's to drop.
 func (f *Forwarder) Cancel(token uint64) {
 	if c := f.tokens[token]; c != nil {
 		f.step(c, cancel, input{})
@@ -183,7 +185,7 @@ func (f *Forwarder) OnServerFailed(server transport.Addr) {
 	f.Recall(func(c *Call) bool { return c.attempt.target == server })
 }
 
-// Recall routes some of the sent calls again. Writes stay with their targets until they are overdue.
+// Recall routes some of the sent calls again. Writes stay with their targets, because they may have arrived.
 func (f *Forwarder) Recall(which func(*Call) bool) {
 	for _, id := range f.attemptsOf(func(c *Call) bool { return !c.Req.Once() && which(c) }) {
 		f.stepAttempt(id, recalled, input{})

@@ -13,7 +13,7 @@ var exactlyOnce = []Mutant{
 	{Name: "receipts-lost-in-restart", What: "a server that starts again has no receipts",
 		File: "node/machine/receipts.go", Old: "loadReceipts(&recent, st, tableRecent, nil), ", New: ""},
 	{Name: "earlier-attempt-forgotten", What: "a client hears that its write failed, although an earlier attempt was applied",
-		File: "node/forward/retry.go", Preset: "torture", Old: "On(overall(c, resp))", New: "On(resp)"},
+		File: "node/forward/retry.go", Preset: "torture", Old: "On(keepUnknown(c, resp))", New: "On(resp)"},
 	{Name: "late-window-grows", What: "each attempt of a write may take as long as its client has waited",
 		File: "node/forward/late.go", Preset: "real",
 		Old: "left, trip := MaxTransit,", New: "left, trip := max(MaxTransit, f.elapsed()-c.times.arrived),",
