@@ -13,7 +13,6 @@ import (
 	"concord/swim"
 	"concord/transport"
 	"concord/transport/tcp"
-	"concord/wire"
 )
 
 // Federation says how a server reaches those of other datacenters through mesh gateways.
@@ -57,16 +56,10 @@ func (a *Agent) poolMembers(ctx context.Context, wan bool) ([]swim.Member, error
 
 // tellGateways keeps the tag true that names the gateways of this datacenter.
 func (a *Agent) tellGateways() {
-	var index uint64
-	for told := ""; sleep.For(a.ctx, 100*time.Millisecond); { // changes that come close together are told once
-		resp := a.runner.Do(a.ctx, &wire.Request{Trusted: true, Read: &wire.Read{Query: &catalog.MeshGatewaysQuery{},
-			Consistency: wire.Stale, MinIndex: index, Wait: time.Minute}})
-		if resp.Code != wire.OK {
-			sleep.For(a.ctx, time.Second)
-			continue
-		}
-		index = max(1, resp.Answer.Index)
-		tag := a.ways.SetOwn(resp.Answer.Value.([]*catalog.CheckServiceNode))
+	told, q := "", a.localQuery(&catalog.MeshGatewaysQuery{})
+	q.Before = func() bool { return sleep.For(a.ctx, 100*time.Millisecond) } // close changes make one broadcast
+	for result := range q.Results(a.ctx) {
+		tag := a.ways.SetOwn(result.Value.([]*catalog.CheckServiceNode))
 		if tag != told {
 			told = tag
 			a.log.Info("federation: other datacenters reach the servers through these gateways", "gateways", tag)

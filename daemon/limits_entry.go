@@ -10,7 +10,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/entry"
-	"concord/internal/sleep"
+	"concord/node/blocking"
 	"concord/wire"
 )
 
@@ -36,24 +36,23 @@ func (a *Agent) followRateLimit() {
 	})
 }
 
-// followEntries calls obey with the entries of a kind at each change, and after the time that it returns. It reads the
-// server's own state, so it needs no leader, and no limit stops it.
+// localQuery follows a query in this server's own state, so it needs no leader, and no rate limit stops it.
+func (a *Agent) localQuery(q catalog.Query) *blocking.Query {
+	return &blocking.Query{Do: a.runner.Do, Request: wire.Request{Trusted: true}, Retry: time.Second,
+		Read: wire.Read{Query: q, Consistency: wire.Stale, Wait: time.Minute}}
+}
+
+// followEntries calls obey with the entries of a kind at each change, and after the time that it returns.
 func (a *Agent) followEntries(kind string, obey func([]entry.Entry) time.Duration) {
-	index, wait := uint64(0), time.Minute
-	for a.ctx.Err() == nil {
-		resp := a.runner.Do(a.ctx, &wire.Request{Trusted: true, Read: &wire.Read{Consistency: wire.Stale, MinIndex: index,
-			Wait: wait, Query: &catalog.ConfigEntriesQuery{Kind: kind}}})
-		if resp.Code != wire.OK {
-			sleep.For(a.ctx, time.Second)
-			continue
-		}
+	q := a.localQuery(&catalog.ConfigEntriesQuery{Kind: kind})
+	for result := range q.Results(a.ctx) {
 		var all []entry.Entry
-		for _, e := range resp.Answer.Value.([]*catalog.ConfigEntry) {
+		for _, e := range result.Value.([]*catalog.ConfigEntry) {
 			if fields := e.Entry(); fields != nil {
 				all = append(all, fields)
 			}
 		}
-		index, wait = max(resp.Answer.Index, 1), obey(all)
+		q.Read.Wait = obey(all)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node"
+	"concord/node/blocking"
 	"concord/node/local"
 	"concord/wire"
 )
@@ -35,49 +36,42 @@ func (a *Agent) configure(s *local.Service) {
 // followProxyConfigs finds out what the configuration entries say about the proxies of this agent. An agent without
 // proxies asks nobody.
 func (a *Agent) followProxyConfigs() {
-	at, told := uint64(0), []string(nil)
-	for a.ctx.Err() == nil {
-		changed := a.ServicesChanged()
-		if !a.hasProxies() {
-			at = 0
+	servers, name := asker{a, func(t *Tokens) string { return t.Agent }}, a.cfg.Node.Name
+	q := blocking.Query{Do: servers.Do, Retry: centralRetry,
+		Read: wire.Read{Query: &catalog.NodeServicesQuery{Node: name, Merged: true}, Wait: centralWait}}
+	q.Before = func() bool {
+		for changed := a.ServicesChanged(); !a.hasProxies(); changed = a.ServicesChanged() {
 			select {
 			case <-changed:
+				q.Read.MinIndex = 0
 			case <-a.ctx.Done():
+				return false
 			}
-			continue
 		}
-		with, index, ok := a.registered(true, at)
-		if ok {
-			var without map[string]*catalog.NodeService
-			var later uint64
-			if without, later, ok = a.registered(false, 0); ok && later <= max(1, index) {
-				a.learn(without, with)
-			}
-			at = max(1, index)
-		}
-		if !ok {
+		return true
+	}
+	var exposed []string
+	for with := range q.Results(a.ctx) {
+		without := servers.Do(a.ctx, &wire.Request{Read: &wire.Read{Query: &catalog.NodeServicesQuery{Node: name}}})
+		if without.Code != wire.OK {
 			sleep.For(a.ctx, centralRetry)
 			continue
 		}
-		if next := exposing(with); !slices.Equal(next, told) && a.expose(next) == nil {
-			told = next
+		if without.Answer.Index <= q.Read.MinIndex { // otherwise a service has changed between the two reads
+			a.learn(nodeServices(without.Answer), nodeServices(with))
+		}
+		if next := exposing(nodeServices(with)); !slices.Equal(next, exposed) && a.expose(next) == nil {
+			exposed = next
 		}
 	}
 }
 
-// registered reads the services of this node from the catalog, merged with the entries if wanted, once the index is
-// greater than after.
-func (a *Agent) registered(merged bool, after uint64) (all map[string]*catalog.NodeService, index uint64, ok bool) {
-	ask := asker{a, func(t *Tokens) string { return t.Agent }}
-	resp := ask.Do(a.ctx, &wire.Request{Read: &wire.Read{MinIndex: after, Wait: centralWait,
-		Query: &catalog.NodeServicesQuery{Node: a.cfg.Node.Name, Merged: merged}}})
-	if resp.Code != wire.OK {
-		return nil, 0, false
+// nodeServices returns the services in the result of a NodeServicesQuery. The catalog may not have the node yet.
+func nodeServices(result *catalog.Answer) map[string]*catalog.NodeService {
+	if n, _ := result.Value.(*catalog.NodeServices); n != nil {
+		return n.Services
 	}
-	if n, _ := resp.Answer.Value.(*catalog.NodeServices); n != nil { // there may be no such node yet
-		all = n.Services
-	}
-	return all, resp.Answer.Index, true
+	return nil
 }
 
 // learn notes what the entries say, and wakes clients that follow a service.

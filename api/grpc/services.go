@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"concord/catalog"
-	"concord/internal/sleep"
+	"concord/node/blocking"
 	"concord/wire"
 )
 
@@ -67,30 +67,26 @@ func watch[M proto.Message](s services, stream grpc.ServerStream, q catalog.Quer
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer context.AfterFunc(s.ctx, cancel)()
 	defer cancel()
+	var denied error
 	// Without a leader the client needs the answer most: it looks for servers.
-	read := wire.Read{Query: q, Wait: watchWait, Consistency: wire.Stale}
+	query := blocking.Query{Do: s.backend.Own, Read: wire.Read{Query: q, Wait: watchWait, Consistency: wire.Stale},
+		Retry: watchRetry, Before: func() bool { denied = s.known(ctx); return denied == nil }}
 	var last proto.Message
-	for ctx.Err() == nil {
-		if err := s.known(ctx); err != nil && ctx.Err() == nil {
-			return err
-		}
-		again := read
-		answer, err := s.read(ctx, &again)
-		switch status.Code(err) {
-		case codes.OK:
+	for resp := range query.Responses(ctx) {
+		switch err := failure(resp); status.Code(err) {
 		case codes.PermissionDenied, codes.Unauthenticated, codes.InvalidArgument:
 			return err
-		default:
-			sleep.For(ctx, watchRetry)
-			continue
-		}
-		read.MinIndex = answer.Index
-		if next := message(answer.Value); last == nil || !proto.Equal(next, last) {
-			if err := stream.SendMsg(next); err != nil {
-				return err
+		case codes.OK:
+			if next := message(resp.Answer.Value); last == nil || !proto.Equal(next, last) {
+				if err := stream.SendMsg(next); err != nil {
+					return err
+				}
+				last = next
 			}
-			last = next
 		}
+	}
+	if ctx.Err() == nil {
+		return denied
 	}
 	return status.Error(codes.Unavailable, "this agent is shutting down")
 }

@@ -13,6 +13,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/sleep"
+	"concord/node/blocking"
 	"concord/wire"
 )
 
@@ -191,30 +192,25 @@ func (c *Cache) forget(k *cachedAnswer) {
 
 // follow reads an answer again whenever it changes. After the first time any server may answer.
 func (c *Cache) follow(ctx context.Context, k *cachedAnswer, from servers, req wire.Request, read wire.Read) {
-	retry := firstRetry
 	read.MinIndex, read.Wait = 0, followWait
-	for k.limit.Wait(ctx) == nil {
-		again := read
-		next := req
-		next.Read = &again
-		resp := from.Do(ctx, &next)
-		if shared := next.Origin.Shared(); resp.Limited() && read.MinIndex > 0 && next.Origin != shared {
-			req.Origin = shared // others rely on the answer, too
-			continue
+	q := blocking.Query{Request: req, Read: read, Retry: firstRetry, MaxRetry: lastRetry,
+		Before: func() bool { return k.limit.Wait(ctx) == nil }}
+	q.Do = func(ctx context.Context, next *wire.Request) *wire.Response {
+		resp := from.Do(ctx, next)
+		if shared := next.Origin.Shared(); resp.Limited() && q.Read.MinIndex > 0 && next.Origin != shared {
+			// Other clients rely on the answer too, so the limit of the first one must not stop it.
+			q.Request.Origin = shared
+			again := q.Request
+			again.Read = next.Read
+			return from.Do(ctx, &again)
 		}
+		return resp
+	}
+	for resp := range q.Responses(ctx) {
 		if !c.learn(k, resp) {
 			return
 		}
-		if resp.Code == wire.OK {
-			read.MinIndex, read.Consistency, retry = resp.Answer.Index, wire.Stale, firstRetry
-			read.Cluster = resp.Answer.Epoch.Cluster
-			continue
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(retry):
-			retry = min(2*retry, lastRetry)
-		}
+		q.Read.Consistency = wire.Stale
 	}
 }
 

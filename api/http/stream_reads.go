@@ -15,8 +15,8 @@ const (
 	maxReadsText = 64 << 10
 )
 
-// blocking are the beginnings of the paths of reads that wait for a change when they have an index or a hash.
-var blocking = words(`/v1/kv/ /v1/catalog/ /v1/health/ /v1/coordinate/nod /v1/session/ /v1/query /v1/event/list
+// blockingPaths are the prefixes of the reads that wait for a change when they have an index or a hash.
+var blockingPaths = words(`/v1/kv/ /v1/catalog/ /v1/health/ /v1/coordinate/nod /v1/session/ /v1/query /v1/event/list
 	/v1/agent/service/ /v1/agent/members /v1/status/ /v1/operator/raft/configuration /v1/operator/autopilot/
 	/v1/history /v1/acl/ /v1/internal/ui/ /v1/config/ /v1/connect/
 	/v1/agent/connect/ca/ /v1/discovery-chain/ /v1/exported-services /v1/imported-services /v1/peering`)
@@ -161,7 +161,7 @@ func (s *Server) locate(r *followed) error {
 // blocks tells whether a GET waits for a change when the client asks for that.
 func (e *endpoint) blocks() bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(e.before, prefix) }
-	return slices.ContainsFunc(blocking, begins) && !slices.Contains(notBlocking, e.before+e.after)
+	return slices.ContainsFunc(blockingPaths, begins) && !slices.Contains(notBlocking, e.before+e.after)
 }
 
 // hashed tells whether no index says how new an answer is. So a client that comes back gets it again.

@@ -7,6 +7,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/sleep"
+	"concord/node/blocking"
 	"concord/wire"
 )
 
@@ -77,24 +78,17 @@ func (r *Roots) Get(ctx context.Context, after uint64, wait time.Duration) (Root
 }
 
 func (r *Roots) follow() {
-	pause := retry
-	for r.ctx.Err() == nil {
-		r.mu.Lock()
-		after := r.known.Index
-		r.mu.Unlock()
-		read := &wire.Read{Query: &catalog.RootsQuery{}, MinIndex: after, Wait: tendEvery}
-		resp := r.servers.Do(r.ctx, &wire.Request{Read: read})
-		if resp.Code == wire.OK {
-			list := resp.Answer.Value.([]*catalog.Root)
-			r.tell(RootList{list, resp.Answer.Index, time.Now(), resp.Answer.Epoch}, nil)
-			if pause = retry; len(list) > 0 {
-				continue
-			}
-		} else {
+	q := blocking.Query{Do: r.servers.Do, Read: wire.Read{Query: &catalog.RootsQuery{}, Wait: tendEvery},
+		Retry: 2 * retry, MaxRetry: retryMax}
+	for resp := range q.Responses(r.ctx) {
+		if resp.Code != wire.OK {
 			r.tell(RootList{}, &Refusal{resp})
-			pause = min(2*pause, retryMax)
+			continue
 		}
-		sleep.For(r.ctx, pause)
+		list := resp.Answer.Value.([]*catalog.Root)
+		if r.tell(RootList{list, resp.Answer.Index, time.Now(), resp.Answer.Epoch}, nil); len(list) == 0 {
+			sleep.For(r.ctx, retry)
+		}
 	}
 }
 

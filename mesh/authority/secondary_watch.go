@@ -6,31 +6,33 @@ import (
 
 	"concord/catalog"
 	"concord/internal/sleep"
+	"concord/node/blocking"
 	"concord/wire"
 )
 
 // watchPrimary signals each change of the primary datacenter's roots while this server leads: by a rotation, a restore
 // or a rebuild. Until the leader has followed, services of the two datacenters may not trust each other.
 func (k *Keeper) watchPrimary(ctx context.Context, changed chan<- struct{}) {
-	var last catalog.Answer
-	for pause := retry; sleep.For(ctx, pause); {
-		if !k.cfg.Leads() {
-			pause = patient
-			continue
+	q := blocking.Query{Do: k.servers.Do, Read: wire.Read{Query: &catalog.RootsQuery{}, Wait: followEvery},
+		Retry: retry, MaxRetry: patient - retry}
+	q.Before = func() bool {
+		for pause := retry; sleep.For(ctx, pause); pause = patient {
+			if k.cfg.Leads() {
+				q.Request = wire.Request{Datacenter: k.cfg.Primary, Token: k.cfg.Token()}
+				return true
+			}
 		}
-		resp, err := k.askPrimary(ctx, &wire.Request{Read: &wire.Read{Query: &catalog.RootsQuery{}, MinIndex: last.Index,
-			Cluster: last.Epoch.Cluster, Wait: followEvery}})
-		if err != nil { // Run reports that
-			pause = min(2*pause, patient)
-			continue
-		}
-		if a := resp.Answer; a.Index != last.Index || a.Epoch != last.Epoch {
+		return false
+	}
+	last := &catalog.Answer{}
+	for a := range q.Results(ctx) { // Run meets the same failures, and reports them
+		if a.Index != last.Index || a.Epoch != last.Epoch {
 			select {
 			case changed <- struct{}{}:
 			default: // it is signalled already
 			}
 		}
-		last, pause = *resp.Answer, retry
+		last = a
 	}
 }
 

@@ -39,17 +39,13 @@ func (l *link) announced() []catalog.Query {
 
 // notice asks for an announcement now, and after each change of a query's result.
 func (l *link) notice(ctx context.Context, q catalog.Query) error {
-	for index := uint64(0); ; {
-		a, err := l.k.ask(ctx, q, index, idle)
-		if err != nil {
-			return err
-		}
-		index = max(1, a.Index)
+	return l.k.each(ctx, q, func(*catalog.Answer) error {
 		select {
 		case l.news <- struct{}{}:
 		default:
 		}
-	}
+		return nil
+	})
 }
 
 // announce tells the other side how to reach this one and how to verify its services: at each change, and each Beat.

@@ -238,7 +238,7 @@ func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
 	if !k.cfg.Leads() {
 		return nil, &frame{Refused: "this server is not the leader: try the other servers", Elsewhere: true}
 	}
-	all, _, err := k.peerings(k.ctx, "", 0, 0)
+	all, err := k.peerings(k.ctx, "")
 	if err != nil {
 		return nil, &frame{Refused: "this server cannot read its state: try again", Elsewhere: true}
 	}

@@ -24,7 +24,7 @@ func (k *Keeper) checkDomain(ctx context.Context, name, datacenter, domain strin
 	if err != nil || domain == "" { // the CA is not ready, or the other cluster runs an earlier release
 		return nil
 	}
-	all, _, err := k.peerings(ctx, "", 0, 0)
+	all, err := k.peerings(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (k *Keeper) checkDomain(ctx context.Context, name, datacenter, domain strin
 			return nil
 		}
 	}
-	instances, _, err := read[[]*catalog.ServiceNode](ctx, k, &catalog.InstancesQuery{}, 0, 0)
+	instances, _, err := read[[]*catalog.ServiceNode](ctx, k, &catalog.InstancesQuery{})
 	if slices.ContainsFunc(instances, func(i *catalog.ServiceNode) bool { return i.ServiceKind != "" }) {
 		return conflict
 	}

@@ -79,7 +79,7 @@ func TestNewTokenKeepsImportedServices(t *testing.T) {
 	t.Parallel()
 	east, west := peered(t, time.Hour)
 	index := func() uint64 {
-		_, index, err := read[[]*catalog.Imported](t.Context(), west.now(), &catalog.ImportedQuery{Peer: "east"}, 0, 0)
+		_, index, err := read[[]*catalog.Imported](t.Context(), west.now(), &catalog.ImportedQuery{Peer: "east"})
 		require.NoError(t, err)
 		return index
 	}
@@ -104,7 +104,7 @@ func TestDialThroughOwnGateway(t *testing.T) {
 	})
 	lost := west.server(t.Context(), false) // its certificate is not east's
 	west.useGateway("g", west.listen(func() *Keeper {
-		if all, _, _ := west.now().peerings(context.Background(), "", 0, 0); len(all) == 0 {
+		if all, _ := west.now().peerings(context.Background(), ""); len(all) == 0 {
 			return lost
 		}
 		return east.now()

@@ -55,14 +55,14 @@ func addressOf(s *catalog.NodeService, n *catalog.Node) string {
 
 // gateways tells whether peerings use the mesh gateways, and lists them if so.
 func (k *Keeper) gateways(ctx context.Context) (all []*catalog.CheckServiceNode, used bool, err error) {
-	entries, _, err := read[[]*catalog.ConfigEntry](ctx, k, meshEntry(), 0, 0)
+	entries, _, err := read[[]*catalog.ConfigEntry](ctx, k, meshEntry())
 	if err != nil || len(entries) == 0 {
 		return nil, false, err
 	}
 	if mesh, ok := entries[0].Entry().(*entry.Mesh); !ok || mesh.Peering == nil || !mesh.Peering.PeerThroughMeshGateways {
 		return nil, false, nil
 	}
-	all, _, err = read[[]*catalog.CheckServiceNode](ctx, k, &catalog.MeshGatewaysQuery{}, 0, 0)
+	all, _, err = read[[]*catalog.CheckServiceNode](ctx, k, &catalog.MeshGatewaysQuery{})
 	return all, true, err
 }
 

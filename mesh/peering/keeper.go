@@ -21,8 +21,8 @@ import (
 	"concord/ca"
 	"concord/catalog"
 	"concord/internal/loglimit"
-	"concord/internal/sleep"
 	"concord/mesh/authority"
+	"concord/node/blocking"
 	"concord/transport/network"
 	messages "concord/wire"
 )
@@ -84,32 +84,28 @@ func New(ctx context.Context, cfg Config, servers Servers) *Keeper {
 
 // Run dials other clusters while this server leads, until the context ends.
 func (k *Keeper) Run() {
-	for l := (look{}); k.ctx.Err() == nil; {
-		if k.cfg.Leads() {
-			k.lead()
+	for k.ctx.Err() == nil {
+		k.followPeerings(false, func(*catalog.Peering) {})
+		k.lead()
+	}
+}
+
+// followPeerings visits all peerings again and again, for as long as Config.Leads returns leads. No query wakes it for
+// a change of leader, so it polls while there are peerings.
+func (k *Keeper) followPeerings(leads bool, visit func(*catalog.Peering)) {
+	q := blocking.Query{Do: k.readLocal, Read: messages.Read{Query: &catalog.PeeringsQuery{Secrets: true}},
+		Retry: k.cfg.Retry, Before: func() bool { return k.cfg.Leads() == leads }}
+	for resp := range q.Responses(k.ctx) {
+		if resp.Code != messages.OK {
+			q.Read.MinIndex = 0
+			continue
 		}
-		l.next(k)
+		q.Read.Wait = idle
+		for _, p := range resp.Answer.Value.([]*catalog.Peering) {
+			q.Read.Wait = k.cfg.Retry
+			visit(p)
+		}
 	}
-}
-
-// look is a look at the peerings, one after the other.
-type look struct {
-	index uint64
-	wait  time.Duration
-}
-
-// next returns the peerings, once they have changed or this server may have another role; false: they cannot be read.
-func (l *look) next(k *Keeper) ([]*catalog.Peering, bool) {
-	all, index, err := k.peerings(k.ctx, "", l.index, l.wait)
-	if err != nil {
-		sleep.For(k.ctx, k.cfg.Retry)
-		*l = look{}
-		return nil, false
-	}
-	if l.index, l.wait = index, idle; len(all) > 0 {
-		l.wait = k.cfg.Retry
-	}
-	return all, true
 }
 
 // lead keeps a connection for each peering that dials, until this server stops leading.
@@ -118,25 +114,19 @@ func (k *Keeper) lead() {
 	defer k.work.Wait()
 	defer k.hangUp()
 	defer end()
-	var dialing sync.Map // of names and keys of peerings; a restore may bring one back whose dialling has ended
-	for l := (look{}); ctx.Err() == nil && k.cfg.Leads(); {
-		all, ok := l.next(k)
-		if !ok {
-			continue
+	var dialing sync.Map                              // of names and keys of peerings; a restore may bring one back whose dialling has ended
+	k.followPeerings(true, func(p *catalog.Peering) { // the link of a deleted peering notices that itself
+		if !p.Dials() || p.State == catalog.PeeringTerminated || p.Key == "" {
+			return
 		}
-		for _, p := range all { // those that are gone notice it themselves, and tell the other cluster
-			if !p.Dials() || p.State == catalog.PeeringTerminated || p.Key == "" {
-				continue
-			}
-			id := [2]string{p.Name, p.Key}
-			if _, dials := dialing.LoadOrStore(id, true); !dials {
-				k.work.Go(func() {
-					defer dialing.Delete(id)
-					k.dial(ctx, p.Name, p.Key)
-				})
-			}
+		id := [2]string{p.Name, p.Key}
+		if _, dials := dialing.LoadOrStore(id, true); !dials {
+			k.work.Go(func() {
+				defer dialing.Delete(id)
+				k.dial(ctx, p.Name, p.Key)
+			})
 		}
-	}
+	})
 }
 
 // hangUp ends all connections, because the next leader opens its own.
@@ -154,38 +144,57 @@ const (
 	longest = 60              // times Config.Retry is the longest pause
 )
 
-// ask asks the state at this server, once the index of the answer is greater than after, or after a time.
-func (k *Keeper) ask(ctx context.Context, q catalog.Query, after uint64, wait time.Duration) (*catalog.Answer, error) {
-	r := &messages.Read{Query: q, MinIndex: after, Wait: wait, Consistency: messages.Stale}
-	if after == 0 && k.cfg.Leads() {
-		r.Consistency = messages.Default // a new leader may not have applied everything yet
+// readLocal sends a read to the state of this server.
+func (k *Keeper) readLocal(ctx context.Context, req *messages.Request) *messages.Response {
+	req.Trusted, req.Read.Consistency = true, messages.Stale
+	if req.Read.MinIndex == 0 && k.cfg.Leads() {
+		req.Read.Consistency = messages.Default // a new leader may not have applied everything yet
 	}
-	resp := k.servers.Do(ctx, &messages.Request{Trusted: true, Read: r})
+	return k.servers.Do(ctx, req)
+}
+
+// ask returns the result of a query, once its index is greater than after, or after a time.
+func (k *Keeper) ask(ctx context.Context, q catalog.Query, after uint64) (*catalog.Answer, error) {
+	resp := k.readLocal(ctx, &messages.Request{Read: &messages.Read{Query: q, MinIndex: after, Wait: idle}})
 	if resp.Code != messages.OK {
-		return nil, errors.New(cmp.Or(resp.Err, "no answer"))
+		return nil, readError(resp)
 	}
 	return resp.Answer, nil
 }
 
-// read is ask for the value and its index.
-func read[T any](ctx context.Context, k *Keeper, q catalog.Query, after uint64, wait time.Duration) (v T, index uint64,
-	err error) {
-	a, err := k.ask(ctx, q, after, wait)
+func readError(resp *messages.Response) error { return errors.New(cmp.Or(resp.Err, "no answer")) }
+
+// each calls f with the result of a query, and again after each change. It returns the first error of either.
+func (k *Keeper) each(ctx context.Context, query catalog.Query, f func(*catalog.Answer) error) error {
+	q := blocking.Query{Do: k.readLocal, Read: messages.Read{Query: query, Wait: idle}}
+	for resp := range q.Responses(ctx) {
+		if resp.Code != messages.OK {
+			return readError(resp)
+		}
+		if err := f(resp.Answer); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// read returns the present value of a query, and its index.
+func read[T any](ctx context.Context, k *Keeper, q catalog.Query) (v T, index uint64, err error) {
+	a, err := k.ask(ctx, q, 0)
 	if err != nil {
 		return v, 0, err
 	}
 	return a.Value.(T), max(1, a.Index), nil
 }
 
-func (k *Keeper) peerings(ctx context.Context, name string, after uint64, wait time.Duration) ([]*catalog.Peering,
-	uint64,
-	error) {
-	return read[[]*catalog.Peering](ctx, k, &catalog.PeeringsQuery{Name: name, Secrets: true}, after, wait)
+func (k *Keeper) peerings(ctx context.Context, name string) ([]*catalog.Peering, error) {
+	all, _, err := read[[]*catalog.Peering](ctx, k, &catalog.PeeringsQuery{Name: name, Secrets: true})
+	return all, err
 }
 
 // peering returns one; nil: there is none.
 func (k *Keeper) peering(ctx context.Context, name string) (*catalog.Peering, error) {
-	all, _, err := k.peerings(ctx, name, 0, 0)
+	all, err := k.peerings(ctx, name)
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
@@ -283,7 +292,7 @@ func (k *Keeper) makeToken(ctx context.Context, r *messages.PeerRequest) (string
 
 // identity is what the certificates of this cluster have in common, and the roots that they lead to.
 func (k *Keeper) identity(ctx context.Context) (domain string, roots []string, err error) {
-	all, _, err := read[[]*catalog.Root](ctx, k, &catalog.RootsQuery{}, 0, 0)
+	all, _, err := read[[]*catalog.Root](ctx, k, &catalog.RootsQuery{})
 	if err != nil {
 		return "", nil, err
 	}

@@ -60,7 +60,7 @@ var (
 func (k *Keeper) converse(ctx context.Context, conn *wire, p *catalog.Peering, hello *frame) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	now, err := k.ask(ctx, &catalog.PeeringsQuery{Name: p.Name}, 0, 0)
+	now, err := k.ask(ctx, &catalog.PeeringsQuery{Name: p.Name}, 0)
 	if err != nil {
 		return err
 	}
@@ -181,11 +181,7 @@ func (l *link) trust(ctx context.Context, s *shown, f *frame) error {
 // watch ends the connection with the peering, and tells the other side. A restore ends it, too, because archives have
 // no imported services.
 func (l *link) watch(ctx context.Context) error {
-	for index := uint64(0); ; {
-		a, err := l.k.ask(ctx, &catalog.PeeringsQuery{Name: l.name, Secrets: true}, index, idle)
-		if err != nil {
-			return err
-		}
+	return l.k.each(ctx, &catalog.PeeringsQuery{Name: l.name, Secrets: true}, func(a *catalog.Answer) error {
 		switch all := a.Value.([]*catalog.Peering); {
 		case len(all) == 0:
 			l.forgotten.Store(true)
@@ -198,23 +194,19 @@ func (l *link) watch(ctx context.Context) error {
 		case a.Epoch.Restore != l.epoch.Restore:
 			return errRestored
 		}
-		index = max(1, a.Index)
-	}
+		return nil
+	})
 }
 
 // export shows the services that the configuration entry names for the other cluster.
 func (l *link) export(ctx context.Context, g *errgroup.Group) error {
-	following := map[string]context.CancelFunc{}
-	for index := uint64(0); ; {
-		list, next, err := read[[]*catalog.Exported](ctx, l.k, &catalog.ExportedQuery{Peer: l.name}, index, idle)
-		if err != nil {
-			return err
-		}
-		names := []string{}
+	following, first := map[string]context.CancelFunc{}, true
+	return l.k.each(ctx, &catalog.ExportedQuery{Peer: l.name}, func(a *catalog.Answer) error {
+		list, names := a.Value.([]*catalog.Exported), []string{}
 		for _, e := range list[:min(len(list), maxServices)] {
 			names = append(names, e.Service)
 		}
-		if index == 0 || !slices.Equal(names, slices.Sorted(maps.Keys(following))) {
+		if first || !slices.Equal(names, slices.Sorted(maps.Keys(following))) {
 			if err := l.send(&frame{Listed: true, Exports: names}); err != nil {
 				return err
 			}
@@ -233,8 +225,9 @@ func (l *link) export(ctx context.Context, g *errgroup.Group) error {
 				g.Go(func() error { return l.follow(one, name) })
 			}
 		}
-		index = next
-	}
+		first = false
+		return nil
+	})
 }
 
 // follow shows a service, and again when it changes, until the context ends.
@@ -291,7 +284,7 @@ type shown struct {
 
 // receive takes over what the other cluster shows.
 func (l *link) receive(ctx context.Context) error {
-	kept, _, err := read[[]*catalog.Imported](ctx, l.k, &catalog.ImportedQuery{Peer: l.name}, 0, 0)
+	kept, _, err := read[[]*catalog.Imported](ctx, l.k, &catalog.ImportedQuery{Peer: l.name})
 	if err != nil {
 		return err
 	}

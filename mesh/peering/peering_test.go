@@ -264,7 +264,7 @@ func (c *cluster) trusts(peer, domain string, roots int) {
 }
 
 func (c *cluster) state(peer string) string {
-	all, _, err := c.now().peerings(c.t.Context(), peer, 0, 0)
+	all, err := c.now().peerings(c.t.Context(), peer)
 	require.NoError(c.t, err)
 	if len(all) == 0 {
 		return ""

@@ -32,11 +32,11 @@ func (l *link) compare(ctx context.Context, s *shown) error {
 		return nil
 	}
 	s.compared = time.Now()
-	kept, _, err := read[[]*catalog.Imported](ctx, l.k, &catalog.ImportedQuery{Peer: l.name}, 0, 0)
+	kept, _, err := read[[]*catalog.Imported](ctx, l.k, &catalog.ImportedQuery{Peer: l.name})
 	if err != nil {
 		return err
 	}
-	trusts, _, err := read[[]*catalog.Trust](ctx, l.k, &catalog.TrustQuery{Peer: l.name}, 0, 0)
+	trusts, _, err := read[[]*catalog.Trust](ctx, l.k, &catalog.TrustQuery{Peer: l.name})
 	if err != nil {
 		return err
 	}

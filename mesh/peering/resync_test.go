@@ -120,7 +120,7 @@ func TestEqualImportsAreLeftAlone(t *testing.T) {
 	east.apply(&catalog.Register{Node: "e2", Address: "10.0.0.2", NodeMeta: map[string]string{"a": "1", "b": "2"},
 		Service: &catalog.NodeService{Service: "web", Tags: []string{}, Meta: map[string]string{"c": "3", "d": "4"}},
 		Check:   &catalog.HealthCheck{CheckID: "c", Name: "c", Status: catalog.HealthWarning}})
-	list, _, err := read[[]*catalog.CheckServiceNode](t.Context(), east.now(), &catalog.ExportQuery{Service: "web"}, 0, 0)
+	list, _, err := read[[]*catalog.CheckServiceNode](t.Context(), east.now(), &catalog.ExportQuery{Service: "web"})
 	require.NoError(t, err)
 	west.sees("east", "web", "e1", "e2")
 	sent, err := decode((&frame{Service: &catalog.Imported{Service: "web", Instances: list}}).encode()[4:])

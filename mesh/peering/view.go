@@ -33,7 +33,7 @@ func (k *Keeper) see(ctx context.Context, service string) (*view, error) {
 	v := &view{k: k, followed: map[catalog.Query]uint64{}}
 	own := follow[instances](ctx, v, &catalog.ExportQuery{Service: service})
 	// That query also changes with the gateways, and with the entries that give a service a chain of its own.
-	gateways, _, err := read[instances](ctx, k, &catalog.MeshGatewaysQuery{}, 0, 0)
+	gateways, _, err := read[instances](ctx, k, &catalog.MeshGatewaysQuery{})
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (v *view) proxies(ctx context.Context, service string, of entry.Subset) []s
 // follow reads something that a view depends on.
 func follow[T any](ctx context.Context, v *view, q catalog.Query) (value T) {
 	if v.err == nil {
-		value, v.followed[q], v.err = read[T](ctx, v.k, q, 0, 0)
+		value, v.followed[q], v.err = read[T](ctx, v.k, q)
 	}
 	return value
 }
@@ -119,7 +119,7 @@ func (v *view) await(ctx context.Context) error {
 	ended := make(chan error, len(v.followed))
 	for q, index := range v.followed {
 		all.Go(func() {
-			_, err := v.k.ask(ctx, q, index, idle)
+			_, err := v.k.ask(ctx, q, index)
 			ended <- err
 		})
 	}

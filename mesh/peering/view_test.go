@@ -31,7 +31,7 @@ func (c *cluster) sidecar(service string, version int, status string) {
 func (c *cluster) routes(want map[string][]int) {
 	c.t.Helper()
 	require.EventuallyWithT(c.t, func(t *assert.CollectT) {
-		list, _, err := read[[]*catalog.Imported](c.t.Context(), c.now(), &catalog.RoutingQuery{Peer: "east"}, 0, 0)
+		list, _, err := read[[]*catalog.Imported](c.t.Context(), c.now(), &catalog.RoutingQuery{Peer: "east"})
 		require.NoError(t, err)
 		got := map[string][]int{}
 		for _, i := range list {

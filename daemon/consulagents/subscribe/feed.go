@@ -13,6 +13,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/sleep"
+	"concord/node/blocking"
 	"concord/wire"
 )
 
@@ -133,16 +134,14 @@ func (all *feeds) leave(f *feed) {
 // followRights makes the feeds of a token read again when its permissions may have changed. A blocking read does not
 // return for that.
 func (all *feeds) followRights(ctx context.Context, a asker, au *audience) {
-	read := wire.Read{Query: &catalog.RightsQuery{Client: catalog.Client{Token: a.token}}, Consistency: wire.Stale}
-	for all.s.relay.Config().ACLs && ctx.Err() == nil {
-		read.Wait = spread(feedWait)
-		resp := all.s.read(ctx, a, read)
-		if resp.Code != wire.OK {
-			sleep.For(ctx, time.Second) // the feeds meet the same failure
-			continue
-		}
-		if resp.Answer.Index != read.MinIndex {
-			read.MinIndex = resp.Answer.Index
+	q := blocking.Query{Do: all.s.agent.Do, Request: wire.Request{Datacenter: a.datacenter, Token: a.token},
+		Read:  wire.Read{Query: &catalog.RightsQuery{Client: catalog.Client{Token: a.token}}, Consistency: wire.Stale},
+		Retry: time.Second}
+	q.Before = func() bool { q.Read.Wait = spread(feedWait); return all.s.relay.Config().ACLs }
+	var seen uint64
+	for result := range q.Results(ctx) { // the feeds meet the same failures, and report them
+		if result.Index != seen {
+			seen = result.Index
 			all.mu.Lock()
 			for _, f := range au.feeds {
 				f.interrupt()
