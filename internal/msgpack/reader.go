@@ -207,34 +207,14 @@ func (r *Reader) skipShort(left uint64) uint64 {
 
 // skipHead skips a value, but of a list or map only the head. It returns the number of elements.
 func (r *Reader) skipHead() (elements uint64) {
-	switch c := r.Byte(); {
-	case c < CodeMap, c >= codeNegFix, c == CodeNil, c == CodeFalse, c == CodeTrue:
-	case c < CodeArray:
-		return 2 * uint64(c&15)
-	case c < CodeStr:
-		return uint64(c & 15)
-	case c < CodeNil:
-		r.Take(uint64(c & 31))
-	case c >= CodeBin8 && c <= codeBin32:
-		r.Take(r.number(1 << (c - CodeBin8)))
-	case c >= CodeExt8 && c <= codeExt32:
-		r.Take(r.number(1<<(c-CodeExt8)) + 1) // its type
-	case c == codeFloat32 || c == CodeFloat64:
-		r.Take(4 << (c - codeFloat32))
-	case c >= codeUint8 && c <= codeUint64:
-		r.Take(1 << (c - codeUint8))
-	case c >= codeInt8 && c <= codeInt64:
-		r.Take(1 << (c - codeInt8))
-	case c >= codeFixExt1 && c <= codeFixExt:
-		r.Take(1<<(c-codeFixExt1) + 1)
-	case c >= codeStr8 && c <= CodeStr32:
-		r.Take(r.number(1 << (c - codeStr8)))
-	case c == CodeArray16 || c == CodeArray32:
-		return r.number(2 << (c - CodeArray16))
-	case c == CodeMap16 || c == codeMap32:
-		return 2 * r.number(2<<(c-CodeMap16))
-	default:
+	if len(r.P) == 0 {
+		r.Fail("truncated")
+	} else if h := HeadOf(r.P[0]); h.Size == 0 {
 		r.Fail("a code that MessagePack never uses")
+	} else if head := r.Take(uint64(h.Size)); head != nil {
+		bytes, values := h.Body(head)
+		r.Take(bytes)
+		return values
 	}
 	return 0
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"concord/internal/msgpack"
 )
 
 // ErrMalformed ends a connection whose other side does not speak the protocol. It sent values that are too large or too
@@ -55,59 +57,19 @@ type valueReader struct {
 
 // head reads a value, but only the head of a list or map. It returns how many elements follow.
 func (v *valueReader) head() (elements uint64, err error) {
+	start := len(v.buf)
 	if err := v.take(1); err != nil {
 		return 0, err
 	}
-	c := v.buf[len(v.buf)-1]
-	switch {
-	case c <= 0x7f || c >= 0xe0: // small numbers
-		return 0, nil
-	case c <= 0x8f:
-		return 2 * uint64(c&0x0f), nil
-	case c <= 0x9f:
-		return uint64(c & 0x0f), nil
-	case c <= 0xbf:
-		return 0, v.take(uint64(c & 0x1f))
-	case c == 0xc1:
+	h := msgpack.HeadOf(v.buf[start])
+	if h.Size == 0 {
 		return 0, fmt.Errorf("%w: a code that MessagePack never uses", ErrMalformed)
-	case c <= 0xc3: // nil, false, true
-		return 0, nil
-	case c >= 0xd4 && c <= 0xd8: // extensions of 1 to 16 bytes
-		return 0, v.take(1<<(c-0xd4) + 1)
-	case c >= 0xca && c <= 0xd3: // floats and numbers: 4, 8 and twice 1, 2, 4, 8 bytes
-		sizes := [...]uint64{4, 8, 1, 2, 4, 8, 1, 2, 4, 8}
-		return 0, v.take(sizes[c-0xca])
 	}
-	return v.long(c)
-}
-
-// long reads what follows the codes that have a length after them.
-func (v *valueReader) long(c byte) (elements uint64, err error) {
-	width, extra := 0, uint64(0)
-	switch c {
-	case 0xc4, 0xd9:
-		width = 1
-	case 0xc5, 0xda, 0xdc, 0xde:
-		width = 2
-	case 0xc6, 0xdb, 0xdd, 0xdf:
-		width = 4
-	case 0xc7, 0xc8, 0xc9: // extensions; their type is a byte more
-		width, extra = 1<<(c-0xc7), 1
-	}
-	if err := v.take(uint64(width)); err != nil {
+	if err := v.take(uint64(h.Size - 1)); err != nil {
 		return 0, err
 	}
-	n := uint64(0)
-	for _, b := range v.buf[len(v.buf)-width:] {
-		n = n<<8 | uint64(b)
-	}
-	switch c {
-	case 0xdc, 0xdd:
-		return n, nil
-	case 0xde, 0xdf:
-		return 2 * n, nil
-	}
-	return 0, v.take(n + extra)
+	bytes, elements := h.Body(v.buf[start:])
+	return elements, v.take(bytes)
 }
 
 // take reads n more bytes, and allocates memory for them as they come.

@@ -215,7 +215,6 @@ const (
 	codeStr8    = 0xd9
 	codeStr16   = 0xda
 	codeMap32   = 0xdf
-	codeNegFix  = 0xe0
 )
 
 // appendRaw writes a string or bytes in the form of before 2013, which had no short one.
