@@ -23,9 +23,6 @@ const usualCommand = 256
 
 // AppendCommand appends an encoded command to dst.
 func AppendCommand(dst []byte, c catalog.Command) []byte {
-	if kv, ok := c.(*catalog.KVWrite); ok {
-		return appendKVWrite(dst, kv)
-	}
 	w := newCoder()
 	defer w.release()
 	w.command.Command, w.command.Needs = c, 0
@@ -35,18 +32,6 @@ func AppendCommand(dst []byte, c catalog.Command) []byte {
 		p = w.append(append(dst, Version), &w.command)
 	}
 	return p
-}
-
-// appendKVWrite writes the most frequent command as its fields say, several times as fast.
-func appendKVWrite(dst []byte, c *catalog.KVWrite) []byte {
-	dst = slices.Grow(dst, 48+len(c.Key)+len(c.Value)+len(c.Session))
-	p := append(msgpack.AppendArray(append(dst, Version), 7), kindKVWrite)
-	p = msgpack.AppendUint(p, uint64(c.Op))
-	p = msgpack.AppendString(p, c.Key)
-	p = msgpack.AppendBytes(p, c.Value)
-	p = msgpack.AppendUint(p, c.Flags)
-	p = msgpack.AppendUint(p, c.Index)
-	return msgpack.AppendString(p, c.Session)
 }
 
 // CommandKind is the number of an encoded command's kind, or of the youngest fields in it; 0: there is none. A server
@@ -76,11 +61,6 @@ func IsKVWrite(p []byte) bool { return CommandKind(p) == kindKVWrite }
 // DecodeCommand decodes what AppendCommand wrote. The values of KV entries alias p.
 func DecodeCommand(p []byte) (catalog.Command, error) {
 	r := codec.Begin(p)
-	more := r.Fields(1)
-	if r.Small() == kindKVWrite {
-		return readKVWrite(r, more)
-	}
-	r = codec.Begin(p)
 	w := newCoder()
 	defer w.release()
 	w.read(r, &w.command)
@@ -88,21 +68,6 @@ func DecodeCommand(p []byte) (catalog.Command, error) {
 		return nil, err
 	}
 	return w.command.Command, nil
-}
-
-// readKVWrite reads what comes behind the kind in a list of so many more fields.
-func readKVWrite(r *reader, more int) (catalog.Command, error) {
-	const known = 6
-	c := &catalog.KVWrite{Op: catalog.KVOp(r.Small()), Key: r.Str(), Value: r.Bytes(), Flags: r.Uint(), Index: r.Uint(),
-		Session: r.Str()}
-	if more < known {
-		r.Fail("a field is missing")
-	}
-	r.Skip(more - known)
-	if err := r.End(); err != nil {
-		return nil, err
-	}
-	return c, nil
 }
 
 // NoHistoryYet begins the refusal of a query about the history during an upgrade.

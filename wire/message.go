@@ -190,7 +190,7 @@ func AppendResponse(dst []byte, s *Response) []byte {
 	p = msgpack.AppendUint(p, s.Applied)
 	p = msgpack.AppendInt(p, int64(s.LastContact))
 	p = codec.AppendOptional(p, s.Result, appendResult)
-	p = codec.AppendOptional(p, s.Answer, appendAnswer)
+	p = codec.AppendOptional(p, s.Answer, appendRecord)
 	p = codec.AppendOptional(p, s.Reply, appendRecord)
 	if fields > 11 {
 		p = codec.AppendList(p, s.Trace, appendSpan)
@@ -259,7 +259,7 @@ func appendResult(p []byte, s *catalog.Result) []byte {
 		p = msgpack.AppendUint(p, s.LockIndex)
 	}
 	if fields > 5 {
-		p = codec.AppendOptional(p, s.Record, appendAnswer)
+		p = codec.AppendOptional(p, s.Record, appendRecord)
 	}
 	if fields > 6 {
 		p = codec.AppendOptional(p, s.Tree, appendRecord)

@@ -377,7 +377,7 @@ func TestOfLaterReleases(t *testing.T) {
 		a.Digest, a.Ends = "digest", time.Unix(7, 0).UTC()
 		return a
 	})
-	extended(t, "answer", filtered, appendAnswer, readAnswer)
+	extended(t, "answer", filtered, appendRecord, readAnswer)
 	locked := rapid.Map(genTxnWritten, func(r *catalog.Result) *catalog.Result { // else its last field is left out
 		r.LockIndex, r.Record = 1, &catalog.Answer{Value: []*catalog.Role{}, Digest: "digest"}
 		r.Tree = &catalog.TreeDeletion{Keys: 2, Recorded: 1}
@@ -571,13 +571,4 @@ func TestAppendGuarded(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, guarded, decoded)
 	}
-}
-
-// The answer for one key has an encoder of its own, which TestResponse draws too seldom.
-func TestOneKeyIsWrittenAsItsFieldsSay(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		a := &catalog.Answer{Value: new(drawn[catalog.DirEntry]().Draw(t, "key")), Index: 7,
-			Epoch: catalog.Epoch{Cluster: 1, Restore: 1}}
-		require.Equal(t, appendRecord(nil, a), appendAnswer(nil, a))
-	})
 }
