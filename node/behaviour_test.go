@@ -209,7 +209,7 @@ func TestCoordinatesGetIntoTheCatalog(t *testing.T) {
 		require.NoError(t, err)
 		return len(a.Value.([]*catalog.Coordinate)) == 3
 	})
-	require.True(t, c.hosts[1].coordinate.told, "it need not be told again before it moves")
+	require.NotNil(t, c.hosts[1].coordinate.sent, "it need not be told again before it moves")
 }
 
 // A server that joins late gets a snapshot, because the log no longer has its first entry. A server that was down gets

@@ -123,7 +123,8 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	}
 	n.publishCredentials()
 	n.gossipChanged(n.lan)
-	n.planCoordinate()
+	n.coordinate = coordinateSender{cfg: cfg.Coordinates, lan: n.lan, rng: rng}
+	n.coordinate.schedule(n.now)
 	return n, nil
 }
 
