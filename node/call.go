@@ -48,7 +48,7 @@ func (n *Node) start(c *call) {
 		n.calls.Respond(c, busy())
 	case n.server == nil:
 		n.calls.Route(c)
-	case !n.cfg.copiesACLs() || !n.server.guests.awaitToken(c):
+	case !n.cfg.copiesACLs() || !n.server.lookups.awaitToken(c):
 		n.server.proceed(c)
 	}
 }

@@ -52,7 +52,7 @@ func (n *Node) useProbed() {
 	lost := n.remotes.Count(n.cfg.ACL.Primary) == 0
 	n.remotes.Update(n.cfg.Datacenter, n.prober.Servers())
 	if lost && n.remotes.Count(n.cfg.ACL.Primary) > 0 && n.server != nil {
-		n.server.duties.primaryFound(n.now)
+		n.server.led.OnPrimaryFound()
 	}
 }
 

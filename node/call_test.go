@@ -156,7 +156,7 @@ func TestDecisionsAreNotPassedOn(t *testing.T) {
 	write := &catalog.KVWrite{Op: catalog.KVSet, Key: "decided"}
 	was, leads := former.server.leadership()
 	require.False(t, leads)
-	was.propose(write, func(r *wire.Response) { answers = append(answers, r) })
+	was.Propose(write, func(r *wire.Response) { answers = append(answers, r) })
 	former.Drain()
 	require.Equal(t, []*wire.Response{forward.LeadershipLost()}, answers)
 	c.pass(10 * time.Second)

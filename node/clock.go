@@ -18,9 +18,7 @@ func (n *Node) watchClock() {
 		return
 	}
 	n.server.raft.ClockJumped(n.now)
-	n.server.sessions.restartAll()
-	n.server.delays.restartAll()
-	n.server.keys.restartAll()
+	n.server.led.OnClockJump()
 	n.logJump(ahead)
 }
 

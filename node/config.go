@@ -165,6 +165,15 @@ func (c Config) Alone() bool { return c.Bootstrap || c.Expect == 1 }
 // hasWAN tells whether the node is a member of the WAN pool.
 func (c Config) hasWAN() bool { return c.Server && c.WAN.Swim.Addr.IsValid() }
 
+// copiesEntries reports whether this datacenter replicates the config entries of a primary datacenter.
+func (c *Config) copiesEntries() bool { return c.ACL.Primary != "" && c.ACL.Primary != c.Datacenter }
+
+// copiesACLs reports whether it also replicates the policies and roles.
+func (c *Config) copiesACLs() bool { return c.ACL.Enabled && c.copiesEntries() }
+
+// hasGuests reports whether it caches the primary's tokens, because it does not replicate them.
+func (c *Config) hasGuests() bool { return c.copiesACLs() && !c.ACL.CopyTokens }
+
 // Validate reports every problem at once.
 func (c Config) Validate() error {
 	var errs []error

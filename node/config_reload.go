@@ -16,5 +16,8 @@ func (n *Node) Reload(c Config) error {
 	n.cfg.Raft, n.cfg.RequestTimeout, n.cfg.TrailingLogs = c.Raft, c.RequestTimeout, c.TrailingLogs
 	n.cfg.FlushEntries, n.cfg.FlushInterval = c.FlushEntries, c.FlushInterval
 	n.calls.Config = n.cfg.forwarding()
+	if n.server != nil {
+		n.server.led.Config = n.cfg.duties()
+	}
 	return nil
 }

@@ -3,12 +3,11 @@ package node
 import (
 	"time"
 
-	"concord/catalog"
+	"concord/node/duty"
 )
 
-// duty is work that a server does by the clock, without a request. To add one, write its type in a file of its own and
-// name it in duties.
-type duty interface {
+// serverDuty is work that a server does by the clock, without a request. Package duty has the work of a leader.
+type serverDuty interface {
 	// deadline is when tick is due.
 	deadline() time.Duration
 	// tick does the work that is due, and sets the next deadline.
@@ -18,91 +17,51 @@ type duty interface {
 	follow()
 }
 
-// leaderDuty is a duty that only a leader has.
-type leaderDuty interface {
-	deadline() time.Duration
-	tick(leadership)
-	lead(leadership)
-	follow()
-}
-
-// leaderOnly makes a leaderDuty one of the duties of every server.
+// leaderOnly makes a duty of the leader one of the duties of every server.
 type leaderOnly struct {
 	s *server
-	leaderDuty
+	duty.Duty
 }
+
+func (d leaderOnly) deadline() time.Duration { return d.Deadline() }
+func (d leaderOnly) lead(l leadership)       { d.Lead(l.forDuty()) }
+func (d leaderOnly) follow()                 { d.Follow() }
 
 func (d leaderOnly) tick() {
 	l, leads := d.s.leadership()
 	if !leads {
-		d.follow() // or it would stay due
+		d.Follow() // or it would stay due
 		return
 	}
-	d.leaderDuty.tick(l)
+	d.Tick(l.forDuty())
 }
 
 // duties are those of every server. The list has all of them, in the order in which they are called.
 type duties struct {
-	bootstrap   *bootstrap
-	reconcile   *reconciler
-	autopilot   *pilot
-	transfer    *transfer
-	coordinates *coordinateWriter
-	diskWatch   *diskWatch
-	quorum      *quorum
-	sessions    *expiry
-	delays      *expiry // of locks
-	keys        *expiry
-	tokens      *expiry
-	aclStart    *aclStart
-	aclCopy     *aclReplica
-	claims      *serverClaims
-
-	configStart  *configStart
-	configCopy   *configReplica
-	gateways     *gateways
+	bootstrap    *bootstrap
+	autopilot    *pilot
+	transfer     *transfer
+	diskWatch    *diskWatch
+	quorum       *quorum
+	claims       *serverClaims
 	replyWaiters *replyWaiters
-	guests       *guests
-	ranges       *rangeKeeper
 	contact      *leaderContact
 	silence      *silence
-	history      *historyKeeper
+	led          *duty.Set // the leader's duties, except autopilot
 
-	list []duty
+	list []serverDuty
 }
 
 func newDuties(s *server, disk Disk) duties {
-	d := duties{
-		bootstrap:   newBootstrap(s, disk),
-		reconcile:   newReconciler(s),
-		autopilot:   newPilot(s),
-		transfer:    newTransfer(s),
-		coordinates: newCoordinateWriter(s),
-		diskWatch:   newDiskWatch(s),
-		quorum:      newQuorum(s),
-		sessions:    newExpiry(s, "sessions", &catalog.SessionsQuery{}, sessionEnds),
-		delays:      newExpiry(s, "lock-delays", &catalog.LockDelaysQuery{}, lockDelayEnds),
-		keys:        newExpiry(s, "keys", &catalog.KeyTTLsQuery{}, keyEnds),
-		tokens:      newExpiry(s, "tokens", &catalog.TokensQuery{Expiring: true}, tokenEnds),
-		aclStart:    newACLStart(s),
-		aclCopy:     newACLReplica(s),
-		claims:      newServerClaims(s),
-
-		configStart:  newConfigStart(s),
-		configCopy:   newConfigReplica(s),
-		gateways:     newGateways(s),
-		replyWaiters: newReplyWaiters(s),
-		guests:       newGuests(s),
-		ranges:       newRangeKeeper(s),
-		contact:      newLeaderContact(s),
-		silence:      newSilence(s),
-		history:      newHistoryKeeper(s, &disk.Applied),
-	}
-	only := func(led leaderDuty) duty { return leaderOnly{s, led} }
-	d.list = []duty{d.bootstrap, only(d.reconcile), only(d.autopilot), d.transfer, only(d.coordinates), d.diskWatch,
-		d.quorum, only(d.sessions), only(d.delays), only(d.keys), only(d.tokens), only(d.aclStart),
-		only(d.aclCopy), only(d.configStart), only(d.configCopy), only(d.gateways),
-		d.claims, d.replyWaiters, only(d.guests), only(d.ranges), d.contact, d.silence, only(d.history)}
+	led := duty.NewSet(s.n.cfg.duties(), newDutyHost(s), disk.Applied.History)
+	d := duties{bootstrap: newBootstrap(s, disk), autopilot: newPilot(s), transfer: newTransfer(s),
+		diskWatch: newDiskWatch(s), quorum: newQuorum(s), claims: newServerClaims(s), replyWaiters: newReplyWaiters(s),
+		contact: newLeaderContact(s), silence: newSilence(s), led: led}
+	only := func(d duty.Duty) serverDuty { return leaderOnly{s, d} }
+	d.list = []serverDuty{d.bootstrap, only(led.Reconciler), only(d.autopilot), d.transfer, only(led.Coordinates),
+		d.diskWatch, d.quorum, only(led.Sessions), only(led.LockDelays), only(led.Keys), only(led.Tokens),
+		only(led.InitialACLs), only(led.ACLReplica), only(led.InitialEntries), only(led.EntryReplica), only(led.Gateways),
+		d.claims, d.replyWaiters, only(led.TokenCache), only(led.VirtualIPs), d.contact, d.silence, only(led.History)}
 	return d
 }
 
@@ -118,15 +77,6 @@ func (d *duties) tick(now time.Duration) {
 	for _, one := range d.list {
 		if one.deadline() <= now {
 			one.tick()
-		}
-	}
-}
-
-// primaryFound lets this datacenter ask the primary one at once, which has servers again, and not after a pause.
-func (d *duties) primaryFound(now time.Duration) {
-	for _, t := range []*timer{&d.aclCopy.timer, &d.configCopy.timer, &d.guests.timer} {
-		if t.at != never {
-			t.by(now)
 		}
 	}
 }

@@ -199,7 +199,7 @@ func TestReplicasAreRepaired(t *testing.T) {
 		require.True(t, h.said("replication.acl: repaired a replica"))
 		require.True(t, h.said("replication.config_entry: repaired a replica"))
 		require.Equal(t, records, h.Load().Repaired)
-		require.Contains(t, h.server.aclCopy.describe().Error, "differ")
+		require.Contains(t, h.server.led.ACLReplica.Status().Error, "differ")
 	})
 }
 
@@ -249,7 +249,7 @@ func TestNoSuccessIsReportedForARestoredReplica(t *testing.T) {
 	a.home.crash()
 	a.boss().restore(archive)
 	for range 5 {
-		status := a.boss().server.aclCopy.describe()
+		status := a.boss().server.led.ACLReplica.Status()
 		require.Zero(t, status.Succeeded)
 		require.Zero(t, status.Index)
 		a.pass(5 * time.Second)

@@ -35,6 +35,7 @@ const (
 	tagWANPort    = "wan_join_port"
 	tagGRPC       = "grpc_port"
 	tagGRPCTLS    = "grpc_tls_port"
+	tagRanges     = "vip"
 	roleServer    = "consul"
 	roleClient    = "node"
 )
@@ -228,7 +229,7 @@ func (n *Node) gossipUnreachable(p *pool, ev *transport.Event) {
 	case err != nil || p == nil:
 	case ev.Type == transport.Refused:
 		if p == n.lan && n.server != nil {
-			n.server.reconcile.onRefused(a)
+			n.server.led.Reconciler.OnRefused(a)
 		}
 		p.StreamRefused(n.now, a)
 	default:
@@ -275,7 +276,7 @@ var eventNames = map[swim.EventType]string{
 func (n *Node) onMember(p *pool, ev swim.Event) {
 	n.log(Info, p.component, eventNames[ev.Type]+": "+ev.Member.Name+" "+ev.Member.Addr.Addr().String())
 	if p == n.lan && n.server != nil {
-		n.server.reconcile.onMember(ev)
+		n.server.led.Reconciler.OnMember(ev)
 		n.server.bootstrap.onMember(ev)
 	}
 	if what := strings.ToLower(strings.TrimPrefix(eventNames[ev.Type], "EventMember")); p == n.wan {

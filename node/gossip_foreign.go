@@ -1,12 +1,8 @@
 package node
 
 import (
-	"maps"
-	"slices"
-	"strings"
-	"time"
-
 	"concord/catalog/userevent"
+	"concord/node/duty"
 	"concord/swim"
 )
 
@@ -17,7 +13,7 @@ const (
 	// TagForeign is that of a server that is in the foreign pool.
 	TagForeign = "consul_agents"
 	// TagAgent is "consul" for a foreign agent.
-	TagAgent = "agent"
+	TagAgent = duty.TagAgent
 )
 
 // ForeignTask is for the driver of the foreign pool. Exactly one field is set.
@@ -32,24 +28,28 @@ type ForeignTask struct {
 	Ask []swim.Member
 }
 
-// foreignPool is what a server has heard of the foreign agents.
-type foreignPool struct {
-	on      bool
-	since   time.Duration // when it was turned on
-	members map[string]swim.Member
-}
+type (
+	// Testimony is the result of ForeignTask.Ask.
+	Testimony duty.Testimony
+	// Finding is what a Testimony says about one agent.
+	Finding = duty.Finding
+)
+
+const Vouched, Silent, Ended = duty.Vouched, duty.Silent, duty.Ended
+
+func (t *Testimony) tell(n *Node) { n.server.led.Reconciler.OnTestimony((*duty.Testimony)(t)) }
 
 // HearForeign tells a server all client agents that the foreign pool knows, as alive, dead or left.
 func (n *Node) HearForeign(members []swim.Member) {
 	n.begin()
 	s := n.server
-	p, before := &s.foreign, s.foreign.members
-	if !p.on {
-		p.on, p.since = true, n.now
-		s.reconcile.foreign = newForeignRecords(n.now)
+	p, before := &s.foreign, s.foreign.Members
+	if !p.On {
+		p.On, p.Since = true, n.now
+		s.led.Reconciler.OnForeignJoin()
 		s.bootstrap.tellTags()
 	}
-	p.members = make(map[string]swim.Member, len(members))
+	p.Members = make(map[string]swim.Member, len(members))
 	for _, m := range members {
 		if m.Since = 0; !m.State.IsLive() {
 			m.Since = n.now
@@ -57,11 +57,11 @@ func (n *Node) HearForeign(members []swim.Member) {
 		if old := before[m.Name]; old.State == m.State {
 			m.Since = old.Since
 		}
-		p.members[m.Name] = m
+		p.Members[m.Name] = m
 	}
 	for name, old := range before {
-		if _, stays := p.members[name]; !stays && !old.State.IsLive() && s.reconcile.leading {
-			s.reconcile.foreign.reaped[name] = true
+		if _, stays := p.Members[name]; !stays && !old.State.IsLive() {
+			s.led.Reconciler.OnForeignReap(name)
 		}
 	}
 	s.foreignChanged()
@@ -70,21 +70,21 @@ func (n *Node) HearForeign(members []swim.Member) {
 // LoseForeign tells a server that it is not in the foreign pool any more.
 func (n *Node) LoseForeign() {
 	n.begin()
-	if s := n.server; s.foreign.on {
-		s.foreign = foreignPool{}
+	if s := n.server; s.foreign.On {
+		s.foreign.On, s.foreign.Members = false, nil
 		s.bootstrap.tellTags()
 		s.foreignChanged()
 	}
 }
 
 func (s *server) foreignChanged() {
-	s.reconcile.soon()
+	s.led.Reconciler.Soon()
 	s.n.env.Agent(AgentTask{MembersChanged: true})
 }
 
 // tellForeign gives a task to the foreign pool, if this is a server in one.
 func (n *Node) tellForeign(t ForeignTask) {
-	if n.server != nil && n.server.foreign.on {
+	if n.server != nil && n.server.foreign.On {
 		n.env.Foreign(t)
 	}
 }
@@ -94,7 +94,5 @@ func (n *Node) ForeignMembers() []swim.Member {
 	if n.server == nil {
 		return nil
 	}
-	return slices.SortedFunc(maps.Values(n.server.foreign.members), func(a, b swim.Member) int {
-		return strings.Compare(a.Name, b.Name)
-	})
+	return n.server.foreign.Sorted()
 }

@@ -172,7 +172,7 @@ func (s *server) manageKeys(c *call, p *wire.Keyring) {
 		refuse(fmt.Errorf("key operation: %w", err))
 		return
 	}
-	if s.foreign.on && gossip.KeyOp(req.Op) != gossip.ListKeys { // only the driver reaches that pool
+	if s.foreign.On && gossip.KeyOp(req.Op) != gossip.ListKeys { // only the driver reaches that pool
 		refuse(errors.New("this datacenter has Consul agents: run the same command on one of its servers"))
 		return
 	}

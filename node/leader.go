@@ -2,6 +2,7 @@ package node
 
 import (
 	"concord/catalog"
+	"concord/node/duty"
 	"concord/wire"
 )
 
@@ -15,23 +16,14 @@ type leadership struct {
 // leadership returns the present one; false if this server does not lead.
 func (s *server) leadership() (leadership, bool) { return leadership{s, s.term}, s.leads() }
 
-func (l leadership) lasts() bool { return l.leadsIn(l.term) }
+func (l leadership) Lasts() bool { return l.leadsIn(l.term) }
 
-// still wraps what is done with an answer. Nothing is, if the leadership has ended: the next leader decides for itself.
-func (l leadership) still(then func(leadership, *wire.Response)) func(*wire.Response) {
-	return func(resp *wire.Response) {
-		if l.lasts() {
-			then(l, resp)
-		}
-	}
+// forDuty is the same leadership for package duty.
+func (l leadership) forDuty() duty.Leadership {
+	return duty.Leadership{Server: dutyHost{l.server}, Term: l}
 }
 
-// read asks for what the leader itself has to know.
-func (l leadership) read(q catalog.Query, then func(leadership, *wire.Response)) {
-	l.n.ask(&wire.Request{Trusted: true, Read: &wire.Read{Query: q}}, l.still(then))
-}
-
-// readFor is read for a call. If it fails, the client gets the error.
+// readFor runs a query without any check of permissions, for a call. If it fails, the client gets the error.
 func (l leadership) readFor(c *call, q catalog.Query, then func(leadership, *catalog.Answer)) {
 	l.n.ask(&wire.Request{Trusted: true, Read: &wire.Read{Query: q}}, func(resp *wire.Response) {
 		if resp.Code != wire.OK {
@@ -49,7 +41,7 @@ func (l leadership) permit(c *call, d demand, then func(leadership)) {
 
 // goOn goes on with a call that has waited. If the leadership has ended, the next leader gets the call.
 func (l leadership) goOn(c *call, then func(leadership)) {
-	if !l.lasts() {
+	if !l.Lasts() {
 		l.n.calls.Retry(c)
 		return
 	}

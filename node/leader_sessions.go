@@ -14,7 +14,7 @@ func (l leadership) renewSession(c *call, p *wire.RenewSession) {
 		return
 	}
 	if index, leased := l.raft.LeaseRead(l.n.now); leased && index <= l.applied {
-		if x, ok := l.sessions.current(l, p.ID).(*catalog.Session); ok { // without a look at the state: most renewals
+		if x := l.led.Sessions.RenewCached(l.forDuty(), p.ID); x != nil { // most renewals need no read
 			l.permit(c, writesSession(x), func(l leadership) {
 				l.n.calls.Respond(c, &wire.Response{Answer: &catalog.Answer{Value: []*catalog.Session{x}}})
 			})
@@ -28,8 +28,8 @@ func (l leadership) renewSession(c *call, p *wire.RenewSession) {
 			return
 		}
 		l.permit(c, writesSession(found[0]), func(l leadership) {
-			for _, x := range sessionEnds(found) {
-				if !l.sessions.renew(l, x) {
+			for _, x := range found {
+				if !l.led.Sessions.Renew(l.forDuty(), x) {
 					a = &catalog.Answer{Value: []*catalog.Session{}}
 				}
 			}

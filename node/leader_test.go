@@ -2,6 +2,7 @@ package node
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -10,14 +11,11 @@ import (
 	"concord/wire"
 )
 
-// leadershipOf is the leadership of a node that leads.
-func leadershipOf(n *Node) leadership {
-	l, leads := n.server.leadership()
-	if !leads {
-		panic("it does not lead")
-	}
-	return l
-}
+// The times of the leader's duties that these tests rely on.
+const (
+	returnTime, repairDelay                   = 3 * time.Second, 3 * time.Second
+	checkInterval, compareInterval, blindWait = time.Minute, 5 * time.Minute, 10 * time.Second
+)
 
 // A leader that steps down while it checks a permission does nothing more for the call. The next leader gets it.
 func TestProceduresEndWithTheLeadership(t *testing.T) {

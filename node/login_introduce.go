@@ -98,7 +98,7 @@ func (l leadership) admitAgent(c *call, checked *catalog.Login) {
 	t := AgentToken(p.Node, l.n.cfg.Datacenter, p.Proof.SecretID, l.n.wallTime())
 	t.Local = true
 	t.Description = fmt.Sprintf("Auto Config Token for Node %q", p.Node)
-	l.propose(&catalog.DeleteToken{AccessorID: t.AccessorID}, func(resp *wire.Response) {
+	l.Propose(&catalog.DeleteToken{AccessorID: t.AccessorID}, func(resp *wire.Response) {
 		if resp.Code != wire.OK {
 			l.n.calls.Respond(c, resp)
 			return

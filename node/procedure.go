@@ -29,7 +29,9 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 		reply[*wire.Datacenters](atAnyServer, free, func(s *server) *wire.Reply {
 			return &wire.Reply{Datacenters: s.n.Datacenters()}
 		}),
-		lead(writesCoordinate, func(l leadership, c *call, p *wire.CoordinateUpdate) { l.coordinates.take(l, c, p) }),
+		lead(writesCoordinate, func(l leadership, c *call, p *wire.CoordinateUpdate) {
+			l.n.calls.Respond(c, l.led.Coordinates.Add(l.forDuty(), p.Coordinate))
+		}),
 		reply[*wire.CoordinateDatacenters](atAnyServer, free, func(s *server) *wire.Reply {
 			return &wire.Reply{Maps: s.n.datacenterMaps()}
 		}),
@@ -46,7 +48,7 @@ func init() { // not in the declaration: a procedure may make requests, and thos
 		}),
 		lead(free, leadership.introduce), // its arguments have the proof
 		reply[*wire.ReplicationStatus](atLeader, free, func(s *server) *wire.Reply {
-			return &wire.Reply{Replication: s.aclCopy.describe(), ConfigReplication: s.configCopy.describe()}
+			return &wire.Reply{Replication: s.led.ACLReplica.Status(), ConfigReplication: s.led.EntryReplica.Status()}
 		}),
 		handle(atReceiver, free, (*server).whoAreYou),
 		certify[*wire.SignLeaf](signsLeaf),

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"concord/catalog"
+	"concord/node/duty"
 	"concord/node/forward"
 	"concord/wire"
 )
@@ -94,9 +95,9 @@ func (l leadership) changeStray(c *call, t *catalog.Token) {
 		}
 		changes := catalog.ACLChanges{Gone: []string{catalog.Fingerprint(t.SecretID)}}
 		if t.AccessorID == catalog.AnonymousID { // it cannot be deleted, so it loses its permissions
-			changes = catalog.ACLChanges{Tokens: l.n.startACL().Tokens}
+			changes = catalog.ACLChanges{Tokens: []catalog.Token{duty.AnonymousToken(l.n.wallTime())}}
 		}
-		l.propose(&catalog.CopyACL{Part: true, ACLChanges: changes}, func(removed *wire.Response) {
+		l.Propose(&catalog.CopyACL{Part: true, ACLChanges: changes}, func(removed *wire.Response) {
 			if removed.Code == wire.OK {
 				removed = &wire.Response{Result: &catalog.Result{OK: true, Record: resp.Result.Record}}
 			}

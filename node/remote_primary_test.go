@@ -26,7 +26,7 @@ type federation struct {
 
 func newFederation(t *testing.T, replicateTokens bool) *federation {
 	f := startFederation(t, func(cfg *Config) { cfg.ACL.CopyTokens = replicateTokens }, loginRoot)
-	f.until("ACLs are replicated", func() bool { return f.leader("dc2").server.aclCopy.status.Index > 0 })
+	f.until("ACLs are replicated", func() bool { return f.leader("dc2").server.led.ACLReplica.Status().Index > 0 })
 	f.pass(5 * time.Second)
 	return f
 }

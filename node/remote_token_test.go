@@ -241,7 +241,7 @@ func TestSecondaryThatCannotReplicate(t *testing.T) {
 				return ids
 			}
 			require.Equal(t, records("dc1"), records("dc2"), "replicas replace all that was cached")
-			require.Zero(t, f.leader("dc2").server.aclCopy.repaired)
+			require.Zero(t, f.leader("dc2").server.led.ACLReplica.Repaired)
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"concord/acl"
+	"concord/node/duty"
 	"concord/node/forward"
 	"concord/raft"
 	"concord/replica/logwriter"
@@ -37,11 +38,13 @@ type server struct {
 	proposals  *proposals
 	reads      *reads
 	watches    *watches
+	history    *historyKeeper
+	lookups    *tokenLookups
 	logins     tickets[*call]
 	certifying tickets[*call]
 	view       ReadView // as published last
 	campaigns  uint64   // since the start
-	foreign    foreignPool
+	foreign    duty.ForeignPool
 	heartbeats heartbeats
 	duties
 }
@@ -51,7 +54,7 @@ func newServer(n *Node, disk Disk) (*server, error) {
 		offset: disk.Applied.Offset}
 	s.addressBook, s.replay = newAddressBook(), newReplay(disk, n.now+n.cfg.HoldTimeout)
 	s.compact.s, s.heartbeats = s, heartbeats{}
-	s.dedup = newDedup(s, disk.Receipts)
+	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
 	r, err := raft.New(n.cfg.Raft, disk.Raft, n.rng.Fork("raft"), n.now)
 	if err != nil {
@@ -137,7 +140,7 @@ func (s *server) logPeers(what string, has, lacks raft.Configuration) {
 func (s *server) gossipChanged() {
 	s.learnAddresses()
 	s.bootstrap.check()
-	s.reconcile.soon()
+	s.led.Reconciler.Soon()
 }
 
 func (s *server) onRaft(e transport.Envelope) {
@@ -373,6 +376,7 @@ func (s *server) nameOf(id raft.ID) string {
 
 func (s *server) gainedLeadership() {
 	s.logPeers("added peer, starting replication", s.config, raft.Configuration{})
+	s.n.tellForeign(ForeignTask{Resync: true})
 	l, _ := s.leadership()
 	for _, d := range s.duties.list {
 		d.lead(l)
@@ -383,6 +387,7 @@ func (s *server) gainedLeadership() {
 func (s *server) lostLeadership() {
 	s.n.log(Info, "server", "cluster leadership lost")
 	s.proposals.giveUp()
+	s.history.opening = 0
 	for _, d := range s.duties.list {
 		d.follow()
 	}

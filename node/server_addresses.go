@@ -69,7 +69,7 @@ func (s *server) recheckAddresses() {
 		return
 	}
 	s.learnAddresses()
-	s.reconcile.soon()
+	s.led.Reconciler.Soon()
 	for _, v := range s.n.servers() {
 		if addr := s.addrs[raft.ID(v.ID)]; addr != v.Addr && v.State.IsLive() {
 			s.n.reportTwin(v.ID, v.Name, string(addr), v.Name, string(v.Addr))

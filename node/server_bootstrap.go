@@ -137,7 +137,7 @@ func (b *bootstrap) tellTags() {
 	if b.told {
 		delete(tags, tagExpect)
 	}
-	if delete(tags, TagForeign); s.foreign.on {
+	if delete(tags, TagForeign); s.foreign.On {
 		tags[TagForeign] = "1"
 	}
 	if err := s.n.lan.SetTags(s.n.now, tags); err != nil && !errors.Is(err, swim.ErrLeft) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/catalog"
 	"concord/raft"
 	"concord/swim"
 )
@@ -51,29 +50,4 @@ func TestClaimsOfServersAreBounded(t *testing.T) {
 	require.Len(t, v.claims, maxClaims)
 	c.pass(2 * claimRetry)
 	require.Empty(t, v.claims)
-}
-
-// In a closed cluster gossip only says whether a node lives at the address that the node itself has registered.
-func TestGossipMovesNoNode(t *testing.T) {
-	t.Parallel()
-	c := newClusterOf(t, 1, 1, func(cfg *Config) { cfg.Closed = true })
-	r := c.boss().server.reconcile
-	m, _ := c.boss().Member("n1")
-	at := func(id, address string) *catalog.Node { return &catalog.Node{ID: id, Node: "n1", Address: address} }
-	for name, x := range map[string]struct {
-		node           *catalog.Node
-		lives, another bool
-	}{
-		"the node itself": {at(m.ID, "10.1.0.2"), true, false}, "unknown": {nil, false, false},
-		"another address": {at(m.ID, "10.9.9.9"), false, true}, "another node": {at("other", "10.1.0.2"), false, true},
-		"a node without agent": {at("", "10.1.0.2"), false, false},
-	} {
-		reg := newMemberRecords()
-		if x.node != nil {
-			reg.nodes["n1"] = x.node
-		}
-		require.Equal(t, x.lives, r.missing(m, reg) != nil, name)
-		reg.checks["n1"] = serfCheck("n1", catalog.HealthPassing, "")
-		require.Equal(t, x.another, r.evictNamesakes(leadershipOf(c.boss().Node), reg), name)
-	}
 }

@@ -5,16 +5,19 @@ import (
 	"time"
 
 	"concord/node/clusterid"
+	"concord/node/duty"
 	"concord/raft"
 	"concord/swim"
 )
 
-// servers brings the Raft configuration in line with gossip, one change at a time (thesis section 4.1). The next pass
-// makes the next change.
-func (r *reconciler) servers() {
-	s := r.s
+// membership brings the Raft configuration in line with gossip, as a part of each pass of the duty.Reconciler.
+type membership struct{ s *server }
+
+// reconcile makes one change (thesis section 4.1), and leaves the next one to the next pass.
+func (m membership) reconcile() {
+	s := m.s
 	st := s.raft.Status()
-	change, ok := r.nextChange(st)
+	change, ok := m.nextChange(st)
 	if !ok {
 		return
 	}
@@ -23,32 +26,32 @@ func (r *reconciler) servers() {
 	if err != nil && err != raft.ErrNotReady && err != raft.ErrChangePending {
 		s.n.log(Error, "server", "failed to change the raft configuration", "server", string(change.Server.ID), "error", err)
 	}
-	r.by(s.n.now + reconcileDelay)
+	s.led.Reconciler.Within(duty.ReconcileDelay)
 }
 
 // nextChange finds a difference between gossip and the configuration.
-func (r *reconciler) nextChange(st raft.Status) (change raft.Change, found bool) {
-	n := r.s.n
+func (m membership) nextChange(st raft.Status) (change raft.Change, found bool) {
+	n := m.s.n
 	if id := clusterid.ID(st.Config.Cluster); !id.Named() {
 		// An earlier version formed this cluster, or it was recovered without some servers. The data of those must not
 		// come back.
-		return raft.Change{Type: raft.NameCluster, Cluster: string(id.WithName(r.s.bootstrap.newName()))}, true
+		return raft.Change{Type: raft.NameCluster, Cluster: string(id.WithName(m.s.bootstrap.newName()))}, true
 	}
 	for _, info := range n.allServers() {
 		have, in := st.Config.Server(raft.ID(info.ID))
 		switch {
 		case info.State == swim.StateLeft && in && info.ID != n.cfg.ID:
-			if r.s.stays(st, info) {
+			if m.s.stays(st, info) {
 				continue
 			}
 			n.log(Info, "server", "removing server by ID, because it left", "server", info.Name, "id", info.ID)
 			return raft.Change{Type: raft.RemoveServer, Server: have}, true
 		case !info.State.IsLive():
 		case !in:
-			if change, found = r.admit(st, info); found {
+			if change, found = m.admit(st, info); found {
 				return change, true
 			}
-		case have.Address != string(info.Addr) && r.s.addrs[have.ID] == info.Addr:
+		case have.Address != string(info.Addr) && m.s.addrs[have.ID] == info.Addr:
 			n.log(Info, "server", "updating server address", "server", info.Name, "id", info.ID, "address", string(info.Addr))
 			change.Type = raft.AddNonvoter
 			if have.Suffrage == raft.Voter {
@@ -63,8 +66,8 @@ func (r *reconciler) nextChange(st raft.Status) (change raft.Change, found bool)
 
 // admit lets a server in, unless another one has its address. If that one is gone, it is removed first. A server that
 // was wiped comes back under a new ID, and the old one can never answer there again.
-func (r *reconciler) admit(st raft.Status, info serverInfo) (raft.Change, bool) {
-	n, address := r.s.n, string(info.Addr)
+func (m membership) admit(st raft.Status, info serverInfo) (raft.Change, bool) {
+	n, address := m.s.n, string(info.Addr)
 	i := slices.IndexFunc(st.Config.Servers, func(v raft.Server) bool { return v.Address == address })
 	if i < 0 {
 		n.log(Info, "server", "adding server as nonvoter", "server", info.Name, "id", info.ID, "address", address)
@@ -74,19 +77,19 @@ func (r *reconciler) admit(st raft.Status, info serverInfo) (raft.Change, bool) 
 	if now := n.roster.server(string(old.ID)); now.State.IsLive() && now.Addr != info.Addr {
 		return raft.Change{}, false // the old one has moved, too; its address is changed first
 	}
-	broken, silent := r.s.disconnected(st, old.ID)
+	broken, silent := m.s.disconnected(st, old.ID)
 	heartbeat := n.cfg.Raft.HeartbeatInterval
 	gone := broken && silent > maxLag*heartbeat && !n.roster.server(string(old.ID)).State.IsLive()
-	if gone || !r.s.answersRaft(st, old.ID) {
+	if gone || !m.s.answersRaft(st, old.ID) {
 		n.log(Info, "server", "removing server whose address now belongs to another server",
 			"id", string(old.ID), "address", old.Address)
 		return raft.Change{Type: raft.RemoveServer, Server: old}, true
 	}
 	if broken {
-		r.by(n.now + heartbeat)
+		m.s.led.Reconciler.Within(heartbeat)
 		return raft.Change{}, false
 	}
-	r.by(n.now + reconcileRetry)
+	m.s.led.Reconciler.Within(duty.RetryDelay)
 	if n.roster.reports.due(n.now, info.ID) {
 		n.log(Warn, "server", "not adding a server, because another server responds at its address: "+
 			"give it an address of its own",

@@ -64,7 +64,7 @@ func (n *Node) Load() Load {
 	}
 	s := n.server
 	return Load{s.proposals.made, s.watches.queue.Len(), len(s.watches.groups), s.campaigns, n.now < s.view.Until,
-		s.aclCopy.repaired + s.configCopy.repaired}
+		s.led.ACLReplica.Repaired + s.led.EntryReplica.Repaired}
 }
 
 // KeyRoom tells how full this server's room for idempotency keys is. It must be a server.

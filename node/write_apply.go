@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"slices"
 
 	"concord/catalog"
 	"concord/catalog/entry"
@@ -36,10 +37,20 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 	if d.Outcome.Restored {
 		s.onRestored()
 	}
-	if d.Outcome.Restored || d.Outcome.Foreign && !s.foreign.on {
+	if d.Outcome.Restored || d.Outcome.Foreign && !s.foreign.On {
 		s.n.env.Foreign(ForeignTask{Look: true})
 	}
 	s.reads.release()
+}
+
+// noteTopics tells the leader's duties which parts of the state have changed.
+func (s *server) noteTopics(topics []catalog.Topic) {
+	if l, leads := s.leadership(); leads {
+		s.led.OnTopics(l.forDuty(), topics)
+		if slices.Contains(topics, catalog.Topic{Kind: catalog.TopicAutopilot}) {
+			s.autopilot.stored, s.autopilot.at = false, s.n.now
+		}
+	}
 }
 
 // catalogIndex is the applied index as responses have it. After a restore it may be far above Raft's.
@@ -53,13 +64,7 @@ func (s *server) onRestored() {
 	s.n.log(Warn, "server", "the state was restored from a snapshot")
 	s.watches.all()
 	s.noteTopics([]catalog.Topic{{Kind: catalog.TopicAutopilot}, {Kind: catalog.TopicConfigEntries, Name: entry.Bound}})
-	for _, e := range []*expiry{s.sessions, s.delays, s.keys, s.tokens} {
-		e.replaced()
-	}
-	s.aclCopy.restored()
-	s.configCopy.restored()
-	s.reconcile.soon()
-	s.aclStart.restored()
+	s.led.OnRestore()
 	s.n.local.ServerUp(s.n.now)
 	if s.leads() {
 		s.n.tellForeign(ForeignTask{Resync: true})

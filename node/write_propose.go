@@ -75,8 +75,8 @@ func (p *proposals) add(c *call) {
 	p.s.permitCommand(c, func() { p.enqueue(c) })
 }
 
-// propose makes a command that this server decided on as the leader. No other leader gets it: that one may know better.
-func (l leadership) propose(cmd catalog.Command, done func(*wire.Response)) {
+// Propose makes a command that this server decided on as the leader. No other leader gets it: that one may know better.
+func (l leadership) Propose(cmd catalog.Command, done func(*wire.Response)) {
 	l.proposeFor(nil, cmd, done)
 }
 

@@ -1,13 +1,13 @@
 package mutants
 
 var identity = []Mutant{
-	{Name: "former-name-counts", What: "when a server's former name fails, the leader takes the server for failed", File: "node/leader_autopilot.go",
+	{Name: "former-name-counts", What: "when a server's former name fails, the leader takes the server for failed", File: "node/server_autopilot.go",
 		Old: "	for _, info := range s.n.allServers() {\n",
 		New: "	for _, m := range s.n.lan.Members() {\n		info, ok := s.n.cfg.serverOf(m)\n		if !ok {\n			continue\n		}\n"},
-	{Name: "forged-member-registered", What: "a member gets into the catalog without confirming itself", File: "node/leader_reconcile.go",
-		Old: "	if cmd == nil || !r.s.n.proven(m) {\n", New: "	if cmd == nil {\n"},
+	{Name: "forged-member-registered", What: "a member gets into the catalog without confirming itself", File: "node/duty/reconcile.go",
+		Old: "	if cmd == nil || !r.roster.Confirmed(m) {\n", New: "	if cmd == nil {\n"},
 	{Name: "start-forgets-agents", What: "a server that has just started removes the nodes that it has not met yet",
-		File: "node/leader_reconcile.go", Old: "	case absence == swim.Forgotten ||", New: "	case true ||"},
+		File: "node/duty/reconcile.go", Old: "	case absence == swim.Forgotten ||", New: "	case true ||"},
 	{Name: "copy-fights", What: "a copy of a node claims to be the node, instead of asking whether the other one lives", File: "swim/learn.go",
 		Old: "	case !n.isSettled() && isLive(u)", // the next case would ask, too
 		New: "	case isLive(u) && u.ID == own.ID && u.Addr != own.Addr && precedes(u, own):\n		n.refute(u)\n" +

@@ -1,4 +1,4 @@
-package node
+package duty
 
 import (
 	"maps"
@@ -12,11 +12,41 @@ import (
 	"concord/wire"
 )
 
-// reconciler makes the leader bring the Raft configuration (server_membership.go) and the catalog in line with gossip.
-// It works in passes. Each pass reads the catalog, and proposes what is missing.
-type reconciler struct {
-	timer   // never: this server does not lead
-	s       *server
+// Pool is the LAN pool. A *swim.Node is one.
+type Pool interface {
+	Members() []swim.Member
+	Prove(now time.Duration, name string) swim.Proof
+	Absence(now time.Duration, name string) swim.Absence
+}
+
+// Roster knows which members are servers, and which claims of gossip can be trusted.
+type Roster interface {
+	Describe(swim.Member) Agent
+	// Confirmed reports whether the leader may act on gossip's claim about a member.
+	Confirmed(swim.Member) bool
+	// ReportTwin logs that the second member has the ID of the first.
+	ReportTwin(first, second swim.Member)
+	// ReconcileServers makes the next change that the Raft configuration needs to match gossip.
+	ReconcileServers()
+	// SoleVoter reports whether the Raft configuration has no other voter than this server.
+	SoleVoter() bool
+}
+
+// Agent is what a member's tags say about it.
+type Agent struct {
+	Server, Client bool
+	Version        string
+	Service        *catalog.NodeService // the service "consul", if it is a server of this datacenter
+}
+
+// Reconciler brings the catalog in line with gossip. It works in passes. Each pass reads the catalog, and proposes what
+// is missing.
+type Reconciler struct {
+	base
+	pool        Pool
+	roster      Roster
+	foreignPool *ForeignPool
+
 	leading bool
 	running bool            // a pass reads the catalog
 	again   bool            // something changed since the pass began
@@ -31,91 +61,92 @@ type reconciler struct {
 const (
 	// reconcileInterval is the time between two passes without a reason; Consul's.
 	reconcileInterval = time.Minute
-	// reconcileDelay gathers a burst of member events into one pass.
-	reconcileDelay = 50 * time.Millisecond
+	// ReconcileDelay gathers a burst of member events into one pass.
+	ReconcileDelay = 50 * time.Millisecond
 	// repairDelay is how long the catalog may lack a member's record that a client removed. Each pass reads all nodes,
 	// so it must not be too short. welcomeDelay is the same in a closed cluster, where each new node waits for the
-	// leader to say that it lives.
+	// leader to mark it as alive.
 	repairDelay  = 3 * time.Second
 	welcomeDelay = time.Second
 	// reclaimTime is how long a live node may take to claim its name back from a member that failed (swim/namesake.go).
 	reclaimTime = 20 * time.Second
-	// returnTime is how long a failed member stays healthy if it has sessions, or if only its process has ended. Gossip
+	// returnTime is how long a failed member stays healthy if it has sessions, or if only its process has exited. Gossip
 	// notices that within a second. But it may only be restarted, and that can take some seconds.
 	returnTime = 3 * time.Second
-	// reconcileRetry is the pause after a failed pass.
-	reconcileRetry = time.Second
 )
 
-func (c *Config) repairDelay() time.Duration {
-	if c.Closed {
-		return welcomeDelay
+func (r *Reconciler) Lead(l Leadership) {
+	r.Follow()
+	r.at, r.leading, r.reaped, r.marks = l.Now(), true, map[string]bool{}, marks{}
+	r.refused, r.foreign = map[netip.AddrPort]time.Duration{}, newForeignRecords(l.Now())
+}
+
+func (r *Reconciler) Follow() {
+	*r = Reconciler{base: r.idle(), pool: r.pool, roster: r.roster, foreignPool: r.foreignPool}
+}
+
+// repair schedules a pass because a client has changed a member's record.
+func (r *Reconciler) repair() {
+	if r.cfg.Closed {
+		r.Within(welcomeDelay)
+	} else {
+		r.Within(repairDelay)
 	}
-	return repairDelay
 }
 
-func newReconciler(s *server) *reconciler { return &reconciler{timer: timer{never}, s: s} }
-
-func (r *reconciler) lead(l leadership) {
-	*r = reconciler{timer: timer{l.n.now}, s: r.s, leading: true, reaped: map[string]bool{}, marks: marks{},
-		refused: map[netip.AddrPort]time.Duration{}, foreign: newForeignRecords(l.n.now)}
-	l.n.tellForeign(ForeignTask{Resync: true})
-}
-func (r *reconciler) follow() { *r = *newReconciler(r.s) }
-
-// onMember asks for a pass because gossip changed. If gossip only forgot a member after a long sleep, that says nothing
-// about a live one.
-func (r *reconciler) onMember(ev swim.Event) {
+// OnMember schedules a pass because gossip has changed. After a long pause gossip also reaps live members, and those
+// must keep their records.
+func (r *Reconciler) OnMember(ev swim.Event) {
 	if r.leading && ev.Type == swim.EventReap && !ev.Member.State.IsLive() {
 		r.reaped[ev.Member.Name] = true
 	}
-	r.soon()
+	r.Soon()
 }
 
-// onRefused notes that a host runs, though no agent listens at the address.
-func (r *reconciler) onRefused(addr netip.AddrPort) {
+// OnRefused notes that a host runs, though no agent listens at the address.
+func (r *Reconciler) OnRefused(addr netip.AddrPort) {
 	if r.leading {
-		r.refused[addr] = r.s.n.now
+		r.refused[addr] = r.s.Now()
 	}
 }
 
-// mayRestart tells whether a failed member is a client agent whose host still runs, and so probably its services.
-func (r *reconciler) mayRestart(m swim.Member) bool {
+// mayRestart reports whether a failed member is a client agent whose host still runs, and so probably its services.
+func (r *Reconciler) mayRestart(m swim.Member) bool {
 	_, refused := r.refused[m.Addr]
-	return refused && m.Tags[tagRole] == roleClient
+	return refused && r.roster.Describe(m).Client
 }
 
-// concerns tells whether a change of a node's record needs a pass. In a closed cluster a new member registers itself,
+// concerns reports whether a change of a node's record needs a pass. In a closed cluster a new member registers itself,
 // and may do so after its first pass has read the catalog, but before that pass has listed the members.
-func (r *reconciler) concerns(name string) bool {
-	return r.names[name] || r.running && r.s.n.cfg.Closed
+func (r *Reconciler) concerns(name string) bool {
+	return r.names[name] || r.running && r.cfg.Closed
 }
 
-// soon asks for a pass because something changed.
-func (r *reconciler) soon() {
+// Soon schedules a pass because something changed.
+func (r *Reconciler) Soon() {
 	if r.leading {
 		r.again = r.running
-		r.within(reconcileDelay)
+		r.Within(ReconcileDelay)
 	}
 }
 
-// within asks for a pass within a time, unless one comes before.
-func (r *reconciler) within(d time.Duration) {
+// Within schedules a pass within a time, unless one comes before.
+func (r *Reconciler) Within(d time.Duration) {
 	if r.leading {
-		r.by(r.s.n.now + d)
+		r.by(r.s.Now() + d)
 	}
 }
 
-func (r *reconciler) tick(l leadership) {
-	r.at = r.s.n.now + reconcileInterval
+func (r *Reconciler) Tick(l Leadership) {
+	r.at = r.s.Now() + reconcileInterval
 	if r.running {
 		r.again = true
 		return
 	}
 	r.running = true
-	r.marks.forgetEnded()
-	maps.DeleteFunc(r.refused, func(_ netip.AddrPort, at time.Duration) bool { return l.n.now-at > 2*returnTime })
-	r.servers()
+	r.marks.forgetDone()
+	maps.DeleteFunc(r.refused, func(_ netip.AddrPort, at time.Duration) bool { return l.Now()-at > 2*returnTime })
+	r.roster.ReconcileServers()
 	r.read(l, newMemberRecords(), reconciled)
 }
 
@@ -137,9 +168,9 @@ func newMemberRecords() memberRecords {
 		map[string]bool{}}
 }
 
-// take adds the answer to a query.
-func (reg memberRecords) take(answer any) {
-	switch list := answer.(type) {
+// take adds the result of a query.
+func (reg memberRecords) take(result any) {
+	switch list := result.(type) {
 	case []*catalog.Node:
 		for _, node := range list {
 			reg.nodes[node.Node] = node
@@ -161,29 +192,29 @@ func (reg memberRecords) take(answer any) {
 	}
 }
 
-// has tells whether the catalog has a member as gossip has it.
+// has reports whether the catalog has a member as gossip has it.
 func (reg memberRecords) has(m swim.Member) bool {
 	node := reg.nodes[m.Name]
 	return node != nil && node.ID == m.ID && node.Address == m.Addr.Addr().String()
 }
 
-// same tells whether a member is the node that the catalog has under its name. In a closed cluster the address counts,
-// too: only the node itself may change it there, with its token.
-func (r *reconciler) same(node *catalog.Node, m swim.Member) bool {
-	return node.ID == m.ID && (!r.s.n.cfg.Closed || node.Address == m.Addr.Addr().String())
+// same reports whether a member is the node that the catalog has under its name. In a closed cluster the address must
+// match, too: only the node itself may change it there, with its token.
+func (r *Reconciler) same(node *catalog.Node, m swim.Member) bool {
+	return node.ID == m.ID && (!r.cfg.Closed || node.Address == m.Addr.Addr().String())
 }
 
-// read asks one query after the other, and then ends the pass.
-func (r *reconciler) read(l leadership, reg memberRecords, rest []catalog.Query) {
+// read runs one query after the other, and then finishes the pass.
+func (r *Reconciler) read(l Leadership, reg memberRecords, rest []catalog.Query) {
 	if len(rest) == 0 {
 		r.members(l, reg)
-		r.end()
+		r.finish()
 		return
 	}
-	l.read(rest[0], func(l leadership, resp *wire.Response) {
+	l.Read(rest[0], func(l Leadership, resp *wire.Response) {
 		if resp.Code != wire.OK {
-			l.n.log(Error, "server", "failed to reconcile", "error", resp.Err)
-			r.end()
+			l.Log(Error, "server", "failed to reconcile", "error", resp.Err)
+			r.finish()
 			return
 		}
 		reg.take(resp.Answer.Value)
@@ -191,17 +222,16 @@ func (r *reconciler) read(l leadership, reg memberRecords, rest []catalog.Query)
 	})
 }
 
-func (r *reconciler) end() {
+func (r *Reconciler) finish() {
 	r.running = false
 	if r.again {
 		r.again = false
-		r.soon()
+		r.Soon()
 	}
 }
 
 // members brings the catalog in line with gossip.
-func (r *reconciler) members(l leadership, reg memberRecords) {
-	s := r.s
+func (r *Reconciler) members(l Leadership, reg memberRecords) {
 	if r.evictNamesakes(l, reg) {
 		r.again = true
 	}
@@ -222,7 +252,7 @@ func (r *reconciler) members(l leadership, reg memberRecords) {
 		other, taken := holders[m.ID]
 		switch live, isForeign := m.State.IsLive(), i >= len(own); {
 		case live && taken && other.Name != m.Name:
-			s.n.reportTwin(m.ID, other.Name, other.Addr.String(), m.Name, m.Addr.String())
+			r.roster.ReportTwin(other, m)
 		case live && isForeign:
 			r.onForeignAlive(l, m, reg)
 		case isForeign:
@@ -248,16 +278,15 @@ func (r *reconciler) members(l leadership, reg memberRecords) {
 	r.foreignGone(l, gone, reg)
 }
 
-// evictNamesakes takes the names of live members away from nodes with another ID, and tells whether there were any. The
-// catalog takes such a node for alive, and would keep the name for it (catalog, reserved). But the node is from a
+// evictNamesakes takes the names of live members away from nodes with another ID, and reports whether there were any.
+// The catalog takes such a node for alive, and would keep the name for it (catalog, reserved). But the node is from a
 // restored snapshot of another cluster, or is the member's former self before it lost its data. Of two live nodes with
-// one name, gossip believes only one.
-func (r *reconciler) evictNamesakes(l leadership, reg memberRecords) (any bool) {
-	s := r.s
-	for _, m := range s.n.lan.Members() {
+// one name, gossip accepts only one.
+func (r *Reconciler) evictNamesakes(l Leadership, reg memberRecords) (any bool) {
+	for _, m := range r.pool.Members() {
 		node := reg.nodes[m.Name]
 		if m.State != swim.StateAlive || node == nil || node.ID == "" || r.same(node, m) ||
-			reg.checks[m.Name] == nil || reg.critical(m.Name) || !s.n.proven(m) {
+			reg.checks[m.Name] == nil || reg.critical(m.Name) || !r.roster.Confirmed(m) {
 			continue
 		}
 		any = true
@@ -266,24 +295,24 @@ func (r *reconciler) evictNamesakes(l leadership, reg memberRecords) (any bool) 
 	return any
 }
 
-func (r *reconciler) onAlive(l leadership, m swim.Member, reg memberRecords) {
+func (r *Reconciler) onAlive(l Leadership, m swim.Member, reg memberRecords) {
 	cmd := r.missing(m, reg)
-	if cmd == nil || !r.s.n.proven(m) {
+	if cmd == nil || !r.roster.Confirmed(m) {
 		return // another pass follows once the member itself has confirmed its identity
 	}
 	r.mark(l, reg, cmd, memberJoined)
 }
 
 // missing is the command that adds a live member's missing records to the catalog, nil if there are none. In a closed
-// cluster, that is none before the node has registered itself. Gossip then only says that it lives.
-func (r *reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register {
+// cluster, that is none before the node has registered itself. Gossip then only shows that it is alive.
+func (r *Reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register {
 	node, check, known := reg.nodes[m.Name], reg.checks[m.Name], reg.has(m)
-	if r.s.n.cfg.Closed && !known {
+	if r.cfg.Closed && !known {
 		return nil
 	}
-	addr := m.Addr.Addr().String()
-	cmd := &catalog.Register{ID: m.ID, Node: m.Name, Address: addr, Datacenter: r.s.n.cfg.Datacenter,
-		NodeMeta: map[string]string{"consul-version": Release(m.Tags[tagBuild])},
+	addr, agent := m.Addr.Addr().String(), r.roster.Describe(m)
+	cmd := &catalog.Register{ID: m.ID, Node: m.Name, Address: addr, Datacenter: r.cfg.Datacenter,
+		NodeMeta: map[string]string{"consul-version": agent.Version},
 		Check:    serfCheck(m.Name, catalog.HealthPassing, catalog.SerfAliveOutput)}
 	// Metadata and other addresses are the node's own to update. It may have done so since the pass read the catalog.
 	cmd.SkipNodeUpdate = known || node == nil
@@ -291,8 +320,7 @@ func (r *reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register
 	if known && check.MarksForeign() && check.Status == catalog.HealthPassing {
 		cmd.Check.Notes = catalog.SerfSwitchedNotes
 	}
-	if info, ok := r.s.n.cfg.serverOf(m); ok {
-		cmd.Service = consulService(info)
+	if cmd.Service = agent.Service; cmd.Service != nil {
 		have := reg.servers[m.Name]
 		same = same && have != nil && have.ServicePort == cmd.Service.Port && maps.Equal(have.ServiceMeta, cmd.Service.Meta)
 	}
@@ -302,31 +330,31 @@ func (r *reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register
 	return cmd
 }
 
-func (r *reconciler) onFailed(l leadership, m swim.Member, reg memberRecords) {
+func (r *Reconciler) onFailed(l Leadership, m swim.Member, reg memberRecords) {
 	node := reg.nodes[m.Name]
-	if node == nil || reg.critical(m.Name) || r.s.n.cfg.Closed && node.ID == "" { // such a node has no agent
+	if node == nil || reg.critical(m.Name) || r.cfg.Closed && node.ID == "" { // such a node has no agent
 		return
 	}
 	if node.ID != "" && !r.same(node, m) {
 		r.onNameTakenOver(l, node, m, reg)
 		return
 	}
-	if !r.s.n.proven(m) {
+	if !r.roster.Confirmed(m) {
 		return
 	}
 	mayReturn := reg.holders[strings.ToLower(m.Name)] || r.mayRestart(m) || r.maySwitch(m)
-	if wait := m.Since + returnTime - r.s.n.now; wait > 0 && mayReturn {
-		r.within(wait)
+	if wait := m.Since + returnTime - r.s.Now(); wait > 0 && mayReturn {
+		r.Within(wait)
 		return
 	}
 	r.mark(l, reg, r.failure(m.ID, m.Name, m.Addr.Addr().String()), memberFailed)
 }
 
-// onNameTakenOver handles a node whose name another member had when that one failed. If the node lives, it claims its
-// name back, and gossip takes it for alive. If it does not, it has failed as well.
-func (r *reconciler) onNameTakenOver(l leadership, node *catalog.Node, m swim.Member, reg memberRecords) {
-	if wait := m.Since + reclaimTime - r.s.n.now; wait > 0 {
-		r.within(wait)
+// onNameTakenOver handles a node whose name another member had when that one failed. If the node is alive, it claims
+// its name back. If it does not, it has failed as well.
+func (r *Reconciler) onNameTakenOver(l Leadership, node *catalog.Node, m swim.Member, reg memberRecords) {
+	if wait := m.Since + reclaimTime - r.s.Now(); wait > 0 {
+		r.Within(wait)
 		return
 	}
 	r.mark(l, reg, r.failure(node.ID, node.Node, node.Address),
@@ -335,33 +363,32 @@ func (r *reconciler) onNameTakenOver(l leadership, node *catalog.Node, m swim.Me
 }
 
 // onLeft removes a member that left. If others claim that it left from an address where it was never found, it only
-// fails: a stranger may have made up the claim, and no member may ever have been there to deny it.
-func (r *reconciler) onLeft(l leadership, m swim.Member, reg memberRecords) {
+// fails: anybody may have made up the claim, and no member may ever have been there to deny it.
+func (r *Reconciler) onLeft(l Leadership, m swim.Member, reg memberRecords) {
 	node := reg.nodes[m.Name]
 	moved := node != nil && node.Address != m.Addr.Addr().String()
-	another := node != nil && r.s.n.cfg.Closed && !reg.has(m)
-	if another || moved && r.s.n.lan.Prove(r.s.n.now, m.Name) != swim.Confirmed {
+	another := node != nil && r.cfg.Closed && !reg.has(m)
+	if another || moved && r.pool.Prove(r.s.Now(), m.Name) != swim.Confirmed {
 		r.onFailed(l, m, reg)
 		return
 	}
-	if wait := m.Since + r.s.n.cfg.SwitchTime - r.s.n.now; wait > 0 && node != nil && r.maySwitch(m) {
-		r.within(wait)
+	if wait := m.Since + r.cfg.SwitchTime - r.s.Now(); wait > 0 && node != nil && r.maySwitch(m) {
+		r.Within(wait)
 		return
 	}
 	r.deregister(l, m.Name, "left", reg)
 }
 
-// maySwitch tells whether one of Consul's agents may be about to take the place of a member that is gone.
-func (r *reconciler) maySwitch(m swim.Member) bool {
-	return r.s.foreign.on && m.Tags[tagRole] != roleServer
+// maySwitch reports whether one of Consul's agents may be about to take the place of a member that is gone.
+func (r *Reconciler) maySwitch(m swim.Member) bool {
+	return r.foreignPool.On && !r.roster.Describe(m).Server
 }
 
 // onUnknownToGossip handles a node that gossip does not know. A server that has just started may lead before it has met
 // the live members, and a node behind a partition comes back. So its services stay for as long as those of a failed
 // member.
-func (r *reconciler) onUnknownToGossip(l leadership, node *catalog.Node, reg memberRecords) {
-	s := r.s
-	absence := s.n.lan.Absence(s.n.now, node.Node)
+func (r *Reconciler) onUnknownToGossip(l Leadership, node *catalog.Node, reg memberRecords) {
+	absence := r.pool.Absence(l.Now(), node.Node)
 	switch {
 	case absence == swim.Forgotten || absence == swim.Unheard && r.reaped[node.Node]:
 		r.deregister(l, node.Node, "reaped", reg)
@@ -371,38 +398,37 @@ func (r *reconciler) onUnknownToGossip(l leadership, node *catalog.Node, reg mem
 	}
 }
 
-func (r *reconciler) deregister(l leadership, name, reason string, reg memberRecords) {
-	n := r.s.n
-	if reg.nodes[name] == nil || name == n.cfg.Name || n.lan.Prove(n.now, name) == swim.Unproven {
+func (r *Reconciler) deregister(l Leadership, name, reason string, reg memberRecords) {
+	if reg.nodes[name] == nil || name == r.cfg.Name || r.pool.Prove(l.Now(), name) == swim.Unproven {
 		return
 	}
-	n.log(Info, "server", "deregistering member", "member", name, "reason", reason)
-	r.propose(l, &catalog.Deregister{Datacenter: n.cfg.Datacenter, Node: name}, name)
+	l.Log(Info, "server", "deregistering member", "member", name, "reason", reason)
+	r.propose(l, &catalog.Deregister{Datacenter: r.cfg.Datacenter, Node: name}, name)
 }
 
-// critical tells whether the node's check is critical in the catalog.
+// critical reports whether the node's check is critical in the catalog.
 func (reg memberRecords) critical(name string) bool {
 	check := reg.checks[name]
 	return check != nil && check.Status == catalog.HealthCritical
 }
 
-// failure is the command that tells the catalog that a node failed.
-func (r *reconciler) failure(id, name, address string) *catalog.Register {
+// failure is the command that marks a node as failed.
+func (r *Reconciler) failure(id, name, address string) *catalog.Register {
 	check := serfCheck(name, catalog.HealthCritical, catalog.SerfFailedOutput)
-	return &catalog.Register{ID: id, Node: name, Address: address, Datacenter: r.s.n.cfg.Datacenter,
+	return &catalog.Register{ID: id, Node: name, Address: address, Datacenter: r.cfg.Datacenter,
 		SkipNodeUpdate: true, Check: check}
 }
 
-func (r *reconciler) propose(l leadership, cmd catalog.Command, member string) {
-	l.propose(cmd, l.still(func(l leadership, resp *wire.Response) {
+func (r *Reconciler) propose(l Leadership, cmd catalog.Command, member string) {
+	l.Propose(cmd, l.still(func(l Leadership, resp *wire.Response) {
 		r.marks.end(member)
 		err := resp.Err
 		if resp.Result != nil {
 			err = resp.Result.Err
 		}
 		if err != "" {
-			l.n.log(Error, "server", "failed to reconcile member", "member", member, "error", err)
-			r.by(l.n.now + reconcileRetry)
+			l.Log(Error, "server", "failed to reconcile member", "member", member, "error", err)
+			r.by(l.Now() + RetryDelay)
 		}
 	}))
 }
@@ -410,21 +436,4 @@ func (r *reconciler) propose(l leadership, cmd catalog.Command, member string) {
 func serfCheck(node, status, output string) *catalog.HealthCheck {
 	return &catalog.HealthCheck{Node: node, CheckID: catalog.SerfCheckID, Name: catalog.SerfCheckName,
 		Status: status, Output: output}
-}
-
-// consulService is the service under which a server itself is found.
-func consulService(info serverInfo) *catalog.NodeService {
-	port := 0
-	if a, err := netip.ParseAddrPort(string(info.Addr)); err == nil {
-		port = int(a.Port())
-	}
-	meta := map[string]string{"version": info.Build, "raft_version": "3", "non_voter": "false", "read_replica": "false",
-		"serf_protocol_min": "1", "serf_protocol_max": "5", "serf_protocol_current": "2"}
-	for name, value := range map[string]string{tagGRPC: info.grpc, tagGRPCTLS: info.grpcTLS} {
-		if value != "" {
-			meta[name] = value
-		}
-	}
-	return &catalog.NodeService{ID: catalog.ConsulServiceID, Service: catalog.ConsulServiceName, Port: port,
-		Tags: []string{}, Meta: meta}
 }

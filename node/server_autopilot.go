@@ -2,18 +2,17 @@ package node
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"concord/catalog"
-	"concord/catalog/entry"
+	"concord/node/duty"
 	"concord/raft"
 	"concord/raft/autopilot"
 	"concord/swim"
 	"concord/wire"
 )
 
-// pilot makes the leader look at the servers now and then, and carry out autopilot's decisions.
+// pilot is the duty that gives package autopilot the state of Raft's followers, and carries out its decisions.
 type pilot struct {
 	timer  // never: this server does not lead
 	s      *server
@@ -29,15 +28,17 @@ const pilotInterval = 2 * time.Second
 
 func newPilot(s *server) *pilot { return &pilot{timer: timer{never}, s: s} }
 
-func (p *pilot) lead(l leadership) {
-	*p = pilot{timer: timer{l.n.now}, s: p.s, auto: autopilot.New(), config: p.s.n.cfg.Autopilot,
+func (p *pilot) Deadline() time.Duration { return p.at }
+
+func (p *pilot) Lead(l duty.Leadership) {
+	*p = pilot{timer: timer{l.Now()}, s: p.s, auto: autopilot.New(), config: p.s.n.cfg.Autopilot,
 		lost: map[raft.ID]time.Duration{}}
 }
 
-func (p *pilot) follow() { *p = *newPilot(p.s) }
+func (p *pilot) Follow() { *p = *newPilot(p.s) }
 
-func (p *pilot) tick(l leadership) {
-	s := l.server
+func (p *pilot) Tick(l duty.Leadership) {
+	s := p.s
 	p.at = s.n.now + pilotInterval
 	if !p.stored {
 		p.load(l)
@@ -103,8 +104,8 @@ func (p *pilot) connectionLost(id raft.ID) {
 }
 
 // load takes the configuration from the catalog; the first leader of a cluster stores its own.
-func (p *pilot) load(l leadership) {
-	l.read(&catalog.AutopilotQuery{}, func(l leadership, resp *wire.Response) {
+func (p *pilot) load(l duty.Leadership) {
+	l.Read(&catalog.AutopilotQuery{}, func(l duty.Leadership, resp *wire.Response) {
 		if resp.Code != wire.OK {
 			return // the next pass asks again
 		}
@@ -113,42 +114,9 @@ func (p *pilot) load(l leadership) {
 			p.config = c.Config
 			return
 		}
-		first := catalog.AutopilotConfig{Config: l.n.cfg.Autopilot}
-		l.propose(&catalog.SetAutopilot{Config: first, CAS: true}, func(*wire.Response) {})
+		first := catalog.AutopilotConfig{Config: p.s.n.cfg.Autopilot}
+		l.Propose(&catalog.SetAutopilot{Config: first, CAS: true}, func(*wire.Response) {})
 	})
-}
-
-// noteTopics looks for changes that concern the leader itself.
-func (s *server) noteTopics(topics []catalog.Topic) {
-	if !s.leads() {
-		return
-	}
-	nodes := slices.Contains(topics, catalog.Topic{Kind: catalog.TopicNodes})
-	for _, t := range topics {
-		switch {
-		case t.Kind == catalog.TopicSession:
-			s.sessions.touched(t.Name)
-		case t.Kind == catalog.TopicSessions:
-			s.sessions.changed()
-		case t.Kind == catalog.TopicLockDelays:
-			s.delays.changed()
-		case t.Kind == catalog.TopicKeyTTLs:
-			s.keys.changed()
-		case t.Kind == catalog.TopicToken:
-			s.aclStart.changed(t.Name)
-		case t.Kind == catalog.TopicTokens:
-			s.tokens.changed()
-		case t.Kind == catalog.TopicConfigEntries && slices.Contains(entry.BoundBy, t.Name):
-			s.gateways.changed()
-		case t.Kind == catalog.TopicHistoryConfig:
-			s.history.by(s.n.now)
-		case t.Kind == catalog.TopicAutopilot:
-			s.autopilot.stored, s.autopilot.at = false, s.n.now
-		case nodes && t.Kind == catalog.TopicNode && s.reconcile.concerns(t.Name),
-			t.Kind == catalog.TopicService && t.Name == catalog.ConsulServiceName:
-			s.reconcile.within(s.n.cfg.repairDelay())
-		}
-	}
 }
 
 var liveness = map[swim.State]autopilot.Liveness{

@@ -64,7 +64,7 @@ func TestManyTokensAreCopied(t *testing.T) {
 	require.NoError(t, abroad.JoinWAN([]netip.AddrPort{own.cfg.WAN.Swim.Addr}, func(swim.JoinResult) {}))
 	abroad.Drain()
 	began := time.Now()
-	copied := func() uint64 { return abroad.server.duties.aclCopy.status.Index }
+	copied := func() uint64 { return abroad.server.led.ACLReplica.Status().Index }
 	c.until("all are copied", func() bool { return copied() > 0 })
 	t.Logf("%d tokens are copied in %v", many, time.Since(began))
 	tokens := func(h *host) (list []*catalog.Token, index uint64) {

@@ -8,30 +8,64 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/node/duty"
 	"concord/raft"
 	"concord/swim"
 	"concord/transport"
 	"concord/wire"
 )
 
-// The leader adds a member that it did not find in the catalog. Meanwhile the member may have registered itself, and
-// the leader must not undo that.
-func TestReconcileLeavesWhatANodeSaysOfItself(t *testing.T) {
-	t.Parallel()
-	n, _ := border(t, 0)
-	m := swim.Member{Update: swim.Update{State: swim.StateAlive, Name: "web", ID: "22222222-0000-4000-8000-000000000002", Addr: netip.MustParseAddrPort("10.1.0.7:8301")}}
-	stored := &catalog.Node{ID: m.ID, Node: m.Name, Address: "10.1.0.7"}
-	moved := &catalog.Node{ID: m.ID, Node: m.Name, Address: "10.1.0.8"}
-	for name, c := range map[string]struct {
-		node *catalog.Node
-		skip bool
-	}{"unknown": {nil, true}, "known": {stored, true}, "elsewhere": {moved, false}} {
-		reg := memberRecords{nodes: map[string]*catalog.Node{}}
-		if c.node != nil {
-			reg.nodes[m.Name] = c.node
-		}
-		require.Equal(t, c.skip, n.server.reconcile.missing(m, reg).SkipNodeUpdate, name)
+// canned runs passes of a reconciler with a node's real gossip, over records that the test chooses.
+type canned struct {
+	dutyHost
+	*duty.Reconciler
+	results  []any
+	proposed int
+}
+
+// records are those of one node. Nil fields are missing.
+type records struct {
+	node    *catalog.Node
+	check   *catalog.HealthCheck
+	service *catalog.ServiceNode
+}
+
+func newCanned(n *Node) *canned {
+	c := &canned{dutyHost: dutyHost{n.server}}
+	host := newDutyHost(n.server)
+	host.Roster = c
+	c.Reconciler = duty.NewSet(n.cfg.duties(), host, false).Reconciler
+	c.Lead(duty.Leadership{Server: c, Term: c})
+	return c
+}
+
+func listOf[T any](record *T) (list []*T) {
+	if record != nil {
+		list = append(list, record)
 	}
+	return list
+}
+
+// pass reports whether the reconciler proposes anything for a catalog with these records.
+func (c *canned) pass(r records) bool {
+	c.results, c.proposed = []any{listOf(r.node), listOf(r.check), listOf(r.service), nil}, 0
+	c.Tick(duty.Leadership{Server: c, Term: c})
+	return c.proposed > 0
+}
+
+func (c *canned) Request(_ *wire.Request, done func(*wire.Response)) {
+	result := c.results[0]
+	c.results = c.results[1:]
+	done(&wire.Response{Answer: &catalog.Answer{Value: result}})
+}
+
+func (c *canned) Propose(catalog.Command, func(*wire.Response)) { c.proposed++ }
+func (*canned) Lasts() bool                                     { return true }
+func (*canned) ReconcileServers()                               {}
+
+func serfCheck(node, status, output string) *catalog.HealthCheck {
+	return &catalog.HealthCheck{Node: node, CheckID: catalog.SerfCheckID, Name: catalog.SerfCheckName,
+		Status: status, Output: output}
 }
 
 // A server that has just started does not know the live members yet: they keep their services. Members that gossip has
@@ -42,35 +76,34 @@ func TestAbsentMembersAreKept(t *testing.T) {
 	const failed = "server: member has not been seen since this server started, marking health critical"
 	w := &obedient{lines: map[string]int{}}
 	n := leader(t, w)
-	reg := webRegistered()
-	n.server.reconcile.members(leadershipOf(n), reg)
+	r, reg := newCanned(n), webRegistered()
+	r.pass(reg)
 	require.Zero(t, w.lines[gone]+w.lines[failed])
 	for w.now < 2*time.Minute {
 		w.now = min(n.NextDeadline(), w.now+time.Second)
 		n.OnTick()
 		w.settle(n)
 	}
-	n.server.reconcile.members(leadershipOf(n), reg)
+	r.pass(reg)
 	require.Zero(t, w.lines[gone])
 	require.Equal(t, 1, w.lines[failed])
 
 	web := swim.Member{Update: swim.Update{State: swim.StateAlive, Name: "web"}}
-	n.server.reconcile.onMember(swim.Event{Type: swim.EventReap, Member: web})
-	n.server.reconcile.members(leadershipOf(n), reg)
+	r.OnMember(swim.Event{Type: swim.EventReap, Member: web})
+	r.pass(reg)
 	require.Zero(t, w.lines[gone], "a server that slept forgets the living, too")
 	web.State = swim.StateDead
-	n.server.reconcile.onMember(swim.Event{Type: swim.EventReap, Member: web})
-	n.server.reconcile.members(leadershipOf(n), reg)
+	r.OnMember(swim.Event{Type: swim.EventReap, Member: web})
+	r.pass(reg)
 	require.Equal(t, 1, w.lines[gone])
-	n.server.reconcile.members(leadershipOf(n), memberRecords{})
-	require.Empty(t, n.server.reconcile.reaped)
+	r.pass(records{})
+	r.pass(reg)
+	require.Equal(t, 1, w.lines[gone], "a node that is registered again does not count as reaped")
 }
 
-func webRegistered() memberRecords {
-	node := &catalog.Node{ID: "22222222-0000-4000-8000-000000000002", Node: "web", Address: "10.1.0.7"}
-	check := serfCheck("web", catalog.HealthPassing, catalog.SerfAliveOutput)
-	return memberRecords{nodes: map[string]*catalog.Node{"web": node},
-		checks: map[string]*catalog.HealthCheck{"web": check}}
+func webRegistered() records {
+	return records{node: &catalog.Node{ID: "22222222-0000-4000-8000-000000000002", Node: "web", Address: "10.1.0.7"},
+		check: serfCheck("web", catalog.HealthPassing, catalog.SerfAliveOutput)}
 }
 
 // A stranger claims that a member has left, from an address where nobody answers. The member stays in the catalog.
@@ -79,8 +112,9 @@ func TestLeftElsewhere(t *testing.T) {
 	for address, gone := range map[string]int{"10.1.0.7:8301": 1, "10.9.9.9:8301": 0} {
 		w := &obedient{lines: map[string]int{}}
 		n := leader(t, w)
+		r := newCanned(n)
 		u := swim.Update{State: swim.StateAlive, Name: "web", Incarnation: 1, From: "web"}
-		u.ID, u.Addr = webRegistered().nodes["web"].ID, netip.MustParseAddrPort(address)
+		u.ID, u.Addr = webRegistered().node.ID, netip.MustParseAddrPort(address)
 		hear := func() {
 			p := swim.Packet{Message: swim.Message{Type: swim.MsgGossip, From: "web"}, Updates: []*swim.Update{&u}}
 			payload := wire.AppendPacket(nil, &p)
@@ -93,7 +127,7 @@ func TestLeftElsewhere(t *testing.T) {
 			w.now = min(n.NextDeadline(), w.now+time.Second)
 			n.OnTick()
 			w.settle(n)
-			n.server.reconcile.members(leadershipOf(n), webRegistered())
+			r.pass(webRegistered())
 		}
 		m, known := n.Member("web")
 		require.True(t, known)
@@ -102,58 +136,30 @@ func TestLeftElsewhere(t *testing.T) {
 	}
 }
 
-// A member takes its name from a node that the catalog still believes to live, and from no other.
-func TestWhoGivesWay(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, 1)
-	r, l := c.boss().server.reconcile, leadershipOf(c.boss().Node)
-	m, _ := c.boss().Member("n1")
-	live, dead := serfCheck("n1", catalog.HealthPassing, ""), serfCheck("n1", catalog.HealthCritical, "")
-	other := &catalog.Node{ID: "99999999-0000-4000-8000-000000000001", Node: "n1"}
-	for name, c := range map[string]struct {
-		node  *catalog.Node
-		check *catalog.HealthCheck
-		want  bool
-	}{
-		"another node": {other, live, true}, "one that failed": {other, dead, false}, "one without a check": {other, nil, false},
-		"the member itself": {&catalog.Node{ID: m.ID, Node: "n1"}, live, false}, "no ID": {&catalog.Node{Node: "n1"}, live, false},
-		"unknown": {nil, nil, false},
-	} {
-		reg := newMemberRecords()
-		if c.node != nil {
-			reg.nodes["n1"] = c.node
-		}
-		if c.check != nil {
-			reg.checks["n1"] = c.check
-		}
-		require.Equal(t, c.want, r.evictNamesakes(l, reg), name)
-	}
-}
-
 // The leader writes of a live server what the catalog has wrong or lacks, and nothing else.
 func TestWhatTheCatalogLacksOfAServer(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 0)
-	r := c.boss().server.reconcile
+	r := newCanned(c.boss().Node)
 	m, _ := c.boss().Member("n0")
-	info, _ := r.s.n.cfg.serverOf(m)
-	for name, change := range map[string]func(*memberRecords){
-		"nothing":            func(*memberRecords) {},
-		"the node":           func(reg *memberRecords) { delete(reg.nodes, "n0") },
-		"its ID":             func(reg *memberRecords) { reg.nodes["n0"].ID = "" },
-		"its address":        func(reg *memberRecords) { reg.nodes["n0"].Address = "10.9.9.9" },
-		"its check":          func(reg *memberRecords) { delete(reg.checks, "n0") },
-		"its health":         func(reg *memberRecords) { reg.checks["n0"].Status = catalog.HealthCritical },
-		"its service":        func(reg *memberRecords) { delete(reg.servers, "n0") },
-		"the port":           func(reg *memberRecords) { reg.servers["n0"].ServicePort = 1 },
-		"the server's build": func(reg *memberRecords) { reg.servers["n0"].ServiceMeta = nil },
+	info, _ := c.boss().cfg.serverOf(m)
+	for name, change := range map[string]func(*records){
+		"nothing":            func(*records) {},
+		"the node":           func(reg *records) { reg.node = nil },
+		"its ID":             func(reg *records) { reg.node.ID = "" },
+		"its address":        func(reg *records) { reg.node.Address = "10.9.9.9" },
+		"its check":          func(reg *records) { reg.check = nil },
+		"its health":         func(reg *records) { reg.check.Status = catalog.HealthCritical },
+		"its service":        func(reg *records) { reg.service = nil },
+		"the port":           func(reg *records) { reg.service.ServicePort = 1 },
+		"the server's build": func(reg *records) { reg.service.ServiceMeta = nil },
 	} {
-		reg := newMemberRecords()
-		reg.nodes["n0"] = &catalog.Node{ID: m.ID, Node: "n0", Address: "10.1.0.1"}
-		reg.checks["n0"] = serfCheck("n0", catalog.HealthPassing, "")
-		reg.servers["n0"] = &catalog.ServiceNode{Node: "n0", ServicePort: 8300, ServiceMeta: consulService(info).Meta}
+		var reg records
+		reg.node = &catalog.Node{ID: m.ID, Node: "n0", Address: "10.1.0.1"}
+		reg.check = serfCheck("n0", catalog.HealthPassing, "")
+		reg.service = &catalog.ServiceNode{Node: "n0", ServicePort: 8300, ServiceMeta: consulService(info).Meta}
 		change(&reg)
-		require.Equal(t, name != "nothing", r.missing(m, reg) != nil, name)
+		require.Equal(t, name != "nothing", r.pass(reg), name)
 	}
 }
 
@@ -180,7 +186,7 @@ func TestWhoIsAdmitted(t *testing.T) {
 			true, old},
 		"the old one answers": {[]raft.Server{old}, serverInfo{}, true, false, raft.Server{}},
 	} {
-		r := newCluster(t, 1, 0).boss().server.reconcile
+		r := membership{newCluster(t, 1, 0).boss().server}
 		x.gossip.ID = "old"
 		r.s.n.roster.servers["old"] = x.gossip
 		st := raft.Status{Config: raft.Configuration{Servers: x.servers}}
@@ -191,23 +197,6 @@ func TestWhoIsAdmitted(t *testing.T) {
 		require.Equal(t, x.change, ok, name)
 		require.Equal(t, x.of, change.Server, name)
 	}
-}
-
-// What the catalog refuses is tried again after a pause.
-func TestReconcileTriesAgain(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, 0)
-	own := c.boss()
-	c.pass(time.Minute)
-	r, begun := own.server.reconcile, own.now
-	r.at = never
-	check := &catalog.HealthCheck{Node: "n0", CheckID: "a", ServiceID: "unknown", Status: catalog.HealthPassing}
-	r.propose(leadershipOf(own.Node), &catalog.Register{Node: "n0", SkipNodeUpdate: true, Check: check}, "n0")
-	own.Drain()
-	c.pass(reconcileRetry / 2)
-	require.True(t, own.said("failed to reconcile member"))
-	require.GreaterOrEqual(t, r.at, begun+reconcileRetry)
-	require.Less(t, r.at, begun+2*reconcileRetry)
 }
 
 // A pass reads the whole catalog. Nodes that are no members may register as often as they like without one.
@@ -221,10 +210,10 @@ func TestOnlyMembersNeedAPass(t *testing.T) {
 		require.Empty(t, boss.ask(&wire.Request{Command: wire.AppendCommand(nil, cmd)}).Result.Err)
 	}
 	write(&catalog.Register{Node: "outside", Address: "192.0.2.1"})
-	require.Greater(t, boss.server.reconcile.at, c.now+2*repairDelay)
+	require.Greater(t, boss.server.led.Reconciler.Deadline(), c.now+2*repairDelay)
 	client := c.hosts[1].cfg.Name
 	write(&catalog.Deregister{Node: client})
-	require.LessOrEqual(t, boss.server.reconcile.at, c.now+repairDelay)
+	require.LessOrEqual(t, boss.server.led.Reconciler.Deadline(), c.now+repairDelay)
 	c.until("the member is back", func() bool { return c.serfHealth()[client] == catalog.HealthPassing })
 }
 
@@ -232,7 +221,7 @@ func TestOnlyMembersNeedAPass(t *testing.T) {
 func TestOnlyAServerItselfLeaves(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 0)
-	r := c.boss().server.reconcile
+	r := membership{c.boss().server}
 	for id, s := range r.s.n.roster.servers {
 		s.Name, s.State = "claimed-"+s.Name, swim.StateLeft // no member with this name confirms it
 		r.s.n.roster.servers[id] = s

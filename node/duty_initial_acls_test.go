@@ -64,7 +64,7 @@ func TestAnInitialTokenWithoutANoteStaysDeleted(t *testing.T) {
 	token := numberedToken(1, false, managing)
 	ask(wire.Request{Command: wire.AppendCommand(nil, &catalog.WriteToken{Create: true, Token: token})})
 	for _, h := range c.hosts {
-		h.cfg.ACL.InitialManagement = token.SecretID
+		h.server.led.Config.InitialManagement = token.SecretID
 	}
 	ask(wire.Request{Command: wire.AppendCommand(nil, &catalog.DeleteToken{AccessorID: token.AccessorID})})
 	c.pass(time.Second)

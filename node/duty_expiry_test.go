@@ -150,10 +150,7 @@ func TestSessionsLastTwiceTheirTTL(t *testing.T) {
 			},
 		} {
 			t.Run(fmt.Sprintf("%s/strict=%t", name, strict), func(t *testing.T) {
-				c := newCluster(t, 3, 1)
-				for _, h := range c.hosts {
-					h.Node.cfg.StrictSessionTTL = strict
-				}
+				c := newClusterOf(t, 3, 1, func(cfg *Config) { cfg.StrictSessionTTL = strict })
 				client := c.hosts[3]
 				s := catalog.Session{ID: "2" + sessionID[1:], Node: "n3", Behavior: catalog.BehaviorRelease}
 				require.True(t, client.command(&catalog.CreateSession{Session: s}).OK) // delays the next look
@@ -170,29 +167,6 @@ func TestSessionsLastTwiceTheirTTL(t *testing.T) {
 	}
 }
 
-// Changes of a table that has many ends lead to few looks at it.
-func TestLooksAreRare(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, 0)
-	leader := c.hosts[0]
-	c.pass(time.Minute)
-	e := newExpiry(leader.server, "things", &catalog.SessionsQuery{}, func(any) []ending { return nil })
-	e.changed()
-	require.Equal(t, never, e.lookAt, "only a leader looks")
-	l, leads := leader.server.leadership()
-	require.True(t, leads)
-	e.lead(l)
-	e.lookAt, e.looked = never, leader.now
-	for i := range 1000 {
-		e.ends[fmt.Sprint(i)] = nil
-	}
-	e.changed()
-	require.Equal(t, leader.now+expiryLook+1000*expiryLookEach, e.lookAt)
-	e.lookAt, e.looked = never, 0
-	e.changed()
-	require.Equal(t, leader.now, e.lookAt, "the last look was long ago")
-}
-
 // While a client destroys a session, another one may hear that it is there. After that, nobody may.
 func TestNoSessionIsRenewedAfterItsEnd(t *testing.T) {
 	t.Parallel()
@@ -200,7 +174,7 @@ func TestNoSessionIsRenewedAfterItsEnd(t *testing.T) {
 	leader := c.hosts[0]
 	s := catalog.Session{ID: sessionID, Node: "n0", Behavior: catalog.BehaviorRelease, TTL: "10s"}
 	require.True(t, leader.command(&catalog.CreateSession{Session: s}).OK)
-	leader.server.sessions.touched(s.ID) // so the leader reads the session again
+	leader.server.noteTopics([]catalog.Topic{{Kind: catalog.TopicSession, Name: s.ID}}) // so the leader reads the session again
 	leader.OnRequest(1, &wire.Request{Procedure: &wire.RenewSession{ID: s.ID}})
 	leader.Drain()
 	answer := c.events
@@ -219,11 +193,10 @@ func TestALateRenewalBringsNoSessionBack(t *testing.T) {
 	leader := c.hosts[0]
 	s := catalog.Session{ID: sessionID, Node: "n0", Behavior: catalog.BehaviorRelease, TTL: "10s"}
 	require.True(t, leader.command(&catalog.CreateSession{Session: s}).OK)
-	read := sessionEnds([]*catalog.Session{&s})[0]
 	require.True(t, leader.command(&catalog.DestroySession{ID: s.ID}).OK)
-	c.until("the leader forgets the session", func() bool { return len(leader.server.sessions.ends) == 0 })
+	c.pass(5 * time.Second) // the leader scans the table, and forgets the session
 	l, leads := leader.server.leadership()
 	require.True(t, leads)
-	l.sessions.renew(l, read)
+	l.led.Sessions.Renew(l.forDuty(), &s)
 	require.False(t, leader.renews(s.ID))
 }

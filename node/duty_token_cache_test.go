@@ -11,6 +11,7 @@ import (
 
 	"concord/acl"
 	"concord/catalog"
+	"concord/node/duty"
 	"concord/node/local"
 	"concord/swim"
 	"concord/wire"
@@ -64,7 +65,7 @@ func (a *abroad) join() {
 	require.NoError(a.t, a.boss().JoinWAN([]netip.AddrPort{a.home.cfg.WAN.Swim.Addr}, func(swim.JoinResult) {}))
 	a.boss().Drain()
 	a.until("policies are copied", func() bool {
-		return a.boss() != nil && a.boss().server.duties.aclCopy.status.Index > 0
+		return a.boss() != nil && a.boss().server.led.ACLReplica.Status().Index > 0
 	})
 }
 
@@ -136,7 +137,7 @@ func TestGuestsFollowTheirTokens(t *testing.T) {
 	_, early := a.make(a.home, 2, false)
 	require.Contains(t, readsAs(a.boss(), early, wire.Default), "could not resolve it in the primary datacenter: No path to datacenter")
 	a.join()
-	a.pass(refusalTTL)
+	a.pass(duty.RefusalTTL)
 	require.Equal(t, "OK", readsAs(a.boss(), early, wire.Default))
 
 	accessor, brief := a.make(a.home, 3, false)
@@ -224,7 +225,7 @@ func TestStrangersDoNotFloodThePrimaryDatacenter(t *testing.T) {
 		send("always the same")
 	}
 	a.until("all have an answer", func() bool {
-		asked = max(asked, len(boss.server.guests.waiting))
+		asked = max(asked, len(boss.server.lookups.waiting))
 		return len(boss.answers) == int(boss.token)
 	})
 	require.LessOrEqual(t, asked, maxLookups)

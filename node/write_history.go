@@ -3,54 +3,34 @@ package node
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"concord/catalog"
 	"concord/node/machine"
 	"concord/wire"
 )
 
-// historyKeeper is the leader's part in the history (catalog/DESIGN.md). It adds the origin to each command, turns the
-// history on in a new cluster, and lets old records expire. While the history is off it writes nothing that an earlier
-// release cannot apply.
+// historyKeeper is the leader's part in the history (catalog/DESIGN.md). It adds the origin to each command, and turns
+// the history on in a new cluster. While the history is off it writes nothing that an earlier release cannot apply.
 type historyKeeper struct {
-	timer
 	s         *server
 	used, on  bool   // as of the applied state, as is byDefault
 	byDefault bool   // it is on without its config entry
 	maxBytes  uint64 // of its settings
 	opening   uint64 // the index of a proposed command that may turn the history on
 	founded   uint64 // the term in which this server has decided whether its cluster is new
-	elected   uint64 // the term whose election is recorded
 }
-
-// The leader looks for old records sixteen times in MaxAge, within these bounds.
-const (
-	minHistoryLook = time.Second
-	maxHistoryLook = time.Minute
-)
 
 func newHistoryKeeper(s *server, a *machine.Applied) *historyKeeper {
-	return &historyKeeper{timer: timer{never}, s: s, used: a.Used, on: a.History, byDefault: a.Founded,
-		maxBytes: a.HistoryBytes}
+	return &historyKeeper{s: s, used: a.Used, on: a.History, byDefault: a.Founded, maxBytes: a.HistoryBytes}
 }
-
-func (*historyKeeper) lead(leadership) {}
-func (h *historyKeeper) follow()       { h.at, h.opening = never, 0 }
 
 // applied follows the state.
 func (h *historyKeeper) applied(a *machine.Applied) {
 	if h.on && !a.History && h.s.replay.done {
 		h.s.n.log(Warn, "server", "history is off, and its records are deleted")
 	}
-	if a.History && !h.on && h.s.dedup.ready() {
-		h.elected, h.at = h.s.term, h.s.n.now // its election is older than the history
-	}
 	h.used, h.on, h.byDefault, h.maxBytes = a.Used, a.History, a.Founded, a.HistoryBytes
-	if h.on && h.elected != h.s.term && h.s.dedup.ready() {
-		h.elected = h.s.term
-		h.tend(leadership{h.s, h.s.term}, &catalog.TendHistory{Elected: true})
-	}
+	h.s.led.History.OnApplied(h.on, h.s.dedup.ready())
 }
 
 // undecided tells that the cluster may be new, or that an entry of an earlier term may turn the history on. A leader
@@ -107,26 +87,4 @@ func (h *historyKeeper) origin(c *call) catalog.Origin {
 	from := c.Req.Origin
 	h.s.n.sign(&from, false)
 	return catalog.Origin{Time: h.s.n.wallTime(), Agent: from.Agent, Address: cmp.Or(from.Address, from.For)}
-}
-
-func (h *historyKeeper) tick(l leadership) {
-	if h.at = never; !h.on {
-		return
-	}
-	l.read(&catalog.HistoryStatusQuery{}, func(l leadership, resp *wire.Response) {
-		if resp.Code != wire.OK {
-			h.by(l.n.now + minHistoryLook)
-			return
-		}
-		status := resp.Answer.Value.(*catalog.HistoryStatus)
-		h.by(l.n.now + min(max(time.Duration(status.MaxAge)/16, minHistoryLook), maxHistoryLook))
-		if status.Overdue(l.n.wallTime()) {
-			h.tend(l, &catalog.TendHistory{})
-		}
-	})
-}
-
-func (h *historyKeeper) tend(l leadership, cmd *catalog.TendHistory) {
-	h.by(l.n.now + minHistoryLook)
-	l.propose(cmd, func(*wire.Response) {})
 }

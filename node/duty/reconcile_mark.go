@@ -1,4 +1,4 @@
-package node
+package duty
 
 import (
 	"maps"
@@ -20,7 +20,7 @@ type marks map[string]mark
 
 type mark struct {
 	status string
-	ended  bool // the proposal has its response
+	done   bool // the proposal has its response
 }
 
 // end notes that a proposal about a node has its response.
@@ -30,13 +30,13 @@ func (m marks) end(node string) {
 	}
 }
 
-// forgetEnded is for the start of a pass, which reads what has come of them.
-func (m marks) forgetEnded() {
-	maps.DeleteFunc(m, func(_ string, was mark) bool { return was.ended })
+// forgetDone is for the start of a pass, which reads what has come of them.
+func (m marks) forgetDone() {
+	maps.DeleteFunc(m, func(_ string, was mark) bool { return was.done })
 }
 
 // mark proposes a command that sets a node's serfHealth. Each change of its status is one line of the log.
-func (r *reconciler) mark(l leadership, reg memberRecords, cmd *catalog.Register, message string, args ...any) {
+func (r *Reconciler) mark(l Leadership, reg memberRecords, cmd *catalog.Register, message string, args ...any) {
 	old, status := local.NoStatus, cmd.Check.Status
 	was, proposed := r.marks[cmd.Node]
 	if proposed {
@@ -47,9 +47,9 @@ func (r *reconciler) mark(l leadership, reg memberRecords, cmd *catalog.Register
 	args = append([]any{"member", cmd.Node}, args...)
 	if old != status {
 		r.marks[cmd.Node] = mark{status: status}
-		l.n.log(Info, "server", message, append(args, local.Transition(catalog.SerfCheckID, old, status)...)...)
+		l.Log(Info, "server", message, append(args, local.Transition(catalog.SerfCheckID, old, status)...)...)
 	} else if !proposed { // something else about the node has changed
-		l.n.log(Info, "server", message, args...)
+		l.Log(Info, "server", message, args...)
 	}
 	r.propose(l, cmd, cmd.Node)
 }

@@ -1,0 +1,146 @@
+package duty
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"concord/acl"
+	"concord/catalog"
+	"concord/internal/prng"
+	"concord/wire"
+)
+
+// InitialACLs writes the policies and tokens that every cluster with ACLs has.
+type InitialACLs struct {
+	base
+	rng    *prng.Rand
+	newLog func() bool
+}
+
+// Lead does not wait for a tick. An unauthenticated client whose request has waited for a leader could otherwise
+// bootstrap the ACLs first.
+func (a *InitialACLs) Lead(l Leadership) {
+	if a.cfg.ACLs {
+		a.Tick(l)
+	}
+}
+
+func (a *InitialACLs) Tick(l Leadership) {
+	a.at = never
+	start := a.command()
+	switch {
+	case !start.Closed:
+		a.propose(l, start, func(Leadership) {})
+	// A new cluster has deleted nothing. In a closed one the token is the servers' own, and nobody can configure another.
+	case a.newLog() || a.cfg.Closed:
+		a.create(l)
+	default:
+		a.propose(l, start, a.createOnce)
+	}
+}
+
+// propose calls then after a success. After a failure, the duty starts over.
+func (a *InitialACLs) propose(l Leadership, start *catalog.StartACL, then func(Leadership)) {
+	l.Propose(start, l.still(func(l Leadership, resp *wire.Response) {
+		if resp.Code != wire.OK {
+			a.at = l.Now() + RetryDelay
+			return
+		}
+		then(l)
+	}))
+}
+
+// createOnce creates the initial management token, unless the cluster has had it: an operator may have deleted it.
+func (a *InitialACLs) createOnce(l Leadership) {
+	l.Read(&catalog.InitialTokensQuery{}, func(l Leadership, resp *wire.Response) {
+		if resp.Code != wire.OK {
+			a.at = l.Now() + RetryDelay
+		} else if !slices.Contains(resp.Answer.Value.([]string), a.fingerprint()) {
+			a.create(l)
+		}
+	})
+}
+
+func (a *InitialACLs) create(l Leadership) {
+	start := a.command()
+	start.Tokens = append(start.Tokens, catalog.Token{AccessorID: newUUID(a.rng), SecretID: a.cfg.InitialManagement,
+		CreateTime: l.Wall(), Description: "Initial Management Token",
+		Grants: catalog.Grants{Policies: []catalog.Link{{ID: acl.ManagementID}}}})
+	a.propose(l, start, func(Leadership) {})
+}
+
+// restored records again that the cluster has had the initial management token, if an archive has brought it. Archives
+// do not record which tokens were initial ones.
+func (a *InitialACLs) restored() { a.recordIf(true) }
+
+// changed records it again if that token was deleted. A server that ran an earlier release at first lacks the record.
+func (a *InitialACLs) changed(token string) {
+	if a.hasToken() && token == a.fingerprint() {
+		a.recordIf(false)
+	}
+}
+
+// recordIf records the initial management token if it exists, or if it does not. A closed cluster instead creates it if
+// it may be missing: it is the servers' own, and without it they can neither register themselves nor admit an agent.
+func (a *InitialACLs) recordIf(exists bool) {
+	l, leads := a.s.Leadership()
+	if !leads || !a.hasToken() {
+		return
+	}
+	l.Read(&catalog.TokensQuery{Secret: a.fingerprint()}, func(l Leadership, resp *wire.Response) {
+		if a.cfg.Closed && tokenIn(resp) == nil {
+			a.create(l)
+			return
+		}
+		if resp.Code != wire.OK || (tokenIn(resp) != nil) != exists {
+			return
+		}
+		// The accessor ID is taken, so this only records the secret. It creates no token.
+		start := a.command()
+		start.Policies = nil // they stay as they are
+		start.Tokens = append(start.Tokens, catalog.Token{AccessorID: catalog.AnonymousID,
+			SecretID: a.cfg.InitialManagement})
+		a.propose(l, start, func(Leadership) {})
+	})
+}
+
+func (a *InitialACLs) hasToken() bool {
+	return a.cfg.ACLs && a.cfg.InitialManagement != "" && !a.cfg.ReplicatesACLs
+}
+
+func (a *InitialACLs) fingerprint() string { return catalog.Fingerprint(a.cfg.InitialManagement) }
+
+// command lacks the initial management token, but closes the ACL bootstrap if there is one.
+func (a *InitialACLs) command() *catalog.StartACL {
+	start := &catalog.StartACL{Closed: a.hasToken(), Tokens: []catalog.Token{AnonymousToken(a.s.Wall())}}
+	if a.cfg.ReplicatesACLs {
+		return start // the rest comes from the primary datacenter
+	}
+	for _, b := range acl.Builtins {
+		start.Policies = append(start.Policies, catalog.Policy{ID: b.ID, Name: b.Name, Description: b.Description,
+			Rules: b.Text, Compiled: b.Rules})
+	}
+	return start
+}
+
+// AnonymousToken is the anonymous token as a new cluster has it, without permissions.
+func AnonymousToken(now time.Time) catalog.Token {
+	return catalog.Token{AccessorID: catalog.AnonymousID, SecretID: catalog.AnonymousSecret,
+		Description: "Anonymous Token", CreateTime: now}
+}
+
+// tokenIn returns the token that a TokensQuery has found, or nil.
+func tokenIn(resp *wire.Response) *catalog.Token {
+	if resp.Code != wire.OK || len(resp.Answer.Value.([]*catalog.Token)) == 0 {
+		return nil
+	}
+	return resp.Answer.Value.([]*catalog.Token)[0]
+}
+
+func newUUID(rng *prng.Rand) string {
+	id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, rng.Uint64()), rng.Uint64())
+	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // version 4 of RFC 4122
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+}
