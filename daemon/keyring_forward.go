@@ -25,7 +25,7 @@ const keyringWait = 5 * node.KeyringTimeout
 func (c *authorizedAgent) keyringAtServer(ctx context.Context, req httpapi.KeyringRequest) (
 	all []httpapi.KeyringResponse, err error) {
 	plain := wire.AppendKeyringRequest(nil, &wire.KeyringRequest{Op: uint8(req.Op), Key: req.Key, Relay: int64(req.Relay)})
-	sealed, err := c.agent.inLAN(ctx, (*node.Node).SealInLAN, plain)
+	sealed, err := c.agent.inLAN(ctx, (*node.Keys).SealInLAN, plain)
 	if errors.Is(err, gossip.ErrNotEncrypted) { // no key leaves in the clear, and the pool words the refusal
 		req.LocalOnly = true
 		return c.agent.keyringFor(ctx, c.token, req)
@@ -39,7 +39,7 @@ func (c *authorizedAgent) keyringAtServer(ctx context.Context, req httpapi.Keyri
 	if resp.Code != wire.OK || resp.Reply == nil {
 		return nil, fmt.Errorf("the key operation failed at a server: %w", resp.AsError())
 	}
-	if plain, err = c.agent.inLAN(ctx, (*node.Node).OpenInLAN, resp.Reply.Keyring); err != nil {
+	if plain, err = c.agent.inLAN(ctx, (*node.Keys).OpenInLAN, resp.Reply.Keyring); err != nil {
 		return nil, fmt.Errorf("cannot decrypt the server's response to the key operation: %w", err)
 	}
 	return all, json.Unmarshal(plain, &all)
@@ -99,7 +99,7 @@ func (a *Agent) isLocal(ctx context.Context, token string) bool {
 // keyringForClient is the server's side. mayChange tells which permission the node has checked.
 func (a *Agent) keyringForClient(ctx context.Context, token string, sealed []byte, mayChange bool) *wire.Response {
 	refuse := func(err error) *wire.Response { return &wire.Response{Code: wire.Refused, Err: err.Error()} }
-	plain, err := a.inLAN(ctx, (*node.Node).OpenInLAN, sealed)
+	plain, err := a.inLAN(ctx, (*node.Keys).OpenInLAN, sealed)
 	if err != nil {
 		return refuse(fmt.Errorf("cannot decrypt the request, so run the command at a server: %w", err))
 	}
@@ -119,7 +119,7 @@ func (a *Agent) keyringForClient(ctx context.Context, token string, sealed []byt
 		plain, err = json.Marshal(all)
 	}
 	if err == nil {
-		sealed, err = a.inLAN(ctx, (*node.Node).SealInLAN, plain)
+		sealed, err = a.inLAN(ctx, (*node.Keys).SealInLAN, plain)
 	}
 	if err != nil {
 		return refuse(err)
@@ -128,10 +128,10 @@ func (a *Agent) keyringForClient(ctx context.Context, token string, sealed []byt
 }
 
 // inLAN seals or opens in the event loop, which owns the keys.
-func (a *Agent) inLAN(ctx context.Context, f func(*node.Node, []byte) ([]byte, error), in []byte) ([]byte, error) {
+func (a *Agent) inLAN(ctx context.Context, f func(*node.Keys, []byte) ([]byte, error), in []byte) ([]byte, error) {
 	var out []byte
 	var failed error
-	if err := a.runner.Call(ctx, func(n *node.Node) { out, failed = f(n, in) }); err != nil {
+	if err := a.runner.Call(ctx, func(n *node.Node) { out, failed = f(n.Keys(), in) }); err != nil {
 		return nil, err
 	}
 	return out, failed

@@ -24,7 +24,7 @@ func TestServerChecksForwardedKeyOperations(t *testing.T) {
 	}, soon, 10*time.Millisecond)
 	install := wire.AppendKeyringRequest(nil, &wire.KeyringRequest{Op: uint8(gossip.InstallKey), Key: keyB})
 	sealed := func() []byte {
-		p, err := client.inLAN(within(t), (*node.Node).SealInLAN, install)
+		p, err := client.inLAN(within(t), (*node.Keys).SealInLAN, install)
 		require.NoError(t, err)
 		return p
 	}
@@ -32,7 +32,7 @@ func TestServerChecksForwardedKeyOperations(t *testing.T) {
 		return client.Do(within(t), &wire.Request{Token: catalog.Fingerprint(secret), Procedure: p})
 	}
 	keys := func() (list []string) {
-		require.NoError(t, server.runner.Call(within(t), func(n *node.Node) { list = n.LANKeys() }))
+		require.NoError(t, server.runner.Call(within(t), func(n *node.Node) { list = n.Keys().LANKeys() }))
 		return list
 	}
 	require.Equal(t, wire.Denied, send("", &wire.ListAllKeys{Sealed: sealed()}).Code)

@@ -107,11 +107,11 @@ func (a *Agent) manageKeysAbroad(ctx context.Context, dc string, req gossip.KeyR
 	r gossip.KeyResponse, err error) {
 	var sealed *wire.Request
 	var failed error
-	err = a.runner.Call(ctx, func(n *node.Node) { sealed, failed = n.KeyringRequest(dc, req) })
+	err = a.runner.Call(ctx, func(n *node.Node) { sealed, failed = n.Keys().KeyringRequest(dc, req) })
 	if err != nil || failed != nil {
 		return gossip.KeyResponse{Err: failed}, err
 	}
 	resp := a.Do(ctx, sealed)
-	err = a.runner.Call(ctx, func(n *node.Node) { r = n.KeyringAnswer(resp) })
+	err = a.runner.Call(ctx, func(n *node.Node) { r = n.Keys().KeyringAnswer(resp) })
 	return r, err
 }

@@ -89,7 +89,7 @@ func (a *Agent) openGatekeeper() (func(net.Conn), error) {
 // gossipKey is the one that this agent encrypts with now; empty: it does not encrypt.
 func (a *Agent) gossipKey() (string, error) {
 	var keys []string
-	if err := a.runner.Call(a.ctx, func(n *node.Node) { keys = n.LANKeys() }); err != nil || len(keys) == 0 {
+	if err := a.runner.Call(a.ctx, func(n *node.Node) { keys = n.Keys().LANKeys() }); err != nil || len(keys) == 0 {
 		return "", err
 	}
 	return keys[0], nil

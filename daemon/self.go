@@ -97,7 +97,7 @@ func (a *Agent) Self(ctx context.Context) (map[string]any, error) {
 		}
 		members, counters = len(n.Members()), n.GossipStats()
 		wanCounters, inWAN = n.WANStats()
-		encrypted, encryptedWAN = n.Encrypted()
+		encrypted, encryptedWAN = n.Keys().Encrypted()
 		if c, on := n.Coordinate(); on {
 			coord = &c
 		}

@@ -36,7 +36,7 @@ var agentLevels = map[local.Level]Level{local.LevelDebug: Debug, local.LevelInfo
 var errOutsideGossip = errors.New("all servers have failed in gossip: open the LAN gossip port for UDP and TCP")
 
 func (n *Node) syncCommand(op local.Op) {
-	if n.outsideGossip() {
+	if n.routes.outsideGossip() {
 		n.local.Replied(n.now, op.ID, local.Reply{Err: errOutsideGossip})
 		return
 	}

@@ -343,7 +343,7 @@ func TestTwoDatacenters(t *testing.T) {
 	abroad.Drain()
 	c.until("they know each other", func() bool { return len(own.Datacenters()) == 2 && len(abroad.Datacenters()) == 2 })
 	for _, h := range c.hosts {
-		lan, wan := h.Encrypted()
+		lan, wan := h.Keys().Encrypted()
 		require.True(t, lan)
 		require.Equal(t, h != client, wan)
 	}
@@ -362,15 +362,15 @@ func TestTwoDatacenters(t *testing.T) {
 	// Install and use a new key in the other datacenter from here.
 	for _, op := range []gossip.KeyRequest{{Op: gossip.InstallKey, Key: keys[1]}, {Op: gossip.UseKey, Key: keys[1]},
 		{Op: gossip.RemoveKey, Key: keys[0]}} {
-		req, err := own.KeyringRequest("dc2", op)
+		req, err := own.Keys().KeyringRequest("dc2", op)
 		require.NoError(t, err)
-		r := own.KeyringAnswer(own.ask(req))
+		r := own.Keys().KeyringAnswer(own.ask(req))
 		require.NoError(t, r.Err)
 		require.Equal(t, 1, r.NumNodes)
 	}
-	require.EqualError(t, own.KeyringAnswer(&wire.Response{Code: wire.Refused, Err: "why"}).Err, "why")
-	require.Equal(t, []string{keys[1]}, abroad.LANKeys())
-	require.Equal(t, []string{keys[0]}, own.LANKeys())
+	require.EqualError(t, own.Keys().KeyringAnswer(&wire.Response{Code: wire.Refused, Err: "why"}).Err, "why")
+	require.Equal(t, []string{keys[1]}, abroad.Keys().LANKeys())
+	require.Equal(t, []string{keys[0]}, own.Keys().LANKeys())
 }
 
 // A server that lost its disk comes back as another one at the same address, and replaces the former.

@@ -20,7 +20,7 @@ type (
 
 // ask makes a request by this node itself.
 func (n *Node) ask(req *wire.Request, done func(*wire.Response)) {
-	n.sign(&req.Origin, false)
+	n.origins.sign(&req.Origin, false)
 	n.start(&call{Done: done, Req: req})
 }
 
@@ -31,7 +31,7 @@ func (n *Node) askAt(server transport.Addr, p wire.Procedure, timeout time.Durat
 
 // start admits a new call, whatever its origin.
 func (n *Node) start(c *call) {
-	c.Req = n.inEpoch(c.Req)
+	c.Req = n.epochs.withCluster(c.Req)
 	n.calls.Accept(c)
 	if c.Origin.Peer != "" && asksForSecret(c.Req) {
 		n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: "Permission denied: only a server itself may read that"})
@@ -91,7 +91,7 @@ func (n *Node) onRPC(e transport.Envelope) {
 			if e.Sender.Node != "" {
 				req.Agent = e.Sender.Node
 			}
-			n.attribute(&req, &e)
+			n.origins.attribute(n.now, &req, &e)
 			from := Origin{Peer: e.From, Conn: e.Conn, ID: req.ID, Client: e.Sender.Client, Remote: e.Sender.Remote}
 			if n.cfg.Meter != nil {
 				from.Meter = n.cfg.Meter(&req)

@@ -16,7 +16,8 @@ import (
 type callHost struct{ n *Node }
 
 func newCalls(n *Node, rng *prng.Rand) *forward.Forwarder {
-	host := forward.Host{Agent: callHost{n}, Clock: &n.clock, Local: n.router, Remote: n.remotes, Prober: n.prober}
+	host := forward.Host{Agent: callHost{n}, Clock: &n.clock, Local: n.routes.local, Remote: n.routes.remote,
+		Prober: n.routes.prober}
 	if n.cfg.Server {
 		host.Server = callHost{n}
 	}
@@ -36,7 +37,7 @@ func (h callHost) Send(to transport.Addr, req wire.Request, detour bool) {
 		req.Cluster = string(n.identity.Cluster)
 	}
 	abroad := n.server != nil && n.forOtherDatacenter(&req) && !detour // a client agent sends it to a server of its own
-	n.sign(&req.Origin, abroad)
+	n.origins.sign(&req.Origin, abroad)
 	e := transport.Envelope{To: to, Class: transport.RPC, Payload: wire.AppendRequest([]byte{rpcRequest}, &req)}
 	e.Lane = requestLane(&req, len(e.Payload))
 	if abroad {
@@ -54,7 +55,10 @@ func (h callHost) Reply(to Origin, resp *wire.Response) {
 }
 
 func (h callHost) Received(req *wire.Request, resp *wire.Response) {
-	h.n.noteEpoch(req, resp)
+	if h.n.epochs.note(req, resp) {
+		h.n.log(Info, "agent", "the servers' state was replaced: syncing services and checks again")
+		h.n.local.ServerUp(h.n.now)
+	}
 	if resp.Code == wire.Refused && h.n.server != nil && !h.n.forOtherDatacenter(req) {
 		h.n.server.explainRefusal(req.Command, resp)
 	}

@@ -9,20 +9,30 @@ import (
 	"concord/wire"
 )
 
+// origins names the agent that a request comes from.
+type origins struct {
+	cfg      *Config
+	lan, wan *pool
+	roster   *roster
+	// peers are the members of the pools, by the address or label that their connections claim.
+	peers  map[transport.Addr]wire.Origin
+	listed time.Duration
+}
+
 // attribute settles the origin of another node's request. A certificate outranks what the sender claims. A sender of
 // an earlier release claims nothing, and stands for its clients.
-func (n *Node) attribute(req *wire.Request, e *transport.Envelope) {
+func (src *origins) attribute(now time.Duration, req *wire.Request, e *transport.Envelope) {
 	o := &req.Origin
 	o.Opaque = o.Agent == ""
-	req.Forwarded = !e.Sender.Client && n.serverHas(e.From)
+	req.Forwarded = !e.Sender.Client && src.serverHas(e.From)
 	if e.Sender.Node != "" || o.Agent == "" && req.Agent != "" {
-		name := cutDatacenter(req.Agent, n.cfg.Datacenter)
+		name := cutDatacenter(req.Agent, src.cfg.Datacenter)
 		if o.Remote = name == req.Agent; !strings.EqualFold(o.Agent, name) { // certificates have lower case
 			o.Agent = name
 		}
 	}
 	if o.Agent == "" {
-		peer := n.peerAt(e.From)
+		peer := src.peerAt(now, e.From)
 		o.Agent, o.Remote = peer.Agent, peer.Remote
 	}
 	*o = o.Bounded()
@@ -37,8 +47,8 @@ func cutDatacenter(name, datacenter string) string {
 }
 
 // serverHas tells whether a server of this datacenter has an address.
-func (n *Node) serverHas(addr transport.Addr) bool {
-	for _, s := range n.roster.servers {
+func (src *origins) serverHas(addr transport.Addr) bool {
+	for _, s := range src.roster.servers {
 		if s.Addr == addr {
 			return true
 		}
@@ -46,37 +56,30 @@ func (n *Node) serverHas(addr transport.Addr) bool {
 	return false
 }
 
-// peerNames are the members of both pools, by the address or label that their connections claim.
-type peerNames struct {
-	all  map[transport.Addr]wire.Origin
-	made time.Duration
-}
-
 // peerNamesAge is how long the names are used. Listing all members is too much for each request.
 const peerNamesAge = 5 * time.Second
 
 // peerAt names the agent at the other end of a connection. One that gossip does not know keeps its address or label.
-func (n *Node) peerAt(addr transport.Addr) wire.Origin {
-	p := &n.peerNames
-	if p.all == nil || n.now-p.made > peerNamesAge {
-		p.all, p.made = map[transport.Addr]wire.Origin{}, n.now
-		for _, m := range n.WANMembers() {
-			if s, ok := serverAt(m); ok && m.Tags[tagDatacenter] != n.cfg.Datacenter {
-				p.all[s.Addr] = wire.Origin{Agent: m.Name, Remote: true}
+func (src *origins) peerAt(now time.Duration, addr transport.Addr) wire.Origin {
+	if src.peers == nil || now-src.listed > peerNamesAge {
+		src.peers, src.listed = map[transport.Addr]wire.Origin{}, now
+		for _, m := range src.wan.members() {
+			if s, ok := serverAt(m); ok && m.Tags[tagDatacenter] != src.cfg.Datacenter {
+				src.peers[s.Addr] = wire.Origin{Agent: m.Name, Remote: true}
 			}
 		}
-		for _, m := range n.Members() {
+		for _, m := range src.lan.Members() {
 			s, _ := serverAt(m)
-			p.all[cmp.Or(s.Addr, transport.Addr("node:"+m.Tags[tagID]))] = wire.Origin{Agent: m.Name}
+			src.peers[cmp.Or(s.Addr, transport.Addr("node:"+m.Tags[tagID]))] = wire.Origin{Agent: m.Name}
 		}
 	}
-	return cmp.Or(p.all[addr], wire.Origin{Agent: string(addr)})
+	return cmp.Or(src.peers[addr], wire.Origin{Agent: string(addr)})
 }
 
 // sign completes the origin of a request that leaves this node, perhaps for another datacenter.
-func (n *Node) sign(o *wire.Origin, abroad bool) {
-	o.Agent = cmp.Or(o.Agent, n.cfg.Name)
+func (src *origins) sign(o *wire.Origin, abroad bool) {
+	o.Agent = cmp.Or(o.Agent, src.cfg.Name)
 	if abroad && !o.Remote {
-		o.Agent, o.Remote = wanName(o.Agent, n.cfg.Datacenter), true
+		o.Agent, o.Remote = wanName(o.Agent, src.cfg.Datacenter), true
 	}
 }

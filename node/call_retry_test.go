@@ -77,7 +77,7 @@ func agentOf(t *testing.T, servers int) (*Node, *world) {
 	cfg.LAN.Swim.Addr = netip.MustParseAddrPort("10.1.0.1:8301")
 	n, err := New(cfg, w, prng.New(1), Disk{})
 	require.NoError(t, err)
-	n.router.Update(0, routesTo(remoteMembers(servers)))
+	n.routes.local.Update(0, routesTo(remoteMembers(servers)))
 	return n, w
 }
 
@@ -97,8 +97,8 @@ func TestLateResponseEndsARead(t *testing.T) {
 	}
 	agent.OnRequest(100, &wire.Request{Read: &wire.Read{Query: &catalog.KVGetQuery{Key: "k"}}})
 	agent.Drain()
-	first := agent.router.Pick(c.now)
-	c.until("it asks another server", func() bool { return agent.router.Pick(c.now) != first })
+	first := agent.routes.local.Pick(c.now)
+	c.until("it asks another server", func() bool { return agent.routes.local.Pick(c.now) != first })
 	for _, e := range responses {
 		if e.From == first {
 			agent.OnMessage(e)
@@ -119,11 +119,11 @@ func TestAWriteWaitsWhileAServerResponds(t *testing.T) {
 		for i := range servers {
 			servers[i].KnowsIDs = true
 		}
-		n.router.Update(0, servers)
+		n.routes.local.Update(0, servers)
 		write := setKey("k", "v")
 		write.Timeout = whole
 		n.OnRequest(1, write)
-		last := n.router.All()[4]
+		last := n.routes.local.All()[4]
 		for seen := 0; len(w.answers) == 0; {
 			w.now = n.NextDeadline()
 			n.OnTick()

@@ -44,10 +44,10 @@ func TestNoServersKnown(t *testing.T) {
 	w.now += time.Second
 	refusedAfter(n.cfg.HoldTimeout - time.Second)
 	refusedAfter(0)
-	n.router.Update(w.now, server)
+	n.routes.local.Update(w.now, server)
 	w.now += time.Minute
-	n.router.Update(w.now, nil)
-	n.router.Update(w.now+time.Second, nil)
+	n.routes.local.Update(w.now, nil)
+	n.routes.local.Update(w.now+time.Second, nil)
 	refusedAfter(n.cfg.HoldTimeout)
 	refusedAfter(0)
 }
@@ -58,14 +58,14 @@ func TestServicesAreToldToTheFirstServer(t *testing.T) {
 	c := newCluster(t, 1, 1)
 	server, client := c.hosts[0], c.hosts[1]
 	server.crash()
-	c.until("the agent knows no server", func() bool { return client.router.Pick(client.now) == "" })
+	c.until("the agent knows no server", func() bool { return client.routes.local.Pick(client.now) == "" })
 	client.WithAgent(func(now time.Duration, a *local.State) {
 		require.NoError(t, a.AddService(now, local.ServiceDefinition{ID: "late", Name: "late"}))
 	})
 	client.Drain()
 	c.pass(time.Minute)
 	server.restart()
-	c.until("there is a server", func() bool { return client.router.Pick(client.now) != "" && c.boss() != nil })
+	c.until("there is a server", func() bool { return client.routes.local.Pick(client.now) != "" && c.boss() != nil })
 	c.pass(time.Second)
 	a, _, err := server.machine.Read(&catalog.ServiceNodesQuery{Service: "late"})
 	require.NoError(t, err)
@@ -115,7 +115,7 @@ func TestNoAnswerInTime(t *testing.T) {
 		for reflect.DeepEqual(w.request(last).Procedure, &wire.WhoAreYou{}) {
 			last--
 		}
-		require.NotEqual(t, w.sent[last].To, n.remotes.Pick(w.now, "dc2", n.distance), "the other server is next")
+		require.NotEqual(t, w.sent[last].To, n.routes.remote.Pick(w.now, "dc2", n.distance), "the other server is next")
 	}
 }
 
@@ -219,7 +219,7 @@ func TestRequestsAreTriedAgainAfterAPause(t *testing.T) {
 		cfg.LAN.Swim.Addr = netip.MustParseAddrPort("10.1.0.1:8301")
 		n, err := New(cfg, w, prng.New(1), Disk{})
 		require.NoError(t, err)
-		n.router.Update(w.now, []route.Server{{Addr: "10.1.0.2:8300", Live: true}})
+		n.routes.local.Update(w.now, []route.Server{{Addr: "10.1.0.2:8300", Live: true}})
 		n.OnRequest(1, &wire.Request{Read: &wire.Read{Query: &catalog.NodesQuery{}}, Datacenter: datacenter})
 		w.respond(n, w.take()[0], &wire.Response{Code: wire.NotLeader})
 		w.now += 50*time.Millisecond - 1

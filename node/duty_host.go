@@ -56,12 +56,12 @@ func (h dutyHost) ReadApplied(q catalog.Query, done func(*wire.Response)) {
 	h.s.reads.own(nil, q, func(t *ReadTask) { done(t.Response) })
 }
 
-func (h dutyHost) Confirmed(m swim.Member) bool { return h.s.n.proven(m) }
+func (h dutyHost) Confirmed(m swim.Member) bool { return h.s.n.roster.proven(h.s.n.now, m) }
 func (h dutyHost) ReconcileServers()            { membership(h).reconcile() }
 func (h dutyHost) SoleVoter() bool              { return h.s.otherVoters() == 0 }
 
 func (h dutyHost) ReportTwin(first, second swim.Member) {
-	h.s.n.reportTwin(second.ID, first.Name, first.Addr.String(), second.Name, second.Addr.String())
+	h.s.n.roster.reportTwin(h.s.n.now, second.ID, first.Name, first.Addr.String(), second.Name, second.Addr.String())
 }
 
 func (h dutyHost) Describe(m swim.Member) duty.Agent {

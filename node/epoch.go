@@ -13,6 +13,7 @@ import (
 // was rebuilt, so a blocking read with an index of the former one would miss changes until its timeout. The node ends
 // such reads early, for all its callers alike: caches, proxies, watches and HTTP clients.
 type epochs struct {
+	cfg  *Config
 	seen map[string]*seenEpoch // by datacenter
 	own  atomic.Pointer[catalog.Epoch]
 }
@@ -35,20 +36,21 @@ func (n *Node) Epoch() catalog.Epoch {
 	return catalog.Epoch{}
 }
 
-// noteEpoch sees each response of another node. A server does not outlive its own cluster, so it only notes others.
-func (n *Node) noteEpoch(req *wire.Request, resp *wire.Response) {
-	a, home := resp.Answer, !n.forOtherDatacenter(req)
-	if a == nil || !a.Epoch.Known() || home && n.server != nil {
-		return
+// note takes each response of another node, and reports whether the state of this datacenter was replaced. A server
+// does not outlive its own cluster, so it only notes others.
+func (es *epochs) note(req *wire.Request, resp *wire.Response) (ownReplaced bool) {
+	dc := cmp.Or(req.Datacenter, es.cfg.Datacenter)
+	a, home := resp.Answer, dc == es.cfg.Datacenter
+	if a == nil || !a.Epoch.Known() || home && es.cfg.Server {
+		return false
 	}
-	dc := cmp.Or(req.Datacenter, n.cfg.Datacenter)
-	s := n.epochs.seen[dc]
+	s := es.seen[dc]
 	if s == nil {
-		if n.epochs.seen == nil {
-			n.epochs.seen = map[string]*seenEpoch{}
+		if es.seen == nil {
+			es.seen = map[string]*seenEpoch{}
 		}
 		s = &seenEpoch{}
-		n.epochs.seen[dc] = s
+		es.seen[dc] = s
 	}
 	if replaced := a.Epoch.Replaces(s.Epoch); replaced || !s.Known() {
 		if s.Cluster != a.Epoch.Cluster {
@@ -56,22 +58,20 @@ func (n *Node) noteEpoch(req *wire.Request, resp *wire.Response) {
 		}
 		e := a.Epoch
 		if s.Epoch = e; home {
-			n.epochs.own.Store(&e)
+			es.own.Store(&e)
 		}
-		if replaced && home {
-			n.log(Info, "agent", "the servers' state was replaced: syncing services and checks again")
-			n.local.ServerUp(n.now)
-		}
+		ownReplaced = replaced && home
 	}
 	s.high = max(s.high, a.Index, resp.Applied)
+	return ownReplaced
 }
 
-// inEpoch returns a blocking read with the cluster that its index is of, as far as this node knows.
-func (n *Node) inEpoch(req *wire.Request) *wire.Request {
+// withCluster returns a blocking read with the cluster that its index is of, as far as this node knows.
+func (es *epochs) withCluster(req *wire.Request) *wire.Request {
 	if req.Read == nil || req.Read.MinIndex == 0 || req.Read.Cluster != 0 {
 		return req
 	}
-	s := n.epochs.seen[cmp.Or(req.Datacenter, n.cfg.Datacenter)]
+	s := es.seen[cmp.Or(req.Datacenter, es.cfg.Datacenter)]
 	if s == nil {
 		return req
 	}

@@ -140,12 +140,7 @@ func (n *Node) PeerAddresses() (all []string) {
 func (n *Node) Members() []swim.Member { return n.lan.Members() }
 
 // WANMembers lists the members of the WAN pool by name; nil where there is none.
-func (n *Node) WANMembers() []swim.Member {
-	if n.wan == nil {
-		return nil
-	}
-	return n.wan.Members()
-}
+func (n *Node) WANMembers() []swim.Member { return n.wan.members() }
 
 // Member is the member of the LAN pool of that name.
 func (n *Node) Member(name string) (swim.Member, bool) { return n.lan.Member(name) }
@@ -165,7 +160,7 @@ func (n *Node) WANStats() (gossip.Stats, bool) {
 // address.
 func (n *Node) Join(addrs []netip.AddrPort, done func(swim.JoinResult)) {
 	n.begin()
-	n.join(n.lan, addrs, done)
+	n.lan.join(n.now, addrs, done)
 }
 
 // ErrNoWAN is the error of calls about the WAN pool on an agent that has none.
@@ -177,7 +172,7 @@ func (n *Node) JoinWAN(addrs []netip.AddrPort, done func(swim.JoinResult)) error
 	if n.wan == nil {
 		return ErrNoWAN
 	}
-	n.join(n.wan, addrs, done)
+	n.wan.join(n.now, addrs, done)
 	return nil
 }
 
@@ -207,20 +202,6 @@ func (n *Node) ForceLeave(name string, wan, prune bool) error {
 		return errWAN
 	}
 	return err
-}
-
-func (n *Node) onGossip(e transport.Envelope) {
-	p := n.poolOf(e.Class)
-	if p == nil {
-		return
-	}
-	from, err := netip.ParseAddrPort(string(e.From))
-	if err == nil {
-		err = p.ReceiveOver(n.now, from, e.Conn, e.Class == p.streams, e.Payload)
-	}
-	if err != nil {
-		n.dropped(p, string(e.From), err)
-	}
 }
 
 func (n *Node) gossipUnreachable(p *pool, ev *transport.Event) {
@@ -261,7 +242,7 @@ func (n *Node) tellMembers() {
 	}
 	if changes != n.toldMembers {
 		n.toldMembers = changes
-		n.noteSuspects()
+		n.routes.noteSuspects()
 		n.env.Agent(AgentTask{MembersChanged: true})
 	}
 }
@@ -286,12 +267,14 @@ func (n *Node) onMember(p *pool, ev swim.Event) {
 
 // gossipChanged passes on the new state of a pool.
 func (n *Node) gossipChanged(p *pool) {
-	n.savePeers(p)
+	p.savePeers()
 	if p == n.lan {
-		n.updateRoster()
+		n.roster.update(n.now, n.identity.Cluster)
 		n.rosterChanged()
 		n.local.SetClusterSize(n.lan.NumAlive())
-		n.updateRoutes(p, n.lanRoutes())
+		if n.routes.update(p, n.roster.routes()) {
+			n.local.ServerUp(n.now) // its syncs were refused meanwhile
+		}
 		if n.server != nil {
 			n.server.bootstrap.noteFormerServers()
 			n.server.bootstrap.saveOthers()
@@ -300,9 +283,9 @@ func (n *Node) gossipChanged(p *pool) {
 		n.logBlocker(false)
 	}
 	if p == n.wan {
-		n.updateRoutes(p, routesTo(n.routableWAN()))
+		n.routes.update(p, routesTo(n.routableWAN()))
 	}
-	n.floodWAN()
+	n.flood.join(n.now, n.leave.phase != staying)
 	n.calls.Wake()
 }
 

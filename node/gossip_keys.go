@@ -7,7 +7,6 @@ import (
 
 	"concord/gossip"
 	"concord/transport"
-	"concord/transport/seal"
 	"concord/wire"
 )
 
@@ -31,24 +30,33 @@ func (n *Node) ManageKeys(wan bool, req gossip.KeyRequest, done func(gossip.KeyR
 	p.keyOps[id] = done
 }
 
+// Keys are the gossip keys of a node's pools. Like the node, they may only be used in its event loop.
+type Keys struct {
+	lan, wan  *pool
+	published [2]*gossip.Keyring
+}
+
+// Keys returns the node's gossip keys.
+func (n *Node) Keys() *Keys { return &n.keys }
+
 // Encrypted tells for each pool whether it sends encrypted messages.
-func (n *Node) Encrypted() (lan, wan bool) {
-	return n.lan.Encrypted(), n.wan != nil && n.wan.Encrypted()
+func (k *Keys) Encrypted() (lan, wan bool) {
+	return k.lan.Encrypted(), k.wan != nil && k.wan.Encrypted()
 }
 
 // LANKeys are the present keys of the LAN pool, the primary one first; nil if it is not encrypted. They are secret.
-func (n *Node) LANKeys() []string {
-	if n.lan.Keyring() == nil {
+func (k *Keys) LANKeys() []string {
+	if k.lan.Keyring() == nil {
 		return nil
 	}
-	return n.lan.Keyring().List()
+	return k.lan.Keyring().List()
 }
 
 // SealInLAN encrypts something that only members of the LAN pool may read. The network may not encrypt requests.
-func (n *Node) SealInLAN(data []byte) ([]byte, error) { return n.lan.SealSecret(data) }
+func (k *Keys) SealInLAN(data []byte) ([]byte, error) { return k.lan.SealSecret(data) }
 
 // OpenInLAN decrypts that, once.
-func (n *Node) OpenInLAN(sealed []byte) ([]byte, error) { return n.lan.OpenSecret(sealed) }
+func (k *Keys) OpenInLAN(sealed []byte) ([]byte, error) { return k.lan.OpenSecret(sealed) }
 
 func (d *KeyringDone) tell(n *Node) {
 	for _, p := range n.pools {
@@ -62,19 +70,19 @@ func (d *KeyringDone) tell(n *Node) {
 // they have in common, so a release with another purpose has to derive secrets for this one, too.
 const rpcPurpose = "server RPC, version 1"
 
-// publishCredentials tells the transports what connections have to prove. Agents of a datacenter share the keys of its
+// publish tells the transports what connections have to prove. Agents of a datacenter share the keys of its
 // LAN pool. Servers of all datacenters share those of the WAN pool. A new key is everywhere before an old one is
 // removed, so two agents always have one in common.
-func (n *Node) publishCredentials() {
-	now := [2]*gossip.Keyring{n.lan.Keyring()}
-	if n.wan != nil {
-		now[1] = n.wan.Keyring()
+func (k *Keys) publish(env Env) {
+	now := [2]*gossip.Keyring{k.lan.Keyring()}
+	if k.wan != nil {
+		now[1] = k.wan.Keyring()
 	}
-	if now == n.trusted {
+	if now == k.published {
 		return
 	}
-	n.trusted = now
-	c := transport.Credentials{Required: n.lan.Strict()}
+	k.published = now
+	c := transport.Credentials{Required: k.lan.Strict()}
 	for _, ring := range now {
 		if ring == nil {
 			continue
@@ -83,38 +91,16 @@ func (n *Node) publishCredentials() {
 			c.Secrets = append(c.Secrets, secret)
 		}
 	}
-	n.env.Trust(c)
-}
-
-// drainKeys carries out a pool's output about its keys.
-func (n *Node) drainKeys(p *pool, out *gossip.Output) {
-	for _, s := range out.SaveKeyrings {
-		n.env.SaveKeyring(KeyringTask{Name: p.keyring, Seq: s.Seq, Data: s.Data})
-	}
-	n.publishCredentials()
-	for _, r := range out.KeyResults {
-		done := p.keyOps[r.ID]
-		delete(p.keyOps, r.ID)
-		if done != nil {
-			done(r.KeyResponse)
-		}
-	}
-}
-
-// dropped logs a dropped message. The network may double a datagram, so a repeated one is not logged.
-func (n *Node) dropped(p *pool, from string, err error) {
-	if !errors.Is(err, seal.ErrReplayed) {
-		n.log(Warn, p.component, "dropped a message", "from", from, "error", err)
-	}
+	env.Trust(c)
 }
 
 // KeyringRequest is a request for a key operation in the LAN pool of another datacenter. The network does not encrypt
 // requests, so this one is sealed with the key of the WAN pool, which all servers have.
-func (n *Node) KeyringRequest(datacenter string, req gossip.KeyRequest) (*wire.Request, error) {
-	if n.wan == nil {
+func (k *Keys) KeyringRequest(datacenter string, req gossip.KeyRequest) (*wire.Request, error) {
+	if k.wan == nil {
 		return nil, ErrNoWAN
 	}
-	sealed, err := n.wan.SealSecret(wire.AppendKeyringRequest(nil, &wire.KeyringRequest{Op: uint8(req.Op), Key: req.Key,
+	sealed, err := k.wan.SealSecret(wire.AppendKeyringRequest(nil, &wire.KeyringRequest{Op: uint8(req.Op), Key: req.Key,
 		Relay: int64(req.Relay)}))
 	if err != nil {
 		return nil, fmt.Errorf("keys are not sent to other datacenters, because the WAN pool is not encrypted: %w", err)
@@ -127,11 +113,11 @@ func (n *Node) KeyringRequest(datacenter string, req gossip.KeyRequest) (*wire.R
 const KeyringTimeout = time.Minute
 
 // KeyringAnswer opens the answer to a KeyringRequest.
-func (n *Node) KeyringAnswer(resp *wire.Response) gossip.KeyResponse {
-	if resp.Code != wire.OK || resp.Reply == nil || n.wan == nil {
+func (k *Keys) KeyringAnswer(resp *wire.Response) gossip.KeyResponse {
+	if resp.Code != wire.OK || resp.Reply == nil || k.wan == nil {
 		return gossip.KeyResponse{Err: errors.New(resp.Err)}
 	}
-	data, err := n.wan.OpenSecret(resp.Reply.Keyring)
+	data, err := k.wan.OpenSecret(resp.Reply.Keyring)
 	if err != nil {
 		return gossip.KeyResponse{Err: err}
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -10,12 +11,15 @@ import (
 	"concord/internal/prng"
 	"concord/swim"
 	"concord/transport"
+	"concord/transport/seal"
 )
 
 // pool is the node's part in a gossip pool. That is the LAN pool of all agents of its datacenter or, on a server, the
 // WAN pool of the servers of all datacenters.
 type pool struct {
 	*gossip.Pool
+	env              Env
+	log              logger
 	component        string          // of its log lines
 	packets, streams transport.Class // of what it sends
 	incarnation      string          // names for Env.Save
@@ -26,20 +30,21 @@ type pool struct {
 
 	joins map[netip.AddrPort][]func(swim.JoinResult)
 	seeds seeds
-	known bool   // this member's name and address were saved
+	known bool   // this member's name and address were saved, or need not be
 	saved string // the last saved peers, so that the file is written only when they change
 	left  bool   // the others know of this member's departure
 }
 
-func newLAN(cfg gossip.Config, rng *prng.Rand, now time.Duration) (*pool, error) {
+func newLAN(cfg gossip.Config, env Env, log logger, rng *prng.Rand, now time.Duration) (*pool, error) {
 	p := &pool{component: "swim", packets: transport.Gossip, streams: transport.GossipStream, incarnation: SavedIncarnation,
-		peers: SavedPeers, keyring: SavedKeyring}
+		peers: SavedPeers, keyring: SavedKeyring, env: env, log: log}
 	return p.open(cfg, rng.Fork("swim"), now)
 }
 
-func newWAN(cfg gossip.Config, rng *prng.Rand, now time.Duration) (*pool, error) {
+func newWAN(cfg gossip.Config, env Env, log logger, rng *prng.Rand, now time.Duration) (*pool, error) {
 	p := &pool{component: "swim.wan", packets: transport.WANGossip, streams: transport.WANGossipStream,
-		incarnation: SavedRemoteIncarnation, peers: SavedRemotePeers, keyring: SavedRemoteKeyring}
+		incarnation: SavedRemoteIncarnation, peers: SavedRemotePeers, keyring: SavedRemoteKeyring, env: env, log: log,
+		known: true}
 	return p.open(cfg, rng.Fork("swim-wan"), now)
 }
 
@@ -51,6 +56,14 @@ func (p *pool) open(cfg gossip.Config, rng *prng.Rand, now time.Duration) (*pool
 	return p, err
 }
 
+// members is Members for a pool that may be nil.
+func (p *pool) members() []swim.Member {
+	if p == nil {
+		return nil
+	}
+	return p.Members()
+}
+
 // nextDeadline is the pool's next deadline.
 func (p *pool) nextDeadline() time.Duration {
 	if p == nil {
@@ -60,20 +73,70 @@ func (p *pool) nextDeadline() time.Duration {
 }
 
 // join asks the members at the addresses to let this node in, and calls done once for each.
-func (n *Node) join(p *pool, addrs []netip.AddrPort, done func(swim.JoinResult)) {
+func (p *pool) join(now time.Duration, addrs []netip.AddrPort, done func(swim.JoinResult)) {
 	for _, a := range addrs {
 		p.joins[a] = append(p.joins[a], done)
 	}
-	p.seeds.remember(n.now, addrs)
-	p.Join(n.now, addrs)
+	p.seeds.remember(now, addrs)
+	p.Join(now, addrs)
 }
 
-// joined passes on the result of a join.
-func (p *pool) joined(j swim.JoinResult) {
-	waiting := p.joins[j.Addr]
-	delete(p.joins, j.Addr)
-	for _, done := range waiting {
-		done(j)
+// emit carries out the part of a pool's output that goes to the network, the disk and the log.
+func (p *pool) emit(out *gossip.Output) {
+	for _, s := range out.Sends {
+		class := p.packets
+		if s.Stream {
+			class = p.streams
+		}
+		p.env.Send(transport.Envelope{To: transport.Addr(s.To.String()), Conn: s.Conn, Class: class, Payload: s.Payload})
+	}
+	for _, o := range out.Notices {
+		p.log(noticeLevels[o.Level], p.component, o.Text)
+	}
+	if out.Incarnation != 0 {
+		p.env.Save(p.incarnation, strconv.AppendUint(nil, out.Incarnation, 10))
+	}
+	if !p.known && !p.InDoubt() && out.Stop == nil {
+		p.known = true
+		own := p.Local()
+		p.env.Save(SavedMember, []byte(swim.Former{Name: own.Name, Addr: own.Addr}.String()))
+	}
+	if out.Stop != nil {
+		p.log(Error, p.component, out.Stop.Error())
+		p.env.Stop(out.Stop)
+		out.Joined = nil // each of them failed for the same reason
+	}
+	for _, s := range out.SaveKeyrings {
+		p.env.SaveKeyring(KeyringTask{Name: p.keyring, Seq: s.Seq, Data: s.Data})
+	}
+}
+
+// complete passes the results of key operations and joins to those who wait for them.
+func (p *pool) complete(out *gossip.Output) {
+	for _, r := range out.KeyResults {
+		done := p.keyOps[r.ID]
+		delete(p.keyOps, r.ID)
+		if done != nil {
+			done(r.KeyResponse)
+		}
+	}
+	for _, j := range out.Joined {
+		waiting := p.joins[j.Addr]
+		delete(p.joins, j.Addr)
+		for _, done := range waiting {
+			done(j)
+		}
+	}
+}
+
+// receive takes a message. The network may duplicate a datagram, so a replayed one is dropped without a log line.
+func (p *pool) receive(now time.Duration, e *transport.Envelope) {
+	from, err := netip.ParseAddrPort(string(e.From))
+	if err == nil {
+		err = p.ReceiveOver(now, from, e.Conn, e.Class == p.streams, e.Payload)
+	}
+	if err != nil && !errors.Is(err, seal.ErrReplayed) {
+		p.log(Warn, p.component, "dropped a message", "from", string(e.From), "error", err)
 	}
 }
 
@@ -83,33 +146,9 @@ func (n *Node) drainPool(p *pool) bool {
 		return false
 	}
 	out := p.Output()
-	for _, s := range out.Sends {
-		class := p.packets
-		if s.Stream {
-			class = p.streams
-		}
-		n.env.Send(transport.Envelope{To: transport.Addr(s.To.String()), Conn: s.Conn, Class: class, Payload: s.Payload})
-	}
-	for _, o := range out.Notices {
-		n.log(noticeLevels[o.Level], p.component, o.Text)
-	}
-	if out.Incarnation != 0 {
-		n.env.Save(p.incarnation, strconv.AppendUint(nil, out.Incarnation, 10))
-	}
-	if p == n.lan && !p.known && !p.InDoubt() && out.Stop == nil {
-		p.known = true
-		own := p.Local()
-		n.env.Save(SavedMember, []byte(swim.Former{Name: own.Name, Addr: own.Addr}.String()))
-	}
-	if out.Stop != nil {
-		n.log(Error, p.component, out.Stop.Error())
-		n.env.Stop(out.Stop)
-		out.Joined = nil // each of them failed for the same reason
-	}
-	n.drainKeys(p, &out)
-	for _, j := range out.Joined {
-		p.joined(j)
-	}
+	p.emit(&out)
+	n.keys.publish(n.env)
+	p.complete(&out)
 	for _, ev := range out.Events {
 		n.onMember(p, ev)
 	}
@@ -128,7 +167,7 @@ func (n *Node) drainPool(p *pool) bool {
 }
 
 // savePeers keeps the addresses of the live members, from which -rejoin starts.
-func (n *Node) savePeers(p *pool) {
+func (p *pool) savePeers() {
 	var b strings.Builder
 	own := p.Local().Name
 	for _, m := range p.Members() {
@@ -139,6 +178,6 @@ func (n *Node) savePeers(p *pool) {
 	// Do not save an empty pool: if all others fail at once, the old list is needed most.
 	if s := b.String(); s != p.saved && s != "" {
 		p.saved = s
-		n.env.Save(p.peers, []byte(s))
+		p.env.Save(p.peers, []byte(s))
 	}
 }

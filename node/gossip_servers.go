@@ -20,9 +20,21 @@ type roster struct {
 	replaced map[string]bool // those that live only in gossip
 	cluster  clusterid.ID    // the cluster that they belong to; empty: none has one
 	reports  reportTimes
+
+	cfg *Config
+	lan *pool
+	log logger
+	// isServer reports whether a member that claims to be a server is one, as far as this node can check that.
+	isServer func(swim.Member) bool
 }
 
 func newRoster() roster { return roster{servers: map[string]serverInfo{}, reports: reportTimes{}} }
+
+// reset forgets all servers, because the agent moves to another cluster.
+func (r *roster) reset() {
+	r.servers, r.replaced, r.cluster = map[string]serverInfo{}, nil, ""
+	clear(r.reports)
+}
 
 // reportTimes remembers the last report about each ID.
 type reportTimes map[string]time.Duration
@@ -42,50 +54,49 @@ func (r reportTimes) due(now time.Duration, id string) bool {
 	return true
 }
 
-// updateRoster updates the roster from gossip.
-func (n *Node) updateRoster() {
-	r := &n.roster
+// update rebuilds the roster from gossip. own is the cluster of this agent, if it has one.
+func (r *roster) update(now time.Duration, own clusterid.ID) {
 	next := map[string]serverInfo{}
-	for _, m := range n.lan.Members() {
-		info, ok := n.cfg.serverOf(m)
+	for _, m := range r.lan.Members() {
+		info, ok := r.cfg.serverOf(m)
 		if !ok {
 			continue
 		}
-		info.since = n.now
+		info.since = now
 		have, taken := next[info.ID]
 		if !taken {
 			have, taken = r.servers[info.ID]
 		}
 		if taken && have.Name != info.Name && have.State.IsLive() && info.State.IsLive() {
-			n.reportTwin(info.ID, have.Name, string(have.Addr), info.Name, string(info.Addr))
+			r.reportTwin(now, info.ID, have.Name, string(have.Addr), info.Name, string(info.Addr))
 		}
-		if n.proven(m) && (next[info.ID] == (serverInfo{}) || r.prefers(info, next[info.ID])) {
+		if r.proven(now, m) && (next[info.ID] == (serverInfo{}) || r.prefers(info, next[info.ID])) {
 			next[info.ID] = info
 		}
 	}
 	for id, s := range r.servers {
-		now, ok := next[id]
+		fresh, ok := next[id]
 		switch {
-		case !ok && n.stillCounts(s):
+		case !ok && r.stillCounts(now, s):
 			next[id] = s
-		case ok && now.State.IsLive() && s.State.IsLive():
-			now.since = s.since
-			next[id] = now
+		case ok && fresh.State.IsLive() && s.State.IsLive():
+			fresh.since = s.since
+			next[id] = fresh
 		}
 	}
 	before := r.servers
 	r.servers = next
-	r.dropOtherClusters(n.identity.Cluster)
+	r.dropOtherClusters(own)
 	r.markReplaced()
-	n.logServers("Removing LAN server", before, r.servers)
-	n.logServers("Adding LAN server", r.servers, before)
+	r.logServers("Removing LAN server", before, r.servers)
+	r.logServers("Adding LAN server", r.servers, before)
 }
 
 // logServers logs the live servers of one set that the other does not have.
-func (n *Node) logServers(what string, has, lacks map[string]serverInfo) {
+func (r *roster) logServers(what string, has, lacks map[string]serverInfo) {
 	for _, id := range slices.Sorted(maps.Keys(has)) {
 		if s := has[id]; s.State.IsLive() && !lacks[id].State.IsLive() {
-			n.log(Info, "server", what, "server", fmt.Sprintf("%s (Addr: tcp/%s) (DC: %s)", s.Name, s.Addr, n.cfg.Datacenter))
+			r.log(Info, "server", what, "server", fmt.Sprintf("%s (Addr: tcp/%s) (DC: %s)", s.Name, s.Addr, r.cfg.Datacenter))
 		}
 	}
 }
@@ -136,9 +147,9 @@ func (r *roster) server(id string) serverInfo {
 
 // proven tells whether the node may act on gossip's claim about a member. In a closed cluster, a member that says that
 // it is a server has to prove that, too.
-func (n *Node) proven(m swim.Member) bool {
-	p := n.lan.Prove(n.now, m.Name)
-	return p == swim.Confirmed && n.isServer(m) || p == swim.Unanswered && !m.State.IsLive()
+func (r *roster) proven(now time.Duration, m swim.Member) bool {
+	p := r.lan.Prove(now, m.Name)
+	return p == swim.Confirmed && r.isServer(m) || p == swim.Unanswered && !m.State.IsLive()
 }
 
 // prefers tells whether the first of two members with one ID is the real server.
@@ -149,42 +160,44 @@ func (r *roster) prefers(a, b serverInfo) bool {
 	return r.servers[a.ID].Name == a.Name
 }
 
-// stillCounts tells whether the former server of an ID still counts, because nothing proven contradicts it.
-func (n *Node) stillCounts(s serverInfo) bool {
-	m, known := n.lan.Member(s.Name)
+// stillCounts reports whether the former server of an ID stays in the roster, because nothing proven contradicts it.
+func (r *roster) stillCounts(now time.Duration, s serverInfo) bool {
+	m, known := r.lan.Member(s.Name)
 	if !known {
-		return n.lan.Prove(n.now, s.Name) == swim.Unproven
+		return r.lan.Prove(now, s.Name) == swim.Unproven
 	}
-	return !n.proven(m)
+	return !r.proven(now, m)
 }
 
 // reportTwin logs, once in a while, that two members have one ID.
-func (n *Node) reportTwin(id, name, addr, other, otherAddr string) {
-	if n.roster.reports.due(n.now, id) {
-		n.log(Error, "server", "two members have the same node ID, ignoring the second: "+
+func (r *roster) reportTwin(now time.Duration, id, name, addr, other, otherAddr string) {
+	if r.reports.due(now, id) {
+		r.log(Error, "server", "two members have the same node ID, ignoring the second: "+
 			"if a data directory was copied, remove the copy",
 			"id", id, "member", name, "address", addr, "other", other, "other_address", otherAddr)
 	}
 }
 
 // servers lists the servers of this datacenter by ID, except those that left.
-func (n *Node) servers() []serverInfo {
-	return slices.DeleteFunc(n.allServers(), func(s serverInfo) bool { return s.State == swim.StateLeft })
+func (n *Node) servers() []serverInfo { return n.roster.present() }
+
+func (r *roster) present() []serverInfo {
+	return slices.DeleteFunc(r.all(), func(s serverInfo) bool { return s.State == swim.StateLeft })
 }
 
-// lanRoutes are the servers that a client agent may ask.
-func (n *Node) lanRoutes() (out []route.Server) {
-	for _, s := range n.servers() {
+// routes are the servers that a client agent may ask.
+func (r *roster) routes() (out []route.Server) {
+	for _, s := range r.present() {
 		out = append(out, s.routeIn(""))
 	}
 	return out
 }
 
-// allServers lists the servers of this datacenter by ID.
-func (n *Node) allServers() []serverInfo {
+// all lists the servers of this datacenter by ID.
+func (r *roster) all() []serverInfo {
 	var out []serverInfo
-	for _, id := range slices.Sorted(maps.Keys(n.roster.servers)) {
-		out = append(out, n.roster.server(id))
+	for _, id := range slices.Sorted(maps.Keys(r.servers)) {
+		out = append(out, r.server(id))
 	}
 	return out
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/internal/prng"
 	"concord/swim"
 )
 
@@ -78,48 +79,49 @@ func (n *Node) refuseFromWAN(u *swim.Update) error {
 // floodInterval is the pause before this server asks the missing ones again to join the WAN pool.
 const floodInterval = 15 * time.Second
 
-// flood remembers which servers were asked to join the WAN pool, until it is time to ask again.
+// flood joins the servers of this datacenter that are missing from the WAN pool. So one join of two servers is enough
+// to connect all servers of two datacenters.
 type flood struct {
-	asked map[netip.AddrPort]bool
-	at    time.Duration // of asking again
+	cfg      *Config
+	lan, wan *pool
+	rng      *prng.Rand
+	asked    map[netip.AddrPort]bool
+	at       time.Duration // when to ask them again
 }
 
-func newFlood() flood { return flood{asked: map[netip.AddrPort]bool{}, at: never} }
-
-// floodWAN joins the servers of this datacenter that are missing from the WAN pool. So one join of two servers is
-// enough to connect all servers of two datacenters.
-func (n *Node) floodWAN() {
-	if n.wan == nil || n.leave.phase != staying {
+// join asks the missing servers that were not asked lately, unless this one is leaving.
+func (f *flood) join(now time.Duration, leaving bool) {
+	if f.wan == nil || leaving {
 		return
 	}
-	for _, a := range n.missingInWAN() {
-		if n.flood.asked[a] {
+	for _, a := range f.missing() {
+		if f.asked[a] {
 			continue
 		}
-		n.flood.asked[a] = true
-		n.wan.Join(n.now, []netip.AddrPort{a})
-		n.flood.at = min(n.flood.at, n.now+n.rng.Duration(floodInterval/2, floodInterval*3/2))
+		f.asked[a] = true
+		f.wan.Join(now, []netip.AddrPort{a})
+		f.at = min(f.at, now+f.rng.Duration(floodInterval/2, floodInterval*3/2))
 	}
 }
 
-// floodTick asks the missing servers again.
-func (n *Node) floodTick() {
-	if n.flood.at <= n.now {
-		n.flood = newFlood()
-		n.floodWAN()
+func (f *flood) tick(now time.Duration, leaving bool) {
+	if f.at <= now {
+		clear(f.asked)
+		f.at = never
+		f.join(now, leaving)
 	}
 }
 
-// missingInWAN are the WAN addresses of live servers of this datacenter that are not alive in the WAN pool.
-func (n *Node) missingInWAN() []netip.AddrPort {
+// missing are the WAN addresses of live servers of this datacenter that are not alive in the WAN pool.
+func (f *flood) missing() []netip.AddrPort {
 	var out []netip.AddrPort
-	for _, m := range n.lan.Members() {
-		info, ok := n.cfg.serverOf(m)
+	for _, m := range f.lan.Members() {
+		info, ok := f.cfg.serverOf(m)
 		port, err := strconv.ParseUint(m.Tags[tagWANPort], 10, 16)
-		if !ok || info.ID == n.cfg.ID || m.State != swim.StateAlive || err != nil || port == 0 {
+		if !ok || info.ID == f.cfg.ID || m.State != swim.StateAlive || err != nil || port == 0 {
 			continue
 		}
-		if in, known := n.wan.Member(wanName(m.Name, n.cfg.Datacenter)); !known || in.State == swim.StateDead || in.State == swim.StateLeft {
+		if in, known := f.wan.Member(wanName(m.Name, f.cfg.Datacenter)); !known || in.State == swim.StateDead || in.State == swim.StateLeft {
 			out = append(out, netip.AddrPortFrom(m.Addr.Addr(), uint16(port)))
 		}
 	}

@@ -71,7 +71,7 @@ func TestServersFloodTheWANPool(t *testing.T) {
 	require.Nil(t, c.hosts[3].WANMembers())
 	c.until("all servers are in it", func() bool {
 		for _, h := range c.hosts[:3] {
-			if len(h.WANMembers()) != 3 || len(h.missingInWAN()) != 0 {
+			if len(h.WANMembers()) != 3 || len(h.flood.missing()) != 0 {
 				return false
 			}
 		}
@@ -81,11 +81,11 @@ func TestServersFloodTheWANPool(t *testing.T) {
 	late := c.start(true, func(cfg *Config) {}) // without a WAN pool
 	late.cfg.WAN.Swim.Addr = netip.MustParseAddrPort("10.1.0.5:8302")
 	c.until("it is known", func() bool { _, known := h.Member("n4"); return known })
-	require.Empty(t, h.missingInWAN())
+	require.Empty(t, h.flood.missing())
 	require.NoError(t, late.lan.SetTags(late.now, late.cfg.tags()))
 	late.Drain()
-	c.until("it is missed", func() bool { return len(h.missingInWAN()) == 1 })
-	require.Equal(t, []netip.AddrPort{late.cfg.WAN.Swim.Addr}, h.missingInWAN())
+	c.until("it is missed", func() bool { return len(h.flood.missing()) == 1 })
+	require.Equal(t, []netip.AddrPort{late.cfg.WAN.Swim.Addr}, h.flood.missing())
 	c.until("it was asked", func() bool { return h.flood.asked[late.cfg.WAN.Swim.Addr] })
 	require.InDelta(t, h.now+floodInterval, h.flood.at, float64(floodInterval))
 }

@@ -213,7 +213,7 @@ func (n *Node) saveAffiliation() {
 func (n *Node) rosterChanged() {
 	i := &n.identity
 	var names []string
-	for _, s := range n.allServers() {
+	for _, s := range n.roster.all() {
 		if s.Cluster != "" {
 			names = append(names, s.Name)
 		}

@@ -266,7 +266,8 @@ func (n *Node) move(at netip.AddrPort, u *swim.Update) {
 	n.log(Warn, "agent", "this agent moves to another cluster", "from", string(i.Cluster),
 		"to", string(poolOfTags(u.Tags)), "member", u.Name, "address", at.String(),
 		"by_operator", slices.Contains(i.invited, at))
-	i.Affiliation, i.others, n.roster = Affiliation{}, nil, newRoster()
+	i.Affiliation, i.others = Affiliation{}, nil
+	n.roster.reset()
 	n.lan.Expel(n.now, func(m *swim.Update) bool { return m.Addr == at }) // what it was before
 	if slices.Contains(i.named, at) {
 		i.Seeds, i.RetryJoin = i.named, digestOf(n.cfg.RetryJoin)
@@ -289,7 +290,7 @@ func (n *Node) JoinByOperator(addrs []netip.AddrPort, force bool, done func(swim
 	if force || i.alone != never && (i.Left || i.Cluster == "" || n.now-i.alone >= moveAfter) {
 		i.invited = append(i.invited, addrs...)
 	}
-	n.join(n.lan, addrs, func(r swim.JoinResult) {
+	n.lan.join(n.now, addrs, func(r swim.JoinResult) {
 		i.invited = slices.DeleteFunc(i.invited, func(a netip.AddrPort) bool { return a == r.Addr })
 		done(r)
 	})

@@ -8,11 +8,11 @@ package node
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
 	"concord/catalog/userevent"
-	"concord/gossip"
 	"concord/internal/invariant"
 	"concord/internal/loglimit"
 	"concord/internal/prng"
@@ -39,35 +39,32 @@ type Disk struct {
 
 // Node is a server or a client agent.
 type Node struct {
-	cfg       Config
-	env       Env
-	rng       *prng.Rand
-	now       time.Duration
-	wall      time.Duration // the wall clock, read with now
-	clock     clock.Clock
-	jumps     jumps
-	due       time.Duration // when the next timer fires
-	lan       *pool
-	wan       *pool   // nil: not a server, or it has none
-	pools     []*pool // those that there are
-	roster    roster
-	peerNames peerNames
-	identity  identity
-	flood     flood
-	local     *local.State
-	router    *route.Local
-	// remotes are the servers of the other datacenters.
-	remotes    *route.Remote
-	prober     *route.Prober
+	cfg        Config
+	env        Env
+	rng        *prng.Rand
+	now        time.Duration
+	wall       time.Duration // the wall clock, read with now
+	clock      clock.Clock
+	jumps      jumps
+	due        time.Duration // when the next timer fires
+	lan        *pool
+	wan        *pool   // nil: not a server, or it has none
+	pools      []*pool // those that there are
+	roster     roster
+	origins    origins
+	identity   identity
+	flood      flood
+	local      *local.State
+	routes     routes
 	epochs     epochs
 	calls      *forward.Forwarder
 	coordinate coordinateSender
 	server     *server // nil: a client agent
 	leave      leaving
-	seen       userevent.Seen     // user events
-	lines      loglimit.Limiter   // of the log
-	foreign    bool               // the input under way is another machine's
-	trusted    [2]*gossip.Keyring // whose secrets were published
+	seen       userevent.Seen   // user events
+	lines      loglimit.Limiter // of the log
+	foreign    bool             // the input under way is another machine's
+	keys       Keys
 
 	toldMembers uint64 // how many changes of members clients were told of
 	toldBlocker string // the Blocker that was logged last
@@ -79,7 +76,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, env: env, rng: rng, flood: newFlood(), roster: newRoster()}
+	n := &Node{cfg: cfg, env: env, rng: rng, roster: newRoster()}
 	n.now, n.wall = env.Clocks()
 	n.clock = clock.New(rng.Fork("clock"))
 	cfg.LAN.Swim.Refuse, cfg.WAN.Swim.Refuse = n.refuseFromLAN, n.refuseFromWAN
@@ -95,33 +92,40 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	cfg.LAN.Swim.Tags = n.identity.tags(cfg.LAN.Swim.Tags, cfg.Server, true)
 	cfg.WAN.Swim.Tags = n.identity.tags(cfg.WAN.Swim.Tags, cfg.Server, false)
 	cfg.LAN.Admit, cfg.WAN.Admit = n.admitPacket, n.admitWANPacket
-	if n.lan, err = newLAN(cfg.LAN, rng, n.now); err != nil {
+	if n.lan, err = newLAN(cfg.LAN, env, n.log, rng, n.now); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
 	n.lan.SetID(n.identity.pool.Pool())
 	n.lan.AskFirst(n.identity.pool == "")
 	n.pools = []*pool{n.lan}
 	if cfg.hasWAN() {
-		if n.wan, err = newWAN(cfg.WAN, rng, n.now); err != nil {
+		if n.wan, err = newWAN(cfg.WAN, env, n.log, rng, n.now); err != nil {
 			return nil, fmt.Errorf("WAN gossip: %w", err)
 		}
 		n.wan.SetID(n.identity.Cluster.Pool())
 		n.pools = append(n.pools, n.wan)
 	}
+	n.roster.cfg, n.roster.lan, n.roster.log, n.roster.isServer = &n.cfg, n.lan, n.log, n.isServer
+	n.keys = Keys{lan: n.lan, wan: n.wan}
+	n.flood = flood{cfg: &n.cfg, lan: n.lan, wan: n.wan, rng: rng, asked: map[netip.AddrPort]bool{}, at: never}
+	n.origins = origins{cfg: &n.cfg, lan: n.lan, wan: n.wan, roster: &n.roster}
+	n.epochs.cfg = &n.cfg
 	if err := cfg.Agent.WithDefaults().Validate(); err != nil {
 		return nil, err
 	}
 	n.local = local.New(cfg.Agent.WithDefaults(), rng.Fork("agent"), n.now)
-	n.router = route.NewLocal(rng.Fork("router"), n.now)
-	n.remotes = route.NewRemote(rng.Fork("datacenters"))
-	n.prober = route.NewProber()
+	n.routes = routes{local: route.NewLocal(rng.Fork("router"), n.now), remote: route.NewRemote(rng.Fork("datacenters")),
+		prober: route.NewProber(), probed: n.lan, cfg: &n.cfg, now: func() time.Duration { return n.now }, log: n.log,
+		reports: n.roster.reports}
 	n.calls = newCalls(n, rng.Fork("calls"))
+	n.routes.calls = n.calls
 	if cfg.Server {
 		if n.server, err = newServer(n, disk); err != nil {
 			return nil, err
 		}
+		n.routes.probed, n.routes.primaryFound = n.wan, n.server.led.OnPrimaryFound
 	}
-	n.publishCredentials()
+	n.keys.publish(env)
 	n.gossipChanged(n.lan)
 	n.coordinate = coordinateSender{cfg: cfg.Coordinates, lan: n.lan, rng: rng}
 	n.coordinate.schedule(n.now)
@@ -135,7 +139,7 @@ func (n *Node) Config() Config { return n.cfg }
 func (n *Node) NextDeadline() time.Duration {
 	next := min(n.lan.nextDeadline(), n.wan.nextDeadline(), n.flood.at, n.local.NextDeadline(),
 		n.calls.NextDeadline(), n.leave.deadline(), n.coordinate.at, n.identity.confirmAt, n.identity.recheckAt,
-		n.prober.NextDeadline())
+		n.routes.prober.NextDeadline())
 	if n.server != nil {
 		next = min(next, n.server.nextDeadline())
 	}
@@ -155,12 +159,12 @@ func (n *Node) OnTick() {
 		n.local.Tick(n.now)
 	}
 	n.calls.Tick()
-	n.probeTick()
+	n.routes.tick()
 	n.leaveTick()
 	for _, p := range n.pools {
 		n.rejoinTick(p)
 	}
-	n.floodTick()
+	n.flood.tick(n.now, n.leave.phase != staying)
 	n.confirmTick()
 	n.recheckTick()
 	n.coordinateTick()
@@ -175,7 +179,9 @@ func (n *Node) OnMessage(e transport.Envelope) {
 	n.foreign = true
 	switch e.Class {
 	case transport.Gossip, transport.GossipStream, transport.WANGossip, transport.WANGossipStream:
-		n.onGossip(e)
+		if p := n.poolOf(e.Class); p != nil {
+			p.receive(n.now, &e)
+		}
 	case transport.RPC:
 		n.onRPC(e)
 	case transport.Raft:
@@ -258,6 +264,9 @@ func (n *Node) Drain() {
 	}
 	n.tellMembers()
 }
+
+// logger is Node.log, for the parts of a node that do not see the whole.
+type logger func(level Level, component, message string, args ...any)
 
 // log writes a line about a component. Strangers can cause most lines, so each kind has a limit, which is lower for
 // lines that a message causes directly. The kind is the text before a colon.

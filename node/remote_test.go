@@ -73,7 +73,7 @@ func border(t *testing.T, n int) (*Node, *world) {
 	cfg.WAN.Swim.Addr = netip.MustParseAddrPort("10.1.0.1:8302")
 	node, err := New(cfg, w, prng.New(1), Disk{})
 	require.NoError(t, err)
-	node.remotes.Update("dc1", routesTo(remoteMembers(n)))
+	node.routes.remote.Update("dc1", routesTo(remoteMembers(n)))
 	return node, w
 }
 
@@ -182,7 +182,7 @@ func TestNoPath(t *testing.T) {
 	// A server that gossip calls failed gets no requests.
 	members := remoteMembers(1)
 	members[0].State = swim.StateDead
-	n.remotes.Update("dc1", routesTo(members))
+	n.routes.remote.Update("dc1", routesTo(members))
 	n.OnRequest(2, remoteRead)
 	require.Empty(t, w.sent)
 	require.Equal(t, wire.NoPath, w.lastAnswer().Code)

@@ -72,7 +72,7 @@ func (s *server) recheckAddresses() {
 	s.led.Reconciler.Soon()
 	for _, v := range s.n.servers() {
 		if addr := s.addrs[raft.ID(v.ID)]; addr != v.Addr && v.State.IsLive() {
-			s.n.reportTwin(v.ID, v.Name, string(addr), v.Name, string(v.Addr))
+			s.n.roster.reportTwin(s.n.now, v.ID, v.Name, string(addr), v.Name, string(v.Addr))
 		}
 	}
 }

@@ -133,7 +133,7 @@ func (p *pilot) facts(st raft.Status) autopilot.Input {
 	for _, f := range st.Followers {
 		followers[f.ID] = f
 	}
-	for _, info := range s.n.allServers() {
+	for _, info := range s.n.roster.all() {
 		f := autopilot.Facts{ID: info.ID, Name: info.Name, Version: info.Build, Address: string(info.Addr),
 			Liveness: liveness[info.State], LastContact: -1}
 		if v, ok := followers[raft.ID(info.ID)]; ok && v.LastContact != 0 {

@@ -37,7 +37,7 @@ func (m membership) nextChange(st raft.Status) (change raft.Change, found bool) 
 		// come back.
 		return raft.Change{Type: raft.NameCluster, Cluster: string(id.WithName(m.s.bootstrap.newName()))}, true
 	}
-	for _, info := range n.allServers() {
+	for _, info := range n.roster.all() {
 		have, in := st.Config.Server(raft.ID(info.ID))
 		switch {
 		case info.State == swim.StateLeft && in && info.ID != n.cfg.ID:

@@ -85,6 +85,6 @@ func (h *historyKeeper) withOrigin(c *call, entry []byte, place int, rehearsed *
 
 func (h *historyKeeper) origin(c *call) catalog.Origin {
 	from := c.Req.Origin
-	h.s.n.sign(&from, false)
+	h.s.n.origins.sign(&from, false)
 	return catalog.Origin{Time: h.s.n.wallTime(), Agent: from.Agent, Address: cmp.Or(from.Address, from.For)}
 }

@@ -57,8 +57,8 @@ func (c *cluster) follower() *host {
 
 // use makes a server the one that a client agent asks.
 func (h *host) use(server *host) {
-	for h.router.Pick(h.now) != server.cfg.RPCAddr {
-		h.router.Failed(h.router.Pick(h.now))
+	for h.routes.local.Pick(h.now) != server.cfg.RPCAddr {
+		h.routes.local.Failed(h.routes.local.Pick(h.now))
 	}
 }
 
@@ -250,7 +250,7 @@ func TestResponseToAnOverdueAttempt(t *testing.T) {
 		w.respond(n, e, &wire.Response{Result: &catalog.Result{OK: true}})
 		require.Len(t, w.answers, 1)
 	}
-	require.Equal(t, w.sent[0].To, n.router.Pick(n.now))
+	require.Equal(t, w.sent[0].To, n.routes.local.Pick(n.now))
 }
 
 // A retry that the receipts do not cover is not applied.

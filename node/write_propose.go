@@ -91,7 +91,7 @@ func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Res
 	if c != nil {
 		req.Origin = c.Req.Origin
 	}
-	l.n.sign(&req.Origin, false)
+	l.n.origins.sign(&req.Origin, false)
 	l.n.start(&call{Done: done, Req: req, Term: l.term, Notes: &notes{onBehalf: c}})
 }
 

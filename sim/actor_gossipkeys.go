@@ -268,7 +268,7 @@ func (k *keyRotator) rest() {
 	})
 	for _, h := range w.hosts {
 		if w.failure == nil {
-			w.checks.verify("keyring", w.checks.keyring.AtRest(h.name, k.primary, h.node.LANKeys(), h.savedKeys()))
+			w.checks.verify("keyring", w.checks.keyring.AtRest(h.name, k.primary, h.node.Keys().LANKeys(), h.savedKeys()))
 		}
 	}
 }

@@ -114,7 +114,8 @@ func (k *Keeper) lead() {
 	defer k.work.Wait()
 	defer k.hangUp()
 	defer end()
-	var dialing sync.Map                              // of names and keys of peerings; a restore may bring one back whose dialling has ended
+	// It has the names and keys of peerings. A restore may bring back one whose dialling has ended.
+	var dialing sync.Map
 	k.followPeerings(true, func(p *catalog.Peering) { // the link of a deleted peering notices that itself
 		if !p.Dials() || p.State == catalog.PeeringTerminated || p.Key == "" {
 			return

@@ -2,7 +2,7 @@ package mutants
 
 var identity = []Mutant{
 	{Name: "former-name-counts", What: "when a server's former name fails, the leader takes the server for failed", File: "node/server_autopilot.go",
-		Old: "	for _, info := range s.n.allServers() {\n",
+		Old: "	for _, info := range s.n.roster.all() {\n",
 		New: "	for _, m := range s.n.lan.Members() {\n		info, ok := s.n.cfg.serverOf(m)\n		if !ok {\n			continue\n		}\n"},
 	{Name: "forged-member-registered", What: "a member gets into the catalog without confirming itself", File: "node/duty/reconcile.go",
 		Old: "	if cmd == nil || !r.roster.Confirmed(m) {\n", New: "	if cmd == nil {\n"},

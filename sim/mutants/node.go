@@ -169,8 +169,8 @@ var duties = []Mutant{
 var connections = []Mutant{
 	{Name: "answer-of-anybody", What: "an answer counts, from any connection", File: "node/call.go",
 		Old: "if e.Conn == 0 {", New: "if true {"},
-	{Name: "credentials-of-old-keys", What: "connections are opened with the keys of the start, however often they were changed", File: "node/gossip_keys.go",
-		Old: "	n.publishCredentials()\n	for _", New: "	for _"},
+	{Name: "credentials-of-old-keys", What: "connections are opened with the keys of the start, however often they were changed", File: "node/gossip_pool.go",
+		Old: "	n.keys.publish(n.env)\n", New: ""},
 }
 
 var datacenters = []Mutant{
@@ -183,7 +183,7 @@ var datacenters = []Mutant{
 		File: "node/remote_primary.go", Preset: "wan",
 		Old: "	if c.Home == ", New: "	if c.Req.Datacenter != \"\" || c.Home == "},
 	{Name: "servers-not-flooded", What: "a server stays out of the WAN pool although others of its datacenter are in it", File: "node/gossip_wan.go", Preset: "wan",
-		Old: "		n.wan.Join(n.now, []netip.AddrPort{a})\n", New: ""},
+		Old: "		f.wan.Join(now, []netip.AddrPort{a})\n", New: ""},
 	{Name: "datacenters-mixed", What: "agents of another datacenter are let into the LAN pool", File: "node/gossip_wan.go", Preset: "wan",
 		Old: "	if err := n.refuseMember(u); err != nil ||", // neither the name nor the cluster's ID keeps them out
 		New: "	if u.Tags[tagDatacenter] != n.cfg.Datacenter {\n		return nil\n	}\n" +

@@ -46,7 +46,7 @@ func (s *self) cluster() string { return s.tags[tagConcord] }
 
 func (p *Pool) selfOf(n *node.Node) *self {
 	me, _ := n.Member(n.Config().Name)
-	s := &self{tags: maps.Clone(me.Tags), keys: n.LANKeys()}
+	s := &self{tags: maps.Clone(me.Tags), keys: n.Keys().LANKeys()}
 	s.tags[tagConcord] = me.Tags[node.TagCluster]
 	for _, ours := range []string{node.TagCluster, node.TagPool, node.TagRestored, node.TagCommands, node.TagForeign,
 		"expect", "bootstrap"} {
