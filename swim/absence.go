@@ -19,9 +19,9 @@ func (n *Node) Absence(now time.Duration, name string) Absence {
 	n.advance(now)
 	age := n.now - n.born
 	switch {
-	case n.table.get(name) != nil:
+	case n.members.get(name) != nil:
 		return Forgotten
-	case n.table.len()+1 >= n.cfg.MaxMembers || age < 2*max(n.cfg.PushPullInterval, n.cfg.ReconnectInterval):
+	case n.members.len()+1 >= n.cfg.MaxMembers || age < 2*max(n.cfg.PushPullInterval, n.cfg.ReconnectInterval):
 		return Unmet
 	case age < n.cfg.ReconnectTimeout:
 		return Unheard

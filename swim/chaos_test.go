@@ -117,7 +117,7 @@ func (c *chaos) heal() {
 	require.True(w.t, w.agree(0)(), "no relapse")
 	for _, p := range w.peers {
 		p.checkMembers()
-		require.Equal(w.t, w.peers[0].digest, p.digest)
+		require.Equal(w.t, w.peers[0].members.digest, p.members.digest)
 		for _, q := range w.peers {
 			m, _ := p.Member(q.name)
 			require.Equal(w.t, q.Local().Update.Tags, m.Tags)

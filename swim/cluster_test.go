@@ -416,7 +416,7 @@ func TestReap(t *testing.T) {
 		require.True(t, w.agree(0)())
 		for _, q := range w.peers[:4] {
 			require.Equal(t, 1, q.count(EventReap), q.name)
-			require.Zero(t, len(q.deadlines))
+			require.Zero(t, len(q.members.deadlines))
 		}
 	}
 }
@@ -583,7 +583,7 @@ func preloaded(t testing.TB, n int) *network {
 	all := make([]*Update, n)
 	for i := range n {
 		p := w.add(i, Config{})
-		all[i] = p.self.claim
+		all[i] = p.members.self.claim
 	}
 	for _, p := range w.peers {
 		p.HandleStream(0, Packet{Addr: address(0), Message: Message{Type: MsgPushPullReply, Members: all}})

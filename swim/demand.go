@@ -25,8 +25,8 @@ type demand struct {
 // earlier calls. The driver repeats it as often as it needs. A call for another member forgets the evidence.
 func (n *Node) Probe(now time.Duration, name string) Reach {
 	n.advance(now)
-	m, d := n.table.get(name), &n.demand
-	if m == nil || n.leaving() {
+	m, d := n.members.get(name), &n.demand
+	if m == nil || n.members.leaving() {
 		return Reach{}
 	}
 	if d.name != name {
@@ -36,8 +36,7 @@ func (n *Node) Probe(now time.Duration, name string) Reach {
 	// The packets take no news along, which would be lost on a dead member.
 	n.emit(Packet{Addr: m.claim.Addr, Message: Message{Type: MsgPing, Seq: d.seq, Target: name, From: n.cfg.Name}})
 	req := Message{Type: MsgPingReq, Seq: d.seq, Target: name, Addr: m.claim.Addr, From: n.cfg.Name}
-	n.targets = n.table.pick(n.targets[:0], n.cfg.IndirectChecks, live, live, m, n.rng)
-	for _, helper := range n.targets {
+	for _, helper := range n.members.random(n.cfg.IndirectChecks, m, n.rng) {
 		n.emit(Packet{Addr: helper.claim.Addr, Message: req})
 	}
 	return d.Reach

@@ -59,12 +59,6 @@ func digestOf(c *Update, told uint64) (hash, name uint64) {
 	return hashUint(h, class), name
 }
 
-// count takes a member into the digest. A second call takes it out again.
-func (n *Node) count(m *member) {
-	hash, _ := digestOf(m.claim, m.told())
-	n.digest ^= hash
-}
-
 // newsCame notes a change that the digest covers.
 func (n *Node) newsCame() {
 	c := &n.checks
@@ -77,9 +71,9 @@ func (n *Node) newsCame() {
 
 // antiEntropy makes the next ping carry the digest. Without digests it sends the whole state to a random member.
 func (n *Node) antiEntropy() {
-	n.checks.due, n.table.sorted = true, nil
+	n.checks.due, n.members.sorted = true, nil
 	if !n.cfg.has(Digests) {
-		for _, m := range n.table.pick(nil, 1, live, live, nil, n.rng) {
+		for _, m := range n.members.pick(nil, 1, live, live, nil, n.rng) {
 			n.exchange(m.claim.Addr, m.claim.Name, m.claim.ID)
 		}
 		n.timers.Set(timerPushPull, n.now+n.cfg.PushPullInterval)
@@ -105,7 +99,7 @@ func (n *Node) dueDigest() (d Digest) {
 }
 
 func (n *Node) ownDigest() Digest {
-	d := Digest{Members: n.digest, EventsFrom: n.eventsFrom()}
+	d := Digest{Members: n.members.digest, EventsFrom: n.eventsFrom()}
 	if d.EventsFrom != 0 {
 		d.Events = n.eventsDigest(d.EventsFrom)
 	}
@@ -119,15 +113,15 @@ func (n *Node) ownDigest() Digest {
 // A router may have put its own address into the datagram, where nobody listens, or the member may have moved.
 func (n *Node) compare(p *Packet) {
 	d, from := &p.Message.Digest, p.Addr
-	if *d == (Digest{}) || n.now < n.checks.exchange || n.leaving() {
+	if *d == (Digest{}) || n.now < n.checks.exchange || n.members.leaving() {
 		return
 	}
-	members, events := d.Members != n.digest, n.eventsDiffer(d)
+	members, events := d.Members != n.members.digest, n.eventsDiffer(d)
 	if !members && !events {
 		return
 	}
 	to := []netip.AddrPort{from}
-	if m := n.table.get(p.Message.From); m != nil && m.claim.Addr != from {
+	if m := n.members.get(p.Message.From); m != nil && m.claim.Addr != from {
 		to = append(to, m.claim.Addr)
 	}
 	for _, a := range to {
@@ -151,20 +145,20 @@ func (n *Node) digestFor(ping *Message) (d Digest) {
 	if from := ping.Digest.EventsFrom; from != 0 && from < n.events.recent.floor {
 		return n.ownDigest()
 	}
-	if m := n.table.get(ping.From); ping.Digest == d || ping.Digest.Members == n.digest || m != nil && !m.isGone() {
+	if m := n.members.get(ping.From); ping.Digest == d || ping.Digest.Members == n.members.digest || m != nil && !m.isGone() {
 		return d
 	}
-	return Digest{Members: n.digest}
+	return Digest{Members: n.members.digest}
 }
 
 // exchange brings this member and the one at the address to the same knowledge. With a name, only the member of that
 // name or ID answers, not a stranger that has its address now.
 func (n *Node) exchange(to netip.AddrPort, name, id string) {
-	if n.table.len() < smallPool || !n.cfg.has(Digests) {
+	if n.members.len() < smallPool || !n.cfg.has(Digests) {
 		n.sendStream(to, Message{Type: MsgPushPull, Target: name, TargetID: id, From: n.cfg.Name, Members: n.state(nil)}, nil)
 		return
 	}
-	count := min(max(1<<bits.Len(uint(n.table.len()/bucketMembers)), minBuckets), maxBuckets)
+	count := min(max(1<<bits.Len(uint(n.members.len()/bucketMembers)), minBuckets), maxBuckets)
 	n.sendStream(to, Message{Type: MsgBuckets, Target: name, TargetID: id, From: n.cfg.Name, Buckets: n.buckets(count)}, nil)
 }
 
@@ -175,9 +169,9 @@ func (n *Node) buckets(count int) []uint64 {
 		hash, name := digestOf(m.claim, m.told())
 		sums[int(name)&(count-1)] ^= hash
 	}
-	add(&n.self)
-	for i := range n.table.len() {
-		add(n.table.at(i, live))
+	add(&n.members.self)
+	for i := range n.members.len() {
+		add(n.members.at(i, live))
 	}
 	return sums
 }

@@ -23,8 +23,8 @@ func newPair(t require.TestingT, now time.Duration) pair {
 		require.NoError(t, err)
 		p[i] = n
 	}
-	p[1].learn(p[0].self.claim, false)
-	p[0].learn(p[1].self.claim, false)
+	p[1].learn(p[0].members.self.claim, false)
+	p[0].learn(p[1].members.self.claim, false)
 	return p
 }
 
@@ -96,8 +96,8 @@ func TestDigestsAreEqualAfterAnExchange(t *testing.T) {
 			}
 			n.checkMembers()
 		}
-		differed := p[0].digest != p[1].digest
-		for round := 0; p[0].digest != p[1].digest; round++ {
+		differed := p[0].members.digest != p[1].members.digest
+		for round := 0; p[0].members.digest != p[1].members.digest; round++ {
 			require.Less(rt, round, map[bool]int{false: 1, true: 4}[failures], "they differ forever")
 			p.exchange(rapid.IntRange(0, 1).Draw(rt, "from"))
 			for _, n := range p {
@@ -123,7 +123,7 @@ func TestExchangeIsSmall(t *testing.T) {
 			n.learn(ptr(aliveClaim(i+5, 1)), false)
 		}
 	}
-	require.Equal(t, p[0].digest, p[1].digest)
+	require.Equal(t, p[0].members.digest, p[1].members.digest)
 	require.Equal(t, 1, p.exchange(0), "no bucket differs")
 	for i, n := range p {
 		n.learn(ptr(aliveClaim(7000+i, 1)), false)
@@ -139,7 +139,7 @@ func TestExchangeIsSmall(t *testing.T) {
 	answers := p[0].Output().Streams[0]
 	require.Less(t, len(answers.Message.Members), 120)
 	p[1].HandleStream(time.Second, answers)
-	require.Equal(t, p[0].digest, p[1].digest)
+	require.Equal(t, p[0].members.digest, p[1].members.digest)
 	require.Equal(t, before+2, p[0].stats.UpdatesAccepted+p[1].stats.UpdatesAccepted)
 }
 
@@ -167,7 +167,7 @@ func TestExchangesAreRare(t *testing.T) {
 	}
 	require.Len(t, n.Output().Streams, 1)
 	require.EqualValues(t, 1, n.Stats().DigestsDiffer)
-	n.HandlePacket(2*time.Second, Packet{Addr: address(2), Message: Message{Type: MsgPing, Target: "self", From: nodeName(2), Digest: Digest{Members: n.digest}}})
+	n.HandlePacket(2*time.Second, Packet{Addr: address(2), Message: Message{Type: MsgPing, Target: "self", From: nodeName(2), Digest: Digest{Members: n.members.digest}}})
 	require.Empty(t, n.Output().Streams)
 }
 

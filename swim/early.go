@@ -25,7 +25,7 @@ func (n *Node) inquireEarly(m *member) {
 		return
 	}
 	if n.forgetSlow(); len(n.slow) < maxSlow && n.slow[m.claim.Name] == 0 {
-		n.inquire(inquiry{seq: inquirySeq | n.rng.Uint64()>>2, claim: m.claim, early: true}, m, true)
+		n.inquire(inquiry{seq: nonce(n.rng), claim: m.claim, early: true}, m, true)
 	}
 }
 

@@ -75,7 +75,7 @@ func (n *Node) EventClock() uint64 { return uint64(n.events.clock) }
 func (n *Node) FireEvent(now time.Duration, name string, payload []byte, coalesce bool) error {
 	n.advance(now)
 	switch {
-	case n.leaving():
+	case n.members.leaving():
 		return ErrLeft
 	case name == "":
 		return fmt.Errorf("%w: it needs a name", ErrEvent)
@@ -127,7 +127,7 @@ func (n *Node) rememberEvent(e UserEvent, spread bool) *heardEvent {
 // cast queues an event or a query for sending, if there are other members. Members that join later get events with the
 // full state.
 func (n *Node) cast(c *cast) {
-	if n.table.len() == 0 {
+	if n.members.len() == 0 {
 		return
 	}
 	if n.casts.put(c) {
@@ -240,7 +240,7 @@ func (n *Node) clocks() Clocks {
 
 // hear takes in the clocks, events and queries of a packet.
 func (n *Node) hear(p *Packet) {
-	if n.left {
+	if n.members.left {
 		return
 	}
 	m := &p.Message
@@ -250,7 +250,7 @@ func (n *Node) hear(p *Packet) {
 	}
 	n.events.clock.witness(p.Clocks.Event)
 	n.queries.clock.witness(p.Clocks.Query)
-	if m.Type == MsgPushPullReply && m.Join && len(n.table.lists[live]) == 0 && n.events.since != beginning {
+	if m.Type == MsgPushPullReply && m.Join && n.members.others() == 0 && n.events.since != beginning {
 		// Do not deliver events from before this member came, even if a former life of it delivered them.
 		n.events.recent.raise(uint64(n.events.clock))
 	}

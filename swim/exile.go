@@ -47,8 +47,8 @@ func (n *Node) beginAnew() {
 	n.born = n.now
 	for list := lists; list > live; {
 		list--
-		for len(n.table.lists[list]) > 0 {
-			m := n.table.at(0, list)
+		for len(n.members.lists[list]) > 0 {
+			m := n.members.at(0, list)
 			if list == live {
 				n.banish(m.claim)
 			}
@@ -56,7 +56,7 @@ func (n *Node) beginAnew() {
 		}
 	}
 	n.rng.Shuffle(len(n.exiles), func(i, j int) { n.exiles[i], n.exiles[j] = n.exiles[j], n.exiles[i] })
-	if n.leaving() {
+	if n.members.leaving() {
 		return
 	}
 	for _, e := range n.exiles[:min(wakeCalls, len(n.exiles))] {
@@ -67,30 +67,15 @@ func (n *Node) beginAnew() {
 // reconnect tries to reach a failed member, and an exile. All members together ask each failed one about once in each
 // interval, and one exile, however large the pool is. This reunites the parts after a partition.
 func (n *Node) reconnect() {
-	if n.failed+len(n.exiles) == 0 || n.leaving() {
+	if n.members.failed+len(n.exiles) == 0 || n.members.leaving() {
 		return
 	}
 	n.timers.Set(timerReconnect, n.now+n.cfg.ReconnectInterval)
-	if m := n.anyFailed(); m != nil {
+	if m := n.members.anyFailed(n.rng); m != nil {
 		n.exchange(m.claim.Addr, m.claim.Name, m.claim.ID)
 	}
 	if k := len(n.exiles); k > 0 && n.rng.Chance(1, uint64(n.NumAlive())) {
 		e := n.exiles[n.rng.IntN(k)]
 		n.exchange(e.addr, e.name, e.id)
 	}
-}
-
-// anyFailed returns a random failed member, or nil if others should ask one this time.
-func (n *Node) anyFailed() *member {
-	if n.failed == 0 || !n.rng.Chance(uint64(n.failed), uint64(n.NumAlive())) {
-		return nil
-	}
-	total := len(n.table.lists[recent]) + len(n.table.lists[gone])
-	start := n.rng.IntN(total)
-	for i := range total {
-		if m := n.table.at((start+i)%total, recent); m.claim.State == StateDead {
-			return m
-		}
-	}
-	return nil
 }

@@ -13,8 +13,8 @@ func (n *Node) Expel(now time.Duration, out func(*Update) bool) {
 	n.advance(now)
 	var expelled []*member
 	for list := range lists {
-		for i := range n.table.lists[list] {
-			if m := n.table.at(i, list); out(m.claim) {
+		for i := range n.members.lists[list] {
+			if m := n.members.at(i, list); out(m.claim) {
 				expelled = append(expelled, m)
 			}
 		}
@@ -32,7 +32,7 @@ func (n *Node) Expel(now time.Duration, out func(*Update) bool) {
 // that no operator asked for it.
 func (n *Node) Contact(now time.Duration, addr netip.AddrPort) {
 	n.advance(now)
-	if !n.leaving() && !n.doubt && validAddr(addr) && addr != n.self.claim.Addr {
+	if !n.members.leaving() && !n.doubt && validAddr(addr) && addr != n.members.self.claim.Addr {
 		n.pushPull(addr, 0, false)
 	}
 	n.check()
@@ -52,7 +52,7 @@ func (n *Node) introduces(p *Packet) bool {
 	if m.Type != MsgPushPullReply || m.Seq&seqAsking == 0 {
 		return false
 	}
-	if p.Conn == 0 && !n.leaving() && !n.doubt {
+	if p.Conn == 0 && !n.members.leaving() && !n.doubt {
 		n.pushState(p.Addr, m.Seq&^seqAsking, m.Join)
 	}
 	return true
@@ -62,7 +62,7 @@ func (n *Node) introduces(p *Packet) bool {
 // they miss a member that has lost its incarnation and has reached it again with other tags.
 func (n *Node) Resync(now time.Duration, name string) {
 	n.advance(now)
-	if m := n.table.get(name); m != nil && !m.isGone() && !n.leaving() {
+	if m := n.members.present(name); m != nil && !n.members.leaving() {
 		n.sendStream(m.claim.Addr, Message{Type: MsgPushPull, Target: name, From: n.cfg.Name, Members: n.state(nil)}, nil)
 	}
 	n.check()

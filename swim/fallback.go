@@ -46,7 +46,7 @@ func (n *Node) countMiss() {
 		f.inARow = 0
 		delete(f.misses, c.Addr)
 	case p.streamAck && n.cfg.has(TCPFallback):
-		if f.misses == nil || len(f.misses) > 2*n.table.len() { // addresses that members had before
+		if f.misses == nil || len(f.misses) > 2*n.members.len() { // addresses that members had before
 			f.misses = map[netip.AddrPort]int{}
 		}
 		f.misses[c.Addr]++

@@ -94,20 +94,20 @@ func (n *Node) gossip() {
 	if !n.cfg.gossips() {
 		return
 	}
-	n.targets = n.gossipTargets(n.targets[:0])
-	if len(n.targets) == 0 {
+	n.members.picked = n.gossipTargets(n.members.picked[:0])
+	if len(n.members.picked) == 0 {
 		n.queue.clear() // there are no other members; those that join later get the full state
 		n.casts.clear()
 		return
 	}
-	for _, m := range n.targets {
+	for _, m := range n.members.picked {
 		p := Packet{Addr: m.claim.Addr, Message: Message{Type: MsgGossip, From: n.cfg.Name}}
 		if n.load(&p, nil); len(p.Updates)+len(p.Events)+len(p.Queries) == 0 {
 			break
 		}
 		n.emit(p)
 	}
-	if n.queue.len()+n.casts.len() > 0 && !n.left {
+	if n.queue.len()+n.casts.len() > 0 && !n.members.left {
 		n.timers.Set(timerGossip, n.now+n.cfg.GossipInterval)
 	}
 }
@@ -117,8 +117,8 @@ func (n *Node) multicast() {
 	for n.queue.len() > 0 {
 		p := Packet{Message: Message{Type: MsgGossip, From: n.cfg.Name}}
 		p.Updates = n.queue.take(nil, n.cfg.MaxPacket-p.Size(), 1, "")
-		for i := range len(n.table.lists[live]) + len(n.table.lists[recent]) {
-			p.Addr = n.table.at(i, live).claim.Addr
+		for i := range n.members.others() + len(n.members.lists[recent]) {
+			p.Addr = n.members.at(i, live).claim.Addr
 			n.emit(p)
 		}
 	}
@@ -127,20 +127,20 @@ func (n *Node) multicast() {
 // gossipTargets appends members to gossip to. At most one of them in each round failed or left recently. If most
 // members failed at once, the news must still reach the others.
 func (n *Node) gossipTargets(dst []*member) []*member {
-	k, living, absent := n.cfg.GossipNodes, len(n.table.lists[live]), len(n.table.lists[recent])
+	k, living, absent := n.cfg.GossipNodes, n.members.others(), len(n.members.lists[recent])
 	if living > 0 && absent > 0 && n.rng.Chance(uint64(min(k*absent, living+absent)), uint64(living+absent)) {
-		dst = n.table.pick(dst, 1, recent, recent, nil, n.rng)
+		dst = n.members.pick(dst, 1, recent, recent, nil, n.rng)
 	}
 	if living == 0 {
-		return n.table.pick(dst, k, recent, recent, nil, n.rng)
+		return n.members.pick(dst, k, recent, recent, nil, n.rng)
 	}
-	return n.table.pick(dst, max(1, k-len(dst)), live, live, nil, n.rng)
+	return n.members.pick(dst, max(1, k-len(dst)), live, live, nil, n.rng)
 }
 
 // answerClaims tells the truth to the sender of an old or false claim about this member, at once.
 func (n *Node) answerClaims(p *Packet) {
 	if n.tellSelf && p.Addr.IsValid() && n.cfg.has(Corrections) {
-		n.send(p.Addr, Message{Type: MsgGossip, From: n.cfg.Name}, n.self.claim)
+		n.send(p.Addr, Message{Type: MsgGossip, From: n.cfg.Name}, n.members.self.claim)
 	}
 	n.tellSelf = false
 }
@@ -158,7 +158,7 @@ func (n *Node) pushPull(to netip.AddrPort, seq uint64, join bool) {
 func (n *Node) pushState(to netip.AddrPort, seq uint64, join bool) {
 	var tell *Update
 	if n.before != nil {
-		tell = n.self.claim
+		tell = n.members.self.claim
 	}
 	n.sendStream(to, Message{Type: MsgPushPull, Seq: seq, From: n.cfg.Name, Join: join, Members: n.state(nil)}, tell)
 }
@@ -199,7 +199,7 @@ func (n *Node) onPushPullReply(p *Packet) {
 		return // the join waits for the answer
 	}
 	// A member that joins first has only itself to tell of, unless others join elsewhere at the same time.
-	spread := len(n.table.lists[live]) > 0 || len(p.Message.Members) <= newcomersTell
+	spread := n.members.others() > 0 || len(p.Message.Members) <= newcomersTell
 	n.merge(&p.Message, spread && n.cfg.has(Piggyback))
 	n.settled = n.settled || n.rival.claim == nil
 	n.joined(p.Message.Seq, nil)
@@ -207,8 +207,8 @@ func (n *Node) onPushPullReply(p *Packet) {
 
 func (n *Node) merge(m *Message, spread bool) {
 	n.stats.PushPulls++
-	if more := min(len(m.Members), n.cfg.MaxMembers) - n.table.len(); more > n.table.len() {
-		n.table.reserve(more) // a pool that was joined
+	if more := min(len(m.Members), n.cfg.MaxMembers) - n.members.len(); more > n.members.len() {
+		n.members.reserve(more) // a pool that was joined
 		n.out.Events = slices.Grow(n.out.Events, more)
 	}
 	for _, u := range m.Members {
@@ -221,21 +221,21 @@ func (n *Node) merge(m *Message, spread bool) {
 func (n *Node) state(which parts) []*Update {
 	var state []*Update
 	if which == nil {
-		state = make([]*Update, 0, n.table.len()+1)
+		state = make([]*Update, 0, n.members.len()+1)
 	}
 	if which.has(n.cfg.Name) {
-		state = append(state, n.self.claim)
+		state = append(state, n.members.self.claim)
 	}
-	budget := n.cfg.MaxState - n.cfg.MaxPacket - n.self.claim.Size()
+	budget := n.cfg.MaxState - n.cfg.MaxPacket - n.members.self.claim.Size()
 	for list := range lists {
-		total := len(n.table.lists[list])
+		total := len(n.members.lists[list])
 		start := n.rng.IntN(max(1, total))
 		for i := range total {
-			m := n.table.at((start+i)%total, list)
+			m := n.members.at((start+i)%total, list)
 			if !which.has(m.claim.Name) {
 				continue
 			}
-			u := n.statement(m)
+			u := m.statement(n.now)
 			if budget -= u.Size(); budget < 0 {
 				return state
 			}
@@ -243,26 +243,4 @@ func (n *Node) state(which parts) []*Update {
 		}
 	}
 	return state
-}
-
-// noTags are the tags of a claim about a member without tags.
-var noTags = map[string]string{}
-
-// statement is a full state's part about one member: its claim, its tags if they are known, and for how long it has
-// been gone.
-func (n *Node) statement(m *member) *Update {
-	if m.claim.State == StateAlive {
-		return m.claim
-	}
-	u := *m.claim
-	switch {
-	case m.told() != u.Incarnation:
-		u.Tags = nil
-	case u.Tags == nil:
-		u.Tags = noTags
-	}
-	if m.isGone() {
-		u.Age = m.age(n.now)
-	}
-	return &u
 }

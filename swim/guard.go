@@ -154,15 +154,15 @@ func (n *Node) tell(m *member, c *Update) {
 // reassure tells the guards of this member that it lives. They are the ones that ping it over connections.
 func (n *Node) reassure() {
 	for _, name := range n.guardians.names {
-		if m := n.table.get(name); m != nil {
-			n.tell(m, n.self.claim)
+		if m := n.members.get(name); m != nil {
+			n.tell(m, n.members.self.claim)
 		}
 	}
 }
 
 func (n *Node) armGuard() {
 	n.timers.Clear(timerGuard)
-	if n.leaving() {
+	if n.members.leaving() {
 		return
 	}
 	if n.guards.short {
@@ -175,14 +175,14 @@ func (n *Node) armGuard() {
 
 // visitWards does what is due for the wards.
 func (n *Node) visitWards() {
-	if n.leaving() {
+	if n.members.leaving() {
 		return
 	}
 	if n.guards.short {
 		n.guards.short = false
-		if len(n.table.lists[live]) > len(n.guards.wards) {
-			for _, slot := range n.table.lists[live] {
-				n.guard(n.table.member(slot))
+		if n.members.others() > len(n.guards.wards) {
+			for _, slot := range n.members.lists[live] {
+				n.guard(n.members.member(slot))
 			}
 		}
 	}
@@ -206,8 +206,8 @@ func (n *Node) visitWards() {
 
 // askWard pings a ward over the connection, or opens one.
 func (n *Node) askWard(w *ward) {
-	w.seq = inquirySeq | n.guards.rng.Uint64()>>2
-	n.sendStream(w.addr, n.wardPing(w), n.buddyNotice(n.table.get(w.name)))
+	w.seq = nonce(n.guards.rng)
+	n.sendStream(w.addr, n.wardPing(w), n.buddyNotice(n.members.get(w.name)))
 }
 
 func (n *Node) wardPing(w *ward) Message {
@@ -259,7 +259,7 @@ func (n *Node) lineFailed(addr netip.AddrPort) {
 // lineRefuses notes that the machine at the address refuses connections.
 func (n *Node) lineRefuses(addr netip.AddrPort) {
 	w := n.wardAt(addr)
-	if w == nil || n.leaving() {
+	if w == nil || n.members.leaving() {
 		return
 	}
 	switch w.line {
@@ -276,9 +276,9 @@ func (n *Node) lineRefuses(addr netip.AddrPort) {
 
 // doubtWard begins to suspect a ward. It tells the ward, which refutes if it is alive.
 func (n *Node) doubtWard(w *ward) {
-	m := n.table.get(w.name)
+	m := n.members.get(w.name)
 	w.line, w.since, w.next = lineRefused, n.now, n.now+restartTime+n.guards.rng.Duration(0, restartTime/10)
-	w.seq, w.incarnation = inquirySeq|n.guards.rng.Uint64()>>2, m.claim.Incarnation
+	w.seq, w.incarnation = nonce(n.guards.rng), m.claim.Incarnation
 	w.presses, w.again, w.witnesses = 0, false, nil
 	n.accuse(m)
 	n.send(w.addr, n.wardPing(w), n.buddyNotice(m))
@@ -287,7 +287,7 @@ func (n *Node) doubtWard(w *ward) {
 
 // press asks a suspected ward again, and has others ask it as well. Any answer, by any way, ends that.
 func (n *Node) press(w *ward) {
-	m := n.table.get(w.name)
+	m := n.members.get(w.name)
 	if !n.isDoubted(w, m) || w.presses >= maxPresses {
 		w.line, w.next = lineNone, n.soon()
 		return
@@ -295,8 +295,7 @@ func (n *Node) press(w *ward) {
 	w.presses++
 	w.next = n.now + pressEvery
 	req := Message{Type: MsgPingReq, Seq: w.seq, Target: w.name, Addr: w.addr, From: n.cfg.Name, Refused: true}
-	n.targets = n.table.pick(n.targets[:0], n.cfg.IndirectChecks, live, live, m, n.guards.rng)
-	for _, witness := range n.targets {
+	for _, witness := range n.members.random(n.cfg.IndirectChecks, m, n.guards.rng) {
 		n.send(witness.claim.Addr, req, n.correction(witness))
 	}
 	n.sendStream(w.addr, n.wardPing(w), n.buddyNotice(m))
@@ -313,7 +312,7 @@ func (n *Node) testify(m *Message) bool {
 	if i < 0 {
 		return false
 	}
-	w, witness := &n.guards.wards[i], n.table.get(m.From)
+	w, witness := &n.guards.wards[i], n.members.get(m.From)
 	counts := witness != nil && !witness.isGone() && m.From != w.name && !slices.Contains(w.witnesses, m.From)
 	if counts && m.Refused && w.line == lineRefused {
 		w.witnesses = append(w.witnesses, m.From)
@@ -324,7 +323,7 @@ func (n *Node) testify(m *Message) bool {
 
 // judge declares a ward dead if there is proof.
 func (n *Node) judge(w *ward) {
-	m := n.table.get(w.name)
+	m := n.members.get(w.name)
 	needed := min(maxWitnesses, n.NumAlive()-2) // all but this member and the ward
 	if !w.again || needed < 1 || len(w.witnesses) < needed || !n.isDoubted(w, m) {
 		return
@@ -333,8 +332,7 @@ func (n *Node) judge(w *ward) {
 	n.notice(Warn, w.name, "Marking %s as failed, its host refuses connections: confirmed by this member, %s", w.name,
 		strings.Join(w.witnesses, ", "))
 	n.bury(m)
-	n.targets = n.table.pick(n.targets[:0], directlyTold, live, live, nil, n.guards.rng)
-	for _, other := range n.targets {
+	for _, other := range n.members.random(directlyTold, nil, n.guards.rng) {
 		n.tell(other, gossiped(m.claim))
 	}
 }

@@ -36,7 +36,7 @@ func (g *guardian) do(word string) {
 	case "news": // is copied onto the connection, and the ward answers what it is asked
 		g.Output()
 		g.fallback.inARow = poolMisses
-		g.tell(g.table.get(g.of.Name), g.self.claim)
+		g.tell(g.members.get(g.of.Name), g.members.self.claim)
 		g.fallback.inARow = 0
 		g.Tick(g.now)
 		if slices.ContainsFunc(g.Output().Streams, func(p Packet) bool { return p.Addr == g.of.Addr && p.Message.Type == MsgPing }) {

@@ -57,7 +57,7 @@ func areTwins(a, b *Update) bool {
 // twinIn looks in another's full state for a live member with this one's ID or name.
 func (n *Node) twinIn(state []*Update) *Update {
 	for _, u := range state {
-		if areTwins(u, n.self.claim) {
+		if areTwins(u, n.members.self.claim) {
 			return u
 		}
 	}
@@ -91,7 +91,7 @@ func (n *Node) admits(m *Message) bool {
 		n.notice(Warn, joiner.Name, "%s; node %s at %v has the same name, and is rejected while that one responds",
 			reserved(twin.Name, twin.ID, twin.Addr), joiner.ID, joiner.Addr)
 	}
-	if twin == n.self.claim && !n.isSettled() {
+	if twin == n.members.self.claim && !n.isSettled() {
 		n.challenge(joiner) // neither of them was here first
 		n.rival.refused = true
 	}
@@ -103,11 +103,11 @@ func (m *Message) claimOf(name string) *Update { return claimIn(m.Members, name)
 
 // twinOf is the claim of the live member that has the same ID or the same name, nil if there is none.
 func (n *Node) twinOf(u *Update) *Update {
-	if areTwins(u, n.self.claim) {
-		return n.self.claim
+	if areTwins(u, n.members.self.claim) {
+		return n.members.self.claim
 	}
-	for i := range n.table.lists[live] {
-		if m := n.table.at(i, live); areTwins(u, m.claim) {
+	for i := range n.members.lists[live] {
+		if m := n.members.at(i, live); areTwins(u, m.claim) {
 			return m.claim
 		}
 	}
@@ -126,10 +126,10 @@ type rival struct {
 // challenge asks a live node with this member's name or ID whether it is really there. It may be this member's former
 // self, whose process ended a moment ago. The pool believes in that until it has failed, which takes a while.
 func (n *Node) challenge(c *Update) {
-	if n.leaving() || n.rival.claim != nil {
+	if n.members.leaving() || n.rival.claim != nil {
 		return
 	}
-	n.rival = rival{claim: c, seq: inquirySeq | n.rng.Uint64()>>2}
+	n.rival = rival{claim: c, seq: nonce(n.rng)}
 	n.askRival()
 }
 
@@ -146,7 +146,7 @@ func (n *Node) askRival() {
 
 // pressRival asks a silent rival again, and then gives it up.
 func (n *Node) pressRival() {
-	if n.rival.again || n.leaving() {
+	if n.rival.again || n.members.leaving() {
 		n.rivalGone(false)
 		return
 	}
@@ -161,7 +161,7 @@ func (n *Node) InDoubt() bool { return n.doubt }
 // remember starts from this member's name and address when it ran last. If it was elsewhere, its former self may still
 // live, and this node may be a copy.
 func (n *Node) remember(f Former) {
-	own := n.self.claim
+	own := n.members.self.claim
 	if f.Name == "" || f.Name == own.Name && f.Addr == own.Addr {
 		return
 	}
@@ -184,11 +184,11 @@ func (n *Node) retire(c *Update) {
 
 // meetTwin looks at a new member that has this one's ID.
 func (n *Node) meetTwin(name string) {
-	m := n.table.get(name)
-	if m == nil || m.isGone() || m.claim.ID != n.cfg.ID || n.leaving() {
+	m := n.members.get(name)
+	if m == nil || m.isGone() || m.claim.ID != n.cfg.ID || n.members.leaving() {
 		return
 	}
-	if m.claim.Addr == n.self.claim.Addr {
+	if m.claim.Addr == n.members.self.claim.Addr {
 		n.retire(m.claim)
 		return
 	}
@@ -207,7 +207,7 @@ func (n *Node) rivalAnswers(m *Message) {
 	}
 	if !n.isSettled() || outside {
 		n.endJoins(n.takenBy(r))
-		if !m.Join || r.Addr.Compare(n.self.claim.Addr) < 0 {
+		if !m.Join || r.Addr.Compare(n.members.self.claim.Addr) < 0 {
 			n.stop(r)
 			return
 		}
@@ -239,7 +239,7 @@ func (n *Node) isSettled() bool { return !n.doubt && (n.settled || n.now-n.born 
 // rivalGone goes on after a rival did not answer. refused tells that no process listens at its address.
 func (n *Node) rivalGone(refused bool) {
 	r, known := n.rival.claim, !n.rival.refused
-	if r == nil || n.leaving() {
+	if r == nil || n.members.leaving() {
 		return
 	}
 	n.rival = rival{}
@@ -251,7 +251,7 @@ func (n *Node) rivalGone(refused bool) {
 		}
 	case r.ID == n.cfg.ID:
 		n.first = netip.AddrPort{}
-		if precedes(r, n.self.claim) {
+		if precedes(r, n.members.self.claim) {
 			n.refute(r)
 		}
 	case refused || len(n.joins) > 0:
@@ -267,7 +267,7 @@ func (n *Node) settle() {
 	if n.doubt {
 		n.doubt, n.out.Proofs = false, true
 	}
-	n.settled = n.settled || len(n.table.lists[live]) > 0 // its own former name is no company
+	n.settled = n.settled || n.members.others() > 0 // its own former name is no company
 	for _, j := range n.joins {
 		n.pushPull(j.addr, j.seq, true)
 	}

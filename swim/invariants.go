@@ -4,21 +4,21 @@ import "concord/internal/invariant"
 
 // check asserts what must hold after every input. It costs almost nothing, even in memory.
 func (n *Node) check() {
-	own := n.self.claim
+	own := n.members.self.claim
 	if own.Incarnation < n.believed {
 		invariant.Check(false, "own incarnation fell from %d to %d", n.believed, own.Incarnation)
 	}
 	n.believed = own.Incarnation
 	invariant.Check(isLive(own) || own.State == StateLeft, "this member believes that it has failed")
-	living := len(n.table.lists[live])
-	absent := len(n.table.lists[recent]) + len(n.table.lists[gone])
-	total := n.table.len()
+	living := n.members.others()
+	absent := len(n.members.lists[recent]) + len(n.members.lists[gone])
+	total := n.members.len()
 	atMost(living+absent, total, "members in lists, beside those by name")
 	atMost(total, living+absent, "members by name, beside those in lists")
 	atMost(total, n.cfg.MaxMembers-1, "other members")
-	atMost(n.failed, absent, "failed members, of those that are gone")
-	atMost(absent, len(n.deadlines), "members that are gone, beside the deadlines")
-	atMost(len(n.deadlines), total, "deadlines")
+	atMost(n.members.failed, absent, "failed members, of those that are gone")
+	atMost(absent, len(n.members.deadlines), "members that are gone, beside the deadlines")
+	atMost(len(n.members.deadlines), total, "deadlines")
 	atMost(n.queue.len(), total+1, "updates queued")
 	atMost(len(n.holders), total, "members that had another's name")
 	atMost(len(n.exiles), maxExiles, "exiles")
@@ -27,7 +27,7 @@ func (n *Node) check() {
 	atMost(len(n.inquiries), maxInquiries, "members asked about themselves")
 	atMost(len(n.farewell.asked), maxGoodbyes, "members asked about the departure")
 	atMost(len(n.joins), maxJoins, "joins")
-	atMost(len(n.conflicts), maxConflicts+1, "names reported")
+	atMost(len(n.reported), maxReported+1, "names reported")
 	n.checkCasts()
 	if invariant.Expensive {
 		n.checkMembers()
@@ -65,12 +65,12 @@ func (n *Node) checkMembers() {
 	for _, sum := range n.buckets(minBuckets) {
 		digest ^= sum
 	}
-	invariant.Check(digest == n.digest, "the digest kept is not that of what is known")
-	for id, l := range n.table.lists {
+	invariant.Check(digest == n.members.digest, "the digest kept is not that of what is known")
+	for id, l := range n.members.lists {
 		for i, slot := range l {
-			m := n.table.member(slot)
+			m := n.members.member(slot)
 			c := m.claim
-			invariant.Check(n.table.get(c.Name) == m, "%s is in a list but not known by name", c.Name)
+			invariant.Check(n.members.get(c.Name) == m, "%s is in a list but not known by name", c.Name)
 			invariant.Check(m.pos == int32(i) && m.list == listID(id), "%s is misplaced", c.Name)
 			invariant.Check(m.isGone() == (c.State >= StateDead && !m.isLeaving()), "%s is %s in list %d", c.Name, c.State, id)
 			invariant.Check((m.deadline != nil) == (c.State != StateAlive), "%s is %s, with a deadline: %t", c.Name, c.State, m.deadline != nil)
@@ -80,5 +80,5 @@ func (n *Node) checkMembers() {
 			}
 		}
 	}
-	invariant.Check(dead == n.failed, "%d failed members counted, there are %d", n.failed, dead)
+	invariant.Check(dead == n.members.failed, "%d failed members counted, there are %d", n.members.failed, dead)
 }

@@ -43,11 +43,11 @@ func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 	for _, addr := range addrs {
 		var err error
 		switch {
-		case n.leaving():
+		case n.members.leaving():
 			err = ErrLeft
 		case !validAddr(addr):
 			err = ErrAddress
-		case addr == n.self.claim.Addr: // lists of seeds are shared by all members
+		case addr == n.members.self.claim.Addr: // lists of seeds are shared by all members
 			n.out.Joined = append(n.out.Joined, JoinResult{Addr: addr})
 			continue
 		case len(n.joins) >= maxJoins:
@@ -131,20 +131,20 @@ func (n *Node) armJoins() {
 // ErrUpdate if the tags are larger than MaxTags, and with ErrLeft after Leave.
 func (n *Node) SetTags(now time.Duration, tags map[string]string) error {
 	n.advance(now)
-	if n.leaving() {
+	if n.members.leaving() {
 		return ErrLeft
 	}
-	c := *n.self.claim
+	c := *n.members.self.claim
 	c.Tags = tags
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	if maps.Equal(tags, n.self.claim.Tags) {
+	if maps.Equal(tags, n.members.self.claim.Tags) {
 		return nil
 	}
 	n.setSelf(&c)
 	n.raise(0, StateAlive)
-	n.event(EventUpdate, &n.self)
+	n.event(EventUpdate, &n.members.self)
 	n.check()
 	return nil
 }
@@ -156,11 +156,11 @@ func (n *Node) ForceLeave(now time.Duration, name string, prune bool) error {
 	if name == n.cfg.Name {
 		return ErrSelf
 	}
-	m := n.table.get(name)
+	m := n.members.get(name)
 	if m == nil || m.isHidden() {
 		return fmt.Errorf("%w: %q; the members command lists those known", ErrUnknownMember, name)
 	}
-	c := *n.statement(m)
+	c := *m.statement(n.now)
 	c.State, c.Prune, c.From, c.Age = StateLeft, prune, n.cfg.Name, 0
 	n.learn(&c, true)
 	if m.isLeaving() {
@@ -176,8 +176,8 @@ func (n *Node) Stats() Stats {
 	s.Health, s.Queued = n.health.score, n.queue.len()
 	s.QueuedEvents, s.QueuedQueries = n.casts.counts()
 	s.EventTime, s.QueryTime = n.EventClock(), n.QueryClock()
-	s.Alive, s.Failed = n.NumAlive(), n.failed
-	s.Left = n.table.len() + 1 - s.Alive - s.Failed
+	s.Alive, s.Failed = n.NumAlive(), n.members.failed
+	s.Left = n.members.len() + 1 - s.Alive - s.Failed
 	for i := range n.guards.wards {
 		if n.guards.wards[i].line == lineQuiet {
 			s.Guarded++

@@ -43,7 +43,7 @@ func (n *Node) accused(u *Update, outcome string) {
 		return
 	}
 	n.accusedAt = n.now + accusedEvery
-	above := u.Incarnation - min(u.Incarnation, n.self.claim.Incarnation)
+	above := u.Incarnation - min(u.Incarnation, n.members.self.claim.Incarnation)
 	n.notice(Warn, n.cfg.Name, "%s claims that this member is %s (incarnation %d, %d above its own); %s",
 		u.From, u.State, u.Incarnation, above, outcome)
 }

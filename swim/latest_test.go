@@ -18,7 +18,7 @@ func TestEveryIncarnationIsRefuted(t *testing.T) {
 	w.cluster(5, Config{})
 	w.run(20 * time.Second)
 	victim := w.peers[3]
-	truth := *victim.self.claim
+	truth := *victim.members.self.claim
 	for _, state := range []State{StateSuspect, StateDead, StateLeft, StateAlive} {
 		for range 3 {
 			for _, incarnation := range []uint64{1<<64 - 1, 1 << 62, 1<<62 - 1, LatestIncarnation(time.Unix(0, int64(w.now)))} {
@@ -47,7 +47,7 @@ func TestWhoAnswersIsNotGone(t *testing.T) {
 		asker, victim := w.add(0, Config{Wall: ahead}), w.add(1, Config{})
 		w.join(victim, asker)
 		w.run(5 * time.Second)
-		u := *victim.self.claim
+		u := *victim.members.self.claim
 		u.State, u.Incarnation = state, LatestIncarnation(ahead())
 		w.forge(asker, u)
 		for range 500 {
@@ -79,7 +79,7 @@ func TestAccusationsAreReportedRarely(t *testing.T) {
 	t.Parallel()
 	n, err := New(Config{Name: "self", ID: "id-self", Addr: address(1)}, prng.New(1), 0)
 	require.NoError(t, err)
-	u := *n.self.claim
+	u := *n.members.self.claim
 	u.State, u.Incarnation, u.From = StateLeft, 1<<62, "mallory"
 	lines := 0
 	for i := range 300 {

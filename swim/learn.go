@@ -1,20 +1,11 @@
 package swim
 
 import (
-	"fmt"
 	"maps"
-	"strings"
 	"time"
-	"unicode"
 )
 
 // The rules of dissemination: what a claim changes (SWIM sections 4.1 and 4.2).
-
-// maxConflicts bounds the names with a remembered report; conflictEvery is the time between two reports of one name.
-const (
-	maxConflicts  = 64
-	conflictEvery = time.Minute
-)
 
 // feedbackFrom is the pool size above which news that others send counts as sent by this member (queue.heard). It saves
 // half of the gossip. But then a burst of news misses a member more often, and the digests find that some seconds
@@ -49,7 +40,7 @@ func (n *Node) take(u *Update, spread bool) {
 		return
 	}
 	// This member's own claim is not too high, even if the clock was set back.
-	if n.isTooHigh(u.Incarnation) && (u.Name != n.cfg.Name || u.Incarnation > n.self.claim.Incarnation) {
+	if n.isTooHigh(u.Incarnation) && (u.Name != n.cfg.Name || u.Incarnation > n.members.self.claim.Incarnation) {
 		n.disbelieve(u)
 		return
 	}
@@ -63,7 +54,7 @@ func (n *Node) take(u *Update, spread bool) {
 	if n.refuses(u) {
 		return
 	}
-	m := n.table.get(u.Name)
+	m := n.members.get(u.Name)
 	if m == nil {
 		n.meet(u, spread)
 		return
@@ -91,7 +82,7 @@ func (n *Node) take(u *Update, spread bool) {
 // alive here. After a partition each side believes that the other failed, and members need time to refute that. The
 // same holds for a departure that another member forced.
 func (n *Node) learnFromState(u *Update, spread bool) {
-	m := n.table.get(u.Name)
+	m := n.members.get(u.Name)
 	if m != nil && m.told() == u.Incarnation && u.State == StateAlive && m.claim.State == StateAlive && (u == m.claim ||
 		u.Incarnation == m.claim.Incarnation && u.ID == m.claim.ID && u.Addr == m.claim.Addr) {
 		return // this member knows nearly all of a full state already
@@ -114,14 +105,14 @@ func (n *Node) meet(u *Update, spread bool) {
 	if isGone && u.Age >= n.reapAfter(u)-reapSlack(n.reapAfter(u)) {
 		return
 	}
-	if n.table.len()+1 >= n.cfg.MaxMembers && (isGone || !n.makeRoom()) {
+	if n.members.len()+1 >= n.cfg.MaxMembers && (isGone || !n.makeRoom()) {
 		n.stats.MembersRefused++
 		return
 	}
 	if !isGone {
 		n.pardon(u.Name)
 	}
-	m := n.table.add(clean(u), live, n.rng)
+	m := n.members.add(clean(u), live, n.rng)
 	n.stats.UpdatesAccepted++
 	told := uint64(0)
 	if tellsTags(u) {
@@ -130,7 +121,7 @@ func (n *Node) meet(u *Update, spread bool) {
 	// Do not pass on an old failure as news. It would go round among members that forget and meet again. After a partition
 	// it would also reach members that know the failed one as alive.
 	n.enter(m, told, spread && (u.Age == 0 || u.Age < n.cfg.GossipToTheDead))
-	n.count(m)
+	n.members.toggle(m)
 	n.newsCame()
 	if !isGone {
 		n.event(EventJoin, m)
@@ -143,18 +134,18 @@ func reapSlack(reapAfter time.Duration) time.Duration { return min(reapAfter/16,
 
 // makeRoom forgets a random member that is gone, if there is one.
 func (n *Node) makeRoom() bool {
-	n.targets = n.table.pick(n.targets[:0], 1, recent, gone, nil, n.rng)
-	if len(n.targets) == 0 {
+	old := n.members.pick(nil, 1, recent, gone, nil, n.rng)
+	if len(old) == 0 {
 		return false
 	}
-	n.reap(n.targets[0])
+	n.reap(old[0])
 	return true
 }
 
 // accept replaces the present claim about a member by c, which overrides it.
 func (n *Node) accept(m *member, c *Update, spread bool) {
-	before := n.digest
-	n.count(m)
+	before := n.members.digest
+	n.members.toggle(m)
 	old, c, told := m.claim, clean(c), m.told()
 	switch {
 	case tellsTags(c):
@@ -165,7 +156,7 @@ func (n *Node) accept(m *member, c *Update, spread bool) {
 		told = 0 // the known tags are those of another node
 	}
 	if old.State == StateDead {
-		n.failed--
+		n.members.failed--
 	}
 	if !sameStatement(old, c) {
 		m.proof = Unproven
@@ -179,14 +170,14 @@ func (n *Node) accept(m *member, c *Update, spread bool) {
 		n.endSuspicion(m, old)
 	}
 	n.stats.UpdatesAccepted++
-	n.changes++
+	n.members.changes++
 	wasGone := m.isGone()
 	if c.State == StateLeft && c.From != c.Name && !wasGone {
 		n.force(m, told, spread)
 	} else {
 		n.enter(m, told, spread)
 	}
-	if n.count(m); n.digest != before {
+	if n.members.toggle(m); n.members.digest != before {
 		n.newsCame()
 	}
 	n.emitChange(m, old, wasGone)
@@ -209,11 +200,11 @@ func (n *Node) enter(m *member, told uint64, spread bool) {
 	c := m.claim
 	switch c.State {
 	case StateAlive:
-		n.deadlines.clear(m)
-		n.table.move(m, live, n.rng)
+		n.members.deadlines.clear(m)
+		n.members.move(m, live, n.rng)
 		n.guard(m)
 	case StateSuspect:
-		n.table.move(m, live, n.rng)
+		n.members.move(m, live, n.rng)
 		n.suspect(m, told)
 		n.guard(m)
 		n.warn(m)
@@ -230,7 +221,7 @@ func (n *Node) enter(m *member, told uint64, spread bool) {
 
 // force makes a member leave because an operator wants that. If it is alive it has some time to refute.
 func (n *Node) force(m *member, told uint64, spread bool) {
-	w := n.deadlines.set(m, n.now+newSuspicion(&n.cfg, n.NumAlive(), n.now, m.claim.From).min)
+	w := n.members.deadlines.set(m, n.now+newSuspicion(&n.cfg, n.NumAlive(), n.now, m.claim.From).min)
 	w.since, w.told, w.suspicion = n.now, told, suspicion{}
 	if spread {
 		n.queue.put(gossiped(m.claim))
@@ -251,7 +242,7 @@ func (n *Node) letGo(m *member) {
 func (n *Node) depart(m *member, told uint64) {
 	since := n.now - m.claim.Age
 	if m.claim.State == StateDead {
-		n.failed++
+		n.members.failed++
 	}
 	list, next := recent, since+n.cfg.GossipToTheDead
 	if next <= n.now || m.claim.State == StateLeft && m.claim.From == m.claim.Name {
@@ -259,9 +250,9 @@ func (n *Node) depart(m *member, told uint64) {
 		// again.
 		list, next = gone, since+n.reapAfter(m.claim)
 	}
-	n.table.move(m, list, n.rng)
+	n.members.move(m, list, n.rng)
 	n.unguard(m.claim.Name)
-	w := n.deadlines.set(m, next)
+	w := n.members.deadlines.set(m, next)
 	w.since, w.told, w.suspicion = since, told, suspicion{}
 }
 
@@ -269,7 +260,7 @@ func (n *Node) depart(m *member, told uint64) {
 func (n *Node) suspect(m *member, told uint64) {
 	n.stats.Suspicions++
 	s := newSuspicion(&n.cfg, n.NumAlive(), n.now, m.claim.From)
-	w := n.deadlines.set(m, s.end())
+	w := n.members.deadlines.set(m, s.end())
 	w.since, w.told, w.suspicion = n.now, told, s
 	n.notice(Info, m.claim.Name, "Suspect %s has failed, no acks received: %s says so", m.claim.Name, m.claim.From)
 	n.inquireEarly(m)
@@ -278,14 +269,14 @@ func (n *Node) suspect(m *member, told uint64) {
 // confirm takes in another member's suspicion, which shortens the one under way, and passes it on: "we also re-gossip
 // the first K independent suspicions" (Lifeguard section IV-B). Only members that are alive count.
 func (n *Node) confirm(m *member, u *Update) {
-	if author := n.table.get(u.From); u.From != n.cfg.Name && (author == nil || author.isGone()) {
+	if author := n.members.get(u.From); u.From != n.cfg.Name && (author == nil || author.isGone()) {
 		return
 	}
 	s := &m.deadline.suspicion
 	if !s.confirm(u.From) {
 		return
 	}
-	n.deadlines.set(m, s.end())
+	n.members.deadlines.set(m, s.end())
 	if u.From == n.cfg.Name || n.cfg.has(Piggyback) {
 		n.queue.put(gossiped(u))
 	}
@@ -309,10 +300,10 @@ func (n *Node) bury(m *member) {
 
 // learnTags takes the tags of an incarnation that is already suspected here.
 func (n *Node) learnTags(m *member, u *Update) {
-	n.count(m)
+	n.members.toggle(m)
 	old := m.claim
 	m.claim, m.deadline.told, m.proof = withTags(old, u.Tags), u.Incarnation, Unproven
-	n.count(m)
+	n.members.toggle(m)
 	n.emitChange(m, old, m.isGone())
 }
 
@@ -341,7 +332,7 @@ func (n *Node) emitChange(m *member, old *Update, wasGone bool) {
 // disseminate an Alive message with a higher incarnation number" (SWIM section 4.2). It also refutes the claim of a
 // former life whose incarnation was lost.
 func (n *Node) learnOfSelf(u *Update) {
-	own := n.self.claim
+	own := n.members.self.claim
 	mine := u.ID == own.ID || u.ID == "" || own.ID == "" || u.Addr == own.Addr
 	switch {
 	case !mine && isLive(u):
@@ -370,14 +361,14 @@ func (n *Node) refute(u *Update) {
 		n.health.add(1)
 	}
 	n.accused(u, "refuted")
-	n.raise(u.Incarnation, n.self.claim.State)
+	n.raise(u.Incarnation, n.members.self.claim.State)
 	n.reassure()
 	n.tellSelf = true
 }
 
 // raise makes this member's own claim of the given state with an incarnation above the one given.
 func (n *Node) raise(above uint64, s State) {
-	c := *n.self.claim
+	c := *n.members.self.claim
 	c.Incarnation, c.State = max(c.Incarnation, above)+1, s
 	n.setSelf(&c)
 	n.out.Incarnation = c.Incarnation
@@ -387,10 +378,10 @@ func (n *Node) raise(above uint64, s State) {
 
 // setSelf makes c this member's own claim.
 func (n *Node) setSelf(c *Update) {
-	n.count(&n.self)
-	n.self.claim = c
-	n.count(&n.self)
-	n.changes++
+	n.members.toggle(&n.members.self)
+	n.members.self.claim = c
+	n.members.toggle(&n.members.self)
+	n.members.changes++
 	n.newsCame()
 }
 
@@ -410,7 +401,7 @@ func (n *Node) conflict(a, b *Update) {
 	}
 	// Tell both: each of the two may hear only its own claim.
 	for _, c := range []struct{ of, to *Update }{{a, b}, {b, a}} {
-		if c.to != n.self.claim {
+		if c.to != n.members.self.claim {
 			n.emit(Packet{Addr: c.to.Addr, Message: Message{Type: MsgGossip, From: n.cfg.Name}, Updates: []*Update{c.of}})
 		}
 	}
@@ -450,19 +441,6 @@ func clean(u *Update) *Update {
 }
 
 func (n *Node) event(t EventType, m *member) {
-	n.changes++
+	n.members.changes++
 	n.out.Events = append(n.out.Events, Event{Type: t, Member: m.view()})
-}
-
-// notice writes a line for the operator. Text from strangers in it cannot begin a line of its own.
-func (n *Node) notice(l NoticeLevel, member, format string, args ...any) {
-	text := strings.Map(printable, fmt.Sprintf(format, args...))
-	n.out.Notices = append(n.out.Notices, Notice{Level: l, Text: text, Member: member})
-}
-
-func printable(r rune) rune {
-	if unicode.IsPrint(r) {
-		return r
-	}
-	return unicode.ReplacementChar
 }

@@ -41,8 +41,8 @@ const (
 // Config.LeaveTimeout. Then the driver can stop.
 func (n *Node) Leave(now time.Duration) {
 	n.advance(now)
-	if !n.leaving() {
-		c := *n.self.claim
+	if !n.members.leaving() {
+		c := *n.members.self.claim
 		c.State = StateLeft
 		n.setSelf(&c)
 		n.probe.active = false
@@ -61,13 +61,13 @@ func (n *Node) Leave(now time.Duration) {
 
 // choose takes more members that are to confirm the departure: all keepers, or some of the others.
 func (n *Node) choose(keepers bool) {
-	f, all := &n.farewell, len(n.table.lists[live])
+	f, all := &n.farewell, n.members.others()
 	start, most := n.rng.IntN(max(1, all)), maxGoodbyes
 	if !keepers {
 		most = min(most, len(f.asked)+goodbyesAtOnce)
 	}
 	for i := 0; i < all && len(f.asked) < most; i++ {
-		c := n.table.at((start+i)%all, live).claim
+		c := n.members.at((start+i)%all, live).claim
 		isKeeper := n.cfg.Keeper != nil && n.cfg.Keeper(c)
 		if isKeeper == keepers && !slices.ContainsFunc(f.asked, func(g goodbye) bool { return g.name == c.Name }) {
 			f.asked = append(f.asked, goodbye{name: c.Name, addr: c.Addr, keeper: isKeeper})
@@ -78,7 +78,7 @@ func (n *Node) choose(keepers bool) {
 // sayGoodbye asks the members that have not confirmed the departure yet. A datagram may get lost, so the second
 // question goes over a stream as well.
 func (n *Node) sayGoodbye() {
-	f, own := &n.farewell, n.self.claim
+	f, own := &n.farewell, n.members.self.claim
 	if !f.heard {
 		n.choose(false)
 	}
@@ -89,7 +89,7 @@ func (n *Node) sayGoodbye() {
 			continue
 		}
 		if g.incarnation != own.Incarnation {
-			g.seq, g.incarnation = inquirySeq|n.rng.Uint64()>>2, own.Incarnation
+			g.seq, g.incarnation = nonce(n.rng), own.Incarnation
 		}
 		ping := Message{Type: MsgPing, Seq: g.seq, Target: g.name, From: n.cfg.Name}
 		n.send(g.addr, ping, own)
@@ -102,7 +102,7 @@ func (n *Node) sayGoodbye() {
 
 // awaits tells whether the departure waits for a member's answer.
 func (n *Node) awaits(g *goodbye) bool {
-	m := n.table.get(g.name)
+	m := n.members.get(g.name)
 	return !g.over && m != nil && !m.isGone() && (g.keeper || !n.farewell.heard || g.tries <= goodbyeTries)
 }
 
@@ -114,7 +114,7 @@ func (n *Node) goodbyeAnswered(seq uint64) bool {
 	if i < 0 {
 		return false
 	}
-	if g := &f.asked[i]; g.incarnation == n.self.claim.Incarnation {
+	if g := &f.asked[i]; g.incarnation == n.members.self.claim.Incarnation {
 		g.over, f.heard = true, true
 		n.checkLeft()
 	}
@@ -137,18 +137,18 @@ func (n *Node) goodbyeRefused(addr netip.AddrPort) {
 func (n *Node) checkLeft() {
 	missing := slices.ContainsFunc(n.farewell.asked, func(g goodbye) bool { return n.awaits(&g) })
 	unsent := n.queue.has(n.cfg.Name) && n.cfg.gossips() // no other packet takes it from the queue
-	if len(n.table.lists[live]) == 0 || !missing && !unsent {
+	if n.members.others() == 0 || !missing && !unsent {
 		n.finishLeave()
 	}
 }
 
 func (n *Node) finishLeave() {
-	if n.left {
+	if n.members.left {
 		return
 	}
-	n.left = true
+	n.members.left = true
 	n.out.Left = true
-	n.event(EventLeave, &n.self)
+	n.event(EventLeave, &n.members.self)
 	n.endJoins(ErrLeft)
 	for t := range timers {
 		n.timers.Clear(t)

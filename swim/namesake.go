@@ -22,11 +22,11 @@ const (
 // contest asks another node of this member's name which of them was first.
 func (n *Node) contest(u *Update) {
 	isOld := n.before != nil && n.before.ID == u.ID && n.before.Incarnation >= u.Incarnation
-	if isOld || n.now < n.contestAt || n.leaving() {
+	if isOld || n.now < n.contestAt || n.members.leaving() {
 		return
 	}
 	n.contestAt = n.now + contestEvery
-	n.conflict(n.self.claim, u)
+	n.conflict(n.members.self.claim, u)
 	n.challenge(u)
 }
 
@@ -37,7 +37,7 @@ func (n *Node) contestCopy(u *Update) {
 	if u.Addr != n.first {
 		n.refute(u)
 	}
-	if n.now >= n.contestAt && !n.leaving() {
+	if n.now >= n.contestAt && !n.members.leaving() {
 		n.contestAt = n.now + contestEvery
 		n.challenge(u)
 	}
@@ -47,7 +47,7 @@ func (n *Node) contestCopy(u *Update) {
 func (n *Node) copyAnswers(r *Update, m *Message) {
 	if n.wasFirst(r, m) {
 		n.reportCopy(r)
-		if precedes(r, n.self.claim) {
+		if precedes(r, n.members.self.claim) {
 			n.refute(r)
 		}
 		return
@@ -56,14 +56,14 @@ func (n *Node) copyAnswers(r *Update, m *Message) {
 		n.stop(r)
 		return
 	}
-	n.first, n.contestAt = r.Addr, n.now+conflictEvery
+	n.first, n.contestAt = r.Addr, n.now+reportEvery
 	n.notice(Error, n.cfg.Name, "this member has lost the name %s: %v", n.cfg.Name, n.takenBy(r))
 }
 
 // keepCompany notes since when there are other live members.
 func (n *Node) keepCompany() {
 	switch {
-	case len(n.table.lists[live]) == 0:
+	case n.members.others() == 0:
 		n.company = tick.Never
 	case n.company == tick.Never:
 		n.company = n.now
@@ -84,7 +84,7 @@ func (n *Node) wasFirst(r *Update, m *Message) bool {
 		theirs = m.Members[0].Age
 	}
 	ahead := time.Second
-	if n.self.claim.Addr.Compare(r.Addr) > 0 {
+	if n.members.self.claim.Addr.Compare(r.Addr) > 0 {
 		ahead = -ahead
 	}
 	return n.standing()+ahead > theirs
@@ -102,7 +102,7 @@ func (n *Node) namesakeAnswers(r *Update, m *Message) {
 		n.stop(r)
 		return
 	}
-	n.contestAt = n.now + conflictEvery
+	n.contestAt = n.now + reportEvery
 	n.notice(Error, n.cfg.Name, "this member has lost the name %s: %v", n.cfg.Name, n.takenBy(r))
 }
 
@@ -110,8 +110,8 @@ func (n *Node) namesakeAnswers(r *Update, m *Message) {
 // learn the claim before they check the name.
 func (n *Node) claimName(r *Update) {
 	n.before = r
-	if precedes(r, n.self.claim) {
-		n.raise(r.Incarnation, n.self.claim.State)
+	if precedes(r, n.members.self.claim) {
+		n.raise(r.Incarnation, n.members.self.claim.State)
 	}
 }
 

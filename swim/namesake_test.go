@@ -162,7 +162,7 @@ func TestProofOfNamesake(t *testing.T) {
 	}
 	prove()
 	require.Equal(t, Confirmed, prove())
-	claim := *late.self.claim
+	claim := *late.members.self.claim
 	claim.Incarnation = 50
 	w.do(late, func(time.Duration) { late.setSelf(&claim) })
 	w.do(judge, func(now time.Duration) {

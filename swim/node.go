@@ -9,39 +9,12 @@ import (
 	"concord/prng"
 )
 
-// The timers of a Node.
-const (
-	timerProbe     = iota // end of the protocol period
-	timerIndirect         // the direct probe took too long
-	timerRepeat           // time to ping the target again
-	timerGossip           // next round of gossip; set only while there is news
-	timerPushPull         // next comparison with another member
-	timerReconnect        // next chance to reach a failed member
-	timerRelay            // a probe made for another got no answer in time
-	timerJoin             // a join got no answer in time
-	timerLeave            // leaving took long enough
-	timerGoodbye          // time to ask again who knows of the departure
-	timerHeld             // a user event waited for an earlier one for long enough
-	timerQuery            // an own query is over
-	timerRival            // a rival does not answer
-	timerProof            // a member that was asked about itself did not answer in time
-	timerGuard            // something is due for a ward
-	timers
-)
-
 // Node is one member of the pool, as a pure state machine. Every input method takes the current time, a duration that
 // never goes backwards, since any origin. Output returns the effects. The driver calls Tick when NextDeadline has
 // passed. A Node is not safe for concurrent use.
 type Node struct {
-	cfg    Config
-	rng    *prng.Rand
-	now    time.Duration
-	timers *tick.Timers
-
-	self      member // in no list, not in table
-	table     table
-	failed    int // members in StateDead
-	deadlines deadlines
+	env
+	members   roster
 	queue     queue
 	locator   *locator
 	health    awareness
@@ -57,10 +30,7 @@ type Node struct {
 	queries    queries
 
 	exiles    []exile
-	digest    uint64 // of everything that this member knows, itself included
-	changes   uint64 // see Changes
 	checks    checks
-	seq       uint64
 	probe     probe
 	demand    demand
 	relays    []relay
@@ -76,22 +46,17 @@ type Node struct {
 	contestAt time.Duration            // when another node of this name may be asked again
 	first     netip.AddrPort           // where a copy of this member runs that was here first; zero: nowhere
 	holders   map[string]*Update       // former holders of members' names, which may still answer (Prove)
-	conflicts map[string]time.Duration // names with two holders, and when that was last reported
 	slow      map[string]time.Duration // members that refuted a suspicion, and until when that counts
 	asker     asker                    // the sender of the stream that is being handled
 	farewell  farewell                 // only while it leaves
-	left      bool                     // departed: it begins nothing any more
 	greetAt   time.Duration            // when a push/pull may answer a stranger's ping again
 
-	stats Stats
-	out   Output
 	// tellSelf is set while the node handles a packet with a false or old claim about this member.
 	tellSelf bool
 	// believed is the highest incarnation of this member that checkInvariants saw.
 	believed uint64
 	// accusedAt is when the node may report a false claim about this member again.
 	accusedAt time.Duration
-	targets   []*member // scratch
 }
 
 // New returns a member that knows only itself. Its incarnation is one above cfg.Incarnation, or 1 if others would not
@@ -109,12 +74,12 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 		rng = prng.New(cfg.Incarnation).Fork(cfg.Name)
 	}
 	n := &Node{
-		cfg: cfg, rng: rng, now: now, born: now, timers: tick.New(timers),
-		table: newTable(rng.Uint64()), queue: newQueue(), health: newAwareness(&cfg),
-		conflicts: make(map[string]time.Duration), holders: make(map[string]*Update), company: tick.Never,
+		env:     env{cfg: cfg, rng: rng, now: now, timers: tick.New(timers), reported: make(map[string]time.Duration)},
+		members: roster{table: newTable(rng.Uint64())}, born: now, queue: newQueue(), health: newAwareness(&cfg),
+		holders: make(map[string]*Update), company: tick.Never,
 		slow: make(map[string]time.Duration), events: newEvents(&cfg, now), queries: newQueries(&cfg),
-		seq: rng.Uint64() >> 33, // so that the answer to a former life's probe does not look like an answer to ours
 	}
+	n.seq = rng.Uint64() >> 33 // so that an ack to a probe from before a restart does not match a new probe
 	n.locator = n.newLocator()
 	n.guards = guards{place: hashString(0, cfg.Name), rng: rng.Fork("guards")}
 	if n.isTooHigh(cfg.Incarnation) {
@@ -124,10 +89,10 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 		State: StateAlive, Name: cfg.Name, ID: cfg.ID, Addr: cfg.Addr,
 		Incarnation: n.cfg.Incarnation, Tags: maps.Clone(cfg.Tags), From: cfg.Name,
 	}
-	n.self = member{claim: own}
-	n.count(&n.self)
+	n.members.self = member{claim: own}
+	n.members.toggle(&n.members.self)
 	n.raise(n.cfg.Incarnation, StateAlive)
-	n.event(EventJoin, &n.self)
+	n.event(EventJoin, &n.members.self)
 	n.remember(cfg.Former)
 	n.check()
 	return n, nil
@@ -192,7 +157,7 @@ func (n *Node) HandlePacket(now time.Duration, p Packet) {
 	n.stats.PacketsReceived++
 	n.learnAll(p.Updates)
 	m := &p.Message
-	if n.table.get(m.From) == nil {
+	if n.members.get(m.From) == nil {
 		p.Events = nil // events from a stranger wait for the exchange of states, which also brings the members
 	}
 	n.hear(&p)
@@ -243,7 +208,7 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 		n.lineAnswers(p.Addr)
 	}
 	m := &p.Message
-	if n.table.get(m.From) == nil && !bringsEvents(m) {
+	if n.members.get(m.From) == nil && !bringsEvents(m) {
 		p.Events = nil // as in a datagram
 	}
 	n.hear(&p) // its events and its members are in one Output, the members first
@@ -296,15 +261,15 @@ func (n *Node) HasOutput() bool {
 const Never = tick.Never
 
 // NextDeadline returns when Tick wants to be called next; Never if there is nothing to wait for.
-func (n *Node) NextDeadline() time.Duration { return min(n.timers.Next(), n.deadlines.next()) }
+func (n *Node) NextDeadline() time.Duration { return min(n.timers.Next(), n.members.deadlines.next()) }
 
 // Members returns all members by name, including this one, but not pruned ones.
 func (n *Node) Members() []Member {
-	others := n.table.ordered()
+	others := n.members.ordered()
 	members := make([]Member, 0, len(others)+1)
 	own := false
 	for _, slot := range others {
-		m := n.table.member(slot)
+		m := n.members.member(slot)
 		if !own && m.claim.Name > n.cfg.Name {
 			members, own = append(members, n.Local()), true
 		}
@@ -323,7 +288,7 @@ func (n *Node) Member(name string) (Member, bool) {
 	if name == n.cfg.Name {
 		return n.Local(), true
 	}
-	m := n.table.get(name)
+	m := n.members.get(name)
 	if m == nil || m.isHidden() {
 		return Member{}, false
 	}
@@ -331,27 +296,13 @@ func (n *Node) Member(name string) (Member, bool) {
 }
 
 // Changes grows whenever Members may have another answer. Unlike Output.Events, it also counts suspicions.
-func (n *Node) Changes() uint64 { return n.changes }
+func (n *Node) Changes() uint64 { return n.members.changes }
 
 // NumAlive returns the number of members that are alive or suspect, this one included.
-func (n *Node) NumAlive() int { return len(n.table.lists[live]) + 1 }
+func (n *Node) NumAlive() int { return n.members.size() }
 
 // Local returns this member.
-func (n *Node) Local() Member { return n.self.view() }
-
-// leaving tells whether Leave was called.
-func (n *Node) leaving() bool { return n.self.claim.State == StateLeft }
-
-func (m *member) view() Member {
-	if m.deadline == nil {
-		return Member{Update: *m.claim}
-	}
-	v := Member{Update: *m.claim, Since: m.deadline.since}
-	if m.isLeaving() {
-		v.State = StateLeaving
-	}
-	return v
-}
+func (n *Node) Local() Member { return n.members.self.view() }
 
 // advance moves the clock. If the driver did not call for long (a paused process or machine), missing answers from that
 // time say nothing about the others.
@@ -364,7 +315,7 @@ func (n *Node) advance(now time.Duration) {
 	if late > n.cfg.ProbeInterval && n.cfg.has(Pauses) {
 		n.probe.active = false
 		n.timers.Clear(timerIndirect)
-		n.deadlines.delaySuspicions(late)
+		n.members.deadlines.delaySuspicions(late)
 		n.health.add(1)
 		n.stats.Stalls++
 		n.notice(Warn, "", "this node was not scheduled for %v; is the machine overloaded or was it paused?", late)
@@ -376,7 +327,7 @@ func (n *Node) advance(now time.Duration) {
 
 // expireWatches ends suspicions, and forgets members that have been gone long enough.
 func (n *Node) expireWatches() {
-	for m := n.deadlines.due(n.now); m != nil; m = n.deadlines.due(n.now) {
+	for m := n.members.deadlines.due(n.now); m != nil; m = n.members.deadlines.due(n.now) {
 		switch {
 		case m.claim.State == StateSuspect:
 			n.declareDead(m)
@@ -385,8 +336,8 @@ func (n *Node) expireWatches() {
 		case m.age(n.now) >= n.reapAfter(m.claim):
 			n.reap(m)
 		default:
-			n.table.move(m, gone, n.rng)
-			n.deadlines.set(m, m.deadline.since+n.reapAfter(m.claim))
+			n.members.move(m, gone, n.rng)
+			n.members.deadlines.set(m, m.deadline.since+n.reapAfter(m.claim))
 		}
 	}
 }
@@ -419,17 +370,17 @@ func (n *Node) reap(m *member) {
 // forget removes all that this member knows of another.
 func (n *Node) forget(m *member) {
 	if m.claim.State == StateDead {
-		n.failed--
+		n.members.failed--
 	}
 	if n.probe.target == m {
 		n.probe.active, n.probe.target = false, nil // another member will use the slot that it points to
 	}
-	n.count(m)
+	n.members.toggle(m)
 	n.newsCame()
-	n.deadlines.clear(m)
+	n.members.deadlines.clear(m)
 	n.queue.drop(m.claim.Name)
 	n.unguard(m.claim.Name)
 	n.locator.forget(m.claim.Name)
 	delete(n.holders, m.claim.Name)
-	n.table.remove(m)
+	n.members.remove(m)
 }

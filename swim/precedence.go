@@ -38,13 +38,13 @@ var ErrFailed = errors.New("swim: the pool declared this member failed, which is
 
 // takeFinal applies SWIM's own rule, that {Confirm} overrides all other claims. It tells whether that settles u.
 func (n *Node) takeFinal(u *Update, spread bool) bool {
-	m := n.table.get(u.Name)
+	m := n.members.get(u.Name)
 	switch {
 	case m != nil && m.claim.State == StateDead:
 		return u.State != StateLeft // an operator can still remove it
 	case u.State != StateDead:
 		return false
-	case u.Name == n.cfg.Name && !n.leaving():
+	case u.Name == n.cfg.Name && !n.members.leaving():
 		n.out.Stop = ErrFailed
 		return true
 	case m != nil && !m.isGone() && !precedes(u, m.claim):

@@ -5,8 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"time"
-
-	"concord/internal/tick"
 )
 
 // The failure detector (SWIM section 3.1, Lifeguard section IV-A).
@@ -65,33 +63,26 @@ const maxRelays = 256
 // wake sets the timers that the present state needs.
 func (n *Node) wake() {
 	n.keepCompany()
-	if n.left {
+	if n.members.left {
 		return
 	}
 	switch {
 	case !n.cfg.has(Piggyback) && n.queue.len() > 0:
 		n.timers.Set(timerGossip, n.now)
-	case n.queue.len()+n.casts.len() > 0 && n.table.len() > 0 && n.cfg.gossips():
+	case n.queue.len()+n.casts.len() > 0 && n.members.len() > 0 && n.cfg.gossips():
 		n.arm(timerGossip, 0, n.cfg.GossipInterval)
 	}
-	if n.leaving() {
+	if n.members.leaving() {
 		return
 	}
-	if len(n.table.lists[live]) > 0 {
+	if n.members.others() > 0 {
 		n.arm(timerProbe, 0, n.cfg.ProbeInterval)
 		if n.cfg.has(PushPull) {
 			n.arm(timerPushPull, n.cfg.PushPullInterval/2, n.cfg.PushPullInterval)
 		}
 	}
-	if n.failed+len(n.exiles) > 0 && n.cfg.has(Reconnects) {
+	if n.members.failed+len(n.exiles) > 0 && n.cfg.has(Reconnects) {
 		n.arm(timerReconnect, n.cfg.ReconnectInterval/2, n.cfg.ReconnectInterval)
-	}
-}
-
-// arm sets a timer, unless it is set, to a random time ahead, so that members do not act in step.
-func (n *Node) arm(timer int, lo, hi time.Duration) {
-	if n.timers.At(timer) == tick.Never {
-		n.timers.Set(timer, n.now+n.rng.Duration(lo, hi))
 	}
 }
 
@@ -99,8 +90,8 @@ func (n *Node) arm(timer int, lo, hi time.Duration) {
 // section 3.1). It selects round-robin (section 4.3).
 func (n *Node) startProbe() {
 	n.countMiss()
-	m := n.table.next(n.rng)
-	if m == nil || n.leaving() {
+	m := n.members.next(n.rng)
+	if m == nil || n.members.leaving() {
 		return
 	}
 	n.stats.Probes++
@@ -142,13 +133,13 @@ func (n *Node) probeIndirectly() {
 	if !n.probe.active || m.isGone() {
 		return
 	}
-	n.targets = n.table.pick(n.targets[:0], n.cfg.IndirectChecks, live, live, m, n.rng)
+	helpers := n.members.random(n.cfg.IndirectChecks, m, n.rng)
 	req := Message{Type: MsgPingReq, Seq: n.probe.seq, Target: m.claim.Name, Addr: m.claim.Addr, From: n.cfg.Name}
-	for _, helper := range n.targets {
+	for _, helper := range helpers {
 		n.send(helper.claim.Addr, req, n.correction(helper))
 	}
-	n.probe.helpers, n.probe.streamed = len(n.targets), n.cfg.has(TCPPings)
-	n.stats.IndirectProbes += uint64(len(n.targets))
+	n.probe.helpers, n.probe.streamed = len(helpers), n.cfg.has(TCPPings)
+	n.stats.IndirectProbes += uint64(len(helpers))
 	ping := n.ping(m)
 	if n.probe.digest {
 		ping.Digest = n.ownDigest()
@@ -203,7 +194,7 @@ func (n *Node) finishProbe() {
 	}
 	p.active = false
 	m := p.target
-	if m.isGone() || n.leaving() {
+	if m.isGone() || n.members.leaving() {
 		return
 	}
 	n.stats.ProbesFailed++
@@ -232,7 +223,7 @@ func (n *Node) StreamRefused(now time.Duration, addr netip.AddrPort) {
 	n.advance(now)
 	p := &n.probe
 	pinged := p.active && p.streamed && n.cfg.has(Refusals)
-	if pinged && !p.refused && p.target.claim.Addr == addr && !p.target.isGone() && !n.leaving() {
+	if pinged && !p.refused && p.target.claim.Addr == addr && !p.target.isGone() && !n.members.leaving() {
 		p.refused = true // the period goes on, for nacks and for an answer through a helper
 		n.accuse(p.target)
 	}
@@ -278,21 +269,21 @@ func (n *Node) onPing(p *Packet, send func(netip.AddrPort, Message, *Update)) {
 		n.stats.InvalidMessages++
 		return
 	}
-	tell := n.correction(n.table.get(m.From))
-	if n.tellSelf && n.cfg.Without&Corrections == 0 || n.leaving() { // in the ack it needs no Buddy
-		tell, n.tellSelf = n.self.claim, false
+	tell := n.correction(n.members.get(m.From))
+	if n.tellSelf && n.cfg.Without&Corrections == 0 || n.members.leaving() { // in the ack it needs no Buddy
+		tell, n.tellSelf = n.members.self.claim, false
 	}
 	ack := Message{Type: MsgAck, Seq: m.Seq, From: n.cfg.Name, Coordinate: n.locator.own(), Digest: n.digestFor(m),
 		Join: m.Join && !n.isSettled()}
 	if m.Join && m.From == n.cfg.Name {
-		own := *n.self.claim
+		own := *n.members.self.claim
 		own.Age = n.standing()
 		ack.Members = []*Update{&own}
 	}
 	send(p.Addr, ack, tell)
 	// Another member knows this one, which knows nobody: it restarted, and had no member to join.
-	alone := n.table.len() == 0 && n.cfg.has(PushPull)
-	if alone && !n.doubt && !m.Join && m.From != n.cfg.Name && !n.leaving() && n.now >= n.greetAt {
+	alone := n.members.len() == 0 && n.cfg.has(PushPull)
+	if alone && !n.doubt && !m.Join && m.From != n.cfg.Name && !n.members.leaving() && n.now >= n.greetAt {
 		n.greetAt = n.now + n.cfg.ProbeInterval
 		n.pushPull(p.Addr, 0, false)
 	} else {
@@ -318,7 +309,7 @@ func (n *Node) onPingReq(p *Packet) {
 		seq: n.seq, origin: p.Addr, theirs: m.Seq, over: n.asker,
 		nackAt: n.now + n.patience()*4/5, expires: n.now + n.cfg.ProbeTimeout, nacked: !n.cfg.has(Nacks),
 	}
-	origin, target := n.table.get(m.From), n.table.get(m.Target)
+	origin, target := n.members.get(m.From), n.members.get(m.Target)
 	r.member = origin != nil && origin.claim.Addr == p.Addr
 	ping, tell := Message{Type: MsgPing, Seq: n.seq, Target: m.Target, From: n.cfg.Name}, n.buddyNotice(target)
 	if claim := m.claimOf(m.Target); claim != nil && claim.Validate() == nil { // this member is a witness

@@ -176,7 +176,7 @@ func TestAboutToBeForgotten(t *testing.T) {
 		u := claimOf(5, c.state, 1)
 		u.Age = c.age
 		n.HandleStream(0, Packet{Addr: address(2), Message: Message{Type: MsgPushPullReply, Members: []*Update{&u}}})
-		m := n.table.get(u.Name)
+		m := n.members.get(u.Name)
 		require.Equal(t, c.known, m != nil, c)
 		if m != nil {
 			n.forget(m)

@@ -43,8 +43,6 @@ const (
 	proofTries = 2
 	// maxPressed is how many members at a time are also asked over a stream.
 	maxPressed = 16
-	// inquirySeq keeps the numbers of inquiries apart from those of probes.
-	inquirySeq = 1 << 62
 )
 
 // Prove tells whether the named member itself confirms its ID, address and tags, or that it has left. If that is not
@@ -54,7 +52,7 @@ func (n *Node) Prove(now time.Duration, name string) Proof {
 	if name == n.cfg.Name {
 		return Confirmed
 	}
-	m := n.table.get(name)
+	m := n.members.get(name)
 	switch {
 	case m == nil:
 		return Unanswered
@@ -66,7 +64,7 @@ func (n *Node) Prove(now time.Duration, name string) Proof {
 	n.advance(now)
 	if len(n.inquiries) < maxInquiries {
 		m.proof = asked
-		q := inquiry{seq: inquirySeq | n.rng.Uint64()>>2, claim: m.claim}
+		q := inquiry{seq: nonce(n.rng), claim: m.claim}
 		holder := n.holders[name]
 		if holder != nil {
 			q.claim = holder
@@ -85,10 +83,10 @@ func (n *Node) inquire(q inquiry, m *member, press bool) {
 	n.timers.Set(timerProof, n.inquiries[0].until)
 	ping := Message{Type: MsgPing, Seq: q.seq, Target: m.claim.Name, From: n.cfg.Name}
 	if !press {
-		n.send(q.claim.Addr, ping, n.statement(m))
+		n.send(q.claim.Addr, ping, m.statement(n.now))
 		return
 	}
-	n.sendBoth(q.claim.Addr, ping, n.statement(m))
+	n.sendBoth(q.claim.Addr, ping, m.statement(n.now))
 	if again {
 		n.askWitnesses(&q, m)
 	}
@@ -110,11 +108,11 @@ func (n *Node) proved(p *Packet) bool {
 		return true
 	}
 	if n.asksHolder(q) {
-		n.table.get(q.claim.Name).proof = Unproven // the two settle it between them
+		n.members.get(q.claim.Name).proof = Unproven // the two settle it between them
 		n.inquiries = slices.Delete(n.inquiries, i, i+1)
 		return true
 	}
-	if m := n.table.get(q.claim.Name); m != nil && sameStatement(m.claim, q.claim) && !confirms(p.Updates, m.claim) {
+	if m := n.members.get(q.claim.Name); m != nil && sameStatement(m.claim, q.claim) && !confirms(p.Updates, m.claim) {
 		q.tries = 0 // it answers, so it is not gone
 		return true
 	}
@@ -135,7 +133,7 @@ func confirms(answer []*Update, believed *Update) bool {
 func (n *Node) conclude(i int, p Proof) {
 	q := n.inquiries[i]
 	n.inquiries = slices.Delete(n.inquiries, i, i+1)
-	m := n.table.get(q.claim.Name)
+	m := n.members.get(q.claim.Name)
 	switch {
 	case m == nil || m.proof != asked || q.early:
 	case n.asksHolder(&q):
@@ -152,7 +150,7 @@ func (n *Node) pressInquiries() {
 	pressed := 0
 	for len(n.inquiries) > 0 && n.inquiries[0].until <= n.now {
 		q := n.inquiries[0]
-		m := n.table.get(q.claim.Name)
+		m := n.members.get(q.claim.Name)
 		if m == nil || n.isOver(&q, m) {
 			n.conclude(0, Unanswered)
 			continue

@@ -24,7 +24,7 @@ func TestProve(t *testing.T) {
 	w.cluster(5, Config{})
 	w.run(20 * time.Second)
 	asker, victim := w.peers[0], w.peers[3]
-	truth := *victim.self.claim
+	truth := *victim.members.self.claim
 	require.Equal(t, Unproven, w.prove(asker, victim.name))
 	w.run(10 * time.Millisecond)
 	require.Equal(t, Confirmed, w.prove(asker, victim.name))
@@ -68,7 +68,7 @@ func TestForgedMoveIsRefutedAtOnce(t *testing.T) {
 	w := newNetwork(t, 1)
 	w.cluster(5, Config{})
 	w.run(20 * time.Second)
-	u := *w.peers[3].self.claim
+	u := *w.peers[3].members.self.claim
 	u.Incarnation, u.Addr = 50, address(900)
 	w.forge(w.peers[0], u)
 	w.run(20 * time.Millisecond)

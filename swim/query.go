@@ -131,13 +131,13 @@ const queryTimeoutMult = 16
 // The contents of q must not be changed afterwards.
 func (n *Node) Ask(now time.Duration, q Query) (QueryID, error) {
 	n.advance(now)
-	if n.leaving() {
+	if n.members.leaving() {
 		return QueryID{}, ErrLeft
 	}
 	if q.Timeout == 0 {
 		q.Timeout = n.DefaultQueryTimeout()
 	}
-	c := QueryCast{ID: QueryID{From: n.cfg.Name, LTime: uint64(n.queries.clock), Number: uint32(n.rng.Uint64())}, Addr: n.self.claim.Addr, Query: q}
+	c := QueryCast{ID: QueryID{From: n.cfg.Name, LTime: uint64(n.queries.clock), Number: uint32(n.rng.Uint64())}, Addr: n.members.self.claim.Addr, Query: q}
 	if err := c.Validate(); err != nil {
 		return QueryID{}, err
 	}
@@ -183,7 +183,7 @@ func (n *Node) rememberQuery(c QueryCast) {
 	r.add(c.ID.LTime, c.ID)
 	deadline := n.now + c.Timeout
 	n.cast(&cast{query: &heardQuery{QueryCast: c, deadline: deadline}, size: c.Size()})
-	if n.leaving() || !c.asks(n.self.claim) {
+	if n.members.leaving() || !c.asks(n.members.self.claim) {
 		return
 	}
 	if len(n.queries.questions) >= maxQuestions {
@@ -251,8 +251,7 @@ func (n *Node) answer(q *question, a Answer) {
 	}
 	m := n.answerMessage(q, a)
 	if q.relay > 0 {
-		n.targets = n.table.pick(n.targets[:0], q.relay, live, live, n.table.get(q.id.From), n.rng)
-		for _, via := range n.targets {
+		for _, via := range n.members.random(q.relay, n.members.get(q.id.From), n.rng) {
 			n.emit(Packet{Addr: via.claim.Addr, Message: *m})
 		}
 	}

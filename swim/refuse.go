@@ -1,10 +1,5 @@
 package swim
 
-import (
-	"maps"
-	"time"
-)
-
 // refuses tells whether a claim is about a node that cannot be in this pool. It can judge only claims with tags. A new
 // member always comes with tags, unless it failed.
 func (n *Node) refuses(u *Update) bool {
@@ -19,24 +14,6 @@ func (n *Node) refuses(u *Update) bool {
 	if n.mayReport(u.Name) {
 		n.notice(Warn, u.Name, "%v; it is rejected", err)
 	}
-	return true
-}
-
-// mayReport tells whether the node may report something about a name. Strangers can cause such reports as often as they
-// like, and for any number of names. So there is one report of a name every conflictEvery, for at most maxConflicts
-// names in that time, and always for this member's own.
-func (n *Node) mayReport(name string) bool {
-	last, known := n.conflicts[name]
-	if known && n.now-last < conflictEvery {
-		return false
-	}
-	if !known && len(n.conflicts) >= maxConflicts {
-		maps.DeleteFunc(n.conflicts, func(_ string, at time.Duration) bool { return n.now-at >= conflictEvery })
-		if len(n.conflicts) >= maxConflicts && name != n.cfg.Name {
-			return false
-		}
-	}
-	n.conflicts[name] = n.now
 	return true
 }
 
@@ -56,7 +33,7 @@ func (n *Node) onForeign(p *Packet, why error) {
 	m := &p.Message
 	switch m.Type {
 	case MsgPushPull:
-		n.sendStream(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, From: n.cfg.Name, Join: m.Join, Members: []*Update{n.self.claim}}, nil)
+		n.sendStream(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, From: n.cfg.Name, Join: m.Join, Members: []*Update{n.members.self.claim}}, nil)
 	case MsgPushPullReply:
 		n.joined(m.Seq&^seqAsking, why)
 	}

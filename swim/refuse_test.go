@@ -119,12 +119,12 @@ func TestReportsAreBounded(t *testing.T) {
 		}
 		return len(n.Output().Notices)
 	}
-	require.Equal(t, maxConflicts, reports(0, 1000))
-	require.Zero(t, reports(conflictEvery-1, 1000))
+	require.Equal(t, maxReported, reports(0, 1000))
+	require.Zero(t, reports(reportEvery-1, 1000))
 	require.True(t, n.mayReport("self"))
 	require.False(t, n.mayReport("self"))
-	require.InDelta(t, maxConflicts, reports(conflictEvery, 1000), 1)
-	require.LessOrEqual(t, len(n.conflicts), maxConflicts+1)
+	require.InDelta(t, maxReported, reports(reportEvery, 1000), 1)
+	require.LessOrEqual(t, len(n.reported), maxReported+1)
 }
 
 // A caller that waits for a join learns that this member has left.

@@ -44,7 +44,7 @@ func TestRepeatsGrowWithThePool(t *testing.T) {
 			repeats++
 			require.Equal(t, target.claim.Addr, p.Addr)
 			require.Empty(t, p.Updates)
-			n.queue.put(n.self.claim)
+			n.queue.put(n.members.self.claim)
 		}
 		require.Equal(t, want, repeats, "%d members", members)
 		require.Equal(t, StateSuspect, target.claim.State)

@@ -266,8 +266,8 @@ func TestConvergenceInAnyOrder(t *testing.T) {
 			}
 			n.checkMembers()
 			var s strings.Builder
-			for _, slot := range n.table.ordered() {
-				m := n.table.member(slot)
+			for _, slot := range n.members.ordered() {
+				m := n.members.member(slot)
 				c := m.claim
 				fmt.Fprintln(&s, c.Name, c.State, c.ID, c.Addr, c.Incarnation, c.Prune)
 				if m.told() == c.Incarnation {
@@ -313,7 +313,7 @@ func TestConfirmationsShorten(t *testing.T) {
 		u := claimOf(5, StateSuspect, 1)
 		u.From = from
 		heard(n, time.Second, u)
-		return n.deadlines.next()
+		return n.members.deadlines.next()
 	}
 	first := suspect("n00002")
 	require.Equal(t, 25*time.Second, first)

@@ -10,9 +10,9 @@ func (n *Node) askWitnesses(q *inquiry, m *member) {
 		return
 	}
 	req := Message{Type: MsgPingReq, Seq: q.seq, Target: m.claim.Name, Addr: q.claim.Addr, From: n.cfg.Name,
-		Members: []*Update{n.statement(m)}}
+		Members: []*Update{m.statement(n.now)}}
 	for _, name := range n.cfg.Witnesses() {
-		if w := n.table.get(name); w != nil && w != m && !w.isGone() {
+		if w := n.members.get(name); w != nil && w != m && !w.isGone() {
 			n.sendStream(w.claim.Addr, req, nil)
 		}
 	}

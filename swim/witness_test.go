@@ -47,7 +47,7 @@ func TestWitnessConfirmsNoLie(t *testing.T) {
 		w, asker, witness, target := witnessed(t, 0)
 		// Gossip would refute the lie before the witness is asked.
 		w.noUDP = func(a, b *peer) bool { return b == asker && a != witness || a == asker && b != witness }
-		truth := *target.self.claim
+		truth := *target.members.self.claim
 		u := truth
 		u.Incarnation += 10
 		lie(&u)

@@ -50,10 +50,10 @@ func (w world) Start(name string) explore.Machine {
 func (w world) Irrelevant() []explore.Field {
 	return []explore.Field{
 		// Constants, and counters that only drivers read.
-		{Name: "swim.Node.cfg"}, {Name: "swim.Node.stats"}, {Name: "swim.Node.changes"}, {Name: "swimworld.member.changes"},
-		{Name: "swimworld.member.adjust"},
+		{Name: "swim.env.cfg"}, {Name: "swim.env.stats"}, {Name: "swim.roster.changes"},
+		{Name: "swimworld.member.changes"}, {Name: "swimworld.member.adjust"},
 		// Scratch.
-		{Name: "swim.Node.targets"}, {Name: "swim.queue.picked"},
+		{Name: "swim.roster.picked"}, {Name: "swim.queue.picked"},
 	}
 }
 
