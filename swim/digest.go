@@ -99,9 +99,9 @@ func (n *Node) dueDigest() (d Digest) {
 }
 
 func (n *Node) ownDigest() Digest {
-	d := Digest{Members: n.members.digest, EventsFrom: n.eventsFrom()}
+	d := Digest{Members: n.members.digest, EventsFrom: n.events.digestFrom()}
 	if d.EventsFrom != 0 {
-		d.Events = n.eventsDigest(d.EventsFrom)
+		d.Events = n.events.digest(d.EventsFrom)
 	}
 	return d
 }
@@ -116,7 +116,7 @@ func (n *Node) compare(p *Packet) {
 	if *d == (Digest{}) || n.now < n.checks.exchange || n.members.leaving() {
 		return
 	}
-	members, events := d.Members != n.members.digest, n.eventsDiffer(d)
+	members, events := d.Members != n.members.digest, n.events.differ(d)
 	if !members && !events {
 		return
 	}
@@ -137,7 +137,7 @@ func (n *Node) compare(p *Packet) {
 
 // digestFor answers the digest of a ping with this member's own, if the sender has to begin the exchange.
 //
-// That is so if the sender remembers older events. This member cannot compare those (eventsDiffer).
+// That is so if the sender remembers older events. This member cannot compare those (events.differ).
 //
 // It is also so if the sender is a stranger, who knows how to reach this member. This member may not know how to reach
 // the stranger, because a router may have put its own address into the datagram (compare).

@@ -55,7 +55,7 @@
 //	lamport.go     Lamport clocks, and what was heard recently
 //	event.go       user events
 //	query.go       queries and their answers
-//	casts.go       events and queries to piggyback, least sent first
+//	broadcasts.go  events and queries to piggyback, least sent first
 //	coalesce.go    the last event of a burst
 //	join.go        join, force-leave, tags
 //	leave.go       a member that leaves asks others to confirm that they know

@@ -27,44 +27,6 @@ type UserEvent struct {
 // ErrEvent is wrapped by the errors of FireEvent.
 var ErrEvent = errors.New("swim: bad user event")
 
-// maxBurst is how many events and queries may wait when this member fires another one. It is about half of what others
-// remember. So no event of a burst is too old when it arrives.
-const maxBurst = 256
-
-// maxHeld bounds the events that wait for an earlier one of the same sender.
-const maxHeld = 256
-
-// events is what a Node knows of user events.
-type events struct {
-	clock lamport
-	// since is when an event must have been fired to be delivered. This member does not deliver events from before its
-	// beginning.
-	since  time.Duration
-	recent history[*heardEvent]
-	held   []*heardEvent // not delivered yet, in order of arrival
-	last   *heardEvent   // this member's own last one
-}
-
-// heardEvent is an event that is remembered.
-type heardEvent struct {
-	UserEvent
-	fired     time.Duration // on this node's clock
-	until     time.Duration // how long it waits for the event before it
-	delivered bool
-	skipped   bool // because it was fired before this member began
-}
-
-// told returns the event as it is sent at the given time.
-func (h *heardEvent) told(now time.Duration) UserEvent {
-	e := h.UserEvent
-	e.Age = max(0, now-h.fired)
-	return e
-}
-
-func newEvents(cfg *Config, now time.Duration) events {
-	return events{clock: lamport(max(1, cfg.EventClock)), since: now, recent: newHistory[*heardEvent](cfg.EventBuffer, cfg.EventClock)}
-}
-
 // EventClock returns the Lamport time that the next user event will have. A member may keep it on disk and restart with
 // it as Config.EventClock. Then it does not deliver again what it delivered before.
 func (n *Node) EventClock() uint64 { return uint64(n.events.clock) }
@@ -83,16 +45,11 @@ func (n *Node) FireEvent(now time.Duration, name string, payload []byte, coalesc
 		return fmt.Errorf("%w: user event exceeds configured limit of %d bytes: name and payload have %d; "+
 			"store the payload in a key and send the key's name",
 			ErrEvent, n.cfg.MaxEvent, len(name)+len(payload))
-	case n.casts.len() >= maxBurst:
+	case n.broadcasts.len() >= maxBurst:
 		return fmt.Errorf("%w: %d events and queries are queued for broadcast; try again in a few seconds",
-			ErrEvent, n.casts.len())
+			ErrEvent, n.broadcasts.len())
 	}
-	e := UserEvent{LTime: n.events.clock.next(), Name: name, Payload: payload, Coalesce: coalesce,
-		From: n.cfg.Name, Number: uint32(n.rng.Uint64())}
-	if last := n.events.last; last != nil && n.now-last.fired < n.holdTime() {
-		e.Prev = last.LTime
-	}
-	n.stats.EventsFired++
+	e := n.events.stamp(name, payload, coalesce, n.DefaultQueryTimeout())
 	n.events.last = n.rememberEvent(e, true)
 	n.check()
 	return nil
@@ -106,178 +63,203 @@ func (n *Node) ClockAhead(by time.Duration) {
 	}
 }
 
-// rememberEvent takes in a new event.
+// rememberEvent takes in a new event, and with spread broadcasts it. The event waits for an earlier one of its sender
+// for as long as a query may take: by then gossip has brought that one to all members, if it ever does.
 func (n *Node) rememberEvent(e UserEvent, spread bool) *heardEvent {
-	h := &heardEvent{UserEvent: e, fired: n.now - e.Age, until: n.now + n.holdTime()}
-	n.events.recent.follow(e.LTime)
-	n.events.recent.add(e.LTime, h)
+	h := n.events.add(e, n.DefaultQueryTimeout())
 	n.newsCame()
 	if spread {
-		n.cast(&cast{event: h, size: e.Size()})
-	}
-	if n.awaitsEvent(h) && len(n.events.held) < maxHeld {
-		n.events.held = append(n.events.held, h)
-		n.armHeld()
-	} else {
-		n.deliverEvent(h)
+		n.broadcast(&broadcast{event: h, size: e.Size()})
 	}
 	return h
 }
 
-// cast queues an event or a query for sending, if there are other members. Members that join later get events with the
-// full state.
-func (n *Node) cast(c *cast) {
-	if n.members.len() == 0 {
-		return
-	}
-	if n.casts.put(c) {
-		n.stats.CastsDropped++
-	}
-	n.wake()
-}
-
-// hearEvent takes in an event from another member.
-func (n *Node) hearEvent(e *UserEvent, spread bool) {
-	if e.Validate() != nil || len(e.Name)+len(e.Payload) > n.cfg.MaxEvent || !n.events.clock.witness(e.LTime) {
-		n.stats.EventsInvalid++
-		return
-	}
-	r := &n.events.recent
-	switch {
-	case e.LTime < r.floor:
-		n.stats.EventsOld++
-	case slices.ContainsFunc(r.at(e.LTime), func(h *heardEvent) bool { return h.From == e.From && h.Number == e.Number }):
-		n.stats.EventsDuplicate++
-	default:
-		own := *e
-		own.Payload = slices.Clone(e.Payload)
-		n.rememberEvent(own, spread)
-	}
-}
-
-// deliverEvent hands an event to the driver, and after it the events that waited for it.
-func (n *Node) deliverEvent(h *heardEvent) {
-	for h != nil {
-		h.delivered = true
-		if h.fired < n.events.since {
-			h.skipped = true
-			n.stats.EventsOld++
-		} else {
-			n.emitEvent(h)
-		}
-		h = n.nextHeld(h)
-	}
-}
-
-func (n *Node) emitEvent(h *heardEvent) {
-	n.stats.EventsDelivered++
-	n.out.UserEvents = append(n.out.UserEvents, h.told(n.now))
-}
-
-// replay makes this member deliver events from before it began. That includes events that it has already heard of:
-// another member may have sent them before this one joined.
-func (n *Node) replay() {
-	n.events.since = beginning
-	r := &n.events.recent
-	for _, t := range slices.Sorted(maps.Keys(r.slots)) {
-		for _, h := range r.at(t) {
-			if h.skipped {
-				h.skipped = false
-				n.emitEvent(h)
-			}
-		}
-	}
-}
-
-// nextHeld takes the event that waits for h out of the list, if there is one.
-func (n *Node) nextHeld(h *heardEvent) *heardEvent {
-	i := slices.IndexFunc(n.events.held, func(w *heardEvent) bool { return w.From == h.From && w.Prev == h.LTime })
-	if i < 0 {
-		return nil
-	}
-	next := n.events.held[i]
-	n.events.held = slices.Delete(n.events.held, i, i+1)
-	return next
-}
-
-// awaitsEvent tells whether an event of the same sender must be delivered before this one.
-func (n *Node) awaitsEvent(h *heardEvent) bool {
-	return h.Prev != 0 && h.Prev >= n.events.recent.floor &&
-		!slices.ContainsFunc(n.events.recent.at(h.Prev), func(p *heardEvent) bool { return p.From == h.From && p.delivered })
-}
-
-// holdTime is how long an event waits for an earlier one of its sender. After that time gossip has brought the earlier
-// one to all members, if it ever does.
-func (n *Node) holdTime() time.Duration { return n.DefaultQueryTimeout() }
-
-func (n *Node) armHeld() {
-	n.timers.Clear(timerHeld)
-	for _, h := range n.events.held {
-		n.timers.Set(timerHeld, min(n.timers.At(timerHeld), h.until))
-	}
-}
-
-// expireHeld delivers events that have waited long enough: the event before them is lost, or comes late.
-func (n *Node) expireHeld() {
-	for {
-		i := slices.IndexFunc(n.events.held, func(h *heardEvent) bool { return h.until <= n.now })
-		if i < 0 {
-			break
-		}
-		h := n.events.held[i]
-		n.events.held = slices.Delete(n.events.held, i, i+1)
-		n.stats.EventsOutOfOrder++
-		n.deliverEvent(h)
-	}
-	n.armHeld()
-}
-
-// clocks are this member's Lamport clocks. Every packet carries them, so a member that was away learns the time before
-// it fires anything.
-func (n *Node) clocks() Clocks {
-	return Clocks{Event: uint64(n.events.clock - 1), Query: uint64(n.queries.clock - 1)}
-}
-
-// hear takes in the clocks, events and queries of a packet.
-func (n *Node) hear(p *Packet) {
-	if n.members.left {
-		return
-	}
+// takeBroadcasts takes in the Lamport clocks, user events and queries of a packet.
+func (n *Node) takeBroadcasts(p *Packet) {
 	m := &p.Message
 	state := m.Type == MsgPushPull || m.Type == MsgPushPullReply
-	if state && n.foreign(m) != nil {
+	if n.members.left || state && n.foreign(m) != nil {
 		return
 	}
 	n.events.clock.witness(p.Clocks.Event)
 	n.queries.clock.witness(p.Clocks.Query)
 	if m.Type == MsgPushPullReply && m.Join && n.members.others() == 0 && n.events.since != beginning {
-		// Do not deliver events from before this member came, even if a former life of it delivered them.
+		// Events from before the join are not delivered, because this member may have done so before a restart.
 		n.events.recent.raise(uint64(n.events.clock))
 	}
-	for i := range p.Events {
-		n.hearEvent(&p.Events[i], !state)
+	for _, e := range p.Events {
+		if n.events.isNew(&e) {
+			e.Payload = slices.Clone(e.Payload)
+			n.rememberEvent(e, !state)
+		}
 	}
 	for i := range p.Queries {
 		n.hearQuery(&p.Queries[i])
 	}
 }
 
-// digestSpan is for how many Lamport times back members compare events: as many as may be on their way from one member.
-const digestSpan = maxBurst
+const (
+	// maxBurst is how many events and queries may be queued when this member fires another one. It is about half of
+	// what other members remember, so no event of a burst is too old when it arrives.
+	maxBurst = 256
+	// maxHeld bounds the events that wait for an earlier one of the same sender.
+	maxHeld = 256
+	// digestSpan is for how many Lamport times back members compare events: as many as one member may have queued.
+	digestSpan = maxBurst
+	// beginning is the value of events.since with which events of any age are delivered.
+	beginning = math.MinInt64
+)
 
-// eventsFrom returns the first Lamport time of the events that a digest covers, 0 if there never were any. This member
-// may have forgotten older ones, and a member that joined since may never have got them.
-func (n *Node) eventsFrom() uint64 {
-	clock := uint64(n.events.clock)
-	if clock == 1 {
-		return 0
-	}
-	return max(n.events.recent.floor, max(clock, digestSpan)-digestSpan, 1)
+// events delivers each user event once, and those of one sender in order. It sends nothing.
+type events struct {
+	*env
+	clock  lamport
+	since  time.Duration // events that were fired earlier, before this member started, are not delivered
+	recent history[*heardEvent]
+	held   []*heardEvent // not delivered yet, in order of arrival
+	last   *heardEvent   // this member's own last one
 }
 
-// eventsDigest returns the digest of the remembered events of Lamport time from and later.
-func (n *Node) eventsDigest(from uint64) (sum uint64) {
-	for t, list := range n.events.recent.slots { // in whatever order
+// heardEvent is an event that is remembered.
+type heardEvent struct {
+	UserEvent
+	fired     time.Duration // on this node's clock
+	until     time.Duration // how long it waits for the event before it
+	delivered bool
+	skipped   bool // because it was fired before this member started
+}
+
+// asOf returns the event with its age at the given time.
+func (h *heardEvent) asOf(now time.Duration) UserEvent {
+	e := h.UserEvent
+	e.Age = max(0, now-h.fired)
+	return e
+}
+
+func newEvents(e *env) events {
+	return events{env: e, clock: lamport(max(1, e.cfg.EventClock)),
+		since: e.now, recent: newHistory[*heardEvent](e.cfg.EventBuffer, e.cfg.EventClock)}
+}
+
+// stamp returns the next event of this member. It names the previous one, if that was fired less than hold ago.
+func (s *events) stamp(name string, payload []byte, coalesce bool, hold time.Duration) UserEvent {
+	s.stats.EventsFired++
+	e := UserEvent{LTime: s.clock.next(), Name: name, Payload: payload, Coalesce: coalesce,
+		From: s.cfg.Name, Number: uint32(s.rng.Uint64())}
+	if s.last != nil && s.now-s.last.fired < hold {
+		e.Prev = s.last.LTime
+	}
+	return e
+}
+
+// isNew reports whether an event from another member is valid and not known yet.
+func (s *events) isNew(e *UserEvent) bool {
+	same := func(h *heardEvent) bool { return h.From == e.From && h.Number == e.Number }
+	switch {
+	case e.Validate() != nil || len(e.Name)+len(e.Payload) > s.cfg.MaxEvent || !s.clock.witness(e.LTime):
+		s.stats.EventsInvalid++
+	case e.LTime < s.recent.floor:
+		s.stats.EventsOld++
+	case slices.ContainsFunc(s.recent.at(e.LTime), same):
+		s.stats.EventsDuplicate++
+	default:
+		return true
+	}
+	return false
+}
+
+// add remembers a new event and delivers it. If the sender's previous event is missing, it waits for that up to hold.
+func (s *events) add(e UserEvent, hold time.Duration) *heardEvent {
+	h := &heardEvent{UserEvent: e, fired: s.now - e.Age, until: s.now + hold}
+	s.recent.follow(e.LTime)
+	s.recent.add(e.LTime, h)
+	if s.mustWait(h) && len(s.held) < maxHeld {
+		s.held = append(s.held, h)
+		s.armHeld()
+	} else {
+		s.deliver(h)
+	}
+	return h
+}
+
+func (s *events) mustWait(h *heardEvent) bool {
+	return h.Prev != 0 && h.Prev >= s.recent.floor &&
+		!slices.ContainsFunc(s.recent.at(h.Prev), func(p *heardEvent) bool { return p.From == h.From && p.delivered })
+}
+
+// deliver hands an event to the driver, and after it the events that waited for it.
+func (s *events) deliver(h *heardEvent) {
+	for h != nil {
+		h.delivered = true
+		if h.fired < s.since {
+			h.skipped = true
+			s.stats.EventsOld++
+		} else {
+			s.emit(h)
+		}
+		h = s.release(func(w *heardEvent) bool { return w.From == h.From && w.Prev == h.LTime })
+	}
+}
+
+func (s *events) emit(h *heardEvent) {
+	s.stats.EventsDelivered++
+	s.out.UserEvents = append(s.out.UserEvents, h.asOf(s.now))
+}
+
+// release removes the first held event that matches, and returns it or nil.
+func (s *events) release(matches func(*heardEvent) bool) *heardEvent {
+	i := slices.IndexFunc(s.held, matches)
+	if i < 0 {
+		return nil
+	}
+	h := s.held[i]
+	s.held = slices.Delete(s.held, i, i+1)
+	return h
+}
+
+// expire delivers the events that have waited long enough: the event before them is lost, or comes late.
+func (s *events) expire() {
+	overdue := func(h *heardEvent) bool { return h.until <= s.now }
+	for h := s.release(overdue); h != nil; h = s.release(overdue) {
+		s.stats.EventsOutOfOrder++
+		s.deliver(h)
+	}
+	s.armHeld()
+}
+
+func (s *events) armHeld() {
+	s.timers.Clear(timerHeld)
+	for _, h := range s.held {
+		s.timers.Set(timerHeld, min(s.timers.At(timerHeld), h.until))
+	}
+}
+
+// replay makes this member deliver events from before it started. That includes those that it has already skipped:
+// another member may have sent them before this one joined.
+func (s *events) replay() {
+	s.since = beginning
+	for _, t := range slices.Sorted(maps.Keys(s.recent.slots)) {
+		for _, h := range s.recent.at(t) {
+			if h.skipped {
+				h.skipped = false
+				s.emit(h)
+			}
+		}
+	}
+}
+
+// digestFrom returns the first Lamport time of the events that a digest covers, 0 if there never were any. This member
+// may have forgotten older ones, and a member that joined since may never have received them.
+func (s *events) digestFrom() uint64 {
+	if s.clock == 1 {
+		return 0
+	}
+	return max(s.recent.floor, max(uint64(s.clock), digestSpan)-digestSpan, 1)
+}
+
+// digest returns the digest of the remembered events of Lamport time from and later.
+func (s *events) digest(from uint64) (sum uint64) {
+	for t, list := range s.recent.slots { // XOR does not depend on the order
 		for _, h := range list {
 			if t >= from {
 				sum ^= hashUint(hashUint(hashString(0, h.From), t), uint64(h.Number))
@@ -287,32 +269,23 @@ func (n *Node) eventsDigest(from uint64) (sum uint64) {
 	return sum
 }
 
-// eventsDiffer tells whether another's digest shows that it or this member missed an event. If this member has
+// differ reports whether another member's digest shows that one of the two missed an event. If this member has
 // forgotten more than the other, it leaves the comparison to the other.
-func (n *Node) eventsDiffer(d *Digest) bool {
-	return d.EventsFrom != 0 && d.EventsFrom >= n.events.recent.floor && d.Events != n.eventsDigest(d.EventsFrom)
+func (s *events) differ(d *Digest) bool {
+	return d.EventsFrom != 0 && d.EventsFrom >= s.recent.floor && d.Events != s.digest(d.EventsFrom)
 }
 
-// beginning is the value of events.since that makes old events be delivered.
-const beginning = math.MinInt64
-
-// recentEvents returns the remembered events, in the order of their Lamport times, for a member that exchanges its full
-// state with this one. If there are too many, it returns the newest.
-func (n *Node) recentEvents() []UserEvent {
-	r := &n.events.recent
-	if r.total == 0 {
-		return nil
-	}
-	times := slices.Sorted(maps.Keys(r.slots))
-	budget := n.cfg.MaxState / 8
-	var told []UserEvent
+// list returns the remembered events for a push/pull, by Lamport time. Of too many, it returns the newest.
+func (s *events) list() (list []UserEvent) {
+	times := slices.Sorted(maps.Keys(s.recent.slots))
+	budget := s.cfg.MaxState / 8
 	for i := len(times) - 1; i >= 0 && budget > 0; i-- {
-		for _, h := range r.at(times[i]) {
-			e := h.told(n.now)
+		for _, h := range s.recent.at(times[i]) {
+			e := h.asOf(s.now)
 			budget -= e.Size()
-			told = append(told, e)
+			list = append(list, e)
 		}
 	}
-	slices.Reverse(told)
-	return told
+	slices.Reverse(list)
+	return list
 }

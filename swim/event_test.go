@@ -73,7 +73,7 @@ func inOrder(t require.TestingT, p *peer) map[string][]string {
 	last, names := make(map[string]uint64), make(map[string][]string)
 	for _, e := range p.fired {
 		if e.LTime < last[e.From] {
-			require.Greater(t, e.Age, p.holdTime()-time.Second, "%s comes late at %s", e.Name, p.name)
+			require.Greater(t, e.Age, p.DefaultQueryTimeout()-time.Second, "%s comes late at %s", e.Name, p.name)
 		}
 		last[e.From], names[e.From] = e.LTime, append(names[e.From], e.Name)
 	}
@@ -98,7 +98,7 @@ func TestEventsOfOneSenderWaitForEachOther(t *testing.T) {
 	require.Empty(t, tell(0, e(5, 3)))
 	require.Equal(t, []string{"3", "5", "7"}, tell(0, e(3, 0)))
 	require.Empty(t, tell(time.Second, e(12, 9)))
-	at := time.Second + n.holdTime()
+	at := time.Second + n.DefaultQueryTimeout()
 	n.Tick(at - 1)
 	require.Empty(t, n.Output().UserEvents)
 	n.Tick(at)
@@ -208,26 +208,26 @@ func TestEventsAreBounded(t *testing.T) {
 
 func TestCastsDropTheOldestOfTheMostSent(t *testing.T) {
 	t.Parallel()
-	var q casts
-	item := func(i int) *cast {
-		return &cast{event: &heardEvent{UserEvent: UserEvent{Name: fmt.Sprint(i)}}, size: 10}
+	var q broadcasts
+	item := func(i int) *broadcast {
+		return &broadcast{event: &heardEvent{UserEvent: UserEvent{Name: fmt.Sprint(i)}}, size: 10}
 	}
-	for i := range maxCasts {
+	for i := range maxBroadcasts {
 		require.False(t, q.put(item(i)))
 	}
 	p := Packet{}
 	require.Equal(t, 5, q.take(&p, 35, 3, 0))
 	require.Equal(t, []string{"0", "1", "2"}, eventNames(p.Events))
-	require.True(t, q.put(item(maxCasts)))
-	require.Equal(t, maxCasts, q.len())
-	for range 3 * maxCasts {
+	require.True(t, q.put(item(maxBroadcasts)))
+	require.Equal(t, maxBroadcasts, q.len())
+	for range 3 * maxBroadcasts {
 		p = Packet{}
 		q.take(&p, 10, 3, 0)
 		require.NotEqual(t, []string{"0"}, eventNames(p.Events), "it was dropped")
 	}
 	require.Zero(t, q.len())
 	p = Packet{}
-	q.put(&cast{query: &heardQuery{deadline: 5}, size: 10})
+	q.put(&broadcast{query: &heardQuery{deadline: 5}, size: 10})
 	q.take(&p, 100, 3, 5)
 	require.Empty(t, p.Queries, "its time is over")
 	require.Zero(t, q.len())
@@ -270,8 +270,8 @@ func TestClockJumps(t *testing.T) {
 	clocks(maxJump, maxJump+2)
 	require.EqualValues(t, maxJump+1, n.EventClock())
 	require.EqualValues(t, 1, n.QueryClock())
-	require.LessOrEqual(t, uint64(n.events.clock)-n.eventsFrom(), uint64(digestSpan))
-	require.True(t, n.eventsDiffer(&Digest{EventsFrom: 1, Events: 7}))
+	require.LessOrEqual(t, uint64(n.events.clock)-n.events.digestFrom(), uint64(digestSpan))
+	require.True(t, n.events.differ(&Digest{EventsFrom: 1, Events: 7}))
 	require.NoError(t, n.FireEvent(0, "e", nil, false))
 	require.EqualValues(t, maxJump+1, n.Output().UserEvents[0].LTime)
 }
@@ -371,7 +371,7 @@ func TestBurstOfEvents(t *testing.T) {
 	}
 	w.fire(w.peers[0], "again")
 	alone := solo(t, Config{})
-	for range 2 * maxCasts {
+	for range 2 * maxBroadcasts {
 		require.NoError(t, alone.FireEvent(0, "e", nil, false), "there is nobody to tell")
 	}
 }

@@ -38,7 +38,7 @@ func (n *Node) sendStream(to netip.AddrPort, m Message, tell *Update) {
 	n.stats.StreamsSent++
 	p.Clocks = n.clocks()
 	if bringsEvents(&m) {
-		p.Events = n.recentEvents()
+		p.Events = n.events.list()
 	}
 	n.out.Streams = append(n.out.Streams, p)
 }
@@ -59,22 +59,22 @@ func (n *Node) load(p *Packet, tell *Update) {
 		skip = tell.Name
 	}
 	limit := transmitLimit(n.cfg.RetransmitMult, n.NumAlive())
-	first := n.castsFirst && p.Message.Type == MsgGossip
+	first := n.broadcastsFirst && p.Message.Type == MsgGossip
 	if first {
-		budget = n.casts.take(p, budget, limit, n.now)
+		budget = n.broadcasts.take(p, budget, limit, n.now)
 	}
 	had := len(p.Updates)
 	if n.cfg.has(Piggyback) {
 		p.Updates = n.queue.take(p.Updates, budget, limit, skip)
 	}
-	if !first && n.casts.len() > 0 {
+	if !first && n.broadcasts.len() > 0 {
 		for i := range p.Updates[had:] {
 			budget -= p.Updates[had+i].Size()
 		}
-		n.casts.take(p, budget, limit, n.now)
+		n.broadcasts.take(p, budget, limit, n.now)
 	}
 	// In every other packet of gossip, events and queries come first. So neither they nor the updates starve.
-	n.castsFirst = n.castsFirst != (p.Message.Type == MsgGossip)
+	n.broadcastsFirst = n.broadcastsFirst != (p.Message.Type == MsgGossip)
 }
 
 // hurry brings the next round of gossip forward, at most once in each interval. So a death is known some rounds sooner,
@@ -97,7 +97,7 @@ func (n *Node) gossip() {
 	n.members.picked = n.gossipTargets(n.members.picked[:0])
 	if len(n.members.picked) == 0 {
 		n.queue.clear() // there are no other members; those that join later get the full state
-		n.casts.clear()
+		n.broadcasts.clear()
 		return
 	}
 	for _, m := range n.members.picked {
@@ -107,7 +107,7 @@ func (n *Node) gossip() {
 		}
 		n.emit(p)
 	}
-	if n.queue.len()+n.casts.len() > 0 && !n.members.left {
+	if n.queue.len()+n.broadcasts.len() > 0 && !n.members.left {
 		n.timers.Set(timerGossip, n.now+n.cfg.GossipInterval)
 	}
 }
@@ -243,4 +243,22 @@ func (n *Node) state(which parts) []*Update {
 		}
 	}
 	return state
+}
+
+// broadcast queues an event or a query for sending, if there are other members. Members that join later get events with
+// the full state.
+func (n *Node) broadcast(c *broadcast) {
+	if n.members.len() == 0 {
+		return
+	}
+	if n.broadcasts.put(c) {
+		n.stats.CastsDropped++
+	}
+	n.wake()
+}
+
+// clocks are this member's Lamport clocks. Every packet carries them, so a member that was away learns the time before
+// it fires anything.
+func (n *Node) clocks() Clocks {
+	return Clocks{Event: uint64(n.events.clock - 1), Query: uint64(n.queries.clock - 1)}
 }

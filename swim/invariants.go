@@ -37,7 +37,7 @@ func (n *Node) check() {
 // checkCasts asserts the bounds of the remembered events and queries.
 func (n *Node) checkCasts() {
 	e, q := &n.events, &n.queries
-	atMost(n.casts.len(), maxCasts, "events and queries to be told")
+	atMost(n.broadcasts.len(), maxBroadcasts, "events and queries to be told")
 	atMost(len(e.held), maxHeld, "events held")
 	atMost(len(q.asks), maxAsks, "queries asked")
 	atMost(len(q.questions), maxQuestions, "queries to answer")

@@ -71,7 +71,7 @@ func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 // JoinReplay is Join, and it also delivers the user events that the pool remembers from before this member began.
 func (n *Node) JoinReplay(now time.Duration, addrs []netip.AddrPort) {
 	n.advance(now)
-	n.replay()
+	n.events.replay()
 	n.Join(now, addrs)
 }
 
@@ -174,7 +174,7 @@ func (n *Node) ForceLeave(now time.Duration, name string, prune bool) error {
 func (n *Node) Stats() Stats {
 	s := n.stats
 	s.Health, s.Queued = n.health.score, n.queue.len()
-	s.QueuedEvents, s.QueuedQueries = n.casts.counts()
+	s.QueuedEvents, s.QueuedQueries = n.broadcasts.counts()
 	s.EventTime, s.QueryTime = n.EventClock(), n.QueryClock()
 	s.Alive, s.Failed = n.NumAlive(), n.members.failed
 	s.Left = n.members.len() + 1 - s.Alive - s.Failed

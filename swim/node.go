@@ -24,10 +24,10 @@ type Node struct {
 	guardians callers       // over connections
 	hurried   time.Duration // when a round of gossip was brought forward last
 
-	casts      casts
-	castsFirst bool // in the last packet of gossip
-	events     events
-	queries    queries
+	broadcasts      broadcasts
+	broadcastsFirst bool // in the last packet of gossip
+	events          events
+	queries         queries
 
 	exiles    []exile
 	checks    checks
@@ -77,9 +77,10 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 		env:     env{cfg: cfg, rng: rng, now: now, timers: tick.New(timers), reported: make(map[string]time.Duration)},
 		members: roster{table: newTable(rng.Uint64())}, born: now, queue: newQueue(), health: newAwareness(&cfg),
 		holders: make(map[string]*Update), company: tick.Never,
-		slow: make(map[string]time.Duration), events: newEvents(&cfg, now), queries: newQueries(&cfg),
+		slow: make(map[string]time.Duration), queries: newQueries(&cfg),
 	}
 	n.seq = rng.Uint64() >> 33 // so that an ack to a probe from before a restart does not match a new probe
+	n.events = newEvents(&n.env)
 	n.locator = n.newLocator()
 	n.guards = guards{place: hashString(0, cfg.Name), rng: rng.Fork("guards")}
 	if n.isTooHigh(cfg.Incarnation) {
@@ -134,7 +135,7 @@ func (n *Node) Tick(now time.Duration) {
 		n.sayGoodbye()
 	}
 	if n.timers.Fired(timerHeld, n.now) {
-		n.expireHeld()
+		n.events.expire()
 	}
 	if n.timers.Fired(timerQuery, n.now) {
 		n.expireQueries(false)
@@ -160,7 +161,7 @@ func (n *Node) HandlePacket(now time.Duration, p Packet) {
 	if n.members.get(m.From) == nil {
 		p.Events = nil // events from a stranger wait for the exchange of states, which also brings the members
 	}
-	n.hear(&p)
+	n.takeBroadcasts(&p)
 	switch m.Type {
 	case MsgPing:
 		n.pingers.note(m.From)
@@ -211,7 +212,7 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 	if n.members.get(m.From) == nil && !bringsEvents(m) {
 		p.Events = nil // as in a datagram
 	}
-	n.hear(&p) // its events and its members are in one Output, the members first
+	n.takeBroadcasts(&p) // its events and its members are in one Output, the members first
 	n.learnAll(p.Updates)
 	switch m.Type {
 	case MsgPing:

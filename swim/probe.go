@@ -69,7 +69,7 @@ func (n *Node) wake() {
 	switch {
 	case !n.cfg.has(Piggyback) && n.queue.len() > 0:
 		n.timers.Set(timerGossip, n.now)
-	case n.queue.len()+n.casts.len() > 0 && n.members.len() > 0 && n.cfg.gossips():
+	case n.queue.len()+n.broadcasts.len() > 0 && n.members.len() > 0 && n.cfg.gossips():
 		n.arm(timerGossip, 0, n.cfg.GossipInterval)
 	}
 	if n.members.leaving() {

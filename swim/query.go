@@ -182,7 +182,7 @@ func (n *Node) rememberQuery(c QueryCast) {
 	r.follow(c.ID.LTime)
 	r.add(c.ID.LTime, c.ID)
 	deadline := n.now + c.Timeout
-	n.cast(&cast{query: &heardQuery{QueryCast: c, deadline: deadline}, size: c.Size()})
+	n.broadcast(&broadcast{query: &heardQuery{QueryCast: c, deadline: deadline}, size: c.Size()})
 	if n.members.leaving() || !c.asks(n.members.self.claim) {
 		return
 	}

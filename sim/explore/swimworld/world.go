@@ -52,6 +52,8 @@ func (w world) Irrelevant() []explore.Field {
 		// Constants, and counters that only drivers read.
 		{Name: "swim.env.cfg"}, {Name: "swim.env.stats"}, {Name: "swim.roster.changes"},
 		{Name: "swimworld.member.changes"}, {Name: "swimworld.member.adjust"},
+		// Pointers to parts that are hashed where the node holds them.
+		{Name: "swim.events.env"},
 		// Scratch.
 		{Name: "swim.roster.picked"}, {Name: "swim.queue.picked"},
 	}

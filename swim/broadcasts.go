@@ -5,27 +5,27 @@ import (
 	"time"
 )
 
-// casts are the user events and queries to piggyback beside the updates. Those sent least often go first, and of those
-// the oldest. When there are too many, it drops the oldest of those sent most often.
-type casts struct {
-	rounds [][]*cast // by number of transmissions
+// broadcasts are the user events and queries to piggyback beside the claims. Those sent least often go first, and of
+// those the oldest. When there are too many, it drops the oldest of those sent most often.
+type broadcasts struct {
+	rounds [][]*broadcast // by number of transmissions
 	count  int
 }
 
-// cast is a user event or a query on its way through the pool.
-type cast struct {
+// broadcast is a user event or a query on its way through the pool.
+type broadcast struct {
 	event *heardEvent // one of the two
 	query *heardQuery
 	size  int
 }
 
-// maxCasts bounds the events and queries that wait to be sent.
-const maxCasts = 1024
+// maxBroadcasts bounds the events and queries that wait to be sent.
+const maxBroadcasts = 1024
 
-func (q *casts) len() int { return q.count }
+func (q *broadcasts) len() int { return q.count }
 
 // counts returns the numbers of events and queries.
-func (q *casts) counts() (events, queries int) {
+func (q *broadcasts) counts() (events, queries int) {
 	for _, round := range q.rounds {
 		for _, c := range round {
 			if c.event != nil {
@@ -36,11 +36,11 @@ func (q *casts) counts() (events, queries int) {
 	return events, q.count - events
 }
 
-func (q *casts) clear() { *q = casts{} }
+func (q *broadcasts) clear() { *q = broadcasts{} }
 
-// put queues c, and tells whether it dropped another one for it.
-func (q *casts) put(c *cast) (dropped bool) {
-	if q.count >= maxCasts {
+// put queues c, and reports whether it dropped another one for it.
+func (q *broadcasts) put(c *broadcast) (dropped bool) {
+	if q.count >= maxBroadcasts {
 		last := len(q.rounds) - 1
 		for len(q.rounds[last]) == 0 {
 			last--
@@ -53,7 +53,7 @@ func (q *casts) put(c *cast) (dropped bool) {
 	return dropped
 }
 
-func (q *casts) add(c *cast, sent int) {
+func (q *broadcasts) add(c *broadcast, sent int) {
 	for len(q.rounds) <= sent {
 		q.rounds = append(q.rounds, nil)
 	}
@@ -61,14 +61,14 @@ func (q *casts) add(c *cast, sent int) {
 	q.count++
 }
 
-// take loads as much as fits into budget bytes of the packet, and returns the rest of the budget. It drops casts that
-// were sent limit times, and queries whose time is over.
-func (q *casts) take(p *Packet, budget, limit int, now time.Duration) int {
+// take loads as much as fits into budget bytes of the packet, and returns the rest of the budget. It drops broadcasts
+// that were sent limit times, and queries whose time is over.
+func (q *broadcasts) take(p *Packet, budget, limit int, now time.Duration) int {
 	if q.count == 0 {
 		return budget
 	}
 	skipped := 0
-	var again [][]*cast // by number of transmissions
+	var again [][]*broadcast // by number of transmissions
 	for sent := range q.rounds {
 		again = append(again, nil)
 		for i := 0; i < len(q.rounds[sent]) && skipped <= maxSkips; {
@@ -99,11 +99,10 @@ func (q *casts) take(p *Packet, budget, limit int, now time.Duration) int {
 	return budget
 }
 
-// load writes the cast into the packet as of now: receivers learn how old an event is, and how much time a query still
-// has.
-func (c *cast) load(p *Packet, now time.Duration) {
+// load writes the broadcast into the packet, with the present age of an event or the time that a query has left.
+func (c *broadcast) load(p *Packet, now time.Duration) {
 	if c.event != nil {
-		p.Events = append(p.Events, c.event.told(now))
+		p.Events = append(p.Events, c.event.asOf(now))
 		return
 	}
 	q := c.query.QueryCast
