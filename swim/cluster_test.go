@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/tier"
+	"concord/swim/internal/guard"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden traces in testdata")
@@ -137,7 +138,7 @@ func TestIdleLoad(t *testing.T) {
 		streams := w.peers[0].Stats().StreamsSent
 		w.run(time.Minute)
 		// All know the same, so there is nothing to exchange. A member pings its wards, and answers its own guards.
-		require.LessOrEqual(t, w.peers[0].Stats().StreamsSent-streams, uint64(2*2*maxWards))
+		require.LessOrEqual(t, w.peers[0].Stats().StreamsSent-streams, uint64(2*2*guard.MaxWards))
 		require.NotZero(t, w.peers[0].Stats().Digests)
 		require.InDelta(t, 2*60*n, w.packets-before, float64(2*n+2))
 		for _, p := range w.peers {
@@ -641,8 +642,8 @@ func TestGoldenDigest(t *testing.T) {
 	w.loss = 100 // streams go through: only the first is told of the new member
 	w.join(w.add(3, Config{}), w.peers[0])
 	w.run(10 * time.Millisecond)
-	w.peers[0].queue.clear() // as if all its gossip was lost
-	w.peers[3].queue.clear()
+	w.peers[0].net.queue.clear() // as if all its gossip was lost
+	w.peers[3].net.queue.clear()
 	w.loss = 0
 	b := traced(w)
 	w.run(3500 * time.Millisecond)

@@ -34,10 +34,10 @@ func (n *Node) Probe(now time.Duration, name string) Reach {
 		*d = demand{name: name, seq: n.seq}
 	}
 	// The packets take no news along, which would be lost on a dead member.
-	n.emit(Packet{Addr: m.claim.Addr, Message: Message{Type: MsgPing, Seq: d.seq, Target: name, From: n.cfg.Name}})
+	n.net.emit(Packet{Addr: m.claim.Addr, Message: Message{Type: MsgPing, Seq: d.seq, Target: name, From: n.cfg.Name}})
 	req := Message{Type: MsgPingReq, Seq: d.seq, Target: name, Addr: m.claim.Addr, From: n.cfg.Name}
 	for _, helper := range n.members.random(n.cfg.IndirectChecks, m, n.rng) {
-		n.emit(Packet{Addr: helper.claim.Addr, Message: req})
+		n.net.emit(Packet{Addr: helper.claim.Addr, Message: req})
 	}
 	return d.Reach
 }

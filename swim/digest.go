@@ -86,7 +86,7 @@ func (n *Node) dueDigest() (d Digest) {
 	switch {
 	case !n.cfg.has(Digests):
 		return d
-	case n.checks.due || n.isolated(): // gossip of those that have datagrams misses an isolated member
+	case n.checks.due || n.net.fallback.isolated(): // gossip of those that have datagrams misses an isolated member
 		n.checks.due = false
 	case n.checks.left > 0 && n.now >= n.checks.settled:
 		n.checks.left--
@@ -128,7 +128,7 @@ func (n *Node) compare(p *Packet) {
 		if members {
 			n.exchange(a, "", "")
 		} else {
-			n.sendStream(a, Message{Type: MsgPushPull, From: n.cfg.Name, Buckets: noBuckets}, nil)
+			n.net.sendStream(a, Message{Type: MsgPushPull, From: n.cfg.Name, Buckets: noBuckets}, nil)
 		}
 	}
 	n.checks.exchange = n.now + n.cfg.ProbeInterval/2
@@ -155,11 +155,11 @@ func (n *Node) digestFor(ping *Message) (d Digest) {
 // name or ID answers, not a stranger that has its address now.
 func (n *Node) exchange(to netip.AddrPort, name, id string) {
 	if n.members.len() < smallPool || !n.cfg.has(Digests) {
-		n.sendStream(to, Message{Type: MsgPushPull, Target: name, TargetID: id, From: n.cfg.Name, Members: n.state(nil)}, nil)
+		n.net.sendState(to, Message{Type: MsgPushPull, Target: name, TargetID: id}, nil)
 		return
 	}
 	count := min(max(1<<bits.Len(uint(n.members.len()/bucketMembers)), minBuckets), maxBuckets)
-	n.sendStream(to, Message{Type: MsgBuckets, Target: name, TargetID: id, From: n.cfg.Name, Buckets: n.buckets(count)}, nil)
+	n.net.sendStream(to, Message{Type: MsgBuckets, Target: name, TargetID: id, From: n.cfg.Name, Buckets: n.buckets(count)}, nil)
 }
 
 // buckets returns the digests of the members by name, in count buckets.
@@ -183,7 +183,7 @@ func (n *Node) onBuckets(p *Packet) {
 		n.stats.InvalidMessages++
 		return
 	}
-	differ := make(parts, len(theirs)/64)
+	differ := make(bucketSet, len(theirs)/64)
 	some := false
 	for i, sum := range n.buckets(len(theirs)) {
 		if sum != theirs[i] {
@@ -192,20 +192,20 @@ func (n *Node) onBuckets(p *Packet) {
 		}
 	}
 	if some {
-		n.sendStream(p.Addr, Message{Type: MsgPushPull, From: n.cfg.Name, Buckets: differ, Members: n.state(differ)}, nil)
+		n.net.sendState(p.Addr, Message{Type: MsgPushPull, Buckets: differ}, nil)
 	}
 }
 
 func validBuckets(n int) bool { return n >= minBuckets && n <= maxBuckets && n&(n-1) == 0 }
 
-// parts is a set of buckets, a bit for each; nil: all.
-type parts []uint64
+// bucketSet is a set of buckets, a bit for each; nil: all.
+type bucketSet []uint64
 
 // noBuckets is an empty set, for an exchange of user events only.
-var noBuckets = parts{0}
+var noBuckets = bucketSet{0}
 
 // valid tells whether a received set has a possible number of buckets.
-func (s parts) valid() bool { return s == nil || validBuckets(64*len(s)) }
+func (s bucketSet) valid() bool { return s == nil || validBuckets(64*len(s)) }
 
 // bringsEvents tells whether the message also carries the remembered user events: complete states do, and exchanges of
 // events only.
@@ -214,7 +214,7 @@ func bringsEvents(m *Message) bool {
 		!slices.ContainsFunc(m.Buckets, func(word uint64) bool { return word != 0 })
 }
 
-func (s parts) has(name string) bool {
+func (s bucketSet) has(name string) bool {
 	if s == nil {
 		return true
 	}

@@ -3,6 +3,7 @@ package swim
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"strings"
 	"time"
 	"unicode"
@@ -23,6 +24,14 @@ type env struct {
 	out      Output
 }
 
+// tools are what a mechanism of a Node works with. It can read the membership list and send, but it reaches neither
+// the protocol nor other mechanisms. One that must change a claim is passed a small interface for that.
+type tools struct {
+	*env
+	members *roster
+	net     *sender
+}
+
 // The timers of a Node.
 const (
 	timerProbe     = iota // end of the protocol period
@@ -39,7 +48,6 @@ const (
 	timerQuery            // an own query is over
 	timerRival            // a rival does not answer
 	timerProof            // a member that was asked about itself did not answer in time
-	timerGuard            // something is due for a ward
 	timers
 )
 
@@ -48,6 +56,14 @@ func (e *env) arm(timer int, lo, hi time.Duration) {
 	if e.timers.At(timer) == tick.Never {
 		e.timers.Set(timer, e.now+e.rng.Duration(lo, hi))
 	}
+}
+
+func (e *env) ping(target string, seq uint64) Message {
+	return Message{Type: MsgPing, Seq: seq, Target: target, From: e.cfg.Name}
+}
+
+func (e *env) pingReq(target string, addr netip.AddrPort, seq uint64) Message {
+	return Message{Type: MsgPingReq, Seq: seq, Target: target, Addr: addr, From: e.cfg.Name}
 }
 
 // nonce returns a sequence number that only the receiver of a request can repeat. It is above those of probes.

@@ -45,9 +45,9 @@ func (n *Node) FireEvent(now time.Duration, name string, payload []byte, coalesc
 		return fmt.Errorf("%w: user event exceeds configured limit of %d bytes: name and payload have %d; "+
 			"store the payload in a key and send the key's name",
 			ErrEvent, n.cfg.MaxEvent, len(name)+len(payload))
-	case n.broadcasts.len() >= maxBurst:
+	case n.net.broadcasts.len() >= maxBurst:
 		return fmt.Errorf("%w: %d events and queries are queued for broadcast; try again in a few seconds",
-			ErrEvent, n.broadcasts.len())
+			ErrEvent, n.net.broadcasts.len())
 	}
 	e := n.events.stamp(name, payload, coalesce, n.DefaultQueryTimeout())
 	n.events.last = n.rememberEvent(e, true)
@@ -69,7 +69,7 @@ func (n *Node) rememberEvent(e UserEvent, spread bool) *heardEvent {
 	h := n.events.add(e, n.DefaultQueryTimeout())
 	n.newsCame()
 	if spread {
-		n.broadcast(&broadcast{event: h, size: e.Size()})
+		n.net.broadcast(&broadcast{event: h, size: e.Size()})
 	}
 	return h
 }

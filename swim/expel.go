@@ -63,7 +63,7 @@ func (n *Node) introduces(p *Packet) bool {
 func (n *Node) Resync(now time.Duration, name string) {
 	n.advance(now)
 	if m := n.members.present(name); m != nil && !n.members.leaving() {
-		n.sendStream(m.claim.Addr, Message{Type: MsgPushPull, Target: name, From: n.cfg.Name, Members: n.state(nil)}, nil)
+		n.net.sendState(m.claim.Addr, Message{Type: MsgPushPull, Target: name}, nil)
 	}
 	n.check()
 }
@@ -72,8 +72,8 @@ func (n *Node) Resync(now time.Duration, name string) {
 // A join ends on both sides, here with the given reason.
 func (n *Node) TurnAway(now time.Duration, p Packet, why error) {
 	n.advance(now)
-	n.asker = asker{p.Addr, p.Conn}
-	defer func() { n.asker = asker{} }()
+	n.net.inbound = conn{p.Addr, p.Conn}
+	defer func() { n.net.inbound = conn{} }()
 	n.stats.StrangersRefused++
 	n.onForeign(&p, why)
 	n.check()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/swim/internal/guard"
 )
 
 // guardian is a member whose connection to one ward a script controls.
@@ -18,12 +20,12 @@ type guardian struct {
 
 // do plays a word of a script.
 func (g *guardian) do(word string) {
-	w := g.wardAt(g.of.Addr)
+	w := g.guards.ring.At(g.of.Addr)
 	switch word {
 	case "answers": // to what was sent over the connection
-		g.HandleStream(g.now, Packet{Addr: g.of.Addr, Message: Message{Type: MsgAck, Seq: w.seq, From: g.of.Name}})
+		g.HandleStream(g.now, Packet{Addr: g.of.Addr, Message: Message{Type: MsgAck, Seq: w.Seq, From: g.of.Name}})
 	case "pong": // by a datagram
-		g.HandlePacket(g.now, Packet{Addr: g.of.Addr, Message: Message{Type: MsgAck, Seq: w.seq, From: g.of.Name}})
+		g.HandlePacket(g.now, Packet{Addr: g.of.Addr, Message: Message{Type: MsgAck, Seq: w.Seq, From: g.of.Name}})
 	case "refuses":
 		g.StreamRefused(g.now, g.of.Addr)
 	case "fails":
@@ -31,25 +33,25 @@ func (g *guardian) do(word string) {
 	case "refutes":
 		heard(g.Node, g.now, aliveClaim(5, 2))
 	case "second":
-		g.now += restartTime * 11 / 10
+		g.now += guard.RestartTime * 11 / 10
 		g.Tick(g.now)
 	case "news": // is copied onto the connection, and the ward answers what it is asked
 		g.Output()
-		g.fallback.inARow = poolMisses
-		g.tell(g.members.get(g.of.Name), g.members.self.claim)
-		g.fallback.inARow = 0
+		g.net.fallback.inARow = poolMisses
+		g.net.sendClaim(g.of.Addr, g.members.self.claim)
+		g.net.fallback.inARow = 0
 		g.Tick(g.now)
 		if slices.ContainsFunc(g.Output().Streams, func(p Packet) bool { return p.Addr == g.of.Addr && p.Message.Type == MsgPing }) {
 			g.do("answers")
 		}
 	case "unanswered-news":
-		g.copyToStream(Packet{Addr: g.of.Addr, Message: Message{Type: MsgGossip}})
+		g.net.copyToStream(Packet{Addr: g.of.Addr, Message: Message{Type: MsgGossip}})
 	case "minute":
-		g.now += guardEvery
+		g.now += guard.PingEvery
 		g.Tick(g.now)
 	default: // a witness
 		refused := !strings.HasPrefix(word, "old-")
-		m := Message{Type: MsgNack, Seq: w.seq, From: strings.TrimPrefix(word, "old-"), Refused: refused}
+		m := Message{Type: MsgNack, Seq: w.Seq, From: strings.TrimPrefix(word, "old-"), Refused: refused}
 		g.HandlePacket(g.now, Packet{Addr: address(6), Message: m})
 	}
 }
@@ -85,11 +87,9 @@ func TestProofOfDeath(t *testing.T) {
 		n := solo(t, Config{})
 		heard(n, 0, aliveClaim(5, 1), aliveClaim(6, 1), aliveClaim(7, 1))
 		g := &guardian{Node: n, of: aliveClaim(5, 1)}
-		for i := range n.guards.wards {
-			n.guards.wards[i].next = 0
-		}
-		n.armGuard()
-		n.Tick(0)
+		n.timers.Clear(timerProbe)
+		g.now = 3 * n.cfg.ProbeInterval // by then it has connected to its wards
+		n.Tick(g.now)
 		for _, word := range strings.Fields(c.script) {
 			n.timers.Clear(timerProbe) // its own probes would suspect the silent members in the meantime
 			g.do(word)
@@ -108,23 +108,23 @@ func TestGuards(t *testing.T) {
 	guarded := func() map[string]int {
 		of := map[string]int{}
 		for _, p := range w.peers {
-			for i := range p.guards.wards {
+			for i := range p.guards.ring.Wards {
 				if p.up {
-					of[p.guards.wards[i].name]++
+					of[p.guards.ring.Wards[i].Name]++
 				}
 			}
 		}
 		return of
 	}
 	for _, p := range w.peers {
-		require.Equal(t, maxWards, guarded()[p.name], p.name)
+		require.Equal(t, guard.MaxWards, guarded()[p.name], p.name)
 	}
 	w.crash(w.peers[3])
 	w.crash(w.peers[8])
 	w.until(time.Minute, "dead", w.agree(StateDead))
 	w.run(2 * time.Second)
 	for _, p := range w.peers {
-		want := maxWards
+		want := guard.MaxWards
 		if !p.up {
 			want = 0
 		}

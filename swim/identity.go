@@ -138,10 +138,10 @@ func (n *Node) askRival() {
 	// The question goes over a stream, because its answer brings no other news: this member must not learn of a node that
 	// it does not accept. It goes to the claimed address, even if that node has just asked something over a connection of
 	// its own.
-	defer func(a asker) { n.asker = a }(n.asker)
-	n.asker = asker{}
 	r := &n.rival
-	n.sendStream(r.claim.Addr, Message{Type: MsgPing, Seq: r.seq, Target: r.claim.Name, From: n.cfg.Name, Join: true}, nil)
+	ping := n.ping(r.claim.Name, r.seq)
+	ping.Join = true
+	n.net.sendOver(conn{addr: r.claim.Addr}, ping, nil)
 }
 
 // pressRival asks a silent rival again, and then gives it up.

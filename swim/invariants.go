@@ -1,6 +1,9 @@
 package swim
 
-import "concord/internal/invariant"
+import (
+	"concord/internal/invariant"
+	"concord/swim/internal/guard"
+)
 
 // check asserts what must hold after every input. It costs almost nothing, even in memory.
 func (n *Node) check() {
@@ -19,11 +22,11 @@ func (n *Node) check() {
 	atMost(n.members.failed, absent, "failed members, of those that are gone")
 	atMost(absent, len(n.members.deadlines), "members that are gone, beside the deadlines")
 	atMost(len(n.members.deadlines), total, "deadlines")
-	atMost(n.queue.len(), total+1, "updates queued")
+	atMost(n.net.queue.len(), total+1, "updates queued")
 	atMost(len(n.holders), total, "members that had another's name")
 	atMost(len(n.exiles), maxExiles, "exiles")
 	atMost(len(n.relays), maxRelays, "relays")
-	atMost(len(n.guards.wards), maxWards, "wards")
+	atMost(len(n.guards.ring.Wards), guard.MaxWards, "wards")
 	atMost(len(n.inquiries), maxInquiries, "members asked about themselves")
 	atMost(len(n.farewell.asked), maxGoodbyes, "members asked about the departure")
 	atMost(len(n.joins), maxJoins, "joins")
@@ -37,7 +40,7 @@ func (n *Node) check() {
 // checkCasts asserts the bounds of the remembered events and queries.
 func (n *Node) checkCasts() {
 	e, q := &n.events, &n.queries
-	atMost(n.broadcasts.len(), maxBroadcasts, "events and queries to be told")
+	atMost(n.net.broadcasts.len(), maxBroadcasts, "events and queries to be told")
 	atMost(len(e.held), maxHeld, "events held")
 	atMost(len(q.asks), maxAsks, "queries asked")
 	atMost(len(q.questions), maxQuestions, "queries to answer")

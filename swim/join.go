@@ -78,7 +78,7 @@ func (n *Node) JoinReplay(now time.Duration, addrs []netip.AddrPort) {
 // StreamFailed tells that a stream to addr could not be delivered. A join to it has failed then.
 func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
 	n.advance(now)
-	n.lineFailed(addr)
+	n.guards.ring.Closed(n.now, addr)
 	n.streamLost(addr)
 	n.check()
 }
@@ -164,7 +164,7 @@ func (n *Node) ForceLeave(now time.Duration, name string, prune bool) error {
 	c.State, c.Prune, c.From, c.Age = StateLeft, prune, n.cfg.Name, 0
 	n.learn(&c, true)
 	if m.isLeaving() {
-		n.emit(Packet{Addr: c.Addr, Message: Message{Type: MsgGossip, From: n.cfg.Name}, Updates: []*Update{&c}})
+		n.net.sendClaim(c.Addr, &c)
 	}
 	n.check()
 	return nil
@@ -173,15 +173,11 @@ func (n *Node) ForceLeave(now time.Duration, name string, prune bool) error {
 // Stats returns the counters and gauges for metrics.
 func (n *Node) Stats() Stats {
 	s := n.stats
-	s.Health, s.Queued = n.health.score, n.queue.len()
-	s.QueuedEvents, s.QueuedQueries = n.broadcasts.counts()
+	s.Health, s.Queued = n.health.score, n.net.queue.len()
+	s.QueuedEvents, s.QueuedQueries = n.net.broadcasts.counts()
 	s.EventTime, s.QueryTime = n.EventClock(), n.QueryClock()
 	s.Alive, s.Failed = n.NumAlive(), n.members.failed
 	s.Left = n.members.len() + 1 - s.Alive - s.Failed
-	for i := range n.guards.wards {
-		if n.guards.wards[i].line == lineQuiet {
-			s.Guarded++
-		}
-	}
+	s.Guarded = n.guards.ring.Idle()
 	return s
 }

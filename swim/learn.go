@@ -20,7 +20,7 @@ func (n *Node) learnAll(updates []*Update) {
 	crowd := n.NumAlive() > feedbackFrom && n.cfg.has(Feedback)
 	for _, u := range updates {
 		if crowd && u.State != StateDead {
-			n.queue.heard(u, limit)
+			n.net.queue.heard(u, limit)
 		}
 		n.learn(u, n.cfg.has(Piggyback))
 	}
@@ -191,7 +191,7 @@ const formerTold = 8
 // at once, although gossip now goes elsewhere.
 func (n *Node) tellFormerAddress(old, c *Update) {
 	if all := uint64(n.NumAlive()); n.rng.Chance(min(all, formerTold), all) {
-		n.emit(Packet{Addr: old.Addr, Message: Message{Type: MsgGossip, From: n.cfg.Name}, Updates: []*Update{gossiped(c)}})
+		n.net.sendClaim(old.Addr, gossiped(c))
 	}
 }
 
@@ -202,19 +202,19 @@ func (n *Node) enter(m *member, told uint64, spread bool) {
 	case StateAlive:
 		n.members.deadlines.clear(m)
 		n.members.move(m, live, n.rng)
-		n.guard(m)
+		n.guards.consider(m)
 	case StateSuspect:
 		n.members.move(m, live, n.rng)
 		n.suspect(m, told)
-		n.guard(m)
-		n.warn(m)
+		n.guards.consider(m)
+		n.guards.warn(m)
 	case StateDead, StateLeft:
 		n.depart(m, told)
 	}
 	if spread {
-		n.queue.put(gossiped(c))
+		n.net.queue.put(gossiped(c))
 		if c.State == StateDead {
-			n.hurry()
+			n.net.hurry()
 		}
 	}
 }
@@ -224,7 +224,7 @@ func (n *Node) force(m *member, told uint64, spread bool) {
 	w := n.members.deadlines.set(m, n.now+newSuspicion(&n.cfg, n.NumAlive(), n.now, m.claim.From).min)
 	w.since, w.told, w.suspicion = n.now, told, suspicion{}
 	if spread {
-		n.queue.put(gossiped(m.claim))
+		n.net.queue.put(gossiped(m.claim))
 	}
 }
 
@@ -251,7 +251,7 @@ func (n *Node) depart(m *member, told uint64) {
 		list, next = gone, since+n.reapAfter(m.claim)
 	}
 	n.members.move(m, list, n.rng)
-	n.unguard(m.claim.Name)
+	n.guards.ring.Remove(n.now, m.claim.Name)
 	w := n.members.deadlines.set(m, next)
 	w.since, w.told, w.suspicion = since, told, suspicion{}
 }
@@ -278,7 +278,7 @@ func (n *Node) confirm(m *member, u *Update) {
 	}
 	n.members.deadlines.set(m, s.end())
 	if u.From == n.cfg.Name || n.cfg.has(Piggyback) {
-		n.queue.put(gossiped(u))
+		n.net.queue.put(gossiped(u))
 	}
 	n.wake()
 }
@@ -287,11 +287,11 @@ func (n *Node) confirm(m *member, u *Update) {
 func (n *Node) declareDead(m *member) {
 	n.checkDeath(m)
 	n.notice(Warn, m.claim.Name, "Marking %s as failed, suspect timeout reached", m.claim.Name)
-	n.bury(m)
+	n.declareFailed(m)
 }
 
-// bury claims that a member is dead.
-func (n *Node) bury(m *member) {
+// declareFailed claims that a member is dead.
+func (n *Node) declareFailed(m *member) {
 	n.stats.Deaths++
 	c := *m.claim
 	c.State, c.From, c.Tags = StateDead, n.cfg.Name, nil
@@ -362,7 +362,7 @@ func (n *Node) refute(u *Update) {
 	}
 	n.accused(u, "refuted")
 	n.raise(u.Incarnation, n.members.self.claim.State)
-	n.reassure()
+	n.guards.reassure()
 	n.tellSelf = true
 }
 
@@ -372,7 +372,7 @@ func (n *Node) raise(above uint64, s State) {
 	c.Incarnation, c.State = max(c.Incarnation, above)+1, s
 	n.setSelf(&c)
 	n.out.Incarnation = c.Incarnation
-	n.queue.put(&c)
+	n.net.queue.put(&c)
 	n.wake()
 }
 
@@ -402,7 +402,7 @@ func (n *Node) conflict(a, b *Update) {
 	// Tell both: each of the two may hear only its own claim.
 	for _, c := range []struct{ of, to *Update }{{a, b}, {b, a}} {
 		if c.to != n.members.self.claim {
-			n.emit(Packet{Addr: c.to.Addr, Message: Message{Type: MsgGossip, From: n.cfg.Name}, Updates: []*Update{c.of}})
+			n.net.sendClaim(c.to.Addr, c.of)
 		}
 	}
 	n.notice(Error, a.Name, "two nodes are named %s: %s at %v and %s at %v; rename one of them", a.Name, a.ID, a.Addr, b.ID, b.Addr)

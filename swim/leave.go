@@ -46,13 +46,14 @@ func (n *Node) Leave(now time.Duration) {
 		c.State = StateLeft
 		n.setSelf(&c)
 		n.probe.active = false
-		for _, t := range []int{timerProbe, timerIndirect, timerRepeat, timerPushPull, timerReconnect, timerGuard} {
+		for _, t := range []int{timerProbe, timerIndirect, timerRepeat, timerPushPull, timerReconnect} {
 			n.timers.Clear(t)
 		}
+		n.guards.ring.Stop()
 		n.timers.Set(timerLeave, n.now+n.cfg.LeaveTimeout)
 		n.expireQueries(true)
-		n.queue.put(&c)
-		n.gossip()
+		n.net.queue.put(&c)
+		n.net.gossip()
 		n.choose(true)
 		n.sayGoodbye()
 	}
@@ -92,9 +93,9 @@ func (n *Node) sayGoodbye() {
 			g.seq, g.incarnation = nonce(n.rng), own.Incarnation
 		}
 		ping := Message{Type: MsgPing, Seq: g.seq, Target: g.name, From: n.cfg.Name}
-		n.send(g.addr, ping, own)
+		n.net.send(g.addr, ping, own)
 		if g.tries > 1 && n.cfg.has(TCPPings) {
-			n.sendStream(g.addr, ping, own)
+			n.net.sendStream(g.addr, ping, own)
 		}
 	}
 	n.checkLeft()
@@ -136,7 +137,7 @@ func (n *Node) goodbyeRefused(addr netip.AddrPort) {
 // checkLeft ends leaving when the departure was sent as often as any update is, and no answer is missing.
 func (n *Node) checkLeft() {
 	missing := slices.ContainsFunc(n.farewell.asked, func(g goodbye) bool { return n.awaits(&g) })
-	unsent := n.queue.has(n.cfg.Name) && n.cfg.gossips() // no other packet takes it from the queue
+	unsent := n.net.queue.has(n.cfg.Name) && n.cfg.gossips() // no other packet takes it from the queue
 	if n.members.others() == 0 || !missing && !unsent {
 		n.finishLeave()
 	}

@@ -102,7 +102,7 @@ func BenchmarkPing(b *testing.B) {
 	for i := range 10000 {
 		n.learn(ptr(aliveClaim(i+2, 1)), false)
 	}
-	n.queue.clear()
+	n.net.queue.clear()
 	n.Output()
 	p := Packet{Addr: address(2), Message: Message{Type: MsgPing, Seq: 7, Target: "self", From: nodeName(2)}}
 	b.ReportAllocs()

@@ -15,19 +15,15 @@ import (
 type Node struct {
 	env
 	members   roster
-	queue     queue
+	net       sender
+	refuser   netip.AddrPort // the last host that refused this member
+	refusedAt time.Duration
 	locator   *locator
 	health    awareness
 	guards    guards
-	fallback  fallback
-	pingers   callers       // by datagrams
-	guardians callers       // over connections
-	hurried   time.Duration // when a round of gossip was brought forward last
 
-	broadcasts      broadcasts
-	broadcastsFirst bool // in the last packet of gossip
-	events          events
-	queries         queries
+	events  events
+	queries queries
 
 	exiles    []exile
 	checks    checks
@@ -47,7 +43,6 @@ type Node struct {
 	first     netip.AddrPort           // where a copy of this member runs that was here first; zero: nowhere
 	holders   map[string]*Update       // former holders of members' names, which may still answer (Prove)
 	slow      map[string]time.Duration // members that refuted a suspicion, and until when that counts
-	asker     asker                    // the sender of the stream that is being handled
 	farewell  farewell                 // only while it leaves
 	greetAt   time.Duration            // when a push/pull may answer a stranger's ping again
 
@@ -75,14 +70,17 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 	}
 	n := &Node{
 		env:     env{cfg: cfg, rng: rng, now: now, timers: tick.New(timers), reported: make(map[string]time.Duration)},
-		members: roster{table: newTable(rng.Uint64())}, born: now, queue: newQueue(), health: newAwareness(&cfg),
+		members: roster{table: newTable(rng.Uint64())}, born: now, health: newAwareness(&cfg),
 		holders: make(map[string]*Update), company: tick.Never,
 		slow: make(map[string]time.Duration), queries: newQueries(&cfg),
 	}
 	n.seq = rng.Uint64() >> 33 // so that an ack to a probe from before a restart does not match a new probe
 	n.events = newEvents(&n.env)
 	n.locator = n.newLocator()
-	n.guards = guards{place: hashString(0, cfg.Name), rng: rng.Fork("guards")}
+	n.net = sender{env: &n.env, members: &n.members, events: &n.events, queryClock: &n.queries.clock,
+		wards: &n.guards.ring, queue: newQueue(), fallback: fallback{env: &n.env}}
+	t := tools{&n.env, &n.members, &n.net}
+	n.guards = newGuards(t)
 	if n.isTooHigh(cfg.Incarnation) {
 		n.cfg.Incarnation = 0 // The others would not believe it. They will tell which one they believe.
 	}
@@ -114,7 +112,7 @@ func (n *Node) Tick(now time.Duration) {
 		n.repeatPing()
 	}
 	if n.timers.Fired(timerGossip, n.now) {
-		n.gossip()
+		n.net.gossip()
 	}
 	if n.timers.Fired(timerPushPull, n.now) {
 		n.antiEntropy()
@@ -146,8 +144,8 @@ func (n *Node) Tick(now time.Duration) {
 	if n.timers.Fired(timerProof, n.now) {
 		n.pressInquiries()
 	}
-	if n.timers.Fired(timerGuard, n.now) {
-		n.visitWards()
+	if n.guards.ring.Due() <= n.now && !n.members.leaving() {
+		n.guards.visit()
 	}
 	n.check()
 }
@@ -164,8 +162,8 @@ func (n *Node) HandlePacket(now time.Duration, p Packet) {
 	n.takeBroadcasts(&p)
 	switch m.Type {
 	case MsgPing:
-		n.pingers.note(m.From)
-		n.onPing(&p, n.send)
+		n.guards.pingers.note(m.From)
+		n.onPing(&p, false)
 	case MsgPingReq:
 		n.onPingReq(&p)
 	case MsgAck:
@@ -183,18 +181,11 @@ func (n *Node) HandlePacket(now time.Duration, p Packet) {
 	n.check()
 }
 
-// asker is the sender of a stream. Answers to it go back over its connection, because any node may claim the address of
-// a member.
-type asker struct {
-	addr netip.AddrPort
-	conn uint64
-}
-
 // HandleStream takes in a message from a connection. The answer leaves as a stream to p.Addr, over the same connection.
 func (n *Node) HandleStream(now time.Duration, p Packet) {
 	n.advance(now)
-	n.asker = asker{p.Addr, p.Conn}
-	defer func() { n.asker = asker{} }()
+	n.net.inbound = conn{p.Addr, p.Conn}
+	defer func() { n.net.inbound = conn{} }()
 	n.stats.StreamsReceived++
 	if n.introduces(&p) {
 		n.check()
@@ -206,7 +197,7 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 		return
 	}
 	if p.Conn == 0 {
-		n.lineAnswers(p.Addr)
+		n.guards.ring.Received(p.Addr)
 	}
 	m := &p.Message
 	if n.members.get(m.From) == nil && !bringsEvents(m) {
@@ -216,12 +207,8 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 	n.learnAll(p.Updates)
 	switch m.Type {
 	case MsgPing:
-		n.guardians.note(m.From)
-		send := n.sendStream
-		if m.Digest != (Digest{}) {
-			send = n.sendLoaded
-		}
-		n.onPing(&p, send)
+		n.guards.guardians.note(m.From)
+		n.onPing(&p, true)
 	case MsgPingReq:
 		n.onPingReq(&p)
 	case MsgAck:
@@ -262,7 +249,9 @@ func (n *Node) HasOutput() bool {
 const Never = tick.Never
 
 // NextDeadline returns when Tick wants to be called next; Never if there is nothing to wait for.
-func (n *Node) NextDeadline() time.Duration { return min(n.timers.Next(), n.members.deadlines.next()) }
+func (n *Node) NextDeadline() time.Duration {
+	return min(n.timers.Next(), n.members.deadlines.next(), n.guards.ring.Due())
+}
 
 // Members returns all members by name, including this one, but not pruned ones.
 func (n *Node) Members() []Member {
@@ -379,8 +368,8 @@ func (n *Node) forget(m *member) {
 	n.members.toggle(m)
 	n.newsCame()
 	n.members.deadlines.clear(m)
-	n.queue.drop(m.claim.Name)
-	n.unguard(m.claim.Name)
+	n.net.queue.drop(m.claim.Name)
+	n.guards.ring.Remove(n.now, m.claim.Name)
 	n.locator.forget(m.claim.Name)
 	delete(n.holders, m.claim.Name)
 	n.members.remove(m)

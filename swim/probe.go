@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"concord/swim/internal/guard"
 )
 
 // The failure detector (SWIM section 3.1, Lifeguard section IV-A).
@@ -40,7 +42,7 @@ type relay struct {
 	expires time.Duration
 	nacked  bool
 	refuser netip.AddrPort // a connection to there was tried as well; zero: none was
-	over    asker          // the stream that the request came over; zero: it was a datagram
+	over    conn           // the stream that the request came over; zero: it was a datagram
 	member  bool           // the origin is the address of a member
 	about   string         // the member whose correction the origin wants; empty: none
 }
@@ -48,13 +50,11 @@ type relay struct {
 // report sends the origin of a relay an ack or a nack, the way that its request came.
 func (n *Node) report(r *relay, m Message, tell *Update) {
 	m.Seq, m.From = r.theirs, n.cfg.Name
-	if r.over == (asker{}) {
-		n.send(r.origin, m, tell)
-		return
+	if r.over == (conn{}) {
+		n.net.send(r.origin, m, tell)
+	} else {
+		n.net.sendOver(r.over, m, tell)
 	}
-	defer func(a asker) { n.asker = a }(n.asker)
-	n.asker = r.over
-	n.sendStream(r.origin, m, tell)
 }
 
 // maxRelays bounds the probes for others under way.
@@ -63,15 +63,7 @@ const maxRelays = 256
 // wake sets the timers that the present state needs.
 func (n *Node) wake() {
 	n.keepCompany()
-	if n.members.left {
-		return
-	}
-	switch {
-	case !n.cfg.has(Piggyback) && n.queue.len() > 0:
-		n.timers.Set(timerGossip, n.now)
-	case n.queue.len()+n.broadcasts.len() > 0 && n.members.len() > 0 && n.cfg.gossips():
-		n.arm(timerGossip, 0, n.cfg.GossipInterval)
-	}
+	n.net.armGossip()
 	if n.members.leaving() {
 		return
 	}
@@ -89,7 +81,7 @@ func (n *Node) wake() {
 // startProbe begins a protocol period: "Mi selects a random member [...] and a ping message is sent to it" (SWIM
 // section 3.1). It selects round-robin (section 4.3).
 func (n *Node) startProbe() {
-	n.countMiss()
+	n.net.fallback.count(&n.probe, n.members.len())
 	m := n.members.next(n.rng)
 	if m == nil || n.members.leaving() {
 		return
@@ -99,31 +91,10 @@ func (n *Node) startProbe() {
 	n.probe = probe{active: true, seq: n.seq, target: m, begun: n.now}
 	n.timers.Set(timerProbe, n.now+n.health.scale(n.cfg.ProbeInterval))
 	n.timers.Set(timerIndirect, n.now+n.health.scale(n.cfg.ProbeTimeout))
-	ping := n.ping(m)
+	ping := n.ping(m.claim.Name, n.probe.seq)
 	ping.Digest = n.dueDigest()
 	n.probe.digest = ping.Digest != Digest{}
-	n.send(m.claim.Addr, ping, n.buddyNotice(m))
-}
-
-func (n *Node) ping(m *member) Message {
-	return Message{Type: MsgPing, Seq: n.probe.seq, Target: m.claim.Name, From: n.cfg.Name}
-}
-
-// buddyNotice returns the claim that a member is suspect or gone, nil if it is believed alive. The next packet to it
-// has the claim, so that it can refute (Lifeguard section IV-C, Buddy System).
-func (n *Node) buddyNotice(m *member) *Update {
-	if m == nil || m.claim.State == StateAlive || !n.cfg.has(Buddy) {
-		return nil
-	}
-	return gossiped(m.claim)
-}
-
-// correction is buddyNotice for packets other than pings.
-func (n *Node) correction(m *member) *Update {
-	if !n.cfg.has(Corrections) {
-		return nil
-	}
-	return n.buddyNotice(m)
+	n.net.send(m.claim.Addr, ping, n.net.buddyNotice(m))
 }
 
 // probeIndirectly asks for help: "Mi selects k members at random and sends each a ping-req(Mj) message" (SWIM section
@@ -136,16 +107,16 @@ func (n *Node) probeIndirectly() {
 	helpers := n.members.random(n.cfg.IndirectChecks, m, n.rng)
 	req := Message{Type: MsgPingReq, Seq: n.probe.seq, Target: m.claim.Name, Addr: m.claim.Addr, From: n.cfg.Name}
 	for _, helper := range helpers {
-		n.send(helper.claim.Addr, req, n.correction(helper))
+		n.net.send(helper.claim.Addr, req, n.net.correction(helper))
 	}
 	n.probe.helpers, n.probe.streamed = len(helpers), n.cfg.has(TCPPings)
 	n.stats.IndirectProbes += uint64(len(helpers))
-	ping := n.ping(m)
+	ping := n.ping(m.claim.Name, n.probe.seq)
 	if n.probe.digest {
 		ping.Digest = n.ownDigest()
 	}
 	if n.probe.streamed {
-		n.sendStream(m.claim.Addr, ping, n.buddyNotice(m))
+		n.net.sendStream(m.claim.Addr, ping, n.net.buddyNotice(m))
 	}
 	n.planRepeats()
 	if n.probe.digest && n.cfg.has(Repeats) {
@@ -178,9 +149,8 @@ func (n *Node) repeatPing() {
 	if !p.active || p.repeats == 0 || p.target.claim.State != StateAlive {
 		return
 	}
-	ping := Packet{Addr: p.target.claim.Addr, Message: n.ping(p.target)}
-	ping.Message.Seq = p.repeatSeq
-	n.emit(ping)
+	ping := Packet{Addr: p.target.claim.Addr, Message: n.ping(p.target.claim.Name, p.repeatSeq)}
+	n.net.emit(ping)
 	if p.repeats--; p.repeats > 0 {
 		n.timers.Set(timerRepeat, n.now+p.pause)
 	}
@@ -208,7 +178,7 @@ func (n *Node) finishProbe() {
 func (n *Node) accuse(m *member) {
 	if !n.cfg.has(Suspicion) {
 		n.notice(Warn, m.claim.Name, "Marking %s as failed, no acks received", m.claim.Name)
-		n.bury(m)
+		n.declareFailed(m)
 		return
 	}
 	c := *m.claim
@@ -232,9 +202,9 @@ func (n *Node) StreamRefused(now time.Duration, addr netip.AddrPort) {
 	}
 	n.nobodyAt(addr)
 	n.goodbyeRefused(addr)
-	n.guards.refuser, n.guards.refusedAt = addr, n.now
+	n.refuser, n.refusedAt = addr, n.now
 	n.relayRefusal(addr)
-	n.lineRefuses(addr)
+	n.guards.onRefused(addr, n)
 	n.streamLost(addr)
 	n.check()
 }
@@ -263,13 +233,13 @@ func (n *Node) blameSelf(missed int) {
 }
 
 // onPing answers a ping that is meant for this member.
-func (n *Node) onPing(p *Packet, send func(netip.AddrPort, Message, *Update)) {
+func (n *Node) onPing(p *Packet, stream bool) {
 	m := &p.Message
 	if m.Target != n.cfg.Name {
 		n.stats.InvalidMessages++
 		return
 	}
-	tell := n.correction(n.members.get(m.From))
+	tell := n.net.correction(n.members.get(m.From))
 	if n.tellSelf && n.cfg.Without&Corrections == 0 || n.members.leaving() { // in the ack it needs no Buddy
 		tell, n.tellSelf = n.members.self.claim, false
 	}
@@ -280,7 +250,7 @@ func (n *Node) onPing(p *Packet, send func(netip.AddrPort, Message, *Update)) {
 		own.Age = n.standing()
 		ack.Members = []*Update{&own}
 	}
-	send(p.Addr, ack, tell)
+	n.net.respond(p, stream, ack, tell)
 	// Another member knows this one, which knows nobody: it restarted, and had no member to join.
 	alone := n.members.len() == 0 && n.cfg.has(PushPull)
 	if alone && !n.doubt && !m.Join && m.From != n.cfg.Name && !n.members.leaving() && n.now >= n.greetAt {
@@ -306,12 +276,12 @@ func (n *Node) onPingReq(p *Packet) {
 	n.stats.Relayed++
 	n.seq++
 	r := relay{
-		seq: n.seq, origin: p.Addr, theirs: m.Seq, over: n.asker,
+		seq: n.seq, origin: p.Addr, theirs: m.Seq, over: n.net.inbound,
 		nackAt: n.now + n.patience()*4/5, expires: n.now + n.cfg.ProbeTimeout, nacked: !n.cfg.has(Nacks),
 	}
 	origin, target := n.members.get(m.From), n.members.get(m.Target)
 	r.member = origin != nil && origin.claim.Addr == p.Addr
-	ping, tell := Message{Type: MsgPing, Seq: n.seq, Target: m.Target, From: n.cfg.Name}, n.buddyNotice(target)
+	ping, tell := Message{Type: MsgPing, Seq: n.seq, Target: m.Target, From: n.cfg.Name}, n.net.buddyNotice(target)
 	if claim := m.claimOf(m.Target); claim != nil && claim.Validate() == nil { // this member is a witness
 		tell, r.about, r.nacked = claim, m.Target, true
 	}
@@ -322,14 +292,14 @@ func (n *Node) onPingReq(p *Packet) {
 	}
 	n.relays = append(n.relays, r)
 	n.armRelays()
-	switch g := &n.guards; {
-	case r.refuser.IsValid() && g.refuser == m.Addr && n.now < g.refusedAt+pressEvery:
-		n.send(m.Addr, ping, tell)
+	switch {
+	case r.refuser.IsValid() && n.refuser == m.Addr && n.now < n.refusedAt+guard.CanvassEvery:
+		n.net.send(m.Addr, ping, tell)
 		n.relayRefusal(m.Addr) // the transport would not try again so soon
-	case r.refuser.IsValid() || known && r.over != (asker{}):
-		n.sendBoth(m.Addr, ping, tell)
+	case r.refuser.IsValid() || known && r.over != (conn{}):
+		n.net.sendBoth(m.Addr, ping, tell)
 	default:
-		n.send(m.Addr, ping, tell)
+		n.net.send(m.Addr, ping, tell)
 	}
 }
 
@@ -359,7 +329,7 @@ func (n *Node) onAck(p *Packet, stream bool) {
 		n.rivalAnswers(m)
 		return
 	}
-	if n.proved(p) || n.wardAnswers(m.Seq) || n.goodbyeAnswered(m.Seq) || n.answersDemand(m) {
+	if n.proved(p) || n.guards.ring.Acked(n.now, m.Seq) || n.goodbyeAnswered(m.Seq) || n.answersDemand(m) {
 		return
 	}
 	i := slices.IndexFunc(n.relays, func(r relay) bool { return r.seq == m.Seq })
@@ -372,7 +342,7 @@ func (n *Node) onAck(p *Packet, stream bool) {
 	r := n.relays[i]
 	n.relays = slices.Delete(n.relays, i, i+1)
 	n.armRelays()
-	if stream && r.member && r.over == (asker{}) {
+	if stream && r.member && r.over == (conn{}) {
 		r.over.addr = r.origin // a datagram would tell the origin that the target gets datagrams
 	}
 	n.report(&r, Message{Type: MsgAck}, claimIn(p.Updates, r.about))
@@ -380,7 +350,7 @@ func (n *Node) onAck(p *Packet, stream bool) {
 
 // onNack notes that a helper is well but got no answer from the target.
 func (n *Node) onNack(m *Message) {
-	if n.testify(m) || n.answersDemand(m) {
+	if n.guards.onNack(m, n) || n.answersDemand(m) {
 		return
 	}
 	if !n.probe.active || m.Seq != n.probe.seq || n.probe.nacks >= n.probe.helpers {

@@ -76,7 +76,7 @@ func TestNewsAmongManyDead(t *testing.T) {
 	w.run(20 * time.Second)
 	for _, p := range w.peers {
 		remember(w, p, 3000, 0)
-		p.queue.clear()
+		p.net.queue.clear()
 		p.checks = checks{}
 	}
 	require.NoError(t, w.peers[3].SetTags(w.now, map[string]string{"news": "yes"}))

@@ -83,10 +83,10 @@ func (n *Node) inquire(q inquiry, m *member, press bool) {
 	n.timers.Set(timerProof, n.inquiries[0].until)
 	ping := Message{Type: MsgPing, Seq: q.seq, Target: m.claim.Name, From: n.cfg.Name}
 	if !press {
-		n.send(q.claim.Addr, ping, m.statement(n.now))
+		n.net.send(q.claim.Addr, ping, m.statement(n.now))
 		return
 	}
-	n.sendBoth(q.claim.Addr, ping, m.statement(n.now))
+	n.net.sendBoth(q.claim.Addr, ping, m.statement(n.now))
 	if again {
 		n.askWitnesses(&q, m)
 	}

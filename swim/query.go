@@ -182,7 +182,7 @@ func (n *Node) rememberQuery(c QueryCast) {
 	r.follow(c.ID.LTime)
 	r.add(c.ID.LTime, c.ID)
 	deadline := n.now + c.Timeout
-	n.broadcast(&broadcast{query: &heardQuery{QueryCast: c, deadline: deadline}, size: c.Size()})
+	n.net.broadcast(&broadcast{query: &heardQuery{QueryCast: c, deadline: deadline}, size: c.Size()})
 	if n.members.leaving() || !c.asks(n.members.self.claim) {
 		return
 	}
@@ -252,11 +252,11 @@ func (n *Node) answer(q *question, a Answer) {
 	m := n.answerMessage(q, a)
 	if q.relay > 0 {
 		for _, via := range n.members.random(q.relay, n.members.get(q.id.From), n.rng) {
-			n.emit(Packet{Addr: via.claim.Addr, Message: *m})
+			n.net.emit(Packet{Addr: via.claim.Addr, Message: *m})
 		}
 	}
 	m.Addr = netip.AddrPort{} // arrived: not to be passed on
-	n.emit(Packet{Addr: q.addr, Message: *m})
+	n.net.emit(Packet{Addr: q.addr, Message: *m})
 }
 
 // onAnswer takes in an answer, or passes it on if this member is a relay.
@@ -277,7 +277,7 @@ func (n *Node) onAnswer(m *Message) {
 			return
 		}
 		n.stats.AnswersRelayed++
-		n.emit(Packet{Addr: m.Addr, Message: on})
+		n.net.emit(Packet{Addr: m.Addr, Message: on})
 	default:
 		n.stats.InvalidMessages++
 	}

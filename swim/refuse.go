@@ -33,7 +33,7 @@ func (n *Node) onForeign(p *Packet, why error) {
 	m := &p.Message
 	switch m.Type {
 	case MsgPushPull:
-		n.sendStream(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, From: n.cfg.Name, Join: m.Join, Members: []*Update{n.members.self.claim}}, nil)
+		n.net.sendStream(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, From: n.cfg.Name, Join: m.Join, Members: []*Update{n.members.self.claim}}, nil)
 	case MsgPushPullReply:
 		n.joined(m.Seq&^seqAsking, why)
 	}

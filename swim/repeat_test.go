@@ -15,7 +15,7 @@ func inPoolOf(t *testing.T, members int) *Node {
 	for i := range members - 1 {
 		heard(n, 0, aliveClaim(2+i, 1))
 	}
-	n.queue.clear()
+	n.net.queue.clear()
 	n.Tick(n.timers.At(timerProbe))
 	n.Output()
 	return n
@@ -44,7 +44,7 @@ func TestRepeatsGrowWithThePool(t *testing.T) {
 			repeats++
 			require.Equal(t, target.claim.Addr, p.Addr)
 			require.Empty(t, p.Updates)
-			n.queue.put(n.members.self.claim)
+			n.net.queue.put(n.members.self.claim)
 		}
 		require.Equal(t, want, repeats, "%d members", members)
 		require.Equal(t, StateSuspect, target.claim.State)

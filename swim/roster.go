@@ -41,6 +41,21 @@ func (r *roster) random(k int, skip *member, rng *prng.Rand) []*member {
 	return r.picked
 }
 
+// gossipTargets is like random, but one of the k members may have failed or left recently. It is only one, so that
+// gossip still reaches the others if most members failed at once.
+func (r *roster) gossipTargets(k int, rng *prng.Rand) []*member {
+	living, absent := r.others(), len(r.lists[recent])
+	r.picked = r.picked[:0]
+	if living == 0 {
+		return r.pick(r.picked, k, recent, recent, nil, rng)
+	}
+	if absent > 0 && rng.Chance(uint64(min(k*absent, living+absent)), uint64(living+absent)) {
+		r.picked = r.pick(r.picked, 1, recent, recent, nil, rng)
+	}
+	r.picked = r.pick(r.picked, max(1, k-len(r.picked)), live, live, nil, rng)
+	return r.picked
+}
+
 // anyFailed returns a random failed member, but only so often that the whole pool picks each one about once.
 func (r *roster) anyFailed(rng *prng.Rand) *member {
 	if r.failed == 0 || !rng.Chance(uint64(r.failed), uint64(r.size())) {
@@ -54,6 +69,34 @@ func (r *roster) anyFailed(rng *prng.Rand) *member {
 		}
 	}
 	return nil
+}
+
+// state returns the members in the given buckets: first this one, then the live ones, then the others. If they need
+// more than budget bytes, it returns a random part, again with the live ones first.
+func (r *roster) state(which bucketSet, budget int, now time.Duration, rng *prng.Rand) (state []*Update) {
+	if which == nil {
+		state = make([]*Update, 0, r.len()+1)
+	}
+	if which.has(r.self.claim.Name) {
+		state = append(state, r.self.claim)
+	}
+	budget -= r.self.claim.Size()
+	for list := range lists {
+		total := len(r.lists[list])
+		start := rng.IntN(max(1, total))
+		for i := range total {
+			m := r.at((start+i)%total, list)
+			if !which.has(m.claim.Name) {
+				continue
+			}
+			u := m.statement(now)
+			if budget -= u.Size(); budget < 0 {
+				return state
+			}
+			state = append(state, u)
+		}
+	}
+	return state
 }
 
 // toggle adds a member to the digest. A second call takes it out again.

@@ -228,14 +228,14 @@ func TestOldFailuresAreNoNews(t *testing.T) {
 	}{{0, true}, {29 * time.Second, true}, {30 * time.Second, false}, {time.Hour, false}} {
 		n := solo(t, Config{})
 		heard(n, time.Second, aliveClaim(5, 1))
-		n.queue.clear()
+		n.net.queue.clear()
 		u := claimOf(6, StateDead, 1)
 		u.Age = c.age
 		n.HandleStream(time.Second, Packet{Addr: address(2), Message: Message{Type: MsgPushPull, Members: []*Update{&u}}})
 		m, known := n.Member(u.Name)
 		require.True(t, known)
 		require.Equal(t, StateDead, m.State)
-		require.Equal(t, c.news, n.queue.has(u.Name), "%v", c.age)
+		require.Equal(t, c.news, n.net.queue.has(u.Name), "%v", c.age)
 	}
 }
 
@@ -566,7 +566,9 @@ func TestStateIsBounded(t *testing.T) {
 	}
 	size, seen := 0, make(map[string]bool)
 	for range 200 {
-		state := n.state(nil)
+		n.Output()
+		n.Resync(0, nodeName(2))
+		state := n.Output().Streams[0].Message.Members
 		require.Equal(t, "self", state[0].Name)
 		size = 0
 		for i := range state {

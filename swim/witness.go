@@ -13,7 +13,7 @@ func (n *Node) askWitnesses(q *inquiry, m *member) {
 		Members: []*Update{m.statement(n.now)}}
 	for _, name := range n.cfg.Witnesses() {
 		if w := n.members.get(name); w != nil && w != m && !w.isGone() {
-			n.sendStream(w.claim.Addr, req, nil)
+			n.net.sendStream(w.claim.Addr, req, nil)
 		}
 	}
 }

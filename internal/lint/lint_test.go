@@ -44,6 +44,7 @@ var pure = []string{
 	"acl", "catalog", "catalog/entry", "catalog/filter", "catalog/health", "catalog/template",
 	"mesh/xds", "node/clock", "node/duty", "node/forward", "node/route",
 	"raft", "raft/autopilot", "raft/progress", "raft/quorum", "raft/rafttest", "swim", "swim/coordinate",
+	"swim/internal/guard",
 	"prng", "internal/checksum", "internal/faultpoint", "internal/field", "internal/formats", "internal/invariant",
 	"internal/fielddocs", "internal/msgpack", "internal/pattern", "internal/prng", "internal/tick", "internal/typo",
 	"internal/spelling", "node/clusterid", "sim/playground", "sim/trace", "sim/virtual",

@@ -35,6 +35,7 @@ type Exploration struct {
 func (m Mutant) Scenarios() (names []string) {
 	all := map[string][]explore.Scenario{"raft": raftworld.Scenarios(), "swim": swimworld.Scenarios()}
 	all["raft/quorum"], all["raft/progress"] = all["raft"], all["raft"]
+	all["swim/internal/guard"] = all["swim"]
 	for _, sc := range all[filepath.ToSlash(filepath.Dir(m.File))] {
 		names = append(names, sc.Name)
 	}

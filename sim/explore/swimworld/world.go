@@ -53,7 +53,9 @@ func (w world) Irrelevant() []explore.Field {
 		{Name: "swim.env.cfg"}, {Name: "swim.env.stats"}, {Name: "swim.roster.changes"},
 		{Name: "swimworld.member.changes"}, {Name: "swimworld.member.adjust"},
 		// Pointers to parts that are hashed where the node holds them.
-		{Name: "swim.events.env"},
+		{Name: "swim.tools.env"}, {Name: "swim.tools.members"}, {Name: "swim.tools.net"}, {Name: "swim.events.env"},
+		{Name: "swim.sender.env"}, {Name: "swim.sender.members"}, {Name: "swim.sender.events"},
+		{Name: "swim.sender.wards"}, {Name: "swim.fallback.env"},
 		// Scratch.
 		{Name: "swim.roster.picked"}, {Name: "swim.queue.picked"},
 	}
