@@ -33,25 +33,23 @@ func (n *Node) Probe(now time.Duration, name string) Reach {
 		n.seq++
 		*d = demand{name: name, seq: n.seq}
 	}
-	// The packets take no news along, which would be lost on a dead member.
-	n.net.emit(Packet{Addr: m.claim.Addr, Message: Message{Type: MsgPing, Seq: d.seq, Target: name, From: n.cfg.Name}})
-	req := Message{Type: MsgPingReq, Seq: d.seq, Target: name, Addr: m.claim.Addr, From: n.cfg.Name}
+	// The packets piggyback no broadcasts, which would be lost on a dead member.
+	n.net.emit(Packet{Addr: m.claim.Addr, Message: n.ping(name, d.seq)})
 	for _, helper := range n.members.random(n.cfg.IndirectChecks, m, n.rng) {
-		n.net.emit(Packet{Addr: helper.claim.Addr, Message: req})
+		n.net.emit(Packet{Addr: helper.claim.Addr, Message: n.pingReq(name, m.claim.Addr, d.seq)})
 	}
 	return d.Reach
 }
 
-// answersDemand takes an ack or a nack, and tells whether it belongs to a probe on demand.
-func (n *Node) answersDemand(m *Message) bool {
-	d := &n.demand
+// take reports whether an ack or a nack belongs to a probe on demand, and records it.
+func (d *demand) take(m *Message, now time.Duration) bool {
 	switch {
 	case d.name == "" || m.Seq != d.seq:
 		return false
 	case m.Type == MsgAck:
-		d.Ack = n.now
+		d.Ack = now
 	default:
-		d.Nack = n.now
+		d.Nack = now
 	}
 	return true
 }

@@ -63,7 +63,6 @@
 //	namesake.go    two live nodes with one name
 //	proof.go       members confirm what gossip says of them
 //	early.go       suspects are asked before they have failed
-//	witness.go     they do so through trusted members if a link is broken
 //	fallback.go    streams in place of datagrams that do not arrive
 //	exile.go       failed members are asked again, even after they were forgotten
 //	members.go     members by name and at random; the round of probes

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// To prove a failure takes two questions without an answer (proof.go). For the members that Config.ProveEarly selects,
-// they are asked during the suspicion, so the proof is ready when the member fails. A member that recently refuted a
+// To prove a failure takes two pings without a response (proof.go). The members that Config.ProveEarly selects get
+// them during the suspicion, so the proof is ready when the member fails. A member that recently refuted a
 // suspicion is likely to be slow and not gone. It gets the usual time after its failure.
 
 const (
-	// maxEarly bounds the questions under way at which another suspect is asked.
+	// maxEarly bounds the inquiries under way at which another one starts early.
 	maxEarly = 64
 	// slowFor is how long a member counts as slow after it refuted a suspicion.
 	slowFor = 10 * time.Minute
@@ -19,35 +19,35 @@ const (
 	maxSlow = 1024
 )
 
-// inquireEarly begins to ask a member that has become a suspect.
-func (n *Node) inquireEarly(m *member) {
-	if n.cfg.ProveEarly == nil || !n.cfg.ProveEarly(m.claim) || len(n.inquiries) >= maxEarly {
+// startEarly begins an inquiry about a member that has become a suspect.
+func (v *prover) startEarly(m *member) {
+	if v.cfg.ProveEarly == nil || !v.cfg.ProveEarly(m.claim) || len(v.inquiries) >= maxEarly {
 		return
 	}
-	if n.forgetSlow(); len(n.slow) < maxSlow && n.slow[m.claim.Name] == 0 {
-		n.inquire(inquiry{seq: nonce(n.rng), claim: m.claim, early: true}, m, true)
+	if v.forgetSlow(); len(v.slow) < maxSlow && v.slow[m.claim.Name] == 0 {
+		v.inquire(inquiry{seq: nonce(v.rng), claim: m.claim, early: true}, m, true)
 	}
 }
 
-func (n *Node) forgetSlow() {
-	maps.DeleteFunc(n.slow, func(_ string, until time.Duration) bool { return until <= n.now })
+func (v *prover) forgetSlow() {
+	maps.DeleteFunc(v.slow, func(_ string, until time.Duration) bool { return until <= v.now })
 }
 
-// endSuspicion settles the early question about a suspect that has a new claim.
-func (n *Node) endSuspicion(m *member, old *Update) {
+// concludeEarly removes the early inquiry about a suspect that has a new claim.
+func (v *prover) concludeEarly(m *member, old *Update) {
 	c := m.claim
-	if c.Incarnation > old.Incarnation && n.cfg.ProveEarly != nil {
-		if n.forgetSlow(); len(n.slow) < maxSlow {
-			n.slow[c.Name] = n.now + slowFor
+	if c.Incarnation > old.Incarnation && v.cfg.ProveEarly != nil {
+		if v.forgetSlow(); len(v.slow) < maxSlow {
+			v.slow[c.Name] = v.now + slowFor
 		}
 	}
-	i := slices.IndexFunc(n.inquiries, func(q inquiry) bool { return q.early && q.claim.Name == c.Name })
+	i := slices.IndexFunc(v.inquiries, func(q inquiry) bool { return q.early && q.claim.Name == c.Name })
 	if i < 0 {
 		return
 	}
-	same := c.Incarnation == old.Incarnation && c.ID == old.ID && c.Addr == old.Addr && n.holders[c.Name] == nil
-	if c.State == StateDead && same && n.inquiries[i].tries > proofTries {
+	same := c.Incarnation == old.Incarnation && c.ID == old.ID && c.Addr == old.Addr && v.holders[c.Name] == nil
+	if c.State == StateDead && same && v.inquiries[i].tries > proofTries {
 		m.proof = Unanswered
 	}
-	n.inquiries = slices.Delete(n.inquiries, i, i+1)
+	v.inquiries = slices.Delete(v.inquiries, i, i+1)
 }

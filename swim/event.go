@@ -93,8 +93,8 @@ func (n *Node) takeBroadcasts(p *Packet) {
 			n.rememberEvent(e, !state)
 		}
 	}
-	for i := range p.Queries {
-		n.hearQuery(&p.Queries[i])
+	for _, q := range p.Queries {
+		n.queries.receive(q)
 	}
 }
 

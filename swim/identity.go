@@ -68,7 +68,7 @@ func (n *Node) twinIn(state []*Update) *Update {
 // node's ID or name. Two servers with one ID would be one server to Raft, with two logs and two votes. The node's claim
 // about its own former name counts first.
 func (n *Node) admits(m *Message) bool {
-	joiner := m.claimOf(m.From)
+	joiner := claimIn(m.Members, m.From)
 	if !m.Join || joiner == nil {
 		return true
 	}
@@ -98,8 +98,15 @@ func (n *Node) admits(m *Message) bool {
 	return false
 }
 
-// claimOf is the claim about a member in a full state, nil if there is none.
-func (m *Message) claimOf(name string) *Update { return claimIn(m.Members, name) }
+// claimIn returns the first claim about a member, or nil.
+func claimIn(claims []*Update, name string) *Update {
+	for _, u := range claims {
+		if u.Name == name && name != "" {
+			return u
+		}
+	}
+	return nil
+}
 
 // twinOf is the claim of the live member that has the same ID or the same name, nil if there is none.
 func (n *Node) twinOf(u *Update) *Update {

@@ -158,17 +158,11 @@ func (n *Node) accept(m *member, c *Update, spread bool) {
 	if old.State == StateDead {
 		n.members.failed--
 	}
-	if !sameStatement(old, c) {
-		m.proof = Unproven
-	}
 	if old.Addr != c.Addr && isLive(old) && isLive(c) {
 		n.tellFormerAddress(old, c)
 	}
 	m.claim = c
-	n.succeed(old, c)
-	if old.State == StateSuspect {
-		n.endSuspicion(m, old)
-	}
+	n.prover.onChange(m, old)
 	n.stats.UpdatesAccepted++
 	n.members.changes++
 	wasGone := m.isGone()
@@ -263,7 +257,7 @@ func (n *Node) suspect(m *member, told uint64) {
 	w := n.members.deadlines.set(m, s.end())
 	w.since, w.told, w.suspicion = n.now, told, s
 	n.notice(Info, m.claim.Name, "Suspect %s has failed, no acks received: %s says so", m.claim.Name, m.claim.From)
-	n.inquireEarly(m)
+	n.prover.startEarly(m)
 }
 
 // confirm takes in another member's suspicion, which shortens the one under way, and passes it on: "we also re-gossip

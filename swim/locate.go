@@ -3,6 +3,7 @@ package swim
 import (
 	"time"
 
+	"concord/internal/prng"
 	"concord/swim/coordinate"
 )
 
@@ -18,12 +19,12 @@ type locator struct {
 	packed []byte // the coordinate to send; never modified, only replaced
 }
 
-func (n *Node) newLocator() *locator {
-	if !n.cfg.Coordinates {
+func newLocator(cfg *Config, rng *prng.Rand) *locator {
+	if !cfg.Coordinates {
 		return nil
 	}
-	c := coordinate.NewClient(n.rng.Fork("coordinate"), min(maxCoordinates, n.cfg.MaxMembers))
-	c.Undamped = !n.cfg.has(Damping)
+	c := coordinate.NewClient(rng.Fork("coordinate"), min(maxCoordinates, cfg.MaxMembers))
+	c.Undamped = !cfg.has(Damping)
 	own := c.Coordinate()
 	return &locator{client: c, packed: own.Pack()}
 }
@@ -43,22 +44,17 @@ func (l *locator) forget(name string) {
 	}
 }
 
-// locate takes in the round trip of the probe that ack ends. Only the member itself sends its coordinate. Only a
-// datagram that came directly, for the first ping, shows its distance.
-func (n *Node) locate(ack *Message, stream bool) {
-	l, target := n.locator, n.probe.target.claim.Name
-	if l == nil || stream || ack.Seq != n.probe.seq || ack.From != target || len(ack.Coordinate) == 0 {
+// sample moves the coordinate by the round trip of a ping, whose ack has the target's coordinate.
+func (l *locator) sample(ack *Message, rtt time.Duration, stats *Stats) {
+	if l == nil || len(ack.Coordinate) == 0 {
 		return
 	}
 	c, err := coordinate.Unpack(ack.Coordinate)
-	if err == nil {
-		err = l.client.Update(target, c, n.now-n.probe.begun)
-	}
-	if err != nil {
-		n.stats.SamplesRefused++
+	if err != nil || l.client.Update(ack.From, c, rtt) != nil {
+		stats.SamplesRefused++
 		return
 	}
-	n.stats.Samples++
+	stats.Samples++
 	own := l.client.Coordinate()
 	l.packed = own.Pack()
 }

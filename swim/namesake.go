@@ -114,13 +114,3 @@ func (n *Node) claimName(r *Update) {
 		n.raise(r.Incarnation, n.members.self.claim.State)
 	}
 }
-
-// succeed notes, for Prove, that a member's name passes from one live node to another. The first known holder counts.
-func (n *Node) succeed(old, c *Update) {
-	switch holder := n.holders[c.Name]; {
-	case holder != nil && holder.ID == c.ID:
-		delete(n.holders, c.Name)
-	case holder == nil && areTwins(old, c):
-		n.holders[c.Name] = old
-	}
-}

@@ -177,7 +177,7 @@ func TestProofOfNamesake(t *testing.T) {
 	prove()
 	prove()
 	require.Equal(t, Confirmed, prove())
-	require.Empty(t, judge.holders)
+	require.Empty(t, judge.prover.holders)
 }
 
 // A member that was cut off while all others were renamed finds them at their addresses, by their IDs. A stranger that

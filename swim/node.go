@@ -14,13 +14,11 @@ import (
 // passed. A Node is not safe for concurrent use.
 type Node struct {
 	env
-	members   roster
-	net       sender
-	refuser   netip.AddrPort // the last host that refused this member
-	refusedAt time.Duration
-	locator   *locator
-	health    awareness
-	guards    guards
+	members roster
+	net     sender
+	locator *locator
+	health  awareness
+	guards  guards
 
 	events  events
 	queries queries
@@ -29,22 +27,20 @@ type Node struct {
 	checks    checks
 	probe     probe
 	demand    demand
-	relays    []relay
-	inquiries []inquiry // the oldest first
+	relays    relays
+	prover    prover
 	joins     []join
 	rival     rival
-	askFirst  bool                     // see AskFirst
-	doubt     bool                     // a former self may live
-	settled   bool                     // it has been in a pool
-	before    *Update                  // the last holder of this member's name, which gave way; nil if there is none
-	born      time.Duration            // when it began to hear of others
-	company   time.Duration            // since when there are other live members; never: there are none
-	contestAt time.Duration            // when another node of this name may be asked again
-	first     netip.AddrPort           // where a copy of this member runs that was here first; zero: nowhere
-	holders   map[string]*Update       // former holders of members' names, which may still answer (Prove)
-	slow      map[string]time.Duration // members that refuted a suspicion, and until when that counts
-	farewell  farewell                 // only while it leaves
-	greetAt   time.Duration            // when a push/pull may answer a stranger's ping again
+	askFirst  bool           // see AskFirst
+	doubt     bool           // a former self may live
+	settled   bool           // it has been in a pool
+	before    *Update        // the last holder of this member's name, which gave way; nil if there is none
+	born      time.Duration  // when it began to hear of others
+	company   time.Duration  // since when there are other live members; never: there are none
+	contestAt time.Duration  // when another node of this name may be asked again
+	first     netip.AddrPort // where a copy of this member runs that was here first; zero: nowhere
+	farewell  farewell
+	greetAt   time.Duration // when a push/pull may answer a stranger's ping again
 
 	// tellSelf is set while the node handles a packet with a false or old claim about this member.
 	tellSelf bool
@@ -71,16 +67,16 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 	n := &Node{
 		env:     env{cfg: cfg, rng: rng, now: now, timers: tick.New(timers), reported: make(map[string]time.Duration)},
 		members: roster{table: newTable(rng.Uint64())}, born: now, health: newAwareness(&cfg),
-		holders: make(map[string]*Update), company: tick.Never,
-		slow: make(map[string]time.Duration), queries: newQueries(&cfg),
+		company: tick.Never,
 	}
 	n.seq = rng.Uint64() >> 33 // so that an ack to a probe from before a restart does not match a new probe
 	n.events = newEvents(&n.env)
-	n.locator = n.newLocator()
+	n.locator = newLocator(&cfg, rng)
 	n.net = sender{env: &n.env, members: &n.members, events: &n.events, queryClock: &n.queries.clock,
 		wards: &n.guards.ring, queue: newQueue(), fallback: fallback{env: &n.env}}
 	t := tools{&n.env, &n.members, &n.net}
-	n.guards = newGuards(t)
+	n.relays.tools, n.farewell.tools, n.guards, n.queries = t, t, newGuards(t), newQueries(t)
+	n.prover = prover{tools: t, holders: make(map[string]*Update), slow: make(map[string]time.Duration)}
 	if n.isTooHigh(cfg.Incarnation) {
 		n.cfg.Incarnation = 0 // The others would not believe it. They will tell which one they believe.
 	}
@@ -121,7 +117,7 @@ func (n *Node) Tick(now time.Duration) {
 		n.reconnect()
 	}
 	if n.timers.Fired(timerRelay, n.now) {
-		n.expireRelays()
+		n.relays.expire()
 	}
 	if n.timers.Fired(timerJoin, n.now) {
 		n.expireJoins()
@@ -130,19 +126,20 @@ func (n *Node) Tick(now time.Duration) {
 		n.finishLeave()
 	}
 	if n.timers.Fired(timerGoodbye, n.now) {
-		n.sayGoodbye()
+		n.farewell.round()
+		n.checkLeft()
 	}
 	if n.timers.Fired(timerHeld, n.now) {
 		n.events.expire()
 	}
 	if n.timers.Fired(timerQuery, n.now) {
-		n.expireQueries(false)
+		n.queries.expire(false)
 	}
 	if n.timers.Fired(timerRival, n.now) {
 		n.pressRival()
 	}
 	if n.timers.Fired(timerProof, n.now) {
-		n.pressInquiries()
+		n.prover.retry()
 	}
 	if n.guards.ring.Due() <= n.now && !n.members.leaving() {
 		n.guards.visit()
@@ -165,14 +162,14 @@ func (n *Node) HandlePacket(now time.Duration, p Packet) {
 		n.guards.pingers.note(m.From)
 		n.onPing(&p, false)
 	case MsgPingReq:
-		n.onPingReq(&p)
+		n.relays.onPingReq(&p)
 	case MsgAck:
 		n.onAck(&p, false)
 		n.compare(&p)
 	case MsgNack:
 		n.onNack(m)
 	case MsgAnswer:
-		n.onAnswer(m)
+		n.queries.onAnswer(m)
 	case MsgGossip:
 	default:
 		n.stats.InvalidMessages++
@@ -210,14 +207,14 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 		n.guards.guardians.note(m.From)
 		n.onPing(&p, true)
 	case MsgPingReq:
-		n.onPingReq(&p)
+		n.relays.onPingReq(&p)
 	case MsgAck:
 		n.onAck(&p, true)
 		n.compare(&p)
 	case MsgNack:
 		n.onNack(m)
 	case MsgAnswer:
-		n.onAnswer(m)
+		n.queries.onAnswer(m)
 	case MsgGossip:
 	case MsgPushPull:
 		n.onPushPull(&p)
@@ -371,6 +368,6 @@ func (n *Node) forget(m *member) {
 	n.net.queue.drop(m.claim.Name)
 	n.guards.ring.Remove(n.now, m.claim.Name)
 	n.locator.forget(m.claim.Name)
-	delete(n.holders, m.claim.Name)
+	delete(n.prover.holders, m.claim.Name)
 	n.members.remove(m)
 }

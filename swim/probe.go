@@ -3,10 +3,7 @@ package swim
 import (
 	"math/bits"
 	"net/netip"
-	"slices"
 	"time"
-
-	"concord/swim/internal/guard"
 )
 
 // The failure detector (SWIM section 3.1, Lifeguard section IV-A).
@@ -32,33 +29,6 @@ type probe struct {
 
 // asked tells whether an ack with the number answers this probe.
 func (p *probe) asked(seq uint64) bool { return seq == p.seq || seq == p.repeatSeq && seq != 0 }
-
-// relay is a probe made for another member.
-type relay struct {
-	seq     uint64 // ours
-	origin  netip.AddrPort
-	theirs  uint64
-	nackAt  time.Duration
-	expires time.Duration
-	nacked  bool
-	refuser netip.AddrPort // a connection to there was tried as well; zero: none was
-	over    conn           // the stream that the request came over; zero: it was a datagram
-	member  bool           // the origin is the address of a member
-	about   string         // the member whose correction the origin wants; empty: none
-}
-
-// report sends the origin of a relay an ack or a nack, the way that its request came.
-func (n *Node) report(r *relay, m Message, tell *Update) {
-	m.Seq, m.From = r.theirs, n.cfg.Name
-	if r.over == (conn{}) {
-		n.net.send(r.origin, m, tell)
-	} else {
-		n.net.sendOver(r.over, m, tell)
-	}
-}
-
-// maxRelays bounds the probes for others under way.
-const maxRelays = 256
 
 // wake sets the timers that the present state needs.
 func (n *Node) wake() {
@@ -200,25 +170,14 @@ func (n *Node) StreamRefused(now time.Duration, addr netip.AddrPort) {
 	if n.rival.claim != nil && n.rival.claim.Addr == addr {
 		n.rivalGone(true)
 	}
-	n.nobodyAt(addr)
-	n.goodbyeRefused(addr)
-	n.refuser, n.refusedAt = addr, n.now
-	n.relayRefusal(addr)
+	n.prover.onRefused(addr)
+	if n.farewell.onRefused(addr) {
+		n.checkLeft()
+	}
+	n.relays.onRefused(addr)
 	n.guards.onRefused(addr, n)
 	n.streamLost(addr)
 	n.check()
-}
-
-// relayRefusal tells those who asked that a machine refuses connections.
-func (n *Node) relayRefusal(addr netip.AddrPort) {
-	for i := range n.relays {
-		if r := &n.relays[i]; r.refuser == addr && !r.nacked {
-			r.nacked = true
-			n.stats.NacksSent++
-			n.report(r, Message{Type: MsgNack, Refused: true}, nil)
-		}
-	}
-	n.armRelays()
 }
 
 // blameSelf counts a failed probe against this member's own health. A helper's nack shows that its packets arrive. So
@@ -261,55 +220,6 @@ func (n *Node) onPing(p *Packet, stream bool) {
 	}
 }
 
-// onPingReq probes a member for another: "each of them in turn pings Mj, and forwards the ack" (SWIM
-// section 3.1).
-func (n *Node) onPingReq(p *Packet) {
-	m := &p.Message
-	if !validName(m.Target) || !validAddr(m.Addr) {
-		n.stats.InvalidMessages++
-		return
-	}
-	if len(n.relays) >= maxRelays {
-		n.stats.RelaysRefused++
-		return
-	}
-	n.stats.Relayed++
-	n.seq++
-	r := relay{
-		seq: n.seq, origin: p.Addr, theirs: m.Seq, over: n.net.inbound,
-		nackAt: n.now + n.patience()*4/5, expires: n.now + n.cfg.ProbeTimeout, nacked: !n.cfg.has(Nacks),
-	}
-	origin, target := n.members.get(m.From), n.members.get(m.Target)
-	r.member = origin != nil && origin.claim.Addr == p.Addr
-	ping, tell := Message{Type: MsgPing, Seq: n.seq, Target: m.Target, From: n.cfg.Name}, n.net.buddyNotice(target)
-	if claim := m.claimOf(m.Target); claim != nil && claim.Validate() == nil { // this member is a witness
-		tell, r.about, r.nacked = claim, m.Target, true
-	}
-	// Streams go only to the address of a member: no stranger may learn which other ports are open.
-	known := target != nil && target.claim.Addr == m.Addr
-	if m.Refused && known && !target.isGone() {
-		r.refuser = m.Addr
-	}
-	n.relays = append(n.relays, r)
-	n.armRelays()
-	switch {
-	case r.refuser.IsValid() && n.refuser == m.Addr && n.now < n.refusedAt+guard.CanvassEvery:
-		n.net.send(m.Addr, ping, tell)
-		n.relayRefusal(m.Addr) // the transport would not try again so soon
-	case r.refuser.IsValid() || known && r.over != (conn{}):
-		n.net.sendBoth(m.Addr, ping, tell)
-	default:
-		n.net.send(m.Addr, ping, tell)
-	}
-}
-
-// patience is how long a helper waits for the target. It nacks "at 80% of the ping timeout" (Lifeguard section IV-A),
-// early enough to arrive in time. The asker waits for the rest of its period, which may be shorter than the timeout (2
-// of 3 seconds with the timing for WANs).
-func (n *Node) patience() time.Duration {
-	return min(n.cfg.ProbeTimeout, n.cfg.ProbeInterval-n.cfg.ProbeTimeout)
-}
-
 // onAck ends the probe under way, or passes the answer on to the member that asked for it.
 func (n *Node) onAck(p *Packet, stream bool) {
 	m := &p.Message
@@ -322,35 +232,26 @@ func (n *Node) onAck(p *Packet, stream bool) {
 		n.timers.Clear(timerIndirect)
 		n.timers.Clear(timerRepeat)
 		n.health.add(-1)
-		n.locate(m, stream)
+		if !stream && m.Seq == n.probe.seq && m.From == n.probe.target.claim.Name { // else it shows no distance
+			n.locator.sample(m, n.now-n.probe.begun, &n.stats)
+		}
 		return
 	}
 	if n.rival.claim != nil && m.Seq == n.rival.seq {
 		n.rivalAnswers(m)
 		return
 	}
-	if n.proved(p) || n.guards.ring.Acked(n.now, m.Seq) || n.goodbyeAnswered(m.Seq) || n.answersDemand(m) {
+	if n.prover.onAck(p) || n.guards.ring.Acked(n.now, m.Seq) || n.goodbyeAcked(m.Seq) || n.demand.take(m, n.now) {
 		return
 	}
-	i := slices.IndexFunc(n.relays, func(r relay) bool { return r.seq == m.Seq })
-	if i < 0 {
-		if !n.probe.asked(m.Seq) {
-			n.stats.UnknownAcks++
-		}
-		return
+	if !n.relays.onAck(p, stream) && !n.probe.asked(m.Seq) {
+		n.stats.UnknownAcks++
 	}
-	r := n.relays[i]
-	n.relays = slices.Delete(n.relays, i, i+1)
-	n.armRelays()
-	if stream && r.member && r.over == (conn{}) {
-		r.over.addr = r.origin // a datagram would tell the origin that the target gets datagrams
-	}
-	n.report(&r, Message{Type: MsgAck}, claimIn(p.Updates, r.about))
 }
 
 // onNack notes that a helper is well but got no answer from the target.
 func (n *Node) onNack(m *Message) {
-	if n.guards.onNack(m, n) || n.answersDemand(m) {
+	if n.guards.onNack(m, n) || n.demand.take(m, n.now) {
 		return
 	}
 	if !n.probe.active || m.Seq != n.probe.seq || n.probe.nacks >= n.probe.helpers {
@@ -358,32 +259,4 @@ func (n *Node) onNack(m *Message) {
 		return
 	}
 	n.probe.nacks++
-}
-
-// expireRelays sends the nacks that are due, and forgets the relays that are over.
-func (n *Node) expireRelays() {
-	keep := n.relays[:0]
-	for _, r := range n.relays {
-		if n.now >= r.nackAt && !r.nacked {
-			r.nacked = true
-			n.stats.NacksSent++
-			n.report(&r, Message{Type: MsgNack}, nil)
-		}
-		if n.now < r.expires {
-			keep = append(keep, r)
-		}
-	}
-	n.relays = keep
-	n.armRelays()
-}
-
-func (n *Node) armRelays() {
-	n.timers.Clear(timerRelay)
-	for _, r := range n.relays {
-		at := r.expires
-		if !r.nacked {
-			at = r.nackAt
-		}
-		n.timers.Set(timerRelay, min(n.timers.At(timerRelay), at))
-	}
 }

@@ -1,16 +1,16 @@
 package swim
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
 	"time"
 )
 
-// Without encryption, anyone who reaches a pool can make claims about any member. Gossip recovers from that, because
-// members refute. The consequences of a claim may not recover: a deregistered node, a removed server. So before a
-// driver does something final because of a claim, the member itself is asked, at its claimed address. The question has
-// the claim with it, and a number that only its receiver knows.
+// Without encryption, anyone who reaches a pool can forge claims. Gossip recovers, because members refute. But what a
+// driver did because of a claim may be final, such as removing a server. So the driver first has the member confirm the
+// claim: a ping to its claimed address carries the claim and a nonce, and the ack corrects the claim if it is wrong.
 
 // Proof is the result of asking a member about itself.
 type Proof uint8
@@ -27,165 +27,195 @@ const (
 	asked // Unproven, and the question is under way
 )
 
-// inquiry is a question under way.
-type inquiry struct {
-	seq   uint64
-	claim *Update       // who is asked
-	until time.Duration // then it is asked again
-	tries int
-	early bool // of a suspect (early.go): it lasts until the suspicion ends, and no Prove waits for it
-}
-
-const (
-	// maxInquiries bounds the questions under way.
-	maxInquiries = 4096
-	// proofTries is how many questions a member that is gone must leave unanswered.
-	proofTries = 2
-	// maxPressed is how many members at a time are also asked over a stream.
-	maxPressed = 16
-)
-
 // Prove tells whether the named member itself confirms its ID, address and tags, or that it has left. If that is not
 // known yet, it asks the member. If another live node had the name before, it asks that one first, and nothing is
 // proven while it answers.
 func (n *Node) Prove(now time.Duration, name string) Proof {
-	if name == n.cfg.Name {
+	switch m := n.members.get(name); {
+	case name == n.cfg.Name:
 		return Confirmed
-	}
-	m := n.members.get(name)
-	switch {
 	case m == nil:
 		return Unanswered
-	case m.proof == asked:
-		return Unproven
-	case m.proof != Unproven:
+	case m.proof == Unproven:
+		n.advance(now)
+		n.prover.start(m, name)
+	case m.proof != asked:
 		return m.proof
-	}
-	n.advance(now)
-	if len(n.inquiries) < maxInquiries {
-		m.proof = asked
-		q := inquiry{seq: nonce(n.rng), claim: m.claim}
-		holder := n.holders[name]
-		if holder != nil {
-			q.claim = holder
-		}
-		n.inquire(q, m, holder != nil || m.isGone())
 	}
 	return Unproven
 }
 
-// inquire asks a member. With press it does so over a stream as well, and from the second time on through witnesses.
-func (n *Node) inquire(q inquiry, m *member, press bool) {
-	again := q.until != 0
-	q.tries++
-	q.until = n.now + n.cfg.ProbeTimeout
-	n.inquiries = append(n.inquiries, q)
-	n.timers.Set(timerProof, n.inquiries[0].until)
-	ping := Message{Type: MsgPing, Seq: q.seq, Target: m.claim.Name, From: n.cfg.Name}
-	if !press {
-		n.net.send(q.claim.Addr, ping, m.statement(n.now))
-		return
-	}
-	n.net.sendBoth(q.claim.Addr, ping, m.statement(n.now))
-	if again {
-		n.askWitnesses(&q, m)
+const (
+	// maxInquiries bounds the inquiries under way.
+	maxInquiries = 4096
+	// proofTries is how many pings a member that is gone must leave without a response.
+	proofTries = 2
+	// maxPressed is how many members at a time are also pinged over a stream.
+	maxPressed = 16
+)
+
+// prover has members confirm the claims about them. The result is in member.proof.
+type prover struct {
+	tools
+	inquiries []inquiry                // the oldest first
+	holders   map[string]*Update       // former holders of members' names, which may still respond
+	slow      map[string]time.Duration // members that refuted a suspicion, and until when they are treated as slow
+}
+
+// inquiry is a request for confirmation that is under way.
+type inquiry struct {
+	seq   uint64
+	claim *Update       // whose address is pinged
+	until time.Duration // then it is retried
+	tries int
+	early bool // of a suspect (early.go): it lasts as long as the suspicion, and no Prove waits for it
+}
+
+// start begins an inquiry. If another live node had the member's name before, it goes to that one.
+func (v *prover) start(m *member, name string) {
+	if len(v.inquiries) < maxInquiries {
+		m.proof = asked
+		holder := v.holders[name]
+		v.inquire(inquiry{seq: nonce(v.rng), claim: cmp.Or(holder, m.claim)}, m, holder != nil || m.isGone())
 	}
 }
 
-// asksHolder tells whether the question is for the former holder of a member's name.
-func (n *Node) asksHolder(q *inquiry) bool { return n.holders[q.claim.Name] == q.claim }
+// inquire pings a member. With press it also does so over a stream, and from the second time on through witnesses.
+func (v *prover) inquire(q inquiry, m *member, press bool) {
+	again := q.until != 0
+	q.tries++
+	q.until = v.now + v.cfg.ProbeTimeout
+	v.inquiries = append(v.inquiries, q)
+	v.timers.Set(timerProof, v.inquiries[0].until)
+	if !press {
+		v.net.send(q.claim.Addr, v.ping(m.claim.Name, q.seq), m.statement(v.now))
+		return
+	}
+	v.net.sendBoth(q.claim.Addr, v.ping(m.claim.Name, q.seq), m.statement(v.now))
+	if again && v.cfg.Witnesses != nil {
+		v.askWitnesses(&q, m)
+	}
+}
 
-// proved takes the answer to an inquiry, and tells whether there is one of that number. The answer brought the member's
-// corrections, which this member has learned before. If it does not believe them, it asks again.
-func (n *Node) proved(p *Packet) bool {
-	i := slices.IndexFunc(n.inquiries, func(q inquiry) bool { return q.seq == p.Message.Seq })
+// askWitnesses repeats an inquiry as a ping-req that carries the claim, so that one broken link does not block it. A
+// witness shows the claim to the member, and returns the ack with its correction. Older releases ignore the request.
+func (v *prover) askWitnesses(q *inquiry, m *member) {
+	req := v.pingReq(m.claim.Name, q.claim.Addr, q.seq)
+	req.Members = []*Update{m.statement(v.now)}
+	for _, name := range v.cfg.Witnesses() {
+		if w := v.members.present(name); w != nil && w != m {
+			v.net.sendStream(w.claim.Addr, req, nil)
+		}
+	}
+}
+
+// asksHolder reports whether the inquiry goes to the former holder of a member's name.
+func (v *prover) asksHolder(q *inquiry) bool { return v.holders[q.claim.Name] == q.claim }
+
+// onAck reports whether an ack belongs to an inquiry. The node has already merged the corrections that it brought. If
+// the claim about the member still differs from them, the inquiry continues.
+func (v *prover) onAck(p *Packet) bool {
+	i := slices.IndexFunc(v.inquiries, func(q inquiry) bool { return q.seq == p.Message.Seq })
 	if i < 0 {
 		return false
 	}
-	q := &n.inquiries[i]
-	if q.early {
-		n.inquiries = slices.Delete(n.inquiries, i, i+1)
-		return true
+	q := &v.inquiries[i]
+	switch m := v.members.get(q.claim.Name); {
+	case q.early:
+		v.inquiries = slices.Delete(v.inquiries, i, i+1)
+	case v.asksHolder(q):
+		m.proof = Unproven // both nodes are alive, and resolve the conflict between them
+		v.inquiries = slices.Delete(v.inquiries, i, i+1)
+	case m != nil && sameStatement(m.claim, q.claim) && !confirms(p.Updates, m.claim):
+		q.tries = 0 // it responds, so it is not gone
+	default:
+		v.conclude(i, Confirmed)
 	}
-	if n.asksHolder(q) {
-		n.members.get(q.claim.Name).proof = Unproven // the two settle it between them
-		n.inquiries = slices.Delete(n.inquiries, i, i+1)
-		return true
-	}
-	if m := n.members.get(q.claim.Name); m != nil && sameStatement(m.claim, q.claim) && !confirms(p.Updates, m.claim) {
-		q.tries = 0 // it answers, so it is not gone
-		return true
-	}
-	n.conclude(i, Confirmed)
 	return true
 }
 
-// confirms tells whether a member's answer agrees with the present claim about it. By answering, the member refutes
-// that it is gone, unless it says so itself.
-func confirms(answer []*Update, believed *Update) bool {
-	if u := claimIn(answer, believed.Name); u != nil {
-		return sameStatement(u, believed) || u.State == StateLeft && believed.State == StateLeft
+// confirms reports whether a member's ack agrees with the present claim about it. By responding, the member refutes
+// that it is gone, unless the ack itself claims that.
+func confirms(ack []*Update, present *Update) bool {
+	if u := claimIn(ack, present.Name); u != nil {
+		return sameStatement(u, present) || u.State == StateLeft && present.State == StateLeft
 	}
-	return isLive(believed)
+	return isLive(present)
 }
 
-// conclude ends inquiry i.
-func (n *Node) conclude(i int, p Proof) {
-	q := n.inquiries[i]
-	n.inquiries = slices.Delete(n.inquiries, i, i+1)
-	m := n.members.get(q.claim.Name)
-	switch {
+// conclude removes inquiry i, and records its result unless the claim has changed meanwhile.
+func (v *prover) conclude(i int, p Proof) {
+	q := v.inquiries[i]
+	v.inquiries = slices.Delete(v.inquiries, i, i+1)
+	switch m := v.members.get(q.claim.Name); {
 	case m == nil || m.proof != asked || q.early:
-	case n.asksHolder(&q):
-		delete(n.holders, q.claim.Name)
+	case v.asksHolder(&q):
+		delete(v.holders, q.claim.Name)
 		m.proof = Unproven
 	case sameStatement(m.claim, q.claim):
 		m.proof = p
 	}
-	n.out.Proofs = true
+	v.out.Proofs = true
 }
 
-// pressInquiries repeats the questions that got no answer in time.
-func (n *Node) pressInquiries() {
+// retry repeats the inquiries that have timed out.
+func (v *prover) retry() {
 	pressed := 0
-	for len(n.inquiries) > 0 && n.inquiries[0].until <= n.now {
-		q := n.inquiries[0]
-		m := n.members.get(q.claim.Name)
-		if m == nil || n.isOver(&q, m) {
-			n.conclude(0, Unanswered)
+	for len(v.inquiries) > 0 && v.inquiries[0].until <= v.now {
+		q := v.inquiries[0]
+		m := v.members.get(q.claim.Name)
+		if m == nil || v.isOver(&q, m) {
+			v.conclude(0, Unanswered)
 			continue
 		}
-		n.inquiries = slices.Delete(n.inquiries, 0, 1)
+		v.inquiries = slices.Delete(v.inquiries, 0, 1)
 		pressed++
-		n.inquire(q, m, pressed <= maxPressed)
+		v.inquire(q, m, pressed <= maxPressed)
 	}
-	n.timers.Clear(timerProof)
-	if len(n.inquiries) > 0 {
-		n.timers.Set(timerProof, n.inquiries[0].until)
+	v.timers.Clear(timerProof)
+	if len(v.inquiries) > 0 {
+		v.timers.Set(timerProof, v.inquiries[0].until)
 	}
 }
 
-// isOver tells whether a question without an answer need not be repeated.
-func (n *Node) isOver(q *inquiry, m *member) bool {
+// isOver reports whether an inquiry that has timed out need not be retried.
+func (v *prover) isOver(q *inquiry, m *member) bool {
 	if q.early {
 		return m.claim.State != StateSuspect
 	}
-	holder := n.asksHolder(q)
+	holder := v.asksHolder(q)
 	stale := m.proof != asked || !holder && !sameStatement(m.claim, q.claim)
 	return stale || (holder || m.isGone()) && q.tries >= proofTries
 }
 
-// nobodyAt ends the inquiries at an address where no process listens, if they are about departed members or former
-// holders of names.
-func (n *Node) nobodyAt(addr netip.AddrPort) {
-	for i := len(n.inquiries) - 1; i >= 0; i-- {
-		if q := &n.inquiries[i]; q.claim.Addr == addr && (!isLive(q.claim) || n.asksHolder(q)) {
-			n.conclude(i, Unanswered)
+// onRefused concludes the inquiries about departed members and former holders at an address where no process listens.
+func (v *prover) onRefused(addr netip.AddrPort) {
+	for i := len(v.inquiries) - 1; i >= 0; i-- {
+		if q := &v.inquiries[i]; q.claim.Addr == addr && (!isLive(q.claim) || v.asksHolder(q)) {
+			v.conclude(i, Unanswered)
 		}
 	}
 }
 
-// sameStatement tells whether two claims about a member mean the same to a driver that acts on them.
+// onChange voids a member's proof after its claim has changed. If the name has passed from one live node to another, it
+// remembers the first known holder.
+func (v *prover) onChange(m *member, old *Update) {
+	if !sameStatement(old, m.claim) {
+		m.proof = Unproven
+	}
+	switch holder := v.holders[old.Name]; {
+	case holder != nil && holder.ID == m.claim.ID:
+		delete(v.holders, old.Name)
+	case holder == nil && areTwins(old, m.claim):
+		v.holders[old.Name] = old
+	}
+	if old.State == StateSuspect {
+		v.concludeEarly(m, old)
+	}
+}
+
+// sameStatement reports whether two claims about a member mean the same to a driver that acts on them.
 func sameStatement(a, b *Update) bool {
-	return a == b || a.ID == b.ID && a.Addr == b.Addr && (a.State == b.State || isLive(a) && isLive(b)) && maps.Equal(a.Tags, b.Tags)
+	return a == b ||
+		a.ID == b.ID && a.Addr == b.Addr && (a.State == b.State || isLive(a) && isLive(b)) && maps.Equal(a.Tags, b.Tags)
 }

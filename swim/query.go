@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -81,40 +82,6 @@ const (
 	maxQuestions = 512 // others' queries to be answered
 )
 
-// queries is what a Node knows of queries.
-type queries struct {
-	clock     lamport
-	recent    history[QueryID]
-	asks      []*ask      // own, in order of asking
-	questions []*question // to this member, in order of arrival
-}
-
-// ask is a query of this member's own.
-type ask struct {
-	id       QueryID
-	deadline time.Duration
-	acked    map[string]bool
-	answered map[string]bool
-}
-
-// question is a query that this member is asked and has not answered.
-type question struct {
-	id       QueryID
-	addr     netip.AddrPort
-	relay    int
-	deadline time.Duration
-}
-
-// heardQuery is a query that this member passes on.
-type heardQuery struct {
-	QueryCast
-	deadline time.Duration // on this node's clock
-}
-
-func newQueries(cfg *Config) queries {
-	return queries{clock: lamport(max(1, cfg.QueryClock)), recent: newHistory[QueryID](cfg.QueryBuffer, cfg.QueryClock)}
-}
-
 // QueryClock returns the Lamport time that the next query will have. Keep it like EventClock.
 func (n *Node) QueryClock() uint64 { return uint64(n.queries.clock) }
 
@@ -131,78 +98,238 @@ const queryTimeoutMult = 16
 // The contents of q must not be changed afterwards.
 func (n *Node) Ask(now time.Duration, q Query) (QueryID, error) {
 	n.advance(now)
+	defer n.check()
 	if n.members.leaving() {
 		return QueryID{}, ErrLeft
 	}
-	if q.Timeout == 0 {
-		q.Timeout = n.DefaultQueryTimeout()
-	}
-	c := QueryCast{ID: QueryID{From: n.cfg.Name, LTime: uint64(n.queries.clock), Number: uint32(n.rng.Uint64())}, Addr: n.members.self.claim.Addr, Query: q}
+	q.Timeout = cmp.Or(q.Timeout, n.DefaultQueryTimeout())
+	return n.queries.start(q)
+}
+
+// Respond answers a question. It fails with ErrQuery if the question is unknown, its deadline has passed, or it was
+// answered already. It also fails so if the answer is larger than Config.MaxResponse. The payload must not be changed
+// afterwards.
+func (n *Node) Respond(now time.Duration, id QueryID, payload []byte) error {
+	n.advance(now)
+	defer n.check()
+	return n.queries.respond(id, payload)
+}
+
+// queries broadcasts this member's queries and collects the responses. It also passes on those of other members.
+type queries struct {
+	tools
+	clock     lamport
+	recent    history[QueryID]
+	asks      []*ask      // own, in order of asking
+	questions []*question // to this member, in order of arrival
+}
+
+// ask is a query of this member's own.
+type ask struct {
+	id       QueryID
+	deadline time.Duration
+	acked    map[string]bool
+	answered map[string]bool
+}
+
+// question is a query that waits for this member's response.
+type question struct {
+	id       QueryID
+	addr     netip.AddrPort
+	relay    int
+	deadline time.Duration
+}
+
+// heardQuery is a query that this member passes on.
+type heardQuery struct {
+	QueryCast
+	deadline time.Duration // on this node's clock
+}
+
+func newQueries(t tools) queries {
+	return queries{tools: t, clock: lamport(max(1, t.cfg.QueryClock)),
+		recent: newHistory[QueryID](t.cfg.QueryBuffer, t.cfg.QueryClock)}
+}
+
+// start broadcasts a query of this member.
+func (s *queries) start(q Query) (QueryID, error) {
+	id := QueryID{From: s.cfg.Name, LTime: uint64(s.clock), Number: uint32(s.rng.Uint64())}
+	c := QueryCast{ID: id, Addr: s.members.self.claim.Addr, Query: q}
 	if err := c.Validate(); err != nil {
 		return QueryID{}, err
 	}
-	if size := c.Size(); size > n.cfg.MaxQuery {
-		return QueryID{}, fmt.Errorf("%w: query exceeds limit of %d bytes: it needs %d; shorten its payload or its filters", ErrQuery, n.cfg.MaxQuery, size)
+	if size := c.Size(); size > s.cfg.MaxQuery {
+		return QueryID{}, fmt.Errorf("%w: query exceeds limit of %d bytes: it needs %d; shorten its payload or its filters",
+			ErrQuery, s.cfg.MaxQuery, size)
 	}
-	if len(n.queries.asks) >= maxAsks {
+	if len(s.asks) >= maxAsks {
 		return QueryID{}, fmt.Errorf("%w: %d queries are in progress; wait until some have finished", ErrQuery, maxAsks)
 	}
-	n.queries.clock.next()
-	n.stats.QueriesAsked++
-	n.queries.asks = append(n.queries.asks, &ask{id: c.ID, deadline: n.now + q.Timeout,
+	s.clock.next()
+	s.stats.QueriesAsked++
+	s.asks = append(s.asks, &ask{id: id, deadline: s.now + q.Timeout,
 		acked: make(map[string]bool), answered: make(map[string]bool)})
-	n.armQueries()
-	n.rememberQuery(c)
-	n.check()
-	return c.ID, nil
+	s.armQueries()
+	s.add(c)
+	return id, nil
 }
 
-// hearQuery takes in a query from another member.
-func (n *Node) hearQuery(c *QueryCast) {
-	if c.Validate() != nil || c.Size() > n.cfg.MaxQuery || !n.queries.clock.witness(c.ID.LTime) {
-		n.stats.QueriesInvalid++
-		return
-	}
-	r := &n.queries.recent
+// receive takes in a query from another member.
+func (s *queries) receive(c QueryCast) {
 	switch {
-	case c.ID.LTime < r.floor:
-		n.stats.QueriesOld++
-	case slices.Contains(r.at(c.ID.LTime), c.ID):
-		n.stats.QueriesDuplicate++
+	case c.Validate() != nil || c.Size() > s.cfg.MaxQuery || !s.clock.witness(c.ID.LTime):
+		s.stats.QueriesInvalid++
+	case c.ID.LTime < s.recent.floor:
+		s.stats.QueriesOld++
+	case slices.Contains(s.recent.at(c.ID.LTime), c.ID):
+		s.stats.QueriesDuplicate++
 	default:
-		own := *c
-		own.Payload = slices.Clone(c.Payload)
-		n.rememberQuery(own)
+		c.Payload = slices.Clone(c.Payload)
+		s.add(c)
 	}
 }
 
-// rememberQuery takes in a new query. It passes it on, and hands it to the driver if this member is asked.
-func (n *Node) rememberQuery(c QueryCast) {
-	r := &n.queries.recent
-	r.follow(c.ID.LTime)
-	r.add(c.ID.LTime, c.ID)
-	deadline := n.now + c.Timeout
-	n.net.broadcast(&broadcast{query: &heardQuery{QueryCast: c, deadline: deadline}, size: c.Size()})
-	if n.members.leaving() || !c.asks(n.members.self.claim) {
+// add takes in a new query. It broadcasts it, and hands it to the driver if the filters match this member.
+func (s *queries) add(c QueryCast) {
+	s.recent.follow(c.ID.LTime)
+	s.recent.add(c.ID.LTime, c.ID)
+	deadline := s.now + c.Timeout
+	s.net.broadcast(&broadcast{query: &heardQuery{QueryCast: c, deadline: deadline}, size: c.Size()})
+	if s.members.leaving() || !c.asks(s.members.self.claim) {
 		return
 	}
-	if len(n.queries.questions) >= maxQuestions {
-		n.expireQuestions()
+	if len(s.questions) >= maxQuestions {
+		s.expireQuestions()
 	}
-	if len(n.queries.questions) >= maxQuestions {
-		n.stats.QueriesRefused++
+	if len(s.questions) >= maxQuestions {
+		s.stats.QueriesRefused++
 		return
 	}
 	q := &question{id: c.ID, addr: c.Addr, relay: c.Relay, deadline: deadline}
-	n.queries.questions = append(n.queries.questions, q)
-	n.stats.QueriesReceived++
+	s.questions = append(s.questions, q)
+	s.stats.QueriesReceived++
 	if c.Ack {
-		n.answer(q, Answer{LTime: c.ID.LTime, Number: c.ID.Number, Ack: true})
+		s.answer(q, Answer{LTime: c.ID.LTime, Number: c.ID.Number, Ack: true})
 	}
-	n.out.Questions = append(n.out.Questions, Question{ID: c.ID, Name: c.Name, Payload: c.Payload, Deadline: deadline})
+	s.out.Questions = append(s.out.Questions, Question{ID: c.ID, Name: c.Name, Payload: c.Payload, Deadline: deadline})
 }
 
-// asks tells whether the query's filters match a member.
+// respond sends the driver's response to a question.
+func (s *queries) respond(id QueryID, payload []byte) error {
+	i := slices.IndexFunc(s.questions, func(q *question) bool { return q.id == id })
+	if i < 0 {
+		return fmt.Errorf("%w: it is unknown, already has a response, or has timed out", ErrQuery)
+	}
+	q := s.questions[i]
+	if s.now >= q.deadline {
+		return fmt.Errorf("%w: response is past the deadline", ErrQuery)
+	}
+	a := Answer{LTime: id.LTime, Number: id.Number, Payload: payload}
+	if size := s.answerMessage(q, a).Size(); size > s.cfg.MaxResponse {
+		return fmt.Errorf("%w: response exceeds limit of %d bytes: it needs %d", ErrQuery, s.cfg.MaxResponse, size)
+	}
+	s.questions = slices.Delete(s.questions, i, i+1)
+	s.answer(q, a)
+	return nil
+}
+
+func (s *queries) answerMessage(q *question, a Answer) *Message {
+	return &Message{Type: MsgAnswer, Target: q.id.From, Addr: q.addr, From: s.cfg.Name, Answer: &a}
+}
+
+// answer sends a response to the origin of its query, and through other members if the query wants that.
+func (s *queries) answer(q *question, a Answer) {
+	if q.id.From == s.cfg.Name {
+		s.reply(s.cfg.Name, &a)
+		return
+	}
+	m := s.answerMessage(q, a)
+	if q.relay > 0 {
+		for _, via := range s.members.random(q.relay, s.members.get(q.id.From), s.rng) {
+			s.net.emit(Packet{Addr: via.claim.Addr, Message: *m})
+		}
+	}
+	m.Addr = netip.AddrPort{} // arrived: not to be passed on
+	s.net.emit(Packet{Addr: q.addr, Message: *m})
+}
+
+// onAnswer takes in a response, or forwards it if this member is a relay.
+func (s *queries) onAnswer(m *Message) {
+	a := m.Answer
+	switch {
+	case a == nil || !validName(m.From) || len(a.Payload) > s.cfg.MaxResponse:
+		s.stats.InvalidMessages++
+	case m.Target == s.cfg.Name:
+		own := *a
+		own.Payload = slices.Clone(a.Payload)
+		s.reply(m.From, &own)
+	case validAddr(m.Addr):
+		on := *m
+		on.Addr = netip.AddrPort{}
+		if on.Size() > s.cfg.MaxResponse {
+			s.stats.InvalidMessages++
+			return
+		}
+		s.stats.AnswersRelayed++
+		s.net.emit(Packet{Addr: m.Addr, Message: on})
+	default:
+		s.stats.InvalidMessages++
+	}
+}
+
+// reply hands the driver a response to a query of this member, but only the first one of each member.
+func (s *queries) reply(from string, a *Answer) {
+	i := slices.IndexFunc(s.asks, func(q *ask) bool { return q.id.LTime == a.LTime && q.id.Number == a.Number })
+	if i < 0 {
+		s.stats.AnswersLate++
+		return
+	}
+	q := s.asks[i]
+	seen := q.answered
+	if a.Ack {
+		seen = q.acked
+	}
+	switch {
+	case s.now >= q.deadline:
+		s.stats.AnswersLate++
+	case seen[from] || len(seen) >= s.cfg.MaxMembers:
+		s.stats.AnswersDuplicate++
+	default:
+		seen[from] = true
+		s.stats.Answers++
+		s.out.Replies = append(s.out.Replies, Reply{ID: q.id, From: from, Ack: a.Ack, Payload: a.Payload})
+	}
+}
+
+// expire completes the queries that have timed out, or all of them.
+func (s *queries) expire(all bool) {
+	keep := s.asks[:0]
+	for _, q := range s.asks {
+		if all || q.deadline <= s.now {
+			s.out.Replies = append(s.out.Replies, Reply{ID: q.id, Done: true})
+		} else {
+			keep = append(keep, q)
+		}
+	}
+	clear(s.asks[len(keep):])
+	s.asks = keep
+	s.expireQuestions()
+	s.armQueries()
+}
+
+func (s *queries) expireQuestions() {
+	s.questions = slices.DeleteFunc(s.questions, func(q *question) bool { return q.deadline <= s.now })
+}
+
+// armQueries waits for the first own query to time out.
+func (s *queries) armQueries() {
+	s.timers.Clear(timerQuery)
+	for _, q := range s.asks {
+		s.timers.Set(timerQuery, min(s.timers.At(timerQuery), q.deadline))
+	}
+}
+
+// asks reports whether the query's filters match a member.
 func (c *QueryCast) asks(m *Update) bool {
 	if len(c.Nodes) > 0 && !slices.Contains(c.Nodes, m.Name) {
 		return false
@@ -214,125 +341,6 @@ func (c *QueryCast) asks(m *Update) bool {
 		}
 	}
 	return true
-}
-
-// Respond answers a question. It fails with ErrQuery if the question is unknown, its deadline has passed, or it was
-// answered already. It also fails so if the answer is larger than Config.MaxResponse. The payload must not be changed
-// afterwards.
-func (n *Node) Respond(now time.Duration, id QueryID, payload []byte) error {
-	n.advance(now)
-	i := slices.IndexFunc(n.queries.questions, func(q *question) bool { return q.id == id })
-	if i < 0 {
-		return fmt.Errorf("%w: it is unknown, already has a response, or has timed out", ErrQuery)
-	}
-	q := n.queries.questions[i]
-	if n.now >= q.deadline {
-		return fmt.Errorf("%w: response is past the deadline", ErrQuery)
-	}
-	a := Answer{LTime: id.LTime, Number: id.Number, Payload: payload}
-	if size := n.answerMessage(q, a).Size(); size > n.cfg.MaxResponse {
-		return fmt.Errorf("%w: response exceeds limit of %d bytes: it needs %d", ErrQuery, n.cfg.MaxResponse, size)
-	}
-	n.queries.questions = slices.Delete(n.queries.questions, i, i+1)
-	n.answer(q, a)
-	n.check()
-	return nil
-}
-
-func (n *Node) answerMessage(q *question, a Answer) *Message {
-	return &Message{Type: MsgAnswer, Target: q.id.From, Addr: q.addr, From: n.cfg.Name, Answer: &a}
-}
-
-// answer sends an answer to the asker, and through other members if the query wants that.
-func (n *Node) answer(q *question, a Answer) {
-	if q.id.From == n.cfg.Name {
-		n.reply(n.cfg.Name, &a)
-		return
-	}
-	m := n.answerMessage(q, a)
-	if q.relay > 0 {
-		for _, via := range n.members.random(q.relay, n.members.get(q.id.From), n.rng) {
-			n.net.emit(Packet{Addr: via.claim.Addr, Message: *m})
-		}
-	}
-	m.Addr = netip.AddrPort{} // arrived: not to be passed on
-	n.net.emit(Packet{Addr: q.addr, Message: *m})
-}
-
-// onAnswer takes in an answer, or passes it on if this member is a relay.
-func (n *Node) onAnswer(m *Message) {
-	a := m.Answer
-	switch {
-	case a == nil || !validName(m.From) || len(a.Payload) > n.cfg.MaxResponse:
-		n.stats.InvalidMessages++
-	case m.Target == n.cfg.Name:
-		own := *a
-		own.Payload = slices.Clone(a.Payload)
-		n.reply(m.From, &own)
-	case validAddr(m.Addr):
-		on := *m
-		on.Addr = netip.AddrPort{}
-		if on.Size() > n.cfg.MaxResponse {
-			n.stats.InvalidMessages++
-			return
-		}
-		n.stats.AnswersRelayed++
-		n.net.emit(Packet{Addr: m.Addr, Message: on})
-	default:
-		n.stats.InvalidMessages++
-	}
-}
-
-// reply hands the driver an answer to a query of this member, the first one of each answering member.
-func (n *Node) reply(from string, a *Answer) {
-	i := slices.IndexFunc(n.queries.asks, func(q *ask) bool { return q.id.LTime == a.LTime && q.id.Number == a.Number })
-	if i < 0 {
-		n.stats.AnswersLate++
-		return
-	}
-	q := n.queries.asks[i]
-	seen := q.answered
-	if a.Ack {
-		seen = q.acked
-	}
-	switch {
-	case n.now >= q.deadline:
-		n.stats.AnswersLate++
-	case seen[from] || len(seen) >= n.cfg.MaxMembers:
-		n.stats.AnswersDuplicate++
-	default:
-		seen[from] = true
-		n.stats.Answers++
-		n.out.Replies = append(n.out.Replies, Reply{ID: q.id, From: from, Ack: a.Ack, Payload: a.Payload})
-	}
-}
-
-// expireQueries ends the queries whose time is over.
-func (n *Node) expireQueries(all bool) {
-	keep := n.queries.asks[:0]
-	for _, q := range n.queries.asks {
-		if all || q.deadline <= n.now {
-			n.out.Replies = append(n.out.Replies, Reply{ID: q.id, Done: true})
-		} else {
-			keep = append(keep, q)
-		}
-	}
-	clear(n.queries.asks[len(keep):])
-	n.queries.asks = keep
-	n.expireQuestions()
-	n.armQueries()
-}
-
-func (n *Node) expireQuestions() {
-	n.queries.questions = slices.DeleteFunc(n.queries.questions, func(q *question) bool { return q.deadline <= n.now })
-}
-
-// armQueries waits for the first own query to end.
-func (n *Node) armQueries() {
-	n.timers.Clear(timerQuery)
-	for _, q := range n.queries.asks {
-		n.timers.Set(timerQuery, min(n.timers.At(timerQuery), q.deadline))
-	}
 }
 
 // Validate tells what is wrong with a query, whether it was made here or received; it wraps ErrQuery.
