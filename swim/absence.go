@@ -17,7 +17,7 @@ const (
 // Absence tells why the named member is not among those of Members.
 func (n *Node) Absence(now time.Duration, name string) Absence {
 	n.advance(now)
-	age := n.now - n.born
+	age := n.now - n.identity.born
 	switch {
 	case n.members.get(name) != nil:
 		return Forgotten

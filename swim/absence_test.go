@@ -53,6 +53,6 @@ func TestAbsenceWithoutRoom(t *testing.T) {
 	for i := range 2 {
 		heard(n, 0, aliveClaim(i+2, 1))
 	}
-	n.born = -time.Hour
+	n.identity.born = -time.Hour
 	require.Equal(t, Unmet, n.Absence(0, "other"))
 }

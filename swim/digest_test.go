@@ -30,7 +30,7 @@ func newPair(t require.TestingT, now time.Duration) pair {
 
 // exchange makes one node begin an exchange with the other, and returns the number of messages.
 func (p pair) exchange(from int) (messages int) {
-	p[from].exchange(p[1-from].cfg.Addr, "", "")
+	p[from].sync.exchange(p[1-from].cfg.Addr, "", "")
 	for some := true; some; {
 		some = false
 		for i, n := range p {
@@ -129,7 +129,7 @@ func TestExchangeIsSmall(t *testing.T) {
 		n.learn(ptr(aliveClaim(7000+i, 1)), false)
 	}
 	before := p[0].stats.UpdatesAccepted + p[1].stats.UpdatesAccepted
-	p[0].exchange(p[1].cfg.Addr, "", "")
+	p[0].sync.exchange(p[1].cfg.Addr, "", "")
 	asks := p[0].Output().Streams[0]
 	require.Less(t, asks.Size(), 3000)
 	p[1].HandleStream(time.Second, asks)
@@ -225,8 +225,8 @@ func TestLongMemoryFindsMissedEvents(t *testing.T) {
 		n.events.clock.witness(7)
 		n.Output()
 	}
-	require.Less(t, p[1].ownDigest().EventsFrom, p[0].ownDigest().EventsFrom)
-	ping := Message{Type: MsgPing, Target: "self0", From: "self1", Seq: 1, Digest: p[1].ownDigest()}
+	require.Less(t, p[1].sync.ownDigest().EventsFrom, p[0].sync.ownDigest().EventsFrom)
+	ping := Message{Type: MsgPing, Target: "self0", From: "self1", Seq: 1, Digest: p[1].sync.ownDigest()}
 	p[0].HandlePacket(time.Second, Packet{Addr: p[1].cfg.Addr, Message: ping})
 	for _, ack := range p[0].Output().Packets {
 		ack.Addr = p[0].cfg.Addr

@@ -67,7 +67,7 @@ func (n *Node) ClockAhead(by time.Duration) {
 // for as long as a query may take: by then gossip has brought that one to all members, if it ever does.
 func (n *Node) rememberEvent(e UserEvent, spread bool) *heardEvent {
 	h := n.events.add(e, n.DefaultQueryTimeout())
-	n.newsCame()
+	n.sync.onChange()
 	if spread {
 		n.net.broadcast(&broadcast{event: h, size: e.Size()})
 	}

@@ -29,7 +29,7 @@ func (n *Node) check() {
 	atMost(len(n.guards.ring.Wards), guard.MaxWards, "wards")
 	atMost(len(n.prover.inquiries), maxInquiries, "members asked about themselves")
 	atMost(len(n.farewell.goodbyes), maxGoodbyes, "members asked about the departure")
-	atMost(len(n.joins), maxJoins, "joins")
+	atMost(len(n.joins.pending), maxJoins, "joins")
 	atMost(len(n.reported), maxReported+1, "names reported")
 	n.checkCasts()
 	if invariant.Expensive {
@@ -65,7 +65,7 @@ func (n *Node) checkDeath(m *member) {
 // checkMembers asserts that each member is where its state says.
 func (n *Node) checkMembers() {
 	dead, digest := 0, uint64(0)
-	for _, sum := range n.buckets(minBuckets) {
+	for _, sum := range n.members.buckets(minBuckets) {
 		digest ^= sum
 	}
 	invariant.Check(digest == n.members.digest, "the digest kept is not that of what is known")

@@ -22,7 +22,7 @@ func TestInvariantsBite(t *testing.T) {
 		"deadline lost":          func(n *Node) { n.members.deadlines = nil },
 		"too many exiles":        func(n *Node) { n.exiles = make([]exile, maxExiles+1) },
 		"too many relays":        func(n *Node) { n.relays.pending = make([]relay, maxRelays+1) },
-		"too many joins":         func(n *Node) { n.joins = make([]join, maxJoins+1) },
+		"too many joins":         func(n *Node) { n.joins.pending = make([]join, maxJoins+1) },
 		"too many members":       func(n *Node) { n.cfg.MaxMembers = 3 },
 		"digest wrong":           func(n *Node) { n.members.digest++ },
 		"in the wrong list":      func(n *Node) { n.members.get(nodeName(2)).list = gone },

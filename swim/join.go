@@ -2,10 +2,7 @@ package swim
 
 import (
 	"errors"
-	"fmt"
-	"maps"
 	"net/netip"
-	"slices"
 	"time"
 )
 
@@ -26,45 +23,13 @@ var (
 	ErrSelf = errors.New("swim: this is the local member's own name; let it leave instead")
 )
 
-// join is one address that this member asked to let it in.
-type join struct {
-	addr    netip.AddrPort
-	seq     uint64
-	expires time.Duration
-}
-
-// maxJoins bounds the joins under way.
-const maxJoins = 1024
-
 // Join exchanges full states with the members at the addresses. Each one's outcome comes in
 // Output.Joined, at the latest after Config.JoinTimeout.
 func (n *Node) Join(now time.Duration, addrs []netip.AddrPort) {
 	n.advance(now)
 	for _, addr := range addrs {
-		var err error
-		switch {
-		case n.members.leaving():
-			err = ErrLeft
-		case !validAddr(addr):
-			err = ErrAddress
-		case addr == n.members.self.claim.Addr: // lists of seeds are shared by all members
-			n.out.Joined = append(n.out.Joined, JoinResult{Addr: addr})
-			continue
-		case len(n.joins) >= maxJoins:
-			err = ErrTooManyJoins
-			n.stats.JoinsRefused++
-		}
-		if err != nil {
-			n.out.Joined = append(n.out.Joined, JoinResult{Addr: addr, Err: err})
-			continue
-		}
-		n.seq++
-		n.joins = append(n.joins, join{addr: addr, seq: n.seq, expires: n.now + n.cfg.JoinTimeout})
-		if !n.doubt {
-			n.pushPull(addr, n.seq, true)
-		}
+		n.joins.start(addr, n.identity.inDoubt)
 	}
-	n.armJoins()
 	n.check()
 }
 
@@ -75,109 +40,129 @@ func (n *Node) JoinReplay(now time.Duration, addrs []netip.AddrPort) {
 	n.Join(now, addrs)
 }
 
-// StreamFailed tells that a stream to addr could not be delivered. A join to it has failed then.
-func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
+// Contact exchanges full states with whoever is at the address. Unlike Join it has no result, and the receiver can tell
+// that no operator asked for it.
+func (n *Node) Contact(now time.Duration, addr netip.AddrPort) {
 	n.advance(now)
-	n.guards.ring.Closed(n.now, addr)
-	n.streamLost(addr)
+	if !n.members.leaving() && !n.identity.inDoubt && validAddr(addr) && addr != n.members.self.claim.Addr {
+		n.joins.request(addr, 0, false)
+	}
 	n.check()
 }
 
-func (n *Node) streamLost(addr netip.AddrPort) {
-	n.stats.StreamsFailed++
-	for i := 0; i < len(n.joins); {
-		if n.joins[i].addr == addr {
-			n.joined(n.joins[i].seq, ErrUnreachable)
-		} else {
-			i++
-		}
-	}
+// AskFirst makes each full exchange that this member begins take two steps. The first sends no claim, so the driver can
+// see who replies, and call TurnAway. Otherwise a member that joins several addresses would be taken in at all of them,
+// even if they are of different pools.
+func (n *Node) AskFirst(on bool) { n.joins.askFirst = on }
+
+const (
+	// maxJoins bounds the joins under way.
+	maxJoins = 1024
+	// seqAsking marks the first step of AskFirst in Message.Seq, which the reply repeats.
+	seqAsking = 1 << 62
+)
+
+// joins introduces this member to addresses at which it may be unknown, by push/pull.
+type joins struct {
+	tools
+	pending  []join        // the oldest first
+	askFirst bool          // see Node.AskFirst
+	tookName bool          // from another node; the receiver must merge that claim before it checks the name
+	greetAt  time.Duration // when greet may send again
 }
 
-// joined reports the outcome of the join with the given number, if there is one.
-func (n *Node) joined(seq uint64, err error) {
-	i := slices.IndexFunc(n.joins, func(j join) bool { return j.seq == seq })
-	if i < 0 {
+// join is a call of Node.Join for one address.
+type join struct {
+	addr    netip.AddrPort
+	seq     uint64
+	expires time.Duration
+}
+
+// start begins a join. With hold, its request waits for resume.
+func (s *joins) start(addr netip.AddrPort, hold bool) {
+	var err error
+	switch {
+	case s.members.leaving():
+		err = ErrLeft
+	case !validAddr(addr):
+		err = ErrAddress
+	case addr == s.members.self.claim.Addr: // succeeds, because all members share one list of seeds
+	case len(s.pending) >= maxJoins:
+		err = ErrTooManyJoins
+		s.stats.JoinsRefused++
+	default:
+		s.seq++
+		s.pending = append(s.pending, join{addr: addr, seq: s.seq, expires: s.now + s.cfg.JoinTimeout})
+		s.timers.Set(timerJoin, s.pending[0].expires)
+		if !hold {
+			s.request(addr, s.seq, true)
+		}
 		return
 	}
-	n.out.Joined = append(n.out.Joined, JoinResult{Addr: n.joins[i].addr, Err: err})
-	n.joins = slices.Delete(n.joins, i, i+1)
-	n.armJoins()
+	s.out.Joined = append(s.out.Joined, JoinResult{Addr: addr, Err: err})
 }
 
-// endJoins ends all joins that are under way.
-func (n *Node) endJoins(err error) {
-	for len(n.joins) > 0 {
-		n.joined(n.joins[0].seq, err)
-	}
-}
-
-func (n *Node) expireJoins() {
-	for len(n.joins) > 0 && n.joins[0].expires <= n.now {
-		n.joined(n.joins[0].seq, ErrJoinTimeout)
-	}
-	n.armJoins()
-}
-
-// armJoins waits for the oldest join, the first to time out.
-func (n *Node) armJoins() {
-	n.timers.Clear(timerJoin)
-	if len(n.joins) > 0 {
-		n.timers.Set(timerJoin, n.joins[0].expires)
+// resume sends the requests of all pending joins.
+func (s *joins) resume() {
+	for _, j := range s.pending {
+		s.request(j.addr, j.seq, true)
 	}
 }
 
-// SetTags replaces this member's tags and tells all others. The map must not be changed afterwards. It fails with
-// ErrUpdate if the tags are larger than MaxTags, and with ErrLeft after Leave.
-func (n *Node) SetTags(now time.Duration, tags map[string]string) error {
-	n.advance(now)
-	if n.members.leaving() {
-		return ErrLeft
+// request begins a push/pull with an address. With askFirst it sends no claims yet, and introduce follows the reply.
+func (s *joins) request(to netip.AddrPort, seq uint64, join bool) {
+	if s.askFirst {
+		s.net.sendStream(to, Message{Type: MsgPushPull, Seq: seq | seqAsking, From: s.cfg.Name, Join: join}, nil)
+	} else {
+		s.introduce(to, seq, join)
 	}
-	c := *n.members.self.claim
-	c.Tags = tags
-	if err := c.Validate(); err != nil {
-		return err
-	}
-	if maps.Equal(tags, n.members.self.claim.Tags) {
-		return nil
-	}
-	n.setSelf(&c)
-	n.raise(0, StateAlive)
-	n.event(EventUpdate, &n.members.self)
-	n.check()
-	return nil
 }
 
-// ForceLeave turns the named member from failed to left, for all members. With prune they forget it at once. A member
-// that is alive refutes, and comes back. It fails with ErrUnknownMember or ErrSelf.
-func (n *Node) ForceLeave(now time.Duration, name string, prune bool) error {
-	n.advance(now)
-	if name == n.cfg.Name {
-		return ErrSelf
+func (s *joins) introduce(to netip.AddrPort, seq uint64, join bool) {
+	var own *Update
+	if s.tookName {
+		own = s.members.self.claim
 	}
-	m := n.members.get(name)
-	if m == nil || m.isHidden() {
-		return fmt.Errorf("%w: %q; the members command lists those known", ErrUnknownMember, name)
-	}
-	c := *m.statement(n.now)
-	c.State, c.Prune, c.From, c.Age = StateLeft, prune, n.cfg.Name, 0
-	n.learn(&c, true)
-	if m.isLeaving() {
-		n.net.sendClaim(c.Addr, &c)
-	}
-	n.check()
-	return nil
+	s.net.sendState(to, Message{Type: MsgPushPull, Seq: seq, Join: join}, own)
 }
 
-// Stats returns the counters and gauges for metrics.
-func (n *Node) Stats() Stats {
-	s := n.stats
-	s.Health, s.Queued = n.health.score, n.net.queue.len()
-	s.QueuedEvents, s.QueuedQueries = n.net.broadcasts.counts()
-	s.EventTime, s.QueryTime = n.EventClock(), n.QueryClock()
-	s.Alive, s.Failed = n.NumAlive(), n.members.failed
-	s.Left = n.members.len() + 1 - s.Alive - s.Failed
-	s.Guarded = n.guards.ring.Idle()
-	return s
+// greet begins a push/pull with the sender of a ping if this member knows nobody, and reports whether it did. Such a
+// member has restarted without a seed, and the pool still knows it.
+func (s *joins) greet(ping *Packet) bool {
+	alone := s.members.len() == 0 && s.cfg.has(PushPull) && !s.members.leaving()
+	if !alone || ping.Message.Join || ping.Message.From == s.cfg.Name || s.now < s.greetAt {
+		return false
+	}
+	s.greetAt = s.now + s.cfg.ProbeInterval
+	s.request(ping.Addr, 0, false)
+	return true
+}
+
+// complete reports err, which may be nil, as the result of the joins that match.
+func (s *joins) complete(err error, matches func(join) bool) {
+	keep := s.pending[:0]
+	for _, j := range s.pending {
+		if matches(j) {
+			s.out.Joined = append(s.out.Joined, JoinResult{Addr: j.addr, Err: err})
+		} else {
+			keep = append(keep, j)
+		}
+	}
+	s.pending = keep
+	if s.timers.Clear(timerJoin); len(keep) > 0 {
+		s.timers.Set(timerJoin, keep[0].expires)
+	}
+}
+
+func (s *joins) onReply(seq uint64, err error) {
+	s.complete(err, func(j join) bool { return j.seq == seq })
+}
+
+func (s *joins) failAll(err error) { s.complete(err, func(join) bool { return true }) }
+
+func (s *joins) expire() { s.complete(ErrJoinTimeout, func(j join) bool { return j.expires <= s.now }) }
+
+func (s *joins) onUnreachable(addr netip.AddrPort) {
+	s.stats.StreamsFailed++
+	s.complete(ErrUnreachable, func(j join) bool { return j.addr == addr })
 }

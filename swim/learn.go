@@ -29,9 +29,7 @@ func (n *Node) learnAll(updates []*Update) {
 // learn takes in a claim, and keeps it if it is news. With spread it also passes it on.
 func (n *Node) learn(u *Update, spread bool) {
 	n.take(u, spread)
-	if u.ID == n.cfg.ID && u.ID != "" && u.Name != n.cfg.Name && isLive(u) {
-		n.meetTwin(u.Name)
-	}
+	n.identity.onClaim(u, n)
 }
 
 func (n *Node) take(u *Update, spread bool) {
@@ -59,7 +57,7 @@ func (n *Node) take(u *Update, spread bool) {
 		n.meet(u, spread)
 		return
 	}
-	n.checkConflict(m.claim, u)
+	n.identity.checkConflict(m.claim, u)
 	if u == m.claim {
 		return
 	}
@@ -110,7 +108,7 @@ func (n *Node) meet(u *Update, spread bool) {
 		return
 	}
 	if !isGone {
-		n.pardon(u.Name)
+		n.exiles.remove(u.Name)
 	}
 	m := n.members.add(clean(u), live, n.rng)
 	n.stats.UpdatesAccepted++
@@ -122,7 +120,7 @@ func (n *Node) meet(u *Update, spread bool) {
 	// it would also reach members that know the failed one as alive.
 	n.enter(m, told, spread && (u.Age == 0 || u.Age < n.cfg.GossipToTheDead))
 	n.members.toggle(m)
-	n.newsCame()
+	n.sync.onChange()
 	if !isGone {
 		n.event(EventJoin, m)
 	}
@@ -172,7 +170,7 @@ func (n *Node) accept(m *member, c *Update, spread bool) {
 		n.enter(m, told, spread)
 	}
 	if n.members.toggle(m); n.members.digest != before {
-		n.newsCame()
+		n.sync.onChange()
 	}
 	n.emitChange(m, old, wasGone)
 	n.wake()
@@ -327,14 +325,8 @@ func (n *Node) emitChange(m *member, old *Update, wasGone bool) {
 // former life whose incarnation was lost.
 func (n *Node) learnOfSelf(u *Update) {
 	own := n.members.self.claim
-	mine := u.ID == own.ID || u.ID == "" || own.ID == "" || u.Addr == own.Addr
 	switch {
-	case !mine && isLive(u):
-		n.contest(u)
-	case !n.isSettled() && isLive(u) && u.ID == own.ID && u.Addr != own.Addr && precedes(u, own):
-		n.challenge(u) // a former self, or a copy that has been in the pool for longer
-	case isLive(u) && u.ID == own.ID && u.ID != "" && u.Addr != own.Addr && precedes(u, own):
-		n.contestCopy(u)
+	case n.identity.contests(u, n): // the claim is about another node with this member's name
 	case precedes(own, u):
 		n.tellSelf = n.tellSelf || u.State != StateAlive
 	case precedes(u, own) || !sameSelf(u, own):
@@ -355,15 +347,15 @@ func (n *Node) refute(u *Update) {
 		n.health.add(1)
 	}
 	n.accused(u, "refuted")
-	n.raise(u.Incarnation, n.members.self.claim.State)
+	n.raise(u.Incarnation)
 	n.guards.reassure()
 	n.tellSelf = true
 }
 
-// raise makes this member's own claim of the given state with an incarnation above the one given.
-func (n *Node) raise(above uint64, s State) {
+// raise broadcasts this member's own claim with a new incarnation, which is also higher than above.
+func (n *Node) raise(above uint64) {
 	c := *n.members.self.claim
-	c.Incarnation, c.State = max(c.Incarnation, above)+1, s
+	c.Incarnation = max(c.Incarnation, above) + 1
 	n.setSelf(&c)
 	n.out.Incarnation = c.Incarnation
 	n.net.queue.put(&c)
@@ -376,30 +368,7 @@ func (n *Node) setSelf(c *Update) {
 	n.members.self.claim = c
 	n.members.toggle(&n.members.self)
 	n.members.changes++
-	n.newsCame()
-}
-
-// checkConflict reports that two live nodes claim one name.
-func (n *Node) checkConflict(a, b *Update) {
-	if a.ID != b.ID && a.ID != "" && b.ID != "" && a.Addr != b.Addr &&
-		a.State <= StateSuspect && b.State <= StateSuspect {
-		n.conflict(a, b)
-	}
-}
-
-// conflict reports, once in a while, that two live nodes claim one name.
-func (n *Node) conflict(a, b *Update) {
-	n.stats.Conflicts++
-	if !n.mayReport(a.Name) {
-		return
-	}
-	// Tell both: each of the two may hear only its own claim.
-	for _, c := range []struct{ of, to *Update }{{a, b}, {b, a}} {
-		if c.to != n.members.self.claim {
-			n.net.sendClaim(c.to.Addr, c.of)
-		}
-	}
-	n.notice(Error, a.Name, "two nodes are named %s: %s at %v and %s at %v; rename one of them", a.Name, a.ID, a.Addr, b.ID, b.Addr)
+	n.sync.onChange()
 }
 
 // gossiped returns the claim as gossip carries it. To stay small, a suspicion or a failure has no tags.

@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -54,7 +55,7 @@ func (n *Node) finishLeave() {
 	}
 	n.members.left, n.out.Left = true, true
 	n.event(EventLeave, &n.members.self)
-	n.endJoins(ErrLeft)
+	n.joins.failAll(ErrLeft)
 	for t := range timers {
 		n.timers.Clear(t)
 	}
@@ -154,4 +155,25 @@ func (f *farewell) onRefused(addr netip.AddrPort) bool {
 func (f *farewell) done() bool {
 	unsent := f.net.queue.has(f.cfg.Name) && f.cfg.gossips() // no other packet takes it from the queue
 	return f.members.others() == 0 || !unsent && !slices.ContainsFunc(f.goodbyes, f.awaits)
+}
+
+// ForceLeave turns the named member from failed to left, for all members. With prune they forget it at once. A member
+// that is alive refutes, and comes back. It fails with ErrUnknownMember or ErrSelf.
+func (n *Node) ForceLeave(now time.Duration, name string, prune bool) error {
+	n.advance(now)
+	if name == n.cfg.Name {
+		return ErrSelf
+	}
+	m := n.members.get(name)
+	if m == nil || m.isHidden() {
+		return fmt.Errorf("%w: %q; the members command lists those known", ErrUnknownMember, name)
+	}
+	c := *m.statement(n.now)
+	c.State, c.Prune, c.From, c.Age = StateLeft, prune, n.cfg.Name, 0
+	n.learn(&c, true)
+	if m.isLeaving() {
+		n.net.sendClaim(c.Addr, &c)
+	}
+	n.check()
+	return nil
 }

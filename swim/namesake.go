@@ -6,111 +6,144 @@ import (
 	"concord/internal/tick"
 )
 
-// Two live nodes may have one name. Clones are all called localhost, and an old machine may boot again after another
-// one took its place. The node that was there first keeps the name while it answers. A new node gets in only when the
-// holder does not answer. If both got in, through different members or on both sides of a partition, they ask each
-// other. DESIGN.md tells why.
+// Two live nodes may have one name: clones are all called localhost, and an old host may boot again after another one
+// has replaced it. The node that was there first keeps the name while it responds.
 
 const (
-	// contestEvery is the least time between two questions to another node of this name.
+	// contestEvery is the least time between two challenges of another node of this name.
 	contestEvery = 10 * time.Second
-	// tenure is how long a member must have been in the pool to stay when an older one has its name. By then others rely
-	// on it. Without encryption, a stranger may also claim to be older.
+	// tenure is how long a member must have been in the pool to keep running when an older one has its name. By then
+	// others rely on it. Without encryption, an attacker may also claim to be older.
 	tenure = 5 * time.Minute
 )
 
-// contest asks another node of this member's name which of them was first.
-func (n *Node) contest(u *Update) {
-	isOld := n.before != nil && n.before.ID == u.ID && n.before.Incarnation >= u.Incarnation
-	if isOld || n.now < n.contestAt || n.members.leaving() {
-		return
-	}
-	n.contestAt = n.now + contestEvery
-	n.conflict(n.members.self.claim, u)
-	n.challenge(u)
-}
-
-// contestCopy denies that this member is elsewhere, and asks the node there which of them was first. It may be a copy
-// of this member's disk, with its name and its ID. Two of them would deny each other's claims without end. So the one
-// that was not first denies nothing more, unless the other one is gone.
-func (n *Node) contestCopy(u *Update) {
-	if u.Addr != n.first {
-		n.refute(u)
-	}
-	if n.now >= n.contestAt && !n.members.leaving() {
-		n.contestAt = n.now + contestEvery
-		n.challenge(u)
-	}
-}
-
-// copyAnswers takes the answer of a live node with this member's name and ID.
-func (n *Node) copyAnswers(r *Update, m *Message) {
-	if n.wasFirst(r, m) {
-		n.reportCopy(r)
-		if precedes(r, n.members.self.claim) {
-			n.refute(r)
-		}
-		return
-	}
-	if n.standing() < tenure {
-		n.stop(r)
-		return
-	}
-	n.first, n.contestAt = r.Addr, n.now+reportEvery
-	n.notice(Error, n.cfg.Name, "this member has lost the name %s: %v", n.cfg.Name, n.takenBy(r))
-}
-
-// keepCompany notes since when there are other live members.
-func (n *Node) keepCompany() {
+// contests reports whether a claim about this member's name is about another live node, and then challenges that node.
+func (d *identity) contests(u *Update, c claimant) bool {
+	own := d.members.self.claim
+	elsewhere := isLive(u) && u.Addr != own.Addr
+	moved := elsewhere && u.ID == own.ID && precedes(u, own)
 	switch {
-	case n.members.others() == 0:
-		n.company = tick.Never
-	case n.company == tick.Never:
-		n.company = n.now
+	case elsewhere && u.ID != own.ID && u.ID != "" && own.ID != "":
+		gaveWay := d.before != nil && d.before.ID == u.ID && d.before.Incarnation >= u.Incarnation
+		if !gaveWay && d.mayContest() {
+			d.checkConflict(own, u)
+			d.challenge(u)
+		}
+	case moved && !d.isSettled(): // this node before a restart, or a copy that has been in the pool for longer
+		d.challenge(u)
+	case moved && u.ID != "":
+		if u.Addr != d.first { // two copies would refute each other without end, so the later one does not
+			c.refute(u)
+		}
+		if d.mayContest() {
+			d.challenge(u)
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+func (d *identity) mayContest() bool {
+	if d.now < d.contestAt || d.members.leaving() {
+		return false
+	}
+	d.contestAt = d.now + contestEvery
+	return true
+}
+
+// checkConflict reports, once in a while, that two claims about one name are about different live nodes. It sends each
+// of them the other's claim, because gossip may bring each only its own.
+func (d *identity) checkConflict(a, b *Update) {
+	if a.ID == b.ID || a.ID == "" || b.ID == "" || a.Addr == b.Addr || max(a.State, b.State) > StateSuspect {
+		return
+	}
+	if d.stats.Conflicts++; !d.mayReport(a.Name) {
+		return
+	}
+	for _, c := range []struct{ of, to *Update }{{a, b}, {b, a}} {
+		if c.to != d.members.self.claim {
+			d.net.sendClaim(c.to.Addr, c.of)
+		}
+	}
+	d.notice(Error, a.Name, "two nodes are named %s: %s at %v and %s at %v; rename one of them",
+		a.Name, a.ID, a.Addr, b.ID, b.Addr)
+}
+
+// onNamesake takes the ack of a live node with this member's name and another ID.
+func (d *identity) onNamesake(r *Update, m *Message, c claimant) {
+	if d.wasFirst(r, m) {
+		d.claimName(r, c)
+		d.settle()
+		return
+	}
+	d.joins.failAll(d.takenBy(r))
+	d.giveWay(r)
+}
+
+// onCopy takes the ack of a live node with this member's name and ID.
+func (d *identity) onCopy(r *Update, m *Message, c claimant) {
+	if d.wasFirst(r, m) {
+		if d.reportCopy(r); precedes(r, d.members.self.claim) {
+			c.refute(r)
+		}
+	} else if d.giveWay(r) {
+		d.first = r.Addr
 	}
 }
 
-// standing is how long this member has been in a pool with others, without being away.
-func (n *Node) standing() time.Duration { return max(0, n.now-n.company) }
+// giveWay leaves the name to a rival that had it first, and reports whether this member keeps running.
+func (d *identity) giveWay(r *Update) bool {
+	if d.standing() < tenure {
+		d.stop(r)
+		return false
+	}
+	d.contestAt = d.now + reportEvery
+	d.notice(Error, d.cfg.Name, "this member has lost the name %s: %v", d.cfg.Name, d.takenBy(r))
+	return true
+}
 
-// wasFirst tells whether this member had the name before the rival that answers. If both came at nearly the same time,
-// the address decides, so that never both give way.
-func (n *Node) wasFirst(r *Update, m *Message) bool {
-	if n.isSettled() == m.Join { // only one of them is
-		return n.isSettled()
+// claimName overrides the claim of the node that had this member's name.
+func (d *identity) claimName(r *Update, c claimant) {
+	d.before, d.joins.tookName = r, true
+	if precedes(r, d.members.self.claim) {
+		c.raise(r.Incarnation)
+	}
+}
+
+// wasFirst reports whether this member had the name before the rival whose ack is m. If both came at nearly the same
+// time, the address decides, so that never both give way.
+func (d *identity) wasFirst(r *Update, m *Message) bool {
+	if d.isSettled() == m.Join { // only one of them is
+		return d.isSettled()
 	}
 	var theirs time.Duration
 	if len(m.Members) > 0 {
 		theirs = m.Members[0].Age
 	}
 	ahead := time.Second
-	if n.members.self.claim.Addr.Compare(r.Addr) > 0 {
+	if d.members.self.claim.Addr.Compare(r.Addr) > 0 {
 		ahead = -ahead
 	}
-	return n.standing()+ahead > theirs
+	return d.standing()+ahead > theirs
 }
 
-// namesakeAnswers takes the answer of another node with this member's name.
-func (n *Node) namesakeAnswers(r *Update, m *Message) {
-	if n.wasFirst(r, m) {
-		n.claimName(r)
-		n.settle()
-		return
+// standing returns how long this member has been in a pool with others, without a long pause.
+func (d *identity) standing() time.Duration { return max(0, d.now-d.company) }
+
+// keepCompany notes since when there are other live members.
+func (d *identity) keepCompany() {
+	switch {
+	case d.members.others() == 0:
+		d.company = tick.Never
+	case d.company == tick.Never:
+		d.company = d.now
 	}
-	n.endJoins(n.takenBy(r))
-	if n.standing() < tenure {
-		n.stop(r)
-		return
-	}
-	n.contestAt = n.now + reportEvery
-	n.notice(Error, n.cfg.Name, "this member has lost the name %s: %v", n.cfg.Name, n.takenBy(r))
 }
 
-// claimName makes the others believe this member instead of the one that had its name. The members that it asks to join
-// learn the claim before they check the name.
-func (n *Node) claimName(r *Update) {
-	n.before = r
-	if precedes(r, n.members.self.claim) {
-		n.raise(r.Incarnation, n.members.self.claim.State)
+// onPause restarts the standing after a long pause, in which this member may have been replaced on purpose.
+func (d *identity) onPause(length time.Duration) {
+	if length >= settleTime && d.company != tick.Never {
+		d.company = d.now
 	}
 }

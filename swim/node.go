@@ -23,24 +23,15 @@ type Node struct {
 	events  events
 	queries queries
 
-	exiles    []exile
-	checks    checks
-	probe     probe
-	demand    demand
-	relays    relays
-	prover    prover
-	joins     []join
-	rival     rival
-	askFirst  bool           // see AskFirst
-	doubt     bool           // a former self may live
-	settled   bool           // it has been in a pool
-	before    *Update        // the last holder of this member's name, which gave way; nil if there is none
-	born      time.Duration  // when it began to hear of others
-	company   time.Duration  // since when there are other live members; never: there are none
-	contestAt time.Duration  // when another node of this name may be asked again
-	first     netip.AddrPort // where a copy of this member runs that was here first; zero: nowhere
-	farewell  farewell
-	greetAt   time.Duration // when a push/pull may answer a stranger's ping again
+	exiles   exiles
+	sync     antiEntropy
+	probe    probe
+	demand   demand
+	relays   relays
+	prover   prover
+	joins    joins
+	identity identity
+	farewell farewell
 
 	// tellSelf is set while the node handles a packet with a false or old claim about this member.
 	tellSelf bool
@@ -66,8 +57,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 	}
 	n := &Node{
 		env:     env{cfg: cfg, rng: rng, now: now, timers: tick.New(timers), reported: make(map[string]time.Duration)},
-		members: roster{table: newTable(rng.Uint64())}, born: now, health: newAwareness(&cfg),
-		company: tick.Never,
+		members: roster{table: newTable(rng.Uint64())}, health: newAwareness(&cfg),
 	}
 	n.seq = rng.Uint64() >> 33 // so that an ack to a probe from before a restart does not match a new probe
 	n.events = newEvents(&n.env)
@@ -76,6 +66,8 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 		wards: &n.guards.ring, queue: newQueue(), fallback: fallback{env: &n.env}}
 	t := tools{&n.env, &n.members, &n.net}
 	n.relays.tools, n.farewell.tools, n.guards, n.queries = t, t, newGuards(t), newQueries(t)
+	n.joins.tools, n.sync = t, antiEntropy{tools: t, events: &n.events}
+	n.identity = identity{tools: t, joins: &n.joins, born: now, company: tick.Never}
 	n.prover = prover{tools: t, holders: make(map[string]*Update), slow: make(map[string]time.Duration)}
 	if n.isTooHigh(cfg.Incarnation) {
 		n.cfg.Incarnation = 0 // The others would not believe it. They will tell which one they believe.
@@ -86,9 +78,9 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 	}
 	n.members.self = member{claim: own}
 	n.members.toggle(&n.members.self)
-	n.raise(n.cfg.Incarnation, StateAlive)
+	n.raise(n.cfg.Incarnation)
 	n.event(EventJoin, &n.members.self)
-	n.remember(cfg.Former)
+	n.identity.start(cfg.Former, n)
 	n.check()
 	return n, nil
 }
@@ -111,7 +103,9 @@ func (n *Node) Tick(now time.Duration) {
 		n.net.gossip()
 	}
 	if n.timers.Fired(timerPushPull, n.now) {
-		n.antiEntropy()
+		n.members.sorted = nil // frees the cache of Members
+		n.sync.tick()
+		n.wake()
 	}
 	if n.timers.Fired(timerReconnect, n.now) {
 		n.reconnect()
@@ -120,7 +114,7 @@ func (n *Node) Tick(now time.Duration) {
 		n.relays.expire()
 	}
 	if n.timers.Fired(timerJoin, n.now) {
-		n.expireJoins()
+		n.joins.expire()
 	}
 	if n.timers.Fired(timerLeave, n.now) {
 		n.finishLeave()
@@ -136,7 +130,7 @@ func (n *Node) Tick(now time.Duration) {
 		n.queries.expire(false)
 	}
 	if n.timers.Fired(timerRival, n.now) {
-		n.pressRival()
+		n.identity.onTimeout(n)
 	}
 	if n.timers.Fired(timerProof, n.now) {
 		n.prover.retry()
@@ -165,7 +159,7 @@ func (n *Node) HandlePacket(now time.Duration, p Packet) {
 		n.relays.onPingReq(&p)
 	case MsgAck:
 		n.onAck(&p, false)
-		n.compare(&p)
+		n.sync.compare(&p)
 	case MsgNack:
 		n.onNack(m)
 	case MsgAnswer:
@@ -184,7 +178,10 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 	n.net.inbound = conn{p.Addr, p.Conn}
 	defer func() { n.net.inbound = conn{} }()
 	n.stats.StreamsReceived++
-	if n.introduces(&p) {
+	if m := &p.Message; m.Type == MsgPushPullReply && m.Seq&seqAsking != 0 {
+		if p.Conn == 0 && !n.members.leaving() && !n.identity.inDoubt {
+			n.joins.introduce(p.Addr, m.Seq&^seqAsking, m.Join)
+		}
 		n.check()
 		return
 	}
@@ -210,7 +207,7 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 		n.relays.onPingReq(&p)
 	case MsgAck:
 		n.onAck(&p, true)
-		n.compare(&p)
+		n.sync.compare(&p)
 	case MsgNack:
 		n.onNack(m)
 	case MsgAnswer:
@@ -221,7 +218,7 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 	case MsgPushPullReply:
 		n.onPushPullReply(&p)
 	case MsgBuckets:
-		n.onBuckets(&p)
+		n.sync.onBuckets(&p)
 	default:
 		n.stats.InvalidMessages++
 	}
@@ -296,9 +293,7 @@ func (n *Node) Local() Member { return n.members.self.view() }
 func (n *Node) advance(now time.Duration) {
 	late := now - max(n.now, n.NextDeadline())
 	n.now = max(n.now, now)
-	if late >= settleTime && n.company != tick.Never {
-		n.company = n.now // others may have replaced a member that did not answer for so long
-	}
+	n.identity.onPause(late)
 	if late > n.cfg.ProbeInterval && n.cfg.has(Pauses) {
 		n.probe.active = false
 		n.timers.Clear(timerIndirect)
@@ -348,7 +343,7 @@ func (n *Node) reap(m *member) {
 		n.event(EventReap, m)
 	}
 	if m.claim.State == StateDead {
-		n.banish(m.claim)
+		n.exiles.add(m.claim, n.rng)
 	}
 	n.forget(m)
 	n.wake()
@@ -363,11 +358,41 @@ func (n *Node) forget(m *member) {
 		n.probe.active, n.probe.target = false, nil // another member will use the slot that it points to
 	}
 	n.members.toggle(m)
-	n.newsCame()
+	n.sync.onChange()
 	n.members.deadlines.clear(m)
 	n.net.queue.drop(m.claim.Name)
 	n.guards.ring.Remove(n.now, m.claim.Name)
 	n.locator.forget(m.claim.Name)
 	delete(n.prover.holders, m.claim.Name)
 	n.members.remove(m)
+}
+
+// StreamFailed tells that a stream to addr could not be delivered. A join to it has failed then.
+func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
+	n.advance(now)
+	n.guards.ring.Closed(n.now, addr)
+	n.joins.onUnreachable(addr)
+	n.check()
+}
+
+// SetTags replaces this member's tags and tells all others. The map must not be changed afterwards. It fails with
+// ErrUpdate if the tags are larger than MaxTags, and with ErrLeft after Leave.
+func (n *Node) SetTags(now time.Duration, tags map[string]string) error {
+	n.advance(now)
+	if n.members.leaving() {
+		return ErrLeft
+	}
+	c := *n.members.self.claim
+	c.Tags = tags
+	if err := c.Validate(); err != nil {
+		return err
+	}
+	if maps.Equal(tags, n.members.self.claim.Tags) {
+		return nil
+	}
+	n.setSelf(&c)
+	n.raise(0)
+	n.event(EventUpdate, &n.members.self)
+	n.check()
+	return nil
 }

@@ -59,3 +59,15 @@ func (n *Node) takeFinal(u *Update, spread bool) bool {
 // tellsTags tells whether the claim has the tags of its incarnation. To stay small, gossiped suspicions and failures do
 // not.
 func tellsTags(u *Update) bool { return u.State == StateAlive || u.Tags != nil }
+
+func isLive(u *Update) bool { return u.State == StateAlive || u.State == StateSuspect }
+
+// claimIn returns the first claim about a member, or nil.
+func claimIn(claims []*Update, name string) *Update {
+	for _, u := range claims {
+		if u.Name == name && name != "" {
+			return u
+		}
+	}
+	return nil
+}

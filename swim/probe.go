@@ -32,7 +32,7 @@ func (p *probe) asked(seq uint64) bool { return seq == p.seq || seq == p.repeatS
 
 // wake sets the timers that the present state needs.
 func (n *Node) wake() {
-	n.keepCompany()
+	n.identity.keepCompany()
 	n.net.armGossip()
 	if n.members.leaving() {
 		return
@@ -62,7 +62,7 @@ func (n *Node) startProbe() {
 	n.timers.Set(timerProbe, n.now+n.health.scale(n.cfg.ProbeInterval))
 	n.timers.Set(timerIndirect, n.now+n.health.scale(n.cfg.ProbeTimeout))
 	ping := n.ping(m.claim.Name, n.probe.seq)
-	ping.Digest = n.dueDigest()
+	ping.Digest = n.sync.dueDigest()
 	n.probe.digest = ping.Digest != Digest{}
 	n.net.send(m.claim.Addr, ping, n.net.buddyNotice(m))
 }
@@ -83,14 +83,14 @@ func (n *Node) probeIndirectly() {
 	n.stats.IndirectProbes += uint64(len(helpers))
 	ping := n.ping(m.claim.Name, n.probe.seq)
 	if n.probe.digest {
-		ping.Digest = n.ownDigest()
+		ping.Digest = n.sync.ownDigest()
 	}
 	if n.probe.streamed {
 		n.net.sendStream(m.claim.Addr, ping, n.net.buddyNotice(m))
 	}
 	n.planRepeats()
 	if n.probe.digest && n.cfg.has(Repeats) {
-		n.checks.left = newsChecks // where packets are lost, gossip misses more members, and so do digests
+		n.sync.left = newsChecks // where packets are lost, gossip misses more members, and so do digests
 	}
 }
 
@@ -167,16 +167,14 @@ func (n *Node) StreamRefused(now time.Duration, addr netip.AddrPort) {
 		p.refused = true // the period goes on, for nacks and for an answer through a helper
 		n.accuse(p.target)
 	}
-	if n.rival.claim != nil && n.rival.claim.Addr == addr {
-		n.rivalGone(true)
-	}
+	n.identity.onRefused(addr, n)
 	n.prover.onRefused(addr)
 	if n.farewell.onRefused(addr) {
 		n.checkLeft()
 	}
 	n.relays.onRefused(addr)
 	n.guards.onRefused(addr, n)
-	n.streamLost(addr)
+	n.joins.onUnreachable(addr)
 	n.check()
 }
 
@@ -202,21 +200,11 @@ func (n *Node) onPing(p *Packet, stream bool) {
 	if n.tellSelf && n.cfg.Without&Corrections == 0 || n.members.leaving() { // in the ack it needs no Buddy
 		tell, n.tellSelf = n.members.self.claim, false
 	}
-	ack := Message{Type: MsgAck, Seq: m.Seq, From: n.cfg.Name, Coordinate: n.locator.own(), Digest: n.digestFor(m),
-		Join: m.Join && !n.isSettled()}
-	if m.Join && m.From == n.cfg.Name {
-		own := *n.members.self.claim
-		own.Age = n.standing()
-		ack.Members = []*Update{&own}
-	}
+	ack := Message{Type: MsgAck, Seq: m.Seq, From: n.cfg.Name, Coordinate: n.locator.own(), Digest: n.sync.digestFor(m)}
+	n.identity.onPing(m, &ack)
 	n.net.respond(p, stream, ack, tell)
-	// Another member knows this one, which knows nobody: it restarted, and had no member to join.
-	alone := n.members.len() == 0 && n.cfg.has(PushPull)
-	if alone && !n.doubt && !m.Join && m.From != n.cfg.Name && !n.members.leaving() && n.now >= n.greetAt {
-		n.greetAt = n.now + n.cfg.ProbeInterval
-		n.pushPull(p.Addr, 0, false)
-	} else {
-		n.compare(p)
+	if n.identity.inDoubt || !n.joins.greet(p) {
+		n.sync.compare(p)
 	}
 }
 
@@ -237,8 +225,7 @@ func (n *Node) onAck(p *Packet, stream bool) {
 		}
 		return
 	}
-	if n.rival.claim != nil && m.Seq == n.rival.seq {
-		n.rivalAnswers(m)
+	if n.identity.onAck(m, n) {
 		return
 	}
 	if n.prover.onAck(p) || n.guards.ring.Acked(n.now, m.Seq) || n.goodbyeAcked(m.Seq) || n.demand.take(m, n.now) {

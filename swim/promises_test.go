@@ -77,12 +77,12 @@ func TestNewsAmongManyDead(t *testing.T) {
 	for _, p := range w.peers {
 		remember(w, p, 3000, 0)
 		p.net.queue.clear()
-		p.checks = checks{}
+		p.sync.checks = checks{}
 	}
 	require.NoError(t, w.peers[3].SetTags(w.now, map[string]string{"news": "yes"}))
 	w.drain(w.peers[3])
 	for _, p := range w.peers {
-		p.checks = checks{}
+		p.sync.checks = checks{}
 	}
 	w.until(2*time.Second, "told", func() bool {
 		for _, p := range w.peers {
@@ -138,7 +138,7 @@ func TestExiles(t *testing.T) {
 	w.crash(leaver)
 	w.crash(gone)
 	w.run(5 * time.Minute)
-	require.Equal(t, []exile{{gone.name, gone.cfg.ID, gone.addr}}, p.exiles)
+	require.Equal(t, exiles{{gone.name, gone.cfg.ID, gone.addr}}, p.exiles)
 	stranger := w.add(5, Config{})
 	w.crash(stranger)
 	stranger.addr = gone.addr
@@ -150,7 +150,7 @@ func TestExiles(t *testing.T) {
 
 	n := solo(t, Config{})
 	for i := range 1000 {
-		n.banish(ptr(aliveClaim(i%100+2, 1)))
+		n.exiles.add(ptr(aliveClaim(i%100+2, 1)), n.rng)
 		n.check()
 	}
 	seen := make(map[string]bool)
@@ -256,5 +256,5 @@ func TestLongSleepDoesNotResurrect(t *testing.T) {
 	w.run(5 * time.Minute)
 	require.True(t, w.agree(0)())
 	require.Equal(t, joins+1, w.peers[1].count(EventJoin), "only the sleeper came back")
-	require.Equal(t, []exile{{dead.name, dead.cfg.ID, dead.addr}}, sleeper.exiles)
+	require.Equal(t, exiles{{dead.name, dead.cfg.ID, dead.addr}}, sleeper.exiles)
 }

@@ -1,8 +1,8 @@
 package swim
 
 import (
-	"net/netip"
 	"slices"
+	"time"
 )
 
 // answerClaims tells the truth to the sender of an old or false claim about this member, at once.
@@ -13,42 +13,39 @@ func (n *Node) answerClaims(p *Packet) {
 	n.tellSelf = false
 }
 
-// pushPull sends this member's full state to the address, and asks for the other's.
-func (n *Node) pushPull(to netip.AddrPort, seq uint64, join bool) {
-	if n.askFirst {
-		n.net.sendStream(to, Message{Type: MsgPushPull, Seq: seq | seqAsking, From: n.cfg.Name, Join: join}, nil)
-	} else {
-		n.pushState(to, seq, join)
-	}
-}
-
-// pushState is pushPull at once, also with AskFirst.
-func (n *Node) pushState(to netip.AddrPort, seq uint64, join bool) {
-	var tell *Update
-	if n.before != nil {
-		tell = n.members.self.claim
-	}
-	n.net.sendState(to, Message{Type: MsgPushPull, Seq: seq, Join: join}, tell)
-}
-
-// isMeant tells whether a message is for this member, and not for one that had its address before. The sender may know
-// it by a former name.
-func (n *Node) isMeant(m *Message) bool {
-	return m.Target == "" || m.Target == n.cfg.Name || m.TargetID != "" && m.TargetID == n.cfg.ID
+// isTarget reports whether a push/pull is for this member, and not for one that had its address before. The sender may
+// know it by a former name.
+func (c *Config) isTarget(m *Message) bool {
+	return m.Target == "" || m.Target == c.Name || m.TargetID != "" && m.TargetID == c.ID
 }
 
 func (n *Node) onPushPull(p *Packet) {
 	m := &p.Message
-	if !bucketSet(m.Buckets).valid() || !n.isMeant(m) {
+	if !bucketSet(m.Buckets).valid() || !n.cfg.isTarget(m) {
 		n.stats.InvalidMessages++
 		return
 	}
 	if n.admits(m) {
 		n.merge(m, true)
-		n.settled = n.settled || !n.doubt && n.rival.claim == nil
+		n.identity.onMerged(false)
 	}
 	n.net.sendState(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, Join: m.Join, Buckets: m.Buckets}, nil)
 	n.tellSelf = false // the state did
+}
+
+// admits reports whether to merge a push/pull. A node cannot join while a live member has its ID or its name. But it
+// may have been renamed, so its claim that its former name has left is merged first.
+func (n *Node) admits(m *Message) bool {
+	joiner := claimIn(m.Members, m.From)
+	if !m.Join || joiner == nil {
+		return true
+	}
+	for _, u := range m.Members {
+		if u.ID == joiner.ID && u.State == StateLeft {
+			n.learnFromState(u, true)
+		}
+	}
+	return !n.identity.rejects(joiner)
 }
 
 // newcomersTell is the largest pool in which new members pass on the members that they met. When a pool forms, its
@@ -56,20 +53,14 @@ func (n *Node) onPushPull(p *Packet) {
 const newcomersTell = 32
 
 func (n *Node) onPushPullReply(p *Packet) {
-	if twin := n.twinIn(p.Message.Members); twin != nil && p.Message.Join {
-		if n.challenge(twin); n.rival.claim == nil || n.rival.claim.Name != twin.Name {
-			n.joined(p.Message.Seq, n.takenBy(twin))
-		} else {
-			other := func(u *Update) bool { return isLive(u) && u.ID != n.cfg.ID }
-			n.rival.inPool = slices.ContainsFunc(p.Message.Members, other)
-		}
-		return // the join waits for the answer
+	if p.Message.Join && n.identity.isTaken(&p.Message) {
+		return
 	}
 	// A member that joins first has only itself to tell of, unless others join elsewhere at the same time.
 	spread := n.members.others() > 0 || len(p.Message.Members) <= newcomersTell
 	n.merge(&p.Message, spread && n.cfg.has(Piggyback))
-	n.settled = n.settled || n.rival.claim == nil
-	n.joined(p.Message.Seq, nil)
+	n.identity.onMerged(true)
+	n.joins.onReply(p.Message.Seq, nil)
 }
 
 func (n *Node) merge(m *Message, spread bool) {
@@ -81,4 +72,14 @@ func (n *Node) merge(m *Message, spread bool) {
 	for _, u := range m.Members {
 		n.learnFromState(u, spread)
 	}
+}
+
+// Resync exchanges full states with a live member, although their digests may be equal. Digests do not cover tags, so
+// they miss a member that has lost its incarnation and has reached it again with other tags.
+func (n *Node) Resync(now time.Duration, name string) {
+	n.advance(now)
+	if m := n.members.present(name); m != nil && !n.members.leaving() {
+		n.net.sendState(m.claim.Addr, Message{Type: MsgPushPull, Target: name}, nil)
+	}
+	n.check()
 }

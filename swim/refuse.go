@@ -1,7 +1,12 @@
 package swim
 
-// refuses tells whether a claim is about a node that cannot be in this pool. It can judge only claims with tags. A new
-// member always comes with tags, unless it failed.
+import "time"
+
+// Config.Refuse keeps the nodes of other pools out. A driver whose Refuse changes, as when the member moves to another
+// pool, also calls Expel and TurnAway.
+
+// refuses reports whether a claim is about a node that cannot be in this pool. It can judge only claims with tags. A
+// new member always comes with tags, unless it failed.
 func (n *Node) refuses(u *Update) bool {
 	if n.cfg.Refuse == nil || !tellsTags(u) {
 		return false
@@ -17,7 +22,7 @@ func (n *Node) refuses(u *Update) bool {
 	return true
 }
 
-// foreign tells why a full state cannot be from this pool, judged by its members; nil if it can be.
+// foreign returns why a push/pull cannot be from this pool, judged by its sender's claim, or nil if it can be.
 func (n *Node) foreign(m *Message) error {
 	for _, u := range m.Members {
 		if u.Name == m.From && n.refuses(u) {
@@ -27,14 +32,45 @@ func (n *Node) foreign(m *Message) error {
 	return nil
 }
 
-// onForeign answers a node that cannot be in this pool, and tells it only this member's own claim. So the join ends
-// with the reason on both sides, and no news of one pool gets into the other.
+// onForeign responds to a node that cannot be in this pool with only this member's own claim. So the join fails with
+// the reason on both sides, and no claim of one pool gets into the other.
 func (n *Node) onForeign(p *Packet, why error) {
 	m := &p.Message
 	switch m.Type {
 	case MsgPushPull:
-		n.net.sendStream(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, From: n.cfg.Name, Join: m.Join, Members: []*Update{n.members.self.claim}}, nil)
+		n.net.sendStream(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, From: n.cfg.Name, Join: m.Join,
+			Members: []*Update{n.members.self.claim}}, nil)
 	case MsgPushPullReply:
-		n.joined(m.Seq&^seqAsking, why)
+		n.joins.onReply(m.Seq&^seqAsking, why)
 	}
+}
+
+// TurnAway handles a message from a connection whose sender cannot be in this pool. The member learns nothing from it.
+// A join ends on both sides, here with the given reason.
+func (n *Node) TurnAway(now time.Duration, p Packet, why error) {
+	n.advance(now)
+	n.net.inbound = conn{p.Addr, p.Conn}
+	defer func() { n.net.inbound = conn{} }()
+	n.stats.StrangersRefused++
+	n.onForeign(&p, why)
+	n.check()
+}
+
+// Expel forgets the members for which out is true, and tells nobody. Config.Refuse has to keep them out. It also
+// forgets the exiles, whose tags are not known.
+func (n *Node) Expel(now time.Duration, out func(*Update) bool) {
+	n.advance(now)
+	var expelled []*member
+	for i := range n.members.len() {
+		if m := n.members.at(i, live); out(m.claim) {
+			expelled = append(expelled, m)
+		}
+	}
+	for _, m := range expelled {
+		n.reap(m)
+	}
+	if len(expelled) > 0 {
+		n.exiles = nil
+	}
+	n.check()
 }

@@ -86,9 +86,9 @@ func TestSuspectGetsNoRepeats(t *testing.T) {
 func TestLostDigestIsRepeated(t *testing.T) {
 	t.Parallel()
 	n := inPoolOf(t, 100)
-	n.checks.left, n.checks.settled = 1, 0
+	n.sync.left, n.sync.settled = 1, 0
 	n.startProbe()
-	require.Zero(t, n.checks.left)
+	require.Zero(t, n.sync.left)
 	n.Tick(n.timers.At(timerIndirect))
-	require.Equal(t, newsChecks, n.checks.left)
+	require.Equal(t, newsChecks, n.sync.left)
 }

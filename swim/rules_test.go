@@ -623,7 +623,7 @@ func TestWhatIsAConflict(t *testing.T) {
 		n, err := New(cfg, prng.New(1), 0)
 		require.NoError(t, err)
 		c.a.Name, c.b.Name = "x", "x"
-		n.checkConflict(&c.a, &c.b)
+		n.identity.checkConflict(&c.a, &c.b)
 		require.Equal(t, c.want, n.stats.Conflicts, name)
 	}
 }
@@ -680,15 +680,15 @@ func TestWhoWasFirst(t *testing.T) {
 		cfg.Name, cfg.ID, cfg.Addr = "own", "own", address(5)
 		n, err := New(cfg, prng.New(1), 0)
 		require.NoError(t, err)
-		n.settled, n.doubt, n.company, n.now = c.settled, false, 0, 10*time.Second
+		n.identity.settled, n.identity.inDoubt, n.identity.company, n.now = c.settled, false, 0, 10*time.Second
 		if !c.settled {
-			n.doubt = true
+			n.identity.inDoubt = true
 		}
 		rival := Update{Name: "own", ID: "other", Addr: address(4)}
 		if c.lower {
 			rival.Addr = address(6)
 		}
 		m := Message{Join: c.join, Members: []*Update{{Age: c.theirs}}}
-		require.Equal(t, c.first, n.wasFirst(&rival, &m), "%+v", c)
+		require.Equal(t, c.first, n.identity.wasFirst(&rival, &m), "%+v", c)
 	}
 }

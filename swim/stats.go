@@ -69,3 +69,15 @@ type Stats struct {
 	AnswersLate      uint64 // to queries that are over or unknown
 	AnswersRelayed   uint64 // passed on for others
 }
+
+// Stats returns the counters and gauges for metrics.
+func (n *Node) Stats() Stats {
+	s := n.stats
+	s.Health, s.Queued = n.health.score, n.net.queue.len()
+	s.QueuedEvents, s.QueuedQueries = n.net.broadcasts.counts()
+	s.EventTime, s.QueryTime = n.EventClock(), n.QueryClock()
+	s.Alive, s.Failed = n.NumAlive(), n.members.failed
+	s.Left = n.members.len() + 1 - s.Alive - s.Failed
+	s.Guarded = n.guards.ring.Idle()
+	return s
+}

@@ -8,14 +8,14 @@ var identity = []Mutant{
 		Old: "	if cmd == nil || !r.roster.Confirmed(m) {\n", New: "	if cmd == nil {\n"},
 	{Name: "start-forgets-agents", What: "a server that has just started removes the nodes that it has not met yet",
 		File: "node/duty/reconcile.go", Old: "	case absence == swim.Forgotten ||", New: "	case true ||"},
-	{Name: "copy-fights", What: "a copy of a node claims to be the node, instead of asking whether the other one lives", File: "swim/learn.go",
-		Old: "	case !n.isSettled() && isLive(u)", // the next case would ask, too
-		New: "	case isLive(u) && u.ID == own.ID && u.Addr != own.Addr && precedes(u, own):\n		n.refute(u)\n" +
-			"	case !n.isSettled() && isLive(u)",
+	{Name: "copy-fights", What: "a copy of a node claims to be the node, instead of asking whether the other one lives", File: "swim/namesake.go",
+		Old: "	case moved && !d.isSettled():", // the next case would ask, too
+		New: "	case moved:\n		c.refute(u)\n	case moved && !d.isSettled():",
 		Missed: "a simulated copy runs for seconds, and no checker asks who has the address meanwhile; " +
 			"TestACopyWasFirst in swim finds it"},
 	{Name: "newcomer-takes-name", What: "of two nodes with one name, the one with the greater ID keeps it, not the first one", File: "swim/namesake.go",
-		Old: "	if n.isSettled() == m.Join { // only one of them is\n", New: "	if r.ID != n.cfg.ID {\n		return n.cfg.ID > r.ID\n	}\n	if n.isSettled() == m.Join {\n"},
+		Old: "	if d.isSettled() == m.Join { // only one of them is\n",
+		New: "	if r.ID != d.cfg.ID {\n		return d.cfg.ID > r.ID\n	}\n	if d.isSettled() == m.Join {\n"},
 	{Name: "two-at-one-address", What: "a server that was replaced counts as alive until gossip finds that it has failed", File: "node/gossip_servers.go",
 		Old: "	if r.replaced[id] {\n", New: "	if false {\n"},
 	{Name: "raft-follows-gossip", What: "Raft follows gossip to a clone, although the original responds",

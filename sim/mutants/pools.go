@@ -60,5 +60,6 @@ var poolsOnly = []Mutant{
 		Old: "	n.stats.StreamsReceived++\n",
 		New: "	if p.Message.Digest = (Digest{}); p.Message.Type == MsgGossip {\n		return\n	}\n"},
 	{Name: "same-incarnation-again", What: "a member restarts with its old incarnation", File: "swim/node.go", Preset: Pools,
-		Old: "	n.raise(n.cfg.Incarnation, StateAlive)\n", New: "	n.raise(0, StateAlive)\n	n.members.self.claim.Incarnation = max(1, cfg.Incarnation)\n"},
+		Old: "	n.raise(n.cfg.Incarnation)\n",
+		New: "	n.raise(0)\n	n.members.self.claim.Incarnation = max(1, cfg.Incarnation)\n"},
 }

@@ -55,7 +55,8 @@ func (w world) Irrelevant() []explore.Field {
 		// Pointers to parts that are hashed where the node holds them.
 		{Name: "swim.tools.env"}, {Name: "swim.tools.members"}, {Name: "swim.tools.net"}, {Name: "swim.events.env"},
 		{Name: "swim.sender.env"}, {Name: "swim.sender.members"}, {Name: "swim.sender.events"},
-		{Name: "swim.sender.wards"}, {Name: "swim.fallback.env"},
+		{Name: "swim.sender.wards"}, {Name: "swim.fallback.env"}, {Name: "swim.antiEntropy.events"},
+		{Name: "swim.identity.joins"},
 		// Scratch.
 		{Name: "swim.roster.picked"}, {Name: "swim.queue.picked"},
 	}
