@@ -12,7 +12,7 @@ import (
 type deadline struct {
 	at        time.Duration
 	since     time.Duration // when the suspicion began, or when the member went
-	told      uint64        // the incarnation that claim.Tags belong to
+	tagsAt    uint64        // the incarnation that claim.Tags belong to
 	member    *member
 	index     int
 	suspicion suspicion
@@ -54,6 +54,12 @@ func (w *deadlines) set(m *member, at time.Duration) *deadline {
 	m.deadline.at = at
 	heap.Fix(w, m.deadline.index)
 	return m.deadline
+}
+
+// start sets the first deadline of a member's new state, which began at since.
+func (w *deadlines) start(m *member, since, at time.Duration, tagsAt uint64) {
+	e := w.set(m, at)
+	e.since, e.tagsAt, e.suspicion = since, tagsAt, suspicion{}
 }
 
 // clear removes the member's deadline.

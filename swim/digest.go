@@ -47,7 +47,7 @@ func (a *antiEntropy) onChange() {
 
 // tick makes the next ping carry the digest. Without Digests it does a push/pull with a random member.
 func (a *antiEntropy) tick() {
-	a.due = true
+	a.due, a.members.sorted = true, nil // a good time to free that cache
 	if !a.cfg.has(Digests) {
 		for _, m := range a.members.random(1, nil, a.rng) {
 			a.exchange(m.claim.Addr, m.claim.Name, m.claim.ID)
@@ -56,16 +56,13 @@ func (a *antiEntropy) tick() {
 	}
 }
 
-// digestOf returns the hash of what every member should know of a member, and the part of it that comes from its name
-// alone. The digest of the pool is the sum modulo 2 of all of them. It does not depend on their order, and is easy to
-// update.
+// digestOf returns the hash of a member, and that of its name alone. The digest is the XOR of all members' hashes, so
+// it does not depend on their order and is easy to update.
 //
-// The hash covers what a push/pull transfers, and nothing else. Otherwise two members could still differ after it,
-// and repeat it without end. So a suspicion counts as alive, because it passes. It leaves out
-// the names of the suspecting members, and how long ago a member went. It does cover that a suspect's tags are missing,
-// because other members have them. It does not cover missing tags of members that are gone, which perhaps no member
-// has.
-func digestOf(c *Update, told uint64) (hash, name uint64) {
+// The hash covers only what a push/pull transfers, or else two members could repeat that without end. So it treats a
+// suspect as alive, and leaves out authors and ages. It covers that a suspect's tags are missing, because other members
+// have them, but not missing tags of members that are gone, which perhaps no member has.
+func digestOf(c *Update, tagsAt uint64) (hash, name uint64) {
 	name = hashString(0, c.Name)
 	addr := c.Addr.Addr().As16()
 	h := hashString(name, c.ID)
@@ -75,7 +72,7 @@ func digestOf(c *Update, told uint64) (hash, name uint64) {
 	class := uint64(rank(c)) << 1
 	if isLive(c) {
 		class = uint64(StateAlive) << 1
-		if told == c.Incarnation {
+		if tagsAt == c.Incarnation {
 			class |= 1
 		}
 	}
@@ -107,8 +104,7 @@ func (a *antiEntropy) ownDigest() Digest {
 	return d
 }
 
-// compare takes in another's digest. A datagram is cheaper than the exchange that it causes, so the rate of exchanges
-// is bounded.
+// compare begins a push/pull if a packet's digest differs. That costs more than a datagram, so its rate is bounded.
 //
 // A connection back goes to the source of the datagram. If the member claims another address, a second one goes there.
 // A router may have put its own address into the datagram, where nobody listens, or the member may have moved.
@@ -185,7 +181,7 @@ func (a *antiEntropy) onBuckets(p *Packet) {
 func (r *roster) buckets(count int) []uint64 {
 	sums := make([]uint64, count)
 	add := func(m *member) {
-		hash, name := digestOf(m.claim, m.told())
+		hash, name := digestOf(m.claim, m.tagsAt())
 		sums[int(name)&(count-1)] ^= hash
 	}
 	add(&r.self)
@@ -206,8 +202,7 @@ var noBuckets = bucketSet{0}
 // valid reports whether a received set has a possible number of buckets.
 func (s bucketSet) valid() bool { return s == nil || validBuckets(64*len(s)) }
 
-// bringsEvents reports whether the message also carries the remembered user events: complete states do, and exchanges
-// of events only.
+// bringsEvents reports whether a message also carries the recent user events. A push/pull of some buckets does not.
 func bringsEvents(m *Message) bool {
 	return (m.Type == MsgPushPull || m.Type == MsgPushPullReply) && bucketSet(m.Buckets).noBits()
 }

@@ -49,7 +49,9 @@ func (p pair) exchange(from int) (messages int) {
 func (p pair) expire() {
 	for _, n := range p {
 		n.now += 10 * time.Minute
-		n.expireWatches()
+		for m := n.members.deadlines.due(n.now); m != nil; m = n.members.deadlines.due(n.now) {
+			n.onDeadline(m)
+		}
 	}
 }
 

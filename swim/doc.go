@@ -40,34 +40,22 @@
 //
 // # The files
 //
-//	node.go        the inputs and the clock
-//	rules.go       the rules that can be switched off
-//	probe.go       failure detection: ping, ping-req, ack, nack
-//	demand.go      probes that the driver asks for
-//	guard.go       a killed process is known dead at once
-//	suspicion.go   the timeout that confirmations shorten
-//	awareness.go   the local health multiplier
-//	learn.go       what a claim changes; refutation
-//	precedence.go  which of two claims holds: the one rule
-//	gossip.go      piggyback, gossip, push/pull
-//	digest.go      anti-entropy: members compare digests, and exchange what differs
-//	queue.go       updates to piggyback, least sent first
-//	lamport.go     Lamport clocks, and what was heard recently
-//	event.go       user events
-//	query.go       queries and their answers
-//	broadcasts.go  events and queries to piggyback, least sent first
-//	coalesce.go    the last event of a burst
-//	join.go        join, force-leave, tags
-//	leave.go       a member that leaves asks others to confirm that they know
-//	identity.go    two live nodes with one ID
-//	namesake.go    two live nodes with one name
-//	proof.go       members confirm what gossip says of them
-//	early.go       suspects are asked before they have failed
-//	fallback.go    streams in place of datagrams that do not arrive
-//	exile.go       failed members are asked again, even after they were forgotten
-//	members.go     members by name and at random; the round of probes
-//	index.go       finds a member by its name
-//	deadlines.go   deadlines of suspects and of members that are gone
-//	locate.go      network coordinates
-//	size.go        limits, and bounds of encoded sizes
+// The protocol of the SWIM paper is in these files. Read them in this order, which is the paper's:
+//
+//	probe.go       3.1  a protocol period: ping, ack, ping-req
+//	relay.go       3.1  the helper's side of a ping-req
+//	gossip.go      4.1  claims ride on all packets, the least sent first (queue.go)
+//	learn.go       4.1  what a claim changes
+//	suspicion.go   4.2  how a member becomes suspect, and how it refutes or fails
+//	precedence.go  4.2  which of two claims wins
+//	members.go     4.3  the round-robin order of probes
+//
+// node.go passes them the inputs and timers. They use the membership list (n.members, roster.go) and the sender (n.net,
+// send.go). On a first reading, skip the calls to the other parts of a Node, which the paper does not have:
+//
+//	Lifeguard  n.health, the suspicion timeout and the buddy system (lifeguard.go)
+//	Serf       n.joins (join.go, pushpull.go), n.events (event.go), n.queries (query.go), n.locator (locate.go), and
+//	           members that are gone (reap.go)
+//	Concord    n.sync (digest.go), n.guards (guard.go), n.prover (proof.go), n.identity (identity.go, namesake.go),
+//	           n.farewell (leave.go), n.exiles (exile.go), n.demand (demand.go), fallback.go and reprobe.go
 package swim

@@ -32,22 +32,22 @@ type tools struct {
 	net     *sender
 }
 
-// The timers of a Node.
+// The timers of a Node, in the order in which Tick serves them.
 const (
-	timerProbe     = iota // end of the protocol period
-	timerIndirect         // the direct probe took too long
+	timerIndirect  = iota // the direct probe took too long
+	timerProbe            // end of the protocol period
 	timerRepeat           // time to ping the target again
-	timerGossip           // next round of gossip; set only while there is news
+	timerGossip           // next round of gossip; set only while broadcasts are queued
 	timerPushPull         // next comparison with another member
 	timerReconnect        // next chance to reach a failed member
-	timerRelay            // a probe made for another got no answer in time
-	timerJoin             // a join got no answer in time
+	timerRelay            // a relayed ping needs a nack, or has timed out
+	timerJoin             // a join has timed out
 	timerLeave            // leaving took long enough
-	timerGoodbye          // time to ask again who knows of the departure
+	timerGoodbye          // time to retry the goodbyes
 	timerHeld             // a user event waited for an earlier one for long enough
 	timerQuery            // an own query is over
-	timerRival            // a rival does not answer
-	timerProof            // a member that was asked about itself did not answer in time
+	timerRival            // a rival has not responded
+	timerProof            // an inquiry has timed out
 	timers
 )
 

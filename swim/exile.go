@@ -7,9 +7,10 @@ import (
 	"concord/internal/prng"
 )
 
-// Exiles are failed members that this member forgot after Config.ReconnectTimeout. A partition may last longer than
+// exiles are failed members that this member forgot after Config.ReconnectTimeout. A partition may last longer than
 // that. Then each side has forgotten the other, and no member would ever try to reach the other side again. So each
 // member keeps some addresses, and contacts one now and then.
+type exiles []exile
 
 type exile struct {
 	name, id string
@@ -19,8 +20,6 @@ type exile struct {
 // maxExiles bounds the remembered exiles. They are chosen at random, so that the members of a large pool together
 // remember many.
 const maxExiles = 32
-
-type exiles []exile
 
 // add remembers a failed member just before it is forgotten.
 func (x *exiles) add(c *Update, rng *prng.Rand) {
@@ -46,8 +45,7 @@ const wakeCalls = 3
 // memory of this one would bring them back to life. It does a push/pull with some of them.
 func (n *Node) beginAnew() {
 	n.identity.born = n.now
-	for list := lists; list > live; {
-		list--
+	for _, list := range []listID{gone, recent, live} {
 		for len(n.members.lists[list]) > 0 {
 			m := n.members.at(0, list)
 			if list == live {

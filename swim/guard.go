@@ -125,17 +125,21 @@ func (g *guards) conclude(w *guard.Ward, j judge) {
 	}
 }
 
+// onPing remembers the sender of a ping, for warn and reassure.
+func (g *guards) onPing(from string, stream bool) {
+	c := &g.pingers
+	if stream {
+		c = &g.guardians
+	}
+	if !c.has(from) {
+		c.names[c.next], c.next = from, (c.next+1)%len(c.names)
+	}
+}
+
 // callers are the members that pinged this one last.
 type callers struct {
 	names [4]string
 	next  int
-}
-
-func (c *callers) note(name string) {
-	if !c.has(name) {
-		c.names[c.next] = name
-		c.next = (c.next + 1) % len(c.names)
-	}
 }
 
 func (c *callers) has(name string) bool { return slices.Contains(c.names[:], name) }

@@ -1,6 +1,8 @@
 package swim
 
 import (
+	"time"
+
 	"concord/internal/invariant"
 	"concord/swim/internal/guard"
 )
@@ -31,14 +33,6 @@ func (n *Node) check() {
 	atMost(len(n.farewell.goodbyes), maxGoodbyes, "members asked about the departure")
 	atMost(len(n.joins.pending), maxJoins, "joins")
 	atMost(len(n.reported), maxReported+1, "names reported")
-	n.checkCasts()
-	if invariant.Expensive {
-		n.checkMembers()
-	}
-}
-
-// checkCasts asserts the bounds of the remembered events and queries.
-func (n *Node) checkCasts() {
 	e, q := &n.events, &n.queries
 	atMost(n.net.broadcasts.len(), maxBroadcasts, "events and queries to be told")
 	atMost(len(e.held), maxHeld, "events held")
@@ -46,6 +40,9 @@ func (n *Node) checkCasts() {
 	atMost(len(q.questions), maxQuestions, "queries to answer")
 	atMost(e.recent.total, crowd*n.cfg.EventBuffer, "events remembered")
 	atMost(q.recent.total, crowd*n.cfg.QueryBuffer, "queries remembered")
+	if invariant.Expensive {
+		n.checkMembers()
+	}
 }
 
 // atMost asserts that a number is within its bounds.
@@ -55,11 +52,11 @@ func atMost(number, most int, what string) {
 	}
 }
 
-// checkDeath asserts that only a suspect whose timeout has passed is declared dead here.
-func (n *Node) checkDeath(m *member) {
+// checkExpired asserts that only a suspect whose timeout has passed is declared failed.
+func (m *member) checkExpired(now time.Duration) {
 	invariant.Check(m.claim.State == StateSuspect, "%s becomes dead from %s", m.claim.Name, m.claim.State)
 	s := &m.deadline.suspicion
-	invariant.Check(n.now >= s.start+s.min, "suspicion of %s ends %v early", m.claim.Name, s.start+s.min-n.now)
+	invariant.Check(now >= s.start+s.min, "suspicion of %s ends %v early", m.claim.Name, s.start+s.min-now)
 }
 
 // checkMembers asserts that each member is where its state says.
@@ -77,7 +74,7 @@ func (n *Node) checkMembers() {
 			invariant.Check(m.pos == int32(i) && m.list == listID(id), "%s is misplaced", c.Name)
 			invariant.Check(m.isGone() == (c.State >= StateDead && !m.isLeaving()), "%s is %s in list %d", c.Name, c.State, id)
 			invariant.Check((m.deadline != nil) == (c.State != StateAlive), "%s is %s, with a deadline: %t", c.Name, c.State, m.deadline != nil)
-			invariant.Check(m.told() <= c.Incarnation, "%s has tags of incarnation %d, above %d", c.Name, m.told(), c.Incarnation)
+			invariant.Check(m.tagsAt() <= c.Incarnation, "%s has tags of incarnation %d, above %d", c.Name, m.tagsAt(), c.Incarnation)
 			if c.State == StateDead {
 				dead++
 			}

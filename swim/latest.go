@@ -25,13 +25,19 @@ func (n *Node) isTooHigh(incarnation uint64) bool {
 	return incarnation > LatestIncarnation(n.cfg.Wall())
 }
 
-// disbelieve drops a claim whose incarnation is too high, and tells its sender the truth.
-func (n *Node) disbelieve(u *Update) {
+// isCredible reports whether a claim is valid and its incarnation not too high. This member's own incarnation is never
+// too high, even if the clock was set back.
+func (n *Node) isCredible(u *Update) bool {
+	valid, own := u.Validate() == nil, u.Name == n.cfg.Name
+	if valid && (!n.isTooHigh(u.Incarnation) || own && u.Incarnation <= n.members.self.claim.Incarnation) {
+		return true
+	}
 	n.stats.InvalidUpdates++
-	if u.Name == n.cfg.Name {
-		n.tellSelf = true
+	if valid && own {
+		n.owesCorrection = true
 		n.accused(u, "the claim is implausible; if other members accept it, check the clocks")
 	}
+	return false
 }
 
 // accusedEvery is the least time between two reports of false claims about this member.

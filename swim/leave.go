@@ -177,3 +177,22 @@ func (n *Node) ForceLeave(now time.Duration, name string, prune bool) error {
 	n.check()
 	return nil
 }
+
+// force gives a live member that an operator forces to leave the shortest suspicion timeout to refute that.
+func (n *Node) force(m *member, tagsAt uint64, spread bool) {
+	timeout := newSuspicion(&n.cfg, n.members.size(), n.now, m.claim.From).min
+	n.members.deadlines.start(m, n.now, n.now+timeout, tagsAt)
+	if spread {
+		n.net.queue.put(gossiped(m.claim))
+	}
+}
+
+// letGo removes a member that was forced to leave and has not refuted that in time.
+func (n *Node) letGo(m *member) {
+	n.depart(m, m.deadline.tagsAt)
+	n.event(EventLeave, m)
+	if m.claim.Prune {
+		n.event(EventReap, m)
+	}
+	n.wake()
+}

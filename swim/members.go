@@ -36,12 +36,12 @@ func (m *member) isLeaving() bool { return m.list == live && m.claim.State == St
 // isHidden tells whether the member was pruned.
 func (m *member) isHidden() bool { return m.claim.Prune && !m.isLeaving() }
 
-// told returns the incarnation of the known tags.
-func (m *member) told() uint64 {
+// tagsAt returns the incarnation that the known tags belong to.
+func (m *member) tagsAt() uint64 {
 	if m.deadline == nil {
 		return m.claim.Incarnation
 	}
-	return m.deadline.told
+	return m.deadline.tagsAt
 }
 
 // age returns how long the member has been gone.

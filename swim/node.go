@@ -1,8 +1,10 @@
 package swim
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"concord/internal/tick"
@@ -16,29 +18,26 @@ type Node struct {
 	env
 	members roster
 	net     sender
-	locator *locator
+	probe   probe
+	relays  relays
 	health  awareness
-	guards  guards
 
-	events  events
-	queries queries
-
-	exiles   exiles
-	sync     antiEntropy
-	probe    probe
-	demand   demand
-	relays   relays
-	prover   prover
 	joins    joins
-	identity identity
 	farewell farewell
+	events   events
+	queries  queries
+	locator  *locator
 
-	// tellSelf is set while the node handles a packet with a false or old claim about this member.
-	tellSelf bool
-	// believed is the highest incarnation of this member that checkInvariants saw.
-	believed uint64
-	// accusedAt is when the node may report a false claim about this member again.
-	accusedAt time.Duration
+	sync     antiEntropy
+	guards   guards
+	prover   prover
+	identity identity
+	exiles   exiles
+	demand   demand
+
+	owesCorrection bool          // the packet at hand has a false or old claim about this member
+	accusedAt      time.Duration // when such a claim may be logged again
+	believed       uint64        // the highest incarnation of this member that check has seen
 }
 
 // New returns a member that knows only itself. Its incarnation is one above cfg.Incarnation, or 1 if others would not
@@ -85,55 +84,34 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 	return n, nil
 }
 
+// onTimer has the action of each timer.
+var onTimer = [timers]func(*Node){
+	timerIndirect:  (*Node).probeIndirectly,
+	timerProbe:     func(n *Node) { n.finishProbe(); n.startProbe() },
+	timerRepeat:    (*Node).repeatPing,
+	timerGossip:    func(n *Node) { n.net.gossip() },
+	timerPushPull:  func(n *Node) { n.sync.tick(); n.wake() },
+	timerReconnect: (*Node).reconnect,
+	timerRelay:     func(n *Node) { n.relays.expire() },
+	timerJoin:      func(n *Node) { n.joins.expire() },
+	timerLeave:     (*Node).finishLeave,
+	timerGoodbye:   func(n *Node) { n.farewell.round(); n.checkLeft() },
+	timerHeld:      func(n *Node) { n.events.expire() },
+	timerQuery:     func(n *Node) { n.queries.expire(false) },
+	timerRival:     func(n *Node) { n.identity.onTimeout(n) },
+	timerProof:     func(n *Node) { n.prover.retry() },
+}
+
 // Tick does everything that is due.
 func (n *Node) Tick(now time.Duration) {
 	n.advance(now)
-	n.expireWatches()
-	if n.timers.Fired(timerIndirect, n.now) {
-		n.probeIndirectly()
+	for m := n.members.deadlines.due(n.now); m != nil; m = n.members.deadlines.due(n.now) {
+		n.onDeadline(m)
 	}
-	if n.timers.Fired(timerProbe, n.now) {
-		n.finishProbe()
-		n.startProbe()
-	}
-	if n.timers.Fired(timerRepeat, n.now) {
-		n.repeatPing()
-	}
-	if n.timers.Fired(timerGossip, n.now) {
-		n.net.gossip()
-	}
-	if n.timers.Fired(timerPushPull, n.now) {
-		n.members.sorted = nil // frees the cache of Members
-		n.sync.tick()
-		n.wake()
-	}
-	if n.timers.Fired(timerReconnect, n.now) {
-		n.reconnect()
-	}
-	if n.timers.Fired(timerRelay, n.now) {
-		n.relays.expire()
-	}
-	if n.timers.Fired(timerJoin, n.now) {
-		n.joins.expire()
-	}
-	if n.timers.Fired(timerLeave, n.now) {
-		n.finishLeave()
-	}
-	if n.timers.Fired(timerGoodbye, n.now) {
-		n.farewell.round()
-		n.checkLeft()
-	}
-	if n.timers.Fired(timerHeld, n.now) {
-		n.events.expire()
-	}
-	if n.timers.Fired(timerQuery, n.now) {
-		n.queries.expire(false)
-	}
-	if n.timers.Fired(timerRival, n.now) {
-		n.identity.onTimeout(n)
-	}
-	if n.timers.Fired(timerProof, n.now) {
-		n.prover.retry()
+	for t, act := range &onTimer {
+		if n.timers.Fired(t, n.now) {
+			act(n)
+		}
 	}
 	if n.guards.ring.Due() <= n.now && !n.members.leaving() {
 		n.guards.visit()
@@ -141,34 +119,31 @@ func (n *Node) Tick(now time.Duration) {
 	n.check()
 }
 
+// onDeadline moves a member that is not alive into its next state.
+func (n *Node) onDeadline(m *member) {
+	switch {
+	case m.claim.State == StateSuspect:
+		n.expireSuspicion(m)
+	case m.isLeaving():
+		n.letGo(m)
+	case m.age(n.now) >= n.cfg.reapAfter(m.claim):
+		n.reap(m)
+	default: // it gets no more gossip
+		n.members.move(m, gone, n.rng)
+		n.members.deadlines.set(m, m.deadline.since+n.cfg.reapAfter(m.claim))
+	}
+}
+
 // HandlePacket takes in a datagram.
 func (n *Node) HandlePacket(now time.Duration, p Packet) {
 	n.advance(now)
 	n.stats.PacketsReceived++
 	n.learnAll(p.Updates)
-	m := &p.Message
-	if n.members.get(m.From) == nil {
-		p.Events = nil // events from a stranger wait for the exchange of states, which also brings the members
+	if n.members.get(p.Message.From) == nil {
+		p.Events = nil // events from an unknown sender wait for the push/pull, which also brings the members
 	}
 	n.takeBroadcasts(&p)
-	switch m.Type {
-	case MsgPing:
-		n.guards.pingers.note(m.From)
-		n.onPing(&p, false)
-	case MsgPingReq:
-		n.relays.onPingReq(&p)
-	case MsgAck:
-		n.onAck(&p, false)
-		n.sync.compare(&p)
-	case MsgNack:
-		n.onNack(m)
-	case MsgAnswer:
-		n.queries.onAnswer(m)
-	case MsgGossip:
-	default:
-		n.stats.InvalidMessages++
-	}
-	n.answerClaims(&p)
+	n.dispatch(&p, false)
 	n.check()
 }
 
@@ -176,53 +151,92 @@ func (n *Node) HandlePacket(now time.Duration, p Packet) {
 func (n *Node) HandleStream(now time.Duration, p Packet) {
 	n.advance(now)
 	n.net.inbound = conn{p.Addr, p.Conn}
-	defer func() { n.net.inbound = conn{} }()
 	n.stats.StreamsReceived++
 	if m := &p.Message; m.Type == MsgPushPullReply && m.Seq&seqAsking != 0 {
 		if p.Conn == 0 && !n.members.leaving() && !n.identity.inDoubt {
 			n.joins.introduce(p.Addr, m.Seq&^seqAsking, m.Join)
 		}
-		n.check()
-		return
-	}
-	if err := n.foreign(&p.Message); err != nil {
+	} else if err := n.foreign(m); err != nil {
 		n.onForeign(&p, err)
-		n.check()
-		return
+	} else {
+		if p.Conn == 0 {
+			n.guards.ring.Received(p.Addr)
+		}
+		if n.members.get(m.From) == nil && !bringsEvents(m) {
+			p.Events = nil // as in a datagram
+		}
+		n.takeBroadcasts(&p) // its events and its members are in one Output, the members first
+		n.learnAll(p.Updates)
+		n.dispatch(&p, true)
 	}
-	if p.Conn == 0 {
-		n.guards.ring.Received(p.Addr)
-	}
-	m := &p.Message
-	if n.members.get(m.From) == nil && !bringsEvents(m) {
-		p.Events = nil // as in a datagram
-	}
-	n.takeBroadcasts(&p) // its events and its members are in one Output, the members first
-	n.learnAll(p.Updates)
-	switch m.Type {
-	case MsgPing:
-		n.guards.guardians.note(m.From)
-		n.onPing(&p, true)
-	case MsgPingReq:
-		n.relays.onPingReq(&p)
-	case MsgAck:
-		n.onAck(&p, true)
-		n.sync.compare(&p)
-	case MsgNack:
-		n.onNack(m)
-	case MsgAnswer:
+	n.net.inbound = conn{}
+	n.check()
+}
+
+// dispatch passes a message to its handler. An ack or a nack goes to whoever knows its sequence number. If the packet
+// had a false claim about this member, and no response has corrected it, a packet of its own does.
+func (n *Node) dispatch(p *Packet, stream bool) {
+	switch m := &p.Message; {
+	case m.Type == MsgPing:
+		n.guards.onPing(m.From, stream)
+		n.onPing(p, stream)
+	case m.Type == MsgPingReq:
+		n.relays.onPingReq(p)
+	case m.Type == MsgAck:
+		known := n.onAck(m, stream) || n.identity.onAck(m, n) || n.prover.onAck(p) || n.guards.ring.Acked(n.now, m.Seq) ||
+			n.goodbyeAcked(m.Seq) || n.demand.take(m, n.now) || n.relays.onAck(p, stream) || n.probe.sent(m.Seq)
+		if !known {
+			n.stats.UnknownAcks++
+		}
+		n.sync.compare(p)
+	case m.Type == MsgNack:
+		if !n.guards.onNack(m, n) && !n.demand.take(m, n.now) && !n.probe.onNack(m.Seq) {
+			n.stats.UnknownAcks++
+		}
+	case m.Type == MsgAnswer:
 		n.queries.onAnswer(m)
-	case MsgGossip:
-	case MsgPushPull:
-		n.onPushPull(&p)
-	case MsgPushPullReply:
-		n.onPushPullReply(&p)
-	case MsgBuckets:
-		n.sync.onBuckets(&p)
-	default:
+	case m.Type == MsgPushPull && stream:
+		n.onPushPull(p)
+	case m.Type == MsgPushPullReply && stream:
+		n.onPushPullReply(p)
+	case m.Type == MsgBuckets && stream:
+		n.sync.onBuckets(p)
+	case m.Type != MsgGossip:
 		n.stats.InvalidMessages++
 	}
-	n.answerClaims(&p)
+	if n.owesCorrection && p.Addr.IsValid() && n.cfg.has(Corrections) {
+		n.net.send(p.Addr, Message{Type: MsgGossip, From: n.cfg.Name}, n.members.self.claim)
+	}
+	n.owesCorrection = false
+}
+
+// StreamFailed tells that a stream to addr could not be delivered. A join to it has failed then.
+func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
+	n.advance(now)
+	n.guards.ring.Closed(n.now, addr)
+	n.joins.onUnreachable(addr)
+	n.check()
+}
+
+// StreamRefused tells that the machine at addr answers, but that no process listens there. If a member there is being
+// probed, this one suspects it at once: it tried the stream only because a datagram got no answer in time. Otherwise it
+// is like StreamFailed.
+func (n *Node) StreamRefused(now time.Duration, addr netip.AddrPort) {
+	n.advance(now)
+	p := &n.probe
+	pinged := p.active && p.streamed && n.cfg.has(Refusals)
+	if pinged && !p.refused && p.target.claim.Addr == addr && !p.target.isGone() && !n.members.leaving() {
+		p.refused = true // the period continues, for nacks and for an ack through a helper
+		n.accuse(p.target)
+	}
+	n.identity.onRefused(addr, n)
+	n.prover.onRefused(addr)
+	if n.farewell.onRefused(addr) {
+		n.checkLeft()
+	}
+	n.relays.onRefused(addr)
+	n.guards.onRefused(addr, n)
+	n.joins.onUnreachable(addr)
 	n.check()
 }
 
@@ -249,22 +263,14 @@ func (n *Node) NextDeadline() time.Duration {
 
 // Members returns all members by name, including this one, but not pruned ones.
 func (n *Node) Members() []Member {
-	others := n.members.ordered()
-	members := make([]Member, 0, len(others)+1)
-	own := false
-	for _, slot := range others {
-		m := n.members.member(slot)
-		if !own && m.claim.Name > n.cfg.Name {
-			members, own = append(members, n.Local()), true
-		}
-		if !m.isHidden() {
+	members := make([]Member, 0, n.members.len()+1)
+	for _, slot := range n.members.ordered() {
+		if m := n.members.member(slot); !m.isHidden() {
 			members = append(members, m.view())
 		}
 	}
-	if !own {
-		members = append(members, n.Local())
-	}
-	return members
+	i, _ := slices.BinarySearchFunc(members, n.cfg.Name, func(m Member, s string) int { return cmp.Compare(m.Name, s) })
+	return slices.Insert(members, i, n.Local())
 }
 
 // Member returns the named member, and whether it is known and not pruned.
@@ -288,8 +294,8 @@ func (n *Node) NumAlive() int { return n.members.size() }
 // Local returns this member.
 func (n *Node) Local() Member { return n.members.self.view() }
 
-// advance moves the clock. If the driver did not call for long (a paused process or machine), missing answers from that
-// time say nothing about the others.
+// advance moves the clock. If the driver did not call for long, this process or its host was paused. The acks that are
+// missing from that time say nothing about other members.
 func (n *Node) advance(now time.Duration) {
 	late := now - max(n.now, n.NextDeadline())
 	n.now = max(n.now, now)
@@ -305,74 +311,6 @@ func (n *Node) advance(now time.Duration) {
 	if memory := min(n.cfg.ReconnectTimeout, n.cfg.TombstoneTimeout); late >= memory-reapSlack(memory) {
 		n.beginAnew()
 	}
-}
-
-// expireWatches ends suspicions, and forgets members that have been gone long enough.
-func (n *Node) expireWatches() {
-	for m := n.members.deadlines.due(n.now); m != nil; m = n.members.deadlines.due(n.now) {
-		switch {
-		case m.claim.State == StateSuspect:
-			n.declareDead(m)
-		case m.isLeaving():
-			n.letGo(m)
-		case m.age(n.now) >= n.reapAfter(m.claim):
-			n.reap(m)
-		default:
-			n.members.move(m, gone, n.rng)
-			n.members.deadlines.set(m, m.deadline.since+n.reapAfter(m.claim))
-		}
-	}
-}
-
-// TagPatience is the tag in which a member asks others to forget it sooner if it fails, such as after "15m".
-const TagPatience = "rc_tm"
-
-// reapAfter returns how long this member remembers one that is gone.
-func (n *Node) reapAfter(u *Update) time.Duration {
-	if u.State == StateLeft {
-		return n.cfg.TombstoneTimeout
-	}
-	if own, err := time.ParseDuration(u.Tags[TagPatience]); err == nil && own > 0 {
-		return min(own, n.cfg.ReconnectTimeout) // else a liar would be remembered for good
-	}
-	return n.cfg.ReconnectTimeout
-}
-
-func (n *Node) reap(m *member) {
-	if !m.claim.Prune {
-		n.event(EventReap, m)
-	}
-	if m.claim.State == StateDead {
-		n.exiles.add(m.claim, n.rng)
-	}
-	n.forget(m)
-	n.wake()
-}
-
-// forget removes all that this member knows of another.
-func (n *Node) forget(m *member) {
-	if m.claim.State == StateDead {
-		n.members.failed--
-	}
-	if n.probe.target == m {
-		n.probe.active, n.probe.target = false, nil // another member will use the slot that it points to
-	}
-	n.members.toggle(m)
-	n.sync.onChange()
-	n.members.deadlines.clear(m)
-	n.net.queue.drop(m.claim.Name)
-	n.guards.ring.Remove(n.now, m.claim.Name)
-	n.locator.forget(m.claim.Name)
-	delete(n.prover.holders, m.claim.Name)
-	n.members.remove(m)
-}
-
-// StreamFailed tells that a stream to addr could not be delivered. A join to it has failed then.
-func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
-	n.advance(now)
-	n.guards.ring.Closed(n.now, addr)
-	n.joins.onUnreachable(addr)
-	n.check()
 }
 
 // SetTags replaces this member's tags and tells all others. The map must not be changed afterwards. It fails with
@@ -395,4 +333,22 @@ func (n *Node) SetTags(now time.Duration, tags map[string]string) error {
 	n.event(EventUpdate, &n.members.self)
 	n.check()
 	return nil
+}
+
+// wake sets the timers that the present state needs.
+func (n *Node) wake() {
+	n.identity.keepCompany()
+	n.net.armGossip()
+	if n.members.leaving() {
+		return
+	}
+	if n.members.others() > 0 {
+		n.arm(timerProbe, 0, n.cfg.ProbeInterval)
+		if n.cfg.has(PushPull) {
+			n.arm(timerPushPull, n.cfg.PushPullInterval/2, n.cfg.PushPullInterval)
+		}
+	}
+	if n.members.failed+len(n.exiles) > 0 && n.cfg.has(Reconnects) {
+		n.arm(timerReconnect, n.cfg.ReconnectInterval/2, n.cfg.ReconnectInterval)
+	}
 }

@@ -12,8 +12,8 @@ func rank(u *Update) int {
 	return int(u.State)
 }
 
-// precedes tells whether claim a overrides claim b about the same name. It is the only place that knows the precedence
-// of claims.
+// precedes reports whether claim a overrides claim b about the same name. It is the only place that knows the
+// precedence of claims.
 //
 // In SWIM section 4.2, {Suspect, inc=i} overrides {Suspect, inc=j} for i > j and {Alive, inc=j} for i >= j. {Alive,
 // inc=i} overrides either for i > j, and {Confirm} overrides both whatever the incarnation. Here a confirm overrides
@@ -36,7 +36,7 @@ func precedes(a, b *Update) bool {
 // ErrFailed is in Output.Stop when the pool has declared this member failed, and Rejoin is switched off.
 var ErrFailed = errors.New("swim: the pool declared this member failed, which is final; join again under another name")
 
-// takeFinal applies SWIM's own rule, that {Confirm} overrides all other claims. It tells whether that settles u.
+// takeFinal applies SWIM's own rule, that {Confirm} overrides all other claims. It reports whether that settles u.
 func (n *Node) takeFinal(u *Update, spread bool) bool {
 	m := n.members.get(u.Name)
 	switch {
@@ -54,20 +54,4 @@ func (n *Node) takeFinal(u *Update, spread bool) bool {
 		return true
 	}
 	return false
-}
-
-// tellsTags tells whether the claim has the tags of its incarnation. To stay small, gossiped suspicions and failures do
-// not.
-func tellsTags(u *Update) bool { return u.State == StateAlive || u.Tags != nil }
-
-func isLive(u *Update) bool { return u.State == StateAlive || u.State == StateSuspect }
-
-// claimIn returns the first claim about a member, or nil.
-func claimIn(claims []*Update, name string) *Update {
-	for _, u := range claims {
-		if u.Name == name && name != "" {
-			return u
-		}
-	}
-	return nil
 }

@@ -179,7 +179,7 @@ func TestAboutToBeForgotten(t *testing.T) {
 		m := n.members.get(u.Name)
 		require.Equal(t, c.known, m != nil, c)
 		if m != nil {
-			n.forget(m)
+			n.reap(m)
 		}
 	}
 }

@@ -5,13 +5,7 @@ import (
 	"time"
 )
 
-// answerClaims tells the truth to the sender of an old or false claim about this member, at once.
-func (n *Node) answerClaims(p *Packet) {
-	if n.tellSelf && p.Addr.IsValid() && n.cfg.has(Corrections) {
-		n.net.send(p.Addr, Message{Type: MsgGossip, From: n.cfg.Name}, n.members.self.claim)
-	}
-	n.tellSelf = false
-}
+// A push/pull exchanges membership lists over a stream. A join does one (join.go), as does anti-entropy (digest.go).
 
 // isTarget reports whether a push/pull is for this member, and not for one that had its address before. The sender may
 // know it by a former name.
@@ -30,7 +24,7 @@ func (n *Node) onPushPull(p *Packet) {
 		n.identity.onMerged(false)
 	}
 	n.net.sendState(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, Join: m.Join, Buckets: m.Buckets}, nil)
-	n.tellSelf = false // the state did
+	n.owesCorrection = false // the reply has the correction
 }
 
 // admits reports whether to merge a push/pull. A node cannot join while a live member has its ID or its name. But it
@@ -56,7 +50,7 @@ func (n *Node) onPushPullReply(p *Packet) {
 	if p.Message.Join && n.identity.isTaken(&p.Message) {
 		return
 	}
-	// A member that joins first has only itself to tell of, unless others join elsewhere at the same time.
+	// A member that joins first has only its own claim to disseminate, unless others join elsewhere at the same time.
 	spread := n.members.others() > 0 || len(p.Message.Members) <= newcomersTell
 	n.merge(&p.Message, spread && n.cfg.has(Piggyback))
 	n.identity.onMerged(true)
@@ -82,4 +76,22 @@ func (n *Node) Resync(now time.Duration, name string) {
 		n.net.sendState(m.claim.Addr, Message{Type: MsgPushPull, Target: name}, nil)
 	}
 	n.check()
+}
+
+// learnFromState merges a claim of a push/pull. If it says that a live member has failed or was forced to leave, that
+// only starts a suspicion: after a partition each side lists the other as failed, and members need time to refute.
+func (n *Node) learnFromState(u *Update, spread bool) {
+	m := n.members.get(u.Name)
+	if m != nil && m.tagsAt() == u.Incarnation && u.State == StateAlive && m.claim.State == StateAlive &&
+		(u == m.claim || u.Incarnation == m.claim.Incarnation && u.ID == m.claim.ID && u.Addr == m.claim.Addr) {
+		return // a shortcut, because nearly all claims of a push/pull are known
+	}
+	accused := u.State == StateDead || u.State == StateLeft && u.From != u.Name
+	if m != nil && !m.isGone() && accused && n.cfg.has(Suspicion) {
+		c := *u
+		c.State, c.From, c.Tags, c.Age, c.Prune = StateSuspect, n.cfg.Name, nil, 0, false
+		n.learn(&c, spread)
+		return
+	}
+	n.learn(u, spread)
 }

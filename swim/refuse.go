@@ -8,7 +8,7 @@ import "time"
 // refuses reports whether a claim is about a node that cannot be in this pool. It can judge only claims with tags. A
 // new member always comes with tags, unless it failed.
 func (n *Node) refuses(u *Update) bool {
-	if n.cfg.Refuse == nil || !tellsTags(u) {
+	if n.cfg.Refuse == nil || !hasTags(u) {
 		return false
 	}
 	err := n.cfg.Refuse(u)

@@ -101,7 +101,7 @@ func (r *roster) state(which bucketSet, budget int, now time.Duration, rng *prng
 
 // toggle adds a member to the digest. A second call takes it out again.
 func (r *roster) toggle(m *member) {
-	hash, _ := digestOf(m.claim, m.told())
+	hash, _ := digestOf(m.claim, m.tagsAt())
 	r.digest ^= hash
 }
 
@@ -128,7 +128,7 @@ func (m *member) statement(now time.Duration) *Update {
 	}
 	u := *m.claim
 	switch {
-	case m.told() != u.Incarnation:
+	case m.tagsAt() != u.Incarnation:
 		u.Tags = nil
 	case u.Tags == nil:
 		u.Tags = noTags

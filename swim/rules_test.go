@@ -253,7 +253,7 @@ func TestConvergenceInAnyOrder(t *testing.T) {
 			owner := rapid.IntRange(0, 1).Draw(rt, "owner")
 			u.ID = fmt.Sprint("owner", owner)
 			u.Addr = netip.AddrPortFrom(address(who).Addr(), uint16(1000+10*owner+int(inc)))
-			if tellsTags(&u) || rapid.Bool().Draw(rt, "tags") {
+			if hasTags(&u) || rapid.Bool().Draw(rt, "tags") {
 				u.Tags = map[string]string{"inc": fmt.Sprint(u.ID, inc)}
 			}
 			u.Prune = u.State == StateLeft && rapid.Bool().Draw(rt, "prune")
@@ -270,7 +270,7 @@ func TestConvergenceInAnyOrder(t *testing.T) {
 				m := n.members.member(slot)
 				c := m.claim
 				fmt.Fprintln(&s, c.Name, c.State, c.ID, c.Addr, c.Incarnation, c.Prune)
-				if m.told() == c.Incarnation {
+				if m.tagsAt() == c.Incarnation {
 					fmt.Fprintln(&s, c.Tags)
 				}
 			}

@@ -1,56 +1,105 @@
 package swim
 
-import (
-	"cmp"
-	"math"
-	"slices"
-	"time"
-)
+import "maps"
 
-// suspicion is a running suspicion. Each independent confirmation shortens its timeout (Lifeguard section IV-B,
-// LHA-Suspicion).
-type suspicion struct {
-	start    time.Duration
-	min, max time.Duration
-	expected int      // confirmations that bring the timeout down to min
-	authors  []string // the suspecting members; the first began it, each other one confirms
-}
-
-// newSuspicion begins a suspicion in a pool of n members.
+// Suspicion and refutation (SWIM section 4.2). Each member follows these transitions for each other member:
 //
-// Lifeguard: "Min = alpha * log10(n) * protocol period, Max = beta * Min". Here the logarithm is at least 1, so that
-// small pools wait for a refutation, too. If there are too few members to confirm, the shortest timeout holds from the
-// beginning.
-func newSuspicion(cfg *Config, n int, now time.Duration, author string) suspicion {
-	scale := max(1, math.Log10(float64(max(1, n))))
-	if !cfg.has(SmoothSuspicion) {
-		scale = float64(transmitLimit(1, n))
+//	alive    -> suspect  this member's probe of it fails (accuse), or another member's suspicion arrives (learn)
+//	suspect  -> alive    its refutation arrives: a claim that it is alive, with a higher incarnation (learn)
+//	suspect  -> failed   the suspicion times out (expireSuspicion), or another member's claim of that arrives (learn)
+//
+// The suspect learns of the suspicion from a piggybacked claim, like everybody else (learnOfSelf). It refutes by
+// raising its incarnation, which no other member does. precedence.go has the rule by which the refutation then wins.
+
+// accuse claims that m is suspect, at its present incarnation. If it is suspect already, that is a confirmation.
+func (n *Node) accuse(m *member) {
+	if !n.cfg.has(Suspicion) {
+		n.notice(Warn, m.claim.Name, "Marking %s as failed, no acks received", m.claim.Name)
+		n.declareFailed(m)
+		return
 	}
-	shortest := time.Duration(float64(cfg.SuspicionMult) * scale * float64(cfg.ProbeInterval))
-	s := suspicion{start: now, min: shortest, max: shortest, authors: []string{author}}
-	if k := cmp.Or(cfg.Confirmations, cfg.SuspicionMult-2); k > 0 && n-2 >= k && cfg.has(DynamicSuspicion) {
-		s.expected = k
-		s.max = time.Duration(cfg.SuspicionMaxMult) * shortest
-	}
-	return s
+	c := *m.claim
+	c.State, c.From, c.Tags = StateSuspect, n.cfg.Name, nil
+	n.learn(&c, true)
 }
 
-// confirm takes in another member's suspicion, and tells whether it was news.
-func (s *suspicion) confirm(author string) bool {
-	if len(s.authors) > s.expected || slices.Contains(s.authors, author) {
-		return false
-	}
-	s.authors = append(s.authors, author)
-	return true
+// startSuspicion starts the timeout of a member that has become suspect. At a higher incarnation it starts over.
+func (n *Node) startSuspicion(m *member, tagsAt uint64) {
+	n.stats.Suspicions++
+	s := newSuspicion(&n.cfg, n.members.size(), n.now, m.claim.From)
+	n.members.deadlines.start(m, n.now, s.end(), tagsAt)
+	m.deadline.suspicion = s
+	n.notice(Info, m.claim.Name, "Suspect %s has failed, no acks received: %s says so", m.claim.Name, m.claim.From)
+	n.prover.startEarly(m)
 }
 
-// end returns when the suspicion is over: "Timeout = max(Min, Max - (Max - Min) *
-// log(C+1)/log(K+1))" for C of K confirmations (Lifeguard section IV-B).
-func (s *suspicion) end() time.Duration {
-	if s.expected == 0 {
-		return s.start + s.min
+// confirm shortens the timeout if u is the same suspicion from another live member, and passes u on: "we also re-gossip
+// the first K independent suspicions" (Lifeguard section IV-B).
+func (n *Node) confirm(m *member, u *Update) {
+	same := u.State == StateSuspect && m.claim.State == StateSuspect && u.Incarnation == m.claim.Incarnation
+	if !same || u.From != n.cfg.Name && n.members.present(u.From) == nil || !m.deadline.suspicion.confirm(u.From) {
+		return
 	}
-	confirmed := float64(len(s.authors) - 1)
-	part := math.Log(confirmed+1) / math.Log(float64(s.expected)+1)
-	return s.start + max(s.min, s.max-time.Duration(part*float64(s.max-s.min)))
+	n.members.deadlines.set(m, m.deadline.suspicion.end())
+	if u.From == n.cfg.Name || n.cfg.has(Piggyback) {
+		n.net.queue.put(gossiped(u))
+	}
+	n.wake()
+}
+
+// expireSuspicion declares a suspect failed whose refutation has not arrived in time.
+func (n *Node) expireSuspicion(m *member) {
+	m.checkExpired(n.now)
+	n.notice(Warn, m.claim.Name, "Marking %s as failed, suspect timeout reached", m.claim.Name)
+	n.declareFailed(m)
+}
+
+// declareFailed claims that a member has failed. The paper calls this claim Confirm.
+func (n *Node) declareFailed(m *member) {
+	n.stats.Deaths++
+	c := *m.claim
+	c.State, c.From, c.Tags = StateDead, n.cfg.Name, nil
+	n.accept(m, &c, true)
+}
+
+// learnOfSelf refutes a false claim about this member: "if Mj is alive, it will [...] disseminate an Alive message with
+// a higher incarnation number". A claim from before a restart may even have the same incarnation, if that was lost.
+func (n *Node) learnOfSelf(u *Update) {
+	switch own := n.members.self.claim; {
+	case n.identity.contests(u, n): // the claim is about another node with this member's name
+	case precedes(own, u): // it is refuted already, but its sender may not know
+		n.owesCorrection = n.owesCorrection || u.State != StateAlive
+	case precedes(u, own) || u.Addr != own.Addr || hasTags(u) && !maps.Equal(u.Tags, own.Tags):
+		n.refute(u)
+	}
+}
+
+// refute raises the incarnation above a false claim. Being suspected is a sign that this member is slow.
+func (n *Node) refute(u *Update) {
+	n.stats.Refutes++
+	if u.State == StateSuspect || u.State == StateDead {
+		n.health.add(1)
+	}
+	n.accused(u, "refuted")
+	n.raise(u.Incarnation)
+	n.guards.reassure()
+	n.owesCorrection = true
+}
+
+// raise queues this member's own claim with a new incarnation that is higher than above, and has the driver persist it.
+func (n *Node) raise(above uint64) {
+	c := *n.members.self.claim
+	c.Incarnation = max(c.Incarnation, above) + 1
+	n.setSelf(&c)
+	n.out.Incarnation = c.Incarnation
+	n.net.queue.put(&c)
+	n.wake()
+}
+
+func (n *Node) setSelf(c *Update) {
+	n.members.toggle(&n.members.self)
+	n.members.self.claim = c
+	n.members.toggle(&n.members.self)
+	n.members.changes++
+	n.sync.onChange()
 }

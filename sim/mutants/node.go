@@ -136,13 +136,14 @@ var watching = []Mutant{
 }
 
 var gossip = []Mutant{
-	{Name: "incarnation-not-bumped", What: "a refutation does not raise the incarnation", File: "swim/learn.go",
+	{Name: "incarnation-not-bumped", What: "a refutation does not raise the incarnation", File: "swim/suspicion.go",
 		Old: "c.Incarnation = max(c.Incarnation, above) + 1", New: "c.Incarnation = max(c.Incarnation, above, 1)"},
 	{Name: "dead-resurrected", What: "an old claim that a member is alive overrides its failure", File: "swim/precedence.go",
 		Old: "	return rank(a) > rank(b)\n", New: "	return rank(a) > rank(b) || a.State == StateAlive && b.State == StateDead\n"},
-	{Name: "suspicion-never-expires", What: "a suspicion never ends", File: "swim/learn.go",
-		Old: "func (n *Node) declareDead(m *member) {\n", New: "func (n *Node) declareDead(m *member) {\n	if m.deadline != nil {\n		n.members.deadlines.set(m, n.now+1<<50)\n		return\n	}\n"},
-	{Name: "no-refutation", What: "a suspected member does not refute", File: "swim/learn.go",
+	{Name: "suspicion-never-expires", What: "a suspicion never ends", File: "swim/suspicion.go",
+		Old: "	m.checkExpired(n.now)\n",
+		New: "	if m.deadline != nil {\n		n.members.deadlines.set(m, n.now+1<<50)\n		return\n	}\n"},
+	{Name: "no-refutation", What: "a suspected member does not refute", File: "swim/suspicion.go",
 		Old: "	n.raise(u.Incarnation)\n", New: ""},
 	{Name: "incarnation-falls", What: "a claim of a lower incarnation overrides one of a higher incarnation", File: "swim/precedence.go",
 		Old: "		return a.Incarnation > b.Incarnation\n", New: "		return a.Incarnation > b.Incarnation || a.State == StateSuspect\n"},
