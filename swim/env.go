@@ -24,8 +24,8 @@ type env struct {
 	out      Output
 }
 
-// tools are what a mechanism of a Node works with. It can read the membership list and send, but it reaches neither
-// the protocol nor other mechanisms. One that must change a claim is passed a small interface for that.
+// tools are what a mechanism of a Node works with. It reads the membership list and sends, but it cannot call the
+// protocol. One that must make a claim is passed a small interface for that.
 type tools struct {
 	*env
 	members *roster

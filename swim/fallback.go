@@ -51,17 +51,13 @@ func (f *fallback) count(p *probe, known int) {
 		f.inARow++
 		f.stats.FallbackAcks++
 		if f.needsStream(c.Addr) {
-			f.warn(c)
+			if f.now >= f.quietTo {
+				f.notice(Warn, c.Name, "%s responds over TCP but not over UDP; check firewalls and the network: port %d "+
+					"must be open for both. Gossip falls back to TCP, which costs more. Other such members are not reported",
+					c.Name, c.Addr.Port())
+			}
+			f.quietTo = f.now + warnAgain
 		}
 	}
 	p.datagramAck, p.streamAck = false, false
-}
-
-func (f *fallback) warn(c *Update) {
-	if f.now >= f.quietTo {
-		f.notice(Warn, c.Name, "%s responds over TCP but not over UDP; check firewalls and the network: port %d must "+
-			"be open for both. Gossip falls back to TCP, which costs more. Other such members are not reported",
-			c.Name, c.Addr.Port())
-	}
-	f.quietTo = f.now + warnAgain
 }

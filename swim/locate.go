@@ -7,8 +7,8 @@ import (
 	"concord/swim/coordinate"
 )
 
-// Network coordinates: the answer to a ping carries the sender's coordinate, and the prober measures the round trip. So
-// they need no messages of their own.
+// Network coordinates: an ack carries the sender's coordinate, and its receiver measures the round trip. So they need
+// no messages of their own.
 
 // maxCoordinates bounds the remembered coordinates of others. They are those of the members probed last.
 const maxCoordinates = 1024
@@ -29,7 +29,7 @@ func newLocator(cfg *Config, rng *prng.Rand) *locator {
 	return &locator{client: c, packed: own.Pack()}
 }
 
-// own returns the coordinate for the answer to a ping, nil if none is kept.
+// own returns the coordinate for an ack, nil if none is kept.
 func (l *locator) own() []byte {
 	if l == nil {
 		return nil

@@ -194,7 +194,7 @@ func (n *Node) dispatch(p *Packet, stream bool) {
 			n.stats.UnknownAcks++
 		}
 	case m.Type == MsgAnswer:
-		n.queries.onAnswer(m)
+		n.queries.onAnswer(*m)
 	case m.Type == MsgPushPull && stream:
 		n.onPushPull(p)
 	case m.Type == MsgPushPullReply && stream:

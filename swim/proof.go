@@ -52,6 +52,12 @@ const (
 	proofTries = 2
 	// maxPressed is how many members at a time are also pinged over a stream.
 	maxPressed = 16
+	// maxEarly bounds the inquiries under way at which another one starts early.
+	maxEarly = 64
+	// slowFor is how long a member is treated as slow after it refuted a suspicion.
+	slowFor = 10 * time.Minute
+	// maxSlow bounds the members that are treated as slow. At the bound, all are.
+	maxSlow = 1024
 )
 
 // prover has members confirm the claims about them. The result is in member.proof.
@@ -68,7 +74,7 @@ type inquiry struct {
 	claim *Update       // whose address is pinged
 	until time.Duration // then it is retried
 	tries int
-	early bool // of a suspect (early.go): it lasts as long as the suspicion, and no Prove waits for it
+	early bool // of a suspect: it lasts as long as the suspicion, and no Prove waits for it
 }
 
 // start begins an inquiry. If another live node had the member's name before, it goes to that one.
@@ -212,6 +218,40 @@ func (v *prover) onChange(m *member, old *Update) {
 	if old.State == StateSuspect {
 		v.concludeEarly(m, old)
 	}
+}
+
+// startEarly begins an inquiry about a new suspect, if Config.ProveEarly selects it, so that the proof is ready when it
+// fails. One that recently refuted a suspicion is probably only slow, and keeps the usual time after its failure.
+func (v *prover) startEarly(m *member) {
+	if v.cfg.ProveEarly == nil || !v.cfg.ProveEarly(m.claim) || len(v.inquiries) >= maxEarly {
+		return
+	}
+	if v.forgetSlow(); len(v.slow) < maxSlow && v.slow[m.claim.Name] == 0 {
+		v.inquire(inquiry{seq: nonce(v.rng), claim: m.claim, early: true}, m, true)
+	}
+}
+
+func (v *prover) forgetSlow() {
+	maps.DeleteFunc(v.slow, func(_ string, until time.Duration) bool { return until <= v.now })
+}
+
+// concludeEarly removes the early inquiry about a suspect that has a new claim.
+func (v *prover) concludeEarly(m *member, old *Update) {
+	c := m.claim
+	if c.Incarnation > old.Incarnation && v.cfg.ProveEarly != nil {
+		if v.forgetSlow(); len(v.slow) < maxSlow {
+			v.slow[c.Name] = v.now + slowFor
+		}
+	}
+	i := slices.IndexFunc(v.inquiries, func(q inquiry) bool { return q.early && q.claim.Name == c.Name })
+	if i < 0 {
+		return
+	}
+	same := c.Incarnation == old.Incarnation && c.ID == old.ID && c.Addr == old.Addr && v.holders[c.Name] == nil
+	if c.State == StateDead && same && v.inquiries[i].tries > proofTries {
+		m.proof = Unanswered
+	}
+	v.inquiries = slices.Delete(v.inquiries, i, i+1)
 }
 
 // sameStatement reports whether two claims about a member mean the same to a driver that acts on them.

@@ -88,10 +88,8 @@ func (n *Node) QueryClock() uint64 { return uint64(n.queries.clock) }
 // DefaultQueryTimeout is the time for a query to reach all members and for their answers, with a margin. It grows with
 // the logarithm of their number: Serf's 16 rounds of gossip for each digit.
 func (n *Node) DefaultQueryTimeout() time.Duration {
-	return n.cfg.GossipInterval * queryTimeoutMult * time.Duration(transmitLimit(1, n.NumAlive()))
+	return n.cfg.GossipInterval * 16 * time.Duration(transmitLimit(1, n.NumAlive()))
 }
-
-const queryTimeoutMult = 16
 
 // Ask sends a query to the pool, including this member. Output.Replies has the results. It fails with ErrQuery if the
 // query has no name, is not valid or breaks a limit, or if too many are under way. After Leave it fails with ErrLeft.
@@ -120,27 +118,18 @@ type queries struct {
 	tools
 	clock     lamport
 	recent    history[QueryID]
-	asks      []*ask      // own, in order of asking
-	questions []*question // to this member, in order of arrival
+	asks      []*ask        // own, in order of asking
+	questions []*heardQuery // to this member, in order of arrival
 }
 
 // ask is a query of this member's own.
 type ask struct {
-	id       QueryID
-	deadline time.Duration
-	acked    map[string]bool
-	answered map[string]bool
+	id              QueryID
+	deadline        time.Duration
+	acked, answered map[string]bool
 }
 
-// question is a query that waits for this member's response.
-type question struct {
-	id       QueryID
-	addr     netip.AddrPort
-	relay    int
-	deadline time.Duration
-}
-
-// heardQuery is a query that this member passes on.
+// heardQuery is a query that this member passes on, or has to respond to.
 type heardQuery struct {
 	QueryCast
 	deadline time.Duration // on this node's clock
@@ -169,7 +158,7 @@ func (s *queries) start(q Query) (QueryID, error) {
 	s.stats.QueriesAsked++
 	s.asks = append(s.asks, &ask{id: id, deadline: s.now + q.Timeout,
 		acked: make(map[string]bool), answered: make(map[string]bool)})
-	s.armQueries()
+	s.timers.Set(timerQuery, min(s.timers.At(timerQuery), s.now+q.Timeout))
 	s.add(c)
 	return id, nil
 }
@@ -193,8 +182,8 @@ func (s *queries) receive(c QueryCast) {
 func (s *queries) add(c QueryCast) {
 	s.recent.follow(c.ID.LTime)
 	s.recent.add(c.ID.LTime, c.ID)
-	deadline := s.now + c.Timeout
-	s.net.broadcast(&broadcast{query: &heardQuery{QueryCast: c, deadline: deadline}, size: c.Size()})
+	q := &heardQuery{QueryCast: c, deadline: s.now + c.Timeout}
+	s.net.broadcast(&broadcast{query: q, size: c.Size()})
 	if s.members.leaving() || !c.asks(s.members.self.claim) {
 		return
 	}
@@ -205,18 +194,17 @@ func (s *queries) add(c QueryCast) {
 		s.stats.QueriesRefused++
 		return
 	}
-	q := &question{id: c.ID, addr: c.Addr, relay: c.Relay, deadline: deadline}
 	s.questions = append(s.questions, q)
 	s.stats.QueriesReceived++
 	if c.Ack {
 		s.answer(q, Answer{LTime: c.ID.LTime, Number: c.ID.Number, Ack: true})
 	}
-	s.out.Questions = append(s.out.Questions, Question{ID: c.ID, Name: c.Name, Payload: c.Payload, Deadline: deadline})
+	s.out.Questions = append(s.out.Questions, Question{ID: c.ID, Name: c.Name, Payload: c.Payload, Deadline: q.deadline})
 }
 
 // respond sends the driver's response to a question.
 func (s *queries) respond(id QueryID, payload []byte) error {
-	i := slices.IndexFunc(s.questions, func(q *question) bool { return q.id == id })
+	i := slices.IndexFunc(s.questions, func(q *heardQuery) bool { return q.ID == id })
 	if i < 0 {
 		return fmt.Errorf("%w: it is unknown, already has a response, or has timed out", ErrQuery)
 	}
@@ -233,68 +221,55 @@ func (s *queries) respond(id QueryID, payload []byte) error {
 	return nil
 }
 
-func (s *queries) answerMessage(q *question, a Answer) *Message {
-	return &Message{Type: MsgAnswer, Target: q.id.From, Addr: q.addr, From: s.cfg.Name, Answer: &a}
+func (s *queries) answerMessage(q *heardQuery, a Answer) *Message {
+	return &Message{Type: MsgAnswer, Target: q.ID.From, Addr: q.Addr, From: s.cfg.Name, Answer: &a}
 }
 
 // answer sends a response to the origin of its query, and through other members if the query wants that.
-func (s *queries) answer(q *question, a Answer) {
-	if q.id.From == s.cfg.Name {
-		s.reply(s.cfg.Name, &a)
+func (s *queries) answer(q *heardQuery, a Answer) {
+	if q.ID.From == s.cfg.Name {
+		s.reply(s.cfg.Name, a)
 		return
 	}
 	m := s.answerMessage(q, a)
-	if q.relay > 0 {
-		for _, via := range s.members.random(q.relay, s.members.get(q.id.From), s.rng) {
+	if q.Relay > 0 {
+		for _, via := range s.members.random(q.Relay, s.members.get(q.ID.From), s.rng) {
 			s.net.emit(Packet{Addr: via.claim.Addr, Message: *m})
 		}
 	}
 	m.Addr = netip.AddrPort{} // arrived: not to be passed on
-	s.net.emit(Packet{Addr: q.addr, Message: *m})
+	s.net.emit(Packet{Addr: q.Addr, Message: *m})
 }
 
 // onAnswer takes in a response, or forwards it if this member is a relay.
-func (s *queries) onAnswer(m *Message) {
-	a := m.Answer
-	switch {
-	case a == nil || !validName(m.From) || len(a.Payload) > s.cfg.MaxResponse:
-		s.stats.InvalidMessages++
-	case m.Target == s.cfg.Name:
-		own := *a
-		own.Payload = slices.Clone(a.Payload)
-		s.reply(m.From, &own)
-	case validAddr(m.Addr):
-		on := *m
-		on.Addr = netip.AddrPort{}
-		if on.Size() > s.cfg.MaxResponse {
-			s.stats.InvalidMessages++
-			return
-		}
+func (s *queries) onAnswer(m Message) {
+	a, origin := m.Answer, m.Addr
+	m.Addr = netip.AddrPort{}
+	switch valid := a != nil && validName(m.From) && len(a.Payload) <= s.cfg.MaxResponse; {
+	case valid && m.Target == s.cfg.Name:
+		s.reply(m.From, Answer{LTime: a.LTime, Number: a.Number, Ack: a.Ack, Payload: slices.Clone(a.Payload)})
+	case valid && validAddr(origin) && m.Size() <= s.cfg.MaxResponse:
 		s.stats.AnswersRelayed++
-		s.net.emit(Packet{Addr: m.Addr, Message: on})
+		s.net.emit(Packet{Addr: origin, Message: m})
 	default:
 		s.stats.InvalidMessages++
 	}
 }
 
 // reply hands the driver a response to a query of this member, but only the first one of each member.
-func (s *queries) reply(from string, a *Answer) {
+func (s *queries) reply(from string, a Answer) {
 	i := slices.IndexFunc(s.asks, func(q *ask) bool { return q.id.LTime == a.LTime && q.id.Number == a.Number })
-	if i < 0 {
+	if i < 0 || s.now >= s.asks[i].deadline {
 		s.stats.AnswersLate++
 		return
 	}
-	q := s.asks[i]
-	seen := q.answered
+	q, seen := s.asks[i], s.asks[i].answered
 	if a.Ack {
 		seen = q.acked
 	}
-	switch {
-	case s.now >= q.deadline:
-		s.stats.AnswersLate++
-	case seen[from] || len(seen) >= s.cfg.MaxMembers:
+	if seen[from] || len(seen) >= s.cfg.MaxMembers {
 		s.stats.AnswersDuplicate++
-	default:
+	} else {
 		seen[from] = true
 		s.stats.Answers++
 		s.out.Replies = append(s.out.Replies, Reply{ID: q.id, From: from, Ack: a.Ack, Payload: a.Payload})
@@ -303,30 +278,23 @@ func (s *queries) reply(from string, a *Answer) {
 
 // expire completes the queries that have timed out, or all of them.
 func (s *queries) expire(all bool) {
+	s.timers.Clear(timerQuery)
 	keep := s.asks[:0]
 	for _, q := range s.asks {
 		if all || q.deadline <= s.now {
 			s.out.Replies = append(s.out.Replies, Reply{ID: q.id, Done: true})
 		} else {
 			keep = append(keep, q)
+			s.timers.Set(timerQuery, min(s.timers.At(timerQuery), q.deadline))
 		}
 	}
 	clear(s.asks[len(keep):])
 	s.asks = keep
 	s.expireQuestions()
-	s.armQueries()
 }
 
 func (s *queries) expireQuestions() {
-	s.questions = slices.DeleteFunc(s.questions, func(q *question) bool { return q.deadline <= s.now })
-}
-
-// armQueries waits for the first own query to time out.
-func (s *queries) armQueries() {
-	s.timers.Clear(timerQuery)
-	for _, q := range s.asks {
-		s.timers.Set(timerQuery, min(s.timers.At(timerQuery), q.deadline))
-	}
+	s.questions = slices.DeleteFunc(s.questions, func(q *heardQuery) bool { return q.deadline <= s.now })
 }
 
 // asks reports whether the query's filters match a member.
