@@ -118,10 +118,10 @@ func (r Rules) String() string {
 	return strings.Join(names, ",")
 }
 
-// ParseRules reads what String writes. It ignores case, and spaces around the names. An error wraps ErrConfig.
+// ParseRules reads names between commas or plus signs. It ignores case and outer spaces. An error wraps ErrConfig.
 func ParseRules(text string) (Rules, error) {
 	var r Rules
-	for name := range strings.SplitSeq(text, ",") {
+	for name := range strings.SplitSeq(strings.ReplaceAll(text, "+", ","), ",") {
 		name = strings.ToLower(strings.TrimSpace(name))
 		if i := slices.Index(ruleNames, name); i >= 0 {
 			r |= 1 << i
@@ -130,4 +130,13 @@ func ParseRules(text string) (Rules, error) {
 		}
 	}
 	return r, nil
+}
+
+// MarshalText returns the String.
+func (r Rules) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
+
+// UnmarshalText is ParseRules.
+func (r *Rules) UnmarshalText(text []byte) (err error) {
+	*r, err = ParseRules(string(text))
+	return err
 }
