@@ -131,12 +131,3 @@ func ParseRules(text string) (Rules, error) {
 	}
 	return r, nil
 }
-
-// MarshalText returns the String.
-func (r Rules) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
-
-// UnmarshalText is ParseRules.
-func (r *Rules) UnmarshalText(text []byte) (err error) {
-	*r, err = ParseRules(string(text))
-	return err
-}
