@@ -37,7 +37,9 @@ func (n *Node) Prove(now time.Duration, name string) Proof {
 	case m == nil:
 		return Unanswered
 	case m.proof == Unproven:
-		n.advance(now)
+		if n.advance(now); n.members.get(name) == nil { // after a very long pause, the node forgets all members
+			return Unanswered
+		}
 		n.prover.start(m, name)
 	case m.proof != asked:
 		return m.proof

@@ -114,3 +114,12 @@ func TestJoinOwnAddress(t *testing.T) {
 	w.join(p, p)
 	require.Equal(t, []JoinResult{{Addr: p.addr}}, p.joined)
 }
+
+// The first input after a very long pause makes a node forget all members, including the one to be proven.
+func TestProveAfterALongPause(t *testing.T) {
+	t.Parallel()
+	n := solo(t, Config{ReconnectTimeout: 10 * time.Minute, TombstoneTimeout: 10 * time.Minute})
+	u := aliveClaim(2, 1)
+	heard(n, time.Second, u)
+	require.Equal(t, Unanswered, n.Prove(time.Hour, u.Name))
+}
