@@ -40,6 +40,7 @@ func (n *Node) onForeign(p *Packet, why error) {
 	case MsgPushPull:
 		n.net.sendStream(p.Addr, Message{Type: MsgPushPullReply, Seq: m.Seq, From: n.cfg.Name, Join: m.Join,
 			Members: []*Update{n.members.self.claim}}, nil)
+		n.out.Streams[len(n.out.Streams)-1].Events = nil // a member would get the recent user events with this reply
 	case MsgPushPullReply:
 		n.joins.onReply(m.Seq&^seqAsking, why)
 	}

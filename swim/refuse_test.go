@@ -137,3 +137,16 @@ func TestJoinsEndWithLeave(t *testing.T) {
 	require.True(t, out.Left)
 	require.Equal(t, []JoinResult{{Addr: address(2), Err: ErrLeft}, {Addr: address(3), Err: ErrLeft}}, out.Joined)
 }
+
+// A node that is refused may be outside the allowed networks. It learns nothing but the member's own claim.
+func TestRefusedNodeGetsNoEvents(t *testing.T) {
+	t.Parallel()
+	n := solo(t, of("a"))
+	require.NoError(t, n.FireEvent(time.Second, "deploy", []byte("for members"), false))
+	n.Output()
+	n.TurnAway(time.Second, Packet{Addr: address(2), Message: Message{Type: MsgPushPull, From: "n00002"}}, errForeign)
+	replies := n.Output().Streams
+	require.Len(t, replies, 1)
+	require.Len(t, replies[0].Message.Members, 1)
+	require.Empty(t, replies[0].Events)
+}
