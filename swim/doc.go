@@ -44,14 +44,15 @@
 //
 //	probe.go       3.1  a protocol period: ping, ack, ping-req
 //	relay.go       3.1  the helper's side of a ping-req
-//	gossip.go      4.1  claims ride on all packets, the least sent first (queue.go)
+//	gossip.go      4.1  claims ride on pings and acks, the least sent first (queue.go)
 //	learn.go       4.1  what a claim changes
 //	suspicion.go   4.2  how a member becomes suspect, and how it refutes or fails
 //	precedence.go  4.2  which of two claims wins
 //	members.go     4.3  the round-robin order of probes
 //
-// node.go passes them the inputs and timers. They use the membership list (n.members, roster.go) and the sender (n.net,
-// send.go). On a first reading, skip the calls to the other parts of a Node, which the paper does not have:
+// node.go passes them the inputs and timers. n.cfg.has asks for a rule that a study may switch off (rules.go).
+// They use the membership list (n.members, roster.go) and the sender (n.net, send.go). On a first reading, skip what
+// concerns tags, and the calls to the other parts of a Node, which the paper does not have:
 //
 //	Lifeguard  n.health, the suspicion timeout and the buddy system (lifeguard.go)
 //	Serf       n.joins (join.go, pushpull.go), n.events (event.go), n.queries (query.go), n.locator (locate.go), and

@@ -290,7 +290,7 @@ func (d *identity) rivalGone(refused bool, c claimant) {
 		}
 	case r.ID == d.cfg.ID:
 		d.first = netip.AddrPort{}
-		if precedes(r, d.members.self.claim) {
+		if overrides(r, d.members.self.claim) {
 			c.refute(r)
 		}
 	case refused || len(d.joins.pending) > 0:

@@ -2,8 +2,8 @@ package swim
 
 import "maps"
 
-// What a claim changes in the membership list (SWIM sections 4.1 and 4.2). This member's own claims about others take
-// the same way as those that it receives.
+// What a claim changes in the membership list (SWIM sections 4.1 and 4.2). This member's own suspicions of others
+// take the same way as those that it receives.
 
 // feedbackFrom is the pool size above which receiving a queued claim is counted as one transmission of it. That saves
 // gossip, but a burst then misses a member more often. Failures are exempt, because all should learn of them at once.
@@ -41,7 +41,7 @@ func (n *Node) learnOfOther(u *Update, spread bool) {
 		return
 	}
 	n.identity.checkConflict(m.claim, u)
-	if precedes(u, m.claim) {
+	if overrides(u, m.claim) {
 		n.accept(m, u, spread)
 	} else if u != m.claim && u.ID == m.claim.ID {
 		n.confirm(m, u)

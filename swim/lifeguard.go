@@ -20,8 +20,8 @@ func newAwareness(cfg *Config) awareness {
 	return awareness{max: cfg.AwarenessMax}
 }
 
-// add changes the score. A successful probe lowers it by one. A failed probe, a refuted suspicion of this member and
-// each missed nack raise it by one.
+// add changes the score. A higher score means that this member is slower. A successful probe lowers it by one, and a
+// refutation raises it by one. A failed probe raises it by the number of missed nacks, or by one if none were due.
 func (a *awareness) add(delta int) { a.score = min(max(a.score+delta, 0), a.max-1) }
 
 // scale returns the period or the timeout to use instead of d: d * (LHM + 1).

@@ -12,9 +12,9 @@ import (
 type listID uint8
 
 const (
-	live   listID = iota // alive or suspect: probed, gossiped to
-	recent               // dead or left for less than GossipToTheDead: gossiped to
-	gone                 // dead or left for longer: remembered
+	live   listID = iota // alive, suspect or being forced out: probed, gossiped to
+	recent               // dead or forced out for less than GossipToTheDead: gossiped to
+	gone                 // all others: remembered
 	lists
 )
 

@@ -21,7 +21,7 @@ const (
 func (d *identity) contests(u *Update, c claimant) bool {
 	own := d.members.self.claim
 	elsewhere := isLive(u) && u.Addr != own.Addr
-	moved := elsewhere && u.ID == own.ID && precedes(u, own)
+	moved := elsewhere && u.ID == own.ID && overrides(u, own)
 	switch {
 	case elsewhere && u.ID != own.ID && u.ID != "" && own.ID != "":
 		gaveWay := d.before != nil && d.before.ID == u.ID && d.before.Incarnation >= u.Incarnation
@@ -84,7 +84,7 @@ func (d *identity) onNamesake(r *Update, m *Message, c claimant) {
 // onCopy takes the ack of a live node with this member's name and ID.
 func (d *identity) onCopy(r *Update, m *Message, c claimant) {
 	if d.wasFirst(r, m) {
-		if d.reportCopy(r); precedes(r, d.members.self.claim) {
+		if d.reportCopy(r); overrides(r, d.members.self.claim) {
 			c.refute(r)
 		}
 	} else if d.giveWay(r) {
@@ -106,7 +106,7 @@ func (d *identity) giveWay(r *Update) bool {
 // claimName overrides the claim of the node that had this member's name.
 func (d *identity) claimName(r *Update, c claimant) {
 	d.before, d.joins.tookName = r, true
-	if precedes(r, d.members.self.claim) {
+	if overrides(r, d.members.self.claim) {
 		c.raise(r.Incarnation)
 	}
 }

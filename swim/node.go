@@ -219,8 +219,8 @@ func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
 }
 
 // StreamRefused tells that the machine at addr answers, but that no process listens there. If a member there is being
-// probed, this one suspects it at once: it tried the stream only because a datagram got no answer in time. Otherwise it
-// is like StreamFailed.
+// probed, this one suspects it at once: it tried the stream only because a datagram got no answer in time. A member
+// that this one guards is suspected too, and soon declared failed. Otherwise it is like StreamFailed.
 func (n *Node) StreamRefused(now time.Duration, addr netip.AddrPort) {
 	n.advance(now)
 	p := &n.probe

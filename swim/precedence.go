@@ -12,18 +12,18 @@ func rank(u *Update) int {
 	return int(u.State)
 }
 
-// precedes reports whether claim a overrides claim b about the same name. It is the only place that knows the
-// precedence of claims.
+// overrides reports whether claim a wins against claim b about the same name. It is the only place that orders claims.
+// Without the rule Rejoin, takeFinal also makes a failure final, as in the paper.
 //
 // In SWIM section 4.2, {Suspect, inc=i} overrides {Suspect, inc=j} for i > j and {Alive, inc=j} for i >= j. {Alive,
 // inc=i} overrides either for i > j, and {Confirm} overrides both whatever the incarnation. Here a confirm overrides
 // only incarnations up to its own, so that others believe a member that restarts (DESIGN.md). The result is a
-// strict total order by incarnation, owner and rank. So all members that heard the same claims believe the same, in
-// whatever order the claims came.
+// strict total order by incarnation, owner and rank. So all members that accept the same claims agree, in whatever
+// order the claims came.
 //
 // The owner's ID comes second so that two nodes with one name do not mix their claims. Of one incarnation, every claim
 // about the greater ID overrides every claim about the smaller.
-func precedes(a, b *Update) bool {
+func overrides(a, b *Update) bool {
 	if a.Incarnation != b.Incarnation {
 		return a.Incarnation > b.Incarnation
 	}
@@ -47,7 +47,7 @@ func (n *Node) takeFinal(u *Update, spread bool) bool {
 	case u.Name == n.cfg.Name && !n.members.leaving():
 		n.out.Stop = ErrFailed
 		return true
-	case m != nil && !m.isGone() && !precedes(u, m.claim):
+	case m != nil && !m.isGone() && !overrides(u, m.claim):
 		c := *u
 		c.Incarnation, c.ID, c.Addr, c.Tags = m.claim.Incarnation, m.claim.ID, m.claim.Addr, nil
 		n.accept(m, &c, spread)

@@ -44,7 +44,8 @@ func (n *Node) onPing(p *Packet, stream bool) {
 		return
 	}
 	first := n.net.correction(n.members.get(m.From))
-	if n.owesCorrection && n.cfg.Without&Corrections == 0 || n.members.leaving() { // this correction needs no Buddy
+	// Its own claim goes first if the ping was wrong about it. cfg.has(Corrections) would also require the rule Buddy.
+	if n.owesCorrection && n.cfg.Without&Corrections == 0 || n.members.leaving() {
 		first, n.owesCorrection = n.members.self.claim, false
 	}
 	ack := Message{Type: MsgAck, Seq: m.Seq, From: n.cfg.Name, Coordinate: n.locator.own(), Digest: n.sync.digestFor(m)}
@@ -109,7 +110,7 @@ func (n *Node) finishProbe() {
 		return
 	}
 	n.stats.ProbesFailed++
-	// A nack shows that this member's own network works, so only missing ones lower its health (Lifeguard section IV-A).
+	// A nack shows that this member's own network works, so only missing ones raise its score (Lifeguard section IV-A).
 	missed := 1
 	if p.helpers > 0 && n.cfg.has(Nacks) {
 		missed = p.helpers - p.nacks

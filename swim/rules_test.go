@@ -61,12 +61,12 @@ func TestPrecedes(t *testing.T) {
 	} {
 		for _, id := range []string{"", "a"} {
 			name := fmt.Sprintf("%d over %d: %s", c.a, c.b, c.rule)
-			require.False(t, precedes(claim(c.a, 4, id), claim(c.b, 5, id)), name)
-			require.Equal(t, c.equal, precedes(claim(c.a, 5, id), claim(c.b, 5, id)), name)
-			require.True(t, precedes(claim(c.a, 6, id), claim(c.b, 5, id)), name)
-			require.True(t, precedes(claim(c.a, 5, id+"x"), claim(c.b, 5, id)), "owner before rank: "+name)
-			require.False(t, precedes(claim(c.a, 5, id), claim(c.b, 5, id+"x")), "owner before rank: "+name)
-			require.True(t, precedes(claim(c.a, 6, id), claim(c.b, 5, id+"x")), "incarnation before owner: "+name)
+			require.False(t, overrides(claim(c.a, 4, id), claim(c.b, 5, id)), name)
+			require.Equal(t, c.equal, overrides(claim(c.a, 5, id), claim(c.b, 5, id)), name)
+			require.True(t, overrides(claim(c.a, 6, id), claim(c.b, 5, id)), name)
+			require.True(t, overrides(claim(c.a, 5, id+"x"), claim(c.b, 5, id)), "owner before rank: "+name)
+			require.False(t, overrides(claim(c.a, 5, id), claim(c.b, 5, id+"x")), "owner before rank: "+name)
+			require.True(t, overrides(claim(c.a, 6, id), claim(c.b, 5, id+"x")), "incarnation before owner: "+name)
 		}
 	}
 }

@@ -8,6 +8,10 @@ import "maps"
 //	suspect  -> alive    its refutation arrives: a claim that it is alive, with a higher incarnation (learn)
 //	suspect  -> failed   the suspicion times out (expireSuspicion), or another member's claim of that arrives (learn)
 //
+// Concord adds shortcuts to the paper's transitions. A refused connection is a reason to accuse at once
+// (Node.StreamRefused, guard.go), and with witnesses to skip the timeout. A failure that arrives in a push/pull is only
+// taken for a suspicion (learnFromState).
+//
 // The suspect learns of the suspicion from a piggybacked claim, like everybody else (learnOfSelf). It refutes by
 // raising its incarnation, which no other member does. precedence.go has the rule by which the refutation then wins.
 
@@ -67,9 +71,9 @@ func (n *Node) declareFailed(m *member) {
 func (n *Node) learnOfSelf(u *Update) {
 	switch own := n.members.self.claim; {
 	case n.identity.contests(u, n): // the claim is about another node with this member's name
-	case precedes(own, u): // it is refuted already, but its sender may not know
+	case overrides(own, u): // it is refuted already, but its sender may not know
 		n.owesCorrection = n.owesCorrection || u.State != StateAlive
-	case precedes(u, own) || u.Addr != own.Addr || hasTags(u) && !maps.Equal(u.Tags, own.Tags):
+	case overrides(u, own) || u.Addr != own.Addr || hasTags(u) && !maps.Equal(u.Tags, own.Tags):
 		n.refute(u)
 	}
 }

@@ -11,7 +11,7 @@ type State uint8
 const (
 	// StateAlive: answers probes.
 	StateAlive State = iota + 1
-	// StateSuspect: missed a probe; becomes dead unless it refutes in time (SWIM section 4.2).
+	// StateSuspect: accused, as after a missed probe; becomes dead unless it refutes in time (SWIM section 4.2).
 	StateSuspect
 	// StateDead: confirmed failed. Shown as "failed".
 	StateDead
@@ -41,7 +41,7 @@ func (s State) String() string {
 	return "unknown"
 }
 
-// Update is a claim about a member: the unit of dissemination (SWIM section 4.1). Only precedes decides which of two
+// Update is a claim about a member: the unit of dissemination (SWIM section 4.1). Only overrides decides which of two
 // claims holds.
 //
 // All nodes of a process share claims by pointers, so a claim is never modified once it is made.
