@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -46,6 +47,7 @@ func (l *logDisk) corrupt(r *prng.Rand) (what string, err error) {
 	if err != nil || len(names) == 0 {
 		return "nothing", err
 	}
+	slices.Sort(names) // the file system lists them in any order
 	name := names[r.IntN(len(names))]
 	f, err := l.fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
