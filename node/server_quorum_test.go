@@ -134,14 +134,14 @@ func TestWhenADiskIsStuck(t *testing.T) {
 		begun := s.n.now - age
 		s.log.Pending = []logwriter.Write{{Begun: begun}, {Begun: s.n.now}}
 		w.writing(s.log.Pending)
-		require.Equal(t, begun+w.patience(), w.at)
+		require.Equal(t, begun+w.patience(), w.deadline())
 		w.tick()
-		require.Equal(t, stuck, w.told)
+		require.Equal(t, stuck, w.writes.Stuck())
 		if !stuck {
-			require.Equal(t, begun+w.patience(), w.at, "it looks again when this write may be stuck")
+			require.Equal(t, begun+w.patience(), w.deadline(), "it looks again when this write may be stuck")
 		}
 		w.writing(nil)
-		require.Equal(t, never, w.at)
+		require.Equal(t, never, w.deadline())
 	}
 }
 

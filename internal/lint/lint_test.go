@@ -52,7 +52,7 @@ var pure = []string{
 
 // withoutIO are like the pure ones, but may import other modules, and those of inert.
 var withoutIO = []string{"node", "node/local", "mesh/envoy", "protocol", "replica", "replica/chunk",
-	"replica/logwriter", "replica/receipts"}
+	"replica/logwriter", "replica/receipts", "replica/stall"}
 
 // inert are the impure packages that have uses without I/O: addresses, a cache, and a value that a driver reads.
 // The lint of sockets refuses the other uses of package net.
