@@ -39,7 +39,8 @@ type Addr = transport.Addr
 // Protocol starts a node, for the first time or after a crash.
 type Protocol func(*Env) (Node, error)
 
-// Node is one machine's part in a protocol. It may also be a [Flusher], a [PeerWatcher] or an io.Closer.
+// Node is one machine's part in a protocol. It may also be a [Flusher], a [PeerWatcher], an [Interrupter] or an
+// io.Closer.
 type Node interface {
 	// OnMessage takes a message, which then belongs to the node.
 	OnMessage(from Addr, message []byte)
@@ -54,6 +55,10 @@ type Flusher interface{ Flush() }
 
 // PeerWatcher is a Node that uses the transport's hints about broken connections.
 type PeerWatcher interface{ OnPeerEvent(transport.Event) }
+
+// Interrupter is a Node whose background work can end early. A host that waits for that work when the node stops
+// calls Interrupt first. No input follows it, but the work may still run beside it.
+type Interrupter interface{ Interrupt() }
 
 // Never is a timer that does not fire.
 const Never = time.Duration(math.MaxInt64)

@@ -182,6 +182,9 @@ func (r *Runner) pass(in *input) {
 // release ends all that runs. The folder stays locked until nothing writes to it.
 func (r *Runner) release() {
 	r.inbox.close()
+	if i, ok := r.node.(protocol.Interrupter); ok {
+		i.Interrupt()
+	}
 	r.responders.fail(r.stopped())
 	close(r.host.jobs)
 	r.closeErr = r.host.net.Close()
