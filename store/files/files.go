@@ -50,7 +50,8 @@ func Read(disk FS, name string) ([]byte, error) {
 	return p, errors.Join(err, f.Close())
 }
 
-// Replace writes a file durably. A crash leaves the old contents or the new ones.
+// Replace writes a file durably. A crash leaves the old contents or the new ones. After an error it deletes what it has
+// written, which may have filled the disk.
 func Replace(disk FS, name string, contents io.WriterTo) error {
 	temporary := name + ".new"
 	f, err := disk.Create(temporary)
@@ -58,9 +59,14 @@ func Replace(disk FS, name string, contents io.WriterTo) error {
 		return err
 	}
 	if _, err = contents.WriteTo(f); err != nil {
-		return errors.Join(err, f.Close())
+		err = errors.Join(err, f.Close())
+	} else {
+		err = Commit(disk, f, temporary, name)
 	}
-	return Commit(disk, f, temporary, name)
+	if err != nil {
+		_ = disk.Remove(temporary) // it is gone if only the last sync failed
+	}
+	return err
 }
 
 // Commit syncs and closes a temporary file, and gives it its final name durably.
