@@ -1,154 +1,104 @@
 package replica
 
 import (
-	"bytes"
 	"fmt"
-	"hash/crc32"
-	"slices"
 	"time"
 
 	"concord/raft"
-	"concord/replica/receipts"
+	"concord/store/raftlog/wal"
 )
 
-// ledger is the replicated state besides the user's. It is the header of a snapshot, as JSON.
-type ledger struct {
-	Meta     raft.SnapshotMeta
-	Commands uint64
-	// Clock is the replicated clock. Each batch that was applied later than Expired has its receipt.
-	Clock, Expired time.Duration
-	Receipts       receipts.Window
-	// Removed are the last servers that were removed, so that they can be told.
-	Removed []raft.ID
-}
+// applying is the event loop's side of the state machine: what it has applied, and the job that it runs.
+type applying struct {
+	applied summary // as of the end of the last job
+	backlog backlog
 
-const (
-	maxRemoved = 1024
-	maxTick    = 24 * time.Hour
-)
-
-func (l *ledger) receipt(id receipts.ID) []byte { return l.Receipts.Find(id, false, receiptID) }
-
-// applier applies committed entries to the ledger and the state machine.
-type applier struct {
-	machine StateMachine
-	applied ledger
-	backlog []raft.Entry // committed, and not applied yet
-	running running
+	busy  bool
+	begun time.Duration // of the job
 
 	sums      sums
 	checked   uint64        // up to where this leader's stamps have checksums
 	stampedAt time.Duration // when this server made or applied the last stamp
 }
 
-// running is the batch of the first entry of the backlog, while its commands are applied.
-type running struct {
-	commands []byte // that are left; a copy, because the log shares the entry and the machine may change them
-	receipt  []byte // empty: no batch is running
-	end      int    // of its last result that is not empty
-}
-
-// applyBacklog applies entries until a time, so that slow commands and long replays do not hold up heartbeats.
-func (s *server) applyBacklog(until time.Duration) {
-	done := 0
-	for done < len(s.backlog) && s.now < until && s.apply(&s.backlog[done], until) {
-		done++
-	}
-	if done > 0 {
-		s.backlog = slices.Delete(s.backlog, 0, done)
-		s.raft.Applied(s.now, s.applied.Meta.Index)
-	}
-}
-
-// apply tells whether it has finished the entry.
-func (s *server) apply(e *raft.Entry, until time.Duration) bool {
-	r := &s.running
-	switch {
-	case e.Type == raft.EntryConfig:
-		s.applyConfig(e)
-	case e.Type == raft.EntryCommand && len(r.receipt) == 0:
-		if err := s.beginBatch(e.Data); err != nil {
-			s.stop(fmt.Errorf("entry %d: %w", e.Index, err))
-			return false
+// onCommitted takes entries from Raft. Now and then it saves their index, so that a restart need not load a long
+// backlog into Raft's memory.
+func (s *server) onCommitted(entries []raft.Entry) {
+	b := &s.backlog
+	b.noteFresh(s.raft.Fresh(), s.applied.Meta.Index)
+	for i := range entries {
+		if b.add(&entries[i], s.cfg.windowBytes()); entries[i].Type == raft.EntryCommand {
+			s.commands.committed(entries[i].Data)
 		}
 	}
-	for ; len(r.commands) > 0; s.now = s.env.Now() {
-		if s.now >= until {
-			return false
-		}
-		var command []byte
-		command, r.commands, _ = cutField(r.commands)
-		s.applied.Commands++
-		result := s.machine.Apply(s.applied.Commands, command)
-		if r.receipt = appendField(r.receipt, result); len(result) > 0 {
-			r.end = len(r.receipt)
-		}
-	}
-	if e.Type == raft.EntryCommand {
-		s.endBatch(e.Index, batchID(e.Data), r.receipt[:r.end])
-	}
-	s.sums.add(e.Index, r.receipt[:r.end])
-	s.applied.Meta.Index, s.applied.Meta.Term = e.Index, e.Term
-	s.snapshots.grown += int64(len(e.Data)) + entryOverhead
-	*r = running{}
-	s.maybeSnapshot()
-	return true
-}
-
-// beginBatch makes a batch the running one, unless it was, or may have been, applied before.
-func (s *server) beginBatch(entry []byte) error {
-	batch, st, err := cutStamp(entry)
-	if err != nil {
-		return err
-	}
-	l, id := &s.applied, batchID(batch)
-	if l.Clock += min(max(st.tick, 1), maxTick); !s.leads() {
-		s.stampedAt = s.now
-	}
-	if l.receipt(id) == nil && notBefore(batch) > l.Expired {
-		s.running = running{commands: bytes.Clone(batch[commandsAt:]), receipt: id[:], end: len(id)}
-	}
-	return s.compare(st)
-}
-
-// endBatch stores the receipt, which is empty if the batch was skipped, and lets old ones expire.
-func (s *server) endBatch(index uint64, id receipts.ID, receipt []byte) {
-	l := &s.applied
-	if len(receipt) == 0 {
-		receipt = l.receipt(id)
-	} else {
-		l.Receipts.Add(id, false, func(p []byte) []byte { return append(p, receipt...) })
-		l.Receipts.Seal(index, l.Clock)
-	}
-	s.settle(id, receipt)
-	if l.Receipts.Expired(l.Clock) {
-		if gone := l.Receipts.Rotate(l.Clock); len(gone.Data) > 0 {
-			l.Expired = gone.Time
-		}
+	s.raft.Applied(s.now, b.last.Index)
+	if b.unmarked >= s.cfg.windowBytes() {
+		b.unmarked, s.self.Committed = 0, b.last
+		s.writes.Add(s.now, s, wal.Task{Promise: s.self.encode()}, nil)
 	}
 }
 
-func (s *server) applyConfig(e *raft.Entry) {
-	l := &s.applied
-	for _, member := range l.Meta.Config.Servers {
-		if _, stays := e.Config.Server(member.ID); stays {
-			continue
-		}
-		l.Removed = append(slices.Clip(l.Removed[max(0, len(l.Removed)+1-maxRemoved):]), member.ID)
-		if s.leads() {
-			s.sendControl(addressOf(member.ID), control{Type: removedControl, To: member.ID})
-		}
+// useMachine gives an idle state machine its next job.
+func (s *server) useMachine() {
+	if s.busy || s.stopped || s.startSnapshotJob() || s.backlog.last.Index <= s.applied.Meta.Index {
+		return
 	}
-	l.Meta.Config, l.Meta.ConfigIndex = *e.Config, e.Index
-	s.membership.due = s.now
-	s.env.Log.Info("replica: new membership", "server", s.env.Self, "voters", addresses(*e.Config, raft.Voter),
-		"nonvoters", addresses(*e.Config, raft.Nonvoter))
+	a, log, first := s.applier, s.log, s.applied.Meta.Index+1
+	entries, readUpTo := s.backlog.next(s.applied.Meta.Index)
+	s.machineJob(func() (err error) {
+		if entries == nil {
+			if entries, err = log.Entries(first, readUpTo, min(runBytes, s.cfg.windowBytes())); err != nil {
+				return advise(err)
+			}
+		}
+		return a.run(entries)
+	}, s.onApplied)
 }
 
-// adopt goes on from a snapshot that the machine has restored.
-func (s *server) adopt(saved snapshot) {
-	s.applied, s.sums, s.stampedAt = saved.ledger, sums{first: saved.Meta.Index, running: []uint64{0}}, s.now
-	s.snapshots.grown, s.snapshots.size, s.snapshots.marks = 0, saved.size, []raft.SnapshotMeta{saved.Meta}
+// machineJob runs work that uses the applier. Its error stops the server.
+func (s *server) machineJob(work func() error, done func()) {
+	s.occupyMachine()
+	s.background(work, func(err error) {
+		if s.busy = false; err != nil {
+			s.stop(err)
+			return
+		}
+		done()
+	})
+}
+
+func (s *server) occupyMachine() {
+	s.busy, s.begun = true, s.now
+	s.applier.hurry.Store(false)
+	s.machineMoved()
+}
+
+// onApplied responds to the callers of a run's commands.
+func (s *server) onApplied() {
+	a, before := s.applier, s.applied.Meta
+	defer a.forgetOutcomes()
+	for i := range a.outcomes {
+		o := &a.outcomes[i]
+		if o.entry.Type == raft.EntryCommand {
+			if err := s.compare(o.stamp); err != nil {
+				s.stop(fmt.Errorf("entry %d: %w", o.entry.Index, err))
+				return
+			}
+			s.commands.settle(batchID(o.entry.Data), o.receipt)
+			if !s.leads() {
+				s.stampedAt = s.now
+			}
+		}
+		s.sums.add(o.entry.Index, o.receipt)
+	}
+	s.applied = a.summary
+	s.backlog.drop(s.applied.Meta.Index)
+	if s.applied.Meta.ConfigIndex != before.ConfigIndex {
+		s.onConfig(before.Config)
+	}
+	if s.applied.Meta.Term != before.Term {
+		s.commands.endTermsBefore(s.applied.Meta.Term)
+	}
 }
 
 // compare checks this server's results against the leader's, as far as it has applied the same entries itself.
@@ -159,34 +109,19 @@ func (s *server) compare(st stamp) error {
 		return nil
 	}
 	err := fmt.Errorf("entries %d to %d: %w", st.from+1, st.to, ErrDiverged)
-	if !s.opts.AllowDivergence {
+	if !s.cfg.AllowDivergence {
 		return err
 	}
 	s.warn("the results differ from the leader's", "error", err)
 	return nil
 }
 
-// sums are running checksums of the results, one for each entry from first on.
-type sums struct {
-	first   uint64
-	running []uint64
-}
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func (s *sums) add(index uint64, receipt []byte) {
-	s.running = append(s.running, s.running[len(s.running)-1]+uint64(crc32.Checksum(receipt, castagnoli))*(2*index+1))
-}
-
-func (s *sums) between(from, to uint64) (sum uint64, known bool) {
-	if from < s.first || from > to || to-s.first >= uint64(len(s.running)) {
-		return 0, false
-	}
-	return s.running[to-s.first] - s.running[from-s.first], true
-}
-
-func (s *sums) forget(before uint64) {
-	if before > s.first && before-s.first < uint64(len(s.running)) {
-		s.first, s.running = before, s.running[before-s.first:]
-	}
+// adopt continues from a state that was loaded or installed. Raft hands out the entries behind committed.
+func (s *server) adopt(saved snapshot, committed raft.SnapshotMeta) {
+	s.applied, s.stampedAt = s.applier.summary, s.now
+	s.backlog = backlog{last: committed, fresh: s.backlog.fresh, soonFresh: s.backlog.fresh}
+	s.sums = sums{first: s.applied.Meta.Index, running: []uint64{0}}
+	s.snapshots.marks = nil
+	s.snapshotted(saved)
+	s.directory.learn(committed.Config)
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -47,6 +49,14 @@ type cluster struct {
 	options  Options
 	servers  map[string]*Replica
 	counters map[string]*counter // a server keeps its machine through restarts, as a careless program would
+
+	// These apply to the servers that start later.
+	name      string
+	nonvoters map[string]bool
+	machines  map[string]StateMachine // in place of the counter
+	durable   bool                    // in place of the counter, unless machines has one
+	deaf      bool                    // the endpoints report no broken connections
+	log       io.Writer
 }
 
 var abc = []string{"a", "b", "c"}
@@ -56,7 +66,8 @@ func withCluster(t *testing.T, test func(*testing.T, *cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		test(t, &cluster{t: t, dir: t.TempDir(), net: memory.New(),
 			options: Options{SnapshotBytes: 1 << 10, Raft: raft.Config{CacheBytes: 256}},
-			servers: map[string]*Replica{}, counters: map[string]*counter{}})
+			servers: map[string]*Replica{}, counters: map[string]*counter{}, nonvoters: map[string]bool{},
+			machines: map[string]StateMachine{}, log: t.Output()})
 	})
 }
 
@@ -64,8 +75,46 @@ func (c *cluster) config(name string, peers ...string) Config {
 	if c.counters[name] == nil {
 		c.counters[name] = &counter{}
 	}
-	return Config{Machine: c.counters[name], Dir: filepath.Join(c.dir, name), Transport: c.net.Endpoint(addr(name)),
-		Peers: peers, Options: c.options, Log: slog.New(slog.NewTextHandler(c.t.Output(), nil))}
+	if c.durable && c.machines[name] == nil {
+		c.onDisk(name)
+	}
+	cfg := Config{Machine: cmp.Or[StateMachine](c.machines[name], c.counters[name]), Dir: filepath.Join(c.dir, name),
+		Cluster: c.name, Nonvoter: c.nonvoters[name], Transport: c.net.Endpoint(addr(name)), Peers: peers,
+		Options: c.options, Log: slog.New(slog.NewTextHandler(lockedWriter{c.log}, nil))}
+	if c.deaf {
+		cfg.Transport = &deafEndpoint{Endpoint: cfg.Transport}
+	}
+	return cfg
+}
+
+type lockedWriter struct{ io.Writer }
+
+var logging sync.Mutex
+
+func (w lockedWriter) Write(p []byte) (int, error) {
+	logging.Lock()
+	defer logging.Unlock()
+	return w.Writer.Write(p)
+}
+
+// offline calls Form, Recover or Move.
+func (c *cluster) offline(name string, call func(Config) error) error {
+	cfg := c.config(name)
+	defer cfg.Transport.Close()
+	return call(cfg)
+}
+
+func (c *cluster) form(name string, from io.Reader) {
+	require.NoError(c.t, c.offline(name, func(cfg Config) error { return Form(cfg, from) }))
+}
+
+// awaitVoters waits until a server knows exactly these voters.
+func (c *cluster) awaitVoters(at string, voters ...string) {
+	c.t.Helper()
+	for _, name := range voters {
+		require.NoError(c.t, c.servers[at].Add(c.ctx(), name))
+	}
+	require.Equal(c.t, voters, c.status(at).Voters)
 }
 
 func (c *cluster) start(name string, peers ...string) *Replica {

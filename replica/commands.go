@@ -12,8 +12,13 @@ import (
 	"concord/transport"
 )
 
-// maxPendingBytes bounds the batches of one server that are not applied yet. Further commands wait.
-const maxPendingBytes = 16 << 20
+const (
+	// maxPendingBytes bounds the batches of one server that are not applied yet. Further commands wait.
+	maxPendingBytes = 16 << 20
+	// maxLag is by how many entries a server's machine may be behind before it sends only one batch at a time. Callers
+	// that give up and retry would otherwise let the backlog grow without a bound.
+	maxLag = 256
+)
 
 // commands are the calls of Apply at this server. It applies the log, too, so it needs no response from the leader.
 type commands struct {
@@ -31,15 +36,64 @@ type pending struct {
 	calls []*protocol.Call
 	due   time.Duration // when to send it again
 	sent  int
+	// term is that of ApplyIn, in which alone the batch may enter the log; 0: any.
+	term      uint64
+	committed bool // a copy waits for the state machine
 }
 
 func (p *pending) wanted() bool {
-	return slices.ContainsFunc(p.calls, func(c *protocol.Call) bool { return !abandoned(c) })
+	return p.committed || slices.ContainsFunc(p.calls, func(c *protocol.Call) bool { return !abandoned(c) })
 }
 
-func (c *commands) resendAll() {
-	for _, p := range c.pending {
-		p.due, c.due = 0, 0
+// resend makes a batch due.
+func (c *commands) resend(p *pending) { p.committed, p.due, c.due = false, 0, 0 }
+
+// onRole sends all batches to the next leader. This server no longer leads in any earlier term.
+func (c *commands) onRole() {
+	c.waiting.calls = slices.DeleteFunc(c.waiting.calls, func(call *protocol.Call) bool {
+		bound := requestOf(call).term != 0
+		if bound {
+			call.Refuse(ErrNotLeader)
+		}
+		return bound
+	})
+	c.keep(func(p *pending) bool {
+		if p.term != 0 && p.sent == 0 {
+			p.refuseTerm()
+			return false
+		}
+		if !p.committed {
+			c.resend(p)
+		}
+		return true
+	})
+}
+
+// endTermsBefore refuses the batches of ApplyIn that were not applied before an entry of a later term.
+func (c *commands) endTermsBefore(term uint64) {
+	c.keep(func(p *pending) bool {
+		over := p.term != 0 && p.term < term
+		if over {
+			p.refuseTerm()
+		}
+		return !over
+	})
+}
+
+func (p *pending) refuseTerm() {
+	for _, call := range p.calls {
+		call.Waiting(func() { requestOf(call).sent = false })
+		call.Refuse(ErrNotLeader)
+	}
+}
+
+// committed stops the retries of a batch that waits for the state machine.
+func (c *commands) committed(entry []byte) {
+	if len(entry) < commandsAt {
+		return
+	}
+	if i, own := c.find(batchID(entry)); own {
+		c.pending[i].committed, c.pending[i].due = true, protocol.Never
 	}
 }
 
@@ -77,9 +131,8 @@ func (s *server) sendCommands() {
 			c.due = min(c.due, p.due)
 		}
 	}
-	// A leader's new batch could not be written before its present write ends. So it waits, and grows.
-	for len(c.waiting.calls) > 0 && c.bytes < maxPendingBytes && !(s.leads() && s.writing) {
-		if p := c.seal(s.opts.messageBytes()); len(p.calls) > 0 {
+	for len(c.waiting.calls) > 0 && s.maySeal() {
+		if p := c.seal(s.cfg.messageBytes(), s.stalls.reason()); len(p.calls) > 0 {
 			c.pending, c.bytes = append(c.pending, p), c.bytes+len(p.batch)
 			s.send(p)
 			c.due = min(c.due, p.due)
@@ -87,12 +140,20 @@ func (s *server) sendCommands() {
 	}
 }
 
-// seal makes a batch of the oldest calls.
-func (c *commands) seal(maxBytes int) *pending {
-	count, size := 0, 0
+// maySeal tells whether to send a new batch now. A leader's could not be written before its present write ends. So it
+// waits, and grows.
+func (s *server) maySeal() bool {
+	c, lag := &s.commands, s.backlog.last.Index-s.applied.Meta.Index
+	return c.bytes < maxPendingBytes && !(s.leads() && s.writing) && (lag <= maxLag || len(c.pending) == 0)
+}
+
+// seal makes a batch of the oldest calls that have the same term. why is the reason for which they will wait, if any.
+func (c *commands) seal(maxBytes int, why string) *pending {
+	count, size, term := 0, 0, requestOf(c.waiting.calls[0]).term
 	for _, call := range c.waiting.calls {
-		n := len(requestOf(call).Command) + binary.MaxVarintLen32
-		if count > 0 && size+n > maxBytes {
+		q := requestOf(call)
+		n := len(q.Command) + binary.MaxVarintLen32
+		if count > 0 && size+n > maxBytes || q.term != term {
 			break
 		}
 		count, size = count+1, size+n
@@ -102,12 +163,12 @@ func (c *commands) seal(maxBytes int) *pending {
 	binary.BigEndian.PutUint64(id[:], c.session)
 	binary.BigEndian.PutUint64(id[8:], c.last)
 	calls := c.waiting.calls[:count:count]
-	p := &pending{batch: newBatch(id, size), calls: calls[:0]}
+	p := &pending{batch: newBatch(id, size), calls: calls[:0], term: term}
 	for _, call := range calls {
 		call.Waiting(func() {
 			q := requestOf(call)
 			p.batch, p.calls = appendField(p.batch, q.Command), append(p.calls, call)
-			q.sent, q.why = true, ""
+			q.sent, q.why = true, why
 		})
 	}
 	if c.waiting.calls = c.waiting.calls[count:]; len(c.waiting.calls) == 0 {
@@ -118,19 +179,25 @@ func (c *commands) seal(maxBytes int) *pending {
 
 // send proposes a batch, or forwards it to the leader.
 func (s *server) send(p *pending) {
-	if setNotBefore(p.batch, s.applied.Clock+1); len(s.running.receipt) > 0 { // that may be this very batch
-		setNotBefore(p.batch, s.applied.Clock)
-	}
-	if s.leads() {
-		if p.due = protocol.Never; s.propose(p.batch) != nil { // it is applied unless the leader changes
-			p.due = s.now + s.opts.Raft.HeartbeatInterval
-		}
+	setNotBefore(p.batch, s.applied.Clock+1)
+	switch p.due = protocol.Never; {
+	case p.term != 0 && !s.leadsIn(p.term): // the next leader's first entry decides
+		return
+	case !s.leads():
+		s.forward(p)
+	case s.propose(p.batch) != nil: // otherwise it is applied unless the leader changes
+		p.due = s.now + s.cfg.Raft.HeartbeatInterval
 		return
 	}
-	p.due = s.now + s.opts.Raft.ElectionTimeout<<min(p.sent, 3)
-	p.sent++
+	if p.sent++; p.sent > 1 {
+		s.counters.Retries++
+	}
+}
+
+func (s *server) forward(p *pending) {
+	p.due = s.now + s.cfg.Raft.ElectionTimeout<<min(p.sent, 3)
 	message := appendField([]byte{forwardMessage}, []byte(s.cluster()))
-	s.env.SendOn(transport.Bulk, addressOf(s.view.Leader), append(message, p.batch...))
+	s.env.SendOn(transport.Bulk, s.directory.of(s.view.Leader), append(message, p.batch...))
 }
 
 // onForward proposes another server's batch. If that fails, the sender retries.
@@ -141,7 +208,7 @@ func (s *server) onForward(p []byte) error {
 		return errBatch
 	case s.foreign(string(cluster)):
 		return errOtherCluster
-	case s.leads() && s.applied.receipt(batchID(batch)) == nil:
+	case s.leads():
 		_ = s.propose(batch)
 	}
 	return nil
@@ -158,13 +225,12 @@ func (s *server) propose(batch []byte) error {
 }
 
 // settle responds to the calls of a batch that is this server's own. Without a receipt the batch was skipped.
-func (s *server) settle(id receipts.ID, receipt []byte) {
-	c := &s.commands
+func (c *commands) settle(id receipts.ID, receipt []byte) {
 	i, own := c.find(id)
 	switch {
 	case !own:
 	case receipt == nil:
-		c.pending[i].due, c.due = 0, 0
+		c.resend(c.pending[i])
 	default:
 		p := c.pending[i]
 		p.respond(receipt)
@@ -193,13 +259,15 @@ var errReceiptExpired = errors.New("this server fell so far behind that the comm
 
 // settleAll looks for this server's batches in a snapshot that has replaced a part of the log. seen is the replicated
 // clock before.
-func (s *server) settleAll(seen time.Duration) {
-	s.commands.keep(func(p *pending) bool {
-		if receipt := s.applied.receipt(batchID(p.batch)); receipt != nil {
+func (c *commands) settleAll(l *ledger, seen time.Duration) {
+	defer c.endTermsBefore(l.Meta.Term)
+	c.keep(func(p *pending) bool {
+		if receipt := l.receipt(batchID(p.batch)); receipt != nil {
 			p.respond(receipt)
 			return false
 		}
-		if seen >= s.applied.Expired {
+		if seen >= l.Expired {
+			c.resend(p)
 			return true
 		}
 		for _, call := range p.calls {

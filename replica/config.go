@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
+	"slices"
 	"time"
+	"unicode/utf8"
 
 	"concord/protocol"
 	"concord/raft"
@@ -15,33 +16,23 @@ import (
 	"concord/transport"
 )
 
-// StateMachine is the state that the servers replicate. Its methods and the functions of Read never run concurrently.
-type StateMachine interface {
-	// Apply carries out a command, and may keep or change its bytes. index counts the commands, from 1.
-	//
-	// Equal commands in equal order must give equal states and results on every server. So use no clock, no random
-	// number and no order of a map. Reject a bad command in the result, never by a panic. Heartbeats wait for each call,
-	// so it must take much less than an election timeout.
-	Apply(index uint64, command []byte) (result []byte)
-	// Snapshot returns all of the state. Its WriteTo runs in the background while later commands are applied, so it must
-	// not share memory that they change. For a small state, return a bytes.Reader.
-	Snapshot() io.WriterTo
-	// Restore replaces all of the state with what a Snapshot wrote.
-	Restore(io.Reader) error
-}
-
 type addr = transport.Addr
 
 // Config describes a server.
 type Config struct {
 	Machine StateMachine
+	// Cluster is the name of the cluster, the same at all of its servers. A server with a name joins no cluster of
+	// another, and Start never forms one: [Form] does. Set it for data that matters.
+	Cluster string
+	// Nonvoter makes the server a read replica: it gets the log, and is never promoted. Its folder keeps that role.
+	Nonvoter bool
 	// Dir is the server's folder, for its log and its snapshot. It is created if it is missing.
 	Dir string
 	// Transport belongs to the server, which starts and closes it, even if Start fails. Its address must be the same at
-	// each start. To move a server, start a new one and remove the old one.
+	// each start, unless you call [Move].
 	Transport transport.Endpoint
-	// Peers are the first servers of the cluster or, for a server that joins, some present ones. Spell each as its
-	// transport does.
+	// Peers are the addresses at which the server looks for its cluster. Without a name in Cluster, the first servers
+	// also form one by them. Spell each as its transport does.
 	Peers []string
 	// Log gets elections, changes of membership and problems; nil: slog.Default().
 	Log *slog.Logger
@@ -57,10 +48,13 @@ type Options struct {
 	// timeouts.
 	StabilizationTime time.Duration
 	// SnapshotBytes is by how much the log grows between two snapshots, or by the size of the last snapshot if that is
-	// more. The default is 64 MiB.
+	// more. Each interval is drawn within a quarter of that, so that servers do not snapshot together. The default is
+	// 64 MiB.
 	SnapshotBytes int64
 	// AllowDivergence logs ErrDiverged instead of stopping. Set it for an upgrade that changes only the form of results.
 	AllowDivergence bool
+	// ConcurrentReads lets the functions of Read and ReadStale run beside each other. They must then change nothing.
+	ConcurrentReads bool
 }
 
 // MaxCommandBytes is the size of the largest command.
@@ -104,17 +98,32 @@ func (o Options) logSizes() wal.Sizes {
 // messageBytes bounds a chunk of a snapshot, and a batch of several commands.
 func (o Options) messageBytes() int { return min(chunk.Bytes, o.Raft.MaxAppendBytes) }
 
-// Protocol returns the server as a node for any host of package protocol. Start runs it on this machine, and the lab
-// under faults. [Connect] makes the calls to it.
-func Protocol(machine StateMachine, o Options) protocol.Protocol {
-	return func(env *protocol.Env) (protocol.Node, error) {
-		if machine == nil {
-			return nil, errors.New("no Machine: give the server your StateMachine")
-		}
-		o := o.withDefaults()
-		if err := o.validate(); err != nil {
-			return nil, err
-		}
-		return open(env, machine, o)
+// windowBytes bounds the committed entries that wait in memory for the state machine.
+func (o Options) windowBytes() int { return 2 * min(o.Raft.CacheBytes, 1<<29) }
+
+// maxNameBytes bounds Config.Cluster, which is part of many messages.
+const maxNameBytes = 255
+
+// validate checks a Config that has its defaults.
+func (c *Config) validate(env *protocol.Env) error {
+	switch {
+	case env.Self == "" || slices.Contains(env.Peers, ""):
+		return errors.New("an address is empty: check the transport's Address, and Peers")
+	case len(c.Cluster) > maxNameBytes || !utf8.ValidString(c.Cluster):
+		return fmt.Errorf("the name in Cluster must be UTF-8, and have at most %d bytes", maxNameBytes)
+	case c.Nonvoter && c.Cluster == "" && slices.Contains(env.Peers, env.Self):
+		return errors.New("a Nonvoter cannot be one of the first servers: take its own address out of its Peers")
 	}
+	return errors.Join(validateMachine(c.Machine), c.Options.validate())
+}
+
+// Protocol returns the server as a node for any host of package protocol, which supplies Dir, Transport, Peers and Log
+// itself. Start runs it on this machine, and the lab under faults. [Connect] makes the calls to it.
+func (c Config) Protocol() protocol.Protocol {
+	return func(env *protocol.Env) (protocol.Node, error) { return open(env, c) }
+}
+
+// Protocol is [Config.Protocol] for a voter of a cluster without a name.
+func Protocol(machine StateMachine, o Options) protocol.Protocol {
+	return Config{Machine: machine, Options: o}.Protocol()
 }

@@ -2,14 +2,18 @@
 //
 //	network, err := sockets.Listen("10.0.0.1:7001")
 //	...
-//	r, err := replica.Start(replica.Config{Machine: counter, Dir: "data", Transport: network,
-//		Peers: []string{"10.0.0.1:7001", "10.0.0.2:7001", "10.0.0.3:7001"}})
+//	cfg := replica.Config{Cluster: "jobs", Machine: counter, Dir: "data", Transport: network,
+//		Peers: []string{"10.0.0.1:7001", "10.0.0.2:7001", "10.0.0.3:7001"}}
+//	err = replica.Form(cfg, nil) // once in the cluster's life, at one server
+//	...
+//	r, err := replica.Start(cfg)
 //	...
 //	result, err := r.Apply(ctx, []byte("increment"))
 //	err = r.Read(ctx, func() { n = counter.n })
 //
 // Every call works at every server, and waits until the cluster can serve it or its context ends. So give each a
-// deadline. Package concord/sim/lab tests your machine under faults, and docs/tutorial.md shows how.
+// deadline. Package concord/sim/lab tests your machine under faults, and docs/tutorial.md shows how. The module
+// concord/replica/raftfsm runs an FSM of hashicorp/raft.
 //
 // # Writes
 //
@@ -24,40 +28,86 @@
 // # Reads
 //
 // [Replica.Read] waits until this server has every command that was acknowledged before the call, and then runs your
-// function while no command is applied. That is linearizable, and relies on no clock. Touch the machine only there,
-// or in [Replica.ReadStale]. It then needs no lock.
+// function while no command is applied. That is linearizable, and relies on no clock. [Replica.ReadStale] does not
+// wait for the leader, and [Status] bounds its age. Touch the machine only in these two. It then needs no lock.
 //
-// # Starting a cluster
+// # The state machine
 //
-// Give the first servers the same Peers, with themselves among them. When all of them run and none has data, they form
-// a cluster. Start each with the same Config from then on.
+// The machine runs beside the event loop of Raft. A slow one delays only the callers at its own server, and its
+// backlog waits in the log, not in memory. There are three kinds:
+//
+//   - A [StateMachine] lives in memory. A start restores the last snapshot, and applies the log behind it.
+//   - A [Batching] one also has EndBatch, which commits a transaction or returns an error. The error stops this
+//     server, and the others continue.
+//   - A [Durable] one keeps its state and its index on disk, so a start restores nothing. Each batch costs one more
+//     sync. examples/jobs has one on bbolt.
+//
+// A leader hands over if a write to its log takes an election timeout, or if its machine makes no progress for five.
+// The log, Status.Stalled and the errors of calls then say so.
+//
+// # Leadership
+//
+// [Replica.Lead] runs a duty of the leader, such as expiring leases, and cancels it when leadership is lost. A deposed
+// leader learns of that late, and Apply would forward its decision to the next one. [Replica.ApplyIn] does not:
+//
+//	err := r.Lead(ctx, func(ctx context.Context, term uint64) {
+//		for waitForExpiry(ctx) == nil {
+//			r.ApplyIn(ctx, term, expire)
+//		}
+//	})
+//
+// # Forming a cluster
+//
+// Give all servers the same name in Config.Cluster. Call [Form] at one of them, and start all. The first is the only
+// voter until the others have joined, and [Replica.Add] waits for each of them.
+//
+// Without a name, the first servers form a cluster by themselves. Give them the same Peers, with themselves among
+// them. When all of them run and none has data, they begin with the state of the lowest address. They refuse if that
+// would overwrite another's state. This is convenient, but it guesses: first servers that have all lost their disks,
+// and cannot reach the later members, form a second cluster. To give a running cluster a name, restart its servers
+// with one.
 //
 // # Joining
 //
-// A server with an empty folder joins the cluster that it finds at its Peers, or waits for [Replica.Add] if it has
-// none. It gets a snapshot as a nonvoter, and is promoted when it has kept up for a while.
+// A server with an empty folder joins the cluster that it finds at its Peers, if their names agree. Without Peers it
+// waits for Add. It gets a snapshot as a nonvoter, and is promoted when it has kept up for a while, unless
+// Config.Nonvoter is set. A cluster that merely sends to its address cannot absorb it, so addresses may be reused.
 //
 // A server that lost its disk joins in the same way. Its votes are gone, so the cluster first removes its former self.
 // That needs a quorum of the others.
 //
-// A server learns of later members only from its folder. So if all first servers lose their disks at once, they form a
-// second cluster, unless a leader contacts them within an election timeout. Once the cluster has grown, rule that out:
-// give each server Peers that do not include itself.
-//
-// # Leaving
+// # Leaving and moving
 //
 // [Replica.Remove] takes a server out. It is told, at the latest when it next reaches the cluster, and stops with
 // [ErrRemoved]. A dead server is never removed by itself, and counts towards the size of the quorum until you do.
 //
-// # Snapshots
+// A server's ID is in its folder. [Move] lets it continue at another address.
+//
+// # Backups and recovery
+//
+// After a loss of disks, the first of these that applies loses least. The other servers then join with empty folders.
+//
+//   - A quorum of the voters has its folders: start them.
+//   - At least one server has its folder: call [Recover] on the newest.
+//   - You have what [Replica.Backup] wrote: pass it to [Form].
+//
+// Recover and Form continue the indexes of commands and terms. Those that were issued after the backup, or that
+// only lost servers knew, are issued again. Never start a server from a copy of its folder: that undoes its votes.
+//
+// # Snapshots and disk space
 //
 // When the log has grown by Options.SnapshotBytes, a server writes a snapshot in the background, and drops the entries
-// that an earlier one covers. The leader streams its snapshot to followers that need dropped entries.
+// that the one before covers. A snapshot that fails is deleted and retried, and the log grows meanwhile. A write to the
+// log that fails stops the server.
+//
+// For a machine in memory, leave room for two snapshots, and a log of three times SnapshotBytes or three snapshots,
+// whichever is more. A Durable machine needs that log, and room for one snapshot while it is sent or received. The log
+// is longer while the machine is behind or a follower catches up.
 //
 // # Misuse is an error
 //
-// Start refuses a folder that is in use, damaged, incomplete, or of a server with another address. It calls Restore
-// before the first Apply, so a machine that already holds state gets no command twice.
+// Start refuses a folder that is in use, damaged, incomplete, or of another address or cluster. It calls Restore before
+// the first Apply of a machine in memory, so one that already holds state gets no command twice.
 //
 // # Divergence
 //
@@ -70,6 +120,8 @@
 //
 // # Limits
 //
-// A cluster that has lost a quorum of its disks for good cannot be recovered. Never start a server from a backup or a
-// copy of its folder: that undoes its votes. Whoever the transport admits is trusted, so give it a secret or TLS.
+// Whoever the transport admits is trusted, so give it a secret or TLS. A name guards against mistakes, not attackers.
+//
+// Servers of concord.3 work with this release. Upgrade all of them before you use Cluster, Nonvoter or Move. concord.3
+// cannot start from the folder of a Durable machine, or from one that Form, Recover or Move has changed.
 package replica

@@ -18,42 +18,63 @@ type goals struct {
 
 type goal struct {
 	call *protocol.Call
-	// server is the one to remove, or to lead. For a transfer to any voter, it is the leader to replace.
+	// server is the one to add, to remove, or to lead. For a transfer to any voter, it is the leader to replace.
 	server raft.ID
+	begun  time.Duration
 }
 
-func (s *server) memberAt(address addr) (raft.Server, bool) {
-	for _, member := range s.applied.Meta.Config.Servers {
-		if addressOf(member.ID) == address {
-			return member, true
+// named returns the members that a caller may mean by an address or an ID.
+func (s *server) named(server addr) []raft.Server {
+	if member, ok := s.applied.Meta.Config.Server(raft.ID(server)); ok {
+		return []raft.Server{member}
+	}
+	return s.directory.at(s.applied.Meta.Config, server)
+}
+
+// heard notes which server runs at an invited address. A member there may be its predecessor.
+func (gs *goals) heard(c *control) {
+	for i, g := range gs.open {
+		if q := requestOf(g.call); q.kind == addRequest && q.address == c.sender {
+			gs.open[i].server = c.From
 		}
 	}
-	return raft.Server{}, false
 }
 
 // addGoal begins a call, when this server's state is at least as new as the call.
 func (s *server) addGoal(c *protocol.Call) {
 	q, config := requestOf(c), s.applied.Meta.Config
-	member, found := s.memberAt(q.address)
-	g, why := goal{c, member.ID}, ""
+	var member raft.Server
+	members := s.named(q.address)
+	if len(members) > 0 {
+		member = members[0]
+	}
+	g, why := goal{c, member.ID, s.now}, ""
 	switch {
 	case q.kind == addRequest && q.address == "":
 		c.Refuse(errors.New("the address of the server to add is empty"))
 	case q.kind == addRequest:
-		why = fmt.Sprintf("%s is no voter yet: it must run with an empty folder under this very address, and catch up",
-			q.address)
+		if g.server = ""; q.address == s.env.Self {
+			g.server = s.self.ID
+		}
+		why = fmt.Sprintf("%s is no voter yet: it must run with an empty folder under this very address, have this "+
+			"cluster's name and no other cluster's Peers, and catch up", q.address)
 	case q.kind == transferRequest && q.address == "" && config.Voters() == 1:
 		c.Refuse(errors.New("there is no other voter to take over"))
 	case q.kind == transferRequest && q.address == "":
 		g.server, why = s.view.Leader, "no other voter responds and has caught up"
-	case !found:
-		c.Refuse(fmt.Errorf("%w: %q: the voters are %v", ErrUnknownServer, q.address, addresses(config, raft.Voter)))
+	case len(members) == 0:
+		c.Refuse(fmt.Errorf("%w: %q: the voters are %v", ErrUnknownServer, q.address, s.directory.all(config, raft.Voter)))
+	case len(members) > 1:
+		c.Refuse(fmt.Errorf("the members %s and %s both have this address: pass one of these IDs", member.ID,
+			members[1].ID))
+	case q.kind == transferRequest && staysNonvoter(member.ID):
+		c.Refuse(fmt.Errorf("%s is a Nonvoter, and cannot lead", q.address))
 	case q.kind == transferRequest:
 		why = fmt.Sprintf("%s must be a voter that responds and has caught up", q.address)
 	case member.Suffrage == raft.Voter && config.Voters() == 1:
 		c.Refuse(errors.New("the last voter cannot be removed"))
 	default:
-		why = "the removal waits for a quorum of the remaining voters, and may still take effect"
+		why = "the removal waits for a quorum of the remaining voters or for a promotion, and may still take effect"
 	}
 	if why != "" {
 		explain(c, why)
@@ -75,7 +96,7 @@ func (s *server) pursueGoals() {
 	if s.now < gs.due {
 		return
 	}
-	gs.due = s.now + 2*s.opts.Raft.HeartbeatInterval
+	gs.due = s.now + 2*s.cfg.Raft.HeartbeatInterval
 	for _, g := range gs.open {
 		s.ask(g)
 	}
@@ -84,8 +105,11 @@ func (s *server) pursueGoals() {
 func (s *server) reached(g goal) bool {
 	switch q := requestOf(g.call); {
 	case q.kind == addRequest:
-		member, _ := s.memberAt(q.address)
-		return member.Suffrage == raft.Voter
+		// A voter that is down, or that runs concord.3, does not respond to the invitation.
+		silent := g.server == "" && s.now-g.begun >= s.cfg.Raft.ElectionTimeout
+		return slices.ContainsFunc(s.named(q.address), func(member raft.Server) bool {
+			return (member.ID == g.server || silent) && (member.Suffrage == raft.Voter || staysNonvoter(member.ID))
+		})
 	case q.kind == removeRequest:
 		_, member := s.applied.Meta.Config.Server(g.server)
 		return !member
@@ -110,7 +134,7 @@ func (s *server) ask(g goal) {
 	case s.leads():
 		s.onOrder(&order)
 	case s.view.Leader != "":
-		s.sendControl(addressOf(s.view.Leader), order)
+		s.sendControl(s.directory.of(s.view.Leader), order)
 	}
 }
 

@@ -5,48 +5,65 @@ import (
 	"slices"
 	"time"
 
-	"concord/protocol"
 	"concord/raft"
-	"concord/store/raftlog/wal"
 )
 
-// maxContacts bounds the servers that a server asks besides its peers and members.
-const maxContacts = 8
+const (
+	// maxContacts bounds the servers that a server asks besides its peers and members.
+	maxContacts = 8
+	// choiceTimeouts is after how many election timeouts without a sign of life a chosen cluster is given up.
+	choiceTimeouts = 5
+)
 
-// seeker finds a server's cluster while it knows no leader. DESIGN.md explains why at most one cluster is formed.
+// seeker finds a server's cluster while it knows no leader. DESIGN.md has the rules by which a server with an empty
+// folder chooses one.
 type seeker struct {
 	started, due time.Duration
-	contacts     []addr           // servers of a cluster that have turned to this one, or that others named
-	blank        map[addr]raft.ID // the peers that have responded that they have no cluster
-	otherPeers   string           // describes a peer whose Peers differ
+	contacts     []addr // servers of its cluster that have turned to this one, or that others named
 	challenge    control
+
+	joins     string        // the ID of the cluster that a server with an empty folder has chosen
+	confirmed time.Duration // when that last showed that it works
+	claims    map[string]claim
+	mismatch  string // describes a peer that this server neither joins nor forms a cluster with
+
+	state *digest        // of a first server's own machine
+	blank map[addr]blank // the peers that have responded that they have no cluster
+}
+
+func (s *server) newSeeker() seeker {
+	k := seeker{claims: map[string]claim{}, blank: map[addr]blank{}}
+	if s.mayForm() && len(s.env.Peers) > 1 {
+		k.state = s.digest()
+	}
+	k.started = s.env.Now()
+	return k
 }
 
 // seek says hello to all known servers now and then. That makes a new server join, and a removed one learn of it.
 func (s *server) seek() {
-	k := &s.seeker
+	k, timeout := &s.seeker, s.cfg.Raft.ElectionTimeout
 	if s.view.Leader != "" {
 		k.due = s.now
 	}
 	if s.view.Leader != "" || s.now < k.due {
 		return
 	}
-	k.due = s.now + s.opts.Raft.ElectionTimeout/2
+	if k.due = s.now + timeout/2; s.now-k.confirmed > choiceTimeouts*timeout {
+		k.joins = ""
+	}
 	config := s.raft.Status().Config
-	known := slices.Concat(s.env.Peers, k.contacts, addresses(config, raft.Voter), addresses(config, raft.Nonvoter))
+	known := slices.Concat(s.env.Peers, k.contacts, s.directory.all(config, raft.Voter),
+		s.directory.all(config, raft.Nonvoter))
 	for _, to := range slices.Compact(slices.Sorted(slices.Values(known))) {
 		s.hello(to)
 	}
 	s.maybeFound()
-	why := s.whyNoLeader()
-	if s.cluster() == "" && s.now-k.started > 5*s.opts.Raft.ElectionTimeout {
+	why := s.whyCallsWait()
+	if s.cluster() == "" && s.now-k.started > 5*timeout {
 		s.warn("this server is in no cluster yet", "reason", why)
 	}
-	for _, calls := range [][]*protocol.Call{s.commands.waiting.calls, s.reads.waiting.calls, s.reads.stale.calls} {
-		for _, c := range calls {
-			explain(c, why)
-		}
-	}
+	s.explainAll(why)
 }
 
 func (s *server) hello(to addr) {
@@ -55,117 +72,117 @@ func (s *server) hello(to addr) {
 	}
 }
 
-// meet remembers a server that is in a cluster.
-func (s *server) meet(server addr) {
-	if k := &s.seeker; server != "" && server != s.env.Self && !slices.Contains(k.contacts, server) {
-		k.contacts = append(k.contacts[max(0, len(k.contacts)+1-maxContacts):], server)
-		s.hello(server)
+// follow remembers the sender of a control and its leader, as servers of this one's cluster. A server with an empty
+// folder chooses that cluster, unless it has no leader: it could be one that a recovery has replaced.
+func (s *server) follow(c *control) {
+	k := &s.seeker
+	chosen := s.cluster() == "" && c.Server != "" && k.choose(s.now, c.Cluster)
+	for _, server := range [...]addr{c.sender, c.serverAddress()} {
+		known := slices.Contains(k.contacts, server)
+		if server == "" || server == s.env.Self || known && !chosen {
+			continue
+		}
+		if s.hello(server); !known {
+			k.contacts = append(k.contacts[max(0, len(k.contacts)+1-maxContacts):], server)
+		}
 	}
+}
+
+// choose notes that a cluster works, and tells whether it has just become the chosen one.
+func (k *seeker) choose(now time.Duration, cluster string) (chosen bool) {
+	if chosen = k.joins == ""; chosen || k.joins == cluster {
+		k.joins, k.confirmed = cluster, now
+	}
+	return chosen
+}
+
+// accepts tells whether a server with an empty folder takes a message of Raft. A cluster learns this server's ID only
+// if it is asked for admission, or formed with it. But concord.3 admits without comparing names.
+func (s *server) accepts(m *raft.Message, sender addr) bool {
+	k, mine := &s.seeker, m.To == s.self.ID
+	switch {
+	case m.Cluster == "":
+		return false
+	case mine && (s.name() == "" || m.Cluster == k.joins):
+		k.choose(s.now, m.Cluster)
+	default:
+		s.inquire(m.Cluster, sender)
+	}
+	return mine && m.Cluster == k.joins
 }
 
 func (s *server) onHello(c *control) {
-	if slices.Contains(s.applied.Removed, c.From) {
-		s.sendControl(addressOf(c.From), control{Type: removedControl, To: c.From})
-		return
+	s.sendControl(c.sender, control{Type: statusControl, To: c.From, Server: s.view.Leader})
+	if s.cluster() != "" {
+		s.admit(c)
+	} else if c.Cluster != "" {
+		s.inquire(c.Cluster, c.sender)
 	}
-	s.sendControl(addressOf(c.From), control{Type: statusControl, To: c.From, Server: s.view.Leader})
-	s.admit(c)
 }
 
 func (s *server) onStatus(c *control) {
-	k, from := &s.seeker, addressOf(c.From)
+	if c.To == "" { // Add waits for the ID of the server that it has invited
+		s.sendControl(c.sender, control{Type: statusControl, To: c.From, Server: s.view.Leader})
+	}
+	k, isPeer := &s.seeker, slices.Contains(s.env.Peers, c.sender)
 	switch {
 	case s.view.Leader != "":
-	case c.Cluster != "":
-		s.meet(from)
-		s.meet(addressOf(c.Server))
-	case c.To != s.id || !slices.Contains(s.env.Peers, from):
-	case slices.Equal(c.Peers, s.env.Peers):
-		k.blank[from] = c.From
-		s.maybeFound()
-	case slices.Contains(s.env.Peers, s.env.Self):
-		k.otherPeers = fmt.Sprintf("%s has the Peers %v, and this server has %v", from, c.Peers, s.env.Peers)
+	case s.cluster() != "":
+		if c.Cluster != "" {
+			s.follow(c)
+		}
+	case c.Name != s.name():
+		if delete(k.blank, c.sender); isPeer || c.To == "" {
+			k.mismatch = fmt.Sprintf("%s has the Cluster %q, and this server has %q", c.sender, c.Name, s.name())
+		}
+	case c.Cluster == "":
+		if isPeer && c.To != "" {
+			s.onBlank(c)
+		}
+	case isPeer || c.Cluster == k.joins || c.To == "" && s.mayBeInvited(c):
+		s.follow(c)
 	}
+}
+
+// mayBeInvited tells whether an invitation is meant for this server, and not for an earlier one at its address.
+func (s *server) mayBeInvited(c *control) bool {
+	peers := s.env.Peers
+	return s.name() != "" || len(peers) == 0 || len(c.Founders) == 0 || slices.Equal(c.Founders, peers)
 }
 
 func (s *server) onChallenge(c *control) {
 	k := &s.seeker
 	first := k.challenge.Term != c.Term
 	if k.challenge = (control{Term: c.Term, Time: c.Time}); first {
-		s.hello(addressOf(c.From))
+		s.hello(c.sender)
 	}
 }
 
 func (s *server) onRemoved(c *control) {
-	if c.To == s.id {
-		s.goals.removed(s.id)
+	if c.To == s.self.ID {
+		s.goals.removed(c.To)
 		s.stop(ErrRemoved)
 	}
-}
-
-// silent are the other peers that have not responded that they have no cluster.
-func (s *server) silent() []addr {
-	return slices.DeleteFunc(slices.Clone(s.env.Peers), func(peer addr) bool {
-		return peer == s.env.Self || s.seeker.blank[peer] != ""
-	})
-}
-
-// maybeFound forms a cluster at the first of the peers, if none of them has one. It first listens for a leader that
-// remembers its address, because all peers may have lost their disks.
-func (s *server) maybeFound() {
-	k, peers := &s.seeker, s.env.Peers
-	switch {
-	case s.cluster() != "" || len(peers) == 0 || peers[0] != s.env.Self || len(k.contacts) > 0 || len(s.silent()) > 0:
-	case s.now-k.started < s.opts.Raft.ElectionTimeout:
-	case len(s.writes.Pending) == 0 && len(s.snapshots.jobs) == 0:
-		if err := s.found(); err != nil {
-			s.stop(err)
-		}
-	}
-}
-
-// found writes the first state as a snapshot. So every server starts from a Restore, and from the same state.
-func (s *server) found() error {
-	config := raft.Configuration{Cluster: randomName(s.env)}
-	s.seeker.blank[s.env.Self] = s.id
-	for _, peer := range s.env.Peers {
-		var err error
-		voter := raft.Server{ID: s.seeker.blank[peer], Address: string(peer)}
-		if config, err = config.With(raft.Change{Type: raft.AddVoter, Server: voter}); err != nil {
-			return err
-		}
-	}
-	if s.log.State().HardState.Term == 0 {
-		if err := s.log.Write(wal.Task{HardState: &raft.HardState{Term: 1}}); err != nil {
-			return err
-		}
-	}
-	first := &contents{state: s.machine.Snapshot()}
-	first.Meta = raft.SnapshotMeta{Index: 1, Term: 1, Config: config, ConfigIndex: 1}
-	if err := s.snapshots.store.write(first); err != nil {
-		return err
-	}
-	s.env.Log.Info("replica: formed a new cluster", "server", s.env.Self, "voters", s.env.Peers)
-	return s.recover()
 }
 
 func (s *server) whyNoLeader() string {
 	k, peers := &s.seeker, s.env.Peers
 	switch {
 	case s.cluster() != "":
-		return fmt.Sprintf("there is no leader: a quorum of the voters %v must run and reach each other",
-			addresses(s.raft.Status().Config, raft.Voter))
+		return fmt.Sprintf("there is no leader: a quorum of the voters %v must run and reach each other; if their disks "+
+			"are lost for good, call Recover", s.directory.all(s.raft.Status().Config, raft.Voter))
 	case len(k.contacts) > 0:
 		return fmt.Sprintf("this server waits for the cluster of %v to admit it, which needs a leader", k.contacts)
+	case s.mayForm():
+		return s.whyNotFormed()
+	case k.mismatch != "":
+		return "a server joins only a cluster of its own name, but " + k.mismatch
+	case s.name() != "":
+		return fmt.Sprintf("none of the Peers %v is in the cluster %q: give this server a member as a peer, or call Add "+
+			"at one; if the cluster is new, call Form at one server", peers, s.name())
 	case len(peers) == 0:
 		return "this server has no Peers: give it some, or call Add at a server of the cluster"
-	case !slices.Contains(peers, s.env.Self):
-		return fmt.Sprintf("none of the Peers %v is in a cluster that this server can reach; to form one, they must "+
-			"include this server's address %q", peers, s.env.Self)
-	case len(s.silent()) > 0 && k.otherPeers != "":
-		return "the first servers need the same Peers, but " + k.otherPeers
-	case len(s.silent()) > 0:
-		return fmt.Sprintf("a new cluster needs all of its Peers, and %v have not responded", s.silent())
 	}
-	return "the new cluster is being formed"
+	return fmt.Sprintf("none of the Peers %v is in a cluster that this server can reach; to form one, they must "+
+		"include this server's address %q", peers, s.env.Self)
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,7 +30,7 @@ func (s *server) settled() (st raft.Status, ok bool) {
 }
 
 func (s *server) responds(f *raft.FollowerStatus) bool {
-	return f.Match > 0 && s.now-f.LastContact <= s.opts.Raft.ElectionTimeout
+	return f.Match > 0 && s.now-f.LastContact <= s.cfg.Raft.ElectionTimeout
 }
 
 // keepsQuorum tells whether a quorum of the other voters has responded since the leader first wanted to do without one.
@@ -42,11 +43,11 @@ func (s *server) keepsQuorum(st *raft.Status, without raft.ID) bool {
 	if m.leaving == nil {
 		m.leaving = map[raft.ID]time.Duration{}
 	}
-	if since, ok := m.leaving[without]; !ok || s.now-since > 2*s.opts.Raft.ElectionTimeout {
+	if since, ok := m.leaving[without]; !ok || s.now-since > 2*s.cfg.Raft.ElectionTimeout {
 		m.leaving[without] = s.now
 	}
 	responding := 0
-	if without != s.id {
+	if without != s.self.ID {
 		responding++
 	}
 	for _, f := range st.Followers {
@@ -58,7 +59,7 @@ func (s *server) keepsQuorum(st *raft.Status, without raft.ID) bool {
 }
 
 func (s *server) change(kind raft.ChangeType, id raft.ID) {
-	server := raft.Server{ID: id, Address: string(addressOf(id))}
+	server := raft.Server{ID: id, Address: string(s.directory.of(id))}
 	_, _, _ = s.raft.ProposeChange(s.now, raft.Change{Type: kind, Server: server})
 }
 
@@ -67,20 +68,46 @@ func (s *server) change(kind raft.ChangeType, id raft.ID) {
 // than the last word of the member.
 func (s *server) admit(hello *control) {
 	st, ok := s.settled()
-	if _, member := st.Config.Server(hello.From); !ok || member || addressOf(hello.From) == s.env.Self {
+	if _, member := st.Config.Server(hello.From); !ok || member || hello.sender == s.env.Self || !s.isMeant(hello) {
 		return
 	}
-	i := slices.IndexFunc(st.Followers, func(f raft.FollowerStatus) bool {
-		return addressOf(f.ID) == addressOf(hello.From)
-	})
+	i := slices.IndexFunc(st.Followers, func(f raft.FollowerStatus) bool { return s.directory.of(f.ID) == hello.sender })
 	switch {
 	case i < 0:
+		s.directory.heard(hello.From, hello.sender)
 		s.change(raft.AddNonvoter, hello.From)
 	case hello.Term != st.Term || hello.Time <= st.Followers[i].LastContact:
-		s.sendControl(addressOf(hello.From), control{Type: challengeControl, To: hello.From, Term: st.Term, Time: s.now})
+		s.sendControl(hello.sender, control{Type: challengeControl, To: hello.From, Term: st.Term, Time: s.now})
 	case s.keepsQuorum(&st, st.Followers[i].ID):
 		s.change(raft.RemoveServer, st.Followers[i].ID)
 	}
+}
+
+// isMeant tells whether the sender of a hello wants to be in this cluster. A server of concord.3 says hello to any
+// cluster that sends to its address, so its Peers have to show that.
+func (s *server) isMeant(hello *control) bool {
+	if hello.Version > 0 || hello.Cluster != "" {
+		return cmp.Or(hello.Cluster, hello.Joins) == s.cluster()
+	}
+	return len(hello.Peers) == 0 && s.name() == "" || len(hello.Peers) > 0 && slices.Equal(hello.Peers, s.applied.Founders) ||
+		slices.ContainsFunc(hello.Peers, func(peer addr) bool {
+			return peer != hello.sender && len(s.directory.at(s.applied.Meta.Config, peer)) > 0
+		})
+}
+
+// onConfig tells the servers that a new configuration no longer has.
+func (s *server) onConfig(before raft.Configuration) {
+	config := s.applied.Meta.Config
+	for _, member := range before.Servers {
+		if _, stays := config.Server(member.ID); !stays && s.leads() {
+			s.sendControl(s.directory.of(member.ID), control{Type: removedControl, To: member.ID})
+		}
+	}
+	s.directory.forget(s.applied.Removed)
+	s.directory.learn(config)
+	s.membership.due = s.now
+	s.env.Log.Info("replica: new membership", "server", s.env.Self, "voters", s.directory.all(config, raft.Voter),
+		"nonvoters", s.directory.all(config, raft.Nonvoter))
 }
 
 // onOrder removes a server, or transfers leadership. A leader that is to be removed hands over first.
@@ -90,35 +117,53 @@ func (s *server) onOrder(c *control) {
 	case !ok || c.Term != st.Term:
 	case c.Type == transferControl:
 		s.handOver(&st, c.Server)
-	case !s.keepsQuorum(&st, c.Server):
-	case c.Server == s.id:
+	case s.awaitsPromotion(&st, c.Server) || !s.keepsQuorum(&st, c.Server):
+	case c.Server == s.self.ID:
 		s.handOver(&st, "")
 	default:
 		s.change(raft.RemoveServer, c.Server)
 	}
 }
 
-// handOver transfers leadership, to any voter if to is empty. Raft refuses writes meanwhile, so the target must be
-// close to the end of the log.
-func (s *server) handOver(st *raft.Status, to raft.ID) {
+// maxAwaitedStabilization is the longest StabilizationTime that a removal waits for. Programs of concord.3 set a very
+// long one to keep nonvoters.
+const maxAwaitedStabilization = time.Minute
+
+// awaitsPromotion tells whether the removal of a running voter should wait, because a nonvoter is on its way to
+// replace it. The cluster would tolerate fewer failures meanwhile.
+func (s *server) awaitsPromotion(st *raft.Status, leaving raft.ID) bool {
+	runs, replaced := leaving == s.self.ID, false
+	for _, f := range st.Followers {
+		if s.now-f.LastContact <= s.cfg.Raft.ElectionTimeout {
+			runs = runs || f.Voter && f.ID == leaving
+			replaced = replaced || !f.Voter && !staysNonvoter(f.ID)
+		}
+	}
+	return runs && replaced && s.cfg.StabilizationTime <= maxAwaitedStabilization
+}
+
+// handOver transfers leadership, to any voter if to is empty, and tells whether a transfer has begun. Raft refuses
+// writes meanwhile, so the target must be close to the end of the log.
+func (s *server) handOver(st *raft.Status, to raft.ID) bool {
 	for _, f := range st.Followers {
 		near := f.Match+autopilot.DefaultConfig().MaxTrailingLogs >= st.LastIndex
 		if f.Voter && (to == "" || to == f.ID) && s.responds(&f) && near {
-			_ = s.raft.TransferLeadership(s.now, to) // it fails if a transfer is under way
-			return
+			return s.raft.TransferLeadership(s.now, to) == nil // it fails if a transfer is under way
 		}
 	}
+	return false
 }
 
 func (s *server) onLost(id raft.ID) {
 	if m := &s.membership; !slices.Contains(m.lost, id) {
 		s.warn("a server has lost entries that it had acknowledged: was its folder restored from a backup?",
-			"follower", addressOf(id))
+			"follower", s.directory.of(id))
 		m.lost, m.due = append(m.lost, id), s.now
 	}
 }
 
-// pilot demotes the voters that have lost entries, and promotes the nonvoters that keep up.
+// pilot corrects the configuration, one change at a time: it records new addresses, demotes the voters that must not
+// vote, and promotes the nonvoters that keep up.
 func (s *server) pilot() {
 	m := &s.membership
 	if s.now < m.due {
@@ -126,16 +171,29 @@ func (s *server) pilot() {
 	}
 	config := s.applied.Meta.Config
 	m.lost = slices.DeleteFunc(m.lost, func(id raft.ID) bool { return !config.HasVoter(id) })
-	if !s.leads() || len(m.lost) == 0 && config.Voters() == len(config.Servers) {
+	var moved, demoted raft.ID
+	staged := false
+	for _, member := range config.Servers {
+		if addr(member.Address) != s.directory.of(member.ID) {
+			moved = member.ID
+		}
+		if member.Suffrage == raft.Nonvoter {
+			staged = staged || !staysNonvoter(member.ID)
+		} else if slices.Contains(m.lost, member.ID) || staysNonvoter(member.ID) { // concord.3 promotes all
+			demoted = member.ID
+		}
+	}
+	if !s.leads() || moved == "" && demoted == "" && !staged {
 		*m = membership{due: protocol.Never}
 		return
 	}
-	m.due = s.now + 2*s.opts.Raft.HeartbeatInterval
-	st, ok := s.settled()
-	switch {
+	m.due = s.now + 2*s.cfg.Raft.HeartbeatInterval
+	switch st, ok := s.settled(); {
 	case !ok:
-	case len(m.lost) > 0 && s.keepsQuorum(&st, m.lost[0]):
-		s.change(raft.DemoteVoter, m.lost[0])
+	case moved != "":
+		s.change(raft.AddNonvoter, moved) // a voter stays one
+	case demoted != "" && s.keepsQuorum(&st, demoted):
+		s.change(raft.DemoteVoter, demoted)
 	default:
 		s.promote(&st)
 	}
@@ -148,12 +206,13 @@ func (s *server) promote(st *raft.Status) {
 	}
 	cfg := autopilot.DefaultConfig()
 	cfg.CleanupDeadServers = false
-	cfg.LastContactThreshold, cfg.ServerStabilizationTime = s.opts.Raft.ElectionTimeout, s.opts.StabilizationTime
-	in := autopilot.Input{Leader: s.id, Config: st.Config, ConfigIndex: st.ConfigIndex, LastTerm: st.Term,
-		LastIndex: st.LastIndex, Facts: []autopilot.Facts{{ID: string(s.id), Liveness: autopilot.Alive}}}
+	cfg.LastContactThreshold, cfg.ServerStabilizationTime = s.cfg.Raft.ElectionTimeout, s.cfg.StabilizationTime
+	in := autopilot.Input{Leader: s.self.ID, Config: st.Config, ConfigIndex: st.ConfigIndex, LastTerm: st.Term,
+		LastIndex: st.LastIndex, Facts: []autopilot.Facts{{ID: string(s.self.ID), Liveness: autopilot.Alive}}}
 	for _, f := range st.Followers {
-		in.Facts = append(in.Facts, autopilot.Facts{ID: string(f.ID), Liveness: autopilot.Alive, Away: !s.responds(&f),
-			LastContact: s.now - f.LastContact, LastTerm: st.Term, LastIndex: f.Match})
+		in.Facts = append(in.Facts, autopilot.Facts{ID: string(f.ID), Liveness: autopilot.Alive,
+			Away: !s.responds(&f) || staysNonvoter(f.ID), LastContact: s.now - f.LastContact, LastTerm: st.Term,
+			LastIndex: f.Match})
 	}
 	if d, ok := m.autopilot.Step(s.now, cfg, in); ok {
 		s.change(d.Change.Type, d.Change.Server.ID)

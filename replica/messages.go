@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"concord/raft"
@@ -14,8 +16,9 @@ import (
 // The first byte of a message is its kind. A new format takes a new kind.
 const (
 	raftMessage    = 'r' // as package raftwire encodes it
-	forwardMessage = 'f' // the cluster's name as a field, and a batch
+	forwardMessage = 'f' // the cluster's ID as a field, and a batch
 	controlMessage = '{' // a control, as JSON
+	movedMessage   = 'm' // as a field the address of a sender that has moved, and then a message of Raft or a control
 )
 
 // maxControlBytes bounds the work of decoding a control.
@@ -23,29 +26,70 @@ const maxControlBytes = 64 << 10
 
 // control is a rare message about membership. Receivers ignore types and fields that they do not know.
 type control struct {
-	Type    controlType
-	From    raft.ID
-	To      raft.ID `json:",omitempty"`
-	Cluster string  `json:",omitempty"`
-	// Peers are those of a sender that has no cluster.
-	Peers []addr `json:",omitempty"`
-	// Server is the leader in a statusControl, and otherwise the server to act on.
+	Type controlType
+	From raft.ID
+	To   raft.ID `json:",omitempty"`
+	// Version is controlVersion, and 0 from concord.3.
+	Version int `json:",omitempty"`
+	// Name is that of the cluster that the sender is in, or looks for.
+	Name string `json:",omitempty"`
+
+	// These are of a sender that has a cluster: its ID, and the Peers that formed it.
+	Cluster  string `json:",omitempty"`
+	Founders []addr `json:",omitempty"`
+	// These are of a sender that has none. Joins is the ID of the one that it has chosen. Doubt says that one of unknown
+	// founders claims its address. State describes what its machine holds.
+	Peers []addr  `json:",omitempty"`
+	Joins string  `json:",omitempty"`
+	Doubt bool    `json:",omitempty"`
+	State *digest `json:",omitempty"`
+
+	// Server is the leader in a status or a claim, and otherwise the server to act on. Moved is its address, unless
+	// that is its first.
 	Server raft.ID `json:",omitempty"`
+	Moved  addr    `json:",omitempty"`
+	// Member, in a claim, says that the cluster has a member at the receiver's address.
+	Member bool `json:",omitempty"`
 	// Term and Time are the leader's. A hello repeats those of its last challenge.
 	Term uint64        `json:",omitempty"`
 	Time time.Duration `json:",omitempty"`
+
+	sender addr
 }
+
+// controlVersion 1 says that a server asks for admission only by Joins.
+const controlVersion = 1
 
 type controlType string
 
 const (
 	helloControl     controlType = "hello"     // the sender knows no leader
-	statusControl    controlType = "status"    // the response to a hello, or an invitation
+	statusControl    controlType = "status"    // the response to a hello or an invitation; without To, an invitation
+	inquiryControl   controlType = "inquiry"   // the sender has no cluster, and has got a message from the receiver's
+	claimControl     controlType = "claim"     // the receiver's address is, or was, that of a member
 	challengeControl controlType = "challenge" // the receiver must show that it has its address now
 	removedControl   controlType = "removed"   // the receiver was removed
 	removeControl    controlType = "remove"    // to the leader
 	transferControl  controlType = "transfer"  // to the leader
 )
+
+// newMessage begins a message. Only those of a server that has moved have its address, so concord.3 can read the
+// others.
+func (s *server) newMessage() []byte {
+	if s.env.Self == firstAddress(s.self.ID) {
+		return nil
+	}
+	return appendField([]byte{movedMessage}, []byte(s.env.Self))
+}
+
+// cutAddress returns the address of a sender that has moved, and the message behind it.
+func cutAddress(message []byte) (moved addr, rest []byte) {
+	if len(message) == 0 || message[0] != movedMessage {
+		return "", message
+	}
+	address, rest, _ := cutField(message[1:])
+	return addr(address), rest
+}
 
 func (s *server) sendRaft(messages []raft.Message) {
 	for i := range messages {
@@ -53,7 +97,11 @@ func (s *server) sendRaft(messages []raft.Message) {
 		if m.Cluster = s.cluster(); m.Urgent() && (m.Type != raft.MsgAppend || s.heartbeatDue(m.To)) {
 			lane = transport.Urgent
 		}
-		s.env.SendOn(lane, addressOf(m.To), raftwire.Append(raftPrefix[:1:1], m))
+		prefix := raftPrefix[:1:1]
+		if moved := s.newMessage(); moved != nil {
+			prefix = append(moved, raftMessage)
+		}
+		s.env.SendOn(lane, s.directory.of(m.To), raftwire.Append(prefix, m))
 	}
 }
 
@@ -65,91 +113,130 @@ func (s *server) heartbeatDue(to raft.ID) bool {
 	if s.now < s.nextHeartbeat[to] {
 		return false
 	}
-	s.nextHeartbeat[to] = s.now + s.opts.Raft.HeartbeatInterval/2
+	s.nextHeartbeat[to] = s.now + s.cfg.Raft.HeartbeatInterval/2
 	return true
 }
 
+// sendControl adds what the sender has to say about itself.
 func (s *server) sendControl(to addr, c control) {
-	if c.From, c.Cluster = s.id, s.cluster(); c.Cluster == "" {
-		c.Peers = s.env.Peers
+	c.From, c.Version, c.Name = s.self.ID, controlVersion, s.name()
+	if c.Cluster = cmp.Or(c.Cluster, s.cluster()); c.Cluster != "" {
+		c.Founders = s.applied.Founders
+	} else {
+		k := &s.seeker
+		c.Peers, c.Joins, c.Doubt, c.State = s.env.Peers, k.joins, k.claimant(unknownFounders) != "", k.state
+	}
+	if address := s.directory.of(c.Server); address != firstAddress(c.Server) {
+		c.Moved = address
 	}
 	p, _ := json.Marshal(c) // it has only strings and numbers
-	s.env.SendOn(transport.Urgent, to, p)
+	s.env.SendOn(transport.Urgent, to, append(s.newMessage(), p...))
 }
 
 func (s *server) OnMessage(from addr, message []byte) {
 	s.now = s.env.Now()
 	var err error
-	switch {
+	switch moved, message := cutAddress(message); {
 	case len(message) == 0:
 		err = errors.New("it is empty")
 	case message[0] == raftMessage:
-		err = s.onRaft(message[1:])
+		err = s.onRaft(moved, message[1:])
 	case message[0] == forwardMessage:
 		err = s.onForward(message[1:])
 	case message[0] == controlMessage && len(message) <= maxControlBytes:
-		err = s.onControl(message)
+		err = s.onControl(moved, message)
 	default:
 		err = errors.New("it is of an unknown kind: does a newer release or another program run there?")
 	}
 	if err != nil {
+		s.counters.DroppedMessages++
 		s.warn("dropped a message", "from", from, "error", err)
 	}
 }
 
-var errOtherCluster = errors.New("it is from another cluster: check the Peers of both, and whether one of them was " +
-	"formed again after the loss of a disk")
+var (
+	errOtherCluster = errors.New("it is from another cluster: check the Peers of both, and remove the dead members " +
+		"whose addresses were reused")
+	errNamesake = errors.New("it is from another cluster of the same name: Form or Recover was called at more than one " +
+		"server, or the old servers still run. Keep one cluster, and start the other's servers with empty folders")
+)
 
 // foreign tells whether both this server and a sender have a cluster, and not the same.
 func (s *server) foreign(cluster string) bool {
 	return cluster != s.cluster() && cluster != "" && s.cluster() != ""
 }
 
-func (s *server) onRaft(p []byte) error {
+func (s *server) onRaft(moved addr, p []byte) error {
 	m, err := raftwire.Decode(p)
+	sender := cmp.Or(moved, firstAddress(m.From))
 	switch {
 	case err != nil:
 		return err
 	case s.foreign(m.Cluster):
 		return errOtherCluster
-	case m.To == s.id:
+	case s.cluster() == "" && !s.accepts(&m, sender):
+	case m.To == s.self.ID:
+		s.heard(m.From, sender)
 		s.raft.Step(s.now, m)
-	case s.cluster() == "" && m.Cluster != "" && addressOf(m.To) == s.env.Self: // this server has lost its disk
-		s.meet(addressOf(m.From))
 	}
 	return nil
 }
 
-func (s *server) onControl(p []byte) error {
+// heard notes the address of a server of this cluster. A leader then puts a new one into the configuration.
+func (s *server) heard(id raft.ID, address addr) {
+	if id != s.self.ID && s.directory.heard(id, address) {
+		s.membership.due = s.now
+	}
+}
+
+func (s *server) onControl(moved addr, p []byte) error {
 	var c control
-	switch err := json.Unmarshal(p, &c); {
+	err := json.Unmarshal(p, &c)
+	switch c.sender = cmp.Or(moved, firstAddress(c.From)); {
 	case err != nil:
 		return err
-	case addressOf(c.From) == "":
+	case c.sender == "" || c.From == "":
 		return errors.New("it has no sender")
-	case s.foreign(c.Cluster):
+	case c.To != "" && c.To != s.self.ID || c.From == s.self.ID:
+	case c.Type == helloControl && slices.Contains(s.applied.Removed, c.From):
+		// After a recovery the sender has the old cluster's ID, and would drop a message with the new one.
+		s.sendControl(c.sender, control{Type: removedControl, To: c.From, Cluster: c.Cluster})
+	case !s.foreign(c.Cluster):
+		s.dispatch(&c)
+	case c.Name != "" && c.Name == s.name():
+		return errNamesake
+	case c.Type != claimControl:
 		return errOtherCluster
-	case c.To != "" && c.To != s.id || c.From == s.id:
-		return nil
-	}
-	switch c.Type {
-	case helloControl:
-		s.onHello(&c)
-	case statusControl:
-		s.onStatus(&c)
-	case challengeControl:
-		s.onChallenge(&c)
-	case removedControl:
-		s.onRemoved(&c)
-	case removeControl, transferControl:
-		s.onOrder(&c)
 	}
 	return nil
+}
+
+func (s *server) dispatch(c *control) {
+	if c.Cluster != "" && c.Cluster == s.cluster() {
+		s.heard(c.From, c.sender)
+	}
+	s.goals.heard(c)
+	switch c.Type {
+	case helloControl:
+		s.onHello(c)
+	case statusControl:
+		s.onStatus(c)
+	case inquiryControl:
+		s.sendClaim(c.sender)
+	case claimControl:
+		s.onClaim(c)
+	case challengeControl:
+		s.onChallenge(c)
+	case removedControl:
+		s.onRemoved(c)
+	case removeControl, transferControl:
+		s.onOrder(c)
+	}
 }
 
 // RaftMessage decodes a message between two servers if it is one of Raft, for traces.
 func RaftMessage(message []byte) (m raft.Message, ok bool) {
-	if len(message) == 0 || message[0] != raftMessage {
+	if _, message = cutAddress(message); len(message) == 0 || message[0] != raftMessage {
 		return m, false
 	}
 	m, err := raftwire.Decode(message[1:])
@@ -158,13 +245,13 @@ func RaftMessage(message []byte) (m raft.Message, ok bool) {
 
 // Inspect lets the lab read the state of Raft, and find the address of each ID.
 func (s *server) Inspect() (*raft.Node, func(raft.ID) string) {
-	return s.raft, func(id raft.ID) string { return string(addressOf(id)) }
+	return s.raft, func(id raft.ID) string { return string(s.directory.of(id)) }
 }
 
 // Describe returns a message between two servers in a few words, for traces.
 func Describe(message []byte) string {
 	var c control
-	switch {
+	switch _, message = cutAddress(message); {
 	case len(message) == 0:
 	case message[0] == forwardMessage:
 		return "Forward"
@@ -174,7 +261,9 @@ func Describe(message []byte) string {
 				len(m.Entries), m.Commit, m.Match, m.Reject)
 		}
 	case json.Unmarshal(message, &c) == nil:
-		return fmt.Sprintf("%s %s", c.Type, addressOf(c.Server))
+		return fmt.Sprintf("%s %s", c.Type, c.serverAddress())
 	}
 	return "malformed"
 }
+
+func (c *control) serverAddress() addr { return cmp.Or(c.Moved, firstAddress(c.Server)) }

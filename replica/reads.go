@@ -8,8 +8,8 @@ import (
 	"concord/raft"
 )
 
-// reads are the calls that wait for a read index, and then until it is applied (thesis section 6.4). Changes of
-// membership begin in the same way, so that they see the present members.
+// reads are the calls that wait for a read index, and then until it is applied (thesis section 6.4). Backups and
+// changes of membership begin in the same way, so that they see the present state.
 type reads struct {
 	waiting, stale callList
 	rounds         []readRound
@@ -48,12 +48,12 @@ func (s *server) onReadIndex(state raft.ReadState) {
 		return
 	}
 	r.waiting.add(r.rounds[i].calls...)
-	r.rounds, r.retryAt = slices.Delete(r.rounds, i, i+1), s.now+s.opts.Raft.HeartbeatInterval
+	r.rounds, r.retryAt = slices.Delete(r.rounds, i, i+1), s.now+s.cfg.Raft.HeartbeatInterval
 }
 
 func (s *server) serveReads() {
 	r := &s.reads
-	if s.snapshots.installing || s.cluster() == "" || s.stopped {
+	if s.cluster() == "" {
 		return
 	}
 	s.serve(r.stale.take())
@@ -69,10 +69,13 @@ func (s *server) serveReads() {
 
 func (s *server) serve(calls []*protocol.Call) {
 	for _, c := range calls {
-		if q := requestOf(c); q.kind != readRequest && q.kind != staleRequest {
+		switch requestOf(c).kind {
+		case readRequest, staleRequest:
+			c.Respond(s.applier.gate)
+		case backupRequest:
+			s.backups = append(s.backups, c)
+		default:
 			s.addGoal(c)
-		} else if c.Waiting(q.Read) {
-			c.Respond(nil)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"concord/protocol"
 	"concord/protocol/runner"
-	"concord/raft"
+	"concord/replica/internal/gate"
 )
 
 var (
@@ -19,8 +19,11 @@ var (
 	ErrUnknownServer = errors.New("the cluster has no server at this address")
 	// ErrStopped is in the error of each call to a server that was closed, or has stopped itself.
 	ErrStopped = runner.ErrStopped
-	// ErrRemoved stops a server that was removed from its cluster.
-	ErrRemoved = errors.New("this server was removed from its cluster: to join again, start it with an empty folder")
+	// ErrNotLeader refuses a command of ApplyIn that will never be applied. It is also the cause of a duty's cancellation.
+	ErrNotLeader = errors.New("this server is not the leader of that term")
+	// ErrRemoved stops a server that was removed from its cluster, by Remove or by a recovery.
+	ErrRemoved = errors.New("this server was removed from its cluster: to join again, start it with an empty folder, " +
+		"and with present members as its Peers")
 	// ErrDiverged stops a server whose results differ from those of the leader.
 	ErrDiverged = errors.New("the state machine's results differ from the leader's, and either may be wrong: keep all " +
 		"folders, and see \"Divergence\" in the documentation of package replica")
@@ -35,8 +38,8 @@ type Replica struct {
 
 // Start starts a server, and returns without waiting for the others.
 func Start(cfg Config) (*Replica, error) {
-	r, err := runner.Start(runner.Config{Dir: cfg.Dir, Transport: cfg.Transport, Peers: cfg.Peers, Log: cfg.Log},
-		Protocol(cfg.Machine, cfg.Options))
+	host := runner.Config{Dir: cfg.Dir, Transport: cfg.Transport, Peers: cfg.Peers, Log: cfg.Log}
+	r, err := runner.Start(host, cfg.Protocol())
 	if err != nil {
 		return nil, fmt.Errorf("replica: %w", err)
 	}
@@ -49,15 +52,19 @@ func Connect(server protocol.Caller) *Replica { return &Replica{server: server} 
 
 // Request is what a Replica passes to its host. The lab looks into it; other programs need not.
 type Request struct {
-	// Command is not nil for Apply, and Read is not nil for both kinds of reads.
+	// Command is not nil for Apply and ApplyIn. Read is not nil for both kinds of reads, and the Replica calls it when
+	// the server has responded.
 	Command []byte
 	Read    func()
 
 	kind    requestKind
 	address addr
+	term    uint64 // of ApplyIn, or the last one of Lead
+	tenure  *tenure
 	// The server sets these only while the caller waits.
 	sent bool   // the command may be in a log
 	why  string // it waits
+	loan *loan
 }
 
 type requestKind uint8
@@ -70,6 +77,8 @@ const (
 	removeRequest
 	transferRequest
 	statusRequest
+	leadRequest
+	backupRequest
 )
 
 func (r *Replica) call(ctx context.Context, q *Request) (any, error) {
@@ -93,40 +102,61 @@ func (q *Request) Explain(err error) error {
 
 // Apply replicates a command, and returns its result once this server has applied it. An empty result is nil.
 func (r *Replica) Apply(ctx context.Context, command []byte) (result []byte, err error) {
+	return r.apply(ctx, 0, command)
+}
+
+func (r *Replica) apply(ctx context.Context, term uint64, command []byte) (result []byte, err error) {
 	if len(command) > MaxCommandBytes {
 		return nil, fmt.Errorf("replica: %w: it has %d bytes, and may have %d", ErrTooLarge, len(command), MaxCommandBytes)
 	}
 	if command == nil {
 		command = []byte{}
 	}
-	response, err := r.call(ctx, &Request{kind: applyRequest, Command: command})
+	response, err := r.call(ctx, &Request{kind: applyRequest, Command: command, term: term})
 	result, _ = response.([]byte)
 	return result, err
 }
 
-// Read calls f when this server has applied every command that was acknowledged before the call. No command is applied
-// while f runs, so copy what you need, and return. After an error f has not run, and will not.
+// Read calls f in the caller's goroutine, when this server has applied every command that was acknowledged before the
+// call. This server applies no command while f runs, so copy what you need, and return. After an error f has not run.
 func (r *Replica) Read(ctx context.Context, f func()) error {
-	_, err := r.call(ctx, &Request{kind: readRequest, Read: f})
-	return err
+	return r.read(ctx, &Request{kind: readRequest, Read: f})
 }
 
-// ReadStale is Read without asking the leader. It works without a quorum, but the state may be arbitrarily old.
+// ReadStale is Read without asking the leader. It works without a quorum, but the state may be arbitrarily old:
+// Status.Staleness tells how old.
 func (r *Replica) ReadStale(ctx context.Context, f func()) error {
-	_, err := r.call(ctx, &Request{kind: staleRequest, Read: f})
-	return err
+	return r.read(ctx, &Request{kind: staleRequest, Read: f})
 }
 
-// Add invites the server at an address, which must run with an empty folder, and returns when it is a voter. A server
-// with Peers joins by itself; Add then only waits for that.
+func (r *Replica) read(ctx context.Context, q *Request) error {
+	response, err := r.call(ctx, q)
+	machine, granted := response.(*gate.Gate)
+	if !granted || q.Read == nil {
+		return err
+	}
+	switch err := machine.Read(ctx, q.Read); {
+	case errors.Is(err, gate.ErrShut):
+		return q.Explain(ErrStopped)
+	case err != nil:
+		q.why = "the state machine is busy with a command, a snapshot or another read"
+		return q.Explain(err)
+	}
+	return nil
+}
+
+// Add invites the server at an address, which must run with an empty folder, and returns when it is a voter, or a member
+// if it is a Nonvoter. A server with Peers joins by itself; Add then only waits for that.
 func (r *Replica) Add(ctx context.Context, server string) error {
 	_, err := r.call(ctx, &Request{kind: addRequest, address: addr(server)})
 	return err
 }
 
 // Remove takes the server at an address out of the cluster, whether it runs or not. It may be this one, or the leader.
-// Remove waits while the voters that remain and respond would be no quorum. If its context ends, the server may still
-// be removed.
+// Where two members have one address, pass the ID from Status.Raft.Config instead.
+//
+// Remove waits while the voters that remain and respond would be no quorum. It removes a running voter only after the
+// promotions that are under way. If its context ends, the server may still be removed.
 func (r *Replica) Remove(ctx context.Context, server string) error {
 	_, err := r.call(ctx, &Request{kind: removeRequest, address: addr(server)})
 	return err
@@ -138,29 +168,10 @@ func (r *Replica) Transfer(ctx context.Context, server string) error {
 	return err
 }
 
-// Status is a server's own view, which may be old.
-type Status struct {
-	Address string
-	// Leader is empty if the server knows none.
-	Leader string
-	// Voters and Nonvoters are the members as of the applied state, sorted. Both are empty until the server has joined.
-	Voters, Nonvoters []string
-	// Commands is the index of the last applied command.
-	Commands uint64
-	// Raft has the terms, the log and, at the leader, the progress of each follower.
-	Raft raft.Status
-}
-
-// Status returns this server's view without asking the others.
-func (r *Replica) Status(ctx context.Context) (Status, error) {
-	response, err := r.call(ctx, &Request{kind: statusRequest})
-	status, _ := response.(Status)
-	return status, err
-}
-
 var errOtherHost = errors.New("replica: this server was not started by Start, so only its host can stop it")
 
-// Close stops the server, which stays a member. At the leader, call Transfer first to spare the others an election.
+// Close stops the server, which stays a member. It waits for the reads that run, and cuts a snapshot short.
+// At the leader, call Transfer first to spare the others an election.
 func (r *Replica) Close() error {
 	if r.runner == nil {
 		return errOtherHost
@@ -169,7 +180,7 @@ func (r *Replica) Close() error {
 }
 
 // Wait waits until the server has stopped. It returns nil after Close, and otherwise the reason: ErrRemoved,
-// ErrDiverged, or the failure of the disk or of a snapshot.
+// ErrDiverged, or the failure of the disk or of the state machine.
 func (r *Replica) Wait() error {
 	if r.runner == nil {
 		return errOtherHost

@@ -1,8 +1,9 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"concord/protocol"
@@ -12,31 +13,94 @@ import (
 	"concord/transport"
 )
 
-// server is the pure core: a protocol.Node that drives a raft.Node. Inputs only fill queues. Flush does what is due.
+// server is the event loop: a protocol.Node that drives a raft.Node. Inputs only fill queues. Flush does what is due.
+// The disk and the user's machine work in background jobs.
 type server struct {
-	env     *protocol.Env
-	opts    Options
-	id      raft.ID
-	now     time.Duration
-	stopped bool
-	warned  map[string]time.Duration // when a warning may be logged again
+	*folder
+	now      time.Duration
+	stopped  bool
+	warned   map[string]time.Duration // when a warning may be logged again
+	counters Counters
+	ledTerm  uint64 // the last term that counted as a change of leader
 
 	raft          *raft.Node
 	view          raft.RoleChange
 	nextHeartbeat map[raft.ID]time.Duration
+	directory     directory
 
-	log     *wal.Log
 	writes  logwriter.Queue
 	unsaved []wal.Task // wait for the write that is under way
 	writing bool
 
-	applier
+	applying
+	stalls     stalls
 	commands   commands
 	reads      reads
+	leadership leadership
 	snapshots  snapshots
+	transfers  transfers
+	backups    []*protocol.Call // wait for a snapshot
+	loans      sync.WaitGroup   // the backups that are being written
 	seeker     seeker
+	claimAt    time.Duration
 	membership membership
 	goals      goals
+}
+
+// open starts a server from its folder.
+func open(env *protocol.Env, cfg Config) (protocol.Node, error) {
+	s := &server{now: env.Now(), warned: map[string]time.Duration{}, nextHeartbeat: map[raft.ID]time.Duration{},
+		directory: directory{}}
+	s.commands = commands{session: env.Rand.Uint64(), due: protocol.Never}
+	s.reads.lastID = env.Rand.Uint64() // a response may arrive after a restart
+	s.membership.due, s.goals.due, s.transfers.sweepAt = protocol.Never, protocol.Never, protocol.Never
+	err := openFolder(env, cfg, func(f *folder) error {
+		s.folder = f
+		if err := f.checkOwner(); err != nil {
+			return err
+		}
+		if err := f.openMachine(); err != nil {
+			return err
+		}
+		if err := s.resume(); err != nil {
+			return err
+		}
+		s.seeker = s.newSeeker()
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// resume loads the state, and starts Raft behind it.
+func (s *server) resume() error {
+	saved, err := s.load()
+	if err != nil {
+		return err
+	}
+	committed := s.committed()
+	initial, err := s.log.Resume(committed)
+	if err != nil {
+		return err
+	}
+	if s.self.ID == "" {
+		s.self = record{ID: newID(s.env, s.cfg.Nonvoter), Address: s.env.Self}
+		if err := s.log.Claim(string(s.self.ID)); err != nil {
+			return err
+		}
+	}
+	s.now = s.env.Now()
+	s.adopt(saved, committed)
+	s.directory.heard(s.self.ID, s.env.Self)
+	cfg := s.cfg.Raft
+	cfg.ID = s.self.ID
+	if s.raft, err = raft.New(cfg, initial, s.env.Rand.Fork("raft"), s.now); err != nil {
+		return err
+	}
+	s.raft.MayForm(s.now, true) // an empty log under this ID has never had entries
+	return nil
 }
 
 func (s *server) OnRequest(c *protocol.Call) {
@@ -49,15 +113,44 @@ func (s *server) OnRequest(c *protocol.Call) {
 	case statusRequest:
 		c.Respond(s.status())
 		return
+	case leadRequest:
+		s.leadership.waiting.add(c)
+		return
 	case applyRequest:
+		if q.term != 0 && !s.leadsIn(q.term) {
+			c.Refuse(ErrNotLeader)
+			return
+		}
 		s.commands.waiting.add(c)
 	case staleRequest:
 		s.reads.stale.add(c)
 	default:
 		s.reads.waiting.add(c)
 	}
-	if s.view.Leader == "" {
-		explain(c, s.whyNoLeader())
+	if why := s.whyCallsWait(); why != "" {
+		explain(c, why)
+	}
+}
+
+// whyCallsWait is "" if the server knows of no obstacle.
+func (s *server) whyCallsWait() string {
+	if why := s.stalls.reason(); why != "" || s.view.Leader != "" {
+		return why
+	}
+	return s.whyNoLeader()
+}
+
+// explainAll notes why the calls wait that need a leader, the disk or the state machine.
+func (s *server) explainAll(why string) {
+	calls := slices.Concat(s.commands.waiting.calls, s.reads.waiting.calls, s.reads.stale.calls, s.backups)
+	for _, p := range s.commands.pending {
+		calls = append(calls, p.calls...)
+	}
+	for _, round := range s.reads.rounds {
+		calls = append(calls, round.calls...)
+	}
+	for _, c := range calls {
+		explain(c, why)
 	}
 }
 
@@ -65,10 +158,7 @@ func (s *server) OnTimer() {}
 
 func (s *server) OnPeerEvent(e transport.Event) {
 	s.now = s.env.Now()
-	for _, member := range s.applied.Meta.Config.Servers {
-		if addressOf(member.ID) != e.Peer {
-			continue
-		}
+	for _, member := range s.directory.at(s.backlog.last.Config, e.Peer) {
 		s.raft.PeerUnreachable(s.now, member.ID)
 		if e.Type == transport.Refused && member.ID == s.view.Leader {
 			s.raft.LeaderConnectionLost(s.now)
@@ -83,43 +173,40 @@ func (s *server) Flush() {
 	}
 	s.seek()
 	s.pilot()
+	s.sweep()
 	s.sendCommands()
-	wasWriting := s.writing
-	for applyUntil := s.now + s.opts.Raft.HeartbeatInterval/2; !s.stopped; {
+	due := protocol.Never
+	for more := true; more && !s.stopped; more = s.raft.HasReady() {
 		for s.raft.HasReady() {
 			s.carryOut(s.raft.Ready())
 		}
-		if s.writeLog(); s.writing && !wasWriting && len(s.backlog) > 0 {
-			break // the write begins first, and the next turn applies beside it
-		}
-		s.applyBacklog(applyUntil)
+		s.writeLog()
 		s.serveReads()
+		s.useMachine()
+		if s.leadsIn(s.applied.Meta.Term) {
+			s.leadership.begin(s.view.Term)
+		}
 		s.pursueGoals()
 		s.sendCommands()
 		s.askForReads()
-		if !s.raft.HasReady() {
-			break
-		}
+		due = s.watchStalls()
 	}
-	s.env.SetTimer(s.untilDue())
+	if due = min(due, s.claim(), s.due()); due != protocol.Never {
+		due -= s.now
+	}
+	s.env.SetTimer(due)
 }
 
-func (s *server) untilDue() time.Duration {
-	due := min(s.raft.NextDeadline(), s.membership.due, s.goals.due)
+func (s *server) due() time.Duration {
+	due := min(s.raft.NextDeadline(), s.membership.due, s.goals.due, s.transfers.sweepAt, s.retryDue())
 	switch {
-	case len(s.backlog) > 0:
-		return 0
 	case s.view.Leader == "":
-		due = min(due, s.seeker.due)
+		return min(due, s.seeker.due)
 	case len(s.reads.waiting.calls) > 0:
-		due = min(due, s.commands.due, s.reads.retryAt)
+		return min(due, s.commands.due, s.reads.retryAt)
 	default:
-		due = min(due, s.commands.due)
+		return min(due, s.commands.due)
 	}
-	if due == protocol.Never {
-		return due
-	}
-	return due - s.now
 }
 
 func (s *server) carryOut(rd raft.Ready) {
@@ -128,7 +215,9 @@ func (s *server) carryOut(rd raft.Ready) {
 	}
 	s.sendRaft(rd.Messages)
 	s.writes.AddReady(s.now, s, &rd)
-	s.backlog = append(s.backlog, rd.Committed...)
+	if len(rd.Committed) > 0 {
+		s.onCommitted(rd.Committed)
+	}
 	for _, r := range rd.Reads {
 		s.onReadIndex(r)
 	}
@@ -146,42 +235,44 @@ func (s *server) carryOut(rd raft.Ready) {
 	}
 	if rd.Contradicted != "" {
 		s.stop(fmt.Errorf("the log of the leader %s contradicts committed entries here: was a folder restored from a "+
-			"backup? Start this server with an empty folder", addressOf(rd.Contradicted)))
+			"backup? Start this server with an empty folder", s.directory.of(rd.Contradicted)))
 	}
 }
 
 func (s *server) onRole(c raft.RoleChange) {
 	if c.Leader != "" && c.Leader != s.view.Leader {
-		s.env.Log.Info("replica: new leader", "server", s.env.Self, "leader", addressOf(c.Leader), "term", c.Term)
+		s.env.Log.Info("replica: new leader", "server", s.env.Self, "leader", s.directory.of(c.Leader), "term", c.Term)
+	}
+	if c.Leader != "" && c.Term > s.ledTerm {
+		s.ledTerm = c.Term
+		s.counters.LeaderChanges++
 	}
 	s.view = c
 	clear(s.nextHeartbeat)
-	s.commands.resendAll()
-	s.reads.retryAt = 0
+	s.leadership.end(ErrNotLeader)
+	s.commands.onRole()
+	s.reads.retryAt, s.transfers.waiting = 0, nil
 	s.membership = membership{due: s.now}
 }
 
 func (s *server) leads() bool { return s.view.Role == raft.Leader }
 
-// cluster is the name of this server's cluster; empty: it has not joined one.
+// cluster is the ID of this server's cluster; empty: it has not joined one.
 func (s *server) cluster() string { return s.applied.Meta.Config.Cluster }
 
-func (s *server) status() Status {
-	st := Status{Address: string(s.env.Self), Leader: string(addressOf(s.view.Leader)), Commands: s.applied.Commands,
-		Raft: s.raft.Status()}
-	for _, a := range addresses(s.applied.Meta.Config, raft.Voter) {
-		st.Voters = append(st.Voters, string(a))
+// name is that of the cluster that this server is in, or looks for.
+func (s *server) name() string {
+	if s.cluster() == "" {
+		return s.cfg.Cluster
 	}
-	for _, a := range addresses(s.applied.Meta.Config, raft.Nonvoter) {
-		st.Nonvoters = append(st.Nonvoters, string(a))
-	}
-	return st
+	return s.applied.Name
 }
 
 func (s *server) stop(err error) {
 	if !s.stopped {
 		s.stopped = true
 		s.env.Log.Error("replica: the server stops", "server", s.env.Self, "error", err)
+		s.Interrupt()
 		s.env.Stop(err)
 	}
 }
@@ -205,5 +296,14 @@ func (s *server) background(work func() error, done func(error)) {
 	})
 }
 
+// Interrupt implements protocol.Interrupter.
+func (s *server) Interrupt() {
+	s.applier.interrupt()
+	s.leadership.end(ErrStopped)
+}
+
 // Close is called by the host when no work runs any more.
-func (s *server) Close() error { return errors.Join(s.snapshots.store.close(), s.log.Close()) }
+func (s *server) Close() error {
+	s.loans.Wait()
+	return s.close()
+}

@@ -1,35 +1,45 @@
 package replica
 
 import (
-	"errors"
 	"slices"
+	"time"
 
+	"concord/protocol"
 	"concord/raft"
-	"concord/raft/progress"
 	"concord/replica/logwriter"
 	"concord/store/raftlog/wal"
 )
 
 const (
-	// entryOverhead is about what an entry takes in the log besides its data.
-	entryOverhead = 32
 	// maxMarks is for how many snapshots the log waits for a follower that is catching up.
 	maxMarks = 16
+	// maxRetryShift is how often the pause after a failed snapshot doubles. It begins at an election timeout.
+	maxRetryShift = 7
 )
 
-// snapshots takes, sends and installs snapshots, and compacts the log.
-type snapshots struct {
-	store *snapshotStore
-	jobs  []func() // that use the store; the first one runs
-
-	grown, size        int64               // of the log since the last snapshot, and of that snapshot
-	marks              []raft.SnapshotMeta // of the recent snapshots: where the log can be cut
-	taking, installing bool
+// snapshot describes the present file of a folder.
+type snapshot struct {
+	meta     raft.SnapshotMeta
+	size     int64 // of the machine's bytes
+	logBytes int64 // the applier's count at its last entry
 }
 
-// job runs work in the background when all earlier jobs are done.
-func (s *server) job(work func(*snapshotStore) error, done func(error)) {
-	sn, store := &s.snapshots, s.snapshots.store
+// snapshots takes snapshots, and compacts the log.
+type snapshots struct {
+	jobs []func() // that use the store; the first one runs
+	// view is the snapshot that is being written. There is one at a time, and no Restore meanwhile.
+	view *contents
+	lent bool // to the caller of a Backup, who releases it
+
+	dueAt    int64               // the applier's logBytes at which the next one is due
+	marks    []raft.SnapshotMeta // of the recent ones: where the log can be cut
+	failures int                 // in a row
+	retryAt  time.Duration
+}
+
+// storeJob runs work in the background when all earlier jobs of the store are done.
+func (s *server) storeJob(work func(*snapshotStore) error, done func(error)) {
+	sn, store := &s.snapshots, s.store
 	sn.jobs = append(sn.jobs, func() {
 		s.background(func() error { return work(store) }, func(err error) {
 			if sn.jobs = slices.Delete(sn.jobs, 0, 1); len(sn.jobs) > 0 {
@@ -43,37 +53,102 @@ func (s *server) job(work func(*snapshotStore) error, done func(error)) {
 	}
 }
 
-// maybeSnapshot is called between two entries.
-func (s *server) maybeSnapshot() {
+// startSnapshotJob gives the idle state machine a job that takes or installs a snapshot, and tells whether it has.
+func (s *server) startSnapshotJob() bool {
 	sn := &s.snapshots
-	if sn.taking || sn.grown < max(s.opts.SnapshotBytes, sn.size) {
+	if sn.lent && sn.view.released.Load() {
+		sn.view, sn.lent = nil, false
+	}
+	if sn.view != nil {
+		return false
+	}
+	s.backups = slices.DeleteFunc(s.backups, abandoned)
+	switch s.applier.view = nil; {
+	case s.transfers.last != nil:
+		s.install()
+	case s.applier.logBytes >= sn.dueAt && s.now >= sn.retryAt:
+		s.takeSnapshot()
+	case len(s.transfers.waiting) > 0 && s.now >= sn.retryAt:
+		s.export()
+	case len(s.backups) > 0:
+		s.capture(s.lend)
+	default:
+		return false
+	}
+	return true
+}
+
+// retryDue is when a failed snapshot is tried again.
+func (s *server) retryDue() time.Duration {
+	if s.snapshots.retryAt > s.now {
+		return s.snapshots.retryAt
+	}
+	return protocol.Never
+}
+
+// capture takes a snapshot of the machine, and passes it to a function that has it written.
+func (s *server) capture(use func(*contents)) {
+	a := s.applier
+	s.machineJob(func() error {
+		a.capture()
+		return nil
+	}, func() { use(a.view) })
+}
+
+// takeSnapshot replaces the folder's snapshot or, for a durable machine, its checkpoint.
+func (s *server) takeSnapshot() {
+	a, marks := s.applier, s.snapshots.marks
+	logBytes, previous := a.logBytes, marks[len(marks)-1].Index
+	save := func(c *contents) {
+		s.writeSnapshot(snapshotName, c, func() {
+			s.counters.Snapshots++
+			s.snapshotted(snapshot{c.Meta, c.size, logBytes})
+			s.compact(1)
+		})
+	}
+	if a.durable == nil {
+		s.capture(save)
 		return
 	}
-	sn.taking, sn.grown = true, 0
-	c := &contents{snapshot: snapshot{ledger: s.applied}, state: s.machine.Snapshot()}
-	followers := s.raft.Status().Followers
-	s.job(func(store *snapshotStore) error {
-		store.closeSending(func(id raft.ID) bool {
-			return !slices.ContainsFunc(followers, func(f raft.FollowerStatus) bool {
-				return f.ID == id && f.State == progress.Snapshot
-			})
-		})
-		return store.write(c)
-	}, func(err error) {
-		if err != nil {
-			s.stop(err)
+	var c *contents
+	s.machineJob(func() (err error) {
+		c, err = a.checkpoint(previous)
+		return err
+	}, func() { save(c) })
+}
+
+// writeSnapshot writes a file. A failure loses nothing, because the log still has the entries. It may come from a full
+// disk, so the log gives up all that it can.
+func (s *server) writeSnapshot(name string, c *contents, written func()) {
+	sn := &s.snapshots
+	sn.view = c
+	s.storeJob(func(store *snapshotStore) error { return store.write(name, c) }, func(err error) {
+		if sn.view = nil; err == nil {
+			sn.failures = 0
+			written()
 			return
 		}
-		sn.taking, sn.size, sn.marks = false, c.size, append(sn.marks, c.Meta)
-		s.compact()
+		pause := s.cfg.Raft.ElectionTimeout << min(sn.failures, maxRetryShift)
+		sn.failures, sn.retryAt = sn.failures+1, s.now+s.env.Rand.Duration(pause, 2*pause)
+		s.counters.FailedSnapshots++
+		s.warn("a snapshot has failed, and the log grows until a retry succeeds", "error", err)
+		s.compact(0)
 	})
 }
 
-// compact drops the log up to the snapshot before the last, or to an earlier one if a follower needs that.
-func (s *server) compact() {
+// snapshotted notes a durable snapshot, and draws when the next one is due.
+func (s *server) snapshotted(saved snapshot) {
+	sn, interval := &s.snapshots, min(max(s.cfg.SnapshotBytes, saved.size), 1<<61)
+	sn.marks = append(sn.marks, saved.meta)
+	sn.dueAt = saved.logBytes + interval - interval/4 + int64(s.env.Rand.Uint64()%uint64(interval/2+1))
+}
+
+// compact drops the log up to the last snapshot, but for so many intervals before it. It keeps more if a follower
+// needs that.
+func (s *server) compact(keep int) {
 	sn, status := &s.snapshots, s.raft.Status()
 	droppable := logwriter.Droppable(s.now, &status)
-	i := len(sn.marks) - 2
+	i := len(sn.marks) - 1 - keep
 	for i > 0 && sn.marks[i].Index > droppable && len(sn.marks)-i < maxMarks {
 		i--
 	}
@@ -82,58 +157,4 @@ func (s *server) compact() {
 		s.raft.Compacted(s.now, mark.Index+1)
 		s.writes.Add(s.now, s, wal.Task{Compact: &mark}, nil)
 	}
-}
-
-func (s *server) readChunk(r raft.ChunkRead) {
-	var meta raft.SnapshotMeta
-	var data, next []byte
-	size := s.opts.messageBytes()
-	s.job(func(store *snapshotStore) (err error) {
-		meta, data, next, err = store.readChunk(r, size)
-		return err
-	}, func(err error) {
-		if err != nil {
-			s.warn("cannot read the snapshot for a follower, and will retry", "follower", addressOf(r.For), "error", err)
-		}
-		s.raft.ChunkRead(s.now, r, meta, data, next, next == nil, err)
-	})
-}
-
-// writeChunk saves a chunk from the leader. After the last one it restores the machine, which nothing else may use
-// meanwhile, and then empties the log.
-func (s *server) writeChunk(w raft.ChunkWrite) {
-	var saved snapshot
-	var restoring error
-	machine := s.machine
-	s.snapshots.installing = w.Done
-	s.job(func(store *snapshotStore) error {
-		err := store.writeChunk(&w)
-		if err == nil && w.Done {
-			saved, restoring = store.restore(machine)
-		}
-		return err
-	}, func(err error) {
-		switch {
-		case restoring != nil || err != nil && !errors.Is(err, errCorruptSnapshot):
-			s.stop(errors.Join(restoring, err))
-		case err != nil:
-			s.warn("refused the leader's snapshot, and will get it again", "error", err)
-			fallthrough
-		case !w.Done:
-			s.snapshots.installing = false
-			s.raft.ChunkWritten(s.now, w, err)
-		default:
-			s.writes.Add(s.now, s, wal.Task{Reset: &saved.Meta}, func() { s.installed(w, saved) })
-		}
-	})
-}
-
-func (s *server) installed(w raft.ChunkWrite, saved snapshot) {
-	s.env.Log.Info("replica: installed the leader's snapshot", "server", s.env.Self, "commands", saved.Commands,
-		"bytes", saved.size)
-	seen := s.applied.Clock
-	s.adopt(saved)
-	s.snapshots.installing = false
-	s.raft.ChunkWritten(s.now, w, nil)
-	s.settleAll(seen)
 }

@@ -3,51 +3,36 @@ package replica
 import (
 	"bufio"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 
 	"concord/raft"
 	"concord/replica/chunk"
-	"concord/replica/receipts"
 	"concord/store/files"
 )
 
-// The file of a snapshot is a line with its format, a line with the ledger, the machine's bytes, and a CRC-32C of all.
-// A follower gets the leader's file as it is. A cursor is an offset in it.
 const (
-	snapshotFormat = "concord replica snapshot 1\n"
-	snapshotName   = "snapshot"
-	incomingName   = "snapshot.incoming"
-	checksumBytes  = 4
+	snapshotName = "snapshot"
+	incomingName = "snapshot.incoming"
+	// outgoingName is a snapshot of a durable machine, while followers need one.
+	outgoingName = "snapshot.outgoing"
 )
-
-var (
-	errNoSnapshot      = errors.New("there is no snapshot")
-	errCorruptSnapshot = errors.New("the snapshot is corrupt")
-)
-
-// snapshot describes a file.
-type snapshot struct {
-	ledger
-	size int64 // of the machine's bytes
-}
 
 // snapshotStore has the files of snapshots. It is used by one background job at a time.
 type snapshotStore struct {
 	disk     files.FS
 	dir      string
-	meta     raft.SnapshotMeta // of the present file
 	incoming files.File
 	sending  []sending
 }
 
-// sending is a file that a follower gets. It stays open when a newer one replaces it.
+// sending is a file that a follower gets as it is, so a cursor is an offset. It stays open when a newer one replaces
+// it.
 type sending struct {
 	to   raft.ID
 	meta raft.SnapshotMeta
@@ -56,123 +41,88 @@ type sending struct {
 
 func (st *snapshotStore) path(name string) string { return filepath.Join(st.dir, name) }
 
-// contents writes a snapshot's file.
-type contents struct {
-	snapshot
-	state io.WriterTo
-}
-
-func (c *contents) WriteTo(w io.Writer) (int64, error) {
-	if c.state == nil {
-		return 0, errors.New("the state machine's Snapshot returned nil")
+// removeLeftovers deletes the files that a restart has made useless, because they take the room of the log.
+func (st *snapshotStore) removeLeftovers() error {
+	for _, name := range []string{snapshotName + ".new", incomingName, outgoingName, outgoingName + ".new"} {
+		if err := st.remove(name); err != nil {
+			return err
+		}
 	}
-	sum := crc32.New(castagnoli)
-	out := &countingWriter{w: bufio.NewWriterSize(io.MultiWriter(w, sum), 32<<10)}
-	header, _ := json.Marshal(&c.ledger) // it has only strings and numbers
-	_, _ = fmt.Fprintf(out, "%s%s\n", snapshotFormat, header)
-	headerBytes := out.n
-	if _, err := c.state.WriteTo(out); err != nil {
-		return out.n, err
-	}
-	if err := out.w.Flush(); err != nil { // it reports any earlier error, too
-		return out.n, err
-	}
-	c.size = out.n - headerBytes
-	n, err := w.Write(sum.Sum(nil))
-	return out.n + int64(n), err
-}
-
-type countingWriter struct {
-	w *bufio.Writer
-	n int64
-}
-
-func (c *countingWriter) Write(p []byte) (int, error) {
-	n, err := c.w.Write(p)
-	c.n += int64(n)
-	return n, err
-}
-
-func (st *snapshotStore) write(c *contents) error {
-	if err := files.Replace(st.disk, st.path(snapshotName), c); err != nil {
-		return fmt.Errorf("write a snapshot: %w", err)
-	}
-	st.meta = c.Meta
 	return nil
 }
 
-// verify checks a whole file, and returns a reader of the machine's bytes.
-func verify(f files.File) (snapshot, io.Reader, error) {
-	var s snapshot
-	size, err := f.Size()
-	if err != nil {
-		return s, nil, err
+func (st *snapshotStore) remove(name string) error {
+	if err := st.disk.Remove(st.path(name)); !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
-	size = max(size-checksumBytes, 0)
-	sum, want := crc32.New(castagnoli), make([]byte, checksumBytes)
-	if _, err := io.Copy(sum, io.NewSectionReader(f, 0, size)); err != nil {
-		return s, nil, err
+	return nil
+}
+
+// write writes a file, and releases the machine's snapshot.
+func (st *snapshotStore) write(name string, c *contents) error {
+	defer c.release()
+	if err := files.Replace(st.disk, st.path(name), c); err != nil {
+		return fmt.Errorf("write a snapshot: %w", err)
 	}
-	if _, err := f.ReadAt(want, size); err != nil && err != io.EOF {
-		return s, nil, err
-	}
-	r := bufio.NewReader(io.NewSectionReader(f, 0, size))
-	if size == 0 || !slices.Equal(sum.Sum(nil), want) {
-		return s, nil, fmt.Errorf("%w: wrong checksum", errCorruptSnapshot)
-	}
-	if format, _ := r.ReadString('\n'); format != snapshotFormat {
-		return s, nil, fmt.Errorf("the snapshot has the format %.40q: start the newer release that wrote it", format)
-	}
-	header, err := r.ReadBytes('\n')
+	return nil
+}
+
+func fromStart(f files.File) io.Reader { return io.NewSectionReader(f, 0, math.MaxInt64) }
+
+// verify checks a whole file, and returns the size of the machine's bytes.
+func verify(f files.File) (h header, size int64, err error) {
+	h, state, err := readSnapshot(fromStart(f))
 	if err == nil {
-		err = json.Unmarshal(header, &s.ledger)
+		size, err = io.Copy(io.Discard, state)
 	}
-	w := &s.Receipts
-	if err = errors.Join(err, w.Old.Verify(verifyReceipt), w.Young.Verify(verifyReceipt)); err != nil {
-		return snapshot{}, nil, fmt.Errorf("%w: %w", errCorruptSnapshot, err)
-	}
-	w.Sealed, s.size = len(w.Young.Data), size-int64(len(snapshotFormat)+len(header))
-	return s, r, nil
+	return h, size, err
 }
 
-func verifyReceipt(receipt []byte) (id receipts.ID, retry bool, err error) {
-	if len(receipt) < len(id) {
-		return id, false, receipts.ErrCorrupt
-	}
-	return receiptID(receipt), false, nil
-}
-
-// restore makes the present file the machine's state.
-func (st *snapshotStore) restore(machine StateMachine) (snapshot, error) {
+// read checks the present file, if there is one, and then passes it to use.
+func (st *snapshotStore) read(use func(h header, size int64, state io.Reader) error) error {
 	f, err := st.disk.Open(st.path(snapshotName))
 	if errors.Is(err, fs.ErrNotExist) {
-		return snapshot{}, errNoSnapshot
+		return nil
 	} else if err != nil {
-		return snapshot{}, err
+		return err
 	}
 	defer f.Close()
-	s, state, err := verify(f)
+	h, size, err := verify(f)
 	if err != nil {
-		return s, err
+		return err
 	}
-	if err := machine.Restore(state); err != nil {
-		return s, fmt.Errorf("the state machine's Restore failed: %w", err)
+	total, err := f.Size()
+	if err != nil {
+		return err
 	}
-	st.meta = s.Meta
-	return s, nil
+	return use(h, size, bufio.NewReaderSize(io.NewSectionReader(f, total-checksumBytes-size, size), 32<<10))
 }
 
-// readChunk reads the next chunk for a follower. next is nil after the last one.
-func (st *snapshotStore) readChunk(r raft.ChunkRead, size int) (meta raft.SnapshotMeta, data, next []byte, err error) {
+// beginSending opens a file for a follower.
+func (st *snapshotStore) beginSending(name string, to raft.ID) error {
+	st.closeSending(func(id raft.ID) bool { return id == to })
+	f, err := st.disk.Open(st.path(name))
+	if err != nil {
+		return err
+	}
+	h, _, err := readSnapshot(fromStart(f))
+	if err != nil {
+		return errors.Join(err, f.Close())
+	}
+	st.sending = append(st.sending, sending{to, h.Meta, f})
+	return nil
+}
+
+// readChunk reads the next chunk of a file for a follower. next is nil after the last one.
+func (st *snapshotStore) readChunk(name string, r raft.ChunkRead, size int) (meta raft.SnapshotMeta, data, next []byte,
+	err error) {
 	var at int64
 	if len(r.Cursor) == 0 {
-		st.closeSending(func(id raft.ID) bool { return id == r.For })
-		f, err := st.disk.Open(st.path(snapshotName))
-		if err != nil {
-			return meta, nil, nil, err
-		}
-		st.sending = append(st.sending, sending{r.For, st.meta, f})
-	} else if at, err = offsetOf(r.Cursor); err != nil {
+		err = st.beginSending(name, r.For)
+	} else {
+		at, err = offsetOf(r.Cursor)
+	}
+	if err != nil {
 		return meta, nil, nil, err
 	}
 	i := slices.IndexFunc(st.sending, func(s sending) bool { return s.to == r.For })
@@ -226,11 +176,12 @@ func (st *snapshotStore) writeChunk(w *raft.ChunkWrite) error {
 	if err != nil || !w.Done {
 		return err
 	}
-	s, _, err := verify(st.incoming)
+	h, _, err := verify(st.incoming)
 	if err != nil {
 		return err
 	}
-	if s.Meta.Index != w.Meta.Index || s.Meta.Term != w.Meta.Term || s.Meta.Config.Cluster != w.Meta.Config.Cluster {
+	if got := h.Meta; h.checkpoint || got.Index != w.Meta.Index || got.Term != w.Meta.Term ||
+		got.Config.Cluster != w.Meta.Config.Cluster {
 		return fmt.Errorf("%w: it is not the one that the leader has announced", errCorruptSnapshot)
 	}
 	f := st.incoming
@@ -248,5 +199,8 @@ func (st *snapshotStore) closeIncoming() error {
 
 func (st *snapshotStore) close() error {
 	st.closeSending(func(raft.ID) bool { return true })
-	return st.closeIncoming()
+	if st.incoming == nil {
+		return nil
+	}
+	return errors.Join(st.closeIncoming(), st.remove(incomingName))
 }

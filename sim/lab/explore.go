@@ -180,6 +180,10 @@ func (w *stage) Irrelevant() []explore.Field {
 	fields = append(fields, explore.Field{Name: "lab.disk.synced"})
 	if w.system.replicated() {
 		fields = append(fields, explore.Field{Name: "segment.Log.head"}, explore.Field{Name: "replica.Request.Read"})
+		for _, name := range []string{"applier.gate", "server.counters", "server.ledTerm", "Request.tenure",
+			"leadership.running", "applying.begun", "stalls.movedAt"} {
+			fields = append(fields, explore.Field{Name: "replica." + name})
+		}
 	}
 	return fields
 }

@@ -1,0 +1,82 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"concord/protocol"
+)
+
+// Lead calls duty in each term in which this server is the leader, once the state machine has all commands of earlier
+// terms. The duty's context is cancelled when the server loses leadership or stops. The duty runs in the caller's
+// goroutine, so two never overlap here. One that returns early is next called in a later term.
+//
+// A leader that is cut off notices that only after an election timeout, while another may already lead. So a duty
+// should write with [Replica.ApplyIn], and pass its term to other systems as a fencing token.
+//
+// Lead returns when ctx ends or the server stops, with that error.
+func (r *Replica) Lead(ctx context.Context, duty func(ctx context.Context, term uint64)) error {
+	for term := uint64(0); ; {
+		var err error
+		if term, err = r.leadAfter(ctx, term, duty); err != nil {
+			return err
+		}
+	}
+}
+
+func (r *Replica) leadAfter(ctx context.Context, last uint64, duty func(context.Context, uint64)) (uint64, error) {
+	var t tenure
+	t.ctx, t.cancel = context.WithCancelCause(ctx)
+	defer t.cancel(nil)
+	response, err := r.call(ctx, &Request{kind: leadRequest, term: last, tenure: &t})
+	term, _ := response.(uint64)
+	if err == nil {
+		duty(t.ctx, term)
+	}
+	return term, err
+}
+
+// ApplyIn is Apply for the leader of a term. The command comes before all commands of later terms, or is never applied:
+// then the error is [ErrNotLeader]. It is not forwarded, so any other server returns that error at once.
+func (r *Replica) ApplyIn(ctx context.Context, term uint64, command []byte) (result []byte, err error) {
+	if term == 0 {
+		return nil, errors.New("replica: there is no term 0: pass the one that Lead gives to its duty")
+	}
+	return r.apply(ctx, term, command)
+}
+
+// tenure is the context of a duty.
+type tenure struct {
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+// leadership has the calls of Lead.
+type leadership struct {
+	waiting callList
+	running []*tenure
+}
+
+// begin starts the duties that have not run in a term yet.
+func (l *leadership) begin(term uint64) {
+	l.waiting.calls = slices.DeleteFunc(l.waiting.calls, func(c *protocol.Call) bool {
+		q := requestOf(c)
+		if q.term >= term {
+			return false
+		}
+		l.running = append(slices.DeleteFunc(l.running, func(t *tenure) bool { return t.ctx.Err() != nil }), q.tenure)
+		c.Respond(term)
+		return true
+	})
+}
+
+func (l *leadership) end(cause error) {
+	for _, t := range l.running {
+		t.cancel(cause)
+	}
+	l.running = nil
+}
+
+// leadsIn tells whether this server is the leader of a term.
+func (s *server) leadsIn(term uint64) bool { return s.leads() && s.view.Term == term }

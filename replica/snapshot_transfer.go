@@ -1,0 +1,150 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"concord/protocol"
+	"concord/raft"
+	"concord/raft/progress"
+	"concord/replica/logwriter"
+	"concord/store/raftlog/wal"
+)
+
+// transfers are the snapshots that a leader sends and a follower receives.
+type transfers struct {
+	// The folder of a durable machine has no snapshot, so the leader exports one while followers need it.
+	waiting  []raft.ChunkRead
+	exported uint64 // the index of that file; 0: there is none
+
+	sweepAt time.Duration    // when to close the files that no follower needs any more
+	last    *raft.ChunkWrite // the last chunk from the leader, while it waits for the state machine
+}
+
+func (s *server) readChunk(r raft.ChunkRead) {
+	t, name := &s.transfers, snapshotName
+	t.sweepAt = min(t.sweepAt, s.now+s.cfg.Raft.ElectionTimeout)
+	if s.applier.durable != nil {
+		if name = outgoingName; len(r.Cursor) == 0 && (t.exported == 0 || t.exported+1 < s.raft.Status().FirstIndex) {
+			t.waiting = append(t.waiting, r)
+			return
+		}
+	}
+	var meta raft.SnapshotMeta
+	var data, next []byte
+	size := s.cfg.messageBytes()
+	s.storeJob(func(store *snapshotStore) (err error) {
+		meta, data, next, err = store.readChunk(name, r, size)
+		return err
+	}, func(err error) {
+		if err != nil {
+			s.warn("cannot read the snapshot for a follower, and will retry", "follower", s.directory.of(r.For),
+				"error", err)
+		}
+		s.raft.ChunkRead(s.now, r, meta, data, next, next == nil, err)
+	})
+}
+
+// export writes a snapshot of a durable machine for the followers that wait for one. A file, unlike a stream, lets
+// lost chunks be read again, and releases the machine's snapshot at the speed of the disk.
+func (s *server) export() {
+	s.capture(func(c *contents) {
+		s.writeSnapshot(outgoingName, c, func() {
+			t := &s.transfers
+			waiting := t.waiting
+			t.exported, t.waiting, t.sweepAt = c.Meta.Index, nil, s.now+s.cfg.Raft.ElectionTimeout
+			for _, r := range waiting {
+				s.readChunk(r)
+			}
+		})
+	})
+}
+
+// sweep gives back the room of the snapshots that were sent, or whose followers are gone.
+func (s *server) sweep() {
+	t := &s.transfers
+	if s.now < t.sweepAt {
+		return
+	}
+	var receivers []raft.ID
+	for _, f := range s.raft.Status().Followers {
+		if f.State == progress.Snapshot && s.now-f.LastContact <= logwriter.CatchUpContact {
+			receivers = append(receivers, f.ID)
+		}
+	}
+	unused := len(receivers) == 0 && t.exported != 0
+	if t.sweepAt = s.now + s.cfg.Raft.ElectionTimeout; len(receivers) == 0 {
+		t.sweepAt, t.exported = protocol.Never, 0
+	}
+	if len(s.snapshots.jobs) > 0 && len(receivers) > 0 { // a long job must not let these pile up
+		return
+	}
+	s.storeJob(func(store *snapshotStore) error {
+		store.closeSending(func(id raft.ID) bool { return !slices.Contains(receivers, id) })
+		if unused {
+			return store.remove(outgoingName)
+		}
+		return nil
+	}, func(err error) {
+		if err != nil {
+			s.warn("cannot delete a snapshot that was sent", "error", err)
+		}
+	})
+}
+
+// writeChunk saves a chunk from the leader. The last one waits until the state machine is idle.
+func (s *server) writeChunk(w raft.ChunkWrite) {
+	if w.Done {
+		s.transfers.last = &w
+		return
+	}
+	s.storeJob(func(store *snapshotStore) error { return store.writeChunk(&w) }, func(err error) { s.chunkWritten(w, err) })
+}
+
+func (s *server) chunkWritten(w raft.ChunkWrite, err error) {
+	switch {
+	case errors.Is(err, errCorruptSnapshot):
+		s.warn("refused the leader's snapshot, and will get it again", "error", err)
+	case err != nil:
+		s.stop(err)
+		return
+	}
+	s.raft.ChunkWritten(s.now, w, err)
+}
+
+// install completes the leader's snapshot, restores the machine from it, and then empties the log.
+func (s *server) install() {
+	w, f := *s.transfers.last, s.folder
+	s.transfers.last = nil
+	var saved snapshot
+	var restoring error
+	s.occupyMachine()
+	s.storeJob(func(store *snapshotStore) error {
+		err := store.writeChunk(&w)
+		if err == nil {
+			saved, restoring = f.load()
+		}
+		return err
+	}, func(err error) {
+		switch {
+		case restoring != nil:
+			s.stop(restoring)
+		case err != nil:
+			s.busy = false
+			s.chunkWritten(w, err)
+		default:
+			s.writes.Add(s.now, s, wal.Task{Reset: &saved.meta}, func() { s.installed(w, saved) })
+		}
+	})
+}
+
+func (s *server) installed(w raft.ChunkWrite, saved snapshot) {
+	seen := s.applied.Clock
+	s.busy = false
+	s.adopt(saved, saved.meta)
+	s.counters.InstalledSnapshots++
+	s.env.Log.Info("replica: installed the leader's snapshot", "server", s.env.Self, "commands", s.applied.Commands)
+	s.raft.ChunkWritten(s.now, w, nil)
+	s.commands.settleAll(&s.applier.ledger, seen)
+}

@@ -1,0 +1,83 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"concord/protocol"
+	"concord/raft"
+)
+
+// Status is a server's own view, which may be old.
+type Status struct {
+	Address string
+	// Cluster is the name of the server's cluster, if that has one. Its ID is Raft.Config.Cluster.
+	Cluster string
+	// Leader is empty if the server knows none.
+	Leader string
+	// Voters and Nonvoters are the members as of the applied state, sorted. Both are empty until the server has joined.
+	Voters, Nonvoters []string
+	// Commands is the index of the last applied command.
+	Commands uint64
+	// Staleness bounds the age of a ReadStale that follows: the state has every command that was acknowledged so long
+	// before. It is the largest Duration until the server has caught up with a leader since its start.
+	Staleness time.Duration
+	// Stalled says what is stuck, the disk or the state machine. It is empty while both work.
+	Stalled  string
+	Counters Counters
+	// Raft has the terms, the log and, at the leader, the progress of each follower.
+	Raft raft.Status
+}
+
+// Counters count since the server's start, for your metrics.
+type Counters struct {
+	// LeaderChanges are the terms in which the server has known a leader.
+	LeaderChanges uint64
+	// Snapshots are those that let the log be compacted. Each of the FailedSnapshots is retried.
+	Snapshots, FailedSnapshots uint64
+	// InstalledSnapshots came from a leader.
+	InstalledSnapshots uint64
+	// Retries are the batches of commands that were sent again.
+	Retries uint64
+	// Stalls is how often Status.Stalled was set.
+	Stalls uint64
+	// DroppedMessages were malformed, or came from another cluster.
+	DroppedMessages uint64
+}
+
+// Status returns this server's view without asking the others, and without waiting for its disk or its state machine.
+func (r *Replica) Status(ctx context.Context) (Status, error) {
+	response, err := r.call(ctx, &Request{kind: statusRequest})
+	status, _ := response.(Status)
+	return status, err
+}
+
+func (s *server) status() Status {
+	st := Status{Address: string(s.env.Self), Cluster: s.name(), Leader: string(s.directory.of(s.view.Leader)),
+		Commands: s.applied.Commands, Staleness: s.staleness(), Stalled: s.stalls.reason(), Counters: s.counters,
+		Raft: s.raft.Status()}
+	st.Raft.AppliedIndex = s.applied.Meta.Index
+	for _, a := range s.directory.all(s.applied.Meta.Config, raft.Voter) {
+		st.Voters = append(st.Voters, string(a))
+	}
+	for _, a := range s.directory.all(s.applied.Meta.Config, raft.Nonvoter) {
+		st.Nonvoters = append(st.Nonvoters, string(a))
+	}
+	return st
+}
+
+// staleness corrects Raft's idea of freshness by the backlog, which Raft takes for applied. The followers may also
+// commit what the leader is still writing.
+func (s *server) staleness() time.Duration {
+	fresh := s.raft.Fresh()
+	if s.applied.Meta.Index < s.backlog.last.Index {
+		fresh = s.backlog.fresh
+	}
+	if s.leads() && len(s.writes.Pending) > 0 {
+		fresh = min(fresh, s.writes.Pending[0].Begun)
+	}
+	if fresh == 0 {
+		return protocol.Never
+	}
+	return max(0, s.env.Now()-fresh)
+}
