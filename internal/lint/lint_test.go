@@ -93,8 +93,9 @@ var parsed = sync.OnceValues(func() (out []source, err error) {
 		}
 		rel, _ := filepath.Rel(root, path)
 		if d.IsDir() {
-			_, nested := os.Stat(filepath.Join(path, "go.mod"))
-			if rel != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || nested == nil) {
+			_, err := os.Stat(filepath.Join(path, "go.mod"))
+			nested := err == nil && filepath.ToSlash(rel) != "replica/raftfsm" // a library, so it keeps the same rules
+			if rel != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || nested) {
 				return filepath.SkipDir
 			}
 			return nil

@@ -1,0 +1,119 @@
+package raftfsm
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/hashicorp/raft"
+
+	"concord/replica"
+)
+
+// Options adapt an FSM that needs more than the defaults. Give all servers the same.
+type Options struct {
+	// Convert replaces each response of the FSM before it is encoded, on every server. It may return nil, a []byte, an
+	// error, or a value for JSON. It must be deterministic.
+	Convert func(response any) any
+	// SkipEmpty is for an FSM that cannot snapshot or restore its empty state. The machine then calls neither Snapshot
+	// nor Restore for the state before the first command. So the FSM must be empty at each start, on disk too, and
+	// existing data must come through [Machine.Import]: other servers would not get it otherwise.
+	SkipEmpty bool
+}
+
+// Machine is an FSM as a [replica.StateMachine].
+type Machine[F raft.FSM] struct {
+	// FSM is the one that [New] got. Read it inside [replica.Replica.Read].
+	FSM F
+
+	options Options
+	origin  origin
+	used    bool // the FSM has had a command or a Restore
+}
+
+var _ replica.StateMachine = (*Machine[raft.FSM])(nil)
+
+// origin is where in hashicorp/raft's log the machine began. It is replicated with the state.
+type origin struct{ Index, Term uint64 }
+
+// New returns the machine of an FSM. Give each start of a server a new one.
+func New[F raft.FSM](fsm F, options Options) *Machine[F] {
+	return &Machine[F]{FSM: fsm, options: options, origin: origin{Term: 1}}
+}
+
+// Import restores a snapshot that hashicorp/raft took, and lets the indexes continue after it. An FSM that stores
+// indexes, or skips the entries that it has seen, relies on that. Call Import before the machine forms a cluster.
+func (m *Machine[F]) Import(meta *raft.SnapshotMeta, state io.Reader) error {
+	if meta == nil || state == nil {
+		return errors.New("raftfsm: Import needs both results of the snapshot's Open")
+	}
+	if m.used {
+		return errors.New("raftfsm: the FSM already has state: call Import on a new machine, before it starts")
+	}
+	return m.restore(origin{meta.Index, meta.Term}, state)
+}
+
+// Apply passes a command to the FSM, and encodes its response for [Response].
+func (m *Machine[F]) Apply(index uint64, command []byte) []byte {
+	m.used = true
+	entry := &raft.Log{Index: m.origin.Index + index, Term: m.origin.Term, Type: raft.LogCommand, Data: command}
+	var response any
+	if batching, ok := any(m.FSM).(raft.BatchingFSM); !ok {
+		response = m.FSM.Apply(entry)
+	} else if responses := batching.ApplyBatch([]*raft.Log{entry}); len(responses) == 1 {
+		response = responses[0]
+	} else {
+		return fmt.Appendf([]byte{lostResult}, "ApplyBatch must return one response for each entry, and returned %d "+
+			"for one", len(responses))
+	}
+	if m.options.Convert != nil {
+		response = m.options.Convert(response)
+	}
+	return encode(response)
+}
+
+// Snapshot takes a snapshot of the FSM. If that fails, WriteTo returns the error. WriteTo works once, and then releases
+// the FSM's snapshot. The result also has a method Release, for a server that does not write it.
+func (m *Machine[F]) Snapshot() io.WriterTo {
+	s := &snapshot{header: header{Format: format, Origin: m.origin, First: !m.used}}
+	if s.header.Skipped = !m.used && m.options.SkipEmpty; s.header.Skipped {
+		return s
+	}
+	switch state, err := m.FSM.Snapshot(); {
+	case err != nil:
+		s.err = s.header.explain(fmt.Errorf("raftfsm: the FSM's Snapshot failed: %w", err))
+	case state == nil:
+		s.err = s.header.explain(errors.New("raftfsm: the FSM's Snapshot returned nil, but a replica needs snapshots"))
+	default:
+		s.state = state
+	}
+	return s
+}
+
+// Restore passes a snapshot of [Machine.Snapshot] to the FSM. Closing the reader is up to the FSM, and has no effect.
+func (m *Machine[F]) Restore(r io.Reader) error {
+	var h header
+	if err := binary.Read(r, binary.BigEndian, &h); err != nil {
+		return fmt.Errorf("raftfsm: read the header of the snapshot: %w", err)
+	}
+	switch {
+	case h.Format != format:
+		return fmt.Errorf("raftfsm: the snapshot begins with %q instead of %q: pass one of hashicorp/raft to Import, "+
+			"and one of a newer release to that release", h.Format[:], format[:])
+	case !h.Skipped:
+		return h.explain(m.restore(h.Origin, r))
+	case m.used:
+		return errors.New("raftfsm: with SkipEmpty, a machine that has state cannot become empty: start the server " +
+			"with a new FSM and a new machine")
+	}
+	return nil
+}
+
+func (m *Machine[F]) restore(o origin, state io.Reader) error {
+	m.origin, m.used = o, true
+	if err := m.FSM.Restore(io.NopCloser(state)); err != nil {
+		return fmt.Errorf("raftfsm: the FSM's Restore failed: %w", err)
+	}
+	return nil
+}
