@@ -83,6 +83,22 @@ func TestJoinSayFailLeave(t *testing.T) {
 	require.NoError(t, b.Wait())
 }
 
+func TestNameInUse(t *testing.T) {
+	t.Parallel()
+	a := start(t, "-name", "a")
+	first := a.prints("member-join a ")
+	start(t, "-name", "b", "-join", first)
+	holder := a.prints("member-join b ")
+
+	twin := start(t, "-name", "b", "-join", first)
+	require.Contains(t, twin.prints("Node name b is reserved"), holder)
+	require.Error(t, twin.Wait())
+
+	start(t, "-name", "c", "-join", first)
+	a.prints("member-join c")
+	require.NotContains(t, strings.Join(a.printed, "\n"), "member-update")
+}
+
 func TestNothingToJoin(t *testing.T) {
 	t.Parallel()
 	port, err := freeport.Find()

@@ -108,6 +108,11 @@ type Runner struct {
 
 // Start opens the sockets, or takes the transport, and runs a pool. If cfg.Swim.Addr, the address to tell others, is
 // not set, it is the one that the runner listens at.
+//
+// If cfg.Swim.ID is not set, Start derives it from the name and that address. So the pool refuses a second live member
+// of one name: its join fails, and Output.Stop has a swim.SameNameError. Close the runner then. A member may restart
+// under its name at any address. If it has moved and its old host is silent, its join takes about a second longer. If
+// it joins nobody then, but is joined, the pool first reports it as failed. A stored ID of your own avoids that.
 func Start(cfg gossip.Config, opts Options) (*Runner, error) {
 	if opts.Log == nil {
 		opts.Log = hclog.NewNullLogger()
@@ -125,6 +130,9 @@ func Start(cfg gossip.Config, opts Options) (*Runner, error) {
 	}
 	if err := open(&cfg.Swim); err != nil {
 		return nil, err
+	}
+	if cfg.Swim.ID == "" {
+		deriveID(&cfg)
 	}
 	cfg.Swim.MaxPacket = min(cfg.Swim.MaxPacket, transport.MaxDatagram-udp.Overhead)
 	var err error

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -44,6 +45,7 @@ type node struct {
 	events  []string
 	joined  []swim.JoinResult
 	left    bool
+	stop    error
 }
 
 func (n *node) take(o *gossip.Output) {
@@ -53,7 +55,7 @@ func (n *node) take(o *gossip.Output) {
 		n.events = append(n.events, e.Type.String()+" "+e.Member.Name)
 	}
 	n.joined = append(n.joined, o.Joined...)
-	n.left = n.left || o.Left
+	n.left, n.stop = n.left || o.Left, cmp.Or(n.stop, o.Stop)
 	select {
 	case n.changed <- struct{}{}:
 	default:
