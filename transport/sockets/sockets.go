@@ -39,11 +39,14 @@ type Config struct {
 	// random bytes. It neither encrypts nor protects against someone who can alter packets: TLS does both.
 	Secret []byte
 	// TLS encrypts connections, and authenticates both sides. It needs Certificates, and the CA in RootCAs. Every holder
-	// of a certificate of that CA is admitted, whatever name it has, unless you set ServerName or VerifyConnection.
+	// of a certificate of that CA is admitted, whatever name it has, unless you set ServerName or VerifyConnection. An
+	// endpoint both dials and accepts, so its certificate needs the extended key usages clientAuth and serverAuth.
 	TLS *tls.Config
 	// Network has the sockets; nil: the operating system.
 	Network network.Network
-	// Log gets warnings, such as of refused connections, at a limited rate; nil: they are dropped.
+	// Log gets warnings, such as of refused connections, at a limited rate. One about a certificate has a remedy. If Log
+	// is nil, slog.Default() gets fewer of them: a lasting problem is repeated after pauses that double, and a peer that
+	// stops is no problem. To drop them all, use slog.DiscardHandler.
 	Log *slog.Logger
 }
 
@@ -122,7 +125,7 @@ func wildcard(host string) bool {
 
 // open listens with UDP, and then with TCP at the same address and port.
 func (c Config) open(address string) (*Endpoint, error) {
-	log := cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	log := newWarnings(c)
 	datagrams, err := datagram.New(c.Network, address, transport.Gossip, log)
 	if err != nil {
 		return nil, err

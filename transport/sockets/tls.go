@@ -33,6 +33,11 @@ type mutual struct{ incoming, outgoing *tls.Config }
 func newMutual(c *tls.Config) mutual {
 	m := mutual{c.Clone(), c.Clone()}
 	m.incoming.ClientAuth, m.incoming.ClientCAs = tls.RequireAndVerifyClientCert, cmp.Or(c.ClientCAs, c.RootCAs)
+	if len(c.Certificates) == 1 && c.GetClientCertificate == nil {
+		// Package tls withholds a certificate of a CA that the peer does not list. The peer could not name the cause then.
+		only := &c.Certificates[0]
+		m.outgoing.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return only, nil }
+	}
 	if c.ServerName != "" {
 		m.incoming.VerifyConnection = verifyFirst(m.incoming, func(s tls.ConnectionState) error {
 			return s.PeerCertificates[0].VerifyHostname(c.ServerName)
@@ -42,19 +47,28 @@ func newMutual(c *tls.Config) mutual {
 	// Package tls verifies a chain only together with a name.
 	m.outgoing.InsecureSkipVerify = true
 	m.outgoing.VerifyConnection = func(s tls.ConnectionState) (err error) {
-		o := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
-		if c.Time != nil {
-			o.CurrentTime = c.Time()
-		}
-		for _, cert := range s.PeerCertificates[1:] {
-			o.Intermediates.AddCert(cert)
-		}
-		if s.VerifiedChains, err = s.PeerCertificates[0].Verify(o); err != nil || c.VerifyConnection == nil {
+		s.VerifiedChains, err = verifyChain(c, s.PeerCertificates, x509.ExtKeyUsageServerAuth)
+		if err != nil || c.VerifyConnection == nil {
 			return err
 		}
 		return c.VerifyConnection(s)
 	}
 	return m
+}
+
+// verifyChain verifies the chain of a client or a server, whatever name it has.
+func verifyChain(c *tls.Config, chain []*x509.Certificate, usage x509.ExtKeyUsage) ([][]*x509.Certificate, error) {
+	o := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
+	if usage == x509.ExtKeyUsageClientAuth {
+		o.Roots = cmp.Or(c.ClientCAs, c.RootCAs)
+	}
+	if c.Time != nil {
+		o.CurrentTime = c.Time()
+	}
+	for _, cert := range chain[1:] {
+		o.Intermediates.AddCert(cert)
+	}
+	return chain[0].Verify(o)
 }
 
 // verifyFirst puts a check before the VerifyConnection of a configuration.
