@@ -35,6 +35,8 @@ type Event struct {
 	Nodes []string `json:"nodes,omitempty"`
 	// Events are the positions of earlier events that a Violation names, such as operations in conflict. The first is 0.
 	Events []int `json:"events,omitempty"`
+	// Values are words that a Violation is about, as the Text of a Status has them, such as a write that was lost.
+	Values []string `json:"values,omitempty"`
 }
 
 // Detail describes a message or a violation. Other events have only a Text.

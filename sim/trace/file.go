@@ -105,8 +105,8 @@ func (e *Event) validate() error {
 		return errors.New(`send, deliver and drop events need a positive "id", and no other kind has it`)
 	case (e.Kind == State) != (e.Status != nil):
 		return errors.New(`a state event needs "status", and no other kind has it`)
-	case e.Kind != Violation && len(e.Nodes)+len(e.Events) > 0:
-		return errors.New(`only a violation has "nodes" and "events"`)
+	case e.Kind != Violation && len(e.Nodes)+len(e.Events)+len(e.Values) > 0:
+		return errors.New(`only a violation has "nodes", "events" and "values"`)
 	case e.First > e.Last:
 		return errors.New(`"first" is greater than "last"`)
 	case e.Status != nil:

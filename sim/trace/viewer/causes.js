@@ -25,6 +25,7 @@ function named(trace, event) {
   });
   return {
     nodes,
+    values: event.values ?? [],
     terms: event.term ? [event.term] : terms,
     indexes: [...new Set(event.last ? [event.last, event.first ?? event.last] : indexes)].slice(0, 3),
   };
@@ -35,6 +36,16 @@ const commits = (step, index) => (step.before.commit ?? 0) < index && index <= (
 
 /** Whether a step replaced or removed an entry. @param {Step} step @param {number} index */
 const loses = (step, index) => index <= lastIndex(step.before) && (truncated(step) || Infinity) <= index;
+
+/** Whether the text of a state has a value as whole words. @param {Status} status @param {string} value */
+function has(status, value) {
+  /** @param {string} text */
+  const spaced = text => ` ${text.replace(/[^\p{L}\p{N}]+/gu, " ").trim()} `;
+  return spaced(status.text ?? "").includes(spaced(value));
+}
+
+/** Whether a step took a value out of its node's state. @param {Step} step @param {string} value */
+const drops = (step, value) => step.before !== step.after && has(step.before, value) && !has(step.after, value);
 
 /** Whether a step changed more than the end of a log. @param {Step} step */
 function turns(step) {
@@ -78,7 +89,8 @@ class Causes {
     const firstCommits = this.about.indexes.map(index => before.find(s => commits(s, index))).filter(s => !!s);
     const losses = this.about.indexes.map(index => before.findLast(s => loses(s, index))).filter(s => !!s);
     const latest = this.about.nodes.map(node => trace.last(node, violation.at)).filter(s => !!s);
-    this.past = [...causalPast(before, [...this.anchors, ...firstCommits, ...losses, ...latest]), violation];
+    const dropped = before.filter(s => this.about.values.some(value => drops(s, value)));
+    this.past = [...causalPast(before, [...this.anchors, ...firstCommits, ...losses, ...dropped, ...latest]), violation];
     /** @type {Map<Step, {score: number, why: string}>} */
     this.offers = new Map([[violation, { score: Infinity, why: "" }]]);
     this.suspects = new Set([...this.about.nodes, ...this.anchors.map(s => s.node)]);
@@ -87,11 +99,12 @@ class Causes {
     for (const step of firstCommits) this.chain(step, 700, 2, "first commits a named entry");
     for (const step of losses) this.chain(step, 700, 2, "removes a named entry");
     this.entries();
+    this.values();
     this.turns();
     this.contacts();
     this.repeats();
     if (!this.aboutLog) this.beliefs();
-    this.context();
+    this.context(dropped.length > 0);
     const inPast = new Set(this.past);
     this.ranking = [...this.offers].filter(([step]) => inPast.has(step))
       .sort(([a, x], [b, y]) => y.score - x.score || b.at - a.at).map(([step]) => step);
@@ -151,6 +164,18 @@ class Causes {
     }
   }
 
+  /** How the named values came into the states of nodes, and left them. The first value and its first losses lead. */
+  values() {
+    this.about.values.forEach((value, k) => {
+      const score = 850 - 250 * k;
+      this.past.filter(s => drops(s, value)).forEach((step, nth) => {
+        this.chain(step, score - 20 * nth, 3, `takes ${value} out of a node's state`);
+      });
+      const gains = this.past.filter(s => s.before !== s.after && !has(s.before, value) && has(s.after, value));
+      gains.forEach((step, nth) => this.offer(step, score - 150 - 20 * nth, `puts ${value} into a node's state`));
+    });
+  }
+
   /** Elections, restarts, truncations and changes of membership, the latest of each node first. */
   turns() {
     /** @type {Map<string, number>} */
@@ -205,10 +230,14 @@ class Causes {
     });
   }
 
-  /** The latest faults and other messages. A short past is shown whole. */
-  context() {
+  /**
+   * The latest faults and other messages. A short past is shown whole.
+   * @param {boolean} explained the loss of a value explains the violation, so the messages after it do not matter
+   */
+  context(explained) {
     const latest = this.past.toReversed();
     latest.filter(isFault).forEach((s, k) => this.offer(s, 640 - 70 * k, "is a recent fault"));
+    if (explained) return;
     const all = latest.filter(s => s.message || s.kind === "note");
     const busy = all.filter(s => !s.message?.send.idle && (!this.aboutLog || s.message?.send.term));
     const recent = all.length <= keySteps ? all : busy.slice(0, this.aboutLog ? keySteps / 4 : keySteps);

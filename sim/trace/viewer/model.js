@@ -6,7 +6,7 @@
  *   voters?: string[], beliefs?: Record<string, string>, text?: string}} Status
  * @typedef {{t?: number, kind: string, node?: string, peer?: string, id?: number, type?: string, text?: string,
  *   term?: number, first?: number, last?: number, idle?: boolean, status?: Status, nodes?: string[],
- *   events?: number[]}} TraceEvent see sim/trace/event.go
+ *   events?: number[], values?: string[]}} TraceEvent see sim/trace/event.go
  * @typedef {{send: TraceEvent, from: Step, row?: Step}} Message row is the first step that shows it
  */
 

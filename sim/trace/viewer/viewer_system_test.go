@@ -24,13 +24,32 @@ func TestTypes(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 }
 
+// lostValue has a vote that makes b lose a write, and many heartbeats until a read misses it.
+func lostValue() []trace.Event {
+	var r trace.Recorder
+	pass := func(from, to, kind string) { r.Deliver(0, r.Send(0, from, to, trace.Detail{Type: kind})) }
+	pass("a", "b", "prepare")
+	r.State(0, "b", trace.Status{Text: `["write 1" "write 12"]`})
+	r.Add(0, trace.Timer, "c", "")
+	pass("c", "a", "vote")
+	pass("a", "b", "start")
+	r.State(0, "b", trace.Status{Text: `["write 12"]`})
+	for range 50 {
+		r.Add(0, trace.Timer, "a", "")
+		pass("a", "b", "heartbeat")
+	}
+	r.Add(0, trace.Note, "b", "read")
+	return append(r.Events(), trace.Event{Kind: trace.Violation, Values: []string{"write 1"}})
+}
+
 // testdata/browser.js has the steps.
 func TestInBrowser(t *testing.T) {
 	t.Parallel()
 	need.Node(t, "playwright-core")
 	need.Program(t, "chromium")
 	dir := t.TempDir()
-	pages := map[string][]trace.Event{"planted": planted(t), "marked": marked(), "long": long(), "empty": nil}
+	pages := map[string][]trace.Event{"planted": planted(t), "marked": marked(), "long": long(), "empty": nil,
+		"lost": lostValue()}
 	for name, events := range pages {
 		f, err := os.Create(filepath.Join(dir, name+".html"))
 		require.NoError(t, err)

@@ -55,6 +55,13 @@ async function plantedBug() {
   assert.match(await selected(), /violation/);
 }
 
+async function lostValue() {
+  await open("lost");
+  const rows = await onScreen();
+  for (const type of ["prepare", "vote", "start"]) assert(rows.some(row => row.includes(type)), rows.join("\n"));
+  assert(rows.filter(row => row.includes("heartbeat")).length <= 1, rows.join("\n"));
+}
+
 async function longTrace() {
   await open("long");
   assert((await onScreen()).some(row => row.includes("the cause")));
@@ -107,7 +114,7 @@ async function callbacks() {
     const faults = [];
     page.on("pageerror", e => faults.push(e.stack));
     page.on("request", r => /^(blob:|file:.*\.html$)/.test(r.url()) || faults.push(r.url()));
-    for (const steps of [plantedBug, longTrace, textStaysText, callbacks]) await steps();
+    for (const steps of [plantedBug, lostValue, longTrace, textStaysText, callbacks]) await steps();
     assert.deepEqual(faults, []);
   } finally {
     await browser.close();
