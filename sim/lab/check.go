@@ -17,7 +17,8 @@ const searchLimit = 30 * time.Second
 type checked struct {
 	object  lin.Object
 	finding lin.Finding
-	hint    string // for a violation
+	hint    string  // for a violation
+	blamed  *record // the operation of a violation that needed no search
 }
 
 func newChecked(initial lin.State, records []record, action func(*record) lin.Action) *checked {
@@ -37,6 +38,19 @@ func newChecked(initial lin.State, records []record, action func(*record) lin.Ac
 		c.object.History.Add(op)
 	}
 	return c
+}
+
+// conflict returns the calls of the operations that show a violation, the one that does not fit last.
+func (c *checked) conflict() (calls []time.Duration) {
+	if c.blamed != nil {
+		return []time.Duration{c.blamed.call}
+	}
+	if found, ok := errors.AsType[*lin.Violation](c.finding.Err); ok {
+		for _, op := range found.Ops {
+			calls = append(calls, op.Call)
+		}
+	}
+	return calls
 }
 
 func byCall(a, b record) int { return cmp.Compare(a.call, b.call) }

@@ -14,11 +14,14 @@ import (
 
 // request is something that a client does at a node.
 type request struct {
-	number int
-	at     time.Duration
-	node   int
-	text   string
-	seed   uint64
+	number  int
+	cue     int           // that it follows, from 1; 0: none
+	at      time.Duration // after its cue, or after the start
+	node    int
+	text    string
+	seed    uint64
+	avoids  bool // it goes to no node that a cue has cut off
+	retries int  // how many more nodes it goes to, if they refuse it
 }
 
 // record is an operation of the history.
@@ -30,7 +33,14 @@ type record struct {
 	outcome   lin.Outcome
 	response  string
 	read      bool // it changes nothing
-	unchecked bool // it has read several states
+	erred     bool // the response is an error of the operation's own
+	unchecked bool
+
+	// An operation of a Machine that has a command, or several reads, also has a record with all its exchanges. from is
+	// how many commands the server's machine had at its start.
+	exchanges []exchange
+	from      int
+	implied   bool // the record of its one command says it all
 }
 
 // history is all that the clients and the state machines of a run have seen.
@@ -46,13 +56,14 @@ type client struct {
 	request
 	p       *process
 	records []record
+	began   time.Duration
 
 	call      *protocol.Call // that it waits for
 	responded bool
 	response  any
 	err       error
 	gaveUp    error
-	seen      []any // the responses so far, so that the explorer can tell where its code is
+	exchanges []exchange // of an operation; they also tell the explorer where its code is
 
 	co coroutine
 }
@@ -67,7 +78,7 @@ type coroutine struct {
 
 // begin runs a client until it waits.
 func (p *process) begin(r request, now func() time.Duration, body func(*client)) *client {
-	c := &client{request: r, p: p, co: coroutine{now: now}}
+	c := &client{request: r, p: p, began: now(), co: coroutine{now: now}}
 	c.co.ctx, c.co.cancel = context.WithCancel(context.Background())
 	c.co.next, _ = iter.Pull(func(yield func(struct{}) bool) { // it always runs to its end
 		defer func() {
@@ -107,7 +118,7 @@ func (c *client) Call(ctx context.Context, request any) (any, error) {
 	c.p.queue = append(c.p.queue, func() { c.p.node.OnRequest(call) })
 	c.co.yield(struct{}{})
 	response, err := c.response, c.err
-	c.call, c.responded, c.response, c.err, c.seen = nil, false, nil, nil, append(c.seen, response)
+	c.call, c.responded, c.response, c.err = nil, false, nil, nil
 	return response, err
 }
 

@@ -30,7 +30,8 @@ type disk struct {
 	failure error
 	failed  string // the operation that met it
 
-	synced bool // since takeSynced
+	synced      bool   // since takeSynced
+	beforeWrite func() // if not nil, it precedes each operation, and may cut the power
 }
 
 // renaming gives a name to a file, takes one from it, or both at once.
@@ -61,6 +62,11 @@ const folder = "/data"
 // failAfter lets so many more operations succeed. All later ones fail.
 func (d *disk) failAfter(operations int, err error) { d.fuse, d.failure = operations+1, err }
 
+// cutPower fails the disk now, between two of its operations.
+func (d *disk) cutPower() { d.failed, d.failure = betweenOperations, errPowerCut }
+
+const betweenOperations = "no operation"
+
 func (d *disk) repair() { d.fuse, d.failure, d.failed = 0, nil, "" }
 
 func (d *disk) powerCut() bool { return d.failed != "" && d.failure == errPowerCut }
@@ -73,6 +79,9 @@ func (d *disk) takeSynced() (synced bool) {
 
 // operation tells whether a change may happen.
 func (d *disk) operation(what, name string) error {
+	if d.beforeWrite != nil {
+		d.beforeWrite()
+	}
 	if d.fuse > 0 {
 		if d.fuse--; d.fuse == 0 {
 			d.failed = what + " " + strings.TrimLeft(filepath.Base(name), "0123456789")

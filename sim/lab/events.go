@@ -1,12 +1,14 @@
 package lab
 
 import (
-	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	lin "concord/linearizability"
+	"concord/protocol"
 	"concord/sim/trace"
+	"concord/transport"
 )
 
 // tracer records the events of a run. It changes nothing that a node can see. A nil tracer does nothing.
@@ -15,7 +17,10 @@ type tracer struct {
 	w        *world
 	requests map[int]int             // the position of each request, by its number
 	ops      map[time.Duration][]int // the positions of an operation's request and response, by the time of its call
+	sent     map[sentMessage]uint64  // the latest ID of each message
 }
+
+type sentMessage struct{ from, to, content string }
 
 func (t *tracer) add(h *host, kind trace.Kind, text string) {
 	if t == nil {
@@ -33,13 +38,25 @@ func (t *tracer) send(h *host, to string, message []byte) (fate func(lost string
 	if t == nil {
 		return func(string) {}
 	}
-	id := t.Send(t.w.time.Now(), string(h.env.Self), to, h.subject.detail(message))
+	key, detail := sentMessage{string(h.env.Self), to, string(message)}, h.subject.detail(message)
+	if t.sent[key] != 0 && !t.w.system.replicated() { // it has no news, so it is as good as a heartbeat
+		detail.Idle = true
+	}
+	id := t.Send(t.w.time.Now(), key.from, to, detail)
+	t.sent[key] = id
 	return func(lost string) {
 		if lost != "" {
 			t.Drop(t.w.time.Now(), id, lost)
-		} else if i := slices.IndexFunc(t.w.hosts, func(o *host) bool { return string(o.env.Self) == to }); i >= 0 {
-			t.w.hosts[i].arriving = id
+		} else {
+			t.w.hostAt(protocol.Addr(to)).arriving = id
 		}
+	}
+}
+
+// repeat announces a late copy of a message.
+func (t *tracer) repeat(to *host, e transport.Envelope) {
+	if t != nil {
+		to.arriving = t.sent[sentMessage{string(e.From), string(e.To), string(e.Payload)}]
 	}
 }
 
@@ -50,14 +67,14 @@ func (t *tracer) deliver(id uint64) {
 }
 
 // settle records what inputs have done to a node and to its disk.
-func (t *tracer) settle(h *host) {
+func (t *tracer) settle(h *host, synced bool) {
 	if t == nil {
 		return
 	}
 	if s := h.state(); s != nil {
 		t.State(t.w.time.Now(), string(h.env.Self), *s)
 	}
-	if h.disk.takeSynced() {
+	if synced {
 		t.add(h, trace.Sync, "")
 	}
 }
@@ -87,7 +104,7 @@ func (p *process) state() *trace.Status {
 // events repeats the run with a tracer. The history is checked at the end, but its violation stands behind the last of
 // the operations in conflict.
 func (r *Run) events() []trace.Event {
-	t := &tracer{requests: map[int]int{}, ops: map[time.Duration][]int{}}
+	t := &tracer{requests: map[int]int{}, ops: map[time.Duration][]int{}, sent: map[sentMessage]uint64{}}
 	w := r.system.newWorld(r.Seed, r.plan)
 	w.tracer, t.w = t, w
 	if w.play(false).Hash != r.Hash {
@@ -98,10 +115,13 @@ func (r *Run) events() []trace.Event {
 		return events
 	}
 	v := trace.Event{Time: w.time.Now(), Kind: trace.Violation, Detail: trace.Detail{Text: r.Violation.Error()}}
-	if r.Violation.Property == "linearizability" {
-		conflict, _ := errors.AsType[*lin.Violation](r.checked.finding.Err)
-		for _, op := range conflict.Ops {
-			v.Events = append(v.Events, t.ops[op.Call]...)
+	if p := r.Violation.Property; p == "linearizability" || p == "error" {
+		conflict := r.checked.conflict()
+		for _, call := range conflict {
+			v.Events = append(v.Events, t.ops[call]...)
+		}
+		if len(conflict) > 0 && !r.system.replicated() {
+			v.Values = valuesBefore(conflict[len(conflict)-1], r.records, events)
 		}
 	}
 	at := len(events)
@@ -115,4 +135,34 @@ func (r *Run) events() []trace.Event {
 		}
 	}
 	return slices.Insert(events, at, v)
+}
+
+// maxValues is how many values a violation names.
+const maxValues = 2
+
+// valuesBefore returns the last values that clients have written or read before a time, as the states of the nodes
+// spell them: as the whole request, or as its last word.
+func valuesBefore(call time.Duration, records []record, events []trace.Event) (values []string) {
+	lastWord := func(request string) string { return request[strings.LastIndex(request, " ")+1:] }
+	for _, r := range slices.Backward(records) {
+		if r.outcome != lin.Done || r.ret > call || len(values) == maxValues {
+			continue
+		}
+		value := r.input
+		if i := slices.IndexFunc(records, func(o record) bool { return lastWord(o.input) == r.response }); i >= 0 {
+			value = records[i].input
+		}
+		if value == lastWord(value) { // the request has no argument
+			continue
+		}
+		if !slices.ContainsFunc(events, func(e trace.Event) bool {
+			return e.Status != nil && strings.Contains(e.Status.Text, value)
+		}) {
+			value = lastWord(value)
+		}
+		if !slices.Contains(values, value) {
+			values = append(values, value)
+		}
+	}
+	return values
 }

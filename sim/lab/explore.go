@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/bits"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	lin "concord/linearizability"
 	"concord/protocol"
 	"concord/sim/explore"
 	"concord/sim/trace"
@@ -39,7 +41,10 @@ type Request struct {
 // Exploration is the result of a search that has found a violation, or has tried everything.
 type Exploration struct {
 	States int
-	// Violation is nil if there is none within the bounds. Otherwise Trace is a shortest way to one.
+	// Unchecked is how many of the requests had a result, in any state, that the lab could not check: see [Operations].
+	Unchecked int
+	// Violation is nil if there is none within the bounds. Otherwise Trace is a shortest way to one. It is also a
+	// violation if no request gets a response in any order, but no way leads to that.
 	Violation error
 	Trace     string
 
@@ -68,10 +73,12 @@ func Explore(t testing.TB, s *System, b Bounds) {
 	switch {
 	case err != nil:
 		t.Fatal(err)
+	case e.Violation != nil && e.Trace == "":
+		t.Fatal(e.Violation)
 	case e.Violation != nil:
 		t.Fatalf("found among %d states:\n%s%s", e.States, e.Trace, writeFiles(t, e.WriteHTML, e.WriteEvents))
 	}
-	if t.Logf("all %d states hold", e.States); wantsFiles() {
+	if t.Logf("all %d states hold, with %s unchecked", e.States, counted(e.Unchecked, "request")); wantsFiles() {
 		t.Log("no file is written, because there is no violation to show")
 	}
 }
@@ -95,7 +102,9 @@ func (s *System) explore(ctx context.Context, b Bounds, progress func(explore.Co
 	if err != nil {
 		return Exploration{}, err
 	}
-	w := &stage{system: &c, bounds: b, keys: map[string]int{}, verdicts: map[combination]error{}}
+	w := &stage{system: &c, bounds: b, keys: map[string]int{}, verdicts: map[combination]error{},
+		exhibits: map[*view]*actor{}}
+	defer w.closeExhibits()
 	sc := explore.Scenario{Name: "lab", World: w, Setup: w.setup()}
 	for i := range b.Clients {
 		sc.May = append(sc.May, explore.May(explore.Freely, fmt.Sprint("next ", clientsName, " ", i)))
@@ -114,7 +123,11 @@ func (s *System) explore(ctx context.Context, b Bounds, progress func(explore.Co
 		err = fmt.Errorf("lab: the search met %w after %d states, and has checked only %d steps: lower the Bounds",
 			r.Stopped, r.States, r.Depth)
 	}
-	return Exploration{r.States, r.Violation, r.Trace, w.recorder.Events()}, err
+	if err == nil && r.Violation == nil && !w.responded {
+		r.Violation = violated("progress", "no request gets a response in any of %d states: ask other nodes, or allow "+
+			"more Timers", r.States)
+	}
+	return Exploration{r.States, bits.OnesCount64(w.unchecked), r.Violation, r.Trace, w.recorder.Events()}, err
 }
 
 func (b *Bounds) validate(s *System) error {
@@ -140,11 +153,14 @@ func (b *Bounds) validate(s *System) error {
 
 // stage is the explore.World of a system. The clients are one more machine, which records the history.
 type stage struct {
-	system   *System
-	bounds   Bounds
-	keys     map[string]int // numbers the distinct views, from 1
-	verdicts map[combination]error
-	recorder trace.Recorder // of Trace
+	system    *System
+	bounds    Bounds
+	keys      map[string]int // numbers the distinct views, from 1
+	verdicts  map[combination]error
+	recorder  trace.Recorder   // of Trace
+	exhibits  map[*view]*actor // see checkInvariant
+	responded bool             // a request has had a response in some state
+	unchecked uint64           // the set of requests
 }
 
 type combination [explore.MaxMachines]int
@@ -172,12 +188,13 @@ func (w *stage) Start(name string) explore.Machine {
 	if name == clientsName {
 		return newClients(w.bounds.Clients)
 	}
-	return &actor{process: newProcess(w.system.subject, protocol.Addr(name), namesOf(w.system.Nodes))}
+	return &actor{process: newProcess(w.system.subject, protocol.Addr(name), namesOf(w.system.Nodes)),
+		remembers: w.system.Invariant != nil}
 }
 
 func (w *stage) Irrelevant() []explore.Field {
 	fields := []explore.Field{{Name: "lab.process.subject"}, {Name: "lab.client.co"}} // the code, and where it stands
-	fields = append(fields, explore.Field{Name: "lab.disk.synced"})
+	fields = append(fields, explore.Field{Name: "lab.disk.synced"}, explore.Field{Name: "lab.actor.past"})
 	if w.system.replicated() {
 		fields = append(fields, explore.Field{Name: "segment.Log.head"}, explore.Field{Name: "replica.Request.Read"})
 		for _, name := range []string{"applier.gate", "server.counters", "server.ledTerm", "Request.tenure",
@@ -189,6 +206,11 @@ func (w *stage) Irrelevant() []explore.Field {
 }
 
 func (w *stage) Check(views []any) error {
+	if w.system.Invariant != nil {
+		if v := w.checkInvariant(views); v != nil {
+			return inOneLine(v)
+		}
+	}
 	var key combination
 	for i, v := range views {
 		key[i] = w.number(v.(*view))
@@ -202,11 +224,18 @@ func (w *stage) Check(views []any) error {
 		h.records, h.applied = append(h.records, v.(*view).records...), append(h.applied, v.(*view).applied...)
 	}
 	if _, v := judge(w.system.subject, &h, true); v != nil {
-		err = errors.New(strings.ReplaceAll(v.Error(), "\n", " "))
+		err = inOneLine(v)
+	}
+	for _, r := range h.records {
+		if w.responded = w.responded || r.outcome == lin.Done || r.unchecked; r.unchecked {
+			w.unchecked |= 1 << r.number
+		}
 	}
 	w.verdicts[key] = err
 	return err
 }
+
+func inOneLine(v *Violation) error { return errors.New(strings.ReplaceAll(v.Error(), "\n", " ")) }
 
 func (w *stage) number(v *view) int {
 	if v.number == 0 {
@@ -264,7 +293,9 @@ func (w *stage) describe(body any) string {
 	case response:
 		var parts []string
 		for _, r := range body.records {
-			parts = append(parts, r.describe())
+			if !r.implied {
+				parts = append(parts, r.describe())
+			}
 		}
 		return strings.Join(parts, "; ")
 	}

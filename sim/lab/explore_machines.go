@@ -18,6 +18,7 @@ import (
 // view is a machine's part of the history.
 type view struct {
 	history
+	past   []func(*actor)
 	number int // equal for equal views; 0: not looked up yet
 }
 
@@ -34,11 +35,14 @@ type actor struct {
 	now, wake time.Duration
 	served    uint64 // the requests that it has seen, because the explorer may duplicate one
 	sent      []explore.Message
+	remembers bool
+	past      []func(*actor) // its inputs, see remember
 
 	_ *replica.Request // lets the explorer know its fields in any search
 }
 
 func (a *actor) Command(line string) []explore.Message {
+	a.remember(func(a *actor) { a.Command(line) })
 	switch verb := firstWord(line); {
 	case verb == "timer" && a.wake != protocol.Never:
 		a.now, a.wake = a.wake, protocol.Never
@@ -57,6 +61,7 @@ func (a *actor) Command(line string) []explore.Message {
 }
 
 func (a *actor) Receive(m explore.Message) []explore.Message {
+	a.remember(func(a *actor) { a.Receive(m) })
 	switch body := m.Body.(type) {
 	case string:
 		a.inputs(func() { a.node.OnMessage(protocol.Addr(m.From), []byte(body)) })
@@ -85,7 +90,9 @@ func (a *actor) send(to, kind string, body any) {
 	a.sent = append(a.sent, explore.Message{From: string(a.env.Self), To: to, Type: kind, Body: body})
 }
 
-func (a *actor) View() any { return &view{history: history{applied: slices.Clone(a.applied)}} }
+func (a *actor) View() any {
+	return &view{history: history{applied: slices.Clone(a.applied)}, past: a.past}
+}
 
 // Close ends the coroutines of the clients.
 func (a *actor) Close() error {

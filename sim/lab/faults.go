@@ -35,20 +35,27 @@ var faultKinds = []faultKind{
 	{"transfer", Membership, transfer},
 }
 
-func (w *world) inject(f fault) {
-	h := w.hosts[f.node]
+// inject begins a fault at a host. after is what has set it off, if anything.
+func (w *world) inject(f fault, h *host, after string) {
 	text, end := f.kind.inject(w, h, prng.New(f.n))
 	if text == "" {
 		return
 	}
 	w.run.Stats.Faults[f.kind.name]++
+	w.run.injected = append(w.run.injected, fault{at: w.time.Now(), lasts: f.lasts, kind: f.kind, node: h.index, n: f.n})
+	if after != "" {
+		after = "after " + after + ": "
+	}
 	if end == nil {
-		w.note(f.kind.name, text, 0)
+		w.note(f.kind.name, after+text, 0)
 		return
 	}
-	w.note(f.kind.name, fmt.Sprintf("%s, for %v", text, f.lasts), f.lasts)
+	span := len(w.run.spans)
+	w.note(f.kind.name, fmt.Sprintf("%s%s, for %v", after, text, f.lasts), f.lasts)
 	w.time.After(f.lasts, "heal", h.index, func() {
-		w.tell("ends: " + text)
+		if w.run.spans[span].End == w.time.Now() { // another fault may have ended it
+			w.tell("ends: " + text)
+		}
 		end()
 	})
 }
@@ -104,8 +111,13 @@ func stall(w *world, h *host, r *prng.Rand) (string, func()) {
 	}
 }
 
+// linkFrom prefers the links to the nodes that run from the start.
 func (w *world) linkFrom(h *host, r *prng.Rand) virtual.Link {
-	return virtual.Link{From: h.index, To: (h.index + 1 + r.IntN(w.system.Nodes-1)) % w.system.Nodes}
+	nodes := w.system.Nodes
+	if nodes == 1 {
+		nodes = len(w.hosts)
+	}
+	return virtual.Link{From: h.index, To: (h.index + 1 + r.IntN(max(1, nodes-1))) % nodes}
 }
 
 func oneWay(w *world, h *host, r *prng.Rand) (string, func()) {

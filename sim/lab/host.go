@@ -33,6 +33,7 @@ type host struct {
 	rolled time.Duration // when roll was called last
 	rolls  uint64        // how often at that time
 
+	hasSent   bool // in this step, since its last write
 	paused    bool
 	held      []func()
 	diskDelay time.Duration
@@ -46,6 +47,7 @@ func (h *host) up() {
 	}
 	w := h.w
 	h.life++
+	h.disk.beforeWrite = h.beforeWrite
 	h.wake, h.woken = protocol.Never, protocol.Never
 	if w.time.Log != nil {
 		h.env.Log = slog.New(slog.NewTextHandler(logLines{h}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
@@ -93,14 +95,22 @@ const maxDowntime = time.Second
 
 // settle looks at what inputs have left behind.
 func (h *host) settle() {
-	h.w.tracer.settle(h)
+	synced := h.disk.takeSynced()
+	h.hasSent = false
+	h.w.tracer.settle(h, synced)
 	h.collect()
+	if synced {
+		h.hasSynced()
+	}
 	if h.alive() || h.net == nil {
 		return
 	}
 	w, failure, failed, powerCut := h.w, h.failure, h.disk.failed, h.disk.powerCut()
 	h.down(powerCut)
 	switch {
+	case failed == betweenOperations:
+		h.disk.repair()
+		w.time.After(0, "restart", h.index, h.up)
 	case failed != "":
 		downtime := h.rng.Duration(0, maxDowntime).Truncate(time.Millisecond)
 		w.run.Stats.DiskFailures[failed]++
@@ -114,13 +124,15 @@ func (h *host) settle() {
 	}
 }
 
+func (h *host) hasSynced() {
+	if h.w.due(onSync) {
+		h.w.fire(h, nil, fmt.Sprintf("%s has synced its disk", h.env.Self))
+	}
+}
+
 func (h *host) collect() {
 	for _, c := range h.finished {
-		h.w.records = append(h.w.records, c.records...)
-		for _, r := range c.records {
-			h.w.time.Logf("%s: %s", h.env.Self, r.describe())
-			h.w.tracer.response(h, &r)
-		}
+		h.w.ended(h, c)
 	}
 	h.finished = nil
 }
@@ -209,8 +221,11 @@ func (h *host) setClock(rate int64, jump time.Duration) {
 }
 
 func (h *host) SendOn(lane transport.Lane, to protocol.Addr, message []byte) {
-	switch {
-	case !h.alive():
+	if !h.alive() {
+		return
+	}
+	h.hasSent = true
+	switch h.w.witness(h.env.Self, to, message); {
 	case len(message) > transport.MaxStream:
 		h.Stop(fmt.Errorf("it sent %d bytes, and a transport carries at most %d", len(message), transport.MaxStream))
 	case to == h.env.Self:
@@ -222,9 +237,10 @@ func (h *host) SendOn(lane transport.Lane, to protocol.Addr, message []byte) {
 		})
 	default:
 		h.w.run.Stats.Messages++
-		h.roll(string(to))
 		e := transport.Envelope{To: to, Class: transport.Raft, Lane: lane, Payload: message}
-		h.net.(virtual.FateSender).SendWithFate(e, h.w.tracer.send(h, string(to), message))
+		fate := h.follow(e, h.w.tracer.send(h, string(to), message))
+		h.roll(string(to))
+		h.net.(virtual.FateSender).SendWithFate(e, fate)
 	}
 }
 
@@ -240,6 +256,7 @@ func (h *host) Background(work, done func()) {
 		kind := trace.Timer
 		if h.disk.takeSynced() {
 			kind = trace.Sync
+			h.hasSynced()
 		}
 		h.later(h.roll("").Duration(0, usualDiskTime), "done", func() {
 			h.input(func() {

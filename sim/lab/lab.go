@@ -5,7 +5,12 @@
 //
 // [Test] runs the nodes in one goroutine, on a virtual network, virtual disks and skewed clocks. A seed decides the
 // requests and the [Faults], and the same seed gives the same run. A search then checks that the responses are
-// linearizable. When all faults have ended, the nodes must make progress again.
+// linearizable. System.Invariant adds your own check of the nodes' states. When all faults have ended, every kind of
+// request must get a response again.
+//
+// Some faults come by the clock. Others follow a response, a write to a disk, or a rare message such as a vote: a
+// node restarts at once, the one that has just responded is cut off while its predecessor comes back, or copies of old
+// messages arrive. Many seeds have a dozen of those in a row, with requests in between.
 //
 // Test shrinks a failing run to the few requests and faults that matter, prints them, and draws them on a page.
 //
@@ -62,6 +67,9 @@ type System struct {
 	Timeout time.Duration
 	// Without are faults that your protocol does not claim to tolerate.
 	Without Faults
+	// Invariant, if not nil, sees all nodes after each step of any of them, in [Test] and in [Explore]. Its error is a
+	// violation. It must not change the nodes, and must remember nothing: the explorer shows it states in any order.
+	Invariant func(nodes []Node) error
 
 	subject subject
 	err     error        // of the constructor
@@ -72,13 +80,20 @@ type System struct {
 type subject interface {
 	// start starts the node of a process. tuning may vary its settings.
 	start(p *process, tuning *prng.Rand) (protocol.Node, error)
+	// stop releases what start has made.
+	stop(p *process)
 	// draw returns the text of a request. number is unique in its run.
 	draw(r *prng.Rand, number int) string
+	// kind names the kind of a request. kinds returns all that draw makes from some number on.
+	kind(request string) string
+	kinds(r *prng.Rand, number int) []string
 	// perform makes a request as a client, which records it.
 	perform(c *client)
 	// check returns the object to check, and any violation that needs no search.
 	check(h *history, thorough bool) (*checked, *Violation)
 	describe(message []byte) string
+	// shape is equal for messages of the same type, and for few others.
+	shape(message []byte) string
 	// detail and status are for the events of a run. A node without a status gives nil.
 	detail(message []byte) trace.Detail
 	status(*process) *trace.Status
@@ -105,8 +120,8 @@ func (s *System) withDefaults() (System, error) {
 
 // Violation is a broken promise.
 type Violation struct {
-	// Property names it: "linearizability", "progress", "determinism", "snapshot", "replication", "panic" or "stopped".
-	// It is "undecided" if the search did not finish.
+	// Property names it: "linearizability", "invariant", "error", "progress", "determinism", "snapshot", "replication",
+	// "panic" or "stopped". It is "undecided" if the search did not finish.
 	Property string
 	Message  string
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"io"
 	"maps"
 	"slices"
 	"strings"
 
-	lin "concord/linearizability"
 	"concord/prng"
 	"concord/protocol"
 	"concord/raft"
@@ -30,17 +30,30 @@ type Client[M any] struct {
 // Operations are what clients do, by name. Let each call the code that your program runs. It must start no goroutine,
 // and depend only on its Client.
 //
-// Each Apply of an operation is checked by itself. An operation without one is a read: the lab runs it again on a
-// single machine, which takes itself for the leader, and the two must return the same. An operation with several
-// calls of Read sees several states, so the lab counts it as unchecked.
+// The lab checks each command by itself, and then runs the operation again to check what it has returned. So an
+// operation must have no other effects.
+//
+//   - An operation that reads once and has no command must return what it returns on a single machine, in a state
+//     that is linearizable. That machine takes itself for the leader.
+//   - Any other operation gets the same results for its commands again, and must return the same although its machine
+//     now has every command that was acknowledged before each call.
+//   - An error fails the test unless it wraps one that the Replica has returned, or the operation also returns it when
+//     it runs alone on a single machine, such as "not found". If only other clients can cause an error and you expect
+//     it, such as the conflict of a compare-and-set after a read, return it as the value: return err, nil.
+//
+// The lab counts an operation as unchecked if it makes other calls the second time, as one does that puts the time
+// into a command, or if it returns an error of its own after a call that failed or was neither a command nor a read.
 type Operations[M any] map[string]func(Client[M]) (any, error)
 
 // Machine returns the system of a replicated state machine. Its model is one machine from newMachine that gets each
 // command once. Besides the other faults, servers join, are removed, lose their disks and hand over leadership.
 //
 // The lab checks that Apply is deterministic, that Snapshot and Restore keep all of the state, that each command is
-// applied once, and that reads are linearizable. It sees the state only through results and reads. Only Test can
-// let hours pass between two commands, which shows a use of time.Now.
+// applied once, and that reads are linearizable. It sees the state only through results, reads and System.Invariant.
+// Only Test can let hours pass between two commands, which shows a use of time.Now. When all faults have ended, all
+// servers must catch up, and each operation must end before its timeout.
+//
+// The lab makes many machines. It closes each one that is an io.Closer.
 func Machine[M replica.StateMachine](newMachine func() M, operations Operations[M]) *System {
 	m := &ownMachine{names: slices.Sorted(maps.Keys(operations)),
 		create: func() replica.StateMachine { return newMachine() },
@@ -60,15 +73,31 @@ type ownMachine struct {
 	run    func(ctx context.Context, r request, server protocol.Caller, machine any) (any, error)
 }
 
+// open returns a new state machine. All that the lab uses come from here, and go to close.
+func (m *ownMachine) open() replica.StateMachine { return m.create() }
+
+func (m *ownMachine) close(machine replica.StateMachine) {
+	if c, ok := machine.(io.Closer); ok {
+		_ = c.Close() // its state is no longer needed
+	}
+}
+
 // start makes the bounds of a server small, so that short runs have snapshots in many chunks, and reads of the log.
 func (m *ownMachine) start(p *process, tuning *prng.Rand) (protocol.Node, error) {
 	var o replica.Options
 	o.SnapshotBytes = 128 << tuning.IntN(5)
 	o.Raft.MaxAppendBytes, o.Raft.CacheBytes = 128<<tuning.IntN(6), 128<<tuning.IntN(8)
-	machine := m.create()
-	p.machine = machine
-	return replica.Protocol(&observed{machine, p}, o)(&p.env)
+	p.machine, p.commands = m.open(), 0
+	return replica.Protocol(&observed{p.machine, p}, o)(&p.env)
 }
+
+func (m *ownMachine) stop(p *process) { m.close(p.machine) }
+
+func (m *ownMachine) kind(request string) string { return request }
+
+func (m *ownMachine) kinds(*prng.Rand, int) []string { return slices.Clone(m.names) }
+
+func (m *ownMachine) shape(message []byte) string { return m.detail(message).Type }
 
 func (m *ownMachine) draw(r *prng.Rand, _ int) string { return m.names[r.IntN(len(m.names))] }
 
@@ -111,59 +140,41 @@ func (o *observed) Apply(index uint64, command []byte) []byte {
 		id: commandID{binary.BigEndian.Uint32(command), binary.BigEndian.Uint32(command[4:])}}
 	result := o.StateMachine.Apply(index, command[8:])
 	a.result = string(result)
-	o.p.applied = append(o.p.applied, a)
+	o.p.applied, o.p.commands = append(o.p.applied, a), int(index)
 	if h, ok := o.p.env.Host.(*host); ok { // commands take time, so a server may interrupt a batch
 		h.clock.Change(h.w.time.Now(), h.clock.Rate(), h.diskDelay/4)
 	}
 	return result
 }
 
-// recorder is the server as an operation sees it.
-type recorder struct {
-	c       *client
-	reads   int
-	excused bool // an error of the operation may come from the server, not from the state
+func (o *observed) Snapshot() io.WriterTo {
+	state := o.StateMachine.Snapshot()
+	if state == nil {
+		return nil
+	}
+	return countedSnapshot{uint64(o.p.commands), state}
 }
 
-func (r *recorder) Call(ctx context.Context, request any) (any, error) {
-	c, q := r.c, request.(*replica.Request)
-	if q.Command == nil {
-		response, err := c.Call(ctx, q)
-		if r.excused = r.excused || err != nil || q.Read == nil; q.Read != nil && err == nil {
-			r.reads++
-		}
-		return response, err
+func (o *observed) Restore(r io.Reader) error {
+	var commands uint64
+	if err := binary.Read(r, binary.BigEndian, &commands); err != nil {
+		return err
 	}
-	op := record{input: c.text + " " + printable(string(q.Command)), call: c.co.now(), outcome: lin.Done}
-	id := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, uint32(c.number)), uint32(len(c.records)))
-	q.Command = append(id, q.Command...)
-	response, err := c.Call(ctx, q)
-	result, _ := response.([]byte)
-	if op.response = string(result); err != nil {
-		op.outcome = lin.Failed
-		if errors.Is(q.Explain(err), replica.ErrUnknownOutcome) {
-			op.outcome = lin.Unknown
-		}
-	}
-	c.record(op)
-	return response, err
+	o.p.commands = int(commands)
+	return o.StateMachine.Restore(r)
 }
 
-func (m *ownMachine) perform(c *client) {
-	op, server := record{input: c.text, call: c.co.now(), outcome: lin.Done, read: true}, &recorder{c: c}
-	value, err := m.run(c.co.ctx, c.request, server, c.p.machine)
-	op.response, op.unchecked = output(value, err), server.reads > 1
-	if op.unchecked || err != nil && server.excused || c.gaveUp == errNodeDown {
-		op.outcome, op.response = lin.Unknown, ""
-	}
-	if len(c.records) == 0 {
-		c.record(op)
-	}
+// countedSnapshot has the number of commands in front of the state.
+type countedSnapshot struct {
+	commands uint64
+	state    io.WriterTo
 }
 
-func output(value any, err error) string {
+func (s countedSnapshot) WriteTo(w io.Writer) (int64, error) {
+	head, err := w.Write(binary.BigEndian.AppendUint64(nil, s.commands))
 	if err != nil {
-		return "error: " + err.Error()
+		return int64(head), err
 	}
-	return text(value)
+	rest, err := s.state.WriteTo(w)
+	return int64(head) + rest, err
 }

@@ -24,8 +24,12 @@ func (m *ownMachine) check(h *history, thorough bool) (*checked, *Violation) {
 	if v == nil {
 		v = replication
 	}
+	var blamed *record
 	if v == nil {
-		if v = compareResults(h, s, want); v != nil && !thorough {
+		if v = compareResults(h, s, want); v == nil {
+			blamed, v = s.checkOperations(h.records, thorough)
+		}
+		if v != nil && !thorough {
 			return m.check(h, true)
 		}
 	}
@@ -46,9 +50,11 @@ func (m *ownMachine) check(h *history, thorough bool) (*checked, *Violation) {
 			a.turn = 0
 		}
 	}
-	c.hint = " Does each read touch the machine only inside Replica.Read?"
+	c.hint, c.blamed = readHint, blamed
 	return c, v
 }
+
+const readHint = " Does each read touch the machine only inside Replica.Read?"
 
 func (r *record) id() commandID { return commandID{uint32(r.number), uint32(r.nth)} }
 

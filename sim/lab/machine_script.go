@@ -9,7 +9,6 @@ import (
 	"time"
 
 	lin "concord/linearizability"
-	"concord/raft"
 	"concord/replica"
 )
 
@@ -36,7 +35,8 @@ type readOutput struct {
 }
 
 func newScript(m *ownMachine, log []application, records []record) *script {
-	s := &script{m: m, log: log, records: slices.Clone(records), index: map[commandID]int{},
+	records = slices.DeleteFunc(slices.Clone(records), func(r record) bool { return r.exchanges != nil || r.unchecked })
+	s := &script{m: m, log: log, records: records, index: map[commandID]int{},
 		reads: make([][]*record, len(log)+1)}
 	for i, a := range log {
 		s.index[a.id] = i + 1
@@ -65,44 +65,50 @@ func newScript(m *ownMachine, log []application, records []record) *script {
 	return s
 }
 
-// single is the server of a machine that nothing else touches.
-type single struct{}
+// handOver prepares the next step. It may give the state to another machine, which then takes over. next applies the
+// following command, if any, to the machine that has the state now.
+type handOver func(t *troupe, next func()) error
 
-func (single) Call(_ context.Context, request any) (any, error) {
-	q := request.(*replica.Request)
-	if q.Command != nil {
-		return nil, errors.New("the operation made only reads at the server")
-	}
-	if q.Read != nil {
-		q.Read()
-	}
-	return replica.Status{Address: "a", Leader: "a", Voters: []string{"a"},
-		Raft: raft.Status{ID: "a", Leader: "a", Role: raft.Leader, Ready: true}}, nil
+// troupe are the machines of one play.
+type troupe struct {
+	m                 *ownMachine
+	current, previous replica.StateMachine
 }
 
-// handOver replaces a machine with another that should have the same state. next is the following command, if any.
-type handOver func(from replica.StateMachine, next func()) (replica.StateMachine, error)
+// replace lets a new machine take over, and returns the one that it replaces.
+func (t *troupe) replace() (from replica.StateMachine) {
+	t.m.close(t.previous)
+	t.previous = nil // open may panic
+	t.previous, t.current = t.current, t.m.open()
+	return t.previous
+}
+
+func (t *troupe) close() {
+	t.m.close(t.current)
+	t.m.close(t.previous)
+}
 
 // play runs the script. If swap is not nil, it comes before each step.
 func (s *script) play(swap handOver) *transcript {
-	t, machine := &transcript{}, s.m.create()
+	t, machines := &transcript{}, &troupe{m: s.m, current: s.m.open()}
+	defer machines.close()
 	for at, reads := range s.reads {
-		apply := func() (result []byte) {
+		apply := func(machine replica.StateMachine) (result []byte) {
 			if at < len(s.log) {
 				result = machine.Apply(uint64(at+1), []byte(s.log[at].command))
 			}
 			return result
 		}
-		if swap != nil {
-			if machine, t.err = swap(machine, func() { apply() }); t.err != nil {
+		if from := machines.current; swap != nil {
+			if t.err = swap(machines, func() { apply(from) }); t.err != nil {
 				return t
 			}
 		}
 		for _, r := range reads {
-			got := output(s.m.run(context.Background(), r.request, single{}, machine))
+			got, _ := s.rerun(context.Background(), r, &single{}, machines.current)
 			t.reads = append(t.reads, readOutput{r.id(), r.input, got, at})
 		}
-		t.results = append(t.results, string(apply()))
+		t.results = append(t.results, string(apply(machines.current)))
 	}
 	return t
 }
@@ -128,41 +134,44 @@ func (s *script) difference(want, got *transcript) string {
 	return ""
 }
 
-// The order of a small map differs in one iteration of eight. So it takes many replays to be sure.
-const (
-	usualReplays    = 2
-	thoroughReplays = 200
-)
+// replays is how often the lab repeats what should not differ. The order of a small map differs in one iteration of
+// eight, so it takes many to be sure.
+func replays(thorough bool) int {
+	if thorough {
+		return 200
+	}
+	return 2
+}
 
 // probe plays the script again, and then with a snapshot before each step, in the three ways that a server uses one.
 func (s *script) probe(want *transcript, thorough bool) *Violation {
-	replays := usualReplays
-	if thorough {
-		replays = thoroughReplays
-	}
-	for range replays {
+	for range replays(thorough) {
 		if d := s.difference(want, s.play(nil)); d != "" {
 			return violated("determinism", "two new machines got the same commands, but %s. Do Apply and the reads "+
 				"iterate over a map, or use a clock, a random number or a global variable?", d)
 		}
 	}
-	previous := s.m.create()
 	for _, way := range []struct {
 		text string
 		swap handOver
 	}{
 		{"Snapshot or Restore leaves out a part of the state: in a new machine that restored a snapshot",
-			func(from replica.StateMachine, _ func()) (replica.StateMachine, error) {
-				return copyState(from, s.m.create(), func() {})
+			func(t *troupe, _ func()) error {
+				from := t.replace()
+				return copyState(from, t.current, func() {})
 			}},
 		{"a snapshot shares memory with the machine: when its WriteTo ran after the next command",
-			func(from replica.StateMachine, next func()) (replica.StateMachine, error) {
-				return copyState(from, s.m.create(), next)
+			func(t *troupe, next func()) error {
+				from := t.replace()
+				return copyState(from, t.current, next)
 			}},
 		{"Restore keeps a part of the old state: in a machine that had earlier commands",
-			func(from replica.StateMachine, _ func()) (to replica.StateMachine, err error) {
-				to, previous = previous, from
-				return copyState(from, to, func() {})
+			func(t *troupe, _ func()) error {
+				if t.previous == nil {
+					t.previous = s.m.open()
+				}
+				t.current, t.previous = t.previous, t.current
+				return copyState(t.previous, t.current, func() {})
 			}},
 	} {
 		switch d := s.difference(want, s.play(way.swap)); {
@@ -179,9 +188,9 @@ func (s *script) probe(want *transcript, thorough bool) *Violation {
 func (s *script) probeClock(want *transcript, bubble func(func())) *Violation {
 	var d string
 	bubble(func() {
-		d = s.difference(want, s.play(func(m replica.StateMachine, _ func()) (replica.StateMachine, error) {
+		d = s.difference(want, s.play(func(*troupe, func()) error {
 			time.Sleep(25 * time.Hour)
-			return m, nil
+			return nil
 		}))
 	})
 	if d == "" {
@@ -191,18 +200,18 @@ func (s *script) probeClock(want *transcript, bubble func(func())) *Violation {
 		"time into the command.", d)
 }
 
-func copyState(from, to replica.StateMachine, meanwhile func()) (replica.StateMachine, error) {
+func copyState(from, to replica.StateMachine, meanwhile func()) error {
 	var saved bytes.Buffer
 	snapshot := from.Snapshot()
 	if snapshot == nil {
-		return nil, errors.New("Snapshot returned nil")
+		return errors.New("Snapshot returned nil")
 	}
 	meanwhile()
 	if _, err := snapshot.WriteTo(&saved); err != nil {
-		return nil, fmt.Errorf("WriteTo failed: %w", err)
+		return fmt.Errorf("WriteTo failed: %w", err)
 	}
 	if err := to.Restore(&saved); err != nil {
-		return nil, fmt.Errorf("Restore failed: %w", err)
+		return fmt.Errorf("Restore failed: %w", err)
 	}
-	return to, nil
+	return nil
 }

@@ -41,7 +41,7 @@ func TestUnusualReadsAreNotBlamed(t *testing.T) {
 			run, err := storeSystem(style).Run(seed)
 			require.NoError(t, err)
 			require.Nil(t, run.Violation)
-			require.Equal(t, style == "twice", run.Stats.Unchecked > 0)
+			require.Zero(t, run.Stats.Unchecked)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func failureFrom(t *testing.T, s *System, first uint64) *Run {
 func TestMistakesAreFoundAndShrunk(t *testing.T) {
 	t.Parallel()
 	// Few seeds find these mistakes, so the first tier begins with one that did.
-	begin := tier.Size(map[string]uint64{"leader": 68, "fallback": 79}, nil)
+	begin := tier.Size(map[string]uint64{"leader": 19, "fallback": 11}, nil)
 	for mistake, want := range map[string]string{
 		"field":    "snapshot: Snapshot or Restore leaves out",
 		"shared":   "snapshot: a snapshot shares memory",

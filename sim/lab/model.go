@@ -50,8 +50,13 @@ var Consensus = Model{
 	},
 }
 
-// Protocol returns the system of a protocol's nodes. Its responses must be linearizable with respect to the model. When
-// all faults have ended, some node must respond to a request.
+// Protocol returns the system of a protocol's nodes. Its responses must be linearizable with respect to the model. A
+// client whose request is refused tries the other nodes.
+//
+// When all faults have ended, some node must respond to each kind of request. The kind is the first word, such as
+// "write". A refusal does not count, so respond with what the model has to say, such as "the queue is empty".
+//
+// Every fourth seed runs twice, and the nodes must send and respond the same in both runs.
 func Protocol(start protocol.Protocol, model Model) *System {
 	s := &System{subject: &ownProtocol{start, model}}
 	if start == nil || model.Request == nil || model.Step == nil {
@@ -70,6 +75,61 @@ func (o *ownProtocol) start(p *process, _ *prng.Rand) (protocol.Node, error) {
 }
 
 func (o *ownProtocol) draw(r *prng.Rand, number int) string { return o.model.Request(r, number) }
+
+func (o *ownProtocol) stop(*process) {}
+
+func (o *ownProtocol) kind(request string) string {
+	if word := messageType.FindStringSubmatch(request); word != nil {
+		return strings.TrimRight(word[1], "0123456789")
+	}
+	return ""
+}
+
+// kindSamples is how many requests are drawn to learn their kinds.
+const kindSamples = 128
+
+// kinds takes no word for a kind that comes only once, because that may be a key. Reads come first, so that no write
+// hides a value that was lost.
+func (o *ownProtocol) kinds(r *prng.Rand, number int) []string {
+	var reads, writes []string
+	counts, changes := map[string]int{}, map[string]bool{}
+	for i := range kindSamples {
+		request := o.model.Request(r, number+i)
+		kind := o.kind(request)
+		next, _ := o.model.Step(o.model.Initial, request)
+		changes[kind] = changes[kind] || next != o.model.Initial
+		if counts[kind]++; counts[kind] == 2 && changes[kind] {
+			writes = append(writes, kind)
+		} else if counts[kind] == 2 {
+			reads = append(reads, kind)
+		}
+	}
+	return append(reads, writes...)
+}
+
+// shapeBytes is how much of a message makes its shape.
+const shapeBytes = 48
+
+// shape is the letters at the start of a text. It also has a single digit in the first field of JSON, which may be the
+// number of a type. The shape of any other message is its first byte.
+func (o *ownProtocol) shape(message []byte) string {
+	var shape []byte
+	head, firstField := message[:min(len(message), shapeBytes)], true
+	for i, b := range head {
+		switch {
+		case b < ' ' && b != '\n' && b != '\t':
+			return string(head[:1])
+		case b == '[' && i > 0, b == ' ' && head[0] != '{': // what follows varies with the state
+			return string(shape)
+		case b == ',' && firstField && i >= 2 && head[i-2] == ':':
+			shape = append(shape, head[i-1])
+		case b >= 'A':
+			shape = append(shape, b)
+		}
+		firstField = firstField && b != ','
+	}
+	return string(shape)
+}
 
 func (o *ownProtocol) perform(c *client) {
 	r := record{input: c.text, call: c.co.now(), outcome: lin.Done}

@@ -118,13 +118,28 @@ func (h *host) admit(ctx context.Context, server *replica.Replica) error {
 	return err
 }
 
+// replaceDisk gives a server an empty disk. It keeps the Peers that formed the cluster only if another of them is still
+// a member. Otherwise none of them would tell it of the cluster, and it could form a second one.
+func (h *host) replaceDisk() {
+	var members []protocol.Addr
+	for _, o := range h.w.wanted() {
+		if o != h {
+			members = append(members, o.env.Self)
+		}
+	}
+	if h.disk, h.env.Peers = newDisk(), namesOf(h.w.system.Nodes); !slices.Contains(h.env.Peers, members[0]) {
+		h.env.Peers = members
+	}
+}
+
 func join(w *world, _ *host, r *prng.Rand) (string, func()) {
 	i := slices.IndexFunc(w.hosts, func(h *host) bool { return !h.runs })
 	if i < 0 || !w.change(r, w.hosts[i].admit) {
 		return "", nil
 	}
 	h := w.hosts[i]
-	h.disk, h.wanted, h.runs = newDisk(), true, true
+	h.replaceDisk()
+	h.wanted, h.runs = true, true
 	if i >= w.system.Nodes && r.Chance(1, 2) {
 		h.env.Peers = nil // it waits for Add
 	}
@@ -151,7 +166,7 @@ func wipe(w *world, h *host, r *prng.Rand) (string, func()) {
 		return "", nil
 	}
 	h.down(true)
-	h.disk = newDisk()
+	h.replaceDisk()
 	return fmt.Sprintf("%s is down and loses its disk", h.env.Self), h.up
 }
 

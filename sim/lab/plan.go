@@ -17,7 +17,7 @@ type Faults uint
 const (
 	// Loss drops messages.
 	Loss Faults = 1 << iota
-	// Duplication delivers messages twice.
+	// Duplication delivers messages twice. Together with Reordering and SlowLinks, a copy may arrive seconds later.
 	Duplication
 	// Reordering lets messages overtake each other.
 	Reordering
@@ -26,7 +26,7 @@ const (
 	// SlowLinks delay all messages of a link.
 	SlowLinks
 	// Crashes cut the power, also between any two operations of the disk, or kill the process. Some of what was not synced
-	// is lost or torn. The node starts again later.
+	// is lost or torn. The node starts again, at once or later.
 	Crashes
 	// Pauses stop a process for a while. Its clock goes on.
 	Pauses
@@ -44,6 +44,10 @@ type fault struct {
 	kind      *faultKind
 	node      int
 	n         uint64
+	// A fault that follows a cue has neither a time nor a node. The first cue is 1.
+	cue     int
+	hits    party
+	midStep bool // it does not wait for the end of the step that sets it off
 }
 
 // plan is all that a seed decides before its run. Shrinking takes parts of it away.
@@ -51,6 +55,21 @@ type plan struct {
 	quality  virtual.Quality
 	faults   []fault
 	requests []request
+	cues     []cue
+	finale   bool // requests of every kind follow the faults
+	twice    bool // it runs a second time, and must do the same
+}
+
+// usedCues leaves out the last cues if nothing follows them.
+func (p *plan) usedCues() []cue {
+	last := 0
+	for _, f := range p.faults {
+		last = max(last, f.cue)
+	}
+	for _, r := range p.requests {
+		last = max(last, r.cue)
+	}
+	return p.cues[:last]
 }
 
 func (p *plan) size() string {
@@ -107,17 +126,34 @@ func (s *System) draw(seed uint64) plan {
 		LossPercent: percent(Loss), DupPercent: percent(Duplication), ReorderPercent: 4 * percent(Reordering)}}
 	p.requests = s.drawRequests(r.Fork("requests"), p.quality.Latency)
 	p.faults = s.drawFaults(r.Fork("faults"), kinds, p.requests)
+	p.finale, p.twice = true, !s.replicated() && seed%twiceEvery == 1
+	// The changes of a Machine's leader are not its user's code, so fewer of its seeds have a storm.
+	if storm := r.Fork("storm"); storm.Chance(1, 3) || !s.replicated() && storm.Chance(3, 4) {
+		s.drawStorm(storm, &p, kinds)
+	}
 	return p
 }
 
-// drawFaults lets half of the faults begin close to a request.
-func (s *System) drawFaults(r *prng.Rand, kinds Faults, requests []request) (faults []fault) {
-	var possible []*faultKind
+func possibleFaults(kinds Faults) (possible []*faultKind) {
 	for i := range faultKinds {
 		if faultKinds[i].of&^kinds == 0 {
 			possible = append(possible, &faultKinds[i])
 		}
 	}
+	return possible
+}
+
+// retries is how many more nodes a client tries after a refusal. The servers of a Machine forward requests themselves.
+func (s *System) retries() int {
+	if s.replicated() {
+		return 0
+	}
+	return s.Nodes - 1
+}
+
+// drawFaults lets half of the faults begin close to a request.
+func (s *System) drawFaults(r *prng.Rand, kinds Faults, requests []request) (faults []fault) {
+	possible := possibleFaults(kinds)
 	for count := r.IntN(5 * bits.Len(uint(len(possible)))); len(faults) < count; {
 		at := r.Duration(-s.Duration/25, s.Duration)
 		if r.Chance(1, 2) {
@@ -152,6 +188,9 @@ func (s *System) drawRequests(r *prng.Rand, latency time.Duration) (requests []r
 	for i := range requests {
 		q := &requests[i]
 		q.number, q.seed, q.text = i+1, r.Uint64(), s.subject.draw(r, i+1)
+		if q.seed%8 != 0 { // a retry would hide that a refused request has had an effect
+			q.retries = s.retries()
+		}
 	}
 	return requests
 }

@@ -7,6 +7,7 @@ import (
 
 	"concord/prng"
 	"concord/protocol"
+	"concord/replica"
 )
 
 // process is a machine with its node and the clients that call it. Seeds and the explorer share it, and each brings
@@ -17,9 +18,11 @@ type process struct {
 	disk    *disk
 
 	node    protocol.Node // nil: it is down
-	machine any           // the user's state machine, if the node replicates one
 	failure error         // with which the node has stopped itself
-	applied []application // in all its lives
+
+	machine  replica.StateMachine // the user's, if the node replicates one
+	commands int                  // that it has
+	applied  []application        // in all its lives
 
 	clients  []*client
 	finished []*client // whose records the host has not taken yet
@@ -81,8 +84,11 @@ var errNodeDown = errors.New("the node is down")
 
 // end ends the life of the node. Its clients get no response.
 func (p *process) end() {
+	defer func() { // also if an operation panics
+		p.subject.stop(p)
+		p.node, p.machine, p.queue = nil, nil, nil
+	}()
 	for _, c := range slices.Clone(p.clients) {
 		c.giveUp(errNodeDown)
 	}
-	p.node, p.machine, p.queue = nil, nil, nil
 }

@@ -12,7 +12,6 @@ import (
 	lin "concord/linearizability"
 	"concord/sim/trace"
 	"concord/sim/trace/viewer"
-	"concord/sim/virtual"
 )
 
 // Run is the outcome of one seed.
@@ -24,11 +23,12 @@ type Run struct {
 	Hash  string
 	Stats Stats
 
-	system  *System
-	plan    plan
-	records []record
-	spans   []lin.Span
-	checked *checked // nil: the check has panicked
+	system   *System
+	plan     plan
+	records  []record
+	spans    []lin.Span
+	injected []fault  // each with the time and the node that it has hit
+	checked  *checked // nil: the check has panicked
 }
 
 // Stats counts what happened, so that you can see what a test has covered.
@@ -37,17 +37,27 @@ type Stats struct {
 	Messages  int
 	// Done are the operations with a response. The others were refused, or their outcome is unknown.
 	Done, Failed, Unknown int
-	// Unchecked are the operations with several calls of Read.
+	// Unchecked are the operations whose result the lab could not check: see [Operations].
 	Unchecked int
+	// Errors counts by operation the errors that passed, because a single machine returns them too.
+	Errors map[string]int
 	// Faults counts by kind. DiskFailures counts by the operation and the file that a crash or a full disk hit.
 	Faults, DiskFailures map[string]int
 }
 
+func newStats() Stats {
+	return Stats{Errors: map[string]int{}, Faults: map[string]int{}, DiskFailures: map[string]int{}}
+}
+
 func (s *Stats) count(records []record) {
 	for _, r := range records {
+		if r.erred && !r.unchecked {
+			s.Errors[r.text]++
+		}
 		switch {
 		case r.unchecked:
 			s.Unchecked++
+		case countKind(r.exchanges, commandExchange) > 0: // its commands have been counted
 		case r.outcome == lin.Done:
 			s.Done++
 		case r.outcome == lin.Failed:
@@ -60,11 +70,14 @@ func (s *Stats) count(records []record) {
 
 func (s *Stats) add(o *Stats) {
 	if s.Faults == nil {
-		s.Faults, s.DiskFailures = map[string]int{}, map[string]int{}
+		*s = newStats()
 	}
 	s.Simulated, s.Messages = s.Simulated+o.Simulated, s.Messages+o.Messages
 	s.Done, s.Failed, s.Unknown = s.Done+o.Done, s.Failed+o.Failed, s.Unknown+o.Unknown
 	s.Unchecked += o.Unchecked
+	for name, n := range o.Errors {
+		s.Errors[name] += n
+	}
 	for kind, n := range o.Faults {
 		s.Faults[kind] += n
 	}
@@ -81,9 +94,13 @@ func (s *Stats) String() string {
 		}
 		return cmp.Or(strings.Join(parts, ", "), "none")
 	}
-	return fmt.Sprintf("%v of virtual time, %d messages, %d responses, %d refusals, %d unknown outcomes, %d unchecked\n"+
+	text := fmt.Sprintf("%v of virtual time, %d messages, %d responses, %d refusals, %d unknown outcomes, %d unchecked\n"+
 		"faults: %s\nthe disk failed at: %s", s.Simulated.Round(time.Second), s.Messages, s.Done, s.Failed, s.Unknown,
 		s.Unchecked, list(s.Faults), list(s.DiskFailures))
+	if len(s.Errors) > 0 {
+		text += "\nerrors that a single machine returns too: " + list(s.Errors)
+	}
+	return text
 }
 
 // Run runs one seed. It fails only if the System is not valid.
@@ -92,42 +109,7 @@ func (s *System) Run(seed uint64) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.newWorld(seed, c.draw(seed)).play(false), nil
-}
-
-// maxShrinks bounds the runs of Shrink.
-const maxShrinks = 2000
-
-// Shrink returns a run with fewer requests and faults that violates the same property, by delta debugging.
-func (r *Run) Shrink() *Run {
-	if r.Violation == nil || r.Violation.Property == "undecided" {
-		return r
-	}
-	// Only nondeterminism needs the many replays of a thorough check to show again, and they cost more than the run.
-	best, runs, thorough := r, 0, r.Violation.Property == "determinism"
-	try := func(change func(*plan)) bool {
-		p := best.plan
-		if change(&p); runs >= maxShrinks {
-			return false
-		}
-		runs++
-		smaller := r.system.newWorld(r.Seed, p).play(thorough)
-		same := smaller.Violation != nil && smaller.Violation.Property == r.Violation.Property
-		if same {
-			best = smaller
-		}
-		return same
-	}
-	for before := ""; before != best.plan.size(); {
-		before = best.plan.size()
-		virtual.Minimize(best.plan.faults, func(kept []fault) bool { return try(func(p *plan) { p.faults = kept }) })
-		try(func(p *plan) { p.quality.HeavyTail = false })
-		try(func(p *plan) { p.quality.DupPercent = 0 })
-		try(func(p *plan) { p.quality.ReorderPercent = 0 })
-		try(func(p *plan) { p.quality.LossPercent = 0 })
-		virtual.Minimize(best.plan.requests, func(kept []request) bool { return try(func(p *plan) { p.requests = kept }) })
-	}
-	return best
+	return c.play(seed, c.draw(seed), false), nil
 }
 
 // Trace repeats the run, and returns each request, message, fault and line of a log.
@@ -171,6 +153,9 @@ func (r *Run) String() string {
 		lines = append(lines, line{s.Start, s.Text})
 	}
 	for _, op := range r.records {
+		if op.implied {
+			continue
+		}
 		lines = append(lines, line{op.call, fmt.Sprintf("at %s: %s (after %v)", nameOf(op.node), op.describe(),
 			(op.ret - op.call).Round(10*time.Microsecond))})
 	}
@@ -197,7 +182,7 @@ func (r *Run) WriteHTML(w io.Writer, replay string) error {
 	}
 	if v := r.Violation; v != nil {
 		page.Verdict, page.Undecided = v, v.Property == "undecided"
-		if v.Property == "linearizability" {
+		if v.Property == "linearizability" && r.checked.blamed == nil {
 			page.Verdict = r.checked.finding.Err
 		}
 	}

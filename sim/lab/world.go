@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"context"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	lin "concord/linearizability"
 	"concord/prng"
+	"concord/protocol"
 	"concord/sim/trace"
 	"concord/sim/virtual"
 )
@@ -24,13 +26,14 @@ type world struct {
 	records   []record
 	last      time.Duration // see instant
 	postponed int           // requests that wait for their turn
+	end       time.Duration // of the faults and requests that are scheduled
+	storm     storm
+	finale    finale
+	effects   []effect // see witness
 	tracer    *tracer
 }
 
 const (
-	// recoveryTimeouts is how many timeouts the nodes get to recover, and recoveryStep how often the lab looks.
-	recoveryTimeouts = 20
-	recoveryStep     = 200 * time.Millisecond
 	// maxConcurrent bounds the open requests of a protocol, because the search is exponential in them. A state
 	// machine needs no search: its log has the order.
 	maxConcurrent = 6
@@ -39,8 +42,7 @@ const (
 )
 
 func (s *System) newWorld(seed uint64, p plan) *world {
-	run := &Run{Seed: seed, system: s, plan: p, Stats: Stats{Faults: map[string]int{}, DiskFailures: map[string]int{}}}
-	w := &world{system: s, run: run, time: virtual.NewTimeline()}
+	w := &world{system: s, run: &Run{Seed: seed, system: s, plan: p, Stats: newStats()}, time: virtual.NewTimeline()}
 	rng := prng.New(seed)
 	w.net = virtual.NewNetwork(w.time, &w.dice)
 	w.net.Quality = p.quality
@@ -48,6 +50,7 @@ func (s *System) newWorld(seed uint64, p plan) *world {
 		w.hosts = append(w.hosts, &host{process: newProcess(s.subject, nameOf(i), namesOf(s.Nodes)), w: w, index: i,
 			rng: rng.Fork(string(nameOf(i))), clock: virtual.NewClock(), runs: i < s.Nodes, wanted: i < s.Nodes})
 	}
+	w.storm = storm{cues: p.usedCues(), responder: w.hosts[0], shapes: map[string]int{}}
 	return w
 }
 
@@ -64,7 +67,8 @@ func (w *world) play(thorough bool) *Run {
 	h.records, run.records = w.records, w.records
 	w.guard(func() {
 		var v *Violation
-		if run.checked, v = judge(s.subject, h, thorough || run.Violation != nil); v != nil {
+		run.checked, v = judge(s.subject, h, thorough || run.Violation != nil)
+		if v != nil && (run.Violation == nil || run.Violation.Property != "invariant") {
 			run.Violation = v // it explains a stop or a lack of progress better than these do
 		}
 	})
@@ -92,19 +96,20 @@ func (w *world) fail(v *Violation) {
 }
 
 func (w *world) live() {
-	var end time.Duration
 	for _, f := range w.run.plan.faults {
-		w.time.At(f.at, "fault", f.node, func() { w.inject(f) })
-		end = max(end, f.at+f.lasts)
+		if f.cue == 0 {
+			w.time.At(f.at, "fault", f.node, func() { w.inject(f, w.hosts[f.node], "") })
+			w.end = max(w.end, f.at+f.lasts)
+		}
 	}
 	for _, h := range w.hosts {
 		w.time.At(0, "start", h.index, h.up)
 	}
-	for _, r := range w.run.plan.requests {
-		w.time.At(r.at, "request", r.node, func() { w.request(r) })
-		end = max(end, r.at)
+	w.scheduleRequests(0)
+	w.nextCue()
+	for w.runUntil(w.end); w.run.Violation == nil && (w.storm.rages() || w.time.Now() < w.end); {
+		w.runUntil(w.time.Now() + recoveryStep)
 	}
-	w.runUntil(end)
 	w.net.Quality = virtual.Quality{Latency: w.net.Quality.Latency}
 	for _, h := range w.hosts {
 		if h.disk.failed == "" {
@@ -120,22 +125,91 @@ func (w *world) runUntil(end time.Duration) {
 		if w.time.Events() > maxEvents {
 			w.fail(violated("progress", "the run has more than %d events: do messages or timers multiply?", maxEvents))
 		}
+		if w.system.Invariant != nil {
+			w.checkInvariant()
+		}
+	}
+}
+
+// scheduleRequests lets the requests of a cue happen, counting from now.
+func (w *world) scheduleRequests(cue int) {
+	for _, r := range w.run.plan.requests {
+		if r.cue == cue {
+			w.time.After(r.at, "request", r.node, func() { w.request(r) })
+			w.end = max(w.end, w.time.Now()+r.at)
+		}
 	}
 }
 
 // request goes to the next node that runs, as a client would.
 func (w *world) request(r request) {
 	h := w.hosts[r.node].nearestUp()
+	for i := 0; r.avoids && i < len(w.hosts) && slices.Contains(w.storm.cutOff, h.env.Self); i++ {
+		h = w.hosts[(h.index+1)%len(w.hosts)].nearestUp()
+	}
+	if !w.system.replicated() && r.cue != 0 && w.clients() >= maxConcurrent {
+		w.dismissOldestClient() // the moment of this request matters
+	}
 	if !w.system.replicated() && (w.clients() >= maxConcurrent || h.paused) {
-		w.postponed++
-		w.time.After(recoveryStep, "request", r.node, func() {
-			w.postponed--
-			w.request(r)
-		})
+		w.postpone(r, recoveryStep)
 		return
 	}
 	w.time.Logf("%s gets the request %s", h.env.Self, printable(r.text))
+	r.cue, r.at = 0, w.time.Now() // see lastAttempts
 	h.serve(r, w.system.subject.perform)
+}
+
+func (w *world) postpone(r request, by time.Duration) {
+	w.postponed++
+	w.time.After(by, "request", r.node, func() {
+		w.postponed--
+		w.request(r)
+	})
+}
+
+func (w *world) dismissOldestClient() {
+	var oldest *host
+	for _, h := range w.hosts {
+		if len(h.clients) > 0 && (oldest == nil || h.clients[0].began < oldest.clients[0].began) {
+			oldest = h
+		}
+	}
+	oldest.clients[0].giveUp(context.DeadlineExceeded)
+	oldest.collect()
+}
+
+// ended takes the records of a client that has ended. After a refusal it tries the next node.
+func (w *world) ended(h *host, c *client) {
+	w.records = append(w.records, c.records...)
+	for _, r := range c.records {
+		if !r.implied {
+			w.time.Logf("%s: %s", h.env.Self, r.describe())
+			w.witness(h.env.Self, "", []byte(r.describe()))
+			w.tracer.response(h, &r)
+		}
+	}
+	switch r := c.request; {
+	case len(c.records) == 0 || c.gaveUp != nil:
+	case w.system.replicated() || c.records[0].outcome == lin.Done:
+		w.responded(r)
+		if r := c.records[0]; r.read || r.outcome != lin.Done { // only a command shows that a Machine has a leader
+			return
+		}
+		if w.storm.responder = h; w.due(onResponse) {
+			w.fire(h, nil, fmt.Sprintf("%s has responded", h.env.Self))
+		}
+	case r.retries > 0:
+		r.node, r.retries = (h.index+1)%len(w.hosts), r.retries-1
+		w.postpone(r, 0)
+	}
+}
+
+// hostAt returns nil if no host has the address.
+func (w *world) hostAt(addr protocol.Addr) *host {
+	if i := slices.IndexFunc(w.hosts, func(h *host) bool { return h.env.Self == addr }); i >= 0 {
+		return w.hosts[i]
+	}
+	return nil
 }
 
 func (w *world) clients() (n int) {
@@ -143,34 +217,6 @@ func (w *world) clients() (n int) {
 		n += len(h.clients)
 	}
 	return n
-}
-
-// awaitRecovery demands progress from the healed nodes.
-func (w *world) awaitRecovery() {
-	healed, rng := w.time.Now(), prng.New(w.run.Seed).Fork("recovery")
-	replicated := w.system.replicated()
-	lacks, asked := "", 0
-	for w.run.Violation == nil {
-		responded := slices.ContainsFunc(w.records, func(r record) bool { return r.ret >= healed && r.outcome == lin.Done })
-		switch lacks = ""; {
-		case replicated:
-			lacks = w.recovered()
-		case !responded:
-			lacks = "no node has responded to a request"
-		}
-		if lacks == "" && w.clients()+w.postponed == 0 {
-			return
-		}
-		if w.time.Now() > healed+recoveryTimeouts*w.system.Timeout && lacks != "" {
-			w.fail(violated("progress", "%v after the end of all faults, %s", w.time.Now()-healed, lacks))
-		}
-		if !replicated && lacks != "" && w.clients()+w.postponed == 0 {
-			number := w.system.Requests + 1 + asked
-			w.request(request{number: number, node: asked % len(w.hosts), text: w.system.subject.draw(rng, number)})
-			asked++
-		}
-		w.runUntil(w.time.Now() + recoveryStep)
-	}
 }
 
 // instant is the time for the history. No two are equal, so that it has the order of things that happen at once.
@@ -195,7 +241,7 @@ func (w *world) note(kind, text string, lasts time.Duration) {
 func (r *record) describe() string {
 	switch text := describeOperation(r.input, r.response, r.outcome == lin.Done); {
 	case r.unchecked:
-		return text + ": not checked"
+		return describeOperation(r.input, r.response, true) + ": not checked"
 	case r.outcome == lin.Unknown:
 		return text + ": no response"
 	case r.outcome == lin.Failed:

@@ -1,0 +1,78 @@
+package lab
+
+import (
+	"slices"
+
+	"concord/sim/virtual"
+)
+
+// maxShrinks bounds the runs of Shrink.
+const maxShrinks = 2000
+
+// Shrink returns a run with fewer requests and faults that violates the same property, by delta debugging.
+func (r *Run) Shrink() *Run {
+	if r.Violation == nil || r.Violation.Property == "undecided" {
+		return r
+	}
+	s := &shrinker{best: r}
+	s.minimize()
+	// Retries and the last requests of a run can only be left out once they are part of the plan.
+	if s.try(func(p *plan) { p.requests, p.finale = s.best.lastAttempts(), false }) {
+		s.minimize()
+	}
+	// Some requests are only there to set off a cue. A fault that says what it follows explains more, though.
+	if cued := s.best; len(cued.plan.usedCues()) > 0 && s.try(func(p *plan) { p.faults = cued.injected }) {
+		if s.minimize(); len(s.best.plan.requests) == len(cued.plan.requests) {
+			return cued
+		}
+	}
+	return s.best
+}
+
+type shrinker struct {
+	best *Run
+	runs int
+}
+
+// try keeps a change of the plan if the run still violates the property.
+func (s *shrinker) try(change func(*plan)) bool {
+	p, property := s.best.plan, s.best.Violation.Property
+	if change(&p); s.runs >= maxShrinks {
+		return false
+	}
+	s.runs++
+	// Only nondeterminism needs repetitions to show again, and they cost more than the run.
+	thorough := property == "determinism"
+	p.twice = p.twice && thorough
+	smaller := s.best.system.play(s.best.Seed, p, thorough)
+	same := smaller.Violation != nil && smaller.Violation.Property == property
+	if same {
+		s.best = smaller
+	}
+	return same
+}
+
+func (s *shrinker) minimize() {
+	for before := ""; before != s.best.plan.size(); {
+		before = s.best.plan.size()
+		s.try(func(p *plan) { p.finale = false })
+		virtual.Minimize(s.best.plan.faults, func(kept []fault) bool { return s.try(func(p *plan) { p.faults = kept }) })
+		s.try(func(p *plan) { p.quality.HeavyTail = false })
+		s.try(func(p *plan) { p.quality.DupPercent = 0 })
+		s.try(func(p *plan) { p.quality.ReorderPercent = 0 })
+		s.try(func(p *plan) { p.quality.LossPercent = 0 })
+		virtual.Minimize(s.best.plan.requests, func(kept []request) bool {
+			return s.try(func(p *plan) { p.requests = kept })
+		})
+	}
+}
+
+// lastAttempts returns the requests that were made, each with the time and the node of its last attempt.
+func (r *Run) lastAttempts() (requests []request) {
+	for _, op := range r.records {
+		requests = slices.DeleteFunc(requests, func(q request) bool { return q.number == op.number })
+		op.retries, op.avoids = 0, false
+		requests = append(requests, op.request)
+	}
+	return requests
+}
