@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"concord/protocol"
@@ -22,6 +23,9 @@ func (r *Replica) Lead(ctx context.Context, duty func(ctx context.Context, term 
 		if term, err = r.leadAfter(ctx, term, duty); err != nil {
 			return err
 		}
+		if err := ctx.Err(); err != nil {
+			return fmt.Errorf("replica: %w", err)
+		}
 	}
 }
 
@@ -30,11 +34,11 @@ func (r *Replica) leadAfter(ctx context.Context, last uint64, duty func(context.
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	defer t.cancel(nil)
 	response, err := r.call(ctx, &Request{kind: leadRequest, term: last, tenure: &t})
-	term, _ := response.(uint64)
+	status, _ := response.(Status)
 	if err == nil {
-		duty(t.ctx, term)
+		duty(t.ctx, status.Raft.Term)
 	}
-	return term, err
+	return status.Raft.Term, err
 }
 
 // ApplyIn is Apply for the leader of a term. The command comes before all commands of later terms, or is never applied:
@@ -58,15 +62,19 @@ type leadership struct {
 	running []*tenure
 }
 
-// begin starts the duties that have not run in a term yet.
-func (l *leadership) begin(term uint64) {
+// beginDuties starts the duties that have not run in this leader's term, once it has applied an entry of that.
+func (s *server) beginDuties() {
+	l, term := &s.leadership, s.applied.Meta.Term
+	if !s.leadsIn(term) {
+		return
+	}
 	l.waiting.calls = slices.DeleteFunc(l.waiting.calls, func(c *protocol.Call) bool {
 		q := requestOf(c)
 		if q.term >= term {
 			return false
 		}
 		l.running = append(slices.DeleteFunc(l.running, func(t *tenure) bool { return t.ctx.Err() != nil }), q.tenure)
-		c.Respond(term)
+		c.Respond(s.status())
 		return true
 	})
 }

@@ -183,9 +183,7 @@ func (s *server) Flush() {
 		s.writeLog()
 		s.serveReads()
 		s.useMachine()
-		if s.leadsIn(s.applied.Meta.Term) {
-			s.leadership.begin(s.view.Term)
-		}
+		s.beginDuties()
 		s.pursueGoals()
 		s.sendCommands()
 		s.askForReads()

@@ -30,6 +30,8 @@ type disk struct {
 	failure error
 	failed  string // the operation that met it
 
+	outside realFolder // of a durable machine
+
 	synced      bool   // since takeSynced
 	beforeWrite func() // if not nil, it precedes each operation, and may cut the power
 }
@@ -100,6 +102,9 @@ func (d *disk) crash(r *prng.Rand) {
 		for _, change := range d.renames[:r.IntN(len(d.renames)+1)] {
 			change.apply(d.durable)
 		}
+	}
+	if d.outside.root != "" && (r == nil || r.Chance(1, 2)) {
+		d.outside.loseUnsynced()
 	}
 	d.names, d.renames = maps.Clone(d.durable), nil
 	for _, name := range slices.Sorted(maps.Keys(d.names)) {

@@ -137,6 +137,8 @@ func (b *Bounds) validate(s *System) error {
 		return fmt.Errorf("lab: the explorer takes at most %d nodes", explore.MaxMachines-1)
 	case len(requests) == 0 || len(requests) > maxRequests:
 		return fmt.Errorf("lab: Bounds.Clients must have 1 to %d requests", maxRequests)
+	case s.replicated() && s.subject.(*ownMachine).isDurable():
+		return errors.New("lab: the explorer cannot hash the files of a Durable machine: use Test")
 	case b.Timers < 0 || b.Crashes < 0 || b.Duplicates < 0:
 		return errors.New("lab: Bounds must not be negative")
 	}

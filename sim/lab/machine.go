@@ -1,10 +1,9 @@
 package lab
 
 import (
+	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -25,6 +24,19 @@ type Client[M any] struct {
 	Machine M
 	// Rand draws the operation's keys and values.
 	Rand *prng.Rand
+}
+
+// Lead waits until this server leads, and runs one step of a duty of [replica.Replica.Lead]. A whole duty would wait
+// for timers, which an operation cannot do.
+func (c Client[M]) Lead(step func(ctx context.Context, term uint64) error) error {
+	ctx, cancel := context.WithCancel(c)
+	defer cancel()
+	var result *error
+	err := c.Replica.Lead(ctx, func(ctx context.Context, term uint64) {
+		defer cancel()
+		result = new(step(ctx, term))
+	})
+	return *cmp.Or(result, &err)
 }
 
 // Operations are what clients do, by name. Let each call the code that your program runs. It must start no goroutine,
@@ -53,7 +65,12 @@ type Operations[M any] map[string]func(Client[M]) (any, error)
 // Only Test can let hours pass between two commands, which shows a use of time.Now. When all faults have ended, all
 // servers must catch up, and each operation must end before its timeout.
 //
-// The lab makes many machines. It closes each one that is an io.Closer.
+// The lab makes many machines, and calls all their methods in one goroutine, so none may wait for a WriteTo. It closes
+// each machine that is an io.Closer.
+//
+// A [replica.Durable] machine gets a real folder in TMPDIR, which is fastest on a file system in memory. A power cut
+// may return it to its state at the last Sync. The lab also checks that a restart keeps all of the state. It cannot
+// tell whether Sync really reaches the disk, and [Explore] refuses such a machine.
 func Machine[M replica.StateMachine](newMachine func() M, operations Operations[M]) *System {
 	m := &ownMachine{names: slices.Sorted(maps.Keys(operations)),
 		create: func() replica.StateMachine { return newMachine() },
@@ -73,13 +90,13 @@ type ownMachine struct {
 	run    func(ctx context.Context, r request, server protocol.Caller, machine any) (any, error)
 }
 
-// open returns a new state machine. All that the lab uses come from here, and go to close.
-func (m *ownMachine) open() replica.StateMachine { return m.create() }
-
-func (m *ownMachine) close(machine replica.StateMachine) {
-	if c, ok := machine.(io.Closer); ok {
-		_ = c.Close() // its state is no longer needed
-	}
+// isDurable tells whether the user's machines have files.
+func (m *ownMachine) isDurable() bool {
+	s := specimen{machine: m.create()}
+	_, durable := s.machine.(replica.Durable)
+	s.isOpen = !durable
+	s.close()
+	return durable
 }
 
 // start makes the bounds of a server small, so that short runs have snapshots in many chunks, and reads of the log.
@@ -87,11 +104,16 @@ func (m *ownMachine) start(p *process, tuning *prng.Rand) (protocol.Node, error)
 	var o replica.Options
 	o.SnapshotBytes = 128 << tuning.IntN(5)
 	o.Raft.MaxAppendBytes, o.Raft.CacheBytes = 128<<tuning.IntN(6), 128<<tuning.IntN(8)
-	p.machine, p.commands = m.open(), 0
-	return replica.Protocol(&observed{p.machine, p}, o)(&p.env)
+	p.machine, p.commands = m.create(), 0
+	p.observed = &observed{StateMachine: p.machine, p: p, isOpen: true}
+	return replica.Protocol(p.observed.forServer(), o)(&p.env)
 }
 
-func (m *ownMachine) stop(p *process) { m.close(p.machine) }
+func (m *ownMachine) stop(p *process) {
+	if p.observed != nil {
+		_ = p.observed.Close() // what it has failed to save shows at the next Open
+	}
+}
 
 func (m *ownMachine) kind(request string) string { return request }
 
@@ -127,54 +149,4 @@ type application struct {
 	index           uint64
 	id              commandID
 	command, result string
-}
-
-// observed notes what a machine applies. Commands come with their ID in front.
-type observed struct {
-	replica.StateMachine
-	p *process
-}
-
-func (o *observed) Apply(index uint64, command []byte) []byte {
-	a := application{server: o.p.env.Self, index: index, command: string(command[8:]),
-		id: commandID{binary.BigEndian.Uint32(command), binary.BigEndian.Uint32(command[4:])}}
-	result := o.StateMachine.Apply(index, command[8:])
-	a.result = string(result)
-	o.p.applied, o.p.commands = append(o.p.applied, a), int(index)
-	if h, ok := o.p.env.Host.(*host); ok { // commands take time, so a server may interrupt a batch
-		h.clock.Change(h.w.time.Now(), h.clock.Rate(), h.diskDelay/4)
-	}
-	return result
-}
-
-func (o *observed) Snapshot() io.WriterTo {
-	state := o.StateMachine.Snapshot()
-	if state == nil {
-		return nil
-	}
-	return countedSnapshot{uint64(o.p.commands), state}
-}
-
-func (o *observed) Restore(r io.Reader) error {
-	var commands uint64
-	if err := binary.Read(r, binary.BigEndian, &commands); err != nil {
-		return err
-	}
-	o.p.commands = int(commands)
-	return o.StateMachine.Restore(r)
-}
-
-// countedSnapshot has the number of commands in front of the state.
-type countedSnapshot struct {
-	commands uint64
-	state    io.WriterTo
-}
-
-func (s countedSnapshot) WriteTo(w io.Writer) (int64, error) {
-	head, err := w.Write(binary.BigEndian.AppendUint64(nil, s.commands))
-	if err != nil {
-		return int64(head), err
-	}
-	rest, err := s.state.WriteTo(w)
-	return int64(head) + rest, err
 }

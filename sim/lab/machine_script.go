@@ -1,15 +1,13 @@
 package lab
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	lin "concord/linearizability"
-	"concord/replica"
 )
 
 // script is the commands and reads of a run, for a single machine.
@@ -72,20 +70,20 @@ type handOver func(t *troupe, next func()) error
 // troupe are the machines of one play.
 type troupe struct {
 	m                 *ownMachine
-	current, previous replica.StateMachine
+	current, previous *specimen
 }
 
 // replace lets a new machine take over, and returns the one that it replaces.
-func (t *troupe) replace() (from replica.StateMachine) {
-	t.m.close(t.previous)
+func (t *troupe) replace() (from *specimen) {
+	t.previous.close()
 	t.previous = nil // open may panic
 	t.previous, t.current = t.current, t.m.open()
 	return t.previous
 }
 
 func (t *troupe) close() {
-	t.m.close(t.current)
-	t.m.close(t.previous)
+	t.current.close()
+	t.previous.close()
 }
 
 // play runs the script. If swap is not nil, it comes before each step.
@@ -93,9 +91,9 @@ func (s *script) play(swap handOver) *transcript {
 	t, machines := &transcript{}, &troupe{m: s.m, current: s.m.open()}
 	defer machines.close()
 	for at, reads := range s.reads {
-		apply := func(machine replica.StateMachine) (result []byte) {
+		apply := func(machine *specimen) (result []byte) {
 			if at < len(s.log) {
-				result = machine.Apply(uint64(at+1), []byte(s.log[at].command))
+				result = machine.apply([]byte(s.log[at].command))
 			}
 			return result
 		}
@@ -105,7 +103,7 @@ func (s *script) play(swap handOver) *transcript {
 			}
 		}
 		for _, r := range reads {
-			got, _ := s.rerun(context.Background(), r, &single{}, machines.current)
+			got, _ := s.rerun(context.Background(), r, &single{}, machines.current.machine)
 			t.reads = append(t.reads, readOutput{r.id(), r.input, got, at})
 		}
 		t.results = append(t.results, string(apply(machines.current)))
@@ -135,46 +133,31 @@ func (s *script) difference(want, got *transcript) string {
 }
 
 // replays is how often the lab repeats what should not differ. The order of a small map differs in one iteration of
-// eight, so it takes many to be sure.
-func replays(thorough bool) int {
-	if thorough {
-		return 200
+// eight, so it takes many to be sure. Those would take minutes with a real disk.
+func (s *script) replays(thorough bool) int {
+	switch {
+	case !thorough:
+		return 2
+	case s.m.isDurable():
+		return 16
 	}
-	return 2
+	return 200
 }
 
-// probe plays the script again, and then with a snapshot before each step, in the three ways that a server uses one.
+// probe plays the script again, and then passes the state on before each step, in each way that a server does.
 func (s *script) probe(want *transcript, thorough bool) *Violation {
-	for range replays(thorough) {
+	for range s.replays(thorough) {
 		if d := s.difference(want, s.play(nil)); d != "" {
 			return violated("determinism", "two new machines got the same commands, but %s. Do Apply and the reads "+
 				"iterate over a map, or use a clock, a random number or a global variable?", d)
 		}
 	}
-	for _, way := range []struct {
-		text string
-		swap handOver
-	}{
-		{"Snapshot or Restore leaves out a part of the state: in a new machine that restored a snapshot",
-			func(t *troupe, _ func()) error {
-				from := t.replace()
-				return copyState(from, t.current, func() {})
-			}},
-		{"a snapshot shares memory with the machine: when its WriteTo ran after the next command",
-			func(t *troupe, next func()) error {
-				from := t.replace()
-				return copyState(from, t.current, next)
-			}},
-		{"Restore keeps a part of the old state: in a machine that had earlier commands",
-			func(t *troupe, _ func()) error {
-				if t.previous == nil {
-					t.previous = s.m.open()
-				}
-				t.current, t.previous = t.previous, t.current
-				return copyState(t.previous, t.current, func() {})
-			}},
-	} {
-		switch d := s.difference(want, s.play(way.swap)); {
+	for _, way := range s.ways() {
+		got := s.play(way.swap)
+		switch d := s.difference(want, got); {
+		case got.err != nil:
+			_, when, _ := strings.Cut(way.text, ": ")
+			return violated("snapshot", "%s, %v", when, got.err)
 		case d != "" && !thorough:
 			return s.probe(want, true)
 		case d != "":
@@ -182,6 +165,41 @@ func (s *script) probe(want *transcript, thorough bool) *Violation {
 		}
 	}
 	return nil
+}
+
+// way is how a state may pass from one machine to another, with the text for a difference: a cause, a colon, and
+// the occasion.
+type way struct {
+	text string
+	swap handOver
+}
+
+func (s *script) ways() []way {
+	ways := []way{
+		{"Snapshot or Restore leaves out a part of the state: in a new machine that restored a snapshot",
+			func(t *troupe, _ func()) error {
+				from := t.replace()
+				return from.copyTo(t.current, func() {})
+			}},
+		{"a snapshot shares memory with the machine: when its WriteTo ran after the next command",
+			func(t *troupe, next func()) error {
+				from := t.replace()
+				return from.copyTo(t.current, next)
+			}},
+		{"Restore keeps a part of the old state: in a machine that had earlier commands",
+			func(t *troupe, _ func()) error {
+				if t.previous == nil {
+					t.previous = s.m.open()
+				}
+				t.current, t.previous = t.previous, t.current
+				return t.previous.copyTo(t.current, func() {})
+			}},
+	}
+	if s.m.isDurable() {
+		ways = append(ways, way{"the machine's files lack a part of the state: in a new machine that opened them",
+			func(t *troupe, _ func()) error { return t.current.restart(s.m.create()) }})
+	}
+	return ways
 }
 
 // probeClock plays the script at another time, with hours between its steps.
@@ -198,20 +216,4 @@ func (s *script) probeClock(want *transcript, bubble func(func())) *Violation {
 	}
 	return violated("determinism", "with a day between two commands, %s. Do Apply or the reads use the clock? Put the "+
 		"time into the command.", d)
-}
-
-func copyState(from, to replica.StateMachine, meanwhile func()) error {
-	var saved bytes.Buffer
-	snapshot := from.Snapshot()
-	if snapshot == nil {
-		return errors.New("Snapshot returned nil")
-	}
-	meanwhile()
-	if _, err := snapshot.WriteTo(&saved); err != nil {
-		return fmt.Errorf("WriteTo failed: %w", err)
-	}
-	if err := to.Restore(&saved); err != nil {
-		return fmt.Errorf("Restore failed: %w", err)
-	}
-	return nil
 }

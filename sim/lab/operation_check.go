@@ -37,7 +37,7 @@ func (s *script) checkOperation(r *record, thorough bool) *Violation {
 		return nil
 	}
 	r.unchecked = !sameCalls || countKind(r.exchanges, otherExchange) > 0
-	for range replays(thorough) {
+	for range s.replays(thorough) {
 		if !r.unchecked {
 			again, _ := s.replay(r)
 			r.unchecked = again != want
@@ -63,20 +63,14 @@ func (s *script) acknowledged(before time.Duration) (index int) {
 
 // follower is a single machine that applies the log on demand.
 type follower struct {
-	log      []application
-	machine  replica.StateMachine
-	commands int
+	log []application
+	*specimen
 }
 
 func (f *follower) advance(to int) {
 	for f.commands < to {
 		f.apply([]byte(f.log[f.commands].command))
 	}
-}
-
-func (f *follower) apply(command []byte) []byte {
-	f.commands++
-	return f.machine.Apply(uint64(f.commands), command)
 }
 
 // replayer responds to an operation as its server did. Its machine has the commands that the server's had at each
@@ -114,8 +108,8 @@ func (p *replayer) Call(_ context.Context, request any) (any, error) {
 func (s *script) replay(r *record) (output string, sameCalls bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	p := &replayer{follower: follower{log: s.log, machine: s.m.open()}, s: s, op: r, left: r.exchanges, cancel: cancel}
-	defer s.m.close(p.machine)
+	p := &replayer{follower: follower{s.log, s.m.open()}, s: s, op: r, left: r.exchanges, cancel: cancel}
+	defer p.close()
 	p.advance(max(r.from, s.acknowledged(r.call)))
 	output, ended := s.rerun(ctx, r, p, p.machine)
 	return output, ended && len(p.left) == 0
@@ -124,8 +118,8 @@ func (s *script) replay(r *record) (output string, sameCalls bool) {
 // errsAlone tells whether an operation returns its error without other clients, in any state that it may have seen.
 func (s *script) errsAlone(r *record) bool {
 	errsAt := func(commands int) bool {
-		f := &follower{log: s.log, machine: s.m.open()}
-		defer s.m.close(f.machine)
+		f := &follower{s.log, s.m.open()}
+		defer f.close()
 		f.advance(commands)
 		got, _ := s.rerun(context.Background(), r, &single{apply: f.apply}, f.machine)
 		return got == r.response
@@ -174,5 +168,5 @@ func (s *single) Call(_ context.Context, request any) (any, error) {
 		q.Read()
 	}
 	return replica.Status{Address: "a", Leader: "a", Voters: []string{"a"},
-		Raft: raft.Status{ID: "a", Leader: "a", Role: raft.Leader, Ready: true}}, nil
+		Raft: raft.Status{ID: "a", Leader: "a", Role: raft.Leader, Term: 1, Ready: true}}, nil
 }

@@ -127,6 +127,7 @@ func (h *host) replaceDisk() {
 			members = append(members, o.env.Self)
 		}
 	}
+	h.disk.outside.remove()
 	if h.disk, h.env.Peers = newDisk(), namesOf(h.w.system.Nodes); !slices.Contains(h.env.Peers, members[0]) {
 		h.env.Peers = members
 	}

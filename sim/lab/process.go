@@ -21,6 +21,7 @@ type process struct {
 	failure error         // with which the node has stopped itself
 
 	machine  replica.StateMachine // the user's, if the node replicates one
+	observed *observed            // the server's view of it
 	commands int                  // that it has
 	applied  []application        // in all its lives
 
@@ -86,7 +87,7 @@ var errNodeDown = errors.New("the node is down")
 func (p *process) end() {
 	defer func() { // also if an operation panics
 		p.subject.stop(p)
-		p.node, p.machine, p.queue = nil, nil, nil
+		p.node, p.machine, p.observed, p.queue = nil, nil, nil, nil
 	}()
 	for _, c := range slices.Clone(p.clients) {
 		c.giveUp(errNodeDown)

@@ -62,6 +62,7 @@ func (w *world) play(thorough bool) *Run {
 	h := &history{bubble: s.bubble}
 	for _, host := range w.hosts {
 		w.guard(func() { host.down(false) })
+		w.guard(host.disk.outside.remove)
 		h.applied = append(h.applied, host.applied...)
 	}
 	h.records, run.records = w.records, w.records
@@ -80,7 +81,10 @@ func (w *world) play(thorough bool) *Run {
 // guard turns a panic of the user's code into a violation.
 func (w *world) guard(f func()) {
 	defer func() {
-		if p := recover(); p != nil {
+		p := recover()
+		if v, ok := p.(*Violation); ok {
+			w.fail(v)
+		} else if p != nil {
 			w.fail(violated("panic", "%v\n%s", p, debug.Stack()))
 		}
 	}()
