@@ -51,7 +51,7 @@ type Durable interface {
 	Open(dir string) (last uint64, err error)
 	// Sync makes all batches so far durable, so that the server may drop their commands from its log.
 	Sync() error
-	// Close is the last call, if Open has succeeded.
+	// Close is the last call, if Open has succeeded. Form and Recover also open and close the machine.
 	Close() error
 }
 

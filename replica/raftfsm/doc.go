@@ -64,8 +64,8 @@
 // # Moving data from hashicorp/raft
 //
 // The two libraries share neither files nor messages, so the move needs a pause. Stop the writes, and call Barrier and
-// then Snapshot at the leader. Pass what the future's Open returns to [Machine.Import], and form the new cluster from
-// that machine.
+// then Snapshot at the leader. Pass what the future's Open returns to [Machine.Import], and call [replica.Form] with
+// that machine and no backup.
 //
 // # Limits
 //
