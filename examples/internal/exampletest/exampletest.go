@@ -46,6 +46,7 @@ const beMain = "CONCORD_EXAMPLE"
 func Main(m *testing.M, main func()) {
 	if os.Getenv(beMain) != "" {
 		main()
+		os.Exit(0) // the tests must not run here: each would start this program again, without end
 	}
 	os.Exit(m.Run())
 }
