@@ -32,6 +32,7 @@ require (
 	github.com/tidwall/btree v1.8.2 // copy on write: a snapshot of the in-memory store costs nothing
 	github.com/vmihailenco/msgpack/v5 v5.4.1 // Serf's RPC protocol; it allocates what a count announces, so check counts first
 	github.com/yuin/goldmark v1.8.8 // only in cmd/docs: Markdown as GitHub reads it
+	go.etcd.io/bbolt v1.5.0 // only in examples/jobs: a state machine on disk, in the database that users of Raft know
 	go.opentelemetry.io/otel v1.42.0 // sends the paths of requests to any collector
 	go.opentelemetry.io/otel/exporters/otlp/otlptrace v1.41.0 // what otlptracehttp is a client of
 	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp v1.41.0 // OTLP over HTTP, with retries and the usual variables of the environment
@@ -112,7 +113,7 @@ require (
 	github.com/prometheus/procfs v0.21.1 // indirect
 	github.com/rogpeppe/go-internal v1.14.1 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
-	github.com/spf13/pflag v1.0.9 // indirect
+	github.com/spf13/pflag v1.0.10 // indirect
 	github.com/tklauser/go-sysconf v0.4.0 // indirect
 	github.com/tklauser/numcpus v0.12.0 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect

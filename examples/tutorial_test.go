@@ -55,7 +55,8 @@ func TestTutorial(t *testing.T) {
 
 func TestExamplesAreShort(t *testing.T) {
 	t.Parallel()
-	for example, most := range map[string]int{"counter": 50, "kv": 199, "paxos": 199, "abd": 199, "primarybackup": 199} {
+	for example, most := range map[string]int{"counter": 50, "kv": 199, "paxos": 199, "abd": 199, "primarybackup": 199,
+		"jobs": 399} {
 		files, err := os.ReadDir(example)
 		require.NoError(t, err)
 		lines := 0
