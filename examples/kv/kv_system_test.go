@@ -26,6 +26,7 @@ func TestMain(m *testing.M) { exampletest.Main(m, main) }
 type process struct {
 	t               *testing.T
 	dir, raft, http string
+	program         string // empty: that of the present release
 	cmd             *exec.Cmd
 }
 
@@ -37,6 +38,9 @@ func newProcess(t *testing.T) *process {
 
 func (p *process) command(ctx context.Context, args ...string) *exec.Cmd {
 	args = append([]string{"-dir", p.dir, "-raft", p.raft, "-http", p.http}, args...)
+	if p.program != "" {
+		return exec.CommandContext(ctx, p.program, args...)
+	}
 	return exampletest.Command(ctx, args...)
 }
 
