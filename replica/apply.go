@@ -25,7 +25,6 @@ type applying struct {
 // backlog into Raft's memory.
 func (s *server) onCommitted(entries []raft.Entry) {
 	b := &s.backlog
-	b.noteFresh(s.raft.Fresh(), s.applied.Meta.Index)
 	for i := range entries {
 		if b.add(&entries[i], s.cfg.windowBytes()); entries[i].Type == raft.EntryCommand {
 			s.commands.committed(entries[i].Data)

@@ -71,12 +71,12 @@ func (b *backlog) drop(applied uint64) {
 	}
 }
 
-// noteFresh takes a time at which nothing beyond the backlog was committed.
-func (b *backlog) noteFresh(at time.Duration, applied uint64) {
+// noteFresh takes a time at which nothing beyond an index was committed.
+func (b *backlog) noteFresh(at time.Duration, committed, applied uint64) {
 	switch {
-	case b.last.Index == applied:
+	case committed <= applied:
 		b.fresh, b.soonFresh = at, at
 	case b.freshAt == 0:
-		b.soonFresh, b.freshAt = at, b.last.Index
+		b.soonFresh, b.freshAt = at, committed
 	}
 }

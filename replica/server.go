@@ -189,6 +189,7 @@ func (s *server) Flush() {
 		s.askForReads()
 		due = s.watchStalls()
 	}
+	s.backlog.noteFresh(s.raft.Fresh(), s.raft.CommitIndex(), s.applied.Meta.Index)
 	if due = min(due, s.claim(), s.due()); due != protocol.Never {
 		due -= s.now
 	}

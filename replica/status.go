@@ -66,15 +66,12 @@ func (s *server) status() Status {
 	return st
 }
 
-// staleness corrects Raft's idea of freshness by the backlog, which Raft takes for applied. The followers may also
-// commit what the leader is still writing.
+// staleness corrects Raft's idea of freshness by the committed entries that the state machine lacks. They are in the
+// backlog, which Raft takes for applied, or still on their way to this server's disk.
 func (s *server) staleness() time.Duration {
 	fresh := s.raft.Fresh()
-	if s.applied.Meta.Index < s.backlog.last.Index {
+	if s.applied.Meta.Index < s.raft.CommitIndex() {
 		fresh = s.backlog.fresh
-	}
-	if s.leads() && len(s.writes.Pending) > 0 {
-		fresh = min(fresh, s.writes.Pending[0].Begun)
 	}
 	if fresh == 0 {
 		return protocol.Never
