@@ -82,6 +82,16 @@ func TestJoinsOnlyWhatItsPeersConfirm(t *testing.T) {
 	}
 }
 
+func TestClusterFormedWithoutPeersAbsorbsNoOthersServer(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.form("a", nil)
+		a := c.start("a")
+		c.start("b", "c")
+		require.ErrorContains(t, a.Add(c.ctx(), "b"), "no other cluster's Peers")
+		c.requireWaits("b", "none of the Peers")
+	})
+}
+
 func TestServerWithoutPeersWaitsForAdd(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.startAll()

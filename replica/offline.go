@@ -147,6 +147,9 @@ func (f *folder) form(from io.Reader) error {
 		return err
 	}
 	first := summary{Name: f.cfg.Cluster, Founders: f.env.Peers, Commands: f.opened}
+	if len(first.Founders) == 0 { // it would pass for a cluster of concord.3, whose invitations every server accepts
+		first.Founders = []addr{f.env.Self}
+	}
 	if from == nil {
 		f.applier.ledger = f.successor(first)
 		_, err = f.saveState()
