@@ -117,10 +117,10 @@ func (s *server) compare(st stamp) error {
 
 // adopt continues from a state that was loaded or installed. Raft hands out the entries behind committed.
 func (s *server) adopt(saved snapshot, committed raft.SnapshotMeta) {
+	s.directory.learn(s.applied.Meta.Config, committed.Config, s.self.ID)
 	s.applied, s.stampedAt = s.applier.summary, s.now
 	s.backlog = backlog{last: committed, fresh: s.backlog.fresh, soonFresh: s.backlog.fresh}
 	s.sums = sums{first: s.applied.Meta.Index, running: []uint64{0}}
 	s.snapshots.marks = nil
 	s.snapshotted(saved)
-	s.directory.learn(committed.Config)
 }

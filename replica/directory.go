@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,7 +35,7 @@ func firstAddress(id raft.ID) addr {
 	return addr(id[:max(0, strings.LastIndex(string(id), idSeparator))])
 }
 
-// directory has the addresses of the servers that have moved. A server's own messages are newer than the
+// directory has the addresses of the servers. A server's own messages are newer than the
 // configuration, and need no leader: a whole cluster can move at once.
 type directory map[raft.ID]addr
 
@@ -68,19 +69,27 @@ func (d directory) at(c raft.Configuration, address addr) (members []raft.Server
 
 // heard notes the address of a message's sender, and tells whether it is a new one.
 func (d directory) heard(id raft.ID, address addr) (moved bool) {
-	if moved = d.of(id) != address; moved {
+	last, known := d[id]
+	if last != address {
 		d[id] = address
 	}
-	return moved
+	return last != address && (known || address != firstAddress(id))
 }
 
-// learn takes the addresses of the members that have not given one themselves.
-func (d directory) learn(c raft.Configuration) {
-	for _, member := range c.Servers {
-		if _, known := d[member.ID]; !known && member.Address != "" {
-			d.heard(member.ID, addr(member.Address))
+// learn takes the addresses of other servers that a configuration changes, or that are not known yet. Followers do not
+// hear from each other.
+func (d directory) learn(before, after raft.Configuration, self raft.ID) {
+	for _, member := range after.Servers {
+		old, stays := before.Server(member.ID)
+		if _, known := d[member.ID]; member.ID != self && (!known || stays && old.Address != member.Address) {
+			d.heard(member.ID, recordedAddress(member))
 		}
 	}
+}
+
+// recordedAddress is a member's address according to the leader, which hears from all.
+func recordedAddress(member raft.Server) addr {
+	return cmp.Or(addr(member.Address), firstAddress(member.ID))
 }
 
 func (d directory) forget(removed []raft.ID) {

@@ -28,6 +28,13 @@ func (s *server) named(server addr) []raft.Server {
 	if member, ok := s.applied.Meta.Config.Server(raft.ID(server)); ok {
 		return []raft.Server{member}
 	}
+	// A follower's directory may have an address from a late message, so it counts only until the leader has one.
+	members := slices.DeleteFunc(slices.Clone(s.applied.Meta.Config.Servers), func(member raft.Server) bool {
+		return recordedAddress(member) != server
+	})
+	if len(members) > 0 {
+		return members
+	}
 	return s.directory.at(s.applied.Meta.Config, server)
 }
 

@@ -104,7 +104,7 @@ func (s *server) onConfig(before raft.Configuration) {
 		}
 	}
 	s.directory.forget(s.applied.Removed)
-	s.directory.learn(config)
+	s.directory.learn(before, config, s.self.ID)
 	s.membership.due = s.now
 	s.env.Log.Info("replica: new membership", "server", s.env.Self, "voters", s.directory.all(config, raft.Voter),
 		"nonvoters", s.directory.all(config, raft.Nonvoter))

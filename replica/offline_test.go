@@ -219,6 +219,24 @@ func TestServersMove(t *testing.T) {
 	})
 }
 
+func TestFollowerKnowsASecondMove(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.startAll()
+		c.add("c", 1)
+		c.stop("c")
+		c.move("c", "d", "a")
+		c.add("d", 1)
+		c.stop("d")
+		c.stop("b")
+		c.move("d", "e", "a")
+		c.add("e", 1)
+		c.start("b")
+		c.add("b", 1)
+		require.Equal(t, []string{"a", "b", "e"}, c.status("b").Voters)
+		require.NoError(t, c.servers["b"].Remove(c.ctx(), "e"))
+	})
+}
+
 func TestServerMovesToADeadMembersAddress(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.startAll()

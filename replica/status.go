@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"concord/protocol"
@@ -57,12 +58,15 @@ func (s *server) status() Status {
 		Commands: s.applied.Commands, Staleness: s.staleness(), Stalled: s.stalls.reason(), Counters: s.counters,
 		Raft: s.raft.Status()}
 	st.Raft.AppliedIndex = s.applied.Meta.Index
-	for _, a := range s.directory.all(s.applied.Meta.Config, raft.Voter) {
-		st.Voters = append(st.Voters, string(a))
+	for _, member := range s.applied.Meta.Config.Servers {
+		if address := string(recordedAddress(member)); member.Suffrage == raft.Voter {
+			st.Voters = append(st.Voters, address)
+		} else {
+			st.Nonvoters = append(st.Nonvoters, address)
+		}
 	}
-	for _, a := range s.directory.all(s.applied.Meta.Config, raft.Nonvoter) {
-		st.Nonvoters = append(st.Nonvoters, string(a))
-	}
+	slices.Sort(st.Voters)
+	slices.Sort(st.Nonvoters)
 	return st
 }
 
