@@ -139,7 +139,8 @@ func (s *server) onStatus(c *control) {
 		if isPeer && c.To != "" {
 			s.onBlank(c)
 		}
-	case isPeer || c.Cluster == k.joins || c.To == "" && s.mayBeInvited(c):
+	case c.Cluster == k.joins || c.To != "" && isPeer || c.To == "" && s.mayBeInvited(c):
+		// An invitation may be from an earlier server at a peer's address. Only a response shows who is there now.
 		s.follow(c)
 	}
 }
