@@ -33,6 +33,7 @@ func (n *Node) ProposeChange(now time.Duration, c Change) (index, term uint64, e
 		return 0, 0, err
 	}
 	index = n.appendOwn(Entry{Type: EntryConfig, Config: &next})
+	n.finishReadRound() // those that have responded may be a quorum now, and no response would show that
 	n.checkInvariants()
 	return index, n.hs.Term, nil
 }
