@@ -157,7 +157,7 @@ func machineError(method string, err error) error {
 // restore replaces the state with that of a snapshot.
 func (a *applier) restore(l ledger, state io.Reader) error {
 	return a.change(func() error {
-		if err := a.machine.Restore(watchedReader{state, a}); err != nil {
+		if err := a.machine.Restore(watchedReader{state, &a.interrupted}); err != nil {
 			return machineError("Restore", err)
 		}
 		if a.ledger = l; a.durable != nil {
@@ -167,18 +167,15 @@ func (a *applier) restore(l ledger, state io.Reader) error {
 	})
 }
 
-// watchedReader shows the progress of a Restore, and cuts it short when the server stops.
+// watchedReader cuts a Restore short when the server stops.
 type watchedReader struct {
 	io.Reader
-	a *applier
+	interrupted *atomic.Bool
 }
 
 func (r watchedReader) Read(p []byte) (int, error) {
-	if r.a.interrupted.Load() {
+	if r.interrupted.Load() {
 		return 0, errInterrupted
-	}
-	if r.a.hurry.Load() {
-		r.a.steps.Add(1)
 	}
 	return r.Reader.Read(p)
 }

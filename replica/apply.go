@@ -39,7 +39,8 @@ func (s *server) onCommitted(entries []raft.Entry) {
 
 // useMachine gives an idle state machine its next job.
 func (s *server) useMachine() {
-	if s.busy || s.stopped || s.startSnapshotJob() || s.backlog.last.Index <= s.applied.Meta.Index {
+	if s.busy || s.transfers.installing || s.stopped || s.startSnapshotJob() ||
+		s.backlog.last.Index <= s.applied.Meta.Index {
 		return
 	}
 	a, log, first := s.applier, s.log, s.applied.Meta.Index+1
@@ -56,7 +57,9 @@ func (s *server) useMachine() {
 
 // machineJob runs work that uses the applier. Its error stops the server.
 func (s *server) machineJob(work func() error, done func()) {
-	s.occupyMachine()
+	s.busy, s.begun = true, s.now
+	s.applier.hurry.Store(false)
+	s.machineMoved()
 	s.background(work, func(err error) {
 		if s.busy = false; err != nil {
 			s.stop(err)
@@ -64,12 +67,6 @@ func (s *server) machineJob(work func() error, done func()) {
 		}
 		done()
 	})
-}
-
-func (s *server) occupyMachine() {
-	s.busy, s.begun = true, s.now
-	s.applier.hurry.Store(false)
-	s.machineMoved()
 }
 
 // onApplied responds to the callers of a run's commands.

@@ -35,8 +35,8 @@ func firstAddress(id raft.ID) addr {
 	return addr(id[:max(0, strings.LastIndex(string(id), idSeparator))])
 }
 
-// directory has the addresses of the servers. A server's own messages are newer than the
-// configuration, and need no leader: a whole cluster can move at once.
+// directory has the addresses of the servers. A server's own messages are newer than the configuration, and need no
+// leader: a whole cluster can move at once.
 type directory map[raft.ID]addr
 
 func (d directory) of(id raft.ID) addr {

@@ -101,8 +101,9 @@
 // log that fails stops the server.
 //
 // For a machine in memory, leave room for two snapshots, and a log of three times SnapshotBytes or three snapshots,
-// whichever is more. A Durable machine needs that log, and room for one snapshot while it is sent or received. The log
-// is longer while the machine is behind or a follower catches up.
+// whichever is more. A Durable machine needs its own files and that log. While a follower gets a snapshot, the leader
+// and the follower each keep it in a file, beside what Restore writes. The log is longer while the machine is behind
+// or a follower catches up.
 //
 // # Misuse is an error
 //
@@ -123,5 +124,6 @@
 // Whoever the transport admits is trusted, so give it a secret or TLS. A name guards against mistakes, not attackers.
 //
 // Servers of concord.3 work with this release. Upgrade all of them before you use Cluster, Nonvoter or Move. concord.3
-// cannot start from the folder of a Durable machine, or from one that Form, Recover or Move has changed.
+// cannot start from the folder of a Durable machine, or from one that Form, Recover or Move has changed. It forms no
+// cluster at the address of another cluster's dead member: Remove that member first.
 package replica

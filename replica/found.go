@@ -135,7 +135,7 @@ func (s *server) maybeFound() {
 	switch {
 	case !s.mayForm() || s.env.Peers[0] != s.env.Self || len(k.contacts) > 0 || k.confirmed != 0 || s.obstacle() != "":
 	case s.now-k.started < s.cfg.Raft.ElectionTimeout:
-	case len(s.writes.Pending) == 0 && len(s.snapshots.jobs) == 0 && !s.busy:
+	case len(s.writes.Pending) == 0 && len(s.snapshots.jobs) == 0:
 		if err := s.found(); err != nil {
 			s.stop(err)
 		}

@@ -18,13 +18,19 @@ type StateMachine interface {
 	Apply(index uint64, command []byte) (result []byte)
 	// Snapshot returns all of the state. Its WriteTo runs in the background while later commands are applied, so it must
 	// not share memory that they change. For a small state, return a bytes.Reader. To report an error, let WriteTo
-	// return it.
-	//
-	// If the value has a method Release(), the server calls that once, whether or not it has called WriteTo. It calls
-	// neither Snapshot nor Restore before.
+	// return it. A snapshot that holds a resource is a [View].
 	Snapshot() io.WriterTo
 	// Restore replaces all of the state with what a Snapshot wrote.
 	Restore(io.Reader) error
+}
+
+// View is a snapshot that holds a resource, such as a read transaction. Commands must not wait for it, as a write of
+// bbolt does that remaps the file: the machine would be stuck for a whole backup.
+type View interface {
+	io.WriterTo
+	// ReleaseView is called once, whether or not WriteTo was. The server calls neither Snapshot nor Restore before. The
+	// name differs from Release, which a snapshot may have for its own use.
+	ReleaseView()
 }
 
 // Batching is a StateMachine that can fail, or that applies several commands in one transaction.

@@ -50,7 +50,7 @@ type hookedSnapshot struct {
 	state io.WriterTo
 }
 
-func (s hookedSnapshot) Release() { s.h.released.Add(1) }
+func (s hookedSnapshot) ReleaseView() { s.h.released.Add(1) }
 
 func (s hookedSnapshot) WriteTo(w io.Writer) (n int64, err error) {
 	if n, err = s.state.WriteTo(w); err == nil && s.h.write != nil && s.n > 0 {
@@ -346,6 +346,27 @@ func TestReadsOverlapOnlyIfAllowed(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSlowInstallationIsNoStall(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", "a")
+		c.add("a", 3)
+		pass(time.Minute)
+		require.Zero(t, c.status("a").Staleness, "a sole voter is always current")
+		m := &slowRestorer{}
+		c.machines["b"], c.counters["b"] = m, &m.counter
+		c.start("b", "a")
+		c.requireCount(3, "b")
+		require.Zero(t, c.status("b").Counters.Stalls)
+	})
+}
+
+type slowRestorer struct{ counter }
+
+func (m *slowRestorer) Restore(r io.Reader) error {
+	pass(20 * time.Second)
+	return m.counter.Restore(r)
 }
 
 func TestStaleness(t *testing.T) {

@@ -31,16 +31,17 @@ func Form(cfg Config, from io.Reader) error {
 // for good. The server may be a nonvoter, and may have a new address. Start it afterwards, and let the others join with
 // empty folders.
 //
-// Recover applies the whole log, also commands that were never acknowledged. What only the lost servers had is lost.
-// So choose the survivor with the highest Raft.LastTerm in its Status, and among those the highest Raft.LastIndex.
+// Recover applies the whole log, also commands that were never acknowledged, or that a later leader has dropped. What
+// only the lost servers had is lost. So choose the survivor with the highest Raft.LastTerm in its Status, and among
+// those the highest Raft.LastIndex.
 //
 // The successor has a new ID, so the old servers cannot disturb it. One that reaches it stops with [ErrRemoved]. But a
 // quorum of them that comes back and cannot reach it continues the old cluster: keep them stopped.
 func Recover(cfg Config) error { return offline(cfg, (*folder).recover) }
 
 // Move lets the folder of a stopped server start at the address of the Transport. The server keeps its ID and its
-// vote, so never move a copy of a folder. It must reach one member at a known address or through its Peers. All
-// members need a release after concord.3.
+// vote, so never move a copy of a folder. It must reach one member at a known address or through its Peers. Start no
+// empty server at its old address until Status has the new one: that would replace it.
 func Move(cfg Config) error { return offline(cfg, (*folder).move) }
 
 // offline works on a locked folder, without a network.

@@ -96,8 +96,8 @@ func (s *poolSnapshot) WriteTo(w io.Writer) (int64, error) {
 	return int64(4 * len(s.state)), binary.Write(w, binary.BigEndian, s.state)
 }
 
-// Release makes each later use of the snapshot panic.
-func (s *poolSnapshot) Release() { s.lent, s.poolMachine = false, nil }
+// ReleaseView makes each later use of the snapshot panic.
+func (s *poolSnapshot) ReleaseView() { s.lent, s.poolMachine = false, nil }
 
 func readState(r io.Reader) ([]uint32, error) {
 	p, err := io.ReadAll(r)

@@ -63,8 +63,8 @@ func (c *contents) WriteTo(w io.Writer) (int64, error) {
 
 // release tells the machine that its snapshot is no longer used. It may be called again, but not concurrently.
 func (c *contents) release() {
-	if r, ok := c.state.(interface{ Release() }); ok && !c.released.Load() {
-		r.Release()
+	if r, ok := c.state.(View); ok && !c.released.Load() {
+		r.ReleaseView()
 	}
 	c.released.Store(true)
 }

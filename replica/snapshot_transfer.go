@@ -20,6 +20,9 @@ type transfers struct {
 
 	sweepAt time.Duration    // when to close the files that no follower needs any more
 	last    *raft.ChunkWrite // the last chunk from the leader, while it waits for the state machine
+	// installing keeps other jobs from the machine. It is not watched for stalls: a large snapshot takes long to sync and
+	// to restore, and a leader installs none.
+	installing bool
 }
 
 func (s *server) readChunk(r raft.ChunkRead) {
@@ -119,7 +122,8 @@ func (s *server) install() {
 	s.transfers.last = nil
 	var saved snapshot
 	var restoring error
-	s.occupyMachine()
+	s.transfers.installing = true
+	s.env.Log.Info("replica: installing the leader's snapshot", "server", s.env.Self, "index", w.Meta.Index)
 	s.storeJob(func(store *snapshotStore) error {
 		err := store.writeChunk(&w)
 		if err == nil {
@@ -131,7 +135,7 @@ func (s *server) install() {
 		case restoring != nil:
 			s.stop(restoring)
 		case err != nil:
-			s.busy = false
+			s.transfers.installing = false
 			s.chunkWritten(w, err)
 		default:
 			s.writes.Add(s.now, s, wal.Task{Reset: &saved.meta}, func() { s.installed(w, saved) })
@@ -141,7 +145,7 @@ func (s *server) install() {
 
 func (s *server) installed(w raft.ChunkWrite, saved snapshot) {
 	seen := s.applied.Clock
-	s.busy = false
+	s.transfers.installing = false
 	s.adopt(saved, saved.meta)
 	s.counters.InstalledSnapshots++
 	s.env.Log.Info("replica: installed the leader's snapshot", "server", s.env.Self, "commands", s.applied.Commands)

@@ -73,12 +73,16 @@ func (s *server) status() Status {
 // staleness corrects Raft's idea of freshness by the committed entries that the state machine lacks. They are in the
 // backlog, which Raft takes for applied, or still on their way to this server's disk.
 func (s *server) staleness() time.Duration {
+	now := s.env.Now()
 	fresh := s.raft.Fresh()
+	if _, sole, _ := s.raft.Lease(now); sole { // it sends no heartbeats, so Raft's clock stands still
+		fresh = now
+	}
 	if s.applied.Meta.Index < s.raft.CommitIndex() {
 		fresh = s.backlog.fresh
 	}
 	if fresh == 0 {
 		return protocol.Never
 	}
-	return max(0, s.env.Now()-fresh)
+	return max(0, now-fresh)
 }

@@ -107,7 +107,7 @@ func (s snapshot) WriteTo(w io.Writer) (int64, error) {
 	return s.tx.WriteTo(w)
 }
 
-func (s snapshot) Release() {
+func (s snapshot) ReleaseView() {
 	if s.err == nil {
 		_ = s.tx.Rollback() // it has only read
 	}

@@ -56,7 +56,7 @@ func (m *machine) batch(commands ...string) []string {
 }
 
 func written(t *testing.T, s io.WriterTo) *bytes.Buffer {
-	defer s.(interface{ Release() }).Release()
+	defer s.(replica.View).ReleaseView()
 	var b bytes.Buffer
 	_, err := s.WriteTo(&b)
 	require.NoError(t, err)

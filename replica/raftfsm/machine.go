@@ -74,7 +74,7 @@ func (m *Machine[F]) Apply(index uint64, command []byte) []byte {
 }
 
 // Snapshot takes a snapshot of the FSM. If that fails, WriteTo returns the error. WriteTo works once, and then releases
-// the FSM's snapshot. The result also has a method Release, for a server that does not write it.
+// the FSM's snapshot. The result is a [replica.View], for a server that does not write it.
 func (m *Machine[F]) Snapshot() io.WriterTo {
 	s := &snapshot{header: header{Format: format, Origin: m.origin, First: !m.used}}
 	if s.header.Skipped = !m.used && m.options.SkipEmpty; s.header.Skipped {

@@ -179,7 +179,7 @@ func TestReleaseReachesTheFSMOnce(t *testing.T) {
 			check(t, err)
 		}
 		for range 2 {
-			snapshot.(interface{ Release() }).Release()
+			snapshot.(replica.View).ReleaseView()
 		}
 		_, err := snapshot.WriteTo(io.Discard)
 		mentions(t, err, "take a new one")

@@ -43,7 +43,7 @@ var (
 )
 
 func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
-	defer s.Release()
+	defer s.ReleaseView()
 	if s.err != nil {
 		return 0, s.err
 	}
@@ -64,8 +64,8 @@ func (s *snapshot) WriteTo(w io.Writer) (int64, error) {
 	return out.written, err
 }
 
-// Release releases the FSM's snapshot, once.
-func (s *snapshot) Release() {
+// ReleaseView releases the FSM's snapshot, once.
+func (s *snapshot) ReleaseView() {
 	state := s.state
 	if s.state, s.err = nil, errReleased; state != nil {
 		state.Release()

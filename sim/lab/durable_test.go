@@ -66,7 +66,7 @@ type tallyView struct {
 	open *atomic.Int64
 }
 
-func (v tallyView) Release() { v.open.Add(-1) }
+func (v tallyView) ReleaseView() { v.open.Add(-1) }
 
 func (m *tally) Snapshot() io.WriterTo {
 	m.open.Add(1)

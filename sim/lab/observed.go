@@ -59,7 +59,7 @@ func (s countedSnapshot) WriteTo(w io.Writer) (int64, error) {
 	return int64(head) + rest, err
 }
 
-func (s countedSnapshot) Release() { s.o.release() }
+func (s countedSnapshot) ReleaseView() { s.o.release() }
 
 func (o *observed) release() {
 	snapshot := o.snapshot

@@ -110,7 +110,7 @@ func (s *specimen) save(meanwhile func()) (*bytes.Buffer, error) {
 }
 
 func release(snapshot io.WriterTo) {
-	if r, ok := snapshot.(interface{ Release() }); ok {
-		r.Release()
+	if r, ok := snapshot.(replica.View); ok {
+		r.ReleaseView()
 	}
 }
