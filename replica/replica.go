@@ -57,10 +57,10 @@ type Request struct {
 	Command []byte
 	Read    func()
 
-	kind    requestKind
 	address addr
 	term    uint64 // of ApplyIn, or the last one of Lead
 	tenure  *tenure
+	kind    requestKind
 	// The server sets these only while the caller waits.
 	sent bool   // the command may be in a log
 	why  string // it waits
