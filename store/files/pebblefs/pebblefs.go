@@ -2,6 +2,8 @@
 package pebblefs
 
 import (
+	"slices"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"concord/store/files"
@@ -32,6 +34,9 @@ func opened(f vfs.File, err error) (files.File, error) {
 }
 
 type file struct{ vfs.File }
+
+// Write passes a copy, because Pebble's files may change the bytes that they get, and an io.Writer must not.
+func (f file) Write(p []byte) (int, error) { return f.File.Write(slices.Clone(p)) }
 
 func (f file) Size() (int64, error) {
 	info, err := f.Stat()
