@@ -151,6 +151,14 @@ func (c *cluster) add(name string, times int) {
 	}
 }
 
+// addSlowly lets each snapshot finish before the next command. Virtual time does not wait for a disk otherwise.
+func (c *cluster) addSlowly(name string, times int) {
+	for range times {
+		c.add(name, 1)
+		synctest.Wait()
+	}
+}
+
 func (c *cluster) requireCount(want int, names ...string) {
 	c.t.Helper()
 	for _, name := range names {

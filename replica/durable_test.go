@@ -92,7 +92,7 @@ func TestDurableMachineRestartsWithoutARestore(t *testing.T) {
 		c.durable = true
 		c.startAll()
 		for i, name := range abc {
-			c.add(name, 47)
+			c.addSlowly(name, 47)
 			c.stop(name)
 			d := c.onDisk(name)
 			c.start(name, abc...)

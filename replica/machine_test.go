@@ -137,7 +137,7 @@ func TestServersStaggerTheirSnapshots(t *testing.T) {
 		c.options.SnapshotBytes = 4 << 10
 		hooks := []*hookedCounter{c.hook("a"), c.hook("b"), c.hook("c")}
 		c.startAll()
-		c.add("a", 500)
+		c.addSlowly("a", 500)
 		servers := map[int]int{}
 		for i, h := range hooks {
 			c.stop(abc[i])
@@ -179,6 +179,7 @@ func TestSlowMachineKeepsABoundedBacklog(t *testing.T) {
 					servers[name] = c.startInspected(name, nil)
 				}
 				term := c.lead("a")
+				pass(time.Second) // only heartbeats tell a follower how fresh it is
 				h.delay.Store(int64(time.Second))
 				c.add("b", 300)
 				pass(10 * time.Second)

@@ -27,7 +27,7 @@ func TestRestartAppliesNothingTwice(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.startAll()
 		for i, name := range abc {
-			c.add(name, 50)
+			c.addSlowly(name, 50)
 			c.stop(name)
 			c.start(name, abc...)
 			c.requireCount(50*(i+1), abc...)
