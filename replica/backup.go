@@ -11,8 +11,9 @@ import (
 // Backup writes a snapshot with every command that was acknowledged before the call. It has a checksum, and [Form]
 // makes a new cluster of it. After an error, discard what was written.
 //
-// Commands are applied meanwhile. But this server takes and installs no other snapshot until w has taken all, and Close
-// waits for a Write that is under way.
+// Commands are applied meanwhile. But until Backup returns, this server takes and installs no other snapshot, so one
+// with a Durable machine sends none to a follower. Neither ctx nor Close can end a Write that blocks: give w a deadline
+// of its own.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 	q := &Request{kind: backupRequest}
 	_, err := r.call(ctx, q)
@@ -58,7 +59,7 @@ func (w contextWriter) Write(p []byte) (int, error) {
 func (s *server) lend(view *contents) {
 	call := s.backups[0]
 	s.backups = s.backups[1:]
-	s.snapshots.view, s.snapshots.lent = view, true
+	s.snapshots.view, s.snapshots.lent, s.snapshots.lentAt = view, true, s.now
 	if !call.Waiting(func() {
 		s.loans.Add(1)
 		requestOf(call).loan = &loan{view, &s.loans}

@@ -24,7 +24,7 @@ type Config struct {
 	// Cluster is the name of the cluster, the same at all of its servers. A server with a name joins no cluster of
 	// another, and Start never forms one: [Form] does. Set it for data that matters.
 	Cluster string
-	// Nonvoter makes the server a read replica: it gets the log, and is never promoted. Its folder keeps that role.
+	// Nonvoter makes the server a read replica: it gets the log, and is never promoted. Set it at each start.
 	Nonvoter bool
 	// Dir is the server's folder, for its log and its snapshot. It is created if it is missing.
 	Dir string

@@ -42,8 +42,8 @@
 //   - A [Durable] one keeps its state and its index on disk, so a start restores nothing. Each batch costs one more
 //     sync. examples/jobs has one on bbolt.
 //
-// A leader hands over if a write to its log takes an election timeout, or if its machine makes no progress for five.
-// The log, Status.Stalled and the errors of calls then say so.
+// A leader hands over if a write to its log takes an election timeout, or if its machine makes no progress for five
+// while another voter's does. The log, Status.Stalled and the errors of calls then say so.
 //
 // # Leadership
 //
@@ -62,19 +62,25 @@
 // voter until the others have joined, and [Replica.Add] waits for each of them.
 //
 // Without a name, the first servers form a cluster by themselves. Give them the same Peers, with themselves among
-// them. When all of them run and none has data, they begin with the state of the lowest address. They refuse if that
-// would overwrite another's state. This is convenient, but it guesses: first servers that have all lost their disks,
-// and cannot reach the later members, form a second cluster. To give a running cluster a name, restart its servers
-// with one.
+// them. When all of them run and none has data, they begin with the state of the lowest address. This is convenient,
+// but it guesses twice:
+//
+//   - They compare the sizes and the bytes of their machines' snapshots, and refuse unless all are alike or only the
+//     lowest address has a larger one. That can miss a difference, and refuses snapshots that name their server.
+//   - The same Peers mean the same cluster. First servers that have all lost their disks rejoin the later members, and
+//     form a second cluster if they cannot reach them.
+//
+// Form needs neither guess, and also works without a name. To give a running cluster one, restart its servers with it.
 //
 // # Joining
 //
 // A server with an empty folder joins the cluster that it finds at its Peers, if their names agree. Without Peers it
 // waits for Add. It gets a snapshot as a nonvoter, and is promoted when it has kept up for a while, unless
-// Config.Nonvoter is set. A cluster that merely sends to its address cannot absorb it, so addresses may be reused.
+// Config.Nonvoter is set.
 //
 // A server that lost its disk joins in the same way. Its votes are gone, so the cluster first removes its former self.
-// That needs a quorum of the others.
+// That needs a quorum of the others. If its Peers cannot help, it also joins a cluster that has a member at its address
+// and its name or, without names, was formed by its Peers. No other cluster can absorb it, so addresses may be reused.
 //
 // # Leaving and moving
 //

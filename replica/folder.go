@@ -31,6 +31,8 @@ type folder struct {
 type record struct {
 	ID      raft.ID
 	Address addr
+	// Former is the server's ID in the cluster that Recover has replaced.
+	Former raft.ID `json:",omitempty"`
 	// Committed is an entry of the log that is known to be committed.
 	Committed raft.SnapshotMeta `json:",omitzero"`
 	// Unfinished is the call, Form or Recover, that has begun to rewrite the folder.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"concord/raft"
 	"concord/store/raftlog/wal"
@@ -34,29 +35,34 @@ func (d *digest) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// digest is nil if the machine's snapshots fail, or differ from each other, as they do with a time or a nonce.
-func (s *server) digest() *digest {
-	a := s.applier
+// sample describes the machine's state now. It is nil if the snapshot fails.
+func (s *server) sample() *digest {
+	a, d := s.applier, new(digest)
 	if a.durable != nil {
 		return &digest{Bytes: int64(s.opened)}
 	}
-	var samples [2]digest
-	for i := range samples {
-		c := a.capture()
-		failed := c.state == nil
-		if !failed {
-			_, err := c.state.WriteTo(&samples[i])
-			failed = err != nil
-		}
-		c.release()
-		if a.view = nil; failed {
-			return nil
-		}
-	}
-	if samples[0] != samples[1] {
+	c := a.capture()
+	defer c.release()
+	if a.view = nil; c.state == nil {
 		return nil
 	}
-	return &samples[0]
+	if _, err := c.state.WriteTo(d); err != nil {
+		return nil
+	}
+	return d
+}
+
+// resampleAfter lets the seconds in a snapshot's timestamp change.
+const resampleAfter = time.Second
+
+// resample finds out whether the snapshots of one state differ, as they do with a time or a nonce.
+func (s *server) resample() {
+	if k := &s.seeker; !k.resampled && s.now-k.started > resampleAfter && s.statesDiffer() {
+		k.resampled = true
+		if again := s.sample(); again != nil {
+			k.varies = *again != *k.state
+		}
+	}
 }
 
 // mayForm tells whether this is one of the first servers of a cluster without a name, and has none yet.
@@ -103,25 +109,32 @@ func (s *server) obstacle() string {
 	return ""
 }
 
+// slackBytes is by how much the snapshots of one state may differ in size if they have a time or a nonce.
+const slackBytes = 64
+
 // statesDiffer tells whether a new cluster would overwrite a state that was loaded into a machine. It begins with the
 // state of the first peer. The others may differ from that only if they agree on a smaller one, such as the empty.
 func (s *server) statesDiffer() bool {
-	var first, others *digest
-	for i, peer := range s.env.Peers {
-		state := s.seeker.blank[peer].state
+	k := &s.seeker
+	var states []digest
+	for _, peer := range s.env.Peers {
+		state := k.blank[peer].state
 		if peer == s.env.Self {
-			state = s.seeker.state
+			state = k.state
 		}
-		switch {
-		case i == 0 || state == nil:
-			first = cmp.Or(first, state)
-		case others != nil && *others != *state:
-			return true
-		default:
-			others = state
+		if state != nil {
+			states = append(states, *state)
+		} else if peer == s.env.Self || len(states) == 0 {
+			return false
 		}
 	}
-	return first != nil && others != nil && *first != *others && first.Bytes <= others.Bytes
+	first := states[0]
+	return slices.ContainsFunc(states[1:], func(other digest) bool {
+		if k.varies {
+			return other.Bytes > first.Bytes+slackBytes
+		}
+		return other != states[1] || other != first && other.Bytes >= first.Bytes
+	})
 }
 
 func (s *server) whyNotFormed() string {
@@ -131,9 +144,12 @@ func (s *server) whyNotFormed() string {
 // maybeFound forms a cluster at the first of the peers, if none of them has one. It first listens for a cluster that
 // claims its address, because all peers may have lost their disks.
 func (s *server) maybeFound() {
-	k := &s.seeker
-	switch {
-	case !s.mayForm() || s.env.Peers[0] != s.env.Self || len(k.contacts) > 0 || k.confirmed != 0 || s.obstacle() != "":
+	if !s.mayForm() {
+		return
+	}
+	s.resample()
+	switch k := &s.seeker; {
+	case s.env.Peers[0] != s.env.Self || len(k.contacts) > 0 || k.confirmed != 0 || s.obstacle() != "":
 	case s.now-k.started < s.cfg.Raft.ElectionTimeout:
 	case len(s.writes.Pending) == 0 && len(s.snapshots.jobs) == 0:
 		if err := s.found(); err != nil {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -84,7 +85,7 @@ func (s *server) addGoal(c *protocol.Call) {
 		why = "the removal waits for a quorum of the remaining voters or for a promotion, and may still take effect"
 	}
 	if why != "" {
-		explain(c, why)
+		explain(c, cmp.Or(s.stalls.reason(), why))
 		s.goals.open, s.goals.due = append(s.goals.open, g), s.now
 	}
 }

@@ -211,6 +211,7 @@ func (c *variedCounter) Snapshot() io.WriterTo {
 func TestFirstServersWithEqualStates(t *testing.T) {
 	for name, vary := range map[string]func() string{
 		"the order of a map": func() string { return fmt.Sprint(rand.Perm(20)) },
+		"a timestamp":        func() string { return time.Now().Format(time.Stamp) },
 		"a nonce":            func() string { return fmt.Sprint(rand.Uint64()) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -218,12 +219,23 @@ func TestFirstServersWithEqualStates(t *testing.T) {
 				for _, name := range abc {
 					m := &variedCounter{counter{n: 7}, vary}
 					c.machines[name], c.counters[name] = m, &m.counter
+					c.start(name, abc...)
+					pass(time.Second)
 				}
-				c.startAll()
 				c.requireCount(7, abc...)
 			})
 		})
 	}
+}
+
+func TestLargerStateShowsDespiteANonce(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		for name, state := range map[string]string{"a": "", "b": "", "c": strings.Repeat("job", 100)} {
+			c.machines[name] = &variedCounter{vary: func() string { return fmt.Sprint(state, rand.Uint64()) }}
+		}
+		c.startAll()
+		c.requireWaits("a", "different states")
+	})
 }
 
 func TestFirstPeersStateSeedsTheCluster(t *testing.T) {

@@ -27,14 +27,15 @@ type seeker struct {
 	claims    map[string]claim
 	mismatch  string // describes a peer that this server neither joins nor forms a cluster with
 
-	state *digest        // of a first server's own machine
-	blank map[addr]blank // the peers that have responded that they have no cluster
+	state             *digest        // of a first server's own machine
+	resampled, varies bool           // see resample
+	blank             map[addr]blank // the peers that have responded that they have no cluster
 }
 
 func (s *server) newSeeker() seeker {
 	k := seeker{claims: map[string]claim{}, blank: map[addr]blank{}}
 	if s.mayForm() && len(s.env.Peers) > 1 {
-		k.state = s.digest()
+		k.state = s.sample()
 	}
 	k.started = s.env.Now()
 	return k

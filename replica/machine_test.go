@@ -262,6 +262,26 @@ func TestLeaderWithAStuckMachineHandsOver(t *testing.T) {
 	})
 }
 
+func TestOnlyAWorkingMachineTakesOver(t *testing.T) {
+	for leader, slow := range map[string][]string{"c": {"a", "b"}, "b": {"a", "c"}, "a": abc} {
+		t.Run(leader, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *cluster) {
+				for _, name := range slow {
+					c.hook(name).delay.Store(int64(20 * time.Second))
+				}
+				c.startAll()
+				term := c.lead("a")
+				c.add("a", 2)
+				if leader != "a" {
+					term++
+				}
+				require.Equal(t, leader, c.status("a").Leader)
+				require.Equal(t, term, c.status("a").Raft.Term)
+			})
+		})
+	}
+}
+
 // stuckDisk has syncs that hang while a channel is open.
 type stuckDisk struct {
 	files.FS

@@ -53,6 +53,8 @@ type control struct {
 	// Term and Time are the leader's. A hello repeats those of its last challenge.
 	Term uint64        `json:",omitempty"`
 	Time time.Duration `json:",omitempty"`
+	// Index, in an offer, is the last entry that the leader has applied.
+	Index uint64 `json:",omitempty"`
 
 	sender addr
 }
@@ -69,6 +71,8 @@ const (
 	claimControl     controlType = "claim"     // the receiver's address is, or was, that of a member
 	challengeControl controlType = "challenge" // the receiver must show that it has its address now
 	removedControl   controlType = "removed"   // the receiver was removed
+	offerControl     controlType = "offer"     // the leader's state machine is stuck
+	acceptControl    controlType = "accept"    // the response of a voter whose machine works
 	removeControl    controlType = "remove"    // to the leader
 	transferControl  controlType = "transfer"  // to the leader
 )
@@ -172,6 +176,9 @@ func (s *server) onRaft(moved addr, p []byte) error {
 	switch {
 	case err != nil:
 		return err
+	case s.foreign(m.Cluster) && m.To == s.self.Former && slices.Contains(s.applied.Removed, m.From):
+		// The sender still counts on this very server, so two clusters would acknowledge writes.
+		s.sendControl(sender, control{Type: removedControl, To: m.From, Cluster: m.Cluster})
 	case s.foreign(m.Cluster):
 		return errOtherCluster
 	case s.cluster() == "" && !s.accepts(&m, sender):
@@ -229,6 +236,10 @@ func (s *server) dispatch(c *control) {
 		s.onChallenge(c)
 	case removedControl:
 		s.onRemoved(c)
+	case offerControl:
+		s.onOffer(c)
+	case acceptControl:
+		s.onAccept(c)
 	case removeControl, transferControl:
 		s.onOrder(c)
 	}

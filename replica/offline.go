@@ -35,8 +35,10 @@ func Form(cfg Config, from io.Reader) error {
 // only the lost servers had is lost. So choose the survivor with the highest Raft.LastTerm in its Status, and among
 // those the highest Raft.LastIndex.
 //
-// The successor has a new ID, so the old servers cannot disturb it. One that reaches it stops with [ErrRemoved]. But a
-// quorum of them that comes back and cannot reach it continues the old cluster: keep them stopped.
+// The successor has a new ID, so the old servers cannot disturb it. Keep them stopped all the same, because a quorum of
+// them would continue the old cluster. They stop with [ErrRemoved] only if they find the successor at the address of a
+// member or a peer: a leader at the survivor's own, and a server without a leader at any. For that reason, rehearse on
+// a copy only at other addresses. Config.Nonvoter must be unset.
 func Recover(cfg Config) error { return offline(cfg, (*folder).recover) }
 
 // Move lets the folder of a stopped server start at the address of the Transport. The server keeps its ID and its
@@ -101,7 +103,11 @@ func (f *folder) begin(call string) error {
 	if f.cfg.Nonvoter {
 		return fmt.Errorf("%s makes the server the only voter: unset Nonvoter, here and at its next start", call)
 	}
-	f.self = record{ID: newID(f.env, false), Address: f.env.Self, Unfinished: call}
+	former := f.self.ID
+	if f.self.Unfinished != "" {
+		former = f.self.Former
+	}
+	f.self = record{ID: newID(f.env, false), Address: f.env.Self, Former: former, Unfinished: call}
 	if f.log.Identity() == "" {
 		if err := f.log.Claim(string(f.self.ID)); err != nil {
 			return err

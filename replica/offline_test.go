@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -134,6 +135,42 @@ func TestRecoveryShutsOutTheOldServers(t *testing.T) {
 		c.lose("a")
 		c.start("a", "c")
 		c.requireCount(6, "a", "c")
+	})
+}
+
+func TestRecoveryStopsAnOldLeader(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.startAll()
+		c.lead("a")
+		c.add("c", 5)
+		c.stop("c")
+		require.NoError(t, c.offline("c", Recover))
+		c.start("c")
+		pass(5 * time.Second)
+		for _, name := range []string{"a", "b"} {
+			_, err := c.servers[name].Apply(c.ctx(), nil)
+			require.ErrorIs(t, err, ErrRemoved)
+		}
+		c.requireCount(5, "c")
+	})
+}
+
+func TestBlockedBackupIsReported(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.durable = true
+		a := c.start("a", "a")
+		c.add("a", 1)
+		r, w := io.Pipe()
+		ended := make(chan error)
+		go func() { ended <- a.Backup(context.Background(), w) }()
+		pass(time.Second)
+		c.start("b", "a")
+		require.ErrorContains(t, a.Add(c.ctx(), "b"), backupStuck)
+		require.Equal(t, backupStuck, c.status("a").Stalled)
+		require.NoError(t, r.Close())
+		require.ErrorIs(t, <-ended, io.ErrClosedPipe)
+		require.NoError(t, a.Add(c.ctx(), "b"))
+		require.Empty(t, c.status("a").Stalled)
 	})
 }
 

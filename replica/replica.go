@@ -146,7 +146,8 @@ func (r *Replica) read(ctx context.Context, q *Request) error {
 }
 
 // Add invites the server at an address, which must run with an empty folder. It returns when that is a voter, or a
-// member if it is a Nonvoter. A server with Peers joins by itself; Add then only waits for that.
+// member if it is a Nonvoter. A server with Peers joins by itself; Add then only waits for that. It also
+// returns for a voter that does not respond.
 func (r *Replica) Add(ctx context.Context, server string) error {
 	_, err := r.call(ctx, &Request{kind: addRequest, address: addr(server)})
 	return err

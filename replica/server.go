@@ -146,6 +146,9 @@ func (s *server) explainAll(why string) {
 	for _, p := range s.commands.pending {
 		calls = append(calls, p.calls...)
 	}
+	for _, g := range s.goals.open {
+		calls = append(calls, g.call)
+	}
 	for _, round := range s.reads.rounds {
 		calls = append(calls, round.calls...)
 	}

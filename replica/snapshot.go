@@ -28,8 +28,9 @@ type snapshot struct {
 type snapshots struct {
 	jobs []func() // that use the store; the first one runs
 	// view is the snapshot that is being written. There is one at a time, and no Restore meanwhile.
-	view *contents
-	lent bool // to the caller of a Backup, who releases it
+	view   *contents
+	lent   bool // to the caller of a Backup, who releases it
+	lentAt time.Duration
 
 	dueAt    int64               // the applier's logBytes at which the next one is due
 	marks    []raft.SnapshotMeta // of the recent ones: where the log can be cut

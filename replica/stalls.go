@@ -4,23 +4,25 @@ import (
 	"time"
 
 	"concord/protocol"
+	"concord/raft"
 	"concord/replica/stall"
 )
 
 // machineTimeouts is for how many election timeouts the state machine may make no progress before it counts as stuck.
-// That is far longer than for the disk, because a slow command is usually as slow at the next leader.
+// That is far longer than for the disk, because users may well have commands and reads of a second or two.
 const machineTimeouts = 5
 
 const (
 	diskStuck    = "a write to this server's log has not completed: is its disk stuck?"
 	machineStuck = "this server's state machine makes no progress: is one of its methods, or a read, stuck?"
+	backupStuck  = "a Backup holds the state machine's snapshot, and replication waits for it: is its writer stuck?"
 )
 
 // stalls watches the work that the event loop waits for.
 type stalls struct {
-	disk, machine stall.Watch
-	movedAt       time.Duration // when the state machine was last seen to make progress
-	steps         uint64        // the applier's count then
+	disk, machine, backup stall.Watch
+	movedAt               time.Duration // when the state machine was last seen to make progress
+	steps                 uint64        // the applier's count then
 }
 
 // reason says what is stuck; "": nothing.
@@ -30,6 +32,8 @@ func (w *stalls) reason() string {
 		return diskStuck
 	case w.machine.Stuck():
 		return machineStuck
+	case w.backup.Stuck():
+		return backupStuck
 	}
 	return ""
 }
@@ -42,15 +46,31 @@ func (s *server) machineMoved() {
 
 // watchStalls returns when to look again.
 func (s *server) watchStalls() time.Duration {
-	return min(s.watchDisk(), s.watchMachine())
+	return min(s.watchDisk(), s.watchMachine(), s.watchBackup())
+}
+
+// watchBackup only reports, because nothing can end a Write of the caller.
+func (s *server) watchBackup() time.Duration {
+	w, t := &s.stalls.backup, &s.transfers
+	if s.snapshots.lent && (t.last != nil || len(t.waiting) > 0) {
+		s.watch(w, s.snapshots.lentAt, machineTimeouts*s.cfg.Raft.ElectionTimeout, backupStuck)
+	} else {
+		w.Idle()
+	}
+	return w.Due()
 }
 
 func (s *server) watchDisk() time.Duration {
 	w := &s.stalls.disk
-	if len(s.writes.Pending) > 0 {
-		s.watch(w, s.writes.Pending[0].Begun, s.cfg.Raft.ElectionTimeout, diskStuck)
-	} else if w.Idle() {
-		s.env.Log.Info("replica: writes to the log complete again", "server", s.env.Self)
+	if len(s.writes.Pending) == 0 {
+		if w.Idle() {
+			s.env.Log.Info("replica: writes to the log complete again", "server", s.env.Self)
+		}
+	} else if s.watch(w, s.writes.Pending[0].Begun, s.cfg.Raft.ElectionTimeout, diskStuck) {
+		// This server cannot vote for a successor. So it stays unless the others have shown that they commit without it.
+		if st := s.raft.Status(); st.CommitIndex > st.StableIndex {
+			s.giveWay(&st, "")
+		}
 	}
 	return w.Due()
 }
@@ -71,24 +91,44 @@ func (s *server) watchMachine() time.Duration {
 		w.steps = steps
 		s.machineMoved()
 	}
-	s.watch(&w.machine, w.movedAt, machineTimeouts*s.cfg.Raft.ElectionTimeout, machineStuck)
+	if s.watch(&w.machine, w.movedAt, machineTimeouts*s.cfg.Raft.ElectionTimeout, machineStuck) {
+		for _, to := range s.directory.all(s.backlog.last.Config, raft.Voter) {
+			s.sendControl(to, control{Type: offerControl, Term: s.view.Term, Index: s.applied.Meta.Index})
+		}
+	}
 	return min(w.machine.Due(), s.now+s.cfg.Raft.ElectionTimeout)
 }
 
-// watch reports work that is stuck, and makes a leader hand over. With a stuck disk it cannot vote for its successor,
-// so it stays unless the others have shown that they commit without it.
-func (s *server) watch(w *stall.Watch, since, limit time.Duration, what string) {
+// watch reports work that is stuck, and tells whether this server should offer its leadership to another.
+func (s *server) watch(w *stall.Watch, since, limit time.Duration, what string) bool {
 	if w.Busy(since, limit); s.now < w.Due() {
-		return
+		return false
 	}
-	st := s.raft.Status()
-	report, handOver := w.Check(s.now, since, limit, s.leads() && (what != diskStuck || st.CommitIndex > st.StableIndex))
+	report, offer := w.Check(s.now, since, limit, s.leads())
 	if report {
 		s.counters.Stalls++
 		s.env.Log.Error("replica: "+what, "server", s.env.Self, "for", s.now-since, "leader", s.leads())
 		s.explainAll(what)
 	}
-	if handOver && s.handOver(&st, "") {
+	return offer
+}
+
+// onOffer accepts the leadership of a server whose machine is stuck, unless this one's may be stuck at the same entry.
+func (s *server) onOffer(c *control) {
+	works := !s.busy || s.applied.Meta.Index > c.Index
+	if works && s.stalls.reason() == "" && !s.transfers.installing {
+		s.sendControl(c.sender, control{Type: acceptControl, To: c.From, Term: c.Term})
+	}
+}
+
+func (s *server) onAccept(c *control) {
+	if st := s.raft.Status(); s.leadsIn(c.Term) && s.stalls.machine.Stuck() {
+		s.giveWay(&st, c.From)
+	}
+}
+
+func (s *server) giveWay(st *raft.Status, to raft.ID) {
+	if s.handOver(st, to) {
 		s.env.Log.Warn("replica: transferring leadership because this server is stuck", "server", s.env.Self)
 	}
 }
