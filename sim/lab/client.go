@@ -63,6 +63,7 @@ type client struct {
 	response  any
 	err       error
 	gaveUp    error
+	refused   bool       // the operation has returned an error of its server
 	exchanges []exchange // of an operation; they also tell the explorer where its code is
 
 	co coroutine

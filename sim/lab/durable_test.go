@@ -19,6 +19,7 @@ import (
 // tally is a durable machine. It counts commands, and separately those of its leaders.
 type tally struct {
 	all, led int
+	ended    int // all, as of the last batch
 	path     string
 	mistake  string
 	open     *atomic.Int64 // machines and snapshots
@@ -32,6 +33,7 @@ func (m *tally) Open(dir string) (last uint64, err error) {
 		return 0, nil
 	}
 	_, err = fmt.Sscan(string(p), &last, &m.all, &m.led)
+	m.ended = m.all
 	return last, err
 }
 
@@ -43,6 +45,7 @@ func (m *tally) Apply(_ uint64, command []byte) []byte {
 
 func (m *tally) EndBatch(last uint64) error {
 	led := m.led
+	m.ended = m.all
 	switch {
 	case m.mistake == "forgets a field":
 		led = 0
@@ -98,7 +101,16 @@ func TestDurableMachineHolds(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	var open atomic.Int64
-	total := statsOf(t, tallies("", &open), tier.Size[uint64](6, 300))
+	s := tallies("", &open)
+	s.Invariant = func(nodes []Node) error {
+		for _, n := range nodes {
+			if m, up := n.State.(*tally); up && m.ended != int(n.Commands) {
+				return fmt.Errorf("%s is in the middle of a batch", n.Addr)
+			}
+		}
+		return nil
+	}
+	total := statsOf(t, s, tier.Size[uint64](6, 300))
 	require.Positive(t, total.Faults["crash"])
 	require.Zero(t, total.Unchecked)
 	require.Zero(t, open.Load(), "each machine is closed, and each snapshot released")

@@ -9,7 +9,8 @@ import (
 // Node is what System.Invariant sees of one node.
 type Node struct {
 	Addr protocol.Addr
-	// State is your state machine in a [Machine], and your node in a [Protocol]. It is nil while the node is down.
+	// State is your state machine in a [Machine], and your node in a [Protocol]. It is nil while the node is down,
+	// or its machine has failed.
 	State any
 	// Commands is how many commands the state machine has. A server that has restarted begins with fewer than it had.
 	Commands uint64
@@ -17,7 +18,7 @@ type Node struct {
 
 func (p *process) inspect() Node {
 	switch {
-	case p.node == nil || !p.alive():
+	case p.node == nil || !p.alive() || p.observed != nil && p.observed.inBatch:
 		return Node{Addr: p.env.Self}
 	case p.machine != nil:
 		return Node{p.env.Self, p.machine, uint64(p.commands)}

@@ -46,15 +46,21 @@ func (c Client[M]) Lead(step func(ctx context.Context, term uint64) error) error
 // operation must have no other effects.
 //
 //   - An operation that reads once and has no command must return what it returns on a single machine, in a state
-//     that is linearizable. That machine takes itself for the leader.
+//     that is linearizable. That machine takes itself for the leader, so return no term or address.
 //   - Any other operation gets the same results for its commands again, and must return the same although its machine
 //     now has every command that was acknowledged before each call.
 //   - An error fails the test unless it wraps one that the Replica has returned, or the operation also returns it when
 //     it runs alone on a single machine, such as "not found". If only other clients can cause an error and you expect
 //     it, such as the conflict of a compare-and-set after a read, return it as the value: return err, nil.
 //
-// The lab counts an operation as unchecked if it makes other calls the second time, as one does that puts the time
-// into a command, or if it returns an error of its own after a call that failed or was neither a command nor a read.
+// The lab counts an operation as unchecked, and go test -v prints that count, in these cases:
+//
+//   - It returns an error of its own that passes. That may also report a state that was damaged before, so a check of
+//     the state belongs in System.Invariant.
+//   - It returns no error although its last command has failed.
+//   - It makes other calls the second time, as one does that puts the time into a command.
+//
+// Only the lab's Timeout ends a call. The deadline of another context is in real time, and is ignored.
 type Operations[M any] map[string]func(Client[M]) (any, error)
 
 // Machine returns the system of a replicated state machine. Its model is one machine from newMachine that gets each
@@ -63,7 +69,7 @@ type Operations[M any] map[string]func(Client[M]) (any, error)
 // The lab checks that Apply is deterministic, that Snapshot and Restore keep all of the state, that each command is
 // applied once, and that reads are linearizable. It sees the state only through results, reads and System.Invariant.
 // Only Test can let hours pass between two commands, which shows a use of time.Now. When all faults have ended, all
-// servers must catch up, and each operation must end before its timeout.
+// servers must catch up, and one of them must carry out each operation without an error of its own.
 //
 // The lab makes many machines, and calls all their methods in one goroutine, so none may wait for a WriteTo. It closes
 // each machine that is an io.Closer.

@@ -13,11 +13,13 @@ type observed struct {
 	p        *process
 	snapshot io.WriterTo // that is not released yet
 	isOpen   bool
+	inBatch  bool // an EndBatch is still to come, or has failed
 }
 
 func (o *observed) Apply(index uint64, command []byte) []byte {
 	a := application{server: o.p.env.Self, index: index, command: string(command[8:]),
 		id: commandID{binary.BigEndian.Uint32(command), binary.BigEndian.Uint32(command[4:])}}
+	_, o.inBatch = o.StateMachine.(replica.Batching)
 	result := o.StateMachine.Apply(index, command[8:])
 	a.result = string(result)
 	o.p.applied, o.p.commands = append(o.p.applied, a), int(index)
@@ -95,7 +97,11 @@ type observedBatching struct {
 	batching replica.Batching
 }
 
-func (o observedBatching) EndBatch(last uint64) error { return o.batching.EndBatch(last) }
+func (o observedBatching) EndBatch(last uint64) error {
+	err := o.batching.EndBatch(last)
+	o.inBatch = err != nil
+	return err
+}
 
 // observedDurable gives a machine a real folder in place of the one on the virtual disk.
 type observedDurable struct {

@@ -104,12 +104,14 @@ func (m *ownMachine) perform(c *client) {
 	op.response, op.erred = output(value, err), err != nil
 	switch {
 	case c.gaveUp == errNodeDown || slices.ContainsFunc(server.errors, func(e error) bool { return errors.Is(err, e) }):
-		if len(c.records) > 0 {
+		if c.refused = true; len(c.records) > 0 {
 			return // its commands tell what has happened
 		}
 		op.outcome, op.response, op.erred = lin.Unknown, "", false
 	case err != nil && len(server.errors)+countKind(c.exchanges, otherExchange) > 0:
 		op.outcome, op.unchecked = lin.Unknown, true // the error may come from the server, or from the state
+	case len(c.records) > 0 && c.records[len(c.records)-1].outcome != lin.Done:
+		op.outcome, op.unchecked = lin.Unknown, true // it may report a success although its last command has failed
 	case len(c.records) > 0 || countKind(c.exchanges, readExchange) > 1:
 		op.from, op.exchanges = from, c.exchanges
 		op.implied = len(c.exchanges) == 1 && err == nil && (value == nil || op.response == c.exchanges[0].result)

@@ -160,6 +160,10 @@ func TestCorrectOperationsHold(t *testing.T) {
 			clock++
 			return c.Replica.Apply(c, fmt.Append(nil, "take at ", clock))
 		}},
+		"success after a failure": {unchecked: true, operation: func(c lockClient) (any, error) {
+			_, _ = c.Replica.Apply(c, []byte("take"))
+			return "ok", nil
+		}},
 		"errors that hide their cause": {unchecked: true, operation: func(c lockClient) (any, error) {
 			if _, err := c.Replica.Apply(c, []byte("take")); err != nil {
 				return nil, errors.New("try again")
@@ -171,9 +175,15 @@ func TestCorrectOperationsHold(t *testing.T) {
 			t.Parallel()
 			total := statsOf(t, lockSystem(c.operation), tier.Size[uint64](6, 200))
 			require.Equal(t, c.errs, total.Errors["try"] > 0)
-			require.Equal(t, c.unchecked, total.Unchecked > 0)
+			require.Equal(t, c.unchecked || c.errs, total.Unchecked > 0)
 		})
 	}
+}
+
+func TestOperationThatNeverSucceeds(t *testing.T) {
+	t.Parallel()
+	s := lockSystem(func(c lockClient) (any, error) { return c.Replica.ApplyIn(c, 1<<40, []byte("take")) })
+	require.ErrorContains(t, firstFailure(t, s).Violation, `no node responds to a request of the kind "try"`)
 }
 
 func TestExplorerChecksOperations(t *testing.T) {

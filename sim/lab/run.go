@@ -39,23 +39,28 @@ type Stats struct {
 	Done, Failed, Unknown int
 	// Unchecked are the operations whose result the lab could not check: see [Operations].
 	Unchecked int
-	// Errors counts by operation the errors that passed, because a single machine returns them too.
+	// Errors counts by operation the errors that passed, because a single machine returns them too. The lab cannot tell
+	// whether they are expected, so they are also Unchecked.
 	Errors map[string]int
 	// Faults counts by kind. DiskFailures counts by the operation and the file that a crash or a full disk hit.
 	Faults, DiskFailures map[string]int
+
+	errorTexts map[string]string // one for each key of Errors
 }
 
 func newStats() Stats {
-	return Stats{Errors: map[string]int{}, Faults: map[string]int{}, DiskFailures: map[string]int{}}
+	return Stats{Errors: map[string]int{}, Faults: map[string]int{}, DiskFailures: map[string]int{},
+		errorTexts: map[string]string{}}
 }
 
 func (s *Stats) count(records []record) {
 	for _, r := range records {
 		if r.erred && !r.unchecked {
 			s.Errors[r.text]++
+			s.errorTexts[r.text] = r.response
 		}
 		switch {
-		case r.unchecked:
+		case r.unchecked || r.erred:
 			s.Unchecked++
 		case countKind(r.exchanges, commandExchange) > 0: // its commands have been counted
 		case r.outcome == lin.Done:
@@ -78,6 +83,7 @@ func (s *Stats) add(o *Stats) {
 	for name, n := range o.Errors {
 		s.Errors[name] += n
 	}
+	maps.Copy(s.errorTexts, o.errorTexts)
 	for kind, n := range o.Faults {
 		s.Faults[kind] += n
 	}
@@ -97,8 +103,9 @@ func (s *Stats) String() string {
 	text := fmt.Sprintf("%v of virtual time, %d messages, %d responses, %d refusals, %d unknown outcomes, %d unchecked\n"+
 		"faults: %s\nthe disk failed at: %s", s.Simulated.Round(time.Second), s.Messages, s.Done, s.Failed, s.Unknown,
 		s.Unchecked, list(s.Faults), list(s.DiskFailures))
-	if len(s.Errors) > 0 {
-		text += "\nerrors that a single machine returns too: " + list(s.Errors)
+	for _, name := range slices.Sorted(maps.Keys(s.Errors)) {
+		text += fmt.Sprintf("\n%s returned %s that a single machine returns too, such as %s", name,
+			counted(s.Errors[name], "error"), printable(s.errorTexts[name]))
 	}
 	return text
 }

@@ -193,7 +193,7 @@ func (w *world) ended(h *host, c *client) {
 		}
 	}
 	switch r := c.request; {
-	case len(c.records) == 0 || c.gaveUp != nil:
+	case len(c.records) == 0 || c.gaveUp != nil || c.refused:
 	case w.system.replicated() || c.records[0].outcome == lin.Done:
 		w.responded(r)
 		if r := c.records[0]; r.read || r.outcome != lin.Done { // only a command shows that a Machine has a leader
