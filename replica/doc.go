@@ -103,8 +103,8 @@
 // # Snapshots and disk space
 //
 // When the log has grown by Options.SnapshotBytes, a server writes a snapshot in the background, and drops the entries
-// that the one before covers. A snapshot that fails is deleted and retried, and the log grows meanwhile. A write to the
-// log that fails stops the server.
+// that the one before covers. A snapshot that fails is deleted and retried, and the log grows meanwhile. On Linux, a
+// large one fails before it takes the last 4 MiB of the disk. A write to the log that fails stops the server.
 //
 // For a machine in memory, leave room for two snapshots, and a log of three times SnapshotBytes or three snapshots,
 // whichever is more. A Durable machine needs its own files and that log. While a follower gets a snapshot, the leader

@@ -116,6 +116,42 @@ func TestFailedSnapshotsAreRetried(t *testing.T) {
 	})
 }
 
+// smallDisk reports the room that is left beside the snapshot that is being written.
+type smallDisk struct {
+	files.FS
+	room, least *atomic.Int64
+}
+
+func (d smallDisk) Free(dir string) (int64, error) {
+	info, err := os.Stat(filepath.Join(dir, "snapshot.new"))
+	if err != nil {
+		return 0, err
+	}
+	d.least.Store(d.room.Load() - info.Size())
+	return d.least.Load(), nil
+}
+
+func TestSnapshotLeavesRoomForTheLog(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		var room, least atomic.Int64
+		room.Store(7 << 20)
+		c.hook("a").write = func(_ int, w io.Writer) error {
+			_, err := w.Write(make([]byte, 5<<20))
+			return err
+		}
+		c.startInspected("a", func(disk files.FS) files.FS { return smallDisk{disk, &room, &least} })
+		c.start("b", abc...)
+		c.start("c", abc...)
+		c.addSlowly("a", 30)
+		require.Zero(t, c.status("a").Counters.Snapshots)
+		require.NotZero(t, c.status("a").Counters.FailedSnapshots)
+		require.EqualValues(t, logReserve, least.Load())
+		room.Store(20 << 20)
+		pass(5 * time.Second)
+		require.EqualValues(t, 1, c.status("a").Counters.Snapshots)
+	})
+}
+
 func TestLeftoversOfSnapshotsAreDeleted(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		dir := filepath.Join(c.dir, "a")

@@ -61,7 +61,7 @@ func (st *snapshotStore) remove(name string) error {
 // write writes a file, and releases the machine's snapshot.
 func (st *snapshotStore) write(name string, c *contents) error {
 	defer c.release()
-	if err := files.Replace(st.disk, st.path(name), c); err != nil {
+	if err := files.Replace(st.disk, st.path(name), sparing{c, st}); err != nil {
 		return fmt.Errorf("write a snapshot: %w", err)
 	}
 	return nil
