@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"testing"
@@ -99,8 +100,18 @@ func (s site) holdsName(holder, observer *node) {
 func (s site) joins(n, to *node) {
 	s.t.Helper()
 	n.join(s.t, to.Addr())
-	n.await(s.t, "the result of its join", func() bool { return len(n.joined) > 0 })
-	require.NoError(s.t, n.joined[0].Err)
+	require.NoError(s.t, s.firstJoin(n))
+}
+
+// firstJoin waits for the result of a member's first join.
+func (s site) firstJoin(n *node) (err error) {
+	n.await(s.t, "the result of its join", func() bool {
+		if len(n.joined) > 0 {
+			err = n.joined[0].Err
+		}
+		return len(n.joined) > 0
+	})
+	return err
 }
 
 func onSite(t *testing.T, name string, test func(*testing.T, site)) {
@@ -117,11 +128,10 @@ func TestSecondMemberOfANameIsStopped(t *testing.T) {
 			_, b, c := s.pool(site.start)
 			twin := s.start(swim.Config{Name: "b"}, s.endpoint(9))
 			twin.join(t, host(through))
-			twin.await(t, "its stop", func() bool { return twin.stop != nil })
 			var taken *swim.SameNameError
-			require.ErrorAs(t, twin.stop, &taken)
+			twin.await(t, "its stop", func() bool { return errors.As(twin.stop, &taken) })
 			require.Equal(t, b.Addr(), taken.Addr)
-			require.ErrorAs(t, twin.joined[0].Err, &taken)
+			require.ErrorAs(t, s.firstJoin(twin), &taken)
 			s.holdsName(b, c) // The twin still runs, like a program that ignores Output.Stop.
 
 			twin.Close()
