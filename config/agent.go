@@ -137,6 +137,9 @@ func (b *builder) clusterKeys() []key {
 			help: "Bootstrap a cluster with this server as its only voter."},
 		{name: "bootstrap_expect", to: &n.Expect, flag: "bootstrap-expect", shown: "BootstrapExpect",
 			help: "Bootstrap a cluster once this many servers have joined."},
+		{name: "replaces_cluster", to: (*string)(&n.Replaces), flag: "replaces-cluster", reloads: true,
+			help: "The ID of a cluster that is lost for good, and that this server's cluster replaces. Its client agents " +
+				"then follow their retry_join here."},
 		{name: "leave_on_terminate", to: &o.LeaveOnTerminate, def: !n.Server, shown: "LeaveOnTerm",
 			help: "Leave the cluster gracefully on SIGTERM. By default only client agents do. SIGQUIT never leaves."},
 		{name: "skip_leave_on_interrupt", to: &o.SkipLeaveOnInterrupt, def: n.Server, shown: "SkipLeaveOnInt",
@@ -151,6 +154,13 @@ const deploymentTable = "https://developer.hashicorp.com/docs/internals/consensu
 
 func (b *builder) cluster() {
 	n := &b.out.Agent.Node
+	switch {
+	case n.Replaces == "":
+	case !n.Server:
+		b.fail("'replaces_cluster' requires 'server = true': set it at the new servers, and client agents follow")
+	case !n.Replaces.Valid():
+		b.fail("replaces_cluster: %q is not a cluster ID: use the cluster_id that 'info' shows at an old agent", n.Replaces)
+	}
 	one := n.Expect == 1 && n.Server
 	if one {
 		b.warn("BootstrapExpect is set to 1; this is the same as Bootstrap mode.")

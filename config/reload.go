@@ -32,7 +32,7 @@ func (r Runtime) Reloaded(present Runtime) (daemon.Reloaded, error) {
 	}
 	a := &present.Agent
 	tuned := node.Config{Raft: a.Node.Raft, RequestTimeout: a.Node.RequestTimeout, TrailingLogs: a.Node.TrailingLogs,
-		FlushEntries: a.Node.FlushEntries, FlushInterval: a.Node.FlushInterval}
+		FlushEntries: a.Node.FlushEntries, FlushInterval: a.Node.FlushInterval, Replaces: a.Node.Replaces}
 	return daemon.Reloaded{Restart: restart, Debug: a.Debug, Meta: a.Node.Meta, Services: a.Services, Checks: a.Checks,
 		Watches: a.Watches, ConfigEntries: a.Node.ConfigEntries, DiscardOutput: a.Node.Agent.DiscardOutput,
 		Tokens: a.ACL.Tokens, TokensFile: a.ACL.TokensFile, LogLevel: present.Log.Level, TLS: a.TLS, DNS: a.DNS,

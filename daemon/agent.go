@@ -169,6 +169,9 @@ func (a *Agent) openFiles() error {
 		return err
 	}
 	a.onClose(a.data.Close)
+	if err := a.forgetIfNew(); err != nil {
+		return err
+	}
 	if a.id, err = a.data.NodeID(a.cfg.NodeID); err != nil {
 		return err
 	}

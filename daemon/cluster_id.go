@@ -2,8 +2,11 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -12,6 +15,7 @@ import (
 
 	"concord/internal/sleep"
 	"concord/node"
+	"concord/node/identity"
 	"concord/swim"
 )
 
@@ -26,8 +30,26 @@ func (a *Agent) affiliation(cfg *node.Config) error {
 	if err != nil {
 		return err
 	}
-	if cfg.Affiliation, err = node.ParseAffiliation([]byte(text)); err != nil {
+	if cfg.Affiliation, err = identity.Parse([]byte(text)); err != nil {
 		return fmt.Errorf("%s: %w: remove the file", filepath.Join(a.cfg.DataDir, "serf", node.SavedCluster), err)
+	}
+	return nil
+}
+
+// forgetIfNew makes an agent that is about to get a new node ID forget the cluster of the former one, as for a machine
+// that boots from an image. Without retry_join it keeps the members, because it has no other way to find a cluster.
+func (a *Agent) forgetIfNew() error {
+	if isNew, err := a.data.IsNew(); err != nil || !isNew {
+		return err
+	}
+	names := []string{node.SavedCluster}
+	if len(a.cfg.LAN.Retry) > 0 {
+		names = append(names, node.SavedPeers)
+	}
+	for _, name := range names {
+		if err := os.Remove(filepath.Join(a.cfg.DataDir, "serf", name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	return nil
 }
@@ -99,7 +121,7 @@ func clusterStats(n *node.Node) map[string]string {
 	stats := map[string]string{"cluster_id": string(n.Cluster())}
 	add := func(key, item string) { stats[key] = strings.TrimPrefix(stats[key]+","+item, ",") }
 	for _, o := range n.OtherServers() {
-		add("other_clusters", fmt.Sprintf("%s@%s=%s", o.Name, o.Addr, o.Cluster))
+		add("other_clusters", fmt.Sprintf("%s@%s=%s", o.Name, o.Gossip.Addr(), o.Cluster))
 		if o.Related {
 			add("related_clusters", string(o.Cluster))
 		}

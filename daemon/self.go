@@ -43,7 +43,7 @@ var memberStatus = map[swim.State]int{swim.StateAlive: httpapi.MemberAlive, swim
 func (a *Agent) member(m swim.Member) httpapi.Member {
 	tags := map[string]string{} // in JSON none are {}, not null
 	maps.Copy(tags, m.Tags)
-	for _, internal := range []string{node.TagCluster, node.TagPool, node.TagRestored, node.TagCommands} {
+	for _, internal := range node.InternalTags {
 		delete(tags, internal)
 	}
 	tags["ap"] = "default" // the partition, of which there is but one

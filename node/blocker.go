@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/node/identity"
 	"concord/raft"
 	"concord/swim"
 )
@@ -103,13 +104,14 @@ func (n *Node) logBlocker(again bool) {
 // withoutServers is the Blocker of a client agent that has no live server.
 func (n *Node) withoutServers() Blocker {
 	live, failed := n.gossipedServers(func(serverInfo) bool { return true })
-	others := n.nameOthers(func(o OtherServer) bool { return !o.Related })
+	others := n.nameOthers(func(o identity.Other) bool { return !o.Related })
 	switch {
 	case len(live) > 0: // they have not confirmed it yet
 		return Blocker{}
 	case others != "":
 		return Blocker{ClusterGone, "this agent reaches no server of its cluster, and refuses those of another one",
-			"start its own servers, or use 'join -switch-cluster ADDRESS'", []any{"refused", others}}
+			"start its own servers. If the others replace them, " + n.giveUpRemedy() + " there",
+			[]any{"refused", others}}
 	case len(failed) > 0:
 		return Blocker{QuorumLost, "all servers have failed, or this agent cannot reach them",
 			"start them, or check the network", []any{"failed", strings.Join(failed, ", ")}}
@@ -133,11 +135,11 @@ func (n *Node) gossipedServers(chosen func(serverInfo) bool) (live, failed []str
 }
 
 // nameOthers lists the chosen ones of OtherServers.
-func (n *Node) nameOthers(chosen func(OtherServer) bool) string {
+func (n *Node) nameOthers(chosen func(identity.Other) bool) string {
 	var names []string
 	for _, o := range n.OtherServers() {
 		if chosen(o) {
-			names = append(names, o.Name+" at "+o.Addr.String())
+			names = append(names, o.Name+" at "+o.Gossip.Addr().String())
 		}
 	}
 	slices.Sort(names)
@@ -146,8 +148,8 @@ func (n *Node) nameOthers(chosen func(OtherServer) bool) string {
 
 // notRecovered lists the servers that a recovered server has met, and that still have the old cluster.
 func (n *Node) notRecovered() string {
-	own := n.identity.Cluster
-	return n.nameOthers(func(o OtherServer) bool { return own.Pending() && own.Replaces(o.Cluster) })
+	own := n.Cluster()
+	return n.nameOthers(func(o identity.Other) bool { return own.Pending() && own.Replaces(o.Cluster) })
 }
 
 // serverIsNew tells whether a server has joined so lately that the first election, which gives it the data, may still
@@ -192,9 +194,10 @@ func (q *quorum) mayBeCutOff() bool {
 	return len(empty) > 0 && !slices.ContainsFunc(empty, responds)
 }
 
-// startAfresh is how new servers bootstrap without meeting the old pool. Unlike force-leave it needs no token.
-const startAfresh = "stop all new servers, empty their data directories, and start them together, with " +
-	"bootstrap_expect and only each other in retry_join"
+// giveUpRemedy is how an operator declares that new servers replace this agent's cluster.
+func (n *Node) giveUpRemedy() string {
+	return fmt.Sprintf("set replaces_cluster = %q and reload", n.identity.Pool)
+}
 
 // blocker says why a server without a log has none yet.
 func (b *bootstrap) blocker() Blocker {
@@ -207,14 +210,14 @@ func (b *bootstrap) blocker() Blocker {
 	case len(live) > 0:
 		return Blocker{NoLeader, "other servers already have a cluster, and this server waits to be added",
 			"they need a leader that reaches this server's port for Raft", []any{"servers", strings.Join(live, ", ")}}
-	case len(awaited) > 0:
-		return Blocker{WaitsForLost, "this server does not bootstrap, because the servers that have a cluster may " +
-			"come back", "start them, or finish their recovery. If all of them are lost for good, use 'force-leave " +
-			"NAME' for each at every new server, or " + startAfresh, []any{"failed", strings.Join(awaited, ", ")}}
-	case waits && (n.cfg.Alone() || len(set) > 0):
-		return Blocker{WaitsForLost, "this server does not bootstrap, because it has joined agents of a cluster whose " +
-			"servers may come back", "start them, or finish their recovery. If all of them are lost for good, " +
-			startAfresh, []any{"cluster", n.identity.pool.Root()}}
+	case waits && (len(awaited) > 0 || n.cfg.Alone() || len(set) > 0):
+		facts := []any{"cluster", string(n.identity.Pool)}
+		if len(awaited) > 0 {
+			facts = append(facts, "failed", strings.Join(awaited, ", "))
+		}
+		return Blocker{WaitsForLost, "this server does not bootstrap, because it has seen a cluster whose servers may " +
+			"come back", "start them, or finish their recovery. If all of them are lost for good, " + n.giveUpRemedy() +
+			" at every new server", facts}
 	case n.cfg.Alone():
 		return Blocker{NotBootstrapped, "this server asks the addresses in retry_join for a cluster",
 			"it bootstraps one by itself if none of them has one", nil}

@@ -84,7 +84,7 @@ func (n *Node) onRPC(e transport.Envelope) {
 	case rpcRequest:
 		var req wire.Request
 		if req, err = wire.DecodeRequest(e.Payload[1:]); err == nil {
-			if n.refusesRequest(Origin{Peer: e.From, Conn: e.Conn, ID: req.ID}, &req) {
+			if n.identity.refusesRequest(Origin{Peer: e.From, Conn: e.Conn, ID: req.ID}, &req) {
 				return
 			}
 			boundTimes(&req)

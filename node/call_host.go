@@ -33,8 +33,8 @@ func (c *Config) forwarding() forward.Config {
 
 func (h callHost) Send(to transport.Addr, req wire.Request, detour bool) {
 	n := h.n
-	if req.Cluster = n.clusterFor(&req); detour {
-		req.Cluster = string(n.identity.Cluster)
+	if req.Cluster = n.identity.clusterFor(&req); detour {
+		req.Cluster = string(n.Cluster())
 	}
 	abroad := n.server != nil && n.forOtherDatacenter(&req) && !detour // a client agent sends it to a server of its own
 	n.origins.sign(&req.Origin, abroad)
@@ -116,7 +116,7 @@ func (h callHost) Distance(name string) time.Duration { return h.n.distance(name
 // former one, and the server now refutes that.
 func (h callHost) Resync(datacenter string, server transport.Addr) {
 	n := h.n
-	for _, s := range n.identity.remote[datacenter].servers {
+	for _, s := range n.federation.remote[datacenter].servers {
 		if s.Addr == server && n.roster.reports.due(n.now, "resync "+s.Name) {
 			n.wan.Resync(n.now, s.Name)
 		}

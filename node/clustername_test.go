@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/node/clusterid"
+	"concord/node/identity"
 	"concord/swim"
 )
 
@@ -24,7 +25,7 @@ func TestWhichClusterAnAgentFollows(t *testing.T) {
 	} {
 		r.servers = map[string]serverInfo{}
 		for i, c := range step.servers {
-			s := serverInfo{ID: fmt.Sprint(i), Cluster: clusterid.ID(strings.Trim(strings.ToUpper(string(c)), "-")), State: swim.StateDead}
+			s := serverInfo{Server: identity.Server{ID: fmt.Sprint(i), Cluster: clusterid.ID(strings.Trim(strings.ToUpper(string(c)), "-")), State: swim.StateDead}}
 			if unicode.IsUpper(c) {
 				s.State = swim.StateAlive
 			}

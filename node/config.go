@@ -9,6 +9,8 @@ import (
 	"concord/catalog"
 	"concord/gossip"
 	"concord/internal/faultpoint"
+	"concord/node/clusterid"
+	"concord/node/identity"
 	"concord/node/local"
 	"concord/raft"
 	"concord/raft/autopilot"
@@ -53,7 +55,9 @@ type Config struct {
 	// RetryJoin has the lines of retry_join. The driver resolves them, and calls SetRetryJoin and Seek.
 	RetryJoin []string
 	// Affiliation is what the agent has saved as SavedCluster.
-	Affiliation Affiliation
+	Affiliation identity.Affiliation
+	// Replaces is the cluster that an operator has given up in favour of this server's (replaces_cluster).
+	Replaces clusterid.ID
 
 	LAN gossip.Config // Name, ID and Tags are filled in
 	// WAN is the same for the pool of the servers of all datacenters, of which a server is a member if Swim.Addr is

@@ -1,7 +1,7 @@
 package node
 
-// Reload takes over RequestTimeout, FlushEntries, FlushInterval, TrailingLogs and the timing of Raft. Requests under
-// way keep their deadlines. After an error nothing has changed.
+// Reload takes over RequestTimeout, FlushEntries, FlushInterval, TrailingLogs, Replaces and the timing of Raft.
+// Requests under way keep their deadlines. After an error nothing has changed.
 func (n *Node) Reload(c Config) error {
 	n.begin()
 	c.ID, c.FaultPoints = n.cfg.ID, n.cfg.FaultPoints
@@ -18,6 +18,11 @@ func (n *Node) Reload(c Config) error {
 	n.calls.Config = n.cfg.forwarding()
 	if n.server != nil {
 		n.server.led.Config = n.cfg.duties()
+	}
+	if n.server != nil && c.Replaces != n.identity.Replaces {
+		n.cfg.Replaces, n.identity.Replaces = c.Replaces, c.Replaces
+		n.identity.advertise()
+		n.server.bootstrap.decideAgain()
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"concord/catalog"
 	"concord/node/duty"
+	"concord/node/identity"
 	"concord/raft"
 	"concord/swim"
 	"concord/transport"
@@ -168,7 +169,7 @@ func TestWhoIsAdmitted(t *testing.T) {
 	t.Parallel()
 	const address = "10.1.0.9:8300"
 	old := raft.Server{ID: "old", Address: address, Suffrage: raft.Voter}
-	comes := serverInfo{ID: "new", Name: "new", Addr: address, State: swim.StateAlive}
+	comes := serverInfo{Server: identity.Server{ID: "new", Name: "new", Addr: address, State: swim.StateAlive}}
 	for name, x := range map[string]struct {
 		servers []raft.Server
 		gossip  serverInfo // of the old one
@@ -178,11 +179,11 @@ func TestWhoIsAdmitted(t *testing.T) {
 	}{
 		"the address is free": {nil, serverInfo{}, false, true, raft.Server{ID: "new", Address: address}},
 		"the old one is gone": {[]raft.Server{old}, serverInfo{}, false, true, old},
-		"the old one was there last": {[]raft.Server{old}, serverInfo{Addr: address, State: swim.StateAlive}, false, true,
+		"the old one was there last": {[]raft.Server{old}, serverInfo{Server: identity.Server{Addr: address, State: swim.StateAlive}}, false, true,
 			old},
-		"the old one has moved, too": {[]raft.Server{old}, serverInfo{Addr: "10.1.0.8:8300", State: swim.StateAlive}, false,
+		"the old one has moved, too": {[]raft.Server{old}, serverInfo{Server: identity.Server{Addr: "10.1.0.8:8300", State: swim.StateAlive}}, false,
 			false, raft.Server{}},
-		"the old one failed there": {[]raft.Server{old}, serverInfo{Addr: "10.1.0.8:8300", State: swim.StateDead}, false,
+		"the old one failed there": {[]raft.Server{old}, serverInfo{Server: identity.Server{Addr: "10.1.0.8:8300", State: swim.StateDead}}, false,
 			true, old},
 		"the old one answers": {[]raft.Server{old}, serverInfo{}, true, false, raft.Server{}},
 	} {

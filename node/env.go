@@ -95,7 +95,7 @@ const (
 	// SavedMember is the node's name and address in the LAN pool (swim.Former). It shows whether this data directory is
 	// a copy.
 	SavedMember = "member"
-	// SavedCluster is the agent's Affiliation.
+	// SavedCluster is the agent's identity.Affiliation.
 	SavedCluster = "cluster"
 	// SavedPeers are the gossip addresses of the last known members, a line each.
 	SavedPeers = "peers"

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"concord/catalog"
 	"concord/gossip"
 	"concord/node/clusterid"
+	"concord/node/identity"
 	"concord/swim"
 	"concord/transport"
 )
@@ -18,10 +20,12 @@ import (
 const (
 	// TagCluster is the ID of a server's cluster, once it has one.
 	TagCluster = "cluster"
-	// TagPool is what other agents have instead: the root of that ID.
+	// TagPool is what other agents have instead: that ID if they know it, or else its root.
 	TagPool = "pool"
 	// TagRestored is the root of the cluster whose snapshot a server's cluster has restored.
 	TagRestored = "restored"
+	// TagReplaces is the cluster that an operator has given up in favour of a server's.
+	TagReplaces = "replaces"
 	// TagCommands is the number of the newest kind of command that a server can apply (see server_upgrade.go).
 	TagCommands = "commands"
 
@@ -39,6 +43,9 @@ const (
 	roleServer    = "consul"
 	roleClient    = "node"
 )
+
+// InternalTags are those that Consul's members lack, and that its clients are not shown.
+var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagCommands}
 
 // tags describes the node to the others.
 func (c Config) tags() map[string]string {
@@ -82,15 +89,10 @@ func (c Config) tags() map[string]string {
 
 // serverInfo has the facts in a server's tags.
 type serverInfo struct {
-	ID     string
-	Name   string
-	Addr   transport.Addr // of its server RPC
-	Build  string         // the version
+	identity.Server
+	Build  string // the version
 	Expect int
-	// Cluster is the ID of its cluster; empty: it has none yet, or its cluster is of an earlier version.
-	Cluster clusterid.ID
-	State   swim.State
-	since   time.Duration // when it appeared, as far as this node knows
+	since  time.Duration // when it appeared, as far as this node knows
 
 	grpc, grpcTLS string // the ports of its gRPC API; empty: none
 	commands      uint8  // the newest kind of command that it can apply
@@ -115,12 +117,14 @@ func serverAt(m swim.Member) (serverInfo, bool) {
 		return serverInfo{}, false
 	}
 	expect, _ := strconv.Atoi(m.Tags[tagExpect]) // absent: it does not bootstrap by number
+	commands := commandsOf(m.Tags[TagCommands])
 	return serverInfo{
-		ID: m.Tags[tagID], Name: m.Name, Build: Release(m.Tags[tagBuild]), Expect: expect,
-		Cluster: clusterid.ID(m.Tags[TagCluster]), State: m.State,
-		Addr: transport.Addr(netip.AddrPortFrom(m.Addr.Addr(), uint16(port)).String()),
-		grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS], commands: commandsOf(m.Tags[TagCommands]),
-		alone: m.Tags[tagBootstrap] != "",
+		Server: identity.Server{ID: m.Tags[tagID], Name: m.Name, State: m.State, Gossip: m.Addr,
+			Addr:    transport.Addr(netip.AddrPortFrom(m.Addr.Addr(), uint16(port)).String()),
+			Cluster: clusterid.ID(m.Tags[TagCluster]), Replaces: clusterid.ID(m.Tags[TagReplaces]),
+			Restored: m.Tags[TagRestored], Early: commands < catalog.SinceWriteIDs},
+		Build: Release(m.Tags[tagBuild]), Expect: expect, commands: commands, alone: m.Tags[tagBootstrap] != "",
+		grpc: m.Tags[tagGRPC], grpcTLS: m.Tags[tagGRPCTLS],
 	}, true
 }
 
@@ -231,7 +235,8 @@ func (n *Node) drainGossip() (again bool) {
 	for _, p := range n.pools {
 		again = n.drainPool(p) || again
 	}
-	return n.drainMeetings() || again
+	again = n.identity.drain() || again
+	return n.federation.drain() || again
 }
 
 // tellMembers tells the prober, and clients that follow the members of the pools, that there is something new.
@@ -269,21 +274,20 @@ func (n *Node) onMember(p *pool, ev swim.Event) {
 func (n *Node) gossipChanged(p *pool) {
 	p.savePeers()
 	if p == n.lan {
-		n.roster.update(n.now, n.identity.Cluster)
-		n.rosterChanged()
+		n.roster.update(n.now, n.Cluster())
+		n.identity.onRoster()
 		n.local.SetClusterSize(n.lan.NumAlive())
 		if n.routes.update(p, n.roster.routes()) {
 			n.local.ServerUp(n.now) // its syncs were refused meanwhile
 		}
 		if n.server != nil {
-			n.server.bootstrap.noteFormerServers()
 			n.server.bootstrap.saveOthers()
 			n.server.gossipChanged()
 		}
 		n.logBlocker(false)
 	}
 	if p == n.wan {
-		n.routes.update(p, routesTo(n.routableWAN()))
+		n.routes.update(p, routesTo(n.federation.routable()))
 	}
 	n.flood.join(n.now, n.leave.phase != staying)
 	n.calls.Wake()

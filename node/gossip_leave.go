@@ -45,8 +45,7 @@ func (n *Node) Leave(done func()) {
 		return
 	}
 	n.log(Info, "agent", "leaving the cluster")
-	n.identity.Left = n.server == nil
-	n.saveAffiliation()
+	n.identity.OnLeave()
 	l.phase, l.until = handingOver, n.now+n.cfg.LeaveTimeout
 	n.leaveTick()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/node/identity"
 	"concord/swim"
 	"concord/transport"
 )
@@ -15,7 +16,7 @@ func TestOneServerLivesAtAnAddress(t *testing.T) {
 	t.Parallel()
 	r := newRoster()
 	add := func(id, addr string, state swim.State, since time.Duration) {
-		r.servers[id] = serverInfo{ID: id, Name: id, Addr: transport.Addr(addr), State: state, since: since}
+		r.servers[id] = serverInfo{Server: identity.Server{ID: id, Name: id, Addr: transport.Addr(addr), State: state}, since: since}
 	}
 	add("a", "1", swim.StateAlive, 5)
 	add("b", "1", swim.StateAlive, 7)
@@ -28,8 +29,10 @@ func TestOneServerLivesAtAnAddress(t *testing.T) {
 	require.Equal(t, swim.StateDead, r.server("a").State)
 	require.Equal(t, swim.StateAlive, r.server("b").State)
 
-	live := func(name string) serverInfo { return serverInfo{ID: "a", Name: name, State: swim.StateAlive} }
-	dead := serverInfo{ID: "a", Name: "a", State: swim.StateDead}
+	live := func(name string) serverInfo {
+		return serverInfo{Server: identity.Server{ID: "a", Name: name, State: swim.StateAlive}}
+	}
+	dead := serverInfo{Server: identity.Server{ID: "a", Name: "a", State: swim.StateDead}}
 	require.True(t, r.prefers(live("a"), live("other")), "it had the ID before")
 	require.False(t, r.prefers(live("other"), live("a")))
 	require.True(t, r.prefers(live("other"), dead))

@@ -31,7 +31,7 @@ func (n *Node) SetGateways(tag string) {
 	n.begin()
 	tags := n.cfg.wanTags()
 	tags[TagGateways] = tag
-	if err := n.wan.SetTags(n.now, n.identity.tags(tags, true, false)); err != nil && !errors.Is(err, swim.ErrLeft) {
+	if err := n.wan.SetTags(n.now, n.identity.tags(tags, false)); err != nil && !errors.Is(err, swim.ErrLeft) {
 		n.log(Error, "server", "failed to advertise the mesh gateways to other datacenters", "error", err)
 	}
 }
@@ -39,11 +39,11 @@ func (n *Node) SetGateways(tag string) {
 // refuseFromLAN keeps agents of other datacenters and of other clusters out of the LAN pool. Otherwise two pools that
 // were joined by mistake would stay one, and each leader would take over the agents of the other.
 func (n *Node) refuseFromLAN(u *swim.Update) error {
-	if err := n.refuseMember(u); err != nil || !n.ofOtherCluster(u) {
+	if err := n.refuseMember(u); err != nil || !n.identity.isOther(u) {
 		return err
 	}
-	n.meet(u)
-	return n.otherCluster(u)
+	n.identity.onRefused(u, netip.AddrPort{})
+	return n.identity.refusal(u)
 }
 
 // refuseMember refuses an agent that cannot be in the LAN pool, whatever its cluster is.
@@ -73,7 +73,7 @@ func (n *Node) refuseFromWAN(u *swim.Update) error {
 	if u.Tags[tagRole] != roleServer || u.Name == wanName("", u.Tags[tagDatacenter]) || !strings.HasSuffix(u.Name, wanName("", u.Tags[tagDatacenter])) {
 		return fmt.Errorf("Member '%s' is not a server", u.Name)
 	}
-	return n.refuseOtherClusterInWAN(u)
+	return n.federation.refuse(u)
 }
 
 // floodInterval is the pause before this server asks the missing ones again to join the WAN pool.

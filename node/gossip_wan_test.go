@@ -12,6 +12,7 @@ import (
 // Only servers get into the WAN pool. There, their names end in their datacenter.
 func TestWhoGetsIntoTheWANPool(t *testing.T) {
 	t.Parallel()
+	n := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.Datacenter = "here" }).hosts[0]
 	for name, c := range map[string]struct {
 		role, member string
 		ok           bool
@@ -24,7 +25,7 @@ func TestWhoGetsIntoTheWANPool(t *testing.T) {
 		"a name with a point": {roleServer, "a.b.dc1", true},
 	} {
 		u := swim.Update{Name: c.member, Tags: map[string]string{tagRole: c.role, tagDatacenter: "dc1"}}
-		require.Equal(t, c.ok, new(Node).refuseFromWAN(&u) == nil, name)
+		require.Equal(t, c.ok, n.refuseFromWAN(&u) == nil, name)
 	}
 }
 
@@ -50,10 +51,12 @@ func TestWhoGetsIntoTheLANPool(t *testing.T) {
 func TestAllowedNetworks(t *testing.T) {
 	t.Parallel()
 	near := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}
-	n := &Node{cfg: Config{Datacenter: "dc1", AllowedLAN: near, AllowedWAN: near}}
+	n := newClusterOf(t, 1, 0, func(cfg *Config) {
+		cfg.AllowedLAN, cfg.AllowedWAN, cfg.WAN.Swim.Addr = near, near, netip.AddrPortFrom(cfg.LAN.Swim.Addr.Addr(), 8302)
+	}).hosts[0]
 	for addr, ok := range map[string]bool{"10.1.2.3": true, "fd00::1": true, "192.0.2.1": false} {
 		u := swim.Update{Name: "a.dc1", Addr: netip.AddrPortFrom(netip.MustParseAddr(addr), 1),
-			Tags: map[string]string{tagRole: roleServer, tagDatacenter: "dc1"}}
+			Tags: map[string]string{tagRole: roleServer, tagDatacenter: "dc1", TagCluster: string(n.Cluster())}}
 		require.Equal(t, ok, n.refuseFromLAN(&u) == nil, addr)
 		require.Equal(t, ok, n.refuseFromWAN(&u) == nil, addr)
 	}

@@ -1,12 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
-	"time"
 
 	"concord/node/clusterid"
+	"concord/node/identity"
 	"concord/raft"
 	"concord/swim"
 	"concord/wire"
@@ -44,24 +45,33 @@ func (e *OtherClusterError) Error() string {
 	return fmt.Sprintf("Member '%s' is %s of another cluster%s", e.Member, what, remedy)
 }
 
-func (n *Node) otherCluster(u *swim.Update) error {
-	return &OtherClusterError{Member: u.Name, Server: u.Tags[tagRole] == roleServer, Bound: n.bound(),
-		Own: n.identity.Cluster, Other: clusterid.ID(u.Tags[TagCluster])}
+// refusal is why a member of another cluster is refused.
+func (f *affiliation) refusal(u *swim.Update) error {
+	return &OtherClusterError{Member: u.Name, Server: u.Tags[tagRole] == roleServer, Bound: f.HasData(),
+		Own: f.Cluster, Other: clusterid.ID(u.Tags[TagCluster])}
 }
 
-// bound tells whether this is a server with a cluster, which it can never change.
-func (n *Node) bound() bool { return n.cfg.Server && n.identity.Cluster != "" }
+// isOther tells whether a member is of another pool, or a server of another cluster in this pool.
+func (f *affiliation) isOther(u *swim.Update) bool {
+	pool := poolOfTags(u.Tags)
+	return pool != "" && f.Pool != "" && pool.Root() != f.Pool.Root() ||
+		!f.Cluster.Matches(clusterid.ID(u.Tags[TagCluster]))
+}
 
-// ofOtherCluster tells whether a member is of another pool, or a server of another cluster in this pool.
-func (n *Node) ofOtherCluster(u *swim.Update) bool {
-	i, pool := &n.identity, poolOfTags(u.Tags)
-	return pool != "" && i.pool != "" && pool.Root() != i.pool.Root() ||
-		!i.Cluster.Matches(clusterid.ID(u.Tags[TagCluster]))
+// maxRefused bounds the claims that one input passes on, since strangers can invent them.
+const maxRefused = 16
+
+// onRefused notes a member of another cluster. via is the address that this agent has dialled, if it has responded.
+func (f *affiliation) onRefused(u *swim.Update, via netip.AddrPort) {
+	if s, server := f.n.cfg.serverOf(swim.Member{Update: *u}); server && len(f.claims) < maxRefused {
+		s.Via = via
+		f.claims = append(f.claims, s.Server)
+	}
 }
 
 // admitPacket decides about a packet of the LAN pool. Tags alone would not do: pings, suspicions and events have none.
-func (n *Node) admitPacket(p *swim.Packet, stream bool) bool {
-	i, m := &n.identity, &p.Message
+func (f *affiliation) admitPacket(p *swim.Packet, stream bool) bool {
+	n, m := f.n, &p.Message
 	reply := stream && m.Type == swim.MsgPushPullReply && p.Conn == 0 // from an address that this agent has dialled
 	var sender *swim.Update
 	if k := slices.IndexFunc(m.Members, func(u *swim.Update) bool { return u.Name == m.From }); k >= 0 && stream {
@@ -70,57 +80,68 @@ func (n *Node) admitPacket(p *swim.Packet, stream bool) bool {
 	if sender != nil && n.refuseMember(sender) != nil {
 		return true // swim refuses it, and says why
 	}
-	other := p.Pool != 0 && i.pool != "" && p.Pool != i.pool.Pool()
-	if sender != nil && (other || n.ofOtherCluster(sender)) {
-		if reply && n.mayMove(p.Addr, sender) {
-			n.move(p.Addr, sender)
-		} else if other {
-			n.meet(sender)
-			n.log(Warn, "swim", "refused another cluster: "+n.otherCluster(sender).Error(), "address", p.Addr.String())
-			n.lan.TurnAway(n.now, *p, n.otherCluster(sender))
-		}
-		return !other || p.Pool == i.pool.Pool()
+	other := p.Pool != 0 && f.Pool != "" && p.Pool != f.Pool.Pool()
+	if sender != nil && (other || f.isOther(sender)) {
+		return f.admitStranger(p, sender, reply, other)
 	}
-	if other || p.Pool != 0 && i.pool == "" && !reply && !n.welcomes(p) {
+	if other || p.Pool != 0 && f.Pool == "" && !reply && !f.welcomes(p) {
 		return false
 	}
-	if sender != nil && i.pool == "" && poolOfTags(sender.Tags) != "" {
-		n.setPool(poolOfTags(sender.Tags))
+	if sender != nil && f.Pool == "" && poolOfTags(sender.Tags) != "" {
+		f.SetPool(poolOfTags(sender.Tags))
 	}
-	if n.server != nil && sender != nil {
-		n.server.bootstrap.noteState(m.Members)
+	// Gossip never lists the server whose name this one has taken, and it lists none while that name is contested.
+	if sender != nil && n.server != nil && f.Cluster == "" {
+		for _, u := range m.Members {
+			f.onMember(swim.Member{Update: *u}, true)
+		}
 	}
-	if reply && slices.Contains(i.named, p.Addr) {
-		i.Seeds, i.RetryJoin = i.named, digestOf(n.cfg.RetryJoin)
-		n.saveAffiliation()
+	if reply {
+		f.OnOwnReply(p.Addr)
 	}
 	return true
 }
 
-// shyTime is how long a new agent looks for its own seeds before it listens to strangers that know its name.
-const shyTime = 15 * time.Second
+// admitStranger decides about the push/pull of another cluster's member. Within the pool, swim refuses it.
+func (f *affiliation) admitStranger(p *swim.Packet, sender *swim.Update, reply, otherPool bool) bool {
+	n := f.n
+	s, _ := n.cfg.serverOf(swim.Member{Update: *sender})
+	if s.Name, s.Gossip = sender.Name, sender.Addr; reply {
+		s.Via = p.Addr
+	}
+	if s.Cluster == "" {
+		s.ID = "" // it cannot tell a client agent its cluster
+	}
+	if reply && n.leave.phase == staying && f.OnReply(n.now, s.Server, poolOfTags(sender.Tags)) {
+		return true
+	}
+	if f.onRefused(sender, s.Via); otherPool {
+		n.log(Warn, "swim", "refused another cluster: "+f.refusal(sender).Error(), "address", p.Addr.String())
+		n.lan.TurnAway(n.now, *p, f.refusal(sender))
+	}
+	return !otherPool
+}
 
 // welcomes tells whether an agent in no pool takes a packet that it has not asked for. The sender may only remember the
 // address, which was another agent's. So an agent that was told whom to join waits for those, or for an explicit join.
-func (n *Node) welcomes(p *swim.Packet) bool {
+func (f *affiliation) welcomes(p *swim.Packet) bool {
+	n := f.n
 	if n.cfg.Alone() && !n.cfg.AskFirst {
 		return false // it is forming its own cluster
 	}
 	m, own := &p.Message, n.lan.Local().Addr
 	seeds := slices.DeleteFunc(slices.Clone(n.lan.seeds.addrs), func(a netip.AddrPort) bool { return a == own })
-	if len(seeds) == 0 && (len(n.cfg.RetryJoin) == 0 || n.identity.named != nil) {
-		return true
-	}
 	_, known := n.lan.Member(m.From)
-	return known || m.Join || slices.Contains(seeds, p.Addr) ||
-		m.Target == n.cfg.Name && n.now-n.identity.alone >= shyTime
+	unseeded := len(seeds) == 0 && (len(f.RetryJoin) == 0 || f.Named != nil)
+	return unseeded || known || m.Join || slices.Contains(seeds, p.Addr) ||
+		m.Target == n.cfg.Name && f.Alone(n.now) >= identity.Patience
 }
 
 // admitsRaft tells whether a message is of this server's cluster. Others must not even raise the term.
 func (s *server) admitsRaft(m *raft.Message) bool {
-	own := s.n.identity.Cluster
+	own := s.n.Cluster()
 	if own == "" && m.Cluster != "" && s.bootstrap.promise == "" {
-		return s.n.identity.mayTakeLog(clusterid.ID(m.Cluster))
+		return s.n.identity.TakesLog(clusterid.ID(m.Cluster))
 	}
 	if m.Cluster != "" {
 		return own.Matches(clusterid.ID(m.Cluster))
@@ -130,17 +151,7 @@ func (s *server) admitsRaft(m *raft.Message) bool {
 		return true
 	}
 	_, member := s.config.Server(m.From)
-	return (member || !own.HasAncestors()) && !s.n.hasRefused(string(m.From))
-}
-
-// mayTakeLog tells whether a server without a log listens to a cluster. Once it has heard a successor, it ignores the
-// replaced servers: it would pass the terms of each side on to the other.
-func (i *identity) mayTakeLog(id clusterid.ID) bool {
-	if i.pool != "" && i.pool.Root() != id.Root() || i.heard.Replaces(id) {
-		return false
-	}
-	i.heard = id
-	return true
+	return (member || !own.HasAncestors()) && !s.n.identity.Refuses(s.n.now, string(m.From))
 }
 
 // onOtherRaft reports a message that admitsRaft has refused.
@@ -148,7 +159,7 @@ func (s *server) onOtherRaft(m *raft.Message) {
 	if !s.n.roster.reports.due(s.n.now, string(m.From)) {
 		return
 	}
-	if _, member := s.config.Server(m.From); member && s.n.identity.Cluster.Pending() {
+	if _, member := s.config.Server(m.From); member && s.n.Cluster().Pending() {
 		s.n.log(Error, "raft", "a server of the recovered configuration was not recovered: stop it, and give it the "+
 			"same peers.json or 'operator raft recover'", "id", string(m.From))
 		return
@@ -156,29 +167,28 @@ func (s *server) onOtherRaft(m *raft.Message) {
 	s.n.log(Warn, "raft", "ignored a server of another cluster", "id", string(m.From))
 }
 
-// clusterFor is the cluster that a request is meant for, if it leaves this agent.
-func (n *Node) clusterFor(req *wire.Request) string {
-	switch {
-	case n.server != nil && n.forOtherDatacenter(req):
-		return string(n.identity.remote[req.Datacenter].id)
-	case n.identity.Cluster != "":
-		return string(n.identity.Cluster)
+// clusterFor is the cluster that a request is meant for, if it leaves this agent. A server without a log names that of
+// its leader, whose address may have passed to another cluster.
+func (f *affiliation) clusterFor(req *wire.Request) string {
+	switch n := f.n; {
 	case n.server == nil:
-		return string(n.roster.cluster)
+		return string(cmp.Or(f.Cluster, n.roster.cluster))
+	case n.forOtherDatacenter(req):
+		return string(n.federation.remote[req.Datacenter].id)
 	}
-	return req.Cluster
+	return cmp.Or(string(f.Cluster), req.Cluster, string(f.Heard))
 }
 
 // refusesRequest answers a request for another cluster, so that its sender tries the next server. A successor serves
 // the agents that have not heard of the recovery yet.
-func (n *Node) refusesRequest(o Origin, req *wire.Request) bool {
-	i, meant := &n.identity, clusterid.ID(req.Cluster)
+func (f *affiliation) refusesRequest(o Origin, req *wire.Request) bool {
+	own, meant := f.Cluster, clusterid.ID(req.Cluster)
 	_, asksWho := req.Procedure.(*wire.WhoAreYou)
-	if meant == "" || meant == i.Cluster || asksWho || i.Cluster.Replaces(meant) ||
-		i.Cluster.Matches(meant) && (i.pool == "" || i.pool.Root() == meant.Root()) {
+	if meant == "" || meant == own || asksWho || own.Replaces(meant) ||
+		own.Matches(meant) && (f.Pool == "" || f.Pool.Root() == meant.Root()) {
 		return false
 	}
-	n.env.Send(ResponseEnvelope(o, &wire.Response{Code: wire.NotLeader,
+	f.n.env.Send(ResponseEnvelope(o, &wire.Response{Code: wire.NotLeader,
 		Err: "No cluster leader: the server at this address belongs to another cluster"}))
 	return true
 }

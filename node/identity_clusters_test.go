@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/node/identity"
 	"concord/raft"
 	"concord/swim"
 	"concord/transport"
@@ -44,7 +45,7 @@ func (h *host) at() []netip.AddrPort { return []netip.AddrPort{h.cfg.LAN.Swim.Ad
 // reboot restarts a node with its saved cluster.
 func (h *host) reboot() {
 	var err error
-	h.cfg.Affiliation, err = ParseAffiliation([]byte(h.files[SavedCluster]))
+	h.cfg.Affiliation, err = identity.Parse([]byte(h.files[SavedCluster]))
 	require.NoError(h.c.t, err)
 	h.restart()
 }
@@ -57,6 +58,7 @@ func (h *host) seeks(addrs ...[]netip.AddrPort) {
 	}
 	if h.cfg.RetryJoin == nil {
 		h.cfg.RetryJoin = []string{"servers.example"}
+		h.identity.RetryJoin = h.cfg.RetryJoin
 	}
 	for range 12 {
 		h.Seek(all)
@@ -169,9 +171,9 @@ func restoreFrom(t *testing.T, to, from *host) {
 func TestWhichReplacementAClientFollows(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {
-		server                                        string
-		restored, beside, repointed, edited, unlisted bool
-		follows                                       bool
+		server                                              string
+		restored, said, beside, repointed, edited, unlisted bool
+		follows                                             bool
 	}{
 		"a stranger":                      {server: "other"},
 		"the same name":                   {server: "n0", follows: true},
@@ -179,8 +181,12 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 		"the same name, as a neighbour":   {server: "n0", beside: true},
 		"a restored snapshot":             {server: "other", restored: true, follows: true},
 		"a copy for staging":              {server: "other", restored: true, beside: true},
+		"a cut-over":                      {server: "other", restored: true, beside: true, repointed: true, follows: true},
 		"its name resolves to a stranger": {server: "other", repointed: true},
 		"retry_join was edited":           {server: "other", repointed: true, edited: true, follows: true},
+		"replaces_cluster":                {server: "other", said: true, follows: true},
+		"replaces_cluster, not listed":    {server: "other", said: true, unlisted: true},
+		"replaces_cluster at a neighbour": {server: "other", said: true, beside: true, follows: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -190,9 +196,14 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 			if x.restored {
 				restoreFrom(t, other, server)
 			}
+			if x.said {
+				other.cfg.Replaces = server.Cluster()
+				require.NoError(t, other.Reload(other.cfg))
+			}
 			if x.beside {
 				client.seeks(server.at(), other.at())
 				require.NoError(t, server.stopped)
+				require.Equal(t, server.Cluster(), client.Cluster())
 			}
 			server.crash()
 			client.crash()
@@ -252,7 +263,7 @@ func TestOnlyServerIsReplaced(t *testing.T) {
 		heir.FormCluster()
 		c.pass(time.Minute)
 		require.False(t, heir.server.leads())
-		require.True(t, heir.said("use 'force-leave NAME'"))
+		require.True(t, heir.said("set replaces_cluster"))
 		require.NoError(t, heir.ForceLeave(server.cfg.Name, false, prune))
 		heir.Drain()
 		c.pass(5 * time.Second)
@@ -270,12 +281,16 @@ func TestOnlyServerIsReplaced(t *testing.T) {
 // A claim in gossip stops no server, and moves no client: the successor has to answer at its server port.
 func TestForgedSuccessor(t *testing.T) {
 	t.Parallel()
-	c, server, client := oneAndOne(t)
+	c := newCluster(t, 2, 1)
+	server, client := c.hosts[0], c.hosts[2]
+	c.until("the client knows its cluster", func() bool { return client.Cluster() != "" })
 	own := server.Cluster()
+	c.hosts[1].crash() // a cluster with a leader would not yield anyway
+	c.pass(time.Minute)
 	liar := c.start(true, func(*Config) {})
 	liar.bare = true
 	c.pass(5 * time.Second)
-	liar.setCluster(own.WithName("forged"))
+	liar.identity.SetCluster(own.WithName("forged"))
 	liar.Drain()
 	c.pass(time.Minute)
 	require.NoError(t, server.stopped)
@@ -283,7 +298,27 @@ func TestForgedSuccessor(t *testing.T) {
 
 	liar.bare = false // now it has the certificate of a server
 	c.until("the server stops", func() bool { return server.stopped != nil })
-	require.ErrorAs(t, server.stopped, new(*ReplacedError))
+	require.ErrorAs(t, server.stopped, new(*identity.ReplacedError))
+}
+
+// A new server follows a leader before it has a log. The leader's address passes to another cluster.
+func TestEmptyServerWritesOnlyToItsLeadersCluster(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, 0)
+	leader := c.hosts[0]
+	c.intercept = func(_, _ *host, e transport.Envelope) bool {
+		m, err := wire.DecodeRaft(e.Payload)
+		return e.Class == transport.Raft && err == nil && (len(m.Entries) > 0 || m.Type == raft.MsgSnapshot)
+	}
+	h := c.start(true, func(*Config) {})
+	c.until("it follows", func() bool { return h.LeaderAddr() != "" })
+	require.Empty(t, h.Cluster())
+	leader.crash()
+	h.paused = true
+	other := c.newServer("other", leader)
+	h.paused = false
+	require.NotEqual(t, wire.OK, h.put("mine").Code)
+	require.False(t, other.hasKey("mine"))
 }
 
 func TestRaftIgnoresOtherClusters(t *testing.T) {

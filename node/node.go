@@ -52,7 +52,8 @@ type Node struct {
 	pools      []*pool // those that there are
 	roster     roster
 	origins    origins
-	identity   identity
+	identity   *affiliation
+	federation datacenters
 	flood      flood
 	local      *local.State
 	routes     routes
@@ -85,24 +86,25 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 		cfg.LAN.Swim.ProveEarly = n.provesEarly
 	}
 	var err error
-	if n.identity, err = newIdentity(&cfg, &disk, n.now); err != nil {
+	if n.identity, err = newAffiliation(n, &disk); err != nil {
 		return nil, err
 	}
+	n.federation.n = n
 	// From its first word on, so that no other cluster takes it for a new agent.
-	cfg.LAN.Swim.Tags = n.identity.tags(cfg.LAN.Swim.Tags, cfg.Server, true)
-	cfg.WAN.Swim.Tags = n.identity.tags(cfg.WAN.Swim.Tags, cfg.Server, false)
-	cfg.LAN.Admit, cfg.WAN.Admit = n.admitPacket, n.admitWANPacket
+	cfg.LAN.Swim.Tags = n.identity.tags(cfg.LAN.Swim.Tags, true)
+	cfg.WAN.Swim.Tags = n.identity.tags(cfg.WAN.Swim.Tags, false)
+	cfg.LAN.Admit, cfg.WAN.Admit = n.identity.admitPacket, n.federation.admitPacket
 	if n.lan, err = newLAN(cfg.LAN, env, n.log, rng, n.now); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
-	n.lan.SetID(n.identity.pool.Pool())
-	n.lan.AskFirst(n.identity.pool == "")
+	n.lan.SetID(n.identity.Pool.Pool())
+	n.lan.AskFirst(n.identity.Pool == "")
 	n.pools = []*pool{n.lan}
 	if cfg.hasWAN() {
 		if n.wan, err = newWAN(cfg.WAN, env, n.log, rng, n.now); err != nil {
 			return nil, fmt.Errorf("WAN gossip: %w", err)
 		}
-		n.wan.SetID(n.identity.Cluster.Pool())
+		n.wan.SetID(n.Cluster().Pool())
 		n.pools = append(n.pools, n.wan)
 	}
 	n.roster.cfg, n.roster.lan, n.roster.log, n.roster.isServer = &n.cfg, n.lan, n.log, n.isServer
@@ -138,7 +140,7 @@ func (n *Node) Config() Config { return n.cfg }
 // NextDeadline is when OnTick is due at the latest.
 func (n *Node) NextDeadline() time.Duration {
 	next := min(n.lan.nextDeadline(), n.wan.nextDeadline(), n.flood.at, n.local.NextDeadline(),
-		n.calls.NextDeadline(), n.leave.deadline(), n.coordinate.at, n.identity.confirmAt, n.identity.recheckAt,
+		n.calls.NextDeadline(), n.leave.deadline(), n.coordinate.at, n.identity.NextDeadline(),
 		n.routes.prober.NextDeadline())
 	if n.server != nil {
 		next = min(next, n.server.nextDeadline())
@@ -165,8 +167,7 @@ func (n *Node) OnTick() {
 		n.rejoinTick(p)
 	}
 	n.flood.tick(n.now, n.leave.phase != staying)
-	n.confirmTick()
-	n.recheckTick()
+	n.identity.Tick(n.now)
 	n.coordinateTick()
 	if n.server != nil {
 		n.server.tick()

@@ -161,7 +161,7 @@ func (s *server) configuration() *wire.Reply {
 
 // peers are the addresses of the servers, and which one leads. Everyone may know that.
 func (s *server) peers() *wire.Reply {
-	reply := &wire.Reply{Cluster: string(s.n.identity.Cluster)}
+	reply := &wire.Reply{Cluster: string(s.n.Cluster())}
 	for _, v := range s.configuration().Servers {
 		leads := v.Leader && s.leaderAddr() != ""
 		reply.Servers = append(reply.Servers, wire.RaftServer{Address: v.Address, Leader: leads})

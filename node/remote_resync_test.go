@@ -50,7 +50,7 @@ func TestDatacenterRebuiltWithItsNodeIDs(t *testing.T) {
 	join(third, asker)
 	c.intercept = nil
 	c.pass(5 * time.Minute)
-	require.Equal(t, old.Cluster(), asker.identity.remote["dc1"].id, "gossip alone does not find the difference")
+	require.Equal(t, old.Cluster(), asker.federation.remote["dc1"].id, "gossip alone does not find the difference")
 
 	write := &catalog.KVWrite{Op: catalog.KVSet, Key: "k"}
 	require.Equal(t, wire.OK, asker.ask(&wire.Request{Datacenter: "dc1", Command: wire.AppendCommand(nil, write)}).Code)

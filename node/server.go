@@ -68,8 +68,9 @@ func newServer(n *Node, disk Disk) (*server, error) {
 }
 
 // mayVote tells whether this server may act as a member of its cluster. It may not before it knows that its data
-// directory is no copy of one in use. Until then Raft gets neither time nor messages.
-func (s *server) mayVote() bool { return !s.n.lan.InDoubt() }
+// directory is no copy of one in use, nor while it may be about to yield to a successor. Until then Raft gets neither
+// time nor messages.
+func (s *server) mayVote() bool { return !s.n.lan.InDoubt() && !s.n.identity.Abstains() }
 
 func (s *server) nextDeadline() time.Duration {
 	raftAt := never
@@ -110,7 +111,7 @@ func (s *server) learnAddresses() {
 	before := s.config
 	st := s.raft.Status()
 	s.config = st.Config
-	s.learnCluster(&st)
+	s.n.identity.onConfiguration(&st)
 	s.logConfiguration(before)
 	s.updateAddresses()
 	s.replyWaiters.soon()
@@ -276,7 +277,7 @@ func (s *server) send(m *raft.Message) {
 	if to == "" {
 		return // nobody knows where it is; gossip will tell
 	}
-	m.Cluster = string(s.n.identity.Cluster)
+	m.Cluster = string(s.n.Cluster())
 	e := transport.Envelope{To: to, Class: transport.Raft, Lane: raftLane(m), Payload: wire.AppendRaft(nil, m)}
 	s.n.env.Send(e)
 	if s.heartbeats.sent(m, s.n.now, &s.n.cfg.Raft) {
@@ -303,7 +304,7 @@ func (s *server) noteCommitted(entries []raft.Entry) {
 		if entries[i].Type == raft.EntryConfig {
 			s.learnAddresses()
 		}
-		s.noteRestore(entries[i].Data)
+		s.n.identity.onCommitted(entries[i].Data)
 		s.compact.since += len(entries[i].Data) + 64
 	}
 	s.compact.entries += len(entries)

@@ -28,7 +28,6 @@ type bootstrap struct {
 	told    bool   // and gossip says so
 	yielded bool   // it formed no cluster alone, because other servers have one
 	saved   string // SavedServers
-	former  formerServers
 
 	promise string // the set that it gave its promise for, "" none
 	given   uint64 // the attempt that got its last promise; not kept over a restart, after which no attempt can release it
@@ -44,8 +43,7 @@ type bootstrap struct {
 const bootstrapRetry = 2 * time.Second
 
 func newBootstrap(s *server, disk Disk) *bootstrap {
-	b := &bootstrap{timer: timer{never}, s: s, promise: disk.Promise, released: map[string]bool{},
-		former: newFormerServers(s.n)}
+	b := &bootstrap{timer: timer{never}, s: s, promise: disk.Promise, released: map[string]bool{}}
 	b.done = len(disk.Raft.Config.Servers) > 0 || len(disk.Raft.Entries) > 0
 	if !b.done && b.s.n.cfg.Alone() && !b.s.n.cfg.AskFirst {
 		b.at = 0
@@ -69,16 +67,36 @@ func (b *bootstrap) holders() (live, failed []string) {
 // onMember notes a server that gossip may forget at once, as after force-leave -prune.
 func (b *bootstrap) onMember(ev swim.Event) {
 	if !b.hasCluster() {
-		b.former.note(&b.s.n.cfg, ev.Member)
-		b.decideAgain()
+		b.s.n.identity.onMember(ev.Member, false)
+		if b.yielded {
+			b.by(b.s.n.now)
+		}
 	}
 }
 
-// decideAgain lets a server that has yielded look whether the former servers are given up now.
+// awaited names the servers whose cluster may come back, and tells whether this server must not bootstrap.
+func (b *bootstrap) awaited() (names []string, waits bool) {
+	if live, _ := b.holders(); len(live) > 0 {
+		return live, true
+	}
+	return b.s.n.identity.Awaited()
+}
+
+// giveUp is force-leave for a former server. It tells whether the name is of one.
+func (b *bootstrap) giveUp(name string) bool {
+	known := !b.hasCluster() && b.s.n.identity.GiveUp(name)
+	if known {
+		b.decideAgain()
+	}
+	return known
+}
+
+// decideAgain looks whether the former servers are given up now.
 func (b *bootstrap) decideAgain() {
 	if b.yielded {
 		b.by(b.s.n.now)
 	}
+	b.check()
 }
 
 // saveOthers remembers the other servers of a server that formed its cluster alone. If it loses its log, they have the
@@ -254,7 +272,7 @@ func (b *bootstrap) firstStart() bool {
 	n := b.s.n
 	return !slices.ContainsFunc(n.lan.Members(), func(m swim.Member) bool {
 		v, server := n.cfg.serverOf(m)
-		return poolOfTags(m.Tags) != "" || server && (v.alone || v.Expect == 0 && v.knowsNoLineage())
+		return poolOfTags(m.Tags) != "" || server && (v.alone || v.Expect == 0 && v.Early)
 	})
 }
 
@@ -364,7 +382,7 @@ func promiseOf(set []string) string { return strings.Join(set, ",") }
 func (b *bootstrap) form(set []string) {
 	s := b.s
 	b.writing, b.waiting = true, nil
-	config := raft.Configuration{Cluster: string(s.n.identity.pool.HeirNamed(b.newName()))}
+	config := raft.Configuration{Cluster: string(s.n.identity.Pool.HeirNamed(b.newName()))}
 	for _, id := range slices.Sorted(slices.Values(set)) {
 		addr := s.addrs[raft.ID(id)]
 		if id == s.n.cfg.ID {

@@ -74,7 +74,10 @@ func (d *leaderContact) tick() {
 
 // whoAreYou responds with this server's name and cluster, and whether it hears the leader.
 func (s *server) whoAreYou(c *call, _ *wire.WhoAreYou) {
-	s.n.calls.Respond(c, &wire.Response{KnownLeader: s.leaderAddr() != "" && !s.contact.cutOff(),
+	s.n.calls.Respond(c, &wire.Response{KnownLeader: s.hasLeader(),
 		Reply: &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}},
-			Cluster: string(s.n.identity.Cluster)}})
+			Cluster: string(s.n.Cluster())}})
 }
+
+// hasLeader tells whether this server leads, or hears a leader.
+func (s *server) hasLeader() bool { return s.leaderAddr() != "" && !s.contact.cutOff() }

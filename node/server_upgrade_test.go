@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/node/identity"
 	"concord/raft"
 	"concord/wire"
 )
@@ -20,7 +21,7 @@ func TestKnown(t *testing.T) {
 	old := wire.AppendCommand(nil, &catalog.KVWrite{Key: "k"})
 	next := wire.AppendCommand(nil, &catalog.WriteConfigEntry{Entry: catalog.ConfigEntry{Kind: "mesh", Name: "mesh"}})
 	for tag, allowed := range map[string]bool{"": false, "32": false, "33": true, "200": true, "x": false, "300": false} {
-		n.roster.servers["b"] = serverInfo{ID: "b", Name: "server-b", commands: commandsOf(tag)}
+		n.roster.servers["b"] = serverInfo{Server: identity.Server{ID: "b", Name: "server-b"}, commands: commandsOf(tag)}
 		require.NoError(t, s.allCanApply(old))
 		if allowed {
 			require.NoError(t, s.allCanApply(next), tag)
@@ -36,7 +37,7 @@ func TestKnown(t *testing.T) {
 	whole, part := &catalog.CopyACL{}, &catalog.CopyACL{Part: true}
 	restore := wire.AppendRestore(nil, &wire.Restore{Step: wire.RestoreChunk})
 	for commands, allowed := range map[uint8]bool{41: false, catalog.NewestCommand(): true} {
-		n.roster.servers["b"] = serverInfo{ID: "b", Name: "server-b", commands: commands}
+		n.roster.servers["b"] = serverInfo{Server: identity.Server{ID: "b", Name: "server-b"}, commands: commands}
 		require.NoError(t, s.allCanApply(wire.AppendCommand(nil, whole)))
 		for _, command := range [][]byte{wire.AppendCommand(nil, part), restore,
 			wire.AppendGuarded(nil, &catalog.Client{}, time.Time{}, wire.AppendCommand(nil, part))} {
@@ -44,7 +45,7 @@ func TestKnown(t *testing.T) {
 		}
 	}
 	// The last release takes an archive that says nothing else, and no check that follows a session.
-	n.roster.servers["b"] = serverInfo{ID: "b", Name: "server-b", commands: catalog.KnownToAll}
+	n.roster.servers["b"] = serverInfo{Server: identity.Server{ID: "b", Name: "server-b"}, commands: catalog.KnownToAll}
 	require.NoError(t, s.allCanApply(restore))
 	follower := &catalog.HealthCheck{Type: "session"}
 	require.NoError(t, s.allCanApply(wire.AppendCommand(nil, &catalog.Register{Check: follower})))
@@ -85,7 +86,7 @@ func TestRequestLimitsWaitForTheUpgrade(t *testing.T) {
 	for _, c := range []catalog.Command{&catalog.WriteConfigEntry{Entry: limit},
 		&catalog.CopyConfigEntries{ConfigChanges: catalog.ConfigChanges{Entries: []catalog.ConfigEntry{limit}}}} {
 		for commands, allowed := range map[uint8]bool{50: false, 51: true} {
-			n.roster.servers["b"] = serverInfo{ID: "b", commands: commands}
+			n.roster.servers["b"] = serverInfo{Server: identity.Server{ID: "b"}, commands: commands}
 			require.Equal(t, allowed, s.allCanApply(wire.AppendCommand(nil, c)) == nil)
 			require.Equal(t, commands, s.knownToAll())
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"concord/catalog"
-	"concord/node"
+	"concord/node/identity"
 	"concord/raft"
 	"concord/swim"
 )
@@ -46,9 +46,7 @@ func (c *twoClusters) checkPool(h *Host, members []swim.Member) {
 // checkAtRest checks that each agent writes to its own cluster, and that replaced servers have stopped.
 func (c *twoClusters) checkAtRest() {
 	c.RunUntil(c.Now() + restTime)
-	for end := c.Now() + loneDetection; c.Now() < end && slices.ContainsFunc(c.all(), c.trustsReplaced); {
-		c.RunUntil(c.Now() + restTime)
-	}
+	c.abandonRevived()
 	for _, h := range c.all() {
 		if c.stale[h] != nil && h.state != hostDown {
 			c.fail("fencing", "%s was replaced, and still runs", h.name)
@@ -71,7 +69,7 @@ func (c *twoClusters) checkAtRest() {
 			c.fail("liveness", "%s cannot write to its cluster", h.name)
 		}
 		for _, l := range leaders {
-			rival := func(o node.OtherServer) bool { return o.Cluster == l.node.Cluster() }
+			rival := func(o identity.Other) bool { return o.Cluster == l.node.Cluster() }
 			if l != h && slices.Contains(leaders, h) && !slices.ContainsFunc(h.node.OtherServers(), rival) {
 				c.fail("fencing", "two clusters take writes, and the leader %s does not report that of %s", h.name, l.name)
 			}
@@ -80,9 +78,9 @@ func (c *twoClusters) checkAtRest() {
 	}
 }
 
-// checkFenced sees why a node stops. Only a replaced server may be fenced, and only once.
+// checkFenced sees why a node stops. Only a replaced server without a leader may be fenced, and only once.
 func (h *Host) checkFenced(why error) (fenced bool) {
-	if !errors.As(why, new(*node.ReplacedError)) {
+	if !errors.As(why, new(*identity.ReplacedError)) {
 		return false
 	}
 	c := h.w.clusters
@@ -92,6 +90,8 @@ func (h *Host) checkFenced(why error) (fenced bool) {
 	switch {
 	case c == nil || c.stale[h] == nil:
 		h.w.fail("fencing", "%s stops, though it was not replaced", h.name)
+	case h.node.LeaderAddr() != "":
+		h.w.fail("fencing", "%s stops, though it has a leader", h.name)
 	case c.stale[h].fenced:
 		h.w.fail("fencing", "%s was fenced, and has started again", h.name)
 	default:
@@ -103,7 +103,7 @@ func (h *Host) checkFenced(why error) (fenced bool) {
 
 // staysFenced tells whether a server did not start because it was fenced. It must still have its log.
 func (h *Host) staysFenced(err error) bool {
-	if !errors.As(err, new(*node.ReplacedError)) {
+	if !errors.As(err, new(*identity.ReplacedError)) {
 		return false
 	}
 	if c := h.w.clusters; c == nil || c.stale[h] == nil {
@@ -115,14 +115,44 @@ func (h *Host) staysFenced(err error) bool {
 	return true
 }
 
-// loneDetection bounds how long a client agent without neighbours takes to declare all its servers failed. Lifeguard
-// slows its probes, and nobody confirms its suspicions.
-const loneDetection = 90 * second
+// abandonRevived is the operator's remedy for replaced servers that have had a leader again, and so do not yield. The
+// operator learns of them from the report, stops them, and tells the others to replace their cluster.
+func (c *twoClusters) abandonRevived() {
+	for _, h := range c.all() {
+		if !c.isRevived(h) {
+			continue
+		}
+		reported := func() bool { return h.state != hostUp || slices.ContainsFunc(h.node.OtherServers(), isRelated) }
+		if !c.await(reported) {
+			c.fail("fencing", "%s was replaced, and neither stops nor reports that", h.name)
+		}
+	}
+	for _, h := range c.all() {
+		if c.isRevived(h) {
+			h.crash("abandoned")
+			h.w.cover("an operator stops replaced servers")
+		}
+	}
+	for _, h := range c.all() {
+		if h.server || h.state != hostUp || !c.revived[h.node.Cluster()] {
+			continue
+		}
+		old := h.node.Cluster()
+		for _, s := range h.w.hosts[:h.w.Options.Servers] {
+			if s.state == hostUp {
+				cfg := s.node.Config()
+				cfg.Replaces = old
+				s.input(func() { s.w.checks.verify("recovery", s.node.Reload(cfg)) })
+			}
+		}
+		c.RunUntil(c.Now() + restTime)
+	}
+	c.await(func() bool { return c.unsettled() == "" })
+}
 
-// trustsReplaced tells whether a client agent still takes a replaced server for live. Until then it does not move.
-func (c *twoClusters) trustsReplaced(h *Host) bool {
-	return !h.server && h.state == hostUp && slices.ContainsFunc(h.w.hosts, func(s *Host) bool {
-		m, known := h.node.Member(s.name)
-		return c.stale[s] != nil && known && m.State.IsLive()
-	})
+func isRelated(o identity.Other) bool { return o.Related }
+
+// isRevived tells whether a replaced server runs, in a cluster that has elected a leader since the recovery.
+func (c *twoClusters) isRevived(h *Host) bool {
+	return c.stale[h] != nil && h.state == hostUp && c.revived[h.node.Cluster()]
 }

@@ -28,8 +28,9 @@ type promise struct {
 var promises = map[string]promise{
 	"agent":   {Correctness, "An agent takes every valid registration of a service of its own."},
 	"cluster": {Correctness, "No agent is a member of another cluster's pool, or writes to another cluster."},
-	"fencing": {Correctness, "A server that a recovery replaced stops for good when it meets the successor, keeps " +
-		"its data, and deposes nobody. No other server stops. Two clusters of one origin report each other."},
+	"fencing": {Correctness, "A server that a recovery replaced stops for good when it meets the successor, unless " +
+		"it has a leader. It keeps its data, and deposes nobody. No other server stops. " +
+		"Two clusters of one origin report each other."},
 	"commit quorum": {Correctness, `What a leader takes for committed is on the disks of a quorum of its voters. Of earlier terms' entries it
 counts none by itself (Raft, section 5.4.2).`},
 	"configuration entries": {Correctness, "Configuration entries never contradict each other, whatever is written in whichever order."},

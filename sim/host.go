@@ -11,6 +11,7 @@ import (
 	"concord/catalog"
 	"concord/internal/prng"
 	"concord/node"
+	"concord/node/identity"
 	"concord/node/local"
 	"concord/raft"
 	"concord/sim/trace"
@@ -142,7 +143,7 @@ func (h *Host) config() node.Config {
 		h.w.wanConfig(h, &c)
 	}
 	var err error
-	c.Affiliation, err = node.ParseAffiliation(h.disk.files[node.SavedCluster])
+	c.Affiliation, err = identity.Parse(h.disk.files[node.SavedCluster])
 	h.w.checks.verify("recovery", err)
 	if o.Clusters {
 		c.RetryJoin = []string{"servers"}

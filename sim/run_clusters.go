@@ -23,10 +23,11 @@ type twoClusters struct {
 	moved   map[*Host]bool   // has had another address
 	settled map[*Host]bool   // has written to its cluster, and so knows it
 	stale   map[*Host]*staleServer
-	split   map[*World]bool // was recovered twice, apart
-	emptied map[*Host]bool  // has returned without data, and so joins the cluster that it meets first
-	expect  map[*Host]int   // the bootstrap_expect of a replacement, from its first start in the pool on
-	former  []clusterid.ID  // of the clusters that were recovered
+	split   map[*World]bool       // was recovered twice, apart
+	emptied map[*Host]bool        // has returned without data, and so joins the cluster that it meets first
+	expect  map[*Host]int         // the bootstrap_expect of a replacement, from its first start in the pool on
+	former  []clusterid.ID        // of the clusters that were recovered
+	revived map[clusterid.ID]bool // those of them that have elected a leader since
 }
 
 // staleServer has the data of a cluster that was recovered without it.
@@ -60,7 +61,7 @@ func (t *simulation) addNeighbour(w *World) {
 	newDatacenter(t, w.Options, w.Datacenter, w.rng.Fork("neighbour"))
 	t.clusters = &twoClusters{simulation: t, first: map[*Host]string{}, moved: map[*Host]bool{},
 		settled: map[*Host]bool{}, stale: map[*Host]*staleServer{}, split: map[*World]bool{},
-		emptied: map[*Host]bool{}, expect: map[*Host]int{}}
+		emptied: map[*Host]bool{}, expect: map[*Host]int{}, revived: map[clusterid.ID]bool{}}
 	for _, h := range t.all() {
 		t.clusters.first[h] = h.gossip
 	}
@@ -75,13 +76,24 @@ func (c *twoClusters) play() {
 	for _, w := range c.worlds {
 		w.nemesis.stop()
 	}
-	why := "the run has ended"
-	for end := c.Now() + c.run.Settle; c.failure == nil && why != "" && c.Now() < end; {
-		c.RunUntil(c.Now() + 5*second)
-		why = c.unsettled()
-	}
+	c.await(func() bool { return c.unsettled() == "" })
 	if c.failure == nil {
 		c.checkAtRest()
+	}
+}
+
+// await runs until a condition holds, at most for the time to settle, and tells whether it does.
+func (c *twoClusters) await(holds func() bool) bool {
+	for end := c.Now() + c.run.Settle; c.failure == nil && !holds() && c.Now() < end; {
+		c.RunUntil(c.Now() + 5*second)
+	}
+	return holds()
+}
+
+// elected notes a new leader.
+func (c *twoClusters) elected(h *Host) {
+	if id := h.node.Cluster(); slices.Contains(c.former, id) {
+		c.revived[id] = true
 	}
 }
 
@@ -158,7 +170,7 @@ func (c *twoClusters) unsettled() string {
 	for _, h := range c.all() {
 		switch {
 		case c.stale[h] != nil:
-			if h.state != hostDown {
+			if h.state != hostDown && !c.isRevived(h) {
 				return h.name + " still runs"
 			}
 		case h.state != hostUp:

@@ -4,6 +4,7 @@ package clusterid
 
 import (
 	"hash/fnv"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -109,6 +110,19 @@ func (id ID) Replaces(other ID) bool {
 	name, _, _ := other.parts()
 	return slices.Contains(ancestors, name)
 }
+
+// Supersedes tells which of two IDs with one root stands for their pool. Agents that know no cluster tell only the
+// root. Between clusters without an order, all agents make the same choice.
+func (id ID) Supersedes(other ID) bool {
+	root := ID(id.Root())
+	return id.Named() && id != root && other.Root() == string(root) && !other.Replaces(id) &&
+		(other == root || !other.Named() || id.Replaces(other) || id > other)
+}
+
+// Valid tells whether the ID has the form of those that servers choose.
+func (id ID) Valid() bool { return len(id) < MaxLength && form.MatchString(string(id)) }
+
+var form = regexp.MustCompile(`^[0-9a-f]{16}(/[0-9a-f]{16})*(\+[0-9a-f]{16})?$`)
 
 // Matches tells whether two IDs may be those of one cluster. An empty one matches any. A pending one matches the
 // successors of its predecessors, since one of them may be the name that it is about to learn.

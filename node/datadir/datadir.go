@@ -91,6 +91,12 @@ func (d *Dir) NodeID(asked string) (string, error) {
 	return asked, durable.WriteFile(d.idFile(), []byte(asked+"\n"))
 }
 
+// IsNew tells whether the directory has neither a node ID, nor the log of a server, which names one.
+func (d *Dir) IsNew() (bool, error) {
+	found, err := d.FoundID()
+	return err == nil && found == "" && d.checkNameless("") == nil, err
+}
+
 // FoundID is the ID of the node that made the directory, empty if there is none yet.
 func (d *Dir) FoundID() (string, error) {
 	text, err := runner.ReadFile(d.idFile())

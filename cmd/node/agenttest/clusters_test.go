@@ -5,11 +5,14 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/node/identity"
 )
 
 func retryJoin(hosts ...any) string {
@@ -31,6 +34,22 @@ func named(w *World, name string, spec Spec) *Cluster {
 
 func readsEnv(a *Agent, want string) func() bool {
 	return func() bool { return a.Try("GET", "/v1/kv/env?raw", "").Body == want }
+}
+
+func reports(a *Agent, finding string) func() bool {
+	return func() bool {
+		out, _ := a.CLI("doctor")
+		return strings.Contains(out, "("+finding+")")
+	}
+}
+
+// giveUp tells servers that they replace the cluster of an agent.
+func giveUp(of *Agent, servers ...*Agent) {
+	id := regexp.MustCompile(`cluster_id = (\S+)`).FindStringSubmatch(of.run("info"))[1]
+	for _, s := range servers {
+		s.Config = append(s.Config, fmt.Sprintf("replaces_cluster = %q", id))
+		s.run("reload")
+	}
 }
 
 // recoverAlone makes a server the only voter, and starts it.
@@ -60,7 +79,7 @@ func TestLostServersReturnAfterARecovery(t *testing.T) {
 		for _, s := range lost {
 			s.Start()
 		}
-		w.Within(2*time.Second, "the old servers stop", func() bool { return !lost[0].Running() && !lost[1].Running() })
+		w.Within(identity.AskTimeout+time.Second, "the old servers stop", func() bool { return !lost[0].Running() && !lost[1].Running() })
 		for _, s := range lost {
 			require.Contains(w, s.Log(), "was recovered without it")
 			require.Equal(w, 1, s.Process().ExitCode())
@@ -90,7 +109,7 @@ func TestLostServersReturnAfterARecovery(t *testing.T) {
 	})
 }
 
-// The old servers have a quorum behind a partition, and a client agent, until they meet their successor.
+// The old servers have a quorum behind a partition, and a client agent. Only the operator knows which side is right.
 func TestRecoveryOfTwoSurvivorsBehindAPartition(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
@@ -116,9 +135,15 @@ func TestRecoveryOfTwoSurvivorsBehindAPartition(t *testing.T) {
 		for _, f := range heal {
 			f()
 		}
-		w.Within(time.Minute, "the old servers stop", func() bool {
-			return !lost[0].Running() && !lost[1].Running() && !lost[2].Running()
-		})
+		each(lost, func(s *Agent) { w.await("the report at "+s.Name, reports(s, "two-clusters")) })
+		each(lost, (*Agent).Restart)
+		time.Sleep(time.Minute)
+		for _, a := range append([]*Agent{client}, lost...) {
+			require.Equal(w, "old", a.Get("/v1/kv/env?raw"), a.Name)
+		}
+
+		each(lost, (*Agent).Stop)
+		giveUp(client, survivors...)
 		w.Within(time.Minute, "the successor", readsEnv(client, "new"))
 	})
 }

@@ -195,7 +195,8 @@ func TestRebuildInTheOldPool(t *testing.T) {
 		}
 	}
 	for name, remedy := range map[string]func(*fleet){
-		"force-leave": forceLeave,
+		"replaces_cluster": func(f *fleet) { giveUp(f.client, f.replacement...) },
+		"force-leave":      forceLeave,
 		"force-leave -prune at the client agent": func(f *fleet) {
 			each(f.old, func(a *Agent) { f.client.run("force-leave", "-prune", a.Name) })
 		},

@@ -52,8 +52,8 @@ func TestRecoveredServerIsNotToldToDeleteItsData(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		require.NotRegexp(w, `(remove|delete|empty)[^\n]* data directory`, survivor.Log())
 		for _, s := range c.Servers[1:] {
-			require.False(w, s.Running(), s.Name)
-			require.Contains(w, s.Log(), "move this server's data directory aside")
+			require.Equal(w, "stale", s.Get("/v1/kv/env?raw"), "a cluster with a leader does not yield")
+			require.Contains(w, s.Log(), "two clusters have the same origin")
 		}
 		require.Equal(w, "new", survivor.Get("/v1/kv/env?raw"))
 	})
@@ -79,7 +79,7 @@ func TestOnlyServerIsReplacedAfterForceLeave(t *testing.T) {
 				heir.run(append(append([]string{"force-leave"}, flags...), lost.Name)...)
 				w.Within(10*time.Second, "a write", func() bool { return heir.Try("PUT", "/v1/kv/env", "heir").OK() })
 				w.Within(time.Minute, "the client's service", shows(heir, "/v1/catalog/service/web", client.Name))
-				require.Contains(w, heir.Log(), "force-leave NAME")
+				require.Contains(w, heir.Log(), "replaces_cluster")
 				require.Contains(w, advice, "waits-for-lost")
 				require.NotContains(w, advice, "bootstrap_expect is")
 			})

@@ -11,8 +11,8 @@ import (
 
 	"github.com/shirou/gopsutil/v4/disk"
 
-	"concord/node"
 	"concord/node/datadir"
+	"concord/node/identity"
 	"concord/node/recovery"
 	"concord/raft"
 	"concord/store"
@@ -24,7 +24,7 @@ type directory struct {
 	failed      error // to open it
 	id          raft.ID
 	found       recovery.Found
-	affiliation node.Affiliation
+	affiliation identity.Affiliation
 	total, free uint64
 	sync        time.Duration // that a small write needs to get to the disk
 	unwritable  error

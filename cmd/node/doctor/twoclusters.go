@@ -10,6 +10,7 @@ import (
 
 	"concord/node"
 	"concord/node/clusterid"
+	"concord/node/identity"
 	"concord/node/runner"
 )
 
@@ -162,8 +163,8 @@ func replaced(d *directory) []string {
 }
 
 // readAffiliation reads what a server has saved about its cluster. The agent ignores a damaged file, too.
-func readAffiliation(dataDir string) node.Affiliation {
+func readAffiliation(dataDir string) identity.Affiliation {
 	text, _ := runner.ReadFile(filepath.Join(dataDir, "serf", node.SavedCluster))
-	a, _ := node.ParseAffiliation(text)
+	a, _ := identity.Parse(text)
 	return a
 }

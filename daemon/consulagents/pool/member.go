@@ -48,8 +48,7 @@ func (p *Pool) selfOf(n *node.Node) *self {
 	me, _ := n.Member(n.Config().Name)
 	s := &self{tags: maps.Clone(me.Tags), keys: n.Keys().LANKeys()}
 	s.tags[tagConcord] = me.Tags[node.TagCluster]
-	for _, ours := range []string{node.TagCluster, node.TagPool, node.TagRestored, node.TagCommands, node.TagForeign,
-		"expect", "bootstrap"} {
+	for _, ours := range append([]string{node.TagForeign, "expect", "bootstrap"}, node.InternalTags...) {
 		delete(s.tags, ours)
 	}
 	if secure, _ := p.server.Certs().Incoming(); secure != nil {

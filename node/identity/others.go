@@ -1,0 +1,148 @@
+package identity
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"concord/node/clusterid"
+)
+
+// Other is a server of another cluster with this datacenter's name.
+type Other struct {
+	Server
+	// Related tells that both clusters have one origin.
+	Related bool
+
+	verified bool          // it has named its cluster at its server port
+	at       time.Duration // of the last meeting
+}
+
+const (
+	// OthersFor is how long a meeting counts. Servers of this agent's pool are asked again and again instead.
+	OthersFor       = 2 * time.Minute
+	recheckInterval = 5 * time.Second
+)
+
+// Others lists the servers that the agent has refused lately.
+func (a *Agent) Others(now time.Duration) []Other {
+	return slices.DeleteFunc(slices.Clone(a.others), func(o Other) bool { return now-o.at >= OthersFor })
+}
+
+// OnClaim takes the claim of a server of another cluster. Gossip proves nothing, so a server of this agent's pool is
+// asked itself. One of another pool may have other certificates, and counts only if it responds at retry_join.
+func (a *Agent) OnClaim(now time.Duration, s Server) {
+	a.now = now
+	maps.DeleteFunc(a.asked, func(_ string, at time.Duration) bool { return now-at >= AskTimeout })
+	claim := string(s.Addr) + " " + string(s.Cluster) + " " + s.Via.String()
+	if _, asked := a.asked[claim]; asked || s.Cluster == "" || !s.State.IsLive() || len(a.asked) >= maxKnown {
+		return
+	}
+	if a.asked[claim] = now; s.Cluster.Root() == a.Pool.Root() && !s.Early {
+		a.host.Ask(s)
+		return
+	}
+	a.meet(Other{Server: s})
+}
+
+// OnReply takes the push/pull of a member of another cluster, from the address that this agent has dialled. The member
+// has no ID unless it is a server with data. It tells whether the agent has moved there.
+func (a *Agent) OnReply(now time.Duration, s Server, pool clusterid.ID) (moved bool) {
+	before := a.Pool
+	if a.now = now; pool.Named() && a.isTold(s.Via) {
+		s.Cluster = pool
+		a.step(told, &Other{Server: s})
+	}
+	return a.Pool != before
+}
+
+// OnOwnReply notes that a member of the agent's own cluster has responded at an address.
+func (a *Agent) OnOwnReply(at netip.AddrPort) {
+	if slices.Contains(a.Named, at) {
+		named := slices.DeleteFunc(a.Seeds, func(seed netip.AddrPort) bool { return !slices.Contains(a.Named, seed) })
+		a.Seeds, a.Digest = remember(named, at), digestOf(a.RetryJoin)
+		a.save()
+	}
+}
+
+// OnResponse takes a server's response to Ask: its cluster, and whether it has a leader.
+func (a *Agent) OnResponse(now time.Duration, s Server, id clusterid.ID, hasLeader bool) {
+	a.now = now
+	if s.Early && !a.Refuses(now, s.ID) {
+		id = s.Cluster
+	}
+	switch own := a.Cluster; {
+	case id == "" || id.Root() != a.Pool.Root():
+	case !own.Matches(id):
+		s.Cluster, s.Via = id, cmp.Or(s.Via, s.Gossip)
+		a.meet(Other{Server: s, verified: true})
+	case !a.Server && !own.Named() && id.Named():
+		a.SetCluster(id)
+	case hasLeader:
+		a.step(led, nil)
+	default:
+		a.responded = now
+	}
+}
+
+// Refuses tells whether the server with an ID was of another cluster lately.
+func (a *Agent) Refuses(now time.Duration, id string) bool {
+	return slices.ContainsFunc(a.Others(now), func(o Other) bool { return o.ID == id })
+}
+
+// meet records a server of another cluster, and lets the table decide.
+func (a *Agent) meet(o Other) {
+	inPool := o.Cluster.Root() == a.Pool.Root()
+	if inPool && a.Cluster.Matches(o.Cluster) {
+		return
+	}
+	// An early release gives a recovered cluster an unrelated ID. Only the server itself shows the common origin.
+	wasOurs := func(s Server) bool { return s.ID == o.ID && (a.HasData() || s.Addr == o.Addr) }
+	o.at, o.Related = a.now, inPool || o.Early && slices.ContainsFunc(a.host.Servers(), wasOurs)
+	for _, p := range a.others {
+		if p.ID == o.ID && p.Cluster == o.Cluster {
+			o.Related, o.Via = o.Related || p.Related, cmp.Or(o.Via, p.Via)
+		}
+	}
+	a.others = remember(slices.DeleteFunc(a.others, func(p Other) bool { return p.ID == o.ID }), o)
+	if o.Early && o.Related && !o.Via.IsValid() {
+		a.host.Contact(o.Gossip) // it can prove nothing but that it responds there
+	}
+	if o.verified {
+		a.recheckAt = min(a.recheckAt, a.now+recheckInterval)
+	}
+	if a.liveServer().ID == "" {
+		a.alone = min(a.alone, a.now)
+	}
+	if o.Cluster.Named() || o.Early { // a recovery counts once it has had a leader
+		a.step(met, &o)
+	}
+	a.expel()
+	if a.state != fenced {
+		a.host.Met(o)
+	}
+}
+
+// expel forgets what the verified servers of other clusters were before. A client agent keeps using one whose cluster
+// it is about to follow, since a successor serves the agents of its predecessor.
+func (a *Agent) expel() {
+	for _, o := range a.others {
+		if o.verified && o.Cluster.Named() && (a.HasData() || a.kinship(&o) != successor) {
+			a.host.Expel(o.Gossip)
+		}
+	}
+}
+
+// recheck asks the other servers in this agent's pool again, and forgets those that did not respond.
+func (a *Agent) recheck() {
+	a.recheckAt = never
+	a.others = slices.DeleteFunc(a.others, func(o Other) bool { return o.verified && a.now-o.at > 2*recheckInterval })
+	for _, o := range slices.Clone(a.others) {
+		if o.verified {
+			a.recheckAt = a.now + recheckInterval
+			a.host.Ask(o.Server)
+		}
+	}
+}
