@@ -45,6 +45,9 @@ func (r Runtime) Reloaded(present Runtime) (daemon.Reloaded, error) {
 func needRestart(running, present Runtime) (out []string) {
 	for _, name := range names {
 		k := keys[name]
+		if name == "encrypt" && running.Agent.Secure { // the agent has got that key itself, and uses it already
+			continue
+		}
 		if k.standing == served && !k.reloads && !reflect.DeepEqual(running.written[name], present.written[name]) {
 			out = append(out, name)
 		}

@@ -1,6 +1,9 @@
 package config
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"net/netip"
 	"os"
 	"slices"
@@ -20,7 +23,8 @@ func (b *builder) secureKeys() []key {
 			help: "With secure: the secret that admits a new agent, from keygen or invite. Prefer join_secret_file, because " +
 				"other local users can see flags."},
 		{name: "join_secret_file", to: &b.joinSecretFile, flag: "join-secret-file",
-			help: "File with the join secret. An agent no longer needs it once it has joined."},
+			help: "File with the join secret. An agent no longer needs it once it has joined. A client agent that " +
+				"starts with a new one uses it if the servers do not have its token."},
 	}
 }
 
@@ -70,6 +74,8 @@ func (b *builder) close() {
 		set["encrypt"], set["acl.tokens.agent"] = m.GossipKey, m.Token
 		if server {
 			set["acl.tokens.initial_management"] = m.Token
+		} else {
+			b.noteInvitation(m)
 		}
 	}
 	for name, v := range set {
@@ -106,32 +112,45 @@ func (b *builder) secure() {
 			}
 		}
 	}
-	if b.out.JoinSecret != nil {
-		b.readJoinSecret()
+	if b.out.JoinSecret == nil {
+		return
+	}
+	var err error
+	if *b.out.JoinSecret, err = b.readJoinSecret(); err != nil {
+		b.fail("%v", err)
 	}
 }
 
-func (b *builder) readJoinSecret() {
-	text := b.joinSecret
+// noteInvitation passes on a join secret that a member has not used. A member needs none, so its file may be gone.
+func (b *builder) noteInvitation(m *admission.Member) {
+	switch s, err := b.readJoinSecret(); {
+	case errors.Is(err, errNoJoinSecret), errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		b.warn("%v: ignored, because this agent has joined already", err)
+	case !m.HasUsed(s):
+		b.out.Agent.Invitation = &s
+	}
+}
+
+var errNoJoinSecret = errors.New("secure: this agent has not joined a secure cluster yet: set join_secret_file to a " +
+	"file with the cluster's join secret")
+
+func (b *builder) readJoinSecret() (s admission.Secret, err error) {
+	text, file := value[string](b, "join_secret"), value[string](b, "join_secret_file")
 	switch {
-	case text != "" && b.joinSecretFile != "":
-		b.fail("join_secret and join_secret_file are mutually exclusive")
-		return
-	case text == "" && b.joinSecretFile == "":
-		b.fail("secure: this agent has not joined a secure cluster yet: set join_secret_file to a file with the cluster's " +
-			"join secret")
-		return
+	case text != "" && file != "":
+		return s, errors.New("join_secret and join_secret_file are mutually exclusive")
+	case text == "" && file == "":
+		return s, errNoJoinSecret
 	case text == "":
-		raw, err := os.ReadFile(b.joinSecretFile)
+		raw, err := os.ReadFile(file)
 		if err != nil {
-			b.fail("join_secret_file: %v", err)
-			return
+			return s, fmt.Errorf("join_secret_file: %w", err)
 		}
 		text = string(raw)
 	}
-	s, err := admission.ParseSecret(text)
-	if err != nil {
-		b.fail("join_secret: %v", err)
+	if s, err = admission.ParseSecret(text); err != nil {
+		return s, fmt.Errorf("join_secret: %w", err)
 	}
-	b.out.JoinSecret = &s
+	return s, nil
 }

@@ -77,6 +77,7 @@ type Agent struct {
 	ways    *federation.Ways // nil: servers of other datacenters are dialled directly
 	foreign foreign
 	initial initialSnapshot
+	renewer renewer
 	dns     []*dnsapi.Server
 
 	dnsOverGRPC *dnsapi.Server
@@ -140,8 +141,10 @@ func Start(cfg Config) (*Agent, error) {
 	if a.cfg.TLS.Enroll {
 		go a.enroll()
 	}
-	if a.cfg.Secure {
+	if a.cfg.Secure && a.cfg.Node.Server {
 		go a.welcomeOperator()
+	} else if a.cfg.Secure {
+		go a.renewer.run(a)
 	}
 	a.log.Info("agent: Consul agent running!") // scripts wait for these words
 	return a, nil

@@ -158,7 +158,7 @@ func TestOneTokenForEachAgent(t *testing.T) {
 		return there
 	}, time.Minute, 5*time.Millisecond, "the leader creates the initial token")
 	for range 2 {
-		secret, err := a.tokenFor(within(t), "new")
+		secret, err := a.tokenFor(within(t), "new", "")
 		require.NoError(t, err)
 		require.Len(t, tokens(secret), 1)
 	}

@@ -15,6 +15,7 @@ import (
 	httpapi "concord/api/http"
 	"concord/api/tracing"
 	"concord/ca/expiry"
+	"concord/daemon/admission"
 	"concord/daemon/watch"
 	"concord/internal/telemetry"
 	"concord/node"
@@ -37,6 +38,8 @@ type Config struct {
 
 	// Secure tells that this is a member of a closed cluster (package admission).
 	Secure bool
+	// Invitation is a join secret that this client agent, which is a member, has not used yet; nil: it has none.
+	Invitation *admission.Secret
 
 	// ConsulAgents tells whether this server serves Consul's own client agents; nil: while the catalog has some.
 	ConsulAgents *bool

@@ -29,6 +29,9 @@ func (a *Agent) httpConfig() httpapi.Config {
 	cfg.Domains = []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}
 	cfg.MaxConns, cfg.TempDir, cfg.Cache = descriptors.Own().HTTP, a.cfg.DataDir, a.cache
 	cfg.DownPolicy, cfg.Network, cfg.Descriptors = string(a.cfg.ACL.Down), a.cfg.Network, a.conns
+	if a.cfg.Secure {
+		cfg.Credentials = issuedTokens()
+	}
 	if n.Server {
 		cfg.Tally = a
 	}

@@ -21,9 +21,10 @@ func (a *Agent) keyrings(cfg *node.Config) error {
 	cfg.LAN.KeepKeyring, cfg.WAN.KeepKeyring = keep, keep
 	var err error
 	if a.cfg.Secure {
-		if cfg.LAN.Authority, err = admission.In(a.cfg.DataDir).Signer(); err != nil {
+		if a.renewer.signer, err = admission.In(a.cfg.DataDir).Signer(); err != nil {
 			return err
 		}
+		cfg.LAN.Authority = a.renewer.signer
 		cfg.LAN.Swim.MaxEvent = cmp.Or(cfg.LAN.Swim.MaxEvent, swim.LAN().MaxEvent) + admission.ProofSize
 	}
 	cfg.LAN.Keyring, err = a.keyring(cfg, "LAN", node.SavedKeyring, nil)

@@ -1,12 +1,15 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +22,10 @@ import (
 	"concord/daemon/admission"
 	"concord/internal/sleep"
 	"concord/node"
+	"concord/node/archive"
 	"concord/node/datadir"
+	"concord/node/duty"
+	"concord/swim"
 	"concord/wire"
 )
 
@@ -30,14 +36,12 @@ func Enter(ctx context.Context, cfg *Config, secret admission.Secret) error {
 		return err
 	}
 	defer data.Close()
-	if id, err := data.FoundID(); err != nil {
+	id, err := data.FoundID()
+	if err == nil && id != "" {
+		err = forgetCluster(cfg)
+	}
+	if err != nil {
 		return err
-	} else if id != "" && admission.In(cfg.DataDir).Exists() {
-		return fmt.Errorf("secure: %s has lost the file secure/member.json: restore it, or use an empty -data-dir and join again",
-			cfg.DataDir)
-	} else if id != "" {
-		return fmt.Errorf("secure: %s contains the data of an agent of another cluster: use an empty -data-dir",
-			cfg.DataDir)
 	}
 	if err := writePid(cfg.PidFile); err != nil { // the agent may wait here for long
 		return err
@@ -67,6 +71,25 @@ func Enter(ctx context.Context, cfg *Config, secret admission.Secret) error {
 		}})
 }
 
+// forgetCluster prepares a used data directory without credentials for an admission, which may be to another cluster.
+// A client agent keeps its services. A server's log could be that of other keys.
+func forgetCluster(cfg *Config) error {
+	switch {
+	case !admission.In(cfg.DataDir).Exists():
+		return fmt.Errorf("secure: %s contains the data of an agent of another cluster: use an empty -data-dir",
+			cfg.DataDir)
+	case cfg.Node.Server:
+		return fmt.Errorf("secure: %s has lost the file secure/member.json: restore it, or use an empty -data-dir "+
+			"and join again", cfg.DataDir)
+	}
+	for _, name := range []string{node.SavedCluster, node.SavedPeers, node.SavedKeyring} {
+		if err := os.Remove(filepath.Join(cfg.DataDir, "serf", name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
 // openSecure restores the file of the authority in a closed cluster, if that is lost.
 func (a *Agent) openSecure() error {
 	if !a.cfg.Secure {
@@ -81,8 +104,7 @@ func (a *Agent) openGatekeeper() (func(net.Conn), error) {
 		return nil, nil
 	}
 	d := &admission.Gatekeeper{Folder: admission.In(a.cfg.DataDir), Datacenter: a.cfg.Node.Datacenter,
-		GossipKey: a.gossipKey,
-		Token:     a.tokenFor}
+		GossipKey: a.gossipKey, Token: a.tokenFor, TokenOf: a.tokenOf}
 	return func(c net.Conn) { d.Serve(a.ctx, c) }, d.Open(a.log)
 }
 
@@ -96,19 +118,9 @@ func (a *Agent) gossipKey() (string, error) {
 }
 
 // tokenFor makes the ACL token of a client agent. It allows what the agent of that node needs, and nothing else.
-func (a *Agent) tokenFor(ctx context.Context, name string) (string, error) {
-	taken := false
-	if err := a.runner.Call(ctx, func(n *node.Node) { taken = n.Taken(name) }); err != nil {
-		return "", err
-	}
-	if !taken {
-		var err error
-		if taken, err = a.hasNode(ctx, name); err != nil {
-			return "", err
-		}
-	}
-	if taken {
-		return "", admission.ErrTaken
+func (a *Agent) tokenFor(ctx context.Context, name, id string) (string, error) {
+	if taken, err := a.nameTaken(ctx, name, id); taken || err != nil {
+		return "", cmp.Or(err, admission.ErrTaken)
 	}
 	t := node.AgentToken(name, a.cfg.Node.Datacenter, uuid.NewString(), time.Now())
 	// There is one if an earlier agent had the name, or if this one asked before and never heard the answer.
@@ -116,6 +128,53 @@ func (a *Agent) tokenFor(ctx context.Context, name string) (string, error) {
 		return "", err
 	}
 	return t.SecretID, a.writeToken(ctx, t)
+}
+
+// nameTaken tells whether an agent with a node ID may not get a token for a name. A client agent that runs holds its
+// name itself. Every member can learn its ID, so that counts only while the name has no token to take away.
+func (a *Agent) nameTaken(ctx context.Context, name, id string) (bool, error) {
+	taken, itself := false, false
+	err := a.runner.Call(ctx, func(n *node.Node) {
+		taken = n.Taken(name)
+		itself = slices.ContainsFunc(n.Members(), func(m swim.Member) bool {
+			return m.Name == name && m.ID == id && m.State.IsLive() && !slices.Contains(n.GossipServers(), m.Addr.String())
+		})
+	})
+	if err != nil || taken && !itself {
+		return taken, err
+	}
+	if taken {
+		if secret, err := a.tokenOf(ctx, name); secret != "" || err != nil {
+			return true, err
+		}
+	}
+	return a.hasNode(ctx, name)
+}
+
+// tokenOf returns the secret of a client agent's token; empty: it has none.
+func (a *Agent) tokenOf(ctx context.Context, name string) (string, error) {
+	t, err := a.findToken(ctx, &catalog.TokensQuery{Accessor: node.AgentAccessor(name, a.cfg.Node.Datacenter)})
+	if t == nil {
+		return "", err
+	}
+	return t.SecretID, nil
+}
+
+// operatorDescription is that of the token in secure/operator-token.
+const operatorDescription = "Operator of the cluster"
+
+// issuedTokens recognizes the tokens that a secure cluster has issued itself. Those of the servers and the operator
+// have random accessor IDs, and a client agent knows neither secret.
+func issuedTokens() *archive.Credentials {
+	return &archive.Credentials{
+		OfAgent: func(t *catalog.Token) bool {
+			return slices.ContainsFunc(t.NodeIdentities, func(n catalog.NodeIdentity) bool {
+				return t.AccessorID == node.AgentAccessor(n.NodeName, n.Datacenter)
+			})
+		},
+		OfCluster: func(t *catalog.Token) bool {
+			return t.Description == duty.InitialDescription || t.Description == operatorDescription
+		}}
 }
 
 func (a *Agent) writeToken(ctx context.Context, t *catalog.Token) error {
@@ -141,12 +200,21 @@ func (a *Agent) hasNode(ctx context.Context, name string) (bool, error) {
 
 // hasToken tells whether a token with a secret is there.
 func (a *Agent) hasToken(ctx context.Context, secret string) (bool, error) {
+	t, err := a.findToken(ctx, &catalog.TokensQuery{Secret: catalog.Fingerprint(secret)})
+	return t != nil, err
+}
+
+// findToken returns the one token of a query; nil: it is not there.
+func (a *Agent) findToken(ctx context.Context, q *catalog.TokensQuery) (*catalog.Token, error) {
 	resp := a.Do(ctx, &wire.Request{Token: catalog.Fingerprint(a.cfg.Node.ACL.InitialManagement),
-		Read: &wire.Read{Query: &catalog.TokensQuery{Secret: catalog.Fingerprint(secret)}}})
+		Read: &wire.Read{Query: q}})
 	if resp.Code != wire.OK {
-		return false, errors.New(resp.Err)
+		return nil, errors.New(resp.Err)
 	}
-	return len(resp.Answer.Value.([]*catalog.Token)) > 0, nil
+	if found := resp.Answer.Value.([]*catalog.Token); len(found) > 0 {
+		return found[0], nil
+	}
+	return nil, nil
 }
 
 // welcomeOperator makes the token of the cluster's operator work, and says once where it is. The server that began the
@@ -158,7 +226,7 @@ func (a *Agent) welcomeOperator() {
 		return // it works already, or is at another server
 	}
 	t := &catalog.Token{AccessorID: uuid.NewString(), SecretID: strings.TrimSpace(string(secret)),
-		Description: "Operator of the cluster", CreateTime: time.Now(),
+		Description: operatorDescription, CreateTime: time.Now(),
 		Grants: catalog.Grants{Policies: []catalog.Link{{ID: acl.ManagementID}}}}
 	for {
 		err := a.makeToken(t)

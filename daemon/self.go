@@ -102,6 +102,7 @@ func (a *Agent) Self(ctx context.Context) (map[string]any, error) {
 			coord = &c
 		}
 		own, known, meta = localStats(n.Agent()), len(n.Datacenters()), n.Agent().Meta()
+		maps.Copy(own, a.renewer.stats())
 		st, _ = n.RaftStatus()
 		holders, identity = holderStats(n.Holders()), clusterStats(n)
 		leader = string(n.LeaderAddr())

@@ -141,6 +141,14 @@ func (t *tokens) configure(c Tokens, path string) error {
 	return nil
 }
 
+// configureAgent replaces the agent token of the configuration.
+func (t *tokens) configureAgent(secret string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.configured.Agent = secret
+	t.merge()
+}
+
 // own are the tokens for what the agent does itself.
 func (t *Tokens) own() local.Tokens {
 	or := func(secret string) string { return catalog.Fingerprint(cmp.Or(secret, t.Default)) }

@@ -192,6 +192,10 @@ func (o KeyOp) apply(r *Keyring, q *swimwire.KeyQuery) error {
 	return r.Remove(KeySum(q.Sum))
 }
 
+// SetKeyring replaces this member's own keys with those that it has learned outside of gossip. The caller saves them.
+// Changes that are under way are not answered.
+func (p *Pool) SetKeyring(r *Keyring) { p.cfg.Keyring, p.keys.changes = r.Clone(), nil }
+
 // changeKeys makes the changes, one after the other, until one has to be written to disk first.
 func (p *Pool) changeKeys() {
 	for len(p.keys.changes) > 0 && !p.keys.changes[0].saving {

@@ -52,6 +52,16 @@ func (k *Keys) LANKeys() []string {
 	return k.lan.Keyring().List()
 }
 
+// ReplaceLANKeys gives this agent alone other keys for the LAN pool, which must be encrypted.
+func (n *Node) ReplaceLANKeys(ring *gossip.Keyring) {
+	n.begin()
+	n.lan.SetKeyring(ring)
+	n.keys.publish(n.env)
+	if n.cfg.LAN.KeepKeyring {
+		n.env.Save(SavedKeyring, ring.Marshal())
+	}
+}
+
 // SealInLAN encrypts something that only members of the LAN pool may read. The network may not encrypt requests.
 func (k *Keys) SealInLAN(data []byte) ([]byte, error) { return k.lan.SealSecret(data) }
 

@@ -114,8 +114,12 @@ func (l leadership) admitAgent(c *call, checked *catalog.Login) {
 // Each node has one accessor. So an agent that asks again, because it never heard the answer or lost its disk, leaves
 // no token behind: delete the earlier one first.
 func AgentToken(node, datacenter, secret string, now time.Time) *catalog.Token {
-	accessor := uuid.NewSHA1(uuid.NameSpaceURL, []byte("agent:"+strings.ToLower(wanName(node, datacenter))))
-	return &catalog.Token{AccessorID: accessor.String(), SecretID: secret, Description: "Agent of " + node,
+	return &catalog.Token{AccessorID: AgentAccessor(node, datacenter), SecretID: secret, Description: "Agent of " + node,
 		CreateTime: now,
 		Grants:     catalog.Grants{NodeIdentities: []catalog.NodeIdentity{{NodeName: node, Datacenter: datacenter}}}}
+}
+
+// AgentAccessor is the accessor ID of a node's AgentToken.
+func AgentAccessor(node, datacenter string) string {
+	return uuid.NewSHA1(uuid.NameSpaceURL, []byte("agent:"+strings.ToLower(wanName(node, datacenter)))).String()
 }

@@ -23,6 +23,7 @@ import (
 	"concord/internal/descriptors"
 	"concord/internal/loglimit"
 	"concord/internal/telemetry"
+	"concord/node/archive"
 	"concord/transport/network"
 )
 
@@ -114,6 +115,8 @@ type Config struct {
 	Network network.Network
 	// TempDir has snapshots for a while; empty: the system's folder for such files.
 	TempDir string
+	// Credentials are the tokens that a restore keeps; nil: none.
+	Credentials *archive.Credentials
 }
 
 // maxArchives is how many snapshots are saved or restored at once.

@@ -62,6 +62,7 @@ func restoreSnapshot(q *request) (any, error) {
 		return nil, archiveFailure(err)
 	}
 	defer state.Close()
+	state.Credentials = q.s.cfg.Credentials
 	if err := state.Restore(q.r.Context(), q); err != nil {
 		return nil, archiveFailure(err)
 	}

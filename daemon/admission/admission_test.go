@@ -46,7 +46,7 @@ func listener(t *testing.T, addr string, f func(net.Conn)) string {
 }
 
 func hostOf(t *testing.T, s Secret) *host {
-	h, err := newHost(func() (Secret, bool) { return s, true },
+	h, err := newHost(func(context.Context, *question) (Secret, verdict) { return s, "" },
 		func(context.Context, *question) answer { return answer{Verdict: wait, ID: "host"} })
 	require.NoError(t, err)
 	return h
@@ -117,7 +117,7 @@ func (c *crew) enter(ctx context.Context, cfg Config) error {
 		return err
 	}
 	d := &Gatekeeper{Folder: cfg.Folder, Datacenter: "dc1", GossipKey: func() (string, error) { return "newest", nil },
-		Token: func(_ context.Context, node string) (string, error) {
+		Token: func(_ context.Context, node, _ string) (string, error) {
 			if node == cfg.Node {
 				return "", ErrTaken
 			}

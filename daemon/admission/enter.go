@@ -74,6 +74,7 @@ func Enter(ctx context.Context, cfg Config) error {
 	for told := (time.Time{}); ; {
 		m, err := e.round(ctx)
 		if m != nil {
+			m.Used = cfg.Secret.digest()
 			return cfg.Folder.save(m, certified{cfg.Node, cfg.Datacenter, cfg.Domain, cfg.Advertise})
 		}
 		if ctx.Err() != nil {
@@ -165,7 +166,7 @@ func (e *entry) found() (*Member, error) {
 
 // listen answers other servers that wait, at the port where this one will hear gossip.
 func (e *entry) listen(ctx context.Context) (stop func(), err error) {
-	h, err := newHost(func() (Secret, bool) { return e.Secret, true }, e.hear)
+	h, err := newHost(func(context.Context, *question) (Secret, verdict) { return e.Secret, "" }, e.hear)
 	if err != nil {
 		return nil, err
 	}

@@ -33,6 +33,9 @@ type question struct {
 	Server           bool
 	// Leader is the ID of the side that is to make the cluster, if the agent has heard from it before.
 	Leader string `json:",omitempty"`
+	// ByToken tells that a client agent proves its token, and not a join secret. NodeID comes from an agent that runs.
+	ByToken bool   `json:",omitempty"`
+	NodeID  string `json:",omitempty"`
 }
 
 type answer struct {
@@ -49,6 +52,7 @@ const (
 	wait        verdict = "wait" // there is no cluster yet
 	closed      verdict = "closed"
 	stranger    verdict = "stranger"
+	noToken     verdict = "no-token" // in place of stranger, for a question by token
 	notServers  verdict = "not-servers"
 	otherCenter verdict = "datacenter"
 	taken       verdict = "taken"
@@ -60,6 +64,7 @@ var reasons = map[verdict]error{
 	closed: errors.New("the cluster has no open invitation: run `invite` on one of its servers, " +
 		"and give this agent the new join secret that it prints"),
 	stranger:    errors.New("the remote agent has a different join secret"),
+	noToken:     ErrUnknown,
 	notServers:  errors.New("this secret is for client agents only: run `invite -server` on a server"),
 	otherCenter: errors.New("the remote agent is in another datacenter"),
 	taken:       ErrTaken,
@@ -150,13 +155,14 @@ func ask(ctx context.Context, n network.Network, addr string, s Secret, q questi
 // host answers the questions of agents that want to come in.
 type host struct {
 	secure *tls.Config
-	// secret is that of the guests who may come in now; false: nobody may.
-	secret func() (Secret, bool)
+	// secret is the one that a guest has to prove, unless there is a refusal.
+	secret func(context.Context, *question) (s Secret, refusal verdict)
 	// reply answers a guest that knows the secret.
 	reply func(context.Context, *question) answer
 }
 
-func newHost(secret func() (Secret, bool), reply func(context.Context, *question) answer) (*host, error) {
+func newHost(secret func(context.Context, *question) (Secret, verdict),
+	reply func(context.Context, *question) answer) (*host, error) {
 	_, pair, err := ca.New(ca.Root{CommonName: "Concord", Valid: lifetime}, time.Now())
 	if err != nil {
 		return nil, err
@@ -178,14 +184,19 @@ func (h *host) serve(ctx context.Context, nc net.Conn) (q question, v verdict, e
 	if err := json.NewDecoder(io.LimitReader(c, maxMessage)).Decode(&q); err != nil {
 		return q, "", err
 	}
-	a := answer{Verdict: closed}
-	if secret, open := h.secret(); open {
-		if a.Verdict = stranger; proves(q.Proof, secret, asks, c.ConnectionState()) && q.Node != "" && len(q.Node) <= maxNode {
-			a = h.reply(ctx, &q)
-			if a.Proof, err = prove(secret, answers, c.ConnectionState()); err != nil {
-				return q, "", err
-			}
+	secret, refusal := h.secret(ctx, &q)
+	a := answer{Verdict: refusal}
+	switch {
+	case refusal != "":
+	case proves(q.Proof, secret, asks, c.ConnectionState()) && q.Node != "" && len(q.Node) <= maxNode:
+		a = h.reply(ctx, &q)
+		if a.Proof, err = prove(secret, answers, c.ConnectionState()); err != nil {
+			return q, "", err
 		}
+	case q.ByToken:
+		a.Verdict = noToken
+	default:
+		a.Verdict = stranger
 	}
 	return q, a.Verdict, errors.Join(json.NewEncoder(c).Encode(&a), c.Close())
 }

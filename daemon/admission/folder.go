@@ -1,6 +1,6 @@
 // Package admission lets agents into a closed cluster (secure = true). The first server makes everything that members
-// need. The others get it once, from a member, and prove with a join secret that they may have it. node/DESIGN.md
-// argues why nobody gets in with that secret later.
+// need. The others get it from a member, and prove with a join secret that they may have it. A client agent that is
+// cut off later asks again, and proves its token. node/DESIGN.md argues why nobody gets in with an expired secret.
 package admission
 
 import (
@@ -57,6 +57,7 @@ type Member struct {
 	GossipKey string  // in base64
 	Token     string  // the secret of the ACL token for what the agent does itself
 	Server    *Server `json:",omitempty"` // nil: a client agent
+	Used      string  `json:",omitempty"` // the digest of the last join secret; empty: concord.3 or earlier wrote it
 }
 
 // Server is what only servers know, besides.
@@ -79,8 +80,8 @@ func (f Folder) Member() (*Member, error) {
 		err = errors.New("a required field is missing")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: restore the file, or remove the whole data directory and let the agent join again",
-			f.member(), err)
+		return nil, fmt.Errorf("%s: %w: restore the file, or remove it and start the agent with a new invitation; "+
+			"a server needs an empty data directory for that", f.member(), err)
 	}
 	return m, nil
 }

@@ -1,8 +1,10 @@
 package admission
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
@@ -15,14 +17,18 @@ import (
 // nobody.
 const maxGuests = 16
 
-// Gatekeeper lets new members in at a running server, while there is an invitation.
+// Gatekeeper lets new members in at a running server, while there is an invitation. It tells the
+// cluster's present keys to client agents that prove their token.
 type Gatekeeper struct {
 	Folder     Folder
 	Datacenter string
 	// GossipKey is the one in use. It may have changed since this server came in.
 	GossipKey func() (string, error)
 	// Token makes an ACL token for a client agent, and returns its secret. It fails with ErrTaken if another has the name.
-	Token func(ctx context.Context, node string) (string, error)
+	// The ID is that of an agent that runs already, and empty for a new one.
+	Token func(ctx context.Context, node, id string) (string, error)
+	// TokenOf returns the secret that Token has made for a node; empty: the cluster does not have it.
+	TokenOf func(ctx context.Context, node string) (string, error)
 
 	host  *host
 	log   *loglimit.Log
@@ -32,15 +38,59 @@ type Gatekeeper struct {
 // Open makes it ready to serve.
 func (d *Gatekeeper) Open(log hclog.Logger) (err error) {
 	d.log, d.slots = loglimit.New(log), make(chan struct{}, maxGuests)
-	d.host, err = newHost(func() (s Secret, open bool) {
-		i := d.Folder.invited(time.Now())
-		if i == nil {
-			return s, false
+	d.host, err = newHost(d.secret, func(ctx context.Context, q *question) answer {
+		if q.ByToken {
+			return d.renew(q)
 		}
-		s, err := ParseSecret(i.Secret)
-		return s, err == nil
-	}, d.admit)
+		return d.admit(ctx, q)
+	})
 	return err
+}
+
+// secret is the one of the open invitation, or of the guest's token. A name without a token gets the same refusal as a
+// wrong proof, so strangers learn no names.
+func (d *Gatekeeper) secret(ctx context.Context, q *question) (s Secret, refusal verdict) {
+	if q.ByToken {
+		switch token, err := d.TokenOf(ctx, q.Node); {
+		case err != nil:
+			d.log.Warn("secure: failed to look up the token of an agent", "error", err)
+			return s, failed
+		case token == "":
+			return s, noToken
+		default:
+			return secretOf(token), ""
+		}
+	}
+	if i := d.Folder.invited(time.Now()); i != nil {
+		if s, err := ParseSecret(i.Secret); err == nil {
+			return s, ""
+		}
+	}
+	return s, closed
+}
+
+// renew gives a client agent that has proven its token what all members know.
+func (d *Gatekeeper) renew(q *question) answer {
+	if q.Datacenter != d.Datacenter {
+		return answer{Verdict: otherCenter}
+	}
+	m, err := d.member()
+	if err != nil {
+		d.log.Warn("secure: failed to renew the credentials of an agent", "node", q.Node, "error", err)
+		return answer{Verdict: failed}
+	}
+	return answer{Verdict: welcome, Member: &Member{Authority: m.Authority, GossipKey: m.GossipKey}}
+}
+
+// member is what this server knows, with the gossip key in use.
+func (d *Gatekeeper) member() (*Member, error) {
+	m, err := d.Folder.Member()
+	if err != nil || m == nil {
+		return nil, cmp.Or(err, fmt.Errorf("%s is missing", d.Folder.member()))
+	}
+	m.Used = ""
+	m.GossipKey, err = d.GossipKey()
+	return m, err
 }
 
 // Serve answers the question on a connection.
@@ -49,6 +99,9 @@ func (d *Gatekeeper) Serve(ctx context.Context, c net.Conn) {
 	switch {
 	case err != nil:
 		d.log.Warn("secure: failed to respond to a joining agent", "from", c.RemoteAddr().String(), "error", err)
+	case verdict == welcome && q.ByToken:
+		d.log.Tell(hclog.Info, "renewed", "secure: renewed the credentials of an agent", "node", q.Node, "from",
+			c.RemoteAddr().String())
 	case verdict == welcome:
 		d.log.Tell(hclog.Info, "welcome", "secure: admitted an agent", "node", q.Node, "server", q.Server, "from",
 			c.RemoteAddr().String())
@@ -74,18 +127,15 @@ func (d *Gatekeeper) admit(ctx context.Context, q *question) answer {
 	case q.Datacenter != d.Datacenter:
 		return answer{Verdict: otherCenter}
 	}
-	m, err := d.Folder.Member()
-	if err == nil && m != nil {
-		m.GossipKey, err = d.GossipKey()
-	}
-	if err == nil && m != nil && !q.Server {
+	m, err := d.member()
+	if err == nil && !q.Server {
 		m.Server = nil
-		m.Token, err = d.Token(ctx, q.Node)
+		m.Token, err = d.Token(ctx, q.Node, q.NodeID)
 	}
 	if errors.Is(err, ErrTaken) {
 		return answer{Verdict: taken}
 	}
-	if err != nil || m == nil {
+	if err != nil {
 		d.log.Warn("secure: failed to admit an agent", "node", q.Node, "error", err)
 		return answer{Verdict: failed}
 	}

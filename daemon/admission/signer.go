@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"concord/ca"
@@ -15,7 +16,7 @@ import (
 // the key of the authority that makes servers. All members have the certificate of that authority. It implements
 // gossip.Authority.
 type Signer struct {
-	public    *ecdsa.PublicKey
+	public    atomic.Pointer[ecdsa.PublicKey]
 	authority *ca.Authority // nil: this is a client agent
 }
 
@@ -42,19 +43,25 @@ func (f Folder) Signer() (*Signer, error) {
 	if m == nil {
 		return nil, errServersSign
 	}
-	cert, err := ca.Parse([]byte(m.Authority))
-	if err != nil {
-		return nil, err
-	}
 	s := new(Signer)
-	var ok bool
-	if s.public, ok = cert.PublicKey.(*ecdsa.PublicKey); !ok {
-		return nil, errSignerKey
-	}
-	if m.Server != nil {
+	if err = s.Trust(m); err == nil && m.Server != nil {
 		s.authority, err = ca.Load(ca.Pair{Cert: []byte(m.Authority), Key: []byte(m.Server.AuthorityKey)})
 	}
 	return s, err
+}
+
+// Trust accepts the commands of a member's servers from now on, and no others.
+func (s *Signer) Trust(m *Member) error {
+	cert, err := ca.Parse([]byte(m.Authority))
+	if err != nil {
+		return err
+	}
+	public, ok := cert.PublicKey.(*ecdsa.PublicKey)
+	if !ok {
+		return errSignerKey
+	}
+	s.public.Store(public)
+	return nil
 }
 
 // MaySign is an error at client agents.
@@ -95,7 +102,7 @@ func (s *Signer) Open(command string, signed []byte) ([]byte, error) {
 		return nil, errUnsigned
 	}
 	when, proof, payload := signed[:8], signed[head:head+int(signed[8])], signed[head+int(signed[8]):]
-	if !ecdsa.VerifyASN1(s.public, digest(command, when, payload), proof) {
+	if !ecdsa.VerifyASN1(s.public.Load(), digest(command, when, payload), proof) {
 		return nil, errUnsigned
 	}
 	if age := time.Since(time.Unix(0, int64(binary.BigEndian.Uint64(when)))); age.Abs() > signedFor {

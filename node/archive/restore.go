@@ -66,6 +66,9 @@ func (r *restore) run(ctx context.Context, s *State) error {
 	if err := s.keepExclusions(ctx, r.c); err != nil {
 		return err
 	}
+	if err := s.keepCredentials(ctx, r.c); err != nil {
+		return err
+	}
 	r.needs = s.l.needs
 	end := wire.Restore{Step: wire.RestoreEnd, Index: s.FirstIndex() - 1}
 	chunks := pipeline{r: r}

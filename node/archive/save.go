@@ -49,7 +49,7 @@ func Save(ctx context.Context, c Cluster, level wire.Consistency, dir string) (*
 	s := &Saved{state: f}
 	for range saveAttempts {
 		if err = s.read(ctx, c, level); err == nil {
-			s.Meta.Cluster = clusterOf(ctx, c)
+			s.Meta.Cluster, _ = clusterOf(ctx, c) // an archive is good without it
 			return s, nil
 		}
 		var refused *RequestError
@@ -63,13 +63,13 @@ func Save(ctx context.Context, c Cluster, level wire.Consistency, dir string) (*
 	return nil, errors.Join(err, s.Close())
 }
 
-// clusterOf asks for the ID of the cluster. An archive is good without it, so an error only leaves it empty.
-func clusterOf(ctx context.Context, c Cluster) string {
+// clusterOf asks for the ID of the cluster. Servers of concord.2 and earlier tell none.
+func clusterOf(ctx context.Context, c Cluster) (string, error) {
 	resp := c.Do(ctx, &wire.Request{Procedure: &wire.Peers{}})
 	if resp.Code != wire.OK || resp.Reply == nil {
-		return ""
+		return "", &RequestError{resp}
 	}
-	return resp.Reply.Cluster
+	return resp.Reply.Cluster, nil
 }
 
 // tempFile makes a file without a name, if the system allows that, so that nothing is left of it after a crash.

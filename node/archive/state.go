@@ -19,6 +19,8 @@ type State struct {
 	Replaced Faults
 	// Initial tells that this is the first state of a cluster, which has answered nobody yet.
 	Initial bool
+	// Credentials are the tokens that Restore keeps of the state that it replaces; nil: none.
+	Credentials *Credentials
 
 	l *load
 }

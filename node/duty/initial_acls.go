@@ -12,6 +12,9 @@ import (
 	"concord/wire"
 )
 
+// InitialDescription is the description of the initial management token.
+const InitialDescription = "Initial Management Token"
+
 // InitialACLs writes the policies and tokens that every cluster with ACLs has.
 type InitialACLs struct {
 	base
@@ -66,7 +69,7 @@ func (a *InitialACLs) createOnce(l Leadership) {
 func (a *InitialACLs) create(l Leadership) {
 	start := a.command()
 	start.Tokens = append(start.Tokens, catalog.Token{AccessorID: newUUID(a.rng), SecretID: a.cfg.InitialManagement,
-		CreateTime: l.Wall(), Description: "Initial Management Token",
+		CreateTime: l.Wall(), Description: InitialDescription,
 		Grants: catalog.Grants{Policies: []catalog.Link{{ID: acl.ManagementID}}}})
 	a.propose(l, start, func(Leadership) {})
 }
