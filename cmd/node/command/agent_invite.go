@@ -12,7 +12,9 @@ var inviteVerbs = []verb{
 	{name: "invite", offline: true, usage: "-data-dir=DIR [options]",
 		synopsis: "Creates a temporary join secret for a secure cluster",
 		about: "Prints a new join secret for a cluster that runs with -secure, and revokes the previous one. Run it on a " +
-			"server. Start the new agents with the secret, and with the address of that server in -retry-join.",
+			"server. Start the new agents with the secret, and with the address of that server in -retry-join. A " +
+			"client agent that was revoked, or is of another secure cluster, needs only a restart with it, and keeps " +
+			"its services.",
 		example: "invite -data-dir=/var/lib/concord -for=10m", setup: invite},
 }
 

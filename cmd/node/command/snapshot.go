@@ -21,15 +21,18 @@ import (
 var snapshotVerbs = []verb{
 	{name: "snapshot save", usage: "[options] FILE", synopsis: "Saves a snapshot of the servers' state",
 		about: "Saves a point-in-time backup of the servers' state: keys, nodes, services, checks, sessions, ACLs and " +
-			"config entries.",
+			"config entries. FILE holds secrets: all ACL tokens, the private key of the mesh CA, and the credentials of " +
+			"auth methods and peerings. It holds no gossip key, and no key of the agent CA. With secure, it is all that " +
+			"new servers need to take over the client agents.",
 		example: "snapshot save backup.snap", setup: snapshotSave},
 	{name: "snapshot restore", usage: "[options] FILE", synopsis: "Restores a snapshot of the servers' state",
 		about: "Atomically replaces the whole state of the servers with that in FILE. Anything that is not in FILE is " +
-			"deleted. FILE can also be a Consul snapshot: the command then lists what Concord cannot restore or use.",
+			"deleted, except with secure the tokens of the agents and the operator. FILE can also be a Consul snapshot: " +
+			"the command then lists what Concord cannot restore or use.",
 		example: "snapshot restore backup.snap", setup: snapshotRestore},
 	{name: "snapshot inspect", usage: "[options] FILE", synopsis: "Displays information about a snapshot file",
-		about: "Verifies the integrity of FILE, and summarizes its contents. For a Consul snapshot it also lists what " +
-			"Concord cannot restore or use.",
+		about: "Verifies the integrity of FILE, and summarizes its contents. On a terminal it names the kinds of " +
+			"secrets in FILE. For a Consul snapshot it also lists what Concord cannot restore or use.",
 		example: "snapshot inspect backup.snap", offline: true, setup: snapshotInspect},
 	{name: "snapshot decode", usage: "[options] FILE", synopsis: "Prints the records of a snapshot file as JSON",
 		offline: true,
@@ -61,8 +64,9 @@ func snapshotSave(fs *flag.FlagSet) func(*call) error {
 		if err != nil {
 			return err
 		}
-		ignored := map[string]bool{}
+		ignored, secrets := map[string]bool{}, archive.Secrets{}
 		index, err := c.saveTo(context.Background(), path, func(r archive.Record) error {
+			secrets.Note(r)
 			if what := r.Ignored(); what != "" {
 				ignored[what] = true
 			}
@@ -72,11 +76,18 @@ func snapshotSave(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		c.ui.Output(fmt.Sprintf("Saved and verified snapshot to index %d", index))
+		c.tellSecrets(secrets)
 		if len(ignored) > 0 {
 			c.hint("Consul could restore this snapshot, but would ignore: " +
 				strings.Join(slices.Sorted(maps.Keys(ignored)), ", "))
 		}
 		return nil
+	}
+}
+
+func (c *call) tellSecrets(s archive.Secrets) {
+	if len(s) > 0 {
+		c.hint("Store this snapshot securely. It holds " + s.String() + ".")
 	}
 }
 

@@ -70,8 +70,9 @@ func snapshotInspect(fs *flag.FlagSet) func(*call) error {
 			return err
 		}
 		defer f.Close()
-		kinds, keys := sizes{}, sizes{}
+		kinds, keys, secrets := sizes{}, sizes{}, archive.Secrets{}
 		m, err := archive.Read(f, func(r archive.Record) error {
+			secrets.Note(r)
 			bytes := 1 + len(r.Value)
 			kinds.add(r.Kind(), bytes)
 			if key, ok := r.Key(); *details && ok && strings.HasPrefix(key, *filter) {
@@ -83,6 +84,7 @@ func snapshotInspect(fs *flag.FlagSet) func(*call) error {
 		if err != nil {
 			return fmt.Errorf("Error reading snapshot: %w", err)
 		}
+		defer c.tellSecrets(secrets)
 		if m.Cluster == "" { // it may be Consul's
 			defer c.warnOfLosses(f)
 		}
