@@ -128,6 +128,9 @@ func clusterStats(n *node.Node) map[string]string {
 	}
 	for _, r := range n.WANRefusals() {
 		add(map[bool]string{false: "wan_refused", true: "wan_refused_by"}[r.ByIt], r.Server)
+		if r.Known != "" && !strings.Contains(stats["wan_known"], string(r.Known)) {
+			add("wan_known", string(r.Known))
+		}
 	}
 	if b := n.Blocker(); b.Kind != "" {
 		stats["blocker"], stats["blocker_cause"], stats["blocker_remedy"] = string(b.Kind), b.String(), b.Remedy

@@ -39,7 +39,7 @@ func (f *datacenters) isOtherHere(u *swim.Update) bool {
 func (f *datacenters) refuse(u *swim.Update) error {
 	err := f.refusal(u)
 	if dc := u.Tags[tagDatacenter]; dc != f.n.cfg.Datacenter && u.State.IsLive() && u.Tags[TagCluster] != "" {
-		f.noteRefusal(Refusal{Server: u.Name}, err != nil)
+		f.noteRefusal(Refusal{Server: u.Name, Known: f.remote[dc].id}, err != nil)
 	}
 	switch k := slices.Index(f.strangers, u.ID); {
 	case err != nil && k < 0:
@@ -206,7 +206,9 @@ func (n *Node) SeekWAN(addrs []netip.AddrPort) {
 type Refusal struct {
 	Server string
 	ByIt   bool
-	at     time.Duration
+	// Known is the cluster that this server knows under that datacenter's name; empty with ByIt.
+	Known clusterid.ID
+	at    time.Duration
 }
 
 // noteRefusal records a refusal, or its end.

@@ -80,10 +80,10 @@ func (a *Agent) OnResponse(now time.Duration, s Server, id clusterid.ID, hasLead
 		a.meet(Other{Server: s, verified: true})
 	case !a.Server && !own.Named() && id.Named():
 		a.SetCluster(id)
-	case hasLeader:
-		a.step(led, nil)
 	default:
-		a.responded = now
+		if a.responded = now; hasLeader {
+			a.step(led, nil)
+		}
 	}
 }
 

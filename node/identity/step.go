@@ -29,7 +29,7 @@ var table = [fenced + 1][polled + 1]func(*Agent, *Other){
 	member:   {met: (*Agent).doubt, told: (*Agent).obey},
 	doubting: {told: (*Agent).obey, led: (*Agent).stay, polled: (*Agent).followIfLost},
 	holder:   {met: (*Agent).doubt},
-	yielding: {led: (*Agent).stay, polled: (*Agent).stopIfLost},
+	yielding: {met: (*Agent).stayIfLed, led: (*Agent).stay, polled: (*Agent).stopIfLost},
 	fenced:   {},
 }
 
@@ -54,8 +54,7 @@ func (a *Agent) doubt(o *Other) {
 }
 
 func (a *Agent) poll() {
-	if a.state == yielding && a.host.Leaderless() == 0 {
-		a.stay(nil)
+	if a.stayIfLed(nil); a.state == holder {
 		return
 	}
 	a.pollAt = a.now + AskTimeout
@@ -66,9 +65,14 @@ func (a *Agent) poll() {
 	}
 }
 
+func (a *Agent) stayIfLed(*Other) {
+	if a.state == yielding && a.host.Leaderless() == 0 {
+		a.stay(nil)
+	}
+}
+
 // stay notes that the other clusters run beside this one. An election or a restart must not end it later.
 func (a *Agent) stay(*Other) {
-	a.responded = a.now
 	for _, o := range a.Others(a.now) {
 		if o.Cluster.Named() && a.now-o.at <= recheckInterval {
 			a.Neighbours = remember(a.Neighbours, o.Cluster)

@@ -12,11 +12,12 @@ import (
 
 	"concord/internal/tier"
 	"concord/sim/explore"
+	"concord/sim/explore/identityworld"
 	"concord/sim/explore/raftworld"
 	"concord/sim/explore/swimworld"
 )
 
-var scenarios = slices.Concat(raftworld.Scenarios(), swimworld.Scenarios())
+var scenarios = slices.Concat(raftworld.Scenarios(), swimworld.Scenarios(), identityworld.Scenarios())
 
 func scenario(t *testing.T, name string) explore.Scenario {
 	i := slices.IndexFunc(scenarios, func(sc explore.Scenario) bool { return sc.Name == name })
@@ -36,7 +37,8 @@ func exhaust(t *testing.T, sc explore.Scenario, o explore.Options) explore.Resul
 
 // large scenarios take a second or more, so only the search tier explores them.
 var large = strings.Fields(`raft/conflict raft/three-terms raft/from-nothing raft/takeover raft/pipeline raft/crash
-	raft/lost-disk raft/rival-changes raft/nonvoters raft/read swim/probe swim/refute swim/leave`)
+	raft/lost-disk raft/rival-changes raft/nonvoters raft/read swim/probe swim/refute swim/leave
+	identity/recovery identity/staging identity/replaces`)
 
 // One path of each scenario can be played. That explores nothing.
 func TestScenariosSettle(t *testing.T) {
