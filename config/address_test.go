@@ -41,3 +41,29 @@ func TestAddressForOthers(t *testing.T) {
 		}
 	}
 }
+
+// Others call a proxy at the advertised address, so that decides the family unless bind_addr does.
+func TestFamilyFollowsTheAdvertisedAddress(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		args, bind  string
+		ipv6, warns bool
+	}{
+		{"-advertise=2001:db8::1", "::", true, false},
+		{"-advertise=2001:db8::1 -bind=0.0.0.0", "0.0.0.0", false, true},
+		{"-advertise=2001:db8::1 -bind=::", "::", true, false},
+		{"-advertise=2001:db8::1 -bind=10.0.0.1", "10.0.0.1", false, false},
+		{"-advertise=2001:db8::1 -dev", "127.0.0.1", false, false},
+		{"-advertise=10.0.0.1", "0.0.0.0", false, false},
+		{"-advertise=::ffff:10.0.0.1", "0.0.0.0", false, false},
+		{"-advertise=10.0.0.1 -advertise-wan=2001:db8::1", "0.0.0.0", false, false},
+		{"-advertise=10.0.0.1 -bind=::", "::", true, false},
+	} {
+		rt, warnings, err := Load(strings.Fields("-node=n1 -data-dir=/data " + c.args))
+		require.NoError(t, err, c.args)
+		a := rt.Agent
+		require.Equal(t, []any{c.bind, c.bind, c.bind, c.ipv6, c.ipv6},
+			[]any{a.Bind.String(), a.BindLAN.String(), a.BindWAN.String(), a.Node.Agent.IPv6, a.DNS.IPv6}, c.args)
+		require.Equal(t, c.warns, strings.Contains(strings.Join(warnings, "\n"), "set bind_addr to ::"), c.args)
+	}
+}

@@ -15,7 +15,7 @@ func (b *builder) addressKeys() []key {
 	return []key{
 		{name: "bind_addr", to: &p.Bind, def: netip.MustParseAddr(when(b.dev, "127.0.0.1", "0.0.0.0")), flag: "bind",
 			shown: "BindAddr", help: "Address to listen on for gossip and server RPC. It is also the source address of " +
-				"connections to other agents."},
+				"connections to other agents. If advertise_addr is an IPv6 address, the default is ::."},
 		{name: "advertise_addr", to: &p.Advertise, flag: "advertise", shown: "AdvertiseAddrLAN",
 			help: "Address that is advertised to other agents; by default bind_addr. If that is a wildcard, it is the " +
 				"host's only private IPv4 or public IPv6 address on an interface that is up."},
@@ -72,6 +72,7 @@ func (b *builder) addresses() {
 	switch {
 	case b.given("advertise_addr"):
 		b.reachable("Advertise address", p.Advertise)
+		b.bindAdvertisedFamily()
 	case p.Bind.IsValid() && p.Bind.IsUnspecified():
 		ip, err := ownAddress(p.Bind.Is6())
 		if err != nil {
@@ -106,6 +107,20 @@ func (b *builder) addresses() {
 	p.GRPCTLS = daemon.GRPCListener{Given: b.given("ports.grpc_tls"),
 		Addrs: b.listen(when(b.given("addresses.grpc_tls"), b.onGRPCTLS, b.client), &b.grpcTLSPort)}
 	b.distinct()
+}
+
+// bindAdvertisedFamily lets the default of bind_addr follow an advertised IPv6 address. The agent's own sockets serve
+// both families with either wildcard, but its proxies take their family from bind_addr.
+func (b *builder) bindAdvertisedFamily() {
+	p := &b.out.Agent
+	switch {
+	case p.Bind != netip.IPv4Unspecified() || !p.Advertise.Unmap().Is6():
+	case b.given("bind_addr"):
+		b.warn("bind_addr is 0.0.0.0, so Envoy does not listen at the advertised address %s: set bind_addr to ::",
+			p.Advertise)
+	default:
+		p.Bind = netip.IPv6Unspecified()
+	}
 }
 
 // sockets are the addresses of a text, and the paths of unix sockets in it.
