@@ -9,7 +9,8 @@ data_dir = "/var/lib/concord"
 # server = true
 # bootstrap_expect = 3
 
-# Also of servers: one that is away keeps its vote, unless this many voters remain.
+# Also of servers: one that is away keeps its vote, unless this many voters remain. The units set 3. Only a new cluster
+# takes it. In any other, run "concord operator autopilot set-config -min-quorum=3".
 # autopilot { min_quorum = 3 }
 
 # Some servers, or a name that DNS has for them.

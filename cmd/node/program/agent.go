@@ -106,7 +106,6 @@ func (c *agentCommand) Run(args []string) int {
 	}
 	c.banner(cfg, p)
 	con.log.open()
-	tellSystemd(systemd.SdNotifyReady)
 	if rt.AutoReload {
 		go reloadOnChange(p, rt, signals)
 	}
@@ -225,17 +224,28 @@ func (c *agentCommand) banner(cfg daemon.Config, p *daemon.Agent) {
 		cfg.ServerPort, cfg.SerfPort, cfg.SerfWANPort, p.Encrypted(), n.ACL.Enabled))
 }
 
-// serve waits for a signal, or for the end of the agent, and returns the exit code.
+// serve reports when the agent is ready. It waits for a signal, or for the end of the agent, and returns the exit code.
 func serve(p *daemon.Agent, rt config.Runtime, signals <-chan os.Signal, log hclog.Logger) int {
+	starting := readiness(p, rt.Agent.Node.Server, log)
+	reload := func() error { return p.Reload(context.Background()) }
 	for {
 		select {
+		case <-starting:
+			starting = nil
+			tellSystemd(systemd.SdNotifyReady + "\nSTATUS=")
 		case <-p.Done():
 			tellSystemd(systemd.SdNotifyStopping)
 			return p.ExitCode()
 		case s := <-signals:
 			log.Info("agent: Caught", "signal", s.String())
 			if s == syscall.SIGHUP {
-				if err := reloading(func() error { return p.Reload(context.Background()) }); err != nil {
+				var err error
+				if starting == nil {
+					err = reloading(reload)
+				} else {
+					err = reload() // systemd would take the end of a reported reload for readiness
+				}
+				if err != nil {
 					log.Error("agent: failed to reload", "error", err)
 				}
 				continue
