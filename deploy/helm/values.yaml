@@ -11,6 +11,9 @@ secret: ""
 server:
   # Odd: three servers stand the loss of one, five that of two.
   replicas: 3
+  # To remove servers, first set this to the new number: the surplus ones restart, and leave the cluster when they stop.
+  # Then lower replicas by one in each upgrade, and set this to 0 in the last one.
+  shrinkTo: 0
   storage: 10Gi
   # Empty: that of the Kubernetes cluster.
   storageClass: ""

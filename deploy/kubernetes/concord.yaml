@@ -40,12 +40,25 @@ metadata:
     app.kubernetes.io/instance: concord
     app.kubernetes.io/component: server
 data:
-  # A server that is away keeps its vote, unless three voters remain. A higher number would keep the servers that a
-  # smaller "replicas" removes. Agents read this file first, so that server.hcl can override it.
+  # A server that is away keeps its vote, unless three voters remain. Only a new cluster takes this setting, so it has
+  # to fit every later size. Agents read this file first, so that server.hcl can override it.
   chart.hcl: |
     autopilot { min_quorum = 3 }
   server.hcl: |
     ui_config { enabled = true }
+---
+# Source: concord/templates/server.yaml
+# The number is not in the pods' template, so that another one restarts no server.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: concord-server-size
+  labels:
+    app.kubernetes.io/name: concord
+    app.kubernetes.io/instance: concord
+    app.kubernetes.io/component: server
+data:
+  replicas: "3"
 ---
 # Source: concord/templates/server.yaml
 # The servers find each other by this name before they are ready.
@@ -196,9 +209,14 @@ metadata:
     app.kubernetes.io/component: server
 spec:
   serviceName: concord-server
+  # Lowering this number by hand can lose the quorum: see "Change the number of servers" in docs/install.md.
   replicas: 3
   # The first servers need each other to become ready.
   podManagementPolicy: Parallel
+  # With server.shrinkTo, only the surplus pods are replaced.
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {partition: 0}
   selector:
     matchLabels:
       app.kubernetes.io/name: concord
@@ -213,6 +231,9 @@ spec:
       annotations:
         # Another configuration replaces the pods.
         checksum/config: a1061bd0c795ff3b30e51eba04475ff05277f5a12a4c09eec8a202a368365746
+        # The chart compares these before it removes servers.
+        checksum/pod: 664fb008273ba8f468e1e0e8e2f223e18e71606e7f6f282099126a5fa4cda3e8
+        concord/leaves: "false"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -263,11 +284,12 @@ spec:
             # The name has the addresses of all servers, also of those that are not ready.
             - -retry-join=concord-server
             - -server
-            - -bootstrap-expect=3
+            - -bootstrap-expect=$(SERVERS)
             - -node=$(POD_NAME)
           env:
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: SERVERS, valueFrom: {configMapKeyRef: {name: concord-server-size, key: replicas}}}
           ports:
             - {name: http, containerPort: 8500}
             - {name: dns, containerPort: 8600}

@@ -38,7 +38,10 @@ type kubePod struct {
 			Args []string
 			Env  []struct {
 				Name      string
-				ValueFrom struct{ FieldRef struct{ FieldPath string } }
+				ValueFrom struct {
+					FieldRef        struct{ FieldPath string }
+					ConfigMapKeyRef struct{ Name, Key string }
+				}
 			}
 			Ports []struct {
 				Name          string
@@ -57,6 +60,10 @@ type kubePod struct {
 	Status struct {
 		Conditions []struct{ Type, Status string }
 	}
+}
+
+func (p *kubePod) ready() bool {
+	return slices.Contains(p.Status.Conditions, struct{ Type, Status string }{"Ready", "True"})
 }
 
 func (k *kube) pods(t *testing.T, namespace string) []kubePod {
@@ -86,7 +93,7 @@ func (k *kube) chart(t *testing.T) {
 
 	l := &kubelet{kube: k, t: t, agents: map[string]*testcluster.Agent{}, hosts: putFile(t, "/run/hosts", "")}
 	command(t, "mount", "--bind", l.hosts, "/etc/hosts")
-	l.awaitAll()
+	l.awaitAll(3)
 	nodes := map[string]int{}
 	for _, pod := range k.pods(t, "concord") {
 		nodes[pod.Metadata.Name[:len("concord-server")]+" on "+pod.Spec.NodeName]++
@@ -97,6 +104,8 @@ func (k *kube) chart(t *testing.T) {
 	if *longPlatforms {
 		l.replaces()
 	}
+	l.shrinks()
+	k.resizesWhileDown(t)
 
 	k.apply(t, "--namespace=strict", "-f", "../../../deploy/kubernetes/concord.yaml")
 	seldom(t, "the policy restricted admits servers, and refuses clients for their port only", func() string {
@@ -110,6 +119,7 @@ func (k *kube) chart(t *testing.T) {
 		}
 		return ""
 	})
+	k.admitsTheRecovery(t)
 }
 
 // addresses are those of a service of the chart that are ready.
@@ -152,7 +162,7 @@ func (l *kubelet) await(what string, missing func() string) {
 }
 
 // awaitAll waits until Kubernetes is content, and the agents are one cluster.
-func (l *kubelet) awaitAll() {
+func (l *kubelet) awaitAll(servers int) {
 	l.await("all pods are ready", func() string {
 		var set, daemons, budget struct {
 			Metadata struct{ Generation int }
@@ -164,12 +174,12 @@ func (l *kubelet) awaitAll() {
 		got := []int{set.Metadata.Generation - set.Status.ObservedGeneration, set.Status.ReadyReplicas,
 			set.Status.UpdatedReplicas, daemons.Status.NumberReady, budget.Status.DisruptionsAllowed,
 			len(l.addresses("concord"))}
-		if want := []int{0, 3, 3, 3, 1, 3}; !slices.Equal(got, want) {
+		if want := []int{0, servers, servers, 3, 1, servers}; !slices.Equal(got, want) {
 			return fmt.Sprint(got, ", want ", want)
 		}
 		return ""
 	})
-	l.any().WaitFor(l.t, "healthy nodes", "/v1/health/state/passing", 6)
+	l.any().WaitFor(l.t, "healthy nodes", "/v1/health/state/passing", 3+servers)
 }
 
 // any is the agent of a pod.
@@ -190,7 +200,7 @@ func (l *kubelet) sync(pod *kubePod, named bool) {
 		l.must(l.t, "DELETE", path+"?gracePeriodSeconds=0", nil, nil)
 	case p.Cmd == nil && named:
 		p.Start()
-	case p.Cmd != nil && !slices.Contains(pod.Status.Conditions, struct{ Type, Status string }{"Ready", "True"}):
+	case p.Cmd != nil && !pod.ready():
 		for _, probe := range []kubeProbe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
 			require.Equal(l.t, "http", probe.HTTPGet.Port)
 			if status, _, _, _ := p.Try("GET", probe.HTTPGet.Path, nil); status != 200 {
@@ -217,7 +227,13 @@ func (l *kubelet) prepare(pod *kubePod) *testcluster.Agent {
 	var pairs []string
 	fields := map[string]string{"status.podIP": address, "metadata.name": p.Name, "spec.nodeName": pod.Spec.NodeName}
 	for _, e := range c.Env {
-		pairs = append(pairs, "$("+e.Name+")", fields[e.ValueFrom.FieldRef.FieldPath])
+		value := fields[e.ValueFrom.FieldRef.FieldPath]
+		if ref := e.ValueFrom.ConfigMapKeyRef; ref.Name != "" {
+			var source struct{ Data map[string]string }
+			l.must(l.t, "GET", "/api/v1"+ofChart+"configmaps/"+ref.Name, nil, &source)
+			value = source.Data[ref.Key]
+		}
+		pairs = append(pairs, "$("+e.Name+")", value)
 	}
 	folders := l.volumes(pod)
 	for _, m := range c.VolumeMounts {
@@ -267,7 +283,7 @@ func (l *kubelet) replaces() {
 			}
 			return ""
 		})
-		l.awaitAll()
+		l.awaitAll(3)
 		require.Equal(t, "yes", string(l.any().Must("GET", "/v1/kv/kept?raw&consistent", nil)))
 	}
 	command(t, "helm", "upgrade", "concord", "../../../deploy/helm", "--namespace=concord", "--reuse-values",

@@ -18,10 +18,10 @@ metadata:
   labels: {{- include "concord.labels" . | nindent 4 }}
 data:
   {{- if eq .role "server" }}
-  # A server that is away keeps its vote, unless three voters remain. A higher number would keep the servers that a
-  # smaller "replicas" removes. Agents read this file first, so that server.hcl can override it.
+  # A server that is away keeps its vote, unless three voters remain. Only a new cluster takes this setting, so it has
+  # to fit every later size. Agents read this file first, so that server.hcl can override it.
   chart.hcl: |
-    autopilot { min_quorum = {{ min 3 .settings.replicas }} }
+    autopilot { min_quorum = 3 }
   {{- end }}
   {{ .role }}.hcl: |
     {{- .config | nindent 4 }}

@@ -1,6 +1,21 @@
 {{- $agent := merge (dict "role" "server" "settings" .Values.server "config" .Values.server.config) . }}
 {{- $name := include "concord.name" $agent }}
+{{- $shrinkTo := int .Values.server.shrinkTo }}
+{{- $pod := list (include "concord.podMetadata" $agent | fromYaml) (include "concord.serverPod" $agent | fromYaml) }}
+{{- $checksum := toJson $pod | sha256sum }}
+{{- $change := dict "name" $name "release" .Release "checksum" $checksum "shrinkTo" $shrinkTo
+  "replicas" (int .Values.server.replicas) "live" (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
+{{- include "concord.checkSize" $change }}
 {{ include "concord.config" $agent }}
+---
+# The number is not in the pods' template, so that another one restarts no server.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-size
+  labels: {{- include "concord.labels" $agent | nindent 4 }}
+data:
+  replicas: "{{ .Values.server.replicas }}"
 ---
 # The servers find each other by this name before they are ready.
 apiVersion: v1
@@ -50,49 +65,25 @@ metadata:
   labels: {{- include "concord.labels" $agent | nindent 4 }}
 spec:
   serviceName: {{ $name }}
+  # Lowering this number by hand can lose the quorum: see "Change the number of servers" in docs/install.md.
   replicas: {{ .Values.server.replicas }}
   # The first servers need each other to become ready.
   podManagementPolicy: Parallel
+  # With server.shrinkTo, only the surplus pods are replaced.
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {partition: {{ $shrinkTo }}}
   selector:
     matchLabels: {{- include "concord.labels" $agent | nindent 6 }}
   template:
     metadata: {{- include "concord.podMetadata" $agent | nindent 6 }}
-    spec:
-      {{- include "concord.pod" $agent | nindent 6 }}
-      terminationGracePeriodSeconds: 30
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{- include "concord.labels" $agent | nindent 18 }}
-      topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "concord.labels" $agent | nindent 14 }}
-      containers:
-        - name: server
-          {{- include "concord.agent" $agent | nindent 10 }}
-            - -server
-            - -bootstrap-expect={{ .Values.server.replicas }}
-            - -node=$(POD_NAME)
-          env:
-            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-          ports:
-            - {name: http, containerPort: 8500}
-            - {name: dns, containerPort: 8600}
-            - {name: dns-udp, containerPort: 8600, protocol: UDP}
-            - {name: server, containerPort: 8300}
-            - {name: serf-lan, containerPort: 8301}
-            - {name: serf-lan-udp, containerPort: 8301, protocol: UDP}
-            - {name: serf-wan, containerPort: 8302}
-            - {name: serf-wan-udp, containerPort: 8302, protocol: UDP}
-          {{- include "concord.liveness" $agent | nindent 10 }}
-          resources: {{- toYaml .Values.server.resources | nindent 12 }}
-      volumes: {{- include "concord.volumes" $agent | nindent 8 }}
+        # The chart compares these before it removes servers.
+        checksum/pod: {{ $checksum }}
+        concord/leaves: "{{ gt $shrinkTo 0 }}"
+        {{- with include "concord.resizedWhileDown" $change }}
+        concord/resized-while-down: {{ quote . }}
+        {{- end }}
+    spec: {{- include "concord.serverPod" (merge (dict "leaves" (gt $shrinkTo 0)) $agent) | nindent 6 }}
   volumeClaimTemplates:
     - metadata:
         name: data
