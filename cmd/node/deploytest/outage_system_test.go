@@ -47,12 +47,16 @@ var secretFiles = map[string]string{"keys.hcl": fmt.Sprintf(`encrypt = "YSBnb3Nz
 
 // operate runs a test in a cluster with a gossip key and ACLs, where the key "data" is "precious".
 func operate(t *testing.T, replicas int, test func(w *agenttest.World, o *operator)) {
+	operateWith(t, secretFiles, replicas, test)
+}
+
+func operateWith(t *testing.T, secret map[string]string, replicas int, test func(w *agenttest.World, o *operator)) {
 	t.Parallel()
 	need.Programs(t, "helm", "bash")
 	agenttest.Run(t, func(w *agenttest.World) {
 		o := &operator{page: string(shipped(w, "docs/guides/outage-kubernetes.md")), dir: w.TempDir(),
 			values: []string{fmt.Sprint("--set=secret=keys,server.replicas=", replicas)}, retained: map[string]bool{}}
-		o.kubernetes = install(w, render(w, o.values...), 2*time.Second, secretFiles)
+		o.kubernetes = install(w, render(w, o.values...), 2*time.Second, secret)
 		o.client.Put("/v1/kv/data", "precious")
 		time.Sleep(10 * time.Second) // until gossip has spread the cluster's ID, which no endpoint shows
 		test(w, o)
@@ -104,6 +108,8 @@ func (o *operator) execute(words []string) (out string) {
 		return run(o.w, o.forwarded.Agent, append(strings.Fields(last[1]), filepath.Join(o.dir, last[2]))...)
 	case is(`kubectl port-forward pod/concord-server-(\d) 8500`):
 		o.forwarded = o.pods[ordinal()]
+	case is(`kubectl exec daemonset/concord-client -- concord (.*)`):
+		return run(o.w, o.client.Agent, strings.Fields(last[1])...)
 	case is(`kubectl patch pv (\S+) -p .*"persistentVolumeReclaimPolicy": "Retain".*`):
 		o.retained[last[1]] = true
 	case is(`kubectl delete --ignore-not-found pvc/(?:\S+)-(\d) pod/concord-server-(\d)`) && last[1] == last[2]:
@@ -259,4 +265,34 @@ func TestPageReplacesTheDamagedOnlyServer(t *testing.T) {
 		o.follow("Restore a backup", 0)
 		o.requireWhole("precious")
 	})
+}
+
+// One server replaces three, without a backup, so nothing but the operator's word ties it to the old cluster.
+func TestPageNamesTheReplacedCluster(t *testing.T) {
+	t.Parallel()
+	const heading = "Name the cluster that new servers replace"
+	for name, secret := range map[string]map[string]string{"without ACLs": nil, "with ACLs": secretFiles} {
+		t.Run(name, func(t *testing.T) {
+			operateWith(t, secret, 3, func(w *agenttest.World, o *operator) {
+				o.lose(0, 1, 2)
+				o.values = append(o.values, "--set=server.replicas=1")
+				o.follow("Loss of all servers", 0)
+				time.Sleep(2 * time.Minute)
+				require.False(w, o.client.ready())
+
+				text, pattern := o.client.Log(), `member of a cluster: cluster=(\S+)`
+				if secret == nil {
+					text, pattern = o.follow(heading, 0), `cluster_id = (\S+)`
+				}
+				id := regexp.MustCompile(pattern).FindStringSubmatch(text)
+				require.NotNil(w, id, text)
+				values := strings.Replace(blocks(o.section(heading), "yaml")[0], "CLUSTER_ID", id[1], 1)
+				writeFiles(w, o.dir, map[string]string{"replaces.yaml": values})
+				o.follow(heading, 1)
+				o.awaitReady()
+				o.pods[0].Put("/v1/kv/data", "new")
+				o.requireWhole("new")
+			})
+		})
+	}
 }
