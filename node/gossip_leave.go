@@ -64,11 +64,31 @@ func (s *server) handedOver() bool {
 		return false // a successor catches up
 	}
 	if s.raft.Status().TransferTo == "" {
-		if err := s.raft.TransferLeadership(s.n.now, ""); err != nil {
+		if err := s.raft.TransferLeadership(s.n.now, s.stayingVoter()); err != nil {
 			s.n.log(Warn, "server", "failed to transfer leadership before leaving", "error", err)
 		}
 	}
 	return false
+}
+
+// stayingVoter is the voter to hand over to if others leave, too, because those would hand back at once, and no leader
+// would last long enough to remove one. Empty: any voter will do, or none stays.
+func (s *server) stayingVoter() raft.ID {
+	var best raft.FollowerStatus
+	othersLeave := false
+	for _, f := range s.raft.Status().Followers {
+		switch state := s.n.roster.server(string(f.ID)).State; {
+		case !f.Voter:
+		case state == swim.StateLeaving || state == swim.StateLeft:
+			othersLeave = true
+		case state.IsLive() && f.Match >= best.Match:
+			best = f
+		}
+	}
+	if !othersLeave {
+		return ""
+	}
+	return best.ID
 }
 
 // leaveTick goes on with leaving, as far as possible.
