@@ -11,7 +11,7 @@ import (
 )
 
 // consulReloads has a value for each key that Consul reloads, by its manual and by what its agent does. The keys below
-// tls are reloaded, too.
+// tls are reloaded, too, and so are some that only Concord has.
 var consulReloads = map[string]string{
 	"services": `[{"name": "web"}]`, "checks": `[{"name": "c", "ttl": "5s"}]`,
 	"watches":   `[{"type": "nodes", "args": ["true"]}]`,
@@ -42,6 +42,7 @@ var consulReloads = map[string]string{
 	"raft_snapshot_threshold": "5", "raft_snapshot_interval": `"5s"`, "raft_trailing_logs": "5",
 	"performance.raft_multiplier": "2", "limits.rpc_client_timeout": `"5s"`, "limits.rpc_max_conns_per_client": "5",
 	"telemetry.prefix_filter": `["-consul.raft"]`, "server_name": `"other"`, "enable_agent_tls_for_checks": "true",
+	"replaces_cluster": `"0123456789abcdef"`,
 }
 
 // setting returns a file with one key, whose value is JSON.
@@ -62,8 +63,8 @@ func reloaded(t *testing.T, running Runtime, args ...string) daemon.Reloaded {
 
 func TestReloadTakesConsulsKeys(t *testing.T) {
 	t.Parallel()
-	running := load(t)
-	before := reloaded(t, running)
+	running := load(t, "-server")
+	before := reloaded(t, running, "-server")
 	before.Debug = nil
 	ofTLS := map[string]string{"tls_min_version": `"TLSv1_3"`, "tls_cipher_suites": `"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"`}
 	for _, name := range names {
@@ -78,7 +79,7 @@ func TestReloadTakesConsulsKeys(t *testing.T) {
 		if !listed {
 			continue
 		}
-		after := reloaded(t, running, "-config-file", setting(t, name, value))
+		after := reloaded(t, running, "-server", "-config-file", setting(t, name, value))
 		require.Empty(t, after.Restart, name)
 		after.Debug = nil
 		require.NotEqual(t, before, after, name)
@@ -116,4 +117,18 @@ func TestReloadWithBothKindsOfKeys(t *testing.T) {
 	_, err := running.Reloaded(load(t, "-enable-local-script-checks", "-hcl",
 		`check { name = "c"  args = ["true"]  interval = "5s" }`))
 	require.ErrorContains(t, err, "only after a restart: enable_local_script_checks")
+}
+
+func TestReplacesClusterNeedsAServerAndAnID(t *testing.T) {
+	t.Parallel()
+	for _, id := range []string{"0123456789abcdef", "0123456789abcdef/0123456789abcde0+0123456789abcde1"} {
+		require.EqualValues(t, id, load(t, "-server", "-replaces-cluster", id).Agent.Node.Replaces)
+	}
+	for want, args := range map[string][]string{
+		"set it at the new servers": {"-replaces-cluster", "0123456789abcdef"},
+		"is not a cluster ID":       {"-server", "-replaces-cluster", "dc1"},
+	} {
+		_, _, err := Load(append(args, "-data-dir", "/data", "-bind", "127.0.0.1"))
+		require.ErrorContains(t, err, want)
+	}
 }

@@ -36,13 +36,13 @@ func (a *Agent) affiliation(cfg *node.Config) error {
 	return nil
 }
 
-// forgetIfNew makes an agent that is about to get a new node ID forget the cluster of the former one, as for a machine
-// that boots from an image. Without retry_join it keeps the members, because it has no other way to find a cluster.
+// forgetIfNew makes an agent that is about to get a new node ID forget the former node and its cluster, as when
+// it boots from an image. Without retry_join it keeps the members, because it has no other way to find a cluster.
 func (a *Agent) forgetIfNew() error {
 	if isNew, err := a.data.IsNew(); err != nil || !isNew {
 		return err
 	}
-	names := []string{node.SavedCluster}
+	names := []string{node.SavedCluster, node.SavedMember}
 	if len(a.cfg.LAN.Retry) > 0 {
 		names = append(names, node.SavedPeers)
 	}

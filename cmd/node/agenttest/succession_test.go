@@ -191,6 +191,20 @@ func TestNewNodeIDIsANewAgent(t *testing.T) {
 	})
 }
 
+// The image is of a member that still runs. The machine must not take itself for that one, renamed.
+func TestImageOfARunningAgent(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		f := newFleet(w, Spec{Servers: 1})
+		vm := w.NewAgent("vm", retryJoin(fleetName))
+		require.NoError(w, os.CopyFS(vm.DataDir, os.DirFS(f.client.DataDir)))
+		require.NoError(w, os.Remove(filepath.Join(vm.DataDir, "node-id")))
+		vm.Start()
+		awaitAlive(lanPool, 3, f.old[0], f.client, vm)
+		w.await("the data", readsEnv(vm, "old"))
+	})
+}
+
 // The agent restarts without leaving, as under systemd, and its old cluster keeps running.
 func TestEditedRetryJoin(t *testing.T) {
 	t.Parallel()
