@@ -45,3 +45,15 @@ func TestRecoveries(t *testing.T) {
 	require.Equal(t, ID("A"), ID("").HeirNamed("A"))
 	require.Zero(t, ID("").Pool())
 }
+
+// Whatever the order in which an agent hears the IDs of its pool, it ends with the newest.
+func TestSupersedes(t *testing.T) {
+	t.Parallel()
+	for _, pair := range [][2]ID{{"B/A", "A"}, {"B/A", "/A"}, {"B+A", "A"}, {"B/C/A", "C/A"}, {"C/A", "B/A"}} {
+		require.True(t, pair[0].Supersedes(pair[1]), pair)
+		require.False(t, pair[1].Supersedes(pair[0]), pair)
+	}
+	for _, pair := range [][2]ID{{"B/A", "X"}, {"B/A", ""}, {"B/A", "B/A"}, {"/A", "A"}} {
+		require.False(t, pair[0].Supersedes(pair[1]), pair)
+	}
+}

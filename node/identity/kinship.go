@@ -20,14 +20,14 @@ const (
 
 func (a *Agent) kinship(o *Other) kinship {
 	id, own := o.Cluster, a.Cluster
-	inPool := id.Root() == a.Pool.Root()
+	restored := id.Root() != a.Pool.Root() && (o.Restored == a.Pool.Root() || slices.Contains(a.Origins, o.Restored))
 	named := o.Via.IsValid() && len(a.RetryJoin) == 0 || slices.Contains(a.Named, o.Via)
 	switch {
 	case id.Pending() && !o.Early:
 		return stranger
-	case !a.HasData() && named && a.isGivenUp(o.Replaces, inPool):
+	case !a.HasData() && named && o.Replaces == a.Pool:
 		return heir
-	case own.Replaces(id), slices.Contains(a.Neighbours, id) && (a.HasData() || !a.leadsOnlyTo(id)):
+	case own.Replaces(id), slices.Contains(a.Neighbours, id) && (a.HasData() || !a.respondsAtAll(id, a.Named)):
 		return stranger
 	case o.verified && id.Replaces(own):
 		return successor
@@ -35,28 +35,19 @@ func (a *Agent) kinship(o *Other) kinship {
 		return stranger
 	case o.verified && (id.Heir() || id.HasAncestors()), o.Early && o.Related && o.Via == o.Gossip:
 		return heir
-	case named && (!inPool && a.descends(o.Restored) || a.hasAllNames(id)):
+	case named && (restored || a.hasAllNames(id)):
 		return heir
 	}
 	return stranger
 }
 
-// Succeeds tells whether the server's cluster descends from another one, or is meant to replace it.
+// Succeeds tells whether the server's cluster descends from another one, or is meant to replace it. That is how other
+// datacenters judge it.
 func (s Server) Succeeds(old clusterid.ID) bool {
 	if id := s.Cluster; id.Root() == old.Root() {
 		return s.Replaces == old || !old.Replaces(id) && (id.Heir() || id.HasAncestors())
 	}
-	return s.Restored == old.Root() || s.Replaces.Root() == old.Root()
-}
-
-// isGivenUp tells whether the Replaces of a server means this agent's cluster. Clusters of one pool share their root.
-func (a *Agent) isGivenUp(id clusterid.ID, inPool bool) bool {
-	return id != "" && (id == a.Pool || !inPool && a.descends(id.Root()))
-}
-
-// descends tells whether the agent's cluster has the data of the cluster with a root, or had it.
-func (a *Agent) descends(root string) bool {
-	return root != "" && (root == a.Pool.Root() || slices.Contains(a.Origins, root))
+	return s.Replaces == old || s.Restored == old.Root()
 }
 
 // hasAllNames tells whether the servers of a cluster have taken the names of all servers of this agent's. One old
@@ -75,10 +66,10 @@ func (a *Agent) hasAllNames(id clusterid.ID) bool {
 	return slices.ContainsFunc(others, takes) && !slices.ContainsFunc(a.Servers, remains)
 }
 
-// leadsOnlyTo tells whether a server of a cluster has responded at each address of retry_join.
-func (a *Agent) leadsOnlyTo(id clusterid.ID) bool {
+// respondsAtAll tells whether a server of a cluster has responded at each of some addresses.
+func (a *Agent) respondsAtAll(id clusterid.ID, addrs []netip.AddrPort) bool {
 	others := a.Others(a.now)
-	return len(a.Named) > 0 && !slices.ContainsFunc(a.Named, func(at netip.AddrPort) bool {
+	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(at netip.AddrPort) bool {
 		return !slices.ContainsFunc(others, func(o Other) bool { return o.Via == at && o.Cluster == id })
 	})
 }

@@ -103,7 +103,9 @@ func (a *Agent) meet(o Other) {
 	o.at, o.Related = a.now, inPool || o.Early && slices.ContainsFunc(a.host.Servers(), wasOurs)
 	for _, p := range a.others {
 		if p.ID == o.ID && p.Cluster == o.Cluster {
-			o.Related, o.Via = o.Related || p.Related, cmp.Or(o.Via, p.Via)
+			if o.Related = o.Related || p.Related; p.Via.IsValid() && !o.Via.IsValid() {
+				return // hearsay must not replace what the server has said itself
+			}
 		}
 	}
 	a.others = remember(slices.DeleteFunc(a.others, func(p Other) bool { return p.ID == o.ID }), o)
@@ -116,7 +118,7 @@ func (a *Agent) meet(o Other) {
 	if a.liveServer().ID == "" {
 		a.alone = min(a.alone, a.now)
 	}
-	if o.Cluster.Named() || o.Early { // a recovery counts once it has had a leader
+	if o.Via.IsValid() && (o.Cluster.Named() || o.Early) { // a recovery counts once it has had a leader
 		a.step(met, &o)
 	}
 	a.expel()

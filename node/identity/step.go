@@ -74,7 +74,7 @@ func (a *Agent) stayIfLed(*Other) {
 // stay notes that the other clusters run beside this one. An election or a restart must not end it later.
 func (a *Agent) stay(*Other) {
 	for _, o := range a.Others(a.now) {
-		if o.Cluster.Named() && a.now-o.at <= recheckInterval {
+		if o.Via.IsValid() && o.Cluster.Named() && a.now-o.at <= recheckInterval {
 			a.Neighbours = remember(a.Neighbours, o.Cluster)
 		}
 	}
@@ -91,8 +91,8 @@ func (a *Agent) settle() {
 	}
 }
 
-// followIfLost moves the agent if its cluster has been lost for long enough. Otherwise it polls again, as long as it
-// has somewhere to go.
+// followIfLost moves the agent if its cluster has been lost for long enough, or the other one has taken the addresses
+// of all its servers. Otherwise it polls again, as long as it has somewhere to go.
 func (a *Agent) followIfLost(*Other) {
 	silent := a.now - max(min(a.doubted, a.alone), a.responded)
 	gone := a.now-max(a.alone, a.responded) >= AskTimeout
@@ -102,7 +102,7 @@ func (a *Agent) followIfLost(*Other) {
 		case k == successor && (gone || a.now-a.doubted >= Patience):
 			a.move(&o, "its cluster was recovered")
 			return
-		case k == heir && silent >= Patience:
+		case k == heir && (silent >= Patience || silent >= AskTimeout && a.respondsAtAll(o.Cluster, a.Addresses)):
 			a.move(&o, "its cluster has no live server, and the other one replaces it")
 			return
 		case k != stranger:

@@ -12,12 +12,11 @@ import (
 
 	"concord/internal/tier"
 	"concord/sim/explore"
-	"concord/sim/explore/identityworld"
 	"concord/sim/explore/raftworld"
 	"concord/sim/explore/swimworld"
 )
 
-var scenarios = slices.Concat(raftworld.Scenarios(), swimworld.Scenarios(), identityworld.Scenarios())
+var scenarios = slices.Concat(raftworld.Scenarios(), swimworld.Scenarios())
 
 func scenario(t *testing.T, name string) explore.Scenario {
 	i := slices.IndexFunc(scenarios, func(sc explore.Scenario) bool { return sc.Name == name })
@@ -37,8 +36,7 @@ func exhaust(t *testing.T, sc explore.Scenario, o explore.Options) explore.Resul
 
 // large scenarios take a second or more, so only the search tier explores them.
 var large = strings.Fields(`raft/conflict raft/three-terms raft/from-nothing raft/takeover raft/pipeline raft/crash
-	raft/lost-disk raft/rival-changes raft/nonvoters raft/read swim/probe swim/refute swim/leave
-	identity/recovery identity/staging identity/replaces`)
+	raft/lost-disk raft/rival-changes raft/nonvoters raft/read swim/probe swim/refute swim/leave`)
 
 // One path of each scenario can be played. That explores nothing.
 func TestScenariosSettle(t *testing.T) {

@@ -51,8 +51,8 @@ var dataFiles = []dataFile{
 	{"serf/incarnation", "", "The incarnation of the agent in the LAN pool."},
 	{"serf/peers", "", "The last known members, which the agent rejoins after a restart."},
 	{"serf/event-clock", "", "The Lamport time of the next user event, so that no event is delivered again."},
-	{"serf/cluster", "", "The cluster ID, or only the gossip pool before that, with the names of the servers and the " +
-		"seeds. On a server that a recovery replaced, also the successor."},
+	{"serf/cluster", "", "The cluster ID, or only the gossip pool before that, with its servers, seeds and " +
+		"neighbours. On a server that a recovery replaced, also the successor."},
 	{"serf/founded", "client agents", "The cluster ID, if concord.3 or later founded that cluster. It decides on the " +
 		"default of 'dns_config.stale_if_error'."},
 	{"serf/servers", "", "With 'bootstrap': the servers that have joined, so that no second cluster is formed."},

@@ -110,6 +110,21 @@ func TestSecondRebuildFromOneBackup(t *testing.T) {
 	})
 }
 
+// The old server cannot come back at its address, so there is nothing to wait for.
+func TestRebuildAtTheOldAddressesIsFollowedAtOnce(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		f := newFleet(w, Spec{Servers: 1})
+		s, snapshot := f.old[0], f.client.Get("/v1/snapshot")
+		s.Crash()
+		require.NoError(w, os.RemoveAll(s.DataDir))
+		s.Name = "rebuilt"
+		s.Start().awaitLeader()
+		s.Put("/v1/snapshot", snapshot)
+		w.Within(10*time.Second, "the restored cluster", readsEnv(f.client, "old"))
+	})
+}
+
 // New servers have neither old names nor a backup. One setting there moves client agents and other datacenters.
 func TestReplacesClusterMovesAFleet(t *testing.T) {
 	t.Parallel()

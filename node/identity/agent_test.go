@@ -1,0 +1,79 @@
+package identity
+
+import (
+	"fmt"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/node/clusterid"
+	"concord/swim"
+)
+
+// The orders of events are tried in sim/explore/identityworld. These tests are about claims that a member has forged.
+
+// quietHost has one server, which responds to nothing.
+type quietHost struct {
+	Host
+	asked int
+}
+
+func (*quietHost) Servers() []Server {
+	return []Server{{ID: "own", Name: "own", Cluster: "A", State: swim.StateDead}}
+}
+func (*quietHost) Leaderless() time.Duration          { return 0 }
+func (h *quietHost) Ask(Server)                       { h.asked++ }
+func (*quietHost) Contact(netip.AddrPort)             {}
+func (*quietHost) Expel(netip.AddrPort)               {}
+func (*quietHost) Changed(bool)                       {}
+func (*quietHost) Moved(clusterid.ID, Server, string) {}
+func (*quietHost) Met(Other)                          {}
+func (*quietHost) Save([]byte)                        {}
+
+func wait(a *Agent, until time.Duration) {
+	for a.NextDeadline() <= until {
+		a.Tick(a.NextDeadline())
+	}
+}
+
+func TestHearsayMovesNoAgent(t *testing.T) {
+	t.Parallel()
+	at := netip.MustParseAddrPort("10.0.0.1:8301")
+	a, err := New(Config{RetryJoin: []string{"servers"}}, Affiliation{Cluster: "A", Servers: []string{"own"}}, "", &quietHost{}, 0)
+	require.NoError(t, err)
+	a.Named = []netip.AddrPort{at}
+	stranger := Server{ID: "x", Name: "x", State: swim.StateAlive, Cluster: "B", Gossip: at, Via: at}
+	a.OnClaim(0, stranger)
+	forged := stranger
+	forged.Via, forged.Restored, forged.Replaces = netip.AddrPort{}, "A", "A"
+	a.OnClaim(time.Second, forged)
+	wait(a, time.Minute)
+	require.EqualValues(t, "A", a.Cluster)
+
+	forged.Via = at // now the server says so itself
+	a.OnClaim(time.Minute, forged)
+	wait(a, 2*time.Minute)
+	require.EqualValues(t, "B", a.Cluster)
+}
+
+func TestInventedClustersCostLittleAndDisplaceNoNeighbour(t *testing.T) {
+	t.Parallel()
+	for _, logged := range []clusterid.ID{"", "A"} {
+		h := &quietHost{}
+		a, err := New(Config{Server: logged != ""}, Affiliation{Cluster: "A"}, logged, h, 0)
+		require.NoError(t, err)
+		for i := range 1000 {
+			now := time.Duration(i) * 100 * time.Millisecond
+			a.OnClaim(now, Server{ID: fmt.Sprint(i), State: swim.StateAlive, Cluster: clusterid.ID(fmt.Sprint("X", i))})
+		}
+		require.Zero(t, h.asked)
+		require.Len(t, a.Others(100*time.Second), maxKnown)
+
+		drill := Server{ID: "copy", State: swim.StateAlive, Gossip: netip.MustParseAddrPort("10.0.0.1:8301")}
+		a.OnResponse(100*time.Second, drill, "B/A", true)
+		a.OnResponse(100*time.Second, h.Servers()[0], "A", true)
+		require.Equal(t, []clusterid.ID{"B/A"}, a.Neighbours)
+	}
+}
