@@ -33,7 +33,8 @@ func (s *seeds) remember(now time.Duration, addrs []netip.AddrPort) {
 	}
 }
 
-// rejoinTick asks one seed of a pool that is not a member. An agent without servers also asks those that have failed.
+// rejoinTick asks one seed of a pool that is not a member. An agent that has lost its servers, or a datacenter, also
+// asks the seeds that have failed: gossip looks for those by name, and would not find a successor at their address.
 func (n *Node) rejoinTick(p *pool) {
 	s := &p.seeds
 	if s.at > n.now {
@@ -44,9 +45,10 @@ func (n *Node) rejoinTick(p *pool) {
 		s.at = never
 		return
 	}
+	seeks := p == n.lan && n.SeeksServers() || p == n.wan && n.SeeksDatacenters()
 	members := map[netip.AddrPort]bool{}
 	for _, m := range p.Members() {
-		members[m.Addr] = members[m.Addr] || m.State.IsLive() || p != n.lan || !n.SeeksServers()
+		members[m.Addr] = members[m.Addr] || m.State.IsLive() || !seeks
 	}
 	for range s.addrs {
 		a := s.addrs[s.next%len(s.addrs)]

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/swim"
+	"concord/transport"
 )
 
 // The node tries its seeds again, some time after the first attempt.
@@ -47,4 +50,34 @@ func TestSeedsAreAskedAgain(t *testing.T) {
 	h.leave.phase = left
 	require.Empty(t, asked())
 	require.Equal(t, never, h.lan.seeds.at)
+}
+
+// While two datacenters are apart, the servers of one are replaced. Gossip tries to reach only the failed members, by
+// name, so their successors are found only through the seed.
+func TestWANSeedIsAskedWhenItsDatacenterHasFailed(t *testing.T) {
+	t.Parallel()
+	withWAN := func(cfg *Config) { cfg.WAN.Swim.Addr = netip.AddrPortFrom(cfg.LAN.Swim.Addr.Addr(), 8302) }
+	c := newClusterOf(t, 1, 0, withWAN)
+	near := c.hosts[0]
+	old := c.start(true, func(cfg *Config) { withWAN(cfg); cfg.Datacenter, cfg.Expect = "dc2", 1 })
+	require.NoError(t, near.JoinWAN([]netip.AddrPort{old.cfg.WAN.Swim.Addr}, func(swim.JoinResult) {}))
+	near.Drain()
+	sees := func(h *host) bool {
+		m, known := near.wan.Member(wanName(h.cfg.Name, "dc2"))
+		return known && m.State.IsLive()
+	}
+	c.until("the datacenters meet", func() bool { return sees(old) && old.Cluster() != "" })
+
+	c.intercept = func(from, to *host, _ transport.Envelope) bool { return from == near || to == near }
+	successor := c.start(true, func(cfg *Config) { withWAN(cfg); cfg.Datacenter = "dc2" })
+	c.until("the successor votes", func() bool { return successor.server.config.HasVoter(successor.cfg.Raft.ID) })
+	old.leaves()
+	successor.crash()
+	cfg := successor.cfg
+	cfg.WAN.Swim.Addr = old.cfg.WAN.Swim.Addr
+	successor.boot(cfg)
+	c.until("the old server has failed", func() bool { return !sees(old) })
+
+	c.intercept = nil
+	c.until("the datacenters meet again", func() bool { return sees(successor) })
 }
