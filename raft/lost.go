@@ -19,13 +19,14 @@ func (n *Node) MayForm(now time.Duration, may bool) {
 	n.checkInvariants()
 }
 
-// blank tells whether this server has nothing on disk that its votes and answers could rest on.
-func (n *Node) blank() bool { return n.log.last() == 0 && !n.forming }
+// blank tells whether this server has nothing on disk that its response to m could rest on. Its log is empty, or the
+// driver has found that the sender counts on the log of another machine.
+func (n *Node) blank(m *Message) bool { return n.log.last() == 0 && !n.forming || m.Lost }
 
 // refuseAsLost answers a leader that counts on this voter although its log is gone. If nobody counts on it, the server
 // is new or was readmitted, and takes the entries. With the first it votes again, so its demotion must be committed.
 func (n *Node) refuseAsLost(m *Message) bool {
-	if !m.Voter || !n.blank() {
+	if !m.Voter || !n.blank(m) {
 		return false
 	}
 	n.reply(Message{Type: MsgAppendReply, To: m.From, SentAt: m.SentAt, PrevIndex: m.PrevIndex, Reject: true, Lost: true})

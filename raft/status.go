@@ -75,6 +75,9 @@ func (n *Node) LastIndex() uint64 { return n.log.last() }
 // CommitIndex is the highest index that is known to be committed.
 func (n *Node) CommitIndex() uint64 { return n.log.committed }
 
+// Server returns a member of the configuration in force, and whether there is one with that ID.
+func (n *Node) Server(id ID) (Server, bool) { return n.config().Server(id) }
+
 // Status returns the server's present state. It allocates, so hot paths do not call it.
 func (n *Node) Status() Status {
 	cur := n.configs.current()

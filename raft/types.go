@@ -157,6 +157,9 @@ type Message struct {
 
 	// Cluster is for the driver, which may name the sender's cluster and drop messages of others. Raft ignores it.
 	Cluster string
+	// ToAddress is for the driver too. If it sends a request to another address than the configuration has for the
+	// receiver, it may name the configured one here. The receiver's driver can then tell whether it is meant (see Lost).
+	ToAddress string
 
 	// Replies.
 	Reject bool
@@ -167,7 +170,8 @@ type Message struct {
 	HintIndex, HintTerm uint64
 
 	// Voter, of MsgAppend and MsgSnapshot: servers may count on the receiver. Lost, of a rejected MsgAppendReply: the
-	// receiver has lost what it had on disk, and the leader must not count on it.
+	// receiver has lost what it had on disk, and the leader must not count on it. A driver sets Lost on a request that
+	// it receives if that is meant for another machine with the same ID. The server then responds as if it had no log.
 	Voter, Lost bool
 
 	// MsgSnapshot, MsgSnapshotReply.
