@@ -164,7 +164,8 @@ var genRaft = rapid.Custom(func(t *rapid.T) raft.Message {
 		LastIndex: draw(t, genUint), LastTerm: draw(t, genUint), Transfer: draw(t, genBool), PrevIndex: draw(t, genUint), PrevTerm: draw(t, genUint),
 		Commit: draw(t, genUint), SentAt: genSeconds(t), Round: draw(t, genUint), Reject: draw(t, genBool), Match: draw(t, genUint),
 		HintIndex: draw(t, genUint), HintTerm: draw(t, genUint), ReadID: draw(t, genUint), Index: draw(t, genUint),
-		Lease: draw(t, genBool), Clock: genSeconds(t), Sure: genSeconds(t), Cluster: draw(t, genText)}
+		Lease: draw(t, genBool), Clock: genSeconds(t), Sure: genSeconds(t), Cluster: draw(t, genText),
+		ToAddress: draw(t, genText)}
 	if entries := draw(t, genList(genEntry)); len(entries) > 0 {
 		m.Entries = entries
 	}

@@ -128,8 +128,7 @@ func wholeRaft(m raft.Message) []byte {
 	for ; p[3] < 25; p[3]++ {
 		p = msgpack.AppendInt(p, 0)
 	}
-	if p[3] < 26 {
-		p[3]++
+	for ; p[3] < 27; p[3]++ {
 		p = msgpack.AppendString(p, "")
 	}
 	return p

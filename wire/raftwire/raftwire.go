@@ -27,6 +27,8 @@ const (
 func Append(dst []byte, m *raft.Message) []byte {
 	fields := 22 // earlier versions did not know what follows
 	switch {
+	case m.ToAddress != "":
+		fields = 27
 	case m.Cluster != "":
 		fields = 26
 	case m.Clock != 0 || m.Sure != 0:
@@ -67,6 +69,9 @@ func Append(dst []byte, m *raft.Message) []byte {
 	}
 	if fields > 25 {
 		p = msgpack.AppendString(p, m.Cluster)
+	}
+	if fields > 26 {
+		p = msgpack.AppendString(p, m.ToAddress)
 	}
 	return p
 }
@@ -160,6 +165,7 @@ func Decode(p []byte) (raft.Message, error) {
 	m.Lease = codec.Added(r, &more, (*reader).Bool)
 	m.Clock, m.Sure = codec.Added(r, &more, readDuration), codec.Added(r, &more, readDuration)
 	m.Cluster = codec.Added(r, &more, (*reader).Str)
+	m.ToAddress = codec.Added(r, &more, (*reader).Str)
 	r.Skip(more)
 	if err := r.End(); err != nil {
 		return raft.Message{}, err
