@@ -27,6 +27,7 @@ type server struct {
 	lostLeader transport.Addr
 	config     raft.Configuration // as of the last look
 	addressBook
+	trail addressTrail
 
 	log     logwriter.Queue
 	applied uint64
@@ -53,6 +54,7 @@ func newServer(n *Node, disk Disk) (*server, error) {
 	s := &server{n: n, role: raft.Follower, term: disk.Raft.HardState.Term, applied: disk.Raft.Applied,
 		offset: disk.Applied.Offset}
 	s.addressBook, s.replay = newAddressBook(), newReplay(disk, n.now+n.cfg.HoldTimeout)
+	s.trail = newAddressTrail(&n.cfg, &disk)
 	s.compact.s, s.heartbeats = s, heartbeats{}
 	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
@@ -167,7 +169,8 @@ func (s *server) onRaft(e transport.Envelope) {
 	}
 	s.heardFrom(m.From, e.From, s.n.now)
 	s.n.calls.OnRaftMessage()
-	s.quorum.received(&m)
+	s.quorum.received(&m, e.From)
+	s.checkMeant(&m)
 	s.replay.heard(&m)
 	s.heartbeats.received(&m)
 	s.raft.Step(s.n.now, m)
@@ -277,7 +280,7 @@ func (s *server) send(m *raft.Message) {
 	if to == "" {
 		return // nobody knows where it is; gossip will tell
 	}
-	m.Cluster = string(s.n.Cluster())
+	m.Cluster, m.ToAddress = string(s.n.Cluster()), s.meantFor(m, to)
 	e := transport.Envelope{To: to, Class: transport.Raft, Lane: raftLane(m), Payload: wire.AppendRaft(nil, m)}
 	s.n.env.Send(e)
 	if s.heartbeats.sent(m, s.n.now, &s.n.cfg.Raft) {

@@ -2,6 +2,8 @@ package node
 
 import (
 	"maps"
+	"net/netip"
+	"slices"
 	"time"
 
 	"concord/raft"
@@ -74,5 +76,75 @@ func (s *server) recheckAddresses() {
 		if addr := s.addrs[raft.ID(v.ID)]; addr != v.Addr && v.State.IsLive() {
 			s.n.roster.reportTwin(s.n.now, v.ID, v.Name, string(addr), v.Name, string(v.Addr))
 		}
+	}
+}
+
+// addressTrail says at which addresses this server's data directory has been. A vote belongs to the directory that was
+// at the address in the configuration, so a server that has moved keeps it, and one that was superseded does not.
+type addressTrail struct {
+	// recorded are this server's addresses in the last two configurations that it had at its start. The last one may be
+	// undone. Entries that come later prove nothing: a clone gets those of its original too.
+	recorded [2]string
+	// gaps tells that the directory has also been at addresses that its log lacks, but other logs may have.
+	gaps bool
+}
+
+func newAddressTrail(cfg *Config, disk *Disk) (t addressTrail) {
+	record := func(c *raft.Configuration) {
+		v, _ := c.Server(cfg.Raft.ID)
+		t.recorded = [2]string{t.recorded[1], v.Address}
+	}
+	record(&disk.Raft.Config)
+	for i := range disk.Raft.Entries {
+		if c := disk.Raft.Entries[i].Config; c != nil {
+			record(c)
+		}
+	}
+	lastRun := func(addr string) bool {
+		a, err := netip.ParseAddrPort(addr)
+		return err == nil && a.Addr() == cfg.LAN.Swim.Former.Addr.Addr()
+	}
+	mayVote := disk.Raft.Applied > 0 || len(disk.Raft.Entries) > 0 || disk.Promise != ""
+	t.gaps = mayVote && !slices.ContainsFunc(t.recorded[:], lastRun)
+	return t
+}
+
+// meantFor returns the address that the configuration has for the receiver of a request, unless the request goes there.
+func (s *server) meantFor(m *raft.Message, to transport.Addr) string {
+	switch m.Type {
+	case raft.MsgPreVote, raft.MsgVote, raft.MsgAppend, raft.MsgSnapshot:
+		if v, _ := s.raft.Server(m.To); v.Address != string(to) {
+			return v.Address
+		}
+	}
+	return ""
+}
+
+// checkMeant marks a request that is meant for a machine at an address where this data directory has never been. Raft
+// then neither votes nor acknowledges as a voter.
+func (s *server) checkMeant(m *raft.Message) {
+	if m.ToAddress == "" || m.ToAddress == string(s.n.cfg.RPCAddr) {
+		if s.leads() || m.Type == raft.MsgAppend && m.From == s.leader {
+			s.forgetTrail()
+		}
+		return
+	}
+	m.Lost = !s.trail.gaps && !slices.Contains(s.trail.recorded[:], m.ToAddress)
+	last := s.raft.LastIndex()
+	upToDate := m.Voter && m.Term >= s.term || m.LastIndex > last // a sender that is behind may have an old address
+	if m.Lost && last > 0 && upToDate && s.n.roster.reports.due(s.n.now, "superseded") {
+		s.n.log(Error, "raft", "another machine has taken this server's place, with the same node ID: stop this one, "+
+			"or stop that one while the other voters have a quorum without it", "address", m.ToAddress)
+	}
+}
+
+// forgetTrail gives up the former addresses once the present one is committed. If the configuration names one of them
+// again, it means another machine.
+func (s *server) forgetTrail() {
+	if s.trail == (addressTrail{}) {
+		return
+	}
+	if v, _ := s.raft.Server(s.n.cfg.Raft.ID); v.Address == string(s.n.cfg.RPCAddr) && s.raft.Status().ConfigCommitted {
+		s.trail = addressTrail{}
 	}
 }

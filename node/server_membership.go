@@ -8,6 +8,7 @@ import (
 	"concord/node/duty"
 	"concord/raft"
 	"concord/swim"
+	"concord/transport"
 )
 
 // membership brings the Raft configuration in line with gossip, as a part of each pass of the duty.Reconciler.
@@ -51,7 +52,7 @@ func (m membership) nextChange(st raft.Status) (change raft.Change, found bool) 
 			if change, found = m.admit(st, info); found {
 				return change, true
 			}
-		case have.Address != string(info.Addr) && m.s.addrs[have.ID] == info.Addr:
+		case have.Address != string(info.Addr) && m.hasMoved(have, info.Addr):
 			n.log(Info, "server", "updating server address", "server", info.Name, "id", info.ID, "address", string(info.Addr))
 			change.Type = raft.AddNonvoter
 			if have.Suffrage == raft.Voter {
@@ -62,6 +63,13 @@ func (m membership) nextChange(st raft.Status) (change raft.Change, found bool) 
 		}
 	}
 	return change, false
+}
+
+// hasMoved tells whether the configuration may give a server the address that gossip has for it. That takes a voter's
+// vote from the machine at the old address, so the one at the new address must have shown that it can use it.
+func (m membership) hasMoved(v raft.Server, to transport.Addr) bool {
+	s := m.s
+	return s.addrs[v.ID] == to && (v.Suffrage != raft.Voter || v.ID == s.n.cfg.Raft.ID || s.quorum.acked[v.ID] == to)
 }
 
 // admit lets a server in, unless another one has its address. If that one is gone, it is removed first. A server that

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"concord/raft"
+	"concord/transport"
 )
 
 // quorum watches whether the voters answer. A leader looks at its followers. A server without a leader looks for others
@@ -19,6 +20,8 @@ type quorum struct {
 	silent map[raft.ID]time.Duration
 	lost   map[raft.ID]bool // followers that were reported to have lost their logs
 	empty  map[raft.ID]bool // voters whose present report is of an empty log, and not of a shortened one
+	// acked is the address from which each follower last acknowledged this leader.
+	acked map[raft.ID]transport.Addr
 
 	campaignAt time.Duration // when another server last asked for a pre-vote; 0: never
 	conflict   raft.ID       // the last leader whose log contradicted this server's
@@ -30,7 +33,7 @@ const quorumWarning = 30 * time.Second
 
 func newQuorum(s *server) *quorum {
 	q := &quorum{s: s, heard: map[raft.ID]time.Duration{}, silent: map[raft.ID]time.Duration{},
-		lost: map[raft.ID]bool{}, empty: map[raft.ID]bool{}}
+		lost: map[raft.ID]bool{}, empty: map[raft.ID]bool{}, acked: map[raft.ID]transport.Addr{}}
 	q.onNoLeader()
 	return q
 }
@@ -75,17 +78,30 @@ func (q *quorum) onLeader(leader raft.ID) {
 func (q *quorum) lead(leadership) {
 	clear(q.lost)
 	clear(q.empty)
+	clear(q.acked)
 }
 
 func (q *quorum) follow() {}
 
-func (q *quorum) received(m *raft.Message) {
+func (q *quorum) received(m *raft.Message, from transport.Addr) {
 	s := q.s
 	if s.leader == "" && s.config.HasVoter(m.From) {
 		q.heard[m.From] = s.n.now
 	}
 	if m.Lost && s.config.HasVoter(m.From) {
 		q.empty[m.From] = true
+	}
+	if m.Type == raft.MsgAppendReply && !m.Reject && m.Term == s.term && q.acked[m.From] != from {
+		q.onAck(m.From, from)
+	}
+}
+
+// onAck notes a follower's first acknowledgement from an address. If it has moved, the configuration can now say so.
+func (q *quorum) onAck(id raft.ID, from transport.Addr) {
+	if v, member := q.s.raft.Server(id); member {
+		if q.acked[id] = from; v.Address != string(from) {
+			q.s.led.Reconciler.Soon()
+		}
 	}
 }
 
@@ -148,8 +164,8 @@ func (q *quorum) onLost(id raft.ID) {
 		s.n.log(Error, "raft", "server has lost its raft log; it is a nonvoter until it has caught up",
 			"server", s.nameOf(id), "id", string(id))
 	}
-	// An empty server neither votes nor acknowledges, so its demotion can wait until it can commit. The server may be a
-	// clone, and the quorum may need the real one.
+	// An empty or superseded server neither votes nor acknowledges, so its demotion can wait until it can commit. The
+	// server may be a clone, and the quorum may need the real one.
 	empty := q.empty[id]
 	delete(q.empty, id)
 	if !s.config.HasVoter(id) || empty && !q.holdsWithout(id) {
