@@ -150,6 +150,7 @@ func (c *checkers) writing(h *Host, entries []raft.Entry) {
 		}
 		if term != 0 && e.Type == raft.EntryConfig {
 			c.removes(c.proposed, *e.Config)
+			c.moves(c.proposed, *e.Config)
 			c.replaces(h, term, c.proposed, *e.Config)
 			c.proposed = *e.Config
 			c.w.cover("membership change proposed")

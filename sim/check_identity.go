@@ -78,6 +78,18 @@ func (c *checkers) removes(before, after raft.Configuration) {
 	}
 }
 
+// moves checks that a leader gives no voter the address of an empty machine, which cannot use the vote.
+func (c *checkers) moves(before, after raft.Configuration) {
+	for _, s := range after.Servers {
+		was, _ := before.Server(s.ID)
+		h := c.w.byAddr[s.Address]
+		moved := was.Suffrage == raft.Voter && s.Suffrage == raft.Voter && was.Address != s.Address
+		if moved && h != nil && h.raftID() == s.ID && h.state == hostUp && h.disk.issued.last() == 0 {
+			c.w.fail("votes", "the vote of %s goes to an empty machine at %s", h.name, s.Address)
+		}
+	}
+}
+
 // replaces checks what a leader does with servers whose addresses other machines have now.
 func (c *checkers) replaces(leader *Host, term uint64, before, after raft.Configuration) {
 	for _, s := range slices.Concat(before.Servers, after.Servers) {

@@ -1,14 +1,20 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"concord/internal/prng"
 	"concord/node"
+	"concord/raft"
+	"concord/store"
 	"concord/swim"
 	"concord/transport"
 	"concord/wire"
@@ -63,12 +69,27 @@ func (n *nemesis) twin(r *prng.Rand) string {
 }
 
 // usurperFaultKinds are the faults of the preset usurper. They need a stable leader, so no other preset has them.
-var usurperFaultKinds = []faultKind{{"usurper", 8 * second, 12 * second, (*nemesis).usurper}}
+var usurperFaultKinds = []faultKind{{"usurper", 2 * second, 5 * second, (*nemesis).usurper}}
 
-// usurper makes gossip give up a running follower, and starts an empty clone of it, which must get no entries.
+// usurper makes a server's ID appear at another address, unless the last such fault is still under way.
 func (n *nemesis) usurper(r *prng.Rand) string {
+	unsettled := func(h *Host) bool { return h.state != hostUp || h.copied || n.w.Now()-h.born < 2*second }
+	if n.w.leader() == nil || slices.ContainsFunc(n.w.hosts[:n.w.Options.Servers], unsettled) {
+		return ""
+	}
+	switch r.IntN(4) {
+	case 0:
+		return n.cloneBesideOriginal(r)
+	case 1:
+		return n.moveQuorum(r)
+	}
+	return n.supersede(r)
+}
+
+// cloneBesideOriginal makes gossip give up a running follower, and starts an empty clone, which must get no entries.
+func (n *nemesis) cloneBesideOriginal(r *prng.Rand) string {
 	h, leader := n.anyServer(r), n.w.leader()
-	if leader == nil || h == leader {
+	if h == leader {
 		return ""
 	}
 	undo := n.w.net.blockUDP([]*Host{h})
@@ -95,6 +116,140 @@ func (n *nemesis) usurper(r *prng.Rand) string {
 	return "a clone of " + h.name
 }
 
+// moveQuorum restarts a majority of the servers at new addresses. The next leader needs the vote of at least one.
+func (n *nemesis) moveQuorum(r *prng.Rand) string {
+	servers := n.w.Options.Servers
+	var names []string
+	for _, i := range permutation(r, servers)[:servers/2+1] {
+		h := n.w.hosts[i]
+		n.move(r, h, func(old *Host) { old.remove() })
+		names = append(names, h.name)
+	}
+	return "new addresses for " + strings.Join(names, ", ")
+}
+
+// supersede lets another machine take a server's place, with an empty disk or with a copy. Then the original returns
+// behind a partition, where its vote would complete a second quorum. The checkers follow the host, so that plays the
+// new machine, and a twin plays the original.
+func (n *nemesis) supersede(r *prng.Rand) string {
+	h := n.anyServer(r)
+	if !n.w.mayLoseData(h) {
+		return ""
+	}
+	empty := r.Chance(1, 2)
+	n.move(r, h, func(original *Host) {
+		original.id, original.name, h.copied = h.id, h.name, true
+		n.w.checks.verify("storage", original.disk.copyFrom(h.disk))
+		if empty {
+			n.w.checks.loses(h)
+			h.disk = newDisk(h)
+		}
+		n.awaitVote(r, h, original)
+	})
+	if empty {
+		return "an empty clone takes the place of " + h.name
+	}
+	return "a copy takes the place of " + h.name
+}
+
+// awaitVote calls shareVote once a host has taken its original's place.
+func (n *nemesis) awaitVote(r *prng.Rand, h, original *Host) {
+	switch {
+	case n.over:
+		original.remove()
+	case n.w.leader() != nil && n.w.allCountOn(h):
+		n.shareVote(r, h, original)
+	default:
+		n.w.After(100*ms, "supersede", h.index, func() { n.awaitVote(r, h, original) })
+	}
+}
+
+// allCountOn tells whether each server's log has a host as a voter, at its present address.
+func (w *World) allCountOn(h *Host) bool {
+	return !slices.ContainsFunc(w.hosts[:w.Options.Servers], func(o *Host) bool {
+		if o.state != hostUp {
+			return true
+		}
+		st, _ := o.node.RaftStatus()
+		v, _ := st.Config.Server(h.raftID())
+		return v.Suffrage != raft.Voter || v.Address != string(h.rpc)
+	})
+}
+
+// shareVote leaves a host and the leader a bare majority, and starts the host's original beside the other servers.
+// Clients write on both sides.
+func (n *nemesis) shareVote(r *prng.Rand, h, original *Host) {
+	servers := n.w.Options.Servers
+	near := map[*Host]bool{h: true, n.w.leader(): true}
+	for _, i := range permutation(r, servers) {
+		if len(near) <= servers/2 {
+			near[n.w.hosts[i]] = true
+		}
+	}
+	for _, agent := range n.w.hosts[servers:] {
+		near[agent] = r.Chance(1, 2)
+	}
+	var links []link
+	for _, a := range n.w.hosts {
+		for _, b := range append(slices.Clone(n.w.hosts), original) {
+			if near[a] && !near[b] {
+				links = append(links, a.linkTo(b), b.linkTo(a))
+			}
+		}
+	}
+	d := r.Duration(3*second, 6*second)
+	n.lasts(r, d, d, func() { // before the partition heals, so that no leader readmits it
+		original.remove()
+		h.copied = false
+	})
+	n.w.note("the original returns: %s", n.cutAll(r, d, d, "the two machines of "+h.name+" apart", links))
+	n.w.cover("a superseded server returns behind a partition")
+	original.restart()
+}
+
+// move restarts a server at new addresses. Just before that, meanwhile gets a twin, not started, at the old ones. The
+// addresses change only when the server's last messages have arrived, because those get their sender on arrival.
+func (n *nemesis) move(r *prng.Rand, h *Host, meanwhile func(old *Host)) {
+	h.crash("moves")
+	n.w.After(r.Duration(100*ms, second), "move", h.index, func() {
+		if n.over {
+			return
+		}
+		t := n.w.newTwin(true)
+		h.gossip, h.wan, h.outside, h.rpc, t.gossip, t.wan, t.outside, t.rpc =
+			t.gossip, t.wan, t.outside, t.rpc, h.gossip, h.wan, h.outside, h.rpc
+		for _, m := range []*Host{h, t} {
+			for _, a := range m.addresses() {
+				n.w.byAddr[a] = m
+			}
+		}
+		meanwhile(t)
+		h.restart()
+	})
+}
+
+func (h *Host) addresses() []string { return []string{h.gossip, h.wan, h.outside, string(h.rpc)} }
+
+// copyFrom fills a new disk with the contents of one whose host is down.
+func (d *disk) copyFrom(from *disk) error {
+	d.files, d.logs.fs = maps.Clone(from.files), from.logs.fs.CrashClone(vfs.CrashCloneCfg{})
+	source, err := from.state.current.Open()
+	if err != nil {
+		return err
+	}
+	target, err := d.state.current.Open()
+	if err != nil {
+		return err
+	}
+	batch := target.NewBatch()
+	scanned := source.Scan(nil, nil, func(key, value []byte) bool {
+		err = batch.Set(key, value)
+		return err == nil
+	})
+	return errors.Join(scanned, err, batch.Commit(store.NoSync), target.Flush(), d.state.current.Close(),
+		from.state.current.Close())
+}
+
 // newTwin adds another machine for a while.
 func (w *World) newTwin(server bool) *Host {
 	w.twins++
@@ -104,7 +259,7 @@ func (w *World) newTwin(server bool) *Host {
 // remove takes a machine away.
 func (h *Host) remove() {
 	h.crash("removed")
-	for _, a := range []string{h.gossip, h.wan, h.outside, string(h.rpc)} {
+	for _, a := range h.addresses() {
 		delete(h.w.byAddr, a)
 	}
 }
