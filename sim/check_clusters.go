@@ -122,9 +122,9 @@ func (c *twoClusters) abandonRevived() {
 		if !c.isRevived(h) {
 			continue
 		}
-		reported := func() bool { return h.state != hostUp || slices.ContainsFunc(h.node.OtherServers(), isRelated) }
+		reported := func() bool { return h.state != hostUp || slices.ContainsFunc(h.w.hosts, (*Host).reportsTwo) }
 		if !c.await(reported) {
-			c.fail("fencing", "%s was replaced, and neither stops nor reports that", h.name)
+			c.fail("fencing", "%s was replaced and still runs, and no agent reports that", h.name)
 		}
 	}
 	for _, h := range c.all() {
@@ -150,7 +150,9 @@ func (c *twoClusters) abandonRevived() {
 	c.await(func() bool { return c.unsettled() == "" })
 }
 
-func isRelated(o identity.Other) bool { return o.Related }
+func (h *Host) reportsTwo() bool {
+	return h.state == hostUp && slices.ContainsFunc(h.node.OtherServers(), func(o identity.Other) bool { return o.Related })
+}
 
 // isRevived tells whether a replaced server runs, in a cluster that has elected a leader since the recovery.
 func (c *twoClusters) isRevived(h *Host) bool {

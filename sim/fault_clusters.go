@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"concord/internal/prng"
+	"concord/node"
 	"concord/node/recovery"
 	"concord/raft"
 	"concord/swim"
@@ -34,7 +35,7 @@ func (n *nemesis) pair(r *prng.Rand) (a, b *Host, ok bool) {
 // reuseAddress restarts an agent of each cluster at the other's address.
 func (n *nemesis) reuseAddress(r *prng.Rand) string {
 	a, b, ok := n.pair(r)
-	if !ok {
+	if !ok || slices.ContainsFunc(n.w.all(), (*Host).seeksAnyPool) {
 		return ""
 	}
 	n.crashFor(r, a, 50*ms, second)
@@ -53,6 +54,16 @@ func (n *nemesis) reuseAddress(r *prng.Rand) string {
 		n.w.clusters.moved[h] = true
 	}
 	return a.name + " and " + b.name + " swap addresses"
+}
+
+// seeksAnyPool tells whether an agent runs that has never been in a pool. It belongs to whichever cluster responds at
+// the addresses that it was given.
+func (h *Host) seeksAnyPool() bool {
+	if h.state != hostUp {
+		return false
+	}
+	self, _ := h.node.Member(h.name)
+	return self.Tags[node.TagPool] == "" && self.Tags[node.TagCluster] == ""
 }
 
 // joinNeighbour makes an agent join one of the other cluster.

@@ -37,7 +37,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	real     the shipped timing, TCP, and the faults of real networks among the others
 //	liveness the same network, and only a majority is repaired, which must make progress
 //	restore  two datacenters that are restored from archives, and a primary that is rebuilt empty
-//	usurper  gossip gives up a running server, and admits its clone
+//	usurper  servers are cloned, superseded and moved
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]

@@ -9,8 +9,9 @@ import (
 
 // Scenarios has one for each kind of cluster that the client agent can meet, and one for the servers of a recovery.
 //
-// The moves: hear brings n's claim by gossip, and seek contacts retry_join. wait lets a poll's time pass, and sleep more
-// than identity.Patience. elect and depose give a server a leader, and take it. With fail, gossip gives up a and b.
+// The moves: hear brings n's claim by gossip, and seek contacts retry_join. wait lets a poll's time pass, and sleep
+// more than identity.Patience. elect and depose give a server a leader, and take it. With fail, gossip gives up on the
+// old servers.
 func Scenarios() []explore.Scenario {
 	onlyN, both := []netip.AddrPort{address(successor)}, []netip.AddrPort{address("a"), address(successor)}
 	recovery := identity.Server{Name: "n", Cluster: "B/A"}
