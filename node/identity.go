@@ -83,6 +83,7 @@ func (f *affiliation) onRoster() {
 		for _, m := range f.n.lan.Members() {
 			f.onMember(m, false)
 		}
+		f.advertise()
 	}
 }
 
@@ -134,6 +135,11 @@ func (f *affiliation) tags(base map[string]string, lan bool) map[string]string {
 		set(TagRestored, restored)
 	} else if lan {
 		set(TagPool, cmp.Or(string(f.Cluster), f.Pool.Root()))
+		if _, waits := f.Awaited(); f.Server && !waits {
+			set(TagReplaces, string(f.Pool))
+		} else {
+			delete(t, TagReplaces)
+		}
 	}
 	return t
 }

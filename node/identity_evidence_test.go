@@ -273,3 +273,25 @@ func rebuildInWAN(t *testing.T, sameAddress bool) {
 	m, _ := far.wan.Member(wanName(rebuilt.cfg.Name, "dc1"))
 	require.EqualValues(t, rebuilt.Cluster(), m.Tags[TagCluster])
 }
+
+// Empty servers have the names of all old ones. Only one of them sees the old claims, before its own overwrite them.
+func TestNamesakeThatHasSeenNoOldServer(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, 1)
+	client := c.hosts[2]
+	c.until("the client knows its cluster", func() bool { return client.Cluster() != "" })
+	c.hosts[0].crash()
+	c.hosts[1].crash()
+	c.pass(time.Minute)
+	start := func(name string) *host { return c.apart(true, func(cfg *Config) { cfg.Name, cfg.Expect = name, 2 }) }
+	sees, blind := start("n0"), start("n1")
+	c.intercept = func(from, to *host, e transport.Envelope) bool {
+		return e.Class == transport.RPC || (from == blind || to == blind) && sees.identity.Pool != ""
+	}
+	require.NoError(t, blind.joins(sees, false))
+	require.NoError(t, sees.joins(client, false))
+	c.pass(time.Second)
+	c.intercept = nil
+	c.until("they have a leader", func() bool { return sees.server.leads() || blind.server.leads() })
+	require.True(t, blind.Cluster().Heir())
+}

@@ -59,11 +59,13 @@ func (a *Agent) GiveUp(name string) bool {
 }
 
 // Awaited names the former servers that may come back, and tells whether this server must not bootstrap. It may have to
-// wait without knowing a name: client agents that have restarted tell only that their pool had a cluster.
+// wait without knowing a name: client agents that have restarted tell only that their pool had a cluster. It then goes
+// by the other new servers, which advertise what they have given up.
 func (a *Agent) Awaited() (names []string, waits bool) {
 	if a.Pool != "" && a.Replaces == a.Pool {
 		return nil, false
 	}
 	names = slices.DeleteFunc(slices.Sorted(maps.Keys(a.former)), func(name string) bool { return !a.former[name] })
-	return names, len(names) > 0 || len(a.former) == 0 && a.Pool != ""
+	givesUp := func(s Server) bool { return s.Replaces == a.Pool && s.Name != a.Name && s.State.IsLive() }
+	return names, len(names) > 0 || len(a.former) == 0 && a.Pool != "" && !slices.ContainsFunc(a.host.Servers(), givesUp)
 }
