@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -204,6 +205,13 @@ func (a *Agent) enroll() {
 		case <-time.After(wait - soon):
 		}
 	}
+}
+
+// awaitsCertificate tells whether this agent has no valid certificate to show to the servers.
+func (a *Agent) awaitsCertificate() bool {
+	return !slices.ContainsFunc(a.certs.InUse(), func(own certs.Own) bool {
+		return own.For == "internal_rpc" && time.Now().Before(own.Cert.NotAfter)
+	})
 }
 
 var errNoServers = errors.New("no servers are known yet")

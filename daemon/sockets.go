@@ -77,6 +77,9 @@ func (a *Agent) openSockets() error {
 		Network: a.leavingFrom(a.cfg.Bind), HelloTimeout: a.cfg.RPC.HandshakeTimeout,
 		MaxConnsPerIP: a.cfg.RPC.connsPerIP(), Descriptors: a.conns,
 		Credentials: func() transport.Credentials { return a.runner.Credentials() }, TLS: a.certs, Preconnect: true}
+	if a.cfg.TLS.Enroll {
+		rpc.AwaitsCertificate = a.awaitsCertificate
+	}
 	if a.enrolls() {
 		rpc.Guests = newEnroller(a).serve
 	}

@@ -46,6 +46,9 @@ type Config struct {
 	Credentials func() transport.Credentials
 	// TLS encrypts connections; nil: they are plain.
 	TLS Encryption
+	// AwaitsCertificate tells that this side has no valid certificate, and has asked for one. While that holds, a peer
+	// that has refused a handshake is left alone for up to a minute; nil: it never holds.
+	AwaitsCertificate func() bool
 	// Detours lead to the peers in other datacenters, and need TLS; nil: these are dialled like all others.
 	Detours Detours
 	// Guests takes the connections of guests, after the introduction, if there is one. The connection ends when it
@@ -143,7 +146,7 @@ func (c Config) inner() stream.Config {
 		BackoffMax: c.BackoffMax, WriteTimeout: c.WriteTimeout, AckTimeout: c.AckTimeout,
 		StallTimeout: c.StallTimeout, HelloTimeout: c.HelloTimeout, FrameTimeout: c.FrameTimeout,
 		IdleTimeout: c.IdleTimeout, RenewTimeout: c.RenewTimeout, KeepAlive: c.KeepAlive, Log: c.Log,
-		Descriptors: c.Descriptors}
+		Descriptors: c.Descriptors, AwaitsCertificate: c.AwaitsCertificate}
 	if c.Detours != nil {
 		in.Detours = detours{c.Detours}
 	}

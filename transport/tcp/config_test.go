@@ -20,7 +20,8 @@ func TestEveryFieldIsPassedOn(t *testing.T) {
 	c := Config{Network: network.Or(nil), Listen: "l", Advertise: "a", Names: []transport.Addr{"n"}, Preconnect: true,
 		Credentials: func() (none transport.Credentials) { return none }, TLS: struct{ Encryption }{},
 		Detours: struct{ Detours }{}, Guests: func(net.Conn, tls.ConnectionState) {}, Joiners: func(net.Conn) {},
-		Foreign: func(net.Conn, byte) bool { return false }, Log: hclog.NewNullLogger(), Descriptors: &DescriptorPool{}}
+		Foreign: func(net.Conn, byte) bool { return false }, Log: hclog.NewNullLogger(), Descriptors: &DescriptorPool{},
+		AwaitsCertificate: func() bool { return false }}
 	outer, defaults := reflect.ValueOf(&c).Elem(), reflect.ValueOf(Config{}.WithDefaults())
 	for i := range outer.NumField() {
 		if f := outer.Field(i); f.CanInt() {

@@ -29,6 +29,7 @@ type Config struct {
 	Names                   []transport.Addr
 	Credentials             func() transport.Credentials
 	TLS                     Encryption
+	AwaitsCertificate       func() bool
 	Detours                 Detours
 	Guests                  func(net.Conn, tls.ConnectionState)
 	Joiners                 func(net.Conn)

@@ -209,7 +209,7 @@ func introduce(c net.Conn, h hello, own transport.Credentials, timeout time.Dura
 	if string(a[:len("HTTP")]) == "HTTP" {
 		return errHTTP
 	}
-	if alert := new(net.OpError); errors.As(err, &alert) && alert.Op == "remote error" {
+	if isAlert(err) {
 		return fmt.Errorf("%w: %w", errTLS, err)
 	}
 	if err != nil {

@@ -37,6 +37,7 @@ type peer struct {
 	// Only the goroutine uses these.
 	failures int
 	retryAt  time.Time
+	spareTo  time.Time // until then a side that awaits its certificate does not dial
 	shareTo  time.Time // until then the lane takes the connection of another
 }
 
@@ -146,7 +147,7 @@ func (p *peer) open(frames [][]byte) *conn {
 	if len(frames) > 0 && time.Now().Before(p.shareTo) && p.share(frames) {
 		return nil
 	}
-	if !p.t.dialable(p.key.addr) || time.Now().Before(p.retryAt) {
+	if !p.t.dialable(p.key.addr) || time.Now().Before(p.retryAt) || p.spared() {
 		p.tell(transport.Unreachable, frames...)
 		return nil
 	}
@@ -243,7 +244,20 @@ func (p *peer) connectAt(address, name string, version byte) (*conn, error) {
 // minBackoff is the pause after the first failed attempt; it doubles with each.
 const minBackoff = 10 * time.Millisecond
 
+// spareFor bounds the pause after a peer has refused a side that awaits its certificate. The next handshake would cost
+// the peer a signature, and fail as well.
+const spareFor = time.Minute
+
+// spared tells whether that pause lasts. The certificate ends it at once.
+func (p *peer) spared() bool {
+	awaits := p.t.cfg.AwaitsCertificate
+	return awaits != nil && time.Now().Before(p.spareTo) && awaits()
+}
+
 func (p *peer) failed(err error, unsent [][]byte) {
+	if isAlert(err) {
+		p.spareTo = time.Now().Add(spareFor/2 + rand.N(spareFor/2))
+	}
 	pause := min(minBackoff<<min(p.failures, 20), p.t.cfg.BackoffMax)
 	p.failures++
 	p.retryAt = time.Now().Add(pause/2 + rand.N(pause/2+1)) // not all peers at once

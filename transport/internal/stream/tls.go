@@ -22,6 +22,12 @@ var (
 	errTLS    = errors.New("TLS failed")
 )
 
+// isAlert tells whether the other side has refused a handshake of TLS.
+func isAlert(err error) bool {
+	var alert *net.OpError
+	return errors.As(err, &alert) && alert.Op == "remote error"
+}
+
 // begun is a connection whose first byte was read before.
 type begun struct {
 	net.Conn
