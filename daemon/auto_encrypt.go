@@ -43,6 +43,7 @@ const (
 	enrollRetryMin = time.Second
 	enrollRetryMax = time.Minute
 	enrollSpread   = 10 * time.Second // in which all agents ask after a change at the servers
+	enrollQuiet    = 2 * time.Minute  // without a doubt, after which the next ones are no longer held back
 	maxGuests      = 4                // questions that a server answers at once
 )
 
@@ -174,26 +175,14 @@ func (e *enroller) sign(ctx context.Context, q *enrollRequest) ([]byte, error) {
 	return []byte(cert), err
 }
 
-// enroll asks the servers for a certificate, and for the next one well before that ends.
+// enroll asks the servers for a certificate, and for the next one well before that ends. It asks sooner if the servers
+// have other certificates or refuse this one. If such doubts go on, they soon cause only one question a minute.
 func (a *Agent) enroll() {
-	retry := enrollRetryMin
-	for {
-		life, err := a.askForCertificate()
-		wait := life/2 + rand.N(life/4+1)
-		if err != nil {
-			wait, retry = retry/2+rand.N(retry/2), min(2*retry, enrollRetryMax)
-			a.log.Warn("agent: failed to get a certificate from the servers, will retry", "error", err, "retry", wait)
-		} else {
-			retry = enrollRetryMin
-			a.log.Info("agent: received a certificate", "lifetime", life)
-		}
-		// Ask soon if the servers have other certificates or refuse this one, but not more often than once a minute.
-		soon := min(wait, enrollRetryMax)
-		if !sleep.For(a.ctx, soon) {
+	for pause := enrollRetryMin; ; {
+		life, ok := a.insistOnCertificate()
+		got, wait := time.Now(), life/2+rand.N(life/4+1)
+		if !ok || !sleep.For(a.ctx, min(wait, pause)) {
 			return
-		}
-		if err != nil { // without a certificate there is no reason to spread the questions
-			continue
 		}
 		select {
 		case <-a.ctx.Done():
@@ -202,7 +191,30 @@ func (a *Agent) enroll() {
 			if !sleep.For(a.ctx, rand.N(enrollSpread)) {
 				return
 			}
-		case <-time.After(wait - soon):
+		case <-time.After(wait - pause):
+		}
+		if pause = min(4*pause, enrollRetryMax); time.Since(got) > enrollQuiet {
+			pause = enrollRetryMin
+		}
+	}
+}
+
+// insistOnCertificate asks until it gets one, and returns how long that is valid; false: the agent ends.
+func (a *Agent) insistOnCertificate() (time.Duration, bool) {
+	for retry := enrollRetryMin; ; retry = min(2*retry, enrollRetryMax) {
+		select {
+		case <-a.certs.Doubts(): // this question settles the doubts so far
+		default:
+		}
+		life, err := a.askForCertificate()
+		if err == nil {
+			a.log.Info("agent: received a certificate", "lifetime", life)
+			return life, true
+		}
+		wait := retry/2 + rand.N(retry/2)
+		a.log.Warn("agent: failed to get a certificate from the servers, will retry", "error", err, "retry", wait)
+		if !sleep.For(a.ctx, wait) {
+			return 0, false
 		}
 	}
 }

@@ -61,3 +61,31 @@ func TestAgentWithoutACertificateSparesTheServers(t *testing.T) {
 		repair(RootToken)
 	})
 }
+
+// Each reload of a server with another certificate makes the client agents ask again.
+func TestDoubtsCostFewCertificates(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		server, client := encryptedClient(w, "")
+		client.Config = append(client.Config, fmt.Sprintf("acl { tokens { agent = %q } }", RootToken))
+		client.Start().awaitLeader()
+		received := func() int { return strings.Count(client.Log(), "received a certificate") }
+		doubt := func() {
+			client.Put("/v1/kv/a", "")
+			w.certify(server, "server.dc1.consul")
+			server.run("reload")
+		}
+		for range 60 {
+			doubt()
+			time.Sleep(3 * time.Second)
+		}
+		require.LessOrEqual(w, received(), 6)
+
+		time.Sleep(5 * time.Minute)
+		for range 2 { // after a quiet time, not even the second doubt waits long
+			had := received()
+			doubt()
+			w.Within(15*time.Second, "another certificate", func() bool { return received() > had })
+		}
+	})
+}

@@ -276,8 +276,8 @@ func TestSecureRestoreOfAnotherClusterKeepsAgents(t *testing.T) {
 		f.servers[0].awaitText("/v1/health/node/both", `"Status":"passing"`, true) // its service has a token of the snapshot
 		f.servers[0].run("snapshot", "restore", backup)
 		f.servers[0].Restart() // so that no connection outlasts its certificate
-		// An agent asks for a certificate a minute after its last one at the earliest, and spreads that over 10 seconds.
-		w.Within(80*time.Second, "a new certificate", func() bool { return both.Try("PUT", "/v1/kv/a", "").OK() })
+		// An agent pauses for a few seconds after its last certificate, and spreads its request over 10 more.
+		w.Within(20*time.Second, "a new certificate", func() bool { return both.Try("PUT", "/v1/kv/a", "").OK() })
 		f.serves(both)
 	})
 }
