@@ -77,6 +77,29 @@ func repeatKeyedWrites(w *World, c *Cluster) {
 	require.Equal(w, before, state())
 }
 
+// A restore undoes a write like any later change would: the retry must not bring it back.
+func TestRetryAfterARestore(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 1, Clients: 1})
+		server, client := c.Servers[0], c.Clients[0]
+		write := func(key, status string, then int) {
+			r := putKeyed(client, "", key, "/v1/kv/order", "paid")
+			require.Equal(w, "true", r.Body)
+			require.Equal(w, status, r.Header.Get("Idempotency-Status"))
+			require.Equal(w, then, client.Try("GET", "/v1/kv/order", "").Status)
+		}
+		backup := server.Get("/v1/snapshot")
+		write("first", "applied", http.StatusOK)
+		server.Put("/v1/snapshot", backup)
+		write("first", "replayed", http.StatusNotFound)
+		server.Restart()
+		c.Leader()
+		write("first", "replayed", http.StatusNotFound)
+		write("second", "applied", http.StatusOK)
+	})
+}
+
 // tokenOfRules creates a token with some rules.
 func tokenOfRules(a *Agent, name, rules string) (token struct{ AccessorID, SecretID string }) {
 	a.Put("/v1/acl/policy", fmt.Sprintf(`{"Name": %q, "Rules": %q}`, name, rules))
