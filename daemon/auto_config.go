@@ -15,8 +15,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node"
+	"concord/node/archive"
 	"concord/node/datadir"
 	"concord/node/runner"
 	"concord/transport/certs"
@@ -210,4 +212,14 @@ func (e *enroller) introduced(ctx context.Context, q *enrollRequest) (map[string
 	err = e.agent.runner.Call(ctx, func(n *node.Node) { join = n.GossipServers() })
 	settings["retry_join"] = join
 	return settings, err
+}
+
+// introducedTokens recognizes the tokens that auto_config has issued, here or in Consul. One that was deleted since a
+// snapshot comes back like any other token: no invitation could replace it, and the intro token has usually expired.
+func introducedTokens() *archive.Credentials {
+	return &archive.Credentials{Optional: true, OfAgent: func(*catalog.Token) bool { return false },
+		OfCluster: func(t *catalog.Token) bool {
+			nodes := t.NodeIdentities
+			return len(nodes) == 1 && t.Description == node.IntroducedDescription(nodes[0].NodeName)
+		}}
 }

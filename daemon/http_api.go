@@ -31,6 +31,8 @@ func (a *Agent) httpConfig() httpapi.Config {
 	cfg.DownPolicy, cfg.Network, cfg.Descriptors = string(a.cfg.ACL.Down), a.cfg.Network, a.conns
 	if a.cfg.Secure {
 		cfg.Credentials = issuedTokens()
+	} else if n.ACL.Enabled { // a client agent does not know whether the servers have auto_config
+		cfg.Credentials = introducedTokens()
 	}
 	if n.Server {
 		cfg.Tally = a

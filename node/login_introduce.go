@@ -97,7 +97,7 @@ func (l leadership) admitAgent(c *call, checked *catalog.Login) {
 	}
 	t := AgentToken(p.Node, l.n.cfg.Datacenter, p.Proof.SecretID, l.n.wallTime())
 	t.Local = true
-	t.Description = fmt.Sprintf("Auto Config Token for Node %q", p.Node)
+	t.Description = IntroducedDescription(p.Node)
 	l.Propose(&catalog.DeleteToken{AccessorID: t.AccessorID}, func(resp *wire.Response) {
 		if resp.Code != wire.OK {
 			l.n.calls.Respond(c, resp)
@@ -107,6 +107,11 @@ func (l leadership) admitAgent(c *call, checked *catalog.Login) {
 			l.n.calls.Respond(c, loginOutcome(resp))
 		})
 	})
+}
+
+// IntroducedDescription is that of the token which auto_config issues for a node. The words are Consul's.
+func IntroducedDescription(node string) string {
+	return fmt.Sprintf("Auto Config Token for Node %q", node)
 }
 
 // AgentToken is the ACL token of a client agent. It allows what the agent of that node needs, and nothing else.

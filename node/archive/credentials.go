@@ -11,11 +11,14 @@ import (
 	"concord/node/clusterid"
 )
 
-// Credentials tells apart the tokens that a secure cluster has issued itself. No operator has a copy of the agents'
+// Credentials tells apart the tokens that a cluster has issued itself. No operator has a copy of the agents'
 // tokens, or may have another one to put them back with, so they outlast a restore.
 type Credentials struct {
-	// OfAgent recognizes the token of a client agent, and OfCluster those of the servers and of the operator.
+	// OfAgent recognizes the token of a secure cluster's client agent, whose deletion outlasts a restore too. OfCluster
+	// recognizes the others: those of the servers, of the operator, and of auto_config.
 	OfAgent, OfCluster func(*catalog.Token) bool
+	// Optional lets a restore go on if the tokens cannot be read, because the cluster may have none.
+	Optional bool
 }
 
 var (
@@ -33,7 +36,13 @@ func (s *State) keepCredentials(ctx context.Context, c Cluster) error {
 	from, to := catalog.TokenKeys()
 	now, err := present[*catalog.Token](ctx, c, from, to)
 	id, unknown := clusterOf(ctx, c)
-	if err = cmp.Or(err, unknown); err != nil {
+	switch err = cmp.Or(err, unknown); {
+	case err != nil && s.Credentials.Optional:
+		s.Replaced.Add(Record{Type: kindToken}.Kind(), "All", fmt.Errorf("they could not be read (%w), so an agent "+
+			"whose token from auto_config is newer than the snapshot has lost it: remove its auto-config.json, and "+
+			"restart it with a valid intro token", err))
+		return nil
+	case err != nil:
 		return fmt.Errorf("read the agents' tokens, which a restore has to keep: %w", err)
 	}
 	all, err := s.Read(&catalog.TokensQuery{})

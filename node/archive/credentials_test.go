@@ -72,4 +72,14 @@ func TestRestoreKeepsCredentials(t *testing.T) {
 		replaced := catalog.Fingerprint(uuid.NewSHA1(uuid.NameSpaceURL, []byte("agent-again=1")).String())
 		require.Empty(t, read[[]*catalog.Token](t, c.cluster, &catalog.TokensQuery{Secret: replaced}), id)
 	}
+
+	s, err := Load(&file, t.TempDir())
+	require.NoError(t, err)
+	defer s.Close()
+	s.Credentials = &Credentials{OfAgent: begins("agent"), OfCluster: begins("operator"), Optional: true}
+	silent := withTokens(t, "", present...)
+	require.NoError(t, s.Restore(t.Context(), silent))
+	require.Len(t, read[[]*catalog.Token](t, silent.cluster, &catalog.TokensQuery{Secret: catalog.Fingerprint(
+		uuid.NewSHA1(uuid.NameSpaceURL, []byte("app-old")).String())}), 1)
+	require.Contains(t, s.Replaced[0].String(), "could not be read")
 }
