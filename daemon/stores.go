@@ -32,10 +32,7 @@ func (a *Agent) openData() error {
 		return err
 	}
 	a.log.Info("server: found peers.json file, recovering Raft configuration...", "servers", config.String())
-	if err := recovery.Replace(a.disk.Log, a.disk.Machine, *config); err != nil {
-		return err
-	}
-	if err := a.disk.Reload(); err != nil {
+	if err := a.recoverStores(*config); err != nil {
 		return err
 	}
 	if err := files.Done(); err != nil {
@@ -44,6 +41,21 @@ func (a *Agent) openData() error {
 	}
 	a.log.Info("server: deleted peers.json file after successful recovery")
 	return nil
+}
+
+// recoverStores gives the stores a configuration. An empty server has none to replace. Its file says that other
+// servers have the data, so it forms no cluster.
+func (a *Agent) recoverStores(config raft.Configuration) error {
+	err := recovery.Replace(a.disk.Log, a.disk.Machine, config)
+	if errors.Is(err, recovery.ErrNothing) && len(config.Servers) > 1 {
+		a.log.Warn("server: this server has no Raft log, and waits for the other servers in peers.json to elect a leader")
+		a.cfg.Node.Expect, a.cfg.Node.Bootstrap = 0, false
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return a.disk.Reload()
 }
 
 // hadOthers tells whether a server that forms a cluster alone has known others since. They have its data.

@@ -47,6 +47,7 @@ type server struct {
 	campaigns  uint64   // since the start
 	foreign    duty.ForeignPool
 	heartbeats heartbeats
+	recruiter  recruiter
 	duties
 }
 
@@ -173,7 +174,7 @@ func (s *server) onRaft(e transport.Envelope) {
 	s.checkMeant(&m)
 	s.replay.heard(&m)
 	s.heartbeats.received(&m)
-	s.raft.Step(s.n.now, m)
+	s.step(&m)
 }
 
 func (s *server) onPeerLost(ev transport.Event) {
@@ -281,6 +282,7 @@ func (s *server) send(m *raft.Message) {
 		return // nobody knows where it is; gossip will tell
 	}
 	m.Cluster, m.ToAddress = string(s.n.Cluster()), s.meantFor(m, to)
+	s.recruit(m)
 	e := transport.Envelope{To: to, Class: transport.Raft, Lane: raftLane(m), Payload: wire.AppendRaft(nil, m)}
 	s.n.env.Send(e)
 	if s.heartbeats.sent(m, s.n.now, &s.n.cfg.Raft) {

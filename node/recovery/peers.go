@@ -160,9 +160,9 @@ the file does not exist.
 
 To recover:
 
- 1. Stop all surviving servers. Make sure that servers which the file does not list stay down: one that comes
-    back with its data accepts writes until it meets the recovered cluster, and then exits.
- 2. Write the same peers.json on each surviving server, for example
+ 1. Stop all servers that still have their data, the survivors. Make sure that the lost servers stay down.
+ 2. Write the same peers.json on each survivor. List all survivors, and no lost server. Empty replacements may keep
+    running, and need no file: they join by themselves, whether it lists them or not. For example
 
       [
         {"id": "adf4238a-882b-9ddc-4a9d-5b6758e4159e", "address": "10.1.0.1:8300", "non_voter": false},

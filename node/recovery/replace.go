@@ -11,7 +11,8 @@ import (
 )
 
 // ErrNothing says that the server was never part of a cluster, so there is nothing to recover.
-var ErrNothing = errors.New("recovery: this server has no raft log yet, so there is no cluster to recover: start it without peers.json, and let it join")
+var ErrNothing = errors.New("recovery: this server has no Raft log, so it needs no recovery: recover only the " +
+	"servers that have data, and start this one without peers.json")
 
 // termLeap is how much a recovery raises the term. The majority that elected the last leaders may share no server with
 // one of the new configuration, which could give their terms away again. No server is this many terms behind another:

@@ -100,13 +100,13 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 // afterRecovery says how to start the survivors. A quorum of them could elect a leader without the one that has the
 // newest log. If no more than a quorum runs, each has a veto, so the newest log among them wins.
 func afterRecovery(voters int) string {
-	const others = "Run the same command on the other servers of the new configuration"
+	const others = "Run the same command on the other servers of the new configuration that have data"
 	switch quorum := voters/2 + 1; {
 	case voters == 1:
 		return "If no other server has data, start it."
 	case quorum < voters:
 		return fmt.Sprintf(others+". Then start only %d of them, including the one whose last entry has the highest term, "+
-			"and among those the highest index. Start the rest once there is a leader.", quorum)
+			"and among those the highest index, or all if they are fewer. Start the rest once there is a leader.", quorum)
 	}
 	return others + ", then start them all."
 }
