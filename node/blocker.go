@@ -215,9 +215,12 @@ func (b *bootstrap) blocker() Blocker {
 		if len(awaited) > 0 {
 			facts = append(facts, "failed", strings.Join(awaited, ", "))
 		}
+		giveUp := n.giveUpRemedy() + " at every new server"
+		if n.cfg.Closed { // only servers that found a closed cluster create a token for its operator
+			giveUp = "empty the data directories of all new servers, and start them"
+		}
 		return Blocker{WaitsForLost, "this server does not bootstrap, because it has seen a cluster whose servers may " +
-			"come back", "start them, or finish their recovery. If all of them are lost for good, " + n.giveUpRemedy() +
-			" at every new server", facts}
+			"come back", "start them, or finish their recovery. If all of them are lost for good, " + giveUp, facts}
 	case n.cfg.Alone():
 		return Blocker{NotBootstrapped, "this server asks the addresses in retry_join for a cluster",
 			"it bootstraps one by itself if none of them has one", nil}

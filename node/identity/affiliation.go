@@ -63,6 +63,7 @@ type ReplacedError struct{ Cluster, By clusterid.ID }
 func (e *ReplacedError) Error() string {
 	return fmt.Sprintf("this server's cluster %s was recovered without it, and cluster %s replaces it. This server "+
 		"stays stopped, so that only one cluster accepts writes. Its data is untouched, and may have writes that the "+
-		"recovery lost. To join the new cluster, move this server's data directory aside and start it again. "+
+		"recovery lost. To join the new cluster, move this server's data directory aside and start it again; with "+
+		"secure, give it a join secret from 'invite -server -data-dir=DIR' on a running server. "+
 		"To read the old data, run 'operator raft recover' on a copy, on a separate network", e.Cluster, e.By)
 }

@@ -15,6 +15,9 @@ func (v *view) blocker() node.BlockerKind {
 	if v.leader != "" && kind != node.TwoClusters {
 		return ""
 	}
+	if (kind == node.QuorumLost || kind == node.DataLost) && v.leftOut() != "" || refusedCredentials(v) != "" {
+		return "" // the operator gets one remedy, that for the cause
+	}
 	return kind
 }
 
@@ -39,7 +42,7 @@ func once(find func(*view) string) func(*cluster) []string {
 // unexplained tells whether an agent has no leader and knows no reason. A client agent does not know who votes, for
 // example. The doctor then compares the voters with gossip.
 func (v *view) unexplained() bool {
-	return v.leader == "" && v.blocker() == "" && incompleteRecovery(v) == ""
+	return v.leader == "" && v.blocker() == "" && incompleteRecovery(v) == "" && refusedCredentials(v) == ""
 }
 
 func quorumLost(v *view) string {

@@ -58,7 +58,7 @@ func first(find func(v *view) []string) func(*cluster) []string {
 
 func unreachable(c *cluster) (out []string) {
 	for _, v := range c.silent {
-		if !v.forbids {
+		if !v.forbids && !v.unsure {
 			out = append(out, fmt.Sprintf("Cannot query the agent at %s: %s.", v.address, v.failed))
 		}
 	}
@@ -84,7 +84,11 @@ func (v *view) cutOff() bool { return !v.reaches && !errors.Is(v.alone, errDenie
 
 func uncheckedToken(c *cluster) (out []string) {
 	for _, v := range c.silent {
-		if v.forbids && v.cutOff() {
+		switch {
+		case v.unsure:
+			out = append(out, fmt.Sprintf("The agent at %s is running, but knows no leader and cannot check the token (%s).",
+				v.address, v.failed))
+		case v.forbids && v.cutOff():
 			out = append(out, fmt.Sprintf("The agent at %s reaches no server (%v), so it cannot check the token, and "+
 				"nothing else was checked there.", v.address, v.alone))
 		}

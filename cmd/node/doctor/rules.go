@@ -33,36 +33,49 @@ type rule struct {
 const justStopped = "Check that all servers are running: gossip needs up to a minute to notice one that has stopped. " +
 	"If they are, "
 
+// invitation ends a remedy that empties a server's data directory, and with it its credentials.
+const invitation = " With secure, an empty server needs a new join secret: " +
+	"run 'PROGRAM invite -server -data-dir=DIR' on a running one."
+
 var rules = []rule{
 	{"two-clusters", Problem, "Agents of one datacenter have different cluster IDs or leaders, " +
 		"or one has met another cluster of the same origin.", twoClusters, nil,
-		"Do not delete data, and do not join the clusters. Run 'PROGRAM doctor' with the addresses of all servers, " +
-			"and save a snapshot of each cluster. Then stop the servers of the cluster that was replaced, " +
-			"or that you abandon."},
+		"Delete no data. Save a snapshot of each cluster, and choose one to keep: 'PROGRAM kv export -snapshot=FILE' " +
+			"prints the keys of the other. Stop the other's servers, move their data directories aside, and start them. " +
+			"Then set replaces_cluster to the other's ID at the servers that you keep, and reload them, so that its " +
+			"client agents follow." + invitation},
 	{"recovery-incomplete", Problem, "A recovered server has no leader, and has met a server that was not recovered.",
 		each(incompleteRecovery), nil,
 		"Stop each server that peers.json lists and that did not get it, give it the same file, and start it. If the " +
-			"old cluster has a leader and shall stay, move the recovered server's data directory aside instead."},
+			"old cluster has a leader and shall stay, move the recovered server's data directory aside instead." +
+			invitation},
 	{"wan-refused", Problem, "A server has refused one of another datacenter in the last two minutes, or was refused.",
 		each(refusedInWAN), nil,
-		"The log of the refusing server has the reason. If a new cluster replaces a datacenter, run " +
-			"'PROGRAM force-leave -wan NAME.DATACENTER' in another datacenter for each old server. Otherwise give the " +
-			"new cluster another datacenter name."},
+		"If the new cluster replaces a datacenter, stop the old servers. Then set replaces_cluster at the new ones to " +
+			"the known ID, which the doctor prints at the refusing server, and reload them. Gossip may need some minutes " +
+			"to find that the old servers are gone, unless you run 'PROGRAM force-leave -wan NAME.DATACENTER' for each " +
+			"at the refusing server. If it replaces none, give the new cluster another datacenter name."},
 	{"cluster-gone", Problem, "A client agent reaches only servers of another cluster.",
-		each(blocked(node.ClusterGone)), nil,
-		"Start its own servers. If the others replace them, restore a snapshot of the old cluster there, or use " +
-			"'PROGRAM join -switch-cluster ADDRESS' at the client."},
+		each(goneCluster), nil,
+		"Start its own servers. If the others replace them, set replaces_cluster to the ID of its cluster at those, and " +
+			"reload them: all client agents then follow. To move only this one, run 'PROGRAM join -switch-cluster " +
+			"ADDRESS' there."},
+	{"credentials-refused", Problem, "With secure, the servers at a client agent's retry_join do not have its token.",
+		each(refusedCredentials), nil,
+		"If these servers replace lost ones, restore a snapshot there. If the agent is newer than the snapshot, or " +
+			"there is none, run 'PROGRAM invite -data-dir=DIR' on one of them, and restart the agent with the new join " +
+			"secret. Then register those of its services again whose tokens are lost."},
 	{"server-replaced", Problem, "The data directory belongs to a cluster that was recovered without this server.",
 		nil, replaced,
 		"Move the directory aside, and start the server: it joins the recovered cluster. The old data may have writes " +
-			"that the recovery lost."},
+			"that the recovery lost." + invitation},
 	{"agent-silent", Problem, "An agent that you named does not respond.",
 		unreachable, nil,
 		"Start the agent, or read its log. If it is running, check the address, TLS and firewalls."},
-	{"servers-unreachable", Problem, "An agent that you named reaches no server, so it cannot check the token.",
+	{"servers-unreachable", Problem, "An agent that you named reaches no server with data, so it cannot check the token.",
 		uncheckedToken, nil,
-		"Start the servers. If they are running, run 'PROGRAM doctor' with their addresses, and check retry_join and " +
-			"ports 8300 and 8301. The agent's acl.tokens.agent_recovery works without servers."},
+		"Start the servers. If they are running, run 'PROGRAM doctor' at one that has data, and check retry_join and " +
+			"ports 8300 and 8301. The agent's log has the cause, and its acl.tokens.agent_recovery works without servers."},
 	{"token-refused", Problem, "An agent that you named denies access: the token is missing, unknown or lacks agent:read.",
 		refusedToken, nil,
 		"Log in first: set CONSUL_HTTP_TOKEN or -token to a token with operator:read, agent:read, node:read, " +
@@ -75,10 +88,9 @@ var rules = []rule{
 	{"waits-for-lost", Problem, "A new server does not bootstrap, " +
 		"because the servers of the old cluster may come back.",
 		each(blocked(node.WaitsForLost)), nil,
-		"Start the old servers, or finish their recovery. Only if all are lost for good, run 'PROGRAM force-leave NAME' " +
-			"at every new server for each one that it names. If it names none, or ACLs deny that, stop all new servers, " +
-			"empty their data directories, and start them together with only each other in retry_join. With " +
-			"bootstrap_expect they then form an empty cluster: restore a snapshot."},
+		"Start the old servers, or finish their recovery. Only if all are lost for good, set replaces_cluster to that " +
+			"cluster's ID at all new servers, and reload them: SIGHUP needs no token. With secure, empty their data " +
+			"directories and start them instead. They then form an empty cluster: restore a snapshot."},
 	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.",
 		each(blocked(node.NotBootstrapped)), nil,
 		"Set the same bootstrap_expect on all servers, start that many, and let each join another with retry_join. " +
@@ -114,14 +126,13 @@ var rules = []rule{
 	{"data-newer", Problem, "A newer release wrote the data in the data directory.", nil, newer,
 		"Install the newer release again. The data is intact: do not remove it."},
 	{"data-unreadable", Problem, "The data directory is incomplete or damaged, or cannot be opened.", nil, unreadable,
-		"Check the path and the owner of the files. If the other servers have a quorum, " +
-			"remove the directory and let this server rejoin."},
+		"Check the path and the owner of the files. If the data is damaged, first make sure that the other servers have " +
+			"a leader. Then move the directory aside, and start the server." + invitation},
 	{"data-unwritable", Problem, "A test file cannot be written.", nil, unwritable,
 		"Make the agent's user the owner of the directory, and check that the file system is not read-only."},
 	refusedWritesRule,
 	{"server-failed", Warning, "Gossip reports a server as failed.", first(failedServers), nil,
-		"If it is running, open the gossip port (TCP and UDP, 8301). Otherwise start it, with an empty data directory " +
-			"if the cluster was recovered without it. " +
+		"If it is running, open the gossip port (TCP and UDP, 8301). Otherwise start it. " +
 			"If it is lost for good, run 'PROGRAM force-leave NAME'."},
 	{"service-unknown", Warning, "No visible instance of a service is healthy, and the token may not read all nodes.",
 		servicesThatAre(health.Unknown), nil,
@@ -144,7 +155,8 @@ var rules = []rule{
 			"or failover. At a gateway, use an HTTP listener."},
 	{"other-cluster", Warning, "An agent has refused servers of another cluster in the last two minutes.",
 		each(metOtherCluster), nil,
-		"Remove addresses of the other cluster from retry_join, on both sides. Give each cluster its own gossip key."},
+		"To move a client agent there, run 'PROGRAM join -switch-cluster ADDRESS' at it. Otherwise remove the other " +
+			"cluster's addresses from retry_join, on both sides, and give each cluster its own gossip key."},
 	{"views-differ", Warning, "An agent is running, but another one has marked it as failed or does not know it.",
 		differingViews, nil,
 		"Open port 8301 for TCP and UDP in both directions. If the agents do not know each other, use 'PROGRAM join'."},
@@ -216,7 +228,7 @@ var rules = []rule{
 		"Generate a gossip key with 'PROGRAM keygen', and set it as encrypt on all agents."},
 	{"server-removed", Warning, "A server is not in the Raft configuration on its own disk.", nil, removed,
 		"Start it: it rejoins if it reaches the other servers. If it does not rejoin, " +
-			"remove its data directory first."},
+			"move its data directory aside first." + invitation},
 	{"token-weak", Warning, "The token lacks permissions that the doctor needs.", each(denied), nil,
 		"Pass a token with operator:read, agent:read, node:read, service:read and keyring:read in -token."},
 	{"service-degraded", Note, "Some instances of a service fail, and others are healthy.",

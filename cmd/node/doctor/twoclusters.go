@@ -80,6 +80,11 @@ func (c *cluster) sides(datacenter string) (all []*side) {
 
 // incompleteRecovery finds recovered servers without a leader beside servers that were not recovered.
 func incompleteRecovery(v *view) string {
+	return cmp.Or(v.leftOut(), blocked(node.RecoveryIncomplete)(v))
+}
+
+// leftOut is incompleteRecovery at an agent of the old cluster.
+func (v *view) leftOut() string {
 	own, met := v.clusterID(), v.refused()
 	for _, id := range slices.Sorted(maps.Keys(met)) {
 		if id.Pending() && id.Replaces(own) {
@@ -87,7 +92,24 @@ func incompleteRecovery(v *view) string {
 				strings.Join(met[id], ", "), v.name())
 		}
 	}
-	return blocked(node.RecoveryIncomplete)(v)
+	return ""
+}
+
+// goneCluster names the cluster that a client agent waits for, as the value for replaces_cluster.
+func goneCluster(v *view) string {
+	text := blocked(node.ClusterGone)(v)
+	if text != "" && v.clusterID() != "" {
+		text += fmt.Sprintf(" Its cluster is %s.", v.clusterID())
+	}
+	return text
+}
+
+// refusedCredentials is goneCluster with secure, where the agent cannot even talk to the other servers.
+func refusedCredentials(v *view) string {
+	if v.self.Stats["agent"]["credentials_refused"] == "" {
+		return ""
+	}
+	return "The servers at the retry_join of " + v.name() + " do not have its token."
 }
 
 // refusedInWAN finds a cluster that has the name of another datacenter in the WAN pool, from either side.
@@ -96,6 +118,9 @@ func refusedInWAN(v *view) string {
 	if names := stats["wan_refused"]; names != "" {
 		text = fmt.Sprintf("%s refuses these servers in the WAN pool, because it knows another cluster with their "+
 			"datacenter's name: %s. ", v.name(), strings.ReplaceAll(names, ",", ", "))
+	}
+	if ids := stats["wan_known"]; ids != "" {
+		text += fmt.Sprintf("The known cluster is %s. ", strings.ReplaceAll(ids, ",", ", "))
 	}
 	if names := stats["wan_refused_by"]; names != "" {
 		text += fmt.Sprintf("These servers refuse %s in the WAN pool: %s.", v.name(), strings.ReplaceAll(names, ",", ", "))

@@ -36,6 +36,7 @@ type view struct {
 	address string
 	failed  string          // why the agent did not answer
 	forbids bool            // it did answer, with a denial
+	unsure  bool            // it did answer, and could not decide about the token
 	denied  []string        // paths that the token may not read, or not in full
 	known   map[string]bool // paths that were answered in full
 	self    self
@@ -139,6 +140,7 @@ func look(ctx context.Context, address string, api API) *view {
 			err = wrapped.Err // the address is told already
 		}
 		v.failed, v.forbids = err.Error(), errors.Is(err, errDenied)
+		v.unsure = errors.Is(err, errInternal) && v.leader == "" // this route needs a server only for the token
 		return v
 	}
 	paths := map[string]any{members: &v.members,
@@ -206,7 +208,7 @@ func get(ctx context.Context, api API, path string, query url.Values, to any) er
 	return json.Unmarshal(body, to)
 }
 
-var errNoRoute = errors.New("status 404")
+var errNoRoute, errInternal = errors.New("status 404"), errors.New("status 500")
 
 func fetch(ctx context.Context, api API, path string, query url.Values) (body []byte, filtered bool, err error) {
 	status, header, body, err := api.Read(ctx, path, query)
@@ -216,6 +218,8 @@ func fetch(ctx context.Context, api API, path string, query url.Values) (body []
 		err = errDenied
 	case status == http.StatusNotFound:
 		err = fmt.Errorf("%w: %s", errNoRoute, strings.TrimSpace(string(body)))
+	case status == http.StatusInternalServerError:
+		err = fmt.Errorf("%w: %s", errInternal, strings.TrimSpace(string(body)))
 	case status == http.StatusTooManyRequests && json.Valid(body): // autopilot's answer if a server is unhealthy
 	case status != http.StatusOK:
 		err = fmt.Errorf("status %d: %s", status, strings.TrimSpace(string(body)))
