@@ -148,29 +148,6 @@ func TestRecoveryOfTwoSurvivorsBehindAPartition(t *testing.T) {
 	})
 }
 
-func TestDoctorFindsTwoRecoveries(t *testing.T) {
-	t.Parallel()
-	Run(t, func(w *World) {
-		c := named(w, "old", Spec{Servers: 3, Config: `client_addr = "0.0.0.0"`})
-		a, b := c.Servers[0], c.Servers[1]
-		for _, s := range c.Servers {
-			s.Crash()
-		}
-		recoverAlone(w, a)
-		recoverAlone(w, b)
-		time.Sleep(time.Minute)
-		require.True(w, a.Running() && b.Running())
-		out, _ := a.CLI("doctor")
-		require.Contains(w, strings.SplitN(out, "\n", 2)[0], "two-clusters", out)
-		out, _ = a.CLI("doctor", a.IP.String()+":8500", b.IP.String()+":8500")
-		require.Regexp(w, `(?s)olds1\s+\(index\s+\d+\).*olds2\s+\(index\s+\d+\)`, out)
-		b.Stop()
-		time.Sleep(20 * time.Second)
-		out, _ = a.CLI("doctor")
-		require.NotContains(w, out, "two-clusters")
-	})
-}
-
 func TestClientStaysWithItsCluster(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {

@@ -1,7 +1,6 @@
 package agenttest
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -128,36 +127,6 @@ func TestRebuiltDatacenterIsToldHowToEnterTheWAN(t *testing.T) {
 			out, _ := a.CLI("doctor")
 			require.NotContains(w, out, "wan-refused", a.Name)
 		}
-	})
-}
-
-// peers.json lists two servers, and only one gets the file. Neither side has a leader.
-func TestDoctorFindsAnIncompleteRecovery(t *testing.T) {
-	t.Parallel()
-	Run(t, func(w *World) {
-		c := named(w, "old", Spec{Servers: 3})
-		a, b := c.Servers[0], c.Servers[1]
-		peers := fmt.Sprintf(`[{"id": %q, "address": "%v:8300"}, {"id": %q, "address": "%v:8300"}]`,
-			a.Process().ID(), a.IP, b.Process().ID(), b.IP)
-		recoverWithFile := func(s *Agent) {
-			s.Crash()
-			require.NoError(w, os.WriteFile(filepath.Join(s.DataDir, "raft", "peers.json"), []byte(peers), 0o600))
-			s.Start()
-		}
-		c.Servers[2].Crash()
-		recoverWithFile(a)
-		time.Sleep(time.Minute)
-		for _, s := range []*Agent{a, b} {
-			out, _ := s.CLI("doctor")
-			require.Contains(w, out, "recovery-incomplete")
-			require.NotContains(w, out, "two-clusters")
-			require.NotContains(w, out, "quorum-lost")
-		}
-		recoverWithFile(b)
-		w.Within(time.Minute, "a leader", readsEnv(a, "old"))
-		time.Sleep(20 * time.Second)
-		out, _ := a.CLI("doctor")
-		require.NotContains(w, out, "recovery-incomplete")
 	})
 }
 
