@@ -59,6 +59,9 @@ var virtualFaults = []struct {
 		s.server.Crash()
 		require.NoError(s, os.RemoveAll(s.server.DataDir))
 	}},
+	{"quorum-is-recovered", (*virtualScene).recoverQuorum},
+	{"backup-is-restored", func(s *virtualScene) { s.restore(s.follower.Crash) }},
+	{"servers-are-rebuilt", func(s *virtualScene) { s.restore(s.rebuildServers) }},
 	{"leader-transfers", func(s *virtualScene) {
 		for range 5 {
 			s.client.Try("POST", "/v1/operator/raft/transfer-leader", "")

@@ -100,7 +100,7 @@ type virtualRun struct {
 	load               *workload
 	ticks              chan struct{}  // each lets an idle client begin an operation
 	versions           map[string]int // of the service at each client agent
-	probes             int
+	probes, late       int            // rounds of probes, and keys outside of the history
 
 	spans   []lin.Span
 	took    time.Duration
