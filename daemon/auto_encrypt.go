@@ -242,13 +242,14 @@ func (a *Agent) askForCertificate() (time.Duration, error) {
 }
 
 func (a *Agent) askServers() (time.Duration, error) {
-	var servers []transport.Addr
-	if err := a.runner.Call(a.ctx, func(n *node.Node) { servers = n.Servers() }); err != nil {
+	var servers, successors []transport.Addr
+	list := func(n *node.Node) { servers, successors = n.Servers(), n.PossibleSuccessors() }
+	if err := a.runner.Call(a.ctx, list); err != nil {
 		return 0, err
 	}
 	rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
 	err := errNoServers
-	for _, server := range servers {
+	for _, server := range append(servers, successors...) {
 		var life time.Duration
 		if life, err = a.askServer(server); err == nil {
 			return life, nil

@@ -33,6 +33,9 @@ func (a *Agent) affiliation(cfg *node.Config) error {
 	if cfg.Affiliation, err = identity.Parse([]byte(text)); err != nil {
 		return fmt.Errorf("%s: %w: remove the file", filepath.Join(a.cfg.DataDir, "serf", node.SavedCluster), err)
 	}
+	if id := cfg.Affiliation.Cluster; id != "" && !cfg.Server { // without servers, ACLs deny the ID to every request
+		a.log.Info("agent: this agent is a member of a cluster", "cluster", string(id))
+	}
 	return nil
 }
 

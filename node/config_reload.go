@@ -22,6 +22,7 @@ func (n *Node) Reload(c Config) error {
 	if n.server != nil && c.Replaces != n.identity.Replaces {
 		n.cfg.Replaces, n.identity.Replaces = c.Replaces, c.Replaces
 		n.identity.advertise()
+		n.identity.checkReplaces()
 		n.server.bootstrap.decideAgain()
 	}
 	return nil

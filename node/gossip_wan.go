@@ -39,7 +39,9 @@ func (n *Node) SetGateways(tag string) {
 // refuseFromLAN keeps agents of other datacenters and of other clusters out of the LAN pool. Otherwise two pools that
 // were joined by mistake would stay one, and each leader would take over the agents of the other.
 func (n *Node) refuseFromLAN(u *swim.Update) error {
-	if err := n.refuseMember(u); err != nil || !n.identity.isOther(u) {
+	// Members that have not met a recovered server pass on the claim that it made before.
+	outdated := u.Tags[TagCluster] != "" && n.identity.HasChangedClusters(u.ID, u.Addr)
+	if err := n.refuseMember(u); err != nil || !outdated && !n.identity.isOther(u) {
 		return err
 	}
 	n.identity.onRefused(u, netip.AddrPort{})

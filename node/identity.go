@@ -12,6 +12,7 @@ import (
 	"concord/node/identity"
 	"concord/raft"
 	"concord/swim"
+	"concord/transport"
 	"concord/wire"
 )
 
@@ -103,6 +104,14 @@ func (f *affiliation) drain() bool {
 		f.OnClaim(f.n.now, s)
 	}
 	return len(claims) > 0
+}
+
+// checkReplaces reports a setting that would let empty replacements of this cluster's servers give the cluster up.
+func (f *affiliation) checkReplaces() {
+	if f.Replaces != "" && f.Replaces == f.Cluster {
+		f.n.log(Warn, "server", "replaces_cluster names this server's own cluster: remove it, or empty servers with "+
+			"that setting may form a second cluster")
+	}
 }
 
 // advertise brings the tags up to date.
@@ -219,6 +228,7 @@ func (f *affiliation) Changed(otherPool bool) {
 		n.wan.Expel(n.now, func(u *swim.Update) bool { return n.federation.isOtherHere(u) || n.federation.onlyInWAN(u) })
 	}
 	f.advertise()
+	f.checkReplaces()
 }
 
 func (f *affiliation) Moved(from clusterid.ID, to identity.Server, why string) {
@@ -255,6 +265,10 @@ func (n *Node) Cluster() clusterid.ID { return n.identity.Cluster }
 
 // OtherServers lists the servers of other clusters with this datacenter's name that this agent has refused lately.
 func (n *Node) OtherServers() []identity.Other { return n.identity.Others(n.now) }
+
+// PossibleSuccessors are servers of other clusters in this agent's pool. It may need a certificate from one of them
+// before it can verify any.
+func (n *Node) PossibleSuccessors() []transport.Addr { return slices.Clone(n.identity.Claimed) }
 
 // JoinByOperator is Join on an operator's command, which may move the agent: see identity.Agent.Invite.
 func (n *Node) JoinByOperator(addrs []netip.AddrPort, force bool, done func(swim.JoinResult)) {

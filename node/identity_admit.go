@@ -179,12 +179,12 @@ func (f *affiliation) clusterFor(req *wire.Request) string {
 	return cmp.Or(string(f.Cluster), req.Cluster, string(f.Heard))
 }
 
-// refusesRequest answers a request for another cluster, so that its sender tries the next server. A successor serves
-// the agents that have not heard of the recovery yet.
+// refusesRequest answers a request for another cluster, so that its sender tries the next server. That includes the
+// cluster that this one was recovered from, which may still work.
 func (f *affiliation) refusesRequest(o Origin, req *wire.Request) bool {
 	own, meant := f.Cluster, clusterid.ID(req.Cluster)
 	_, asksWho := req.Procedure.(*wire.WhoAreYou)
-	if meant == "" || meant == own || asksWho || own.Replaces(meant) ||
+	if meant == "" || meant == own || asksWho ||
 		own.Matches(meant) && (f.Pool == "" || f.Pool.Root() == meant.Root()) {
 		return false
 	}

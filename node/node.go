@@ -127,6 +127,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 		}
 		n.routes.probed, n.routes.primaryFound = n.wan, n.server.led.OnPrimaryFound
 	}
+	n.identity.checkReplaces()
 	n.keys.publish(env)
 	n.gossipChanged(n.lan)
 	n.coordinate = coordinateSender{cfg: cfg.Coordinates, lan: n.lan, rng: rng}

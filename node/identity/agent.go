@@ -17,6 +17,8 @@ const (
 	AskTimeout = 2 * time.Second
 	// Patience is how long a cluster may be silent, or have no leader, before its agents take it for lost.
 	Patience = 15 * time.Second
+	// ElectionTime is how long a server polls others that respond without a leader.
+	ElectionTime = 3 * AskTimeout
 	// maxKnown bounds each list of clusters or of their servers, which strangers can invent.
 	maxKnown = 16
 
@@ -77,6 +79,8 @@ type Agent struct {
 	Heard clusterid.ID
 	// Named is what retry_join resolves to; nil: the host has not set it yet.
 	Named []netip.AddrPort
+	// Claimed are the server ports of other clusters in its pool, which it has tried to verify.
+	Claimed []transport.Addr
 
 	host    Host
 	state   state
@@ -101,7 +105,8 @@ func New(cfg Config, saved Affiliation, logged clusterid.ID, host Host, now time
 		return nil, &ReplacedError{logged, saved.ReplacedBy}
 	}
 	a := &Agent{Config: cfg, Affiliation: saved, host: host, former: newFormer(saved.Servers, cfg.Name), now: now,
-		asked: map[string]time.Duration{}, alone: now, confirmAt: never, pollAt: never, recheckAt: never}
+		asked: map[string]time.Duration{}, alone: now, responded: now - Patience,
+		confirmAt: never, pollAt: never, recheckAt: never}
 	if a.Pool, a.ReplacedBy = cmp.Or(logged, saved.Cluster, saved.Pool), ""; logged != "" {
 		a.Cluster, a.state = logged, holder
 	} else if cfg.Server {
@@ -128,7 +133,7 @@ func (a *Agent) enter(cluster, pool clusterid.ID) {
 		a.state, a.pollAt = holder, never
 	}
 	if a.Cluster, a.Pool = cluster, pool; cluster != "" {
-		a.confirmAt = never
+		a.confirmAt, a.Claimed = never, nil
 		a.others = slices.DeleteFunc(a.others, func(o Other) bool { return o.Cluster.Matches(cluster) })
 	}
 	a.host.Changed(otherPool)

@@ -12,18 +12,19 @@ import (
 	"concord/swim"
 )
 
-// The orders of events are tried in sim/explore/identityworld. These tests are about claims that a member has forged.
+// The orders of events are tried in sim/explore/identityworld. These tests are about forged claims, and timing.
 
 // quietHost has one server, which responds to nothing.
 type quietHost struct {
 	Host
-	asked int
+	asked      int
+	leaderless time.Duration
 }
 
 func (*quietHost) Servers() []Server {
 	return []Server{{ID: "own", Name: "own", Cluster: "A", State: swim.StateDead}}
 }
-func (*quietHost) Leaderless() time.Duration          { return 0 }
+func (h *quietHost) Leaderless() time.Duration        { return h.leaderless }
 func (h *quietHost) Ask(Server)                       { h.asked++ }
 func (*quietHost) Contact(netip.AddrPort)             {}
 func (*quietHost) Expel(netip.AddrPort)               {}
@@ -31,6 +32,8 @@ func (*quietHost) Changed(bool)                       {}
 func (*quietHost) Moved(clusterid.ID, Server, string) {}
 func (*quietHost) Met(Other)                          {}
 func (*quietHost) Save([]byte)                        {}
+
+func (*quietHost) Stop(error, Server) {}
 
 func wait(a *Agent, until time.Duration) {
 	for a.NextDeadline() <= until {
@@ -75,5 +78,22 @@ func TestInventedClustersCostLittleAndDisplaceNoNeighbour(t *testing.T) {
 		a.OnResponse(100*time.Second, drill, "B/A", true)
 		a.OnResponse(100*time.Second, h.Servers()[0], "A", true)
 		require.Equal(t, []clusterid.ID{"B/A"}, a.Neighbours)
+	}
+}
+
+// A leader restarts, and meets a drill while the other servers are still electing the next one.
+func TestServerWaitsForAnElectionOfThoseThatRespond(t *testing.T) {
+	t.Parallel()
+	for _, elects := range []bool{true, false} {
+		h := &quietHost{leaderless: never}
+		a, err := New(Config{Server: true}, Affiliation{}, "A", h, 0)
+		require.NoError(t, err)
+		a.OnResponse(0, Server{ID: "copy", Gossip: netip.MustParseAddrPort("10.0.0.1:8301")}, "B/A", true)
+		a.OnResponse(0, h.Servers()[0], "A", false)
+		wait(a, 2*AskTimeout)
+		require.True(t, a.Abstains())
+		a.OnResponse(2*AskTimeout, h.Servers()[0], "A", elects)
+		wait(a, ElectionTime)
+		require.Equal(t, elects, a.ReplacedBy == "")
 	}
 }

@@ -41,6 +41,7 @@ func (a *Agent) OnClaim(now time.Duration, s Server) {
 		return
 	}
 	if a.asked[claim] = now; s.Cluster.Root() == a.Pool.Root() && !s.Early {
+		a.Claimed = remember(a.Claimed, s.Addr)
 		a.host.Ask(s)
 		return
 	}
@@ -92,6 +93,11 @@ func (a *Agent) Refuses(now time.Duration, id string) bool {
 	return slices.ContainsFunc(a.Others(now), func(o Other) bool { return o.ID == id })
 }
 
+// HasChangedClusters tells whether the server with an ID and a gossip address has itself named another cluster.
+func (a *Agent) HasChangedClusters(id string, at netip.AddrPort) bool {
+	return slices.ContainsFunc(a.others, func(o Other) bool { return o.verified && o.ID == id && o.Gossip == at })
+}
+
 // meet records a server of another cluster, and lets the table decide.
 func (a *Agent) meet(o Other) {
 	inPool := o.Cluster.Root() == a.Pool.Root()
@@ -114,6 +120,7 @@ func (a *Agent) meet(o Other) {
 	}
 	if o.verified {
 		a.recheckAt = min(a.recheckAt, a.now+recheckInterval)
+		a.host.Expel(o.Gossip) // what it was before
 	}
 	if a.liveServer().ID == "" {
 		a.alone = min(a.alone, a.now)
@@ -121,19 +128,8 @@ func (a *Agent) meet(o Other) {
 	if o.Via.IsValid() && (o.Cluster.Named() || o.Early) { // a recovery counts once it has had a leader
 		a.step(met, &o)
 	}
-	a.expel()
 	if a.state != fenced {
 		a.host.Met(o)
-	}
-}
-
-// expel forgets what the verified servers of other clusters were before. A client agent keeps using one whose cluster
-// it is about to follow, since a successor serves the agents of its predecessor.
-func (a *Agent) expel() {
-	for _, o := range a.others {
-		if o.verified && o.Cluster.Named() && (a.HasData() || a.kinship(&o) != successor) {
-			a.host.Expel(o.Gossip)
-		}
 	}
 }
 

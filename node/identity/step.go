@@ -80,7 +80,6 @@ func (a *Agent) stay(*Other) {
 	}
 	a.settle()
 	a.save()
-	a.expel()
 }
 
 func (a *Agent) settle() {
@@ -116,13 +115,13 @@ func (a *Agent) followIfLost(*Other) {
 	a.poll()
 }
 
-// stopIfLost fences the server, unless it has had a leader so lately that it may only be in an election.
+// stopIfLost fences the server, unless it or the servers that respond may only be in an election.
 func (a *Agent) stopIfLost(*Other) {
 	i := slices.IndexFunc(a.others, func(o Other) bool { return a.kinship(&o) == successor })
 	switch {
 	case i < 0:
 		a.settle()
-	case !a.Abstains():
+	case !a.Abstains(), a.responded >= a.doubted && a.now-a.doubted < ElectionTime:
 		a.poll()
 	default:
 		a.fence(&a.others[i])

@@ -79,7 +79,9 @@ func TestLostServersReturnAfterARecovery(t *testing.T) {
 		for _, s := range lost {
 			s.Start()
 		}
-		w.Within(identity.AskTimeout+time.Second, "the old servers stop", func() bool { return !lost[0].Running() && !lost[1].Running() })
+		w.Within(identity.ElectionTime+time.Second, "the old servers stop", func() bool {
+			return !lost[0].Running() && !lost[1].Running()
+		})
 		for _, s := range lost {
 			require.Contains(w, s.Log(), "was recovered without it")
 			require.Equal(w, 1, s.Process().ExitCode())

@@ -1,8 +1,10 @@
 package agenttest
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -76,6 +78,51 @@ func TestDrillSparesAServerThatStartsLater(t *testing.T) {
 		w.await("the report", reports(late, "two-clusters"))
 		time.Sleep(time.Minute)
 		require.Equal(w, "prod", late.Get("/v1/kv/env?raw"))
+	})
+}
+
+// The agent has no certificate, so it cannot verify the successor, and it knows no server of its own to get one from.
+func TestAgentWithAutoEncryptSleepsThroughARecovery(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := named(w, "old", Spec{Servers: 3, TLS: true, ServerConfig: "auto_encrypt { allow_tls = true }"})
+		client := w.NewAgent("c1", c.join, "auto_encrypt { tls = true }",
+			fmt.Sprintf("verify_server_hostname = true, ca_file = %q", filepath.Join(w.dir, "ca.pem"))).Start()
+		w.await("a read", readsEnv(client, "old"))
+		each(append(c.Servers, client), (*Agent).Crash)
+		recoverAlone(w, c.Servers[0])
+		client.Start()
+		w.Within(time.Minute, "the successor", readsEnv(client, "old"))
+	})
+}
+
+func TestReplacesClusterWithItsOwnID(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		s := named(w, "prod", Spec{Servers: 1}).Servers[0]
+		giveUp(s, s)
+		s.Restart()
+		require.Equal(w, 2, strings.Count(s.Log(), "replaces_cluster names this server's own cluster"))
+	})
+}
+
+// Somebody recovers a server of a healthy cluster where it stands. Its old claim stays in gossip, at the same address.
+func TestClientWritesOnlyToTheClusterThatItStaysIn(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := named(w, "prod", Spec{Servers: 5, Clients: 2, ServerConfig: "autopilot { min_quorum = 5 }"})
+		mistake := c.Leader()
+		recoverAlone(w, mistake)
+		for i := range 120 {
+			for _, a := range c.Clients {
+				a.Try("PUT", fmt.Sprint("/v1/kv/w/", a.Name, i), "x")
+			}
+			time.Sleep(250 * time.Millisecond)
+		}
+		require.Equal(w, 404, mistake.Try("GET", "/v1/kv/w/?keys", "").Status)
+		for _, a := range c.Clients {
+			require.Less(w, strings.Count(a.Log(), "EventMemberJoin: "+mistake.Name), 3, "it joins again and again")
+		}
 	})
 }
 

@@ -180,7 +180,7 @@ func (o *operator) requireWhole(data string) {
 	})
 }
 
-const quorum = "Loss of quorum"
+const quorum = "Recover the surviving pods"
 
 func TestPageRestoresABackup(t *testing.T) {
 	operate(t, 3, func(_ *agenttest.World, o *operator) {
