@@ -3,7 +3,7 @@ package catalog
 // TokenKeys is where the keys of tokens begin and end in a snapshot.
 func TokenKeys() (from, to []byte) { return key(tableTokens), key(tableTokenSecrets) }
 
-// ExchangeTokens removes tokens from the state of an archive, and then adds others with the archive's index.
+// ExchangeTokens removes tokens from the state of an archive, and then creates others at an index.
 func ExchangeTokens(txn Txn, index uint64, removed, added []*Token) error {
 	a := applier{reader: reader{view: txn}, txn: txn, index: max(1, index), unwatched: true}
 	for _, t := range removed {

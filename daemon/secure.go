@@ -163,7 +163,7 @@ func (a *Agent) tokenOf(ctx context.Context, name string) (string, error) {
 // operatorDescription is that of the token in secure/operator-token.
 const operatorDescription = "Operator of the cluster"
 
-// issuedTokens recognizes the tokens that a secure cluster has issued itself. Those of the servers and the operator
+// issuedTokens recognizes the kinds of tokens that a secure cluster issues. Those of the servers and the operator
 // have random accessor IDs, and a client agent knows neither secret.
 func issuedTokens() *archive.Credentials {
 	return &archive.Credentials{

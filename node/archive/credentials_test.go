@@ -3,6 +3,7 @@ package archive
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -32,26 +33,59 @@ func (c withID) Do(ctx context.Context, req *wire.Request) *wire.Response {
 // withTokens returns a cluster with tokens that are given as NAME or NAME=VERSION. All of it decides the secret.
 func withTokens(t *testing.T, id string, tokens ...string) withID {
 	c := withID{newCluster(t), id}
+	c.issue(t, tokens...)
+	return c
+}
+
+func (c withID) issue(t *testing.T, tokens ...string) {
 	for _, token := range tokens {
 		name, _, _ := strings.Cut(token, "=")
 		require.Empty(t, c.do(&catalog.WriteToken{Create: true, Token: catalog.Token{Description: token,
 			AccessorID: uuid.NewSHA1(uuid.NameSpaceDNS, []byte(name)).String(),
 			SecretID:   uuid.NewSHA1(uuid.NameSpaceURL, []byte(token)).String()}}).Err)
 	}
-	return c
 }
 
-func TestRestoreKeepsCredentials(t *testing.T) {
-	t.Parallel()
-	begins := func(prefix string) func(*catalog.Token) bool {
-		return func(t *catalog.Token) bool { return strings.HasPrefix(t.Description, prefix) }
-	}
-	source := withTokens(t, "A", "agent-both", "agent-gone", "agent-again=1", "operator-old", "app-old")
-	saved, err := Save(t.Context(), source, wire.Default, t.TempDir())
+func (c withID) revoke(t *testing.T, name string) {
+	require.True(t, c.do(&catalog.DeleteToken{AccessorID: uuid.NewSHA1(uuid.NameSpaceDNS, []byte(name)).String()}).OK)
+}
+
+func (c withID) save(t *testing.T) []byte {
+	saved, err := Save(t.Context(), c, wire.Default, t.TempDir())
 	require.NoError(t, err)
 	defer saved.Close()
 	var file bytes.Buffer
 	require.NoError(t, saved.Write(&file))
+	return file.Bytes()
+}
+
+// restore checks which tokens the cluster has afterwards, and returns the report. Without credentials, it restores as
+// concord.3 does.
+func (c withID) restore(t *testing.T, file []byte, credentials *Credentials, want ...string) string {
+	t.Helper()
+	s, err := Load(bytes.NewReader(file), t.TempDir())
+	require.NoError(t, err)
+	defer s.Close()
+	s.Credentials = credentials
+	require.NoError(t, s.Restore(t.Context(), c))
+	require.ElementsMatch(t, want, c.tokens(t))
+	return fmt.Sprint(s.Replaced)
+}
+
+func (c withID) tokens(t *testing.T) (all []string) {
+	for _, token := range read[[]*catalog.Token](t, c.cluster, &catalog.TokensQuery{}) {
+		all = append(all, token.Description)
+	}
+	return all
+}
+
+func begins(prefix string) func(*catalog.Token) bool {
+	return func(t *catalog.Token) bool { return strings.HasPrefix(t.Description, prefix) }
+}
+
+func TestRestoreKeepsCredentials(t *testing.T) {
+	t.Parallel()
+	file := withTokens(t, "A", "agent-both", "agent-gone", "agent-again=1", "operator-old", "app-old").save(t)
 
 	present := []string{"agent-both", "agent-late", "agent-again=2", "operator-new", "app-new"}
 	always := []string{"agent-both", "agent-late", "agent-again=2", "operator-new", "operator-old", "app-old"}
@@ -59,21 +93,17 @@ func TestRestoreKeepsCredentials(t *testing.T) {
 	// The cluster itself, its recovery, a new one, a new one in its pool, and one that does not answer.
 	for id, want := range map[string][]string{"A": always, "B/A": always, "B": withGone, "B+A": withGone, "": present} {
 		c := withTokens(t, id, present...)
-		s, err := Load(bytes.NewReader(file.Bytes()), t.TempDir())
+		s, err := Load(bytes.NewReader(file), t.TempDir())
 		require.NoError(t, err)
 		s.Credentials = &Credentials{OfAgent: begins("agent"), OfCluster: begins("operator")}
 		require.Equal(t, id == "", s.Restore(t.Context(), c) != nil, id)
 		require.NoError(t, s.Close())
-		var got []string
-		for _, token := range read[[]*catalog.Token](t, c.cluster, &catalog.TokensQuery{}) {
-			got = append(got, token.Description)
-		}
-		require.ElementsMatch(t, want, got, id)
+		require.ElementsMatch(t, want, c.tokens(t), id)
 		replaced := catalog.Fingerprint(uuid.NewSHA1(uuid.NameSpaceURL, []byte("agent-again=1")).String())
 		require.Empty(t, read[[]*catalog.Token](t, c.cluster, &catalog.TokensQuery{Secret: replaced}), id)
 	}
 
-	s, err := Load(&file, t.TempDir())
+	s, err := Load(bytes.NewReader(file), t.TempDir())
 	require.NoError(t, err)
 	defer s.Close()
 	s.Credentials = &Credentials{OfAgent: begins("agent"), OfCluster: begins("operator"), Optional: true}
@@ -82,4 +112,58 @@ func TestRestoreKeepsCredentials(t *testing.T) {
 	require.Len(t, read[[]*catalog.Token](t, silent.cluster, &catalog.TokensQuery{Secret: catalog.Fingerprint(
 		uuid.NewSHA1(uuid.NameSpaceURL, []byte("app-old")).String())}), 1)
 	require.Contains(t, s.Replaced[0].String(), "could not be read")
+}
+
+func TestRestoreKeepsOnlyWhatTheClusterIssued(t *testing.T) {
+	t.Parallel()
+	secure := &Credentials{OfAgent: begins("agent"), OfCluster: begins("operator")}
+	foreign := []string{"operator-staging", "agent-tester", "agent-same=staging"}
+	own := []string{"operator", "agent-same", "agent-other"}
+	staging := withTokens(t, "S", foreign...)
+	staging.restore(t, staging.save(t), secure, foreign...) // that gives its tokens higher indexes than all in A
+	wrong := staging.save(t)
+
+	t.Run("writes come during each restore", func(t *testing.T) {
+		c := withTokens(t, "A", own...)
+		backup := c.save(t)
+		c.issue(t, "agent-late")
+		c.fail = func(*wire.Request) *wire.Response { c.put("key", "value"); return nil }
+		c.restore(t, wrong, secure, "operator", "agent-same", "agent-other", "agent-late",
+			"operator-staging", "agent-tester")
+		c.revoke(t, "agent-other")
+		for range 3 {
+			c.restore(t, backup, secure, "operator", "agent-same", "agent-late")
+		}
+	})
+	t.Run("concord.3 has made the mistake", func(t *testing.T) {
+		c := withTokens(t, "A", own...)
+		backup := c.save(t)
+		c.restore(t, wrong, nil, foreign...)
+		require.Regexp(t, `"operator-staging" .*: it was not kept`, c.restore(t, backup, secure, own...))
+	})
+	t.Run("an older backup revokes nobody", func(t *testing.T) {
+		lost := withTokens(t, "A", "operator")
+		older := lost.save(t)
+		lost.issue(t, "agent-late")
+		c := withTokens(t, "B", "operator-new")
+		all := []string{"operator", "operator-new", "agent-late"}
+		c.restore(t, lost.save(t), secure, all...)
+		rebuilt := c.save(t)
+		require.Regexp(t, `"agent-late" .*: it was not kept`, c.restore(t, older, secure, all[:2]...))
+		require.Regexp(t, `"agent-late" .*: the cluster did not have it`, c.restore(t, rebuilt, secure, all...))
+	})
+	t.Run("the servers tell no epoch", func(t *testing.T) {
+		c := withTokens(t, "A", "operator")
+		backup := c.save(t)
+		c.issue(t, "operator-doubtful")
+		c.fail = func(req *wire.Request) *wire.Response {
+			resp := (*wire.Response)(nil)
+			if req.Read != nil {
+				resp = c.carry(req)
+				resp.Answer.Epoch = catalog.Epoch{}
+			}
+			return resp
+		}
+		require.Regexp(t, `"operator-doubtful" .*: it was not kept`, c.restore(t, backup, secure, "operator"))
+	})
 }

@@ -16,9 +16,9 @@ const leap = 100_000_000
 // is far above the archive's. So no client waits with a greater index, and no ModifyIndex comes twice.
 func (s *State) FirstIndex() uint64 {
 	if s.Initial || s.l.consuls {
-		return s.Index + 1 + leap
+		return max(s.least, s.Index+1+leap)
 	}
-	return s.Index + 1
+	return max(s.least, s.Index+1)
 }
 
 // indexes are what an archive of Consul says about the last changes of its state.
@@ -127,9 +127,18 @@ func (s *State) keepIndexes(ctx context.Context, c Cluster) error {
 	return s.l.commit()
 }
 
-// neverRestored reads the epoch, with a query that needs no permission. In doubt it is false.
+// neverRestored is false in doubt.
 func neverRestored(ctx context.Context, c Cluster) bool {
+	epoch, _, err := epochOf(ctx, c)
+	return err == nil && epoch.Known() && epoch.Restore == 0
+}
+
+// epochOf reads the cluster's epoch and its index, with a query that needs no permission.
+func epochOf(ctx context.Context, c Cluster) (catalog.Epoch, uint64, error) {
 	read := &wire.Read{Query: &catalog.NodeChecksQuery{Node: "none"}, Consistency: wire.Consistent}
-	a := c.Do(ctx, &wire.Request{Read: read}).Answer
-	return a != nil && a.Epoch.Known() && a.Epoch.Restore == 0
+	resp := c.Do(ctx, &wire.Request{Read: read})
+	if resp.Answer == nil {
+		return catalog.Epoch{}, 0, &RequestError{resp}
+	}
+	return resp.Answer.Epoch, resp.Applied, nil
 }

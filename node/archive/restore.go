@@ -60,13 +60,13 @@ func (r *restore) run(ctx context.Context, s *State) error {
 	if err := r.step(ctx, r.encode(wire.Restore{Step: wire.RestoreBegin})); err != nil {
 		return err
 	}
+	if err := s.keepCredentials(ctx, r.c); err != nil {
+		return err
+	}
 	if err := s.keepIndexes(ctx, r.c); err != nil {
 		return err
 	}
 	if err := s.keepExclusions(ctx, r.c); err != nil {
-		return err
-	}
-	if err := s.keepCredentials(ctx, r.c); err != nil {
 		return err
 	}
 	r.needs = s.l.needs

@@ -22,7 +22,8 @@ type State struct {
 	// Credentials are the tokens that Restore keeps of the state that it replaces; nil: none.
 	Credentials *Credentials
 
-	l *load
+	l     *load
+	least uint64 // a lower bound for FirstIndex, which a restore sets if it keeps tokens
 }
 
 // Load reads an archive into a store in dir (as Save does), and checks all of it. It asks no cluster.

@@ -2,13 +2,17 @@ package agenttest
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
+
+	"concord/node"
 )
 
 func TestRestoreKeepsTokensOfAutoConfig(t *testing.T) {
@@ -65,5 +69,24 @@ func TestRestoreKeepsTokensOfAutoConfig(t *testing.T) {
 			works(a)
 		}
 		require.Regexp(w, `Auto Config Token for Node .*late.*: it stays valid`, out)
+
+		// The snapshot of another cluster is restored by mistake.
+		staging := w.NewAgent("staging", fmt.Sprintf(`server = true, bootstrap_expect = 1
+			acl { enabled = true, tokens { initial_management = %q } }`, RootToken))
+		staging.Token = RootToken
+		staging.Start().awaitText("/v1/acl/tokens", "Initial Management Token", true)
+		foreign := []string{uuid.NewString(), uuid.NewString()}
+		for i, name := range []string{"late", "tester"} {
+			staging.Put("/v1/acl/token", fmt.Sprintf(`{"AccessorID": %q, "SecretID": %q, "Description": %q,
+				"NodeIdentities": [{"NodeName": %q, "Datacenter": "dc1"}]}`,
+				node.AgentAccessor(name, "dc1"), foreign[i], node.IntroducedDescription(name), name))
+		}
+		own := get[struct{ SecretID string }](server, "/v1/acl/token/"+node.AgentAccessor("late", "dc1")).SecretID
+		server.Put("/v1/snapshot", staging.Get("/v1/snapshot"))
+		server.requireTokens(http.StatusOK, own)
+		out = server.Put("/v1/snapshot", backup)
+		server.requireTokens(http.StatusForbidden, foreign...)
+		server.requireTokens(http.StatusOK, own)
+		require.Regexp(w, `Auto Config Token for Node .*tester.*: it was not kept`, out)
 	})
 }
