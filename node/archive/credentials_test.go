@@ -167,3 +167,12 @@ func TestRestoreKeepsOnlyWhatTheClusterIssued(t *testing.T) {
 		require.Regexp(t, `"operator-doubtful" .*: it was not kept`, c.restore(t, backup, secure, "operator"))
 	})
 }
+
+// If only agents have tokens, somebody has to be able to make a management token.
+func TestKeptAgentsLeaveTheBootstrapOpen(t *testing.T) {
+	t.Parallel()
+	c := withTokens(t, "A", "agent")
+	c.restore(t, withTokens(t, "B").save(t), &Credentials{OfAgent: begins("none"), OfCluster: begins("agent")}, "agent")
+	require.Empty(t, c.do(&catalog.BootstrapACL{Token: catalog.Token{AccessorID: uuid.NewString(),
+		SecretID: uuid.NewString()}}).Err)
+}

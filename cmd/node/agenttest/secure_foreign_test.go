@@ -102,3 +102,19 @@ func TestSecureRestoresAfterARebuild(t *testing.T) {
 		}
 	})
 }
+
+// The snapshot lacks the built-in policies, without which the kept management tokens could do nothing.
+func TestSecureRestoreOfAClusterWithoutACLs(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		plain := w.Cluster(Spec{Servers: 1}).Servers[0]
+		plain.Put("/v1/kv/data", "precious")
+		f := newSecureFleet(w, "new", 1).start()
+		s, client := f.servers[0], f.client("client")
+		s.Put("/v1/snapshot", plain.Get("/v1/snapshot"))
+		require.Equal(w, "precious", s.Get("/v1/kv/data?raw"))
+		require.Contains(w, s.as("anonymous", "PUT /v1/acl/bootstrap", "").Body, "no longer allowed")
+		f.serves(client)
+		f.client("newcomer")
+	})
+}
