@@ -98,7 +98,7 @@ func (a *Agent) followIfLost(*Other) {
 	waits := false
 	for _, o := range a.Others(a.now) {
 		switch k := a.kinship(&o); {
-		case k == successor && (gone || a.now-a.doubted >= Patience):
+		case k == successor && (gone || silent >= ElectionTime || a.now-a.doubted >= Patience):
 			a.move(&o, "its cluster was recovered")
 			return
 		case k == heir && (silent >= Patience || silent >= AskTimeout && a.respondsAtAll(o.Cluster, a.Addresses)):
