@@ -158,6 +158,8 @@ func poolOfTags(tags map[string]string) clusterid.ID {
 	return clusterid.ID(cmp.Or(tags[TagCluster], tags[TagPool]))
 }
 
+// The next methods are those of identity.Host.
+
 // Servers also has those of the Raft configuration, which gossip may not know after a start.
 func (f *affiliation) Servers() (all []identity.Server) {
 	for _, s := range f.n.roster.all() {
