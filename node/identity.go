@@ -57,13 +57,14 @@ func (d *Disk) cluster(saved clusterid.ID) clusterid.ID {
 }
 
 // onConfiguration takes a server's cluster from its Raft configuration. The next leader may overwrite a name that is
-// not committed, and a server that had taken it would then refuse that leader.
+// not committed, and a server that had taken it would then refuse that leader. So would one that got its log from the
+// old cluster, without a commit, and now follows the recovered one.
 func (f *affiliation) onConfiguration(st *raft.Status) {
 	own, id := f.Cluster, clusterid.ID(st.Config.Cluster)
 	if st.ConfigIndex > max(st.CommitIndex, 1) {
 		id = id.Unnamed()
 	}
-	if id != "" && id != own && (own == "" || id.Named()) {
+	if id != "" && id != own && (own == "" || id.Named()) && !f.Heard.Replaces(id) {
 		f.SetCluster(id)
 	}
 }

@@ -89,7 +89,7 @@ func (n *nemesis) usurper(r *prng.Rand) string {
 // cloneBesideOriginal makes gossip give up a running follower, and starts an empty clone, which must get no entries.
 func (n *nemesis) cloneBesideOriginal(r *prng.Rand) string {
 	h, leader := n.anyServer(r), n.w.leader()
-	if h == leader {
+	if h == leader || h.node.LeaderAddr() == "" { // just after a partition, the leader has not heard it either
 		return ""
 	}
 	undo := n.w.net.blockUDP([]*Host{h})

@@ -126,6 +126,28 @@ func TestClientWritesOnlyToTheClusterThatItStaysIn(t *testing.T) {
 	})
 }
 
+// A replacement joins in the seconds before the leader notices that its quorum is lost. It gets the log, but no commit
+// that would tell it the cluster. Its entries still name the old cluster, which the recovery rewrites only on survivors.
+func TestRecoveryListsAReplacementThatGotTheOldLog(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		f := newFleet(w, Spec{Servers: 3})
+		c := &Cluster{Servers: f.old, w: w}
+		survivor := c.Leader()
+		each(c.Followers(), func(a *Agent) { w.Net.Cut(a.Host, nil) })
+		f.replace(2, 3, survivor)
+		time.Sleep(20 * time.Second)
+		require.Contains(w, survivor.Log(), "adding server as nonvoter")
+
+		all, command := append(f.replacement, survivor), []string{"operator", "raft", "recover"}
+		each(all, func(a *Agent) { command = append(command, "-peer="+a.Process().ID()+"="+a.rpcAddr()) })
+		survivor.Crash()
+		survivor.run(append(command, "-data-dir="+survivor.DataDir)...)
+		survivor.Start()
+		f.isOne(all)
+	})
+}
+
 // rebuild replaces all servers of a fleet by a new one, which meets no old agent.
 func (f *fleet) rebuild(name string) *Agent {
 	each(f.old, (*Agent).Crash)
