@@ -17,9 +17,8 @@ const (
 	AskTimeout = 2 * time.Second
 	// Patience is how long a cluster may be silent, or have no leader, before its agents take it for lost.
 	Patience = 15 * time.Second
-	// ElectionTime outlasts an election and a brief loss of contact. For that long, an agent that has met a successor
-	// polls servers that may still work.
-	ElectionTime = 3 * AskTimeout
+	// briefOutage is how long all servers may be silent before a client agent follows their successor.
+	briefOutage = 3 * AskTimeout
 	// maxKnown bounds each list of clusters or of their servers, which strangers can invent.
 	maxKnown = 16
 

@@ -81,19 +81,21 @@ func TestInventedClustersCostLittleAndDisplaceNoNeighbour(t *testing.T) {
 	}
 }
 
-// A leader restarts, and meets a drill while the other servers are still electing the next one.
+// All servers restart, and one meets a drill for the first time while the others are still electing a leader.
 func TestServerWaitsForAnElectionOfThoseThatRespond(t *testing.T) {
 	t.Parallel()
 	for _, elects := range []bool{true, false} {
 		h := &quietHost{leaderless: never}
 		a, err := New(Config{Server: true}, Affiliation{}, "A", h, 0)
 		require.NoError(t, err)
-		a.OnResponse(0, Server{ID: "copy", Gossip: netip.MustParseAddrPort("10.0.0.1:8301")}, "B/A", true)
-		a.OnResponse(0, h.Servers()[0], "A", false)
-		wait(a, 2*AskTimeout)
-		require.True(t, a.Abstains())
-		a.OnResponse(2*AskTimeout, h.Servers()[0], "A", elects)
-		wait(a, ElectionTime)
+		const slow = 12 * time.Second // two rounds of an election, at the default timing
+		for now := time.Duration(0); now <= slow; now += AskTimeout {
+			wait(a, now)
+			a.OnResponse(now, Server{ID: "copy", Gossip: netip.MustParseAddrPort("10.0.0.1:8301")}, "B/A", true)
+			require.True(t, a.Abstains())
+			a.OnResponse(now, h.Servers()[0], "A", elects && now == slow)
+		}
+		wait(a, Patience+AskTimeout)
 		require.Equal(t, elects, a.ReplacedBy == "")
 	}
 }

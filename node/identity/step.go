@@ -98,7 +98,7 @@ func (a *Agent) followIfLost(*Other) {
 	waits := false
 	for _, o := range a.Others(a.now) {
 		switch k := a.kinship(&o); {
-		case k == successor && (gone || silent >= ElectionTime || a.now-a.doubted >= Patience):
+		case k == successor && (gone || silent >= briefOutage || a.now-a.doubted >= Patience):
 			a.move(&o, "its cluster was recovered")
 			return
 		case k == heir && (silent >= Patience || silent >= AskTimeout && a.respondsAtAll(o.Cluster, a.Addresses)):
@@ -121,7 +121,7 @@ func (a *Agent) stopIfLost(*Other) {
 	switch {
 	case i < 0:
 		a.settle()
-	case !a.Abstains(), a.responded >= a.doubted && a.now-a.doubted < ElectionTime:
+	case !a.Abstains(), a.responded >= a.doubted && a.now-a.doubted < Patience:
 		a.poll()
 	default:
 		a.fence(&a.others[i])

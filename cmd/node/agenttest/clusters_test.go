@@ -79,7 +79,7 @@ func TestLostServersReturnAfterARecovery(t *testing.T) {
 		for _, s := range lost {
 			s.Start()
 		}
-		w.Within(identity.ElectionTime+time.Second, "the old servers stop", func() bool {
+		w.Within(identity.Patience+identity.AskTimeout, "the old servers stop", func() bool {
 			return !lost[0].Running() && !lost[1].Running()
 		})
 		for _, s := range lost {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/node/identity"
 )
 
 // Somebody recovers a copy of a failed server's data directory on another host, which can reach the cluster.
@@ -98,7 +100,9 @@ func TestLostServersReturnAfterManyRecoveries(t *testing.T) {
 		for _, s := range lost {
 			s.Start()
 		}
-		w.Within(10*time.Second, "the old servers stop", func() bool { return !lost[0].Running() && !lost[1].Running() })
+		w.Within(identity.Patience+identity.AskTimeout, "the old servers stop", func() bool {
+			return !lost[0].Running() && !lost[1].Running()
+		})
 		w.Within(time.Minute, "the successor", readsEnv(client, "new"))
 	})
 }

@@ -93,7 +93,7 @@ func (w *world) Heal(machines []explore.Machine) error {
 		}
 	}
 	play("restart a", "restart b", "hear a", "hear b")
-	play(slices.Repeat([]string{"wait a", "wait b"}, int(identity.ElectionTime/identity.AskTimeout))...)
+	play(slices.Repeat([]string{"wait a", "wait b"}, int(identity.Patience/identity.AskTimeout)+1)...)
 	for _, a := range []*agent{agents["a"], agents["b"]} {
 		if w.recovered() && !a.fenced && len(a.core.Neighbours) == 0 {
 			return fmt.Errorf("Recovery Fences: %s runs beside its successor", a.name)
