@@ -126,8 +126,8 @@ func TestClientWritesOnlyToTheClusterThatItStaysIn(t *testing.T) {
 	})
 }
 
-// A replacement joins in the seconds before the leader notices that its quorum is lost. It gets the log, but no commit
-// that would tell it the cluster. Its entries still name the old cluster, which the recovery rewrites only on survivors.
+// A replacement joins in the seconds before the leader notices that its quorum is lost. It gets the log, but no
+// commit that would tell it the cluster. Its entries name the old cluster: a recovery rewrites only the survivors'.
 func TestRecoveryListsAReplacementThatGotTheOldLog(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
