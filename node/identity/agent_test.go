@@ -99,3 +99,32 @@ func TestServerWaitsForAnElectionOfThoseThatRespond(t *testing.T) {
 		require.Equal(t, elects, a.ReplacedBy == "")
 	}
 }
+
+// After a restart, a namesake of the one server that seemed alive must not be enough to bootstrap.
+func TestFailedServersAreAwaitedAfterARestart(t *testing.T) {
+	t.Parallel()
+	a, err := New(Config{Server: true}, Affiliation{Pool: "A"}, "", &quietHost{}, 0)
+	require.NoError(t, err)
+	a.OnMember(Server{ID: "1", Name: "stopped", Cluster: "A", State: swim.StateDead}, "A", false, false)
+	a.OnMember(Server{ID: "2", Name: "lost", Cluster: "A", State: swim.StateAlive}, "A", false, false)
+
+	a, err = New(Config{Server: true}, a.Affiliation, "", &quietHost{}, 0)
+	require.NoError(t, err)
+	a.OnMember(Server{ID: "3", Name: "lost", State: swim.StateAlive}, "A", false, false)
+	names, waits := a.Awaited()
+	require.True(t, waits)
+	require.Equal(t, []string{"stopped"}, names)
+}
+
+// The second recovery was a neighbour of the first cluster, and not of the one that the agent is in by now.
+func TestNeighboursStayBehindInAMove(t *testing.T) {
+	t.Parallel()
+	a, err := New(Config{}, Affiliation{Cluster: "A", Neighbours: []clusterid.ID{"C/B/A"}}, "", &quietHost{}, 0)
+	require.NoError(t, err)
+	for i, id := range []clusterid.ID{"B/A", "C/B/A"} {
+		now := time.Duration(i) * time.Minute
+		a.OnResponse(now, Server{ID: string(id), Gossip: netip.MustParseAddrPort("10.0.0.1:8301")}, id, true)
+		wait(a, now+Patience)
+		require.Equal(t, id, a.Cluster)
+	}
+}

@@ -41,12 +41,16 @@ func (a *Agent) OnMember(s Server, pool clusterid.ID, forcedOut, old bool) {
 	case s.State != swim.StateLeft || !known: // one that has left by itself still has its data
 		a.former[s.Name] = true
 	}
-	// Its pool is not abandoned just because it cannot reach the servers.
-	if s.Cluster != "" && s.State.IsLive() && !old && a.Pool != "" && a.alone != never &&
-		len(a.Servers) < maxKnown {
-		a.Servers = remember(a.Servers, s.Name)
-		a.save()
+	// Its pool is not abandoned just because it cannot reach the servers. A restart must not shorten their list.
+	if s.Cluster == "" || old || a.Pool == "" || a.alone == never || !s.State.IsLive() && len(a.Servers) == 0 {
+		return
 	}
+	for _, name := range slices.Sorted(maps.Keys(a.former)) {
+		if a.former[name] && len(a.Servers) < maxKnown {
+			a.Servers = remember(a.Servers, name)
+		}
+	}
+	a.save()
 }
 
 // GiveUp is force-leave for a former server, which gossip may have forgotten. It tells whether the name is of one.

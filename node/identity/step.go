@@ -156,7 +156,7 @@ func (a *Agent) move(o *Other, why string) {
 	} else {
 		a.SetCluster(o.Cluster)
 	}
-	a.Origins, a.Left, a.Servers, a.alone = origins, false, nil, a.now
+	a.Origins, a.Left, a.Servers, a.Neighbours, a.alone = origins, false, nil, nil, a.now
 	a.Seeds, a.Digest, a.Addresses = slices.Clone(a.Named), digestOf(a.RetryJoin), nil // so that it does not move back
 	if o.ID != "" {
 		a.Servers = []string{o.Name}
