@@ -87,6 +87,7 @@ func TestProposalsOfOthersAreValidated(t *testing.T) {
 	t.Parallel()
 	w := &obedient{}
 	n := leader(t, w)
+	n.cfg.Bounds.UnappliedBytes += catalog.MaxValueSize // nothing is committed here
 	for name, c := range map[string]struct {
 		command []byte
 		want    string

@@ -97,6 +97,8 @@ type Config struct {
 	RequestTimeout time.Duration
 	// MaxRequests bounds the requests under way.
 	MaxRequests int
+	// Bounds limit the writes that a server has accepted.
+	Bounds Bounds
 	// FlushBytes is how many bytes of commands are applied before the state is flushed and the log compacted.
 	FlushBytes int
 	// FlushEntries does the same for the number of entries, at most every FlushInterval; 0: any number.
@@ -160,7 +162,7 @@ func (c Config) WithDefaults() Config {
 	}
 	c.Raft = c.Raft.WithDefaults()
 	c.Raft.FaultPoints = c.FaultPoints
-	c.Coordinates = c.Coordinates.withDefaults()
+	c.Coordinates, c.Bounds = c.Coordinates.withDefaults(), c.Bounds.withDefaults()
 	c.Agent.Server = c.Server
 	c.Agent.Node, c.Agent.NodeID, c.Agent.Address = c.Name, c.ID, c.Address
 	c.Agent.Datacenter, c.Agent.Meta = c.Datacenter, c.Meta

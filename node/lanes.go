@@ -18,8 +18,7 @@ func raftLane(m *raft.Message) transport.Lane {
 // requestLane keeps small requests from waiting behind large ones, and renewals and signs of life also from
 // waiting behind large responses. Most agents need only the ordinary connection.
 func requestLane(req *wire.Request, size int) transport.Lane {
-	switch req.Procedure.(type) {
-	case *wire.RenewSession, *wire.WhoAreYou:
+	if isPrompt(req.Procedure) {
 		return transport.Urgent
 	}
 	if size > forward.Bulk {

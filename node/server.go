@@ -36,6 +36,8 @@ type server struct {
 	replay  replay
 	compact compaction
 
+	committedBytes int // of the entries that the applier has
+
 	proposals  *proposals
 	reads      *reads
 	watches    *watches
@@ -179,7 +181,9 @@ func (s *server) onRaft(e transport.Envelope) {
 	if hear := s.n.cfg.Appends; hear != nil && m.Type == raft.MsgAppendReply {
 		hear(s.n.now, m)
 	}
-	s.step(&m)
+	if !s.declines(&m) {
+		s.step(&m)
+	}
 }
 
 func (s *server) onPeerLost(ev transport.Event) {
@@ -257,6 +261,7 @@ func (s *server) drain() bool {
 	s.log.AddReady(s.n.now, s, &rd)
 	if len(rd.Committed) > 0 {
 		s.n.env.Apply(ApplyTask{Entries: rd.Committed})
+		s.committedBytes += bytesOf(rd.Committed)
 		s.noteCommitted(rd.Committed)
 		s.proposals.trails.committed(rd.Committed[len(rd.Committed)-1].Index, s.n.now)
 	}

@@ -26,6 +26,7 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 	entries := d.Task.Entries
 	last := entries[len(entries)-1]
 	invariant.Check(entries[0].Index == s.applied+1, "applied entry %d after %d", entries[0].Index, s.applied)
+	s.committedBytes -= bytesOf(entries)
 	s.offset = d.Outcome.Applied.Offset
 	s.hasApplied(last.Index, last.Term)
 	s.raft.Applied(s.n.now, last.Index)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/internal/fair"
 	"concord/node/forward"
 	"concord/node/machine"
 	"concord/raft"
@@ -21,6 +22,7 @@ import (
 type proposals struct {
 	s       *server
 	queue   []*call             // commands to be proposed at the next drain that the pace allows
+	backlog fair.Queue[*call]   // commands for which there was no room then (write_queue.go)
 	own     []*call             // the leader's own commands keep their order while one of them is rehearsed
 	pending map[uint64]proposal // proposed commands, by index
 	changes map[uint64][]*call  // wait until the membership change with this index is applied
@@ -43,6 +45,7 @@ type notes struct {
 	onBehalf   *call              // the client's write that this command of the leader completes, or nil
 	rehearsed  *catalog.Rehearsed // see enqueue
 	rehearsing bool
+	backlogged bool
 	screened   bool // see reverts.screens
 
 	deletesReplicas bool // see spareReplicas
@@ -106,7 +109,7 @@ func (s *server) leadsIn(term uint64) bool { return s.leads() && s.term == term 
 
 // deadline is when commands that wait are proposed at the latest. The drain behind the tick does that.
 func (p *proposals) deadline() time.Duration {
-	if len(p.queue) == 0 || !p.waits() {
+	if len(p.queue) == 0 && !p.backlogMoves() || !p.waits() {
 		return never
 	}
 	return p.pace.until
@@ -114,21 +117,26 @@ func (p *proposals) deadline() time.Duration {
 
 func (p *proposals) waits() bool { return p.pace.holds(p.s.n.now, p.s.raft.CommitIndex()) }
 
-// flush gives Raft all commands of the queue at once.
+// flush proposes the commands for which there is room. If some of them are refused, others get their room.
 func (p *proposals) flush() {
-	n := p.s.n
-	if len(p.queue) == 0 || p.waits() || p.s.history.undecided() || p.s.levels.undecided() ||
-		n.cfg.FaultPoints.Fire("node/late-proposal") {
+	if len(p.queue) == 0 && !p.backlogMoves() || p.waits() || p.s.history.undecided() || p.s.levels.undecided() ||
+		p.s.n.cfg.FaultPoints.Fire("node/late-proposal") {
 		return
 	}
-	queue := p.s.history.found(p.queue)
-	p.queue = nil
+	for again := true; again; again = p.backlogMoves() && !p.waits() {
+		p.propose(p.s.history.found(p.admit()))
+	}
+}
+
+// propose gives Raft some commands at once.
+func (p *proposals) propose(queue []*call) {
+	n := p.s.n
 	calls, data, end := queue[:0], make([][]byte, 0, len(queue)), p.logged
 	for _, c := range queue {
 		switch write := cmp.Or(notesOf(c).onBehalf, c); {
 		case write.Abandoned():
 			n.calls.Respond(c, final(forward.Unknown("the request was canceled by its caller")))
-		case n.calls.RefuseLate(c): // because a permission took long
+		case n.calls.RefuseLate(c): // because it waited for room, or for a permission
 		case !n.calls.MayPropose(write) && write != c:
 			n.calls.Respond(c, forward.LeadershipLost())
 		case !n.calls.MayPropose(write):
@@ -160,7 +168,7 @@ func (p *proposals) flush() {
 				p.trails[first+uint64(i)] = c.Trail
 			}
 		case raft.ErrTooMuchUncommitted:
-			n.calls.Respond(c, &wire.Response{Code: wire.Busy, Err: "too many writes are waiting to be committed, try again"})
+			n.calls.Respond(c, tooManyWrites())
 		default: // this server has no leadership, or is about to lose it: the next leader will take the command
 			n.calls.Retry(c)
 		}

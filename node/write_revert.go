@@ -60,7 +60,8 @@ func (rs *reverts) screens(c *call) bool {
 // busy tells whether the current revert still has its turn.
 func (rs *reverts) busy() bool {
 	r, p := rs.current, rs.s.proposals
-	return r != nil && (r.rehearsed == nil || slices.Contains(p.queue, r.call) || p.pending[r.index].call == r.call)
+	return r != nil && (r.rehearsed == nil || slices.Contains(p.queue, r.call) || notesOf(r.call).backlogged ||
+		p.pending[r.index].call == r.call)
 }
 
 // next begins a rehearsal if it is time. A leader first applies the entries of earlier terms, whose sizes it lacks.

@@ -57,14 +57,14 @@ func (e *env) Foreign(t node.ForeignTask) {
 // Prove has a goroutine for each client, because the check may wait for another server.
 func (e *env) Prove(t node.ProofTask) {
 	r := (*Runner)(e)
-	r.goWorker(func() { r.inbox.force(event{done: r.opts.Prove(r.proofs, t)}) })
+	r.goWorker(func() { r.complete(r.opts.Prove(r.proofs, t)) })
 }
 
 // Certify has a goroutine for each client, too, because the authority may be another program.
 func (e *env) Certify(t node.CertifyTask) {
 	r := (*Runner)(e)
 	r.goWorker(func() {
-		r.inbox.force(event{done: &node.CertifyDone{Number: t.Number, Response: r.opts.Certify(r.proofs, t)}})
+		r.complete(&node.CertifyDone{Number: t.Number, Response: r.opts.Certify(r.proofs, t)})
 	})
 }
 

@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -41,23 +42,23 @@ func (r *Runner) handle(e *event) {
 	}
 }
 
-const (
-	// longestTurn is how long the loop handles other inputs before it looks after heartbeats again.
-	longestTurn = 20 * time.Millisecond
-	// lookEvery is after how many inputs it reads the clock.
-	lookEvery = 16
-)
+// lookEvery is after how many inputs the loop reads the clock.
+const lookEvery = 16
 
-// turn handles the urgent inputs, some of the others, and the timers, and carries out their effects. It returns the
-// inputs that are left.
-func (r *Runner) turn(events []event) []event {
-	urgent := r.urgent.take()
-	for i := range urgent {
-		r.handle(&urgent[i])
-	}
-	for i, end := 1, r.now()+longestTurn; len(events) > 0 && (i%lookEvery != 0 || r.now() < end); i++ {
-		r.handle(&events[0])
-		events = events[1:]
+// turn handles inputs by their priorities (node.Priority), fires the timers, and carries out the effects. It reports
+// whether inputs may be left that it could handle.
+func (r *Runner) turn() (more bool) {
+	var emptied [node.Priorities]bool
+	for p := range node.Priorities {
+		if !r.takes(p) {
+			continue
+		}
+		fresh := len(r.taken[p]) == 0
+		if fresh {
+			r.taken[p] = r.inboxes[p].take()
+		}
+		r.taken[p] = r.handleSome(r.taken[p], p == node.Vital)
+		emptied[p] = fresh && len(r.taken[p]) == 0
 	}
 	if r.node.NextDeadline() <= r.now() {
 		r.node.OnTick()
@@ -68,6 +69,24 @@ func (r *Runner) turn(events []event) []event {
 		close(done)
 	}
 	r.called = r.called[:0]
+	for p := range node.Priorities {
+		more = more || !emptied[p] && r.takes(p)
+	}
+	return more
+}
+
+func (r *Runner) takes(p node.Priority) bool { return p != node.Bulk || r.node.TakesBulk() }
+
+// handleSome handles inputs for one turn, or all of them, and returns those that are left.
+func (r *Runner) handleSome(events []event, all bool) []event {
+	end := never
+	if !all && len(events) >= lookEvery {
+		end = r.now() + node.LongestTurn
+	}
+	for i := 1; len(events) > 0 && (i%lookEvery != 0 || r.now() < end); i++ {
+		r.handle(&events[0])
+		events = events[1:]
+	}
 	return events
 }
 
@@ -76,20 +95,19 @@ func (r *Runner) loop() {
 	defer r.endLoop()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for {
-		select {
-		case <-r.inbox.ready:
-		case <-r.urgent.ready:
-		case <-timer.C:
+	for more := false; ; {
+		if !more {
+			select {
+			case <-r.inbox.ready:
+			case <-timer.C:
+			}
 		}
 		if r.inbox.isClosed() {
 			return
 		}
 		begun := r.now()
 		r.pauses.runs(begun)
-		for left := r.turn(r.inbox.take()); len(left) > 0; {
-			left = r.turn(left)
-		}
+		more = r.turn()
 		r.work.loop.Add(uint64(r.now() - begun))
 		next := r.node.NextDeadline()
 		r.pauses.due.Store(int64(max(begun, next)))
@@ -107,9 +125,11 @@ func (r *Runner) endLoop() {
 	for _, w := range r.waiters {
 		w.reply <- failed
 	}
-	for _, e := range r.inbox.take() {
-		if e.request != nil {
-			e.request.reply <- failed
+	for p, m := range r.inboxes {
+		for _, e := range append(slices.Clone(r.taken[p]), m.take()...) {
+			if e.request != nil {
+				e.request.reply <- failed
+			}
 		}
 	}
 	close(r.stopped)
@@ -120,28 +140,23 @@ func (r *Runner) endLoop() {
 }
 
 // Deliver takes an envelope from a transport (transport.Handler). While the node is too busy, it drops datagrams, and
-// streams wait. Raft and gossip overtake requests.
+// streams wait.
 func (r *Runner) Deliver(e transport.Envelope) {
-	ev := event{message: e}
+	m := r.inboxes[node.PriorityOf(&e)]
 	if e.Class.Datagram() {
-		r.urgent.offer(ev)
+		m.offer(event{message: e})
 		return
 	}
-	r.inboxOf(e.Class).put(ev)
-}
-
-// inboxOf keeps the messages and events of a class of streams in order.
-func (r *Runner) inboxOf(c transport.Class) *mailbox[event] {
-	if c == transport.Raft {
-		return r.urgent
-	}
-	return r.inbox
+	m.put(event{message: e})
 }
 
 // PeerEvent takes an event of a transport (transport.Handler).
 func (r *Runner) PeerEvent(e transport.Event) {
-	r.inboxOf(e.Class).put(event{do: func() { r.node.OnPeerEvent(e) }})
+	r.inboxes[node.PriorityOfClass(e.Class)].put(event{do: func() { r.node.OnPeerEvent(e) }})
 }
+
+// complete gives the loop the result of a task.
+func (r *Runner) complete(d node.Done) { r.inboxes[node.PriorityOfDone(d)].force(event{done: d}) }
 
 // Call runs f on the node's loop, and returns when the workers have its effects. If it fails, f has not run and will
 // not, so the caller may use f's variables again.

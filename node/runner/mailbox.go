@@ -19,6 +19,13 @@ func newMailbox[T any](limit int) *mailbox[T] {
 	return m
 }
 
+// beside returns another mailbox for the reader of this one, which wakes it through the same channel.
+func (m *mailbox[T]) beside(limit int) *mailbox[T] {
+	other := newMailbox[T](limit)
+	other.ready = m.ready
+	return other
+}
+
 // put adds items, waiting for space if there is none; it is false once the mailbox is closed.
 func (m *mailbox[T]) put(items ...T) bool {
 	m.mu.Lock()

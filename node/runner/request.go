@@ -46,7 +46,7 @@ func (r *Runner) await(ctx context.Context, req *wire.Request) result {
 		w = &waiter{reply: make(chan result, 1)}
 	}
 	w.req = req
-	if !r.inbox.put(event{request: w}) {
+	if !r.inboxes[node.PriorityOfRequest(req)].put(event{request: w}) {
 		return result{resp: &wire.Response{Code: wire.Failed, Err: ErrStopped.Error()}}
 	}
 	select {

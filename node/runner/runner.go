@@ -60,9 +60,11 @@ type Runner struct {
 	log   hclog.Logger
 	named map[string]hclog.Logger
 
-	inbox   *mailbox[event]
-	urgent  *mailbox[event] // inputs on which heartbeats and probes depend
-	workers []worker        // one for each of the next mailboxes
+	inboxes [node.Priorities]*mailbox[event] // they share one channel, which wakes the loop
+	inbox   *mailbox[event]                  // the ordinary one
+	taken   [node.Priorities][]event         // from them, and not handled yet; of the loop only
+
+	workers []worker // one for each of the next mailboxes
 	writes  *mailbox[node.PersistTask]
 	applies *mailbox[node.ApplyTask]
 	reads   chan node.ReadTask
@@ -108,8 +110,12 @@ type save struct {
 	keyring *node.KeyringTask // instead
 }
 
-// inboxLimit bounds the inputs that wait for the loop. A full inbox slows the senders down.
-const inboxLimit = 16384
+// inboxLimit bounds the inputs of each priority that wait for the loop, and bulkLimit the large requests. A full inbox
+// slows the senders down.
+const (
+	inboxLimit = 16384
+	bulkLimit  = 16
+)
 
 // New returns a runner that is not running yet.
 func New(cfg node.Config, opts Options) (*Runner, error) {
@@ -119,8 +125,10 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 	r := &Runner{
 		opts: opts, start: time.Now(), log: opts.Log, named: map[string]hclog.Logger{},
 		inbox: newMailbox[event](inboxLimit), reads: make(chan node.ReadTask, 4096), waiters: map[uint64]*waiter{}, stopped: make(chan struct{}),
-		urgent: newMailbox[event](inboxLimit), large: large{claimed: map[uint64]int{}},
+		large: large{claimed: map[uint64]int{}},
 	}
+	r.inboxes = [...]*mailbox[event]{node.Vital: r.inbox.beside(inboxLimit), node.Prompt: r.inbox.beside(inboxLimit),
+		node.Ordinary: r.inbox, node.Bulk: r.inbox.beside(bulkLimit)}
 	r.proofs, r.endProofs = context.WithCancel(context.Background())
 	r.rounds.ask = r.askQuorum
 	r.hosts, r.saves = work(r, r.carry), work(r, r.save)
@@ -215,8 +223,7 @@ func work[T any](r *Runner, f func([]T)) *mailbox[T] {
 
 // Stop ends the loop and the workers, and waits for them. Close the transports before, so that nothing new comes in.
 func (r *Runner) Stop() error {
-	r.inbox.close()
-	r.urgent.close()
+	r.closeInboxes()
 	r.endProofs()
 	r.wg.Wait()
 	if r.opts.Disk == nil {
@@ -226,6 +233,16 @@ func (r *Runner) Stop() error {
 		return err
 	}
 	return nil // it is why the runner ended
+}
+
+// closeInboxes ends the loop, which looks at the ordinary inbox. That closes last, so no request arrives after the end.
+func (r *Runner) closeInboxes() {
+	for _, m := range r.inboxes {
+		if m != r.inbox {
+			m.close()
+		}
+	}
+	r.inbox.close()
 }
 
 // toldAlready tells whether an error is the failure of the state's disk. The store itself reports that, once
@@ -250,8 +267,7 @@ func (r *Runner) Err() error {
 func (r *Runner) end(why error) bool {
 	first := r.fatal.CompareAndSwap(nil, &why)
 	if first {
-		r.inbox.close()
-		r.urgent.close()
+		r.closeInboxes()
 	}
 	return first
 }

@@ -115,15 +115,15 @@ func TestFloods(t *testing.T) {
 	for range inboxLimit + 1 {
 		r.Deliver(transport.Envelope{Class: transport.Gossip})
 	}
-	require.Len(t, r.urgent.items, inboxLimit)
+	require.Len(t, r.inboxes[node.Vital].items, inboxLimit)
 	delivered := make(chan struct{})
 	go func() {
 		r.Deliver(transport.Envelope{Class: transport.Raft})
 		close(delivered)
 	}()
-	r.urgent.take()
+	r.inboxes[node.Vital].take()
 	<-delivered
-	require.Len(t, r.urgent.take(), 1)
+	require.Len(t, r.inboxes[node.Vital].take(), 1)
 }
 
 func TestCredentials(t *testing.T) {

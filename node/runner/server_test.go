@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -240,8 +241,8 @@ func TestRaftAndGossipOvertakeRequests(t *testing.T) {
 			}
 			r.Deliver(transport.Envelope{Class: transport.Raft})
 			r.Deliver(transport.Envelope{Class: transport.Gossip})
-			assert.Len(t, r.urgent.items, 2)
-			r.urgent.put(event{do: func() { before = handled }})
+			assert.Len(t, r.inboxes[node.Vital].items, 2)
+			r.inboxes[node.Vital].put(event{do: func() { before = handled }})
 		}
 		r.inbox.put(event{do: arrive})
 		for range 1000 {
@@ -251,7 +252,7 @@ func TestRaftAndGossipOvertakeRequests(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		require.NoError(t, r.Stop())
 		require.Equal(t, 1000, handled)
-		require.InDelta(t, longestTurn.Milliseconds(), before, lookEvery)
+		require.InDelta(t, node.LongestTurn.Milliseconds(), before, lookEvery)
 	})
 }
 
@@ -311,4 +312,24 @@ func TestQuickReads(t *testing.T) {
 	}
 	require.NoError(t, r.Stop())
 	require.Nil(t, r.Quick(get("a", wire.Stale)))
+}
+
+// A renewal waits for one turn of the requests before it, and a flood of renewals keeps none of those out.
+func TestRenewalsAndRequestsTakeTurns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := client(t)
+		var order []node.Priority
+		for _, p := range []node.Priority{node.Ordinary, node.Prompt, node.Bulk} {
+			for range 100 {
+				r.inboxes[p].force(event{do: func() { order = append(order, p); time.Sleep(time.Millisecond) }})
+			}
+		}
+		r.Start()
+		time.Sleep(time.Second)
+		require.NoError(t, r.Stop())
+		require.Len(t, order, 300)
+		turns := slices.Compact(order)
+		require.Equal(t, []node.Priority{node.Prompt, node.Ordinary, node.Bulk, node.Prompt}, turns[:4])
+	})
 }

@@ -17,7 +17,7 @@ func (r *Runner) write(tasks []node.PersistTask) {
 		return
 	}
 	r.wrote(tasks, begun)
-	r.urgent.force(event{done: node.Persisted(tasks[len(tasks)-1].Seq)})
+	r.complete(node.Persisted(tasks[len(tasks)-1].Seq))
 }
 
 // apply changes the state machine.
@@ -41,7 +41,7 @@ func (r *Runner) apply(tasks []node.ApplyTask) {
 		}
 		done = append(done, event{done: d})
 	}
-	r.inbox.force(done...)
+	r.inboxes[node.PriorityOfDone((*node.ApplyDone)(nil))].force(done...)
 }
 
 // flush makes the state durable beside everything else, because it can take long.
@@ -52,14 +52,14 @@ func (r *Runner) flush(end func() *node.ApplyDone) {
 			r.fail(d.Err)
 			return
 		}
-		r.inbox.force(event{done: d})
+		r.complete(d)
 	})
 }
 
 // fetch reads the entries or chunks for slow followers.
 func (r *Runner) fetch(tasks []node.FetchTask) {
 	for _, t := range tasks {
-		r.inbox.force(event{done: node.FetchFrom(r.opts.Disk.Log, r.opts.Disk.Machine, t)})
+		r.complete(node.FetchFrom(r.opts.Disk.Log, r.opts.Disk.Machine, t))
 	}
 }
 
@@ -83,7 +83,7 @@ func (r *Runner) serveRead(t node.ReadTask) {
 		return
 	}
 	r.read(&t)
-	r.inbox.force(event{done: &t})
+	r.complete(&t)
 }
 
 // answer is one of many: for a caller here, or for another node.
@@ -129,7 +129,7 @@ func (r *Runner) save(saves []save) {
 	newest := map[string][]byte{}
 	for _, s := range saves {
 		if t := s.keyring; t != nil {
-			r.inbox.force(event{done: &node.KeyringDone{Task: *t, Err: r.opts.Files.Write(t.Name, t.Data)}})
+			r.complete(&node.KeyringDone{Task: *t, Err: r.opts.Files.Write(t.Name, t.Data)})
 			continue
 		}
 		newest[s.name] = s.data
