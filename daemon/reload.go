@@ -113,7 +113,9 @@ func (a *Agent) tune(c *Reloaded) {
 	a.sockets.server.SetMaxConnsPerIP(c.RPC.connsPerIP())
 	a.report.SetFilter(c.Allowed, c.Blocked)
 	a.cache.SetRate(c.Cache.fetchRate(), c.Cache.FetchBurst)
-	a.http.server.Reload(c.HTTP)
+	httpConfig := c.HTTP
+	httpConfig.RequestTimeout = c.Node.RequestTimeout
+	a.http.server.Reload(httpConfig)
 	for _, s := range append(slices.Clone(a.dns), a.dnsOverGRPC) {
 		s.Reload(c.DNS)
 	}

@@ -169,6 +169,7 @@ func (q *request) hold(at any, size int) bool {
 
 // release gives back everything that the request held.
 func (q *request) release() {
+	q.pass.Leave(false)
 	for _, r := range q.readers {
 		q.s.held.give(r)
 	}
@@ -199,7 +200,7 @@ func (q *request) do(req *wire.Request) *wire.Response {
 			return &wire.Response{Code: wire.Busy, Err: errNoRoom.text}
 		}
 		if !sleep.For(q.r.Context(), lookAgain) {
-			return &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}
+			return errCanceled
 		}
 	}
 	resp := q.Do(q.r.Context(), req)

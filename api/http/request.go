@@ -16,6 +16,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/filter"
+	"concord/internal/gate"
 	"concord/internal/telemetry"
 	"concord/node/local"
 	"concord/wire"
@@ -45,6 +46,7 @@ type request struct {
 	atNode  string // of the agent that such a client asked
 
 	readers  []*reader      // of what is held until the request is answered
+	pass     gate.Pass      // of the gate at which a write was admitted
 	copies   catalog.Copies // of what was read; nil: there are none
 	applied  uint64         // what was read has all changes up to this index
 	next     string         // the key with which the next page of a list begins; empty: there is none
@@ -53,6 +55,7 @@ type request struct {
 	newest   uint64         // the highest index of what was combined
 
 	head      bool // the method is HEAD, although handlers see GET
+	waited    bool // it has waited at a gate
 	strict    bool // the response lacks the addedFields
 	notUTF8   bool // the JSON of the body has bytes that decoding replaces
 	inPages   bool // the answer goes to a client while the rest of it is read
@@ -174,7 +177,7 @@ func (q *request) send(ctx context.Context, agent Agent, req *wire.Request) (_ *
 		if q.trace != nil {
 			return q.trail.noteResponse(req, q.traced(ctx, agent, req)), false
 		}
-		return q.trail.noteResponse(req, agent.Do(ctx, req)), false
+		return q.trail.noteResponse(req, q.admitted(ctx, agent, req)), false
 	}
 	var sees string
 	var err error

@@ -8,8 +8,13 @@ import (
 	"slices"
 )
 
-// promised is how much memory a body gets for its length alone. Beyond that, it gets as much as has come.
-const promised = 64 << 10
+const (
+	// promised is how much of a body is read before it is admitted, and gets memory for its length alone.
+	promised = 16 << 10
+	// trust is how many times as much memory a body of known length gets as has come of it. A value of the usual largest
+	// size is so allocated at once.
+	trust = 64
+)
 
 // body reads the request's body, at most limit bytes.
 func (q *request) body(limit int64) ([]byte, error) { return q.bodyWithin(limit, "") }
@@ -20,7 +25,17 @@ func (q *request) bodyWithin(limit int64, key string) ([]byte, error) {
 	if n > limit {
 		return nil, tooLarge(fmt.Sprintf("(%d bytes)", n), limit, key)
 	}
-	b, err := readAtMost(q.r.Body, n, limit+1)
+	b, more, err := readUpTo(make([]byte, 0, min(max(n, 0), promised)+1), q.r.Body, n, min(promised, limit)+1)
+	if more && int64(len(b)) <= limit {
+		size := n
+		if n < 0 {
+			size = min(limit, defaultValue)
+		}
+		if err := q.admitBody(size); err != nil {
+			return nil, err
+		}
+		b, _, err = readUpTo(b, q.r.Body, n, limit+1)
+	}
 	switch {
 	case err != nil && n >= 0:
 		return nil, badRequest("Request body is shorter than its length: %v", err)
@@ -35,18 +50,23 @@ func (q *request) bodyWithin(limit int64, key string) ([]byte, error) {
 	return b, nil
 }
 
-// readAtMost reads up to limit bytes of a body that is said to have n; -1: its length is unknown.
-func readAtMost(body io.Reader, n, limit int64) ([]byte, error) {
-	b := make([]byte, 0, min(max(n, 0), promised)+1) // one more, to find the end without growing
+// readUpTo appends to b until that has limit bytes, and then reports that there may be more. The body is said to have n
+// bytes; -1: its length is unknown. It gets room for one more, to find the end without growing.
+func readUpTo(b []byte, body io.Reader, n, limit int64) (_ []byte, more bool, _ error) {
 	for {
-		if len(b) == cap(b) {
+		if have := int64(len(b)); have == int64(cap(b)) && have <= n {
+			b = append(make([]byte, 0, min(n+1, trust*max(have, 1))), b...)
+		} else if have == int64(cap(b)) {
 			b = slices.Grow(b, max(len(b), bytes.MinRead))
 		}
 		got, err := body.Read(b[len(b):min(int64(cap(b)), limit)])
-		if b = b[:len(b)+got]; err == io.EOF || int64(len(b)) == limit {
-			return b, nil
-		} else if err != nil {
-			return nil, err
+		switch b = b[:len(b)+got]; {
+		case err == io.EOF:
+			return b, false, nil
+		case err != nil:
+			return nil, false, err
+		case int64(len(b)) == limit:
+			return b, true, nil
 		}
 	}
 }

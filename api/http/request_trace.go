@@ -68,7 +68,7 @@ func (q *request) traced(ctx context.Context, agent servers, req *wire.Request) 
 	t := q.trace
 	req.Trace = true
 	begun := time.Since(t.begun)
-	resp := agent.Do(ctx, req)
+	resp := q.admitted(ctx, agent, req)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var last time.Duration

@@ -98,6 +98,9 @@ type Config struct {
 	// client has read a part of the answer. 0: as long as the client goes on. The time in which the client waits does
 	// not count.
 	ReadTimeout, WriteTimeout time.Duration
+	// RequestTimeout is how long a write waits for room at this agent, and HoldTimeout how long if no other succeeds
+	// meanwhile; 0: the defaults of limits.rpc_client_timeout and performance.rpc_hold_timeout.
+	RequestTimeout, HoldTimeout time.Duration
 	// MaxConns bounds those of all; 0: no bound.
 	MaxConns int
 	// Descriptors lends connections beyond MaxConns; nil: nothing does.
@@ -140,6 +143,7 @@ type Server struct {
 	http     *http.Server
 	conns    conns
 	held     holdings
+	gates    gates
 	guard    *guard
 	policy   []string        // DefaultPolicy, as the value of a header
 	metrics  *http.Transport // of the metrics proxy
@@ -163,7 +167,7 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 	cfg.DefaultWait, cfg.MaxWait = cmp.Or(cfg.DefaultWait, 5*time.Minute), cmp.Or(cfg.MaxWait, 10*time.Minute)
 	s := &Server{cfg: cfg, backend: backend, log: log, guard: newGuard(cfg.Headers), archives: make(chan struct{}, maxArchives),
 		monitors: make(chan struct{}, maxMonitors), pages: make(chan struct{}, maxPages),
-		held: newHoldings(), metrics: metricsTransport(cfg.Network)}
+		held: newHoldings(), gates: newGates(), metrics: metricsTransport(cfg.Network)}
 	s.conns = conns{handshake: cmp.Or(cfg.HandshakeTimeout, patience),
 		header: cmp.Or(cfg.HeaderTimeout, patience), idle: cmp.Or(cfg.IdleTimeout, usualIdle), read: cfg.ReadTimeout,
 		write: cfg.WriteTimeout, patience: patience, log: loglimit.New(log),
@@ -186,7 +190,8 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 	return s
 }
 
-// Reload takes over MaxConnsPerClient, Strict, Dashboards, MetricsProvider and Metrics. Open connections stay.
+// Reload takes over MaxConnsPerClient, RequestTimeout, Strict, Dashboards, MetricsProvider and Metrics. Open
+// connections stay.
 func (s *Server) Reload(cfg Config) {
 	s.reloaded.Store(&cfg)
 	s.conns.mu.Lock()

@@ -1,0 +1,108 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"concord/internal/gate"
+	"concord/internal/hangup"
+	"concord/internal/telemetry"
+	"concord/node"
+	"concord/wire"
+)
+
+// An agent bounds the writes that it works on. Further clients wait in a fair queue (DESIGN.md, "Admission control").
+const (
+	// maxAdmitted is the limit of each gate, in bytes.
+	maxAdmitted = 4 << 20
+	// writeCost is what a write counts for besides its bytes, so that about a thousand small ones are under way.
+	writeCost = 4 << 10
+)
+
+var (
+	admissionWaits = telemetry.NewTimer("http.admission.wait",
+		"Time that a write waited because this agent had too many under way. Writes that did not wait are left out.")
+	errOverloaded = &wire.Response{Code: wire.Busy, Err: "too many writes are waiting at this agent, try again"}
+	errCanceled   = &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}
+)
+
+// gates admit requests with a long body before that is read, and all other writes before they go to the servers. So slow
+// uploads hold up no small write, and neither holds up a request that this agent answers alone.
+type gates struct{ bodies, writes *gate.Gate }
+
+func newGates() gates { return gates{gate.New(maxAdmitted), gate.New(maxAdmitted)} }
+
+// enter waits for room at a gate. It returns a refusal if there is none in time.
+func (q *request) enter(ctx context.Context, g *gate.Gate, size int) (_ gate.Pass, refusal *wire.Response) {
+	if pass, ok := g.Try(writeCost + size); ok {
+		return pass, nil
+	}
+	q.waited = true
+	defer admissionWaits.Since(telemetry.Now())
+	defer q.conn.excuse()()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(q.s.ctx, cancel)()
+	limits := gate.Patience{Total: cmp.Or(q.s.reloaded.Load().RequestTimeout, node.DefaultRPCTimeout),
+		Stalled: max(q.s.cfg.HoldTimeout, leastStall)}
+	pass, err := g.Wait(ctx, node.CallerOf(&q.origin, q.secret(), size), writeCost+size, limits)
+	switch {
+	case errors.Is(err, gate.ErrNoRoom) || err != nil && q.s.ctx.Err() != nil:
+		return pass, errOverloaded
+	case err != nil:
+		return pass, errCanceled
+	}
+	return pass, nil
+}
+
+// leastStall is the default of rpc_hold_timeout. A lower setting must not refuse clients during a short stall of a disk.
+const leastStall = 7 * time.Second
+
+// admitBody waits for room for a long body. The request keeps that until it is answered.
+//
+// With HTTP/2 it does not wait. A body that is not read would use up the flow control of its whole connection, and stop
+// the requests that are admitted. The write then waits at the other gate.
+func (q *request) admitBody(size int64) error {
+	if q.r.ProtoMajor != 1 || q.pass.Held() {
+		return nil
+	}
+	var refusal *wire.Response
+	if q.pass, refusal = q.enter(q.r.Context(), q.s.gates.bodies, int(size)); refusal != nil {
+		return responseError(refusal)
+	}
+	return nil
+}
+
+// admitted sends a request to the servers. A command first waits for room, unless its body has done so.
+func (q *request) admitted(ctx context.Context, agent servers, req *wire.Request) (resp *wire.Response) {
+	if req.Command == nil {
+		return agent.Do(ctx, req)
+	}
+	pass := &q.pass
+	if !pass.Held() {
+		if *pass, resp = q.enter(ctx, q.s.gates.writes, len(req.Command)); resp != nil {
+			return resp
+		}
+	}
+	// A client that has given up may have sent a newer write elsewhere. Nobody has watched its connection meanwhile.
+	if resp = errCanceled; !q.waited || !hangup.Happened(ctx) {
+		resp = agent.Do(ctx, req)
+	}
+	pass.Leave(resp.Code == wire.OK)
+	return resp
+}
+
+// excuse stops the clock of a client that owes a body, while the server does not read. It returns what starts it again.
+func (c *conn) excuse() (end func()) {
+	if c == nil {
+		return func() {}
+	}
+	since, begun := c.behind.Swap(0), clock()
+	return func() {
+		if since != 0 {
+			c.behind.CompareAndSwap(0, since+int64(clock()-begun))
+		}
+	}
+}

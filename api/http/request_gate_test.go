@@ -1,0 +1,153 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"concord/catalog"
+	"concord/internal/gate"
+	"concord/internal/sleep"
+	"concord/wire"
+)
+
+// slowServers take a time for each write, and give all the same response.
+type slowServers struct {
+	*fake
+	took   time.Duration
+	code   wire.Code
+	writes atomic.Int64 // that have begun
+}
+
+func (s *slowServers) As(string) Agent { return s }
+
+func (s *slowServers) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	if req.Command == nil {
+		return answer([]*catalog.Session{{}})
+	}
+	s.writes.Add(1)
+	sleep.For(ctx, s.took)
+	return &wire.Response{Code: s.code, Result: &catalog.Result{OK: true}}
+}
+
+// countedBody adds up what is read of it.
+type countedBody struct {
+	io.Reader
+	read *atomic.Int64
+}
+
+func (b countedBody) Read(p []byte) (int, error) {
+	n, err := b.Reader.Read(p)
+	b.read.Add(int64(n))
+	return n, err
+}
+
+// floodedAgent has clients that each write one value.
+type floodedAgent struct {
+	*Server
+	read    atomic.Int64
+	clients sync.WaitGroup
+}
+
+func (a *floodedAgent) put(path, token, value string) (*httptest.ResponseRecorder, time.Duration) {
+	r := httptest.NewRequest(http.MethodPut, path, countedBody{strings.NewReader(value), &a.read})
+	r.ContentLength, r.Header["X-Consul-Token"] = int64(len(value)), []string{token}
+	w, begun := httptest.NewRecorder(), time.Now()
+	a.ServeHTTP(w, r)
+	return w, time.Since(begun)
+}
+
+func flood(servers *slowServers, clients, size int, check func(*httptest.ResponseRecorder, time.Duration)) *floodedAgent {
+	a, value := &floodedAgent{Server: New(Config{}, servers, hclog.NewNullLogger())}, strings.Repeat("x", size)
+	for range clients {
+		a.clients.Go(func() { check(a.put("/v1/kv/a", "flooder", value)) })
+	}
+	synctest.Wait()
+	return a
+}
+
+func TestAFloodWaitsAndBystandersDoNot(t *testing.T) {
+	t.Parallel()
+	for size, clients := range map[int]int{100: 3000, 100_000: 300} {
+		synctest.Test(t, func(t *testing.T) {
+			servers := &slowServers{fake: &fake{}, took: 100 * time.Millisecond}
+			a := flood(servers, clients, size, func(w *httptest.ResponseRecorder, _ time.Duration) {
+				assert.Equal(t, http.StatusOK, w.Code)
+			})
+			assert.InDelta(t, maxAdmitted/(writeCost+size), servers.writes.Load(), 10)
+			assert.LessOrEqual(t, int(a.read.Load()), maxAdmitted+clients*(promised+1))
+			w, took := a.put("/v1/session/renew/"+strings.Repeat("a", 36), "flooder", "")
+			assert.Equal(t, []any{http.StatusOK, time.Duration(0)}, []any{w.Code, took})
+			for _, own := range []int{100, 100_000} {
+				a.clients.Go(func() {
+					w, took := a.put("/v1/kv/b", "bystander", strings.Repeat("x", own))
+					assert.Equal(t, http.StatusOK, w.Code)
+					assert.LessOrEqual(t, took, 2*servers.took)
+				})
+			}
+			a.clients.Wait()
+			time.Sleep(time.Second) // the gate's timer ends
+		})
+	}
+}
+
+// Without a leader, the crowd gets its failures about as soon as a single client, and not one batch after the other.
+func TestAFloodFailsPromptlyInAnOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var refused atomic.Int64
+		servers := &slowServers{fake: &fake{}, took: leastStall, code: wire.NoLeader}
+		flood(servers, 100, defaultValue, func(w *httptest.ResponseRecorder, took time.Duration) {
+			assert.LessOrEqual(t, took, 2*leastStall)
+			if w.Code != http.StatusInternalServerError {
+				assert.Equal(t, []any{http.StatusTooManyRequests, "1"}, []any{w.Code, w.Header().Get("Retry-After")})
+				refused.Add(1)
+			}
+		}).clients.Wait()
+		require.Positive(t, refused.Load())
+		require.EqualValues(t, 100, refused.Load()+servers.writes.Load())
+		time.Sleep(time.Second) // the gate's timer ends
+	})
+}
+
+// net/http does not notice that a client has left before its body is read.
+func TestAWriteWhoseClientLeftAtTheGateIsDropped(t *testing.T) {
+	t.Parallel()
+	servers := &slowServers{fake: &fake{}}
+	s, addr := listen(t, Config{}, servers, func(s *Server) { s.gates.bodies = gate.New(1) })
+	request := fmt.Sprintf("PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", 2*promised,
+		strings.Repeat("x", 2*promised))
+	pass, _ := s.gates.bodies.Try(1)
+	c := client(t, addr, request)
+	require.NoError(t, closeWrite(c))
+	for s.gates.bodies.Waiting() == 0 && servers.writes.Load() == 0 {
+		runtime.Gosched()
+	}
+	pass.Leave(true)
+	require.Equal(t, http.StatusInternalServerError, status1(t, c))
+	require.Zero(t, servers.writes.Load())
+	require.Equal(t, http.StatusOK, status1(t, client(t, addr, request)))
+}
+
+func TestAClientIsNotLateWhileItWaitsAtTheGate(t *testing.T) {
+	t.Parallel()
+	c := &conn{}
+	c.behind.Store(int64(clock() - time.Hour))
+	end := c.excuse()
+	require.False(t, c.silent(time.Minute))
+	end()
+	require.True(t, c.silent(time.Minute))
+}
