@@ -34,7 +34,7 @@ func (b *builder) dnsKeys() []key {
 			help: "Maximum age of a cached response while no server is reachable; 0s: no limit."},
 		{name: "dns_config.stale_if_error", to: &b.out.Agent.Cache.DNSStaleIfError, shown: "DNSStaleIfError", reloads: true,
 			help: "How long a client agent serves its last DNS answers while no server responds; 0s: not at all. " +
-				"If it is not set: 1h in a cluster that concord.3 or later founded, and 0s in an upgraded or migrated one."},
+				"If it is not set: 1h, or 0s in a cluster that was migrated from Consul or is older than this feature."},
 		{name: "dns_config.enable_truncate", to: &c.EnableTruncate, reloads: true, shown: "DNSEnableTruncate",
 			help: "Set the truncation bit when records are omitted, so that clients retry over TCP."},
 		{name: "dns_config.udp_answer_limit", to: &c.UDPAnswerLimit, def: 3, reloads: true, shown: "DNSUDPAnswerLimit",

@@ -60,7 +60,7 @@ func (b *builder) httpKeys() []key {
 		{name: "limits.txn_max_req_len", to: &b.maxTxn, def: 512 << 10, shown: "TxnMaxReqLen", zero: usual,
 			help: "Maximum size of a transaction's body in bytes, up to 4 MiB."},
 		{name: "session_ttl_min", to: &c.SessionTTLMin, shown: "SessionTTLMin",
-			help: "Minimum TTL of a session; 0s: 10s."},
+			help: "Minimum TTL of a session; 0s: 10s. Servers and client agents both check it, so set it on all."},
 		{name: "session_ttl_strict", to: &b.out.Agent.Node.StrictSessionTTL,
 			help: "On servers: expire a session after 1.1 times its TTL instead of twice its TTL. Unsafe with clients that " +
 				"rely on twice the TTL, such as Patroni."},

@@ -23,7 +23,7 @@ func (b *builder) secureKeys() []key {
 			help: "With secure: the secret that admits a new agent, from keygen or invite. Prefer join_secret_file, because " +
 				"other local users can see flags."},
 		{name: "join_secret_file", to: &b.joinSecretFile, flag: "join-secret-file",
-			help: "File with the join secret. An agent no longer needs it once it has joined. A client agent that " +
+			help: "File with the join secret. An agent needs it only until it has joined. A client agent that " +
 				"starts with a new one uses it if the servers do not have its token."},
 	}
 }

@@ -50,10 +50,9 @@ Use a new random value for each write: 1 to 255 printable ASCII characters, with
 a string of RFC 8941, as in the IETF draft of the header: escapes are decoded, and parameters are ignored.
 
 A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys,
-whatever default tokens their agents have. While an agent of concord.3 is a member, only agents with the same
-default token share them.
+whatever default tokens their agents have.
 The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a
-shorter time, if at all. A retry gets the first result even if a snapshot was restored that undid the write.
+shorter time, if at all. A retry gets the first result even if a restore has undone the write: use a new key to write again.
 
 If the token was deleted since, or has lost the permission, a retry gets only the outcome: a created ID is all zeros, an
 ACL record is empty, and a transaction has no results. Values that were
@@ -68,7 +67,7 @@ ACL record is empty, and a transaction has no results. Values that were
 | 403, or 409 for a transaction | | the token lacks a permission, and nothing was written |
 | 422 | | the key was used with another method, path, query or body |
 | 429 | | the token has filled its share of the room for keys. No key is dropped early: retry later |
-| 503 | | a server runs a release without keys, and nothing was written. Retry after the upgrade |
+| 503 | | a server is too old for keys, and nothing was written. Retry after the upgrade |
 | 500 | | the outcome is unknown: retry. Or the body says that the write was applied, but its result is over 1 MiB or did not fit into the share |
 
 Keys and their results have 128 MiB. The first 64 MiB, about 700,000 small writes, are open to all tokens. Beyond that,
@@ -79,8 +78,14 @@ full share.
 Keys work for keys and values, transactions, the catalog, creating and destroying sessions, prepared queries, ACLs and
 logins, config entries, intentions, the autopilot configuration, and deleting a peering. '/v1/acl/bootstrap' supports
 them only with a 'BootstrapSecret'. Other endpoints, such as '/v1/agent/' and '/v1/event/', run each request and respond
-with 'ignored', because some proxies add the header to all requests. An agent of an earlier release sends no
-'Idempotency-Status', and ignores the key.
+with 'ignored', because some proxies add the header to all requests.
+
+## Limits
+
+- JSON and HCL may nest 64 levels deep, also inside a setting.
+- A JSON body of more than 16 KiB or 512 values is parsed only if the client has one of the route's permissions. On
+  routes that need no permission, it may have 8,192 values.
+- The case-insensitive character ranges in one filter's regular expressions may cover about 500,000 characters.
 `
 
 func reference() string {

@@ -157,7 +157,7 @@
   subject: metrics not updated for `prometheus_retention_time`
   consul: disappear
   concord: stay
-  reason: gaps look like restarts, and alerts written for earlier releases rely on the series
+  reason: gaps look like restarts, and alerts rely on the series
   checked: none of the five programs reads metrics
 
 - id: own-traffic-unlimited
@@ -252,7 +252,7 @@
   subject: a service in maintenance mode that is registered again with `?replace-existing-checks`
   consul: leaves maintenance mode
   concord: stays in it
-  reason: a program that registers again must not undo an operator's drain, and earlier releases keep it
+  reason: a program that registers again must not undo an operator's drain
 
 - id: failure-leaves-nothing
   section: Services and checks
@@ -291,7 +291,7 @@
   subject: '`Weights` with only `Passing`, in a request to an agent'
   consul: the weight in state `warning` is 0
   concord: it is 1
-  reason: an instance registered with an earlier release would lose its traffic at a warning
+  reason: the instance would lose its traffic at a warning
   checked: Nomad always sends both weights; Patroni, Vault and Spring Cloud Consul send none
 
 - id: check-without-result
@@ -411,7 +411,7 @@
   subject: '`ResolvedByAgent` and the agent''s two policies in a token with `?expanded`'
   consul: describe the server that responded
   concord: describe the agent that was asked
-  reason: that agent's policies decide its own endpoints, and earlier releases show them
+  reason: that agent's policies decide its own endpoints
 
 - id: hidden-secrets
   section: ACLs and login
@@ -426,7 +426,7 @@
   subject: '`Name` of a token from a login, without `TokenNameFormat`'
   consul: the auth method's type and name
   concord: the auth method's name
-  reason: earlier releases show this name, and the type would have to be stored in each token
+  reason: the type would have to be stored in each token
   checked: Nomad logs in, and does not read the name
 
 - id: missing-claim
@@ -562,7 +562,7 @@
   subject: '`udp_answer_limit = 0`'
   consul: no records
   concord: eight records
-  reason: earlier releases document 0 as no limit, and empty responses would be an outage
+  reason: 0 is read as no limit, because empty responses would be an outage
 
 - id: dns-cname-loop
   section: DNS

@@ -36,7 +36,7 @@ var dataFiles = []dataFile{
 	{"dns-answers.json", "client agents", "**Secret.** With 'dns_config.stale_if_error': the " +
 		"[last DNS answers](guides/dns.md#stale-answers-during-an-outage). It has the IDs of the prepared queries that " +
 		"were asked for, and the 'Meta' of their services. It may be removed while the agent is stopped."},
-	{"snapshot-*.load", "all agents", "**Secret.** The copy of a snapshot that concord.3 or earlier was restoring when " +
+	{"snapshot-*.load", "all agents", "**Secret.** The copy of a snapshot that an old agent was restoring when " +
 		"it was killed. The agent removes it when it starts."},
 	{"server_metadata.json", "", "When the server last ran, for 'server_rejoin_age_max'."},
 	{"secure/ca.pem", "", "With 'secure': the certificate of the agent CA."},
@@ -53,8 +53,8 @@ var dataFiles = []dataFile{
 	{"serf/event-clock", "", "The Lamport time of the next user event, so that no event is delivered again."},
 	{"serf/cluster", "", "The cluster ID, or only the gossip pool before that, with its servers, seeds and " +
 		"neighbours. On a server that a recovery replaced, also the successor."},
-	{"serf/founded", "client agents", "The cluster ID, if concord.3 or later founded that cluster. It decides on the " +
-		"default of 'dns_config.stale_if_error'."},
+	{"serf/founded", "client agents", "The cluster ID, if that cluster began with 'dns_config.stale_if_error' " +
+		"on by default."},
 	{"serf/upgraded-from", "", "The release that the server was upgraded from, or 'none'. The cluster keeps " +
 		"its format until the [upgrade is finished](guides/upgrade.md#finish-the-upgrade)."},
 	{"serf/servers", "", "With 'bootstrap': the servers that have joined, so that no second cluster is formed."},

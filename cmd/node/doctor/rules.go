@@ -204,8 +204,8 @@ var rules = []rule{
 		"Run 'PROGRAM config write' with a new certificate. Gateways load it without a restart."},
 	{clientFloods, Warning, "One client makes half of a load of at least 200 small requests a second.", dominantClient, nil,
 		"Watch it with 'PROGRAM operator top'. To limit that client alone, write the config entry that the doctor " +
-			"prints. It changes no other entry, and 'PROGRAM config delete' lifts the limit. Servers of concord.3 " +
-			"do not enforce it, so upgrade them first."},
+			"prints. It changes no other entry, and 'PROGRAM config delete' lifts the limit. During an upgrade, " +
+			"old servers may not enforce it."},
 	{"client-floods-unnamed", Warning, "Half of such a load comes from one address, and no limit could select that " +
 		"client alone.", mingledClient, nil,
 		"Find the program with 'PROGRAM operator top -by=name', and repair it. If it uses HTTP, a User-Agent or a token of " +
