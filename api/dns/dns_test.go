@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/internal/known"
 	"concord/wire"
 )
 
@@ -267,6 +268,17 @@ func TestNamesAboveOthersExist(t *testing.T) {
 			require.Len(t, r.Ns, 1, name)
 		}
 	}
+}
+
+// A node's name with a dot has a name above it, too.
+func TestNameAboveADottedNodeExists(t *testing.T) {
+	t.Parallel()
+	addr, _ := startWith(t, Config{}, map[string][]*catalog.CheckServiceNode{"web": {on("a.b", "10.0.0.5")}})
+	require.Len(t, ask(t, addr, "udp", "a.b.node.consul.", dns.TypeA, 0).Answer, 1)
+	above := ask(t, addr, "udp", "b.node.consul.", dns.TypeA, 0)
+	known.Bug(t, "dotted-name-has-no-parent", `actual : "NXDOMAIN"`, func(t require.TestingT) {
+		require.Equal(t, "NOERROR", dns.RcodeToString[above.Rcode])
+	})
 }
 
 // Resolvers with a stub zone send their questions to the servers that the domain names.

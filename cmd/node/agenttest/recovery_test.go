@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/known"
 	"concord/node/identity"
 )
 
@@ -131,6 +132,21 @@ func TestRebuiltDatacenterIsToldHowToEnterTheWAN(t *testing.T) {
 			out, _ := a.CLI("doctor")
 			require.NotContains(w, out, "wan-refused", a.Name)
 		}
+	})
+}
+
+// A second cluster has the name of a datacenter that is alive in the WAN pool.
+func TestRefusedWANJoinFails(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := named(w, "old", Spec{Servers: 1})
+		far := w.Cluster(Spec{Datacenter: "dc2", Servers: 1, Primary: c}).Servers[0]
+		s := named(w, "new", Spec{Servers: 1}).Servers[0]
+		out, code := s.CLI("join", "-wan", far.IP.String())
+		w.await("the refusal", reports(far, "wan-refused"))
+		known.Bug(w, "refused-wan-join-succeeds", "Successfully joined", func(t require.TestingT) {
+			require.NotZero(t, code, out)
+		})
 	})
 }
 
