@@ -216,9 +216,9 @@ func (p *planter) subjects() {
 		`{"SourceName":"db","DestinationName":"web","Action":"deny"}`)}
 }
 
-// documentedCopies reads the table of the threat model.
+// documentedCopies reads the table that the threat model refers to.
 func documentedCopies(t *testing.T) map[sighting]bool {
-	page, err := os.ReadFile("../../../docs/threat-model.md")
+	page, err := os.ReadFile("testdata/copies.md")
 	require.NoError(t, err)
 	_, table, ok := strings.Cut(string(page), "| in a secondary datacenter |\n|---|---|---|\n")
 	require.True(t, ok)
@@ -235,7 +235,7 @@ func documentedCopies(t *testing.T) map[sighting]bool {
 	return all
 }
 
-// The threat model names every place that has a secret, and no other.
+// The table names every place that has a secret, and no other.
 func TestEveryCopyOfASecretIsKnown(t *testing.T) {
 	t.Parallel()
 	s := &search{marks: map[string]string{}, found: map[sighting]bool{}, answered: map[string]bool{},
@@ -277,9 +277,9 @@ func TestEveryCopyOfASecretIsKnown(t *testing.T) {
 		"/v1/peering/{peer}"}, s.unanswered())
 	documented := documentedCopies(t)
 	for at := range s.found {
-		assert.True(t, documented[at], "a copy that docs/threat-model.md does not list: %+v", at)
+		assert.True(t, documented[at], "a copy that testdata/copies.md does not list: %+v", at)
 	}
 	for at := range documented {
-		assert.True(t, s.found[at], "docs/threat-model.md lists a copy that is not there: %+v", at)
+		assert.True(t, s.found[at], "testdata/copies.md lists a copy that is not there: %+v", at)
 	}
 }
