@@ -548,7 +548,15 @@ async function accessible(place, tags) {
   );
 }
 
-const shot = place => page.screenshot({ path: `${shots}/${place.replace(/\W+/g, "-").replace(/-$/, "")}.png` });
+/** shot takes a screenshot. That of the overview has the whole page, because the leader is at its end. */
+async function shot(place) {
+  if (place === "overview") {
+    await sees("It keeps working if 1 server fails.");
+    const height = await page.evaluate(() => document.documentElement.scrollHeight);
+    await page.setViewportSize({ ...desktop, height });
+  }
+  await page.screenshot({ path: `${shots}/${place.replace(/\W+/g, "-").replace(/-$/, "")}.png` });
+}
 
 (async () => {
   const executablePath = execFileSync("sh", ["-c", "command -v chromium"]).toString().trim();
