@@ -21,7 +21,7 @@ import (
 const specUsage = `Usage: sim spec [options] TRACE
 
   Judges each step of a trace against the specification, and names the first line that breaks a rule. Any program can
-  write a trace: docs/reports.md has the format. TRACE may be several nodes' files in one, or - for standard input.
+  write a trace: docs/traces.md has the format. TRACE may be several nodes' files in one, or - for standard input.
 
       $ go run ./cmd/sim -seed=7 -quiet -trace=run.jsonl
       $ go run ./cmd/sim spec run.jsonl -html=run.html

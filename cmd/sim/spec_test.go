@@ -16,9 +16,9 @@ import (
 
 // manualTrace is the example of the manual.
 func manualTrace(t *testing.T) string {
-	manual, err := os.ReadFile("../../docs/reports.md")
+	manual, err := os.ReadFile("../../docs/traces.md")
 	require.NoError(t, err)
-	return regexp.MustCompile("(?s)### Judge a trace.*?```json\n(.*?)```").FindStringSubmatch(string(manual))[1]
+	return regexp.MustCompile("(?s)## Judge a trace.*?```json\n(.*?)```").FindStringSubmatch(string(manual))[1]
 }
 
 func withoutVote(trace string) string {

@@ -16,7 +16,7 @@ import (
 const viewUsage = `Usage: sim view [options] TRACE
 
   Draws a trace as one HTML file: a lane for each node, an arrow for each message, and the logs side by side. A trace has
-  one JSON event on each line. The option -trace of sim and sim explore writes one, and docs/reports.md has the format.
+  one JSON event on each line. The option -trace of sim and sim explore writes one, and docs/traces.md has the format.
 
       $ go run ./cmd/sim -seed=7 -quiet -trace=run.jsonl
       $ go run ./cmd/sim view run.jsonl -html=run.html

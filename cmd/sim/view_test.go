@@ -10,7 +10,7 @@ import (
 )
 
 func TestView(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/reports.md")
+	manual, err := os.ReadFile("../../docs/traces.md")
 	require.NoError(t, err)
 	example := file(t, regexp.MustCompile("(?s)```json\n(\\{\"trace\".*?)```").FindStringSubmatch(string(manual))[1])
 	recorded := filepath.Join(t.TempDir(), "run.jsonl")

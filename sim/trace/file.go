@@ -95,7 +95,7 @@ func parse(line []byte) (*Event, error) {
 		field := wrong.Field[strings.LastIndex(wrong.Field, ".")+1:]
 		return nil, fmt.Errorf("%q has the value %s: it must be %s", field, wrong.Value, wantedIn(field, wrong.Type.Kind()))
 	}
-	return nil, fmt.Errorf(`%w: docs/reports.md lists the fields, and anything else can go into "text"`, err)
+	return nil, fmt.Errorf(`%w: docs/traces.md lists the fields, and anything else can go into "text"`, err)
 }
 
 // checkVersion accepts 1.0 too, which some languages write for any number.

@@ -1,4 +1,4 @@
-// Package judge checks the trace of any program against the specification. docs/reports.md says what a trace needs.
+// Package judge checks the trace of any program against the specification. docs/traces.md says what a trace needs.
 //
 // A trace tells less than a server that is judged while it runs, and programs differ in when they print what. So the
 // package looks for a reading of the lines under which a server is right, and reports a violation only if there is
@@ -60,7 +60,7 @@ func Trace(events []trace.Event, lines []int) (*Result, error) {
 		return r, nil
 	}
 	why := append(r.Unjudged, `Raft needs states with "role", "term" and "voters", and SWIM states with "beliefs"`)[0]
-	return nil, fmt.Errorf("nothing can be judged. %s. docs/reports.md has the fields, and an example", why)
+	return nil, fmt.Errorf("nothing can be judged. %s. docs/traces.md has the fields, and an example", why)
 }
 
 // add keeps the earlier of two wrong steps.

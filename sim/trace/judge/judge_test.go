@@ -139,7 +139,7 @@ func TestBadInputIsNoAccusation(t *testing.T) {
 		{`"role":"follower","voters"`, `"role":"follower","vote":"none","voters"`, `line 1: "vote" is "none"`},
 		{`"id":1,`, `"id":"x1",`, `line 4: "id" has the value string: it must be a whole number from 1 on`},
 		{`"node":"a"`, `"node":1`, `line 1: "node" has the value number: it must be a string`},
-		{`"reject":false`, `"success":true`, `line 6: json: unknown field "success": docs/reports.md lists the fields`},
+		{`"reject":false`, `"success":true`, `line 6: json: unknown field "success": docs/traces.md lists the fields`},
 		{`"id":2}`, `"id":2,"reads":[{"id":1,"lease":true}]}`, `line 8: a read has "lease"`},
 		{`"id":2}`, `"id":9}`, `line 8: message 9 was not sent`},
 		{`"id":2`, `"id":1`, `message 1 was already sent`},
