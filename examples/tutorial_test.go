@@ -53,6 +53,16 @@ func TestTutorial(t *testing.T) {
 	requireShown(t, shown[3], m.run(strings.TrimSpace(commands[6])+" || true"))
 }
 
+// TestOwnProtocol does what docs/protocols.md says.
+func TestOwnProtocol(t *testing.T) {
+	needOtherModules(t)
+	page := read(t, "../docs/protocols.md")
+	m := newModule(t)
+	m.env = append(m.env, "TMPDIR="+t.TempDir())
+	require.NoError(t, os.WriteFile(filepath.Join(m.dir, "register_test.go"), []byte(blocks(page, "go")[0]), 0o600))
+	requireShown(t, blocks(page, "text")[0], m.run(strings.TrimSpace(blocks(page, "sh")[0])+" || true"))
+}
+
 func TestExamplesAreShort(t *testing.T) {
 	t.Parallel()
 	for example, most := range map[string]int{"counter": 50, "kv": 199, "paxos": 199, "abd": 199, "primarybackup": 199,

@@ -1,5 +1,5 @@
 // Package differential compares Concord with a real Consul. It starts the production-like fixture with each, runs
-// random sequences of operations on both, and shrinks a sequence that shows a difference. See docs/HACKING.md.
+// random sequences of operations on both, and shrinks a sequence that shows a difference. See ../README.md.
 package differential
 
 import (
