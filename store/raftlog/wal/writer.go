@@ -14,10 +14,14 @@ type Writer struct {
 	s     State // as it will be
 	// added are the entries, whose locations count from the beginning of the group.
 	added window[location]
+	small int // how many batches in a row had at most keptBytes
 }
 
-// keptBytes is how large the memory of a batch may be to be used again.
-const keptBytes = 1 << 20
+// The memory of a batch is used again. More than keptBytes is released after keptFor batches that did not need it.
+const (
+	keptBytes = 1 << 20
+	keptFor   = 16
+)
 
 // Task is one change of the log. Each field may be empty.
 type Task struct {
@@ -73,7 +77,7 @@ func (l *Log) writeRare(t Task) error {
 // Begin begins a batch. Only one is open at a time: one that was not committed is dropped.
 func (l *Log) Begin() *Writer {
 	w := &l.w
-	*w = Writer{l: l, group: newGroup(w.group), s: l.State(), added: window[location]{items: w.added.items[:0]}}
+	w.l, w.group, w.s, w.added = l, newGroup(w.group), l.State(), window[location]{items: w.added.items[:0]}
 	return w
 }
 
@@ -88,6 +92,7 @@ func (w *Writer) Add(hs *raft.HardState, entries []raft.Entry) error {
 		w.s.HardState = *hs
 		w.group = appendItem(w.group, kindHard, func(p []byte) []byte { return encodeHard(p, hs) })
 	}
+	w.reserve(entries)
 	for i := range entries {
 		at := len(w.group) + itemHeader
 		w.group = appendItem(w.group, kindEntry, func(p []byte) []byte { return encodeEntry(p, &entries[i]) })
@@ -98,6 +103,27 @@ func (w *Writer) Add(hs *raft.HardState, entries []raft.Entry) error {
 		w.s.LastIndex = entries[i].Index
 	}
 	return nil
+}
+
+// reserve makes room for entries at once. Appending them one by one would copy a large batch about five times.
+func (w *Writer) reserve(entries []raft.Entry) {
+	size := len(w.group)
+	for i := range entries {
+		size += itemHeader + entryHeader + len(entries[i].Data)
+	}
+	if size > cap(w.group) {
+		w.group = append(make([]byte, 0, max(size, 2*len(w.group), cap(w.group)*5/4)), w.group...)
+	}
+}
+
+// release gives up the memory of large batches once they have ended.
+func (w *Writer) release() {
+	if w.small++; len(w.group) > keptBytes {
+		w.small = 0
+	}
+	if w.small >= keptFor && cap(w.group) > keptBytes {
+		w.group = nil
+	}
 }
 
 // Commit makes the batch durable.
@@ -114,9 +140,7 @@ func (w *Writer) Commit() error {
 		at := &w.added.items[i]
 		at.segment, at.at = place.Segment, uint32(place.At)-segment.HeaderBytes+at.at
 	}
-	if cap(w.group) > keptBytes {
-		w.group = nil
-	}
+	w.release()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.s = w.s
