@@ -108,6 +108,7 @@ func readFrames(c *patient, buffer, limit int, idle func() bool, deliver func([]
 	r := bufio.NewReaderSize(c, buffer)
 	var head [4]byte
 	var large parts
+	longest := 0 // of the payloads so far
 	for {
 		if r.Buffered() == 0 {
 			if err := waitFrame(c, r, idle); err != nil {
@@ -141,10 +142,11 @@ func readFrames(c *patient, buffer, limit int, idle func() bool, deliver func([]
 		if uint64(n) > uint64(limit) {
 			return fmt.Errorf("%w: %d bytes, at most %d", errFrame, n, limit)
 		}
-		payload, err := readPayload(r, int(n), c.hold)
+		payload, err := readPayload(r, int(n), max(leastRoom, growth*longest), c.hold)
 		if err != nil {
 			return err
 		}
+		longest = max(longest, len(payload))
 		deliver(payload)
 	}
 }
@@ -164,15 +166,23 @@ func waitFrame(c *patient, r *bufio.Reader, idle func() bool) error {
 	}
 }
 
-// growth is how much memory a payload gets before any of it has arrived.
-const growth = 64 << 10
+// The length of a frame is only a claim. So a payload gets leastRoom bytes of memory before any of it has arrived, or
+// growth times as much as its sender has really sent in one frame.
+const (
+	leastRoom = 64 << 10
+	growth    = 4
+)
 
-// readPayload reads n bytes and allocates only as they arrive.
-func readPayload(r io.Reader, n int, hold func(int)) ([]byte, error) {
-	p := make([]byte, 0, min(n, growth))
+// readPayload reads n bytes. Beyond room, it allocates only as they arrive.
+func readPayload(r io.Reader, n, room int, hold func(int)) ([]byte, error) {
+	p := make([]byte, 0, min(n, room))
 	held := 0
 	defer func() { hold(-held) }()
 	for {
+		if cap(p) > leastRoom {
+			hold(cap(p) - held)
+			held = cap(p)
+		}
 		more := min(n, cap(p)) - len(p)
 		got, err := io.ReadFull(r, p[len(p):len(p)+more])
 		if p = p[:len(p)+got]; err != nil {
@@ -181,8 +191,6 @@ func readPayload(r io.Reader, n int, hold func(int)) ([]byte, error) {
 		if len(p) == n {
 			return p, nil
 		}
-		p = slices.Grow(p, min(n-len(p), 3*len(p)))
-		hold(cap(p) - held)
-		held = cap(p)
+		p = slices.Grow(p, min(n, growth*len(p))-len(p))
 	}
 }
