@@ -1,6 +1,10 @@
 package raft
 
-import "concord/internal/invariant"
+import (
+	"slices"
+
+	"concord/internal/invariant"
+)
 
 // raftLog is the log as the core sees it: the newest part in memory, the rest on the driver's disk.
 //
@@ -126,7 +130,7 @@ func (l *raftLog) truncate(index uint64) {
 // evict removes the oldest entries from memory that nothing needs there.
 func (l *raftLog) evict() {
 	keepFrom := min(l.applied, l.stable, l.committed)
-	k := 0
+	k, before := 0, l.bytes
 	for l.bytes > l.cacheBytes && k < len(l.entries) && l.entries[k].Index <= keepFrom {
 		l.bytes -= entrySize(&l.entries[k])
 		k++
@@ -134,6 +138,11 @@ func (l *raftLog) evict() {
 	if k > 0 {
 		l.base, l.baseTerm = l.entries[k-1].Index, l.entries[k-1].Term
 		l.entries = l.entries[k:]
+	}
+	// The array still refers to the evicted data, and cannot be cleared because slices of it were handed out. It is
+	// replaced if that frees much more than it copies.
+	if before-l.bytes > 16*entryOverhead*len(l.entries) {
+		l.entries = slices.Clone(l.entries)
 	}
 }
 
