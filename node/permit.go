@@ -133,11 +133,11 @@ func needsTrial(c *call) bool {
 
 func (n *Node) wallTime() time.Time { return time.Unix(0, int64(n.wall)) }
 
-// entry is a command of a call as the log has it.
-func (n *Node) entry(c *call, command []byte) []byte {
+// guard adds the client of a call to the entry of its command.
+func (n *Node) guard(e *wire.Entry, c *call, command []byte) {
 	client := n.Client(c.Req)
 	if client == nil || wire.IsRestore(command) {
-		return command
+		return
 	}
-	return wire.AppendGuarded(nil, client, n.wallTime(), command)
+	e.Guard(client, n.wallTime())
 }

@@ -33,6 +33,7 @@ type server struct {
 	applied uint64
 	offset  uint64 // machine.Applied.Offset
 	dedup   *dedup
+	entry   wire.Entry // see entryOf
 	replay  replay
 	compact compaction
 

@@ -59,14 +59,14 @@ func (h *historyKeeper) admits(command []byte) error {
 	return nil
 }
 
-// withOrigin returns the log entry of a call, which so many others precede in its proposal. rehearsed may be nil.
-func (h *historyKeeper) withOrigin(c *call, entry []byte, place int, rehearsed *catalog.Rehearsed) []byte {
+// setOrigin completes the log entry of a call, which so many others precede in its proposal. rehearsed may be nil.
+func (h *historyKeeper) setOrigin(e *wire.Entry, c *call, command []byte, place int, rehearsed *catalog.Rehearsed) {
 	s := h.s
-	if !h.on && catalog.MayEnableHistory(wire.CommandKind(entry), h.byDefault) {
+	if !h.on && catalog.MayEnableHistory(wire.CommandKind(command), h.byDefault) {
 		h.opening = s.raft.LastIndex() + uint64(place) + 1
 	}
 	if !h.on && h.opening <= s.applied {
-		return entry
+		return
 	}
 	origin := h.origin(c)
 	if rehearsed != nil {
@@ -80,10 +80,10 @@ func (h *historyKeeper) withOrigin(c *call, entry []byte, place int, rehearsed *
 		s.n.log(Warn, "server", "a write is too large for the history, and "+outcome,
 			"index", s.raft.LastIndex()+s.offset+uint64(place)+1)
 	}
-	if client := s.n.Client(c.Req); client != nil && wire.IsRestore(entry) {
+	if client := s.n.Client(c.Req); client != nil && wire.IsRestore(command) {
 		origin.Token = client.Token
 	}
-	return wire.WithOrigin(&origin, entry)
+	e.SetOrigin(&origin)
 }
 
 func (h *historyKeeper) origin(c *call) catalog.Origin {

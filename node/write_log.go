@@ -1,6 +1,20 @@
 package node
 
-import "concord/replica/logwriter"
+import (
+	"concord/catalog"
+	"concord/replica/logwriter"
+)
+
+// entryOf returns the data of the log entry for the command of a call. write is the call that gets the receipt, and
+// place is how many entries precede this one in its proposal. rehearsed may be nil.
+func (s *server) entryOf(c, write *call, command []byte, place int, rehearsed *catalog.Rehearsed) []byte {
+	e := &s.entry
+	e.Reset(command)
+	s.n.guard(e, c, command)
+	s.dedup.stamp(e, write)
+	s.history.setOrigin(e, c, command, place, rehearsed)
+	return e.Bytes()
+}
 
 // diskIsSlow tells whether a write takes longer than a heartbeat. Then this server may be behind, and others answer
 // sooner.

@@ -98,12 +98,11 @@ func ownerOf(c *call) uint64 {
 }
 
 // stamp adds the ID of a write to its entry.
-func (d *dedup) stamp(c *call, entry []byte) []byte {
+func (d *dedup) stamp(e *wire.Entry, c *call) {
 	if !c.Write.HasID() {
-		return entry
+		return
 	}
 	tick := d.sinceStamp()
 	d.stamped += tick
-	return wire.Stamped(entry, &wire.Stamp{ID: c.Write.ID, Owner: ownerOf(c), Tick: tick, Key: c.Write.Key,
-		Retry: d.s.n.calls.Age(c) > 0})
+	e.Stamp(&wire.Stamp{ID: c.Write.ID, Owner: ownerOf(c), Tick: tick, Key: c.Write.Key, Retry: d.s.n.calls.Age(c) > 0})
 }

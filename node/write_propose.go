@@ -147,7 +147,7 @@ func (p *proposals) propose(queue []*call) {
 				n.calls.Respond(c, refusal)
 				continue
 			}
-			entry := p.s.history.withOrigin(c, p.s.dedup.stamp(write, n.entry(c, command)), len(data), rehearsed)
+			entry := p.s.entryOf(c, write, command, len(data), rehearsed)
 			p.logged += uint64(len(entry))
 			calls, data = append(calls, c), append(data, entry)
 		}

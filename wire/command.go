@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"concord/catalog"
-	"concord/internal/msgpack"
 	"concord/wire/internal/codec"
 )
 
@@ -73,35 +72,7 @@ func DecodeCommand(p []byte) (catalog.Command, error) {
 // NoHistoryYet begins the refusal of a query about the history during an upgrade.
 const NoHistoryYet = "History is off"
 
-// WithOrigin wraps an encoded command for the log of a cluster that records its changes. Only the leader does that:
-// DecodeCommand refuses the result.
-func WithOrigin(o *catalog.Origin, command []byte) []byte {
-	p := make([]byte, 0, 40+len(o.Agent)+len(o.Address)+len(o.Token)+len(command)+len(o.Rows)+len(o.Definitions))
-	kind, fields := byte(catalog.SinceHistory), 6
-	if o.Limited {
-		kind = catalog.SinceAllowance
-	}
-	if o.Checks {
-		fields += 2 + min(1, len(o.Definitions))
-	} else if o.Rows != "" {
-		fields++
-	}
-	p = append(msgpack.AppendArray(append(p, Version), fields), kind)
-	p = msgpack.AppendString(msgpack.AppendInt(p, o.Time.UnixNano()), o.Agent)
-	p = msgpack.AppendBytes(msgpack.AppendString(msgpack.AppendString(p, o.Address), o.Token), command)
-	if o.Rows != "" || o.Checks {
-		p = msgpack.AppendString(p, o.Rows)
-	}
-	if o.Checks {
-		p = msgpack.AppendBool(p, true)
-	}
-	if o.Checks && o.Definitions != "" {
-		p = msgpack.AppendString(p, o.Definitions)
-	}
-	return p
-}
-
-// CutOrigin undoes WithOrigin. Any other entry of the log is returned as it is. The command aliases the entry.
+// CutOrigin undoes Entry.SetOrigin. Any other entry of the log is returned as it is. The command aliases the entry.
 func CutOrigin(entry []byte) (catalog.Origin, []byte) {
 	r := codec.Begin(entry)
 	more := r.Fields(1)
@@ -125,12 +96,4 @@ func CutOrigin(entry []byte) (catalog.Origin, []byte) {
 		return catalog.Origin{}, entry
 	}
 	return o, command
-}
-
-// AppendGuarded appends a catalog.Guarded with an encoded command to dst. The command is not decoded.
-func AppendGuarded(dst []byte, client *catalog.Client, now time.Time, command []byte) []byte {
-	dst = slices.Grow(dst, 64+len(command))
-	p := append(msgpack.AppendArray(append(dst, Version), 4), kindGuarded)
-	p = msgpack.AppendInt(appendRecord(p, client), now.UnixNano())
-	return append(p, command[1:]...) // behind its version
 }

@@ -149,35 +149,6 @@ func readStamp(r *reader) (s Stamp, ok bool) {
 		Key: keyOf(p[1+stampHead+n:]), Retry: p[0] == retryStamp}, true
 }
 
-// Stamped returns an encoded command with a stamp. One that cannot be decoded stays as it is: it has no effect.
-func Stamped(command []byte, s *Stamp) []byte {
-	r := codec.Begin(command)
-	n := r.Array()
-	if len(r.P) == 0 {
-		return command
-	}
-	var omitted []byte
-	switch kind := r.P[0]; {
-	case kind == kindKVWrite || kind == kindGuarded || IsRestore(command): // these omit no field
-	case kind == kindRegister && n == usualRegister: // it is too frequent to be encoded again
-		omitted = []byte{msgpack.CodeStr}
-	default:
-		c, err := DecodeCommand(command)
-		if err != nil {
-			return command
-		}
-		whole := &paddedCommand{catalog.AnyCommand{Command: c}}
-		if kind == kindMarked {
-			whole.Needs = CommandKind(command)
-		}
-		p := appendMessage(make([]byte, 0, len(command)+64), whole)
-		return s.append(p[:len(p)-1])
-	}
-	p := make([]byte, 0, len(command)+len(omitted)+stampHead+3+binary.MaxVarintLen64)
-	p = append(msgpack.AppendArray(append(p, Version), n+len(omitted)+1), r.P...)
-	return s.append(append(p, omitted...))
-}
-
 // usualRegister is the number of elements in a catalog.Register that omits only its NodeID.
 const usualRegister = 12
 

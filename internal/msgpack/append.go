@@ -98,15 +98,18 @@ func AppendBytes(p, b []byte) []byte {
 	if b == nil {
 		return append(p, CodeNil)
 	}
-	switch n := len(b); {
+	return append(AppendBytesHead(p, len(b)), b...)
+}
+
+// AppendBytesHead appends what comes before n bytes.
+func AppendBytesHead(p []byte, n int) []byte {
+	switch {
 	case n <= math.MaxUint8:
-		p = append(p, CodeBin8, byte(n))
+		return append(p, CodeBin8, byte(n))
 	case n <= math.MaxUint16:
-		p = binary.BigEndian.AppendUint16(append(p, codeBin16), uint16(n))
-	default:
-		p = binary.BigEndian.AppendUint32(append(p, codeBin32), uint32(n))
+		return binary.BigEndian.AppendUint16(append(p, codeBin16), uint16(n))
 	}
-	return append(p, b...)
+	return binary.BigEndian.AppendUint32(append(p, codeBin32), uint32(n))
 }
 
 // AppendArray appends the head of a list of n elements.
