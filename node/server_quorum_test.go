@@ -132,15 +132,16 @@ func TestWhenADiskIsStuck(t *testing.T) {
 	w := newDiskWatch(s)
 	for age, stuck := range map[time.Duration]bool{0: false, w.patience() - 1: false, w.patience(): true} {
 		begun := s.n.now - age
-		s.log.Pending = []logwriter.Write{{Begun: begun}, {Begun: s.n.now}}
-		w.writing(s.log.Pending)
+		s.log = logwriter.Queue{Pending: []logwriter.Write{{Begun: begun}, {Begun: s.n.now}}}
+		w.writing()
 		require.Equal(t, begun+w.patience(), w.deadline())
 		w.tick()
 		require.Equal(t, stuck, w.writes.Stuck())
 		if !stuck {
 			require.Equal(t, begun+w.patience(), w.deadline(), "it looks again when this write may be stuck")
 		}
-		w.writing(nil)
+		s.log.Pending = nil
+		w.writing()
 		require.Equal(t, never, w.deadline())
 	}
 }

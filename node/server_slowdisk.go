@@ -3,7 +3,6 @@ package node
 import (
 	"time"
 
-	"concord/replica/logwriter"
 	"concord/replica/stall"
 )
 
@@ -19,14 +18,14 @@ func newDiskWatch(s *server) *diskWatch { return &diskWatch{s: s} }
 
 func (w *diskWatch) deadline() time.Duration { return w.writes.Due() }
 
-// patience is how long a write to the Raft log may take before a leader hands over: an election timeout, because a new
-// leader costs as much.
+// patience is how long the disk may owe a write to the Raft log before a leader hands over: an election timeout, because
+// a new leader costs as much. A disk that is only busy owes nothing for long, and the next leader's would be as busy.
 func (w *diskWatch) patience() time.Duration { return w.s.n.cfg.Raft.ElectionTimeout }
 
-// writing is called when a write begins or ends. Those under way are in the order in which they began.
-func (w *diskWatch) writing(underWay []logwriter.Write) {
-	if len(underWay) > 0 {
-		w.writes.Busy(underWay[0].Begun, w.patience())
+// writing is called when a write begins or ends.
+func (w *diskWatch) writing() {
+	if log := &w.s.log; len(log.Pending) > 0 {
+		w.writes.Busy(log.OwedSince(), w.patience())
 	} else if w.writes.Idle() {
 		w.s.n.log(Info, "raft", "writes to the raft log complete again")
 	}
@@ -36,7 +35,7 @@ func (w *diskWatch) writing(underWay []logwriter.Write) {
 // followers can replicate and commit without this disk.
 func (w *diskWatch) tick() {
 	s, oldest := w.s, w.s.log.Pending[0].Begun
-	report, handOver := w.writes.Check(s.n.now, oldest, w.patience(), s.leads() && s.config.Voters() > 1)
+	report, handOver := w.writes.Check(s.n.now, s.log.OwedSince(), w.patience(), s.leads() && s.config.Voters() > 1)
 	if report {
 		s.n.log(Error, "raft", "a write to the raft log has not completed: is the disk stuck?",
 			"for", s.n.now-oldest, "leader", s.leads())

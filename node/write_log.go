@@ -27,7 +27,7 @@ func (s *server) persist(t PersistTask, then func()) { s.log.Add(s.n.now, s, t, 
 
 // Persist implements logwriter.Driver.
 func (s *server) Persist(t PersistTask) {
-	s.diskWatch.writing(s.log.Pending)
+	s.diskWatch.writing()
 	s.n.env.Persist(t)
 }
 
@@ -44,6 +44,6 @@ func (s *server) Durable(w *logwriter.Write) {
 }
 
 func (s *server) onPersisted(seq uint64) {
-	s.log.Done(s, seq)
-	s.diskWatch.writing(s.log.Pending)
+	s.log.Done(s.n.now, s, seq)
+	s.diskWatch.writing()
 }

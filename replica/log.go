@@ -27,7 +27,7 @@ func (s *server) writeLog() {
 			return
 		}
 		s.writing = false
-		s.writes.Done(s, tasks[len(tasks)-1].Seq)
+		s.writes.Done(s.now, s, tasks[len(tasks)-1].Seq)
 	})
 }
 

@@ -66,7 +66,7 @@ func (s *server) watchDisk() time.Duration {
 		if w.Idle() {
 			s.env.Log.Info("replica: writes to the log complete again", "server", s.env.Self)
 		}
-	} else if s.watch(w, s.writes.Pending[0].Begun, s.cfg.Raft.ElectionTimeout, diskStuck) {
+	} else if s.watch(w, s.writes.OwedSince(), s.cfg.Raft.ElectionTimeout, diskStuck) {
 		// This server cannot vote for a successor. So it stays unless the others have shown that they commit without it.
 		if st := s.raft.Status(); st.CommitIndex > st.StableIndex {
 			s.giveWay(&st, "")

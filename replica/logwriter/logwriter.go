@@ -27,8 +27,9 @@ type Write struct {
 	LastIndex uint64 // of its entries; 0: it has none
 	Messages  []raft.Message
 
-	seq  uint64
-	then func()
+	seq   uint64
+	bytes int // of its entries
+	then  func()
 }
 
 // Queue has the writes that are not durable yet.
@@ -36,7 +37,25 @@ type Queue struct {
 	// Pending are the writes, oldest first.
 	Pending []Write
 	last    uint64
-	done    Write // kept here, so that passing it on allocates nothing
+	done    Write         // kept here, so that passing it on allocates nothing
+	excused time.Duration // see OwedSince
+}
+
+// timePerMiB is how long a disk may take for each whole MiB before the time counts towards a stall.
+const timePerMiB = 100 * time.Millisecond
+
+// OwedSince is since when the disk owes a completion, while writes are pending. That tells a stuck disk from a busy one:
+// neither the wait behind writes that did complete counts, nor the time that their size explains. It may be in the
+// future.
+func (q *Queue) OwedSince() time.Duration { return max(q.Pending[0].Begun, q.excused) }
+
+// begin notes that the disk begins with all pending writes. Later ones do not count, or a flood would hide a stall.
+func (q *Queue) begin(now time.Duration) {
+	bytes := 0
+	for i := range q.Pending {
+		bytes += q.Pending[i].bytes
+	}
+	q.excused = now + time.Duration(bytes>>20)*timePerMiB
 }
 
 // Add begins a write that is not of a Ready. then is called when it is durable.
@@ -47,7 +66,12 @@ func (q *Queue) Add(now time.Duration, d Driver, t wal.Task, then func()) {
 func (q *Queue) add(d Driver, t wal.Task, w Write) {
 	q.last++
 	t.Seq, w.seq = q.last, q.last
-	q.Pending = append(q.Pending, w)
+	for i := range t.Entries {
+		w.bytes += len(t.Entries[i].Data)
+	}
+	if q.Pending = append(q.Pending, w); len(q.Pending) == 1 {
+		q.begin(w.Begun)
+	}
 	d.Persist(t)
 }
 
@@ -69,7 +93,7 @@ func (q *Queue) AddReady(now time.Duration, d Driver, rd *raft.Ready) {
 }
 
 // Done ends the writes up to the task with this Seq.
-func (q *Queue) Done(d Driver, seq uint64) {
+func (q *Queue) Done(now time.Duration, d Driver, seq uint64) {
 	invariant.Check(seq <= q.last, "the disk has written %d, but only %d was asked for", seq, q.last)
 	for len(q.Pending) > 0 && q.Pending[0].seq <= seq {
 		w := q.Pending[0]
@@ -77,6 +101,7 @@ func (q *Queue) Done(d Driver, seq uint64) {
 		q.Pending = q.Pending[1:]
 		q.finish(d, w)
 	}
+	q.begin(now)
 }
 
 func (q *Queue) finish(d Driver, w Write) {

@@ -18,7 +18,7 @@ var Driver = []Mutant{
 		File: "store/raftlog/wal/resume.go", Old: "if err == nil && !has {", New: "if err == nil && !has && false {"},
 	{Name: "ack-before-write", What: "a write to the log counts before it is done", File: "replica/log.go",
 		Old: "	s.unsaved = append(s.unsaved, t)\n",
-		New: "	s.unsaved = append(s.unsaved, t)\n	defer s.writes.Done(s, t.Seq)\n"},
+		New: "	s.unsaved = append(s.unsaved, t)\n	defer s.writes.Done(s.now, s, t.Seq)\n"},
 	{Name: "compacts-ahead", What: "the log is compacted before the snapshot is durable", File: "replica/snapshot.go",
 		Old: "	sn.view = c\n",
 		New: "	sn.view = c\n	s.writes.Add(s.now, s, wal.Task{Compact: &c.Meta}, nil)\n"},
