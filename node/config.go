@@ -114,7 +114,8 @@ type Config struct {
 	Level uint8
 	// FormerLevel is that of the release which this server was upgraded from (SavedFormer); 0: none.
 	FormerLevel uint8
-	// TrailingLogs is how many entries stay behind a compaction, for followers that are a little late.
+	// TrailingLogs is how many entries stay behind a compaction, for followers that are a little late. Of large
+	// ones fewer stay, unless it is above the default.
 	TrailingLogs uint64
 	// FaultPoints makes rare paths common, in the simulator; nil in the product.
 	FaultPoints faultpoint.Points
@@ -144,7 +145,7 @@ func (c Config) WithDefaults() Config {
 		c.FlushBytes = 64 << 20
 	}
 	if c.TrailingLogs == 0 {
-		c.TrailingLogs = 10240
+		c.TrailingLogs = defaultTrailingLogs
 	}
 	if c.Datacenter == "" {
 		c.Datacenter = "dc1"

@@ -17,6 +17,46 @@ type compaction struct {
 	last     time.Duration
 	flushing bool
 	meta     *raft.SnapshotMeta // of a compaction that waits for the term of its last entry
+	sizes    logSizes
+}
+
+const (
+	defaultTrailingLogs = 10240
+	// trailingBytes is about the most that the trailing entries take, unless an operator has asked for more of them. So
+	// many of the largest values would take 5 GiB.
+	trailingBytes = 256 << 20
+)
+
+// logSizes knows how many bytes the log has between recent flushes. Entries from before the start count as empty.
+type logSizes struct {
+	total   int64 // of the entries before the last flush that began
+	flushes []flushPoint
+	excess  uint64 // at least trailingBytes follow this index
+}
+
+type flushPoint struct {
+	index uint64
+	total int64
+}
+
+// flushed notes a flush up to an index, in a log that begins with first.
+func (l *logSizes) flushed(index, first uint64) {
+	l.flushes = append(l.flushes, flushPoint{index, l.total})
+	for len(l.flushes) > 0 && (l.flushes[0].index < first || l.total-l.flushes[0].total >= trailingBytes) {
+		if oldest := l.flushes[0].index; oldest >= first {
+			l.excess = oldest
+		}
+		l.flushes = l.flushes[1:]
+	}
+}
+
+// trailing is how many entries to keep of those up to an index.
+func (c *compaction) trailing(index uint64) uint64 {
+	keep := c.s.n.cfg.TrailingLogs
+	if keep > defaultTrailingLogs {
+		return keep
+	}
+	return min(keep, index-c.sizes.excess)
 }
 
 // maybeFlush makes the state durable after enough changes. Then the log can be compacted, and a restart has little to
@@ -27,6 +67,7 @@ func (c *compaction) maybeFlush() {
 	if c.flushing || !many && c.since < n.cfg.FlushBytes && !n.cfg.FaultPoints.Fire("node/early-flush") {
 		return
 	}
+	c.sizes.total += int64(c.since)
 	c.flushing, c.since, c.entries, c.last = true, 0, 0, n.now
 	n.env.Apply(ApplyTask{Flush: true, Sending: c.sending()})
 }
@@ -49,7 +90,8 @@ func (c *compaction) flushed(a machine.Applied) {
 	s := c.s
 	c.flushing = false
 	st := s.raft.Status()
-	keep := s.n.cfg.TrailingLogs
+	c.sizes.flushed(a.Index, st.FirstIndex)
+	keep := c.trailing(a.Index)
 	if a.Index < st.FirstIndex+keep {
 		return
 	}

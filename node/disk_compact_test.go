@@ -116,3 +116,26 @@ func TestTheLogIsCutWhereItsTermIsKnown(t *testing.T) {
 		})
 	}
 }
+
+func TestTrailingEntriesAreBoundedInBytes(t *testing.T) {
+	t.Parallel()
+	const flushBytes = 64 << 20
+	for name, c := range map[string]struct{ setting, size, want uint64 }{
+		"small entries":        {defaultTrailingLogs, 1 << 10, defaultTrailingLogs},
+		"large entries":        {defaultTrailingLogs, 512 << 10, 512},
+		"fewer were asked for": {100, 512 << 10, 100},
+		"more were asked for":  {defaultTrailingLogs + 1, 512 << 10, defaultTrailingLogs + 1},
+	} {
+		n := &Node{env: &flusher{}, cfg: Config{FlushBytes: flushBytes, TrailingLogs: c.setting}}
+		log := compaction{s: &server{n: n}}
+		index, first := uint64(0), uint64(1)
+		for range 100 {
+			log.flushing, log.since, index = false, flushBytes, index+flushBytes/c.size
+			log.maybeFlush()
+			log.sizes.flushed(index, first)
+			first = index - min(index, log.trailing(index)) + 1
+		}
+		require.Equal(t, c.want, index+1-first, name)
+		require.LessOrEqual(t, len(log.sizes.flushes), trailingBytes/flushBytes, name)
+	}
+}
