@@ -55,6 +55,7 @@ type conns struct {
 	byHost       map[string]map[*conn]struct{}
 	// Each connection is in one of these. Those that wait for a change are waiting.
 	active, waiting map[*conn]struct{}
+	actives         atomic.Int64 // the length of active, for those that do not hold mu
 }
 
 // bound sets the share of the connections; 0: there is no bound.
@@ -206,6 +207,7 @@ func (cs *conns) remove(c *conn) {
 	}
 	cs.part.Give()
 	delete(cs.active, c)
+	cs.actives.Store(int64(len(cs.active)))
 	delete(cs.waiting, c)
 	if delete(mine, c); len(mine) == 0 {
 		delete(cs.byHost, c.host)

@@ -74,6 +74,7 @@ func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
 	}
 	cs.byHost[c.host][c] = struct{}{}
 	cs.active[c] = struct{}{}
+	cs.actives.Store(int64(len(cs.active)))
 	cs.part.Take()
 	cs.mu.Unlock()
 	if silent != nil {

@@ -49,6 +49,7 @@ func move(c *conn, from, to map[*conn]struct{}) {
 	if _, there := from[c]; there {
 		delete(from, c)
 		to[c] = struct{}{}
+		c.of.actives.Store(int64(len(c.of.active)))
 	}
 }
 

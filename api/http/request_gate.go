@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"runtime"
 	"time"
 
 	"concord/internal/gate"
@@ -19,24 +20,30 @@ const (
 	maxAdmitted = 4 << 20
 	// writeCost is what a write counts for besides its bytes, so that about a thousand small ones are under way.
 	writeCost = 4 << 10
+	// crowd is how many active connections make reads take turns, and readsPerRound how many of them then begin on each
+	// processor in one round of the scheduler.
+	crowd         = 256
+	readsPerRound = 16
 )
 
 var (
-	admissionWaits = telemetry.NewTimer("http.admission.wait",
-		"Time that a write waited because this agent had too many under way. Writes that did not wait are left out.")
-	errOverloaded = &wire.Response{Code: wire.Busy, Err: "too many writes are waiting at this agent, try again"}
+	admissionWaits = telemetry.NewTimer("api.admission.wait",
+		"Time that a request waited because this agent had too many under way. Those that did not wait are left out.")
+	errOverloaded = &wire.Response{Code: wire.Busy, Err: "too many requests are waiting at this agent, try again"}
 	errCanceled   = &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}
 )
 
 // gates admit requests with a long body before that is read, and all other writes before they go to the servers. So slow
 // uploads hold up no small write, and neither holds up a request that this agent answers alone.
-type gates struct{ bodies, writes *gate.Gate }
+type gates struct{ bodies, writes, reads *gate.Gate }
 
-func newGates() gates { return gates{gate.New(maxAdmitted), gate.New(maxAdmitted)} }
+func newGates() gates {
+	return gates{gate.New(maxAdmitted), gate.New(maxAdmitted), gate.New(readsPerRound * runtime.GOMAXPROCS(0))}
+}
 
 // enter waits for room at a gate. It returns a refusal if there is none in time.
-func (q *request) enter(ctx context.Context, g *gate.Gate, size int) (_ gate.Pass, refusal *wire.Response) {
-	if pass, ok := g.Try(writeCost + size); ok {
+func (q *request) enter(ctx context.Context, g *gate.Gate, cost int) (_ gate.Pass, refusal *wire.Response) {
+	if pass, ok := g.Try(cost); ok {
 		return pass, nil
 	}
 	q.waited = true
@@ -47,7 +54,7 @@ func (q *request) enter(ctx context.Context, g *gate.Gate, size int) (_ gate.Pas
 	defer context.AfterFunc(q.s.ctx, cancel)()
 	limits := gate.Patience{Total: cmp.Or(q.s.reloaded.Load().RequestTimeout, node.DefaultRPCTimeout),
 		Stalled: max(q.s.cfg.HoldTimeout, leastStall)}
-	pass, err := g.Wait(ctx, node.CallerOf(&q.origin, q.secret(), size), writeCost+size, limits)
+	pass, err := g.Wait(ctx, node.CallerOf(&q.origin, q.secret(), cost), cost, limits)
 	switch {
 	case errors.Is(err, gate.ErrNoRoom) || err != nil && q.s.ctx.Err() != nil:
 		return pass, errOverloaded
@@ -60,6 +67,21 @@ func (q *request) enter(ctx context.Context, g *gate.Gate, size int) (_ gate.Pas
 // leastStall is the default of rpc_hold_timeout. A lower setting must not refuse clients during a short stall of a disk.
 const leastStall = 7 * time.Second
 
+// admitRead lets a crowd of readers begin only as fast as the processors finish, like a turnstile (internal/turnstile)
+// but in a fair order. Otherwise thousands would be runnable, and each step of a heartbeat would wait for them all.
+func (q *request) admitRead() error {
+	if q.conn == nil || q.conn.of.actives.Load() < crowd {
+		return nil
+	}
+	pass, refusal := q.enter(q.r.Context(), q.s.gates.reads, 1)
+	if refusal != nil {
+		return responseError(refusal)
+	}
+	runtime.Gosched()
+	pass.Leave(true)
+	return nil
+}
+
 // admitBody waits for room for a long body. The request keeps that until it is answered.
 //
 // With HTTP/2 it does not wait. A body that is not read would use up the flow control of its whole connection, and stop
@@ -69,7 +91,7 @@ func (q *request) admitBody(size int64) error {
 		return nil
 	}
 	var refusal *wire.Response
-	if q.pass, refusal = q.enter(q.r.Context(), q.s.gates.bodies, int(size)); refusal != nil {
+	if q.pass, refusal = q.enter(q.r.Context(), q.s.gates.bodies, writeCost+int(size)); refusal != nil {
 		return responseError(refusal)
 	}
 	return nil
@@ -82,7 +104,7 @@ func (q *request) admitted(ctx context.Context, agent servers, req *wire.Request
 	}
 	pass := &q.pass
 	if !pass.Held() {
-		if *pass, resp = q.enter(ctx, q.s.gates.writes, len(req.Command)); resp != nil {
+		if *pass, resp = q.enter(ctx, q.s.gates.writes, writeCost+len(req.Command)); resp != nil {
 			return resp
 		}
 	}

@@ -151,3 +151,26 @@ func TestAClientIsNotLateWhileItWaitsAtTheGate(t *testing.T) {
 	end()
 	require.True(t, c.silent(time.Minute))
 }
+
+func TestOnlyACrowdOfReadersTakesTurns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Config{}, &slowServers{fake: &fake{}}, hclog.NewNullLogger())
+		took := func(method, path string) time.Duration {
+			ctx := context.WithValue(t.Context(), connKey{}, &conn{of: &s.conns})
+			q := &request{s: s, w: httptest.NewRecorder(), r: httptest.NewRequestWithContext(ctx, method, path, nil)}
+			e, arg := findEndpoint(path)
+			q.conn, q.arg = connOf(q.r), arg
+			begun := time.Now()
+			q.answer(e, e.method(method))
+			return time.Since(begun)
+		}
+		pass, _ := s.gates.reads.Try(1 << 20)
+		time.AfterFunc(time.Millisecond, func() { pass.Leave(true) })
+		require.Zero(t, took(http.MethodGet, "/v1/session/list"))
+		s.conns.actives.Store(crowd)
+		require.Zero(t, took(http.MethodPut, "/v1/session/renew/a"))
+		require.Equal(t, time.Millisecond, took(http.MethodGet, "/v1/session/list"))
+		time.Sleep(time.Second) // the gate's timer ends
+	})
+}

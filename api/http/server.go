@@ -356,6 +356,12 @@ func (q *request) answer(e *endpoint, m *method) {
 		}
 		r.Body, r.ContentLength = http.NoBody, 0
 	}
+	if m.name == http.MethodGet {
+		if err := q.admitRead(); err != nil {
+			q.answerError(err)
+			return
+		}
+	}
 	if q.blocks() && m.name == http.MethodGet && e.before != streamPath { // a stream waits beyond its handler
 		q.block(e, m)
 		return
