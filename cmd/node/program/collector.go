@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"time"
 )
 
 const (
@@ -11,6 +12,10 @@ const (
 	leastGarbage = 24 << 20
 	// The bounds of GOGC. The upper one keeps a small heap small.
 	leastGCPercent, mostGCPercent = 25, 200
+	// From rushRate bytes a second on, collections are rushPause apart, unless that takes more than mostRushGarbage.
+	rushRate        = 128 << 20
+	rushPause       = 500 * time.Millisecond
+	mostRushGarbage = 160 << 20
 )
 
 // paceCollector sets GOGC now, and again after each collection.
@@ -18,15 +23,34 @@ const (
 // A collection costs time for the memory that has pointers, but GOGC allows garbage in proportion to all live memory.
 // Most of a server's has none: memtables, cached blocks, log entries and encoded responses. A fixed GOGC would triple
 // those, and save almost no time.
-func paceCollector() {
+func paceCollector() { paceAfter(allocation{}) }
+
+// allocation is how many bytes the program had allocated at a time.
+type allocation struct {
+	at    time.Time
+	bytes uint64
+}
+
+func paceAfter(last allocation) {
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"},
-		{Name: "/gc/scan/total:bytes"}}
+		{Name: "/gc/scan/total:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(samples)
-	debug.SetGCPercent(gcPercent(samples[0].Value.Uint64()+samples[1].Value.Uint64(), samples[2].Value.Uint64()))
-	runtime.AddCleanup(new(*byte), func(struct{}) { paceCollector() }, struct{}{})
+	live, now := samples[0].Value.Uint64()+samples[1].Value.Uint64(), allocation{time.Now(), samples[3].Value.Uint64()}
+	rate := float64(now.bytes-last.bytes) / max(now.at.Sub(last.at), time.Millisecond).Seconds()
+	debug.SetGCPercent(max(gcPercent(live, samples[2].Value.Uint64()), rushPercent(live, rate)))
+	runtime.AddCleanup(new(*byte), paceAfter, now)
 }
 
 // gcPercent allows twice as much garbage as a collection has to scan.
 func gcPercent(live, scanned uint64) int {
 	return int(min(max(100*max(leastGarbage, 2*scanned)/max(live, 1), leastGCPercent), mostGCPercent))
+}
+
+// rushPercent allows more garbage while a program allocates very many bytes a second, as it does for large values. It
+// would otherwise collect dozens of times a second, and each time scan the stacks of all clients that wait.
+func rushPercent(live uint64, rate float64) int {
+	if rate < rushRate {
+		return 0
+	}
+	return int(100 * min(rate*rushPause.Seconds(), mostRushGarbage) / float64(max(live, leastGarbage)))
 }

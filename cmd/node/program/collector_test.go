@@ -15,3 +15,11 @@ func TestGarbageFollowsWhatIsScanned(t *testing.T) {
 	require.Equal(t, 25, gcPercent(1000*MiB, 4*MiB), "large responses")
 	require.Equal(t, 180, gcPercent(100*MiB, 90*MiB), "records and stacks")
 }
+
+func TestARushOfAllocationsGetsMoreGarbage(t *testing.T) {
+	t.Parallel()
+	const MiB = 1 << 20
+	require.Zero(t, rushPercent(50*MiB, 60*MiB), "small writes")
+	require.Equal(t, 200, rushPercent(50*MiB, 200*MiB), "large values")
+	require.Equal(t, 320, rushPercent(50*MiB, 5000*MiB), "it is bounded")
+}
