@@ -38,7 +38,9 @@ func (b *builder) serverKeys() []key {
 			shown: "RaftSnapshotInterval", reloads: true, zero: usual,
 			help: "Minimum interval between such flushes, unless the log has grown by 64 MiB."},
 		{name: "raft_trailing_logs", to: &n.TrailingLogs, def: 10240, shown: "RaftTrailingLogs", zero: usual,
-			reloads: true, help: "Number of log entries kept after compaction, so that a lagging follower needs no snapshot."},
+			reloads: true,
+			help: "Number of log entries kept after compaction, so that a lagging follower needs no snapshot. " +
+				"Unless it is above the default, about 256 MiB of them are kept at the most."},
 		{name: "limits.rpc_handshake_timeout", to: &r.HandshakeTimeout, def: 5 * time.Second,
 			shown: "RPCHandshakeTimeout", zero: unsupported,
 			help: "Timeout for the handshake of a connection to the server port."},
