@@ -17,6 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"concord/internal/agentproc"
+	"concord/internal/freeport"
 )
 
 // Patience bounds each wait for a cluster.
@@ -28,7 +29,9 @@ type Options struct {
 	Dir     string // where its folder is made; empty: among the temporary files
 	// DefaultTimers leaves raft_multiplier alone. Otherwise it is 1, as Consul recommends for production.
 	DefaultTimers bool
-	Config        map[string]any // more configuration for each agent, merged into the usual one
+	// Secure turns on mTLS between agents, an HTTPS port, a gossip key, and ACLs that deny by default.
+	Secure bool
+	Config map[string]any // more configuration for each agent, merged into the usual one
 }
 
 // Cluster is the processes of one program.
@@ -38,6 +41,7 @@ type Cluster struct {
 
 	options Options
 	dir     string
+	secrets *secrets // nil unless it is secure
 }
 
 // Start starts servers with empty data directories, and waits until they are Ready. They end with ctx or Close.
@@ -51,6 +55,11 @@ func Start(ctx context.Context, program Program, o Options) (_ *Cluster, err err
 			c.Close()
 		}
 	}()
+	if o.Secure {
+		if c.secrets, err = newSecrets(ctx, program, c.dir); err != nil {
+			return nil, err
+		}
+	}
 	for i := range o.Servers {
 		s, err := c.prepare(fmt.Sprint("server", i+1))
 		if err != nil {
@@ -87,10 +96,18 @@ func (c *Cluster) Close() {
 	os.RemoveAll(c.dir)
 }
 
-// CPU is the processor time of all servers.
+// CPU is the processor time of all servers and client agents.
 func (c *Cluster) CPU() (sum time.Duration) {
+	for _, p := range slices.Concat(c.Servers, c.Clients) {
+		sum += p.CPU()
+	}
+	return sum
+}
+
+// Written is the number of bytes that all servers have written to disk.
+func (c *Cluster) Written() (sum int64) {
 	for _, s := range c.Servers {
-		sum += s.CPU()
+		sum += s.Written()
 	}
 	return sum
 }
@@ -111,8 +128,17 @@ func (c *Cluster) launch(ctx context.Context, p *Process, role map[string]any) e
 		p.Command = c.etcdCommand(p)
 		return p.Start(ctx)
 	}
+	configs := []map[string]any{c.agentConfig(p), role, c.options.Config}
+	if c.secrets != nil {
+		https, err := freeport.Find()
+		if err != nil {
+			return err
+		}
+		p.HTTPS, p.Token = fmt.Sprint("127.0.0.1:", https), c.secrets.management
+		configs = append(configs, c.secrets.config(slices.Contains(c.Servers, p), https))
+	}
 	p.Command = []string{c.Program.Path, "agent"}
-	for i, config := range []map[string]any{c.agentConfig(p), role, c.options.Config} {
+	for i, config := range configs {
 		if len(config) == 0 {
 			continue
 		}
@@ -207,6 +233,33 @@ func (c *Cluster) leads(ctx context.Context, s *Process) bool {
 	return err == nil && status.Leader == status.Header.Member
 }
 
+// Term returns the highest term of Raft that a server has. Each election raises it, whoever wins.
+func (c *Cluster) Term(ctx context.Context) (term uint64, err error) {
+	method, path, body := "GET", "/v1/agent/self", ""
+	if c.Program.Product == Etcd {
+		method, path, body = "POST", "/v3/maintenance/status", "{}"
+	}
+	for _, s := range c.Servers {
+		var status struct {
+			RaftTerm uint64 `json:",string"` // of etcd
+			Stats    struct {
+				Raft struct {
+					Term uint64 `json:",string"`
+				}
+			}
+		}
+		ask := func(ctx context.Context) error { return s.Call(ctx, method, path, []byte(body), &status) }
+		if err := c.Await(ctx, "the term at "+s.Name, ask); err != nil {
+			return 0, err
+		}
+		term = max(term, status.RaftTerm, status.Stats.Raft.Term)
+	}
+	if term == 0 {
+		return 0, fmt.Errorf("%s of %s has no term", path, c.Program.Product)
+	}
+	return term, nil
+}
+
 // Await repeats try until it succeeds. It gives up after Patience, or if a process has ended by itself.
 func (c *Cluster) Await(ctx context.Context, what string, try func(context.Context) error) error {
 	var all []*agentproc.Process
@@ -223,9 +276,13 @@ func (c *Cluster) Await(ctx context.Context, what string, try func(context.Conte
 var client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}}
 
 // Call makes a request that must have the status 200. A result of type *[]byte gets the body as it is, and any other
-// but nil gets its JSON.
+// but nil gets its JSON. In a secure cluster, it has the management token.
 func (p *Process) Call(ctx context.Context, method, path string, body []byte, result any) error {
-	status, _, text, err := agentproc.Ask(ctx, client, method, "http://"+p.HTTP+path, nil, bytes.NewReader(body))
+	header := http.Header{}
+	if p.Token != "" {
+		header.Set("X-Consul-Token", p.Token)
+	}
+	status, _, text, err := agentproc.Ask(ctx, client, method, "http://"+p.HTTP+path, header, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

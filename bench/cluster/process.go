@@ -21,6 +21,7 @@ type Process struct {
 	Name string
 	// Addresses. etcd serves clients at HTTP, and its peers at RPC.
 	HTTP, DNS, RPC, LAN string
+	HTTPS, Token        string // only in a secure cluster; Token is the management token
 	Command             []string
 
 	ports agentproc.Ports
@@ -47,6 +48,15 @@ func (p *Process) PeakMemory() float64 { return p.mib("VmHWM") }
 func (p *Process) mib(name string) float64 {
 	size, _ := p.KiB(name)
 	return float64(size) / 1024
+}
+
+// Written is the number of bytes that the process has written to disk, or 0 if it has ended. Linux counts a page each
+// time that it becomes dirty.
+func (p *Process) Written() (bytes int64) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.Cmd.Process.Pid))
+	_, rest, _ := strings.Cut(string(text), "\nwrite_bytes:")
+	fmt.Sscan(rest, &bytes)
+	return bytes
 }
 
 // Log is the end of the process's output.

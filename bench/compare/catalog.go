@@ -28,7 +28,7 @@ func registration(node int, service string, checks int, output string) []byte {
 // registrar returns a source of operations that register what body returns.
 func (t *trial) registrar(ctx context.Context, body func(i int) []byte) func() operation {
 	return func() operation {
-		h := newHTTP(ctx, t.leader.HTTP)
+		h := t.operator(ctx, t.leader.HTTP)
 		return func(i int) error { return h.do("PUT", "/v1/catalog/register", body(i), yes) }
 	}
 }
@@ -74,7 +74,7 @@ func (t *trial) health(ctx context.Context) error {
 		return err
 	}
 	return t.drive(ctx, t.clients, func() operation {
-		h := newHTTP(ctx, t.leader.HTTP)
+		h := t.entrance(ctx)
 		return func(int) error {
 			if err := h.do("GET", path, nil, nil); err != nil || bytes.Equal(h.body.Bytes(), good) {
 				return err
@@ -92,7 +92,7 @@ func datagrams(ctx context.Context, address string, kind uint16, answers int) fu
 		query, err := question(kind).Pack()
 		var conn net.Conn
 		if err == nil {
-			conn, err = dial(ctx, "udp", address)
+			conn, err = dial(ctx, "udp", nil, address)
 		}
 		if err != nil {
 			return func(int) error { return err }

@@ -20,7 +20,7 @@ import (
 )
 
 // etcdConn makes gRPC calls on bare HTTP/2 frames, because gRPC's client takes twice the CPU time of httpClient, which
-// etcd would then lack. Its calls together stay below the server's first window of 64 KiB.
+// etcd would then lack.
 type etcdConn struct {
 	conn net.Conn
 	err  error // why it has ended
@@ -32,20 +32,26 @@ type etcdConn struct {
 	fields *hpack.Encoder
 	stream uint32
 	calls  map[uint32]*etcdClient
+
+	// HTTP/2's flow control: the bytes that the server accepts on the connection, and at first on each stream.
+	credit, streamCredit int
+	heard                sync.Cond // signals each frame from the server
 }
 
 // etcdClient makes one call at a time.
 type etcdClient struct {
 	*etcdConn
-	request, response []byte
-	done              chan error
+	message, request, response []byte
+	done                       chan error
+	beyond                     int // what the stream may send, beyond streamCredit; negative after it has sent
 }
 
 const (
 	// sharing is how many clients share a connection. etcd is meant to be used so, and is slower otherwise.
-	sharing  = 8
-	window   = 1 << 30
-	maxFrame = 16 << 10
+	sharing     = 8
+	window      = 1 << 30
+	maxFrame    = 16 << 10
+	firstCredit = 1<<16 - 1
 )
 
 // etcdClients returns a source of clients, of which perConn share a connection.
@@ -62,11 +68,12 @@ func etcdClients(ctx context.Context, address string, perConn int) func() *etcdC
 }
 
 func dialEtcd(ctx context.Context, address string) *etcdConn {
-	c := &etcdConn{calls: map[uint32]*etcdClient{}, stream: 1}
-	if c.conn, c.err = dial(ctx, "tcp", address); c.err != nil {
+	c := &etcdConn{calls: map[uint32]*etcdClient{}, stream: 1, credit: firstCredit, streamCredit: firstCredit}
+	c.heard.L = &c.mu
+	if c.conn, c.err = dial(ctx, "tcp", nil, address); c.err != nil {
 		return c
 	}
-	c.out, c.fields = bufio.NewWriter(c.conn), hpack.NewEncoder(&c.block)
+	c.out, c.fields = bufio.NewWriterSize(c.conn, 2*largeValue), hpack.NewEncoder(&c.block)
 	c.frames = http2.NewFramer(c.out, bufio.NewReader(c.conn))
 	c.frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	c.frames.SetReuseFrames()
@@ -92,6 +99,7 @@ func (c *etcdConn) read() {
 				c.finish(stream, err)
 			}
 		}
+		c.heard.Broadcast()
 		c.mu.Unlock()
 	}
 }
@@ -102,6 +110,15 @@ func (c *etcdConn) take(frame http2.Frame) {
 	case *http2.SettingsFrame:
 		if !f.IsAck() {
 			c.frames.WriteSettingsAck()
+		}
+		if credit, given := f.Value(http2.SettingInitialWindowSize); given {
+			c.streamCredit = int(credit)
+		}
+	case *http2.WindowUpdateFrame:
+		if f.StreamID == 0 {
+			c.credit += int(f.Increment)
+		} else if call := c.calls[f.StreamID]; call != nil {
+			call.beyond += int(f.Increment)
 		}
 	case *http2.PingFrame:
 		c.frames.WritePing(true, f.Data)
@@ -156,9 +173,7 @@ func (e *etcdClient) send(path string) error {
 	}
 	e.conn.SetDeadline(time.Now().Add(patience))
 	e.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: e.block.Bytes(), EndHeaders: true})
-	for rest := e.request; len(rest) > 0; rest = rest[min(len(rest), maxFrame):] {
-		e.frames.WriteData(stream, len(rest) <= maxFrame, rest[:min(len(rest), maxFrame)])
-	}
+	e.writeRequest(stream)
 	// Let the other clients of the connection add their calls to the same write, as gRPC's client does.
 	e.mu.Unlock()
 	runtime.Gosched()
@@ -169,17 +184,33 @@ func (e *etcdClient) send(path string) error {
 	return nil
 }
 
+// writeRequest sends as much as the server allows, and waits for more credit, until the call has ended.
+func (e *etcdClient) writeRequest(stream uint32) {
+	e.beyond = 0
+	for rest := e.request; len(rest) > 0 && e.calls[stream] != nil; {
+		n := min(len(rest), maxFrame, e.credit, e.streamCredit+e.beyond)
+		if n <= 0 {
+			e.out.Flush() // If it fails, so does read, which ends the call.
+			e.heard.Wait()
+			continue
+		}
+		e.frames.WriteData(stream, n == len(rest), rest[:n])
+		rest, e.credit, e.beyond = rest[n:], e.credit-n, e.beyond-n
+	}
+}
+
 // field appends a field of bytes. The numbers are those of etcd's rpc.proto.
 func field(message []byte, number protowire.Number, content []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(message, number, protowire.BytesType), content)
 }
 
-func putRequest(key string) []byte {
-	return field(field(make([]byte, 0, 2*len(value)), 1, []byte(key)), 2, value)
+func putRequest(message []byte, key string, value []byte) []byte {
+	return field(field(message, 1, []byte(key)), 2, value)
 }
 
-func (e *etcdClient) put(key string) error {
-	return e.call("/etcdserverpb.KV/Put", putRequest(key), nil)
+func (e *etcdClient) put(key string, value []byte) error {
+	e.message = putRequest(e.message[:0], key, value)
+	return e.call("/etcdserverpb.KV/Put", e.message, nil)
 }
 
 // get is linearizable in any case, as is Concord's default.
@@ -190,7 +221,7 @@ func (e *etcdClient) get(key string, _ bool) error {
 func (e *etcdClient) putAll(keys []string) error {
 	var txn []byte
 	for _, key := range keys {
-		txn = field(txn, 2, field(nil, 2, putRequest(key))) // success, request_put
+		txn = field(txn, 2, field(nil, 2, putRequest(nil, key, value))) // success, request_put
 	}
 	return e.call("/etcdserverpb.KV/Txn", txn, nil)
 }

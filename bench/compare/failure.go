@@ -34,7 +34,7 @@ func failover(fail func(*cluster.Process) error) func(*trial, context.Context) e
 			return err
 		}
 		return t.timeUntil(ctx, began, func(ctx context.Context, i int) error {
-			put := t.kv(ctx, survivors[i%len(survivors)].HTTP, 1, func(c kvClient, _ int) error { return c.put("probe") })
+			put := t.kv(ctx, survivors[i%len(survivors)].HTTP, 1, func(c kvClient, _ int) error { return c.put("probe", value) })
 			return put()(0)
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"math"
@@ -13,9 +14,9 @@ import (
 	"time"
 )
 
-// dial opens a connection that ends with ctx.
-func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	c, err := (&net.Dialer{Timeout: patience}).DialContext(ctx, network, address)
+// dial opens a connection that ends with ctx. If from is nil, the kernel chooses the source address.
+func dial(ctx context.Context, network string, from net.Addr, address string) (net.Conn, error) {
+	c, err := (&net.Dialer{Timeout: patience, LocalAddr: from}).DialContext(ctx, network, address)
 	if err == nil {
 		context.AfterFunc(ctx, func() { c.Close() })
 	}
@@ -28,6 +29,10 @@ type httpClient struct {
 	address  string
 	patience time.Duration
 	keep     int64 // how much of a body is kept
+	buffer   int   // how much is read at once
+	from     net.Addr
+	tls      *tls.Config // nil: plain HTTP
+	token    string
 
 	conn    net.Conn
 	in      *bufio.Reader
@@ -40,7 +45,7 @@ type httpClient struct {
 }
 
 func newHTTP(ctx context.Context, address string) *httpClient {
-	return &httpClient{ctx: ctx, address: address, patience: patience, keep: math.MaxInt64}
+	return &httpClient{ctx: ctx, address: address, patience: patience, keep: math.MaxInt64, buffer: pageSize}
 }
 
 // do makes a request that must have the status 200, and want in its body.
@@ -53,21 +58,33 @@ func (h *httpClient) do(method, path string, body, want []byte) error {
 
 func (h *httpClient) send(method, path string, body []byte) (err error) {
 	if h.conn == nil {
-		if h.conn, err = dial(h.ctx, "tcp", h.address); err != nil {
+		if h.conn, err = dial(h.ctx, "tcp", h.from, h.address); err != nil {
 			return err
 		}
-		h.in = bufio.NewReader(h.conn)
+		if h.tls != nil {
+			h.conn = tls.Client(h.conn, h.tls)
+		}
+		h.in = bufio.NewReaderSize(h.conn, h.buffer)
 	}
 	r := h.request[:0]
 	for _, part := range [...]string{method, " ", path, " HTTP/1.1\r\nHost: ", h.address} {
 		r = append(r, part...)
 	}
+	if h.token != "" {
+		r = append(append(r, "\r\nX-Consul-Token: "...), h.token...)
+	}
 	if body != nil {
 		r = strconv.AppendInt(append(r, "\r\nContent-Length: "...), int64(len(body)), 10)
 	}
-	h.request = append(append(r, "\r\n\r\n"...), body...)
+	h.request = append(r, "\r\n\r\n"...)
 	h.conn.SetDeadline(time.Now().Add(h.patience))
-	if _, err = h.conn.Write(h.request); err != nil {
+	if len(body) < largeValue {
+		h.request = append(h.request, body...)
+		_, err = h.conn.Write(h.request)
+	} else { // Thousands of clients cannot afford a copy each.
+		_, err = (&net.Buffers{h.request, body}).WriteTo(h.conn)
+	}
+	if err != nil {
 		h.close()
 	}
 	return err
@@ -87,14 +104,25 @@ func (h *httpClient) receive(want []byte) error {
 		h.close()
 	}
 	if err == nil && (head.status != 200 || !bytes.Contains(h.body.Bytes(), want)) {
-		request, _, _ := bytes.Cut(h.request, []byte(" HTTP/"))
-		return fmt.Errorf("%s: wrong response: status %d, %.100q", request, head.status, h.body.Bytes())
+		return h.wrong(head)
 	}
 	return err
 }
 
+// wrongResponse is the error of a response that came whole, but is not what was asked for.
+type wrongResponse struct {
+	error
+	head
+}
+
+func (h *httpClient) wrong(r head) error {
+	request, _, _ := bytes.Cut(h.request, []byte(" HTTP/"))
+	return wrongResponse{fmt.Errorf("%s: wrong response: status %d, %.100q", request, r.status, h.body.Bytes()), r}
+}
+
 type head struct {
 	status, length  int
+	retryAfter      int // seconds
 	chunked, closes bool
 }
 
@@ -119,6 +147,8 @@ func (h *httpClient) readHead() (r head, err error) {
 			r.chunked = true
 		case "Connection":
 			r.closes = string(value) == "close"
+		case "Retry-After":
+			r.retryAfter, err = strconv.Atoi(string(value))
 		case "X-Consul-Index":
 			h.index, err = strconv.ParseUint(string(value), 10, 64)
 		}

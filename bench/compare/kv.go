@@ -17,14 +17,16 @@ var (
 
 func base64Of(b []byte) []byte { return base64.StdEncoding.AppendEncode(nil, b) }
 
-// kvClient reads and writes keys, all of which have the same value.
+// kvClient reads and writes keys. putAll writes the usual value, and get expects it.
 type kvClient interface {
-	put(key string) error
+	put(key string, value []byte) error
 	putAll(keys []string) error
 	get(key string, consistent bool) error
 }
 
-func (h *httpClient) put(key string) error { return h.do("PUT", "/v1/kv/"+key, value, yes) }
+func (h *httpClient) put(key string, value []byte) error {
+	return h.do("PUT", "/v1/kv/"+key, value, yes)
+}
 
 func (h *httpClient) putAll(keys []string) error {
 	txn := []byte("[")
@@ -51,11 +53,22 @@ func (h *httpClient) get(key string, consistent bool) error {
 func (t *trial) kv(ctx context.Context, address string, perConn int, do func(kvClient, int) error) func() operation {
 	newEtcd := etcdClients(ctx, address, perConn)
 	return func() operation {
-		var c kvClient = newHTTP(ctx, address)
+		var c kvClient = t.operator(ctx, address)
 		if t.Role == etcd {
 			c = newEtcd()
 		}
 		return func(i int) error { return do(c, i) }
+	}
+}
+
+// loadClients is kv for the clients of a load, which enter where the row wants them.
+func (t *trial) loadClients(ctx context.Context, do func(kvClient, int) error) func() operation {
+	if t.Role == etcd {
+		return t.kv(ctx, t.leader.HTTP, sharing, do)
+	}
+	return func() operation {
+		h := t.entrance(ctx)
+		return func(i int) error { return do(h, i) }
 	}
 }
 
@@ -64,7 +77,7 @@ func newKey(i int) string { return "put/" + strconv.Itoa(i%usualClients) + "/" +
 
 // puts writes new keys.
 func (t *trial) puts(ctx context.Context) error {
-	put := t.kv(ctx, t.leader.HTTP, sharing, func(c kvClient, i int) error { return c.put(newKey(i)) })
+	put := t.loadClients(ctx, func(c kvClient, i int) error { return c.put(newKey(i), value) })
 	if err := t.drive(ctx, t.clients, put); err != nil {
 		return err
 	}
@@ -114,18 +127,20 @@ func gets(consistent bool) func(*trial, context.Context) error {
 		if err != nil {
 			return err
 		}
-		return t.drive(ctx, t.clients, t.kv(ctx, t.leader.HTTP, sharing, func(c kvClient, i int) error {
+		return t.drive(ctx, t.clients, t.loadClients(ctx, func(c kvClient, i int) error {
 			return c.get(keys[i*stride%len(keys)], consistent)
 		}))
 	}
 }
 
 func (t *trial) memoryOfKeys(ctx context.Context) error {
+	n, noteDisk := t.sized(t.work.size), t.watchDisk()
 	_, err := t.measured(ctx, func() error {
-		err := t.loadKeys(ctx, t.sized(t.work.size))
+		err := t.loadKeys(ctx, n)
 		t.Values[memory] = t.leader.Memory()
 		return err
 	})
+	noteDisk(ctx, int64(n*(len(keyName(0))+len(value))))
 	return err
 }
 
@@ -140,7 +155,7 @@ func (t *trial) folders(ctx context.Context) error {
 	var latencies []time.Duration
 	c, err := t.measured(ctx, func() error {
 		for i := range requests {
-			if err := newHTTP(ctx, t.leader.HTTP).put(keyName(0) + strconv.Itoa(i)); err != nil {
+			if err := newHTTP(ctx, t.leader.HTTP).put(keyName(0)+strconv.Itoa(i), value); err != nil {
 				return err
 			}
 			var folders []string

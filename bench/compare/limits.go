@@ -186,7 +186,7 @@ func (t *trial) bareGets(ctx context.Context) error {
 
 func (t *trial) barePuts(ctx context.Context) error {
 	return t.bare(ctx, func(address string) func() operation {
-		return t.kv(ctx, address, 1, func(c kvClient, i int) error { return c.put(newKey(i)) })
+		return t.kv(ctx, address, 1, func(c kvClient, i int) error { return c.put(newKey(i), value) })
 	})
 }
 

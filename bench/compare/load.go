@@ -27,6 +27,10 @@ func (t *trial) drive(ctx context.Context, clients int, newClient func() operati
 		l.clients = append(l.clients, newClient())
 	}
 	l.run(ctx, t.time/4)
+	return t.measureLoad(ctx, l)
+}
+
+func (t *trial) measureLoad(ctx context.Context, l *load) error {
 	var latencies []time.Duration
 	var took time.Duration
 	c, err := t.measured(ctx, func() error {

@@ -36,14 +36,14 @@ var stages = map[string][]string{
 
 func (t *trial) profiled() bool { return t.profile != "" && t.Role == concord }
 
-// startProfiles profiles all servers. The result waits for the profiles, and notes where the time went.
+// startProfiles profiles all agents. The result waits for the profiles, and notes where the time went.
 func (t *trial) startProfiles(ctx context.Context) (wait func() error) {
 	if !t.profiled() {
 		return func() error { return nil }
 	}
 	var all errgroup.Group
 	command := []string{"tool", "pprof", "-traces"}
-	for _, s := range t.cluster.Servers {
+	for _, s := range slices.Concat(t.cluster.Servers, t.cluster.Clients) {
 		name := s.Name
 		if s == t.leader {
 			name = "leader"

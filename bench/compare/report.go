@@ -111,13 +111,8 @@ func (r *results) columns(cell func(role) string) (cells []string) {
 func (r *results) summary() string {
 	lines := [][]string{slices.Concat([]string{"work", "unit"}, r.columns(r.name), []string{"aim"})}
 	for _, w := range r.works() {
-		metrics, title := []metric{r.main(w)}, r.title(w)
-		for _, a := range w.aims {
-			if !slices.Contains(metrics, a.metric) {
-				metrics = append(metrics, a.metric)
-			}
-		}
-		for _, m := range metrics {
+		title := r.title(w)
+		for _, m := range w.metrics(r.main(w)) {
 			var verdicts []string
 			for _, a := range w.aims {
 				if a.metric == m {
@@ -135,7 +130,9 @@ func (r *results) summary() string {
 
 func (r *results) cell(w *work, who role, m metric) string {
 	var parts []string
-	if own := r.figure(w.name, who, m); own.median > 0 && who == w.roles()[0] {
+	if own := r.figure(w.name, who, m); m.counts() && len(r.values(w.name, who, m)) > 0 {
+		return count(own.median) + own.bounds(count)
+	} else if own.median > 0 && who == w.roles()[0] {
 		parts = append(parts, number(own.median)+own.bounds(number))
 	} else if own.median > 0 {
 		parts = append(parts, number(own.median))
@@ -159,7 +156,11 @@ func (s spread) bounds(show func(float64) string) string {
 func (a aim) String() string {
 	switch {
 	case a.against == "":
-		return "at most " + number(a.factor)
+		return "at most " + count(a.factor)
+	case a.against == unflooded:
+		return fmt.Sprintf("%v× the rate without a flood", a.factor)
+	case a.against == base && a.factor == 1:
+		return "as good as the base"
 	case a.against == base:
 		return "no loss"
 	case a.against == noHistory:
@@ -179,16 +180,24 @@ func (r *results) verdict(w *work, a aim) string {
 	if own := r.figure(w.name, concord, a.metric); a.against == "" && own.median > 0 {
 		got, least = spread{a.factor / own.median, a.factor / own.high, a.factor / own.low}, 1
 	}
-	verdict := "met"
+	verdict, rounds := "met", r.values(w.name, concord, a.metric)
 	switch failed, _ := r.errorsOf(w.name, concord); {
 	case failed > 0:
 		return "**missed**, by errors"
-	case got.median == 0:
+	case len(rounds) == 0 || got.median == 0 && !a.metric.counts():
 		return "not measured"
 	case !r.usual(w):
 		return "not for this load"
+	case a.metric.counts(): // One election is too many, whatever the median is.
+		if r.figure(w.name, concord, a.metric).high > a.factor {
+			return "**missed**"
+		}
+		return verdict
 	case got.median < least:
 		verdict = "**missed**"
+	}
+	if a.against == unflooded {
+		verdict += fmt.Sprintf(" with %.2f×", got.median)
 	}
 	if a.against == machine {
 		verdict += fmt.Sprintf(" with %.2f×", 1/got.median)
@@ -307,6 +316,14 @@ func number(v float64) string {
 		text = text[:i] + "," + text[i:]
 	}
 	return text
+}
+
+// count is number for a figure that can be 0.
+func count(v float64) string {
+	if v == 0 {
+		return "0"
+	}
+	return number(v)
 }
 
 func ratio(v float64) string {

@@ -22,6 +22,8 @@ const (
 	machine role = "machine"
 	// noHistory is Concord with its history turned off.
 	noHistory role = "concord without history"
+	// unflooded is Concord in the row of large values, which has the usual number of clients.
+	unflooded role = "concord without a flood"
 )
 
 // program is the role whose binary plays this one.
@@ -46,11 +48,31 @@ const (
 	elapsed   metric = "ms"
 	p50       metric = "p50 ms"
 	p99       metric = "p99 ms"
-	serverCPU metric = "CPU µs"        // of all servers, for each operation
+	serverCPU metric = "CPU µs"        // of all agents, for each operation
 	clientCPU metric = "client CPU µs" // of this program, for each operation
 	memory    metric = "MiB"           // resident, of the leader
 	others    metric = "% others"      // of the machine, used by other programs
+
+	peakMemory metric = "peak MiB"            // resident, of the server that led at first
+	diskBytes  metric = "disk bytes per byte" // that a server writes, for each byte of keys and values
+	worstWait  metric = "bystander's worst ms"
+
+	bystanderErrors metric = "bystander's errors"
+	elections       metric = "elections"
+	refused         metric = "refused requests" // of flooders, with 429 or 503
+	failed          metric = "failed requests"  // of flooders, in any other way
 )
+
+// counts tells that 0 is a result of the metric. For the others it means that nothing was measured.
+func (m metric) counts() bool {
+	return m == bystanderErrors || m == elections || m == refused || m == failed
+}
+
+// has tells whether the trial measured a metric.
+func (s sample) has(m metric) bool {
+	v, noted := s.Values[m]
+	return v > 0 || noted && m.counts()
+}
 
 // sample is the outcome of a trial. It has no values if the trial failed.
 type sample struct {
@@ -68,9 +90,10 @@ func (s sample) failed() bool    { return s.Errors > 0 }
 
 func (s sample) String() string {
 	var parts []string
-	for _, m := range []metric{rate, elapsed, p99, serverCPU, memory} {
-		if s.Values[m] > 0 {
-			parts = append(parts, number(s.Values[m])+" "+string(m))
+	for _, m := range []metric{rate, elapsed, p99, serverCPU, memory, peakMemory, diskBytes, worstWait, bystanderErrors,
+		elections, refused, failed} {
+		if s.has(m) {
+			parts = append(parts, count(s.Values[m])+" "+string(m))
 		}
 	}
 	if s.disturbed() {
@@ -148,7 +171,7 @@ func spreadOf(values []float64) spread {
 func (r *results) values(row string, who role, m metric) map[int]float64 {
 	values := map[int]float64{}
 	for _, s := range r.Samples {
-		if s.Row == row && s.Role == who && s.Values[m] > 0 {
+		if s.Row == row && s.Role == who && s.has(m) {
 			values[s.Round] = s.Values[m]
 		}
 	}
@@ -166,8 +189,11 @@ func (r *results) lead(row string, other role, m metric) spread {
 
 // rival returns the values that those of a row are compared with.
 func (r *results) rival(row string, other role, m metric) map[int]float64 {
-	if other == machine {
+	switch other {
+	case machine:
 		row = bareRow
+	case unflooded:
+		row, other = largeRow, concord
 	}
 	return r.values(row, other, m)
 }

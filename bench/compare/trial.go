@@ -32,6 +32,8 @@ type trial struct {
 	work    *work
 	cluster *cluster.Cluster
 	leader  *cluster.Process
+	// entrance returns a client of the agent that gets the load: the leader, or the client agent of a secure row.
+	entrance func(context.Context) *httpClient
 
 	mu        sync.Mutex // of the sample's errors, and of succeeded
 	succeeded int
@@ -62,7 +64,7 @@ func (t *trial) start(ctx context.Context) (err error) {
 	if t.Role == machine || ctx.Err() != nil {
 		return nil
 	}
-	o := cluster.Options{Servers: t.work.servers, Dir: t.temp, DefaultTimers: t.work.defaultTimers}
+	o := cluster.Options{Servers: t.work.servers, Dir: t.temp, DefaultTimers: t.work.defaultTimers, Secure: t.work.secure}
 	if t.profiled() {
 		o.Config = map[string]any{"enable_debug": true}
 	}
@@ -71,10 +73,21 @@ func (t *trial) start(ctx context.Context) (err error) {
 		return err
 	}
 	t.cluster = c
-	if t.leader, err = c.Leader(ctx); err != nil || !t.work.history {
-		return err
+	t.entrance = func(ctx context.Context) *httpClient { return newHTTP(ctx, t.leader.HTTP) }
+	switch t.leader, err = c.Leader(ctx); {
+	case err == nil && t.work.secure:
+		return t.startApplication(ctx)
+	case err == nil && t.work.history:
+		return t.setHistory(ctx)
 	}
-	return t.setHistory(ctx)
+	return err
+}
+
+// operator returns a client that may do everything.
+func (t *trial) operator(ctx context.Context, address string) *httpClient {
+	h := newHTTP(ctx, address)
+	h.token = t.leader.Token
+	return h
 }
 
 // fail counts an error or a wrong response, and keeps the first one.

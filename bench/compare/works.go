@@ -19,11 +19,13 @@ type work struct {
 	size  int    // before -scale
 	run   func(*trial, context.Context) error
 	main  metric
+	also  []metric // further figures that the table shows
 	aims  []aim
 	limit string // the row of the bare handler that does the least of this work
 
 	servers       int // 0: it measures the machine
 	defaultTimers bool
+	secure        bool // it has TLS and ACLs, and its load enters at a client agent
 	rate          int  // of an open loop, unless -rate is given
 	etcd          bool // etcd can do it
 	waits         bool // it needs next to no CPU time, so all such trials run at once
@@ -60,7 +62,8 @@ var keepsRate = []aim{{rate, base, noLoss}}
 // works is the table. To add a row, add it here.
 var works = []*work{
 	{name: "put3", title: "durable PUT, three servers", run: (*trial).puts, main: rate, servers: 3, etcd: true,
-		limit: bareStoredRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2}}},
+		limit: bareStoredRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2},
+			{p99, base, 1}, {serverCPU, base, 1}}},
 	{name: bareStoredRow, title: "bare durable PUT, with two followers and Pebble", run: (*trial).barePuts, main: rate},
 	{name: bareReplicatedRow, title: "bare durable PUT, with two followers", run: (*trial).barePuts, main: rate},
 	{name: bareAloneRow, title: "bare durable PUT, with Pebble", run: (*trial).barePuts, main: rate},
@@ -77,13 +80,24 @@ var works = []*work{
 	{name: "consistent", title: "`consistent` GET, # keys, three servers", size: 10_000, run: gets(true), main: rate,
 		servers: 3, etcd: true, limit: bareConsistentRow, aims: []aim{{rate, consul, 3}}},
 	{name: bareConsistentRow, title: "bare GET, confirmed by one of two followers", run: (*trial).bareGets, main: rate},
+	agentWork("agent-put", "durable PUT", 0, (*trial).puts),
+	agentWork("agent-get", "GET, # keys", 10_000, gets(false)),
+	agentWork("agent-health", "health of # instances", 10, (*trial).health),
+	{name: largeRow, title: "PUT of 100 KB over # keys", size: largeKeys, run: (*trial).largePuts, main: rate, servers: 3,
+		defaultTimers: true, etcd: true, also: []metric{serverCPU, peakMemory, diskBytes, elections},
+		aims: []aim{{rate, consul, 2}, {rate, etcd, 1}}},
+	floodWork("flood-large", "# writers of 100 KB", 2000, (*trial).floodLarge,
+		aim{rate, unflooded, 0.8}, aim{elections, "", 0}, aim{peakMemory, consul, 3}),
+	floodWork("flood-small", "# writers of 256 bytes", 5000, (*trial).floodSmall),
+	floodWork("flood-read", "# readers of 100 KB", 2000, (*trial).floodReads),
+	floodWork("flood-agents", "# writers of 100 KB, through four client agents", 2000, (*trial).floodAgents),
 	{name: "watch-key", title: "# blocking queries on a key woken", size: 5000, run: (*trial).watchKey, main: elapsed,
 		servers: 1, aims: []aim{{elapsed, consul, 3}, {memory, consul, 3}}},
 	{name: "watch-service", title: "# blocking queries on a service woken", size: 5000, main: elapsed, servers: 1,
 		run:  func(t *trial, ctx context.Context) error { return t.watchService(ctx, t.sized(t.work.size), 1) },
 		aims: []aim{{elapsed, consul, 3}, {memory, consul, 3}}},
-	{name: "memory", title: "memory after loading # keys", size: 100_000, run: (*trial).memoryOfKeys, main: memory, servers: 1,
-		etcd: true, aims: []aim{{memory, etcd, 1}}},
+	{name: "memory", title: "loading # keys", size: 100_000, run: (*trial).memoryOfKeys, main: memory, servers: 1,
+		etcd: true, aims: []aim{{memory, etcd, 1}, {diskBytes, "", 3}}},
 	{name: "leader-vanishes", title: "the leader's machine vanishes", run: failover((*cluster.Process).Freeze),
 		main: elapsed, servers: 3, etcd: true, waits: true, defaultTimers: true, aims: []aim{{elapsed, "", 2000}}},
 	{name: "host-vanishes", title: "a vanished host leaves DNS", run: (*trial).hostVanishes, main: elapsed, servers: 3,
@@ -130,6 +144,17 @@ func (w *work) roles() []role {
 
 // paced returns the rate of the row's open loop, or 0.
 func (w *work) paced(given int) int { return cmp.Or(given, w.rate) }
+
+// metrics returns the figures that the table shows, the main one first.
+func (w *work) metrics(main metric) []metric {
+	metrics := append([]metric{main}, w.also...)
+	for _, a := range w.aims {
+		if !slices.Contains(metrics, a.metric) {
+			metrics = append(metrics, a.metric)
+		}
+	}
+	return metrics
+}
 
 func (w *work) label(scale float64) string {
 	return strings.Replace(w.title, "#", number(float64(scaled(w.size, scale))), 1)
