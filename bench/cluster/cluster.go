@@ -104,14 +104,6 @@ func (c *Cluster) CPU() (sum time.Duration) {
 	return sum
 }
 
-// Written is the number of bytes that all servers have written to disk.
-func (c *Cluster) Written() (sum int64) {
-	for _, s := range c.Servers {
-		sum += s.Written()
-	}
-	return sum
-}
-
 func (c *Cluster) prepare(name string) (*Process, error) {
 	ports, err := agentproc.FreePorts()
 	if err != nil {

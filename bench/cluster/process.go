@@ -50,15 +50,6 @@ func (p *Process) mib(name string) float64 {
 	return float64(size) / 1024
 }
 
-// Written is the number of bytes that the process has written to disk, or 0 if it has ended. Linux counts a page each
-// time that it becomes dirty.
-func (p *Process) Written() (bytes int64) {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.Cmd.Process.Pid))
-	_, rest, _ := strings.Cut(string(text), "\nwrite_bytes:")
-	fmt.Sscan(rest, &bytes)
-	return bytes
-}
-
 // Log is the end of the process's output.
 func (p *Process) Log() string { return p.Tail(1000) }
 
@@ -88,4 +79,26 @@ func MachineCPU() (busy time.Duration) {
 		}
 	}
 	return busy
+}
+
+// DiskWritten flushes the page cache, and returns the bytes that all programs have written to the disk of a folder so
+// far. It returns 0 for a file system without a block device of its own.
+//
+// The write_bytes of a process would be far too high for a log: Linux charges a whole folio, up to 2 MiB, each time
+// that one byte in it becomes dirty.
+func DiskWritten(dir string) int64 {
+	var file unix.Stat_t
+	if unix.Stat(dir, &file) != nil {
+		return 0
+	}
+	unix.Sync()
+	device := uint64(file.Dev)
+	text, _ := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(device), unix.Minor(device)))
+	const sectorsWritten, sectorSize = 6, 512
+	fields := strings.Fields(string(text))
+	if len(fields) <= sectorsWritten {
+		return 0
+	}
+	sectors, _ := strconv.ParseInt(fields[sectorsWritten], 10, 64)
+	return sectors * sectorSize
 }

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+
+	"concord/bench/cluster"
 )
 
 const (
@@ -50,10 +52,11 @@ func (t *trial) largePuts(ctx context.Context) error {
 
 // watchDisk begins to count what the servers write. The result first lets them finish their flushes and compactions.
 func (t *trial) watchDisk() (note func(ctx context.Context, stored int64)) {
-	before := t.cluster.Written()
+	before := cluster.DiskWritten(t.temp)
 	return func(ctx context.Context, stored int64) {
 		t.settle(ctx)
-		t.Values[diskBytes] = float64(t.cluster.Written()-before) / float64(len(t.cluster.Servers)) / float64(stored)
+		written := cluster.DiskWritten(t.temp) - before
+		t.Values[diskBytes] = float64(written) / float64(len(t.cluster.Servers)) / float64(stored)
 	}
 }
 
