@@ -35,7 +35,7 @@ func TestCorrectVersionsHold(t *testing.T) {
 	require.Empty(t, failingSeeds(t, startCASPaxos(""), tier.Size[uint64](10, 500)))
 }
 
-// The lab must keep finding what it finds today. docs/figures.md has the rates that this test logs.
+// The lab must keep finding what it finds today. docs/protocols.md sums up the rates that this test logs.
 func TestRates(t *testing.T) {
 	t.Parallel()
 	seeds, found := tier.Size[uint64](15, 500), 0
