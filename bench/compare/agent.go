@@ -42,7 +42,8 @@ func (t *trial) startApplication(ctx context.Context) error {
 		return h
 	}
 	h := t.entrance(ctx)
-	if err := t.cluster.Await(ctx, "the token", func(context.Context) error { return h.put(newKey(0), value) }); err != nil {
+	write := func(context.Context) error { return h.put(newKey(0), value) }
+	if err := t.cluster.Await(ctx, "the token", write); err != nil {
 		return err
 	}
 	var response wrongResponse

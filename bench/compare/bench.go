@@ -107,7 +107,8 @@ func (b *bench) clean() (err error) {
 	return errors.Join(err, os.RemoveAll(b.temp))
 }
 
-// servers measures the rows, and publishes them. After an interrupt it shows and saves what it has.
+// servers measures the rows, and publishes them. After an interrupt it shows what it has, and saves that
+// unless it would replace the whole rows of an earlier run.
 func (b *bench) servers(ctx context.Context) (err error) {
 	for who, root := range map[role]string{concord: b.root, base: b.tree} {
 		if _, have := b.programs[who]; !have && root != "" {
@@ -117,7 +118,15 @@ func (b *bench) servers(ctx context.Context) (err error) {
 			}
 		}
 	}
-	r := b.describe(ctx)
+	r, earlier := b.describe(ctx), &results{}
+	if b.add {
+		if earlier, err = loadResults(b.save); err == nil {
+			err = r.fits(earlier)
+		}
+		if err != nil {
+			return fmt.Errorf("-add: %w: leave out -add to begin a new file", err)
+		}
+	}
 	for round := 0; round < b.rounds && ctx.Err() == nil; round++ {
 		var waiting []*trial
 		for _, w := range b.works {
@@ -129,8 +138,10 @@ func (b *bench) servers(ctx context.Context) (err error) {
 		}
 		r.Samples = append(r.Samples, b.together(ctx, waiting...)...)
 	}
-	if r.Interrupted = ctx.Err() != nil; b.save != "" {
-		err = r.save(b.save)
+	r.Interrupted = ctx.Err() != nil
+	all := r.after(earlier)
+	if b.save != "" && !(b.add && r.Interrupted) {
+		err = all.save(b.save)
 	}
 	if r.Interrupted {
 		if len(r.Samples) > 0 {
@@ -138,7 +149,7 @@ func (b *bench) servers(ctx context.Context) (err error) {
 		}
 		return errors.Join(err, errors.New("interrupted"))
 	}
-	err = errors.Join(err, b.publish(r), r.failures())
+	err = errors.Join(err, b.publish(all), r.failures())
 	if rows := r.rates(); len(rows) > 0 {
 		sides := [2]side{{commit: b.programs[base].Version}, {commit: b.programs[concord].Version}}
 		err = errors.Join(err, b.judge(sides, rows))
@@ -150,7 +161,7 @@ func (b *bench) servers(ctx context.Context) (err error) {
 func (b *bench) turns(w *work, round int) (trials []*trial) {
 	for _, who := range w.roles() {
 		if _, have := b.programs[who.program()]; have || who == machine {
-			s := &sample{Row: w.name, Role: who, Round: round, Values: map[metric]float64{}}
+			s := &sample{Row: w.name, Role: who, Round: round, Seconds: b.time.Seconds(), Values: map[metric]float64{}}
 			trials = append(trials, &trial{bench: b, sample: s, work: w})
 		}
 	}
@@ -192,7 +203,7 @@ func (b *bench) together(ctx context.Context, trials ...*trial) (samples []sampl
 // describe begins the results, and warns of what would spoil them.
 func (b *bench) describe(ctx context.Context) *results {
 	r := &results{Format: format, Date: time.Now().UTC().Format(time.DateOnly), Programs: b.programs,
-		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Rounds: b.rounds, Seconds: b.time.Seconds(),
+		Machine: fmt.Sprintf("%d cores", runtime.NumCPU()), Rounds: b.rounds,
 		Clients: b.clients, Rate: b.rate, Scale: b.scale, Profiled: b.profile != ""}
 	if info, err := cpu.InfoWithContext(ctx); err == nil && len(info) > 0 {
 		r.Machine += " (" + info[0].ModelName + ")"

@@ -140,7 +140,8 @@ type bystander struct {
 }
 
 func (t *trial) newBystander(ctx context.Context) (*bystander, error) {
-	follower := t.cluster.Servers[slices.IndexFunc(t.cluster.Servers, func(s *cluster.Process) bool { return s != t.leader })]
+	servers := t.cluster.Servers
+	follower := servers[(slices.Index(servers, t.leader)+1)%len(servers)]
 	var session struct{ ID string }
 	err := t.cluster.Await(ctx, "a session", func(ctx context.Context) error {
 		return follower.Call(ctx, "PUT", "/v1/session/create", []byte(`{"TTL":"60s"}`), &session)

@@ -1,4 +1,5 @@
-// Command compare measures Concord in turns with Consul, etcd and another commit, and writes docs/figures.md.
+// Command compare measures Concord in turns with Consul, etcd and another commit, and writes the table of
+// docs/figures.md. bench/README.md describes its rows and methods.
 package main
 
 import (
@@ -68,6 +69,7 @@ type options struct {
 	works                          []*work
 	clients, rate, redo            int
 	scale                          float64
+	add                            bool
 	dir, profile, save, load, page string
 }
 
@@ -95,7 +97,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (err error
 	if o.load != "" {
 		r, err := loadResults(o.load)
 		if err != nil {
-			return err
+			return fmt.Errorf("-load: %w", err)
 		}
 		return b.publish(r)
 	}
@@ -134,8 +136,9 @@ func (o *options) flags(rows *string) *flag.FlagSet {
 	f.StringVar(&o.dir, "dir", os.TempDir(), "the `folder` for data directories, on the disk that you want to measure")
 	f.StringVar(&o.profile, "profile", "", "profile Concord's servers for -time, save that in this `folder`, and sum it up")
 	f.StringVar(&o.save, "save", "", "save the raw results in this `file`")
+	f.BoolVar(&o.add, "add", false, "keep the other rows that the file of -save has, and show them too")
 	f.StringVar(&o.load, "load", "", "measure nothing, and show the results that -save wrote to this `file`")
-	f.StringVar(&o.page, "page", "", "write the tables between the markers of this `file`, and the chart beside it")
+	f.StringVar(&o.page, "page", "", "write a table between the markers of this `file`, and its chart beside it")
 	return f
 }
 
@@ -173,6 +176,10 @@ func parse(args []string, help io.Writer) (o options, err error) {
 		err = fmt.Errorf("%q is no option", f.Arg(0))
 	case o.load != "" && len(given) > 1:
 		err = fmt.Errorf("-load goes only with -page, but there is -%s", strings.Join(slices.Sorted(maps.Keys(given)), ", -"))
+	case o.add && o.save == "":
+		err = errors.New("-add needs -save")
+	case o.page != "" && (o.clients != usualClients || o.rate != 0 || o.scale != usualScale || o.profile != ""):
+		err = errUnusual
 	case o.profile != "" && !slices.ContainsFunc(o.works, func(w *work) bool { return w.servers > 0 }):
 		err = errors.New("-profile needs a row that runs Concord, but these rows measure only the machine")
 	case o.bench != "" && (o.base == "" || isFile(o.base)):

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/bench/cluster"
 	"concord/internal/testcluster"
 )
 
@@ -28,8 +29,7 @@ func TestMain(m *testing.M) {
 func TestConcordAlone(t *testing.T) {
 	t.Parallel()
 	dir, data := t.TempDir(), t.TempDir()
-	page, saved := filepath.Join(dir, "page.md"), filepath.Join(dir, "raw.json")
-	require.NoError(t, os.WriteFile(page, []byte("before\n"+beginMarker+"stale\n"+endMarker+"after\n"), 0o644))
+	saved := filepath.Join(dir, "raw.json")
 	rows := []string{"put1", "http", bareStoredRow, bareGetRow, bareConsistentRow, "get", "watch-key", "watch-service",
 		"health1000", "dns-srv", "folders", "restore"}
 	var out, progress, again bytes.Buffer
@@ -50,11 +50,49 @@ func TestConcordAlone(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, left)
 
-	require.NoError(t, run(t.Context(), []string{"-load", saved, "-page", page}, &again, io.Discard))
+	require.NoError(t, run(t.Context(), []string{"-load", saved}, &again, io.Discard))
 	require.Equal(t, out.String(), again.String())
-	text, err := os.ReadFile(page)
+}
+
+// These rows have default timers, so each waits seconds for its first leader.
+func TestLargeValuesFloodsAndTheSecurePath(t *testing.T) {
+	t.Parallel()
+	for _, row := range []string{largeRow, "flood-read", "flood-agents", "agent-health"} {
+		t.Run(row, func(t *testing.T) {
+			t.Parallel()
+			saved := filepath.Join(t.TempDir(), "raw.json")
+			var progress bytes.Buffer
+			err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows", row, "-rounds=1", "-time=100ms",
+				"-clients=2", "-scale=0.002", "-dir", t.TempDir(), "-save", saved}, io.Discard, &progress)
+			require.NoError(t, err, "%s", &progress)
+			r, err := loadResults(saved)
+			require.NoError(t, err)
+			for _, m := range r.works()[0].metrics(rate) {
+				require.True(t, r.Samples[0].has(m) || m == diskBytes && cluster.DiskWritten(t.TempDir()) == 0, m)
+			}
+		})
+	}
+}
+
+func TestAddKeepsTheRowsOfAnEarlierRun(t *testing.T) {
+	t.Parallel()
+	saved := filepath.Join(t.TempDir(), "raw.json")
+	measure := func(args ...string) error {
+		args = append(args, "-concord", testcluster.Program(t), "-time=1ms", "-save", saved)
+		return run(t.Context(), args, io.Discard, io.Discard)
+	}
+	require.ErrorContains(t, measure("-rows=fsync", "-rounds=1", "-add"), "leave out -add")
+	require.NoError(t, measure("-rows=fsync", "-rounds=1"))
+	require.ErrorContains(t, measure("-rows=fsync", "-rounds=2", "-add"), "-rounds 1")
+	r, err := loadResults(saved)
 	require.NoError(t, err)
-	require.Equal(t, "before\n"+beginMarker+"\n"+out.String()+"\n"+endMarker+"after\n", string(text))
+	r.Samples = append(r.Samples, sample{Row: "get", Role: concord})
+	require.NoError(t, r.save(saved))
+	require.NoError(t, measure("-rows=fsync", "-rounds=1", "-add"))
+	r, err = loadResults(saved)
+	require.NoError(t, err)
+	require.Len(t, r.Samples, 2)
+	require.Equal(t, []string{"get", "fsync"}, []string{r.Samples[0].Row, r.Samples[1].Row})
 }
 
 // writerFunc is called for each write.
@@ -93,6 +131,8 @@ func TestMistakesAreNamed(t *testing.T) {
 		"-rows get -page main.go":    "needs these two lines",
 		"-rows get -dir /no/dir":     "-dir: ",
 		"-rows get -base no-such-id": "neither a file nor a commit",
+		"-add":                       "-add needs -save",
+		"-page x -scale 2":           "-page describes the usual load",
 		"-load main.go":              "is no file that",
 		"-load x -rounds 2":          "-load goes only with -page",
 		"get":                        `"get" is no option`,

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -41,7 +40,7 @@ func TestRedoReplacesADisturbedRow(t *testing.T) {
 		r.addQuiet(c.redo, func(attempt int) ([]sample, bool) { return c.rows[attempt], true })
 		require.Equal(t, c.rows[len(c.rows)-1], r.Samples, name)
 		require.Equal(t, 2*(len(c.rows)-1), r.Discarded, name)
-		require.Equal(t, r.Discarded > 0, strings.Contains(r.warnings(), "`-redo` discarded"), name)
+		require.Equal(t, r.Discarded > 0, strings.Contains(r.warnings(nil), "`-redo` discarded"), name)
 	}
 }
 
@@ -96,13 +95,6 @@ func TestReport(t *testing.T) {
 		require.Contains(t, text, want)
 	}
 	require.ErrorContains(t, r.failures(), "consistent")
-
-	page := filepath.Join(t.TempDir(), "page.md")
-	require.NoError(t, os.WriteFile(page, []byte(beginMarker+endMarker), 0o644))
-	require.NoError(t, (&bench{options: options{page: page}, out: io.Discard}).publish(r))
-	chart, err := os.ReadFile(strings.TrimSuffix(page, "md") + "svg")
-	require.NoError(t, err)
-	require.Contains(t, string(chart), "GET, 10,000 keys")
 }
 
 func TestMissedAimsStandBesideTheirLimits(t *testing.T) {

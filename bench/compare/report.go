@@ -3,76 +3,44 @@ package main
 import (
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"concord/sim/study/report"
-)
-
-// A page has the report between these lines.
-const (
-	beginMarker = "<!-- bench/compare writes from here: do not edit -->\n"
-	endMarker   = "<!-- to here -->\n"
 )
 
 const inMemory = "The data directories were in memory, where fsync costs nothing: give -dir a folder on a disk."
 
-// publish prints the report, and writes the page and its chart.
+// publish prints the report, and writes the page.
 func (b *bench) publish(r *results) error {
-	text := r.markdown()
-	if fmt.Fprint(b.out, text); b.page == "" {
+	if fmt.Fprint(b.out, r.markdown()); b.page == "" {
 		return nil
 	}
-	before, after, err := cutPage(b.page)
-	if err != nil {
-		return err
-	}
-	if bars := r.bars(); bars != nil {
-		file := strings.TrimSuffix(b.page, filepath.Ext(b.page)) + ".svg"
-		chart := report.Bars("Concord "+r.Programs[concord].Version+" beside other programs",
-			fmt.Sprintf("median, least and most; rounds: %d", r.Rounds), "ratio: above 1, Concord is better", bars)
-		if err := os.WriteFile(file, []byte(chart), 0o644); err != nil {
-			return err
-		}
-		text = fmt.Sprintf("![The ratios of the table below](%s)\n\n%s", filepath.Base(file), text)
-	}
-	return os.WriteFile(b.page, []byte(before+beginMarker+"\n"+text+"\n"+endMarker+after), 0o644)
+	return r.writePage(b.page)
 }
 
-func cutPage(path string) (before, after string, err error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return "", "", fmt.Errorf("-page: %w", err)
-	}
-	before, rest, _ := strings.Cut(string(text), beginMarker)
-	_, after, found := strings.Cut(rest, endMarker)
-	if !found {
-		return "", "", fmt.Errorf("-page: %s needs these two lines:\n%s%s", path, beginMarker, endMarker)
-	}
-	return before, after, nil
-}
-
-func (r *results) bars() (bars []report.Bar) {
-	for _, w := range r.works() {
-		for _, who := range []role{consul, etcd, base} {
-			if s := r.lead(w.name, who, r.main(w)); s.median > 0 {
-				group := strings.ReplaceAll(r.title(w), "`", "") + ", " + string(r.main(w))
-				bars = append(bars, report.Bar{Group: group, Series: r.name(who), Value: s.median, Low: s.low, High: s.high})
-			}
-		}
-	}
-	return bars
-}
-
+// markdown is the report for the terminal, which has all figures and the aims.
 func (r *results) markdown() string {
-	parts := []string{fmt.Sprintf("Measured on %s with %s. Rounds: %d. Each load: %v s, %d clients.\n",
-		r.Date, r.Machine, r.Rounds, r.Seconds, r.Clients),
-		r.summary(), r.costs(), r.limits(), r.reach(), r.history(), r.profiles(), r.warnings()}
+	return paragraphs(fmt.Sprintf("Measured on %s with %s. Rounds: %d. Each load: %s s, %d clients.\n",
+		r.Date, r.Machine, r.Rounds, r.seconds(), r.Clients),
+		r.summary(), r.costs(), r.limits(), r.reach(), r.history(), r.profiles(), r.warnings(allRoles))
+}
+
+func paragraphs(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "\n")
+}
+
+// seconds is the length of the loads. It is a range if runs with different -time were added up.
+func (r *results) seconds() string {
+	var all []float64
+	for _, s := range r.Samples {
+		all = append(all, s.Seconds)
+	}
+	s := spreadOf(all)
+	if s.low == s.high {
+		return fmt.Sprint(s.low)
+	}
+	return fmt.Sprint(s.low, " to ", s.high)
 }
 
 func (r *results) name(who role) string {
@@ -130,11 +98,13 @@ func (r *results) summary() string {
 
 func (r *results) cell(w *work, who role, m metric) string {
 	var parts []string
-	if own := r.figure(w.name, who, m); m.counts() && len(r.values(w.name, who, m)) > 0 {
+	switch own := r.figure(w.name, who, m); {
+	case len(r.values(w.name, who, m)) == 0:
+	case m.counts():
 		return count(own.median) + own.bounds(count)
-	} else if own.median > 0 && who == w.roles()[0] {
+	case who == w.roles()[0]:
 		parts = append(parts, number(own.median)+own.bounds(number))
-	} else if own.median > 0 {
+	default:
 		parts = append(parts, number(own.median))
 	}
 	if lead := r.lead(w.name, who, m); lead.median > 0 && who != w.roles()[0] {
@@ -255,7 +225,8 @@ func (r *results) limits() string {
 	return table(lines)
 }
 
-func (r *results) warnings() (list string) {
+// warnings lists what weakens the figures, and the errors of some roles.
+func (r *results) warnings(roles []role) (list string) {
 	if r.Interrupted {
 		list += "- The run was interrupted, so measurements are missing.\n"
 	}
@@ -271,11 +242,12 @@ func (r *results) warnings() (list string) {
 			busyShare, len(busy), len(r.Samples))
 	}
 	if r.Discarded > 0 {
-		list += fmt.Sprintf("- Measurements that `-redo` discarded, because other programs disturbed their row: %d.\n", r.Discarded)
+		list += fmt.Sprintf("- Measurements that `-redo` discarded, because other programs disturbed their row: %d.\n",
+			r.Discarded)
 	}
 	for _, w := range r.works() {
 		for _, who := range w.roles() {
-			if n, first := r.errorsOf(w.name, who); n > 0 {
+			if n, first := r.errorsOf(w.name, who); n > 0 && slices.Contains(roles, who) {
 				list += fmt.Sprintf("- Errors of %s in %s: %d. The first: %.300q\n", r.name(who), w.name, n, first)
 			}
 		}

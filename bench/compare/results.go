@@ -36,6 +36,7 @@ func (r role) program() role {
 
 var (
 	contestants = []role{concord, base, consul, etcd}
+	allRoles    = append([]role{machine, noHistory}, contestants...)
 	products    = map[role]string{
 		concord: cluster.Concord, base: cluster.Concord, consul: cluster.Consul, etcd: cluster.Etcd}
 )
@@ -79,6 +80,7 @@ type sample struct {
 	Row        string
 	Role       role
 	Round      int
+	Seconds    float64            // the -time of its run
 	Values     map[metric]float64 `json:",omitempty"`
 	Profile    map[string]float64 `json:",omitempty"` // seconds of CPU time, by stage
 	Errors     int                `json:",omitempty"`
@@ -114,7 +116,7 @@ type results struct {
 	Date, Machine         string
 	Programs              map[role]cluster.Program
 	Rounds, Clients, Rate int
-	Seconds, Scale        float64
+	Scale                 float64
 	InMemory, Profiled    bool
 	Samples               []sample
 	Discarded             int  `json:",omitempty"` // samples that -redo replaced
@@ -137,6 +139,35 @@ func (r *results) addQuiet(redo int, measure func(attempt int) (_ []sample, whol
 	r.Samples = append(r.Samples, samples...)
 }
 
+// fits checks that the samples of an earlier run can stand in one table with those of this one.
+func (r *results) fits(earlier *results) error {
+	setup := func(r *results) string {
+		return fmt.Sprintf("%s, -rounds %d, -clients %d, -rate %d, -scale %v, profiled %t, in memory %t, interrupted %t",
+			r.Machine, r.Rounds, r.Clients, r.Rate, r.Scale, r.Profiled, r.InMemory, r.Interrupted)
+	}
+	if setup(r) != setup(earlier) {
+		return fmt.Errorf("the file has (%s), and this run (%s)", setup(earlier), setup(r))
+	}
+	for who, then := range earlier.Programs {
+		if now, have := r.Programs[who]; have && now.Version != then.Version {
+			return fmt.Errorf("the file has %s as %s, and this run %s", then.Version, who, now.Version)
+		}
+	}
+	return nil
+}
+
+// after returns the results together with the other rows of an earlier run. A row is replaced whole, so that its
+// ratios compare neighbours in time.
+func (r *results) after(earlier *results) *results {
+	all := *r
+	all.Programs = map[role]cluster.Program{}
+	maps.Copy(all.Programs, earlier.Programs)
+	maps.Copy(all.Programs, r.Programs)
+	kept := slices.DeleteFunc(slices.Clone(earlier.Samples), func(s sample) bool { return r.tried(s.Row) })
+	all.Samples, all.Discarded = append(kept, r.Samples...), earlier.Discarded+r.Discarded
+	return &all
+}
+
 func (r *results) save(path string) error {
 	text, err := json.MarshalIndent(r, "", " ")
 	if err != nil {
@@ -148,11 +179,11 @@ func (r *results) save(path string) error {
 func loadResults(path string) (*results, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("-load: %w", err)
+		return nil, err
 	}
 	r := &results{}
 	if json.Unmarshal(text, r) != nil || r.Format != format {
-		return nil, fmt.Errorf("-load: %s is no file that this version's -save has written", path)
+		return nil, fmt.Errorf("%s is no file that this version's -save has written", path)
 	}
 	return r, nil
 }
@@ -224,9 +255,11 @@ func (r *results) errorsOf(row string, who role) (n int, first string) {
 
 // works returns the rows that were tried.
 func (r *results) works() []*work {
-	return slices.DeleteFunc(slices.Clone(works), func(w *work) bool {
-		return !slices.ContainsFunc(r.Samples, func(s sample) bool { return s.Row == w.name })
-	})
+	return slices.DeleteFunc(slices.Clone(works), func(w *work) bool { return !r.tried(w.name) })
+}
+
+func (r *results) tried(row string) bool {
+	return slices.ContainsFunc(r.Samples, func(s sample) bool { return s.Row == row })
 }
 
 func (r *results) failures() error {
