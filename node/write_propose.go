@@ -29,6 +29,7 @@ type proposals struct {
 	made    uint64              // commands, since the start
 	// logged counts the bytes of all proposed commands, and settled is that count at the last one with an outcome.
 	logged, settled uint64
+	reserved        reservations
 	reverts         reverts
 	trails          trails
 	pace            pacer
@@ -109,16 +110,20 @@ func (s *server) leadsIn(term uint64) bool { return s.leads() && s.term == term 
 
 // deadline is when commands that wait are proposed at the latest. The drain behind the tick does that.
 func (p *proposals) deadline() time.Duration {
-	if len(p.queue) == 0 && !p.backlogMoves() || !p.waits() {
-		return never
+	switch {
+	case (len(p.queue) > 0 || p.backlogMoves()) && p.waits():
+		return p.pace.until
+	case p.backlog.Len() > 0:
+		return p.reserved.deadline()
 	}
-	return p.pace.until
+	return never
 }
 
 func (p *proposals) waits() bool { return p.pace.holds(p.s.n.now, p.s.raft.CommitIndex()) }
 
 // flush proposes the commands for which there is room. If some of them are refused, others get their room.
 func (p *proposals) flush() {
+	p.reserved.expire(p.s.n.now)
 	if len(p.queue) == 0 && !p.backlogMoves() || p.waits() || p.s.history.undecided() || p.s.levels.undecided() ||
 		p.s.n.cfg.FaultPoints.Fire("node/late-proposal") {
 		return
@@ -137,6 +142,7 @@ func (p *proposals) propose(queue []*call) {
 		case write.Abandoned():
 			n.calls.Respond(c, final(forward.Unknown("the request was canceled by its caller")))
 		case n.calls.RefuseLate(c): // because it waited for room, or for a permission
+			p.reserved.add(n.now, c)
 		case !n.calls.MayPropose(write) && write != c:
 			n.calls.Respond(c, forward.LeadershipLost())
 		case !n.calls.MayPropose(write):

@@ -62,7 +62,8 @@ type room struct{ bytes, entries int }
 
 func (p *proposals) room() room {
 	b := &p.s.n.cfg.Bounds
-	return room{b.UnappliedBytes - p.unappliedBytes(), b.UnappliedEntries - len(p.pending)}
+	return room{b.UnappliedBytes - p.unappliedBytes() - p.reserved.bytes,
+		b.UnappliedEntries - len(p.pending) - len(p.reserved.until)}
 }
 
 func (r room) left() bool { return r.bytes > 0 && r.entries > 0 }
@@ -82,6 +83,10 @@ func (p *proposals) admit() []*call {
 	p.queue = nil
 	var refused []*call
 	for _, c := range arrived {
+		if p.reserved.remove(reservationOf(c)) { // its room is taken already
+			admitted = append(admitted, c)
+			continue
+		}
 		if c.Term != 0 || p.backlog.Len() == 0 && room.left() {
 			room.take(c)
 			admitted = append(admitted, c)
