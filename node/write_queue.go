@@ -36,7 +36,13 @@ func (n *Node) Backlog() Bounds {
 
 // TakesBulk reports whether the driver should pass in inputs of the priority Bulk. Otherwise their senders wait, which
 // is better than a refusal. The rest of the queue is left for small commands, and for this agent's own clients.
-func (n *Node) TakesBulk() bool { return n.Backlog().QueuedBytes < n.cfg.Bounds.QueuedBytes/4 }
+// Only large commands count, or a flood of small ones would keep all large ones out.
+func (n *Node) TakesBulk() bool {
+	return n.server == nil || n.server.proposals.backlog.CostOf(bulkCallers) < n.cfg.Bounds.QueuedBytes/4
+}
+
+// bulkCallers is the group of a fair queue that has all large requests.
+const bulkCallers = "bulk"
 
 // callBytes is about the memory of a call without its command.
 const callBytes = 1 << 10
@@ -45,7 +51,7 @@ const callBytes = 1 << 10
 // they overtake the large ones of their own caller too.
 func CallerOf(from *wire.Origin, token string, size int) fair.Caller {
 	if size > forward.Bulk {
-		return fair.Caller{"bulk", from.Agent, from.Address, token}
+		return fair.Caller{bulkCallers, from.Agent, from.Address, token}
 	}
 	return fair.Caller{"", from.Agent, from.Address, token}
 }

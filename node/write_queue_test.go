@@ -63,13 +63,23 @@ func TestAFullQueueRefusesTheFlooder(t *testing.T) {
 	t.Parallel()
 	h := narrowCluster(t).boss()
 	flood := h.offer("flooder", 300, 1000)
-	require.False(t, h.TakesBulk())
 	bystander := h.offer("bystander", 10, 1000)
 	require.LessOrEqual(t, h.Backlog().QueuedBytes, 400_000)
 	require.Equal(t, map[wire.Code]int{wire.OK: 10}, h.codes(bystander))
 	codes := h.codes(flood)
 	require.InDelta(t, 195, codes[wire.OK], 5)
 	require.Equal(t, 300-codes[wire.OK], codes[wire.Busy])
+}
+
+func TestOnlyLargeWritesKeepLargeOnesOnTheirConnections(t *testing.T) {
+	t.Parallel()
+	h := narrowCluster(t).boss()
+	small := h.offer("flooder", 100, 1000)
+	require.True(t, h.TakesBulk())
+	require.Equal(t, map[wire.Code]int{wire.OK: 100}, h.codes(small))
+	large := h.offer("flooder", 5, forward.Bulk)
+	require.False(t, h.TakesBulk())
+	require.Equal(t, map[wire.Code]int{wire.OK: 5}, h.codes(large))
 	require.True(t, h.TakesBulk())
 }
 

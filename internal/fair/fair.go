@@ -44,6 +44,14 @@ func (q *Queue[V]) Len() int { return q.len }
 // Cost is the sum of their costs.
 func (q *Queue[V]) Cost() int { return q.root.cost }
 
+// CostOf is that sum for one of the widest groups of callers.
+func (q *Queue[V]) CostOf(group string) int {
+	if g := q.root.members[group]; g != nil {
+		return g.cost
+	}
+	return 0
+}
+
 // Push adds an item, whose cost must be positive.
 func (q *Queue[V]) Push(from Caller, value V, cost int) {
 	q.len++
