@@ -99,7 +99,9 @@ func (p *peer) run() {
 		}
 		p.tend(c)
 		p.end(len(frames) > 0)
-		p.queue.done(frames)
+		if p.queue.done(frames) { // the handler has heard only of the first loss, and may wait for later responses
+			p.tell(transport.Unreachable)
+		}
 		if timeout && p.retire() {
 			return
 		}

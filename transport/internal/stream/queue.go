@@ -12,6 +12,7 @@ type queue struct {
 	spare        [][]byte
 	count, bytes int  // waiting and being written
 	full         bool // the last payload found no room
+	untold       bool // others before it found none either
 	closed       bool
 }
 
@@ -36,6 +37,7 @@ func (q *queue) add(payload []byte) int {
 	case q.count >= q.maxLen || q.bytes+len(payload) > q.maxBytes:
 		q.full = true
 		if was {
+			q.untold = true
 			return stillNone
 		}
 		return noRoom
@@ -64,8 +66,8 @@ func (q *queue) take() [][]byte {
 	return frames
 }
 
-// done makes room for what was taken.
-func (q *queue) done(frames [][]byte) {
+// done makes room for what was taken. It reports whether add has returned stillNone since the last call.
+func (q *queue) done(frames [][]byte) (untold bool) {
 	size := payloadBytes(frames)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -75,6 +77,8 @@ func (q *queue) done(frames [][]byte) {
 	if cap(frames) <= 1024 { // do not keep the memory of a burst
 		q.spare = frames[:0]
 	}
+	untold, q.untold = q.untold, false
+	return untold
 }
 
 func payloadBytes(frames [][]byte) (n int) {

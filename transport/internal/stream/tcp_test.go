@@ -210,6 +210,21 @@ func TestAFullQueueDropsAndDoesNotBlock(t *testing.T) {
 	require.NotZero(t, a.Stats().Dropped)
 }
 
+// The handler sends its requests again when it hears of a loss. If these are lost in silence, it waits for their
+// timeout.
+func TestLossesAfterTheFirstAreToldToo(t *testing.T) {
+	t.Parallel()
+	a, got, _ := open(t, Config{QueueLen: 1})
+	_, _, addr := open(t, Config{})
+	p := newPeer(a, key{addr: addr, class: transport.RPC})
+	p.push([]byte("sent"))
+	p.push([]byte("first"))
+	require.Equal(t, [][]byte{[]byte("first")}, got.event(t).Unsent)
+	p.push([]byte("second"))
+	a.run(p.run)
+	require.Equal(t, transport.Unreachable, got.event(t).Type)
+}
+
 func TestTooLarge(t *testing.T) {
 	t.Parallel()
 	a, _, addr := open(t, Config{MaxFrame: 10})
