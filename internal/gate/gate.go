@@ -1,8 +1,9 @@
 // Package gate bounds the work that is under way. Further callers sleep in a fair queue until there is room.
 //
-// A semaphore would let work that is stuck keep all others out, such as the upload of a client that has stopped sending,
-// or a write for a datacenter that is down. So a pass of the gate lapses after a while, and its room goes to the next
-// caller. The gate thus admits its whole limit in that time at the least.
+// A semaphore would let work that is stuck keep all others out, such as the upload of a client that has stopped
+// sending, or a write for a datacenter that is down. So the passes of the gate lapse soon if no work succeeds, and
+// their room goes to the next callers. While work is merely slow they last much longer, or the gate would let in more
+// than gets done.
 package gate
 
 import (
@@ -14,8 +15,12 @@ import (
 	"concord/internal/fair"
 )
 
-// period is the least time for which a pass counts. It lapses after two of them at the most.
-const period = 500 * time.Millisecond
+// A pass counts in the generation in which it was issued, and in the next. A generation ends after a period in which no
+// work has succeeded, or else after mostPeriods.
+const (
+	period      = 500 * time.Millisecond
+	mostPeriods = 10
+)
 
 // ErrNoRoom says that a caller has waited for as long as it may.
 var ErrNoRoom = errors.New("no room in time")
@@ -24,19 +29,21 @@ var ErrNoRoom = errors.New("no room in time")
 type Gate struct {
 	limit int
 
-	mu       sync.Mutex
-	waiting  fair.Queue[*waiter]
-	number   int       // of the present period
-	ends     time.Time // when that does
-	used     [2]int    // by the passes of the present period and the last one, each at its number modulo 2
-	timer    bool      // is set to end the period
-	progress time.Time
+	mu         sync.Mutex
+	waiting    fair.Queue[*waiter]
+	generation int
+	used       [2]int    // by the passes of the present generation and the last one, each at its number modulo 2
+	periods    int       // that have ended in the present generation
+	ends       time.Time // when the present period does
+	succeeded  bool      // some work has in this period
+	timer      bool      // is set to end the period
+	progress   time.Time // when work last succeeded while callers waited
 }
 
 // Pass is the room of one caller. Its zero value is none.
 type Pass struct {
-	gate         *Gate
-	period, cost int
+	gate             *Gate
+	generation, cost int
 }
 
 type waiter struct {
@@ -117,10 +124,10 @@ func (p *Pass) Leave(succeeded bool) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if p.gate = nil; p.period >= g.number-1 {
-		g.used[p.period%2] -= p.cost
+	if p.gate = nil; p.generation >= g.generation-1 {
+		g.used[p.generation%2] -= p.cost
 	}
-	if g.waiting.Len() == 0 {
+	if g.succeeded = g.succeeded || succeeded; g.waiting.Len() == 0 {
 		return
 	}
 	if succeeded {
@@ -132,15 +139,18 @@ func (p *Pass) Leave(succeeded bool) {
 func (g *Gate) hasRoom() bool { return g.used[0]+g.used[1] < g.limit }
 
 func (g *Gate) issue(cost int) Pass {
-	g.used[g.number%2] += cost
-	return Pass{g, g.number, cost}
+	g.used[g.generation%2] += cost
+	return Pass{g, g.generation, cost}
 }
 
 // admitWaiting lets old passes lapse, and gives the room to those who wait. If some are left, it plans the next look.
 func (g *Gate) admitWaiting() {
 	if time.Until(g.ends) <= 0 {
-		g.number++
-		g.used[g.number%2], g.ends = 0, time.Now().Add(period)
+		if g.periods++; !g.succeeded || g.periods == mostPeriods {
+			g.generation++
+			g.used[g.generation%2], g.periods = 0, 0
+		}
+		g.succeeded, g.ends = false, time.Now().Add(period)
 	}
 	for g.waiting.Len() > 0 && g.hasRoom() {
 		if w := g.waiting.Pop(); !w.gone {

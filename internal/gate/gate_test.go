@@ -65,6 +65,33 @@ func TestACrowdIsServedWithinTheLimit(t *testing.T) {
 	})
 }
 
+func TestSlowWorkIsNotStuck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := New(40)
+		var done atomic.Int32
+		var wg sync.WaitGroup
+		server := make(chan struct{}, 1)
+		var inside, most atomic.Int32
+		for range 400 {
+			wg.Go(func() {
+				pass, err := g.Wait(t.Context(), fair.Caller{}, 1, usual)
+				assert.NoError(t, err)
+				inside.Add(1)
+				server <- struct{}{}
+				time.Sleep(100 * time.Millisecond) // so each has its pass for four seconds
+				most.Store(max(most.Load(), inside.Add(-1)+1))
+				done.Add(1)
+				<-server
+				pass.Leave(true)
+			})
+		}
+		wg.Wait()
+		require.Equal(t, []int32{400, 40}, []int32{done.Load(), most.Load()})
+		time.Sleep(period) // the gate's timer ends
+	})
+}
+
 func TestStuckWorkKeepsNobodyOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
