@@ -8,9 +8,9 @@ import (
 	"concord/wire"
 )
 
-// Priority says in which order a driver passes the inputs that wait to a busy node (DESIGN.md, "Overload"). In each turn
-// it passes all Vital ones, then those of each other priority for at most LongestTurn, and then fires the timers and
-// calls Drain. Inputs of one priority keep their order.
+// Priority says in which order a driver passes the inputs that wait to a busy node (DESIGN.md, "Overload"). In each
+// turn it passes all Vital ones, then those of each other priority for at most LongestTurn, and then fires the timers
+// and calls Drain. Inputs of one priority keep their order.
 type Priority uint8
 
 const (

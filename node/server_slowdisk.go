@@ -18,8 +18,9 @@ func newDiskWatch(s *server) *diskWatch { return &diskWatch{s: s} }
 
 func (w *diskWatch) deadline() time.Duration { return w.writes.Due() }
 
-// patience is how long the disk may owe a write to the Raft log before a leader hands over: an election timeout, because
-// a new leader costs as much. A disk that is only busy owes nothing for long, and the next leader's would be as busy.
+// patience is how long the disk may owe a write to the Raft log before a leader hands over: an election timeout,
+// because a new leader costs as much. A disk that is only busy owes nothing for long, and the next leader's would be
+// as busy.
 func (w *diskWatch) patience() time.Duration { return w.s.n.cfg.Raft.ElectionTimeout }
 
 // writing is called when a write begins or ends.

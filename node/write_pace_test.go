@@ -61,7 +61,7 @@ func TestWaitingWritesGoToTheNextLeader(t *testing.T) {
 		return e.Class == transport.Raft && (from == leader || to == leader)
 	}
 	c.until("it steps down", func() bool { return !leader.server.leads() })
-	require.Empty(t, leader.server.proposals.queue)
+	require.False(t, leader.server.proposals.due())
 	c.intercept, leader.stuck = nil, false
 	leader.write()
 	for _, token := range tokens[busyFrom:] {

@@ -21,8 +21,9 @@ import (
 // proposals are the calls that wait for an entry of the Raft log to be applied.
 type proposals struct {
 	s       *server
-	queue   []*call             // commands to be proposed at the next drain that the pace allows
-	backlog fair.Queue[*call]   // commands for which there was no room then (write_queue.go)
+	queue   []*call             // commands that have arrived since the last drain
+	batch   batch               // commands to be proposed at the next drain that the pace allows
+	backlog fair.Queue[*call]   // commands for which there was no room in it (write_queue.go)
 	own     []*call             // the leader's own commands keep their order while one of them is rehearsed
 	pending map[uint64]proposal // proposed commands, by index
 	changes map[uint64][]*call  // wait until the membership change with this index is applied
@@ -46,7 +47,7 @@ type notes struct {
 	onBehalf   *call              // the client's write that this command of the leader completes, or nil
 	rehearsed  *catalog.Rehearsed // see enqueue
 	rehearsing bool
-	backlogged bool
+	admitted   bool // it is in the next batch or in the backlog
 	screened   bool // see reverts.screens
 
 	deletesReplicas bool // see spareReplicas
@@ -111,7 +112,7 @@ func (s *server) leadsIn(term uint64) bool { return s.leads() && s.term == term 
 // deadline is when commands that wait are proposed at the latest. The drain behind the tick does that.
 func (p *proposals) deadline() time.Duration {
 	switch {
-	case (len(p.queue) > 0 || p.backlogMoves()) && p.waits():
+	case p.due() && p.waits():
 		return p.pace.until
 	case p.backlog.Len() > 0:
 		return p.reserved.deadline()
@@ -124,12 +125,12 @@ func (p *proposals) waits() bool { return p.pace.holds(p.s.n.now, p.s.raft.Commi
 // flush proposes the commands for which there is room. If some of them are refused, others get their room.
 func (p *proposals) flush() {
 	p.reserved.expire(p.s.n.now)
-	if len(p.queue) == 0 && !p.backlogMoves() || p.waits() || p.s.history.undecided() || p.s.levels.undecided() ||
+	if p.admit(); !p.due() || p.waits() || p.s.history.undecided() || p.s.levels.undecided() ||
 		p.s.n.cfg.FaultPoints.Fire("node/late-proposal") {
 		return
 	}
 	for again := true; again; again = p.backlogMoves() && !p.waits() {
-		p.propose(p.s.history.found(p.admit()))
+		p.propose(p.s.history.found(p.takeBatch()))
 	}
 }
 

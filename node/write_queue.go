@@ -36,9 +36,11 @@ func (n *Node) Backlog() Bounds {
 
 // TakesBulk reports whether the driver should pass in inputs of the priority Bulk. Otherwise their senders wait, which
 // is better than a refusal. The rest of the queue is left for small commands, and for this agent's own clients.
-// Only large commands count, or a flood of small ones would keep all large ones out.
+// Only large commands count, or a flood of small ones would keep all large ones out. A follower counts those that it
+// has sent to the leader.
 func (n *Node) TakesBulk() bool {
-	return n.server == nil || n.server.proposals.backlog.CostOf(bulkCallers) < n.cfg.Bounds.QueuedBytes/4
+	return n.server == nil ||
+		n.server.proposals.backlog.CostOf(bulkCallers)+n.calls.BulkBytes() < n.cfg.Bounds.QueuedBytes/4
 }
 
 // bulkCallers is the group of a fair queue that has all large requests.
@@ -63,62 +65,74 @@ func (p *proposals) unappliedBytes() int {
 	return int(p.logged - p.settled)
 }
 
-// room is how much may be proposed. The command that uses it up may be larger.
-type room struct{ bytes, entries int }
-
-func (p *proposals) room() room {
-	b := &p.s.n.cfg.Bounds
-	return room{b.UnappliedBytes - p.unappliedBytes() - p.reserved.bytes,
-		b.UnappliedEntries - len(p.pending) - len(p.reserved.until)}
+// batch has the commands that are proposed next.
+type batch struct {
+	calls []*call
+	bytes int
 }
 
-func (r room) left() bool { return r.bytes > 0 && r.entries > 0 }
+func (b *batch) add(c *call) { b.calls, b.bytes = append(b.calls, c), b.bytes+len(c.Req.Command) }
 
-func (r *room) take(c *call) { r.bytes, r.entries = r.bytes-len(c.Req.Command), r.entries-1 }
+// hasRoom reports whether another command may join the batch. The one that uses the room up may exceed it.
+func (p *proposals) hasRoom() bool {
+	b := &p.s.n.cfg.Bounds
+	return p.unappliedBytes()+p.reserved.bytes+p.batch.bytes < b.UnappliedBytes &&
+		len(p.pending)+len(p.reserved.until)+len(p.batch.calls) < b.UnappliedEntries
+}
+
+// due reports whether there are commands to propose.
+func (p *proposals) due() bool { return len(p.queue) > 0 || len(p.batch.calls) > 0 || p.backlogMoves() }
 
 // backlogMoves reports whether commands can leave the backlog. A server that no longer leads sends them all on.
 func (p *proposals) backlogMoves() bool {
-	return p.backlog.Len() > 0 && (p.room().left() || !p.s.leads())
+	return p.backlog.Len() > 0 && (p.hasRoom() || !p.s.leads())
 }
 
-// admit empties the queue, and returns the commands to propose now. The others wait in the backlog. The leader's own
-// commands never do: they keep their order, and the cluster depends on them.
-func (p *proposals) admit() []*call {
-	n, room := p.s.n, p.room()
-	arrived, admitted := p.queue, p.queue[:0]
-	p.queue = nil
+// admit empties the queue into the next batch, or into the backlog if there is no room. The leader's own commands
+// always get into the batch: they keep their order, and the cluster depends on them.
+func (p *proposals) admit() {
 	var refused []*call
-	for _, c := range arrived {
-		if p.reserved.remove(reservationOf(c)) { // its room is taken already
-			admitted = append(admitted, c)
-			continue
-		}
-		if c.Term != 0 || p.backlog.Len() == 0 && room.left() {
-			room.take(c)
-			admitted = append(admitted, c)
+	for _, c := range p.queue {
+		notesOf(c).admitted = true
+		if p.reserved.remove(reservationOf(c)) || c.Term != 0 || p.backlog.Len() == 0 && p.hasRoom() {
+			p.batch.add(c)
 			continue
 		}
 		size := len(c.Req.Command)
-		notesOf(c).backlogged = true
 		p.backlog.Push(CallerOf(&c.Req.Origin, c.Req.Token, size), c, callBytes+size)
-		for p.backlog.Cost() > n.cfg.Bounds.QueuedBytes && p.backlog.Len() > 1 {
+		for p.backlog.Cost() > p.s.n.cfg.Bounds.QueuedBytes && p.backlog.Len() > 1 {
 			refused = append(refused, p.backlog.Shed())
 		}
 	}
-	for p.backlog.Len() > 0 && (room.left() || !p.s.leads()) {
-		c := p.backlog.Pop()
-		if notesOf(c).backlogged = false; n.now >= c.Deadline {
+	clear(p.queue)
+	p.queue = p.queue[:0]
+	p.refuse(refused)
+}
+
+// takeBatch fills the next batch from the backlog, and returns it.
+func (p *proposals) takeBatch() []*call {
+	var refused []*call
+	for p.backlogMoves() {
+		if c := p.backlog.Pop(); p.s.n.now < c.Deadline {
+			p.batch.add(c)
+		} else {
 			refused = append(refused, c)
-			continue
 		}
-		room.take(c)
-		admitted = append(admitted, c)
 	}
-	for _, c := range refused {
-		notesOf(c).backlogged = false
-		n.calls.Respond(c, tooManyWrites())
+	calls := p.batch.calls
+	p.batch = batch{}
+	for _, c := range calls {
+		notesOf(c).admitted = false
 	}
-	return admitted
+	p.refuse(refused)
+	return calls
+}
+
+func (p *proposals) refuse(calls []*call) {
+	for _, c := range calls {
+		notesOf(c).admitted = false
+		p.s.n.calls.Respond(c, tooManyWrites())
+	}
 }
 
 func tooManyWrites() *wire.Response {

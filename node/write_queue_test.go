@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -135,4 +136,28 @@ func TestPriorityOfMessages(t *testing.T) {
 	response := transport.Envelope{Class: transport.RPC, Payload: append([]byte{rpcResponse}, large...)}
 	require.Equal(t, PriorityOfClass(transport.RPC), PriorityOf(&response))
 	require.Equal(t, Vital, PriorityOf(&transport.Envelope{Class: transport.Raft, Payload: large}))
+}
+
+func TestTheBacklogIsBoundedWhileTheLeadersDiskIsStuck(t *testing.T) {
+	t.Parallel()
+	c := narrowCluster(t)
+	for _, h := range c.hosts {
+		h.stuck = true
+	}
+	h := c.boss()
+	h.offer("flooder", busyFrom, 1)
+	require.True(t, h.server.proposals.waits())
+	flood := h.offer("flooder", 300, 1000)
+	require.InDelta(t, 400_000, h.Backlog().QueuedBytes, 3000)
+	require.Equal(t, wire.Busy, h.answers[flood[299]].Code)
+}
+
+func TestAFollowerRelaysABoundedAmountOfLargeWrites(t *testing.T) {
+	t.Parallel()
+	c := narrowCluster(t)
+	h := c.hosts[slices.IndexFunc(c.hosts, func(h *host) bool { return h != c.boss() })]
+	large := h.offer("flooder", 5, forward.Bulk)
+	require.False(t, h.TakesBulk())
+	require.Equal(t, map[wire.Code]int{wire.OK: 5}, h.codes(large))
+	require.Zero(t, h.calls.BulkBytes())
 }

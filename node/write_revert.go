@@ -60,7 +60,7 @@ func (rs *reverts) screens(c *call) bool {
 // busy tells whether the current revert still has its turn.
 func (rs *reverts) busy() bool {
 	r, p := rs.current, rs.s.proposals
-	return r != nil && (r.rehearsed == nil || slices.Contains(p.queue, r.call) || notesOf(r.call).backlogged ||
+	return r != nil && (r.rehearsed == nil || slices.Contains(p.queue, r.call) || notesOf(r.call).admitted ||
 		p.pending[r.index].call == r.call)
 }
 

@@ -33,8 +33,8 @@ var (
 	errCanceled   = &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}
 )
 
-// gates admit requests with a long body before that is read, and all other writes before they go to the servers. So slow
-// uploads hold up no small write, and neither holds up a request that this agent answers alone.
+// gates admit requests with a long body before that is read, and all other writes before they go to the servers. So
+// slow uploads hold up no small write, and neither holds up a request that this agent answers alone.
 type gates struct{ bodies, writes, reads *gate.Gate }
 
 func newGates() gates {
@@ -64,7 +64,8 @@ func (q *request) enter(ctx context.Context, g *gate.Gate, cost int) (_ gate.Pas
 	return pass, nil
 }
 
-// leastStall is the default of rpc_hold_timeout. A lower setting must not refuse clients during a short stall of a disk.
+// leastStall is the default of rpc_hold_timeout. A lower setting must not refuse clients during a short stall of a
+// disk.
 const leastStall = 7 * time.Second
 
 // admitRead lets a crowd of readers begin only as fast as the processors finish, like a turnstile (internal/turnstile)

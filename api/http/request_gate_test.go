@@ -70,7 +70,8 @@ func (a *floodedAgent) put(path, token, value string) (*httptest.ResponseRecorde
 	return w, time.Since(begun)
 }
 
-func flood(servers *slowServers, clients, size int, check func(*httptest.ResponseRecorder, time.Duration)) *floodedAgent {
+func flood(servers *slowServers, clients, size int,
+	check func(*httptest.ResponseRecorder, time.Duration)) *floodedAgent {
 	a, value := &floodedAgent{Server: New(Config{}, servers, hclog.NewNullLogger())}, strings.Repeat("x", size)
 	for range clients {
 		a.clients.Go(func() { check(a.put("/v1/kv/a", "flooder", value)) })

@@ -52,7 +52,8 @@ a string of RFC 8941, as in the IETF draft of the header: escapes are decoded, a
 A key belongs to its token and to the datacenter that stores the write. Clients without a token share their keys,
 whatever default tokens their agents have.
 The servers keep a key for at least 10 minutes, also across restarts and leader changes. A denial is kept for a
-shorter time, if at all. A retry gets the first result even if a restore has undone the write: use a new key to write again.
+shorter time, if at all. A retry gets the first result even if a restore has undone the write: use a new key to
+write again.
 
 If the token was deleted since, or has lost the permission, a retry gets only the outcome: a created ID is all zeros, an
 ACL record is empty, and a transaction has no results. Values that were

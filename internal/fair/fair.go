@@ -107,8 +107,8 @@ func (g *group[V]) pop() (first item[V]) {
 	return first
 }
 
-// Shed removes the newest item of a caller that has much in the queue. After a Push, that caller's group has at least as
-// much as the group that pushed. The queue must not be empty.
+// Shed removes the newest item of a caller that has much in the queue. After a Push, that caller's group has at least
+// as much as the group that pushed. The queue must not be empty.
 func (q *Queue[V]) Shed() V {
 	q.len--
 	return q.root.shed().value

@@ -89,6 +89,7 @@ type attempt struct {
 	sent    time.Duration
 	overdue time.Duration // when to stop trusting that the response will come; 0: never
 	bytes   int           // of the command, which may still be in transit
+	bulk    int           // its part of Forwarder.BulkBytes
 	probes  int           // of the target, which are under way
 }
 

@@ -54,6 +54,7 @@ type Forwarder struct {
 	wakeAt  time.Duration // when to route the held calls again, even if no leader has appeared
 	sent    map[uint64]*Call
 	bytes   int                       // of the commands of the sent calls
+	bulk    int                       // see BulkBytes
 	checkAt time.Duration             // when to look for overdue attempts
 	doubts  tick.Queue[uint64]        // when to check the release of an attempt's target
 	earlier map[uint64]earlierAttempt // attempts that were given up
@@ -125,6 +126,9 @@ func (f *Forwarder) Accept(c *Call) {
 // Len is the number of calls that wait for a leader or for a response.
 func (f *Forwarder) Len() int { return f.timers.Len() }
 
+// BulkBytes is the size of the large commands that wait for a response from a server of this datacenter.
+func (f *Forwarder) BulkBytes() int { return f.bulk }
+
 // EachBlocking calls visit with the blocking queries among them, in no order.
 func (f *Forwarder) EachBlocking(visit func(*wire.Request)) {
 	for _, c := range f.sent {
@@ -152,7 +156,7 @@ func (f *Forwarder) leave(c *Call) {
 	switch c.state {
 	case sent, probing:
 		delete(f.sent, c.attempt.id)
-		f.bytes -= c.attempt.bytes
+		f.bytes, f.bulk = f.bytes-c.attempt.bytes, f.bulk-c.attempt.bulk
 	case held:
 		if i := slices.Index(f.held, c); i >= 0 { // it is absent if Wake has taken the list
 			f.held = slices.Delete(f.held, i, i+1)

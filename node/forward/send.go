@@ -38,7 +38,10 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 	if c.attempt.bytes = len(req.Command); c.retries.parkedIn != "" { // the command may have another link before it
 		c.attempt.bytes = len(c.Req.Command)
 	}
-	f.bytes += c.attempt.bytes
+	if len(req.Command) > Bulk && !f.crosses(&req) {
+		c.attempt.bulk = len(req.Command)
+	}
+	f.bytes, f.bulk = f.bytes+c.attempt.bytes, f.bulk+c.attempt.bulk
 	f.expectResponse(c)
 	f.doubtLevel(c)
 	req.Read = f.forwardedRead(req.Read)

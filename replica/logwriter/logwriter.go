@@ -44,9 +44,9 @@ type Queue struct {
 // timePerMiB is how long a disk may take for each whole MiB before the time counts towards a stall.
 const timePerMiB = 100 * time.Millisecond
 
-// OwedSince is since when the disk owes a completion, while writes are pending. That tells a stuck disk from a busy one:
-// neither the wait behind writes that did complete counts, nor the time that their size explains. It may be in the
-// future.
+// OwedSince is since when the disk owes a completion, while writes are pending. That tells a stuck disk from a busy
+// one: neither the wait behind writes that did complete counts, nor the time that their size explains. It may be in
+// the future.
 func (q *Queue) OwedSince() time.Duration { return max(q.Pending[0].Begun, q.excused) }
 
 // begin notes that the disk begins with all pending writes. Later ones do not count, or a flood would hide a stall.
