@@ -18,7 +18,13 @@ import (
 type Header struct {
 	entry.HeaderPermission
 	Missing bool // a request without the header counts as one with an empty value
+	// Every asks that all lines fit, and that there are at most MaxLines; with Invert, that this is not so. It costs
+	// Envoy a script for each request, so it is only for conditions without a negation.
+	Every bool
 }
+
+// MaxLines bounds the lines of a header for a test with Every, because Envoy needs a rule for each line.
+const MaxLines = 8
 
 // Condition holds if all of its tests do, or with Any if one does.
 type Condition struct {
@@ -132,6 +138,8 @@ func everyElement(want entry.HeaderPermission) Condition {
 	c, expression := Condition{Tests: []Header{{HeaderPermission: want}}}, expressionOf(want)
 	if other := negation(expression); other != "" {
 		c.Tests = append(c.Tests, lacks(want.Name, other))
+	} else {
+		c.Tests[0].Every = !isPseudo(want.Name)
 	}
 	if want.Exact != "" || !isList(want.Name) || aboutWholeList(want) {
 		return c
@@ -155,13 +163,15 @@ func elementsFit(want entry.HeaderPermission) Header {
 	if want.Regex != "" || negation(expression) != "" {
 		return lacks(want.Name, ".*,.*")
 	}
-	// A text without a negation, such as one beyond ASCII, can be tested in one line only.
+	// A text without a negation, such as one beyond ASCII, gets an expression for a whole list.
 	element := regexp.QuoteMeta(want.Prefix) + "[^,]*"
 	if want.Suffix != "" {
 		element = "[^,]*" + regexp.QuoteMeta(want.Suffix)
 	}
 	element = `[ \t]*` + expressionOf(entry.HeaderPermission{Regex: element, IgnoreCase: want.IgnoreCase}) + `?[ \t]*`
-	return matches(want.Name, element+"(?:,"+element+")*")
+	list := matches(want.Name, element+"(?:,"+element+")*")
+	list.Every = true
+	return list
 }
 
 // notOneObject fits lines with commas, except for one object in braces, as in JSON. That is a single value, no list.

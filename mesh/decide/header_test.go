@@ -2,12 +2,13 @@ package decide
 
 import (
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/entry"
-	"concord/internal/known"
 )
 
 // HTTP/2 can deliver a value with spaces at its ends, and services trim them.
@@ -30,15 +31,32 @@ func TestSpacesAroundAValue(t *testing.T) {
 // An allow must fit each line of a repeated header, because the service may read any of them.
 func TestEveryLineOfAHeaderMustFit(t *testing.T) {
 	t.Parallel()
-	admits := func(prefix string, lines ...string) bool {
-		_, allow := conditions(entry.HeaderPermission{Name: "X-Role", Prefix: prefix})
+	long := strings.Repeat("user", maxStates)
+	for fitting, want := range map[string]entry.HeaderPermission{
+		"user1": {Prefix: "user"}, "gäst1, gäst2": {Prefix: "gäst"}, "a,ä": {Exact: "a,ä"}, "aä": {Suffix: "ä"},
+		"a, ä": {Contains: "ä"}, "ää": {Regex: "ä+"}, "\u0080": {Exact: "\u0080"}, long: {Exact: long},
+		"abbbbbbbbb": {Regex: "[ab]*a[ab]{9}"},
+	} {
+		want.Name = "X-Role"
+		_, allow := conditions(want)
+		want.Invert = true
+		deny, _ := conditions(want)
 		var ready tests
-		require.NoError(t, ready.read(&Form{Headers: []Condition{allow}}))
-		return ready.headers[0].holds(&http.Request{Header: http.Header{"X-Role": lines}})
+		require.NoError(t, ready.read(&Form{Headers: []Condition{allow, deny}}))
+		check := func(passes bool, lines ...string) {
+			r := &http.Request{Header: http.Header{"X-Role": lines}}
+			require.Equal(t, passes, ready.headers[0].holds(r), "allow: %q", lines)
+			require.Equal(t, !passes, ready.headers[1].holds(r), "deny with Invert: %q", lines)
+		}
+		most := slices.Repeat([]string{fitting}, MaxLines)
+		check(true, fitting)
+		check(true, most...)
+		check(false)
+		for _, other := range []string{"root", "é", ""} {
+			check(false, other)
+			check(false, fitting, other)
+			check(false, other, fitting)
+			check(false, append(most, other)...)
+		}
 	}
-	require.False(t, admits("user", "user1", "root"))
-	require.True(t, admits("gäst", "gäst1", "gäst2"))
-	require.False(t, admits("gäst", "root"))
-	mixed := admits("gäst", "gäst1", "root")
-	known.Bug(t, "repeated-header-passes", "Should be false", func(t require.TestingT) { require.False(t, mixed) })
 }

@@ -63,6 +63,7 @@ type header struct {
 	name            string
 	present, invert bool
 	missing         bool // a request without the header counts as one with an empty value
+	every           bool // all values have to fit, and not only one
 	value           text
 	joined          bool // all values count as one text, too: some services read them like that
 }
@@ -75,6 +76,9 @@ func (h *header) fits(r *http.Request) bool {
 		return len(values) > 0 != h.invert
 	case len(values) == 0:
 		return h.missing && h.value.fits("") != h.invert
+	case h.every:
+		strays := func(value string) bool { return !h.value.fits(value) }
+		return (len(values) <= MaxLines && !slices.ContainsFunc(values, strays)) != h.invert
 	}
 	return (slices.ContainsFunc(values, h.value.fits) || h.joined && h.value.fits(strings.Join(values, ","))) != h.invert
 }

@@ -75,8 +75,8 @@ func (a *automaton) divide() bool {
 	strange := false
 	between := func(from, to rune) {
 		a.kinds = append(a.kinds, from, to+1)
-		strange = strange || from > utf8.RuneSelf && from != 'ſ' && from != '\u212a' || // the capitals of "s" and "k"
-			to >= utf8.RuneSelf && to < unicode.MaxRune && to != from
+		capital := from == to && (from == 'ſ' || from == '\u212a') // those of "s" and "k"
+		strange = strange || !capital && (from > utf8.RuneSelf || to >= utf8.RuneSelf && to < unicode.MaxRune)
 	}
 	for i := range a.prog.Inst {
 		switch in := &a.prog.Inst[i]; in.Op {

@@ -56,8 +56,8 @@ func (t *tests) read(f *Form) (err error) {
 		next := condition{any: c.Any}
 		for _, h := range c.Tests {
 			next.tests = append(next.tests, header{name: h.Name, present: h.Present, invert: h.Invert, missing: h.Missing,
-				value: text{exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, contains: h.Contains, fold: h.IgnoreCase,
-					regex: compiled(h.Regex)}})
+				every: h.Every, value: text{exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, contains: h.Contains,
+					fold: h.IgnoreCase, regex: compiled(h.Regex)}})
 		}
 		t.headers = append(t.headers, next)
 	}

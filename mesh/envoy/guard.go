@@ -58,17 +58,21 @@ func (b *builder) lock(leaf *authority.Leaf, protocol string, a *state.Access) *
 
 // connections decides which services may connect.
 func (b *builder) connections(a state.Access) *listener.Filter {
-	f := b.network("envoy.filters.network.rbac", &networkrbac.RBAC{StatPrefix: "connect_authz",
-		Rules: b.rules(a, false)})
+	rules, _ := b.rules(a, false)
+	f := b.network("envoy.filters.network.rbac", &networkrbac.RBAC{StatPrefix: "connect_authz", Rules: rules})
 	b.guards.add(f.GetTypedConfig())
 	return f
 }
 
 // permitted decides which requests a service gets.
 func (b *builder) permitted(a state.Access) []*hcm.HttpFilter {
-	f := b.filter(httpRules, &httprbac.RBAC{Rules: b.rules(a, true)})
+	rules, byLine := b.rules(a, true)
+	f := b.filter(httpRules, &httprbac.RBAC{Rules: rules})
 	b.guards.add(f.GetTypedConfig())
 	read, hide := b.tokens(a)
+	if len(byLine) > 0 {
+		read = append(read, b.lineReader(byLine))
+	}
 	return append(append(read, f), hide...)
 }
 

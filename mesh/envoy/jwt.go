@@ -312,10 +312,15 @@ func text(value string) *matcher.ValueMatcher {
 
 // says matches requests with a value at a path in what the filters for tokens say; nil: any value.
 func (r *ruler) says(value *matcher.ValueMatcher, path ...string) *rbac.Permission {
+	return r.metadata(tokenFilter, value, path...)
+}
+
+// metadata matches requests with a value at a path in what a filter says; nil: any value.
+func (r *ruler) metadata(filter string, value *matcher.ValueMatcher, path ...string) *rbac.Permission {
 	if value == nil {
 		value = &matcher.ValueMatcher{MatchPattern: &matcher.ValueMatcher_PresentMatch{PresentMatch: true}}
 	}
-	m := &matcher.MetadataMatcher{Filter: tokenFilter, Value: value}
+	m := &matcher.MetadataMatcher{Filter: filter, Value: value}
 	for _, key := range path {
 		m.Path = append(m.Path, &matcher.MetadataMatcher_PathSegment{
 			Segment: &matcher.MetadataMatcher_PathSegment_Key{Key: key}})

@@ -64,9 +64,10 @@ func (b *builder) programListener(d state.ProgramListener) {
 	routes := &route.RouteConfiguration{Name: d.Name, VirtualHosts: []*route.VirtualHost{{Name: d.Name,
 		Domains: []string{"*"}, Routes: []*route.Route{{Match: anyRequest(),
 			Action: &route.Route_NonForwardingAction{NonForwardingAction: &route.NonForwardingAction{}}}}}}}
+	rules, _ := b.rules(b.Access, true)
 	m := &hcm.HttpConnectionManager{RouteSpecifier: &hcm.HttpConnectionManager_RouteConfig{RouteConfig: routes},
 		StatPrefix: publicListener, HttpFilters: []*hcm.HttpFilter{
-			b.filter("envoy.filters.http.rbac", &httprbac.RBAC{Rules: b.rules(b.Access, true)}),
+			b.filter("envoy.filters.http.rbac", &httprbac.RBAC{Rules: rules}),
 			b.filter("envoy.filters.http.router", &router.Router{})}}
 	only := chain(b.network("envoy.filters.network.http_connection_manager", m))
 	files := fromFiles()

@@ -18,10 +18,10 @@ import (
 // Envoy has one list of rules, which either allow or deny. So there are only rules for what differs from the default,
 // and each one leaves out what an intention of greater precedence decides.
 
-// rules say which connections or requests a service takes.
-func (b *builder) rules(a state.Access, http bool) *rbac.RBAC {
+// rules say which connections or requests a service takes. They need a lineReader for the headers in byLine.
+func (b *builder) rules(a state.Access, http bool) (out *rbac.RBAC, byLine []string) {
 	r := &ruler{builder: b, http: http, open: a.DefaultAllow}
-	out := &rbac.RBAC{Action: rbac.RBAC_ALLOW}
+	out = &rbac.RBAC{Action: rbac.RBAC_ALLOW}
 	if r.open {
 		out.Action = rbac.RBAC_DENY
 	}
@@ -56,13 +56,14 @@ func (b *builder) rules(a state.Access, http bool) *rbac.RBAC {
 	if len(policies) > 0 {
 		out.Policies = policies
 	}
-	return out
+	return out, r.byLine
 }
 
 type ruler struct {
 	*builder
-	http bool
-	open bool // what no intention decides is allowed
+	http   bool
+	open   bool     // what no intention decides is allowed
+	byLine []string // the headers of which the rules test each line
 }
 
 // parts are the connections or requests of a source that are treated otherwise than those that no intention decides.
@@ -147,23 +148,22 @@ func (r *ruler) permissions(in *state.Intention) (parts []*rbac.Permission) {
 	var earlier []*rbac.Permission
 	add := func(rules ...*rbac.Permission) { parts = append(parts, everyOf(append(rules, earlier...)...)) }
 	for _, p := range all {
-		sure, maybe := requestForm(&p.Sure), requestForm(&p.Maybe)
 		switch {
 		case r.open && !p.Allow:
-			add(maybe)
+			add(r.requestForm(&p.Maybe))
 		case r.open:
 			if p.JWT != nil {
-				add(maybe, not(r.tokenRule(p.JWT)))
+				add(r.requestForm(&p.Maybe), not(r.tokenRule(p.JWT)))
 			}
-			earlier = append(earlier, not(sure))
+			earlier = append(earlier, not(r.requestForm(&p.Sure)))
 		case !p.Allow:
-			earlier = append(earlier, not(maybe))
+			earlier = append(earlier, not(r.requestForm(&p.Maybe)))
 		case p.JWT != nil:
 			token := r.tokenRule(p.JWT)
-			add(sure, token)
-			earlier = append(earlier, anyOf(not(maybe), token))
+			add(r.requestForm(&p.Sure), token)
+			earlier = append(earlier, anyOf(not(r.requestForm(&p.Maybe)), token))
 		default:
-			add(sure)
+			add(r.requestForm(&p.Sure))
 		}
 	}
 	return parts
@@ -194,7 +194,7 @@ func anyOf(rules ...*rbac.Permission) *rbac.Permission {
 }
 
 // requestForm matches the requests that have a form.
-func requestForm(f *decide.Form) *rbac.Permission {
+func (r *ruler) requestForm(f *decide.Form) *rbac.Permission {
 	var parts []*rbac.Permission
 	for _, t := range f.Path {
 		m := matching(t.Regex)
@@ -210,9 +210,7 @@ func requestForm(f *decide.Form) *rbac.Permission {
 	for _, c := range f.Headers {
 		var tests []*rbac.Permission
 		for _, h := range c.Tests {
-			m := headerForm(h.HeaderPermission)
-			m.TreatMissingHeaderAsEmpty = h.Missing
-			tests = append(tests, &rbac.Permission{Rule: &rbac.Permission_Header{Header: m}})
+			tests = append(tests, r.headerRule(h))
 		}
 		if c.Any {
 			tests = []*rbac.Permission{anyOf(tests...)}

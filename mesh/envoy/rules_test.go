@@ -173,7 +173,7 @@ func TestRulesMeanTheIntentions(t *testing.T) {
 			func(in state.Intention) [2]string { return [2]string{in.Name, in.Peer} }).Draw(t, "intentions")}
 		b := &builder{Proxy: &state.Proxy{TrustDomain: "td", JWTProviders: providers,
 			Peers: map[string]*catalog.Trust{"east": {Peer: "east", Domain: "easttd"}}}}
-		rules := b.rules(a, true)
+		rules, _ := b.rules(a, true)
 		r := &request{source: rapid.SampledFrom([]string{"web", "api", "other"}).Draw(t, "from"),
 			peer:   peer.Draw(t, "its cluster"),
 			path:   rapid.SampledFrom([]string{"/", "/a", "/a/b", "/c"}).Draw(t, "to"),
@@ -181,7 +181,7 @@ func TestRulesMeanTheIntentions(t *testing.T) {
 			roles: rapid.MapOfN(rapid.SampledFrom([]string{"a", "b"}), rapid.SampledFrom([]string{"admin", "user"}), 0, 2).
 				Draw(t, "tokens")}
 		require.Equal(t, means(a, r), allowed(rules, r), "%v", rules)
-		rules = b.rules(a, false)
+		rules, _ = b.rules(a, false)
 		require.Equal(t, connects(a, r), allowed(rules, r), "%v", rules)
 	})
 }

@@ -2,6 +2,7 @@ package judges
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -104,6 +105,48 @@ func spellings() []trap {
 	}
 }
 
+// repetitions are traps with a header in several lines, for conditions that have no negation.
+func repetitions() (all []trap) {
+	type form = entry.HeaderPermission
+	long := strings.Repeat("user", 60)
+	for _, c := range []struct {
+		form
+		first, second, other string // two lines that fit, and one that does not
+	}{
+		{form{Name: "X-Role", Exact: "gäst"}, "gäst", "gäst", "root"},
+		{form{Name: "X-Role", Exact: "CN=Jörg,O=shop"}, "CN=Jörg,O=shop", "CN=Jörg,O=shop", "CN=root,O=shop"},
+		{form{Name: "X-Role", Exact: "a\u0080"}, "a\u0080", "a\u0080", "aé"},
+		{form{Name: "X-Role", Prefix: "Gäst", IgnoreCase: true}, "gäst1", "gäst2, GäST3", "gäst1, root"},
+		{form{Name: "X-Role", Suffix: "é"}, "aé", "bé, cé", "aè"},
+		{form{Name: "X-Role", Contains: "gäst"}, "ops, gäst", "gäste", "ops, \xff"},
+		{form{Name: "X-Role", Regex: "gäst[0-9]+"}, "gäst1", "gäst22", "gäst"},
+		{form{Name: "X-Role", Prefix: long}, long, long + "1, " + long, "root"},
+		{form{Name: "X-'Role", Regex: "[ab]*a[ab]{9}"}, "abbbbbbbbb", "baaaaaaaaaa", "bbbbbbbbbb"},
+	} {
+		request := func(lines ...string) string {
+			return "/\n" + c.Name + ": " + strings.Join(lines, "\n"+c.Name+": ")
+		}
+		seven := slices.Repeat([]string{c.first}, 7)
+		good := []string{request(c.first), request(c.second), request(c.first, c.second),
+			request(append(seven, c.second)...)}
+		bad := []string{"/", request(c.other), request(c.first, c.other), request(c.other, c.second),
+			request(c.first, ""), request(append(seven, c.other)...), request(append(seven, c.first, c.other)...),
+			request(append(seven, c.first, c.first)...)}
+		with := func(action string, invert bool) *entry.Permission {
+			f := c.form
+			f.Invert = invert
+			return &entry.Permission{Action: action, HTTP: &entry.HTTPPermission{Header: []form{f}}}
+		}
+		rest := &entry.Permission{Action: "deny", HTTP: &entry.HTTPPermission{PathPrefix: "/"}}
+		all = append(all, trap{fmt.Sprintf("allow %+v", c.form), permit(false, with("allow", false)), good, bad},
+			trap{fmt.Sprintf("deny all but %+v", c.form), permit(true, with("deny", true)), good, bad})
+		if c.Contains != "" {
+			all = append(all, trap{"an allow before a deny", permit(true, with("allow", false), rest), good, bad})
+		}
+	}
+	return all
+}
+
 func TestTraps(t *testing.T) {
 	t.Parallel()
 	h := newHall(t)
@@ -166,7 +209,7 @@ func TestTraps(t *testing.T) {
 		trap{"no provider", nobody, []string{"/", "/\nAuthorization: Bearer GOOD"}, nil},
 		trap{"another spelling of the provider", wrongCase, []string{"/\nAuthorization: Bearer GOOD"},
 			[]string{"/", "/\nAuthorization: Bearer FORGED"}})
-	traps = append(traps, spellings()...)
+	traps = slices.Concat(traps, spellings(), repetitions())
 	var laws []*law
 	for _, one := range traps {
 		one.law.Gateways, one.law.Port = true, true
