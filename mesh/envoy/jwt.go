@@ -169,10 +169,13 @@ func (b *builder) counter(all []*entry.JWTProvider) *hcm.HttpFilter {
 			case l.QueryParam != nil:
 				name := spelled(l.QueryParam.Name) + "=.*"
 				header, twice = ":path", `.*[?&]`+name+`(&)`+name
-			case l.Header.ValuePrefix != "" && decide.Forwards(p) && !strings.EqualFold(l.Header.Name, "Authorization"):
-				header, twice = l.Header.Name, ".*(,).*"
-			default:
+			case strings.EqualFold(l.Header.Name, "Authorization"): // Envoy joins its lines into one wrong token
 				continue
+			case repeatable(p, l):
+				token := ".*" + regexp.QuoteMeta(l.Header.ValuePrefix) + ".*"
+				header, twice = l.Header.Name, token+"(,)"+token
+			default:
+				header, twice = l.Header.Name, ".*(,).*"
 			}
 			rules = append(rules, &metadata.Config_Rule{Header: header, OnHeaderPresent: &metadata.Config_KeyValuePair{
 				MetadataNamespace: tokenFilter, Key: again(p.Name, i), RegexValueRewrite: &matcher.RegexMatchAndSubstitute{
@@ -183,6 +186,12 @@ func (b *builder) counter(all []*entry.JWTProvider) *hcm.HttpFilter {
 		return nil
 	}
 	return b.filter("envoy.filters.http.header_to_metadata", &metadata.Config{RequestRules: rules})
+}
+
+// repeatable tells whether a place may have several tokens if no claims are asked for. Envoy verifies all tokens in a
+// header, but tells the rules only the claims of the first one.
+func repeatable(p *entry.JWTProvider, l *entry.JWTLocation) bool {
+	return l.Header != nil && (l.Header.ValuePrefix == "" || !decide.Forwards(p))
 }
 
 // spelled is an expression for the name of a parameter, of which any letter may be encoded.
@@ -278,8 +287,10 @@ func (r *ruler) tokenRule(j *entry.JWTRequirement) *rbac.Permission {
 // others has the same asked of all further tokens of the provider, because nobody knows which one the service reads.
 func (r *ruler) others(p *entry.JWTProvider, claims []*entry.JWTClaim) []*rbac.Permission {
 	rules := []*rbac.Permission{not(r.says(nil, failure(p.Name)))}
-	for i := range places(p) {
-		rules = append(rules, not(r.says(nil, again(p.Name, i))))
+	for i, l := range places(p) {
+		if len(claims) > 0 || !repeatable(p, l) {
+			rules = append(rules, not(r.says(nil, again(p.Name, i))))
+		}
 		if i > 0 {
 			rules = append(rules, anyOf(not(r.says(nil, payload(p.Name, i))), everyOf(r.claims(p, claims, i)...)))
 		}

@@ -3,7 +3,6 @@ package judges
 import (
 	"encoding/base64"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -199,14 +198,6 @@ func (d drawer) request(l *law) *request {
 		r.Tokens = append(r.Tokens, d.token())
 	}
 	r.Crumbs = d.Chance(1, 2)
-	// Of several good tokens in headers with one name, Envoy tells the rules only what the first one says.
-	seen := map[string]bool{}
-	r.Tokens = slices.DeleteFunc(r.Tokens, func(t token) bool {
-		name := strings.ToLower(t.Header)
-		again := strings.HasPrefix(name, "x-") && seen[name] && t.Key != "stranger"
-		seen[name] = true
-		return again
-	})
 	return r
 }
 

@@ -15,14 +15,15 @@ import (
 type trap struct {
 	what string
 	law  *law
-	// good is let through, and bad is not: the lines of a request with "api" as the usual host. GOOD and
+	// good is let through, and bad is not: the lines of a request with "api" as the usual host. GOOD, ADMIN and
 	// FORGED are tokens.
 	good, bad []string
 }
 
 func (d *trap) text(h *hall, lines string) string {
 	good, forged := h.sign(&token{Key: "k1"}), h.sign(&token{Key: "stranger"})
-	lines = strings.NewReplacer("GOOD", good, "FORGED", forged).Replace(lines)
+	admin := h.sign(&token{Key: "k1", Claims: map[string]any{"role": "admin"}})
+	lines = strings.NewReplacer("GOOD", good, "ADMIN", admin, "FORGED", forged).Replace(lines)
 	first, headers, _ := strings.Cut(lines, "\n")
 	if headers != "" {
 		headers = strings.ReplaceAll(headers, "\n", "\r\n") + "\r\n"
@@ -147,6 +148,22 @@ func repetitions() (all []trap) {
 	return all
 }
 
+// claims are traps with two valid tokens in one header, of which only one has the claim.
+func claims() (all []trap) {
+	for _, at := range []entry.JWTLocationHeader{{Name: "X-Tok"}, {Name: "X-Tok", Forward: true},
+		{Name: "X-Tok", ValuePrefix: "T "}} {
+		line := "\nX-Tok: " + at.ValuePrefix
+		l := tokensAt(&entry.JWTLocation{Header: &at})
+		l.Intentions.JWT.Providers[0].VerifyClaims = []*entry.JWTClaim{{Path: []string{"role"}, Value: "admin"}}
+		all = append(all, trap{fmt.Sprintf("a claim at %+v", at), l, []string{"/" + line + "ADMIN"},
+			[]string{"/" + line + "GOOD", "/" + line + "ADMIN" + line + "GOOD", "/" + line + "GOOD" + line + "ADMIN",
+				"/" + line + "ADMIN" + line + "ADMIN"}},
+			trap{fmt.Sprintf("no claim at %+v", at), tokensAt(&entry.JWTLocation{Header: &at}),
+				[]string{"/" + line + "ADMIN" + line + "GOOD"}, []string{"/" + line + "GOOD" + line + "FORGED"}})
+	}
+	return all
+}
+
 func TestTraps(t *testing.T) {
 	t.Parallel()
 	h := newHall(t)
@@ -209,7 +226,7 @@ func TestTraps(t *testing.T) {
 		trap{"no provider", nobody, []string{"/", "/\nAuthorization: Bearer GOOD"}, nil},
 		trap{"another spelling of the provider", wrongCase, []string{"/\nAuthorization: Bearer GOOD"},
 			[]string{"/", "/\nAuthorization: Bearer FORGED"}})
-	traps = slices.Concat(traps, spellings(), repetitions())
+	traps = slices.Concat(traps, spellings(), repetitions(), claims())
 	var laws []*law
 	for _, one := range traps {
 		one.law.Gateways, one.law.Port = true, true

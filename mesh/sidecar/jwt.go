@@ -84,7 +84,7 @@ func authenticate(all map[string]*provider, r *http.Request, wanted []*entry.JWT
 // check looks for valid tokens with the claims. A request may have several. Then all of them have to be good, because
 // nobody knows which one the service reads.
 func (p *provider) check(r, out *http.Request, claims []*entry.JWTClaim) error {
-	all := p.tokens(r)
+	all := p.tokens(r, len(claims) > 0)
 	if len(all) == 0 {
 		return errNoToken
 	}
@@ -159,8 +159,8 @@ func claimed(all map[string]any, path []string, value string) bool {
 }
 
 // tokens finds those of a request. Where there may only be one, several are one that is wrong: services would take
-// different ones.
-func (p *provider) tokens(r *http.Request) (all []string) {
+// different ones. If claims count, that also goes for each header, because Envoy sees only those of its first token.
+func (p *provider) tokens(r *http.Request, claimsCount bool) (all []string) {
 	add := func(values ...string) {
 		if len(values) > 0 {
 			all = append(all, strings.Join(values, ","))
@@ -175,10 +175,16 @@ func (p *provider) tokens(r *http.Request) (all []string) {
 			} else if l.Header.ValuePrefix != "" && decide.Forwards(p.JWTProvider) && strings.Contains(joined, ",") {
 				add(joined) // the service may read a value without the prefix
 			}
+			var found []string
 			for _, value := range values {
 				if _, text, ok := strings.Cut(value, l.Header.ValuePrefix); ok {
-					add(strings.TrimLeft(text, " \t"))
+					found = append(found, strings.TrimLeft(text, " \t"))
 				}
+			}
+			if claimsCount {
+				add(found...)
+			} else {
+				all = append(all, found...)
 			}
 		case l.QueryParam != nil:
 			add(r.URL.Query()[l.QueryParam.Name]...)
