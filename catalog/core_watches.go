@@ -54,6 +54,7 @@ const (
 	TopicLocks                              // which keys sessions lock
 	TopicHistory                            // the records of the history; it has no index of its own
 	TopicHistoryConfig                      // whether the history is on
+	topicKinds
 )
 
 // AllKeys is watched by those who wait for a change of any key.
@@ -80,6 +81,8 @@ type Watches struct {
 	// prefixes counts the watched prefixes by their length. So a key is looked up once per length, however many prefixes
 	// are watched.
 	prefixes map[int]int
+	// kinds counts the watched topics by their kind. Mostly nobody watches the kinds that are written most.
+	kinds [topicKinds]int32
 }
 
 // Add makes id a watcher of topics, besides those that it already watches.
@@ -94,6 +97,7 @@ func (w *Watches) Add(id uint64, topics []Topic) {
 		if ids == nil {
 			ids = make(map[uint64]struct{}, 1)
 			w.byTopic[t] = ids
+			w.kinds[t.Kind]++
 			if t.Prefix {
 				w.prefixes[len(t.Name)]++
 			}
@@ -114,6 +118,7 @@ func (w *Watches) Remove(id uint64) {
 			continue
 		}
 		delete(w.byTopic, t)
+		w.kinds[t.Kind]--
 		if t.Prefix {
 			if w.prefixes[len(t.Name)]--; w.prefixes[len(t.Name)] == 0 {
 				delete(w.prefixes, len(t.Name))
@@ -167,6 +172,9 @@ func (w *Watches) appendTree(ids []uint64, tree string) []uint64 {
 
 // appendIDs appends the watchers of exactly this topic, in no order.
 func (w *Watches) appendIDs(ids []uint64, t Topic) []uint64 {
+	if w.kinds[t.Kind] == 0 {
+		return ids
+	}
 	for id := range w.byTopic[t] {
 		ids = append(ids, id)
 	}
