@@ -97,7 +97,7 @@ func (k *CommandCache) applier() *applier {
 // Bounds of the memory that the next command reuses.
 const (
 	reusedItems = 64
-	reusedBytes = 16 << 10
+	reusedBytes = 1 << 20
 )
 
 // recycle empties the applier. It keeps nothing of the command but memory.

@@ -139,14 +139,13 @@ func opOf(existed, exists bool) historyOp {
 }
 
 // noteKey records the change of a key, before its TTL ends. old is nil for a new key, and now for a deleted one.
-func (a *applier) noteKey(name string, old, now *DirEntry) {
+func (a *applier) noteKey(name string, old *storedEntry, now *DirEntry) {
 	if a.recording == nil || a.recording.excludes(name) {
 		return
 	}
 	c := recordedChange{op: opOf(old != nil, now != nil), name: name, flags: a.keyFlags, cause: a.keyCause}
 	if old != nil {
-		c.old = appendEntry(make([]byte, 0, kvHeadSize+len(old.Session)+len(old.Value)), old)
-		c.number = a.ttlOf(name, old.ModifyIndex)
+		c.old, c.number = old.record, a.ttlOf(name, old.ModifyIndex)
 	}
 	if c.op == opUpdate && old.Session != now.Session {
 		if c.op = opLock; now.Session == "" {

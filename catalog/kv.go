@@ -133,7 +133,7 @@ func (a *applier) kvWrite(c *KVWrite) (ok bool, refusal string) {
 		a.kvDeleteTree(c.Key)
 		return true, ""
 	}
-	old, exists := a.entry(c.Key)
+	old, exists := a.storedEntry(c.Key)
 	switch c.Op {
 	case KVCAS:
 		if exists != (c.Index != 0) || old.ModifyIndex != c.Index {
@@ -175,7 +175,7 @@ func (a *applier) kvWrite(c *KVWrite) (ok bool, refusal string) {
 //
 // LockIndex never exceeds the index of the log, with which the next holder after a deletion or a restore begins. A
 // transaction may have more holders than that, but nobody sees any of them but the last.
-func (a *applier) kvSet(c *KVWrite, old *DirEntry, exists bool, session string) {
+func (a *applier) kvSet(c *KVWrite, old *storedEntry, exists bool, session string) {
 	if exists && old.Flags == c.Flags && old.Session == session && bytes.Equal(old.Value, c.Value) {
 		a.endTTL(c.Key)
 		return
@@ -216,7 +216,7 @@ func (r *reader) nextLock(name string, last uint64) uint64 {
 	return last + 1
 }
 
-func (a *applier) kvDelete(name string, old *DirEntry, exists bool) {
+func (a *applier) kvDelete(name string, old *storedEntry, exists bool) {
 	if !exists {
 		return
 	}
@@ -248,17 +248,29 @@ func (a *applier) kvDeleteTree(prefix string) {
 }
 
 // entry returns the entry of a key of the KV store.
-func (r *reader) entry(name string) (e DirEntry, ok bool) {
+func (r *reader) entry(name string) (DirEntry, bool) {
+	e, ok := r.storedEntry(name)
+	return e.DirEntry, ok
+}
+
+// storedEntry is an entry with its record, which the history keeps as the old value. The view has given the record away,
+// and the entry's Value is a part of it. So nobody may change either.
+type storedEntry struct {
+	DirEntry
+	record []byte
+}
+
+func (r *reader) storedEntry(name string) (storedEntry, bool) {
 	record, ok := r.get(key(tableKV, name))
 	if !ok {
-		return e, false
+		return storedEntry{}, false
 	}
 	e, err := decodeEntry(name, record)
 	if err != nil {
 		r.fail(fmt.Errorf("%w: KV entry %q", err, name))
-		return DirEntry{}, false
+		return storedEntry{}, false
 	}
-	return e, true
+	return storedEntry{e, record}, true
 }
 
 func entryRow(k, value []byte) (row, error) {

@@ -111,7 +111,7 @@ func (c *EndKeys) apply(a *applier) Result {
 		if t == nil || t.CreateIndex != c.Keys[i].CreateIndex {
 			continue
 		}
-		if e, exists := a.entry(name); e.ModifyIndex == t.Written {
+		if e, exists := a.storedEntry(name); e.ModifyIndex == t.Written {
 			a.kvDelete(name, &e, exists)
 		}
 		a.endTTL(name)

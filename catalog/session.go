@@ -193,7 +193,7 @@ func (a *applier) endSession(s *Session) (critical []string) {
 	a.keyCause = causeSessionEnded
 	for _, held := range a.values(key(tableLocks, esc(s.ID))) {
 		name := string(held[1:])
-		e, _ := a.entry(name)
+		e, _ := a.storedEntry(name)
 		a.addLockDelay(name, s.LockDelay)
 		if s.Behavior == BehaviorDelete {
 			a.kvDelete(name, &e, true)

@@ -20,7 +20,7 @@ type scaled struct {
 	largest int
 }
 
-const scale = 1 << 10
+const scale = 1 << 5
 
 type scaledBatch struct {
 	store.Batch

@@ -182,28 +182,29 @@ type Outcome struct {
 }
 
 // fullBatch ends a batch. A short entry may write much, such as the old values of a tree, and a server that starts
-// replays many entries at once.
-const fullBatch = 16 << 20
+// replays many entries at once. A batch of this size stays in the processor's cache, and the next one uses its memory.
+const fullBatch = 512 << 10
 
 // Apply applies entries, as one batch unless that gets too large. They must follow directly on the last applied one. An
 // error means that the store failed and the server must stop.
 func (m *Machine) Apply(entries []raft.Entry) (Outcome, error) {
-	out, err := m.applyBatch(entries)
-	for err == nil && len(out.Results) < len(entries) {
+	results := make([]catalog.Result, len(entries))
+	out, err := m.applyBatch(entries, results)
+	for done := len(out.Results); err == nil && done < len(entries); done = len(out.Results) {
 		var more Outcome
-		more, err = m.applyBatch(entries[len(out.Results):])
-		out = Outcome{Applied: more.Applied, Results: append(out.Results, more.Results...),
+		more, err = m.applyBatch(entries[done:], results[done:])
+		out = Outcome{Applied: more.Applied, Results: results[:done+len(more.Results)],
 			Topics: append(out.Topics, more.Topics...), Restored: out.Restored || more.Restored,
 			Foreign: out.Foreign || more.Foreign, Stamped: out.Stamped || more.Stamped}
 	}
 	return out, err
 }
 
-// applyBatch applies the first entries. The outcome has a result for each of them.
-func (m *Machine) applyBatch(entries []raft.Entry) (Outcome, error) {
+// applyBatch applies the first entries. The outcome has as many of the results, which it fills in.
+func (m *Machine) applyBatch(entries []raft.Entry, results []catalog.Result) (Outcome, error) {
 	batch := &rowBatch{Batch: m.st.NewBatch(), rows: &m.rows}
 	defer batch.Close()
-	out := Outcome{Results: make([]catalog.Result, len(entries)), Applied: m.applied}
+	out := Outcome{Results: results, Applied: m.applied}
 	next, line := &out.Applied, m.line
 	m.notes = m.journal.begin(line.index(next.Index))
 	for i := range entries {

@@ -35,7 +35,7 @@ func (s *Store) NewBatch() store.Batch {
 	if ws == nil {
 		ws = newWriteSet()
 	}
-	return &batch{s: s, b: s.db.NewBatch(), writes: ws}
+	return &batch{s: s, b: s.db.NewBatch(pebble.WithMaxRetainedSizeBytes(keptBytes)), writes: ws}
 }
 
 // NewWriteBatch returns an empty batch that cannot be read from, and so costs less.

@@ -25,7 +25,7 @@ type write struct {
 // Bounds of the memory that is used again.
 const (
 	keptWrites = 1 << 13
-	keptBytes  = 1 << 20
+	keptBytes  = 2 << 20
 )
 
 func (ws *writeSet) find(key []byte) *write {
