@@ -19,6 +19,7 @@ type disk struct {
 	vfs.FS
 	s        *Store
 	writes   atomic.Int64 // in progress
+	madeBlob atomic.Bool  // a blob file was created
 	lock     io.Closer
 	unlocked sync.Once
 }
@@ -74,6 +75,9 @@ func (d *disk) create(open func() (vfs.File, error)) (f vfs.File, err error) {
 }
 
 func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if isBlob(name) {
+		d.madeBlob.Store(true)
+	}
 	return d.create(func() (vfs.File, error) { return d.FS.Create(name, c) })
 }
 

@@ -34,6 +34,7 @@ var (
 // flushFaults are faults that a flush meets.
 var flushFaults = map[string]fault{
 	"table create": {".sst", creation}, "table write": {".sst", writes}, "table sync": {".sst", syncs},
+	"blob create": {".blob", creation}, "blob write": {".blob", writes}, "blob sync": {".blob", syncs},
 	"manifest write": {"MANIFEST", writes}, "manifest sync": {"MANIFEST", syncs}, "directory sync": {"db", syncs}, "anything": {"", changes},
 }
 
@@ -144,7 +145,7 @@ func TestFaults(t *testing.T) {
 				require.NoError(t, err)
 				require.NoError(t, commit(s, "durable", nil))
 				require.NoError(t, s.Flush())
-				require.NoError(t, commit(s, "late", nil))
+				require.NoError(t, commit(s, "late", largeValue()))
 				snap, err := s.NewSnapshot()
 				require.NoError(t, err)
 				fs.fail(cause)
@@ -174,7 +175,7 @@ func TestStalledWriters(t *testing.T) {
 			fs.fail(syscall.EIO)
 			for i := 0; err == nil; i++ {
 				require.Less(t, i, 10_000, "no commit failed")
-				err = within(t, "Commit", func() error { return commit(s, fmt.Sprint(i), make([]byte, 2000)) })
+				err = within(t, "Commit", func() error { return commit(s, fmt.Sprint(i), make([]byte, leastBlob)) })
 			}
 			requireFailed(t, s, err, syscall.EIO, told)
 		})

@@ -99,6 +99,7 @@ func Open(dir string, o Options) (*Store, error) {
 	defer cache.Unref()
 	options := s.options(o)
 	options.Cache = cache
+	blobs, counted := s.disk.blobBytes(dir)
 	err := s.await(func() (err error) { s.db, err = pebble.Open(dir, options); return err })
 	if errors.Is(err, ErrLocked) {
 		return nil, err
@@ -117,7 +118,10 @@ func Open(dir string, o Options) (*Store, error) {
 		err = errors.Join(store.Explain(err), s.disk.unlock())
 		return nil, fmt.Errorf("pebblestore: open %s: %w%s", dir, err, advice(err))
 	}
-	if err := s.removeSpills(); err != nil {
+	if err = s.removeSpills(); err == nil && counted {
+		err = s.await(func() error { return s.checkBlobs(blobs) })
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("pebblestore: open %s: %w", dir, err), s.db.Close(), s.disk.unlock())
 	}
 	options.EnsureDefaults()
@@ -140,13 +144,17 @@ func (s *Store) options(o Options) *pebble.Options {
 		L0CompactionThreshold: 16, L0StopWritesThreshold: 32,
 		Logger: (*logger)(s),
 		EventListener: &pebble.EventListener{
-			BackgroundError: s.backgroundError,
+			BackgroundError:    s.backgroundError,
+			BlobFileRewriteEnd: s.rewritten,
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				s.fail(fmt.Errorf("%w (%s: %w)", store.ErrDamaged, i.Path, i.Details))
 			},
 		},
 	}
 	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
+	// A flush of large values would otherwise make eight files for each memtable, and wait for the sync of each.
+	options.TargetFileSizes[0], options.TargetFileSizes[1] = 8<<20, 8<<20
+	options.Experimental.ValueSeparationPolicy = separation
 	options.Experimental.SpanPolicyFunc = func(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
 		if i := slices.IndexFunc(o.Splits, func(split []byte) bool { return bytes.Compare(first, split) < 0 }); i >= 0 {
 			end = o.Splits[i]
@@ -175,7 +183,7 @@ func (s *Store) Size() uint64 {
 	}
 	defer s.leave()
 	var size uint64
-	if s.await(func() error { size = s.db.Metrics().DiskSpaceUsage(); return nil }) != nil {
+	if s.await(func() error { size = s.diskUsage(); return nil }) != nil {
 		return 0
 	}
 	return size

@@ -61,10 +61,14 @@ func (s *Store) reclaim() {
 	defer s.leave()
 	_ = s.await(func() error {
 		dead, size := s.deadRanges()
-		if size < min(max(s.db.Metrics().DiskSpaceUsage()/4, minReclaim), maxReclaim) {
+		if size < min(max(s.diskUsage()/4, minReclaim), maxReclaim) {
 			return nil
 		}
+		held := s.hasSnapshots() // then the compaction may have to keep what was deleted
 		for _, d := range dead {
+			if !held {
+				s.reclaimer.forget(d)
+			}
 			if err := s.db.Compact(s.reclaimer.ctx, d.lo, d.hi, false); err != nil {
 				return err
 			}
@@ -85,7 +89,7 @@ func (s *Store) deadRanges() (dead []keyRange, size uint64) {
 		if _, _, used, err := s.Last(d.lo, d.hi); err != nil || used {
 			r.forget(d)
 		} else if n, _ := s.db.EstimateDiskUsage(d.lo, d.hi); n > 0 {
-			dead, size = append(dead, d), size+n
+			dead, size = append(dead, d), size+max(n, s.blobBytesNear(d))
 		}
 	}
 	return dead, size

@@ -78,6 +78,12 @@ func (s *snapshot) Close() error {
 	return s.s.await(s.p.Close)
 }
 
+func (s *Store) hasSnapshots() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.open) > 0
+}
+
 // closeSnapshots closes those that are open still; nobody reads from them any more.
 func (s *Store) closeSnapshots() (err error) {
 	s.mu.Lock()

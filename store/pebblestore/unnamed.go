@@ -13,7 +13,7 @@ import (
 )
 
 // OpenUnnamed opens an empty store of which nothing is left when it is closed, or however the process ends. Its tables
-// are in the files that create returns, which must have no name. All else is in memory.
+// and blob files are in the files that create returns, which must have no name. All else is in memory.
 func OpenUnnamed(create func() (*os.File, error), o Options) (store.Store, error) {
 	fs := &unnamedFS{FS: vfs.NewMem(), create: create, tables: map[string]*os.File{}}
 	o.FS = fs
@@ -31,8 +31,8 @@ type unnamedStore struct {
 
 func (s unnamedStore) Close() error { return errors.Join(s.Store.Close(), s.fs.close()) }
 
-// unnamedFS has an empty file in memory for each table, which stands for an open file. Pebble writes a table once, from
-// its beginning, and neither renames nor links it.
+// unnamedFS has an empty file in memory for each table or blob file, which stands for an open file. Pebble writes these
+// once, from the beginning, and neither renames nor links them.
 type unnamedFS struct {
 	vfs.FS
 	create func() (*os.File, error)
@@ -43,7 +43,7 @@ type unnamedFS struct {
 
 func (fs *unnamedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	empty, err := fs.FS.Create(name, c)
-	if err != nil || !strings.HasSuffix(name, ".sst") {
+	if err != nil || !strings.HasSuffix(name, ".sst") && !isBlob(name) {
 		return empty, err
 	}
 	data, err := fs.create()

@@ -3,6 +3,7 @@ package pebblestore
 import (
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 
@@ -43,6 +44,18 @@ func TestUnnamedStore(t *testing.T) {
 		return string(v) == fmt.Sprintf("%200d", rounds-1)
 	}))
 	require.Equal(t, keys, found)
+	large := largeValue()
+	require.NoError(t, commit(st.(unnamedStore).Store, "large", large))
+	require.NoError(t, st.Flush())
+	got, _, err := st.Get([]byte("large"))
+	require.NoError(t, err)
+	require.Equal(t, large, got)
+	fs := st.(unnamedStore).fs
+	names, err := fs.List("store")
+	require.NoError(t, err)
+	inMemory, err := fs.FS.Stat("store/" + names[slices.IndexFunc(names, isBlob)])
+	require.NoError(t, err)
+	require.Zero(t, inMemory.Size())
 	require.NoError(t, st.Close())
 	require.GreaterOrEqual(t, len(files), rounds)
 	for _, f := range files {
