@@ -138,7 +138,9 @@ const format = pebble.FormatValueSeparation
 func (s *Store) options(o Options) *pebble.Options {
 	options := &pebble.Options{
 		FS: s.disk, DisableWAL: true, MemTableSize: o.MemTableSize, MaxOpenFiles: o.MaxOpenFiles,
-		FormatMajorVersion: format, MemTableStopWritesThreshold: 8,
+		FormatMajorVersion: format,
+		// If the disk falls behind, commits wait for one flush of all full memtables. So few of them keep that wait short.
+		MemTableStopWritesThreshold: 4,
 		// Memtables are small to save memory. A compaction of level 0 may rewrite the whole next level, so it waits for
 		// eight of them: Pebble begins at half the threshold. More would slow down scans, which merge them all.
 		L0CompactionThreshold: 16, L0StopWritesThreshold: 32,
