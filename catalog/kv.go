@@ -253,8 +253,8 @@ func (r *reader) entry(name string) (DirEntry, bool) {
 	return e.DirEntry, ok
 }
 
-// storedEntry is an entry with its record, which the history keeps as the old value. The view has given the record away,
-// and the entry's Value is a part of it. So nobody may change either.
+// storedEntry is an entry with its record, which the history keeps as the old value. The view has given the record
+// away, and the entry's Value is a part of it. So nobody may change either.
 type storedEntry struct {
 	DirEntry
 	record []byte

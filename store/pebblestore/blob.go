@@ -81,8 +81,8 @@ func (d *disk) blobBytes(dir string) (sum uint64, known bool) {
 	return sum, err == nil
 }
 
-// checkBlobs notices blob files that are missing or cut off, given the size of those that were there before the store was
-// opened. Pebble checks only its tables. If files that a crash has left make up for the loss, the first read notices it.
+// checkBlobs notices blob files that are missing or cut off, given the size of those that were there before the store
+// was opened. Pebble checks only its tables. If files that a crash has left make up for the loss, a read notices it.
 func (s *Store) checkBlobs(found uint64) error {
 	if needed := s.db.Metrics().BlobFiles.LiveSize; found < needed && !s.disk.madeBlob.Load() {
 		return fmt.Errorf("%w (its *.blob files lack %d bytes)", store.ErrDamaged, needed-found)

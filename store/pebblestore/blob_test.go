@@ -42,7 +42,7 @@ func withBlob(t *testing.T) (mem *vfs.MemFS, name string) {
 	return mem, "db/" + names[0]
 }
 
-// dropMost leaves only the first large value, and compacts. That reads no value, but makes Pebble rewrite the blob file.
+// dropMost leaves only the first large value, and compacts. That reads no value, but Pebble then rewrites the file.
 func dropMost(t *testing.T, s *Store) {
 	b := s.NewBatch()
 	require.NoError(t, b.DeleteRange([]byte("1"), []byte("a")))
