@@ -42,8 +42,8 @@ func (s Sizes) withDefaults() Sizes {
 const zeroAhead = 1 << 20
 
 // largeGroup is the size from which a group gets no zeros behind it. For a series of such groups, they would double
-// what is written and save few changes of the size.
-const largeGroup = zeroAhead / 4
+// what is written, which takes longer than the changes of the size that they save.
+const largeGroup = zeroAhead / 8
 
 var zeros [zeroAhead]byte
 
