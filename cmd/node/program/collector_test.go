@@ -19,7 +19,8 @@ func TestGarbageFollowsWhatIsScanned(t *testing.T) {
 func TestARushOfAllocationsGetsMoreGarbage(t *testing.T) {
 	t.Parallel()
 	const MiB = 1 << 20
-	require.Zero(t, rushPercent(50*MiB, 60*MiB), "small writes")
-	require.Equal(t, 200, rushPercent(50*MiB, 200*MiB), "large values")
-	require.Equal(t, 320, rushPercent(50*MiB, 5000*MiB), "it is bounded")
+	require.Zero(t, rushPercent(50*MiB, 60*MiB, 200), "small writes")
+	require.Equal(t, 200, rushPercent(50*MiB, 200*MiB, 8000), "large values")
+	require.Less(t, rushPercent(50*MiB, 300*MiB, 300), gcPercent(50*MiB, 0), "a bulk load of small keys")
+	require.Equal(t, 320, rushPercent(50*MiB, 5000*MiB, 8000), "it is bounded")
 }
