@@ -8,7 +8,7 @@ func ProcedureOf(request []byte) Procedure {
 	r := reader{Reader: msgpack.Reader{P: request}}
 	r.Byte() // the version
 	r.Fields(6)
-	r.Skip(4) // the ID, the hops, the timeout and the command
+	r.Skip(4)                // the ID, the hops, the timeout and the command
 	if !r.Nil() || r.Nil() { // it is a read, or has no procedure
 		return nil
 	}

@@ -109,6 +109,9 @@ func (q *request) admitted(ctx context.Context, agent servers, req *wire.Request
 			return resp
 		}
 	}
+	if req.Datacenter == "" { // then the next write would only wait beside it
+		pass.Extend()
+	}
 	// A client that has given up may have sent a newer write elsewhere. Nobody has watched its connection meanwhile.
 	if resp = errCanceled; !q.waited || !hangup.Happened(ctx) {
 		resp = agent.Do(ctx, req)

@@ -1,9 +1,8 @@
 // Package gate bounds the work that is under way. Further callers sleep in a fair queue until there is room.
 //
 // A semaphore would let work that is stuck keep all others out, such as the upload of a client that has stopped
-// sending, or a write for a datacenter that is down. So the passes of the gate lapse soon if no work succeeds, and
-// their room goes to the next callers. While work is merely slow they last much longer, or the gate would let in more
-// than gets done.
+// sending, or a write for a datacenter that is down. So a pass lapses soon, and its room goes to the next caller. Work
+// that waits for the same resource as all the others extends its pass, or the gate would let in more than gets done.
 package gate
 
 import (
@@ -15,11 +14,10 @@ import (
 	"concord/internal/fair"
 )
 
-// A pass counts in the generation in which it was issued, and in the next. A generation ends after a period in which no
-// work has succeeded, or else after mostPeriods.
+// A pass counts for one or two periods, and an extended one for one or two long periods.
 const (
-	period      = 500 * time.Millisecond
-	mostPeriods = 10
+	period     = 500 * time.Millisecond
+	longPeriod = 5 * time.Second
 )
 
 // ErrNoRoom says that a caller has waited for as long as it may.
@@ -29,21 +27,33 @@ var ErrNoRoom = errors.New("no room in time")
 type Gate struct {
 	limit int
 
-	mu         sync.Mutex
-	waiting    fair.Queue[*waiter]
-	generation int
-	used       [2]int    // by the passes of the present generation and the last one, each at its number modulo 2
-	periods    int       // that have ended in the present generation
-	ends       time.Time // when the present period does
-	succeeded  bool      // some work has in this period
-	timer      bool      // is set to end the period
-	progress   time.Time // when work last succeeded while callers waited
+	mu              sync.Mutex
+	waiting         fair.Queue[*waiter]
+	usual, extended passes
+	timer           bool      // is set to end the period
+	progress        time.Time // when work last succeeded while callers waited
+}
+
+// passes counts those that were issued in the present period and in the last one.
+type passes struct {
+	number int    // of the present period
+	used   [2]int // each at the number of its period modulo 2
+	ends   time.Time
+}
+
+// advance lets the older passes lapse if the period is over.
+func (ps *passes) advance(period time.Duration) {
+	if time.Until(ps.ends) <= 0 {
+		ps.number++
+		ps.used[ps.number%2], ps.ends = 0, time.Now().Add(period)
+	}
 }
 
 // Pass is the room of one caller. Its zero value is none.
 type Pass struct {
-	gate             *Gate
-	generation, cost int
+	gate         *Gate
+	among        *passes
+	period, cost int
 }
 
 type waiter struct {
@@ -65,7 +75,7 @@ func (g *Gate) Try(cost int) (Pass, bool) {
 	if g.admitWaiting(); !g.hasRoom() {
 		return Pass{}, false
 	}
-	return g.issue(cost), true
+	return g.issue(&g.usual, cost), true
 }
 
 // Wait admits a caller in its turn. It fails with ErrNoRoom, or with the error of the context.
@@ -116,6 +126,16 @@ func (g *Gate) Waiting() int {
 // Held reports whether the pass is one.
 func (p *Pass) Held() bool { return p.gate != nil }
 
+// Extend makes a pass count for longer, also one that has lapsed.
+func (p *Pass) Extend() {
+	g := p.gate
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	p.end()
+	g.extended.advance(longPeriod)
+	*p = g.issue(&g.extended, p.cost)
+}
+
 // Leave returns the pass, if it is one, and says whether its work has succeeded.
 func (p *Pass) Leave(succeeded bool) {
 	g := p.gate
@@ -124,10 +144,7 @@ func (p *Pass) Leave(succeeded bool) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if p.gate = nil; p.generation >= g.generation-1 {
-		g.used[p.generation%2] -= p.cost
-	}
-	if g.succeeded = g.succeeded || succeeded; g.waiting.Len() == 0 {
+	if p.end(); g.waiting.Len() == 0 {
 		return
 	}
 	if succeeded {
@@ -136,30 +153,36 @@ func (p *Pass) Leave(succeeded bool) {
 	g.admitWaiting()
 }
 
-func (g *Gate) hasRoom() bool { return g.used[0]+g.used[1] < g.limit }
+func (p *Pass) end() {
+	if p.gate = nil; p.period >= p.among.number-1 {
+		p.among.used[p.period%2] -= p.cost
+	}
+}
 
-func (g *Gate) issue(cost int) Pass {
-	g.used[g.generation%2] += cost
-	return Pass{g, g.generation, cost}
+func (g *Gate) used() int {
+	return g.usual.used[0] + g.usual.used[1] + g.extended.used[0] + g.extended.used[1]
+}
+
+func (g *Gate) hasRoom() bool { return g.used() < g.limit }
+
+func (g *Gate) issue(among *passes, cost int) Pass {
+	among.used[among.number%2] += cost
+	return Pass{g, among, among.number, cost}
 }
 
 // admitWaiting lets old passes lapse, and gives the room to those who wait. If some are left, it plans the next look.
 func (g *Gate) admitWaiting() {
-	if time.Until(g.ends) <= 0 {
-		if g.periods++; !g.succeeded || g.periods == mostPeriods {
-			g.generation++
-			g.used[g.generation%2], g.periods = 0, 0
-		}
-		g.succeeded, g.ends = false, time.Now().Add(period)
+	if g.usual.advance(period); !g.hasRoom() {
+		g.extended.advance(longPeriod)
 	}
 	for g.waiting.Len() > 0 && g.hasRoom() {
 		if w := g.waiting.Pop(); !w.gone {
-			w.admit <- g.issue(w.cost)
+			w.admit <- g.issue(&g.usual, w.cost)
 		}
 	}
 	if g.waiting.Len() > 0 && !g.timer {
 		g.timer = true
-		time.AfterFunc(time.Until(g.ends), g.onPeriodEnded)
+		time.AfterFunc(time.Until(g.usual.ends), g.onPeriodEnded)
 	}
 }
 

@@ -61,34 +61,25 @@ func TestACrowdIsServedWithinTheLimit(t *testing.T) {
 		most, refused := wait()
 		require.Equal(t, 10, most)
 		require.Zero(t, refused, "they waited for longer than Stalled, but the work went on")
-		require.Zero(t, g.used)
+		require.Zero(t, g.used())
 	})
 }
 
-func TestSlowWorkIsNotStuck(t *testing.T) {
+func TestAnExtendedPassLapsesLate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		g := New(40)
-		var done atomic.Int32
-		var wg sync.WaitGroup
-		server := make(chan struct{}, 1)
-		var inside, most atomic.Int32
-		for range 400 {
-			wg.Go(func() {
-				pass, err := g.Wait(t.Context(), fair.Caller{}, 1, usual)
-				assert.NoError(t, err)
-				inside.Add(1)
-				server <- struct{}{}
-				time.Sleep(100 * time.Millisecond) // so each has its pass for four seconds
-				most.Store(max(most.Load(), inside.Add(-1)+1))
-				done.Add(1)
-				<-server
-				pass.Leave(true)
-			})
-		}
-		wg.Wait()
-		require.Equal(t, []int32{400, 40}, []int32{done.Load(), most.Load()})
-		time.Sleep(period) // the gate's timer ends
+		g := New(1)
+		slow, _ := g.Try(1)
+		slow.Extend()
+		begun := time.Now()
+		next, err := g.Wait(t.Context(), fair.Caller{}, 1, Patience{Total: time.Minute, Stalled: time.Minute})
+		require.NoError(t, err)
+		require.Equal(t, 2*longPeriod, time.Since(begun))
+		slow.Leave(true)
+		require.Equal(t, 1, g.used())
+		next.Extend()
+		next.Leave(true)
+		require.Zero(t, g.used())
 	})
 }
 
@@ -128,6 +119,6 @@ func TestACallerThatLeavesTakesNoRoom(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		first.Leave(true)
 		first.Leave(true)
-		require.Zero(t, g.used)
+		require.Zero(t, g.used())
 	})
 }
