@@ -118,3 +118,34 @@ func TestTheGapOfALimitedCommand(t *testing.T) {
 	require.Nil(t, s.revert(RevertKeys{Scope: KeyScope{Key: "shop/", Prefix: true}, Undo: deletion}).Error)
 	require.Equal(t, []string{"shop/x=old/0"}, values(s.keys("shop/")))
 }
+
+// A registration is applied in a rehearsal only if it may change more than its own records.
+func TestSmallRegistrationsAreNotRehearsed(t *testing.T) {
+	t.Parallel()
+	s := newRecorded(t)
+	failing := func(name, id string, checks int) *Register {
+		c := node(name)
+		c.ID = id
+		for i := range checks {
+			c.Checks = append(c.Checks, &HealthCheck{Name: fmt.Sprint("c", i), Status: HealthCritical})
+		}
+		return c
+	}
+	s.do(failing("plain", idB, 0))
+	s.do(node("locking"))
+	s.do(&CreateSession{Session{ID: idA, Node: "locking", Behavior: BehaviorDelete}})
+	for why, c := range map[string]struct {
+		cmd     Command
+		applied bool
+	}{
+		"a known node":  {failing("Plain", idB, 1), false},
+		"a new node":    {failing("new", idA, 1), false},
+		"a session":     {failing("Locking", "", 1), true},
+		"a new name":    {failing("renamed", strings.ToUpper(idB), 0), true},
+		"many checks":   {failing("plain", idB, fewChecks+1), true},
+		"other command": {&Deregister{Node: "plain"}, true},
+	} {
+		require.Equal(t, c.applied, s.rehearse(c.cmd).Result.OK, why)
+		require.Equal(t, !c.applied, (&reader{view: s.store}).staysSmall(&Guarded{Command: c.cmd}), why)
+	}
+}

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"slices"
+	"strings"
 
 	"concord/acl"
 	"concord/internal/field"
@@ -14,7 +15,7 @@ type Rehearsal struct {
 	Origin  Origin
 }
 
-// Rehearsed is what a command would do now.
+// Rehearsed is what a command would do now. For a small registration it has only Seen.
 type Rehearsed struct {
 	Result Result
 	// Seen is the index of the state.
@@ -34,6 +35,9 @@ func (*Rehearsal) redact(s *redactor, value any) any { return s.demand(value, ac
 func (q *Rehearsal) run(r *reader) Answer            { return Answer{Value: q.rehearse(r)} }
 
 func (q *Rehearsal) rehearse(r *reader) *Rehearsed {
+	if r.staysSmall(q.Command) {
+		return &Rehearsed{Seen: r.index()}
+	}
 	stage := &stage{overlay{base: unwritable{View: r.view}}}
 	a := &applier{reader: reader{view: stage}, txn: stage, index: r.index() + 1, unwatched: true, maxGraves: maxGraves,
 		graveBatch: graveBatch, recorder: recorder{origin: q.Origin, cause: causeOf(q.Command), rehearsing: true}}
@@ -81,6 +85,28 @@ func MayExceed(cmd Command, maxBytes uint64) bool {
 		return values > maxBytes/4 // the least allowance of keys is more
 	}
 	return false
+}
+
+// fewChecks is how many checks a small registration has at most.
+const fewChecks = 8
+
+// staysSmall tells whether a command is a registration that changes only its own few records, because it can neither
+// end a session nor rename a node. Most do, and finding that out costs a small part of applying them.
+func (r *reader) staysSmall(cmd Command) bool {
+	if guarded, is := cmd.(*Guarded); is {
+		cmd = guarded.Command
+	}
+	c, is := cmd.(*Register)
+	if !is || len(c.Checks) > fewChecks {
+		return false
+	}
+	node := fold(c.Node)
+	if c.ID != "" {
+		if owner, taken := r.get(key(tableNodeIDs, strings.ToLower(c.ID))); taken && string(owner) != node {
+			return false
+		}
+	}
+	return !r.exists(key(tableNodeSessions, node))
 }
 
 func (c *HealthCheck) mayEndSessions() bool {
