@@ -5,6 +5,7 @@ import (
 
 	"concord/daemon/consulagents/pool"
 	"concord/daemon/consulagents/rpc"
+	"concord/daemon/consulagents/storm"
 	"concord/daemon/consulagents/subscribe"
 )
 
@@ -18,8 +19,8 @@ type service struct {
 
 func openService(a Agent) (*service, error) {
 	calls := rpc.Config{Relay: a.NewRelay(), Certs: a.Certs(), Log: a.Logger(), Guests: a.Enrolls(), Signer: a,
-		HandshakeTimeout: a.HandshakeTimeout()}
-	streams := subscribe.New(a, calls.Relay, a.Logger())
+		HandshakeTimeout: a.HandshakeTimeout(), Order: storm.New(storm.Reads, storm.Writes)}
+	streams := subscribe.New(a, calls.Relay, calls.Order, a.Logger())
 	calls.GRPC = streams.Serve
 	s := &service{calls: rpc.New(calls)}
 	s.ctx, s.close = context.WithCancel(a.Context())

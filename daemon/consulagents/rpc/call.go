@@ -59,12 +59,11 @@ type call struct {
 func (st *stream) answer(r *request) {
 	c := &call{server: st.s, peer: st.peer, request: r}
 	defer c.end()
-	st.s.calls.Pass()
 	var h header
 	var reply any
 	err := c.begin(st, &h)
 	if err == nil {
-		reply, err = c.run(h.ServiceMethod)
+		reply, err = c.inTurn(h.ServiceMethod)
 	}
 	h.Error = ""
 	st.send(h, reply, err)

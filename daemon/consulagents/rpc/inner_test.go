@@ -31,3 +31,14 @@ func (s *Server) SetRoom(n int) { s.room = room.New(n) }
 
 // SetOwnStreams bounds the streams of each connection.
 func (s *Server) SetOwnStreams(n int) { s.ownStreams = n }
+
+type Series = series
+
+const LongestSeries = longestSeries
+
+// Call returns the ticket of a call that takes some time.
+func (s *series) Call(takes time.Duration) time.Time {
+	defer s.served()
+	defer time.Sleep(takes)
+	return s.ticket()
+}

@@ -17,8 +17,8 @@ import (
 
 	httpapi "concord/api/http"
 	"concord/daemon/consulagents/room"
+	"concord/daemon/consulagents/storm"
 	"concord/internal/loglimit"
-	"concord/internal/turnstile"
 	"concord/transport"
 )
 
@@ -39,8 +39,6 @@ const (
 	silence = 3 * time.Minute
 	// An agent has a stream for each call under way. Beyond maxStreams in all, a connection may only have fairStreams.
 	maxOwnStreams, maxStreams, fairStreams = 16 << 10, 128 << 10, 64
-	// callsAtOnce is the width of the turnstile for calls, for each processor.
-	callsAtOnce = 2
 )
 
 // Certificates say what connections have to prove.
@@ -55,6 +53,8 @@ type Config struct {
 	Relay *httpapi.Relay
 	Certs Certificates
 	Log   hclog.Logger
+	// Order has the queues for anti-entropy.
+	Order *storm.Order
 	// HandshakeTimeout is limits.rpc_handshake_timeout.
 	HandshakeTimeout time.Duration
 	// Guests lets agents without a certificate call the methods that give them one.
@@ -75,14 +75,14 @@ type Server struct {
 	room       *room.Room // for the bytes of requests
 	writers    *room.Room // takes its place for a connection on which a write has succeeded
 	habits     habits
-	calls      turnstile.Turnstile // all agents sync at once when a server comes back
+	turnstiles turnstiles
 	denial     atomic.Pointer[denial]
 }
 
 // New returns a server.
 func New(cfg Config) *Server {
 	return &Server{cfg: cfg, log: loglimit.New(cfg.Log), patience: patience, ownStreams: maxOwnStreams,
-		room: room.New(allRequests), writers: room.New(allWrites), calls: turnstile.New(callsAtOnce)}
+		room: room.New(allRequests), writers: room.New(allWrites), turnstiles: newTurnstiles()}
 }
 
 // peer is the agent at the other end of a connection.
@@ -91,6 +91,8 @@ type peer struct {
 	node  string // that its certificate names, as NAME.DATACENTER; empty: none
 	guest bool
 	share *room.Share // has the bytes of its requests
+
+	series series
 }
 
 // Serve serves a connection from its first byte on, and closes it. Calls under way end with it.

@@ -3,6 +3,7 @@ package rpc_test
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/tls"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 	"concord/ca"
 	"concord/daemon/consulagents/rpc"
 	"concord/daemon/consulagents/rpc/codec"
+	"concord/daemon/consulagents/storm"
 	"concord/internal/testcluster"
 	"concord/transport/certs"
 )
@@ -103,7 +105,7 @@ func bare(t testing.TB, s *site, cfg rpc.Config) (*rpc.Server, *logText) {
 	cfg.Relay = httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, s.agent, cfg.Log)
 	none, err := certs.Open(certs.Config{Datacenter: "dc1", Domain: "consul"})
 	require.NoError(t, err)
-	cfg.Certs = none
+	cfg.Certs, cfg.Order = none, cmp.Or(cfg.Order, storm.New(storm.Reads, storm.Writes))
 	return rpc.New(cfg), log
 }
 

@@ -28,6 +28,8 @@ const (
 	// that changes all the time takes a small part of a core.
 	restShare   = 10
 	longestRest = 250 * time.Millisecond
+	// longestBacklog bounds how long a feed rests for the sake of work that waits.
+	longestBacklog = 5 * time.Second
 	// maxOwn bounds the lists that feeds do not share with the server's cache of answers, in bytes.
 	maxOwn = 256 << 20
 )
@@ -54,6 +56,8 @@ type feed struct {
 	subject
 	subscribers int // of.mu guards it
 	stop        context.CancelFunc
+	hurry       context.CancelFunc // ends the wait for the syncs of agents, because a subscriber has no list yet
+	ticket      time.Time          // for the first read
 	now         atomic.Pointer[state]
 	own         int      // its part of of.own
 	earlier     encoding // of the last answer, if this server's watches hold its instances anyway
@@ -61,7 +65,7 @@ type feed struct {
 	mu    sync.Mutex
 	again bool               // the next read does not wait
 	asked uint64             // counts the wishes for the leader's answer
-	abort context.CancelFunc // ends a read that waits; nil: there was none
+	abort context.CancelFunc // ends a read that waits, or a rest; nil: there was none
 }
 
 // state is an answer. It never changes.
@@ -103,11 +107,24 @@ func (all *feeds) join(a asker, sub subject, by wire.Origin) *feed {
 	if f == nil || f.now.Load().err != nil {
 		f = &feed{of: all, asker: a, subject: sub}
 		f.now.Store(&state{outdated: make(chan struct{})})
-		f.stop = all.start(func(ctx context.Context) { f.follow(context.WithValue(ctx, originKey{}, by)) })
+		f.begin(by)
 		au.feeds[sub] = f
 	}
 	f.subscribers++
 	return f
+}
+
+// begin starts a new feed.
+func (f *feed) begin(by wire.Origin) {
+	ctx, stop := context.WithCancel(context.WithValue(context.Background(), originKey{}, by))
+	patient, hurry := context.WithCancel(ctx)
+	f.stop, f.hurry = stop, hurry
+	f.of.running.Go(func() {
+		if f.datacenter == "" {
+			f.ticket = f.of.s.order.Resume(patient)
+		}
+		f.follow(ctx)
+	})
 }
 
 func (all *feeds) start(work func(context.Context)) context.CancelFunc {
@@ -219,7 +236,7 @@ func (f *feed) ask(ctx context.Context, last *state, wait time.Duration) (_ *wir
 	f.again = false
 	f.mu.Unlock()
 	if asked == last.confirmed {
-		resp := f.of.s.read(waiting, f.asker, read)
+		resp := f.readStale(waiting, read, last.version == 0)
 		if waiting.Err() != nil {
 			return nil, 0
 		}
@@ -228,6 +245,19 @@ func (f *feed) ask(ctx context.Context, last *state, wait time.Duration) (_ *wir
 		}
 	}
 	return f.of.s.read(ctx, f.asker, wire.Read{Query: read.Query}), asked
+}
+
+// readStale returns nil if ctx ends before its turn. After a restart all feeds begin at once. Without the queue they
+// would all wait for the log to be replayed, or be forwarded to the leader.
+func (f *feed) readStale(ctx context.Context, read wire.Read, first bool) *wire.Response {
+	if first && f.datacenter == "" {
+		done, err := f.of.s.order.Read(ctx, f.ticket)
+		if err != nil {
+			return nil
+		}
+		defer done()
+	}
+	return f.of.s.read(ctx, f.asker, read)
 }
 
 // doubtful tells whether the answer of any server is not enough. One that lags may lack a token or a whole service, and
@@ -269,7 +299,26 @@ func (f *feed) learn(ctx context.Context, last *state, resp *wire.Response, conf
 	if rest := min(time.Since(began)*restShare, longestRest); rest > time.Millisecond {
 		sleep.For(ctx, rest)
 	}
+	f.yield(ctx)
 	return nil
+}
+
+// yield rests for as long as syncs and first reads wait. So the further the server is behind, the more changes share
+// one update, and the delay of an agent's change at most doubles. A new subscriber that needs a newer state ends the
+// rest, and so does a change of permissions.
+func (f *feed) yield(ctx context.Context) {
+	rest := min(f.of.s.order.Backlog(), longestBacklog)
+	if rest == 0 {
+		return
+	}
+	resting, abort := context.WithCancel(ctx)
+	defer abort()
+	f.mu.Lock()
+	if f.abort = abort; f.again {
+		abort()
+	}
+	f.mu.Unlock()
+	sleep.For(resting, rest)
 }
 
 // encode returns the registrations of an answer, and their size unless the feeds of other tokens have the same bytes.

@@ -26,6 +26,7 @@ import (
 	"concord/catalog"
 	"concord/daemon/consulagents/pb"
 	"concord/daemon/consulagents/room"
+	"concord/daemon/consulagents/storm"
 	"concord/internal/loglimit"
 	"concord/internal/telemetry"
 	"concord/internal/turnstile"
@@ -70,12 +71,13 @@ type Server struct {
 	room    *room.Room
 	// All agents subscribe at once when a server comes back, and then all lists are encoded.
 	calls, encodings turnstile.Turnstile
+	order            *storm.Order
 }
 
-// New returns a server that works until Close.
-func New(agent Agent, relay *httpapi.Relay, log hclog.Logger) *Server {
+// New returns a server that works until Close. It shares the order with the calls of anti-entropy.
+func New(agent Agent, relay *httpapi.Relay, order *storm.Order, log hclog.Logger) *Server {
 	s := &Server{relay: relay, agent: agent, log: loglimit.New(log), stall: stallTime, room: room.New(allRequests),
-		door: door{conns: make(chan net.Conn), closed: make(chan struct{})}}
+		door: door{conns: make(chan net.Conn), closed: make(chan struct{})}, order: order}
 	s.feeds.s, s.calls, s.encodings = s, turnstile.New(callsAtOnce), turnstile.New(callsAtOnce)
 	s.grpc = grpc.NewServer(grpc.UnknownServiceHandler(s.handle), grpc.ForceServerCodecV2(codec{}),
 		grpc.MaxConcurrentStreams(streamsOfConn), grpc.MaxRecvMsgSize(maxRequest), grpc.MaxHeaderListSize(maxHeaders),

@@ -81,6 +81,9 @@ func (s *Server) subscribe(c *call, request fields) error {
 	by := s.relay.Origin("", c.conn.RemoteAddr().String())
 	f := s.feeds.join(s.asker(sub.datacenter, sub.secret), sub.subject, by)
 	defer s.feeds.leave(f)
+	if sub.index == 0 {
+		f.hurry()
+	}
 	has, err := f.since(c.Context(), sub.index)
 	if err != nil {
 		return err

@@ -24,6 +24,7 @@ import (
 	"concord/config"
 	"concord/daemon"
 	"concord/daemon/consulagents/pb"
+	"concord/daemon/consulagents/storm"
 	"concord/daemon/consulagents/subscribe"
 	"concord/internal/freeport"
 	"concord/internal/testcluster"
@@ -67,7 +68,7 @@ func start(t *testing.T) *cluster {
 	t.Cleanup(func() { require.NoError(t, a.Close()) })
 	c := &cluster{Agent: a, t: t, http: "http://" + rt.Agent.HTTPAddrs[0]}
 	relay := httpapi.NewRelay(httpapi.Config{Datacenter: "dc1", ACLs: true, Peering: true}, a, log)
-	c.streams = subscribe.New(c, relay, log)
+	c.streams = subscribe.New(c, relay, storm.New(storm.Reads, storm.Writes), log)
 	t.Cleanup(c.streams.Close)
 	testcluster.Eventually(t, "the first token", func() string { return c.try("GET", "/v1/acl/tokens", "") })
 	return c

@@ -1,0 +1,123 @@
+package subscribe
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/stretchr/testify/require"
+
+	httpapi "concord/api/http"
+	"concord/catalog"
+	"concord/daemon/consulagents/storm"
+	"concord/internal/sleep"
+	"concord/wire"
+)
+
+// churning is a server on which each service changes every 100 ms.
+type churning struct {
+	began   time.Time
+	takes   time.Duration // to serve a read
+	reads   atomic.Int64
+	resumes bool // its subscribers have lists already
+}
+
+const changeEvery = 100 * time.Millisecond
+
+func (c *churning) index() uint64 { return 1 + uint64(time.Since(c.began)/changeEvery) }
+
+func (c *churning) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	c.reads.Add(1)
+	sleep.For(ctx, c.takes)
+	for c.index() <= req.Read.MinIndex && sleep.For(ctx, changeEvery) {
+	}
+	list := []*catalog.CheckServiceNode{{Node: &catalog.Node{Node: "n"},
+		Service: &catalog.NodeService{Port: int(c.index())}}}
+	return &wire.Response{Answer: &catalog.Answer{Index: c.index(), Value: list}, Applied: c.index()}
+}
+
+// follow returns a function that begins to follow a service. The server makes no progress with writes. One arrives each
+// second, and its agent gives up after some time.
+func (c *churning) follow(t *testing.T, patience time.Duration) func(service string) *feed {
+	log, order := hclog.NewNullLogger(), storm.New(storm.Reads, 0)
+	write := func() {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		_, _ = order.Write(ctx, time.Now())
+	}
+	go func() {
+		for again := true; again; again = sleep.For(t.Context(), time.Second) {
+			go write()
+		}
+	}()
+	time.Sleep(time.Minute + changeEvery/2)
+	c.began = time.Now()
+	s := New(c, httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, nil, log), order, log)
+	t.Cleanup(s.Close)
+	return func(service string) *feed {
+		f := s.feeds.join(asker{}, subject{service: service}, wire.Origin{})
+		if !c.resumes {
+			f.hurry()
+		}
+		t.Cleanup(func() { s.feeds.leave(f) })
+		return f
+	}
+}
+
+func TestChangesShareAnUpdateWhileWritesWait(t *testing.T) {
+	inAMinute := map[time.Duration][2]uint64{0: {600, 600}, 3 * time.Second: {20, 30}, time.Hour: {12, 12}}
+	for backlog, updates := range inAMinute {
+		synctest.Test(t, func(t *testing.T) {
+			f := new(churning).follow(t, backlog)("web")
+			time.Sleep(time.Minute - 1)
+			require.GreaterOrEqual(t, f.now.Load().version, updates[0], "with a backlog of %v", backlog)
+			require.LessOrEqual(t, f.now.Load().version, updates[1], "with a backlog of %v", backlog)
+		})
+	}
+}
+
+func TestASubscriberWithANewerIndexEndsARest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := new(churning)
+		f := c.follow(t, time.Hour)("web")
+		time.Sleep(time.Second)
+		index := c.index()
+		s, err := f.since(t.Context(), index)
+		require.NoError(t, err)
+		require.Equal(t, index, s.index)
+		require.Equal(t, time.Second, time.Since(c.began))
+	})
+}
+
+func TestOnlySubscribersThatHaveAListWaitForSyncs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &churning{resumes: true}
+		f := c.follow(t, time.Hour)("web")
+		time.Sleep(10 * time.Second)
+		require.Zero(t, c.reads.Load())
+		f.hurry()
+		synctest.Wait()
+		require.EqualValues(t, 1, f.now.Load().version)
+	})
+}
+
+func TestFewFeedsBeginAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &churning{takes: time.Second}
+		follow := c.follow(t, 0)
+		var all []*feed
+		for i := range 10 * storm.Reads {
+			all = append(all, follow(fmt.Sprint("web", i)))
+		}
+		synctest.Wait()
+		require.EqualValues(t, storm.Reads, c.reads.Load())
+		time.Sleep(10*time.Second + 1)
+		for _, f := range all {
+			require.NotZero(t, f.now.Load().version, "the updates of other feeds do not hold it up")
+		}
+	})
+}
