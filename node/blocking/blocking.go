@@ -4,6 +4,7 @@ package blocking
 import (
 	"context"
 	"iter"
+	"math/rand/v2"
 	"time"
 
 	"concord/catalog"
@@ -20,6 +21,7 @@ type Query struct {
 	// again. The servers of such a cluster respond at once to a read that names the former one.
 	Read wire.Read
 	// Retry is the pause after a failure. It doubles with each further failure in a row, if MaxRetry leaves room.
+	// Up to half of it is left out at random, because the queries of all agents fail together when the servers restart.
 	Retry, MaxRetry time.Duration
 	// Before, if set, is called before each request, and may wait. The loop ends if it returns false.
 	Before func() bool
@@ -41,7 +43,7 @@ func (q *Query) Responses(ctx context.Context) iter.Seq[*wire.Response] {
 			}
 			if resp.Code != wire.OK {
 				pause = max(q.Retry, min(2*pause, q.MaxRetry))
-				sleep.For(ctx, pause)
+				sleep.For(ctx, pause-rand.N(pause/2+1))
 			}
 		}
 	}

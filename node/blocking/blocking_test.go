@@ -50,6 +50,15 @@ func seconds(list ...time.Duration) []time.Duration {
 	return list
 }
 
+// requirePauses allows each pause to be up to a half shorter.
+func requirePauses(t *testing.T, want, got []time.Duration) {
+	t.Helper()
+	require.Len(t, got, len(want))
+	for i := range want {
+		require.True(t, want[i]/2 <= got[i] && got[i] <= want[i], "pause %d of %v is not from %v", i, got, want)
+	}
+}
+
 func TestEachReadNamesTheLastResult(t *testing.T) {
 	script := []*wire.Response{result(7, 0), result(7, 50), failed, result(8, 3), result(0, 4), failed}
 	serve(t, script, func(t *testing.T, s *server, q *Query) {
@@ -75,15 +84,25 @@ func TestPausesDoubleUntilASuccess(t *testing.T) {
 		q.MaxRetry = 5 * time.Second
 		began := time.Now()
 		require.Len(t, slices.Collect(q.Results(s.ctx)), 1)
-		require.Equal(t, seconds(0, 1, 2, 4, 5, 5, 0, 1), s.pauses)
-		require.Equal(t, 18*time.Second, time.Since(began), "the context cuts the last pause short")
+		requirePauses(t, seconds(0, 1, 2, 4, 5, 5, 0, 1), s.pauses)
+		for _, pause := range s.pauses {
+			began = began.Add(pause)
+		}
+		require.Zero(t, time.Since(began), "the context cuts the last pause short")
 	})
 }
 
-func TestPausesAreEqualWithoutMaxRetry(t *testing.T) {
+func TestPausesDoNotGrowWithoutMaxRetry(t *testing.T) {
 	serve(t, []*wire.Response{failed, failed, failed, failed}, func(t *testing.T, s *server, q *Query) {
 		require.Empty(t, slices.Collect(q.Results(s.ctx)))
-		require.Equal(t, seconds(0, 1, 1, 1), s.pauses)
+		requirePauses(t, seconds(0, 1, 1, 1), s.pauses)
+	})
+}
+
+func TestQueriesThatFailTogetherReturnApart(t *testing.T) {
+	serve(t, slices.Repeat([]*wire.Response{failed}, 200), func(t *testing.T, s *server, q *Query) {
+		require.Empty(t, slices.Collect(q.Results(s.ctx)))
+		require.Greater(t, slices.Max(s.pauses)-slices.Min(s.pauses[1:]), q.Retry/4)
 	})
 }
 
@@ -107,7 +126,8 @@ func TestBeforeRunsAfterThePauseAndEndsTheLoop(t *testing.T) {
 			return len(calls) < 3
 		}
 		require.Len(t, slices.Collect(q.Responses(s.ctx)), 2)
-		require.Equal(t, seconds(0, 1, 1), calls)
+		require.Equal(t, []time.Duration{0, s.pauses[1], s.pauses[1]}, calls)
+		requirePauses(t, seconds(0, 1), s.pauses)
 	})
 }
 

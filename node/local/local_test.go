@@ -639,6 +639,28 @@ func TestScale(t *testing.T) {
 	}
 }
 
+// The more agents there are, the longer is the time over which they return after one event.
+func TestALargeClusterSpreadsItsSyncs(t *testing.T) {
+	t.Parallel()
+	for n, scale := range map[int]time.Duration{200: 2, 10000: 8} {
+		var afterServerUp, afterFailure time.Duration
+		cfg := testConfig()
+		for seed := range uint64(200) {
+			l := New(cfg, prng.New(seed), 0)
+			l.SetClusterSize(n)
+			l.Tick(0)
+			l.Replied(0, l.Output().Requests[0].ID, Reply{Err: errAnswer})
+			retry := timerKey{kind: timerRetry}
+			afterFailure = max(afterFailure, l.timers.at(retry))
+			l.timers.set(retry, time.Hour)
+			l.ServerUp(0)
+			afterServerUp, cfg = max(afterServerUp, l.timers.at(retry)), l.cfg
+		}
+		require.InEpsilon(t, scale*serverUpStagger, afterServerUp, 0.1, "%d nodes", n)
+		require.InEpsilon(t, (1+scale)*cfg.RetryInterval/2, afterFailure, 0.1, "%d nodes", n)
+	}
+}
+
 func TestPause(t *testing.T) {
 	t.Parallel()
 	w := start(t, testConfig())

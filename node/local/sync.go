@@ -14,7 +14,7 @@ import (
 
 const (
 	// serverUpStagger and serverUpPerNode bound how long a full sync waits after a server came up. So the agents of a
-	// large cluster do not all sync at once.
+	// large cluster do not all sync at once. Beyond scaleThreshold, the time grows as the interval of full syncs does.
 	serverUpStagger = 3 * time.Second
 	serverUpPerNode = 20 * time.Millisecond
 	// scaleThreshold is the largest cluster in which full syncs have their shortest interval.
@@ -117,7 +117,7 @@ func (l *State) SetClusterSize(n int) { l.sync.clusterSize = max(1, n) }
 // ServerUp tells that a server or a leader became available. A full sync follows soon.
 func (l *State) ServerUp(now time.Duration) {
 	l.now = now
-	at := l.soon()
+	at := l.soon(l.sync.scale())
 	l.sync.failures, l.sync.resendAt = 0, 0
 	l.fullSyncAt(at)
 	retry := timerKey{kind: timerRetry}
@@ -128,8 +128,8 @@ func (l *State) ServerUp(now time.Duration) {
 }
 
 // soon is a random time for an action that all agents take after one event.
-func (l *State) soon() time.Duration {
-	return l.now + l.rng.Duration(0, min(serverUpStagger, time.Duration(l.sync.clusterSize)*serverUpPerNode))
+func (l *State) soon(scale time.Duration) time.Duration {
+	return l.now + l.rng.Duration(0, scale*min(serverUpStagger, time.Duration(l.sync.clusterSize)*serverUpPerNode))
 }
 
 // fullSyncAt brings the next full sync forward.
@@ -433,13 +433,14 @@ func (l *State) failed(err error) {
 	l.timers.set(timerKey{kind: timerRetry}, l.now+wait)
 }
 
-// backoff doubles with each failure in a row and has a jitter of a half.
+// backoff doubles with each failure in a row. It has a jitter of a half, and more in a large cluster, whose agents all
+// fail at the same time.
 func (l *State) backoff(failures int) time.Duration {
 	wait := l.cfg.RetryIntervalMax
 	if shift := failures - 1; shift < 16 {
 		wait = min(wait, l.cfg.RetryInterval<<shift)
 	}
-	return wait/2 + l.rng.Duration(0, wait/2+1)
+	return wait/2 + l.rng.Duration(0, wait/2*l.sync.scale()+1)
 }
 
 // String returns the word that logs have for the kind.

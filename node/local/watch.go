@@ -18,11 +18,11 @@ func (l *State) watched(reply Reply) {
 	l.sync.watch = 0
 	switch {
 	case reply.Denied: // the full sync reports the token
-		l.fullSyncAt(max(l.soon(), l.sync.comparedAt+watchSpacing))
+		l.fullSyncAt(max(l.soon(1), l.sync.comparedAt+watchSpacing))
 	case reply.Err != nil || len(reply.Answers) != 1:
 	case reply.Answers[0].Index == l.sync.watchAfter:
 		l.startWatch(l.sync.watchAfter)
 	default: // perhaps this agent caused it: the full sync will tell
-		l.fullSyncAt(max(l.soon(), l.sync.comparedAt+watchSpacing))
+		l.fullSyncAt(max(l.soon(1), l.sync.comparedAt+watchSpacing))
 	}
 }

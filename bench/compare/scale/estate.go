@@ -82,8 +82,8 @@ func (e Estate) coordinateInterval() time.Duration {
 	return max(15*time.Second, time.Duration(e.Agents)*time.Second/64)
 }
 
-// retryStagger bounds the random pause after a failure. Concord's agents spread their syncs over the same time when a
-// server comes back.
+// retryStagger bounds the random pause after a failure. It does not grow with the cluster as that of real agents does,
+// so the played ones come back as a denser crowd.
 func (e Estate) retryStagger() time.Duration {
 	return min(3*time.Second, time.Duration(e.Agents)*20*time.Millisecond)
 }
