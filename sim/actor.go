@@ -36,6 +36,8 @@ func (w *simulation) makeActors() {
 		all = upgradeWorkloads
 	case w.run.Restores:
 		all = restoreWorkloads
+	case len(w.run.Floods) > 0:
+		all = overloadWorkloads
 	}
 	for _, workload := range all {
 		for _, d := range w.worlds {

@@ -26,8 +26,14 @@ type promise struct {
 
 // promises has every name that a run can fail with. Package invariants explains most of them.
 var promises = map[string]promise{
-	"agent":   {Correctness, "An agent takes every valid registration of a service of its own."},
-	"cluster": {Correctness, "No agent is a member of another cluster's pool, or writes to another cluster."},
+	"agent": {Correctness, "An agent takes every valid registration of a service of its own."},
+	"bounded queues": {Liveness, "However much clients ask for, a server holds a bounded amount of commands " +
+		"that wait to be proposed or applied."},
+	"bystander": {Liveness, "Beside any flood of writes, a modest client gets no error, waits for a bounded time, " +
+		"and keeps its session."},
+	"goodput":        {Liveness, "An overloaded leader mostly works on writes that succeed, and starves no client."},
+	"stable members": {Liveness, "Load alone makes no member suspect another."},
+	"cluster":        {Correctness, "No agent is a member of another cluster's pool, or writes to another cluster."},
 	"fencing": {Correctness, "A server that a recovery replaced stops for good when it meets the successor, unless " +
 		"it has a leader. It keeps its data, and deposes nobody. No other server stops. " +
 		"Two clusters of one origin report each other."},
@@ -81,7 +87,7 @@ of the data would have given the same answers. Without one, a client read old da
 	"progress":             {Liveness, "A connected majority has a leader, and serves each agent that has a path to it, whatever else is broken."},
 	"reachable is healthy": {Liveness, "The serfHealth of an agent passes if it reaches the leader, also through another server."},
 	"replication cost":     {Liveness, "A follower is sent each entry about once, however thin its link."},
-	"stable leader":        {Liveness, "A connected majority keeps its leader, also on slow and lossy links."},
+	"stable leader":        {Liveness, "A connected majority keeps its leader, also on bad links and under load."},
 	"query index":          {Correctness, "The index of the answers to a query never goes back in real time."},
 	"recovery":             {Crash, "A server starts again from what is on its disks."},
 	"replay":               {Correctness, "A server that starts again answers nothing from a state older than the one that it had before."},

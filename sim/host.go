@@ -73,6 +73,8 @@ type Host struct {
 	tokens     local.Tokens
 	ends       map[string]func() // of the spans under way
 
+	loop    *eventLoop    // nil: inputs take no time
+	gates   [2]gate       // for floods and bystanders
 	wake    time.Duration // of the tick that is scheduled
 	held    []func()      // inputs that came while paused
 	queued  []func()      // inputs that a slow host has not worked on yet
@@ -219,9 +221,10 @@ func (h *Host) boot() error {
 	h.wall, h.mail.reads = virtual.NewClock(), 0
 	h.waiting = map[uint64]func(*wire.Response){}
 	h.role, h.view = roleView{}, node.ReadView{}
-	h.points = newFaultPoints(h)
+	h.points, h.loop = newFaultPoints(h), newEventLoop(h)
 	cfg := h.config()
 	h.configureRelease(&cfg, &found)
+	h.w.Options.CPU.scaleBounds(&cfg)
 	if h.w.tune != nil {
 		h.w.tune(&cfg)
 	}
@@ -340,9 +343,15 @@ func (h *Host) supervise() {
 }
 
 // input gives the node an input and carries out the effects.
-func (h *Host) input(f func()) {
+func (h *Host) input(f func()) { h.inputOf(node.Ordinary, 0, f) }
+
+// inputOf is input with a priority and a size in bytes, which matter with Options.CPU.
+func (h *Host) inputOf(p node.Priority, size int, f func()) {
 	switch {
 	case h.state == hostDown:
+		return
+	case h.loop != nil:
+		h.loop.put(p, size, f)
 		return
 	case h.state == hostPaused:
 		h.held = append(h.held, f)
@@ -373,15 +382,22 @@ func (h *Host) run(f func()) {
 		h.held = append(h.held, f)
 		return
 	}
+	h.handle(func() {
+		f()
+		h.node.Drain()
+		h.observe()
+		h.releaseHeld()
+		h.schedule()
+	})
+}
+
+// handle calls the node, without draining it.
+func (h *Host) handle(f func()) {
 	h.w.tracer.begin(h, "background work")
 	defer h.w.tracer.end(h)
 	defer h.recoverPanic()
 	h.noteMisled(h)
 	f()
-	h.node.Drain()
-	h.observe()
-	h.releaseHeld()
-	h.schedule()
 }
 
 // recoverPanic turns a broken invariant of the cores into a failure of the run.
@@ -407,7 +423,10 @@ func (h *Host) schedule() {
 		if h.epoch != epoch || h.wake != at {
 			return
 		}
-		h.wake = never
+		if h.wake = never; h.loop != nil { // each of its turns looks after the timers
+			h.loop.wake()
+			return
+		}
 		h.input(func() {
 			h.w.tracer.begin(h, "")
 			h.node.OnTick()

@@ -128,6 +128,7 @@ func (h *Host) completed(kind string, f func()) {
 func (h *Host) Persist(t node.PersistTask) {
 	d := h.disk
 	h.w.checks.persisting(h, &t)
+	h.w.overload.persisting(t.Entries)
 	if len(t.Entries) > 0 {
 		truncates := t.Entries[0].Index <= d.issued.last()
 		d.issued.write(t.Entries)
@@ -174,7 +175,7 @@ func (d *disk) written() {
 	}
 	// The completion is an event of its own, so that a crash can come between the two.
 	h.completed("persisted", func() {
-		h.input(func() {
+		h.inputOf(node.PriorityOfDone(node.Persisted(last)), 0, func() {
 			h.w.tracer.add(h, trace.Sync, "")
 			h.node.OnDone(node.Persisted(last))
 		})
@@ -200,7 +201,8 @@ func (d *disk) apply() {
 	t := d.applies[0]
 	d.applies = d.applies[1:]
 	h := d.h
-	h.later(h.rng.Duration(10*time.Microsecond, 300*time.Microsecond), "apply", func() {
+	took := h.rng.Duration(10*time.Microsecond, 300*time.Microsecond) + h.applying(t.Entries)
+	h.later(took, "apply", func() {
 		if t.Flush {
 			d.busy = false
 			d.flush(node.Flush(d.machine, t))
@@ -215,9 +217,7 @@ func (d *disk) apply() {
 		h.w.checks.applied(h, done)
 		h.w.checks.keyCaches(h, done)
 		d.busy = false
-		h.completed("applied", func() {
-			h.input(func() { h.node.OnDone(done) })
-		})
+		h.completed("applied", func() { h.done(done) })
 		d.apply()
 	})
 }
@@ -231,7 +231,7 @@ func (d *disk) flush(end func() *node.ApplyDone) {
 			h.w.fail("storage", "%s: %v", h.name, done.Err)
 			return
 		}
-		h.completed("flushed", func() { h.input(func() { h.node.OnDone(done) }) })
+		h.completed("flushed", func() { h.done(done) })
 	})
 }
 
@@ -250,7 +250,7 @@ func (h *Host) Read(t node.ReadTask) {
 		}
 		switch {
 		case t.Internal != 0:
-			h.input(func() { h.node.OnDone(&t) })
+			h.done(&t)
 		case t.To.Token != 0:
 			h.Reply(t.To.Token, t.Response)
 		default:
@@ -268,7 +268,7 @@ func (h *Host) answers(applied uint64) {
 func (h *Host) Fetch(t node.FetchTask) {
 	h.later(h.rng.Duration(50*time.Microsecond, 2*time.Millisecond), "fetch", func() {
 		done := node.FetchFrom(h.disk.log, h.disk.machine, t)
-		h.input(func() { h.node.OnDone(done) })
+		h.done(done)
 	})
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"concord/node"
 	"concord/raft"
 	"concord/transport"
 	"concord/wire"
@@ -13,6 +14,9 @@ func (h *Host) Send(e transport.Envelope) {
 		h.w.upgrade.sending(e.Payload)
 		h.w.checks.sending(h, e.Payload)
 		h.sendsIndex(&e)
+	}
+	if h.loop != nil {
+		h.loop.sent += len(e.Payload)
 	}
 	h.sendsResponse(&e)
 	h.w.tracer.send(h, &e)
@@ -39,7 +43,7 @@ func (h *Host) deliver(from *Host, e transport.Envelope) {
 
 func (h *Host) receive(e transport.Envelope) {
 	h.w.Trace.Bytes(e.Payload)
-	h.input(func() {
+	h.inputOf(node.PriorityOf(&e), len(e.Payload), func() {
 		h.w.tracer.deliver(e.Payload)
 		if h.refusesUnknown(&e) {
 			return

@@ -36,7 +36,7 @@ func (h *Host) ask(req *wire.Request, done func(*wire.Response)) (giveUp func())
 		h.quick(token, req)
 		return giveUp
 	}
-	h.input(func() {
+	h.inputOf(node.PriorityOfRequest(req), len(req.Command), func() {
 		if _, waits := h.waiting[token]; waits { // else it gave up while this host was paused
 			h.node.OnRequest(token, req)
 		}

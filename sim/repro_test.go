@@ -53,6 +53,11 @@ func TestReproRefuses(t *testing.T) {
 		`"servers": 5, "quorums": "3/2"`:                 "options.quorums: raft:",
 		`"upgrade": {"from": "concord.4"}`:               "options.upgrade.from must be concord.2 or concord.3",
 		`"preset": "upgrade", "clusters": true`:          "options.upgrade cannot be combined",
+		`"floods": [{"writers": 1}]`:                     "set cpu.entry_ns and cpu.entry_kib_ns",
+		`"floods": [{"host": 3}]`:                        "options.floods[0].host must be 0 to 2, not 3",
+		`"floods": [{"bytes": 1}]`:                       "options.floods[0].writers must be 1 to",
+		`"floods": [{"every_ns": 1}]`:                    "options.floods[0].every_ns must be 100µs to",
+		`"preset": "overload", "restores": true`:         "options.floods cannot be combined",
 		`"preset": "tortur"`:                             "unknown preset",
 		"\n\"servers\": 3,\n":                            "line 3 is not JSON",
 	} {
@@ -190,6 +195,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 	t.Parallel()
 	const short = `duration_ns="1s" settle_ns=1`
 	const remote, thin = "remote.servers=1", "network.thin=1 network.bandwidth=10000"
+	const cpu, flood = `cpu.entry_ns="4ms" cpu.entry_kib_ns="1ms"`, `[{"writers":2}]`
 	const snapshots = `flush_bytes=100 trailing_logs=1 settle_ns="30s" ` +
 		`schedule=[{"kind":"wipe"},{"kind":"power-loss","at_ns":"10ms"}]`
 	byType := map[reflect.Type]string{reflect.TypeFor[bool](): "true", reflect.TypeFor[int](): "4",
@@ -204,6 +210,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"remote.agents": {"", remote}, "remote.clients": {"", remote}, "remote.abroad": {"", remote},
 		"upgrade.from": {`"concord.3"`, ""}, "upgrade.records_levels": {"", `upgrade.from="concord.3"`},
 		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote}, "tokens": {"", "acls=true"},
+		"floods": {flood, cpu}, "straggler": {"", cpu + " floods=" + flood},
 	}
 	hash := func(settings string) (string, error) {
 		o, err := readOptions(withKeys(strings.Fields(short + " " + settings)...))

@@ -24,7 +24,7 @@ func within[N ~int | ~int64 | ~uint64](key string, n, least, most N) error {
 
 // validate reports all values that are out of range.
 func (o Options) validate() error {
-	f, n, r := o.Faults, o.Network, o.Remote
+	f, n, r, c := o.Faults, o.Network, o.Remote, o.CPU
 	errs := []error{
 		within("servers", o.Servers, 1, 100), within("agents", o.Agents, 0, 10_000), within("clients", o.Clients, 0, 10_000),
 		within("watchers", o.Watchers, 0, 10_000), within("keys", o.Keys, 1, 1<<30), within("foreign", o.Foreign, 0, 250),
@@ -43,6 +43,9 @@ func (o Options) validate() error {
 		within("network.thin", n.Thin, 0, max(o.Servers, 0)),
 		within("network.bandwidth", n.Bandwidth, min(max(n.Thin, 0), 1), 1<<30),
 
+		within("cpu.input_ns", c.Input, 0, second), within("cpu.input_kib_ns", c.InputKiB, 0, second),
+		within("cpu.entry_ns", c.Entry, 0, second), within("cpu.entry_kib_ns", c.EntryKiB, 0, second),
+
 		within("remote.servers", r.Servers, 0, 100), within("remote.agents", r.Agents, 0, 10_000),
 		within("remote.clients", r.Clients, 0, 10_000), within("remote.abroad", r.Abroad, 0, 10_000),
 		within("remote.latency_ns", r.Latency, 0, longest),
@@ -50,7 +53,8 @@ func (o Options) validate() error {
 	if (o.Clusters || o.Liveness > 0) && r.Servers > 0 {
 		errs = append(errs, errors.New("options.remote cannot be combined with clusters or liveness_ns: remove one"))
 	}
-	err := errors.Join(errors.Join(errs...), o.validateFaults(), o.validateRules(), o.validateUpgrade())
+	err := errors.Join(errors.Join(errs...), o.validateFaults(), o.validateRules(), o.validateUpgrade(),
+		o.validateFloods())
 	for _, servers := range []int{o.Servers, r.Servers} {
 		if err == nil && servers > 0 {
 			err = o.validateQuorums(servers)
@@ -69,6 +73,33 @@ func (o Options) validateUpgrade() error {
 		return errors.New("options.upgrade cannot be combined with clusters, liveness_ns or remote: remove one")
 	}
 	return nil
+}
+
+// maxFloodWrites bounds the writers of a flood, and the writes of its open loop.
+const maxFloodWrites = 100_000
+
+func (o Options) validateFloods() error {
+	var errs []error
+	for i, f := range o.Floods {
+		key := fmt.Sprintf("floods[%d].", i)
+		errs = append(errs, within(key+"host", f.Host, 0, o.Servers+o.Agents-1),
+			within(key+"bytes", f.Bytes, 0, 512<<10))
+		if f.Every == 0 {
+			errs = append(errs, within(key+"writers", f.Writers, 1, maxFloodWrites))
+		} else {
+			errs = append(errs, within(key+"writers", f.Writers, 0, maxFloodWrites),
+				within(key+"every_ns", f.Every, max(time.Microsecond, o.Duration/maxFloodWrites), longest))
+		}
+	}
+	switch {
+	case len(o.Floods) == 0:
+	case o.CPU.Entry == 0 || o.CPU.EntryKiB == 0:
+		errs = append(errs, errors.New("options.floods needs a slow applier: set cpu.entry_ns and cpu.entry_kib_ns"))
+	case o.Clusters || o.Restores || o.Liveness > 0 || o.Remote.Servers > 0 || o.Upgrade.From != "":
+		errs = append(errs, errors.New("options.floods cannot be combined with clusters, restores, liveness_ns, remote "+
+			"or upgrade: remove one"))
+	}
+	return errors.Join(errs...)
 }
 
 // maxFaults bounds the faults of one kind in a run.
@@ -132,6 +163,9 @@ func (o Options) requirements() []requirement {
 		{"bulk foreign tokens", "restores off", !o.Restores},
 		{"bulk foreign tokens rebuild", "upgrade off", o.Upgrade.From == ""},
 		{"upgrade.records_levels" + namesOf(upgradeFaultKinds), "upgrade.from", o.Upgrade.From != ""},
+		{"bulk foreign tokens history", "floods off", len(o.Floods) == 0},
+		{"straggler", "floods", len(o.Floods) > 0},
+		{"straggler", "2 servers", o.Servers > 1},
 		{"tokens", "acls", o.ACLs},
 		{namesOf(tokenFaultKinds), "tokens", o.Tokens},
 		{"keys think_ns operations", "clients", clients},

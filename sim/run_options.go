@@ -33,6 +33,12 @@ type Options struct {
 	Network        Network `json:"network,omitzero"`
 	// Bulk is the size of the large values that four more clients write; 0: there are none.
 	Bulk int `json:"bulk,omitempty"`
+	// CPU makes inputs and entries cost time, so that they queue up.
+	CPU CPU `json:"cpu,omitzero"`
+	// Floods overload that processor. Bystanders must not suffer from them.
+	Floods []Flood `json:"floods,omitempty"`
+	// Straggler makes the applier of one follower too slow to keep up with the floods.
+	Straggler bool `json:"straggler,omitempty"`
 	// Liveness is how long a connected majority must make progress while the other faults stay; 0: no such phase.
 	Liveness time.Duration `json:"liveness_ns,omitempty"`
 	// Quiet leaves that phase to the checks of progress, and each host to one kind of operation. Otherwise one kind may
@@ -116,6 +122,27 @@ type Network struct {
 	// Thin is how many servers are behind a link of Bandwidth, in bytes per second.
 	Thin      int `json:"thin,omitempty"`
 	Bandwidth int `json:"bandwidth,omitempty"`
+}
+
+// CPU has the costs of each agent's work. The node's loop and the applier have a processor each.
+type CPU struct {
+	// Input is the loop's time for each input, and InputKiB for each KiB that it receives or sends.
+	Input    time.Duration `json:"input_ns,omitempty"`
+	InputKiB time.Duration `json:"input_kib_ns,omitempty"`
+	// Entry is the applier's time for each entry, and EntryKiB for each KiB of it.
+	Entry    time.Duration `json:"entry_ns,omitempty"`
+	EntryKiB time.Duration `json:"entry_kib_ns,omitempty"`
+}
+
+// Flood is a client that writes values of one size at one agent, for Options.Duration.
+type Flood struct {
+	// Host is 0 for the leader at the start. The followers come next, and then the client agents.
+	Host  int `json:"host,omitempty"`
+	Bytes int `json:"bytes,omitempty"`
+	// Writers each begin a write when their last one has ended: a closed loop.
+	Writers int `json:"writers,omitempty"`
+	// Every is the mean time between writes that wait for no other: an open loop.
+	Every time.Duration `json:"every_ns,omitempty"`
 }
 
 // Upgrade describes the release that the servers have at first. Only the workloads that expect refusals run.

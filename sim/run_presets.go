@@ -21,6 +21,7 @@ var presets = map[string]func(seed uint64) Options{
 	"tokens":   losingTokens,
 	"late":     late,
 	"upgrade":  upgrading,
+	"overload": overloaded,
 }
 
 // Presets lists the names that Preset knows.
@@ -43,6 +44,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 //	late     messages of Raft come late or twice, and leases are wrong
 //	upgrade  an earlier release founds the cluster, and an operator upgrades it, rolls back and finishes
+//	overload floods of writes exhaust the processors, and bystanders must be served
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]
 	if !ok {

@@ -95,6 +95,9 @@ func (s *shrinker) knobs() {
 		func(o *Options) { o.Faults.DriftPercent = 0 },
 		func(o *Options) { o.Network = Network{TCP: o.Network.TCP} },
 		func(o *Options) { o.Bulk = 0 },
+		func(o *Options) { o.Straggler = false },
+		func(o *Options) { o.Floods = o.Floods[:(len(o.Floods)+1)/2] },
+		func(o *Options) { o.Floods = o.Floods[len(o.Floods)/2:] },
 		func(o *Options) { o.Watchers = 0 },
 		func(o *Options) { o.Agents = 0 },
 		func(o *Options) { o.Agents = min(o.Agents, 1) },
@@ -115,7 +118,7 @@ func (s *shrinker) knobs() {
 		o := s.best.Options
 		before := fmt.Sprint(o)
 		turn(&o)
-		if fmt.Sprint(o) != before {
+		if fmt.Sprint(o) != before && o.validateFloods() == nil { // a flood needs its host
 			s.try(o)
 		}
 	}

@@ -33,6 +33,7 @@ type World struct {
 	keys           *keyRotator
 	foreign        *foreignPool // nil: there are none of Consul's agents
 	upgrade        *upgrade     // nil: all agents have this release
+	overload       *overload    // nil: there are no floods
 	tokenHosts     []*tokenHost
 	wiretap        wiretap
 	history        *lin.History

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"concord/internal/prng"
+	"concord/node"
 	"concord/raft"
 	"concord/sim/virtual"
 	"concord/transport"
@@ -244,7 +245,9 @@ func (n *network) tell(h *Host, peer transport.Addr, class transport.Class, what
 	epoch := h.epoch
 	n.w.After(after, "peer", h.index, func() {
 		if h.epoch == epoch && h.state != hostDown {
-			h.input(func() { h.node.OnPeerEvent(transport.Event{Type: what, Class: class, Peer: peer, Unsent: unsent}) })
+			h.inputOf(node.PriorityOfClass(class), 0, func() {
+				h.node.OnPeerEvent(transport.Event{Type: what, Class: class, Peer: peer, Unsent: unsent})
+			})
 		}
 	})
 }
