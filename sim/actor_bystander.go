@@ -45,10 +45,10 @@ func (x *bystander) renew() {
 func (x *bystander) ask(what string, req *wire.Request, pause time.Duration, then func()) {
 	req.Origin.Address = bystanderAddress
 	asked, answered := x.w.Now(), false
-	send := func(leave func(bool)) {
+	send := func(leave func()) {
 		x.host.request(req, func(resp *wire.Response) {
 			answered = true
-			leave(resp.Code == wire.OK)
+			leave()
 			x.checkResponse(what, x.host, resp, x.w.Now()-asked)
 			x.w.After(pause, "bystander", -1, func() {
 				if x.floods() {
@@ -58,7 +58,7 @@ func (x *bystander) ask(what string, req *wire.Request, pause time.Duration, the
 		})
 	}
 	if req.Command == nil {
-		send(func(bool) {})
+		send(func() {})
 	} else {
 		x.host.admit(req.Origin, len(req.Command), send)
 	}

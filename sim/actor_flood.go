@@ -78,10 +78,10 @@ func (x *flooder) write(then func(ok bool)) {
 		from.Address = fmt.Sprintf("2001:db8::%x", x.id)
 	}
 	x.open++
-	x.host.admit(from, x.Bytes, func(leave func(bool)) {
+	x.host.admit(from, x.Bytes, func(leave func()) {
 		x.send(from, func(ok bool) {
 			x.open--
-			leave(ok)
+			leave()
 			then(ok)
 		})
 	})

@@ -13,19 +13,18 @@ type gate struct {
 	waiting    fair.Queue[func()]
 	generation int
 	used       [2]int // by the writes of the present generation and the last one, each at its number modulo 2
-	periods    int    // that have ended in the present generation
-	succeeded  bool   // a write has in this period
 }
 
 const (
-	// A generation ends after a gatePeriod without a success, or else after gatePeriods.
-	gatePeriod, gatePeriods = 500 * ms, 10
+	// gatePeriod is the length of a generation. All writes here are for the agent's own datacenter, so their passes are
+	// extended ones.
+	gatePeriod = 5000 * ms
 	// longBody is the size above which the HTTP API takes a write for large.
 	longBody = 16 << 10
 )
 
 // admit calls write when there is room for a write of a size. The write calls leave once it has its response.
-func (h *Host) admit(from wire.Origin, size int, write func(leave func(succeeded bool))) {
+func (h *Host) admit(from wire.Origin, size int, write func(leave func())) {
 	g := &h.gates[0]
 	if size > longBody {
 		g = &h.gates[1]
@@ -39,8 +38,8 @@ func (h *Host) admit(from wire.Origin, size int, write func(leave func(succeeded
 	g.waiting.Push(node.CallerOf(&from, "", size), func() {
 		issued := g.generation
 		g.used[issued%2] += cost
-		write(func(succeeded bool) {
-			if g.succeeded = g.succeeded || succeeded; issued >= g.generation-1 {
+		write(func() {
+			if issued >= g.generation-1 {
 				g.used[issued%2] -= cost
 			}
 			h.w.After(0, "gate", h.index, g.open)
@@ -50,11 +49,8 @@ func (h *Host) admit(from wire.Origin, size int, write func(leave func(succeeded
 }
 
 func (g *gate) endPeriod() {
-	if g.periods++; !g.succeeded || g.periods == gatePeriods {
-		g.generation++
-		g.used[g.generation%2], g.periods = 0, 0
-	}
-	g.succeeded = false
+	g.generation++
+	g.used[g.generation%2] = 0
 	g.open()
 	g.h.w.After(gatePeriod, "gate", g.h.index, g.endPeriod)
 }
