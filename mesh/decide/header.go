@@ -21,6 +21,8 @@ type Header struct {
 	// Every asks that all lines fit, and that there are at most MaxLines; with Invert, that this is not so. It costs
 	// Envoy a script for each request, so it is only for conditions without a negation.
 	Every bool
+	// Letters tells that the expression means something else to a reader of bytes, which needs InBytes.
+	Letters bool
 }
 
 // MaxLines bounds the lines of a header for a test with Every, because Envoy needs a rule for each line.
@@ -44,6 +46,10 @@ func conditions(want entry.HeaderPermission) (maybe, sure Condition) {
 		maybe, sure = hostConditions(want)
 	} else {
 		maybe, sure = someElement(want), everyElement(want)
+	}
+	if needsLetters(want) {
+		maybe.byLetters()
+		sure.byLetters()
 	}
 	if invert { // a deny also fits a request without the header, and an allow does not
 		return sure.not(true), maybe.not(false)

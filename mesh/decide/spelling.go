@@ -138,6 +138,23 @@ func (s speller) expression(re *syntax.Regexp, many bool) string {
 			return "(?:[^%]|%..)"
 		}
 		return s.class([]rune{0, utf8.MaxRune}, false)
+	case syntax.OpBeginText:
+		if s.wide {
+			return "^" + host
+		}
+		return "^"
+	case syntax.OpEndText:
+		if s.wide {
+			return parameters + "$"
+		}
+		return "$"
+	}
+	return compose(re, subs)
+}
+
+// compose spells a part of an expression that consists of others, which are spelled already.
+func compose(re *syntax.Regexp, subs []string) string {
+	switch re.Op {
 	case syntax.OpCapture, syntax.OpConcat:
 		return "(?:" + strings.Join(subs, "") + ")"
 	case syntax.OpAlternate:
@@ -155,16 +172,6 @@ func (s speller) expression(re *syntax.Regexp, many bool) string {
 		return fmt.Sprintf("(?:%s){%d,%d}", subs[0], re.Min, re.Max)
 	case syntax.OpNoMatch:
 		return nothing
-	case syntax.OpBeginText:
-		if s.wide {
-			return "^" + host
-		}
-		return "^"
-	case syntax.OpEndText:
-		if s.wide {
-			return parameters + "$"
-		}
-		return "$"
 	}
 	return "" // nothing is asked for
 }

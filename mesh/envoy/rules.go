@@ -150,20 +150,20 @@ func (r *ruler) permissions(in *state.Intention) (parts []*rbac.Permission) {
 	for _, p := range all {
 		switch {
 		case r.open && !p.Allow:
-			add(r.requestForm(&p.Maybe))
+			add(r.requestForm(&p.Maybe, true))
 		case r.open:
 			if p.JWT != nil {
-				add(r.requestForm(&p.Maybe), not(r.tokenRule(p.JWT)))
+				add(r.requestForm(&p.Maybe, true), not(r.tokenRule(p.JWT)))
 			}
-			earlier = append(earlier, not(r.requestForm(&p.Sure)))
+			earlier = append(earlier, not(r.requestForm(&p.Sure, false)))
 		case !p.Allow:
-			earlier = append(earlier, not(r.requestForm(&p.Maybe)))
+			earlier = append(earlier, not(r.requestForm(&p.Maybe, true)))
 		case p.JWT != nil:
 			token := r.tokenRule(p.JWT)
-			add(r.requestForm(&p.Sure), token)
-			earlier = append(earlier, anyOf(not(r.requestForm(&p.Maybe)), token))
+			add(r.requestForm(&p.Sure, false), token)
+			earlier = append(earlier, anyOf(not(r.requestForm(&p.Maybe, true)), token))
 		default:
-			add(r.requestForm(&p.Sure))
+			add(r.requestForm(&p.Sure, false))
 		}
 	}
 	return parts
@@ -193,8 +193,8 @@ func anyOf(rules ...*rbac.Permission) *rbac.Permission {
 	return &rbac.Permission{Rule: &rbac.Permission_OrRules{OrRules: &rbac.Permission_Set{Rules: rules}}}
 }
 
-// requestForm matches the requests that have a form.
-func (r *ruler) requestForm(f *decide.Form) *rbac.Permission {
+// requestForm matches the requests that have a form. Where Envoy cannot tell, they match only with wide.
+func (r *ruler) requestForm(f *decide.Form, wide bool) *rbac.Permission {
 	var parts []*rbac.Permission
 	for _, t := range f.Path {
 		m := matching(t.Regex)
@@ -210,7 +210,7 @@ func (r *ruler) requestForm(f *decide.Form) *rbac.Permission {
 	for _, c := range f.Headers {
 		var tests []*rbac.Permission
 		for _, h := range c.Tests {
-			tests = append(tests, r.headerRule(h))
+			tests = append(tests, r.letterRule(h, wide))
 		}
 		if c.Any {
 			tests = []*rbac.Permission{anyOf(tests...)}

@@ -94,7 +94,7 @@ func (d drawer) permission() *entry.Permission {
 
 var roles = []string{"admin", "guest", "administrator", "Admin", "badmin", "",
 	"guest, admin", "admin,guest", "admin ,\tother", "other, guest", "guest,", "admin, administrator",
-	"gäst", "gäste, gäst"}
+	"gäst", "gäste, gäst", "GÄST", "göst", "admin, GÄSTE", "g€st", "g\xe4st"}
 
 // hosts are spellings of two names.
 var hosts = []string{"inner", "inner", "INNER", "inner:80", "inner.", "Inner.:8080", "inner:", "API", "api.:80"}
@@ -106,7 +106,8 @@ func (d drawer) header() entry.HeaderPermission {
 		return h
 	}
 	text := pick(d, "admin", "guest", "min", "admin", "guest", "min", "admin,guest", "gäst")
-	expression := pick(d, "admin.*", "^guest$", "(?i)admin", "[a-z]+", "^admin$|^other$", "[^g].*", "gäst|admin")
+	expression := pick(d, "admin.*", "^guest$", "(?i)admin", "[a-z]+", "^admin$|^other$", "[^g].*", "gäst|admin",
+		"g[äö]st", "g.st", "g..st", "(?i)gä+ste?", "g[^ä].*")
 	if d.Chance(1, 4) {
 		h.Name, text = pick(d, "Host", ":authority"), pick(d, "inner", "api", "ner")
 		expression = pick(d, "^in+er$", "[a-z]+", "(api|inner)")

@@ -175,6 +175,7 @@ type process struct {
 	dir, app string
 	port     int
 	runs     bool
+	utf8     bool // its expressions read UTF-8, and not bytes
 	mu       sync.Mutex
 	log      bytes.Buffer
 	heard    int // how much of the log is old
@@ -200,7 +201,8 @@ func (p *process) start() {
 	config, err := json.Marshal(object{
 		"node": object{"id": "judge", "cluster": "judges"},
 		"layered_runtime": object{"layers": []any{object{"name": "base",
-			"static_layer": object{"re2.max_program_size.error_level": 1 << 20}}}},
+			"static_layer": object{"re2.max_program_size.error_level": 1 << 20,
+				"envoy.reloadable_features.re2_use_latin1_mode": !p.utf8}}}},
 		"static_resources": object{"clusters": []any{object{"name": "local_app", "type": "STATIC",
 			"load_assignment": object{"cluster_name": "local_app", "endpoints": []any{object{"lb_endpoints": []any{
 				object{"endpoint": object{"address": object{"pipe": object{"path": p.app}}}}}}}}},

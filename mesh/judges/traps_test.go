@@ -50,21 +50,25 @@ func permit(open bool, all ...*entry.Permission) *law {
 		Sources: []*entry.Source{{Name: "web", Permissions: all}}}}
 }
 
+// headerTrap has one condition for a header, and the opposite default.
+func headerTrap(action, name string, f entry.HeaderPermission, good, bad []string) trap {
+	f.Name = name
+	lines := func(values []string) (all []string) {
+		for _, v := range values {
+			all = append(all, "/\n"+name+": "+v)
+		}
+		return all
+	}
+	return trap{fmt.Sprintf("%s %+v", action, f), permit(action == "deny", &entry.Permission{Action: action,
+		HTTP: &entry.HTTPPermission{Header: []entry.HeaderPermission{f}}}), lines(good), lines(bad)}
+}
+
+func of(values ...string) []string { return values }
+
 // spellings are traps with hosts and lists.
 func spellings() []trap {
 	type form = entry.HeaderPermission
-	one := func(action, name string, f form, good, bad []string) trap {
-		f.Name = name
-		lines := func(values []string) (all []string) {
-			for _, v := range values {
-				all = append(all, "/\n"+name+": "+v)
-			}
-			return all
-		}
-		return trap{fmt.Sprintf("%s %+v", action, f), permit(action == "deny", &entry.Permission{Action: action,
-			HTTP: &entry.HTTPPermission{Header: []form{f}}}), lines(good), lines(bad)}
-	}
-	of := func(values ...string) []string { return values }
+	one := headerTrap
 	const long = ".payments.eu-west.internal.example.com"
 	inner := of("inner", "INNER", "inner:80", "inner.", "Inner.:080", "inner:", "a,inner", "%69nner", "a@inner")
 	root := of("root", "a, root", "root,a", "a,\troot\t,b", ",root", "\xff, root", "a\nX-Role: b, root")
@@ -227,9 +231,16 @@ func TestTraps(t *testing.T) {
 		trap{"another spelling of the provider", wrongCase, []string{"/\nAuthorization: Bearer GOOD"},
 			[]string{"/", "/\nAuthorization: Bearer FORGED"}})
 	traps = slices.Concat(traps, spellings(), repetitions(), claims())
-	var laws []*law
 	for _, one := range traps {
 		one.law.Gateways, one.law.Port = true, true
+	}
+	h.spring(t, traps)
+}
+
+// spring sends the requests of traps to all proxies.
+func (h *hall) spring(t require.TestingT, traps []trap) {
+	var laws []*law
+	for _, one := range traps {
 		laws = append(laws, one.law)
 	}
 	list, err := h.open(laws...)
