@@ -356,7 +356,7 @@ func (q *request) answer(e *endpoint, m *method) {
 		}
 		r.Body, r.ContentLength = http.NoBody, 0
 	}
-	if m.name == http.MethodGet {
+	if m.name == http.MethodGet && !q.blocks() { // a blocking query takes less memory once it is parked
 		if err := q.admitRead(); err != nil {
 			q.answerError(err)
 			return
