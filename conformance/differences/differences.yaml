@@ -872,7 +872,7 @@
   section: The service mesh
   subject: '`%...%` in header values'
   consul: all of Envoy's operators
-  concord: only those about the request
+  concord: only a fixed list of those that reveal no secret
   reason: the environment has secrets
   checked: Nomad writes the ingress and terminating gateway entries that a job describes, and adds no such setting itself
 
