@@ -246,7 +246,7 @@ var rules = []rule{
 		"DNS omits it. When the work is done, run 'PROGRAM maint -disable' at its agent, with -service=ID for a service."},
 	{"services-unchecked", Note, "The health of services could not be read, or only in part, or without a leader.",
 		uncheckedServices, nil,
-		"Solve the problems above first. For all services, ask an agent of this release with a token that has node:read " +
+		"Solve the problems above first. For all services, ask an upgraded agent with a token that has node:read " +
 			"and service:read for all names."},
 	{"client-limited", Note, "One client makes half of a high load, and a config entry limits it.", limitedClient, nil,
 		"Refusals cost the servers work, too. Repair the client, and then delete the entry."},
