@@ -212,8 +212,8 @@ type BoundAPIGateway struct {
 	Head
 	Listeners []BoundListener
 	Services  map[string][]Reference
-	// Listeners with security settings that earlier releases do not know. Agents of those releases do not see them
-	// here, and so leave them closed.
+	// Listeners with security settings that an agent may not know until it is upgraded. Such an agent does not see
+	// them here, and so leaves them closed.
 	Guarded []BoundListener `json:",omitempty"`
 }
 

@@ -70,7 +70,7 @@ var dataFiles = []dataFile{
 	{"server/raft/*.spare", "servers", "**Secret.** Compacted segments, kept for reuse."},
 	{"server/state/CURRENT", "servers", "Once a snapshot has replaced the state: the number of the directory in use."},
 	{"server/state/[0-9]*", "", "**Secret.** The state, with all keys, tokens and the mesh CA: a Pebble database " +
-		"without a write-ahead log."},
+		"without a write-ahead log. Values of 16 KiB or more are in its '*.blob' files."},
 	{"server.damaged*", "servers", "**Secret.** Up to two corrupt copies of 'server' that were " +
 		"[set aside](guides/outage.md#a-data-directory-is-damaged)."},
 	{"services", "", "**Secret.** Services registered over the API, with fingerprints of their tokens. A token that " +
