@@ -169,8 +169,12 @@ func after(text, expression string) (rest string, ok bool) {
 	}
 	rest, ok = strings.CutPrefix(string(parts[0].Rune), text)
 	rest = regexp.QuoteMeta(rest)
+	spell := (*syntax.Regexp).String
+	if hasHighEscape(expression) { // String would write `Ā?`, where Envoy takes only the last byte for optional
+		spell = unescaped
+	}
 	for _, p := range parts[1:] {
-		rest += "(?:" + p.String() + ")"
+		rest += "(?:" + spell(p) + ")"
 	}
 	return rest, ok
 }

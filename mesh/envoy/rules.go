@@ -127,7 +127,10 @@ func matching(pattern string) *matcher.StringMatcher {
 	return &matcher.StringMatcher{MatchPattern: &matcher.StringMatcher_SafeRegex{SafeRegex: regex(pattern)}}
 }
 
-func regex(pattern string) *matcher.RegexMatcher { return &matcher.RegexMatcher{Regex: pattern} }
+// regex spells an expression for Envoy, which rejects its whole configuration if it cannot compile one.
+func regex(pattern string) *matcher.RegexMatcher {
+	return &matcher.RegexMatcher{Regex: decide.WithoutHighEscapes(pattern)}
+}
 
 func allOf(ids []*rbac.Principal) *rbac.Principal {
 	if len(ids) == 1 {

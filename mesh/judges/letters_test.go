@@ -28,6 +28,10 @@ func letters() (all []trap) {
 		{form{Regex: "g[^ä]+"}, of("gö", "g\xe4"), of("gä", "göä")},
 		{form{Regex: "gä?s+t"}, of("gst", "gäst"), of("g\xc3st")},
 		{form{Regex: `\p{Lu}+`}, of("GÄST", "ГОСТЬ"), of("Gäst")},
+		{form{Regex: `g\x{100}?\401*st`}, of("gst", "gĀāāst"), of("gast", "g\xc4st")},
+		{form{Regex: `g[\xe4-\x{17f}-_]st`}, of("gäst", "gőst", "g-st"), of("gast", "gÄst", "g€st")},
+		{form{Regex: `g[^\x{100}\x{d800}-\x{dfff}]`}, of("ga", "gā"), of("gĀ")},
+		{form{Regex: `g[!-\x{10ffff}]+`}, of("gä", "g\xff"), of("g", "g ä")},
 		{form{Regex: "g.+"}, of("gä", "g\xb0"), of("g")},
 	} {
 		inverted, among := c.form, of("x, "+c.fitting[0], "\xb0, "+c.fitting[1], "x\nX-Role: "+c.fitting[1])
@@ -37,9 +41,17 @@ func letters() (all []trap) {
 			headerTrap("allow", "X-Role", c.form, c.fitting, append(c.others, among[2])),
 			headerTrap("deny", "X-Role", inverted, c.fitting, append(c.others, among[2])))
 	}
-	for _, expression := range of("/g.st", "/g[äö]st", "(?i)/GÄST", `/g.st\b`) {
+	for _, expression := range of("/g.st", "/g[äö]st", "(?i)/GÄST", `/g.st\b`, `/g[ä-\x{100}]st`) {
 		all = append(all, trap{"the path " + expression, permit(true, &entry.Permission{Action: "deny",
 			HTTP: &entry.HTTPPermission{PathRegex: expression}}), of("/guest"), of("/gäst", "/g%C3%A4st")})
+	}
+	for _, action := range of("allow", "deny") { // with "\b", Envoy gets the expression itself
+		good, bad := of("/gst", "/gast"), of("/guest")
+		if action == "deny" {
+			good, bad = bad, good
+		}
+		all = append(all, trap{action + " a path with escapes", permit(action == "deny", &entry.Permission{Action: action,
+			HTTP: &entry.HTTPPermission{PathRegex: `/g\x{100}?[a\x{101}]?st\b`}}), good, bad})
 	}
 	return append(all, headerTrap("deny", "X-Role", form{Regex: "(?i)k[iİ]osk"}, of("kiösk"), of("KIOSK", "\u212aİoſk")),
 		headerTrap("deny", "X-Role", form{Regex: "g..st"}, of("gäst", "20\xb0C"),
