@@ -43,8 +43,9 @@ func (o *Order) Write(ctx context.Context, ticket time.Time) (done func(), err e
 	return o.writes.Enter(ctx, ticket)
 }
 
-// Resume waits until watchers that already have a list may get a new one, and returns the ticket for reading it. That is
-// after the agents have synced. An earlier list would lack the changes of the outage, and each sync would update it.
+// Resume waits until watchers that already have a list may get a new one, and returns the ticket for reading it. That
+// is after the agents have synced. An earlier list would lack the changes of the outage, and each sync would update
+// it.
 func (o *Order) Resume(ctx context.Context) (ticket time.Time) {
 	ctx, cancel := context.WithTimeout(ctx, longestResume)
 	defer cancel()
