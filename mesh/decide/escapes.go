@@ -29,8 +29,10 @@ func hasHighEscape(expression string) bool {
 	return slices.ContainsFunc(escapes.FindAllStringSubmatch(expression, -1), high)
 }
 
-// escapes finds quoted text and escapes. Its group has those above 0xFF, hexadecimal or octal.
-var escapes = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|(\\x\{0*[1-9a-fA-F][0-9a-fA-F]{2,}\}|\\[4-7][0-7]{2})|\\.`)
+// escapes finds quoted text and escapes. Its group has those above 0xFF, hexadecimal or octal. It also has ranges from
+// an escape above 0x7F to a letter beyond ASCII, which may run backwards for a reader of bytes.
+var escapes = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|(\\x\{0*[1-9a-fA-F][0-9a-fA-F]{2,}\}|\\[4-7][0-7]{2}|` +
+	`\\(?:x[89a-fA-F][0-9a-fA-F]|x\{0*[89a-fA-F][0-9a-fA-F]\}|[23][0-7]{2})-[^\x00-\x7f])|\\.`)
 
 // unescaped spells a part of an expression with the letters themselves.
 func unescaped(re *syntax.Regexp) string {

@@ -25,7 +25,7 @@ func TestWithoutHighEscapes(t *testing.T) {
 	}
 	for _, expression := range []string{`\x{100}`, `k\x{0100}?`, `\400{2}|\.`, `\\?\x{1F600}*.`, `(?i)\x{212a}\x{100}?`,
 		`[\xe4-\x{100}-.]+`, `[^\x{100}]`, `\x{d800}|[\x{d800}-\x{dfff}]|k`, `[^\x00-\x{10ffff}]`, `[\x00-\x{10ffff}]`,
-		`^(\pL|\x{fffd}|)\b$`, `\Q.\E\x{100}`} {
+		`^(\pL|\x{fffd}|)\b$`, `\Q.\E\x{100}`, `[\xe4-ő]`, `[\344-ő]|k`} {
 		spelled := WithoutHighEscapes(expression)
 		require.NotRegexp(t, `\\x\{|\\[0-7]`, spelled)
 		is, inLetters, inBytes := fitting(expression), fitting(spelled), fitting(asBytes(spelled))
