@@ -169,7 +169,7 @@ func (q *request) hold(at any, size int) bool {
 
 // release gives back everything that the request held.
 func (q *request) release() {
-	q.pass.Leave(false)
+	q.pass.Leave(true)
 	for _, r := range q.readers {
 		q.s.held.give(r)
 	}

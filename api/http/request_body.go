@@ -31,10 +31,9 @@ func (q *request) bodyWithin(limit int64, key string) ([]byte, error) {
 		if n < 0 {
 			size = min(limit, defaultValue)
 		}
-		if err := q.admitBody(size); err != nil {
-			return nil, err
+		if refusal := q.admitBody(size, func() { b, _, err = readUpTo(b, q.r.Body, n, limit+1) }); refusal != nil {
+			return nil, refusal
 		}
-		b, _, err = readUpTo(b, q.r.Body, n, limit+1)
 	}
 	switch {
 	case err != nil && n >= 0:

@@ -54,7 +54,8 @@ func (q *request) enter(ctx context.Context, g *gate.Gate, cost int) (_ gate.Pas
 	defer context.AfterFunc(q.s.ctx, cancel)()
 	limits := gate.Patience{Total: cmp.Or(q.s.reloaded.Load().RequestTimeout, node.DefaultRPCTimeout),
 		Stalled: max(q.s.cfg.HoldTimeout, leastStall)}
-	pass, err := g.Wait(ctx, node.CallerOf(&q.origin, q.secret(), cost), cost, limits)
+	// A client's writes for a datacenter that is down must not stand before its other ones.
+	pass, err := g.Wait(ctx, node.CallerOf(&q.origin, q.secret()+" "+q.dc, cost), cost, limits)
 	switch {
 	case errors.Is(err, gate.ErrNoRoom) || err != nil && q.s.ctx.Err() != nil:
 		return pass, errOverloaded
@@ -83,18 +84,36 @@ func (q *request) admitRead() error {
 	return nil
 }
 
-// admitBody waits for room for a long body. The request keeps that until it is answered.
+// slowUpload is how long the rest of a body may take before its client counts as slow.
+const slowUpload = 25 * time.Millisecond
+
+// admitBody waits for room for a long body, and calls read. The request keeps the room until its write has a response.
+// But a slow client loses it to the next one, unless that would only wait at the gate for writes. Its own write then
+// passes that gate.
 //
-// With HTTP/2 it does not wait. A body that is not read would use up the flow control of its whole connection, and stop
-// the requests that are admitted. The write then waits at the other gate.
-func (q *request) admitBody(size int64) error {
+// So does the write of an HTTP/2 request, which does not wait here. A body that is not read would use up the flow
+// control of its whole connection, and stop the requests that are admitted.
+func (q *request) admitBody(size int64, read func()) error {
 	if q.r.ProtoMajor != 1 || q.pass.Held() {
+		read()
 		return nil
 	}
-	var refusal *wire.Response
-	if q.pass, refusal = q.enter(q.r.Context(), q.s.gates.bodies, writeCost+int(size)); refusal != nil {
+	gates := &q.s.gates
+	pass, refusal := q.enter(q.r.Context(), gates.bodies, writeCost+int(size))
+	if refusal != nil {
 		return responseError(refusal)
 	}
+	decided := make(chan struct{})
+	timer := time.AfterFunc(slowUpload, func() {
+		if gates.writes.Waiting() == 0 {
+			pass.Leave(true)
+		}
+		close(decided)
+	})
+	if read(); !timer.Stop() {
+		<-decided
+	}
+	q.pass = pass
 	return nil
 }
 
@@ -116,7 +135,7 @@ func (q *request) admitted(ctx context.Context, agent servers, req *wire.Request
 	if resp = errCanceled; !q.waited || !hangup.Happened(ctx) {
 		resp = agent.Do(ctx, req)
 	}
-	pass.Leave(resp.Code == wire.OK)
+	pass.Leave(resp.Code != wire.NoLeader && resp.Code != wire.Unknown && resp.Code != wire.Failed)
 	return resp
 }
 

@@ -105,6 +105,43 @@ func TestAFloodWaitsAndBystandersDoNot(t *testing.T) {
 	}
 }
 
+func TestSlowUploadsHoldUpNoWriteForLong(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := flood(&slowServers{fake: &fake{}}, 0, 0, nil)
+		rest, stop := io.Pipe()
+		for range 100 {
+			body := io.MultiReader(strings.NewReader(strings.Repeat("x", 2*promised)), rest)
+			r := httptest.NewRequest(http.MethodPut, "/v1/kv/a", body)
+			r.ContentLength = defaultValue
+			a.clients.Go(func() { a.ServeHTTP(httptest.NewRecorder(), r) })
+		}
+		synctest.Wait()
+		w, took := a.put("/v1/kv/b", "", strings.Repeat("x", 100_000))
+		require.Equal(t, http.StatusOK, w.Code)
+		require.Less(t, took, 13*slowUpload)
+		require.NoError(t, stop.Close())
+		a.clients.Wait()
+		time.Sleep(time.Second) // the gate's timer ends
+	})
+}
+
+func TestWritesForADeadDatacenterHoldUpNoOtherForLong(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		servers := &slowServers{fake: &fake{}, took: 5 * time.Second}
+		a, value := flood(servers, 0, 0, nil), strings.Repeat("x", defaultValue)
+		for range 100 {
+			a.clients.Go(func() { a.put("/v1/kv/a?dc=other", "", value) })
+		}
+		synctest.Wait()
+		w, took := a.put("/v1/kv/b", "", value)
+		require.Equal(t, http.StatusOK, w.Code)
+		require.LessOrEqual(t, took, time.Second+servers.took)
+		a.clients.Wait()
+	})
+}
+
 // Without a leader, the crowd gets its failures about as soon as a single client, and not one batch after the other.
 func TestAFloodFailsPromptlyInAnOutage(t *testing.T) {
 	t.Parallel()

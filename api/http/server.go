@@ -98,7 +98,7 @@ type Config struct {
 	// client has read a part of the answer. 0: as long as the client goes on. The time in which the client waits does
 	// not count.
 	ReadTimeout, WriteTimeout time.Duration
-	// RequestTimeout is how long a write waits for room at this agent, and HoldTimeout how long if no other succeeds
+	// RequestTimeout is how long a write waits for room at this agent, and HoldTimeout how long if all others fail
 	// meanwhile; 0: the defaults of limits.rpc_client_timeout and performance.rpc_hold_timeout.
 	RequestTimeout, HoldTimeout time.Duration
 	// MaxConns bounds those of all; 0: no bound.

@@ -32,6 +32,7 @@ type Gate struct {
 	usual, extended passes
 	timer           bool      // is set to end the period
 	progress        time.Time // when work last succeeded while callers waited
+	failing         bool      // some has failed since, and callers have waited all the time
 }
 
 // passes counts those that were issued in the present period and in the last one.
@@ -62,7 +63,7 @@ type waiter struct {
 	admit chan Pass
 }
 
-// Patience says how long a caller waits: at most Total, and at most Stalled while no work makes progress.
+// Patience says how long a caller waits: at most Total, and only for Stalled if all work fails meanwhile.
 type Patience struct{ Total, Stalled time.Duration }
 
 // New returns a gate for work that costs at most limit in all. The last caller that it admits may exceed that.
@@ -82,6 +83,7 @@ func (g *Gate) Try(cost int) (Pass, bool) {
 func (g *Gate) Wait(ctx context.Context, from fair.Caller, cost int, p Patience) (Pass, error) {
 	w, begun := &waiter{cost: cost, admit: make(chan Pass, 1)}, time.Now()
 	g.mu.Lock()
+	g.failing = g.failing && g.waiting.Len() > 0
 	g.waiting.Push(from, w, cost)
 	g.admitWaiting()
 	g.mu.Unlock()
@@ -101,7 +103,7 @@ func (g *Gate) Wait(ctx context.Context, from fair.Caller, cost int, p Patience)
 	g.mu.Unlock()
 	select {
 	case pass := <-w.admit:
-		pass.Leave(false)
+		return pass, nil
 	default:
 	}
 	if ctx.Err() != nil {
@@ -113,7 +115,11 @@ func (g *Gate) Wait(ctx context.Context, from fair.Caller, cost int, p Patience)
 func (g *Gate) timeLeft(begun time.Time, p Patience) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return min(time.Until(begun.Add(p.Total)), time.Until(g.progress.Add(p.Stalled)))
+	stalled := time.Until(g.progress.Add(p.Stalled))
+	if !g.failing { // the work may only be slow
+		stalled = max(stalled, period)
+	}
+	return min(time.Until(begun.Add(p.Total)), stalled)
 }
 
 // Waiting is the number of callers in the queue. It includes those that have given up, until their turn.
@@ -147,7 +153,7 @@ func (p *Pass) Leave(succeeded bool) {
 	if p.end(); g.waiting.Len() == 0 {
 		return
 	}
-	if succeeded {
+	if g.failing = !succeeded; succeeded {
 		g.progress = time.Now()
 	}
 	g.admitWaiting()

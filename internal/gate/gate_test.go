@@ -87,15 +87,24 @@ func TestStuckWorkKeepsNobodyOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := New(10)
-		wait := crowd(t, g, 2000, time.Hour, false)
+		wait := crowd(t, g, 2000, usual.Stalled-time.Millisecond, false)
 		begun := time.Now()
 		_, err := g.Wait(t.Context(), fair.Caller{"bystander"}, 1, usual)
 		require.NoError(t, err)
 		require.LessOrEqual(t, time.Since(begun), 2*period)
 		most, refused := wait()
 		require.InDelta(t, 10*usual.Stalled.Seconds(), most, 10)
-		require.InDelta(t, 2000-most, refused, 0)
+		require.Equal(t, 2000-most-10, refused, "ten more got the room of the first ones")
+		time.Sleep(period) // the gate's timer ends
 		require.Zero(t, g.Waiting())
+	})
+}
+
+func TestSlowWorkRefusesNobodyEarly(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		_, refused := crowd(t, New(10), 300, 3*usual.Stalled, true)()
+		require.Zero(t, refused)
 	})
 }
 
