@@ -57,8 +57,10 @@ func (q *request) enter(ctx context.Context, g *gate.Gate, cost int) (_ gate.Pas
 	// A client's writes for a datacenter that is down must not stand before its other ones.
 	pass, err := g.Wait(ctx, node.CallerOf(&q.origin, q.secret()+" "+q.dc, cost), cost, limits)
 	switch {
-	case errors.Is(err, gate.ErrNoRoom) || err != nil && q.s.ctx.Err() != nil:
+	case errors.Is(err, gate.ErrNoRoom):
 		return pass, errOverloaded
+	case err != nil && q.s.ctx.Err() != nil:
+		return pass, &wire.Response{Code: wire.Overloaded, Err: "the agent is shutting down"}
 	case err != nil:
 		return pass, errCanceled
 	}
@@ -91,8 +93,8 @@ const slowUpload = 25 * time.Millisecond
 // But a slow client loses it to the next one, unless that would only wait at the gate for writes. Its own write then
 // passes that gate.
 //
-// So does the write of an HTTP/2 request, which does not wait here. A body that is not read would use up the flow
-// control of its whole connection, and stop the requests that are admitted.
+// So does the write of a call that came over no connection of HTTP/1, such as one of Consul's agents. Its body is in
+// memory already.
 func (q *request) admitBody(size int64, read func()) error {
 	if q.r.ProtoMajor != 1 || q.pass.Held() {
 		read()

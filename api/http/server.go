@@ -355,6 +355,7 @@ func (q *request) answer(e *endpoint, m *method) {
 			return
 		}
 		r.Body, r.ContentLength = http.NoBody, 0
+		q.pass.Leave(true) // a blocking query is copied, and a pass must not be
 	}
 	if m.name == http.MethodGet && !q.blocks() { // a blocking query takes less memory once it is parked
 		if err := q.admitRead(); err != nil {
