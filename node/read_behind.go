@@ -108,10 +108,11 @@ func (rs *reads) expire() {
 }
 
 // followLeader takes forwarded reads back from other servers than the new leader, because those may never respond.
+// For writes, it has such servers checked.
 func (rs *reads) followLeader() {
 	s := rs.s
 	s.n.calls.Recall(func(c *call) bool {
 		isTarget := func(v raft.Server) bool { return v.ID != s.leader && s.addrs[v.ID] == c.Target() }
-		return c.Req.Read != nil && c.Req.At == "" && slices.ContainsFunc(s.config.Servers, isTarget)
+		return (c.Req.Read != nil && c.Req.At == "" || c.Req.Once()) && slices.ContainsFunc(s.config.Servers, isTarget)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -160,4 +161,30 @@ func TestAFollowerRelaysABoundedAmountOfLargeWrites(t *testing.T) {
 	require.False(t, h.TakesBulk())
 	require.Equal(t, map[wire.Code]int{wire.OK: 5}, h.codes(large))
 	require.Zero(t, h.calls.BulkBytes())
+}
+
+// The bytes in flight lengthen the time for a response, by 40 s for 4 MB.
+func TestWritesLeaveAFrozenLeaderWhileMuchIsInFlight(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{30_000, 100_000} {
+		c := newCluster(t, 3, 2)
+		leader := c.boss()
+		hosts := slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool { return h == leader })
+		follower, direct, relayed := hosts[0], hosts[2], hosts[3]
+		direct.routes.local.Prefer(leader.cfg.RPCAddr)
+		relayed.routes.local.Prefer(hosts[1].cfg.RPCAddr)
+		writers := []*host{follower, direct, relayed}
+		for _, h := range writers {
+			require.Equal(t, wire.OK, h.put("a").Code) // it learns the clocks
+		}
+		leader.paused = true
+		frozen, tokens := c.now, map[*host][]uint64{}
+		for _, h := range writers {
+			tokens[h] = append(h.offer("flooder", 4_000_000/size, size), h.offer("bystander", 1, 1)...)
+		}
+		for _, h := range writers {
+			require.Equal(t, map[wire.Code]int{wire.OK: len(tokens[h])}, h.codes(tokens[h]), h.cfg.Name)
+			require.Less(t, c.now-frozen, 12*time.Second, h.cfg.Name)
+		}
+	}
 }

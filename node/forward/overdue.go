@@ -16,6 +16,8 @@ const (
 	Bulk = 32 << 10
 	// byteTime is the time for a byte on the slowest link that requests are expected to take: 0.8 Mbit/s.
 	byteTime = 10 * time.Microsecond
+	// besideBulk is how long large requests delay a small one at the most. They share its link, but not its connection.
+	besideBulk = 2 * time.Second
 	// callsPerMillisecond is how many sent calls delay the next check for overdue ones by a millisecond.
 	callsPerMillisecond = 100
 )
@@ -30,11 +32,17 @@ type earlierAttempt struct {
 // time doubles with each of the first two overdue attempts, so that a busy cluster gets few calls twice.
 func (f *Forwarder) expectResponse(c *Call) {
 	hasChoice := !c.relayed && (!f.isServer() || c.attempt.target == f.detour.via)
-	if c.Write.HasID() && c.Req.Procedure == nil || hasChoice && (isRenewal(c.Req) || c.Req.Read != nil) {
+	if canRetry(c) || hasChoice && (isRenewal(c.Req) || c.Req.Read != nil) {
 		network := f.host.Clock.RoundTrip(c.attempt.target) + byteTime*time.Duration(f.bytes)
+		if c.attempt.bytes <= Bulk {
+			network -= max(0, byteTime*time.Duration(f.bulk)-besideBulk)
+		}
 		f.overdueIn(c, max(0, c.BlockUntil-f.now)+AttemptTimeout<<min(len(c.retries.overdue), 2)+network)
 	}
 }
+
+// canRetry tells whether a call is a write that may be sent again while an attempt is under way.
+func canRetry(c *Call) bool { return c.Write.HasID() && c.Req.Procedure == nil }
 
 func (f *Forwarder) overdueIn(c *Call, d time.Duration) {
 	c.attempt.overdue = f.now + d
@@ -60,9 +68,9 @@ func (f *Forwarder) checkOverdue() {
 }
 
 // onOverdue retries a small write at once. A read or a large write may just take long, so its target is probed first.
-func (f *Forwarder) onOverdue(c *Call, _ input) {
+func (f *Forwarder) onOverdue(c *Call, in input) {
 	switch {
-	case !c.Req.Once() || c.attempt.bytes > Bulk:
+	case !c.Req.Once() || c.attempt.bytes > Bulk || in.doubted:
 		f.probeTarget(c)
 	case c.relayed: // the first agent retries, and this relay should then choose another target
 		c.attempt.overdue = 0

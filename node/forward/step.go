@@ -3,6 +3,7 @@ package forward
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"concord/internal/invariant"
 	"concord/transport"
@@ -47,6 +48,7 @@ const (
 type input struct {
 	resp    *wire.Response // served, response, belated, probed
 	attempt *attempt       // belated
+	doubted bool           // overdue: not by the time, but because its target may have failed
 	unsent  bool           // peerLost: the attempt never left this machine
 }
 
@@ -185,9 +187,16 @@ func (f *Forwarder) OnServerFailed(server transport.Addr) {
 	f.Recall(func(c *Call) bool { return c.attempt.target == server })
 }
 
-// Recall routes some of the sent calls again. Writes stay with their targets, because they may have arrived.
+// Recall routes some of the sent calls again. Writes stay with their targets, because they may have arrived. But if the
+// bytes in flight would keep them from becoming overdue soon, their targets are probed at once.
 func (f *Forwarder) Recall(which func(*Call) bool) {
 	for _, id := range f.attemptsOf(func(c *Call) bool { return !c.Req.Once() && which(c) }) {
 		f.stepAttempt(id, recalled, input{})
+	}
+	if byteTime*time.Duration(f.bytes) <= AttemptTimeout {
+		return
+	}
+	for _, id := range f.attemptsOf(func(c *Call) bool { return c.state == sent && canRetry(c) && which(c) }) {
+		f.stepAttempt(id, overdue, input{doubted: true})
 	}
 }
