@@ -9,7 +9,6 @@ import (
 	"math"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
@@ -191,6 +190,6 @@ func readPayload(r io.Reader, n, room int, hold func(int)) ([]byte, error) {
 		if len(p) == n {
 			return p, nil
 		}
-		p = slices.Grow(p, min(n, growth*len(p))-len(p))
+		p = append(make([]byte, 0, min(n, growth*len(p))), p...)
 	}
 }
