@@ -23,13 +23,21 @@ func (w *diskWatch) deadline() time.Duration { return w.writes.Due() }
 // as busy.
 func (w *diskWatch) patience() time.Duration { return w.s.n.cfg.Raft.ElectionTimeout }
 
-// writing is called when a write begins or ends.
+// writing is called when the pending writes have changed.
 func (w *diskWatch) writing() {
 	if log := &w.s.log; len(log.Pending) > 0 {
 		w.writes.Busy(log.OwedSince(), w.patience())
-	} else if w.writes.Idle() {
+	} else {
+		w.writes.Idle()
+	}
+}
+
+// written is called when a write has completed.
+func (w *diskWatch) written() {
+	if w.writes.Moved() {
 		w.s.n.log(Info, "raft", "writes to the raft log complete again")
 	}
+	w.writing()
 }
 
 // tick checks the oldest write. While that is stuck, a leader offers its place to another voter, again and again. The

@@ -48,6 +48,23 @@ func TestLeaderWithABusyDiskStays(t *testing.T) {
 	require.Same(t, leader, c.boss())
 }
 
+// Under a steady load some write is always under way, so the end of a stall must not wait for an idle disk.
+func TestStallOfTheDiskEndsWithACompletedWrite(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, 0)
+	leader := c.boss()
+	leader.stuck = true
+	leader.beginPuts(1, 10)
+	group := len(leader.waiting)
+	c.pass(2 * leader.server.diskWatch.patience())
+	require.True(t, leader.said(stuckDisk))
+	leader.beginPuts(1, 10)
+	leader.finishWrites(group)
+	c.pass(leader.cfg.Raft.HeartbeatInterval)
+	require.NotEmpty(t, leader.server.log.Pending)
+	require.True(t, leader.said("writes to the raft log complete again"))
+}
+
 func TestLargeWriteMayTakeLongerButAFloodHidesNoStall(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 0)

@@ -45,5 +45,5 @@ func (s *server) Durable(w *logwriter.Write) {
 
 func (s *server) onPersisted(seq uint64) {
 	s.log.Done(s.n.now, s, seq)
-	s.diskWatch.writing()
+	s.diskWatch.written()
 }

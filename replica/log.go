@@ -27,6 +27,7 @@ func (s *server) writeLog() {
 			return
 		}
 		s.writing = false
+		s.diskMoved()
 		s.writes.Done(s.now, s, tasks[len(tasks)-1].Seq)
 	})
 }

@@ -369,6 +369,29 @@ func TestLeaderWithAStuckDiskHandsOver(t *testing.T) {
 	})
 }
 
+// Under a steady load some write is always under way, so the end of a stall must not wait for an idle disk.
+func TestStallOfTheDiskEndsWithACompletedWrite(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		var until atomic.Pointer[chan struct{}]
+		c.startInspected("a", func(disk files.FS) files.FS { return stuckDisk{disk, &until} })
+		c.start("b", abc...)
+		c.start("c", abc...)
+		c.lead("b")
+		syncs := make(chan struct{})
+		defer close(syncs)
+		until.Store(&syncs)
+		for stalls := range uint64(2) {
+			c.addSlowly("b", 2)
+			pass(2 * time.Second)
+			require.Equal(t, diskStuck, c.status("a").Stalled)
+			require.Equal(t, stalls+1, c.status("a").Counters.Stalls)
+			syncs <- struct{}{}
+			synctest.Wait()
+			require.Empty(t, c.status("a").Stalled)
+		}
+	})
+}
+
 func TestPanicOfAReadReachesItsCaller(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		a := c.start("a", "a")

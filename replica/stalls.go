@@ -38,6 +38,12 @@ func (w *stalls) reason() string {
 	return ""
 }
 
+func (s *server) diskMoved() {
+	if s.stalls.disk.Moved() {
+		s.env.Log.Info("replica: writes to the log complete again", "server", s.env.Self)
+	}
+}
+
 func (s *server) machineMoved() {
 	if s.stalls.movedAt = s.now; s.stalls.machine.Idle() {
 		s.env.Log.Info("replica: the state machine makes progress again", "server", s.env.Self)
@@ -63,9 +69,7 @@ func (s *server) watchBackup() time.Duration {
 func (s *server) watchDisk() time.Duration {
 	w := &s.stalls.disk
 	if len(s.writes.Pending) == 0 {
-		if w.Idle() {
-			s.env.Log.Info("replica: writes to the log complete again", "server", s.env.Self)
-		}
+		w.Idle()
 	} else if s.watch(w, s.writes.OwedSince(), s.cfg.Raft.ElectionTimeout, diskStuck) {
 		// This server cannot vote for a successor. So it stays unless the others have shown that they commit without it.
 		if st := s.raft.Status(); st.CommitIndex > st.StableIndex {

@@ -23,7 +23,7 @@ func (w *Watch) Due() time.Duration {
 	return w.due
 }
 
-// Stuck tells whether Check has found the work stuck since it was last idle.
+// Stuck tells whether Check has found the work stuck since it last moved or was idle.
 func (w *Watch) Stuck() bool { return w.stuck }
 
 // Busy notes that work has been under way since a time. It is stuck if it takes as long as the limit.
@@ -31,6 +31,13 @@ func (w *Watch) Busy(since, limit time.Duration) {
 	if w.due == 0 {
 		w.due = since + limit
 	}
+}
+
+// Moved notes that a piece of the work has completed, and tells whether it was stuck before. That ends a stall even if
+// more is under way, because a server under load may never be idle.
+func (w *Watch) Moved() (recovered bool) {
+	recovered, w.stuck = w.stuck, false
+	return recovered
 }
 
 // Idle notes that no work is under way, and tells whether some was stuck before.
