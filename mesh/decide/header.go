@@ -45,7 +45,7 @@ func conditions(want entry.HeaderPermission) (maybe, sure Condition) {
 	if isHost(want.Name) {
 		maybe, sure = hostConditions(want)
 	} else {
-		maybe, sure = someElement(want), everyElement(want)
+		maybe, sure = inAnyCase(someElement(want), want), everyElement(want)
 	}
 	if needsLetters(want) {
 		maybe.byLetters()
@@ -138,6 +138,25 @@ func someElement(want entry.HeaderPermission) Condition {
 	}
 	return c
 }
+
+// inAnyCase widens someElement for a text that ignores case. Services that do so by Unicode take "ſ" for "s" and the
+// Kelvin sign for "k", and many take "İ" and "ı" for "i".
+func inAnyCase(c Condition, want entry.HeaderPermission) Condition {
+	if !want.IgnoreCase || !strings.ContainsAny(literal(want), "sSkKiIİı") {
+		return c
+	}
+	for i, h := range c.Tests {
+		c.Tests[i] = matches(h.Name, anyI.Replace(cmp.Or(h.Regex, expressionOf(h.HeaderPermission))))
+		c.Tests[i].Letters = true
+	}
+	if c.Any { // An Envoy that reads UTF-8 matches invalid bytes only against a text.
+		c.Tests = append(c.Tests, Header{HeaderPermission: want})
+	}
+	return c
+}
+
+// anyI rewrites an expression that was made from a text. Its first pair spares the flag.
+var anyI = strings.NewReplacer("(?i:", "(?i:", "i", "[iİı]", "I", "[iİı]", "İ", "[iİı]", "ı", "[iİı]")
 
 // everyElement holds if all lines fit, and all elements in them. Empty elements do not count (RFC 9110, 5.6.1.2).
 func everyElement(want entry.HeaderPermission) Condition {

@@ -47,8 +47,8 @@ func steps(re *syntax.Regexp) (n int) {
 	return n
 }
 
-// needsLetters tells whether a reader of bytes may get a condition wrong. A text in ASCII never counts, so that it
-// keeps the form that Consul gives it.
+// needsLetters tells whether a reader of bytes may get a condition wrong. A text in ASCII never counts: an allow keeps
+// the form that Consul gives it, and inAnyCase widens a deny.
 func needsLetters(want entry.HeaderPermission) bool {
 	if want.Regex != "" {
 		return counted(parse(expressionOf(want))) > 1

@@ -5,10 +5,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/stretchr/testify/require"
-
 	"concord/catalog/entry"
-	"concord/internal/known"
 )
 
 // letters are traps with letters of several bytes, and with bytes that are no UTF-8.
@@ -53,9 +50,36 @@ func letters() (all []trap) {
 		all = append(all, trap{action + " a path with escapes", permit(action == "deny", &entry.Permission{Action: action,
 			HTTP: &entry.HTTPPermission{PathRegex: `/g\x{100}?[a\x{101}]?st\b`}}), good, bad})
 	}
+	all = append(all, foldings()...)
 	return append(all, headerTrap("deny", "X-Role", form{Regex: "(?i)k[iİ]osk"}, of("kiösk"), of("KIOSK", "\u212aİoſk")),
 		headerTrap("deny", "X-Role", form{Regex: "g..st"}, of("gäst", "20\xb0C"),
 			of("g\xb0äst", "g\xe2\x82st", "g\xe0\x80st", "gä\xa4st")))
+}
+
+// foldings are traps for texts in ASCII that ignore case, where a service may take "ſ" for "s", the Kelvin sign for "k"
+// and "İ" or "ı" for "i".
+func foldings() (all []trap) {
+	type form = entry.HeaderPermission
+	for _, c := range []struct {
+		form
+		fitting []string
+	}{
+		{form{Exact: "guest"}, of("GUEST", "gueſt", "x, gueſt", "x\nX-Role: GUEſT")},
+		{form{Exact: "KEY"}, of("key", "\u212aey")},
+		{form{Exact: "(?i:ADMIN)"}, of("(?I:admin)", "(?İ:admİn)", "x, (?i:admın)")},
+		{form{Exact: "kırmızı"}, of("KIRMIZI", "kirmizi")},
+		{form{Exact: "guest,key"}, of("Guest,Key", "gueſt,key", "\u212aey\nX-Role: gueſt")},
+		{form{Prefix: "guest"}, of("Guest1", "gueſt1", "x, gueſt1")},
+		{form{Suffix: "admin"}, of("1Admin", "1admİn")},
+		{form{Contains: "kiosk"}, of("1KIOSK1", "1\u212aİoſk1", "\xb0kioſk")},
+	} {
+		c.IgnoreCase = true
+		inverted, others := c.form, of("other", "ſ", "gäst")
+		inverted.Invert = true
+		all = append(all, headerTrap("deny", "X-Role", c.form, others, c.fitting),
+			headerTrap("allow", "X-Role", inverted, others, c.fitting))
+	}
+	return all
 }
 
 func TestLetters(t *testing.T) {
@@ -63,13 +87,6 @@ func TestLetters(t *testing.T) {
 	h := newHall(t)
 	huge := entry.HeaderPermission{Regex: `\pL{1,1000}`} // too large for an exact spelling, and for a reader of UTF-8
 	h.spring(t, append(letters(), headerTrap("deny", "X-Role", huge, of("1", "ä1"), of("guest", "gäst"))))
-	if h.envoy == nil {
-		return
-	}
-	known.Bug(t, "envoy-folds-only-ascii", `envoy: "/\nX-Role: gueſt" gets `+reached, func(t require.TestingT) {
-		h.spring(t, []trap{headerTrap("deny", "X-Role", entry.HeaderPermission{Exact: "guest", IgnoreCase: true},
-			of("other"), of("gueſt"))})
-	})
 }
 
 // The same rules hold in an Envoy that reads UTF-8. None of its expressions fits invalid bytes.
@@ -84,5 +101,6 @@ func TestLettersInUTF8(t *testing.T) {
 		traps[i].good = slices.DeleteFunc(one.good, invalid)
 		traps[i].bad = slices.DeleteFunc(one.bad, invalid)
 	}
-	h.spring(t, traps)
+	text := entry.HeaderPermission{Contains: "guest", IgnoreCase: true} // a text needs no expression
+	h.spring(t, append(traps, headerTrap("deny", "X-Role", text, of("other"), of("\xffGuest"))))
 }
