@@ -66,11 +66,12 @@ type header struct {
 	every           bool // all values have to fit, and not only one
 	value           text
 	joined          bool // all values count as one text, too: some services read them like that
+	overTLS         bool // the request has come over TLS, as all do that an intention judges
 }
 
 // fits looks at each value of the header, so that a client cannot hide one behind another.
 func (h *header) fits(r *http.Request) bool {
-	values := headerOf(r, h.name)
+	values := h.valuesIn(r)
 	switch {
 	case h.present:
 		return len(values) > 0 != h.invert
@@ -83,17 +84,31 @@ func (h *header) fits(r *http.Request) bool {
 	return (slices.ContainsFunc(values, h.value.fits) || h.joined && h.value.fits(strings.Join(values, ","))) != h.invert
 }
 
-// headerOf returns the values of a header. HTTP/2 calls parts of the first line headers, too.
-func headerOf(r *http.Request, name string) []string {
-	switch {
+// valuesIn returns the values of the header. HTTP/2 calls parts of the first line headers, too.
+func (h *header) valuesIn(r *http.Request) []string {
+	switch name := h.name; {
 	case isHost(name):
 		return []string{r.Host}
 	case strings.EqualFold(name, ":method"):
 		return []string{r.Method}
 	case strings.EqualFold(name, ":path"):
 		return []string{r.URL.RequestURI()}
+	case strings.EqualFold(name, ":scheme"):
+		return []string{schemeOf(r, h.overTLS)}
 	}
-	return r.Header.Values(name)
+	return r.Header.Values(h.name)
+}
+
+// schemeOf is the scheme that Envoy gives a request of HTTP/1.1: the one that an earlier proxy has named, or else that
+// of the connection. It serves for HTTP/2 as well, whose own scheme net/http does not show.
+func schemeOf(r *http.Request, overTLS bool) string {
+	if told := strings.ToLower(r.Header.Get("X-Forwarded-Proto")); told == "http" || told == "https" {
+		return told
+	}
+	if overTLS {
+		return "https"
+	}
+	return "http"
 }
 
 // form is what a request looks like: its path, headers, parameters and method.

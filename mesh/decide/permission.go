@@ -57,7 +57,7 @@ func (t *tests) read(f *Form) (err error) {
 		for _, h := range c.Tests {
 			next.tests = append(next.tests, header{name: h.Name, present: h.Present, invert: h.Invert, missing: h.Missing,
 				every: h.Every, value: text{exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, contains: h.Contains,
-					fold: h.IgnoreCase, regex: compiled(h.Regex)}})
+					fold: h.IgnoreCase, regex: compiled(h.Regex)}, overTLS: true})
 		}
 		t.headers = append(t.headers, next)
 	}
