@@ -30,6 +30,18 @@ func (b *builder) listenerLog() []*accesslog.AccessLog {
 }
 
 func (b *builder) logTo(name string, only *accesslog.AccessLogFilter) *accesslog.AccessLog {
+	output := b.logOutput
+	if output == nil {
+		if output = b.pack(b.logger()); !b.broken { // or else each resource with this log must be dropped
+			b.logOutput = output
+		}
+	}
+	return &accesslog.AccessLog{Name: name, Filter: only,
+		ConfigType: &accesslog.AccessLog_TypedConfig{TypedConfig: output}}
+}
+
+// logger says where the lines of all access logs of the proxy go, and in which format.
+func (b *builder) logger() proto.Message {
 	l := &b.Registration.Config.AccessLogs
 	format := &core.SubstitutionFormatString{}
 	if l.TextFormat != "" {
@@ -45,15 +57,12 @@ func (b *builder) logTo(name string, only *accesslog.AccessLogFilter) *accesslog
 		b.note(err, "AccessLogs.JSONFormat")
 		format.Format = &core.SubstitutionFormatString_JsonFormat{JsonFormat: values}
 	}
-	var to proto.Message
 	switch l.Type {
 	case "file":
-		to = &filelog.FileAccessLog{Path: l.Path, AccessLogFormat: &filelog.FileAccessLog_LogFormat{LogFormat: format}}
+		return &filelog.FileAccessLog{Path: l.Path, AccessLogFormat: &filelog.FileAccessLog_LogFormat{LogFormat: format}}
 	case "stderr":
-		to = &streamlog.StderrAccessLog{AccessLogFormat: &streamlog.StderrAccessLog_LogFormat{LogFormat: format}}
+		return &streamlog.StderrAccessLog{AccessLogFormat: &streamlog.StderrAccessLog_LogFormat{LogFormat: format}}
 	default:
-		to = &streamlog.StdoutAccessLog{AccessLogFormat: &streamlog.StdoutAccessLog_LogFormat{LogFormat: format}}
+		return &streamlog.StdoutAccessLog{AccessLogFormat: &streamlog.StdoutAccessLog_LogFormat{LogFormat: format}}
 	}
-	return &accesslog.AccessLog{Name: name, Filter: only,
-		ConfigType: &accesslog.AccessLog_TypedConfig{TypedConfig: b.pack(to)}}
 }

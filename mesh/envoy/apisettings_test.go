@@ -201,7 +201,7 @@ func (v *live) fromFiles(c *cluster.Cluster, all Resources) {
 	if c.TransportSocket.GetTypedConfig().UnmarshalTo(&context) != nil {
 		return
 	}
-	eachPart(context.ProtoReflect(), func(part proto.Message) {
+	eachPart(&context, func(part proto.Message) {
 		if s, is := part.(*envoytls.SdsSecretConfig); is {
 			secret, err := protojson.Marshal((&builder{}).pack(all[TypeURL(&envoytls.Secret{})][s.Name]))
 			require.NoError(v.t, err)

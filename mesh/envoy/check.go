@@ -52,6 +52,7 @@ func faults(e entry.Entry) (all []string) {
 		return nil
 	}
 	d, ok := e.(*entry.ServiceDefaults)
+	known := verdicts{}
 	for _, p := range trials(e) {
 		logs := &p.Registration.Config.AccessLogs
 		logs.TextFormat, logs.JSONFormat = withoutExpressions(logs.TextFormat), withoutExpressions(logs.JSONFormat)
@@ -60,7 +61,7 @@ func faults(e entry.Entry) (all []string) {
 		all = append(all, b.problems...)
 		for _, byName := range b.out {
 			for _, m := range byName {
-				all = append(all, refusals(m)...)
+				all = append(all, known.refusals(m)...)
 			}
 		}
 	}

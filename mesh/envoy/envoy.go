@@ -72,6 +72,8 @@ type builder struct {
 	guards   guards
 	broken   bool // a part of the next resource could not be encoded
 
+	logOutput *anypb.Any // the packed logger, which all listeners and filters share
+
 	strict      bool // an entry is about to be written, so settings without an effect are refused
 	anyProtocol bool // the entry also counts for proxies that speak another protocol
 }

@@ -119,7 +119,7 @@ func (b *builder) closed(p *patch, only proto.Message) error {
 
 // outsideOf names a file or a variable that a resource needs, and that only the machine of the Envoy has; empty: none.
 func outsideOf(m proto.Message) (name string) {
-	eachPart(m.ProtoReflect(), func(part proto.Message) {
+	eachPart(m, func(part proto.Message) {
 		switch part := part.(type) {
 		case *anypb.Any:
 			if inner, err := part.UnmarshalNew(); err == nil {
@@ -160,7 +160,7 @@ func (b *builder) patched(p *patch, old proto.Message) (proto.Message, error) {
 	if nameOf(m) != nameOf(old) {
 		return nil, errors.New("a patch cannot change a name, because others refer to it")
 	}
-	eachPart(m.ProtoReflect(), func(part proto.Message) {
+	eachPart(m, func(part proto.Message) {
 		if h, is := part.(*core.HeaderValue); is {
 			value, wrong := formatted(h.Value, inExtension)
 			if h.Value = value; wrong != nil && b.strict {

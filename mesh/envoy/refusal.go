@@ -24,51 +24,44 @@ import (
 	jwt "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	tls "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 // refusals are the reasons why Envoy does not take a resource, with all that is packed in it. The library has most of
 // the rules. The others are only in Envoy itself.
-func refusals(m proto.Message) (all []string) {
+func refusals(m proto.Message) []string { return verdicts{}.refusals(m) }
+
+// verdicts remember the refusals of packed parts, because many resources have the same TLS context or access log.
+type verdicts map[packedPart][]string
+
+type packedPart struct{ typeURL, value string }
+
+func (known verdicts) refusals(m proto.Message) (all []string) {
 	if v, ok := m.(interface{ ValidateAll() error }); ok {
 		all = causes(v.ValidateAll())
 	}
-	eachPart(m.ProtoReflect(), func(part proto.Message) {
+	eachPart(m, func(part proto.Message) {
 		all = append(all, causes(refusal(part))...)
 		if packed, ok := part.(*anypb.Any); ok {
-			inner, err := packed.UnmarshalNew()
-			if err == nil {
-				all = append(all, refusals(inner)...)
-			} else {
-				all = append(all, fmt.Sprintf("there is no type %q", packed.TypeUrl))
-			}
+			all = append(all, known.ofPacked(packed)...)
 		}
 	})
 	return all
 }
 
-// eachPart calls a function for a message and all messages in it.
-func eachPart(m protoreflect.Message, call func(proto.Message)) {
-	call(m.Interface())
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case f.IsMap() && f.MapValue().Message() != nil:
-			v.Map().Range(func(_ protoreflect.MapKey, v protoreflect.Value) bool {
-				eachPart(v.Message(), call)
-				return true
-			})
-		case f.IsMap() || f.Message() == nil:
-		case f.IsList():
-			for i := range v.List().Len() {
-				eachPart(v.List().Get(i).Message(), call)
-			}
-		default:
-			eachPart(v.Message(), call)
-		}
-		return true
-	})
+func (known verdicts) ofPacked(packed *anypb.Any) []string {
+	key := packedPart{packed.TypeUrl, string(packed.Value)}
+	if found, ok := known[key]; ok {
+		return found
+	}
+	inner, err := packed.UnmarshalNew()
+	if err != nil {
+		return []string{fmt.Sprintf("there is no type %q", packed.TypeUrl)}
+	}
+	found := known.refusals(inner)
+	known[key] = found
+	return found
 }
 
 // causes are the single faults that an error of the library stands for.

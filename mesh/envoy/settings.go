@@ -64,6 +64,9 @@ func fill(config map[string]any, to any) error {
 
 // fillKnown is fill. It also returns the settings that nobody knows.
 func fillKnown(config map[string]any, to any) (unknown []string, err error) {
+	if len(config) == 0 { // the usual case, for which the decoder would still look at each field
+		return nil, nil
+	}
 	keys, err := decode.Options{Weak: true, AnySpelling: true, Flat: true,
 		Hooks: []decode.Hook{decode.Durations}}.Into(to, config)
 	return keys.Unknown, err

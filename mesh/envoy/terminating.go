@@ -121,7 +121,7 @@ func (b *builder) hidePages() {
 		for _, group := range list.GetEndpoints() {
 			group.LbEndpoints = slices.DeleteFunc(group.LbEndpoints, func(e *endpoint.LbEndpoint) bool {
 				own := false
-				eachPart(e.ProtoReflect(), func(part proto.Message) {
+				eachPart(e, func(part proto.Message) {
 					at, is := part.(*core.SocketAddress)
 					own = own || is && b.isPages(at) && b.note(errPages, "%s: %s:%d", name, at.Address, at.GetPortValue())
 				})
