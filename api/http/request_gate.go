@@ -20,10 +20,10 @@ const (
 	maxAdmitted = 4 << 20
 	// writeCost is what a write counts for besides its bytes, so that about a thousand small ones are under way.
 	writeCost = 4 << 10
-	// crowd is how many active connections make reads take turns, and readsPerRound how many of them then begin on each
-	// processor in one round of the scheduler.
-	crowd         = 256
-	readsPerRound = 16
+	// crowd is how many active connections make reads take turns, and readsAtOnce how many of them each processor
+	// then works on.
+	crowd       = 256
+	readsAtOnce = 16
 )
 
 var (
@@ -38,7 +38,7 @@ var (
 type gates struct{ bodies, writes, reads *gate.Gate }
 
 func newGates() gates {
-	return gates{gate.New(maxAdmitted), gate.New(maxAdmitted), gate.New(readsPerRound * runtime.GOMAXPROCS(0))}
+	return gates{gate.New(maxAdmitted), gate.New(maxAdmitted), gate.ForProcessors(readsAtOnce)}
 }
 
 // enter waits for room at a gate. It returns a refusal if there is none in time.
@@ -71,19 +71,19 @@ func (q *request) enter(ctx context.Context, g *gate.Gate, cost int) (_ gate.Pas
 // disk.
 const leastStall = 7 * time.Second
 
-// admitRead lets a crowd of readers begin only as fast as the processors finish, like a turnstile (internal/turnstile)
-// but in a fair order. Otherwise thousands would be runnable, and each step of a heartbeat would wait for them all.
-func (q *request) admitRead() error {
+// admitRead lets a crowd of readers begin only as fast as the processors finish, in a fair order. Otherwise thousands
+// would be runnable, and each step of a heartbeat would wait for them all. The caller keeps the pass until it has
+// responded, or the crowd would gather at the next lock, and wake together.
+func (q *request) admitRead() (gate.Pass, error) {
 	if q.conn == nil || q.conn.of.actives.Load() < crowd {
-		return nil
+		return gate.Pass{}, nil
 	}
 	pass, refusal := q.enter(q.r.Context(), q.s.gates.reads, 1)
 	if refusal != nil {
-		return responseError(refusal)
+		return pass, responseError(refusal)
 	}
-	runtime.Gosched()
-	pass.Leave(true)
-	return nil
+	runtime.Gosched() // a goroutine that the gate wakes would run before all that are runnable
+	return pass, nil
 }
 
 // slowUpload is how long the rest of a body may take before its client counts as slow.

@@ -212,3 +212,32 @@ func TestOnlyACrowdOfReadersTakesTurns(t *testing.T) {
 		time.Sleep(time.Second) // the gate's timer ends
 	})
 }
+
+// slowClient takes a time to receive a response.
+type slowClient struct{ *httptest.ResponseRecorder }
+
+func (c slowClient) Write(p []byte) (int, error) {
+	time.Sleep(time.Millisecond)
+	return c.ResponseRecorder.Write(p)
+}
+
+func TestAReaderKeepsItsPassUntilItHasResponded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Config{}, &slowServers{fake: &fake{}}, hclog.NewNullLogger())
+		s.gates.reads = gate.New(2)
+		s.conns.actives.Store(crowd)
+		const path = "/v1/session/list"
+		var readers sync.WaitGroup
+		begun := time.Now()
+		for range 20 {
+			q := &request{s: s, w: slowClient{httptest.NewRecorder()}, conn: &conn{of: &s.conns},
+				r: httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil)}
+			e, _ := findEndpoint(path)
+			readers.Go(func() { q.answer(e, e.method(http.MethodGet)) })
+		}
+		readers.Wait()
+		require.Equal(t, 10*time.Millisecond, time.Since(begun))
+		time.Sleep(time.Second) // the gate's timer ends
+	})
+}

@@ -358,10 +358,12 @@ func (q *request) answer(e *endpoint, m *method) {
 		q.pass.Leave(true) // a blocking query is copied, and a pass must not be
 	}
 	if m.name == http.MethodGet && !q.blocks() { // a blocking query takes less memory once it is parked
-		if err := q.admitRead(); err != nil {
+		pass, err := q.admitRead()
+		if err != nil {
 			q.answerError(err)
 			return
 		}
+		defer pass.Leave(true)
 	}
 	if q.blocks() && m.name == http.MethodGet && e.before != streamPath { // a stream waits beyond its handler
 		q.block(e, m)

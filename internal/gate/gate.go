@@ -26,13 +26,15 @@ var ErrNoRoom = errors.New("no room in time")
 // Gate admits callers while the cost of their passes is below its limit.
 type Gate struct {
 	limit int
+	idle  func() bool // nil, except in a gate ForProcessors
 
 	mu              sync.Mutex
 	waiting         fair.Queue[*waiter]
 	usual, extended passes
-	timer           bool      // is set to end the period
+	timer           bool      // is set for the next look
 	progress        time.Time // when work last succeeded while callers waited
 	failing         bool      // some has failed since, and callers have waited all the time
+	extra           int       // room beyond the limit, in a gate ForProcessors
 }
 
 // passes counts those that were issued in the present period and in the last one.
@@ -169,7 +171,7 @@ func (g *Gate) used() int {
 	return g.usual.used[0] + g.usual.used[1] + g.extended.used[0] + g.extended.used[1]
 }
 
-func (g *Gate) hasRoom() bool { return g.used() < g.limit }
+func (g *Gate) hasRoom() bool { return g.used() < g.limit+g.extra }
 
 func (g *Gate) issue(among *passes, cost int) Pass {
 	among.used[among.number%2] += cost
@@ -186,9 +188,13 @@ func (g *Gate) admitWaiting() {
 			w.admit <- g.issue(&g.usual, w.cost)
 		}
 	}
-	if g.waiting.Len() > 0 && !g.timer {
+	if (g.waiting.Len() > 0 || g.extra > 0) && !g.timer {
 		g.timer = true
-		time.AfterFunc(time.Until(g.usual.ends), g.onPeriodEnded)
+		if g.idle != nil {
+			time.AfterFunc(lookInterval, g.lookAtProcessors)
+		} else {
+			time.AfterFunc(time.Until(g.usual.ends), g.onPeriodEnded)
+		}
 	}
 }
 
