@@ -41,21 +41,27 @@ func newGates() gates {
 	return gates{gate.New(maxAdmitted), gate.New(maxAdmitted), gate.ForProcessors(readsAtOnce)}
 }
 
-// enter waits for room at a gate. It returns a refusal if there is none in time.
+// enter waits for room at a gate for writes. It returns a refusal if there is none in time.
 func (q *request) enter(ctx context.Context, g *gate.Gate, cost int) (_ gate.Pass, refusal *wire.Response) {
 	if pass, ok := g.Try(cost); ok {
 		return pass, nil
 	}
+	limits := gate.Patience{Total: cmp.Or(q.s.reloaded.Load().RequestTimeout, node.DefaultRPCTimeout),
+		Stalled: max(q.s.cfg.HoldTimeout, leastStall)}
+	// A client's writes for a datacenter that is down must not stand before its other ones.
+	return q.queue(ctx, g, q.dc, cost, limits)
+}
+
+// queue waits at a gate. Each kind of request has a share of its own in the queue.
+func (q *request) queue(ctx context.Context, g *gate.Gate, kind string, cost int,
+	limits gate.Patience) (_ gate.Pass, refusal *wire.Response) {
 	q.waited = true
 	defer admissionWaits.Since(telemetry.Now())
 	defer q.conn.excuse()()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(q.s.ctx, cancel)()
-	limits := gate.Patience{Total: cmp.Or(q.s.reloaded.Load().RequestTimeout, node.DefaultRPCTimeout),
-		Stalled: max(q.s.cfg.HoldTimeout, leastStall)}
-	// A client's writes for a datacenter that is down must not stand before its other ones.
-	pass, err := g.Wait(ctx, node.CallerOf(&q.origin, q.secret()+" "+q.dc, cost), cost, limits)
+	pass, err := g.Wait(ctx, node.CallerOf(&q.origin, q.secret()+" "+kind, cost), cost, limits)
 	switch {
 	case errors.Is(err, gate.ErrNoRoom):
 		return pass, errOverloaded
@@ -74,16 +80,35 @@ const leastStall = 7 * time.Second
 // admitRead lets a crowd of readers begin only as fast as the processors finish, in a fair order. Otherwise thousands
 // would be runnable, and each step of a heartbeat would wait for them all. The caller keeps the pass until it has
 // responded, or the crowd would gather at the next lock, and wake together.
-func (q *request) admitRead() (gate.Pass, error) {
+func (q *request) admitRead(e *endpoint) (gate.Pass, error) {
 	if q.conn == nil || q.conn.of.actives.Load() < crowd {
 		return gate.Pass{}, nil
 	}
-	pass, refusal := q.enter(q.r.Context(), q.s.gates.reads, 1)
-	if refusal != nil {
-		return pass, responseError(refusal)
+	pass, ok := q.s.gates.reads.Try(1)
+	if !ok {
+		var refusal *wire.Response
+		if pass, refusal = q.queue(q.r.Context(), q.s.gates.reads, q.kindOfRead(e), 1, readerPatience); refusal != nil {
+			return pass, responseError(refusal)
+		}
 	}
 	runtime.Gosched() // a goroutine that the gate wakes would run before all that are runnable
+	if q.dc != "" {   // the work is done elsewhere, and that datacenter may be down
+		pass.Leave(true)
+	}
 	return pass, nil
+}
+
+// readerPatience is practically unlimited, because a waiting reader holds nothing but its connection.
+var readerPatience = gate.Patience{Total: time.Hour, Stalled: time.Hour}
+
+// kindOfRead tells apart reads whose costs are likely to differ. All programs of a host may be one caller, and the
+// lists of one must not hold up the lookups of another.
+func (q *request) kindOfRead(e *endpoint) string {
+	kind := q.dc + " " + e.before + e.after
+	if q.has("recurse") || q.has("keys") {
+		kind += " list"
+	}
+	return kind
 }
 
 // slowUpload is how long the rest of a body may take before its client counts as slow.

@@ -213,31 +213,88 @@ func TestOnlyACrowdOfReadersTakesTurns(t *testing.T) {
 	})
 }
 
-// slowClient takes a time to receive a response.
+// slowClient takes a millisecond to receive a response.
 type slowClient struct{ *httptest.ResponseRecorder }
 
-func (c slowClient) Write(p []byte) (int, error) {
+func (c slowClient) WriteHeader(code int) {
 	time.Sleep(time.Millisecond)
-	return c.ResponseRecorder.Write(p)
+	c.ResponseRecorder.WriteHeader(code)
+}
+
+// emptyServers have no records.
+type emptyServers struct{ *fake }
+
+func (s emptyServers) As(string) Agent { return s }
+
+func (emptyServers) Do(_ context.Context, req *wire.Request) *wire.Response {
+	if _, one := req.Read.Query.(*catalog.KVGetQuery); one {
+		return answer((*catalog.DirEntry)(nil))
+	}
+	return answer([]*catalog.DirEntry{})
+}
+
+// crowdedAgent has many connections, and room for two reads.
+type crowdedAgent struct {
+	*Server
+	t       *testing.T
+	readers sync.WaitGroup
+}
+
+func withCrowd(t *testing.T, cfg Config, test func(*testing.T, *crowdedAgent)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := &crowdedAgent{Server: New(cfg, emptyServers{&fake{}}, hclog.NewNullLogger()), t: t}
+		a.gates.reads = gate.New(2)
+		a.conns.actives.Store(crowd)
+		test(t, a)
+		a.readers.Wait()
+		time.Sleep(time.Second) // the gate's timer ends
+	})
+}
+
+// get reads keys that do not exist, and returns how long that took.
+func (a *crowdedAgent) get(url string) time.Duration {
+	w, begun := httptest.NewRecorder(), time.Now()
+	q := &request{s: a.Server, w: slowClient{w}, conn: &conn{of: &a.conns},
+		r: httptest.NewRequestWithContext(a.t.Context(), http.MethodGet, url, nil)}
+	var e *endpoint
+	e, q.arg = findEndpoint(q.r.URL.Path)
+	q.answer(e, e.method(http.MethodGet))
+	assert.Equal(a.t, http.StatusNotFound, w.Code, w.Body)
+	return time.Since(begun)
+}
+
+// flood returns how long its readers have taken, once they have ended.
+func (a *crowdedAgent) flood(readers int, url string) (took func() time.Duration) {
+	begun := time.Now()
+	for range readers {
+		a.readers.Go(func() { a.get(url) })
+	}
+	synctest.Wait()
+	return func() time.Duration { a.readers.Wait(); return time.Since(begun) }
 }
 
 func TestAReaderKeepsItsPassUntilItHasResponded(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := New(Config{}, &slowServers{fake: &fake{}}, hclog.NewNullLogger())
-		s.gates.reads = gate.New(2)
-		s.conns.actives.Store(crowd)
-		const path = "/v1/session/list"
-		var readers sync.WaitGroup
-		begun := time.Now()
-		for range 20 {
-			q := &request{s: s, w: slowClient{httptest.NewRecorder()}, conn: &conn{of: &s.conns},
-				r: httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil)}
-			e, _ := findEndpoint(path)
-			readers.Go(func() { q.answer(e, e.method(http.MethodGet)) })
-		}
-		readers.Wait()
-		require.Equal(t, 10*time.Millisecond, time.Since(begun))
-		time.Sleep(time.Second) // the gate's timer ends
+	withCrowd(t, Config{}, func(t *testing.T, a *crowdedAgent) {
+		require.Equal(t, 10*time.Millisecond, a.flood(20, "/v1/kv/a")())
+	})
+}
+
+func TestAReaderOfAnotherDatacenterKeepsNoPass(t *testing.T) {
+	withCrowd(t, Config{Datacenter: "dc1"}, func(t *testing.T, a *crowdedAgent) {
+		require.Equal(t, time.Millisecond, a.flood(20, "/v1/kv/a?dc=dc2")())
+	})
+}
+
+func TestAReaderIsNotRefusedForWaiting(t *testing.T) {
+	withCrowd(t, Config{RequestTimeout: 5 * time.Millisecond}, func(t *testing.T, a *crowdedAgent) {
+		require.Equal(t, 100*time.Millisecond, a.flood(200, "/v1/kv/a")())
+	})
+}
+
+func TestAKeyIsReadBesideAFloodOfListsOfTheSameCaller(t *testing.T) {
+	withCrowd(t, Config{}, func(t *testing.T, a *crowdedAgent) {
+		a.flood(200, "/v1/kv/?recurse")
+		require.LessOrEqual(t, a.get("/v1/kv/a"), 3*time.Millisecond)
 	})
 }

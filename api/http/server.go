@@ -358,7 +358,7 @@ func (q *request) answer(e *endpoint, m *method) {
 		q.pass.Leave(true) // a blocking query is copied, and a pass must not be
 	}
 	if m.name == http.MethodGet && !q.blocks() { // a blocking query takes less memory once it is parked
-		pass, err := q.admitRead()
+		pass, err := q.admitRead(e)
 		if err != nil {
 			q.answerError(err)
 			return
