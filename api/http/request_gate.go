@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"time"
 
@@ -101,14 +102,10 @@ func (q *request) admitRead(e *endpoint) (gate.Pass, error) {
 // readerPatience is practically unlimited, because a waiting reader holds nothing but its connection.
 var readerPatience = gate.Patience{Total: time.Hour, Stalled: time.Hour}
 
-// kindOfRead tells apart reads whose costs are likely to differ. All programs of a host may be one caller, and the
-// lists of one must not hold up the lookups of another.
+// kindOfRead tells apart reads that are likely to differ in their cost, or in what they wait for. All programs of a
+// host may be one caller. The lists of one must not hold up the lookups of another, nor a lost leader the stale reads.
 func (q *request) kindOfRead(e *endpoint) string {
-	kind := q.dc + " " + e.before + e.after
-	if q.has("recurse") || q.has("keys") {
-		kind += " list"
-	}
-	return kind
+	return fmt.Sprint(q.dc, e.before, e.after, q.level, q.has("cached"), q.has("recurse") || q.has("keys"))
 }
 
 // slowUpload is how long the rest of a body may take before its client counts as slow.

@@ -292,9 +292,13 @@ func TestAReaderIsNotRefusedForWaiting(t *testing.T) {
 	})
 }
 
-func TestAKeyIsReadBesideAFloodOfListsOfTheSameCaller(t *testing.T) {
+func TestAReadOvertakesThoseOfAnotherKindFromTheSameCaller(t *testing.T) {
 	withCrowd(t, Config{}, func(t *testing.T, a *crowdedAgent) {
-		a.flood(200, "/v1/kv/?recurse")
-		require.LessOrEqual(t, a.get("/v1/kv/a"), 3*time.Millisecond)
+		for _, urls := range [][2]string{{"/v1/kv/?recurse", "/v1/kv/a"}, {"/v1/kv/a", "/v1/kv/a?stale"},
+			{"/v1/kv/a", "/v1/kv/a?cached"}, {"/v1/kv/a?consistent", "/v1/kv/a"}} {
+			end := a.flood(200, urls[0])
+			assert.LessOrEqual(t, a.get(urls[1]), 3*time.Millisecond, urls)
+			end()
+		}
 	})
 }
