@@ -24,7 +24,7 @@ func TestManySilentConnections(t *testing.T) {
 	p.MaxFiles = 512
 	p.Start()
 	p.WaitForLeader()
-	require.Contains(t, p.Log(), "the open file limit is low")
+	logs(t, p, "the open file limit is low")
 	client := &http.Client{Timeout: testcluster.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	written := 0
 	write := func() int {

@@ -41,6 +41,7 @@ func TestBadInput(t *testing.T) {
 	p := testcluster.NewAgent(t, "solo", map[string]any{"server": true, "bootstrap_expect": 1})
 	p.Start()
 	p.WaitForLeader()
+	logs(t, p, "Started DNS server")
 	require.Regexp(t, `^(==> .*\n)*==> Starting Concord agent`, p.Log(), "what it logs comes behind the banner")
 	require.Less(t, strings.Index(p.Log(), "Log data will now stream in"), strings.Index(p.Log(), "Started DNS server"))
 	other := testcluster.NewAgent(t, "other", map[string]any{"server": true, "data_dir": filepath.Join(p.Dir, "data")})

@@ -45,7 +45,7 @@ func TestConfigurationAsPeopleWriteIt(t *testing.T) {
 		p.WaitForLeader()
 		p.WaitFor(t, "all servers", "/v1/catalog/nodes", 3)
 		p.WaitFor(t, "all votes", "/v1/status/peers", 3)
-		require.Contains(t, p.Log(), "Consul agent running!")
+		logs(t, p, "Consul agent running!")
 	}
 	servers[0].Must("PUT", "/v1/kv/a", "1")
 	require.Equal(t, "1", string(servers[2].Must("GET", "/v1/kv/a?raw&consistent", nil)))
