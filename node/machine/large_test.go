@@ -3,6 +3,7 @@ package machine
 import (
 	"bytes"
 	"runtime"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -28,6 +29,12 @@ func (s oneMemtable) Open() (store.Store, error) {
 // An overwrite has to read the old value, which the history keeps. All other copies go into memory that is used again.
 // The test counts the allocations of the process, so it does not run in parallel.
 func TestAnOverwriteAllocatesOneValue(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the race detector, which runs the short tests, drops items of a sync.Pool at random")
+	}
+	// Pebble keeps its batches in a sync.Pool. A collection empties that, and each processor has a part of its own.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	m, err := Open(oneMemtable{dir: t.TempDir()})
 	require.NoError(t, err)
 	defer m.Close()
