@@ -30,7 +30,10 @@ func TestEveryNumberHasALevel(t *testing.T) {
 		listed = append(listed, row.Tables...)
 		if i > 0 {
 			was := rows[i-1]
-			require.Greater(t, row.Level, was.Level, "%s needs a level of its own", row.Name)
+			if row.Level <= was.Level {
+				was.Name, was.Tables = row.Name, nil
+				require.Equal(t, was, row, "%s has new numbers, so it needs a level of its own", row.Name)
+			}
 			require.True(t, row.Query >= was.Query && row.Answer >= was.Answer && row.Procedure >= was.Procedure, row.Name)
 		}
 	}

@@ -25,9 +25,9 @@ type Upgrade struct {
 	// finished. `finished`: the data has that release's format. `unknown`: no server has told the format, which
 	// releases before concord.4 cannot.
 	Phase      string
-	Format     string // The release whose data format the cluster writes, such as `concord.3`. Empty if it is unknown.
+	Format     string // The first release with the cluster's data format, such as `concord.3`. Empty if it is unknown.
 	Target     string // The newest release of a server. Empty if the phase is unknown.
-	RollbackTo string // The earliest release that a server can go back to. Empty if there is none, or if it is unknown.
+	RollbackTo string // The earliest release that a server can go back to. Empty if there is nothing to finish.
 	FromLeader bool   // The leader has told the format. Another server's knowledge may be out of date.
 
 	Servers  []AgentRelease // The servers of the Raft configuration.
@@ -45,10 +45,7 @@ type AgentRelease struct {
 }
 
 // Before tells whether the agent is known to run an earlier release of Concord than the named one.
-func (a AgentRelease) Before(release string) bool {
-	has := level.Named(a.Release)
-	return has != 0 && has < level.Named(release)
-}
+func (a AgentRelease) Before(release string) bool { return level.Before(a.Release, release) }
 
 // FinishedUpgrade is the result of finishing an upgrade.
 type FinishedUpgrade struct {
@@ -194,7 +191,8 @@ func (u *Upgrade) addLevels(levels *wire.Upgrade) {
 		if s == nil || told.Level == 0 || !u.FromLeader && s.Status == "alive" && s.Release != "" {
 			continue
 		}
-		if told.Level > level.Newest && level.Named(s.Release) == 0 { // only gossip has the name of a later release
+		// Only gossip has the name of a later release, and tells apart those that share a level.
+		if has := level.Named(s.Release); has == told.Level || has == 0 && told.Level >= level.Newest {
 			name = cmp.Or(s.Release, name)
 		}
 		if name != s.Release {
@@ -205,13 +203,27 @@ func (u *Upgrade) addLevels(levels *wire.Upgrade) {
 		}
 	}
 	u.Format, u.Target, u.Phase = level.Name(levels.Level), cmp.Or(u.Target, level.Name(newest)), PhaseFinished
-	if levels.Level >= newest {
-		return
+	for _, s := range u.Servers {
+		if level.Named(s.Release) == newest && level.Before(u.Target, s.Release) {
+			u.Target = s.Release
+		}
 	}
-	u.RollbackTo, u.Phase = u.Format, PhaseReady
-	if slices.ContainsFunc(u.Servers, func(s AgentRelease) bool { return s.Release != u.Target }) {
+	if levels.Level < newest {
+		u.RollbackTo, u.Phase = u.Format, PhaseReady
+	}
+	if len(u.Behind()) > 0 {
 		u.Phase = PhaseUpgrading
 	}
+}
+
+// Behind returns the servers that are still to be upgraded to the Target.
+func (u *Upgrade) Behind() []AgentRelease {
+	return slices.DeleteFunc(slices.Clone(u.Servers), func(s AgentRelease) bool {
+		if has := level.Named(s.Release); u.RollbackTo == "" || has != 0 && has == level.Named(u.Target) {
+			return s.Version == "" || !s.Before(u.Target) // It has the format, so only its version can tell.
+		}
+		return s.Release == u.Target
+	})
 }
 
 // releaseIn is the name of the release in a version such as "1.22.0+concord.4".

@@ -71,6 +71,19 @@ func TestTheStatusOfAnUpgradeAsksWhoCanTell(t *testing.T) {
 	}
 }
 
+// Releases that share a data format differ only in their versions, and leave nothing to finish.
+func TestTheStatusOfAnUpgradeWithinAFormat(t *testing.T) {
+	t.Parallel()
+	for ofB, phase := range map[string]string{"concord.4": PhaseUpgrading, "concord.5": PhaseFinished, "": PhaseFinished} {
+		u := Upgrade{FromLeader: true, Servers: []AgentRelease{{ID: "a", Release: "concord.5", Version: "1.22.0+concord.5"},
+			{ID: "b", Release: ofB, Version: ofB}}}
+		u.addLevels(&wire.Upgrade{Level: level.Concord4, Newest: level.Concord4,
+			Servers: []wire.ServerLevel{{ID: "a", Level: level.Concord4}, {ID: "b", Level: level.Concord4}}})
+		require.Equal(t, []string{phase, "concord.4", "concord.5", "", "concord.5"},
+			[]string{u.Phase, u.Format, u.Target, u.RollbackTo, u.Servers[0].Release}, ofB)
+	}
+}
+
 // Old servers refuse the new procedures before they look at the token.
 func TestTheStatusOfAnUpgradeNeedsThePermissionUnderOldServers(t *testing.T) {
 	t.Parallel()

@@ -1,7 +1,8 @@
 // Package level says which release introduced each command, query, procedure and record.
 //
 // Numbers of each sort only grow, and none ever gets another meaning. So one row for each release is enough. The
-// greatest number of a command that a release knows is its format level, and stands for all of its row.
+// greatest number of a command that a release knows is its format level, and stands for all of its row. A release
+// that adds no number has the level of the one before it, and an upgrade between the two has nothing to finish.
 package level
 
 import "slices"
@@ -31,11 +32,13 @@ type Release struct {
 }
 
 // releases is the table. A new number goes into the last row until that row is released, and then into a new one.
+// With its first new number, a row needs a level of its own.
 var releases = []Release{
 	{Name: "concord.1", Level: Concord1, Query: 52, Answer: 41, Procedure: 26, Tables: append(span(0x10, 0x33), 0x38)},
 	{Name: "concord.2", Level: Concord2, Query: 53, Answer: 41, Procedure: 27, Tables: []byte{0x34}},
 	{Name: "concord.3", Level: Concord3, Query: 60, Answer: 47, Procedure: 30, Tables: []byte{0x0b, 0x0c, 0x35}},
 	{Name: "concord.4", Level: Concord4, Query: 60, Answer: 48, Procedure: 33},
+	{Name: "concord.5", Level: Concord4, Query: 60, Answer: 48, Procedure: 33},
 }
 
 func span(first, last byte) (all []byte) {
@@ -76,7 +79,7 @@ func OfTable(table byte) uint8 {
 	return first(func(r *Release) bool { return slices.Contains(r.Tables, table) })
 }
 
-// Name is that of the release with a level, such as "concord.3".
+// Name is that of the first release with a level, such as "concord.3".
 func Name(level uint8) string {
 	for _, r := range releases {
 		if level <= r.Level {
@@ -94,4 +97,12 @@ func Named(name string) uint8 {
 		}
 	}
 	return 0
+}
+
+// Before tells whether both names are those of releases, and the first is the earlier one.
+func Before(a, b string) bool {
+	index := func(name string) int {
+		return slices.IndexFunc(releases, func(r Release) bool { return r.Name == name })
+	}
+	return index(a) >= 0 && index(a) < index(b)
 }

@@ -73,7 +73,7 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 		order := append(c.Followers(), c.Leader())
 		a, last := order[0], order[2]
 		c.upgradeTo(level.Newest, order[:2]...)
-		a.awaitUpgradeStatus(`Rollback: +possible, to concord.3\nNext step: +upgrade `+last.Name+` to concord.4`, "-stale")
+		a.awaitUpgradeStatus(`Rollback: +possible, to concord.3\nNext step: +upgrade `+last.Name+` to concord.5`, "-stale")
 		require.Contains(w, a.finding("versions-mixed").What, "concord.3 on c1, "+last.Name+";")
 		require.Contains(w, a.refuses("operator", "upgrade", "finish"), "upgrade all servers first")
 
@@ -92,7 +92,7 @@ func TestTheStepsOfAnUpgrade(t *testing.T) {
 			"These client agents still run an earlier release, and keep working: c1.\n", a.finishAsTold(note.Remedy))
 		require.Contains(w, a.finishAsTold(note.Remedy), "Nothing to finish")
 		require.Nil(w, a.finding("upgrade-unfinished"))
-		a.awaitUpgradeStatus(`Rollback: +not possible\nNext step: +upgrade c1 to concord.4`)
+		a.awaitUpgradeStatus(`Rollback: +not possible, except to concord.4, .*\nNext step: +upgrade c1 to concord.5`)
 
 		c.upgradeTo(level.Newest, c.Clients...)
 		a.awaitUpgradeStatus(`Next step: +none`)
@@ -111,7 +111,7 @@ func TestAServerThatIsTooOldIsAddedAfterItsUpgrade(t *testing.T) {
 		late.Level = level.Concord3
 		late.Start()
 		a.awaitFinding("server-too-old")
-		a.awaitUpgradeStatus(`s4 +server \(not added\) +alive +concord.3\n(?s).*Next step: +upgrade s4 to concord.4`)
+		a.awaitUpgradeStatus(`s4 +server \(not added\) +alive +concord.3\n(?s).*Next step: +upgrade s4 to concord.5`)
 		c.upgradeTo(level.Newest, late)
 		require.Nil(w, a.finding("server-too-old"))
 	})
@@ -153,7 +153,7 @@ func TestTheLimitForAFloodWaitsForTheEndOfAnUpgrade(t *testing.T) {
 		primary.upgradeTo(level.Newest, primary.Servers...)
 		flooded.upgradeTo(level.Newest, flooded.Servers...)
 		a := flooded.Servers[0]
-		a.awaitUpgradeStatus(`s1 +server +alive +concord.4\n(?s).*finish -datacenter=dc1`, "-datacenter=dc1")
+		a.awaitUpgradeStatus(`s1 +server +alive +concord.5\n(?s).*finish -datacenter=dc1`, "-datacenter=dc1")
 		a.Put("/v1/kv/big", strings.Repeat("x", 400_000))
 		flood := func() (refused bool) {
 			for range 44 {

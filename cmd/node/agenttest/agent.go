@@ -69,7 +69,7 @@ func (a *Agent) load() (config.Runtime, error) {
 	}
 	rt, _, err := config.Load(append(args, a.Flags...))
 	rt.Agent.Network, rt.Agent.State = a.Host, a.State
-	if a.Level != 0 {
+	if a.Level != 0 && a.Level != level.Newest {
 		rt.Agent.Node.Level, rt.Agent.Node.Build = a.Level, "1.22.0+"+level.Name(a.Level)+":"
 	}
 	rt.Agent.Log = logging.New(rt.Log.Level, rt.Log.JSON, logWriter{&a.w.log, a.who})

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	httpapi "concord/api/http"
+	"concord/catalog/level"
 	"concord/cmd/node/doctor"
 	"concord/internal/version"
 )
@@ -107,6 +108,12 @@ func releaseOf(a httpapi.AgentRelease) string {
 
 func (c *call) upgradeSummary(u *httpapi.Upgrade) [][]string {
 	rollback, finish := "possible, to "+u.RollbackTo, "'"+c.commandLine("operator upgrade finish")+"'"
+	if u.RollbackTo == "" {
+		rollback = "not possible"
+		if level.Before(u.Format, u.Target) {
+			rollback += ", except to " + u.Format + ", which has the same data format"
+		}
+	}
 	var next string
 	switch u.Phase {
 	case httpapi.PhaseUnknown:
@@ -116,9 +123,9 @@ func (c *call) upgradeSummary(u *httpapi.Upgrade) [][]string {
 			next = "the servers have not formed a cluster yet: run '" + version.Program() + " doctor'"
 		}
 	case httpapi.PhaseUpgrading:
-		upgraded := func(s httpapi.AgentRelease) bool { return s.Release == u.Target }
-		behind := slices.DeleteFunc(slices.Clone(u.Servers), upgraded)
-		next = fmt.Sprintf("upgrade %s to %s, and then run %s", agentNames(behind), u.Target, finish)
+		if next = "upgrade " + agentNames(u.Behind()) + " to " + u.Target; u.RollbackTo != "" {
+			next += ", and then run " + finish
+		}
 	case httpapi.PhaseReady:
 		next = "run " + finish + " once you no longer need the rollback"
 		notDown := func(s httpapi.AgentRelease) bool { // only the leader's gossip is asked for hidden servers
@@ -128,9 +135,9 @@ func (c *call) upgradeSummary(u *httpapi.Upgrade) [][]string {
 			next = "start or remove " + agentNames(down) + ", and " + next
 		}
 	default:
-		rollback, next = "not possible", "none"
-		if old := olderThan(u.Format, slices.Concat(u.NotAdded, u.Clients)); len(old) > 0 {
-			next = "upgrade " + agentNames(old) + " to " + u.Format
+		next = "none"
+		if old := olderThan(u.Target, slices.Concat(u.NotAdded, u.Clients)); len(old) > 0 {
+			next = "upgrade " + agentNames(old) + " to " + u.Target
 		}
 	}
 	return [][]string{{"Datacenter:", u.Datacenter}, {"Data format:", cmp.Or(u.Format, "unknown")},

@@ -25,6 +25,7 @@ const withoutHistory = "5264a38b"
 const (
 	concord2 = "concord.2"
 	concord3 = "concord.3"
+	concord4 = "concord.4"
 	today    = "today"
 )
 
@@ -34,7 +35,7 @@ func programOf(t *testing.T, release string) string {
 	if release == today {
 		return testcluster.Program(t)
 	}
-	return released(t, map[string]string{concord2: withoutHistory, concord3: "86bf591a"}[release])
+	return released(t, releaseCommits[release])
 }
 
 // released builds a release, and keeps the program for later runs.
