@@ -1,0 +1,31 @@
+# What stands before each script in the folder "changed". It runs in an empty folder, with a network and processes of
+# its own. $PROGRAM is the binary of a release, and $SOURCES has that release's files, which a script must not change.
+set -euo pipefail
+ip link set lo up
+mkdir bin
+ln -s "$PROGRAM" bin/concord
+PATH=$PWD/bin:$PATH
+
+# await repeats a command until it succeeds.
+await() {
+  local end=$((SECONDS + 60))
+  until "$@"; do
+    [ $SECONDS -lt $end ] || return 1
+    sleep 0.2
+  done
+}
+
+# exits runs a command that must end with a code. "set -e" would overlook "! COMMAND".
+exits() {
+  local code=0
+  "${@:2}" || code=$?
+  [ "$code" = "$1" ]
+}
+
+# dev starts an in-memory server with further flags, and waits until it leads.
+dev() {
+  concord agent -dev "$@" >dev.log 2>&1 &
+  await eval 'curl -s http://127.0.0.1:8500/v1/status/leader | grep :8300'
+}
+
+set -x
