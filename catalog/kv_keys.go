@@ -11,6 +11,9 @@ import (
 // KVKeysQuery lists the names of keys with a prefix, cut behind the first Separator after it: []string.
 type KVKeysQuery struct {
 	Prefix, Separator string
+	// First asks only whether there is such a key: the list ends after one name, and its index means nothing. Earlier
+	// releases answer with the whole list.
+	First bool
 
 	viewer
 }
@@ -18,10 +21,18 @@ type KVKeysQuery struct {
 func (q *KVKeysQuery) Fields(c *field.Coder) {
 	c.String(&q.Prefix)
 	c.String(&q.Separator)
+	c.Rare()
+	c.Bool(&q.First)
 }
 
 func (q *KVKeysQuery) topics() []Topic { return []Topic{{Kind: TopicKV, Name: q.Prefix, Prefix: true}} }
-func (*KVKeysQuery) effort() Effort    { return Heavy }
+
+func (q *KVKeysQuery) effort() Effort {
+	if q.First {
+		return Light
+	}
+	return Heavy
+}
 
 func (q *KVKeysQuery) redact(s *redactor, value any) any {
 	if s.mayList(q.Prefix); q.rights != nil && q.Separator != "" {
@@ -51,13 +62,18 @@ func (q *KVKeysQuery) run(r *reader) Answer {
 		r.scanRange(from, end, func(k, _ []byte) bool {
 			if l.add(k[1:]) {
 				useless = 0
-			} else if useless++; useless%l.patience(k[1:]) == 0 {
+				return !q.First
+			}
+			if useless++; useless%l.patience(k[1:]) == 0 {
 				if n := l.uselessPrefix(string(k[1:])); n < len(k) {
 					next = prefixEnd(k[:1+n])
 				}
 			}
 			return next == nil
 		})
+	}
+	if q.First {
+		return Answer{Value: l.names, Index: 1}
 	}
 	return Answer{Value: l.names, Index: r.prefixIndex(q.Prefix), Filtered: l.hidden}
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -11,8 +12,8 @@ import (
 	"concord/catalog"
 )
 
-// kvPast reads keys as they were (?at=).
-func (q *request) kvPast() (any, error) {
+// pastQuery is the query of a request with ?at.
+func (q *request) pastQuery() (*catalog.PastQuery, error) {
 	at, err := pastMoment("at", q.params.Get("at"))
 	list := q.has("keys") || q.has("recurse")
 	switch {
@@ -29,17 +30,41 @@ func (q *request) kvPast() (any, error) {
 	if list && q.inPages {
 		what.View = uuid.NewString()
 	}
+	return what, nil
+}
+
+func (q *request) askPast(what *catalog.PastQuery) (*catalog.PastKeys, error) {
 	past, err := askHistory[catalog.PastKeys](q, what)
+	if err == nil && past.Error != nil {
+		return nil, historyError(past.Error)
+	}
+	return past, err
+}
+
+// hasPast tells whether a request with ?at would show a key. It reads at most one page of names.
+func (q *request) hasPast() (bool, error) {
+	q.inPages = true
+	what, err := q.pastQuery()
+	if err != nil {
+		return false, err
+	}
+	what.NamesOnly = what.Scope.Prefix
+	past, err := q.askPast(what)
+	if statusOf(err) == http.StatusForbidden {
+		return false, nil
+	}
+	return err == nil && (len(past.Entries) > 0 || q.next != ""), err
+}
+
+// kvPast reads keys as they were (?at=).
+func (q *request) kvPast() (any, error) {
+	what, err := q.pastQuery()
 	if err != nil {
 		return nil, err
 	}
-	if past.Error != nil {
-		return nil, historyError(past.Error)
-	}
-	if len(past.Entries) == 0 && q.next == "" { // a key that is gone keeps its past under the name that it had
-		if done, err := q.redirectKey(list); done {
-			return alreadyAnswered{}, err
-		}
+	past, err := q.askPast(what)
+	if err != nil {
+		return nil, err
 	}
 	q.w.Header().Set("X-Concord-At", strconv.FormatUint(past.Index, 10))
 	for _, prefix := range past.Excluded {
@@ -55,7 +80,7 @@ func (q *request) kvPast() (any, error) {
 		return q.pagesOf(what, past.Entries), nil
 	case len(past.Entries) == 0:
 		return q.noSuchKey()
-	case q.has("raw") && !list:
+	case q.has("raw") && !what.Scope.Prefix:
 		return q.rawValue(past.Entries[0])
 	}
 	return past.Entries, nil

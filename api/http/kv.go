@@ -30,9 +30,6 @@ func kvGet(q *request) (any, error) {
 	if q.has("at") {
 		return q.kvPast()
 	}
-	if done, err := q.redirectKey(q.has("keys") || q.has("recurse")); done {
-		return alreadyAnswered{}, err
-	}
 	switch {
 	case q.has("keys"):
 		return q.kvKeys()
@@ -182,9 +179,6 @@ func kvPut(q *request) (any, error) {
 	if locks := c.Op == catalog.KVLock || c.Op == catalog.KVUnlock; locks && c.Session == "" {
 		return nil, &userError{"raft apply failed: " + catalog.ErrNoSession.Error()} // Consul finds out that late
 	}
-	if done, err := q.redirectKey(false); done {
-		return alreadyAnswered{}, err
-	}
 	if c.Op != catalog.KVUnlock { // that changes a key which exists
 		if err := q.checkNewKey(c.Key); err != nil {
 			return nil, err
@@ -231,9 +225,6 @@ func kvDelete(q *request) (any, error) {
 		if c.Index, err = q.casIndex(); err != nil {
 			return nil, err
 		}
-	}
-	if done, err := q.redirectKey(q.has("recurse")); done {
-		return alreadyAnswered{}, err
 	}
 	return q.kvWrite(c)
 }

@@ -10,40 +10,98 @@ import (
 	"concord/wire"
 )
 
-// redirectKey sends the client of a path such as a//b or a/./b to a/b, as Consul does, unless the stored keys show that
-// it means the name as written. Every method asks here, so that one URL names one key. The agent never shortens a name
-// itself: the client repeats its request, whose permissions are then checked for that name. If done, the request is
-// answered or has failed.
-func (q *request) redirectKey(prefix bool) (done bool, err error) {
-	place := shortestPath(q.r.URL)
-	if place == "" || hasParentPart(q.arg) {
-		return false, nil
+// chooseKey turns a request for a key such as a//b or a/./b into one for a/b, unless the stored keys show that it means
+// the name as written. It runs for every method, so that one URL names one key. It runs before the audit record and the
+// handler, so that they see only that key. A redirect would not do: many clients take it for a success, and write
+// nothing.
+func (q *request) chooseKey(e *endpoint, m *method) error {
+	if e.before != kvPath || shortestPath(q.r.URL) == "" || hasParentPart(q.arg) {
+		return nil
 	}
+	defer q.conn.excuse()()
 	name := strings.SplitN(q.r.URL.EscapedPath(), "/", 4)[3]
-	choice, err := keyname.Spelling{Name: name, Prefix: prefix, Shorten: shortKey, Stored: q.isStored}.Choose()
-	if err != nil {
-		return true, err
+	asker := *q // the lookups must leave no trace in the request or its response
+	asker.w, asker.r = &collector{header: http.Header{}}, q.r.WithContext(q.r.Context())
+	short, err := asker.meansShortKey(e, m, name)
+	q.waited = true // the client may have given up meanwhile
+	if err != nil || !short {
+		return err
 	}
-	// Without stored keys, the token tells which name a program works with.
-	if choice == keyname.AsWritten || choice == keyname.Either && !prefix &&
-		q.findKey(shortKey(name), false).Code == wire.Denied && q.findKey(name, false).Code == wire.OK {
-		return false, nil
+	u := *q.r.URL
+	u.RawPath = kvPath + keyname.Clean(name)
+	u.Path = unescaped(u.RawPath)
+	q.r = q.r.WithContext(q.r.Context())
+	q.r.URL, q.r.RequestURI, q.arg = &u, u.RequestURI(), u.Path[len(kvPath):]
+	if q.s.switchedOff(u.Path) {
+		return errSwitchedOff
 	}
-	if q.r.Method == http.MethodDelete && prefix && (shortKey(name) == name || strings.HasSuffix(name, "/.")) {
-		return true, badRequest("No key begins with %q, and its short form selects more keys. To delete those, write %s",
-			q.arg, place)
+	return nil
+}
+
+// meansShortKey tells whether the request means the short form of its escaped name.
+func (q *request) meansShortKey(e *endpoint, m *method, name string) (bool, error) {
+	defer q.release()
+	if err := q.parse(e, m); err != nil {
+		return false, err
 	}
-	redirect(q.w, q.r, place)
+	reads := m.name == http.MethodGet
+	if reads && q.conn != nil {
+		q.conn.ahead.allow()
+		defer q.outlastHalfClose()()
+		pass, err := q.admitRead(e)
+		if err != nil {
+			return false, err
+		}
+		defer pass.Leave(true)
+	}
+	prefix := reads && q.has("keys") || m.name != http.MethodPut && q.has("recurse")
+	if prefix && !reads && keyname.Widens(name) {
+		return false, q.checkWidening(name)
+	}
+	choice, err := keyname.InPath(name, prefix, q.isStored).Choose()
+	if err != nil || choice == keyname.AsWritten {
+		return false, err
+	}
+	if choice == keyname.Either && !prefix {
+		if only, err := q.readsOnlyAsWritten(name); only || err != nil {
+			return false, err
+		}
+	}
+	if reads && q.has("at") { // a key that is gone keeps its past under the name that it had
+		had, err := q.hasPast()
+		return !had, err
+	}
 	return true, nil
 }
 
-// shortKey is an escaped name without its empty segments and single dots. A name that has nothing else stays as it is,
-// so that one stored key with a leading slash does not decide about all other folders.
-func shortKey(name string) string {
-	if short := cleanPath("/" + name)[1:]; short != "" {
-		return short
+// checkWidening refuses the deletion of a tree such as app// if only its short form has keys. An empty variable in
+// app/$ENV/ must not delete all of app/, and a client that means app/ must learn that nothing was deleted.
+func (q *request) checkWidening(name string) error {
+	if found, err := q.isStored(name, true); found || err != nil {
+		return err
 	}
-	return name
+	short := keyname.Clean(name)
+	if found, err := q.isStored(short, true); !found || err != nil {
+		return err
+	}
+	return badRequest("No key begins with %q, and its short form selects more keys. To delete those, write %s",
+		q.arg, kvPath+short)
+}
+
+// readsOnlyAsWritten tells whether the token may read a key as written, but not its short form. Without stored keys,
+// that shows which name a program works with.
+func (q *request) readsOnlyAsWritten(name string) (bool, error) {
+	short := keyname.Clean(name)
+	if short == "" {
+		return false, nil
+	}
+	if resp := q.findKey(short, false); resp.Code != wire.Denied {
+		return false, responseError(resp)
+	}
+	if resp := q.findKey(name, false); resp.Code != wire.Denied {
+		return true, responseError(resp)
+	}
+	return false, nil
 }
 
 // isStored tells whether the client can see a key that has an escaped name, or begins with it.
@@ -62,13 +120,21 @@ func (q *request) isStored(name string, prefix bool) (bool, error) {
 }
 
 func (q *request) findKey(name string, prefix bool) *wire.Response {
-	name, _ = url.PathUnescape(name) // EscapedPath has escaped it
-	read := &wire.Read{Query: &catalog.KVGetQuery{Key: name}}
-	if prefix {
-		read.Query = &catalog.KVKeysQuery{Prefix: name, Separator: "/"}
+	if q.r.Context().Err() != nil { // a server's quick path does not look at the context
+		return errCanceled
+	}
+	read := &wire.Read{Query: &catalog.KVGetQuery{Key: unescaped(name)}}
+	if prefix { // the separator shortens the list of a server that does not know First
+		read.Query = &catalog.KVKeysQuery{Prefix: unescaped(name), Separator: "/", First: true}
 	}
 	if q.r.Method == http.MethodGet { // an old state must not decide where a write goes
 		read.Consistency = q.level
 	}
 	return q.do(&wire.Request{Read: read})
+}
+
+// unescaped decodes whole segments of the result of EscapedPath, which cannot fail.
+func unescaped(path string) string {
+	plain, _ := url.PathUnescape(path)
+	return plain
 }

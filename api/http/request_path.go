@@ -3,12 +3,13 @@ package httpapi
 import (
 	"net/http"
 	"net/url"
-	"path"
 	"strings"
 	"unicode"
+
+	"concord/internal/keyname"
 )
 
-// kvPath is where keys are. What follows is the name of a key, whatever it looks like: see redirectKey.
+// kvPath is where keys are. What follows is the name of a key, whatever it looks like: see chooseKey.
 const kvPath = "/v1/kv/"
 
 // handleOddPath answers requests with an odd path. If it has characters that cannot be typed, it is refused. If it is
@@ -38,8 +39,19 @@ func (s *Server) handleOddPath(w http.ResponseWriter, r *http.Request) bool {
 			http.StatusBadRequest)
 		return true
 	}
+	if widensDeletion(r, place) {
+		s.refuse(w, r, "The path ends with an empty segment, and its short form selects more keys. To delete those, write "+
+			place, http.StatusBadRequest)
+		return true
+	}
 	redirect(w, r, place)
 	return true
+}
+
+// widensDeletion tells whether a redirect would turn the deletion of a tree such as //v1/kv/app// into that of app/.
+func widensDeletion(r *http.Request, place string) bool {
+	return r.Method == http.MethodDelete && strings.HasPrefix(unescaped(place)+"/", kvPath) &&
+		r.URL.Query().Has("recurse") && keyname.Widens(r.URL.EscapedPath())
 }
 
 // shortestPath is a path without the parts that lead nowhere; empty: it has none.
@@ -48,19 +60,10 @@ func shortestPath(u *url.URL) string {
 		return ""
 	}
 	asked := u.EscapedPath() // an escaped slash is part of a name
-	if place := cleanPath(asked); place != asked {
+	if place := "/" + keyname.Clean(asked); place != asked {
 		return place
 	}
 	return ""
-}
-
-// cleanPath is path.Clean, but keeps a slash at the end.
-func cleanPath(asked string) string {
-	place := path.Clean(asked)
-	if strings.HasSuffix(asked, "/") && place != "/" {
-		place += "/"
-	}
-	return place
 }
 
 // isPlainPath recognizes most correct paths quickly.

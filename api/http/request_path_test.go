@@ -148,8 +148,9 @@ func TestNamesAreServedAsWritten(t *testing.T) {
 			require.Equal(t, plain, c.(*catalog.KVWrite).Key)
 		}
 	}
-	w := serve(t, &fake{resp: answer([]string{})}, "GET", "/v1/kv/a//b?keys", "")
-	require.Equal(t, "/v1/kv/a/b?keys", w.Header().Get("Location"), "no key has the longer name")
+	f := &fake{resp: answer([]string{})}
+	serve(t, f, "GET", "/v1/kv/a//b?keys", "")
+	require.Equal(t, &catalog.KVKeysQuery{Prefix: "a/b"}, f.asked.Read.Query, "no key has the longer name")
 }
 
 // A write must not guess its key while the stored keys are unknown.

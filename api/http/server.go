@@ -340,6 +340,10 @@ func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpo
 	if s.cfg.Tracer != nil {
 		defer q.export(e, m)()
 	}
+	if err := q.chooseKey(e, m); err != nil {
+		s.audited(q, e, func(q *request) { q.answerError(err) })
+		return
+	}
 	s.audited(q, e, func(q *request) { q.answer(e, m) })
 }
 

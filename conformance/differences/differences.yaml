@@ -212,9 +212,9 @@
   section: Keys, sessions and locks
   subject: '`/v1/kv/a//b`'
   consul: redirected to `a/b`
-  concord: the same, unless [keys with that spelling](guides/kv.md#names-with-extra-slashes) are stored; 400 for `DELETE /v1/kv//?recurse`; `kv put` accepts a leading slash
-  reason: stored keys stay reachable, and a slash too many must not delete all keys
-  checked: Patroni removes double slashes; Vault trims them from a prefix; the watch of Spring Cloud Consul can send them in reads, which are redirected
+  concord: served as `a/b` without a redirect, unless [keys with that spelling](guides/kv.md#names-with-extra-slashes) are stored; 400 for `DELETE /v1/kv/a//?recurse`; `kv put` accepts a leading slash
+  reason: '`curl -f` takes a redirect for a success, stored keys stay reachable, and a slash too many must not delete a whole folder'
+  checked: Patroni removes double slashes; Vault trims them from a prefix; the watch of Spring Cloud Consul can send them in reads, which get the same keys
 
 - id: kv-import-checks
   section: Keys, sessions and locks

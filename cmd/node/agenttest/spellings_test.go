@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"net/url"
 	"path"
 	"slices"
@@ -84,8 +85,48 @@ func changeAtRandom(a *Agent, r *rand.Rand, folder, short, session string) {
 			require.Equal(w, 404, a.Try("GET", at, "").Status, at)
 		}
 	}
-	a.Must("DELETE", "/v1/kv/"+folder+"?recurse", "")
+	if r := a.Try("DELETE", "/v1/kv/"+folder+"?recurse", ""); !r.OK() {
+		require.Regexp(w, `/(\.?/)$`, folder, "only the deletion of an empty last segment is refused")
+		_, advised, _ := strings.Cut(r.Body, "To delete those, write ")
+		a.Must("DELETE", strings.TrimSpace(advised)+"?recurse", "")
+	}
 	require.Empty(w, a.keysAt(folder), folder)
+}
+
+// Such a client, as curl without -L, takes a redirect for a success.
+func TestClientThatFollowsNoRedirect(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		a.HTTP.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+		session := func() string { return strings.Split(a.Put("/v1/session/create", ""), `"`)[3] }
+		require.Equal(w, "true", a.Put("/v1/kv/app//version", "42"))
+		then := a.Must("GET", "/v1/kv/app/version", "").Index()
+		for _, read := range []string{"?raw", "?raw&stale", "?raw&index=1", "?raw&at=" + then} {
+			require.Equal(w, "42", a.Get("/v1/kv/app/./version"+read), read)
+		}
+		require.Equal(w, []string{"app/version"}, get[[]string](a, "/v1/kv//app//?keys&at="+then))
+		require.Equal(w, "true", a.Put("/v1/kv//jobs/nightly?acquire="+session(), ""))
+		require.Equal(w, "false", a.Put("/v1/kv/jobs//nightly?acquire="+session(), ""))
+		require.Equal(w, []string{"app/version", "jobs/nightly"}, a.keysAt("/"))
+		for _, status := range []string{"applied", "replayed"} {
+			r := a.Do(time.Minute, "PUT", "/v1/kv/app//once?cas=0", "v", "Idempotency-Key", "k")
+			require.Equal(w, []string{"true", status}, []string{r.Body, r.Header.Get("Idempotency-Status")})
+		}
+		a.Must("DELETE", "/v1/kv/app//version", "")
+		a.Must("DELETE", "/v1/kv//jobs/?recurse", "")
+		require.Equal(w, []string{"app/once"}, a.keysAt(""))
+	})
+}
+
+func TestRateLimitsSeeTheKeyThatIsUsed(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		a.store("old", "shop/db")
+		a.Put("/v1/config", `{"Kind": "control-plane-request-limit", "Name": "shop", "Mode": "enforcing", "Overrides": [
+			{"Address": "0.0.0.0/0", "Requests": [{"Name": "key:shop/", "Method": "KVS.Apply", "Rate": 0}]}]}`)
+		time.Sleep(time.Second) // The server follows the entry.
+		for _, name := range []string{"shop/db", "/shop/db", "./shop//db"} {
+			require.Equal(w, 429, a.Do(time.Minute, "PUT", "/v1/kv/"+name, "new").Status, name)
+		}
+	})
 }
 
 func TestWriteBelowAPrefixWithALeadingSlash(t *testing.T) {
@@ -145,15 +186,22 @@ func TestBlockingQuerySeesAWriteAtItsURL(t *testing.T) {
 func TestRecursiveDeletionIsNotWidened(t *testing.T) {
 	withServer(t, "", func(w *World, a *Agent) {
 		a.store("v", "a/b", "ab")
-		for _, prefix := range []string{"/", "//", ".", "./", "/.", "a/."} {
-			r := a.Try("DELETE", "/v1/kv/"+prefix+"?recurse", "")
+		for _, prefix := range []string{"/v1/kv//", "/v1/kv///", "/v1/kv/.", "/v1/kv/./", "/v1/kv//.", "/v1/kv/a/.",
+			"/v1/kv/a//", "/v1/kv/a///", "/v1/kv/a/./", "/v1/kv//a//", "/v1/kv/%61//", "//v1/kv/a//", "/v1/./kv/a/.",
+			"/v1//kv//"} {
+			r := a.Try("DELETE", prefix+"?recurse", "")
 			require.Equal(w, 400, r.Status, prefix)
 			require.Len(w, a.keysAt(""), 2, prefix)
 			_, advised, _ := strings.Cut(r.Body, "To delete those, write ")
-			a.Must("DELETE", advised+"?recurse", "")
-			require.Empty(w, a.keysAt(""), prefix)
+			a.Must("DELETE", strings.TrimSpace(advised)+"?recurse", "")
+			require.NotContains(w, a.keysAt(""), "a/b", prefix)
 			a.store("v", "a/b", "ab")
 		}
+		a.store("v", "a//c")
+		for _, prefix := range []string{"a//", "none//", "a/none//", "a/%2F"} {
+			a.Must("DELETE", "/v1/kv/"+prefix+"?recurse", "")
+		}
+		require.Equal(w, []string{"a/b", "ab"}, a.keysAt(""))
 	})
 }
 
