@@ -133,6 +133,11 @@ func (c *authorizedAgent) Votes(ctx context.Context, applied uint64) (bool, erro
 	return c.agent.Votes(ctx, applied)
 }
 
+// Ready needs no permission for the same reason.
+func (c *authorizedAgent) Ready(ctx context.Context, voter bool) error {
+	return c.agent.Ready(ctx, voter)
+}
+
 func (c *authorizedAgent) Self(ctx context.Context) (map[string]any, error) {
 	if err := c.needAgent(ctx, acl.Read); err != nil {
 		return nil, err

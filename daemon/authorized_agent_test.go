@@ -55,6 +55,7 @@ func TestAgentAsksForPermissions(t *testing.T) {
 		"Clients":     true, // the servers of its datacenter ask
 		"OnlyPassing": true, // every DNS answer shows it
 		"Votes":       true, // a readiness probe has no token
+		"Ready":       true, // likewise
 		"Change":      true} // each change asks for itself
 	nobody := reflect.ValueOf(a.As(""))
 	for i := range nobody.NumMethod() {

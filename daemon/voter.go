@@ -2,12 +2,11 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"time"
 
-	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node"
-	"concord/wire"
 )
 
 // A healthy follower applies an entry within a few heartbeats, so Votes looks that often, and for that long.
@@ -33,6 +32,18 @@ func (a *Agent) Votes(ctx context.Context, applied uint64) (bool, error) {
 	return false, nil
 }
 
+// Ready returns nil if this agent is ready, and else the reason. See node.Node.Ready.
+func (a *Agent) Ready(ctx context.Context, voter bool) error {
+	if a.initial.loading.Load() {
+		return errors.New("the servers have not loaded " + initialFile + " yet")
+	}
+	var reason error
+	if err := a.runner.Call(ctx, func(n *node.Node) { reason = n.Ready(voter) }); err != nil {
+		return err
+	}
+	return reason
+}
+
 const (
 	// leaderPatience is longer than an election at the default timing.
 	leaderPatience = 15 * time.Second
@@ -40,8 +51,8 @@ const (
 	votePause = 200 * time.Millisecond
 )
 
-// AwaitVote returns true once this server votes and has caught up with the leader. It returns false if the agent ends,
-// or finds no leader for a while: the servers that an election needs may be started only after this one is up.
+// AwaitVote returns true once this server is Ready and knows a leader. It returns false if the agent ends, or finds no
+// leader for a while: the servers that an election needs may be started only after this one is up.
 func (a *Agent) AwaitVote() bool {
 	for led := time.Now(); sleep.For(a.ctx, votePause); {
 		var leader bool
@@ -49,22 +60,11 @@ func (a *Agent) AwaitVote() bool {
 		switch {
 		case err != nil, !leader && time.Since(led) > leaderPatience:
 			return false
-		case leader && a.votesNow():
+		case leader && a.Ready(a.ctx, true) == nil:
 			return true
 		case leader:
 			led = time.Now()
 		}
 	}
 	return false
-}
-
-// votesNow is Votes for the index that the leader has reached.
-func (a *Agent) votesNow() bool {
-	read := &wire.Read{Query: &catalog.NodeChecksQuery{Node: a.cfg.Node.Name}, Consistency: wire.Consistent}
-	resp := a.runner.Do(a.ctx, &wire.Request{Read: read, Trusted: true})
-	if resp.Code != wire.OK {
-		return false
-	}
-	votes, err := a.Votes(a.ctx, resp.Applied)
-	return votes && err == nil
 }

@@ -22,7 +22,7 @@ VOLUME /var/lib/concord /consul/data
 # The program then heeds the commands, folders and variables that people know from the image of Consul.
 ENV CONCORD_IMAGE=/consul
 EXPOSE 8300 8301 8301/udp 8302 8302/udp 8500 8501 8502 8503 8600 8600/udp
-# The list of datacenters needs no token and no leader.
-HEALTHCHECK CMD ["/bin/concord", "catalog", "datacenters"]
+# This asks only the process, so it needs no token and no server.
+HEALTHCHECK CMD ["/bin/concord", "probe"]
 ENTRYPOINT ["/bin/concord"]
 CMD ["agent", "-dev", "-client", "0.0.0.0"]

@@ -40,6 +40,7 @@ func (d leaderOnly) tick() {
 type duties struct {
 	bootstrap    *bootstrap
 	autopilot    *pilot
+	replacement  *replacement
 	transfer     *transfer
 	diskWatch    *diskWatch
 	quorum       *quorum
@@ -57,13 +58,14 @@ func newDuties(s *server, disk Disk) duties {
 	led := duty.NewSet(s.n.cfg.duties(), newDutyHost(s), disk.Applied.History)
 	d := duties{bootstrap: newBootstrap(s, disk), autopilot: newPilot(s), transfer: newTransfer(s),
 		diskWatch: newDiskWatch(s), quorum: newQuorum(s), claims: newServerClaims(s), replyWaiters: newReplyWaiters(s),
-		contact: newLeaderContact(s), silence: newSilence(s), levels: newLevels(s, &disk.Applied), led: led}
+		contact: newLeaderContact(s), silence: newSilence(s), levels: newLevels(s, &disk.Applied), led: led,
+		replacement: newReplacement(s, &disk)}
 	only := func(d duty.Duty) serverDuty { return leaderOnly{s, d} }
 	d.list = []serverDuty{d.bootstrap, only(led.Reconciler), only(d.autopilot), d.transfer, only(led.Coordinates),
 		d.diskWatch, d.quorum, only(led.Sessions), only(led.LockDelays), only(led.Keys), only(led.Tokens),
 		only(led.InitialACLs), only(led.ACLReplica), only(led.InitialEntries), only(led.EntryReplica), only(led.Gateways),
 		d.claims, d.replyWaiters, only(led.TokenCache), only(led.VirtualIPs), d.contact, d.silence, only(led.History),
-		d.levels}
+		d.levels, d.replacement}
 	return d
 }
 

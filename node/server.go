@@ -119,6 +119,8 @@ func (s *server) learnAddresses() {
 	s.config = st.Config
 	s.levels.onConfiguration(s.config)
 	s.n.identity.onConfiguration(&st)
+	s.autopilot.onConfiguration(&st)
+	s.replacement.onConfiguration(&st)
 	s.logConfiguration(before)
 	s.updateAddresses()
 	s.replyWaiters.soon()

@@ -21,6 +21,32 @@ type pilot struct {
 	stored bool // config is that of the catalog
 	// lost is when a connection to a server broke last. Until it answers again, it may be restarting.
 	lost map[raft.ID]time.Duration
+	// surplus outlasts a change of the leader, so followers keep it too.
+	surplus surplus
+}
+
+// surplus counts the dead voters in whose place another server was promoted.
+type surplus struct{ count, voters int }
+
+// update takes in the configuration in force. A promotion adds one, unless no dead voter is left for it to replace. A
+// removal takes one away, and so does a dead voter that returns.
+func (u *surplus) update(s *server, config raft.Configuration) {
+	dead := 0
+	for _, v := range config.Servers {
+		if v.Suffrage == raft.Voter && s.gossipMisses(v.ID) {
+			dead++
+		}
+	}
+	if u.voters > 0 {
+		u.count = max(0, min(dead, u.count+config.Voters()-u.voters))
+	}
+	u.voters = config.Voters()
+}
+
+// gossipMisses tells whether gossip takes another server for dead, or has never seen it.
+func (s *server) gossipMisses(id raft.ID) bool {
+	info := s.n.roster.server(string(id))
+	return id != s.n.cfg.Raft.ID && (info.ID == "" || !info.State.IsLive())
 }
 
 // pilotInterval is how often the leader looks; Consul's.
@@ -32,10 +58,17 @@ func (p *pilot) Deadline() time.Duration { return p.at }
 
 func (p *pilot) Lead(l duty.Leadership) {
 	*p = pilot{timer: timer{l.Now()}, s: p.s, auto: autopilot.New(), config: p.s.n.cfg.Autopilot,
-		lost: map[raft.ID]time.Duration{}}
+		lost: map[raft.ID]time.Duration{}, surplus: p.surplus}
 }
 
-func (p *pilot) Follow() { *p = *newPilot(p.s) }
+func (p *pilot) Follow() { *p = pilot{timer: timer{never}, s: p.s, surplus: p.surplus} }
+
+// onConfiguration lets the removal of a replaced voter follow as soon as the promotion is committed.
+func (p *pilot) onConfiguration(st *raft.Status) {
+	if p.surplus.update(p.s, st.Config); p.auto != nil && p.surplus.count > 0 && st.ConfigCommitted {
+		p.by(p.s.n.now)
+	}
+}
 
 func (p *pilot) Tick(l duty.Leadership) {
 	s := p.s
@@ -45,7 +78,11 @@ func (p *pilot) Tick(l duty.Leadership) {
 	}
 	s.replyWaiters.soon()
 	st := s.raft.Status()
-	d, ok := p.auto.Step(s.n.now, p.config, p.facts(st))
+	in := p.facts(st)
+	if p.surplus.update(s, st.Config); p.stored { // the stored settings may forbid the removal
+		in.Replaced = p.surplus.count
+	}
+	d, ok := p.auto.Step(s.n.now, p.config, in)
 	if !ok {
 		return
 	}

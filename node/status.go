@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+
 	"concord/node/local"
 	"concord/node/machine"
 	"concord/raft"
@@ -16,15 +18,44 @@ func (n *Node) LeaderAddr() transport.Addr {
 	return n.server.leaderAddr()
 }
 
-// Votes tells whether this server is a voter and knows a leader. Its Raft configuration may be out of date, as after a
-// restart, so known is false until it has applied an index of the catalog.
+// Votes tells whether this server is a voter and knows a leader, and does not wait for the removal of the voter that it
+// replaces. Its Raft configuration may be out of date, as after a restart, so known is false until it has applied an
+// index of the catalog.
 func (n *Node) Votes(applied uint64) (votes, known bool) {
 	s := n.server
 	if s == nil {
 		return false, true
 	}
-	st := s.raft.Status()
-	return s.leader != "" && s.mayVote() && st.ConfigCommitted && st.Config.HasVoter(st.ID), s.catalogIndex() >= applied
+	return s.leader != "" && s.isVoter() && !s.replacement.pending, s.catalogIndex() >= applied
+}
+
+func (s *server) isVoter() bool {
+	v, member := s.raft.Server(s.n.cfg.Raft.ID)
+	return member && v.Suffrage == raft.Voter && s.mayVote()
+}
+
+// Ready returns nil if this agent is ready, and else the reason. It asks no other agent. With voter, a client agent is
+// never ready.
+//
+// A server stays ready for as long as an election and a request's wait for it may take. Otherwise the failure of the
+// leader would make all others unready.
+func (n *Node) Ready(voter bool) error {
+	s := n.server
+	switch {
+	case s == nil && voter:
+		return errors.New("it is a client agent, and has no vote")
+	case s == nil && (len(n.Servers()) == 0 || !n.calls.HasHeardServer()):
+		return errors.New("it has no contact with a server")
+	case s == nil:
+		return nil
+	case s.raft.Fresh() == 0 || n.now-s.raft.Fresh() > n.cfg.electionTime()+n.cfg.HoldTimeout:
+		return errors.New("it has no leader, or has not caught up with it")
+	case !s.isVoter():
+		return errors.New("it is not a voter")
+	case s.replacement.pending:
+		return errors.New("it was just promoted, and waits until each other voter responds or is removed")
+	}
+	return nil
 }
 
 // RaftStatus is the server's view of Raft; false on a client agent.

@@ -22,6 +22,8 @@ type self interface {
 	Version() map[string]any
 	// Votes tells whether this agent is a voter, and catches up with an index of the catalog soon.
 	Votes(ctx context.Context, applied uint64) (bool, error)
+	// Ready returns nil if this agent is ready, and else the reason. It asks no server. With voter, it must be a server.
+	Ready(ctx context.Context, voter bool) error
 	// Metrics reports what the agent counts and times.
 	Metrics(ctx context.Context) (*telemetry.Reporter, error)
 	// Log is the agent's log, to follow it.
@@ -41,6 +43,18 @@ type self interface {
 func readSelf(q *request) (any, error)    { return q.agent().Self(q.r.Context()) }
 func readHost(q *request) (any, error)    { return q.agent().Host(q.r.Context()) }
 func readVersion(q *request) (any, error) { return q.agent().Version(), nil }
+
+// readReadiness is the readiness probe. It reads nothing at the servers, so neither a token nor a rate limit fails it.
+func readReadiness(q *request) (any, error) {
+	voter, err := q.flag("voter")
+	if err != nil {
+		return nil, err
+	}
+	if reason := q.agent().Ready(q.r.Context(), voter); reason != nil {
+		return nil, &status{http.StatusServiceUnavailable, "This agent is not ready: " + reason.Error()}
+	}
+	return true, nil
+}
 
 // reloadAgent tells in a header what needs a restart, because Consul's response has no body.
 func reloadAgent(q *request) (any, error) {

@@ -16,9 +16,14 @@ func catalogNodes(q *request) (any, error) {
 	return list[*catalog.Node](q, q.near(&catalog.NodesQuery{NodeMeta: q.nodeMeta()}))
 }
 
-// healthNode is also the readiness probe of servers, with ?voter. That is no route of its own, so that the probe still
-// waits for a leader at an earlier release, which ignores the parameter.
+// healthNode is also a readiness probe that works with every release. With ?ready it is /v1/agent/ready. A release that
+// lacks that route ignores the parameter, and makes a read that waits for a leader, and with ?voter for its vote.
 func healthNode(q *request) (any, error) {
+	if ready, err := q.flag("ready"); err != nil {
+		return nil, err
+	} else if ready {
+		return readReadiness(q)
+	}
 	voter, err := q.flag("voter")
 	if err != nil {
 		return nil, err

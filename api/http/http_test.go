@@ -73,6 +73,7 @@ func (f *fake) Sees(context.Context) (string, error)         { return "", nil }
 func (f *fake) Self(context.Context) (map[string]any, error) { return map[string]any{"Config": 1}, nil }
 func (f *fake) SeesAll(context.Context) error                { return f.blind }
 func (f *fake) Version() map[string]any                      { return map[string]any{"HumanVersion": "1"} }
+func (f *fake) Ready(context.Context, bool) error            { return nil }
 func (f *fake) Votes(context.Context, uint64) (bool, error)  { return false, nil }
 func (f *fake) Rights(context.Context) (*catalog.Rights, error) {
 	return catalog.NewRights("someone", true), nil

@@ -96,6 +96,7 @@ var parameters = map[string]parameter{
 	"read": {"name:path",
 		"stream this read, such as `web:/v1/health/service/web`; may be repeated", nil},
 	"reason":  {"text", "stored in the notes of the maintenance check", nil},
+	"ready":   {"flag", "respond as `/v1/agent/ready` does; releases without that route ignore it", nil},
 	"recurse": {"flag", "all keys with this prefix", nil},
 	"relay-factor": {"number",
 		"the number of other members that also relay each response of a keyring operation", nil},

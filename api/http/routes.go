@@ -76,7 +76,7 @@ var routes = []route{
 	{"GET /v1/catalog/gateway-services/{gateway}", listGatewayServices, reads(acl.Service),
 		"Lists the services that a gateway routes to", nothing, []*catalog.GatewayService{}},
 
-	{"GET /v1/health/node/{node}?filter&peer&since&voter", healthNode, reads(acl.Node, acl.Service),
+	{"GET /v1/health/node/{node}?filter&peer&since&voter&ready", healthNode, reads(acl.Node, acl.Service),
 		"Lists the checks of a node", nothing, []*catalog.HealthCheck{}},
 	{"GET /v1/health/checks/{service}?filter&node-meta&peer&since", healthChecks, reads(acl.Node, acl.Service),
 		"Lists the checks of a service", nothing, []*catalog.HealthCheck{}},
@@ -133,6 +133,8 @@ var routes = []route{
 
 	{"GET /v1/agent/self", readSelf, reads(acl.Agent), "Reads the configuration of this agent", nothing, object{}},
 	{"GET /v1/agent/version", readVersion, none, "Reads the version of this agent", nothing, object{}},
+	{"GET /v1/agent/ready?voter", readReadiness, none,
+		"Fails with 503 unless this agent is ready. It asks no server", nothing, true},
 	{"GET /v1/agent/host", readHost, reads(acl.Operator),
 		"Reads memory, CPU and disk of this host", nothing, object{}},
 	{"PUT /v1/agent/reload", reloadAgent, writes(acl.Agent),

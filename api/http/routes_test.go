@@ -58,7 +58,7 @@ func TestFewRoutesAreOpen(t *testing.T) {
 	}
 	require.ElementsMatch(t, words(`
 		/v1/stream /v1/stream /v1/openapi.json /v1/catalog/datacenters /v1/coordinate/datacenters
-		/v1/status/leader /v1/status/peers /v1/agent/version
+		/v1/status/leader /v1/status/peers /v1/agent/version /v1/agent/ready
 		/v1/agent/connect/ca/roots /v1/connect/ca/roots /v1/internal/acl/authorize /v1/internal/ui/proofread
 		/v1/acl/bootstrap /v1/acl/login /v1/acl/logout
 		/v1/acl/oidc/auth-url /v1/acl/oidc/callback /v1/acl/replication /v1/acl/token/self`), open)

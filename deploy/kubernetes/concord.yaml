@@ -172,17 +172,18 @@ spec:
             - {name: serf-lan, containerPort: 8301}
             - {name: serf-lan-udp, containerPort: 8301, protocol: UDP}
           startupProbe:
-            httpGet: {path: /v1/catalog/datacenters, port: http}
+            httpGet: {path: /v1/agent/version, port: http}
             periodSeconds: 2
             # A server that reads a large snapshot takes a while.
             failureThreshold: 300
           livenessProbe:
-            httpGet: {path: /v1/catalog/datacenters, port: http}
+            httpGet: {path: /v1/agent/version, port: http}
             timeoutSeconds: 10
             failureThreshold: 6
-          # An agent is ready as long as it finds the leader. Without a token the list is empty, but it is still an answer.
+          # A client agent is ready as long as it has contact with a server.
+          # This is /v1/agent/ready, in a form that also works with an image that lacks that route.
           readinessProbe:
-            httpGet: {path: "/v1/health/node/none?consistent", port: http}
+            httpGet: {path: "/v1/health/node/none?consistent&ready", port: http}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
@@ -300,18 +301,18 @@ spec:
             - {name: serf-wan, containerPort: 8302}
             - {name: serf-wan-udp, containerPort: 8302, protocol: UDP}
           startupProbe:
-            httpGet: {path: /v1/catalog/datacenters, port: http}
+            httpGet: {path: /v1/agent/version, port: http}
             periodSeconds: 2
             # A server that reads a large snapshot takes a while.
             failureThreshold: 300
           livenessProbe:
-            httpGet: {path: /v1/catalog/datacenters, port: http}
+            httpGet: {path: /v1/agent/version, port: http}
             timeoutSeconds: 10
             failureThreshold: 6
-          # An agent is ready as long as it finds the leader. Without a token the list is empty, but it is still an answer.
-          # A server must also vote, or a rolling update would stop the next one too early.
+          # A server is ready when it votes and the voter that it replaces is gone, so that a rolling update may stop the next one.
+          # This is /v1/agent/ready, in a form that also works with an image that lacks that route.
           readinessProbe:
-            httpGet: {path: "/v1/health/node/none?consistent&voter", port: http}
+            httpGet: {path: "/v1/health/node/none?consistent&voter&ready", port: http}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

@@ -146,6 +146,7 @@ var sessionAndQueryCalls = []Call{
 var agentCalls = []Call{
 	{Request: "GET /v1/agent/self"},
 	{Request: "GET /v1/agent/version"},
+	{Request: "GET /v1/agent/ready"},
 	{Request: "GET /v1/agent/host"},
 	{Request: "PUT /v1/agent/maintenance?enable=true"},
 	{Request: "GET /v1/health/node/$agent", Only: "node:read", Shows: "_node_maintenance", Awaits: true},

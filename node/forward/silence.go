@@ -46,6 +46,9 @@ func (f *Forwarder) hear(from transport.Addr) {
 	}
 }
 
+// HasHeardServer reports whether a server of this datacenter has responded since this agent started.
+func (f *Forwarder) HasHeardServer() bool { return f.liveness.local != 0 }
+
 // OnRaftMessage notes that a server of this datacenter is alive.
 func (f *Forwarder) OnRaftMessage() { f.liveness.local = f.now }
 

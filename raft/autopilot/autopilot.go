@@ -1,6 +1,8 @@
 package autopilot
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"concord/raft"
@@ -16,6 +18,9 @@ type Input struct {
 	LastTerm, LastIndex uint64
 	// Facts of the servers; none for a server means that gossip never saw it.
 	Facts []Facts
+	// Replaced is how many of the dead voters have a successor that was promoted in their place. So many are removed
+	// without waiting for ServerStabilizationTime, because the cluster tolerates fewer failures while they stay.
+	Replaced int
 }
 
 // Decision is a membership change for the leader to propose.
@@ -55,10 +60,12 @@ func (a *Autopilot) Health() Health { return a.health }
 // Step takes in the input at the time now, and decides on one change at most. Whether a second one is safe depends on
 // the outcome of the first. Call it every few seconds.
 //
-// It first removes dead nonvoters, then promotes stable nonvoters, then removes dead voters.
+// It first removes voters that were replaced, and dead nonvoters. Then it promotes stable nonvoters, and then it
+// removes other dead voters.
 func (a *Autopilot) Step(now time.Duration, cfg Config, in Input) (Decision, bool) {
 	a.Look(now, cfg, in)
-	for _, decide := range [...]func(time.Duration, Config, *Input) (Decision, bool){a.removeNonvoter, a.promote, a.removeVoter} {
+	for _, decide := range [...]func(time.Duration, Config, *Input) (Decision, bool){
+		a.removeReplaced, a.removeNonvoter, a.promote, a.removeVoter} {
 		if d, ok := decide(now, cfg, &in); ok {
 			d.Change.PrevIndex = in.ConfigIndex
 			return d, true
@@ -177,25 +184,48 @@ func (a *Autopilot) removeNonvoter(now time.Duration, cfg Config, in *Input) (De
 	return Decision{}, false
 }
 
-// removeVoter removes a dead voter while fewer than half of the voters are dead, and at least MinQuorum are left. If
-// half or more seem dead, the network may have failed instead, and a removal would let this side alone form a quorum.
-// Nonvoters do not count: a successor replaces a dead voter only once it has a vote itself.
+// removeVoter removes a voter that is dead for good.
 func (a *Autopilot) removeVoter(now time.Duration, cfg Config, in *Input) (Decision, bool) {
-	voters, dead := in.Config.Voters(), 0
-	for _, m := range in.Config.Servers {
-		if m.Suffrage == raft.Voter && a.servers[m.ID].liveness != Alive {
-			dead++
-		}
-	}
-	if !cfg.CleanupDeadServers || 2*dead >= voters || uint(voters) <= cfg.MinQuorum {
-		return Decision{}, false
-	}
-	for _, m := range in.Config.Servers {
-		if s := a.servers[m.ID]; m.Suffrage == raft.Voter && m.ID != in.Leader && s.removable(now, cfg) {
+	for _, m := range a.dispensable(cfg, in) {
+		if s := a.servers[m.ID]; s.removable(now, cfg) {
 			return removal(m, s), true
 		}
 	}
 	return Decision{}, false
+}
+
+// removeReplaced removes the voter that has been dead for longest, if one was replaced. Others may be restarting.
+func (a *Autopilot) removeReplaced(_ time.Duration, cfg Config, in *Input) (Decision, bool) {
+	dead := a.dispensable(cfg, in)
+	if in.Replaced <= 0 || len(dead) == 0 {
+		return Decision{}, false
+	}
+	m := slices.MinFunc(dead, func(x, y raft.Server) int {
+		return cmp.Compare(a.servers[x.ID].deadSince, a.servers[y.ID].deadSince)
+	})
+	return removal(m, a.servers[m.ID]), true
+}
+
+// dispensable lists the dead voters, if one of them may be removed.
+func (a *Autopilot) dispensable(cfg Config, in *Input) []raft.Server {
+	var dead []raft.Server
+	for _, m := range in.Config.Servers {
+		if m.Suffrage == raft.Voter && a.servers[m.ID].liveness != Alive {
+			dead = append(dead, m)
+		}
+	}
+	if !cfg.MayRemoveVoter(in.Config.Voters(), len(dead)) {
+		return nil
+	}
+	return slices.DeleteFunc(dead, func(m raft.Server) bool { return m.ID == in.Leader })
+}
+
+// MayRemoveVoter tells whether autopilot may remove one of so many voters, of which some are dead. Fewer than half must
+// be dead, and at least MinQuorum must be left. If half or more seem dead, the network may have failed instead, and a
+// removal would let this side alone form a quorum. Nonvoters do not count: a successor replaces a dead voter only once
+// it has a vote itself.
+func (c Config) MayRemoveVoter(voters, dead int) bool {
+	return c.CleanupDeadServers && 2*dead < voters && uint(voters) > c.MinQuorum
 }
 
 func removal(m raft.Server, s *server) Decision {

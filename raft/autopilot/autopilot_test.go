@@ -179,6 +179,7 @@ func TestNeverBelowALivingMajority(t *testing.T) {
 				}
 				alive[raft.ID(f.ID)] = f.Liveness == autopilot.Alive
 			}
+			input.Replaced = rapid.IntRange(0, 2).Draw(t, "replaced")
 			d, ok := a.Step(now, cfg, input)
 			if !ok {
 				continue
@@ -221,6 +222,37 @@ func TestWhoAnswersIsNotRemoved(t *testing.T) {
 			require.False(t, removed)
 			_, removed = a.Step(time.Minute, config(), input)
 			require.Equal(t, !facts.Answers, removed)
+		})
+	}
+}
+
+func TestReplacedVoterIsRemovedAtOnce(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		servers, deadFirst, dead string
+		minQuorum                uint
+		keep                     bool
+		removed                  raft.ID
+	}{
+		"the dead one":              {servers: "ABCD", dead: "c", minQuorum: 3, removed: "c"},
+		"the one that died first":   {servers: "ABCDEF", deadFirst: "e", dead: "be", removed: "e"},
+		"before the next promotion": {servers: "ABCDe", dead: "c", removed: "c"},
+		"none is dead":              {servers: "ABCD"},
+		"half are dead":             {servers: "ABCD", dead: "cd"},
+		"min_quorum":                {servers: "ABCD", dead: "c", minQuorum: 4},
+		"no cleanup":                {servers: "ABCD", dead: "c", keep: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, cfg := autopilot.New(), config()
+			cfg.MinQuorum, cfg.CleanupDeadServers = c.minQuorum, !c.keep
+			a.Look(0, cfg, in(c.servers, ""))
+			a.Look(9*time.Second, cfg, in(c.servers, c.deadFirst))
+			input := in(c.servers, c.dead)
+			input.Replaced = 1
+			d, ok := a.Step(10*time.Second, cfg, input)
+			require.Equal(t, c.removed != "", ok)
+			require.Equal(t, c.removed, d.Change.Server.ID)
 		})
 	}
 }

@@ -1,7 +1,8 @@
 // Package autopilot decides which nonvoter to promote and which dead server to remove, and reports how healthy the
 // servers are. It is pure: it decides, and its caller acts.
 //
-// Its rules are those of Consul's autopilot (https://developer.hashicorp.com/consul/docs/manage/scale/autopilot).
+// Except for Input.Replaced, its rules are those of Consul's autopilot
+// (https://developer.hashicorp.com/consul/docs/manage/scale/autopilot).
 package autopilot
 
 import "time"

@@ -188,6 +188,7 @@ var costlyOddCalls = []costlyCall{
 var costlyAgentCalls = calls(
 	"GET /v1/agent/self",
 	"GET /v1/agent/version",
+	"GET /v1/agent/ready",
 	"GET /v1/agent/host",
 	"GET /v1/agent/monitor",
 	"GET /v1/agent/metrics",

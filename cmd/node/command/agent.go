@@ -34,12 +34,30 @@ var clusterVerbs = []verb{
 		example: "force-leave -prune web-7", setup: forceLeave},
 	{name: "info", lenient: true, usage: "[options]", synopsis: "Shows the agent's statistics",
 		about: "Shows the agent's internal statistics, for debugging.", example: "info", setup: none(info)},
+	{name: "probe", usage: "[options]", synopsis: "Checks that the agent is alive, or ready",
+		about: "Exits with 0 if the agent responds, and else with 1. It needs no token and asks no server, so it suits " +
+			"the health check of a container.", example: "probe -ready", setup: probe},
 	{name: "reload", lenient: true, usage: "[options]", synopsis: "Reloads the agent's configuration",
 		about: "Makes the agent read its configuration files again. It applies services, checks, watches, TLS " +
 			"certificates, agent tokens, the log level and the other reloadable keys. The command lists the changed keys " +
 			"that need a restart.", example: "reload", setup: none(reload)},
 	{name: "keygen", lenient: true, offline: true, synopsis: "Generates a gossip encryption key",
 		about: "Prints 32 random bytes in base64.", example: "keygen", setup: func(fs *flag.FlagSet) func(*call) error { idle(fs); return keygen }},
+}
+
+func probe(fs *flag.FlagSet) func(*call) error {
+	ready := fs.Bool("ready", false,
+		"Also require readiness: a server votes and has caught up, and a client agent has contact with a server.")
+	return func(c *call) error {
+		path := "/v1/agent/version"
+		if *ready {
+			path = "/v1/agent/ready"
+		}
+		if err := c.api.Get(path, nil, new(any)); err != nil {
+			return fmt.Errorf("Error probing the agent: %w", err)
+		}
+		return nil
+	}
 }
 
 type member struct {

@@ -28,6 +28,10 @@ type object struct {
 	}
 }
 
+type httpProbe struct {
+	HTTPGet struct{ Path string } `yaml:"httpGet"`
+}
+
 type podSpec struct {
 	Containers []struct {
 		Args []string
@@ -44,9 +48,9 @@ type podSpec struct {
 			Name      string
 			MountPath string `yaml:"mountPath"`
 		} `yaml:"volumeMounts"`
-		ReadinessProbe struct {
-			HTTPGet struct{ Path string } `yaml:"httpGet"`
-		} `yaml:"readinessProbe"`
+		StartupProbe   httpProbe `yaml:"startupProbe"`
+		LivenessProbe  httpProbe `yaml:"livenessProbe"`
+		ReadinessProbe httpProbe `yaml:"readinessProbe"`
 	}
 	Volumes []struct {
 		Name      string

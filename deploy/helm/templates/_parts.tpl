@@ -89,23 +89,25 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* An agent lives as long as it answers. The list of datacenters needs neither a token nor a leader. */}}
+{{/* An agent lives as long as it answers. It tells its version without a token, and without any server. */}}
 {{- define "concord.liveness" -}}
 startupProbe:
-  httpGet: {path: /v1/catalog/datacenters, port: http}
+  httpGet: {path: /v1/agent/version, port: http}
   periodSeconds: 2
   # A server that reads a large snapshot takes a while.
   failureThreshold: 300
 livenessProbe:
-  httpGet: {path: /v1/catalog/datacenters, port: http}
+  httpGet: {path: /v1/agent/version, port: http}
   timeoutSeconds: 10
   failureThreshold: 6
-# An agent is ready as long as it finds the leader. Without a token the list is empty, but it is still an answer.
 {{- if eq .role "server" }}
-# A server must also vote, or a rolling update would stop the next one too early.
+# A server is ready when it votes and the voter that it replaces is gone, so that a rolling update may stop the next one.
+{{- else }}
+# A client agent is ready as long as it has contact with a server.
 {{- end }}
+# This is /v1/agent/ready, in a form that also works with an image that lacks that route.
 readinessProbe:
-  httpGet: {path: "/v1/health/node/none?consistent{{ if eq .role "server" }}&voter{{ end }}", port: http}
+  httpGet: {path: "/v1/health/node/none?consistent{{ if eq .role "server" }}&voter{{ end }}&ready", port: http}
   periodSeconds: 5
   timeoutSeconds: 5
 {{- end }}
