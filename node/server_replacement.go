@@ -9,8 +9,8 @@ import (
 )
 
 // replacement keeps a server that has just got its vote unready while autopilot has yet to remove a dead voter. Until
-// then, the cluster cannot spare the next server. Only a promotion starts this wait, so the failure of another server
-// never makes a ready one unready. See "Readiness" in DESIGN.md.
+// then, the cluster cannot spare the next server. Only its own promotion or start begins this wait, so the failure of
+// another server never makes a ready one unready. See "Readiness" in DESIGN.md.
 type replacement struct {
 	timer
 	anyRole
@@ -34,16 +34,16 @@ const (
 	firstConfigIndex = 1
 )
 
-// newReplacement resumes the wait if the last change in the log that is not applied yet promoted this server.
+// newReplacement resumes the wait after a restart if the number of voters is even, as it is during a replacement.
 func newReplacement(s *server, disk *Disk) *replacement {
-	r := &replacement{timer: timer{never}, s: s, responded: map[raft.ID]bool{}, asking: map[raft.ID]bool{}}
 	config := &disk.Raft.Config
 	for _, e := range disk.Raft.Entries {
 		if e.Type == raft.EntryConfig {
-			r.pending, config = !config.HasVoter(s.n.cfg.Raft.ID), e.Config
+			config = e.Config
 		}
 	}
-	return r
+	return &replacement{timer: timer{never}, s: s, pending: config.Voters()%2 == 0, responded: map[raft.ID]bool{},
+		asking: map[raft.ID]bool{}}
 }
 
 func (r *replacement) onConfiguration(st *raft.Status) {

@@ -53,7 +53,7 @@ func (n *Node) Ready(voter bool) error {
 	case !s.isVoter():
 		return errors.New("it is not a voter")
 	case s.replacement.pending:
-		return errors.New("it was just promoted, and waits until each other voter responds or is removed")
+		return errors.New("it waits until each other voter responds or is removed")
 	}
 	return nil
 }

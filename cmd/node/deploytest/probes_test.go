@@ -33,7 +33,7 @@ func probesIn(w *agenttest.World, file, pattern string) (all []probe) {
 
 // shippedProbes lists the probes of the manifests, which are the chart's, of the image and of the manual.
 func shippedProbes(w *agenttest.World, workload string) (liveness, readiness []probe) {
-	require.NotContains(w, string(shipped(w, "deploy/compose.yaml")), "healthcheck", "it has the image's check")
+	require.NotContains(w, string(shipped(w, "deploy/compose.yaml")), "healthcheck", "Compose uses the image's check")
 	c := specOf(w, plainManifests(w)[workload].Spec.Template).Containers[0]
 	liveness = append(probesIn(w, "deploy/Dockerfile", `HEALTHCHECK CMD \["/bin/concord", (.*)\]`),
 		probe(c.StartupProbe.HTTPGet.Path), probe(c.LivenessProbe.HTTPGet.Path))

@@ -14,9 +14,6 @@ import (
 	"concord/internal/testcluster"
 )
 
-// withoutReadiness is the last release that lacks /v1/agent/ready, and waits before it removes a replaced voter.
-const withoutReadiness = "bcd704fe"
-
 // chartProbes are the paths of the startup, liveness and readiness probe of a kind of workload.
 func chartProbes(t *testing.T, kind string) []string {
 	text, err := os.ReadFile("../../../deploy/kubernetes/concord.yaml")
@@ -42,7 +39,7 @@ func awaitProbe(t *testing.T, p *testcluster.Agent, path string, want int) {
 // The chart's probes work with an earlier image, and a new server waits until such a leader has removed the dead voter.
 func TestProbesBesideAnEarlierRelease(t *testing.T) {
 	t.Parallel()
-	before := released(t, withoutReadiness)
+	before := programOf(t, concord4)
 	c := testcluster.StartClusterOf(t, before, nil)
 	leader, follower := c.Leader(c.Servers...)
 	ofServers := chartProbes(t, "StatefulSet")
