@@ -233,7 +233,7 @@ spec:
         # Another configuration replaces the pods.
         checksum/config: a1061bd0c795ff3b30e51eba04475ff05277f5a12a4c09eec8a202a368365746
         # The chart compares these before it removes servers.
-        checksum/pod: 664fb008273ba8f468e1e0e8e2f223e18e71606e7f6f282099126a5fa4cda3e8
+        checksum/pod: b004a57374be1bc608dcb46b9e8c37142b556e4fff5ab8576b39c945504a9541
         concord/leaves: "false"
     spec:
       automountServiceAccountToken: false
