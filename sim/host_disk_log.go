@@ -13,8 +13,8 @@ import (
 	"concord/store/raftlog"
 )
 
-// logSizes are small, so that within a run the log begins new files and uses old ones again.
-var logSizes = raftlog.Sizes{Segment: 64 << 10, Ahead: 8 << 10, Spares: 2}
+// logSizes are small, so that within a run the log begins new files and drops old ones.
+var logSizes = raftlog.Sizes{Segment: 64 << 10, Ahead: 8 << 10}
 
 // logDisk holds a Raft log, in a file system in memory. After a crash, that has exactly the synced data.
 type logDisk struct {

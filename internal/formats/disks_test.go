@@ -74,16 +74,11 @@ func writeServer(t *testing.T, d *datadir.Dir) {
 	trim(t, filepath.Join(d.Server(), "raft"))
 }
 
-// trim removes the zeros ahead of the end of a log, and its spare files, which need no example.
+// trim removes the zeros ahead of the end of a log. They need no example.
 func trim(t *testing.T, dir string) {
 	logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	require.NoError(t, err)
 	require.NotEmpty(t, logs)
-	spares, err := filepath.Glob(filepath.Join(dir, "*.spare"))
-	require.NoError(t, err)
-	for _, file := range spares {
-		require.NoError(t, os.Remove(file))
-	}
 	for _, file := range logs {
 		data, err := os.ReadFile(file)
 		require.NoError(t, err)

@@ -67,7 +67,7 @@ var dataFiles = []dataFile{
 	{"raft/peers.json", "servers", "Written by an operator: a [recovery](guides/outage.md) to run at the next start."},
 	{"server/raft/FORMAT", "", "The format version of the Raft log."},
 	{"server/raft/*.log", "", "**Secret.** Segments of the Raft log, with the term, the vote and the bootstrap vote."},
-	{"server/raft/*.spare", "servers", "**Secret.** Compacted segments, kept for reuse."},
+	{"server/raft/*.spare", "servers", "**Secret.** Compacted segments that an earlier release left. The server removes them."},
 	{"server/state/CURRENT", "servers", "Once a snapshot has replaced the state: the number of the directory in use."},
 	{"server/state/[0-9]*", "", "**Secret.** The state, with all keys, tokens and the mesh CA: a Pebble database " +
 		"without a write-ahead log. Values of 16 KiB or more are in its '*.blob' files."},

@@ -52,7 +52,7 @@ type State struct {
 const FormatFile = segment.FormatFile
 
 // Sizes say how large the log's files are; the zero value has the defaults. Segment is the size of a file (16 MiB).
-// Ahead is how many zeros are written at once ahead of the end (1 MiB). Spares is how many old files are kept (4).
+// Ahead is how many zeros are written at once ahead of the end (1 MiB). Spares has no effect: old files are deleted.
 type Sizes = segment.Sizes
 
 // Log is the Raft log of one server. One goroutine writes; any may read entries and the state at the same time.

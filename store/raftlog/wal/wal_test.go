@@ -20,7 +20,7 @@ func entry(index, term uint64, data string) raft.Entry {
 var config = raft.Configuration{Cluster: "c", Servers: []raft.Server{{ID: "a", Address: "127.0.0.1:1", Suffrage: raft.Voter}, {ID: "b", Suffrage: raft.Nonvoter}}}
 
 // tiny is small enough for a few entries to fill several files.
-var tiny = Sizes{Segment: 400, Ahead: 100, Spares: 2}
+var tiny = Sizes{Segment: 400, Ahead: 100}
 
 func reopen(t require.TestingT, disk vfs.FS) *Log {
 	l, err := OpenSized(pebblefs.Adapt(disk), "log", tiny)

@@ -2,7 +2,7 @@
 // files from beginning to end, and syncs them. Package raftlog gives the groups their meaning.
 //
 // A group is its length, the checksum of its bytes, the checksum of these two and of its place, and its bytes. The
-// place is part of it, so bytes in a wrong place, or from a file's earlier life, never look like a group.
+// place is part of it, so a group in a wrong place does not count. Only zeros follow the last group.
 package segment
 
 import (
@@ -28,28 +28,39 @@ func seal(p []byte, segment uint64, at int64) {
 
 // placed is the checksum of the first part of a header and of its place.
 func placed(header []byte, segment uint64, at int64) uint32 {
-	var place [16]byte
-	binary.BigEndian.PutUint64(place[:], segment)
-	binary.BigEndian.PutUint64(place[8:], uint64(at))
-	return crc32.Update(crc32.Checksum(place[:], castagnoli), castagnoli, header)
+	return new(placement).sum(header, segment, at)
 }
 
-// headed tells whether a group, whole or not, begins at offset at of a segment's bytes and has room there.
-func headed(data []byte, segment uint64, at int64) bool {
-	p := data[at:]
+// placement holds the input of that checksum, so that a search for headers allocates it only once.
+type placement [24]byte
+
+func (b *placement) sum(header []byte, segment uint64, at int64) uint32 {
+	binary.BigEndian.PutUint64(b[:], segment)
+	binary.BigEndian.PutUint64(b[8:], uint64(at))
+	copy(b[16:], header[:8])
+	return crc32.Checksum(b[:], castagnoli)
+}
+
+// fits tells whether p begins with the length of a group that has room in p.
+func fits(p []byte) bool {
 	if len(p) < HeaderBytes {
 		return false
 	}
-	if n := binary.BigEndian.Uint32(p); n == 0 || uint64(n) > uint64(len(p)-HeaderBytes) {
-		return false // without the work of a checksum
-	}
-	return binary.BigEndian.Uint32(p[8:]) == placed(p[:8], segment, at)
+	n := binary.BigEndian.Uint32(p)
+	return n != 0 && uint64(n) <= uint64(len(p)-HeaderBytes)
+}
+
+// headed tells whether a group, whole or not, begins at offset at of a segment's bytes.
+func headed(data []byte, segment uint64, at int64) bool {
+	p := data[at:]
+	return len(p) >= HeaderBytes && binary.BigEndian.Uint32(p) != 0 &&
+		binary.BigEndian.Uint32(p[8:]) == placed(p[:8], segment, at)
 }
 
 // unseal returns the bytes of the group at an offset, which share memory with data. It returns nil if there is no whole
 // group.
 func unseal(data []byte, segment uint64, at int64) []byte {
-	if !headed(data, segment, at) {
+	if !fits(data[at:]) || !headed(data, segment, at) {
 		return nil
 	}
 	p := data[at:]
@@ -74,13 +85,4 @@ func scan(data []byte, segment uint64, each func(at int64, body []byte) error) (
 		}
 		last, end = end, end+HeaderBytes+int64(len(body))
 	}
-}
-
-func headedAfter(data []byte, segment uint64, at int64) bool {
-	for at++; at+HeaderBytes <= int64(len(data)); at++ {
-		if headed(data, segment, at) {
-			return true
-		}
-	}
-	return false
 }

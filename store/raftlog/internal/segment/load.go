@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 )
 
 // load replays a segment and makes it the current one.
@@ -29,9 +30,8 @@ func (l *Log) load(number uint64, newest bool, replay func(Group) error) error {
 // replay reads the groups of a segment. A segment without any, whose end stays 0, is dropped if it is the newest and
 // not the only one: a crash came before its head was durable.
 func (l *Log) replay(f *file, data []byte, newest bool, replay func(Group) error) error {
-	var broken bool
 	var err error
-	f.last, f.end, broken, err = scan(data, f.number, func(at int64, body []byte) error {
+	f.last, f.end, f.headedAfter, err = scan(data, f.number, func(at int64, body []byte) error {
 		g := Group{Place: Place{f.number, at}, First: len(l.files) == 0 && at == HeaderBytes, Head: at == HeaderBytes, Bytes: body}
 		if !g.Head {
 			return replay(g)
@@ -46,17 +46,22 @@ func (l *Log) replay(f *file, data []byte, newest bool, replay func(Group) error
 		}
 		return replay(g)
 	})
+	f.littered = slices.ContainsFunc(data[f.end:], func(b byte) bool { return b != 0 })
 	switch {
 	case err != nil:
 		return err
-	case broken:
-		return damaged("%s is damaged at byte %d", segmentName(f.number), f.end)
+	case f.end == 0 && f.headedAfter:
+		return f.damage()
 	case f.end == 0 && newest && len(l.files) > 0:
 		return l.fs.Remove(l.path(segmentName(f.number)))
 	case f.end == 0:
 		return damaged("%s is damaged at its beginning", segmentName(f.number))
 	}
 	return nil
+}
+
+func (f *file) damage() error {
+	return damaged("%s is damaged at byte %d", segmentName(f.number), f.end)
 }
 
 // cut says that the last segment that was read ended elsewhere before.
@@ -76,6 +81,9 @@ func (l *Log) settle() error {
 	if _, err := c.f.WriteAt(p, c.last); err != nil {
 		return l.fail(err)
 	}
+	if err := c.sweep(); err != nil {
+		return l.fail(err)
+	}
 	if err := c.f.Sync(); err != nil {
 		return l.fail(err)
 	}
@@ -83,6 +91,27 @@ func (l *Log) settle() error {
 		return l.fail(err)
 	}
 	return nil
+}
+
+// sweep overwrites what follows the end with zeros. The header of a torn group goes last, and the caller syncs that:
+// until then, it keeps headedAfter out of the group's bytes.
+func (f *file) sweep() error {
+	if !f.littered {
+		return nil
+	}
+	body := min(f.end+HeaderBytes, f.size)
+	for at := body; at < f.size; {
+		next := min(f.size, (at/zeroAhead+1)*zeroAhead)
+		if _, err := f.f.WriteAt(zeros[:next-at], at); err != nil {
+			return err
+		}
+		at = next
+	}
+	if err := f.f.SyncData(); err != nil {
+		return err
+	}
+	_, err := f.f.WriteAt(zeros[:body-f.end], f.end)
+	return err
 }
 
 // Drop removes the segments before one. No reader may need them any more. It fails with a *store.FailedError if the
@@ -104,26 +133,17 @@ func (l *Log) Drop(before uint64) error {
 		return nil
 	}
 	l.files = append([]*file{}, l.files[n:]...)
-	// Before a spare file is used again: otherwise a crash could leave the new data under the old name.
+	// Otherwise a crash could bring these files back without those that are dropped next, which would be a gap.
 	if err := l.folder.Sync(); err != nil {
 		return l.fail(err)
 	}
 	return nil
 }
 
-// discard removes a segment, or keeps its file for another one.
+// discard removes a segment. Its file is not used again, because the old bytes could pass for headers.
 func (l *Log) discard(f *file) error {
 	if err := f.f.Close(); err != nil {
 		return err
 	}
-	name := segmentName(f.number)
-	if len(l.spares) >= l.sizes.Spares || f.size > l.sizes.Segment {
-		return l.fs.Remove(l.path(name))
-	}
-	spare := name[:len(name)-len(segmentEnds)] + spareEnds
-	if err := l.fs.Rename(l.path(name), l.path(spare)); err != nil {
-		return err
-	}
-	l.spares = append(l.spares, spare)
-	return nil
+	return l.fs.Remove(l.path(segmentName(f.number)))
 }

@@ -49,7 +49,7 @@ type Group struct {
 // names is what the folder of a log contains.
 type names struct {
 	segments []uint64
-	spares   []string
+	spares   []string // dropped segments, which earlier releases kept for reuse
 	format   bool
 }
 
@@ -107,7 +107,6 @@ func (l *Log) recover(replay func(Group) error) error {
 	if err != nil {
 		return err
 	}
-	l.spares = n.spares
 	if !n.format {
 		return l.create(n)
 	}
@@ -123,6 +122,15 @@ func (l *Log) recover(replay func(Group) error) error {
 		}
 		if err := l.load(number, i == len(n.segments)-1, replay); err != nil {
 			return err
+		}
+	}
+	// Only the last segment is judged by what follows its end. Where the others end is in the heads of their successors.
+	if c := l.current(); c.headedAfter {
+		return c.damage()
+	}
+	for _, name := range n.spares {
+		if err := l.fs.Remove(l.path(name)); err != nil {
+			return l.fail(err)
 		}
 	}
 	return l.settle()

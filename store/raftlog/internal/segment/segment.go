@@ -20,7 +20,7 @@ type Sizes struct {
 	Segment int64
 	// Ahead is how many zeros are written at once ahead of the end; default 1 MiB, which is the most.
 	Ahead int64
-	// Spares is how many old files are kept to be used again; default 4.
+	// Spares has no effect, because old files are deleted. It remains for the programs that set it.
 	Spares int
 }
 
@@ -30,9 +30,6 @@ func (s Sizes) withDefaults() Sizes {
 	}
 	if s.Ahead == 0 || s.Ahead > zeroAhead {
 		s.Ahead = zeroAhead
-	}
-	if s.Spares == 0 {
-		s.Spares = 4
 	}
 	return s
 }
@@ -59,6 +56,8 @@ type file struct {
 	f         files.File
 	last, end int64 // of the last group
 	size      int64
+	// When the file was loaded, bytes other than zeros followed the end, and a header was among them.
+	littered, headedAfter bool
 }
 
 // Log is a sequence of groups. One goroutine writes; any may read at the same time.
@@ -68,7 +67,6 @@ type Log struct {
 	sizes  Sizes
 	head   func([]byte) []byte
 	folder files.File
-	spares []string
 	buf    []byte // of heads
 
 	mu     sync.RWMutex // guards files, held while one is read or closed
@@ -125,6 +123,15 @@ func (l *Log) Append(p []byte) (Place, error) {
 // overwrite them. Preallocated space does not help: the size does not include it, and extents never written have to be
 // journaled, too.
 func (f *file) append(p []byte, s Sizes) error {
+	if mimics(p, f.number, f.end, max(f.size, s.Segment, f.end+int64(len(p)))) {
+		// With the real header on the disk, headedAfter skips the group's bytes however the write is torn.
+		if _, err := f.f.WriteAt(p[:HeaderBytes], f.end); err != nil {
+			return err
+		}
+		if err := f.f.SyncData(); err != nil {
+			return err
+		}
+	}
 	if _, err := f.f.WriteAt(p, f.end); err != nil {
 		return err
 	}
@@ -151,7 +158,7 @@ func (l *Log) rotate() error {
 // begin makes a segment. Its head says where the segment before it ended, because a damaged end would otherwise look
 // like an early one. The head also repeats what is needed from older segments, so that those may go.
 func (l *Log) begin(number uint64, before int64) error {
-	f, err := l.blank(number)
+	f, err := l.open(number)
 	if err != nil {
 		return err
 	}
@@ -172,18 +179,6 @@ func (l *Log) begin(number uint64, before int64) error {
 	defer l.mu.Unlock()
 	l.files = append(l.files, f)
 	return nil
-}
-
-// blank returns a file for a segment, preferably one that was used before.
-func (l *Log) blank(number uint64) (*file, error) {
-	name := l.path(segmentName(number))
-	if n := len(l.spares); n > 0 {
-		if err := l.fs.Rename(l.path(l.spares[n-1]), name); err != nil {
-			return nil, err
-		}
-		l.spares = l.spares[:n-1]
-	}
-	return l.open(number)
 }
 
 // open opens the file of a segment, which is made if it does not exist.

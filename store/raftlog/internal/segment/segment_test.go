@@ -18,7 +18,7 @@ import (
 	"concord/store/files/pebblefs"
 )
 
-var small = Sizes{Segment: 700, Ahead: 200, Spares: 2}
+var small = Sizes{Segment: 700, Ahead: 200}
 
 // book is a log, and its expected contents: groups that begin with their number.
 type book struct {
@@ -96,13 +96,12 @@ func TestRotateDropReopen(t *testing.T) {
 	mem := vfs.NewMem()
 	b, err := open(mem, small)
 	require.NoError(t, err)
-	spares := 0
 	for i := range 300 {
 		require.NoError(t, b.write())
 		if i%40 == 39 {
 			gone := b.at[b.found[0]]
 			require.NoError(t, b.drop(b.next-5))
-			spares = max(spares, len(b.spares))
+			requireTidy(t, mem, b.Log)
 			require.ErrorIs(t, b.ReadAt([]byte{0}, gone), ErrDropped)
 		}
 		b.check(t)
@@ -117,7 +116,6 @@ func TestRotateDropReopen(t *testing.T) {
 			require.Equal(t, found, b.found)
 		}
 	}
-	require.Equal(t, small.Spares, spares)
 }
 
 func TestOversized(t *testing.T) {
@@ -201,6 +199,7 @@ func recovered(t *testing.T, fs vfs.FS, next, needed uint64) {
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, b.next, next)
 	require.LessOrEqual(t, b.next, next+1)
+	requireTidy(t, fs, b.Log)
 	if next > 0 {
 		require.LessOrEqual(t, b.found[0], needed)
 	}
