@@ -128,22 +128,24 @@ func serverAt(m swim.Member) (serverInfo, bool) {
 	}, true
 }
 
-// PeerAddresses are where other clusters reach the live servers: at their ports for gRPC with TLS, and at their
-// addresses in the WAN pool if they are in it.
-func (n *Node) PeerAddresses() (all []string) {
+// PeerAddresses are where other clusters may reach the live servers, at their ports for gRPC with TLS: first the
+// addresses in the WAN pool, then those in the LAN pool. An address that is in both occurs twice.
+func (n *Node) PeerAddresses() []string {
+	var far, near []string
 	wan := n.WANMembers()
 	for _, m := range n.Members() {
-		name := m.Name + "." + n.cfg.Datacenter
-		if i := slices.IndexFunc(wan, func(w swim.Member) bool { return w.Name == name && w.State.IsLive() }); i >= 0 {
-			m.Addr = wan[i].Addr
-		}
 		s, ok := n.cfg.serverOf(m)
 		port, err := strconv.ParseUint(s.grpcTLS, 10, 16)
-		if ok && err == nil && m.State.IsLive() {
-			all = append(all, netip.AddrPortFrom(m.Addr.Addr(), uint16(port)).String())
+		if !ok || err != nil || !m.State.IsLive() {
+			continue
+		}
+		near = append(near, netip.AddrPortFrom(m.Addr.Addr(), uint16(port)).String())
+		name := m.Name + "." + n.cfg.Datacenter
+		if i := slices.IndexFunc(wan, func(w swim.Member) bool { return w.Name == name && w.State.IsLive() }); i >= 0 {
+			far = append(far, netip.AddrPortFrom(wan[i].Addr.Addr(), uint16(port)).String())
 		}
 	}
-	return all
+	return append(far, near...)
 }
 
 // Members lists the members of the LAN pool by name.

@@ -76,7 +76,7 @@ func (k *Keeper) about(external []string) (*frame, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &frame{Datacenter: k.cfg.Datacenter, Roots: roots, Addresses: external, TrustDomain: domain}
+	f := &frame{Datacenter: k.cfg.Datacenter, Roots: roots, Addresses: external, AllAddresses: true, TrustDomain: domain}
 	if len(external) == 0 {
 		f.Addresses, _ = k.addresses(k.ctx) // without any, the other cluster keeps those that it has
 	}

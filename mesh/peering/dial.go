@@ -87,6 +87,9 @@ var (
 // rounds is how often each address is asked. Behind that of a mesh gateway, another server may answer the next time.
 const rounds = 7
 
+// maxTries bounds how often one round dials a mesh gateway of this cluster.
+const maxTries = 10
+
 // call opens a connection to the leader of another cluster: through the exits of this one, or else directly.
 func (k *Keeper) call(ctx context.Context, p *catalog.Peering, hello *frame, exits []string) (*wire, *frame, error) {
 	roots := x509.NewCertPool()
@@ -96,6 +99,8 @@ func (k *Keeper) call(ctx context.Context, p *catalog.Peering, hello *frame, exi
 	d := &network.Dialer{Network: k.cfg.Network, Timeout: callTime, TLS: &tls.Config{RootCAs: roots,
 		ServerName: p.PeerServerName, NextProtos: []string{Protocol}, MinVersion: tls.VersionTLS13}}
 	hello.Peering, hello.Key, hello.Datacenter = p.PeerID, p.Key, k.cfg.Datacenter
+	// A gateway picks one of the peer's addresses for each connection, and it may reach only some of them.
+	exits = slices.Repeat(exits, min(max(1, len(p.PeerServerAddresses)), maxTries))
 	for begun := time.Now(); len(exits) > 0; {
 		conn, welcome, err := k.findLeader(ctx, d, exits, hello)
 		if final(ctx, err) {
@@ -116,46 +121,42 @@ func final(ctx context.Context, err error) bool {
 	return err == nil || errors.Is(err, errEnded) || errors.Is(err, errRefused) || ctx.Err() != nil
 }
 
-// findLeader asks one address after the other, until a server goes on. Only addresses at which a follower
+// findLeader asks one server after the other, until one goes on. Only addresses at which a follower
 // responded are asked again, because one that is silent costs callTime.
-func (k *Keeper) findLeader(ctx context.Context, d *network.Dialer, addresses []string, hello *frame) (conn *wire,
-	welcome *frame, err error) {
-	err = errors.New("no server address is known")
+func (k *Keeper) findLeader(ctx context.Context, d *network.Dialer, addresses []string, hello *frame) (*wire, *frame,
+	error) {
+	failure := errors.New("no server address is known")
 	for range rounds {
 		var again []string
-		for _, address := range addresses {
-			if conn, welcome, err = k.hello(ctx, d, address, hello); final(ctx, err) {
-				return conn, welcome, err
+		for conn, err := range reach(ctx, d, addresses) {
+			var welcome *frame
+			if err == nil {
+				welcome, err = conn.introduce(ctx, hello)
 			}
-			if errors.Is(err, errElsewhere) {
-				again = append(again, address)
+			switch {
+			case err == nil:
+				return conn, welcome, nil
+			case final(ctx, err):
+				return nil, nil, err
+			case errors.Is(err, errElsewhere):
+				again = append(again, conn.address)
+			}
+			if !errors.Is(failure, errProtocol) { // that says more than an address that is out of reach
+				failure = err
 			}
 		}
 		addresses = again
 	}
-	return nil, nil, err
+	return nil, nil, failure
 }
 
-func (k *Keeper) hello(ctx context.Context, d *network.Dialer, address string, hello *frame) (*wire, *frame, error) {
-	timed, cancel := context.WithTimeout(ctx, callTime)
-	defer cancel()
-	raw, err := d.DialContext(timed, "tcp", address)
-	if err == nil && !speaks(raw) {
-		raw.Close()
-		return nil, nil, errProtocol
-	}
-	if rejectsProtocol(err) {
-		return nil, nil, errProtocol
-	}
-	if err != nil {
-		return nil, nil, fmt.Errorf("cannot reach the servers of the other cluster: %w", err)
-	}
-	conn := &wire{Conn: raw, address: address}
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	err = conn.send(hello)
+// introduce sends the first frame, and returns the response. After an error, the connection is closed.
+func (w *wire) introduce(ctx context.Context, hello *frame) (*frame, error) {
+	defer context.AfterFunc(ctx, func() { w.Close() })()
+	err := w.send(hello)
 	var welcome *frame
 	if err == nil {
-		welcome, err = conn.receive(maxFrame, answering)
+		welcome, err = w.receive(maxFrame, answering)
 	}
 	switch {
 	case err != nil:
@@ -166,10 +167,10 @@ func (k *Keeper) hello(ctx context.Context, d *network.Dialer, address string, h
 	case welcome.Refused != "":
 		err = fmt.Errorf("%w: %.200q", errRefused, welcome.Refused)
 	default:
-		return conn, welcome, nil
+		return welcome, nil
 	}
-	conn.Close()
-	return nil, nil, err
+	w.Close()
+	return nil, err
 }
 
 // terminate keeps the peering, so that its user learns what happened. What the other cluster showed goes. One with

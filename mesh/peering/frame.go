@@ -40,6 +40,9 @@ type frame struct {
 	Name string
 	// Pulse is the longest time between two frames of the sender; 0: Config.Beat.
 	Pulse time.Duration
+	// AllAddresses says that Addresses has every way to the sender. Earlier releases name either the LAN addresses or
+	// the WAN addresses.
+	AllAddresses bool
 }
 
 func (f *frame) Fields(c *field.Coder) {
@@ -61,6 +64,8 @@ func (f *frame) Fields(c *field.Coder) {
 	c.String(&f.Name)
 	c.Rare()
 	c.Int64((*int64)(&f.Pulse))
+	c.Rare()
+	c.Bool(&f.AllAddresses)
 }
 
 func (f *frame) encode() []byte {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strconv"
 
 	"concord/catalog"
@@ -36,7 +37,8 @@ func (k *Keeper) addresses(ctx context.Context) ([]string, error) {
 	return all, nil
 }
 
-// serverAddresses are the WAN addresses of the servers. For one that is in no WAN pool, only the catalog has it.
+// serverAddresses are the WAN addresses of the servers, and then their LAN addresses: only a peer can find out which of
+// them it reaches. For a server that is in no WAN pool, only the catalog has the WAN address.
 func (k *Keeper) serverAddresses(ctx context.Context) ([]string, error) {
 	all, err := k.cfg.Addresses(ctx)
 	if err != nil || len(all) == 0 {
@@ -53,7 +55,18 @@ func (k *Keeper) serverAddresses(ctx context.Context) ([]string, error) {
 	for _, address := range all {
 		translated = append(translated, cmp.Or(wan[address], address))
 	}
-	return translated, err
+	return union(translated, all), err
+}
+
+// union returns the addresses of both lists in their order, each once.
+func union(first, second []string) (all []string) {
+	seen := map[string]bool{}
+	for _, address := range slices.Concat(first, second) {
+		if !seen[address] {
+			seen[address], all = true, append(all, address)
+		}
+	}
+	return all
 }
 
 // exits are the mesh gateways through which this cluster dials others, if the entry mesh says so.

@@ -31,7 +31,7 @@ type link struct {
 
 	name, id, key string
 	dials         bool
-	external      []string        // see Keeper.admit
+	external      []string        // stored when the link began: see Keeper.admit and addressesAfter
 	peering       catalog.Peering // as it was written last; only greet uses it
 	epoch         catalog.Epoch   // of this cluster when the link began
 	forgotten     atomic.Bool     // the peering was deleted here
@@ -120,7 +120,7 @@ func (l *link) greet(ctx context.Context, hello *frame) error {
 	next := l.peering
 	next.State, next.Remote.Datacenter = catalog.PeeringActive, cmp.Or(hello.Datacenter, next.Remote.Datacenter)
 	if next.Dials() && len(hello.Addresses) > 0 && len(hello.Roots) > 0 {
-		next.PeerServerAddresses, next.PeerCAPems = hello.Addresses, hello.Roots
+		next.PeerServerAddresses, next.PeerCAPems = l.addressesAfter(hello), hello.Roots
 	}
 	if next.State == l.peering.State && next.Remote == l.peering.Remote &&
 		slices.Equal(next.PeerServerAddresses, l.peering.PeerServerAddresses) &&
@@ -138,6 +138,19 @@ func (l *link) greet(ctx context.Context, hello *frame) error {
 		l.peering = *now
 	}
 	return err
+}
+
+// maxKept bounds the addresses that are kept although the other side no longer names them.
+const maxKept = 16
+
+// addressesAfter returns the addresses to store after an announcement. If an earlier release does not name the address
+// that works, it may name only a network that this cluster cannot reach. Then the former addresses stay as a fallback.
+func (l *link) addressesAfter(f *frame) []string {
+	if f.AllAddresses || slices.Contains(f.Addresses, l.conn.address) {
+		return f.Addresses
+	}
+	former := putLast(l.external, l.conn.address)
+	return union(f.Addresses, former[max(0, len(former)-maxKept):])
 }
 
 func (l *link) describe() messages.PeerLink {
