@@ -51,6 +51,7 @@ type topology struct {
 	Upstreams        []*neighbour
 	Downstreams      []*neighbour
 	FilteredByACLs   bool
+	DefaultAllow     *bool `json:",omitempty"` // with ?verdict: whether services may connect if no intention matches
 }
 
 // uiTopology shows which services a service calls, and which call it.
@@ -87,6 +88,9 @@ func uiTopology(q *request) (any, error) {
 	s := neighbourFinder{q: q, of: q.arg, services: q.summaries(all), intentions: intentions, hidden: hidden,
 		absent: map[string]bool{},
 		out:    &topology{Upstreams: []*neighbour{}, Downstreams: []*neighbour{}}}
+	if q.has("verdict") {
+		s.out.DefaultAllow = new(q.s.cfg.OpenMesh())
+	}
 	q.judgeServices(v.([]*catalog.NodeOverview), maps.Values(s.services))
 	if chain, err := compiled.(*catalog.CompiledChain).Unfold(); err == nil && kind == "" {
 		s.out.Protocol = chain.Protocol

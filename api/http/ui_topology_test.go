@@ -75,6 +75,8 @@ func (f *meshFake) Do(_ context.Context, req *wire.Request) *wire.Response {
 	case *catalog.IntentionsQuery:
 		v = []*catalog.Intention{{Source: "api", Destination: "web", Text: `{"Name": "api", "Action": "allow"}`},
 			{Source: "*", Destination: "*", Text: `{"Name": "*", "Action": "deny"}`}}
+	case *catalog.RightsQuery:
+		v = catalog.NewRights("someone", true)
 	case *catalog.ChainQuery:
 		chain := &entry.Chain{Protocol: "http", Default: q.Service != "split"}
 		text, _ := json.Marshal(chain)
@@ -111,5 +113,27 @@ func TestSurroundings(t *testing.T) {
 			says = append(says, "called by "+n.Name+" by "+n.Source)
 		}
 		require.Equal(t, want, strings.Join(says, ", "), service)
+	}
+}
+
+func TestTopologyNamesTheDefaultPolicy(t *testing.T) {
+	t.Parallel()
+	const path = "/v1/internal/ui/service-topology/web?kind="
+	for _, c := range []struct {
+		cfg   Config
+		query string
+		want  any
+	}{
+		{Config{}, "", nil}, // as in Consul
+		{Config{}, "&verdict", true},
+		{Config{IntentionPolicy: "deny"}, "&verdict", false},
+		{Config{ACLs: true, DefaultPolicy: "deny"}, "&verdict", false},
+		{Config{ACLs: true, DefaultPolicy: "deny", IntentionPolicy: "allow"}, "&verdict", true},
+	} {
+		c.cfg.Datacenter = "dc1"
+		w := serveFor(t.Context(), c.cfg, &meshFake{}, "GET", path+c.query, "")
+		var found map[string]any
+		require.NoError(t, json.Unmarshal(w.Body.Bytes(), &found), w.Body)
+		require.Equal(t, c.want, found["DefaultAllow"], c)
 	}
 }

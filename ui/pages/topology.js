@@ -10,7 +10,7 @@ const most = 100; // neighbours at each side
 export function topology({ route, data, may }) {
   if (data.behind?.length > 0)
     return [h("h2", {}, "Services behind this gateway"), h("div", { class: "cards" }, data.behind.map(neighbour))];
-  const permitted = allowed(own(data.intentions, route.name)),
+  const permitted = data.intentions && allowed(own(data.intentions, route.name) ?? [], data.topology?.DefaultAllow),
     here = map(route.name, data.topology, may),
     elsewhere = others(route)
       .map(dc => [dc, map(route.name, data["in " + dc], () => false)])
@@ -55,23 +55,25 @@ const unknown = () =>
     link("https://developer.hashicorp.com/consul/docs/connect/proxy/sidecar", "How to register a proxy"),
   );
 
-/** allowed says which services may connect, as the intentions have it. The first one that fits decides. */
-const allowed = intentions =>
-  intentions?.length > 0 && [
-    h("h2", {}, "Who may connect"),
-    table(
-      ["Source", "Connections", "Description"],
-      intentions.map(i => [
-        link(
-          to("intentions", "", { edit: "yes", source: i.SourceName, destination: i.DestinationName }),
-          i.SourceName === "*" ? "all other services" : i.SourceName,
-        ),
-        decision(i),
-        i.Description,
-      ]),
-      "",
+/** allowed says which services may connect. The first intention that fits decides, or else the default policy. */
+function allowed(intentions, open) {
+  const rows = intentions.map(i => [
+    link(
+      to("intentions", "", { edit: "yes", source: i.SourceName, destination: i.DestinationName }),
+      (i.SourceName === "*" ? "all other services" : i.SourceName) + (i.SourcePeer ? " of " + i.SourcePeer : ""),
     ),
-  ];
+    decision(i),
+    i.Description,
+  ]);
+  const wildcard = intentions.find(i => i.SourceName === "*" && !i.SourcePeer);
+  if (open !== undefined && (!wildcard || wildcard.Permissions?.length > 0))
+    rows.push([
+      wildcard ? "all other requests" : rows.length > 0 ? "all other services" : "all services",
+      open ? status("warning", "allowed by default") : status("critical", "denied by default"),
+      "No intention matches, so the default policy decides.",
+    ]);
+  return rows.length > 0 && [h("h2", {}, "Who may connect"), table(["Source", "Connections", "Description"], rows, "")];
+}
 
 const gateways = { "ingress-gateway": "an ingress gateway, ", "api-gateway": "an API gateway, " };
 

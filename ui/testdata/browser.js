@@ -228,7 +228,10 @@ const steps = {
   },
 
   async "an intention and a configuration entry change what the mesh does"() {
-    await open("services/catalog?view=topology", "allowed");
+    await open("services/postgres?view=topology", "Only what needs it");
+    assert.equal(await page.getByText("by default").count(), 0, "the wildcard leaves nothing to the default policy");
+    await open("services/pgbouncer?view=topology", "denied by default"); // it has no intentions
+    await open("services/catalog?view=topology", "denied by default");
     await page.getByRole("link", { name: "allowed →" }).first().click();
     await page.getByLabel("are denied").check();
     await click("button", "Save");
