@@ -8,6 +8,7 @@ import (
 	"concord/catalog"
 	"concord/node/machine"
 	"concord/raft"
+	"concord/store"
 	"concord/store/raftlog"
 	"concord/store/raftlog/wal"
 	"concord/wire"
@@ -21,7 +22,7 @@ var ErrMismatch = wal.ErrMismatch
 // Remedy is what an operator can do about data that is incomplete. An older copy of the data of one server among many
 // would undo votes, and with them acknowledged writes.
 const Remedy = "if the other servers have a quorum, remove the data directory and start with -retry-join and without " +
-	"-bootstrap; if this is the only server, restore the whole directory from one backup"
+	"-bootstrap; " + store.OnlyServerRemedy
 
 // Recover reads a server's disks at start, and mends the possible results of a crash between two stores. It fails with
 // ErrMismatch if log and state cannot belong together.

@@ -10,8 +10,13 @@ import (
 var ErrFull = errors.New("the disk is full: free some space and start again")
 
 // ErrDamaged says that the contents of a file have changed. They are lost here, even if the disk is repaired.
-var ErrDamaged = errors.New("a file of the server's state is damaged, and a restart does not help: restore the data " +
-	"directory from a backup or, if other servers have the state, remove it and let this server join as a new one")
+var ErrDamaged = errors.New("a file of the server's state is damaged: if other servers have the state, start this " +
+	"server again, and it fetches the state from them; " + OnlyServerRemedy)
+
+// OnlyServerRemedy is what an operator can do about lost data that no other server has. No message advises an older
+// copy of the data directory: in a cluster, that would undo the server's votes, and with them acknowledged writes.
+const OnlyServerRemedy = "if this is the only server, move its data directory aside, start it with -replaces-cluster " +
+	"set to the cluster's ID, and run `snapshot restore`"
 
 // ErrNewer says that a newer release wrote what this one does not know.
 var ErrNewer = errors.New("a newer release wrote this server's data, and this release cannot read all of it: " +

@@ -58,7 +58,8 @@ func advice(err error) string {
 	if system := syscall.Errno(0); errors.As(err, &system) && system != syscall.ENOENT {
 		return ""
 	}
-	return ": if the files are damaged, restore the data directory from a backup, or remove it and let the server join as a new one"
+	return ": the files may be damaged: if other servers have the state, remove the data directory and let this " +
+		"server join as a new one; " + store.OnlyServerRemedy
 }
 
 // enter begins a call, which leave ends. If the store takes no calls, it tells why.

@@ -292,6 +292,6 @@ func TestFull(t *testing.T) {
 	}))
 	_, err := Open("db", Options{FS: fs})
 	require.ErrorIs(t, err, store.ErrFull)
-	require.NotContains(t, err.Error(), "restore the data directory")
-	require.Contains(t, advice(errors.New("bad checksum")), "restore the data directory")
+	require.NotContains(t, err.Error(), store.OnlyServerRemedy)
+	require.Contains(t, advice(errors.New("bad checksum")), store.OnlyServerRemedy)
 }

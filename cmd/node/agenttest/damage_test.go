@@ -2,6 +2,7 @@ package agenttest
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -54,6 +55,37 @@ func TestDamageHeals(t *testing.T) {
 		}
 		loseMostData(w, c)
 	})
+}
+
+// The only server has nobody to fetch its data from. The error says what to do, and never to put an old copy back.
+func TestOnlyServerIsDamaged(t *testing.T) {
+	t.Parallel()
+	overwrite := func(w *World, pattern string) {
+		files, err := filepath.Glob(pattern)
+		require.NoError(w, err)
+		for _, file := range files {
+			require.NoError(w, os.WriteFile(file, []byte("nonsense"), 0o600))
+		}
+	}
+	for files, harm := range map[string]func(*World, string){"state/*/MANIFEST-*": overwrite, "raft": removeFolder} {
+		Run(t, func(w *World) {
+			c := w.Cluster(Spec{Servers: 1, Clients: 1})
+			server, client := c.Servers[0], c.Clients[0]
+			client.Put("/v1/kv/kept", "value")
+			backup, id := server.DataDir+".snap", client.clusterID()
+			client.run("snapshot", "save", backup)
+			server.Stop()
+			harm(w, filepath.Join(server.DataDir, "server", files))
+			require.ErrorContains(w, server.TryStart(), "if this is the only server, move its data directory aside, "+
+				"start it with -replaces-cluster set to the cluster's ID, and run `snapshot restore`")
+
+			require.NoError(w, os.Rename(server.DataDir, server.DataDir+".aside"))
+			server.Config = append(server.Config, fmt.Sprintf("replaces_cluster = %q", id))
+			server.Start().awaitLeader()
+			server.run("snapshot", "restore", backup)
+			client.awaitBody("/v1/kv/kept?raw", "value")
+		})
+	}
 }
 
 // loseMostData takes the data of two servers, and does what the doctor says.
