@@ -308,11 +308,17 @@ func (a *Agent) openAPIs() error {
 }
 
 // Do sends a request to a node that can answer it.
-func (a *Agent) Do(ctx context.Context, req *wire.Request) *wire.Response {
+func (a *Agent) Do(ctx context.Context, req *wire.Request) (resp *wire.Response) {
+	defer func() { // most reads are evaluated on the caller's goroutine, which may belong to a cache or a feed
+		if why := recover(); why != nil {
+			a.limits.log.Panicked("agent: panic in a request: please report this bug", why)
+			resp = wire.Panicked()
+		}
+	}()
 	if req.Origin.Agent == "" {
 		req.Origin.Agent = a.cfg.Node.Name
 	}
-	resp := a.do(ctx, req)
+	resp = a.do(ctx, req)
 	a.count(req, resp)
 	return resp
 }

@@ -3,6 +3,7 @@ package daemon
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -115,7 +116,13 @@ func (w *watches) follow(r *runningWatch) {
 }
 
 // ask asks the agent's own API without a connection, so watches also work where HTTP has no port.
-func (w *watches) ask(ctx context.Context, path string, query url.Values, token string) (*watch.Answer, error) {
+func (w *watches) ask(ctx context.Context, path string, query url.Values, token string) (_ *watch.Answer,
+	err error) {
+	defer func() {
+		if recover() != nil { // the API cuts a response short in this way, and has logged why
+			err = errors.New("the agent's API did not complete its response")
+		}
+	}()
 	to := url.URL{Scheme: "http", Host: "127.0.0.1", Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, to.String(), http.NoBody)
 	if err != nil {

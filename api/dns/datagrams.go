@@ -77,6 +77,11 @@ func (d *datagrams) sent(_ int, err error) {
 // fromCache sets d.answer, if the question has a recent one that still holds.
 func (d *datagrams) fromCache(question []byte, from netip.Addr) bool {
 	s := d.s
+	defer func() {
+		if why := recover(); why != nil { // the question then takes the usual way
+			s.strangers.Panicked(panicked, why)
+		}
+	}()
 	if len(question) < idSize || s.log.IsDebug() { // the log is to have each question
 		return false
 	}

@@ -1,6 +1,7 @@
 package dnsapi
 
 import (
+	"bytes"
 	"fmt"
 	"net"
 	"strings"
@@ -40,7 +41,8 @@ func FuzzPacket(f *testing.F) {
 		all["odd"] = append(all["odd"], odd)
 	}
 	back := &fake{services: all}
-	s := New(Config{Datacenter: "dc1"}, back, hclog.NewNullLogger())
+	var log bytes.Buffer
+	s := New(Config{Datacenter: "dc1"}, back, hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error}))
 	f.Fuzz(func(t *testing.T, packet []byte, tcp bool) {
 		req := new(dns.Msg)
 		if req.Unpack(packet) != nil {
@@ -49,6 +51,7 @@ func FuzzPacket(f *testing.F) {
 		checkAnswer(t, req, tcp, func() ([]byte, error) {
 			before := back.reads.Load()
 			data, err := s.query(s.backend, req, "127.0.0.1", tcp).respond()
+			require.NotContains(t, log.String(), panicked)
 			require.LessOrEqual(t, back.reads.Load()-before, int64(maxLinks+2))
 			return data, err
 		})

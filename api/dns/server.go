@@ -173,6 +173,8 @@ func (s *Server) serve(w dns.ResponseWriter, req *dns.Msg) {
 	}
 }
 
+const panicked = "dns: panic in a handler: please report this bug"
+
 // errNoQuestion refuses what is no DNS message.
 var errNoQuestion = errors.New("not a DNS message")
 
@@ -196,8 +198,15 @@ func (s *Server) query(from Backend, req *dns.Msg, client string, tcp bool) *que
 }
 
 // respond returns the answer in wire format.
-func (q *query) respond() ([]byte, error) {
+func (q *query) respond() (data []byte, err error) {
 	s, m, req := q.s, q.m, q.req
+	defer func() {
+		if why := recover(); why != nil {
+			s.strangers.Panicked(panicked, why, "name", q.name)
+			q.source = nil // so that remember does not cache the failure
+			data, err = new(dns.Msg).SetRcode(req, dns.RcodeServerFailure).Pack()
+		}
+	}()
 	defer s.running.Add(-1)
 	switch {
 	case s.running.Add(1) > maxQueries:
@@ -220,7 +229,7 @@ func (q *query) respond() ([]byte, error) {
 	if m.Rcode == dns.RcodeServerFailure {
 		q.answer, q.beside, q.ends, q.notes = nil, nil, nil, nil // half an answer is none
 	}
-	data, err := q.encode()
+	data, err = q.encode()
 	if err != nil { // a record that DNS cannot carry
 		s.strangers.Warn("dns: failed to write a response", "name", q.name, "error", err)
 		return new(dns.Msg).SetRcode(req, dns.RcodeServerFailure).Pack()

@@ -119,6 +119,7 @@ func New(cfg Config, backend Backend, secure *tls.Config, log hclog.Logger) *Ser
 	s.SetUpdateRate(cfg.UpdateRate)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	options := []grpc.ServerOption{grpc.StatsHandler(counter{}),
+		grpc.UnaryInterceptor(s.guardCall), grpc.StreamInterceptor(s.guardStream),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.MaxRecvMsgSize(maxRequest),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingPause, PermitWithoutStream: true}),
 		grpc.ConnectionTimeout(setupTime), grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: idleTimeout,

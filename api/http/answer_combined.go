@@ -16,7 +16,7 @@ func (q *request) combine(all ...catalog.Query) error {
 	}
 	ctx, cancel := context.WithCancel(q.r.Context())
 	defer cancel() // the others need not wait any more
-	agent, first := q.agent(), make(chan *wire.Response, len(all))
+	agent, first := detached{q.agent(), q.s}, make(chan *wire.Response, len(all))
 	for _, what := range all {
 		req := &wire.Request{Datacenter: q.dc,
 			Read: &wire.Read{Query: what, Consistency: q.level, MinIndex: q.minIndex, Wait: q.wait}}

@@ -121,7 +121,8 @@ func (p *pages) ask(ctx context.Context, what catalog.Query) *wire.Response {
 	case <-ctx.Done():
 		return &wire.Response{Code: wire.Unknown}
 	}
-	return p.q.agent().Do(ctx, &wire.Request{At: p.at, Read: &wire.Read{Query: what, Consistency: wire.Stale}})
+	return detached{p.q.agent(), p.q.s}.Do(ctx,
+		&wire.Request{At: p.at, Read: &wire.Read{Query: what, Consistency: wire.Stale}})
 }
 
 // sendPages encodes and sends pages as one list.

@@ -189,7 +189,7 @@ func (q *request) send(ctx context.Context, agent Agent, req *wire.Request) (_ *
 	} else if err != nil {
 		return &wire.Response{Code: wire.Failed, Err: err.Error()}, false
 	}
-	resp, hit, age := q.s.cache.Read(ctx, agent, sees, req, q.freshness)
+	resp, hit, age := q.s.cache.Read(ctx, detached{agent, q.s}, sees, req, q.freshness)
 	h := q.w.Header()
 	if h["X-Cache"] = miss; !hit {
 		cacheMisses.Add(1)

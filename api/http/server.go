@@ -239,6 +239,7 @@ func (s *Server) Close(ctx context.Context) error {
 
 // ServeHTTP answers a request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	defer s.abortOnPanic(r)
 	c := connOf(r)
 	defer s.park(c, w)
 	if s.log.IsDebug() {

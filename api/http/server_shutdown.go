@@ -6,17 +6,17 @@ import "context"
 // time were over. Other requests are answered as always.
 func (q *request) runHandler(handle func(*request) (any, error)) (any, error) {
 	if !q.blocks() {
-		return handle(q)
+		return q.invoke(handle)
 	}
 	whole := q.r
 	ctx, cancel := context.WithCancel(whole.Context())
 	defer cancel()
 	defer context.AfterFunc(q.s.ctx, cancel)()
 	q.r = whole.WithContext(ctx)
-	body, err := handle(q)
+	body, err := q.invoke(handle)
 	if q.r = whole; err == nil || q.s.ctx.Err() == nil || whole.Context().Err() != nil {
 		return body, err
 	}
 	q.stopBlocking()
-	return handle(q)
+	return q.invoke(handle)
 }

@@ -379,9 +379,15 @@ func (f *feed) ask(ctx context.Context, at mark) (*state, mark) {
 }
 
 // state has a handler answer, and returns the answer and where to go on.
-func (q *request) state(handle handler, out *collector, room func(size int) bool) (*state, mark) {
+func (q *request) state(handle handler, out *collector, room func(size int) bool) (s *state, next mark) {
+	defer func() {
+		if why := recover(); why != nil {
+			q.s.logPanic(q.r, why)
+			s, next = &state{status: statusOf(errPanic), err: errPanic.Error()}, mark{}
+		}
+	}()
 	body, err := handle(q)
-	s := &state{status: out.status, body: out.body}
+	s = &state{status: out.status, body: out.body}
 	if err == nil && !room(footprint(body)) { // many may be encoded at once
 		err = errManyBytes
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"net/http"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -159,9 +158,8 @@ func (all *cohorts) run(g *cohort, ahead <-chan struct{}, a *asking, header http
 	out.asker = q.origin.Address
 	defer func() {
 		why := recover() // as net/http does
-		if why != nil && why != http.ErrAbortHandler {
-			q.s.log.Error("http: panic in a blocking query", "url", logged(q.r.URL), "error", why,
-				"stack", string(debug.Stack()))
+		if why != nil {
+			q.s.logPanic(q.r, why)
 		}
 		out.finish(why == nil)
 	}()

@@ -3,6 +3,8 @@
 package loglimit
 
 import (
+	"runtime/debug"
+
 	"github.com/hashicorp/go-hclog"
 
 	"concord/internal/loglimit/quota"
@@ -54,6 +56,14 @@ func (l *Log) Hint(level hclog.Level, kind, message string, args ...any) {
 // Tell writes one of the Many lines of a kind.
 func (l *Log) Tell(level hclog.Level, kind, message string, args ...any) {
 	l.write(level, kind, Many, message, args)
+}
+
+// Panicked writes one of the Few errors about a panic that was recovered. Call it from the deferred function, where the
+// stack still shows the place.
+func (l *Log) Panicked(message string, why any, args ...any) {
+	if leftOut, ok := l.gate.Pass(message, Few, nil); ok {
+		l.log.Error(message, append(append(args, leftOut...), "panic", why, "stack", string(debug.Stack()))...)
+	}
 }
 
 func (l *Log) write(level hclog.Level, kind string, most int, message string, args []any) {

@@ -37,6 +37,17 @@ func (j *journal) of(who string) string {
 	return b.String()
 }
 
+// failOnPanic fails the test if an agent has survived a panic, of which a client sees only a failed request.
+func (j *journal) failOnPanic(t *testing.T) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, l := range j.lines {
+		if strings.Contains(l.text, ": panic in ") {
+			t.Errorf("%s: %s", l.who, l.text)
+		}
+	}
+}
+
 func (j *journal) report(t *testing.T) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

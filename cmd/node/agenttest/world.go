@@ -69,6 +69,7 @@ func tempDir(t *testing.T) string {
 }
 
 func (w *World) close() {
+	w.log.failOnPanic(w.T)
 	if w.Failed() {
 		w.log.report(w.T)
 	}

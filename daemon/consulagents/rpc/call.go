@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -94,11 +93,12 @@ func (c *call) begin(st *stream, h *header) error {
 
 func badArguments(err error) error { return fmt.Errorf("rpc: cannot read the arguments: %w", err) }
 
+const panicked = "agent: panic in an RPC handler for Consul agents: please report this bug"
+
 func (c *call) run(name string) (reply any, err error) {
 	defer func() { // as net/http does for the same handlers
 		if why := recover(); why != nil {
-			c.server.log.Warn("agent: panic in an RPC handler for Consul agents", "method", known(name), "panic", why,
-				"stack", string(debug.Stack()))
+			c.server.log.Panicked(panicked, why, "method", known(name))
 			reply, err = nil, errors.New("rpc: internal server error: see the server's log")
 		}
 	}()

@@ -41,7 +41,8 @@ func (s *Server) serveSnapshot(p *peer) (err error) {
 		if why := recover(); why == http.ErrAbortHandler {
 			err = errors.New("the snapshot was truncated") // the agent's client notices that by its checksums
 		} else if why != nil {
-			panic(why)
+			s.log.Panicked(panicked, why, "method", "snapshot")
+			err = errors.New("the snapshot's handler panicked")
 		}
 	}()
 	out := &saved{to: conn, call: c}

@@ -167,8 +167,14 @@ func opened(ctx context.Context, _ *tap.Info) (context.Context, error) {
 }
 
 // handle answers all calls. Each has one request.
-func (s *Server) handle(_ any, stream grpc.ServerStream) error {
+func (s *Server) handle(_ any, stream grpc.ServerStream) (err error) {
 	name, _ := grpc.MethodFromServerStream(stream)
+	defer func() {
+		if why := recover(); why != nil {
+			s.log.Panicked("agent: panic in a gRPC handler for Consul agents: please report this bug", why, "method", name)
+			err = status.Error(codes.Internal, wire.Panicked().Err)
+		}
+	}()
 	from, _ := peer.FromContext(stream.Context())
 	c := &call{ServerStream: stream, s: s, conn: from.Addr.(address).of}
 	m, known := methods[name]
