@@ -117,7 +117,7 @@ func TestTheDoctorReportsRefusedWrites(t *testing.T) {
 				if server.run("reload"); cause.entry != "" {
 					server.Put("/v1/config", cause.entry)
 				}
-				require.Regexp(w, `PROBLEM: The servers have refused \d+ of \d+ writes`, writeAndAsk(cause.token, 13))
+				require.Regexp(w, `NOTE: The servers have refused \d+ of \d+ writes`, writeAndAsk(cause.token, 13))
 				server.Config = server.Config[:len(server.Config)-1]
 				if server.run("reload"); cause.entry != "" {
 					server.run("config", "delete", "-kind", name, "-name", "global")

@@ -6,7 +6,7 @@ import (
 	httpapi "concord/api/http"
 )
 
-var keysFullRule = rule{"idempotency-full", Warning,
+var keysFullRule = rule{"idempotency-full", Note,
 	"A token's share of the room for idempotency keys is full, or the whole room is.",
 	func(c *cluster) []string { return c.clients.keysFull }, nil,
 	"Find the tokens with the most writes in 'PROGRAM operator top'. Let their clients write less, or send no " +

@@ -9,7 +9,8 @@ import (
 	httpapi "concord/api/http"
 )
 
-var refusedWritesRule = rule{"writes-refused", Problem,
+// Refusals show that limits and ACLs work. As a note, they let no client stop a script that gates on the exit code.
+var refusedWritesRule = rule{"writes-refused", Note,
 	"The servers refuse most writes, and at least one a second: by a rate limit, by overload or by ACLs.",
 	func(c *cluster) []string { return c.clients.refused }, nil,
 	"See who is refused with 'PROGRAM operator top'. The error that they get names the cause. Raise or delete that " +

@@ -130,7 +130,6 @@ var rules = []rule{
 			"a leader. Then move the directory aside, and start the server." + invitation},
 	{"data-unwritable", Problem, "A test file cannot be written.", nil, unwritable,
 		"Make the agent's user the owner of the directory, and check that the file system is not read-only."},
-	refusedWritesRule,
 	{"server-failed", Warning, "Gossip reports a server as failed.", first(failedServers), nil,
 		"If it is running, open the gossip port (TCP and UDP, 8301). Otherwise start it. " +
 			"If it is lost for good, run 'PROGRAM force-leave NAME'."},
@@ -165,7 +164,6 @@ var rules = []rule{
 		"Migrate that datacenter, too: Concord does not federate with Consul. Until then, requests between the two fail, " +
 			"and changes of tokens and intentions are not replicated."},
 	agentTokenRule,
-	serviceTokenRule,
 	{"agents-denied", Warning, "ACLs have kept a service of a Consul agent out of the catalog in the last 15 minutes.",
 		each(deniedRegistration), nil,
 		"Give the service's token the permission. Unlike in Consul, a proxy with raw Envoy settings needs mesh:write."},
@@ -213,7 +211,6 @@ var rules = []rule{
 	{"requests-stopped", Warning, "The rate-limit config entry has a rate of 0.", first(stoppedRequests), nil,
 		"When you no longer need the limit, run 'PROGRAM config delete -kind rate-limit -name global'."},
 	idleLimitRule,
-	keysFullRule,
 	historyShortRule,
 	historyPatternRule,
 	{"gossip-keys", Warning, "Members have different gossip keys.", first(differingKeys), nil,
@@ -232,6 +229,9 @@ var rules = []rule{
 			"move its data directory aside first." + invitation},
 	{"token-weak", Warning, "The token lacks permissions that the doctor needs.", each(denied), nil,
 		"Pass a token with operator:read, agent:read, node:read, service:read and keyring:read in -token."},
+	refusedWritesRule,
+	keysFullRule,
+	serviceTokenRule,
 	{"service-degraded", Note, "Some instances of a service fail, and others are healthy.",
 		servicesThatAre(health.Degraded), nil,
 		"DNS returns only the healthy ones. Repair the check or the node that is named."},

@@ -104,7 +104,7 @@ var agentTokenRule = rule{"agent-token-denied", Warning,
 		"acl.tokens, too, unless acl.enable_token_persistence is set. All requests without a token get the permissions " +
 		"of the default token, so rather register a service again with a token of its own."}
 
-var serviceTokenRule = rule{"service-token-denied", Warning,
+var serviceTokenRule = rule{"service-token-denied", Note,
 	"The servers deny the token with which a service or check was registered at an agent that you named.",
 	deniedTokens(local.RoleService, local.RoleCheck), nil,
 	"An instance that has failed may stay out of the catalog until it has a valid token. Create one with " +
