@@ -146,7 +146,7 @@ func (b *builder) failHere(format string, args ...any) {
 		b.fail(format, args...)
 		return
 	}
-	b.warn("%s. With these files, an agent would not start on this host", fmt.Sprintf(format, args...))
+	b.warn("%s. %s", fmt.Sprintf(format, args...), notOnThisHost)
 }
 
 // invalid adds a value that cannot be read.

@@ -98,6 +98,19 @@ func Validate(paths []string, format string) ([]string, error) {
 	return warnings, err
 }
 
+// The ends of the warnings that are Grave.
+const (
+	notOnThisHost = "With these files, an agent would not start on this host"
+	valueStays    = "an earlier file's value stays (before concord.4, a null unset it): " +
+		"write the value that you want, or remove the key"
+)
+
+// Grave tells whether a warning is one that nobody may miss: the agent would not start here, or it would use a value,
+// such as a token, that a file seems to take back.
+func Grave(warning string) bool {
+	return strings.Contains(warning, notOnThisHost) || strings.Contains(warning, valueStays)
+}
+
 func hasConsulsLog(dataDir string) bool {
 	return slices.ContainsFunc([]string{"raft.db", "wal"}, func(name string) bool {
 		_, err := os.Stat(filepath.Join(dataDir, "raft", name))

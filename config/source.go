@@ -352,8 +352,7 @@ func (s source) idleNulls(section string, earlier, own map[string]any) (warnings
 		if inner, ok := own[name].(map[string]any); ok {
 			warnings = append(warnings, s.idleNulls(section+name+".", before, inner)...)
 		} else if own[name] == nil && earlier[name] != nil {
-			warnings = append(warnings, fmt.Sprintf("%s%s is null in %s, so an earlier file's value stays: "+
-				"write the value that you want, or remove the key", section, name, s.name))
+			warnings = append(warnings, fmt.Sprintf("%s%s is null in %s, so %s", section, name, s.name, valueStays))
 		}
 	}
 	return warnings

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -55,6 +56,20 @@ func TestNullInALaterFile(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, warnings)
 	require.Equal(t, []string{"127.0.0.1:9500"}, rt.Agent.HTTPAddrs)
+}
+
+// A host that is to have no default token must say so with an empty one, as the warning advises.
+func TestNullKeepsATokenAndAnEmptyValueDoesNot(t *testing.T) {
+	t.Parallel()
+	shared := file(t, "a.hcl", anyHost+`  acl { enabled = true  tokens { default = "hush" } }`)
+	for value, want := range map[string]string{"null": "hush", `""`: ""} {
+		own := file(t, "b.json", `{"acl": {"tokens": {"default": `+value+`}}}`)
+		rt, warnings, err := Load([]string{"-config-file", shared, "-config-file", own})
+		require.NoError(t, err)
+		require.Equal(t, want, rt.Agent.ACL.Tokens.Default)
+		require.Equal(t, want != "", slices.ContainsFunc(warnings, Grave), warnings)
+		require.NotContains(t, fmt.Sprint(warnings), "hush")
+	}
 }
 
 func TestListOfOneValue(t *testing.T) {

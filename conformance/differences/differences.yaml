@@ -218,7 +218,7 @@
 
 - id: kv-import-checks
   section: Keys, sessions and locks
-  subject: '`kv import` of a file with a wrong entry, an unknown field, or no `value` for a key that has one'
+  subject: '`kv import` of a file with a wrong entry, an unknown field in place of `value`, or no `value` for a key that has one'
   consul: imports up to the wrong entry; ignores the field; erases the value
   concord: names the entry, and imports nothing
   reason: a misspelled field must not erase a value

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 
@@ -156,7 +155,7 @@ func TestRecordsFitATerminal(t *testing.T) {
 		a.as(job.SecretID, "DELETE /v1/kv/shop/?recurse", "")
 		a.Must("DELETE", "/v1/acl/token/"+job.AccessorID, "")
 		tree := a.lastIndex("-accessor=" + job.AccessorID[:8])
-		require.Regexp(w, `delete-tree, 241 keys +"nightly job" `+job.AccessorID[:8], a.run("history", "-kind=key", "-limit=1"))
+		require.Regexp(w, `delete-tree, 241 keys +"nightly job" `+job.AccessorID, a.run("history", "-kind=key", "-limit=1"))
 		require.Contains(w, a.run("kv", "history", "shop/7"), `"nightly job"`)
 		require.Contains(w, a.run("history", "-prefix=shop/240"), "delete-tree, 1 matching key")
 		require.Contains(w, a.run("history", "show", "-name=shop/7", tree), "-(flags 7)\n-v\n")
@@ -171,12 +170,9 @@ func TestRecordsFitATerminal(t *testing.T) {
 		a.Put("/v1/catalog/register", `{"Node":"n","Address":"10.9.0.1","Check":{"Name":"up\u001b","Status":"critical",
 			"Output":"HTTP GET http://10.9.0.1:8080/a/very/long/path/to/health: 503 Busy Output: no\ndatabase\u001b[2J"}}`)
 		list := a.run("history", "-limit=8")
-		require.Regexp(w, `deep/\S*…\S*/leaf `, list)
+		require.Contains(w, list, long, "only a terminal gets short rows")
 		require.Contains(w, list, "503 Busy Output: no database")
 		require.NotContains(w, list, "secret")
-		for row := range strings.Lines(list) {
-			require.LessOrEqual(w, utf8.RuneCountInString(row), 100+len("\n"), row)
-		}
 		all := list + a.run("history", "show", a.lastIndex())
 		require.Equal(w, escape.Controls(all, "\n"), all)
 		require.Contains(w, a.run("history", "-wide"), long)

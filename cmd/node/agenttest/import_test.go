@@ -12,8 +12,9 @@ func TestImportChecksTheWholeFileFirst(t *testing.T) {
 		a.Put("/v1/kv/a", "1")
 		before := a.run("kv", "export")
 		for entry, want := range map[string]string{
-			`{"key": "a", "val": "Mg=="}`:                    `entry 2 (key "a"): unknown field "val"`,
-			`{"key": "a", "value": "Mg==", "flag": 1}`:       `entry 2 (key "a"): unknown field "flag"`,
+			`{"key": "a", "val": "Mg=="}`:                     `entry 2 (key "a"): unknown field "val"`,
+			`{"key": "new", "val": "Mg=="}`:                   `entry 2 (key "new"): unknown field "val"`,
+			`{"key": "a", "x": 1, "flags": "1", "value": ""}`: `entry 2 (key "a"): found string in "flags"`,
 			`{"key": "a"}`:                                   `entry 2 (key "a") has no "value"`,
 			`{"key": "a", "value": "plain text"}`:            `entry 2 (key "a"): "value" is not in base64`,
 			`{"key": "a", "value": 5}`:                       `entry 2 (key "a"): "value" is no text`,
@@ -31,6 +32,18 @@ func TestImportChecksTheWholeFileFirst(t *testing.T) {
 		a.run("kv", "import", `[{"key": "a", "flags": 1500, "value": ""}, {"key": "folder/"}]`)
 		require.Empty(w, a.Get("/v1/kv/a?raw"))
 		require.Equal(w, []string{"a", "folder/"}, a.keysAt(""))
+	})
+}
+
+func TestImportWarnsOfUnknownFields(t *testing.T) {
+	withServer(t, "", func(w *World, a *Agent) {
+		out := a.run("kv", "import", `[{"key": "app/", "comment": "a folder"},
+			{"comment": "the port", "KEY": "app/port", "flag": 1, "value": "ODA=", "flags": 7}]`)
+		require.Contains(w, out, `unknown field "comment" is ignored, first in entry 1 (key "app/")`)
+		require.Contains(w, out, `unknown field "flag" is ignored, first in entry 2`)
+		require.Equal(w, 2, strings.Count(out, "unknown field"), out)
+		require.JSONEq(w, `[{"key": "app/", "flags": 0, "value": ""}, {"key": "app/port", "flags": 7, "value": "ODA="}]`,
+			a.run("kv", "export"))
 	})
 }
 

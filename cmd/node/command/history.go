@@ -127,7 +127,7 @@ func listHistory(fs *flag.FlagSet) func(*call) error {
 	fs.Var(&l.from, "from", "Only changes from this moment on: "+momentForms)
 	fs.Var(&l.to, "to", "Only changes up to this moment, in the forms of -from.")
 	fs.BoolVar(&l.follow, "follow", false, "Go on, and print each new change. In JSON, each record is one line.")
-	fs.BoolVar(&l.wide, "wide", false, "Shorten nothing. Otherwise rows fit the terminal, or 100 columns without one.")
+	fs.BoolVar(&l.wide, "wide", false, "Show whole dates, and shorten nothing. Otherwise rows on a terminal fit its width.")
 	deletions := fs.Bool("deletions", false, "Only deletions. Of keys, only writes that did nothing but delete.")
 	fs.Func("kind", "Only these kinds, separated by commas: "+strings.Join(catalog.HistoryKinds, ", ")+".",
 		func(v string) error { l.query.Add("kind", v); return nil })
@@ -264,10 +264,11 @@ func (l *historyListing) print(records []catalog.HistoryRecord, first bool) erro
 		rows = append(rows, historyHeads)
 	}
 	l.learn(records)
+	width := l.width()
 	for i := range records {
-		rows = append(rows, l.row(&records[i]))
+		rows = append(rows, l.row(&records[i], width))
 	}
-	for _, text := range historyTable(rows, l.width()) {
+	for _, text := range historyTable(rows, width) {
 		l.ui.Output(text)
 	}
 	return nil

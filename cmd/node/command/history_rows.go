@@ -17,20 +17,17 @@ import (
 )
 
 const (
-	defaultWidth = 100 // of an output that is no terminal
 	// A narrow table shortens names down to minName, so that minAuthor columns are left for authors.
 	minName, minAuthor = 16, 17
 	shortAccessor      = 8 // as in the web UI; -accessor takes it
 )
 
+// width limits the rows only on a terminal, because a program that searches them would miss what is cut off.
 func (l *historyListing) width() int {
-	if l.wide {
-		return math.MaxInt
-	}
-	if width, _, err := term.GetSize(int(os.Stdout.Fd())); err == nil && width > 0 {
+	if width, _, err := term.GetSize(int(os.Stdout.Fd())); err == nil && width > 0 && !l.wide {
 		return width
 	}
-	return defaultWidth
+	return math.MaxInt
 }
 
 // historyRow is a record in a table.
@@ -42,7 +39,7 @@ type historyRow struct {
 
 var historyHeads = historyRow{cells: [5]string{"Time", "Index", "Kind", "Name", "Change"}, by: []string{"By"}}
 
-func (l *historyListing) row(r *catalog.HistoryRecord) historyRow {
+func (l *historyListing) row(r *catalog.HistoryRecord, width int) historyRow {
 	noun := "key"
 	if !strings.HasPrefix(r.Name, l.query.Get("prefix")) { // The servers count only the keys that were asked for.
 		noun = "matching key"
@@ -56,8 +53,11 @@ func (l *historyListing) row(r *catalog.HistoryRecord) historyRow {
 	if d := l.description(l.api, r.Accessor); d != "" {
 		row.by = []string{strconv.Quote(d)}
 	}
-	for _, p := range [][2]string{{"", r.Accessor[:min(len(r.Accessor), shortAccessor)]}, {"from ", r.Address},
-		{"at agent ", r.Agent}} {
+	accessor := r.Accessor
+	if width < math.MaxInt {
+		accessor = accessor[:min(len(accessor), shortAccessor)]
+	}
+	for _, p := range [][2]string{{"", accessor}, {"from ", r.Address}, {"at agent ", r.Agent}} {
 		if p[1] != "" {
 			row.by = append(row.by, p[0]+p[1])
 		}

@@ -26,6 +26,8 @@ type importEntry struct {
 	value []byte // nil: the entry has none
 	flags uint64
 	place url.Values // the namespace and the partition
+
+	unknown []string // the names of the fields that are ignored
 }
 
 func kvImport(fs *flag.FlagSet) func(*call) error {
@@ -51,6 +53,7 @@ func (c *call) kvImport(prefix string) error {
 	if err := c.checkImport(entries); err != nil {
 		return fmt.Errorf("Error! Nothing was imported: %w", err)
 	}
+	c.warnOfUnknownFields(entries)
 	var refused error
 	imported := 0
 	for _, e := range entries {
@@ -68,6 +71,20 @@ func (c *call) kvImport(prefix string) error {
 		}
 	}
 	return refused
+}
+
+// warnOfUnknownFields names each field once, because a file that has a comment may have one in every entry.
+func (c *call) warnOfUnknownFields(entries []importEntry) {
+	named := map[string]bool{}
+	for i, e := range entries {
+		for _, field := range e.unknown {
+			if !named[field] {
+				named[field] = true
+				c.ui.Warn(fmt.Sprintf("Warning: the unknown field %q is ignored, first in %s. An entry has %s.", field,
+					e.name(i), importFields))
+			}
+		}
+	}
 }
 
 // importData is the argument, or what another program writes.
@@ -122,16 +139,36 @@ func (e *importEntry) name(index int) string {
 	return fmt.Sprintf("entry %d (key %q)", index+1, e.key)
 }
 
-func (e *importEntry) read(text []byte) error {
-	var given struct {
-		exported
-		Value json.RawMessage `json:"value"` // which tells null from a missing value
-		// A response of GET /v1/kv can be imported, too. Its other fields cannot be written.
-		CreateIndex, ModifyIndex, LockIndex, Session, ModifyTime json.RawMessage
-	}
+// givenEntry has the fields that an entry in a file may have.
+type givenEntry struct {
+	exported
+	Value json.RawMessage `json:"value"` // which tells null from a missing value
+	// A response of GET /v1/kv can be imported, too. Its other fields cannot be written.
+	CreateIndex, ModifyIndex, LockIndex, Session, ModifyTime json.RawMessage
+}
+
+func (g *givenEntry) decodeStrictly(text []byte) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
-	err := d.Decode(&given)
+	return d.Decode(g)
+}
+
+// unknownFields returns the names in an object that a givenEntry lacks. The decoder would tell only the first.
+func unknownFields(text []byte) []string {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(text, &fields) // The caller reports what is no object.
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(fields)), func(name string) bool {
+		alone, _ := json.Marshal(map[string]any{name: nil})
+		return new(givenEntry).decodeStrictly(alone) == nil
+	})
+}
+
+func (e *importEntry) read(text []byte) error {
+	var given givenEntry
+	err := given.decodeStrictly(text)
+	if err != nil {
+		e.unknown, err = unknownFields(text), json.Unmarshal(text, &given)
+	}
 	e.key, e.flags, e.place = cmp.Or(string(given.ExactKey), given.Key), given.Flags, url.Values{}
 	wrong, _ := errors.AsType[*json.UnmarshalTypeError](err)
 	switch {
@@ -144,6 +181,8 @@ func (e *importEntry) read(text []byte) error {
 		return fmt.Errorf("found %s, but expected an object with %s", wrong.Value, importFields)
 	case err != nil:
 		return fmt.Errorf("%s: an entry has %s", strings.TrimPrefix(err.Error(), "json: "), importFields)
+	case len(e.unknown) > 0 && given.Value == nil && !strings.HasSuffix(e.key, "/"): // A folder needs no value.
+		return fmt.Errorf(`unknown field %q, and no "value": an entry has %s`, e.unknown[0], importFields)
 	}
 	for name, v := range map[string]string{"ns": given.Namespace, "partition": given.Partition} {
 		if v != "" {

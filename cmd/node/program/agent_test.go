@@ -150,6 +150,9 @@ func TestValidate(t *testing.T) {
 	}{
 		"good":        {[]string{good}, 0, "Configuration is valid!\n", ""},
 		"good, quiet": {[]string{"-quiet", odd}, 0, "", ""},
+		"not here, quiet": {[]string{"-quiet", good, written(t, "d.hcl", fmt.Sprintf("data_dir = %q", good))}, 0, "",
+			"is not a directory. With these files, an agent would not start on this host"},
+		"null, quiet": {[]string{"-quiet", good, written(t, "e.json", `{"node_name": null}`)}, 0, "", "node_name is null in "},
 		"with a warning": {[]string{odd}, 0, "Configuration is valid!\n",
 			"The 'ui' field is deprecated. Use the 'ui_config.enabled' field instead.\n"},
 		"bad":            {[]string{bad}, 1, "", "Config validation failed: failed to parse " + bad},

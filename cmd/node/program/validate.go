@@ -28,7 +28,7 @@ Options:
   -config-format
      Format of all files: json or hcl.
   -quiet
-     Print only errors.
+     Print only errors, what would stop an agent on this host, and each null that has no effect.
 `)
 }
 
@@ -53,12 +53,13 @@ func (c *validateCommand) Run(args []string) int {
 		}
 		return 1
 	}
-	if *quiet {
-		return 0
-	}
 	for _, w := range warnings {
-		c.ui.Warn(w)
+		if !*quiet || config.Grave(w) {
+			c.ui.Warn(w)
+		}
 	}
-	c.ui.Output("Configuration is valid!")
+	if !*quiet {
+		c.ui.Output("Configuration is valid!")
+	}
 	return 0
 }
