@@ -31,6 +31,7 @@ func (s *server) onCommitted(entries []raft.Entry) {
 		}
 	}
 	s.raft.Applied(s.now, b.last.Index)
+	s.copies.trim(b.last.Index)
 	if b.unmarked >= s.cfg.windowBytes() {
 		b.unmarked, s.self.Committed = 0, b.last
 		s.writes.Add(s.now, s, wal.Task{Promise: s.self.encode()}, nil)
@@ -81,6 +82,7 @@ func (s *server) onApplied() {
 				return
 			}
 			s.commands.settle(batchID(o.entry.Data), o.receipt)
+			s.snapshots.noteBatch(&o.entry)
 			if !s.leads() {
 				s.stampedAt = s.now
 			}
@@ -117,6 +119,7 @@ func (s *server) adopt(saved snapshot, committed raft.SnapshotMeta) {
 	s.directory.learn(s.applied.Meta.Config, committed.Config, s.self.ID)
 	s.applied, s.stampedAt = s.applier.summary, s.now
 	s.backlog = backlog{last: committed, fresh: s.backlog.fresh, soonFresh: s.backlog.fresh}
+	s.copies = newCopies(&s.applier.ledger)
 	s.sums = sums{first: s.applied.Meta.Index, running: []uint64{0}}
 	s.snapshots.marks = nil
 	s.snapshotted(saved)

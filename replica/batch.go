@@ -13,7 +13,7 @@ import (
 //	version (1 byte)  ID (16)  notBefore (8)  for each command: length (uvarint), bytes
 //
 // notBefore is a time of the replicated clock. The sender has seen that no copy of the batch was applied before it.
-// A log entry is a batch and the leader's stamp.
+// A log entry is a batch and the leader's stamp. There, the leader's decision takes the place of notBefore.
 const (
 	batchVersion = 1
 	idAt         = 1
@@ -71,6 +71,9 @@ type stamp struct {
 	from, to, sum uint64
 }
 
+// advance is by how much the replicated clock advances. No two entries have the same time.
+func (s stamp) advance() time.Duration { return min(max(s.tick, 1), maxTick) }
+
 func (s stamp) append(p []byte) []byte {
 	for _, n := range [...]uint64{uint64(s.tick), s.from, s.to, s.sum} {
 		p = binary.BigEndian.AppendUint64(p, n)
@@ -83,8 +86,12 @@ func cutStamp(entry []byte) (batch []byte, s stamp, err error) {
 	if end < 0 || !validBatch(entry[:end]) {
 		return nil, s, errBatch
 	}
-	word := func(i int) uint64 { return binary.BigEndian.Uint64(entry[end+8*i:]) }
-	return entry[:end], stamp{time.Duration(word(0)), word(1), word(2), word(3)}, nil
+	return entry[:end], stampOf(entry), nil
+}
+
+func stampOf(entry []byte) stamp {
+	word := func(i int) uint64 { return binary.BigEndian.Uint64(entry[len(entry)-stampBytes+8*i:]) }
+	return stamp{time.Duration(word(0)), word(1), word(2), word(3)}
 }
 
 // A receipt is the ID of a batch, and the result of each command as a field. Empty results at the end are left out.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"concord/protocol"
+	"concord/raft"
 	"concord/replica/receipts"
 	"concord/transport"
 )
@@ -209,16 +210,20 @@ func (s *server) onForward(p []byte) error {
 	case s.foreign(string(cluster)):
 		return errOtherCluster
 	case s.leads():
-		_ = s.propose(batch)
+		_ = s.propose(append(make([]byte, 0, len(batch)+stampBytes), batch...))
 	}
 	return nil
 }
 
+// propose writes the leader's decision and stamp into a batch, and gives it to the log.
 func (s *server) propose(batch []byte) error {
 	st := stamp{tick: s.now - s.stampedAt, from: max(s.checked, s.sums.first), to: s.applied.Meta.Index}
 	st.sum, _ = s.sums.between(st.from, st.to)
-	_, _, err := s.raft.Propose(s.now, st.append(batch))
+	setNotBefore(batch, s.copies.decide(batch))
+	entry := st.append(batch)
+	index, _, err := s.raft.Propose(s.now, entry)
 	if err == nil {
+		s.copies.add(raft.Entry{Index: index, Type: raft.EntryCommand, Data: entry}) // a copy may come before the Ready
 		s.stampedAt, s.checked = s.now, st.to
 	}
 	return err

@@ -52,6 +52,7 @@ type Options struct {
 	// 64 MiB.
 	SnapshotBytes int64
 	// AllowDivergence logs ErrDiverged instead of stopping. Set it for an upgrade that changes only the form of results.
+	// "Limits" in the package comment says what holds beside servers of an earlier release.
 	AllowDivergence bool
 	// ConcurrentReads lets the functions of Read and ReadStale run beside each other. They must then change nothing.
 	ConcurrentReads bool

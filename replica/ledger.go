@@ -35,9 +35,10 @@ const (
 
 func (l *ledger) receipt(id receipts.ID) []byte { return l.Receipts.Find(id, false, receiptID) }
 
-// admit advances the clock, and tells whether to apply a batch: not if it was, or may have been, applied before.
+// admit advances the clock, and tells whether to apply a batch: not if it was, or may have been, applied before. For an
+// entry with a leader's decision, that is the decision, whichever receipts have expired.
 func (l *ledger) admit(batch []byte, st stamp) bool {
-	l.Clock += min(max(st.tick, 1), maxTick)
+	l.Clock += st.advance()
 	return l.receipt(batchID(batch)) == nil && notBefore(batch) > l.Expired
 }
 

@@ -189,6 +189,21 @@ func (h *poolHost) checkServer() {
 	}
 }
 
+// checkOutcomes demands that the log alone says which batches are applied, and that the replicated clock of the log is
+// that of the state.
+func (h *poolHost) checkOutcomes() {
+	s := h.server
+	for _, o := range s.applier.outcomes {
+		if e := &o.entry; e.Type == raft.EntryCommand {
+			h.check(decided(e.Data) && (notBefore(e.Data) == applyBatch) == (o.receipt != nil),
+				"the leader's decision alone applies a batch: entry %d at %s", e.Index, h.address)
+		}
+	}
+	if s.applier.Meta.Index == s.raft.Status().LastIndex && !s.transfers.installing {
+		h.check(s.copies.clock() == s.applier.Clock, "the log and the state have one clock: %s", h.address)
+	}
+}
+
 // countServer notes what a server has been through.
 func (h *poolHost) countServer() {
 	s := h.server

@@ -152,6 +152,7 @@ func (h *poolHost) SetTimer(after time.Duration) {
 func (h *poolHost) Background(work, done func()) {
 	h.later(h.rng.Duration(0, time.Millisecond+h.slowness), func() {
 		work()
+		h.checkOutcomes()
 		h.later(h.rng.Duration(0, time.Millisecond+h.slowness/4), done)
 	})
 }

@@ -35,6 +35,7 @@ type server struct {
 	applying
 	stalls     stalls
 	commands   commands
+	copies     copies
 	reads      reads
 	leadership leadership
 	snapshots  snapshots
@@ -93,6 +94,9 @@ func (s *server) resume() error {
 	}
 	s.now = s.env.Now()
 	s.adopt(saved, committed)
+	if err := s.readCopies(); err != nil {
+		return err
+	}
 	s.directory.heard(s.self.ID, s.env.Self)
 	cfg := s.cfg.Raft
 	cfg.ID = s.self.ID
@@ -216,6 +220,7 @@ func (s *server) carryOut(rd raft.Ready) {
 		s.onRole(*rd.RoleChange)
 	}
 	s.sendRaft(rd.Messages)
+	s.copies.add(rd.Entries...)
 	s.writes.AddReady(s.now, s, &rd)
 	if len(rd.Committed) > 0 {
 		s.onCommitted(rd.Committed)

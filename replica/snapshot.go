@@ -36,6 +36,19 @@ type snapshots struct {
 	marks    []raft.SnapshotMeta // of the recent ones: where the log can be cut
 	failures int                 // in a row
 	retryAt  time.Duration
+
+	// undecided is the last applied batch that lacks a leader's decision, and cover an index that is due for a snapshot.
+	undecided, cover uint64
+}
+
+// noteBatch asks for a snapshot when leaders have begun to decide. The entries before are replayed correctly only with
+// results of the same size, and a quiet cluster would keep them until its program changes.
+func (sn *snapshots) noteBatch(e *raft.Entry) {
+	if decided(e.Data) {
+		sn.cover = sn.undecided
+	} else {
+		sn.undecided = e.Index
+	}
 }
 
 // storeJob runs work in the background when all earlier jobs of the store are done.
@@ -67,7 +80,7 @@ func (s *server) startSnapshotJob() bool {
 	switch s.applier.view = nil; {
 	case s.transfers.last != nil:
 		s.install()
-	case s.applier.logBytes >= sn.dueAt && s.now >= sn.retryAt:
+	case (s.applier.logBytes >= sn.dueAt || sn.marks[len(sn.marks)-1].Index < sn.cover) && s.now >= sn.retryAt:
 		s.takeSnapshot()
 	case len(s.transfers.waiting) > 0 && s.now >= sn.retryAt:
 		s.export()

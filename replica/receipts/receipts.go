@@ -8,11 +8,12 @@ package receipts
 import (
 	"encoding/binary"
 	"errors"
+	"iter"
 	"slices"
 	"time"
 )
 
-// The servers of package replica must agree on which receipts they have. So these are part of its format.
+// These decide which entries of its earlier releases package replica skips. So they are part of its format.
 const (
 	// Retention is how long a receipt is kept at least, unless a generation is full.
 	Retention = time.Minute
@@ -95,6 +96,15 @@ func (w *Window) Find(id ID, first bool, idOf func(receipt []byte) ID) []byte {
 		}
 	}
 	return nil
+}
+
+// All returns the receipts, the oldest first.
+func (g *Generation) All() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for at := 0; at < len(g.Data) && yield(g.receiptAt(at)); {
+			at += HeadBytes + len(g.receiptAt(at))
+		}
+	}
 }
 
 func (g *Generation) receiptAt(at int) []byte {

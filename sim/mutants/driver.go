@@ -4,7 +4,7 @@ package mutants
 // go test -tags system ./sim/mutants -run Driver -v.
 var Driver = []Mutant{
 	{Name: "retry-applied", What: "a batch that is in the log twice is applied twice", File: "replica/ledger.go",
-		Old: "l.receipt(batchID(batch)) == nil && ", New: ""},
+		Old: "l.receipt(batchID(batch)) == nil && notBefore(batch) > l.Expired", New: "true"},
 	{Name: "read-before-apply", What: "a read does not wait until its index is applied", File: "replica/reads.go",
 		Old: " && round.index <= s.applied.Meta.Index", New: ""},
 	{Name: "receipts-not-saved", What: "a snapshot has no receipts", File: "replica/snapshot_file.go",
