@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -17,6 +18,8 @@ type blank struct {
 	id    raft.ID
 	doubt bool
 	state *digest
+	// restored describes that state as this server's machine writes it; nil: not tried.
+	restored *digest
 }
 
 // digest describes the state that a first server's machine holds. It ignores the order of the bytes, because equal
@@ -35,21 +38,70 @@ func (d *digest) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// maxShownBytes is the largest snapshot that first servers show each other. It has to fit into a control.
+const maxShownBytes = maxControlBytes / 2
+
+// sampler takes a snapshot's digest, and keeps the bytes of a small one.
+type sampler struct {
+	digest
+	snapshot []byte
+}
+
+func (w *sampler) Write(p []byte) (int, error) {
+	if w.Bytes+int64(len(p)) <= maxShownBytes {
+		w.snapshot = append(w.snapshot, p...)
+	} else {
+		w.snapshot = nil
+	}
+	return w.digest.Write(p)
+}
+
 // sample describes the machine's state now. It is nil if the snapshot fails.
-func (s *server) sample() *digest {
-	a, d := s.applier, new(digest)
+func (s *server) sample() (state *digest, snapshot []byte) {
+	a, w := s.applier, new(sampler)
 	if a.durable != nil {
-		return &digest{Bytes: int64(s.opened)}
+		return &digest{Bytes: int64(s.opened)}, nil
 	}
 	c := a.capture()
 	defer c.release()
 	if a.view = nil; c.state == nil {
+		return nil, nil
+	}
+	if _, err := c.state.WriteTo(w); err != nil {
+		return nil, nil
+	}
+	return new(w.digest), w.snapshot
+}
+
+// mayTryState tells whether to try a peer's snapshot, as the last resort. Once a cluster was chosen, the machine
+// belongs to the job that installs its state.
+func (s *server) mayTryState(c *control) bool {
+	k := &s.seeker
+	return c.State != nil && c.Snapshot != nil && k.snapshot != nil && k.confirmed == 0 &&
+		k.resampled && !k.varies && s.statesDiffer()
+}
+
+// tryState restores the machine from a peer's snapshot, describes the result, and restores its own state again. What a
+// snapshot says about its writer, such as a name, is no part of the state, and so drops out of the comparison.
+func (s *server) tryState(c *control) *digest {
+	a, k := s.applier, &s.seeker
+	var theirs *digest
+	_ = a.change(func() error { // a snapshot that this machine refuses is of another state, and stops nothing
+		if a.machine.Restore(bytes.NewReader(c.Snapshot)) != nil {
+			theirs = c.State
+		}
+		return nil
+	})
+	if theirs == nil {
+		theirs, _ = s.sample()
+	}
+	if err := a.restore(a.ledger, bytes.NewReader(k.snapshot)); err != nil {
+		s.stop(err)
 		return nil
 	}
-	if _, err := c.state.WriteTo(d); err != nil {
-		return nil
-	}
-	return d
+	own, _ := s.sample() // a Restore may change how a state is written, as that of a nil map
+	k.state = cmp.Or(own, k.state)
+	return theirs
 }
 
 // resampleAfter lets the seconds in a snapshot's timestamp change.
@@ -59,7 +111,7 @@ const resampleAfter = time.Second
 func (s *server) resample() {
 	if k := &s.seeker; !k.resampled && s.now-k.started > resampleAfter && s.statesDiffer() {
 		k.resampled = true
-		if again := s.sample(); again != nil {
+		if again, _ := s.sample(); again != nil {
 			k.varies = *again != *k.state
 		}
 	}
@@ -75,7 +127,14 @@ func (s *server) onBlank(c *control) {
 	case c.Joins != "":
 		delete(k.blank, c.sender)
 	case slices.Equal(c.Peers, s.env.Peers):
-		k.blank[c.sender] = blank{c.From, c.Doubt, c.State}
+		b := blank{id: c.From, doubt: c.Doubt, state: c.State}
+		if before := k.blank[c.sender]; before.restored != nil && c.State != nil && *before.state == *c.State {
+			b.restored = before.restored
+		}
+		if k.blank[c.sender] = b; b.restored == nil && s.mayTryState(c) {
+			b.restored = s.tryState(c)
+			k.blank[c.sender] = b
+		}
 		s.maybeFound()
 	case s.mayForm():
 		k.mismatch = fmt.Sprintf("%s has the Peers %v, and this server has %v", c.sender, c.Peers, s.env.Peers)
@@ -118,7 +177,7 @@ func (s *server) statesDiffer() bool {
 	k := &s.seeker
 	var states []digest
 	for _, peer := range s.env.Peers {
-		state := k.blank[peer].state
+		state := cmp.Or(k.blank[peer].restored, k.blank[peer].state)
 		if peer == s.env.Self {
 			state = k.state
 		}
@@ -144,7 +203,7 @@ func (s *server) whyNotFormed() string {
 // maybeFound forms a cluster at the first of the peers, if none of them has one. It first listens for a cluster that
 // claims its address, because all peers may have lost their disks.
 func (s *server) maybeFound() {
-	if !s.mayForm() {
+	if !s.mayForm() || s.stopped {
 		return
 	}
 	s.resample()

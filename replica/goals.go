@@ -22,6 +22,7 @@ type goal struct {
 	// server is the one to add, to remove, or to lead. For a transfer to any voter, it is the leader to replace.
 	server raft.ID
 	begun  time.Duration
+	peers  []addr // of the server to add
 }
 
 // named returns the members that a caller may mean by an address or an ID.
@@ -43,7 +44,7 @@ func (s *server) named(server addr) []raft.Server {
 func (gs *goals) heard(c *control) {
 	for i, g := range gs.open {
 		if q := requestOf(g.call); q.kind == addRequest && q.address == c.sender {
-			gs.open[i].server = c.From
+			gs.open[i].server, gs.open[i].peers = c.From, c.Peers
 		}
 	}
 }
@@ -56,7 +57,7 @@ func (s *server) addGoal(c *protocol.Call) {
 	if len(members) > 0 {
 		member = members[0]
 	}
-	g, why := goal{c, member.ID, s.now}, ""
+	g, why := goal{call: c, server: member.ID, begun: s.now}, ""
 	switch {
 	case q.kind == addRequest && q.address == "":
 		c.Refuse(errors.New("the address of the server to add is empty"))
@@ -138,12 +139,23 @@ func (s *server) ask(g goal) {
 	}
 	switch {
 	case q.kind == addRequest:
-		s.sendControl(q.address, control{Type: statusControl, Server: s.view.Leader})
+		s.sendControl(q.address, control{Type: statusControl, Server: s.view.Leader, Knows: s.knownPeer(g)})
 	case s.leads():
 		s.onOrder(&order)
 	case s.view.Leader != "":
 		s.sendControl(s.directory.of(s.view.Leader), order)
 	}
+}
+
+// knownPeer returns one of the other Peers of an invited server at which this cluster has or has had a member.
+func (s *server) knownPeer(g goal) addr {
+	for _, peer := range g.peers {
+		removed := slices.ContainsFunc(s.applied.Removed, func(id raft.ID) bool { return firstAddress(id) == peer })
+		if peer != requestOf(g.call).address && (removed || len(s.named(peer)) > 0) {
+			return peer
+		}
+	}
+	return ""
 }
 
 // removed responds to the calls that have asked to remove this server.

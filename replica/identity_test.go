@@ -107,6 +107,52 @@ func TestServerWithoutPeersWaitsForAdd(t *testing.T) {
 	})
 }
 
+func TestAddReturnsAServerWhosePeersAreGone(t *testing.T) {
+	for name, test := range map[string]struct{ peers, removed []string }{
+		"a removed founder":       {[]string{"a"}, []string{"a"}},
+		"a removed later member":  {[]string{"e"}, []string{"e"}},
+		"a dead member":           {[]string{"e"}, nil},
+		"itself and another":      {[]string{"d", "e"}, []string{"e"}},
+		"it was removed, too":     {[]string{"a"}, []string{"a", "d"}},
+		"one that has never come": {[]string{"a", "z"}, []string{"a"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *cluster) {
+				c.startAll()
+				c.start("e", "a")
+				c.start("d", test.peers...)
+				c.awaitVoters("b", "a", "b", "c", "d", "e")
+				c.add("b", 7)
+				for _, name := range test.removed {
+					require.NoError(t, c.servers["b"].Remove(c.ctx(), name))
+				}
+				for _, peer := range test.peers {
+					if c.servers[peer] != nil {
+						c.stop(peer)
+					}
+				}
+				c.lose("d")
+				c.start("d", test.peers...)
+				require.NoError(t, c.servers["b"].Add(c.ctx(), "d"))
+				c.requireCount(7, "d")
+			})
+		})
+	}
+}
+
+// The peer's address is reused by a server that is in no cluster yet.
+func TestPeerThatRespondsOutweighsAnInvitation(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.startAll()
+		require.NoError(t, c.servers["b"].Remove(c.ctx(), "a"))
+		c.lose("a")
+		c.start("a")
+		c.start("d", "a")
+		require.ErrorContains(t, c.servers["b"].Add(c.ctx(), "d"), "no other cluster's Peers")
+		c.requireWaits("d", "none of the Peers")
+	})
+}
+
 func TestRemovedFounderStartsEmpty(t *testing.T) {
 	for remedy, carryOut := range map[string]func(*cluster){
 		"call Add there": func(c *cluster) {
@@ -225,6 +271,38 @@ func TestFirstServersWithEqualStates(t *testing.T) {
 				c.requireCount(7, abc...)
 			})
 		})
+	}
+}
+
+func TestFirstServersWhoseSnapshotsNameThem(t *testing.T) {
+	for _, test := range []struct {
+		states []int
+		forms  bool
+	}{
+		{[]int{0, 0, 0}, true}, {[]int{0, 0}, true}, {[]int{7, 7, 7}, true}, {[]int{1000, 0, 0}, true},
+		{[]int{0, 7, 0}, false}, {[]int{0, 7}, false},
+	} {
+		for _, longest := range []int{1, maxShownBytes - 10} {
+			t.Run(fmt.Sprint(test.states, longest), func(t *testing.T) {
+				withCluster(t, func(t *testing.T, c *cluster) {
+					names := abc[:len(test.states)]
+					for i, name := range names {
+						c.counters[name] = &counter{n: test.states[i], padding: strings.Repeat(name, 1+longest*i/2)}
+						c.start(name, names...)
+						pass(time.Second)
+					}
+					if test.forms {
+						c.requireCount(test.states[0], names...)
+						return
+					}
+					c.requireWaits("a", "different states")
+					for i, name := range names {
+						c.stop(name)
+						require.Equal(t, test.states[i], c.counters[name].n, "the machine has its own state again")
+					}
+				})
+			})
+		}
 	}
 }
 

@@ -13,6 +13,8 @@ const (
 	maxContacts = 8
 	// choiceTimeouts is after how many election timeouts without a sign of life a chosen cluster is given up.
 	choiceTimeouts = 5
+	// silenceTimeouts is after how many election timeouts without a response a server takes its Peers for gone.
+	silenceTimeouts = 3
 )
 
 // seeker finds a server's cluster while it knows no leader. DESIGN.md has the rules by which a server with an empty
@@ -25,9 +27,11 @@ type seeker struct {
 	joins     string        // the ID of the cluster that a server with an empty folder has chosen
 	confirmed time.Duration // when that last showed that it works
 	claims    map[string]claim
-	mismatch  string // describes a peer that this server neither joins nor forms a cluster with
+	mismatch  string        // describes a peer that this server neither joins nor forms a cluster with
+	responded time.Duration // when one of its Peers last did
 
 	state             *digest        // of a first server's own machine
+	snapshot          []byte         // of that state, unless it is too large to show
 	resampled, varies bool           // see resample
 	blank             map[addr]blank // the peers that have responded that they have no cluster
 }
@@ -35,7 +39,7 @@ type seeker struct {
 func (s *server) newSeeker() seeker {
 	k := seeker{claims: map[string]claim{}, blank: map[addr]blank{}}
 	if s.mayForm() && len(s.env.Peers) > 1 {
-		k.state = s.sample()
+		k.state, k.snapshot = s.sample()
 	}
 	k.started = s.env.Now()
 	return k
@@ -126,6 +130,9 @@ func (s *server) onStatus(c *control) {
 		s.sendControl(c.sender, control{Type: statusControl, To: c.From, Server: s.view.Leader})
 	}
 	k, isPeer := &s.seeker, slices.Contains(s.env.Peers, c.sender)
+	if isPeer && c.To != "" {
+		k.responded = s.now
+	}
 	switch {
 	case s.view.Leader != "":
 	case s.cluster() != "":
@@ -146,10 +153,13 @@ func (s *server) onStatus(c *control) {
 	}
 }
 
-// mayBeInvited tells whether an invitation is meant for this server, and not for an earlier one at its address.
+// mayBeInvited tells whether an invitation is meant for this server, and not for an earlier one at its address. Peers
+// that are gone cannot confirm it, so it is enough that one of them was in the inviting cluster.
 func (s *server) mayBeInvited(c *control) bool {
-	peers := s.env.Peers
-	return s.name() != "" || len(peers) == 0 || len(c.Founders) == 0 || slices.Equal(c.Founders, peers)
+	k, peers := &s.seeker, s.env.Peers
+	gone := s.now-max(k.started, k.responded) > silenceTimeouts*s.cfg.Raft.ElectionTimeout
+	return s.name() != "" || len(peers) == 0 || len(c.Founders) == 0 || slices.Equal(c.Founders, peers) ||
+		gone && slices.Contains(peers, c.Knows)
 }
 
 func (s *server) onChallenge(c *control) {

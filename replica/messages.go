@@ -43,6 +43,8 @@ type control struct {
 	Joins string  `json:",omitempty"`
 	Doubt bool    `json:",omitempty"`
 	State *digest `json:",omitempty"`
+	// Snapshot is what State describes. A first server shows it in a status while the states seem to differ.
+	Snapshot []byte `json:",omitempty"`
 
 	// Server is the leader in a status or a claim, and otherwise the server to act on. Moved is its address, unless
 	// that is its first.
@@ -50,6 +52,8 @@ type control struct {
 	Moved  addr    `json:",omitempty"`
 	// Member, in a claim, says that the cluster has a member at the receiver's address.
 	Member bool `json:",omitempty"`
+	// Knows, in an invitation, is one of the receiver's Peers at which the cluster has or has had a member.
+	Knows addr `json:",omitempty"`
 	// Term and Time are the leader's. A hello repeats those of its last challenge.
 	Term uint64        `json:",omitempty"`
 	Time time.Duration `json:",omitempty"`
@@ -129,6 +133,9 @@ func (s *server) sendControl(to addr, c control) {
 	} else {
 		k := &s.seeker
 		c.Peers, c.Joins, c.Doubt, c.State = s.env.Peers, k.joins, k.claimant(unknownFounders) != "", k.state
+		if _, first := k.blank[to]; first && k.resampled && c.Type == statusControl {
+			c.Snapshot = k.snapshot
+		}
 	}
 	if address := s.directory.of(c.Server); address != firstAddress(c.Server) {
 		c.Moved = address

@@ -78,7 +78,7 @@ func (p *pool) add(c *poolCluster, address addr, peers []addr) *poolHost {
 
 func (h *poolHost) take(address addr) {
 	h.time.Logf("team %d puts a server at %s, from %q, with the Peers %v", h.cluster.team, address, h.address, h.peers)
-	h.former, h.address = append(h.former, h.address), address
+	h.former, h.address, h.taken[h.cluster.team][address] = append(h.former, h.address), address, true
 	h.removable = h.removable || h.time.Now() < h.removing[h.cluster.team][address]
 	for _, other := range h.hosts {
 		if other == h {
@@ -119,6 +119,10 @@ func (p *pool) form(team int) {
 	first := slices.Sorted(slices.Values(free[:min(len(free), 1+p.rng.IntN(3))]))
 	if len(first) == 0 || c.name == "" && p.founders[fmt.Sprint(first)] {
 		return // Excluded: two clusters without a name have the same first servers.
+	}
+	invited := slices.ContainsFunc(first, func(a addr) bool { return p.time.Now() < p.inviting[1-team][a] })
+	if c.name == "" && p.alike() && invited && p.hasHad(1-team, first) {
+		return // Excluded: Add is called for another cluster's server, whose Peers were members and may be cut off.
 	}
 	c.founders, p.founders[fmt.Sprint(first)] = first, true
 	if c.founding = c.name == "" && p.rng.Chance(1, 2); c.founding {
@@ -228,11 +232,16 @@ func (p *pool) join(at *poolHost) {
 
 // leadsAstray tells whether a new server without a name may join the other team by its own Config. That is excluded.
 func (p *pool) leadsAstray(c *poolCluster, address addr, peers []addr) bool {
-	if len(peers) == 0 {
-		return p.time.Now() < p.inviting[1-c.team][address]
+	if p.time.Now() < p.inviting[1-c.team][address] && (len(peers) == 0 || p.hasHad(1-c.team, peers)) {
+		return true
 	}
 	return p.founders[fmt.Sprint(peers)] && !slices.Equal(peers, c.founders) ||
 		slices.ContainsFunc(peers, func(peer addr) bool { return p.at(peer) != nil && p.at(peer).cluster.team != c.team })
+}
+
+// hasHad tells whether a team has ever had a server at one of some addresses.
+func (p *pool) hasHad(team int, addresses []addr) bool {
+	return slices.ContainsFunc(addresses, func(a addr) bool { return p.taken[team][a] })
 }
 
 func (h *poolHost) loseIfReplaced() {

@@ -81,6 +81,7 @@ type pool struct {
 	// These are by team.
 	clusters           [2]*poolCluster
 	backups            [2]poolBackup
+	taken              [2]map[addr]bool
 	inviting, removing [2]map[addr]time.Duration // until when a call for an address may have an effect
 }
 
@@ -115,6 +116,7 @@ func newPool(seed uint64, covered map[string]int) *pool {
 	rng := prng.New(seed)
 	p := &pool{rng: rng, time: virtual.NewTimeline(), log: slog.New(slog.DiscardHandler), covered: covered,
 		owners: map[raft.ID]*poolCluster{}, ids: map[string]bool{}, founders: map[string]bool{},
+		taken:    [2]map[addr]bool{{}, {}},
 		inviting: [2]map[addr]time.Duration{{}, {}}, removing: [2]map[addr]time.Duration{{}, {}}}
 	p.unit = pick(rng, []time.Duration{1, 1, 1, 20}) * 600 * time.Millisecond // the long one lets receipts expire
 	p.options = Options{SnapshotBytes: 256 << rng.IntN(6), Raft: raft.Config{ElectionTimeout: p.unit,
