@@ -66,7 +66,8 @@
 // but it guesses twice:
 //
 //   - They compare the sizes and the bytes of their machines' snapshots, and refuse unless all are alike or only the
-//     lowest address has a larger one. That can miss a difference, and refuses snapshots that name their server.
+//     lowest address has a larger one. That can miss a difference. A snapshot of up to 32 KiB may name its server:
+//     each machine then restores those of the others, and its own again, to compare them.
 //   - The same Peers mean the same cluster. First servers that have all lost their disks rejoin the later members, and
 //     form a second cluster if they cannot reach them.
 //
@@ -80,7 +81,8 @@
 //
 // A server that lost its disk joins in the same way. Its votes are gone, so the cluster first removes its former self.
 // That needs a quorum of the others. If its Peers cannot help, it also joins a cluster that has a member at its address
-// and its name or, without names, was formed by its Peers. No other cluster can absorb it, so addresses may be reused.
+// and its name or, without names, was formed by its Peers. If its Peers are silent and one is or was a member, Add
+// brings it back. No other cluster can absorb it without Add, so addresses may be reused.
 //
 // # Leaving and moving
 //
@@ -129,7 +131,11 @@
 //
 // Whoever the transport admits is trusted, so give it a secret or TLS. A name guards against mistakes, not attackers.
 //
-// Servers of concord.3 work with this release. Upgrade all of them before you use Cluster, Nonvoter or Move. concord.3
-// cannot start from the folder of a Durable machine, or from one that Form, Recover or Move has changed. It forms no
-// cluster at the address of another cluster's dead member: Remove that member first.
+// Servers of concord.4 work with this release, and each can be rolled back. But in the entries of a leader of concord.4
+// or earlier, the size of results can decide whether a command is applied. So change results in a rollout of their own:
+// after all servers run this release and have applied a command, and when you will not roll it back any more.
+//
+// Servers of concord.3 work too. Upgrade all of them before you use Cluster, Nonvoter or Move. concord.3 cannot start
+// from the folder of a Durable machine, or from one that Form, Recover or Move has changed. It forms no cluster
+// at the address of another cluster's dead member: Remove that member first.
 package replica
