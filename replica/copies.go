@@ -24,7 +24,8 @@ const (
 // copies are the recent batches in this server's log, committed or not. They belong to the event loop, so a leader
 // decides without its state machine and without any result.
 type copies struct {
-	list []loggedCopy // in the order of the log
+	list  []loggedCopy          // in the order of the log
+	count map[receipts.ID]int32 // of each ID in the list, so that a new batch needs no search
 	// forgotten is the replicated clock at the last copy that is no longer in the list, and start that at the state
 	// behind which the log was read.
 	forgotten, start time.Duration
@@ -38,10 +39,10 @@ type loggedCopy struct {
 
 // newCopies begins with the batches of which a state has receipts.
 func newCopies(l *ledger) copies {
-	c := copies{forgotten: l.Expired, start: l.Clock}
+	c := copies{count: map[receipts.ID]int32{}, forgotten: l.Expired, start: l.Clock}
 	for _, g := range [...]*receipts.Generation{&l.Receipts.Old, &l.Receipts.Young} {
 		for receipt := range g.All() {
-			c.list = append(c.list, loggedCopy{receiptID(receipt), l.Meta.Index, g.Time})
+			c.push(loggedCopy{receiptID(receipt), l.Meta.Index, g.Time})
 		}
 	}
 	return c
@@ -50,6 +51,7 @@ func newCopies(l *ledger) copies {
 // add notes entries that Raft has appended. They replace those of the same or a higher index.
 func (c *copies) add(entries ...raft.Entry) {
 	for len(entries) > 0 && len(c.list) > 0 && c.list[len(c.list)-1].index >= entries[0].Index {
+		c.uncount(c.list[len(c.list)-1].id)
 		c.list = c.list[:len(c.list)-1]
 	}
 	for i := range entries {
@@ -61,7 +63,18 @@ func (c *copies) add(entries ...raft.Entry) {
 		if notBefore(e.Data) != skipBatch {
 			logged.id = batchID(e.Data)
 		}
-		c.list = append(c.list, logged)
+		c.push(logged)
+	}
+}
+
+func (c *copies) push(logged loggedCopy) {
+	c.list = append(c.list, logged)
+	c.count[logged.id]++
+}
+
+func (c *copies) uncount(id receipts.ID) {
+	if c.count[id]--; c.count[id] == 0 {
+		delete(c.count, id)
 	}
 }
 
@@ -77,16 +90,19 @@ func (c *copies) clock() time.Duration {
 func (c *copies) trim(committed uint64) {
 	oldest := c.clock() - copyRetention
 	for len(c.list) > 0 && c.list[0].index <= committed && (len(c.list) > maxCopies || c.list[0].clock < oldest) {
+		c.uncount(c.list[0].id)
 		c.forgotten, c.list = c.list[0].clock, c.list[1:]
 	}
 }
 
-// decide returns skipBatch if the log has, or may have, a copy of a batch that its sender has not seen. It searches
-// only the entries that the sender had not applied.
+// decide returns skipBatch if the log has, or may have, a copy of a batch that its sender has not seen.
 func (c *copies) decide(batch []byte) time.Duration {
 	id, unseen := batchID(batch), notBefore(batch)
 	if unseen <= c.forgotten {
 		return skipBatch
+	}
+	if c.count[id] == 0 {
+		return applyBatch
 	}
 	for _, logged := range slices.Backward(c.list) {
 		if logged.clock < unseen {

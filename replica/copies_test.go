@@ -106,7 +106,7 @@ func TestCopiesAreBounded(t *testing.T) {
 	t.Parallel()
 	for tick, kept := range map[time.Duration]int{1: maxCopies, time.Second: int(copyRetention/time.Second) + 1} {
 		t.Run(fmt.Sprint(tick), func(t *testing.T) {
-			var c copies
+			c := newCopies(&ledger{})
 			last := uint64(kept + 10)
 			for i := uint64(1); i <= last; i++ {
 				c.add(entryOf(i, copyOf(i, applyBatch), tick))
@@ -114,7 +114,7 @@ func TestCopiesAreBounded(t *testing.T) {
 			c.trim(4)
 			require.Len(t, c.list, kept+6, "only committed ones are forgotten")
 			c.trim(last)
-			require.Len(t, c.list, kept)
+			require.Equal(t, []int{kept, kept}, []int{len(c.list), len(c.count)})
 			require.Equal(t, skipBatch, c.decide(copyOf(10, 10*tick)))
 			require.Equal(t, applyBatch, c.decide(copyOf(last+1, 10*tick+1)))
 		})
