@@ -14,28 +14,26 @@ func (l leadership) renewSession(c *call, p *wire.RenewSession) {
 		return
 	}
 	if index, leased := l.raft.LeaseRead(l.n.now); leased && index <= l.applied {
-		if x := l.led.Sessions.RenewCached(l.forDuty(), p.ID); x != nil { // most renewals need no read
-			l.permit(c, writesSession(x), func(l leadership) {
-				l.n.calls.Respond(c, &wire.Response{Answer: &catalog.Answer{Value: []*catalog.Session{x}}})
-			})
+		if x := l.led.Sessions.Cached(p.ID); x != nil { // most renewals need no read
+			l.renew(c, &catalog.Answer{Value: []*catalog.Session{x}})
 			return
 		}
 	}
-	l.readFor(c, &catalog.SessionsQuery{ID: p.ID}, func(l leadership, a *catalog.Answer) {
-		found := a.Value.([]*catalog.Session)
-		if len(found) == 0 {
-			l.n.calls.Respond(c, &wire.Response{Answer: a})
-			return
-		}
-		l.permit(c, writesSession(found[0]), func(l leadership) {
-			for _, x := range found {
-				if !l.led.Sessions.Renew(l.forDuty(), x) {
-					a = &catalog.Answer{Value: []*catalog.Session{}}
-				}
-			}
-			l.n.calls.Respond(c, &wire.Response{Answer: a})
-		})
-	})
+	l.readFor(c, &catalog.SessionsQuery{ID: p.ID}, func(l leadership, a *catalog.Answer) { l.renew(c, a) })
 }
 
-func writesSession(x *catalog.Session) demand { return demand{acl.Session, acl.Write, x.Node} }
+// renew restarts the timeout of the session in an answer, but only if the client has the permission. Otherwise a holder
+// whose token was revoked could keep its lock by trying.
+func (l leadership) renew(c *call, a *catalog.Answer) {
+	found := a.Value.([]*catalog.Session)
+	if len(found) == 0 {
+		l.n.calls.Respond(c, &wire.Response{Answer: a})
+		return
+	}
+	l.permit(c, demand{acl.Session, acl.Write, found[0].Node}, func(l leadership) {
+		if !l.led.Sessions.Renew(l.forDuty(), found[0]) {
+			a = &catalog.Answer{Value: []*catalog.Session{}}
+		}
+		l.n.calls.Respond(c, &wire.Response{Answer: a})
+	})
+}

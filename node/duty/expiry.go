@@ -169,7 +169,7 @@ func (e *Expiry) scan(l Leadership) {
 }
 
 // Renew restarts the timeout of a session that was read from the state, and reports false if it is too late. The
-// session may have changed since that read, so it is not kept for RenewCached.
+// session may have changed since that read, so it is not kept for Cached.
 func (e *Expiry) Renew(l Leadership, s *catalog.Session) bool {
 	for _, x := range sessionTimeouts([]*catalog.Session{s}) {
 		x.session = nil
@@ -184,15 +184,12 @@ func (e *Expiry) Renew(l Leadership, s *catalog.Session) bool {
 	return true
 }
 
-// RenewCached renews a session without a read of the state, and returns it. It returns nil if it may have changed.
-func (e *Expiry) RenewCached(l Leadership, id string) *catalog.Session {
-	item := e.timers[id]
-	if item == nil || item.Value.session == nil {
-		return nil
+// Cached returns a session without a read of the state, or nil if it may have changed.
+func (e *Expiry) Cached(id string) *catalog.Session {
+	if item := e.timers[id]; item != nil {
+		return item.Value.session
 	}
-	x := item.Value
-	e.startAt(l.Now(), x)
-	return x.session
+	return nil
 }
 
 // began is when the time of a new record began. A pause of the leader takes no more than scanPause from it.

@@ -62,7 +62,7 @@ var data = []Mutant{
 	{Name: "lock-index-forgotten", What: "a lock whose key was deleted begins with LockIndex 1 again", File: "catalog/kv.go",
 		Old: "	if last == 0 {\n		return r.deletedIndex(name, false)\n", New: "	if last == 0 {\n		return 1\n"},
 	{Name: "renewal-forgotten", What: "the leader answers a renewal and forgets it", File: "node/duty/expiry.go",
-		Old: "	e.startAt(l.Now(), x)\n	return x.session\n", New: "	return x.session\n"},
+		Old: "		e.startAt(l.Now(), x)\n	}\n	return true\n", New: "	}\n	return true\n"},
 	{Name: "renewal-brings-back", What: "a renewal that waited keeps a session that was destroyed meanwhile", File: "node/duty/expiry.go",
 		Preset: "torture",
 		Old:    "		x.session = nil\n		if item, known := e.timers[x.name]; known {", New: "		if item, known := e.timers[x.name]; known {",
