@@ -119,6 +119,7 @@ func (a *applier) apply(cmd Command) (Result, []Topic, error) {
 	a.cause = causeOf(cmd)
 	result := cmd.apply(a)
 	a.closeHistory()
+	result.TooLarge = a.wasTooLarge()
 	if result.Index = a.index; a.origin.Limited && a.spending.budgets[queueKeys].dropped {
 		result.Tree = &TreeDeletion{}
 	}

@@ -52,6 +52,8 @@ type Result struct {
 	Denied bool
 	// Powerless tells that nothing was changed, for a client that may write nothing. It is in no message.
 	Powerless bool
+	// TooLarge tells that the changes were beyond their allowance in the history. It is in no message either.
+	TooLarge bool
 	// LockIndex is that of the key that a KVLock locked. A resource can refuse writes that come with a lower one.
 	LockIndex uint64
 	// Record is what the command wrote, as a query shows it; nil if clients need not see it.

@@ -30,7 +30,7 @@ var commands = numbered("command", []Command{
 	kindGuarded: new(Guarded),
 
 	16: new(StartACL),
-	17: new(BootstrapACL),
+	17: new(BootstrapACL), // kindBootstrap
 	18: new(WriteToken),
 	19: new(DeleteToken),
 	20: new(EndTokens),
@@ -93,6 +93,7 @@ const SinceAllowance = 58
 const SinceUndo = 59
 
 const (
+	kindBootstrap   = 17
 	kindDeleteEntry = 34
 	kindUseTokens   = 52
 	kindRevert      = 55
@@ -111,6 +112,9 @@ func MayEnableHistory(kind uint8, founded bool) bool {
 func IsRevert(kind uint8) bool {
 	return kind == kindRevert || kind == sinceCheckedRevert || kind == SinceAllowance
 }
+
+// IsBootstrap tells whether a client's command of a kind is a BootstrapACL.
+func IsBootstrap(kind uint8) bool { return kind == kindBootstrap }
 
 // NeedsHistory tells whether commands of a kind are accepted only while the history is on.
 func NeedsHistory(kind uint8) bool {

@@ -126,3 +126,42 @@ func (a *applier) limit() {
 	}
 	a.changes = append(a.changes, a.spending.rest...)
 }
+
+// wasTooLarge tells whether the command, which has ended, was beyond its allowance. It then has no old values if it is
+// limited, and has otherwise expired its own rows.
+func (a *applier) wasTooLarge() bool {
+	if a.recording == nil {
+		return false
+	}
+	return slices.ContainsFunc(a.spending.budgets[:], func(s spent) bool { return s.dropped }) ||
+		slices.ContainsFunc(a.recording.expired[:], func(e expired) bool { return e.Index == a.index })
+}
+
+// MayExceed tells whether a command other than a revert or an undo can change so much that it has to be limited. The
+// others have a few rows, or bound themselves as a deleted tree does.
+func MayExceed(cmd Command, maxBytes uint64) bool {
+	switch c := cmd.(type) {
+	case *DestroySession, *Deregister, *EndKeys, *EndTokens, *DeleteAuthMethod, *CopyACL, *CopyConfigEntries:
+		return true
+	case *Register: // a critical check ends sessions, and so does a new name for a node's ID
+		return c.ID != "" && !c.SkipNodeUpdate || c.Check.mayEndSessions() ||
+			slices.ContainsFunc(c.Checks, (*HealthCheck).mayEndSessions)
+	case *TxnWrite:
+		var values uint64
+		for i := range c.Ops {
+			switch op := &c.Ops[i]; {
+			case op.ReadOnly():
+			case op.KV == nil, op.Verb == TxnDeleteTree:
+				return true
+			default:
+				values += MaxValueSize + MaxKeySize
+			}
+		}
+		return values > maxBytes/4 // the least allowance of keys is more
+	}
+	return false
+}
+
+func (c *HealthCheck) mayEndSessions() bool {
+	return c != nil && c.Status != HealthPassing && c.Status != HealthWarning
+}

@@ -10,16 +10,17 @@ import (
 	"concord/internal/prng"
 )
 
-// lead applies a command as a leader has it applied.
+// lead applies a command as a leader has it applied, and tells whether it has lost its old values to the limit.
 func (s *recorded) lead(cmd Command, maxBytes uint64) (r Result, limited bool) {
 	_, revert := cmd.(*RevertKeys)
-	limited = (revert || MayExceed(cmd, maxBytes)) && s.rehearse(cmd).Exceeds
+	limited = MayExceed(cmd, maxBytes) || revert && s.rehearse(cmd).Exceeds
 	s.index++
 	origin := Origin{Time: timeOf(s.index), Agent: "a1", Address: "10.0.0.9", Limited: limited}
-	return s.from(s.machine, &s.known, origin, cmd), limited
+	r = s.from(s.machine, &s.known, origin, cmd)
+	return r, limited && r.TooLarge
 }
 
-// The rehearsal is exact: a command is limited if it would expire its own records, and then it does not.
+// The limit is exact: a command loses its old values if it would expire its own records, and then it does not.
 func TestNoCommandExpiresItsOwnRecords(t *testing.T) {
 	t.Parallel()
 	const maxBytes = 32 << 10
@@ -40,16 +41,17 @@ func TestNoCommandExpiresItsOwnRecords(t *testing.T) {
 			if _, settings := cmd.(*WriteConfigEntry); settings {
 				continue
 			}
-			if l.rehearse(cmd).Exceeds {
+			b := l.store.NewBatch()
+			unlimited := &recorded{machine: &machine{}, index: l.index + 1}
+			r, _, err := ApplyFrom(b, unlimited.index, Origin{Agent: "a1", Address: "10.0.0.9"}, cmd, &unlimited.known)
+			require.NoError(t, err)
+			require.NoError(t, b.Close())
+			require.Equal(t, expired(unlimited), r.TooLarge, "seed %d: %T", seed, cmd)
+			require.Equal(t, r.TooLarge, l.rehearse(cmd).Exceeds, "seed %d: %T", seed, cmd)
+			_, limited := l.lead(cmd, maxBytes)
+			if require.Equal(t, r.TooLarge, limited, "seed %d: %T", seed, cmd); limited {
 				limits++
-				b := l.store.NewBatch()
-				unlimited := &recorded{machine: &machine{}, index: l.index + 1}
-				_, _, err := ApplyFrom(b, unlimited.index, Origin{Agent: "a1", Address: "10.0.0.9"}, cmd, &unlimited.known)
-				require.NoError(t, err)
-				require.NoError(t, b.Close())
-				require.True(t, expired(unlimited), "seed %d: %T needs no limit", seed, cmd)
 			}
-			l.lead(cmd, maxBytes)
 			require.False(t, expired(l.recorded), "seed %d: %T", seed, cmd)
 		}
 	}
@@ -117,35 +119,4 @@ func TestTheGapOfALimitedCommand(t *testing.T) {
 	}
 	require.Nil(t, s.revert(RevertKeys{Scope: KeyScope{Key: "shop/", Prefix: true}, Undo: deletion}).Error)
 	require.Equal(t, []string{"shop/x=old/0"}, values(s.keys("shop/")))
-}
-
-// A registration is applied in a rehearsal only if it may change more than its own records.
-func TestSmallRegistrationsAreNotRehearsed(t *testing.T) {
-	t.Parallel()
-	s := newRecorded(t)
-	failing := func(name, id string, checks int) *Register {
-		c := node(name)
-		c.ID = id
-		for i := range checks {
-			c.Checks = append(c.Checks, &HealthCheck{Name: fmt.Sprint("c", i), Status: HealthCritical})
-		}
-		return c
-	}
-	s.do(failing("plain", idB, 0))
-	s.do(node("locking"))
-	s.do(&CreateSession{Session{ID: idA, Node: "locking", Behavior: BehaviorDelete}})
-	for why, c := range map[string]struct {
-		cmd     Command
-		applied bool
-	}{
-		"a known node":  {failing("Plain", idB, 1), false},
-		"a new node":    {failing("new", idA, 1), false},
-		"a session":     {failing("Locking", "", 1), true},
-		"a new name":    {failing("renamed", strings.ToUpper(idB), 0), true},
-		"many checks":   {failing("plain", idB, fewChecks+1), true},
-		"other command": {&Deregister{Node: "plain"}, true},
-	} {
-		require.Equal(t, c.applied, s.rehearse(c.cmd).Result.OK, why)
-		require.Equal(t, !c.applied, (&reader{view: s.store}).staysSmall(&Guarded{Command: c.cmd}), why)
-	}
 }

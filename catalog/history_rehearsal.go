@@ -1,21 +1,18 @@
 package catalog
 
 import (
-	"slices"
-	"strings"
-
 	"concord/acl"
 	"concord/internal/field"
 )
 
-// Rehearsal applies a command without keeping its changes, to find out whether the history can hold them: *Rehearsed.
-// Only a server asks that, and itself alone. So a Rehearsal is in no message.
+// Rehearsal applies a revert or an undo without keeping its changes, to find out whether the history can hold them:
+// *Rehearsed. Only a server asks that, and itself alone. So a Rehearsal is in no message.
 type Rehearsal struct {
 	Command Command
 	Origin  Origin
 }
 
-// Rehearsed is what a command would do now. For a small registration it has only Seen.
+// Rehearsed is what a command would do now.
 type Rehearsed struct {
 	Result Result
 	// Seen is the index of the state.
@@ -35,9 +32,6 @@ func (*Rehearsal) redact(s *redactor, value any) any { return s.demand(value, ac
 func (q *Rehearsal) run(r *reader) Answer            { return Answer{Value: q.rehearse(r)} }
 
 func (q *Rehearsal) rehearse(r *reader) *Rehearsed {
-	if r.staysSmall(q.Command) {
-		return &Rehearsed{Seen: r.index()}
-	}
 	stage := &stage{overlay{base: unwritable{View: r.view}}}
 	a := &applier{reader: reader{view: stage}, txn: stage, index: r.index() + 1, unwatched: true, maxGraves: maxGraves,
 		graveBatch: graveBatch, recorder: recorder{origin: q.Origin, cause: causeOf(q.Command), rehearsing: true}}
@@ -60,57 +54,6 @@ func (q *Rehearsal) rehearse(r *reader) *Rehearsed {
 	}
 	r.fail(a.err)
 	return out
-}
-
-// MayExceed tells whether a command other than a revert can change so much that it needs a rehearsal. The others have
-// a few rows, or bound themselves as a deleted tree does.
-func MayExceed(cmd Command, maxBytes uint64) bool {
-	switch c := cmd.(type) {
-	case *DestroySession, *Deregister, *EndKeys, *EndTokens, *DeleteAuthMethod, *CopyACL, *CopyConfigEntries:
-		return true
-	case *Register: // a critical check ends sessions, and so does a new name for a node's ID
-		return c.ID != "" && !c.SkipNodeUpdate || c.Check.mayEndSessions() ||
-			slices.ContainsFunc(c.Checks, (*HealthCheck).mayEndSessions)
-	case *TxnWrite:
-		var values uint64
-		for i := range c.Ops {
-			switch op := &c.Ops[i]; {
-			case op.ReadOnly():
-			case op.KV == nil, op.Verb == TxnDeleteTree:
-				return true
-			default:
-				values += MaxValueSize + MaxKeySize
-			}
-		}
-		return values > maxBytes/4 // the least allowance of keys is more
-	}
-	return false
-}
-
-// fewChecks is how many checks a small registration has at most.
-const fewChecks = 8
-
-// staysSmall tells whether a command is a registration that changes only its own few records, because it can neither
-// end a session nor rename a node. Most do, and finding that out costs a small part of applying them.
-func (r *reader) staysSmall(cmd Command) bool {
-	if guarded, is := cmd.(*Guarded); is {
-		cmd = guarded.Command
-	}
-	c, is := cmd.(*Register)
-	if !is || len(c.Checks) > fewChecks {
-		return false
-	}
-	node := fold(c.Node)
-	if c.ID != "" {
-		if owner, taken := r.get(key(tableNodeIDs, strings.ToLower(c.ID))); taken && string(owner) != node {
-			return false
-		}
-	}
-	return !r.exists(key(tableNodeSessions, node))
-}
-
-func (c *HealthCheck) mayEndSessions() bool {
-	return c != nil && c.Status != HealthPassing && c.Status != HealthWarning
 }
 
 // stage is the state of a rehearsal. It forgets the writes that come with each key, which may be many and large. What a

@@ -130,4 +130,4 @@ func (h callHost) CanServe(req *wire.Request) bool {
 
 func (h callHost) Serve(c *call)       { h.n.server.serve(c) }
 func (h callHost) Replay(c *call) bool { return h.n.server.dedup.takes(c) }
-func (h callHost) Screen(c *call) bool { return h.n.server.proposals.reverts.screens(c) }
+func (h callHost) Screen(c *call) bool { return h.n.server.proposals.rehearsals.screens(c) }

@@ -182,7 +182,21 @@ type ReadTask struct {
 	Client   *catalog.Client
 	Time     time.Duration
 	Response *wire.Response
+	Queue    ReadQueue
 }
+
+// ReadQueue says behind which reads a task may wait. A driver has readers of their own for each, so that no write waits
+// behind a flood of reads (DESIGN.md, "Overload").
+type ReadQueue uint8
+
+const (
+	// ClientReads are all others, with those of blocking queries.
+	ClientReads ReadQueue = iota
+	// AgentReads are those that an agent needs before it can write: a token's permissions, and its node's records.
+	AgentReads
+	// OwnReads are those of the server itself, for a write, a renewal or a duty.
+	OwnReads
+)
 
 // FetchTask is a LogRead or a ChunkRead of Raft's.
 type FetchTask struct {

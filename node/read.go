@@ -135,7 +135,16 @@ func (rs *reads) run(c *call) {
 	c.Trail.End("agree", s.n.now)
 	resp = c.Trail.On(resp)
 	s.n.env.Read(ReadTask{To: c.Origin, Query: c.Req.Read.Query, Client: s.n.Client(c.Req), Time: s.n.wall,
-		Response: resp})
+		Response: resp, Queue: queueOf(c.Req.Read.Query)})
+}
+
+// queueOf is the queue for a read of another agent.
+func queueOf(q catalog.Query) ReadQueue {
+	switch q.(type) {
+	case *catalog.RightsQuery, *catalog.NodeServicesQuery, *catalog.NodeChecksQuery:
+		return AgentReads
+	}
+	return ClientReads
 }
 
 // stamp adds the facts about the server to the response: its index, the leader, and how old the state may be.
@@ -150,8 +159,17 @@ func (s *server) stamp(c *call, resp *wire.Response) {
 
 // own answers a query to this server itself, with what a client may see; nil: everything.
 func (rs *reads) own(client *catalog.Client, q catalog.Query, then func(*ReadTask)) {
+	queue := OwnReads
+	// A heavy query takes turns with the lists of clients, and would hold a reader meanwhile.
+	if catalog.EffortOf(q) == catalog.Heavy {
+		queue = ClientReads
+	}
+	rs.ownIn(queue, client, q, then)
+}
+
+func (rs *reads) ownIn(queue ReadQueue, client *catalog.Client, q catalog.Query, then func(*ReadTask)) {
 	rs.s.n.env.Read(ReadTask{Internal: rs.internal.add(then), Query: q, Client: client, Time: rs.s.n.wall,
-		Response: &wire.Response{}})
+		Response: &wire.Response{}, Queue: queue})
 }
 
 func (rs *reads) onOwn(t *ReadTask) {

@@ -112,7 +112,7 @@ func (w *watches) evaluate(g *group) {
 		wt.round = true
 	}
 	id := g.id
-	w.s.reads.own(g.client, g.query, func(t *ReadTask) { w.evaluated(id, t) })
+	w.s.reads.ownIn(ClientReads, g.client, g.query, func(t *ReadTask) { w.evaluated(id, t) })
 }
 
 func (w *watches) evaluated(id uint64, t *ReadTask) {

@@ -249,7 +249,7 @@ func (s *server) drain() bool {
 	s.bootstrap.tellCluster()
 	s.levels.record()
 	s.proposals.flush()
-	s.proposals.reverts.next()
+	s.proposals.rehearsals.next()
 	if !s.raft.HasReady() {
 		return false
 	}

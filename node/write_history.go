@@ -47,8 +47,7 @@ func (h *historyKeeper) found(queue []*call) []*call {
 	if h.founded = s.term; !s.levels.Permits(catalog.SinceHistory) {
 		return queue
 	}
-	req := &wire.Request{Trusted: true, Command: wire.AppendCommand(nil, &catalog.TendHistory{Found: true, Elected: true})}
-	return slices.Insert(queue, 0, &call{Req: req, Term: s.term, Done: func(*wire.Response) {}})
+	return slices.Insert(queue, 0, s.insertedCall(&catalog.TendHistory{Found: true, Elected: true}))
 }
 
 // admits refuses the commands that need a history while there is none. In the log they would prevent a downgrade.
@@ -72,18 +71,36 @@ func (h *historyKeeper) setOrigin(e *wire.Entry, c *call, command []byte, place 
 	if rehearsed != nil {
 		origin.Rows = rehearsed.Rows
 	}
-	if rehearsed != nil && rehearsed.Exceeds {
-		outcome := "is recorded without old values"
-		if origin.Limited = s.levels.Permits(catalog.SinceAllowance); !origin.Limited {
-			outcome = "pushes out the older records of its budget: to keep them next time, " + runFinish(s.n.cfg.Datacenter)
-		}
-		s.n.log(Warn, "server", "a write is too large for the history, and "+outcome,
-			"index", s.raft.LastIndex()+s.offset+uint64(place)+1)
+	if rehearsed != nil && rehearsed.Exceeds || h.mayExceed(command) {
+		origin.Limited = s.levels.Permits(catalog.SinceAllowance)
 	}
 	if client := s.n.Client(c.Req); client != nil && wire.IsRestore(command) {
 		origin.Token = client.Token
 	}
 	e.SetOrigin(&origin)
+}
+
+// mayExceed tells whether a command may be too large for the history. Whether it is, the servers find out as they apply
+// it, so the limit changes nothing for one that fits.
+func (h *historyKeeper) mayExceed(command []byte) bool {
+	if wire.IsKVWrite(command) || wire.IsRestore(command) {
+		return false
+	}
+	cmd, err := wire.DecodeCommand(command)
+	return err == nil && catalog.MayExceed(cmd, h.maxBytes)
+}
+
+// warnTooLarge says what the history has lost to an entry that was beyond its allowance.
+func (h *historyKeeper) warnTooLarge(entry []byte, c *call, index uint64) {
+	outcome := "is recorded without old values"
+	if origin, _ := wire.CutOrigin(entry); !origin.Limited {
+		if !h.mayExceed(c.Req.Command) { // finishing the upgrade would not help
+			return
+		}
+		outcome = "pushes out the older records of its budget: to keep them next time, " +
+			runFinish(h.s.n.cfg.Datacenter)
+	}
+	h.s.n.log(Warn, "server", "a write is too large for the history, and "+outcome, "index", index)
 }
 
 func (h *historyKeeper) origin(c *call) catalog.Origin {

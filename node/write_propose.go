@@ -24,14 +24,13 @@ type proposals struct {
 	queue   []*call             // commands that have arrived since the last drain
 	batch   batch               // commands to be proposed at the next drain that the pace allows
 	backlog fair.Queue[*call]   // commands for which there was no room in it (write_queue.go)
-	own     []*call             // the leader's own commands keep their order while one of them is rehearsed
 	pending map[uint64]proposal // proposed commands, by index
 	changes map[uint64][]*call  // wait until the membership change with this index is applied
 	made    uint64              // commands, since the start
 	// logged counts the bytes of all proposed commands, and settled is that count at the last one with an outcome.
 	logged, settled uint64
 	reserved        reservations
-	reverts         reverts
+	rehearsals      rehearsals
 	trails          trails
 	pace            pacer
 }
@@ -44,11 +43,11 @@ type proposal struct {
 
 // notes are what a server knows about the command of a call before it is proposed.
 type notes struct {
-	onBehalf   *call              // the client's write that this command of the leader completes, or nil
-	rehearsed  *catalog.Rehearsed // see enqueue
-	rehearsing bool
-	admitted   bool // it is in the next batch or in the backlog
-	screened   bool // see reverts.screens
+	onBehalf *call             // the client's write that this command of the leader completes, or nil
+	startACL *catalog.StartACL // follows this end of a restore in the log
+	admitted bool              // it is in the next batch or in the backlog
+	screened bool              // see rehearsals.screens
+	late     bool              // it was refused after its turn had come, and has a reservation
 
 	deletesReplicas bool // see spareReplicas
 }
@@ -62,7 +61,7 @@ func notesOf(c *call) *notes {
 
 func newProposals(s *server) *proposals {
 	return &proposals{s: s, pending: map[uint64]proposal{}, changes: map[uint64][]*call{}, trails: trails{},
-		reverts: reverts{s: s}}
+		rehearsals: rehearsals{s: s}}
 }
 
 // add takes in a command.
@@ -81,6 +80,17 @@ func (p *proposals) add(c *call) {
 		return
 	}
 	p.s.permitCommand(c, func() { p.enqueue(c) })
+}
+
+// enqueue puts a command before the log. Few need a read first.
+func (p *proposals) enqueue(c *call) {
+	switch {
+	case isRevert(c):
+		p.rehearsals.add(c, p.s.term)
+	case p.takesUndo(c), p.takesRestoreEnd(c):
+	default:
+		p.queue = append(p.queue, c)
+	}
 }
 
 // Propose makes a command that this server decided on as the leader. No other leader gets it: that one may know better.
@@ -103,6 +113,12 @@ func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Res
 	l.n.start(&call{Done: done, Req: req, Term: l.term, Notes: &notes{onBehalf: c}})
 }
 
+// insertedCall is a command of the leader that needs a certain place in a batch. Nobody waits for its result.
+func (s *server) insertedCall(cmd catalog.Command) *call {
+	req := &wire.Request{Trusted: true, Command: wire.AppendCommand(nil, cmd)}
+	return &call{Req: req, Term: s.term, Done: func(*wire.Response) {}}
+}
+
 // maxOwnCommand bounds what a leader proposes by itself. An entry that is larger than a message never gets to the
 // followers, so nothing would be committed any more.
 const maxOwnCommand = transport.MaxStream / 2
@@ -114,7 +130,7 @@ func (p *proposals) deadline() time.Duration {
 	switch {
 	case p.due() && p.waits():
 		return p.pace.until
-	case p.backlog.Len() > 0:
+	case p.backlog.Len() > 0 || len(p.rehearsals.waiting) > 0:
 		return p.reserved.deadline()
 	}
 	return never
@@ -130,7 +146,7 @@ func (p *proposals) flush() {
 		return
 	}
 	for again := true; again; again = p.backlogMoves() && !p.waits() {
-		p.propose(p.s.history.found(p.takeBatch()))
+		p.propose(p.s.history.found(p.withACLStarts(p.takeBatch())))
 	}
 }
 
@@ -142,14 +158,13 @@ func (p *proposals) propose(queue []*call) {
 		switch write := cmp.Or(notesOf(c).onBehalf, c); {
 		case write.Abandoned():
 			n.calls.Respond(c, final(forward.Unknown("the request was canceled by its caller")))
-		case n.calls.RefuseLate(c): // because it waited for room, or for a permission
-			p.reserved.add(n.now, c)
+		case p.refuseLate(c): // because it waited for room, a permission or its rehearsal
 		case !n.calls.MayPropose(write) && write != c:
 			n.calls.Respond(c, forward.LeadershipLost())
 		case !n.calls.MayPropose(write):
 			n.calls.Retry(c)
 		default:
-			command, rehearsed := p.reverts.logged(c, p.s.raft.LastIndex()+uint64(len(data))+1)
+			command, rehearsed := p.rehearsals.logged(c, p.s.raft.LastIndex()+uint64(len(data))+1)
 			if refusal := p.s.levels.refusal(wire.CommandKind(command)); refusal != nil {
 				n.calls.Respond(c, refusal)
 				continue
@@ -225,6 +240,9 @@ func (p *proposals) resolve(e *raft.Entry, out *machine.Outcome, i int) {
 	was.call.Trail.End("apply", p.s.n.now)
 	p.settled = was.end
 	result := out.Results[i]
+	if result.TooLarge {
+		p.s.history.warnTooLarge(e.Data, was.call, result.Index)
+	}
 	if noted, ok := was.call.Notes.(*notes); ok && noted.deletesReplicas && result.OK {
 		p.s.led.OnReplicasDeleted()
 	}

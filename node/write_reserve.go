@@ -27,12 +27,29 @@ type reservation struct {
 
 func reservationOf(c *call) reservation { return reservation{c.Write.ID, len(c.Req.Command)} }
 
+// refuseLate responds to a call that is late, and keeps its turn. It reports whether it did.
+func (p *proposals) refuseLate(c *call) bool {
+	n := p.s.n
+	if !n.calls.RefuseLate(c) {
+		return false
+	}
+	notesOf(c).late = true
+	p.reserved.add(n.now, c)
+	return true
+}
+
+// has reports whether the turn of a late call is still kept.
+func (rs *reservations) has(c *call) bool {
+	_, has := rs.until[reservationOf(c)]
+	return has
+}
+
 // add keeps room for a write that was refused as late. Without an ID, its next attempt could not be recognized.
 func (rs *reservations) add(now time.Duration, c *call) {
-	r := reservationOf(c)
-	if _, has := rs.until[r]; has || !c.Write.HasID() {
+	if rs.has(c) || !c.Write.HasID() {
 		return
 	}
+	r := reservationOf(c)
 	if rs.until == nil {
 		rs.until = map[reservation]time.Duration{}
 	}

@@ -119,6 +119,26 @@ func TestAWriteThatIsTooLargeForTheHistoryKeepsTheRollback(t *testing.T) {
 		"budget: to keep them next time, "+runFinish("dc1")))
 }
 
+func TestAWriteThatIsTooLargeForTheHistoryKeepsTheOlderRecords(t *testing.T) {
+	t.Parallel()
+	c := withSmallHistory(newCluster(t, 1, 0), 12)
+	leader, warning := c.boss(), "a write is too large for the history, and is recorded without old values"
+	deletes := func(from, to int) *catalog.Result {
+		txn := &catalog.TxnWrite{}
+		for i := from; i < to; i++ {
+			txn.Ops = append(txn.Ops, catalog.TxnOp{Verb: catalog.TxnDelete, KV: &catalog.DirEntry{Key: file(i).Key}})
+		}
+		return leader.writes(txn).Result
+	}
+	small := deletes(0, 1)
+	require.Nil(t, small.Tree)
+	require.False(t, leader.said(warning))
+	require.Equal(t, &catalog.TreeDeletion{}, deletes(1, 12).Tree)
+	require.True(t, leader.said(warning))
+	undo := &catalog.RevertKeys{Scope: catalog.KeyScope{Key: file(0).Key}, Undo: small.Index}
+	require.Nil(t, revertOf(leader.writes(undo)).Error)
+}
+
 func TestAHalfUpgradedClusterRefusesAnIrreversibleRevert(t *testing.T) {
 	t.Parallel()
 	c := withSmallHistory(newClusterOf(t, 3, 0, ofRelease(level.Concord3)), 12)

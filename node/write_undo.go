@@ -27,16 +27,17 @@ func (p *proposals) takesUndo(c *call) bool {
 	req := *c.Req
 	req.Command = wire.AppendCommand(nil, undo)
 	c.Req = &req
-	s.rehearse(c, func(_ catalog.Command, rehearsed *catalog.Rehearsed, failure *wire.Response) {
-		switch {
-		case failure != nil:
-			s.n.calls.Respond(c, failure)
-		case undo.DryRun || !rehearsed.Result.OK:
-			s.n.calls.Respond(c, outcome(&rehearsed.Result))
-		default:
-			notesOf(c).rehearsed = rehearsed
-			p.queue = append(p.queue, c)
-		}
-	})
+	p.rehearsals.add(c, s.term)
 	return true
+}
+
+func (rs *rehearsals) decideUndo(r *rehearsal, undo *catalog.Undo) {
+	switch s, result := rs.s, &r.rehearsed.Result; {
+	case !s.leadsIn(r.term):
+		s.n.calls.Retry(r.call)
+	case undo.DryRun || !result.OK:
+		s.n.calls.Respond(r.call, outcome(result))
+	default:
+		s.proposals.queue = append(s.proposals.queue, r.call)
+	}
 }

@@ -48,7 +48,8 @@ func (c *checkers) follows(e *raft.Entry) {
 	origin, data := wire.CutOrigin(e.Data)
 	before := p.Newest()
 	s := &invariants.State{Index: e.Index + out.Applied.Offset, Time: origin.Time, Keys: before.Keys,
-		Settings: before.Settings, Restored: out.Restored, Result: &out.Results[0], Limited: origin.Limited}
+		Settings: before.Settings, Restored: out.Restored, Result: &out.Results[0],
+		Limited: origin.Limited && out.Results[0].TooLarge}
 	s.Command, _ = wire.DecodeCommand(data)
 	if g, ok := s.Command.(*catalog.Guarded); ok {
 		s.Command = g.Command

@@ -241,6 +241,9 @@ func (h *Host) Read(t node.ReadTask) {
 	if h.rng.Chance(1, 16) {
 		took += h.rng.Duration(0, 50*ms) // the reader must not miss a change meanwhile
 	}
+	if o := h.w.overload; o != nil && o.floods() && t.Queue == node.ClientReads && t.To.Token == 0 {
+		took += readBacklog
+	}
 	h.later(took, "read", func() {
 		node.ReadFrom(h.disk.machine, &t)
 		if t.Internal == 0 {

@@ -66,46 +66,82 @@ func (a *InitialACLs) createOnce(l Leadership) {
 	})
 }
 
-func (a *InitialACLs) create(l Leadership) {
+func (a *InitialACLs) create(l Leadership) { a.propose(l, a.creating(), func(Leadership) {}) }
+
+// creating is the command with the initial management token.
+func (a *InitialACLs) creating() *catalog.StartACL {
 	start := a.command()
 	start.Tokens = append(start.Tokens, catalog.Token{AccessorID: newUUID(a.rng), SecretID: a.cfg.InitialManagement,
-		CreateTime: l.Wall(), Description: InitialDescription,
+		CreateTime: a.s.Wall(), Description: InitialDescription,
 		Grants: catalog.Grants{Policies: []catalog.Link{{ID: acl.ManagementID}}}})
-	a.propose(l, start, func(Leadership) {})
+	return start
 }
 
-// restored records again that the cluster has had the initial management token, if an archive has brought it. Archives
-// do not record which tokens were initial ones.
-func (a *InitialACLs) restored() { a.recordIf(true) }
+// recording is the command that records the initial management token. The accessor ID is taken, so it creates none.
+func (a *InitialACLs) recording() *catalog.StartACL {
+	start := a.command()
+	start.Tokens = append(start.Tokens, catalog.Token{AccessorID: catalog.AnonymousID,
+		SecretID: a.cfg.InitialManagement})
+	return start
+}
 
-// changed records it again if that token was deleted. A server that ran an earlier release at first lacks the record.
-func (a *InitialACLs) changed(token string) {
-	if a.hasToken() && token == a.fingerprint() {
-		a.recordIf(false)
+// Closing returns the command that only closes the ACL bootstrap, or nil if there is no initial management token.
+func (a *InitialACLs) Closing() *catalog.StartACL {
+	if !a.hasToken() {
+		return nil
 	}
+	return &catalog.StartACL{Closed: true}
 }
 
-// recordIf records the initial management token if it exists, or if it does not. A closed cluster instead creates it if
-// it may be missing: it is the servers' own, and without it they can neither register themselves nor admit an agent.
-func (a *InitialACLs) recordIf(exists bool) {
-	l, leads := a.s.Leadership()
-	if !leads || !a.hasToken() {
+// AfterRestore finds the command that starts the ACLs in the state that a restore is about to bring. own is the index
+// of the archive if this cluster has saved it, and otherwise 0. read answers a query from the present state, and does
+// not go on after a failure.
+//
+// Archives do not record which tokens were initial ones, so only the present state can tell that an operator has
+// deleted this one. That lasts if the archive has this cluster's ACLs. In any other, the operator may have no other
+// token.
+func (a *InitialACLs) AfterRestore(own uint64, read func(catalog.Query, func(*wire.Response)),
+	then func(*catalog.StartACL)) {
+	if !a.hasToken() {
+		then(a.command())
 		return
 	}
-	l.Read(&catalog.TokensQuery{Secret: a.fingerprint()}, func(l Leadership, resp *wire.Response) {
-		if a.cfg.Closed && tokenIn(resp) == nil {
+	read(&catalog.TokensQuery{Accessor: catalog.AnonymousID}, func(anonymous *wire.Response) {
+		if first := tokenIn(anonymous); a.cfg.Closed || first == nil || first.CreateIndex > own {
+			then(a.creating())
+			return
+		}
+		// In this order, a token that is created between the two reads does not look deleted.
+		read(&catalog.InitialTokensQuery{}, func(had *wire.Response) {
+			read(&catalog.TokensQuery{Secret: a.fingerprint()}, func(token *wire.Response) {
+				if tokenIn(token) == nil && slices.Contains(had.Answer.Value.([]string), a.fingerprint()) {
+					then(a.recording())
+				} else {
+					then(a.creating())
+				}
+			})
+		})
+	})
+}
+
+// changed records the initial management token again if it was deleted. A server that ran an earlier release at first
+// lacks the record. A closed cluster instead creates the token if it may be missing: it is the servers' own, and
+// without it they can neither register themselves nor admit an agent.
+func (a *InitialACLs) changed(token string) {
+	l, leads := a.s.Leadership()
+	if !leads || !a.hasToken() || token != a.fingerprint() {
+		return
+	}
+	l.Read(&catalog.TokensQuery{Secret: token}, func(l Leadership, resp *wire.Response) {
+		switch {
+		case tokenIn(resp) != nil:
+		case a.cfg.Closed:
 			a.create(l)
-			return
+		case resp.Code == wire.OK:
+			start := a.recording()
+			start.Policies = nil // they stay as they are
+			a.propose(l, start, func(Leadership) {})
 		}
-		if resp.Code != wire.OK || (tokenIn(resp) != nil) != exists {
-			return
-		}
-		// The accessor ID is taken, so this only records the secret. It creates no token.
-		start := a.command()
-		start.Policies = nil // they stay as they are
-		start.Tokens = append(start.Tokens, catalog.Token{AccessorID: catalog.AnonymousID,
-			SecretID: a.cfg.InitialManagement})
-		a.propose(l, start, func(Leadership) {})
 	})
 }
 

@@ -116,7 +116,6 @@ func (s *Set) OnRestore() {
 	s.ACLReplica.changedHere(restoredHere)
 	s.EntryReplica.changedHere(restoredHere)
 	s.Reconciler.Soon()
-	s.InitialACLs.restored()
 }
 
 // OnReplicasDeleted brings back the replicated tokens that were deleted with a local auth method of the same name.

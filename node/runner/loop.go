@@ -133,7 +133,11 @@ func (r *Runner) endLoop() {
 		}
 	}
 	close(r.stopped)
-	close(r.reads)
+	for _, queue := range r.readQueues() {
+		if queue != nil {
+			close(queue)
+		}
+	}
 	for _, w := range r.workers {
 		w.close()
 	}

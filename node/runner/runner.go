@@ -48,7 +48,7 @@ type Options struct {
 	Prove func(context.Context, node.ProofTask) *node.ProofDone
 	// Certify carries out a procedure of the certificate authority. The context ends with the runner.
 	Certify func(context.Context, node.CertifyTask) *wire.Response
-	// ReadWorkers answer the reads of other nodes; default 4.
+	// ReadWorkers answer the reads in each node.ReadQueue; default 4.
 	ReadWorkers int
 }
 
@@ -67,7 +67,6 @@ type Runner struct {
 	workers []worker // one for each of the next mailboxes
 	writes  *mailbox[node.PersistTask]
 	applies *mailbox[node.ApplyTask]
-	reads   chan node.ReadTask
 	excess  *mailbox[node.ReadTask]
 	tells   *mailbox[answer]
 	fetches *mailbox[node.FetchTask]
@@ -77,6 +76,8 @@ type Runner struct {
 	idle    sync.Pool          // of *waiter; not global, since a channel must stay in its synctest bubble
 	token   uint64
 	called  []chan struct{} // calls whose effects are not carried out yet
+
+	reads, agentReads, ownReads chan node.ReadTask
 
 	proposed []proposal // by this leader, and not committed yet; of the loop only
 	work     counts
@@ -117,6 +118,9 @@ const (
 	bulkLimit  = 16
 )
 
+// readLimit bounds each queue of reads.
+const readLimit = 4096
+
 // New returns a runner that is not running yet.
 func New(cfg node.Config, opts Options) (*Runner, error) {
 	if opts.ReadWorkers == 0 {
@@ -124,7 +128,7 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 	}
 	r := &Runner{
 		opts: opts, start: time.Now(), log: opts.Log, named: map[string]hclog.Logger{},
-		inbox: newMailbox[event](inboxLimit), reads: make(chan node.ReadTask, 4096), waiters: map[uint64]*waiter{}, stopped: make(chan struct{}),
+		inbox: newMailbox[event](inboxLimit), waiters: map[uint64]*waiter{}, stopped: make(chan struct{}),
 		large: large{claimed: map[uint64]int{}},
 	}
 	r.inboxes = [...]*mailbox[event]{node.Vital: r.inbox.beside(inboxLimit), node.Prompt: r.inbox.beside(inboxLimit),
@@ -136,7 +140,8 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 	if opts.Disk != nil {
 		disk = opts.Disk.Initial()
 		r.writes, r.applies, r.fetches, r.tells = work(r, r.write), work(r, r.apply), work(r, r.fetch), work(r, r.tell)
-		r.excess = work(r, r.readExcess)
+		queue := func() chan node.ReadTask { return make(chan node.ReadTask, readLimit) }
+		r.reads, r.agentReads, r.ownReads, r.excess = queue(), queue(), queue(), work(r, r.readExcess)
 	}
 	cfg.LAN.Swim.Wall, cfg.WAN.Swim.Wall = time.Now, time.Now
 	r.meters.attach(&cfg)
@@ -187,8 +192,10 @@ func (r *Runner) Start() {
 	if r.opts.Disk == nil {
 		return
 	}
-	for range r.opts.ReadWorkers {
-		r.goWorker(r.readWorker)
+	for _, queue := range r.readQueues() {
+		for range r.opts.ReadWorkers {
+			r.goWorker(func() { r.readWorker(queue) })
+		}
 	}
 }
 

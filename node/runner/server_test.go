@@ -218,6 +218,25 @@ func TestTooManyReads(t *testing.T) {
 	require.Len(t, r.reads, cap(r.reads)/2+1, "its caller is gone")
 }
 
+// The readers of clients are busy for good, and their queue is full.
+func TestReadsForWritesPassThoseOfClients(t *testing.T) {
+	t.Parallel()
+	r, out := server(t, memory(t), Options{})
+	for range cap(r.reads) {
+		(*env)(r).Read(node.ReadTask{Internal: 1})
+	}
+	(*env)(r).Read(node.ReadTask{Internal: 2, Queue: node.OwnReads, Query: &catalog.NodesQuery{},
+		Response: &wire.Response{}})
+	(*env)(r).Read(node.ReadTask{To: node.Origin{Peer: "node:other", Conn: 3, ID: 9}, Queue: node.AgentReads,
+		Query: &catalog.NodeChecksQuery{Node: "other"}, Response: &wire.Response{}})
+	for _, queue := range []chan node.ReadTask{r.ownReads, r.agentReads} {
+		close(queue)
+		r.readWorker(queue)
+	}
+	require.Equal(t, wire.OK, answered(t, out, 9).Code)
+	require.EqualValues(t, 2, r.inbox.take()[0].done.(*node.ReadTask).Internal)
+}
+
 // After a restore, each group of blocking queries is evaluated again. The loop must go on sending heartbeats.
 func TestTheLoopDoesNotWaitForItsOwnReads(t *testing.T) {
 	t.Parallel()

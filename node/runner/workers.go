@@ -63,9 +63,14 @@ func (r *Runner) fetch(tasks []node.FetchTask) {
 	}
 }
 
-// readWorker answers the reads of other nodes, and the node's own.
-func (r *Runner) readWorker() {
-	for t := range r.reads {
+// readQueues has a queue for each node.ReadQueue. Those of a client agent are nil.
+func (r *Runner) readQueues() [3]chan node.ReadTask {
+	return [...]chan node.ReadTask{node.ClientReads: r.reads, node.AgentReads: r.agentReads, node.OwnReads: r.ownReads}
+}
+
+// readWorker answers the reads in a queue.
+func (r *Runner) readWorker(queue <-chan node.ReadTask) {
+	for t := range queue {
 		r.serveRead(t)
 	}
 }

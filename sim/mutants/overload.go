@@ -28,7 +28,9 @@ var overload = []Mutant{
 		Old: "	if isPrompt(req.Procedure) {\n		return Prompt",
 		New: "	if isPrompt(req.Procedure) {\n		return Bulk"},
 	{Name: "late-write-queues-again", What: "a relayed write that became late in the backlog loses its turn, each time",
-		File: "node/write_propose.go", Preset: "overload", Old: "			p.reserved.add(n.now, c)\n", New: ""},
+		File: "node/write_reserve.go", Preset: "overload", Old: "	p.reserved.add(n.now, c)\n", New: ""},
 	{Name: "small-writes-bar-large-ones", What: "large writes are not taken while small ones fill the backlog",
 		File: "node/write_queue.go", Preset: "overload", Old: "backlog.CostOf(bulkCallers)", New: "backlog.Cost()"},
+	{Name: "writes-behind-reads", What: "the reads that a write or a renewal needs wait behind those of clients",
+		File: "node/read.go", Preset: "overload", Old: "queue := OwnReads", New: "queue := ClientReads"},
 }

@@ -31,3 +31,20 @@ func TestARestoredInitialTokenStaysDeleted(t *testing.T) {
 		require.Equal(w, http.StatusForbidden, a.as(RootToken, "GET "+tokens, "").Status)
 	})
 }
+
+func TestABackupFromBeforeTheACLsLeavesThemStarted(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		old := w.NewAgent("old", `server = true, bootstrap_expect = 1`)
+		old.Start().Put("/v1/kv/data", "precious")
+		backup := old.Get("/v1/snapshot")
+		old.Crash()
+		a := w.NewAgent("server", fmt.Sprintf(`server = true, bootstrap_expect = 1
+			acl { enabled = true, default_policy = "deny", tokens { initial_management = %q } }`, RootToken))
+		a.Token = RootToken
+		a.Start().awaitText("/v1/acl/tokens?consistent", "global-management", true)
+		a.Put("/v1/snapshot", backup)
+		require.Equal(w, "precious", a.Get("/v1/kv/data?raw"))
+		require.Equal(w, http.StatusForbidden, a.as("", "PUT /v1/acl/bootstrap", "").Status)
+	})
+}
