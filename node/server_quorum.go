@@ -26,6 +26,8 @@ type quorum struct {
 	campaignAt time.Duration // when another server last asked for a pre-vote; 0: never
 	conflict   raft.ID       // the last leader whose log contradicted this server's
 	conflictAt time.Duration
+	// conflictConfig is the index of the configuration at that time; 0: this server has followed that leader since.
+	conflictConfig uint64
 }
 
 // quorumWarning is the time between two log lines about the same problem.
@@ -57,8 +59,18 @@ func (q *quorum) lately(at time.Duration) bool {
 
 // onConflict notes a leader whose log contradicts entries that are committed here.
 func (q *quorum) onConflict(leader raft.ID) {
-	q.conflict, q.conflictAt = leader, q.s.n.now
+	q.conflict, q.conflictAt, q.conflictConfig = leader, q.s.n.now, q.s.raft.Status().ConfigIndex
 	q.s.n.logBlocker(false)
+	if q.s.leader == "" { // that line has told why there is none
+		q.at = max(q.at, q.since+quorumWarning)
+	}
+}
+
+// inConflict tells whether a server with another history is still about. A member falls silent when it is deposed, but
+// keeps the writes that only it has. Its repair changes the configuration, because it is then demoted or promoted.
+func (q *quorum) inConflict() bool {
+	_, member := q.s.config.Server(q.conflict)
+	return q.lately(q.conflictAt) || member && q.conflictConfig == q.s.raft.Status().ConfigIndex
 }
 
 // onLeader notes the present leader; "": there is none.
@@ -68,6 +80,9 @@ func (q *quorum) onLeader(leader raft.ID) {
 	if leader == "" {
 		q.onNoLeader()
 		return
+	}
+	if leader == q.conflict {
+		q.conflictConfig = 0
 	}
 	q.leader, q.at = leader, never
 	if c := q.s.n.cfg.Raft; leader == c.ID {
@@ -87,6 +102,9 @@ func (q *quorum) received(m *raft.Message, from transport.Addr) {
 	s := q.s
 	if s.leader == "" && s.config.HasVoter(m.From) {
 		q.heard[m.From] = s.n.now
+	}
+	if m.Type == raft.MsgAppend && m.Term == s.term && s.leader != "" && s.leader != m.From {
+		q.onConflict(m.From) // two leaders of one term have two histories, whether or not this message shows where
 	}
 	if m.Lost && s.config.HasVoter(m.From) {
 		q.empty[m.From] = true

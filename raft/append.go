@@ -42,31 +42,7 @@ func (n *Node) takesFrom(m *Message) bool {
 		return false
 	}
 	n.heardLeader(m)
-	return !n.refuseAsLost(m) && !n.awaitsAdmission(m) && !n.refuseContradiction(m)
-}
-
-// refuseContradiction takes nothing from a leader whose log contradicts entries that are committed here. No later
-// leader of the same cluster has such a log (Leader Completeness, section 5.4). So that cluster was formed, or
-// recovered, without this server, and its entries would mix two histories.
-func (n *Node) refuseContradiction(m *Message) bool {
-	index, term := m.PrevIndex, m.PrevTerm
-	differs := n.contradicts(index, term)
-	if m.Type == MsgSnapshot {
-		differs = n.contradicts(m.Snapshot.Index, m.Snapshot.Term)
-	} else if k := len(m.Entries); k > 0 && index < n.log.committed {
-		last := &m.Entries[min(n.log.committed-index, uint64(k))-1] // of those that are committed here
-		differs = differs || n.contradicts(last.Index, last.Term)
-	}
-	if differs {
-		n.garbage++
-		n.out.contradicted = m.From
-	}
-	return differs
-}
-
-func (n *Node) contradicts(index, term uint64) bool {
-	mine, known := n.log.term(index)
-	return known && index <= n.log.committed && mine != term
+	return !n.refuseAsLost(m) && !n.awaitsAdmission(m)
 }
 
 // takeEntries appends the entries that the log lacks, and tells whether there were any. On a conflict it first deletes

@@ -37,6 +37,7 @@ type Node struct {
 	votes     votes
 	forming   bool // see MayForm
 	admission admission
+	conflict  conflict
 	lead      *leadership // while Leader
 	incoming  *incoming   // snapshot being received
 	asking    asking      // reads forwarded to the leader

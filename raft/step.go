@@ -69,6 +69,10 @@ func (n *Node) Step(now time.Duration, m Message) {
 		n.garbage++
 		return
 	}
+	if n.refusesRequest(&m) {
+		n.finish(Input{})
+		return
+	}
 	if n.agreeOnTerm(&m) {
 		dispatch[n.role][m.Type](n, &m)
 	}

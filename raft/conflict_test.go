@@ -1,0 +1,70 @@
+package raft_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/raft"
+	"concord/raft/rafttest"
+)
+
+// Heartbeats name no entry, so they must not make a server follow a leader that it knows to be wrong.
+func TestContradictingLeaderIsNotFollowed(t *testing.T) {
+	t.Parallel()
+	s := start(t, 2, 2, 2)
+	s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 2, PrevIndex: 3, PrevTerm: 2, Commit: 3})
+	heartbeat := raft.Message{Type: raft.MsgAppend, From: "c", Term: 5}
+	require.NotEmpty(t, s.step(heartbeat))
+	require.EqualValues(t, "c", s.status().Leader)
+
+	deadline := s.status().ElectionDeadline
+	require.Empty(t, s.step(raft.Message{Type: raft.MsgAppend, From: "c", Term: 5, PrevIndex: 2, PrevTerm: 5}))
+	for ; s.now < deadline; s.now += 75 * time.Millisecond {
+		require.Empty(t, s.step(heartbeat))
+		require.Empty(t, s.step(raft.Message{Type: raft.MsgVote, From: "c", Term: 6, LastIndex: 9, LastTerm: 5}))
+		require.Empty(t, s.status().Leader)
+		require.Equal(t, deadline, s.status().ElectionDeadline)
+	}
+	s.n.Tick(s.now)
+	require.Equal(t, raft.PreCandidate, s.status().Role)
+
+	s.now += time.Minute // it has been given the right log meanwhile
+	require.NotEmpty(t, s.step(heartbeat))
+	require.EqualValues(t, "c", s.status().Leader)
+}
+
+// A deposed leader may have other entries than those that its successor has committed.
+func TestDeposedLeaderIsNoConflict(t *testing.T) {
+	t.Parallel()
+	s := start(t, 2, 3)
+	s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 3, PrevIndex: 3, PrevTerm: 3, Commit: 3})
+	out := s.step(raft.Message{Type: raft.MsgAppend, From: "c", Term: 2, PrevIndex: 3, PrevTerm: 2})
+	require.True(t, one(t, out, raft.MsgAppendReply).Reject)
+	require.Zero(t, s.status().Garbage)
+}
+
+// Server a leads a history of its own, in a higher term, and sends it to the others. They must keep theirs, and a
+// leader of their own, also if the contradicted entries have left their memory.
+func TestQuorumOutlastsAnotherHistory(t *testing.T) {
+	t.Parallel()
+	for _, config := range []string{"config", "config cache=1"} {
+		in := rafttest.NewInterpreter()
+		require.NotRegexp(t, "violated|error", in.Exec(config+"\ncluster a b c\nelect b\npropose b x y z\nsettle\ncrash a"))
+		c := in.Cluster()
+		for i := range 100 {
+			for _, to := range []raft.ID{"b", "c"} {
+				m := raft.Message{Type: raft.MsgAppend, From: "a", To: to, Term: 3}
+				if i == 1 { // a heartbeat has overtaken the probe
+					m.PrevIndex, m.PrevTerm = 2, 3
+				}
+				c.Network = append(c.Network, m)
+			}
+			require.NoError(t, c.Run(75*time.Millisecond))
+		}
+		require.NotNil(t, c.Leader(), config)
+		require.EqualValues(t, 4, c.Leader().Role().Term, config)
+		require.EqualValues(t, 6, c.Leader().Applied(), config)
+	}
+}
