@@ -56,6 +56,7 @@ func (n *Node) takeEntries(entries []Entry) bool {
 		if e.Index <= n.log.last() {
 			n.truncate(e.Index)
 		}
+		n.beginLog()
 		n.log.append(entries[i:]...)
 		n.configs.add(entries[i:])
 		return true

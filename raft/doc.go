@@ -85,7 +85,8 @@
 // A voter that comes back with an empty disk has forgotten its votes, so it refuses all entries. The leader reports it
 // in Ready.Lost. It stays empty until the driver proposes [DemoteVoter], again and again until that is committed. Then
 // it catches up, and may get its vote back with [AddVoter]. An empty server catches up only while the leader has a
-// quorum, which must confirm that it is no voter.
+// quorum, which must confirm that it is no voter. Until it has all that was committed then, it neither campaigns nor
+// votes for a log that lacks some of that. So the driver must store the whole [HardState], with its Admission.
 //
 // A leader sends nothing to a server that it has removed, not even that entry. So the server still takes itself for a
 // member. It cannot disturb the others, but the driver has to tell it to stop.

@@ -118,6 +118,11 @@ func (n *Node) electionTimeout() {
 		n.resetElectionTimer() // its log is about to be replaced by a longer one
 		return
 	}
+	if n.catchingUp() {
+		n.becomeFollower(n.hs.Term, "")
+		n.resetElectionTimer()
+		return
+	}
 	n.preCampaign()
 }
 
@@ -191,7 +196,8 @@ func (n *Node) eachOtherVoter(do func(ID)) {
 // onPreVote answers whether it would vote for the sender, and changes neither term nor vote.
 func (n *Node) onPreVote(m *Message) {
 	free := m.Term > n.hs.Term || m.Term == n.hs.Term && n.mayVote(m.From)
-	if free && !n.blank(m) && !n.bound(m) && n.log.upToDate(m.LastIndex, m.LastTerm) {
+	if free && !n.blank(m) && !n.lacksAdmission(m.LastIndex, m.LastTerm) && !n.bound(m) &&
+		n.log.upToDate(m.LastIndex, m.LastTerm) {
 		n.send(Message{Type: MsgPreVoteReply, To: m.From, Term: m.Term})
 		// Give the sender a head start, so that the two do not split the vote.
 		headStart := n.rand.Duration(n.cfg.HeartbeatInterval, 2*n.cfg.HeartbeatInterval)
@@ -214,7 +220,8 @@ func (n *Node) mayVote(id ID) bool {
 
 // onVote is the RequestVote RPC of figure 2, at the receiver.
 func (n *Node) onVote(m *Message) {
-	if n.blank(m) || n.bound(m) || !n.mayVote(m.From) || !n.log.upToDate(m.LastIndex, m.LastTerm) {
+	if n.blank(m) || n.lacksAdmission(m.LastIndex, m.LastTerm) || n.bound(m) || !n.mayVote(m.From) ||
+		!n.log.upToDate(m.LastIndex, m.LastTerm) {
 		n.reply(Message{Type: MsgVoteReply, To: m.From, Reject: true})
 		return
 	}

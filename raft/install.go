@@ -32,6 +32,7 @@ func (n *Node) onSnapshot(m *Message) {
 	if !n.takesFrom(m) {
 		return
 	}
+	n.beginLog()
 	in := n.incoming
 	if in != nil && (in.writing || in.last != nil) {
 		n.queueChunk(in, m)

@@ -23,8 +23,8 @@ func (n *Node) MayForm(now time.Duration, may bool) {
 // driver has found that the sender counts on the log of another machine.
 func (n *Node) blank(m *Message) bool { return n.log.last() == 0 && !n.forming || m.Lost }
 
-// refuseAsLost answers a leader that counts on this voter although its log is gone. With its first entry the server
-// votes again, so its demotion must be committed before.
+// refuseAsLost answers a leader that counts on this voter although its log is gone. Entries that it had acknowledged
+// may not be committed yet. Once its demotion is, they are either committed or replaced.
 func (n *Node) refuseAsLost(m *Message) bool {
 	if !m.Voter || !n.blank(m) {
 		return false
@@ -37,9 +37,11 @@ func (n *Node) refuseAsLost(m *Message) bool {
 // voter is none, because it may be older than a promotion, or come from a deposed leader. The answer to a ReadIndex is:
 // a quorum has confirmed its sender after the question was sent.
 type admission struct {
-	readID  uint64 // of the question; 0: it has not asked
-	granted bool
-	probe   *Message // the last append that it has yet to reject, without its entries
+	readID uint64   // of the question; 0: it has not asked
+	probe  *Message // the last append that it has yet to reject, without its entries
+
+	leader   ID       // that has granted it; empty: none. Another one may lead another cluster.
+	position Position // of the last entry that was committed then
 }
 
 // awaitsAdmission asks the leader before an empty server takes entries or a snapshot, or makes the leader send them. If
@@ -47,7 +49,7 @@ type admission struct {
 func (n *Node) awaitsAdmission(m *Message) bool {
 	a := &n.admission
 	heartbeat := m.Type == MsgAppend && m.PrevIndex == 0 && len(m.Entries) == 0
-	if n.log.last() > 0 || n.forming || a.granted || heartbeat {
+	if n.log.last() > 0 || n.forming || a.leader == m.From || heartbeat {
 		return false
 	}
 	if a.readID == 0 {
@@ -66,11 +68,35 @@ func (n *Node) onAdmission(m *Message) {
 		return
 	}
 	probe := n.admission.probe
-	n.admission = admission{granted: true}
+	// A leader answers reads only when it has committed an entry of its term, so the index is of that term.
+	n.admission = admission{leader: m.From, position: Position{Index: m.Index, Term: m.Term}}
 	if probe != nil && probe.Term == n.hs.Term && n.log.last() == 0 {
 		n.rejectAppend(probe)
 	}
 }
+
+// beginLog precedes the entries and snapshots that this server takes. With the first, it stores the position of its
+// admission, because from then on the log no longer shows by itself that anything is missing.
+func (n *Node) beginLog() {
+	switch {
+	case n.log.last() > 0:
+	case n.forming:
+		n.hs.Admission = Position{}
+	default:
+		n.hs.Admission = n.admission.position
+	}
+}
+
+// lacksAdmission tells whether a log that ends with the given entry lacks some that were committed when this server
+// was admitted. The server may have acknowledged those before it lost its disk, so it must not help such a log to win.
+// The position is void while its own log is empty: a crash has come between the two writes.
+func (n *Node) lacksAdmission(index, term uint64) bool {
+	return n.log.last() > 0 && Position{Index: index, Term: term}.Before(n.hs.Admission)
+}
+
+// catchingUp tells whether that holds for this server's own log. It then does not campaign, whatever its configuration
+// says: the first part of a log has those of long ago, in which it may even be the sole voter.
+func (n *Node) catchingUp() bool { return n.lacksAdmission(n.log.last(), n.log.lastTerm()) }
 
 // lostData starts again with a follower that does not have what it acknowledged, and tells the driver. The leader sends
 // it nothing until the next heartbeat.

@@ -53,7 +53,8 @@ type Node struct {
 // rand draws the election timeouts, so each server needs another seed. With nil the seed follows from cfg.ID.
 //
 // A sole voter campaigns at once, and its driver finds that in the first Ready. It waits for its election timeout only
-// if st does not show that the removal of the other voters is committed.
+// if st does not show that the removal of the other voters is committed. No server campaigns before its log has reached
+// HardState.Admission.
 func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node, error) {
 	cfg = cfg.WithDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -88,7 +89,7 @@ func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node
 	}
 	n.resetElectionTimer()
 	// A leader that has removed itself may hold a lease until that is committed, so then the promise counts.
-	if n.soleVoter() && !n.configs.hasOtherVoter(cfg.ID) {
+	if n.soleVoter() && !n.configs.hasOtherVoter(cfg.ID) && !n.catchingUp() {
 		n.campaign(nil)
 	}
 	n.finish(Input{Started: observed(n, &st), Config: observed(n, &cfg)})
@@ -203,7 +204,7 @@ func (n *Node) Persisted(now time.Duration, id uint64) {
 // other role.
 func (n *Node) becomeFollower(term uint64, leader ID) {
 	if term > n.hs.Term {
-		n.hs = HardState{Term: term}
+		n.hs.Term, n.hs.VotedFor = term, ""
 	}
 	if n.lead != nil {
 		n.promise.news.fresh = n.Fresh()

@@ -27,6 +27,10 @@ type Status struct {
 	// StableIndex is the highest index on this server's disk.
 	StableIndex, CommitIndex, AppliedIndex uint64
 
+	// CatchUpTo is the index of HardState.Admission while the log has begun and has not reached it; otherwise 0. Until
+	// then the server does not campaign, and Config may be long out of date.
+	CatchUpTo uint64
+
 	// Config is the configuration in force; it is committed when ConfigIndex is at
 	// most CommitIndex.
 	Config          Configuration
@@ -96,6 +100,9 @@ func (n *Node) Status() Status {
 		Config: cur.config, ConfigIndex: cur.index, ConfigCommitted: cur.index <= n.log.committed,
 		LastContact: n.promise.news.last, Garbage: n.garbage,
 		VotedFor: n.hs.VotedFor, ElectionDeadline: n.timers.At(timerElection),
+	}
+	if n.catchingUp() {
+		s.CatchUpTo = n.hs.Admission.Index
 	}
 	if n.role == Candidate || n.role == PreCandidate {
 		for _, server := range cur.config.Servers {

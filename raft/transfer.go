@@ -70,5 +70,7 @@ func (n *Node) onTimeoutNow(m *Message) {
 	if n.leader != m.From || !n.config().HasVoter(n.cfg.ID) || !fresh || n.now < p.restartUntil || n.installPending() {
 		return
 	}
-	n.campaign(m)
+	if !n.catchingUp() {
+		n.campaign(m)
+	}
 }

@@ -33,6 +33,18 @@ type Entry struct {
 type HardState struct {
 	Term     uint64
 	VotedFor ID // empty: nobody in this term
+	// Admission is the last entry that was committed when this server was admitted with an empty log; zero: it is one of
+	// the first servers of its cluster. It must be on disk no later than the Entries of the same Ready. A driver that
+	// does not keep it lets a server that has lost its log vote with a part of it.
+	Admission Position
+}
+
+// Position is the place of an entry in a log.
+type Position struct{ Index, Term uint64 }
+
+// Before tells whether a log that ends at p is less up to date than one that ends at q (section 5.4.1).
+func (p Position) Before(q Position) bool {
+	return p.Term < q.Term || p.Term == q.Term && p.Index < q.Index
 }
 
 // Suffrage tells whether a server's vote counts.
@@ -247,8 +259,8 @@ type Ready struct {
 	// driver should make such a voter a nonvoter. It may become a voter again once it has caught up.
 	Lost []ID
 	// Contradicted is a leader whose log contradicts entries that are committed here, and which is therefore of another
-	// cluster; empty: none. The core takes nothing from it. With its present data, this server cannot be part of that
-	// cluster.
+	// cluster; empty: none. The core neither follows it nor responds to it. With its present data, this server cannot be
+	// part of that cluster.
 	Contradicted ID
 	// Dropped tells which of this server's own proposals were overwritten, or may have been lost. They are all those with
 	// an index of at least DroppedFrom and a term below the current one, when that is not 0.

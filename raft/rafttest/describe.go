@@ -72,10 +72,13 @@ func describeEntries(entries []raft.Entry) string {
 	return strings.Join(parts, ",")
 }
 
-func describeWrite(rd *raft.Ready) string {
+// describeWrite shows the position of an admission only if nothing else is written. The command status has it too.
+func describeWrite(rd *raft.Ready, before raft.HardState) string {
 	var b strings.Builder
-	if rd.HardState != nil {
-		fmt.Fprintf(&b, " term=%d vote=%s", rd.HardState.Term, orNone(rd.HardState.VotedFor))
+	if hs := rd.HardState; hs != nil && (hs.Term != before.Term || hs.VotedFor != before.VotedFor) {
+		fmt.Fprintf(&b, " term=%d vote=%s", hs.Term, orNone(hs.VotedFor))
+	} else if hs != nil && len(rd.Entries) == 0 {
+		fmt.Fprintf(&b, " admission=%d/%d", hs.Admission.Index, hs.Admission.Term)
 	}
 	if len(rd.Entries) > 0 {
 		fmt.Fprintf(&b, " entries=%s", describeEntries(rd.Entries))

@@ -227,14 +227,15 @@ func (s *Server) Write() bool {
 	if s.writes = s.writes[1:]; len(s.writes) == 0 {
 		s.writes = nil
 	}
+	before := s.disk.hs
 	s.disk.write(&rd)
 	if rd.MustPersist() && s.c.Observe != nil {
-		s.c.Observe(Event{Kind: Synced, Server: s, Text: strings.TrimSpace(describeWrite(&rd))})
+		s.c.Observe(Event{Kind: Synced, Server: s, Text: strings.TrimSpace(describeWrite(&rd, before))})
 	}
 	s.c.send(rd.AfterPersist)
 	if rd.MustPersist() {
 		if s.c.Trace != nil {
-			s.c.trace("durable  %s%s", s.ID, describeWrite(&rd))
+			s.c.trace("durable  %s%s", s.ID, describeWrite(&rd, before))
 		}
 		s.Node.Persisted(s.Now(), rd.ID)
 	}

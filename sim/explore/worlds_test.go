@@ -37,7 +37,7 @@ func exhaust(t *testing.T, sc explore.Scenario, o explore.Options) explore.Resul
 // large scenarios take a second or more, so only the search tier explores them.
 var large = strings.Fields(`raft/conflict raft/three-terms raft/from-nothing raft/takeover raft/pipeline raft/crash
 	raft/lost-disk raft/rival-changes raft/nonvoters raft/read raft/no-prevote raft/two-reads raft/compaction
-	swim/probe swim/refute swim/leave`)
+	raft/two-disks swim/probe swim/refute swim/leave`)
 
 // One path of each scenario can be played. That explores nothing.
 func TestScenariosSettle(t *testing.T) {

@@ -27,7 +27,8 @@ var optional = []kind{
 	{4, (*world).deliverAny}, {2, (*world).drop}, {2, (*world).duplicate}, {2, (*world).setTrap}, {2, (*world).partition},
 	{2, (*world).pass}, {2, at(anyone, timeOut)}, {1, at(anyone, suspend)}, {1, at(anyone, retime)},
 	{3, at(leader, read)}, {3, at(anyone, read)}, {2, at(leader, change)}, {1, at(leader, transfer)},
-	{1, at(anyone, crash)}, {1, at(anyone, wipe)}, {2, at(anyone, slowDown)}, {1, (*world).toggleFlaky},
+	{1, at(anyone, crash)}, {1, at(anyone, wipe)}, {1, (*world).interruptRefill},
+	{2, at(anyone, slowDown)}, {1, (*world).toggleFlaky},
 	{3, at(leader, compact)}, {2, at(anyone, compact)}, {1, at(anyone, hint)}, {1, (*world).toggleLazy},
 }
 
@@ -145,13 +146,43 @@ func (w *world) start(s *rafttest.Server) {
 
 // wipe replaces at most one disk in a walk, because two could have the only copies of an entry.
 func wipe(w *world, s *rafttest.Server) {
-	if w.wiped != nil || w.voters < 3 || w.cfg.Quorums != nil || w.committed == 0 {
+	small := w.voters < 3 && s.Node.Status().Config.Voters() < 3
+	if w.wiped != nil || small || w.cfg.Quorums != nil || w.committed == 0 {
 		return
 	}
 	w.note(s, "wipe")
 	w.wiped = s
 	s.Wipe()
 	w.start(s)
+}
+
+// interruptRefill lets a server that is empty get the first part of the log, and then makes trouble for it. Random
+// faults seldom meet that moment. Another server is cut off meanwhile, so that it keeps an old configuration.
+func (w *world) interruptRefill() {
+	stale := oneOf(&w.rand, w.Servers...)
+	at(anyone, wipe)(w)
+	s := w.wiped
+	if s == nil || s.Node == nil || s.Node.LastIndex() > 0 {
+		return
+	}
+	if w.reconnect(); s != stale && len(w.Servers) > 3 {
+		w.isolate(stale)
+	}
+	for left := 200; left > 0 && s.Node.LastIndex() == 0; left-- {
+		if l := w.Leader(); l != nil && w.lostVoter(l) {
+			w.proposeChange(l, raft.Change{Type: raft.DemoteVoter, Server: raft.Server{ID: s.ID}})
+		}
+		w.Now += eventTime
+		w.event()
+	}
+	w.reconnect()
+	w.isolate(s, stale)
+	if w.rand.Chance(1, 2) {
+		crash(w, s)
+	}
+	for range 32 {
+		w.event()
+	}
 }
 
 func slowDown(w *world, s *rafttest.Server) {

@@ -163,12 +163,27 @@ func (w *world) partition() {
 		for _, b := range w.Servers {
 			crosses := inside(a) != inside(b) && (in && inside(b) || out && inside(a))
 			if crosses || !in && !out && a != b && r.Chance(1, 4) {
-				w.note(a, "cut to %s", b.ID)
-				w.Cut(a.ID, b.ID)
-				w.cut[link{a.ID, b.ID}] = true
+				w.cutLink(a, b)
 			}
 		}
 	}
+}
+
+// isolate cuts some servers off from all others.
+func (w *world) isolate(inside ...*rafttest.Server) {
+	for _, a := range w.Servers {
+		for _, b := range w.Servers {
+			if slices.Contains(inside, a) != slices.Contains(inside, b) {
+				w.cutLink(a, b)
+			}
+		}
+	}
+}
+
+func (w *world) cutLink(from, to *rafttest.Server) {
+	w.note(from, "cut to %s", to.ID)
+	w.Cut(from.ID, to.ID)
+	w.cut[link{from.ID, to.ID}] = true
 }
 
 // event lets the next thing happen that would in a cluster without delays: a message arrives, or else a timer fires.

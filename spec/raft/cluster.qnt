@@ -52,7 +52,7 @@ module cluster {
     val log = { base: NO_POINT, terms: [1], configs: [{ index: 1, voters: FOUNDERS, nonvoters: Set() }] }
     {
       machines: SERVERS.mapBy(id =>
-        newMachine(id, if (id.in(FOUNDERS)) { term: 1, vote: "", log: log } else EMPTY_DISK, without)),
+        newMachine(id, if (id.in(FOUNDERS)) { ...EMPTY_DISK, term: 1, log: log } else EMPTY_DISK, without)),
       network: [],
       history: { elected: [], committed: Set(), applied: Set(), began: Map(), answers: Set(), wiped: false },
     }

@@ -16,9 +16,11 @@ module disk {
     [keepsTermAndVote(s, disk), keepsLog(s, disk)],
     val base = disk.log.base.index
     val bound = if (disk.term > 0 and settings.leaseTimeout > 0) now + settings.leaseTimeout else 0
+    // To forget the position of its admission excuses nothing.
+    val forgotten = disk.admittedAt == NO_POINT and (s.last() > 0 or s.installing != NO_POINT)
     {
       ...newServer(s.id), settings: settings, term: disk.term, vote: disk.vote, log: disk.log,
-      commit: base, learned: base, applied: base,
+      commit: base, learned: base, applied: base, admittedAt: if (forgotten) s.admittedAt else disk.admittedAt,
       disk: { term: disk.term, vote: disk.vote, last: disk.log.lastIndex() }, written: disk.log.lastIndex(),
       timerMayRestart: true, heardAt: now, lease: settings.leaseLength(),
       promise: { length: settings.leaseTimeout, until: bound, term: 0, sentAt: 0, unknownUntil: bound },
@@ -27,7 +29,7 @@ module disk {
 
   /// This precedes a restart from another disk: an empty one, or one that an operator has changed.
   /// DEPARTURE: the paper's disks lose nothing. See disk-not-lost.
-  pure def loseDisk(s: Server): Outcome = guarded([], { ...s, disk: NO_MARK, log: NO_LOG })
+  pure def loseDisk(s: Server): Outcome = guarded([], { ...s, disk: NO_MARK, log: NO_LOG, admittedAt: NO_POINT })
 
   /// The server begins a write.
   pure def write(s: Server, disk: Disk): Outcome = guarded(

@@ -10,12 +10,12 @@ module elections {
   // Actions of a candidate.
 
   pure def preCampaign(s: Server, now: int): Outcome = guarded(
-    [votersCampaign(s), noInstallation(s), promiseKept(s, now, NO_MESSAGE)],
+    [votersCampaign(s), caughtUp(s), noInstallation(s), promiseKept(s, now, NO_MESSAGE)],
     s.become("pre-candidate"))
 
   /// The server raises its term, and votes for itself. `m` is the TimeoutNow of a transfer, or else NO_MESSAGE.
   pure def campaign(s: Server, now: int, m: Message): Outcome = guarded(
-    [votersCampaign(s), noInstallation(s), preVoteQuorum(s, m), promiseKept(s, now, m)],
+    [votersCampaign(s), caughtUp(s), noInstallation(s), preVoteQuorum(s, m), promiseKept(s, now, m)],
     {
       ...s.enterTerm(s.term + 1).restartTimer(), role: "candidate", vote: s.id,
       orderedBefore: if (m.kind == "") 0 else m.sentAt + 1,
@@ -47,11 +47,12 @@ module elections {
   /// A pre-vote says that the server would grant the vote.
   /// DEPARTURE: it may put off the server's own campaign, which makes split votes rarer.
   pure def grantPreVote(s: Server, now: int, m: Message): Outcome = guarded(
-    [oneVotePerTerm(s, m), diskNotLost(s, m), logUpToDate(s, m), promiseKept(s, now, m)],
+    [oneVotePerTerm(s, m), diskNotLost(s, m), logUpToDate(s, m), candidateCaughtUp(s, m), promiseKept(s, now, m)],
     { ...s, timerMayRestart: true })
 
   pure def grantVote(s: Server, now: int, m: Message): Outcome = guarded(
-    [currentTerm(s, m), oneVotePerTerm(s, m), diskNotLost(s, m), logUpToDate(s, m), promiseKept(s, now, m)],
+    [currentTerm(s, m), oneVotePerTerm(s, m), diskNotLost(s, m), logUpToDate(s, m), candidateCaughtUp(s, m),
+      promiseKept(s, now, m)],
     { ...s.restartTimer(), vote: m.from })
 
   /// The server grants no vote, or no pre-vote.
@@ -67,6 +68,15 @@ module elections {
   /// (thesis 4.2.1 and 4.2.2)
   /// Until then it may have the only log that can win.
   pure def votersCampaign(s: Server): Rule = rule("voters-campaign", s.mayBeVoter(s.id))
+
+  /// A server that began with an empty log campaigns only when it has all that was committed at its admission.
+  /// DEPARTURE: it may have had a log before (disk-not-lost). The first part of the new one has old configurations that
+  /// call it a voter, and in those it would stand for acknowledgements that it has forgotten.
+  pure def caughtUp(s: Server): Rule = rule("caught-up", s.reachesAdmission(s.log.lastPoint()))
+
+  pure def reachesAdmission(s: Server, end: Point): bool = s.last() == 0 or end.asUpToDateAs(s.admittedAt)
+
+  pure def asUpToDateAs(p: Point, q: Point): bool = p.term > q.term or p.term == q.term and p.index >= q.index
 
   /// A server raises its term only with the pre-votes of a quorum, or when its leader asks it to. (thesis 9.6 and 3.10)
   pure def preVoteQuorum(s: Server, m: Message): Rule = rule("pre-vote-quorum",
@@ -125,10 +135,12 @@ module elections {
 
   /// A server votes only for a candidate whose last entry has a higher term than its own, or the same and no lower
   /// index. (paper 5.4.1)
-  pure def logUpToDate(s: Server, m: Message): Rule = rule("log-up-to-date",
-    val theirs = m.log.base
-    val ours = s.log.lastPoint()
-    theirs.term > ours.term or theirs.term == ours.term and theirs.index >= ours.index)
+  pure def logUpToDate(s: Server, m: Message): Rule = rule("log-up-to-date", m.log.base.asUpToDateAs(s.log.lastPoint()))
+
+  /// A server that began with an empty log votes only for a candidate that has all that was committed at its admission.
+  /// A candidate with an old configuration may count its vote (caught-up). It refuses no candidate that could rightly
+  /// win, so a promotion before it has caught up costs no election.
+  pure def candidateCaughtUp(s: Server, m: Message): Rule = rule("candidate-caught-up", s.reachesAdmission(m.log.base))
 
   /// A server without a leader grants the first request of a new term, if the candidate's log is up to date.
   /// (paper figure 2)

@@ -17,7 +17,11 @@ module follower {
   /// The server takes the ReadIndexReply.
   pure def admit(s: Server, m: Message): Outcome = guarded(
     [currentTerm(s, m), admittedAsNewcomer(s, m)],
-    { ...s, admission: 0, admitted: true })
+    { ...s, admission: 0, admitter: m.from, grantedAt: { index: m.index, term: m.term } })
+
+  /// The server keeps the position of its admission when it takes its first entries or chunks. See caught-up.
+  pure def beginLog(s: Server, m: Message): Server =
+    if (s.last() > 0 or m.log.lastIndex() == 0) s else { ...s, admittedAt: if (s.forming) NO_POINT else s.grantedAt }
 
   // Actions for entries.
 
@@ -26,7 +30,8 @@ module follower {
   pure def appendEntries(s: Server, m: Message): Outcome = guarded(
     [currentTerm(s, m), fromLeader(s, m), diskNotLost(s, m), admittedFirst(s, m), noInstallation(s),
       consistencyCheck(s, m), keepsCommitted(s, m)],
-    val kept = if (s.log.agrees(m.log)) s else s.truncate(s.log.conflict(m.log) - 1)
+    val begun = s.beginLog(m)
+    val kept = if (s.log.agrees(m.log)) begun else begun.truncate(s.log.conflict(m.log) - 1)
     {
       ...kept, log: kept.log.extended(m.log),
       matched: max(s.matched, m.log.lastIndex()), learned: max(s.learned, min(m.commit, m.log.lastIndex())),
@@ -56,8 +61,8 @@ module follower {
   /// The follower receives any chunk of a snapshot.
   pure def receiveSnapshot(s: Server, m: Message): Outcome = guarded(
     [currentTerm(s, m), fromLeader(s, m), diskNotLost(s, m), admittedFirst(s, m)],
-    if (m.log.base.index <= s.commit or s.wasOffered(m.log.base)) s
-    else { ...s, offers: s.offers.append({ snapshot: m.log, term: m.term }) })
+    if (m.log.base.index <= s.commit or s.wasOffered(m.log.base)) s.beginLog(m)
+    else { ...s.beginLog(m), offers: s.offers.append({ snapshot: m.log, term: m.term }) })
 
   pure def beginInstall(s: Server, point: Point): Outcome = guarded(
     [followerInstalls(s), snapshotIsNews(s, point), snapshotTermOnDisk(s, point)],
@@ -82,8 +87,8 @@ module follower {
 
   // Rules for an empty server.
 
-  /// An empty server takes entries only after a leader, confirmed since the server started, has called it no voter.
-  pure def admittedFirst(s: Server, m: Message): Rule = rule("admitted-first", not(s.needsAdmission(m.log)))
+  /// An empty server takes entries only from a leader that, confirmed since the server started, has called it no voter.
+  pure def admittedFirst(s: Server, m: Message): Rule = rule("admitted-first", not(s.needsAdmission(m)))
 
   /// Only a follower is admitted, by the answer to its own question, and only if that calls it no voter.
   pure def admittedAsNewcomer(s: Server, m: Message): Rule = rule("admitted-as-newcomer",

@@ -33,7 +33,7 @@ module machine {
     electionTimeout: 200, leaseTimeout: 100, driftPercent: 10,
     preVote: true, sticky: true, checkQuorum: true, exact: true,
   }
-  pure val EMPTY_DISK: Disk = { term: 0, vote: "", log: NO_LOG }
+  pure val EMPTY_DISK: Disk = { term: 0, vote: "", log: NO_LOG, admittedAt: NO_POINT }
   pure val NO_ARGS: Args = {
     m: NO_MESSAGE, request: NO_MESSAGE, index: 0, point: NO_POINT, log: NO_LOG, config: NO_CONFIG, disk: EMPTY_DISK,
     settings: SETTINGS, read: { from: "", id: 0, lease: false, index: 0 },
@@ -132,7 +132,7 @@ module machine {
   /// The machine begins to write what has changed.
   pure def persist(x: Machine): Machine =
     val s = x.server
-    val state = { term: s.term, vote: s.vote, log: s.log }
+    val state = { term: s.term, vote: s.vote, log: s.log, admittedAt: s.admittedAt }
     if (state == x.writes.foldl(x.disk, (_, w) => w)) x
     else { ...x, writes: x.writes.append(state) }
       .attempt("write", { ...NO_ARGS, disk: { ...state, log: s.log.behind(s.written) } })
@@ -251,7 +251,7 @@ module machine {
     val y = x.attemptOn("hearLeader", m).attemptOn(if (m.kind == "Append") "appendEntries" else "receiveSnapshot", m)
     val kind = if (m.kind == "Append") "AppendReply" else "SnapshotReply"
     if (y.took()) y.hold({ ...y.server.response(kind, m), index: m.log.lastIndex() })
-    else if (m.term == y.server.term and y.server.needsAdmission(m.log))
+    else if (m.term == y.server.term and y.server.needsAdmission(m))
       y.send("askAdmission", { ...y.server.message("ReadIndex", m.from), readID: FIRST_ADMISSION + y.starts })
     else y.refuse(kind, m)
 

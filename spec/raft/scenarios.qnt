@@ -121,7 +121,7 @@ module scenarios {
 
   run newServerTest = init.then(aLeads)
     .then(play([[SWITCH_D], replication("a", SERVERS), replication("a", SERVERS), [Exchange(SERVERS)]]))
-    .expect(at("d").admitted)
+    .expect(at("d").admitter == "a")
     .then(play([[SendSnapshot({ id: "a", peer: "d" })], SERVERS.exchanges(3)])).expect(installation)
     .then(play([replication("a", SERVERS), [SWITCH_D], replication("a", SERVERS)])).expect(changedVoters)
     .then(play([[Ask({ id: "d", lease: false }), Exchange(SERVERS)], replication("a", SERVERS), [Exchange(SERVERS)]]))

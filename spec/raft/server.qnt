@@ -64,7 +64,7 @@ module server {
   pure def leaseLength(c: Settings): int = c.leaseTimeout * (100 - c.driftPercent) / 100
 
   /// The persistent state of figure 2, or a write of it. A write has the entries that replace those behind its base.
-  type Disk = { term: int, vote: str, log: Log }
+  type Disk = { term: int, vote: str, log: Log, admittedAt: Point }
 
   /// What the server knows of its disk at one moment: `last` is how much of its present log is there.
   type Mark = { term: int, vote: str, last: int }
@@ -146,7 +146,9 @@ module server {
     offers: List[Offer],
     installing: Point,     // the snapshot that is replacing the log on the disk
     admission: int,        // the ID of an empty server's question; 0: none is open
-    admitted: bool,
+    admitter: str,         // the leader that has answered it
+    grantedAt: Point,      // the last entry that was committed then
+    admittedAt: Point,     // the same for the admission with which the log began; it is persistent
     promise: Promise,
     heardAt: int,          // the time of the last reason to believe in a leader
 
@@ -172,7 +174,8 @@ module server {
     role: "follower", term: 0, vote: "", leader: "", log: NO_LOG, commit: 0, applied: 0, forming: false,
     disk: NO_MARK, writes: [], written: 0,
     timer: 0, timerMayRestart: false, timerMustRestart: false, votes: Set(), orderedBefore: 0,
-    matched: 0, asked: NO_STAMP, learned: 0, offers: [], installing: NO_POINT, admission: 0, admitted: false,
+    matched: 0, asked: NO_STAMP, learned: 0, offers: [], installing: NO_POINT,
+    admission: 0, admitter: "", grantedAt: NO_POINT, admittedAt: NO_POINT,
     heardAt: 0, promise: { length: 0, until: 0, term: 0, sentAt: 0, unknownUntil: 0 },
     termStart: 0, peers: Map(), graceEnds: 0, round: 0, lease: 0, leaseFrom: 0, handingOver: false,
     reads: [], questions: Map(),
@@ -219,8 +222,8 @@ module server {
     val at = s.log.conflict(entries)
     at > 0 and at <= s.commit
 
-  pure def needsAdmission(s: Server, entries: Log): bool =
-    s.last() == 0 and not(s.forming) and not(s.admitted) and entries.lastIndex() > 0
+  pure def needsAdmission(s: Server, m: Message): bool =
+    s.last() == 0 and not(s.forming) and s.admitter != m.from and m.log.lastIndex() > 0
 
   // What several actions do to it.
 

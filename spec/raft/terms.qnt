@@ -79,7 +79,7 @@ module terms {
   /// a committed entry, can only be from another cluster. An empty server may be silent until it is admitted.
   pure def requestGetsResponse(s: Server, m: Message): Rule = rule("request-gets-response",
     if (m.kind == "Append")
-      m.term == s.term and (s.leader != m.from or s.contradictsCommitted(m.log) or s.needsAdmission(m.log))
+      m.term == s.term and (s.leader != m.from or s.contradictsCommitted(m.log) or s.needsAdmission(m))
     else m.kind == "Vote" and m.term > s.term)
 
   /// While a leader may hold a lease, a server neither campaigns nor helps a candidate, unless that leader asks it to.

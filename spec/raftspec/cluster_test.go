@@ -38,9 +38,10 @@ type attempt struct {
 		M, Request plainMessage
 		Log        plainLog
 		Disk       struct {
-			Term uint64
-			Vote string
-			Log  plainLog
+			Term       uint64
+			Vote       string
+			Log        plainLog
+			AdmittedAt raftspec.Point
 		}
 	}
 	Now    time.Duration
@@ -80,7 +81,7 @@ func (m plainMessage) inGo() *raftspec.Message {
 func (a *attempt) inGo() move {
 	args, disk := a.Args.Args, a.Args.Disk
 	args.Now, args.Message, args.Request, args.Log = a.Now, a.Args.M.inGo(), a.Args.Request.inGo(), a.Args.Log.inGo()
-	args.Disk = &raftspec.Disk{Term: disk.Term, Vote: disk.Vote, Log: *disk.Log.inGo()}
+	args.Disk = &raftspec.Disk{Term: disk.Term, Vote: disk.Vote, Log: *disk.Log.inGo(), AdmittedAt: disk.AdmittedAt}
 	sortNames(args.Config)
 	return moveOf(a.Name, &args)
 }

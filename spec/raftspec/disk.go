@@ -10,17 +10,23 @@ var restart = &action{Name: "restart", Guards: guards{keepsTermAndVote, keepsLog
 	for id := range s.questions {
 		s.questions[id] = question{}
 	}
-	base, last := d.Log.Base.Index, d.Log.Last().Index
+	base, last, admittedAt := d.Log.Base.Index, d.Log.Last().Index, d.AdmittedAt
+	if admittedAt == (Point{}) && (s.last() > 0 || s.installing != Point{}) { // to forget it excuses nothing
+		admittedAt = s.admittedAt
+	}
 	*s = Server{id: s.id, settings: *c, questions: s.questions, role: Follower, term: d.Term, vote: d.Vote,
 		log: d.Log.clone(), commit: base, learned: base, applied: base, disk: mark{d.Term, d.Vote, last}, written: last,
-		timerRestart: mayRestart, heardAt: a.Now, lease: leaseOf(c), promise: promise{length: c.LeaseTimeout}}
+		timerRestart: mayRestart, heardAt: a.Now, lease: leaseOf(c), promise: promise{length: c.LeaseTimeout},
+		admittedAt: admittedAt}
 	if d.Term > 0 && c.LeaseTimeout > 0 { // it may have made a promise just before it stopped
 		s.promise.until, s.promise.unknownUntil = a.Now+c.LeaseTimeout, a.Now+c.LeaseTimeout
 	}
 }}
 
 // loseDisk precedes a restart from another disk: an empty one, or one that an operator has changed.
-var loseDisk = &action{Name: "loseDisk", Effect: func(s *Server, _ *Args) { s.disk, s.log = mark{}, Log{} }}
+var loseDisk = &action{Name: "loseDisk", Effect: func(s *Server, _ *Args) {
+	s.disk, s.log, s.admittedAt = mark{}, Log{}, Point{}
+}}
 
 var write = &action{Name: "write", Guards: guards{writesOwnState}, Effect: func(s *Server, a *Args) {
 	if d := a.Disk; len(d.Log.Runs) > 0 {

@@ -4,11 +4,12 @@ import "slices"
 
 // Elections (sections 5.2 and 5.4.1 of the paper) and pre-votes (section 9.6 of the thesis).
 
-var preCampaign = &action{Name: "preCampaign", Guards: guards{votersCampaign, noInstallation, promiseKept},
+var preCampaign = &action{Name: "preCampaign", Guards: guards{votersCampaign, caughtUp, noInstallation, promiseKept},
 	Effect: func(s *Server, _ *Args) { s.become(PreCandidate) }}
 
 // campaign has a Message only in a leadership transfer: the TimeoutNow.
-var campaign = &action{Name: "campaign", Guards: guards{votersCampaign, noInstallation, preVoteQuorum, promiseKept},
+var campaign = &action{Name: "campaign",
+	Guards: guards{votersCampaign, caughtUp, noInstallation, preVoteQuorum, promiseKept},
 	Effect: func(s *Server, a *Args) {
 		s.enterTerm(s.term + 1)
 		s.role, s.vote = Candidate, s.id
@@ -23,11 +24,12 @@ var requestPreVote = &action{Name: "requestPreVote", Guards: guards{ownCampaign,
 var requestVote = &action{Name: "requestVote",
 	Guards: guards{ownCampaign, namesLastEntry, candidateLogOnDisk, transferWasOrdered}}
 
-var grantPreVote = &action{Name: "grantPreVote", Guards: guards{oneVotePerTerm, diskNotLost, logUpToDate, promiseKept},
+var grantPreVote = &action{Name: "grantPreVote",
+	Guards: guards{oneVotePerTerm, diskNotLost, logUpToDate, candidateCaughtUp, promiseKept},
 	Effect: func(s *Server, _ *Args) { s.restartTimer(mayRestart) }}
 
 var grantVote = &action{Name: "grantVote",
-	Guards: guards{currentTerm, oneVotePerTerm, diskNotLost, logUpToDate, promiseKept},
+	Guards: guards{currentTerm, oneVotePerTerm, diskNotLost, logUpToDate, candidateCaughtUp, promiseKept},
 	Effect: func(s *Server, a *Args) {
 		s.vote = a.Message.From
 		s.restartTimer(mustRestart)
@@ -59,6 +61,22 @@ var lead = &action{Name: "lead", Guards: guards{electionQuorum, ownVoteOnDisk},
 var votersCampaign = rule("voters-campaign", "thesis 4.2.1 and 4.2.2",
 	"A server campaigns only if it is a voter, or was one until a change that is not committed.",
 	func(s *Server, _ *Args) bool { return s.mayBeVoter(s.id) })
+
+var caughtUp = rule("caught-up", "thesis 3.8",
+	"A server that began with an empty log campaigns only when it has all that was committed at its admission.",
+	func(s *Server, _ *Args) bool { return s.reachesAdmission(s.log.Last()) })
+
+var candidateCaughtUp = routine("candidate-caught-up", "thesis 3.8",
+	"A server that began with an empty log votes only for a candidate that has all that was committed at its admission.",
+	func(s *Server, a *Args) bool { return s.reachesAdmission(a.Message.Log.Base) })
+
+func (s *Server) reachesAdmission(last Point) bool {
+	return s.last() == 0 || last.asUpToDateAs(s.admittedAt)
+}
+
+func (p Point) asUpToDateAs(q Point) bool {
+	return p.Term > q.Term || p.Term == q.Term && p.Index >= q.Index
+}
 
 var preVoteQuorum = routine("pre-vote-quorum", "thesis 9.6",
 	"A server raises its term only with the pre-votes of a quorum, or when its leader asks it to.",
@@ -105,10 +123,7 @@ var diskNotLost = routine("disk-not-lost", "thesis 3.8",
 
 var logUpToDate = routine("log-up-to-date", "paper 5.4.1",
 	"A server votes only for a candidate whose last entry has a higher term than its own, or the same and no lower index.",
-	func(s *Server, a *Args) bool {
-		theirs, ours := a.Message.Log.Base, s.log.Last()
-		return theirs.Term > ours.Term || theirs.Term == ours.Term && theirs.Index >= ours.Index
-	})
+	func(s *Server, a *Args) bool { return a.Message.Log.Base.asUpToDateAs(s.log.Last()) })
 
 var voteIsDue = rule("vote-is-due", "paper figure 2",
 	"A server without a leader grants the first request of a new term, if the candidate's log is up to date.",

@@ -40,7 +40,7 @@ func (s *Server) InQuint() quinttest.Record {
 		"votes":   quinttest.SetOf(slices.Collect(maps.Keys(s.votes))),
 		"matched": s.matched, "learned": s.learned, "offers": offers, "installing": s.installing, "heardAt": s.heardAt,
 		"asked":     record{"sentAt": s.asked.sentAt, "round": s.asked.round},
-		"admission": s.admission, "admitted": s.admitted,
+		"admission": s.admission, "admitter": s.admitter, "grantedAt": s.grantedAt, "admittedAt": s.admittedAt,
 		"promise": record{"length": p.length, "until": p.until, "term": p.term, "sentAt": p.sentAt,
 			"unknownUntil": p.unknownUntil},
 		"termStart": s.termStart, "peers": peers, "graceEnds": s.graceEnds, "round": s.round, "lease": s.lease,

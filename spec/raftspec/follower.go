@@ -8,6 +8,7 @@ var appendEntries = &action{Name: "appendEntries",
 	Guards: guards{currentTerm, fromLeader, diskNotLost, admittedFirst, noInstallation, consistencyCheck, keepsCommitted},
 	Effect: func(s *Server, a *Args) {
 		m := a.Message
+		s.beginLog(m)
 		if at := s.log.conflict(&m.Log); at > 0 {
 			s.log.truncate(at - 1)
 			s.forgetEntriesAfter(at - 1)
@@ -22,7 +23,21 @@ var askAdmission = &action{Name: "askAdmission", Effect: func(s *Server, a *Args
 
 // admit takes the ReadIndexReply to that question.
 var admit = &action{Name: "admit", Guards: guards{currentTerm, admittedAsNewcomer},
-	Effect: func(s *Server, _ *Args) { s.admission, s.admitted = 0, true }}
+	Effect: func(s *Server, a *Args) {
+		m := a.Message
+		s.admission, s.admitter, s.grantedAt = 0, m.From, Point{m.Index, m.Term}
+	}}
+
+// beginLog keeps the position of the admission when an empty server takes its first entries or chunks.
+func (s *Server) beginLog(m *Message) {
+	switch {
+	case s.last() > 0 || m.Log.Last().Index == 0:
+	case s.forming:
+		s.admittedAt = Point{}
+	default:
+		s.admittedAt = s.grantedAt
+	}
+}
 
 var rejectEntries = &action{Name: "rejectEntries", Guards: guards{entriesAreDue}}
 
@@ -38,6 +53,7 @@ var receiveSnapshot = &action{Name: "receiveSnapshot",
 	Guards: guards{currentTerm, fromLeader, diskNotLost, admittedFirst},
 	Effect: func(s *Server, a *Args) {
 		m := a.Message
+		s.beginLog(m)
 		if m.Log.Base.Index > s.commit && s.offer(m.Log.Base) == nil {
 			s.offers = append(s.offers, offer{m.Log.clone(), m.Term})
 		}
@@ -64,9 +80,9 @@ var fromLeader = rule("from-leader", "paper 5.3", "Only a follower takes entries
 	func(s *Server, a *Args) bool { return s.role == Follower && s.leader == a.Message.From })
 
 var admittedFirst = routine("admitted-first", "thesis 3.8",
-	"An empty server takes entries only after a leader, confirmed since the server started, has called it no voter.",
+	"An empty server takes entries only from a leader that, confirmed since the server started, has called it no voter.",
 	func(s *Server, a *Args) bool {
-		return s.last() > 0 || s.forming || s.admitted || a.Message.Log.Last().Index == 0
+		return s.last() > 0 || s.forming || s.admitter == a.Message.From || a.Message.Log.Last().Index == 0
 	})
 
 var admittedAsNewcomer = rule("admitted-as-newcomer", "thesis 3.8",

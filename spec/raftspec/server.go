@@ -38,7 +38,9 @@ type Server struct {
 	offers     []offer
 	installing Point
 	admission  uint64 // the ID of an empty server's question; 0: none is open
-	admitted   bool
+	admitter   string // the leader that has answered it
+	grantedAt  Point  // the last entry that was committed then
+	admittedAt Point  // the same for the admission with which the log began; it is persistent
 	promise    promise
 	heardAt    time.Duration // of the last reason to believe in a leader
 

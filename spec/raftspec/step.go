@@ -122,6 +122,8 @@ type Disk struct {
 	Vote string
 	// Log is the whole log at a start. In a write it has the entries that replace those behind its Base, if any.
 	Log Log
+	// AdmittedAt, at a start, is the position of the admission with which the log began; zero: none, or unknown.
+	AdmittedAt Point
 }
 
 // Read is a linearizable read, or its answer.

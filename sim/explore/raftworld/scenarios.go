@@ -29,7 +29,7 @@ type moves = []explore.Allowance
 
 // Scenarios returns those of Raft.
 func Scenarios() []explore.Scenario {
-	return slices.Concat(elections(), replication(), membership(), reads(), snapshots())
+	return slices.Concat(elections(), replication(), refills(), membership(), reads(), snapshots())
 }
 
 var may = explore.May
@@ -116,6 +116,43 @@ func replication() []explore.Scenario {
 		Setup: elected + unbound + "propose a x\ndrop to=c\ndeliver\ndeliver\nwipe b\nstart b\ndeliver\ndeliver\n" +
 			"change a demote-voter b\ndrop\nwake a",
 		May: moves{may(1, "gone a c"), may(1, "wait b 200ms"), may(1, "wake c")},
+	}}
+}
+
+// refills begin when a server that has lost its disk is admitted again, and has no entry yet.
+func refills() []explore.Scenario {
+	// demoted lets a voter lose its disk, and leader a demote it. The next probe makes it ask for admission.
+	demoted := func(id string) string {
+		return "wipe " + id + "\nstart " + id + "\nchange a demote-voter " + id + "\nsettle\n"
+	}
+	admitted := "wake a\n" + strings.Repeat("deliver\n", 7)
+	restart := may(1, "crash b; start b; wait b 200ms", "crash b durable=1; start b; wait b 200ms")
+	grown := "tick b\n"
+	for _, id := range []string{"a", "c"} {
+		grown += "change b add-nonvoter " + id + "\nsettle\nchange b add-voter " + id + "\nsettle\n"
+	}
+	return []explore.Scenario{{
+		Name: "raft/founder-refills", About: "a sole founder gets its log again, with a slow disk, a crash and a timeout",
+		World: newWorld("max-entries=1 inflight=1", "cluster b", "add a c"),
+		Setup: grown + "transfer b a\nsettle\n" + demoted("b") + admitted + "drop to=c\nhold b disk",
+		May:   moves{may(explore.Freely, "write b"), restart, may(1, "wake b")},
+	}, {
+		Name: "raft/removed-returns", About: "a removed voter campaigns while another gets its log again",
+		World: newWorld("max-entries=1 inflight=1", "cluster a b c nonvoters=d"),
+		Setup: elected + "change a remove-server c\nsettle\nchange a add-voter d\nsettle\n" +
+			demoted("b") + admitted + "drop to=d\nwait c 200ms",
+		May: moves{restart, may(1, "wait b 200ms"), may(1, "wake c"), may(1, "wake b")},
+	}, {
+		Name: "raft/two-disks", About: "two of five voters get their logs again, and a third that lacks an entry campaigns",
+		World: newWorld("max-entries=1 inflight=1", "cluster a b c d e"),
+		Setup: elected + "hold e disk\npropose a x\nsettle\n" + demoted("b") + demoted("c") + admitted +
+			"deliver\ndeliver\ncrash e\nstart e\nrelease e disk",
+		May: moves{may(1, "wait b 200ms"), may(1, "wait c 200ms"), may(1, "wake e")},
+	}, {
+		Name: "raft/early-promotion", About: "a server gets its log again, is promoted at any time, and times out",
+		World: three("max-entries=1 inflight=1"),
+		Setup: elected + demoted("b") + admitted + "drop to=c",
+		May:   moves{may(1, "change a add-voter b"), may(1, "wake b", "crash b; start b", "transfer a b")},
 	}}
 }
 

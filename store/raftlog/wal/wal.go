@@ -57,7 +57,8 @@ type Sizes = segment.Sizes
 
 // Log is the Raft log of one server. One goroutine writes; any may read entries and the state at the same time.
 type Log struct {
-	files *segment.Log
+	files     *segment.Log
+	admission admissionFile
 
 	// These are of the writing goroutine.
 	identity string
@@ -81,13 +82,16 @@ func Open(fs files.FS, dir string) (*Log, error) { return OpenSized(fs, dir, Siz
 
 // OpenSized is Open with files of other sizes than usual, which may change each time.
 func OpenSized(fs files.FS, dir string, sizes Sizes) (*Log, error) {
-	l := &Log{s: State{FirstIndex: 1}, index: window[location]{first: 1}}
+	l := &Log{s: State{FirstIndex: 1}, index: window[location]{first: 1}, admission: newAdmissionFile(fs, dir)}
 	r := recovery{l: l, terms: window[uint64]{first: 1}}
 	var err error
 	if l.files, err = segment.Open(fs, dir, sizes, l.appendHead, r.group); err != nil {
 		return nil, r.explain(err)
 	}
-	if err := r.check(); err != nil {
+	if err = r.check(); err == nil {
+		l.s.HardState.Admission, err = l.admission.read()
+	}
+	if err != nil {
 		return nil, errors.Join(err, l.files.Close())
 	}
 	return l, nil

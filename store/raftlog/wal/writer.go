@@ -132,6 +132,11 @@ func (w *Writer) Commit() error {
 	if len(w.group) == emptyGroup {
 		return nil
 	}
+	if p := w.s.HardState.Admission; p != l.s.HardState.Admission { // first, so that no crash leaves entries without it
+		if err := l.admission.write(p); err != nil {
+			return err
+		}
+	}
 	place, err := l.write(w.group)
 	if err != nil {
 		return err
