@@ -52,6 +52,9 @@ func (a *Agent) openData() error {
 // recoverStores gives the stores a configuration. An empty server has none to replace. Its file says that other
 // servers have the data, so it forms no cluster.
 func (a *Agent) recoverStores(config raft.Configuration) error {
+	if lacks := recovery.Lacks(a.disk.Initial().Raft); lacks != "" {
+		a.log.Warn("server: " + lacks)
+	}
 	err := recovery.Replace(a.disk.Log, a.disk.Machine, config)
 	if errors.Is(err, recovery.ErrNothing) && len(config.Servers) > 1 {
 		a.log.Warn("server: this server has no Raft log, and waits for the other servers in peers.json to elect a leader")

@@ -52,7 +52,7 @@ func (b Blocker) String() string {
 func (n *Node) Blocker() Blocker {
 	s := n.server
 	switch {
-	case s != nil && s.quorum.lately(s.quorum.conflictAt):
+	case s != nil && s.quorum.inConflict():
 		return Blocker{TwoClusters, "the leader's log conflicts with entries committed here, so this server rejects it",
 			"there are two clusters, and each may have the only copy of some writes. Delete no data, and see " +
 				"'Two clusters' in the outage guide", []any{"leader", s.nameOf(s.quorum.conflict)}}
@@ -65,6 +65,11 @@ func (n *Node) Blocker() Blocker {
 		return Blocker{RecoveryIncomplete, "no cluster leader, because this server was recovered and ignores servers " +
 			"that were not", "stop them, and give them the same peers.json or 'operator raft recover'",
 			[]any{"not-recovered", others}}
+	}
+	if st, _ := n.RaftStatus(); st.CatchUpTo > 0 { // its configuration is too old to tell who could elect a leader
+		return Blocker{NoLeader, "no cluster leader, and this server cannot become one, because it has only a part of the log",
+			"start the other servers, and open the server port in both directions; if they are lost for good, see " +
+				"'operator raft recover -help'", []any{"last-index", st.LastIndex, "needed", st.CatchUpTo}}
 	}
 	if b := n.withoutData(); b.Kind != "" || s == nil {
 		return b

@@ -26,6 +26,8 @@ func newReplay(d Disk, patience time.Duration) replay {
 	}
 	if r.index == 0 {
 		r.term = math.MaxUint64
+	} else if p := d.Raft.HardState.Admission; (raft.Position{Index: r.index, Term: r.term}).Before(p) {
+		r.index, r.term = p.Index, p.Term // it was interrupted while it caught up, so its log ends in the distant past
 	}
 	r.applied(d.Raft.Applied, d.Raft.AppliedTerm)
 	return r

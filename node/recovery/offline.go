@@ -76,6 +76,9 @@ func (s *Server) Found() Found {
 	return f
 }
 
+// Lacks is the function Lacks for this server.
+func (s *Server) Lacks() string { return Lacks(s.disk.Initial().Raft) }
+
 // LastTerm is the term of the last entry. With that entry's index it decides which log is the newest.
 func (s *Server) LastTerm() uint64 {
 	if entries := s.disk.Initial().Raft.Entries; len(entries) > 0 {

@@ -21,7 +21,8 @@ const termLeap = 1 << 20
 
 // Replace puts config everywhere on the server's disks: into the state, and into each entry of the log that has a
 // configuration. It also raises the term, so that the next leader has a term that no server had before, and makes the
-// cluster the successor of the former one. Everything else stays as it is.
+// cluster the successor of the former one. It clears the position of the server's admission, so that the server can be
+// elected with the log that it has (see Lacks). Everything else stays as it is.
 //
 // It adds no entry, and applies none that is not known to be committed. So servers that are recovered with the same
 // configuration still agree on every entry with the same index and term (section 5.3, Log Matching). They elect the one
@@ -54,6 +55,20 @@ func Replace(l *raftlog.Log, m *machine.Machine, config raft.Configuration) erro
 		return fmt.Errorf("recovery: %w", err)
 	}
 	return w.Commit()
+}
+
+// Lacks warns if a server was still catching up, and so is known to lack committed entries. Otherwise it is empty.
+func Lacks(st raft.InitialState) string {
+	end, needed := raft.Position{Index: st.Applied, Term: st.AppliedTerm}, st.HardState.Admission
+	if k := len(st.Entries); k > 0 {
+		end = raft.Position{Index: st.Entries[k-1].Index, Term: st.Entries[k-1].Term}
+	}
+	if end.Index == 0 || !end.Before(needed) {
+		return ""
+	}
+	return fmt.Sprintf("this server was still catching up: its log ends at index %d, but the cluster had committed %d. "+
+		"The recovery loses the rest, unless it includes a server with a newer log. A snapshot may have more than this "+
+		"server, too", end.Index, needed.Index)
 }
 
 // clusterOf is the cluster of the newest configuration.

@@ -85,6 +85,9 @@ func (c *call) recover(s *recovery.Server, servers []raft.Server, dry bool) erro
 			"do not start this one yet. Run this command on every survivor instead, also here, with the same flags: one " +
 			"-peer for each. Survivors that are recovered separately form separate clusters.")
 	}
+	if lacks := s.Lacks(); lacks != "" {
+		c.ui.Output("\nWarning: " + lacks + ".")
+	}
 	if dry {
 		c.ui.Output("\nNothing was changed (-dry-run).")
 		return nil
