@@ -202,7 +202,7 @@ func serve(t *testing.T, f Backend, method, target, body string) *httptest.Respo
 
 // serveFor serves a client that goes when the context ends.
 func serveFor(ctx context.Context, cfg Config, f Backend, method, target, body string) *httptest.ResponseRecorder {
-	s := New(cfg, f, hclog.NewNullLogger())
+	s := New(cfg, f, unforgiving())
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(method, target, strings.NewReader(body)).WithContext(ctx))
 	return w
@@ -481,7 +481,7 @@ func FuzzRequest(f *testing.F) {
 	f.Add("PUT", "/v1/catalog/register", strings.Repeat(`{"Node":`, 9000))
 	f.Add("PUT", "/v1/event/fire/a?node=(a{10}){10}", "")
 	f.Add("PUT", "/v1/agent/service/register", `{"Name":"web","Check":{"TTL":"5s"}}`)
-	s := New(Config{Datacenter: "dc1"}, &fake{resp: &wire.Response{Code: wire.Failed, Err: "x"}}, hclog.NewNullLogger())
+	s := New(Config{Datacenter: "dc1"}, &fake{resp: &wire.Response{Code: wire.Failed, Err: "x"}}, unforgiving())
 	gone, cancel := context.WithCancel(context.Background())
 	cancel() // nobody waits for changes
 	f.Fuzz(func(t *testing.T, method, target, body string) {
