@@ -15,7 +15,7 @@ const finish = ({ Datacenter: dc }) =>
 /** rollback says whether one is possible, and how to end it. */
 export function rollback(u) {
   if (u.Phase === "unknown") return "The data format is unknown: servers before concord.4 do not tell it.";
-  if (!u.RollbackTo) return `The data has the format of ${u.Format}, so no server can run an earlier release.`;
+  if (!u.RollbackTo) return `The data has the format of ${u.Format}, so no server can run a release before that.`;
   return [
     `The upgrade to ${u.Target} is not finished: the servers can still be rolled back to ${u.RollbackTo}. `,
     u.Phase === "ready" ? "Once you no longer need that, run " : "To finish it, upgrade all servers, and run ",

@@ -9,7 +9,7 @@ const steps = ({ api, tab, sees, open, look, loginAs, token }) => ({
     await loginAs(token);
     const now = await api("GET", "/v1/operator/upgrade?servers-only"),
       path = "**/v1/operator/upgrade?*";
-    await sees(`The data has the format of ${now.Format}, so no server can run an earlier release.`);
+    await sees(`The data has the format of ${now.Format}, so no server can run a release before that.`);
     const pretend = async changes => {
       await tab().unroute(path);
       const json = { ...now, Format: "concord.2", RollbackTo: "concord.2", ...changes };
