@@ -220,7 +220,7 @@
   section: Keys, sessions and locks
   subject: '`kv import` of a file with a wrong entry, an unknown field in place of `value`, or no `value` for a key that has one'
   consul: imports up to the wrong entry; ignores the field; erases the value
-  concord: names the entry, and imports nothing
+  concord: names the entry, and imports nothing; warns of an unknown field beside a `value`
   reason: a misspelled field must not erase a value
   checked: none of the five programs runs the command; the fields of `GET /v1/kv` are accepted
 
