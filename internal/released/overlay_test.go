@@ -27,14 +27,14 @@ import (
 // to leave out. An example is the release's as a whole, because it stands for a user's program.
 func (tr trees) compile(t *testing.T, pkg string) (program string, leftOut []string) {
 	isExample := strings.HasPrefix(pkg, "examples/")
-	files := []string{pkg + "/*_test.go"}
-	if isExample {
-		files = []string{pkg + "/*.go", "examples/internal/*/*.go"}
+	files, tags := []string{pkg + "/*_test.go"}, "-tags="
+	if isExample { // The tests that run an example as a process are of the system tier.
+		files, tags = []string{pkg + "/*.go", "examples/internal/*/*.go"}, "-tags=system"
 	}
 	overlay := tr.overlay(t, files)
 	program = filepath.Join(t.TempDir(), filepath.Base(pkg)+".test")
 	build := func() (string, error) {
-		cmd := exec.CommandContext(t.Context(), need.Go(t), "test", "-c", "-vet=off", overlay, "-o", program, "./"+pkg)
+		cmd := exec.CommandContext(t.Context(), need.Go(t), "test", "-c", "-vet=off", tags, overlay, "-o", program, "./"+pkg)
 		cmd.Dir = tr.today
 		out, err := cmd.CombinedOutput()
 		return string(out), err
@@ -60,6 +60,8 @@ func (tr trees) overlay(t *testing.T, patterns []string) string {
 			replace[filepath.Join(tr.today, name)] = filepath.Join(tr.release, name)
 		}
 	}
+	// These tests build earlier releases from git, which the release's folder lacks. Today's copy of them runs anyway.
+	replace[filepath.Join(tr.today, "examples/kv/releases_system_test.go")] = ""
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "overlay.json")

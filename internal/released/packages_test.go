@@ -53,8 +53,8 @@ func TestPackages(t *testing.T) {
 
 // packages returns the folders in which the release has tests of an offered package or of an example.
 func (tr trees) packages(t *testing.T) []string {
-	args := []string{"list", "-e", "-find", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}",
-		"./examples/..."}
+	args := []string{"list", "-tags=system", "-e", "-find", "-f",
+		"{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}", "./examples/..."}
 	args = append(args, strings.Fields(read(t, tr.release, ".ci/offered"))...)
 	var folders []string
 	for path := range strings.FieldsSeq(output(t, tr.release, need.Go(t), args...)) {
