@@ -38,6 +38,9 @@ func (d *Dir) Damage() error {
 		return nil
 	}
 	first, _, _ := strings.Cut(string(why), "\n")
+	if _, detail, ok := strings.Cut(first, " ("); ok { // the advice before it may be that of an earlier release
+		first = strings.TrimSuffix(detail, ")")
+	}
 	return errors.Join(fmt.Errorf("%w (found earlier: %s)", store.ErrDamaged, first), err)
 }
 

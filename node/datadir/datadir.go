@@ -111,7 +111,8 @@ func (d *Dir) FoundID() (string, error) {
 	}
 	found := strings.TrimSpace(string(text))
 	if _, err := uuid.Parse(found); found != "" && err != nil {
-		return "", fmt.Errorf("node ID: %s does not contain a UUID: restore it, or remove it together with the rest of the data directory", d.idFile())
+		return "", fmt.Errorf("node ID: %s does not contain a UUID: write the node's ID into the file again; the "+
+			"cluster's catalog has it", d.idFile())
 	}
 	return found, nil
 }

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -298,4 +299,13 @@ func TestCloseUnlocksDespiteACopiedDescriptor(t *testing.T) {
 	d, err = Open(d.Path())
 	require.NoError(t, err)
 	require.NoError(t, d.Close())
+}
+
+// The note of an earlier release begins with advice that can lose writes.
+func TestNotedDamageRepeatsOnlyItsDetail(t *testing.T) {
+	t.Parallel()
+	d := &Dir{path: t.TempDir()}
+	require.NoError(t, os.Mkdir(d.Server(), 0o700))
+	require.NoError(t, d.NoteDamage(errors.New("damaged: restore the data directory from a backup (000012.sst: bad (sum))")))
+	require.ErrorContains(t, d.Damage(), "(found earlier: 000012.sst: bad (sum))")
 }
