@@ -145,6 +145,14 @@ const maxConfigEntry = 512 << 10
 
 var errConfigEntry = fmt.Errorf("a config entry needs a kind, a name and JSON of at most %d bytes", maxConfigEntry)
 
+// CheckSize refuses an entry that is too large to store, so that a caller can spare it costlier checks.
+func (e *ConfigEntry) CheckSize() error {
+	if len(e.Text) > maxConfigEntry {
+		return errConfigEntry
+	}
+	return nil
+}
+
 func (w *WriteConfigEntry) validate() error { return w.Entry.validate() }
 
 func (e *ConfigEntry) validate() error {

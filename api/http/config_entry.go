@@ -77,12 +77,12 @@ func writeConfig(q *request) (any, error) {
 	if err := entry.Finish(fields); err != nil { // fills in the name, too
 		return nil, &userError{err.Error()}
 	}
-	if err := q.checkForProxies(fields); err != nil {
-		return nil, badRequest("%v", err)
-	}
-	e, err := catalog.NewConfigEntry(fields)
+	e, err := storable(fields)
 	if err != nil {
 		return nil, err
+	}
+	if err := q.checkForProxies(fields); err != nil {
+		return nil, badRequest("%v", err)
 	}
 	written, err := q.writeEntry(e)
 	if h, ok := fields.(*entry.History); ok && written == true { // a program's response has no place for warnings
@@ -92,6 +92,18 @@ func writeConfig(q *request) (any, error) {
 		}
 	}
 	return written, err
+}
+
+// storable folds an entry, unless it is too large. That is much cheaper to find out than whether proxies can use it.
+func storable(fields entry.Entry) (*catalog.ConfigEntry, error) {
+	e, err := catalog.NewConfigEntry(fields)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.CheckSize(); err != nil {
+		return nil, &userError{err.Error()}
+	}
+	return e, nil
 }
 
 func (q *request) writeEntry(e *catalog.ConfigEntry) (_ any, err error) {

@@ -114,6 +114,9 @@ func proofreadEntry(text []byte) *misprint {
 		err = entry.Finish(e)
 	}
 	if err == nil {
+		_, err = storable(e)
+	}
+	if err == nil {
 		err = bootstrap.Check(e)
 	}
 	return misprintWithoutPlace(err)

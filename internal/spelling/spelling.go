@@ -25,6 +25,9 @@ func Key(key string) string {
 	}, key)
 }
 
+// Fold is the same for two names exactly if strings.EqualFold takes them for equal.
+func Fold(name string) string { return strings.Map(leastCase, name) }
+
 // leastCase is the lowest code point among the cases of a letter. For the long s, U+017F, that is S.
 func leastCase(r rune) rune {
 	least := r

@@ -5,17 +5,30 @@ import (
 	"fmt"
 	"strings"
 
+	"concord/internal/spelling"
 	"concord/mesh/state"
 )
 
-// Check tells why an intention cannot mean what its author wants. Stored ones may be like that. Earlier ones are about
-// the same destination.
-func Check(earlier []state.Intention, in *state.Intention) error {
-	for _, e := range earlier {
-		if e.Peer == in.Peer && strings.EqualFold(e.Name, in.Name) {
-			return fmt.Errorf("%q and %q are the same service: write one source for both", e.Name, in.Name)
+// Check tells which intentions about one destination cannot mean what their author wants. Stored ones may be like that.
+func Check(all []state.Intention) (problems []error) {
+	names := map[Caller]string{}
+	for i := range all {
+		in := &all[i]
+		err := checkPermissions(in)
+		source := Caller{Service: spelling.Fold(in.Name), Peer: in.Peer}
+		if first, known := names[source]; known {
+			err = fmt.Errorf("%q and %q are the same service: write one source for both", first, in.Name)
+		} else {
+			names[source] = in.Name
+		}
+		if err != nil {
+			problems = append(problems, fmt.Errorf("the intention of %s: %w", in.Name, err))
 		}
 	}
+	return problems
+}
+
+func checkPermissions(in *state.Intention) error {
 	for i, p := range in.Permissions {
 		if h := p.HTTP; h != nil {
 			if err := errors.Join(checkPath(h.PathExact, ""), checkPath(h.PathPrefix, "x")); err != nil {

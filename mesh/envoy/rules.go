@@ -11,6 +11,7 @@ import (
 	matcher "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 
 	"concord/catalog/entry"
+	"concord/internal/spelling"
 	"concord/mesh/decide"
 	"concord/mesh/state"
 )
@@ -20,22 +21,21 @@ import (
 
 // rules say which connections or requests a service takes. They need a lineReader for the headers in byLine.
 func (b *builder) rules(a state.Access, http bool) (out *rbac.RBAC, byLine []string) {
-	r := &ruler{builder: b, http: http, open: a.DefaultAllow}
+	r := &ruler{builder: b, http: http, open: a.DefaultAllow, decided: map[decide.Caller]bool{},
+		earlier: map[string][]string{}}
 	out = &rbac.RBAC{Action: rbac.RBAC_ALLOW}
 	if r.open {
 		out.Action = rbac.RBAC_DENY
 	}
 	policies := map[string]*rbac.Policy{}
 	var whole []*rbac.Principal // sources of which the rules concern all connections or requests
-	for i := range a.Intentions {
-		if r.strict {
-			r.note(decide.Check(a.Intentions[:i], &a.Intentions[i]), "the intention of %s", a.Intentions[i].Name)
-		}
+	if r.strict {
+		r.noteAll(decide.Check(a.Intentions))
 	}
 	a.Intentions = decide.Merge(a.Intentions)
 	kept := 0
 	for i := range a.Intentions {
-		from := r.from(a.Intentions[:i], &a.Intentions[i])
+		from := r.from(&a.Intentions[i])
 		if from == nil {
 			continue
 		}
@@ -64,6 +64,10 @@ type ruler struct {
 	http   bool
 	open   bool     // what no intention decides is allowed
 	byLine []string // the headers of which the rules test each line
+
+	// The sources of the intentions so far, with folded names, and their names as written by their peer.
+	decided map[decide.Caller]bool
+	earlier map[string][]string
 }
 
 // parts are the connections or requests of a source that are treated otherwise than those that no intention decides.
@@ -95,8 +99,15 @@ func (r *ruler) parts(in *state.Intention) (parts []*rbac.Permission) {
 }
 
 // from matches the source of an intention, without the sources that an earlier one decides about. It returns nil if
-// there are none, or if the source is in another cluster that the proxy does not know.
-func (r *ruler) from(earlier []state.Intention, in *state.Intention) *rbac.Principal {
+// there are none, or if the source is in another cluster that the proxy does not know. It is called for each
+// intention in order.
+func (r *ruler) from(in *state.Intention) *rbac.Principal {
+	source, earlier := decide.Caller{Service: spelling.Fold(in.Name), Peer: in.Peer}, r.earlier[in.Peer]
+	decided := r.decided[source] || r.decided[decide.Caller{Service: "*", Peer: in.Peer}]
+	r.decided[source], r.earlier[in.Peer] = true, append(earlier, in.Name)
+	if decided {
+		return nil
+	}
 	domain := regexp.QuoteMeta(r.TrustDomain)
 	if in.Peer != "" {
 		p := r.Peers[in.Peer]
@@ -106,13 +117,9 @@ func (r *ruler) from(earlier []state.Intention, in *state.Intention) *rbac.Princ
 		domain = regexp.QuoteMeta(p.Domain)
 	}
 	ids := []*rbac.Principal{principal(domain, in.Name)}
-	for _, e := range slices.Backward(earlier) {
-		switch {
-		case e.Peer != in.Peer:
-		case e.Name == "*" || strings.EqualFold(e.Name, in.Name):
-			return nil
-		case in.Name == "*":
-			ids = append(ids, &rbac.Principal{Identifier: &rbac.Principal_NotId{NotId: principal(domain, e.Name)}})
+	if in.Name == "*" {
+		for _, name := range slices.Backward(earlier) {
+			ids = append(ids, &rbac.Principal{Identifier: &rbac.Principal_NotId{NotId: principal(domain, name)}})
 		}
 	}
 	return allOf(ids)
@@ -148,28 +155,60 @@ func (r *ruler) permissions(in *state.Intention) (parts []*rbac.Permission) {
 	if r.note(err, "the intention of %s", in.Name) { // nobody knows what is allowed
 		all = []decide.Permission{{}}
 	}
-	var earlier []*rbac.Permission
-	add := func(rules ...*rbac.Permission) { parts = append(parts, everyOf(append(rules, earlier...)...)) }
-	for _, p := range all {
+	steps := make([]permissionStep, len(all))
+	for i, p := range all {
+		s := &steps[i]
 		switch {
 		case r.open && !p.Allow:
-			add(r.requestForm(&p.Maybe, true))
+			s.rules = append(s.rules, r.requestForm(&p.Maybe, true))
 		case r.open:
 			if p.JWT != nil {
-				add(r.requestForm(&p.Maybe, true), not(r.tokenRule(p.JWT)))
+				s.rules = append(s.rules, r.requestForm(&p.Maybe, true), not(r.tokenRule(p.JWT)))
 			}
-			earlier = append(earlier, not(r.requestForm(&p.Sure, false)))
+			s.undecided = not(r.requestForm(&p.Sure, false))
 		case !p.Allow:
-			earlier = append(earlier, not(r.requestForm(&p.Maybe, true)))
+			s.undecided = not(r.requestForm(&p.Maybe, true))
 		case p.JWT != nil:
 			token := r.tokenRule(p.JWT)
-			add(r.requestForm(&p.Sure, false), token)
-			earlier = append(earlier, anyOf(not(r.requestForm(&p.Maybe, true)), token))
+			s.rules = append(s.rules, r.requestForm(&p.Sure, false), token)
+			s.undecided = anyOf(not(r.requestForm(&p.Maybe, true)), token)
 		default:
-			add(r.requestForm(&p.Sure, false))
+			s.rules = append(s.rules, r.requestForm(&p.Sure, false))
 		}
 	}
+	parts, _ = inOrder(steps)
 	return parts
+}
+
+// permissionStep is what one permission of an intention adds to the rules.
+type permissionStep struct {
+	rules     []*rbac.Permission // together they match the requests of its part; empty: it has no part
+	undecided *rbac.Permission   // matches the requests that later permissions may decide; nil: all
+}
+
+// maxFlatSteps is how many steps at most repeat all earlier conditions in each part, as Consul's rules do. That takes
+// quadratic room, so the second half of a longer list shares the conditions of the first.
+const maxFlatSteps = 16
+
+// inOrder returns the parts of some steps, and the conditions that a request meets if it is left to later ones.
+func inOrder(steps []permissionStep) (parts, undecided []*rbac.Permission) {
+	if len(steps) > maxFlatSteps {
+		parts, undecided = inOrder(steps[:len(steps)/2])
+		later, more := inOrder(steps[len(steps)/2:])
+		if len(later) > 0 && len(undecided) > 0 {
+			later = []*rbac.Permission{everyOf(append([]*rbac.Permission{anyOf(later...)}, undecided...)...)}
+		}
+		return append(parts, later...), append(undecided, more...)
+	}
+	for _, s := range steps {
+		if len(s.rules) > 0 {
+			parts = append(parts, everyOf(slices.Concat(s.rules, undecided)...))
+		}
+		if s.undecided != nil {
+			undecided = append(undecided, s.undecided)
+		}
+	}
+	return parts, undecided
 }
 
 func anything() *rbac.Permission { return &rbac.Permission{Rule: &rbac.Permission_Any{Any: true}} }

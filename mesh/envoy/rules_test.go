@@ -5,6 +5,7 @@ package envoy
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -127,6 +128,24 @@ func (r *request) says(m *matcher.MetadataMatcher) bool {
 	default:
 		return there && want == role
 	}
+}
+
+// The rules for a long list are nested. In them too, the first permission that fits decides.
+func TestLongListsOfPermissions(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		path := rapid.Map(rapid.IntRange(10, 99), func(n int) string { return "/" + strconv.Itoa(n) })
+		permission := rapid.Custom(func(t *rapid.T) *entry.Permission {
+			return &entry.Permission{Action: rapid.SampledFrom([]string{"allow", "deny"}).Draw(t, "action"),
+				HTTP: &entry.HTTPPermission{PathPrefix: path.Draw(t, "path")}}
+		})
+		in := state.Intention{Source: entry.Source{Name: "web",
+			Permissions: rapid.SliceOfN(permission, 2*maxFlatSteps+2, 5*maxFlatSteps).Draw(t, "permissions")}}
+		a := state.Access{DefaultAllow: rapid.Bool().Draw(t, "default"), Intentions: []state.Intention{in}}
+		rules, _ := (&builder{Proxy: &state.Proxy{TrustDomain: "td"}}).rules(a, true)
+		r := &request{source: "web", method: "GET", path: in.Permissions[len(in.Permissions)-1].HTTP.PathPrefix}
+		require.Equal(t, means(a, r), allowed(rules, r))
+	})
 }
 
 // Envoy decides about all requests as the intentions say.
