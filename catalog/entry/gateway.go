@@ -266,17 +266,17 @@ type LinkedService struct {
 }
 
 func (g *TerminatingGateway) check() error {
-	var seen []string
+	seen := map[string]bool{}
 	for _, s := range g.Services {
 		switch {
 		case s.Name == "":
 			return errors.New("Service name cannot be blank.")
-		case slices.Contains(seen, s.Name):
+		case seen[s.Name]:
 			return fmt.Errorf("Service %q was specified more than once within a namespace", s.Name)
 		case s.CertFile+s.KeyFile != "" && (s.CertFile == "" || s.KeyFile == "" || s.CAFile == ""):
 			return fmt.Errorf("Service %q must have a CertFile, CAFile, and KeyFile specified for TLS origination", s.Name)
 		}
-		seen = append(seen, s.Name)
+		seen[s.Name] = true
 	}
 	return nil
 }

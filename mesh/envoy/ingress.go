@@ -21,10 +21,10 @@ func (b *builder) ingressGateway() {
 	if b.Ingress == nil || b.Ingress.Entry == nil {
 		return
 	}
-	clusters := map[string]string{}
+	clusters, limits := map[string]string{}, b.Ingress.Limits()
 	for _, u := range b.Upstreams {
 		s := b.upstreamSettings(u)
-		s.Limits, s.PassiveHealthCheck = b.Ingress.Limits(u.DestinationName)
+		s.Limits, s.PassiveHealthCheck = limits(u.DestinationName)
 		if u.Chain != nil {
 			clusters[u.DestinationName] = b.upstreamClusters(u, s)
 		}

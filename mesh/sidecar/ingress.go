@@ -24,7 +24,7 @@ func (p *Proxy) ingress(s *state.Proxy) (services, error) {
 	for _, at := range listeners {
 		ports = append(ports, at.Port)
 	}
-	e, err := p.enter(s, ports, s.Ingress.Limits)
+	e, err := p.enter(s, ports, s.Ingress.Limits())
 	if err != nil {
 		return nil, err
 	}

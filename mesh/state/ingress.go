@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"concord/catalog/entry"
+	"concord/internal/spelling"
 )
 
 // Site is a service behind a listener of an ingress gateway.
@@ -20,13 +21,21 @@ type Site struct {
 
 // Sites are the services behind a listener, as far as the gateway knows the way there.
 func (p *Proxy) Sites(at *entry.IngressListener) (all []Site) {
+	settings := map[string]*entry.IngressService{} // "*" stands for the services that the listener does not name
+	for i := range slices.Backward(at.Services) {
+		settings[spelling.Fold(at.Services[i].Name)] = &at.Services[i]
+	}
 	for _, s := range p.Ingress.Services {
+		if s.Port != at.Port {
+			continue
+		}
 		name, domains := s.Service.Name, s.Hosts
 		if len(domains) == 0 {
 			domains = []string{name + ".ingress.*"}
 		}
-		if u := p.UpstreamOf(name); s.Port == at.Port && u != nil {
-			all = append(all, Site{name, u, serviceAt(at, name), s.Hosts, WithPort(domains, at.Port)})
+		if u := p.UpstreamOf(name); u != nil {
+			own := cmp.Or(settings[spelling.Fold(name)], settings["*"], &entry.IngressService{})
+			all = append(all, Site{name, u, own, s.Hosts, WithPort(domains, at.Port)})
 		}
 	}
 	return all
@@ -41,19 +50,6 @@ func (p *Proxy) UpstreamOf(service string) *Upstream {
 		return nil
 	}
 	return p.Upstreams[i]
-}
-
-// serviceAt is what a listener says about a service; "*" stands for those that it does not name.
-func serviceAt(at *entry.IngressListener, name string) *entry.IngressService {
-	found := &entry.IngressService{}
-	for i := range at.Services {
-		if s := &at.Services[i]; strings.EqualFold(s.Name, name) {
-			return s
-		} else if s.Name == "*" {
-			found = s
-		}
-	}
-	return found
 }
 
 // WithPort adds domains with the port, which some clients write into the header. Those that users wrote with a port
@@ -76,20 +72,24 @@ func WithPort(domains []string, port int) []string {
 	return all
 }
 
-// Limits are those for a service: its own, or those for all services of the gateway. Either may be nil.
-func (g *Ingress) Limits(service string) (*entry.UpstreamLimits, *entry.PassiveHealthCheck) {
-	d := cmp.Or(g.Entry.Defaults, &entry.IngressLimits{})
-	l := *d
+// Limits returns a function that finds the limits for a service: its own, or those for all services of the gateway.
+// Either may be nil.
+func (g *Ingress) Limits() func(service string) (*entry.UpstreamLimits, *entry.PassiveHealthCheck) {
+	d, own := cmp.Or(g.Entry.Defaults, &entry.IngressLimits{}), map[string]*entry.IngressLimits{}
 	for _, at := range g.Entry.Listeners {
 		for _, o := range at.Services {
-			if strings.EqualFold(o.Name, service) {
-				l = entry.IngressLimits{MaxConnections: cmp.Or(o.MaxConnections, d.MaxConnections),
-					MaxPendingRequests:    cmp.Or(o.MaxPendingRequests, d.MaxPendingRequests),
-					MaxConcurrentRequests: cmp.Or(o.MaxConcurrentRequests, d.MaxConcurrentRequests),
-					PassiveHealthCheck:    cmp.Or(o.PassiveHealthCheck, d.PassiveHealthCheck)}
-			}
+			own[spelling.Fold(o.Name)] = &entry.IngressLimits{MaxConnections: cmp.Or(o.MaxConnections, d.MaxConnections),
+				MaxPendingRequests:    cmp.Or(o.MaxPendingRequests, d.MaxPendingRequests),
+				MaxConcurrentRequests: cmp.Or(o.MaxConcurrentRequests, d.MaxConcurrentRequests),
+				PassiveHealthCheck:    cmp.Or(o.PassiveHealthCheck, d.PassiveHealthCheck)}
 		}
 	}
+	return func(service string) (*entry.UpstreamLimits, *entry.PassiveHealthCheck) {
+		return ofUpstream(cmp.Or(own[spelling.Fold(service)], d))
+	}
+}
+
+func ofUpstream(l *entry.IngressLimits) (*entry.UpstreamLimits, *entry.PassiveHealthCheck) {
 	if l.MaxConnections|l.MaxPendingRequests|l.MaxConcurrentRequests == 0 {
 		return nil, l.PassiveHealthCheck
 	}
