@@ -169,6 +169,26 @@ func TestChecksFollowTheirService(t *testing.T) {
 	require.Equal(t, s.index, index)
 }
 
+func TestManyChecksInOneRegistration(t *testing.T) {
+	t.Parallel()
+	s, many := newScript(t), withService("n", "web")
+	for i := range 2 * manyChecks {
+		many.Checks = append(many.Checks, &HealthCheck{CheckID: fmt.Sprint("c", i), Status: HealthPassing})
+	}
+	s.do(many)
+	for i, check := range []string{"c0", "C9"} {
+		s.do(&CreateSession{Session: Session{ID: fmt.Sprintf("%08d-0000-0000-0000-000000000000", i), Node: "n",
+			Behavior: BehaviorRelease, NodeChecks: []string{check}}})
+	}
+	for _, check := range many.Checks[1:] {
+		check.Status = HealthCritical
+	}
+	require.Contains(t, s.do(many), topicServiceHealth("web"))
+	left, _ := ask[[]*Session](s, &SessionsQuery{})
+	require.Len(t, left, 1)
+	require.Equal(t, []string{"c0"}, left[0].NodeChecks)
+}
+
 func TestSkipNodeUpdate(t *testing.T) {
 	t.Parallel()
 	s := newScript(t)
@@ -383,6 +403,8 @@ func TestKVKeysWithSeparator(t *testing.T) {
 	} {
 		keys, _ := ask[[]string](s, &KVKeysQuery{Prefix: c.prefix, Separator: c.separator})
 		require.Equal(t, c.want, keys, "%q %q", c.prefix, c.separator)
+		keys, _ = ask[[]string](s, &KVKeysQuery{Prefix: c.prefix, Separator: c.separator, First: true})
+		require.Equal(t, c.want[:min(1, len(c.want))], keys, "%q %q", c.prefix, c.separator)
 	}
 }
 

@@ -281,7 +281,14 @@ func (a *applier) putCheck(node string, c *HealthCheck, written *NodeService) {
 // writeCheck writes a check, and ends the sessions that lose it.
 func (a *applier) writeCheck(node string, c *HealthCheck, s *NodeService) {
 	if a.storeCheck(node, c, s) && c.Status == HealthCritical {
-		a.endSessions(node, c.CheckID)
+		a.loseCheck(node, c.CheckID)
+	}
+}
+
+// loseCheck ends the sessions that depend on a check.
+func (a *applier) loseCheck(node, check string) {
+	if a.sessionChecks == nil || hasCheck(a.sessionChecks, check) {
+		a.endSessions(node, check)
 	}
 }
 
@@ -344,9 +351,7 @@ func (a *applier) deleteCheck(node string, c *HealthCheck) {
 	a.delete(key(tableStateChecks, fold(c.Status), node, fold(c.CheckID)))
 	s, _ := a.service(node, fold(c.ServiceID))
 	a.touchCheck(node, c, s)
-	if a.sessionChecks == nil || hasCheck(a.sessionChecks, c.CheckID) {
-		a.endSessions(node, c.CheckID)
-	}
+	a.loseCheck(node, c.CheckID)
 }
 
 // touchCheck touches all topics that c, a check of s, is in.
@@ -363,6 +368,12 @@ func (a *applier) touchCheck(node string, c *HealthCheck, s *NodeService) {
 			a.touchMesh(s)
 		}
 		return
+	}
+	if a.servicesTouched[node] {
+		return
+	}
+	if a.servicesTouched != nil {
+		a.servicesTouched[node] = true
 	}
 	for _, s := range a.nodeServices(node) {
 		a.touch(topicServiceHealth(s.Service))

@@ -180,11 +180,18 @@ func (a *applier) registerBy(plan *nodePlan, c *Register) (refusal string) {
 	if service != nil {
 		a.putService(cmp.Or(plan.node, plan.current), service)
 	}
+	if len(checks) >= manyChecks { // no check changes a service or creates a session
+		a.sessionChecks, a.servicesTouched = a.checksOfSessions(part), map[string]bool{}
+	}
 	for _, check := range checks {
 		a.putCheck(c.Node, check, service)
 	}
+	a.sessionChecks, a.servicesTouched = nil, nil
 	return ""
 }
+
+// manyChecks is from how many checks in a registration it pays to read the node's sessions in advance.
+const manyChecks = 8
 
 // normalized returns copies of the service and the checks of c with the defaults filled in.
 func normalized(c *Register) (*NodeService, []*HealthCheck) {
