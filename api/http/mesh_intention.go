@@ -106,18 +106,14 @@ func matchIntentions(q *request) (any, error) {
 	case !q.has("name"):
 		return nil, required("name")
 	}
-	found := map[string][]*intention{}
+	found, m := map[string][]*intention{}, matcher{q: q, bySource: by == "source", found: map[string][]*intention{}}
 	q.cacheable = true
 	for _, name := range q.params["name"] {
 		if err := notOfPeer(name); err != nil {
 			return nil, err
 		}
-		query := &catalog.IntentionsQuery{Source: bareName(name)}
-		if by == "destination" {
-			query = &catalog.IntentionsQuery{Destination: bareName(name)}
-		}
 		var err error
-		if found[name], err = q.intentions(query); err != nil {
+		if found[name], err = m.match(bareName(name)); err != nil {
 			return nil, err
 		}
 	}
