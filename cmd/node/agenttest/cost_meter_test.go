@@ -75,6 +75,17 @@ func (m *meter) measure(precision int, work func()) cost {
 	return m.sum
 }
 
+// countRows is measure without the memory, which takes long to weigh.
+func (m *meter) countRows(work func()) cost {
+	m.mu.Lock()
+	m.sum = cost{}
+	m.mu.Unlock()
+	work()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.sum
+}
+
 // count adds to a counter of the sum.
 func (m *meter) count(counter *int, n int) {
 	m.mu.Lock()

@@ -34,6 +34,7 @@ var costlyReads = calls(
 	"GET /v1/kv/?recurse&index=1",
 	"GET /v1/kv/?keys",
 	"GET /v1/kv/?keys&separator=/",
+	"GET /v1/kv/small//00000",
 	"GET /v1/kv/own/key?at=$before",
 	"GET /v1/kv/?recurse&at=$before",
 	"GET /v1/kv/?recurse&at=$now",

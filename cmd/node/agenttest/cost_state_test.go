@@ -126,10 +126,16 @@ func (s *largeState) setKeys(prefix string, n, size int, letter rune) {
 	}
 }
 
-// parts splits "METHOD PATH BODY", and replaces each $NAME.
-func (s *largeState) parts(request string) (method, path, body string) {
+// cutRequest splits "METHOD PATH BODY".
+func cutRequest(request string) (method, path, body string) {
 	method, rest, _ := strings.Cut(request, " ")
 	path, body, _ = strings.Cut(rest, " ")
+	return method, path, body
+}
+
+// parts splits a request, and replaces each $NAME.
+func (s *largeState) parts(request string) (method, path, body string) {
+	method, path, body = cutRequest(request)
 	value := func(name string) string {
 		require.NotEmpty(s.w, s.values[name], "$%s in %s", name, request)
 		return s.values[name]

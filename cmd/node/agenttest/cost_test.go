@@ -91,8 +91,8 @@ func (c *caller) bound(what string) cost {
 	return b
 }
 
-// TestCostsAreBounded makes every request and applies every kind of command in a large state. It does not run in
-// parallel, because it weighs the heap of the whole process.
+// TestCostsAreBounded makes every request and applies every kind of command in a large state. Then it makes each part
+// of the requests as long as it may be. It does not run in parallel, because it weighs the heap of the whole process.
 func TestCostsAreBounded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("fills a large state")
@@ -107,6 +107,7 @@ func TestCostsAreBounded(t *testing.T) {
 			})
 		})
 	}
+	t.Run("long requests", func(t *testing.T) { Run(t, func(w *World) { newLargeState(w).callWithLongParts() }) })
 }
 
 // check measures a request or a command. With -v, the test prints each cost.
@@ -170,13 +171,17 @@ func (s *largeState) callRoutes(c *caller, secret string) {
 	}
 }
 
-// send makes a request, and discards the response. It reads a stream for a second.
-func (s *largeState) send(secret, method, path, body string) (status int) {
+// send makes a request, and discards the response. It reads a stream for a second. Headers are pairs of a name and a
+// value.
+func (s *largeState) send(secret, method, path, body string, headers ...string) (status int) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, s.URL(path), strings.NewReader(body))
 	require.NoError(s.w, err)
-	req.Header.Set("X-Consul-Token", secret)
+	for i := 0; i < len(headers); i += 2 {
+		req.Header.Add(headers[i], headers[i+1])
+	}
+	req.Header.Add("X-Consul-Token", secret)
 	resp, err := s.HTTP.Do(req)
 	require.NoError(s.w, err)
 	defer resp.Body.Close()
@@ -189,22 +194,47 @@ func (s *largeState) send(secret, method, path, body string) (status int) {
 	return resp.StatusCode
 }
 
-func TestEveryRouteHasACostlyCall(t *testing.T) {
-	t.Parallel()
+// route is a row of the reference.
+type route struct {
+	name   string   // such as "GET /v1/kv/{key}"
+	params []string // besides those of all routes
+	calls  []costlyCall
+}
+
+var routeArgument = regexp.MustCompile(`\{.*\}`)
+
+// allRoutes returns the routes of the reference with their costlyCalls, and the calls of no route.
+func allRoutes(t require.TestingT) (routes []route, left []costlyCall) {
 	page, err := os.ReadFile("../../../docs/api.md")
 	require.NoError(t, err)
-	routes := regexp.MustCompile("(?m)^\\| `([A-Z]+ /v1/.*?)` \\|").FindAllSubmatch(page, -1)
+	rows := regexp.MustCompile("(?m)^\\| `([A-Z]+ /v1/.*?)` \\|.*?\\|(.*?)\\|").FindAllStringSubmatch(string(page), -1)
+	for _, row := range rows {
+		routes = append(routes, route{name: row[1], params: strings.Fields(strings.ReplaceAll(row[2], "`", ""))})
+	}
 	require.NotEmpty(t, routes)
-	argument := regexp.MustCompile(`\{.*\}`)
 	// A call counts for the route that has the most of its path, as /v1/acl/token/self has.
-	slices.SortStableFunc(routes, func(a, b [][]byte) int {
-		return len(argument.ReplaceAll(b[1], nil)) - len(argument.ReplaceAll(a[1], nil))
+	slices.SortStableFunc(routes, func(a, b route) int {
+		return len(routeArgument.ReplaceAllString(b.name, "")) - len(routeArgument.ReplaceAllString(a.name, ""))
 	})
-	left := slices.Clone(costlyCalls)
-	for _, route := range routes {
-		pattern, before := regexp.MustCompile(`^`+argument.ReplaceAllString(string(route[1]), `[^? ]*`)+`($|[? ])`), len(left)
-		left = slices.DeleteFunc(left, func(c costlyCall) bool { return pattern.MatchString(c.request) })
-		assert.Less(t, len(left), before, "add a call of %s to costlyCalls", route[1])
+	left = slices.Clone(costlyCalls)
+	for i, r := range routes {
+		pattern := regexp.MustCompile(`^` + routeArgument.ReplaceAllString(r.name, `[^? ]*`) + `($|[? ])`)
+		left = slices.DeleteFunc(left, func(c costlyCall) bool {
+			matches := pattern.MatchString(c.request)
+			if matches {
+				routes[i].calls = append(routes[i].calls, c)
+			}
+			return matches
+		})
+	}
+	return routes, left
+}
+
+func TestEveryRouteHasACostlyCall(t *testing.T) {
+	t.Parallel()
+	routes, left := allRoutes(t)
+	for _, r := range routes {
+		assert.NotEmpty(t, r.calls, "add a call of %s to costlyCalls", r.name)
 	}
 	assert.Empty(t, left)
 	t.Logf("%d routes, %d calls, %d kinds of commands", len(routes), len(costlyCalls), len(catalog.Commands()))
