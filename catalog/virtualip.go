@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"concord/catalog/entry"
+	"concord/internal/spelling"
 )
 
 // VirtualAddress is the name of the tagged address at which a transparent proxy catches connections to a service.
@@ -43,12 +44,8 @@ func (a *applier) updateAddresses(was, is *ConfigEntry) {
 	if a.created != 0 { // Settle does it when services have theirs back
 		return
 	}
-	for _, name := range addressedServices(is) {
-		a.giveVirtual(name, nil)
-	}
-	for _, name := range addressedServices(was) {
-		a.freeVirtual(name)
-	}
+	a.giveAll(addressedServices(is))
+	a.freeVirtual(addressedServices(was)...)
 	if e := cmp.Or(is, was); e.Kind == KindTerminatingGateway {
 		a.updateGatewayAddresses(e.Name)
 	}
@@ -139,32 +136,52 @@ func (a *applier) giveVirtual(service string, former []byte) netip.Addr {
 	return netip.AddrFrom4([4]byte(all))
 }
 
-// freeVirtual takes the virtual addresses of a service, unless it still has an instance or an entry.
-func (a *applier) freeVirtual(service string) {
-	all, ok := a.get(key(tableVirtual, fold(service)))
-	if !ok || a.keepsVirtual(service) {
-		return
+// giveAll gives a virtual address to each service that has none.
+func (a *applier) giveAll(services []string) {
+	a.firstFree = map[uint32]uint32{} // no address is freed meanwhile
+	for _, name := range services {
+		a.giveVirtual(name, nil)
 	}
-	for number := range slices.Chunk(slices.Clone(all), 4) {
-		a.delete(key(tableVirtualNumbers, string(number)))
-	}
-	a.delete(key(tableVirtual, fold(service)))
-	a.freePortAddresses(service, nil)
-	a.touch(topicMesh(service))
-	a.retire(topicMesh(service))
+	a.firstFree = nil
 }
 
-// keepsVirtual tells whether a service with virtual addresses may keep them.
-func (r *reader) keepsVirtual(service string) bool {
-	return r.exists(key(tableMesh, fold(service))) || r.exists(key(tableServices, fold(service))) || r.needsIP(service)
+// freeVirtual takes the virtual addresses of services, unless they still have an instance or an entry.
+func (a *applier) freeVirtual(services ...string) {
+	keeps := a.keepsVirtual()
+	for _, service := range services {
+		all, ok := a.get(key(tableVirtual, fold(service)))
+		if !ok || keeps(service) {
+			continue
+		}
+		for number := range slices.Chunk(slices.Clone(all), 4) {
+			a.delete(key(tableVirtualNumbers, string(number)))
+		}
+		a.delete(key(tableVirtual, fold(service)))
+		a.freePortAddresses(service, nil)
+		a.touch(topicMesh(service))
+		a.retire(topicMesh(service))
+	}
 }
 
-// needsIP tells whether a configuration entry gives a service its virtual address.
-func (r *reader) needsIP(service string) bool {
-	return slices.ContainsFunc(virtualKinds, func(kind string) bool { return r.configEntry(kind, service) != nil }) ||
-		slices.ContainsFunc(r.configEntries(KindTerminatingGateway), func(e *ConfigEntry) bool {
-			return slices.ContainsFunc(addressedServices(e), func(name string) bool { return strings.EqualFold(name, service) })
-		})
+// keepsVirtual returns a function that tells whether a service with virtual addresses may keep them. It parses the
+// entries of terminating gateways only once, so they must not change while it is used.
+func (r *reader) keepsVirtual() func(service string) bool {
+	var behind map[string]bool
+	return func(service string) bool {
+		if r.exists(key(tableMesh, fold(service))) || r.exists(key(tableServices, fold(service))) ||
+			slices.ContainsFunc(virtualKinds, func(kind string) bool { return r.configEntry(kind, service) != nil }) {
+			return true
+		}
+		if behind == nil {
+			behind = map[string]bool{}
+			for _, e := range r.configEntries(KindTerminatingGateway) {
+				for _, name := range addressedServices(e) {
+					behind[spelling.Fold(name)] = true
+				}
+			}
+		}
+		return behind[spelling.Fold(service)]
+	}
 }
 
 // formerNumber is the virtual address that a record from an archive had; nil if it had none, or if it is taken.

@@ -89,7 +89,8 @@ func (a *applier) freeNumber() []byte {
 
 // freeAfter is the least address above another one that no service has.
 func (a *applier) freeAfter(ip netip.Addr) netip.Addr {
-	free := binary.BigEndian.Uint32(ip.AsSlice()) + 1
+	after := binary.BigEndian.Uint32(ip.AsSlice())
+	free := max(after+1, a.firstFree[after])
 	lo := binary.BigEndian.AppendUint32([]byte{tableVirtualNumbers}, free)
 	a.scanRange(lo, []byte{tableVirtualNumbers + 1}, func(k, _ []byte) bool {
 		if len(k) != 5 || binary.BigEndian.Uint32(k[1:]) != free {
@@ -98,6 +99,9 @@ func (a *applier) freeAfter(ip netip.Addr) netip.Addr {
 		free++
 		return true
 	})
+	if a.firstFree != nil {
+		a.firstFree[after] = free
+	}
 	return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, free)))
 }
 

@@ -64,8 +64,9 @@ func VirtualKeys() (from, to []byte) { return key(tableVirtual), key(tableVirtua
 // it before Settle if an archive does not tell the addresses.
 func KeepAddresses(txn Txn, former []*VirtualAddresses) error {
 	a := applier{reader: reader{view: txn}, txn: txn}
+	keeps := a.keepsVirtual()
 	for _, v := range former {
-		if a.keepsVirtual(v.Service) {
+		if keeps(v.Service) {
 			v.restore(&a) // else Settle chooses an address
 		}
 	}
@@ -75,9 +76,7 @@ func KeepAddresses(txn Txn, former []*VirtualAddresses) error {
 // settleVirtual gives a virtual address to each service that needs one and has none.
 func (a *applier) settleVirtual() {
 	for _, e := range a.configEntries("") {
-		for _, name := range addressedServices(e) {
-			a.giveVirtual(name, nil)
-		}
+		a.giveAll(addressedServices(e))
 	}
 	inMesh := a.values([]byte{tableMesh})
 	for _, e := range a.configEntries(KindTerminatingGateway) {

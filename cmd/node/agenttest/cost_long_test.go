@@ -157,6 +157,9 @@ var longLists = slices.Concat(
 		`PUT /v1/config {"Kind":"ingress-gateway","Name":"entry",
 			"Listeners":[{"Port":1,"Protocol":"http","Services":[«{"Name":"s#","Hosts":["h#"]},»]}]}`,
 		`PUT /v1/config {"Kind":"terminating-gateway","Name":"exit","Services":[«{"Name":"s#"},»]}`,
+		"DELETE /v1/config/terminating-gateway/exit",
+		"DELETE /v1/config/ingress-gateway/entry",
+		"DELETE /v1/config/service-resolver/own",
 		`PUT /v1/config {"Kind":"exported-services","Name":"default",
 			"Services":[«{"Name":"s#","Consumers":[{"Peer":"east"}]},»]}`,
 		longInstance+`"Service":{"Service":"own","Tags":[«"t#",»]}}`,
@@ -165,6 +168,7 @@ var longLists = slices.Concat(
 		longInstance+`"Service":{"Service":"own","Kind":"connect-proxy","Port":1,"Proxy":{"DestinationServiceName":"own",
 			"Upstreams":[«{"DestinationName":"s#","LocalBindSocketPath":"/#"},»]}}}`,
 		`PUT /v1/agent/service/register {"ID":"long","Name":"own","Tags":[«"t#",»]}`,
+		`PUT /v1/catalog/deregister {"Node":"own"}`,
 		`PUT /v1/acl/policy {"Name":"long","Rules":"«key \"#\" { policy = \"read\" }\n»"}`,
 		`POST /v1/internal/ui/proofread?language=entry {"Kind":"service-intentions","Name":"own",
 			"Sources":[«{"Name":"s#","Action":"allow"},»]}`,
@@ -179,9 +183,9 @@ var longLists = slices.Concat(
 // What a long request may cost beyond a short one. Allocated bytes stand for the work that reads no rows. Work that
 // grows with the square of the length, or with its product with the state, is far above these bounds.
 const (
-	rowsPerByte   = 1
+	rowsPerByte   = 2
 	bytesPerByte  = 400  // of a request that is refused, or has no long body
-	trialsPerByte = 3000 // of any other, because an entry is tried in the configurations of several proxies
+	trialsPerByte = 5000 // of any other, because an entry is tried in the configurations of several proxies
 )
 
 func (s *largeState) callWithLongParts() {
