@@ -29,6 +29,9 @@ func lengthened(text string, size int) string {
 	size /= max(1, strings.Count(text, "«"))
 	return repeatedPart.ReplaceAllStringFunc(text, func(part string) string {
 		part = strings.Trim(part, "«»")
+		if !strings.Contains(part, "#") {
+			return strings.TrimSuffix(strings.Repeat(part, size/len(part)), ",")
+		}
 		var b strings.Builder
 		for i := 0; b.Len() < size; i++ {
 			b.WriteString(strings.ReplaceAll(part, "#", strconv.Itoa(i)))
@@ -128,7 +131,8 @@ const (
 	longInstance   = `PUT /v1/catalog/register {"Node":"own","Address":"10.9.0.3",`
 )
 
-// longLists are the lists in bodies. The agent adds fields to some elements, so an entry has room for fewer of them.
+// longLists are the lists in bodies, and the deletions of what they have stored. The agent adds fields to some
+// elements, so an entry has room for fewer of them.
 var longLists = slices.Concat(
 	ofSize(longBody, http.StatusInternalServerError,
 		longIntentions+`[«{"Name":"s#","Action":"allow"},»]}`,
@@ -144,6 +148,11 @@ var longLists = slices.Concat(
 	ofSize(15<<10, http.StatusOK,
 		`POST /v1/query {"Name":"long","Service":{"Service":"web","Tags":[«"!t#",»]}}`,
 		"GET /v1/query/long/execute"),
+	ofSize(longEntry/2, http.StatusOK,
+		longIntentions+`[«{"Name":"s#","Action":"allow"},»,{"Name":"*","Action":"deny"}]}`,
+		`PUT /v1/config {"Kind":"service-defaults","Name":"own",
+			"UpstreamConfig":{"Overrides":[«{"Name":"s#","Protocol":"http"},»]}}`,
+		"DELETE /v1/config/service-defaults/own"),
 	ofSize(longEntry, http.StatusOK,
 		`PUT /v1/config {"Kind":"proxy-defaults","Name":"global","Config":{"protocol":"http","a":[«#,»]}}`,
 		longIntentions+`[{"Name":"web","Permissions":[«{"Action":"allow","HTTP":{"PathExact":"/a#"}},`+
@@ -174,10 +183,6 @@ var longLists = slices.Concat(
 			"Sources":[«{"Name":"s#","Action":"allow"},»]}`,
 		`POST /v1/internal/ui/proofread?language=yaml [«a#,»]`,
 		`POST /v1/internal/ui/proofread?language=hcl a = [«#,»]`),
-	ofSize(longEntry/2, http.StatusOK,
-		longIntentions+`[«{"Name":"s#","Action":"allow"},»,{"Name":"*","Action":"deny"}]}`,
-		`PUT /v1/config {"Kind":"service-defaults","Name":"own",
-			"UpstreamConfig":{"Overrides":[«{"Name":"s#","Protocol":"http"},»]}}`),
 )
 
 // What a long request may cost beyond a short one. Allocated bytes stand for the work that reads no rows. Work that
