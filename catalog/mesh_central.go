@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"concord/catalog/entry"
+	"concord/internal/spelling"
 )
 
 // MergeCentralConfig adds to a proxy or gateway what the configuration entries say about it. What the instance says
@@ -83,11 +84,22 @@ type merger struct {
 	state         entry.Entries
 	upstreams     *entry.Upstreams
 	gateway, rest string // the modes that the proxy has itself, and that it has with its entries
+
+	settings []*entry.UpstreamConfig // the defaults, and then the overrides
+	places   map[string][]int        // in settings, by the folded name; those without a name are for all
 }
 
 // merge completes the upstreams of a proxy. A transparent one also calls others, so it gets those of the entries, and
 // "*" for the rest.
 func (m *merger) merge(list []Upstream, transparent bool) []Upstream {
+	m.settings = append([]*entry.UpstreamConfig{m.upstreams.Defaults}, m.upstreams.Overrides...)
+	m.places = map[string][]int{}
+	for i, o := range m.settings {
+		if o != nil {
+			name := spelling.Fold(o.Name)
+			m.places[name] = append(m.places[name], i)
+		}
+	}
 	named := map[string]bool{}
 	for i := range list {
 		if u := &list[i]; u.DestinationType != "prepared_query" {
@@ -130,8 +142,11 @@ func (m *merger) complete(u *Upstream) {
 			config["protocol"] = protocol
 		}
 	}
-	for _, o := range append([]*entry.UpstreamConfig{m.upstreams.Defaults}, m.upstreams.Overrides...) {
-		if o == nil || o.Peer != u.DestinationPeer || o.Name != "" && !strings.EqualFold(o.Name, u.DestinationName) {
+	places := slices.Concat(m.places[""], m.places[spelling.Fold(u.DestinationName)])
+	slices.Sort(places)
+	for _, i := range places {
+		o := m.settings[i]
+		if o.Peer != u.DestinationPeer {
 			continue
 		}
 		gateway = cmp.Or(o.MeshGateway.Mode, gateway)
