@@ -90,7 +90,7 @@ func (h callHost) LeaderLevel() uint8 { return h.n.server.levelOf(h.n.server.lea
 func (h callHost) Peers() (peers []transport.Addr) {
 	s := h.n.server
 	add := func(id raft.ID) {
-		if addr := s.addrs[id]; id != h.n.cfg.Raft.ID && addr != "" {
+		if addr := s.addrs[id]; id != h.n.cfg.Raft.ID && addr != "" && !s.quorum.hasOtherHistory(id) {
 			peers = append(peers, addr)
 		}
 	}

@@ -67,6 +67,15 @@ func (c *compaction) maybeFlush() {
 	if c.flushing || !many && c.since < n.cfg.FlushBytes && !n.cfg.FaultPoints.Fire("node/early-flush") {
 		return
 	}
+	c.flush()
+}
+
+// flush makes the state durable now, unless that is under way.
+func (c *compaction) flush() {
+	n := c.s.n
+	if c.flushing {
+		return
+	}
 	c.sizes.total += int64(c.since)
 	c.flushing, c.since, c.entries, c.last = true, 0, 0, n.now
 	n.env.Apply(ApplyTask{Flush: true, Sending: c.sending()})

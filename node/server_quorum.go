@@ -59,6 +59,10 @@ func (q *quorum) lately(at time.Duration) bool {
 
 // onConflict notes a leader whose log contradicts entries that are committed here.
 func (q *quorum) onConflict(leader raft.ID) {
+	if !q.hasOtherHistory(leader) {
+		// After a crash, only the durable state shows which entries were committed. That leader could overwrite the rest.
+		q.s.compact.flush()
+	}
 	q.conflict, q.conflictAt, q.conflictConfig = leader, q.s.n.now, q.s.raft.Status().ConfigIndex
 	q.s.n.logBlocker(false)
 	if q.s.leader == "" { // that line has told why there is none
@@ -72,6 +76,8 @@ func (q *quorum) inConflict() bool {
 	_, member := q.s.config.Server(q.conflict)
 	return q.lately(q.conflictAt) || member && q.conflictConfig == q.s.raft.Status().ConfigIndex
 }
+
+func (q *quorum) hasOtherHistory(id raft.ID) bool { return id == q.conflict && q.inConflict() }
 
 // onLeader notes the present leader; "": there is none.
 func (q *quorum) onLeader(leader raft.ID) {

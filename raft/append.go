@@ -12,6 +12,10 @@ func (n *Node) onAppend(m *Message) {
 		return
 	}
 	prev, entries := m.PrevIndex, m.Entries
+	if n.invitesProbe(m) {
+		n.reply(Message{Type: MsgAppendReply, To: m.From, SentAt: m.SentAt, Round: m.Round, HintIndex: n.log.last()})
+		return
+	}
 	if prev < n.log.committed {
 		// What is committed here is in every later leader's log (Leader Completeness).
 		skip := min(n.log.committed-prev, uint64(len(entries)))

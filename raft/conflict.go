@@ -37,6 +37,9 @@ func (n *Node) refusesRequest(m *Message) bool {
 	c.until = n.now + n.cfg.ElectionTimeout
 	n.garbage++
 	n.out.contradicted = m.From
+	if n.role == Leader && m.Term == n.hs.Term {
+		n.becomeFollower(m.Term, "") // only a later term makes the other one step down
+	}
 	if n.leader == m.From {
 		n.leader = ""
 		n.failAskedReads(ErrNoLeader)
@@ -44,8 +47,29 @@ func (n *Node) refusesRequest(m *Message) bool {
 	return true
 }
 
+// maxUnmatched is how many heartbeats in a row may name no entry before a follower with committed entries doubts them.
+const maxUnmatched = 4
+
+// invitesProbe tells whether to acknowledge no entry in response to a heartbeat. A follower usually acknowledges all
+// that is committed. A leader whose log is shorter than that drops such responses, and would never send the probe that
+// gives it away.
+func (n *Node) invitesProbe(m *Message) bool {
+	receiving := n.incoming != nil && n.incoming.term == m.Term // this leader's snapshot has shown its log
+	if m.PrevIndex > 0 || len(m.Entries) > 0 || n.log.committed == 0 || receiving {
+		n.unmatched = 0
+		return false
+	}
+	n.unmatched = min(n.unmatched+1, maxUnmatched)
+	return n.unmatched == maxUnmatched
+}
+
 // contradiction is the index at which an append or a snapshot contradicts an entry that is committed here, or 0.
 func (n *Node) contradiction(m *Message) uint64 {
+	// The entry that a probe names may have left memory. But a leader is sure only when the entry at its commit index is
+	// of its own term.
+	if m.PrevIndex < n.log.base && m.Sure != 0 && n.contradicts(m.Commit, m.Term) {
+		return m.Commit
+	}
 	index, term := m.PrevIndex, m.PrevTerm
 	if m.Type == MsgSnapshot {
 		index, term = m.Snapshot.Index, m.Snapshot.Term

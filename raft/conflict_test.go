@@ -68,3 +68,38 @@ func TestQuorumOutlastsAnotherHistory(t *testing.T) {
 		require.EqualValues(t, 6, c.Leader().Applied(), config)
 	}
 }
+
+// Both histories have a leader in term 2. One of an earlier release yields only to a later term.
+func TestLeaderOfTheSameTermCausesAnElection(t *testing.T) {
+	t.Parallel()
+	in := rafttest.NewInterpreter()
+	out := in.Exec("cluster a b c\nelect b\ncrash a\nstep b type=Append from=a term=2 prev=1 prev-term=2\nrun 3s")
+	require.NotRegexp(t, "violated|error", out)
+	require.EqualValues(t, 3, in.Cluster().Leader().Role().Term)
+}
+
+// After a restart the server knows no terms before its state, and the probe names an entry from there.
+func TestCommitIndexProvesAConflict(t *testing.T) {
+	t.Parallel()
+	for commit, want := range map[uint64]raft.ID{33: "c", 71: ""} {
+		n, err := raft.New(raft.Config{ID: "a"}, raft.InitialState{HardState: raft.HardState{Term: 5}, Applied: 70,
+			AppliedTerm: 5, FirstIndex: 1, Config: start(t).status().Config, ConfigIndex: 1}, nil, 0)
+		require.NoError(t, err)
+		n.Step(0, raft.Message{Type: raft.MsgAppend, From: "c", To: "a", Term: 6, PrevIndex: 32, PrevTerm: 4,
+			Commit: commit, Sure: time.Second})
+		require.Equal(t, want, n.Ready().Contradicted)
+	}
+}
+
+// The leader's first probe was lost, and it takes no acknowledgement beyond the end of its own log.
+func TestUnmatchedHeartbeatsInviteAProbe(t *testing.T) {
+	t.Parallel()
+	s := start(t, 2, 2, 2)
+	s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 2, PrevIndex: 3, PrevTerm: 2, Commit: 3})
+	var matches []uint64
+	for range 5 {
+		out := s.step(raft.Message{Type: raft.MsgAppend, From: "c", Term: 5})
+		matches = append(matches, one(t, out, raft.MsgAppendReply).Match)
+	}
+	require.Equal(t, []uint64{3, 3, 3, 0, 0}, matches)
+}

@@ -38,6 +38,7 @@ type Node struct {
 	forming   bool // see MayForm
 	admission admission
 	conflict  conflict
+	unmatched int         // see invitesProbe
 	lead      *leadership // while Leader
 	incoming  *incoming   // snapshot being received
 	asking    asking      // reads forwarded to the leader

@@ -42,8 +42,8 @@ var identityRemedies = []remedy{
 
 	{"two-clusters", "Delete no data. Save a snapshot of each cluster, and choose one to keep: 'kv export " +
 		"-snapshot=FILE' prints the keys of the other. Stop the other's servers, move their data directories aside, and " +
-		"start them. Then set replaces_cluster to the other's ID at the servers that you keep, and reload them, so " +
-		"that its client agents follow." + inviteText, []way{
+		"start them. If the other has another ID, set replaces_cluster to it at the servers that you keep, and reload " +
+		"them, so that its client agents follow." + inviteText, []way{
 		{"keep the recovered cluster", allSettings, func(o *operator) {
 			recovered, _ := o.splitByReturn()
 			o.keep(recovered)

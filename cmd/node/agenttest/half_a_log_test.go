@@ -109,6 +109,19 @@ func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 		founder, others := halfALog(w)
 		require.NoError(w, os.Remove(filepath.Join(founder.DataDir, "server/raft/ADMISSION")))
 		founder.Start()
+		w.await("the proof at both", func() bool {
+			return strings.Contains(others[0].Log(), "log conflicts") && strings.Contains(others[1].Log(), "log conflicts")
+		})
+		for range 100 { // they are without a leader for a while, and must not take a detour through the founder
+			for _, s := range others {
+				require.NotEqual(w, "old", s.Try("GET", "/v1/kv/env?raw&consistent", "").Body)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		each(others, (*Agent).Crash)
+		for _, s := range others {
+			s.Start()
+		}
 		time.Sleep(time.Minute)
 		terms := strings.Count(others[0].Log(), "New leader elected")
 		for range 30 {

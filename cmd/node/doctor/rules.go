@@ -42,8 +42,8 @@ var rules = []rule{
 		"or one has met another cluster of the same origin.", twoClusters, nil,
 		"Delete no data. Save a snapshot of each cluster, and choose one to keep: 'PROGRAM kv export -snapshot=FILE' " +
 			"prints the keys of the other. Stop the other's servers, move their data directories aside, and start them. " +
-			"Then set replaces_cluster to the other's ID at the servers that you keep, and reload them, so that its " +
-			"client agents follow." + invitation},
+			"If the other has another ID, set replaces_cluster to it at the servers that you keep, and reload them, so " +
+			"that its client agents follow." + invitation},
 	{"recovery-incomplete", Problem, "A recovered server has no leader, and has met a server that was not recovered.",
 		each(incompleteRecovery), nil,
 		"Stop each server that peers.json lists and that did not get it, give it the same file, and start it. If the " +
