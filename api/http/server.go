@@ -290,7 +290,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 const uiDisabled = "The web UI is disabled. To enable it, set ui_config.enabled = true and restart the agent."
 
 func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
-	if e, _ := s.find(r.URL.Path + "/"); e != nil {
+	// The redirect cleans the decoded path, which would widen the deletion of a tree.
+	widens := r.Method == http.MethodDelete && !isPlainPath(r.URL.Path)
+	if e, _ := s.find(r.URL.Path + "/"); e != nil && !widens {
 		redirect(w, r, r.URL.Path+"/")
 		return
 	}

@@ -197,6 +197,10 @@ func TestRecursiveDeletionIsNotWidened(t *testing.T) {
 			require.NotContains(w, a.keysAt(""), "a/b", prefix)
 			a.store("v", "a/b", "ab")
 		}
+		for _, escaped := range []string{"/v1%2Fkv%2F/", "/v1%2Fkv%2Fa%2F/", "/v1%2Fkv%2Fa%2F.."} {
+			require.False(w, a.Try("DELETE", escaped+"?recurse", "").OK(), escaped)
+			require.Len(w, a.keysAt(""), 2, escaped)
+		}
 		a.store("v", "a//c")
 		for _, prefix := range []string{"a//", "none//", "a/none//", "a/%2F"} {
 			a.Must("DELETE", "/v1/kv/"+prefix+"?recurse", "")
