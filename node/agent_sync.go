@@ -72,7 +72,7 @@ func (n *Node) syncQueries(op local.Op, r local.Reply, rest []catalog.Query) {
 		n.local.Replied(n.now, op.ID, r)
 		return
 	}
-	read := &wire.Read{Query: rest[0]}
+	read := &wire.Read{Query: rest[0], ForWrite: op.After == 0}
 	if op.After != 0 {
 		read.MinIndex, read.Wait, read.Consistency = op.After, op.Wait, wire.Stale
 	}

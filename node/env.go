@@ -192,7 +192,7 @@ type ReadQueue uint8
 const (
 	// ClientReads are all others, with those of blocking queries.
 	ClientReads ReadQueue = iota
-	// AgentReads are those that an agent needs before it can write: a token's permissions, and its node's records.
+	// AgentReads are those that an agent needs before it can write: a token's permissions, and wire.Read.ForWrite.
 	AgentReads
 	// OwnReads are those of the server itself, for a write, a renewal or a duty.
 	OwnReads

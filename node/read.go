@@ -135,13 +135,12 @@ func (rs *reads) run(c *call) {
 	c.Trail.End("agree", s.n.now)
 	resp = c.Trail.On(resp)
 	s.n.env.Read(ReadTask{To: c.Origin, Query: c.Req.Read.Query, Client: s.n.Client(c.Req), Time: s.n.wall,
-		Response: resp, Queue: queueOf(c.Req.Read.Query)})
+		Response: resp, Queue: queueOf(c.Req.Read)})
 }
 
 // queueOf is the queue for a read of another agent.
-func queueOf(q catalog.Query) ReadQueue {
-	switch q.(type) {
-	case *catalog.RightsQuery, *catalog.NodeServicesQuery, *catalog.NodeChecksQuery:
+func queueOf(r *wire.Read) ReadQueue {
+	if _, rights := r.Query.(*catalog.RightsQuery); rights || r.ForWrite {
 		return AgentReads
 	}
 	return ClientReads

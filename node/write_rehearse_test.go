@@ -90,7 +90,8 @@ func TestNoWriteWaitsBehindReads(t *testing.T) {
 		writes(&catalog.Deregister{Node: "n"})
 		for _, q := range []catalog.Query{&catalog.NodeServicesQuery{Node: "n"}, &catalog.NodeChecksQuery{Node: "n"},
 			&catalog.RightsQuery{Client: catalog.Client{Token: catalog.Fingerprint(root)}}} {
-			passes(fmt.Sprintf("an agent's %T", q), &wire.Request{Read: &wire.Read{Query: q}})
+			_, rights := q.(*catalog.RightsQuery) // these need no mark, which agents of earlier releases do not set
+			passes(fmt.Sprintf("an agent's %T", q), &wire.Request{Read: &wire.Read{Query: q, ForWrite: !rights}})
 		}
 	}
 }

@@ -133,6 +133,9 @@ func appendRead(p []byte, q *Read) []byte {
 	if q.FailoverFrom != "" {
 		fields = 6
 	}
+	if q.ForWrite {
+		fields = 7
+	}
 	p = AppendQuery(msgpack.AppendArray(p, fields), q.Query)
 	p = msgpack.AppendUint(p, uint64(q.Consistency))
 	p = msgpack.AppendUint(p, q.MinIndex)
@@ -143,6 +146,9 @@ func appendRead(p []byte, q *Read) []byte {
 	if fields > 5 {
 		p = msgpack.AppendString(p, q.FailoverFrom)
 	}
+	if fields > 6 {
+		p = msgpack.AppendBool(p, q.ForWrite)
+	}
 	return p
 }
 
@@ -151,6 +157,7 @@ func readRead(r *reader) *Read {
 	q := &Read{Query: readQuery(r), Consistency: readConsistency(r), MinIndex: r.Uint(), Wait: time.Duration(r.Int())}
 	q.Cluster = codec.Added(r, &more, func(r *reader) uint64 { return r.Uint() })
 	q.FailoverFrom = codec.Added(r, &more, (*reader).Str)
+	q.ForWrite = codec.Added(r, &more, (*reader).Bool)
 	r.Skip(more)
 	return q
 }

@@ -34,6 +34,8 @@ type Read struct {
 	Cluster uint64
 	// FailoverFrom is the datacenter that stores Request.Prepared, if that query fails over. No other lends its token.
 	FailoverFrom string
+	// ForWrite tells that the agent needs the answer before it can write. It then does not wait behind clients' reads.
+	ForWrite bool
 }
 
 // Request is a request of one node to another. Exactly one of Command, Read and Procedure is set.

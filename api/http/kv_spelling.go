@@ -129,6 +129,8 @@ func (q *request) findKey(name string, prefix bool) *wire.Response {
 	}
 	if q.r.Method == http.MethodGet { // an old state must not decide where a write goes
 		read.Consistency = q.level
+	} else {
+		read.ForWrite = true
 	}
 	return q.do(&wire.Request{Read: read})
 }

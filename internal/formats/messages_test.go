@@ -89,6 +89,7 @@ func TestRequests(t *testing.T) {
 		if _, failsOver := (*q).(*catalog.HealthServiceQuery); !failsOver {
 			read.FailoverFrom = ""
 		}
+		_, read.ForWrite = (*q).(*catalog.NodeChecksQuery)
 		all["Read "+name] = &wire.Request{ID: 7, Read: read}
 	}
 	for _, p := range wire.Procedures() {
