@@ -106,14 +106,14 @@ func matchIntentions(q *request) (any, error) {
 	case !q.has("name"):
 		return nil, required("name")
 	}
-	found, m := map[string][]*intention{}, matcher{q: q, bySource: by == "source", found: map[string][]*intention{}}
+	found, m := map[string][]*intention{}, &matcher{bySource: by == "source", found: map[string][]*intention{}}
 	q.cacheable = true
 	for _, name := range q.params["name"] {
 		if err := notOfPeer(name); err != nil {
 			return nil, err
 		}
 		var err error
-		if found[name], err = m.match(bareName(name)); err != nil {
+		if found[name], err = q.matchService(m, bareName(name)); err != nil {
 			return nil, err
 		}
 	}

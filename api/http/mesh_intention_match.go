@@ -10,9 +10,8 @@ import (
 // fewSources is how many sources of a request get a query of their own. Each such query parses all intentions.
 const fewSources = 8
 
-// matcher finds the intentions that concern each service of a request.
+// matcher has what a request has found of the intentions that concern its services.
 type matcher struct {
-	q        *request
 	bySource bool
 	found    map[string][]*intention // by the names so far
 
@@ -20,32 +19,32 @@ type matcher struct {
 	named map[string][]*intention // all that the client may see, by spelling.Service of their source; nil: not yet read
 }
 
-func (m *matcher) match(name string) (list []*intention, err error) {
+func (q *request) matchService(m *matcher, name string) (list []*intention, err error) {
 	if list, known := m.found[name]; known {
 		return list, nil
 	}
 	switch {
 	case !m.bySource:
-		list, err = m.q.intentions(&catalog.IntentionsQuery{Destination: name})
+		list, err = q.intentions(&catalog.IntentionsQuery{Destination: name})
 	case len(m.found) < fewSources || name == "" || name == "*":
-		if list, err = m.q.intentions(&catalog.IntentionsQuery{Source: name}); name != "" {
+		if list, err = q.intentions(&catalog.IntentionsQuery{Source: name}); name != "" {
 			m.ofAny = slices.DeleteFunc(slices.Clone(list), func(i *intention) bool { return i.SourceName != "*" })
 		}
 	default:
-		list, err = m.fromAll(name)
+		list, err = q.matchFromAll(m, name)
 	}
 	m.found[name] = list
 	return list, err
 }
 
-// fromAll picks the intentions of a source from the list of all, which it reads once.
-func (m *matcher) fromAll(source string) ([]*intention, error) {
+// matchFromAll picks the intentions of a source from the list of all, which it reads once.
+func (q *request) matchFromAll(m *matcher, source string) ([]*intention, error) {
 	// This needs the same permission as the query for the source, and reads at most two entries.
-	if _, err := m.q.read(&catalog.IntentionsQuery{Destination: source}); err != nil {
+	if _, err := q.read(&catalog.IntentionsQuery{Destination: source}); err != nil {
 		return nil, err
 	}
 	if m.named == nil {
-		resp := m.q.query(&catalog.IntentionsQuery{}) // its headers would say that the response is filtered
+		resp := q.query(&catalog.IntentionsQuery{}) // its headers would say that the response is filtered
 		if err := responseError(resp); err != nil {
 			return nil, err
 		}
