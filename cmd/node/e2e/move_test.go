@@ -80,6 +80,16 @@ func answers(t *testing.T, p *testcluster.Agent) map[string]any {
 		all[path] = same(v)
 		require.NotNil(t, all[path], path)
 	}
+	// A restore starts the ACLs as an election does. That adds the built-in policy which this Consul lacks, and gives the
+	// other one its present description.
+	all["acl/policies"] = slices.DeleteFunc(all["acl/policies"].([]any), func(v any) bool {
+		policy := v.(map[string]any)
+		if policy["Name"] == "global-management" {
+			delete(policy, "Description")
+			delete(policy, "ModifyIndex")
+		}
+		return policy["Name"] == "builtin/global-read-only"
+	})
 	var tokens []struct{ AccessorID, Description string }
 	require.NoError(t, json.Unmarshal(p.Must("GET", "/v1/acl/tokens?token="+management, nil), &tokens))
 	for _, token := range tokens {
@@ -138,6 +148,7 @@ func TestMove(t *testing.T) {
 	snapshot(from, consul, "save", there)
 	snapshot(to, own, "restore", there)
 	require.Equal(t, want, answers(t, to))
+	require.Contains(t, string(to.Must("GET", "/v1/acl/policies?token="+management, nil)), "builtin/global-read-only")
 	snapshot(to, own, "save", again)
 	snapshot(back, consul, "restore", again)
 	require.Equal(t, want, answers(t, back))
