@@ -99,6 +99,7 @@ var answers = []answer{
 
 	{"/v1/agent/self", map[string]map[string]any{}},
 	{"/v1/agent/version", map[string]any{}},
+	{"/v1/agent/ready", true},
 	{"/v1/agent/host", map[string]any{}},
 	{"/v1/agent/metrics", &api.MetricsInfo{}},
 	{"/v1/agent/members", []*api.AgentMember{}},
