@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/cmd/node/doctor"
-	"concord/internal/tier"
 	"concord/internal/version"
 )
 
@@ -87,7 +86,7 @@ func TestAllAdviceIsCarriedOut(t *testing.T) {
 		require.NotEmpty(t, r.ways, r.text)
 		if r.finding != "" {
 			require.Equal(t, r.text, printed[r.finding],
-				"make the ways follow the new text, and run them with -tags search -run TestAdvice/%s", r.finding)
+				"make the ways follow the new text, and run them with -tags system,search -run TestAdvice/%s", r.finding)
 			delete(printed, r.finding)
 		}
 	}
@@ -100,35 +99,28 @@ func TestAllAdviceIsCarriedOut(t *testing.T) {
 	require.Empty(t, printed, "add these findings to remedies, or to otherTopics")
 }
 
-// firstTierAdvice has the cases of TestAdvice that run without the tag search. Each case takes a second or two.
-var firstTierAdvice = []string{
-	"quorum-lost/recover three of seven/open",
-	"data-lost/recover two of five/secure, replaced",
-	"message/recover began with the survivor that is behind/open",
-	"message/peers.json is also on the replacements/open, replaced",
-	"recovery-incomplete/give the file to the other survivor/open",
-	"server-replaced/move it aside/secure",
-	"two-clusters/keep the recovery that is behind/open",
-	"waits-for-lost/give them up/open, replaced",
-	"cluster-gone/set replaces_cluster/open",
-	"other-cluster/switch/open",
-}
+// firstTierAdvice is the only case that runs without a tag. Each case takes a second or two.
+const firstTierAdvice = "other-cluster/switch/open"
 
-// Operators follow each remedy, in each of its ways and settings.
 func TestAdvice(t *testing.T) {
 	t.Parallel()
-	var names []string
+	require.Contains(t, followAdvice(t, func(name string) bool { return name == firstTierAdvice }), firstTierAdvice)
+}
+
+// followAdvice lets operators follow remedies. A case is one remedy in one of its ways and settings. It runs the chosen
+// cases, and returns the names of all.
+func followAdvice(t *testing.T, chosen func(name string) bool) (names []string) {
 	for _, r := range remedies {
 		for _, way := range r.ways {
 			for _, in := range way.in {
 				name := fmt.Sprintf("%s/%s/%v", cmp.Or(r.finding, "message"), way.name, in)
-				if names = append(names, name); tier.Size(slices.Contains(firstTierAdvice, name), true) {
+				if names = append(names, name); chosen(name) {
 					t.Run(name, func(t *testing.T) { r.follow(t, way, in) })
 				}
 			}
 		}
 	}
-	require.Subset(t, names, firstTierAdvice)
+	return names
 }
 
 func (r remedy) follow(t *testing.T, way way, in setting) {

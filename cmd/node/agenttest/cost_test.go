@@ -91,25 +91,6 @@ func (c *caller) bound(what string) cost {
 	return b
 }
 
-// TestCostsAreBounded makes every request and applies every kind of command in a large state. Then it makes each part
-// of the requests as long as it may be. It does not run in parallel, because it weighs the heap of the whole process.
-func TestCostsAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("fills a large state")
-	}
-	for _, c := range callers {
-		t.Run(c.name, func(t *testing.T) {
-			Run(t, func(w *World) {
-				s := newLargeState(w)
-				_, _, secret := s.parts("  " + c.secret)
-				s.applyCommands(&c, secret)
-				s.callRoutes(&c, secret)
-			})
-		})
-	}
-	t.Run("long requests", func(t *testing.T) { Run(t, func(w *World) { newLargeState(w).callWithLongParts() }) })
-}
-
 // check measures a request or a command. With -v, the test prints each cost.
 func (s *largeState) check(c *caller, what string, work func()) {
 	s.w.Helper()

@@ -3,6 +3,9 @@ package agenttest
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -158,3 +161,27 @@ func withServer(t *testing.T, config string, test func(w *World, a *Agent)) {
 	t.Parallel()
 	Run(t, func(w *World) { test(w, w.Cluster(Spec{Servers: 1, Config: config}).Servers[0]) })
 }
+
+// writeEntry runs config write.
+func (a *Agent) writeEntry(text string) string {
+	file := filepath.Join(a.w.TempDir(), "entry.json")
+	require.NoError(a.w, os.WriteFile(file, []byte(text), 0o600))
+	return a.run("config", "write", file)
+}
+
+var indexesAndHash = regexp.MustCompile(`,"(CreateIndex|ModifyIndex|Hash)":(\d+|"[^"]*")`)
+
+func withoutIndexes(text string) string { return indexesAndHash.ReplaceAllString(text, "") }
+
+// underACLs starts a cluster that asks for permissions, and has no token for DNS. It returns its leader, a follower and
+// its client agent.
+func underACLs(w *World) []*Agent {
+	c := w.NewCluster(Spec{Servers: 3, Clients: 1, Config: fmt.Sprintf(`acl { enabled = true, default_policy = "deny",
+		tokens { initial_management = %q, agent = %[1]q } }`, RootToken)})
+	for _, a := range c.Agents() {
+		a.Token = RootToken
+	}
+	return []*Agent{c.Start().Leader(), c.Followers()[0], c.Clients[0]}
+}
+
+var quarterMB = strings.Repeat("x", 256<<10)

@@ -1,0 +1,34 @@
+//go:build system
+
+package agenttest
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/internal/tier"
+)
+
+// systemTierAdvice has the cases of TestAdviceInOtherCases that run without the tag search.
+var systemTierAdvice = []string{
+	"quorum-lost/recover three of seven/open",
+	"data-lost/recover two of five/secure, replaced",
+	"message/recover began with the survivor that is behind/open",
+	"message/peers.json is also on the replacements/open, replaced",
+	"recovery-incomplete/give the file to the other survivor/open",
+	"server-replaced/move it aside/secure",
+	"two-clusters/keep the recovery that is behind/open",
+	"waits-for-lost/give them up/open, replaced",
+	"cluster-gone/set replaces_cluster/open",
+}
+
+// The search tier has all cases that TestAdvice leaves out.
+func TestAdviceInOtherCases(t *testing.T) {
+	t.Parallel()
+	names := followAdvice(t, func(name string) bool {
+		return tier.Size(slices.Contains(systemTierAdvice, name), name != firstTierAdvice)
+	})
+	require.Subset(t, names, systemTierAdvice)
+}
