@@ -9,71 +9,70 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"concord/internal/agentproc"
 	"concord/internal/testcluster"
 )
 
-// scale is that of the smaller server.
-var scale = flag.Float64("scale", 0.01, "how much data TestGrowth has; 1: 100,000 keys, and then 1,000,000")
-
-const (
-	// steepest is the greatest exponent that passes: 1 is linear, and 2 quadratic. If a busy machine doubles a cost, that
-	// adds 0.3.
-	steepest = 1.5
-	// attempts is how often a row must be too steep. Other work on the machine does not disturb the same row each time.
-	attempts = 3
+var (
+	// scale is that of the smaller server.
+	scale = flag.Float64("scale", 0.01, "how much data TestGrowth has; 1: 100,000 keys, and then 1,000,000")
+	timed = flag.Bool("timed", false, "TestGrowth also checks processor times, which needs an idle machine")
 )
 
-// TestGrowth has a server do the same work on some data and on 10 times as much. No row may grow much faster than that:
+const (
+	// steepest is the greatest exponent that passes: 1 is linear, and 2 quadratic.
+	steepest = 1.5
+	// leastMB is the least that a row counts as, because a server's own work in the background would distort less.
+	leastMB = 0.5
+)
+
+// TestGrowth has a server do the same work on some data and on 10 times as much. What it allocates must not grow much
+// faster than that. Processor times depend on the other work of the machine, so only -timed checks them:
 //
-//	go test -tags system ./cmd/node/e2e -run TestGrowth -v -timeout 1h -scale 1
+//	go test -tags system ./cmd/node/e2e -run TestGrowth -v -timeout 1h -scale 1 -timed
 func TestGrowth(t *testing.T) {
 	t.Parallel()
 	require.GreaterOrEqual(t, *scale, 0.01, "less is not measurable")
-	var steep map[string]bool // in all attempts so far
-	for attempt := range attempts {
-		small, large := measureAll(t, *scale), measureAll(t, 10**scale)
-		table, again := fmt.Sprintf("| | %gx | %gx | exponent |\n|---|---|---|---|\n", *scale, 10**scale), map[string]bool{}
-		for i, a := range small {
-			exponent := math.Log10(large[i].cost / a.cost)
-			table += fmt.Sprintf("| %s | %s | %s | %.2f |\n", a.name, a, large[i], exponent)
-			if exponent > steepest && (attempt == 0 || steep[a.name]) {
-				again[a.name] = true
-			}
-		}
-		t.Logf("processor time of the servers, and wall time:\n%s", table)
-		if steep = again; len(steep) == 0 {
-			return
+	small, large := measureAll(t, *scale), measureAll(t, 10**scale)
+	table := fmt.Sprintf("| | %gx | %gx | exponent of the memory |\n|---|---|---|---|\n", *scale, 10**scale)
+	for i, a := range small {
+		b := large[i]
+		exponent := math.Log10(max(b.megabytes, leastMB) / max(a.megabytes, leastMB))
+		table += fmt.Sprintf("| %s | %s | %s | %.2f |\n", a.name, a, b, exponent)
+		assert.LessOrEqual(t, exponent, steepest, "%s: the memory grows faster than the work", a.name)
+		if *timed && a.spent > 0 {
+			assert.LessOrEqual(t, math.Log10(b.spent.Seconds()/a.spent.Seconds()), steepest,
+				"%s: the processor time grows faster than the work", a.name)
 		}
 	}
-	t.Errorf("grows faster than its work: %s", slices.Sorted(maps.Keys(steep)))
+	t.Logf("allocations and processor time of the servers, and wall time:\n%s", table)
 }
 
 // row is what a kind of work cost.
 type row struct {
-	name string
-	cost float64       // in seconds of processor time, or in MB
-	wall time.Duration // 0: the cost is memory
+	name        string
+	megabytes   float64
+	spent, wall time.Duration // 0: the row has only memory
 }
 
 func (r row) String() string {
 	if r.wall == 0 {
-		return fmt.Sprintf("%.0f MB", r.cost)
+		return fmt.Sprintf("%.0f MB", r.megabytes)
 	}
-	return fmt.Sprintf("%.3g s, %.3g s", r.cost, r.wall.Seconds())
+	return fmt.Sprintf("%.2f MB, %.3g s, %.3g s", r.megabytes, r.spent.Seconds(), r.wall.Seconds())
 }
 
 // growing is a server whose data grows.
@@ -91,6 +90,7 @@ func measureAll(t *testing.T, scale float64) []row {
 	g := &growing{t: t}
 	g.start()
 	g.servers[0].WaitForLeader()
+	g.servers[0].WaitFor(t, "the server is registered", with(growthToken, serfHealthOf(g.servers[0])), 1)
 	defer func() {
 		for _, s := range g.servers {
 			s.Kill()
@@ -111,7 +111,7 @@ func measureAll(t *testing.T, scale float64) []row {
 	require.NoError(t, err)
 	g.measure("snapshot restore", 1, func() { g.do(http.MethodPut, "/v1/snapshot", archive, io.Discard) })
 	g.measure("create tokens with 3 policies", 1, func() { g.createTokens(tokens) })
-	g.rows = append(g.rows, row{name: "peak memory", cost: g.peak()})
+	g.rows = append(g.rows, row{name: "peak memory", megabytes: g.peak()})
 	g.measure("a follower with an empty disk", 1, g.follow)
 	return g.rows
 }
@@ -119,7 +119,8 @@ func measureAll(t *testing.T, scale float64) []row {
 // start starts a server, which joins the one that there is.
 func (g *growing) start() {
 	config := object{"server": true, "log_level": "info", "primary_datacenter": "dc1", "enable_debug": true,
-		"acl": object{"enabled": true, "default_policy": "allow", "tokens": object{"initial_management": growthToken}}}
+		"telemetry": object{"prometheus_retention_time": "1h"},
+		"acl":       object{"enabled": true, "default_policy": "allow", "tokens": object{"initial_management": growthToken}}}
 	if len(g.servers) == 0 {
 		config["bootstrap_expect"] = 1
 	} else {
@@ -132,19 +133,37 @@ func (g *growing) start() {
 
 // measure adds a row: the least of some runs, each with changed data, so that no answer comes from a cache.
 func (g *growing) measure(name string, runs int, f func()) {
-	least := row{name: name, cost: math.Inf(1)}
+	least := row{name: name, megabytes: math.Inf(1), spent: math.MaxInt64}
 	for i := range runs {
 		if i > 0 {
 			g.touch()
 		}
+		allocated := g.allocated()
 		before, began := g.spent(), time.Now()
 		f()
-		if cost := (g.spent() - before).Seconds(); cost < least.cost {
-			least.cost, least.wall = cost, time.Since(began)
+		if spent := g.spent() - before; spent < least.spent {
+			least.spent, least.wall = spent, time.Since(began)
 		}
+		least.megabytes = min(least.megabytes, g.allocated()-allocated)
 	}
 	g.t.Logf("%s: %s", name, least)
 	g.rows = append(g.rows, least)
+}
+
+// allocated is how many MB the servers have allocated since they started.
+func (g *growing) allocated() (all float64) {
+	header := http.Header{"X-Consul-Token": {growthToken}, "Accept-Encoding": {"identity"}} // A compressor takes 1 MB.
+	for _, s := range g.servers {
+		url := "http://" + s.HTTPAddr() + "/v1/agent/metrics?format=prometheus"
+		_, _, metrics, err := agentproc.Ask(g.t.Context(), &g.c, http.MethodGet, url, header, nil)
+		require.NoError(g.t, err)
+		_, rest, _ := strings.Cut(string(metrics), "\ngo_memstats_alloc_bytes_total ")
+		var n float64
+		_, err = fmt.Sscan(rest, &n)
+		require.NoError(g.t, err, "%.200s", metrics)
+		all += n / (1 << 20)
+	}
+	return all
 }
 
 // spent is the processor time of all threads of the servers, which outlive the test.
