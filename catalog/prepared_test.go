@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -59,7 +58,7 @@ func FuzzPreparedQuery(f *testing.F) {
 			return
 		}
 		name = name[:min(len(name), maxQueryName)]
-		cost.Below(t, 100*time.Millisecond, func() {
+		cost.Below(t, func() {
 			if Prepare(c) != nil {
 				return
 			}

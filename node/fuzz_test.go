@@ -57,7 +57,7 @@ func FuzzMessages(f *testing.F) {
 		}
 		w := &obedient{}
 		n := leader(t, w)
-		cost.Below(t, 100*time.Millisecond, func() {
+		cost.Below(t, func() {
 			n.OnMessage(transport.Envelope{From: "10.0.0.9:8300", Conn: 1, Class: transport.Class(in[0]), Payload: in[1:]})
 			w.settle(n)
 			for range 20 {

@@ -9,6 +9,7 @@ import (
 
 	"concord/acl"
 	"concord/catalog"
+	"concord/internal/cost"
 	"concord/internal/prng"
 	"concord/wire"
 )
@@ -31,45 +32,86 @@ func (w *reader) evaluate(t *testing.T, n *Node, index uint64) {
 	n.OnDone(&task)
 }
 
-// A watcher asks, gets its answer, asks again and goes. That costs the same with few or many other watchers of the key.
-// If each looked at all others, this test would take more than a minute.
-func TestManyWatchersOfOneKey(t *testing.T) {
-	t.Parallel()
-	const many = 50_000
+// watchersOfOneKey is a server at which many watchers of one key ask in rounds.
+type watchersOfOneKey struct {
+	*Node
+	w     *reader
+	query *catalog.KVGetQuery
+}
+
+const manyWatchers = 10_000
+
+func newWatchersOfOneKey(t *testing.T) *watchersOfOneKey {
 	w := &reader{}
 	cfg := Config{ID: "11111111-0000-4000-8000-000000000001", Name: "own", Server: true, Address: "10.1.0.1", RPCAddr: "10.1.0.1:8300"}
 	cfg.LAN.Swim.Addr = netip.MustParseAddrPort("10.1.0.1:8301")
 	n, err := New(cfg, w, prng.New(1), Disk{})
 	require.NoError(t, err)
 	n.server.replay.done = true // stale reads are served
-	query := &catalog.KVGetQuery{Key: "a"}
-	ask := func(round, after uint64) {
-		for i := range uint64(many) {
-			n.OnRequest(round*many+i+1, &wire.Request{Read: &wire.Read{Query: query, Consistency: wire.Stale, MinIndex: after, Wait: time.Hour}})
-			if i == 0 {
-				w.evaluate(t, n, after)
-			}
+	return &watchersOfOneKey{n, w, &catalog.KVGetQuery{Key: "a"}}
+}
+
+func (n *watchersOfOneKey) ask(token, after uint64, wait time.Duration) {
+	n.OnRequest(token, &wire.Request{Read: &wire.Read{Query: n.query, Consistency: wire.Stale, MinIndex: after, Wait: wait}})
+}
+
+func (n *watchersOfOneKey) askAll(t *testing.T, round, after uint64) {
+	for i := range uint64(manyWatchers) {
+		n.ask(round*manyWatchers+i+1, after, time.Hour)
+		if i == 0 {
+			n.w.evaluate(t, n.Node, after)
 		}
 	}
-	began := time.Now()
-	ask(0, 5)
+}
+
+// Each watcher asks, gets its answer, asks again and goes.
+func TestManyWatchersOfOneKey(t *testing.T) {
+	t.Parallel()
+	n := newWatchersOfOneKey(t)
+	w := n.w
+	n.askAll(t, 0, 5)
 	require.Empty(t, w.answers, "nothing has changed")
-	n.server.watches.touched(catalog.Topics(query))
-	w.evaluate(t, n, 6)
-	require.Len(t, w.answers, many)
+	n.server.watches.touched(catalog.Topics(n.query))
+	w.evaluate(t, n.Node, 6)
+	require.Len(t, w.answers, manyWatchers)
 	require.EqualValues(t, 6, w.lastAnswer().Answer.Index)
-	ask(1, 6)
-	for i := range uint64(many) {
-		n.OnCancel(many + i + 1)
+	n.askAll(t, 1, 6)
+	for i := range uint64(manyWatchers) {
+		n.OnCancel(manyWatchers + i + 1)
 	}
 	require.Empty(t, n.server.watches.byID)
 	require.Zero(t, n.server.watches.queue.Len())
-	ask(2, 6)
+	n.askAll(t, 2, 6)
 	w.now = 2 * time.Hour
 	n.OnTick()
-	require.Len(t, w.answers, 2*many, "their time is over")
+	require.Len(t, w.answers, 2*manyWatchers, "their time is over")
 	require.Empty(t, n.server.watches.byID)
-	require.Less(t, time.Since(began), 30*time.Second)
+}
+
+// The work for one watcher is the same with few or many other watchers of the key. The others are made unusable here,
+// so a look at one of them panics, and a copy of their list shows in the allocations.
+func TestAWatcherLooksAtNoOther(t *testing.T) {
+	n := newWatchersOfOneKey(t)
+	n.askAll(t, 0, 5)
+	watches := n.server.watches
+	others := watches.tokens[1].group.waiters
+	for i, other := range others {
+		others[i], watches.tokens[other.call.Origin.Token], *other = nil, nil, waiter{}
+	}
+	const own, rounds = manyWatchers + 1, 100
+	allocated := cost.Allocated(func() {
+		for range rounds {
+			n.ask(own, 4, time.Hour) // This one gets its answer at once.
+			n.ask(own, 5, time.Hour)
+			n.OnCancel(own)
+			n.ask(own, 5, time.Second)
+			n.w.now += 2 * time.Second
+			n.OnTick()
+		}
+	})
+	require.Len(t, n.w.answers, 2*rounds)
+	require.Equal(t, manyWatchers, watches.queue.Len())
+	require.Less(t, allocated/rounds, 4*manyWatchers, "half of the list's size")
 }
 
 // Only as many reads of others may wait as fit. Those of this agent's own callers have their limit elsewhere.

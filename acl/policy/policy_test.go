@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -179,7 +178,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(`{"service_prefix": {"": {"policy": "write", "intentions": "deny"}}}`)
 	f.Add(`operator = "read" mesh = <<E` + "\nread\nE\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		cost.Below(t, 50*time.Millisecond, func() {
+		cost.Below(t, func() {
 			if r, err := Parse(text); err == nil {
 				acl.NewAuthorizer(false, r).Allows(acl.Need{Resource: acl.Key, Access: acl.Read}, "a")
 			}
@@ -206,10 +205,10 @@ func TestStoredRulesMayBeDeeper(t *testing.T) {
 
 // In JSON, all objects of a list share its key.
 func TestALongKeyOfManyBlocksIsCheap(t *testing.T) {
-	t.Parallel()
 	text := `{"` + strings.Repeat(`\t`, 50_000) + `": [` + strings.Repeat("{},", 20_000) + "{}]}"
-	cost.Below(t, time.Second, func() {
+	allocated := cost.Allocated(func() {
 		_, err := Parse(text)
 		require.NoError(t, err)
 	})
+	require.Less(t, allocated, 100<<20, "a copy of the key for each block would take 1 GB")
 }

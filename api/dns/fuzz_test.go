@@ -6,7 +6,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/miekg/dns"
@@ -15,9 +14,6 @@ import (
 	"concord/catalog"
 	"concord/internal/cost"
 )
-
-// maxCost is far more processor time than any answer needs here.
-const maxCost = 50 * time.Millisecond
 
 // FuzzPacket gives packets to the whole handler, as questions of clients and as answers of a recursor. The client must
 // get a DNS message that it can take. The number of reads and the time are bounded.
@@ -66,7 +62,7 @@ func FuzzPacket(f *testing.F) {
 func checkAnswer(t *testing.T, req *dns.Msg, tcp bool, respond func() ([]byte, error)) {
 	t.Helper()
 	var data []byte
-	cost.Below(t, maxCost, func() {
+	cost.Below(t, func() {
 		var err error
 		data, err = respond()
 		require.NoError(t, err)

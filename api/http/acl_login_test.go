@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -121,7 +120,7 @@ func FuzzLoginBodies(f *testing.F) {
 	f.Fuzz(func(t *testing.T, which uint8, body string) {
 		method, path, _ := strings.Cut(routes[int(which)%len(routes)], " ")
 		s := &methodServer{code: wire.Refused}
-		cost.Below(t, 200*time.Millisecond, func() {
+		cost.Below(t, func() {
 			status, text := tryLogin(t, s, method, path, body)
 			if status == 200 {
 				require.True(t, json.Valid([]byte(text)), "%s", text)

@@ -492,7 +492,7 @@ func FuzzRequest(f *testing.F) {
 		if r.URL, err = r.URL.Parse(target); err != nil {
 			return
 		}
-		cost.Below(t, 100*time.Millisecond, func() {
+		cost.Below(t, func() {
 			r := r.Clone(gone)
 			r.Body = io.NopCloser(strings.NewReader(body))
 			s.ServeHTTP(httptest.NewRecorder(), r)

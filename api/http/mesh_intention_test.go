@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -79,7 +78,7 @@ func FuzzServiceIn(f *testing.F) {
 	f.Add("spiffe://1.consul/ap/a/ns/team/dc/dc1/svc/a%2Fb")
 	f.Add("spiffe://1.consul/agent/client/dc/dc1/id/n")
 	f.Fuzz(func(t *testing.T, text string) {
-		cost.Below(t, 10*time.Millisecond, func() {
+		cost.Below(t, func() {
 			who, err := serviceIn(text)
 			if err != nil {
 				return

@@ -338,7 +338,7 @@ func FuzzFollowedReads(f *testing.F) {
 	}
 	s := New(Config{Datacenter: "dc1"}, &fake{}, hclog.NewNullLogger())
 	f.Fuzz(func(t *testing.T, text string) {
-		cost.Below(t, 100*time.Millisecond, func() {
+		cost.Below(t, func() {
 			r, err := s.resolve(splitRead(text).Path)
 			if err != nil {
 				return

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -145,7 +144,7 @@ func FuzzFilter(f *testing.F) {
 	f.Add(strings.Repeat("not ", MaxSize/4))
 	f.Add(strings.Repeat("ID==a or ", MaxSize/9) + "ID==b")
 	f.Fuzz(func(t *testing.T, expression string) {
-		cost.Below(t, 200*time.Millisecond, func() {
+		cost.Below(t, func() {
 			if compiled, err := Compile(expression, reflect.TypeFor[*instance]()); err == nil {
 				compiled.Apply(instances)
 			}

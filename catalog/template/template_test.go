@@ -3,7 +3,6 @@ package template
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -85,7 +84,7 @@ func FuzzRender(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		cost.Below(t, 50*time.Millisecond, func() {
+		cost.Below(t, func() {
 			got, err := Render(text, scope)
 			require.LessOrEqual(t, len(got), MaxText)
 			if err == nil && !strings.Contains(text, "$") {

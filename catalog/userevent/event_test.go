@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -19,7 +18,6 @@ const id = "640509ed-6366-6b0e-57af-313422e55e6f"
 // Events come from strangers, and each node's loop checks their filters. Filters that are large, or grow by
 // repetitions, are refused before they cost anything.
 func TestCostOfFilters(t *testing.T) {
-	t.Parallel()
 	for _, filter := range []string{strings.Repeat("(a|b)*", 100_000), strings.Repeat("[a-z]", 100) + "{1000}", "(" + strings.Repeat("ab?", 150) + "){1000}", "(((a{10}){10}){10})b{1000}"} {
 		checkCost(t, &Event{ID: id, Name: "a", NodeFilter: filter, ServiceFilter: filter, TagFilter: filter})
 		require.ErrorContains(t, (&Event{ID: id, Name: "a", NodeFilter: filter}).Validate(), "Invalid node filter: it is too complex")
@@ -36,7 +34,7 @@ var manyServices = func() (out []catalog.NodeService) {
 
 func checkCost(t testing.TB, e *Event) {
 	t.Helper()
-	cost.Below(t, 300*time.Millisecond, func() {
+	cost.Below(t, func() {
 		_ = e.Validate()
 		e.Concerns("node-1", manyServices)
 		e.Index()

@@ -134,7 +134,7 @@ func FuzzJob(f *testing.F) {
 	f.Add([]byte(`{"Command":"true","Wait":1}`))
 	f.Add([]byte(`{"Args":["a"],"Script":"AAAA","Wait":-1}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		cost.Below(t, 200*time.Millisecond, func() {
+		cost.Below(t, func() {
 			if e, err := readEvent(text); err == nil {
 				require.LessOrEqual(t, len(e.Prefix)+len(e.Session), 2*maxName)
 				require.NotContains(t, e.Prefix+e.Session, "\n")

@@ -1,39 +1,57 @@
-// Package cost is for tests of what strangers can cause. It measures processor time, so that a busy machine does not
-// make them fail.
+// Package cost is for tests that guard against an explosion of work, such as a small input that takes quadratic time.
+// It measures processor time and allocations, so that a busy machine does not make them fail. It is not for asserting a
+// speed: that is the job of a benchmark.
 package cost
 
 import (
 	"runtime"
-	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// thisThread is RUSAGE_THREAD of Linux.
-const thisThread = 1
+// Both limits are at least a hundred times what any caller of Below needs, which also leaves room for the race
+// detector. A test that needs more counts its work instead.
+const (
+	maxTime = 2 * time.Second
+	// maxBytes finds the explosions that are too small for maxTime, because most work allocates.
+	maxBytes = 64 << 20
+)
 
-// Below fails the test if f took more processor time than limit in each of ten runs. f must not leave its work to
-// other goroutines.
-func Below(t testing.TB, limit time.Duration, f func()) {
+// Below runs f once, and fails the test if it takes or allocates far more than a small input can justify. f must not
+// leave its work to other goroutines, and the test must not be parallel.
+func Below(t testing.TB, f func()) {
+	t.Helper()
+	below(t, maxTime, f)
+}
+
+func below(t testing.TB, limit time.Duration, f func()) {
+	t.Helper()
+	var took time.Duration
+	allocated := Allocated(func() { took = spent(t, f) })
+	if took > limit || allocated > maxBytes {
+		t.Fatalf("took %v of processor time and allocated %d bytes, but the limits are %v and %d bytes",
+			took, allocated, limit, maxBytes)
+	}
+}
+
+// spent is the processor time that f takes on this thread.
+func spent(t testing.TB, f func()) time.Duration {
 	t.Helper()
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	least := time.Duration(1<<63 - 1)
-	for range 10 {
-		began := spent()
-		f()
-		if least = min(least, spent()-began); least <= limit {
-			return
-		}
-	}
-	t.Fatalf("took %v of processor time, more than %v", least, limit)
+	began := threadTime(t)
+	f()
+	return threadTime(t) - began
 }
 
-// spent is the processor time of this thread so far.
-func spent() time.Duration {
-	var u syscall.Rusage
-	if syscall.Getrusage(thisThread, &u) != nil {
-		return 0 // another system than Linux: nothing is measured
+// threadTime is the processor time of this thread so far. Unlike getrusage, this clock does not advance in ticks.
+func threadTime(t testing.TB) time.Duration {
+	t.Helper()
+	var now unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now); err != nil {
+		t.Fatalf("cannot read the processor time of the thread: %v", err)
 	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	return time.Duration(now.Nano())
 }

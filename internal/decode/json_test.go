@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -69,7 +68,7 @@ func FuzzCheckJSON(f *testing.F) {
 		}
 		for _, n := range []int{1, MaxDepth, 2000} {
 			text := []byte(nest(open, inner, end, n))
-			cost.Below(t, 200*time.Millisecond, func() {
+			cost.Below(t, func() {
 				var v any
 				if _, err := CheckJSON(text); err != nil || json.NewDecoder(bytes.NewReader(text)).Decode(&v) != nil {
 					return

@@ -3,7 +3,6 @@ package hcltext
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/hcl/hcl/ast"
 	"github.com/stretchr/testify/require"
@@ -33,10 +32,9 @@ var nestings = map[string][2]string{
 }
 
 func TestDeepNestingIsRefused(t *testing.T) {
-	t.Parallel()
 	for name, n := range nestings {
 		text := n[0] + strings.Repeat(n[1], 1<<20/len(n[1]))
-		cost.Below(t, 100*time.Millisecond, func() {
+		cost.Below(t, func() {
 			var at *Error
 			require.ErrorAs(t, Decode(text, new(any)), &at, name)
 			require.EqualError(t, at.Err, "blocks and lists are nested more than 64 levels deep", name)
@@ -118,7 +116,7 @@ func FuzzRead(f *testing.F) {
 		}
 		for _, n := range []int{1, 5, 200} {
 			text := start + strings.Repeat(open, n) + strings.Repeat(end, n)
-			cost.Below(t, 200*time.Millisecond, func() {
+			cost.Below(t, func() {
 				depth := 0
 				_ = Read(text, 3, func(root *ast.ObjectList) error { depth = depthOf(root); return nil })
 				require.LessOrEqual(t, depth, 3)

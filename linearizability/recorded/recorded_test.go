@@ -303,7 +303,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		var r *Recording
 		var err error
-		cost.Below(t, time.Second, func() { r, err = fromText(text) })
+		cost.Below(t, func() { r, err = fromText(text) })
 		if err == nil {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()

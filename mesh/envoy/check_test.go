@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -336,12 +335,15 @@ func TestAcceptedEntries(t *testing.T) {
 	}
 }
 
-// A write waits for the check, so it must not take long. The margin is for slow machines.
-func TestChecksAreQuick(t *testing.T) {
-	for _, text := range goodEntries {
-		e := written(t, text)
-		require.NoError(t, Check(e))
-		cost.Below(t, 5*time.Millisecond, func() { require.NoError(t, Check(e)) })
+// A write waits for the check, so it should take no more than a few milliseconds.
+func BenchmarkCheck(b *testing.B) {
+	for i, text := range goodEntries {
+		e := written(b, text)
+		b.Run(fmt.Sprint(i, "-", e.ID().Kind), func(b *testing.B) {
+			for b.Loop() {
+				require.NoError(b, Check(e))
+			}
+		})
 	}
 }
 
@@ -392,7 +394,7 @@ func FuzzCheck(f *testing.F) {
 		}
 		before, err := entry.Text(e)
 		require.NoError(t, err)
-		cost.Below(t, time.Second, func() { Check(e) })
+		cost.Below(t, func() { Check(e) })
 		after, err := entry.Text(e)
 		require.NoError(t, err)
 		require.Equal(t, before, after, "the search for the field puts all back")

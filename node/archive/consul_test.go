@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
@@ -237,7 +236,7 @@ func FuzzRecord(f *testing.F) {
 		st := memstore.Open(memstore.NewDisk())
 		batch := st.NewBatch()
 		defer batch.Close()
-		cost.Below(t, time.Second, func() {
+		cost.Below(t, func() {
 			for rest := append(slices.Clone(all), in...); ; {
 				r, next, ok := cut(rest)
 				if !ok {
@@ -266,10 +265,22 @@ func FuzzRecord(f *testing.F) {
 func TestEndlessRecord(t *testing.T) {
 	t.Parallel()
 	head := []byte("\x80\x02\xdd\x7f\xff\xff\xff") // a list of 2^31 elements
-	cost.Below(t, 10*time.Second, func() {
-		endless := io.MultiReader(bytes.NewReader(head), io.LimitReader(zeros{}, 1<<30))
-		require.ErrorContains(t, readState(endless, nothing), "a record is malformed, or has more than")
-	})
+	rest := &countedReader{Reader: io.LimitReader(zeros{}, 1<<30)}
+	err := readState(io.MultiReader(bytes.NewReader(head), rest), nothing)
+	require.ErrorContains(t, err, "a record is malformed, or has more than")
+	require.LessOrEqual(t, rest.bytes, 2*maxRecord)
+	require.Less(t, rest.reads, 20, "the record is scanned anew after each read, so the reads must double in size")
+}
+
+type countedReader struct {
+	io.Reader
+	reads, bytes int
+}
+
+func (r *countedReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.reads, r.bytes = r.reads+1, r.bytes+n
+	return n, err
 }
 
 type zeros struct{}

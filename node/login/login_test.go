@@ -275,7 +275,7 @@ func FuzzBearer(f *testing.F) {
 	f.Add("eyJhbGciOiJub25lIn0.e30.")
 	f.Add("a.b.c")
 	f.Fuzz(func(t *testing.T, token string) {
-		cost.Below(t, 50*time.Millisecond, func() {
+		cost.Below(t, func() {
 			_, err := attempt(t, m, token)
 			require.Error(t, err)
 		})
@@ -294,7 +294,7 @@ func FuzzClaims(f *testing.F) {
 		if err != nil || len(payload) > 4096 {
 			return
 		}
-		cost.Below(t, 200*time.Millisecond, func() {
+		cost.Below(t, func() {
 			_ = s.checkClaims([]byte(payload), now)
 			id, err := s.identity(all)
 			if err != nil {

@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -184,7 +183,7 @@ func FuzzEntries(f *testing.F) {
 	f.Add(`{"Kind":"service-intentions","Name":"a","Sources":[{"Name":"b","Permissions":[null]},null]}`)
 	f.Add(`{"Kind":"service-router","Name":"a","Routes":[{"Match":{"HTTP":{"Methods":["get"]}}}]}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		cost.Below(t, time.Second, func() {
+		cost.Below(t, func() {
 			kept, err := read(fromJSON, text)
 			if err != nil {
 				return

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
@@ -73,7 +72,7 @@ func FuzzTags(f *testing.F) {
 	f.Add([]byte{tagsFollow, 0xdf, 0x7f, 0xff, 0xff, 0xff}, []byte{1})
 	f.Add([]byte{tagsFollow, 0x81, 0xdb, 0x7f, 0xff, 0xff, 0xff}, []byte{})
 	f.Fuzz(func(t *testing.T, tags, addr []byte) {
-		cost.Below(t, 100*time.Millisecond, func() {
+		cost.Below(t, func() {
 			_ = lonely().NotifyAlive(&memberlist.Node{Name: "a", Addr: addr, Meta: tags})
 		})
 	})

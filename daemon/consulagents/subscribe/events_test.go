@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -78,7 +77,7 @@ func FuzzRequest(f *testing.F) {
 	f.Add([]byte{0x0b, 0x0b, 0x0b, 0x0c})
 	f.Fuzz(func(t *testing.T, p []byte) {
 		if r := fields(p); len(p) <= maxRequest {
-			cost.Below(t, time.Second, func() {
+			cost.Below(t, func() {
 				if r.Valid() {
 					_, _ = parseSubscription(r)
 					r.TextMap(5)

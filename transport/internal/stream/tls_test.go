@@ -122,7 +122,8 @@ func TestStrangersBeforeTheHandshake(t *testing.T) {
 		require.NoError(t, c.Close())
 	}
 	require.Eventually(t, func() bool { return s.Stats().Conns == 0 }, 20*time.Second, time.Millisecond)
-	// TLS within TLS is no hello.
+	// TLS within TLS is no hello. The outer handshake has to succeed, so it must not race a short timeout.
+	_, _, addr = open(t, Config{TLS: own("server", func(s *certs.Settings) { s.VerifyIncoming = true })})
 	c, err := tls.Dial("tcp", string(addr), own("client",
 		func(s *certs.Settings) { s.VerifyOutgoing = true }).Outgoing(""))
 	require.NoError(t, err)
@@ -174,7 +175,7 @@ func FuzzFirstBytes(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for _, s := range servers {
-			cost.Below(t, 20*time.Millisecond, func() {
+			cost.Below(t, func() {
 				_, err := s.meet(&conn{Conn: &said{from: bytes.NewReader(text)}})
 				require.Error(t, err)
 			})

@@ -135,7 +135,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(bytes.Repeat([]byte{0x81, 0xa4, 'M', 'o', 'r', 'e', 0x9f}, 100))
 	f.Fuzz(func(t *testing.T, p []byte) {
 		var before, after runtime.MemStats
-		cost.Below(t, 200*time.Millisecond, func() {
+		cost.Below(t, func() {
 			runtime.ReadMemStats(&before)
 			_ = Decode(p, new(sample))
 			runtime.ReadMemStats(&after)
