@@ -136,7 +136,7 @@ func serfEvents(t *testing.T, one, two *serf.RPCClient, events <-chan map[string
 
 func serfQueries(t *testing.T, one, two *serf.RPCClient, events <-chan map[string]interface{}) {
 	acks, answers := make(chan string, 8), make(chan serf.NodeResponse, 8)
-	require.NoError(t, one.Query(&serf.QueryParam{Name: "load", Payload: []byte("1m"), RequestAck: true, Timeout: 5 * time.Second, AckCh: acks, RespCh: answers}))
+	require.NoError(t, one.Query(&serf.QueryParam{Name: "load", Payload: []byte("1m"), RequestAck: true, Timeout: patience, AckCh: acks, RespCh: answers}))
 	q := next(t, events)
 	require.Equal(t, "query", q["Event"])
 	id, err := number(q["ID"])

@@ -38,7 +38,7 @@ func secure(t *testing.T, cfg Config, b Backend) (*Server, string, *http.Client)
 // request keeps it.
 func TestHandshakesEnd(t *testing.T) {
 	t.Parallel()
-	s, addr, c := secure(t, Config{HandshakeTimeout: 200 * time.Millisecond}, nil)
+	s, addr, c := secure(t, Config{HandshakeTimeout: time.Second}, nil) // The good handshakes must fit, too.
 	get := func() {
 		resp, err := c.Get("https://" + addr + "/robots.txt")
 		require.NoError(t, err)

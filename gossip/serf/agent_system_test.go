@@ -30,15 +30,10 @@ func TestLife(t *testing.T) {
 	require.Equal(t, "a", b.await("user-event: deploy v7").User.From)
 	require.Eventually(t, func() bool { data, _ := os.ReadFile(dir + "/deployed"); return string(data) == "v7\n" }, patience, time.Millisecond)
 
-	acks, answers := a.answers(ipc.Query{Name: "load", Payload: []byte("1m"), RequestAck: true, Timeout: time.Second})
-	require.Equal(t, 2, acks)
-	require.Equal(t, map[string]string{"a": "busy a\n", "b": "1m\n"}, answers)
-	acks, answers = a.answers(ipc.Query{Name: "load", FilterTags: map[string]string{"role": "web"}, Timeout: time.Second})
-	require.Zero(t, acks)
-	require.Equal(t, map[string]string{"a": "busy a\n"}, answers)
-	acks, answers = a.answers(ipc.Query{Name: "_serf_ping", Payload: []byte{}, RequestAck: true, Timeout: time.Second})
-	require.Equal(t, 2, acks)
-	require.Empty(t, answers, "scripts are not asked what agents ask one another")
+	a.requireAnswers(ipc.Query{Name: "load", Payload: []byte("1m"), RequestAck: true}, 2, "a: busy a\n", "b: 1m\n")
+	a.requireAnswers(ipc.Query{Name: "load", FilterTags: map[string]string{"role": "web"}}, 0, "a: busy a\n")
+	// Scripts are not asked what agents ask one another.
+	a.requireAnswers(ipc.Query{Name: "_serf_ping", Payload: []byte{}, RequestAck: true}, 2)
 	_, err := a.rpc.Query(ipc.Query{Name: "_serf_list-keys"})
 	require.EqualError(t, err, "Queries cannot contain the '_serf_' prefix")
 

@@ -3,6 +3,7 @@ package serf
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -133,12 +134,14 @@ func (m *member) join(other *member) {
 	require.Equal(m.t, 1, n)
 }
 
-// answers are the answers to a query, in short form.
-func (m *member) answers(q ipc.Query) (acks int, answers map[string]string) {
-	next, err := m.rpc.Query(q)
+// answers are the answers to a query, in short form. It stops after most acks and answers.
+func (m *member) answers(q ipc.Query, most int) (acks int, answers []string) {
+	rpc, err := ipc.Dial(m.t.Context(), m.cfg.RPCAddr, m.cfg.RPCAuth) // An unfinished query occupies its connection.
 	require.NoError(m.t, err)
-	answers = map[string]string{}
-	for {
+	defer rpc.Close()
+	next, err := rpc.Query(q)
+	require.NoError(m.t, err)
+	for acks+len(answers) < most {
 		r, err := next()
 		require.NoError(m.t, err)
 		switch r.Type {
@@ -147,9 +150,24 @@ func (m *member) answers(q ipc.Query) (acks int, answers map[string]string) {
 		case ipc.RecordAck:
 			acks++
 		default:
-			answers[r.From] = string(r.Payload)
+			answers = append(answers, r.From+": "+string(r.Payload))
 		}
 	}
+	return acks, answers
+}
+
+// requireAnswers asks twice, so that a slow machine cannot fail it. A long query waits for what must come, and a short
+// one runs to its end to show that nothing else does.
+func (m *member) requireAnswers(q ipc.Query, wantAcks int, want ...string) {
+	m.t.Helper()
+	q.Timeout = patience
+	acks, answers := m.answers(q, wantAcks+len(want))
+	require.Equal(m.t, wantAcks, acks)
+	require.ElementsMatch(m.t, want, answers)
+	q.Timeout = time.Second
+	acks, answers = m.answers(q, math.MaxInt)
+	require.LessOrEqual(m.t, acks, wantAcks)
+	require.Subset(m.t, want, answers)
 }
 
 func TestRefusedRequests(t *testing.T) {

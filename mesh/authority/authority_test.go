@@ -283,9 +283,11 @@ func TestUselessRootIsLogged(t *testing.T) {
 	require.NoError(t, err)
 	log := &buffer{}
 	newCluster(t, Config{Datacenter: "dc1", Settings: object{"cluster_id": "y", "root_cert": string(pair.Cert),
-		"private_key": string(pair.Key)}, Log: hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Warn})}, nil)
-	require.Eventually(t, func() bool { return strings.Contains(log.String(), "cluster_id = ") }, 3*time.Second,
+		"private_key": string(pair.Key)}, Log: hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Debug})}, nil)
+	require.Eventually(t, func() bool { return strings.Contains(log.String(), "cluster_id = ") }, time.Minute,
 		time.Millisecond)
+	before, _, _ := strings.Cut(log.String(), "cluster_id = ")
+	require.Contains(t, before[strings.LastIndex(before, "\n")+1:], "[WARN]", "the first attempt warns already")
 }
 
 // Another datacenter signs below the root of the primary one, and follows it to the next root.

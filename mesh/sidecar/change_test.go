@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/catalog/entry"
 	"concord/mesh/state"
 )
 
@@ -95,19 +96,35 @@ func TestSilentInstance(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer silent.Close()
+	var tried atomic.Int32
+	go func() {
+		for {
+			c, err := silent.Accept()
+			if err != nil {
+				return
+			}
+			defer c.Close()
+			tried.Add(1)
+		}
+	}()
 	api := w.sidecar("api", echo(t), "tcp")
 	w.run(api)
 	dead := *api
 	dead.Registration.Port = silent.Addr().(*net.TCPAddr).Port
 	web := w.sidecar("web", echo(t), "tcp")
-	_, at := calls(w, web, "tcp", "api", &dead, api)
+	u, at := calls(w, web, "tcp", "api", &dead, api)
+	for _, target := range u.Chain.Targets {
+		target.ConnectTimeout = entry.Span(time.Hour) // A client that has to wait for this gets no answer.
+	}
 	w.run(web)
-	begun := time.Now()
-	for range 10 {
+	const clients = 20
+	for range clients {
 		_, err := says(dialTest(t, at), "hello")
 		require.NoError(t, err)
 	}
-	require.Less(t, time.Since(begun), 2*time.Second, "far less than one connect timeout")
+	require.Eventually(t, func() bool { return tried.Load() > 0 }, 20*time.Second, time.Millisecond)
+	// Its pause doubles from a second, so this many attempts would take more than a minute.
+	require.Less(t, int(tried.Load()), clients/2-1, "it does not get its half of the clients")
 }
 
 func TestSockets(t *testing.T) {

@@ -57,6 +57,8 @@ func server(t *testing.T) string {
 func TestWithAnAgent(t *testing.T) {
 	t.Parallel()
 	at, dir := server(t), t.TempDir()
+	proxy := testcluster.ExecProxy(at, testcluster.HasExited)
+	defer proxy.Close()
 	for _, c := range []struct {
 		args string // %s is a folder
 		code int
@@ -100,8 +102,8 @@ func TestWithAnAgent(t *testing.T) {
 		{"kv delete a", 0, "Success! Deleted key: a", ""},
 		{"operator usage instances", 0, "Datacenter      Count\ndc1             1\n", ""},
 		{"operator utilization", 1, "!This is a feature of Consul Enterprise.", ""},
-		{"exec -wait=3s -verbose echo hi", 0, "    n1: hi\n", ""},
-		{"exec -wait=3s exit 3", 2, "==> n1: finished with exit code 3\n1 / 1 node(s) completed / acknowledged\n", ""},
+		{"exec -wait=2s -verbose echo hi", 0, "    n1: hi\n", ""},
+		{"exec -wait=2s exit 3", 2, "==> n1: finished with exit code 3\n1 / 1 node(s) completed / acknowledged\n", ""},
 		{"event -name=deploy", 0, "Event ID: ", ""},
 		{"reload", 1, "!this agent has no configuration to reload", ""},
 		{"debug -duration=10s -interval=1s", 1, "!", ""},
@@ -116,7 +118,9 @@ func TestWithAnAgent(t *testing.T) {
 			}
 			command := commands[strings.Join(args[:words], " ")]
 			more := args[words:]
-			if args[words-1] != "inspect" {
+			if args[0] == "exec" {
+				more = append([]string{"-http-addr=" + proxy.URL}, more...)
+			} else if args[words-1] != "inspect" {
 				more = append([]string{"-http-addr=" + at}, more...)
 			}
 			code := command.Run(more)

@@ -163,7 +163,7 @@ func runsCommandsOfAToken(t *testing.T, c *testcluster.Cluster) {
 	out, code := c.Client.Run("exec", "echo hi")
 	require.Equal(t, 1, code, out)
 	require.Contains(t, out, "Permission denied")
-	out, code = runExec(c.Servers[0], hasExited, "-token", management, "-node=client", "echo hi")
+	out, code = runExec(c.Servers[0], testcluster.HasExited, "-token", management, "-node=client", "echo hi")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "client: hi\n")
 }

@@ -4,12 +4,7 @@ package e2e
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/userevent"
-	"concord/internal/agentproc"
 	"concord/internal/testcluster"
 )
 
@@ -130,40 +124,18 @@ func awaitFile(t *testing.T, path string) {
 	})
 }
 
-// runExec runs the command exec, which ends after a silence of fixed length. A busy machine could cause that silence,
-// so a proxy holds the command's blocking queries until over is true of the job's keys.
+// runExec runs the command exec, which does not end before over is true of the job's keys.
 func runExec(p *testcluster.Agent, over func(keys string) bool, args ...string) (string, int) {
-	agent := &url.URL{Scheme: "http", Host: p.HTTPAddr()}
-	forward := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(agent) }}
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		err := agentproc.Await(r.Context(), testcluster.Patience, func(ctx context.Context) error {
-			if !r.URL.Query().Has("index") {
-				return nil
-			}
-			_, _, keys, err := agentproc.Ask(ctx, http.DefaultClient, "GET", agent.String()+r.URL.Path+"?keys", r.Header, nil)
-			if err == nil && !over(string(keys)) {
-				err = fmt.Errorf("the job is not over: %s", keys)
-			}
-			return err
-		})
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusGatewayTimeout)
-			return
-		}
-		forward.ServeHTTP(w, r)
-	}))
+	proxy := testcluster.ExecProxy(p.HTTPAddr(), over)
 	defer proxy.Close()
 	return p.Run(append([]string{"exec", "-wait=2s", "-http-addr=" + proxy.URL}, args...)...)
 }
 
-// hasExited tells whether an agent has reported the exit code of a job.
-func hasExited(keys string) bool { return strings.Contains(keys, `/exit"`) }
-
 func remoteExec(t *testing.T, all []*testcluster.Agent, server, b *testcluster.Agent) {
-	out, code := runExec(server, hasExited, "echo hi; echo there >&2; exit 3")
+	out, code := runExec(server, testcluster.HasExited, "echo hi; echo there >&2; exit 3")
 	require.Equal(t, 2, code, out)
 	require.Equal(t, "    client-b: hi\n    client-b: there\n    client-b: \n==> client-b: finished with exit code 3\n1 / 1 node(s) completed / acknowledged\n", out)
-	out, code = runExec(b, hasExited, "-service=web", "-shell=false", "printf", "a b")
+	out, code = runExec(b, testcluster.HasExited, "-service=web", "-shell=false", "printf", "a b")
 	require.Equal(t, 0, code, out)
 	require.Contains(t, out, "    client-b: a b\n")
 	ignored := func(string) bool { return strings.Contains(server.Log(), "ignoring remote exec event, disabled.") }

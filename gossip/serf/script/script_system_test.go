@@ -9,7 +9,9 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -121,24 +123,35 @@ func TestKilledAtTheEnd(t *testing.T) {
 // A script that does not end is killed, and the next one runs.
 func TestKilledInTime(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, "user=sleep 100", "user=touch DIR/next", "query=echo half; sleep 100")
-	l.timeout = 100 * time.Millisecond
+	l := newLab(t, "user=sleep 100", "user=touch DIR/next")
+	// The runner asks for its member before each script. Only the first gets a short timeout, or the next would race it.
+	timeouts := []time.Duration{100 * time.Millisecond, Timeout}
+	l.host.Self = func() swim.Member {
+		l.timeout, timeouts = timeouts[0], timeouts[1:]
+		return self
+	}
 	l.Handle(event.OfUser(swim.UserEvent{Name: "e"}))
-	l.Handle(event.OfQuery(swim.Question{Name: "q"}))
+	asked := newLab(t, "query=echo half; sleep 100")
+	asked.timeout = 100 * time.Millisecond
+	asked.Handle(event.OfQuery(swim.Question{Name: "q"}))
 	l.end(t)
+	asked.end(t)
 	require.FileExists(t, filepath.Join(l.dir, "next"))
-	require.Empty(t, l.answers, "half an answer is none")
+	require.Empty(t, asked.answers, "half an answer is none")
 }
 
 // A script has ended when its own process ends, even if it left another one in the background.
 func TestBackground(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, "query=sleep 20 & echo done")
-	begun := time.Now()
+	l := newLab(t, "query=sleep 1000 & echo $! > DIR/pid; echo done")
+	t.Cleanup(func() {
+		pid, err := strconv.Atoi(strings.TrimSpace(l.file(t, "pid")))
+		require.NoError(t, err)
+		require.NoError(t, syscall.Kill(pid, syscall.SIGKILL), "the other process still runs")
+	})
 	l.Handle(event.OfQuery(swim.Question{Name: "q"}))
 	l.end(t)
 	require.Equal(t, "done\n", l.answers[0])
-	require.Less(t, time.Since(begun), 15*time.Second)
 }
 
 func TestReplacedScripts(t *testing.T) {

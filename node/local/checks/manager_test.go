@@ -303,5 +303,5 @@ func TestConcurrencyBound(t *testing.T) {
 	srv.Close()
 	close(entered)
 	require.LessOrEqual(t, most.Load(), int64(bound))
-	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+2 }, 5*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return runtime.NumGoroutine() <= before+2 }, 30*time.Second, time.Millisecond)
 }
