@@ -221,6 +221,7 @@ func (a *Agent) diskFailed(err error) {
 func (a *Agent) openNode() error {
 	cfg := a.cfg.Node
 	cfg.ID, cfg.Address, cfg.Admit = a.id, a.cfg.Advertise.String(), a.admit
+	cfg.ACL.InitialWait = cfg.WithDefaults().HoldTimeout / 2 // so that a token that never comes still gets its 403
 	if cfg.Server {
 		a.tally, cfg.Meter = tally.New(time.Now()), a.meter
 		go a.advanceTally()

@@ -40,6 +40,10 @@ func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 		return Disk{}, err
 	}
 	d.Raft.Receiving = m.Receiving()
+	// If the state cannot be read, the first request reports that. The list only saves calls a wait.
+	if had, _, err := m.Read(&catalog.InitialTokensQuery{}); err == nil {
+		d.InitialTokens = had.Value.([]string)
+	}
 	return d, nil
 }
 

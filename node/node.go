@@ -35,6 +35,8 @@ type Disk struct {
 	Receipts *machine.Receipts
 	// Promise is the bootstrap promise that it gave before, if any.
 	Promise string
+	// InitialTokens are the fingerprints of the initial management tokens that its state has had.
+	InitialTokens []string
 }
 
 // Node is a server or a client agent.

@@ -19,6 +19,8 @@ type ACLConfig struct {
 	// InitialManagement is the secret of a token that the first leader creates, and that may do everything; empty: a
 	// client has to ask for one (/v1/acl/bootstrap).
 	InitialManagement string
+	// InitialWait is how long calls with that token wait in each term for the leader to create it; 0: they do not.
+	InitialWait time.Duration
 
 	// Primary is the datacenter that the policies, roles and tokens come from, and the configuration entries, too, even
 	// if Enabled is not set; empty: this one.

@@ -34,12 +34,6 @@ func newTokenLookups(s *server) *tokenLookups {
 	return &tokenLookups{s: s, waiting: map[string][]*call{}, refusals: map[string]refusal{}}
 }
 
-// MayBeGuest reports whether a response from this server's state may change once its token was looked up in the
-// primary datacenter. Any goroutine may call it.
-func (n *Node) MayBeGuest(resp *wire.Response) bool {
-	return resp.Why() == wire.ReasonUnknownToken && n.cfg.copiesACLs()
-}
-
 // awaitToken resolves the token of a call before the call proceeds. It reports whether it took the call.
 func (k *tokenLookups) awaitToken(c *call) bool {
 	if c.Req.Trusted || !k.s.led.TokenCache.InUse() {

@@ -44,6 +44,7 @@ type server struct {
 	watches    *watches
 	history    *historyKeeper
 	lookups    *tokenLookups
+	initial    initialToken
 	logins     tickets[*call]
 	certifying tickets[*call]
 	view       ReadView // as published last
@@ -60,6 +61,7 @@ func newServer(n *Node, disk Disk) (*server, error) {
 	s.addressBook, s.replay = newAddressBook(), newReplay(disk, n.now+n.cfg.HoldTimeout)
 	s.trail = newAddressTrail(&n.cfg, &disk)
 	s.compact.s, s.heartbeats = s, heartbeats{}
+	s.initial = newInitialToken(s, &disk)
 	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
 	r, err := raft.New(n.cfg.Raft, disk.Raft, n.rng.Fork("raft"), n.now)
@@ -229,6 +231,7 @@ func (s *server) serve(c *call) {
 	case refusal != nil:
 		s.n.calls.Respond(c, refusal)
 	case s.sendHome(c):
+	case s.initial.holds(c):
 	case c.Req.Command != nil:
 		d := demand{}
 		if wire.IsRestore(c.Req.Command) {

@@ -36,6 +36,7 @@ func (s *server) onEntriesApplied(d *ApplyDone) {
 	s.proposals.applied(entries, &d.Outcome)
 	s.watches.touched(d.Outcome.Topics)
 	s.noteTopics(d.Outcome.Topics)
+	s.initial.touched(d.Outcome.Topics)
 	if d.Outcome.Restored {
 		s.onRestored()
 	}
@@ -100,6 +101,7 @@ func (s *server) onChunkWritten(d *ApplyDone) {
 		s.raft.ChunkWritten(s.n.now, w, nil)
 		s.learnAddresses()
 		s.watches.all()
+		s.initial.release()
 		s.n.env.Foreign(ForeignTask{Look: true})
 		s.reads.release()
 	})

@@ -264,7 +264,10 @@ func startCluster(t testing.TB, server, client, program string, config map[strin
 	c.Client.Start()
 	for _, p := range c.All() {
 		p.WaitForLeader()
-		p.WaitFor(t, "the members", "/v1/agent/members", 4) // 403 until the leader has made the initial token
+		if program == "" { // an earlier release refuses the initial token until its leader has created it
+			p.Must("GET", "/v1/agent/members", nil)
+		}
+		p.WaitFor(t, "the members", "/v1/agent/members", 4)
 	}
 	return c
 }

@@ -93,8 +93,8 @@ func (r *Runner) Quick(req *wire.Request) *wire.Response {
 	if now, wall := r.clocks(); r.inbox.isClosed() || !r.view.Load().Allows(req.Read, now, wall, index) {
 		return nil
 	}
-	if r.node.MayBeGuest(t.Response) {
-		return nil // the loop asks the primary datacenter
+	if r.node.TokenMayCome(req, t.Response) {
+		return nil
 	}
 	return t.Response
 }

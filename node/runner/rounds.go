@@ -85,8 +85,8 @@ func (r *Runner) confirmed(ctx context.Context, req *wire.Request) *wire.Respons
 	}
 	t, resp := *round.result.read, *round.result.read.Response
 	t.Query, t.Client, t.Response = req.Read.Query, r.node.Client(req), &resp
-	if r.read(&t); r.node.MayBeGuest(&resp) {
-		return nil // the loop asks the primary datacenter
+	if r.read(&t); r.node.TokenMayCome(req, &resp) {
+		return nil
 	}
 	return &resp
 }
