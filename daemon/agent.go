@@ -92,6 +92,7 @@ type Agent struct {
 	opened    time.Duration // how long it took to open the state of a server
 	failed    atomic.Bool   // the process has to end because of a failure
 	leaving   atomic.Bool
+	bound     atomic.Bool              // a client agent knows its cluster
 	live      atomic.Pointer[Reloaded] // for the reloadable settings that no part keeps itself
 	reloading chan struct{}            // is held during a reload
 	closers   []func() error           // in the order of opening
@@ -335,7 +336,13 @@ func (a *Agent) do(ctx context.Context, req *wire.Request) *wire.Response {
 	if refused != nil {
 		return refused
 	}
+	if req.Command != nil {
+		a.learnCluster(ctx)
+	}
 	resp := a.runner.Do(ctx, req)
+	if resp.Code == wire.OK && req.Procedure == nil { // the cluster may have formed only while the request waited
+		a.learnCluster(ctx)
+	}
 	requests.Add(1)
 	if resp.Code == wire.NoLeader || resp.Code == wire.Failed {
 		failures.Add(1)

@@ -75,6 +75,8 @@ func (a *Agent) OnResponse(now time.Duration, s Server, id clusterid.ID, hasLead
 		id = s.Cluster
 	}
 	switch own := a.Cluster; {
+	case !a.Server && a.Pool == "" && id.Named(): // gossip has not brought the ID yet
+		a.SetCluster(id)
 	case id == "" || id.Root() != a.Pool.Root():
 	case !own.Matches(id):
 		s.Cluster, s.Via = id, cmp.Or(s.Via, s.Gossip)

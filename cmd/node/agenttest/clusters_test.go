@@ -26,7 +26,7 @@ func named(w *World, name string, spec Spec) *Cluster {
 	spec.Prefix = name
 	c := w.Cluster(spec)
 	c.Servers[0].Put("/v1/kv/env", name)
-	time.Sleep(5 * time.Second) // until gossip has spread the cluster's ID; no endpoint shows that tag
+	c.awaitHolders()
 	return c
 }
 

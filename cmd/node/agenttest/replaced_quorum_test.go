@@ -30,7 +30,7 @@ func newFleet(w *World, spec Spec) *fleet {
 	f.publish(f.old...)
 	c.Start()
 	f.client.Put("/v1/kv/env", "old")
-	time.Sleep(5 * time.Second) // until gossip has spread the cluster's ID
+	c.awaitHolders()
 	return f
 }
 
