@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"syscall"
 
 	"concord/internal/agentproc"
 )
@@ -80,11 +79,10 @@ func inNamespaces(servers int) (n *network, err error) {
 
 // addNamespace makes the namespace of server i. It lives as long as the process that was begun in it.
 func (n *network) addNamespace(i int) (place, error) {
-	holder := exec.Command("cat")
+	holder := inOwnNetwork("cat")
 	if _, err := holder.StdinPipe(); err != nil { // never closed: cat ends when this process does
 		return place{}, err
 	}
-	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if err := holder.Start(); err != nil {
 		return place{}, fmt.Errorf("network namespace of server %d: %w", i+1, err)
 	}
