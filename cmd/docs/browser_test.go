@@ -3,11 +3,13 @@
 package main
 
 import (
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
@@ -22,12 +24,26 @@ func TestInBrowser(t *testing.T) {
 	t.Parallel()
 	need.Node(t, "playwright-core")
 	need.Program(t, "chromium")
-	files, err := build(os.DirFS("../.."))
+	manual, fixed := serveSite(t, os.DirFS("../..")), serveSite(t, searchedPages)
+	out, err := exec.CommandContext(t.Context(), "node", "testdata/browser.js", manual, fixed).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
+// searchedPages keep the test of the search independent of the manual's wording. A hit needs all words. A heading
+// ranks above a text, and an early part of the contents above a later one.
+var searchedPages = fstest.MapFS{
+	home:               {Data: []byte("# Contents\n\n## One\n\n- [First](x/first.md)\n\n## Two\n\n- [Second](x/second.md)\n")},
+	"docs/x/first.md":  {Data: []byte("# First\n\n## Other\n\nA key is lost.\n\n## Early\n\nThe majority is lost.\n")},
+	"docs/x/second.md": {Data: []byte("# Second\n\n## Late\n\nThe majority is lost.\n\n## A lost majority\n\nWait.\n")},
+}
+
+// serveSite builds a site, and returns its address.
+func serveSite(t *testing.T, root fs.FS) string {
+	files, err := build(root)
 	require.NoError(t, err)
 	folder := t.TempDir()
 	require.NoError(t, write(folder, files))
 	server := httptest.NewServer(http.FileServer(http.Dir(folder)))
-	defer server.Close()
-	out, err := exec.CommandContext(t.Context(), "node", "testdata/browser.js", server.URL).CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	t.Cleanup(server.Close)
+	return server.URL
 }

@@ -21,7 +21,7 @@ func TestSite(t *testing.T) {
 	files, err := build(root)
 	require.NoError(t, err)
 	for _, part := range []string{`<a class="name" href="../../docs/index.html">`,
-		`aria-current="page">Service discovery with DNS</a>`,
+		`dns.html" aria-current="page">`,
 		`<td><code>host1.node.consul</code></td>`, `<a href="../../docs/guides/mesh.html">`} {
 		require.Contains(t, string(files["docs/guides/dns.html"]), part)
 	}

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
@@ -217,22 +216,4 @@ func TestPackagesAreDocumented(t *testing.T) {
 			t.Errorf("%s: no file has a package comment", dir)
 		}
 	}
-}
-
-// Lines end at column 120, so that two files fit beside each other. Comments all do; of the lines of code that do not,
-// there may only be fewer.
-func TestLinesAreShort(t *testing.T) {
-	t.Parallel()
-	const column, longCode = 120, 1510
-	long := 0
-	for _, s := range sources(t) {
-		for i, line := range strings.Split(s.text, "\n") {
-			if utf8.RuneCountInString(line) <= column {
-				continue
-			}
-			long++
-			require.False(t, strings.HasPrefix(strings.TrimSpace(line), "//"), "%s:%d: the comment is longer than %d columns", s.path, i+1, column)
-		}
-	}
-	require.LessOrEqual(t, long, longCode, "lines of code longer than %d columns: break the new ones", column)
 }

@@ -3,6 +3,7 @@ package mutants
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -46,14 +47,7 @@ func TestPublishedSharesAreThoseOfTheRecords(t *testing.T) {
 	judged := func(m Mutant) bool { return verdicts[m.Name].Found() }
 	judgedAtFirst := func(m Mutant) bool { return m.FirstAttempt == ByJudge }
 	foundAtFirst := func(m Mutant) bool { return m.FirstAttempt != ByNothing }
-	for _, phrase := range []string{
-		share(own("raft/"), judged) + " of our own bugs in Raft",
-		share(own("swim/"), judged) + " of our own bugs in SWIM",
-		share(known, judged) + " known bugs of other implementations",
-		share(blind, foundAtFirst) + " new bugs were found at the first attempt",
-		share(blind, judgedAtFirst) + " by a judge",
-		share(blind, judged) + " new bugs today",
-	} {
-		assert.True(t, strings.Contains(text, " "+phrase), "docs/specification.md must say %q", phrase)
-	}
+	recorded := []string{share(own("raft/"), judged), share(own("swim/"), judged), share(known, judged),
+		share(blind, judged), share(blind, foundAtFirst), share(blind, judgedAtFirst)}
+	assert.Equal(t, recorded, regexp.MustCompile(`\d+ of \d+`).FindAllString(text, -1), "the figures of the page, in its order")
 }

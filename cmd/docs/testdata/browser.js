@@ -1,7 +1,8 @@
-// Uses the site as a person does: with the keyboard, on a phone, in the dark. Its argument is the address of the site.
+// Uses the site as a person does: with the keyboard, on a phone, in the dark. Its arguments are the addresses of
+// the manual, and of the fixed pages that it searches.
 const { readFileSync } = require('fs')
 const { chromium } = require('playwright-core')
-const site = process.argv[2]
+const [site, fixed] = process.argv.slice(2)
 const expect = (ok, what) => { if (!ok) throw new Error(what) }
 
 async function main() {
@@ -20,11 +21,14 @@ async function main() {
       const wider = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)
       expect(wider <= 0, `${name} ${path} is ${wider} pixels wider than the screen`)
     }
+    await page.goto(fixed + '/docs/index.html')
     await page.keyboard.press('/')
     await page.keyboard.type('lost majority')
-    await page.waitForSelector('#found li')
+    await page.waitForFunction(() => document.querySelectorAll('#found li').length === 3)
+    const hits = await page.locator('#found a').evaluateAll(links => links.map(link => link.hash).join(' '))
+    expect(hits === '#a-lost-majority #early #late', `${name}: the search finds ${hits}`)
     await page.keyboard.press('Enter')
-    await page.waitForURL(site + '/docs/guides/outage.html#loss-of-quorum')
+    await page.waitForURL(fixed + '/docs/x/second.html#a-lost-majority')
   }
   await browser.close()
 }
