@@ -26,7 +26,11 @@ type job struct {
 	command string
 }
 
-// discover returns the jobs of a checkout. A new preset, fuzz target or test with a larger size needs no entry here.
+// discover returns the jobs of a checkout. A new preset, property, fuzz target or test with a larger size needs no entry
+// here.
+//
+// The jobs run `go test -C FOLDER`, and name no package, because only then does it print a failure at once. Otherwise
+// the failure would be lost if the job is cut off.
 func discover(root fs.FS) ([]kind, error) {
 	seeds, err := seedJobs(root)
 	if err != nil {
@@ -38,15 +42,16 @@ func discover(root fs.FS) ([]kind, error) {
 	}
 	return []kind{
 		{"seeds", "seeds", 4, seeds},
-		{"full", "", 2, append(fullJobs(tests),
-			job{"expensive-invariants", 1, "go test -count=1 -tags=expensive_invariants ./raft/... ./swim ./node/local"})},
+		{"properties", "cases", 2, propertyJobs(tests)},
+		{"full", "", 2, append(fullJobs(tests), job{"expensive-invariants", 1,
+			freshCases + "go test -count=1 -tags=expensive_invariants ./raft/... ./swim ./node/local"})},
 		{"fuzz", "inputs", 2, fuzzJobs(tests)},
 		// A seed of whole agents does not replay, so a share has none. An hour takes up to four seeds: hence the 0.
 		{"agents", "cluster-hours", 0, []job{{"faults", 1,
-			"go test ./cmd/sim/torture -timeout=0 -run=WholeAgents -agents.seed=$SEED0 -agents.hours=$SIZE"}}},
+			"go test -C cmd/sim/torture -timeout=0 -run=WholeAgents -agents.seed=$SEED0 -agents.hours=$SIZE"}}},
 		// .ci/run checks these on every commit, so a share has none.
 		{"planted", "", 0, []job{{"simulator", 1, "go run ./cmd/sim mutants -check"},
-			{"tests", 1, "go test -count=1 -timeout=0 -tags=system ./sim/mutants"}}},
+			{"tests", 1, "go test -C sim/mutants -timeout=0 -tags=system"}}},
 	}, nil
 }
 
@@ -57,7 +62,7 @@ func seedJobs(root fs.FS) ([]job, error) {
 		{"pools", 40, "go run ./cmd/sim gossip -from=$SEED -seeds=$SIZE"},
 		{"hostile-pools", 4, "go run ./cmd/sim gossip -hostile -from=$SEED -seeds=$SIZE"},
 		{"walks", 1000, "go run ./cmd/sim walk -from=$SEED -seeds=$SIZE"},
-		{"lab", 500, "go test ./examples/counter -run=Seeds -seed=$SEED -seeds=$SIZE"},
+		{"lab", 500, "go test -C examples/counter -run=Seeds -seed=$SEED -seeds=$SIZE"},
 	}
 	for _, preset := range regexp.MustCompile(`(?m)^(\S+) 1 `).FindAllStringSubmatch(string(golden), -1) {
 		jobs = append(jobs, job{preset[1], 8, "go run ./cmd/sim -preset=" + preset[1] + " -from=$SEED -seeds=$SIZE"})
@@ -88,10 +93,25 @@ func testFiles(root fs.FS) (map[string][]string, error) {
 }
 
 var (
-	searchTier = regexp.MustCompile(`\A//go:build .*\bsearch\b|"concord/internal/tier"`)
-	systemTier = regexp.MustCompile(`\A//go:build .*\bsystem\b`)
-	fuzzTarget = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
+	searchTier  = regexp.MustCompile(`\A//go:build .*\bsearch\b|"concord/internal/tier"`)
+	systemTier  = regexp.MustCompile(`\A//go:build .*\bsystem\b`)
+	fuzzTarget  = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
+	hasProperty = regexp.MustCompile(`(?m)^\s*"pgregory\.net/rapid"$`)
 )
+
+// freshCases begins a command whose property tests get a new seed, and not the fixed one of .ci/run. Their library
+// must write no file for a failure, because it would replay that file in each later run of the tests.
+const freshCases = "env RAPID_SEED=$SEED RAPID_NOFAILFILE=true "
+
+// propertyJobs run each package that has property tests.
+func propertyJobs(tests map[string][]string) (jobs []job) {
+	for _, folder := range slices.Sorted(maps.Keys(tests)) {
+		if slices.ContainsFunc(tests[folder], hasProperty.MatchString) {
+			jobs = append(jobs, job{folder, 50, freshCases + "go test -C " + folder + " -timeout=0 -rapid.checks=$SIZE"})
+		}
+	}
+	return jobs
+}
 
 // fullJobs run each package that has more to test in the search tier.
 func fullJobs(tests map[string][]string) (jobs []job) {
@@ -102,7 +122,7 @@ func fullJobs(tests map[string][]string) (jobs []job) {
 			flags = "-tags=system,search -parallel=6" // Such tests mostly wait for other programs.
 		}
 		if len(larger) > 0 {
-			jobs = append(jobs, job{folder, 1, fmt.Sprintf("go test -count=1 -timeout=0 %s ./%s", flags, folder)})
+			jobs = append(jobs, job{folder, 1, freshCases + "go test -C " + folder + " -timeout=0 " + flags})
 		}
 	}
 	return jobs

@@ -1,10 +1,11 @@
 // Search runs the search tier of the tests: fresh seeds, tests at their full size, fuzzing and the planted bugs.
 //
 //	go run ./internal/search -budget=1h    searches until the time is up
-//	go run ./internal/search -share=TEXT   runs the few jobs that the text selects, as .ci/run does with a commit's tree
+//	go run ./internal/search -share=TEXT   runs the few jobs that the text selects, such as the hash of a commit's tree
+//	go run ./internal/search -failures     lists the open failures, and checks that none has left without a fix
 //
-// It reports what it covered, and the command of each job that failed. The exit code is 1 if a job failed or the search
-// was interrupted, and 2 for a wrong command line.
+// It reports what it covered, and appends each failure to failures.yaml. The exit code is 1 if a job or the check
+// failed or the search was interrupted, and 2 for a wrong command line.
 package main
 
 import (
@@ -35,9 +36,10 @@ func main() {
 
 // options are the command line.
 type options struct {
-	budget time.Duration // 0: run a share
-	seed   uint64        // decides the order of the jobs, and their seeds
-	only   *regexp.Regexp
+	budget   time.Duration // 0: run a share
+	seed     uint64        // decides the order of the jobs, and their seeds
+	only     *regexp.Regexp
+	failures bool // list them, and do not search
 }
 
 func parse(args []string, out io.Writer) (options, error) {
@@ -46,6 +48,7 @@ func parse(args []string, out io.Writer) (options, error) {
 	flags.SetOutput(out)
 	flags.DurationVar(&o.budget, "budget", 0, "how long to search, with new seeds each time")
 	flags.StringVar(&share, "share", "", "run the few jobs and the seeds that this `text` selects")
+	flags.BoolVar(&o.failures, "failures", false, "list the open failures, and check that none has left without a fix")
 	flags.Func("only", "run only the jobs whose name matches this regular `expression`", func(s string) (err error) {
 		o.only, err = regexp.Compile(s)
 		return err
@@ -53,8 +56,11 @@ func parse(args []string, out io.Writer) (options, error) {
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
-	if flags.NArg() > 0 || o.budget < 0 || (o.budget == 0) == (share == "") {
-		err := errors.New("search: give either a positive -budget, such as -budget=1h, or a -share")
+	if o.failures && len(args) == 1 {
+		return o, nil
+	}
+	if o.failures || flags.NArg() > 0 || o.budget < 0 || (o.budget == 0) == (share == "") {
+		err := errors.New("search: give either a positive -budget, such as -budget=1h, or a -share, or only -failures")
 		fmt.Fprintln(out, err)
 		return o, err
 	}
@@ -66,7 +72,7 @@ func parse(args []string, out io.Writer) (options, error) {
 	return o, nil
 }
 
-// search runs the jobs that the command line asks for, and returns the exit code.
+// search does what the command line asks for, and returns the exit code.
 func search(ctx context.Context, kinds []kind, args []string, out io.Writer) int {
 	o, err := parse(args, out)
 	if errors.Is(err, flag.ErrHelp) {
@@ -74,9 +80,24 @@ func search(ctx context.Context, kinds []kind, args []string, out io.Writer) int
 	} else if err != nil {
 		return 2
 	}
+	if o.failures {
+		err = listFailures(out)
+	} else {
+		_, err = openFailures() // A search must be able to record what it finds.
+	}
+	if err != nil {
+		fmt.Fprintln(out, "search:", err)
+		return 1
+	} else if o.failures {
+		return 0
+	}
+	return runJobs(ctx, kinds, o, out)
+}
+
+func runJobs(ctx context.Context, kinds []kind, o options, out io.Writer) int {
 	kinds = arrange(kinds, o.only, o.seed)
 	if len(kinds) == 0 {
-		fmt.Fprintf(out, "search: no job matches %q: try ^seeds/, ^full/, ^fuzz/, ^agents/ or ^planted/\n", o.only)
+		fmt.Fprintf(out, "search: no job matches %q: try seeds/, properties/, full/, fuzz/, agents/ or planted/\n", o.only)
 		return 2
 	}
 	r := newRunner(out)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,9 +19,10 @@ import (
 // runner runs tasks one after the other, because each uses all processors, and keeps their results.
 type runner struct {
 	out     io.Writer
+	commit  string
 	corpus  string         // the folder in which fuzzers keep their inputs between searches
 	covered map[string]int // the sum of the sizes that passed, by the name of the job
-	failed  map[string]string
+	failed  map[string]failure
 }
 
 func newRunner(out io.Writer) *runner {
@@ -27,7 +30,7 @@ func newRunner(out io.Writer) *runner {
 	if err != nil {
 		cache = os.TempDir()
 	}
-	return &runner{out, filepath.Join(cache, "concord-corpus"), map[string]int{}, map[string]string{}}
+	return &runner{out, currentCommit(), filepath.Join(cache, "concord-corpus"), map[string]int{}, map[string]failure{}}
 }
 
 // runAll goes on after a failure, but does not repeat the job that failed.
@@ -38,7 +41,7 @@ func (r *runner) runAll(ctx context.Context, tasks iter.Seq[task]) {
 		switch {
 		case ctx.Err() != nil || skipped[name]:
 			return
-		case r.failed[name] != "":
+		case r.hasFailed(name):
 			skipped[name] = true
 		default:
 			clear(skipped)
@@ -47,22 +50,30 @@ func (r *runner) runAll(ctx context.Context, tasks iter.Seq[task]) {
 	}
 }
 
-func (r *runner) run(ctx context.Context, t task) {
-	name, words := t.kind.nameOf(t.job), strings.Fields(t.job.command)
-	values := strings.NewReplacer("$SIZE", fmt.Sprint(t.size), "$SEED", fmt.Sprint(t.seed), "$CORPUS", r.corpus)
+func (r *runner) hasFailed(name string) bool { return r.failed[name].ID != "" }
+
+// words returns the command line of a task.
+func (t task) words(corpus string) []string {
+	words := strings.Fields(t.job.command)
+	values := strings.NewReplacer("$SIZE", fmt.Sprint(t.size), "$SEED", fmt.Sprint(t.seed), "$CORPUS", corpus)
 	for i := range words {
 		words[i] = values.Replace(words[i])
 	}
+	return words
+}
+
+func (r *runner) run(ctx context.Context, t task) {
+	name := t.kind.nameOf(t.job)
 	fmt.Fprintf(r.out, "%s: ", name)
 	began := time.Now()
-	out, err := command(ctx, words).CombinedOutput()
+	out, err := command(ctx, t.words(r.corpus)).CombinedOutput()
 	took := time.Since(began).Round(time.Second)
 	switch {
-	case ctx.Err() != nil && err != nil:
+	case ctx.Err() != nil && err != nil && !failureSign.Match(out): // A job may be cut off while it shrinks a failure.
 		fmt.Fprintf(r.out, "cut off after %v\n", took)
 	case err != nil:
-		r.failed[name] = shellLine(words)
 		fmt.Fprintf(r.out, "FAILED after %v: %v\n%s\n", took, err, out)
+		r.keep(t, fmt.Sprintf("%s%v", out, err))
 	default:
 		r.covered[name] += t.size
 		fmt.Fprintf(r.out, "ok%s, %v\n", t.kind.amount(t.size), took)
@@ -71,6 +82,25 @@ func (r *runner) run(ctx context.Context, t task) {
 				fmt.Fprint(r.out, line)
 			}
 		}
+	}
+}
+
+// keep records a failure at once, so that it outlives a search that is killed. The entry has no path of this checkout.
+func (r *runner) keep(t task, output string) {
+	if root, err := os.Getwd(); err == nil {
+		output = strings.ReplaceAll(output, root+"/", "")
+	}
+	folder, _, _ := strings.Cut(t.job.name, ".Fuzz")
+	again, input := failingInputCommand(folder, output)
+	name := t.kind.nameOf(t.job)
+	r.failed[name] = newFailure(name, r.commit, cmp.Or(again, shellLine(t.words("/tmp/concord-corpus"))), output)
+	if err := record(r.failed[name]); err != nil {
+		fmt.Fprintf(r.out, "NOT RECORDED: %v\n", err)
+		return
+	}
+	fmt.Fprintf(r.out, "recorded as %s in %s: commit that file\n", r.failed[name].ID, failuresFile)
+	if input != "" {
+		os.Remove(input)
 	}
 }
 
@@ -83,10 +113,12 @@ func command(ctx context.Context, words []string) *exec.Cmd {
 	return cmd
 }
 
+var plainWord = regexp.MustCompile(`^[\w./,=-]+$`)
+
 func shellLine(words []string) string {
 	quoted := slices.Clone(words)
 	for i, word := range words {
-		if strings.ContainsAny(word, "^$' ") {
+		if !plainWord.MatchString(word) {
 			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 		}
 	}
@@ -108,13 +140,13 @@ func (r *runner) report(kinds []kind) {
 		passed, size := 0, 0
 		for _, j := range k.jobs {
 			name := k.nameOf(j)
-			if size += r.covered[name]; r.failed[name] != "" {
-				failures = append(failures, fmt.Sprintf("FAILED: %s: %s\n", name, r.failed[name]))
+			if size += r.covered[name]; r.hasFailed(name) {
+				failures = append(failures, fmt.Sprintf("FAILED: %s: %s\n", name, r.failed[name].Command))
 			} else if r.covered[name] > 0 {
 				passed++
 			}
 		}
-		fmt.Fprintf(r.out, "  %-8s %d of %d jobs%s\n", k.name, passed, len(k.jobs), k.amount(size))
+		fmt.Fprintf(r.out, "  %-10s %d of %d jobs%s\n", k.name, passed, len(k.jobs), k.amount(size))
 	}
 	fmt.Fprint(r.out, strings.Join(failures, ""))
 }

@@ -12,11 +12,11 @@ import (
 )
 
 func TestAFailureIsReportedWithItsCommand(t *testing.T) {
-	t.Parallel()
+	newCheckout(t)
 	kinds := []kind{{"seeds", "seeds", 1, []job{{"small", 2, "test ^$SIZE != ^8"}}}, {"full", "", 1, []job{{"a", 1, "true"}}}}
 	var out strings.Builder
 	require.Equal(t, 1, search(t.Context(), kinds, []string{"-budget=1h"}, &out), "%s", &out)
-	require.Contains(t, out.String(), "covered:\n  seeds    0 of 1 jobs, 6 seeds\n  full     1 of 1 jobs\n")
+	require.Contains(t, out.String(), "covered:\n  seeds      0 of 1 jobs, 6 seeds\n  full       1 of 1 jobs\n")
 	again := regexp.MustCompile(`FAILED: seeds/small: (.*)`).FindStringSubmatch(out.String())[1]
 	require.EqualError(t, exec.Command("sh", "-c", again).Run(), "exit status 1")
 
@@ -24,9 +24,10 @@ func TestAFailureIsReportedWithItsCommand(t *testing.T) {
 }
 
 func TestTheBudgetCutsAJobOffAndDoesNotCountIt(t *testing.T) {
-	t.Parallel()
+	newCheckout(t)
 	kinds := []kind{{"full", "", 1, []job{{"endless", 1, "sleep 3600"}}}}
 	var out strings.Builder
 	require.Equal(t, 1, search(t.Context(), kinds, []string{"-budget=100ms"}, &out))
 	require.Contains(t, out.String(), "0 of 1 jobs\nno job has ended")
+	require.NoFileExists(t, failuresFile)
 }

@@ -28,7 +28,8 @@ func TestJobsAreDiscovered(t *testing.T) {
 		}
 	}
 	require.Contains(t, commands["seeds/torture"], "-preset=torture")
-	require.Contains(t, commands["full/sim/explore"], "-tags=search ")
+	require.Contains(t, commands["full/sim/explore"], "-tags=search")
+	require.Contains(t, commands["properties/catalog"], "RAPID_SEED=$SEED ")
 	require.Contains(t, commands["full/daemon/consulagents/pool"], "-tags=system,search ")
 	require.Contains(t, commands["fuzz/wire.FuzzRaft"], "-test.fuzz=^FuzzRaft$")
 	require.NotContains(t, commands, "full/acl")
@@ -70,6 +71,7 @@ func TestWrongCommandLinesRunNothing(t *testing.T) {
 		"1h":                    "give either",
 		"-budget=-1s":           "give either",
 		"-budget=1h -share=a":   "give either",
+		"-budget=1h -failures":  "give either",
 		"-budget=60":            "invalid value",
 		"-budget=1h -only=(":    "invalid value",
 		"-budget=1h -only=none": "no job matches",
