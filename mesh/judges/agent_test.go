@@ -177,7 +177,11 @@ func (a *agent) settled(open bool) (*state.Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Proxy, s.Err
+	if s.Proxy == nil {
+		return nil, s.Err
+	}
+	own := *s.Proxy // The caller sets fields, and the follower may still read the original.
+	return &own, s.Err
 }
 
 func describe(v any) string {

@@ -147,6 +147,8 @@ func TestBrokenConnections(t *testing.T) {
 		p.reads(p.client, io.EOF, 0)
 		p.client.Close()
 		time.Sleep(time.Second)
+		p.a.n.mu.Lock()
+		defer p.a.n.mu.Unlock()
 		require.Empty(p, p.a.conns)
 		require.Empty(p, p.b.conns)
 	})
