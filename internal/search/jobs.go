@@ -96,7 +96,7 @@ var (
 	searchTier  = regexp.MustCompile(`\A//go:build .*\bsearch\b|"concord/internal/tier"`)
 	systemTier  = regexp.MustCompile(`\A//go:build .*\bsystem\b`)
 	fuzzTarget  = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
-	hasProperty = regexp.MustCompile(`(?m)^\s*"pgregory\.net/rapid"$`)
+	hasProperty = regexp.MustCompile(`\t"pgregory\.net/rapid"\n`)
 )
 
 // freshCases begins a command whose property tests get a new seed, and not the fixed one of .ci/run. Their library

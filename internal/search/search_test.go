@@ -5,6 +5,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,8 +13,10 @@ import (
 
 var everything = regexp.MustCompile("")
 
+var discovered = sync.OnceValues(func() ([]kind, error) { return discover(os.DirFS("../..")) })
+
 func repository(t *testing.T) []kind {
-	kinds, err := discover(os.DirFS("../.."))
+	kinds, err := discovered()
 	require.NoError(t, err)
 	return kinds
 }
