@@ -74,6 +74,9 @@ var (
 // Each flag that -help lists is tried in each mode of its command. It must change the outcome without a warning, be
 // refused by name, or be named in a warning and change nothing else.
 func TestNoFlagIsIgnoredInSilence(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the simulators once for each flag")
+	}
 	const options = `{"options": {"servers": 1, "duration_ns": 0}}`
 	byType := map[string]string{"": "true", "int": "2", "uint": "2", "duration": "1ns", "string": "out", "path": "out"}
 	byName := map[string]string{"preset": "lite", "scenario": "raft/votes", "only": "endless-lease", "memory": "1",

@@ -23,6 +23,9 @@ const (
 
 // eachDowntime runs a test for several times that a server is away. Autopilot takes it for dead after about 15 s.
 func eachDowntime(t *testing.T, few []int, test func(w *agenttest.World, downtime time.Duration)) {
+	if testing.Short() {
+		t.Skip("restarts each server of a cluster under load")
+	}
 	for _, seconds := range tier.Size(few, []int{2, 5, 10, 12, 15, 20, 25, 40, 60}) {
 		downtime := time.Duration(seconds) * time.Second
 		t.Run(downtime.String(), func(t *testing.T) {

@@ -29,6 +29,9 @@ func output(t *testing.T, args string) (printed, warnings string) {
 }
 
 func TestEachFlagChangesTheRunOrCausesAWarning(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs the simulator once for each flag")
+	}
 	t.Parallel()
 	// Seeds 31 and 32 have small pools, so they are over soon.
 	others := map[string]string{"seed": "0", "seeds": "2", "from": "0", "parallel": "7", "duration": "1ns", "nodes": "5",
