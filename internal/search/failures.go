@@ -28,15 +28,20 @@ type failure struct {
 }
 
 func newFailure(job, commit, command, output string) failure {
+	return failure{failureID(commit, command), job, commit, command, excerpt(output)}
+}
+
+// failureID begins with a letter, so that YAML does not read it as a number.
+func failureID(commit, command string) string {
 	hash := sha256.Sum256([]byte(commit + "\n" + command))
-	// The letter keeps YAML from reading the ID as a number.
-	return failure{fmt.Sprintf("f%x", hash[:4]), job, commit, command, excerpt(output)}
+	return fmt.Sprintf("f%x", hash[:4])
 }
 
 // failureSign matches a line with which a test or a simulator reports a failure.
 var failureSign = regexp.MustCompile(`(?m)^\s*--- FAIL|^panic: |^fatal error: |^.* violated at `)
 
-// excerpt returns the lines of a job's output that begin with its first failure, or else its last lines.
+// excerpt returns the lines of a job's output that begin with its first failure, or else its last lines. Of later
+// failures it keeps only the line that names each.
 func excerpt(output string) string {
 	const maxLines, maxWidth = 20, 300
 	at := failureSign.FindStringIndex(output)
@@ -48,8 +53,11 @@ func excerpt(output string) string {
 		lines = lines[max(0, len(lines)-maxLines):]
 	}
 	var text strings.Builder
-	for _, line := range lines[:min(len(lines), maxLines)] {
-		fmt.Fprintf(&text, "%.*s\n", maxWidth, strings.Join(strings.Fields(line), " "))
+	for i, kept := 0, 0; i < len(lines) && kept < 2*maxLines; i++ {
+		if i < maxLines || failureSign.MatchString(lines[i]) {
+			fmt.Fprintf(&text, "%.*s\n", maxWidth, strings.Join(strings.Fields(lines[i]), " "))
+			kept++
+		}
 	}
 	return text.String()
 }
@@ -62,30 +70,36 @@ func openFailures() (open []failure, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("repair %s: %w", failuresFile, err)
 	}
-	if slices.ContainsFunc(open, func(f failure) bool { return f.ID == "" || f.Commit == "" || f.Command == "" }) {
-		return nil, fmt.Errorf("repair %s: each entry needs its id, commit and command", failuresFile)
+	for _, f := range open {
+		if f.ID != failureID(f.Commit, f.Command) {
+			return nil, fmt.Errorf("repair %s: entry %q does not have the commit and the command that the search "+
+				"recorded: take them from git", failuresFile, f.ID)
+		}
 	}
 	return open, nil
 }
 
-// record appends a failure to the file, unless it is there already.
+// record adds a failure to the file, unless it is there already.
 func record(f failure) error {
 	open, err := openFailures()
 	if err != nil || slices.ContainsFunc(open, func(o failure) bool { return o.ID == f.ID }) {
 		return err
 	}
-	entry := bytes.NewBufferString("\n")
-	encoder := yaml.NewEncoder(entry)
+	text, _ := os.ReadFile(failuresFile) // It was readable just now, or does not exist.
+	var all []failure
+	if text = append(text, encode(f)...); yaml.Unmarshal(text, &all) != nil || len(all) != len(open)+1 {
+		text = encode(append(open, f)...) // Somebody has given the list a form that cannot be continued, such as [].
+	}
+	return os.WriteFile(failuresFile, text, 0o644)
+}
+
+func encode(list ...failure) []byte {
+	text := bytes.NewBufferString("\n")
+	encoder := yaml.NewEncoder(text)
 	encoder.SetIndent(2)
-	if err := errors.Join(encoder.Encode([]failure{f}), encoder.Close()); err != nil {
-		return err
-	}
-	file, err := os.OpenFile(failuresFile, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = entry.WriteTo(file)
-	return errors.Join(err, file.Close())
+	_ = encoder.Encode(list) // Strings always encode, and the buffer takes all.
+	_ = encoder.Close()
+	return text.Bytes()
 }
 
 // listFailures prints the open failures. It returns an error if an entry has left the file without a fix.

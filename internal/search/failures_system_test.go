@@ -105,6 +105,13 @@ func TestAFailureCannotLeaveWithoutATest(t *testing.T) {
 			c.write("sum/testdata/a", "")
 			c.commit("fix\n\nFixes-Failure: " + id + "0 sum.TestOld")
 		},
+		"a reverted fix": func(c checkout, id string) {
+			c.write("sum/testdata/a", "")
+			c.commit("fix\n\n    Fixes-Failure: " + id + " sum.TestOld") // A squashed merge indents the messages.
+			c.gate(0)
+			c.git("revert", "--no-edit", "HEAD")
+			c.write(failuresFile, "")
+		},
 		"a merge": func(c checkout, _ string) {
 			c.git("checkout", "--force", "-b", "other", "HEAD~")
 			c.git("merge", "--strategy=ours", "--no-ff", "-m", "merge", "main")
@@ -118,7 +125,7 @@ func TestAFailureCannotLeaveWithoutATest(t *testing.T) {
 			leave(c, found.ID)
 			require.Contains(t, c.gate(1), found.ID+" has left")
 
-			c.write(failuresFile, "")
+			c.write(failuresFile, "[]\n")
 			require.NoError(t, record(found))
 			require.Contains(t, c.gate(0), "open failure "+found.ID)
 		})
@@ -127,13 +134,29 @@ func TestAFailureCannotLeaveWithoutATest(t *testing.T) {
 
 func TestADamagedListStopsTheGateAndTheSearch(t *testing.T) {
 	c := newCheckout(t)
-	for _, text := range []string{"<<<<<<< HEAD\n- id: a\n", "- id: a\n"} {
+	for _, text := range []string{"<<<<<<< HEAD\n- id: a\n", "- {id: a, commit: b, command: edited}\n"} {
 		c.write(failuresFile, text)
 		require.Contains(t, c.gate(1), "repair "+failuresFile)
 		var out strings.Builder
 		require.Equal(t, 1, search(t.Context(), []kind{{"some", "", 1, []job{broken}}}, []string{"-share=a"}, &out))
 		require.NotContains(t, out.String(), "broken")
 	}
+}
+
+func TestAnEntryNamesEachFailedTest(t *testing.T) {
+	c := newCheckout(t)
+	c.write("job.sh", "echo '--- FAIL: TestA'; seq 100; echo '--- FAIL: TestB'; exit 1")
+	require.Regexp(t, `(?s)^--- FAIL: TestA\n1\n.*\n19\n--- FAIL: TestB\n$`, c.find(t.Context(), job{"a", 1, "sh job.sh"})[0].Output)
+}
+
+func TestACompilerErrorIsRecordedOnlyOnceItIsCommitted(t *testing.T) {
+	c := newCheckout(t)
+	c.write("sum/sum.go", "package sum\n\nvar a int = b\n")
+	tests := job{"sum", 1, "go test -C sum"}
+	require.Equal(t, 1, search(t.Context(), []kind{{"some", "", 1, []job{tests}}}, []string{"-share=a"}, t.Output()))
+	require.NoFileExists(t, failuresFile)
+	c.commit("break")
+	require.Contains(t, c.find(t.Context(), tests)[0].Output, "undefined: b")
 }
 
 func TestAFailureIsRecordedIfItsJobIsCutOff(t *testing.T) {

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
 	"path"
 	"regexp"
@@ -24,6 +25,8 @@ func hasHistory() bool {
 	return err == nil && out == "false"
 }
 
+const uncommitted = " with uncommitted changes"
+
 // currentCommit names the code that the search runs.
 func currentCommit() string {
 	commit, err := git("rev-parse", "--short=12", "HEAD")
@@ -31,7 +34,7 @@ func currentCommit() string {
 		return "an unknown commit"
 	}
 	if changes, _ := git("status", "--porcelain", "--", ":!"+failuresFile); changes != "" {
-		return commit + " with uncommitted changes"
+		return commit + uncommitted
 	}
 	return commit
 }
@@ -39,32 +42,36 @@ func currentCommit() string {
 var (
 	addedID = regexp.MustCompile(`(?m)^\+[- ] +id: ['"]?(\w+)`)
 	// fixTrailer names the failure that a commit fixes, and the folder and the name of the test that guards the fix.
-	fixTrailer = regexp.MustCompile(`(?m)^Fixes-Failure: +(\w+) +(\S+)\.((?:Test|Fuzz)\w*) *$`)
+	fixTrailer = regexp.MustCompile(`(?m)^ *Fixes-Failure: +(\w+) +(\S+)\.((?:Test|Fuzz)\w*) *$`)
 )
 
 // checkRemovals requires a fix of each failure that was ever committed and is no longer open.
 func checkRemovals(open []failure) error {
-	patches, err := git("log", "--full-history", "-m", "--patch", "--no-color", "--format=", "--", failuresFile)
+	patches, err := git("log", "--full-history", "-m", "--patch", "--no-color", "--format=%x00%H", "--", failuresFile)
 	if err != nil {
 		return err
 	}
-	settled := map[string]bool{}
+	addedBy := map[string][]string{}
+	for patch := range strings.SplitSeq(patches, "\x00") {
+		commit, _, _ := strings.Cut(patch, "\n")
+		for _, added := range addedID.FindAllStringSubmatch(patch, -1) {
+			addedBy[added[1]] = append(addedBy[added[1]], commit)
+		}
+	}
 	for _, f := range open {
-		settled[f.ID] = true
+		delete(addedBy, f.ID)
 	}
 	var dropped []error
-	for _, added := range addedID.FindAllStringSubmatch(patches, -1) {
-		if id := added[1]; !settled[id] {
-			settled[id] = true
-			dropped = append(dropped, checkFixed(id))
-		}
+	for _, id := range slices.Sorted(maps.Keys(addedBy)) {
+		dropped = append(dropped, checkFixed(id, addedBy[id]))
 	}
 	return errors.Join(dropped...)
 }
 
-// checkFixed looks for a commit that claims to fix a failure, and brings the test that it names.
-func checkFixed(id string) error {
-	commits, err := git("log", "--format=%H", "--grep=^Fixes-Failure: *"+id)
+// checkFixed looks for a commit that claims to fix a failure, and brings the test that it names. A commit before one
+// that added the entry does not count, because that fix was reverted or did not hold.
+func checkFixed(id string, addedBy []string) error {
+	commits, err := git(append([]string{"log", "--format=%H", "--grep=Fixes-Failure: *" + id, "HEAD", "--not"}, addedBy...)...)
 	if err != nil {
 		return err
 	}
@@ -80,7 +87,8 @@ func checkFixed(id string) error {
 		}
 	}
 	return fmt.Errorf("failure %s has left %s without a fix: put its entry back, or commit the fix with a new or "+
-		"changed test, and with this line in the message:\n    Fixes-Failure: %[1]s FOLDER.TestName", id, failuresFile)
+		"changed test, and with this line in the message, where FOLDER is the path of the test's package in the "+
+		"repository:\n    Fixes-Failure: %[1]s FOLDER.TestName", id, failuresFile)
 }
 
 // changesTest tells whether a commit has the named test, and changes its file or the test data of its package.

@@ -85,6 +85,8 @@ func (r *runner) run(ctx context.Context, t task) {
 	}
 }
 
+var compilerError = regexp.MustCompile(`(?m)^# concord\S*.*\n\S+\.go:\d+:\d+: `)
+
 // keep records a failure at once, so that it outlives a search that is killed. The entry has no path of this checkout.
 func (r *runner) keep(t task, output string) {
 	if root, err := os.Getwd(); err == nil {
@@ -94,6 +96,10 @@ func (r *runner) keep(t task, output string) {
 	again, input := failingInputCommand(folder, output)
 	name := t.kind.nameOf(t.job)
 	r.failed[name] = newFailure(name, r.commit, cmp.Or(again, shellLine(t.words("/tmp/concord-corpus"))), output)
+	if strings.HasSuffix(r.commit, uncommitted) && compilerError.MatchString(output) {
+		fmt.Fprintln(r.out, "not recorded, because the uncommitted changes do not compile")
+		return
+	}
 	if err := record(r.failed[name]); err != nil {
 		fmt.Fprintf(r.out, "NOT RECORDED: %v\n", err)
 		return
