@@ -240,6 +240,9 @@ func (h *poolHost) read(r *Replica) bool {
 	return r.Read(context.Background(), func() {
 		h.checkState(h.machine.state)
 		h.check(len(h.machine.state) >= acknowledged, "a read has all acknowledged commands: %s", h.address)
+		_, member := h.server.applied.Meta.Config.Server(h.server.self.ID)
+		h.check(member || slices.Contains(h.server.applied.Removed, h.server.self.ID),
+			"a server reads only once it has joined: %s", h.address)
 	}) == nil
 }
 

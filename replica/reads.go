@@ -57,6 +57,11 @@ func (s *server) serveReads() {
 		return
 	}
 	s.serve(r.stale.take())
+	// The leader reaches a new server before it has committed that server's addition. After a read here, a caller
+	// expects Remove and Transfer to find this server.
+	if !s.hasJoined() {
+		return
+	}
 	r.rounds = slices.DeleteFunc(r.rounds, func(round readRound) bool {
 		ready := round.index != 0 && round.index <= s.applied.Meta.Index
 		if ready {
@@ -65,6 +70,12 @@ func (s *server) serveReads() {
 		}
 		return ready
 	})
+}
+
+// hasJoined tells whether this server has applied its own addition to the cluster.
+func (s *server) hasJoined() bool {
+	_, member := s.applied.Meta.Config.Server(s.self.ID)
+	return member || slices.Contains(s.applied.Removed, s.self.ID)
 }
 
 func (s *server) serve(calls []*protocol.Call) {

@@ -6,6 +6,8 @@ var SharedPool = []Mutant{
 	{Name: "joins-any-claim", What: "a server with an empty folder joins any cluster that claims its address",
 		File: "replica/claim.go", Old: "v == ownCluster && c.Member && !(named && hasPeers)",
 		New: "c.Member || hasPeers && false"},
+	{Name: "reads-before-joining", What: "a new server serves reads before its addition is committed",
+		File: "replica/reads.go", Old: "if !s.hasJoined() {", New: "if false {"},
 	{Name: "results-not-saved", What: "a durable machine's batch ends before its receipts are on disk",
 		File: "replica/applier.go", Old: "	if a.durable != nil {\n		if err := a.saveResults()",
 		New: "	if a.durable != nil {\n		_ = a.batching.EndBatch(a.Commands)\n		if err := a.saveResults()"},
