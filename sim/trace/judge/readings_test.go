@@ -112,3 +112,16 @@ func TestAResponseShowsThatTheTermWasSeen(t *testing.T) {
 	assertRule(t, "higher-term-wins", text+lineOf(2), "it keeps its term")
 	assertRule(t, "", text+state("b", "follower", 1, ""), "only its response has the old term")
 }
+
+// A recorder prints no state at a restart that has not changed it.
+func TestAnEmptyServerMayRestartBeforeItsBootstrap(t *testing.T) {
+	t.Parallel()
+	const start, timer = `{"kind":"start","node":"a"}`, `{"kind":"timer","node":"a"}`
+	founds := state("a", "follower", 1, oneEntry+`,"commit":1,"voters":["a"],"config":1`)
+	configs := `{"kind":"start","node":"b","configs":[{"index":1,"voters":["a"]}]}`
+	for restarts := range 3 {
+		lines := slices.Concat([]string{configs, start, state("a", "follower", 0, "")},
+			slices.Repeat([]string{start}, restarts), []string{timer, founds})
+		assertRule(t, "", strings.Join(lines, "\n"), fmt.Sprint(restarts, " restarts"))
+	}
+}

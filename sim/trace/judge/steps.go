@@ -86,8 +86,8 @@ func (t *survey) markBootstrap(steps []step) {
 	blank, appended, offered := false, false, false
 	for i := range steps {
 		st := &steps[i]
-		if st.start != nil {
-			blank, appended, offered = false, false, false
+		if st.start != nil { // a server that prints no state at its restart is as empty as it was
+			blank, appended, offered = blank && st.state < 0, false, false
 		}
 		if st.hearsLeader() {
 			appended, offered = true, offered || st.received.sent.Type == raftspec.Snapshot
