@@ -12,6 +12,7 @@ import (
 	"concord/cmd/sim/arguments"
 	"concord/sim/trace"
 	"concord/sim/trace/judge"
+	"concord/sim/trace/safety"
 	"concord/sim/trace/viewer"
 	"concord/spec"
 	"concord/spec/raftspec"
@@ -20,8 +21,9 @@ import (
 
 const specUsage = `Usage: sim spec [options] TRACE
 
-  Judges each step of a trace against the specification, and names the first line that breaks a rule. Any program can
-  write a trace: docs/traces.md has the format. TRACE may be several nodes' files in one, or - for standard input.
+  Judges each step of a trace against the specification, and names the first line that breaks a rule, or one of the
+  five properties in figure 3 of the Raft paper. Any program can write a trace: docs/traces.md has the format.
+  TRACE may be several nodes' files in one, or - for standard input.
 
       $ go run ./cmd/sim -seed=7 -quiet -trace=run.jsonl
       $ go run ./cmd/sim spec run.jsonl -html=run.html
@@ -49,6 +51,10 @@ func judgeTrace(args []string) int {
 	}
 	if *rules {
 		printRules("Raft", raftspec.Actions)
+		fmt.Print("\nThe properties of all servers of a cluster together:\n\n")
+		for _, property := range safety.Properties {
+			printRule(&property)
+		}
 		fmt.Println()
 		printRules("SWIM", swimspec.Actions)
 		return 0
@@ -106,7 +112,10 @@ func judgeFile(path string) ([]trace.Event, *judge.Result, error) {
 
 // printVerdict returns the exit code.
 func printVerdict(name string, r *judge.Result) int {
-	if w := r.Wrong; w != nil {
+	if w := r.Wrong; w != nil && w.Servers != nil {
+		fmt.Printf("%s:%d: %s breaks %s (%s)\n  %s\n  %s\n", name, w.Line, w.Node, w.Rule, w.Section, w.Text, w.Detail)
+		return 1
+	} else if w != nil {
 		fmt.Printf("%s:%d: %s breaks the rule %s (%s)\n  %s\n  The action is %s, in the step that begins at line %d.\n  %s\n",
 			name, w.Line, w.Node, w.Rule, w.Section, w.Text, w.Action, w.FirstLine, w.Detail)
 		return 1
@@ -120,6 +129,9 @@ func printVerdict(name string, r *judge.Result) int {
 	}
 	for _, gap := range r.Unjudged {
 		fmt.Println("not judged:", gap)
+	}
+	if r.Steps > 0 {
+		fmt.Println("not judged: the commands in entries, so figure 3 was checked by their indexes and terms")
 	}
 	fmt.Println("never judged in a trace: what a node fails to do, election timeouts, state machines, and SWIM's probes")
 	return 0
@@ -136,6 +148,10 @@ func printRules[S, A any](protocol string, actions []*spec.Action[S, A]) {
 	}
 	fmt.Printf("\nThe rules of %s:\n\n", protocol)
 	for _, rule := range spec.Rules(actions) {
-		fmt.Printf("  %s (%s)\n      %s\n", rule.Name, rule.Section, rule.Text)
+		printRule(rule)
 	}
+}
+
+func printRule(rule *spec.Rule) {
+	fmt.Printf("  %s (%s)\n      %s\n", rule.Name, rule.Section, rule.Text)
 }

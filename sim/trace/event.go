@@ -50,6 +50,8 @@ type Event struct {
 	Settings *Settings `json:"settings,omitempty"`
 	NewDisk  bool      `json:"new_disk,omitempty"`
 	Alias    string    `json:"alias,omitempty"`
+	// Cluster, in a Start, names the cluster that the server belongs to from now on; empty: it follows from the states.
+	Cluster string `json:"cluster,omitempty"`
 }
 
 // Link is one direction between two nodes: the sender, and the receiver.

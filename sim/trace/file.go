@@ -160,6 +160,8 @@ func (e *Event) validate() error {
 		return errors.New(`"first" is greater than "last"`)
 	case e.Kind != Start && (e.Settings != nil || e.NewDisk || e.Alias != ""):
 		return errors.New(`only a start event has "settings", "new_disk" and "alias"`)
+	case e.Kind != Start && e.Cluster != "":
+		return errors.New(`only a start event has "cluster"`)
 	case len(e.Reads)+len(e.Answers) > 0 && (e.Node == "" && e.Kind != Deliver || e.Kind == Drop):
 		return errors.New(`"reads" and "answers" belong to an event of their "node"`)
 	case e.Status != nil:

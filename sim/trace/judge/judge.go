@@ -4,13 +4,14 @@
 // package looks for a reading of the lines under which a server is right, and reports a violation only if there is
 // none. Where a field is missing, it assumes what speaks for the server, and the Result says so.
 //
-//	survey.go    which fields a trace has, and what is wrong with them
-//	spelling.go  the names of roles and of messages
-//	messages.go  Raft's messages, and what a response leaves to its request
-//	steps.go     groups the events of a server into steps
-//	state.go     a server's state, and what it leaves to the messages
-//	server.go    gives the steps to the judge of package raftspec
-//	swim.go      does all that for SWIM, and package swimspec
+//	survey.go      which fields a trace has, and what is wrong with them
+//	spelling.go    the names of roles and of messages
+//	messages.go    Raft's messages, and what a response leaves to its request
+//	steps.go       groups the events of a server into steps
+//	state.go       a server's state, and what it leaves to the messages
+//	server.go      gives the steps to the judge of package raftspec
+//	properties.go  gives the states of all servers to package safety, which checks figure 3
+//	swim.go        gives the steps of SWIM to package swimspec
 package judge
 
 import (
@@ -38,10 +39,20 @@ type Wrong struct {
 	spec.Violation
 	// Line shows the wrong action, and its step begins at FirstLine.
 	Line, FirstLine int
-	at, end         int // the positions of that event, and of the step's last
+	// Servers are those whose states break a property of figure 3, which is then the Rule; nil: an action is wrong.
+	Servers        []string
+	at, first, end int // the positions of the event at Line, and of the step's first and last
+}
+
+func (t *survey) wrongAt(st *step, at int, v spec.Violation) *Wrong {
+	return &Wrong{Violation: v, Line: t.line(at), FirstLine: t.line(st.events[0]), at: at, first: st.events[0],
+		end: st.last()}
 }
 
 func (w *Wrong) Error() string {
+	if w.Servers != nil {
+		return fmt.Sprintf("line %d: %s breaks %s (%s). %s", w.Line, w.Node, w.Rule, w.Section, w.Text)
+	}
 	return fmt.Sprintf("line %d: %s breaks the rule %s (%s) with the action %s. %s", w.Line, w.Node, w.Rule, w.Section,
 		w.Action, w.Text)
 }
@@ -96,6 +107,7 @@ func (t *survey) judgeRaft(r *Result) error {
 			`its start, or its "voters" changed without "config" in the states and "configs" in the messages`, skipped))
 	}
 	r.Unjudged = append(r.Unjudged, t.gaps()...)
+	t.judgeProperties(r, steps)
 	return nil
 }
 
@@ -123,5 +135,8 @@ func (w *Wrong) Mark(events []trace.Event) []trace.Event {
 	v := trace.Event{Time: events[w.end].Time, Kind: trace.Violation, Node: w.Node, Nodes: []string{w.Node},
 		Events: []int{len(others(events[:w.at]))},
 		Detail: trace.Detail{Text: w.Error() + " " + w.Detail, Rule: w.Rule, Section: w.Section}}
+	if w.Servers != nil {
+		v.Nodes = w.Servers
+	}
 	return slices.Concat(others(events[:w.end+1]), []trace.Event{v}, others(events[w.end+1:]))
 }

@@ -296,7 +296,7 @@ func (s *server) verdict(st *step, sends []int, r *raftspec.Recorded) {
 			at = i
 		}
 	}
-	s.wrong = &Wrong{Violation: *v, Line: s.line(at), FirstLine: s.line(st.events[0]), at: at, end: st.last()}
+	s.wrong = s.wrongAt(st, at, *v)
 	s.wrong.Node = s.node
 }
 

@@ -127,7 +127,7 @@ func (t *survey) note(e *trace.Event) {
 	for _, voter := range s.Voters {
 		t.known[voter] = true
 	}
-	filled := len(s.Log) > 0 && s.Log[len(s.Log)-1].Last > 0
+	filled := hasEntries(s)
 	h.log, h.candidateLog = h.log || filled, h.candidateLog || filled && roleOf(s) == raftspec.Candidate
 	h.vote, h.durable, h.saved = h.vote || s.Vote != "", h.durable || s.Durable > 0, h.saved || s.Saved != nil
 	h.config, h.stateCommit = h.config || s.Config > 0, h.stateCommit || s.Commit > 0
