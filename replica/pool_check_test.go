@@ -11,6 +11,7 @@ import (
 
 	"concord/raft"
 	"concord/replica/receipts"
+	"concord/sim/trace/safety"
 )
 
 // poolCluster is what one Form, Recover or set of first servers has made, and its true history.
@@ -21,6 +22,7 @@ type poolCluster struct {
 	// founding lasts until all first servers without a name have joined. A replaced cluster must elect no leader.
 	founding, replaced bool
 
+	safety       safety.Checker
 	log          []uint32        // the numbers of its commands
 	acknowledged []time.Duration // when each index, or a later one, was first acknowledged
 }
@@ -159,6 +161,16 @@ func (h *poolHost) checkClosed() {
 func (h *poolHost) checkState(state []uint32) {
 	log := h.cluster.log
 	h.check(slices.Equal(state, log[:min(len(log), len(state))]), "a state is its cluster's history: %s", h.address)
+}
+
+// withSafety adds figure 3 of the Raft paper to the judge of a server's steps.
+func (h *poolHost) withSafety(judge func(raft.Observation)) func(raft.Observation) {
+	return func(o raft.Observation) {
+		judge(o)
+		if v := h.cluster.safety.Observe(string(o.Status.ID), &o); v != nil {
+			h.violate("figure 3 holds: %v", v)
+		}
+	}
 }
 
 // checkServer runs after each input.

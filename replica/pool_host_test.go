@@ -62,6 +62,7 @@ func (h *poolHost) start() {
 		h.kind = max(h.kind, h.rng.IntN(machineKinds)) // a durable machine stays one
 	}
 	env, cfg := h.prepare()
+	cfg.Raft.Observe = h.withSafety(cfg.Raft.Observe)
 	node, err := cfg.Protocol()(env)
 	if err != nil {
 		h.check(errors.Is(err, errInjected), "a folder always starts: %s: %v", h.address, err)

@@ -9,6 +9,7 @@ import (
 	"concord/node"
 	"concord/raft"
 	"concord/sim/invariants"
+	"concord/sim/trace/safety"
 	"concord/swim"
 	"concord/wire"
 )
@@ -18,6 +19,7 @@ type checkers struct {
 	encoded      []byte
 	w            *World
 	election     invariants.ElectionSafety
+	safety       safety.Checker
 	votes        invariants.Votes
 	matching     invariants.LogMatching
 	appendOnly   invariants.LeaderAppendOnly
@@ -47,7 +49,7 @@ type checkers struct {
 	past         pastModel
 	clocksFaulty time.Duration // until when a fault of a clock may have broken a lease
 	newestTerm   uint64        // in which a leader was elected
-	forked       bool          // by a recovery: there is more than one log, and only check_clusters.go applies
+	forked       bool          // by a recovery: there is more than one log, so verify ignores errors
 	namesakes    []*namesake
 	readers      []*changeReader
 	proposed     raft.Configuration   // the last one that a leader appended

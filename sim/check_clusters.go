@@ -7,11 +7,9 @@ import (
 	"concord/catalog"
 	"concord/node/identity"
 	"concord/raft"
+	"concord/sim/trace/safety"
 	"concord/swim"
 )
-
-// leap is less than what a recovery adds to the term, and more than elections do.
-const leap = 1 << 19
 
 // has tells whether a server's state has a key.
 func (h *Host) has(key string) bool {
@@ -30,7 +28,7 @@ func (c *twoClusters) checkAgent(h *Host) {
 		c.fail("cluster", "%s is in the empty cluster %s, though no operator has given up the old one", h.name, id)
 	}
 	c.checkPool(h, h.node.Members())
-	if _, term := h.node.Role(); c.stale[h] != nil && term > c.stale[h].term+leap {
+	if _, term := h.node.Role(); c.stale[h] != nil && term > c.stale[h].term+safety.RecoveryLeap {
 		c.fail("fencing", "%s was replaced, and has the term %d of its successor, which it can depose", h.name, term)
 	}
 }

@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"fmt"
 	"strings"
 
 	"concord/node"
+	"concord/raft"
 	"concord/raft/rafttest"
 	"concord/spec"
 	"concord/swim"
@@ -26,7 +28,22 @@ func (h *Host) judge(c *node.Config) {
 		d.judge.Tally = &h.w.stats.Raft
 	}
 	d.judge.Violated = h.w.misjudged
-	c.Raft.Observe = d.judge.Observe
+	c.Raft.Observe = func(o raft.Observation) {
+		d.judge.Observe(o)
+		h.checkSafety(&o)
+	}
+}
+
+// checkSafety checks figure 3 after each step, also in the clusters that recoveries leave. The invariants of the same
+// names compare the contents of entries too, but they know only one log, and look at a leader's only at its election.
+func (h *Host) checkSafety(o *raft.Observation) {
+	server := h.id
+	if h.index >= twinBase {
+		server = fmt.Sprintf("%s#%d", h.id, h.index)
+	}
+	if v := h.w.checks.safety.Observe(server, o); v != nil {
+		h.w.fail(strings.ToLower(v.Property.Name), "%s", h.w.withNames(v.Detail))
+	}
 }
 
 // judgeMember returns the observer of a member of a gossip pool, for one life.
@@ -36,13 +53,17 @@ func (h *Host) judgeMember(name string) func(*swim.Observation) {
 	return j.Observe
 }
 
-// misjudged fails the run with a wrong step. It calls the servers by their names, because Raft knows only their IDs.
+// misjudged fails the run with a wrong step.
 func (w *World) misjudged(v *spec.Violation) {
+	v.Node, v.Detail = w.withNames(v.Node), w.withNames(v.Detail)
+	w.fail("specification", "%w", v)
+}
+
+// withNames calls the servers in a text by their names, because Raft knows only their IDs.
+func (w *World) withNames(text string) string {
 	var names []string
 	for _, h := range w.hosts {
 		names = append(names, h.id, h.name)
 	}
-	rename := strings.NewReplacer(names...)
-	v.Node, v.Detail = rename.Replace(v.Node), rename.Replace(v.Detail)
-	w.fail("specification", "%w", v)
+	return strings.NewReplacer(names...).Replace(text)
 }

@@ -210,6 +210,9 @@ func (w *stage) Irrelevant() []explore.Field {
 }
 
 func (w *stage) Check(views []any) error {
+	if v := checkSafety(views); v != nil {
+		return inOneLine(v)
+	}
 	if w.system.Invariant != nil {
 		if v := w.checkInvariant(views); v != nil {
 			return inOneLine(v)

@@ -12,6 +12,7 @@ import (
 	"concord/protocol"
 	"concord/replica"
 	"concord/sim/explore"
+	"concord/sim/trace"
 	"concord/transport"
 )
 
@@ -19,7 +20,8 @@ import (
 type view struct {
 	history
 	past   []func(*actor)
-	number int // equal for equal views; 0: not looked up yet
+	raft   *trace.Status // nil: it runs no server of a Machine
+	number int           // equal for equal views; 0: not looked up yet
 }
 
 // response ends a request.
@@ -91,7 +93,11 @@ func (a *actor) send(to, kind string, body any) {
 }
 
 func (a *actor) View() any {
-	return &view{history: history{applied: slices.Clone(a.applied)}, past: a.past}
+	v := &view{history: history{applied: slices.Clone(a.applied)}, past: a.past}
+	if a.machine != nil {
+		v.raft = a.state()
+	}
+	return v
 }
 
 // Close ends the coroutines of the clients.

@@ -119,7 +119,7 @@ func (m *ownMachine) start(p *process, tuning *prng.Rand) (protocol.Node, error)
 			panic(violated("specification", "%v", v))
 		}
 	}
-	o.Raft.Observe = p.judge.Observe
+	o.Raft.Observe = p.observeRaft
 	p.machine, p.commands = m.create(), 0
 	p.observed = &observed{StateMachine: p.machine, p: p, isOpen: true}
 	return replica.Protocol(p.observed.forServer(), o)(&p.env)

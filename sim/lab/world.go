@@ -11,6 +11,7 @@ import (
 	"concord/prng"
 	"concord/protocol"
 	"concord/sim/trace"
+	"concord/sim/trace/safety"
 	"concord/sim/virtual"
 )
 
@@ -30,6 +31,7 @@ type world struct {
 	storm     storm
 	finale    finale
 	effects   []effect // see witness
+	safety    safety.Checker
 	tracer    *tracer
 }
 

@@ -11,12 +11,14 @@ import (
 	"concord/raft/rafttest"
 	"concord/sim/explore/raftworld"
 	"concord/sim/trace"
+	"concord/sim/trace/safety"
 )
 
 // world is a cluster on a walk.
 type world struct {
 	*rafttest.Cluster
 	recorder *trace.Recorder
+	safety   safety.Checker
 
 	// The seed of the walk decides these.
 	cfg               raft.Config
@@ -120,8 +122,19 @@ func (w *world) move(seed uint64) {
 	w.rand = *prng.New(seed)
 	oneOf(&w.rand, w.menu...)(w)
 	w.checkLeases()
+	w.checkSafety()
 	if w.rand.Chance(1, 32) { // It reads all logs. The cluster also does so after each election.
 		w.CheckLogMatching()
+	}
+}
+
+// checkSafety checks figure 3 by the terms of the entries, which is cheap enough for each move.
+func (w *world) checkSafety() {
+	for _, s := range w.Servers {
+		if s.Node != nil {
+			v := w.safety.Observe(string(s.ID), &raft.Observation{Status: s.Node.Status(), Node: s.Node})
+			invariant.Check(v == nil, "%v", v)
+		}
 	}
 }
 
