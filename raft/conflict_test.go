@@ -103,3 +103,60 @@ func TestUnmatchedHeartbeatsInviteAProbe(t *testing.T) {
 	}
 	require.Equal(t, []uint64{3, 3, 3, 0, 0}, matches)
 }
+
+func TestConflictLastsUntilTheLeadersLogAgrees(t *testing.T) {
+	t.Parallel()
+	s := start(t, 2, 2, 2)
+	s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 2, PrevIndex: 3, PrevTerm: 2, Commit: 3})
+	probe := func(from raft.ID, term, prev, prevTerm uint64) []raft.Message {
+		return s.step(raft.Message{Type: raft.MsgAppend, From: from, Term: term, PrevIndex: prev, PrevTerm: prevTerm})
+	}
+	require.Empty(t, probe("c", 5, 2, 5))
+	require.NotEmpty(t, probe("b", 2, 3, 2), "it concerns no other leader")
+	require.Empty(t, s.step(raft.Message{Type: raft.MsgPreVote, From: "c", Term: 6, LastIndex: 9, LastTerm: 5}))
+	require.Empty(t, probe("c", 5, 4, 5))
+	s.step(raft.Message{Type: raft.MsgVoteReply, From: "c", Term: 5, Reject: true})
+	require.EqualValues(t, 5, s.status().Term, "its responses still count")
+	require.NotEmpty(t, probe("c", 6, 3, 2))
+}
+
+func TestHeartbeatsOfALaterTermDoNotProlongAConflict(t *testing.T) {
+	t.Parallel()
+	s := startFrom(t, raft.Config{}, 0, applied(5, 1))
+	s.step(raft.Message{Type: raft.MsgAppend, From: "c", Term: 5, PrevIndex: 5, PrevTerm: 5})
+	for _, follows := range []bool{false, true} {
+		s.now += defaults.ElectionTimeout / 2
+		s.step(raft.Message{Type: raft.MsgAppend, From: "c", Term: 6})
+		require.Equal(t, follows, s.status().Leader == "c")
+	}
+}
+
+func TestMatchingEntriesDoNotHideAConflictBeforeThem(t *testing.T) {
+	t.Parallel()
+	s := start(t, 2, 2)
+	s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 2, PrevIndex: 3, PrevTerm: 2, Commit: 3})
+	require.Empty(t, s.step(raft.Message{Type: raft.MsgAppend, From: "c", Term: 5, PrevIndex: 2, PrevTerm: 1,
+		Entries: []raft.Entry{entry(3, 2)}}))
+}
+
+func TestProbeIsInvitedUntilThisLeaderHasShownItsLog(t *testing.T) {
+	t.Parallel()
+	s := startFrom(t, raft.Config{}, 0, applied(5, 1))
+	s.step(chunk(0))
+	match := func(m raft.Message) uint64 { return one(t, s.step(m), raft.MsgAppendReply).Match }
+	heartbeat := raft.Message{Type: raft.MsgAppend, From: "b", Term: 3}
+	for range 3 {
+		s.step(heartbeat)
+	}
+	require.Zero(t, match(heartbeat), "the snapshot was of an earlier term")
+	require.EqualValues(t, 5, match(firstEntry(3)))
+	require.EqualValues(t, 5, match(heartbeat))
+}
+
+func TestConflictIsReportedAtOnce(t *testing.T) {
+	t.Parallel()
+	s := startFrom(t, raft.Config{}, 0, applied(5, 1))
+	s.n.Step(s.now, raft.Message{Type: raft.MsgAppend, From: "c", To: "a", Term: 5, PrevIndex: 5, PrevTerm: 5})
+	require.True(t, s.n.HasReady())
+	require.EqualValues(t, 1, s.status().Garbage)
+}

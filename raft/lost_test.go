@@ -30,3 +30,66 @@ func TestRequestForAnotherMachine(t *testing.T) {
 		}
 	}
 }
+
+func TestFollowerWithoutItsLogUpholdsNoLease(t *testing.T) {
+	t.Parallel()
+	s := leading(t)
+	require.True(t, s.hasLease())
+	s.step(raft.Message{Type: raft.MsgAppendReply, From: "b", Term: 2, Reject: true, Lost: true})
+	require.False(t, s.hasLease())
+}
+
+func TestEmptyServerNeedsAnAdmissionAsANonvoter(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		reject, voter bool
+		entries       uint64
+	}{"admitted": {entries: 1}, "refused": {reject: true}, "still a voter": {voter: true}} {
+		s := startFrom(t, raft.Config{}, 0, raft.InitialState{})
+		id := one(t, s.step(firstEntry(2)), raft.MsgReadIndex).ReadID
+		s.step(raft.Message{Type: raft.MsgReadIndexReply, From: "b", Term: 2, ReadID: id, Index: 5, Reject: x.reject, Voter: x.voter})
+		s.step(firstEntry(2))
+		require.Equal(t, x.entries, s.status().LastIndex, name)
+	}
+}
+
+// firstEntry is the message with which b sends the beginning of the log.
+func firstEntry(term uint64) raft.Message {
+	return raft.Message{Type: raft.MsgAppend, From: "b", Term: term,
+		Entries: []raft.Entry{{Index: 1, Term: 1, Type: raft.EntryConfig, Config: new(voters("abc"))}}}
+}
+
+func TestAdmissionRejectsNoProbeOfAnEarlierTerm(t *testing.T) {
+	t.Parallel()
+	s := startFrom(t, raft.Config{}, 0, raft.InitialState{})
+	s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 2, PrevIndex: 5, PrevTerm: 2})
+	id := one(t, s.step(firstEntry(3)), raft.MsgReadIndex).ReadID
+	require.Empty(t, s.step(raft.Message{Type: raft.MsgReadIndexReply, From: "b", Term: 3, ReadID: id, Index: 6}))
+}
+
+func TestAdmissionBindsUntilTheLogHasReachedIt(t *testing.T) {
+	t.Parallel()
+	st := applied(5, 1)
+	st.HardState.Admission = raft.Position{Index: 10, Term: 1}
+	s := startFrom(t, raft.Config{}, 0, st)
+	s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 1, PrevIndex: 5, PrevTerm: 1, Entries: []raft.Entry{entry(6, 1)}})
+	require.Empty(t, s.tick())
+	require.Empty(t, s.status().Leader, "it sends no clients to a silent leader")
+	require.False(t, s.grants(raft.MsgVote, "c", 2), "the candidate lacks entry 10")
+}
+
+// A crash has come between the write of an admission and that of the first entry. Then the server forms a new cluster.
+func TestFounderIsNotBoundByAnEarlierAdmission(t *testing.T) {
+	t.Parallel()
+	s := startFrom(t, raft.Config{}, 0, raft.InitialState{
+		HardState: raft.HardState{Term: 1, Admission: raft.Position{Index: 10, Term: 1}}})
+	s.n.MayForm(s.now, true)
+	require.True(t, s.grants(raft.MsgVote, "b", 2))
+	s.step(firstEntry(2))
+	one(t, s.tick(), raft.MsgPreVote)
+}
+
+func TestShorterLogOfALaterTermHasReachedAnAdmission(t *testing.T) {
+	t.Parallel()
+	require.False(t, raft.Position{Index: 1, Term: 3}.Before(raft.Position{Index: 9, Term: 2}))
+}

@@ -137,3 +137,13 @@ func TestFlexibleAsText(t *testing.T) {
 		require.ErrorContains(t, new(raft.Flexible).UnmarshalText([]byte(bad)), "such as 4/2", bad)
 	}
 }
+
+// unattainable lets no set of voters commit.
+type unattainable struct{ raft.Majority }
+
+func (unattainable) Commits(_, _ []raft.ID) bool { return false }
+
+func TestQuorumsThatNobodyReachesAreRefused(t *testing.T) {
+	t.Parallel()
+	require.ErrorContains(t, raft.CheckQuorums(unattainable{}, voters("abc")), "together must be a quorum")
+}

@@ -1,6 +1,7 @@
 package autopilot_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -255,4 +256,25 @@ func TestReplacedVoterIsRemovedAtOnce(t *testing.T) {
 			require.Equal(t, c.removed, d.Change.Server.ID)
 		})
 	}
+}
+
+func TestServerThatIsAwayOrUnknownIsNotHealthy(t *testing.T) {
+	t.Parallel()
+	input := in("ABCd", "")
+	input.Facts[1].Away = true
+	input.Facts = slices.Delete(input.Facts, 2, 3)
+	health := autopilot.New().Look(0, config(), input)
+	require.False(t, health.Healthy)
+	require.False(t, health.Servers[1].Healthy)
+	require.False(t, health.Servers[2].Healthy)
+}
+
+// Gossip may call a leader dead that has just demoted itself. It neither removes itself, nor counts as a dead voter.
+func TestDemotedLeaderRemovesOnlyTheDeadVoter(t *testing.T) {
+	t.Parallel()
+	a, input := autopilot.New(), in("aBCD", "ad")
+	a.Look(0, config(), input)
+	d, _ := a.Step(time.Hour, config(), input)
+	require.Equal(t, raft.RemoveServer, d.Change.Type)
+	require.EqualValues(t, "d", d.Change.Server.ID)
 }

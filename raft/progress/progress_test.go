@@ -82,3 +82,13 @@ func TestAnyHistory(t *testing.T) {
 		})
 	})
 }
+
+func TestProbeStartsAgainBehindTheMatch(t *testing.T) {
+	t.Parallel()
+	p := progress.New(4, 2)
+	p.SentEntries(9)
+	p.Accepted(3)
+	require.EqualValues(t, 10, p.Next, "the entries of the probe are still on their way")
+	p.BecomeProbe()
+	require.EqualValues(t, 4, p.Next)
+}
