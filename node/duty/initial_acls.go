@@ -20,6 +20,8 @@ type InitialACLs struct {
 	base
 	rng    *prng.Rand
 	newLog func() bool
+	// unrecorded is set while the initial management token may have been deleted, and that is not recorded yet.
+	unrecorded bool
 }
 
 // Lead does not wait for a tick. An unauthenticated client whose request has waited for a leader could otherwise
@@ -32,6 +34,10 @@ func (a *InitialACLs) Lead(l Leadership) {
 
 func (a *InitialACLs) Tick(l Leadership) {
 	a.at = never
+	if a.unrecorded {
+		a.unrecorded = false
+		a.changed(a.fingerprint())
+	}
 	start := a.command()
 	switch {
 	case !start.Closed:
@@ -132,6 +138,11 @@ func (a *InitialACLs) changed(token string) {
 	if !leads || !a.hasToken() || token != a.fingerprint() {
 		return
 	}
+	retry := func(l Leadership, resp *wire.Response) {
+		if resp.Code != wire.OK {
+			a.at, a.unrecorded = l.Now()+RetryDelay, true
+		}
+	}
 	l.Read(&catalog.TokensQuery{Secret: token}, func(l Leadership, resp *wire.Response) {
 		switch {
 		case tokenIn(resp) != nil:
@@ -140,7 +151,9 @@ func (a *InitialACLs) changed(token string) {
 		case resp.Code == wire.OK:
 			start := a.recording()
 			start.Policies = nil // they stay as they are
-			a.propose(l, start, func(Leadership) {})
+			l.Propose(start, l.still(retry))
+		default:
+			retry(l, resp)
 		}
 	})
 }

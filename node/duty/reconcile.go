@@ -214,6 +214,7 @@ func (r *Reconciler) read(l Leadership, reg memberRecords, rest []catalog.Query)
 	l.Read(rest[0], func(l Leadership, resp *wire.Response) {
 		if resp.Code != wire.OK {
 			l.Log(Error, "server", "failed to reconcile", "error", resp.Err)
+			r.Within(RetryDelay)
 			r.finish()
 			return
 		}

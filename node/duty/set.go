@@ -71,7 +71,7 @@ func NewSet(cfg Config, h Host, history bool) *Set {
 	s.LockDelays = newExpiry(b, table{"lock-delays", &catalog.LockDelaysQuery{}, lockDelayTimeouts})
 	s.Keys = newExpiry(b, table{"keys", &catalog.KeyTTLsQuery{}, keyTimeouts})
 	s.Tokens = newExpiry(b, table{"tokens", &catalog.TokensQuery{Expiring: true}, tokenTimeouts})
-	s.InitialACLs, s.InitialEntries = &InitialACLs{b, h.Rand, h.NewLog}, &initialEntries{base: b}
+	s.InitialACLs, s.InitialEntries = &InitialACLs{base: b, rng: h.Rand, newLog: h.NewLog}, &initialEntries{base: b}
 	s.Gateways, s.VirtualIPs = &Gateways{b}, &rangeWriter{base: b, otherRanges: h.OtherRanges}
 	s.TokenCache = &TokenCache{base: b, secondary: h.Secondary}
 	s.ACLReplica, s.EntryReplica = newACLReplica(b, s.TokenCache, h), newEntryReplica(b, s.TokenCache, h)

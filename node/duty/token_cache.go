@@ -63,7 +63,11 @@ func (c *TokenCache) Fetch(l Leadership, token string, done func(*wire.Response)
 				done(nil)
 				return
 			}
-			if old := tokenIn(stored); stored.Code != wire.OK || old != nil && !old.IsGuest() {
+			if stored.Code != wire.OK {
+				done(stored)
+				return
+			}
+			if old := tokenIn(stored); old != nil && !old.IsGuest() {
 				l.Log(Warn, "acl", "rejected a token of the primary datacenter, "+
 					"because a different token in this datacenter has the same accessor ID", "accessor", t.AccessorID)
 				done(&wire.Response{Code: wire.Denied, Err: catalog.ErrNoToken.Error()})
@@ -183,7 +187,10 @@ func (c *TokenCache) refresh(l Leadership, list []*catalog.Token, hashes map[str
 	}
 	old := list[0]
 	token := catalog.Fingerprint(old.SecretID)
-	next := func(*wire.Response) {
+	next := func(written *wire.Response) {
+		if written != nil && written.Code != wire.OK {
+			delete(hashes, token) // the next refresh must not take the token for unchanged
+		}
 		if l.Lasts() {
 			c.refresh(l, list[1:], hashes)
 		}
