@@ -43,3 +43,21 @@ func TestInitialEntryThatNeedsAnUpgrade(t *testing.T) {
 	require.Equal(t, []string{"mesh", "history"}, written)
 	require.Equal(t, never, c.Deadline())
 }
+
+func TestSecondaryWritesNoInitialEntries(t *testing.T) {
+	t.Parallel()
+	f, l := newFake(Config{ConfigEntries: []catalog.ConfigEntry{{Kind: "mesh"}}, ReplicatesEntries: true})
+	f.InitialEntries.Lead(l)
+	require.Equal(t, never, f.InitialEntries.Deadline())
+}
+
+func TestInvalidInitialEntryIsReportedAndNotRetried(t *testing.T) {
+	t.Parallel()
+	f, l := newFake(Config{ConfigEntries: []catalog.ConfigEntry{{Kind: "mesh"}}})
+	f.InitialEntries.Lead(l)
+	f.tick(f.InitialEntries)
+	f.decide(&wire.Response{Result: &catalog.Result{Err: "invalid"}})
+	f.tick(f.InitialEntries)
+	require.Empty(t, f.proposals)
+	require.Len(t, f.lines, 1)
+}
