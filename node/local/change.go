@@ -116,6 +116,7 @@ func (l *State) deregistration(serviceID, checkID string) *catalog.Deregister {
 
 // A registration always has the node, too. So the catalog checks which node has the name.
 func (l *State) registration(f *flight) *catalog.Register {
+	f.meta = l.cfg.Meta
 	r := &catalog.Register{
 		ID: l.cfg.NodeID, Node: l.cfg.Node, Address: l.cfg.Address, Datacenter: l.cfg.Datacenter,
 		TaggedAddresses: l.cfg.TaggedAddresses, NodeMeta: l.cfg.Meta,

@@ -3,6 +3,7 @@ package local
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/bits"
 	"slices"
 	"strings"
@@ -70,6 +71,7 @@ type flight struct {
 	checks  []catalog.HealthCheck
 	removed key // the check it removes
 	token   string
+	meta    map[string]string // of the node, which every registration writes
 
 	definitions  string // as in Op
 	unattributed bool   // as in Op
@@ -310,6 +312,9 @@ func (l *State) registered(f *flight) {
 		l.sync.nodeInSync, l.sync.agentDenial = true, ""
 		l.sync.wantFull = l.sync.wantFull || l.sync.foreign // remove the other node's records
 		l.log(LevelInfo, "Synced node info")
+	}
+	if !maps.Equal(f.meta, l.cfg.Meta) { // a reload has changed it meanwhile
+		l.sync.nodeInSync = false
 	}
 	if f.service != nil {
 		s := l.services[f.group.id]
