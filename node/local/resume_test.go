@@ -56,3 +56,31 @@ func TestChecksResumeAfterShortRestart(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckResumesOnlyItsOwnStatusAndOnlyAtTheStart(t *testing.T) {
+	t.Parallel()
+	probe := CheckDefinition{ID: "c", TCP: "x:1", Interval: time.Hour}
+	for name, x := range map[string]struct {
+		check  CheckDefinition
+		before func(*world)
+		want   string
+	}{
+		"an alias":           {CheckDefinition{ID: "c", AliasNode: "other"}, func(*world) {}, "passing: "},
+		"a TTL check":        {CheckDefinition{ID: "c", TTL: time.Hour}, func(*world) {}, "critical: "},
+		"of another service": {probe, func(w *world) { w.oracle.checks["c"].ServiceID = "db" }, "critical: "},
+		"of another node":    {probe, func(w *world) { w.oracle.node.ID = "other" }, "critical: "},
+		"a later sync": {probe, func(w *world) {
+			w.serve()
+			w.oracle.checks["c"].Status = catalog.HealthWarning
+			w.tick()
+		}, "passing: "},
+	} {
+		w := newWorld(t, testConfig(), 1)
+		w.oracle = synced(t).oracle
+		w.oracle.checks["serfhealth"] = &catalog.HealthCheck{CheckID: catalog.SerfCheckID, Status: catalog.HealthPassing}
+		w.do(w.local.AddService(0, webService(x.check)))
+		x.before(w)
+		w.serve()
+		require.Equal(t, x.want, w.status("c"), name)
+	}
+}

@@ -334,3 +334,99 @@ func TestMergedChangesNameNobody(t *testing.T) {
 	}))
 	require.Equal(t, []string{"ops"}, g.as("ops", func() error { return g.l.RemoveService(0, "web") }))
 }
+
+// failingNode returns an agent that has withdrawn web, because it may not write the failure of the node's check disk.
+func failingNode(t *testing.T) *guardedCatalog {
+	g := newGuardedCatalog(t, ofNode)
+	g.revoke("agent")
+	require.NoError(t, g.l.AddCheck(g.now, ttlCheck("disk", "")))
+	require.NoError(t, g.l.SetTTL(g.now, "disk", catalog.HealthCritical, ""))
+	g.serve()
+	require.Empty(t, g.healthy())
+	return g
+}
+
+func TestServicesFollowEachUnseenFailureOfTheNode(t *testing.T) {
+	t.Parallel()
+	g := failingNode(t)
+	require.NoError(t, g.l.SetTTL(g.now, "disk", catalog.HealthPassing, ""))
+	g.serve()
+	require.Equal(t, []string{"web"}, g.healthy())
+	require.NoError(t, g.l.SetTTL(g.now, "disk", catalog.HealthCritical, ""))
+	g.serve()
+	require.Empty(t, g.healthy())
+}
+
+func TestCheckThatNoLongerFailsTheNodeHoldsBackNoService(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*State) error{
+		"it passes":       func(l *State) error { return l.SetTTL(0, "disk", catalog.HealthPassing, "") },
+		"it is removed":   func(l *State) error { return l.RemoveCheck(0, "disk") },
+		"it moves to web": func(l *State) error { return l.AddCheck(0, ttlCheck("disk", "web")) },
+	} {
+		g := failingNode(t)
+		require.NoError(t, change(g.l))
+		require.NoError(t, g.l.AddService(0, ServiceDefinition{ID: "second", Name: "web", Token: tokenNamed("web")}))
+		g.serve()
+		require.Contains(t, g.healthy(), "second", name)
+	}
+}
+
+func TestCheckThatWaitsForAResultDoesNotFail(t *testing.T) {
+	t.Parallel()
+	probe := func(service string) CheckDefinition {
+		return CheckDefinition{Name: "probe", ServiceID: service, TCP: "x:1", Interval: time.Second}
+	}
+	for name, x := range map[string]struct {
+		check, untried CheckDefinition
+		fails          bool
+	}{
+		"a TTL check":                   {CheckDefinition{TTL: time.Hour}, probe(""), true},
+		"an alias of another node":      {CheckDefinition{AliasNode: "other"}, probe("db"), false},
+		"an alias whose node waits":     {CheckDefinition{AliasService: "web"}, probe(""), false},
+		"an alias of a missing service": {CheckDefinition{AliasService: "gone"}, probe("db"), true},
+	} {
+		w := synced(t)
+		x.check.Name = "x"
+		w.do(w.local.RemoveCheck(0, "c"))
+		w.do(w.local.AddCheck(0, x.untried))
+		w.do(w.local.AddCheck(0, x.check))
+		require.Equal(t, x.fails, w.local.fails(w.local.check("x")), name)
+	}
+}
+
+func TestAliasOfAnotherNodeWaitsForNoLocalCheck(t *testing.T) {
+	t.Parallel()
+	w := synced(t)
+	w.do(w.local.AddCheck(0, CheckDefinition{Name: "probe", TCP: "x:1", Interval: time.Second}))
+	w.do(w.local.AddCheck(0, farAlias("x", "other", "gone")))
+	w.advance(0)
+	require.True(t, w.local.fails(w.local.check("x")))
+}
+
+func TestFullSyncTellsWhichStatusTheAgentsTokenMayReport(t *testing.T) {
+	t.Parallel()
+	g := newGuardedCatalog(t, ofBoth)
+	g.result(catalog.HealthCritical)
+	g.revoke("web")
+	g.restart(probedWeb("web"))
+	g.result(catalog.HealthPassing)
+	require.Equal(t, []string{"web"}, g.healthy())
+}
+
+func TestHeartbeatBringsBackAServiceThatWasWithdrawnAfterARestart(t *testing.T) {
+	t.Parallel()
+	g, web := newGuardedCatalog(t, ofBoth), probedWeb("web")
+	web.Checks = []CheckDefinition{ttlCheck("probe", "")}
+	g.restart(web)
+	g.result(catalog.HealthPassing)
+	g.revoke("web")
+	g.revoke("agent")
+	g.grant("agent", ofNode)
+	g.result(catalog.HealthCritical)
+	require.IsType(t, &catalog.Deregister{}, g.writes[len(g.writes)-1].Command)
+	g.grant("client", ofWeb)
+	g.l.Caller(string(tokenNamed("client")))
+	g.result(catalog.HealthPassing)
+	require.Equal(t, []string{"web"}, g.healthy())
+}
