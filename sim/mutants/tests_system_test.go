@@ -49,6 +49,14 @@ func TestTestsFindTheBugsOfStaleAnswers(t *testing.T) {
 	plantInTests(t, "./api/dns/stale", Stale).hunt(Stale, failedTest, "-test.run=ARefusal|ACrash|TheirToken")
 }
 
+func TestTestsFindMissingRetries(t *testing.T) {
+	plantInTests(t, "./node/duty", DutyRetries).hunt(DutyRetries, failedTest, "-test.run=IsRetried|FailedRead")
+}
+
+func TestTestsFindMissingRepairs(t *testing.T) {
+	plantInTests(t, "./node/local", SyncRepairs).hunt(SyncRepairs, failedTest, "-test.run=ChangesInFlight")
+}
+
 // The reason why the simulator misses a bug may name a test that finds it.
 func TestTestsFindWhatTheSimulatorMisses(t *testing.T) {
 	t.Parallel()
