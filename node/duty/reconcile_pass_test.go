@@ -109,7 +109,7 @@ func TestPassActsOnlyOnWhatIsCertain(t *testing.T) {
 		swim.StateAlive: {
 			"other-id":             "n1 critical, n1 passing, again in 50ms",
 			"other-id unconfirmed": "",
-			"twin": "",
+			"twin":                 "",
 		},
 		swim.StateDead: {
 			"critical":                    "",
