@@ -240,7 +240,7 @@ func (b *bootstrap) expected() (set []string, why Blocker) {
 	var numberless, names, differ []string
 	for _, v := range n.servers() {
 		switch {
-		case v.State != swim.StateAlive:
+		case !v.State.IsLive(): // a suspected one counts, because the roster does not learn when a suspicion ends
 		case v.Expect == n.cfg.Expect:
 			set = append(set, v.ID)
 		case v.Expect != 0:
@@ -325,7 +325,7 @@ func (b *bootstrap) release() {
 // allAlive tells whether gossip reaches all servers of a set.
 func (b *bootstrap) allAlive(set []string) bool {
 	for _, id := range set {
-		alive := func(v serverInfo) bool { return v.ID == id && v.State == swim.StateAlive }
+		alive := func(v serverInfo) bool { return v.ID == id && v.State.IsLive() }
 		if !slices.ContainsFunc(b.s.n.servers(), alive) {
 			return false
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/swim"
 	"concord/transport"
 	"concord/wire"
 )
@@ -103,4 +104,22 @@ func TestNewServersFormNoSecondCluster(t *testing.T) {
 		c.start(true, func(cfg *Config) { cfg.Expect = 3 })
 	}
 	c.until("all are in one cluster", func() bool { return len(c.boss().server.config.Servers) == 6 })
+}
+
+// The end of a suspicion is no event of gossip, so nothing would make the first server count again.
+func TestBootstrapWithAServerThatWasSuspected(t *testing.T) {
+	t.Parallel()
+	c := &cluster{t: t, now: time.Hour}
+	expect := func(cfg *Config) { cfg.Expect = 3 }
+	first, slow := c.start(true, expect), c.start(true, expect)
+	c.until("two have met", func() bool { return len(first.servers()) == 2 })
+	c.intercept = func(_, to *host, _ transport.Envelope) bool { return to == slow }
+	c.until("a suspicion", func() bool {
+		m, _ := first.Member(slow.cfg.Name)
+		return m.State == swim.StateSuspect
+	})
+	c.start(true, expect)
+	c.until("three have met", func() bool { return len(first.servers()) == 3 })
+	c.intercept = nil
+	c.until("one leads", func() bool { return c.boss() != nil })
 }

@@ -76,7 +76,7 @@ func (d *leaderContact) tick() {
 func (s *server) whoAreYou(c *call, _ *wire.WhoAreYou) {
 	s.n.calls.Respond(c, &wire.Response{KnownLeader: s.hasLeader(),
 		Reply: &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}},
-			Cluster: string(s.n.Cluster()), Level: s.n.cfg.Level}})
+			Cluster: string(s.n.Cluster()), Level: s.n.cfg.Level, Left: s.n.lan.left}})
 }
 
 // hasLeader tells whether this server leads, or hears a leader.

@@ -10,6 +10,7 @@ import (
 	"concord/raft"
 	"concord/swim"
 	"concord/transport"
+	"concord/wire"
 )
 
 // membership brings the Raft configuration in line with gossip, as a part of each pass of the duty.Reconciler.
@@ -21,8 +22,37 @@ func (m membership) reconcile() {
 	st := s.raft.Status()
 	change, ok := m.nextChange(st)
 	if !ok {
+		m.askIfLeft(st)
 		return
 	}
+	m.propose(st, change)
+}
+
+// askIfLeft asks the only other voter whether it has left, if it responds to Raft but not to gossip. A restart or a
+// partition may have hidden its departure. Its removal cannot wait until it has exited, because the quorum ends then.
+func (m membership) askIfLeft(st raft.Status) {
+	s, n := m.s, m.s.n
+	voters := st.Config.VoterIDs()
+	i := slices.IndexFunc(voters, s.gossipMisses)
+	if len(voters) != 2 || i < 0 || !s.answersRaft(st, voters[i]) {
+		return
+	}
+	id := voters[i]
+	n.askAt(s.addrs[id], &wire.WhoAreYou{}, duty.RetryDelay, func(resp *wire.Response) {
+		switch r := resp.Reply; {
+		case !s.leads() || s.raft.Status().ConfigIndex != st.ConfigIndex || !s.gossipMisses(id):
+		case r != nil && r.Left && len(r.Servers) == 1 && r.Servers[0].ID == string(id):
+			n.log(Info, "server", "removing server by ID, because it left", "server", r.Servers[0].Node, "id", string(id))
+			m.propose(st, raft.Change{Type: raft.RemoveServer, Server: raft.Server{ID: id}})
+		default:
+			s.led.Reconciler.Within(duty.RetryDelay)
+		}
+	})
+}
+
+// propose changes the configuration of st.
+func (m membership) propose(st raft.Status, change raft.Change) {
+	s := m.s
 	change.PrevIndex = st.ConfigIndex
 	_, _, err := s.raft.ProposeChange(s.n.now, change)
 	if err != nil && err != raft.ErrNotReady && err != raft.ErrChangePending {

@@ -246,6 +246,8 @@ type Reply struct {
 	Loads []ServerLoad
 	// Level answers WhoAreYou, too: the format level of the server's release. Earlier releases leave it out.
 	Level uint8
+	// Left answers WhoAreYou, too: the server has left the gossip pool, and waits for its removal.
+	Left bool
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.

@@ -35,6 +35,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	c.Rare()
 	c.Uint8(&r.Level)
 	field.Optional(c, &r.Upgrade)
+	c.Rare()
+	c.Bool(&r.Left)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.
