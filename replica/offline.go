@@ -46,8 +46,14 @@ func Recover(cfg Config) error { return offline(cfg, (*folder).recover) }
 // empty server at its old address until Status has the new one: that would replace it.
 func Move(cfg Config) error { return offline(cfg, (*folder).move) }
 
+// simulated is a Transport of the lab, whose folder is on a virtual disk.
+type simulated interface{ SimulatedEnv() *protocol.Env }
+
 // offline works on a locked folder, without a network.
 func offline(cfg Config, work func(*folder) error) error {
+	if lab, ok := cfg.Transport.(simulated); ok {
+		return withFolder(lab.SimulatedEnv(), cfg, work)
+	}
 	host := runner.Config{Dir: cfg.Dir, Peers: cfg.Peers, Log: cfg.Log}
 	if cfg.Transport != nil {
 		host.Transport = unplugged(cfg.Transport.Address())

@@ -44,17 +44,18 @@ func restoring(seed uint64) Options {
 }
 
 // save takes an archive from any server, as `snapshot save -stale` does.
-func (n *nemesis) save(r *prng.Rand) string {
-	h := n.anyServer(r)
+func (n *nemesis) save(r *prng.Rand) string { return n.w.saveAt(n.anyServer(r)) }
+
+func (w *World) saveAt(h *Host) string {
 	if h.state != hostUp || h.disk.machine.Index() == 0 {
 		return ""
 	}
 	a, err := machinetest.Save(h.disk.machine)
 	if err != nil {
-		n.w.fail("storage", "%s cannot save an archive: %v", h.name, err)
+		w.fail("storage", "%s cannot save an archive: %v", h.name, err)
 		return ""
 	}
-	n.w.saved(a)
+	w.saved(a)
 	return fmt.Sprintf("%s at index %d", h.name, a.Index)
 }
 
@@ -65,10 +66,15 @@ func (n *nemesis) restore(r *prng.Rand) string {
 		return ""
 	}
 	a := past.archives[r.IntN(len(past.archives))]
-	x := &restore{id: fmt.Sprint("restore-", len(past.restores)), archive: a}
-	past.restores = append(past.restores, x)
+	x := past.newRestore(a)
 	n.restoreSteps(r, x, a.Commands(x.id))
 	return fmt.Sprintf("%s to index %d", n.w.Datacenter, a.Index)
+}
+
+func (p *past) newRestore(a *machinetest.Archive) *restore {
+	x := &restore{id: fmt.Sprint("restore-", len(p.restores)), archive: a}
+	p.restores = append(p.restores, x)
+	return x
 }
 
 // restoreSteps repeats each step until it has an outcome.

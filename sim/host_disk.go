@@ -147,7 +147,10 @@ func (d *disk) write() {
 	}
 	d.writing = true
 	d.batch, d.writes = d.writes, nil
-	d.h.later(d.delay(), "fsync", d.written)
+	if d.h.w.interrupter != nil { // a crash may keep any first part of a batch, so each task is a step
+		d.batch, d.writes = d.batch[:1:1], d.batch[1:]
+	}
+	d.h.later(d.delay(), "fsync", d.h.writing("the log", d.written))
 }
 
 // written ends the write of a batch.
@@ -202,7 +205,7 @@ func (d *disk) apply() {
 	d.applies = d.applies[1:]
 	h := d.h
 	took := h.rng.Duration(10*time.Microsecond, 300*time.Microsecond) + h.applying(t.Entries)
-	h.later(took, "apply", func() {
+	apply := func() {
 		if t.Flush {
 			d.busy = false
 			d.flush(node.Flush(d.machine, t))
@@ -219,20 +222,24 @@ func (d *disk) apply() {
 		d.busy = false
 		h.completed("applied", func() { h.done(done) })
 		d.apply()
-	})
+	}
+	if t.Chunk != nil { // entries reach the disk only with the next flush
+		apply = h.writing("a snapshot", apply)
+	}
+	h.later(took, "apply", apply)
 }
 
 // flush ends a flush, while other changes are applied.
 func (d *disk) flush(end func() *node.ApplyDone) {
 	h := d.h
-	h.later(d.delay(), "flush", func() {
+	h.later(d.delay(), "flush", h.writing("the state", func() {
 		done := end()
 		if done.Err != nil {
 			h.w.fail("storage", "%s: %v", h.name, done.Err)
 			return
 		}
 		h.completed("flushed", func() { h.done(done) })
-	})
+	}))
 }
 
 // Read answers a query a little later, from the state at that time.
@@ -282,7 +289,7 @@ func (h *Host) Trust(c transport.Credentials) { h.trusts = c }
 func (h *Host) Save(name string, data []byte) {
 	d := h.disk
 	d.saved = max(d.saved+1, h.w.Now()+d.delay())
-	h.later(d.saved-h.w.Now(), "save", func() { h.disk.files[name] = data })
+	h.later(d.saved-h.w.Now(), "save", h.writing(name, func() { h.disk.files[name] = data }))
 }
 
 // SaveKeyring writes a keyring like a file. A crash may come before the node hears of it.

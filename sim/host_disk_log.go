@@ -21,12 +21,18 @@ type logDisk struct {
 	fs   *vfs.MemFS
 	name string // of the file written last
 	at   int64  // where
+
+	wrap func(vfs.FS) vfs.FS // if not nil, the log is opened through its result
 }
 
 func newLogDisk() *logDisk { return &logDisk{fs: vfs.NewCrashableMem()} }
 
 func (l *logDisk) open() (*raftlog.Log, error) {
-	return raftlog.OpenSized(watchedFS{l.fs, l}, "log", logSizes)
+	var fs vfs.FS = watchedFS{l.fs, l}
+	if l.wrap != nil {
+		fs = l.wrap(fs)
+	}
+	return raftlog.OpenSized(fs, "log", logSizes)
 }
 
 func (l *logDisk) crash() { l.fs = l.fs.CrashClone(vfs.CrashCloneCfg{}) }

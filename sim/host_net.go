@@ -29,7 +29,7 @@ func (h *Host) deliver(from *Host, e transport.Envelope) {
 		return
 	}
 	e.From = from.endpoint(e.Class)
-	if h.holds(e) {
+	if h.holds(e) || h.w.interrupter != nil && h.w.interrupter.loses(from, h, &e) {
 		return
 	}
 	if e.Class == transport.Raft && h.role.role == raft.Leader && wire.RaftType(e.Payload) == raft.MsgAppendReply {

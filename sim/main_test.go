@@ -42,7 +42,7 @@ func selected(given map[string]bool, pattern string) string {
 
 // readers are the tests that read each flag of this package.
 var readers = map[string][]string{"seed": {"TestSeed"}, "preset": {"TestSeed", "TestSmoke"}, "seeds": {"TestSmoke"},
-	"update": {"TestGolden"}}
+	"update": {"TestGolden"}, "interrupt": {"TestInterruptedRepairs"}}
 
 // checkFlags refuses a flag if no test that reads it will run.
 func checkFlags(given map[string]bool, pattern string, short bool) error {

@@ -21,6 +21,8 @@ type World struct {
 	rng        *prng.Rand
 	tune       func(*node.Config) // nil: agents keep the configuration that the options give them
 
+	interrupter interrupter // nil: faults come only by the clock
+
 	hosts          []*Host
 	base           int // index of the first host
 	faults         Faults

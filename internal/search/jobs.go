@@ -46,6 +46,8 @@ func discover(root fs.FS) ([]kind, error) {
 		{"full", "", 2, append(fullJobs(tests), job{"expensive-invariants", 1,
 			freshCases + "go test -count=1 -tags=expensive_invariants ./raft/... ./swim ./node/local"})},
 		{"fuzz", "inputs", 2, fuzzJobs(tests)},
+		// The larger ones take a minute, so a share has none.
+		{"repairs", "", 0, repairJobs(tests)},
 		// A seed of whole agents does not replay, so a share has none. An hour takes up to four seeds: hence the 0.
 		{"agents", "cluster-hours", 0, []job{{"faults", 1,
 			"go test -C cmd/sim/torture -timeout=0 -run=WholeAgents -agents.seed=$SEED0 -agents.hours=$SIZE"}}},
@@ -96,6 +98,7 @@ var (
 	searchTier  = regexp.MustCompile(`\A//go:build .*\bsearch\b|"concord/internal/tier"`)
 	systemTier  = regexp.MustCompile(`\A//go:build .*\bsystem\b`)
 	fuzzTarget  = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
+	repairName  = regexp.MustCompile(`\{Name: "([a-z-]+)", Play: playRepair\(`)
 	hasProperty = regexp.MustCompile(`\t"pgregory\.net/rapid"\n`)
 )
 
@@ -123,6 +126,17 @@ func fullJobs(tests map[string][]string) (jobs []job) {
 		}
 		if len(larger) > 0 {
 			jobs = append(jobs, job{folder, 1, freshCases + "go test -C " + folder + " -timeout=0 " + flags})
+		}
+	}
+	return jobs
+}
+
+// repairJobs interrupt one repair each, at all its steps.
+func repairJobs(tests map[string][]string) (jobs []job) {
+	for _, folder := range slices.Sorted(maps.Keys(tests)) {
+		for _, name := range repairName.FindAllStringSubmatch(strings.Join(tests[folder], "\n"), -1) {
+			jobs = append(jobs, job{folder + "." + name[1], 1,
+				"go test -C " + folder + " -timeout=0 -run=InterruptedRepairs -interrupt=" + name[1]})
 		}
 	}
 	return jobs

@@ -35,6 +35,8 @@ func TestJobsAreDiscovered(t *testing.T) {
 	require.Contains(t, commands["properties/catalog"], "RAPID_SEED=$SEED ")
 	require.Contains(t, commands["full/daemon/consulagents/pool"], "-tags=system,search ")
 	require.Contains(t, commands["fuzz/wire.FuzzRaft"], "-test.fuzz=^FuzzRaft$")
+	require.Contains(t, commands["repairs/sim.upgrade-finish"], "-interrupt=upgrade-finish")
+	require.Contains(t, commands["repairs/sim/lab.recovery"], "-C sim/lab ")
 	require.NotContains(t, commands, "full/acl")
 }
 

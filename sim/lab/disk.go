@@ -34,6 +34,8 @@ type disk struct {
 
 	synced      bool   // since takeSynced
 	beforeWrite func() // if not nil, it precedes each operation, and may cut the power
+	// step does the same, and also follows each sync. The tests of repairs set it.
+	step func(what, name string, done bool)
 }
 
 // renaming gives a name to a file, takes one from it, or both at once.
@@ -83,6 +85,9 @@ func (d *disk) takeSynced() (synced bool) {
 func (d *disk) operation(what, name string) error {
 	if d.beforeWrite != nil {
 		d.beforeWrite()
+	}
+	if d.step != nil {
+		d.step(what, name, false)
 	}
 	if d.fuse > 0 {
 		if d.fuse--; d.fuse == 0 {
@@ -268,6 +273,9 @@ func (f *openFile) Sync() error {
 	d := f.disk
 	if err := d.operation("sync", f.name); err != nil {
 		return err
+	}
+	if d.step != nil {
+		defer d.step("sync", f.name, true)
 	}
 	d.synced = true
 	for _, w := range f.unsyncedWrites {

@@ -270,6 +270,9 @@ func (h *host) Background(work, done func()) {
 
 // Deliver implements transport.Handler.
 func (h *host) Deliver(e transport.Envelope) {
+	if h.w.loses != nil && h.w.loses(h, e) {
+		return
+	}
 	id := h.arriving
 	h.input(func() {
 		if h.w.tracer.deliver(id); h.w.time.Log != nil {

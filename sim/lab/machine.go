@@ -96,6 +96,7 @@ type ownMachine struct {
 	names  []string
 	create func() replica.StateMachine
 	run    func(ctx context.Context, r request, server protocol.Caller, machine any) (any, error)
+	tune   func(*replica.Options) // nil: the seed decides the bounds
 }
 
 // isDurable tells whether the user's machines have files.
@@ -112,6 +113,9 @@ func (m *ownMachine) start(p *process, tuning *prng.Rand) (protocol.Node, error)
 	var o replica.Options
 	o.SnapshotBytes = 128 << tuning.IntN(5)
 	o.Raft.MaxAppendBytes, o.Raft.CacheBytes = 128<<tuning.IntN(6), 128<<tuning.IntN(8)
+	if m.tune != nil {
+		m.tune(&o)
+	}
 	if p.judge == nil {
 		p.judge = rafttest.NewJudge("")
 		p.judge.Violated = func(v *spec.Violation) {

@@ -148,14 +148,16 @@ func join(w *world, _ *host, r *prng.Rand) (string, func()) {
 	return fmt.Sprintf("%s joins", h.env.Self), nil
 }
 
-func remove(w *world, h *host, r *prng.Rand) (string, func()) {
-	call := func(ctx context.Context, server *replica.Replica) error {
-		if err := server.Remove(ctx, string(h.env.Self)); !errors.Is(err, replica.ErrUnknownServer) {
-			return err
-		}
-		return nil // an earlier call has done it
+// dismiss removes the server at a host.
+func (h *host) dismiss(ctx context.Context, server *replica.Replica) error {
+	if err := server.Remove(ctx, string(h.env.Self)); !errors.Is(err, replica.ErrUnknownServer) {
+		return err
 	}
-	if !h.wanted || len(w.wanted()) < max(w.system.Nodes, 3) || !w.change(r, call) {
+	return nil // an earlier call has done it
+}
+
+func remove(w *world, h *host, r *prng.Rand) (string, func()) {
+	if !h.wanted || len(w.wanted()) < max(w.system.Nodes, 3) || !w.change(r, h.dismiss) {
 		return "", nil
 	}
 	h.wanted = false

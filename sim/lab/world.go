@@ -13,6 +13,7 @@ import (
 	"concord/sim/trace"
 	"concord/sim/trace/safety"
 	"concord/sim/virtual"
+	"concord/transport"
 )
 
 // world is one run while it lasts.
@@ -33,6 +34,9 @@ type world struct {
 	effects   []effect // see witness
 	safety    safety.Checker
 	tracer    *tracer
+
+	// loses, if not nil, sees each message that is about to arrive, and tells whether a fault has taken it.
+	loses func(to *host, e transport.Envelope) bool
 }
 
 const (
@@ -57,9 +61,12 @@ func (s *System) newWorld(seed uint64, p plan) *world {
 }
 
 // play runs the plan.
-func (w *world) play(thorough bool) *Run {
+func (w *world) play(thorough bool) *Run { return w.playScript(w.live, thorough) }
+
+// playScript runs a script, and checks its history.
+func (w *world) playScript(script func(), thorough bool) *Run {
 	s, run := w.system, w.run
-	w.guard(w.live)
+	w.guard(script)
 	w.tracer = nil // the rest only cleans up
 	h := &history{bubble: s.bubble}
 	for _, host := range w.hosts {
