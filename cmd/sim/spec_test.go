@@ -27,13 +27,15 @@ func withoutVote(trace string) string {
 
 func TestSpec(t *testing.T) {
 	example := manualTrace(t)
+	twoLeaders, err := os.ReadFile("../../sim/trace/judge/testdata/two-leaders.jsonl")
+	require.NoError(t, err)
 	right, wrong := file(t, example), file(t, withoutVote(example))
 	for _, c := range []struct {
 		args []string
 		code int
 		want string
 	}{
-		{[]string{"../../sim/trace/judge/testdata/two-leaders.jsonl"}, 1, ":12: b breaks Election Safety (paper figure 3)"},
+		{[]string{file(t, string(twoLeaders))}, 1, ":12: b breaks Election Safety (paper figure 3)"},
 		{[]string{right}, 0, "judged: 7 steps of Raft, at 2 servers\nnot judged: when entries reach the disk"},
 		{[]string{right, "-html=run.html"}, 0, "report: run.html\nrun.html"},
 		{[]string{wrong}, 1, "my file:9: a breaks the rule election-quorum (paper 5.2)\n  A candidate leads only with"},
