@@ -125,3 +125,13 @@ func TestAnEmptyServerMayRestartBeforeItsBootstrap(t *testing.T) {
 		assertRule(t, "", strings.Join(lines, "\n"), fmt.Sprint(restarts, " restarts"))
 	}
 }
+
+func TestAPreVoteMayBeRejectedWithoutTheField(t *testing.T) {
+	t.Parallel()
+	responds := func(more string) string {
+		return upTo(1, state("a", "pre-candidate", 0, ""), send("a", "b", 1, "PreVote", 1, ""), deliver(1),
+			send("b", "a", 2, "PreVoteReply", 1, more), deliver(2), state("a", "follower", 1, ""))
+	}
+	assertRule(t, "", responds(""), "it may be a rejection")
+	assertRule(t, "real-term", responds(`,"reject":false`), "it is granted")
+}
