@@ -37,6 +37,7 @@ var faultKinds = []faultKind{
 
 // inject begins a fault at a host. after is what has set it off, if anything.
 func (w *world) inject(f fault, h *host, after string) {
+	w.noteSettled()
 	text, end := f.kind.inject(w, h, prng.New(f.n))
 	if text == "" {
 		return

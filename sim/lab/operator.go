@@ -13,11 +13,20 @@ import (
 	"concord/replica"
 )
 
-// operator changes the membership of a replicated state machine, one server at a time. It waits until the cluster has
-// digested a change, so that a quorum of disks always survives.
+// operator changes the membership of a replicated state machine, one server at a time. Each seed checks progress, which
+// needs a quorum of disks before and after a change. So it waits until the cluster has digested the last one.
 type operator struct {
 	busy    bool   // a call has not succeeded yet
 	changed uint64 // the index of the configuration before the last change
+	done    uint64 // the index of the configuration after it; 0: not all members have had that yet
+}
+
+// noteSettled precedes each fault. What it finds stays true, so the next change needs neither a leader nor all servers.
+func (w *world) noteSettled() {
+	if w.operator.done == 0 && w.unsettled() == "" {
+		_, st := w.leader()
+		w.operator.done = st.Raft.ConfigIndex
+	}
 }
 
 // asker calls a node for what it knows at once.
@@ -77,14 +86,15 @@ func (w *world) unsettled() string {
 
 // change begins a change if the last one is done, and repeats a call until it succeeds.
 func (w *world) change(r *prng.Rand, call func(context.Context, *replica.Replica) error) bool {
-	if w.unsettled() != "" {
+	w.noteSettled()
+	before := w.operator.done
+	if before == 0 {
 		return false
 	}
-	_, st := w.leader()
-	w.operator = operator{busy: true, changed: st.Raft.ConfigIndex}
+	w.operator = operator{busy: true, changed: before}
 	var try func()
 	try = func() {
-		if !w.operator.busy || w.operator.changed != st.Raft.ConfigIndex {
+		if !w.operator.busy || w.operator.changed != before {
 			return
 		}
 		w.time.After(w.system.Timeout+time.Millisecond, "operator", -1, try)
@@ -119,7 +129,7 @@ func (h *host) admit(ctx context.Context, server *replica.Replica) error {
 }
 
 // replaceDisk gives a server an empty disk. It keeps the Peers that formed the cluster only if another of them is still
-// a member. Otherwise none of them would tell it of the cluster, and it could form a second one.
+// a member. Otherwise none of them would tell it of the cluster, and it could form a second one (one founding).
 func (h *host) replaceDisk() {
 	var members []protocol.Addr
 	for _, o := range h.w.wanted() {
@@ -165,7 +175,7 @@ func remove(w *world, h *host, r *prng.Rand) (string, func()) {
 }
 
 func wipe(w *world, h *host, r *prng.Rand) (string, func()) {
-	if !h.wanted || len(w.wanted()) < 3 || !w.change(r, h.admit) {
+	if !h.wanted || len(w.wanted()) < 3 || !w.change(r, h.admit) { // progress: one disk of two is no minority
 		return "", nil
 	}
 	h.down(true)
