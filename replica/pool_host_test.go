@@ -123,7 +123,7 @@ func (h *poolHost) input(f func()) {
 	}
 }
 
-// revives tells whether the old servers have elected a leader, which the operator must prevent.
+// revives tells whether the old servers have elected a leader, which the operator must prevent (one founding).
 func (h *poolHost) revives() bool { return h.cluster.replaced && h.server.leads() }
 
 // later runs an input, unless the server stops before.

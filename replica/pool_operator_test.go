@@ -12,14 +12,15 @@ import (
 	"concord/raft"
 )
 
-// The operator of the pool is careless, but avoids what the documentation warns of. Each such place says "Excluded".
+// The operator of the pool is careless, but avoids what the documentation warns of. Each such place says "Excluded",
+// with the assumption of docs/fault-model.md that it keeps.
 
 // act does one thing to a team's cluster.
 func (p *pool) act(team int) {
 	c := p.clusters[team]
 	hosts, members := p.hostsOf(c, false), p.hostsOf(c, true)
 	if c.founding = c.founding && len(members) < len(hosts); c.founding {
-		return // Excluded: first servers without a name lose no disk until all have joined.
+		return // Excluded (one founding): first servers without a name lose no disk until all have joined.
 	}
 	if len(members) == 0 {
 		p.form(team)
@@ -60,7 +61,7 @@ func (p *pool) alike() bool { return p.clusters[0].name == p.clusters[1].name }
 func (p *pool) free(team int) []addr {
 	free := slices.DeleteFunc(slices.Clone(poolAddresses), func(a addr) bool {
 		return slices.ContainsFunc(p.hosts, func(h *poolHost) bool {
-			// Excluded: a server would join the other cluster at one of its Peers.
+			// Excluded (the right first contact): a server would join the other cluster at one of its Peers.
 			return h.address == a || p.alike() && h.cluster.team != team && !h.joined && slices.Contains(h.peers, a)
 		})
 	})
@@ -84,7 +85,7 @@ func (h *poolHost) take(address addr) {
 		if other == h {
 			continue
 		}
-		// Excluded: the cluster cannot tell a server that has moved in silence from one that has lost its disk.
+		// The cluster cannot tell a server that has moved in silence from one that has lost its disk.
 		other.removable = other.removable || !h.joined && other.cluster == h.cluster && slices.Contains(other.former, address)
 		if s := other.server; s != nil && other.joined && len(s.directory.at(s.applied.Meta.Config, address)) > 0 {
 			h.countIf(other.cluster.team != h.cluster.team, "a server at the address of the other cluster's member")
@@ -118,11 +119,13 @@ func (p *pool) form(team int) {
 	c, free := p.replace(team, nil), p.free(team)
 	first := slices.Sorted(slices.Values(free[:min(len(free), 1+p.rng.IntN(3))]))
 	if len(first) == 0 || c.name == "" && p.founders[fmt.Sprint(first)] {
-		return // Excluded: two clusters without a name have the same first servers.
+		return // Excluded (the right first contact): two clusters without a name have the same first servers.
 	}
 	invited := slices.ContainsFunc(first, func(a addr) bool { return p.time.Now() < p.inviting[1-team][a] })
 	if c.name == "" && p.alike() && invited && p.hasHad(1-team, first) {
-		return // Excluded: Add is called for another cluster's server, whose Peers were members and may be cut off.
+		// Excluded (the right first contact): Add is called for another cluster's server, whose Peers were members and may
+		// be cut off.
+		return
 	}
 	c.founders, p.founders[fmt.Sprint(first)] = first, true
 	if c.founding = c.name == "" && p.rng.Chance(1, 2); c.founding {
@@ -218,7 +221,8 @@ func (p *pool) join(at *poolHost) {
 	some := slices.DeleteFunc(slices.Clone(poolAddresses), func(addr) bool { return p.rng.Chance(1, 2) })
 	address, peers := free[0], pick(p.rng, [][]addr{nil, {at.address}, {at.address}, c.founders, some})
 	if c.name == "" && len(peers) > 0 && peers[len(peers)-1] == address {
-		return // Excluded: all Peers of a server without a name have lost their disks. Here the last never has.
+		// Excluded (one founding): all Peers of a server without a name have lost their disks. Here the last never has.
+		return
 	}
 	if p.alike() && p.leadsAstray(c, address, peers) {
 		return
@@ -230,7 +234,8 @@ func (p *pool) join(at *poolHost) {
 	}
 }
 
-// leadsAstray tells whether a new server without a name may join the other team by its own Config. That is excluded.
+// leadsAstray tells whether a new server without a name may join the other team by its own Config.
+// Excluded (the right first contact).
 func (p *pool) leadsAstray(c *poolCluster, address addr, peers []addr) bool {
 	if p.time.Now() < p.inviting[1-c.team][address] && (len(peers) == 0 || p.hasHad(1-c.team, peers)) {
 		return true

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"concord/catalog"
@@ -53,6 +54,7 @@ type checkers struct {
 	namesakes    []*namesake
 	readers      []*changeReader
 	proposed     raft.Configuration   // the last one that a leader appended
+	uncommitted  []raft.Entry         // the configurations that leaders have appended, and that may still commit
 	lost         map[raft.ID]logTerms // the logs of voters whose disks are gone
 	placed       map[string]uint64    // index of the entry that wrote a value
 	termStart    map[uint64]uint64    // index of the first entry of each term
@@ -159,7 +161,7 @@ func (c *checkers) writing(h *Host, entries []raft.Entry) {
 			c.removes(c.proposed, *e.Config)
 			c.moves(c.proposed, *e.Config)
 			c.replaces(h, term, c.proposed, *e.Config)
-			c.proposed = *e.Config
+			c.proposed, c.uncommitted = *e.Config, append(c.uncommitted, *e)
 			c.w.cover("membership change proposed")
 			c.verify("membership change", c.change.Appended(st.ID, e.Index, st.CommitIndex, c.termStart[term], h.disk.lastConfig()))
 		}
@@ -188,6 +190,7 @@ func (c *checkers) committed(h *Host, entries []raft.Entry) {
 
 func (c *checkers) committedOne(h *Host, e *raft.Entry) {
 	c.verify("state machine safety", c.machine.Applied(h.raftID(), e))
+	c.uncommitted = slices.DeleteFunc(c.uncommitted, func(u raft.Entry) bool { return u.Index <= e.Index || u.Term < e.Term })
 	if e.Type == raft.EntryConfig {
 		c.verify("membership change", c.change.Committed(e.Index, *e.Config))
 		for id := range c.lost {
@@ -226,8 +229,7 @@ func (c *checkers) committedOne(h *Host, e *raft.Entry) {
 func committed(cmd catalog.Command) string { return "committed " + reflect.TypeOf(cmd).Elem().Name() }
 
 // onDisk finds the voters of a configuration that have an entry on their disk. It also counts a voter whose disk was
-// taken away after it had acknowledged the entry. The simulator only takes disks that the cluster can do without
-// (World.mayLoseData).
+// taken away after it had acknowledged the entry.
 func (c *checkers) onDisk(config raft.Configuration, index, term uint64) invariants.Replicas {
 	r := invariants.Replicas{Quorums: c.w.Options.Quorums, Voters: config.VoterIDs()}
 	for _, id := range r.Voters {

@@ -35,7 +35,7 @@ func (n *nemesis) pair(r *prng.Rand) (a, b *Host, ok bool) {
 // reuseAddress restarts an agent of each cluster at the other's address.
 func (n *nemesis) reuseAddress(r *prng.Rand) string {
 	a, b, ok := n.pair(r)
-	if !ok || slices.ContainsFunc(n.w.all(), (*Host).seeksAnyPool) {
+	if !ok || slices.ContainsFunc(n.w.all(), (*Host).seeksAnyPool) { // assumption: the right first contact
 		return ""
 	}
 	n.crashFor(r, a, 50*ms, second)
@@ -85,7 +85,8 @@ func (n *nemesis) outage(r *prng.Rand) string {
 	return fmt.Sprint("all servers, for ", d)
 }
 
-// voters are the servers of the present cluster, if all of them run and vote.
+// voters are the servers of the present cluster, if all of them run and vote. The lost servers of a recovery may be
+// a second quorum, against the assumption of one founding, so the checks have to know the side of each server.
 func (n *nemesis) voters() (all []*Host) {
 	for _, h := range n.w.hosts[:n.w.Options.Servers] {
 		if h.state == hostUp {
@@ -94,11 +95,14 @@ func (n *nemesis) voters() (all []*Host) {
 		if n.w.clusters.stale[h] != nil {
 			continue
 		}
-		if h.state != hostUp || h.node.LeaderAddr() == "" {
+		if h.state != hostUp {
 			return nil
 		}
 		st, _ := h.node.RaftStatus()
-		if !st.Config.HasVoter(h.raftID()) || st.ConfigIndex > st.CommitIndex || h.disk.synced.last() < st.ConfigIndex {
+		if !n.w.Options.Faults.Impatient && (h.node.LeaderAddr() == "" || st.ConfigIndex > st.CommitIndex) {
+			return nil
+		}
+		if !st.Config.HasVoter(h.raftID()) || h.disk.synced.last() < st.ConfigIndex {
 			return nil
 		}
 		all = append(all, h)
@@ -153,7 +157,7 @@ func (n *nemesis) replaceQuorum(r *prng.Rand) string {
 	}
 	all := n.voters()
 	moved := slices.ContainsFunc(all, func(h *Host) bool { return c.moved[h] })
-	if len(all) < 3 || len(all) < n.w.Options.Servers || moved {
+	if len(all) < 3 || len(all) < n.w.Options.Servers || moved { // one founding: the empty ones must find the pool
 		return ""
 	}
 	r.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"concord/internal/prng"
-	"concord/raft"
-	"concord/swim"
 	"concord/wire"
 )
 
@@ -176,28 +174,4 @@ func (n *nemesis) replace(r *prng.Rand) string {
 	h.renew()
 	n.lasts(r, 100*ms, 4*second, h.restart)
 	return old + " by " + h.name
-}
-
-// mayLoseData tells whether the cluster can lose a server's disks. The other disks decide: without this server, a
-// majority of the voters must have everything that was ever committed, and no change of the membership may be under
-// way. The leader is about to remove those that it believes to have left, also if that is a forgery.
-func (w *World) mayLoseData(h *Host) bool {
-	leader := w.leader()
-	if leader == nil || !h.server {
-		return false
-	}
-	st, _ := leader.node.RaftStatus()
-	if st.ConfigIndex > st.CommitIndex {
-		return false
-	}
-	index, term := w.checks.completeness.Newest()
-	var have []raft.ID
-	for _, o := range w.hosts[:w.Options.Servers] {
-		m, known := leader.node.Member(o.name)
-		stays := !o.doomed && !o.leaving && (!known || m.State != swim.StateLeft)
-		if o != h && stays && o.disk.synced.has(index, term) {
-			have = append(have, o.raftID())
-		}
-	}
-	return w.Options.canLead(st.Config, have)
 }

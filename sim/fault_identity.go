@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -46,7 +45,7 @@ const twinBase = 1000
 // or has only the ID, as machines do that are made from one image.
 func (n *nemesis) twin(r *prng.Rand) string {
 	h := n.anyServer(r)
-	if h.state != hostUp || h.leaving || n.w.Now()-h.born < 5*time.Second {
+	if h.state != hostUp || h.leaving || n.waitsFor(h) {
 		return ""
 	}
 	t := n.w.newTwin(true)
@@ -68,10 +67,16 @@ func (n *nemesis) twin(r *prng.Rand) string {
 	return kind + h.name + " as " + t.name
 }
 
+// waitsFor tells whether a host has started too recently to get a twin or a namesake.
+func (n *nemesis) waitsFor(h *Host) bool {
+	return !n.w.Options.Faults.Impatient && n.w.Now()-h.born < 5*second
+}
+
 // usurperFaultKinds are the faults of the preset usurper. They need a stable leader, so no other preset has them.
 var usurperFaultKinds = []faultKind{{"usurper", 2 * second, 5 * second, (*nemesis).usurper}}
 
-// usurper makes a server's ID appear at another address, unless the last such fault is still under way.
+// usurper makes a server's ID appear at another address, unless the last such fault is still under way. Copies
+// break the assumption of one machine for each ID, so they come only where the cluster is able to notice them.
 func (n *nemesis) usurper(r *prng.Rand) string {
 	unsettled := func(h *Host) bool { return h.state != hostUp || h.copied || n.w.Now()-h.born < 2*second }
 	if n.w.leader() == nil || slices.ContainsFunc(n.w.hosts[:n.w.Options.Servers], unsettled) {
@@ -277,7 +282,7 @@ type namesake struct {
 // boots again and remembers a high incarnation. A server stays for so short a time that nobody makes it a voter.
 func (n *nemesis) namesake(r *prng.Rand) string {
 	h := n.any(r)
-	if h.state != hostUp || h.leaving || n.w.Now()-h.born < 5*second || n.w.checks.isDisputed(h) {
+	if h.state != hostUp || h.leaving || n.waitsFor(h) || n.w.checks.isDisputed(h) {
 		return ""
 	}
 	t := n.w.newTwin(r.Chance(1, 2))

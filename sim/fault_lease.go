@@ -47,6 +47,7 @@ func (n *nemesis) slowClocks(r *prng.Rand) string {
 }
 
 // replaceableLeader returns the leader if its clocks are right, and enough other servers run to elect a successor.
+// Without one, a wrong lease can do no harm.
 func (n *nemesis) replaceableLeader() *Host {
 	if h := n.w.leader(); h != nil && h.state == hostUp && h.lease.wrongUntil != never && n.w.electsWithout(h) {
 		return h

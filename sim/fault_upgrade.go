@@ -132,7 +132,7 @@ func (n *nemesis) upgradeAll(r *prng.Rand) string {
 }
 
 func (n *nemesis) rollBack(r *prng.Rand) string {
-	if !n.w.upgrade.MayRollBack() {
+	if !n.w.upgrade.MayRollBack() { // `upgrade finish` ends the promise of a rollback
 		return ""
 	}
 	return n.changeRelease(r, level.Newest, n.w.upgrade.former)

@@ -65,7 +65,7 @@ func (l *logDisk) corrupt(r *prng.Rand) (what string, err error) {
 		return "", err
 	}
 	used := len(bytes.TrimRight(p, "\x00"))
-	if name == l.name {
+	if name == l.name { // honest disks: damage to the last write would look like a torn one
 		used = int(l.at)
 	}
 	if used == 0 {

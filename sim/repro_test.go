@@ -210,7 +210,9 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"remote.agents": {"", remote}, "remote.clients": {"", remote}, "remote.abroad": {"", remote},
 		"upgrade.from": {`"concord.3"`, ""}, "upgrade.records_levels": {"", `upgrade.from="concord.3"`},
 		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote}, "tokens": {"", "acls=true"},
-		"floods": {flood, cpu}, "straggler": {"", cpu + " floods=" + flood},
+		"faults.disk_loss": {`"minority"`, `schedule=[{"kind":"power-loss"},{"kind":"wipe","at_ns":"10ms"}]`},
+		"faults.impatient": {"", `schedule=[{"kind":"twin"}]`},
+		"floods":           {flood, cpu}, "straggler": {"", cpu + " floods=" + flood},
 	}
 	hash := func(settings string) (string, error) {
 		o, err := readOptions(withKeys(strings.Fields(short + " " + settings)...))

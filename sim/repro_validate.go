@@ -107,6 +107,9 @@ const maxFaults = 100_000
 
 func (o Options) validateFaults() error {
 	var errs []error
+	if loss := o.Faults.DiskLoss; loss != LoseSpare && loss != LoseMinority && loss != LoseMajority {
+		errs = append(errs, fmt.Errorf("options.faults.disk_loss must be %s or %s, not %.40q", LoseMinority, LoseMajority, loss))
+	}
 	for _, kind := range slices.Sorted(maps.Keys(o.Faults.Every)) {
 		err := knownFault("faults.every", kind)
 		if every := o.Faults.Every[kind]; err == nil && every != 0 {
@@ -177,6 +180,8 @@ func (o Options) requirements() []requirement {
 		{"remote.agents remote.clients remote.abroad remote.latency_ns remote.fast remote.routers" +
 			namesOf(wanFaultKinds), "remote.servers", remote},
 		{"remote.abroad", "clients or watchers", clients || o.Watchers > 0},
+		{"faults.disk_loss", "a fault that destroys data", o.hasFault("wipe", "replace", "disk-corrupt", "leave", "usurper")},
+		{"faults.impatient", "twins, namesakes or recoveries", o.hasFault("twin", "namesake", "recover", "replace-quorum")},
 		{"rotate-key stranger", "encrypted", o.Encrypted},
 		{"forge", "encrypted off", !o.Encrypted},
 		{"hold", "2 servers", max(o.Servers, o.Remote.Servers) >= 2},
@@ -187,6 +192,13 @@ func (o Options) requirements() []requirement {
 		{namesOf(restoreFaultKinds), "restores", o.Restores},
 		{namesOf(clusterFaultKinds), "clusters", o.Clusters},
 	}
+}
+
+// hasFault tells whether the options ask for one of these kinds.
+func (o Options) hasFault(kinds ...string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool {
+		return o.Faults.Every[kind] > 0 || slices.ContainsFunc(o.Schedule, func(f Fault) bool { return f.Kind == kind })
+	})
 }
 
 // lacks returns what a key or a kind of fault needs and the run does not have, or "".

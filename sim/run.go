@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"concord/internal/prng"
@@ -62,6 +63,10 @@ func (w *World) play() Report {
 	if w.failure == nil {
 		for _, d := range w.worlds {
 			d.nemesis.stop()
+		}
+		if slices.ContainsFunc(w.worlds, (*World).hasLostQuorum) {
+			w.restWithoutQuorum()
+			return w.report()
 		}
 		w.converge()
 		w.rest()

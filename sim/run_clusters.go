@@ -53,6 +53,8 @@ func clusters(seed uint64) Options {
 			o.Faults.Every[kind] = every
 		}
 	}
+	// The records of the planted bugs rely on the lower seeds.
+	o.Faults.Impatient = seed > 1000 && o.hasFault("recover", "replace-quorum")
 	return o
 }
 

@@ -104,6 +104,10 @@ type Faults struct {
 	DriftPercent   int           `json:"drift_percent,omitempty"` // clocks run up to so much faster or slower, within the bound of the leases
 	// FaultPoints is how often of a hundred passes an enabled fault point fires. Half of the points are enabled.
 	FaultPoints uint64 `json:"fault_points_percent,omitempty"`
+	// Impatient lets twins, namesakes and recoveries come before the cluster has settled.
+	Impatient bool `json:"impatient,omitempty"`
+	// DiskLoss says how many disks the faults may destroy, and when.
+	DiskLoss DiskLoss `json:"disk_loss,omitempty"`
 	// Every is the mean time between two faults of a kind.
 	Every map[string]time.Duration `json:"every,omitempty"`
 }

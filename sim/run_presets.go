@@ -19,6 +19,7 @@ var presets = map[string]func(seed uint64) Options{
 	"liveness": liveness,
 	"usurper":  usurper,
 	"tokens":   losingTokens,
+	"disks":    losingDisks,
 	"late":     late,
 	"upgrade":  upgrading,
 	"overload": overloaded,
@@ -42,6 +43,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	restore  two datacenters that are restored from archives, and a primary that is rebuilt empty
 //	usurper  servers are cloned, superseded and moved
 //	tokens   the ACL tokens of agents, services and checks stop being valid
+//	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop
 //	late     messages of Raft come late or twice, and leases are wrong
 //	upgrade  an earlier release founds the cluster, and an operator upgrades it, rolls back and finishes
 //	overload floods of writes exhaust the processors, and bystanders must be served
