@@ -79,10 +79,11 @@ func (p *pilot) Tick(l duty.Leadership) {
 	s.replyWaiters.soon()
 	st := s.raft.Status()
 	in := p.facts(st)
-	if p.surplus.update(s, st.Config); p.stored { // the stored settings may forbid the removal
-		in.Replaced = p.surplus.count
-	}
-	d, ok := p.auto.Step(s.n.now, p.config, in)
+	p.surplus.update(s, st.Config)
+	in.Replaced = p.surplus.count
+	config := p.config
+	config.CleanupDeadServers = config.CleanupDeadServers && p.stored // the stored settings may forbid the removal
+	d, ok := p.auto.Step(s.n.now, config, in)
 	if !ok {
 		return
 	}
@@ -143,16 +144,17 @@ func (p *pilot) connectionLost(id raft.ID) {
 // load takes the configuration from the catalog; the first leader of a cluster stores its own.
 func (p *pilot) load(l duty.Leadership) {
 	l.Read(&catalog.AutopilotQuery{}, func(l duty.Leadership, resp *wire.Response) {
-		if resp.Code != wire.OK {
+		if p.stored = resp.Code == wire.OK; !p.stored {
 			return // the next pass asks again
 		}
-		p.stored = true
 		if c := resp.Answer.Value.(*catalog.AutopilotConfig); c != nil {
 			p.config = c.Config
 			return
 		}
 		first := catalog.AutopilotConfig{Config: p.s.n.cfg.Autopilot}
-		l.Propose(&catalog.SetAutopilot{Config: first, CAS: true}, func(*wire.Response) {})
+		l.Propose(&catalog.SetAutopilot{Config: first, CAS: true}, func(resp *wire.Response) {
+			p.stored = p.stored && resp.Code == wire.OK // or the next pass tries again
+		})
 	})
 }
 
