@@ -153,6 +153,10 @@ func (p *proposals) flush() {
 // propose gives Raft some commands at once.
 func (p *proposals) propose(queue []*call) {
 	n := p.s.n
+	if n.cfg.FaultPoints.Fire("node/refuse-proposals") { // as after raft.ErrTooMuchUncommitted
+		p.refuse(queue)
+		return
+	}
 	calls, data, end := queue[:0], make([][]byte, 0, len(queue)), p.logged
 	for _, c := range queue {
 		switch write := cmp.Or(notesOf(c).onBehalf, c); {

@@ -34,6 +34,8 @@ func (w *simulation) makeActors() {
 	switch {
 	case w.run.Upgrade.From != "":
 		all = upgradeWorkloads
+	case w.run.Upkeep:
+		all = upkeepWorkloads
 	case w.run.Restores:
 		all = restoreWorkloads
 	case len(w.run.Floods) > 0:
@@ -103,7 +105,7 @@ func (w *simulation) paced(pause time.Duration) time.Duration {
 	if w.healed > 0 && w.Now() > w.healed+3*second {
 		return 4 * pause
 	}
-	return pause + max(0, w.quietUntil-w.Now())
+	return pause + max(0, w.quietUntil-w.Now()) + w.untilBusy(w.Now()+pause)
 }
 
 // askAny sends a request to any agent. If that is down, it is certain that nothing happened.
@@ -144,3 +146,5 @@ func (w *World) askedBy(number int) *World {
 	}
 	return w
 }
+
+func pick[T any](r *prng.Rand, among ...T) T { return among[r.IntN(len(among))] }

@@ -194,7 +194,9 @@ func writtenValue(cmd catalog.Command) (string, bool) {
 	case *catalog.KVWrite:
 		return string(cmd.Value), true
 	case *catalog.TxnWrite:
-		return string(cmd.Ops[0].KV.Value), true
+		if e := cmd.Ops[0].KV; e != nil {
+			return string(e.Value), true
+		}
 	case *catalog.Register:
 		if cmd.Service != nil && cmd.Service.Meta["value"] != "" {
 			return cmd.Service.Meta["value"], true

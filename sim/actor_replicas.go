@@ -18,7 +18,7 @@ type replicaChecker struct {
 }
 
 func replicaCheckers(w *World) []actor {
-	if w != w.worlds[0] || w.other() == nil {
+	if w != w.worlds[0] || w.other() == nil && !w.Options.Upkeep {
 		return nil
 	}
 	x := &replicaChecker{}
@@ -49,7 +49,7 @@ func (x *replicaChecker) command() catalog.Command {
 			Compiled: acl.NewRules()}}, &catalog.DeletePolicy{ID: id}},
 		{&catalog.WriteRole{Create: create, Role: catalog.Role{ID: id, Name: name, Description: text, Grants: grants}},
 			&catalog.DeleteRole{ID: id}},
-		{&catalog.WriteToken{Create: create, Token: catalog.Token{AccessorID: id, SecretID: "3" + id[1:],
+		{&catalog.WriteToken{Create: create, Token: catalog.Token{AccessorID: id, SecretID: replicaSecret(number),
 			Description: text, Grants: grants}}, &catalog.DeleteToken{AccessorID: id}},
 	}
 	if !x.w.Options.ACLs {
@@ -57,6 +57,8 @@ func (x *replicaChecker) command() catalog.Command {
 	}
 	return all[x.rng.IntN(len(all))][x.rng.IntN(4)/3]
 }
+
+func replicaSecret(number int) string { return fmt.Sprintf("30000000-0000-4000-8000-%012d", number) }
 
 func (x *replicaChecker) missed() string {
 	for _, w := range x.w.worlds {
@@ -70,6 +72,9 @@ func (x *replicaChecker) missed() string {
 // rest compares both datacenters when the last writes have had time to arrive. That is too soon for the periodic
 // comparison, which must never find anything here: it would hide a change that replication has lost.
 func (x *replicaChecker) rest() {
+	if x.w.other() == nil {
+		return
+	}
 	x.w.After(19*second, "replica", -1, func() {
 		theirs, own := x.w.replicated(), x.w.other().replicated()
 		if !slices.Equal(theirs, own) {

@@ -48,6 +48,7 @@ type checkers struct {
 	once         invariants.Once
 	permissions  invariants.Permissions
 	past         pastModel
+	spare        *spare
 	clocksFaulty time.Duration // until when a fault of a clock may have broken a lease
 	newestTerm   uint64        // in which a leader was elected
 	forked       bool          // by a recovery: there is more than one log, so verify ignores errors
@@ -58,10 +59,14 @@ type checkers struct {
 	lost         map[raft.ID]logTerms // the logs of voters whose disks are gone
 	placed       map[string]uint64    // index of the entry that wrote a value
 	termStart    map[uint64]uint64    // index of the first entry of each term
+
+	settingsChanged time.Duration // when a server last applied new settings of autopilot
 }
 
 func newCheckers(w *World) checkers {
-	return checkers{w: w, lost: map[raft.ID]logTerms{}, placed: map[string]uint64{}, termStart: map[uint64]uint64{}}
+	s := newSpare(w.checkedQueries())
+	return checkers{w: w, spare: s, past: pastModel{machine: s.machine},
+		lost: map[raft.ID]logTerms{}, placed: map[string]uint64{}, termStart: map[uint64]uint64{}}
 }
 
 func (c *checkers) verify(name string, err error) {
@@ -268,6 +273,9 @@ func (c *checkers) applied(h *Host, d *node.ApplyDone) {
 		c.verify("same outcome", c.outcome.Applied(h.name, d.Task.Entries[i].Index, string(c.encoded)))
 		c.w.past.applied(&d.Task.Entries[i], &d.Outcome.Results[i])
 		c.permitted(&d.Task.Entries[i], &d.Outcome.Results[i])
+	}
+	if d.Outcome.Restored || slices.Contains(d.Outcome.Topics, catalog.Topic{Kind: catalog.TopicAutopilot}) {
+		c.settingsChanged = c.w.Now()
 	}
 	for _, x := range c.readers {
 		x.noteState(h)

@@ -17,34 +17,17 @@ import (
 	"concord/wire"
 )
 
-// pastModel follows the committed log with a state machine of its own, which applies one entry at a time and never
-// fails. It reads only the present keys of that machine, and so learns each state without the history's help.
+// pastModel reads only the present keys of the spare state machine, and so learns each state without the history's
+// help.
 type pastModel struct {
 	invariants.Past
 	machine *machine.Machine
 	rows    invariants.SameState
 }
 
-// follows gives the model an entry that some server is about to apply.
-func (c *checkers) follows(e *raft.Entry) {
+// addPast gives the model the state after a command.
+func (c *checkers) addPast(e *raft.Entry, out *machine.Outcome) {
 	p := &c.past
-	if !c.w.Options.History || c.w.Options.Clusters {
-		return
-	}
-	if p.machine == nil {
-		make := newEngine(Options{})
-		var err error
-		if p.machine, err = machine.Open(&stateDisk{make: make, current: make()}); err != nil {
-			panic(err) // the store is empty, and in memory
-		}
-	}
-	if e.Index != p.machine.Index()+1 {
-		return
-	}
-	out, err := p.machine.Apply([]raft.Entry{*e})
-	if c.verify("storage", err); err != nil || e.Type != raft.EntryCommand || wire.IsLevels(e.Data) {
-		return
-	}
 	origin, data := wire.CutOrigin(e.Data)
 	before := p.Newest()
 	s := &invariants.State{Index: e.Index + out.Applied.Offset, Time: origin.Time, Keys: before.Keys,

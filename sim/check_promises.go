@@ -27,6 +27,18 @@ type promise struct {
 // promises has every name that a run can fail with. Package invariants explains most of them.
 var promises = map[string]promise{
 	"agent": {Correctness, "An agent takes every valid registration of a service of its own."},
+	"anti-entropy": {Liveness, "The catalog soon has an agent's node, services and checks as the agent has them, " +
+		"whatever others have changed."},
+	"autopilot": {Correctness, "Autopilot removes a server only if cleanup is on, and a voter only if fewer than half " +
+		"are dead and min_quorum remain."},
+	"catch-up": {Liveness, "A server that is behind catches up and becomes a voter, also after failed attempts."},
+	"check-and-set": {Correctness, "A conditional write succeeds only if its record has the expected index, " +
+		"and is then not refused as stale."},
+	"duties": {Liveness, "A leader soon completes each of its duties, also if its reads and writes have failed."},
+	"expiry": {Liveness, "Whatever has a TTL expires in a bounded time, also if the first attempt is refused."},
+	"query results": {Correctness, "A changed result of any query has a greater index, wakes its watchers, " +
+		"and replaces the cached one. A command that fails changes none."},
+	"restore": {Correctness, "A restore brings back the records that were saved, with their indexes, and no others."},
 	"bounded queues": {Liveness, "However much clients ask for, a server holds a bounded amount of commands " +
 		"that wait to be proposed or applied."},
 	"bystander": {Liveness, "Beside any flood of writes, a modest client gets no error, waits for a bounded time, " +

@@ -14,7 +14,7 @@ func TestEveryFailureHasAPromise(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
-	named := regexp.MustCompile(`\.(?:fail|verify)\("([^"]+)"`)
+	named := regexp.MustCompile(`\.(?:fail|verify|pending)\("([^"]+)"`)
 	used := map[string]bool{}
 	for _, file := range files {
 		source, err := os.ReadFile(file)

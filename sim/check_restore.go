@@ -8,6 +8,7 @@ import (
 
 	"concord/catalog"
 	lin "concord/linearizability"
+	"concord/node/machine"
 	"concord/node/machine/machinetest"
 	"concord/raft"
 	"concord/wire"
@@ -17,6 +18,7 @@ import (
 // be linearizable by itself. The simulator finds them in the log, and does not trust catalog.Epoch.
 type past struct {
 	archives []*machinetest.Archive
+	results  [][]string // what restorableResults returned as each archive was saved
 	restores []*restore
 	clusters []formerCluster // that a rebuild has replaced
 	epochs   []epoch         // that restores began in the present cluster
@@ -44,8 +46,10 @@ type formerCluster struct {
 }
 
 // saved adds an archive to the history as a stale read, so it must be a state that once was.
-func (w *World) saved(a *machinetest.Archive) {
-	w.past.archives = append(w.past.archives, a)
+func (w *World) saved(a *machinetest.Archive, from *machine.Machine) {
+	results, err := restorableResults(from)
+	w.checks.verify("storage", err)
+	w.past.archives, w.past.results = append(w.past.archives, a), append(w.past.results, results)
 	w.stale = append(w.stale, lin.Op{Kind: lin.List, Got: valuesIn(a), Index: a.Index, Call: w.Now(), Return: w.Now(),
 		Outcome: lin.Done})
 }
@@ -56,7 +60,7 @@ func valuesIn(a *machinetest.Archive) map[string]string {
 	for _, record := range a.Records {
 		switch r := record.(type) {
 		case *catalog.DirEntry:
-			if !strings.HasPrefix(r.Key, pastPrefix) {
+			if !strings.HasPrefix(r.Key, pastPrefix) && !strings.HasPrefix(r.Key, editedPrefix) {
 				values[r.Key] = string(r.Value)
 			}
 		case *catalog.Instance:
@@ -87,10 +91,16 @@ func (p *past) applied(e *raft.Entry, r *catalog.Result) {
 		return
 	}
 	step, _ := wire.DecodeRestore(data)
-	x := p.restores[slices.IndexFunc(p.restores, func(x *restore) bool { return x.id == step.ID })]
+	x := p.restoreOf(data)
 	if step.Step == wire.RestoreEnd && !slices.ContainsFunc(p.epochs, func(e epoch) bool { return e.restore == x }) {
 		p.epochs = append(p.epochs, epoch{x, e.Index, r.Index})
 	}
+}
+
+// restoreOf finds the restore that a command is a step of.
+func (p *past) restoreOf(command []byte) *restore {
+	step, _ := wire.DecodeRestore(command)
+	return p.restores[slices.IndexFunc(p.restores, func(x *restore) bool { return x.id == step.ID })]
 }
 
 // entry is the index in the log that belongs to one of the catalog.

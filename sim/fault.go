@@ -117,9 +117,11 @@ func (n *nemesis) repair() {
 // lasts repairs a fault after a while, or when the faults end.
 func (n *nemesis) lasts(r *prng.Rand, lo, hi time.Duration, repair func()) {
 	repaired := false
+	n.w.lasting++
 	once := func() {
 		if !repaired {
 			repaired = true
+			n.w.lasting--
 			repair()
 		}
 	}

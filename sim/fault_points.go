@@ -15,6 +15,9 @@ func newFaultPoints(h *Host) faultPoints {
 
 // faultPoint tells whether the fault point with the given name fires now.
 func (h *Host) faultPoint(name string) bool {
+	if name == "node/refuse-proposals" { // clients notice this one, so it is a fault of its own
+		return h.w.refuses(refusedWrite)
+	}
 	percent := h.w.faults.FaultPoints
 	if percent == 0 {
 		return false

@@ -55,7 +55,7 @@ func (w *World) saveAt(h *Host) string {
 		w.fail("storage", "%s cannot save an archive: %v", h.name, err)
 		return ""
 	}
-	w.saved(a)
+	w.saved(a, h.disk.machine)
 	return fmt.Sprintf("%s at index %d", h.name, a.Index)
 }
 

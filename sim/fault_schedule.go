@@ -53,7 +53,8 @@ func (o Options) faultsToMake() []Fault { return schedule(o, prng.New(o.Seed)) }
 
 func allFaultKinds() []faultKind {
 	return slices.Concat(faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds,
-		clusterFaultKinds, usurperFaultKinds, tokenFaultKinds, lateFaultKinds, upgradeFaultKinds)
+		clusterFaultKinds, usurperFaultKinds, tokenFaultKinds, lateFaultKinds, upgradeFaultKinds,
+		refusalFaultKinds, autopilotFaultKinds)
 }
 
 func kindOf(name string) *faultKind {

@@ -105,4 +105,8 @@ func requireCoverage(t *testing.T, coverage map[string]int) {
 		require.Positive(t, coverage["a read of the past: "+kind], "%s: %s", kind, hint)
 	}
 	require.Positive(t, coverage["keys reverted"], hint)
+	require.Positive(t, coverage["autopilot removes a server"], hint)
+	for _, what := range []refusal{refusedWrite, failedRead, failedCatchUp} {
+		require.Positive(t, coverage["refused: "+string(what)], "%s: %s", what, hint)
+	}
 }

@@ -62,6 +62,7 @@ type Host struct {
 	replicated int            // bytes of large Raft messages that were sent to it
 	chunks     map[string]int // how often each chunk of a snapshot was sent to it; nil: they are not counted
 	node       *node.Node
+	started    node.Config // of this life, with its defaults
 	disk       *disk
 	role       roleView
 	inherited  uint64 // commit index when it came to lead
@@ -167,6 +168,9 @@ func (h *Host) config() node.Config {
 	if o.Liveness > 0 { // frequent updates would move an agent away from a bad server, and hide that its clients do not
 		c.Coordinates = node.CoordinateConfig{Interval: 40 * time.Second}
 	}
+	if o.Upkeep {
+		h.configureUpkeep(&c)
+	}
 	if o.RaftMultiplier > 0 {
 		c.Raft, c.RequestTimeout = node.RaftTiming(o.RaftMultiplier), node.DefaultRPCTimeout
 		return o.withRules(c)
@@ -235,7 +239,7 @@ func (h *Host) boot() error {
 	if err != nil {
 		return err
 	}
-	h.node = n
+	h.node, h.started = n, cfg.WithDefaults()
 	h.w.tracer.start(h)
 	h.w.Logf("%s starts (life %d, applied %d, last index %d)", h.name, h.epoch, found.Applied.Index, lastIndex(found))
 	if found.Raft.Receiving.Index > 0 {

@@ -212,7 +212,10 @@ func (d *disk) apply() {
 			d.apply()
 			return
 		}
-		done := node.ApplyTo(d.machine, t)
+		done := &node.ApplyDone{Task: t, Err: errRefused}
+		if t.Chunk == nil || !h.w.refuses(failedCatchUp) {
+			done = node.ApplyTo(d.machine, t)
+		}
 		if done.Err != nil && t.Chunk == nil {
 			h.w.fail("storage", "%s: %v", h.name, done.Err)
 			return
@@ -252,7 +255,11 @@ func (h *Host) Read(t node.ReadTask) {
 		took += readBacklog
 	}
 	h.later(took, "read", func() {
-		node.ReadFrom(h.disk.machine, &t)
+		if h.w.refuses(failedRead) {
+			t.Response.Code, t.Response.Err = wire.Failed, errRefused.Error()
+		} else {
+			node.ReadFrom(h.disk.machine, &t)
+		}
 		if t.Internal == 0 {
 			h.answers(h.disk.machine.Index())
 			h.answerRead(t.To, h.disk.machine.Index())
@@ -278,6 +285,9 @@ func (h *Host) answers(applied uint64) {
 func (h *Host) Fetch(t node.FetchTask) {
 	h.later(h.rng.Duration(50*time.Microsecond, 2*time.Millisecond), "fetch", func() {
 		done := node.FetchFrom(h.disk.log, h.disk.machine, t)
+		if (t.Log == nil || t.Log.For != h.raftID()) && h.w.refuses(failedCatchUp) {
+			done = &node.FetchDone{Task: t, Err: errRefused}
+		}
 		h.done(done)
 	})
 }

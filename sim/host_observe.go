@@ -18,6 +18,9 @@ func (h *Host) Log(level node.Level, component, message string, args ...any) {
 		name, _, _ := strings.Cut(member, " ")
 		h.w.checks.wan.Forgotten(fmt.Sprintf("%s (life %d)", h.name, h.epoch), name)
 	}
+	if component == "autopilot" && message == "removing server" { // the Raft log does not say who removes a server
+		h.w.checks.cleansUp(h, raft.ID(args[1].(string)))
+	}
 	h.w.cover("log: " + component + ": " + kindOfLine(message))
 	if h.w.Log != nil {
 		h.w.Logf("%s %s: %s %v", h.name, component, message, args)

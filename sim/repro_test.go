@@ -212,7 +212,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote}, "tokens": {"", "acls=true"},
 		"faults.disk_loss": {`"minority"`, `schedule=[{"kind":"power-loss"},{"kind":"wipe","at_ns":"10ms"}]`},
 		"faults.impatient": {"", `schedule=[{"kind":"twin"}]`},
-		"floods":           {flood, cpu}, "straggler": {"", cpu + " floods=" + flood},
+		"floods":           {flood, cpu}, "straggler": {"", cpu + " floods=" + flood}, "upkeep": {"", "restores=true"},
 	}
 	hash := func(settings string) (string, error) {
 		o, err := readOptions(withKeys(strings.Fields(short + " " + settings)...))

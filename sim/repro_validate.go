@@ -53,6 +53,10 @@ func (o Options) validate() error {
 	if (o.Clusters || o.Liveness > 0) && r.Servers > 0 {
 		errs = append(errs, errors.New("options.remote cannot be combined with clusters or liveness_ns: remove one"))
 	}
+	if o.Upkeep && (!o.Restores || o.Clusters || o.Liveness > 0 || o.RaftMultiplier > 0 || o.Upgrade.From != "") {
+		errs = append(errs, errors.New("options.upkeep needs restores, and none of clusters, liveness_ns, "+
+			"raft_multiplier and upgrade: change these, or remove it"))
+	}
 	err := errors.Join(errors.Join(errs...), o.validateFaults(), o.validateRules(), o.validateUpgrade(),
 		o.validateFloods())
 	for _, servers := range []int{o.Servers, r.Servers} {

@@ -136,7 +136,7 @@ func (w *World) lookAtRest() {
 
 func newWorld(o Options, log func(string, ...any)) *World {
 	t := &simulation{Timeline: virtual.NewTimeline(), run: o, byAddr: map[string]*Host{}}
-	t.Log = log
+	t.Log, t.refusals = log, map[refusal]func() bool{}
 	t.stats.Coverage, t.doubtful = map[string]int{}, map[uint64]time.Duration{}
 	w := newDatacenter(t, o, "dc1", prng.New(o.Seed))
 	if o.Remote.Servers > 0 {
@@ -169,6 +169,9 @@ func newDatacenter(t *simulation, o Options, name string, rng *prng.Rand) *World
 
 func (w *World) boot() {
 	w.impose()
+	if w.Options.Upkeep {
+		w.refuseFirstWrites()
+	}
 	r := w.rng.Fork("boot")
 	for _, h := range w.hosts {
 		w.After(r.Duration(0, 500*time.Millisecond), "boot", h.index, h.restart)

@@ -60,6 +60,9 @@ type Options struct {
 	Foreign int `json:"foreign,omitempty"`
 	// Restores leaves out the workloads that take an acknowledged write for final, so that archives can be restored.
 	Restores bool `json:"restores,omitempty"`
+	// Upkeep runs clients in rounds, with records of all kinds, and sets deadlines for what leaders and agents have to do
+	// in between. It needs Restores.
+	Upkeep bool `json:"upkeep,omitempty"`
 	// Clusters puts a second cluster with the same datacenter name on the network.
 	Clusters bool `json:"clusters,omitempty"`
 	// Upgrade lets an earlier release found the cluster, if it names one.

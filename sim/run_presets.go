@@ -23,6 +23,7 @@ var presets = map[string]func(seed uint64) Options{
 	"late":     late,
 	"upgrade":  upgrading,
 	"overload": overloaded,
+	"upkeep":   upkeep,
 }
 
 // Presets lists the names that Preset knows.
@@ -47,6 +48,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	late     messages of Raft come late or twice, and leases are wrong
 //	upgrade  an earlier release founds the cluster, and an operator upgrades it, rolls back and finishes
 //	overload floods of writes exhaust the processors, and bystanders must be served
+//	upkeep   records of all kinds change, work is refused, and leaders and agents must complete it in time
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]
 	if !ok {

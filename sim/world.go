@@ -62,7 +62,9 @@ type simulation struct {
 	operations map[string]bool // of Options.Operations
 	begun      []string        // operations
 	failure    *Failure
-	tracer     *tracer // nil: events are not recorded
+	lasting    int                     // faults that have yet to be repaired
+	refusals   map[refusal]func() bool // each draws whether such work fails
+	tracer     *tracer                 // nil: events are not recorded
 	spans      []lin.Span
 	stats      Stats
 

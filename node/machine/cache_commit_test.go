@@ -35,7 +35,7 @@ func TestCacheAroundACommit(t *testing.T) {
 	g := newGuarded(t)
 	agrees := func() {
 		for _, q := range []catalog.Query{lookup, &catalog.KVGetQuery{Key: "k"}} {
-			want, _, err := g.evaluate(q)
+			want, _, err := g.Evaluate(q)
 			require.NoError(t, err)
 			got, _, err := g.Read(q)
 			require.NoError(t, err)

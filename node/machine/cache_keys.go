@@ -74,7 +74,7 @@ func (m *Machine) readKey(q *catalog.KVGetQuery) (catalog.Answer, uint64, error)
 	answer.Index = max(answer.Index, line.least)
 	e, _ := answer.Value.(*catalog.DirEntry)
 	if err != nil || !m.cache.keepKey(version, e, answer.Index) && e == nil {
-		return m.evaluate(q)
+		return m.Evaluate(q)
 	}
 	return answer, applied, nil
 }

@@ -26,7 +26,7 @@ func TestKeyIsReadOnceUntilItChanges(t *testing.T) {
 	require.Zero(t, readsOf(g.Machine, func() { require.Equal(t, first, g.get("k")) }))
 	for _, op := range []catalog.KVOp{catalog.KVSet, catalog.KVDelete, catalog.KVSet, catalog.KVDeleteTree} {
 		g.apply(&catalog.KVWrite{Op: op, Key: "k", Value: []byte("2")})
-		want, _, err := g.evaluate(&catalog.KVGetQuery{Key: "k"})
+		want, _, err := g.Evaluate(&catalog.KVGetQuery{Key: "k"})
 		require.NoError(t, err)
 		require.Equal(t, want, g.get("k"))
 		require.Equal(t, g.Index(), g.get("k").Index)

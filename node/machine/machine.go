@@ -348,12 +348,12 @@ func (m *Machine) Read(q catalog.Query) (catalog.Answer, uint64, error) {
 	}
 	switch catalog.EffortOf(q) {
 	case catalog.Light:
-		return m.evaluate(q)
+		return m.Evaluate(q)
 	case catalog.Heavy:
 		// More of them at once would not be faster, but would take memory for half-read lists.
 		m.turns <- struct{}{}
 		defer func() { <-m.turns }()
-		return m.evaluate(q)
+		return m.Evaluate(q)
 	}
 	return m.cache.read(q, m.refresh)
 }
@@ -371,8 +371,8 @@ func (m *Machine) readNear(q *catalog.NearQuery) (catalog.Answer, uint64, error)
 	return answer, applied, err
 }
 
-// evaluate answers a query from a snapshot.
-func (m *Machine) evaluate(q catalog.Query) (a catalog.Answer, applied uint64, err error) {
+// Evaluate answers a query from a snapshot, and never from the cache.
+func (m *Machine) Evaluate(q catalog.Query) (a catalog.Answer, applied uint64, err error) {
 	applied, err = m.look(func(view catalog.View, _, floor uint64) error {
 		a, err = catalog.Run(view, q)
 		a.Index = max(a.Index, floor)

@@ -138,7 +138,7 @@ func (m *Machine) refresh(q catalog.Query) (a catalog.Answer, applied uint64, er
 		if _, ofService := q.(*catalog.HealthServiceQuery); ofService {
 			m.whole.Pass()
 		}
-		return m.evaluate(q)
+		return m.Evaluate(q)
 	}
 	key := string(cacheKey(q))
 	if !m.bases.begin(key, q) {

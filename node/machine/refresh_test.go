@@ -22,7 +22,7 @@ func checked(node, status string) *catalog.Register {
 func current(t *testing.T, m *Machine) []*catalog.CheckServiceNode {
 	got, _, err := m.Read(lookup)
 	require.NoError(t, err)
-	want, _, err := m.evaluate(lookup)
+	want, _, err := m.Evaluate(lookup)
 	require.NoError(t, err)
 	require.Equal(t, want.Index, got.Index)
 	require.Equal(t, want.Value, got.Value)
@@ -173,7 +173,7 @@ func TestRefreshedAnswersEqualFreshOnes(t *testing.T) {
 			for _, q := range rapid.SliceOfN(rapid.SampledFrom(queries), 0, len(queries)).Draw(t, "reads") {
 				got, _, err := m.Read(q)
 				require.NoError(t, err)
-				want, _, err := m.evaluate(q)
+				want, _, err := m.Evaluate(q)
 				require.NoError(t, err)
 				got.Copies = nil
 				require.Equal(t, want, got, "%+v", q)

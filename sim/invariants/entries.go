@@ -21,6 +21,9 @@ func (Entries) Hold(all []*catalog.ConfigEntry) error {
 		if d, ok := found["service-defaults/"+service].(*entry.ServiceDefaults); ok && d.Protocol != "" {
 			return d.Protocol
 		}
+		if d, ok := found["proxy-defaults/global"].(*entry.ProxyDefaults); ok && d.Config["protocol"] != nil {
+			return fmt.Sprint(d.Config["protocol"])
+		}
 		return "tcp"
 	}
 	has := func(service, subset string) bool {
