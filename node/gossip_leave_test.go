@@ -9,6 +9,10 @@ import (
 	"concord/transport"
 )
 
+func dropLANGossip(_, _ *host, e transport.Envelope) bool {
+	return e.Class == transport.Gossip || e.Class == transport.GossipStream
+}
+
 // Gossip tells of a departure only for a moment. If the other of two servers misses that, it must still remove the one
 // that leaves, because it needs that one's vote to do so.
 func TestOneOfTwoLeavesWhileTheOtherRestarts(t *testing.T) {
@@ -22,6 +26,7 @@ func TestOneOfTwoLeavesWhileTheOtherRestarts(t *testing.T) {
 	stays.crash()
 	leaver.Drain()
 	c.until("gossip has ended", leaver.gossipLeft)
+	c.intercept = dropLANGossip
 	stays.restart()
 	c.until("it has left", func() bool { return left })
 	leaver.crash()
@@ -32,9 +37,7 @@ func TestOneOfTwoLeavesWhileTheOtherRestarts(t *testing.T) {
 func TestOneOfTwoStaysIfOnlyItsGossipFails(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, 0)
-	c.intercept = func(_, _ *host, e transport.Envelope) bool {
-		return e.Class == transport.Gossip || e.Class == transport.GossipStream
-	}
+	c.intercept = dropLANGossip
 	c.boss().restart()
 	c.pass(30 * time.Second)
 	require.Equal(t, 2, c.boss().server.config.Voters())
