@@ -12,6 +12,7 @@ import (
 type watched struct {
 	raft describe.RaftWatch
 	lan  describe.SwimWatch
+	core *raft.Node
 	disk *disk // of the last start
 }
 
@@ -39,6 +40,7 @@ func (t *tracer) watch(h *Host, c *node.Config) {
 			describe.Rename(detail.Configs, t.server)
 			t.inject(h, forger, detail)
 		}
+		t.watched[h].core = o.Node
 		if t.watched[h].raft.Observe(o); judgeRaft != nil {
 			judgeRaft(o)
 		}
@@ -77,7 +79,13 @@ func (t *tracer) start(h *Host) {
 // status describes the node of a host. st is nil if that is no server.
 func (t *tracer) status(h *Host, st *raft.Status) (s trace.Status) {
 	if st != nil {
-		s = describe.RaftStatus(st, h.disk.issued.term, t.server)
+		termAt := func(index uint64) (uint64, bool) { // a busy node has entries that it has yet to hand to its disk
+			if term, known := t.watched[h].core.Term(index); known {
+				return term, true
+			}
+			return h.disk.issued.term(index)
+		}
+		s = describe.RaftStatus(st, termAt, t.server)
 		if at := h.clock.When(st.ElectionDeadline); at != raft.Never {
 			s.Timeout = at
 		}

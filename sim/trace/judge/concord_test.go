@@ -171,3 +171,14 @@ func TestEditedTracesAreRefused(t *testing.T) {
 		require.ErrorContains(t, r.Wrong, fmt.Sprintf("line %d: %s breaks the rule %s ", at+2, events[at].Node, c.rule))
 	}
 }
+
+// A busy node takes several inputs before it hands their entries to its disk.
+func TestABusyNodeShowsItsWholeLog(t *testing.T) {
+	t.Parallel()
+	o, err := sim.Preset("calm", 1)
+	require.NoError(t, err)
+	o.Duration, o.CPU.Input = 0, 10*time.Microsecond
+	r := sim.Run(o, nil)
+	require.NoError(t, r.Record())
+	requireAllRight(t, r.Events, "a busy node")
+}

@@ -135,3 +135,19 @@ func TestAPreVoteMayBeRejectedWithoutTheField(t *testing.T) {
 	assertRule(t, "", responds(""), "it may be a rejection")
 	assertRule(t, "real-term", responds(`,"reject":false`), "it is granted")
 }
+
+func TestALifeWithoutAStateKeepsTheCommitIndex(t *testing.T) {
+	t.Parallel()
+	const start = `{"kind":"start","node":"a"}`
+	assertRule(t, "", upTo(15, start, send("a", "b", 9, "PreVote", 2, `,"last_entry":{"index":1,"term":1}`), start,
+		`{"kind":"timer","node":"a"}`, state("a", "pre-candidate", 1, voteForA+oneEntry+`,"commit":1`)), "two restarts")
+}
+
+func TestACopyInAnOldTraceNeedsNoAlias(t *testing.T) {
+	t.Parallel()
+	campaigns := func(node string) string {
+		return upTo(15, state(node, "follower", 1, `,"voters":["a","b"]`), state(node, "pre-candidate", 1, ""))
+	}
+	assertRule(t, "", campaigns("b#1001"), "a copy")
+	assertRule(t, "voters-campaign", campaigns("c"), "another server")
+}

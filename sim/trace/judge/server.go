@@ -79,7 +79,9 @@ func (s *server) start(st *step, next *trace.Status) {
 		}
 	case s.status != nil && !st.start.NewDisk:
 		s.status = new(asFollower(*s.status))
-		s.status.Commit = min(s.status.Commit, value(next).Commit)
+		if next != nil { // a life without a state does not show that the commit index is lost
+			s.status.Commit = min(s.status.Commit, next.Commit)
+		}
 	case next != nil && s.beganEmpty(st, next):
 		s.status = &trace.Status{Role: string(raftspec.Follower), Voters: next.Voters, Nonvoters: next.Nonvoters}
 	default:

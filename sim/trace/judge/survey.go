@@ -124,6 +124,11 @@ func (t *survey) note(e *trace.Event) {
 	if !slices.Contains(t.servers, e.Node) {
 		t.servers = append(t.servers, e.Node)
 	}
+	// The simulator of concord.3 prints neither settings nor aliases, and calls a copy of a server NAME#NUMBER.
+	if original, _, copied := strings.Cut(e.Node, "#"); copied && !h.settings && slices.Contains(s.Voters, original) &&
+		!slices.Contains(s.Voters, e.Node) {
+		t.aliases[e.Node] = original
+	}
 	for _, voter := range s.Voters {
 		t.known[voter] = true
 	}
