@@ -42,8 +42,10 @@ func (s *spare) read(q catalog.Query) any { return readNow[any](s.machine, q) }
 
 // follows gives the spare an entry that some server is about to apply.
 func (c *checkers) follows(e *raft.Entry) {
-	s := c.spare
-	if c.w.Options.Clusters || e.Index != s.machine.Index()+1 {
+	s, o := c.spare, &c.w.Options
+	// Like the judges of the protocols, these checks would end a run before a workload can show the harm of a bug.
+	judged := !o.Unjudged || o.Upkeep
+	if o.Clusters || !judged && !o.History || e.Index != s.machine.Index()+1 {
 		return
 	}
 	_, data := wire.CutOrigin(e.Data)
@@ -57,8 +59,11 @@ func (c *checkers) follows(e *raft.Entry) {
 	if c.verify("storage", err); err != nil || e.Type != raft.EntryCommand || wire.IsLevels(e.Data) {
 		return
 	}
-	if c.w.Options.History {
+	if o.History {
 		c.addPast(e, &out)
+	}
+	if !judged {
+		return
 	}
 	for _, condition := range conditions {
 		c.w.cover(fmt.Sprintf("the condition of %s holds: %v", condition.Kind, condition.Holds()))
