@@ -24,6 +24,8 @@ type Expiry struct {
 	// created is when the records appeared that no scan has found yet. Their time runs from then.
 	created  map[string]time.Duration
 	restores int // in this term
+	// expired has the CreateIndex of the records whose timers are nil. A new one may take the name before the next scan.
+	expired map[string]uint64
 }
 
 // table is a kind of record that expires.
@@ -44,6 +46,8 @@ type timeout struct {
 	session *catalog.Session
 	// until is when the record expires by the wall clock, under any leader; 0: it lasts for a time.
 	until time.Duration
+	// createIndex tells records of the same name apart. It is 0 if the name does that.
+	createIndex uint64
 }
 
 const (
@@ -61,6 +65,7 @@ func (e *Expiry) Lead(l Leadership) {
 	e.Follow()
 	e.at, e.scanAt, e.first = l.Now(), l.Now(), true
 	e.timers, e.created = map[string]*tick.Item[timeout]{}, map[string]time.Duration{}
+	e.expired = map[string]uint64{}
 }
 
 func (e *Expiry) Follow() { *e = *newExpiry(e.base, e.table) }
@@ -148,6 +153,8 @@ func (e *Expiry) scan(l Leadership) {
 			}
 			if item, known := e.timers[x.name]; !known {
 				e.startAt(e.began(x.name), x)
+			} else if item == nil && x.createIndex > e.expired[x.name] {
+				e.startAt(l.Now(), x)
 			} else if item != nil && item.Value.until != x.until {
 				e.startAt(l.Now(), x)
 			} else if item != nil {
@@ -163,6 +170,7 @@ func (e *Expiry) scan(l Leadership) {
 			if !there[name] {
 				e.queue.Remove(item)
 				delete(e.timers, name)
+				delete(e.expired, name)
 			}
 		}
 	})
@@ -228,6 +236,7 @@ func (e *Expiry) restored() {
 }
 
 func (e *Expiry) expire(l Leadership, x timeout) {
+	e.expired[x.name] = x.createIndex
 	e.timers[x.name] = nil
 	restores := e.restores
 	l.Propose(x.by, l.still(func(l Leadership, resp *wire.Response) {
@@ -242,7 +251,7 @@ func sessionTimeouts(sessions any) (all []timeout) {
 	for _, s := range sessions.([]*catalog.Session) {
 		if ttl := s.Lifetime(); ttl > 0 {
 			destroy := &catalog.DestroySession{ID: s.ID}
-			all = append(all, timeout{name: s.ID, after: ttl, grace: true, by: destroy, session: s})
+			all = append(all, timeout{name: s.ID, after: ttl, grace: true, by: destroy, session: s, createIndex: s.CreateIndex})
 		}
 	}
 	return all
@@ -276,7 +285,7 @@ func keyTimeouts(keys any) (all []timeout) {
 func tokenTimeouts(tokens any) (all []timeout) {
 	for _, t := range tokens.([]*catalog.Token) {
 		all = append(all, timeout{name: t.AccessorID, by: &catalog.EndTokens{Accessors: []string{t.AccessorID}},
-			until: time.Duration(t.ExpirationTime.UnixNano())})
+			until: time.Duration(t.ExpirationTime.UnixNano()), createIndex: t.CreateIndex})
 	}
 	return all
 }
