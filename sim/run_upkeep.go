@@ -43,11 +43,13 @@ func upkeep(seed uint64) Options {
 	o.Upkeep, o.Restores, o.ACLs, o.History = true, true, true, true
 	o.Servers, o.Agents, o.Clients, o.Watchers, o.Think, o.Duration = 3, 1, 1, 3, 500*ms, 0
 	o.FlushBytes, o.ChunkBytes, o.TrailingLogs = 4096, 2048, 20 // a server that is behind soon needs a snapshot
+	// A deleted node loses its coordinate, and its agent resends an unchanged one only after 20 to 22 intervals.
+	o.Settle = 23 * roundTime
 	switch seed % 4 {
 	case 1: // a leader that has lost half of its voters otherwise steps down before autopilot has to decide
 		o.Servers, o.RaftWithout = 4, raft.CheckQuorum
 	case 2:
-		o.Remote, o.Settle = Remote{Servers: 3, Latency: r.Duration(5*ms, 80*ms), Fast: true}, 5*time.Minute
+		o.Remote = Remote{Servers: 3, Latency: r.Duration(5*ms, 80*ms), Fast: true}
 	case 3:
 		o.Servers = 5
 	}
