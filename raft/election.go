@@ -50,7 +50,7 @@ func (n *Node) heardLeader(m *Message) {
 	}
 	p := &n.promise
 	p.news.heard(m, n.now, p.lastContact)
-	p.lastContact, p.suspect = n.now, false
+	p.lastContact, p.suspect, n.countedOn = n.now, false, false
 	n.resetElectionTimer()
 	if m.Transfer || !n.cfg.has(Leases) {
 		return // the leader asks for no lease
@@ -109,7 +109,9 @@ func (n *Node) LeaderConnectionLost(now time.Duration) {
 }
 
 func (n *Node) electionTimeout() {
-	if !n.configs.hasVoter(n.cfg.ID) {
+	countedOn := n.countedOn
+	n.countedOn = false
+	if !countedOn && !n.configs.hasVoter(n.cfg.ID) {
 		n.becomeFollower(n.hs.Term, "") // only voters campaign (thesis section 4.2.1)
 		n.timers.Clear(timerElection)
 		return
@@ -209,6 +211,7 @@ func (n *Node) onPreVote(m *Message) {
 		n.timers.Set(timerElection, at)
 		return
 	}
+	n.standInFor(m)
 	// A higher term in the answer lets the sender catch up with it.
 	n.reply(Message{Type: MsgPreVoteReply, To: m.From, Reject: true})
 }
@@ -222,6 +225,7 @@ func (n *Node) mayVote(id ID) bool {
 func (n *Node) onVote(m *Message) {
 	if n.blank(m) || n.lacksAdmission(m.LastIndex, m.LastTerm) || n.bound(m) || !n.mayVote(m.From) ||
 		!n.log.upToDate(m.LastIndex, m.LastTerm) {
+		n.standInFor(m)
 		n.reply(Message{Type: MsgVoteReply, To: m.From, Reject: true})
 		return
 	}

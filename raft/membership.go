@@ -48,3 +48,18 @@ func (n *Node) retire() {
 	}
 	n.becomeFollower(n.hs.Term, "")
 }
+
+// standInFor lets a nonvoter campaign at its next timeout, if it must refuse a candidate that has all committed entries.
+// That candidate has a promotion of this server which a later leader has replaced. It may need this vote, and the other
+// voters may need the candidate's, so that only this server can win. It then retires after its first commit.
+func (n *Node) standInFor(m *Message) {
+	term, _ := n.log.term(n.log.committed)
+	stale := Position{Index: m.LastIndex, Term: m.LastTerm}.Before(Position{Index: n.log.committed, Term: term})
+	if stale || n.lead != nil || n.blank(m) || n.configs.hasVoter(n.cfg.ID) || n.log.upToDate(m.LastIndex, m.LastTerm) {
+		return
+	}
+	n.countedOn = true
+	if n.timers.At(timerElection) == Never {
+		n.resetElectionTimer()
+	}
+}

@@ -36,6 +36,7 @@ type Node struct {
 	promised  time.Duration // how long a promise lasts: LeaseTimeout, but see Retime
 	votes     votes
 	forming   bool // see MayForm
+	countedOn bool // see standInFor
 	admission admission
 	conflict  conflict
 	unmatched int         // see invitesProbe

@@ -56,7 +56,9 @@ module elections {
     { ...s.restartTimer(), vote: m.from })
 
   /// The server grants no vote, or no pre-vote.
-  pure def denyVote(s: Server, now: int, m: Message): Outcome = guarded([voteIsDue(s, now, m)], s)
+  pure def denyVote(s: Server, now: int, m: Message): Outcome = guarded(
+    [voteIsDue(s, now, m)],
+    { ...s, countedOn: s.countedOn or not(s.mayBeVoter(s.id)) and not(logUpToDate(s, m).holds) })
 
   pure def sendPreVote(s: Server, m: Message, request: Message): Outcome = guarded([preVoteNamesTerm(m, request)], s)
 
@@ -64,10 +66,11 @@ module elections {
 
   // Rules for a candidate.
 
-  /// A server campaigns only if it is a voter, or was one until a change that is not committed.
+  /// A server campaigns only if it may still be a voter, or if a candidate with an older log has taken it for one.
   /// (thesis 4.2.1 and 4.2.2)
-  /// Until then it may have the only log that can win.
-  pure def votersCampaign(s: Server): Rule = rule("voters-campaign", s.mayBeVoter(s.id))
+  /// In both cases it may have the only log that can win.
+  /// DEPARTURE: the thesis lacks the second case, in which the candidate has a promotion that was never committed.
+  pure def votersCampaign(s: Server): Rule = rule("voters-campaign", s.mayBeVoter(s.id) or s.countedOn)
 
   /// A server that began with an empty log campaigns only when it has all that was committed at its admission.
   /// DEPARTURE: it may have had a log before (disk-not-lost). The first part of the new one has old configurations that

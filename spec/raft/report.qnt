@@ -108,9 +108,9 @@ module report {
   pure def commitIsDue(s: Server, news: bool): Rule = rule("commit-is-due",
     s.commit >= s.learned and not(s.role == "leader" and news and s.isReplicated(max(s.commit + 1, s.termStart))))
 
-  /// A leader steps down when a configuration is committed in which it has no vote. (thesis 4.2.2)
+  /// A leader without a vote steps down when it has committed its configuration and an entry. (thesis 4.2.2)
   pure def removedLeaderGoes(s: Server): Rule = rule("removed-leader-goes",
-    s.role == "leader" implies s.mayBeVoter(s.id))
+    s.role == "leader" implies (s.mayBeVoter(s.id) or s.commit < s.termStart))
 
   /// The election timer of a voter runs unless it leads. (paper 5.2)
   pure def voterHasTimer(s: Server, state: State): Rule = rule("voter-has-timer",

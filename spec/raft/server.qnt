@@ -138,6 +138,7 @@ module server {
     timerMustRestart: bool,
     votes: Set[str],       // that others have granted in this campaign
     orderedBefore: int,    // a leader has ordered this campaign before that time of its own; 0: none has
+    countedOn: bool,       // as a nonvoter it has refused an older log, and has heard no leader since
 
     // As a follower.
     matched: int,          // the log equals that of this term's leader up to here
@@ -173,7 +174,7 @@ module server {
     id: id, settings: NO_SETTINGS,
     role: "follower", term: 0, vote: "", leader: "", log: NO_LOG, commit: 0, applied: 0, forming: false,
     disk: NO_MARK, writes: [], written: 0,
-    timer: 0, timerMayRestart: false, timerMustRestart: false, votes: Set(), orderedBefore: 0,
+    timer: 0, timerMayRestart: false, timerMustRestart: false, votes: Set(), orderedBefore: 0, countedOn: false,
     matched: 0, asked: NO_STAMP, learned: 0, offers: [], installing: NO_POINT,
     admission: 0, admitter: "", grantedAt: NO_POINT, admittedAt: NO_POINT,
     heardAt: 0, promise: { length: 0, until: 0, term: 0, sentAt: 0, unknownUntil: 0 },

@@ -27,7 +27,7 @@ module terms {
   pure def hearLeader(s: Server, now: int, m: Message): Outcome = guarded(
     [currentTerm(s, m), oneLeaderPerTerm(s, m)],
     {
-      ...s.become("follower").restartTimer(), leader: m.from, heardAt: now,
+      ...s.become("follower").restartTimer(), leader: m.from, heardAt: now, countedOn: false,
       asked: { sentAt: max(s.asked.sentAt, m.sentAt), round: max(s.asked.round, m.round) },
       promise: if (m.transfer or s.promise.length == 0) s.promise else s.promise.renewed(now, m),
     })

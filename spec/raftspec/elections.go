@@ -36,7 +36,10 @@ var grantVote = &action{Name: "grantVote",
 	}}
 
 // denyVote grants no vote, or no pre-vote.
-var denyVote = &action{Name: "denyVote", Guards: guards{voteIsDue}}
+var denyVote = &action{Name: "denyVote", Guards: guards{voteIsDue},
+	Effect: func(s *Server, a *Args) {
+		s.countedOn = s.countedOn || !s.mayBeVoter(s.id) && !a.Message.Log.Base.asUpToDateAs(s.log.Last())
+	}}
 
 // sendPreVote sends a granted pre-vote in the step of the Request.
 var sendPreVote = &action{Name: "sendPreVote", Guards: guards{preVoteNamesTerm}}
@@ -59,8 +62,8 @@ var lead = &action{Name: "lead", Guards: guards{electionQuorum, ownVoteOnDisk},
 	}}
 
 var votersCampaign = rule("voters-campaign", "thesis 4.2.1 and 4.2.2",
-	"A server campaigns only if it is a voter, or was one until a change that is not committed.",
-	func(s *Server, _ *Args) bool { return s.mayBeVoter(s.id) })
+	"A server campaigns only if it may still be a voter, or if a candidate with an older log has taken it for one.",
+	func(s *Server, _ *Args) bool { return s.mayBeVoter(s.id) || s.countedOn })
 
 var caughtUp = rule("caught-up", "thesis 3.8",
 	"A server that began with an empty log campaigns only when it has all that was committed at its admission.",

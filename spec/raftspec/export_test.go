@@ -44,7 +44,7 @@ func (s *Server) InQuint() quinttest.Record {
 		"promise": record{"length": p.length, "until": p.until, "term": p.term, "sentAt": p.sentAt,
 			"unknownUntil": p.unknownUntil},
 		"termStart": s.termStart, "peers": peers, "graceEnds": s.graceEnds, "round": s.round, "lease": s.lease,
-		"handingOver": s.handingOver, "orderedBefore": s.orderedBefore,
+		"handingOver": s.handingOver, "orderedBefore": s.orderedBefore, "countedOn": s.countedOn,
 		"leaseFrom": s.leaseFrom, "reads": reads, "questions": questions,
 	}
 }

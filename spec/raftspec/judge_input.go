@@ -36,8 +36,10 @@ func (j *Judge) input() (news bool) {
 func (j *Judge) receive(m *Message) {
 	s, st, a := &j.server, j.step.State, Args{Message: m}
 	exact, accepted := s.settings.Exact, j.step.Response == Accepted
-	if exact && !accepted && (m.Type == PreVote || m.Type == Vote) {
+	if denied := !accepted && (m.Type == PreVote || m.Type == Vote); denied && exact {
 		j.take(denyVote, a)
+	} else if denied && !s.mayBeVoter(s.id) {
+		j.learn(denyVote, a)
 	}
 	if m.Term > s.term {
 		campaigns := m.Type == PreVoteReply && !m.Reject && st.Role != Follower

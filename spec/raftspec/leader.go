@@ -191,8 +191,8 @@ var termBeginsWithEntry = rule("term-begins-with-entry", "paper 8", "A new leade
 	func(s *Server, _ *Args) bool { return s.role != Leader || s.last() >= s.termStart })
 
 var removedLeaderGoes = rule("removed-leader-goes", "thesis 4.2.2",
-	"A leader steps down when a configuration is committed in which it has no vote.",
-	func(s *Server, _ *Args) bool { return s.role != Leader || s.mayBeVoter(s.id) })
+	"A leader without a vote steps down when it has committed its configuration and an entry.",
+	func(s *Server, _ *Args) bool { return s.role != Leader || s.mayBeVoter(s.id) || s.commit < s.termStart })
 
 var heartbeatsAreDue = rule("heartbeats-are-due", "paper 5.2",
 	"A leader sends each member a message at least once in an election timeout.",

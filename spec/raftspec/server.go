@@ -30,6 +30,7 @@ type Server struct {
 	timerRestart  restartKind     // within a step
 	votes         map[string]bool // that others have granted in this campaign
 	orderedBefore time.Duration   // a leader has ordered this campaign before that time of its own; 0: none has
+	countedOn     bool            // as a nonvoter it has refused an older log, and has heard no leader since
 
 	// As a follower.
 	matched    uint64 // the log equals that of this term's leader up to here

@@ -14,7 +14,7 @@ var hearLeader = &action{Name: "hearLeader", Guards: guards{currentTerm, oneLead
 		m, p := a.Message, &s.promise
 		s.become(Follower)
 		s.restartTimer(mustRestart)
-		s.leader, s.heardAt = m.From, a.Now
+		s.leader, s.heardAt, s.countedOn = m.From, a.Now, false
 		s.asked = stamp{max(s.asked.sentAt, m.SentAt), max(s.asked.round, m.Round)}
 		if m.Transfer || p.length == 0 {
 			return
