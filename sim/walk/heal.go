@@ -1,6 +1,7 @@
 package walk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +15,8 @@ import (
 const (
 	// patience is how long a cluster without faults may take to work again.
 	patience = 20 * time.Second
+	// stallTime is how long a cluster runs on although it may stall. That is enough for an election that must not happen.
+	stallTime = time.Second
 	// eventTime passes with each event then. A leader tells a lost log from a late rejection only by the time.
 	eventTime = 500 * time.Microsecond
 )
@@ -38,7 +41,7 @@ func (w *world) heal() {
 	}
 	var goal uint64
 	err := errors.New("there is no leader")
-	for end := w.Now + patience; err != nil && w.Now < end; {
+	for start := w.Now; err != nil && w.Now < start+patience; {
 		for range 16 {
 			w.Now += eventTime
 			w.event()
@@ -47,7 +50,7 @@ func (w *world) heal() {
 			err = w.reach(l, &goal)
 			w.after(l)
 		}
-		if w.mayStall() {
+		if w.Now >= start+stallTime && w.mayStall() {
 			err = nil
 		}
 	}
@@ -61,9 +64,7 @@ func (w *world) heal() {
 
 // reach does what an operator and a client would, and tells what is missing. goal is the index of the client's entry.
 func (w *world) reach(l *rafttest.Server, goal *uint64) (err error) {
-	if w.lostVoter(l) {
-		w.proposeChange(l, raft.Change{Type: raft.DemoteVoter, Server: raft.Server{ID: w.wiped.ID}})
-	}
+	w.demoteLostVoter(l)
 	if *goal == 0 || *goal > l.Node.LastIndex() {
 		l.Do(func(n *raft.Node) { *goal, _, err = n.Propose(l.Now(), []byte("last")) })
 		if err != nil {
@@ -71,19 +72,42 @@ func (w *world) reach(l *rafttest.Server, goal *uint64) (err error) {
 		}
 	}
 	for _, member := range l.Node.Status().Config.Servers {
-		if applied := w.Server(member.ID).Applied(); applied < *goal {
+		if applied := w.Server(member.ID).Applied(); applied < *goal && !w.staysEmpty(l, member.ID) {
 			return fmt.Errorf("%s has applied only %d of the %d entries of %s", member.ID, applied, *goal, l.ID)
 		}
 	}
 	return nil
 }
 
-// mayStall tells whether Raft promises no progress. Without pre-votes and stickiness, a server that was removed can
-// depose each leader (thesis section 4.2.3). And two voters have no quorum if one has lost its log.
+// staysEmpty tells whether the quorums forbid the demotion with which a refill begins, as weighted votes can. The fault
+// model promises a refill under majorities, which never do.
+func (w *world) staysEmpty(l *rafttest.Server, id raft.ID) bool {
+	config := l.Node.Status().Config
+	demoted, err := config.With(raft.Change{Type: raft.DemoteVoter, Server: raft.Server{ID: id}})
+	return err == nil && runsEmpty(w.Server(id)) && raft.CheckQuorums(w.cfg.Quorums, config, demoted) != nil
+}
+
+// mayStall tells whether no progress is promised. The fault model promises it with all of Concord's rules: without
+// pre-votes and stickiness, a server that was removed can depose each leader (thesis section 4.2.3).
 func (w *world) mayStall() bool {
 	const guards = raft.PreVote | raft.Stickiness
-	return slices.ContainsFunc(w.Servers, func(s *rafttest.Server) bool {
-		return w.cfg.Without&guards == guards && w.changed[s.ID] ||
-			w.lostVoter(s) && len(s.Node.Status().Config.VoterIDs()) < 3
+	return w.cfg.Without&guards == guards && len(w.changed) > 0 || w.lostQuorum()
+}
+
+// lostQuorum tells whether too many disks are lost for the fault model's promise of progress. That needs a quorum in
+// the committed configuration, and in each that may still be committed because its log has all committed entries.
+func (w *world) lostQuorum() bool {
+	committed := raft.Position{Index: w.committed, Term: w.committedTerm}
+	return !w.hasQuorum(w.committedConfig) || slices.ContainsFunc(w.Servers, func(s *rafttest.Server) bool {
+		status := s.Node.Status()
+		last := raft.Position{Index: status.LastIndex, Term: status.LastTerm}
+		return !runsEmpty(s) && !last.Before(committed) && !w.hasQuorum(status.Config)
 	})
+}
+
+// hasQuorum tells whether the voters that are not empty can both elect and commit.
+func (w *world) hasQuorum(c raft.Configuration) bool {
+	quorums, voters := cmp.Or[raft.Quorums](w.cfg.Quorums, raft.Majority{}), c.VoterIDs()
+	intact := slices.DeleteFunc(slices.Clone(voters), func(id raft.ID) bool { return runsEmpty(w.Server(id)) })
+	return quorums.Elects(voters, intact) && quorums.Commits(voters, intact)
 }

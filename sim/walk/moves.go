@@ -98,8 +98,8 @@ func change(w *world, s *rafttest.Server) {
 	other := oneOf(&w.rand, w.Servers...).ID
 	switch member, known := s.Node.Server(other); {
 	case w.rand.Chance(1, 4):
-	case w.lostVoter(s):
-		c = raft.Change{Type: raft.DemoteVoter, Server: raft.Server{ID: w.wiped.ID}}
+	case w.lostVoter(s) != "":
+		c = raft.Change{Type: raft.DemoteVoter, Server: raft.Server{ID: w.lostVoter(s)}}
 	case !known:
 		c = raft.Change{Type: raft.AddNonvoter, Server: raft.Server{ID: other}}
 	case member.Suffrage == raft.Nonvoter:
@@ -117,13 +117,23 @@ func (w *world) proposeChange(s *rafttest.Server, c raft.Change) {
 	})
 }
 
-// lostVoter tells whether a server still counts on the one that has lost its log.
-func (w *world) lostVoter(s *rafttest.Server) bool {
-	if w.wiped == nil || w.wiped.Node == nil || w.wiped.Node.LastIndex() > 0 {
-		return false
+// lostVoter returns a server that has lost its log, and that s has yet to demote; empty: there is none.
+func (w *world) lostVoter(s *rafttest.Server) raft.ID {
+	for _, other := range w.Servers {
+		member, known := s.Node.Server(other.ID)
+		if known && member.Suffrage == raft.Voter && runsEmpty(other) && !w.staysEmpty(s, other.ID) {
+			return other.ID
+		}
 	}
-	member, known := s.Node.Server(w.wiped.ID)
-	return known && member.Suffrage == raft.Voter
+	return ""
+}
+
+func runsEmpty(s *rafttest.Server) bool { return s.Node != nil && s.Node.LastIndex() == 0 }
+
+func (w *world) demoteLostVoter(l *rafttest.Server) {
+	if id := w.lostVoter(l); id != "" {
+		w.proposeChange(l, raft.Change{Type: raft.DemoteVoter, Server: raft.Server{ID: id}})
+	}
 }
 
 func transfer(w *world, s *rafttest.Server) {
@@ -144,12 +154,12 @@ func (w *world) start(s *rafttest.Server) {
 	s.Start()
 }
 
-// wipe replaces at most one disk in a walk, because two could have the only copies of an entry.
+// wipe replaces a disk, even if that has the only copy of an entry. The cluster may then stop, but must stay safe.
 func wipe(w *world, s *rafttest.Server) {
-	small := w.voters < 3 && s.Node.Status().Config.Voters() < 3
-	if w.wiped != nil || small || w.cfg.Quorums != nil || w.committed == 0 {
+	if w.disksToLose == 0 {
 		return
 	}
+	w.disksToLose--
 	w.note(s, "wipe")
 	w.wiped = s
 	s.Wipe()
@@ -162,15 +172,15 @@ func (w *world) interruptRefill() {
 	stale := oneOf(&w.rand, w.Servers...)
 	at(anyone, wipe)(w)
 	s := w.wiped
-	if s == nil || s.Node == nil || s.Node.LastIndex() > 0 {
+	if s == nil || !runsEmpty(s) {
 		return
 	}
 	if w.reconnect(); s != stale && len(w.Servers) > 3 {
 		w.isolate(stale)
 	}
 	for left := 200; left > 0 && s.Node.LastIndex() == 0; left-- {
-		if l := w.Leader(); l != nil && w.lostVoter(l) {
-			w.proposeChange(l, raft.Change{Type: raft.DemoteVoter, Server: raft.Server{ID: s.ID}})
+		if l := w.Leader(); l != nil {
+			w.demoteLostVoter(l)
 		}
 		w.Now += eventTime
 		w.event()

@@ -78,6 +78,11 @@ func TestFailuresHaveNamesAndShrink(t *testing.T) {
 
 func TestUnjudgedWalkFailsOnlyByHarm(t *testing.T) {
 	_, f := sabotage(t, true, at(anyone, unreportedWipe))
+	require.Nil(t, f, "only the judge objects to a lost disk that it was not told of")
+	_, f = sabotage(t, true, at(anyone, func(w *world, s *rafttest.Server) {
+		unreportedWipe(w, s)
+		s.Do(func(n *raft.Node) { n.MayForm(s.Now(), true) }) // now it votes although it is empty
+	}))
 	require.NotNil(t, f)
 	require.NotEqual(t, Specification, f.Invariant)
 }

@@ -34,12 +34,16 @@ type world struct {
 	lazy  bool             // drivers often leave their Readys and their work for later
 	flaky bool             // reads and writes of snapshots often fail
 
-	changed map[raft.ID]bool // the servers that a change of the configuration was about
-	wiped   *rafttest.Server
+	changed     map[raft.ID]bool // the servers that a change of the configuration was about
+	wiped       *rafttest.Server // that has lost its disk last
+	disksToLose int
 
 	serial    uint64            // of the last read or proposal
 	committed uint64            // the highest commit index so far
 	reads     map[uint64]uint64 // for each read under way, committed when it began
+
+	committedTerm   uint64 // of the entry at committed
+	committedConfig raft.Configuration
 }
 
 var faultPoints = []string{"raft/eager-election", "raft/guess-too-low", "raft/no-lease", "raft/one-entry-at-a-time",
@@ -60,6 +64,8 @@ func newWorld(walk Walk) *world {
 	if walk.Quorums != nil {
 		w.voters, w.cfg.Quorums = 5, walk.Quorums
 	}
+	// Some walks lose any number of disks. Most lose few, because little happens in a cluster without a quorum.
+	w.disksToLose = oneOf(r.Fork("lost disks"), 1, 1, 1, 1, 1, 1, 2, 2, 3, length)
 	points := slices.DeleteFunc(slices.Clone(faultPoints), func(string) bool { return r.Chance(3, 4) })
 	w.cfg.FaultPoints = func(name string) bool { return slices.Contains(points, name) && w.rand.Chance(1, 3) }
 	w.Cluster = rafttest.New(w.cfg, walk.Seed)
@@ -98,6 +104,7 @@ func (w *world) populate() {
 		w.Add(id, raft.InitialState{})
 	}
 	w.last = w.Servers[0]
+	w.committedConfig = w.last.Node.Status().Config
 }
 
 func must(err error) {
@@ -147,9 +154,20 @@ func (w *world) after(s *rafttest.Server) {
 	if !w.Lazy() {
 		w.work(s)
 	}
-	w.committed = max(w.committed, s.Node.CommitIndex())
+	w.noteCommit(s.Node)
 	w.checkReads(s)
 	w.release(s)
+}
+
+func (w *world) noteCommit(n *raft.Node) {
+	if n.CommitIndex() <= w.committed {
+		return
+	}
+	w.committed = n.CommitIndex()
+	w.committedTerm, _ = n.Term(w.committed)
+	if status := n.Status(); status.ConfigCommitted {
+		w.committedConfig = status.Config
+	}
 }
 
 func (w *world) work(s *rafttest.Server) {
