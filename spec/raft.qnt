@@ -27,14 +27,7 @@
 //     raft/reads.qnt       ReadIndex and leases
 //     raft/report.qnt      what a real server must show after a step
 //
-// Three more files put servers together, to show what the rules achieve:
-//
-//     raft/machine.qnt     one way to drive a server by the actions, with a disk and a clock
-//     raft/cluster.qnt     a network, faults, and the properties of figure 3 of the paper
-//     raft/scenarios.qnt   scripted runs, and the harm that follows when a rule is left out
-//
-//     quint run --backend=typescript --max-samples=20 --max-steps=40 spec/raft/cluster.qnt
-//     quint test --backend=typescript spec/raft/scenarios.qnt
+// The models in the folder `model` put servers together, and show what the rules achieve.
 //
 // The Go package raftspec has the same actions and rules, and judges each step of the real servers in the tests.
 //

@@ -57,6 +57,17 @@ func TestTestsFindMissingRepairs(t *testing.T) {
 	plantInTests(t, "./node/local", SyncRepairs).hunt(SyncRepairs, failedTest, "-test.run=ChangesInFlight")
 }
 
+func TestCounterexamplesOfTheModelHarmRealServers(t *testing.T) {
+	concord4 := Mutant{Name: "admission-ignored", What: "one entry lets an empty server campaign and vote again",
+		File: "raft/lost.go", Old: "return n.log.last() > 0 && Position{", New: "return false && Position{"}
+	p := plantInTests(t, "./spec/model", []Mutant{concord4})
+	for _, name := range []string{"founder-elects-itself", "removed-server-wins", "two-disks"} {
+		out, err := p.run(t, concord4, "-test.run=RealServersRefuse/"+name)
+		require.Error(t, err, name)
+		require.Regexp(t, "violated (Leader Completeness|State Machine Safety)", out, name)
+	}
+}
+
 // The reason why the simulator misses a bug may name a test that finds it.
 func TestTestsFindWhatTheSimulatorMisses(t *testing.T) {
 	t.Parallel()

@@ -8,10 +8,8 @@ import (
 	"bytes"
 	_ "embed"
 	"encoding/json"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,24 +24,6 @@ func Command(t testing.TB, command, file string, flags ...string) string {
 	out, err := exec.Command(need.Program(t, "quint"), args...).CombinedOutput()
 	require.NoError(t, err, "quint %v:\n%s", args, out)
 	return string(out)
-}
-
-// Traces runs a Command, and returns the states of each trace that it has made. A State has a field for each variable
-// that is of interest. It is decoded as Evaluate decodes its results.
-func Traces[State any](t testing.TB, command, file string, flags ...string) (traces [][]State, printed string) {
-	t.Helper()
-	dir := t.TempDir()
-	printed = Command(t, command, file, append(flags, "--out-itf="+filepath.Join(dir, "{seq}.json"))...)
-	for seq := 0; ; seq++ {
-		text, err := os.ReadFile(filepath.Join(dir, strconv.Itoa(seq)+".json"))
-		if os.IsNotExist(err) {
-			return traces, printed
-		}
-		require.NoError(t, err)
-		var trace struct{ States []State }
-		require.NoError(t, decode(text, &trace))
-		traces = append(traces, trace.States)
-	}
 }
 
 // Call applies a pure operator of a specification to Go values. Integers, strings, booleans and maps are the same in

@@ -40,10 +40,3 @@ func TestValuesReturnAsTheyWereSent(t *testing.T) {
 	e.Field = "step"
 	require.Equal(t, []*step{nil, one, most}, Evaluate[*step](t, e))
 }
-
-func TestTracesHaveEachState(t *testing.T) {
-	t.Parallel()
-	type state struct{ Total int }
-	traces, _ := Traces[state](t, "run", counter, "--max-steps=2", "--max-samples=2", "--n-traces=2")
-	require.Equal(t, [][]state{{{0}, {2}, {4}}, {{0}, {2}, {4}}}, traces)
-}

@@ -111,7 +111,7 @@ module leader {
     config.voters != Set() and config.voters.exclude(s.voters()).size() + s.voters().exclude(config.voters).size() <= 1)
 
   /// A server becomes a voter only after it has acknowledged entries.
-  /// DEPARTURE: thesis 4.2.1 lets it catch up first for the sake of availability. Here safety needs that too, because
+  /// DEPARTURE: thesis 4.2.1 lets it catch up first for the sake of availability. Here it is a rule, because
   /// an empty log must mean a lost disk (disk-not-lost).
   pure def promotesWithLog(s: Server, config: Config): Rule = rule("promotes-with-log",
     config.voters.exclude(s.voters()).forall(id => id == s.id or s.peer(id).matched > 0))
@@ -169,7 +169,7 @@ module leader {
     index <= s.last() and s.quorum(id => id == s.id and s.disk.last >= index or s.peer(id).matched >= index)
 
   /// A leader commits by counting replicas only an entry of its own term. (paper 5.4.2)
-  /// An older entry can be replaced although a quorum has it: see figure 8, and scenarios.qnt.
+  /// An older entry can be replaced although a quorum has it: see figure 8.
   pure def commitOwnTerm(s: Server, index: int): Rule = rule("commit-own-term", index >= s.termStart)
 
   /// A leader steps down when no quorum of the voters has responded for an election timeout. (thesis 6.2)

@@ -75,7 +75,4 @@ module log {
   /// The log, followed by entries of one term up to an index.
   pure def filled(l: Log, index: int, term: int): Log =
     { ...l, terms: (l.lastIndex() + 1).to(index).fold(l.terms, (sofar, _) => sofar.append(term)) }
-
-  /// The snapshot that replaces all entries up to an index (paper 7).
-  pure def snapshotAt(l: Log, index: int): Log = { base: l.pointAt(index), terms: [], configs: [l.configAt(index)] }
 }

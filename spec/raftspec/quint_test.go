@@ -100,6 +100,12 @@ func (c *comparison) addVariant(v *variant) {
 	}
 }
 
+// The comparison below evaluates the text without a look at its types.
+func TestTextIsWellTyped(t *testing.T) {
+	t.Parallel()
+	quinttest.Command(t, "test", "../raft.qnt")
+}
+
 func TestQuintAndTheJudgeAgree(t *testing.T) {
 	t.Parallel()
 	c := comparison{text: readText(t), states: map[*trace][]quinttest.Result{}, perturbed: map[place]bool{}}

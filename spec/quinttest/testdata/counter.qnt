@@ -3,8 +3,4 @@ module counter {
 
   pure val start = { count: 0 }
   pure def add(count: int, step: Step): { count: int, step: Step } = { count: count + step.by, step: step }
-
-  var total: int
-  action init = total' = 0
-  action step = total' = total + 2
 }

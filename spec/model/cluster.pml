@@ -1,0 +1,330 @@
+// A whole Raft cluster from its founding on, with Concord's rules. DESIGN.md explains the abstractions.
+//
+// A run sets these bounds:
+//
+//     SERVERS     identities, at most 5
+//     FOUNDERS    how many of them are the first voters
+//     TERMS       terms after the founding, at most 3. One more election is checked, but has no effect.
+//     ENTRIES     the length of a log, at most 7
+//     LOST_DISKS  how often a disk is lost, or set aside as damaged. ANY is no limit.
+//
+// It sets each of these to 1 or 0:
+//
+//     REMOVALS    leaders demote or remove any voter, and not only one that has lost its disk
+//     COMMANDS    leaders also append entries that leave the voters as they are
+//     SLOW_DISKS  a write becomes durable in a step of its own
+//     SNAPSHOTS   a snapshot is installed in two steps. In one step it would do the same as its entries.
+//     SLOW_VOTES  each vote is a step of its own, and an admission takes two
+//     ROLLBACKS   a disk loses its last entry unnoticed, which is outside the fault model
+#include "common.pml"
+
+mtype = {
+  current_term, one_vote_per_term, log_up_to_date, election_quorum, vote_from_voter, consistency_check,
+  acknowledges_match, commit_quorum, commit_own_term, commit_from_leader,
+  own_term_committed__changes, one_change_at_a_time, single_server_change, promotes_with_log,
+  voters_campaign__when_asked, own_term_committed__reads, read_quorum,
+  disk_not_lost__votes, disk_not_lost__heartbeats, admitted_first, admitted_as_newcomer, names_voter, caught_up,
+  candidate_caught_up,
+  vote_on_disk, own_vote_on_disk, acknowledges_durable, keeps_term_and_vote, keeps_log,
+  sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation__entries, no_installation__campaigns
+};
+
+#include "cluster_state.pml"
+#include "cluster_properties.pml"
+
+// Disks.
+
+inline sync(s) { copy(DISK(s), s) }
+
+#define MAY_SYNC (term[self] != term[DISK(self)] || voted[self] != voted[DISK(self)] || last[self] != last[DISK(self)])
+
+inline restart() {
+  stepDown(self);
+  copy(self, DISK(self));
+  WHEN(WAIVED(keeps_term_and_vote), voted[self] = false);
+  WHEN((WAIVED(keeps_log) || ROLLBACKS) && LENGTH(self) > 1, last[self] = POSITION_IN(TERM(last[self]), LENGTH(self) - 1));
+  WHEN(last[self] == 0, admittedAt[self] = 0);
+  question[self] = 0;
+  installing[self] = 0;
+  sync(self)
+}
+
+// Any disk may be lost at any time, even the last copy of an entry. Then nobody must be elected any more.
+#define MAY_LOSE_DISK (lostDisks < LOST_DISKS && (!BLANK(self) || term[self] > 0))
+
+inline loseDisk() {
+  printf("loseDisk %c\n", NAME(self));
+  stepDown(self);
+  term[self] = 0; voted[self] = false; last[self] = 0;
+  sync(self);
+  restart();
+  forming = forming & ~ONLY(self);
+  lost = lost | ONLY(self);
+  WHEN(LOST_DISKS != ANY, lostDisks++)
+}
+
+// Elections. There are no timers and no pre-votes: they can only prevent a campaign.
+
+// A server that has restarted may not know which changes are committed, so a voter of any log may campaign.
+#define MAY_CAMPAIGN \
+  (last[self] > 0 && IN(self, promoted) && CAUGHT_UP(self) && RULE(no_installation__campaigns, !installing[self]))
+
+inline campaign(t) {
+  adoptTerm(self, t);
+  voted[self] = true;
+  WHEN(!WAIVED(own_vote_on_disk), sync(self))
+}
+
+inline grantVote(s, t) {
+  adoptTerm(s, t);
+  voted[s] = true;
+  WHEN(!WAIVED(vote_on_disk), sync(s))
+}
+
+// The lowest term in which a server may still vote.
+#define FREE_TERM(s) (term[s] + !RULE(one_vote_per_term, !voted[s]))
+
+#define ELECTORATE (WAIVED(vote_from_voter) -> ALL : VOTERS(self))
+#define MAJORITY   (size[VOTERS(self)] / 2 + !WAIVED(election_quorum))
+
+inline lead() {
+  for (i : 1 .. LENGTH(self)) { ENTRY(term[self], i) = ENTRY(TERM(last[self]), i) }
+  leader[term[self]] = self;
+  append(0)
+}
+
+// In an atomic election, a smallest quorum votes in the lowest term that is possible.
+#define MAY_ELECT(q) (q <= ALL && MAY_CAMPAIGN && size[q] == MAJORITY && \
+  (q & ~ELECTORATE) == 0 && IN(self, q) == IN(self, ELECTORATE))
+
+inline elect(q) {
+  findSupporters(self);
+  if
+  :: (q & ~supporters) == 0 ->
+    printf("elect %c by", NAME(self));
+    n = term[self] + 1;
+    for (j : 0 .. SERVERS - 1) { WHEN(IN(j, q), printf(" %c", NAME(j)); n = MAX(n, FREE_TERM(j))) }
+    printf("\n");
+    checkElection(n);
+    if
+    :: n <= TERMS && LENGTH(self) < ENTRIES ->
+      campaign(n);
+      for (j : 0 .. SERVERS - 1) { WHEN(j != self && IN(j, q), grantVote(j, n)) }
+      lead()
+    :: else
+    fi
+  :: else
+  fi
+}
+
+// With SLOW_VOTES, a vote still counts after its sender has restarted or lost its disk.
+#define MAY_REQUEST_VOTES(t) (t > term[self] && t <= TERMS && MAY_CAMPAIGN)
+#define MAY_VOTE(c) \
+  (c < SERVERS && votes[c] && IN(self, VOTERS(c) & ~votes[c]) && term[c] >= FREE_TERM(self) && SUPPORTS(self, c))
+#define MAY_WIN (votes[self] && size[votes[self] & ELECTORATE] >= MAJORITY)
+
+inline requestVotes(t) {
+  printf("campaign %c in term %d\n", NAME(self), t);
+  campaign(t);
+  votes[self] = ONLY(self)
+}
+
+inline vote(c) {
+  printf("grantVote %c to %c\n", NAME(self), NAME(c));
+  grantVote(self, term[c]);
+  votes[c] = votes[c] | ONLY(self)
+}
+
+inline win() {
+  printf("lead %c\n", NAME(self));
+  checkElection(term[self]);
+  votes[self] = 0;
+  WHEN(LENGTH(self) < ENTRIES, lead())
+}
+
+// The leader.
+
+#define MAY_APPEND (LEADS(self) && LENGTH(self) < ENTRIES)
+
+// The entry adds the given servers to the voters, or takes them out.
+inline append(changed) {
+  ENTRY(term[self], LENGTH(self) + 1) = NEW_ENTRY(term[self], VOTERS(self) ^ changed);
+  last[self] = POSITION(term[self], LENGTH(self) + 1)
+}
+
+#define SETTLED_VOTERS(t) VOTERS_AT(t, (committed[t] > 0 -> committed[t] : TERM_START(t)))
+
+// A change gives a server the vote, or takes it away. A removed server is a nonvoter that gets no more messages.
+#define MAY_CHANGE(s) (s < SERVERS && MAY_APPEND && (REMOVALS || IN(s, lost | ~VOTERS(self))) && \
+  RULE(own_term_committed__changes, IS_READY(term[self])) && \
+  RULE(one_change_at_a_time, VOTERS(self) == SETTLED_VOTERS(term[self])) && \
+  (IN(s, VOTERS(self)) -> VOTERS(self) != ONLY(s) : RULE(promotes_with_log, MATCHED(term[self], s) > 0)))
+
+inline change(s) {
+  if
+  :: IN(s, VOTERS(self)) -> printf("demote %c at %c\n", NAME(s), NAME(self))
+  :: else -> printf("promote %c at %c\n", NAME(s), NAME(self))
+  fi;
+  n = (WAIVED(single_server_change) -> VOTERS(self) ^ ONLY(s) : ONLY(s));
+  promoted = promoted | ONLY(s);
+  append(n)
+}
+
+#define HAS_ACKNOWLEDGED(s, index) (MATCHED(term[self], s) >= index)
+#define MAY_COMMIT(index) (LEADS(self) && index > committed[term[self]] && index <= LENGTH(self) && \
+  RULE(commit_own_term, TERM_AT(term[self], index) == term[self]) && \
+  RULE(commit_quorum, QUORUM(THOSE(HAS_ACKNOWLEDGED, index), VOTERS(self))))
+
+inline commit(index) {
+  printf("commit %c up to %d\n", NAME(self), index);
+  committed[term[self]] = index;
+  checkCommit(term[self], index);
+  WHEN(!IN(self, POSSIBLE_VOTERS(term[self])), stepDown(self))
+}
+
+// The admission of an empty server, by the leader of term t. Unused identities are alike, so they join in their order.
+
+#define MAY_ASK(t) (t <= TERMS && BLANK(self) && admittedAt[self] == 0 && self <= joined && t >= term[self] && \
+  MAY_READ(t) && (SLOW_VOTES || NEWCOMER(t)) && RULE(read_quorum, QUORUM(THOSE(RESPONDS, t), VOTERS(leader[t]))))
+
+#define NEWCOMER(t) \
+  RULE(admitted_as_newcomer, !IN(self, (WAIVED(names_voter) -> VOTERS(leader[t]) : POSSIBLE_VOTERS(t))))
+
+inline askAdmission(t) {
+  adoptTerm(self, t);
+  joined = MAX(joined, self + 1);
+#if SLOW_VOTES
+  printf("askAdmission %c in term %d\n", NAME(self), t);
+  question[self] = POSITION(t, committed[t])
+#else
+  admit(POSITION(t, committed[t]))
+#endif
+}
+
+// The answer has the commit index from the beginning of its round of heartbeats, and the voters from its end. At most
+// one change commits in between: the n is sent within the round, so its acknowledgements complete the round first.
+#define MAY_BE_ADMITTED (question[self] && HAS_LEADER(term[self]) && NEWCOMER(term[self]) && \
+  CHANGES_BETWEEN(term[self], INDEX(question[self]), committed[term[self]]) <= 1)
+
+inline admit(position) {
+  printf("admit %c in term %d\n", NAME(self), term[self]);
+  admittedAt[self] = position;
+  question[self] = 0
+}
+
+// A follower. All that the leader of a term has ever had may arrive at any time, also after that leader's end.
+
+#define TAKES_FROM(t) (t <= TERMS && RULE(current_term, t >= term[self]) && ENTRY(t, 1) && leader[t] != self && ADMITTED)
+
+// Without an admission, an empty server would believe any old message that calls it no voter.
+#define ADMITTED (!BLANK(self) || admittedAt[self] || WAIVED(admitted_first) && self >= FOUNDERS)
+
+// Only a nonvoter gains by a heartbeat, because its response permits a promotion.
+#define MAY_HEAR(t) (t > term[self] && TAKES_FROM(t) && HAS_LEADER(t) && !IN(self, VOTERS(leader[t])))
+
+inline hearLeader(t) {
+  printf("hearLeader %c in term %d\n", NAME(self), t);
+  adoptTerm(self, t)
+}
+
+// The entry is the first that the follower lacks. It replaces the rest of the follower's log.
+#define MAY_TAKE_ENTRY(t) (TAKES_FROM(t) && RULE(no_installation__entries, !installing[self]))
+
+inline appendEntry(t) {
+  findCommonPrefix(last[self], t);
+  n = (WAIVED(consistency_check) -> LENGTH(self) : common) + 1;
+  if
+  :: n <= ENTRIES && ENTRY(t, n) ->
+    printf("appendEntry %c in term %d at %d\n", NAME(self), t, n);
+    WHEN(WAIVED(commit_from_leader), common = LENGTH(self));
+    checkAppend(t, n, common);
+    adoptTerm(self, t);
+    last[self] = POSITION_IN(t, n)
+  :: else
+  fi
+}
+
+// The argument is the leader's term and the snapshot's index, as a position. The last chunk may wait into a later term.
+#define MAY_BEGIN_INSTALL(p) (INDEX(p) > 0 && INDEX(p) <= ENTRIES && TERM(p) <= TERMS && !installing[self] && ADMITTED && \
+  ENTRY(TERM(p), INDEX(p)) && RULE(sends_own_snapshot, INDEX(p) <= committed[TERM(p)]) && \
+  RULE(snapshot_is_news, !HAS(last[self], TERM(p), INDEX(p))))
+
+inline beginInstall(p) {
+  printf("beginInstall %c in term %d at %d\n", NAME(self), TERM(p), INDEX(p));
+  adoptTerm(self, TERM(p));
+  WHEN(!WAIVED(snapshot_term_on_disk), sync(self));
+  installing[self] = POSITION_IN(TERM(p), INDEX(p))
+}
+
+inline install() {
+  printf("install %c\n", NAME(self));
+  checkApplied(installing[self]);
+  last[self] = installing[self];
+  last[DISK(self)] = last[self];
+  installing[self] = 0
+}
+
+// A server acknowledges all that it may, at once. The leader never forgets that, because a late copy may remind it.
+inline acknowledge(s) {
+  n = term[s];
+  if
+  :: HAS_LEADER(n) && RULE(acknowledges_durable, term[DISK(s)] == n) ->
+    k = (WAIVED(acknowledges_durable) -> last[s] : last[DISK(s)]);
+    findCommonPrefix(k, n);
+    WHEN(WAIVED(acknowledges_match), common = LENGTH(s));
+    MATCHED(n, s) = MAX(MATCHED(n, s), common)
+  :: else
+  fi
+}
+
+inline afterStep() {
+  for (j : 0 .. SERVERS - 1) { acknowledge(j); forgetDetails(j) }
+  checkAppendOnly();
+  noteResponses()
+}
+
+proctype server() {
+  do
+  :: STEP(true, printf("restart %c\n", NAME(self)); restart())
+  :: STEP(MAY_LOSE_DISK, loseDisk())
+  :: STEP(COMMANDS && MAY_APPEND, printf("propose %c\n", NAME(self)); append(0))
+  :: STEP_WITH(AMONG_8, MAY_CHANGE, change)
+  :: STEP_WITH(AMONG_8, MAY_COMMIT, commit)
+  :: STEP_WITH(AMONG_4, MAY_ASK, askAdmission)
+  :: STEP_WITH(AMONG_4, MAY_HEAR, hearLeader)
+  :: STEP_WITH(AMONG_4, MAY_TAKE_ENTRY, appendEntry)
+#if SLOW_VOTES
+  :: STEP_WITH(AMONG_4, MAY_REQUEST_VOTES, requestVotes)
+  :: STEP_WITH(AMONG_8, MAY_VOTE, vote)
+  :: STEP(MAY_WIN, win())
+  :: STEP(MAY_BE_ADMITTED, admit(question[self]))
+#else
+  :: STEP_WITH(AMONG_32, MAY_ELECT, elect)
+#endif
+#if SLOW_DISKS
+  :: STEP(MAY_SYNC, printf("sync %c\n", NAME(self)); sync(self))
+#endif
+#if SNAPSHOTS
+  :: STEP_WITH(AMONG_32, MAY_BEGIN_INSTALL, beginInstall)
+  :: STEP(installing[self], install())
+  :: STEP(installing[self], printf("abandonInstall %c\n", NAME(self)); installing[self] = 0)
+#endif
+  od
+}
+
+// The first founder writes the first entry, in term 0. The others have promised to form the cluster with it. They may
+// write the same entry themselves, as those of the library do, or get it from a leader.
+init {
+  atomic {
+    d_step {
+      ENTRY(0, 1) = NEW_ENTRY(0, ONLY(FOUNDERS) - 1);
+      last[0] = POSITION(0, 1);
+      sync(0);
+      forming = ONLY(FOUNDERS) - 2;
+      promoted = ONLY(FOUNDERS) - 1;
+      joined = FOUNDERS
+    }
+    do :: _nr_pr <= SERVERS -> run server() :: else -> break od
+  }
+  do :: d_step { checkState() } od
+}

@@ -1,0 +1,108 @@
+//go:build system
+
+package model
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/internal/tier"
+)
+
+var (
+	ownRun  = flag.String("model", "", `let TestModelsHold search only this run, such as "cluster TERMS=3 REMOVALS"`)
+	shorten = flag.Bool("shortest", false, "let TestModelsHold look for the shortest counterexample, which takes longer")
+	update  = flag.Bool("update", false, "write the counterexamples in testdata again")
+)
+
+// quickRuns take seconds.
+var quickRuns = []string{
+	"cluster FOUNDERS=1 ENTRIES=6 LOST_DISKS=ANY REMOVALS",
+	"cluster SERVERS=4 ENTRIES=3 LOST_DISKS=1 REMOVALS",
+	"cluster TERMS=1 ENTRIES=3 LOST_DISKS=1 SLOW_DISKS SNAPSHOTS SLOW_VOTES",
+	"leases TRANSFERS=1 SUSPENSIONS",
+}
+
+// fullRuns are those of DESIGN.md.
+var fullRuns = []string{
+	"cluster FOUNDERS=1 TERMS=3 ENTRIES=7 LOST_DISKS=ANY REMOVALS",
+	"cluster TERMS=3 ENTRIES=5 LOST_DISKS=ANY REMOVALS COMMANDS",
+	"cluster SERVERS=4 FOUNDERS=1 ENTRIES=6 LOST_DISKS=1 REMOVALS",
+	"cluster SERVERS=4 ENTRIES=5 LOST_DISKS=1 REMOVALS",
+	"cluster SERVERS=5 LOST_DISKS=1",
+	"cluster SERVERS=5 TERMS=1 ENTRIES=5 LOST_DISKS=1 REMOVALS",
+	"cluster SERVERS=5 FOUNDERS=5 TERMS=1 LOST_DISKS=2",
+	"cluster LOST_DISKS=1 REMOVALS SLOW_DISKS SNAPSHOTS",
+	"cluster FOUNDERS=1 ENTRIES=5 LOST_DISKS=1 REMOVALS SLOW_DISKS SNAPSHOTS",
+	"cluster ENTRIES=5 LOST_DISKS=ANY REMOVALS COMMANDS SLOW_VOTES",
+	"cluster SERVERS=4 LOST_DISKS=1 REMOVALS SLOW_VOTES",
+	"leases TERMS=3 TRANSFERS=2",
+	"leases TRANSFERS=1 SUSPENSIONS RELOADS",
+	"leases SERVERS=2 TERMS=3 TRANSFERS=2 REMOVALS SUSPENSIONS RELOADS",
+	"leases SERVERS=4 TRANSFERS=1 REMOVALS",
+}
+
+// The runs follow each other, because each may take 4 GiB.
+func TestModelsHold(t *testing.T) {
+	runs, m := tier.Size(quickRuns, fullRuns), tier.Size(small, large)
+	if *ownRun != "" {
+		runs, m = []string{*ownRun}, large
+	}
+	if *shorten {
+		m = shortest
+	}
+	for _, run := range runs {
+		t.Run(run, func(t *testing.T) {
+			if r := search(t, run, m); r.property != "" {
+				t.Errorf("the counterexample, which -model=%q -shortest shortens:\n%s", run, r.counterexample)
+			}
+		})
+	}
+}
+
+// The system tier waives one guard for each property, and the search tier each guard.
+func TestEachGuardIsNeeded(t *testing.T) {
+	shown := map[string]bool{}
+	for _, harm := range harms {
+		for guard := range strings.FieldsSeq(harm.guards) {
+			if shown[harm.property] && !tier.Search {
+				continue
+			}
+			shown[harm.property] = true
+			t.Run(guard, func(t *testing.T) {
+				require.Equal(t, harm.property, search(t, harm.run+" WITHOUT="+guard, small).property)
+			})
+		}
+	}
+}
+
+func TestFaultModelMustExcludeRollbacks(t *testing.T) {
+	require.Equal(t, "Leader Completeness", search(t, "cluster TERMS=1 ENTRIES=2 ROLLBACKS", small).property)
+}
+
+// concord.4 lacks both guards of a server that is catching up. The stored counterexample needs only one to be missing.
+func TestModelFindsTheLossesOfConcord4(t *testing.T) {
+	for _, loss := range losses {
+		t.Run(loss.name, func(t *testing.T) {
+			r := search(t, loss.run()+" WITHOUT=caught_up AND_WITHOUT=candidate_caught_up", small)
+			require.Equal(t, "Leader Completeness", r.property)
+			if !tier.Search && !*update {
+				return
+			}
+			r = search(t, loss.run()+" WITHOUT="+loss.guard, shortest)
+			if *update {
+				require.NoError(t, os.WriteFile(loss.file(), []byte(r.counterexample), 0o644))
+			}
+			require.Equal(t, loss.stored(t), r.counterexample, "renew the file with -update")
+		})
+	}
+}
+
+func (l loss) run() string {
+	return fmt.Sprintf("cluster SERVERS=%d FOUNDERS=%d %s", l.servers, l.founders, l.bounds)
+}
