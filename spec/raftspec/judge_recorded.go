@@ -23,6 +23,13 @@ type Recorded struct {
 	Handled bool
 	// Strict says that the server refuses only what figure 2 refuses, and writes its own vote before it asks for others.
 	Strict bool
+	// Waited has the index in Sent of each TimeoutNow for which MayHandOver held when the server made it.
+	Waited []int
+}
+
+// MayHandOver tells whether the server's state after its last step allows the TimeoutNow.
+func (j *Judge) MayHandOver(m *Message) bool {
+	return handOver.Refusal(&j.server, &Args{Message: m, Now: m.SentAt}) == nil
 }
 
 // JudgeRecorded is Judge for a step of a trace. A start is a step of its own, and each step has a State.
@@ -48,7 +55,11 @@ func (j *Judge) JudgeRecorded(r *Recorded) *spec.Violation {
 		if j.save(r, j.needs(m)); r.Strict && m.Type == Vote {
 			j.save(r, needsTerm)
 		}
-		j.send(m)
+		if slices.Contains(r.Waited, i) {
+			j.learn(handOver, Args{Message: m})
+		} else {
+			j.send(m)
+		}
 	}
 	for _, read := range r.Answered {
 		j.answer(read)

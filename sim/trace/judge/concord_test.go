@@ -46,6 +46,26 @@ func TestGoldenScriptsPass(t *testing.T) {
 	}
 }
 
+// The script is that of TestReplacedPromotionCostsNoElection in package raft.
+func TestANonvoterThatStandsInPasses(t *testing.T) {
+	t.Parallel()
+	for _, config := range []string{"config", "config without=prevote", "config without=prevote,timer-reset"} {
+		var r trace.Recorder
+		in := raftworld.NewInterpreter(&r)
+		in.Exec(config + "\ncluster a b c nonvoters=d\nelect c\nchange c add-voter d\nwork c\ndrop\ncrash c\npass 2s\ntick b")
+		for range 4 {
+			if in.Exec("work a\nwork b"); in.Cluster().Leader() == nil {
+				in.Exec("deliver")
+			}
+		}
+		in.Exec("cut b a\nsettle\ncrash b\nstart c\nrun 30s")
+		require.True(t, slices.ContainsFunc(r.Events(), func(e trace.Event) bool {
+			return e.Node == "d" && e.Status != nil && e.Status.Role == "leader"
+		}), config)
+		requireAllRight(t, r.Events(), config)
+	}
+}
+
 func TestWalksPass(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(tier.Size(30, 1000)) {

@@ -10,6 +10,7 @@
 //	steps.go       groups the events of a server into steps
 //	state.go       a server's state, and what it leaves to the messages
 //	server.go      gives the steps to the judge of package raftspec
+//	transfer.go    a TimeoutNow that leaves later than it was made
 //	properties.go  gives the states of all servers to package safety, which checks figure 3
 //	swim.go        gives the steps of SWIM to package swimspec
 package judge

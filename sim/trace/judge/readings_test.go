@@ -151,3 +151,61 @@ func TestACopyInAnOldTraceNeedsNoAlias(t *testing.T) {
 	assertRule(t, "", campaigns("b#1001"), "a copy")
 	assertRule(t, "voters-campaign", campaigns("c"), "another server")
 }
+
+func TestATimeoutNowMayHaveWaited(t *testing.T) {
+	t.Parallel()
+	at := func(time int, line string) string { return fmt.Sprintf(`{"t":%d,%s`, time, line[1:]) }
+	const timer, twoEntries = `{"kind":"timer","node":"a"}`, `,"log":[{"term":1,"first":1,"last":2}]`
+	for name, since := range map[string]string{
+		"the leader has appended":     state("a", "leader", 1, voteForA+twoEntries+`,"commit":1`),
+		"the leader has stepped down": state("a", "follower", 1, voteForA+oneEntry+`,"commit":1`),
+	} {
+		// Only from 10 to 20 does a leader know that b has its whole log.
+		for sentAt, rule := range map[int]string{5: "successor-has-log", 15: "", 20: "", 25: "successor-has-log"} {
+			text := upTo(13, at(10, lineOf(14)), at(10, lineOf(15)), at(20, timer), at(20, since), at(30, timer),
+				at(30, send("a", "b", 9, "TimeoutNow", 1, fmt.Sprintf(`,"sent_at":%d`, sentAt))), at(30, since))
+			assertRule(t, rule, text, fmt.Sprint(name, ", sent at ", sentAt))
+		}
+	}
+}
+
+// A sole voter campaigns as it starts. If a crash loses that term, its next start leads to the same state.
+func TestACampaignMayRepeatAfterARestart(t *testing.T) {
+	t.Parallel()
+	const start, saved = `{"kind":"start","node":"a"}`, `,"saved":{"term":2,"vote":"a"}`
+	const timer = `{"kind":"timer","node":"a"}`
+	leadsAfter := func(disk string) string {
+		return upTo(0, start, state("a", "follower", 1, `,"voters":["a"],"saved":{"term":1}`), timer,
+			state("a", "candidate", 2, voteForA+disk), start, timer, state("a", "leader", 2, voteForA+saved))
+	}
+	assertRule(t, "", leadsAfter(`,"saved":{"term":1}`), "the term was lost")
+	assertRule(t, "election-quorum", leadsAfter(saved), "the term was on the disk")
+}
+
+func TestTheFirstEntriesMayArriveInABatch(t *testing.T) {
+	t.Parallel()
+	const voters = `,"voters":["a","b","c"]`
+	r, err := judged(strings.ReplaceAll(upTo(4), `,"voters":["a","b"]`, voters) + "\n" + upTo(0,
+		send("a", "c", 8, "Vote", 1, `,"last_entry":{}`), lineOf(5), lineOf(6), lineOf(7), lineOf(8), lineOf(9),
+		strings.Replace(lineOf(10), `"b"`, `"c"`, 1), deliver(8), deliver(3), state("c", "follower", 1, oneEntry+voters)))
+	requireRight(t, r, err, "c takes two messages before its first state")
+	assert.NotContains(t, strings.Join(r.Unjudged, "\n"), "steps, up to")
+}
+
+func TestAnEmptyServerMayLoseItsDisk(t *testing.T) {
+	t.Parallel()
+	const wiped = `{"kind":"start","node":"b","new_disk":true}`
+	r, err := judged(upTo(15, wiped, lineOf(2), wiped))
+	requireRight(t, r, err, "the second loss changes no state")
+	assert.NotContains(t, strings.Join(r.Unjudged, "\n"), "steps, up to")
+}
+
+func TestACandidateMayNeverSendItsRequests(t *testing.T) {
+	t.Parallel()
+	r, err := judged(upTo(0, state("a", "follower", 1, oneEntry+`,"voters":["a","b"]`),
+		state("a", "pre-candidate", 1, oneEntry), send("a", "b", 1, "PreVote", 2, `,"last_entry":{"index":1,"term":1}`),
+		deliver(1), send("b", "a", 2, "PreVoteReply", 2, `,"reject":false`), deliver(2),
+		state("a", "candidate", 2, voteForA+oneEntry)))
+	requireRight(t, r, err, "the trace has only pre-votes")
+	assert.NotContains(t, strings.Join(r.Unjudged, "\n"), "lacks")
+}

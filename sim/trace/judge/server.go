@@ -26,6 +26,7 @@ type server struct {
 	cut      bool
 	ballot   trace.Ballot          // the last vote that the trace shows
 	asked    map[trace.Ballot]bool // the requests for a vote that have arrived, and that it grants
+	waited   map[int]bool          // the positions of the TimeoutNows that were right when they were made
 	snapshot raftspec.Point        // the last entry of the last snapshot that has arrived
 	refused  *raftspec.Args        // of the action that a rule has refused
 
@@ -35,7 +36,8 @@ type server struct {
 
 // follow judges the steps up to the first wrong one. If they are batched, one without a state may have changed it.
 func (t *survey) follow(node string, steps []step, batched bool) *server {
-	s := &server{survey: t, node: node, id: t.name(node), asked: map[trace.Ballot]bool{}}
+	s := &server{survey: t, node: node, id: t.name(node), asked: map[trace.Ballot]bool{}, waited: map[int]bool{}}
+	timeoutNows := t.timeoutNowsIn(steps)
 	next := make([]*trace.Status, len(steps)) // the first state in the same life, from each step on
 	for i, st := range slices.Backward(steps) {
 		if st.state >= 0 {
@@ -48,17 +50,22 @@ func (t *survey) follow(node string, steps []step, batched bool) *server {
 		ends := i+1 == len(steps) || steps[i+1].start != nil
 		s.cut = batched && ends && steps[i].state < 0 && (t.has.lateStates || !slices.ContainsFunc(steps[:i], sendsAny))
 		if steps[i].start != nil {
-			s.start(&steps[i], next[i])
+			s.start(steps[i:], next[i])
 		}
 		s.take(&steps[i], next[i], batched && steps[i].state < 0 && (ends || !s.settings.Strict))
+		if !ends {
+			s.allowWaiting(timeoutNows, &steps[i], &steps[i+1])
+		}
 	}
 	return s
 }
 
 func sendsAny(st step) bool { return len(st.sends) > 0 }
 
-// start finds what a server has on its disk. If it does not say so at once, that is what it had before.
-func (s *server) start(st *step, next *trace.Status) {
+// start finds what a server has on its disk at the first of the steps. If it does not say so at once, that is what it
+// had before.
+func (s *server) start(steps []step, next *trace.Status) {
+	st := &steps[0]
 	s.settings = *cmp.Or(st.start.Settings, &s.settings)
 	if st.start.NewDisk || s.withoutLogs != "" {
 		s.ballot, s.state = trace.Ballot{}, nil
@@ -77,12 +84,15 @@ func (s *server) start(st *step, next *trace.Status) {
 		} else if s.ballot.Term == s.status.Term {
 			s.status.Vote = s.ballot.Vote
 		}
-	case s.status != nil && !st.start.NewDisk:
+	case s.status != nil && (!st.start.NewDisk || s.status.Term == 0 && !hasEntries(s.status)):
 		s.status = new(asFollower(*s.status))
 		if next != nil { // a life without a state does not show that the commit index is lost
 			s.status.Commit = min(s.status.Commit, next.Commit)
 		}
-	case next != nil && s.beganEmpty(st, next):
+		if saved := s.status.Saved; saved != nil && repeatsCampaign(s.status, next) {
+			s.status.Term, s.status.Vote = saved.Term, saved.Vote
+		}
+	case next != nil && slices.ContainsFunc(firstBatch(steps), func(st step) bool { return s.beganEmpty(&st, next) }):
 		s.status = &trace.Status{Role: string(raftspec.Follower), Voters: next.Voters, Nonvoters: next.Nonvoters}
 	default:
 		s.status, s.state, s.follows = nil, nil, false
@@ -97,6 +107,17 @@ func (s *server) start(st *step, next *trace.Status) {
 func asFollower(s trace.Status) trace.Status {
 	s.Role, s.Lease = string(raftspec.Follower), 0
 	return s
+}
+
+// repeatsCampaign tells whether a server campaigns for the term that it had before its restart, so it must have lost it.
+func repeatsCampaign(before, after *trace.Status) bool {
+	return after != nil && after.Term == before.Term &&
+		(roleOf(after) == raftspec.Candidate || roleOf(after) == raftspec.Leader)
+}
+
+// firstBatch returns the inputs that a server takes before it shows anything.
+func firstBatch(steps []step) []step {
+	return steps[:1+slices.IndexFunc(steps, func(st step) bool { return st.acts() })]
 }
 
 // beganEmpty tells whether the first state of a server can follow from an empty disk.
@@ -208,6 +229,9 @@ func (s *server) recorded(st *step, status *trace.Status) (r *raftspec.Recorded,
 	r.State = s.stateOf(status, r.Received)
 	for _, at := range st.sends {
 		if m := s.messages[s.events[at].ID]; s.counts(m, r.State) {
+			if s.waited[at] {
+				r.Waited = append(r.Waited, len(r.Sent))
+			}
 			r.Sent, sends, r.Now = append(r.Sent, m.sent), append(sends, at), max(r.Now, leaderTime(&m.sent))
 			if m.accepts(r.Received) {
 				r.Response = raftspec.Accepted

@@ -37,6 +37,7 @@ type fields struct {
 	log, candidateLog, vote, durable, saved, config, selfVoter, soleVoter, stateCommit, lateStates bool
 	// In requests. bareEntries and bareSnapshot lack their terms.
 	requests, appends, prev, entries, bareEntries, commit, lastEntry, configs, bareSnapshot, leaseReads bool
+	votes, preVoteLastEntry                                                                             bool
 	// In responses.
 	responses, reject, match, round, sentAt bool
 	// In other events.
@@ -143,9 +144,9 @@ func (t *survey) note(e *trace.Event) {
 func (h *fields) noteMessage(e *trace.Event) {
 	switch typeOf(e) {
 	case raftspec.PreVote:
-		h.requests = true
+		h.requests, h.preVoteLastEntry = true, h.preVoteLastEntry || e.LastEntry != nil
 	case raftspec.Vote:
-		h.requests, h.lastEntry = true, h.lastEntry || e.LastEntry != nil
+		h.requests, h.votes, h.lastEntry = true, true, h.lastEntry || e.LastEntry != nil
 	case raftspec.Append:
 		h.requests, h.appends, h.prev, h.commit = true, true, h.prev || e.Prev != nil, h.commit || e.Commit != nil
 		h.entries, h.bareEntries = h.entries || len(e.Entries) > 0, h.bareEntries || e.Last > 0 && len(e.Entries) == 0
@@ -165,7 +166,8 @@ func (h *fields) withoutLogs() string {
 	}{
 		{h.log && h.appends && !h.prev, `Append lacks "prev"`},
 		{h.bareEntries, `Append lacks "entries"`},
-		{h.candidateLog && h.requests && !h.lastEntry && !h.prev, `Vote lacks "last_entry"`},
+		{h.candidateLog && (h.votes || h.requests && !h.preVoteLastEntry) && !h.lastEntry && !h.prev,
+			`Vote lacks "last_entry"`},
 		{h.bareSnapshot, `Snapshot lacks "last_entry"`},
 		{!h.log && (h.entries || h.stateCommit), `the states lack "log"`},
 	} {
