@@ -26,6 +26,8 @@ type Expiry struct {
 	restores int // in this term
 	// expired has the CreateIndex of the records whose timers are nil. A new one may take the name before the next scan.
 	expired map[string]uint64
+	// unchanged has the tokens that are still as a scan has found them, by fingerprint.
+	unchanged map[string]timeout
 }
 
 // table is a kind of record that expires.
@@ -48,6 +50,8 @@ type timeout struct {
 	until time.Duration
 	// createIndex tells records of the same name apart. It is 0 if the name does that.
 	createIndex uint64
+	fingerprint string // of a token's secret; empty for other records
+	retry       bool   // an attempt to delete the record has failed
 }
 
 const (
@@ -65,7 +69,7 @@ func (e *Expiry) Lead(l Leadership) {
 	e.Follow()
 	e.at, e.scanAt, e.first = l.Now(), l.Now(), true
 	e.timers, e.created = map[string]*tick.Item[timeout]{}, map[string]time.Duration{}
-	e.expired = map[string]uint64{}
+	e.expired, e.unchanged = map[string]uint64{}, map[string]timeout{}
 }
 
 func (e *Expiry) Follow() { *e = *newExpiry(e.base, e.table) }
@@ -105,7 +109,7 @@ func (e *Expiry) restartAll() {
 	for old.Len() > 0 {
 		x, _ := old.Due(never)
 		item := e.queue.Add(e.s.Now()+e.full(x), x)
-		if e.timers[x.name] != nil {
+		if !x.retry && e.timers[x.name] != nil {
 			e.timers[x.name] = item
 		}
 	}
@@ -135,7 +139,7 @@ func (e *Expiry) full(x timeout) time.Duration {
 // scan brings the timers in line with the table.
 func (e *Expiry) scan(l Leadership) {
 	e.scanAt, e.scanned, e.newer = never, l.Now(), map[string]bool{}
-	restores := e.restores
+	restores, began := e.restores, e.scanned
 	l.Read(e.query, func(l Leadership, resp *wire.Response) {
 		if e.restores != restores {
 			return
@@ -150,6 +154,9 @@ func (e *Expiry) scan(l Leadership) {
 			there[x.name] = true
 			if newer == nil || newer[x.name] {
 				x.session = nil
+			}
+			if x.fingerprint != "" && began == e.scanned && newer != nil && !newer[x.fingerprint] {
+				e.unchanged[x.fingerprint] = x
 			}
 			if item, known := e.timers[x.name]; !known {
 				e.startAt(e.began(x.name), x)
@@ -236,13 +243,28 @@ func (e *Expiry) restored() {
 }
 
 func (e *Expiry) expire(l Leadership, x timeout) {
+	if x.retry && e.timers[x.name] != nil { // a new record has taken the name
+		return
+	}
 	e.expired[x.name] = x.createIndex
 	e.timers[x.name] = nil
+	if x.fingerprint != "" {
+		e.expireToken(l, x)
+	} else {
+		e.propose(l, x, x.by, func() {})
+	}
+}
+
+// propose takes a step towards the deletion of a record. It calls then if that succeeds, and else schedules a retry.
+func (e *Expiry) propose(l Leadership, x timeout, cmd catalog.Command, then func()) {
 	restores := e.restores
-	l.Propose(x.by, l.still(func(l Leadership, resp *wire.Response) {
+	l.Propose(cmd, l.still(func(l Leadership, resp *wire.Response) {
 		if resp.Code != wire.OK && e.restores == restores {
+			x.retry = true
 			e.queue.Add(l.Now()+RetryDelay, x)
 			e.by(e.queue.Next())
+		} else if e.restores == restores {
+			then()
 		}
 	}))
 }
@@ -277,15 +299,6 @@ func keyTimeouts(keys any) (all []timeout) {
 	for _, k := range keys.([]*catalog.KeyTTL) {
 		remove := &catalog.EndKeys{Keys: []catalog.KeyTTL{{Key: k.Key, RaftIndex: k.RaftIndex}}}
 		all = append(all, timeout{name: fmt.Sprint(k.CreateIndex, k.Key), after: k.TTL, by: remove})
-	}
-	return all
-}
-
-// tokenTimeouts only clean up: nobody can use an expired token, even while it is still stored.
-func tokenTimeouts(tokens any) (all []timeout) {
-	for _, t := range tokens.([]*catalog.Token) {
-		all = append(all, timeout{name: t.AccessorID, by: &catalog.EndTokens{Accessors: []string{t.AccessorID}},
-			until: time.Duration(t.ExpirationTime.UnixNano()), createIndex: t.CreateIndex})
 	}
 	return all
 }

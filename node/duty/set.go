@@ -95,6 +95,7 @@ func (s *Set) OnTopics(l Leadership, topics []catalog.Topic) {
 			s.Keys.changed()
 		case t.Kind == catalog.TopicToken:
 			s.InitialACLs.changed(t.Name)
+			s.Tokens.tokenChanged(t.Name)
 		case t.Kind == catalog.TopicTokens:
 			s.Tokens.changed()
 		case t.Kind == catalog.TopicConfigEntries && slices.Contains(entry.BoundBy, t.Name):

@@ -11,6 +11,8 @@ var DutyRetries = []Mutant{
 		File: "node/duty/reconcile.go", Old: "			r.Within(RetryDelay)\n", New: ""},
 	{Name: "token-deletion-not-retried", What: "a busy leader does not record that the initial token was deleted",
 		File: "node/duty/initial_acls.go", Old: "if a.unrecorded {", New: "if false {"},
+	{Name: "recreated-token-expires", What: "the expiry of a token deletes a new one with the same accessor ID",
+		File: "node/duty/expiry_token.go", Old: "	delete(e.unchanged, fingerprint)\n", New: ""},
 }
 
 // SyncRepairs are bugs of anti-entropy that the tests of node/local have to find, with the same command.

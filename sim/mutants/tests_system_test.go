@@ -50,7 +50,7 @@ func TestTestsFindTheBugsOfStaleAnswers(t *testing.T) {
 }
 
 func TestTestsFindMissingRetries(t *testing.T) {
-	plantInTests(t, "./node/duty", DutyRetries).hunt(DutyRetries, failedTest, "-test.run=IsRetried|FailedRead")
+	plantInTests(t, "./node/duty", DutyRetries).hunt(DutyRetries, failedTest, "-test.run=IsRetried|FailedRead|Recreated")
 }
 
 func TestTestsFindMissingRepairs(t *testing.T) {
