@@ -99,3 +99,38 @@ func TestLostConnectionConcernsOnlyAFollowerWithALeader(t *testing.T) {
 	require.True(t, s.grants(raft.MsgPreVote, "c", 3))
 	require.GreaterOrEqual(t, s.n.NextDeadline(), s.now+defaults.HeartbeatInterval, "c gets a head start")
 }
+
+func TestOnlyAHastenedCampaignYieldsToALowerID(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		connectionLost, campaigns bool
+		role                      raft.Role
+		leader                    raft.ID
+	}{
+		"a hastened campaign":  {true, true, raft.Follower, ""},
+		"an ordinary campaign": {false, true, raft.PreCandidate, ""},
+		"no campaign":          {true, false, raft.Follower, "b"},
+	} {
+		s := startAmong(t, "Aab")
+		s.step(raft.Message{Type: raft.MsgAppend, From: "b", Term: 2})
+		s.now += defaults.LeaseTimeout
+		if x.connectionLost {
+			s.n.LeaderConnectionLost(s.now)
+		}
+		if x.campaigns {
+			one(t, s.tick(), raft.MsgPreVote)
+		}
+		require.True(t, s.grants(raft.MsgPreVote, "A", 3), name)
+		require.Equal(t, x.role, s.status().Role, name)
+		require.Equal(t, x.leader, s.status().Leader, name)
+	}
+}
+
+func TestRemovedServerRaisesTheTermOnlyWithoutStickiness(t *testing.T) {
+	t.Parallel()
+	for without, term := range map[raft.Rules]uint64{0: 1, raft.Stickiness: 3} {
+		s := startWith(t, raft.Config{Without: without}, time.Minute)
+		s.step(raft.Message{Type: raft.MsgVoteReply, From: "removed", Term: 3, Reject: true})
+		require.Equal(t, term, s.status().Term)
+	}
+}

@@ -147,3 +147,10 @@ func TestQuorumsThatNobodyReachesAreRefused(t *testing.T) {
 	t.Parallel()
 	require.ErrorContains(t, raft.CheckQuorums(unattainable{}, voters("abc")), "together must be a quorum")
 }
+
+func TestVoterThatElectsItselfAsksForNoPreVotes(t *testing.T) {
+	t.Parallel()
+	s := startWith(t, raft.Config{Quorums: weighted{}}, time.Minute)
+	require.False(t, sends(s.tick(), raft.MsgPreVote))
+	require.Equal(t, raft.Leader, s.status().Role)
+}

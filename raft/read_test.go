@@ -107,3 +107,24 @@ func TestClockOfAFormerLeaderMakesNothingFresh(t *testing.T) {
 		require.Equal(t, then, s.n.Fresh())
 	}
 }
+
+func TestLateResponseTakesNoConfirmationOfAReadBack(t *testing.T) {
+	t.Parallel()
+	s := startAmong(t, "abcde")
+	s.tick()
+	for _, kind := range []raft.MessageType{raft.MsgPreVoteReply, raft.MsgVoteReply} {
+		s.step(raft.Message{Type: kind, From: "b", Term: 2})
+		s.step(raft.Message{Type: kind, From: "c", Term: 2})
+	}
+	s.ack("b")
+	s.ack("c")
+	round := one(t, s.do(func() { s.n.ReadIndex(s.now, 7) }), raft.MsgAppend).Round
+	confirm := func(from raft.ID, round uint64) {
+		s.step(raft.Message{Type: raft.MsgAppendReply, From: from, Term: 2, Match: 2, Round: round, SentAt: s.now})
+	}
+	confirm("b", round)
+	confirm("b", round-1)
+	require.Empty(t, s.reads)
+	confirm("c", round)
+	require.Equal(t, []raft.ReadState{{ID: 7, Index: 2}}, s.reads)
+}

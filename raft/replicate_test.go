@@ -191,3 +191,50 @@ func TestProposalsAndAppendsKeepToTheirBytes(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, one(t, out, raft.MsgAppend).Entries, 1)
 }
+
+func TestReadyReportsTheLowestDroppedIndex(t *testing.T) {
+	t.Parallel()
+	s := start(t, 1, 1, 1)
+	replace := func(index, term, prevTerm uint64) {
+		s.n.Step(s.now, raft.Message{Type: raft.MsgAppend, From: "b", To: "a", Term: term, PrevIndex: index - 1,
+			PrevTerm: prevTerm, Entries: []raft.Entry{entry(index, term), entry(index+1, term)}})
+	}
+	replace(4, 2, 1)
+	replace(2, 3, 1)
+	replace(3, 4, 3)
+	require.EqualValues(t, 2, s.n.Ready().DroppedFrom)
+}
+
+// A late read of the log makes the leader forget the term of entry 6, which is in flight and then leaves its memory.
+func TestStalledFollowerIsNotProbedWithAForgottenTerm(t *testing.T) {
+	t.Parallel()
+	s := startFrom(t, raft.Config{CacheBytes: 1}, time.Minute, applied(5, 1))
+	s.manual = true
+	s.lead()
+	s.step(s.rejection(5, 4))
+	s.logRead(pop(t, &s.logReads), nil, 4)
+	hasFive := raft.Message{Type: raft.MsgAppendReply, From: "c", Term: 2, Match: 5, SentAt: s.now}
+	s.step(hasFive)
+	s.step(s.rejection(6, 5))
+	s.logRead(pop(t, &s.logReads), nil, 5)
+	_, _, err := s.n.Propose(s.now, []byte("x"))
+	require.NoError(t, err)
+	s.ack("b")
+	s.step(hasFive)
+	require.EqualValues(t, 7, s.status().Followers[1].Next)
+	s.now += defaults.HeartbeatInterval
+	hasFive.SentAt = s.now
+	require.Empty(t, s.step(hasFive))
+	require.EqualValues(t, 6, s.status().Followers[1].Next)
+}
+
+func TestRepeatedRejectionDoesNotHideTheNextOne(t *testing.T) {
+	t.Parallel()
+	s := aheadOfC(t, raft.Config{}, 1)
+	s.logRead(pop(t, &s.logReads), nil, 2, 3)
+	repeated, next := s.rejection(5, 2), s.rejection(2, 1)
+	s.now++
+	s.step(repeated)
+	s.step(next)
+	require.EqualValues(t, 1, pop(t, &s.logReads).Lo)
+}

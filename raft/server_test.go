@@ -55,6 +55,13 @@ func startWith(t *testing.T, settings raft.Config, now time.Duration, terms ...u
 	return startFrom(t, settings, now, st)
 }
 
+// startAmong starts server a in a new cluster that has a voter for each letter.
+func startAmong(t *testing.T, names string) *server {
+	st, err := raft.Bootstrap(voters(names))
+	require.NoError(t, err)
+	return startFrom(t, raft.Config{}, time.Minute, st)
+}
+
 func startFrom(t *testing.T, settings raft.Config, now time.Duration, st raft.InitialState) *server {
 	settings.ID, settings.Observe = "a", rafttest.NewJudge("a").Observe
 	n, err := raft.New(settings, st, prng.New(1), now)

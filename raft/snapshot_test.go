@@ -129,3 +129,12 @@ func TestChunksInFlightAreBounded(t *testing.T) {
 	s.chunkRead(2, nil)
 	require.Empty(t, s.chunkReads)
 }
+
+func TestReportedLossKeepsThePauseAfterAFailedRead(t *testing.T) {
+	t.Parallel()
+	s := sender(t)
+	s.chunkRead(0, errDisk)
+	s.n.PeerUnreachable(s.now, "c")
+	s.keepLeading(defaults.SnapshotTimeout/2, "c")
+	require.Empty(t, s.chunkReads)
+}

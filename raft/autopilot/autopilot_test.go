@@ -278,3 +278,8 @@ func TestDemotedLeaderRemovesOnlyTheDeadVoter(t *testing.T) {
 	require.Equal(t, raft.RemoveServer, d.Change.Type)
 	require.EqualValues(t, "d", d.Change.Server.ID)
 }
+
+func TestNonvotersAddNoFailureTolerance(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, 1, autopilot.New().Look(0, config(), in("ABCde", "")).FailureTolerance)
+}
