@@ -147,3 +147,15 @@ func TestLockDelaysEndInBoundedCommands(t *testing.T) {
 	t.Parallel()
 	require.Len(t, lockDelayTimeouts(slices.Repeat([]*catalog.LockDelay{{}}, catalog.MaxLockDelays+1)), 2)
 }
+
+func TestClockJumpRestartsASessionThatNoScanHasFound(t *testing.T) {
+	t.Parallel()
+	f, l := newFake(Config{StrictSessionTTL: true})
+	f.Sessions.Lead(l)
+	f.tick(f.Sessions, []*catalog.Session{})
+	f.publish(sessionChanged...)
+	f.now += scanPause
+	f.OnClockJump()
+	f.tick(f.Sessions, sessions)
+	require.Equal(t, f.now+sessionTTL, f.Sessions.Deadline())
+}

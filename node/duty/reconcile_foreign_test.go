@@ -161,3 +161,12 @@ func TestForeignAgentWithoutAnIDIsTheNodeOfItsName(t *testing.T) {
 		require.Equal(t, want, s.pass())
 	}
 }
+
+func TestFirstQuestionAboutAnOldDepartureIsNoCauseForAWarning(t *testing.T) {
+	t.Parallel()
+	s := newScene(0).with("foreign-pool foreign-record foreign-left")
+	s.otherVoters = true
+	s.pass()
+	require.Len(t, s.asked, 1)
+	require.Empty(t, s.lines)
+}

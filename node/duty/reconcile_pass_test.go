@@ -205,3 +205,11 @@ func TestChangedRecordsOfMembersAreRepaired(t *testing.T) {
 		require.Equal(t, x.within, s.Reconciler.Deadline()-s.now, name)
 	}
 }
+
+func TestTwinThatTheCatalogHasKeepsTheID(t *testing.T) {
+	t.Parallel()
+	s := newScene(swim.StateAlive).with("twin")
+	s.nodes = append(s.nodes, &catalog.Node{ID: "other", Node: "n2", Address: "10.1.0.2"})
+	require.NotContains(t, s.pass(), "n2 passing")
+	require.Contains(t, s.lines, "twin [n2]")
+}

@@ -145,3 +145,15 @@ func TestTokensAreCachedWithoutAReplicationToken(t *testing.T) {
 		}
 	}
 }
+
+// To read all tokens after each change would cost too much.
+func TestChangeWithoutAnEpochIsComparedUnlessTokensAreReplicated(t *testing.T) {
+	t.Parallel()
+	for _, withTokens := range []bool{false, true} {
+		f, r := replicating(catalog.Epoch{})
+		f.Config.ReplicatesTokens = withTokens
+		f.tick(r, aclsAt(catalog.Epoch{}, 11))
+		require.Equal(t, withTokens, len(f.proposals) == 1)
+		require.Equal(t, withTokens, len(f.reads) == 0)
+	}
+}

@@ -160,3 +160,35 @@ func TestTokenOfAClientWritesOnlyItsOwnChange(t *testing.T) {
 		require.Empty(t, w.ops[0].Token)
 	}
 }
+
+func TestDeniedCheckDoesNotTravelWithAnother(t *testing.T) {
+	t.Parallel()
+	w := synced(t)
+	w.do(w.local.SetTTL(0, "c", catalog.HealthWarning, ""))
+	w.respond(denial)
+	w.do(w.local.AddCheck(0, ttlCheck("new", "web")))
+	require.Len(t, w.ops[0].Command.(*catalog.Register).Checks, 1)
+}
+
+func TestFilteredReadThatShowsTheNodeIsNoDenial(t *testing.T) {
+	t.Parallel()
+	w := synced(t)
+	w.tick()
+	node, checks := w.oracle.answer(w.ops[0].Queries[0]), w.oracle.answer(w.ops[0].Queries[1])
+	node.Filtered = true
+	w.respond(Reply{Answers: []catalog.Answer{node, checks}})
+	require.Empty(t, w.local.Denials())
+	require.Empty(t, w.ops)
+}
+
+func TestHeartbeatOverwritesNoServiceThatTheCatalogHas(t *testing.T) {
+	t.Parallel()
+	w := synced(t)
+	w.oracle.services["web"].Tags = []string{"x"}
+	w.tick()
+	w.reply(0, delivered)
+	w.respond(denial)
+	w.local.Caller("client")
+	w.do(w.local.SetTTL(w.now, "c", catalog.HealthWarning, ""))
+	require.Nil(t, w.ops[0].Command.(*catalog.Register).Service)
+}

@@ -63,3 +63,15 @@ func TestExposedChecks(t *testing.T) {
 	_, ok = b.ExposedPath()
 	require.False(t, ok)
 }
+
+func TestCheckWithoutAPortToExposeRunsOn(t *testing.T) {
+	t.Parallel()
+	cfg := withPorts(21000, 21001)
+	cfg.ExposeMinPort, cfg.ExposeMaxPort = 0, 8
+	w, s := start(t, cfg), withSidecar("web", ServiceDefinition{})
+	s.Checks = []CheckDefinition{{Name: "a", HTTP: "http://127.0.0.1:80/", Interval: time.Minute}}
+	w.do(w.local.AddService(0, s))
+	w.local.Expose(0, []string{"web-sidecar-proxy"})
+	require.Empty(t, w.local.Output().Stop)
+	require.Empty(t, w.local.exposed)
+}

@@ -133,3 +133,14 @@ func TestCheckThatMovesIsWrittenOnlyWithItsNewService(t *testing.T) {
 		require.Len(t, w.ops, 1, "two writes for one service could overtake each other")
 	}
 }
+
+func TestRemovalOfACheckCountsOnlyForItsOwnService(t *testing.T) {
+	t.Parallel()
+	w := synced(t)
+	w.do(w.local.RemoveCheck(0, "c"))
+	w.do(w.local.AddCheck(0, ttlCheck("c", "db")))
+	w.do(w.local.RemoveCheck(0, "c"))
+	w.reply(0, delivered)
+	require.Len(t, w.ops, 1)
+	require.Equal(t, "c", w.ops[0].Command.(*catalog.Deregister).CheckID)
+}

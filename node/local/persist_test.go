@@ -79,3 +79,23 @@ func TestRemovalsReachTheDisk(t *testing.T) {
 	require.Len(t, w.disk, 1)
 	require.Empty(t, w.disk[persistKey{PersistService, "web"}].Service.Checks)
 }
+
+func TestRestoredStandbyDisplacesNoConfiguredService(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, testConfig(), 1)
+	w.do(w.local.LoadConfigServices(0, []ServiceDefinition{webService()}, nil))
+	w.local.Restore(0, Persisted{Standby: Standby{Services: []ServiceDefinition{{Name: "WEB"}}}})
+	w.serve()
+	w.advance(time.Second)
+	require.Equal(t, "web", w.oracle.services["web"].ID)
+}
+
+func TestLostStatesFailOnlyTTLChecks(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, testConfig(), 1)
+	probe := CheckDefinition{Name: "probe", TCP: "x:1", Interval: time.Hour, Status: catalog.HealthPassing}
+	w.do(w.local.LoadConfigServices(0, nil, []CheckDefinition{probe, ttlCheck("ttl", "")}))
+	w.local.Restore(0, Persisted{StatesLost: true})
+	require.Equal(t, "passing: ", w.status("probe"))
+	require.Equal(t, "critical: ", w.status("ttl"))
+}

@@ -214,3 +214,25 @@ func TestConfiguredCheckWaitsForItsService(t *testing.T) {
 	w.do(w.local.LoadConfigServices(0, nil, []CheckDefinition{ttlCheck("d", "web")}))
 	require.Equal(t, []string{"d/web"}, w.checkIDs())
 }
+
+func TestLostCheckIsNotAttributedToWhoeverRegistersItsService(t *testing.T) {
+	t.Parallel()
+	w := synced(t)
+	w.do(w.local.SetTTL(0, "c", catalog.HealthWarning, ""))
+	w.do(w.local.SetTTL(0, "c", catalog.HealthPassing, ""))
+	w.respond(Reply{Result: catalog.Result{Err: "Unknown service ID"}})
+	w.serve()
+	w.local.Caller("client")
+	w.do(w.local.AddService(0, webService()))
+	require.Len(t, w.ops[0].Command.(*catalog.Register).Checks, 1)
+	require.True(t, w.ops[0].Unattributed)
+}
+
+func TestRefusedCheckLeavesTheServiceWithItsIDInSync(t *testing.T) {
+	t.Parallel()
+	w := synced(t)
+	w.do(w.local.AddCheck(0, ttlCheck("web", "")))
+	w.respond(Reply{Result: catalog.Result{Err: "refused"}})
+	web, _ := w.local.Service("web")
+	require.True(t, web.InSync)
+}
