@@ -3,7 +3,7 @@
 // A run sets these bounds:
 //
 //     SERVERS     identities, at most 5
-//     FOUNDERS    how many of them are the first voters
+//     FOUNDERS    how many of them are the first voters, at most SERVERS
 //     TERMS       terms after the founding, at most 3. One more election is checked, but has no effect.
 //     ENTRIES     the length of a log, at most 7
 //     LOST_DISKS  how often a disk is lost, or set aside as damaged. ANY is no limit.
@@ -14,7 +14,7 @@
 //     COMMANDS    leaders also append entries that leave the voters as they are
 //     SLOW_DISKS  a write becomes durable in a step of its own
 //     SNAPSHOTS   a snapshot is installed in two steps. In one step it would do the same as its entries.
-//     SLOW_VOTES  each vote is a step of its own, and an admission takes two
+//     SLOW_VOTES  each vote may be a step of its own, and an admission takes two
 //     ROLLBACKS   a disk loses its last entry unnoticed, which is outside the fault model
 #include "common.pml"
 
@@ -202,7 +202,7 @@ inline askAdmission(t) {
 }
 
 // The answer has the commit index from the beginning of its round of heartbeats, and the voters from its end. At most
-// one change commits in between: the n is sent within the round, so its acknowledgements complete the round first.
+// one change commits in between: the next is sent within the round, so its acknowledgements complete the round first.
 #define MAY_BE_ADMITTED (question[self] && HAS_LEADER(term[self]) && NEWCOMER(term[self]) && \
   CHANGES_BETWEEN(term[self], INDEX(question[self]), committed[term[self]]) <= 1)
 
@@ -293,13 +293,12 @@ proctype server() {
   :: STEP_WITH(AMONG_4, MAY_ASK, askAdmission)
   :: STEP_WITH(AMONG_4, MAY_HEAR, hearLeader)
   :: STEP_WITH(AMONG_4, MAY_TAKE_ENTRY, appendEntry)
+  :: STEP_WITH(AMONG_32, MAY_ELECT, elect)
 #if SLOW_VOTES
   :: STEP_WITH(AMONG_4, MAY_REQUEST_VOTES, requestVotes)
   :: STEP_WITH(AMONG_8, MAY_VOTE, vote)
   :: STEP(MAY_WIN, win())
   :: STEP(MAY_BE_ADMITTED, admit(question[self]))
-#else
-  :: STEP_WITH(AMONG_32, MAY_ELECT, elect)
 #endif
 #if SLOW_DISKS
   :: STEP(MAY_SYNC, printf("sync %c\n", NAME(self)); sync(self))

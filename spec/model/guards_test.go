@@ -33,7 +33,7 @@ var harms = []struct{ run, property, guards string }{
 	{"cluster FOUNDERS=1 ENTRIES=5 LOST_DISKS=1", "Leader Completeness", "admitted_first caught_up"},
 	{"cluster TERMS=1 LOST_DISKS=1 REMOVALS", "Leader Completeness", "candidate_caught_up"},
 	{"cluster ENTRIES=2 SLOW_DISKS", "Election Safety", "vote_on_disk own_vote_on_disk keeps_term_and_vote"},
-	{"cluster ENTRIES=2 SLOW_DISKS", "Leader Completeness", "acknowledges_durable"},
+	{"cluster TERMS=1 ENTRIES=2 SLOW_DISKS SLOW_VOTES", "Leader Completeness", "acknowledges_durable"},
 	{"cluster ENTRIES=3 SNAPSHOTS", "State Machine Safety", "sends_own_snapshot"},
 	{"cluster ENTRIES=3 SNAPSHOTS", "Leader Completeness", "snapshot_is_news no_installation__entries"},
 	{"cluster ENTRIES=3 SNAPSHOTS", "Leader Append-Only", "no_installation__campaigns"},

@@ -82,6 +82,8 @@ func parse(t *testing.T, run string) (model, flags string) {
 	for word := range strings.FieldsSeq(defaults[model] + " " + given) {
 		name, value, _ := strings.Cut(word, "=")
 		require.Contains(t, " "+defaults[model], " "+name+"=", "%s has no setting %s", model, name)
+		require.Less(t, strings.Count(" "+given, " "+name), 2, "give %s once. AND_WITHOUT waives a second guard.", name)
+		value = strings.ReplaceAll(value, "-", "_")
 		settings[name] = cmp.Or(value, "1")
 		if strings.HasSuffix(name, "WITHOUT") {
 			require.Contains(t, append(guardsOf(t, model), "0"), value, "%s has no such guard", model)
