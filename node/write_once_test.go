@@ -273,6 +273,24 @@ func TestOldRetryIsUnknown(t *testing.T) {
 	require.Equal(t, 1, h.entriesWith("once"))
 }
 
+// Without its age, the leader would take a retry whose receipt has expired for a new write.
+func TestForwardedRetryKeepsItsAge(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, 0)
+	h, req := c.follower(), setKey("k", "once")
+	req.Write.ID[0] = 1
+	begun := c.now
+	require.Equal(t, wire.OK, h.ask(req).Code)
+	for range 3 {
+		c.pass(time.Minute)
+		h.put("other")
+	}
+	req.Write.Age = c.now - begun
+	resp := h.ask(req)
+	require.Equal(t, 1, c.boss().entriesWith("once"))
+	require.Equal(t, wire.Unknown, resp.Code)
+}
+
 // slowLinks gives RPC a delay in each direction, and a time for each byte. It counts the bytes that each host sends.
 func (c *cluster) slowLinks(delay, perByte time.Duration) (sent map[*host]int, step func()) {
 	type flight struct {

@@ -78,6 +78,22 @@ func TestAdmissionBindsUntilTheLogHasReachedIt(t *testing.T) {
 	require.False(t, s.grants(raft.MsgVote, "c", 2), "the candidate lacks entry 10")
 }
 
+// A snapshot may end before entries that the server had acknowledged when it lost its disk.
+func TestAdmissionBindsAServerThatBeginsWithASnapshot(t *testing.T) {
+	t.Parallel()
+	for admittedAt, caughtUp := range map[uint64]bool{9: true, 10: false} {
+		s := startFrom(t, raft.Config{}, 0, raft.InitialState{})
+		id := one(t, s.step(lastChunk(0)), raft.MsgReadIndex).ReadID
+		s.step(raft.Message{Type: raft.MsgReadIndexReply, From: "b", Term: 2, ReadID: id, Index: admittedAt})
+		s.step(lastChunk(0))
+		require.EqualValues(t, 9, s.status().LastIndex)
+
+		require.Equal(t, caughtUp, len(s.tick()) > 0, "it campaigns, admitted at %d", admittedAt)
+		out := s.step(raft.Message{Type: raft.MsgVote, From: "c", Term: 3, LastIndex: 9, LastTerm: 2})
+		require.Equal(t, caughtUp, !one(t, out, raft.MsgVoteReply).Reject, "it votes, admitted at %d", admittedAt)
+	}
+}
+
 // A crash has come between the write of an admission and that of the first entry. Then the server forms a new cluster.
 func TestFounderIsNotBoundByAnEarlierAdmission(t *testing.T) {
 	t.Parallel()

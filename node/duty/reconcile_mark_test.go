@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/swim"
 )
 
 // With a slow disk, several passes read the old status. The log has each change once.
@@ -28,4 +29,18 @@ func TestSerfHealthIsLoggedOnce(t *testing.T) {
 	fail()
 	again := memberFailed + " [member web check serfHealth old_status warning new_status critical]"
 	require.Equal(t, []string{line, again}, f.lines)
+}
+
+// A failed write has changed nothing, so the log must show the change when it does happen.
+func TestFailedChangeOfSerfHealthIsRetriedAndLoggedAgain(t *testing.T) {
+	t.Parallel()
+	s := newScene(swim.StateDead)
+	s.tick(s.Reconciler, s.nodes, s.checks, nil, nil)
+	s.decide(busy)
+	require.Equal(t, s.now+RetryDelay, s.Reconciler.Deadline())
+
+	s.lines = nil
+	require.Equal(t, "n1 critical", s.pass())
+	line := memberFailed + " [member n1 check serfHealth old_status passing new_status critical]"
+	require.Equal(t, []string{line}, s.lines)
 }
