@@ -118,14 +118,33 @@ func selects(selection, name string) bool {
 		strings.HasPrefix(name+"/", selection+"/") || strings.HasPrefix(selection, name+"/")
 }
 
+// selectCases picks among the cases of one repair and shape.
+func selectCases(cases []Case, selection string) (selected []Case, err error) {
+	if selection == "" {
+		return cases[len(cases)/2:][:1], nil
+	}
+	var faultsOfStep []string
+	for _, c := range cases {
+		if name := c.String(); selection == "all" || strings.HasPrefix(name+"/", selection+"/") {
+			selected = append(selected, c)
+		} else if strings.HasPrefix(selection, strings.TrimSuffix(name, c.fault.name)) {
+			faultsOfStep = append(faultsOfStep, c.fault.name)
+		}
+	}
+	switch {
+	case len(selected) > 0:
+		return selected, nil
+	case len(faultsOfStep) > 0:
+		return nil, fmt.Errorf("end it with one of the step's faults: %s", strings.Join(faultsOfStep, ", "))
+	}
+	return nil, fmt.Errorf("give a step from 1 to %d", len(cases[len(cases)-1].steps))
+}
+
 func testCases(t *testing.T, cases []Case, selection, replay string) {
 	last := cases[len(cases)-1]
-	if selection == "" {
-		cases = cases[len(cases)/2:][:1]
-	}
-	cases = slices.DeleteFunc(cases, func(c Case) bool { return !selects(selection, c.String()) })
-	if len(cases) == 0 {
-		t.Fatalf("-interrupt=%s selects nothing: leave the fault out, and give a step up to %d", selection, len(last.steps))
+	cases, err := selectCases(cases, selection)
+	if err != nil {
+		t.Fatalf("-interrupt=%s selects nothing: %v", selection, err)
 	}
 	for _, c := range cases {
 		var log func(string, ...any)

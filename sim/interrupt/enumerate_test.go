@@ -74,3 +74,23 @@ func TestARunThatMissesItsStepFails(t *testing.T) {
 	_, err = repair.Cases(Shape{})
 	require.ErrorContains(t, err, "must have several steps")
 }
+
+func TestABadSelectionNamesTheChoices(t *testing.T) {
+	t.Parallel()
+	cases, err := new(diary).repair(func(r *Run) {
+		r.BeforeWrite(0, "write")
+		r.AfterWrite(0, "write")
+	}).Cases(Shape{Name: "s"})
+	require.NoError(t, err)
+	for selection, count := range map[string]int{"": 1, "all": 8, "r": 8, "r/s/1": 3, "r/s/2/restart": 1} {
+		selected, err := selectCases(cases, selection)
+		require.NoError(t, err)
+		require.Len(t, selected, count, selection)
+	}
+	for _, selection := range []string{"r/s/1/crash/x", "r/s/1/nope", "r/s/1/partition"} {
+		_, err = selectCases(cases, selection)
+		require.ErrorContains(t, err, "step's faults: crash, restart, power-loss")
+	}
+	_, err = selectCases(cases, "r/s/10/crash")
+	require.ErrorContains(t, err, "a step from 1 to 2")
+}
