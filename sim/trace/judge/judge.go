@@ -12,6 +12,7 @@
 //	server.go      gives the steps to the judge of package raftspec
 //	transfer.go    a TimeoutNow that leaves later than it was made
 //	properties.go  gives the states of all servers to package safety, which checks figure 3
+//	fallback.go    figure 3 for a trace whose messages cannot be judged
 //	swim.go        gives the steps of SWIM to package swimspec
 package judge
 
@@ -59,13 +60,14 @@ func (w *Wrong) Error() string {
 }
 
 // Trace judges events as trace.Merge returns them. If lines is nil, they are those of trace.Write. It is an error if
-// the trace has nothing to judge, or cannot be understood.
+// the trace has nothing to judge, or cannot be understood, unless the rest of it shows a violation.
 func Trace(events []trace.Event, lines []int) (*Result, error) {
 	t, r := newSurvey(events, lines), &Result{}
-	if err := t.judgeRaft(r); err != nil {
-		return nil, err
+	err := t.judgeRaft(r)
+	if err == nil {
+		err = t.judgeSwim(r)
 	}
-	if err := t.judgeSwim(r); err != nil {
+	if err != nil && r.Wrong == nil {
 		return nil, err
 	}
 	if r.Steps+r.SwimSteps > 0 || r.Wrong != nil {
@@ -89,9 +91,11 @@ func (t *survey) judgeRaft(r *Result) error {
 	}
 	if lack := t.has.lack(); lack != "" {
 		r.Unjudged = append(r.Unjudged, "Raft: "+lack)
+		t.judgeStatesAlone(r)
 		return nil
 	}
 	if err := t.readRaft(); err != nil {
+		t.judgeStatesAlone(r)
 		return err
 	}
 	steps, skipped := map[string][]step{}, 0
@@ -108,6 +112,9 @@ func (t *survey) judgeRaft(r *Result) error {
 			`its start, or its "voters" changed without "config" in the states and "configs" in the messages`, skipped))
 	}
 	r.Unjudged = append(r.Unjudged, t.gaps()...)
+	if !t.has.deliveries {
+		steps = t.stateSteps()
+	}
 	t.judgeProperties(r, steps)
 	return nil
 }

@@ -67,8 +67,8 @@ func (w *witness) take(st *step) *safety.Violation {
 		return nil
 	}
 	s := w.statusOf(st)
-	if len(s.Voters) > 0 {
-		w.voters = slices.Sorted(slices.Values(s.Voters))
+	if voters := w.votersIn(s); len(voters) > 0 {
+		w.voters = slices.Sorted(slices.Values(voters))
 	}
 	s.Role, s.Voters = string(roleOf(s)), w.voters
 	if !w.has.log {
@@ -94,7 +94,7 @@ func (t *survey) checkers() map[string]*safety.Checker {
 		if own == nil {
 			own = &safety.Checker{}
 		}
-		for _, name := range t.names(slices.Concat([]string{e.Node}, e.Status.Voters, e.Status.Nonvoters)) {
+		for _, name := range t.names(slices.Concat([]string{e.Node}, t.votersIn(e.Status), e.Status.Nonvoters)) {
 			if other := checkers[name]; other != nil && other != own {
 				replaceAll(checkers, other, own)
 			}
@@ -102,6 +102,14 @@ func (t *survey) checkers() map[string]*safety.Checker {
 		}
 	}
 	return checkers
+}
+
+// votersIn takes all servers for the voters of one cluster if no state of the trace names any.
+func (t *survey) votersIn(s *trace.Status) []string {
+	if !t.has.voters {
+		return t.servers
+	}
+	return s.Voters
 }
 
 func replaceAll(checkers map[string]*safety.Checker, old, with *safety.Checker) {

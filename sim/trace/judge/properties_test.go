@@ -2,6 +2,7 @@ package judge_test
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,4 +55,51 @@ func TestClustersAreJudgedApart(t *testing.T) {
 		requireRight(t, r, err, gap)
 		assert.Contains(t, strings.Join(r.Unjudged, "\n"), gap)
 	}
+}
+
+func TestFigure3NeedsOnlyStates(t *testing.T) {
+	t.Parallel()
+	const (
+		otherEntry = `,"log":[{"term":2,"first":1,"last":1}]`
+		twoEntries = `,"log":[{"term":1,"first":1,"last":1},{"term":2,"first":2,"last":2}]`
+		commit     = `,"commit":1`
+	)
+	for _, voters := range []string{`,"voters":["a","b"]`, ""} {
+		shows := func(node, role string, term int, more string) string {
+			return state(node, role, term, voters+more) + "\n"
+		}
+		committed := shows("a", "follower", 2, oneEntry+commit)
+		for property, states := range map[string]string{
+			"Election Safety":      shows("a", "leader", 1, "") + shows("a", "leader", 2, "") + shows("b", "leader", 2, ""),
+			"Leader Append-Only":   shows("a", "leader", 1, oneEntry) + shows("a", "leader", 1, ""),
+			"Log Matching":         shows("a", "follower", 2, twoEntries) + shows("b", "follower", 2, otherEntry),
+			"Leader Completeness":  committed + shows("b", "leader", 3, ""),
+			"State Machine Safety": committed + shows("b", "follower", 2, otherEntry+commit),
+		} {
+			vote := send("a", "b", 1, "Vote", 4, "") + "\n"
+			for name, rest := range map[string]string{
+				"no message":      "",
+				"no delivery":     vote,
+				"an unknown type": vote + deliver(1) + "\n" + send("a", "a", 2, "Ballot", 4, ""),
+				"a bad claim":     send("a", "b", 1, "Ping", 0, `,"claims":[{"name":"a","state":"well"}]`),
+			} {
+				assertRule(t, property, states+rest, property+", "+name+voters)
+			}
+		}
+	}
+}
+
+func TestTheStatesOfACorrectProgramAreNoAccusation(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(32) {
+		lines := slices.Collect(strings.Lines(runClass(seed, styleOf(seed*37), "").text()))
+		lines = slices.DeleteFunc(lines, func(line string) bool {
+			return strings.Contains(line, `"kind":"deliver"`) || strings.Contains(line, `"kind":"drop"`)
+		})
+		_, err := judged(strings.Join(lines, ""))
+		assert.ErrorContains(t, err, "print a deliver event", "seed %d", seed)
+	}
+	_, err := judged(strings.Join([]string{state("a", "leader", 1, ""), state("b", "leader", 2, ""),
+		state("a", "leader", 2, ""), state("a", "follower", 2, "")}, "\n"))
+	assert.ErrorContains(t, err, "no message has", "a assigns its term before its role")
 }

@@ -34,7 +34,7 @@ type survey struct {
 // fields says which ones a trace has anywhere. A field that is missing from only some events has its zero value there.
 type fields struct {
 	// In states. candidateLog is a candidate's log that is not empty. lateStates come behind the messages of their steps.
-	log, candidateLog, vote, durable, saved, config, selfVoter, soleVoter, stateCommit, lateStates bool
+	log, candidateLog, vote, durable, saved, config, voters, selfVoter, soleVoter, stateCommit, lateStates bool
 	// In requests. bareEntries and bareSnapshot lack their terms.
 	requests, appends, prev, entries, bareEntries, commit, lastEntry, configs, bareSnapshot, leaseReads bool
 	votes, preVoteLastEntry                                                                             bool
@@ -78,7 +78,7 @@ func newSurvey(events []trace.Event, lines []int) *survey {
 	return t
 }
 
-// lack says why nothing of Raft can be judged; empty: something can.
+// lack says why no rule of Raft can be judged; empty: some can.
 func (h *fields) lack() string {
 	switch {
 	case !h.requests && !h.soleVoter:
@@ -131,7 +131,7 @@ func (t *survey) note(e *trace.Event) {
 		t.aliases[e.Node] = original
 	}
 	for _, voter := range s.Voters {
-		t.known[voter] = true
+		t.known[voter], h.voters = true, true
 	}
 	filled := hasEntries(s)
 	h.log, h.candidateLog = h.log || filled, h.candidateLog || filled && roleOf(s) == raftspec.Candidate
@@ -217,15 +217,22 @@ func (t *survey) check(e *trace.Event) error {
 		return errors.New(`a read has "lease", so the server's start needs "settings" with the length of the "lease"`)
 	case e.Status == nil || e.Status.Role == "":
 		return nil
+	case e.Status.Vote != "" && !t.known[e.Status.Vote]:
+		return fmt.Errorf(`"vote" is %q, which is no node: leave it out if the server has not voted`, e.Status.Vote)
 	}
-	s := e.Status
+	return checkState(e.Status)
+}
+
+// checkState checks the fields that figure 3 depends on. The state may be nil.
+func checkState(s *trace.Status) error {
+	if s == nil || s.Role == "" {
+		return nil
+	}
 	switch role := roleOf(s); {
 	case role == "":
 		return fmt.Errorf("unknown role %q: use follower, candidate, leader or pre-candidate", s.Role)
 	case role == raftspec.Leader && s.Term == 0:
 		return errTerms
-	case s.Vote != "" && !t.known[s.Vote]:
-		return fmt.Errorf(`"vote" is %q, which is no node: leave it out if the server has not voted`, s.Vote)
 	}
 	return checkRuns(s.Log)
 }
