@@ -17,10 +17,13 @@ import (
 	"concord/internal/need"
 )
 
-// Command runs a command of Quint, such as "test" or "run", and returns what it prints. The command must succeed.
+// Command runs a command of Quint, such as "typecheck" or "run", and returns what it prints. The command must succeed.
 func Command(t testing.TB, command, file string, flags ...string) string {
 	t.Helper()
-	args := append([]string{command, file, "--backend=typescript"}, flags...)
+	args := append([]string{command, file}, flags...)
+	if command != "typecheck" { // that one evaluates nothing, and refuses the flag
+		args = append(args, "--backend=typescript")
+	}
 	out, err := exec.Command(need.Program(t, "quint"), args...).CombinedOutput()
 	require.NoError(t, err, "quint %v:\n%s", args, out)
 	return string(out)

@@ -103,7 +103,7 @@ func (c *comparison) addVariant(v *variant) {
 // The comparison below evaluates the text without a look at its types.
 func TestTextIsWellTyped(t *testing.T) {
 	t.Parallel()
-	quinttest.Command(t, "test", "../raft.qnt")
+	quinttest.Command(t, "typecheck", "../raft.qnt")
 }
 
 func TestQuintAndTheJudgeAgree(t *testing.T) {

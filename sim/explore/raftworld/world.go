@@ -138,7 +138,7 @@ func (w *world) Irrelevant() []explore.Field {
 }
 
 // Outdated knows answers that come too late. The term on a disk never falls, and a server campaigns and leads only once
-// in a term.
+// in a term. A lost disk breaks that, so only walks deliver such answers to the server's next life.
 func (w *world) Outdated(message explore.Message, view any) bool {
 	m, v := message.Body.(*raft.Message), view.(*rafttest.View)
 	switch over := m.Term == v.DiskTerm; m.Type {
