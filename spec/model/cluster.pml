@@ -26,7 +26,7 @@ mtype = {
   disk_not_lost__votes, disk_not_lost__heartbeats, admitted_first, admitted_as_newcomer, names_voter, caught_up,
   candidate_caught_up,
   vote_on_disk, own_vote_on_disk, acknowledges_durable, keeps_term_and_vote, keeps_log,
-  sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation__entries, no_installation__campaigns
+  sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation
 };
 
 #include "cluster_state.pml"
@@ -67,7 +67,7 @@ inline loseDisk() {
 
 // A server that has restarted may not know which changes are committed, so a voter of any log may campaign.
 #define MAY_CAMPAIGN \
-  (last[self] > 0 && IN(self, promoted) && CAUGHT_UP(self) && RULE(no_installation__campaigns, !installing[self]))
+  (last[self] > 0 && IN(self, promoted) && CAUGHT_UP(self) && RULE(no_installation, !installing[self]))
 
 inline campaign(t) {
   adoptTerm(self, t);
@@ -228,7 +228,7 @@ inline hearLeader(t) {
 }
 
 // The entry is the first that the follower lacks. It replaces the rest of the follower's log.
-#define MAY_TAKE_ENTRY(t) (TAKES_FROM(t) && RULE(no_installation__entries, !installing[self]))
+#define MAY_TAKE_ENTRY(t) (TAKES_FROM(t) && RULE(no_installation, !installing[self]))
 
 inline appendEntry(t) {
   findCommonPrefix(last[self], t);

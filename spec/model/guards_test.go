@@ -35,8 +35,8 @@ var harms = []struct{ run, property, guards string }{
 	{"cluster ENTRIES=2 SLOW_DISKS", "Election Safety", "vote_on_disk own_vote_on_disk keeps_term_and_vote"},
 	{"cluster TERMS=1 ENTRIES=2 SLOW_DISKS SLOW_VOTES", "Leader Completeness", "acknowledges_durable"},
 	{"cluster ENTRIES=3 SNAPSHOTS", "State Machine Safety", "sends_own_snapshot"},
-	{"cluster ENTRIES=3 SNAPSHOTS", "Leader Completeness", "snapshot_is_news no_installation__entries"},
-	{"cluster ENTRIES=3 SNAPSHOTS", "Leader Append-Only", "no_installation__campaigns"},
+	{"cluster ENTRIES=3 SNAPSHOTS", "Leader Completeness", "snapshot_is_news"},
+	{"cluster SERVERS=2 FOUNDERS=1 REMOVALS SNAPSHOTS", "Leader Append-Only", "no_installation"},
 	{"cluster TERMS=1 LOST_DISKS=1 REMOVALS SNAPSHOTS SLOW_DISKS", "Leader Completeness", "snapshot_term_on_disk"},
 	{"leases", "Fresh Reads", "promise_kept__campaigns promise_kept__votes promise_kept__restarts lease_from_quorum " +
 		"lease_from_quorum__drift"},
