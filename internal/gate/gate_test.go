@@ -61,7 +61,7 @@ func TestACrowdIsServedWithinTheLimit(t *testing.T) {
 		most, refused := wait()
 		require.Equal(t, 10, most)
 		require.Zero(t, refused, "they waited for longer than Stalled, but the work went on")
-		require.Zero(t, g.used())
+		require.Zero(t, inUse(g))
 	})
 }
 
@@ -76,10 +76,10 @@ func TestAnExtendedPassLapsesLate(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, 2*longPeriod, time.Since(begun))
 		slow.Leave(true)
-		require.Equal(t, 1, g.used())
+		require.Equal(t, 1, inUse(g))
 		next.Extend()
 		next.Leave(true)
-		require.Zero(t, g.used())
+		require.Zero(t, inUse(g))
 	})
 }
 
@@ -128,6 +128,13 @@ func TestACallerThatLeavesTakesNoRoom(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		first.Leave(true)
 		first.Leave(true)
-		require.Zero(t, g.used())
+		require.Zero(t, inUse(g))
 	})
+}
+
+// inUse takes the lock, because the gate's timer may fire at the same instant.
+func inUse(g *Gate) int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.used()
 }
