@@ -276,9 +276,17 @@ func (d *DeleteToken) apply(a *applier) Result {
 }
 
 // EndTokens removes tokens that have expired.
-type EndTokens struct{ Accessors []string }
+type EndTokens struct {
+	Accessors []string
+	// ExpiredBy, unless it is zero, spares the tokens that expire later. A new token may have taken an accessor ID.
+	ExpiredBy time.Time
+}
 
-func (e *EndTokens) Fields(c *field.Coder) { c.Strings(&e.Accessors) }
+func (e *EndTokens) Fields(c *field.Coder) {
+	c.Strings(&e.Accessors)
+	c.Since(SinceReplacements)
+	describeTime(c, &e.ExpiredBy)
+}
 
 func (*EndTokens) validate() error                     { return nil }
 func (*EndTokens) prepare() error                      { return nil }
@@ -287,7 +295,8 @@ func (*EndTokens) permit(_ *applier, by *Rights) error { return by.Need(acl.ACL,
 
 func (e *EndTokens) apply(a *applier) Result {
 	for _, id := range e.Accessors {
-		if t := a.token(id); t != nil && !t.ExpirationTime.IsZero() {
+		t := a.token(id)
+		if t != nil && !t.ExpirationTime.IsZero() && (e.ExpiredBy.IsZero() || !t.ExpirationTime.After(e.ExpiredBy)) {
 			a.deleteToken(t)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/catalog/level"
 	"concord/internal/field"
 )
 
@@ -40,6 +41,9 @@ type applier struct {
 	reader
 	txn   Txn
 	index uint64
+	// format is the format level of the data. Servers of that release may apply the same command, and must store the
+	// same bytes. So a correction of what a command stores waits for the level of its release.
+	format uint8
 	// created is the index at which a restored record was created; 0: commands create records now.
 	created uint64
 	// unwatched is a state that nobody reads yet. Then topics do not matter.
@@ -85,9 +89,14 @@ func Apply(txn Txn, index uint64, cmd Command, known *CommandCache) (Result, []T
 
 // ApplyFrom is Apply for a command with an origin, which the history records.
 func ApplyFrom(txn Txn, index uint64, origin Origin, cmd Command, known *CommandCache) (Result, []Topic, error) {
+	return ApplyAt(level.Newest, txn, index, origin, cmd, known)
+}
+
+// ApplyAt is ApplyFrom for data of a format level. It stores what the release of that level stores.
+func ApplyAt(format uint8, txn Txn, index uint64, origin Origin, cmd Command, known *CommandCache) (Result, []Topic, error) {
 	a := known.applier()
 	defer a.recycle()
-	a.view, a.txn, a.index, a.known, a.origin = txn, txn, index, known, origin
+	a.format, a.view, a.txn, a.index, a.known, a.origin = format, txn, txn, index, known, origin
 	a.maxGraves, a.graveBatch = maxGraves, graveBatch
 	return a.apply(cmd)
 }

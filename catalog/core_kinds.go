@@ -81,6 +81,8 @@ var commands = numbered("command", []Command{
 	SinceAllowance:     nil, // Origin.Limited and RevertKeys.Force
 
 	SinceUndo: new(Undo),
+
+	SinceReplacements: nil, // EndTokens.ExpiredBy
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.
@@ -91,6 +93,9 @@ const SinceAllowance = 58
 
 // SinceUndo is known to the servers that can apply an Undo, and that heed Origin.Checks.
 const SinceUndo = 59
+
+// SinceReplacements is known to the servers that look at both records when one replaces another.
+const SinceReplacements = 60
 
 const (
 	kindBootstrap   = 17

@@ -16,13 +16,16 @@ import (
 // ArchiveLevel is that of the last release that added something to archives. Earlier agents cannot restore all of them.
 const ArchiveLevel = level.Concord3
 
+// rowLevel is that of the last release that added something to the rows of the state.
+const rowLevel = level.Concord4
+
 // ErrOldReader says that an agent's release would lose a part of the state in an archive.
 var ErrOldReader = errors.New("the agent's release is too old for this cluster's snapshots")
 
 // ForReader converts the Records of a page for the query's reader. If that is of an earlier release, it leaves out what
 // no archive has. If the reader would lose or change anything else, the error is ErrOldReader.
 func (q *SnapshotQuery) ForReader(rows []byte) ([]byte, error) {
-	if q.Level == 0 || q.Level >= level.Newest {
+	if q.Level == 0 || q.Level >= rowLevel {
 		return rows, nil
 	}
 	out := make([]byte, 0, len(rows))

@@ -9,7 +9,7 @@ import (
 func (c *TxnWrite) apply(a *applier) Result {
 	over := &overlay{base: a.txn}
 	t := applier{reader: reader{view: over}, txn: over, index: a.index, maxGraves: a.maxGraves, graveBatch: a.graveBatch,
-		by: a.by, recorder: a.recorder}
+		format: a.format, by: a.by, recorder: a.recorder}
 	t.changes = slices.Clip(t.changes) // a failed transaction leaves none in the memory that is reused
 	answer := answerTxn(c.Ops, t.txnOp)
 	a.fail(t.err)

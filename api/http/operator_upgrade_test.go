@@ -74,13 +74,13 @@ func TestTheStatusOfAnUpgradeAsksWhoCanTell(t *testing.T) {
 // Releases that share a data format differ only in their versions, and leave nothing to finish.
 func TestTheStatusOfAnUpgradeWithinAFormat(t *testing.T) {
 	t.Parallel()
-	for ofB, phase := range map[string]string{"concord.4": PhaseUpgrading, "concord.5": PhaseFinished, "": PhaseFinished} {
+	for ofB, shown := range map[string]string{"concord.5": "concord.5", "concord.6": "concord.6", "": "concord.5"} {
 		u := Upgrade{FromLeader: true, Servers: []AgentRelease{{ID: "a", Release: "concord.5", Version: "1.22.0+concord.5"},
 			{ID: "b", Release: ofB, Version: ofB}}}
-		u.addLevels(&wire.Upgrade{Level: level.Concord4, Newest: level.Concord4,
-			Servers: []wire.ServerLevel{{ID: "a", Level: level.Concord4}, {ID: "b", Level: level.Concord4}}})
-		require.Equal(t, []string{phase, "concord.4", "concord.5", "", "concord.5"},
-			[]string{u.Phase, u.Format, u.Target, u.RollbackTo, u.Servers[0].Release}, ofB)
+		u.addLevels(&wire.Upgrade{Level: level.Concord5, Newest: level.Concord5,
+			Servers: []wire.ServerLevel{{ID: "a", Level: level.Concord5}, {ID: "b", Level: level.Concord5}}})
+		require.Equal(t, []string{PhaseFinished, "concord.5", "", shown},
+			[]string{u.Phase, u.Format, u.RollbackTo, u.Servers[1].Release}, ofB)
 	}
 }
 

@@ -13,11 +13,12 @@ const (
 	Concord2 = 48
 	Concord3 = 57
 	Concord4 = 59
+	Concord5 = 60
 
 	// Oldest is that of the oldest release whose agents can be in a cluster with ours. An unknown release counts as it.
 	Oldest = Concord1
 	// Newest is that of this release.
-	Newest = Concord4
+	Newest = Concord5
 )
 
 // Release is what a release can read.
@@ -38,7 +39,7 @@ var releases = []Release{
 	{Name: "concord.2", Level: Concord2, Query: 53, Answer: 41, Procedure: 27, Tables: []byte{0x34}},
 	{Name: "concord.3", Level: Concord3, Query: 60, Answer: 47, Procedure: 30, Tables: []byte{0x0b, 0x0c, 0x35}},
 	{Name: "concord.4", Level: Concord4, Query: 60, Answer: 48, Procedure: 33},
-	{Name: "concord.5", Level: Concord4, Query: 60, Answer: 48, Procedure: 33},
+	{Name: "concord.5", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 }
 
 func span(first, last byte) (all []byte) {

@@ -319,7 +319,7 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 		m.noting.Txn, m.noting.Index = txn, line.index(e.Index)
 		txn = &m.noting
 	}
-	r, topics, err := catalog.ApplyFrom(txn, line.index(e.Index), e.Origin, cmd, &m.known)
+	r, topics, err := catalog.ApplyAt(out.Applied.Newest, txn, line.index(e.Index), e.Origin, cmd, &m.known)
 	m.ranges.touch(line.index(e.Index), topics)
 	m.bases.note(line.index(e.Index), topics)
 	if out.Topics == nil { // the commands of a batch are mostly alike

@@ -24,7 +24,7 @@ var proposals = []Mutant{
 	{Name: "same-numbers-in-each-life", What: "requests are numbered from 1 in each life of a node", File: "node/forward/forwarder.go",
 		Old: "lastID: rng.Uint64(),", New: "lastID: rng.Uint64N(1),"},
 	{Name: "applied-twice", What: "a command is applied twice", File: "node/machine/machine.go",
-		Old: "	r, topics, err := catalog.ApplyFrom(", New: "	if _, _, err := catalog.Apply(line.txn(batch), line.index(e.Index), cmd, nil); err != nil {\n		return err\n	}\n	r, topics, err := catalog.ApplyFrom("},
+		Old: "	r, topics, err := catalog.ApplyAt(", New: "	if _, _, err := catalog.Apply(line.txn(batch), line.index(e.Index), cmd, nil); err != nil {\n		return err\n	}\n	r, topics, err := catalog.ApplyAt("},
 	{Name: "apply-skipped", What: "a server leaves out a command now and then", File: "node/machine/machine.go",
 		Old: "		case raft.EntryCommand:\n", New: "		case raft.EntryCommand:\n			if len(entries) > 3 && i == 1 {\n				continue\n			}\n"},
 	{Name: "applied-out-of-order", What: "two commands of a batch are applied in the wrong order", File: "node/machine/machine.go",

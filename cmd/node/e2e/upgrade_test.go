@@ -227,8 +227,8 @@ func TestHistoryAfterAnUpgrade(t *testing.T) {
 	require.Equal(t, "old", string(c.Client.Must("GET", "/v1/kv/shop/a?raw", nil)))
 }
 
-// TestUpgradeWithinAFormat follows the status from concord.4, whose data format this release still has.
-func TestUpgradeWithinAFormat(t *testing.T) {
+// TestUpgradeFromConcord4 follows the status through an upgrade, a rollback, and an upgrade that is finished.
+func TestUpgradeFromConcord4(t *testing.T) {
 	t.Parallel()
 	c := testcluster.StartClusterOf(t, programOf(t, concord4), nil)
 	first := c.Servers[0]
@@ -237,16 +237,16 @@ func TestUpgradeWithinAFormat(t *testing.T) {
 			restartAs(programOf(t, today), syscall.SIGINT, p)
 		}
 		awaitText(t, first, "/v1/operator/upgrade",
-			`"Phase":"`+want+`","Format":"concord.4","Target":"concord.5","RollbackTo":"","FromLeader":true`)
+			`"Phase":"`+want+`","Format":"concord.4","Target":"concord.5","RollbackTo":"concord.4","FromLeader":true`)
 	}
 	awaitVoters(t, c)
 	upgrade("upgrading", first)
-	require.Regexp(t, `except to concord.4.*\nNext step: +upgrade \S+, \S+ to concord.5\n`,
+	require.Regexp(t, `possible, to concord.4\nNext step: +upgrade \S+, \S+ to concord.5\n`,
 		mustRun(t, first, "operator", "upgrade", "status"))
-	upgrade("finished", c.Servers[1:]...)
-	report, _ := first.Run("doctor")
-	require.NotContains(t, report, "upgrade finish")
-	require.Contains(t, mustRun(t, first, "operator", "upgrade", "finish"), "Nothing to finish")
+	upgrade("ready", c.Servers[1:]...)
 	restartAs(programOf(t, concord4), syscall.SIGINT, c.Servers...)
 	first.Must("PUT", "/v1/kv/back", "again")
+	upgrade("ready", c.Servers...)
+	finishUpgrade(t, first)
+	require.Equal(t, "again", string(c.Client.Must("GET", "/v1/kv/back?raw", nil)))
 }
