@@ -2,7 +2,6 @@ package node
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"concord/internal/prng"
@@ -86,20 +85,22 @@ func (h callHost) View() forward.View {
 
 func (h callHost) LeaderLevel() uint8 { return h.n.server.levelOf(h.n.server.leader) }
 
-// Peers falls back to the servers that this one has voted to form a cluster with, if no leader has reached it yet.
+// Peers also has the servers that gossip shows to have a cluster. Only a leader brings the Raft configuration up to
+// date, so that of a server which no leader reaches may be empty, or name only servers that are gone.
 func (h callHost) Peers() (peers []transport.Addr) {
 	s := h.n.server
 	add := func(id raft.ID) {
-		if addr := s.addrs[id]; id != h.n.cfg.Raft.ID && addr != "" && !s.quorum.hasOtherHistory(id) {
+		addr := s.addrs[id]
+		if id != h.n.cfg.Raft.ID && addr != "" && !s.quorum.hasOtherHistory(id) && !slices.Contains(peers, addr) {
 			peers = append(peers, addr)
 		}
 	}
 	for _, v := range s.config.Servers {
 		add(v.ID)
 	}
-	if len(s.config.Servers) == 0 {
-		for id := range strings.SplitSeq(s.bootstrap.promise, ",") {
-			add(raft.ID(id))
+	for _, v := range h.n.servers() {
+		if v.State.IsLive() && (v.Cluster != "" || v.Early) {
+			add(raft.ID(v.ID))
 		}
 	}
 	return peers

@@ -175,8 +175,10 @@ func (f *affiliation) clusterFor(req *wire.Request) string {
 		return string(cmp.Or(f.Cluster, n.roster.cluster))
 	case n.forOtherDatacenter(req):
 		return string(n.federation.remote[req.Datacenter].id)
+	case req.Procedure != nil && procedureOf(req).at == atReceiver: // It may be about a cluster that does not exist yet.
+		return cmp.Or(string(f.Cluster), req.Cluster, string(f.Heard))
 	}
-	return cmp.Or(string(f.Cluster), req.Cluster, string(f.Heard))
+	return cmp.Or(string(f.Cluster), req.Cluster, string(f.Heard), string(f.n.roster.cluster))
 }
 
 // refusesRequest answers a request for another cluster, so that its sender tries the next server. That includes the

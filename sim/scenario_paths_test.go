@@ -27,6 +27,29 @@ func TestAgentLeavesAServerWithoutLeader(t *testing.T) {
 	}
 }
 
+// No leader tells this server the Raft configuration, so only gossip shows it the other servers.
+func TestEmptyServerReachesTheLeaderThroughOthers(t *testing.T) {
+	t.Parallel()
+	for name, empty := range map[string]func(*Host){"wiped": func(h *Host) { h.disk = newDisk(h) }, "new": (*Host).renew} {
+		w := settled(t, Options{Seed: 1, Servers: 5})
+		leader := w.leader()
+		h := w.hosts[(leader.index+1)%5]
+		h.crash(name)
+		w.checks.loses(h)
+		empty(h)
+		w.net.Cut(h.linkTo(leader))
+		w.net.Cut(leader.linkTo(h))
+		h.restart()
+		for _, x := range newProbes(h) {
+			began := x.succeeded
+			x.start()
+			require.Less(t, timeUntil(w, func() bool { return x.succeeded > began }), maxGap.Seconds(), "%s: %s", name, x.what)
+		}
+		require.Same(t, leader, w.leader())
+		require.Nil(t, w.failure)
+	}
+}
+
 // settled is a cluster with the shipped timing and the model of TCP that has a leader.
 func settled(t *testing.T, o Options) *World {
 	o.RaftMultiplier, o.Liveness, o.Network.TCP = node.DefaultRaftMultiplier, 40*second, true

@@ -43,7 +43,7 @@ type Server interface {
 	View() View
 	// LeaderLevel is the format level of View.Leader. It is level.Oldest for concord.2 too, until gossip tells more.
 	LeaderLevel() uint8
-	// Peers are the other servers of the Raft configuration.
+	// Peers are the other servers of the cluster.
 	Peers() []transport.Addr
 	// IsServer reports whether gossip knows a server of this datacenter at an address.
 	IsServer(transport.Addr) bool
