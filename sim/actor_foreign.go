@@ -231,6 +231,29 @@ func (x *foreignPool) committed(index uint64, cmd catalog.Command) {
 	}
 }
 
+// grace is how long the leader keeps dead agents on purpose. If it has never met most of those that are healthy in the
+// catalog, they may be alive in another part of a split pool. It then waits five minutes, and fails one each minute.
+func (x *foreignPool) grace() time.Duration {
+	answer, err := x.w.readLeader(&catalog.StateChecksQuery{State: catalog.HealthPassing})
+	if err != nil {
+		return 0
+	}
+	var met, unmet int
+	for _, c := range answer.Value.([]*catalog.HealthCheck) {
+		switch {
+		case !c.MarksForeign():
+		case x.ears[x.w.leader()].view[c.Node] == 0:
+			unmet++
+		default:
+			met++
+		}
+	}
+	if unmet <= met {
+		return 0
+	}
+	return 5*time.Minute + time.Duration(unmet-met-1)*time.Minute
+}
+
 // missed names an agent of which the catalog does not say the truth.
 func (x *foreignPool) missed() string {
 	answer, err := x.w.readLeader(&catalog.StateChecksQuery{State: catalog.HealthPassing})

@@ -27,13 +27,16 @@ func (w *World) converge() {
 		}
 		if stuck == "" {
 			stuck = w.missed()
+			if stuck != "" && w.Now() >= end && w.foreign != nil {
+				end = max(end, w.healed+w.Options.Settle+w.foreign.grace())
+			}
 		}
 		if stuck == "" {
 			w.Logf("converged")
 			return
 		}
 		if w.Now() >= end {
-			w.fail("liveness", "not converged %v after the last fault: %s", w.Options.Settle, stuck)
+			w.fail("liveness", "not converged %v after the last fault: %s", end-w.healed, stuck)
 			return
 		}
 		w.Logf("not converged: %s", stuck)
