@@ -29,6 +29,9 @@ func upgrading(seed uint64) Options {
 	if r.Chance(1, 2) {
 		o.Upgrade.From = level.Name(level.Concord3)
 	}
+	if r.Fork("last release").Chance(1, 4) {
+		o.Upgrade.From = level.Name(level.Concord4)
+	}
 	o.Agents, o.Clients, o.Watchers, o.Think = r.IntN(2), 2, r.IntN(2), 400*ms
 	o.Duration, o.ChunkBytes = r.Duration(12*second, 20*second), 2048<<r.IntN(5)
 	o.ACLs, o.Restores, o.Faults.LossPercent = r.Chance(1, 4), r.Chance(1, 5), r.Uint64N(20)

@@ -17,7 +17,8 @@ import (
 // predatesLevels tells whether the host runs such a release.
 func (h *Host) predatesLevels() bool {
 	u := h.w.upgrade
-	return u != nil && h.server && !h.w.Options.Upgrade.RecordsLevels && u.Runs(h.raftID()) < level.Newest
+	return u != nil && h.server && u.former < level.Concord4 && !h.w.Options.Upgrade.RecordsLevels &&
+		u.Runs(h.raftID()) < level.Newest
 }
 
 // configureRelease gives a server that starts its release, and what its data directory says of the former one.

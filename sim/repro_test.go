@@ -51,7 +51,7 @@ func TestReproRefuses(t *testing.T) {
 		`"swim_without": "0x80000000"`:                   "a number that is no set of rules",
 		`"quorums": "4/2"`:                               "needs more than 3 servers",
 		`"servers": 5, "quorums": "3/2"`:                 "options.quorums: raft:",
-		`"upgrade": {"from": "concord.4"}`:               "options.upgrade.from must be concord.2 or concord.3",
+		`"upgrade": {"from": "concord.5"}`:               "options.upgrade.from must be one of concord.2 to concord.4",
 		`"preset": "upgrade", "clusters": true`:          "options.upgrade cannot be combined",
 		`"floods": [{"writers": 1}]`:                     "set cpu.entry_ns and cpu.entry_kib_ns",
 		`"floods": [{"host": 3}]`:                        "options.floods[0].host must be 0 to 2, not 3",

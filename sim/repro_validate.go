@@ -70,9 +70,9 @@ func (o Options) validate() error {
 func (o Options) validateUpgrade() error {
 	switch from := level.Named(o.Upgrade.From); {
 	case o.Upgrade.From == "":
-	case from != level.Concord2 && from != level.Concord3:
-		return fmt.Errorf("options.upgrade.from must be %s or %s, not %.40q", level.Name(level.Concord2),
-			level.Name(level.Concord3), o.Upgrade.From)
+	case from < level.Concord2 || from > level.Concord4:
+		return fmt.Errorf("options.upgrade.from must be one of %s to %s, not %.40q", level.Name(level.Concord2),
+			level.Name(level.Concord4), o.Upgrade.From)
 	case o.Clusters || o.Liveness > 0 || o.Remote.Servers > 0:
 		return errors.New("options.upgrade cannot be combined with clusters, liveness_ns or remote: remove one")
 	}

@@ -156,7 +156,7 @@ type Flood struct {
 type Upgrade struct {
 	// From is its name, such as "concord.3".
 	From string `json:"from"`
-	// RecordsLevels lets it tell and record format levels, as the former release of each later upgrade will.
+	// RecordsLevels lets it tell and record format levels, as concord.4 always does.
 	RecordsLevels bool `json:"records_levels,omitempty"`
 }
 

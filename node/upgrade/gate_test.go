@@ -30,15 +30,16 @@ func (g *Gate) records() *Gate {
 }
 
 func TestWhatAClusterMayWrite(t *testing.T) {
-	const unknown, c1, c2, c3, c4 = 0, level.Concord1, level.Concord2, level.Concord3, level.Concord4
+	const unknown, c1, c2, c3, own = 0, level.Concord1, level.Concord2, level.Concord3, level.Newest
 	for name, x := range map[string]struct{ former, b, c, level, allowed uint8 }{
-		"upgraded from concord.3":               {c3, c4, c4, c3, c3},
-		"upgraded from concord.2":               {c2, c4, c4, c2, c2},
-		"half upgraded":                         {c3, c3, c4, c3, c3},
-		"a server has told nothing":             {c3, c4, unknown, c1, c3},
-		"a server is older than the former one": {c3, c4, c2, c2, c2},
-		"the leader has replaced a server":      {unknown, c3, c4, c3, c3},
-		"nobody knows the former release":       {unknown, c4, c4, c1, c1},
+		"upgraded from concord.4":               {level.Concord4, own, own, level.Concord4, level.Concord4},
+		"upgraded from concord.3":               {c3, own, own, c3, c3},
+		"upgraded from concord.2":               {c2, own, own, c2, c2},
+		"half upgraded":                         {c3, c3, own, c3, c3},
+		"a server has told nothing":             {c3, own, unknown, c1, c3},
+		"a server is older than the former one": {c3, own, c2, c2, c2},
+		"the leader has replaced a server":      {unknown, c3, own, c3, c3},
+		"nobody knows the former release":       {unknown, own, own, c1, c1},
 	} {
 		g := leader(x.former).hears(x.b, x.c).records()
 		require.Equal(t, []uint8{x.level, x.allowed}, []uint8{g.Level(), g.Allowed()}, name)
