@@ -47,3 +47,13 @@ func TestUsesAreRecordedHourly(t *testing.T) {
 	require.Zero(t, last())
 	require.Error(t, Validate(&UseTokens{make([]string, MaxTokenUses+1)}))
 }
+
+func TestEndTokensSparesALaterToken(t *testing.T) {
+	t.Parallel()
+	m, ends := newMachine(), dawn.Add(time.Hour)
+	m.apply(t, 1, &WriteToken{Token{AccessorID: idA, SecretID: idB, CreateTime: dawn, ExpirationTime: ends}, true})
+	m.apply(t, 2, &EndTokens{Accessors: []string{idA}, ExpiredBy: ends.Add(-1)})
+	require.Len(t, m.run(t, &TokensQuery{Accessor: idA}).Value, 1)
+	m.apply(t, 3, &EndTokens{Accessors: []string{idA}, ExpiredBy: ends})
+	require.Empty(t, m.run(t, &TokensQuery{Accessor: idA}).Value)
+}

@@ -62,6 +62,7 @@ func (c *canned) Request(_ *wire.Request, done func(*wire.Response)) {
 }
 
 func (c *canned) Propose(catalog.Command, func(*wire.Response)) { c.proposed++ }
+func (*canned) Permits(uint8) bool                              { return true }
 func (*canned) Lasts() bool                                     { return true }
 func (*canned) ReconcileServers()                               {}
 

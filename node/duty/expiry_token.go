@@ -16,8 +16,8 @@ func tokenTimeouts(tokens any) (all []timeout) {
 	return all
 }
 
-// expireToken deletes a token only if it has not changed since a scan. EndTokens names just the accessor ID, which a
-// client may have given to a new token meanwhile.
+// expireToken deletes a token only if it has not changed since a scan, because a client may have given its accessor ID
+// to a new token meanwhile. That write may also still be queued, which only the command itself can find out.
 func (e *Expiry) expireToken(l Leadership, x timeout) {
 	switch stored := e.unchanged[x.fingerprint]; {
 	case x.retry:
@@ -25,6 +25,9 @@ func (e *Expiry) expireToken(l Leadership, x timeout) {
 		e.propose(l, x, &catalog.EndTokens{}, func() { e.rescan(x.name) })
 	case stored.name != x.name || stored.until != x.until:
 		e.rescan(x.name)
+	case l.Permits(catalog.SinceReplacements):
+		end := &catalog.EndTokens{Accessors: []string{x.name}, ExpiredBy: time.Unix(0, int64(x.until))}
+		e.propose(l, x, end, func() { e.rescan(x.name) })
 	default:
 		e.propose(l, x, x.by, func() {})
 	}

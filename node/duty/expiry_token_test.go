@@ -101,3 +101,16 @@ func TestExpiryOfATokenIsRetried(t *testing.T) {
 	require.Empty(t, x.run(RetryDelay, busy))
 	require.Equal(t, []string{"a"}, x.run(RetryDelay, applied))
 }
+
+func TestExpiryNamesTheTimeOfItsToken(t *testing.T) {
+	t.Parallel()
+	x := newExpiring()
+	x.format = catalog.SinceReplacements
+	old := x.stored[0]
+	x.tick(x.Tokens)
+	x.create(time.Hour)
+	x.stored[0].CreateIndex = old.CreateIndex
+	require.True(t, old.ExpirationTime.Equal(x.decide(applied).(*catalog.EndTokens).ExpiredBy))
+	require.Empty(t, x.run(time.Hour/2, applied))
+	require.Contains(t, x.run(time.Hour/2, applied), "a", "the token that was spared expires at its own time")
+}
