@@ -9,7 +9,6 @@ func (n *Node) watchClock() {
 		return
 	}
 	for _, p := range n.pools {
-		p.ClockAhead(max(0, ahead))
 		if err := p.NewSessions(); err != nil {
 			n.log(Error, p.component, "failed to start new gossip encryption sessions", "error", err)
 		}

@@ -73,7 +73,8 @@ type host struct {
 	stopped  error       // why the node wants to end
 	files    map[string]string
 	lines    []string
-	members  int // how often the members of gossip have changed
+	fired    []string // the names of the user events that arrived
+	members  int      // how often the members of gossip have changed
 	token    uint64
 	answers  map[uint64]*wire.Response
 	commands [][]byte // that were applied
@@ -424,9 +425,9 @@ func (h *host) Foreign(t ForeignTask) {
 func (h *host) Certify(t CertifyTask) {
 	h.later(func() { h.OnDone(&CertifyDone{t.Number, &wire.Response{Reply: &wire.Reply{Certificate: "cert"}}}) })
 }
-func (h *host) Prove(t ProofTask)     { h.proofs = append(h.proofs, t) }
-func (h *host) View(ReadView)         {}
-func (h *host) Event(userevent.Event) {}
+func (h *host) Prove(t ProofTask)       { h.proofs = append(h.proofs, t) }
+func (h *host) View(ReadView)           {}
+func (h *host) Event(e userevent.Event) { h.fired = append(h.fired, e.Name) }
 func (h *host) Agent(t AgentTask) {
 	if t.MembersChanged {
 		h.members++

@@ -70,3 +70,17 @@ func TestEventsThatAreNotValid(t *testing.T) {
 		require.Len(t, w.events, i/3)
 	}
 }
+
+func TestEventsArriveAfterAStepOfTheWallClock(t *testing.T) {
+	t.Parallel()
+	for _, step := range []time.Duration{-time.Hour, time.Hour} {
+		c := newCluster(t, 1, 2)
+		require.NoError(t, c.hosts[0].FireEvent(userevent.Event{ID: "11111111-2222-4333-8444-000000000001", Name: "before"}))
+		c.now, c.ahead = c.now+time.Millisecond, step
+		require.NoError(t, c.hosts[1].FireEvent(userevent.Event{ID: "11111111-2222-4333-8444-000000000002", Name: "after"}))
+		c.pass(5 * time.Second)
+		for _, h := range c.hosts {
+			require.ElementsMatch(t, []string{"before", "after"}, h.fired, "%s after a step of %v", h.cfg.Name, step)
+		}
+	}
+}

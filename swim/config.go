@@ -25,6 +25,7 @@ type Config struct {
 	// Incarnation is the last Output.Incarnation that was persisted, 0 if none.
 	Incarnation uint64
 	// Wall reads the wall clock, which bounds incarnations. If it is nil, the driver's clock does, counted from 1970.
+	// It also shows how long the machine was suspended. Without it, user events of that time may be taken for old.
 	Wall func() time.Time
 
 	// ProbeInterval is the protocol period: one member is probed in each (SWIM section 3.1).

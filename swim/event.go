@@ -55,14 +55,6 @@ func (n *Node) FireEvent(now time.Duration, name string, payload []byte, coalesc
 	return nil
 }
 
-// ClockAhead tells that this node's clock has jumped ahead by so much. Events that arrive from now on seem to have been
-// fired that much later. An event from before this member began must not look like one from after it.
-func (n *Node) ClockAhead(by time.Duration) {
-	if n.events.since != beginning {
-		n.events.since += by
-	}
-}
-
 // rememberEvent takes in a new event, and with spread broadcasts it. The event waits for an earlier one of its sender
 // for as long as a query may take: by then gossip has brought that one to all members, if it ever does.
 func (n *Node) rememberEvent(e UserEvent, spread bool) *heardEvent {
@@ -93,6 +85,9 @@ func (n *Node) takeBroadcasts(p *Packet) {
 			n.rememberEvent(e, !state)
 		}
 	}
+	if bringsEvents(m) && len(m.Members) > 0 {
+		n.events.watchForSuspends()
+	}
 	for _, q := range p.Queries {
 		n.queries.receive(q)
 	}
@@ -118,6 +113,9 @@ type events struct {
 	recent history[*heardEvent]
 	held   []*heardEvent // not delivered yet, in order of arrival
 	last   *heardEvent   // this member's own last one
+
+	watchesWall bool  // see watchForSuspends
+	wallOffset  int64 // nanoseconds by which the wall clock was ahead of now at the last input
 }
 
 // heardEvent is an event that is remembered.
@@ -171,6 +169,7 @@ func (s *events) isNew(e *UserEvent) bool {
 // add remembers a new event and delivers it. If the sender's previous event is missing, it waits for that up to hold.
 func (s *events) add(e UserEvent, hold time.Duration) *heardEvent {
 	h := &heardEvent{UserEvent: e, fired: s.now - e.Age, until: s.now + hold}
+	h.skipped = h.fired < s.since
 	s.recent.follow(e.LTime)
 	s.recent.add(e.LTime, h)
 	if s.mustWait(h) && len(s.held) < maxHeld {
@@ -191,8 +190,7 @@ func (s *events) mustWait(h *heardEvent) bool {
 func (s *events) deliver(h *heardEvent) {
 	for h != nil {
 		h.delivered = true
-		if h.fired < s.since {
-			h.skipped = true
+		if h.skipped {
 			s.stats.EventsOld++
 		} else {
 			s.emit(h)
@@ -241,10 +239,10 @@ func (s *events) replay() {
 	s.since = beginning
 	for _, t := range slices.Sorted(maps.Keys(s.recent.slots)) {
 		for _, h := range s.recent.at(t) {
-			if h.skipped {
-				h.skipped = false
+			if h.skipped && h.delivered {
 				s.emit(h)
 			}
+			h.skipped = false
 		}
 	}
 }

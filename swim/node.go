@@ -310,6 +310,7 @@ func (n *Node) advance(now time.Duration) {
 	n.members.watch.end()
 	late := now - max(n.now, n.NextDeadline())
 	n.now = max(n.now, now)
+	n.events.correctStart()
 	n.identity.onPause(late)
 	if late > n.cfg.ProbeInterval && n.cfg.has(Pauses) {
 		n.probe.active = false
