@@ -41,9 +41,9 @@ func markedNodes(ctx context.Context, do requester) (out []swim.Member, err erro
 		switch {
 		case !c.MarksForeign():
 		case c.Status == catalog.HealthCritical:
-			states[c.Node] = swim.StateDead
+			states[strings.ToLower(c.Node)] = swim.StateDead
 		default:
-			states[c.Node] = swim.StateAlive
+			states[strings.ToLower(c.Node)] = swim.StateAlive
 		}
 	}
 	if len(states) == 0 {
@@ -54,7 +54,7 @@ func markedNodes(ctx context.Context, do requester) (out []swim.Member, err erro
 		return nil, resp.AsError()
 	}
 	for _, n := range resp.Answer.Value.([]*catalog.Node) {
-		if state, marked := states[n.Node]; marked {
+		if state, marked := states[strings.ToLower(n.Node)]; marked {
 			ip, _ := netip.ParseAddr(n.Address)
 			tags := map[string]string{"role": "node", "dc": n.Datacenter, "id": n.ID, "vsn": "2", "segment": "",
 				"build": cmp.Or(n.Meta["consul-version"], "unknown")}
@@ -135,5 +135,6 @@ func (a *Agent) forceForeign(ctx context.Context, name string, prune bool, do re
 	if i < 0 || members[i].Status != httpapi.MemberFailed { // one that lives would come back
 		return i >= 0, nil
 	}
-	return true, do(ctx, &wire.Request{Command: wire.AppendCommand(nil, &catalog.Deregister{Node: name})}).Failure(nil)
+	cmd := &catalog.Deregister{Node: name, NodeID: members[i].Tags["id"]}
+	return true, do(ctx, &wire.Request{Command: wire.AppendCommand(nil, cmd)}).Failure(nil)
 }

@@ -88,7 +88,7 @@ func (s *coordinateSender) tick(now time.Duration) (c coordinate.Coordinate, due
 
 func (n *Node) coordinateTick() {
 	c, due := n.coordinate.tick(n.now)
-	if !due || n.leave.phase != staying {
+	if !due || n.leave.phase != staying || n.local.NameIsTaken() {
 		return
 	}
 	sent, now := new(c), n.now

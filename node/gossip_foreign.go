@@ -65,7 +65,7 @@ func (n *Node) HearForeign(members []swim.Member) {
 	}
 	for name, old := range before {
 		if _, stays := p.Members[name]; !stays && !old.State.IsLive() {
-			s.led.Reconciler.OnForeignReap(name)
+			s.led.Reconciler.OnForeignReap(old)
 		}
 	}
 	s.foreignChanged()

@@ -83,11 +83,14 @@ const (
 )
 
 // Absence tells why the named member is not among those of Members.
-func (n *Node) Absence(now time.Duration, name string) Absence {
+func (n *Node) Absence(now time.Duration, name string) Absence { return n.AbsenceOf(now, name, "") }
+
+// AbsenceOf is Absence for the node with an ID. That another node of its name was pruned says nothing about it.
+func (n *Node) AbsenceOf(now time.Duration, name, id string) Absence {
 	n.advance(now)
 	age := n.now - n.identity.born
-	switch {
-	case n.members.get(name) != nil:
+	switch m := n.members.get(name); {
+	case m != nil && (id == "" || m.claim.ID == "" || m.claim.ID == id):
 		return Forgotten
 	case n.members.len()+1 >= n.cfg.MaxMembers || age < 2*max(n.cfg.PushPullInterval, n.cfg.ReconnectInterval):
 		return Unmet

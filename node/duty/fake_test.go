@@ -80,17 +80,17 @@ func (f *fake) Leadership() (Leadership, bool) {
 	return Leadership{f, fakeTerm{f, f.term}}, f.term != 0
 }
 
-func (f *fake) Members() []swim.Member                     { return slices.Clone(f.members) }
-func (f *fake) Prove(time.Duration, string) swim.Proof     { return f.proof }
-func (f *fake) Absence(time.Duration, string) swim.Absence { return f.absence }
-func (f *fake) Describe(swim.Member) Agent                 { return f.agent }
-func (f *fake) Confirmed(swim.Member) bool                 { return !f.unconfirmed }
-func (f *fake) ReportTwin(_, second swim.Member)           { f.Log(Warn, "", "twin", second.Name) }
-func (f *fake) ReconcileServers()                          {}
-func (f *fake) SoleVoter() bool                            { return !f.otherVoters }
-func (f *fake) ReplicationToken() string                   { return f.token }
-func (f *fake) KnownToAll() uint8                          { return f.knownToAll }
-func (f *fake) ForgetRefusals()                            { f.forgotRefusals = true }
+func (f *fake) Members() []swim.Member                              { return slices.Clone(f.members) }
+func (f *fake) Prove(time.Duration, string) swim.Proof              { return f.proof }
+func (f *fake) AbsenceOf(_ time.Duration, _, _ string) swim.Absence { return f.absence }
+func (f *fake) Describe(swim.Member) Agent                          { return f.agent }
+func (f *fake) Confirmed(swim.Member) bool                          { return !f.unconfirmed }
+func (f *fake) ReportTwin(_, second swim.Member)                    { f.Log(Warn, "", "twin", second.Name) }
+func (f *fake) ReconcileServers()                                   {}
+func (f *fake) SoleVoter() bool                                     { return !f.otherVoters }
+func (f *fake) ReplicationToken() string                            { return f.token }
+func (f *fake) KnownToAll() uint8                                   { return f.knownToAll }
+func (f *fake) ForgetRefusals()                                     { f.forgotRefusals = true }
 
 var (
 	applied = &wire.Response{Result: &catalog.Result{OK: true}}

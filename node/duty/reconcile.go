@@ -4,7 +4,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"concord/catalog"
@@ -16,7 +15,7 @@ import (
 type Pool interface {
 	Members() []swim.Member
 	Prove(now time.Duration, name string) swim.Proof
-	Absence(now time.Duration, name string) swim.Absence
+	AbsenceOf(now time.Duration, name, id string) swim.Absence
 }
 
 // Roster knows which members are servers, and which claims of gossip can be trusted.
@@ -48,10 +47,11 @@ type Reconciler struct {
 	foreignPool *ForeignPool
 
 	leading bool
-	running bool            // a pass reads the catalog
-	again   bool            // something changed since the pass began
-	reaped  map[string]bool // members that gossip has given up, until the catalog has
-	names   map[string]bool // of members, in lower case, at the last pass
+	running bool // a pass reads the catalog
+	again   bool // something changed since the pass began
+	reaped  reapedIDs
+	matched map[string]swim.State // of the match for each folded name, at the last pass
+	awaited map[string]bool       // the folded names that live members waited for then
 	// refused is when the host at a gossip address last refused a connection.
 	refused map[netip.AddrPort]time.Duration
 	marks   marks
@@ -77,7 +77,7 @@ const (
 
 func (r *Reconciler) Lead(l Leadership) {
 	r.Follow()
-	r.at, r.leading, r.reaped, r.marks = l.Now(), true, map[string]bool{}, marks{}
+	r.at, r.leading, r.reaped, r.marks = l.Now(), true, reapedIDs{}, marks{}
 	r.refused, r.foreign = map[netip.AddrPort]time.Duration{}, newForeignRecords(l.Now())
 }
 
@@ -98,7 +98,7 @@ func (r *Reconciler) repair() {
 // must keep their records.
 func (r *Reconciler) OnMember(ev swim.Event) {
 	if r.leading && ev.Type == swim.EventReap && !ev.Member.State.IsLive() {
-		r.reaped[ev.Member.Name] = true
+		r.reaped.add(ev.Member)
 	}
 	r.Soon()
 }
@@ -119,7 +119,7 @@ func (r *Reconciler) mayRestart(m swim.Member) bool {
 // concerns reports whether a change of a node's record needs a pass. In a closed cluster a new member registers itself,
 // and may do so after its first pass has read the catalog, but before that pass has listed the members.
 func (r *Reconciler) concerns(name string) bool {
-	return r.names[name] || r.running && r.cfg.Closed
+	return r.isMatched(name) || r.awaited[name] || r.running && r.cfg.Closed
 }
 
 // Soon schedules a pass because something changed.
@@ -155,53 +155,10 @@ var reconciled = []catalog.Query{&catalog.NodesQuery{},
 	&catalog.StateChecksQuery{State: catalog.HealthAny, OfNodes: true},
 	&catalog.ServiceNodesQuery{Service: catalog.ConsulServiceName}, &catalog.SessionsQuery{}}
 
-// memberRecords are the catalog's records of gossip's members, by name.
-type memberRecords struct {
-	nodes   map[string]*catalog.Node
-	checks  map[string]*catalog.HealthCheck // serfHealth
-	servers map[string]*catalog.ServiceNode // the consul service
-	holders map[string]bool                 // those with sessions, in lower case
-}
-
-func newMemberRecords() memberRecords {
-	return memberRecords{map[string]*catalog.Node{}, map[string]*catalog.HealthCheck{}, map[string]*catalog.ServiceNode{},
-		map[string]bool{}}
-}
-
-// take adds the result of a query.
-func (reg memberRecords) take(result any) {
-	switch list := result.(type) {
-	case []*catalog.Node:
-		for _, node := range list {
-			reg.nodes[node.Node] = node
-		}
-	case []*catalog.HealthCheck:
-		for _, c := range list {
-			if c.CheckID == catalog.SerfCheckID {
-				reg.checks[c.Node] = c
-			}
-		}
-	case []*catalog.ServiceNode:
-		for _, i := range list {
-			reg.servers[i.Node] = i
-		}
-	case []*catalog.Session:
-		for _, s := range list {
-			reg.holders[strings.ToLower(s.Node)] = true
-		}
-	}
-}
-
-// has reports whether the catalog has a member as gossip has it.
-func (reg memberRecords) has(m swim.Member) bool {
-	node := reg.nodes[m.Name]
-	return node != nil && node.ID == m.ID && node.Address == m.Addr.Addr().String()
-}
-
 // same reports whether a member is the node that the catalog has under its name. In a closed cluster the address must
 // match, too: only the node itself may change it there, with its token.
 func (r *Reconciler) same(node *catalog.Node, m swim.Member) bool {
-	return node.ID == m.ID && (!r.cfg.Closed || node.Address == m.Addr.Addr().String())
+	return hasID(node, m.ID) && (!r.cfg.Closed || node.Address == m.Addr.Addr().String())
 }
 
 // read runs one query after the other, and then finishes the pass.
@@ -231,45 +188,32 @@ func (r *Reconciler) finish() {
 	}
 }
 
-// members brings the catalog in line with gossip.
+// members brings the catalog in line with gossip. The live members come last: one may have a new name, and a later
+// command about its former name would rename the node back.
 func (r *Reconciler) members(l Leadership, reg memberRecords) {
-	if r.evictNamesakes(l, reg) {
-		r.again = true
-	}
-	own, foreign := r.split(reg)
-	members := append(own, foreign...)
+	matches, waiting := r.match(reg)
 	var gone []swim.Member // foreign agents
-	seen := map[string]bool{}
-	r.names = make(map[string]bool, len(members))
-	holders := map[string]swim.Member{} // of the IDs: the live members that the catalog has
-	for _, m := range members {
-		if node := reg.nodes[m.Name]; node != nil && node.ID == m.ID && m.State.IsLive() {
-			holders[m.ID] = m
-		}
-	}
-	for i, m := range members {
-		seen[m.Name] = true
-		r.names[strings.ToLower(m.Name)] = true
-		other, taken := holders[m.ID]
-		switch live, isForeign := m.State.IsLive(), i >= len(own); {
-		case live && taken && other.Name != m.Name:
-			r.roster.ReportTwin(other, m)
-		case live && isForeign:
-			r.onForeignAlive(l, m, reg)
-		case isForeign:
+	r.matched = make(map[string]swim.State, len(matches))
+	for _, match := range matches {
+		m := match.Member
+		r.matched[fold(m.Name)] = m.State
+		switch {
+		case m.State.IsLive():
+			if !match.foreign && r.evictNamesake(l, m, reg) {
+				r.again = true
+			}
+		case match.foreign:
 			gone = append(gone, m)
-		case live:
-			r.onAlive(l, m, reg)
 		case m.State == swim.StateDead:
 			r.onFailed(l, m, reg)
 		default:
 			r.onLeft(l, m, reg)
 		}
 	}
-	maps.DeleteFunc(r.reaped, func(name string, _ bool) bool { return seen[name] || reg.nodes[name] == nil })
+	r.reaped.keep(func(name string) bool { return !r.isMatched(name) && reg.node(name) != nil })
 	for _, name := range slices.Sorted(maps.Keys(reg.checks)) {
-		switch node := reg.nodes[name]; {
-		case seen[name] || node == nil:
+		switch node := reg.node(name); {
+		case r.isMatched(name) || node == nil:
 		case r.isForeign(name, reg):
 			gone = append(gone, unmetForeign(node))
 		default:
@@ -277,23 +221,42 @@ func (r *Reconciler) members(l Leadership, reg memberRecords) {
 		}
 	}
 	r.foreignGone(l, gone, reg)
+	r.freeNames(l, waiting, reg)
+	r.liveMembers(l, slices.DeleteFunc(matches, func(m poolMember) bool { return !m.State.IsLive() }), reg)
 }
 
-// evictNamesakes takes the names of live members away from nodes with another ID, and reports whether there were any.
+// liveMembers registers live members. Of two with one ID, the one that the catalog has keeps it.
+func (r *Reconciler) liveMembers(l Leadership, live []poolMember, reg memberRecords) {
+	holders := map[string]swim.Member{} // by ID
+	for _, m := range live {
+		if hasID(reg.node(m.Name), m.ID) {
+			holders[m.ID] = m.Member
+		}
+	}
+	for _, m := range live {
+		switch other, taken := holders[m.ID]; {
+		case taken && other.Name != m.Name:
+			r.roster.ReportTwin(other, m.Member)
+		case m.foreign:
+			r.onForeignAlive(l, m.Member, reg)
+		default:
+			r.onAlive(l, m.Member, reg)
+		}
+	}
+}
+
+// evictNamesake takes the name of a live member away from a node with another ID, and reports whether there was one.
 // The catalog takes such a node for alive, and would keep the name for it (catalog, reserved). But the node is from a
 // restored snapshot of another cluster, or is the member's former self before it lost its data. Of two live nodes with
-// one name, gossip accepts only one.
-func (r *Reconciler) evictNamesakes(l Leadership, reg memberRecords) (any bool) {
-	for _, m := range r.pool.Members() {
-		node := reg.nodes[m.Name]
-		if m.State != swim.StateAlive || node == nil || node.ID == "" || r.same(node, m) ||
-			reg.checks[m.Name] == nil || reg.critical(m.Name) || !r.roster.Confirmed(m) {
-			continue
-		}
-		any = true
-		r.mark(l, reg, r.failure(node.ID, node.Node, node.Address), nameTaken, "id", m.ID, "other", node.ID)
+// exactly one name, gossip accepts only one.
+func (r *Reconciler) evictNamesake(l Leadership, m swim.Member, reg memberRecords) bool {
+	node := reg.node(m.Name)
+	if m.State != swim.StateAlive || node == nil || node.ID == "" || r.same(node, m) ||
+		reg.check(m.Name) == nil || reg.critical(m.Name) || !r.roster.Confirmed(m) {
+		return false
 	}
-	return any
+	r.mark(l, reg, r.failure(node), nameTaken, "id", m.ID, "other", node.ID)
+	return true
 }
 
 func (r *Reconciler) onAlive(l Leadership, m swim.Member, reg memberRecords) {
@@ -307,22 +270,22 @@ func (r *Reconciler) onAlive(l Leadership, m swim.Member, reg memberRecords) {
 // missing is the command that adds a live member's missing records to the catalog, nil if there are none. In a closed
 // cluster, that is none before the node has registered itself. Gossip then only shows that it is alive.
 func (r *Reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register {
-	node, check, known := reg.nodes[m.Name], reg.checks[m.Name], reg.has(m)
+	node, check, known := reg.node(m.Name), reg.check(m.Name), reg.has(m)
 	if r.cfg.Closed && !known {
 		return nil
 	}
 	addr, agent := m.Addr.Addr().String(), r.roster.Describe(m)
-	cmd := &catalog.Register{ID: m.ID, Node: m.Name, Address: addr, Datacenter: r.cfg.Datacenter,
-		NodeMeta: map[string]string{"consul-version": agent.Version},
+	cmd := &catalog.Register{ID: m.ID, Node: m.Name, Address: addr, Datacenter: r.cfg.Datacenter, NodeID: m.ID,
+		NodeMeta: map[string]string{metaVersion: agent.Version},
 		Check:    serfCheck(m.Name, catalog.HealthPassing, catalog.SerfAliveOutput)}
 	// Metadata and other addresses are the node's own to update. It may have done so since the pass read the catalog.
 	cmd.SkipNodeUpdate = known || node == nil
-	same := known && check != nil && check.Status == catalog.HealthPassing && !check.MarksForeign()
+	same := known && check != nil && check.Node == m.Name && check.Status == catalog.HealthPassing && !check.MarksForeign()
 	if known && check.MarksForeign() && check.Status == catalog.HealthPassing {
 		cmd.Check.Notes = catalog.SerfSwitchedNotes
 	}
 	if cmd.Service = agent.Service; cmd.Service != nil {
-		have := reg.servers[m.Name]
+		have := reg.servers[fold(m.Name)]
 		same = same && have != nil && have.ServicePort == cmd.Service.Port && maps.Equal(have.ServiceMeta, cmd.Service.Meta)
 	}
 	if same {
@@ -332,7 +295,7 @@ func (r *Reconciler) missing(m swim.Member, reg memberRecords) *catalog.Register
 }
 
 func (r *Reconciler) onFailed(l Leadership, m swim.Member, reg memberRecords) {
-	node := reg.nodes[m.Name]
+	node := reg.node(m.Name)
 	if node == nil || reg.critical(m.Name) || r.cfg.Closed && node.ID == "" { // such a node has no agent
 		return
 	}
@@ -343,22 +306,25 @@ func (r *Reconciler) onFailed(l Leadership, m swim.Member, reg memberRecords) {
 	if !r.roster.Confirmed(m) {
 		return
 	}
-	mayReturn := reg.holders[strings.ToLower(m.Name)] || r.mayRestart(m) || r.maySwitch(m)
+	mayReturn := reg.holders[fold(m.Name)] || r.mayRestart(m) || r.maySwitch(m)
 	if wait := m.Since + returnTime - r.s.Now(); wait > 0 && mayReturn {
 		r.Within(wait)
 		return
 	}
-	r.mark(l, reg, r.failure(m.ID, m.Name, m.Addr.Addr().String()), memberFailed)
+	r.mark(l, reg, r.failure(node), memberFailed)
 }
 
 // onNameTakenOver handles a node whose name another member had when that one failed. If the node is alive, it claims
 // its name back. If it does not, it has failed as well.
 func (r *Reconciler) onNameTakenOver(l Leadership, node *catalog.Node, m swim.Member, reg memberRecords) {
+	if !hasID(node, m.ID) && reg.external(node) {
+		return
+	}
 	if wait := m.Since + reclaimTime - r.s.Now(); wait > 0 {
 		r.Within(wait)
 		return
 	}
-	r.mark(l, reg, r.failure(node.ID, node.Node, node.Address),
+	r.mark(l, reg, r.failure(node),
 		"another member with this node's name failed, and the node has not reclaimed the name, marking health critical",
 		"id", node.ID, "other", m.ID)
 }
@@ -366,9 +332,9 @@ func (r *Reconciler) onNameTakenOver(l Leadership, node *catalog.Node, m swim.Me
 // onLeft removes a member that left. If others claim that it left from an address where it was never found, it only
 // fails: anybody may have made up the claim, and no member may ever have been there to deny it.
 func (r *Reconciler) onLeft(l Leadership, m swim.Member, reg memberRecords) {
-	node := reg.nodes[m.Name]
+	node := reg.node(m.Name)
 	moved := node != nil && node.Address != m.Addr.Addr().String()
-	another := node != nil && r.cfg.Closed && !reg.has(m)
+	another := node != nil && (!countsFor(node, m.ID) || r.cfg.Closed && !reg.has(m))
 	if another || moved && r.pool.Prove(r.s.Now(), m.Name) != swim.Confirmed {
 		r.onFailed(l, m, reg)
 		return
@@ -389,35 +355,34 @@ func (r *Reconciler) maySwitch(m swim.Member) bool {
 // the live members, and a node behind a partition comes back. So its services stay for as long as those of a failed
 // member.
 func (r *Reconciler) onUnknownToGossip(l Leadership, node *catalog.Node, reg memberRecords) {
-	absence := r.pool.Absence(l.Now(), node.Node)
+	absence := r.pool.AbsenceOf(l.Now(), node.Node, node.ID)
 	switch {
-	case absence == swim.Forgotten || absence == swim.Unheard && r.reaped[node.Node]:
+	case absence == swim.Forgotten || absence == swim.Unheard && r.reaped.has(node):
 		r.deregister(l, node.Node, "reaped", reg)
 	case absence == swim.Unheard && !reg.critical(node.Node):
 		const unheard = "member has not been seen since this server started, marking health critical"
-		r.mark(l, reg, r.failure(node.ID, node.Node, node.Address), unheard)
+		r.mark(l, reg, r.failure(node), unheard)
 	}
 }
 
 func (r *Reconciler) deregister(l Leadership, name, reason string, reg memberRecords) {
-	if reg.nodes[name] == nil || name == r.cfg.Name || r.pool.Prove(l.Now(), name) == swim.Unproven {
+	if reg.node(name) == nil || name == r.cfg.Name || r.pool.Prove(l.Now(), name) == swim.Unproven {
 		return
 	}
-	l.Log(Info, "server", "deregistering member", "member", name, "reason", reason)
-	r.propose(l, &catalog.Deregister{Datacenter: r.cfg.Datacenter, Node: name}, name)
+	r.remove(l, reg.node(name), reason)
 }
 
-// critical reports whether the node's check is critical in the catalog.
-func (reg memberRecords) critical(name string) bool {
-	check := reg.checks[name]
-	return check != nil && check.Status == catalog.HealthCritical
+func (r *Reconciler) remove(l Leadership, node *catalog.Node, reason string, args ...any) {
+	l.Log(Info, "server", "deregistering member", append([]any{"member", node.Node, "reason", reason}, args...)...)
+	r.propose(l, &catalog.Deregister{Datacenter: r.cfg.Datacenter, Node: node.Node, NodeID: node.ID}, node.Node)
 }
 
-// failure is the command that marks a node as failed.
-func (r *Reconciler) failure(id, name, address string) *catalog.Register {
-	check := serfCheck(name, catalog.HealthCritical, catalog.SerfFailedOutput)
-	return &catalog.Register{ID: id, Node: name, Address: address, Datacenter: r.cfg.Datacenter,
-		SkipNodeUpdate: true, Check: check}
+// failure is the command that marks a node as failed. Like each command of a pass it names the node's ID, because
+// another node may have taken the name since the pass read the catalog.
+func (r *Reconciler) failure(node *catalog.Node) *catalog.Register {
+	check := serfCheck(node.Node, catalog.HealthCritical, catalog.SerfFailedOutput)
+	return &catalog.Register{ID: node.ID, Node: node.Node, Address: node.Address, Datacenter: r.cfg.Datacenter,
+		SkipNodeUpdate: true, NodeID: node.ID, Check: check}
 }
 
 func (r *Reconciler) propose(l Leadership, cmd catalog.Command, member string) {
@@ -430,6 +395,8 @@ func (r *Reconciler) propose(l Leadership, cmd catalog.Command, member string) {
 		if err != "" {
 			l.Log(Error, "server", "failed to reconcile member", "member", member, "error", err)
 			r.by(l.Now() + RetryDelay)
+		} else if r.awaited[fold(member)] { // the name may be free now
+			r.Soon()
 		}
 	}))
 }

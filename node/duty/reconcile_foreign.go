@@ -68,17 +68,17 @@ const (
 // foreignRecords is the part of the reconciler for foreign agents.
 type foreignRecords struct {
 	suspects map[string]*suspect
-	reaped   map[string]bool // members that the pool has given up, until the catalog has
-	asked    time.Duration   // when the last request was
-	waits    bool            // for its response
-	heard    *Testimony      // the response, until a pass has used it
+	reaped   reapedIDs
+	asked    time.Duration // when the last request was
+	waits    bool          // for its response
+	heard    *Testimony    // the response, until a pass has used it
 	// slowLeft is how many more agents may fail as a last resort until slowUntil.
 	slowLeft  int
 	slowUntil time.Duration
 }
 
 func newForeignRecords(now time.Duration) foreignRecords {
-	return foreignRecords{suspects: map[string]*suspect{}, reaped: map[string]bool{}, asked: now - askLater}
+	return foreignRecords{suspects: map[string]*suspect{}, reaped: reapedIDs{}, asked: now - askLater}
 }
 
 // suspect is an agent that the catalog takes for alive, and this server does not.
@@ -113,15 +113,15 @@ func (r *Reconciler) OnTestimony(t *Testimony) {
 func (r *Reconciler) OnForeignJoin() { r.foreign = newForeignRecords(r.s.Now()) }
 
 // OnForeignReap notes that the foreign pool has given up a member.
-func (r *Reconciler) OnForeignReap(name string) {
+func (r *Reconciler) OnForeignReap(m swim.Member) {
 	if r.leading {
-		r.foreign.reaped[name] = true
+		r.foreign.reaped.add(m)
 	}
 }
 
 // isForeign reports whether the catalog has a node as that of a foreign agent. A closed cluster has none.
 func (r *Reconciler) isForeign(name string, reg memberRecords) bool {
-	return reg.checks[name].MarksForeign() && reg.nodes[name] != nil && !r.cfg.Closed
+	return reg.check(name).MarksForeign() && reg.node(name) != nil && !r.cfg.Closed
 }
 
 // split gives each name to one pool. A host that changes its agent is in both for a while. The pool in which it is
@@ -139,7 +139,7 @@ func (r *Reconciler) split(reg memberRecords) (own, foreign []swim.Member) {
 		return yields
 	})
 	for _, m := range r.foreignPool.Sorted() {
-		if !taken[m.Name] && (m.State.IsLive() || reg.checks[m.Name] == nil || r.isForeign(m.Name, reg)) {
+		if !taken[m.Name] && (m.State.IsLive() || reg.check(m.Name) == nil || r.isForeign(m.Name, reg)) {
 			foreign = append(foreign, m)
 		}
 	}
@@ -149,17 +149,18 @@ func (r *Reconciler) split(reg memberRecords) (own, foreign []swim.Member) {
 // onForeignAlive marks a live foreign agent as such, and as alive. The rest of its node is its own to write, unless the
 // name has gone to another ID.
 func (r *Reconciler) onForeignAlive(l Leadership, m swim.Member, reg memberRecords) {
-	node, check := reg.nodes[m.Name], reg.checks[m.Name]
-	known := node != nil && (node.ID == m.ID || m.ID == "")
+	node, check := reg.node(m.Name), reg.check(m.Name)
+	known := node != nil && (hasID(node, m.ID) && node.Node == m.Name || m.ID == "")
 	if known && check.MarksForeign() && check.Status == catalog.HealthPassing {
 		return
 	}
 	cmd := &catalog.Register{ID: m.ID, Node: m.Name, Address: m.Addr.Addr().String(), Datacenter: r.cfg.Datacenter,
-		SkipNodeUpdate: known || node == nil, Check: foreignCheck(m.Name, catalog.HealthPassing, catalog.SerfAliveOutput)}
+		SkipNodeUpdate: known || node == nil, NodeID: m.ID,
+		Check: foreignCheck(m.Name, catalog.HealthPassing, catalog.SerfAliveOutput)}
 	if node != nil && node.Address == cmd.Address {
 		cmd.TaggedAddresses, cmd.NodeMeta, cmd.Locality = node.TaggedAddresses, node.Meta, node.Locality
 	}
-	if !cmd.SkipNodeUpdate && node.ID != "" && check != nil && !reg.critical(m.Name) {
+	if node != nil && !countsFor(node, m.ID) && check != nil && !reg.critical(m.Name) {
 		r.mark(l, reg, r.foreignFailure(node), nameTaken, "id", m.ID, "other", node.ID)
 	}
 	r.mark(l, reg, cmd, memberJoined, TagAgent, "consul")
@@ -170,23 +171,21 @@ func (r *Reconciler) foreignGone(l Leadership, gone []swim.Member, reg memberRec
 	f, pool, now := &r.foreign, r.foreignPool, l.Now()
 	before := f.suspects
 	f.suspects = map[string]*suspect{}
-	maps.DeleteFunc(f.reaped, func(name string, _ bool) bool {
-		return pool.Members[name].Name != "" || !reg.critical(name)
-	})
+	f.reaped.keep(func(name string) bool { return !r.isMatched(name) && reg.critical(name) })
 	for _, m := range gone {
-		node, d := reg.nodes[m.Name], before[m.Name]
+		node, d := reg.node(m.Name), before[m.Name]
 		if d == nil || d.member.State != m.State {
 			d = &suspect{since: now}
 		}
 		d.member = m
 		switch {
-		case node == nil || m.ID != "" && node.ID != m.ID && !r.isForeign(m.Name, reg): // it is none of this agent's
+		case node == nil || m.ID != "" && !hasID(node, m.ID) && !r.isForeign(m.Name, reg): // it is none of this agent's
 		case !reg.critical(m.Name):
 			f.suspects[m.Name] = d
-		case m.State == swim.StateLeft:
-			r.removeForeign(l, m.Name, "left")
-		case d.unmet() && pool.On && (f.reaped[m.Name] || now-pool.Since >= r.cfg.ReconnectTimeout):
-			r.removeForeign(l, m.Name, "reaped")
+		case m.State == swim.StateLeft && countsFor(node, m.ID):
+			r.removeForeign(l, node, "left")
+		case d.unmet() && pool.On && (f.reaped.has(node) || now-pool.Since >= r.cfg.ReconnectTimeout):
+			r.removeForeign(l, node, "reaped")
 		}
 	}
 	if pool.On {
@@ -211,7 +210,9 @@ func (r *Reconciler) judge(l Leadership, reg memberRecords) {
 		if r.isForeign(name, reg) && !reg.critical(name) {
 			c.passing++
 		}
-		if d := f.suspects[name]; d != nil && d.unmet() {
+	}
+	for _, d := range f.suspects {
+		if d.unmet() {
 			c.unmet++
 		}
 	}
@@ -221,11 +222,12 @@ func (r *Reconciler) judge(l Leadership, reg memberRecords) {
 			continue
 		}
 		delete(f.suspects, name)
-		if d.member.State == swim.StateLeft {
-			r.removeForeign(l, name, "left")
+		node := reg.node(name)
+		if d.member.State == swim.StateLeft && countsFor(node, d.member.ID) {
+			r.removeForeign(l, node, "left")
 			continue
 		}
-		r.mark(l, reg, r.foreignFailure(reg.nodes[name]), memberFailed, TagAgent, "consul")
+		r.mark(l, reg, r.foreignFailure(node), memberFailed, TagAgent, "consul")
 	}
 }
 
@@ -308,14 +310,13 @@ func unmetForeign(node *catalog.Node) swim.Member {
 }
 
 func (r *Reconciler) foreignFailure(node *catalog.Node) *catalog.Register {
-	cmd := r.failure(node.ID, node.Node, node.Address)
+	cmd := r.failure(node)
 	cmd.Check = foreignCheck(node.Node, catalog.HealthCritical, catalog.SerfFailedOutput)
 	return cmd
 }
 
-func (r *Reconciler) removeForeign(l Leadership, name, reason string) {
-	l.Log(Info, "server", "deregistering member", "member", name, "reason", reason, TagAgent, "consul")
-	r.propose(l, &catalog.Deregister{Datacenter: r.cfg.Datacenter, Node: name}, name)
+func (r *Reconciler) removeForeign(l Leadership, node *catalog.Node, reason string) {
+	r.remove(l, node, reason, TagAgent, "consul")
 }
 
 func foreignCheck(node, status, output string) *catalog.HealthCheck {

@@ -14,7 +14,7 @@ const (
 	nameTaken    = "node name taken over by a new ID, marking the old node failed"
 )
 
-// marks are the statuses that the leader has proposed for serfHealth, by node, while a pass may still read the old
+// marks are the statuses that the leader has proposed for serfHealth, by folded name, while a pass may still read the old
 // ones. Such a pass proposes the change again, but must not log it again.
 type marks map[string]mark
 
@@ -25,8 +25,8 @@ type mark struct {
 
 // end notes that a proposal about a node has its response.
 func (m marks) end(node string) {
-	if was, ok := m[node]; ok {
-		m[node] = mark{was.status, true}
+	if was, ok := m[fold(node)]; ok {
+		m[fold(node)] = mark{was.status, true}
 	}
 }
 
@@ -38,15 +38,15 @@ func (m marks) forgetDone() {
 // mark proposes a command that sets a node's serfHealth. Each change of its status is one line of the log.
 func (r *Reconciler) mark(l Leadership, reg memberRecords, cmd *catalog.Register, message string, args ...any) {
 	old, status := local.NoStatus, cmd.Check.Status
-	was, proposed := r.marks[cmd.Node]
+	was, proposed := r.marks[fold(cmd.Node)]
 	if proposed {
 		old = was.status
-	} else if check := reg.checks[cmd.Node]; check != nil {
+	} else if check := reg.check(cmd.Node); check != nil {
 		old = check.Status
 	}
 	args = append([]any{"member", cmd.Node}, args...)
 	if old != status {
-		r.marks[cmd.Node] = mark{status: status}
+		r.marks[fold(cmd.Node)] = mark{status: status}
 		l.Log(Info, "server", message, append(args, local.Transition(catalog.SerfCheckID, old, status)...)...)
 	} else if !proposed { // something else about the node has changed
 		l.Log(Info, "server", message, args...)

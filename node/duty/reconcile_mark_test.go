@@ -17,7 +17,7 @@ func TestSerfHealthIsLoggedOnce(t *testing.T) {
 	reg.checks["web"] = serfCheck("web", catalog.HealthPassing, catalog.SerfAliveOutput)
 	fail := func() {
 		r.marks.forgetDone()
-		r.mark(l, reg, r.failure(n1.ID, "web", "10.1.0.7"), memberFailed)
+		r.mark(l, reg, r.failure(&catalog.Node{ID: n1.ID, Node: "web", Address: "10.1.0.7"}), memberFailed)
 	}
 	fail()
 	fail()

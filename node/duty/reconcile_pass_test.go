@@ -76,12 +76,19 @@ var circumstances = map[string]func(*scene){
 	"critical":    func(s *scene) { s.checks[0].Status = catalog.HealthCritical },
 	"twin":        func(s *scene) { s.members = append(s.members, n1); s.members[1].Name = "n2" },
 
+	"by-agent":   func(s *scene) { s.nodes[0].Meta = map[string]string{metaVersion: "1.0.0"} },
+	"respelled":  func(s *scene) { s.members[0].Name = "N1" },
+	"N1-alive":   func(s *scene) { s.members = append(s.members, capital(swim.StateAlive)) },
+	"N1-dead":    func(s *scene) { s.members = append(s.members, capital(swim.StateDead)) },
+	"N1-left":    func(s *scene) { s.members = append(s.members, capital(swim.StateLeft)) },
+	"N1-foreign": func(s *scene) { s.foreign.Members = map[string]swim.Member{"N1": capital(swim.StateAlive)} },
+
 	"foreign-pool":   func(s *scene) { s.foreign.On = true },
 	"foreign-record": func(s *scene) { s.checks[0].Notes = catalog.SerfForeignNotes },
 	"foreign-alive":  func(s *scene) { s.foreign.Members = map[string]swim.Member{"n1": n1} },
 	"foreign-dead":   func(s *scene) { s.foreign.Members = map[string]swim.Member{"n1": inState(swim.StateDead)} },
 	"foreign-left":   func(s *scene) { s.foreign.Members = map[string]swim.Member{"n1": inState(swim.StateLeft)} },
-	"foreign-reaped": func(s *scene) { s.Reconciler.OnForeignReap("n1") },
+	"foreign-reaped": func(s *scene) { s.Reconciler.OnForeignReap(n1) },
 	"days-later":     func(s *scene) { s.now += s.Config.ReconnectTimeout },
 }
 

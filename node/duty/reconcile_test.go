@@ -65,7 +65,7 @@ func TestWhoGivesWay(t *testing.T) {
 		if c.check != nil {
 			reg.checks["n1"] = c.check
 		}
-		require.Equal(t, c.want, r.evictNamesakes(l, reg), name)
+		require.Equal(t, c.want, r.evictNamesake(l, m, reg), name)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestGossipMovesNoNode(t *testing.T) {
 		}
 		require.Equal(t, x.lives, r.missing(m, reg) != nil, name)
 		reg.checks["n1"] = serfCheck("n1", catalog.HealthPassing, "")
-		require.Equal(t, x.another, r.evictNamesakes(l, reg), name)
+		require.Equal(t, x.another, r.evictNamesake(l, m, reg), name)
 	}
 }
 

@@ -48,6 +48,9 @@ func (l *State) compared(reply Reply) {
 	l.compareChecks(checks)
 }
 
+// NameIsTaken reports whether the catalog has another node under this agent's name.
+func (l *State) NameIsTaken() bool { return l.sync.foreign && !l.sync.nodeInSync }
+
 // readDenied goes on without the catalog's records, because changes may have valid tokens of their own. The agent
 // cannot see what the catalog has lost, so it writes everything again, but only as often as it would compare. It
 // repeats the read sooner, because a new token may not have reached the servers yet.

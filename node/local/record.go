@@ -77,7 +77,7 @@ func sameCheck(a, b *catalog.HealthCheck) bool {
 }
 
 func sameButOutput(a, b *catalog.HealthCheck) bool {
-	return a.Status == b.Status && sameButResult(a, b)
+	return a.Node == b.Node && a.Status == b.Status && sameButResult(a, b)
 }
 
 func sameButResult(a, b *catalog.HealthCheck) bool {
@@ -89,6 +89,6 @@ func sameButResult(a, b *catalog.HealthCheck) bool {
 
 // sameNode tells whether the catalog's record of the node agrees with this agent.
 func (c *Config) sameNode(n *catalog.Node) bool {
-	return n.ID == c.NodeID && n.Address == c.Address && n.Datacenter == c.Datacenter &&
+	return n.ID == c.NodeID && n.Node == c.Node && n.Address == c.Address && n.Datacenter == c.Datacenter &&
 		maps.Equal(n.TaggedAddresses, c.TaggedAddresses) && maps.Equal(n.Meta, c.Meta)
 }

@@ -49,11 +49,12 @@ func TestSameRecords(t *testing.T) {
 
 	cfg := testConfig()
 	node := func() *catalog.Node {
-		return &catalog.Node{ID: cfg.NodeID, Address: cfg.Address, Datacenter: cfg.Datacenter,
+		return &catalog.Node{ID: cfg.NodeID, Node: cfg.Node, Address: cfg.Address, Datacenter: cfg.Datacenter,
 			TaggedAddresses: cfg.TaggedAddresses, Meta: cfg.Meta}
 	}
 	require.True(t, cfg.sameNode(node()))
 	for i, change := range []func(*catalog.Node){
+		func(n *catalog.Node) { n.Node = "N1" },
 		func(n *catalog.Node) { n.ID = "x" }, func(n *catalog.Node) { n.Address = "x" },
 		func(n *catalog.Node) { n.TaggedAddresses = nil }, func(n *catalog.Node) { n.Meta = nil },
 		func(n *catalog.Node) { n.Datacenter = "former" },
