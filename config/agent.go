@@ -30,7 +30,7 @@ func (b *builder) agentKeys() []key {
 		{name: "node_name", to: &p.Node.Name, flag: "node", shown: "NodeName",
 			help: "Name of the node; by default the hostname."},
 		{name: "node_id", to: &p.NodeID, flag: "node-id", shown: "NodeID",
-			help: "UUID of the node; by default one is generated and stored in the data directory."},
+			help: "UUID of the node, unique in its datacenter; by default one is generated and stored in the data directory."},
 		{name: "node_meta", to: &p.Node.Meta, reloads: true, flag: "node-meta", shown: "NodeMeta",
 			help: "Metadata of the node. The flag takes key:value."},
 		{name: "data_dir", to: &p.DataDir, flag: "data-dir", shown: "DataDir",

@@ -16,6 +16,14 @@ import (
 // wanName is a server's name in the WAN pool.
 func wanName(name, datacenter string) string { return name + "." + datacenter }
 
+// datacenterOfWANName relies on the name of a datacenter having no dot.
+func datacenterOfWANName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
+
+// wanID identifies a server in the WAN pool, because a node ID is unique only within its datacenter.
+type wanID struct{ datacenter, id string }
+
+func wanIDOf(u *swim.Update) wanID { return wanID{datacenterOfWANName(u.Name), u.ID} }
+
 // wanTags describes a server to servers of other datacenters.
 func (c Config) wanTags() map[string]string {
 	t := c.tags()

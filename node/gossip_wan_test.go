@@ -92,3 +92,26 @@ func TestServersFloodTheWANPool(t *testing.T) {
 	c.until("it was asked", func() bool { return h.flood.asked[late.cfg.WAN.Swim.Addr] })
 	require.InDelta(t, h.now+floodInterval, h.flood.at, float64(floodInterval))
 }
+
+// Two datacenters derive their node IDs from the same host names.
+func TestNodeIDsRepeatInAnotherDatacenter(t *testing.T) {
+	t.Parallel()
+	wan := func(cfg *Config) { cfg.WAN.Swim.Addr = netip.AddrPortFrom(cfg.LAN.Swim.Addr.Addr(), 8302) }
+	c := newClusterOf(t, 1, 0, wan)
+	here := c.hosts[0]
+	there := c.start(true, func(cfg *Config) {
+		cfg.ID, cfg.Name, cfg.Datacenter, cfg.Expect = here.cfg.ID, here.cfg.Name, "dc2", 1
+		wan(cfg)
+	})
+	var results []error
+	there.JoinWAN([]netip.AddrPort{here.cfg.WAN.Swim.Addr}, func(r swim.JoinResult) { results = append(results, r.Err) })
+	there.Drain()
+	c.until("they are federated", func() bool { return len(here.WANMembers()) == 2 && len(there.WANMembers()) == 2 })
+	require.Equal(t, []error{nil}, results)
+
+	stranger := swim.Update{Name: "n9.dc1", ID: "shared",
+		Tags: map[string]string{tagRole: roleServer, tagDatacenter: "dc1", TagCluster: "other"}}
+	require.Error(t, here.refuseFromWAN(&stranger))
+	require.True(t, here.federation.isStranger(&swim.Update{Name: "n9.dc1", ID: "shared"}))
+	require.False(t, here.federation.isStranger(&swim.Update{Name: "n9.dc2", ID: "shared"}))
+}

@@ -18,7 +18,7 @@ import (
 type datacenters struct {
 	n         *Node
 	remote    map[string]remoteCluster // by name of the datacenter
-	strangers []string                 // IDs of servers that it has refused
+	strangers []wanID                  // servers that it has refused
 	expel     bool                     // some of them are new
 	refusals  []Refusal
 }
@@ -41,9 +41,9 @@ func (f *datacenters) refuse(u *swim.Update) error {
 	if dc := u.Tags[tagDatacenter]; dc != f.n.cfg.Datacenter && u.State.IsLive() && u.Tags[TagCluster] != "" {
 		f.noteRefusal(Refusal{Server: u.Name, Known: f.remote[dc].id}, err != nil)
 	}
-	switch k := slices.Index(f.strangers, u.ID); {
+	switch k := slices.Index(f.strangers, wanIDOf(u)); {
 	case err != nil && k < 0:
-		f.strangers, f.expel = append(f.strangers[max(0, len(f.strangers)+1-maxStrangers):], u.ID), true
+		f.strangers, f.expel = append(f.strangers[max(0, len(f.strangers)+1-maxStrangers):], wanIDOf(u)), true
 	case err == nil && k >= 0:
 		f.strangers = slices.Delete(f.strangers, k, k+1)
 	}
@@ -52,7 +52,7 @@ func (f *datacenters) refuse(u *swim.Update) error {
 
 // isStranger tells whether a claim is about a refused server, and does not show it: it is old, or has no tags.
 func (f *datacenters) isStranger(u *swim.Update) bool {
-	return u.Tags[TagCluster] == "" && slices.Contains(f.strangers, u.ID)
+	return u.Tags[TagCluster] == "" && slices.Contains(f.strangers, wanIDOf(u))
 }
 
 // admitPacket drops the packets of other clusters with this datacenter's name, except full states, which swim refuses

@@ -83,6 +83,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	n.now, n.wall = env.Clocks()
 	n.clock = clock.New(rng.Fork("clock"))
 	cfg.LAN.Swim.Refuse, cfg.WAN.Swim.Refuse = n.refuseFromLAN, n.refuseFromWAN
+	cfg.WAN.Swim.IDScope = datacenterOfWANName
 	cfg.LAN.Swim.Keeper, cfg.LAN.Swim.Witnesses = hasToKnow, n.witnesses
 	if cfg.Server && cfg.LAN.Swim.ProveEarly == nil { // a study may have set it
 		cfg.LAN.Swim.ProveEarly = n.provesEarly

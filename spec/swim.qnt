@@ -19,6 +19,7 @@
 //     swim/precedence.qnt      what it believes of the others
 //     swim/suspicion.qnt       suspicions and their timeout
 //     swim/refutation.qnt      its own incarnation
+//     swim/identity.qnt        other nodes with its name or its ID
 //     swim/probes.qnt          the protocol period, and local health
 //     swim/responses.qnt       acks, and help with the probes of others
 //     swim/dissemination.qnt   what it tells others, and its driver
@@ -32,7 +33,7 @@
 //
 // # What it leaves out
 //
-// - User events, queries, coordinates, digests, proofs, and how two nodes settle which of them keeps a name.
+// - User events, queries, coordinates, digests, the results of proofs, and which of two rivals gives way.
 // - Which queued claims a packet carries, and when a member sends extra gossip or begins a push/pull.
 // - Pools of more than 16 members, because Quint has no logarithm. The judge has them.
 // - The weaker rules by which the judge reads a trace that shows only beliefs and claims.
@@ -41,6 +42,7 @@ module swim {
   import precedence.* from "./swim/precedence"
   import suspicion.* from "./swim/suspicion"
   import refutation.* from "./swim/refutation"
+  import identity.* from "./swim/identity"
   import probes.* from "./swim/probes"
   import responses.* from "./swim/responses"
   import dissemination.* from "./swim/dissemination"
@@ -50,6 +52,7 @@ module swim {
   export precedence.*
   export suspicion.*
   export refutation.*
+  export identity.*
   export probes.*
   export responses.*
   export dissemination.*

@@ -16,6 +16,9 @@ type Config struct {
 	Name string
 	// ID is the UUID of this node. It tells a restarted member from another of the same name.
 	ID string
+	// IDScope, if not nil, returns the part of the pool that a name belongs to, such as its datacenter. IDs then need be
+	// unique only within each part. All members must have the same function.
+	IDScope func(name string) string
 	// Addr is the address that others reach this member at.
 	Addr netip.AddrPort
 	// Tags are sent to every member with the name and the address. At most MaxTags bytes.

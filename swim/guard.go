@@ -67,10 +67,10 @@ func (g *guards) visit() {
 	g.ring.Visit(g.now, g.isSuspect, g.keepAlive, g.canvass)
 }
 
-// isSuspect reports whether the ward has not yet refuted the guard's suspicion.
+// isSuspect reports whether the ward has not yet refuted the guard's suspicion, and no other node has its name now.
 func (g *guards) isSuspect(w *guard.Ward) bool {
 	m := g.members.get(w.Name)
-	return m != nil && m.claim.State == StateSuspect && m.claim.Incarnation == w.Incarnation
+	return m != nil && m.claim.State == StateSuspect && m.claim.Incarnation == w.Incarnation && m.claim.ID == w.ID
 }
 
 // keepAlive pings a ward over its connection, which opens one if there is none.
@@ -93,7 +93,7 @@ func (g *guards) canvass(w *guard.Ward) {
 func (g *guards) onRefused(addr netip.AddrPort, j judge) {
 	if w, first := g.ring.Refused(g.now, addr); first {
 		m := g.members.get(w.Name)
-		w.Seq, w.Incarnation = nonce(g.rng), m.claim.Incarnation
+		w.Seq, w.Incarnation, w.ID = nonce(g.rng), m.claim.Incarnation, m.claim.ID
 		j.accuse(m)
 		g.net.send(w.Addr, g.ping(w.Name, w.Seq), g.net.buddyNotice(m))
 	} else if w != nil {

@@ -32,6 +32,10 @@ func (g *guardian) do(word string) {
 		g.StreamFailed(g.now, g.of.Addr)
 	case "refutes":
 		heard(g.Node, g.now, aliveClaim(5, 2))
+	case "replaced": // by a node with the same incarnation, which another member suspects
+		u := g.of
+		u.State, u.ID, u.From = StateSuspect, u.ID+"-successor", nodeName(6)
+		heard(g.Node, g.now, u)
 	case "second":
 		g.now += guard.RestartTime * 11 / 10
 		g.Tick(g.now)
@@ -77,6 +81,7 @@ func TestProofOfDeath(t *testing.T) {
 		{"answers refuses second refuses old-n00006 old-n00007", StateSuspect, "members of earlier releases say only that they got no answer"},
 		{"answers refuses second pong refuses n00006 n00007", StateSuspect, "it answers by another way"},
 		{"answers refuses refutes second refuses n00006 n00007", StateAlive, "it has refuted"},
+		{"answers refuses replaced second refuses n00006 n00007", StateSuspect, "the evidence is against its predecessor"},
 		{"answers refuses second fails n00006 n00007", StateSuspect, "the machine went as well"},
 		{"answers refuses second fails refuses n00006 n00007", StateDead, "the transport did not try again at once"},
 		{"refuses second refuses n00006 n00007", StateAlive, "there was no connection: a firewall may refuse it"},

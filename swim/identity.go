@@ -95,10 +95,22 @@ type rival struct {
 	inPool   bool // it is a member of a pool that this member tries to join
 }
 
+// sameScope reports whether the nodes with these names must have different IDs.
+func (c *Config) sameScope(a, b string) bool { return c.IDScope == nil || c.IDScope(a) == c.IDScope(b) }
+
+// sameID reports whether two claims are about one node, or about copies of it.
+func (c *Config) sameID(a, b *Update) bool { return a.ID == b.ID && c.sameScope(a.Name, b.Name) }
+
 // areTwins reports whether two live claims are from different nodes with one ID or one name. One address has only one
 // node: it was renamed, or lost its data.
-func areTwins(a, b *Update) bool {
-	return a.ID != "" && b.ID != "" && (a.ID == b.ID) != (a.Name == b.Name) && a.Addr != b.Addr && isLive(a) && isLive(b)
+func (c *Config) areTwins(a, b *Update) bool {
+	return a.ID != "" && b.ID != "" && c.sameID(a, b) != (a.Name == b.Name) && a.Addr != b.Addr && isLive(a) && isLive(b)
+}
+
+// showsOtherNode reports whether the claims of a response give the name that was asked about to another ID.
+func showsOtherNode(claims []*Update, asked *Update) bool {
+	u := claimIn(claims, asked.Name)
+	return u != nil && asked.ID != "" && u.ID != asked.ID
 }
 
 // takenBy returns the error that says what another node shares with this member.
@@ -114,7 +126,7 @@ func (d *identity) takenBy(u *Update) error {
 // be alive, and this one may be a copy.
 func (d *identity) start(f Former, c claimant) {
 	own := d.members.self.claim
-	if f.Name == "" || f.Name == own.Name && f.Addr == own.Addr {
+	if f.Name == "" || f.Name == own.Name && f.Addr == own.Addr || !d.cfg.sameScope(f.Name, own.Name) {
 		return
 	}
 	was := &Update{State: StateAlive, Name: f.Name, ID: own.ID, Addr: f.Addr, Incarnation: d.cfg.Incarnation,
@@ -135,7 +147,7 @@ func retired(u Update) *Update {
 
 // onClaim looks at a claim after it was merged, in case it is about a live member with this one's ID.
 func (d *identity) onClaim(u *Update, c claimant) {
-	if u.ID != d.cfg.ID || u.ID == "" || u.Name == d.cfg.Name || !isLive(u) || d.members.leaving() {
+	if !d.cfg.sameID(u, d.members.self.claim) || u.ID == "" || u.Name == d.cfg.Name || !isLive(u) || d.members.leaving() {
 		return
 	}
 	switch m := d.members.present(u.Name); {
@@ -151,7 +163,7 @@ func (d *identity) onClaim(u *Update, c claimant) {
 // would be one server to Raft, with two logs and two votes.
 func (d *identity) rejects(joiner *Update) bool {
 	twin := d.members.self.claim
-	for i := 0; !areTwins(joiner, twin); i++ {
+	for i := 0; !d.cfg.areTwins(joiner, twin); i++ {
 		if i == d.members.others() {
 			return false
 		}
@@ -176,7 +188,8 @@ func (d *identity) rejects(joiner *Update) bool {
 // isTaken reports whether the reply to a join lists a live member with this one's ID or name. The join then waits until
 // that rival has responded or not. It fails at once if this member already has another rival.
 func (d *identity) isTaken(reply *Message) bool {
-	i := slices.IndexFunc(reply.Members, func(u *Update) bool { return areTwins(u, d.members.self.claim) })
+	own := d.members.self.claim
+	i := slices.IndexFunc(reply.Members, func(u *Update) bool { return d.cfg.areTwins(u, own) })
 	if i < 0 {
 		return false
 	}
@@ -184,7 +197,7 @@ func (d *identity) isTaken(reply *Message) bool {
 	if d.challenge(twin); d.rival.claim == nil || d.rival.claim.Name != twin.Name {
 		d.joins.onReply(reply.Seq, d.takenBy(twin))
 	} else {
-		d.rival.inPool = slices.ContainsFunc(reply.Members, func(u *Update) bool { return isLive(u) && u.ID != d.cfg.ID })
+		d.rival.inPool = slices.ContainsFunc(reply.Members, func(u *Update) bool { return isLive(u) && !d.cfg.sameID(u, own) })
 	}
 	return true
 }
@@ -205,11 +218,32 @@ func (d *identity) challenge(u *Update) {
 
 // pingRival uses a stream, because that ack piggybacks nothing: this member must not learn of a node that it rejects.
 // It dials the claimed address, even while it handles a request over a connection from there.
+//
+// Earlier releases ignore TargetID, but they show their own claim to a sender of their name. So From is the rival's.
 func (d *identity) pingRival() {
 	d.timers.Set(timerRival, d.now+max(d.cfg.ProbeInterval/2, d.cfg.ProbeTimeout))
-	ping := d.ping(d.rival.claim.Name, d.rival.seq)
-	ping.Join = true
-	d.net.sendOver(conn{addr: d.rival.claim.Addr}, ping, nil)
+	r := d.rival.claim
+	ping := Message{Type: MsgPing, Seq: d.rival.seq, Join: true, Target: r.Name, TargetID: r.ID, From: r.Name,
+		Addr: d.members.self.claim.Addr}
+	d.net.sendOver(conn{addr: r.Addr}, ping, nil)
+}
+
+// intercepts reports whether a ping must get no ack, whatever name it is for.
+func (d *identity) intercepts(p *Packet, stream bool, c claimant) bool {
+	m, own := &p.Message, d.members.self.claim
+	otherID := m.TargetID != "" && m.TargetID != own.ID
+	switch {
+	case m.Join && m.Addr == own.Addr: // The rival's address leads to this member, so no rival is there.
+		if m.Seq == d.rival.seq {
+			d.rivalGone(true, c)
+		}
+		return true
+	case m.Join: // An earlier release also challenges its ID in other scopes, and would stop after an ack.
+		return otherID || !d.cfg.sameScope(m.From, own.Name)
+	case otherID && m.Target == own.Name: // Silence would prove a forged claim that this name has left with another ID.
+		d.net.respond(p, stream, Message{Type: MsgNack, Seq: m.Seq, From: own.Name}, own)
+	}
+	return otherID
 }
 
 // onPing completes the ack to a challenge with what the challenger needs to decide which of the two was first.
@@ -226,7 +260,7 @@ func (d *identity) onPing(ping, ack *Message) {
 // neither is, the one with the greater address does.
 func (d *identity) onAck(m *Message, c claimant) bool {
 	r, outside := d.rival.claim, d.rival.inPool && !d.settled // however long it has run alone
-	if r == nil || m.Seq != d.rival.seq {
+	if r == nil || m.Seq != d.rival.seq || showsOtherNode(m.Members, r) {
 		return false
 	}
 	d.rival = rival{}
@@ -276,7 +310,8 @@ func (d *identity) onRefused(addr netip.AddrPort, c claimant) {
 	}
 }
 
-func (d *identity) rivalGone(refused bool, c claimant) {
+// rivalGone ends a challenge that has no ack. If it is not certain, the rival may only be cut off.
+func (d *identity) rivalGone(certain bool, c claimant) {
 	r, known := d.rival.claim, !d.rival.rejected
 	if r == nil || d.members.leaving() {
 		return
@@ -285,7 +320,7 @@ func (d *identity) rivalGone(refused bool, c claimant) {
 	d.timers.Clear(timerRival)
 	switch {
 	case r.ID == d.cfg.ID && r.Name != d.cfg.Name:
-		if refused && known {
+		if certain && known {
 			c.learn(retired(*r), true)
 		}
 	case r.ID == d.cfg.ID:
@@ -293,7 +328,7 @@ func (d *identity) rivalGone(refused bool, c claimant) {
 		if overrides(r, d.members.self.claim) {
 			c.refute(r)
 		}
-	case refused || len(d.joins.pending) > 0:
+	case certain || len(d.joins.pending) > 0:
 		d.claimName(r, c)
 		d.notice(Info, d.cfg.Name, "%v no longer responds: the conflict over the name %s is resolved", r.Addr, d.cfg.Name)
 	}

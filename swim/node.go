@@ -190,14 +190,17 @@ func (n *Node) dispatch(p *Packet, stream bool) {
 	case m.Type == MsgPingReq:
 		n.relays.onPingReq(p)
 	case m.Type == MsgAck:
-		known := n.onAck(m, stream) || n.identity.onAck(m, n) || n.prover.onAck(p) || n.guards.ring.Acked(n.now, m.Seq) ||
-			n.goodbyeAcked(m.Seq) || n.demand.take(m, n.now) || n.relays.onAck(p, stream) || n.probe.sent(m.Seq)
+		known := n.onAck(m, stream) || n.identity.onAck(m, n) || n.prover.onResponse(p) ||
+			n.guards.ring.Acked(n.now, m.Seq) || n.goodbyeAcked(m.Seq) || n.demand.take(m, n.now) ||
+			n.relays.onResponse(p, stream) || n.probe.sent(m.Seq)
 		if !known {
 			n.stats.UnknownAcks++
 		}
 		n.sync.compare(p)
 	case m.Type == MsgNack:
-		if !n.guards.onNack(m, n) && !n.demand.take(m, n.now) && !n.probe.onNack(m.Seq) {
+		known := n.guards.onNack(m, n) || n.demand.take(m, n.now) || n.probe.onNack(m.Seq) || n.prover.onResponse(p) ||
+			n.relays.onResponse(p, stream)
+		if !known {
 			n.stats.UnknownAcks++
 		}
 	case m.Type == MsgAnswer:

@@ -16,7 +16,7 @@ type Observation struct {
 	Changed, Forgotten []string
 	// Excluded has the claims that were malformed, or that Config.Refuse kept out.
 	Excluded []*Update
-	// Sent has the Packets, Streams and Events of this input, and the Incarnation that waits for the next Output.
+	// Sent has the Packets, Streams and Events of this input, and the Incarnation and Stop of the next Output.
 	Sent Output
 	// Health is the local health multiplier of Lifeguard.
 	Health int
@@ -111,8 +111,7 @@ func (w *watch) receive(p *Packet, stream bool) {
 		return
 	}
 	w.packet = *p
-	malformed := m.Type == MsgPushPull && !bucketSet(m.Buckets).valid() ||
-		m.Type == MsgPingReq && (!validName(m.Target) || !validAddr(m.Addr))
+	malformed := m.Type == MsgPushPull && !bucketSet(m.Buckets).valid() || m.Type == MsgPingReq && !validPingReq(m)
 	w.begin(Input{Received: &w.packet, Stream: stream, Malformed: malformed})
 }
 
@@ -147,7 +146,7 @@ func (w *watch) show() {
 	w.Now, w.Health = n.now, n.health.score
 	w.ProbeSeq, w.RepeatSeq, w.Probing = n.probe.seq, n.probe.repeatSeq, n.probe.active
 	w.Sent.Packets, w.Sent.Streams = out.Packets[w.packets:], out.Streams[w.streams:]
-	w.Sent.Events, w.Sent.Incarnation = out.Events[w.events:], out.Incarnation
+	w.Sent.Events, w.Sent.Incarnation, w.Sent.Stop = out.Events[w.events:], out.Incarnation, out.Stop
 	w.open, w.packets, w.streams, w.events = false, len(out.Packets), len(out.Streams), len(out.Events)
 	n.cfg.Observe(&w.Observation)
 	w.Changed, w.Forgotten, w.Excluded = w.Changed[:0], w.Forgotten[:0], w.Excluded[:0]

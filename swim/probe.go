@@ -42,6 +42,9 @@ func (n *Node) startProbe() {
 // about this member that came with the ping, or else tells a suspected sender of its suspicion.
 func (n *Node) onPing(p *Packet, stream bool) {
 	m := &p.Message
+	if n.identity.intercepts(p, stream, n) {
+		return
+	}
 	if m.Target != n.cfg.Name {
 		n.stats.InvalidMessages++
 		return

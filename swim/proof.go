@@ -11,6 +11,7 @@ import (
 // Without encryption, anyone who reaches a pool can forge claims. Gossip recovers, because members refute. But what a
 // driver did because of a claim may be final, such as removing a server. So the driver first has the member confirm the
 // claim: a ping to its claimed address carries the claim and a nonce, and the ack corrects the claim if it is wrong.
+// Only the node with the claimed ID acks. Another one of that name sends a nack with its own claim.
 
 // Proof is the result of asking a member about itself.
 type Proof uint8
@@ -95,11 +96,13 @@ func (v *prover) inquire(q inquiry, m *member, press bool) {
 	q.until = v.now + v.cfg.ProbeTimeout
 	v.inquiries = append(v.inquiries, q)
 	v.timers.Set(timerProof, v.inquiries[0].until)
+	ping := v.ping(m.claim.Name, q.seq)
+	ping.TargetID = q.claim.ID
 	if !press {
-		v.net.send(q.claim.Addr, v.ping(m.claim.Name, q.seq), m.statement(v.now))
+		v.net.send(q.claim.Addr, ping, m.statement(v.now))
 		return
 	}
-	v.net.sendBoth(q.claim.Addr, v.ping(m.claim.Name, q.seq), m.statement(v.now))
+	v.net.sendBoth(q.claim.Addr, ping, m.statement(v.now))
 	if again && v.cfg.Witnesses != nil {
 		v.askWitnesses(&q, m)
 	}
@@ -109,7 +112,7 @@ func (v *prover) inquire(q inquiry, m *member, press bool) {
 // witness shows the claim to the member, and returns the ack with its correction. Older releases ignore the request.
 func (v *prover) askWitnesses(q *inquiry, m *member) {
 	req := v.pingReq(m.claim.Name, q.claim.Addr, q.seq)
-	req.Members = []*Update{m.statement(v.now)}
+	req.TargetID, req.Members = q.claim.ID, []*Update{m.statement(v.now)}
 	for _, name := range v.cfg.Witnesses() {
 		if w := v.members.present(name); w != nil && w != m {
 			v.net.sendStream(w.claim.Addr, req, nil)
@@ -120,21 +123,24 @@ func (v *prover) askWitnesses(q *inquiry, m *member) {
 // asksHolder reports whether the inquiry goes to the former holder of a member's name.
 func (v *prover) asksHolder(q *inquiry) bool { return v.holders[q.claim.Name] == q.claim }
 
-// onAck reports whether an ack belongs to an inquiry. The node has already merged the corrections that it brought. If
-// the claim about the member still differs from them, the inquiry continues.
-func (v *prover) onAck(p *Packet) bool {
+// onResponse reports whether an ack or a nack belongs to an inquiry. The node has already merged the corrections that
+// it brought. If the claim about the member still differs from them, the inquiry continues.
+func (v *prover) onResponse(p *Packet) bool {
 	i := slices.IndexFunc(v.inquiries, func(q inquiry) bool { return q.seq == p.Message.Seq })
 	if i < 0 {
 		return false
 	}
-	q := &v.inquiries[i]
+	q, nack := &v.inquiries[i], p.Message.Type == MsgNack
 	switch m := v.members.get(q.claim.Name); {
+	case nack && !showsOtherNode(p.Updates, q.claim): // a helper got no response
 	case q.early:
 		v.inquiries = slices.Delete(v.inquiries, i, i+1)
+	case v.asksHolder(q) && nack:
+		v.conclude(i, Unanswered)
 	case v.asksHolder(q):
 		m.proof = Unproven // both nodes are alive, and resolve the conflict between them
 		v.inquiries = slices.Delete(v.inquiries, i, i+1)
-	case m != nil && sameStatement(m.claim, q.claim) && !confirms(p.Updates, m.claim):
+	case m != nil && sameStatement(m.claim, q.claim) && (nack || !confirms(p.Updates, m.claim)):
 		q.tries = 0 // it responds, so it is not gone
 	default:
 		v.conclude(i, Confirmed)
@@ -206,15 +212,15 @@ func (v *prover) onRefused(addr netip.AddrPort) {
 }
 
 // onChange voids a member's proof after its claim has changed. If the name has passed from one live node to another, it
-// remembers the first known holder.
+// remembers the first known holder, until the name is back at its ID or at its address, which has only one node.
 func (v *prover) onChange(m *member, old *Update) {
 	if !sameStatement(old, m.claim) {
 		m.proof = Unproven
 	}
 	switch holder := v.holders[old.Name]; {
-	case holder != nil && holder.ID == m.claim.ID:
+	case holder != nil && (holder.ID == m.claim.ID || holder.Addr == m.claim.Addr):
 		delete(v.holders, old.Name)
-	case holder == nil && areTwins(old, m.claim):
+	case holder == nil && v.cfg.areTwins(old, m.claim):
 		v.holders[old.Name] = old
 	}
 	if old.State == StateSuspect {

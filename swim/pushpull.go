@@ -10,7 +10,8 @@ import (
 // isTarget reports whether a push/pull is for this member, and not for one that had its address before. The sender may
 // know it by a former name.
 func (c *Config) isTarget(m *Message) bool {
-	return m.Target == "" || m.Target == c.Name || m.TargetID != "" && m.TargetID == c.ID
+	return m.Target == "" || m.Target == c.Name ||
+		m.TargetID != "" && m.TargetID == c.ID && c.sameScope(m.Target, c.Name)
 }
 
 func (n *Node) onPushPull(p *Packet) {
@@ -35,7 +36,7 @@ func (n *Node) admits(m *Message) bool {
 		return true
 	}
 	for _, u := range m.Members {
-		if u.ID == joiner.ID && u.State == StateLeft {
+		if n.cfg.sameID(u, joiner) && u.State == StateLeft {
 			n.learnFromState(u, true)
 		}
 	}

@@ -34,10 +34,14 @@ type relay struct {
 	about   string         // for Prove: the member whose correction the origin wants; empty: none
 }
 
+func validPingReq(m *Message) bool {
+	return validName(m.Target) && validAddr(m.Addr) && len(m.TargetID) <= MaxID
+}
+
 // onPingReq pings a member for another: "each of them in turn pings Mj, and forwards the ack" (SWIM section 3.1).
 func (s *relays) onPingReq(p *Packet) {
 	m := &p.Message
-	if !validName(m.Target) || !validAddr(m.Addr) {
+	if !validPingReq(m) {
 		s.stats.InvalidMessages++
 		return
 	}
@@ -56,6 +60,7 @@ func (s *relays) onPingReq(p *Packet) {
 		nackAt: s.now + patience, expires: s.now + s.cfg.ProbeTimeout, nacked: !s.cfg.has(Nacks),
 	}
 	ping, first := s.ping(m.Target, s.seq), s.net.buddyNotice(target)
+	ping.TargetID = m.TargetID
 	if claim := claimIn(m.Members, m.Target); claim != nil && claim.Validate() == nil { // this member is a witness
 		first, r.about, r.nacked = claim, m.Target, true
 	}
@@ -77,8 +82,8 @@ func (s *relays) onPingReq(p *Packet) {
 	}
 }
 
-// onAck forwards an ack to the origin of its relay, and reports whether there is one.
-func (s *relays) onAck(p *Packet, stream bool) bool {
+// onResponse forwards the target's ack or nack to the origin of its relay, and reports whether there is one.
+func (s *relays) onResponse(p *Packet, stream bool) bool {
 	i := slices.IndexFunc(s.pending, func(r relay) bool { return r.seq == p.Message.Seq })
 	if i < 0 {
 		return false
@@ -89,7 +94,7 @@ func (s *relays) onAck(p *Packet, stream bool) bool {
 	if stream && r.member && r.over == (conn{}) {
 		r.over.addr = r.origin // from a datagram, the origin would conclude that the target gets datagrams
 	}
-	s.report(&r, Message{Type: MsgAck}, claimIn(p.Updates, r.about))
+	s.report(&r, Message{Type: p.Message.Type}, claimIn(p.Updates, r.about))
 	return true
 }
 

@@ -496,7 +496,7 @@ func TestMinPacket(t *testing.T) {
 	long := strings.Repeat("x", MaxName)
 	u := Update{State: StateAlive, Name: long, From: long, ID: long[:MaxID], Addr: address(1), Tags: map[string]string{"": strings.Repeat("x", MaxTags-5)}}
 	require.NoError(t, u.Validate())
-	p := Packet{Message: Message{Type: MsgPingReq, Target: long, From: long}, Updates: []*Update{&u}}
+	p := Packet{Message: Message{Type: MsgPingReq, Target: long, TargetID: u.ID, From: long}, Updates: []*Update{&u}}
 	require.LessOrEqual(t, p.Size(), MinPacket)
 }
 

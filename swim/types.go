@@ -87,8 +87,8 @@ type Message struct {
 	// MsgPing: the name of the target, so that a stranger at the address does not answer. MsgPingReq: the member to probe.
 	// MsgPushPull, MsgBuckets: the target's name, if any
 	Target string
-	Addr   netip.AddrPort // MsgPingReq: where
-	From   string         // sender's name
+	Addr   netip.AddrPort // MsgPingReq: where. MsgPing with Join: the sender's own address
+	From   string         // sender's name. MsgPing with Join: the target's
 	// MsgPushPull and its reply. In MsgPing, Join asks another node with the sender's ID or name which of them was first.
 	// In MsgAck, Join says that the sender is new; to a node of its name, it also has its own claim in Members.
 	// In MsgPingReq, Members has the claim that the target is to confirm or correct.
@@ -107,6 +107,7 @@ type Message struct {
 	// MsgNack it says that the machine does.
 	Refused bool
 	// TargetID, in MsgPushPull and MsgBuckets, is the ID of the target, if any. It answers also if it was renamed.
+	// In MsgPing and MsgPingReq it asks for an ack only from the node that has both the name and this ID.
 	TargetID string
 }
 

@@ -132,7 +132,7 @@ func Start(cfg gossip.Config, opts Options) (*Runner, error) {
 		return nil, err
 	}
 	if cfg.Swim.ID == "" {
-		deriveID(&cfg)
+		deriveID(&cfg.Swim)
 	}
 	cfg.Swim.MaxPacket = min(cfg.Swim.MaxPacket, transport.MaxDatagram-udp.Overhead)
 	var err error

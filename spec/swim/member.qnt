@@ -8,6 +8,7 @@ module member {
     name: str, state: str, incarnation: int,
     from: str,                       // the author
     id: int, addr: str,              // they tell two nodes with one name apart; an id of 0 is unknown
+    scope: str,                      // the part of the pool that the name belongs to; an id is unique only within it
     tagged: bool, tags: str -> str,  // only "alive" must have tags
     patience: int,                   // how soon its tags ask for the member to be forgotten if it fails
     prune: bool,                     // with "left": hide the member at once
@@ -16,7 +17,7 @@ module member {
   }
 
   pure val NO_CLAIM: Claim = { name: "", state: "unknown", incarnation: 0, from: "", id: 0, addr: "", tagged: false,
-    tags: Map(), patience: 0, prune: false, age: 0, void: false }
+    tags: Map(), patience: 0, prune: false, age: 0, void: false, scope: "" }
 
   pure def isLive(c: Claim): bool = c.state == "alive" or c.state == "suspect"
 
@@ -36,20 +37,24 @@ module member {
 
   pure def ties(a: Claim, b: Claim): bool = not(a.overrides(b) or b.overrides(a))
 
+  /// Two claims are about one node, or about copies of it.
+  pure def sameID(a: Claim, b: Claim): bool = a.id == b.id and a.scope == b.scope
+
   type Message = {
     kind: str,                       // Ping, PingReq, Ack, Nack, PushPull, PushPullReply or Other
     peer: str, from: str,            // the address that it comes from or goes to, and the sender's name
     seq: int,
     target: str, targetID: int,      // the member that a request is for or about
-    addr: str,                       // where a PingReq wants it pinged
-    join: bool,                      // it is the push/pull of a new member, or the reply
+    addr: str,                       // where a PingReq wants it pinged; in a challenge, the sender's own address
+    fromScope: str, targetScope: str,
+    join: bool,                      // it is the push/pull of a new member, or the reply; a Ping is a challenge
     refused: bool,                   // a PingReq asks whether the target's host refuses connections; a Nack says so
     claims: List[Claim],             // piggybacked
     list: List[Claim],               // the members in a push/pull, or the claim that a PingReq wants confirmed
   }
 
   pure val NO_MESSAGE: Message = { kind: "", peer: "", from: "", seq: 0, target: "", targetID: 0, addr: "", join: false,
-    refused: false, claims: [], list: [] }
+    refused: false, claims: [], list: [], fromScope: "", targetScope: "" }
 
   type Settings = {
     probeInterval: int, probeTimeout: int,
@@ -106,11 +111,15 @@ module member {
   /// A ping that this member has sent for another one, its origin. That may ask whether `dialed` refuses.
   type Relay = { seq: int, theirs: int, origin: str, nackAt: int, expires: int, dialed: str }
 
+  /// The node that this member has challenged last.
+  type Rival = { seq: int, name: str, id: int, acked: bool }
+
   type Member = {
     settings: Settings,
     own: Belief,
     kept: int,                  // its incarnation after the last step
     outbid: int,                // the incarnation that overrides all other nodes with its name
+    rival: Rival,
     beliefs: str -> Belief,     // about the others
     largest: int,               // of all sizes of the pool so far
     health: int,                // Lifeguard's local health multiplier; -1: unknown

@@ -28,7 +28,7 @@ module precedence {
   pure def fromList(s: Member, c: Claim): Claim =
     if ((c.state == "failed" or c.isForced()) and s.knows(c.name) and s.settings.suspicion)
       { ...NO_CLAIM, name: c.name, state: "suspect", incarnation: c.incarnation, from: s.me(), id: c.id, addr: c.addr,
-        void: c.void }
+        scope: c.scope, void: c.void }
     else c
 
   /// DEPARTURE: nobody leaves in the papers. Here an operator claims that a member has left.
@@ -66,7 +66,7 @@ module precedence {
 
   /// Two live nodes at two addresses share either the name or the id.
   pure def twins(a: Claim, b: Claim): bool =
-    a.isLive() and b.isLive() and a.addr != b.addr and a.id != 0 and b.id != 0 and (a.name == b.name) != (a.id == b.id)
+    a.isLive() and b.isLive() and a.addr != b.addr and a.id != 0 and b.id != 0 and (a.name == b.name) != sameID(a, b)
 
   // Rules.
 
@@ -91,7 +91,7 @@ module precedence {
   /// DEPARTURE: a push/pull that names its target is merged only by that member, because addresses are reused.
   pure def listNamesMember(s: Member, m: Message): Rule = rule("list-names-member",
     m.kind == "PushPullReply" or m.target == "" or m.target == s.me() or
-      (m.targetID != 0 and m.targetID == s.own.claim.id))
+      (m.targetID != 0 and m.targetID == s.own.claim.id and m.targetScope == s.own.claim.scope))
 
   /// DEPARTURE: neither side merges a join while another live node has the name or the ID of the newcomer.
   pure def nameIsFree(s: Member, m: Message): Rule = rule("name-is-free",
@@ -107,7 +107,7 @@ module precedence {
 
   /// DEPARTURE: only a node itself says that it has left by itself.
   pure def ownFormerName(s: Member, c: Claim): Rule = rule("own-former-name",
-    c.id == s.own.claim.id and (c.id != 0 or s.poolSize() == 1))
+    sameID(c, s.own.claim) and (c.id != 0 or s.poolSize() == 1))
 
   /// DEPARTURE: a member is forgotten only long after it went, unless the list is full or too old, or the driver expels
   /// it.

@@ -8,6 +8,7 @@ module refutation {
   pure def newMember(life: Life): Member = {
     settings: life.settings, own: { ...NO_BELIEF, claim: life.own, news: "must" }, kept: 0, outbid: 0, beliefs: Map(),
     largest: 1, health: 0, probe: NO_PROBE, silent: "", targets: [], relays: [], refuser: "",
+    rival: { seq: 0, name: "", id: 0, acked: false },
   }
 
   pure def claimOwn(s: Member, c: Claim): Member = { ...s, own: { ...s.own, claim: c, news: "must" } }

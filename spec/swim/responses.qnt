@@ -2,6 +2,7 @@
 // `cause` the one that it has received.
 module responses {
   import member.* from "./member"
+  import identity.* from "./identity"
   import probes.* from "./probes"
 
   pure val MAX_RELAYS = 256
@@ -15,13 +16,18 @@ module responses {
   // Actions.
 
   pure def sendAck(s: Member, m: Message, cause: Message): Outcome = guarded(
-    [pingNamesMember(s, cause), ackEchoesPing(m, cause)],
+    [pingNamesMember(s, cause), pingNamesID(s, cause), challengeIsFromRival(s, cause), ackEchoesPing(m, cause)],
+    s)
+
+  /// DEPARTURE: the member sends a nack for an inquiry about another node of its name.
+  pure def denyID(s: Member, m: Message, cause: Message): Outcome = guarded(
+    [denialShowsID(s, m, cause), ackEchoesPing(m, cause)],
     s)
 
   /// The member pings the target of a ping-req. A nack is due at 80 % of the timeout (Lifeguard IV-A).
   /// DEPARTURE: or of the rest of the origin's period, if that is shorter. One that wants a claim confirmed gets none.
   pure def relayPing(s: Member, now: int, m: Message, cause: Message): Outcome = guarded(
-    [freshSequence(s, m)],
+    [freshSequence(s, m), relayNamesID(m, cause)],
     val wait = least(s.settings.probeTimeout, s.settings.probeInterval - s.settings.probeTimeout) * 4 / 5
     val dials = cause.refused and s.knows(cause.target) and s.held(cause.target).addr == cause.addr
     {
@@ -30,6 +36,7 @@ module responses {
         expires: now + s.settings.probeTimeout, dialed: if (dials) cause.addr else "" }),
     })
 
+  /// This also forwards the nack of denyID.
   pure def forwardAck(s: Member, m: Message, cause: Message): Outcome = guarded(
     [answersRelay(s, m, cause)],
     { ...s, relays: s.relays.select(r => r.seq != cause.seq) })
@@ -44,9 +51,9 @@ module responses {
     [relayHasExpired(s, now), nackIsDue(s, now, ticked)],
     if (s.relays == []) s else { ...s, relays: s.relays.tail() })
 
-  /// The member leaves a Ping, a PingReq or an Ack without a response.
+  /// The member leaves a Ping, a PingReq, an Ack or a Nack without a response.
   pure def ignore(s: Member, cause: Message): Outcome = guarded(
-    [ackIsDue(s, cause), relayIsDue(s, cause), forwardingIsDue(s, cause)],
+    [ackIsDue(s, cause), denialIsDue(s, cause), relayIsDue(s, cause), forwardingIsDue(s, cause)],
     s)
 
   // Rules.
@@ -59,10 +66,10 @@ module responses {
   pure def ackEchoesPing(m: Message, cause: Message): Rule = rule("ack-echoes-ping",
     m.seq == cause.seq and m.peer == cause.peer)
 
-  /// A helper forwards only the ack to its own ping, once, with the sequence number of the member that asked.
+  /// A helper forwards only the response to its own ping, once, with the sequence number of the member that asked.
   /// (SWIM 3.1)
   pure def answersRelay(s: Member, m: Message, cause: Message): Rule = rule("answers-relay",
-    s.relays.some(r => r.seq == cause.seq and r.theirs == m.seq and r.origin == m.peer))
+    m.kind == cause.kind and s.relays.some(r => r.seq == cause.seq and r.theirs == m.seq and r.origin == m.peer))
 
   /// A helper nacks once, if its ping has no ack after 80 % of the timeout, or the target's host refuses it.
   /// (Lifeguard IV-A)
@@ -76,15 +83,15 @@ module responses {
   pure def nackIsDue(s: Member, now: int, ticked: bool): Rule = rule("nack-is-due",
     not(ticked) or s.isLeaving() or not(s.relays.some(r => now >= r.nackAt)))
 
-  /// A member acks each ping that names it, whatever it believes of the sender. (SWIM 3.1)
+  /// A member acks each ping that is meant for it, whatever it believes of the sender. (SWIM 3.1)
   pure def ackIsDue(s: Member, cause: Message): Rule = rule("ack-is-due",
-    cause.kind != "Ping" or cause.target != s.me())
+    not(pingNamesMember(s, cause).holds and pingNamesID(s, cause).holds and challengeIsFromRival(s, cause).holds))
 
   /// A member pings the target of each ping-req, unless too many wait. (SWIM 3.1)
   pure def relayIsDue(s: Member, cause: Message): Rule = rule("relay-is-due",
     cause.kind != "PingReq" or s.relays.length() >= MAX_RELAYS)
 
-  /// A helper forwards the ack to its ping. (SWIM 3.1)
+  /// A helper forwards the response to its ping. (SWIM 3.1)
   pure def forwardingIsDue(s: Member, cause: Message): Rule = rule("forwarding-is-due",
-    cause.kind != "Ack" or s.isLeaving() or not(s.relays.some(r => r.seq == cause.seq)))
+    (cause.kind != "Ack" and cause.kind != "Nack") or s.isLeaving() or not(s.relays.some(r => r.seq == cause.seq)))
 }

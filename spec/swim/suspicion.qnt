@@ -39,7 +39,8 @@ module suspicion {
   /// This member's own claim about the present incarnation of another.
   pure def accusation(s: Member, name: str, state: str): Claim =
     val c = s.held(name)
-    { ...NO_CLAIM, name: name, state: state, incarnation: c.incarnation, from: s.me(), id: c.id, addr: c.addr }
+    { ...NO_CLAIM, name: name, state: state, incarnation: c.incarnation, from: s.me(), id: c.id, addr: c.addr,
+      scope: c.scope }
 
   pure def confirmedBy(b: Belief, author: str): Belief =
     val u = { ...b.suspicion, authors: b.suspicion.authors.append(author) }

@@ -20,6 +20,9 @@ func (s *Member) Clone() *Member {
 	return &c
 }
 
+// ID marks a node's ID, which is a number in Quint.
+type ID string
+
 type record = quinttest.Record
 
 // InQuint returns the state with the fields of the type Member in ../swim/member.qnt.
@@ -34,6 +37,7 @@ func (s *Member) InQuint() record {
 	}
 	return record{"settings": s.settings, "own": s.own.inQuint(), "kept": s.kept, "outbid": s.outbid, "beliefs": beliefs,
 		"largest": s.largest, "health": s.health, "silent": s.silent, "targets": s.targets, "relays": relays,
+		"rival":   record{"seq": s.rival.seq, "name": s.rival.name, "id": ID(s.rival.id), "acked": s.rival.acked},
 		"refuser": s.refuser, "probe": record{"target": p.target, "seq": p.Seq, "repeatSeq": p.RepeatSeq,
 			"waiting": p.Waiting, "timeout": p.timeout, "ends": p.ends, "due": p.due, "asked": p.asked,
 			"refused": p.refused, "helpers": p.helpers, "nacks": p.nacks}}

@@ -2,10 +2,10 @@
 //
 // Each rule needs only what the member itself has received and sent. So a judge needs no view of the pool, and does not
 // trust other members: a member that acts rightly on a false claim is right. User events, queries, coordinates, digests
-// and proofs are not specified.
+// and the results of proofs are not specified.
 //
-// The actions are in precedence.go, suspicion.go, refutation.go, probes.go, responses.go, gossip.go and report.go.
-// judge_input.go takes those that an input demands. This file finds those that explain the rest of a Step.
+// The actions are in precedence.go, suspicion.go, refutation.go, identity.go, probes.go, responses.go, gossip.go and
+// report.go. judge_input.go takes those that an input demands. This file finds those that explain the rest of a Step.
 package swimspec
 
 import (
@@ -21,6 +21,7 @@ var Actions = []*spec.Action[Member, Args]{
 	accept, mergeList, forceLeave, letGo, retire, forget,
 	suspect, confirm, expire, pause, noteRefusal, canvass, countWitness, failKilled,
 	start, refute, retag, leave, meetRival, outbid,
+	challenge, hearRival, giveWay, denyID,
 	startProbe, askHelpers, skipHelpers, takeAck, takeNack, takeRefusal, endProbe,
 	sendAck, relayPing, forwardAck, sendNack, endRelay, ignore, gossip, announce, believe, report,
 }
@@ -202,7 +203,8 @@ func (j *Judge) source(is *Belief) (best *Claim) {
 		leads := c.State == is.State || c.State < is.State && (b.State == Unknown || c.Incarnation > b.Incarnation)
 		final := !j.member.settings.Rejoin && c.State == Failed && is.State == Failed &&
 			is.Incarnation == b.Incarnation && c.Incarnation < b.Incarnation
-		if (c.Incarnation == is.Incarnation && leads || final) && (best == nil || c.State >= best.State) {
+		sameNode := c.ID == is.ID || c.ID == "" || is.ID == "" // a trace may leave IDs out
+		if (c.Incarnation == is.Incarnation && leads && sameNode || final) && (best == nil || c.State >= best.State) {
 			best = c
 		}
 	}

@@ -35,6 +35,23 @@ func (j *Judge) input() {
 	}
 	j.probes()
 	j.responses()
+	j.challenges()
+}
+
+// challenges judges those that the member has sent, and what it makes of an ack to one.
+func (j *Judge) challenges() {
+	step := j.work.step
+	if m := step.Received; m != nil && m.Type == Ack {
+		j.takeIfEnabled(hearRival, Args{Message: m})
+	}
+	if step.GaveWay {
+		j.take(giveWay, Args{})
+	}
+	for i := range step.Sent {
+		if m := &step.Sent[i]; m.Type == Ping && m.Join {
+			j.take(challenge, Args{Message: m})
+		}
+	}
 }
 
 func (j *Judge) receive(m *Message) {
@@ -84,9 +101,10 @@ func (j *Judge) learn(c *Claim, quiet bool) {
 		j.takeIfEnabled(confirm, Args{Claim: c})
 	}
 	// One address has only one node, so a member with this one's ID and address is this one under a former name.
-	if c.ID == s.own.ID && c.ID != "" && c.live() && !s.leaving() {
+	if sameID(c, &s.own.Claim) && c.ID != "" && c.live() && !s.leaving() {
 		if b = s.belief(c.Name); b.live() && b.ID == c.ID && b.Addr == s.own.Addr {
-			left := Claim{Name: b.Name, State: Left, Incarnation: b.Incarnation, From: b.Name, ID: b.ID, Addr: b.Addr}
+			left := Claim{Name: b.Name, State: Left, Incarnation: b.Incarnation, From: b.Name, ID: b.ID, Addr: b.Addr,
+				Scope: b.Scope}
 			j.change(c.Name, retire, Args{Claim: &left})
 		}
 	}
@@ -96,7 +114,7 @@ func (j *Judge) merge(m *Message) {
 	s := &j.member
 	if joiner := joinerOf(m); joiner != nil && listNamesMember.Holds(s, &Args{Message: m}) {
 		for i := range m.List { // a node that was renamed frees its ID first
-			if c := &m.List[i]; c.ID == joiner.ID && c.State == Left {
+			if c := &m.List[i]; sameID(c, joiner) && c.State == Left {
 				j.learn(j.fromList(c), false)
 			}
 		}
@@ -125,7 +143,7 @@ func (j *Judge) fromList(c *Claim) *Claim {
 
 func doubted(c *Claim, by string) Claim {
 	return Claim{Name: c.Name, State: Suspect, Incarnation: c.Incarnation, From: by, ID: c.ID, Addr: c.Addr,
-		Void: c.Void}
+		Scope: c.Scope, Void: c.Void}
 }
 
 func (j *Judge) force(forced *Claim) {
@@ -203,7 +221,7 @@ func (j *Judge) responses() {
 	responded := false
 	if cause != nil && cause.Type == PingReq {
 		for i, m := range slices.Backward(step.Sent) { // a piggybacked claim may have caused a ping before
-			if m.Type == Ping && m.Target == cause.Target && m.Peer == cause.Addr && len(s.relays) < maxRelays {
+			if m.Type == Ping && !m.Join && m.Target == cause.Target && m.Peer == cause.Addr && len(s.relays) < maxRelays {
 				j.take(relayPing, Args{Message: &step.Sent[i], Cause: cause})
 				responded = true
 				break
@@ -212,7 +230,12 @@ func (j *Judge) responses() {
 	}
 	for i := range step.Sent {
 		switch m := &step.Sent[i]; {
-		case m.Type == Ack && cause != nil && cause.Type == Ack:
+		case m.Copy && responded && cause.Type != PingReq:
+		case m.Type == Nack && cause != nil && cause.Type == Ping:
+			j.enabled(sendAck, Args{Message: m, Cause: cause})
+			j.take(denyID, Args{Message: m, Cause: cause})
+			responded = true
+		case m.isResponse() && cause != nil && cause.isResponse():
 			j.take(forwardAck, Args{Message: m, Cause: cause})
 			responded = true
 		case m.Type == Ack:
@@ -222,7 +245,7 @@ func (j *Judge) responses() {
 			j.take(sendNack, Args{Message: m})
 		}
 	}
-	if !responded && cause != nil && (cause.Type == Ping || cause.Type == PingReq || cause.Type == Ack) {
+	if !responded && cause != nil && (cause.Type == Ping || cause.Type == PingReq || cause.isResponse()) {
 		if cause.Type == Ping {
 			j.enabled(sendAck, Args{Message: cause, Cause: cause})
 		}

@@ -15,6 +15,7 @@ type Member struct {
 	own      belief
 	kept     uint64 // its incarnation after the last step
 	outbid   uint64 // the incarnation that overrides all other nodes with its name; 0: it knows of none
+	rival    rival
 
 	beliefs map[string]*belief
 	recent  *belief  // the last that was looked up, because the rules of an action all ask for the same

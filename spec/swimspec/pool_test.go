@@ -19,8 +19,7 @@ import (
 	"concord/swim/swimtest"
 )
 
-// pool runs a few real members through all that the specification has an action for. Unlike in package pool, addresses
-// and names are reused.
+// pool runs a few real members through all that the specification has an action for.
 type pool struct {
 	t      *testing.T
 	rand   *prng.Rand
@@ -39,7 +38,12 @@ type host struct {
 	deaf       time.Duration // until then it is paused
 }
 
+// loopback leads each member to itself.
+var loopback = netip.MustParseAddrPort("127.0.0.1:8301")
+
 var names = []string{"a", "b", "c", "d", "e", "f"}
+
+func scopeOf(name string) string { return strconv.FormatBool(name < "d") }
 
 func address(i int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(1 + i)}), 8301)
@@ -49,10 +53,12 @@ func pick[T any](rand *prng.Rand, choices ...T) T { return choices[rand.IntN(len
 
 // runPools runs some pools, with each of several protocols in turn.
 func runPools(t *testing.T, seeds uint64, started func(*swimtest.Judge, *swim.Config)) {
-	protocols := []swim.Config{{}, {}, {MaxMembers: 5}, swim.Paper(), {Without: swim.Suspicion | swim.Piggyback}}
+	protocols := []swim.Config{{}, {IDScope: scopeOf}, {MaxMembers: 5}, swim.Paper(),
+		{Without: swim.Suspicion | swim.Piggyback}}
 	for seed := range seeds {
 		p := pool{t: t, rand: prng.New(seed), config: protocols[seed%uint64(len(protocols))], started: started}
 		p.config.ReconnectTimeout, p.config.TombstoneTimeout = 40*time.Second, 30*time.Second
+		p.config.Witnesses = func() []string { return names[:2] }
 		for i, name := range names[:5] {
 			h := &host{config: p.config}
 			h.config.Name, h.config.ID, h.config.Addr = name, strconv.Itoa(1+i), address(i)
@@ -81,19 +87,24 @@ func (p *pool) start(h *host) {
 func (p *pool) disturb(h *host) {
 	other := pick(p.rand, names...)
 	if h.Node == nil {
-		switch p.rand.IntN(5) {
+		switch p.rand.IntN(6) {
 		case 0:
 			h.config.Name = other
 		case 1: // another node has its address
 			h.config.Name, h.config.ID, h.config.Former = other, strconv.Itoa(6+p.rand.IntN(4)), swim.Former{}
 		case 2:
 			h.config.Incarnation = 0
+		case 3: // it has a copy of another's disk
+			original := pick(p.rand, p.hosts...).config
+			h.config.ID, h.config.Former = original.ID, original.Former
+		case 4:
+			h.config.Former.Addr = loopback
 		}
 		p.start(h)
 		return
 	}
-	switch p.rand.IntN(12) {
-	case 0:
+	switch p.rand.IntN(14) {
+	case 0, 8, 9:
 		p.kill(h)
 		return
 	case 1:
@@ -131,9 +142,10 @@ func (p *pool) mislead(h *host, name string) {
 	u := &m.Update
 	u.State, u.From = pick(p.rand, swim.StateAlive, swim.StateSuspect, swim.StateSuspect, swim.StateDead), "stranger"
 	u.Incarnation += pick[uint64](p.rand, 0, 0, 1, 1<<62)
-	u.Tags = maps.Clone(u.Tags)
+	u.ID, u.Tags = pick(p.rand, u.ID, u.ID, u.ID, "9"), maps.Clone(u.Tags)
 	gossip := swim.Packet{Addr: address(8), Message: swim.Message{Type: swim.MsgGossip}, Updates: []*swim.Update{u, u}}
 	h.HandlePacket(p.now, gossip)
+	h.Prove(p.now, name)
 }
 
 // later gives the host's member an input after the network's delay, unless it is down or paused by then.
@@ -150,7 +162,9 @@ func (p *pool) drain(h *host) {
 	out := h.Output()
 	h.config.Incarnation = max(h.config.Incarnation, out.Incarnation)
 	for i, packet := range slices.Concat(out.Packets, out.Streams) {
-		at := slices.IndexFunc(p.hosts, func(o *host) bool { return o.config.Addr == packet.Addr })
+		at := slices.IndexFunc(p.hosts, func(o *host) bool {
+			return o.config.Addr == packet.Addr || o == h && packet.Addr == loopback
+		})
 		stream, addr := i >= len(out.Packets), packet.Addr
 		switch packet.Addr = h.config.Addr; {
 		case at < 0 || p.rand.Chance(p.loss, 100):

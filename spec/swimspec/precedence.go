@@ -99,7 +99,7 @@ var listNamesMember = routine("list-names-member", design,
 	func(s *Member, a *Args) bool {
 		m := a.Message
 		return m.Type == PushPullReply || m.Target == "" || m.Target == s.own.Name ||
-			m.TargetID != "" && m.TargetID == s.own.ID
+			m.TargetID != "" && m.TargetID == s.own.ID && m.TargetScope == s.own.Scope
 	})
 
 var nameIsFree = routine("name-is-free", design,
@@ -129,7 +129,7 @@ var timeToRefute = rule("time-to-refute", design,
 	})
 
 var ownFormerName = rule("own-former-name", design, "Only a node itself says that it has left by itself.",
-	func(s *Member, a *Args) bool { return a.Claim.ID == s.own.ID && (s.own.ID != "" || s.size == 1) })
+	func(s *Member, a *Args) bool { return sameID(a.Claim, &s.own.Claim) && (s.own.ID != "" || s.size == 1) })
 
 var tombstoneIsKept = rule("tombstone-is-kept", design,
 	"A member is forgotten only long after it went, unless the list is full or too old, or the driver expels it.",
@@ -152,7 +152,7 @@ func joinerOf(m *Message) *Claim {
 
 // twins tells whether two claims are of live nodes at two addresses that share either the name or the ID.
 func twins(a, b *Claim) bool {
-	return a.live() && b.live() && a.Addr != b.Addr && a.ID != "" && b.ID != "" && (a.Name == b.Name) != (a.ID == b.ID)
+	return a.live() && b.live() && a.Addr != b.Addr && a.ID != "" && b.ID != "" && (a.Name == b.Name) != sameID(a, b)
 }
 
 // keep returns how long a member that is gone stays in the list.

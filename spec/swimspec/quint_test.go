@@ -26,6 +26,8 @@ func inQuint(value any) any {
 	switch v := value.(type) {
 	case netip.AddrPort:
 		return strings.TrimPrefix(v.String(), netip.AddrPort{}.String())
+	case swimspec.ID:
+		return idInQuint(string(v))
 	case swimspec.State:
 		return v.String()
 	case swimspec.Claim:

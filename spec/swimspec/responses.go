@@ -19,10 +19,10 @@ type relay struct {
 // maxRelays is how many pings a member must be able to relay at a time.
 const maxRelays = 256
 
-var sendAck = &action{Name: "sendAck", Guards: guards{pingNamesMember, ackEchoesPing}}
+var sendAck = &action{Name: "sendAck", Guards: guards{pingNamesMember, pingNamesID, challengeIsFromRival, ackEchoesPing}}
 
 // relayPing sends the ping that a ping-req asks for.
-var relayPing = &action{Name: "relayPing", Guards: guards{freshSequence},
+var relayPing = &action{Name: "relayPing", Guards: guards{freshSequence, relayNamesID},
 	Effect: func(s *Member, a *Args) {
 		m, set := a.Cause, &s.settings
 		r := relay{seq: a.Message.Seq, theirs: m.Seq, origin: m.Peer, nackAt: Never, expires: a.Now + set.ProbeTimeout}
@@ -37,6 +37,7 @@ var relayPing = &action{Name: "relayPing", Guards: guards{freshSequence},
 		s.relays = append(s.relays, r)
 	}}
 
+// forwardAck also forwards the nack of denyID.
 var forwardAck = &action{Name: "forwardAck", Guards: guards{answersRelay},
 	Effect: func(s *Member, a *Args) { s.relays = without(s.relays, s.relayOf(a.Cause.Seq)) }}
 
@@ -47,8 +48,8 @@ var sendNack = &action{Name: "sendNack", Guards: guards{nackHasReason},
 var endRelay = &action{Name: "endRelay", Guards: guards{relayHasExpired, nackIsDue},
 	Effect: func(s *Member, _ *Args) { s.relays = without(s.relays, 0) }}
 
-// ignore leaves a Ping, a PingReq or an Ack without a response.
-var ignore = &action{Name: "ignore", Guards: guards{ackIsDue, relayIsDue, forwardingIsDue}}
+// ignore leaves a Ping, a PingReq, an Ack or a Nack without a response.
+var ignore = &action{Name: "ignore", Guards: guards{ackIsDue, denialIsDue, relayIsDue, forwardingIsDue}}
 
 func (s *Member) relayOf(seq uint64) int {
 	return slices.IndexFunc(s.relays, func(r relay) bool { return r.seq == seq })
@@ -75,10 +76,11 @@ var ackEchoesPing = rule("ack-echoes-ping", "SWIM 3.1",
 	func(_ *Member, a *Args) bool { return a.Message.Seq == a.Cause.Seq && a.Message.Peer == a.Cause.Peer })
 
 var answersRelay = rule("answers-relay", "SWIM 3.1",
-	"A helper forwards only the ack to its own ping, once, with the sequence number of the member that asked.",
+	"A helper forwards only the response to its own ping, once, with the sequence number of the member that asked.",
 	func(s *Member, a *Args) bool {
 		i := s.relayOf(a.Cause.Seq)
-		return i >= 0 && a.Message.Seq == s.relays[i].theirs && a.Message.Peer == s.relays[i].origin
+		return i >= 0 && a.Message.Seq == s.relays[i].theirs && a.Message.Peer == s.relays[i].origin &&
+			a.Message.Type == a.Cause.Type
 	})
 
 var nackHasReason = rule("nack-has-reason", "Lifeguard IV-A",
@@ -97,11 +99,15 @@ var nackIsDue = rule("nack-is-due", "Lifeguard IV-A", "A helper that gets no ack
 	})
 
 var ackIsDue = rule("ack-is-due", "SWIM 3.1",
-	"A member acks each ping that names it, whatever it believes of the sender.",
-	func(s *Member, a *Args) bool { return a.Cause.Type != Ping || a.Cause.Target != s.own.Name })
+	"A member acks each ping that is meant for it, whatever it believes of the sender.",
+	func(s *Member, a *Args) bool {
+		return !pingNamesMember.Holds(s, a) || !pingNamesID.Holds(s, a) || !challengeIsFromRival.Holds(s, a)
+	})
 
 var relayIsDue = rule("relay-is-due", "SWIM 3.1", "A member pings the target of each ping-req, unless too many wait.",
 	func(s *Member, a *Args) bool { return a.Cause.Type != PingReq || len(s.relays) >= maxRelays })
 
-var forwardingIsDue = rule("forwarding-is-due", "SWIM 3.1", "A helper forwards the ack to its ping.",
-	func(s *Member, a *Args) bool { return a.Cause.Type != Ack || s.relayOf(a.Cause.Seq) < 0 || s.leaving() })
+var forwardingIsDue = rule("forwarding-is-due", "SWIM 3.1", "A helper forwards the response to its ping.",
+	func(s *Member, a *Args) bool {
+		return !a.Cause.isResponse() || s.relayOf(a.Cause.Seq) < 0 || s.leaving()
+	})

@@ -37,6 +37,8 @@ type Claim struct {
 	// ID and Addr tell two nodes with one name apart.
 	ID   string
 	Addr netip.AddrPort
+	// Scope is the part of the pool that the name belongs to. An ID is unique only within it.
+	Scope string
 	// Tags are nil if a claim that is not Alive leaves them out.
 	Tags map[string]string
 	// Prune, with Left, hides the member at once. Age is how long ago it failed or left.
@@ -96,15 +98,20 @@ type Message struct {
 	// Target and TargetID name the member that a request is for or about. Addr is where a PingReq wants it pinged.
 	Target, TargetID string
 	Addr             netip.AddrPort
-	// Join marks the push/pull of a new member, and its reply.
+	// FromScope and TargetScope are the scopes of the two names.
+	FromScope, TargetScope string
+	// Join marks the push/pull of a new member, and its reply. A Ping with it is a challenge, and has its sender's Addr.
 	Join bool
 	// Refused, in a PingReq, asks whether the target's host refuses connections. In a Nack it says so.
 	Refused bool
 	// Copy marks a sent Nack that may be another one again, over a stream.
 	Copy bool
-	// Claims are piggybacked. List has the members in a push/pull, or the claim that a PingReq wants confirmed.
+	// Claims are piggybacked. List has the members in a push/pull, or the claim that a PingReq wants confirmed. In
+	// the Ack to a challenge it has the sender's own claim.
 	Claims, List []Claim
 }
+
+func (m *Message) isResponse() bool { return m.Type == Ack || m.Type == Nack }
 
 // Settings are the constants of a member. With the zero value, a failed probe is a failure, and that is final.
 type Settings struct {
@@ -200,4 +207,6 @@ type Step struct {
 	// Sent has a message once if it travels both as a datagram and over a stream, or else marks the Copy.
 	Sent   []Message
 	Events []Event
+	// GaveWay says that the member has told its driver to stop it, because another node has its name or its ID.
+	GaveWay bool
 }

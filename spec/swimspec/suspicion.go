@@ -66,7 +66,8 @@ func (s *Member) addConfirmation(b *belief, author string) {
 // accusation returns this member's own claim about the present incarnation of another.
 func (s *Member) accusation(name string, state State) Claim {
 	b := s.belief(name)
-	return Claim{Name: name, State: state, Incarnation: b.Incarnation, From: s.own.Name, ID: b.ID, Addr: b.Addr}
+	return Claim{Name: name, State: state, Incarnation: b.Incarnation, From: s.own.Name, ID: b.ID, Addr: b.Addr,
+		Scope: b.Scope}
 }
 
 // suspect is this member's own accusation. If another member was first, it confirms that one's.

@@ -6,6 +6,7 @@ package swimtest
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -20,8 +21,10 @@ type Judge struct {
 	// Violated is called for the first wrong step. If it is nil, Observe panics with the violation.
 	Violated func(*spec.Violation)
 
-	wall func() time.Time
-	room room
+	wall    func() time.Time
+	idScope func(name string) string
+	stopped bool // an earlier step has stopped the member, and its driver may not have noticed yet
+	room    room
 }
 
 // room is memory that each step uses again.
@@ -63,7 +66,8 @@ func (j *Judge) input(step *swimspec.Step, o *swim.Observation) {
 	switch {
 	case o.Started != nil:
 		c := o.Started
-		step.Started = &swimspec.Start{Settings: Settings(*c), Own: claimOf(o.Belief(c.Name).Claim), Kept: c.Incarnation}
+		j.idScope, j.stopped = c.IDScope, false
+		step.Started = &swimspec.Start{Settings: Settings(*c), Own: j.claimOf(o.Belief(c.Name).Claim), Kept: c.Incarnation}
 		step.Started.Settings.Exact, j.wall = true, c.Wall
 	case o.Forced != "":
 		step.Forced = &swimspec.Claim{Name: o.Forced, Prune: o.Prune, Void: len(o.Excluded) > 0}
@@ -112,6 +116,9 @@ var events = [...]swimspec.State{swim.EventJoin: swimspec.Alive, swim.EventFaile
 	swim.EventLeave: swimspec.Left, swim.EventReap: swimspec.Unknown}
 
 func (j *Judge) outputs(step *swimspec.Step, o *swim.Observation) {
+	if err := o.Sent.Stop; err != nil && !j.stopped {
+		step.GaveWay, j.stopped = !errors.Is(err, swim.ErrFailed), true
+	}
 	for i := range o.Sent.Packets {
 		step.Sent = append(step.Sent, j.message(&o.Sent.Packets[i]))
 	}
@@ -143,7 +150,7 @@ func (j *Judge) beliefs(step *swimspec.Step, o *swim.Observation) {
 		b := o.Belief(name)
 		is := swimspec.Belief{Deadline: b.Deadline, Confirmations: b.Confirmations, Turn: b.Turn}
 		if is.Name = name; b.Claim != nil {
-			is.Claim = claimOf(b.Claim)
+			is.Claim = j.claimOf(b.Claim)
 		}
 		step.Beliefs = append(step.Beliefs, is)
 	}
@@ -163,21 +170,30 @@ func (j *Judge) message(p *swim.Packet) swimspec.Message {
 		j.room.names = append(j.room.names, u.Name)
 	}
 	return swimspec.Message{Type: kind, Peer: p.Addr, From: m.From, Seq: m.Seq, Target: m.Target, TargetID: m.TargetID,
-		Addr: m.Addr, Join: m.Join, Refused: m.Refused, Claims: j.claims(p.Updates), List: j.claims(m.Members)}
+		Addr: m.Addr, Join: m.Join, Refused: m.Refused, Claims: j.claims(p.Updates), List: j.claims(m.Members),
+		FromScope: j.scope(m.From), TargetScope: j.scope(m.Target)}
+}
+
+func (j *Judge) scope(name string) string {
+	if j.idScope == nil {
+		return ""
+	}
+	return j.idScope(name)
 }
 
 func (j *Judge) claims(updates []*swim.Update) []swimspec.Claim {
 	r := &j.room
 	for _, u := range updates {
-		r.claims = append(r.claims, claimOf(u))
+		r.claims = append(r.claims, j.claimOf(u))
 	}
 	return r.claims[len(r.claims)-len(updates):]
 }
 
 // claimOf relies on both packages having the states in the same order.
-func claimOf(u *swim.Update) swimspec.Claim {
+func (j *Judge) claimOf(u *swim.Update) swimspec.Claim {
 	return swimspec.Claim{Name: u.Name, State: swimspec.State(u.State), Incarnation: u.Incarnation, From: u.From,
-		ID: u.ID, Addr: u.Addr, Tags: u.Tags, Prune: u.Prune && u.State == swim.StateLeft, Age: u.Age}
+		ID: u.ID, Addr: u.Addr, Tags: u.Tags, Prune: u.Prune && u.State == swim.StateLeft, Age: u.Age,
+		Scope: j.scope(u.Name)}
 }
 
 // Settings returns those of the specification for a configuration. They are not Exact.

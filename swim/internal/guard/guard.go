@@ -48,6 +48,7 @@ type Ward struct {
 	Addr        netip.AddrPort
 	Seq         uint64   // of the last request about it; the caller sets it
 	Incarnation uint64   // the one that is suspected; the caller sets it
+	ID          string   // of the node that is suspected; the caller sets it
 	Witnesses   []string // other members that its host has refused
 
 	place  uint64 // how far it is behind this member on the ring
