@@ -9,11 +9,15 @@ import (
 	"concord/internal/invariant"
 	"concord/internal/prng"
 	"concord/internal/tick"
+	"concord/swim"
 	"concord/swim/swimtest"
 )
 
 // disk is what a machine keeps for its member's next life.
-type disk struct{ incarnation, eventClock, queryClock uint64 }
+type disk struct {
+	incarnation, eventClock, queryClock uint64
+	former                              swim.Former // only churn saves it
+}
 
 // Host is a machine that takes part in the pool, or did.
 type Host struct {
@@ -71,7 +75,7 @@ func newHost(w *World, i int) *Host {
 	return h
 }
 
-// Name is the member's name, the same in all its lives.
+// Name is the member's name. Only the last phase of a Trial changes it.
 func (h *Host) Name() string { return h.name }
 
 // Addr is its present address.
@@ -96,7 +100,7 @@ func (h *Host) Start() {
 	h.life++
 	h.outage = w.Now() - h.died
 	cfg := w.Swim
-	cfg.Name, cfg.ID, cfg.Addr, cfg.Tags = h.name, h.id, h.addr, h.Tags
+	cfg.Name, cfg.ID, cfg.Addr, cfg.Tags, cfg.Former = h.name, h.id, h.addr, h.Tags, h.kept.former
 	cfg.Incarnation, cfg.EventClock, cfg.QueryClock = h.kept.incarnation, h.kept.eventClock, h.kept.queryClock
 	if w.Judged {
 		judge := swimtest.NewJudge(h.name)
@@ -181,8 +185,7 @@ func (h *Host) PowerOff() {
 
 // Move gives the machine another address. Nobody has the old one.
 func (h *Host) Move() {
-	b := h.addr.Addr().As4()
-	h.w.owners[int(b[1])<<16|int(b[2])<<8|int(b[3])] = nobody
+	h.w.owners[numberOf(h.addr)] = nobody
 	h.addr = h.w.newAddr(h.index)
 }
 

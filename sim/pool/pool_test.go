@@ -47,6 +47,20 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+// Without the other phases, a seed is cheap enough to try more of them.
+func TestIdentitiesChangeHands(t *testing.T) {
+	t.Parallel()
+	met := map[string]int{}
+	for _, s := range upTo(tier.Size[uint64](6, 300)) {
+		trial := newTrial(s, nil)
+		trial.w.Judged, trial.met = true, met
+		require.Nil(t, trial.run(trial.identities()).Failure, "seed %d", s)
+	}
+	for _, change := range identityChanges {
+		require.Contains(t, met, change.name)
+	}
+}
+
 // upTo returns the seeds 1 to n.
 func upTo(n uint64) (seeds []uint64) {
 	for s := range n {

@@ -2,6 +2,7 @@ package pool
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"concord/gossip"
@@ -13,7 +14,7 @@ import (
 )
 
 // Trial is a run of one seed. A pool suffers random faults, then heals, and has to keep the promises of a pool in
-// peace.
+// peace. At last its names, addresses and IDs change hands.
 type Trial struct {
 	w       *World
 	rng     *prng.Rand
@@ -80,7 +81,7 @@ func (m Mode) Run(seed uint64, log func(format string, args ...any)) Report {
 	if t.w.Judged = !m.Unjudged; m.Hostile {
 		return t.runHostile()
 	}
-	return t.run(append([]func(){t.form, t.chaos, t.converge}, t.peace()...))
+	return t.run(slices.Concat([]func(){t.form, t.chaos, t.converge}, t.peace(), t.identities()))
 }
 
 // run runs the phases until one fails.
@@ -190,11 +191,11 @@ func (t *Trial) chaos() {
 			return
 		}
 	}
-	t.heal(n)
+	t.heal(n.restart)
 }
 
 // heal ends all faults and starts all members.
-func (t *Trial) heal(n *nemesis) {
+func (t *Trial) heal(restart func(*Host)) {
 	t.w.Logf("healed")
 	t.w.Mend()
 	*t.w.Net = virtual.Quality{Latency: time.Millisecond}
@@ -204,7 +205,7 @@ func (t *Trial) heal(n *nemesis) {
 		if h.Up() {
 			h.resume()
 		}
-		n.restart(h)
+		restart(h)
 	}
 }
 

@@ -149,14 +149,18 @@ func (w *World) newAddr(host int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), port)
 }
 
+func numberOf(a netip.AddrPort) int {
+	b := a.Addr().As4()
+	return int(b[1])<<16 | int(b[2])<<8 | int(b[3])
+}
+
 // hostAt returns the machine at an address, or nil.
 func (w *World) hostAt(a netip.AddrPort) *Host {
 	if !a.Addr().Is4() || a.Port() != port {
 		return nil
 	}
-	b := a.Addr().As4()
-	i := int(b[1])<<16 | int(b[2])<<8 | int(b[3])
-	if b[0] != 10 || i >= len(w.owners) || w.owners[i] == nobody {
+	i := numberOf(a)
+	if a.Addr().As4()[0] != 10 || i >= len(w.owners) || w.owners[i] == nobody {
 		return nil
 	}
 	return w.Hosts[w.owners[i]]
