@@ -273,6 +273,9 @@ func (j *Judge) inexactInput() {
 		if b == &s.own && is.State == Left && !s.leaving() {
 			j.take(leave, Args{})
 		}
+		if is.State == Unknown && s.beliefs[is.Name] != nil && !slices.Contains(step.Forgotten, is.Name) {
+			j.change(is.Name, forget, Args{}) // first, because it may have made room for another
+		}
 		late := is.Deadline - b.deadline
 		if b.reported && is.Incarnation == b.Incarnation && is.State == Suspect && late > 0 && late <= step.Now-j.last {
 			j.takeIfEnabled(pause, Args{Late: late})
