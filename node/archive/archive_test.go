@@ -255,6 +255,28 @@ func TestLostAnswers(t *testing.T) {
 	require.ErrorContains(t, err, "No cluster leader")
 }
 
+// The last step is applied, and its response is lost. The restore has deleted the client's token, or another has begun.
+func TestRestoreKeepsAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	from := newCluster(t)
+	from.put("k", "restored")
+	for _, next := range []*wire.Response{{Code: wire.Denied}, {Result: &catalog.Result{Err: "another one has begun"}}} {
+		to := newCluster(t)
+		to.lose = func(req *wire.Request) *wire.Response {
+			if c, _ := wire.DecodeRestore(req.Command); c.Step != wire.RestoreEnd {
+				return nil
+			}
+			to.fail = func(*wire.Request) *wire.Response { return next }
+			return &wire.Response{Code: wire.Unknown}
+		}
+		_, err := restoreFrom(t.Context(), to, bytes.NewReader(save(t, from, "")), "")
+		var failed *RequestError
+		require.ErrorAs(t, err, &failed)
+		require.Equal(t, wire.Unknown, failed.Response.Code)
+		require.Equal(t, from.dump(t), to.dump(t))
+	}
+}
+
 // A restore that fails half way leaves everything as it was.
 func TestFailedRestore(t *testing.T) {
 	t.Parallel()

@@ -98,23 +98,28 @@ func (r *restore) try(ctx context.Context, command []byte) bool {
 	return resp.Code == wire.OK && resp.Result.Err == ""
 }
 
-// step makes a command, and repeats it while its outcome is unknown: a step that comes twice takes effect once.
+// step makes a command, and repeats it while its outcome is unknown: a step that comes twice takes effect once. The
+// failure of a later attempt says nothing about such an earlier one. That may have replaced the client's own token.
 func (r *restore) step(ctx context.Context, command []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	req := &wire.Request{Command: command}
+	var unknown error
 	for {
 		resp := r.c.Do(ctx, req)
+		failure := cmp.Or[error](unknown, &RequestError{resp})
 		switch {
 		case resp.Code == wire.OK && resp.Result.Err == "":
 			return nil
 		case resp.Code == wire.OK:
-			return errors.New(resp.Result.Err)
+			return cmp.Or(unknown, errors.New(resp.Result.Err))
 		case resp.Code == wire.Refused, resp.Code == wire.Denied:
-			return &RequestError{resp}
+			return failure
+		case resp.Code == wire.Unknown:
+			unknown = failure
 		}
 		if !sleep.For(ctx, stepPause) {
-			return &RequestError{resp}
+			return failure
 		}
 	}
 }
