@@ -87,6 +87,9 @@ func (a *Agent) foreignKeys(req gossip.KeyRequest, rehearsal bool) (out []httpap
 
 // manageKeys carries out a key operation in one of this agent's own pools.
 func (a *Agent) manageKeys(ctx context.Context, wan bool, req gossip.KeyRequest) (gossip.KeyResponse, error) {
+	if err := ctx.Err(); err != nil { // the loop might begin with it all the same
+		return gossip.KeyResponse{}, err
+	}
 	done := make(chan gossip.KeyResponse, 1)
 	err := a.runner.Call(ctx, func(n *node.Node) { n.ManageKeys(wan, req, func(r gossip.KeyResponse) { done <- r }) })
 	if err != nil {

@@ -122,7 +122,7 @@ func TestLeadershipIsHandedOver(t *testing.T) {
 	require.Equal(t, wire.Refused, client.ask(&wire.Request{Procedure: &wire.TransferLeader{ID: "nobody"}}).Code)
 	first.crash()
 	resp := client.ask(&wire.Request{Procedure: &wire.TransferLeader{ID: first.cfg.ID}})
-	require.Equal(t, wire.Failed, resp.Code, "it does not answer")
+	require.Equal(t, wire.Unknown, resp.Code, "it does not answer")
 	require.Equal(t, next, c.boss())
 	first.restart()
 	c.until("it is back", func() bool { return first.machine.Index() == next.machine.Index() })
@@ -602,7 +602,7 @@ func TestOneTransferAtATime(t *testing.T) {
 	require.Contains(t, leader.answers[102].Err, "a leadership transfer is in progress")
 	leader.Drain()
 	c.until("it has failed", func() bool { return leader.answers[101] != nil })
-	require.Equal(t, wire.Failed, leader.answers[101].Code)
+	require.Equal(t, wire.Unknown, leader.answers[101].Code)
 	require.InDelta(t, leader.cfg.Raft.ElectionTimeout, c.now-began, float64(leader.cfg.Raft.ElectionTimeout/2))
 	require.Equal(t, leader, c.boss())
 }

@@ -32,6 +32,9 @@ func (n *Node) askAt(server transport.Addr, p wire.Procedure, timeout time.Durat
 // start admits a new call, whatever its origin.
 func (n *Node) start(c *call) {
 	c.Req = n.epochs.withCluster(c.Req)
+	if c.Req.Task != 0 {
+		n.server.bindToTask(c)
+	}
 	n.calls.Accept(c)
 	if c.Origin.Peer != "" && asksForSecret(c.Req) {
 		n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: "Permission denied: only a server itself may read that"})
@@ -48,6 +51,8 @@ func (n *Node) start(c *call) {
 		n.calls.Respond(c, busy())
 	case n.server == nil:
 		n.calls.Route(c)
+	case c.Req.Task != 0 && c.Term == 0:
+		n.calls.Respond(c, refused("the procedure of this command has ended"))
 	case !n.cfg.copiesACLs() || !n.server.lookups.awaitToken(c):
 		n.server.proceed(c)
 	}
@@ -65,6 +70,15 @@ func (s *server) proceed(c *call) {
 }
 
 func refused(why string) *wire.Response { return &wire.Response{Code: wire.Refused, Err: why} }
+
+// afterFirstStep is the response to a write whose first step was applied, given that to its last step. A refusal would
+// tell the client that nothing has changed.
+func afterFirstStep(last *wire.Response) *wire.Response {
+	if last.Code == wire.OK || last.Code == wire.Unknown {
+		return last
+	}
+	return final(forward.Unknown("the leader has completed only the first step"))
+}
 
 func busy() *wire.Response {
 	return &wire.Response{Code: wire.Busy, Err: "too many requests are in flight, try again"}

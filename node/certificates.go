@@ -1,13 +1,18 @@
 package node
 
-import "concord/wire"
+import (
+	"time"
+
+	"concord/wire"
+)
 
 // CertifyTask is a procedure of the authority that signs certificates. It draws keys and serial numbers from the
 // system, so the driver carries it out. So it does with peerings, and with key operations in all pools.
 type CertifyTask struct {
-	Number    uint64 // the node's own
+	Number    uint64 // the node's own; each command of the task has it as wire.Request.Task
 	Procedure wire.Procedure
-	Token     string // the client's fingerprint
+	Token     string        // the client's fingerprint
+	Timeout   time.Duration // after which a write must begin no further step; 0: it is a read
 }
 
 // CertifyDone is the result of a CertifyTask.
@@ -34,7 +39,19 @@ func (s *server) passToDriver(c *call, p wire.Procedure) {
 		s.n.calls.Respond(c, busy())
 		return
 	}
-	s.n.env.Certify(CertifyTask{Number: s.certifying.add(c), Procedure: p, Token: c.Req.Token})
+	t := CertifyTask{Number: s.certifying.add(c), Procedure: p, Token: c.Req.Token}
+	if c.Req.Once() {
+		t.Timeout, notesOf(c).begunIn = c.Deadline-s.n.now, s.term
+	}
+	s.n.env.Certify(t)
+}
+
+// bindToTask lets a command of the driver commit only in the term in which its procedure began, and while that has not
+// expired. Otherwise a leader that resumes from a pause would forward it to its successor, as if it were new.
+func (s *server) bindToTask(c *call) {
+	if procedure := s.certifying.waiting[c.Req.Task]; procedure != nil {
+		c.Term, notesOf(c).onBehalf = notesOf(procedure).begunIn, procedure
+	}
 }
 
 func (d *CertifyDone) tell(n *Node) {

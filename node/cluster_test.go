@@ -69,8 +69,9 @@ type host struct {
 	bare     bool // it has no certificate, so only gossip reaches it
 	stuck    bool // its disk is: what is written waits
 	waiting  []PersistTask
-	proofs   []ProofTask // the test answers them
-	stopped  error       // why the node wants to end
+	proofs   []ProofTask       // the test answers them
+	certify  func(CertifyTask) // nil: each task succeeds at once
+	stopped  error             // why the node wants to end
 	files    map[string]string
 	lines    []string
 	fired    []string // the names of the user events that arrived
@@ -423,6 +424,10 @@ func (h *host) Foreign(t ForeignTask) {
 }
 
 func (h *host) Certify(t CertifyTask) {
+	if h.certify != nil {
+		h.certify(t)
+		return
+	}
 	h.later(func() { h.OnDone(&CertifyDone{t.Number, &wire.Response{Reply: &wire.Reply{Certificate: "cert"}}}) })
 }
 func (h *host) Prove(t ProofTask)       { h.proofs = append(h.proofs, t) }

@@ -76,6 +76,7 @@ func (d *ProofDone) tell(n *Node) {
 		n.calls.Respond(c, d.Response)
 	case !leads || !l.n.calls.MayPropose(c): // the next leader checks the proof itself
 		n.calls.Retry(c)
+	case l.endsExpired(c):
 	case isIntroduction(c):
 		l.admitAgent(c, d.Login)
 	default:

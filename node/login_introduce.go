@@ -104,7 +104,7 @@ func (l leadership) admitAgent(c *call, checked *catalog.Login) {
 			return
 		}
 		l.proposeFor(c, &catalog.WriteToken{Token: *t, Create: true}, func(resp *wire.Response) {
-			l.n.calls.Respond(c, loginOutcome(resp))
+			l.n.calls.Respond(c, loginOutcome(afterFirstStep(resp)))
 		})
 	})
 }

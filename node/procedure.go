@@ -114,7 +114,11 @@ func lead[P wire.Procedure](need func(wire.Procedure) demand, f func(leadership,
 	return procedure{arguments: reflect.TypeFor[P](), at: atLeader, do: func(s *server, c *call) {
 		l, _ := s.leadership()
 		p := c.Req.Procedure.(P)
-		l.permit(c, need(p), func(l leadership) { f(l, c, p) })
+		l.permit(c, need(p), func(l leadership) {
+			if s.mayBegin(c) {
+				f(l, c, p)
+			}
+		})
 	}}
 }
 
@@ -122,8 +126,26 @@ func lead[P wire.Procedure](need func(wire.Procedure) demand, f func(leadership,
 func handle[P wire.Procedure](at receiver, need func(wire.Procedure) demand, f func(*server, *call, P)) procedure {
 	return procedure{arguments: reflect.TypeFor[P](), at: at, do: func(s *server, c *call) {
 		p := c.Req.Procedure.(P)
-		s.permit(c, need(p), func() { f(s, c, p) })
+		s.permit(c, need(p), func() {
+			if s.mayBegin(c) {
+				f(s, c, p)
+			}
+		})
 	}}
+}
+
+// mayBegin ends a write that has become too late while it waited for its permission, and otherwise reports true.
+func (s *server) mayBegin(c *call) bool {
+	return !c.Req.Once() || !s.endsExpired(c) && !s.n.calls.RefuseLate(c)
+}
+
+// endsExpired ends a procedure for which nobody waits any more, and reports whether it did.
+func (s *server) endsExpired(c *call) bool {
+	if !s.n.calls.Expired(c) {
+		return false
+	}
+	s.n.calls.Respond(c, &wire.Response{Code: wire.Failed, Err: "the request timed out at the server"})
+	return true
 }
 
 // reply answers with the result of f. Clients can follow it.

@@ -102,7 +102,7 @@ func (l leadership) changeStray(c *call, t *catalog.Token) {
 			if removed.Code == wire.OK {
 				removed = &wire.Response{Result: &catalog.Result{OK: true, Record: resp.Result.Record}}
 			}
-			l.n.calls.Respond(c, removed)
+			l.n.calls.Respond(c, afterFirstStep(removed))
 		})
 	}))
 }

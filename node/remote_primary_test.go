@@ -305,6 +305,21 @@ func TestSecondaryProposesNothingOfThePrimary(t *testing.T) {
 	}
 }
 
+func TestAHalfRevokedTokenIsNoRefusal(t *testing.T) {
+	t.Parallel()
+	f := newFederation(t, false)
+	stray := numberedToken(100, false, managing)
+	f.must("dc1", &catalog.WriteToken{Create: true, Token: stray})
+	f.must("dc2", &catalog.CopyACL{Part: true, ACLChanges: catalog.ACLChanges{Tokens: []catalog.Token{stray}}})
+	way := f.waysToSecondary()[0]
+	way.send(loginRoot, &catalog.KVWrite{Op: catalog.KVSet, Key: "fetch the token"})
+	for _, h := range f.hosts {
+		h.cfg.FaultPoints = func(name string) bool { return name == "node/refuse-proposals" && h.cfg.Datacenter == "dc2" }
+	}
+	require.Equal(t, wire.Unknown, way.send(loginRoot, &catalog.DeleteToken{AccessorID: stray.AccessorID}).Code)
+	require.Nil(t, f.token("dc1", stray.AccessorID))
+}
+
 // Earlier releases let clients write global tokens into a secondary, and bootstrap one. These can still be revoked.
 func TestStrayTokensCanBeRevoked(t *testing.T) {
 	t.Parallel()

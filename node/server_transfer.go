@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/node/forward"
 	"concord/raft"
 	"concord/wire"
 )
@@ -43,7 +44,7 @@ func (t *transfer) catchUp() {
 		t.goal, t.began = s.raft.LastIndex(), now
 	}
 	switch {
-	case !responds || match >= t.goal:
+	case (!responds || match >= t.goal) && !s.n.calls.Expired(t.call):
 		t.goal, t.at = 0, now+timing.ElectionTimeout
 		if err := s.raft.TransferLeadership(now, t.to); err != nil {
 			t.end(refused(s.whyNot(t.to, err)))
@@ -93,7 +94,8 @@ func (t *transfer) tick() {
 		t.at = s.n.now + s.n.cfg.Raft.HeartbeatInterval
 		return
 	}
-	t.end(&wire.Response{Code: wire.Failed, Err: "leadership transfer failed: the other server did not take over in time"})
+	// The target may only be paused, and then it still campaigns.
+	t.end(forward.Unknown("leadership transfer failed: the other server did not take over in time"))
 }
 
 func (t *transfer) lead(leadership) {}

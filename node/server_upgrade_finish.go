@@ -49,6 +49,9 @@ func (l leadership) endRollCall(c *call, servers []raft.Server, told []*wire.Res
 		n.calls.Retry(c)
 		return
 	}
+	if l.endsExpired(c) {
+		return
+	}
 	for i, resp := range told {
 		if why := l.objection(servers[i].ID, resp); why != "" {
 			n.calls.Respond(c, needsUpgrade("the upgrade cannot be finished: "+why))

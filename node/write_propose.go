@@ -44,6 +44,7 @@ type proposal struct {
 // notes are what a server knows about the command of a call before it is proposed.
 type notes struct {
 	onBehalf *call             // the client's write that this command of the leader completes, or nil
+	begunIn  uint64            // the term in which the driver got this procedure
 	startACL *catalog.StartACL // follows this end of a restore in the log
 	admitted bool              // it is in the next batch or in the backlog
 	screened bool              // see rehearsals.screens
@@ -160,7 +161,7 @@ func (p *proposals) propose(queue []*call) {
 	calls, data, end := queue[:0], make([][]byte, 0, len(queue)), p.logged
 	for _, c := range queue {
 		switch write := cmp.Or(notesOf(c).onBehalf, c); {
-		case write.Abandoned():
+		case c.Abandoned(), write != c && n.calls.Expired(write):
 			n.calls.Respond(c, final(forward.Unknown("the request was canceled by its caller")))
 		case p.refuseLate(c): // because it waited for room, a permission or its rehearsal
 		case !n.calls.MayPropose(write) && write != c:

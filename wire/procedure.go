@@ -12,7 +12,7 @@ import (
 )
 
 // Procedure has the arguments of a service of the servers that is neither command nor query. node/procedure.go says
-// which servers carry it out, and how.
+// which servers carry it out, and how. It is a write, unless EffectOf says otherwise.
 type Procedure interface {
 	// place makes the columns that the procedure uses point at its arguments.
 	place(*columns)

@@ -29,6 +29,8 @@ const (
 	// ReasonUnreadable means that a server cannot decode a request, probably because it is of a later release. Another
 	// server may succeed. An agent that finds none responds with ReasonNeedsUpgrade.
 	ReasonUnreadable
+	// ReasonMayBeApplied comes with NotLeader. The server has passed a Repeatable write on before it lost its leader.
+	ReasonMayBeApplied
 )
 
 // Why returns the reason for a failure, or 0 if no receiver needs one.

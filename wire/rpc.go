@@ -84,6 +84,8 @@ type Request struct {
 	At string
 	// Asked is what the front door has encoded as Command; nil: the request came another way. It is not sent.
 	Asked catalog.Command
+	// Task is the number of the node.CertifyTask that this command is a part of; 0: none. It is not sent.
+	Task uint64
 }
 
 // Subject spares counts and limits a decoding of the command; nil: it has none that the node would accept.
@@ -93,26 +95,6 @@ func (r *Request) Subject() catalog.Command {
 	}
 	c, _ := DecodeCommand(r.Command)
 	return c
-}
-
-// Once tells that the request changes something, and that doing it twice is not the same as doing it once. So it is not
-// sent again while it may be under way, unless it has an ID.
-func (r *Request) Once() bool {
-	switch r.Procedure.(type) {
-	case *FireEvent, *FinishUpgrade:
-		return true
-	}
-	return r.Logged() || r.Write.HasID()
-}
-
-// Logged tells that the request ends in an entry of the log, so it can have an ID. A login that came a second time
-// would bring back a token after its end.
-func (r *Request) Logged() bool {
-	switch r.Procedure.(type) {
-	case *Login, *Introduce:
-		return true
-	}
-	return r.Command != nil
 }
 
 // Code says how a request ended.
@@ -155,6 +137,15 @@ var ErrOverloaded = errors.New("overloaded")
 // AsError is the error of a response whose code is not OK. Unlike its text alone, it still tells an API that the client
 // should try again later.
 func (s *Response) AsError() error { return &responseError{s.Code, cmp.Or(s.Err, "no answer")} }
+
+// ResponseOf is the response to a procedure that has failed. It is a refusal, unless the error wraps the unknown outcome
+// of one of the procedure's commands.
+func ResponseOf(err error) *Response {
+	if cause := new(responseError); errors.As(err, &cause) && cause.code == Unknown {
+		return &Response{Code: Unknown, Err: err.Error()}
+	}
+	return &Response{Code: Refused, Err: err.Error()}
+}
 
 type responseError struct {
 	code Code

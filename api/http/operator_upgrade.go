@@ -104,16 +104,19 @@ func finishUpgrade(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	config, err := q.call(&wire.RaftConfigurationHere{})
-	if err != nil {
-		return nil, err
-	}
 	var out FinishedUpgrade
 	if before.Code == wire.OK {
 		out.FormerFormat = level.Name(before.Reply.Upgrade.Level)
 	}
-	out.Upgrade, err = q.describeUpgrade(config.Servers, after.Upgrade, true)
-	return out, err
+	config, err := q.call(&wire.RaftConfigurationHere{})
+	if err == nil {
+		out.Upgrade, err = q.describeUpgrade(config.Servers, after.Upgrade, true)
+	}
+	if err != nil { // its own status and text would say that nothing was applied
+		q.s.log.Warn("http: failed to describe the finished upgrade", "error", err)
+		return nil, serverError("the write was applied, but the status of the upgrade cannot be read")
+	}
+	return out, nil
 }
 
 // describeUpgrade merges what Raft and gossip know. The levels are nil if no server has told them.

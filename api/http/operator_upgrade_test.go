@@ -110,3 +110,14 @@ func TestMembersInTheStatusOfAnUpgrade(t *testing.T) {
 		NotAdded: []AgentRelease{{"new", "new", "alive", "concord.2", "1.22.0+concord.2"}},
 		Clients:  []AgentRelease{{"theirs", "theirs", "alive", "Consul", "1.8.7"}}}, u)
 }
+
+func TestAFinishedUpgradeIsNoRefusal(t *testing.T) {
+	t.Parallel()
+	f := &fake{respond: func(req *wire.Request) *wire.Response {
+		if _, afterwards := req.Procedure.(*wire.RaftConfigurationHere); afterwards {
+			return &wire.Response{Code: wire.NoLeader}
+		}
+		return &wire.Response{Reply: &wire.Reply{Upgrade: &wire.Upgrade{}}}
+	}}
+	require.Contains(t, request1(t, f, "PUT", "/v1/operator/upgrade/finish", "").Body.String(), "the write was applied")
+}

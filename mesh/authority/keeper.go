@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -62,6 +63,8 @@ type Keeper struct {
 	servers Servers
 	rate    *rate.Limiter
 	limited *loglimit.Log
+	// changes counts the requests to change the configuration.
+	changes atomic.Uint64
 
 	mu      sync.Mutex
 	busy    int // certificates that are being signed

@@ -20,12 +20,16 @@ func (k *Keeper) configure(ctx context.Context, config catalog.AuthorityConfig) 
 	if !slices.Contains(Providers, config.Provider) {
 		return fmt.Errorf("could not initialize provider: %w", UnknownProvider(config.Provider))
 	}
-	err := errRace
-	for range 3 {
+	number, err := k.changes.Add(1), errRace
+	for attempt := range 3 {
 		var a *catalog.Authority
 		var old *Settings
 		if a, old, err = k.current(ctx); err != nil {
 			return err
+		}
+		// This client may have given up, and then its request must not overwrite its next one.
+		if attempt > 0 && k.changes.Load() != number {
+			return errRace
 		}
 		next := config
 		next.ClusterID = a.Config.ClusterID

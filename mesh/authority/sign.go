@@ -40,7 +40,7 @@ func (k *Keeper) Certify(ctx context.Context, p wire.Procedure) *wire.Response {
 	case errors.Is(err, ErrRate):
 		return &wire.Response{Code: wire.Busy, Err: err.Error()}
 	case err != nil:
-		return &wire.Response{Code: wire.Refused, Err: err.Error()}
+		return wire.ResponseOf(err)
 	}
 	return &wire.Response{Reply: &wire.Reply{Certificate: cert}}
 }

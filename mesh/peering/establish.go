@@ -52,7 +52,10 @@ func (k *Keeper) establish(ctx context.Context, r *messages.PeerRequest) error {
 		return fmt.Errorf("failed to establish peering: %w", err)
 	}
 	conn.Close() // Run opens the next one, with the key
-	return k.replace(ctx, former, &p)
+	if err := k.replace(ctx, former, &p); err != nil {
+		return fmt.Errorf("the other cluster has used up the token, so generate another one: %w", err)
+	}
+	return nil
 }
 
 // predecessor returns the peering that a token would replace, or one with only the name. It fails if the token must
@@ -91,17 +94,28 @@ func (k *Keeper) openRoute(ctx context.Context, old, next *catalog.Peering) (id 
 		route.PeerServerName, route.PeerServerAddresses = next.PeerServerName, next.PeerServerAddresses
 	}
 	undo = func() {
-		var err error
-		if old.ID == "" {
-			err = k.write(k.ctx, &catalog.DeletePeering{Name: old.Name})
-		} else {
-			err = k.replace(k.ctx, route.ID, old)
-		}
-		if err != nil {
+		if err := k.closeRoute(old, &route); err != nil {
 			k.log.Warn("peering: failed to undo a peering that was not established", "peer", old.Name, "error", err)
 		}
 	}
 	return route.ID, undo, k.replace(ctx, old.ID, &route)
+}
+
+// closeRoute takes back what openRoute has stored. It outlasts the request and this server's leadership, so it leaves
+// alone what a later request has established.
+func (k *Keeper) closeRoute(old, route *catalog.Peering) error {
+	resp := k.servers.Do(k.ctx, &messages.Request{Trusted: true, Read: &messages.Read{
+		Query: &catalog.PeeringsQuery{Name: old.Name, Secrets: true}, Consistency: messages.Consistent}})
+	if resp.Code != messages.OK {
+		return readError(resp)
+	}
+	switch now := resp.Answer.Value.([]*catalog.Peering); {
+	case len(now) == 0 || now[0].ID != route.ID || now[0].Key != route.Key:
+		return nil
+	case old.ID == "":
+		return k.write(k.ctx, &catalog.DeletePeering{Name: old.Name})
+	}
+	return k.replace(k.ctx, route.ID, old)
 }
 
 // replace writes a peering in place of the one with an ID, whatever the link of that one has noted meanwhile. The

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"io"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -205,4 +206,29 @@ func TestServerWithoutTheProtocol(t *testing.T) {
 		parsed.ServerAddresses = []string{l.Addr().String()}
 		require.Contains(t, west.establish("east", parsed.encode()), errProtocol.Error())
 	}
+}
+
+func TestAnotherTokenAfterAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	a, b := newCluster(t, "a"), newCluster(t, "b")
+	b.deposed.Store(true)
+	resp := b.now().Do(t.Context(), &messages.EstablishPeering{Peer: &messages.PeerRequest{Name: "a", Token: a.token("b")}})
+	require.Equal(t, messages.Unknown, resp.Code)
+	require.Contains(t, resp.Err, "generate another one")
+	require.Eventually(t, func() bool {
+		return !slices.ContainsFunc(a.now().Links(), func(l messages.PeerLink) bool { return l.Connected })
+	},
+		20*time.Second, 5*time.Millisecond)
+	require.Empty(t, b.establish("a", a.token("b")))
+	b.reaches("a", catalog.PeeringActive)
+}
+
+func TestALateUndoSparesALaterPeering(t *testing.T) {
+	t.Parallel()
+	a, b := newCluster(t, "a"), newCluster(t, "b")
+	require.Empty(t, b.establish("a", a.token("b")))
+	route := *b.record("a")
+	route.Key = ""
+	require.NoError(t, b.now().closeRoute(&catalog.Peering{Name: "a"}, &route))
+	require.NotNil(t, b.record("a"))
 }

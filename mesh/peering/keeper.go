@@ -236,7 +236,7 @@ func (k *Keeper) Do(ctx context.Context, p messages.Procedure) *messages.Respons
 		reply.Links, err = k.Links(), nil
 	}
 	if err != nil {
-		return &messages.Response{Code: messages.Refused, Err: err.Error()}
+		return messages.ResponseOf(err)
 	}
 	return &messages.Response{Reply: reply}
 }

@@ -40,6 +40,7 @@ type cluster struct {
 	refused   atomic.Int64                    // commands
 	upgrading atomic.Bool                     // a server knows no fields that came later
 	heldBack  atomic.Int64                    // commands that were refused for that reason
+	deposed   atomic.Bool                     // the next command is lost with the leadership
 	crossed   atomic.Bool                     // a link writes just before the next peering is established
 
 	t         *testing.T
@@ -162,6 +163,9 @@ func (c *cluster) Do(ctx context.Context, req *messages.Request) *messages.Respo
 	if req.Command != nil {
 		cmd, err := messages.DecodeCommand(req.Command)
 		require.NoError(c.t, err)
+		if c.deposed.Swap(false) {
+			return &messages.Response{Code: messages.Unknown}
+		}
 		if c.upgrading.Load() && messages.CommandKind(req.Command) > level.Oldest {
 			c.heldBack.Add(1)
 			return &messages.Response{Code: messages.Refused, Reason: messages.ReasonNeedsUpgrade, Err: "finish the upgrade"}

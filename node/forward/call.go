@@ -91,6 +91,8 @@ type attempt struct {
 	bytes   int           // of the command, which may still be in transit
 	bulk    int           // its part of Forwarder.BulkBytes
 	probes  int           // of the target, which are under way
+	heard   time.Duration // when the target last responded to one
+	asRead  bool          // see Forwarder.relaysAsRead
 }
 
 // retries is what the earlier attempts of a call have shown.

@@ -15,11 +15,10 @@ type detour struct {
 	probeAt time.Duration  // when the servers may be probed again
 }
 
-// detourToLeader returns the server that takes a call to the leader, or "" if none is known yet. No server would relay
-// this one's write without an ID.
+// detourToLeader returns the server that takes a call to the leader, or "" if none is known yet.
 func (f *Forwarder) detourToLeader(c *Call) transport.Addr {
 	d := &f.detour
-	if c.relayed || c.Req.Once() && !c.Write.HasID() {
+	if c.relayed || onlyToLeader(c) {
 		return ""
 	}
 	if f.now >= d.probeAt {

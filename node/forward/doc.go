@@ -20,8 +20,8 @@
 //
 // # When a write is retried
 //
-// A write is a request that must not take effect twice ([wire.Request.Once]). The first agent gives a write an ID, by
-// which the leader recognizes a second attempt. User events have no ID.
+// A request is a write that must not take effect twice, unless it is declared otherwise ([wire.Effect]). The first agent
+// gives a command or a login an ID, by which the leader recognizes a second attempt. Other procedures have no ID.
 //
 // An attempt has certainly changed nothing if it never left this machine, or if its response is
 //
@@ -43,7 +43,8 @@
 //     with each retry. One that is larger than [Bulk] stays with its target as long as that responds to probes.
 //
 // Such a write is retried only if it has an ID, and only by the first agent: no relay knows whether the client still
-// waits. A write without an ID waits for the response to its one attempt.
+// waits. A write without an ID waits for the response to its one attempt. A procedure stops waiting once its target
+// has responded to no probe for [Config.HoldTimeout].
 //
 // # When its outcome is unknown
 //
@@ -55,5 +56,6 @@
 //   - no leader was found, or no server at all was heard, for about [Config.HoldTimeout] (silence.go); or
 //   - the request's own timeout is over.
 //
-// Reads change nothing, so any agent sends them again. node/DESIGN.md explains the leader's part, and the alternatives.
+// Reads change nothing, so any agent sends them again. So it does with a [wire.Repeatable] write, which has no
+// deadline, but whose outcome stays unknown in the same way. node/DESIGN.md explains the leader's part.
 package forward

@@ -35,7 +35,7 @@ func noPath() *wire.Response {
 // noResponse is the failure of an attempt whose target has been silent for too long.
 func noResponse(c *Call) *wire.Response {
 	why := "no response from " + string(c.attempt.target) + " in time"
-	if c.Req.Once() {
+	if c.Req.Writes() {
 		return Unknown(why)
 	}
 	return &wire.Response{Code: wire.Failed, Err: why}

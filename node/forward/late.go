@@ -35,6 +35,9 @@ func (f *Forwarder) prepareWrite(c *Call, req *wire.Request) {
 		req.Datacenter = cmp.Or(r.parkedIn, req.Datacenter)
 	}
 	switch {
+	case f.relaysAsRead(c):
+		c.attempt.asRead, req.Until = true, 0
+		return
 	case c.relayed && c.times.startBy == 0: // an earlier release has sent it
 		return
 	case c.relayed:
@@ -115,6 +118,9 @@ func (f *Forwarder) RefuseLate(c *Call) bool {
 	f.respond(c, f.tooLate(c))
 	return true
 }
+
+// Expired reports whether nobody waits for a call any more. Work that a server has begun for it must not commit then.
+func (f *Forwarder) Expired(c *Call) bool { return c.Abandoned() || f.now >= c.Deadline }
 
 // isLate reports whether a relayed write has missed its deadline. One that was sent before a pause ended is late even
 // if it has time left: its client may have left, and that client's next write may be first in line.

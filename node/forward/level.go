@@ -2,6 +2,7 @@ package forward
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"concord/catalog/level"
@@ -51,6 +52,26 @@ func (f *Forwarder) levelOf(server transport.Addr) (has uint8, isLast bool) {
 		return f.host.Server.LeaderLevel(), true
 	}
 	return max(f.host.Local.LevelOf(server), f.host.Remote.LevelOf(server)), false
+}
+
+// relaysAsRead reports whether the target of a write may pass it on as if it were a read. Such a server does not convert
+// the deadline to the next one's clock, so the write would always be late. A leader passes nothing on.
+func (f *Forwarder) relaysAsRead(c *Call) bool {
+	if !c.Req.FormerlyRead() {
+		return false
+	}
+	has, isLast := f.levelOf(c.attempt.target)
+	return has != 0 && has < level.Concord5 && (!isLast || f.crosses(c.Req))
+}
+
+// doubtFailure corrects the response of such a server, which reports only the last of its attempts.
+func doubtFailure(resp *wire.Response) *wire.Response {
+	switch resp.Code {
+	case wire.NoLeader, wire.NotLeader, wire.NoPath, wire.Failed:
+		// Clients that find the exact text of these failures conclude that nothing was applied.
+		return Unknown("a server of an earlier release reports: " + strings.ToLower(resp.Err))
+	}
+	return resp
 }
 
 // neighboursOf lists the live servers in the datacenter of a server.
@@ -113,7 +134,7 @@ func (f *Forwarder) onLevel(id uint64, resp *wire.Response) {
 // bring the same response.
 func (f *Forwarder) OnUndecodable(from transport.Addr, id uint64, why string) {
 	resp := &wire.Response{Code: wire.Failed, Err: why}
-	if c := f.sent[id]; c != nil && c.Req.Once() {
+	if c := f.sent[id]; c != nil && c.Req.Writes() {
 		resp = Unknown(why)
 		resp.Final = true
 	}

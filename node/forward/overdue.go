@@ -28,11 +28,11 @@ type earlierAttempt struct {
 	call *Call
 }
 
-// expectResponse sets the time at which a new attempt is overdue, if the call could then go to another server. The
+// expectResponse sets the time at which a new attempt is overdue, if the call could then move on or fail. The
 // time doubles with each of the first two overdue attempts, so that a busy cluster gets few calls twice.
 func (f *Forwarder) expectResponse(c *Call) {
 	hasChoice := !c.relayed && (!f.isServer() || c.attempt.target == f.detour.via)
-	if canRetry(c) || hasChoice && (isRenewal(c.Req) || c.Req.Read != nil) {
+	if canRetry(c) || sentOnce(c) || hasChoice && (isRenewal(c.Req) || c.Req.Read != nil) {
 		network := f.host.Clock.RoundTrip(c.attempt.target) + byteTime*time.Duration(f.bytes)
 		if c.attempt.bytes <= Bulk {
 			network -= max(0, byteTime*time.Duration(f.bulk)-besideBulk)
@@ -43,6 +43,10 @@ func (f *Forwarder) expectResponse(c *Call) {
 
 // canRetry tells whether a call is a write that may be sent again while an attempt is under way.
 func canRetry(c *Call) bool { return c.Write.HasID() && c.Req.Procedure == nil }
+
+// sentOnce tells whether a call is a procedure that depends on its one attempt. That may take long, so the call waits
+// for as long as its target is alive.
+func sentOnce(c *Call) bool { return c.Req.Procedure != nil && c.Req.Once() && !c.Write.HasID() }
 
 func (f *Forwarder) overdueIn(c *Call, d time.Duration) {
 	c.attempt.overdue = f.now + d
@@ -70,7 +74,7 @@ func (f *Forwarder) checkOverdue() {
 // onOverdue retries a small write at once. A read or a large write may just take long, so its target is probed first.
 func (f *Forwarder) onOverdue(c *Call, in input) {
 	switch {
-	case !c.Req.Once() || c.attempt.bytes > Bulk || in.doubted:
+	case !canRetry(c) || c.attempt.bytes > Bulk || in.doubted:
 		f.probeTarget(c)
 	case c.relayed: // the first agent retries, and this relay should then choose another target
 		c.attempt.overdue = 0
@@ -128,12 +132,15 @@ func (f *Forwarder) onProbed(c *Call, in input) {
 	}
 	switch {
 	case responded(in.resp):
+		c.attempt.heard = f.now
+	case sentOnce(c) && f.now < max(c.attempt.sent, c.attempt.heard)+f.silenceLimit(c):
 	case c.Req.Once():
 		f.giveUpWrite(c)
 	case c.Req.At != "": // no other server has what it asks for, such as the next page of a list
 		f.leave(c)
 		f.respond(c, noResponse(c))
 	case f.pick(c) != c.attempt.target:
+		c.noteUnknown(noResponse(c))
 		f.setAside(c)
 		f.resend(c)
 	}

@@ -38,6 +38,12 @@ func (f *Forwarder) onResponse(c *Call, in input) {
 		f.demote(c.attempt.target) // another server may know more
 		c.retries.leaderless = resp.Why() == wire.ReasonNoLeader
 	}
+	if resp.Why() == wire.ReasonMayBeApplied {
+		c.noteUnknown(resp)
+	}
+	if c.attempt.asRead {
+		resp = doubtFailure(resp)
+	}
 	f.resendOrRespond(c, resp)
 }
 
@@ -86,16 +92,28 @@ func (f *Forwarder) resend(c *Call) {
 	f.holdBriefly(c)
 }
 
+// noteUnknown remembers the first attempt of a write that may have been applied.
+func (c *Call) noteUnknown(failure *wire.Response) {
+	if c.Req.Writes() {
+		c.retries.unknownOutcome = cmp.Or(c.retries.unknownOutcome, failure.Err)
+	}
+}
+
 func (f *Forwarder) onRecalled(c *Call, _ input) {
+	c.noteUnknown(noResponse(c))
 	f.leave(c)
 	f.resend(c)
 }
 
 func (f *Forwarder) onPeerLost(c *Call, in input) {
 	f.leave(c)
-	if !in.unsent && c.Req.Once() {
-		f.respond(c, Unknown("lost the connection to "+string(c.attempt.target)))
-		return
+	if !in.unsent {
+		lost := Unknown("lost the connection to " + string(c.attempt.target))
+		if c.Req.Once() {
+			f.respond(c, lost)
+			return
+		}
+		c.noteUnknown(lost)
 	}
 	f.resend(c)
 }
@@ -109,7 +127,7 @@ func (f *Forwarder) onNoResponse(c *Call, _ input) {
 func (f *Forwarder) onServed(c *Call, in input) { f.respond(c, in.resp) }
 
 // respond completes a call, unless it is a write that can be retried. This is the only place where a write that may
-// have been applied is sent again.
+// have been applied is sent again, unless it is wire.Repeatable.
 func (f *Forwarder) respond(c *Call, resp *wire.Response) {
 	f.stopRunning(c)
 	switch {
@@ -127,7 +145,8 @@ func (f *Forwarder) retryUnknown(c *Call, resp *wire.Response) bool {
 	if resp.Code != wire.Unknown || resp.Final || c.relayed || !c.Write.HasID() || f.now >= c.Deadline {
 		return false
 	}
-	c.retries.unknownOutcome, c.retries.idOnly = cmp.Or(c.retries.unknownOutcome, resp.Err), true
+	c.noteUnknown(resp)
+	c.retries.idOnly = true
 	c.times.holdUntil = min(c.Deadline, f.now+max(f.HoldTimeout, maxConnect))
 	f.holdBriefly(c)
 	return true
@@ -138,6 +157,9 @@ func (f *Forwarder) retryUnknown(c *Call, resp *wire.Response) bool {
 func keepUnknown(c *Call, resp *wire.Response) *wire.Response {
 	if c.retries.unknownOutcome == "" || resp.Code == wire.OK || resp.Code == wire.Missing || resp.Final {
 		return resp
+	}
+	if c.relayed && resp.Code == wire.NotLeader && !c.Req.Once() { // the sender should still try another server
+		return &wire.Response{Code: wire.NotLeader, Reason: wire.ReasonMayBeApplied, Err: c.retries.unknownOutcome}
 	}
 	return &wire.Response{Code: wire.Unknown, Err: c.retries.unknownOutcome}
 }

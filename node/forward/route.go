@@ -55,12 +55,9 @@ func (f *Forwarder) route(c *Call) {
 }
 
 // sendToServer forwards a call within this datacenter.
-//
-// A server does not relay another server's write that has no ID. This one may have been paused, and others may have
-// written since. The sender asks the next leader itself, if its client still waits.
 func (f *Forwarder) sendToServer(c *Call) {
 	switch scope := f.host.Agent.Scope(c.Req); {
-	case !hopsLeft(c.Req) || c.Req.Once() && !c.Write.HasID() && f.fromServer(c):
+	case !hopsLeft(c.Req) || onlyToLeader(c) && f.fromServer(c):
 		f.respond(c, &wire.Response{Code: wire.NotLeader, Err: "this server is not the leader"})
 		return
 	case scope == ReceiverOnly:
@@ -83,6 +80,15 @@ func (f *Forwarder) sendToServer(c *Call) {
 	case !f.isServer() || !f.host.Server.Screen(c):
 		f.send(c, target)
 	}
+}
+
+// onlyToLeader reports whether a write must go from its first server straight to the leader. A server in between may
+// have been paused, and others may have written since. That is safe only with an ID, or for a procedure with a deadline.
+func onlyToLeader(c *Call) bool {
+	if sentOnce(c) {
+		return c.relayed && c.times.startBy == 0
+	}
+	return c.Req.Once() && !c.Write.HasID()
 }
 
 // pick returns the server of this datacenter that should get a call, or "" if there is none now.

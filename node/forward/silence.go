@@ -117,7 +117,7 @@ func (f *Forwarder) silentTooLong(c *Call) bool {
 	w.probed = cmp.Or(w.probed, f.now)
 	end := max(w.since+limit, w.probed+interval)
 	justSent := (c.state == sent || c.state == probing) && c.attempt.sent+retryInterval > end
-	if justSent && c.Req.Once() && c.retries.unknownOutcome == "" {
+	if justSent && c.retries.unknownOutcome == "" {
 		end += retryInterval // its connection may be refused, and then the write has failed for certain
 	}
 	if f.now >= end {
@@ -149,7 +149,7 @@ func (f *Forwarder) probeLiveness(p livenessProbe) {
 
 // onSilenceHere fails a call that this leader cannot complete without the other servers.
 func (f *Forwarder) onSilenceHere(c *Call, _ input) {
-	if c.Req.Once() {
+	if c.Req.Writes() {
 		f.failForGood(c, Unknown("no response from the other servers in time"))
 		return
 	}

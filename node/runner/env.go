@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"context"
 	"strings"
 	"time"
 
@@ -64,7 +65,13 @@ func (e *env) Prove(t node.ProofTask) {
 func (e *env) Certify(t node.CertifyTask) {
 	r := (*Runner)(e)
 	r.goWorker(func() {
-		r.complete(&node.CertifyDone{Number: t.Number, Response: r.opts.Certify(r.proofs, t)})
+		ctx := r.proofs
+		if t.Timeout > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(context.WithValue(ctx, taskKey{}, t.Number), t.Timeout)
+			defer cancel()
+		}
+		r.complete(&node.CertifyDone{Number: t.Number, Response: r.opts.Certify(ctx, t)})
 	})
 }
 

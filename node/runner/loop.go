@@ -123,7 +123,7 @@ func (r *Runner) loop() {
 func (r *Runner) endLoop() {
 	failed := result{resp: &wire.Response{Code: wire.Failed, Err: ErrStopped.Error()}}
 	for _, w := range r.waiters {
-		w.reply <- failed
+		w.reply <- w.interrupted(failed.resp)
 	}
 	for p, m := range r.inboxes {
 		for _, e := range append(slices.Clone(r.taken[p]), m.take()...) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"concord/node"
+	"concord/node/forward"
 	"concord/wire"
 )
 
@@ -36,7 +37,24 @@ func (r *Runner) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	if req.Once() && r.pauses.gone(ctx, r.now()) {
 		return abandoned()
 	}
-	return r.finish(r.await(ctx, req))
+	return r.finish(r.await(ctx, withTask(ctx, req)))
+}
+
+// taskKey finds the number of a node.CertifyTask in its context.
+type taskKey struct{}
+
+// withTask marks a command that is made for a procedure, so that the code of no procedure can forget to.
+func withTask(ctx context.Context, req *wire.Request) *wire.Request {
+	if req.Command == nil {
+		return req
+	}
+	number, is := ctx.Value(taskKey{}).(uint64)
+	if !is {
+		return req
+	}
+	marked := *req
+	marked.Task = number
+	return &marked
 }
 
 // await gives a request to the loop, and waits for the result.
@@ -128,8 +146,16 @@ func (r *Runner) abandon(w *waiter) result {
 	case res := <-w.reply:
 		return res
 	default:
-		return result{resp: abandoned()}
+		return w.interrupted(abandoned())
 	}
+}
+
+// interrupted is the result of a request that the node may have begun with.
+func (w *waiter) interrupted(failure *wire.Response) result {
+	if w.req.Writes() {
+		return result{resp: forward.Unknown(failure.Err)}
+	}
+	return result{resp: failure}
 }
 
 func abandoned() *wire.Response {

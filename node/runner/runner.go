@@ -46,7 +46,8 @@ type Options struct {
 	Foreign func(node.ForeignTask)
 	// Prove checks a client's proof. The context ends with the runner.
 	Prove func(context.Context, node.ProofTask) *node.ProofDone
-	// Certify carries out a procedure of the certificate authority. The context ends with the runner.
+	// Certify carries out a procedure of the certificate authority. The context ends with the runner, or with the
+	// time of a write. The commands of the procedure must be made with it.
 	Certify func(context.Context, node.CertifyTask) *wire.Response
 	// ReadWorkers answer the reads in each node.ReadQueue; default 4.
 	ReadWorkers int

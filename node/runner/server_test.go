@@ -352,3 +352,25 @@ func TestRenewalsAndRequestsTakeTurns(t *testing.T) {
 		require.Equal(t, []node.Priority{node.Prompt, node.Ordinary, node.Bulk, node.Prompt}, turns[:4])
 	})
 }
+
+func TestTheCommandsOfAProcedureEndWithItsClient(t *testing.T) {
+	t.Parallel()
+	var r *Runner
+	client, leave := context.WithCancel(t.Context())
+	left, codes := make(chan struct{}), make(chan wire.Code, 2)
+	r, _ = server(t, memory(t), Options{Certify: func(ctx context.Context, _ node.CertifyTask) *wire.Response {
+		codes <- r.Do(ctx, set("in time")).Code
+		leave()
+		<-left
+		codes <- r.Do(ctx, set("late")).Code
+		return &wire.Response{}
+	}})
+	r.Start()
+	resp := r.Do(client, &wire.Request{Procedure: &wire.ConfigureAuthority{}})
+	close(left)
+	require.Contains(t, resp.Err, "the write may still take effect")
+	require.Equal(t, wire.OK, <-codes)
+	require.NotEqual(t, wire.OK, <-codes)
+	require.Empty(t, value(do(t, r, get("late", wire.Consistent))))
+	require.NoError(t, r.Stop())
+}
