@@ -36,6 +36,8 @@ func (w *simulation) makeActors() {
 		all = upgradeWorkloads
 	case w.run.Upkeep:
 		all = upkeepWorkloads
+	case w.run.Procedures:
+		all = procedureWorkloads
 	case w.run.Restores:
 		all = restoreWorkloads
 	case len(w.run.Floods) > 0:

@@ -318,6 +318,9 @@ func (h *Host) Prove(t node.ProofTask) {
 
 // Certify gives everybody the same certificate, because the real ones are random.
 func (h *Host) Certify(t node.CertifyTask) {
+	if h.carriesOut(t) {
+		return
+	}
 	resp := &wire.Response{Reply: &wire.Reply{Certificate: "certificate"}}
 	h.completed("certificate signed", func() {
 		h.input(func() { h.node.OnDone(&node.CertifyDone{Number: t.Number, Response: resp}) })

@@ -63,6 +63,8 @@ type Options struct {
 	// Upkeep runs clients in rounds, with records of all kinds, and sets deadlines for what leaders and agents have to do
 	// in between. It needs Restores.
 	Upkeep bool `json:"upkeep,omitempty"`
+	// Procedures replaces most workloads with writes that are no commands, such as changes of the CA.
+	Procedures bool `json:"procedures,omitempty"`
 	// Clusters puts a second cluster with the same datacenter name on the network.
 	Clusters bool `json:"clusters,omitempty"`
 	// Upgrade lets an earlier release found the cluster, if it names one.

@@ -13,6 +13,9 @@ import (
 // presets draw the options of a seed, from quiet to wild.
 var presets = map[string]func(seed uint64) Options{
 	"calm": calm, "lite": lite, "swarm": Swarm, "torture": torture, "scale": scale, "wan": wan, "foreign": foreign,
+
+	"procedures": callingProcedures,
+
 	"restore":  restoring,
 	"clusters": clusters,
 	"real":     realistic,
@@ -45,6 +48,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	usurper  servers are cloned, superseded and moved
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 //	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop
+//	procedures writes that are no commands lose their responses, and wait in paused servers
 //	late     messages of Raft come late or twice, and leases are wrong
 //	upgrade  an earlier release founds the cluster, and an operator upgrades it, rolls back and finishes
 //	overload floods of writes exhaust the processors, and bystanders must be served

@@ -43,6 +43,8 @@ type World struct {
 	lockOps        []lin.LockOp // what lock clients did
 	unlinearizable bool         // as the checkers found
 	stale          []lin.Op     // reads that only promise some state that once was
+
+	procedureCalls map[string]*procedureCall // by name
 }
 
 // simulation is what all datacenters of a run share.
