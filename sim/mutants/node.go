@@ -196,8 +196,8 @@ var datacenters = []Mutant{
 		New: "	if u.Tags[tagDatacenter] != n.cfg.Datacenter {\n		return nil\n	}\n" +
 			"	if err := n.refuseMember(u); err != nil ||"},
 	{Name: "lost-told-as-no-path", What: "when the connection to another datacenter breaks, the client hears that its write was not sent", File: "node/forward/retry.go", Preset: "wan",
-		Old: "	if !in.unsent && c.Req",
-		New: "	if !in.unsent && f.forOtherDatacenter(c.Req) {\n		f.respond(c, noPath())\n		return\n	}\n	if !in.unsent && c.Req"},
+		Old: "	if !in.unsent {",
+		New: "	if !in.unsent && f.forOtherDatacenter(c.Req) {\n		f.respond(c, noPath())\n		return\n	}\n	if !in.unsent {"},
 }
 
 var permissions = []Mutant{
