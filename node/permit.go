@@ -46,9 +46,9 @@ func (n *Node) Client(req *wire.Request) *catalog.Client {
 }
 
 // queryOf is the prepared query whose token counts where a request is served. A failover has none: a query of the same
-// name there may show fewer instances.
+// name there may show fewer instances. Nor has anything but a read, because a query lends its token only for that.
 func queryOf(req *wire.Request) string {
-	if req.Read != nil && req.Read.FailoverFrom != "" {
+	if req.Read == nil || req.Command != nil || req.Procedure != nil || req.Read.FailoverFrom != "" {
 		return ""
 	}
 	return req.Prepared
