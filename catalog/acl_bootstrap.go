@@ -140,6 +140,8 @@ func (b *BootstrapACL) apply(a *applier) Result {
 		return Result{Err: "uuid string is wrong length"}
 	case strings.HasPrefix(t.SecretID, reserved) || a.tokenBySecret(Fingerprint(t.SecretID)) != nil:
 		return Result{Err: "Provided token cannot be used because a token with that secret already exists."}
+	case a.format >= SinceReplacements && a.token(t.AccessorID) != nil: // its secret would become a management token
+		return Result{Err: "Invalid Token: AccessorID is already in use"}
 	}
 	t.Grants = Grants{Policies: []Link{{ID: acl.ManagementID}}}
 	a.putToken(&t, nil)

@@ -69,6 +69,16 @@ func (a *applier) touch(t Topic) {
 	a.set(indexKey(t), encodeIndex(indexRecord{index: a.index}))
 }
 
+// touchSince is touch for a change that the releases before a format level overlook. Until the data has that level, it
+// stores no index, and only has the answers evaluated again.
+func (a *applier) touchSince(format uint8, t Topic) {
+	if a.format >= format {
+		a.touch(t)
+	} else if !a.unwatched {
+		a.topics = append(a.topics, t)
+	}
+}
+
 // setAlive remembers that the record of a topic is no grave. So a frequent change need not look.
 func (a *applier) setAlive(t Topic) {
 	if a.known == nil {

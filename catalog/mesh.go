@@ -247,13 +247,18 @@ func (p Proxy) destination() string {
 
 func topicMesh(service string) Topic { return Topic{Kind: TopicMesh, Name: strings.ToLower(service)} }
 
+// gatewayTopic is the topic that an instance is in because of its kind, if there is one.
+func (s *NodeService) gatewayTopic() (Topic, bool) {
+	if s.Kind == KindMeshGateway {
+		return meshGateways, true
+	}
+	return anyGateway, s.Kind == KindIngressGateway || s.Kind == KindTerminatingGateway
+}
+
 // touchMesh touches the topic of the service that an instance serves in the mesh, or that of gateways.
 func (a *applier) touchMesh(s *NodeService) {
-	switch s.Kind {
-	case KindIngressGateway, KindTerminatingGateway:
-		a.touch(anyGateway)
-	case KindMeshGateway:
-		a.touch(meshGateways)
+	if t, ok := s.gatewayTopic(); ok {
+		a.touch(t)
 	}
 	if to := s.destination(); to != "" {
 		a.touch(topicMesh(to))
@@ -279,6 +284,20 @@ func (a *applier) leaveMesh(node string, s *NodeService) {
 	if !a.exists(key(tableMesh, fold(to))) {
 		a.retire(topicMesh(to))
 		a.freeVirtual(to)
+	}
+}
+
+// replaceInMesh takes an instance out of the lists in which its replacement does not take its place.
+func (a *applier) replaceInMesh(node string, old, s *NodeService) {
+	from, to := old.destination(), s.destination()
+	stays := fold(from) == fold(to)
+	if a.format < SinceReplacements { // earlier releases also take "σ" and "ς" for one name, unlike the table's keys
+		stays = strings.EqualFold(from, to)
+	}
+	if !stays { // otherwise, leaving could free the service's virtual address
+		a.leaveMesh(node, old)
+	} else if t, ok := old.gatewayTopic(); ok {
+		a.touchSince(SinceReplacements, t)
 	}
 }
 

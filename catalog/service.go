@@ -396,9 +396,8 @@ func (a *applier) putService(n *Node, s *NodeService) {
 	}
 	a.setRecord(primary, s)
 	a.set(key(tableNodeServices, part, fold(s.ID)), primary)
-	if old != nil && !strings.EqualFold(old.destination(), s.destination()) {
-		// The new instance may be all that keeps the virtual address of the old one's service.
-		a.leaveMesh(part, old)
+	if old != nil {
+		a.replaceInMesh(part, old, s)
 	}
 	a.enterMesh(part, s)
 	a.touch(topicService(s.Service))

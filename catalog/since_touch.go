@@ -95,14 +95,14 @@ func (q *SinceQuery) Class() Class {
 	case *KVListQuery, *KVKeysQuery:
 		return OfKeys
 	case *ServiceNodesQuery:
-		mesh = q.Mesh
+		mesh = q.Mesh || q.Merged
 	case *HealthServiceQuery:
 		mesh = q.Mesh || q.Ingress || q.Merged
 	case *NodesQuery, *NodeChecksQuery, *ServiceChecksQuery, *StateChecksQuery:
 	default:
 		return Forgotten
 	}
-	if mesh { // its instances have other names
+	if mesh { // its instances have other names, or change with config entries
 		return Forgotten
 	}
 	return OfNodes

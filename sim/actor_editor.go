@@ -79,8 +79,7 @@ func (x *editor) node() *catalog.Node {
 	return n
 }
 
-// service draws an instance, which may replace one of another name or kind. Gateways have IDs of their own: the catalog
-// does not yet touch the topics of a gateway that another kind replaces, and the check of query results would say so.
+// service draws an instance, which may replace one of another name or kind.
 func (x *editor) service() *catalog.NodeService {
 	r := x.rng
 	s := &catalog.NodeService{ID: pick(r, "one", "two"), Service: pick(r, editedServices...), Port: 80 + r.IntN(2),
@@ -93,7 +92,7 @@ func (x *editor) service() *catalog.NodeService {
 		s.Kind, s.Service = catalog.KindProxy, catalog.KindProxy
 	case 2, 3:
 		s.Kind = pick(r, catalog.KindMeshGateway, catalog.KindIngressGateway, catalog.KindTerminatingGateway)
-		s.ID, s.Service = s.Kind, s.Kind
+		s.Service = s.Kind
 	}
 	return s
 }

@@ -11,6 +11,8 @@ var upkeep = []Mutant{
 		Preset: "upkeep", File: "catalog/service_check.go", Old: "	a.touchCheck(node, c, s)\n	a.loseCheck",
 		New: "	if a.touch(Topic{Kind: TopicChecks}); s != nil {\n		a.touchCheck(node, c, s)\n	}\n" +
 			"	a.touch(topicChecks(c.Status))\n	a.touch(topicNodeChecks(c.Node))\n	a.loseCheck"},
+	{Name: "replaced-gateway-stays", What: "a gateway stays in cached results when another kind takes its ID",
+		Preset: "upkeep", File: "catalog/mesh.go", Old: "old.gatewayTopic()", New: "s.gatewayTopic()"},
 	{Name: "keys-index-ignores-deletion", What: "a deletion does not raise the index of the names that remain",
 		Preset: "upkeep", File: "catalog/kv_newest.go", Old: "	index := r.deletedIndex(prefix, true)\n",
 		New: "	index := r.deletedIndex(prefix, true)\n	if r.exists(key(tableKV, prefix)) {\n		index = 1\n	}\n"},
