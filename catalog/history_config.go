@@ -152,7 +152,7 @@ func (*HistoryStatusQuery) redact(s *redactor, v any) any {
 func (*HistoryStatusQuery) run(r *reader) Answer {
 	h := r.history()
 	if h == nil {
-		return Answer{Value: &HistoryStatus{}, Index: 1}
+		return Answer{Value: &HistoryStatus{}, Index: r.topicIndex(Topic{Kind: TopicHistoryConfig})}
 	}
 	s := &HistoryStatus{Enabled: true, historySettings: h.historySettings, Horizon: h.horizon}
 	for _, b := range budgets {

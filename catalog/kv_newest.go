@@ -42,3 +42,21 @@ func (r *reader) prefixIndex(prefix string) uint64 {
 	r.fail(err)
 	return index
 }
+
+// LastKeyChange returns the last index at which any key was written or deleted. It is at least 1.
+func LastKeyChange(view View) (uint64, error) {
+	r := &reader{view: view}
+	index := r.prefixIndex("")
+	return index, r.err
+}
+
+// ListsEmptyPrefix tells whether an answer from a view is the list of a prefix without keys. A key counts even if the
+// client may not see it, so that the index of a list does not depend on permissions.
+func ListsEmptyPrefix(view View, q Query, a *Answer) (bool, error) {
+	if names, ok := q.(*KVKeysQuery); ok && names.First || !NoKeys(q, a) {
+		return false, nil
+	}
+	r := &reader{view: view}
+	empty := !r.exists(key(tableKV, q.topics()[0].Name))
+	return empty && r.err == nil, r.err
+}

@@ -20,7 +20,7 @@ type watches struct {
 	s      *server
 	index  catalog.Watches
 	last   uint64
-	keys   uint64            // index of the last change of any key, or a later one; 0: unknown
+	keys   uint64            // index of the last change of any key, or a later one; 0: none since the start
 	groups map[string]*group // by encoded query
 	byID   map[uint64]*group
 	tokens map[uint64]*waiter
@@ -139,20 +139,13 @@ func (w *watches) evaluated(id uint64, t *ReadTask) {
 	}
 }
 
-// followKeys makes each change of a key news for those who wait for a list of keys that is empty. Consul does so, and
-// programs rely on it: they wait for several prefixes one after the other, of which most have no keys.
+// followKeys makes each change of a key wake those who wait for a list of keys that is empty, because it raises the
+// index of such a list.
 func (w *watches) followKeys(g *group) {
-	if !catalog.NoKeys(g.query, g.answer) {
-		return
+	if catalog.NoKeys(g.query, g.answer) {
+		w.index.Add(g.id, []catalog.Topic{catalog.AllKeys})
+		g.dirty = g.dirty || w.keys > g.applied
 	}
-	if w.keys == 0 {
-		w.keys = g.applied
-	}
-	w.index.Add(g.id, []catalog.Topic{catalog.AllKeys})
-	g.dirty = g.dirty || w.keys > g.applied
-	answer := *g.answer
-	answer.Index = max(answer.Index, min(w.keys, g.applied)) // a change that the answer lacks must still be news
-	g.answer = &answer
 }
 
 // settle answers the waiters to which the group's answer is news.

@@ -9,6 +9,7 @@ import (
 
 	"concord/acl"
 	"concord/catalog"
+	"concord/catalog/level"
 	"concord/internal/cost"
 	"concord/internal/prng"
 	"concord/wire"
@@ -178,6 +179,22 @@ func TestAnyKeyWakesWhoWaitsForAnEmptyList(t *testing.T) {
 		c.boss().leap()
 		anyKeyWakes(t, c)
 	})
+}
+
+func TestTheIndexOfAnEmptyListNeverGoesBack(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 0)
+	want := c.boss().put("other").Result.Index
+	for _, restarted := range c.hosts {
+		for _, h := range c.hosts {
+			for _, after := range []uint64{1, 0} {
+				read := &wire.Read{Query: &catalog.KVListQuery{Prefix: "empty/"}, Consistency: wire.Consistent,
+					MinIndex: after, Wait: time.Second}
+				require.Equal(t, want, h.ask(&wire.Request{Read: read}).Answer.Index)
+			}
+		}
+		restarted.runs(level.Newest)
+	}
 }
 
 // leap restores the present state as one with far greater indexes.

@@ -75,9 +75,6 @@ func (x *watcher) answered(asked time.Duration, min uint64, resp *wire.Response)
 	if x.w.rebuiltSince(x.since) {
 		x.rule, early = invariants.Watch{}, false
 	}
-	if min == 0 && catalog.NoKeys(x.query, resp.Answer) { // only who waits for such keys gets the index of all others
-		x.rule = invariants.Watch{}
-	}
 	x.w.checks.verify("watch", x.rule.Answered(resp.Answer.Index, min, early))
 	x.index, x.since = resp.Answer.Index, asked
 	x.w.After(x.rng.Duration(0, 10*ms), "watcher", -1, x.ask)
@@ -89,8 +86,7 @@ func (x *watcher) missed() string {
 	if err != nil {
 		return err.Error()
 	}
-	// Who waits for keys of which there are none hears of all others, too.
-	if x.index != answer.Index && !(catalog.NoKeys(x.query, &answer) && x.index > answer.Index) {
+	if x.index != answer.Index {
 		return fmt.Sprintf("watcher %d, of %T, has seen index %d; it is %d", x.id, x.query, x.index, answer.Index)
 	}
 	return ""

@@ -40,6 +40,7 @@ func (q *request) peers() (names []string) {
 	if resp.Code != wire.OK {
 		return nil
 	}
+	q.newest = max(q.newest, resp.Answer.Index) // the index must not go back when a peer is deleted
 	all, _ := resp.Answer.Value.([]*catalog.Peering)
 	for _, p := range all {
 		names = append(names, p.Name)

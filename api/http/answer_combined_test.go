@@ -44,3 +44,15 @@ func TestAnswersOfSeveralReads(t *testing.T) {
 	require.Equal(t, 200, w.Code, w.Body)
 	require.Equal(t, "8", w.Header().Get("X-Consul-Index"), "the gateway may lead to other services since 8")
 }
+
+// The services of a deleted peer may have had the highest index of all parts.
+func TestTheIndexOfAListWithPeersCountsTheirDeletion(t *testing.T) {
+	t.Parallel()
+	f := &fake{respond: func(req *wire.Request) *wire.Response {
+		if _, ok := req.Read.Query.(*catalog.PeeringsQuery); ok {
+			return &wire.Response{Answer: &catalog.Answer{Value: []*catalog.Peering{}, Index: 9}, Applied: 20}
+		}
+		return &wire.Response{Answer: &catalog.Answer{Value: []*catalog.NodeOverview{}, Index: 5}, Applied: 20}
+	}}
+	require.Equal(t, "9", serve(t, f, "GET", "/v1/internal/ui/services", "").Header().Get("X-Consul-Index"))
+}

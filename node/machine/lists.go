@@ -73,7 +73,9 @@ func (m *Machine) readList(c *catalog.Client, now time.Time, q catalog.Query) (c
 		return catalog.Answer{}, 0, err
 	}
 	a, err := m.page(l, now, q)
-	a.Index = max(a.Index, l.line.least)
+	if err == nil {
+		err = m.raiseIndex(&a, q, m.ranges.over(l.line.view(l.snap), l.index), l.index, l.line.least)
+	}
 	switch {
 	case from != "":
 		m.lists.read(l, a.Next == "")

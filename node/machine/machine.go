@@ -112,7 +112,8 @@ type Machine struct {
 	lists   lists
 	receive receiver
 
-	receipts Receipts
+	receipts   Receipts
+	keyChanges keyChanges
 
 	chunkBytes int                     // of snapshots
 	index      atomic.Uint64           // applied.Index, for readers
@@ -145,6 +146,7 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 	m.journal.reset(m.line.index(m.applied.Index))
 	m.ranges.span = 1 + chunkBytes>>10
 	m.ranges.reset(m.line.index(m.applied.Index))
+	m.keyChanges.reset(m.line.index(m.applied.Index))
 	m.noting.Note = m.journal.add
 	m.index.Store(m.applied.Index)
 	m.setLine(m.line)
@@ -241,6 +243,7 @@ func (m *Machine) applyBatch(entries []raft.Entry, results []catalog.Result) (Ou
 	if out.Restored {
 		m.journal.reset(line.index(next.Index))
 		m.ranges.reset(line.index(next.Index))
+		m.keyChanges.reset(line.index(next.Index))
 		m.bases.reset(line.index(next.Index))
 	}
 	if out.Restored || next.ConfigIndex != m.applied.ConfigIndex {
@@ -321,6 +324,7 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 	}
 	r, topics, err := catalog.ApplyAt(out.Applied.Newest, txn, line.index(e.Index), e.Origin, cmd, &m.known)
 	m.ranges.touch(line.index(e.Index), topics)
+	m.keyChanges.note(line.index(e.Index), topics)
 	m.bases.note(line.index(e.Index), topics)
 	if out.Topics == nil { // the commands of a batch are mostly alike
 		out.Topics = slices.Grow(out.Topics, min(len(topics)*(len(out.Results)-i), 1<<10))
@@ -373,10 +377,11 @@ func (m *Machine) readNear(q *catalog.NearQuery) (catalog.Answer, uint64, error)
 
 // Evaluate answers a query from a snapshot, and never from the cache.
 func (m *Machine) Evaluate(q catalog.Query) (a catalog.Answer, applied uint64, err error) {
-	applied, err = m.look(func(view catalog.View, _, floor uint64) error {
-		a, err = catalog.Run(view, q)
-		a.Index = max(a.Index, floor)
-		return err
+	applied, err = m.look(func(view catalog.View, index, floor uint64) error {
+		if a, err = catalog.Run(view, q); err != nil {
+			return err
+		}
+		return m.raiseIndex(&a, q, view, index, floor)
 	})
 	return a, applied, err
 }

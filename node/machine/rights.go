@@ -47,7 +47,7 @@ func (m *Machine) evaluateFor(rights *catalog.RightsQuery, now time.Time, q cata
 	applied uint64, err error) {
 	m.turns <- struct{}{} // nobody shares this evaluation
 	defer func() { <-m.turns }()
-	applied, err = m.look(func(view catalog.View, _, floor uint64) error {
+	applied, err = m.look(func(view catalog.View, index, floor uint64) error {
 		r, err := catalog.Run(view, rights)
 		if err != nil {
 			return err
@@ -59,7 +59,9 @@ func (m *Machine) evaluateFor(rights *catalog.RightsQuery, now time.Time, q cata
 		if a, err = catalog.Run(view, q); err != nil {
 			return err
 		}
-		a.Index = max(a.Index, floor)
+		if err := m.raiseIndex(&a, q, view, index, floor); err != nil {
+			return err
+		}
 		a, err = catalog.Redact(r.Value.(*catalog.Rights), now, q, a)
 		return err
 	})

@@ -152,6 +152,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 	m.cache.clear(line.index(a.Index))
 	m.journal.reset(line.index(a.Index))
 	m.ranges.reset(line.index(a.Index))
+	m.keyChanges.reset(line.index(a.Index))
 	m.bases.reset(line.index(a.Index))
 	m.known.Reset()
 	m.rows = cachedRows{}
