@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"concord/acl"
+	"concord/catalog/internal/some"
 )
 
 // logins are the auth methods, their rules and the tokens that they made, in plain maps.
@@ -70,28 +70,6 @@ func (l *logins) apply(i uint64, cmd Command) (ok bool) {
 	return true
 }
 
-func drawLogin(t *rapid.T, index uint64) Command {
-	method := pick(t, []string{"ci", "CI", "k8s"}, "method")
-	rule := pick(t, someQueryIDs, "rule")
-	switch rapid.IntRange(0, 6).Draw(t, "command") {
-	case 0, 1:
-		return &WriteAuthMethod{AuthMethod{Name: method, Type: pick(t, []string{"jwt", "jwt", "oidc"}, "type"),
-			Config: pick(t, []Settings{"", `{"a":1}`}, "config")}}
-	case 2:
-		return &DeleteAuthMethod{Name: method}
-	case 3, 4:
-		return &WriteBindingRule{BindingRule{ID: rule, AuthMethod: method, BindType: "service",
-			BindName: pick(t, []string{"a", "b"}, "name")},
-			rapid.Bool().Draw(t, "create")}
-	case 5:
-		return &DeleteBindingRule{rule}
-	}
-	token := Token{AccessorID: pick(t, someSessions, "accessor"), AuthMethod: method}
-	token.SecretID = "9" + token.AccessorID[1:]
-	token.ServiceIdentities = pick(t, [][]ServiceIdentity{nil, {{ServiceName: "a"}}}, "granted")
-	return &Login{Token: token, MethodIndex: index}
-}
-
 // TestLoginsAgainstMaps applies commands to a catalog and to plain maps. It compares what clients could see.
 func TestLoginsAgainstMaps(t *testing.T) {
 	t.Parallel()
@@ -99,11 +77,7 @@ func TestLoginsAgainstMaps(t *testing.T) {
 		m, twin := newMachine(), newMachine()
 		l := &logins{map[string]AuthMethod{}, map[string]BindingRule{}, map[string]string{}}
 		for index := uint64(10); index < 40; index++ {
-			known := uint64(0)
-			if names := slices.Sorted(maps.Keys(l.methods)); len(names) > 0 {
-				known = l.methods[names[0]].ModifyIndex
-			}
-			cmd := drawLogin(t, known)
+			cmd := m.generator(t).Login()
 			before := m.run(t, &BindingRulesQuery{})
 			result, topics := m.apply(t, index, cmd)
 			twin.apply(t, index, cmd)
@@ -138,7 +112,7 @@ func TestRolesOfLogins(t *testing.T) {
 		result, _ := m.apply(t, uint64(i+1), c)
 		require.True(t, result.OK)
 	}
-	token := Token{AccessorID: someSessions[0], SecretID: someSessions[1], AuthMethod: "m"}
+	token := Token{AccessorID: some.Sessions[0], SecretID: some.Sessions[1], AuthMethod: "m"}
 	refused, _ := m.apply(t, 4, &Login{Token: token, MethodIndex: 1, Roles: []string{"gone"}, Policies: []string{"gone"}})
 	require.Equal(t, Result{Err: "Permission denied", Denied: true, Index: 4}, refused)
 	result, _ := m.apply(t, 5, &Login{Token: token, MethodIndex: 1, Roles: []string{"gone", "ops"},

@@ -7,9 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"concord/acl"
+	"concord/catalog/internal/some"
 )
 
 // aclOracle has the policies, roles and tokens of an oracle by their identifiers. Links are kept as identifiers.
@@ -25,22 +24,11 @@ func newACLOracle() *aclOracle {
 }
 
 // A few records whose names and links often meet. Secrets are accessors that begin with another letter.
-var (
-	someACLIDs = []string{"aaaaaaaa-1111-4111-8111-111111111111", "bbbbbbbb-1111-4111-8111-111111111111",
-		"cccccccc-1111-4111-8111-111111111111"}
-	someACLNames = []string{"one", "ONE", "two", "three"}
-	someRules    = []*acl.Rules{acl.NewRules(), rules(acl.Key, "a/", acl.MayWrite), rules(acl.Key, "a", acl.Denied),
-		rules(acl.Key, "", acl.MayRead), rules(acl.Session, "", acl.MayWrite), acl.Builtins[0].Rules}
-	startTime = time.Unix(1<<30, 0).UTC()
-)
-
 func rules(kind acl.Resource, prefix string, l acl.Level) *acl.Rules {
 	r := acl.NewRules()
 	r.AddPrefix(kind, prefix, acl.Rule{Policy: l})
 	return r
 }
-
-func secretOf(accessor string) string { return "d" + accessor[1:] }
 
 // apply does what a command about ACLs does; known tells whether it is one.
 func (o *aclOracle) apply(i uint64, cmd Command) (ok, refused, known bool) {
@@ -277,7 +265,7 @@ func (o *oracle) allows(by *acl.Authorizer, token string, cmd Command) bool {
 			return writes(acl.Key, c.Key)
 		}
 		all := writes(acl.Key, c.Key) && writes(acl.Key, c.Key+"~")
-		for _, name := range somePrefixes {
+		for _, name := range some.Prefixes {
 			all = all && (!strings.HasPrefix(name, c.Key) || writes(acl.Key, name) && writes(acl.Key, name+"~"))
 		}
 		return all
@@ -339,7 +327,7 @@ func (q *TokensQuery) expected(of *oracle) any {
 	return list
 }
 
-func (q *RightsQuery) expected(o *oracle) any { return decisions(o.acls.may(q.Client, startTime)) }
+func (q *RightsQuery) expected(o *oracle) any { return decisions(o.acls.may(q.Client, some.Time)) }
 
 func (q *ACLChangesQuery) expected(o *oracle) any {
 	c := &ACLChanges{}
@@ -384,143 +372,4 @@ func decisions(by *acl.Authorizer) string {
 		}
 	}
 	return b.String()
-}
-
-func someClient(t *rapid.T) Client {
-	c := Client{Token: anonymous, Datacenter: pick(t, []string{"dc1", "dc2"}, "dc"), Open: pick(t, []bool{false, false,
-		true}, "open")}
-	if id := pick(t, append([]string{""}, someACLIDs...), "of"); id != "" {
-		c.Token = Fingerprint(secretOf(id))
-	}
-	return c
-}
-
-func drawGrants(t *rapid.T, o *aclOracle) Grants {
-	g := Grants{ServiceIdentities: pick(t, [][]ServiceIdentity{nil, nil, {{ServiceName: "web"}}}, "identity")}
-	for range rapid.IntRange(0, 2).Draw(t, "policies") {
-		ids := append(slices.Sorted(maps.Keys(o.policies)), someACLIDs[0])
-		link := Link{ID: pick(t, ids, "policy")}
-		if p := o.policies[link.ID]; rapid.Bool().Draw(t, "by name") {
-			link = Link{Name: p.Name}
-		}
-		g.Policies = append(g.Policies, link)
-	}
-	return g
-}
-
-func drawPolicy(t *rapid.T) Policy {
-	r := pick(t, someRules, "rules")
-	return Policy{ID: pick(t, someACLIDs, "id"), Name: pick(t, someACLNames, "name"), Rules: r.String(), Compiled: r,
-		Datacenters: pick(t, [][]string{nil, nil, {"dc2"}}, "datacenters")}
-}
-
-func drawToken(t *rapid.T, o *aclOracle) Token {
-	id := pick(t, someACLIDs, "id")
-	token := Token{AccessorID: id, SecretID: secretOf(id), Description: pick(t, []string{"", "x"}, "description"),
-		CreateTime: startTime,
-		Local:      pick(t, []bool{false, false, true}, "local"), Grants: drawGrants(t, o)}
-	if rapid.Bool().Draw(t, "with role") {
-		token.Roles = []Link{{ID: pick(t, append(slices.Sorted(maps.Keys(o.roles)), someACLIDs[0]), "role")}}
-	}
-	if rapid.IntRange(0, 4).Draw(t, "expires") == 0 {
-		token.ExpirationTime = startTime.Add(time.Hour)
-	}
-	return token
-}
-
-// drawACL draws commands about ACLs, and some of clients that may or may not send them.
-func drawACL(t *rapid.T, o *oracle, index uint64) Command {
-	if rapid.IntRange(0, 2).Draw(t, "guarded") == 0 {
-		g := &Guarded{Client: someClient(t), Command: drawInner(t, o, index),
-			Time: startTime.Add(pick(t, []time.Duration{0, 0, time.Hour - 1, time.Hour}, "at"))}
-		return g
-	}
-	switch rapid.IntRange(0, 5).Draw(t, "by servers") {
-	case 0:
-		start := &StartACL{Tokens: []Token{{AccessorID: AnonymousID, SecretID: AnonymousSecret, CreateTime: startTime}}}
-		for _, b := range acl.Builtins {
-			start.Policies = append(start.Policies, Policy{ID: b.ID, Name: b.Name, Rules: b.Text, Compiled: b.Rules})
-		}
-		if rapid.Bool().Draw(t, "closed") {
-			first := Token{AccessorID: someACLIDs[0], SecretID: secretOf(someACLIDs[0]), CreateTime: startTime}
-			first.Policies = []Link{{ID: acl.ManagementID}}
-			start.Tokens, start.Closed = append(start.Tokens, first), true
-		}
-		return start
-	case 1:
-		return &EndTokens{Accessors: someACLIDs[rapid.IntRange(0, 2).Draw(t, "from"):]}
-	case 2:
-		return drawCopy(t, o.acls)
-	}
-	return drawInner(t, o, index)
-}
-
-// drawCopy draws what the primary datacenter says: there, names and secrets may have moved from one record to another.
-func drawCopy(t *rapid.T, o *aclOracle) Command {
-	c := &CopyACL{Tokens: rapid.Bool().Draw(t, "tokens")}
-	there := func(table byte, id string) { c.There = append(c.There, string(key(table, id))) }
-	names := rapid.Permutation([]string{"one", "two", "three"}).Draw(t, "names")
-	for i, id := range someACLIDs {
-		p := drawPolicy(t)
-		if p.ID, p.Name = id, names[i]; rapid.Bool().Draw(t, "policy is there") {
-			c.Policies = append(c.Policies, p)
-			there(tablePolicies, id)
-		}
-		if rapid.Bool().Draw(t, "role is there") {
-			c.Roles = append(c.Roles, Role{ID: id, Name: names[i], Grants: Grants{Policies: []Link{{ID: pick(t, someACLIDs,
-				"granted")}}}})
-			there(tableRoles, id)
-		}
-		if t2 := o.tokens[id]; c.Tokens && t2.AccessorID != "" && !t2.Local && rapid.Bool().Draw(t, "token is there") {
-			t2.Description += "~"
-			t2.RaftIndex = RaftIndex{}
-			c.ACLChanges.Tokens = append(c.ACLChanges.Tokens, t2)
-			there(tableTokens, id)
-		}
-	}
-	return c
-}
-
-// drawInner draws commands that clients send.
-func drawInner(t *rapid.T, o *oracle, index uint64) Command {
-	switch rapid.IntRange(0, 9).Draw(t, "by clients") {
-	case 0, 1:
-		return &WritePolicy{drawPolicy(t), rapid.Bool().Draw(t, "create")}
-	case 2:
-		return &WriteRole{Role{ID: pick(t, someACLIDs, "id"), Name: pick(t, someACLNames, "name"), Grants: drawGrants(t,
-			o.acls)},
-			rapid.Bool().Draw(t, "create")}
-	case 3, 4:
-		w := &WriteToken{drawToken(t, o.acls), rapid.Bool().Draw(t, "create")}
-		return w
-	case 5:
-		return &DeletePolicy{pick(t, someACLIDs, "id")}
-	case 6:
-		return &DeleteRole{pick(t, someACLIDs, "id")}
-	case 7:
-		return &DeleteToken{pick(t, someACLIDs, "id")}
-	case 8:
-		return drawKV(t, index, pick(t, []KVOp{KVSet, KVDelete, KVDeleteTree}, "op"))
-	}
-	return pick(t, []Command{drawSession(t), &DestroySession{pick(t, someSessions, "session")},
-		&BootstrapACL{Token: Token{AccessorID: someACLIDs[2], SecretID: secretOf(someACLIDs[2]), CreateTime: startTime},
-			Reset: o.acls.started}}, "other")
-}
-
-// aclQueries are queries of each kind about ACLs.
-func aclQueries() []Query {
-	all := []Query{&PoliciesQuery{}, &RolesQuery{}, &TokensQuery{}, &TokensQuery{Expiring: true},
-		&TokensQuery{ServiceName: "web"},
-		&ACLChangesQuery{Tokens: true}, &ACLChangesQuery{Since: 20}, &RightsQuery{Client{Token: anonymous,
-			Datacenter: "dc1"}}}
-	for _, id := range someACLIDs {
-		all = append(all, &PoliciesQuery{ID: id}, &RolesQuery{ID: id}, &RolesQuery{Policy: id}, &TokensQuery{Accessor: id},
-			&TokensQuery{Secret: Fingerprint(secretOf(id))}, &TokensQuery{Policy: id}, &TokensQuery{Role: id},
-			&RightsQuery{Client{Token: Fingerprint(secretOf(id)), Datacenter: "dc1"}},
-			&RightsQuery{Client{Token: Fingerprint(secretOf(id)), Datacenter: "dc2", Open: true}})
-	}
-	for _, name := range someACLNames {
-		all = append(all, &PoliciesQuery{Name: name}, &RolesQuery{Name: name})
-	}
-	return all
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/acl"
+	"concord/catalog/internal/some"
 	"concord/swim/coordinate"
 )
 
@@ -119,8 +120,8 @@ var commandNeeds = []struct {
 		"operator:write"},
 	{&StartACL{}, nobody},
 	{&CopyACL{}, nobody},
-	{&BootstrapACL{Token: Token{AccessorID: idB, SecretID: someACLIDs[1]}}, everybody},
-	{&WriteToken{Token{AccessorID: someACLIDs[0], SecretID: someACLIDs[1]}, true}, "acl:write"},
+	{&BootstrapACL{Token: Token{AccessorID: idB, SecretID: some.ACLIDs[1]}}, everybody},
+	{&WriteToken{Token{AccessorID: some.ACLIDs[0], SecretID: some.ACLIDs[1]}, true}, "acl:write"},
 	{&DeleteToken{idA}, "acl:write"},
 	{&EndTokens{}, "acl:write"},
 	{&WritePolicy{Policy{ID: idB, Name: "b"}, true}, "acl:write"},
@@ -354,12 +355,12 @@ func TestPoliciesOfOthersStay(t *testing.T) {
 		}
 		return g
 	}
-	reads, writes := someACLIDs[0], someACLIDs[1]
+	reads, writes := some.ACLIDs[0], some.ACLIDs[1]
 	for i, c := range []Command{&Register{Node: "n", Address: "10.0.0.1"},
 		&WritePolicy{Policy{ID: reads, Name: "reads", Compiled: rule(acl.MayRead)}, true},
 		&WritePolicy{Policy{ID: writes, Name: "writes", Compiled: rule(acl.MayWrite)}, true},
-		&WriteToken{Token{AccessorID: reads, SecretID: secretOf(reads), Grants: grant(reads)}, true},
-		&WriteToken{Token{AccessorID: writes, SecretID: secretOf(writes), Grants: grant(reads, writes)}, true},
+		&WriteToken{Token{AccessorID: reads, SecretID: some.Secret(reads), Grants: grant(reads)}, true},
+		&WriteToken{Token{AccessorID: writes, SecretID: some.Secret(writes), Grants: grant(reads, writes)}, true},
 	} {
 		m.apply(t, uint64(i+10), c)
 	}
@@ -368,7 +369,7 @@ func TestPoliciesOfOthersStay(t *testing.T) {
 		for id, may := range map[string]bool{reads: false, writes: true} {
 			b := m.store.NewBatch()
 			register := &Register{Node: "n", SkipNodeUpdate: true, Service: &NodeService{Service: "web"}}
-			r, _, err := Apply(b, 100, &Guarded{Client: Client{Token: Fingerprint(secretOf(id))}, Command: register}, known)
+			r, _, err := Apply(b, 100, &Guarded{Client: Client{Token: Fingerprint(some.Secret(id))}, Command: register}, known)
 			require.NoError(t, err)
 			require.Equal(t, !may, strings.Contains(r.Err, "'service:write' on \"web\""), r.Err)
 			require.NoError(t, b.Close())

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/acl"
+	"concord/catalog/internal/some"
 	"concord/internal/field"
 )
 
@@ -17,7 +18,7 @@ func TestACLCommandsAreChecked(t *testing.T) {
 	t.Parallel()
 	const builtin = reserved + "01"
 	token := func(change func(*Token)) *WriteToken {
-		w := &WriteToken{Token{AccessorID: idA, SecretID: idB, CreateTime: startTime}, true}
+		w := &WriteToken{Token{AccessorID: idA, SecretID: idB, CreateTime: some.Time}, true}
 		change(&w.Token)
 		return w
 	}
@@ -34,9 +35,9 @@ func TestACLCommandsAreChecked(t *testing.T) {
 		{token(func(t *Token) { t.SecretID = "x" }), "SecretID - not a valid UUID"},
 		{token(func(t *Token) { t.SecretID = builtin }), "are reserved"},
 		{token(func(t *Token) { t.AuthMethod = "m" }), "disallowed outside of login"},
-		{token(func(t *Token) { t.ExpirationTime = startTime.Add(-1) }), "cannot be before CreateTime"},
-		{token(func(t *Token) { t.ExpirationTime = startTime.Add(time.Minute - 1) }), "cannot be less than 1m0s"},
-		{token(func(t *Token) { t.ExpirationTime = startTime.Add(time.Minute) }), ""},
+		{token(func(t *Token) { t.ExpirationTime = some.Time.Add(-1) }), "cannot be before CreateTime"},
+		{token(func(t *Token) { t.ExpirationTime = some.Time.Add(time.Minute - 1) }), "cannot be less than 1m0s"},
+		{token(func(t *Token) { t.ExpirationTime = some.Time.Add(time.Minute) }), ""},
 		{token(func(t *Token) { t.Roles = make([]Link, maxGrants+1) }), "may have"},
 		{token(func(t *Token) { t.Roles = make([]Link, maxGrants) }), ""},
 		{token(func(t *Token) {
@@ -97,7 +98,7 @@ func TestACLCommandsAreChecked(t *testing.T) {
 func TestACLCommandsThatDoNotFit(t *testing.T) {
 	t.Parallel()
 	m := populated(t) // has policy p, role r, token idA with the secret idB, method jwt and a rule
-	other := someACLIDs[0]
+	other := some.ACLIDs[0]
 	index := uint64(100)
 	for _, c := range []struct {
 		Command
@@ -111,7 +112,7 @@ func TestACLCommandsThatDoNotFit(t *testing.T) {
 		{&WriteToken{Token{AccessorID: idA, SecretID: other}, false}, "Changing a token's SecretID"},
 		{&WriteToken{Token{AccessorID: idA, Local: true}, false}, "Cannot toggle local mode"},
 		{&WriteToken{Token{AccessorID: idA, AuthMethod: "jwt"}, false}, "Cannot change AuthMethod"},
-		{&WriteToken{Token{AccessorID: idA, ExpirationTime: startTime}, false}, "Cannot change expiration time"},
+		{&WriteToken{Token{AccessorID: idA, ExpirationTime: some.Time}, false}, "Cannot change expiration time"},
 		{&WriteToken{Token{AccessorID: idA, SecretID: idB, Description: "same"}, false}, ""},
 		{&WriteToken{Token{AccessorID: idA, Description: "without its secret"}, false}, ""},
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"pgregory.net/rapid"
 
 	"concord/acl"
 )
@@ -64,21 +63,6 @@ func (o *oracle) writeAuthority(i uint64, next Authority) bool {
 	next.Roots = roots
 	o.authority = &next
 	return true
-}
-
-func drawAuthority(t *rapid.T, index uint64) *WriteAuthority {
-	a := Authority{ID: pick(t, []string{idA, idB}, "ID"), RootCert: "cert", PrivateKey: "key"}
-	if a.ModifyIndex = rapid.Uint64Range(0, index).Draw(t, "version"); rapid.Bool().Draw(t, "first") {
-		a.ModifyIndex = 0
-	}
-	if rapid.Bool().Draw(t, "with roots") {
-		a.Config = &AuthorityConfig{Provider: pick(t, []string{"consul", "vault"}, "provider")}
-		active := rapid.IntRange(0, 2).Draw(t, "active")
-		for n := range rapid.IntRange(active+1, 3).Draw(t, "roots") {
-			a.Roots = append(a.Roots, &Root{ID: string(rune('a' + n)), Active: n == active})
-		}
-	}
-	return &WriteAuthority{a}
 }
 
 // The settings of a provider are shown without secrets, wherever they are, unless the client may read archives.

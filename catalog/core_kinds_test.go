@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"concord/catalog/internal/some"
 	"concord/swim/coordinate"
 )
 
@@ -67,9 +68,9 @@ var unchecked = []string{"WriteAuthMethod", "DeleteAuthMethod", "WriteBindingRul
 func TestEveryKindIsChecked(t *testing.T) {
 	t.Parallel()
 	var drawn []Command
-	asked := append(slices.Concat(watchedQueries(), aclQueries()),
+	asked := append(slices.Concat(CoreQueries(), ACLQueries()),
 		&SnapshotQuery{}) // the keeper of the state answers that one
-	for i := range 100 {
+	for i := range 300 {
 		drawn = append(drawn, rapid.Custom(func(t *rapid.T) Command { return drawCommand(t, newOracle(), 10) }).Example(i))
 		drawn = append(drawn, rapid.Custom(func(t *rapid.T) Command { return drawACL(t, newOracle(), 10) }).Example(i))
 	}
@@ -82,10 +83,10 @@ func TestEveryKindIsChecked(t *testing.T) {
 // TestKeptAnswersCanBeDropped: without topics, the cache would never learn that an answer is old.
 func TestKeptAnswersCanBeDropped(t *testing.T) {
 	t.Parallel()
-	for _, q := range slices.Concat(watchedQueries(), aclQueries()) {
+	for _, q := range slices.Concat(CoreQueries(), ACLQueries()) {
 		require.NotEmpty(t, q.topics(), "%#v", q)
 	}
-	watched := kindsOf(slices.Concat(watchedQueries(), aclQueries()))
+	watched := kindsOf(slices.Concat(CoreQueries(), ACLQueries()))
 	for _, q := range Queries() {
 		if q.effort() == Kept && !slices.Contains(unchecked, kindsOf([]Query{q})[0]) {
 			require.Subset(t, watched, kindsOf([]Query{q}))
@@ -98,7 +99,7 @@ func TestEveryTableIsTakenOver(t *testing.T) {
 	t.Parallel()
 	m := newMachine()
 	r := withService("n", "web", "tag")
-	r.ID, r.Check, r.Service.Connect.Native = someIDs[2], &HealthCheck{CheckID: "c", Type: typeSession}, true
+	r.ID, r.Check, r.Service.Connect.Native = some.NodeIDs[2], &HealthCheck{CheckID: "c", Type: typeSession}, true
 	r.Check.Definition.Probe = &Probe{SessionName: "s"}
 	place := Coordinate{Node: "n", Coord: coordinate.New()}
 	for i, c := range []Command{r, &UpdateCoordinates{[]Coordinate{place}}, &SetAutopilot{}, &KVWrite{Op: KVSet, Key: "a"},

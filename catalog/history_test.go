@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"concord/acl"
+	"concord/catalog/internal/some"
 	"concord/store"
 )
 
@@ -99,7 +100,7 @@ func TestThePastIsWhatWasReadThen(t *testing.T) {
 			case 0:
 				cmd = historyEntry(t, fmt.Sprintf(`,"MaxAge":"%ds"`, rapid.IntRange(5, 60).Draw(t, "age")))
 			case 1:
-				cmd = &RevertKeys{Scope: KeyScope{pick(t, somePrefixes, "prefix"), true},
+				cmd = &RevertKeys{Scope: KeyScope{pick(t, some.Prefixes, "prefix"), true},
 					At: Moment{Index: rapid.Uint64Range(1, s.index).Draw(t, "at")}}
 			}
 			result := s.do(cmd)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"concord/catalog/internal/some"
 )
 
 // moment is the model's state at an index. The model of an undo knows no records: it compares such states.
@@ -119,7 +121,7 @@ func bringBack[T any](now, before map[string]T, id string) {
 
 // unlinked are the tokens and roles of the last state that lack a link which they have in another.
 func (ms undoModel) unlinked(kind, id string) (all []string) {
-	for _, holder := range someACLIDs {
+	for _, holder := range some.ACLIDs {
 		for what, links := range map[string]func(moment) []Link{
 			"policy role":  func(m moment) []Link { return m.acls.roles[holder].Policies },
 			"policy token": func(m moment) []Link { return m.acls.tokens[holder].Policies },
@@ -137,7 +139,7 @@ func (ms undoModel) unlinked(kind, id string) (all []string) {
 
 // drawUndoable draws writes that mostly succeed, and whose subjects often have links.
 func drawUndoable(t *rapid.T, m moment, index uint64) Command {
-	id, name := pick(t, someACLIDs[:2], "id"), pick(t, []string{"one", "two", "three"}, "name")
+	id, name := pick(t, some.ACLIDs[:2], "id"), pick(t, []string{"one", "two", "three"}, "name")
 	links := func(ids []string) (all []Link) {
 		for _, id := range ids {
 			if rapid.IntRange(0, 3).Draw(t, "link") < 3 {
@@ -148,7 +150,7 @@ func drawUndoable(t *rapid.T, m moment, index uint64) Command {
 	}
 	grants := Grants{Policies: links(slices.Sorted(maps.Keys(m.acls.policies)))}
 	absent := func(kind string) bool { return m.subjects()[kind+" "+id] == "" }
-	token := Token{AccessorID: id, SecretID: secretOf(id), Grants: grants,
+	token := Token{AccessorID: id, SecretID: some.Secret(id), Grants: grants,
 		Roles: links(slices.Sorted(maps.Keys(m.acls.roles)))}
 	return pick(t, []Command{
 		&WritePolicy{Policy{ID: id, Name: name, Description: pick(t, []string{"a", "b"}, "text")}, absent("policy")},

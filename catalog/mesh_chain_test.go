@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"testing"
@@ -12,32 +11,6 @@ import (
 
 	"concord/acl"
 )
-
-// drawRouting draws a change of the entries that chains consist of. Many contradict others.
-func drawRouting(t *rapid.T) Command {
-	services := rapid.SampledFrom([]string{"a", "b", "c"})
-	name, to := services.Draw(t, "name"), services.Draw(t, "to")
-	subset := rapid.SampledFrom([]string{"", "v1"}).Draw(t, "subset")
-	fields := map[string][]string{
-		"proxy-defaults":   {`"Config":{"protocol":"http"}`, `"Config":{}`},
-		"service-defaults": {`"Protocol":"http"`, `"Protocol":"tcp"`, `"ExternalSNI":"x.example","Protocol":"http"`},
-		"service-resolver": {`"Subsets":{"v1":{}}`, `"Subsets":{"v1":{}},"DefaultSubset":"v1"`,
-			fmt.Sprintf(`"Redirect":{"Service":%q,"ServiceSubset":%q}`, to, subset),
-			fmt.Sprintf(`"Redirect":{"Service":%q,"Datacenter":"dc2"}`, to),
-			fmt.Sprintf(`"Failover":{"*":{"Targets":[{"Service":%q,"ServiceSubset":%q},{"Datacenter":"dc1"}]}}`, to, subset)},
-		"service-splitter": {fmt.Sprintf(`"Splits":[{"Weight":100,"Service":%q,"ServiceSubset":%q}]`, to, subset)},
-		"service-router":   {fmt.Sprintf(`"Routes":[{"Destination":{"Service":%q,"ServiceSubset":%q}},{}]`, to, subset)},
-	}
-	kind := rapid.SampledFrom([]string{"proxy-defaults", "service-defaults", "service-resolver", "service-resolver",
-		"service-splitter", "service-router"}).Draw(t, "kind")
-	if kind == "proxy-defaults" {
-		name = "global"
-	}
-	if rapid.IntRange(0, 3).Draw(t, "delete") == 0 {
-		return &DeleteConfigEntry{Kind: kind, Name: name}
-	}
-	return written(kind, name, rapid.SampledFrom(fields[kind]).Draw(t, "fields"))
-}
 
 // TestChainsCompile: entries that were accepted have a chain at every later index, wherever the client is and whatever
 // it wants. A client that waits for a change of the chain learns of it.
@@ -54,7 +27,7 @@ func TestChainsCompile(t *testing.T) {
 		}
 		before := make([]Answer, len(queries))
 		for index := uint64(10); index < 30; index++ {
-			cmd := drawRouting(t)
+			cmd := m.generator(t).Routing("a", "b", "c")
 			switch rapid.IntRange(0, 9).Draw(t, "instance") {
 			case 0:
 				r := withService("n", "a")

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"concord/catalog/internal/some"
 )
 
 // oracle is the catalog in plain maps, written to be obviously right and nothing else. Node names, service IDs and
@@ -423,7 +425,7 @@ func (o *oracle) write(i uint64, c *KVWrite) (bool, bool) {
 	case KVDeleteTree:
 		below := func(k string) bool { return strings.HasPrefix(k, c.Key) }
 		if slices.ContainsFunc(slices.Collect(maps.Keys(o.kv)), below) {
-			for _, k := range someKeys {
+			for _, k := range some.Keys {
 				if below(k) {
 					delete(o.kv, k)
 					delete(o.ttls, k)

@@ -7,15 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"concord/raft/autopilot"
+	"concord/catalog/internal/some"
+	"concord/catalog/level"
 	"concord/store"
 	"concord/store/memstore"
-	"concord/swim/coordinate"
 )
 
 // machine is a catalog in a store.
@@ -32,7 +31,7 @@ func newMachine() *machine {
 func (m *machine) apply(t require.TestingT, index uint64, cmd Command) (Result, []Topic) {
 	b := m.store.NewBatch()
 	a := applier{reader: reader{view: b}, txn: b, index: index, maxGraves: m.maxGraves, graveBatch: m.graveBatch,
-		known: &m.known}
+		known: &m.known, format: level.Newest}
 	result, topics, err := a.apply(cmd)
 	require.NoError(t, err)
 	require.NoError(t, b.Commit(store.NoSync))
@@ -56,207 +55,48 @@ func (m *machine) dump(t require.TestingT, lo, hi byte) []string {
 	return all
 }
 
-// Small alphabets, so that names often meet.
-var (
-	someNodes    = []string{"n1", "n2", "N2", "n", "n\x00"}
-	someIDs      = []string{"", "", "11111111-aaaa-1111-1111-111111111111", "22222222-2222-2222-2222-222222222222"}
-	someServices = []string{"web", "Web", "db", "w\x00"}
-	someTags     = [][]string{nil, {"a"}, {"b", "a", "b"}, {""}}
-	someChecks   = []string{"c1", "c2", "serfHealth"}
-	someStates   = []string{"passing", "warning", "critical", "", "odd"}
-	someSessions = []string{"33333333-3333-3333-3333-333333333333", "44444444-4444-4444-4444-444444444444",
-		"55555555-5555-5555-5555-555555555555"}
-	someSessionNames = []string{"", "s", "s", "S"}
-	someQueryIDs     = []string{"66666666-6666-6666-6666-66666666666a", "77777777-7777-7777-7777-777777777777",
-		"88888888-8888-8888-8888-888888888888"}
-	someQueryNames = []string{"", "a", "A", "ab", "abc", "b", "a\x00", "77777777-7777-7777-7777-777777777777"}
-	someMetas      = []map[string]string{nil, nil, {"os": "a"}, {"os": "b", "x": ""}}
-	someKeys       = []string{"a", "a/", "a/b", "a/b/c", "a/c", "ab", "b", "\x00", "a\xff", "a\xff\xff", "\xff"}
-	somePrefixes   = append([]string{"", "a/b/", "zz"}, someKeys...)
-)
-
 func pick[T any](t *rapid.T, from []T, what string) T { return rapid.SampledFrom(from).Draw(t, what) }
 
-func drawCommand(t *rapid.T, o *oracle, index uint64) Command {
-	switch rapid.IntRange(0, 32).Draw(t, "command") {
-	case 28, 29, 30, 31:
-		return drawPrepared(t)
-	case 32:
-		return &DeleteQuery{pick(t, someQueryIDs, "id")}
-	case 19, 20, 21:
-		return drawSession(t)
-	case 23, 24:
-		c := &EndLockDelays{}
-		for _, k := range sortedKeys(o.delays, strings.Compare) {
-			began := o.delays[k].CreateIndex - uint64(rapid.IntRange(0, 1).Draw(t, "late"))
-			c.Delays = append(c.Delays, LockDelay{Key: k, RaftIndex: RaftIndex{CreateIndex: began}})
-		}
-		return c
-	case 25:
-		op := pick(t, []KVOp{KVSet, KVCAS}, "op")
-		return &WriteWithTTL{*drawKV(t, index, op), pick(t, []time.Duration{MinKeyTTL, time.Hour}, "ttl")}
-	case 26, 27:
-		c := &EndKeys{}
-		for _, k := range sortedKeys(o.ttls, strings.Compare) {
-			began := o.ttls[k].CreateIndex - uint64(rapid.IntRange(0, 1).Draw(t, "late"))
-			c.Keys = append(c.Keys, KeyTTL{Key: k, RaftIndex: RaftIndex{CreateIndex: began}})
-		}
-		return c
-	case 22:
-		return &DestroySession{pick(t, someSessions, "session")}
-	case 14, 15, 16, 17, 18:
-		return &TxnWrite{drawTxn(t, o, index, append(writeVerbs, readVerbs...))}
-	case 12, 13:
-		u := &UpdateCoordinates{}
-		for range rapid.IntRange(1, 3).Draw(t, "updates") {
-			c := Coordinate{Node: pick(t, someNodes, "node"), Coord: coordinate.New()}
-			c.Segment = pick(t, []string{"", "", "alpha"}, "segment")
-			c.Coord.Vec[0] = float64(rapid.IntRange(-2, 2).Draw(t, "at")) / 100
-			u.Updates = append(u.Updates, c)
-		}
-		return u
-	case 0, 1, 2, 3:
-		return drawRegister(t)
-	case 4, 5:
-		d := &Deregister{Node: pick(t, someNodes, "node"), NodeID: pick(t, someIDs, "of")}
-		switch rapid.IntRange(0, 4).Draw(t, "what") {
-		case 0, 1:
-			d.ServiceID = pick(t, someServices, "service")
-		case 2, 3:
-			d.CheckID = pick(t, someChecks, "check")
-		}
-		return d
-	case 6:
-		if rapid.Bool().Draw(t, "authority") {
-			return drawAuthority(t, index)
-		}
-		return &SetAutopilot{
-			Config: AutopilotConfig{Config: autopilot.Config{MinQuorum: uint(rapid.IntRange(0, 2).Draw(t, "quorum"))}, RaftIndex: RaftIndex{ModifyIndex: rapid.Uint64Range(0, index).Draw(t, "cas")}},
-			CAS:    rapid.Bool().Draw(t, "isCAS"),
-		}
-	case 7, 8, 9:
-		return drawKV(t, index, pick(t, []KVOp{KVSet, KVSet, KVDelete, KVDeleteTree}, "op"))
-	default:
-		return drawKV(t, index, KVOp(rapid.IntRange(int(KVSet), int(KVUnlock)).Draw(t, "op")))
-	}
+// Generator has the methods of catalogtest.Generator that these tests use.
+type Generator interface {
+	Core(index uint64) Command
+	ACL() Command
+	Login() Command
+	Routing(services ...string) Command
+	PlainQueries(index uint64) []Query
 }
 
-func drawKV(t *rapid.T, index uint64, op KVOp) *KVWrite {
-	return &KVWrite{
-		Op:      op,
-		Key:     pick(t, someKeys, "key"),
-		Value:   pick(t, [][]byte{nil, []byte("x"), []byte("yy")}, "value"),
-		Flags:   uint64(rapid.IntRange(0, 1).Draw(t, "flags")),
-		Index:   rapid.Uint64Range(0, index).Draw(t, "index"),
-		Session: pick(t, someSessions, "session"),
-	}
+// Package catalogtest imports this one, so generator_test.go sets these from outside.
+var (
+	NewGenerator            func(intn func(int) int, read func(Query) Answer) Generator
+	CoreQueries, ACLQueries func() []Query
+)
+
+// generator lets rapid make the choices, so that it can shrink a failure.
+func generator(t *rapid.T, read func(Query) Answer) Generator {
+	return NewGenerator(func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "choice") }, read)
 }
 
-func drawPrepared(t *rapid.T) Command {
-	return &WriteQuery{Update: rapid.Bool().Draw(t, "update"), Query: PreparedQuery{
-		ID:       pick(t, someQueryIDs, "id"),
-		Name:     pick(t, someQueryNames, "name"),
-		Session:  pick(t, append([]string{"", "", ""}, someSessions...), "session"),
-		Template: QueryTemplateOptions{Type: pick(t, []string{"", TemplatePrefix}, "template")},
-		Service:  ServiceQuery{Service: "web", Tags: pick(t, someTags, "tags")},
-	}}
+func (m *machine) generator(t *rapid.T) Generator {
+	return generator(t, func(q Query) Answer { return m.run(t, q) })
 }
 
-func drawSession(t *rapid.T) Command {
-	return &CreateSession{Session{
-		ID:         pick(t, someSessions, "session"),
-		Name:       pick(t, someSessionNames, "name"),
-		Node:       pick(t, someNodes, "node"),
-		Behavior:   pick(t, []string{BehaviorRelease, BehaviorDelete}, "behavior"),
-		LockDelay:  pick(t, []time.Duration{0, 0, time.Second, time.Hour}, "delay"),
-		NodeChecks: pick(t, [][]string{nil, nil, {"c1"}, {"c1", "c2"}}, "checks"),
-	}}
+func (o *oracle) generator(t *rapid.T) Generator {
+	return generator(t, func(q Query) Answer { return Answer{Value: o.run(q)} })
 }
 
-func drawRegister(t *rapid.T) Command {
-	r := &Register{
-		ID:             pick(t, someIDs, "id"),
-		Node:           pick(t, someNodes, "node"),
-		Address:        pick(t, []string{"10.0.0.1", "10.0.0.2"}, "address"),
-		NodeMeta:       pick(t, someMetas, "meta"),
-		SkipNodeUpdate: rapid.Bool().Draw(t, "skip"),
-	}
-	if r.SkipNodeUpdate && rapid.Bool().Draw(t, "own") {
-		r.NodeID = pick(t, someIDs, "nodeID")
-	}
-	if rapid.Bool().Draw(t, "withService") {
-		r.Service = &NodeService{
-			ID:      pick(t, append([]string{""}, someServices...), "serviceID"),
-			Service: pick(t, someServices, "service"),
-			Tags:    pick(t, someTags, "tags"),
-			Port:    rapid.IntRange(0, 1).Draw(t, "port"),
-			Address: pick(t, []string{"", "", "10.0.0.2", "10.0.0.3"}, "at"),
-			Mesh:    Mesh{Connect: Connect{Native: pick(t, []bool{false, false, true}, "native")}},
-		}
-		if to := pick(t, append([]string{"", ""}, someServices...), "proxyOf"); to != "" {
-			r.Service.Kind, r.Service.Proxy = KindProxy, Proxy(fmt.Sprintf(`{"DestinationServiceName":%q}`, strings.Trim(to, "\x00")))
-		}
-	}
-	for range rapid.IntRange(0, 2).Draw(t, "checks") {
-		r.Checks = append(r.Checks, followSome(t, &HealthCheck{
-			Name:      pick(t, someChecks, "check"),
-			Status:    pick(t, someStates, "state"),
-			ServiceID: pick(t, append([]string{"", ""}, someServices...), "of"),
-			Output:    pick(t, []string{"", "ok"}, "output"),
-		}))
-	}
-	return r
+func drawCommand(t *rapid.T, o *oracle, index uint64) Command { return o.generator(t).Core(index) }
+
+func drawQueries(t *rapid.T, o *oracle, index uint64) []Query {
+	return o.generator(t).PlainQueries(index)
 }
 
-// followSome lets some checks follow sessions.
-func followSome(t *rapid.T, c *HealthCheck) *HealthCheck {
-	if c.Type = pick(t, []string{"", "", typeSession}, "type"); c.Type != "" {
-		c.Definition.Probe = &Probe{SessionName: pick(t, someSessionNames[1:], "follows"), HTTP: "x"}
+func drawACL(t *rapid.T, o *oracle, _ uint64) Command {
+	cmd := o.generator(t).ACL()
+	if bootstrap, ok := cmd.(*BootstrapACL); ok {
+		bootstrap.Reset = o.acls.started
 	}
-	return c
-}
-
-// watchedQueries are queries of each kind with topics, for each possible subject.
-func watchedQueries() []Query {
-	all := []Query{&AutopilotQuery{}, &AuthorityQuery{}, &AuthorityConfigQuery{}, &RootsQuery{},
-		&CoordinatesQuery{}, &SessionsQuery{}, &LocksQuery{}, &LockDelaysQuery{}, &KeyTTLsQuery{},
-		&OverviewQuery{}, &UsageQuery{}}
-	for _, id := range someSessions {
-		all = append(all, &SessionsQuery{ID: id})
-	}
-	for _, n := range append([]string{"none"}, someNodes...) {
-		all = append(all, &OverviewQuery{Node: n}, &CoordinateQuery{n}, &SessionsQuery{Node: n})
-	}
-	for _, id := range append([]string{""}, someQueryIDs...) {
-		all = append(all, &PreparedQueries{id}, &FindQuery{Name: id})
-	}
-	for _, name := range append([]string{"abcd", "ac", "none"}, someQueryNames...) {
-		all = append(all, &FindQuery{Name: name, Explain: true})
-	}
-	for _, meta := range someMetas[1:] {
-		all = append(all, &NodesQuery{meta}, &ServicesQuery{meta}, &InstancesQuery{meta})
-		for _, s := range append([]string{"passing", "odd"}, "any", "critical") {
-			all = append(all, &StateChecksQuery{s, meta, false}, &StateChecksQuery{s, meta, true})
-		}
-		for _, s := range append([]string{"WEB", ""}, someServices...) {
-			all = append(all, &ServiceChecksQuery{s, meta}, &ServiceNodesQuery{Service: s, Tags: []string{"A"},
-				NodeMeta: meta}, &ServiceNodesQuery{Service: s, NodeMeta: meta, Mesh: true},
-				&HealthServiceQuery{Service: s, NodeMeta: meta}, &HealthServiceQuery{Service: s, NodeMeta: meta, PassingOnly: true},
-				&HealthServiceQuery{Service: s, Mesh: true}, &HealthServiceQuery{Service: s, PassingOnly: true, Mesh: true})
-		}
-	}
-	for _, n := range append([]string{"none"}, someNodes...) {
-		all = append(all, &NodeChecksQuery{n}, &NodeServicesQuery{Node: n})
-	}
-	for _, id := range someIDs[2:] {
-		all = append(all, &NodeServicesQuery{Node: id})
-	}
-	for _, k := range somePrefixes {
-		all = append(all, &KVGetQuery{k}, &KVListQuery{Prefix: k})
-		all = append(all, &KVKeysQuery{Prefix: k}, &KVKeysQuery{Prefix: k, Separator: "/"},
-			&KVKeysQuery{Prefix: k, Separator: "b/"})
-	}
-	return all
+	return cmd
 }
 
 // watching is a query with its last answer.
@@ -273,10 +113,11 @@ type subject struct {
 	watched []Query
 }
 
-var (
-	everything = subject{drawCommand, drawQueries, watchedQueries()}
-	acls       = subject{drawACL, func(*rapid.T, *oracle, uint64) []Query { return nil }, aclQueries()}
-)
+func everything() subject { return subject{drawCommand, drawQueries, CoreQueries()} }
+
+func acls() subject {
+	return subject{drawACL, func(*rapid.T, *oracle, uint64) []Query { return nil }, ACLQueries()}
+}
 
 // checkAgainstOracle applies commands to a catalog and to the oracle. After each it compares everything that a client
 // could see.
@@ -329,24 +170,6 @@ func checkAgainstOracle(t *rapid.T, graves, batch uint64, of subject) {
 		checkGraves(t, m)
 	}
 	checkEmptied(t, m, index)
-}
-
-// drawQueries draws queries without topics for all their changes.
-func drawQueries(t *rapid.T, o *oracle, index uint64) []Query {
-	list := []Query{&TxnQuery{Ops: drawTxn(t, o, index, readVerbs)}, &UsageQuery{Keys: true},
-		&UsageQuery{Keys: true, Bare: true}}
-	for _, id := range someSessions {
-		list = append(list, &LocksQuery{id})
-	}
-	for _, address := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3", "none"} {
-		list = append(list, &AddressQuery{address})
-	}
-	from := pick(t, append([]string{"none"}, someNodes...), "from")
-	for _, q := range []Query{&NodesQuery{}, &ServiceNodesQuery{Service: "web"}, &HealthServiceQuery{Service: "web"},
-		&ServiceChecksQuery{Service: "web"}, &StateChecksQuery{State: HealthAny}} {
-		list = append(list, &NearQuery{Node: from, Query: q})
-	}
-	return append(list, &SinceQuery{Query: &NodesQuery{}, Since: index})
 }
 
 // checkRefresh checks that the answer before a command, and the nodes that it touched, give the answer after it.
@@ -418,7 +241,7 @@ func checkGraves(t *rapid.T, m *machine) {
 
 // checkEmptied deletes everything and checks that only indexes remain.
 func checkEmptied(t *rapid.T, m *machine, index uint64) {
-	for _, n := range someNodes {
+	for _, n := range some.Nodes {
 		index++
 		m.apply(t, index, &Deregister{Node: n})
 	}
@@ -433,7 +256,7 @@ func checkEmptied(t *rapid.T, m *machine, index uint64) {
 		ttls.Keys = append(ttls.Keys, *ttl)
 	}
 	m.apply(t, index+3, ttls)
-	for _, id := range someQueryIDs {
+	for _, id := range some.QueryIDs {
 		m.apply(t, index+4, &DeleteQuery{id})
 	}
 	m.apply(t, index+5, &CopyACL{Tokens: true})
@@ -450,7 +273,8 @@ func checkEmptied(t *rapid.T, m *machine, index uint64) {
 	r.scan([]byte{tableIndexes}, func(k, v []byte) bool {
 		got, err := decodeIndex(v)
 		require.NoError(t, err)
-		if kind := TopicKind(k[1]); kind != TopicChecks && len(k) > 2 {
+		// The topics of all records of a sort are few, and stay.
+		if of := (Topic{Kind: TopicKind(k[1]), Name: string(k[2:])}); of.Kind != TopicChecks && of.Name != "" && of != anyGateway {
 			require.True(t, got.dead, "outlives what it is about: %q", k)
 		}
 		return true
@@ -517,7 +341,7 @@ func show(v any) string {
 	case string:
 		b.WriteString(v)
 	case *Rights:
-		if v == nil || v.endedAt(startTime) {
+		if v == nil || v.endedAt(some.Time) {
 			return decisions(nil)
 		}
 		b.WriteString(decisions(v.may))
@@ -594,17 +418,17 @@ func showService(s *NodeService) string {
 
 func TestCatalogAgreesWithOracle(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) { checkAgainstOracle(t, maxGraves, graveBatch, everything) })
+	rapid.Check(t, func(t *rapid.T) { checkAgainstOracle(t, maxGraves, graveBatch, everything()) })
 }
 
 func TestACLsAgreeWithOracle(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) { checkAgainstOracle(t, maxGraves, graveBatch, acls) })
+	rapid.Check(t, func(t *rapid.T) { checkAgainstOracle(t, maxGraves, graveBatch, acls()) })
 }
 
 func TestCatalogAgreesWithOracleWhenGravesAreForgotten(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		checkAgainstOracle(t, uint64(rapid.IntRange(0, 3).Draw(t, "graves")), uint64(rapid.IntRange(1, 3).Draw(t, "batch")), everything)
+		checkAgainstOracle(t, uint64(rapid.IntRange(0, 3).Draw(t, "graves")), uint64(rapid.IntRange(1, 3).Draw(t, "batch")), everything())
 	})
 }

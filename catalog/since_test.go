@@ -82,7 +82,7 @@ func someRights() []*Rights {
 // TestChangesLeadToTheList applies changes to old copies of every list, for several tokens and filters.
 func TestChangesLeadToTheList(t *testing.T) {
 	t.Parallel()
-	lists := slices.DeleteFunc(watchedQueries(), func(q Query) bool { return (&SinceQuery{Query: q}).Class() == Forgotten })
+	lists := slices.DeleteFunc(CoreQueries(), func(q Query) bool { return (&SinceQuery{Query: q}).Class() == Forgotten })
 	rapid.Check(t, func(t *rapid.T) {
 		m, o := newMachine(), newOracle()
 		var followers []*follower

@@ -19,7 +19,7 @@ func TestCheckRecord(t *testing.T) {
 			of = acls
 		}
 		for i := range n {
-			m.apply(t, uint64(i+1), of.command(t, newOracle(), uint64(i+1)))
+			m.apply(t, uint64(i+1), of().command(t, newOracle(), uint64(i+1)))
 		}
 		newest := uint64(0)
 		var all []byte

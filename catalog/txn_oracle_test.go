@@ -4,60 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
-
-	"pgregory.net/rapid"
 )
-
-var (
-	readVerbs  = []TxnVerb{TxnGet, TxnGetTree, TxnCheckIndex, TxnCheckSession, TxnCheckNotExists, "odd"}
-	writeVerbs = []TxnVerb{TxnSet, TxnSet, TxnCAS, TxnDelete, TxnDeleteCAS, TxnDeleteTree, TxnLock, TxnUnlock}
-)
-
-// drawTxn draws operations that mostly succeed, so that long transactions do, too.
-func drawTxn(t *rapid.T, o *oracle, index uint64, verbs []TxnVerb) []TxnOp {
-	n := rapid.IntRange(0, 6).Draw(t, "ops")
-	ops := make([]TxnOp, n)
-	for i := range ops {
-		ops[i] = drawTxnOp(t, index, verbs)
-		op := &ops[i]
-		if rapid.IntRange(0, 3).Draw(t, "honest") > 0 { // about the index
-			switch {
-			case op.KV != nil:
-				op.KV.ModifyIndex = o.kv[op.KV.Key].ModifyIndex
-			case op.Node != nil:
-				op.Node.ModifyIndex = o.nodes[lower(op.Node.Node)].ModifyIndex
-			case op.Service != nil:
-				op.Service.ModifyIndex = o.services[[2]string{lower(op.ServiceNode), lower(op.Service.ID)}].ModifyIndex
-			default:
-				op.Check.ModifyIndex = o.checks[[2]string{lower(op.Check.Node), lower(op.Check.CheckID)}].ModifyIndex
-			}
-		}
-	}
-	return ops
-}
-
-func drawTxnOp(t *rapid.T, index uint64, verbs []TxnVerb) TxnOp {
-	op := TxnOp{Verb: pick(t, verbs, "verb")}
-	at := RaftIndex{ModifyIndex: rapid.Uint64Range(0, index).Draw(t, "expected")}
-	switch rapid.IntRange(0, 5).Draw(t, "kind") {
-	case 0:
-		op.Node = &Node{ID: pick(t, someIDs, "id"), Node: pick(t, someNodes, "node"), Address: "10.0.0.3", Meta: pick(t, someMetas, "meta"), RaftIndex: at}
-	case 1:
-		s := drawRegister(t).(*Register).Service
-		if s == nil {
-			s = &NodeService{Service: pick(t, someServices, "service")}
-		}
-		s.RaftIndex = at
-		op.Service, op.ServiceNode = s, pick(t, someNodes, "node")
-	case 2:
-		op.Check = followSome(t, &HealthCheck{Node: pick(t, someNodes, "node"), CheckID: pick(t, someChecks, "check"), Status: pick(t, someStates, "state"),
-			ServiceID: pick(t, append([]string{"", ""}, someServices...), "of"), RaftIndex: at})
-	default:
-		op.KV = &DirEntry{Key: pick(t, append([]string{"a"}, someKeys...), "key"), Value: []byte(pick(t, []string{"x", "yy"}, "value")),
-			Session: pick(t, someSessions, "session"), RaftIndex: at}
-	}
-	return op
-}
 
 // txn carries out operations on a copy, and keeps it if none fails. It returns only the places of errors.
 func (o *oracle) txn(i uint64, ops []TxnOp) *TxnAnswer {
