@@ -24,6 +24,8 @@ type Expiry struct {
 	// created is when the records appeared that no scan has found yet. Their time runs from then.
 	created  map[string]time.Duration
 	restores int // in this term
+	// proposed has the records whose deletion is under way. It outlasts a restore, which may come first in the log.
+	proposed map[string]bool
 	// expired has the CreateIndex of the records whose timers are nil. A new one may take the name before the next scan.
 	expired map[string]uint64
 	// unchanged has the tokens that are still as a scan has found them, by fingerprint.
@@ -68,6 +70,7 @@ func newExpiry(b base, t table) *Expiry { return &Expiry{base: b.idle(), table: 
 func (e *Expiry) Lead(l Leadership) {
 	e.Follow()
 	e.at, e.scanAt, e.first = l.Now(), l.Now(), true
+	e.proposed = map[string]bool{}
 	e.timers, e.created = map[string]*tick.Item[timeout]{}, map[string]time.Duration{}
 	e.expired, e.unchanged = map[string]uint64{}, map[string]timeout{}
 }
@@ -186,6 +189,9 @@ func (e *Expiry) scan(l Leadership) {
 // Renew restarts the timeout of a session that was read from the state, and reports false if it is too late. The
 // session may have changed since that read, so it is not kept for Cached.
 func (e *Expiry) Renew(l Leadership, s *catalog.Session) bool {
+	if e.proposed[s.ID] {
+		return false
+	}
 	for _, x := range sessionTimeouts([]*catalog.Session{s}) {
 		x.session = nil
 		if item, known := e.timers[x.name]; known {
@@ -236,9 +242,9 @@ func (e *Expiry) touched(name string) {
 // restored starts over as a new leader does. A restore brings back expired records, or other versions of them.
 func (e *Expiry) restored() {
 	if l, leads := e.s.Leadership(); leads {
-		restores := e.restores + 1
+		restores, proposed := e.restores+1, e.proposed
 		e.Lead(l)
-		e.restores = restores
+		e.restores, e.proposed = restores, proposed
 	}
 }
 
@@ -258,7 +264,9 @@ func (e *Expiry) expire(l Leadership, x timeout) {
 // propose takes a step towards the deletion of a record. It calls then if that succeeds, and else schedules a retry.
 func (e *Expiry) propose(l Leadership, x timeout, cmd catalog.Command, then func()) {
 	restores := e.restores
+	e.proposed[x.name] = true
 	l.Propose(cmd, l.still(func(l Leadership, resp *wire.Response) {
+		delete(e.proposed, x.name)
 		if resp.Code != wire.OK && e.restores == restores {
 			x.retry = true
 			e.queue.Add(l.Now()+RetryDelay, x)
@@ -283,7 +291,7 @@ func sessionTimeouts(sessions any) (all []timeout) {
 func lockDelayTimeouts(delays any) (all []timeout) {
 	groups := map[string]*catalog.EndLockDelays{}
 	for _, d := range delays.([]*catalog.LockDelay) {
-		name := fmt.Sprint(d.CreateIndex, d.Delay)
+		name := fmt.Sprintf("%d %d", d.CreateIndex, d.Delay)
 		if g := groups[name]; g != nil && len(g.Delays) < catalog.MaxLockDelays {
 			g.Delays = append(g.Delays, *d)
 			continue
@@ -298,7 +306,7 @@ func lockDelayTimeouts(delays any) (all []timeout) {
 func keyTimeouts(keys any) (all []timeout) {
 	for _, k := range keys.([]*catalog.KeyTTL) {
 		remove := &catalog.EndKeys{Keys: []catalog.KeyTTL{{Key: k.Key, RaftIndex: k.RaftIndex}}}
-		all = append(all, timeout{name: fmt.Sprint(k.CreateIndex, k.Key), after: k.TTL, by: remove})
+		all = append(all, timeout{name: fmt.Sprintf("%d %s", k.CreateIndex, k.Key), after: k.TTL, by: remove})
 	}
 	return all
 }

@@ -159,3 +159,24 @@ func TestClockJumpRestartsASessionThatNoScanHasFound(t *testing.T) {
 	f.tick(f.Sessions, sessions)
 	require.Equal(t, f.now+sessionTTL, f.Sessions.Deadline())
 }
+
+func TestKeysThatBeginWithDigitsHaveTimersOfTheirOwn(t *testing.T) {
+	t.Parallel()
+	f, l := newFake(Config{})
+	f.Keys.Lead(l)
+	f.tick(f.Keys, []*catalog.KeyTTL{{Key: "07", TTL: time.Hour, RaftIndex: catalog.RaftIndex{CreateIndex: 10}},
+		{Key: "7", TTL: time.Second, RaftIndex: catalog.RaftIndex{CreateIndex: 100}}})
+	require.Equal(t, f.now+time.Second, f.Keys.Deadline())
+}
+
+// The expiry may follow the restore in the log, and would end a session that was just renewed.
+func TestRestoreLetsNoRenewalOvertakeAnExpiry(t *testing.T) {
+	t.Parallel()
+	f, l := timing()
+	f.tick(f.Sessions)
+	f.OnRestore()
+	f.tick(f.Sessions, sessions)
+	require.False(t, f.Sessions.Renew(l, session))
+	f.decide(busy)
+	require.True(t, f.Sessions.Renew(l, session))
+}
