@@ -105,7 +105,7 @@ var readerPatience = gate.Patience{Total: time.Hour, Stalled: time.Hour}
 // kindOfRead tells apart reads that are likely to differ in their cost, or in what they wait for. All programs of a
 // host may be one caller. The lists of one must not hold up the lookups of another, nor a lost leader the stale reads.
 func (q *request) kindOfRead(e *endpoint) string {
-	return fmt.Sprint(q.dc, e.before, e.after, q.level, q.has("cached"), q.has("recurse") || q.has("keys"))
+	return fmt.Sprintln(q.dc, e.before, e.after, q.level, q.has("cached"), q.has("recurse") || q.has("keys"))
 }
 
 // slowUpload is how long the rest of a body may take before its client counts as slow.

@@ -278,11 +278,12 @@ func (b *builder) found(u *catalog.Upstream) *found {
 		}
 		list := state.EndpointsOf(result.Nodes, result.Datacenter != f.cfg.Datacenter, false)
 		slices.SortFunc(list, func(a, b state.Endpoint) int {
-			return strings.Compare(fmt.Sprint(a.Address, a.Port, a.SocketPath), fmt.Sprint(b.Address, b.Port, b.SocketPath))
+			return cmp.Or(strings.Compare(a.Address, b.Address), cmp.Compare(a.Port, b.Port),
+				strings.Compare(a.SocketPath, b.SocketPath))
 		})
 		return &found{list, result.Nodes}, after + 1, nil
 	}
-	return derive(b.source(fmt.Sprintf("query %x %s %s", token, datacenter, name), ask), "",
+	return derive(b.source(fmt.Sprintf("query %x %q %s", token, datacenter, name), ask), "",
 		func(f *found) *found { return f })
 }
 
