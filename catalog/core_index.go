@@ -26,6 +26,11 @@ func (r *reader) graves(class TopicKind) graveStats {
 	return lookup(r, key(tableGraveStats, string(rune(class))), decodeGraveStats)
 }
 
+// setFloor sets the floor of a class that has no graves.
+func (a *applier) setFloor(class TopicKind, floor uint64) {
+	a.set(key(tableGraveStats, string(rune(class))), encodeGraveStats(graveStats{floor: floor}))
+}
+
 // topicIndex returns the index a topic last changed at, at least 1.
 func (r *reader) topicIndex(t Topic) uint64 {
 	if record, ok := r.get(indexKey(t)); ok {

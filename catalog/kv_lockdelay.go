@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -35,10 +34,14 @@ func (d *LockDelay) Fields(c *field.Coder) {
 	d.indexes(c)
 }
 
-// addLockDelay keeps a key from being locked for a time.
+// addLockDelay keeps a key from being locked for a time. A restore may find several delays for one key, and the longest
+// one counts.
 func (a *applier) addLockDelay(name string, delay time.Duration) {
 	if delay <= 0 {
 		return
+	}
+	if other := find[LockDelay](&a.reader, key(tableLockDelays, name)); other != nil && a.format >= SinceReplacements {
+		delay = max(delay, other.Delay)
 	}
 	d := &LockDelay{name, min(delay, MaxLockDelay), RaftIndex{CreateIndex: a.index, ModifyIndex: a.index}}
 	a.setRecord(key(tableLockDelays, name), d)
@@ -49,28 +52,6 @@ func (a *applier) addLockDelay(name string, delay time.Duration) {
 func (r *reader) lockDelayed(name string) bool {
 	_, delayed := r.get(key(tableLockDelays, name))
 	return delayed
-}
-
-// InheritLockDelays notes in a state that a restore puts in place of another one what that leaves behind. The holders
-// of its locks may not know yet that they lost them, so nobody else gets these keys for a while.
-func InheritLockDelays(txn Txn, before View, index uint64) error {
-	a, old := applier{reader: reader{view: txn}, txn: txn, index: index}, reader{view: before}
-	a.set(key(tableGraveStats, string(rune(restored))), encodeGraveStats(graveStats{floor: index}))
-	old.scan(key(tableLocks), func(k, held []byte) bool {
-		id, _, _ := cut(string(k[1:]))
-		holder, name := old.session(unesc(id)), string(held[1:])
-		if e, _ := a.entry(name); holder != nil && (e.Session != holder.ID || a.session(holder.ID) == nil) {
-			a.addLockDelay(name, holder.LockDelay)
-		}
-		return true
-	})
-	old.scan(key(tableLockDelays), func(_, record []byte) bool {
-		if d := read[LockDelay](&old, record); d != nil {
-			a.addLockDelay(d.Key, d.Delay)
-		}
-		return true
-	})
-	return errors.Join(a.err, old.err)
 }
 
 // EndLockDelays ends delays, each if it is still the one that began at that index.

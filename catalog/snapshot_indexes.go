@@ -33,7 +33,7 @@ func (p *PastIndexes) Keep(txn Txn) error {
 	}
 	maps.Copy(floors, p.Kinds)
 	for class, floor := range floors {
-		a.set(key(tableGraveStats, string(rune(class))), encodeGraveStats(graveStats{floor: min(floor, p.Restore)}))
+		a.setFloor(class, min(floor, p.Restore))
 	}
 	for _, t := range slices.SortedFunc(maps.Keys(p.Topics), p.byAge) {
 		if at := min(max(1, p.Topics[t]), p.Restore); t.OfKeys() {

@@ -299,7 +299,7 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 		return store.ErrNewer
 	}
 	if wire.IsRestore(e.Data) {
-		r, replaced, err := restoreStep(batch, line, e)
+		r, replaced, err := restoreStep(batch, line, e, out.Applied.Newest)
 		out.Results[i], out.Restored = r, out.Restored || replaced
 		if replaced {
 			m.known.Reset()

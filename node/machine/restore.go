@@ -39,8 +39,9 @@ type refusal string
 
 func refuse(format string, args ...any) refusal { return refusal(fmt.Sprintf(format, args...)) }
 
-// restoreStep carries out a command of a restore, and tells whether it replaced the state.
-func restoreStep(b store.Batch, l *lineage, e *logged) (result catalog.Result, replaced bool, err error) {
+// restoreStep carries out a command of a restore, and tells whether it replaced the state. format is the format
+// level of the data before this entry.
+func restoreStep(b store.Batch, l *lineage, e *logged, format uint8) (result catalog.Result, replaced bool, err error) {
 	raftIndex := e.Index
 	c, err := wire.DecodeRestore(e.Data)
 	if err != nil {
@@ -63,7 +64,7 @@ func restoreStep(b store.Batch, l *lineage, e *logged) (result catalog.Result, r
 	case c.Step == wire.RestoreChunk:
 		why, err = p.add(b, *l, c)
 	case c.Step == wire.RestoreEnd:
-		why, err = p.end(b, l, raftIndex, c, e.Origin)
+		why, err = p.end(b, l, e, c, format)
 		replaced = why == "" && err == nil
 	case c.Step == wire.RestoreAbort:
 		err = errors.Join(clearHalf(b, !l.upper), b.Delete(keyRestore))
@@ -108,7 +109,8 @@ func (p *progress) add(b store.Batch, l lineage, c wire.Restore) (refusal, error
 }
 
 // end makes the free half the catalog's, and frees the other. From here on, indexes are greater than the archive's.
-func (p *progress) end(b store.Batch, l *lineage, raftIndex uint64, c wire.Restore, from catalog.Origin) (refusal, error) {
+func (p *progress) end(b store.Batch, l *lineage, e *logged, c wire.Restore, format uint8) (refusal, error) {
+	raftIndex, from := e.Index, e.Origin
 	if c.Seq != p.chunks || c.Checksum != p.checksum {
 		return refuse("restore %s is not complete: %d chunks came of %d, or they are not those of the archive", c.ID, p.chunks, c.Seq), nil
 	}
@@ -121,7 +123,7 @@ func (p *progress) end(b store.Batch, l *lineage, raftIndex uint64, c wire.Resto
 	}
 	l.upper, l.floor = !was, l.index(raftIndex)
 	p.done = true
-	return "", errors.Join(l.findLeast(b), catalog.InheritLockDelays(l.txn(b), before, l.floor),
+	return "", errors.Join(l.findLeast(b), catalog.InheritLocks(format, l.txn(b), before, l.floor),
 		catalog.RecordRestore(l.txn(b), before, l.floor, from), clearHalf(b, was), b.Set(keyRestore, p.encode()))
 }
 
