@@ -52,7 +52,8 @@ func (x *ttlWriter) look() {
 	until := x.until
 	read := &wire.Read{Query: &catalog.KVGetQuery{Key: x.key}}
 	x.w.askAny(x.rng, &wire.Request{Read: read}, func(resp *wire.Response) {
-		if resp.Code == wire.OK && x.w.Now() < until && resp.Answer.Value.(*catalog.DirEntry) == nil {
+		if resp.Code == wire.OK && x.w.Now() < until && !x.w.replacedSince(until-keyTTL) &&
+			resp.Answer.Value.(*catalog.DirEntry) == nil {
 			x.w.fail("keys with TTL", "%s ended %v before its time", x.key, until-x.w.Now())
 		}
 		x.later()

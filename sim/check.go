@@ -45,6 +45,8 @@ type checkers struct {
 	identity     invariants.Identity
 	names        invariants.Names
 	locks        invariants.Locks
+	holders      invariants.Holders
+	renewals     map[string]int // how often each session was asked to last longer
 	once         invariants.Once
 	permissions  invariants.Permissions
 	past         pastModel
@@ -65,7 +67,7 @@ type checkers struct {
 
 func newCheckers(w *World) checkers {
 	s := newSpare(w.checkedQueries())
-	return checkers{w: w, spare: s, past: pastModel{machine: s.machine},
+	return checkers{w: w, spare: s, past: pastModel{machine: s.machine}, renewals: map[string]int{},
 		lost: map[raft.ID]logTerms{}, placed: map[string]uint64{}, termStart: map[uint64]uint64{}}
 }
 

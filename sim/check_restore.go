@@ -60,7 +60,7 @@ func valuesIn(a *machinetest.Archive) map[string]string {
 	for _, record := range a.Records {
 		switch r := record.(type) {
 		case *catalog.DirEntry:
-			if !strings.HasPrefix(r.Key, pastPrefix) && !strings.HasPrefix(r.Key, editedPrefix) {
+			if strings.HasPrefix(r.Key, "k") {
 				values[r.Key] = string(r.Value)
 			}
 		case *catalog.Instance:
@@ -82,6 +82,11 @@ func (w *World) rebuilt() {
 // rebuiltSince tells whether a request of that time may have been answered by another cluster than the present one.
 func (w *World) rebuiltSince(at time.Duration) bool {
 	return len(w.past.clusters) > 0 && at <= w.past.clusters[len(w.past.clusters)-1].until
+}
+
+// replacedSince tells whether a restore or a rebuild may have undone a request of that time.
+func (w *World) replacedSince(at time.Duration) bool {
+	return w.rebuiltSince(at) || at <= w.checks.holders.LastRestore
 }
 
 // applied notes the entry that completes a restore. Later copies of that step change nothing.

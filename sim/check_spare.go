@@ -44,7 +44,7 @@ func (s *spare) read(q catalog.Query) any { return readNow[any](s.machine, q) }
 func (c *checkers) follows(e *raft.Entry) {
 	s, o := c.spare, &c.w.Options
 	// Like the judges of the protocols, these checks would end a run before a workload can show the harm of a bug.
-	judged := !o.Unjudged || o.Upkeep
+	judged := !o.Unjudged || o.Upkeep || o.Locks
 	if o.Clusters || !judged && !o.History || e.Index != s.machine.Index()+1 {
 		return
 	}
@@ -70,7 +70,9 @@ func (c *checkers) follows(e *raft.Entry) {
 		c.verify("check-and-set", condition.Applied(&out.Results[0]))
 	}
 	if out.Restored {
-		c.verify("restore", c.w.past.compareRestored(c.w.past.restoreOf(data).archive, s.machine))
+		c.restored(c.w.past.restoreOf(data).archive)
+	} else if o.Restores && slices.Contains(out.Topics, catalog.Topic{Kind: catalog.TopicLocks}) {
+		c.verify("locks", c.holders.Applied(s.read, cmd, c.w.Now()))
 	}
 	if err := c.compareResults(&out); err != nil {
 		c.verify("query results", fmt.Errorf("after entry %d, %.1000s: %w", e.Index, invariants.Describe(cmd), err))

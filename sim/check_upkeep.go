@@ -34,19 +34,24 @@ func upkeepCheckers(w *World) []actor { return []actor{&upkeepChecker{w: w, sync
 func (x *upkeepChecker) start() {
 	x.w.After(second, "upkeep", -1, x.start)
 	if x.tasks = nil; !x.disturbed() {
-		leader := x.w.leader()
-		x.expiries()
-		x.duties(leader)
-		x.members(leader)
-		x.servers(leader)
-		for _, h := range x.w.hosts {
-			if h.state == hostUp {
-				x.antiEntropy(h)
-				x.agentExpiries(h)
-			}
+		if x.expiries(); x.w.Options.Upkeep {
+			x.repairs(x.w.leader())
 		}
 	}
 	x.w.checks.verify(x.deadlines.Pending(x.w.Now(), x.tasks))
+}
+
+// repairs lists the tasks whose deadlines need clients that work in rounds.
+func (x *upkeepChecker) repairs(leader *Host) {
+	x.duties(leader)
+	x.members(leader)
+	x.servers(leader)
+	for _, h := range x.w.hosts {
+		if h.state == hostUp {
+			x.antiEntropy(h)
+			x.agentExpiries(h)
+		}
+	}
 }
 
 // disturbed reports whether all deadlines start again.
@@ -77,14 +82,14 @@ func (x *upkeepChecker) pending(promise string, within time.Duration, format str
 	x.tasks = append(x.tasks, invariants.Task{Promise: promise, Within: within, What: fmt.Sprintf(format, args...)})
 }
 
-// expiries relies on workloads that renew no session.
+// expiries relies on workloads that count their renewals.
 func (x *upkeepChecker) expiries() {
 	m, wall := x.w.checks.spare.machine, time.Unix(0, int64(x.w.Now()))
 	lasts := func(ttl time.Duration, what string, created uint64) {
 		x.pending("expiry", ttl+retryTime, "%s still has the %s from index %d", x.w.Datacenter, what, created)
 	}
 	for _, s := range readNow[[]*catalog.Session](m, &catalog.SessionsQuery{}) {
-		lasts(2*s.Lifetime(), "session "+s.ID, s.CreateIndex)
+		lasts(2*s.Lifetime(), fmt.Sprintf("session %s (renewal %d)", s.ID, x.w.checks.renewals[s.ID]), s.CreateIndex)
 	}
 	for _, d := range readNow[[]*catalog.LockDelay](m, &catalog.LockDelaysQuery{}) {
 		lasts(d.Delay, "lock-delay of "+d.Key, d.CreateIndex)

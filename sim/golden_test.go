@@ -12,6 +12,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/tier"
+	"concord/sim/invariants"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/golden.txt")
@@ -103,6 +104,9 @@ func requireCoverage(t *testing.T, coverage map[string]int) {
 	for _, kind := range []string{"compared, and changed since", "refused: below the horizon", "refused: excluded",
 		"refused: purged", "refused: in the future"} {
 		require.Positive(t, coverage["a read of the past: "+kind], "%s: %s", kind, hint)
+	}
+	for _, fate := range []string{invariants.LockKept, invariants.LockFreed} {
+		require.Positive(t, coverage[restoredLock+fate], "%s: %s", fate, hint)
 	}
 	require.Positive(t, coverage["keys reverted"], hint)
 	require.Positive(t, coverage["autopilot removes a server"], hint)

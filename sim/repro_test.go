@@ -211,6 +211,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"upgrade.from": {`"concord.3"`, ""}, "upgrade.records_levels": {"", `upgrade.from="concord.3"`},
 		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote}, "tokens": {"", "acls=true"},
 		"faults.disk_loss": {`"minority"`, `schedule=[{"kind":"power-loss"},{"kind":"wipe","at_ns":"10ms"}]`},
+		"locks":            {"", "restores=true"},
 		"faults.impatient": {"", `schedule=[{"kind":"twin"}]`},
 		"floods":           {flood, cpu}, "straggler": {"", cpu + " floods=" + flood}, "upkeep": {"", "restores=true"},
 	}

@@ -57,6 +57,10 @@ func (o Options) validate() error {
 		errs = append(errs, errors.New("options.upkeep needs restores, and none of clusters, liveness_ns, "+
 			"raft_multiplier and upgrade: change these, or remove it"))
 	}
+	if o.Locks && (!o.Restores || o.Upkeep || o.Procedures || o.Upgrade.From != "") {
+		errs = append(errs, errors.New("options.locks needs restores, and none of upkeep, procedures and upgrade: "+
+			"change these, or remove it"))
+	}
 	err := errors.Join(errors.Join(errs...), o.validateFaults(), o.validateRules(), o.validateUpgrade(),
 		o.validateFloods())
 	for _, servers := range []int{o.Servers, r.Servers} {

@@ -65,6 +65,8 @@ type Options struct {
 	Upkeep bool `json:"upkeep,omitempty"`
 	// Procedures replaces most workloads with writes that are no commands, such as changes of the CA.
 	Procedures bool `json:"procedures,omitempty"`
+	// Locks runs the workloads for locks and TTLs that expect restores, and sets deadlines for expiry. It needs Restores.
+	Locks bool `json:"locks,omitempty"`
 	// Clusters puts a second cluster with the same datacenter name on the network.
 	Clusters bool `json:"clusters,omitempty"`
 	// Upgrade lets an earlier release found the cluster, if it names one.

@@ -17,6 +17,7 @@ var presets = map[string]func(seed uint64) Options{
 	"procedures": callingProcedures,
 
 	"restore":  restoring,
+	"locks":    restoringLocks,
 	"clusters": clusters,
 	"real":     realistic,
 	"liveness": liveness,
@@ -45,6 +46,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	real     the shipped timing, TCP, and the faults of real networks among the others
 //	liveness the same network, and only a majority is repaired, which must make progress
 //	restore  two datacenters that are restored from archives, and a primary that is rebuilt empty
+//	locks    restores beside locks, lock-delays, and the TTLs of sessions and keys
 //	usurper  servers are cloned, superseded and moved
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 //	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop

@@ -3,6 +3,7 @@
 package machinetest
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
 
@@ -36,9 +37,19 @@ func Save(m *machine.Machine) (*Archive, error) {
 			return nil, err
 		}
 		if q.Cursor = page.Next; q.Cursor == nil {
-			return a, a.load()
+			return a, errors.Join(a.addTTLs(m), a.load())
 		}
 	}
+}
+
+// addTTLs adds the TTLs of keys, which package archive also saves by a query of its own.
+func (a *Archive) addTTLs(m *machine.Machine) error {
+	answer, _, err := m.Evaluate(&catalog.KeyTTLsQuery{})
+	ttls, _ := answer.Value.([]*catalog.KeyTTL)
+	for _, t := range ttls {
+		a.Records = append(a.Records, t)
+	}
+	return err
 }
 
 func (a *Archive) add(page *catalog.SnapshotPage) error {
