@@ -189,37 +189,28 @@ func splitHost(a string, port int) (string, uint16, error) {
 // joinAtStart joins the members of the configuration. With -rejoin, or after a crash, it also joins those of the last
 // run.
 func (a *Agent) joinAtStart() {
-	a.joinPoolAtStart(a.cfg.LAN, node.SavedPeers, false)
+	go a.runner.Call(a.ctx, (*node.Node).Rejoin) // it fails only if the agent ends
+	if len(a.cfg.LAN.Retry) > 0 {
+		go a.retryJoin(a.cfg.LAN, false)
+	}
 	switch f := &a.cfg.Federation; {
 	case f.Enabled:
 		go a.tellGateways()
 		if len(f.Primary) > 0 {
 			go a.stayWithPrimary()
 		}
-	case a.hasWAN():
-		a.joinPoolAtStart(a.cfg.WAN, node.SavedRemotePeers, true)
+	case a.hasWAN() && len(a.cfg.WAN.Retry) > 0:
+		go a.retryJoin(a.cfg.WAN, true)
 	}
 }
 
-func (a *Agent) joinPoolAtStart(j Joining, saved string, wan bool) {
-	if known := a.knownPeers(saved); len(known) > 0 {
-		go a.joinHosts(a.ctx, known, wan, ownCluster)
-	}
-	if len(j.Retry) > 0 {
-		go a.retryJoin(j, wan)
-	}
-}
-
-// knownPeers are the members that were alive in the last run.
-func (a *Agent) knownPeers(saved string) []string {
-	if a.files == nil {
-		return nil
-	}
+// knownPeers are the members that the last run has saved.
+func (a *Agent) knownPeers(saved string) []swim.Peer {
 	text, err := a.files.Read(saved)
 	if err != nil {
 		a.log.Warn("agent: failed to read the saved member list", "error", err)
 	}
-	return strings.Fields(string(text))
+	return swim.ParsePeers(string(text))
 }
 
 // retryJoin joins until it succeeds. Operators look for these lines, which are Consul's.

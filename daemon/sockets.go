@@ -200,6 +200,10 @@ func (a *Agent) gossipIdentity(cfg *node.Config) error {
 			*number = saved
 		}
 	}
+	cfg.LAN.Swim.Peers = a.knownPeers(node.SavedPeers)
+	if a.hasWAN() && !a.cfg.Federation.Enabled { // behind mesh gateways, an address alone leads nowhere
+		cfg.WAN.Swim.Peers = a.knownPeers(node.SavedRemotePeers)
+	}
 	former, err := a.remembered(node.SavedMember)
 	cfg.LAN.Swim.Former = swim.ParseFormer(former)
 	return err

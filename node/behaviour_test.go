@@ -30,8 +30,7 @@ func TestMembersInTheCatalog(t *testing.T) {
 	require.Len(t, c.passing(), 4)
 	c.pass(5 * time.Minute)
 	require.Equal(t, catalog.HealthCritical, c.serfHealth()["n3"], "it may come back")
-	require.NotContains(t, c.hosts[0].files[SavedPeers], "10.1.0.4:", "the dead are not asked after a start")
-	require.Contains(t, c.hosts[0].files[SavedPeers], "10.1.0.5:8301\n")
+	require.Regexp(t, `10.1.0.5:8301 .*\n10.1.0.4:8301 `, c.hosts[0].files[SavedPeers], "the failed are asked last")
 	require.Equal(t, swim.Former{Name: "n0", Addr: c.hosts[0].cfg.LAN.Swim.Addr}, swim.ParseFormer(c.hosts[0].files[SavedMember]))
 
 	leaver.leaves()
@@ -580,10 +579,11 @@ func TestALeaderThatRefusesConnections(t *testing.T) {
 func TestPeersAreRemembered(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 1)
-	require.Equal(t, "10.1.0.2:8301\n", c.hosts[0].files[SavedPeers])
+	saved := "10.1.0.2:8301 name=n1:id=" + c.hosts[1].cfg.ID + "\n"
+	require.Equal(t, saved, c.hosts[0].files[SavedPeers])
 	c.hosts[1].crash()
 	c.until("it has failed", func() bool { return c.serfHealth()["n1"] == catalog.HealthCritical })
-	require.Equal(t, "10.1.0.2:8301\n", c.hosts[0].files[SavedPeers])
+	require.Equal(t, saved, c.hosts[0].files[SavedPeers])
 }
 
 // One transfer of leadership is under way at a time. It fails if the other server does not take over in time.

@@ -99,10 +99,10 @@ const (
 	SavedCluster = "cluster"
 	// SavedFormer names the release that a server was upgraded from (Config.FormerLevel).
 	SavedFormer = "upgraded-from"
-	// SavedPeers are the gossip addresses of the last known members, a line each.
+	// SavedPeers are the last known members, also some failed ones (swim.FormatPeers).
 	SavedPeers = "peers"
-	// SavedServers are the same for the other servers, dead ones too. Only a server that forms a cluster alone saves
-	// them.
+	// SavedServers are the gossip addresses of the other servers, dead ones too, a line each. Only a server that forms
+	// a cluster alone saves them.
 	SavedServers = "servers"
 	// SavedEventClock is the Lamport time of the next user event, a decimal number. Older events are not delivered
 	// again.

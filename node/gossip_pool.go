@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/netip"
 	"strconv"
-	"strings"
 	"time"
 
 	"concord/gossip"
@@ -29,7 +28,6 @@ type pool struct {
 	keyOps map[uint64]func(gossip.KeyResponse) // that wait for their end
 
 	joins map[netip.AddrPort][]func(swim.JoinResult)
-	seeds seeds
 	known bool   // this member's name and address were saved, or need not be
 	saved string // the last saved peers, so that the file is written only when they change
 	left  bool   // the others know of this member's departure
@@ -52,7 +50,7 @@ func (p *pool) open(cfg gossip.Config, rng *prng.Rand, now time.Duration) (*pool
 	var err error
 	p.Pool, err = gossip.New(cfg, rng, now)
 	p.keyOps = map[uint64]func(gossip.KeyResponse){}
-	p.joins, p.seeds = map[netip.AddrPort][]func(swim.JoinResult){}, seeds{at: never}
+	p.joins = map[netip.AddrPort][]func(swim.JoinResult){}
 	return p, err
 }
 
@@ -69,7 +67,7 @@ func (p *pool) nextDeadline() time.Duration {
 	if p == nil {
 		return never
 	}
-	return min(p.NextDeadline(), p.seeds.at)
+	return p.NextDeadline()
 }
 
 // join asks the members at the addresses to let this node in, and calls done once for each.
@@ -77,7 +75,7 @@ func (p *pool) join(now time.Duration, addrs []netip.AddrPort, done func(swim.Jo
 	for _, a := range addrs {
 		p.joins[a] = append(p.joins[a], done)
 	}
-	p.seeds.remember(now, addrs)
+	p.AddSeeds(now, addrs)
 	p.Join(now, addrs)
 }
 
@@ -164,20 +162,4 @@ func (n *Node) drainPool(p *pool) bool {
 		n.leaveTick()
 	}
 	return true
-}
-
-// savePeers keeps the addresses of the live members, from which -rejoin starts.
-func (p *pool) savePeers() {
-	var b strings.Builder
-	own := p.Local().Name
-	for _, m := range p.Members() {
-		if m.Name != own && m.State.IsLive() {
-			b.WriteString(m.Addr.String() + "\n")
-		}
-	}
-	// Do not save an empty pool: if all others fail at once, the old list is needed most.
-	if s := b.String(); s != p.saved && s != "" {
-		p.saved = s
-		p.env.Save(p.peers, []byte(s))
-	}
 }

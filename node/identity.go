@@ -219,6 +219,7 @@ func (f *affiliation) Changed(otherPool bool) {
 	n, pool := f.n, f.Pool.Pool()
 	if otherPool {
 		n.roster.reset()
+		n.lan.ForgetPeers()
 	}
 	if id := f.Cluster; id != "" {
 		n.log(Info, "agent", "this agent is a member of a cluster", "cluster", string(id))
@@ -309,6 +310,9 @@ func (n *Node) JoinByOperator(addrs []netip.AddrPort, force bool, done func(swim
 		done(r)
 	})
 }
+
+// maxSeeds bounds the addresses of retry_join at which an agent looks for lost servers.
+const maxSeeds = 256
 
 // SetRetryJoin tells what retry_join resolves to now.
 func (n *Node) SetRetryJoin(addrs []netip.AddrPort) {

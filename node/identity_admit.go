@@ -96,6 +96,9 @@ func (f *affiliation) admitPacket(p *swim.Packet, stream bool) bool {
 			f.onMember(swim.Member{Update: *u}, true)
 		}
 	}
+	if m.IsKnock() && p.Pool != 0 && p.Pool == f.Pool.Pool() {
+		m.Target = "" // an agent of the sender's own cluster is no stranger, whoever had its address before
+	}
 	if reply {
 		f.OnOwnReply(p.Addr)
 	}
@@ -129,9 +132,11 @@ func (f *affiliation) welcomes(p *swim.Packet) bool {
 	if n.cfg.Alone() && !n.cfg.AskFirst {
 		return false // it is forming its own cluster
 	}
-	m, own := &p.Message, n.lan.Local().Addr
-	seeds := slices.DeleteFunc(slices.Clone(n.lan.seeds.addrs), func(a netip.AddrPort) bool { return a == own })
+	m, seeds := &p.Message, n.lan.Sought()
 	_, known := n.lan.Member(m.From)
+	if m.Type == swim.MsgPushPull && m.Target != "" && m.Target != n.cfg.Name && m.TargetID != n.cfg.ID {
+		return known // it is for the agent that had this address before
+	}
 	unseeded := len(seeds) == 0 && (len(f.RetryJoin) == 0 || f.Named != nil)
 	return unseeded || known || m.Join || slices.Contains(seeds, p.Addr) ||
 		m.Target == n.cfg.Name && f.Alone(n.now) >= identity.Patience

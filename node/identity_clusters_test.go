@@ -152,7 +152,7 @@ func TestNewAgentIsNotCaptured(t *testing.T) {
 	c, server, _ := oneAndOne(t)
 	told, untold := c.apart(false, func(*Config) {}), c.apart(false, func(*Config) {})
 	told.Join([]netip.AddrPort{netip.MustParseAddrPort("10.9.0.1:8301")}, func(swim.JoinResult) {})
-	server.lan.seeds.remember(c.now, append(told.at(), untold.at()...))
+	server.lan.AddSeeds(c.now, append(told.at(), untold.at()...))
 	c.pass(2 * time.Minute)
 	require.Empty(t, told.Cluster())
 	require.Equal(t, server.Cluster(), untold.Cluster())

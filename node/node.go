@@ -84,6 +84,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	n.clock = clock.New(rng.Fork("clock"))
 	cfg.LAN.Swim.Refuse, cfg.WAN.Swim.Refuse = n.refuseFromLAN, n.refuseFromWAN
 	cfg.WAN.Swim.IDScope = datacenterOfWANName
+	cfg.LAN.Swim.CutOff, cfg.WAN.Swim.CutOff = n.SeeksServers, n.SeeksDatacenters
 	cfg.LAN.Swim.Keeper, cfg.LAN.Swim.Witnesses = hasToKnow, n.witnesses
 	if cfg.Server && cfg.LAN.Swim.ProveEarly == nil { // a study may have set it
 		cfg.LAN.Swim.ProveEarly = n.provesEarly
@@ -167,9 +168,6 @@ func (n *Node) OnTick() {
 	n.calls.Tick()
 	n.routes.tick()
 	n.leaveTick()
-	for _, p := range n.pools {
-		n.rejoinTick(p)
-	}
 	n.flood.tick(n.now, n.leave.phase != staying)
 	n.identity.Tick(n.now)
 	n.coordinateTick()

@@ -142,6 +142,7 @@ func (h *Host) config() node.Config {
 	if saved, err := strconv.ParseUint(string(h.disk.files[node.SavedIncarnation]), 10, 64); err == nil {
 		c.LAN.Swim.Incarnation = saved
 	}
+	c.LAN.Swim.Peers = swim.ParsePeers(string(h.disk.files[node.SavedPeers]))
 	c.LAN.Swim.Former = swim.ParseFormer(string(h.disk.files[node.SavedMember]))
 	if saved, err := strconv.ParseUint(string(h.disk.files[node.SavedEventClock]), 10, 64); err == nil {
 		c.LAN.Swim.EventClock = saved
@@ -249,6 +250,7 @@ func (h *Host) boot() error {
 	if h.w.clusters != nil {
 		h.w.clusters.boots(h)
 	}
+	h.input(n.Rejoin)
 	var seeds []netip.AddrPort
 	for _, o := range h.w.hosts {
 		if o != h && (o.server || h.w.Options.Servers == 0 && o.index < 3) {

@@ -4,14 +4,11 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/node"
 	"concord/node/clusterid"
-	"concord/swim"
 	"concord/wire"
 )
 
@@ -155,16 +152,9 @@ func (c *twoClusters) seek(h *Host) {
 	}
 }
 
-// boots makes an agent join the members of its last run, as the daemon does.
+// boots tells an agent what its retry_join resolves to, as the daemon does.
 func (c *twoClusters) boots(h *Host) {
-	var peers []netip.AddrPort
-	for _, line := range strings.Fields(string(h.disk.files[node.SavedPeers])) {
-		peers = append(peers, netip.MustParseAddrPort(line))
-	}
-	h.input(func() {
-		h.node.SetRetryJoin(c.retryJoin(h))
-		h.node.Join(peers, func(swim.JoinResult) {})
-	})
+	h.input(func() { h.node.SetRetryJoin(c.retryJoin(h)) })
 }
 
 // unsettled tells why the clusters are not at rest yet; "": they are.

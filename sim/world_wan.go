@@ -43,20 +43,18 @@ func (w *World) wanConfig(h *Host, c *node.Config) {
 		c.WAN.Swim = swim.Fast()
 	}
 	c.WAN.Swim.Addr, c.WAN.Swim.Wall = netip.MustParseAddrPort(h.wan), h.wallTime
+	c.WAN.Swim.Peers = swim.ParsePeers(string(h.disk.files[node.SavedRemotePeers]))
 	if saved, err := strconv.ParseUint(string(h.disk.files[node.SavedRemoteIncarnation]), 10, 64); err == nil {
 		c.WAN.Swim.Incarnation = saved
 	}
 }
 
-// wanSeeds are the servers that a server joins in the WAN pool as it starts. They are those that it knew before. One
-// server of one datacenter also gets one of the other, and no operator tells anyone more than that.
+// wanSeeds are the servers that a server joins in the WAN pool as it starts. One server of one datacenter gets one of
+// the other, and no operator tells anyone more than that.
 func (w *World) wanSeeds(h *Host) (seeds []netip.AddrPort) {
 	other := w.other()
 	if other == nil || !h.server {
 		return nil
-	}
-	for _, line := range strings.Fields(string(h.disk.files[node.SavedRemotePeers])) {
-		seeds = append(seeds, netip.MustParseAddrPort(line))
 	}
 	if h == w.worlds[0].hosts[0] {
 		seeds = append(seeds, netip.MustParseAddrPort(other.hosts[0].wan))

@@ -25,6 +25,8 @@ type Config struct {
 	Tags map[string]string
 	// Former is the name and address of this node when it ran last; zero if they are not known.
 	Former Former
+	// Peers is the last result of Node.Peers when this node ran last. Node.Rejoin looks for them.
+	Peers []Peer
 	// Incarnation is the last Output.Incarnation that was persisted, 0 if none.
 	Incarnation uint64
 	// Wall reads the wall clock, which bounds incarnations. If it is nil, the driver's clock does, counted from 1970.
@@ -90,6 +92,9 @@ type Config struct {
 	Refuse func(*Update) error
 	// Keeper, if not nil, tells whether a member keeps records of the others. Leave waits for all keepers.
 	Keeper func(*Update) bool
+	// CutOff, if not nil, tells whether this member has lost members that it needs. It then also asks the seeds whose
+	// members are gone, because a successor may have their address. It may read the Node.
+	CutOff func() bool
 	// Witnesses, if not nil, names the members that may ask a silent member on behalf of Prove. Their word counts as that
 	// member's own, so the driver must trust them for a reason other than gossip.
 	Witnesses func() []string

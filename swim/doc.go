@@ -59,5 +59,6 @@
 //	Serf       n.joins (join.go, pushpull.go), n.events (event.go), n.queries (query.go), n.locator (locate.go), and
 //	           members that are gone (reap.go)
 //	Concord    n.sync (digest.go), n.guards (guard.go), n.prover (proof.go), n.identity (identity.go, namesake.go),
-//	           n.farewell (leave.go), n.exiles (exile.go), n.demand (demand.go), fallback.go and reprobe.go
+//	           n.farewell (leave.go), n.exiles (exile.go), n.retries (retry.go, knock.go, peers.go),
+//	           n.demand (demand.go), fallback.go and reprobe.go
 package swim

@@ -40,6 +40,8 @@ const (
 	timerGossip           // next round of gossip; set only while broadcasts are queued
 	timerPushPull         // next comparison with another member
 	timerReconnect        // next chance to reach a failed member
+	timerRetry            // next chance to reach a seed or a saved member
+	timerSearch           // next step of Rejoin, or next push/pull after a knock
 	timerRelay            // a relayed ping needs a nack, or has timed out
 	timerJoin             // a join has timed out
 	timerLeave            // leaving took long enough

@@ -1,7 +1,6 @@
 package swim
 
 import (
-	"net/netip"
 	"slices"
 
 	"concord/internal/prng"
@@ -10,39 +9,33 @@ import (
 // exiles are failed members that this member forgot after Config.ReconnectTimeout. A partition may last longer than
 // that. Then each side has forgotten the other, and no member would ever try to reach the other side again. So each
 // member keeps some addresses, and contacts one now and then.
-type exiles []exile
-
-type exile struct {
-	name, id string
-	addr     netip.AddrPort
-}
+type exiles []Peer
 
 // maxExiles bounds the remembered exiles. They are chosen at random, so that the members of a large pool together
 // remember many.
 const maxExiles = 32
 
 // add remembers a failed member just before it is forgotten.
-func (x *exiles) add(c *Update, rng *prng.Rand) {
-	if x.remove(c.Name); len(*x) < maxExiles {
-		*x = append(*x, exile{c.Name, c.ID, c.Addr})
+func (x *exiles) add(c *Update, rng *prng.Rand) { x.keep(peerOf(c), rng) }
+
+func (x *exiles) keep(p Peer, rng *prng.Rand) {
+	if x.remove(p.Name); len(*x) < maxExiles {
+		*x = append(*x, p)
 	} else {
-		(*x)[rng.IntN(maxExiles)] = exile{c.Name, c.ID, c.Addr}
+		(*x)[rng.IntN(maxExiles)] = p
 	}
 }
 
 // remove forgets the exile of that name, because it is back.
 func (x *exiles) remove(name string) {
-	if i, last := slices.IndexFunc(*x, func(e exile) bool { return e.name == name }), len(*x)-1; i >= 0 {
+	if i, last := slices.IndexFunc(*x, func(e Peer) bool { return e.Name == name }), len(*x)-1; i >= 0 {
 		(*x)[i] = (*x)[last]
 		*x = (*x)[:last]
 	}
 }
 
-// wakeCalls is how many exiles this member contacts at once after a long sleep.
-const wakeCalls = 3
-
 // beginAnew forgets all members after a very long sleep. The pool has meanwhile forgotten members that died, and the
-// memory of this one would bring them back to life. It does a push/pull with some of them.
+// memory of this one would bring them back to life. It asks a few of them for the present list.
 func (n *Node) beginAnew() {
 	n.identity.born = n.now
 	for _, list := range []listID{gone, recent, live} {
@@ -55,12 +48,7 @@ func (n *Node) beginAnew() {
 		}
 	}
 	n.rng.Shuffle(len(n.exiles), func(i, j int) { n.exiles[i], n.exiles[j] = n.exiles[j], n.exiles[i] })
-	if n.members.leaving() {
-		return
-	}
-	for _, e := range n.exiles[:min(wakeCalls, len(n.exiles))] {
-		n.sync.exchange(e.addr, e.name, e.id)
-	}
+	n.retries.ask(n.exiles[:min(fewKnocks, len(n.exiles))], false)
 }
 
 // reconnect tries to reach a failed member, and an exile. All members together contact each failed one about once in
@@ -74,7 +62,6 @@ func (n *Node) reconnect() {
 		n.sync.exchange(m.claim.Addr, m.claim.Name, m.claim.ID)
 	}
 	if k := len(n.exiles); k > 0 && n.rng.Chance(1, uint64(n.NumAlive())) {
-		e := n.exiles[n.rng.IntN(k)]
-		n.sync.exchange(e.addr, e.name, e.id)
+		n.retries.ask([]Peer{n.exiles[n.rng.IntN(k)]}, false)
 	}
 }

@@ -29,6 +29,8 @@ func (n *Node) check() {
 	atMost(n.net.queue.len(), total+1, "updates queued")
 	atMost(len(n.prover.holders), total, "members that had another's name")
 	atMost(len(n.exiles), maxExiles, "exiles")
+	atMost(len(n.retries.seeds), maxJoins, "seeds")
+	atMost(len(n.retries.responders), maxPeers, "responders to knocks")
 	atMost(len(n.relays.pending), maxRelays, "relays")
 	atMost(len(n.guards.ring.Wards), guard.MaxWards, "wards")
 	atMost(len(n.prover.inquiries), maxInquiries, "members asked about themselves")

@@ -20,7 +20,7 @@ func TestInvariantsBite(t *testing.T) {
 		"negative":               func(n *Node) { n.members.failed = -1 },
 		"lost from the index":    func(n *Node) { n.members.names.used-- },
 		"deadline lost":          func(n *Node) { n.members.deadlines = nil },
-		"too many exiles":        func(n *Node) { n.exiles = make([]exile, maxExiles+1) },
+		"too many exiles":        func(n *Node) { n.exiles = make(exiles, maxExiles+1) },
 		"too many relays":        func(n *Node) { n.relays.pending = make([]relay, maxRelays+1) },
 		"too many joins":         func(n *Node) { n.joins.pending = make([]join, maxJoins+1) },
 		"too many members":       func(n *Node) { n.cfg.MaxMembers = 3 },

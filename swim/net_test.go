@@ -35,6 +35,8 @@ type network struct {
 	twice   uint64 // of 100 datagrams come twice
 	// routers put their own addresses, where nobody listens for streams, into all datagrams on the way.
 	routers bool
+	// onStream, if not nil, sees each message over a connection first, and may change it.
+	onStream func(from *peer, q *Packet)
 }
 
 // tester is a test or a property.
@@ -212,6 +214,9 @@ func (w *network) post(from *peer, q Packet, stream bool) {
 	kind := "packet"
 	if stream {
 		kind = "stream"
+		if w.onStream != nil {
+			w.onStream(from, &q)
+		}
 	} else {
 		w.packets++
 		size := q.Size()

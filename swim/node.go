@@ -33,6 +33,7 @@ type Node struct {
 	prover   prover
 	identity identity
 	exiles   exiles
+	retries  retries
 	demand   demand
 
 	owesCorrection bool          // the packet at hand has a false or old claim about this member
@@ -71,6 +72,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 	n.joins.tools, n.sync = t, antiEntropy{tools: t, events: &n.events}
 	n.identity = identity{tools: t, joins: &n.joins, born: now, company: tick.Never}
 	n.prover = prover{tools: t, holders: make(map[string]*Update), slow: make(map[string]time.Duration)}
+	n.retries = newRetries(t, &n.joins, &n.sync, &n.identity)
 	if n.isTooHigh(cfg.Incarnation) {
 		n.cfg.Incarnation = 0 // The others would not believe it. They will tell which one they believe.
 	}
@@ -95,6 +97,8 @@ var onTimer = [timers]func(*Node){
 	timerGossip:    func(n *Node) { n.net.gossip() },
 	timerPushPull:  func(n *Node) { n.sync.tick(); n.wake() },
 	timerReconnect: (*Node).reconnect,
+	timerRetry:     func(n *Node) { n.retries.round(&n.exiles); n.wake() },
+	timerSearch:    func(n *Node) { n.retries.search() },
 	timerRelay:     func(n *Node) { n.relays.expire() },
 	timerJoin:      func(n *Node) { n.joins.expire() },
 	timerLeave:     (*Node).finishLeave,
@@ -165,6 +169,8 @@ func (n *Node) HandleStream(now time.Duration, p Packet) {
 		}
 	} else if err := n.foreign(m); err != nil {
 		n.onForeign(&p, err)
+	} else if m.IsKnock() {
+		n.onKnock(&p)
 	} else {
 		if p.Conn == 0 {
 			n.guards.ring.Received(p.Addr)

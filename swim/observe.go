@@ -104,10 +104,10 @@ func (w *watch) begin(in Input) {
 	}
 }
 
-// receive is begin for a packet. The first reply of AskFirst is no input for the list of members.
+// receive is begin for a packet. A knock or the first reply of AskFirst is no input for the list of members.
 func (w *watch) receive(p *Packet, stream bool) {
 	m := &p.Message
-	if w == nil || stream && m.Type == MsgPushPullReply && m.Seq&seqAsking != 0 {
+	if w == nil || stream && (m.IsKnock() || m.Type == MsgPushPullReply && m.Seq&seqAsking != 0) {
 		return
 	}
 	w.packet = *p

@@ -155,8 +155,8 @@ func TestExiles(t *testing.T) {
 	}
 	seen := make(map[string]bool)
 	for _, e := range n.exiles {
-		require.False(t, seen[e.name])
-		seen[e.name] = true
+		require.False(t, seen[e.Name])
+		seen[e.Name] = true
 	}
 	require.Len(t, seen, maxExiles)
 }

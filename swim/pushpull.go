@@ -56,6 +56,9 @@ func (n *Node) onPushPullReply(p *Packet) {
 	n.merge(&p.Message, spread && n.cfg.has(Piggyback))
 	n.identity.onMerged(true)
 	n.joins.onReply(p.Message.Seq, nil)
+	if p.Message.Join {
+		n.retries.onJoined(p.Message.From)
+	}
 }
 
 func (n *Node) merge(m *Message, spread bool) {

@@ -76,7 +76,7 @@ func (s *sender) sendOver(c conn, m Message, claim *Update) {
 	if claim != nil {
 		p.Updates = []*Update{claim}
 	}
-	if m.Type == MsgPushPull {
+	if m.Type == MsgPushPull && !m.IsKnock() {
 		s.beginPushPull(c.addr)
 	}
 	if bringsEvents(&m) {

@@ -81,7 +81,7 @@ func Start(cfg Config, log *logs.Log) (_ *Agent, err error) {
 	a.log.Printf(logs.Info, "agent: Concord gossip agent starting")
 	a.wg.Go(a.work)
 	a.server = ipc.NewServer(l, a, cfg.RPCAuth, log)
-	a.wg.Go(func() { a.rejoin(remembered.Alive) })
+	a.wg.Go(a.rejoin)
 	a.wg.Go(a.retryJoin)
 	return a, nil
 }
@@ -126,7 +126,7 @@ func (a *Agent) startPool(remembered *snapshot.State) (err error) {
 	}
 	s := a.cfg.swim()
 	s.Name, s.ID, s.Tags, s.Incarnation = a.cfg.NodeName, remembered.ID, a.cfg.Tags, remembered.Incarnation
-	s.EventClock, s.QueryClock = remembered.EventClock, remembered.QueryClock
+	s.EventClock, s.QueryClock, s.Peers = remembered.EventClock, remembered.QueryClock, remembered.Peers(s.Name)
 	if a.bind.Port() != 0 { // else the runner finds one
 		if s.Addr, err = a.cfg.advertised(a.bind); err != nil {
 			return err

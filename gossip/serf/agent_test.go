@@ -229,6 +229,23 @@ func TestSnapshot(t *testing.T) {
 	b.await("member-join a,b")
 }
 
+// The only other member had failed when the agent ended, and has no snapshot of its own.
+func TestRejoinsAFailedMember(t *testing.T) {
+	t.Parallel()
+	a := start(t, "-node", "a")
+	args := []string{"-node", "b", "-snapshot", filepath.Join(t.TempDir(), "snapshot")}
+	b := start(t, args...)
+	b.join(a)
+	b.awaitLine("EventMemberJoin: a")
+	a.stop()
+	b.awaitLine("EventMemberFailed: a")
+	b.stop()
+	start(t, args...).stop()
+
+	start(t, "-node", "a", "-bind", a.Addr().String())
+	start(t, args...).awaitLine("EventMemberJoin: a")
+}
+
 func TestTagsFile(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "tags.json")

@@ -187,11 +187,8 @@ func (a *Agent) remember(b *batch) {
 		switch name := e.Member.Name; {
 		case name == a.cfg.NodeName && e.Type == swim.EventLeave:
 			keep(a.snap.SetLeft())
-		case name == a.cfg.NodeName:
-		case e.Member.State.IsLive():
-			keep(a.snap.SetAlive(name, e.Member.Addr))
-		default:
-			keep(a.snap.SetGone(name))
+		case name != a.cfg.NodeName:
+			keep(a.snap.SetMember(e.Member))
 		}
 	}
 	for _, e := range b.users {

@@ -3,11 +3,8 @@ package serf
 import (
 	"context"
 	"fmt"
-	"maps"
-	"math/rand/v2"
 	"net"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,12 +14,8 @@ import (
 	"concord/internal/sleep"
 )
 
-const (
-	// maxRejoin is how many of the earlier members the agent asks at once after a restart.
-	maxRejoin = 16
-	// joinTimeout is added to the pool's own limit for a join, because names have to be resolved.
-	joinTimeout = time.Minute
-)
+// joinTimeout is added to the pool's own limit for a join, because names have to be resolved.
+const joinTimeout = time.Minute
 
 // joinError has the errors of addresses of which none could be joined, in the words and the shape of Serf.
 type joinError struct{ errs []error }
@@ -146,22 +139,21 @@ func (a *Agent) retryJoin() {
 	}
 }
 
-// rejoin joins members that were alive when the agent ran last, until one answers.
-func (a *Agent) rejoin(known map[string]netip.AddrPort) {
-	names := slices.Sorted(maps.Keys(known))
-	for len(names) > 0 {
-		rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-		var addrs []netip.AddrPort
-		for _, name := range names[:min(len(names), maxRejoin)] {
-			a.log.Printf(logs.Info, "serf: Attempting re-join to previously known node: %s: %v", name, known[name])
-			addrs = append(addrs, known[name])
-		}
-		n, _ := a.joinAll(a.ctx, addrs, false)
-		if n > 0 {
-			a.log.Printf(logs.Info, "serf: Re-joined %d previously known nodes", n)
+// rejoin looks for the members of the snapshot, and begins again in each retry interval while the agent is alone.
+func (a *Agent) rejoin() {
+	for first := true; ; first = false {
+		seeks := false
+		err := a.call(a.ctx, func(now time.Duration, p *gossip.Pool) {
+			if seeks = len(p.Sought()) > 0 && (first || p.NumAlive() == 1); seeks {
+				p.Rejoin(now)
+			}
+		})
+		if err == nil && !seeks {
 			return
 		}
-		a.log.Printf(logs.Warn, "serf: Failed to re-join any previously known node, retrying in %v", a.cfg.RetryInterval)
+		if !first {
+			a.log.Printf(logs.Warn, "serf: Failed to re-join any previously known node, retrying")
+		}
 		if !sleep.For(a.ctx, time.Duration(a.cfg.RetryInterval)) {
 			return
 		}

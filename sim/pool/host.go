@@ -17,6 +17,7 @@ import (
 type disk struct {
 	incarnation, eventClock, queryClock uint64
 	former                              swim.Former // only churn saves it
+	peers                               []swim.Peer // only a power cut saves them, so that other restarts depend on the seeds
 }
 
 // Host is a machine that takes part in the pool, or did.
@@ -59,7 +60,7 @@ type Host struct {
 }
 
 const (
-	// seedsEvery is how often a member looks for a seed that it does not know (node/gossip_rejoin.go).
+	// seedsEvery is how often a member looks for a seed that it does not know (swim/retry.go).
 	seedsEvery = 15 * time.Second
 	// maxInbox is how many messages the kernel keeps for a process that does not read them.
 	maxInbox = 512
@@ -102,6 +103,7 @@ func (h *Host) Start() {
 	cfg := w.Swim
 	cfg.Name, cfg.ID, cfg.Addr, cfg.Tags, cfg.Former = h.name, h.id, h.addr, h.Tags, h.kept.former
 	cfg.Incarnation, cfg.EventClock, cfg.QueryClock = h.kept.incarnation, h.kept.eventClock, h.kept.queryClock
+	cfg.Peers, h.kept.peers = h.kept.peers, nil
 	if w.Judged {
 		judge := swimtest.NewJudge(h.name)
 		judge.Tally, cfg.Observe = &w.tally, judge.Observe
@@ -122,6 +124,7 @@ func (h *Host) Start() {
 	h.Pool, h.left, h.held, h.muted, h.blocked, h.inbox = p, false, 0, 0, 0, nil
 	h.wakes, h.alarm = tick.Never, h.inThisLife(h.wake)
 	h.note("start")
+	p.Rejoin(w.Now())
 	h.done()
 	var addrs []netip.AddrPort
 	for _, s := range h.Seeds {
@@ -365,7 +368,7 @@ func (h *Host) askSeedsLater() {
 	h.w.After(h.rng.Duration(seedsEvery/2, seedsEvery*3/2), "ask", h.index, h.inThisLife(h.askSeeds))
 }
 
-// askSeeds asks one seed that the member does not know, as node/gossip_rejoin.go does.
+// askSeeds asks one seed that the member does not know. Unlike those of AddSeeds, these follow a host that moves.
 func (h *Host) askSeeds() {
 	if h.left {
 		return

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"concord/gossip"
+	"concord/internal/prng"
 	"concord/internal/tick"
 	own "concord/sim/pool/invariants"
 	"concord/swim"
@@ -164,11 +165,27 @@ func (t *Trial) reunion() {
 	} else {
 		within = min(within, longMemory/2) // before they forget one another, and ask their seeds
 	}
+	for range prng.New(w.Seed).Fork("power cuts").IntN(3) {
+		t.powerCut()
+	}
 	w.Mend()
 	t.calm()
 	t.agree("convergence", within, "a partition")
 	t.seed(t.seeds)
 	t.recover()
+}
+
+// powerCut restarts all members at once, without seeds. They have only the members that they saved.
+func (t *Trial) powerCut() {
+	t.seed(nil)
+	for _, h := range t.w.Hosts {
+		h.kept.peers = h.Pool.Peers()
+		h.Crash()
+	}
+	for _, h := range t.w.Hosts {
+		t.start(h)
+	}
+	t.w.Run(t.w.Swim.ReconnectInterval)
 }
 
 // firewall makes a member's machine refuse all that comes from outside. Others get the same answer from a machine

@@ -49,7 +49,7 @@ var dataFiles = []dataFile{
 		"named 'operator-token.new' until the token is valid."},
 	{"serf/member", "", "The name and address of the agent in the LAN pool. They reveal a copied data directory."},
 	{"serf/incarnation", "", "The incarnation of the agent in the LAN pool."},
-	{"serf/peers", "", "The last known members, which the agent rejoins after a restart."},
+	{"serf/peers", "", "Address, name and ID of up to 512 members, also failed ones, which the agent rejoins after a restart."},
 	{"serf/event-clock", "", "The Lamport time of the next user event, so that no event is delivered again."},
 	{"serf/cluster", "", "The cluster ID, or only the gossip pool before that, with its servers, seeds and " +
 		"neighbours. On a server that a recovery replaced, also the successor."},
@@ -59,7 +59,7 @@ var dataFiles = []dataFile{
 		"its format until the [upgrade is finished](guides/upgrade.md#finish-the-upgrade)."},
 	{"serf/servers", "", "With 'bootstrap': the servers that have joined, so that no second cluster is formed."},
 	{"serf/remote-incarnation", "", "The incarnation of the server in the WAN pool."},
-	{"serf/remote-peers", "", "The last known members of the WAN pool."},
+	{"serf/remote-peers", "", "Up to 512 members of the WAN pool, in the same form."},
 	{"serf/consul-agents", "servers", "The addresses of Consul agents, while the server serves them."},
 	{"serf/local.keyring", "", "**Secret.** With gossip encryption: the keys of the LAN pool, the primary key first."},
 	{"serf/remote.keyring", "", "**Secret.** With gossip encryption: the keys of the WAN pool."},

@@ -1,5 +1,5 @@
 // Package snapshot is a gossip agent's memory in a file. With it the agent rejoins its pool after a restart, and gets
-// no event twice. The file has the agent's ID, the live members, and the Lamport clocks.
+// no event twice. The file has the agent's ID, the live and some failed members, and the Lamport clocks.
 //
 // Like Serf's, the file has lines of text, and each line changes what those before it said. It can read Serf's files.
 // The agent writes a line before it acts on the news. Once the file is several times larger than necessary, a new one
@@ -22,6 +22,7 @@ import (
 	"strings"
 
 	"concord/internal/durable"
+	"concord/swim"
 )
 
 // header is the first line. To Serf it is a comment.
@@ -53,6 +54,9 @@ type State struct {
 	// none.
 	EventClock, QueryClock uint64
 	Alive                  map[string]netip.AddrPort
+
+	ids    map[string]string // of the live members, by name
+	failed []swim.Peer       // in the order of their failures
 }
 
 // File is an open snapshot. It is not safe for concurrent use.
@@ -84,7 +88,7 @@ func Open(path string, rejoin bool) (*File, State, error) {
 	if err := s.compact(); err != nil {
 		return nil, State{}, err
 	}
-	state.Alive = maps.Clone(state.Alive)
+	state.Alive, state.ids, state.failed = maps.Clone(state.Alive), maps.Clone(state.ids), slices.Clone(state.failed)
 	return s, state, nil
 }
 
@@ -118,7 +122,7 @@ func (s *State) read(r io.Reader, rejoin bool) error {
 			return err
 		}
 		if line == leave && !rejoin {
-			s.EventClock, s.QueryClock = 0, 0
+			s.EventClock, s.QueryClock, s.ids, s.failed = 0, 0, nil, nil
 			clear(s.Alive)
 		}
 		if err := s.apply(strings.TrimSuffix(line, "\n")); err != nil {
@@ -134,6 +138,8 @@ func (s *State) apply(line string) error {
 	}
 	key, value, ok := strings.Cut(line, ": ")
 	switch {
+	case key == keyMember || key == keyFailed:
+		s.applyPeer(key, value)
 	case line == "" || line[0] == '#' || line+"\n" == leave:
 	case key == "clock" || key == "coordinate": // Serf's, not needed here
 	case !ok:
@@ -141,7 +147,7 @@ func (s *State) apply(line string) error {
 	case key == "alive":
 		return s.applyAlive(value)
 	case key == "not-alive":
-		delete(s.Alive, value)
+		s.forget(value)
 	case key == "id":
 		s.ID = value
 	default:
@@ -160,7 +166,7 @@ func (s *State) applyAlive(value string) error {
 	if err != nil {
 		return err
 	}
-	if len(s.Alive) < maxMembers {
+	if s.forget(value[:i]); len(s.Alive) < maxMembers {
 		s.Alive[value[:i]] = addr
 	}
 	return nil
@@ -196,6 +202,12 @@ func (s *State) encode() []byte {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Alive)) {
 		fmt.Fprintf(&b, "alive: %s %s\n", name, s.Alive[name])
+		if s.ids[name] != "" {
+			fmt.Fprintln(&b, peerLine(keyMember, s.peer(name)))
+		}
+	}
+	for _, p := range s.failed {
+		fmt.Fprintln(&b, peerLine(keyFailed, p))
 	}
 	return b.Bytes()
 }
@@ -230,9 +242,9 @@ func (s *File) SetAlive(name string, addr netip.AddrPort) error {
 	return s.add(false, fmt.Sprintf("alive: %s %s", name, addr))
 }
 
-// SetGone remembers that a member is no longer alive.
+// SetGone forgets a member.
 func (s *File) SetGone(name string) error {
-	if _, ok := s.state.Alive[name]; !ok {
+	if _, ok := s.state.Alive[name]; !ok && !s.state.hasFailed(name) {
 		return nil
 	}
 	return s.add(false, "not-alive: "+name)

@@ -70,7 +70,8 @@ func (w world) Irrelevant() []explore.Field {
 		{Name: "swim.tools.env"}, {Name: "swim.tools.members"}, {Name: "swim.tools.net"}, {Name: "swim.events.env"},
 		{Name: "swim.sender.env"}, {Name: "swim.sender.members"}, {Name: "swim.sender.events"},
 		{Name: "swim.sender.wards"}, {Name: "swim.fallback.env"}, {Name: "swim.antiEntropy.events"},
-		{Name: "swim.identity.joins"},
+		{Name: "swim.identity.joins"}, {Name: "swim.retries.joins"}, {Name: "swim.retries.sync"},
+		{Name: "swim.retries.identity"},
 		// Scratch.
 		{Name: "swim.roster.picked"}, {Name: "swim.queue.picked"}, {Name: "swim.roster.watch"},
 		// The judge's state counts, because a step may be wrong after only some histories. These are no part of it.
