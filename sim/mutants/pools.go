@@ -51,7 +51,7 @@ var poolsOnly = []Mutant{
 		Old: "if m := r.at((start+i)%total, recent); m.claim.State == StateDead {",
 		New: "if m := r.at((start+i)%total, recent); m.claim.State == StateAlive {"},
 	{Name: "only-live-saved", What: "failed members are not saved, so a power cut makes a partition last", File: "swim/peers.go", Preset: Pools,
-		Old: "			lost = append(lost, lostPeer{peerOf(m.claim), m.deadline.since})\n", New: ""},
+		Old: "	return peers[:min(len(peers), maxPeers)]", New: "	return append(keepers, living...)"},
 	{Name: "missing-not-saved", What: "a saved member that has not responded since the start is not saved again", File: "swim/peers.go", Preset: Pools,
 		Old: "range n.retries.missing {", New: "range n.retries.missing[:0] {"},
 	{Name: "exiles-not-asked", What: "failed members that were forgotten are not asked whether they are back", File: "swim/exile.go", Preset: Pools,

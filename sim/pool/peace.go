@@ -16,7 +16,7 @@ import (
 // for dead.
 func (t *Trial) peace() []func() {
 	return []func(){t.quiet, t.events, t.brokenLink, t.witnesses, t.withoutUDP, t.slowness, t.reunion, t.firewall,
-		t.restart, t.failure, t.lostRestart, t.slander, t.exodus, t.departure, t.forgetting}
+		t.restart, t.failure, t.lostRestart, t.slander, t.exodus, t.blackout, t.departure, t.forgetting}
 }
 
 // quiet waits until slow members have recovered. Then nothing else may happen: members probe in rounds, and send no
@@ -148,14 +148,7 @@ func (t *Trial) reunion() {
 	if len(w.Hosts) < 4 {
 		return
 	}
-	t.checks.accuracy.CalmSince = tick.Never
-	for i, h := range w.Hosts {
-		h.Group = i % 2
-	}
-	w.Cut(0, 1)
-	w.Cut(1, 0)
-	// They find out in time, and the news has spread.
-	w.Run(t.bounds.Detection() + 2*w.Swim.GossipToTheDead)
+	t.split()
 	within := t.bounds.Convergence(seedsEvery, len(t.seeds))
 	if w.Swim.ReconnectTimeout < longMemory {
 		w.Run(w.Swim.ReconnectTimeout)
@@ -165,9 +158,6 @@ func (t *Trial) reunion() {
 	} else {
 		within = min(within, longMemory/2) // before they forget one another, and ask their seeds
 	}
-	for range prng.New(w.Seed).Fork("power cuts").IntN(3) {
-		t.powerCut()
-	}
 	w.Mend()
 	t.calm()
 	t.agree("convergence", within, "a partition")
@@ -175,17 +165,42 @@ func (t *Trial) reunion() {
 	t.recover()
 }
 
-// powerCut restarts all members at once, without seeds. They have only the members that they saved.
-func (t *Trial) powerCut() {
+// split cuts the pool in two, until each part takes the other one for dead.
+func (t *Trial) split() {
+	w := t.w
+	t.checks.accuracy.CalmSince = tick.Never
+	for i, h := range w.Hosts {
+		h.Group = i % 2
+	}
+	w.Cut(0, 1)
+	w.Cut(1, 0)
+	// They find out in time, and the news has spread.
+	w.Run(t.bounds.Detection() + 2*w.Swim.GossipToTheDead)
+}
+
+// blackout restarts all members of a split pool at once, once or twice. They have no seeds, and meet again through the
+// members that they saved. Half of the trials leave it out, because it takes long.
+func (t *Trial) blackout() {
+	w, rng := t.w, prng.New(t.w.Seed).Fork("blackout")
+	if len(w.Hosts) < 4 || rng.Chance(1, 2) {
+		return
+	}
+	t.split()
 	t.seed(nil)
-	for _, h := range t.w.Hosts {
-		h.kept.peers = h.Pool.Peers()
-		h.Crash()
+	for range 1 + rng.IntN(2) {
+		for _, h := range w.Hosts {
+			h.kept.peers = h.Pool.Peers()
+			h.Crash()
+		}
+		for _, h := range w.Hosts {
+			t.start(h)
+		}
+		w.Run(w.Swim.ReconnectInterval)
 	}
-	for _, h := range t.w.Hosts {
-		t.start(h)
-	}
-	t.w.Run(t.w.Swim.ReconnectInterval)
+	w.Mend()
+	t.agree("convergence", t.bounds.Convergence(seedsEvery, len(t.seeds)), "a power cut during a partition")
+	t.seed(t.seeds)
+	t.recover()
 }
 
 // firewall makes a member's machine refuse all that comes from outside. Others get the same answer from a machine
