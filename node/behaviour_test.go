@@ -46,12 +46,15 @@ func TestRestartKeepsSessions(t *testing.T) {
 	s := catalog.Session{ID: sessionID, Node: "n3", Behavior: catalog.BehaviorRelease,
 		NodeChecks: []string{catalog.SerfCheckID}}
 	require.True(t, holder.command(&catalog.CreateSession{Session: s}).OK)
-	holder.paused, other.paused = true, true
+	other.paused = true
 	failed := func(name string) func() bool {
 		return func() bool { m, _ := c.boss().Member(name); return m.State == swim.StateDead }
 	}
-	c.until("both have failed", func() bool { return failed("n3")() && failed("n4")() })
-	c.until("one of them in the catalog", func() bool { return c.serfHealth()["n4"] == catalog.HealthCritical })
+	c.until("the other one has failed", failed("n4"))
+	c.pass(returnTime / 2)
+	require.Equal(t, catalog.HealthCritical, c.serfHealth()["n4"])
+	holder.paused = true
+	c.until("the holder has failed", failed("n3"))
 	c.pass(returnTime / 2)
 	require.Equal(t, catalog.HealthPassing, c.serfHealth()["n3"])
 	holder.paused, holder.backlog = false, nil
