@@ -14,7 +14,7 @@ import (
 func TestFirewallWhileGossipMissesAMember(t *testing.T) {
 	t.Parallel()
 	r := Run(373061649000031, nil)
-	known.Bug(t, "firewall-fails-member", "n00002 takes n00008 for dead, which is well", func(t require.TestingT) {
+	known.Bug(t, "firewall-fails-member", "n00004 takes n00008 for dead, which is well", func(t require.TestingT) {
 		require.NoError(t, r.Err())
 	})
 }
