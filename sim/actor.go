@@ -44,6 +44,8 @@ func (w *simulation) makeActors() {
 		all = restoreWorkloads
 	case len(w.run.Floods) > 0:
 		all = overloadWorkloads
+	case w.run.Turnover:
+		all = turnoverWorkloads
 	}
 	for _, workload := range all {
 		for _, d := range w.worlds {

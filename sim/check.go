@@ -328,7 +328,7 @@ func (c *checkers) beliefs() {
 			continue
 		}
 		c.inForce(h)
-		viewer := fmt.Sprintf("%s (life %d)", h.name, h.epoch)
+		viewer := fmt.Sprintf("%s (host %d, life %d)", h.name, h.index, h.epoch)
 		if place, on := h.node.Coordinate(); on {
 			c.verify("coordinates", c.coordinates.At(viewer, place, h.node.GossipStats().Samples))
 		}

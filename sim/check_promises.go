@@ -113,6 +113,11 @@ of the data would have given the same answers. Without one, a client read old da
 	"told":                 {Correctness, "What a server tells others of itself, its votes and entries, is on its disk (Raft, figure 2)."},
 	"upgrade": {Correctness, "Only an operator's finish ends the rollback, and its response says whether it has. " +
 		"Each server of the configuration, up or down, can read the log."},
+	"live is healthy":  {Liveness, "A running agent is soon healthy in the catalog, whoever had its name, address or ID."},
+	"dead is critical": {Liveness, "No node stays healthy in the catalog without a running machine."},
+	"steady health":    {Correctness, "No other member changes the serfHealth of a running agent."},
+	"no twin, no stop": {Correctness, "An agent stops only if another running one has its ID or its name."},
+	"events arrive":    {Liveness, "A user event reaches each agent of the pool, whatever their clocks do."},
 	"upgrade progress": {Liveness, "A healed cluster accepts all that its former release could do. " +
 		"Once all servers are upgraded, the finish succeeds, and every feature is accepted."},
 	"upgrade status": {Correctness, "The leader's status promises no rollback that the log has ended, " +

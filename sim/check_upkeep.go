@@ -22,11 +22,10 @@ const (
 // It finds the tasks in the committed state, and never asks those who have to do them.
 type upkeepChecker struct {
 	idle
-	w         *World
-	deadlines invariants.Deadlines
-	tasks     []invariants.Task
-	events    uint64        // the sum of elections, starts and restores at the last look
-	synced    map[*Host]int // how many restores there had been when the catalog last had all records of an agent
+	taskList
+	w      *World
+	events uint64        // the sum of elections, starts and restores at the last look
+	synced map[*Host]int // how many restores there had been when the catalog last had all records of an agent
 }
 
 func upkeepCheckers(w *World) []actor { return []actor{&upkeepChecker{w: w, synced: map[*Host]int{}}} }
@@ -78,7 +77,13 @@ func (w *World) hasQuorum() bool {
 	}))
 }
 
-func (x *upkeepChecker) pending(promise string, within time.Duration, format string, args ...any) {
+// taskList has what is still to be done, and since when.
+type taskList struct {
+	tasks     []invariants.Task
+	deadlines invariants.Deadlines
+}
+
+func (x *taskList) pending(promise string, within time.Duration, format string, args ...any) {
 	x.tasks = append(x.tasks, invariants.Task{Promise: promise, Within: within, What: fmt.Sprintf(format, args...)})
 }
 

@@ -220,17 +220,28 @@ func (n *nemesis) move(r *prng.Rand, h *Host, meanwhile func(old *Host)) {
 		if n.over {
 			return
 		}
-		t := n.w.newTwin(true)
-		h.gossip, h.wan, h.outside, h.rpc, t.gossip, t.wan, t.outside, t.rpc =
-			t.gossip, t.wan, t.outside, t.rpc, h.gossip, h.wan, h.outside, h.rpc
-		for _, m := range []*Host{h, t} {
-			for _, a := range m.addresses() {
-				n.w.byAddr[a] = m
-			}
-		}
-		meanwhile(t)
+		meanwhile(h.takeNewAddresses())
 		h.restart()
 	})
+}
+
+// takeNewAddresses moves a host that is down, and returns a twin, not started, at its old addresses.
+func (h *Host) takeNewAddresses() *Host {
+	t := h.w.newTwin(h.server)
+	h.swapAddresses(t)
+	return t
+}
+
+func (h *Host) swapAddresses(o *Host) {
+	h.gossip, h.wan, h.outside, o.gossip, o.wan, o.outside = o.gossip, o.wan, o.outside, h.gossip, h.wan, h.outside
+	if h.server { // that of a client agent is made from its ID
+		h.rpc, o.rpc = o.rpc, h.rpc
+	}
+	for _, m := range []*Host{h, o} {
+		for _, a := range m.addresses() {
+			h.w.byAddr[a] = m
+		}
+	}
 }
 
 func (h *Host) addresses() []string { return []string{h.gossip, h.wan, h.outside, string(h.rpc)} }

@@ -74,6 +74,8 @@ type Host struct {
 	tokens     local.Tokens
 	ends       map[string]func() // of the spans under way
 
+	predecessor *Host // the machine that it has replaced, if both ran for a while
+
 	loop    *eventLoop    // nil: inputs take no time
 	gates   [2]gate       // for floods and bystanders
 	wake    time.Duration // of the tick that is scheduled
@@ -317,6 +319,7 @@ func (h *Host) crash(why string) {
 func (h *Host) Stop(why error) {
 	epoch := h.epoch
 	ending := time.Duration(0)
+	h.w.checks.stops(h, why)
 	if h.checkFenced(why) { // a real one takes no more input, and finishes writing its files
 		h.pause()
 		ending = 2 * h.w.faults.FsyncTime

@@ -22,6 +22,7 @@ var presets = map[string]func(seed uint64) Options{
 	"real":     realistic,
 	"liveness": liveness,
 	"usurper":  usurper,
+	"turnover": turnover,
 	"tokens":   losingTokens,
 	"disks":    losingDisks,
 	"late":     late,
@@ -48,6 +49,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	restore  two datacenters that are restored from archives, and a primary that is rebuilt empty
 //	locks    restores beside locks, lock-delays, and the TTLs of sessions and keys
 //	usurper  servers are cloned, superseded and moved
+//	turnover names, addresses and IDs change hands, wall clocks are set, and machines are suspended
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 //	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop
 //	procedures writes that are no commands lose their responses, and wait in paused servers

@@ -8,6 +8,12 @@ var identity = []Mutant{
 		Old: "	if cmd == nil || !r.roster.Confirmed(m) {\n", New: "	if cmd == nil {\n"},
 	{Name: "start-forgets-agents", What: "a server that has just started removes the nodes that it has not met yet",
 		File: "node/duty/reconcile.go", Old: "	case absence == swim.Forgotten ||", New: "	case true ||"},
+	{Name: "health-by-exact-name", What: "the leader takes WEB1 and web1 for two nodes, and writes the health of both to one",
+		File: "node/duty/reconcile_records.go", Preset: "turnover", Old: "return strings.ToLower(name) }", New: "return name }",
+		Also: &Mutant{File: "node/duty/reconcile.go", Old: " NodeID: m.ID,", New: ""}},
+	{Name: "namesake-fails-live-node", What: "the leader acts on each member whose name differs from a node's in letter case",
+		File: "node/duty/reconcile_match.go", Preset: "turnover",
+		Old: "		if best[fold(m.Name)] == &members[i] {\n", New: "		if true {\n"},
 	{Name: "copy-fights", What: "a copy of a node claims to be the node, instead of asking whether the other one lives", File: "swim/namesake.go",
 		Old: "	case moved && !d.isSettled():", // the next case would ask, too
 		New: "	case moved:\n		c.refute(u)\n	case moved && !d.isSettled():",
