@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"concord/catalog"
@@ -79,11 +80,11 @@ func (w *World) coordinatesStuck() string {
 		return err.Error()
 	}
 	for _, c := range answer.Value.([]*catalog.Coordinate) {
-		placed[c.Node] = true
+		placed[strings.ToLower(c.Node)] = true // it keeps its spelling until the agent sends the next one
 		w.checks.verify("coordinates", c.Coord.Validate())
 	}
 	for _, h := range w.hosts {
-		if !placed[h.name] {
+		if !placed[strings.ToLower(h.name)] {
 			return "the catalog has no coordinate of " + h.name
 		}
 	}
@@ -91,7 +92,7 @@ func (w *World) coordinatesStuck() string {
 		return err.Error()
 	}
 	for _, n := range answer.Value.([]*catalog.Node) {
-		delete(placed, n.Node)
+		delete(placed, strings.ToLower(n.Node))
 	}
 	if len(placed) > 0 {
 		w.fail("coordinates", "the catalog has coordinates of nodes that it does not know: %v", slices.Sorted(maps.Keys(placed)))

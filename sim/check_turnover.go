@@ -2,11 +2,13 @@ package sim
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"concord/catalog"
+	"concord/swim"
 )
 
 // The checks of Options.Turnover: the catalog follows the machines, and user events arrive.
@@ -16,8 +18,9 @@ const (
 	healthTime = 50 * second
 	// steadyTime is how long a node must have been healthy until no former owner of its name may affect it.
 	steadyTime = 10 * second
-	// deliveryTime covers the push/pulls that repair what gossip has missed.
-	deliveryTime = 70 * second
+	// gossipTime is how long gossip has for an event. Then the receiver joins the sender: if all others have restarted,
+	// only that one has the event, and no bound says when the two would meet by chance.
+	gossipTime, deliveryTime = 50 * second, 60 * second
 	// meetTime is how long an agent must have been in the pool until events count.
 	meetTime = 5 * second
 )
@@ -134,6 +137,7 @@ type deliveryChecker struct {
 type owedEvent struct {
 	id       string
 	from, to life
+	fired    time.Duration
 }
 
 func deliveryCheckers(w *World) []actor {
@@ -157,7 +161,7 @@ func (x *deliveryChecker) step() {
 		id := x.sender.fire(from)
 		for _, to := range w.hosts {
 			if settled(x.met[to.life()]) {
-				x.owed = append(x.owed, owedEvent{id, from.life(), to.life()})
+				x.owed = append(x.owed, owedEvent{id, from.life(), to.life(), w.Now()})
 			}
 		}
 	}
@@ -165,8 +169,14 @@ func (x *deliveryChecker) step() {
 		return e.from.ended() || e.to.ended() || w.checks.events.Reached(e.id, e.to.host.name)
 	})
 	for _, e := range x.owed {
-		if e.from.host.state == hostUp && e.to.host.state == hostUp {
-			x.pending("events arrive", deliveryTime, "event %s of %s has not reached %s", e.id, e.from.host.name, e.to.host.name)
+		from, to := e.from.host, e.to.host
+		if from.state != hostUp || to.state != hostUp {
+			continue
+		}
+		x.pending("events arrive", deliveryTime, "event %s of %s has not reached %s", e.id, from.name, to.name)
+		if w.Now()-e.fired > gossipTime {
+			w.cover("an event needs a push/pull with its sender")
+			to.input(func() { to.node.Join([]netip.AddrPort{netip.MustParseAddrPort(from.gossip)}, func(swim.JoinResult) {}) })
 		}
 	}
 }
