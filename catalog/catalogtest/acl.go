@@ -2,6 +2,7 @@ package catalogtest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -141,8 +142,27 @@ func (g *Generator) copyACL() catalog.Command {
 			}
 		}
 	}
-	c.There = answerAfter(&catalog.ACLChangesQuery{Tokens: true}, c).Value.(*catalog.ACLChanges).There
+	here, copied := record[catalog.ACLChanges](g, &catalog.ACLChangesQuery{Tokens: true}), subjects(&c.ACLChanges)
+	for i, subject := range subjects(here) {
+		if slices.Contains(copied, subject) {
+			c.There = append(c.There, here.There[i])
+		}
+	}
 	return c
+}
+
+// subjects names the records, in the order that There has in a query's answer.
+func subjects(c *catalog.ACLChanges) (names []string) {
+	for _, p := range c.Policies {
+		names = append(names, "policy "+p.ID)
+	}
+	for _, r := range c.Roles {
+		names = append(names, "role "+r.ID)
+	}
+	for _, t := range c.Tokens {
+		names = append(names, "token "+t.AccessorID)
+	}
+	return names
 }
 
 // copyToken draws the replica of one token, which may take the accessor ID or the secret of another.

@@ -11,7 +11,6 @@ import (
 
 	"concord/catalog"
 	"concord/internal/prng"
-	"concord/store/memstore"
 )
 
 // Generator draws for one state.
@@ -53,7 +52,7 @@ func (g *Generator) Command(index uint64) catalog.Command {
 // Drawn returns what a generator with a fixed seed draws for an empty state. A kind that is missing there is in no
 // property test.
 func Drawn() (commands []catalog.Command, queries []catalog.Query) {
-	g := New(prng.New(1).IntN, func(q catalog.Query) catalog.Answer { return answerAfter(q) })
+	g := New(prng.New(1).IntN, emptyState{}.read)
 	for range 2000 {
 		cmd := g.Command(1)
 		commands = append(commands, cmd, Unguarded(cmd))
@@ -61,18 +60,17 @@ func Drawn() (commands []catalog.Command, queries []catalog.Query) {
 	return slices.Compact(commands), g.Queries(1)
 }
 
-// answerAfter answers a query from a new state with some commands. That is in memory, so an error is a bug.
-func answerAfter(q catalog.Query, commands ...catalog.Command) catalog.Answer {
-	state := memstore.Open(memstore.NewDisk()).NewBatch()
-	defer state.Close()
-	for i, cmd := range commands {
-		if _, _, err := catalog.Apply(state, uint64(i+1), cmd, nil); err != nil {
-			panic(err)
-		}
-	}
-	a, err := catalog.Run(state, q)
+// emptyState is a catalog.View without rows.
+type emptyState struct{}
+
+func (emptyState) Get([]byte) ([]byte, bool, error)                 { return nil, false, nil }
+func (emptyState) Scan(_, _ []byte, _ func(_, _ []byte) bool) error { return nil }
+func (emptyState) Last(_, _ []byte) ([]byte, []byte, bool, error)   { return nil, nil, false, nil }
+
+func (s emptyState) read(q catalog.Query) catalog.Answer {
+	a, err := catalog.Run(s, q)
 	if err != nil {
-		panic(err)
+		panic(err) // there is no row that could be corrupt
 	}
 	return a
 }

@@ -42,7 +42,9 @@ func (g *Generator) mesh() catalog.Command {
 // meshService draws an instance. A gateway mostly has the name of an entry, and a proxy has what entries add to.
 func (g *Generator) meshService(id, name string) *catalog.NodeService {
 	s := g.service()
-	s.ID, s.Service = id, name
+	if s.ID, s.Service = id, name; g.oneIn(2) {
+		s.Kind, s.Mesh = pick(g, gatewayKinds...), catalog.Mesh{}
+	}
 	if s.Kind == catalog.KindProxy {
 		c := catalog.ProxyConfig{DestinationServiceName: pick(g, meshNames...), Mode: g.orNone("transparent"),
 			Upstreams:         []catalog.Upstream{{DestinationName: pick(g, meshNames...), LocalBindPort: 1}},

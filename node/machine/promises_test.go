@@ -123,11 +123,11 @@ func (r *randomRun) steps(n int) {
 	}
 }
 
-// follow begins to follow the first query of each kind, and every nth of the others.
+// follow begins to follow the first query of each kind and number of topics, and every nth of the others.
 func (r *randomRun) follow(nth int) {
 	kinds := map[string]bool{}
 	for i, q := range r.g.Queries(r.index()) {
-		if kind := catalogtest.Kind(q); !kinds[kind] || i%nth == 0 {
+		if kind := fmt.Sprint(catalogtest.Kind(q), len(catalog.Topics(q))); !kinds[kind] || i%nth == 0 {
 			r.watches.Add(uint64(len(r.queries)), catalog.Topics(q))
 			r.queries, r.last, kinds[kind] = append(r.queries, q), append(r.last, r.read(r.m, q)), true
 		}
@@ -248,7 +248,7 @@ func TestARefusedCommandIsNotApplied(t *testing.T) {
 func TestACachedResultEqualsAFreshOne(t *testing.T) {
 	t.Parallel()
 	atBothFormats(t, tier.Size[uint64](1, 5), func(r *randomRun) {
-		r.follow(tier.Size(13, 1))
+		r.follow(tier.Size(29, 1))
 		r.steps(300)
 		saved, err := machinetest.Save(r.m)
 		require.NoError(r, err)
