@@ -192,6 +192,9 @@ var anyGateway = topicMesh(anyService)
 
 // gatewayInstances are those of the gateways of a kind that lead to a service.
 func (r *reader) gatewayInstances(kind, service string, tags []string, meta map[string]string) (list []instance) {
+	if service == "" { // servicesOfGateway would take it for all services
+		return nil
+	}
 	for _, e := range r.configEntries(kind) {
 		if len(r.servicesOfGateway(e, service)) == 0 {
 			continue

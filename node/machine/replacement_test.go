@@ -62,6 +62,15 @@ func TestAReplacedGatewayLeavesItsLists(t *testing.T) {
 	}
 }
 
+// A template of a prepared query can yield that name.
+func TestNoGatewayLeadsToAnEmptyName(t *testing.T) {
+	t.Parallel()
+	m := atFormat(t, level.Concord4)
+	do(t, m, edgeEntry(catalog.KindTerminatingGateway, `"Services":[{"Name":"db"}]`))
+	do(t, m, edge(catalog.KindTerminatingGateway, ""))
+	require.Empty(t, answerOf(t, m, &catalog.HealthServiceQuery{Mesh: true}).Value)
+}
+
 // The two names are equal for strings.EqualFold, but not in lower case.
 func TestAProxyLeavesAServiceWithASimilarName(t *testing.T) {
 	t.Parallel()
