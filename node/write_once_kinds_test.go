@@ -10,6 +10,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/catalogtest"
+	"concord/catalog/entry"
 	"concord/catalog/level"
 	"concord/internal/prng"
 	"concord/internal/tier"
@@ -50,6 +51,10 @@ func everyCommandAppliesOnce(t *testing.T, format uint8) {
 		require.Less(t, i, 10_000, "these never succeed: %v", catalogtest.Missing(catalog.Commands(), repeated))
 		cmd := g.Command(h.machine.Index() + 1)
 		req, inner := drawnWrite(cmd, i), catalogtest.Unguarded(cmd)
+		if mayPurge(inner) { // a purged value is withheld from a repeated transaction, too
+			repeat()
+			repeat = func() {}
+		}
 		first, entries := h.attempt(req)
 		result := cmp.Or(first.Result, &catalog.Result{Err: first.Err})
 		if g.Learn(result); entries == 0 { // it was refused before the log
@@ -73,6 +78,17 @@ func everyCommandAppliesOnce(t *testing.T, format uint8) {
 		}
 	}
 	require.EqualValues(t, format, h.storedLevel())
+}
+
+func mayPurge(cmd catalog.Command) bool {
+	switch cmd := cmd.(type) {
+	case *catalog.WriteConfigEntry:
+		return cmd.Entry.Kind == entry.KindHistory
+	case *catalog.DeleteConfigEntry:
+		return cmd.Kind == entry.KindHistory
+	}
+	_, purges := cmd.(*catalog.PurgeHistory)
+	return purges
 }
 
 // outcomeOf is what a response tells another agent about a write.

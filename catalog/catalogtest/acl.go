@@ -55,7 +55,8 @@ func (g *Generator) aclWrite() catalog.Command {
 	case 10:
 		return pick[catalog.Command](g, g.session(), &catalog.DestroySession{ID: g.sessionID()})
 	}
-	return &catalog.BootstrapACL{Token: bareToken(some.ACLIDs[2]), Reset: g.expected(g.resetIndex)}
+	id = pick(g, some.ACLIDs[2], pick(g, some.QueryIDs...)) // no other token has one of the latter
+	return &catalog.BootstrapACL{Token: bareToken(id), Reset: g.expected(g.resetIndex)}
 }
 
 // Learn tells the generator the result of a command. Only a refusal names the index that allows another bootstrap.

@@ -11,14 +11,18 @@ var peers = []string{"east", "west"}
 func (g *Generator) peering() catalog.Command {
 	name, id := pick(g, peers...), pick(g, some.ACLIDs...)
 	p := existing(g, &catalog.PeeringsQuery{Name: name}, catalog.Peering{Name: name, ID: id})
-	switch g.intn(10) {
-	case 0, 1, 2:
+	choice := g.intn(10)
+	if (p.ModifyIndex == 0 || p.State == catalog.PeeringTerminated) && g.mostly(true) {
+		choice = 0 // the others need a peering
+	}
+	switch choice {
+	case 0:
 		p.ID, p.ModifyIndex = pick(g, p.ID, p.ID, id), g.expected(p.ModifyIndex)
 		p.State = pick(g, catalog.PeeringActive, catalog.PeeringActive, catalog.PeeringPending, catalog.PeeringTerminated)
 		return &catalog.WritePeering{Peering: p}
-	case 3:
+	case 1:
 		return &catalog.DeletePeering{Name: name}
-	case 4, 5, 6:
+	case 2, 3, 4:
 		return &catalog.WriteTrust{PeeringID: p.ID, Trust: catalog.Trust{Peer: name, NameThere: g.orNone("here"),
 			Domain: pick(g, name, "far.consul", "FAR.consul"), Roots: []string{pick(g, "one", "two")}}}
 	}

@@ -1,9 +1,9 @@
 package machine_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"reflect"
 	"slices"
 	"testing"
@@ -89,13 +89,15 @@ func (r *randomRun) finish(format uint8) {
 	r.apply(wire.AppendLevels(nil, &wire.Levels{Allowed: format, Final: true}))
 }
 
-// rows are all that is stored, except for the first key, which has the applied index.
-func (r *randomRun) rows() (all []byte) {
+// rows is a hash of all that is stored, except for the first key, which has the applied index.
+func (r *randomRun) rows() uint32 {
+	all := crc32.NewIEEE()
 	require.NoError(r, r.st.Scan([]byte{1}, nil, func(k, v []byte) bool {
-		all = append(append(all, k...), v...)
+		all.Write(k)
+		all.Write(v)
 		return true
 	}))
-	return all
+	return all.Sum32()
 }
 
 // step applies a command, and checks that it has changed nothing if it was refused.
@@ -105,7 +107,7 @@ func (r *randomRun) step() {
 	result, inner := &out.Results[0], catalogtest.Unguarded(cmd)
 	r.g.Learn(result)
 	require.Equal(r, r.format, out.Applied.Newest)
-	if bytes.Equal(before, r.rows()) {
+	if before == r.rows() {
 		require.Empty(r, out.Topics, "%s has changed nothing", described{cmd})
 		return
 	}
