@@ -31,8 +31,10 @@ var identityChanges = []struct {
 	name string
 	do   func(c *churn, h *Host)
 }{
+	{"stand-in", (*churn).standIn},
 	{"rename", func(c *churn, h *Host) { h.name = c.anyName() }},
 	{"change of address", (*churn).readdress},
+	{"second address", func(c *churn, h *Host) { h.addr = c.t.w.newAddr(h.index) }},
 	{"new ID", func(_ *churn, h *Host) { h.Forget(true) }},
 	{"ID in another case", func(c *churn, h *Host) { h.id = c.anyCase(c.anyHost().id) }},
 	{"swap of disks", (*churn).swapDisks},
@@ -44,7 +46,8 @@ var besideChurn = []string{"crash", "pause", "partition", "mend", "network", "le
 // identities returns the steps of the phase.
 func (t *Trial) identities() []func() {
 	c := &churn{nemesis: nemesis{t: t, met: t.met}, hosts: t.w.Hosts[max(0, len(t.w.Hosts)-4):]}
-	return []func(){c.begin, c.shuffle, c.startAll, c.confirm, c.stopTwin, c.startAll, c.confirm}
+	rounds := slices.Repeat([]func(){c.shuffle, c.startAll, c.confirm}, 4)
+	return slices.Concat([]func(){c.begin}, rounds, []func(){c.stopTwin, c.startAll, c.confirm})
 }
 
 // Did saves a member's name and address as an agent does, and checks that only a twin stops.
@@ -84,6 +87,18 @@ func (c *churn) anyCase(s string) string {
 		return strings.ToUpper(s)
 	}
 	return strings.ToLower(s)
+}
+
+// standIn runs a new node with the host's name at another address for a moment, like a container without a volume.
+func (c *churn) standIn(h *Host) {
+	home := h.addr
+	h.Forget(true)
+	c.readdress(h)
+	c.start(h)
+	c.t.w.Run(c.rng.Duration(0, 3*time.Second))
+	h.Crash()
+	h.Forget(true)
+	h.addr = home
 }
 
 // readdress may leave the host its former address as a second one.
@@ -127,7 +142,7 @@ func (c *churn) run(h *Host) {
 
 func (c *churn) shuffle() {
 	others := slices.DeleteFunc(choose(c.rng), func(f fault) bool { return !slices.Contains(besideChurn, f.name) })
-	for range 30 {
+	for range 7 {
 		if h := c.anyHost(); c.rng.Chance(1, 4) {
 			f := others[c.rng.IntN(len(others))]
 			c.mark(f.name)
@@ -142,8 +157,9 @@ func (c *churn) shuffle() {
 func (c *churn) change(h *Host) {
 	h.Crash()
 	c.t.w.Run(c.rng.Duration(0, time.Second))
-	for _, change := range identityChanges {
-		if c.rng.Chance(1, 3) {
+	chosen := c.rng.IntN(len(identityChanges))
+	for i, change := range identityChanges {
+		if i == chosen || c.rng.Chance(1, 6) {
 			c.mark(change.name)
 			change.do(c, h)
 		}
