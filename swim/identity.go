@@ -242,6 +242,9 @@ func (d *identity) intercepts(p *Packet, stream bool, c claimant) bool {
 		return otherID || !d.cfg.sameScope(m.From, own.Name)
 	case otherID && m.Target == own.Name: // Silence would prove a forged claim that this name has left with another ID.
 		d.net.respond(p, stream, Message{Type: MsgNack, Seq: m.Seq, From: own.Name}, own)
+		if d.rival.again && d.rival.claim.ID == m.TargetID { // see traceNamesake
+			d.rivalGone(true, c)
+		}
 	}
 	return otherID
 }
@@ -301,6 +304,7 @@ func (d *identity) onTimeout(c claimant) {
 	}
 	d.rival.again = true
 	d.pingRival()
+	d.traceNamesake()
 }
 
 // onRefused treats the rival as gone if no process listens at its address.

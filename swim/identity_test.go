@@ -58,6 +58,18 @@ func TestFormerAddressLeadsToTheMemberItself(t *testing.T) {
 	}
 }
 
+// The member joins nobody, and acks the probes that are meant for its predecessor.
+func TestPredecessorsAddressLeadsToTheMember(t *testing.T) {
+	t.Parallel()
+	w := settledPool(t)
+	w.cut = func(a, b *peer) bool { return a == b } // as encryption does
+	old := w.peers[3]
+	w.crash(old)
+	successor := w.namesake(old, "a lower ID", 900)
+	w.byAddr[old.addr] = successor
+	w.until(10*time.Second, "it has the name", w.holds(successor))
+}
+
 func TestSuccessorIsNoCopy(t *testing.T) {
 	t.Parallel()
 	w := settledPool(t)
@@ -159,4 +171,16 @@ func TestChallengeBesideAnEarlierRelease(t *testing.T) {
 		asker.HandleStream(w.now, Packet{Addr: asked.addr, Message: asked.Output().Streams[0].Message})
 		require.Equal(t, c.stops, asker.Output().Stop != nil, "%+v", c)
 	}
+}
+
+// The two departures differ only in their IDs, which the judge must not overlook.
+func TestFormerNameLeavesAfterItsSuccessor(t *testing.T) {
+	t.Parallel()
+	n, err := New(Config{Name: "new", ID: "b", Addr: address(1), Incarnation: 7, Former: Former{"old", address(2)},
+		Observe: NewObserver("new")}, nil, 0)
+	require.NoError(t, err)
+	heard(n, 0, Update{State: StateLeft, Name: "old", From: "old", ID: "a", Addr: address(2), Incarnation: 7})
+	n.StreamRefused(0, address(2))
+	m, _ := n.Member("old")
+	require.Equal(t, "b", m.ID)
 }

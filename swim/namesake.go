@@ -70,6 +70,21 @@ func (d *identity) checkConflict(a, b *Update) {
 		a.Name, a.ID, a.Addr, b.ID, b.Addr)
 }
 
+// traceNamesake has another member ping a silent namesake, in case its address leads to this one. This member would
+// then ack its probes, and so keep it alive for good. The challenge may not show that, because encryption drops a
+// member's own packets. A member that is joining takes the name of a silent node anyway.
+func (d *identity) traceNamesake() {
+	r := d.rival.claim
+	if r.ID == d.cfg.ID || len(d.joins.pending) > 0 {
+		return
+	}
+	for _, helper := range d.members.random(1, nil, d.rng) {
+		req := d.pingReq(r.Name, r.Addr, nonce(d.rng))
+		req.TargetID = r.ID
+		d.net.sendStream(helper.claim.Addr, req, nil)
+	}
+}
+
 // onNamesake takes the ack of a live node with this member's name and another ID.
 func (d *identity) onNamesake(r *Update, m *Message, c claimant) {
 	if d.wasFirst(r, m) {

@@ -145,6 +145,9 @@ func (j *Judge) explainBeliefs() {
 func (j *Judge) explain(is *Belief) {
 	s, step, b := &j.member, j.work.step, j.member.belief(is.Name)
 	switch {
+	case s.settings.Exact && is.State == Left && b.State == Left && is.Incarnation == b.Incarnation && is.ID > b.ID:
+		j.change(is.Name, retire, Args{Claim: &is.Claim}) // another node has left under its former name, too
+		return
 	case is.State == b.State && is.Incarnation == b.Incarnation:
 		if is.State == Suspect && is.Confirmations >= len(b.authors) && s.settings.Exact {
 			j.explainConfirmation(is)
