@@ -320,6 +320,9 @@ func (a *Agent) Do(ctx context.Context, req *wire.Request) (resp *wire.Response)
 	if req.Origin.Agent == "" {
 		req.Origin.Agent = a.cfg.Node.Name
 	}
+	if a.cfg.BeforeRequest != nil {
+		a.cfg.BeforeRequest(req)
+	}
 	resp = a.do(ctx, req)
 	a.count(req, resp)
 	return resp

@@ -23,6 +23,7 @@ import (
 	"concord/store"
 	"concord/transport/certs"
 	"concord/transport/network"
+	"concord/wire"
 )
 
 // Config has everything that an agent needs to start.
@@ -37,6 +38,8 @@ type Config struct {
 	HideBootstrap bool
 	// State is the empty store for the state of a server without a DataDir; nil: a new one. Tests count its accesses.
 	State store.Store
+	// BeforeRequest, if set, is called by Agent.Do. Tests begin a fault there, between two requests of one handler.
+	BeforeRequest func(*wire.Request)
 
 	// Secure tells that this is a member of a closed cluster (package admission).
 	Secure bool

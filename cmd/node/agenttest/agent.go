@@ -15,11 +15,13 @@ import (
 	"concord/config"
 	"concord/daemon"
 	"concord/internal/logging"
+	"concord/raft"
 	"concord/raft/rafttest"
 	"concord/sim/memnet"
 	"concord/spec"
 	"concord/store"
 	"concord/transport/network"
+	"concord/wire"
 )
 
 // Agent is a host with an agent, which may be stopped and started again. Changes of Name, IP, DataDir and Config count
@@ -37,13 +39,16 @@ type Agent struct {
 	State store.Store
 	// Level lets the agent claim an earlier release from its next start (package catalog/level); 0: this one.
 	Level uint8
+	// BeforeRequest sees each request that the agent is about to make of the servers; nil: nothing does.
+	BeforeRequest func(*wire.Request)
 	// Token is sent with all requests and commands.
 	Token string
 	// HTTP makes requests from the agent's host.
 	HTTP *http.Client
 
-	w   *World
-	who string // in the log
+	w      *World
+	who    string             // in the log
+	pauses chan chan struct{} // The event loop waits until a channel from here is closed.
 
 	mu      sync.Mutex
 	process *daemon.Agent // nil: it was never started
@@ -53,7 +58,7 @@ type Agent struct {
 
 // NewAgent adds a host with an agent that is not started yet.
 func (w *World) NewAgent(name string, hcl ...string) *Agent {
-	a := &Agent{w: w, Name: name, IP: w.NewIP(), Config: hcl}
+	a := &Agent{w: w, Name: name, IP: w.NewIP(), Config: hcl, pauses: make(chan chan struct{})}
 	a.Host, a.who = w.Net.Host(a.IP), fmt.Sprintf("%s/%s", name, a.IP)
 	a.DataDir = filepath.Join(w.dir, a.IP.String())
 	a.HTTP = &http.Client{Transport: withToken{a, &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 8,
@@ -68,7 +73,7 @@ func (a *Agent) load() (config.Runtime, error) {
 		args = append(args, "-hcl", piece)
 	}
 	rt, _, err := config.Load(append(args, a.Flags...))
-	rt.Agent.Network, rt.Agent.State = a.Host, a.State
+	rt.Agent.Network, rt.Agent.State, rt.Agent.BeforeRequest = a.Host, a.State, a.BeforeRequest
 	if a.Level != 0 && a.Level != level.Newest {
 		rt.Agent.Node.Level, rt.Agent.Node.Build = a.Level, "1.22.0+"+level.Name(a.Level)+":"
 	}
@@ -136,8 +141,23 @@ func (a *Agent) TryStart() error {
 func (a *Agent) judged(c daemon.Config) daemon.Config {
 	judge, who := rafttest.NewJudge(""), a.who
 	judge.Violated = func(v *spec.Violation) { a.w.Errorf("%s: %v", who, v) }
-	c.Node.Raft.Observe = judge.Observe
+	c.Node.Raft.Observe = func(o raft.Observation) {
+		judge.Observe(o)
+		select {
+		case resumed := <-a.pauses:
+			<-resumed
+		default:
+		}
+	}
 	return c
+}
+
+// Pause stops the event loop of a running server after its next step of Raft. As after SIGSTOP, its host still takes
+// packets, and the server finds them when it resumes. It must resume before it can stop.
+func (a *Agent) Pause() (resume func()) {
+	resumed := make(chan struct{})
+	a.pauses <- resumed
+	return func() { close(resumed) }
 }
 
 // Running tells whether the agent was started, and has neither been stopped nor ended by itself.
