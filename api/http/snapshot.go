@@ -48,7 +48,7 @@ func restoreSnapshot(q *request) (any, error) {
 	}
 	defer leave()
 	if q.s.cfg.ACLs || q.dc != "" {
-		if err := archive.Permitted(q.r.Context(), q); err != nil {
+		if err := q.mayRestore(); err != nil {
 			return nil, archiveFailure(err)
 		}
 	}
@@ -74,6 +74,14 @@ func restoreSnapshot(q *request) (any, error) {
 	q.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	fmt.Fprintln(q.w, found)
 	return alreadyAnswered{}, nil
+}
+
+// mayRestore asks the servers before the body is read. The time that they take is not the client's delay.
+func (q *request) mayRestore() error {
+	if c := q.conn; c != nil && c.behind.Swap(0) != 0 {
+		defer c.owes(c.of.within(c.of.read))
+	}
+	return archive.Permitted(q.r.Context(), q)
 }
 
 func archiveFailure(err error) error {

@@ -2,8 +2,11 @@ package httpapi
 
 import (
 	"bytes"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
@@ -64,4 +67,20 @@ func TestSnapshot(t *testing.T) {
 		require.Equal(t, c.code, got.Code, c.want)
 		require.Contains(t, got.Body.String(), c.want)
 	}
+}
+
+// The connection of a late client is closed, and the servers may need longer than the patience with it.
+func TestAClientIsNotLateWhileItsRestoreIsAuthorized(t *testing.T) {
+	t.Parallel()
+	c := &conn{of: &conns{patience: patience}}
+	f := &fake{respond: func(*wire.Request) *wire.Response {
+		require.Zero(t, c.behind.Load())
+		return &wire.Response{Code: wire.Denied}
+	}}
+	r := httptest.NewRequest("PUT", "/v1/snapshot", strings.NewReader("archive"))
+	c.begin(r)
+	s := New(Config{ACLs: true}, f, hclog.NewNullLogger())
+	_, err := restoreSnapshot(&request{s: s, w: httptest.NewRecorder(), r: r, conn: c})
+	require.Equal(t, 403, statusOf(err))
+	require.NotZero(t, c.behind.Load(), "it still owes the body")
 }
