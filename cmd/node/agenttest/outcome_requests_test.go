@@ -41,11 +41,10 @@ type requestGroup struct {
 	setup        func(*stage)
 	foundedBy    uint8 // as Agent.Level
 	irreversible bool  // Each effect needs a new stage.
-	firstTier    bool  // The first tier runs its faults too.
 }
 
 var requestGroups = []requestGroup{
-	{name: "sample", generators: sampleRequests, firstTier: true},
+	{name: "sample", generators: sampleRequests}, // The first tier runs the faults of only this one.
 	{name: "keys", generators: keyRequests},
 	{name: "catalog", generators: catalogRequests},
 	{name: "acl", generators: aclRequests, setup: (*stage).addAuthMethods},

@@ -14,10 +14,14 @@ import (
 // Each request is applied at most once, never after a later write, and not at all if its response says so.
 func TestOutcomesOfRequests(t *testing.T) {
 	t.Parallel()
-	for _, group := range requestGroups {
-		if !group.firstTier && !tier.System && !tier.Search {
-			continue
-		}
+	checkOutcomes(t, requestGroups[:sampledGroups])
+}
+
+// sampledGroups is how many groups run without the tag system.
+var sampledGroups = tier.Size(1, len(requestGroups))
+
+func checkOutcomes(t *testing.T, groups []requestGroup) {
+	for _, group := range groups {
 		t.Run(group.name, func(t *testing.T) {
 			t.Parallel()
 			Run(t, func(w *World) {
