@@ -201,6 +201,10 @@ func wholeCommand(c catalog.Command) []byte {
 		p[1]++
 		return msgpack.AppendBool(p, false)
 	}
+	if e, ok := c.(*catalog.EndTokens); ok && e.ExpiredBy.IsZero() {
+		p[1]++
+		return msgpack.AppendUint(p, 0)
+	}
 	if r, ok := c.(*catalog.RevertKeys); ok && !r.Force {
 		if p[1]++; r.UnchangedSince == 0 {
 			p[1]++
