@@ -79,6 +79,7 @@ counts none by itself (Raft, section 5.4.2).`},
 	"keys with TTL":       {Correctness, "A key with a TTL is there until its time is over, and not for much longer."},
 	"lease":               {Correctness, "No leader is elected while another one holds a lease, unless a clock is faulty."},
 	"late writes":         {Correctness, "A write that its client gave up does not come after the next one."},
+	"procedures":          {Correctness, "A procedure that writes takes effect at most once, and not if it is refused."},
 	"leader append-only":  {Correctness, "A leader never overwrites or deletes entries of its log (Raft, section 5.3)."},
 	"leader completeness": {Correctness, "A committed entry is in the logs of the leaders of all later terms (Raft, section 5.4)."},
 	"linearizability": {Correctness, `There is an order of the operations, each at one moment between its call and its answer, in which a single copy
