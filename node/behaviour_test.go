@@ -586,7 +586,7 @@ func TestPeersAreRemembered(t *testing.T) {
 	require.Equal(t, saved, c.hosts[0].files[SavedPeers])
 	c.hosts[1].crash()
 	c.until("it has failed", func() bool { return c.serfHealth()["n1"] == catalog.HealthCritical })
-	require.Equal(t, saved, c.hosts[0].files[SavedPeers])
+	require.Equal(t, "lost=10.1.0.2%3A8301&name=n1:id="+c.hosts[1].cfg.ID+"\n", c.hosts[0].files[SavedPeers])
 }
 
 // One transfer of leadership is under way at a time. It fails if the other server does not take over in time.

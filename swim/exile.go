@@ -19,6 +19,7 @@ const maxExiles = 32
 func (x *exiles) add(c *Update, rng *prng.Rand) { x.keep(peerOf(c), rng) }
 
 func (x *exiles) keep(p Peer, rng *prng.Rand) {
+	p.Lost = true
 	if x.remove(p.Name); len(*x) < maxExiles {
 		*x = append(*x, p)
 	} else {

@@ -30,8 +30,8 @@ func (s *joins) knock(to Peer, join bool) {
 	s.net.sendOver(conn{addr: to.Addr}, m, nil)
 }
 
-// onKnock takes a knock or its reply. A member that is not the target responds only if it remembers the sender, as
-// when the hosts of a pool have got each other's addresses.
+// onKnock takes a knock or its reply. A member with another ID than the target responds only if it remembers the
+// sender, as when the hosts of a pool have got each other's addresses.
 func (n *Node) onKnock(p *Packet) {
 	m := &p.Message
 	sender := claimIn(m.Members, m.From)
@@ -42,7 +42,7 @@ func (n *Node) onKnock(p *Packet) {
 			n.guards.ring.Received(p.Addr)
 			n.retries.onResponse(responder{addr: p.Addr, name: m.From, claim: sender, join: m.Join})
 		}
-	case n.cfg.isTarget(m) || sender != nil && n.remembers(sender):
+	case n.cfg.isTarget(m) && (m.TargetID == "" || m.TargetID == n.cfg.ID), sender != nil && n.remembers(sender):
 		reply := Message{Type: MsgPushPullReply, Seq: seqKnock, From: n.cfg.Name, Join: m.Join, Buckets: bucketSet{1}}
 		if m.Digest.Members != n.members.digest { // with an equal one, the sender has this claim
 			reply.Members = []*Update{n.members.self.claim}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"concord/internal/tick"
 )
 
 // Peer is a member as another one remembers it. With its name and ID, a stranger that gets its address is not taken
@@ -14,9 +16,11 @@ import (
 type Peer struct {
 	Name, ID string
 	Addr     netip.AddrPort
+	// Lost is set if the pool has gone on without it. Its address alone is then never trusted.
+	Lost bool
 }
 
-func peerOf(u *Update) Peer { return Peer{u.Name, u.ID, u.Addr} }
+func peerOf(u *Update) Peer { return Peer{Name: u.Name, ID: u.ID, Addr: u.Addr} }
 
 // maxPeers bounds the result of Peers.
 const maxPeers = 512
@@ -33,23 +37,27 @@ func (n *Node) Peers() []Peer {
 	var lost []lostPeer
 	// Each member begins after its own name. So they ask different ones first, and together save all of a large pool.
 	all := n.members.ordered()
-	first := 0
+	first, lostBefore := 0, n.aloneSince()
 	for first < len(all) && n.members.member(all[first]).claim.Name < n.cfg.Name {
 		first++
 	}
 	for i := range all {
-		switch m := n.members.member(all[(first+i)%len(all)]); {
+		m := n.members.member(all[(first+i)%len(all)])
+		p := peerOf(m.claim)
+		p.Lost = m.isGone() && (m.deadline.since < lostBefore || !n.cfg.mayKeep(m.claim))
+		switch {
 		case m.claim.State == StateLeft:
 		case n.cfg.Keeper != nil && n.cfg.Keeper(m.claim):
-			keepers = append(keepers, peerOf(m.claim))
+			keepers = append(keepers, p)
 		case m.isGone():
-			lost = append(lost, lostPeer{peerOf(m.claim), m.deadline.since})
+			lost = append(lost, lostPeer{p, m.deadline.since})
 		case len(living) < maxPeers:
-			living = append(living, peerOf(m.claim))
+			living = append(living, p)
 		}
 	}
 	n.retries.dropFound()
 	for _, t := range n.retries.missing {
+		t.Lost = t.Lost || n.members.others() > 0
 		lost = append(lost, lostPeer{t.Peer, n.retries.started})
 	}
 	slices.SortStableFunc(lost, func(a, b lostPeer) int { return cmp.Compare(b.since, a.since) })
@@ -62,14 +70,37 @@ func (n *Node) Peers() []Peer {
 	return peers[:min(len(peers), maxPeers)]
 }
 
+// mayKeep tells whether a member is a keeper, or the pool has no such role.
+func (c *Config) mayKeep(u *Update) bool { return c.Keeper == nil || c.Keeper(u) }
+
+// aloneSince is when the last keeper failed, or never if any other member is alive. The pool has not gone on without
+// that one, so it does not count as lost.
+func (n *Node) aloneSince() (since time.Duration) {
+	r := &n.members
+	if r.others() > 0 {
+		return tick.Never
+	}
+	for _, i := range r.ordered() {
+		if m := r.member(i); m.claim.State == StateDead && n.cfg.mayKeep(m.claim) {
+			since = max(since, m.deadline.since)
+		}
+	}
+	return since
+}
+
 // FormatPeers returns the form for a file: a line "ADDRESS name=NAME:id=ID" for each peer. Earlier releases take each
 // word for an address. They skip the second one without a DNS query, because what follows its colon is no port.
+// They would join whoever has the address of a lost peer, so its line is one such word: "lost=ADDRESS&name=NAME:id=ID".
 func FormatPeers(peers []Peer) string {
 	var b strings.Builder
 	for _, p := range peers {
-		b.WriteString(p.Addr.String())
-		if p.Name != "" {
-			b.WriteString(" name=" + url.QueryEscape(p.Name) + ":id=" + url.QueryEscape(p.ID))
+		switch node := "name=" + url.QueryEscape(p.Name) + ":id=" + url.QueryEscape(p.ID); {
+		case p.Lost:
+			b.WriteString("lost=" + url.QueryEscape(p.Addr.String()) + "&" + node)
+		case p.Name != "":
+			b.WriteString(p.Addr.String() + " " + node)
+		default:
+			b.WriteString(p.Addr.String())
 		}
 		b.WriteByte('\n')
 	}
@@ -80,10 +111,14 @@ func FormatPeers(peers []Peer) string {
 func ParsePeers(text string) (peers []Peer) {
 	for line := range strings.Lines(text) {
 		first, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
-		addr, errAddr := netip.ParseAddrPort(first)
+		lost := strings.HasPrefix(first, "lost=")
+		if lost {
+			rest = first
+		}
 		fields, errFields := url.ParseQuery(strings.ReplaceAll(rest, ":", "&"))
+		addr, errAddr := netip.ParseAddrPort(cmp.Or(fields.Get("lost"), first))
 		if errAddr == nil && errFields == nil {
-			peers = append(peers, Peer{fields.Get("name"), fields.Get("id"), addr})
+			peers = append(peers, Peer{fields.Get("name"), fields.Get("id"), addr, lost})
 		}
 	}
 	return peers

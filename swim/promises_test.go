@@ -138,7 +138,7 @@ func TestExiles(t *testing.T) {
 	w.crash(leaver)
 	w.crash(gone)
 	w.run(5 * time.Minute)
-	require.Equal(t, exiles{{gone.name, gone.cfg.ID, gone.addr}}, p.exiles)
+	require.Equal(t, exiles{{gone.name, gone.cfg.ID, gone.addr, true}}, p.exiles)
 	stranger := w.add(5, Config{})
 	w.crash(stranger)
 	stranger.addr = gone.addr
@@ -256,5 +256,5 @@ func TestLongSleepDoesNotResurrect(t *testing.T) {
 	w.run(5 * time.Minute)
 	require.True(t, w.agree(0)())
 	require.Equal(t, joins+1, w.peers[1].count(EventJoin), "only the sleeper came back")
-	require.Equal(t, exiles{{dead.name, dead.cfg.ID, dead.addr}}, sleeper.exiles)
+	require.Equal(t, exiles{{dead.name, dead.cfg.ID, dead.addr, true}}, sleeper.exiles)
 }

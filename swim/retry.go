@@ -8,12 +8,13 @@ import (
 
 // Rejoin looks for all members of Config.Peers that this one has not met again, a few at a time. It joins the first
 // that responds, and goes on with those which that one does not know. Output.Joined has the result of the join.
+// If none responds, it joins whoever has the address of one that is not Lost, because the pool may have been rebuilt.
 // A call during such a search has no effect.
 func (n *Node) Rejoin(now time.Duration) {
 	n.advance(now)
 	if r := &n.retries; len(r.missing) > 0 && r.batch == 0 {
 		r.missing.startOver()
-		r.mustJoin, r.batch = true, fewKnocks
+		r.mustJoin, r.anybody, r.batch = true, false, fewKnocks
 		r.search()
 		r.armRound()
 	}
@@ -66,6 +67,7 @@ type retries struct {
 	started  time.Duration // since when they are missing
 	batch    int           // how many of them search asks next; 0: it has asked all
 	mustJoin bool          // no join has followed Rejoin yet, and only a join checks this member's name and ID
+	anybody  bool          // search has asked all by name in vain, and now asks by address
 
 	responders []responder   // they wait for a push/pull
 	busyUntil  time.Duration // how long that with the first one may take; 0: it has not begun
@@ -140,8 +142,20 @@ func (r *retries) search() {
 	if !r.followUp() && r.batch > 0 && !r.identity.inDoubt {
 		r.dropFound()
 		peers := r.missing.take(r.batch, nil)
-		r.ask(peers, r.mustJoin)
 		r.batch = min(2*len(peers), mostKnocks)
+		alone := r.mustJoin && r.members.others() == 0
+		for i, p := range peers {
+			if r.anybody && alone && !p.Lost {
+				peers[i] = Peer{Addr: p.Addr}
+			}
+		}
+		r.ask(peers, r.mustJoin)
+		if r.batch == 0 && alone && !r.anybody {
+			r.missing.startOver()
+			r.anybody, r.batch = true, fewKnocks
+			r.timers.Set(timerSearch, r.now+r.cfg.ProbeInterval) // The last ones get time to respond.
+			return
+		}
 	}
 	if r.batch > 0 || len(r.responders) > 0 {
 		r.timers.Set(timerSearch, r.now+r.cfg.GossipInterval)

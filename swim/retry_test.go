@@ -88,7 +88,7 @@ func TestRestartFetchesOneList(t *testing.T) {
 
 func silentPeers(n int) (peers []Peer) {
 	for i := 1000; i < 1000+n; i++ {
-		peers = append(peers, Peer{nodeName(i), "gone", address(i)})
+		peers = append(peers, Peer{Name: nodeName(i), ID: "gone", Addr: address(i)})
 	}
 	return peers
 }
@@ -179,6 +179,42 @@ func TestRejoinAtReusedAddresses(t *testing.T) {
 	require.Len(t, stranger.Members(), 1)
 }
 
+// While a member is down, a node with another ID gets the address of one of its two peers.
+func TestRejoinAtASuccessor(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		failures        []int // before the member stops
+		otherRuns, join bool
+	}{
+		"the pool was rebuilt":          {join: true},
+		"it was the last one to fail":   {failures: []int{2, 1}, join: true},
+		"the pool still runs":           {otherRuns: true},
+		"it had failed":                 {failures: []int{1}},
+		"it had failed before the last": {failures: []int{1, 2}},
+	} {
+		for _, successor := range []string{nodeName(1), "renamed"} {
+			t.Run(name+"/"+successor, func(t *testing.T) {
+				w := formed(t, 3, Config{})
+				p, old, other := w.peers[0], w.peers[1], w.peers[2]
+				for _, i := range c.failures {
+					w.crash(w.peers[i])
+					w.run(time.Minute)
+				}
+				w.powerOff(p)
+				w.crash(old)
+				w.crash(other)
+				old.name, old.cfg.ID = successor, "another"
+				if w.powerOn(old); c.otherRuns {
+					w.powerOn(other)
+				}
+				w.powerOn(p)
+				w.run(2 * time.Minute)
+				require.Equal(t, c.join, old.NumAlive() > 1)
+			})
+		}
+	}
+}
+
 func TestRejoinFindsThatTheNameIsTaken(t *testing.T) {
 	t.Parallel()
 	w := formed(t, 3, Config{})
@@ -259,12 +295,13 @@ func TestPeersOfALargePool(t *testing.T) {
 	peers := n.Peers()
 	require.Len(t, peers, maxPeers)
 	require.Equal(t, peerOf(keeper), peers[0])
-	require.Equal(t, maxPeers-maxExiles, slices.Index(peers, peerOf(lastFailed)))
+	require.Equal(t, maxPeers-maxExiles, slices.Index(peers, Peer{lastFailed.Name, lastFailed.ID, lastFailed.Addr, true}))
 }
 
 func TestFormOfPeers(t *testing.T) {
 	t.Parallel()
-	peers := []Peer{{"a b:1&[ü];%", "80", address(1)}, {"b", "", netip.MustParseAddrPort("[fd00::1]:1")}, {Addr: address(3)}}
+	peers := []Peer{{"a b:1&[ü];%", "80", address(1), false}, {"b", "", netip.MustParseAddrPort("[fd00::1]:1"), false},
+		{Addr: address(3)}, {"lost", "80", netip.MustParseAddrPort("[fd00::2]:1"), true}}
 	text := FormatPeers(peers)
 	require.Equal(t, peers, ParsePeers("junk\n\n"+text))
 

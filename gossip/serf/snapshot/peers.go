@@ -68,7 +68,7 @@ func (s *State) hasFailed(name string) bool {
 
 // SetMember remembers the state of another member. A failed one is kept, because it may be alive behind a partition.
 func (s *File) SetMember(m swim.Member) error {
-	p := swim.Peer{Name: m.Name, ID: m.ID, Addr: m.Addr}
+	p := swim.Peer{Name: m.Name, ID: m.ID, Addr: m.Addr, Lost: m.State == swim.StateDead}
 	switch {
 	case m.State.IsLive():
 		if err := s.SetAlive(p.Name, p.Addr); err != nil || s.state.ids[p.Name] == p.ID {

@@ -17,6 +17,7 @@ func TestKeepsIDsAndTheLastFailures(t *testing.T) {
 	set := func(i int, states ...swim.State) swim.Peer {
 		p := swim.Peer{Name: fmt.Sprint("member ", i), ID: fmt.Sprint("id-", i), Addr: addr(i)}
 		for _, s := range states {
+			p.Lost = s == swim.StateDead
 			require.NoError(t, f.SetMember(swim.Member{Update: swim.Update{State: s, Name: p.Name, ID: p.ID, Addr: p.Addr}}))
 		}
 		return p
