@@ -42,6 +42,19 @@ func TestACopyWasFirst(t *testing.T) {
 	}
 }
 
+// A server that may bootstrap alone does so once it has joined and sees no other server.
+func TestACopyDoesNotJoinThroughItsOriginal(t *testing.T) {
+	t.Parallel()
+	w := newNetwork(t, 1)
+	w.cluster(2, Config{})
+	w.run(20 * time.Second)
+	clone := w.copyOf(w.peers[0], 900)
+	w.join(clone, w.peers[0])
+	w.until(time.Second, "the copy ends", func() bool { return clone.copy })
+	require.ErrorContains(t, clone.joined[0].Err, "conflicting node ID")
+	require.False(t, w.peers[0].copy)
+}
+
 // Both have been there for long when a partition heals. Others rely on both, so neither ends. All believe the older
 // one, and the address does not change any more.
 func TestCopiesAfterPartition(t *testing.T) {

@@ -202,6 +202,17 @@ func (d *identity) isTaken(reply *Message) bool {
 	return true
 }
 
+// meetsCopy reports whether the reply to this member's first join comes from another node with its name and ID. That
+// claim would otherwise pass for this member's own from before a restart. The join waits for the challenge.
+func (d *identity) meetsCopy(reply *Message) bool {
+	own, u := d.members.self.claim, claimIn(reply.Members, reply.From)
+	if d.settled || u == nil || u.Name != own.Name || u.ID == "" || u.ID != own.ID || u.Addr == own.Addr {
+		return false
+	}
+	d.challenge(u)
+	return true
+}
+
 // onMerged notes a push/pull, or the reply to one. Without a rival, this member is now in a pool.
 func (d *identity) onMerged(reply bool) {
 	d.settled = d.settled || d.rival.claim == nil && (reply || !d.inDoubt)

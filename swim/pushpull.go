@@ -51,10 +51,13 @@ func (n *Node) onPushPullReply(p *Packet) {
 	if p.Message.Join && n.identity.isTaken(&p.Message) {
 		return
 	}
+	waits := p.Message.Join && n.identity.meetsCopy(&p.Message)
 	// A member that joins first has only its own claim to disseminate, unless others join elsewhere at the same time.
 	spread := n.members.others() > 0 || len(p.Message.Members) <= newcomersTell
 	n.merge(&p.Message, spread && n.cfg.has(Piggyback))
-	n.identity.onMerged(true)
+	if n.identity.onMerged(true); waits {
+		return
+	}
 	n.joins.onReply(p.Message.Seq, nil)
 	if p.Message.Join {
 		n.retries.onJoined(p.Message.From)
