@@ -30,7 +30,7 @@ func TestMembersInTheCatalog(t *testing.T) {
 	require.Len(t, c.passing(), 4)
 	c.pass(5 * time.Minute)
 	require.Equal(t, catalog.HealthCritical, c.serfHealth()["n3"], "it may come back")
-	require.Regexp(t, `10.1.0.5:8301 .*\n10.1.0.4:8301 `, c.hosts[0].files[SavedPeers], "the failed are asked last")
+	require.Regexp(t, `10.1.0.5:8301 .*\nlost=10.1.0.4%3A8301&`, c.hosts[0].files[SavedPeers], "the failed are asked last")
 	require.Equal(t, swim.Former{Name: "n0", Addr: c.hosts[0].cfg.LAN.Swim.Addr}, swim.ParseFormer(c.hosts[0].files[SavedMember]))
 
 	leaver.leaves()

@@ -33,6 +33,7 @@ func (s *State) Peers(own string) (peers []swim.Peer) {
 		peers = append(peers, s.peer(name))
 	}
 	for _, p := range slices.Backward(s.failed) {
+		p.Lost = len(peers) > 0 // The pool has not gone on without the last member that failed.
 		peers = append(peers, p)
 	}
 	return peers
