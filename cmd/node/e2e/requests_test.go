@@ -258,8 +258,13 @@ func sendEveryRequest(t *testing.T, a *daemon.Agent, leader uint8, hasFollower b
 		begun := time.Now()
 		resp := a.Do(t.Context(), &req.Request)
 		slowest = max(slowest, time.Since(begun))
+		_, finishes := req.Procedure.(*wire.FinishUpgrade)
+		needs := req.Level()
+		if finishes && hasFollower { // The upgrade that it would finish is that to the follower's release.
+			needs = level.Newest
+		}
 		switch {
-		case req.Level() <= leader, hasFollower && followerServes(&req.Request, resp):
+		case needs <= leader, hasFollower && followerServes(&req.Request, resp):
 			requireUnderstood(t, req.name, resp)
 		case req.Read != nil && catalog.AboutHistory(req.Read.Query):
 			require.Equal(t, wire.ReasonNoHistory, resp.Why(), "%s: %s", req.name, resp.Err)

@@ -241,7 +241,7 @@ func TestUpgradeFromConcord4(t *testing.T) {
 	}
 	awaitVoters(t, c)
 	upgrade("upgrading", first)
-	require.Regexp(t, `possible, to concord.4\nNext step: +upgrade \S+, \S+ to concord.5\n`,
+	require.Regexp(t, `possible, to concord.4\nNext step: +upgrade \S+, \S+ to concord.5, and then run`,
 		mustRun(t, first, "operator", "upgrade", "status"))
 	upgrade("ready", c.Servers[1:]...)
 	restartAs(programOf(t, concord4), syscall.SIGINT, c.Servers...)
