@@ -188,9 +188,17 @@
   section: Keys, sessions and locks
   subject: '`LockIndex`'
   consul: '0 after a plain write, which therefore modifies the key even with the same value; 1 after a deletion'
-  concord: never decreases
+  concord: grows with each new holder, so a restore [frees a lock whose holder has changed](guides/outage.md#locks-after-a-restore)
   reason: it serves as a fencing token
   checked: Patroni and Vault read Session and ModifyIndex only; consul-template passes LockIndex on to templates
+
+- id: emptied-prefix-index
+  section: Keys, sessions and locks
+  subject: the index of a prefix whose keys were all deleted
+  consul: that of the deletion until its tombstone expires, then that of the last change of any key
+  concord: that of the last change of any key at once, as for any empty prefix
+  reason: tombstones do not expire with time, and programs that watch several prefixes in turn must not wait at an empty one
+  checked: blocking queries already had this index in concord.4
 
 - id: invalid-session-text
   section: Keys, sessions and locks
