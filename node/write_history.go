@@ -61,7 +61,8 @@ func (h *historyKeeper) admits(command []byte) error {
 // setOrigin completes the log entry of a call, which so many others precede in its proposal. rehearsed may be nil.
 func (h *historyKeeper) setOrigin(e *wire.Entry, c *call, command []byte, place int, rehearsed *catalog.Rehearsed) {
 	s := h.s
-	if !h.on && catalog.MayEnableHistory(wire.CommandKind(command), h.byDefault) {
+	// Such a command counts even while the history is on, because one that turns it off may be under way.
+	if catalog.MayEnableHistory(wire.CommandKind(command), h.byDefault) {
 		h.opening = s.raft.LastIndex() + uint64(place) + 1
 	}
 	if !h.on && h.opening <= s.applied {
