@@ -20,7 +20,7 @@ const (
 	minGoodput = 50
 	// saturatedFrom is how much work the floods must have asked for, so that the leader has no reason to be idle.
 	saturatedFrom = 500 * ms
-	// maxStarvation is how long a flood may go without any success.
+	// maxStarvation is how long a flood may go without any success, unless the writes ahead of it take longer.
 	maxStarvation = 5 * second
 	// spareEntries and spareBytes are allowed beyond the bounds, for the leader's own commands and the entries' headers.
 	spareEntries, spareBytes = 8, 16 << 10
@@ -137,9 +137,9 @@ func (o *overload) checkProgress() {
 		if x.open == 0 {
 			x.served = w.Now()
 		}
-		if w.Now() > x.served+maxStarvation {
+		if limit := max(maxStarvation, w.Options.workAhead(x.Flood)); w.Now() > x.served+limit {
 			w.fail("goodput", "no write of flood %d at %s has succeeded for %v; %d are open; last failure: %q", x.id,
-				x.host.name, maxStarvation, x.open, x.failure)
+				x.host.name, limit, x.open, x.failure)
 		}
 	}
 	if asked >= saturatedFrom {

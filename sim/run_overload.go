@@ -6,6 +6,7 @@ import (
 
 	"concord/internal/prng"
 	"concord/node"
+	"concord/node/forward"
 )
 
 // A server's bounds are as large as the work that its applier does in these times.
@@ -45,6 +46,26 @@ func (c CPU) scaleBounds(cfg *node.Config) {
 // receives the value, and sends it to each follower.
 func (o Options) writeCost(size int) time.Duration {
 	return max(o.CPU.entry(size), o.CPU.input(size*o.Servers))
+}
+
+// workAhead is how long a large write of a flood may wait by design, and 0 for small ones. Large writes that do not fit
+// into the leader's fair queue wait in their order of arrival, so all that the agents' gates admit may be ahead of it.
+// Small writes get as many bytes meanwhile, and each of them counts as a KiB more than its size.
+func (o Options) workAhead(f Flood) time.Duration {
+	if f.Bytes <= forward.Bulk {
+		return 0
+	}
+	var small time.Duration
+	gates := map[int]bool{}
+	for _, other := range o.Floods {
+		if other.Bytes > forward.Bulk {
+			gates[other.Host] = true
+		} else {
+			small = max(small, o.writeCost(other.Bytes)*time.Duration(f.Bytes/(1<<10+other.Bytes)))
+		}
+	}
+	admitted := len(gates) * (1 + o.CPU.bounds().UnappliedBytes/f.Bytes)
+	return (o.writeCost(f.Bytes) + small) * time.Duration(admitted)
 }
 
 // overloaded is the preset whose clients ask for several times what the servers can do. Its processors are some
