@@ -114,3 +114,11 @@ func TestExpiryNamesTheTimeOfItsToken(t *testing.T) {
 	require.Empty(t, x.run(time.Hour/2, applied))
 	require.Contains(t, x.run(time.Hour/2, applied), "a", "the token that was spared expires at its own time")
 }
+
+func TestATokenWithTheIDOfAnExpiredOneExpires(t *testing.T) {
+	t.Parallel()
+	x := newExpiring()
+	require.Equal(t, []string{"a"}, x.run(time.Minute, applied))
+	x.create(time.Hour)
+	require.Equal(t, []string{"a"}, x.run(2*time.Hour, applied))
+}
