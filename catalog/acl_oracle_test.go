@@ -23,13 +23,6 @@ func newACLOracle() *aclOracle {
 	return &aclOracle{map[string]Policy{}, map[string]Role{}, map[string]Token{}, 0}
 }
 
-// A few records whose names and links often meet. Secrets are accessors that begin with another letter.
-func rules(kind acl.Resource, prefix string, l acl.Level) *acl.Rules {
-	r := acl.NewRules()
-	r.AddPrefix(kind, prefix, acl.Rule{Policy: l})
-	return r
-}
-
 // apply does what a command about ACLs does; known tells whether it is one.
 func (o *aclOracle) apply(i uint64, cmd Command) (ok, refused, known bool) {
 	switch c := cmd.(type) {
