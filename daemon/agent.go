@@ -253,7 +253,7 @@ func (a *Agent) openNode() error {
 	}
 	seed := prng.New(uint64(time.Now().UnixNano())).Fork(a.id).Uint64()
 	a.runner, err = runner.New(cfg, runner.Options{Disk: a.disk, Files: a.files, Host: a.tasks, Log: a.log, Seed: seed,
-		Restore: restore, Event: a.onEvent, Certify: a.certify, Foreign: a.foreign.take,
+		Restore: restore, Event: a.onEvent, Certify: a.certify, Foreign: a.foreign.take, Delays: a.cfg.Delays,
 		Prove: (&login.Verifier{Datacenter: a.cfg.Node.Datacenter, Network: a.cfg.Network, Log: loglimit.New(a.log)}).Check})
 	if err != nil {
 		return err

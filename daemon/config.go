@@ -20,6 +20,7 @@ import (
 	"concord/internal/telemetry"
 	"concord/node"
 	"concord/node/local"
+	"concord/node/runner"
 	"concord/store"
 	"concord/transport/certs"
 	"concord/transport/network"
@@ -40,6 +41,8 @@ type Config struct {
 	State store.Store
 	// BeforeRequest, if set, is called by Agent.Do. Tests begin a fault there, between two requests of one handler.
 	BeforeRequest func(*wire.Request)
+	// Delays are for tests of a server whose storage is slow or hangs.
+	Delays runner.Delays
 
 	// Secure tells that this is a member of a closed cluster (package admission).
 	Secure bool

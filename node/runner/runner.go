@@ -51,6 +51,7 @@ type Options struct {
 	Certify func(context.Context, node.CertifyTask) *wire.Response
 	// ReadWorkers answer the reads in each node.ReadQueue; default 4.
 	ReadWorkers int
+	Delays      Delays
 }
 
 // Runner is a running node.

@@ -9,9 +9,23 @@ import (
 	"concord/node"
 )
 
+// Delays let tests hold up a server's storage. A worker calls its function, if set, while it holds no lock, because
+// virtual time stands still while a goroutine waits for a mutex.
+type Delays struct {
+	// Sync prolongs each write of the log and each flush of the state, and Apply each batch of the state machine.
+	Sync, Apply func()
+}
+
+func delay(f func()) {
+	if f != nil {
+		f()
+	}
+}
+
 // write is the log writer. Everything that waits becomes one batch with one sync (group commit).
 func (r *Runner) write(tasks []node.PersistTask) {
 	begun := time.Now()
+	delay(r.opts.Delays.Sync)
 	if err := r.opts.Disk.Log.Write(tasks...); err != nil {
 		r.fail(err)
 		return
@@ -29,6 +43,7 @@ func (r *Runner) apply(tasks []node.ApplyTask) {
 		applied.Add(took)
 		r.work.applying.Add(uint64(took))
 	}()
+	delay(r.opts.Delays.Apply)
 	for _, t := range tasks {
 		if t.Flush {
 			r.flush(node.Flush(r.opts.Disk.Machine, t))
@@ -52,6 +67,7 @@ func (r *Runner) flush(end func() *node.ApplyDone) {
 			r.fail(d.Err)
 			return
 		}
+		delay(r.opts.Delays.Sync)
 		r.complete(d)
 	})
 }

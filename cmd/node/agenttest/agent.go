@@ -50,6 +50,8 @@ type Agent struct {
 	who    string             // in the log
 	pauses chan chan struct{} // The event loop waits until a channel from here is closed.
 
+	disk, machine brake
+
 	mu      sync.Mutex
 	process *daemon.Agent // nil: it was never started
 	stop    func()
@@ -74,6 +76,7 @@ func (a *Agent) load() (config.Runtime, error) {
 	}
 	rt, _, err := config.Load(append(args, a.Flags...))
 	rt.Agent.Network, rt.Agent.State, rt.Agent.BeforeRequest = a.Host, a.State, a.BeforeRequest
+	rt.Agent.Delays.Sync, rt.Agent.Delays.Apply = a.disk.wait, a.machine.wait
 	if a.Level != 0 && a.Level != level.Newest {
 		rt.Agent.Node.Level, rt.Agent.Node.Build = a.Level, "1.22.0+"+level.Name(a.Level)+":"
 	}
@@ -129,6 +132,8 @@ func (a *Agent) TryStart() error {
 		case <-p.Done():
 		case <-ctx.Done():
 		}
+		a.disk.release()
+		a.machine.release()
 		if err := p.Close(); err != nil {
 			rt.Agent.Log.Error("agent: failed to close", "error", err)
 		}
