@@ -222,6 +222,7 @@ func (n *Node) maybeCommit() {
 	for _, e := range n.log.slice(n.log.committed+1, index+1) {
 		n.lead.uncommitted -= entrySize(&e)
 	}
+	n.promise.news.vouch(n.sure(), n.log.committed, n.log.applied)
 	n.commitTo(index)
 	n.lead.due = true
 	if !wasReady && n.ready() {

@@ -40,11 +40,16 @@ func (w *news) committed(m *Message, now time.Duration, applied uint64) {
 	if !w.known || m.Sure == 0 {
 		return
 	}
-	switch at := min(now, m.Sure+w.offset); {
-	case applied >= m.Commit:
+	w.vouch(min(now, m.Sure+w.offset), m.Commit, applied)
+}
+
+// vouch takes a time at which nothing above an index was committed.
+func (w *news) vouch(at time.Duration, commit, applied uint64) {
+	switch {
+	case applied >= commit:
 		w.fresh, w.index = max(w.fresh, at), 0
 	case w.index == 0:
-		w.index, w.next = m.Commit, at
+		w.index, w.next = commit, at
 	}
 }
 

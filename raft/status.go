@@ -75,7 +75,7 @@ func (n *Node) LastContact() time.Duration {
 // Fresh is the last time at which the applied state had everything that was committed, as far as this server can know;
 // 0: never. A leader that a majority does not answer any more may have a successor.
 func (n *Node) Fresh() time.Duration {
-	if n.lead == nil {
+	if n.lead == nil || n.log.applied < n.log.committed {
 		return n.promise.news.fresh
 	}
 	return max(n.promise.news.fresh, n.sure())
