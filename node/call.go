@@ -47,6 +47,8 @@ func (n *Node) start(c *call) {
 		}
 	}
 	switch {
+	case standsForReads(c.Req) && !n.forOtherDatacenter(c.Req): // it takes no room, and lets readers leave a full relay
+		n.calls.Route(c)
 	case n.calls.Len() >= n.cfg.MaxRequests:
 		n.calls.Respond(c, busy())
 	case n.server == nil:

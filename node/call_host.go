@@ -83,6 +83,10 @@ func (h callHost) View() forward.View {
 		SoleVoter: s.leads() && s.otherVoters() == 0, Leader: s.leaderAddr(), CutOff: s.contact.cutOff()}
 }
 
+func (h callHost) Fresh() time.Duration { return h.n.server.fresh() }
+
+func (h callHost) OnStandIn() { h.n.server.watches.giveBack(h.n.calls.GoesToStandIn, h.n.calls.Route) }
+
 func (h callHost) LeaderLevel() uint8 { return h.n.server.levelOf(h.n.server.leader) }
 
 // Peers also has the servers that gossip shows to have a cluster. Only a leader brings the Raft configuration up to

@@ -232,7 +232,13 @@ func TestABlockingQueryStaysWithAServerThatCanReadIt(t *testing.T) {
 			w.now = min(max(w.now, n.NextDeadline()), time.Minute)
 		}
 		require.Empty(t, w.answers)
-		require.Len(t, w.sent, 3, "only the newer query checks the release, and only once")
+		others := 0
+		for i := range w.sent {
+			if req := w.request(i); !standsForReads(&req) {
+				others++
+			}
+		}
+		require.Equal(t, 3, others, "only the newer query checks the release, and only once")
 	}
 }
 

@@ -112,7 +112,7 @@ func TestNoAnswerInTime(t *testing.T) {
 		require.Equal(t, c.code, w.lastAnswer().Code)
 		require.Contains(t, w.lastAnswer().Err, "no response from "+string(w.sent[0].To)+" in time")
 		last := len(w.sent) - 1
-		for reflect.DeepEqual(w.request(last).Procedure, &wire.WhoAreYou{}) {
+		for reflect.TypeOf(w.request(last).Procedure) == reflect.TypeFor[*wire.WhoAreYou]() {
 			last--
 		}
 		require.NotEqual(t, w.sent[last].To, n.routes.remote.Pick(w.now, "dc2", n.distance, anyServer),

@@ -65,7 +65,7 @@ func newDuties(s *server, disk Disk) duties {
 		d.diskWatch, d.quorum, only(led.Sessions), only(led.LockDelays), only(led.Keys), only(led.Tokens),
 		only(led.InitialACLs), only(led.ACLReplica), only(led.InitialEntries), only(led.EntryReplica), only(led.Gateways),
 		d.claims, d.replyWaiters, only(led.TokenCache), only(led.VirtualIPs), d.contact, d.silence, only(led.History),
-		d.levels, d.replacement}
+		d.levels, d.replacement, newAgeWatch(s)}
 	return d
 }
 

@@ -191,7 +191,7 @@ func (f *affiliation) clusterFor(req *wire.Request) string {
 func (f *affiliation) refusesRequest(o Origin, req *wire.Request) bool {
 	own, meant := f.Cluster, clusterid.ID(req.Cluster)
 	_, asksWho := req.Procedure.(*wire.WhoAreYou)
-	if meant == "" || meant == own || asksWho ||
+	if meant == "" || meant == own || asksWho && !standsForReads(req) ||
 		own.Matches(meant) && (f.Pool == "" || f.Pool.Root() == meant.Root()) {
 		return false
 	}

@@ -18,7 +18,7 @@ func raftLane(m *raft.Message) transport.Lane {
 // requestLane keeps small requests from waiting behind large ones, and renewals and signs of life also from
 // waiting behind large responses. Most agents need only the ordinary connection.
 func requestLane(req *wire.Request, size int) transport.Lane {
-	if isPrompt(req.Procedure) {
+	if isPrompt(req.Procedure) && !standsForReads(req) {
 		return transport.Urgent
 	}
 	if size > forward.Bulk {

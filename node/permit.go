@@ -76,18 +76,29 @@ func (s *server) permit(c *call, d demand, then func()) {
 		then()
 		return
 	}
-	s.reads.own(nil, &catalog.RightsQuery{Client: *client}, func(t *ReadTask) {
-		if t.Response.Code != wire.OK {
-			s.n.calls.Respond(c, t.Response)
+	s.readRights(client, func(resp *wire.Response) {
+		if resp.Code != wire.OK {
+			s.n.calls.Respond(c, resp)
 			return
 		}
-		err := t.Response.Answer.Value.(*catalog.Rights).At(s.n.wallTime(), d.kind, d.access, d.name)
+		err := resp.Answer.Value.(*catalog.Rights).At(s.n.wallTime(), d.kind, d.access, d.name)
 		if err != nil {
 			s.n.calls.Respond(c, &wire.Response{Code: wire.Denied, Err: err.Error()})
 			return
 		}
 		then()
 	})
+}
+
+// readRights looks up the permissions of a client. A server that is behind may still have a deleted token, so it asks
+// its stand-in.
+func (s *server) readRights(client *catalog.Client, then func(*wire.Response)) {
+	q := &catalog.RightsQuery{Client: *client}
+	if s.n.calls.StandIn() != "" {
+		s.n.ask(&wire.Request{Token: client.Token, Read: &wire.Read{Query: q, Consistency: wire.Stale}}, then)
+		return
+	}
+	s.reads.own(nil, q, func(t *ReadTask) { then(t.Response) })
 }
 
 // longCommand is how long a command must be for the leader to try its permissions first. The log decides, but a refused

@@ -151,8 +151,8 @@ func (s *server) stamp(c *call, resp *wire.Response) {
 	resp.Consistency = c.Req.Read.Consistency
 	resp.KnownLeader = s.leader != ""
 	resp.Leader = string(s.leaderAddr())
-	if until, _, _ := s.raft.Lease(s.n.now); c.Req.Read.Consistency == wire.Stale && until == 0 {
-		resp.LastContact = contactAge(s.n.now, s.raft.Fresh())
+	if c.Req.Read.Consistency == wire.Stale {
+		resp.LastContact = s.stateAge()
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"concord/catalog"
 	"concord/internal/prng"
 	"concord/node/clock"
+	"concord/node/forward"
 	"concord/wire"
 )
 
@@ -26,10 +27,10 @@ func TestAgeOfAStaleAnswer(t *testing.T) {
 	n.server.replay.done = true
 	read := &wire.Read{Query: &catalog.NodesQuery{}, Consistency: wire.Stale}
 	n.OnRequest(1, &wire.Request{Read: read})
-	require.Equal(t, unknownAge, w.reads[0].Response.LastContact)
+	require.Equal(t, forward.UnknownAge, w.reads[0].Response.LastContact)
 	view := ReadView{Replayed: true}
 	require.True(t, view.Allows(read, w.now, w.now, 0))
-	require.Equal(t, unknownAge, view.Response(read, w.now).LastContact)
+	require.Equal(t, forward.UnknownAge, view.Response(read, w.now).LastContact)
 	view.Fresh = 400 * time.Millisecond
 	require.Equal(t, 600*time.Millisecond, view.Response(read, w.now).LastContact)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"concord/node/clock"
+	"concord/node/forward"
 	"concord/wire"
 )
 
@@ -30,6 +31,10 @@ type ReadView struct {
 	Fresh  time.Duration
 	// Replayed tells that the state machine has everything that it had before this server's last start.
 	Replayed bool
+	// Applying tells that this leader has been applying a commit for unusually long.
+	Applying bool
+	// HasStandIn tells that a fresher server serves the stale reads, and FoundNoStandIn that one was sought in vain.
+	HasStandIn, FoundNoStandIn bool
 }
 
 // Allows tells whether a read may be answered. It was done before the given times of the two clocks, on a state machine
@@ -50,20 +55,23 @@ func (v *ReadView) Allows(r *wire.Read, now, wall time.Duration, applied uint64)
 // Response begins the answer to a read that is allowed.
 func (v *ReadView) Response(r *wire.Read, now time.Duration) *wire.Response {
 	resp := &wire.Response{Consistency: r.Consistency, KnownLeader: v.Leader != "", Leader: v.Leader}
-	if now >= v.Until {
-		resp.LastContact = contactAge(now, v.Fresh)
+	if r.Consistency == wire.Stale {
+		resp.LastContact = v.Age(now)
 	}
 	return resp
 }
 
-// unknownAge is the age of a state if this server has not heard from a leader since its start: it may be long.
-const unknownAge = 365 * 24 * time.Hour
-
-func contactAge(now, fresh time.Duration) time.Duration {
-	if fresh == 0 {
-		return unknownAge
+// Age is for how long the state may have been missing a commit.
+func (v *ReadView) Age(now time.Duration) time.Duration {
+	if now < v.Until && !v.Applying {
+		return 0
 	}
-	return now - fresh
+	return forward.AgeAt(now, v.Fresh)
+}
+
+// MayRelay tells whether a read must go through the node although it is allowed, because a fresher server may serve it.
+func (v *ReadView) MayRelay(req *wire.Request, now time.Duration) bool {
+	return (v.HasStandIn || !v.FoundNoStandIn && v.Age(now) >= forward.HoldAge) && forward.MayMove(req)
 }
 
 // publishView tells the driver what has changed for readers. When this server gives up its lease, it calls this before
@@ -71,13 +79,15 @@ func contactAge(now, fresh time.Duration) time.Duration {
 func (s *server) publishView() {
 	v := ReadView{Replayed: s.replay.done, Leads: s.leads(), Leader: string(s.leaderAddr()), Offset: s.n.wall - s.n.now}
 	v.Until, v.Sole, v.Committed = s.raft.Lease(s.n.now)
-	v.Fresh = s.raft.Fresh()
+	v.Fresh = s.fresh()
+	v.Applying = v.Until != 0 && v.Fresh != s.n.now
+	v.HasStandIn, v.FoundNoStandIn = s.n.calls.StandIn() != "", s.n.calls.FoundNoStandIn()
 	old := &s.view
 	moved := v.Offset - old.Offset
 	// An extension of the lease can wait a little, and the clocks are read one after the other.
 	same := v.Replayed == old.Replayed && v.Leads == old.Leads && v.Committed == old.Committed && v.Leader == old.Leader && v.Sole == old.Sole && (v.Until == 0) == (old.Until == 0) &&
 		v.Until-old.Until < viewGrain && v.Until >= old.Until && v.Fresh-old.Fresh < viewGrain && moved < clock.Slack/4 && moved > -clock.Slack/4
-	if same {
+	if same && v.Applying == old.Applying && v.HasStandIn == old.HasStandIn && v.FoundNoStandIn == old.FoundNoStandIn {
 		return
 	}
 	s.view = v

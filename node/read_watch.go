@@ -283,11 +283,16 @@ func (w *watches) cancel(token uint64) {
 
 // reroute sends the waiters that need the leader's answer to the next leader.
 func (w *watches) reroute() {
+	w.giveBack(func(c *call) bool { return c.Req.Read.Consistency != wire.Stale }, w.s.n.calls.Retry)
+}
+
+// giveBack returns some of the waiters to the forwarder.
+func (w *watches) giveBack(which func(*call) bool, to func(*call)) {
 	for _, id := range slices.Sorted(maps.Keys(w.byID)) {
 		for _, wt := range slices.Clone(w.byID[id].waiters) {
-			if wt.call.Req.Read.Consistency != wire.Stale {
+			if which(wt.call) {
 				w.drop(wt)
-				w.s.n.calls.Retry(wt.call)
+				to(wt.call)
 			}
 		}
 	}

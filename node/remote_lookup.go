@@ -41,7 +41,7 @@ func (k *tokenLookups) awaitToken(c *call) bool {
 	}
 	n, token := k.s.n, c.Req.Token
 	anonymous := (token == "" || token == catalog.Fingerprint("")) && c.Req.Prepared == ""
-	if anonymous || n.forOtherDatacenter(c.Req) || !k.s.serves(c.Req) {
+	if anonymous || n.forOtherDatacenter(c.Req) || !k.s.serves(c.Req) || n.calls.GoesToStandIn(c) {
 		return false
 	}
 	k.s.storedToken(c, func(stored string) {

@@ -72,11 +72,22 @@ func (d *leaderContact) tick() {
 	}
 }
 
-// whoAreYou responds with this server's name and cluster, and whether it hears the leader.
-func (s *server) whoAreYou(c *call, _ *wire.WhoAreYou) {
-	s.n.calls.Respond(c, &wire.Response{KnownLeader: s.hasLeader(),
+// whoAreYou responds with this server's name and cluster, whether it hears the leader, and the age of its state.
+func (s *server) whoAreYou(c *call, p *wire.WhoAreYou) {
+	ages := s.n.calls.WaitingAges(p.Waiting[:min(len(p.Waiting), maxWaiting)], c.Req.Forwarded)
+	s.n.calls.Respond(c, &wire.Response{KnownLeader: s.hasLeader(), LastContact: s.stateAge(),
 		Reply: &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}},
-			Cluster: string(s.n.Cluster()), Level: s.n.cfg.Level, Left: s.n.lan.left}})
+			Cluster: string(s.n.Cluster()), Level: s.n.cfg.Level, Left: s.n.lan.left, Ages: ages}})
+}
+
+// maxWaiting bounds the datacenters in one probe, which needs no token.
+const maxWaiting = 1024
+
+// standsForReads tells whether a request is a probe that must fare as the reads of its sender do. It takes their
+// connection, and a server of another cluster refuses it.
+func standsForReads(req *wire.Request) bool {
+	p, is := req.Procedure.(*wire.WhoAreYou)
+	return is && len(p.Waiting) > 0
 }
 
 // hasLeader tells whether this server leads, or hears a leader.

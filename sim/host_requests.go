@@ -32,7 +32,8 @@ func (h *Host) ask(req *wire.Request, done func(*wire.Response)) (giveUp func())
 		h.mail.reads++
 	}
 	h.beginRead(node.Origin{Token: token}, req.Read)
-	if req.Read != nil && req.Datacenter == "" && h.server && h.view.Allows(req.Read, h.Now(), h.Wall(), h.disk.machine.Index()) {
+	if req.Read != nil && req.Datacenter == "" && h.server &&
+		h.view.Allows(req.Read, h.Now(), h.Wall(), h.disk.machine.Index()) && !h.view.MayRelay(req, h.Now()) {
 		h.quick(token, req)
 		return giveUp
 	}

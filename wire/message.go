@@ -136,6 +136,9 @@ func appendRead(p []byte, q *Read) []byte {
 	if q.ForWrite {
 		fields = 7
 	}
+	if q.Pinned {
+		fields = 8
+	}
 	p = AppendQuery(msgpack.AppendArray(p, fields), q.Query)
 	p = msgpack.AppendUint(p, uint64(q.Consistency))
 	p = msgpack.AppendUint(p, q.MinIndex)
@@ -149,6 +152,9 @@ func appendRead(p []byte, q *Read) []byte {
 	if fields > 6 {
 		p = msgpack.AppendBool(p, q.ForWrite)
 	}
+	if fields > 7 {
+		p = msgpack.AppendBool(p, q.Pinned)
+	}
 	return p
 }
 
@@ -158,6 +164,7 @@ func readRead(r *reader) *Read {
 	q.Cluster = codec.Added(r, &more, func(r *reader) uint64 { return r.Uint() })
 	q.FailoverFrom = codec.Added(r, &more, (*reader).Str)
 	q.ForWrite = codec.Added(r, &more, (*reader).Bool)
+	q.Pinned = codec.Added(r, &more, (*reader).Bool)
 	r.Skip(more)
 	return q
 }

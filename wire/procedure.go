@@ -123,8 +123,9 @@ type (
 		Node  string
 		Proof *Proof
 	}
-	// WhoAreYou asks a server for its ID and name.
-	WhoAreYou struct{ none }
+	// WhoAreYou asks a server for its ID and name, and for the age of its state (Response.LastContact). Waiting names the
+	// datacenters for which the sender has reads at that server, and asks for Reply.Ages.
+	WhoAreYou struct{ Waiting []string }
 	// SignLeaf asks for the certificate of a service (/v1/agent/connect/ca/leaf).
 	SignLeaf struct{ Signing *Signing }
 	// SignAuthority asks for the certificate of the authority of another datacenter.
@@ -248,6 +249,8 @@ type Reply struct {
 	Level uint8
 	// Left answers WhoAreYou, too: the server has left the gossip pool, and waits for its removal.
 	Left bool
+	// Ages answers WhoAreYou.Waiting: for how long the blocking stale reads for each datacenter may have missed commits.
+	Ages []time.Duration
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.
@@ -316,6 +319,7 @@ func (p *FireEvent) place(c *columns)          { c.event = &p.Event }
 func (p *Login) place(c *columns)              { c.proof = &p.Proof }
 func (p *LoginURL) place(c *columns)           { c.proof = &p.Proof }
 func (p *TryAuthMethod) place(c *columns)      { c.method = &p.Method }
+func (p *WhoAreYou) place(c *columns)          { c.set = &p.Waiting }
 func (p *SignLeaf) place(c *columns)           { c.signing = &p.Signing }
 func (p *SignAuthority) place(c *columns)      { c.signing = &p.Signing }
 func (p *ConfigureAuthority) place(c *columns) { c.authority = &p.Config }

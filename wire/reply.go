@@ -3,6 +3,7 @@ package wire
 import (
 	"hash/fnv"
 	"slices"
+	"time"
 
 	"concord/internal/field"
 )
@@ -37,6 +38,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	field.Optional(c, &r.Upgrade)
 	c.Rare()
 	c.Bool(&r.Left)
+	c.Rare()
+	field.List(c, &r.Ages, func(c *field.Coder, age *time.Duration) { c.Int64((*int64)(age)) })
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.

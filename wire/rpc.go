@@ -36,6 +36,8 @@ type Read struct {
 	FailoverFrom string
 	// ForWrite tells that the agent needs the answer before it can write. It then does not wait behind clients' reads.
 	ForWrite bool
+	// Pinned makes the first server serve a stale read from its own state, even if a fresher one is in reach.
+	Pinned bool
 }
 
 // Request is a request of one node to another. Exactly one of Command, Read and Procedure is set.
@@ -174,7 +176,7 @@ type Response struct {
 	Consistency Consistency
 	KnownLeader bool
 	Applied     uint64        // index of the state that the answer was read from
-	LastContact time.Duration // since the answering server heard from the leader; 0 at the leader
+	LastContact time.Duration // the age of that state; 0 at a leader that keeps up
 
 	// Trace has the stages of the request's path, if the request asks for them.
 	Trace []Span

@@ -47,6 +47,7 @@ type Call struct {
 	client  clientState
 	needs   uint8 // the format level of the request, once it is to be sent
 	relayed bool  // its client asked another agent
+	routine bool  // it is a probe whose timeout alone is no reason to avoid its server
 	times   times
 	timer   *tick.Item[*Call] // ends a wait in any state but serving and done
 	attempt attempt           // the latest one, also after it has ended
@@ -80,6 +81,7 @@ type times struct {
 	startBy   time.Duration // by Elapsed: when it is too late to begin with a relayed write; 0: never
 	notBefore time.Duration // when a write that arrived after a pause of this machine may leave; 0: at once
 	holdUntil time.Duration // when it stops waiting for a leader
+	confirmed time.Duration // up to when a blocking stale read has missed no commit; at first, when it arrived
 }
 
 // attempt is one transmission of a call to one server.
@@ -103,6 +105,7 @@ type retries struct {
 	outdated       []transport.Addr // the targets that could not read it
 	remote         int              // how many attempts the servers of another datacenter did not take
 	giveUpAt       time.Duration    // see failUnreachable
+	oldAt          transport.Addr   // the first server whose response was too old
 	parkedIn       string           // wire.Response.Parked
 	idOnly         bool             // the next attempt may leave out a long command
 	wasLate        bool             // a target has refused an attempt as late

@@ -64,6 +64,8 @@ type Forwarder struct {
 	parking  parking
 	liveness liveness
 	detour   detour
+	waiting  waitingReads
+	standIn  standIn
 }
 
 // New returns a Forwarder without calls. It numbers attempts from a random start, so a response to an attempt from
@@ -72,6 +74,7 @@ func New(cfg Config, host Host, rng *prng.Rand) *Forwarder {
 	return &Forwarder{Config: cfg, host: host, lastID: rng.Uint64(), writeIDs: rng.Fork("writes"),
 		tokens: map[uint64]*Call{}, wakeAt: tick.Never, sent: map[uint64]*Call{}, checkAt: tick.Never,
 		earlier: map[uint64]earlierAttempt{}, running: map[wire.WriteID]*Call{}, parking: newParking(),
+		waiting:  newWaitingReads(),
 		liveness: liveness{remote: map[string]time.Duration{}, probing: map[livenessProbe]bool{}}}
 }
 
@@ -80,7 +83,8 @@ func (f *Forwarder) Advance(now, wall time.Duration) { f.now, f.wall = now, wall
 
 // NextDeadline is when Tick is due.
 func (f *Forwarder) NextDeadline() time.Duration {
-	return min(f.timers.Next(), f.wakeAt, f.checkAt, f.doubts.Next(), f.parking.sweepAt, f.liveness.watches.Next())
+	return min(f.timers.Next(), f.wakeAt, f.checkAt, f.doubts.Next(), f.parking.sweepAt, f.liveness.watches.Next(),
+		f.waiting.sweepAt)
 }
 
 // Tick fires the timers that are due.
@@ -88,6 +92,7 @@ func (f *Forwarder) Tick() {
 	f.checkOverdue()
 	f.checkLevels()
 	f.checkSilences()
+	f.sweep()
 	f.parking.expire(f.now)
 	if f.wakeAt <= f.now {
 		f.Wake()
@@ -110,7 +115,7 @@ func (f *Forwarder) Accept(c *Call) {
 		c.BlockUntil = f.now + *wait
 		limit += *wait
 	}
-	c.Write, c.Deadline, c.times.arrived = c.Req.Write, f.now+limit, f.elapsed()
+	c.Write, c.Deadline, c.times.arrived, c.times.confirmed = c.Req.Write, f.now+limit, f.elapsed(), f.now
 	if c.Origin.Peer != "" {
 		c.relayed = true
 		f.receiveWrite(c)
@@ -146,6 +151,7 @@ func (f *Forwarder) EachBlocking(visit func(*wire.Request)) {
 // enter moves a call from serving to a state in which it waits, at most until a time.
 func (f *Forwarder) enter(c *Call, s state, until time.Duration) {
 	c.state, c.timer = s, f.timers.Add(until, c)
+	f.noteWaiting(c)
 	if c.Origin.Token != 0 && !c.Req.Once() {
 		f.tokens[c.Origin.Token] = c
 	}

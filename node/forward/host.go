@@ -41,6 +41,10 @@ const (
 type Server interface {
 	// View describes this server's place in the cluster.
 	View() View
+	// Fresh is the last time at which this server's state had all commits, or 0 if that is unknown.
+	Fresh() time.Duration
+	// OnStandIn routes the blocking queries again for which GoesToStandIn now holds.
+	OnStandIn()
 	// LeaderLevel is the format level of View.Leader. It is level.Oldest for concord.2 too, until gossip tells more.
 	LeaderLevel() uint8
 	// Peers are the other servers of the cluster.

@@ -31,7 +31,8 @@ type earlierAttempt struct {
 // expectResponse sets the time at which a new attempt is overdue, if the call could then move on or fail. The
 // time doubles with each of the first two overdue attempts, so that a busy cluster gets few calls twice.
 func (f *Forwarder) expectResponse(c *Call) {
-	hasChoice := !c.relayed && (!f.isServer() || c.attempt.target == f.detour.via)
+	hasChoice := !c.relayed && (!f.isServer() || c.attempt.target == f.detour.via) ||
+		c.attempt.target == f.standIn.server && MayMove(c.Req) && !f.crosses(c.Req)
 	if canRetry(c) || sentOnce(c) || hasChoice && (isRenewal(c.Req) || c.Req.Read != nil) {
 		network := f.host.Clock.RoundTrip(c.attempt.target) + byteTime*time.Duration(f.bytes)
 		if c.attempt.bytes <= Bulk {

@@ -74,6 +74,7 @@ func (f *Forwarder) resendOrRespond(c *Call, resp *wire.Response) {
 		f.resend(c)
 	case resp.Code == wire.NotLeader && c.retries.leaderless:
 		f.respond(c, NoLeader())
+	case f.rereadIfOld(c, resp):
 	default:
 		f.respond(c, resp)
 	}
@@ -119,8 +120,9 @@ func (f *Forwarder) onPeerLost(c *Call, in input) {
 }
 
 func (f *Forwarder) onNoResponse(c *Call, _ input) {
-	f.leave(c)
-	f.demote(c.attempt.target)
+	if f.leave(c); !c.routine {
+		f.demote(c.attempt.target)
+	}
 	f.respond(c, noResponse(c))
 }
 

@@ -47,8 +47,10 @@ func (f *Forwarder) route(c *Call) {
 	case f.crosses(c.Req):
 		f.sendToDatacenter(c)
 	case f.isServer() && f.host.Server.CanServe(c.Req):
-		f.startRunning(c, v)
-		f.host.Server.Serve(c)
+		if !f.relayStale(c) {
+			f.startRunning(c, v)
+			f.host.Server.Serve(c)
+		}
 	default:
 		f.sendToServer(c)
 	}
@@ -96,6 +98,8 @@ func (f *Forwarder) pick(c *Call) transport.Addr {
 	switch v := f.view(); {
 	case !f.isServer():
 		return f.host.Local.PickAmong(f.now, f.ableFor(c))
+	case MayMove(c.Req) && f.host.Server.CanServe(c.Req):
+		return cmp.Or(f.standIn.server, f.Addr)
 	case v.CutOff:
 		return f.detourToLeader(c)
 	default:

@@ -95,6 +95,7 @@ func (f *Forwarder) demote(server transport.Addr) {
 	f.host.Local.Failed(server)
 	f.host.Remote.Failed(f.now, server)
 	f.host.Prober.Failed(f.now, server)
+	f.dropStandIn(server)
 	if f.detour.via == server {
 		f.detour.via = ""
 	}

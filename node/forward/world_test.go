@@ -342,6 +342,8 @@ func (n *node) Reply(to Origin, resp *wire.Response) {
 }
 
 func (n *node) Received(*wire.Request, *wire.Response) {}
+func (n *node) Fresh() time.Duration                   { return n.w.now }
+func (n *node) OnStandIn()                             {}
 func (n *node) LeaderLevel() uint8                     { return level.Newest }
 func (n *node) View() View                             { return n.view }
 func (n *node) IsServer(a transport.Addr) bool         { return n.f.host.Local.Has(a) }

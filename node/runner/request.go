@@ -98,7 +98,7 @@ func (r *Runner) Quick(req *wire.Request) *wire.Response {
 	}
 	index := r.opts.Disk.Machine.Index()
 	now, wall := r.clocks()
-	if !view.Allows(req.Read, now, wall, index) {
+	if !view.Allows(req.Read, now, wall, index) || view.MayRelay(req, now) {
 		return nil
 	}
 	t := node.ReadTask{Query: req.Read.Query, Client: r.node.Client(req), Time: wall,

@@ -88,6 +88,8 @@ type Runner struct {
 	large    large
 	rounds   rounds
 
+	confirmations confirmations
+
 	proofs    context.Context // of the clients that log in, or want certificates
 	endProofs context.CancelFunc
 

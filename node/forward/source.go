@@ -1,0 +1,156 @@
+package forward
+
+import (
+	"slices"
+	"time"
+
+	"concord/catalog/level"
+	"concord/transport"
+	"concord/wire"
+)
+
+// A blocking query without a response looks the same whether nothing has changed, or its server is behind, paused or
+// out of reach. So an agent asks each server at which reads wait for its age. One probe serves all those reads.
+
+// source is a server at which reads of this agent wait, or whose state was old.
+type source struct {
+	suspicion
+	addr       transport.Addr
+	datacenter string                   // empty: this one
+	probed     time.Duration            // when the last probe began
+	probeAt    time.Duration            // when its state could reach MaxAge
+	busy       bool                     // a probe or a comparison is under way
+	confirmed  map[string]time.Duration // by datacenter: until when the stale reads that wait there missed nothing
+	readers    readers
+}
+
+// probeGap is the least time between two probes for which no reader has asked.
+const probeGap = 500 * time.Millisecond
+
+func (f *Forwarder) sourceAt(server transport.Addr, datacenter string) *source {
+	w := &f.waiting
+	if w.sources[server] == nil {
+		w.sources[server] = &source{addr: server, datacenter: datacenter, readers: readers{since: never}}
+	}
+	return w.sources[server]
+}
+
+// sourceOf is the target of a call's latest attempt.
+func (f *Forwarder) sourceOf(c *Call) *source {
+	if f.goesAbroad(c) {
+		return f.sourceAt(c.attempt.target, c.Req.Datacenter)
+	}
+	return f.sourceAt(c.attempt.target, "")
+}
+
+// goesAbroad reports whether the target of a call's latest attempt is in another datacenter.
+func (f *Forwarder) goesAbroad(c *Call) bool {
+	return f.crosses(c.Req) && !f.isDetour(c.attempt.target, c.Req)
+}
+
+// tellsAge reports whether a server may be of a release that tells its age.
+func (f *Forwarder) tellsAge(server transport.Addr) bool {
+	has, _ := f.levelOf(server)
+	return has == 0 || has >= level.Concord5
+}
+
+// probeSource asks a source for its age. The probe takes the connection of the reads, so its response proves that no
+// earlier one is stuck. It may wait there behind a large response, so a server is silent only if it also misses a probe
+// on the connection for urgent requests.
+func (f *Forwarder) probeSource(s *source) {
+	s.busy, s.probed = true, f.now
+	waiting := slices.Sorted(slices.Values(s.readers.datacenters))
+	if len(waiting) == 0 {
+		waiting = []string{s.datacenter}
+	}
+	f.askAge(s.addr, s.datacenter, waiting, func(resp *wire.Response) {
+		if !responded(resp) {
+			f.askAge(s.addr, s.datacenter, nil, func(resp *wire.Response) { f.onSourceProbed(s, resp) })
+			return
+		}
+		if resp.Reply != nil && len(resp.Reply.Ages) == len(waiting) {
+			s.confirmed = map[string]time.Duration{}
+			for i, datacenter := range waiting {
+				s.confirmed[datacenter] = s.probed - resp.Reply.Ages[i]
+			}
+		}
+		f.onSourceProbed(s, resp)
+	})
+}
+
+func (f *Forwarder) onSourceProbed(s *source, resp *wire.Response) {
+	switch age, known := ageIn(resp); {
+	case !responded(resp):
+		f.compareSource(s, UnknownAge)
+	case !known: // it is too busy to tell, or of an earlier release
+		f.restSource(s, comparisonInterval)
+	case age >= MaxAge:
+		s.begin(f.now + comparisonHold)
+		f.compareSource(s, age)
+	default:
+		s.old = false
+		f.restSource(s, max(probeGap, MaxAge-age))
+	}
+}
+
+func (f *Forwarder) restSource(s *source, pause time.Duration) {
+	s.busy, s.probeAt = false, f.now+pause
+	f.endHold(&s.suspicion)
+	f.sweepBy(f.now)
+}
+
+// rereadIfOld takes the response to a stale read, and reports whether the read is repeated because it is too old. It is
+// repeated after the first comparison, and leaves at most one server in this way.
+func (f *Forwarder) rereadIfOld(c *Call, resp *wire.Response) bool {
+	ofTarget := !f.forOtherDatacenter(c.Req) || f.goesAbroad(c)
+	if resp.LastContact < MaxAge || !MayMove(c.Req) || !ofTarget || !f.tellsAge(c.attempt.target) {
+		return false
+	}
+	s, network := f.sourceOf(c), f.host.Clock.RoundTrip(c.attempt.target)
+	if c.BlockUntil == 0 {
+		network = f.now - c.attempt.sent
+	}
+	first := !s.old
+	if s.begin(f.now + comparisonHold + min(3*network, ageTimeout)); first && !s.busy {
+		f.compareSource(s, resp.LastContact)
+	}
+	if c.retries.oldAt != "" && c.retries.oldAt != s.addr {
+		return false
+	}
+	c.retries.oldAt = s.addr
+	return f.holdForComparison(c, &s.suspicion, resp.LastContact)
+}
+
+// compareSource moves the readers of a source whose state has some age, if other servers are fresher.
+func (f *Forwarder) compareSource(s *source, age time.Duration) {
+	others := f.host.Local.All()
+	if s.datacenter != "" {
+		others = f.host.Remote.All(s.datacenter)
+	}
+	others = slices.DeleteFunc(others, func(a transport.Addr) bool { return a == s.addr })
+	s.busy = true
+	f.compare(age, s.datacenter, others, func(fresher []transport.Addr) {
+		if f.restSource(s, comparisonInterval); len(fresher) == 0 {
+			return
+		}
+		for _, other := range others {
+			if !slices.Contains(fresher, other) {
+				f.host.Remote.Failed(f.now, other)
+			}
+		}
+		f.demote(s.addr)
+		f.host.Local.Prefer(fresher[0])
+		f.leaveSource(s)
+	})
+}
+
+// leaveSource takes back the reads that now have another server. A default read at the leader has none.
+func (f *Forwarder) leaveSource(s *source) {
+	s.old = false
+	for _, id := range f.attemptsOf(func(c *Call) bool { return c.attempt.target == s.addr && f.waits(c) }) {
+		if c := f.sent[id]; c != nil && (f.crosses(c.Req) || f.pick(c) != s.addr) {
+			f.renewHold(c)
+			f.step(c, recalled, input{})
+		}
+	}
+}

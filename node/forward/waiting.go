@@ -1,0 +1,211 @@
+package forward
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"concord/transport"
+	"concord/wire"
+)
+
+// waitingReads knows where the reads of this agent wait, and up to which time they have missed nothing. A sweep over all
+// calls finds that out, so a single call needs no bookkeeping.
+type waitingReads struct {
+	sources        map[transport.Addr]*source
+	confirmed      map[string]time.Duration // by datacenter: the earliest times.confirmed of its blocking stale reads
+	askers         []asker
+	sweepAt, swept time.Duration
+}
+
+// readers describes the calls that the last sweep found at a source.
+type readers struct {
+	since       time.Duration // when the first was sent; never: there is none
+	datacenters []string      // of the blocking stale reads
+	relayed     bool          // another agent has sent one of those
+	earlier     bool          // the source is of an earlier release, which tells no age
+}
+
+// asker is a call of Confirm.
+type asker struct {
+	datacenter string
+	at         time.Duration
+	done       func(time.Duration)
+}
+
+const (
+	// quietWait is how long a call waits before its server is probed for its sake.
+	quietWait = time.Second
+	// evaluationTime is how long a server may take to find that a new blocking query has missed a change.
+	evaluationTime = 100 * time.Millisecond
+	// sweepPause is the least time between two sweeps, for each sent call.
+	sweepPause = 2 * time.Microsecond
+)
+
+func newWaitingReads() waitingReads {
+	return waitingReads{sources: map[transport.Addr]*source{}, confirmed: map[string]time.Duration{}, sweepAt: never}
+}
+
+// waits reports whether a call depends on probes to leave its server. Other reads are soon overdue, writes must not
+// move, and a request of Ask has no other server.
+func (f *Forwarder) waits(c *Call) bool {
+	return (c.BlockUntil != 0 || f.crosses(c.Req)) && c.times.holdUntil != 0 && c.Req.At == "" && !c.Req.Once()
+}
+
+func blocksStale(c *Call) bool {
+	return c.BlockUntil != 0 && c.Req.Read != nil && c.Req.Read.Consistency == wire.Stale
+}
+
+// named gives this datacenter the empty name, which most requests use.
+func (f *Forwarder) named(datacenter string) string {
+	if datacenter == f.Datacenter {
+		return ""
+	}
+	return datacenter
+}
+
+// noteWaiting takes a call that is sent or held.
+func (f *Forwarder) noteWaiting(c *Call) {
+	if f.waits(c) {
+		f.lowerConfirmed(c)
+		f.sweepBy(f.now + probeGap)
+	}
+}
+
+func (f *Forwarder) lowerConfirmed(c *Call) {
+	if !blocksStale(c) {
+		return
+	}
+	all, datacenter := f.waiting.confirmed, f.named(c.Req.Datacenter)
+	if at, has := all[datacenter]; !has || c.times.confirmed < at {
+		all[datacenter] = c.times.confirmed
+	}
+}
+
+func (f *Forwarder) sweepBy(at time.Duration) {
+	w := &f.waiting
+	w.sweepAt = min(w.sweepAt, max(at, w.swept+sweepPause*time.Duration(len(f.sent))))
+}
+
+func (f *Forwarder) sweep() {
+	w := &f.waiting
+	if f.now < w.sweepAt {
+		return
+	}
+	w.sweepAt, w.swept = never, f.now
+	clear(w.confirmed)
+	for _, s := range w.sources {
+		s.readers = readers{since: never}
+	}
+	if server := f.standIn.server; server != "" {
+		f.sourceAt(server, "").readers.since = 0
+	}
+	for _, c := range f.sent {
+		if f.waits(c) {
+			f.countReader(f.sourceOf(c), c)
+		}
+	}
+	for _, c := range f.held {
+		f.noteWaiting(c)
+	}
+	for _, server := range slices.Sorted(maps.Keys(w.sources)) {
+		f.attend(w.sources[server])
+	}
+	f.answerAskers()
+}
+
+func (f *Forwarder) countReader(s *source, c *Call) {
+	r, datacenter := &s.readers, f.named(c.Req.Datacenter)
+	if r.since == never {
+		r.earlier = !f.tellsAge(s.addr)
+	}
+	if r.since = min(r.since, c.attempt.sent); !blocksStale(c) || r.earlier {
+		return
+	}
+	if r.relayed = r.relayed || c.relayed; !slices.Contains(r.datacenters, datacenter) {
+		r.datacenters = append(r.datacenters, datacenter)
+	}
+	if at := s.confirmed[datacenter]; at > c.attempt.sent+evaluationTime {
+		c.times.confirmed = max(c.times.confirmed, at)
+	}
+	f.lowerConfirmed(c)
+}
+
+// attend probes a source if that is due, and forgets one that no longer matters.
+func (f *Forwarder) attend(s *source) {
+	due, r := s.probeAt, &s.readers
+	switch has, _ := f.levelOf(s.addr); {
+	case s.busy:
+		return
+	case s.old && has != 0 && f.tellsAge(s.addr): // the comparisons go on, so that no further read has to wait for one
+	case r.since == never || r.earlier:
+		delete(f.waiting.sources, s.addr)
+		return
+	case slices.ContainsFunc(f.waiting.askers, func(a asker) bool { return a.at > s.probed && a.concerns(s) }):
+		due = f.now
+	case r.relayed: // the probes of the first agents are answered from this one's, without a wait
+		due = s.probed + probeGap
+	default:
+		due = max(due, r.since+quietWait)
+	}
+	if due > f.now {
+		f.sweepBy(due)
+		return
+	}
+	f.probeSource(s)
+}
+
+func (a *asker) concerns(s *source) bool {
+	return !s.old && slices.Contains(s.readers.datacenters, a.datacenter)
+}
+
+func (f *Forwarder) answerAskers() {
+	w := &f.waiting
+	askers := w.askers
+	w.askers = nil
+	for _, a := range askers {
+		waits := false
+		for _, s := range w.sources {
+			waits = waits || s.busy && a.concerns(s)
+		}
+		if waits {
+			w.askers = append(w.askers, a)
+			continue
+		}
+		a.done(f.confirmedUntil(a.datacenter, f.isServer() && f.standIn.server == ""))
+	}
+}
+
+// confirmedUntil is the time up to which the blocking stale reads for a datacenter have missed no commit. With ownState,
+// some of them may wait at this server.
+func (f *Forwarder) confirmedUntil(datacenter string, ownState bool) time.Duration {
+	at, has := f.waiting.confirmed[datacenter]
+	if !has {
+		at = f.now
+	}
+	if datacenter == "" && ownState {
+		at = min(at, f.host.Server.Fresh())
+	}
+	return at
+}
+
+// Confirm probes the servers at which stale reads for a datacenter wait, and then calls done with a time. Each such
+// read that began before that time has missed no commit up to it. Servers of earlier releases count as current.
+func (f *Forwarder) Confirm(datacenter string, done func(time.Duration)) {
+	f.waiting.askers = append(f.waiting.askers, asker{f.named(datacenter), f.now, done})
+	f.sweepBy(f.now)
+}
+
+// WaitingAges responds to wire.WhoAreYou.Waiting at a server. The reads of another server of this datacenter are never
+// relayed to a stand-in. If they counted those that are, two servers could hold each other's ages back for good.
+func (f *Forwarder) WaitingAges(datacenters []string, forServer bool) []time.Duration {
+	var ages []time.Duration
+	for _, datacenter := range datacenters {
+		if datacenter = f.named(datacenter); datacenter == "" && forServer {
+			ages = append(ages, f.ownAge())
+			continue
+		}
+		ages = append(ages, AgeAt(f.now, f.confirmedUntil(datacenter, true)))
+	}
+	return ages
+}
