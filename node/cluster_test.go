@@ -64,6 +64,7 @@ type host struct {
 	machine  *machine.Machine
 	lives    int
 	down     bool
+	dark     bool // while it is down, its machine does not refuse connections either
 	paused   bool // it does not run, and its events wait
 	backlog  []func()
 	bare     bool // it has no certificate, so only gossip reaches it
@@ -319,6 +320,7 @@ func (h *host) endpoint(class transport.Class) transport.Addr {
 
 func (h *host) Send(e transport.Envelope) {
 	require.LessOrEqual(h.c.t, len(e.Payload), transport.MaxStream, "real connections drop it")
+	failure := transport.Refused
 	for _, to := range h.c.hosts {
 		if to.endpoint(e.Class) != e.To || to.bare && (e.Class == transport.Raft || e.Class == transport.RPC) {
 			continue
@@ -330,10 +332,13 @@ func (h *host) Send(e transport.Envelope) {
 			}
 			return
 		}
+		if to.dark {
+			failure = transport.Unreachable
+		}
 	}
 	if !e.Class.Datagram() {
 		h.later(func() {
-			h.OnPeerEvent(transport.Event{Type: transport.Refused, Class: e.Class, Peer: e.To, Unsent: [][]byte{e.Payload}})
+			h.OnPeerEvent(transport.Event{Type: failure, Class: e.Class, Peer: e.To, Unsent: [][]byte{e.Payload}})
 		})
 	}
 }

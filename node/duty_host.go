@@ -27,6 +27,7 @@ func (c *Config) duties() duty.Config {
 	return duty.Config{Name: c.Name, Datacenter: c.Datacenter, Closed: c.Closed, StrictSessionTTL: c.StrictSessionTTL,
 		Raft: c.Raft, ConfigEntries: c.ConfigEntries, VirtualRanges: c.VirtualRanges, SwitchTime: c.SwitchTime,
 		ReconnectTimeout: c.LAN.Swim.ReconnectTimeout, CoordinatePeriod: c.Coordinates.Period,
+		Host: c.LAN.Swim.Addr.Addr(), AllowedLAN: c.AllowedLAN,
 		BatchSize: c.Coordinates.BatchSize, MaxBatches: c.Coordinates.MaxBatches,
 		ACLs: c.ACL.Enabled, DefaultAllow: c.ACL.Open, InitialManagement: c.ACL.InitialManagement,
 		Primary: c.ACL.Primary, ReplicatesEntries: c.copiesEntries(), ReplicatesACLs: c.copiesACLs(),

@@ -60,5 +60,5 @@
 //	           members that are gone (reap.go)
 //	Concord    n.sync (digest.go), n.guards (guard.go), n.prover (proof.go), n.identity (identity.go, namesake.go),
 //	           n.farewell (leave.go), n.exiles (exile.go), n.retries (retry.go, knock.go, peers.go),
-//	           n.demand (demand.go), fallback.go and reprobe.go
+//	           n.demand (demand.go), n.absentees (expect.go), fallback.go and reprobe.go
 package swim

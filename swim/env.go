@@ -50,6 +50,7 @@ const (
 	timerQuery            // an own query is over
 	timerRival            // a rival has not responded
 	timerProof            // an inquiry has timed out
+	timerAbsentees        // next probes of the expected nodes
 	timers
 )
 

@@ -36,6 +36,8 @@ type Node struct {
 	retries  retries
 	demand   demand
 
+	absentees absentees
+
 	owesCorrection bool          // the packet at hand has a false or old claim about this member
 	accusedAt      time.Duration // when such a claim may be logged again
 	believed       uint64        // the highest incarnation of this member that check has seen
@@ -72,6 +74,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) (*Node, error) {
 	n.joins.tools, n.sync = t, antiEntropy{tools: t, events: &n.events}
 	n.identity = identity{tools: t, joins: &n.joins, born: now, company: tick.Never}
 	n.prover = prover{tools: t, holders: make(map[string]*Update), slow: make(map[string]time.Duration)}
+	n.absentees.tools = t
 	n.retries = newRetries(t, &n.joins, &n.sync, &n.identity)
 	if n.isTooHigh(cfg.Incarnation) {
 		n.cfg.Incarnation = 0 // The others would not believe it. They will tell which one they believe.
@@ -107,6 +110,7 @@ var onTimer = [timers]func(*Node){
 	timerQuery:     func(n *Node) { n.queries.expire(false) },
 	timerRival:     func(n *Node) { n.identity.onTimeout(n) },
 	timerProof:     func(n *Node) { n.prover.retry() },
+	timerAbsentees: (*Node).probeAbsentees,
 }
 
 // Tick does everything that is due.
@@ -198,7 +202,7 @@ func (n *Node) dispatch(p *Packet, stream bool) {
 	case m.Type == MsgAck:
 		known := n.onAck(m, stream) || n.identity.onAck(m, n) || n.prover.onResponse(p) ||
 			n.guards.ring.Acked(n.now, m.Seq) || n.goodbyeAcked(m.Seq) || n.demand.take(m, n.now) ||
-			n.relays.onResponse(p, stream) || n.probe.sent(m.Seq)
+			n.relays.onResponse(p, stream) || n.probe.sent(m.Seq) || n.absentees.onAck(m.Seq)
 		if !known {
 			n.stats.UnknownAcks++
 		}
@@ -231,6 +235,7 @@ func (n *Node) dispatch(p *Packet, stream bool) {
 func (n *Node) StreamFailed(now time.Duration, addr netip.AddrPort) {
 	n.advance(now)
 	n.guards.ring.Closed(n.now, addr)
+	n.absentees.onUnreachable(addr, false)
 	n.joins.onUnreachable(addr)
 	n.check()
 }
@@ -253,6 +258,7 @@ func (n *Node) StreamRefused(now time.Duration, addr netip.AddrPort) {
 		n.checkLeft()
 	}
 	n.relays.onRefused(addr)
+	n.absentees.onUnreachable(addr, true)
 	n.guards.onRefused(addr, n)
 	n.joins.onUnreachable(addr)
 	n.check()

@@ -76,7 +76,8 @@ type Absence uint8
 const (
 	// Unmet says nothing of the member: this node has just begun, or has no room for all members.
 	Unmet Absence = iota
-	// Unheard counts as failed: a live member would have met this node by now. It may be behind a partition.
+	// Unheard counts as failed: a live member would have met this node by now, or acked its probes (Expect). It may be
+	// behind a partition.
 	Unheard
 	// Forgotten: the member was pruned, or it failed and did not come back in time.
 	Forgotten
@@ -92,10 +93,17 @@ func (n *Node) AbsenceOf(now time.Duration, name, id string) Absence {
 	switch m := n.members.get(name); {
 	case m != nil && (id == "" || m.claim.ID == "" || m.claim.ID == id):
 		return Forgotten
-	case n.members.len()+1 >= n.cfg.MaxMembers || age < 2*max(n.cfg.PushPullInterval, n.cfg.ReconnectInterval):
+	case n.absentees.isUnheard(name, id):
+		return Unheard
+	case n.members.len()+1 >= n.cfg.MaxMembers || !n.hasMetAll():
 		return Unmet
 	case age < n.cfg.ReconnectTimeout:
 		return Unheard
 	}
 	return Forgotten
+}
+
+// hasMetAll reports whether this node has run for so long that each live member within reach has found it.
+func (n *Node) hasMetAll() bool {
+	return n.now-n.identity.born >= 2*max(n.cfg.PushPullInterval, n.cfg.ReconnectInterval)
 }

@@ -606,7 +606,7 @@
   section: Clusters
   subject: nodes that are missing from gossip after a restart
   consul: deregistered at once
-  concord: critical, and deregistered after `reconnect_timeout`
+  concord: probed, critical after 5 s if their host is gone, and deregistered after `reconnect_timeout`
   reason: they may only be partitioned
 
 - id: copied-data-dir

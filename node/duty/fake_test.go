@@ -22,6 +22,7 @@ type fake struct {
 	now       time.Duration
 	term      int // 0: it does not lead
 	members   []swim.Member
+	expected  []swim.Expected
 	reads     []read
 	proposals []proposal
 	lines     []string
@@ -83,6 +84,7 @@ func (f *fake) Leadership() (Leadership, bool) {
 func (f *fake) Members() []swim.Member                              { return slices.Clone(f.members) }
 func (f *fake) Prove(time.Duration, string) swim.Proof              { return f.proof }
 func (f *fake) AbsenceOf(_ time.Duration, _, _ string) swim.Absence { return f.absence }
+func (f *fake) Expect(_ time.Duration, nodes []swim.Expected)       { f.expected = nodes }
 func (f *fake) Describe(swim.Member) Agent                          { return f.agent }
 func (f *fake) Confirmed(swim.Member) bool                          { return !f.unconfirmed }
 func (f *fake) ReportTwin(_, second swim.Member)                    { f.Log(Warn, "", "twin", second.Name) }

@@ -16,6 +16,7 @@ type Pool interface {
 	Members() []swim.Member
 	Prove(now time.Duration, name string) swim.Proof
 	AbsenceOf(now time.Duration, name, id string) swim.Absence
+	Expect(now time.Duration, nodes []swim.Expected)
 }
 
 // Roster knows which members are servers, and which claims of gossip can be trusted.
@@ -82,6 +83,9 @@ func (r *Reconciler) Lead(l Leadership) {
 }
 
 func (r *Reconciler) Follow() {
+	if r.leading {
+		r.pool.Expect(r.s.Now(), nil)
+	}
 	*r = Reconciler{base: r.idle(), pool: r.pool, roster: r.roster, foreignPool: r.foreignPool}
 }
 
@@ -211,15 +215,18 @@ func (r *Reconciler) members(l Leadership, reg memberRecords) {
 		}
 	}
 	r.reaped.keep(func(name string) bool { return !r.isMatched(name) && reg.node(name) != nil })
+	var unknown []*catalog.Node
 	for _, name := range slices.Sorted(maps.Keys(reg.checks)) {
 		switch node := reg.node(name); {
 		case r.isMatched(name) || node == nil:
 		case r.isForeign(name, reg):
 			gone = append(gone, unmetForeign(node))
 		default:
+			unknown = append(unknown, node)
 			r.onUnknownToGossip(l, node, reg)
 		}
 	}
+	r.expect(l, unknown, matches, reg)
 	r.foreignGone(l, gone, reg)
 	r.freeNames(l, waiting, reg)
 	r.liveMembers(l, slices.DeleteFunc(matches, func(m poolMember) bool { return !m.State.IsLive() }), reg)

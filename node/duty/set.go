@@ -1,6 +1,7 @@
 package duty
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -19,6 +20,8 @@ type Config struct {
 	VirtualRanges            catalog.VirtualRanges
 	SwitchTime               time.Duration
 	ReconnectTimeout         time.Duration // of the LAN pool
+	Host                     netip.Addr    // of this server in that pool
+	AllowedLAN               []netip.Prefix
 	CoordinatePeriod         time.Duration
 	BatchSize, MaxBatches    int // of coordinates
 
