@@ -13,9 +13,16 @@ import (
 // calls finds that out, so a single call needs no bookkeeping.
 type waitingReads struct {
 	sources        map[transport.Addr]*source
-	confirmed      map[string]time.Duration // by datacenter: the earliest times.confirmed of its blocking stale reads
+	confirmed      map[audience]time.Duration // the earliest times.confirmed of its reads
 	askers         []asker
 	sweepAt, swept time.Duration
+}
+
+// audience is the blocking stale reads for a datacenter, either of this agent or of the others. Each is confirmed only
+// as often as it needs, so one must not count for the other.
+type audience struct {
+	datacenter string
+	relayed    bool
 }
 
 // readers describes the calls that the last sweep found at a source.
@@ -43,7 +50,7 @@ const (
 )
 
 func newWaitingReads() waitingReads {
-	return waitingReads{sources: map[transport.Addr]*source{}, confirmed: map[string]time.Duration{}, sweepAt: never}
+	return waitingReads{sources: map[transport.Addr]*source{}, confirmed: map[audience]time.Duration{}, sweepAt: never}
 }
 
 // waits reports whether a call depends on probes to leave its server. Other reads are soon overdue, writes must not
@@ -76,9 +83,9 @@ func (f *Forwarder) lowerConfirmed(c *Call) {
 	if !blocksStale(c) {
 		return
 	}
-	all, datacenter := f.waiting.confirmed, f.named(c.Req.Datacenter)
-	if at, has := all[datacenter]; !has || c.times.confirmed < at {
-		all[datacenter] = c.times.confirmed
+	all, of := f.waiting.confirmed, audience{f.named(c.Req.Datacenter), c.relayed}
+	if at, has := all[of]; !has || c.times.confirmed < at {
+		all[of] = c.times.confirmed
 	}
 }
 
@@ -172,18 +179,18 @@ func (f *Forwarder) answerAskers() {
 			w.askers = append(w.askers, a)
 			continue
 		}
-		a.done(f.confirmedUntil(a.datacenter, f.isServer() && f.standIn.server == ""))
+		a.done(f.confirmedUntil(audience{datacenter: a.datacenter}))
 	}
 }
 
-// confirmedUntil is the time up to which the blocking stale reads for a datacenter have missed no commit. With ownState,
-// some of them may wait at this server.
-func (f *Forwarder) confirmedUntil(datacenter string, ownState bool) time.Duration {
-	at, has := f.waiting.confirmed[datacenter]
+// confirmedUntil is the time up to which an audience has missed no commit. Some of its reads may wait at this server:
+// those of other agents even while there is a stand-in.
+func (f *Forwarder) confirmedUntil(of audience) time.Duration {
+	at, has := f.waiting.confirmed[of]
 	if !has {
 		at = f.now
 	}
-	if datacenter == "" && ownState {
+	if of.datacenter == "" && f.isServer() && (of.relayed || f.standIn.server == "") {
 		at = min(at, f.host.Server.Fresh())
 	}
 	return at
@@ -205,7 +212,7 @@ func (f *Forwarder) WaitingAges(datacenters []string, forServer bool) []time.Dur
 			ages = append(ages, f.ownAge())
 			continue
 		}
-		ages = append(ages, AgeAt(f.now, f.confirmedUntil(datacenter, true)))
+		ages = append(ages, AgeAt(f.now, f.confirmedUntil(audience{datacenter, true})))
 	}
 	return ages
 }
