@@ -49,8 +49,8 @@ func (f *Forwarder) learnDetour(resp *wire.Response) {
 	}
 }
 
-// OnCutOff takes the reads back from a leader that has fallen silent. Blocking queries stay until their connection
-// breaks, and so do the requests of Ask, which are for that server alone.
+// OnCutOff takes the reads back from a leader that has fallen silent. Blocking queries stay until it misses their
+// probes too (source.go), so a short pause moves none. The requests of Ask are for that server alone.
 func (f *Forwarder) OnCutOff(leader transport.Addr) {
 	f.Recall(func(c *Call) bool { return c.attempt.target == leader && c.BlockUntil == 0 && c.times.holdUntil != 0 })
 	f.WakeSoon()

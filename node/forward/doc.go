@@ -18,6 +18,8 @@
 // The table in step.go says what each state does with each event. Begin there, and then read route.go and retry.go.
 // The scripts in testdata show whole conversations.
 //
+// Reads also leave a server whose state is old, or that has fallen silent. That begins in age.go.
+//
 // # When a write is retried
 //
 // A request is a write that must not take effect twice, unless it is declared otherwise ([wire.Effect]). The first agent
