@@ -15,7 +15,7 @@ import (
 
 const (
 	centralWait  = 5 * time.Minute // for a change
-	centralRetry = 10 * time.Second
+	centralRetry = blocking.OutageRetry
 )
 
 // proxyConfigs is what the configuration entries make of the proxies and gateways of this agent, by ID.
@@ -54,6 +54,7 @@ func (a *Agent) followProxyConfigs() {
 	for with := range q.Results(a.ctx) {
 		without := servers.Do(a.ctx, &wire.Request{Read: &wire.Read{Query: &catalog.NodeServicesQuery{Node: name}}})
 		if without.Code != wire.OK {
+			q.Read.MinIndex = 0 // otherwise the next read would wait for the change after this one
 			sleep.For(a.ctx, centralRetry)
 			continue
 		}

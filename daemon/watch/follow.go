@@ -56,12 +56,22 @@ func (w *Watch) read(ctx context.Context, ask Ask, before place) (value any, now
 	case http.StatusNotFound: // a missing key is a value, too
 		body = nil
 	default:
-		return nil, place{}, fmt.Errorf("Unexpected response code: %d (%s)", a.Status, body)
+		return nil, place{}, &statusError{a.Status, body}
 	}
 	now.index, _ = strconv.ParseUint(a.Header.Get("X-Consul-Index"), 10, 64) // 0 if there is none
 	now.hash = a.Header.Get("X-Consul-Contenthash")
 	value, err = w.value(body, before.index)
 	return value, now, err
+}
+
+// statusError is a response that has no value.
+type statusError struct {
+	status int
+	body   []byte
+}
+
+func (e *statusError) Error() string {
+	return fmt.Sprintf("Unexpected response code: %d (%s)", e.status, e.body)
 }
 
 // Once reads the present value.
@@ -74,8 +84,11 @@ func (w *Watch) Once(ctx context.Context, ask Ask) (any, error) {
 var errNoIndex = errors.New("the response has no index, so it cannot be used for a blocking query")
 
 // pauseAfter is the pause after a number of failures in a row: Consul's five seconds times its square, at most three
-// minutes.
-func pauseAfter(failures int) time.Duration {
+// minutes. It does not grow during an outage of the servers, so that the watch notices when they are back.
+func pauseAfter(failures int, last error) time.Duration {
+	if e := new(statusError); errors.As(last, &e) && e.status >= http.StatusInternalServerError {
+		failures = 1
+	}
 	return min(time.Duration(failures*failures)*5*time.Second, 3*time.Minute)
 }
 
@@ -100,7 +113,7 @@ func (w *Watch) Follow(ctx context.Context, ask Ask, handle Handler, failed func
 			continue
 		}
 		failures++
-		pause := pauseAfter(failures)
+		pause := pauseAfter(failures, err)
 		failed(err, pause)
 		sleep.For(ctx, pause)
 	}

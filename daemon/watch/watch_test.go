@@ -205,3 +205,15 @@ func TestFailuresAreNoValues(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 1, handled)
 }
+
+func TestOnlyRefusalsLengthenThePause(t *testing.T) {
+	t.Parallel()
+	w, err := New(map[string]any{"type": "nodes"})
+	require.NoError(t, err)
+	for status, want := range map[int]time.Duration{403: 45 * time.Second, 500: 5 * time.Second} {
+		_, err := w.Once(t.Context(), func(context.Context, string, url.Values, string) (*Answer, error) {
+			return &Answer{Status: status}, nil
+		})
+		require.Equal(t, want, pauseAfter(3, err))
+	}
+}

@@ -122,7 +122,8 @@ func (k *Keeper) Run(ctx context.Context) {
 			say = k.cfg.Log.Warn
 		}
 		say("authority: failed to initialize or maintain the mesh CA, will retry", "error", err)
-		pause = min(2*pause, retryMax)
+		// The next read must not block: a change in the primary datacenter is signalled only once.
+		index, pause = 0, min(2*pause, retryMax)
 		sleep.For(ctx, pause)
 	}
 }

@@ -92,10 +92,11 @@ func (r *Roots) Get(ctx context.Context, after uint64, wait time.Duration) (Root
 
 func (r *Roots) follow() {
 	q := blocking.Query{Do: r.servers.Do, Read: wire.Read{Query: &catalog.RootsQuery{}, Wait: tendEvery},
-		Retry: 2 * retry, MaxRetry: retryMax}
+		Retry: 2 * retry}
 	for resp := range q.Responses(r.ctx) {
 		if resp.Code != wire.OK {
 			r.tell(RootList{}, &Refusal{resp})
+			q.MaxRetry = blocking.MaxRetryAfter(resp, retryMax)
 			continue
 		}
 		list := resp.Answer.Value.([]*catalog.Root)

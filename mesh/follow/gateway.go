@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"concord/ca"
 	"concord/catalog"
@@ -190,12 +191,15 @@ func (b *builder) reached(name string, mesh bool) *state.Served {
 	return s
 }
 
+// betweenLists is how often a gateway asks for the datacenters.
+const betweenLists = 10 * time.Second
+
 // datacenters are those that the servers know.
 func (b *builder) datacenters() []string {
 	agent := b.p.f.agent
 	from := b.source("datacenters", func(ctx context.Context, after uint64) (any, uint64, error) {
 		if after > 0 { // nothing tells of changes
-			sleep.For(ctx, betweenRuns)
+			sleep.For(ctx, betweenLists)
 		}
 		resp := agent.Do(ctx, &wire.Request{Procedure: &wire.Datacenters{}})
 		if resp.Code != wire.OK {

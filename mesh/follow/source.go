@@ -10,6 +10,7 @@ import (
 
 	"concord/internal/sleep"
 	"concord/mesh/authority"
+	"concord/node/blocking"
 	"concord/wire"
 )
 
@@ -57,6 +58,9 @@ func (s *source) follow(ctx context.Context, changed func()) {
 		if err != nil {
 			if s.fail(err) {
 				changed()
+			}
+			if refusal := new(authority.Refusal); errors.As(err, &refusal) {
+				pause = min(pause, blocking.MaxRetryAfter(refusal.Response, lastRetry))
 			}
 			sleep.For(ctx, pause+rand.N(pause/4))
 			pause = min(2*pause, lastRetry)

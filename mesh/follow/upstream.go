@@ -250,8 +250,9 @@ func MayCall(intentions []*catalog.Intention, service string, otherwise bool) bo
 	return otherwise
 }
 
-// betweenRuns is how often a proxy runs a prepared query. Nothing tells of changes of its result.
-const betweenRuns = 10 * time.Second
+// betweenRuns is how often a proxy runs a prepared query. Nothing tells of changes of its result, and a
+// server may be 5 s behind before its readers leave it. Both must fit into 10 s.
+const betweenRuns = 4 * time.Second
 
 // found are the instances that a prepared query finds.
 func (b *builder) found(u *catalog.Upstream) *found {

@@ -12,6 +12,18 @@ import (
 	"concord/wire"
 )
 
+// OutageRetry is the longest pause of a reader while no server responds. It must show each commit within 10 s once they
+// are back, however long they were away.
+const OutageRetry = 5 * time.Second
+
+// MaxRetryAfter bounds the pause after a failure. Only a refusal may lead to the longest one.
+func MaxRetryAfter(resp *wire.Response, longest time.Duration) time.Duration {
+	if resp.Code == wire.Denied || resp.Code == wire.Refused || resp.Code == wire.Busy {
+		return longest
+	}
+	return OutageRetry
+}
+
 // Query is a read that is repeated. Before and the body of the loop may change its fields for the next request.
 type Query struct {
 	// Do sends a request. It gets a copy of Request that holds a copy of Read, and may change both.
