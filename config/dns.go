@@ -31,7 +31,7 @@ func (b *builder) dnsKeys() []key {
 		{name: "dns_config.use_cache", to: &b.out.Agent.Cache.DNS, shown: "DNSUseCache", reloads: true,
 			help: "Serve lookups from the agent's cache, which is refreshed in the background."},
 		{name: "dns_config.cache_max_age", to: &b.out.Agent.Cache.DNSMaxAge, shown: "DNSCacheMaxAge", reloads: true,
-			help: "Maximum age of a cached response while no server is reachable; 0s: no limit."},
+			help: "Maximum age of a cached response, after which a server is asked; 0s: no limit."},
 		{name: "dns_config.stale_if_error", to: &b.out.Agent.Cache.DNSStaleIfError, shown: "DNSStaleIfError", reloads: true,
 			help: "How long a client agent serves its last DNS answers while no server responds; 0s: not at all. " +
 				"If it is not set: 1h, or 0s in a cluster that was migrated from Consul or is older than this feature."},

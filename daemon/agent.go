@@ -107,6 +107,7 @@ func Start(cfg Config) (*Agent, error) {
 	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, DNS: cfg.DNS, Cache: cfg.Cache})
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
 	a.cache = httpapi.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
+	a.cache.Confirmed = a.confirmed
 	a.conns = descriptors.NewPool(descriptors.Own().Pool)
 	if s := descriptors.Own(); s.Limit < descriptors.Enough {
 		a.log.Warn("agent: the open file limit is low, so few clients can connect at once: raise it, "+

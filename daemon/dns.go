@@ -61,8 +61,8 @@ type cachedAnswers struct{ asker }
 
 // Do answers a request.
 func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response {
-	cfg := &c.live.Load().Cache
-	if req.Read == nil || !cfg.DNS {
+	cfg := c.live.Load()
+	if req.Read == nil || !cfg.Cache.DNS {
 		return c.asker.Do(ctx, req)
 	}
 	// The cache follows an answer with the token of the moment. Another token gets answers of its own.
@@ -77,13 +77,15 @@ func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response
 	case err != nil:
 		return &wire.Response{Code: wire.Failed, Err: err.Error()}
 	}
-	resp, hit, age := c.cache.Read(ctx, now, sees, req, httpapi.Freshness{MaxAge: cfg.DNSMaxAge})
+	want := httpapi.Freshness{MaxAge: cfg.Cache.DNSMaxAge}
+	if req.Read.Consistency != wire.Stale { // DNS asks so after an answer beyond max_stale, and must not get it again
+		want = want.Prefer(cfg.DNS.MaxStale)
+	}
+	resp, hit, _ := c.cache.Read(ctx, now, sees, req, want)
 	if req.Token = now.token; hit {
 		c.count(req, resp)
 	}
-	aged := *resp
-	aged.LastContact += age
-	return &aged
+	return resp
 }
 
 // recursors are the addresses of the recursors. Names are looked up only when the configuration is read: later, the

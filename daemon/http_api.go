@@ -1,11 +1,13 @@
 package daemon
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"time"
 
 	"concord/api/audit"
 	httpapi "concord/api/http"
@@ -22,6 +24,11 @@ type httpAPI struct {
 	listeners []net.Listener
 }
 
+// confirmed is an httpapi.Confirmer. The cache gets it before the runner exists.
+func (a *Agent) confirmed(ctx context.Context, datacenter string) time.Time {
+	return a.runner.Confirmed(ctx, datacenter)
+}
+
 // httpConfig is the configuration of the HTTP API, with what follows from the agent's.
 func (a *Agent) httpConfig() httpapi.Config {
 	cfg, n := a.cfg.HTTP, &a.cfg.Node
@@ -29,7 +36,7 @@ func (a *Agent) httpConfig() httpapi.Config {
 	cfg.Domains = []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}
 	cfg.MaxConns, cfg.TempDir, cfg.Cache = descriptors.Own().HTTP, a.cfg.DataDir, a.cache
 	cfg.DownPolicy, cfg.Network, cfg.Descriptors = string(a.cfg.ACL.Down), a.cfg.Network, a.conns
-	cfg.RequestTimeout, cfg.HoldTimeout = n.RequestTimeout, n.HoldTimeout
+	cfg.RequestTimeout, cfg.HoldTimeout, cfg.Confirmed = n.RequestTimeout, n.HoldTimeout, a.confirmed
 	if a.cfg.Secure {
 		cfg.Credentials = issuedTokens()
 	} else if n.ACL.Enabled { // a client agent does not know whether the servers have auto_config

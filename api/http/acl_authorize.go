@@ -15,7 +15,8 @@ import (
 func (q *request) rights() (*catalog.Rights, error) {
 	client := catalog.Client{Token: q.agent().Token(), Datacenter: q.datacenter(),
 		Open: q.s.cfg.DefaultPolicy == "allow"}
-	resp := q.do(&wire.Request{Read: &wire.Read{Query: &catalog.RightsQuery{Client: client}, Consistency: q.level}})
+	resp := q.doWithinMaxStale(&wire.Request{
+		Read: &wire.Read{Query: &catalog.RightsQuery{Client: client}, Consistency: q.level}})
 	if err := responseError(resp); err != nil {
 		return nil, err
 	}

@@ -2,10 +2,7 @@ package httpapi
 
 import (
 	"context"
-	"net/http"
 	"reflect"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,13 +21,17 @@ const (
 	keptUnused  = 72 * time.Hour // after that, an answer that nobody asked for is forgotten
 
 	followWait            = 5 * time.Minute          // for a change
-	firstRetry, lastRetry = time.Second, time.Minute // when servers do not answer
+	firstRetry, lastRetry = time.Second, time.Minute // after a failure
 )
 
 // Cache keeps answers, and follows each with a blocking query. So clients get them at once, also while no server can be
 // reached.
 type Cache struct {
-	ctx context.Context // ends with the agent
+	// Confirmed must be set before the first read.
+	Confirmed Confirmer
+
+	ctx    context.Context // ends with the agent
+	alarms ageAlarms
 
 	mu    sync.Mutex
 	rate  rate.Limit // how often a second an answer is read again at most, after burst times
@@ -58,87 +59,22 @@ func (c *Cache) SetRate(perSecond float64, burst int) {
 
 // cachedAnswer is an answer in the cache. The cache's mutex guards it.
 type cachedAnswer struct {
-	key     string
-	stop    context.CancelFunc
-	limit   *rate.Limiter
-	used    time.Time
-	resp    *wire.Response // the last answer; or why there is none
-	size    int
-	fresh   bool          // the servers will tell of the next change
-	at      time.Time     // when they last answered
-	changed chan struct{} // is closed at their next answer
+	answerState
+	key, datacenter string
+	stop            context.CancelFunc
+	limit           *rate.Limiter
+	used            time.Time
+	size            int
 }
 
-// Freshness is what a client demands of an answer from the cache, over HTTP by its header Cache-Control. MaxAge is 0 if
-// any age will do. StaleIfError is by how much the answer may be older if no server can be reached.
-type Freshness struct{ MaxAge, StaleIfError time.Duration }
-
-// parseFreshness reads the header Cache-Control.
-func parseFreshness(h http.Header) (f Freshness, err error) {
-	for _, part := range strings.Split(strings.ToLower(strings.Join(h["Cache-Control"], ",")), ",") {
-		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
-		to := map[string]*time.Duration{"max-age": &f.MaxAge, "stale-if-error": &f.StaleIfError}[name]
-		if to == nil {
-			continue
-		}
-		seconds, err := strconv.ParseUint(value, 10, 31)
-		if err != nil {
-			return f, badRequest("Invalid Cache-Control header.")
-		}
-		*to = time.Duration(seconds) * time.Second
-	}
-	return f, nil
-}
-
-// Read answers a read of a client, and tells whether the answer was there before, and how old it may be. from asks the
-// servers for the client, and sees names what it may see: clients that see the same share answers.
-func (c *Cache) Read(ctx context.Context, from servers, sees string, req *wire.Request,
-	want Freshness) (resp *wire.Response, hit bool, age time.Duration) {
-	if req.Procedure != nil {
-		from, req = followedCall{from}, &wire.Request{Procedure: req.Procedure, Read: &wire.Read{}}
-	}
-	k, hit := c.find(from, sees, req)
-	if req.Read.MinIndex > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, req.Read.Wait)
-		defer cancel()
-	}
-	var before catalog.Epoch // the index may be lower in the next one
-	for waiting := true; waiting; {
-		c.mu.Lock()
-		changed := k.changed
-		resp, age = k.resp, 0
-		if !k.fresh {
-			age = time.Since(k.at)
-		}
-		c.mu.Unlock()
-		if resp != nil {
-			if resp.Code != wire.OK || resp.Answer.Index > req.Read.MinIndex || resp.Answer.Epoch.Replaces(before) {
-				break
-			}
-			before = resp.Answer.Epoch
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			waiting = false
-		}
-	}
-	if resp == nil {
-		return &wire.Response{Code: wire.Unknown, Err: "the request was canceled by its caller"}, hit, 0
-	}
-	if hit && resp.Limited() { // that was meant for the client that asked first
-		return from.Do(ctx, req), false, 0
-	}
-	if want.MaxAge > 0 && age > want.MaxAge {
-		now := from.Do(ctx, req)
-		if now.Code == wire.OK || age > want.MaxAge+want.StaleIfError {
-			return now, false, 0
-		}
-	}
-	shown := *resp
-	shown.Consistency = req.Read.Consistency
-	return &shown, hit, age
+// answerState is what readers see of a cachedAnswer.
+type answerState struct {
+	resp      *wire.Response // the last answer; or why there is none
+	current   time.Time      // up to when it is known to have missed no commit
+	waiting   time.Time      // since when a blocking query waits for its next change; zero: none does
+	outage    time.Time      // when a client last failed to get a newer one
+	forgotten bool           // nothing follows it any more
+	changed   chan struct{}  // is closed at the next response, and when it is forgotten
 }
 
 // find returns the answer in the cache, and begins to follow it if it was not there.
@@ -161,7 +97,7 @@ func (c *Cache) find(from servers, sees string, req *wire.Request) (k *cachedAns
 	c.makeRoom()
 	ctx, stop := context.WithCancel(c.ctx)
 	k = &cachedAnswer{key: key, stop: stop, limit: rate.NewLimiter(c.rate, c.burst), used: time.Now(),
-		changed: make(chan struct{})}
+		datacenter: req.Datacenter, answerState: answerState{changed: make(chan struct{})}}
 	c.all[key] = k
 	again := wire.Request{Datacenter: req.Datacenter, Prepared: req.Prepared, Procedure: req.Procedure,
 		Origin: req.Origin}
@@ -187,16 +123,29 @@ func (c *Cache) forget(k *cachedAnswer) {
 	if c.all[k.key] == k {
 		delete(c.all, k.key)
 		c.size -= k.size
+		k.forgotten, k.waiting = true, time.Time{}
+		close(k.changed)
 	}
 }
 
 // follow reads an answer again whenever it changes. After the first time any server may answer.
 func (c *Cache) follow(ctx context.Context, k *cachedAnswer, from servers, req wire.Request, read wire.Read) {
 	read.MinIndex, read.Wait = 0, followWait
-	q := blocking.Query{Request: req, Read: read, Retry: firstRetry, MaxRetry: lastRetry,
-		Before: func() bool { return k.limit.Wait(ctx) == nil }}
+	q := blocking.Query{Request: req, Read: read, Retry: firstRetry}
+	// Servers respond at once to a query without topics, so it is polled.
+	polled := read.Query != nil && len(catalog.Topics(read.Query)) == 0
+	var failed, trusted bool // of the last request
+	q.Before = func() bool {
+		return (!polled || q.Read.MinIndex == 0 || sleep.For(ctx, sampling)) && k.limit.Wait(ctx) == nil
+	}
 	q.Do = func(ctx context.Context, next *wire.Request) *wire.Response {
+		if polled || failed { // only a response shows that an outage is over
+			next.Read.MinIndex = 0
+		} else if next.Read.MinIndex > 0 && !trusted {
+			c.noteWaiting(k)
+		}
 		resp := from.Do(ctx, next)
+		trusted = next.Trusted // such a read stays at a server that is behind, so no confirmation covers it
 		if shared := next.Origin.Shared(); resp.Limited() && q.Read.MinIndex > 0 && next.Origin != shared {
 			// Other clients rely on the answer too, so the limit of the first one must not stop it.
 			q.Request.Origin = shared
@@ -210,7 +159,19 @@ func (c *Cache) follow(ctx context.Context, k *cachedAnswer, from servers, req w
 		if !c.learn(k, resp) {
 			return
 		}
-		q.Read.Consistency = wire.Stale
+		failed = resp.Code != wire.OK
+		q.Read.Consistency, q.MaxRetry = wire.Stale, blocking.MaxRetryAfter(resp, lastRetry)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forget(k)
+}
+
+func (c *Cache) noteWaiting(k *cachedAnswer) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !k.forgotten {
+		k.waiting = time.Now()
 	}
 }
 
@@ -218,22 +179,36 @@ func (c *Cache) follow(ctx context.Context, k *cachedAnswer, from servers, req w
 func (c *Cache) learn(k *cachedAnswer, resp *wire.Response) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if k.fresh = resp.Code == wire.OK; k.fresh {
-		size := footprint(resp.Answer.Value)
-		if c.all[k.key] == k {
-			c.size += size - k.size
-		}
-		k.resp, k.at, k.size = resp, time.Now(), size
+	if k.forgotten {
+		return false
+	}
+	if k.waiting = (time.Time{}); resp.Code == wire.OK {
+		c.keep(k, resp)
 	} else if k.resp == nil || resp.Code == wire.Denied {
 		k.resp = resp
 	}
 	close(k.changed)
 	k.changed = make(chan struct{})
-	if k.resp.Code != wire.OK || time.Since(k.used) > keptUnused || c.all[k.key] != k {
+	if k.resp.Code != wire.OK || time.Since(k.used) > keptUnused {
 		c.forget(k)
 		return false
 	}
 	return true
+}
+
+// keep takes over an answer. A server that is behind neither undoes a change, nor makes an answer older than it was.
+func (c *Cache) keep(k *cachedAnswer, resp *wire.Response) {
+	current := time.Now().Add(-resp.LastContact)
+	if last, a := k.resp, resp.Answer; last != nil && a.Epoch.Known() && a.Epoch == last.Answer.Epoch &&
+		current.Before(k.current) {
+		if a.Index < last.Answer.Index && resp.Applied < last.Applied {
+			return
+		}
+		current = k.current
+	}
+	size := footprint(resp.Answer.Value)
+	c.size += size - k.size
+	k.resp, k.size, k.current = resp, size, current
 }
 
 // followedCall lets the cache follow a procedure as it follows a read: the version of the reply serves as the index.

@@ -20,7 +20,11 @@ func (q *request) combine(all ...catalog.Query) error {
 	for _, what := range all {
 		req := &wire.Request{Datacenter: q.dc,
 			Read: &wire.Read{Query: what, Consistency: q.level, MinIndex: q.minIndex, Wait: q.wait}}
-		go func() { first <- agent.Do(ctx, req) }()
+		if s, bound := q.s, q.bound; bound > 0 {
+			go func() { first <- s.readWithin(ctx, bound, req.Datacenter, req, agent.Do) }()
+		} else {
+			go func() { first <- agent.Do(ctx, req) }()
+		}
 	}
 	q.minIndex = 0
 	resp := <-first
@@ -34,18 +38,21 @@ func (q *request) combine(all ...catalog.Query) error {
 }
 
 // peers are the names of the clusters that show services here; none, if the client may not know them.
-func (q *request) peers() (names []string) {
+func (q *request) peers() (names []string, _ error) {
 	resp := q.agent().Do(q.r.Context(), &wire.Request{Datacenter: q.dc,
 		Read: &wire.Read{Query: &catalog.PeeringsQuery{}, Consistency: q.level}})
-	if resp.Code != wire.OK {
-		return nil
+	if resp.Code == wire.Denied || resp.Code == wire.Refused {
+		return nil, nil
+	}
+	if err := responseError(resp); err != nil { // a client would keep a list without the peers until the next change
+		return nil, err
 	}
 	q.newest = max(q.newest, resp.Answer.Index) // the index must not go back when a peer is deleted
 	all, _ := resp.Answer.Value.([]*catalog.Peering)
 	for _, p := range all {
 		names = append(names, p.Name)
 	}
-	return names
+	return names, nil
 }
 
 // indexOf is the index of an answer, or of all that the request has read so far. Between two reads, what the first one

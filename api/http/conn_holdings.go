@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 	"reflect"
 	"runtime/debug"
@@ -177,14 +178,17 @@ func (q *request) release() {
 
 // do reads the data for the answer. If that was large the last time, there has to be room first. If there is none now,
 // do drops the data, and reads it again when there is room.
-func (q *request) do(req *wire.Request) *wire.Response {
+func (q *request) do(req *wire.Request) *wire.Response { return q.doUntil(q.r.Context(), req) }
+
+// doUntil is do with a context that may end before the request's.
+func (q *request) doUntil(ctx context.Context, req *wire.Request) *wire.Response {
 	key := question{path: q.r.URL.Path}
 	if req.Read != nil && req.Read.MinIndex == 0 {
 		key.query = reflect.TypeOf(req.Read.Query)
 	}
 	size := q.s.held.last(key)
 	if size == 0 {
-		resp := q.Do(q.r.Context(), req)
+		resp := q.Do(ctx, req)
 		if resp.Answer == nil {
 			return resp
 		}
@@ -199,11 +203,11 @@ func (q *request) do(req *wire.Request) *wire.Response {
 		if clock()-begun > q.s.held.patience {
 			return &wire.Response{Code: wire.Busy, Err: errNoRoom.text}
 		}
-		if !sleep.For(q.r.Context(), lookAgain) {
+		if !sleep.For(ctx, lookAgain) {
 			return errCanceled
 		}
 	}
-	resp := q.Do(q.r.Context(), req)
+	resp := q.Do(ctx, req)
 	if resp.Answer != nil {
 		value, size := q.weigh(resp.Answer)
 		q.s.held.learn(key, size)

@@ -16,7 +16,11 @@ type importedService struct {
 func listImportedServices(q *request) (any, error) {
 	all := []catalog.Query{&catalog.PeeringsQuery{}}
 	if q.minIndex > 0 {
-		for _, peer := range q.peers() {
+		peers, err := q.peers()
+		if err != nil {
+			return nil, err
+		}
+		for _, peer := range peers {
 			all = append(all, &catalog.ImportedQuery{Peer: peer})
 		}
 	}

@@ -165,7 +165,7 @@ func (c *Call) Instances(peer string) ([]*catalog.CheckServiceNode, error) {
 }
 
 // Peers are the names of the clusters that show services here; none, if the caller may not know them.
-func (c *Call) Peers() []string { return c.q.peers() }
+func (c *Call) Peers() ([]string, error) { return c.q.peers() }
 
 // Do sends any request to the servers. The error is that of the response's code.
 func (c *Call) Do(req *wire.Request) (*wire.Response, error) {

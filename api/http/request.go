@@ -49,6 +49,7 @@ type request struct {
 	pass     gate.Pass      // of the gate at which a write was admitted
 	copies   catalog.Copies // of what was read; nil: there are none
 	applied  uint64         // what was read has all changes up to this index
+	age      time.Duration  // of the oldest part of what was read
 	next     string         // the key with which the next page of a list begins; empty: there is none
 	from     string         // the address of the server that answered; empty: this one
 	combined bool           // see combine
@@ -189,13 +190,15 @@ func (q *request) send(ctx context.Context, agent Agent, req *wire.Request) (_ *
 	} else if err != nil {
 		return &wire.Response{Code: wire.Failed, Err: err.Error()}, false
 	}
-	resp, hit, age := q.s.cache.Read(ctx, detached{agent, q.s}, sees, req, q.freshness)
+	resp, hit, age := q.s.cache.Read(ctx, detached{agent, q.s}, sees, req, q.wantedFreshness())
+	q.age = max(q.age, age)
 	h := q.w.Header()
 	if h["X-Cache"] = miss; !hit {
 		cacheMisses.Add(1)
+		delete(h, "Age")
 	} else {
 		cacheHits.Add(1)
-		h["X-Cache"], h["Age"] = hitCache, []string{strconv.Itoa(int(age.Seconds()))}
+		h["X-Cache"], h["Age"] = hitCache, []string{strconv.Itoa(int(q.age.Seconds()))}
 	}
 	return resp, hit
 }
@@ -322,7 +325,8 @@ func (q *request) setFreshnessHeaders(resp *wire.Response) {
 	h := q.w.Header()
 	h["X-Consul-Knownleader"] = knownLeader[resp.KnownLeader]
 	contact := zero
-	if ms := resp.LastContact.Milliseconds(); ms > 0 {
+	q.age = max(q.age, resp.LastContact)
+	if ms := q.age.Milliseconds(); ms > 0 {
 		contact = []string{strconv.FormatInt(ms, 10)}
 	}
 	h["X-Consul-Lastcontact"] = contact

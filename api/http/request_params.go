@@ -77,7 +77,7 @@ var parameters = map[string]parameter{
 	"logjson":              {"flag", "log lines in JSON", nil},
 	"loglevel":             {"text", "the log level", nil},
 	"max-stale":            {"duration", "the same as `max_stale`", nil},
-	"max_stale":            {"duration", "allow a stale read from a server that lags by at most this time", nil},
+	"max_stale":            {"duration", "allow a stale read from a server that lags by at most this time, also while it waits", nil},
 	"merge-central-config": {"flag", "merge config entries into the settings of proxies", nil},
 	"name":                 {"text", "only results with this name", nil},
 	"near":                 {"node", "sort by estimated round-trip time from this node; _agent: from this agent", nil},

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"time"
@@ -36,18 +37,51 @@ func (q *request) parseMaxStale() error {
 
 // doWithinMaxStale is do, but any server may answer a read if its state is new enough for the client.
 func (q *request) doWithinMaxStale(req *wire.Request) *wire.Response {
-	if bound := q.maxStale(); bound > 0 && req.Read != nil {
-		stale, read := *req, *req.Read
-		stale.Read, read.Consistency = &read, wire.Stale
-		if resp := q.do(&stale); resp.Code == wire.OK && resp.LastContact <= bound {
-			return resp
-		}
-		req.Read.Consistency = wire.Default
+	switch {
+	case req.Read == nil || q.maxStale() == 0:
+		return q.do(req)
+	case q.cached(): // the cache knows the age of its answer, and applies the bound
+		req.Read.Consistency = wire.Stale
+		return q.do(req)
 	}
-	return q.do(req)
+	return q.s.readWithin(q.r.Context(), q.maxStale(), q.dc, req, q.doUntil)
 }
 
-// maxStale is how long ago a server may have heard from the leader that answers; 0: the consistency alone counts. The
+// readWithin makes a stale read in a datacenter. If its response is older than the bound, or it may have missed a change
+// for that long while it waits, it becomes a default read.
+func (s *Server) readWithin(ctx context.Context, bound time.Duration, datacenter string, req *wire.Request,
+	do func(context.Context, *wire.Request) *wire.Response) *wire.Response {
+	stale, read, began := *req, *req.Read, time.Now()
+	stale.Read, read.Consistency = &read, wire.Stale
+	resp := func() *wire.Response {
+		if read.MinIndex == 0 {
+			return do(ctx, &stale)
+		}
+		ctx, release := s.alarms.watch(ctx, ageLimit{datacenter, bound}, began,
+			func() time.Time { return s.cfg.Confirmed.upTo(s.ctx, datacenter) })
+		defer release()
+		return do(ctx, &stale)
+	}()
+	if resp.Code == wire.OK && resp.LastContact < bound {
+		return resp
+	}
+	return do(ctx, atLeader(req, began.Add(req.Read.Wait)))
+}
+
+// atLeader returns a read in the default mode. If it blocks, it does so until a time.
+func atLeader(req *wire.Request, until time.Time) *wire.Request {
+	next, read := *req, *req.Read
+	next.Read, read.Consistency, read.Wait = &read, wire.Default, max(time.Until(until), time.Millisecond)
+	return &next
+}
+
+// wantedFreshness adds the bounds on stale reads to Cache-Control. Only the client's own keeps the cache from bridging
+// an outage.
+func (q *request) wantedFreshness() Freshness {
+	return q.freshness.Prefer(q.maxStale()).require(q.bound)
+}
+
+// maxStale is how old the state of the server that answers may be; 0: the consistency alone counts. The
 // client says it, or the configuration for clients that say nothing.
 func (q *request) maxStale() time.Duration {
 	path := q.r.URL.Path

@@ -60,6 +60,8 @@ type Config struct {
 	DisableCache bool
 	// Cache is the agent's; nil: the server makes one.
 	Cache *Cache
+	// Confirmed bounds what a blocking stale read may have missed.
+	Confirmed Confirmer
 	// DisableCoordinates refuses requests about network coordinates.
 	DisableCoordinates bool
 	// Strict leaves the fields that Consul lacks out of responses, unless a request asks for them.
@@ -152,6 +154,7 @@ type Server struct {
 	pages    chan struct{} // is held while a page of a list is on its way
 	monitors chan struct{} // is held while a client follows the log
 	feeds    feeds
+	alarms   ageAlarms
 	cohorts  cohorts
 	// find is the function of that name. Its table names the handler of streams, so that cannot name the function.
 	find func(path string) (*endpoint, string)
@@ -181,6 +184,7 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 	s.describe = sync.OnceValue(specification)
 	if s.cache = cfg.Cache; s.cache == nil {
 		s.cache = NewCache(s.ctx, float64(rate.Inf), 1)
+		s.cache.Confirmed = cfg.Confirmed
 	}
 	s.http = &http.Server{
 		Handler: compressed(s), ConnState: changed, MaxHeaderBytes: cmp.Or(cfg.MaxHeaderBytes, 64<<10),

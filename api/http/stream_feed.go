@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"concord/internal/sleep"
+	"concord/node/blocking"
 )
 
 const (
@@ -253,7 +254,7 @@ func (f *feed) next(at mark, failures int) {
 	took, pause := time.Since(began), time.Duration(0)
 	switch {
 	case s.err != "":
-		pause = min(firstRetry<<failures, lastRetry)
+		pause = s.retryAfter(failures)
 		failures = min(failures+1, 10)
 	case next == at && from == at && took < feedWait/2: // nothing has changed, but the read did not wait for it
 		pause = firstRetry
@@ -281,6 +282,14 @@ func (f *feed) next(at mark, failures int) {
 		sleep.For(ctx, pause)
 	}
 	go f.next(next, failures)
+}
+
+// retryAfter is the pause after a failed reading, which followed some other failures.
+func (s *state) retryAfter(failures int) time.Duration {
+	if s.status >= http.StatusInternalServerError {
+		return min(firstRetry<<failures, blocking.OutageRetry)
+	}
+	return min(firstRetry<<failures, lastRetry)
 }
 
 // processorTime is what this program has used so far.

@@ -52,7 +52,7 @@ func (f *feed) followLog(after uint64) {
 				failures >= patientFeed {
 				f.tell(s, false)
 			}
-			pause, failures = min(firstRetry<<failures, lastRetry), min(failures+1, 10)
+			pause, failures = s.retryAfter(failures), min(failures+1, 10)
 		case s.index == after && (last == nil || last.err == ""):
 			failures = 0
 		case f.handOver(ctx, s):

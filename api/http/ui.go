@@ -195,7 +195,11 @@ func uiServices(q *request) (any, error) {
 	all := []catalog.Query{overviewOf(clusters[0])}
 	if clusters[0] == "" {
 		all = append(append(all, &catalog.PeeringsQuery{}), gatewayEntries...)
-		for _, peer := range q.peers() {
+		peers, err := q.peers()
+		if err != nil {
+			return nil, err
+		}
+		for _, peer := range peers {
 			clusters, all = append(clusters, peer), append(all, overviewOf(peer))
 		}
 	}

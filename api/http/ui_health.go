@@ -128,7 +128,11 @@ type judgedService struct {
 
 // uiHealthServices judges the services of this cluster and of its peers.
 func uiHealthServices(q *request) (any, error) {
-	peers, all := append([]string{""}, q.peers()...), []catalog.Query{&catalog.PeeringsQuery{}}
+	peers, err := q.peers()
+	if err != nil {
+		return nil, err
+	}
+	peers, all := append([]string{""}, peers...), []catalog.Query{&catalog.PeeringsQuery{}}
 	for _, peer := range peers {
 		all = append(all, overviewOf(peer))
 	}

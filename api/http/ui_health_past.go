@@ -30,7 +30,8 @@ func (q *request) deregistrations(service string, window time.Duration) []*catal
 // history is off or cannot be read.
 func (q *request) latest(what catalog.HistoryQuery, window time.Duration) []*catalog.HistoryRecord {
 	read := func(what catalog.HistoryQuery) *catalog.HistoryPage {
-		resp := q.do(&wire.Request{Read: &wire.Read{Query: &what, Consistency: q.level}})
+		resp := q.doWithinMaxStale(&wire.Request{
+			Read: &wire.Read{Query: &what, Consistency: q.level}})
 		if resp.Code != wire.OK {
 			return &catalog.HistoryPage{}
 		}

@@ -32,6 +32,20 @@
   reason: clients retry after a 500 or 503
   checked: Patroni retries after a 500 and parses two of its texts, and Spring Cloud Consul registers again after a 404 or 5xx of a TTL update; those statuses are Consul's
 
+- id: true-ages
+  section: General rules
+  subject: '`Age` and `X-Consul-LastContact` of `?cached`, `max-age`, and a blocking query with `max_stale`, while the server is behind'
+  consul: the age stays 0, and the query goes on waiting
+  concord: the age grows, and beyond the bound the leader is asked
+  reason: an open blocking query does not prove that a result is current
+
+- id: watch-retries
+  section: General rules
+  subject: the pause of a watch after responses with a status of 500 or more
+  consul: grows to three minutes
+  concord: stays at 5 s
+  reason: a watch must notice soon that the servers are back
+
 - id: order-of-errors
   section: General rules
   subject: a request with two faults, such as an invalid body or a missing record, and a token without the permission

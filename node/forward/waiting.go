@@ -60,7 +60,8 @@ func (f *Forwarder) waits(c *Call) bool {
 }
 
 func blocksStale(c *Call) bool {
-	return c.BlockUntil != 0 && c.Req.Read != nil && c.Req.Read.Consistency == wire.Stale
+	_, lists := c.Req.Procedure.(*wire.Datacenters) // the agent's cache follows them like a stale read
+	return c.BlockUntil != 0 && (lists || c.Req.Read != nil && c.Req.Read.Consistency == wire.Stale)
 }
 
 // named gives this datacenter the empty name, which most requests use.

@@ -57,7 +57,11 @@ func serviceDump(c *call, d *dumpArgs) (any, error) {
 	}
 	peers := []string{d.PeerName}
 	if d.PeerName == "" && !d.NodesOnly {
-		peers = append(peers, c.Peers()...)
+		others, err := c.Peers()
+		if err != nil {
+			return nil, err
+		}
+		peers = append(peers, others...)
 	}
 	if err := c.Combine(dumpParts(peers)...); err != nil {
 		return nil, err
