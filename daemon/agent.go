@@ -343,7 +343,7 @@ func (a *Agent) do(ctx context.Context, req *wire.Request) *wire.Response {
 	if req.Command != nil {
 		a.learnCluster(ctx)
 	}
-	resp := a.runner.Do(ctx, req)
+	resp := a.hideDeparture(ctx, req, a.runner.Do(ctx, req))
 	if resp.Code == wire.OK && req.Procedure == nil { // the cluster may have formed only while the request waited
 		a.learnCluster(ctx)
 	}
@@ -371,31 +371,6 @@ func (a *Agent) Quick(req *wire.Request) *wire.Response {
 	return resp
 }
 
-// Leave takes the node out of the cluster; the process then ends.
-func (a *Agent) Leave(ctx context.Context) error {
-	a.leaving.Store(true)
-	a.foreign.with(foreignAgents.Leave)
-	left := make(chan struct{})
-	if err := a.runner.Call(ctx, func(n *node.Node) { n.Leave(func() { close(left) }) }); err != nil {
-		return err
-	}
-	select {
-	case <-left:
-	case <-a.runner.Stopped():
-	case <-ctx.Done():
-		return fmt.Errorf("leave: %w", ctx.Err())
-	}
-	if a.files != nil && !a.cfg.Rejoin {
-		if err := errors.Join(a.files.Write(node.SavedPeers, nil), a.files.Write(node.SavedRemotePeers, nil)); err != nil {
-			a.log.Warn("agent: failed to remove the saved member list", "error", err)
-		}
-	}
-	a.log.Info("agent: left the cluster")
-	// Let the answer reach the caller before this process ends.
-	time.AfterFunc(100*time.Millisecond, a.cancel)
-	return nil
-}
-
 // syncWait is how long a client waits for the servers to learn of its change. While none answers it has to go on.
 const syncWait = 500 * time.Millisecond
 
@@ -418,7 +393,7 @@ func (a *Agent) change(ctx context.Context, client string, f func(time.Duration,
 	if err := a.runner.Settled(ctx); err != nil {
 		return err
 	}
-	if err := a.tasks.saved(records); err != nil {
+	if err := a.tasks.saved(ctx, records); err != nil {
 		return err
 	}
 	select {

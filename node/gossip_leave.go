@@ -98,6 +98,7 @@ func (n *Node) leaveTick() {
 	if l.phase == handingOver && (n.server == nil || over || n.server.handedOver()) {
 		l.phase, l.until = tellingOthers, n.now+n.cfg.LeaveTimeout
 		over = false
+		n.local.Pause() // A sync would bring back what the leader is about to deregister.
 		for _, p := range n.pools {
 			p.Leave(n.now)
 		}

@@ -14,6 +14,9 @@ import (
 // aliasBusy is when to repeat a poll that found too many others under way.
 const aliasBusy = time.Second
 
+// aliasHurry replaces aliasBusy while an alias has a deadline for its first result.
+const aliasHurry = 20 * time.Millisecond
+
 func (l *State) remoteAlias(c *check) bool {
 	return c.def.AliasNode != "" && c.def.AliasNode != l.cfg.Node
 }
@@ -93,8 +96,12 @@ func follow(d *CheckDefinition, node string, checks []*catalog.HealthCheck, foun
 // pollAlias asks the servers for the state of the node that an alias follows.
 func (l *State) pollAlias(c *check) {
 	again := timerKey{timerAlias, c.timers()}
+	busy, wait := aliasBusy, l.cfg.AliasInterval
+	if l.expectsResult(c) {
+		busy, wait = aliasHurry, min(wait, firstResultWait/4)
+	}
 	if len(l.sync.polls) >= l.cfg.MaxInFlight {
-		l.timers.set(again, l.now+aliasBusy)
+		l.timers.set(again, l.now+busy)
 		return
 	}
 	id, token := l.sync.nextID(), l.tokens.Agent
@@ -106,7 +113,6 @@ func (l *State) pollAlias(c *check) {
 		&catalog.NodeServicesQuery{Node: c.def.AliasNode},
 		&catalog.NodeChecksQuery{Node: c.def.AliasNode},
 	}})
-	wait := l.cfg.AliasInterval
 	l.timers.set(again, l.now+wait+l.rng.Duration(0, wait/4))
 }
 

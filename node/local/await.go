@@ -4,6 +4,7 @@ package local
 // after they have registered it.
 type await struct {
 	noting bool
+	change uint64         // counts the calls of Note
 	noted  map[group]bool // out of sync since Note
 	told   map[group][]func()
 	client string           // who makes the change since Note
@@ -15,6 +16,7 @@ type await struct {
 // becomes Op.For.
 func (l *State) Note(client string) {
 	w := &l.sync.await
+	w.change++
 	w.noting, w.noted, w.client = true, map[group]bool{}, client
 }
 

@@ -71,3 +71,13 @@ func TestCommandsNameTheirClient(t *testing.T) {
 	require.Equal(t, []string{""}, sent(), "the TTL has expired")
 	require.Empty(t, w.local.sync.await.causes)
 }
+
+func TestClientWaitsOnlyForItsOwnRecords(t *testing.T) {
+	t.Parallel()
+	l := synced(t).local
+	l.Note("one")
+	require.NoError(t, l.AddService(0, ServiceDefinition{Name: "new"}))
+	l.Note("another")
+	require.NoError(t, l.SetTTL(0, "c", "passing", ""))
+	require.Equal(t, []Record{{PersistCheckState, "c"}}, l.Unsaved())
+}

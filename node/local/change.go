@@ -31,23 +31,39 @@ func (l *State) serviceChange(f *flight) catalog.Command {
 	if s != nil && s.deleted {
 		return l.serviceRemoval(f, s)
 	}
+	// A check that replaces a failing one comes first, or the instance would be healthy in between.
+	if s != nil && slices.ContainsFunc(l.outOfSync(f.group, checks), (*check).unreported) {
+		if cmd := l.serviceUpdate(f, s); cmd != nil {
+			return cmd
+		}
+	}
 	if cmd := l.removal(f, checks); cmd != nil || s == nil {
 		return cmd
 	}
+	if cmd := l.serviceUpdate(f, s); cmd != nil || s.absent {
+		return cmd
+	}
+	return l.withdrawal(f, s)
+}
+
+// serviceUpdate returns the command that registers a service, or else some of its checks. A service always takes along
+// those that do not pass, because the catalog may have lost them since the last full sync.
+func (l *State) serviceUpdate(f *flight, s *service) catalog.Command {
+	checks := l.members[f.group.id]
 	if !s.inSync && !l.nodeFailsUnseen() && f.choose(&s.attempts, l.tokensToRegister(s)) {
 		f.service = s.public()
-		for _, c := range l.outOfSync(f.group, checks) {
-			f.carry(c)
+		for _, id := range checks {
+			c := l.check(id)
+			if c != nil && c.flight == 0 && (!c.inSync || c.deferred || c.record.Status != catalog.HealthPassing) {
+				f.carry(c)
+			}
 		}
 		return l.registration(f)
 	}
 	if s.absent {
 		return nil
 	}
-	if cmd := l.update(f, checks); cmd != nil {
-		return cmd
-	}
-	return l.withdrawal(f, s)
+	return l.update(f, checks)
 }
 
 // choose gives a write the first of the tokens that was not denied, and tells whether there is one.

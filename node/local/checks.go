@@ -112,6 +112,9 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	c.moved = c.moved || was != group{} && was != c.group()
 	l.joinService(c)
 	l.startCheck(c)
+	if c.untried && def.runs() && l.sync.starting() && !l.expectsResult(c) {
+		l.expectResult(c)
+	}
 	l.enqueue(c.group())
 	l.aliasesStale = true
 }
@@ -142,16 +145,19 @@ func (l *State) startCheck(c *check) {
 // timers is the name of a check's timers, whatever group it is in.
 func (c *check) timers() group { return group{groupCheck, c.key()} }
 
-// joinService and leaveService keep the lists of the checks of each service.
+// joinService and leaveService keep the lists of the checks of each service, and of the node.
 func (l *State) joinService(c *check) {
 	service := keyOf(c.record.ServiceID)
 	ids := l.members[service]
-	if i, found := slices.BinarySearch(ids, c.key()); service != "" && !found {
+	if i, found := slices.BinarySearch(ids, c.key()); service == "" {
+		l.nodeChecks[c.key()] = struct{}{}
+	} else if !found {
 		l.members[service] = slices.Insert(ids, i, c.key())
 	}
 }
 
 func (l *State) leaveService(c *check) {
+	delete(l.nodeChecks, c.key())
 	service := keyOf(c.record.ServiceID)
 	ids := l.members[service]
 	i, found := slices.BinarySearch(ids, c.key())
@@ -187,7 +193,7 @@ func (l *State) dropCheck(id key) {
 	if c.def.Kind() == KindTTL {
 		l.persistState(id)
 	}
-	for _, kind := range []timerKind{timerTTL, timerAlias, timerOutput} {
+	for _, kind := range []timerKind{timerTTL, timerAlias, timerOutput, timerFirstResult} {
 		l.timers.clear(timerKey{kind, c.timers()})
 	}
 	l.forgetAlias(id)

@@ -1,7 +1,8 @@
 package local
 
 import (
-	"slices"
+	"errors"
+	"fmt"
 
 	"concord/catalog"
 )
@@ -66,25 +67,6 @@ func (l *State) readDenied(why string) {
 	}
 }
 
-// resume gives checks without a result the status that they had before the agent started. Otherwise a short restart
-// would make them critical, which takes instances out of discovery and invalidates sessions.
-func (l *State) resume(stored []*catalog.HealthCheck) {
-	i := slices.IndexFunc(stored, func(h *catalog.HealthCheck) bool { return h.CheckID == catalog.SerfCheckID })
-	if i < 0 {
-		return
-	}
-	for _, there := range stored {
-		c := l.check(keyOf(there.CheckID))
-		if c == nil || !c.untried || !c.def.runs() && c.def.Kind() != KindAlias ||
-			keyOf(c.record.ServiceID) != keyOf(there.ServiceID) || !stored[i].AliveSince(there.ModifyIndex) {
-			continue
-		}
-		c.record.Status, c.record.Output = there.Status, there.Output
-		l.aliasesStale = true
-	}
-	l.refreshAliases()
-}
-
 func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 	for _, id := range sortedKeys(stored) {
 		if l.services[id] == nil && !(l.cfg.Server && id == catalog.ConsulServiceID) {
@@ -99,12 +81,7 @@ func (l *State) compareServices(stored map[key]*catalog.NodeService) {
 		case there == nil: // if the agent could not look, it must not overwrite tags that others may have changed
 			s.inSync = s.inSync && l.sync.deniedReads > 0 && s.record.EnableTagOverride
 		default:
-			// A client that changes the tags need not repeat the flag.
-			if s.record.EnableTagOverride && !slices.Equal(s.record.Tags, there.Tags) {
-				s.record.Tags = slices.Clone(there.Tags)
-				l.renameInChecks(s)
-				l.out.ServicesChanged = true
-			}
+			l.adoptTags(s, there.Tags)
 			s.plain = false // the token may have got the permission
 			same := sameService(&s.record, there)
 			if same {
@@ -156,4 +133,25 @@ func (l *State) compareCheck(c *check, there *catalog.HealthCheck) {
 	}
 	l.settleOutput(c)
 	c.inSync = sameCheck(&c.record, there) && c.denial == "" // a write tells whether the token works again
+}
+
+var errAnswer = errors.New("agent: the response does not match the queries")
+
+// nodeAnswer returns the catalog's records of a node; node is nil if there are none.
+func nodeAnswer(reply Reply) (node *catalog.NodeServices, checks []*catalog.HealthCheck, err error) {
+	if reply.Err != nil {
+		return nil, nil, reply.Err
+	}
+	if len(reply.Answers) != 2 {
+		return nil, nil, fmt.Errorf("%w: %d responses, not 2", errAnswer, len(reply.Answers))
+	}
+	node, ok := reply.Answers[0].Value.(*catalog.NodeServices)
+	if !ok && reply.Answers[0].Value != nil {
+		return nil, nil, fmt.Errorf("%w: it is a %T", errAnswer, reply.Answers[0].Value)
+	}
+	checks, ok = reply.Answers[1].Value.([]*catalog.HealthCheck)
+	if !ok && reply.Answers[1].Value != nil {
+		return nil, nil, fmt.Errorf("%w: it is a %T", errAnswer, reply.Answers[1].Value)
+	}
+	return node, checks, nil
 }

@@ -26,12 +26,13 @@ type State struct {
 	now    time.Duration
 	tokens Tokens
 
-	services map[key]*service
-	checks   map[key]*check
-	members  map[key][]key     // service -> its checks, ascending
-	aliases  []key             // the local alias checks, ascending
-	orphans  []CheckDefinition // checks of the configuration that wait for their service
-	timers   *schedule
+	services   map[key]*service
+	checks     map[key]*check
+	members    map[key][]key     // service -> its checks, ascending
+	nodeChecks map[key]struct{}  // the checks that belong to no service
+	aliases    []key             // the local alias checks, ascending
+	orphans    []CheckDefinition // checks of the configuration that wait for their service
+	timers     *schedule
 
 	standbyServices []standbyService // the oldest first
 	standbyChecks   []standbyCheck
@@ -45,8 +46,8 @@ type State struct {
 
 	running      map[key]CheckDefinition // what the driver runs
 	runnersDirty map[key]struct{}
-	persistDirty []persistKey // in order, each once
-	persistSet   map[persistKey]struct{}
+	persistDirty []persistKey          // in order, each once
+	persistSet   map[persistKey]uint64 // with the last change of a client (Note) that has touched each
 	out          Output
 }
 
@@ -71,6 +72,9 @@ type service struct {
 	stranded   bool // since the last full sync the log has said that it cannot be withdrawn
 	contested  bool // another service has had its ID in another case
 
+	retagged  bool       // its definition has new tags, which replace those in the catalog in spite of EnableTagOverride
+	savedTags *SavedTags // nil: the disk has none
+
 	attempts          // to register it
 	removal  attempts // to deregister or withdraw it
 }
@@ -85,6 +89,7 @@ type check struct {
 	inSync     bool
 	deferred   bool   // only its output is not in sync
 	untried    bool   // nothing has set its status since it was added
+	doubted    bool   // the catalog may have lost it since it was stored
 	moved      bool   // the catalog may have it as a check of another service
 	contested  bool   // another check has had its ID in another case
 	flight     uint64 // the Op that carries it, or 0
@@ -129,9 +134,9 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) *State {
 	return &State{
 		cfg: cfg, rng: rng, now: now, tokens: cfg.Tokens,
 		services: map[key]*service{}, checks: map[key]*check{}, members: map[key][]key{},
-		timers: newSchedule(), sync: newSyncer(),
+		nodeChecks: map[key]struct{}{}, timers: newSchedule(), sync: newSyncer(),
 		exposing: map[key]exposing{}, running: map[key]CheckDefinition{}, runnersDirty: map[key]struct{}{},
-		persistSet: map[persistKey]struct{}{},
+		persistSet: map[persistKey]uint64{},
 	}
 }
 
@@ -163,6 +168,8 @@ func (l *State) fired(t timerKey) {
 		l.pollAlias(l.checks[t.group.id])
 	case timerReap:
 		l.reap()
+	case timerFirstResult:
+		l.firstResultDue(l.checks[t.group.id])
 	}
 }
 

@@ -37,6 +37,7 @@ func (l *State) Maintenance(now time.Duration, serviceID string, enable bool, re
 	}
 	old, there := l.Check(def.ID)
 	if active := there && old.Check.ServiceID == serviceID; active == enable {
+		l.persistCheck(keyOf(def.ID)) // The first call may still wait for the disk, and then this one must, too.
 		return nil
 	}
 	subject, details := "Node", []any(nil)

@@ -67,17 +67,24 @@ const (
 	PersistCheck
 	// PersistCheckState is the state of a TTL check.
 	PersistCheckState
+	// PersistTags are the tags of a service with EnableTagOverride.
+	PersistTags
 )
 
-// PersistOp writes one record under its ID, or removes it if all of Service, Check and State
-// are nil.
+// PersistOp writes one record under its ID, or removes it if it has no content.
 type PersistOp struct {
 	Kind    PersistKind
 	ID      string
 	Service *ServiceDefinition
 	Check   *CheckDefinition
 	State   *CheckState
+	Tags    *SavedTags
 	Standby Standby
+}
+
+// Removes tells whether the op has no content.
+func (op *PersistOp) Removes() bool {
+	return op.Service == nil && op.Check == nil && op.State == nil && op.Tags == nil
 }
 
 // Standby are the definitions whose IDs differ from another only in case, the oldest first.
@@ -119,6 +126,7 @@ type Persisted struct {
 	Services []ServiceDefinition
 	Checks   []CheckDefinition
 	Standby  Standby
+	Tags     []SavedTags
 	States   map[string]CheckState // by check ID
 	// StatesLost tells that there were more states, which could not be read.
 	StatesLost bool

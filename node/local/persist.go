@@ -22,9 +22,9 @@ func (l *State) persistState(id key)   { l.persist(persistKey{PersistCheckState,
 // persist marks a record as out of date. Output finds its new content.
 func (l *State) persist(k persistKey) {
 	if _, ok := l.persistSet[k]; !ok {
-		l.persistSet[k] = struct{}{}
 		l.persistDirty = append(l.persistDirty, k)
 	}
+	l.persistSet[k] = l.sync.await.change
 }
 
 // Output returns everything to do since the last call.
@@ -71,6 +71,10 @@ func (l *State) persistOp(k persistKey) PersistOp {
 		}
 	case PersistCheckState:
 		op.State = l.state(k.id)
+	case PersistTags:
+		if s := l.service(k.id); s != nil {
+			op.Tags = s.savedTags
+		}
 	}
 	l.addStandby(&op)
 	return op
@@ -101,11 +105,13 @@ func (l *State) runnerChange(id key, out *Output) {
 	}
 }
 
-// Unsaved names the records of the next Output.
+// Unsaved names the records of the next Output that have changed since Note.
 func (l *State) Unsaved() []Record {
 	records := make([]Record, 0, len(l.persistDirty))
 	for _, k := range l.persistDirty {
-		records = append(records, Record{k.kind, string(k.id)})
+		if l.persistSet[k] == l.sync.await.change {
+			records = append(records, Record{k.kind, string(k.id)})
+		}
 	}
 	return records
 }
@@ -163,6 +169,9 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 	}
 	for _, def := range slices.Concat(p.Checks, p.Standby.Checks) {
 		l.restoreCheck(def)
+	}
+	for _, saved := range p.Tags {
+		l.restoreTags(saved)
 	}
 	for _, id := range sortedKeys(p.States) {
 		l.restoreState(keyOf(id), p.States[id])

@@ -72,7 +72,7 @@ func TestCheckResumesOnlyItsOwnStatusAndOnlyAtTheStart(t *testing.T) {
 		"a later sync": {probe, func(w *world) {
 			w.serve()
 			w.oracle.checks["c"].Status = catalog.HealthWarning
-			w.tick()
+			w.fullSync()
 		}, "passing: "},
 	} {
 		w := newWorld(t, testConfig(), 1)
@@ -83,4 +83,66 @@ func TestCheckResumesOnlyItsOwnStatusAndOnlyAtTheStart(t *testing.T) {
 		w.serve()
 		require.Equal(t, x.want, w.status("c"), name)
 	}
+}
+
+// restartedWith returns a new agent with this check of web, which has a status in the catalog. Nothing is served yet.
+func restartedWith(t *testing.T, check CheckDefinition, stored string) *world {
+	w := newWorld(t, testConfig(), 1)
+	w.oracle = synced(t).oracle
+	w.oracle.checks["serfhealth"] = &catalog.HealthCheck{CheckID: catalog.SerfCheckID, Status: catalog.HealthPassing}
+	w.oracle.checks["c"].Status, check.ID = stored, "c"
+	w.do(w.local.LoadConfigServices(0, []ServiceDefinition{webService(check)},
+		[]CheckDefinition{{ID: "alias", AliasService: "web"}}))
+	return w
+}
+
+func TestResumedStatusExpiresWithoutAResult(t *testing.T) {
+	t.Parallel()
+	for _, stored := range []string{catalog.HealthPassing, catalog.HealthWarning} {
+		w := restartedWith(t, CheckDefinition{TCP: "x:1", Interval: time.Hour, Timeout: time.Hour,
+			SuccessBeforePassing: 3, FailuresBeforeCritical: 4, DeregisterCriticalServiceAfter: time.Minute}, stored)
+		expect := func(status string) {
+			w.serve()
+			require.Equal(t, status, w.oracle.checks["c"].Status)
+			require.Equal(t, status, w.oracle.checks["alias"].Status)
+		}
+		w.serve()
+		w.advance(firstResultWait - 1)
+		expect(stored)
+		w.advance(1)
+		expect(catalog.HealthCritical)
+		w.advance(10 * time.Minute)
+		w.do(w.local.UpdateCheck(w.now, "c", catalog.HealthPassing, ""))
+		expect(catalog.HealthPassing)
+	}
+}
+
+func TestLateFirstSyncResumesNothing(t *testing.T) {
+	t.Parallel()
+	for _, initial := range []string{"", catalog.HealthPassing} {
+		w := restartedWith(t, CheckDefinition{TCP: "x:1", Interval: time.Hour, Status: initial}, catalog.HealthPassing)
+		w.advance(firstResultWait)
+		require.Equal(t, catalog.HealthCritical, w.oracle.checks["c"].Status)
+	}
+}
+
+func TestResumedAliasExpiresIfItsPollsFail(t *testing.T) {
+	t.Parallel()
+	w := restartedWith(t, CheckDefinition{AliasNode: "other"}, catalog.HealthPassing)
+	for w.serve(); w.now < firstResultWait; w.tick() {
+		require.Equal(t, "passing: ", w.status("c"))
+		for len(w.ops) > 0 {
+			w.reply(0, dropped)
+		}
+	}
+	require.Contains(t, w.status("c"), "critical: The check has had no result")
+}
+
+func TestHangingCheckWithoutATokenWithdrawsItsService(t *testing.T) {
+	t.Parallel()
+	g := newGuardedCatalog(t, ofNode)
+	g.revoke("web")
+	g.restart(probedWeb("web"))
+	g.advance(firstResultWait + resultPoll)
+	require.Empty(t, g.healthy())
 }

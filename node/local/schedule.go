@@ -12,13 +12,14 @@ import (
 type timerKind uint8
 
 const (
-	timerFullSync timerKind = iota + 1 // compare everything with the catalog
-	timerRetry                         // sync again after a failure
-	timerGroup                         // sync again what was refused; id is the group's
-	timerTTL                           // a TTL check was not updated in time
-	timerOutput                        // deferred output has to be synced
-	timerAlias                         // ask for the state of another node
-	timerReap                          // look for services that are critical for too long
+	timerFullSync    timerKind = iota + 1 // compare everything with the catalog
+	timerRetry                            // sync again after a failure
+	timerGroup                            // sync again what was refused; id is the group's
+	timerTTL                              // a TTL check was not updated in time
+	timerOutput                           // deferred output has to be synced
+	timerAlias                            // ask for the state of another node
+	timerReap                             // look for services that are critical for too long
+	timerFirstResult                      // a check has to have a result since the agent's start
 )
 
 // timerKey names a timer: its kind and the check or group that it belongs to, if any.

@@ -141,9 +141,11 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 		record = s.record // its tags may be the catalog's
 	default:
 		s.inSync, s.published, s.contested = false, false, s.contested && !s.deleted
+		s.retagged = s.retagged || !s.deleted && def.retags(s.def.Name, s.def.Tags)
 	}
 	if !s.inSync {
 		s.caller = l.sync.await.caller
+		l.doubtNodeHealth()
 	}
 	s.record, s.def, s.fromConfig, s.deleted = record, def, fromConfig, false
 	s.denied, s.removal = nil, attempts{}
@@ -208,6 +210,7 @@ func (l *State) dropService(id key) {
 		}
 	}
 	l.persistService(id)
+	l.saveTags(s)
 	l.enqueue(group{groupService, id})
 	l.forgetChecks(func(c standbyCheck) bool { return c.def.ServiceID == s.def.ID })
 	l.dropSidecars(s.def.ID)

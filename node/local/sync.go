@@ -1,7 +1,6 @@
 package local
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math/bits"
@@ -34,6 +33,7 @@ const (
 type syncer struct {
 	queue    []group
 	queued   map[group]bool
+	ahead    map[key]struct{} // checks of the node that may have to go before the queue
 	busy     map[group]bool
 	flights  map[uint64]*flight
 	polls    map[uint64]CheckDefinition
@@ -44,7 +44,8 @@ type syncer struct {
 	watch      uint64 // the Op that watches this node's services in the catalog, or 0
 	watchAfter uint64
 	comparedAt time.Duration
-	resumed    bool // the first full sync is over
+	resumed    bool     // the first full sync is over
+	afterFull  []func() // they wait for the end of a full sync that has not begun yet
 
 	deniedReads int           // full syncs in a row that could not read the catalog with the agent's token
 	resendAt    time.Duration // from when such a full sync writes everything again
@@ -66,6 +67,7 @@ type syncer struct {
 // flight is a request under way, with its contents.
 type flight struct {
 	read    bool
+	after   []func() // they wait for the end of this read
 	group   group
 	service *catalog.NodeService
 	checks  []catalog.HealthCheck
@@ -85,7 +87,7 @@ func (f *flight) removes() bool {
 
 func newSyncer() syncer {
 	return syncer{
-		queued: map[group]bool{}, busy: map[group]bool{}, flights: map[uint64]*flight{},
+		queued: map[group]bool{}, busy: map[group]bool{}, ahead: map[key]struct{}{}, flights: map[uint64]*flight{},
 		polls: map[uint64]CheckDefinition{}, refusals: map[group]int{}, wantFull: true, clusterSize: 1,
 		refusalTold: -refusalSpacing, await: await{told: map[group][]func(){}, causes: map[group]string{}},
 	}
@@ -158,6 +160,9 @@ func (l *State) enqueue(g group) {
 
 // requeue looks at a group again, which has no new change.
 func (l *State) requeue(g group) {
+	if g.kind == groupCheck {
+		l.sync.ahead[g.id] = struct{}{}
+	}
 	if !l.sync.queued[g] {
 		l.sync.queued[g] = true
 		l.sync.queue = append(l.sync.queue, g)
@@ -174,8 +179,9 @@ func (l *State) dispatch() {
 		if len(s.flights) == 0 {
 			s.wantFull, s.reading = false, true
 			l.timers.clear(timerKey{kind: timerFullSync})
-			l.send(&flight{read: true, token: l.tokens.Agent}, nil, &catalog.NodeServicesQuery{Node: l.cfg.Node},
-				&catalog.NodeChecksQuery{Node: l.cfg.Node})
+			l.send(&flight{read: true, after: s.afterFull, token: l.tokens.Agent}, nil,
+				&catalog.NodeServicesQuery{Node: l.cfg.Node}, &catalog.NodeChecksQuery{Node: l.cfg.Node})
+			s.afterFull = nil
 		}
 		return
 	}
@@ -183,20 +189,29 @@ func (l *State) dispatch() {
 		l.claim()
 		return
 	}
+	if l.reportNodeHealth() {
+		return
+	}
 	for len(s.queue) > 0 && len(s.flights) < l.cfg.MaxInFlight {
 		g := s.queue[0]
 		s.queue = s.queue[1:]
-		delete(s.queued, g)
-		if s.busy[g] {
-			continue // comes back when its request ends
-		}
-		l.timers.clear(timerKey{timerGroup, g})
-		if cmd, f := l.change(g); cmd != nil {
-			s.busy[g] = true
-			l.send(f, cmd)
-		} else {
-			s.await.over(g)
-		}
+		l.syncGroup(g)
+	}
+}
+
+// syncGroup sends the next request of a group that was taken from the queue.
+func (l *State) syncGroup(g group) {
+	s := &l.sync
+	delete(s.queued, g)
+	if s.busy[g] {
+		return // comes back when its request ends
+	}
+	l.timers.clear(timerKey{timerGroup, g})
+	if cmd, f := l.change(g); cmd != nil {
+		s.busy[g] = true
+		l.send(f, cmd)
+	} else {
+		s.await.over(g)
 	}
 }
 
@@ -249,6 +264,9 @@ func (l *State) Replied(now time.Duration, id uint64, reply Reply) {
 	if f.read {
 		l.sync.reading = false
 		l.compared(reply)
+		for _, done := range f.after {
+			done()
+		}
 	} else {
 		delete(l.sync.busy, f.group)
 		l.requeue(f.group)
@@ -321,6 +339,7 @@ func (l *State) registered(f *flight) {
 		s.inSync, s.absent = !s.deleted && sameService(s.public(), f.service), false
 		if s.inSync {
 			s.published, s.caller = true, ""
+			l.saveTags(s)
 		}
 		own, _ := l.serviceToken(s)
 		s.accepted(f.token, own)
@@ -356,7 +375,7 @@ func (l *State) checkIsAt(c *check, stored *catalog.HealthCheck) {
 // noteStored remembers the status in the catalog's record of a check, which may be nil. It forgets the caller whose
 // change has arrived.
 func (c *check) noteStored(there *catalog.HealthCheck) {
-	if c.stored = ""; there != nil && sameButResult(&c.record, there) {
+	if c.stored, c.doubted = "", false; there != nil && sameButResult(&c.record, there) {
 		c.stored = there.Status
 	}
 	if c.stored != "" && !c.deleted && (c.def.Kind() != KindTTL || sameCheck(&c.record, there)) {
@@ -406,6 +425,10 @@ func (l *State) refused(f *flight, why string) {
 	l.log(LevelWarn, "Sync was refused", fmt.Sprint(f.group.kind), f.group.id, "error", why)
 	if s := l.service(f.group.id); s != nil && f.group.kind == groupService {
 		s.inSync = false
+		l.doubtNodeHealth()
+	}
+	if f.group.kind == groupCheck {
+		l.reviewNodeCheck(f.group)
 	}
 	l.unqueue(f.group)
 	l.timers.set(timerKey{timerGroup, f.group}, again)
@@ -450,24 +473,3 @@ func (l *State) backoff(failures int) time.Duration {
 
 // String returns the word that logs have for the kind.
 func (k groupKind) String() string { return [...]string{"", "node", "service", "check"}[k] }
-
-var errAnswer = errors.New("agent: the response does not match the queries")
-
-// nodeAnswer returns the catalog's records of a node; node is nil if there are none.
-func nodeAnswer(reply Reply) (node *catalog.NodeServices, checks []*catalog.HealthCheck, err error) {
-	if reply.Err != nil {
-		return nil, nil, reply.Err
-	}
-	if len(reply.Answers) != 2 {
-		return nil, nil, fmt.Errorf("%w: %d responses, not 2", errAnswer, len(reply.Answers))
-	}
-	node, ok := reply.Answers[0].Value.(*catalog.NodeServices)
-	if !ok && reply.Answers[0].Value != nil {
-		return nil, nil, fmt.Errorf("%w: it is a %T", errAnswer, reply.Answers[0].Value)
-	}
-	checks, ok = reply.Answers[1].Value.([]*catalog.HealthCheck)
-	if !ok && reply.Answers[1].Value != nil {
-		return nil, nil, fmt.Errorf("%w: it is a %T", errAnswer, reply.Answers[1].Value)
-	}
-	return node, checks, nil
-}

@@ -65,7 +65,7 @@ func TestTokensOfRequests(t *testing.T) {
 	require.NoError(t, s.l.AddCheck(0, CheckDefinition{Name: "disk", TTL: time.Hour, Token: []byte("ops"),
 		Status: catalog.HealthPassing}))
 	s.l.Tick(0)
-	require.Equal(t, []string{"agent node", "files db", "web web", "any api", "ops disk"}, s.serve())
+	require.Equal(t, []string{"agent node", "ops disk", "files db", "web web", "any api"}, s.serve())
 	require.Empty(t, s.serve(), "what is denied waits")
 
 	s.may = map[string]bool{"agent": true, "files": true, "new": true}
@@ -73,7 +73,7 @@ func TestTokensOfRequests(t *testing.T) {
 	tokens.Default = "new"
 	s.l.SetTokens(0, tokens)
 	s.l.Tick(0)
-	require.Equal(t, []string{"agent node", "new api", "files db", "web web", "ops disk"}, s.serve())
+	require.Equal(t, []string{"agent node", "ops disk", "new api", "files db", "web web"}, s.serve())
 
 	s.may = map[string]bool{"web": true} // the agent's token comes first, and then that of the service
 	require.NoError(t, s.l.RemoveService(0, "web"))

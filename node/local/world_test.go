@@ -166,7 +166,7 @@ func (w *world) drain() {
 	w.logs = append(w.logs, out.Logs...)
 	for _, op := range out.Persist {
 		k := persistKey{op.Kind, keyOf(op.ID)}
-		if op.Service == nil && op.Check == nil && op.State == nil {
+		if op.Removes() {
 			delete(w.disk, k)
 		} else {
 			w.disk[k] = op

@@ -3,8 +3,11 @@
 package agenttest
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -70,5 +73,103 @@ func TestQuickRestartCausesNoGapWithAnyCheck(t *testing.T) {
 			a.Restart()
 			require.Equal(w, index, leader.Must("GET", passingWeb+"&wait=30s&index="+index, "").Index(), a.Name)
 		}
+	})
+}
+
+func TestHangingApplicationIsNotHealthyAfterAReboot(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3, Clients: 1})
+		leader := c.Leader()
+		for _, a := range []*Agent{c.Clients[0], c.Followers()[0]} {
+			hangs, stop := a.serveSlowly()
+			defer stop()
+			a.registerChecked(probeOf("0s"), probeOf("0s")+`, "FailuresBeforeCritical": 4`, `"AliasService": "web0"`)
+			leader.awaitLen(passingWeb, 3)
+			a.Crash()
+			hangs.Store(true)
+			a.Start()
+			leader.awaitHealthy(9 * time.Second)
+		}
+	})
+}
+
+// watchLengths follows a list with blocking queries, also over errors. end returns the lengths that it has had.
+func (a *Agent) watchLengths(path string) (end func() []int) {
+	var lengths []int
+	var ended atomic.Bool
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for index := "0"; !ended.Load(); {
+			var list []any
+			if r := a.Try("GET", path+"&wait=2s&index="+index, ""); r.OK() && json.Unmarshal([]byte(r.Body), &list) == nil {
+				index, lengths = r.Index(), append(lengths, len(list))
+			} else {
+				time.Sleep(10 * time.Millisecond)
+			}
+		}
+	})
+	return func() []int {
+		ended.Store(true)
+		wg.Wait()
+		return slices.Compact(lengths)
+	}
+}
+
+func TestDrainedInstancesAreNeverHealthyWhenTheyReturn(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3, Clients: 1})
+		leader, drained := c.Leader(), []*Agent{c.Clients[0], c.Followers()[0]}
+		empty := leader.Get("/v1/snapshot")
+		end := leader.watchLengths(passingWeb)
+		defer end()
+		for _, a := range drained {
+			a.Put("/v1/agent/maintenance?enable=true", "")
+			for i := range 10 {
+				a.Put("/v1/agent/service/register", fmt.Sprintf(`{"Name": "web", "ID": "web%d"}`, i))
+			}
+		}
+		const all = "/v1/health/service/web"
+		for _, a := range drained {
+			a.leave()
+			leader.awaitLen(all, 10)
+			a.Start()
+			leader.awaitLen(all, 20)
+			a.Stop()
+			leader.awaitLog("EventMemberFailed: " + a.Name)
+			leader.run("force-leave", a.Name)
+			leader.awaitLen(all, 10)
+			a.Start()
+			leader.awaitLen(all, 20)
+		}
+		leader.Put("/v1/snapshot", empty)
+		leader.awaitLen(all, 20)
+		require.Equal(w, []int{0}, end())
+	})
+}
+
+func TestLeavingAgentKeepsTagsAndTheListsOfItsWatchers(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 1, Clients: 1,
+			ClientConfig: `service { name = "web", id = "file", enable_tag_override = true }`})
+		server, a := c.Servers[0], c.Clients[0]
+		a.Put("/v1/agent/service/register", `{"Name": "web", "ID": "api", "EnableTagOverride": true}`)
+		server.awaitLen(passingWeb, 2)
+		plain, cached := a.watchLengths(passingWeb), a.watchLengths(passingWeb+"&cached")
+		defer plain()
+		defer cached()
+		time.Sleep(time.Second)
+		for _, id := range []string{"file", "api"} {
+			server.Put("/v1/catalog/register", `{"Node": "c1", "SkipNodeUpdate": true,
+				"Service": {"Service": "web", "ID": "`+id+`", "Tags": ["primary"], "EnableTagOverride": true}}`)
+		}
+		a.leave()
+		require.Equal(w, []int{2}, plain())
+		require.Equal(w, []int{2}, cached())
+		server.awaitLen(passingWeb, 0)
+		a.Start()
+		server.awaitLen(passingWeb+"&tag=primary", 2)
 	})
 }

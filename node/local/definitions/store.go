@@ -3,6 +3,8 @@
 // In the data directory, services/HASH and checks/HASH hold one definition each. checks/state/HASH holds the state of a
 // TTL check. HASH is the SHA-256 of the ID. A file is replaced as a whole or not at all, even when the power fails, and
 // ends in a checksum. Consul reads these files, too, and this package reads Consul's (consul.go).
+//
+// services/HASH.tags.tmp holds the tags of a service that others may change.
 package definitions
 
 import (
@@ -28,14 +30,18 @@ const (
 	// asideFolder has the files that cannot be read. Consul looks into no folder, and would not start with some of them.
 	asideFolder   = "corrupt"
 	corruptSuffix = ".corrupt" // of such files of earlier releases
+	// tagsSuffix makes Consul skip a file of tags. Releases up to concord.4 remove it, which is right: they would not
+	// keep it up to date, so after a rollback the next upgrade would bring back old tags.
+	tagsSuffix = ".tags" + durable.TempSuffix
 )
 
-// file is what a file holds: one of Service, Check and State.
+// file is what a file holds: one of Service, Check, State and Tags.
 type file struct {
 	Version int                    `json:"version"`
 	Service *service               `json:"service,omitempty"`
 	Check   *local.CheckDefinition `json:"check,omitempty"`
 	State   *state                 `json:"state,omitempty"`
+	Tags    *local.SavedTags       `json:"tags,omitempty"`
 	// Standby are further definitions, whose IDs differ only in case. Releases up to concord.3 ignore them.
 	Standby local.Standby `json:"standby,omitzero"`
 	forConsul
@@ -82,7 +88,7 @@ func tidy(dir string) error {
 	for _, e := range names {
 		path := filepath.Join(dir, e.Name())
 		switch {
-		case e.IsDir():
+		case e.IsDir(), strings.HasSuffix(path, tagsSuffix):
 		case strings.HasSuffix(path, corruptSuffix):
 			_, failed := setAside(path)
 			err = errors.Join(err, failed)
@@ -93,11 +99,11 @@ func tidy(dir string) error {
 	return err
 }
 
-var kinds = [...]local.PersistKind{local.PersistService, local.PersistCheck, local.PersistCheckState}
+var kinds = [...]local.PersistKind{local.PersistService, local.PersistCheck, local.PersistCheckState, local.PersistTags}
 
 func (s *Store) dir(kind local.PersistKind) string {
 	switch kind {
-	case local.PersistService:
+	case local.PersistService, local.PersistTags:
 		return filepath.Join(s.root, "services")
 	case local.PersistCheck:
 		return filepath.Join(s.root, "checks")
@@ -106,7 +112,11 @@ func (s *Store) dir(kind local.PersistKind) string {
 }
 
 func (s *Store) path(kind local.PersistKind, id string) string {
-	return s.hashed(kind, strings.ToLower(id))
+	path := s.hashed(kind, strings.ToLower(id))
+	if kind == local.PersistTags {
+		path += tagsSuffix
+	}
+	return path
 }
 
 func (s *Store) hashed(kind local.PersistKind, id string) string {
@@ -165,7 +175,7 @@ func (s *Store) failure(op local.PersistOp, err error) *SaveError {
 }
 
 func (s *Store) apply(op local.PersistOp, now time.Time) error {
-	f := file{Check: op.Check, Standby: op.Standby}
+	f := file{Check: op.Check, Tags: op.Tags, Standby: op.Standby}
 	if op.Service != nil {
 		f.Service = &service{ServiceDefinition: *op.Service}
 	}
@@ -173,12 +183,12 @@ func (s *Store) apply(op local.PersistOp, now time.Time) error {
 		f.State = &state{CheckID: op.ID, Status: st.Status, Output: st.Output, Expires: now.Add(st.Remaining).UTC()}
 	}
 	path := s.path(op.Kind, op.ID)
-	if f.Service == nil && f.Check == nil && f.State == nil {
+	if op.Removes() {
 		return errors.Join(remove(path), s.copyChecks(path, nil))
 	}
 	err := s.save(path, &f)
-	if err != nil && f.State != nil {
-		_ = os.Remove(path) // a missing state makes a check critical, an outdated one may make it healthy
+	if err != nil && !f.defines() {
+		_ = os.Remove(path) // an outdated state may make a check healthy, and outdated tags may name a second primary
 	}
 	return err
 }
@@ -191,11 +201,14 @@ func (s *Store) save(path string, f *file) error {
 	if err == nil {
 		err = update(path, checksum.Append(data), f.State == nil)
 	}
-	if err != nil || f.State != nil {
+	if err != nil || !f.defines() {
 		return err
 	}
 	return s.copyChecks(path, f.checks())
 }
+
+// defines tells whether a file holds a definition.
+func (f *file) defines() bool { return f.Service != nil || f.Check != nil }
 
 // checks are the definitions of checks in a file.
 func (f *file) checks() []local.CheckDefinition {

@@ -1,0 +1,80 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"concord/catalog"
+	"concord/node"
+	"concord/node/local"
+	"concord/node/runner"
+	"concord/wire"
+)
+
+// Leave takes the node out of the cluster; the process then ends.
+func (a *Agent) Leave(ctx context.Context) error {
+	a.fetchTags(ctx)
+	a.leaving.Store(true)
+	a.foreign.with(foreignAgents.Leave)
+	left := make(chan struct{})
+	if err := a.runner.Call(ctx, func(n *node.Node) { n.Leave(func() { close(left) }) }); err != nil {
+		return err
+	}
+	select {
+	case <-left:
+	case <-a.runner.Stopped():
+	case <-ctx.Done():
+		return fmt.Errorf("leave: %w", ctx.Err())
+	}
+	if a.files != nil && !a.cfg.Rejoin {
+		if err := errors.Join(a.files.Write(node.SavedPeers, nil), a.files.Write(node.SavedRemotePeers, nil)); err != nil {
+			a.log.Warn("agent: failed to remove the saved member list", "error", err)
+		}
+	}
+	a.log.Info("agent: left the cluster")
+	// Let the answer reach the caller before this process ends.
+	time.AfterFunc(100*time.Millisecond, a.cancel)
+	return nil
+}
+
+// fetchTags has the tags saved that others have just changed, before the catalog forgets them.
+func (a *Agent) fetchTags(ctx context.Context) {
+	ctx, fetched := context.WithTimeout(ctx, syncWait)
+	defer fetched()
+	if a.runner.Call(ctx, func(n *node.Node) {
+		n.WithAgent(func(now time.Duration, s *local.State) { s.FetchTags(now, fetched) })
+	}) == nil {
+		<-ctx.Done()
+	}
+}
+
+// departureHold bounds how long a watcher waits for the end of an agent that leaves. If it failed sooner, it could ask
+// again without an index.
+const departureHold = 5 * time.Second
+
+// hideDeparture fails a watch of services at a client agent that leaves, as a crash would. The response may lack the
+// agent's own instances, and its watcher would keep that list for as long as the agent is away. Watches of keys and
+// sessions go on, because the holder of a lock must learn that it has lost it. A server also serves other hosts.
+func (a *Agent) hideDeparture(ctx context.Context, req *wire.Request, resp *wire.Response) *wire.Response {
+	if !a.leaving.Load() || a.cfg.Node.Server || resp.Code != wire.OK || req.Read == nil || req.Read.MinIndex == 0 ||
+		!slices.ContainsFunc(catalog.Topics(req.Read.Query), listsInstances) {
+		return resp
+	}
+	select {
+	case <-a.ctx.Done():
+	case <-ctx.Done():
+	case <-time.After(departureHold):
+	}
+	return &wire.Response{Code: wire.Failed, Err: runner.ErrStopped.Error()}
+}
+
+func listsInstances(t catalog.Topic) bool {
+	switch t.Kind {
+	case catalog.TopicService, catalog.TopicServiceChecks, catalog.TopicInstances, catalog.TopicMesh, catalog.TopicNode:
+		return true
+	}
+	return false
+}
