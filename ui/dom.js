@@ -114,6 +114,9 @@ export const status = (s, word = s) => h("span", { class: "status " + (s === "un
 /** tags shows short texts. @param {string[] | null} [list] */
 export const tags = list => (list ?? []).map(t => h("span", { class: "tag", title: t }, t));
 
+/** tagCell is tags for a narrow column. Its tooltip also has those that do not fit. @param {string[] | null} [list] */
+export const tagCell = list => h("span", { title: list?.join(", ") }, list?.map(t => h("span", { class: "tag" }, t)));
+
 /** pairs shows names with values, such as metadata. @param {Record<string, string> | null} [map] */
 export const pairs = map => tags(Object.entries(map ?? {}).map(([k, v]) => k + " = " + v));
 

@@ -124,6 +124,9 @@ type judgedService struct {
 	PeerName string   `json:",omitempty"` // the peer that exports the service
 	Tags     []string `json:",omitempty"` // the tags of all its instances
 	Nodes    []string // the nodes that have its instances
+
+	InMesh          bool     `json:",omitempty"` // whether it has a sidecar proxy, or joins the mesh natively
+	ExternalSources []string `json:",omitempty"` // the programs that have registered its instances, such as nomad
 }
 
 // uiHealthServices judges the services of this cluster and of its peers.
@@ -169,9 +172,21 @@ func (all *judgedServices) add(view health.View, nodes []*catalog.NodeOverview, 
 		for _, i := range o.Services {
 			s := byName[strings.ToLower(i.Service)]
 			s.Tags, s.Nodes = append(s.Tags, i.Tags...), append(s.Nodes, o.Node.Node)
+			s.InMesh = s.InMesh || i.Connect.Native
+			if source := i.Meta["external-source"]; source != "" {
+				s.ExternalSources = append(s.ExternalSources, source)
+			}
+			if i.Kind != catalog.KindProxy {
+				continue
+			}
+			if behind := byName[strings.ToLower(i.Proxy.Config().DestinationServiceName)]; behind != nil {
+				behind.InMesh = true
+			}
 		}
 	}
 	for _, s := range byName {
+		slices.Sort(s.ExternalSources)
+		s.ExternalSources = slices.Compact(s.ExternalSources)
 		slices.Sort(s.Tags)
 		s.Tags, s.Nodes = slices.Compact(s.Tags), slices.Compact(s.Nodes)
 	}

@@ -1,6 +1,6 @@
 // One service: its instances, which services it calls or that call it, and how connections to it find an instance.
 import { within } from "../api.js";
-import { colour, empty, h, link, status, tabs, tags } from "../dom.js";
+import { colour, empty, h, link, status, tabs, tagCell } from "../dom.js";
 import { filters, matches } from "../filters.js";
 import { aside, badge, flaps, held, inWords, lostLast, present, reason, unseen } from "../health.js";
 import { nothing } from "../rights.js";
@@ -85,14 +85,16 @@ function instances(view) {
         { name: "Health", width: "10.2rem" },
         { name: "Node", width: "7.5rem", wide: true, by: i => i.Node },
         { name: "Address", width: "10rem", wide: true, by: address },
-        { name: "Reason or tags", wide: true },
+        { name: "Tags", width: "14%", wide: true },
+        { name: "Reason", wide: true },
       ],
       cells: i => [
         [peer(view.route) ? i.ID : link(to("instance", i.ID, { node: i.Node }), i.ID), aside(briefly(i))],
         status(i.Status),
         peer(view.route) ? i.Node : link(to("nodes", i.Node), i.Node),
         address(i),
-        reason(i) ?? tags(i.Tags),
+        tagCell(i.Tags),
+        reason(i),
       ],
     }),
   ];

@@ -1,6 +1,6 @@
 // All services, with a search over names and tags.
 import { within } from "../api.js";
-import { empty, link, tags } from "../dom.js";
+import { empty, h, link, tagCell } from "../dom.js";
 import { distinct, filters, matches } from "../filters.js";
 import { aside, present, reason, share, unseen, urgency, verdictOn } from "../health.js";
 import { nothing } from "../rights.js";
@@ -13,6 +13,12 @@ export const reads = r => ({ services: within("/v1/internal/ui/health/services",
 
 const kind = s => s.Kind || "service";
 const dull = s => s.Kind === "connect-proxy" && s.Status === "passing";
+
+/** traits says what part a service has in the mesh, and which programs have registered it. */
+const traits = s =>
+  [s.Kind, s.InMesh && "in the mesh", s.ExternalSources && "from " + s.ExternalSources.join(" and ")]
+    .filter(Boolean)
+    .join(", ");
 
 export function draw(view) {
   const all = view.data.services?.Services ?? [],
@@ -51,8 +57,9 @@ export function draw(view) {
       heads: [
         { name: "Service", by: s => s.Name },
         { name: "Health", width: "10.2rem", by: s => urgency.indexOf(s.Status) },
-        { name: "Healthy", width: "9.5rem", wide: true, by: s => s.Healthy / s.Total },
-        { name: "Reason or tags", width: "42%", wide: true },
+        { name: "Healthy", width: "8rem", wide: true, by: s => s.Healthy / s.Total },
+        { name: "Tags", width: "17%", wide: true },
+        { name: "Reason", width: "30%", wide: true },
       ],
       rows,
       key: s => s.Name + " " + (s.PeerName ?? ""),
@@ -60,11 +67,13 @@ export function draw(view) {
         [
           link(to("services", s.Name, s.PeerName && { peer: s.PeerName }), s.Name),
           s.PeerName && ` from the peer ${s.PeerName}`,
+          traits(s) && h("small", { class: "traits soft wide", title: traits(s) }, traits(s)),
           aside(share(s) + " healthy"),
         ],
         verdictOn(s),
         share(s),
-        reason(s, true) ?? [s.Kind && s.Kind + " ", tags(s.Tags)],
+        tagCell(s.Tags),
+        reason(s, true),
       ],
     }),
   ];

@@ -43,9 +43,15 @@ function map(name, found, may) {
   return h(
     "div",
     { class: "map" },
-    side(callers, "Calls " + name, "It is no proxy's upstream.", n => [neighbour(n), verdict(n, may, n.Name, name)]),
+    side(callers, `Downstreams: services that call ${name}`, "It is no proxy's upstream.", n => [
+      neighbour(n),
+      verdict(n, may, n.Name, name),
+    ]),
     h("div", { class: "box self" }, h("b", {}, name), h("small", { class: "soft" }, found.Protocol || "tcp")),
-    side(called, name + " calls", "Its proxies have no upstreams.", n => [verdict(n, may, name, n.Name), neighbour(n)]),
+    side(called, `Upstreams: services that ${name} calls`, "Its proxies have no upstreams.", n => [
+      verdict(n, may, name, n.Name),
+      neighbour(n),
+    ]),
   );
 }
 

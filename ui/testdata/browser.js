@@ -119,6 +119,22 @@ const steps = {
     await sees("shop-web-2");
   },
 
+  async "a row has both tags and reason, and says how a service is connected"() {
+    const row = name => page.getByRole("row").filter({ has: page.getByRole("link", { name, exact: true }) });
+    await open("services/shop", "shop-web-1");
+    assert.match(await row("shop-web-1").innerText(), /v1[^]*connection refused/);
+    await open("services", "pgbouncer");
+    assert.match(await row("shop").innerText(), /in the mesh[^]*v2[^]*connection refused/);
+    assert.match(await row("payments").innerText(), /in the mesh, from nomad/);
+    assert.doesNotMatch(await row("pgbouncer").innerText(), /mesh|from/);
+    const height = async name => Math.round((await row(name).boundingBox()).height);
+    assert.equal(await height("payments"), await height("pgbouncer"), "a long table needs rows of one height");
+    await open("services/catalog?view=topology", "Who may connect");
+    const side = name => page.getByRole("region", { name }).innerText();
+    assert.match(await side("Downstreams: services that call catalog"), /shop/);
+    assert.match(await side("Upstreams: services that catalog calls"), /postgres/);
+  },
+
   async "a verdict is that of DNS, and says what it could not see"() {
     const register = (Node, Status, Service, checks = []) =>
       api("PUT", "/v1/catalog/register", { Node, Address: "10.0.4.1", Check: { Name: "host", Status } }).then(() =>

@@ -44,7 +44,7 @@ const services = [
     Tags: ["grpc"],
   }),
   ...["api-1", "api-2"].map(n => sidecar(n, "catalog", "postgres")),
-  instance("api-1", "payments", [good], { Port: 7070, Tags: ["pci"] }),
+  instance("api-1", "payments", [good], { Port: 7070, Tags: ["pci"], Meta: { "external-source": "nomad" } }),
   sidecar("api-1", "payments", "postgres"),
   instance("db-1", "postgres", [check("replication", "passing", "primary, 2 replicas")], {
     Port: 5432,
