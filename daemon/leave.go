@@ -59,8 +59,11 @@ const departureHold = 5 * time.Second
 // agent's own instances, and its watcher would keep that list for as long as the agent is away. Watches of keys and
 // sessions go on, because the holder of a lock must learn that it has lost it. A server also serves other hosts.
 func (a *Agent) hideDeparture(ctx context.Context, req *wire.Request, resp *wire.Response) *wire.Response {
-	if !a.leaving.Load() || a.cfg.Node.Server || resp.Code != wire.OK || req.Read == nil || req.Read.MinIndex == 0 ||
+	if !a.leaving.Load() || a.cfg.Node.Server || resp.Code != wire.OK || req.Read == nil || req.Read.Query == nil ||
 		!slices.ContainsFunc(catalog.Topics(req.Read.Query), listsInstances) {
+		return resp
+	}
+	if req.Read.MinIndex == 0 && a.ctx.Err() == nil { // At its end, the HTTP server repeats watches without their index.
 		return resp
 	}
 	select {
