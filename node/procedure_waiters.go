@@ -36,9 +36,14 @@ func (o *replyWaiters) answer(c *call, r *wire.Reply) {
 	case c.Origin.Peer != "" && len(o.waiting) >= watchesPerRequest*n.cfg.MaxRequests:
 		n.calls.Respond(c, busy())
 	default:
-		o.waiting = append(o.waiting, c)
-		o.by(n.now + lookInterval)
+		o.park(c)
 	}
+}
+
+// park keeps a call until the next look, which comes at the latest when its wait ends.
+func (o *replyWaiters) park(c *call) {
+	o.waiting = append(o.waiting, c)
+	o.by(min(o.s.n.now+lookInterval, max(c.BlockUntil, o.s.n.now, o.looked+lookPause)))
 }
 
 // soon makes the server compare the replies, because something has happened.
@@ -61,15 +66,12 @@ func (o *replyWaiters) tick() {
 			versions[p.arguments] = version
 		}
 		if c.Req.Seen == version && now < c.BlockUntil {
-			o.waiting = append(o.waiting, c)
+			o.park(c)
 			continue
 		}
 		req := *c.Req
 		req.Seen, c.Req = 0, &req
 		p.do(o.s, c) // it asks for the permission again, which the client may have lost
-	}
-	if len(o.waiting) > 0 {
-		o.by(now + lookInterval)
 	}
 }
 

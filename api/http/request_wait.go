@@ -25,7 +25,7 @@ const contentHash = "X-Consul-Contenthash"
 // something else.
 func (q *request) awaitLocal(changed func() <-chan struct{}, read func() (any, error)) (any, error) {
 	defer q.slowDown(time.Now())
-	timeout := time.NewTimer(q.wait)
+	timeout, end := time.NewTimer(q.wait), time.Now().Add(q.wait)
 	defer timeout.Stop()
 	for late := false; ; {
 		next, looked := changed(), time.Now()
@@ -43,8 +43,8 @@ func (q *request) awaitLocal(changed func() <-chan struct{}, read func() (any, e
 			return v, nil
 		}
 		select {
-		case <-next:
-			sleep.For(q.r.Context(), calm-time.Since(looked)) // the change may concern what the client does not see
+		case <-next: // the change may concern what the client does not see
+			sleep.For(q.r.Context(), min(calm-time.Since(looked), time.Until(end)))
 		case <-timeout.C:
 			late = true // the client's permissions may have changed while it waited
 		case <-q.r.Context().Done():
@@ -75,9 +75,9 @@ func nextSample() <-chan struct{} {
 	return next
 }
 
-// slowDown makes an answer take a while, if the client waits for changes.
+// slowDown makes an answer take a while, if the client waits for changes, but no longer than it wants to wait.
 func (q *request) slowDown(began time.Time) {
 	if q.params.Get("hash") != "" {
-		sleep.For(q.r.Context(), calm-time.Since(began))
+		sleep.For(q.r.Context(), min(calm, q.wait)-time.Since(began))
 	}
 }
