@@ -61,6 +61,8 @@ type applier struct {
 	// servicesTouched has, while a node gets many checks, the nodes whose services a check has touched; nil at other
 	// times. Without it each check would read all services of the node.
 	servicesTouched map[string]bool
+	// followed is the instance whose checks are getting its new name or tags; nil at other times.
+	followed *NodeService
 	// firstFree has, while many services get virtual addresses, where the last search after an address has ended; nil at
 	// other times. Without it each search would read all taken addresses.
 	firstFree map[uint32]uint32

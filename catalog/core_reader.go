@@ -8,6 +8,8 @@ type reader struct {
 	view  View
 	err   error
 	coder *field.Coder // made when the first record is read
+	// longTagged has the instances with long tags that serviceOf has read, by node and ID.
+	longTagged map[[2]string]*NodeService
 }
 
 func (r *reader) fail(err error) {
@@ -103,6 +105,8 @@ func read[T any, P recordOf[T]](r *reader, record []byte) *T {
 	v, err := decodeWith[T, P](r.coder, record)
 	if err != nil {
 		r.fail(err)
+	} else if c, ok := any(v).(*HealthCheck); ok {
+		r.shareTags(c)
 	}
 	return v
 }

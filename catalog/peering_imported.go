@@ -262,7 +262,7 @@ func (q *PeerQuery) topics() (list []Topic) {
 // there.
 func (q *PeerQuery) run(r *reader) Answer {
 	o := &overlay{base: emptyState{}}
-	a := &applier{reader: reader{view: o}, txn: o, maxGraves: maxGraves, graveBatch: graveBatch}
+	a := &applier{reader: reader{view: o}, txn: o, format: sinceSharedTags, maxGraves: maxGraves, graveBatch: graveBatch}
 	for _, i := range r.imported(q.Peer, q.services()) {
 		a.index, a.created = i.ModifyIndex, i.CreateIndex
 		for _, s := range i.Instances {

@@ -396,6 +396,7 @@ func (a *applier) putService(n *Node, s *NodeService) {
 	}
 	a.setRecord(primary, s)
 	a.set(key(tableNodeServices, part, fold(s.ID)), primary)
+	a.forgetService(part, s)
 	if old != nil {
 		a.replaceInMesh(part, old, s)
 	}
@@ -417,9 +418,11 @@ func (a *applier) putService(n *Node, s *NodeService) {
 
 // followService gives the checks of an instance its new name and tags.
 func (a *applier) followService(node string, old, s *NodeService) {
+	a.followed = s
 	for _, check := range a.checks(key(tableChecks, fold(old.Service), node, fold(old.ID))) {
 		a.writeCheck(node, check, s)
 	}
+	a.followed = nil
 }
 
 func (a *applier) deleteService(n *Node, s *NodeService) {
@@ -431,6 +434,7 @@ func (a *applier) deleteService(n *Node, s *NodeService) {
 	a.noteDeregistration(serviceChange(n.Node, s), s, checks)
 	a.delete(serviceKey(part, s))
 	a.delete(key(tableNodeServices, part, fold(s.ID)))
+	a.forgetService(part, s)
 	a.leaveMesh(part, s)
 	a.countTags(nil, s)
 	a.touch(Topic{Kind: TopicInstances})

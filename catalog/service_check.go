@@ -273,7 +273,7 @@ func (a *applier) putCheck(node string, c *HealthCheck, written *NodeService) {
 	if c.ServiceID == "" {
 		s = nil
 	} else if s == nil || fold(s.ID) != fold(c.ServiceID) {
-		s, _ = a.service(part, fold(c.ServiceID))
+		s = a.serviceOf(part, c)
 	}
 	a.writeCheck(part, c, s)
 }
@@ -296,7 +296,7 @@ func (a *applier) loseCheck(node, check string) {
 func (a *applier) storeCheck(node string, c *HealthCheck, s *NodeService) (changed bool) {
 	a.followSession(node, c)
 	if s != nil {
-		c.ServiceName, c.ServiceTags = s.Service, s.Tags
+		c.ServiceName, c.ServiceTags = s.Service, a.storedTags(s)
 	}
 	c.RaftIndex = a.now()
 	var old *HealthCheck
@@ -313,7 +313,7 @@ func (a *applier) storeCheck(node string, c *HealthCheck, s *NodeService) (chang
 	}
 	if old != nil {
 		c.CreateIndex = old.CreateIndex
-		if sameBody(encode(c), encode(old)) {
+		if a.sameCheck(old, c, s) {
 			return false
 		}
 	}
@@ -328,7 +328,7 @@ func (a *applier) storeCheck(node string, c *HealthCheck, s *NodeService) (chang
 		}
 		of := s
 		if old.ServiceID != c.ServiceID {
-			of, _ = a.service(node, fold(old.ServiceID))
+			of = a.serviceOf(node, old)
 		}
 		a.touchCheck(node, old, of)
 	}
@@ -349,7 +349,7 @@ func (a *applier) deleteCheck(node string, c *HealthCheck) {
 	a.delete(checkKey(node, c))
 	a.delete(key(tableNodeChecks, node, fold(c.CheckID)))
 	a.delete(key(tableStateChecks, fold(c.Status), node, fold(c.CheckID)))
-	s, _ := a.service(node, fold(c.ServiceID))
+	s := a.serviceOf(node, c)
 	a.touchCheck(node, c, s)
 	a.loseCheck(node, c.CheckID)
 }

@@ -144,7 +144,7 @@ func (a *applier) permitCheck(by *Rights, node string, check *HealthCheck) error
 	if check.ServiceID == "" {
 		return a.permitNode(by, node, "")
 	}
-	if s, _ := a.service(fold(node), fold(check.ServiceID)); s != nil {
+	if s := a.serviceOf(fold(node), check); s != nil {
 		return by.Need(acl.Service, acl.Write, s.Service)
 	}
 	return nil // such a check is refused

@@ -62,8 +62,7 @@ func (a *applier) updateFollowers(s *Session) (critical []string) {
 	node := fold(s.Node)
 	for _, c := range a.checksBy(key(tableSessionChecks, node, esc(s.Name))) {
 		c.Status, c.Output = HealthCritical, fmt.Sprintf("Session '%s' is invalid", s.ID)
-		of, _ := a.service(node, fold(c.ServiceID))
-		if a.storeCheck(node, c, of) && c.Status == HealthCritical {
+		if a.storeCheck(node, c, a.serviceOf(node, c)) && c.Status == HealthCritical {
 			critical = append(critical, c.CheckID)
 		}
 	}

@@ -23,6 +23,9 @@ func Restore(txn Txn, r Portable) (refusal string, err error) { return new(Resto
 // follow one another, so it keeps the last node and instance that it has read. Between two calls, nothing else may
 // change those tables.
 type Restorer struct {
+	// Needs is the format level that servers need for the rows so far, besides what the function Needs says of each record.
+	Needs uint8
+
 	a applier
 
 	node    *Node        // as the state has it; nil: unknown
@@ -74,6 +77,9 @@ func (r *Restorer) check(h *HealthCheck) (refusal string) {
 	}
 	if r.service == nil {
 		return h.restore(&r.a)
+	}
+	if len(h.ServiceTags) == 0 && r.service.hasLongTags() { // the cluster that saved it had no copy either
+		r.a.format, r.Needs = sinceSharedTags, sinceSharedTags
 	}
 	_, checks := normalized(&c)
 	r.a.writeCheck(part, checks[0], r.service)

@@ -113,6 +113,7 @@ func (l *load) restore(p catalog.Portable, kind byte, title func() string) error
 		to, l.needs = l.batch, max(l.needs, catalog.Needs(p))
 	}
 	refusal, err := l.records.Restore(to, p)
+	l.needs = max(l.needs, l.records.Needs)
 	if err == nil && refusal != "" {
 		l.miss(kind, title(), errors.New(refusal))
 	}

@@ -75,8 +75,8 @@ func (a *Archive) load() error {
 	defer b.Close()
 	var restorer catalog.Restorer
 	for _, r := range a.Records {
-		a.needs = max(a.needs, catalog.Needs(r))
 		refusal, err := restorer.Restore(b, r)
+		a.needs = max(a.needs, catalog.Needs(r), restorer.Needs)
 		if err != nil {
 			return err
 		}
