@@ -190,6 +190,7 @@ func (d *DeletePolicy) apply(a *applier) Result {
 		primary := key(tablePolicies, strings.ToLower(p.ID))
 		noteRecord(a, recordedChange{kind: kindPolicy, name: p.Name, id: p.ID}, p, false)
 		a.delete(primary)
+		a.addGrantGrave(tablePolicies, p.ID)
 		a.dropName(tablePolicyNames, strings.ToLower(p.Name), primary)
 		a.touch(Topic{Kind: TopicPolicies})
 	}

@@ -62,7 +62,8 @@ type Rights struct {
 	ListKeys bool
 	Expires  time.Time // zero: never
 
-	may *acl.Authorizer
+	may   *acl.Authorizer
+	index uint64 // of their last change; it is in no message
 }
 
 // NewRights returns the rights that rules give.
@@ -187,7 +188,7 @@ func (q *RightsQuery) topics() []Topic {
 	if q.Client.Prepared != "" { // the token may be any
 		return []Topic{{Kind: TopicQueries}, {Kind: TopicTokens}, {Kind: TopicPolicies}, {Kind: TopicRoles}}
 	}
-	return []Topic{topicToken(q.Client.Token), {Kind: TopicPolicies}, {Kind: TopicRoles}}
+	return []Topic{topicToken(cmp.Or(q.Client.Token, anonymous)), {Kind: TopicPolicies}, {Kind: TopicRoles}}
 }
 
 func (*RightsQuery) effort() Effort         { return Kept }
@@ -210,24 +211,34 @@ func (r *reader) rights(c Client) *Rights {
 	if t == nil {
 		t = &Token{AccessorID: AnonymousID}
 	}
-	rules := r.rules(&t.Grants, c.Datacenter)
+	rules, changed := r.rules(&t.Grants, c.Datacenter)
 	for _, l := range t.Roles {
 		if role := r.role(l.ID); role != nil {
-			rules = append(rules, r.rules(&role.Grants, c.Datacenter)...)
+			more, index := r.rules(&role.Grants, c.Datacenter)
+			rules, changed = append(rules, more...), max(changed, index, role.ModifyIndex)
+		} else {
+			changed = max(changed, r.grantDeletedAt(tableRoles, l.ID, TopicRoles))
 		}
 	}
 	out := NewRights(t.AccessorID, c.Open, rules...)
 	out.ListKeys, out.Expires = c.ListKeys, t.ExpirationTime
+	out.index = r.rightsIndex(c, max(changed, t.ModifyIndex))
 	return out
 }
 
-// rules are all that policies, roles and identities grant in a datacenter.
-func (r *reader) rules(g *Grants, datacenter string) (all []*acl.Rules) {
+// rules returns all that policies and identities grant in a datacenter, and the index of the policies' last change.
+func (r *reader) rules(g *Grants, datacenter string) (all []*acl.Rules, changed uint64) {
 	here := func(datacenters []string) bool {
 		return len(datacenters) == 0 || slices.Contains(datacenters, datacenter)
 	}
 	for _, l := range g.Policies {
-		if p := r.policy(l.ID); p != nil && here(p.Datacenters) {
+		p := r.policy(l.ID)
+		if p == nil {
+			changed = max(changed, r.grantDeletedAt(tablePolicies, l.ID, TopicPolicies))
+			continue
+		}
+		changed = max(changed, p.ModifyIndex) // that change may have taken this datacenter off its list
+		if here(p.Datacenters) {
 			all = append(all, p.Compiled)
 		}
 	}
@@ -246,7 +257,7 @@ func (r *reader) rules(g *Grants, datacenter string) (all []*acl.Rules) {
 			all = append(all, template.Rules(t.name()))
 		}
 	}
-	return all
+	return all, changed
 }
 
 // redactor keeps back what a client may not see.
@@ -342,6 +353,9 @@ func Redact(rights *Rights, now time.Time, q Query, a Answer) (Answer, error) {
 	a.Value = q.redact(s, a.Value)
 	if s.denied != nil {
 		return Answer{}, s.denied
+	}
+	if rights.index > a.Index && isFiltered(q) {
+		a.Index, a.IndexFromACLs = rights.index, true
 	}
 	if a.Ends = rights.Expires; s.unread {
 		a.Index = 0

@@ -145,6 +145,7 @@ func (d *DeleteRole) apply(a *applier) Result {
 		primary := key(tableRoles, strings.ToLower(role.ID))
 		noteRecord(a, recordedChange{kind: kindRole, name: role.Name, id: role.ID}, role, false)
 		a.delete(primary)
+		a.addGrantGrave(tableRoles, role.ID)
 		a.dropName(tableRoleNames, strings.ToLower(role.Name), primary)
 		a.touch(Topic{Kind: TopicRoles})
 	}

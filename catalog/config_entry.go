@@ -432,12 +432,16 @@ func (r *reader) configEntries(kind string) []*ConfigEntry {
 type ConfigEntriesQuery struct {
 	Kind, Name string
 	One        bool
+	// IndexOfData keeps the client's permissions out of the index, for a caller that does not use the filtered list.
+	IndexOfData bool
 }
 
 func (q *ConfigEntriesQuery) Fields(c *field.Coder) {
 	c.String(&q.Kind)
 	c.String(&q.Name)
 	c.Bool(&q.One)
+	c.Rare()
+	c.Bool(&q.IndexOfData)
 }
 
 func (q *ConfigEntriesQuery) topics() []Topic {

@@ -49,6 +49,8 @@ type Answer struct {
 	Index uint64
 	// Filtered tells that the client may not see everything.
 	Filtered bool
+	// IndexFromACLs tells that Index is that of the client's permissions, which have changed later than the data.
+	IndexFromACLs bool
 	// Next is the key with which the next page of a list begins; empty: there is none (KVListQuery.View).
 	Next string
 	// Epoch is that of the state that was read. Run leaves it to the server.
@@ -101,6 +103,8 @@ func (a *Answer) Fields(c *field.Coder) {
 	c.String(&a.Digest)
 	c.Rare()
 	describeTime(c, &a.Ends)
+	c.Rare()
+	c.Bool(&a.IndexFromACLs)
 }
 
 // Weight is about how many records an answer has.

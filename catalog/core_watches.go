@@ -54,6 +54,7 @@ const (
 	TopicLocks                              // which keys sessions lock
 	TopicHistory                            // the records of the history; it has no index of its own
 	TopicHistoryConfig                      // whether the history is on
+	TopicGrant                              // a deleted ACL policy or role; it has only a tombstone, and no watchers
 	topicKinds
 )
 

@@ -86,6 +86,12 @@ func (x *watcher) missed() string {
 	if err != nil {
 		return err.Error()
 	}
+	if x.w.Options.ACLs { // the index of a list also covers the anonymous token
+		anonymous := catalog.Client{Token: catalog.Fingerprint(""), Datacenter: x.w.Datacenter, Open: true}
+		if answer, _, err = x.w.leader().disk.machine.ReadFor(anonymous, time.Time{}, x.query); err != nil {
+			return err.Error()
+		}
+	}
 	if x.index != answer.Index {
 		return fmt.Sprintf("watcher %d, of %T, has seen index %d; it is %d", x.id, x.query, x.index, answer.Index)
 	}

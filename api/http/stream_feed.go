@@ -24,8 +24,8 @@ const (
 	maxFed   = 128 << 20
 	// maxFollowed is how many reads the streams of one client address may follow.
 	maxFollowed = 8 << 10
-	// feedWait is how long a feed waits for a change before it reads again. So long a client may see what a new policy
-	// hides; without its permission it gets nothing more at all.
+	// feedWait is how long a feed waits for a change before it reads again. With servers of earlier releases, a client
+	// may see for so long what a new policy hides.
 	feedWait = time.Minute
 	// perWaking is the least time between two changes for each stream that hears of them. Else one key that changes all
 	// the time would take all of the processor.

@@ -82,7 +82,7 @@
   section: Requests
   subject: '`X-Consul-Index`'
   consul: also grows with unrelated writes
-  concord: grows only if the response may differ
+  concord: grows only if the response may differ, which includes a change of the token's permissions
   reason: blocking queries wake less often
   checked: consul-template compares the data, and starts again at a lower index; Spring Cloud Consul Config needs a new index only for changed keys
 

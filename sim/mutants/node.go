@@ -224,7 +224,7 @@ var permissions = []Mutant{
 		File: "node/read_watch.go", Preset: "tokens",
 		Old: "w.index.Add(g.id, catalog.Topics(&catalog.RightsQuery{Client: *client}))", New: "_ = client"},
 	{Name: "rights-do-not-follow-policies", What: "the cache does not learn that a policy has changed", File: "catalog/acl_rights.go",
-		Old: "[]Topic{topicToken(q.Client.Token), {Kind: TopicPolicies}, {Kind: TopicRoles}}", New: "[]Topic{topicToken(q.Client.Token), {Kind: TopicRoles}}"},
+		Old: "[]Topic{topicToken(cmp.Or(q.Client.Token, anonymous)), {Kind: TopicPolicies}, {Kind: TopicRoles}}", New: "[]Topic{topicToken(cmp.Or(q.Client.Token, anonymous)), {Kind: TopicRoles}}"},
 	{Name: "write-beats-deny", What: "a policy that allows something counts more than one that forbids it", File: "acl/rules.go",
 		Old: "return Rule{max(r.Policy, other.Policy), max(r.Intentions, other.Intentions)}", New: "return Rule{max(r.Policy, other.Policy) % Denied, 0}"},
 	{Name: "reads-without-client", What: "a read that need not wait does not ask for permissions", File: "node/read.go",

@@ -231,7 +231,7 @@ func TestARefusalEndsAnAnswerButARateLimitDoesNot(t *testing.T) {
 	})
 }
 
-// ACLs change what a client sees, and not the index.
+// At servers of earlier releases, ACLs change what a client sees, and not the index.
 func TestTheLastAnswerCountsAtAnEqualIndex(t *testing.T) {
 	bubble(t, func(w *world) {
 		w.expect("a", "web")
@@ -436,6 +436,7 @@ func TestOnlyWhatACLsMayHaveHiddenRemovesTheFile(t *testing.T) {
 		"one more is hidden":  {"secret", "", answerOf(catalog.Answer{Index: 8, Filtered: true}, "b", "a"), false},
 		"a tag's service":     {"secret", "blue", answerOf(catalog.Answer{Index: 7, Filtered: true}), true},
 		"anonymous, moved":    {"", "", answerOf(catalog.Answer{Index: 8}, "b"), false},
+		"anonymous, hidden":   {"", "", answerOf(catalog.Answer{Index: 8, IndexFromACLs: true}, "b"), true},
 		"anonymous, all gone": {"", "", answerOf(catalog.Answer{Index: 8}), true},
 	} {
 		path := filepath.Join(t.TempDir(), "file")

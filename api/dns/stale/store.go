@@ -315,7 +315,7 @@ func (s *Store) hides(e *entry, a *catalog.Answer, data []byte) bool {
 	if e.confirmed.IsZero() { // it holds the place for answers about tags
 		return a.Filtered || s.token == "" && len(subjects(a.Value)) == 0
 	}
-	unexplained := a.Filtered || e.index == 0 || a.Index == e.index
+	unexplained := a.Filtered || a.IndexFromACLs || e.index == 0 || a.Index == e.index
 	if e.data == nil || string(data) == string(e.data) || !unexplained && s.token != "" {
 		return false
 	}

@@ -164,8 +164,8 @@ func (c *call) defaultEntries(service string) (all entries, _ error) {
 	if c.Datacenter() != c.config().Datacenter {
 		return nil, errors.New("a proxy must request its defaults from the servers of its own datacenter")
 	}
-	queries := []catalog.Query{&catalog.ConfigEntriesQuery{Kind: "proxy-defaults"},
-		&catalog.ConfigEntriesQuery{Kind: "service-defaults"}}
+	queries := []catalog.Query{&catalog.ConfigEntriesQuery{Kind: "proxy-defaults", IndexOfData: true},
+		&catalog.ConfigEntriesQuery{Kind: "service-defaults", IndexOfData: true}}
 	if err := c.Combine(queries...); err != nil {
 		return nil, err
 	}
