@@ -60,17 +60,17 @@ func TestShortListsReadFewKeys(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
 	g.ranges.span, g.chunkBytes = 16, 256
-	for i := range 4000 {
-		g.write(fmt.Sprintf("%c/%04d", "abkz"[i%4], i), nil)
-	}
 	rules := acl.NewRules()
 	rules.AddPrefix(acl.Key, "", acl.Rule{Policy: acl.MayRead})
 	rules.AddPrefix(acl.Key, "a/absent", acl.Rule{Policy: acl.Denied})
 	rules.AddPrefix(acl.Key, "b", acl.Rule{Policy: acl.Denied})
 	rules.AddPrefix(acl.Key, "k", acl.Rule{Policy: acl.Denied})
 	rules.Add(acl.Key, "k/3998", acl.Rule{Policy: acl.MayRead})
-	last := g.Index()
 	g.allow(rules)
+	for i := range 4000 {
+		g.write(fmt.Sprintf("%c/%04d", "abkz"[i%4], i), nil)
+	}
+	last := g.Index()
 	folders := &catalog.KVKeysQuery{Separator: "/"}
 	check := func() {
 		t.Helper()
@@ -122,10 +122,10 @@ func TestListsOfNamesAgreeWithEntries(t *testing.T) {
 					rules.Add(acl.Key, word(1, 6), rule)
 				}
 			}
-			g.allow(rules)
 			for range 3 {
 				g.compareLists(&catalog.KVKeysQuery{Prefix: word(0, 3), Separator: word(0, 2)})
 			}
+			g.allow(rules) // before the next writes, or every list would have the policy's index
 		}
 	}
 }
