@@ -356,6 +356,34 @@
   reason: a proxy would respond in place of the service, and bypass the guards against redirects and metadata services
   checked: Patroni and Nomad check the instance's own address, and so does Spring Cloud Consul unless health-check-url is set
 
+- id: check-resumes-status
+  section: Services and checks
+  subject: a check that the agent runs, after a quick restart
+  consul: has its initial status until its first result
+  concord: keeps its status for up to 8 s, and is then critical until its first result
+  reason: a restart should cause no gap, and an application that hangs should get no traffic
+
+- id: node-health-first
+  section: Services and checks
+  subject: the instances of a drained or failing node, when they return to the catalog
+  consul: healthy for a moment
+  concord: never healthy
+  reason: watchers act on each response
+
+- id: overridden-tags-saved
+  section: Services and checks
+  subject: tags that were set through `enable_tag_override`, after the agent has left and started again
+  consul: those of the definition
+  concord: kept, unless the definition has other tags or another name
+  reason: a graceful restart should do no more harm than a crash
+
+- id: watchers-of-leaving-agent
+  section: Services and checks
+  subject: a blocking query for services at a client agent that leaves
+  consul: gets the list without that agent's instances
+  concord: fails when the agent ends
+  reason: its client would keep that list until the agent is back
+
 - id: reload-keeps-watches
   section: Services and checks
   subject: an unchanged watch at a reload

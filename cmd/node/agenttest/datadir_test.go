@@ -76,7 +76,8 @@ var dataFiles = []dataFile{
 	{"server.damaged*", "servers", "**Secret.** Up to two corrupt copies of 'server' that were " +
 		"[set aside](guides/outage.md#a-data-directory-is-damaged)."},
 	{"services", "", "**Secret.** Services registered over the API, with fingerprints of their tokens. A token that " +
-		"Consul stored here stays, and Consul can read these files."},
+		"Consul stored here stays, and Consul can read these files." +
+		" Files named `*.tags.tmp` hold [overridden tags](guides/services.md#overridden-tags)."},
 	{"checks/state", "", "The last status of each TTL check."},
 	{"checks", "", "**Secret.** Checks registered over the API, likewise. Here and in 'services', unreadable " +
 		"files are moved to the subdirectory 'corrupt'."},

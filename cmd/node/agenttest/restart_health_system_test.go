@@ -173,3 +173,18 @@ func TestLeavingAgentKeepsTagsAndTheListsOfItsWatchers(t *testing.T) {
 		server.awaitLen(passingWeb+"&tag=primary", 2)
 	})
 }
+
+func TestLeavingAgentRegistersNothingAgain(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3, Clients: 1})
+		leader := c.Leader()
+		for _, a := range []*Agent{c.Clients[0], c.Followers()[0]} {
+			a.Put("/v1/agent/service/register", `{"Name": "web"}`)
+			end := leader.watchLengths(passingWeb)
+			time.Sleep(20 * time.Second) // until a change of the catalog causes a full sync at once
+			a.leave()
+			require.Equal(w, []int{1, 0}, end(), a.Name)
+		}
+	})
+}

@@ -1,0 +1,53 @@
+//go:build system
+
+package e2e
+
+import (
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/internal/testcluster"
+)
+
+// The guide to services advises leave_on_terminate = false for hosts that stay, and the command leave to retire them.
+func TestRestartWithoutLeavingCausesNoGap(t *testing.T) {
+	t.Parallel()
+	c := testcluster.StartClusterOf(t, "", map[string]any{"leave_on_terminate": false})
+	server, client := c.Servers[0], c.Client
+	const passing = "/v1/health/service/web?passing"
+	client.Must("PUT", "/v1/agent/service/register",
+		`{"Name": "web", "Check": {"TCP": "`+server.HTTPAddr()+`", "Interval": "1h"}}`)
+	server.WaitFor(t, "the instance", passing, 1)
+	server.WaitFor(t, "its check and serfHealth", "/v1/health/node/"+client.Name, 2)
+	before := server.Must("GET", passing, nil)
+
+	restartAs("", syscall.SIGTERM, client)
+	client.Must("PUT", "/v1/agent/service/register", `{"Name": "later"}`)
+	server.WaitFor(t, "the first sync", "/v1/health/service/later?passing", 1)
+	require.JSONEq(t, string(before), string(server.Must("GET", passing, nil)), "a gap would have changed an index")
+
+	out, code := client.Run("leave")
+	require.Zero(t, code, out)
+	server.WaitFor(t, "the deregistration", "/v1/health/service/web", 0)
+}
+
+// concord.4 starts beside saved tags. It does not keep them up to date, so the next upgrade must not bring them back.
+func TestRollbackForgetsSavedTags(t *testing.T) {
+	t.Parallel()
+	old := released(t, "bcd704fe")
+	c := testcluster.StartCluster(t)
+	server, client := c.Servers[0], c.Client
+	const tagged = "/v1/catalog/service/db?tag="
+	client.Must("PUT", "/v1/agent/service/register", `{"Name": "db", "Tags": ["defined"], "EnableTagOverride": true}`)
+	server.WaitFor(t, "the instance", tagged+"defined", 1)
+	server.Must("PUT", "/v1/catalog/register", `{"Node": "`+client.Name+`", "SkipNodeUpdate": true,
+		"Service": {"Service": "db", "Tags": ["primary"], "EnableTagOverride": true}}`)
+	for _, step := range []struct{ program, tag string }{{"", "primary"}, {old, "defined"}, {"", "defined"}} {
+		client.Stop(syscall.SIGTERM)
+		server.WaitFor(t, "the deregistration", "/v1/catalog/service/db", 0)
+		restartAs(step.program, syscall.SIGTERM, client)
+		server.WaitFor(t, "the tag "+step.tag, tagged+step.tag, 1)
+	}
+}
