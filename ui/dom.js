@@ -114,8 +114,8 @@ export const status = (s, word = s) => h("span", { class: "status " + (s === "un
 /** tags shows short texts. @param {string[] | null} [list] */
 export const tags = list => (list ?? []).map(t => h("span", { class: "tag", title: t }, t));
 
-/** tagCell is tags for a narrow column. Its tooltip also has those that do not fit. @param {string[] | null} [list] */
-export const tagCell = list => h("span", { title: list?.join(", ") }, list?.map(t => h("span", { class: "tag" }, t)));
+/** tagCell lists tags in two lines at most. Its tooltip has all of them. @param {string[]} [list] */
+export const tagCell = list => list && h("span", { class: "tag-list", title: list.join(", ") }, list.join(", "));
 
 /** pairs shows names with values, such as metadata. @param {Record<string, string> | null} [map] */
 export const pairs = map => tags(Object.entries(map ?? {}).map(([k, v]) => k + " = " + v));

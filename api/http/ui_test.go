@@ -47,6 +47,7 @@ func TestUI(t *testing.T) {
 				"Maintenance": 0, "Reason": {"Node": "a", "Check": "c3", "OfNode": false, "Text": "", "Status": "critical"},
 				"Nodes": ["a"]},
 			{"Name": "web", "Status": "degraded", "Total": 3, "Healthy": 2, "Failing": 1, "Maintenance": 0,
+				"InMesh": true, "ExternalSources": ["nomad"],
 				"Reason": {"Node": "a", "Check": "c2", "OfNode": false, "Text": "", "Status": "critical"},
 				"Tags": ["x", "y"], "Nodes": ["a", "b"]}]}`,
 	} {

@@ -85,7 +85,7 @@ function instances(view) {
         { name: "Health", width: "10.2rem" },
         { name: "Node", width: "7.5rem", wide: true, by: i => i.Node },
         { name: "Address", width: "10rem", wide: true, by: address },
-        { name: "Tags", width: "14%", wide: true },
+        { name: "Tags", width: "11%", wide: true },
         { name: "Reason", wide: true },
       ],
       cells: i => [

@@ -16,7 +16,7 @@ const dull = s => s.Kind === "connect-proxy" && s.Status === "passing";
 
 /** traits says what part a service has in the mesh, and which programs have registered it. */
 const traits = s =>
-  [s.Kind, s.InMesh && "in the mesh", s.ExternalSources && "from " + s.ExternalSources.join(" and ")]
+  [s.Kind, s.InMesh && "in mesh", s.ExternalSources && "from " + s.ExternalSources.join(" and ")]
     .filter(Boolean)
     .join(", ");
 
@@ -58,8 +58,8 @@ export function draw(view) {
         { name: "Service", by: s => s.Name },
         { name: "Health", width: "10.2rem", by: s => urgency.indexOf(s.Status) },
         { name: "Healthy", width: "8rem", wide: true, by: s => s.Healthy / s.Total },
-        { name: "Tags", width: "17%", wide: true },
-        { name: "Reason", width: "30%", wide: true },
+        { name: "Tags", width: "13%", wide: true },
+        { name: "Reason", width: "33%", wide: true },
       ],
       rows,
       key: s => s.Name + " " + (s.PeerName ?? ""),

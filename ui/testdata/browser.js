@@ -124,8 +124,8 @@ const steps = {
     await open("services/shop", "shop-web-1");
     assert.match(await row("shop-web-1").innerText(), /v1[^]*connection refused/);
     await open("services", "pgbouncer");
-    assert.match(await row("shop").innerText(), /in the mesh[^]*v2[^]*connection refused/);
-    assert.match(await row("payments").innerText(), /in the mesh, from nomad/);
+    assert.match(await row("shop").innerText(), /in mesh[^]*v2[^]*connection refused/);
+    assert.match(await row("payments").innerText(), /in mesh, from nomad/);
     assert.doesNotMatch(await row("pgbouncer").innerText(), /mesh|from/);
     const height = async name => Math.round((await row(name).boundingBox()).height);
     assert.equal(await height("payments"), await height("pgbouncer"), "a long table needs rows of one height");
