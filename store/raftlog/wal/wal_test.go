@@ -197,3 +197,23 @@ func TestInitialStateBehindASnapshot(t *testing.T) {
 	}
 	require.Equal(t, []raft.Entry{entry(3, 2, "c"), {Index: 4, Term: 3, Type: raft.EntryNoop}}, committed)
 }
+
+// The sizes put the end of the log everywhere in a file, and beyond its usual size.
+func TestProbesLeaveTheLogAsItIs(t *testing.T) {
+	t.Parallel()
+	for size := 1; size < int(tiny.Segment); size += 7 {
+		disk := vfs.NewMem()
+		l := reopen(t, disk)
+		var want []raft.Entry
+		for index := uint64(1); index <= 4; index++ {
+			want = append(want, entry(index, 1, string(bytes.Repeat([]byte("x"), size))))
+			write(t, l, nil, want[index-1])
+			require.NoError(t, l.Write(Task{Probe: true}, Task{Probe: true}))
+			if index%2 == 0 {
+				require.NoError(t, l.Close())
+				l = reopen(t, disk)
+			}
+			require.Equal(t, want, all(t, l))
+		}
+	}
+}

@@ -33,6 +33,8 @@ type Task struct {
 	// Promise is for SetPromise, Reset for Reset, and Compact for CompactTo.
 	Promise        *string
 	Reset, Compact *raft.SnapshotMeta
+	// Probe makes the disk complete a write that changes nothing, to show that it still works.
+	Probe bool
 }
 
 // Write carries out tasks in their order. All of them are durable when it returns. Neighbouring tasks that only add
@@ -43,7 +45,7 @@ func (l *Log) Write(tasks ...Task) error {
 		if err := w.Add(t.HardState, t.Entries); err != nil {
 			return err
 		}
-		if t.Promise == nil && t.Reset == nil && t.Compact == nil {
+		if t.Promise == nil && t.Reset == nil && t.Compact == nil && !t.Probe {
 			continue
 		}
 		if err := w.Commit(); err != nil {
@@ -58,6 +60,11 @@ func (l *Log) Write(tasks ...Task) error {
 }
 
 func (l *Log) writeRare(t Task) error {
+	if t.Probe {
+		if err := l.files.Probe(); err != nil {
+			return fmt.Errorf("raftlog: %w", err)
+		}
+	}
 	if t.Promise != nil {
 		if err := l.SetPromise(*t.Promise); err != nil {
 			return err

@@ -118,6 +118,23 @@ func (l *Log) Append(p []byte) (Place, error) {
 	return Place{Segment: c.number, At: at + HeaderBytes}, nil
 }
 
+// Probe returns once the disk has completed a write, and leaves the groups as they are. It writes a zero behind the last
+// one, because a sync without a write may not reach the device.
+func (l *Log) Probe() error {
+	if err := l.failure(); err != nil {
+		return err
+	}
+	c := l.current()
+	if _, err := c.f.WriteAt(zeros[:1], c.end); err != nil {
+		return l.fail(err)
+	}
+	c.size = max(c.size, c.end+1)
+	if err := c.f.SyncData(); err != nil {
+		return l.fail(err)
+	}
+	return nil
+}
+
 // append writes a group behind the last one. After a sync of a file that became longer, the file system writes the new
 // size to its journal. That takes about as long as the data. So the file grows by many zeros at once, and later groups
 // overwrite them. Preallocated space does not help: the size does not include it, and extents never written have to be
