@@ -8,27 +8,67 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/internal/sleep"
 	"concord/node"
 	"concord/node/local"
 	"concord/node/runner"
 	"concord/wire"
 )
 
-// Leave takes the node out of the cluster; the process then ends.
+// A server that has just returned may count as failed until its next checkup, so a refusal waits for that.
+const (
+	mayLeavePause = 250 * time.Millisecond
+	mayLeaveTime  = 3 * time.Second
+)
+
+// Leave takes the node out of the cluster; the process then ends. A server whose vote the others need fails with
+// node.ErrVoteNeeded, and keeps running.
 func (a *Agent) Leave(ctx context.Context) error {
+	if err := a.mayLeave(ctx); err != nil {
+		return err
+	}
 	a.fetchTags(ctx)
 	a.leaving.Store(true)
 	a.foreign.with(foreignAgents.Leave)
-	left := make(chan struct{})
-	if err := a.runner.Call(ctx, func(n *node.Node) { n.Leave(func() { close(left) }) }); err != nil {
+	result := make(chan error, 2) // an overdue departure may still succeed
+	err := a.runner.Call(ctx, func(n *node.Node) {
+		n.Leave(func() {
+			go func() {
+				a.finishLeave()
+				result <- nil
+			}()
+		})
+		n.OnLeaveOverdue(func(err error) { result <- err })
+	})
+	if err != nil {
 		return err
 	}
 	select {
-	case <-left:
+	case err := <-result:
+		return err
 	case <-a.runner.Stopped():
+		a.finishLeave()
+		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("leave: %w", ctx.Err())
 	}
+}
+
+func (a *Agent) mayLeave(ctx context.Context) (refusal error) {
+	for range mayLeaveTime / mayLeavePause {
+		var found error
+		if err := a.runner.Call(ctx, func(n *node.Node) { found = n.MayLeave() }); err != nil {
+			return err
+		}
+		if refusal = found; refusal == nil || !sleep.For(ctx, mayLeavePause) {
+			break
+		}
+	}
+	return refusal
+}
+
+// finishLeave ends an agent that has left.
+func (a *Agent) finishLeave() {
 	if a.files != nil && !a.cfg.Rejoin {
 		if err := errors.Join(a.files.Write(node.SavedPeers, nil), a.files.Write(node.SavedRemotePeers, nil)); err != nil {
 			a.log.Warn("agent: failed to remove the saved member list", "error", err)
@@ -37,7 +77,6 @@ func (a *Agent) Leave(ctx context.Context) error {
 	a.log.Info("agent: left the cluster")
 	// Let the answer reach the caller before this process ends.
 	time.AfterFunc(100*time.Millisecond, a.cancel)
-	return nil
 }
 
 // fetchTags has the tags saved that others have just changed, before the catalog forgets them.

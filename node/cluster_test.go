@@ -355,7 +355,12 @@ func (h *host) write() {
 	tasks := h.waiting
 	h.waiting = nil
 	require.NoError(h.c.t, h.log.Write(tasks...))
-	h.later(func() { h.OnDone(Persisted(tasks[len(tasks)-1].Seq)) })
+	life := h.lives
+	h.later(func() {
+		if h.lives == life {
+			h.OnDone(Persisted(tasks[len(tasks)-1].Seq))
+		}
+	})
 }
 
 func (h *host) Apply(t ApplyTask) {

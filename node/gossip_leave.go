@@ -13,6 +13,13 @@ type leaving struct {
 	phase leavePhase
 	until time.Duration // of the phase
 	done  []func()
+
+	overdue []func(error)
+	offerAt time.Duration // when it may hand over again
+	lookAt  time.Duration // when to ask again whether this server is removed
+	remover raft.ID       // the leader that has confirmed that; empty: none has
+	// notBefore gives a server that was just removed the time to learn that from this one.
+	notBefore time.Duration
 }
 
 type leavePhase uint8
@@ -29,7 +36,7 @@ func (l *leaving) deadline() time.Duration {
 	if l.phase == staying || l.phase == left {
 		return never
 	}
-	return l.until
+	return min(l.until, l.lookAt)
 }
 
 // Leave takes the node out of its cluster in good order, and calls done when the process may end.
@@ -50,6 +57,11 @@ func (n *Node) Leave(done func()) {
 	n.leaveTick()
 }
 
+// OnLeaveOverdue follows Leave. It calls overdue once if the time is over, and the process must not end yet.
+func (n *Node) OnLeaveOverdue(overdue func(error)) {
+	n.leave.overdue = append(n.leave.overdue, overdue)
+}
+
 // handedOver gives leadership to another voter, and tells whether one leads. The last voter first makes another server
 // a voter. Otherwise servers that leave and come back one after the other, faster than autopilot promotes them, would
 // end without any voter.
@@ -63,32 +75,11 @@ func (s *server) handedOver() bool {
 	if s.otherVoters() == 0 {
 		return false // a successor catches up
 	}
-	if s.raft.Status().TransferTo == "" {
-		if err := s.raft.TransferLeadership(s.n.now, s.stayingVoter()); err != nil {
-			s.n.log(Warn, "server", "failed to transfer leadership before leaving", "error", err)
-		}
+	// Others that leave would hand back at once, and no leader would last long enough to remove one.
+	if l := &s.n.leave; s.n.now >= l.offerAt && (s.handOver(s.remains) || s.handOver(anyVoter)) {
+		l.offerAt = s.n.now + recheckInterval
 	}
 	return false
-}
-
-// stayingVoter is the voter to hand over to if others leave, too, because those would hand back at once, and no leader
-// would last long enough to remove one. Empty: any voter will do, or none stays.
-func (s *server) stayingVoter() raft.ID {
-	var best raft.FollowerStatus
-	othersLeave := false
-	for _, f := range s.raft.Status().Followers {
-		switch state := s.n.roster.server(string(f.ID)).State; {
-		case !f.Voter:
-		case state == swim.StateLeaving || state == swim.StateLeft:
-			othersLeave = true
-		case state.IsLive() && f.Match >= best.Match:
-			best = f
-		}
-	}
-	if !othersLeave {
-		return ""
-	}
-	return best.ID
 }
 
 // leaveTick goes on with leaving, as far as possible.
@@ -110,13 +101,36 @@ func (n *Node) leaveTick() {
 		l.phase, l.until = waitingForRemoval, n.now+n.cfg.LeaveTimeout
 		over = false
 	}
-	if l.phase == waitingForRemoval &&
-		(n.server == nil || n.server.otherVoters() == 0 || !n.server.inConfiguration() || over) {
+	if l.phase == staying || l.phase == left {
+		return
+	}
+	if n.now >= l.lookAt {
+		if l.lookAt = n.now + recheckInterval; n.server != nil && l.phase != handingOver && l.remover == "" {
+			n.server.askIfRemoved()
+		}
+	}
+	if l.phase == waitingForRemoval {
+		n.awaitRemoval(over)
+	}
+}
+
+// awaitRemoval ends the last phase. When its time is over, a server stays only while the others need its vote.
+func (n *Node) awaitRemoval(over bool) {
+	l, s := &n.leave, n.server
+	early := s != nil && n.now >= l.notBefore && (s.otherVoters() == 0 || !s.inConfiguration())
+	switch {
+	case s == nil || (early || over) && !s.isNeeded():
 		l.phase = left
 		for _, done := range l.done {
 			done()
 		}
-		l.done = nil
+		l.done, l.overdue = nil, nil
+	case over:
+		l.until = n.now + checkupInterval
+		for _, overdue := range l.overdue {
+			overdue(errNotRemoved)
+		}
+		l.overdue = nil
 	}
 }
 

@@ -42,3 +42,85 @@ func TestOneOfTwoStaysIfOnlyItsGossipFails(t *testing.T) {
 	c.pass(30 * time.Second)
 	require.Equal(t, 2, c.boss().server.config.Voters())
 }
+
+func TestServerThatLeavesStaysUntilItIsRemoved(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(stays *host) (heal func()){
+		"down":       func(h *host) func() { h.crash(); return h.restart },
+		"paused":     func(h *host) func() { h.paused = true; return h.resume },
+		"stuck disk": func(h *host) func() { h.stuck = true; return h.mendStorage },
+		"cut off": func(h *host) func() {
+			h.c.intercept = func(_, _ *host, _ transport.Envelope) bool { return true }
+			return func() { h.c.intercept = nil }
+		},
+	} {
+		for _, role := range []string{"leader", "follower", "nonvoter"} {
+			if role == "nonvoter" && name != "stuck disk" {
+				continue // the only voter does not wait for a silent one
+			}
+			t.Run(role+" "+name, func(t *testing.T) {
+				t.Parallel()
+				c, stays := pairWith(t, role)
+				leaver, left, heal := c.besides(stays)[0], false, fault(stays)
+				if role == "nonvoter" {
+					c.pass(5 * time.Second)
+				}
+				var overdue error
+				leaver.Leave(func() { left = true })
+				leaver.OnLeaveOverdue(func(err error) { overdue = err })
+				c.pass(16 * time.Second)
+				require.False(t, left)
+				require.ErrorIs(t, overdue, ErrVoteNeeded)
+				heal()
+				c.until("it has left", func() bool { return left })
+				leaver.crash()
+				require.True(t, stays.put("a").Result.OK)
+			})
+		}
+	}
+}
+
+// pairWith returns a cluster of two servers, and the one that has a role.
+func pairWith(t *testing.T, role string) (*cluster, *host) {
+	if role == "nonvoter" {
+		c := newIdleCluster(t, 1)
+		added := c.start(true, defaultTiming)
+		c.pass(2 * time.Second)
+		return c, added
+	}
+	c := newIdleCluster(t, 2)
+	if role == "leader" {
+		return c, c.boss()
+	}
+	return c, c.besides(c.boss())[0]
+}
+
+func TestAllServersLeaveTogether(t *testing.T) {
+	t.Parallel()
+	for _, servers := range []int{2, 3, 5} {
+		for _, gap := range []time.Duration{0, 300 * time.Millisecond, 2 * time.Second} {
+			c := newIdleCluster(t, servers)
+			running := servers
+			for _, h := range c.hosts {
+				require.NoError(t, h.MayLeave())
+				h.Leave(func() { h.crash(); running-- })
+				h.OnLeaveOverdue(func(err error) { t.Error(servers, gap, err) })
+				h.Drain()
+				c.pass(gap)
+			}
+			for end := c.now + 15*time.Second; running > 0; c.step() {
+				require.Less(t, c.now, end)
+			}
+		}
+	}
+}
+
+func TestServerLeavesAClusterThatHasNoQuorumAnyway(t *testing.T) {
+	t.Parallel()
+	c := newIdleCluster(t, 3)
+	c.hosts[1].crash()
+	c.hosts[2].crash()
+	c.pass(truthTime)
+	require.NoError(t, c.hosts[0].MayLeave())
+	c.hosts[0].leaves()
+}

@@ -138,13 +138,16 @@ func TestForwardedReadsFollowTheLeader(t *testing.T) {
 	requireIndex(t, index, f.answers[token])
 }
 
-// A leader whose state machine is stuck has nobody to forward a read to.
+// If all state machines are stuck, the leader has nobody to forward a read to, or to hand over to.
 func TestParkedReadsEnd(t *testing.T) {
 	t.Parallel()
 	c, _ := shippedCluster(t, func(*Config) {})
 	leader := c.boss()
 	stuck := &stuckState{Env: leader.env}
 	leader.env = stuck
+	for _, h := range c.besides(leader) {
+		h.freeze()
+	}
 	write := &catalog.KVWrite{Op: catalog.KVSet, Key: "k"}
 	leader.beginRequest(&wire.Request{Command: wire.AppendCommand(nil, write)})
 	c.runEvents()

@@ -52,6 +52,7 @@ type server struct {
 	foreign    duty.ForeignPool
 	heartbeats heartbeats
 	recruiter  recruiter
+	applyWatch applyWatch
 	duties
 }
 
@@ -123,6 +124,10 @@ func (s *server) learnAddresses() {
 	s.n.identity.onConfiguration(&st)
 	s.autopilot.onConfiguration(&st)
 	s.replacement.onConfiguration(&st)
+	s.checkups.onConfiguration(&st)
+	if len(s.config.Servers) < len(before.Servers) {
+		s.n.leave.notBefore = s.n.now + 4*recheckInterval
+	}
 	s.logConfiguration(before)
 	s.updateAddresses()
 	s.replyWaiters.soon()

@@ -112,7 +112,8 @@ func (p *pilot) promoteSuccessor() bool {
 			continue
 		}
 		successors = true
-		if trails := f.LastIndex+p.config.MaxTrailingLogs < st.LastIndex; !trails && f.LastIndex > best.LastIndex {
+		trails := f.LastIndex+p.config.MaxTrailingLogs < st.LastIndex
+		if !trails && !f.Trouble.IsStuck() && f.LastIndex > best.LastIndex {
 			best = f
 		}
 	}
@@ -167,7 +168,7 @@ var liveness = map[swim.State]autopilot.Liveness{
 func (p *pilot) facts(st raft.Status) autopilot.Input {
 	s := p.s
 	in := autopilot.Input{Leader: st.ID, Config: st.Config, ConfigIndex: st.ConfigIndex,
-		LastTerm: st.Term, LastIndex: st.LastIndex}
+		LastTerm: st.Term, LastIndex: st.LastIndex, BrokenLinks: s.brokenLinks(st.Followers)}
 	followers := map[raft.ID]raft.FollowerStatus{}
 	for _, f := range st.Followers {
 		followers[f.ID] = f
@@ -180,6 +181,10 @@ func (p *pilot) facts(st raft.Status) autopilot.Input {
 			f.LastContact = max(0, s.n.now-v.LastContact-s.n.cfg.Raft.HeartbeatInterval)
 			f.LastTerm, f.LastIndex, f.Answers = st.Term, v.Match, s.answers(v)
 			f.Away = v.Match == 0 || v.LastContact <= p.lost[v.ID] // Match is 0 until the first answer to a new leader
+			f.Trouble = s.troubleOf(v)
+		}
+		if info.ID == s.n.cfg.ID {
+			f.Trouble = s.troubleIn(s.condition(), 0) // the age of a new leader's state includes the election
 		}
 		in.Facts = append(in.Facts, f)
 		delete(followers, raft.ID(info.ID))

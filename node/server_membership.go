@@ -41,7 +41,7 @@ func (m membership) askIfLeft(st raft.Status) {
 	n.askAt(s.addrs[id], &wire.WhoAreYou{}, duty.RetryDelay, func(resp *wire.Response) {
 		switch r := resp.Reply; {
 		case !s.leads() || s.raft.Status().ConfigIndex != st.ConfigIndex || !s.gossipMisses(id):
-		case r != nil && r.Left && len(r.Servers) == 1 && r.Servers[0].ID == string(id):
+		case isFrom(resp, id) && r.Left:
 			n.log(Info, "server", "removing server by ID, because it left", "server", r.Servers[0].Node, "id", string(id))
 			m.propose(st, raft.Change{Type: raft.RemoveServer, Server: raft.Server{ID: id}})
 		default:

@@ -111,7 +111,7 @@ func (r *replacement) ask(id raft.ID) {
 	r.asking[id] = true
 	r.s.n.calls.Probe(r.s.addrs[id], "", func(resp *wire.Response) {
 		delete(r.asking, id)
-		if p := resp.Reply; p != nil && len(p.Servers) == 1 && p.Servers[0].ID == string(id) {
+		if isFrom(resp, id) {
 			r.responded[id] = true
 			r.by(r.s.n.now)
 		}

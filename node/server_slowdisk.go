@@ -12,6 +12,8 @@ type diskWatch struct {
 	anyRole
 	s      *server
 	writes stall.Watch
+	// The last completed write: when it ended, and for how long the disk had owed it.
+	ended, took time.Duration
 }
 
 func newDiskWatch(s *server) *diskWatch { return &diskWatch{s: s} }
@@ -32,6 +34,32 @@ func (w *diskWatch) writing() {
 	}
 }
 
+// probe gives an idle disk a write, because nothing else would show that it is stuck.
+func (w *diskWatch) probe() {
+	if s := w.s; len(s.log.Pending) == 0 && (s.n.now-w.ended >= checkupInterval || w.took >= w.patience()) {
+		s.persist(PersistTask{Probe: true}, nil)
+	}
+}
+
+// owed is for how long the disk has owed a write.
+func (w *diskWatch) owed() time.Duration {
+	if len(w.s.log.Pending) == 0 {
+		return 0
+	}
+	return max(0, w.s.n.now-w.s.log.OwedSince())
+}
+
+// wait is how long a write takes at present. The last one counts too, or a very slow disk would seem well after each.
+func (w *diskWatch) wait() time.Duration {
+	if len(w.s.log.Pending) == 0 && w.s.n.now-w.ended >= checkupInterval { // a single server makes no probes
+		return 0
+	}
+	return max(w.took, w.owed())
+}
+
+// completing is called before a completed write leaves the queue.
+func (w *diskWatch) completing() { w.ended, w.took = w.s.n.now, w.owed() }
+
 // written is called when a write has completed.
 func (w *diskWatch) written() {
 	if w.writes.Moved() {
@@ -44,12 +72,12 @@ func (w *diskWatch) written() {
 // followers can replicate and commit without this disk.
 func (w *diskWatch) tick() {
 	s, oldest := w.s, w.s.log.Pending[0].Begun
-	report, handOver := w.writes.Check(s.n.now, s.log.OwedSince(), w.patience(), s.leads() && s.config.Voters() > 1)
+	report, handOver := w.writes.Check(s.n.now, s.log.OwedSince(), w.patience(), s.successor(anyVoter) != "")
 	if report {
 		s.n.log(Error, "raft", "a write to the raft log has not completed: is the disk stuck?",
 			"for", s.n.now-oldest, "leader", s.leads())
 	}
-	if handOver && s.raft.TransferLeadership(s.n.now, "") == nil {
+	if handOver && s.handOver(anyVoter) {
 		s.n.log(Warn, "raft", "transferring leadership because of the stuck disk")
 	}
 }

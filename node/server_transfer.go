@@ -18,7 +18,7 @@ type transfer struct {
 	timer
 	s     *server
 	call  *call         // nil: no transfer is under way
-	to    raft.ID       // empty: the best voter
+	to    raft.ID       // empty: no voter responds
 	goal  uint64        // the index that ends this round; 0: Raft is handing over
 	began time.Duration // this round
 }
@@ -33,6 +33,12 @@ func (t *transfer) begin(l leadership, c *call, p *wire.TransferLeader) {
 		return
 	}
 	t.call, t.to, t.goal, t.began = c, raft.ID(p.ID), s.raft.LastIndex(), s.n.now
+	if _, responds := t.progress(); t.to == "" && responds {
+		if t.to = s.successor(anyVoter); t.to == "" {
+			t.end(refused("leadership transfer failed: the other voters are stuck"))
+			return
+		}
+	}
 	t.catchUp()
 }
 

@@ -3,9 +3,11 @@ package node
 import (
 	"errors"
 
+	"concord/node/forward"
 	"concord/node/local"
 	"concord/node/machine"
 	"concord/raft"
+	"concord/raft/autopilot"
 	"concord/transport"
 )
 
@@ -26,8 +28,11 @@ func (n *Node) Votes(applied uint64) (votes, known bool) {
 	if s == nil {
 		return false, true
 	}
-	return s.leader != "" && s.isVoter() && !s.replacement.pending, s.catalogIndex() >= applied
+	return s.leader != "" && s.isVoter() && !s.replacement.pending && !s.hasStuckDisk(), s.catalogIndex() >= applied
 }
+
+// hasStuckDisk is more patient than autopilot, because all servers may share a storage that pauses.
+func (s *server) hasStuckDisk() bool { return s.diskWatch.wait() >= forward.MaxAge }
 
 func (s *server) isVoter() bool {
 	v, member := s.raft.Server(s.n.cfg.Raft.ID)
@@ -50,6 +55,10 @@ func (n *Node) Ready(voter bool) error {
 		return nil
 	case s.raft.Fresh() == 0 || n.now-s.raft.Fresh() > n.cfg.electionTime()+n.cfg.HoldTimeout:
 		return errors.New("it has no leader, or has not caught up with it")
+	case s.hasStuckDisk():
+		return errors.New(string(autopilot.DiskStuck))
+	case n.calls.StandIn() != "":
+		return errors.New("its state is behind that of the other servers")
 	case !s.isVoter():
 		return errors.New("it is not a voter")
 	case s.replacement.pending:

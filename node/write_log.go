@@ -44,6 +44,7 @@ func (s *server) Durable(w *logwriter.Write) {
 }
 
 func (s *server) onPersisted(seq uint64) {
+	s.diskWatch.completing()
 	s.log.Done(s.n.now, s, seq)
 	s.diskWatch.written()
 }

@@ -150,7 +150,11 @@ func (d *disk) write() {
 	if d.h.w.interrupter != nil { // a crash may keep any first part of a batch, so each task is a step
 		d.batch, d.writes = d.batch[:1:1], d.batch[1:]
 	}
-	d.h.later(d.delay(), "fsync", d.h.writing("the log", d.written))
+	written := d.written
+	if !d.batch[0].Probe { // which is no step of a repair
+		written = d.h.writing("the log", written)
+	}
+	d.h.later(d.delay(), "fsync", written)
 }
 
 // written ends the write of a batch.

@@ -227,10 +227,27 @@ func (c *repairCluster) loses(from, to *Host, e *transport.Envelope) bool {
 		m, err := wire.DecodeRaft(e.Payload)
 		c.checks.verify("wire", err)
 		return c.steps.RaftMessage(from.index, to.index, &m)
+	case c.founded && isCheckup(e):
+		return false
 	case isRPC(e, requestMark):
 		return c.steps.Message(from.index, to.index, "a request")
 	}
 	return e.Class == transport.RPC && c.steps.Message(from.index, to.index, "a response")
+}
+
+// isCheckup tells whether a message is one of the servers' regular questions, or its response. Like a heartbeat, it is
+// no step.
+func isCheckup(e *transport.Envelope) bool {
+	if e.Class != transport.RPC {
+		return false
+	}
+	if isRPC(e, requestMark) {
+		req, err := wire.DecodeRequest(e.Payload[1:])
+		_, asks := req.Procedure.(*wire.WhoAreYou)
+		return err == nil && asks
+	}
+	resp, err := wire.DecodeResponse(e.Payload[1:])
+	return err == nil && resp.Reply != nil && resp.Reply.Condition != nil
 }
 
 func (c *repairCluster) Running() (servers []int) {

@@ -251,10 +251,21 @@ type Reply struct {
 	Left bool
 	// Ages answers WhoAreYou.Waiting: for how long the blocking stale reads for each datacenter may have missed commits.
 	Ages []time.Duration
+	// Condition answers WhoAreYou without Waiting. Earlier releases leave it out.
+	Condition *Condition
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.
 	Version uint64
+}
+
+// Condition is what Raft's heartbeats do not show of a server.
+type Condition struct {
+	// DiskWait is how long a write to its Raft log takes, and ApplyWait how long a committed entry has waited for its
+	// state machine.
+	DiskWait, ApplyWait time.Duration
+	// Unreachable has the IDs of the servers that do not respond to it.
+	Unreachable []string
 }
 
 // Replication tells how a datacenter copies the ACLs or the config entries of the primary one.

@@ -40,6 +40,13 @@ func (r *Reply) Fields(c *field.Coder) {
 	c.Bool(&r.Left)
 	c.Rare()
 	field.List(c, &r.Ages, func(c *field.Coder, age *time.Duration) { c.Int64((*int64)(age)) })
+	field.Optional(c, &r.Condition)
+}
+
+func (s *Condition) Fields(c *field.Coder) {
+	c.Int64((*int64)(&s.DiskWait))
+	c.Int64((*int64)(&s.ApplyWait))
+	c.Strings(&s.Unreachable)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.

@@ -170,6 +170,7 @@ type serverHealth struct {
 	LastTerm, LastIndex                    uint64
 	Healthy, Voter                         bool
 	StableSince                            time.Time
+	Reason                                 string `json:",omitempty"`
 }
 
 func (q *request) health() (*autopilot.Health, error) {
@@ -190,7 +191,7 @@ func healthOf(s *autopilot.ServerHealth) serverHealth {
 	}
 	return serverHealth{ID: s.ID, Name: s.Name, Address: s.Address, SerfStatus: s.SerfStatus, Version: s.Version, Leader: s.Leader,
 		LastContact: contact, LastTerm: s.LastTerm, LastIndex: s.LastIndex, Healthy: s.Healthy, Voter: s.Voter,
-		StableSince: time.Now().Add(-s.StableSince).UTC().Truncate(time.Second)}
+		StableSince: time.Now().Add(-s.StableSince).UTC().Truncate(time.Second), Reason: s.Reason}
 }
 
 type healthOfServers = struct {

@@ -21,6 +21,8 @@ type Input struct {
 	// Replaced is how many of the dead voters have a successor that was promoted in their place. So many are removed
 	// without waiting for ServerStabilizationTime, because the cluster tolerates fewer failures while they stay.
 	Replaced int
+	// BrokenLinks are the pairs of followers of which one cannot reach the other.
+	BrokenLinks [][2]raft.ID
 }
 
 // Decision is a membership change for the leader to propose.
@@ -42,6 +44,12 @@ type server struct {
 	ServerHealth
 	liveness  Liveness
 	deadSince time.Duration // valid while not Alive
+
+	wasHealthy bool // at the look before
+	// follows is health by Consul's definition, which times a promotion. Load may cause trouble again and again.
+	follows      bool
+	followsSince time.Duration
+	trouble      Trouble
 }
 
 // New returns an autopilot that has seen nothing.
@@ -91,16 +99,22 @@ func (a *Autopilot) observe(now time.Duration, cfg Config, in *Input) {
 			s = &server{ServerHealth: ServerHealth{StableSince: now}, liveness: Alive}
 		}
 		members[m.ID] = s
-		s.observe(now, cfg, in, m, f, known)
+		s.observe(now, cfg, in, m, f)
 	}
 	a.servers = members
+	a.discountCutOff(in.BrokenLinks)
+	for _, s := range members {
+		if s.Healthy != s.wasHealthy {
+			s.wasHealthy, s.StableSince = s.Healthy, now
+		}
+	}
 }
 
-func (s *server) observe(now time.Duration, cfg Config, in *Input, m raft.Server, f *Facts, known bool) {
-	healthy := healthy(cfg, in, f)
-	if known && healthy != s.Healthy {
-		s.StableSince = now
+func (s *server) observe(now time.Duration, cfg Config, in *Input, m raft.Server, f *Facts) {
+	if follows := healthy(cfg, in, f); follows != s.follows {
+		s.follows, s.followsSince = follows, now
 	}
+	s.trouble = f.Trouble
 	liveness := f.Liveness
 	if f.Answers {
 		liveness = Alive
@@ -111,7 +125,8 @@ func (s *server) observe(now time.Duration, cfg Config, in *Input, m raft.Server
 	s.liveness = liveness
 	s.ServerHealth = ServerHealth{
 		ID: string(m.ID), Name: f.Name, Address: f.Address, Version: f.Version, SerfStatus: f.Liveness.String(),
-		Leader: m.ID == in.Leader, Voter: m.Suffrage == raft.Voter, Healthy: healthy,
+		Leader: m.ID == in.Leader, Voter: m.Suffrage == raft.Voter,
+		Healthy: s.follows && f.Trouble == NoTrouble, Reason: string(f.Trouble),
 		LastContact: f.LastContact, LastTerm: f.LastTerm, LastIndex: f.LastIndex, StableSince: s.StableSince,
 	}
 	if s.Address == "" {
@@ -147,11 +162,12 @@ func (a *Autopilot) report(in *Input) Health {
 	return h
 }
 
-// promote picks the nonvoter with the smallest ID that has been healthy long enough.
+// promote picks the nonvoter with the smallest ID that has followed long enough, and is not stuck.
 func (a *Autopilot) promote(now time.Duration, cfg Config, in *Input) (Decision, bool) {
 	for _, m := range in.Config.Servers {
 		s := a.servers[m.ID]
-		if m.Suffrage == raft.Nonvoter && s.Healthy && now-s.StableSince >= cfg.ServerStabilizationTime {
+		stable := s.follows && now-s.followsSince >= cfg.ServerStabilizationTime
+		if m.Suffrage == raft.Nonvoter && stable && !s.trouble.IsStuck() {
 			return Decision{raft.Change{Type: raft.AddVoter, Server: m}, "stable for the stabilization time"}, true
 		}
 	}

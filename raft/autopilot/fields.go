@@ -35,4 +35,6 @@ func (s *ServerHealth) Fields(c *Coder) {
 	c.Uint64(&s.LastTerm)
 	c.Uint64(&s.LastIndex)
 	c.Int64((*int64)(&s.StableSince))
+	c.Rare()
+	c.String(&s.Reason)
 }

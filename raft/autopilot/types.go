@@ -1,7 +1,7 @@
 // Package autopilot decides which nonvoter to promote and which dead server to remove, and reports how healthy the
 // servers are. It is pure: it decides, and its caller acts.
 //
-// Except for Input.Replaced, its rules are those of Consul's autopilot
+// Except for Input.Replaced, Input.BrokenLinks and Facts.Trouble, its rules are those of Consul's autopilot
 // (https://developer.hashicorp.com/consul/docs/manage/scale/autopilot).
 package autopilot
 
@@ -78,6 +78,8 @@ type Facts struct {
 	Answers bool
 	// LastTerm and LastIndex are the end of its log, by its own account.
 	LastTerm, LastIndex uint64
+	// Trouble is what heartbeats do not show. The leader's own counts too.
+	Trouble Trouble
 }
 
 // Health is the answer of /v1/operator/autopilot/health.
@@ -100,4 +102,6 @@ type ServerHealth struct {
 	LastTerm, LastIndex uint64
 	// StableSince is when Healthy last changed, in the caller's monotonic time.
 	StableSince time.Duration
+	// Reason says why it is unhealthy, if the other fields do not show that.
+	Reason string
 }

@@ -22,6 +22,30 @@ var serverRemedies = []remedy{
 			open()
 		}},
 	}},
+	{"server-unhealthy", "Stop no other server while the failure tolerance is 0. If it is cut off, open the server port " +
+		"(TCP, 8300) between the two in both directions. Otherwise, unless it catches up, repair its disk and restart " +
+		"it.", []way{
+		{"repair the disk", unreplaced, func(o *operator) {
+			o.form()
+			hung := o.followers()[0]
+			repair := hung.HangDisk()
+			for _, at := range []*Agent{o.clients[0], hung} {
+				o.consult(at)
+				require.Same(o, hung, o.named(`The server (\w+) is unhealthy: its disk .* tolerance is 1`))
+			}
+			repair()
+			hung.Stop()
+			hung.Start()
+		}},
+		{"open the port", unreplaced, func(o *operator) {
+			o.form()
+			pair := o.followers()[:2]
+			open := o.Net.Add(memnet.Rule{From: pair[0].Host, To: pair[1].Host, Port: 8300, Loss: 1})
+			o.consult(o.clients[0])
+			require.ElementsMatch(o, []string{pair[0].Name, pair[1].Name}, o.find(o.what, `server (\w+) .* from (\w+)`))
+			open()
+		}},
+	}},
 	{"nonvoter-stuck", "Run 'operator autopilot state'. An unhealthy server must reach the leader and catch up before " +
 		"it is promoted.", []way{
 		{"let it reach the leader", unreplaced, func(o *operator) {

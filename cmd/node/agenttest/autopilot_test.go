@@ -119,3 +119,30 @@ func TestLeavingServerThatIsElectedHandsOverAgain(t *testing.T) {
 		})
 	})
 }
+
+// Of three voters one is down. Had another one left, the last would be one of two.
+func TestLeaveKeepsTheQuorum(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3, Config: `autopilot { cleanup_dead_servers = false }`})
+		stays := c.Leader()
+		others := without(c.Servers, stays)
+		down, leaver := others[0], others[1]
+		down.Crash()
+		w.await("the failure", shows(leaver, "/v1/agent/members", `"Status":4`))
+		out, code := leaver.CLI("leave")
+		require.Equal(w, 1, code)
+		require.Contains(w, out, "first repair or remove "+down.Name)
+		stays.run("force-leave", down.Name)
+		w.await("the removal", func() bool { return len(leaver.raftServers()) == 2 })
+
+		stays.Crash()
+		out, code = leaver.CLI("leave")
+		require.Equal(w, 1, code)
+		require.Contains(w, out, "no leader has removed it yet: start or reconnect them")
+		stays.Start()
+		<-leaver.Process().Done()
+		require.Len(w, stays.raftServers(), 1)
+		stays.Put("/v1/kv/a", "x")
+	})
+}

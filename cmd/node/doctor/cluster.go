@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"concord/ca/expiry"
+	"concord/raft/autopilot"
 )
 
 // cluster has the views of all agents that were asked, by address.
@@ -118,10 +119,34 @@ func failedServers(v *view) (out []string) {
 // grace is how long a server may need to catch up with the others after a start.
 const grace = time.Minute
 
+// briefly is how long a server may be silent or behind without a finding.
+const briefly = 5 * time.Second
+
+// silent tells whether the leader does not hear a server, and knows no reason.
+func (h *serverHealth) silent() bool {
+	contact, err := time.ParseDuration(h.LastContact)
+	return !h.Leader && h.Reason == "" && (err != nil || contact > briefly)
+}
+
+// unhealthyServers finds those that run, and yet do not count for the failure tolerance. A new server may take a while
+// to catch up, so stuckNonvoters reports one that is only behind.
+func unhealthyServers(v *view) (out []string) {
+	for _, h := range v.health.Servers {
+		catchesUp := h.Reason == "" || h.Reason == string(autopilot.Lagging) || h.Reason == string(autopilot.LogStuck)
+		switch {
+		case h.Healthy, h.SerfStatus != "alive", h.silent():
+		case !h.Voter && catchesUp, h.Reason == "" && time.Since(h.StableSince) < briefly:
+		default:
+			out = append(out, fmt.Sprintf("The server %s is unhealthy: %s. The failure tolerance is %d.", h.Name,
+				cmp.Or(h.Reason, "it is behind the leader"), v.health.FailureTolerance))
+		}
+	}
+	return out
+}
+
 func closedServerPort(v *view) (out []string) {
 	for _, h := range v.health.Servers {
-		contact, err := time.ParseDuration(h.LastContact)
-		if h.SerfStatus == "alive" && !h.Leader && (err != nil || contact > 5*time.Second) {
+		if h.SerfStatus == "alive" && h.silent() {
 			out = append(out,
 				fmt.Sprintf("Gossip reaches the server %s, but Raft does not reach %s. Last contact: %s.", h.Name,
 					h.Address, h.LastContact))

@@ -169,6 +169,8 @@ func faulty(t *testing.T) map[string]struct {
 		"no-leader":        one("a knows no leader, and no reason for that.", headless...),
 		"server-port": one("Gossip reaches the server b, but Raft does not reach 10.0.0.2:8300. Last contact: never.",
 			health, `"LastContact":"20ms"`, `"Address":"10.0.0.2:8300","LastContact":"never"`),
+		"server-unhealthy": one("The server b is unhealthy: its state is behind. The failure tolerance is 0.",
+			health, `"20ms","Healthy":true`, `"20ms","Reason":"its state is behind"`),
 		"disk-full": one("a has 953 MiB left of 95367 MiB on its disk.", "/v1/agent/host", "50000000000",
 			"1000000000"),
 		"server-failed": one("The server b at 10.0.0.1 has failed.", gone("b")...),

@@ -46,7 +46,10 @@ type view struct {
 	leader  string
 	members []member
 	raft    struct{ Servers []server }
-	health  struct{ Servers []serverHealth }
+	health  struct {
+		FailureTolerance int
+		Servers          []serverHealth
+	}
 	keys    []keyring
 	machine struct {
 		Disk           *struct{ Total, Free uint64 }
@@ -101,9 +104,9 @@ type server struct {
 
 // serverHealth is autopilot's opinion of a server.
 type serverHealth struct {
-	Name, Address, SerfStatus, LastContact string
-	Leader, Healthy, Voter                 bool
-	StableSince                            time.Time
+	Name, Address, SerfStatus, LastContact, Reason string
+	Leader, Healthy, Voter                         bool
+	StableSince                                    time.Time
 }
 
 // keyring says how many members of a pool have each key.

@@ -21,6 +21,7 @@ import (
 	"concord/daemon"
 	"concord/internal/logging"
 	"concord/internal/version"
+	"concord/node"
 )
 
 // agentCommand runs an agent until it is told to end.
@@ -304,6 +305,10 @@ func leaveGracefully(p *daemon.Agent, signals <-chan os.Signal, log hclog.Logger
 	go func() { left <- p.Leave(ctx) }()
 	select {
 	case err := <-left:
+		if errors.Is(err, node.ErrVoteNeeded) { // a signal stops the agent in any case
+			log.Error("agent: exiting as a voter: keep this server's data, and start it again", "reason", node.ErrVoteNeeded)
+			return 0
+		}
 		if err != nil {
 			log.Error("agent: failed to leave", "error", err)
 			return 1

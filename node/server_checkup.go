@@ -1,0 +1,171 @@
+package node
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"concord/node/forward"
+	"concord/raft"
+	"concord/wire"
+)
+
+// checkups is the duty by which each server asks the others how they are. Heartbeats show neither a stuck disk, nor a
+// stuck state machine, nor a broken link between two followers. Followers ask too, which tests those links, and lets a
+// new leader know at once. See "Failure tolerance" in DESIGN.md.
+type checkups struct {
+	timer
+	s     *server
+	peers map[raft.ID]*checkup // the other servers of the configuration
+}
+
+// checkup is what this server knows about another one.
+type checkup struct {
+	// What it reported last. Earlier releases report only left.
+	condition wire.Condition
+	age       time.Duration // of its state, while it heard a leader
+	fresh     time.Duration // when its state had all commits; 0: unknown
+	left      bool
+
+	asked  time.Duration
+	asking bool
+	missed bool          // it has not responded to the last question
+	heard  time.Duration // its last response, or when it entered the configuration
+	since  time.Duration // from when on it has responded without a long gap
+
+	// Only a leader knows these: it has lacked the entry after match since owes; 0: it lacks none.
+	match uint64
+	owes  time.Duration
+}
+
+const (
+	// checkupInterval is the time between two questions to a server. With forward.MaxAge it must stay below the 10 s
+	// after which the failure tolerance is true.
+	checkupInterval = 2 * time.Second
+	// recheckInterval is that time while the leader waits for a follower to recover.
+	recheckInterval = 250 * time.Millisecond
+)
+
+func newCheckups(s *server) *checkups {
+	return &checkups{timer: timer{never}, s: s, peers: map[raft.ID]*checkup{}}
+}
+
+func (k *checkups) onConfiguration(st *raft.Status) {
+	now := k.s.n.now
+	maps.DeleteFunc(k.peers, func(id raft.ID, _ *checkup) bool {
+		_, member := st.Config.Server(id)
+		return !member
+	})
+	for _, v := range st.Config.Servers {
+		if v.ID != st.ID && k.peers[v.ID] == nil {
+			k.peers[v.ID] = &checkup{asked: now, heard: now, since: now}
+			k.by(now + recheckInterval)
+		}
+	}
+}
+
+// of returns what is known about a server, which is nothing while it is being added.
+func (k *checkups) of(id raft.ID) *checkup {
+	if p := k.peers[id]; p != nil {
+		return p
+	}
+	return &checkup{}
+}
+
+func (k *checkups) lead(leadership) {}
+
+func (k *checkups) follow() {
+	for _, p := range k.peers {
+		p.owes = 0
+	}
+}
+
+func (k *checkups) tick() {
+	s, now := k.s, k.s.n.now
+	if k.at = now + recheckInterval; len(k.peers) == 0 {
+		k.at, s.applyWatch = never, applyWatch{} // no other server could take over
+		return
+	}
+	s.diskWatch.probe()
+	s.applyWatch.check(s)
+	st := s.raft.Status()
+	for _, f := range st.Followers {
+		p := k.of(f.ID)
+		if p.noteMatch(now, f.Match, f.Match < st.LastIndex && s.answers(f)); s.answers(f) && s.isAiling(p) {
+			k.ask(f.ID)
+		}
+	}
+	for _, v := range s.config.Servers {
+		if now-k.of(v.ID).asked >= checkupInterval {
+			k.ask(v.ID)
+		}
+	}
+}
+
+func (p *checkup) noteMatch(now time.Duration, match uint64, lacksEntries bool) {
+	switch {
+	case !lacksEntries:
+		p.owes = 0
+	case p.owes == 0 || match != p.match:
+		p.owes = now
+	}
+	p.match = match
+}
+
+func (k *checkups) ask(id raft.ID) {
+	n, p, addr := k.s.n, k.peers[id], k.s.addrs[id]
+	if p == nil || p.asking || addr == "" {
+		return
+	}
+	p.asked, p.asking = n.now, true
+	n.askAt(addr, &wire.WhoAreYou{}, checkupInterval, func(resp *wire.Response) {
+		if p.asking, p.missed = false, !isFrom(resp, id); !p.missed {
+			p.note(n.now, resp)
+		}
+	})
+}
+
+// isFrom tells whether a server has given this response to WhoAreYou. Its address may belong to another one by now.
+func isFrom(resp *wire.Response, id raft.ID) bool {
+	r := resp.Reply
+	return r != nil && len(r.Servers) == 1 && r.Servers[0].ID == string(id)
+}
+
+func (p *checkup) note(now time.Duration, resp *wire.Response) {
+	if !p.responds(now) {
+		p.since = now
+	}
+	p.heard, p.left = now, resp.Reply.Left
+	if resp.Reply.Condition == nil {
+		p.condition, p.age, p.fresh = wire.Condition{}, 0, 0
+		return
+	}
+	p.condition, p.fresh = *resp.Reply.Condition, max(0, p.asked-resp.LastContact)
+	if resp.KnownLeader { // during an election all states age, through no fault of theirs
+		p.age = resp.LastContact
+	}
+}
+
+// responds tells whether the link to the server works. One lost question does not count.
+func (p *checkup) responds(now time.Duration) bool { return now-p.heard < forward.MaxAge }
+
+// condition is what this server reports to those that check it.
+func (s *server) condition() *wire.Condition {
+	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s)}
+	for _, v := range s.config.Servers {
+		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
+			c.Unreachable = append(c.Unreachable, string(v.ID))
+		}
+	}
+	return c
+}
+
+// apart tells whether one of two other servers cannot reach the second. If one has only just returned, they may not
+// have asked each other yet.
+func (k *checkups) apart(a, b raft.ID) bool {
+	now := k.s.n.now
+	steady := func(p *checkup) bool { return p.responds(now) && now-p.since >= forward.MaxAge }
+	p, q := k.of(a), k.of(b)
+	return steady(p) && steady(q) &&
+		(slices.Contains(p.condition.Unreachable, string(b)) || slices.Contains(q.condition.Unreachable, string(a)))
+}

@@ -1,0 +1,88 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"concord/node/forward"
+	"concord/raft"
+	"concord/raft/autopilot"
+	"concord/wire"
+)
+
+// This file judges servers by their checkups: which of them count for the failure tolerance, and which may lead next.
+
+// troubleIn judges a server by its own account.
+func (s *server) troubleIn(c *wire.Condition, age time.Duration) autopilot.Trouble {
+	switch {
+	case c.DiskWait >= s.maxSilence():
+		return autopilot.DiskStuck
+	case c.ApplyWait >= s.maxSilence():
+		return autopilot.StateStuck
+	case age >= forward.MaxAge:
+		return autopilot.Lagging
+	}
+	return autopilot.NoTrouble
+}
+
+// isAiling tells whether another server has reported trouble lately.
+func (s *server) isAiling(p *checkup) bool { return s.reportedTrouble(p) != autopilot.NoTrouble }
+
+func (s *server) reportedTrouble(p *checkup) autopilot.Trouble {
+	if !p.responds(s.n.now) {
+		return autopilot.NoTrouble
+	}
+	return s.troubleIn(&p.condition, p.age)
+}
+
+// troubleOf judges a follower. Its acknowledgements also show the stuck disk of an earlier release.
+func (s *server) troubleOf(f raft.FollowerStatus) autopilot.Trouble {
+	p := s.checkups.of(f.ID)
+	trouble := s.reportedTrouble(p)
+	if !trouble.IsStuck() && p.owes != 0 && p.match == f.Match && s.n.now-p.owes >= s.maxSilence() {
+		return autopilot.LogStuck
+	}
+	return trouble
+}
+
+// brokenLinks lists the pairs of followers that cannot reach each other.
+func (s *server) brokenLinks(followers []raft.FollowerStatus) (links [][2]raft.ID) {
+	for i, a := range followers {
+		for _, b := range followers[:i] {
+			if s.checkups.apart(a.ID, b.ID) {
+				links = append(links, [2]raft.ID{a.ID, b.ID})
+			}
+		}
+	}
+	return links
+}
+
+// successor returns the best voter to hand over to, of those that are eligible, respond and are not stuck. Empty: there
+// is none.
+func (s *server) successor(eligible func(raft.ID) bool) raft.ID {
+	voters := slices.DeleteFunc(s.raft.Status().Followers, func(f raft.FollowerStatus) bool {
+		return !f.Voter || !s.answers(f) || s.troubleOf(f).IsStuck() || !eligible(f.ID)
+	})
+	if len(voters) == 0 {
+		return ""
+	}
+	// A delay may be the beginning of a stall. Short ones are usual, and make no difference.
+	delay := func(f raft.FollowerStatus) time.Duration {
+		p := s.checkups.of(f.ID)
+		longest := max(p.age, p.condition.DiskWait, p.condition.ApplyWait, s.n.now-f.LastContact)
+		return longest.Truncate(maxLag * s.n.cfg.Raft.HeartbeatInterval)
+	}
+	cuts := func(f raft.FollowerStatus) int { return len(s.checkups.of(f.ID).condition.Unreachable) }
+	return slices.MinFunc(voters, func(a, b raft.FollowerStatus) int {
+		return cmp.Or(cmp.Compare(delay(a), delay(b)), cmp.Compare(cuts(a), cuts(b)), cmp.Compare(b.Match, a.Match))
+	}).ID
+}
+
+func anyVoter(raft.ID) bool { return true }
+
+// handOver begins to transfer leadership to the best of the eligible voters, and tells whether it did.
+func (s *server) handOver(eligible func(raft.ID) bool) bool {
+	to := s.successor(eligible)
+	return to != "" && s.raft.TransferLeadership(s.n.now, to) == nil
+}
