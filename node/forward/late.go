@@ -61,13 +61,20 @@ func (f *Forwarder) allowedRoundTrip(c *Call) time.Duration {
 	return min(trip, max(time.Second, c.Write.Age+f.elapsed()-c.times.arrived))
 }
 
-// learnClock notes what a response reveals of its sender's clock, and of the round trip.
+// queueBytes is how many bytes of commands must be under way to form a queue: about one packet.
+const queueBytes = 1 << 10
+
+// learnClock notes what a response reveals of its sender's clock, and of the round trip. A server's checkups do so in
+// advance, which spares its first write on a congested link several late attempts. They do not count while writes may
+// be queueing, because they overtake those.
 func (f *Forwarder) learnClock(a *attempt, resp *wire.Response) {
-	if resp.Now != 0 {
+	if resp.Now != 0 && (!isCheckup(resp) || f.isServer() && f.bytes < queueBytes) {
 		f.host.Clock.Learn(a.target, resp.Now, f.now)
 		f.host.Clock.Measure(a.target, a.sent, f.now, resp.Took)
 	}
 }
+
+func isCheckup(resp *wire.Response) bool { return resp.Reply != nil && resp.Reply.Condition != nil }
 
 // receiveWrite takes over the deadline of a relayed write. What the sender allowed for the link may not be spent here.
 func (f *Forwarder) receiveWrite(c *Call) {

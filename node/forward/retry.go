@@ -177,7 +177,7 @@ func (f *Forwarder) reply(c *Call, resp *wire.Response) {
 		f.host.Agent.Reply(c.Origin, resp)
 	case c.Origin.Peer != "":
 		timed := *resp // other calls may share the response
-		if c.times.startBy != 0 {
+		if c.times.startBy != 0 || isCheckup(resp) {
 			timed.Now, timed.Took = f.elapsed(), f.elapsed()-c.times.arrived
 		}
 		f.host.Agent.Reply(c.Origin, &timed)
