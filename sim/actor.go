@@ -38,6 +38,8 @@ func (w *simulation) makeActors() {
 		all = upkeepWorkloads
 	case w.run.Procedures:
 		all = procedureWorkloads
+	case w.run.Starts:
+		all = startWorkloads
 	case w.run.Locks:
 		all = lockWorkloads
 	case w.run.Restores:

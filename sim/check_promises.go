@@ -114,6 +114,12 @@ of the data would have given the same answers. Without one, a client read old da
 	"told":                 {Correctness, "What a server tells others of itself, its votes and entries, is on its disk (Raft, figure 2)."},
 	"upgrade": {Correctness, "Only an operator's finish ends the rollback, and its response says whether it has. " +
 		"Each server of the configuration, up or down, can read the log."},
+	"healthy needs evidence": {Liveness, "After a start, an instance that is dead or hangs is not served as healthy " +
+		"beyond the usual time of detection."},
+	"drained stays out": {Correctness, "No start makes an instance healthy for a moment " +
+		"while its node is drained or fails a check."},
+	"starts leave no gap": {Correctness, "An instance that works stays healthy " +
+		"through a quick restart of the whole cluster."},
 	"live is healthy":  {Liveness, "A running agent is soon healthy in the catalog, whoever had its name, address or ID."},
 	"dead is critical": {Liveness, "No node stays healthy in the catalog without a running machine."},
 	"steady health":    {Correctness, "No other member changes the serfHealth of a running agent."},

@@ -45,7 +45,7 @@ func (c *checkers) follows(e *raft.Entry) {
 	s, o := c.spare, &c.w.Options
 	// Like the judges of the protocols, these checks would end a run before a workload can show the harm of a bug.
 	judged := !o.Unjudged || o.Upkeep || o.Locks
-	if o.Clusters || !judged && !o.History && !o.Turnover || e.Index != s.machine.Index()+1 {
+	if o.Clusters || !judged && !o.History && !o.Turnover && !o.Starts || e.Index != s.machine.Index()+1 {
 		return
 	}
 	_, data := wire.CutOrigin(e.Data)
@@ -62,6 +62,7 @@ func (c *checkers) follows(e *raft.Entry) {
 	if o.History {
 		c.addPast(e, &out)
 	}
+	c.checkInstances()
 	if !judged {
 		return
 	}

@@ -54,7 +54,7 @@ func (o Options) faultsToMake() []Fault { return schedule(o, prng.New(o.Seed)) }
 func allFaultKinds() []faultKind {
 	return slices.Concat(faultKinds, pathFaultKinds, wanFaultKinds, foreignFaultKinds, restoreFaultKinds,
 		clusterFaultKinds, usurperFaultKinds, tokenFaultKinds, lateFaultKinds, upgradeFaultKinds,
-		turnoverFaultKinds, wallFaultKinds,
+		turnoverFaultKinds, wallFaultKinds, startFaultKinds,
 		refusalFaultKinds, autopilotFaultKinds)
 }
 

@@ -72,6 +72,7 @@ type Host struct {
 	services   map[string]local.ServiceDefinition // on its disk
 	configured []local.ServiceDefinition          // in its configuration, as are tokens
 	tokens     local.Tokens
+	apps       *appHost          // nil: its checks have no runners
 	ends       map[string]func() // of the spans under way
 
 	predecessor *Host // the machine that it has replaced, if both ran for a while
@@ -166,6 +167,9 @@ func (h *Host) config() node.Config {
 	c.ACL = node.ACLConfig{Enabled: o.ACLs, Open: true, InitialManagement: managementSecret, Primary: h.w.worlds[0].Datacenter,
 		CopyTokens: true}
 	c.Agent.Tokens = h.tokens
+	if o.Starts { // by this the leader tells the nodes of agents, which it probes
+		c.Meta = map[string]string{"consul-version": c.Build}
+	}
 	c.FaultPoints = h.faultPoint
 	c.Coordinates = node.CoordinateConfig{Interval: time.Second, Period: 500 * time.Millisecond, BatchSize: 2, MaxBatches: 1}
 	if o.Liveness > 0 { // frequent updates would move an agent away from a bad server, and hide that its clients do not

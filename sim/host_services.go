@@ -12,7 +12,7 @@ import (
 	"concord/node/local"
 )
 
-// Agent carries out the local agent's output. In the simulator its checks have no runners, and of its files it keeps
+// Agent carries out the local agent's output. Without an appHost its checks have no runners, and of its files it keeps
 // only those of services.
 func (h *Host) Agent(t node.AgentTask) {
 	if t.MembersChanged {
@@ -20,6 +20,9 @@ func (h *Host) Agent(t node.AgentTask) {
 	}
 	h.later(h.disk.delay(), "definitions", func() {
 		for _, op := range t.Persist {
+			if op.Kind == local.PersistCheck && h.apps != nil {
+				h.apps.saveCheck(op)
+			}
 			if op.Kind != local.PersistService {
 				continue
 			}
@@ -37,6 +40,9 @@ func (h *Host) restoreServices() {
 	var p local.Persisted
 	for _, id := range slices.Sorted(maps.Keys(h.services)) {
 		p.Services = append(p.Services, h.services[id])
+	}
+	if h.apps != nil {
+		p.Checks = h.apps.savedChecks()
 	}
 	h.run(func() {
 		h.node.WithAgent(func(now time.Duration, a *local.State) {

@@ -67,6 +67,8 @@ type Options struct {
 	Procedures bool `json:"procedures,omitempty"`
 	// Locks runs the workloads for locks and TTLs that expect restores, and sets deadlines for expiry. It needs Restores.
 	Locks bool `json:"locks,omitempty"`
+	// Starts replaces most workloads with services at the client agents, which must be healthy exactly if they are fit.
+	Starts bool `json:"starts,omitempty"`
 	// Turnover replaces most workloads with checks that the catalog follows the machines, and that user events arrive.
 	Turnover bool `json:"turnover,omitempty"`
 	// Clusters puts a second cluster with the same datacenter name on the network.

@@ -23,6 +23,7 @@ var presets = map[string]func(seed uint64) Options{
 	"liveness": liveness,
 	"usurper":  usurper,
 	"turnover": turnover,
+	"starts":   starts,
 	"tokens":   losingTokens,
 	"disks":    losingDisks,
 	"late":     late,
@@ -50,6 +51,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	locks    restores beside locks, lock-delays, and the TTLs of sessions and keys
 //	usurper  servers are cloned, superseded and moved
 //	turnover names, addresses and IDs change hands, wall clocks are set, and machines are suspended
+//	starts   agents and whole clusters start again beside instances that are dead, hung or drained
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 //	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop
 //	procedures writes that are no commands lose their responses, and wait in paused servers

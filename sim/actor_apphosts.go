@@ -1,0 +1,110 @@
+package sim
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"concord/catalog"
+	"concord/node/local"
+)
+
+// ailment is why the instances of a host must get no traffic.
+type ailment string
+
+const (
+	fit       ailment = ""
+	hostGone  ailment = "the host is gone"
+	agentGone ailment = "the agent is gone"
+	appHangs  ailment = "the application hangs"
+	drained   ailment = "the node is drained"
+	nodeFails ailment = "a check of the node fails"
+)
+
+// An appHost has a service with a check of the same ID, a service without any, and a check of the node.
+const checkedApp, uncheckedApp, diskCheck = "checked", "unchecked", "disk"
+
+// appHost runs the services of a client agent, and their checks.
+type appHost struct {
+	loop
+	host    *Host
+	ailment ailment
+	cuts    []func()                         // each repairs a link
+	saved   map[string]local.CheckDefinition // on the agent's disk
+	barred  bool                             // the catalog has learnt that the node is drained or fails
+	sound   bool                             // the catalog has learnt that the host is fit
+}
+
+func appHosts(w *World) (all []actor) {
+	for _, h := range w.hosts[w.Options.Servers:] {
+		x := &appHost{host: h, saved: map[string]local.CheckDefinition{diskCheck: patientCheck(diskCheck)}}
+		x.loop = w.newLoop("app host", "app-host-"+strconv.Itoa(h.index), 500*ms, second, x.runChecks)
+		x.steady, h.apps, all = true, x, append(all, x)
+		h.configured = []local.ServiceDefinition{{Name: uncheckedApp},
+			{Name: checkedApp, Checks: []local.CheckDefinition{patientCheck(checkedApp)}}}
+	}
+	return all
+}
+
+func (w *World) appHosts() (all []*appHost) {
+	for _, h := range w.hosts {
+		if h.apps != nil {
+			all = append(all, h.apps)
+		}
+	}
+	return all
+}
+
+// patientCheck has a timeout that outlasts each ailment, so it has no result while its application hangs.
+func patientCheck(id string) local.CheckDefinition {
+	return local.CheckDefinition{ID: id, Name: id, TCP: "localhost:80", Interval: second, Timeout: time.Minute}
+}
+
+// stop does nothing, because checks also run at rest.
+func (x *appHost) stop() {}
+
+func (x *appHost) runChecks() {
+	x.host.input(func() {
+		x.host.node.WithAgent(func(now time.Duration, a *local.State) {
+			status := catalog.HealthPassing
+			if x.ailment != appHangs {
+				x.w.checks.verify("agent", a.UpdateCheck(now, checkedApp, status, ""))
+			}
+			if x.ailment == nodeFails {
+				status = catalog.HealthCritical
+			}
+			x.w.checks.verify("agent", a.UpdateCheck(now, diskCheck, status, ""))
+			x.w.checks.verify("agent", a.Maintenance(now, "", x.ailment == drained, "", nil))
+		})
+	})
+	x.later()
+}
+
+func (x *appHost) cure() {
+	for _, repair := range x.cuts {
+		repair()
+	}
+	x.ailment, x.cuts, x.barred, x.sound = fit, nil, false, false
+	x.host.restart()
+}
+
+func (x *appHost) saveCheck(op local.PersistOp) {
+	if delete(x.saved, op.ID); op.Check != nil {
+		x.saved[op.ID] = *op.Check
+	}
+}
+
+func (x *appHost) savedChecks() (all []local.CheckDefinition) {
+	for _, id := range slices.Sorted(maps.Keys(x.saved)) {
+		all = append(all, x.saved[id])
+	}
+	return all
+}
+
+// serves reports whether the committed state has this host's instance of a service as healthy.
+func (x *appHost) serves(app string) bool {
+	healthy := readNow[[]*catalog.CheckServiceNode](x.w.checks.spare.machine,
+		&catalog.HealthServiceQuery{Service: app, PassingOnly: true})
+	return slices.ContainsFunc(healthy, func(i *catalog.CheckServiceNode) bool { return i.Node.Node == x.host.name })
+}

@@ -1,0 +1,60 @@
+package sim
+
+import "time"
+
+// The checks of Options.Starts: after a start, exactly the instances that are fit are served as healthy.
+
+// detectionTimes count from the election or from the agent's start. Each has two seconds for the way into the catalog.
+var detectionTimes = map[ailment]time.Duration{hostGone: 7 * second, agentGone: 12 * second, appHangs: 10 * second,
+	drained: 3 * second, nodeFails: 3 * second}
+
+type evidenceChecker struct{ taskWatch }
+
+func evidenceCheckers(w *World) []actor {
+	x := &evidenceChecker{}
+	x.watch(w, "evidence", x.compare)
+	return []actor{x}
+}
+
+// compare names the term and the life in a task, so that an election or a start begins its deadline again.
+func (x *evidenceChecker) compare() {
+	leader := x.w.leader()
+	if leader == nil {
+		return
+	}
+	for _, a := range x.w.appHosts() {
+		switch h, served := a.host, a.serves(checkedApp); {
+		case a.ailment == fit && !served:
+			x.pending("live is healthy", healthTime, "the instance on %s (life %d) is not healthy", h.name, h.epoch)
+		case a.ailment != fit && served:
+			x.pending("healthy needs evidence", detectionTimes[a.ailment],
+				"the instance on %s (life %d) is healthy in term %d, though %s", h.name, h.epoch, leader.role.term, a.ailment)
+		}
+	}
+}
+
+// checkInstances looks at the state after each entry, because a watcher acts on one that lasts a millisecond.
+func (c *checkers) checkInstances() {
+	for _, a := range c.w.appHosts() {
+		served := a.serves(checkedApp)
+		anyServed := served || a.serves(uncheckedApp)
+		switch {
+		case a.barred && anyServed:
+			c.w.fail("drained stays out", "an instance on %s is healthy again, though %s", a.host.name, a.ailment)
+		case a.sound && a.ailment == fit && !served && c.w.run.onlyStarts():
+			c.w.fail("starts leave no gap", "the instance on %s is no longer healthy, though it is fit", a.host.name)
+		}
+		a.barred = !anyServed && (a.ailment == drained || a.ailment == nodeFails)
+		a.sound = served && a.ailment == fit && !c.w.nemesis.over
+	}
+}
+
+// onlyStarts reports whether the run has no other kind of fault, which could make a fit instance fail.
+func (o Options) onlyStarts() bool {
+	for _, f := range o.faultsToMake() {
+		if f.Kind != startFaultKinds[0].name {
+			return false
+		}
+	}
+	return true
+}

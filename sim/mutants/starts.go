@@ -1,0 +1,14 @@
+package mutants
+
+var starts = []Mutant{
+	{Name: "unmet-node-not-probed", What: "after a power cut, a host that stays off is healthy for a minute",
+		Preset: "starts", File: "node/duty/reconcile_unmet.go",
+		Old: "	r.pool.Expect(l.Now(), expected)\n", New: "	r.pool.Expect(l.Now(), expected[:0])\n"},
+	{Name: "unmet-node-fails-at-once", What: "after a power cut, an agent fails that starts a little after the servers",
+		Preset: "starts", File: "node/duty/reconcile.go",
+		Old: "	case absence == swim.Unheard && !reg.critical(node.Node):\n", New: "	case !reg.critical(node.Node):\n"},
+	{Name: "adopted-status-lasts", What: "a check without a result keeps the status from before its agent's start",
+		Preset: "starts", File: "node/local/resume.go", Old: "l.now+firstResultWait)", New: "l.now+time.Hour)"},
+	{Name: "services-before-node-checks", What: "a drained node's services return to the catalog before its checks",
+		Preset: "starts", File: "node/local/sync.go", Old: "	if l.reportNodeHealth() {\n", New: "	if false {\n"},
+}
