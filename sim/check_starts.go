@@ -1,6 +1,11 @@
 package sim
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"concord/catalog"
+)
 
 // The checks of Options.Starts: after a start, exactly the instances that are fit are served as healthy.
 
@@ -45,8 +50,16 @@ func (c *checkers) checkInstances() {
 			c.w.fail("starts leave no gap", "the instance on %s is no longer healthy, though it is fit", a.host.name)
 		}
 		a.barred = !anyServed && (a.ailment == drained || a.ailment == nodeFails)
-		a.sound = served && a.ailment == fit && !c.w.nemesis.over
+		a.sound = served && a.ailment == fit && a.keepsStatuses()
 	}
+}
+
+// keepsStatuses is false if the node has failed since a check last changed: see the known bug gap-after-old-failure.
+func (x *appHost) keepsStatuses() bool {
+	checks := readNow[[]*catalog.HealthCheck](x.w.checks.spare.machine, &catalog.NodeChecksQuery{Node: x.host.name})
+	i := slices.IndexFunc(checks, func(c *catalog.HealthCheck) bool { return c.CheckID == catalog.SerfCheckID })
+	return i >= 0 &&
+		!slices.ContainsFunc(checks, func(c *catalog.HealthCheck) bool { return !checks[i].AliveSince(c.ModifyIndex) })
 }
 
 // onlyStarts reports whether the run has no other kind of fault, which could make a fit instance fail.
