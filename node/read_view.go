@@ -87,7 +87,8 @@ func (s *server) publishView() {
 	// An extension of the lease can wait a little, and the clocks are read one after the other.
 	same := v.Replayed == old.Replayed && v.Leads == old.Leads && v.Committed == old.Committed && v.Leader == old.Leader && v.Sole == old.Sole && (v.Until == 0) == (old.Until == 0) &&
 		v.Until-old.Until < viewGrain && v.Until >= old.Until && v.Fresh-old.Fresh < viewGrain && moved < clock.Slack/4 && moved > -clock.Slack/4
-	if same && v.Applying == old.Applying && v.HasStandIn == old.HasStandIn && v.FoundNoStandIn == old.FoundNoStandIn {
+	same = same && v.Applying == old.Applying && v.HasStandIn == old.HasStandIn && v.FoundNoStandIn == old.FoundNoStandIn
+	if same {
 		return
 	}
 	s.view = v
