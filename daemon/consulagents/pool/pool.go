@@ -53,6 +53,9 @@ type Pool struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
+	// joining admits one join at a time. So does a mutex in Serf, but waiting for that would stop a test's virtual time.
+	joining chan struct{}
+
 	member  atomic.Pointer[member] // nil: this server stays out
 	own     atomic.Pointer[self]
 	view    atomic.Pointer[view]
@@ -115,7 +118,7 @@ const (
 func Open(ctx context.Context, s Server) (*Pool, error) {
 	p := &Pool{server: s, log: loglimit.New(s.Logger()), tasks: make(chan node.ForeignTask, maxTasks),
 		changed: make(signal, 1), search: make(signal, 1), hints: map[netip.AddrPort]bool{},
-		strangers: map[netip.AddrPort]peer{}, room: room.New(allStreams)}
+		strangers: map[netip.AddrPort]peer{}, room: room.New(allStreams), joining: make(chan struct{}, 1)}
 	p.ctx, p.cancel = context.WithCancel(ctx)
 	p.view.Store(&view{stale: make(chan struct{})})
 	err := s.Call(p.ctx, func(n *node.Node) {

@@ -166,6 +166,8 @@ func (p *Pool) Join(addr netip.AddrPort) error {
 	if err := p.enter(); err != nil {
 		return err
 	}
+	p.joining <- struct{}{}
+	defer func() { <-p.joining }()
 	m := p.member.Load()
 	if m == nil {
 		return errOutside
