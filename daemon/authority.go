@@ -10,6 +10,7 @@ import (
 	"concord/mesh/authority"
 	"concord/mesh/peering"
 	"concord/node"
+	"concord/node/forward"
 	"concord/wire"
 )
 
@@ -37,9 +38,16 @@ func (a *Agent) openAuthority() error {
 	}
 	if a.keeper != nil && a.cfg.HTTP.Peering {
 		a.peers = peering.New(a.ctx, peering.Config{Datacenter: a.cfg.Node.Datacenter, Sign: a.keeper.SignServer,
-			Leads: func() bool { return a.runner.Leads() }, Addresses: a.peerAddresses, Network: a.cfg.Network, Log: a.log}, a)
+			Leads: func() bool { return a.runner.Leads() }, Behind: a.stateIsOld,
+			Self:      func() string { return string(a.cfg.Node.RPCAddr) },
+			Addresses: a.peerAddresses, Network: a.cfg.Network, Log: a.log}, a)
 	}
 	return nil
+}
+
+func (a *Agent) stateIsOld() bool {
+	age, _ := a.runner.StateAge()
+	return age >= forward.MaxAge
 }
 
 func (a *Agent) knownDatacenters(ctx context.Context) ([]string, error) {

@@ -9,15 +9,18 @@ import (
 )
 
 // pulse is the time between two empty frames. They let the other side notice a frozen leader or a dead route soon.
-const pulse = 3 * time.Second
+const pulse = time.Second
 
 // missed is how many heartbeats may be missing before a connection counts as lost.
 const missed = 3
 
+// minSilence leaves TCP the time to resend a heartbeat several times, and the next leader the time to connect within 10 s.
+const minSilence = 5 * time.Second
+
 // pulsate shows the other side that this one still leads. It reads no state, so a busy cluster does not seem dead.
 func (l *link) pulsate(ctx context.Context) error {
 	for sleep.For(ctx, min(pulse, l.k.cfg.Beat)) {
-		if !l.k.cfg.Leads() {
+		if !l.k.speaksForCluster() {
 			return errDeposed
 		}
 		if err := l.send(&frame{}); err != nil {

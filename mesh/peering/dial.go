@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"time"
 
@@ -22,15 +23,18 @@ var errEnded = errors.New("the other cluster has deleted the peering")
 
 // dial keeps a connection to another cluster, until the context ends or the peering has another key.
 func (k *Keeper) dial(ctx context.Context, name, key string) {
-	lost := ""
+	lost, relay := "", false
 	for wait := k.cfg.Retry; ctx.Err() == nil; {
 		p, err := k.peering(ctx, name)
 		if err == nil && (p == nil || p.Key != key) {
 			return
 		}
+		if err == nil && !k.speaksForCluster() {
+			err = errDeposed
+		}
 		begun := time.Now()
 		if err == nil {
-			lost, err = k.connect(ctx, *p, lost)
+			lost, err = k.connect(ctx, *p, lost, relay)
 		}
 		if errors.Is(err, errEnded) && k.terminate(ctx, name, key) == nil {
 			return
@@ -39,11 +43,29 @@ func (k *Keeper) dial(ctx context.Context, name, key string) {
 			return
 		}
 		k.note(name, err)
-		if wait = min(2*wait, longest*k.cfg.Retry); time.Since(begun) > longest*k.cfg.Retry {
-			wait = k.cfg.Retry
-		}
+		wait, relay = k.nextPause(wait, time.Since(begun), err), missesLeader(err)
 		sleep.For(ctx, wait/2+rand.N(wait/2))
 	}
+}
+
+// missesLeader tells whether the other cluster's leader has fallen silent, or was not found.
+func missesLeader(err error) bool {
+	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, errUnreachable) || errors.Is(err, errElsewhere)
+}
+
+// Bounds of the pause between two attempts, as multiples of Config.Retry.
+const briefPause, longestPause = 2, 60
+
+// nextPause follows an attempt that has failed after some time. It stays brief while no leader is found, because the next
+// one may have news at once. It grows after refusals, and after short connections, each of which transfers everything.
+func (k *Keeper) nextPause(last, lasted time.Duration, err error) time.Duration {
+	switch {
+	case lasted > longestPause*k.cfg.Retry, errors.Is(err, os.ErrDeadlineExceeded):
+		return k.cfg.Retry
+	case missesLeader(err), errors.Is(err, errDeposed):
+		return briefPause * k.cfg.Retry
+	}
+	return min(2*last, longestPause*k.cfg.Retry)
 }
 
 // note remembers why a cluster cannot be reached, and tells the log.
@@ -56,10 +78,10 @@ func (k *Keeper) note(name string, err error) {
 
 // connect holds one connection, and returns its address. The one that was lost before is tried last: its server may be
 // frozen.
-func (k *Keeper) connect(ctx context.Context, p catalog.Peering, lost string) (address string, err error) {
+func (k *Keeper) connect(ctx context.Context, p catalog.Peering, lost string, relay bool) (address string, err error) {
 	ordered := p
 	ordered.PeerServerAddresses = putLast(p.PeerServerAddresses, lost)
-	conn, welcome, err := k.call(ctx, &ordered, &frame{}, putLast(k.exits(ctx), lost))
+	conn, welcome, err := k.call(ctx, &ordered, &frame{Relay: relay}, putLast(k.exits(ctx), lost))
 	if err != nil {
 		return lost, err
 	}
@@ -80,8 +102,9 @@ const (
 )
 
 var (
-	errElsewhere = errors.New("the server that responded is not the leader")
-	errRefused   = errors.New("the other cluster refused")
+	errElsewhere   = errors.New("the server that responded is not the leader")
+	errUnreachable = errors.New("cannot reach the servers of the other cluster")
+	errRefused     = errors.New("the other cluster refused")
 )
 
 // rounds is how often each address is asked. Behind that of a mesh gateway, another server may answer the next time.
@@ -92,12 +115,7 @@ const maxTries = 10
 
 // call opens a connection to the leader of another cluster: through the exits of this one, or else directly.
 func (k *Keeper) call(ctx context.Context, p *catalog.Peering, hello *frame, exits []string) (*wire, *frame, error) {
-	roots := x509.NewCertPool()
-	for _, pem := range p.PeerCAPems {
-		roots.AppendCertsFromPEM([]byte(pem))
-	}
-	d := &network.Dialer{Network: k.cfg.Network, Timeout: callTime, TLS: &tls.Config{RootCAs: roots,
-		ServerName: p.PeerServerName, NextProtos: []string{Protocol}, MinVersion: tls.VersionTLS13}}
+	d := k.dialer(p.PeerServerName, p.PeerCAPems)
 	hello.Peering, hello.Key, hello.Datacenter = p.PeerID, p.Key, k.cfg.Datacenter
 	// A gateway picks one of the peer's addresses for each connection, and it may reach only some of them.
 	exits = slices.Repeat(exits, min(max(1, len(p.PeerServerAddresses)), maxTries))
@@ -114,6 +132,16 @@ func (k *Keeper) call(ctx context.Context, p *catalog.Peering, hello *frame, exi
 		sleep.For(ctx, routeTime/10)
 	}
 	return k.findLeader(ctx, d, p.PeerServerAddresses, hello)
+}
+
+// dialer connects to the servers of the cluster that has a name and some roots.
+func (k *Keeper) dialer(serverName string, roots []string) *network.Dialer {
+	trusted := x509.NewCertPool()
+	for _, pem := range roots {
+		trusted.AppendCertsFromPEM([]byte(pem))
+	}
+	return &network.Dialer{Network: k.cfg.Network, Timeout: callTime, TLS: &tls.Config{RootCAs: trusted,
+		ServerName: serverName, NextProtos: []string{Protocol}, MinVersion: tls.VersionTLS13}}
 }
 
 // final tells whether no other server would give another result.
@@ -210,12 +238,23 @@ func (k *Keeper) serve(conn *wire) {
 	hello, err := conn.receive(maxHello, answering)
 	var p *catalog.Peering
 	answer := &frame{Refused: "the message is not a peering handshake"}
+	var leader *wire
 	if err == nil {
-		p, answer = k.admit(hello)
+		if leader, answer = k.introduceToLeader(*hello); leader != nil {
+			defer leader.Close()
+		} else {
+			p, answer = k.admit(hello)
+		}
 	}
 	stopped := late.Stop()
 	<-k.pending
-	if !stopped || conn.send(answer) != nil || p == nil {
+	if !stopped || conn.send(answer) != nil {
+		return
+	}
+	if leader != nil {
+		splice(conn, leader)
+	}
+	if p == nil {
 		return
 	}
 	if hello.Token != "" {
@@ -236,7 +275,7 @@ func (k *Keeper) serve(conn *wire) {
 // The external addresses in a token count once it is used. This side keeps them in PeerServerAddresses, and announces
 // them in place of its own.
 func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
-	if !k.cfg.Leads() {
+	if !k.speaksForCluster() {
 		return nil, &frame{Refused: "this server is not the leader: try the other servers", Elsewhere: true}
 	}
 	all, err := k.peerings(k.ctx, "")
@@ -278,8 +317,12 @@ func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
 // TLS is for connections of other clusters. Its certificate is signed by the authority of the cluster, whose root is in
 // the token.
 func (k *Keeper) TLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-	k.signing.Lock()
-	defer k.signing.Unlock()
+	select {
+	case k.signing <- struct{}{}:
+		defer func() { <-k.signing }()
+	case <-k.ctx.Done():
+		return nil, k.ctx.Err()
+	}
 	if c := k.cert; c == nil || time.Since(c.Leaf.NotBefore) > c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/2 ||
 		!k.certifies(hello.Context(), c) {
 		cert, err := k.newCertificate(hello.Context())

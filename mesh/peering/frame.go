@@ -43,6 +43,8 @@ type frame struct {
 	// AllAddresses says that Addresses has every way to the sender. Earlier releases name either the LAN addresses or
 	// the WAN addresses.
 	AllAddresses bool
+	// Relay, in the first frame, asks a follower to pass the connection on to its leader.
+	Relay bool
 }
 
 func (f *frame) Fields(c *field.Coder) {
@@ -66,6 +68,8 @@ func (f *frame) Fields(c *field.Coder) {
 	c.Int64((*int64)(&f.Pulse))
 	c.Rare()
 	c.Bool(&f.AllAddresses)
+	c.Rare()
+	c.Bool(&f.Relay)
 }
 
 func (f *frame) encode() []byte {
@@ -96,6 +100,9 @@ var errLong = errors.New("the other cluster sent a message that is too long")
 // patience is how long the other side may take to accept a message, or to finish one.
 const patience = 30 * time.Second
 
+// piece is how many bytes of a frame count as a sign of life.
+const piece = 4 << 10
+
 // wire sends and receives frames.
 type wire struct {
 	net.Conn
@@ -122,10 +129,13 @@ func (w *wire) receive(limit uint32, wait time.Duration) (*frame, error) {
 	if n > limit {
 		return nil, errLong
 	}
-	w.SetReadDeadline(time.Now().Add(max(wait, patience))) // a long frame takes its time on a slow link
-	var p bytes.Buffer                                     // it grows as the bytes come, whatever was promised
-	if _, err := io.CopyN(&p, w, int64(n)); err != nil {
-		return nil, err
+	// A long frame takes its time on a slow link, but its sender may also freeze in the middle of it.
+	var p bytes.Buffer // it grows as the bytes come, whatever was promised
+	for end := time.Now().Add(max(wait, patience)); p.Len() < int(n); {
+		w.SetReadDeadline(time.Now().Add(min(wait, time.Until(end))))
+		if _, err := io.CopyN(&p, w, int64(min(int(n)-p.Len(), piece))); err != nil {
+			return nil, err
+		}
 	}
 	return decode(p.Bytes())
 }

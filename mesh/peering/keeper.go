@@ -40,6 +40,11 @@ type Config struct {
 	Datacenter string
 	// Leads tells whether this server leads.
 	Leads func() bool
+	// Behind tells whether this server's state is too old to export. A leader that is stuck, or that
+	// resumes after a pause, may have a successor without knowing it.
+	Behind func() bool
+	// Self is this server's RPC address.
+	Self func() string
 	// Sign signs a request for a certificate of this server.
 	Sign func(ctx context.Context, request []byte, leaf func(trustDomain string) ca.Leaf) (string, error)
 	// Addresses are where other clusters reach the servers.
@@ -66,7 +71,7 @@ type Keeper struct {
 	failed map[string]string
 	work   sync.WaitGroup
 
-	signing  sync.Mutex
+	signing  chan struct{} // is a lock. Its holder reads the state, which takes long at a server that is stuck.
 	cert     *tls.Certificate
 	verified string // the trust domain and roots that cert was last found to lead to
 }
@@ -78,7 +83,7 @@ const maxPending = 64
 func New(ctx context.Context, cfg Config, servers Servers) *Keeper {
 	cfg.Beat, cfg.Retry = cmp.Or(cfg.Beat, 15*time.Second), cmp.Or(cfg.Retry, time.Second)
 	return &Keeper{cfg: cfg, servers: servers, log: loglimit.New(cfg.Log), ctx: ctx, pending: make(chan struct{},
-		maxPending),
+		maxPending), signing: make(chan struct{}, 1),
 		links: map[string]*link{}, failed: map[string]string{}}
 }
 
@@ -130,6 +135,11 @@ func (k *Keeper) lead() {
 	})
 }
 
+// speaksForCluster tells whether this server may hold a connection. A new one replaces that of the true leader.
+func (k *Keeper) speaksForCluster() bool {
+	return k.cfg.Leads() && !k.cfg.Behind()
+}
+
 // hangUp ends all connections, because the next leader opens its own.
 func (k *Keeper) hangUp() {
 	k.mu.Lock()
@@ -140,10 +150,8 @@ func (k *Keeper) hangUp() {
 	clear(k.failed)
 }
 
-const (
-	idle    = 5 * time.Minute // for a change of the peerings, if there are none
-	longest = 60              // times Config.Retry is the longest pause
-)
+// idle is how long a read waits for a change.
+const idle = 5 * time.Minute
 
 // readLocal sends a read to the state of this server.
 func (k *Keeper) readLocal(ctx context.Context, req *messages.Request) *messages.Response {
@@ -217,7 +225,12 @@ func (k *Keeper) propose(ctx context.Context, c catalog.Command) (*messages.Resp
 	if err := catalog.Prepare(c); err != nil {
 		return nil, err
 	}
-	return k.servers.Do(ctx, &messages.Request{Trusted: true, Command: messages.AppendCommand(nil, c)}), nil
+	req := &messages.Request{Trusted: true, Command: messages.AppendCommand(nil, c)}
+	switch c.(type) {
+	case *catalog.WriteImported, *catalog.WriteTrust:
+		req.At = k.cfg.Self() // at the next leader, it could overwrite what that one has imported since
+	}
+	return k.servers.Do(ctx, req), nil
 }
 
 // Do carries out a procedure at the leader.

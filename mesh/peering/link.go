@@ -50,7 +50,7 @@ const (
 
 var (
 	errReplaced  = errors.New("the peering was replaced, or another connection took the place of this one")
-	errDeposed   = errors.New("this server is no longer the leader")
+	errDeposed   = errors.New("this server is no longer the leader, or its state is behind")
 	errTooMuch   = fmt.Errorf("the other cluster exports more than %d services or %d MiB", maxServices, maxShown>>20)
 	errForgotten = errors.New("the peering was deleted here")
 )
@@ -310,7 +310,7 @@ func (l *link) receive(ctx context.Context) error {
 		s.services[name], s.digests[name] = i.Size, i.Digest
 	}
 	for beat := l.k.cfg.Beat; ; {
-		f, err := l.conn.receive(maxFrame+maxHello, missed*max(beat, pulse))
+		f, err := l.conn.receive(maxFrame+maxHello, max(missed*beat, minSilence))
 		if err != nil {
 			return fmt.Errorf("no message from the other cluster: %w", err)
 		}

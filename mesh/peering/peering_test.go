@@ -105,8 +105,8 @@ func (c *cluster) listen(now func() *Keeper) (address string) {
 // server makes a keeper for a server of the cluster.
 func (c *cluster) server(ctx context.Context, leads bool) *Keeper {
 	return New(ctx, Config{Datacenter: c.name, Leads: func() bool { return leads }, Beat: c.beat,
-		Retry: 5 * time.Millisecond,
-		Log:   hclog.NewNullLogger(), Addresses: func(context.Context) ([]string, error) { return []string{c.address}, nil },
+		Retry: 5 * time.Millisecond, Behind: func() bool { return false }, Self: func() string { return c.address },
+		Log: hclog.NewNullLogger(), Addresses: func(context.Context) ([]string, error) { return []string{c.address}, nil },
 		Sign: func(_ context.Context, request []byte, leaf func(string) ca.Leaf) (string, error) {
 			c.mu.Lock()
 			defer c.mu.Unlock()

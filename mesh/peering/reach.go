@@ -66,7 +66,7 @@ func open(ctx context.Context, d *network.Dialer, address string) (*wire, error)
 		return nil, errProtocol
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot reach the servers of the other cluster: %w", err)
+		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	return &wire{Conn: raw, address: address}, nil
 }

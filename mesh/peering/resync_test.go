@@ -76,8 +76,8 @@ func TestRestoredAcceptorHasAnotherCertificate(t *testing.T) {
 	east.mu.Unlock()
 	require.Eventually(t, func() bool {
 		k := rebuilt.now()
-		k.signing.Lock()
-		defer k.signing.Unlock()
+		k.signing <- struct{}{}
+		defer func() { <-k.signing }()
 		return k.cert != nil
 	}, 20*time.Second, 5*time.Millisecond, "the peer knocks")
 

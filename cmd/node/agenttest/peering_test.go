@@ -91,7 +91,7 @@ func TestPeeringLeavesAFrozenLeader(t *testing.T) {
 
 		w.Net.Cut(leader.Host, nil)
 		other.Put("/v1/agent/service/register", `{"Name": "late"}`)
-		w.Within(15*time.Second, "the new service", func() bool {
+		w.Within(10*time.Second, "the new service", func() bool {
 			return len(get[[]any](west, "/v1/health/service/late?peer=east")) == 1
 		})
 	})
