@@ -24,7 +24,6 @@ import (
 	"concord/ca"
 	"concord/catalog"
 	"concord/internal/loglimit"
-	"concord/internal/sleep"
 	"concord/transport/network"
 	"concord/wire"
 )
@@ -124,7 +123,12 @@ func (k *Keeper) Run(ctx context.Context) {
 		say("authority: failed to initialize or maintain the mesh CA, will retry", "error", err)
 		// The next read must not block: a change in the primary datacenter is signalled only once.
 		index, pause = 0, min(2*pause, retryMax)
-		sleep.For(ctx, pause)
+		select {
+		case <-primary:
+			pause = retry
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
 	}
 }
 

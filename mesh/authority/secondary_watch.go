@@ -25,7 +25,12 @@ func (k *Keeper) watchPrimary(ctx context.Context, changed chan<- struct{}) {
 		return false
 	}
 	last := &catalog.Answer{}
-	for a := range q.Results(ctx) { // Run meets the same failures, and reports them
+	for resp := range q.Responses(ctx) {
+		if resp.Code != wire.OK { // Run meets the same failures, and reports them. The next success ends its back-off.
+			last, q.Read.MinIndex = &catalog.Answer{}, 0
+			continue
+		}
+		a := resp.Answer
 		if a.Index != last.Index || a.Epoch != last.Epoch {
 			select {
 			case changed <- struct{}{}:

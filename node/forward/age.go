@@ -44,7 +44,10 @@ func AgeAt(now, fresh time.Duration) time.Duration {
 // MayMove reports whether a request is a stale read that any server can serve in the place of another.
 func MayMove(req *wire.Request) bool {
 	r := req.Read
-	if r == nil || r.Consistency != wire.Stale || r.Pinned || req.Trusted || req.At != "" {
+	if r == nil || r.Consistency != wire.Stale || r.Pinned || req.At != "" {
+		return false
+	}
+	if _, public := r.Query.(*catalog.RootsQuery); req.Trusted && !public { // trust is not sent
 		return false
 	}
 	_, snapshot := r.Query.(*catalog.SnapshotQuery)
