@@ -15,6 +15,7 @@ import (
 	"concord/swim"
 	"concord/transport/certs"
 	"concord/transport/network"
+	"concord/wire"
 )
 
 // foreignAgents lets agents that speak another protocol use a server, at its usual ports.
@@ -125,6 +126,16 @@ func (h host) Certs() *certs.Store      { return h.certs }
 func (h host) Enrolls() bool            { return h.enrolls() }
 
 func (h host) HandshakeTimeout() time.Duration { return h.cfg.RPC.HandshakeTimeout }
+
+func (h host) StateAge() time.Duration {
+	age, _ := h.runner.StateAge()
+	return age
+}
+
+func (h host) HearsLeader(ctx context.Context) bool {
+	resp := h.trusted(ctx, &wire.Request{Procedure: &wire.WhoAreYou{}})
+	return resp.KnownLeader || resp.Code != wire.OK // a server that is too busy to tell must not send its load to others
+}
 
 func (h host) NewRelay() *httpapi.Relay { return httpapi.NewRelay(h.httpConfig(), h.Agent, h.log) }
 

@@ -19,7 +19,7 @@ func (q *request) combine(all ...catalog.Query) error {
 	agent, first := detached{q.agent(), q.s}, make(chan *wire.Response, len(all))
 	for _, what := range all {
 		req := &wire.Request{Datacenter: q.dc,
-			Read: &wire.Read{Query: what, Consistency: q.level, MinIndex: q.minIndex, Wait: q.wait}}
+			Read: &wire.Read{Query: what, Consistency: q.level, MinIndex: q.minIndex, Wait: q.wait, Pinned: q.pinned}}
 		if s, bound := q.s, q.bound; bound > 0 {
 			go func() { first <- s.readWithin(ctx, bound, req.Datacenter, req, agent.Do) }()
 		} else {

@@ -67,7 +67,9 @@ func readFederationState(q *request) (any, error) {
 		q.w.WriteHeader(http.StatusNotFound)
 		return nil, nil
 	}
-	return &federationAnswer{State: list[0], Index: list[0].ModifyIndex, KnownLeader: true}, nil
+	meta := metaIn(q.w.Header())
+	return &federationAnswer{State: list[0], Index: list[0].ModifyIndex, LastContact: meta.LastContact,
+		KnownLeader: meta.KnownLeader}, nil
 }
 
 // listMeshGateways lists the gateways that the client may see, by datacenter.

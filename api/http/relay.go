@@ -29,7 +29,9 @@ type Relay struct{ s *Server }
 // NewRelay returns the relay of an agent with that configuration.
 func NewRelay(cfg Config, backend Backend, log hclog.Logger) *Relay {
 	cfg.DisableCache, cfg.DiscoveryMaxStale, cfg.TranslateWAN = true, 0, false
-	return &Relay{New(cfg, backend, log)}
+	s := New(cfg, backend, log)
+	s.relays = true
+	return &Relay{s}
 }
 
 // Config is the agent's, with defaults.
@@ -46,6 +48,8 @@ type Caller struct {
 	// MinIndex, if not 0, lets reads wait for a higher index. They wait for Wait at most; 0: for the usual time.
 	MinIndex uint64
 	Wait     time.Duration
+	// MaxStale, if not 0, ends the wait of a stale read that may have missed a change for that long.
+	MaxStale time.Duration
 }
 
 // Origin describes another agent, which says nothing about its own clients. node and address are as in Caller. Without
@@ -58,19 +62,29 @@ func (r *Relay) Origin(node, address string) wire.Origin {
 
 // Call is a request of another agent. One goroutine uses it, and calls End when it has sent the answer.
 type Call struct {
-	q   request
-	out collector
+	q        request
+	out      collector
+	maxStale time.Duration
 }
 
 // Begin begins a call, which ends with ctx at the latest. Calls of one name have answers of like sizes.
 func (r *Relay) Begin(ctx context.Context, name string, by Caller) *Call {
-	c := &Call{out: collector{header: http.Header{}, status: http.StatusOK}}
+	c := &Call{out: collector{header: http.Header{}, status: http.StatusOK}, maxStale: by.MaxStale}
 	asked := http.Request{Method: http.MethodGet, URL: &url.URL{Path: name}, Body: http.NoBody}
 	c.q = request{s: r.s, w: &c.out, r: asked.WithContext(ctx), level: by.Consistency, minIndex: by.MinIndex,
 		relayed: cmp.Or(by.Secret, catalog.AnonymousSecret), through: by.Agent, origin: r.Origin(by.Agent, by.Address)}
 	c.q.inDatacenter(by.Datacenter)
-	c.q.waitFor(by.Wait)
+	c.waitFor(by.Wait)
 	return c
+}
+
+// minRelayedBound keeps an agent with a tiny bound from polling.
+const minRelayedBound = time.Second
+
+func (c *Call) waitFor(wait time.Duration) {
+	if c.q.waitFor(wait); c.maxStale > 0 && c.q.level == wire.Stale && c.q.minIndex > 0 {
+		c.q.bound = max(c.maxStale, minRelayedBound)
+	}
 }
 
 // Again forgets what the call has read, and says how the next reads wait.
@@ -79,9 +93,12 @@ func (c *Call) Again(level wire.Consistency, minIndex uint64, wait time.Duration
 	clear(c.out.header)
 	q := &c.q
 	*q = request{s: q.s, w: q.w, r: q.r, relayed: q.relayed, through: q.through, atNode: q.atNode, dc: q.dc,
-		origin: q.origin, level: level, minIndex: minIndex}
-	q.waitFor(wait)
+		origin: q.origin, pinned: q.pinned, level: level, minIndex: minIndex}
+	c.waitFor(wait)
 }
+
+// Pin makes this server serve all further stale reads of the call from its own state, however old that is.
+func (c *Call) Pin() { c.q.pinned = true }
 
 // End gives back the room that large answers took.
 func (c *Call) End() { c.q.release() }
@@ -231,8 +248,9 @@ type Meta struct {
 }
 
 // Meta is about what the call has read.
-func (c *Call) Meta() Meta {
-	h := c.out.header
+func (c *Call) Meta() Meta { return metaIn(c.out.header) }
+
+func metaIn(h http.Header) Meta {
 	index, _ := strconv.ParseUint(h.Get("X-Consul-Index"), 10, 64) // 0 if there is none
 	ms, _ := strconv.ParseInt(h.Get("X-Consul-Lastcontact"), 10, 64)
 	return Meta{max(index, 1), time.Duration(ms) * time.Millisecond, h.Get("X-Consul-Knownleader") == "true",

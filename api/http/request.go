@@ -52,6 +52,7 @@ type request struct {
 	age      time.Duration  // of the oldest part of what was read
 	next     string         // the key with which the next page of a list begins; empty: there is none
 	from     string         // the address of the server that answered; empty: this one
+	pinned   bool           // see Call.Pin
 	combined bool           // see combine
 	newest   uint64         // the highest index of what was combined
 
@@ -285,7 +286,7 @@ func (q *request) read(what catalog.Query) (any, error) {
 // query is the first half of read, for callers that can do without an answer.
 func (q *request) query(what catalog.Query) *wire.Response {
 	return q.doWithinMaxStale(&wire.Request{
-		Read: &wire.Read{Query: what, Consistency: q.level, MinIndex: q.minIndex, Wait: q.wait}})
+		Read: &wire.Read{Query: what, Consistency: q.level, MinIndex: q.minIndex, Wait: q.wait, Pinned: q.pinned}})
 }
 
 // valueOf is the second half.

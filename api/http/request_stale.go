@@ -48,11 +48,13 @@ func (q *request) doWithinMaxStale(req *wire.Request) *wire.Response {
 }
 
 // readWithin makes a stale read in a datacenter. If its response is older than the bound, or it may have missed a change
-// for that long while it waits, it becomes a default read.
+// for that long while it waits, it becomes a default read. A Relay only reports the age, and leaves that to the
+// other agent, which also sends a bound with reads that must survive an outage.
 func (s *Server) readWithin(ctx context.Context, bound time.Duration, datacenter string, req *wire.Request,
 	do func(context.Context, *wire.Request) *wire.Response) *wire.Response {
 	stale, read, began := *req, *req.Read, time.Now()
 	stale.Read, read.Consistency = &read, wire.Stale
+	interrupted := false
 	resp := func() *wire.Response {
 		if read.MinIndex == 0 {
 			return do(ctx, &stale)
@@ -60,9 +62,15 @@ func (s *Server) readWithin(ctx context.Context, bound time.Duration, datacenter
 		ctx, release := s.alarms.watch(ctx, ageLimit{datacenter, bound}, began,
 			func() time.Time { return s.cfg.Confirmed.upTo(s.ctx, datacenter) })
 		defer release()
+		defer func() { interrupted = ctx.Err() != nil }()
 		return do(ctx, &stale)
 	}()
-	if resp.Code == wire.OK && resp.LastContact < bound {
+	switch {
+	case s.relays && interrupted:
+		again := *req
+		again.Read = &wire.Read{Query: read.Query, Consistency: wire.Stale, Pinned: read.Pinned}
+		return do(ctx, &again)
+	case s.relays, resp.Code == wire.OK && resp.LastContact < bound:
 		return resp
 	}
 	return do(ctx, atLeader(req, began.Add(req.Read.Wait)))

@@ -137,6 +137,8 @@ const defaultValue = 512 << 10
 
 // Server is the front door.
 type Server struct {
+	relays bool // it belongs to a Relay
+
 	cfg      Config
 	reloaded atomic.Pointer[Config] // for the settings that Reload replaces
 	backend  Backend

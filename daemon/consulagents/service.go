@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"concord/daemon/consulagents/pool"
+	"concord/daemon/consulagents/redirect"
 	"concord/daemon/consulagents/rpc"
 	"concord/daemon/consulagents/storm"
 	"concord/daemon/consulagents/subscribe"
@@ -15,14 +16,16 @@ type service struct {
 	close context.CancelFunc
 	pool  *pool.Pool
 	calls *rpc.Server
+
+	redirects *redirect.Table
 }
 
 func openService(a Agent) (*service, error) {
 	calls := rpc.Config{Relay: a.NewRelay(), Certs: a.Certs(), Log: a.Logger(), Guests: a.Enrolls(), Signer: a,
-		HandshakeTimeout: a.HandshakeTimeout(), Order: storm.New(storm.Reads, storm.Writes)}
-	streams := subscribe.New(a, calls.Relay, calls.Order, a.Logger())
+		HandshakeTimeout: a.HandshakeTimeout(), Order: storm.New(storm.Reads, storm.Writes), Redirects: redirect.New()}
+	streams := subscribe.New(a, calls.Relay, calls.Order, calls.Redirects, a.Logger())
 	calls.GRPC = streams.Serve
-	s := &service{calls: rpc.New(calls)}
+	s := &service{calls: rpc.New(calls), redirects: calls.Redirects}
 	s.ctx, s.close = context.WithCancel(a.Context())
 	context.AfterFunc(s.ctx, streams.Close)
 	return s, nil

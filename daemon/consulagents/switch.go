@@ -69,7 +69,7 @@ func (s *Switch) turnOn() error {
 	if err != nil {
 		return err
 	}
-	if on.pool, err = pool.Open(on.ctx, s.agent); err != nil {
+	if on.pool, err = pool.Open(on.ctx, s.agent, on.redirects); err != nil {
 		on.close()
 		return err
 	}

@@ -106,6 +106,8 @@ func (p *Pool) newMember() (*member, error) {
 	if m.Serf, err = serf.Create(c); err != nil {
 		return nil, fmt.Errorf("join the gossip pool of the Consul agents: %w", err)
 	}
+	// Serf sets the delegate in Create. memberlist does not use it again before the port passes something on.
+	c.MemberlistConfig.Delegate = probeReceiver{c.MemberlistConfig.Delegate, m}
 	p.wg.Go(func() { m.drain(events) })
 	return m, nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"concord/daemon/consulagents/redirect"
 	"concord/daemon/consulagents/room"
 	"concord/internal/loglimit"
 	"concord/internal/sleep"
@@ -31,6 +32,10 @@ type Server interface {
 	Certs() *certs.Store
 	// Call runs f on the node's loop.
 	Call(ctx context.Context, f func(*node.Node)) error
+	// StateAge is for how long the server's state may have been missing a commit.
+	StateAge() time.Duration
+	// HearsLeader tells whether the server leads, or has contact with a leader.
+	HearsLeader(ctx context.Context) bool
 	// Dialer opens connections to other agents.
 	Dialer() network.Dialer
 	// SendDatagram sends from the port of LAN gossip.
@@ -65,6 +70,10 @@ type Pool struct {
 	resync  atomic.Bool
 	events  seenEvents
 	room    *room.Room // for what streams have sent
+
+	redirects    *redirect.Table
+	cutOff       atomic.Bool // this server's state is old, and it hears no leader
+	foundFresher atomic.Bool // a server has responded since the last round of seekFresher began
 
 	entering sync.Mutex  // held while this server enters or leaves
 	left     bool        // for good
@@ -115,12 +124,13 @@ const (
 )
 
 // Open makes the server a member, and begins to look for the others.
-func Open(ctx context.Context, s Server) (*Pool, error) {
+func Open(ctx context.Context, s Server, redirects *redirect.Table) (*Pool, error) {
 	p := &Pool{server: s, log: loglimit.New(s.Logger()), tasks: make(chan node.ForeignTask, maxTasks),
 		changed: make(signal, 1), search: make(signal, 1), hints: map[netip.AddrPort]bool{},
 		strangers: map[netip.AddrPort]peer{}, room: room.New(allStreams), joining: make(chan struct{}, 1)}
 	p.ctx, p.cancel = context.WithCancel(ctx)
 	p.view.Store(&view{stale: make(chan struct{})})
+	p.redirects = redirects
 	err := s.Call(p.ctx, func(n *node.Node) {
 		p.cfg = n.Config()
 		p.own.Store(p.selfOf(n))
@@ -137,6 +147,7 @@ func Open(ctx context.Context, s Server) (*Pool, error) {
 	p.wg.Go(p.listen)
 	p.wg.Go(p.work)
 	p.wg.Go(p.seek)
+	p.wg.Go(p.seekFresher)
 	return p, nil
 }
 

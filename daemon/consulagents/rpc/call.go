@@ -10,6 +10,7 @@ import (
 	"time"
 
 	httpapi "concord/api/http"
+	"concord/daemon/consulagents/redirect"
 	"concord/daemon/consulagents/rpc/codec"
 	"concord/internal/msgpack"
 	"concord/wire"
@@ -17,11 +18,11 @@ import (
 
 // options are the arguments that all methods may have.
 type options struct {
-	Datacenter, Token             string
-	MinQueryIndex                 uint64
-	MaxQueryTime                  time.Duration
-	AllowStale, RequireConsistent bool
-	Filter                        string
+	Datacenter, Token              string
+	MinQueryIndex                  uint64
+	MaxQueryTime, MaxStaleDuration time.Duration
+	AllowStale, RequireConsistent  bool
+	Filter                         string
 }
 
 func (o *options) consistency() wire.Consistency {
@@ -52,6 +53,7 @@ type call struct {
 	peer    *peer
 	request *request // until the arguments are read
 	args    []byte
+	unwatch func() // set if a redirection interrupts the call
 }
 
 // answer carries out a call, and sends the answer.
@@ -63,6 +65,9 @@ func (st *stream) answer(r *request) {
 	err := c.begin(st, &h)
 	if err == nil {
 		reply, err = c.inTurn(h.ServiceMethod)
+	}
+	if c.unwatch != nil && redirect.Interrupted(c.Context()) {
+		reply, err = nil, redirect.Err
 	}
 	h.Error = ""
 	st.send(h, reply, err)
@@ -84,10 +89,16 @@ func (c *call) begin(st *stream, h *header) error {
 	if err != nil {
 		return badArguments(err)
 	}
-	o := &c.options
-	c.Call = st.s.cfg.Relay.Begin(st.ctx, known(h.ServiceMethod), httpapi.Caller{Secret: o.Token, Agent: st.peer.node,
-		Address: st.peer.conn.RemoteAddr().String(), Datacenter: o.Datacenter, Consistency: o.consistency(),
-		MinIndex: o.minIndex(), Wait: o.MaxQueryTime})
+	o, ctx, from := &c.options, st.ctx, st.peer.conn.RemoteAddr()
+	if st.s.cfg.Redirects.Has(from) {
+		return redirect.Err
+	}
+	if o.MinQueryIndex > 0 {
+		ctx, c.unwatch = st.s.cfg.Redirects.Watch(ctx, from)
+	}
+	c.Call = st.s.cfg.Relay.Begin(ctx, known(h.ServiceMethod), httpapi.Caller{Secret: o.Token, Agent: st.peer.node,
+		Address: from.String(), Datacenter: o.Datacenter, Consistency: o.consistency(),
+		MinIndex: o.minIndex(), Wait: o.MaxQueryTime, MaxStale: o.MaxStaleDuration})
 	return nil
 }
 
@@ -131,6 +142,9 @@ func (c *call) decode(to any) error {
 func (c *call) end() {
 	if c.Call != nil {
 		c.End()
+	}
+	if c.unwatch != nil {
+		c.unwatch()
 	}
 	if c.request != nil {
 		c.peer.free(c.request)

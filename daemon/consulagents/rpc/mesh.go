@@ -8,6 +8,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/entry"
+	"concord/wire"
 )
 
 // An agent keeps a dozen blocking calls open for each of its proxies, and asks again as soon as one returns. So each
@@ -57,13 +58,23 @@ func (c *call) news(read func() (any, error)) (any, error) {
 	}
 }
 
-// fromOwnState is for a method that adds what this server reads for itself. All its reads have to see the same state.
-func fromOwnState(do method) method {
+// alwaysStale is for a method that may need readUnfiltered.
+func alwaysStale(do method) method {
 	return func(c *call) (any, error) {
 		c.options.AllowStale, c.options.RequireConsistent = true, false
 		c.again(0, 0)
 		return do(c)
 	}
+}
+
+// readUnfiltered lists what the caller's token may not read. No other server would tell that to this one, so the call
+// must be pinned. With the index of a fresher server, the agent would keep the old list for good.
+func readUnfiltered[T any](c *call, q catalog.Query) ([]T, error) {
+	resp, err := c.Do(&wire.Request{Trusted: true, Read: &wire.Read{Query: q, Consistency: wire.Stale}})
+	if err != nil {
+		return nil, err
+	}
+	return resp.Answer.Value.([]T), nil
 }
 
 // again says how the next reads wait.

@@ -5,15 +5,15 @@ import (
 	"errors"
 	"strings"
 
+	"concord/acl"
 	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/daemon/consulagents/rpc/codec"
-	"concord/wire"
 )
 
 func init() {
-	serves(map[string]method{"ConfigEntry.ResolveServiceConfig": fromOwnState(resolveDefaults)})
+	serves(map[string]method{"ConfigEntry.ResolveServiceConfig": alwaysStale(resolveDefaults)})
 }
 
 // defaultsRequest asks what the entries say about a proxy. Its upstreams have had three forms, and agents want the
@@ -24,6 +24,9 @@ type defaultsRequest struct {
 	Upstreams            []string
 	UpstreamIDs          []serviceID
 	UpstreamServiceNames []peeredName
+
+	unfiltered bool // the proxy depends on an entry that its token may not read
+	noEntries  bool // the last read has found none
 }
 
 type serviceID struct{ ID string }
@@ -87,7 +90,7 @@ func resolveDefaults(c *call) (any, error) {
 func (r *defaultsRequest) await(c *call) (*defaults, httpapi.Meta, error) {
 	has := c.options.MinQueryIndex
 	if has == failedIndex {
-		if all, err := c.defaultEntries(r.Name); err == nil && len(all) == 0 {
+		if _, err := r.resolve(c); err == nil && r.noEntries {
 			c.options.MinQueryIndex = c.Meta().Index
 		}
 	}
@@ -121,12 +124,18 @@ func (r *defaultsRequest) resolve(c *call) (*defaults, error) {
 	if r.Name == "" || len(asked.Upstreams) > maxUpstreams {
 		return nil, errors.New("Must provide a service name, and at most 4096 upstreams")
 	}
-	state, err := c.defaultEntries(r.Name)
+	state, err := c.defaultEntries(r.Name, r.unfiltered)
 	if err != nil {
 		return nil, err
 	}
 	p := catalog.MergeCentralConfig(state, &catalog.NodeService{Kind: catalog.KindProxy,
 		Mesh: catalog.Mesh{Proxy: asked.Proxy()}}).Proxy.Config()
+	if r.noEntries = len(state.list) == 0; state.hidden && !r.unfiltered {
+		r.unfiltered = true
+		c.Pin()
+		c.again(0, 0)
+		return r.resolve(c)
+	}
 	own, _ := state.Entry("service-defaults", r.Name).(*entry.ServiceDefaults)
 	own = cmp.Or(own, &entry.ServiceDefaults{})
 	d := &defaults{p.Config, p.MeshGateway, p.Expose, p.TransparentProxy, p.Mode, p.MutualTLSMode, p.AccessLogs,
@@ -146,10 +155,17 @@ func (r *defaultsRequest) resolve(c *call) (*defaults, error) {
 }
 
 // entries are configuration entries of some kinds.
-type entries []*catalog.ConfigEntry
+type entries struct {
+	list   []*catalog.ConfigEntry
+	rights *catalog.Rights // of the caller
+	hidden bool            // Entry was asked for one that the caller may not read
+}
 
-func (all entries) Entry(kind, name string) entry.Entry {
-	for _, e := range all {
+func (all *entries) Entry(kind, name string) entry.Entry {
+	if kind == "service-defaults" && name != "*" && !all.rights.Allows(acl.Service, acl.Read, name) {
+		all.hidden = true
+	}
+	for _, e := range all.list {
 		if e.Kind == kind && strings.EqualFold(e.Name, name) {
 			return e.Entry()
 		}
@@ -158,9 +174,8 @@ func (all entries) Entry(kind, name string) entry.Entry {
 }
 
 // defaultEntries waits for a change of the entries with defaults, and returns them for a client that may read a
-// service. Its proxy needs the protocols of its upstreams, whatever else it may know of them. So this server reads them
-// for itself, from its own state.
-func (c *call) defaultEntries(service string) (all entries, _ error) {
+// service. Its proxy needs the protocols of its upstreams, whatever else it may know of them, so it may get them unfiltered.
+func (c *call) defaultEntries(service string, unfiltered bool) (*entries, error) {
 	if c.Datacenter() != c.config().Datacenter {
 		return nil, errors.New("a proxy must request its defaults from the servers of its own datacenter")
 	}
@@ -169,16 +184,21 @@ func (c *call) defaultEntries(service string) (all entries, _ error) {
 	if err := c.Combine(queries...); err != nil {
 		return nil, err
 	}
+	rights, err := c.Rights()
+	if err != nil {
+		return nil, err
+	}
+	all := &entries{rights: rights}
 	for _, q := range queries {
-		if _, err := c.Read(q); err != nil { // for the index
-			return nil, err
+		list, err := readList[*catalog.ConfigEntry](c, q)
+		if err == nil && unfiltered {
+			list, err = readUnfiltered[*catalog.ConfigEntry](c, q)
 		}
-		resp, err := c.Do(&wire.Request{Trusted: true, Read: &wire.Read{Query: q, Consistency: wire.Stale}})
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, resp.Answer.Value.([]*catalog.ConfigEntry)...)
+		all.list = append(all.list, list...)
 	}
-	_, err := c.Read(&catalog.ConfigEntriesQuery{Kind: "service-defaults", Name: service, One: true}) // for the permission
+	_, err = c.Read(&catalog.ConfigEntriesQuery{Kind: "service-defaults", Name: service, One: true}) // for the permission
 	return all, err
 }

@@ -8,7 +8,6 @@ import (
 	"concord/acl"
 	"concord/catalog"
 	"concord/daemon/consulagents/rpc/codec"
-	"concord/wire"
 )
 
 func init() {
@@ -19,7 +18,7 @@ func init() {
 		"Internal.ServiceGateways":         watches("Nodes", gatewaysOf),
 		"Internal.GatewayServiceDump":      with(gatewayDump),
 		"Internal.GatewayIntentions":       with(gatewayIntentions),
-		"Internal.ExportedPeeredServices":  fromOwnState(watches("Services", exportedByPeer)),
+		"Internal.ExportedPeeredServices":  alwaysStale(watches("Services", exportedByPeer)),
 		"Internal.ExportedServicesForPeer": watches("Services", exportedTo),
 
 		"FederationState.ListMeshGateways": federated("GET /v1/internal/federation-states/mesh-gateways", "DatacenterNodes"),
@@ -100,17 +99,14 @@ func (c *call) exports() ([]*catalog.Exported, error) {
 	if rights.Allows(acl.Mesh, acl.Read, "") || c.Datacenter() != c.config().Datacenter {
 		return readList[*catalog.Exported](c, &catalog.ExportedQuery{})
 	}
+	c.Pin()
 	// This read waits for the same changes, and needs no permission. The next one sees at least as much.
 	if _, err := c.Read(&catalog.ExportedQuery{Peer: "any"}); err != nil {
 		return nil, err
 	}
-	resp, err := c.Do(&wire.Request{Trusted: true,
-		Read: &wire.Read{Query: &catalog.ExportedQuery{}, Consistency: wire.Stale}})
-	if err != nil {
-		return nil, err
-	}
+	all, err := readUnfiltered[*catalog.Exported](c, &catalog.ExportedQuery{})
 	hidden := func(e *catalog.Exported) bool { return !rights.Allows(acl.Service, acl.Read, e.Service) }
-	return slices.DeleteFunc(slices.Clone(resp.Answer.Value.([]*catalog.Exported)), hidden), nil
+	return slices.DeleteFunc(slices.Clone(all), hidden), err
 }
 
 func exportedTo(c *call, l *lookup) (any, error) {

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/yamux"
 
 	httpapi "concord/api/http"
+	"concord/daemon/consulagents/redirect"
 	"concord/daemon/consulagents/room"
 	"concord/daemon/consulagents/storm"
 	"concord/internal/loglimit"
@@ -55,6 +56,8 @@ type Config struct {
 	Log   hclog.Logger
 	// Order has the queues for anti-entropy.
 	Order *storm.Order
+	// Redirects has the agents that should use another server.
+	Redirects *redirect.Table
 	// HandshakeTimeout is limits.rpc_handshake_timeout.
 	HandshakeTimeout time.Duration
 	// Guests lets agents without a certificate call the methods that give them one.

@@ -56,7 +56,7 @@ func (c *churning) follow(t *testing.T, patience time.Duration) func(service str
 	}()
 	time.Sleep(time.Minute + changeEvery/2)
 	c.began = time.Now()
-	s := New(c, httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, nil, log), order, log)
+	s := New(c, httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, nil, log), order, nil, log)
 	t.Cleanup(s.Close)
 	return func(service string) *feed {
 		f := s.feeds.join(asker{}, subject{service: service}, wire.Origin{})

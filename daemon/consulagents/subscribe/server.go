@@ -25,6 +25,7 @@ import (
 	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/daemon/consulagents/pb"
+	"concord/daemon/consulagents/redirect"
 	"concord/daemon/consulagents/room"
 	"concord/daemon/consulagents/storm"
 	"concord/internal/loglimit"
@@ -72,12 +73,13 @@ type Server struct {
 	// All agents subscribe at once when a server comes back, and then all lists are encoded.
 	calls, encodings turnstile.Turnstile
 	order            *storm.Order
+	redirects        *redirect.Table
 }
 
 // New returns a server that works until Close. It shares the order with the calls of anti-entropy.
-func New(agent Agent, relay *httpapi.Relay, order *storm.Order, log hclog.Logger) *Server {
+func New(agent Agent, relay *httpapi.Relay, order *storm.Order, redirects *redirect.Table, log hclog.Logger) *Server {
 	s := &Server{relay: relay, agent: agent, log: loglimit.New(log), stall: stallTime, room: room.New(allRequests),
-		door: door{conns: make(chan net.Conn), closed: make(chan struct{})}, order: order}
+		door: door{conns: make(chan net.Conn), closed: make(chan struct{})}, order: order, redirects: redirects}
 	s.feeds.s, s.calls, s.encodings = s, turnstile.New(callsAtOnce), turnstile.New(callsAtOnce)
 	s.grpc = grpc.NewServer(grpc.UnknownServiceHandler(s.handle), grpc.ForceServerCodecV2(codec{}),
 		grpc.MaxConcurrentStreams(streamsOfConn), grpc.MaxRecvMsgSize(maxRequest), grpc.MaxHeaderListSize(maxHeaders),
@@ -124,11 +126,11 @@ type method struct {
 
 // methods are those that client agents call, by their paths.
 var methods = map[string]method{
-	"/subscribe.StateChangeSubscription/Subscribe": counted("Subscribe", (*Server).subscribe),
+	"/subscribe.StateChangeSubscription/Subscribe": counted("Subscribe", redirectable((*Server).subscribe)),
 
-	peeringService + "TrustBundleListByService": counted("TrustBundleListByService", relayed(listTrustBundles)),
-	peeringService + "TrustBundleRead":          counted("TrustBundleRead", relayed(readTrustBundle)),
-	peeringService + "PeeringList":              counted("PeeringList", relayed(listPeerings)),
+	peeringService + "TrustBundleListByService": counted("TrustBundleListByService", redirectable(relayed(listTrustBundles))),
+	peeringService + "TrustBundleRead":          counted("TrustBundleRead", redirectable(relayed(readTrustBundle))),
+	peeringService + "PeeringList":              counted("PeeringList", redirectable(relayed(listPeerings))),
 	peeringService + "PeeringRead":              counted("PeeringRead", relayed(readPeering)),
 	peeringService + "PeeringDelete":            counted("PeeringDelete", relayed(deletePeering)),
 	peeringService + "GenerateToken":            counted("GenerateToken", relayed(generateToken)),
@@ -148,6 +150,22 @@ func counted(name string, answer func(*Server, *call, fields) error) method {
 		return telemetry.NewCounter("rpc.consul_agents.call", "Calls of Consul's own agents, by method.",
 			telemetry.Label{Name: "method", Value: name})
 	})}
+}
+
+// redirectable is for the reads that agents follow. After ABORTED an agent turns to another server, and subscribes there
+// without an error for its clients.
+func redirectable(read func(*Server, *call, fields) error) func(*Server, *call, fields) error {
+	return func(s *Server, c *call, request fields) (err error) {
+		ctx, release := s.redirects.Watch(c.ctx, c.conn.RemoteAddr())
+		defer release()
+		if c.ctx = ctx; !redirect.Interrupted(ctx) {
+			err = read(s, c, request)
+		}
+		if redirect.Interrupted(ctx) {
+			return status.Error(codes.Aborted, redirect.Err.Error())
+		}
+		return err
+	}
 }
 
 // receivedKey leads from a stream's context to the function that ends the wait for its request.
@@ -176,7 +194,7 @@ func (s *Server) handle(_ any, stream grpc.ServerStream) (err error) {
 		}
 	}()
 	from, _ := peer.FromContext(stream.Context())
-	c := &call{ServerStream: stream, s: s, conn: from.Addr.(address).of}
+	c := &call{ServerStream: stream, ctx: stream.Context(), s: s, conn: from.Addr.(address).of}
 	m, known := methods[name]
 	if !known {
 		s.log.Warn("agent: a Consul agent called an unsupported gRPC method", "method", name,
@@ -205,7 +223,10 @@ type call struct {
 	grpc.ServerStream
 	s    *Server
 	conn *conn
+	ctx  context.Context
 }
+
+func (c *call) Context() context.Context { return c.ctx }
 
 // watch ends the connection unless the timer is stopped in time.
 func (c *call) watch() *time.Timer {

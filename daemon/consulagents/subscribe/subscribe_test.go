@@ -68,7 +68,7 @@ func start(t *testing.T) *cluster {
 	t.Cleanup(func() { require.NoError(t, a.Close()) })
 	c := &cluster{Agent: a, t: t, http: "http://" + rt.Agent.HTTPAddrs[0]}
 	relay := httpapi.NewRelay(httpapi.Config{Datacenter: "dc1", ACLs: true, Peering: true}, a, log)
-	c.streams = subscribe.New(c, relay, storm.New(storm.Reads, storm.Writes), log)
+	c.streams = subscribe.New(c, relay, storm.New(storm.Reads, storm.Writes), nil, log)
 	t.Cleanup(c.streams.Close)
 	testcluster.Eventually(t, "the first token", func() string { return c.try("GET", "/v1/acl/tokens", "") })
 	return c
