@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	dnsapi "concord/api/dns"
+	grpcapi "concord/api/grpc"
 	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/daemon/consulagents"
@@ -69,8 +70,9 @@ type Agent struct {
 	// central is what configuration entries say about local proxies; nil: that is not known yet.
 	proxyConfigs atomic.Pointer[proxyConfigs]
 	// streams are those that tell proxies over gRPC what they have to know.
-	streams atomic.Int64
-	peers   *peering.Keeper // the connections to other clusters at a server; nil: it has none
+	streams    atomic.Int64
+	rejections grpcapi.Rejections
+	peers      *peering.Keeper // the connections to other clusters at a server; nil: it has none
 
 	certs   *certs.Store
 	sockets sockets

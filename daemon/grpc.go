@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 
 	dnsapi "concord/api/dns"
 	grpcapi "concord/api/grpc"
@@ -122,11 +123,23 @@ func (b grpcBackend) Lookup(secret string, question []byte, client string, tcp b
 	return b.dns.Answer(b.agent.asks(func(*Tokens) string { return secret }), question, client, tcp)
 }
 
+// shownRejections bounds those that /v1/agent/self describes. One bad config entry can affect every proxy.
+const shownRejections = 3
+
+// addRejectionStats tells doctor which proxies reject their configuration, if any do.
+func (a *Agent) addRejectionStats(stats map[string]string) {
+	if all := a.rejections.List(); len(all) > 0 {
+		stats["proxies_rejecting"] = strconv.Itoa(len(all))
+		stats["proxy_rejections"] = strings.Join(all[:min(len(all), shownRejections)], "; ")
+	}
+}
+
 // serveGRPC begins to answer at the ports.
 func (a *Agent) serveGRPC(dns *dnsapi.Server, own dnsapi.Backend) {
 	for i, g := range a.grpc {
 		cfg := a.cfg.GRPCConfig
 		cfg.Datacenter, cfg.MaxConns, cfg.Descriptors = a.cfg.Node.Datacenter, descriptors.Own().GRPC, a.conns
+		cfg.Rejections = &a.rejections
 		if a.peers != nil {
 			cfg.Other = a.peers.Take
 		}

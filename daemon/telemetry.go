@@ -84,6 +84,8 @@ func (r *reports) gauges(set telemetry.Set) {
 	r.resources(set)
 	set("xds.server.streams", "Open xDS streams from proxies to this agent.",
 		float64(r.agent.streams.Load()), telemetry.Label{Name: "version", Value: "v3"})
+	set("xds.server.streams_rejecting", "Connected proxies that have rejected part of their configuration (xDS NACK).",
+		float64(len(r.agent.rejections.List())))
 	set("mesh.peer_routes_ignored", "Proxies of this agent that cannot follow the router or splitter of a peer's service.",
 		float64(r.agent.mesh.IgnoringPeerRoutes()))
 	defer r.certificates(ctx, set) // last, because a server that has just started may not answer

@@ -109,6 +109,7 @@ func (s *Server) discover(c *conversation) grpc.StreamHandler {
 			envoy: Envoy{Recent: isRecent(node)}}
 		f.envoy.Admin, _ = netip.ParseAddrPort(more[bootstrap.AdminAddress].GetStringValue())
 		defer f.leave()
+		defer f.report(nil)
 		if f.direct = !c.incremental && strings.HasPrefix(node.GetUserAgentName(), grpcAgent); !f.direct {
 			if f.proxy, err = s.backend.Proxy(ctx, f.secret, more["node_name"].GetStringValue(), f.id); err != nil {
 				return refused(err)
@@ -206,6 +207,7 @@ func (f *follower) run(ctx context.Context) error {
 				return err
 			}
 		}
+		f.report(f.xds.LastRefusal())
 		switch {
 		case !f.xds.Expects():
 			late = nil
@@ -258,8 +260,7 @@ func (f *follower) take(ctx context.Context, r *xds.Request) error {
 	}
 	if refusal != nil {
 		f.s.rare.Warn("grpc: a proxy rejected part of its configuration, and keeps the previous version", "proxy", f.id,
-			"type", refusal.Type[strings.LastIndexByte(refusal.Type, '.')+1:], "names", strings.Join(refusal.Names, " "),
-			"error", withoutKeys(refusal.Reason))
+			"type", typeName(refusal), "names", strings.Join(refusal.Names, " "), "error", refusal.Reason)
 	}
 	return nil
 }
@@ -289,13 +290,13 @@ func (f *follower) call(ctx context.Context, names []string) error {
 	return nil
 }
 
-// maxReason bounds what the log says of a refusal, in bytes.
+// maxReason bounds what the agent keeps of a refusal, in bytes.
 const maxReason = 1 << 10
 
 // withoutKeys cuts a text that may quote the private keys in a resource.
 func withoutKeys(text string) string {
 	text, _, _ = strings.Cut(text[:min(len(text), maxReason)], "PRIVATE KEY")
-	return strings.ToValidUTF8(text, "")
+	return strings.Clone(strings.ToValidUTF8(text, ""))
 }
 
 func receiveDelta(stream grpc.ServerStream) (*xds.Request, *core.Node, error) {
@@ -339,5 +340,5 @@ func reason(detail *rpcstatus.Status) string {
 	if detail == nil {
 		return ""
 	}
-	return cmp.Or(detail.Message, "it gives no reason")
+	return cmp.Or(withoutKeys(detail.Message), "it gives no reason")
 }

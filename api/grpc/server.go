@@ -60,6 +60,8 @@ type Config struct {
 	Descriptors *descriptors.Pool
 	// Other takes connections with TLS that speak another protocol. It must return at once.
 	Other Other
+	// Rejections learns which proxies reject their configuration; nil: nothing does.
+	Rejections *Rejections
 }
 
 // Other is offered each connection after its TLS handshake, for protocols beside this API at the same port. It reports

@@ -84,13 +84,6 @@ type Response struct {
 	Removed     []string // only for incremental clients
 }
 
-// Refusal tells which resources a client refused, and why.
-type Refusal struct {
-	Type   string
-	Names  []string
-	Reason string
-}
-
 // Errors of requests that end the stream.
 var (
 	ErrNoType = errors.New("type URL is required for ADS")
@@ -106,6 +99,7 @@ type Stream struct {
 	// expected are children of new resources, such as the endpoints of a new cluster. An Envoy asks for them once it has
 	// accepted the parent, and does not use that before.
 	expected map[string]struct{}
+	refusals []Refusal // that still stand, the oldest first
 }
 
 // New returns the state of a stream that has just begun.
@@ -145,7 +139,11 @@ func (s *Stream) Receive(r *Request) (*Refusal, error) {
 	if len(r.Versions) > MaxNames {
 		return nil, ErrNames
 	}
+	sent := sub.flight
 	refusal := sub.answered(r, s.incremental)
+	if sent != sub.flight && (r.Error == "" || refusal != nil) {
+		s.noteVerdict(sub, sent, refusal)
+	}
 	if refusal != nil && sub.Child != "" {
 		s.Hurry()
 	}

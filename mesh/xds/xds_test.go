@@ -19,6 +19,7 @@ var letters = map[string]string{"s": Secret, "c": Cluster, "e": Endpoint, "l": L
 //	> c +a -b ok       the client asks for cluster a, drops b, and accepts the last response; "no" refuses it
 //	< c a=1 -b         the server sends a, and says that b is gone; "<" alone: it sends nothing
 //	! a                the server learns that the client refused a
+//	? a                the last refusal that still stands is of a; "?" alone: there is none
 //	later              all connections that stood have ended
 //	hurry              the client had time enough to ask for more
 type talk struct {
@@ -64,6 +65,12 @@ func (c *talk) step(t *testing.T, line string) {
 		c.refused = refused
 	case "<":
 		require.Equal(t, strings.Join(words, " "), c.next(), "step %q", line)
+	case "?":
+		standing := []string{"?"}
+		if r := c.LastRefusal(); r != nil {
+			standing = append(standing, r.Names...)
+		}
+		require.Equal(t, words, standing)
 	case "!":
 		require.NotNil(t, c.refused, line)
 		require.Equal(t, Refusal{c.refused.Type, words[1:], "bad"}, *c.refused)

@@ -253,6 +253,8 @@ func faulty(t *testing.T) map[string]struct {
 		"export-incomplete": one("Peers that call api ignore its target next in the datacenter dc2.",
 			"/v1/discovery-chain/api", `"next","Datacenter":"dc1"`, `"next","Datacenter":"dc2"`),
 		"idempotency-full": one("every write with a new key gets 429.", "/v1/operator/clients", "", `{"KeysFull":true}`),
+		"proxy-rejects": one("2 of the proxies at a may enforce old intentions and routes: db rejects it.", self,
+			`"Stats":{`, `"Stats":{"agent":{"proxies_rejecting":"2","proxy_rejections":"db rejects it"},`),
 		"peer-routes-ignored": one("2 of the proxies at a send calls to a peer's service without its routes and splits.",
 			"/v1/agent/metrics", `"Gauges":[`, `"Gauges":[{"Name":"consul.a.mesh.peer_routes_ignored","Value":2},`),
 		"agent-token-denied": one("a cannot use the agent token to sync its node (ACL not found).", "/v1/agent/self",

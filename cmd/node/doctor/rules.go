@@ -152,6 +152,7 @@ var rules = []rule{
 	{"export-incomplete", Warning, "Peers cannot follow all config entries of an exported service.", partialExports, nil,
 		"Peers reach only this datacenter, and get no header changes. Export the service in the other datacenter, too, " +
 			"and let the peer fail over. Set headers in the service itself."},
+	rejectingProxyRule,
 	{"peer-routes-ignored", Warning, "A proxy cannot follow the router or splitter of a peer's service.",
 		each(ignoredPeerRoutes), nil,
 		"The agent's log names the upstream. Call the peer's service directly or by a redirect, not behind a route, split " +
