@@ -87,6 +87,7 @@ var parameters = map[string]parameter{
 	"passing":              {"flag", "only instances whose checks all pass", ofBoth},
 	"peer":                 {"text", "read what was imported from this peer", ofCluster},
 	"pem":                  {"flag", "return only the certificates, as PEM", nil},
+	"pinned":               {"flag", "with `stale`, read the state of the first server, even if it is behind", nil},
 	"policy":               {"text", "only results with this policy", nil},
 	"prefix":               {"text", "only results whose name begins with this text", nil},
 	"pretty":               {"flag", "indented JSON", nil},

@@ -344,7 +344,7 @@ var routes = []route{
 		"Lists the services exported to a peer, for a UI", nothing, []*uiService{}},
 	{"GET /v1/internal/ui/catalog-overview", uiOverview, reads(acl.Operator),
 		"Counts nodes, services and checks by health, for a UI", nothing, map[string][]*uiCount{}},
-	{"GET /v1/internal/ui/health", uiHealth, reads(acl.Node, acl.Service),
+	{"GET /v1/internal/ui/health?pinned", uiHealth, reads(acl.Node, acl.Service),
 		"Judges the datacenter's services and nodes as DNS does, and lists the most urgent", nothing, &health.Summary{}},
 	{"GET /v1/internal/ui/health/services", uiHealthServices, reads(acl.Node, acl.Service, acl.Peering),
 		"Judges all services as DNS does. With `peering:read` it adds those of all peers", nothing, &judgedServices{}},

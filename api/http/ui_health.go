@@ -99,6 +99,7 @@ func (q *request) hidden() (nodes, services bool) {
 
 // uiHealth judges the whole datacenter.
 func uiHealth(q *request) (any, error) {
+	q.pinned = q.has("pinned")
 	v, err := q.read(&catalog.OverviewQuery{})
 	if err != nil {
 		return nil, err

@@ -294,6 +294,7 @@ var internalCalls = []Call{
 	{Request: "GET /v1/internal/ui/services", Only: "node:read service:read", Shows: "in-web"},
 	{Request: "GET /v1/internal/ui/services?index=1", Only: "node:read service:read", Shows: "in-web"},
 	{Request: "GET /v1/internal/ui/catalog-overview", Shows: "in-web"},
+	{Request: "GET /v1/internal/ui/health?stale&pinned", Shows: `"Instances":{"`},
 	{Request: "GET /v1/internal/ui/health", Shows: `"Instances":{"`},
 	{Request: "GET /v1/internal/ui/health/services", Only: "node:read service:read", Shows: "in-node"},
 	{Request: "GET /v1/internal/ui/health/services?index=1", Only: "node:read service:read", Shows: "in-node"},

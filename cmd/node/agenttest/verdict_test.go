@@ -74,3 +74,19 @@ func TestVerdictKnowsItsLimits(t *testing.T) {
 		require.Contains(w, out, "The services were not checked: no server responds.")
 	})
 }
+
+// The doctor pins its stale read, because it describes the server that it asks.
+func TestPinnedVerdictsAreNotRelayed(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		c := w.Cluster(Spec{Servers: 3})
+		leader := c.Leader()
+		behind := without(c.Servers, leader)[0]
+		behind.HangDisk()
+		leader.Put("/v1/catalog/register", `{"Node": "late", "Address": "10.9.9.9",
+			"Check": {"Name": "down", "Status": "critical"}}`)
+		w.await("the relayed read", shows(behind, verdicts+"?stale", `"late"`))
+		require.True(w, shows(behind, verdicts+"?stale&pinned", `"Counts"`)())
+		require.False(w, shows(behind, verdicts+"?stale&pinned", `"late"`)())
+	})
+}

@@ -63,7 +63,7 @@ func (s *services) checkOne(ctx context.Context, agents map[string]API, views []
 		}
 		query, j := url.Values{}, judged{by: v, in: in}
 		if v.leader == "" {
-			query.Set("stale", "")
+			query = url.Values{"stale": {""}, "pinned": {""}} // as this very server knows it
 		}
 		body, _, err := fetch(ctx, agents[v.address], verdicts, query) // it says itself what ACLs hide
 		if err == nil {
