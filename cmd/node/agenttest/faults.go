@@ -18,6 +18,9 @@ func (a *Agent) SlowDisk(by time.Duration) (heal func()) { return a.disk.set(by)
 // HangDisk lets no sync of a server's log or state finish.
 func (a *Agent) HangDisk() (heal func()) { return a.disk.set(forever) }
 
+// SlowStateMachine prolongs each batch of entries that a server applies.
+func (a *Agent) SlowStateMachine(by time.Duration) (heal func()) { return a.machine.set(by) }
+
 // StickStateMachine keeps a server from applying entries. It still stores and acknowledges them.
 func (a *Agent) StickStateMachine() (heal func()) { return a.machine.set(forever) }
 
