@@ -8,24 +8,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The primary tells of a rotation once, and the read that follows on that signal fails.
-func TestASecondaryRetriesARotation(t *testing.T) {
+// The outages end at different points of the secondary's longest back-off.
+func TestSecondaryFollowsARotationSoonAfterAnOutage(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		first := newCluster(t, Config{Datacenter: "dc1"}, nil)
-		second := newCluster(t, Config{Datacenter: "dc2", Primary: "dc1"}, first)
-		second.roots(t)
-		time.Sleep(5 * time.Second)
-		setDown := func(down bool) {
-			second.mu.Lock()
-			defer second.mu.Unlock()
-			second.down = down
-		}
-		setDown(true)
-		require.NoError(t, first.configure(t, `{"PrivateKeyBits": 384}`))
-		synctest.Wait()
-		setDown(false)
-		time.Sleep(5 * time.Second)
-		require.Equal(t, activeOf(first.roots(t)).ID, activeOf(second.roots(t)).ID)
-	})
+	for _, outage := range []time.Duration{120 * time.Second, 130 * time.Second, 140 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			primary := newCluster(t, Config{Datacenter: "dc1"}, nil)
+			secondary := newCluster(t, Config{Datacenter: "dc2", Primary: "dc1"}, primary)
+			secondary.roots(t)
+			setDown := func(down bool) {
+				primary.mu.Lock()
+				defer primary.mu.Unlock()
+				primary.down = down
+			}
+			setDown(true)
+			time.Sleep(outage)
+			setDown(false)
+			require.NoError(t, primary.configure(t, `{"PrivateKeyBits": 384}`))
+			time.Sleep(5 * time.Second)
+			require.Equal(t, activeOf(primary.roots(t)).ID, activeOf(secondary.roots(t)).ID, outage)
+		})
+	}
 }
