@@ -36,6 +36,8 @@ func (w *simulation) makeActors() {
 		all = upgradeWorkloads
 	case w.run.Upkeep:
 		all = upkeepWorkloads
+	case w.run.Ailing:
+		all = ailingWorkloads
 	case w.run.Procedures:
 		all = procedureWorkloads
 	case w.run.Starts:
@@ -133,6 +135,12 @@ func command(c catalog.Command) *wire.Request {
 func commandBy(secret string, c catalog.Command) *wire.Request {
 	req := command(c)
 	req.Token = catalog.Fingerprint(secret)
+	return req
+}
+
+// asOperator gives a request the management token.
+func asOperator(req *wire.Request) *wire.Request {
+	req.Token = catalog.Fingerprint(managementSecret)
 	return req
 }
 

@@ -40,6 +40,7 @@ type checkers struct {
 	keyring      invariants.Keyring
 	stranger     invariants.Stranger
 	replay       invariants.Replay
+	commits      invariants.Commits
 	events       invariants.Events
 	foreign      invariants.Foreign
 	identity     invariants.Identity
@@ -182,6 +183,7 @@ func (c *checkers) committed(h *Host, entries []raft.Entry) {
 	_, term := h.node.Role()
 	for i := range entries {
 		c.completeness.Committed(entries[i].Index, entries[i].Term, term)
+		c.commits.Add(entries[i].Index, c.w.Now())
 		c.committedOne(h, &entries[i])
 		c.follows(&entries[i])
 		c.w.upgrade.committed(&entries[i])
@@ -226,6 +228,7 @@ func (c *checkers) committedOne(h *Host, e *raft.Entry) {
 		c.deregisters(d)
 	}
 	c.checkOnce(cmd, data, e.Index)
+	c.w.bulletin.committed(e.Index, cmd)
 	if v, ok := writtenValue(cmd); ok {
 		c.placed[v] = e.Index
 		c.verify("datacenter", c.datacenter.Written(c.w.Datacenter, c.w.datacenterOf(v)))

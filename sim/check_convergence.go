@@ -68,6 +68,9 @@ func (w *World) stuck() string {
 			return s
 		}
 	}
+	if w.Options.Ailing { // its agents send no coordinates
+		return ""
+	}
 	return w.coordinatesStuck()
 }
 

@@ -74,7 +74,9 @@ func (c *checkers) removes(before, after raft.Configuration) {
 		if _, stays := after.Server(s.ID); stays || h == nil || h.state != hostUp || h.leaving || c.w.Now()-h.born < 5*time.Second {
 			continue // it left, was replaced, or has only just come back
 		}
-		c.verify("identity", c.identity.Removed(s.ID, h.name, c.w.Now()))
+		if !c.w.ailment.removes(h) {
+			c.verify("identity", c.identity.Removed(s.ID, h.name, c.w.Now()))
+		}
 	}
 }
 

@@ -36,6 +36,11 @@ var promises = map[string]promise{
 		"and is then not refused as stale."},
 	"duties": {Liveness, "A leader soon completes each of its duties, also if its reads and writes have failed."},
 	"expiry": {Liveness, "Whatever has a TTL expires in a bounded time, also if the first attempt is refused."},
+	"fresh reads": {Liveness, "An agent that reaches a healthy quorum shows each commit to all its readers within " +
+		"10 seconds, whatever one server suffers. So does a secondary datacenter."},
+	"true age": {Correctness, "A stale read, answered or waiting, lacks no commit that is older than its reported age."},
+	"failure tolerance": {Correctness, "From 10 seconds after a fault, the cluster commits without any servers " +
+		"that autopilot says it can spare."},
 	"query results": {Correctness, "A changed result of any query has a greater index, wakes its watchers, " +
 		"and replaces the cached one. A command that fails changes none."},
 	"restore": {Correctness, "A restore brings back the records that were saved, with their indexes, and no others."},

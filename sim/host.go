@@ -175,6 +175,9 @@ func (h *Host) config() node.Config {
 	if o.Liveness > 0 { // frequent updates would move an agent away from a bad server, and hide that its clients do not
 		c.Coordinates = node.CoordinateConfig{Interval: 40 * time.Second}
 	}
+	if o.Ailing { // with any updates, no cluster would be idle
+		c.Coordinates = node.CoordinateConfig{Interval: longest}
+	}
 	if o.Upkeep {
 		h.configureUpkeep(&c)
 	}

@@ -40,6 +40,9 @@ type disk struct {
 	failing bool // the next write fails
 	trap    int  // 1: crash after the next write, before the node hears of it; 2: just before the write is done
 
+	stuckUntil time.Duration // the state machine completes no task before
+	slowApply  time.Duration // is added to each of its tasks
+
 	issued logTerms       // the log as the node believes it to be
 	synced logTerms       // the log as it is on the disk
 	hard   raft.HardState // on the disk
@@ -209,6 +212,7 @@ func (d *disk) apply() {
 	d.applies = d.applies[1:]
 	h := d.h
 	took := h.rng.Duration(10*time.Microsecond, 300*time.Microsecond) + h.applying(t.Entries)
+	took += max(0, d.stuckUntil-h.w.Now()) + d.slowApply
 	apply := func() {
 		if t.Flush {
 			d.busy = false
@@ -258,6 +262,7 @@ func (h *Host) Read(t node.ReadTask) {
 	if o := h.w.overload; o != nil && o.floods() && t.Queue == node.ClientReads && t.To.Token == 0 {
 		took += readBacklog
 	}
+	stamped := h.w.Now()
 	h.later(took, "read", func() {
 		if h.w.refuses(failedRead) {
 			t.Response.Code, t.Response.Err = wire.Failed, errRefused.Error()
@@ -268,6 +273,7 @@ func (h *Host) Read(t node.ReadTask) {
 			h.answers(h.disk.machine.Index())
 			h.answerRead(t.To, h.disk.machine.Index())
 			h.noteDoubtful(t.Response)
+			h.w.checkAge(h, t.Response, stamped)
 		}
 		switch {
 		case t.Internal != 0:

@@ -53,6 +53,7 @@ func (h *Host) quick(token uint64, req *wire.Request) {
 	t := node.ReadTask{Query: req.Read.Query, Client: h.node.Client(req), Time: h.Wall(),
 		Response: h.view.Response(req.Read, h.Now())}
 	node.ReadFrom(h.disk.machine, &t)
+	h.w.checkAge(h, t.Response, h.w.Now())
 	h.later(h.rng.Duration(0, ms), "quick", func() {
 		h.input(func() {
 			if h.view.Allows(req.Read, h.Now(), h.Wall(), index) {
@@ -72,6 +73,7 @@ func (h *Host) quick(token uint64, req *wire.Request) {
 func (h *Host) Tell(told []node.Told) {
 	for _, t := range told {
 		h.answerRead(t.To, h.w.past.entry(t.Response.Applied))
+		h.w.checkAge(h, t.Response, h.w.Now())
 		h.noteDoubtful(t.Response)
 		if t.To.Token != 0 {
 			h.Reply(t.To.Token, t.Response)

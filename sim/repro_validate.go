@@ -57,6 +57,10 @@ func (o Options) validate() error {
 		errs = append(errs, errors.New("options.upkeep needs restores, and none of clusters, liveness_ns, "+
 			"raft_multiplier and upgrade: change these, or remove it"))
 	}
+	if o.Ailing && (o.Restores || o.Clusters || o.Liveness > 0 || len(o.Floods) > 0 || o.Upgrade.From != "") {
+		errs = append(errs, errors.New("options.ailing cannot be combined with restores, clusters, liveness_ns, floods "+
+			"or upgrade: remove one"))
+	}
 	if o.Locks && (!o.Restores || o.Upkeep || o.Procedures || o.Upgrade.From != "") {
 		errs = append(errs, errors.New("options.locks needs restores, and none of upkeep, procedures and upgrade: "+
 			"change these, or remove it"))
@@ -187,6 +191,9 @@ func (o Options) requirements() []requirement {
 		{"straggler", "floods", len(o.Floods) > 0},
 		{"straggler", "2 servers", o.Servers > 1},
 		{"tokens", "acls", o.ACLs},
+		{"watchers bulk foreign tokens history procedures turnover", "ailing off", !o.Ailing},
+		{namesOf(ailmentKinds), "ailing", o.Ailing},
+		{namesOf(ailmentKinds), "3 servers in each datacenter", o.Servers >= 3 && (!remote || o.Remote.Servers >= 3)},
 		{namesOf(tokenFaultKinds), "tokens", o.Tokens},
 		{"keys think_ns operations", "clients", clients},
 		{"quiet stranded_leader", "liveness_ns", o.Liveness > 0},

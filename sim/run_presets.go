@@ -27,6 +27,7 @@ var presets = map[string]func(seed uint64) Options{
 	"tokens":   losingTokens,
 	"disks":    losingDisks,
 	"late":     late,
+	"ailing":   ailing,
 	"upgrade":  upgrading,
 	"overload": overloaded,
 	"upkeep":   upkeep,
@@ -56,6 +57,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop
 //	procedures writes that are no commands lose their responses, and wait in paused servers
 //	late     messages of Raft come late or twice, and leases are wrong
+//	ailing   one server at a time is half alive, and reads, ages and the failure tolerance must stay true
 //	upgrade  an earlier release founds the cluster, and an operator upgrades it, rolls back and finishes
 //	overload floods of writes exhaust the processors, and bystanders must be served
 //	upkeep   records of all kinds change, work is refused, and leaders and agents must complete it in time

@@ -37,6 +37,7 @@ type World struct {
 	upgrade        *upgrade     // nil: all agents have this release
 	overload       *overload    // nil: there are no floods
 	tokenHosts     []*tokenHost
+	bulletin       *bulletin // nil: this is a secondary, or the run lacks Options.Ailing
 	wiretap        wiretap
 	history        *lin.History
 	past           past
@@ -57,6 +58,7 @@ type simulation struct {
 	byAddr     map[string]*Host // of every endpoint
 	net        *network
 	clusters   *twoClusters    // nil: each datacenter has one cluster
+	ailment    *ailment        // nil: no server is half alive
 	quietUntil time.Duration   // clients begin nothing before
 	healed     time.Duration   // when all faults ended; 0: not yet
 	twins      int             // made so far
