@@ -28,10 +28,10 @@ var ailmentKinds = []faultKind{
 	ailmentKind("crawling-disk", (*ailment).slowDisk),
 	ailmentKind("cut-from-agents", func(a *ailment) string { return a.cut(a.isCaller, true, true) }),
 	ailmentKind("catching-up", (*ailment).catchUp),
-	ailmentKind("deaf", func(a *ailment) string { return a.cut(a.peersOrAll(), true, false) }),
+	ailmentKind("cut-incoming", func(a *ailment) string { return a.cut(a.peersOrAll(), true, false) }),
 	ailmentKind("cut-from-one", (*ailment).cutFromOne),
 	ailmentKind("removed", (*ailment).remove),
-	ailmentKind("mute", func(a *ailment) string { return a.cut(a.peersOrAll(), false, true) }),
+	ailmentKind("cut-outgoing", func(a *ailment) string { return a.cut(a.peersOrAll(), false, true) }),
 }
 
 // ailmentKind is a fault that strikes the leader, a follower or a nonvoter, if all datacenters are sound.

@@ -109,6 +109,9 @@ func requireCoverage(t *testing.T, coverage map[string]int) {
 		require.Positive(t, coverage[restoredLock+fate], "%s: %s", fate, hint)
 	}
 	require.Positive(t, coverage["keys reverted"], hint)
+	for _, what := range []string{"age of a stale response", "confirmation of a waiting read", "failure tolerance"} {
+		require.Positive(t, coverage[what+" checked"], "%s: %s", what, hint)
+	}
 	require.Positive(t, coverage["autopilot removes a server"], hint)
 	for _, what := range []refusal{refusedWrite, failedRead, failedCatchUp} {
 		require.Positive(t, coverage["refused: "+string(what)], "%s: %s", what, hint)

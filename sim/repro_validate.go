@@ -191,7 +191,7 @@ func (o Options) requirements() []requirement {
 		{"straggler", "floods", len(o.Floods) > 0},
 		{"straggler", "2 servers", o.Servers > 1},
 		{"tokens", "acls", o.ACLs},
-		{"watchers bulk foreign tokens history procedures turnover", "ailing off", !o.Ailing},
+		{"watchers bulk foreign tokens history procedures turnover starts", "ailing off", !o.Ailing},
 		{namesOf(ailmentKinds), "ailing", o.Ailing},
 		{namesOf(ailmentKinds), "3 servers in each datacenter", o.Servers >= 3 && (!remote || o.Remote.Servers >= 3)},
 		{namesOf(tokenFaultKinds), "tokens", o.Tokens},

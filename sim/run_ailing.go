@@ -15,7 +15,7 @@ const (
 
 var ailingWorkloads = []func(*World) []actor{clients, bulletins, toleranceCheckers}
 
-// ailing is the preset in which one server at a time is half alive. Any three seeds in a row have all ailments.
+// ailing is the preset in which one server at a time is half alive. Any three seeds in a row schedule all ailments.
 func ailing(seed uint64) Options {
 	r := prng.New(seed).Fork("options/ailing")
 	o := base("ailing", seed, r)
