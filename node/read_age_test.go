@@ -247,3 +247,32 @@ func TestReadsLeaveASilentServerOfAnotherDatacenter(t *testing.T) {
 	requireIndex(t, index, agent.answers[watch])
 	requireIndex(t, index, agent.answers[read])
 }
+
+func TestARelayConfirmsNoReadThatHasOnlyJustArrived(t *testing.T) {
+	t.Parallel()
+	f := newFederation(t, true)
+	agent, relay := f.in["dc2"][3], f.in["dc2"][0]
+	agent.use(relay)
+	var delayed []transport.Envelope
+	f.intercept = func(from, to *host, e transport.Envelope) bool {
+		if from == agent && to == relay && e.Class == transport.RPC {
+			delayed = append(delayed, e)
+		}
+		return from == agent && e.Class == transport.RPC
+	}
+	watch, began := keyWatch(wire.Stale, 1), f.now
+	watch.Datacenter, watch.Token = "dc1", catalog.Fingerprint(loginRoot)
+	agent.submit(watch)
+	f.pass(6 * time.Second)
+
+	f.cutPort(relay, f.in["dc1"]...)
+	for _, e := range delayed {
+		relay.later(func() { relay.OnMessage(e) })
+	}
+	for range 4 {
+		var confirmed time.Duration
+		agent.Confirm("dc1", func(until time.Duration) { confirmed = until })
+		f.pass(400 * time.Millisecond)
+		require.Equal(t, began, confirmed, "no server of dc1 has seen the read")
+	}
+}

@@ -89,6 +89,7 @@ type attempt struct {
 	id      uint64
 	target  transport.Addr
 	sent    time.Duration
+	arrived time.Duration // see source.arrivalOf; 0: unknown
 	overdue time.Duration // when to stop trusting that the response will come; 0: never
 	bytes   int           // of the command, which may still be in transit
 	bulk    int           // its part of Forwarder.BulkBytes

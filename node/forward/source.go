@@ -18,6 +18,7 @@ type source struct {
 	addr       transport.Addr
 	datacenter string                   // empty: this one
 	probed     time.Duration            // when the last probe began
+	missed     time.Duration            // when a probe last got no response
 	probeAt    time.Duration            // when its state could reach MaxAge
 	busy       bool                     // a probe or a comparison is under way
 	confirmed  map[string]time.Duration // by datacenter: until when the stale reads that wait there missed nothing
@@ -65,6 +66,7 @@ func (f *Forwarder) probeSource(s *source) {
 	}
 	f.askAge(s.addr, s.datacenter, waiting, func(resp *wire.Response) {
 		if !responded(resp) {
+			s.missed = f.now
 			f.askAge(s.addr, s.datacenter, nil, func(resp *wire.Response) { f.onSourceProbed(s, resp) })
 			return
 		}

@@ -133,10 +133,25 @@ func (f *Forwarder) countReader(s *source, c *Call) {
 	if r.relayed = r.relayed || c.relayed; !slices.Contains(r.datacenters, datacenter) {
 		r.datacenters = append(r.datacenters, datacenter)
 	}
-	if at := s.confirmed[datacenter]; at > c.attempt.sent+evaluationTime {
+	if at := s.confirmed[datacenter]; at > c.attempt.sent && at > s.arrivalOf(c, f.now)+evaluationTime {
 		c.times.confirmed = max(c.times.confirmed, at)
 	}
 	f.lowerConfirmed(c)
+}
+
+// arrivalOf is when a read reached a source that has since responded to a later probe. A source cannot vouch for a read
+// at its arrival, least of all a relay. A read normally arrives at once. After trouble it may have waited for its
+// connection, and then only that response bounds the time.
+func (s *source) arrivalOf(c *Call, now time.Duration) time.Duration {
+	a := &c.attempt
+	switch repeated := a.sent > c.times.confirmed+evaluationTime; {
+	case a.arrived != 0:
+	case repeated || s.missed > a.sent:
+		a.arrived = now
+	default:
+		a.arrived = a.sent
+	}
+	return a.arrived
 }
 
 // attend probes a source if that is due, and forgets one that no longer matters.
