@@ -76,12 +76,14 @@ func (d *leaderContact) tick() {
 func (s *server) whoAreYou(c *call, p *wire.WhoAreYou) {
 	ages := s.n.calls.WaitingAges(p.Waiting[:min(len(p.Waiting), maxWaiting)], c.Req.Forwarded)
 	var condition *wire.Condition
+	conn := c.Origin.Conn
 	if len(p.Waiting) == 0 { // the many probes of readers do not need it
-		condition = s.condition()
+		condition, conn = s.condition(), 0
 	}
 	s.n.calls.Respond(c, &wire.Response{KnownLeader: s.hasLeader(), LastContact: s.stateAge(),
 		Reply: &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}},
-			Cluster: string(s.n.Cluster()), Level: s.n.cfg.Level, Left: s.n.lan.left, Ages: ages, Condition: condition}})
+			Cluster: string(s.n.Cluster()), Level: s.n.cfg.Level, Left: s.n.lan.left, Ages: ages, Conn: conn,
+			Condition: condition}})
 }
 
 // maxWaiting bounds the datacenters in one probe, which needs no token.

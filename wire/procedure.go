@@ -251,6 +251,8 @@ type Reply struct {
 	Left bool
 	// Ages answers WhoAreYou.Waiting: for how long the blocking stale reads for each datacenter may have missed commits.
 	Ages []time.Duration
+	// Conn comes with Ages. It is the server's number for the connection that the probe took.
+	Conn uint64
 	// Condition answers WhoAreYou without Waiting. Earlier releases leave it out.
 	Condition *Condition
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.

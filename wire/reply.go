@@ -41,6 +41,7 @@ func (r *Reply) Fields(c *field.Coder) {
 	c.Rare()
 	field.List(c, &r.Ages, func(c *field.Coder, age *time.Duration) { c.Int64((*int64)(age)) })
 	field.Optional(c, &r.Condition)
+	c.Uint64(&r.Conn)
 }
 
 func (s *Condition) Fields(c *field.Coder) {

@@ -49,6 +49,7 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 		*wait = max(0, c.BlockUntil-f.now)
 	}
 	f.host.Agent.Send(target, req, f.isDetour(target, &req))
+	f.askConnection(c)
 }
 
 // forwardedRead returns a copy of a read for the next hop. Only the first server that a client agent asks returns a

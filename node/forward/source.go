@@ -23,6 +23,7 @@ type source struct {
 	busy       bool                     // a probe or a comparison is under way
 	confirmed  map[string]time.Duration // by datacenter: until when the stale reads that wait there missed nothing
 	readers    readers
+	connection connection
 }
 
 // probeGap is the least time between two probes for which no reader has asked.
@@ -71,6 +72,7 @@ func (f *Forwarder) probeSource(s *source) {
 			return
 		}
 		if resp.Reply != nil && len(resp.Reply.Ages) == len(waiting) {
+			f.followConnection(s, resp.Reply.Conn)
 			s.confirmed = map[string]time.Duration{}
 			for i, datacenter := range waiting {
 				s.confirmed[datacenter] = s.probed - resp.Reply.Ages[i]
@@ -149,8 +151,12 @@ func (f *Forwarder) compareSource(s *source, age time.Duration) {
 // leaveSource takes back the reads that now have another server. A default read at the leader has none.
 func (f *Forwarder) leaveSource(s *source) {
 	s.old = false
+	f.recallWaiting(s, func(c *Call) bool { return f.crosses(c.Req) || f.pick(c) != s.addr })
+}
+
+func (f *Forwarder) recallWaiting(s *source, which func(*Call) bool) {
 	for _, id := range f.attemptsOf(func(c *Call) bool { return c.attempt.target == s.addr && f.waits(c) }) {
-		if c := f.sent[id]; c != nil && (f.crosses(c.Req) || f.pick(c) != s.addr) {
+		if c := f.sent[id]; c != nil && which(c) {
 			f.renewHold(c)
 			f.step(c, recalled, input{})
 		}

@@ -170,6 +170,9 @@ func (f *Forwarder) OnUnreachable(server transport.Addr) {
 // OnPeerLost follows OnUnreachable if the connection had requests. Those in unsent never left this machine.
 func (f *Forwarder) OnPeerLost(server transport.Addr, unsent map[uint64]bool) {
 	f.host.Remote.Lost(server)
+	if s := f.waiting.sources[server]; s != nil {
+		s.connection = connection{}
+	}
 	for _, id := range slices.Sorted(maps.Keys(unsent)) {
 		if a, ok := f.earlier[id]; ok && f.crosses(a.call.Req) {
 			f.step(a.call, belated, input{resp: asLate(noPath()), attempt: &a.attempt})
