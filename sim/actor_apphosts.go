@@ -10,16 +10,16 @@ import (
 	"concord/node/local"
 )
 
-// ailment is why the instances of a host must get no traffic.
-type ailment string
+// defect is why the instances of a host must get no traffic.
+type defect string
 
 const (
-	fit       ailment = ""
-	hostGone  ailment = "the host is gone"
-	agentGone ailment = "the agent is gone"
-	appHangs  ailment = "the application hangs"
-	drained   ailment = "the node is drained"
-	nodeFails ailment = "a check of the node fails"
+	fit       defect = ""
+	hostGone  defect = "the host is gone"
+	agentGone defect = "the agent is gone"
+	appHangs  defect = "the application hangs"
+	drained   defect = "the node is drained"
+	nodeFails defect = "a check of the node fails"
 )
 
 // An appHost has a service with a check of the same ID, a service without any, and a check of the node.
@@ -28,12 +28,12 @@ const checkedApp, uncheckedApp, diskCheck = "checked", "unchecked", "disk"
 // appHost runs the services of a client agent, and their checks.
 type appHost struct {
 	loop
-	host    *Host
-	ailment ailment
-	cuts    []func()                         // each repairs a link
-	saved   map[string]local.CheckDefinition // on the agent's disk
-	barred  bool                             // the catalog has learnt that the node is drained or fails
-	sound   bool                             // the catalog has learnt that the host is fit
+	host   *Host
+	defect defect
+	cuts   []func()                         // each repairs a link
+	saved  map[string]local.CheckDefinition // on the agent's disk
+	barred bool                             // the catalog has learnt that the node is drained or fails
+	sound  bool                             // the catalog has learnt that the host is fit
 }
 
 func appHosts(w *World) (all []actor) {
@@ -56,7 +56,7 @@ func (w *World) appHosts() (all []*appHost) {
 	return all
 }
 
-// patientCheck has a timeout that outlasts each ailment, so it has no result while its application hangs.
+// patientCheck has a timeout that outlasts each fault, so it has no result while its application hangs.
 func patientCheck(id string) local.CheckDefinition {
 	return local.CheckDefinition{ID: id, Name: id, TCP: "localhost:80", Interval: second, Timeout: time.Minute}
 }
@@ -68,14 +68,14 @@ func (x *appHost) runChecks() {
 	x.host.input(func() {
 		x.host.node.WithAgent(func(now time.Duration, a *local.State) {
 			status := catalog.HealthPassing
-			if x.ailment != appHangs {
+			if x.defect != appHangs {
 				x.w.checks.verify("agent", a.UpdateCheck(now, checkedApp, status, ""))
 			}
-			if x.ailment == nodeFails {
+			if x.defect == nodeFails {
 				status = catalog.HealthCritical
 			}
 			x.w.checks.verify("agent", a.UpdateCheck(now, diskCheck, status, ""))
-			x.w.checks.verify("agent", a.Maintenance(now, "", x.ailment == drained, "", nil))
+			x.w.checks.verify("agent", a.Maintenance(now, "", x.defect == drained, "", nil))
 		})
 	})
 	x.later()
@@ -85,7 +85,7 @@ func (x *appHost) cure() {
 	for _, repair := range x.cuts {
 		repair()
 	}
-	x.ailment, x.cuts, x.barred, x.sound = fit, nil, false, false
+	x.defect, x.cuts, x.barred, x.sound = fit, nil, false, false
 	x.host.restart()
 }
 

@@ -102,6 +102,10 @@ func (b *bulletin) check() {
 	}
 }
 
+// detourTime is added if the leader of the secondary does not reach the primary. It replicates through another server
+// only once all its own connections have timed out.
+const detourTime = 5 * second
+
 func (b *bulletin) checkSecondary() {
 	for _, h := range b.w.other().hosts {
 		if m := h.disk.machine; m != nil {
@@ -109,7 +113,11 @@ func (b *bulletin) checkSecondary() {
 		}
 	}
 	b.w.cover("delay of replication checked")
-	if err := b.overdue(b.replicated, 0, b.w.Now()); err != nil {
+	at := b.w.Now()
+	if leader := b.w.other().leader(); leader != nil && !leader.reachesQuorum(b.w) {
+		at -= detourTime
+	}
+	if err := b.overdue(b.replicated, 0, at); err != nil {
 		b.w.fail("fresh reads", "the secondary datacenter still %v", err)
 	}
 }

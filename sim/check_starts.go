@@ -10,7 +10,7 @@ import (
 // The checks of Options.Starts: after a start, exactly the instances that are fit are served as healthy.
 
 // detectionTimes count from the election or from the agent's start. Each has two seconds for the way into the catalog.
-var detectionTimes = map[ailment]time.Duration{hostGone: 7 * second, agentGone: 12 * second, appHangs: 10 * second,
+var detectionTimes = map[defect]time.Duration{hostGone: 7 * second, agentGone: 12 * second, appHangs: 10 * second,
 	drained: 3 * second, nodeFails: 3 * second}
 
 type evidenceChecker struct{ taskWatch }
@@ -29,11 +29,11 @@ func (x *evidenceChecker) compare() {
 	}
 	for _, a := range x.w.appHosts() {
 		switch h, served := a.host, a.serves(checkedApp); {
-		case a.ailment == fit && !served:
+		case a.defect == fit && !served:
 			x.pending("live is healthy", healthTime, "the instance on %s (life %d) is not healthy", h.name, h.epoch)
-		case a.ailment != fit && served:
-			x.pending("healthy needs evidence", detectionTimes[a.ailment],
-				"the instance on %s (life %d) is healthy in term %d, though %s", h.name, h.epoch, leader.role.term, a.ailment)
+		case a.defect != fit && served:
+			x.pending("healthy needs evidence", detectionTimes[a.defect],
+				"the instance on %s (life %d) is healthy in term %d, though %s", h.name, h.epoch, leader.role.term, a.defect)
 		}
 	}
 }
@@ -45,12 +45,12 @@ func (c *checkers) checkInstances() {
 		anyServed := served || a.serves(uncheckedApp)
 		switch {
 		case a.barred && anyServed:
-			c.w.fail("drained stays out", "an instance on %s is healthy again, though %s", a.host.name, a.ailment)
-		case a.sound && a.ailment == fit && !served && c.w.run.onlyStarts():
+			c.w.fail("drained stays out", "an instance on %s is healthy again, though %s", a.host.name, a.defect)
+		case a.sound && a.defect == fit && !served && c.w.run.onlyStarts():
 			c.w.fail("starts leave no gap", "the instance on %s is no longer healthy, though it is fit", a.host.name)
 		}
-		a.barred = !anyServed && (a.ailment == drained || a.ailment == nodeFails)
-		a.sound = served && a.ailment == fit && a.keepsStatuses()
+		a.barred = !anyServed && (a.defect == drained || a.defect == nodeFails)
+		a.sound = served && a.defect == fit && a.keepsStatuses()
 	}
 }
 

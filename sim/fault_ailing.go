@@ -30,8 +30,9 @@ var ailmentKinds = []faultKind{
 	ailmentKind("catching-up", (*ailment).catchUp),
 	ailmentKind("cut-incoming", func(a *ailment) string { return a.cut(a.peersOrAll(), true, false) }),
 	ailmentKind("cut-from-one", (*ailment).cutFromOne),
-	ailmentKind("removed", (*ailment).remove),
+	ailmentKind("forgotten", (*ailment).forget),
 	ailmentKind("cut-outgoing", func(a *ailment) string { return a.cut(a.peersOrAll(), false, true) }),
+	ailmentKind("removed", (*ailment).remove), // it ends a run, because the leader may take a minute to undo it
 }
 
 // ailmentKind is a fault that strikes the leader, a follower or a nonvoter, if all datacenters are sound.
@@ -142,6 +143,11 @@ func (a *ailment) catchUp() string {
 	a.after(a.rng.Duration(second, 6*second), h.restart)
 	a.atEnd(func() { d.slowApply = 0 })
 	return fmt.Sprintf("catches up in steps of %v (wiped: %v)", d.slowApply, wipes)
+}
+
+func (a *ailment) forget() string {
+	a.host.w.net.forget(a.host)
+	return "is behind a NAT that forgets its connections"
 }
 
 func (a *ailment) remove() string {

@@ -39,11 +39,15 @@ func (n *nemesis) oneLink(r *prng.Rand) string {
 func (n *nemesis) halfOpen(r *prng.Rand) string {
 	hosts, text := n.some(r)
 	for _, h := range hosts {
-		for _, s := range n.w.net.endsAt(h) {
-			s.conn.forgotten = true
-		}
+		n.w.net.forget(h)
 	}
 	return "a NAT forgets the connections of " + text
+}
+
+func (n *network) forget(h *Host) {
+	for _, s := range n.endsAt(h) {
+		s.conn.forgotten = true
+	}
 }
 
 // some is one host or, in one of three cases, all.

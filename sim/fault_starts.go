@@ -25,16 +25,16 @@ func starts(seed uint64) Options {
 	return o
 }
 
-// unfitStart gives a client agent's host an ailment, and restarts that agent or all. It waits until all instances are
+// unfitStart gives a client agent's host a defect, and restarts that agent or all. It waits until all instances are
 // healthy, because only then has the catalog something to get wrong.
 func (n *nemesis) unfitStart(r *prng.Rand) string {
 	all := n.w.appHosts()
-	if len(all) == 0 || slices.ContainsFunc(all, func(x *appHost) bool { return x.ailment != fit || !x.serves(checkedApp) }) {
+	if len(all) == 0 || slices.ContainsFunc(all, func(x *appHost) bool { return x.defect != fit || !x.serves(checkedApp) }) {
 		return ""
 	}
 	x := pick(r, all...)
-	x.ailment = pick(r, hostGone, hostGone, agentGone, appHangs, appHangs, drained, nodeFails)
-	switch h := x.host; x.ailment {
+	x.defect = pick(r, hostGone, hostGone, agentGone, appHangs, appHangs, drained, nodeFails)
+	switch h := x.host; x.defect {
 	case hostGone:
 		for _, l := range n.between(func(a, b int) bool { return n.w.hosts[a] == h || n.w.hosts[b] == h }) {
 			x.cuts = append(x.cuts, n.w.net.Cut(l))
@@ -52,8 +52,8 @@ func (n *nemesis) unfitStart(r *prng.Rand) string {
 		n.w.After(2*second, "unfit restart", h.index, func() { n.restartInAnyWay(r, h) })
 	}
 	n.lasts(r, 17*second, 20*second, x.cure)
-	n.w.cover("a start while " + string(x.ailment))
-	return x.host.name + ": " + string(x.ailment)
+	n.w.cover("a start while " + string(x.defect))
+	return x.host.name + ": " + string(x.defect)
 }
 
 // blackout crashes all hosts, and starts them again except one. With forget they lose their saved members.

@@ -211,7 +211,7 @@ func (o Options) requirements() []requirement {
 		{"hold", "2 servers", max(o.Servers, o.Remote.Servers) >= 2},
 		{"vm-pause slow-clocks", "3 servers", max(o.Servers, o.Remote.Servers) >= 3},
 		{"ring", "5 servers", max(o.Servers, o.Remote.Servers) >= 5},
-		{"half-open", "network.tcp", o.Network.TCP},
+		{"half-open forgotten", "network.tcp", o.Network.TCP},
 		{namesOf(foreignFaultKinds), "foreign", o.Foreign > 0},
 		{namesOf(restoreFaultKinds), "restores", o.Restores},
 		{namesOf(clusterFaultKinds), "clusters", o.Clusters},

@@ -16,6 +16,8 @@ var ailing = []Mutant{
 	{Name: "probe-ignores-age", What: "any response to a probe confirms the reads that wait at its server",
 		File: "node/forward/source.go", Preset: "ailing", Old: "s.probed - resp.Reply.Ages[i]",
 		New: "s.probed - 0*resp.Reply.Ages[i]"},
+	{Name: "probe-on-new-connection", What: "a probe confirms reads whose responses are stuck in a replaced connection",
+		File: "node/forward/connection.go", Preset: "ailing", Old: "k.number != number", New: "false"},
 	{Name: "hung-voter-is-healthy", What: "autopilot counts on each voter that responds to heartbeats",
 		File: "raft/autopilot/autopilot.go", Preset: "ailing", Old: "s.follows && f.Trouble == NoTrouble,", New: "s.follows,"},
 	{Name: "broken-link-ignored", What: "autopilot counts on two followers that cannot reach each other",
