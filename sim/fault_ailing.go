@@ -16,6 +16,7 @@ type ailment struct {
 	rng          *prng.Rand
 	since, until time.Duration // never: the server is still on its way to being a nonvoter
 	removed      bool          // by an operator
+	withholds    bool          // its responses to all but its peers
 	stopAt       time.Duration // from when on an operator would stop a server; never: none will
 	stopped      *Host         // by that operator
 }
@@ -26,7 +27,7 @@ var ailmentKinds = []faultKind{
 	ailmentKind("stuck-state", (*ailment).stickState),
 	ailmentKind("long-pause", (*ailment).pause),
 	ailmentKind("crawling-disk", (*ailment).slowDisk),
-	ailmentKind("cut-from-agents", func(a *ailment) string { return a.cut(a.isCaller, true, true) }),
+	ailmentKind("cut-from-agents", (*ailment).cutFromAgents),
 	ailmentKind("catching-up", (*ailment).catchUp),
 	ailmentKind("cut-incoming", func(a *ailment) string { return a.cut(a.peersOrAll(), true, false) }),
 	ailmentKind("cut-from-one", (*ailment).cutFromOne),
@@ -46,6 +47,9 @@ func ailmentKind(name string, strike func(*ailment) string) faultKind {
 		a := &ailment{host: w.leader(), rng: r, since: never, until: never, stopAt: never}
 		if place != "leader" {
 			a.host = a.anyPeer()
+		}
+		if place == "follower" && w.asked != nil && w.asked != w.leader() { // one without readers would show little
+			a.host = w.asked
 		}
 		w.ailment = a
 		n.heal = append(n.heal, func() { w.ailment = nil })
@@ -165,8 +169,21 @@ func (a *ailment) afflicts(h *Host) bool { return a != nil && a.host == h }
 
 func (a *ailment) isPeer(h *Host) bool { return h.server && h.w == a.host.w }
 
-// isCaller holds for client agents, and for all of the other datacenter.
-func (a *ailment) isCaller(h *Host) bool { return !a.isPeer(h) }
+// cutFromAgents mostly acts like a stuck proxy, which neither TCP's timeouts nor gossip reveal.
+func (a *ailment) cutFromAgents() string {
+	if a.withholds = a.host.w.run.Network.TCP && a.rng.Chance(3, 4); a.withholds {
+		return "has its responses to agents held up"
+	}
+	return a.cut(func(h *Host) bool { return !a.isPeer(h) }, true, true)
+}
+
+// holdsUntil is the time before which a response does not arrive. There may be no ailment.
+func (a *ailment) holdsUntil(from, to *Host) time.Duration {
+	if a.afflicts(from) && a.withholds && !a.isPeer(to) {
+		return a.until
+	}
+	return 0
+}
 
 func (a *ailment) peersOrAll() func(*Host) bool {
 	return pick(a.rng, a.isPeer, func(*Host) bool { return true })

@@ -25,7 +25,7 @@ func ailing(seed uint64) Options {
 	if o.Think = 2 * second; seed%2 == 0 { // an idle cluster, in which no write may reveal a fault
 		o.Think = 30 * second
 	}
-	if r.Chance(1, 4) {
+	if seed%5 == 0 {
 		o.Servers, o.Agents, o.Remote = 3, 1, Remote{Servers: 3, Agents: 1, Latency: r.Duration(5*ms, 80*ms)}
 	}
 	for i := range uint64(ailingRounds) {
