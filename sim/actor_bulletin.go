@@ -135,5 +135,5 @@ func (h *Host) reachesQuorum(w *World) bool {
 	reached := slices.DeleteFunc(w.voters(), func(v *Host) bool {
 		return v.state != hostUp || w.ailment.afflicts(v) || !w.net.Connected(h.linkTo(v))
 	})
-	return len(reached) > w.checks.proposed.Voters()/2
+	return len(reached) > w.configuration().Voters()/2
 }

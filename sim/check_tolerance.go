@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/raft"
 	"concord/sim/invariants"
 	"concord/wire"
 )
@@ -32,12 +33,12 @@ func (x *toleranceChecker) ask() {
 	if a == nil || a.host.w != w || a.stopped != nil || w.Now()-promisedDelay < a.since {
 		return
 	}
-	h, asked, voters := w.nemesis.anyServer(x.rng), w.Now(), w.checks.proposed.VoterIDs()
+	h, asked, voters := w.nemesis.anyServer(x.rng), w.Now(), w.configuration().VoterIDs()
 	if h.state != hostUp {
 		return
 	}
 	h.request(asOperator(&wire.Request{Procedure: &wire.AutopilotHealth{}}), func(resp *wire.Response) {
-		unchanged := w.ailment == a && a.stopped == nil && slices.Equal(voters, w.checks.proposed.VoterIDs())
+		unchanged := w.ailment == a && a.stopped == nil && slices.Equal(voters, w.configuration().VoterIDs())
 		if resp.Code != wire.OK || !unchanged {
 			return
 		}
@@ -50,9 +51,17 @@ func (x *toleranceChecker) ask() {
 	})
 }
 
+// configuration is the newest one. The first comes from the bootstrap, so no leader has proposed it.
+func (w *World) configuration() raft.Configuration {
+	if len(w.checks.proposed.Servers) == 0 {
+		return w.checks.change.Newest()
+	}
+	return w.checks.proposed
+}
+
 // voters are the hosts that have a vote in the newest configuration.
 func (w *World) voters() []*Host {
-	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *Host) bool { return !w.checks.proposed.HasVoter(h.raftID()) })
+	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *Host) bool { return !w.configuration().HasVoter(h.raftID()) })
 }
 
 // trueTolerance follows from the faults, and not from what a server believes. A slow server counts as working, so only

@@ -72,7 +72,7 @@ func (a *ailment) awaitNonvoter(then func()) {
 	a.after(500*ms, func() {
 		h := a.host
 		h.restart()
-		if s, member := h.w.checks.proposed.Server(h.raftID()); member && s.Suffrage == raft.Nonvoter {
+		if s, member := h.w.configuration().Server(h.raftID()); member && s.Suffrage == raft.Nonvoter {
 			a.after(2*second, then)
 		} else {
 			a.awaitNonvoter(then)

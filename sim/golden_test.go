@@ -25,8 +25,8 @@ const (
 
 // firstTierSeeds are the golden seeds that the first tier runs. Of any other preset it runs seed 1. A preset has
 // several if they add kinds of faults or networks (see `go run ./cmd/sim -coverage`), or if other tests need them.
-var firstTierSeeds = map[string][]uint64{"calm": {3}, "clusters": {1, 3}, "liveness": {1, 2, 3}, "real": {1, 3},
-	"restore": {2, 3}, "swarm": {1, 2, 3}, "torture": {1, 2}, "wan": {1, 2}}
+var firstTierSeeds = map[string][]uint64{"ailing": {2}, "calm": {3}, "clusters": {1, 3}, "liveness": {1, 2, 3},
+	"real": {1, 3}, "restore": {2, 3}, "swarm": {1, 2, 3}, "torture": {1, 2}, "wan": {1, 2}}
 
 // goldenRuns lists the seeds of goldenFile, in its order.
 func goldenRuns() (all []presetSeed) {

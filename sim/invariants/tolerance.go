@@ -15,6 +15,9 @@ type Tolerance struct {
 
 // Reported checks a failure tolerance. 0 promises nothing.
 func (t Tolerance) Reported(tolerance int) error {
+	if tolerance > len(t.Voters) {
+		return fmt.Errorf("the failure tolerance is %d, but the only voters are %v", tolerance, t.Voters)
+	}
 	if stopped := t.fatal(nil, t.Voters, tolerance); stopped != nil {
 		return fmt.Errorf("the failure tolerance is %d, but %v cannot commit without %v", tolerance, t.Voters, stopped)
 	}
