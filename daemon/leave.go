@@ -55,6 +55,12 @@ func (a *Agent) Leave(ctx context.Context) error {
 }
 
 func (a *Agent) mayLeave(ctx context.Context) (refusal error) {
+	checking, checked := context.WithTimeout(ctx, mayLeaveTime)
+	defer checked()
+	if err := a.runner.Call(ctx, func(n *node.Node) { n.RecheckServers(checked) }); err != nil {
+		return err
+	}
+	<-checking.Done()
 	for range mayLeaveTime / mayLeavePause {
 		var found error
 		if err := a.runner.Call(ctx, func(n *node.Node) { found = n.MayLeave() }); err != nil {

@@ -124,3 +124,30 @@ func TestServerLeavesAClusterThatHasNoQuorumAnyway(t *testing.T) {
 	require.NoError(t, c.hosts[0].MayLeave())
 	c.hosts[0].leaves()
 }
+
+func TestLeaveNoticesAServerThatHasJustFailed(t *testing.T) {
+	t.Parallel()
+	for _, fail := range []func(*host){(*host).crash, func(h *host) { h.paused = true }} {
+		c, follower := shippedCluster(t, func(*Config) {})
+		leaver, checked := c.boss(), false
+		fail(follower)
+		leaver.RecheckServers(func() { checked = true })
+		c.until("the servers are checked", func() bool { return checked })
+		require.ErrorIs(t, leaver.MayLeave(), ErrVoteNeeded)
+	}
+}
+
+func TestAFollowerMayLeaveIfOnlyItMissesAnother(t *testing.T) {
+	t.Parallel()
+	c, leaver := shippedCluster(t, func(*Config) {})
+	for _, other := range c.hosts {
+		if other != leaver && other != c.boss() {
+			c.cutPort(leaver, other)
+			c.pass(12 * time.Second)
+			require.NoError(t, leaver.MayLeave())
+			c.cutPort(other, c.hosts...)
+			c.pass(8 * time.Second)
+			require.ErrorIs(t, leaver.MayLeave(), ErrVoteNeeded)
+		}
+	}
+}

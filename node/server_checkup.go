@@ -113,15 +113,24 @@ func (p *checkup) noteMatch(now time.Duration, match uint64, lacksEntries bool) 
 }
 
 func (k *checkups) ask(id raft.ID) {
-	n, p, addr := k.s.n, k.peers[id], k.s.addrs[id]
-	if p == nil || p.asking || addr == "" {
+	if p := k.peers[id]; p != nil && !p.asking {
+		p.asked, p.asking = k.s.n.now, true
+		k.check(id, p, func() { p.asking = false })
+	}
+}
+
+// check asks a server how it is, and calls done when the result is noted.
+func (k *checkups) check(id raft.ID, p *checkup, done func()) {
+	n, addr, asked := k.s.n, k.s.addrs[id], k.s.n.now
+	if addr == "" {
+		done()
 		return
 	}
-	p.asked, p.asking = n.now, true
 	n.askAt(addr, &wire.WhoAreYou{}, checkupInterval, func(resp *wire.Response) {
-		if p.asking, p.missed = false, !isFrom(resp, id); !p.missed {
-			p.note(n.now, resp)
+		if p.missed = !isFrom(resp, id); !p.missed {
+			p.note(asked, n.now, resp)
 		}
+		done()
 	})
 }
 
@@ -131,7 +140,7 @@ func isFrom(resp *wire.Response, id raft.ID) bool {
 	return r != nil && len(r.Servers) == 1 && r.Servers[0].ID == string(id)
 }
 
-func (p *checkup) note(now time.Duration, resp *wire.Response) {
+func (p *checkup) note(asked, now time.Duration, resp *wire.Response) {
 	if !p.responds(now) {
 		p.since = now
 	}
@@ -140,7 +149,7 @@ func (p *checkup) note(now time.Duration, resp *wire.Response) {
 		p.condition, p.age, p.fresh = wire.Condition{}, 0, 0
 		return
 	}
-	p.condition, p.fresh = *resp.Reply.Condition, max(0, p.asked-resp.LastContact)
+	p.condition, p.fresh = *resp.Reply.Condition, max(0, asked-resp.LastContact)
 	if resp.KnownLeader { // during an election all states age, through no fault of theirs
 		p.age = resp.LastContact
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"concord/node/forward"
 	"concord/raft"
 	raftquorum "concord/raft/quorum"
 	"concord/swim"
@@ -21,6 +22,28 @@ var ErrVoteNeeded = errors.New("the other servers need this one for their quorum
 // errNotRemoved is the result of a departure that is overdue.
 var errNotRemoved = fmt.Errorf("%w, and no leader has removed it yet: start or reconnect them. It exits once it is "+
 	"removed. If you stop it before, keep its data, and start it again", ErrVoteNeeded)
+
+// RecheckServers precedes MayLeave, because a server may have died since its last checkup. It calls done when those that
+// seemed alive have responded, or failed to.
+func (n *Node) RecheckServers(done func()) {
+	n.begin()
+	pending := 1
+	ended := func() {
+		if pending--; pending == 0 {
+			done()
+		}
+	}
+	defer ended()
+	if n.server == nil {
+		return
+	}
+	for _, id := range n.server.config.VoterIDs() {
+		if p := n.server.checkups.peers[id]; p != nil && !p.missed && n.server.remains(id) {
+			pending++
+			n.server.checkups.check(id, p, ended)
+		}
+	}
+}
 
 // MayLeave fails if the cluster works now, but would have no quorum after the removal of this server.
 func (n *Node) MayLeave() error {
@@ -46,13 +69,21 @@ func (s *server) stayingVoters(config raft.Configuration) (fit int, unfit []stri
 	for _, id := range config.VoterIDs() {
 		switch p := s.checkups.of(id); {
 		case !s.remains(id):
-		case p.missed || p.condition.DiskWait >= s.maxSilence():
+		case p.missed && !s.onlyLeaderReaches(id) || p.condition.DiskWait >= s.maxSilence():
 			unfit = append(unfit, s.nameOf(id))
 		default:
 			fit++
 		}
 	}
 	return fit, unfit
+}
+
+// onlyLeaderReaches tells whether a server that does not respond to this one works all the same. If it had died when it
+// fell silent here, the leader would have reported that by now. A leader of an earlier release reports nothing.
+func (s *server) onlyLeaderReaches(id raft.ID) bool {
+	leader := s.checkups.of(s.leader)
+	return !leader.missed && leader.fresh > s.checkups.of(id).heard+forward.MaxAge+checkupInterval &&
+		!slices.Contains(leader.condition.Unreachable, string(id))
 }
 
 // isNeeded tells whether servers that remain would lose their quorum, now or for good, if this one exited.
