@@ -16,8 +16,8 @@ const (
 	// justConfirmed is the age up to which a hit does not ask for a newer confirmation.
 	justConfirmed = 250 * time.Millisecond
 	// refetchPatience is how long a client waits for the servers if it would also take the old answer. After a failure,
-	// such clients do not wait again for refetchPause, unless the answer is confirmed meanwhile.
-	refetchPatience, refetchPause = time.Second, 30 * time.Second
+	// such clients do not wait again until the answer has been confirmed.
+	refetchPatience = time.Second
 )
 
 // Freshness is what a client demands of an answer from the cache, over HTTP by its header Cache-Control. MaxAge is 0 if
@@ -200,7 +200,7 @@ func (r *cachedRead) refetch(ctx context.Context, want Freshness) *wire.Response
 // tryRefetch is refetch for a client that takes the old answer during an outage. It returns nil in that case.
 func (r *cachedRead) tryRefetch(ctx context.Context, want Freshness) *wire.Response {
 	c, k := r.cache, r.answer
-	if seen := c.stateOf(k); seen.outage.After(seen.current) && time.Since(seen.outage) < refetchPause {
+	if seen := c.stateOf(k); seen.outage.After(seen.current) {
 		return nil
 	}
 	brief, cancel := context.WithTimeout(ctx, refetchPatience)
