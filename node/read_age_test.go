@@ -101,13 +101,12 @@ func TestOnlyOneReadWaitsForServersOutOfReach(t *testing.T) {
 			(from == follower || from == agent) != (to == follower || to == agent)
 	}
 	c.pass(10 * time.Second)
+	require.Equal(t, wire.NoLeader, agent.ask(keyRead(wire.Default)).Code)
 	begun := c.now
-	agent.use(follower) // its failed writes have made it try the others
 	requireIndex(t, index, agent.ask(keyRead(wire.Stale)))
 	require.Less(t, c.now-begun, 500*time.Millisecond)
 	for range 10 {
-		c.pass(3 * time.Second)
-		agent.use(follower)
+		require.Equal(t, wire.NoLeader, agent.ask(keyRead(wire.Default)).Code) // which must not turn it to a silent server
 		for _, h := range []*host{agent, follower} {
 			resp := h.askNow(keyRead(wire.Stale))
 			requireIndex(t, index, resp)
@@ -115,6 +114,21 @@ func TestOnlyOneReadWaitsForServersOutOfReach(t *testing.T) {
 		}
 		require.False(t, follower.server.view.MayRelay(keyRead(wire.Stale), c.now), "the quick path stays open")
 	}
+}
+
+func TestAnOldResponseIsKeptIfNoServerIsFresher(t *testing.T) {
+	t.Parallel()
+	c, follower, _, index := readingCluster(t, 3)
+	c.cutPort(follower, c.hosts[:3]...)
+	c.pass(10 * time.Second)
+	agent := c.hosts[3]
+	agent.use(follower)
+	token, begun := agent.submit(keyRead(wire.Stale)), c.now
+	c.intercept = func(from, _ *host, e transport.Envelope) bool { // only that first attempt gets through
+		return e.Class == transport.Raft || e.Class == transport.RPC && from != follower
+	}
+	requireIndex(t, index, agent.await(token))
+	require.Less(t, c.now-begun, 500*time.Millisecond)
 }
 
 func TestReadersMoveOnlyIfFewServersLag(t *testing.T) {

@@ -22,9 +22,11 @@ const (
 	HoldAge = 8 * time.Second
 	// UnknownAge is the age of a state that no leader has confirmed since its server started. It may be long.
 	UnknownAge = 365 * 24 * time.Hour
-	// fresherBy is how many times younger a state must be to count as fresher. The age of a server that lags steadily
-	// swings by a factor of two, so a smaller one would move readers back and forth.
-	fresherBy = 4
+	// CurrentAge is the age up to which a server keeps up with its leader.
+	CurrentAge = MaxAge / 4
+	// fresherBy is how many times younger any other state must be to count as fresher. A server that lags applies large
+	// batches, so its age swings widely, and a small factor would move readers back and forth.
+	fresherBy = 32
 	// comparisonHold is how long reads wait for a comparison, besides the time on the network.
 	comparisonHold = 200 * time.Millisecond
 	// comparisonInterval is the pause between two comparisons while no server is fresher.
@@ -112,14 +114,25 @@ func (f *Forwarder) compare(age time.Duration, datacenter string, servers []tran
 			continue
 		}
 		f.askAge(server, datacenter, []string{datacenter}, func(resp *wire.Response) {
+			if !responded(resp) {
+				f.noteSilent(server)
+			}
 			age, known := ageIn(resp)
 			k.count(server, age, known && resp.KnownLeader)
 		})
 	}
 }
 
+// noteSilent makes a client agent ask a server last. Even one without a leader is better, because it serves stale reads.
+func (f *Forwarder) noteSilent(server transport.Addr) {
+	if !f.isServer() {
+		f.host.Local.Lost(server)
+		f.host.Local.Failed(server)
+	}
+}
+
 func (k *comparison) count(server transport.Addr, age time.Duration, follows bool) {
-	if k.pending--; age <= k.age/fresherBy {
+	if k.pending--; age <= max(CurrentAge, k.age/fresherBy) {
 		k.fresher[server] = true
 	}
 	if k.fresher[server] || !follows {

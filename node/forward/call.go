@@ -106,7 +106,7 @@ type retries struct {
 	outdated       []transport.Addr // the targets that could not read it
 	remote         int              // how many attempts the servers of another datacenter did not take
 	giveUpAt       time.Duration    // see failUnreachable
-	oldAt          transport.Addr   // the first server whose response was too old
+	old            *oldResponse     // the first response that was too old; nil: none was
 	parkedIn       string           // wire.Response.Parked
 	idOnly         bool             // the next attempt may leave out a long command
 	wasLate        bool             // a target has refused an attempt as late

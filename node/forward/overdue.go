@@ -119,6 +119,9 @@ func (f *Forwarder) probeTarget(c *Call) {
 	f.overdueIn(c, 2*limit)
 	c.state, c.attempt.probes = probing, a.probes+1
 	f.Ask(a.target, f.probeFor(c), limit, func(resp *wire.Response) {
+		if !responded(resp) {
+			f.noteSilent(a.target)
+		}
 		f.stepAttempt(a.id, probed, input{resp: resp})
 		if !responded(resp) && !f.isServer() && !f.seeking {
 			f.seekServer(f.host.Local.Len() - 1)
@@ -156,6 +159,7 @@ func (f *Forwarder) seekServer(tries int) {
 	}
 	f.Ask(target, probeOf(""), 2*MaxTransit+f.host.Clock.RoundTrip(target), func(resp *wire.Response) {
 		if f.seeking = false; !responded(resp) {
+			f.noteSilent(target)
 			f.seekServer(tries - 1)
 		}
 	})

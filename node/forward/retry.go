@@ -74,7 +74,7 @@ func (f *Forwarder) resendOrRespond(c *Call, resp *wire.Response) {
 		f.resend(c)
 	case resp.Code == wire.NotLeader && c.retries.leaderless:
 		f.respond(c, NoLeader())
-	case f.rereadIfOld(c, resp):
+	case f.holdIfOld(c, resp):
 	default:
 		f.respond(c, resp)
 	}

@@ -22,8 +22,9 @@ const (
 func (f *Forwarder) onRouted(c *Call, _ input) { f.route(c) }
 
 func (f *Forwarder) onWake(c *Call, _ input) {
-	f.leave(c)
-	f.route(c)
+	if f.leave(c); !f.keepsOld(c) {
+		f.route(c)
+	}
 }
 
 // route decides what happens to a call next. Each function in a condition reports whether it has dealt with the call.

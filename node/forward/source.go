@@ -85,6 +85,7 @@ func (f *Forwarder) probeSource(s *source) {
 func (f *Forwarder) onSourceProbed(s *source, resp *wire.Response) {
 	switch age, known := ageIn(resp); {
 	case !responded(resp):
+		f.noteSilent(s.addr)
 		f.compareSource(s, UnknownAge)
 	case !known: // it is too busy to tell, or of an earlier release
 		f.restSource(s, comparisonInterval)
@@ -103,9 +104,16 @@ func (f *Forwarder) restSource(s *source, pause time.Duration) {
 	f.sweepBy(f.now)
 }
 
-// rereadIfOld takes the response to a stale read, and reports whether the read is repeated because it is too old. It is
-// repeated after the first comparison, and leaves at most one server in this way.
-func (f *Forwarder) rereadIfOld(c *Call, resp *wire.Response) bool {
+// oldResponse is the response to a stale read, while the read waits for a comparison of its source.
+type oldResponse struct {
+	resp    *wire.Response // nil: the read has moved on
+	source  *source
+	arrived time.Duration
+}
+
+// holdIfOld takes the response to a stale read, and reports whether it keeps that back until it is known whether another
+// server is fresher. It does so only once for each read.
+func (f *Forwarder) holdIfOld(c *Call, resp *wire.Response) bool {
 	ofTarget := !f.forOtherDatacenter(c.Req) || f.goesAbroad(c)
 	if resp.LastContact < MaxAge || !MayMove(c.Req) || !ofTarget || !f.tellsAge(c.attempt.target) {
 		return false
@@ -118,11 +126,29 @@ func (f *Forwarder) rereadIfOld(c *Call, resp *wire.Response) bool {
 	if s.begin(f.now + comparisonHold + min(3*network, ageTimeout)); first && !s.busy {
 		f.compareSource(s, resp.LastContact)
 	}
-	if c.retries.oldAt != "" && c.retries.oldAt != s.addr {
+	if c.retries.old != nil || !f.holdForComparison(c, &s.suspicion, resp.LastContact) {
 		return false
 	}
-	c.retries.oldAt = s.addr
-	return f.holdForComparison(c, &s.suspicion, resp.LastContact)
+	c.retries.old = &oldResponse{resp, s, f.now}
+	return true
+}
+
+// keepsOld deals with a read that holdIfOld has held, and reports false if it is to be routed again. Without a fresher
+// server it gets the old response, because another attempt might get none.
+func (f *Forwarder) keepsOld(c *Call) bool {
+	old := c.retries.old
+	if old == nil || old.resp == nil {
+		return false
+	}
+	if !old.source.old {
+		old.resp = nil
+		return false
+	}
+	if !f.holdForComparison(c, &old.source.suspicion, old.resp.LastContact) {
+		old.resp.LastContact += f.now - old.arrived
+		f.respond(c, old.resp)
+	}
+	return true
 }
 
 // compareSource moves the readers of a source whose state has some age, if other servers are fresher.

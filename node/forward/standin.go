@@ -30,7 +30,7 @@ func (f *Forwarder) FoundNoStandIn() bool {
 func (f *Forwarder) CheckOwnAge() time.Duration {
 	s, age := &f.standIn, f.ownAge()
 	switch {
-	case age <= MaxAge/fresherBy:
+	case age <= CurrentAge:
 		s.old, s.server = false, ""
 	case age >= MaxAge && s.server == "" && f.now >= s.compareAt:
 		s.begin(f.now + comparisonHold)

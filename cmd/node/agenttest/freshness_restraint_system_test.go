@@ -136,4 +136,7 @@ func checkReadersStay(w *World, serverOf map[*Agent]*Agent) {
 	w.Log("the oldest response had the age", oldest)
 	assert.Zero(w, moved, "reads that went to another server")
 	assert.Zero(w, relayed, "reads that the leader served")
+	for _, server := range serverOf {
+		assert.NotContains(w, server.Log(), "relaying stale reads")
+	}
 }

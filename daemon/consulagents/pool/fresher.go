@@ -27,8 +27,6 @@ const (
 )
 
 const (
-	// freshAge is the age of its state up to which a server responds.
-	freshAge = forward.MaxAge / 4
 	// roundPause is the time between two rounds of probes, and agentPause that between two agents in a round.
 	roundPause, agentPause = time.Second, time.Millisecond
 	// sampledAgents is how many agents a round has while no server responds, so that an outage causes little traffic.
@@ -89,7 +87,7 @@ func (r probeReceiver) NotifyMsg(message []byte) {
 	server, isServer := named(v.servers, serverName)
 	switch agent, isAgent := named(v.agents, agentName); {
 	case !isServer || !isAgent:
-	case message[0] == freshProbe && p.server.StateAge() <= freshAge:
+	case message[0] == freshProbe && p.server.StateAge() <= forward.CurrentAge:
 		r.m.sendThrough(agent, server, freshReply)
 	case message[0] == freshReply && p.cutOff.Load():
 		p.foundFresher.Store(true)
