@@ -68,11 +68,19 @@ func (w *diskWatch) written() {
 	w.writing()
 }
 
+// mayHandOver tells whether another voter should lead. The disks of all may be stuck. So while no entry waits,
+// the others get the time to probe theirs, and to report the result.
+func (w *diskWatch) mayHandOver() bool {
+	pending := w.s.log.Pending
+	idle := len(pending) == 1 && pending[0].LastIndex == 0
+	return (!idle || w.owed() >= w.s.maxSilence()+2*(checkupInterval+recheckInterval)) && w.s.successor(anyVoter) != ""
+}
+
 // tick checks the oldest write. While that is stuck, a leader offers its place to another voter, again and again. The
 // followers can replicate and commit without this disk.
 func (w *diskWatch) tick() {
 	s, oldest := w.s, w.s.log.Pending[0].Begun
-	report, handOver := w.writes.Check(s.n.now, s.log.OwedSince(), w.patience(), s.successor(anyVoter) != "")
+	report, handOver := w.writes.Check(s.n.now, s.log.OwedSince(), w.patience(), w.mayHandOver())
 	if report {
 		s.n.log(Error, "raft", "a write to the raft log has not completed: is the disk stuck?",
 			"for", s.n.now-oldest, "leader", s.leads())

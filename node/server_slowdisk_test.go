@@ -104,3 +104,23 @@ func TestHeartbeatsWaitForNoEntries(t *testing.T) {
 	require.Same(t, leader, c.boss())
 	require.Equal(t, term, leader.server.term)
 }
+
+// Shared storage stalls for all servers at once. Idle followers notice that only with their next probes.
+func TestAnIdleLeaderStaysWhileAllDisksHang(t *testing.T) {
+	t.Parallel()
+	for phase := range 8 {
+		c, _ := shippedCluster(t, func(*Config) {})
+		c.pass(time.Duration(phase) * checkupInterval / 8)
+		leader := c.boss()
+		c.intercept = func(_, _ *host, e transport.Envelope) bool { // the cluster stays idle
+			return e.Class == transport.RPC && e.Payload[0] == rpcRequest && PriorityOf(&e) != Prompt
+		}
+		leader.coordinate.at = never
+		c.pass(10 * time.Second)
+		for _, h := range c.hosts {
+			h.stuck = true
+		}
+		c.pass(20 * time.Second)
+		require.False(t, leader.said("transferring leadership because of the stuck disk"), phase)
+	}
+}
