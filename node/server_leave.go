@@ -102,6 +102,10 @@ func (s *server) isNeeded() bool {
 		})
 	}
 	size := raftquorum.Size(config.Voters())
+	gone := func(id raft.ID) bool { return !s.remains(id) && s.checkups.of(id).missed }
+	if len(slices.DeleteFunc(config.VoterIDs(), gone)) < size { // only a recovery helps, and that needs all stopped
+		return false
+	}
 	return fit+len(unfit) < size || fit+1 == size
 }
 
