@@ -45,6 +45,7 @@ func (q *request) peers() (names []string, _ error) {
 		return nil, nil
 	}
 	if err := responseError(resp); err != nil { // a client would keep a list without the peers until the next change
+		q.setEmptyHeaders()
 		return nil, err
 	}
 	q.newest = max(q.newest, resp.Answer.Index) // the index must not go back when a peer is deleted

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -134,8 +135,14 @@ type queryMeta struct {
 	ResultsFilteredByACLs bool
 }
 
-func metaOf(resp *wire.Response) queryMeta {
-	return queryMeta{Index: max(1, resp.Answer.Index), LastContact: int64(resp.LastContact),
+// metaOf gives the age of a cached answer in whole seconds, as the header Age does. So the body of a current one stays
+// the same from hit to hit.
+func (q *request) metaOf(resp *wire.Response) queryMeta {
+	age := resp.LastContact
+	if q.cached() {
+		age = age.Truncate(time.Second)
+	}
+	return queryMeta{Index: max(1, resp.Answer.Index), LastContact: int64(age),
 		KnownLeader: resp.KnownLeader, ConsistencyLevel: resp.Consistency.String(),
 		ResultsFilteredByACLs: resp.Answer.Filtered}
 }
@@ -151,7 +158,7 @@ func explainQuery(q *request) (any, error) {
 	if err := q.outcome(resp, err); err != nil {
 		return nil, err
 	}
-	return explanation{found, metaOf(resp)}, nil
+	return explanation{found, q.metaOf(resp)}, nil
 }
 
 func executeQuery(q *request) (any, error) {
@@ -179,7 +186,7 @@ func executeQuery(q *request) (any, error) {
 	// After a failover, the instances are not in the datacenter that the client asked.
 	nodes := q.translateWAN(found.Datacenter, found.Nodes).([]*catalog.CheckServiceNode)
 	return queryAnswer{found.Query.Service.Service, nodes, found.Query.DNS, found.Datacenter,
-		found.PeerName, found.Failovers, metaOf(resp)}, nil
+		found.PeerName, found.Failovers, q.metaOf(resp)}, nil
 }
 
 // queryAnswer has the instances that a query found.
