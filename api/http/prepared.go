@@ -139,7 +139,7 @@ type queryMeta struct {
 // the same from hit to hit.
 func (q *request) metaOf(resp *wire.Response) queryMeta {
 	age := resp.LastContact
-	if q.cached() {
+	if q.w.Header().Get("Age") != "" {
 		age = age.Truncate(time.Second)
 	}
 	return queryMeta{Index: max(1, resp.Answer.Index), LastContact: int64(age),
