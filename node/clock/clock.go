@@ -7,6 +7,7 @@
 package clock
 
 import (
+	"slices"
 	"time"
 
 	"concord/internal/prng"
@@ -93,6 +94,13 @@ func (c *Clock) Measure(peer transport.Addr, sent, now, had time.Duration) {
 func (c *Clock) RoundTrip(peer transport.Addr) time.Duration {
 	t := c.peers[peer].trips
 	return min(t[0], t[1], t[2], maxRoundTrip)
+}
+
+// MedianRoundTrip is the middle one of the last three round trips. A single stall does not count here either.
+func (c *Clock) MedianRoundTrip(peer transport.Addr) time.Duration {
+	t := c.peers[peer].trips
+	slices.Sort(t[:])
+	return min(t[1], maxRoundTrip)
 }
 
 // Forget is for a node that may have started again.

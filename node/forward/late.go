@@ -58,6 +58,9 @@ func (f *Forwarder) allowedRoundTrip(c *Call) time.Duration {
 	if !c.Write.HasID() {
 		return trip
 	}
+	if trip > MaxTransit { // on a congested link, most round trips exceed the shortest by more than MaxTransit allows
+		trip = f.host.Clock.MedianRoundTrip(c.attempt.target)
+	}
 	return min(trip, max(time.Second, c.Write.Age+f.elapsed()-c.times.arrived))
 }
 
