@@ -15,11 +15,14 @@ type replyWaiters struct {
 	s       *server
 	waiting []*call
 	looked  time.Duration // when the replies were compared last
+	rested  time.Duration // from when the end of a wait may cause the next look
 }
 
 const (
-	// lookPause is the least time between two looks, whatever happens.
+	// lookPause is the least time between two looks for events.
 	lookPause = 100 * time.Millisecond
+	// pausePerWaiter replaces it for the end of a wait, because a look visits all waiters. So a few end on time.
+	pausePerWaiter = 100 * time.Microsecond
 	// lookInterval is the longest time. Without an event, only the ends of the logs change.
 	lookInterval = 2 * time.Second
 )
@@ -43,7 +46,7 @@ func (o *replyWaiters) answer(c *call, r *wire.Reply) {
 // park keeps a call until the next look, which comes at the latest when its wait ends.
 func (o *replyWaiters) park(c *call) {
 	o.waiting = append(o.waiting, c)
-	o.by(min(o.s.n.now+lookInterval, max(c.BlockUntil, o.s.n.now, o.looked+lookPause)))
+	o.by(min(o.s.n.now+lookInterval, max(c.BlockUntil, o.s.n.now, o.rested)))
 }
 
 // soon makes the server compare the replies, because something has happened.
@@ -57,6 +60,7 @@ func (o *replyWaiters) soon() {
 func (o *replyWaiters) tick() {
 	now, waiting := o.s.n.now, o.waiting
 	o.looked, o.at, o.waiting = now, never, nil
+	o.rested = now + min(lookPause, pausePerWaiter*time.Duration(len(waiting)))
 	versions := map[reflect.Type]uint64{} // such procedures have no arguments
 	for _, c := range waiting {
 		p := procedureOf(c.Req)
