@@ -94,7 +94,10 @@ func TestSeedsPass(t *testing.T) {
 			requireAllRight(t, events, fmt.Sprint(preset, seed+1))
 			r, err := judge.Trace(asReleased(events), nil)
 			requireRight(t, r, err, fmt.Sprint("as concord.3 records ", preset, seed+1))
-			require.Contains(t, strings.Join(r.Unjudged, "\n"), "record it again")
+			// That release omits fields of messages, of which a single server sends none.
+			replicates := slices.ContainsFunc(events, func(e trace.Event) bool { return e.Type == "Append" })
+			require.Equal(t, replicates, strings.Contains(strings.Join(r.Unjudged, "\n"), "record it again"),
+				"%s %d", preset, seed+1)
 		}
 	}
 }
