@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"concord/internal/sleep"
+	"concord/internal/waittime"
 	"concord/node/blocking"
 )
 
@@ -33,6 +34,9 @@ const (
 	// restShare is how many times the processor time of a reading a feed rests after it. So a large list that changes
 	// all the time takes a small part of a core. One that changes now and then is shown at once.
 	restShare = 30
+	// unseenWork is how many times its own work a reading can cost in all. While it waits, the event loop decodes its
+	// response. But it may also wait seconds for a faulty server, and the processor time of those is that of others.
+	unseenWork = 3
 	// perByte is what it takes to send a byte to one client.
 	perByte = time.Nanosecond
 	// longReading is the least processor time of a reading for which feeds take turns. longestRest is the most that one
@@ -245,7 +249,8 @@ func (f *feed) next(at mark, failures int) {
 		from = mark{}
 	}
 	began, spent := time.Now(), f.of.spent()
-	s, next := f.ask(ctx, from)
+	measured, waited := waittime.Measure(ctx)
+	s, next := f.ask(measured, from)
 	if ctx.Err() != nil { // a stream needs a newer answer, or none does any more
 		go f.next(at, failures)
 		return
@@ -269,8 +274,8 @@ func (f *feed) next(at mark, failures int) {
 	}
 	cost := time.Duration(told*len(s.body)) * perByte
 	if from == (mark{}) {
-		took = min(took, f.of.spent()-spent) // it may have waited for a leader, and others work meanwhile
-		f.took = max(took, f.took/2)         // an answer that another feed has read costs less than the next one
+		took = min(took, f.of.spent()-spent, unseenWork*max(0, took-waited()))
+		f.took = max(took, f.took/2) // an answer that another feed has read costs less than the next one
 		cost += took
 	} else if next != at {
 		cost += f.took

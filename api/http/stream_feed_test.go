@@ -13,13 +13,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/waittime"
+
 	"concord/catalog"
 )
 
 // slowList is a list that takes a while to read.
 type slowList struct {
-	took time.Duration
-	idle bool // it takes no processor time
+	took  time.Duration
+	waits bool // all that time it waits for the servers, while other requests keep the processor busy
+	idle  bool // it takes no processor time
 
 	mu      sync.Mutex
 	index   int
@@ -42,6 +45,9 @@ func (l *slowList) read(q *request) (any, error) {
 		index, changed := l.index, l.changed
 		l.mu.Unlock()
 		if uint64(index) > q.minIndex {
+			if l.waits {
+				defer waittime.Begin(q.r.Context())()
+			}
 			time.Sleep(l.took)
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -106,6 +112,18 @@ func TestFeedsRest(t *testing.T) {
 			require.Greater(t, spent, 30*took, "they are still read")
 		})
 	}
+}
+
+func TestAFeedDoesNotRestForItsWait(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		list := &slowList{took: 1200 * time.Millisecond, waits: true}
+		st := followLists(t, list)
+		time.Sleep(20 * time.Second)
+		list.change()
+		time.Sleep(2 * list.took)
+		require.Equal(t, "2", string(st.reads[0].feed.now.Load().body))
+	})
 }
 
 // After a calm time, a change is shown at once. The next one follows soon if the list is small.

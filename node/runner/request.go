@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"concord/internal/waittime"
 	"concord/node"
 	"concord/node/forward"
 	"concord/wire"
@@ -64,6 +65,9 @@ func (r *Runner) await(ctx context.Context, req *wire.Request) result {
 		w = &waiter{reply: make(chan result, 1)}
 	}
 	w.req = req
+	if req.Command == nil {
+		defer waittime.Begin(ctx)()
+	}
 	if !r.inboxes[node.PriorityOfRequest(req)].put(event{request: w}) {
 		return result{resp: &wire.Response{Code: wire.Failed, Err: ErrStopped.Error()}}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/internal/waittime"
 	"concord/wire"
 )
 
@@ -71,9 +72,10 @@ func (r *Runner) confirmed(ctx context.Context, req *wire.Request) *wire.Respons
 	if view := r.view.Load(); page || view == nil || !view.Leads {
 		return nil
 	}
-	round := r.rounds.join()
+	round, waited := r.rounds.join(), waittime.Begin(ctx)
 	select {
 	case <-round.done:
+		waited()
 	case <-ctx.Done():
 		return abandoned()
 	}
