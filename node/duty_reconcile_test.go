@@ -233,8 +233,13 @@ func TestOnlyAServerItselfLeaves(t *testing.T) {
 	st := r.s.raft.Status()
 	_, found := r.nextChange(st)
 	require.False(t, found)
+	silent, others := st.Followers[0].ID, st.Followers[1:]
 	st.Followers = nil
+	_, found = r.nextChange(st)
+	require.False(t, found, "with both silent, no quorum would remain")
+	st.Followers = others
 	change, found := r.nextChange(st)
 	require.True(t, found)
+	require.Equal(t, silent, change.Server.ID)
 	require.Equal(t, raft.RemoveServer, change.Type)
 }

@@ -1,12 +1,15 @@
 package node
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"concord/transport"
+	"concord/wire"
 )
 
 func dropLANGossip(_, _ *host, e transport.Envelope) bool {
@@ -149,5 +152,55 @@ func TestAFollowerMayLeaveIfOnlyItMissesAnother(t *testing.T) {
 			c.pass(8 * time.Second)
 			require.ErrorIs(t, leaver.MayLeave(), ErrVoteNeeded)
 		}
+	}
+}
+
+// The servers that leave skip MayLeave, as if the fault had come just after it.
+func TestLeaderKeepsADepartingVoterThatItNeeds(t *testing.T) {
+	t.Parallel()
+	for name, fail := range map[string]func(*host){"crash": (*host).crash, "disk": func(h *host) { h.stuck = true }} {
+		for _, servers := range []int{3, 5} {
+			t.Run(fmt.Sprint(name, servers), func(t *testing.T) {
+				c := newIdleCluster(t, servers)
+				leader := c.boss()
+				followers := c.besides(leader)
+				fail(followers[0])
+				for _, h := range followers[1:] {
+					h.Leave(h.crash)
+					h.Drain()
+				}
+				c.pass(time.Minute)
+				require.Equal(t, wire.OK, leader.put("a").Code)
+				if name == "disk" {
+					followers[0].mendStorage()
+				}
+				c.until("they have left", func() bool {
+					return !slices.ContainsFunc(followers[1:], func(h *host) bool { return !h.down })
+				})
+				require.Equal(t, wire.OK, leader.put("b").Code)
+			})
+		}
+	}
+}
+
+// An earlier release exits whether it is removed or not, and so does a server after a signal.
+func TestRestartBringsTheQuorumBackBesideAHungDisk(t *testing.T) {
+	t.Parallel()
+	for _, leaves := range []bool{true, false} {
+		t.Run(fmt.Sprint("leaves=", leaves), func(t *testing.T) {
+			c := newIdleCluster(t, 3)
+			leader := c.boss()
+			hung, gone := c.besides(leader)[0], c.besides(leader)[1]
+			if hung.stuck = true; leaves {
+				gone.Leave(func() {})
+				gone.Drain()
+				c.pass(5 * time.Second)
+			}
+			gone.crash()
+			c.pass(time.Minute)
+			gone.restart()
+			c.pass(30 * time.Second)
+			require.Equal(t, wire.OK, leader.put("a").Code)
+		})
 	}
 }

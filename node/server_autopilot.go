@@ -84,7 +84,7 @@ func (p *pilot) Tick(l duty.Leadership) {
 	config := p.config
 	config.CleanupDeadServers = config.CleanupDeadServers && p.stored // the stored settings may forbid the removal
 	d, ok := p.auto.Step(s.n.now, config, in)
-	if !ok {
+	if !ok || d.Change.Type == raft.RemoveServer && !s.commitsWithout(st, d.Change.Server.ID, 1) {
 		return
 	}
 	level, verb := Info, "Promoting server"

@@ -36,6 +36,8 @@ type checkup struct {
 	// Only a leader knows these: it has lacked the entry after match since owes; 0: it lacks none.
 	match uint64
 	owes  time.Duration
+	// barrier is the first entry since this leader has seen it leave; 0: there is none.
+	barrier uint64
 }
 
 const (
@@ -76,7 +78,7 @@ func (k *checkups) lead(leadership) {}
 
 func (k *checkups) follow() {
 	for _, p := range k.peers {
-		p.owes = 0
+		p.owes, p.barrier = 0, 0
 	}
 }
 
@@ -144,7 +146,9 @@ func (p *checkup) note(asked, now time.Duration, resp *wire.Response) {
 	if !p.responds(now) {
 		p.since = now
 	}
-	p.heard, p.left = now, resp.Reply.Left
+	if p.heard, p.left = now, resp.Reply.Left; !p.left && p.since == now { // it has come back, and may leave again
+		p.barrier = 0
+	}
 	if resp.Reply.Condition == nil {
 		p.condition, p.age, p.fresh = wire.Condition{}, 0, 0
 		return

@@ -77,6 +77,10 @@ func (m membership) nextChange(st raft.Status) (change raft.Change, found bool) 
 			if m.s.stays(st, info) {
 				continue
 			}
+			if !m.s.mayDismiss(st, have.ID) {
+				m.s.led.Reconciler.Within(duty.RetryDelay)
+				continue
+			}
 			n.log(Info, "server", "removing server by ID, because it left", "server", info.Name, "id", info.ID)
 			return raft.Change{Type: raft.RemoveServer, Server: have}, true
 		case !info.State.IsLive():
