@@ -43,6 +43,8 @@ type Config struct {
 	BeforeRequest func(*wire.Request)
 	// Delays are for tests of a server whose storage is slow or hangs.
 	Delays runner.Delays
+	// Volume is for tests of a server whose disk fails or is full.
+	Volume runner.Volume
 
 	// Secure tells that this is a member of a closed cluster (package admission).
 	Secure bool

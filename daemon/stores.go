@@ -83,7 +83,7 @@ func (a *Agent) openStores(others bool) error {
 		err = a.data.Damage()
 	}
 	if err == nil {
-		a.disk, err = runner.OpenDisk(a.data.Server(), a.id, a.diskFailed)
+		a.disk, err = a.cfg.Volume.Open(a.data.Server(), a.id, a.diskFailed)
 	}
 	if (runner.Damaged(err) || errors.Is(err, datadir.ErrIncomplete)) && others &&
 		(!a.cfg.Node.Alone() || a.hadOthers()) {
@@ -99,7 +99,7 @@ func (a *Agent) openStores(others bool) error {
 			a.log.Warn("agent: removed older copies of damaged data: only the first and the newest are kept. Test the disk",
 				"removed", removed)
 		}
-		a.disk, err = runner.OpenDisk(a.data.Server(), a.id, a.diskFailed)
+		a.disk, err = a.cfg.Volume.Open(a.data.Server(), a.id, a.diskFailed)
 	}
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -51,14 +52,29 @@ func OpenMemoryWith(state store.Store, nodeID string) (*Disk, error) {
 // OpenDisk opens the log and the state below dir, or makes them. onFatal is called if the disk of the state fails
 // later. For the log, the goroutine that writes it gets the error.
 func OpenDisk(dir, nodeID string, onFatal func(error)) (*Disk, error) {
+	return Volume{}.Open(dir, nodeID, onFatal)
+}
+
+// Volume is where a server's stores are. The zero value is the real disk, and only tests use another.
+type Volume struct {
+	// FS wraps vfs.Default, and may fail or fill up.
+	FS vfs.FS
+	// LogSizes lets a short log have several segments.
+	LogSizes raftlog.Sizes
+}
+
+func (v Volume) fs() vfs.FS { return private{cmp.Or(v.FS, vfs.Default)} }
+
+// Open is OpenDisk on this volume.
+func (v Volume) Open(dir, nodeID string, onFatal func(error)) (*Disk, error) {
 	if err := makePrivate(dir); err != nil {
 		return nil, err
 	}
-	log, err := raftlog.Open(private{vfs.Default}, filepath.Join(dir, "raft"))
+	log, err := raftlog.OpenSized(v.fs(), filepath.Join(dir, "raft"), v.LogSizes)
 	if err != nil {
 		return nil, err
 	}
-	return open(log, &diskStores{dir: filepath.Join(dir, "state"), onFatal: onFatal}, nodeID)
+	return open(log, &diskStores{volume: v, dir: filepath.Join(dir, "state"), onFatal: onFatal}, nodeID)
 }
 
 func open(log *raftlog.Log, stores machine.Stores, nodeID string) (*Disk, error) {
@@ -98,6 +114,7 @@ func (memoryStores) Adopt(store.Store) error      { return nil }
 // diskStores keeps a machine's stores in folders named by number. The file CURRENT names the one that counts. It is
 // replaced atomically, so after a crash there is the old state or the new one.
 type diskStores struct {
+	volume  Volume
 	dir     string
 	onFatal func(error)
 
@@ -131,7 +148,7 @@ func (s *diskStores) Open() (store.Store, error) {
 func (s *diskStores) path(number int) string { return filepath.Join(s.dir, strconv.Itoa(number)) }
 
 func (s *diskStores) open(number int) (store.Store, error) {
-	return pebblestore.Open(s.path(number), pebblestore.Options{FS: private{vfs.Default}, OnFatal: s.onFatal,
+	return pebblestore.Open(s.path(number), pebblestore.Options{FS: s.volume.fs(), OnFatal: s.onFatal,
 		MaxOpenFiles: descriptors.Own().Store, Splits: machine.Parts()})
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/level"
@@ -20,6 +21,7 @@ import (
 	"concord/sim/memnet"
 	"concord/spec"
 	"concord/store"
+	"concord/store/raftlog"
 	"concord/transport/network"
 	"concord/wire"
 )
@@ -37,6 +39,8 @@ type Agent struct {
 	Flags []string
 	// State is the store of an agent with -dev; nil: a new one.
 	State store.Store
+	// LogSizes are those of a server's log files; zero: the shipped ones.
+	LogSizes raftlog.Sizes
 	// Level lets the agent claim an earlier release from its next start (package catalog/level); 0: this one.
 	Level uint8
 	// BeforeRequest sees each request that the agent is about to make of the servers; nil: nothing does.
@@ -51,6 +55,7 @@ type Agent struct {
 	pauses chan chan struct{} // The event loop waits until a channel from here is closed.
 
 	disk, machine brake
+	volume        volume
 
 	mu      sync.Mutex
 	process *daemon.Agent // nil: it was never started
@@ -77,6 +82,7 @@ func (a *Agent) load() (config.Runtime, error) {
 	rt, _, err := config.Load(append(args, a.Flags...))
 	rt.Agent.Network, rt.Agent.State, rt.Agent.BeforeRequest = a.Host, a.State, a.BeforeRequest
 	rt.Agent.Delays.Sync, rt.Agent.Delays.Apply = a.disk.wait, a.machine.wait
+	rt.Agent.Volume.FS, rt.Agent.Volume.LogSizes = volumeFS{vfs.Default, &a.volume}, a.LogSizes
 	if a.Level != 0 && a.Level != level.Newest {
 		rt.Agent.Node.Level, rt.Agent.Node.Build = a.Level, "1.22.0+"+level.Name(a.Level)+":"
 	}

@@ -12,7 +12,7 @@ import (
 // forever is longer than any test.
 const forever = 10000 * time.Hour
 
-// SlowDisk prolongs each sync of a server's log and state. Like all faults of storage, it ends when the agent stops.
+// SlowDisk prolongs each sync of a server's log and state. Like all delays of storage, it ends when the agent stops.
 func (a *Agent) SlowDisk(by time.Duration) (heal func()) { return a.disk.set(by) }
 
 // HangDisk lets no sync of a server's log or state finish.

@@ -14,8 +14,10 @@
 package agenttest
 
 import (
+	"fmt"
 	"net/netip"
 	"os"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,6 +58,18 @@ func RunSeed(t *testing.T, seed uint64, test func(w *World)) {
 		t.Cleanup(w.close)
 		test(w)
 	})
+}
+
+// RunWithFailingStores is Run without the check for goroutines that are left. A store whose disk has failed parks
+// those of Pebble until the process ends.
+func RunWithFailingStores(t *testing.T, test func(w *World)) {
+	t.Helper()
+	defer func() {
+		if p := recover(); p != nil && !strings.Contains(fmt.Sprint(p), "blocked goroutines remain") {
+			panic(p)
+		}
+	}()
+	Run(t, test)
 }
 
 // tempDir prefers a file system in memory, since virtual time stands still during each fsync.
