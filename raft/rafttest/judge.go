@@ -85,6 +85,7 @@ func (j *Judge) input(step *raftspec.Step, o *raft.Observation) {
 	switch {
 	case o.Started != nil:
 		step.Started, step.NewDisk = diskOf(o.Started), j.newDisk
+		step.Started.Commit = o.Status.CommitIndex
 		j.unsafe, j.newDisk = o.Config.Without&raft.OwnTermCommit != 0, false
 		j.written, j.writes, j.commit, j.seen = o.Started.HardState, nil, o.Started.Applied, pending{}
 	case o.Received != nil:

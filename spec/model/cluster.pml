@@ -7,6 +7,7 @@
 //     TERMS       terms after the founding, at most 3. One more election is checked, but has no effect.
 //     ENTRIES     the length of a log, at most 7
 //     LOST_DISKS  how often a disk is lost, or set aside as damaged. ANY is no limit.
+//     STATELESS   how many servers may be without a state at once. It needs SNAPSHOTS.
 //
 // It sets each of these to 1 or 0:
 //
@@ -15,6 +16,7 @@
 //     SLOW_DISKS  a write becomes durable in a step of its own
 //     SNAPSHOTS   a snapshot is installed in two steps. In one step it would do the same as its entries.
 //     SLOW_VOTES  each vote may be a step of its own, and an admission takes two
+//     COMMIT_FILE a server stores its commit index apart from its log, and restarts with it
 //     ROLLBACKS   a disk loses its last entry unnoticed, which is outside the fault model
 #include "common.pml"
 
@@ -26,7 +28,9 @@ mtype = {
   disk_not_lost__votes, disk_not_lost__heartbeats, admitted_first, admitted_as_newcomer, names_voter, caught_up,
   candidate_caught_up,
   vote_on_disk, own_vote_on_disk, acknowledges_durable, keeps_term_and_vote, keeps_log,
-  sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation
+  sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation,
+  snapshot_is_news__stateless, voter_has_timer__stateless, admitted_first__own_states,
+  snapshot_term_on_disk__own_states, starts_committed
 };
 
 #include "cluster_state.pml"
@@ -46,7 +50,17 @@ inline restart() {
   WHEN(last[self] == 0, admittedAt[self] = 0);
   question[self] = 0;
   installing[self] = 0;
-  sync(self)
+  sync(self);
+  n = MIN(storedCommit[self], LENGTH(self));
+  WHEN(n > 0, checkApplied(POSITION_IN(TERM(last[self]), n)))
+}
+
+// A server stores the highest commit index that it may, at once. A lower one would claim less.
+inline storeCommit(s) {
+  n = term[s];
+  k = (WAIVED(starts_committed) -> last[s] : last[DISK(s)]);
+  findCommonPrefix(k, n);
+  storedCommit[s] = MAX(storedCommit[s], MIN(common, committed[n]))
 }
 
 // Any disk may be lost at any time, even the last copy of an entry. Then nobody must be elected any more.
@@ -55,7 +69,8 @@ inline restart() {
 inline loseDisk() {
   printf("loseDisk %c\n", NAME(self));
   stepDown(self);
-  term[self] = 0; voted[self] = false; last[self] = 0;
+  term[self] = 0; voted[self] = false; last[self] = 0; storedCommit[self] = 0;
+  stateless = stateless & ~ONLY(self);
   sync(self);
   restart();
   forming = forming & ~ONLY(self);
@@ -67,7 +82,7 @@ inline loseDisk() {
 
 // A server that has restarted may not know which changes are committed, so a voter of any log may campaign.
 #define MAY_CAMPAIGN \
-  (last[self] > 0 && IN(self, promoted) && CAUGHT_UP(self) && RULE(no_installation, !installing[self]))
+  (last[self] > 0 && IN(self, promoted) && CAUGHT_UP(self) && HAS_TIMER(self) && RULE(no_installation, !installing[self]))
 
 inline campaign(t) {
   adoptTerm(self, t);
@@ -247,7 +262,9 @@ inline appendEntry(t) {
 // The argument is the leader's term and the snapshot's index, as a position. The last chunk may wait into a later term.
 #define MAY_BEGIN_INSTALL(p) (INDEX(p) > 0 && INDEX(p) <= ENTRIES && TERM(p) <= TERMS && !installing[self] && ADMITTED && \
   ENTRY(TERM(p), INDEX(p)) && RULE(sends_own_snapshot, INDEX(p) <= committed[TERM(p)]) && \
-  RULE(snapshot_is_news, !HAS(last[self], TERM(p), INDEX(p))))
+  RULE(snapshot_is_news, REPLACES_LOG(p)))
+
+#define REPLACES_LOG(p) (!HAS(last[self], TERM(p), INDEX(p)) || WAIVED(snapshot_is_news__stateless) && IN(self, stateless))
 
 inline beginInstall(p) {
   printf("beginInstall %c in term %d at %d\n", NAME(self), TERM(p), INDEX(p));
@@ -261,7 +278,36 @@ inline install() {
   checkApplied(installing[self]);
   last[self] = installing[self];
   last[DISK(self)] = last[self];
-  installing[self] = 0
+  installing[self] = 0;
+  stateless = stateless & ~ONLY(self)
+}
+
+// A stateless server. It has lost its state or has paused it, and takes all the steps of any other server.
+
+#define MAY_LOSE_STATE (last[self] > 0 && !IN(self, stateless) && size[stateless] < STATELESS)
+
+inline loseState() {
+  printf("loseState %c\n", NAME(self));
+  stateless = stateless | ONLY(self)
+}
+
+// It resumes, or installs a state whose last entry is in its log. Both leave the log as it is, so one step will do.
+inline regainState() {
+  printf("regainState %c\n", NAME(self));
+  stateless = stateless & ~ONLY(self)
+}
+
+// The server's own state may be any that was ever committed, and no leader knows of its installation. An empty
+// server needs its admission even if it is stateless, too.
+#define MAY_INSTALL_OWN(p) (TERM(p) <= TERMS && INDEX(p) > 0 && INDEX(p) <= committed[TERM(p)] && !installing[self] && \
+  (BLANK(self) -> RULE(admitted_first__own_states, admittedAt[self]) : IN(self, stateless)) && \
+  TERM_AT(TERM(p), INDEX(p)) <= term[self] && REPLACES_LOG(p))
+
+inline beginOwnInstall(p) {
+  printf("beginOwnInstall %c at %d\n", NAME(self), INDEX(p));
+  stepDown(self);
+  WHEN(!WAIVED(snapshot_term_on_disk__own_states), sync(self));
+  installing[self] = POSITION_IN(TERM(p), INDEX(p))
 }
 
 // A server acknowledges all that it may, at once. The leader never forgets that, because a late copy may remind it.
@@ -279,6 +325,9 @@ inline acknowledge(s) {
 
 inline afterStep() {
   for (j : 0 .. SERVERS - 1) { acknowledge(j); forgetDetails(j) }
+#if COMMIT_FILE
+  for (j : 0 .. SERVERS - 1) { storeCommit(j) }
+#endif
   checkAppendOnly();
   noteResponses()
 }
@@ -307,6 +356,11 @@ proctype server() {
   :: STEP_WITH(AMONG_32, MAY_BEGIN_INSTALL, beginInstall)
   :: STEP(installing[self], install())
   :: STEP(installing[self], printf("abandonInstall %c\n", NAME(self)); installing[self] = 0)
+#endif
+#if STATELESS
+  :: STEP(MAY_LOSE_STATE, loseState())
+  :: STEP(IN(self, stateless), regainState())
+  :: STEP_WITH(AMONG_32, MAY_INSTALL_OWN, beginOwnInstall)
 #endif
   od
 }

@@ -5,6 +5,9 @@
 #if FOUNDERS < 1 || FOUNDERS > SERVERS || ENTRIES < 2 || ENTRIES > 7 || SLOW_DISKS > 1
 #error "choose 1 to SERVERS FOUNDERS, 2 to 7 ENTRIES, and 0 or 1 for SLOW_DISKS"
 #endif
+#if STATELESS && !SNAPSHOTS
+#error "choose SNAPSHOTS with STATELESS"
+#endif
 
 // A position is the term and the index of an entry. The greater of two is the more up to date. 0 is an empty log.
 #define POSITION(t, index) ((t) * 8 + (index))
@@ -37,7 +40,12 @@ byte votes[SERVERS],     // that a candidate has got
 #if !SNAPSHOTS
 hidden
 #endif
-byte installing[SERVERS];
+byte installing[SERVERS],
+     stateless;          // the servers that have a log, and no state to apply it to
+#if !COMMIT_FILE
+hidden
+#endif
+byte storedCommit[SERVERS];
 byte forming;            // the founders that may vote with an empty log
 byte lost;               // the servers that have lost their disks, and have stored no entry since
 byte promoted;           // the servers that are voters in any entry
@@ -77,6 +85,7 @@ hidden byte i, j, k, n, common, supporters;
 
 #define REACHES(s, end)    (last[s] >= end)
 #define CAUGHT_UP(s)       RULE(caught_up, REACHES(s, admittedAt[s]))
+#define HAS_TIMER(s)       !(WAIVED(voter_has_timer__stateless) && IN(s, stateless))
 #define RESPONDS(s, t)     (term[s] <= t && RULE(disk_not_lost__heartbeats, !BLANK(s)))
 
 // Whether s would vote for candidate c in a new term.

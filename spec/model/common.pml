@@ -12,6 +12,7 @@
 #define WHEN(condition, action) if :: (condition) -> action :: else fi
 #define CHECK(property, holds)  WHEN(!(holds), printf("violated: "); printf(property); printf("\n"); assert(false))
 #define MAX(x, y)               ((x) > (y) -> (x) : (y))
+#define MIN(x, y)               ((x) < (y) -> (x) : (y))
 
 // Each server is a process. A set of servers has one bit for each.
 #define self             (_pid - 1)

@@ -38,6 +38,12 @@ var harms = []struct{ run, property, guards string }{
 	{"cluster ENTRIES=3 SNAPSHOTS", "Leader Completeness", "snapshot_is_news"},
 	{"cluster SERVERS=2 FOUNDERS=1 REMOVALS SNAPSHOTS", "Leader Append-Only", "no_installation"},
 	{"cluster TERMS=1 LOST_DISKS=1 REMOVALS SNAPSHOTS SLOW_DISKS", "Leader Completeness", "snapshot_term_on_disk"},
+	{"cluster TERMS=1 ENTRIES=2 SNAPSHOTS STATELESS=1", "Leader Completeness", "snapshot_is_news__stateless"},
+	{"cluster TERMS=1 ENTRIES=2 SNAPSHOTS STATELESS=2", "Progress", "voter_has_timer__stateless"},
+	{"cluster TERMS=1 ENTRIES=2 LOST_DISKS=1 SNAPSHOTS STATELESS=1", "Leader Completeness", "admitted_first__own_states"},
+	{"cluster TERMS=1 LOST_DISKS=1 REMOVALS SNAPSHOTS SLOW_DISKS STATELESS=1", "Leader Completeness",
+		"snapshot_term_on_disk__own_states"},
+	{"cluster ENTRIES=2 SLOW_DISKS COMMIT_FILE", "State Machine Safety", "starts_committed"},
 	{"leases", "Fresh Reads", "promise_kept__campaigns promise_kept__votes promise_kept__restarts lease_from_quorum " +
 		"lease_from_quorum__drift"},
 	{"leases TRANSFERS=1", "Fresh Reads", "promise_kept__late_campaigns promise_kept__late_votes " +

@@ -13,14 +13,15 @@ module disk {
   /// DEPARTURE: it may have made a promise just before it stopped, so it is bound for the length of one. The thesis
   /// does not say what a restart does to a lease.
   pure def restart(s: Server, now: int, disk: Disk, settings: Settings): Outcome = guarded(
-    [keepsTermAndVote(s, disk), keepsLog(s, disk)],
+    [keepsTermAndVote(s, disk), keepsLog(s, disk), startsCommitted(s, disk)],
     val base = disk.log.base.index
     val bound = if (disk.term > 0 and settings.leaseTimeout > 0) now + settings.leaseTimeout else 0
     // To forget the position of its admission excuses nothing.
     val forgotten = disk.admittedAt == NO_POINT and (s.last() > 0 or s.installing != NO_POINT)
     {
       ...newServer(s.id), settings: settings, term: disk.term, vote: disk.vote, log: disk.log,
-      commit: base, learned: base, applied: base, admittedAt: if (forgotten) s.admittedAt else disk.admittedAt,
+      commit: max(base, disk.commit), learned: max(base, disk.commit), earlierCommit: max(s.earlierCommit, s.commit),
+      applied: base, admittedAt: if (forgotten) s.admittedAt else disk.admittedAt,
       disk: { term: disk.term, vote: disk.vote, last: disk.log.lastIndex() }, written: disk.log.lastIndex(),
       timerMayRestart: true, heardAt: now, lease: settings.leaseLength(),
       promise: { length: settings.leaseTimeout, until: bound, term: 0, sentAt: 0, unknownUntil: bound },
@@ -29,7 +30,9 @@ module disk {
 
   /// This precedes a restart from another disk: an empty one, or one that an operator has changed.
   /// DEPARTURE: the paper's disks lose nothing. See disk-not-lost.
-  pure def loseDisk(s: Server): Outcome = guarded([], { ...s, disk: NO_MARK, log: NO_LOG, admittedAt: NO_POINT })
+  pure def loseDisk(s: Server): Outcome = guarded(
+    [],
+    { ...s, disk: NO_MARK, log: NO_LOG, admittedAt: NO_POINT, commit: 0, earlierCommit: 0 })
 
   /// The server begins a write.
   pure def write(s: Server, disk: Disk): Outcome = guarded(
@@ -58,6 +61,16 @@ module disk {
   /// (paper figure 2)
   pure def keepsLog(s: Server, disk: Disk): Rule = rule("keeps-log",
     disk.log.has(s.log.pointAt(s.disk.last)) or s.installing != NO_POINT and disk.log.has(s.installing))
+
+  /// A server restarts with a commit index only if it has committed that entry, and the same entry is on its disk.
+  /// DEPARTURE: in figure 2 the commit index is volatile. A stored one lets a server apply its log without a leader. But
+  /// the disk may still have the entries that committed ones were about to replace. Of a new disk nothing is known.
+  pure def startsCommitted(s: Server, disk: Disk): Rule = rule("starts-committed",
+    disk.commit > disk.log.base.index implies and {
+      s.last() == 0 or disk.commit <= min(max(s.earlierCommit, s.commit), s.last()),
+      disk.commit <= disk.log.lastIndex(),
+      s.log.agrees(disk.log.upTo(disk.commit)),
+    })
 
   /// A server writes its term, its vote, and the entries of its log without a gap. (paper figure 2)
   pure def writesOwnState(s: Server, disk: Disk): Rule = rule("writes-own-state", and {

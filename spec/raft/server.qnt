@@ -64,7 +64,7 @@ module server {
   pure def leaseLength(c: Settings): int = c.leaseTimeout * (100 - c.driftPercent) / 100
 
   /// The persistent state of figure 2, or a write of it. A write has the entries that replace those behind its base.
-  type Disk = { term: int, vote: str, log: Log, admittedAt: Point }
+  type Disk = { term: int, vote: str, log: Log, admittedAt: Point, commit: int }
 
   /// What the server knows of its disk at one moment: `last` is how much of its present log is there.
   type Mark = { term: int, vote: str, last: int }
@@ -132,6 +132,7 @@ module server {
     disk: Mark,            // what is durable
     writes: List[Mark],    // what is on its way to the disk, oldest first
     written: int,          // the last entry that is on the disk or on its way
+    earlierCommit: int,    // the highest commit index of its earlier lives on this disk
 
     timer: int,            // the end of the election timeout, as last reported
     timerMayRestart: bool, // since that report
@@ -173,7 +174,7 @@ module server {
   pure def newServer(id: str): Server = {
     id: id, settings: NO_SETTINGS,
     role: "follower", term: 0, vote: "", leader: "", log: NO_LOG, commit: 0, applied: 0, forming: false,
-    disk: NO_MARK, writes: [], written: 0,
+    disk: NO_MARK, writes: [], written: 0, earlierCommit: 0,
     timer: 0, timerMayRestart: false, timerMustRestart: false, votes: Set(), orderedBefore: 0, countedOn: false,
     matched: 0, asked: NO_STAMP, learned: 0, offers: [], installing: NO_POINT,
     admission: 0, admitter: "", grantedAt: NO_POINT, admittedAt: NO_POINT,

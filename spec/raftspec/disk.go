@@ -5,7 +5,9 @@ import "slices"
 // The disk and the state machine. In the paper a write is durable at once. Here it begins, and becomes durable later.
 
 // restart starts a server from its Disk. What lies before the log there is applied.
-var restart = &action{Name: "restart", Guards: guards{keepsTermAndVote, keepsLog}, Effect: func(s *Server, a *Args) {
+var restart = &action{Name: "restart", Guards: guards{keepsTermAndVote, keepsLog, startsCommitted}, Effect: start}
+
+func start(s *Server, a *Args) {
 	d, c := a.Disk, a.Settings
 	for id := range s.questions {
 		s.questions[id] = question{}
@@ -14,18 +16,20 @@ var restart = &action{Name: "restart", Guards: guards{keepsTermAndVote, keepsLog
 	if admittedAt == (Point{}) && (s.last() > 0 || s.installing != Point{}) { // to forget it excuses nothing
 		admittedAt = s.admittedAt
 	}
+	commit := max(base, d.Commit)
 	*s = Server{id: s.id, settings: *c, questions: s.questions, role: Follower, term: d.Term, vote: d.Vote,
-		log: d.Log.clone(), commit: base, learned: base, applied: base, disk: mark{d.Term, d.Vote, last}, written: last,
+		log: d.Log.clone(), commit: commit, learned: commit, applied: base, disk: mark{d.Term, d.Vote, last}, written: last,
 		timerRestart: mayRestart, heardAt: a.Now, lease: leaseOf(c), promise: promise{length: c.LeaseTimeout},
-		admittedAt: admittedAt}
+		admittedAt: admittedAt, earlierCommit: max(s.earlierCommit, s.commit)}
 	if d.Term > 0 && c.LeaseTimeout > 0 { // it may have made a promise just before it stopped
 		s.promise.until, s.promise.unknownUntil = a.Now+c.LeaseTimeout, a.Now+c.LeaseTimeout
 	}
-}}
+}
 
 // loseDisk precedes a restart from another disk: an empty one, or one that an operator has changed.
 var loseDisk = &action{Name: "loseDisk", Effect: func(s *Server, _ *Args) {
 	s.disk, s.log, s.admittedAt = mark{}, Log{}, Point{}
+	s.commit, s.earlierCommit = 0, 0
 }}
 
 var write = &action{Name: "write", Guards: guards{writesOwnState}, Effect: func(s *Server, a *Args) {
@@ -57,6 +61,15 @@ var keepsLog = rule("keeps-log", "paper figure 2",
 		found := &a.Disk.Log
 		return found.has(Point{s.disk.last, s.log.run(max(s.disk.last, s.log.Base.Index)).Term}) ||
 			s.installing != Point{} && found.has(s.installing)
+	})
+
+var startsCommitted = rule("starts-committed", "thesis 3.8",
+	"A server restarts with a commit index only if it has committed that entry, and the same entry is on its disk.",
+	func(s *Server, a *Args) bool {
+		d := a.Disk
+		known := s.last() == 0 || d.Commit <= min(max(s.earlierCommit, s.commit), s.last())
+		at := s.log.conflict(&d.Log)
+		return d.Commit <= d.Log.Base.Index || known && d.Commit <= d.Log.Last().Index && (at == 0 || at > d.Commit)
 	})
 
 var writesOwnState = rule("writes-own-state", "paper figure 2",

@@ -26,6 +26,8 @@ type Server struct {
 	writes  []mark // what is on its way to the disk, oldest first
 	written uint64 // the last entry of the log that is on the disk or on its way
 
+	earlierCommit uint64 // the highest commit index of its earlier lives on this disk
+
 	timer         time.Duration
 	timerRestart  restartKind     // within a step
 	votes         map[string]bool // that others have granted in this campaign

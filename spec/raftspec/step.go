@@ -124,6 +124,8 @@ type Disk struct {
 	Log Log
 	// AdmittedAt, at a start, is the position of the admission with which the log began; zero: none, or unknown.
 	AdmittedAt Point
+	// Commit, at a start, is the commit index that the server has stored; 0: none.
+	Commit uint64
 }
 
 // Read is a linearizable read, or its answer.
