@@ -9,9 +9,9 @@ import (
 // ErrFull says that the disk is full.
 var ErrFull = errors.New("the disk is full: free some space and start again")
 
-// ErrDamaged says that the contents of a file have changed. They are lost here, even if the disk is repaired.
-var ErrDamaged = errors.New("a file of the server's state is damaged: if other servers have the state, start this " +
-	"server again, and it fetches the state from them; " + OnlyServerRemedy)
+// ErrDamaged says that a file has changed, is missing or cannot be read. Clients see it too, if they read that data.
+var ErrDamaged = errors.New("a file of the server's state is damaged: try again, because a running server replaces " +
+	`its state if another one has a whole copy; if none has, follow "A data directory is damaged" in the outage guide`)
 
 // OnlyServerRemedy is what an operator can do about lost data that no other server has. No message advises an older
 // copy of the data directory: in a cluster, that would undo the server's votes, and with them acknowledged writes.

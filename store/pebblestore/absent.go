@@ -73,7 +73,7 @@ func (a *absences) searchedInVain(s *Store) {
 	}
 }
 
-// scan makes a new filter. If the store fails or is closed meanwhile, nobody needs one.
+// scan makes a new filter. If a read fails, the old one stays, because the new one would lack keys.
 func (a *absences) scan(s *Store) {
 	f := newKeyFilter(s.Size())
 	a.commits.Lock()

@@ -19,6 +19,8 @@ type batch struct {
 	s     *Store
 	b     *pebble.Batch
 	ended bool
+	// unread is the error of a read that failed. The writes may depend on it, so the batch cannot commit.
+	unread error
 
 	writes *writeSet // nil: the batch is never read, and b has them all
 	ranges bool      // a range was deleted, and writes has only what came later
@@ -149,17 +151,33 @@ func (b *batch) Get(key []byte) ([]byte, bool, error) {
 	if ok && err == nil {
 		value, err = b.spill.value(key, value)
 	}
-	return value, ok, err
+	return value, ok, b.noteRead(err)
+}
+
+// noteRead takes the outcome of a read. Damage ends the store, because its owner cannot go on without this batch.
+func (b *batch) noteRead(err error) error {
+	if err == nil || b.readable() != nil {
+		return err
+	}
+	b.unread = b.s.endIfDamaged(err)
+	return b.unread
+}
+
+func (s *Store) endIfDamaged(err error) error {
+	if !errors.Is(err, store.ErrDamaged) {
+		return err
+	}
+	s.end(err)
+	return s.failure()
 }
 
 func (b *batch) get(key []byte) ([]byte, bool, error) {
 	if err := b.readable(); err != nil {
 		return nil, false, err
 	}
-	if err := b.s.enter(); err != nil {
+	if err := b.s.usable(); err != nil {
 		return nil, false, err
 	}
-	b.s.leave()
 	switch w := b.writes.find(key); {
 	case w != nil && w.deleted:
 		return nil, false, nil
@@ -183,14 +201,14 @@ func (b *batch) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 		return err
 	}
 	if b.spill == nil {
-		return r.Scan(lo, hi, fn)
+		return b.noteRead(r.Scan(lo, hi, fn))
 	}
 	var unread error
 	err = r.Scan(lo, hi, func(key, value []byte) bool {
 		value, unread = b.spill.value(key, value)
 		return unread == nil && fn(key, value)
 	})
-	return errors.Join(err, unread)
+	return b.noteRead(errors.Join(err, unread))
 }
 
 func (b *batch) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
@@ -201,7 +219,7 @@ func (b *batch) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
 	if key, value, ok, err = r.Last(lo, hi); ok && err == nil {
 		value, err = b.spill.value(key, value)
 	}
-	return key, value, ok, err
+	return key, value, ok, b.noteRead(err)
 }
 
 func (b *batch) Commit(d store.Durability) error {
@@ -212,6 +230,9 @@ func (b *batch) Commit(d store.Durability) error {
 		return errors.Join(err, b.Close())
 	}
 	defer b.s.leave()
+	if b.unread != nil {
+		return errors.Join(b.unread, b.Close())
+	}
 	if d == store.Sync {
 		return errors.Join(ErrNoLog, b.Close())
 	}
@@ -227,7 +248,7 @@ func (b *batch) Commit(d store.Durability) error {
 	}
 	if err := b.s.absent.commit(b.b, func() error { return b.s.await(commit) }); err != nil {
 		b.ended = true // but not closed: Pebble may still hold it
-		return fmt.Errorf("pebblestore: commit: %w", err)
+		return fmt.Errorf("pebblestore: commit: %w", b.s.endIfDamaged(b.s.explainRead(err)))
 	}
 	for _, d := range b.deleted {
 		b.s.rangeDeleted(d)

@@ -1,20 +1,11 @@
 package pebblestore
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"runtime/debug"
 	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/cockroachdb/pebble/v2/sstable/blob"
-	"github.com/cockroachdb/pebble/v2/sstable/block"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"concord/store"
 )
@@ -22,7 +13,7 @@ import (
 // A flush writes large values into blob files, and its tables only point to them. So compactions do not copy these
 // values again. Every release reads blob files, and one that writes none moves their values back into its tables.
 //
-// Pebble v2.1 looks after blob files less well than after tables. The rest of this file makes up for that.
+// Pebble v2.1 looks after blob files less well than after tables. This file and rewrite.go make up for that.
 
 // leastBlob is the size from which a value goes into a blob file.
 const leastBlob = 16 << 10
@@ -59,13 +50,6 @@ func (s *Store) blobBytesNear(d keyRange) (sum uint64) {
 	return sum
 }
 
-// rewritten takes the end of a blob file's rewrite. After an error Pebble would tell nobody, and begin again at once.
-func (s *Store) rewritten(i pebble.BlobFileRewriteInfo) {
-	if i.Err != nil && !errors.Is(i.Err, pebble.ErrCancelledCompaction) {
-		s.fail(i.Err)
-	}
-}
-
 // blobBytes is the size of the blob files in a directory. Whoever opens it tells if it cannot be read.
 func (d *disk) blobBytes(dir string) (sum uint64, known bool) {
 	names, err := d.List(dir)
@@ -89,57 +73,3 @@ func (s *Store) checkBlobs(found uint64) error {
 	}
 	return nil
 }
-
-// Open opens a file for reading. Pebble panics on some damage of blob files, also in its own goroutines, and does not
-// report the rest. So it must not see any.
-func (d *disk) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	f, err := d.FS.Open(name, opts...)
-	switch {
-	case !isBlob(name):
-		return f, err
-	case err != nil:
-		return nil, d.hideDamage(name, err)
-	}
-	whole, err := sstable.NewSimpleReadable(f)
-	if err == nil {
-		_, err = blob.NewFileReader(context.Background(), whole, blob.FileReaderOptions{}) // it checks the footer
-	}
-	if err != nil {
-		return nil, errors.Join(d.hideDamage(name, err), f.Close())
-	}
-	return &blobFile{f, d, name, whole.Size()}, nil
-}
-
-// hideDamage ends the store if an error is one of damage, and then returns one in which Pebble cannot recognize that.
-func (d *disk) hideDamage(name string, err error) error {
-	if !pebble.IsCorruptionError(err) && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	d.s.fail(fmt.Errorf("%w (%s: %w)", store.ErrDamaged, name, err))
-	return errors.New(name + " is damaged")
-}
-
-// blobFile is a blob file that is read. Each read is of one block with its checksum, or of the footer.
-type blobFile struct {
-	vfs.File
-	d    *disk
-	name string
-	size int64
-}
-
-func (f *blobFile) ReadAt(p []byte, at int64) (int, error) {
-	n, err := f.File.ReadAt(p, at)
-	if err == nil && at+int64(n) < f.size && n >= block.TrailerLen {
-		place := block.Handle{Offset: uint64(at), Length: uint64(n - block.TrailerLen)}
-		err = f.d.hideDamage(f.name, block.ValidateChecksum(block.ChecksumTypeCRC32c, p, place))
-	}
-	if err != nil && inRewrite() {
-		f.d.s.fail(err)
-		select {} // as after a failed write
-	}
-	return n, err
-}
-
-// inRewrite tells whether the goroutine is the one that rewrites a blob file. That one panics if any read fails, and
-// only its stack tells it from a reader of the store, which must get the error.
-func inRewrite() bool { return bytes.Contains(debug.Stack(), []byte("(*blobFileRewriteCompaction)")) }

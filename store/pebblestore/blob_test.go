@@ -103,27 +103,50 @@ func TestDamagedBlob(t *testing.T) {
 		} {
 			t.Run(what+"/"+by, func(t *testing.T) {
 				t.Parallel()
-				mem, name := withBlob(t)
-				told := make(chan error, 1)
-				s, err := Open("db", Options{FS: mem, OnFatal: func(err error) { told <- err }})
-				require.NoError(t, err)
-				defer s.Close()
-				damage(t, mem, name)
-				meet(t, s)
-				err = within(t, "OnFatal", func() error { return <-told })
-				require.ErrorIs(t, err, store.ErrDamaged)
-				require.ErrorContains(t, err, name)
+				synctest.Test(t, func(t *testing.T) {
+					mem, name := withBlob(t)
+					s := openWorking(t, mem)
+					damage(t, mem, name)
+					meet(t, s)
+					time.Sleep(time.Minute)
+					require.ErrorIs(t, s.Damage(), store.ErrDamaged)
+					require.ErrorContains(t, s.Damage(), name)
+					require.LessOrEqual(t, len(named(t, mem, ".blob")), 1, "a failed rewrite leaves no file")
+				})
 			})
 		}
 	}
 }
 
-func TestAFailedRewriteEndsTheStore(t *testing.T) {
+func TestARewriteWaitsForTheEndOfDamage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mem, name := withBlob(t)
+		fs := breakableOver(mem, fault{".blob", reads})
+		s := openWorking(t, fs)
+		fs.fail(syscall.EIO)
+		dropMost(t, s)
+		time.Sleep(time.Minute)
+		require.ErrorIs(t, s.Damage(), syscall.EIO)
+		fs.cause.Store(nil)
+		require.NoError(t, s.Verify(t.Context(), unpaced))
+		require.NoError(t, commit(s, "!", nil))
+		require.NoError(t, s.Flush())
+		time.Sleep(time.Minute)
+		require.NotContains(t, named(t, mem, ".blob"), name)
+		require.NoError(t, s.Verify(t.Context(), unpaced))
+	})
+}
+
+func TestDamageDuringARewriteEndsTheStore(t *testing.T) {
 	t.Parallel()
 	mem, _ := withBlob(t)
-	var broken atomic.Bool
+	var rewriting atomic.Bool
 	fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if broken.Load() && op.Kind == errorfs.OpFileReadAt && isBlob(op.Path) {
+		if op.Kind == errorfs.OpCreate && isBlob(op.Path) {
+			rewriting.Store(true)
+		}
+		if rewriting.Load() && op.Kind == errorfs.OpFileReadAt && isBlob(op.Path) && op.Offset == 0 {
 			return syscall.EIO
 		}
 		return nil
@@ -132,9 +155,8 @@ func TestAFailedRewriteEndsTheStore(t *testing.T) {
 	s, err := Open("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
 	require.NoError(t, err)
 	defer s.Close()
-	broken.Store(true)
 	dropMost(t, s)
-	require.ErrorIs(t, within(t, "OnFatal", func() error { return <-told }), syscall.EIO)
+	require.ErrorIs(t, within(t, "OnFatal", func() error { return <-told }), store.ErrDamaged)
 }
 
 // Values are overwritten and deleted at random, and the store is reopened in between, so that compactions and rewrites

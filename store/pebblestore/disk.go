@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -53,7 +54,7 @@ func (d *disk) unlock() error {
 // write does an operation that changes the disk.
 func (d *disk) write(do func() error) error {
 	d.writes.Add(1)
-	if d.s.failure() != nil {
+	if isClosed(d.s.broken) {
 		d.writes.Add(-1)
 		select {}
 	}
@@ -76,9 +77,16 @@ func (d *disk) create(open func() (vfs.File, error)) (f vfs.File, err error) {
 
 func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if isBlob(name) {
+		if err := d.s.verifyRewrite(); err != nil {
+			return nil, err
+		}
 		d.madeBlob.Store(true)
 	}
-	return d.create(func() (vfs.File, error) { return d.FS.Create(name, c) })
+	f, err := d.create(func() (vfs.File, error) { return d.FS.Create(name, c) })
+	if err == nil && strings.HasPrefix(d.PathBase(name), "MANIFEST-") {
+		f = &manifestFile{File: f, d: d, name: name}
+	}
+	return f, err
 }
 
 func (d *disk) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {

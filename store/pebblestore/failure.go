@@ -3,35 +3,25 @@ package pebblestore
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
-	"syscall"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"concord/store"
 )
 
-// fail ends the use of the store: it wakes all waiting callers, and later calls get the error.
-func (s *Store) fail(err error) {
-	failed := &store.FailedError{Err: store.Explain(err), Told: s.onFatal != nil && s.opened.Load()}
-	if !s.failed.CompareAndSwap(nil, failed) {
-		return
-	}
-	close(s.broken)
-	if failed.Told {
+// end ends the use of the store: later calls get the error. Pebble still works, and can be closed.
+func (s *Store) end(err error) {
+	failed := &store.FailedError{Err: store.Explain(s.noteDamage(err)), Told: s.onFatal != nil && s.opened.Load()}
+	if s.failed.CompareAndSwap(nil, failed) && failed.Told {
 		s.onFatal(failed)
 	}
 }
 
-// retryPause is the time between Pebble's attempts at a failed task in the background. Pebble makes them without end.
-const retryPause = time.Second
-
-// backgroundError handles errors that no caller gets, such as that of a compaction that cannot read its input.
-func (s *Store) backgroundError(err error) {
-	s.fail(err)
-	time.Sleep(retryPause)
+// fail is end for a Pebble that cannot go on. It also wakes all waiting callers.
+func (s *Store) fail(err error) {
+	s.end(err)
+	s.breaking.Do(func() { close(s.broken) })
 }
 
 // failure returns why the store failed, nil if it did not.
@@ -42,24 +32,41 @@ func (s *Store) failure() error {
 	return nil
 }
 
-// filesAtFault tells whether the files of a store are damaged, cut off or missing. A program that is too old for them
-// says something else.
-func filesAtFault(err error) bool {
-	return pebble.IsCorruptionError(err) || errors.Is(err, fs.ErrNotExist) ||
-		err != nil && strings.Contains(err.Error(), "size mismatch")
+// explainOpen says whether a store did not open because of its files, its disk or its release.
+func explainOpen(dir string, err error) error {
+	var ofWrite *store.FailedError
+	switch {
+	case errors.As(err, &ofWrite):
+		return err
+	case strings.Contains(err.Error(), "unknown format major version"):
+		return fmt.Errorf("%w (%w)", store.ErrNewer, err)
+	}
+	return store.Explain(asDamage(dir, err))
 }
 
-// advice adds what to do when the files are at fault, and not the disk or the rights. Otherwise users would remove
-// their data for nothing.
-func advice(err error) string {
-	if errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrNewer) {
-		return ""
+// explainRead replaces the error of one of Pebble's reads with one that says what to do.
+func (s *Store) explainRead(err error) error {
+	if err == nil {
+		return nil
 	}
-	if system := syscall.Errno(0); errors.As(err, &system) && system != syscall.ENOENT {
-		return ""
+	if failed := s.failure(); failed != nil {
+		return failed
 	}
-	return ": the files may be damaged: if other servers have the state, remove the data directory and let this " +
-		"server join as a new one; " + store.OnlyServerRemedy
+	if i := pebble.ExtractDataCorruptionInfo(err); i != nil {
+		err = asDamage(i.Path, i.Details)
+	} else if pebble.IsCorruptionError(err) {
+		err = asDamage(s.dir, err)
+	}
+	return s.noteDamage(err)
+}
+
+// usable tells why the store takes no calls.
+func (s *Store) usable() error {
+	err := s.enter()
+	if err == nil {
+		s.leave()
+	}
+	return err
 }
 
 // enter begins a call, which leave ends. If the store takes no calls, it tells why.

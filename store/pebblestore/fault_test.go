@@ -27,6 +27,7 @@ type fault struct {
 var (
 	syncs    = []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
 	writes   = []errorfs.OpKind{errorfs.OpFileWrite, errorfs.OpFileWriteAt}
+	reads    = []errorfs.OpKind{errorfs.OpFileRead, errorfs.OpFileReadAt}
 	creation = []errorfs.OpKind{errorfs.OpCreate, errorfs.OpReuseForWrite}
 	changes  = append(append(syncs[:3:3], writes...), creation...)
 )
@@ -61,8 +62,10 @@ type breakable struct {
 	cause atomic.Pointer[error]
 }
 
-func newBreakable(f fault) *breakable {
-	b := &breakable{mem: vfs.NewCrashableMem()}
+func newBreakable(f fault) *breakable { return breakableOver(vfs.NewCrashableMem(), f) }
+
+func breakableOver(mem *vfs.MemFS, f fault) *breakable {
+	b := &breakable{mem: mem}
 	b.FS = errorfs.Wrap(b.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if cause := b.cause.Load(); cause != nil && f.hits(op) {
 			return *cause
@@ -292,6 +295,5 @@ func TestFull(t *testing.T) {
 	}))
 	_, err := Open("db", Options{FS: fs})
 	require.ErrorIs(t, err, store.ErrFull)
-	require.NotContains(t, err.Error(), store.OnlyServerRemedy)
-	require.Contains(t, advice(errors.New("bad checksum")), store.OnlyServerRemedy)
+	require.NotErrorIs(t, err, store.ErrDamaged)
 }

@@ -3,6 +3,9 @@
 // A store has no write-ahead log. After a crash it is what it was at the last flush, always at the end of one commit.
 //
 // No call waits for a disk that has failed: each returns a *store.FailedError, and so does every later one.
+//
+// Damage is no such failure. A read that meets it returns a store.ErrDamaged, and all else goes on. It ends the store
+// only if a batch needs what is damaged, or if commits wait for a compaction that does.
 package pebblestore
 
 import (
@@ -10,8 +13,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -39,8 +42,8 @@ type Options struct {
 	// Splits are keys, in ascending order, that no file spans. If every commit writes some key, each flushed file
 	// reaches from that key to the others. Then compactions rewrite all that is between them, unless a split is there.
 	Splits [][]byte
-	// OnFatal is called once, with a *store.FailedError, when the disk of an open store fails. It must return soon and not
-	// use the store.
+	// OnFatal is called once, with a *store.FailedError, when the disk of an open store fails, or damage ends it. It must
+	// return soon and not use the store.
 	OnFatal func(error)
 
 	spilling spilling // only tests set it
@@ -72,17 +75,22 @@ type Store struct {
 	onFatal func(error)
 	opened  atomic.Bool // until then Open tells of a failure
 
-	gate   gate
-	failed atomic.Pointer[store.FailedError]
-	broken chan struct{} // closed after failed is set
+	gate     gate
+	failed   atomic.Pointer[store.FailedError]
+	broken   chan struct{} // closed after failed is set, if Pebble cannot go on
+	breaking sync.Once
+
+	damage   atomic.Pointer[error]
+	rewrites rewrites
 
 	absent absences
 	spare  atomic.Pointer[writeSet] // of the last batch
 
-	dir          string
-	spilling     spilling
-	spills       atomic.Uint64 // counts them, for their names
-	tableOptions sstable.WriterOptions
+	dir           string
+	spilling      spilling
+	spills        atomic.Uint64 // counts them, for their names
+	tableOptions  sstable.WriterOptions
+	readerOptions sstable.ReaderOptions
 
 	reclaimer reclaimer
 
@@ -100,7 +108,13 @@ func Open(dir string, o Options) (*Store, error) {
 	options := s.options(o)
 	options.Cache = cache
 	blobs, counted := s.disk.blobBytes(dir)
-	err := s.await(func() (err error) { s.db, err = pebble.Open(dir, options); return err })
+	names, err := o.FS.List(dir)
+	if err == nil {
+		err = s.checkManifest(names, func(int) error { return nil })
+	}
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = s.await(func() (err error) { s.db, err = pebble.Open(dir, options); return err })
+	}
 	if errors.Is(err, ErrLocked) {
 		return nil, err
 	}
@@ -108,15 +122,8 @@ func Open(dir string, o Options) (*Store, error) {
 		s.opened.Store(true)
 		err = s.failure() // of which nobody was told before
 	}
-	switch {
-	case err != nil && strings.Contains(err.Error(), "unknown format major version"):
-		err = fmt.Errorf("%w (%w)", store.ErrNewer, err)
-	case filesAtFault(err) && !errors.Is(err, store.ErrDamaged):
-		err = fmt.Errorf("%w (%w)", store.ErrDamaged, err)
-	}
 	if err != nil {
-		err = errors.Join(store.Explain(err), s.disk.unlock())
-		return nil, fmt.Errorf("pebblestore: open %s: %w%s", dir, err, advice(err))
+		return nil, fmt.Errorf("pebblestore: open %s: %w", dir, errors.Join(explainOpen(dir, err), s.disk.unlock()))
 	}
 	if err = s.removeSpills(); err == nil && counted {
 		err = s.await(func() error { return s.checkBlobs(blobs) })
@@ -126,6 +133,7 @@ func Open(dir string, o Options) (*Store, error) {
 	}
 	options.EnsureDefaults()
 	s.tableOptions = options.MakeWriterOptions(0, s.db.TableFormat())
+	s.readerOptions = options.MakeReaderOptions()
 	s.absent.begin(s)
 	s.reclaimer.ctx, s.reclaimer.stop = context.WithCancel(context.Background())
 	return s, nil
@@ -136,6 +144,7 @@ func Open(dir string, o Options) (*Store, error) {
 const format = pebble.FormatValueSeparation
 
 func (s *Store) options(o Options) *pebble.Options {
+	compactions := newCompactions(s)
 	options := &pebble.Options{
 		FS: s.disk, DisableWAL: true, MemTableSize: o.MemTableSize, MaxOpenFiles: o.MaxOpenFiles,
 		FormatMajorVersion: format,
@@ -143,20 +152,23 @@ func (s *Store) options(o Options) *pebble.Options {
 		MemTableStopWritesThreshold: 4,
 		// Memtables are small to save memory. A compaction of level 0 may rewrite the whole next level, so it waits for
 		// eight of them: Pebble begins at half the threshold. More would slow down scans, which merge them all.
-		L0CompactionThreshold: 16, L0StopWritesThreshold: 32,
+		L0CompactionThreshold: 16, L0StopWritesThreshold: stallSublevels,
 		Logger: (*logger)(s),
 		EventListener: &pebble.EventListener{
-			BackgroundError:    s.backgroundError,
-			BlobFileRewriteEnd: s.rewritten,
-			DataCorruption: func(i pebble.DataCorruptionInfo) {
-				s.fail(fmt.Errorf("%w (%s: %w)", store.ErrDamaged, i.Path, i.Details))
-			},
+			BackgroundError:      compactions.backgroundError,
+			CompactionEnd:        compactions.ended,
+			WriteStallBegin:      compactions.stallBegan,
+			WriteStallEnd:        func() { close(compactions.stallEnded) },
+			BlobFileRewriteBegin: s.rewriteBegan,
+			BlobFileRewriteEnd:   s.rewriteEnded,
+			DataCorruption:       func(i pebble.DataCorruptionInfo) { _ = s.noteDamage(asDamage(i.Path, i.Details)) },
 		},
 	}
+	options.Experimental.CompactionScheduler = compactions
 	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
 	// A flush of large values would otherwise make eight files for each memtable, and wait for the sync of each.
 	options.TargetFileSizes[0], options.TargetFileSizes[1] = 8<<20, 8<<20
-	options.Experimental.ValueSeparationPolicy = separation
+	options.Experimental.ValueSeparationPolicy = s.separation
 	options.Experimental.SpanPolicyFunc = func(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
 		if i := slices.IndexFunc(o.Splits, func(split []byte) bool { return bytes.Compare(first, split) < 0 }); i >= 0 {
 			end = o.Splits[i]
@@ -199,8 +211,8 @@ func (s *Store) Close() error {
 		return store.ErrClosed
 	}
 	err := s.failure()
-	if err == nil {
-		err = s.await(func() error { return errors.Join(s.closeSnapshots(), s.db.Close()) })
+	if !isClosed(s.broken) {
+		err = errors.Join(err, s.await(func() error { return errors.Join(s.closeSnapshots(), s.db.Close()) }))
 	}
 	return errors.Join(err, s.disk.unlock())
 }

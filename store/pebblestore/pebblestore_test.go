@@ -121,7 +121,7 @@ func TestDamage(t *testing.T) {
 	require.NoError(t, os.WriteFile(found[0], []byte("nonsense"), 0o644))
 	_, err = Open(dir, Options{})
 	require.ErrorContains(t, err, dir)
-	require.ErrorContains(t, err, "start this server again")
+	require.ErrorIs(t, err, store.ErrDamaged)
 }
 
 func TestSyncIsRefused(t *testing.T) {

@@ -2,6 +2,7 @@ package pebblestore
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 
@@ -25,33 +26,25 @@ func (r reader) Get(key []byte) ([]byte, bool, error) {
 		return nil, false, nil
 	}
 	if err != nil {
-		return nil, false, r.why(err)
+		return nil, false, r.s.explainRead(err)
 	}
 	v = bytes.Clone(v)
 	if v == nil {
 		v = []byte{}
 	}
-	return v, true, r.release(closer)
+	if err := r.release(closer); err != nil { // only this tells that the value was unreadable
+		return nil, false, r.s.explainRead(err)
+	}
+	return v, true, nil
 }
 
 // release closes an iterator. It may be the last user of a memtable. Ending a memtable takes a lock, and a failed store
 // never frees that lock.
 func (r reader) release(c io.Closer) error {
-	if err := r.s.failure(); err != nil {
-		return err
+	if isClosed(r.s.broken) {
+		return r.s.failure()
 	}
 	return c.Close()
-}
-
-// why returns the failure of the store, which says what to do, instead of the Pebble error that came with it.
-func (r reader) why(err error) error {
-	if err == nil {
-		return nil
-	}
-	if failed := r.s.failure(); failed != nil {
-		return failed
-	}
-	return err
 }
 
 // Scan calls fn for each key in [lo, hi) in order.
@@ -67,13 +60,13 @@ func (r reader) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	for ok := it.First(); ok; ok = it.Next() {
 		v, err := it.ValueAndErr()
 		if err != nil {
-			return r.why(errors.Join(err, r.release(it)))
+			return r.s.explainRead(cmp.Or(err, r.release(it)))
 		}
 		if !fn(it.Key(), v) {
 			break
 		}
 	}
-	return r.why(errors.Join(it.Error(), r.release(it)))
+	return r.s.explainRead(cmp.Or(it.Error(), r.release(it)))
 }
 
 // Last returns copies of the greatest key in [lo, hi) and its value.
@@ -91,7 +84,10 @@ func (r reader) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
 			key, value = bytes.Clone(it.Key()), bytes.Clone(value)
 		}
 	}
-	return key, value, ok, r.why(errors.Join(err, it.Error(), r.release(it)))
+	if err = cmp.Or(err, it.Error(), r.release(it)); err != nil {
+		return nil, nil, false, r.s.explainRead(err)
+	}
+	return key, value, ok, nil
 }
 
 // Get returns a copy of the value of key.

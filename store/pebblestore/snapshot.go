@@ -41,11 +41,7 @@ func (s *snapshot) Get(key []byte) ([]byte, bool, error) {
 	}
 	defer s.gate.leave()
 	if s.keys != nil && !s.keys.mayHave(key) {
-		err := s.s.enter()
-		if err == nil {
-			s.s.leave()
-		}
-		return nil, false, err
+		return nil, false, s.s.usable()
 	}
 	return reader{s.s, s.p}.Get(key)
 }

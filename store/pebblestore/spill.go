@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
@@ -31,8 +32,9 @@ type spill struct {
 }
 
 type extent struct {
-	at   int64
-	size int
+	at       int64
+	size     int
+	checksum uint32
 }
 
 // spillPrefix begins the names of a spill's files, which Pebble ignores.
@@ -67,11 +69,12 @@ func (s *Store) removeSpills() error {
 }
 
 func (p *spill) put(key, value []byte) error {
+	checksum := crc32.ChecksumIEEE(value)
 	value = bytes.Clone(value) // a file may change what it is given, and may still have it after a failure
 	if err := p.s.onDisk(func() error { _, err := p.file.Write(value); return err }); err != nil {
 		return err
 	}
-	p.values[string(key)] = extent{p.size, len(value)}
+	p.values[string(key)] = extent{p.size, len(value), checksum}
 	p.size += int64(len(value))
 	return nil
 }
@@ -101,6 +104,9 @@ func (p *spill) value(key, inBatch []byte) ([]byte, error) {
 	value := make([]byte, e.size)
 	if n, err := p.file.ReadAt(value, e.at); n < e.size {
 		return nil, fmt.Errorf("pebblestore: read %s: %w", p.name, err)
+	}
+	if crc32.ChecksumIEEE(value) != e.checksum {
+		return nil, fmt.Errorf("pebblestore: read %s: checksum mismatch: check the disk", p.name)
 	}
 	return value, nil
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -43,7 +42,7 @@ type unnamedFS struct {
 
 func (fs *unnamedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	empty, err := fs.FS.Create(name, c)
-	if err != nil || !strings.HasSuffix(name, ".sst") && !isBlob(name) {
+	if err != nil || !isTable(name) && !isBlob(name) {
 		return empty, err
 	}
 	data, err := fs.create()
