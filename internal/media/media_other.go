@@ -6,5 +6,3 @@ import "syscall"
 
 // Other systems have no separate error for corrupt metadata.
 const errBadStructure = syscall.EIO
-
-func dropCache(int) {}

@@ -66,8 +66,11 @@ func (l *Log) read(out []raft.Entry, index uint64, at []location) ([]raft.Entry,
 	err := l.files.ReadAt(p, segment.Place{Segment: at[0].segment, At: int64(begin)})
 	switch {
 	case errors.Is(err, io.EOF):
-		return nil, &CorruptError{Index: index, Reason: "cut off"}
+		return nil, l.corrupt(last.segment, index, "cut off")
 	case err != nil:
+		if segment.IsDamage(err) && l.files.Usable() {
+			l.files.NoteDamage(last.segment, err)
+		}
 		return nil, fmt.Errorf("raftlog: entry %d: %w", index, err)
 	}
 	for i, at := range at {
@@ -78,9 +81,15 @@ func (l *Log) read(out []raft.Entry, index uint64, at []location) ([]raft.Entry,
 			reason = fmt.Sprintf("not there: entry %d is in its place", e.Index)
 		}
 		if reason != "" {
-			return nil, &CorruptError{Index: index, Reason: reason}
+			return nil, l.corrupt(at.segment, index, reason)
 		}
 		out = append(out, e)
 	}
 	return out, nil
+}
+
+// corrupt notes the damage that a read has met in a segment.
+func (l *Log) corrupt(in, index uint64, reason string) error {
+	l.files.NoteDamage(in, fmt.Errorf("entry %d is %s", index, reason))
+	return &CorruptError{Index: index, Reason: reason}
 }

@@ -2,11 +2,13 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
 	"concord/raft"
 	"concord/store"
+	"concord/store/files"
 	"concord/store/raftlog/internal/segment"
 )
 
@@ -17,10 +19,75 @@ type recovery struct {
 	l     *Log
 	terms window[uint64]
 	any   bool // something was found
+	dir   string
+
+	record       markRecord
+	badAdmission error               // damage that the record has made up for
+	kept         *window[raft.Entry] // the entries for Salvage
+	interrupted  bool                // a gap has followed them
+
+	// gap is the last damage that was passed over. From there on, the log's end is unknown until an item names it, and all
+	// else until the next head.
+	gap                    error
+	endUnknown, awaitsHead bool
+}
+
+func newRecovery(fs files.FS, dir string) *recovery {
+	l := &Log{s: State{FirstIndex: 1}, index: window[location]{first: 1}, admission: newAdmissionFile(fs, dir),
+		marks: newMarkFile(fs, dir)}
+	return &recovery{l: l, terms: window[uint64]{first: 1}, dir: dir, record: l.marks.read()}
+}
+
+// read reads and checks the whole log, and changes no file.
+func (r *recovery) read(pace func(int) error) (*segment.Contents, error) {
+	found, err := segment.Read(r.l.marks.fs, r.dir,
+		segment.Reader{Group: r.group, Gap: r.skip, Reached: r.record.reached, Pace: pace})
+	switch {
+	case r.awaitsHead && segment.IsDamage(err):
+		return nil, r.gap
+	case err != nil:
+		return nil, r.explain(err)
+	}
+	if err := r.check(); err != nil {
+		return nil, err
+	}
+	if p, s := r.record.mark.Committed, &r.l.s; p.Index > s.LastIndex ||
+		p.Index >= s.FirstIndex && r.terms.items[p.Index-r.terms.first] != p.Term {
+		r.record.mark = Mark{}
+	}
+	return found, r.readAdmission()
+}
+
+// readAdmission falls back on the record's copy. That is current if the mark names an entry, because a server is admitted
+// before its first.
+func (r *recovery) readAdmission() error {
+	file, copied := r.l.admission, r.record.admission
+	p, err := file.read()
+	if r.record.mark.Committed.Index > 0 && (err != nil || p == raft.Position{}) {
+		if damage := file.check(copied); segment.IsDamage(damage) {
+			p, err, r.badAdmission = copied, nil, damage
+		}
+	}
+	r.l.s.HardState.Admission = p
+	return err
+}
+
+// skip forgets all entries, because the lost groups may have replaced them. check finds out whether any was needed.
+func (r *recovery) skip(damage error) {
+	if !r.awaitsHead {
+		r.gap = r.explain(damage)
+	}
+	r.endUnknown, r.awaitsHead, r.interrupted = true, true, true
+}
+
+// continueAfter takes the log to end at an index, and to have none of its entries in what was read so far.
+func (r *recovery) continueAfter(last uint64) {
+	r.l.index, r.terms = window[location]{first: last + 1}, window[uint64]{first: last + 1}
+	r.l.s.LastIndex, r.endUnknown = last, false
 }
 
 func (r *recovery) group(g segment.Group) error {
-	if g.Head && !g.First {
+	if g.Head && !g.First && !r.awaitsHead {
 		// A segment repeats what the segments before it say.
 		if want := r.l.appendHead(nil); !bytes.Equal(g.Bytes, want) {
 			return &CorruptError{Reason: fmt.Sprintf("segment %d of the log does not continue where the "+
@@ -28,8 +95,10 @@ func (r *recovery) group(g segment.Group) error {
 		}
 		return nil
 	}
-	r.any = true
-	return items(g.Bytes, func(kind byte, at int, p []byte) error {
+	r.any, r.awaitsHead = true, r.awaitsHead && !g.Head
+	signed := false
+	err := items(g.Bytes, func(kind byte, at int, p []byte) error {
+		signed = kind == kindIdentity
 		ok := true
 		l := r.l
 		switch kind {
@@ -41,7 +110,7 @@ func (r *recovery) group(g segment.Group) error {
 		case kindPromise:
 			l.promise = string(p)
 		case kindBegin:
-			return r.begin(p, g.First)
+			return r.begin(p, g.First || r.endUnknown)
 		case kindEntry:
 			return r.entry(p, location{g.Segment, uint32(g.At) + uint32(at), uint32(len(p))})
 		default:
@@ -52,6 +121,10 @@ func (r *recovery) group(g segment.Group) error {
 		}
 		return nil
 	})
+	if !signed && !g.Head && !r.record.reached.Covers(g.Place) {
+		r.record.mark = Mark{}
+	}
+	return err
 }
 
 func (r *recovery) begin(p []byte, first bool) error {
@@ -61,7 +134,11 @@ func (r *recovery) begin(p []byte, first bool) error {
 		return &CorruptError{Reason: "the record of the log's first index is malformed"}
 	}
 	if first { // none of the entries up to the last is in this segment or later
-		r.l.index.first, r.terms.first = last+1, last+1
+		r.continueAfter(last)
+	}
+	if t := &r.terms; r.kept != nil && !first && last == meta.Index &&
+		(last != r.l.s.LastIndex || len(t.items) > 0 && t.items[len(t.items)-1] != meta.Term) {
+		r.kept.items = nil // a snapshot has replaced them, so they may never have been committed
 	}
 	r.l.begin(meta, last)
 	r.terms.begin(meta.Index+1, last)
@@ -74,6 +151,9 @@ func (r *recovery) entry(p []byte, at location) error {
 	if reason := decodeEntry(p, &e); reason != "" {
 		return &CorruptError{Index: s.LastIndex + 1, Reason: reason}
 	}
+	if r.endUnknown {
+		r.continueAfter(e.Index - 1)
+	}
 	if e.Index < s.FirstIndex {
 		return &CorruptError{Index: e.Index, Reason: fmt.Sprintf("below the first index, %d", s.FirstIndex)}
 	}
@@ -83,7 +163,25 @@ func (r *recovery) entry(p []byte, at location) error {
 	r.l.index.put(e.Index, at)
 	r.terms.put(e.Index, e.Term)
 	s.LastIndex = e.Index
+	if r.kept != nil {
+		r.keep(e)
+	}
 	return nil
+}
+
+// keep collects an entry for Salvage, unless it would join entries from both sides of a gap.
+func (r *recovery) keep(e raft.Entry) {
+	k := r.kept
+	if e.Index <= k.first {
+		k.items, r.interrupted = nil, false
+	}
+	switch {
+	case e.Index < k.first || e.Index > k.first+uint64(len(k.items)):
+	case r.interrupted:
+		k.items = k.items[:e.Index-k.first]
+	default:
+		k.put(e.Index, e)
+	}
 }
 
 // check tells whether the contents can be a log. Terms never decrease along a log, and a server's term is at least that
@@ -91,7 +189,7 @@ func (r *recovery) entry(p []byte, at location) error {
 func (r *recovery) check() error {
 	s := &r.l.s
 	if s.FirstIndex < r.terms.first {
-		return missing(s.FirstIndex)
+		return cmp.Or(r.gap, missing(s.FirstIndex))
 	}
 	before := s.Meta.Term
 	for i, term := range r.terms.items {

@@ -57,12 +57,14 @@ type Sizes = segment.Sizes
 
 // Log is the Raft log of one server. One goroutine writes; any may read entries and the state at the same time.
 type Log struct {
-	files     *segment.Log
-	admission admissionFile
+	files         *segment.Log
+	admission     *admissionFile
+	lostLastBatch bool
 
 	// These are of the writing goroutine.
 	identity string
 	w        Writer
+	marks    markFile
 
 	mu      sync.RWMutex // guards what follows
 	s       State
@@ -77,28 +79,37 @@ type location struct {
 }
 
 // Open opens the log in dir, or makes one, and checks all of it. It refuses a log of another format. A log with a gap
-// or with damage is a *CorruptError. The caller makes sure that no other process has it open.
+// or with damage is a *CorruptError, unless it needs none of the damaged bytes: see [Log.Damage]. The caller
+// makes sure that no other process has it open.
 func Open(fs files.FS, dir string) (*Log, error) { return OpenSized(fs, dir, Sizes{}) }
 
 // OpenSized is Open with files of other sizes than usual, which may change each time.
 func OpenSized(fs files.FS, dir string, sizes Sizes) (*Log, error) {
-	l := &Log{s: State{FirstIndex: 1}, index: window[location]{first: 1}, admission: newAdmissionFile(fs, dir)}
-	r := recovery{l: l, terms: window[uint64]{first: 1}}
-	var err error
-	if l.files, err = segment.Open(fs, dir, sizes, l.appendHead, r.group); err != nil {
-		return nil, r.explain(err)
-	}
-	if err = r.check(); err == nil {
-		l.s.HardState.Admission, err = l.admission.read()
-	}
+	r := newRecovery(fs, dir)
+	found, err := r.read(nil)
 	if err != nil {
-		return nil, errors.Join(err, l.files.Close())
+		return nil, err
+	}
+	l := r.l
+	if l.files, err = found.Open(sizes, l.appendHead); err != nil {
+		return nil, fmt.Errorf("raftlog: %w", err)
+	}
+	l.lostLastBatch = found.Torn
+	l.admission.stored.Store(new(l.s.HardState.Admission))
+	if r.badAdmission != nil {
+		l.files.NoteDamage(segment.NoSegment, r.badAdmission)
+	}
+	if r.record.reached.Segment != 0 { // before any write, because the mark may be void now, or the log shorter
+		l.setMark(r.record.mark)
 	}
 	return l, nil
 }
 
 // Close closes the log, while nobody writes.
-func (l *Log) Close() error { return l.files.Close() }
+func (l *Log) Close() error {
+	l.marks.close()
+	return l.files.Close()
+}
 
 // appendHead appends what each file repeats from those before it: all but the entries.
 func (l *Log) appendHead(p []byte) []byte {
@@ -173,11 +184,12 @@ func newGroup(p []byte) []byte {
 const emptyGroup = segment.HeaderBytes + 1
 
 func (l *Log) write(group []byte) (segment.Place, error) {
-	at, err := l.files.Append(group)
+	at, err := l.files.Append(l.sign(group))
 	if err != nil {
-		err = fmt.Errorf("raftlog: %w", err)
+		return at, fmt.Errorf("raftlog: %w", err)
 	}
-	return at, err
+	l.noteExtent()
+	return at, nil
 }
 
 // Reset empties the log, which then begins behind the snapshot.
@@ -197,17 +209,20 @@ func (l *Log) CompactTo(meta raft.SnapshotMeta) error {
 
 // beginAt makes the log begin behind a snapshot and end at an index, and drops the files that are no longer needed.
 func (l *Log) beginAt(meta raft.SnapshotMeta, last uint64) error {
-	at, err := l.write(appendItem(newGroup(nil), kindBegin, func(p []byte) []byte { return encodeBegin(p, &meta, last) }))
-	if err != nil {
+	if err := l.put(kindBegin, func(p []byte) []byte { return encodeBegin(p, &meta, last) }); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	l.begin(meta, last)
-	oldest := at.Segment
+	l.mu.Unlock()
+	return l.dropUnneeded()
+}
+
+func (l *Log) dropUnneeded() error {
+	oldest := l.files.Extent().Segment
 	if len(l.index.items) > 0 {
 		oldest = l.index.items[0].segment
 	}
-	l.mu.Unlock()
 	if err := l.files.Drop(oldest); err != nil {
 		return fmt.Errorf("raftlog: %w", err)
 	}

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"fmt"
 
 	"concord/raft"
@@ -35,17 +36,23 @@ type Task struct {
 	Reset, Compact *raft.SnapshotMeta
 	// Probe makes the disk complete a write that changes nothing, to show that it still works.
 	Probe bool
+	// Mark is stored after all tasks of the Write, with a sync of its own. If that fails, the log has no mark.
+	Mark   *Mark
+	Repair *Repair
 }
 
 // Write carries out tasks in their order. All of them are durable when it returns. Neighbouring tasks that only add
 // entries share one sync: that is group commit.
 func (l *Log) Write(tasks ...Task) error {
 	w := l.Begin()
+	var mark *Mark
+	probe := false
 	for _, t := range tasks {
+		mark, probe = cmp.Or(t.Mark, mark), probe || t.Probe
 		if err := w.Add(t.HardState, t.Entries); err != nil {
 			return err
 		}
-		if t.Promise == nil && t.Reset == nil && t.Compact == nil && !t.Probe {
+		if t.Promise == nil && t.Reset == nil && t.Compact == nil && t.Repair == nil {
 			continue
 		}
 		if err := w.Commit(); err != nil {
@@ -56,13 +63,22 @@ func (l *Log) Write(tasks ...Task) error {
 		}
 		w = l.Begin() // the log does not begin where it did
 	}
-	return w.Commit()
+	if err := w.Commit(); err != nil {
+		return err
+	}
+	if marked := mark != nil && l.files.Usable() && l.setMark(*mark); marked || !probe { // a mark is as good as a probe
+		return nil
+	}
+	if err := l.files.Probe(); err != nil {
+		return fmt.Errorf("raftlog: %w", err)
+	}
+	return nil
 }
 
 func (l *Log) writeRare(t Task) error {
-	if t.Probe {
-		if err := l.files.Probe(); err != nil {
-			return fmt.Errorf("raftlog: %w", err)
+	if t.Repair != nil {
+		if err := l.repair(t.Repair); err != nil {
+			return err
 		}
 	}
 	if t.Promise != nil {
@@ -114,13 +130,17 @@ func (w *Writer) Add(hs *raft.HardState, entries []raft.Entry) error {
 
 // reserve makes room for entries at once. Appending them one by one would copy a large batch about five times.
 func (w *Writer) reserve(entries []raft.Entry) {
-	size := len(w.group)
-	for i := range entries {
-		size += itemHeader + entryHeader + len(entries[i].Data)
-	}
+	size := len(w.group) + sizeOf(entries) + itemHeader + len(w.l.identity) // the last two are the signature
 	if size > cap(w.group) {
 		w.group = append(make([]byte, 0, max(size, 2*len(w.group), cap(w.group)*5/4)), w.group...)
 	}
+}
+
+func sizeOf(entries []raft.Entry) (size int) {
+	for i := range entries {
+		size += itemHeader + entryHeader + len(entries[i].Data)
+	}
+	return size
 }
 
 // release gives up the memory of large batches once they have ended.

@@ -75,7 +75,14 @@ func unseal(data []byte, segment uint64, at int64) []byte {
 // and ends. If another group begins further on, the segment is damaged there, and does not end: that group was written
 // when everything before it was durable.
 func scan(data []byte, segment uint64, each func(at int64, body []byte) error) (last, end int64, damaged bool, err error) {
-	for {
+	return scanFrom(data, segment, 0, each)
+}
+
+func ignore(int64, []byte) error { return nil }
+
+// scanFrom is scan from an offset on.
+func scanFrom(data []byte, segment uint64, from int64, each func(int64, []byte) error) (last, end int64, damaged bool, err error) {
+	for end = from; ; {
 		body := unseal(data, segment, end)
 		if body == nil {
 			return last, end, headedAfter(data, segment, end), nil

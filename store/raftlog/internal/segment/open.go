@@ -23,6 +23,9 @@ const (
 	pebbleBegins = "marker.manifest." // before Pebble writes any data
 )
 
+// flippedFormat is the only higher number that a flipped bit can make of format. No release may use it.
+const flippedFormat = 7
+
 func segmentName(number uint64) string { return fmt.Sprintf("%016d%s", number, segmentEnds) }
 
 // DamagedError says that the contents of files have changed. Everything before the place was read.
@@ -43,7 +46,7 @@ type Group struct {
 	// First says that the group is the head of the first segment, and that everything before it has been dropped. Head
 	// says that it is the head of any segment.
 	First, Head bool
-	Bytes       []byte // until the call returns
+	Bytes       []byte
 }
 
 // names is what the folder of a log contains.
@@ -79,15 +82,21 @@ func list(disk files.FS, dir string) (n names, err error) {
 	return n, nil
 }
 
-// Open opens the log in dir, or makes one, and calls replay with each of its groups. head appends to its argument what
-// each new segment has to repeat from those before it. Damage is a *DamagedError. But an incomplete group at the very
-// end is dropped: a crash has cut it off, and nobody was told that it is durable.
-//
-// The caller makes sure that no other process has the folder open.
+// Open is Read without gaps, followed by Contents.Open.
 func Open(disk files.FS, dir string, sizes Sizes, head func([]byte) []byte, replay func(Group) error) (*Log, error) {
-	l := &Log{fs: disk, dir: dir, sizes: sizes.withDefaults(), head: head}
-	err := l.recover(replay)
+	c, err := Read(disk, dir, Reader{Group: replay})
 	if err != nil {
+		return nil, err
+	}
+	return c.Open(sizes, head)
+}
+
+// Open opens the log that was read, or makes one if there was none. head appends to its argument what each new segment
+// has to repeat from those before it. The caller makes sure that no other process has the folder open.
+func (c *Contents) Open(sizes Sizes, head func([]byte) []byte) (*Log, error) {
+	l, found := c.log, c.log.files
+	l.sizes, l.head, l.files = sizes.withDefaults(), head, nil
+	if err := l.recover(found, c.litter); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
@@ -95,49 +104,44 @@ func Open(disk files.FS, dir string, sizes Sizes, head func([]byte) []byte, repl
 
 func (l *Log) path(name string) string { return filepath.Join(l.dir, name) }
 
-func (l *Log) recover(replay func(Group) error) error {
-	err := files.MakeDir(l.fs, l.dir)
-	if err == nil {
-		l.folder, err = l.fs.OpenDir(l.dir)
+func (l *Log) openFolder() error {
+	if err := files.MakeDir(l.fs, l.dir); err != nil {
+		return err
 	}
+	folder, err := l.fs.OpenDir(l.dir)
 	if err != nil {
 		return err
 	}
-	n, err := list(l.fs, l.dir)
-	if err != nil {
+	if l.folder != nil {
+		err = l.folder.Close()
+	}
+	l.folder = folder
+	return err
+}
+
+func (l *Log) recover(found []*file, litter []string) error {
+	if err := l.openFolder(); err != nil {
 		return err
 	}
-	if !n.format {
-		return l.create(n)
-	}
-	if err := l.checkFormat(); err != nil {
-		return err
-	}
-	if len(n.segments) == 0 {
-		return damaged("all its files are missing")
-	}
-	for i, number := range n.segments {
-		if i > 0 && number != n.segments[i-1]+1 {
-			return damaged("%s is missing", segmentName(n.segments[i-1]+1))
-		}
-		if err := l.load(number, i == len(n.segments)-1, replay); err != nil {
-			return err
-		}
-	}
-	// Only the last segment is judged by what follows its end. Where the others end is in the heads of their successors.
-	if c := l.current(); c.headedAfter {
-		return c.damage()
-	}
-	for _, name := range n.spares {
-		if err := l.fs.Remove(l.path(name)); err != nil {
+	for _, name := range litter {
+		if err := l.remove(name); err != nil {
 			return l.fail(err)
 		}
+	}
+	if len(found) == 0 {
+		return l.create()
+	}
+	for _, f := range found {
+		if err := l.open(f); err != nil {
+			return err
+		}
+		l.files = append(l.files, f)
 	}
 	return l.settle()
 }
 
 func (l *Log) checkFormat() error {
-	p, err := files.Read(l.fs, l.path(FormatFile))
+	p, err := ReadUncached(l.fs, l.path(FormatFile))
 	if err != nil {
 		return err
 	}
@@ -145,7 +149,7 @@ func (l *Log) checkFormat() error {
 		n, _ := strconv.Atoi(strings.TrimSpace(text)) // 0 if it is none
 		return n
 	}
-	if number(string(p)) > number(format) {
+	if n := number(string(p)); n > number(format) && n != flippedFormat {
 		return fmt.Errorf("format %q: %w (if none ever ran here, %s is damaged: write %q into it)", p, store.ErrNewer,
 			l.path(FormatFile), format)
 	}
@@ -156,33 +160,17 @@ func (l *Log) checkFormat() error {
 	return nil
 }
 
-// create makes a new log. The file FORMAT comes last, so a log that lost its files does not look new. Without FORMAT
-// there may be the first file of an attempt that a crash cut short.
-func (l *Log) create(n names) error {
-	if len(n.segments) > 1 || len(n.segments) == 1 && n.segments[0] != 1 {
-		return damaged("the format version is missing")
-	}
-	if len(n.segments) == 1 {
-		groups := 0
-		data, err := files.Read(l.fs, l.path(segmentName(1)))
-		if err == nil {
-			_, _, _, err = scan(data, 1, func(int64, []byte) error { groups++; return nil })
-		}
-		if err != nil {
-			return err
-		}
-		if groups > 1 {
-			return damaged("the format version is missing")
-		}
-		if err := l.fs.Remove(l.path(segmentName(1))); err != nil {
-			return err
-		}
-	}
+// create makes a new log. The file FORMAT comes last, so a log that lost its files does not look new.
+func (l *Log) create() error {
 	if err := l.begin(1, 0); err != nil {
 		return l.fail(err)
 	}
-	if err := files.Replace(l.fs, l.path(FormatFile), strings.NewReader(format)); err != nil {
+	if err := l.writeFormat(); err != nil {
 		return l.fail(err)
 	}
 	return nil
+}
+
+func (l *Log) writeFormat() error {
+	return files.Replace(l.fs, l.path(FormatFile), strings.NewReader(format))
 }

@@ -1,9 +1,11 @@
 package segment
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -58,6 +60,9 @@ type file struct {
 	size      int64
 	// When the file was loaded, bytes other than zeros followed the end, and a header was among them.
 	littered, headedAfter bool
+	unreadable            error // why it could not be read to its end then
+
+	durable atomic.Int64 // the end, for other goroutines
 }
 
 // Log is a sequence of groups. One goroutine writes; any may read at the same time.
@@ -69,9 +74,11 @@ type Log struct {
 	folder files.File
 	buf    []byte // of heads
 
-	mu     sync.RWMutex // guards files, held while one is read or closed
-	files  []*file
-	failed atomic.Pointer[error]
+	mu      sync.RWMutex // guards files, held while one is read or closed
+	files   []*file
+	dropped uint64                   // the newest segment that Drop has removed
+	found   atomic.Pointer[findings] // changed under mu
+	failed  atomic.Pointer[error]
 }
 
 // failure returns why the log takes no calls, nil if it does.
@@ -82,6 +89,9 @@ func (l *Log) failure() error {
 	return nil
 }
 
+// Usable tells that the log is open, and that its disk has not failed.
+func (l *Log) Usable() bool { return l.failure() == nil }
+
 // fail ends the use of the log.
 func (l *Log) fail(err error) error {
 	var failed error = &store.FailedError{Err: store.Explain(err)}
@@ -90,6 +100,12 @@ func (l *Log) fail(err error) error {
 }
 
 func (l *Log) current() *file { return l.files[len(l.files)-1] }
+
+// Extent tells how far the log reaches. It is for the writing goroutine.
+func (l *Log) Extent() Extent {
+	c := l.current()
+	return Extent{c.number, c.last, c.end}
+}
 
 // Append writes a group, whose bytes are p from HeaderBytes on. Once they are durable it returns their place. It
 // changes the part of p before them. If the disk fails, the error is a *store.FailedError, and the group may or may not
@@ -115,6 +131,7 @@ func (l *Log) Append(p []byte) (Place, error) {
 	if err := c.f.SyncData(); err != nil {
 		return Place{}, l.fail(err)
 	}
+	c.durable.Store(c.end)
 	return Place{Segment: c.number, At: at + HeaderBytes}, nil
 }
 
@@ -175,7 +192,8 @@ func (l *Log) rotate() error {
 // begin makes a segment. Its head says where the segment before it ended, because a damaged end would otherwise look
 // like an early one. The head also repeats what is needed from older segments, so that those may go.
 func (l *Log) begin(number uint64, before int64) error {
-	f, err := l.open(number)
+	f := &file{number: number}
+	err := l.open(f)
 	if err != nil {
 		return err
 	}
@@ -194,21 +212,21 @@ func (l *Log) begin(number uint64, before int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	f.durable.Store(f.end)
 	l.files = append(l.files, f)
 	return nil
 }
 
 // open opens the file of a segment, which is made if it does not exist.
-func (l *Log) open(number uint64) (*file, error) {
-	f, err := l.fs.OpenReadWrite(l.path(segmentName(number)))
-	if err != nil {
-		return nil, err
+func (l *Log) open(f *file) (err error) {
+	if f.f, err = l.fs.OpenReadWrite(l.path(segmentName(f.number))); err != nil {
+		return err
 	}
-	size, err := f.Size()
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
+	if f.size, err = f.f.Size(); err != nil {
+		return errors.Join(err, f.f.Close())
 	}
-	return &file{number: number, f: f, size: size}, nil
+	f.durable.Store(f.end)
+	return nil
 }
 
 // ReadAt fills p with the bytes at a place, or fails with ErrDropped.
@@ -221,8 +239,8 @@ func (l *Log) ReadAt(p []byte, at Place) error {
 	if len(l.files) == 0 {
 		return store.ErrClosed
 	}
-	i := at.Segment - l.files[0].number
-	if i >= uint64(len(l.files)) {
+	i, found := slices.BinarySearchFunc(l.files, at.Segment, func(f *file, n uint64) int { return cmp.Compare(f.number, n) })
+	if !found {
 		return fmt.Errorf("%w: %s", ErrDropped, segmentName(at.Segment))
 	}
 	_, err := l.files[i].f.ReadAt(p, at.At)

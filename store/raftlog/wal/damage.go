@@ -1,0 +1,118 @@
+package wal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"concord/raft"
+	"concord/store"
+	"concord/store/files"
+	"concord/store/raftlog/internal/segment"
+)
+
+// ErrDamaged says that a file has changed or cannot be read, and that the log works all the same.
+var ErrDamaged = errors.New("a file of the raft log is damaged")
+
+func survivable(damage error) error {
+	if damage == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrDamaged, damage)
+}
+
+// Damage returns what Open, Verify or a failed read has found, as an ErrDamaged. The log then takes writes as ever, but
+// may not open again. A Repair and a compaction past the damage make it nil again. It takes no lock.
+func (l *Log) Damage() error { return survivable(l.files.Damage()) }
+
+// Verify reads the log's files by their names, past the page cache, and returns Damage. Any other error means that it
+// did not get through. It calls pace, which may be nil, before each read. Any goroutine may call it beside the writer.
+func (l *Log) Verify(ctx context.Context, pace func(bytes int) error) error {
+	if err := l.files.Verify(paced(ctx, pace)); err != nil {
+		return fmt.Errorf("raftlog: %w", err)
+	}
+	if err := l.admission.verify(); segment.IsDamage(err) {
+		l.files.NoteDamage(segment.NoSegment, err)
+	} else if err != nil {
+		return fmt.Errorf("raftlog: %w", err)
+	}
+	return l.Damage()
+}
+
+func paced(ctx context.Context, pace func(int) error) func(int) error {
+	return func(bytes int) error {
+		if err := ctx.Err(); err != nil || pace == nil {
+			return err
+		}
+		return pace(bytes)
+	}
+}
+
+// Check is Verify for a log that is not open, and changes nothing. It returns the error that Open would, or ErrDamaged
+// for damage that Open survives. A folder without a log has none.
+func Check(ctx context.Context, fs files.FS, dir string, pace func(bytes int) error) error {
+	r := newRecovery(fs, dir)
+	found, err := r.read(paced(ctx, pace))
+	switch {
+	case err != nil:
+		return err
+	case found.Torn:
+		return survivable(errors.New("its last batch is lost"))
+	}
+	return survivable(errors.Join(found.Damage(), r.badAdmission))
+}
+
+// Remains is what can be read of a log.
+type Remains struct {
+	// Entries have no gaps. Those behind Committed may never have been committed.
+	Entries []raft.Entry
+	// Committed is the index of the log's Mark, or 0. It may lie behind the entries.
+	Committed uint64
+	// Identity is the node that has claimed the log, or empty.
+	Identity string
+}
+
+// Salvage reads the entries behind an index from a log that is not open, as far as they are readable, and changes
+// nothing. It returns them also with an error, which is the one that Open would return.
+func Salvage(fs files.FS, dir string, after uint64) (Remains, error) {
+	r := newRecovery(fs, dir)
+	r.kept = &window[raft.Entry]{first: after + 1}
+	_, err := r.read(nil)
+	return Remains{Entries: r.kept.items, Committed: r.record.mark.Committed.Index, Identity: r.l.identity}, err
+}
+
+// Repair moves a log away from its Damage. The log writes its small files again, leaves a damaged segment for a new one,
+// and drops the segments that it does not need. What remains goes with a compaction up to the first of the Entries. If
+// there is no room for the new files, nothing changes. To repeat a repair costs little.
+type Repair struct {
+	// Entries are the log's last ones, from the driver's memory. They are written again if they lie in or before a
+	// damaged segment.
+	Entries []raft.Entry
+}
+
+// maxRewrite bounds the entries of a Repair. They must be one batch, because the first of several would cut the log.
+const maxRewrite = 256 << 20
+
+func (l *Log) repair(r *Repair) error {
+	err := l.files.Renew(func() error { return l.admission.replace(l.s.HardState.Admission) })
+	if _, failed := errors.AsType[*store.FailedError](err); failed {
+		return fmt.Errorf("raftlog: %w", err)
+	}
+	if err != nil {
+		return nil // Damage tells the driver to try again
+	}
+	if l.needsAgain(r.Entries) {
+		if err := l.Write(Task{Entries: r.Entries}); err != nil {
+			return err
+		}
+	}
+	return l.dropUnneeded()
+}
+
+// needsAgain tells whether entries are the end of the log, and keep a damaged segment from being dropped.
+func (l *Log) needsAgain(entries []raft.Entry) bool {
+	if len(entries) == 0 || entries[0].Index < l.s.FirstIndex || entries[len(entries)-1].Index != l.s.LastIndex {
+		return false
+	}
+	return l.index.items[entries[0].Index-l.index.first].segment <= l.files.NewestDamaged() && sizeOf(entries) <= maxRewrite
+}

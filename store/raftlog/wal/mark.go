@@ -1,0 +1,136 @@
+package wal
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"path/filepath"
+	"time"
+
+	"concord/raft"
+	"concord/store/files"
+	"concord/store/raftlog/internal/segment"
+)
+
+// Mark is what a server knew about commits at some time. A driver may store one now and then, with Task.Mark. From the
+// first one on, Open also notices if the log has lost its end.
+type Mark struct {
+	// Committed is an entry that was committed, and durable in this log.
+	Committed raft.Position
+	// Fresh is a time of the wall clock, since 1970, at which no later entry was committed; 0: none is known.
+	Fresh time.Duration
+}
+
+// Mark returns the last mark. It is zero if there is none, if it is damaged, or if an earlier release has written to the
+// log since. Only a claimed log keeps it through every crash. Call it from the writing goroutine.
+func (l *Log) Mark() Mark { return l.marks.mark }
+
+// LostLastBatch tells that Open has taken the last batch for a torn write, although it had been durable.
+func (l *Log) LostLastBatch() bool { return l.lostLastBatch }
+
+// markRecord is the content of the file.
+type markRecord struct {
+	mark      Mark
+	reached   segment.Extent
+	admission raft.Position // a second copy
+}
+
+// markBytes are the version, eight numbers and a checksum.
+const markBytes = 1 + 8*8 + 4
+
+func (r markRecord) append(p []byte) []byte {
+	p = append(p, version)
+	for _, n := range [...]uint64{r.mark.Committed.Index, r.mark.Committed.Term, uint64(r.mark.Fresh), r.reached.Segment,
+		uint64(r.reached.Last), uint64(r.reached.End), r.admission.Index, r.admission.Term} {
+		p = binary.BigEndian.AppendUint64(p, n)
+	}
+	return binary.BigEndian.AppendUint32(p, crc32.Checksum(p, castagnoli))
+}
+
+// markFile keeps the mark in a file that earlier releases ignore. It is overwritten in place, so it needs no new space.
+// The log works without it, so no failure of it is an error.
+type markFile struct {
+	fs   files.FS
+	path string
+	f    files.File // nil: the log keeps no mark
+	mark Mark
+	buf  [markBytes]byte
+}
+
+func newMarkFile(disk files.FS, dir string) markFile {
+	return markFile{fs: disk, path: filepath.Join(dir, "COMMIT")}
+}
+
+// read returns the zero record unless there is a whole one of this version.
+func (m *markFile) read() markRecord {
+	p, err := files.Read(m.fs, m.path)
+	if err != nil || len(p) < markBytes {
+		return markRecord{}
+	}
+	n := func(i int) uint64 { return binary.BigEndian.Uint64(p[1+8*i:]) }
+	r := markRecord{Mark{raft.Position{Index: n(0), Term: n(1)}, time.Duration(n(2))},
+		segment.Extent{Segment: n(3), Last: int64(n(4)), End: int64(n(5))}, raft.Position{Index: n(6), Term: n(7)}}
+	if !bytes.HasPrefix(p, r.append(nil)) {
+		return markRecord{}
+	}
+	return r
+}
+
+func (m *markFile) close() {
+	if m.f != nil {
+		_ = m.f.Close() // nothing relies on what was not synced
+		m.f = nil
+	}
+}
+
+// abandon removes a file that can no longer be kept up to date. The next mark makes a new one.
+func (m *markFile) abandon() {
+	m.close()
+	_ = errors.Join(m.fs.Remove(m.path), files.SyncDir(m.fs, filepath.Dir(m.path))) // else the next batch voids it
+}
+
+// setMark tells whether it has made a mark durable. It opens the file anew, because that may have been removed.
+func (l *Log) setMark(mark Mark) bool {
+	m := &l.marks
+	m.close()
+	m.mark = mark
+	f, err := m.fs.OpenReadWrite(m.path)
+	if err != nil {
+		m.abandon()
+		return false
+	}
+	m.f = f
+	size, err := f.Size()
+	if err = cmp.Or(err, l.writeMark(), f.SyncData()); err == nil && size == 0 {
+		err = files.SyncDir(m.fs, filepath.Dir(m.path))
+	}
+	if err != nil {
+		m.abandon()
+	}
+	return err == nil
+}
+
+func (l *Log) writeMark() error {
+	m := &l.marks
+	_, err := m.f.WriteAt(markRecord{m.mark, l.files.Extent(), *l.admission.stored.Load()}.append(m.buf[:0]), 0)
+	return err
+}
+
+// noteExtent records the log's new end without a sync. So the record is exact after anything but a power failure.
+func (l *Log) noteExtent() {
+	if l.marks.f != nil && l.writeMark() != nil {
+		l.marks.abandon()
+	}
+}
+
+// sign shows that the writer of a group keeps the mark up to date. After a power failure, a log reaches beyond its
+// record just as it does after months under an earlier release. The signature is a repeated identity at the end of the
+// group, which those releases accept, and never write.
+func (l *Log) sign(group []byte) []byte {
+	if l.marks.f == nil || l.identity == "" {
+		return group
+	}
+	return appendItem(group, kindIdentity, func(p []byte) []byte { return append(p, l.identity...) })
+}
