@@ -6,7 +6,7 @@ func (n *Node) onAppend(m *Message) {
 		return
 	}
 	n.promise.news.committed(m, n.now, n.log.applied)
-	if n.installing() {
+	if n.replacingLog() {
 		// A snapshot is about to replace the log: take no entries, but confirm the contact.
 		n.reply(Message{Type: MsgAppendReply, To: m.From, SentAt: m.SentAt, Round: m.Round, PrevIndex: m.PrevIndex})
 		return

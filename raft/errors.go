@@ -16,6 +16,8 @@ var (
 	ErrTooMuchUncommitted = errors.New("raft: too many bytes are waiting to be committed; try again later")
 	// ErrTransferring: leadership is being handed over; ask the next leader.
 	ErrTransferring = errors.New("raft: leadership is being transferred; ask the next leader")
+	// ErrStateless: this leader, or the server that is to take over, has no state machine; ask the next leader.
+	ErrStateless = errors.New("raft: the server waits for a snapshot to replace its state; try again")
 	// ErrNotReady: the leader has not committed an entry of its own term yet; try again.
 	ErrNotReady = errors.New("raft: leader has not committed an entry of its term yet; try again")
 	// ErrChangePending: an earlier membership change is not committed yet; try again.

@@ -19,10 +19,13 @@ type incoming struct {
 	queued int       // their bytes
 }
 
-// installing tells whether the driver is replacing the state and the log.
+// installing tells whether the driver is replacing the state.
 func (n *Node) installing() bool {
 	return n.incoming != nil && n.incoming.writing && n.incoming.last != nil
 }
+
+// replacingLog tells whether it is emptying the log, too.
+func (n *Node) replacingLog() bool { return n.installing() && !n.incoming.last.KeepsLog }
 
 // installPending tells whether an installation is waiting for its turn or under way.
 func (n *Node) installPending() bool { return n.incoming != nil && n.incoming.last != nil }
@@ -39,7 +42,7 @@ func (n *Node) onSnapshot(m *Message) {
 		return
 	}
 	in.goOn(m)
-	if n.covers(m.Snapshot) {
+	if n.covers(m.Snapshot) && !n.needsState(m.Snapshot) {
 		n.commitTo(m.Snapshot.Index)
 		n.incoming = nil
 		n.replySnapshot(m, Message{Done: true, Match: min(n.log.committed, n.log.stable)})
@@ -141,6 +144,12 @@ func (n *Node) tryInstall() {
 			return
 		}
 		n.commitTo(in.meta.Index)
+		if n.needsState(&in.meta) {
+			if n.log.applied == n.log.applying {
+				in.writing, in.last.KeepsLog, n.out.chunkWrite = true, true, in.last
+			}
+			return
+		}
 		n.incoming = nil
 		n.replySnapshot(&in.lastMsg, Message{Done: true, Match: min(n.log.committed, n.log.stable)})
 		return
@@ -154,7 +163,7 @@ func (n *Node) tryInstall() {
 
 // ChunkWritten tells that the ChunkWrite of a Ready was done. With Done, the state machine is now the snapshot, applied
 // up to its index, and the log on disk is empty. While a ChunkWrite with Done is outstanding, no Ready has Entries or
-// Committed. HardState may change meanwhile, and must survive.
+// Committed. HardState may change meanwhile, and must survive. With KeepsLog the log stays, and Entries go on.
 func (n *Node) ChunkWritten(now time.Duration, w ChunkWrite, err error) {
 	n.advance(now)
 	in := n.incoming
@@ -172,8 +181,12 @@ func (n *Node) chunkWritten(in *incoming, w ChunkWrite, err error) {
 		n.incoming = nil
 		reply = Message{Reject: true}
 	case w.Done:
-		n.incoming = nil
-		n.install(w.Meta)
+		n.incoming, n.stateless = nil, false
+		if in.last.KeepsLog {
+			n.installBesideLog(w.Meta)
+		} else {
+			n.install(w.Meta)
+		}
 		if n.timers.At(timerElection) == Never { // it has stopped for a nonvoter, which the snapshot may have promoted
 			n.resetElectionTimer()
 		}

@@ -24,7 +24,8 @@ type leadership struct {
 	quorums Quorums
 	voters  []ID
 
-	uncommitted int // size of the entries behind the commit index
+	since       time.Duration // of its election
+	uncommitted int           // size of the entries behind the commit index
 
 	// leaseAfter: only answers to messages sent later than this count for the lease.
 	leaseAfter time.Duration
@@ -38,6 +39,8 @@ type follower struct {
 	progress.Progress
 	id    ID
 	voter bool
+	// stateless is what it said last.
+	stateless bool
 
 	lastContact time.Duration // when it was last heard from
 	ackedAt     time.Duration // newest time of the leader's that it echoed
@@ -64,6 +67,7 @@ func (n *Node) becomeLeader() {
 	n.timers.Clear(timerElection)
 	n.lead = &leadership{termStart: n.log.last() + 1, leaseAfter: n.now - 1}
 	n.incoming = nil
+	n.timeoutsPassed, n.lead.since = 0, n.now
 	// Only a sole voter gets here before its promise has ended. It would then refuse to vote for its own successor.
 	n.promise.until, n.promise.restartUntil = min(n.promise.until, n.now), min(n.promise.restartUntil, n.now)
 	for _, e := range n.log.slice(n.log.committed+1, n.log.last()+1) {
@@ -169,11 +173,14 @@ func (n *Node) appendOwn(e Entry) uint64 {
 // command. A driver that does not wait must say that the outcome is unknown. The Node keeps data; do not change it
 // afterwards.
 //
-// Errors: ErrNotLeader, ErrTransferring, ErrTooMuchUncommitted.
+// Errors: ErrNotLeader, ErrTransferring, ErrStateless, ErrTooMuchUncommitted.
 func (n *Node) Propose(now time.Duration, data ...[]byte) (firstIndex, term uint64, err error) {
 	n.advance(now)
 	if err := n.mayPropose(); err != nil {
 		return 0, 0, err
+	}
+	if n.stateless {
+		return 0, 0, ErrStateless
 	}
 	size := 0
 	for _, d := range data {
@@ -243,6 +250,9 @@ func (n *Node) commitTo(index uint64) {
 
 // heartbeatTimeout sends heartbeats, and looks for snapshots that stand still.
 func (n *Node) heartbeatTimeout() {
+	if n.endsTenure() {
+		return
+	}
 	n.timers.Set(timerHeartbeat, n.now+n.cfg.HeartbeatInterval)
 	for _, f := range n.lead.followers {
 		if f.snap != nil {
@@ -281,6 +291,7 @@ func (n *Node) sendAsLeader(m Message) {
 	m.Voter = n.configs.hasVoter(m.To) // others may count on it until its demotion is committed
 	if m.Type == MsgAppend {
 		m.Clock = n.follower(m.To).clock
+		m.Stateless = n.stateless
 		if m.Commit == n.log.committed {
 			m.Sure = n.sure()
 		}
@@ -329,11 +340,11 @@ func (n *Node) checkQuorum() {
 // answers again, and then resends what it lacks. A driver need not report losses; the leader then finds them later.
 func (n *Node) PeerUnreachable(now time.Duration, id ID) {
 	n.advance(now)
-	switch f := n.follower(id); {
-	case f == nil:
-	case f.Inflight() > 0:
+	f := n.follower(id)
+	if f != nil && f.Inflight() > 0 {
 		n.suspend(f)
-	case f.snap != nil && len(f.snap.inflight) > 0:
+	}
+	if f != nil && f.snap != nil && len(f.snap.inflight) > 0 {
 		f.snap.retryAt = n.now
 	}
 	n.finish(Input{})
@@ -348,8 +359,8 @@ func (l *leadership) checkInvariants(n *Node) {
 	}
 	for _, f := range l.followers {
 		f.CheckInvariants(n.log.last())
-		if (f.State() == progress.Snapshot) != (f.snap != nil) {
-			broken("follower %s in state %v, snapshot %t", f.id, f.State(), f.snap != nil)
+		if f.State() == progress.Snapshot && f.snap == nil {
+			broken("follower %s awaits a snapshot, and none is on its way", f.id)
 		}
 	}
 	if invariant.Expensive {

@@ -44,6 +44,9 @@ type Node struct {
 	incoming  *incoming   // snapshot being received
 	asking    asking      // reads forwarded to the leader
 
+	stateless      bool // see SetStateless
+	timeoutsPassed int  // see letsOthersWin
+
 	out     outbox
 	garbage uint64
 }
@@ -70,7 +73,7 @@ func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node
 	}
 	n := &Node{
 		cfg: cfg, rand: rand, now: now, timers: tick.New(timerCount), promised: cfg.promise(),
-		hs: st.HardState, role: Follower,
+		hs: st.HardState, role: Follower, stateless: st.Stateless,
 		log:     newLog(st, cfg.CacheBytes),
 		configs: configs{{index: st.ConfigIndex, config: st.Config}},
 	}

@@ -52,7 +52,7 @@ func (n *Node) observe(in Input) {
 	o := Observation{Input: in, Now: n.now, Status: n.Status(), Node: n, Forming: n.forming,
 		Pending: Ready{Messages: n.out.messages, AfterPersist: n.out.afterPersist, Reads: n.out.reads}}
 	o.LeaseUntil, _ = n.lease()
-	if n.installing() {
+	if n.replacingLog() {
 		o.Installing = &n.incoming.meta
 	}
 	n.cfg.Observe(o)

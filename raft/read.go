@@ -210,6 +210,9 @@ func (n *Node) lease() (until time.Duration, sole bool) {
 	if n.lead == nil || !n.cfg.has(Leases) || !n.ready() || n.lead.transferee != "" {
 		return 0, false
 	}
+	if n.stateless { // it has nothing to read
+		return 0, false
+	}
 	if n.soleVoter() {
 		return tick.Never, true
 	}

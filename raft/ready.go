@@ -109,7 +109,7 @@ func (n *Node) Ready() Ready {
 // applicable returns the last index that may be applied. It is committed, and on this server's own disk, so that after
 // a crash a state machine is never ahead of its log.
 func (n *Node) applicable() uint64 {
-	if n.installing() {
+	if n.installing() || n.stateless {
 		return n.log.applying
 	}
 	return min(n.log.committed, n.log.stable)
@@ -153,9 +153,12 @@ func (n *Node) reply(m Message) {
 	n.send(m)
 }
 
-// stamp says when an answer is made.
+// stamp says when an answer is made, and asks for a snapshot if this server needs one.
 func (n *Node) stamp(m *Message) {
 	if m.Type == MsgAppendReply {
 		m.Clock = n.now
+		if n.stateless {
+			m.Stateless, m.Index = true, n.log.applying
+		}
 	}
 }

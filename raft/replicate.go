@@ -159,6 +159,8 @@ func (n *Node) onAppendReply(m *Message) {
 		return
 	}
 	n.heard(f, m)
+	n.offerState(f, m)
+	n.passOn(f)
 	if m.Reject {
 		index, _ := n.log.lastNotAfter(m.HintIndex, m.HintTerm)
 		if !n.cfg.has(FastBacktracking) {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"time"
+
+	"concord/raft/progress"
 )
 
 // probeCursor is the cursor of a MsgSnapshot that only asks where the follower is. No chunk begins there, so followers
@@ -48,9 +50,15 @@ func (s *outgoing) restart() {
 }
 
 func (n *Node) beginSnapshot(f *follower) {
+	if n.stateless {
+		n.awaitOwnState(f)
+		return
+	}
 	f.BecomeSnapshot()
 	f.flow.update(n, 0)
-	f.snap = &outgoing{}
+	if f.snap == nil { // otherwise one is on its way beside the entries
+		f.snap = &outgoing{}
+	}
 	n.readChunk(f)
 }
 
@@ -134,6 +142,8 @@ func (n *Node) onSnapshotReply(m *Message) {
 		return
 	}
 	switch {
+	case m.Done && f.State() != progress.Snapshot && f.Match >= s.meta.Index: // the entries went on beside it
+		f.snap = nil
 	case m.Done:
 		f.snap, f.known = nil, entryID{s.meta.Index, s.meta.Term} // the log may begin right behind it
 		if f.Accepted(min(m.Match, n.log.last())) {

@@ -30,6 +30,8 @@ type Status struct {
 	// CatchUpTo is the index of HardState.Admission while the log has begun and has not reached it; otherwise 0. Until
 	// then the server does not campaign, and Config may be long out of date.
 	CatchUpTo uint64
+	// Stateless tells that it applies no entries until it has a snapshot (Node.SetStateless).
+	Stateless bool
 
 	// Config is the configuration in force; it is committed when ConfigIndex is at
 	// most CommitIndex.
@@ -61,6 +63,8 @@ type FollowerStatus struct {
 	LastContact time.Duration
 	// Snapshot is the index of the snapshot on its way to it; 0: none.
 	Snapshot uint64
+	// Stateless is its Status.Stateless, as of its last response.
+	Stateless bool
 }
 
 // LastContact is when the leader sent what this server last heard from it; at the leader it is the time of the last
@@ -98,7 +102,7 @@ func (n *Node) Status() Status {
 		FirstIndex: n.log.first, LastIndex: n.log.last(), LastTerm: n.log.lastTerm(),
 		StableIndex: n.log.stable, CommitIndex: n.log.committed, AppliedIndex: n.log.applied,
 		Config: cur.config, ConfigIndex: cur.index, ConfigCommitted: cur.index <= n.log.committed,
-		LastContact: n.promise.news.last, Garbage: n.garbage,
+		LastContact: n.promise.news.last, Garbage: n.garbage, Stateless: n.stateless,
 		VotedFor: n.hs.VotedFor, ElectionDeadline: n.timers.At(timerElection),
 	}
 	if n.catchingUp() {
@@ -119,7 +123,7 @@ func (n *Node) Status() Status {
 	for _, f := range n.lead.followers {
 		fs := FollowerStatus{
 			ID: f.id, Voter: f.voter, State: f.State(), Match: f.Match, Next: f.Next,
-			Inflight: f.Inflight(), LastContact: f.lastContact,
+			Inflight: f.Inflight(), LastContact: f.lastContact, Stateless: f.stateless,
 		}
 		if f.snap != nil {
 			fs.Snapshot = f.snap.meta.Index

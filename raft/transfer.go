@@ -6,7 +6,7 @@ import "time"
 // Until the transfer is over, the leader accepts no proposals and answers no reads from the lease. If it succeeds, this
 // server loses leadership. If it takes longer than an election timeout, the leader gives it up and goes on.
 //
-// Errors: ErrNotLeader, ErrTransferring, ErrNotVoter, ErrUnknownServer (there is no other voter).
+// Errors: ErrNotLeader, ErrTransferring, ErrNotVoter, ErrStateless, ErrUnknownServer (there is no other voter).
 func (n *Node) TransferLeadership(now time.Duration, to ID) error {
 	n.advance(now)
 	if err := n.mayPropose(); err != nil {
@@ -21,24 +21,31 @@ func (n *Node) TransferLeadership(now time.Duration, to ID) error {
 		return ErrUnknownServer
 	case f == nil || !f.voter:
 		return ErrNotVoter
+	case f.stateless:
+		return ErrStateless
 	}
-	n.lead.transferee = f.id
-	n.timers.Set(timerTransfer, n.now+n.cfg.ElectionTimeout)
-	n.heartbeats() // tells all followers that this leader asks for no lease now
-	n.tryTransfer(f)
+	n.beginTransfer(f)
 	n.finish(Input{})
 	return nil
 }
 
-// bestVoter returns the other voter that needs the fewest entries to take over, and prefers one heard from recently.
-// nil: there is no other voter.
+func (n *Node) beginTransfer(f *follower) {
+	n.lead.transferee = f.id
+	n.timers.Set(timerTransfer, n.now+n.cfg.ElectionTimeout)
+	n.heartbeats() // tells all followers that this leader asks for no lease now
+	n.tryTransfer(f)
+}
+
+// bestVoter returns the other voter that needs the fewest entries to take over, and prefers one heard from recently
+// that has a state. nil: there is no other voter.
 func (n *Node) bestVoter() *follower {
 	var best *follower
+	fit := func(f *follower) bool { return n.recent(f) && !f.stateless }
 	for _, f := range n.lead.followers {
 		if !f.voter {
 			continue
 		}
-		if best == nil || n.recent(f) && !n.recent(best) || n.recent(f) == n.recent(best) && f.Match > best.Match {
+		if best == nil || fit(f) && !fit(best) || fit(f) == fit(best) && f.Match > best.Match {
 			best = f
 		}
 	}
@@ -70,7 +77,7 @@ func (n *Node) onTimeoutNow(m *Message) {
 	if n.leader != m.From || !n.config().HasVoter(n.cfg.ID) || !fresh || n.now < p.restartUntil || n.installPending() {
 		return
 	}
-	if !n.catchingUp() {
+	if !n.catchingUp() && !n.stateless {
 		n.campaign(m)
 	}
 }

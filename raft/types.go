@@ -188,6 +188,9 @@ type Message struct {
 	// on a request that it receives if that is meant for another machine with the same ID. The server then responds as
 	// if it had no log.
 	Voter, Lost bool
+	// Stateless, of MsgAppend and MsgAppendReply: the sender applies no entries (Node.SetStateless). Such a reply asks
+	// for a snapshot with at least the entries up to Index.
+	Stateless bool
 
 	// MsgSnapshot, MsgSnapshotReply.
 	Snapshot *SnapshotMeta
@@ -235,6 +238,10 @@ type ChunkWrite struct {
 	Chunk  []byte
 	Next   []byte
 	Done   bool
+	// KeepsLog, with Done: the log has the snapshot's last entry, and stays as it is. Only a stateless server gets that.
+	KeepsLog bool
+	// Own, with Done: there is no chunk, because the snapshot is that of Node.InstallOwn.
+	Own bool
 }
 
 // Ready is everything that the core wants done since the last call of Node.Ready.
@@ -296,6 +303,9 @@ type InitialState struct {
 	FirstIndex uint64
 	// Receiving is the snapshot that was being received, if the driver still has its first chunks.
 	Receiving Receiving
+	// Stateless tells that the state machine is lost, and the log is not (see Node.SetStateless). Applied and its term
+	// and configuration are then those of Snapshot.
+	Stateless bool
 }
 
 // Receiving says how much of a snapshot a server has.

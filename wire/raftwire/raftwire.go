@@ -27,6 +27,8 @@ const (
 func Append(dst []byte, m *raft.Message) []byte {
 	fields := 22 // earlier versions did not know what follows
 	switch {
+	case m.Stateless:
+		fields = 29
 	case m.Level != 0:
 		fields = 28
 	case m.ToAddress != "":
@@ -77,6 +79,9 @@ func Append(dst []byte, m *raft.Message) []byte {
 	}
 	if fields > 27 {
 		p = msgpack.AppendUint(p, uint64(m.Level))
+	}
+	if fields > 28 {
+		p = msgpack.AppendBool(p, m.Stateless)
 	}
 	return p
 }
@@ -172,6 +177,7 @@ func Decode(p []byte) (raft.Message, error) {
 	m.Cluster = codec.Added(r, &more, (*reader).Str)
 	m.ToAddress = codec.Added(r, &more, (*reader).Str)
 	m.Level = codec.Added(r, &more, (*reader).Small)
+	m.Stateless = codec.Added(r, &more, (*reader).Bool)
 	r.Skip(more)
 	if err := r.End(); err != nil {
 		return raft.Message{}, err

@@ -1,0 +1,110 @@
+package raft
+
+import (
+	"time"
+
+	"concord/raft/progress"
+)
+
+// Votes and acknowledgements rest on the log alone. So a server whose state machine is damaged stays a full member of
+// each quorum, and only needs a snapshot before it can apply entries again. Until then it is stateless.
+
+// statelessPatience is how many election timeouts a stateless server lets pass, so that one with a state wins first.
+const statelessPatience = 2
+
+// statelessTenure is for how many election timeouts a stateless server leads at most.
+const statelessTenure = 10
+
+// SetStateless with true stops handing out committed entries, and asks the leader for a snapshot that has at least
+// those handed out so far. A leader steps down. The installation of a snapshot ends that, and so does false, if the
+// state machine can go on where it stopped. A leader of concord.4 or earlier ignores the request.
+func (n *Node) SetStateless(now time.Duration, stateless bool) {
+	n.advance(now)
+	if stateless && !n.stateless && n.role != Follower {
+		n.becomeFollower(n.hs.Term, "")
+	}
+	n.stateless = stateless
+	n.tryInstall()
+	n.finish(Input{})
+}
+
+// InstallOwn installs a committed state of this cluster that the driver has found by itself, as if the leader had sent
+// it in one chunk (ChunkWrite.Own). It tells whether that begins. The server must be stateless and have a log that
+// reaches back to the state, or be empty and admitted by the present leader. A leader steps down.
+func (n *Node) InstallOwn(now time.Duration, meta SnapshotMeta) bool {
+	n.advance(now)
+	defer n.finish(Input{})
+	admitted := n.log.last() == 0 && n.leader != "" && n.admission.leader == n.leader
+	busy := n.installPending() || n.incoming != nil && n.incoming.writing
+	if busy || meta.Index == 0 || meta.Term > n.hs.Term || n.contradicts(meta.Index, meta.Term) ||
+		!admitted && !n.needsState(&meta) {
+		return false
+	}
+	if n.role != Follower {
+		n.becomeFollower(n.hs.Term, "")
+	}
+	n.beginLog()
+	n.incoming = &incoming{meta: meta, last: &ChunkWrite{Meta: meta, Done: true, Own: true}}
+	n.tryInstall()
+	return true
+}
+
+// needsState tells whether this server needs a snapshot for its state machine, whatever its log has. An older snapshot
+// would take back what readers have seen, and memory may lack the entries after it.
+func (n *Node) needsState(s *SnapshotMeta) bool {
+	return n.stateless && n.log.last() > 0 && s.Index >= n.log.applying
+}
+
+// installBesideLog goes on with the entries after a snapshot whose last entry the log has.
+func (n *Node) installBesideLog(meta SnapshotMeta) {
+	n.out.dropped(n.log.applying + 1) // the driver never sees the entries between
+	n.log.applying, n.log.applied = meta.Index, meta.Index
+	n.promise.news.applied(meta.Index)
+	n.log.evict()
+}
+
+// letsOthersWin counts an election timeout that a stateless server lets pass, and tells whether it does.
+func (n *Node) letsOthersWin() bool {
+	if !n.stateless || n.timeoutsPassed >= statelessPatience {
+		return false
+	}
+	n.timeoutsPassed++
+	return true
+}
+
+// offerState begins a snapshot for a follower that asks for one. Entries go on beside it, because the quorum may need
+// this follower.
+func (n *Node) offerState(f *follower, m *Message) {
+	f.stateless = m.Stateless
+	if m.Stateless && !n.stateless && f.snap == nil && n.log.applied >= max(m.Index, 1) {
+		f.snap = &outgoing{}
+		n.readChunk(f)
+	}
+}
+
+// passOn makes a stateless leader hand over to a voter that has a state and the whole log.
+func (n *Node) passOn(f *follower) {
+	if n.stateless && n.lead.transferee == "" && n.ready() && f.voter && !f.stateless && f.Match == n.log.last() {
+		n.beginTransfer(f)
+	}
+}
+
+// endsTenure makes a stateless leader step down that has found no successor, and tells whether it does. The log of
+// another stateless server may reach further back, so that one gets the next turn.
+func (n *Node) endsTenure() bool {
+	if !n.stateless || n.now-n.lead.since < statelessTenure*n.cfg.ElectionTimeout {
+		return false
+	}
+	n.becomeFollower(n.hs.Term, "")
+	n.timeoutsPassed = -statelessPatience
+	return true
+}
+
+// awaitOwnState keeps probing a follower that needs a snapshot, which a stateless leader cannot send. The follower may
+// find one by itself.
+func (n *Node) awaitOwnState(f *follower) {
+	match := f.Match
+	f.Progress = progress.New(n.log.base+1, n.cfg.MaxInflight)
+	f.Accepted(match)
+	n.suspend(f)
+}
