@@ -166,11 +166,13 @@ func (n *Node) tryInstall() {
 // Committed. HardState may change meanwhile, and must survive. With KeepsLog the log stays, and Entries go on.
 func (n *Node) ChunkWritten(now time.Duration, w ChunkWrite, err error) {
 	n.advance(now)
-	in := n.incoming
+	in, input := n.incoming, Input{}
 	if in != nil && in.writing && in.meta.Index == w.Meta.Index && bytes.Equal(in.cursor, w.Cursor) {
-		n.chunkWritten(in, w, err)
+		if n.chunkWritten(in, w, err); err == nil {
+			input.Written = observed(n, &w)
+		}
 	}
-	n.finish(Input{})
+	n.finish(input)
 }
 
 func (n *Node) chunkWritten(in *incoming, w ChunkWrite, err error) {

@@ -36,6 +36,11 @@ type Input struct {
 	ByLease bool
 	// LeaseIndex is the result of a LeaseRead that has succeeded.
 	LeaseIndex uint64
+	// Stateless is the argument of SetStateless, and Own that of an InstallOwn that has succeeded.
+	Stateless *bool
+	Own       *SnapshotMeta
+	// Written is the argument of a ChunkWritten without an error.
+	Written *ChunkWrite
 	// Ticked, ProposedChange and ClockJumped tell that Tick, ProposeChange or ClockJumped was called.
 	Ticked, ProposedChange, ClockJumped bool
 }

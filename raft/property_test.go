@@ -17,11 +17,13 @@ import (
 func TestWalks(t *testing.T) {
 	t.Parallel()
 	var tally spec.Tally
-	for seed := range tier.Size(700, 10_000) {
-		w := walk.New(uint64(seed))
-		w.Tally = &tally
-		if failure := w.Run(); failure != nil {
-			t.Fatalf("%v\nreplay: go run ./cmd/sim walk -seed=%d", failure, seed)
+	for damage, seeds := range map[bool]int{false: tier.Size(700, 10_000), true: tier.Size(200, 5_000)} {
+		for seed := range seeds {
+			w := walk.New(uint64(seed))
+			w.Tally, w.Damage = &tally, damage
+			if failure := w.Run(); failure != nil {
+				t.Fatalf("%v\nreplay: go run ./cmd/sim walk -seed=%d -damage=%t", failure, seed, damage)
+			}
 		}
 	}
 	require.Empty(t, spec.Unreached(&tally, raftspec.Actions), "sim/walk needs a move that leads there")

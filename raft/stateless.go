@@ -25,7 +25,7 @@ func (n *Node) SetStateless(now time.Duration, stateless bool) {
 	}
 	n.stateless = stateless
 	n.tryInstall()
-	n.finish(Input{})
+	n.finish(Input{Stateless: observed(n, &stateless)})
 }
 
 // InstallOwn installs a committed state of this cluster that the driver has found by itself, as if the leader had sent
@@ -33,7 +33,6 @@ func (n *Node) SetStateless(now time.Duration, stateless bool) {
 // reaches back to the state, or be empty and admitted by the present leader. A leader steps down.
 func (n *Node) InstallOwn(now time.Duration, meta SnapshotMeta) bool {
 	n.advance(now)
-	defer n.finish(Input{})
 	admitted := n.log.last() == 0 && n.leader != "" && n.admission.leader == n.leader
 	busy := n.installPending() || n.incoming != nil && n.incoming.writing
 	if busy || meta.Index == 0 || meta.Term > n.hs.Term || n.contradicts(meta.Index, meta.Term) ||
@@ -46,6 +45,7 @@ func (n *Node) InstallOwn(now time.Duration, meta SnapshotMeta) bool {
 	n.beginLog()
 	n.incoming = &incoming{meta: meta, last: &ChunkWrite{Meta: meta, Done: true, Own: true}}
 	n.tryInstall()
+	n.finish(Input{Own: observed(n, &meta)})
 	return true
 }
 

@@ -24,6 +24,7 @@
 //     raft/leader.qnt      replication, commits, membership changes and transfers
 //     raft/follower.qnt    appends, snapshots, and the admission of an empty server
 //     raft/disk.qnt        writes, restarts and the state machine
+//     raft/stateless.qnt   a server that has lost its state machine, and not its log
 //     raft/reads.qnt       ReadIndex and leases
 //     raft/report.qnt      what a real server must show after a step
 //
@@ -45,6 +46,7 @@ module raft {
   import leader.* from "./raft/leader"
   import follower.* from "./raft/follower"
   import disk.* from "./raft/disk"
+  import stateless.* from "./raft/stateless"
   import reads.* from "./raft/reads"
   import report.* from "./raft/report"
 
@@ -55,6 +57,7 @@ module raft {
   export leader.*
   export follower.*
   export disk.*
+  export stateless.*
   export reads.*
   export report.*
 }

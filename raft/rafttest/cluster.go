@@ -59,6 +59,7 @@ func (c *Cluster) Add(id raft.ID, st raft.InitialState) *Server {
 	}
 	s := &Server{ID: id, c: c, after: map[uint64]uint64{}, disk: disk{
 		hs: st.HardState, first: max(st.FirstIndex, 1), entries: slices.Clone(st.Entries),
+		base: st.Snapshot, stateless: st.Stateless,
 		state: state{index: st.Applied, term: st.AppliedTerm, config: st.Config, configIndex: st.ConfigIndex},
 	}}
 	if !c.Unjudged {

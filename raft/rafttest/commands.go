@@ -261,6 +261,9 @@ func status(in *Interpreter, _ *command) error {
 		st := s.Node.Status()
 		in.printf("%s %v term=%d leader=%s last=%d/%d stable=%d commit=%d applied=%d config=%d: %v", s.ID, st.Role, st.Term, orNone(st.Leader),
 			st.LastIndex, st.LastTerm, st.StableIndex, st.CommitIndex, st.AppliedIndex, st.ConfigIndex, st.Config)
+		if st.Stateless {
+			in.printf("%s is stateless", s.ID)
+		}
 		if st.CatchUpTo > 0 {
 			in.printf("%s has yet to catch up to %d", s.ID, st.CatchUpTo)
 		}

@@ -46,7 +46,7 @@ func Describe(m *raft.Message) string {
 	for _, flag := range []struct {
 		on   bool
 		name string
-	}{{m.Transfer, "transfer"}, {m.Done, "done"}, {m.Reject, "reject"}} {
+	}{{m.Transfer, "transfer"}, {m.Done, "done"}, {m.Reject, "reject"}, {m.Stateless, "stateless"}} {
 		if flag.on {
 			put("%s", flag.name)
 		}

@@ -221,6 +221,13 @@ var commands = map[string]func(*Interpreter, *command) error{
 	"logs":     logs,               // the terms of the durable logs
 	"follower": on(showFollowers),  // follower a: what leader a knows
 	"step":     on(step),           // step a type=Append from=b term=3 ...: a message out of nowhere
+
+	"lose-state":  on(loseState),  // lose-state a: it crashes, and sets its state aside
+	"lose-log":    on(loseLog),    // lose-log a: the same, and it loses its log and its vote
+	"install-own": on(installOwn), // install-own a: the state that it has set aside
+	"pause":       on(setPaused),  // pause a: it applies nothing, and asks for a snapshot
+	"resume":      on(setPaused),  // resume a
+	"write-chunk": on(writeChunk), // write-chunk a: as write, for the chunk of a snapshot
 }
 
 func setConfig(in *Interpreter, c *command) error {

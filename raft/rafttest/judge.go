@@ -91,6 +91,12 @@ func (j *Judge) input(step *raftspec.Step, o *raft.Observation) {
 	case o.Received != nil:
 		j.room.received = messageOf(o.Received)
 		step.Received, step.Response = &j.room.received, j.response(o)
+	case o.Stateless != nil:
+		step.Paused, step.Resumed = *o.Stateless, !*o.Stateless
+	case o.Own != nil:
+		step.Own = new(snapshotOf(o.Own))
+	case o.Written != nil && o.Written.KeepsLog:
+		step.NewState = raftspec.Point{Index: o.Written.Meta.Index, Term: o.Written.Meta.Term}
 	case o.ReadID != nil:
 		step.Began = &raftspec.Read{ID: *o.ReadID, Lease: o.ByLease}
 	case o.LeaseIndex != 0:
@@ -174,7 +180,7 @@ func (j *Judge) state(o *raft.Observation) *raftspec.State {
 	*s = raftspec.State{Role: roles[st.Role], Term: st.Term, Vote: string(st.VotedFor), Leader: string(st.Leader),
 		Log: raftspec.Log{Runs: s.Log.Runs[:0], Configs: configs}, Commit: st.CommitIndex, Durable: st.StableIndex,
 		Votes: names(st.Votes), Matches: s.Matches[:0], LeaseUntil: o.LeaseUntil, Timer: st.ElectionDeadline,
-		HandingOver: st.TransferTo != "", Forming: o.Forming}
+		HandingOver: st.TransferTo != "", Forming: o.Forming, Stateless: st.Stateless}
 	if o.Installing != nil {
 		s.Installing = raftspec.Point{Index: o.Installing.Index, Term: o.Installing.Term}
 	}

@@ -35,7 +35,7 @@ func settingsOf(c *raft.Config) *raftspec.Settings {
 
 func diskOf(st *raft.InitialState) *raftspec.Disk {
 	d := &raftspec.Disk{Term: st.HardState.Term, Vote: string(st.HardState.VotedFor),
-		AdmittedAt: raftspec.Point(st.HardState.Admission),
+		AdmittedAt: raftspec.Point(st.HardState.Admission), Stateless: st.Stateless,
 		Log: snapshotOf(&raft.SnapshotMeta{Index: st.Applied, Term: st.AppliedTerm, Config: st.Config,
 			ConfigIndex: st.ConfigIndex})}
 	addEntries(&d.Log, st.Entries)

@@ -54,6 +54,10 @@ type disk struct {
 	entries []raft.Entry // [0] has index first
 	state   state
 
+	base      raft.SnapshotMeta // of the entries before first
+	stateless bool              // the state is lost, and only names the base
+	spare     raft.SnapshotMeta // a state that was set aside
+
 	received  []string // chunks of the snapshot being received
 	receiving raft.Receiving
 }
@@ -64,6 +68,14 @@ type state struct {
 	hash        uint64
 	config      raft.Configuration
 	configIndex uint64
+}
+
+func stateOf(meta *raft.SnapshotMeta) state {
+	return state{index: meta.Index, term: meta.Term, config: meta.Config, configIndex: meta.ConfigIndex}
+}
+
+func (st *state) meta() raft.SnapshotMeta {
+	return raft.SnapshotMeta{Index: st.index, Term: st.term, Config: st.config, ConfigIndex: st.configIndex}
 }
 
 // Now is the time on the server's clock.
@@ -83,7 +95,7 @@ func (s *Server) Start() {
 	st := raft.InitialState{
 		HardState: s.disk.hs, Applied: s.disk.state.index, AppliedTerm: s.disk.state.term,
 		Config: s.disk.state.config, ConfigIndex: s.disk.state.configIndex, FirstIndex: s.disk.first,
-		Receiving: s.disk.receiving,
+		Receiving: s.disk.receiving, Stateless: s.disk.stateless,
 	}
 	if behind := st.Applied + 1; behind >= s.disk.first {
 		if skip := behind - s.disk.first; skip < uint64(len(s.disk.entries)) {
@@ -185,7 +197,8 @@ func (s *Server) drain() {
 		if rd.ChunkWrite != nil {
 			invariant.Check(s.chunkWrite == nil, "rafttest: two chunk writes at once")
 			// What only waits for earlier writes may still wait: it writes nothing itself.
-			writing := slices.ContainsFunc(s.writes, func(rd raft.Ready) bool { return rd.MustPersist() })
+			writing := !rd.ChunkWrite.KeepsLog &&
+				slices.ContainsFunc(s.writes, func(rd raft.Ready) bool { return rd.MustPersist() })
 			invariant.Check(!rd.ChunkWrite.Done || !writing && len(s.applies) == 0, "rafttest: installation overlaps other work")
 			s.chunkWrite = rd.ChunkWrite
 		}
@@ -313,8 +326,8 @@ func (d *disk) read(r raft.LogRead) ([]raft.Entry, error) {
 func (s *Server) readChunk(r raft.ChunkRead) {
 	meta, k := r.Meta, 0
 	if len(r.Cursor) == 0 {
-		l := &s.live
-		meta = raft.SnapshotMeta{Index: l.index, Term: l.term, Config: l.config, ConfigIndex: l.configIndex}
+		invariant.Check(s.HasState(), "rafttest: %s sends a snapshot, and has no state", s.ID)
+		meta = s.live.meta()
 	} else {
 		k, _ = strconv.Atoi(string(r.Cursor))
 	}
@@ -348,22 +361,28 @@ func (s *Server) WriteChunk() bool {
 	}
 	s.disk.received = append(s.disk.received, string(w.Chunk))
 	s.disk.receiving = raft.Receiving{Index: w.Meta.Index, Term: w.Meta.Term, Leader: w.Leader, Next: w.Next}
-	if w.Done {
-		s.disk.receiving = raft.Receiving{}
+	if w.Done && !w.Own {
 		chunks := len(s.disk.received)
 		invariant.Check(chunks == s.c.chunks(), "rafttest: snapshot of %d chunks installed", chunks)
 		for k, chunk := range s.disk.received {
 			invariant.Check(chunk == chunkName(w.Meta.Index, k), "rafttest: chunk %d of snapshot %d is %q", k, w.Meta.Index, chunk)
 		}
-		s.install(&w.Meta)
+	}
+	if w.Done {
+		s.install(&w.Meta, w.KeepsLog)
 	}
 	s.Node.ChunkWritten(s.Now(), *w, nil)
 	s.pump()
 	return true
 }
 
-func (s *Server) install(meta *raft.SnapshotMeta) {
-	s.live = state{index: meta.Index, term: meta.Term, config: meta.Config, configIndex: meta.ConfigIndex}
+func (s *Server) install(meta *raft.SnapshotMeta, keepsLog bool) {
+	if keepsLog {
+		s.checkKeptLog(meta)
+	} else {
+		s.disk.base, s.disk.first, s.disk.entries, s.written = *meta, meta.Index+1, nil, meta.Index
+	}
+	s.live = stateOf(meta)
 	if s.c.only != "" {
 		s.c.history = nil // a server that runs alone has not seen what the snapshot's sender has applied
 	} else {
@@ -371,8 +390,7 @@ func (s *Server) install(meta *raft.SnapshotMeta) {
 		invariant.Check(h.term == meta.Term, "rafttest: snapshot %d has term %d, not %d", meta.Index, meta.Term, h.term)
 		s.live.hash = h.hash
 	}
-	s.disk.state, s.disk.first, s.disk.entries = s.live, meta.Index+1, nil
-	s.written = meta.Index
+	s.disk.state, s.disk.stateless, s.disk.receiving = s.live, false, raft.Receiving{}
 	s.c.trace("install  %s snapshot=%d", s.ID, meta.Index)
 }
 
@@ -385,6 +403,12 @@ func (s *Server) Compact(first uint64) {
 	first = min(first, s.disk.state.index+1)
 	if first <= s.disk.first {
 		return
+	}
+	base := &s.disk.base
+	for _, e := range s.disk.entries[:first-s.disk.first] {
+		if base.Index, base.Term = e.Index, e.Term; e.Config != nil {
+			base.Config, base.ConfigIndex = *e.Config, e.Index
+		}
 	}
 	s.disk.entries = slices.Clone(s.disk.entries[first-s.disk.first:])
 	s.disk.first = first

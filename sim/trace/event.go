@@ -101,6 +101,8 @@ type Status struct {
 	Config    uint64   `json:"config,omitempty"`
 	// Lease is the end of a leader's lease, on its own clock.
 	Lease time.Duration `json:"lease,omitempty"`
+	// Own is a snapshot that the server has taken from its own disk since its last state, and not from a leader.
+	Own *Snapshot `json:"own,omitempty"`
 	// Beliefs tells what the node believes of each member, such as "suspect 3": a state and an incarnation. An event has
 	// only those that changed, and "" for a member that was forgotten.
 	Beliefs map[string]string `json:"beliefs,omitempty"`

@@ -37,6 +37,12 @@ type Config struct {
 	Nonvoters []string `json:"nonvoters,omitempty"`
 }
 
+// Snapshot has the last entry of one, and the configuration in force there.
+type Snapshot struct {
+	LastEntry Entry    `json:"last_entry"`
+	Configs   []Config `json:"configs,omitempty"`
+}
+
 // Ballot is a term, and the node that has the vote in it.
 type Ballot struct {
 	Term uint64 `json:"term"`

@@ -65,6 +65,7 @@ func (w *world) heal() {
 // reach does what an operator and a client would, and tells what is missing. goal is the index of the client's entry.
 func (w *world) reach(l *rafttest.Server, goal *uint64) (err error) {
 	w.demoteLostVoter(l)
+	w.findSuccessor(l)
 	if *goal == 0 || *goal > l.Node.LastIndex() {
 		l.Do(func(n *raft.Node) { *goal, _, err = n.Propose(l.Now(), []byte("last")) })
 		if err != nil {
@@ -105,9 +106,14 @@ func (w *world) lostQuorum() bool {
 	})
 }
 
-// hasQuorum tells whether the voters that are not empty can both elect and commit.
+// hasQuorum tells whether the voters that are not empty are a quorum, and can get a state.
 func (w *world) hasQuorum(c raft.Configuration) bool {
+	return w.isQuorum(c, func(s *rafttest.Server) bool { return !runsEmpty(s) }) && w.reachesState(c)
+}
+
+// isQuorum tells whether the voters that count can both elect and commit.
+func (w *world) isQuorum(c raft.Configuration, counts func(*rafttest.Server) bool) bool {
 	quorums, voters := cmp.Or[raft.Quorums](w.cfg.Quorums, raft.Majority{}), c.VoterIDs()
-	intact := slices.DeleteFunc(slices.Clone(voters), func(id raft.ID) bool { return runsEmpty(w.Server(id)) })
+	intact := slices.DeleteFunc(slices.Clone(voters), func(id raft.ID) bool { return !counts(w.Server(id)) })
 	return quorums.Elects(voters, intact) && quorums.Commits(voters, intact)
 }

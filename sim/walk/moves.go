@@ -37,7 +37,11 @@ func drawMenu(r *prng.Rand) (menu []func(*world)) {
 	for _, k := range usual {
 		menu = append(menu, slices.Repeat([]func(*world){k.move}, k.weight)...)
 	}
-	for _, k := range optional {
+	return append(menu, drawSome(r, optional)...)
+}
+
+func drawSome(r *prng.Rand, kinds []kind) (menu []func(*world)) {
+	for _, k := range kinds {
 		menu = append(menu, slices.Repeat([]func(*world){k.move}, k.weight*oneOf(r, 0, 0, 0, 1, 1, 3))...)
 	}
 	return menu
@@ -155,14 +159,16 @@ func (w *world) start(s *rafttest.Server) {
 }
 
 // wipe replaces a disk, even if that has the only copy of an entry. The cluster may then stop, but must stay safe.
-func wipe(w *world, s *rafttest.Server) {
+func wipe(w *world, s *rafttest.Server) { w.loseDisk(s, "wipe", s.Wipe) }
+
+func (w *world) loseDisk(s *rafttest.Server, how string, lose func()) {
 	if w.disksToLose == 0 {
 		return
 	}
 	w.disksToLose--
-	w.note(s, "wipe")
+	w.note(s, "%s", how)
 	w.wiped = s
-	s.Wipe()
+	lose()
 	w.start(s)
 }
 

@@ -14,6 +14,7 @@
 //	world.go    the cluster of a seed, and what is checked after each move
 //	moves.go    all kinds of moves, and those of servers and clients
 //	network.go  messages and time
+//	damage.go   servers without a state
 //	heal.go     the end of a walk
 package walk
 
@@ -37,6 +38,8 @@ type Walk struct {
 	Moves []uint64
 	// Quorums, if set, replaces those of the seed, in a cluster that begins with five voters.
 	Quorums raft.Quorums
+	// Damage adds the moves in which servers lose or pause their states, and install those that they have set aside.
+	Damage bool
 	// Unjudged leaves the steps unchecked. A bug then shows only by its harm.
 	Unjudged bool
 	// Tally, if set, counts what the judges see.

@@ -64,6 +64,9 @@ func newWorld(walk Walk) *world {
 	if walk.Quorums != nil {
 		w.voters, w.cfg.Quorums = 5, walk.Quorums
 	}
+	if walk.Damage {
+		w.menu = append(w.menu, drawSome(prng.New(walk.Seed).Fork("damage"), damaging)...)
+	}
 	// Some walks lose any number of disks. Most lose few, because little happens in a cluster without a quorum.
 	w.disksToLose = oneOf(r.Fork("lost disks"), 1, 1, 1, 1, 1, 1, 2, 2, 3, length)
 	points := slices.DeleteFunc(slices.Clone(faultPoints), func(string) bool { return r.Chance(3, 4) })

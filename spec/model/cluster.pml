@@ -29,7 +29,7 @@ mtype = {
   candidate_caught_up,
   vote_on_disk, own_vote_on_disk, acknowledges_durable, keeps_term_and_vote, keeps_log,
   sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation,
-  snapshot_is_news__stateless, voter_has_timer__stateless, admitted_first__own_states,
+  snapshot_is_news__stateless, voter_has_timer__stateless, own_state_is_needed,
   snapshot_term_on_disk__own_states, starts_committed
 };
 
@@ -300,7 +300,7 @@ inline regainState() {
 // The server's own state may be any that was ever committed, and no leader knows of its installation. An empty
 // server needs its admission even if it is stateless, too.
 #define MAY_INSTALL_OWN(p) (TERM(p) <= TERMS && INDEX(p) > 0 && INDEX(p) <= committed[TERM(p)] && !installing[self] && \
-  (BLANK(self) -> RULE(admitted_first__own_states, admittedAt[self]) : IN(self, stateless)) && \
+  (BLANK(self) -> RULE(own_state_is_needed, admittedAt[self]) : IN(self, stateless)) && \
   TERM_AT(TERM(p), INDEX(p)) <= term[self] && REPLACES_LOG(p))
 
 inline beginOwnInstall(p) {

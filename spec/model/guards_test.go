@@ -40,7 +40,7 @@ var harms = []struct{ run, property, guards string }{
 	{"cluster TERMS=1 LOST_DISKS=1 REMOVALS SNAPSHOTS SLOW_DISKS", "Leader Completeness", "snapshot_term_on_disk"},
 	{"cluster TERMS=1 ENTRIES=2 SNAPSHOTS STATELESS=1", "Leader Completeness", "snapshot_is_news__stateless"},
 	{"cluster TERMS=1 ENTRIES=2 SNAPSHOTS STATELESS=2", "Progress", "voter_has_timer__stateless"},
-	{"cluster TERMS=1 ENTRIES=2 LOST_DISKS=1 SNAPSHOTS STATELESS=1", "Leader Completeness", "admitted_first__own_states"},
+	{"cluster TERMS=1 ENTRIES=2 LOST_DISKS=1 SNAPSHOTS STATELESS=1", "Leader Completeness", "own_state_is_needed"},
 	{"cluster TERMS=1 LOST_DISKS=1 REMOVALS SNAPSHOTS SLOW_DISKS STATELESS=1", "Leader Completeness",
 		"snapshot_term_on_disk__own_states"},
 	{"cluster ENTRIES=2 SLOW_DISKS COMMIT_FILE", "State Machine Safety", "starts_committed"},

@@ -21,7 +21,7 @@ module disk {
     {
       ...newServer(s.id), settings: settings, term: disk.term, vote: disk.vote, log: disk.log,
       commit: max(base, disk.commit), learned: max(base, disk.commit), earlierCommit: max(s.earlierCommit, s.commit),
-      applied: base, admittedAt: if (forgotten) s.admittedAt else disk.admittedAt,
+      applied: base, stateless: disk.stateless, admittedAt: if (forgotten) s.admittedAt else disk.admittedAt,
       disk: { term: disk.term, vote: disk.vote, last: disk.log.lastIndex() }, written: disk.log.lastIndex(),
       timerMayRestart: true, heardAt: now, lease: settings.leaseLength(),
       promise: { length: settings.leaseTimeout, until: bound, term: 0, sentAt: 0, unknownUntil: bound },
@@ -47,7 +47,7 @@ module disk {
 
   /// The entries of `log` go to the state machine.
   pure def apply(s: Server, log: Log): Outcome = guarded(
-    [appliesInOrder(s, log), appliesCommitted(s, log), appliesDurable(s, log)],
+    [hasState(s), appliesInOrder(s, log), appliesCommitted(s, log), appliesDurable(s, log)],
     { ...s, applied: log.lastIndex() })
 
   // Rules.

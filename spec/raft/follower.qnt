@@ -61,8 +61,11 @@ module follower {
   /// The follower receives any chunk of a snapshot.
   pure def receiveSnapshot(s: Server, m: Message): Outcome = guarded(
     [currentTerm(s, m), fromLeader(s, m), diskNotLost(s, m), admittedFirst(s, m)],
+    s.noteOffer(m))
+
+  pure def noteOffer(s: Server, m: Message): Server =
     if (m.log.base.index <= s.commit or s.wasOffered(m.log.base)) s.beginLog(m)
-    else { ...s.beginLog(m), offers: s.offers.append({ snapshot: m.log, term: m.term }) })
+    else { ...s.beginLog(m), offers: s.offers.append({ snapshot: m.log, term: m.term }) }
 
   pure def beginInstall(s: Server, point: Point): Outcome = guarded(
     [followerInstalls(s), snapshotIsNews(s, point), snapshotTermOnDisk(s, point)],
@@ -77,7 +80,7 @@ module follower {
     val index = point.index
     {
       ...s.commitTo(index), log: s.offer(point).snapshot, installing: NO_POINT, applied: index, written: index,
-      disk: { ...s.disk, last: index }, writes: s.writes.mapList(w => { ...w, last: index }),
+      disk: { ...s.disk, last: index }, writes: s.writes.mapList(w => { ...w, last: index }), stateless: false,
     })
 
   pure def wasOffered(s: Server, point: Point): bool = s.offers.select(o => o.snapshot.base == point) != []

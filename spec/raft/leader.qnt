@@ -14,7 +14,7 @@ module leader {
 
   /// The leader appends the entries of `log` up to `index`.
   pure def propose(s: Server, log: Log, index: int): Outcome = guarded(
-    [isLeader(s), noEntriesInTransfer(s), leaderAppendOnly(s, log, index)],
+    [isLeader(s), noEntriesInTransfer(s), leaderAppendOnly(s, log, index), commandsNeedState(s, index)],
     { ...s, log: s.log.filled(index, s.term) })
 
   /// The leader appends a configuration, which is in force at once. It forgets the servers that have left.
@@ -34,7 +34,7 @@ module leader {
     s.noteSent(now, m))
 
   pure def sendSnapshot(s: Server, now: int, m: Message): Outcome = guarded(
-    [wasElected(s, now, m), sendsOwnLog(s, m), sendsOwnSnapshot(s, m), namesVoter(s, m)],
+    [wasElected(s, now, m), hasState(s), sendsOwnLog(s, m), sendsOwnSnapshot(s, m), namesVoter(s, m)],
     s.noteSent(now, m))
 
   /// The leader sends the answer to a follower's read, which may admit an empty server.
@@ -87,6 +87,11 @@ module leader {
 
   /// Only a leader does this. (paper 5.1)
   pure def isLeader(s: Server): Rule = rule("is-leader", s.role == "leader")
+
+  /// A stateless leader appends only the entry that begins its term, and configurations.
+  /// It could tell no client the result of a command.
+  pure def commandsNeedState(s: Server, index: int): Rule = rule("commands-need-state",
+    s.stateless implies index == s.termStart)
 
   /// A leader that is handing over appends nothing, so that its successor can catch up. (thesis 3.10)
   pure def noEntriesInTransfer(s: Server): Rule = rule("no-entries-in-transfer", not(s.handingOver))

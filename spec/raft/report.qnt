@@ -22,6 +22,7 @@ module report {
     timer: int,           // the end of the election timeout, or NEVER; 0: unknown
     handingOver: bool,    // a leader has begun a transfer, and has not given it up
     forming: bool,
+    stateless: bool,
   }
 
   /// The end of a timer that does not run.
@@ -33,7 +34,7 @@ module report {
   pure def report(s: Server, now: int, state: State): Outcome = guarded(
     [termAsPredicted(s, state), roleAsPredicted(s, state), logAsPredicted(s, state), commitAsPredicted(s, state),
       durableWasSynced(s, state), newestConfig(s, state), votesWereGranted(s, state), matchesWereAcknowledged(s, state),
-      timerRestarts(s, now, state), timerNeedsReason(s, now, state)],
+      timerRestarts(s, now, state), timerNeedsReason(s, now, state), statelessAsPredicted(s, state)],
     {
       ...s, timer: state.timer, timerMayRestart: false, timerMustRestart: false, forming: state.forming,
       leader: if (s.role == "leader") s.leader else state.leader,
@@ -89,6 +90,10 @@ module report {
   /// Otherwise a candidate that cannot win could keep all others from campaigning.
   pure def timerNeedsReason(s: Server, now: int, state: State): Rule = rule("timer-needs-reason",
     state.timer > s.timer implies s.timerMayRestart or now >= s.timer)
+
+  /// A server is stateless from the loss or pause of its state until it resumes, or installs a snapshot.
+  pure def statelessAsPredicted(s: Server, state: State): Rule = rule("stateless-as-predicted",
+    state.stateless == s.stateless)
 
   pure def counted(state: State): Set[str] = state.votes.foldl(Set(), (ids, id) => ids.union(Set(id)))
 

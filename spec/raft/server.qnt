@@ -64,7 +64,7 @@ module server {
   pure def leaseLength(c: Settings): int = c.leaseTimeout * (100 - c.driftPercent) / 100
 
   /// The persistent state of figure 2, or a write of it. A write has the entries that replace those behind its base.
-  type Disk = { term: int, vote: str, log: Log, admittedAt: Point, commit: int }
+  type Disk = { term: int, vote: str, log: Log, admittedAt: Point, commit: int, stateless: bool }
 
   /// What the server knows of its disk at one moment: `last` is how much of its present log is there.
   type Mark = { term: int, vote: str, last: int }
@@ -128,6 +128,7 @@ module server {
     commit: int,
     applied: int,
     forming: bool,         // it is one of a cluster's first voters, so an empty log is no sign of a lost disk
+    stateless: bool,       // it applies no entries until it has a snapshot
 
     disk: Mark,            // what is durable
     writes: List[Mark],    // what is on its way to the disk, oldest first
@@ -173,7 +174,7 @@ module server {
   /// A server that has never started. Its first action is restart.
   pure def newServer(id: str): Server = {
     id: id, settings: NO_SETTINGS,
-    role: "follower", term: 0, vote: "", leader: "", log: NO_LOG, commit: 0, applied: 0, forming: false,
+    role: "follower", term: 0, vote: "", leader: "", log: NO_LOG, commit: 0, applied: 0, forming: false, stateless: false,
     disk: NO_MARK, writes: [], written: 0, earlierCommit: 0,
     timer: 0, timerMayRestart: false, timerMustRestart: false, votes: Set(), orderedBefore: 0, countedOn: false,
     matched: 0, asked: NO_STAMP, learned: 0, offers: [], installing: NO_POINT,
@@ -226,6 +227,9 @@ module server {
 
   pure def needsAdmission(s: Server, m: Message): bool =
     s.last() == 0 and not(s.forming) and s.admitter != m.from and m.log.lastIndex() > 0
+
+  /// A stateless server neither applies entries nor sends a snapshot. See stateless.qnt.
+  pure def hasState(s: Server): Rule = rule("has-state", not(s.stateless))
 
   // What several actions do to it.
 

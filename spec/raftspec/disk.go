@@ -20,7 +20,7 @@ func start(s *Server, a *Args) {
 	*s = Server{id: s.id, settings: *c, questions: s.questions, role: Follower, term: d.Term, vote: d.Vote,
 		log: d.Log.clone(), commit: commit, learned: commit, applied: base, disk: mark{d.Term, d.Vote, last}, written: last,
 		timerRestart: mayRestart, heardAt: a.Now, lease: leaseOf(c), promise: promise{length: c.LeaseTimeout},
-		admittedAt: admittedAt, earlierCommit: max(s.earlierCommit, s.commit)}
+		admittedAt: admittedAt, earlierCommit: max(s.earlierCommit, s.commit), stateless: d.Stateless}
 	if d.Term > 0 && c.LeaseTimeout > 0 { // it may have made a promise just before it stopped
 		s.promise.until, s.promise.unknownUntil = a.Now+c.LeaseTimeout, a.Now+c.LeaseTimeout
 	}
@@ -45,7 +45,7 @@ var sync = &action{Name: "sync", Guards: guards{syncFollowsWrite}, Effect: func(
 	s.writes = slices.Delete(s.writes, 0, 1)
 }}
 
-var apply = &action{Name: "apply", Guards: guards{appliesInOrder, appliesCommitted, appliesDurable},
+var apply = &action{Name: "apply", Guards: guards{hasState, appliesInOrder, appliesCommitted, appliesDurable},
 	Effect: func(s *Server, a *Args) { s.applied = a.Log.Last().Index }}
 
 var keepsTermAndVote = rule("keeps-term-and-vote", "paper figure 2",

@@ -34,7 +34,7 @@ func (s *Server) InQuint() quinttest.Record {
 	p := s.promise
 	return record{
 		"id": s.id, "settings": s.settings, "role": s.role, "term": s.term, "vote": s.vote, "leader": s.leader,
-		"log": s.log.clone(), "commit": s.commit, "applied": s.applied, "forming": s.forming,
+		"log": s.log.clone(), "commit": s.commit, "applied": s.applied, "forming": s.forming, "stateless": s.stateless,
 		"disk": markOf(s.disk), "writes": writes, "written": s.written, "earlierCommit": s.earlierCommit,
 		"timer": s.timer, "timerMayRestart": s.timerRestart != 0, "timerMustRestart": s.timerRestart == mustRestart,
 		"votes":   quinttest.SetOf(slices.Collect(maps.Keys(s.votes))),

@@ -51,13 +51,14 @@ var learnCommit = &action{Name: "learnCommit", Guards: guards{commitFromLeader},
 // receiveSnapshot stands for any chunk of a snapshot.
 var receiveSnapshot = &action{Name: "receiveSnapshot",
 	Guards: guards{currentTerm, fromLeader, diskNotLost, admittedFirst},
-	Effect: func(s *Server, a *Args) {
-		m := a.Message
-		s.beginLog(m)
-		if m.Log.Base.Index > s.commit && s.offer(m.Log.Base) == nil {
-			s.offers = append(s.offers, offer{m.Log.clone(), m.Term})
-		}
-	}}
+	Effect: func(s *Server, a *Args) { s.noteOffer(a.Message) }}
+
+func (s *Server) noteOffer(m *Message) {
+	s.beginLog(m)
+	if m.Log.Base.Index > s.commit && s.offer(m.Log.Base) == nil {
+		s.offers = append(s.offers, offer{m.Log.clone(), m.Term})
+	}
+}
 
 var beginInstall = &action{Name: "beginInstall", Guards: guards{followerInstalls, snapshotIsNews, snapshotTermOnDisk},
 	Effect: func(s *Server, a *Args) { s.installing = a.Point }}
@@ -68,7 +69,7 @@ var abandonInstall = &action{Name: "abandonInstall", Effect: func(s *Server, _ *
 var install = &action{Name: "install", Guards: guards{snapshotIsNews},
 	Effect: func(s *Server, a *Args) {
 		index := a.Point.Index
-		s.log, s.installing = s.offer(a.Point).snapshot.clone(), Point{}
+		s.log, s.installing, s.stateless = s.offer(a.Point).snapshot.clone(), Point{}, false
 		s.applied, s.written, s.disk.last = index, index, index
 		for i := range s.writes {
 			s.writes[i].last = index

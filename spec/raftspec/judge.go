@@ -3,8 +3,8 @@
 // Each rule needs only what the server itself has received, written and sent. So a judge needs no view of the cluster,
 // and does not trust other servers: a server that acts rightly on a wrong message is right.
 //
-// The actions are in terms.go, elections.go, follower.go, leader.go, reads.go, disk.go and report.go. This file and
-// judge_input.go find the actions that explain a Step.
+// The actions are in terms.go, elections.go, follower.go, leader.go, reads.go, disk.go, stateless.go and report.go.
+// This file and judge_input.go find the actions that explain a Step.
 package raftspec
 
 import (
@@ -21,6 +21,7 @@ var Actions = []*spec.Action[Server, Args]{
 	countVote, lead, propose, change, replicate, sendSnapshot, handOver, countResponse, lowerMatch, commit, keepLeading,
 	askAdmission, admit, sendReadIndex, appendEntries, rejectEntries,
 	acknowledge, learnCommit, receiveSnapshot, beginInstall, abandonInstall, install,
+	pauseState, resumeState, offerOwn, installState,
 	beginRead, confirmRead, askLeader, takeReadIndex, answerRead, failRead, holdLease, jumpClock, retime, report, wait,
 }
 

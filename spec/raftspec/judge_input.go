@@ -22,6 +22,7 @@ func (j *Judge) input() (news bool) {
 	if step.Began != nil {
 		j.take(beginRead, Args{Read: *step.Began})
 	}
+	j.stateMachine()
 	m := step.Received
 	if m == nil {
 		j.lowerMatches()
@@ -31,6 +32,23 @@ func (j *Judge) input() (news bool) {
 	j.receive(m)
 	j.lowerMatches()
 	return j.server.peer(m.From).match > before
+}
+
+// stateMachine explains what the driver has done to it, apart from applying entries.
+func (j *Judge) stateMachine() {
+	switch step := j.step; {
+	case step.Paused:
+		j.take(pauseState, Args{})
+	case step.Resumed:
+		j.take(resumeState, Args{})
+	case step.NewState != Point{}:
+		j.take(installState, Args{Point: step.NewState})
+	case step.Own != nil:
+		if j.server.role != Follower && step.State.Role == Follower {
+			j.take(stepDown, Args{})
+		}
+		j.take(offerOwn, Args{Log: step.Own})
+	}
 }
 
 func (j *Judge) receive(m *Message) {

@@ -6,7 +6,7 @@ import "slices"
 // leadership transfer (section 3.10 of the thesis).
 
 // propose appends the entries of Log up to Index.
-var propose = &action{Name: "propose", Guards: guards{isLeader, noEntriesInTransfer, leaderAppendOnly},
+var propose = &action{Name: "propose", Guards: guards{isLeader, noEntriesInTransfer, leaderAppendOnly, commandsNeedState},
 	Effect: func(s *Server, a *Args) { s.log.Add(Point{a.Index, s.term}) }}
 
 // change appends a configuration.
@@ -25,8 +25,8 @@ var change = &action{Name: "change",
 var replicate = &action{Name: "replicate", Guards: guards{wasElected, sendsOwnLog, sendsOwnCommit, namesVoter},
 	Effect: noteSent}
 
-var sendSnapshot = &action{Name: "sendSnapshot", Guards: guards{wasElected, sendsOwnLog, sendsOwnSnapshot, namesVoter},
-	Effect: noteSent}
+var sendSnapshot = &action{Name: "sendSnapshot",
+	Guards: guards{wasElected, hasState, sendsOwnLog, sendsOwnSnapshot, namesVoter}, Effect: noteSent}
 
 // sendReadIndex sends the answer to a follower's read.
 var sendReadIndex = &action{Name: "sendReadIndex", Guards: guards{namesVoter}}

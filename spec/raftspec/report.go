@@ -6,7 +6,7 @@ import "slices"
 
 var report = &action{Name: "report", Guards: guards{termAsPredicted, roleAsPredicted, logAsPredicted,
 	commitAsPredicted, durableWasSynced, newestConfig, votesWereGranted, matchesWereAcknowledged, timerRestarts,
-	timerNeedsReason},
+	timerNeedsReason, statelessAsPredicted},
 	Effect: func(s *Server, a *Args) {
 		s.timer, s.timerRestart, s.forming = a.State.Timer, 0, a.State.Forming
 		if s.role == Leader {

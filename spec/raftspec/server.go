@@ -21,6 +21,7 @@ type Server struct {
 	commit       uint64
 	applied      uint64
 	forming      bool
+	stateless    bool
 
 	disk    mark   // what is durable
 	writes  []mark // what is on its way to the disk, oldest first

@@ -108,6 +108,8 @@ type State struct {
 	HandingOver bool
 	// Forming says that the server is one of the first voters of a cluster, so an empty log is no sign of a lost disk.
 	Forming bool
+	// Stateless says that it applies no entries until it has a snapshot.
+	Stateless bool
 }
 
 // Match is the last entry that a follower has in common with its leader.
@@ -126,6 +128,8 @@ type Disk struct {
 	AdmittedAt Point
 	// Commit, at a start, is the commit index that the server has stored; 0: none.
 	Commit uint64
+	// Stateless, at a start, says that the state machine is lost.
+	Stateless bool
 }
 
 // Read is a linearizable read, or its answer.
@@ -172,6 +176,12 @@ type Step struct {
 	ClockJumped   bool
 	// Ticked says that the server has fired all timers that were due.
 	Ticked bool
+	// Paused and Resumed say that the driver has done that to the state machine.
+	Paused, Resumed bool
+	// Own is a snapshot that the server has accepted from its driver.
+	Own *Log
+	// NewState is the last entry of a snapshot that has replaced the state machine, and not the log; zero: none.
+	NewState Point
 
 	// State is nil in the steps of a driver, which only begin and answer reads.
 	State *State

@@ -24,7 +24,7 @@ const usage = `Usage: sim walk [options]
   Takes a few Raft servers, without agents, through random events and faults, and checks each step against the
   specification. A walk takes milliseconds.
 
-      $ go run ./cmd/sim walk -seeds=1000 -coverage
+      $ go run ./cmd/sim walk -seeds=1000 -damage -coverage
 
   One walk with a diagram. If it fails, the diagram has only the moves that the failure needs:
 
@@ -46,7 +46,7 @@ func Main(args []string) int {
 
 type command struct {
 	seed, from, seeds         uint64
-	single                    bool
+	single, damage            bool
 	duration                  time.Duration
 	first, unjudged, coverage bool
 	html, trace               string
@@ -62,6 +62,7 @@ func (c *command) parse(args []string) (err error) {
 	fs.Uint64Var(&c.seeds, "seeds", 1000, "how many walks to take")
 	fs.DurationVar(&c.duration, "duration", 0, "begin no walk after this time; 0: no limit")
 	fs.BoolVar(&c.first, "first", false, "stop at the first walk that fails")
+	fs.BoolVar(&c.damage, "damage", false, "let servers also lose their states, and keep their logs")
 	fs.BoolVar(&c.unjudged, "unjudged", false,
 		"do not check each step against the specification, so that a bug shows only by its harm")
 	fs.BoolVar(&c.coverage, "coverage", false, "count the actions of the specification, and the refusals of its rules")
@@ -77,7 +78,7 @@ func (c *command) parse(args []string) (err error) {
 	case c.seeds == 0 || c.duration < 0:
 		err = errors.New("-seeds and -duration must be positive")
 	case c.single:
-		arguments.Only(fs, "-seed", "unjudged", "coverage", "html", "trace")
+		arguments.Only(fs, "-seed", "damage", "unjudged", "coverage", "html", "trace")
 	default:
 		arguments.Ignore(fs, "without -seed, because it shows one walk", "html", "trace")
 	}
@@ -102,7 +103,7 @@ func run(args []string, out io.Writer) int {
 
 func (c *command) walk(seed uint64) walk.Walk {
 	w := walk.New(seed)
-	if w.Unjudged = c.unjudged; c.coverage {
+	if w.Unjudged, w.Damage = c.unjudged, c.damage; c.coverage {
 		w.Tally = &c.tally
 	}
 	return w
@@ -163,6 +164,9 @@ func (c *command) print(f *walk.Failure) {
 	flags := ""
 	if c.unjudged {
 		flags = " -unjudged"
+	}
+	if c.damage {
+		flags += " -damage"
 	}
 	fmt.Fprintf(c.out, "%v\nreplay: go run ./cmd/sim walk -seed=%d%s\n", f, f.Seed, flags)
 }

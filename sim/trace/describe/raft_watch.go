@@ -13,6 +13,7 @@ type RaftWatch struct {
 	settings       trace.Settings
 	configs        []trace.Config // on the disk at the start
 	saved          raft.HardState
+	own            *raft.SnapshotMeta // of an InstallOwn since the last Annotate
 	writes         []hardWrite
 	lease, now     time.Duration
 	observed       bool // since the last Annotate
@@ -34,6 +35,8 @@ func (w *RaftWatch) Observe(o raft.Observation) {
 	case o.Started != nil:
 		*w = RaftWatch{settings: settingsOf(o.Config), saved: o.Started.HardState, configs: append(
 			[]trace.Config{configOf(o.Started.ConfigIndex, &o.Started.Config)}, configsIn(o.Started.Entries)...)}
+	case o.Own != nil:
+		w.own = new(*o.Own)
 	case o.ReadID != nil:
 		w.reads = append(w.reads, trace.ReadOp{ID: *o.ReadID, Lease: o.ByLease})
 	case o.LeaseIndex != 0:
@@ -86,6 +89,11 @@ func (w *RaftWatch) Complete(s *trace.Status, name func(raft.ID) string) {
 	if name != nil && s.Saved.Vote != "" {
 		s.Saved.Vote = name(w.saved.VotedFor)
 	}
+	if own := w.own; own != nil {
+		s.Own = &trace.Snapshot{LastEntry: trace.Entry{Index: own.Index, Term: own.Term},
+			Configs: []trace.Config{configOf(own.ConfigIndex, &own.Config)}}
+		Rename(s.Own.Configs, name)
+	}
 }
 
 // HasReads tells whether Annotate would record a read.
@@ -95,6 +103,6 @@ func (w *RaftWatch) HasReads() bool { return len(w.reads)+len(w.answers) > 0 }
 func (w *RaftWatch) Annotate(r *trace.Recorder, now time.Duration, node string) {
 	if w.observed {
 		r.Annotate(now, node, w.now, w.reads, w.answers)
-		w.observed, w.reads, w.answers = false, nil, nil
+		w.observed, w.reads, w.answers, w.own = false, nil, nil, nil
 	}
 }

@@ -68,9 +68,9 @@ func TestANonvoterThatStandsInPasses(t *testing.T) {
 
 func TestWalksPass(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(tier.Size(30, 1000)) {
+	for seed := range uint64(tier.Size(40, 1000)) {
 		w := walk.New(seed)
-		w.Recorder = &trace.Recorder{}
+		w.Recorder, w.Damage = &trace.Recorder{}, seed%2 == 1
 		require.Nil(t, w.Run())
 		requireAllRight(t, w.Recorder.Events(), seed)
 	}

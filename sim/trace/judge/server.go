@@ -226,6 +226,7 @@ func (s *server) recorded(st *step, status *trace.Status) (r *raftspec.Recorded,
 	if m := r.Received; m != nil && m.Type == raftspec.PreVoteReply && st.received.unclear {
 		m.Reject = roleOf(status) == raftspec.Follower && status.Term == m.Term // only a rejection has a term to adopt
 	}
+	r.Own = s.ownSnapshotIn(st)
 	r.State = s.stateOf(status, r.Received)
 	for _, at := range st.sends {
 		if m := s.messages[s.events[at].ID]; s.counts(m, r.State) {

@@ -78,6 +78,17 @@ func (s *server) logIn(status *trace.Status, m *raftspec.Message) raftspec.Log {
 	return log
 }
 
+// ownSnapshotIn returns the snapshot that the server takes from its own disk in a step, if any.
+func (s *server) ownSnapshotIn(st *step) *raftspec.Log {
+	for _, at := range st.events {
+		if status := s.events[at].Status; status != nil && status.Own != nil && s.withoutLogs == "" {
+			s.snapshot = raftspec.Point(status.Own.LastEntry)
+			return &raftspec.Log{Base: s.snapshot, Configs: s.configsOf(status.Own.Configs)}
+		}
+	}
+	return nil
+}
+
 // termAt is 0 for an entry that the log does not have.
 func termAt(log *raftspec.Log, index uint64) uint64 {
 	i := slices.IndexFunc(log.Runs, func(p raftspec.Point) bool { return p.Index >= index })

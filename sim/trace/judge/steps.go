@@ -96,6 +96,7 @@ func (t *survey) markBootstrap(steps []step) {
 			continue
 		}
 		s := t.events[st.state].Status
+		offered = offered || slices.ContainsFunc(st.events, func(at int) bool { return value(t.events[at].Status).Own != nil })
 		if blank && len(s.Voters) > 0 && !appended && !offered {
 			st.start = &trace.Event{NewDisk: true}
 		}

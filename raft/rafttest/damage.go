@@ -1,0 +1,88 @@
+package rafttest
+
+import (
+	"errors"
+
+	"concord/internal/invariant"
+	"concord/raft"
+)
+
+// LoseState crashes the server, and sets its state aside as the spare. It keeps its log. It starts as a stateless
+// server, unless that log begins with the first entry.
+func (s *Server) LoseState() {
+	s.Crash(0)
+	d := &s.disk
+	d.spare, d.state, d.stateless = s.newestState(), stateOf(&d.base), d.first > 1
+	s.live = d.state
+}
+
+// LoseLog is Wipe, except that the state is set aside as the spare.
+func (s *Server) LoseLog() {
+	spare := s.newestState()
+	s.Wipe()
+	s.disk.spare = spare
+}
+
+func (s *Server) newestState() raft.SnapshotMeta {
+	if s.disk.stateless || s.live.index == 0 {
+		return s.disk.spare
+	}
+	return s.live.meta()
+}
+
+// HasState tells whether the server has a state machine, which may be paused.
+func (s *Server) HasState() bool { return !s.disk.stateless }
+
+// Spare returns the index of the state that was set aside; 0: there is none.
+func (s *Server) Spare() uint64 { return s.disk.spare.Index }
+
+// DropSpare removes that state, as if it were damaged.
+func (s *Server) DropSpare() { s.disk.spare = raft.SnapshotMeta{} }
+
+// InstallSpare offers that state to the Node, and tells whether it accepts it.
+func (s *Server) InstallSpare() (accepted bool) {
+	s.Do(func(n *raft.Node) { accepted = n.InstallOwn(s.Now(), s.disk.spare) })
+	return accepted
+}
+
+// SetPaused pauses or resumes the state machine, if the server has one.
+func (s *Server) SetPaused(paused bool) {
+	if s.HasState() {
+		s.Do(func(n *raft.Node) { n.SetStateless(s.Now(), paused) })
+	}
+}
+
+// checkKeptLog panics unless the server could start from a snapshot and the log on its disk.
+func (s *Server) checkKeptLog(meta *raft.SnapshotMeta) {
+	e, _ := s.disk.log().at(meta.Index)
+	invariant.Check(e.Term == meta.Term || meta.Index+1 == s.disk.first,
+		"rafttest: the log that is kept lacks the snapshot's entry %d/%d", meta.Index, meta.Term)
+	invariant.Check(meta.Index >= s.live.index, "rafttest: snapshot %d replaces the newer state %d", meta.Index, s.live.index)
+}
+
+func loseState(_ *Interpreter, _ *command, s *Server) error {
+	s.LoseState()
+	return nil
+}
+
+func loseLog(_ *Interpreter, _ *command, s *Server) error {
+	s.LoseLog()
+	return nil
+}
+
+func setPaused(_ *Interpreter, c *command, s *Server) error {
+	s.SetPaused(c.name == "pause")
+	return nil
+}
+
+func installOwn(_ *Interpreter, _ *command, s *Server) error {
+	if !s.InstallSpare() {
+		return errors.New("the spare is refused")
+	}
+	return nil
+}
+
+func writeChunk(_ *Interpreter, _ *command, s *Server) error {
+	s.WriteChunk()
+	return nil
+}
