@@ -82,9 +82,10 @@ func (n *Node) offerState(f *follower, m *Message) {
 	}
 }
 
-// passOn makes a stateless leader hand over to a voter that has a state and the whole log.
+// passOn makes a stateless leader hand over to a voter that has a state and the whole log. It does not wait for a
+// commit, because the quorum may need a follower to which only the successor can send a snapshot.
 func (n *Node) passOn(f *follower) {
-	if n.stateless && n.lead.transferee == "" && n.ready() && f.voter && !f.stateless && f.Match == n.log.last() {
+	if n.stateless && n.lead.transferee == "" && f.voter && !f.stateless && f.Match == n.log.last() {
 		n.beginTransfer(f)
 	}
 }
