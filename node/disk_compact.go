@@ -18,6 +18,8 @@ type compaction struct {
 	flushing bool
 	meta     *raft.SnapshotMeta // of a compaction that waits for the term of its last entry
 	sizes    logSizes
+	// The next flush, and the one under way, leave no trailing entries.
+	nextDropsAll, dropsAll bool
 }
 
 const (
@@ -76,9 +78,16 @@ func (c *compaction) flush() {
 	if c.flushing {
 		return
 	}
+	c.dropsAll, c.nextDropsAll = c.nextDropsAll, false
 	c.sizes.total += int64(c.since)
 	c.flushing, c.since, c.entries, c.last = true, 0, 0, n.now
 	n.env.Apply(ApplyTask{Flush: true, Sending: c.sending()})
+}
+
+// dropAll drops all entries that are applied by now, also those that a follower still needs.
+func (c *compaction) dropAll() {
+	c.nextDropsAll = true
+	c.flush()
 }
 
 // sending are the followers that are receiving a snapshot. On a thin link, many flushes may pass between two chunks.
@@ -100,7 +109,19 @@ func (c *compaction) flushed(a machine.Applied) {
 	c.flushing = false
 	st := s.raft.Status()
 	c.sizes.flushed(a.Index, st.FirstIndex)
-	keep := c.trailing(a.Index)
+	if c.dropsAll && a.Index >= st.FirstIndex {
+		c.drop(a.Meta())
+	} else {
+		c.trim(&a, st, c.trailing(a.Index))
+	}
+	if c.nextDropsAll {
+		c.flush()
+	}
+}
+
+// trim compacts the log up to a durable state, but keeps so many of its entries, and those that followers need.
+func (c *compaction) trim(a *machine.Applied, st raft.Status, keep uint64) {
+	s := c.s
 	if a.Index < st.FirstIndex+keep {
 		return
 	}
