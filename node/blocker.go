@@ -32,6 +32,7 @@ const (
 	WaitsForLost       BlockerKind = "waits-for-lost"
 	RecoveryIncomplete BlockerKind = "recovery-incomplete"
 	DataLost           BlockerKind = "data-lost"
+	StateMissing       BlockerKind = "state-missing"
 	QuorumLost         BlockerKind = "quorum-lost"
 	NoLeader           BlockerKind = "no-leader"
 )
@@ -65,6 +66,9 @@ func (n *Node) Blocker() Blocker {
 		return Blocker{RecoveryIncomplete, "no cluster leader, because this server was recovered and ignores servers " +
 			"that were not", "stop them, and give them the same peers.json or 'operator raft recover'",
 			[]any{"not-recovered", others}}
+	}
+	if s != nil && s.repair.blocker().Kind != "" {
+		return s.repair.blocker()
 	}
 	if st, _ := n.RaftStatus(); st.CatchUpTo > 0 { // its configuration is too old to tell who could elect a leader
 		return Blocker{NoLeader, "no cluster leader, and this server cannot become one, because it has only a part of the log",

@@ -39,8 +39,8 @@ type cluster struct {
 	intercept func(from, to *host, e transport.Envelope) bool
 }
 
-// states are the stores of a machine: the current one, and one that a snapshot is written to.
-type states struct{ current, fresh *memstore.Disk }
+// states are the stores of a machine: the current one, one that a snapshot is written to, and one that was set aside.
+type states struct{ current, fresh, spare *memstore.Disk }
 
 func (s *states) Open() (store.Store, error) { return memstore.Open(s.current), nil }
 func (s *states) Fresh() (store.Store, error) {

@@ -25,13 +25,19 @@ const Remedy = "if the other servers have a quorum, remove the data directory an
 	"-bootstrap; " + store.OnlyServerRemedy
 
 // Recover reads a server's disks at start, and mends the possible results of a crash between two stores. It fails with
-// ErrMismatch if log and state cannot belong together.
+// ErrMismatch if log and state cannot belong together. A state that the log does not reach back to is of no use, so the
+// server then starts stateless.
 func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 	applied := m.Applied()
-	d := Disk{Applied: applied, Promise: l.Promise(), Receipts: m.Receipts()}
-	err := checkConflict(l, applied.Meta())
+	d := Disk{Applied: applied, Promise: l.Promise(), Receipts: m.Receipts(), StateDamage: m.Damage}
+	from := applied.Meta()
+	stateless := from.Index < l.State().Meta.Index
+	if stateless {
+		from = l.State().Meta
+	}
+	err := checkConflict(l, from)
 	if err == nil {
-		d.Raft, err = l.Resume(applied.Meta())
+		d.Raft, err = l.Resume(from)
 	}
 	if errors.Is(err, ErrMismatch) {
 		err = fmt.Errorf("%w: %s", err, Remedy)
@@ -39,7 +45,7 @@ func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 	if err != nil {
 		return Disk{}, err
 	}
-	d.Raft.Receiving = m.Receiving()
+	d.Raft.Receiving, d.Raft.Stateless = m.Receiving(), stateless
 	// If the state cannot be read, the first request reports that. The list only saves calls a wait.
 	if had, _, err := m.Read(&catalog.InitialTokensQuery{}); err == nil {
 		d.InitialTokens = had.Value.([]string)
@@ -121,6 +127,10 @@ func ReadFrom(m *machine.Machine, t *ReadTask) {
 // FetchFrom carries out a FetchTask.
 func FetchFrom(l *raftlog.Log, m *machine.Machine, t FetchTask) *FetchDone {
 	d := &FetchDone{Task: t}
+	if t.Spare {
+		d.Meta, d.Err = m.CheckSpare()
+		return d
+	}
 	if r := t.Log; r != nil {
 		d.Entries, d.Err = l.Entries(r.Lo, r.Hi, r.MaxBytes)
 		return d

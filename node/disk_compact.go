@@ -96,7 +96,7 @@ func (c *compaction) sending() (ids []raft.ID) {
 		return nil
 	}
 	for _, f := range c.s.raft.Status().Followers {
-		if f.State == progress.Snapshot && c.s.n.now-f.LastContact <= logwriter.CatchUpContact {
+		if (f.State == progress.Snapshot || f.Stateless) && c.s.n.now-f.LastContact <= logwriter.CatchUpContact {
 			ids = append(ids, f.ID)
 		}
 	}

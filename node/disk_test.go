@@ -33,7 +33,8 @@ func noops(n, changed int, term uint64) []raft.Entry {
 	return entries
 }
 
-// TestRecover pairs logs with states: those that a crash can leave behind are mended, all others refused.
+// TestRecover pairs logs with states: those that a crash can leave behind are mended. A server with too old
+// a state starts stateless, and all other pairs are refused.
 func TestRecover(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -57,8 +58,8 @@ func TestRecover(t *testing.T) {
 		"installed over a tail":   {term: 2, log: 9, applied: 5, appliedOf: 2, wantFirst: 6},
 		"over a later term's":     {term: 4, log: 9, logOf: 3, applied: 9, appliedOf: 2, wantFirst: 10},
 		"joined by snapshot":      {term: 2, applied: 8, appliedOf: 2, wantFirst: 9},
-		"state rolled back":       {term: 2, log: 9, compacted: 6, applied: 4, appliedOf: 1, problem: "the state was rolled back"},
-		"state missing":           {term: 2, log: 9, compacted: 6, problem: "the state is missing"},
+		"state rolled back":       {term: 2, log: 9, compacted: 6, applied: 4, appliedOf: 1, wantFirst: 7, wantBehind: 3},
+		"state missing":           {term: 2, log: 9, compacted: 6, wantFirst: 7, wantBehind: 3},
 		"log missing":             {applied: 8, appliedOf: 1, problem: "the log is missing"},
 		"log rolled back":         {term: 1, log: 3, applied: 8, appliedOf: 2, problem: "the log was rolled back"},
 		"state of another server": {term: 3, log: 9, logOf: 3, applied: 5, appliedOf: 2, problem: "another server's"},
@@ -94,7 +95,8 @@ func TestRecover(t *testing.T) {
 				return
 			}
 			require.NoError(t, err)
-			require.Equal(t, uint64(c.applied), d.Raft.Applied)
+			require.Equal(t, uint64(max(c.applied, c.compacted)), d.Raft.Applied)
+			require.Equal(t, c.applied < c.compacted, d.Raft.Stateless)
 			require.Equal(t, max(c.wantFirst, 1), d.Raft.FirstIndex)
 			require.Len(t, d.Raft.Entries, c.wantBehind)
 		})

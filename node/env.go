@@ -198,10 +198,11 @@ const (
 	OwnReads
 )
 
-// FetchTask is a LogRead or a ChunkRead of Raft's.
+// FetchTask is a LogRead or a ChunkRead of Raft's, or with Spare the check of a state that was set aside.
 type FetchTask struct {
 	Log   *raft.LogRead
 	Chunk *raft.ChunkRead
+	Spare bool
 }
 
 // FetchDone answers a FetchTask.

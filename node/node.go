@@ -37,6 +37,8 @@ type Disk struct {
 	Promise string
 	// InitialTokens are the fingerprints of the initial management tokens that its state has had.
 	InitialTokens []string
+	// StateDamage is Machine.Damage.
+	StateDamage func() error
 }
 
 // Node is a server or a client agent.

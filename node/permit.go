@@ -91,10 +91,10 @@ func (s *server) permit(c *call, d demand, then func()) {
 }
 
 // readRights looks up the permissions of a client. A server that is behind may still have a deleted token, so it asks
-// its stand-in.
+// its stand-in, or the leader.
 func (s *server) readRights(client *catalog.Client, then func(*wire.Response)) {
 	q := &catalog.RightsQuery{Client: *client}
-	if s.n.calls.StandIn() != "" {
+	if s.n.calls.StandIn() != "" || s.repair.isStateless() {
 		s.n.ask(&wire.Request{Token: client.Token, Read: &wire.Read{Query: q, Consistency: wire.Stale}}, then)
 		return
 	}

@@ -13,6 +13,9 @@ const applyTime = 250 * time.Millisecond
 
 // fresh is the last time at which this server's state had all commits, or 0 if that is unknown.
 func (s *server) fresh() time.Duration {
+	if s.repair.missing {
+		return 0
+	}
 	until, _, committed := s.raft.Lease(s.n.now)
 	fresh := s.raft.Fresh()
 	if until != 0 && (s.applied >= committed || s.n.now-fresh < applyTime) {

@@ -78,6 +78,7 @@ func (v *ReadView) MayRelay(req *wire.Request, now time.Duration) bool {
 // it sends the messages that say so.
 func (s *server) publishView() {
 	v := ReadView{Replayed: s.replay.done, Leads: s.leads(), Leader: string(s.leaderAddr()), Offset: s.n.wall - s.n.now}
+	v.Replayed = v.Replayed && !s.repair.isStateless()
 	v.Until, v.Sole, v.Committed = s.raft.Lease(s.n.now)
 	v.Fresh = s.fresh()
 	v.Applying = v.Until != 0 && v.Fresh != s.n.now

@@ -36,6 +36,7 @@ type server struct {
 	entry   wire.Entry // see entryOf
 	replay  replay
 	compact compaction
+	repair  repair
 
 	committedBytes int // of the entries that the applier has
 
@@ -60,7 +61,8 @@ func newServer(n *Node, disk Disk) (*server, error) {
 	s := &server{n: n, role: raft.Follower, term: disk.Raft.HardState.Term, applied: disk.Raft.Applied,
 		offset: disk.Applied.Offset}
 	s.addressBook, s.replay = newAddressBook(), newReplay(disk, n.now+n.cfg.HoldTimeout)
-	s.trail = newAddressTrail(&n.cfg, &disk)
+	s.trail, s.repair = newAddressTrail(&n.cfg, &disk), newRepair(s, &disk)
+	s.replay.done = s.replay.done && !s.repair.missing
 	s.compact.s, s.heartbeats = s, heartbeats{}
 	s.initial = newInitialToken(s, &disk)
 	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
@@ -186,6 +188,7 @@ func (s *server) onRaft(e transport.Envelope) {
 	s.quorum.received(&m, e.From)
 	s.checkMeant(&m)
 	s.replay.heard(&m)
+	s.repair.received(&m)
 	s.heartbeats.received(&m)
 	s.levels.received(&m)
 	if hear := s.n.cfg.Appends; hear != nil && m.Type == raft.MsgAppendReply {
@@ -217,7 +220,7 @@ func (s *server) onPeerLost(ev transport.Event) {
 
 // serves tells whether a request can be served here and need not be sent on.
 func (s *server) serves(req *wire.Request) bool {
-	if req.Read != nil && req.Read.Consistency == wire.Stale && s.servesStale() {
+	if req.Read != nil && req.Read.Consistency == wire.Stale && s.servesStale() && !s.repair.sendsOn(req) {
 		return true
 	}
 	if r := req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 && !isPage(r) &&
@@ -263,7 +266,8 @@ func (s *server) drain() bool {
 	}
 	rd := s.raft.Ready()
 	if rd.RoleChange != nil {
-		s.onRole(*rd.RoleChange)
+		s.onRole(s.repair.hideStatelessLeader(*rd.RoleChange))
+		s.repair.check()
 	}
 	s.publishView()
 	for i := range rd.Messages {
@@ -323,6 +327,10 @@ func (s *server) send(m *raft.Message) {
 }
 
 func (s *server) onFetched(d *FetchDone) {
+	if d.Task.Spare {
+		s.repair.onSpareChecked(d)
+		return
+	}
 	if r := d.Task.Log; r != nil && r.For == s.n.cfg.Raft.ID {
 		s.compact.fetched(d)
 		return

@@ -90,6 +90,7 @@ func (k *checkups) tick() {
 	}
 	s.diskWatch.probe()
 	s.applyWatch.check(s)
+	s.repair.check()
 	st := s.raft.Status()
 	for _, f := range st.Followers {
 		p := k.of(f.ID)
@@ -164,7 +165,7 @@ func (p *checkup) responds(now time.Duration) bool { return now-p.heard < forwar
 
 // condition is what this server reports to those that check it.
 func (s *server) condition() *wire.Condition {
-	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s)}
+	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s), Damaged: s.repair.isNeeded()}
 	for _, v := range s.config.Servers {
 		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
 			c.Unreachable = append(c.Unreachable, string(v.ID))

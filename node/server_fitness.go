@@ -62,7 +62,7 @@ func (s *server) brokenLinks(followers []raft.FollowerStatus) (links [][2]raft.I
 // is none.
 func (s *server) successor(eligible func(raft.ID) bool) raft.ID {
 	voters := slices.DeleteFunc(s.raft.Status().Followers, func(f raft.FollowerStatus) bool {
-		return !f.Voter || !s.answers(f) || s.troubleOf(f).IsStuck() || !eligible(f.ID)
+		return !f.Voter || f.Stateless || !s.answers(f) || s.troubleOf(f).IsStuck() || !eligible(f.ID)
 	})
 	if len(voters) == 0 {
 		return ""

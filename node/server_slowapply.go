@@ -37,6 +37,9 @@ func (w *applyWatch) check(s *server) {
 		}
 		return
 	}
+	if s.repair.isStateless() { // it waits on purpose
+		return
+	}
 	fresher := func(id raft.ID) bool { return s.checkups.of(id).fresh > w.since }
 	if w.overtaken == 0 {
 		if slices.ContainsFunc(s.config.VoterIDs(), fresher) {

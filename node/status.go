@@ -28,7 +28,8 @@ func (n *Node) Votes(applied uint64) (votes, known bool) {
 	if s == nil {
 		return false, true
 	}
-	return s.leader != "" && s.isVoter() && !s.replacement.pending && !s.hasStuckDisk(), s.catalogIndex() >= applied
+	fit := !s.hasStuckDisk() && !s.repair.isStateless()
+	return s.leader != "" && s.isVoter() && !s.replacement.pending && fit, s.catalogIndex() >= applied
 }
 
 // hasStuckDisk is more patient than autopilot, because all servers may share a storage that pauses.
@@ -53,6 +54,8 @@ func (n *Node) Ready(voter bool) error {
 		return errors.New("it has no contact with a server")
 	case s == nil:
 		return nil
+	case s.repair.isStateless():
+		return errors.New("it waits for the replacement of its damaged state")
 	case s.raft.Fresh() == 0 || n.now-s.raft.Fresh() > n.cfg.electionTime()+n.cfg.HoldTimeout:
 		return errors.New("it has no leader, or has not caught up with it")
 	case s.hasStuckDisk():

@@ -74,8 +74,8 @@ func (s *server) onRestored() {
 	}
 }
 
-// onChunkWritten goes on with a snapshot being received. After the last chunk the log begins behind it, and then Raft
-// hears of it.
+// onChunkWritten goes on with a snapshot being received. After the last chunk the log begins behind it, unless it
+// reaches further, and then Raft hears of it.
 func (s *server) onChunkWritten(d *ApplyDone) {
 	w := *d.Task.Chunk
 	if errors.Is(d.Err, store.ErrNewer) { // the leader would send it again and again
@@ -84,25 +84,34 @@ func (s *server) onChunkWritten(d *ApplyDone) {
 	}
 	if d.Err != nil {
 		s.n.log(Warn, "raft", "failed to write a snapshot chunk", "error", d.Err)
+		s.repair.failed()
 	}
 	if d.Err != nil || !w.Done {
 		s.raft.ChunkWritten(s.n.now, w, d.Err)
 		return
 	}
+	if w.KeepsLog {
+		s.onInstalled(d)
+		return
+	}
+	s.persist(PersistTask{Reset: &w.Meta}, func() { s.onInstalled(d) })
+}
+
+func (s *server) onInstalled(d *ApplyDone) {
+	w := *d.Task.Chunk
 	meta := w.Meta
-	s.persist(PersistTask{Reset: &meta}, func() {
-		s.n.log(Info, "raft", "installed remote snapshot", "index", meta.Index, "term", meta.Term)
-		s.compact.since = 0
-		s.dedup.applied(meta.Term, true)
-		s.offset = d.Applied.Offset
-		s.history.applied(&d.Applied)
-		s.levels.applied(&d.Applied)
-		s.hasApplied(meta.Index, meta.Term)
-		s.raft.ChunkWritten(s.n.now, w, nil)
-		s.learnAddresses()
-		s.watches.all()
-		s.initial.release()
-		s.n.env.Foreign(ForeignTask{Look: true})
-		s.reads.release()
-	})
+	s.n.log(Info, "raft", "installed remote snapshot", "index", meta.Index, "term", meta.Term)
+	s.compact.since = 0
+	s.repair.installed()
+	s.dedup.applied(meta.Term, true)
+	s.offset = d.Applied.Offset
+	s.history.applied(&d.Applied)
+	s.levels.applied(&d.Applied)
+	s.hasApplied(meta.Index, meta.Term)
+	s.raft.ChunkWritten(s.n.now, w, nil)
+	s.learnAddresses()
+	s.watches.all()
+	s.initial.release()
+	s.n.env.Foreign(ForeignTask{Look: true})
+	s.reads.release()
 }

@@ -268,6 +268,8 @@ type Condition struct {
 	DiskWait, ApplyWait time.Duration
 	// Unreachable has the IDs of the servers that do not respond to it.
 	Unreachable []string
+	// Damaged tells that its state is damaged or missing, so that it can send no snapshot.
+	Damaged bool
 }
 
 // Replication tells how a datacenter copies the ACLs or the config entries of the primary one.

@@ -48,6 +48,7 @@ func (s *Condition) Fields(c *field.Coder) {
 	c.Int64((*int64)(&s.DiskWait))
 	c.Int64((*int64)(&s.ApplyWait))
 	c.Strings(&s.Unreachable)
+	c.Bool(&s.Damaged)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.

@@ -119,6 +119,7 @@ type Machine struct {
 	index      atomic.Uint64           // applied.Index, for readers
 	readers    atomic.Pointer[lineage] // line, for readers
 	epoch      atomic.Pointer[catalog.Epoch]
+	inUse      atomic.Pointer[store.Store] // st, for callers that must not wait for mu
 }
 
 // Open opens the state in stores.
@@ -130,7 +131,8 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open state: %w", err)
 	}
-	m := &Machine{stores: stores, st: st, chunkBytes: chunkBytes, turns: make(chan struct{}, 2*runtime.GOMAXPROCS(0))}
+	m := &Machine{stores: stores, chunkBytes: chunkBytes, turns: make(chan struct{}, 2*runtime.GOMAXPROCS(0))}
+	m.setStore(st)
 	m.whole = turnstile.New(1)
 	if m.applied, m.line, err = readState(st); err != nil {
 		return nil, errors.Join(err, st.Close())

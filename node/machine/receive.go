@@ -61,10 +61,11 @@ func decodeReceiving(p []byte) (r raft.Receiving, ok bool) {
 		Leader: binary.BigEndian.Uint64(p[16:]), Next: bytes.Clone(p[24:])}, true
 }
 
-// overtaken gives up a snapshot whose entries meanwhile came from the log.
+// overtaken gives up a snapshot whose entries meanwhile came from the log. One with just the same entries may be
+// the replacement of a damaged state.
 func (r *receiver) overtaken(applied uint64) *receiver {
 	old := &receiver{}
-	if r.has.Index <= applied {
+	if r.has.Index < applied {
 		*old, *r = *r, *old
 	}
 	return old
@@ -90,6 +91,9 @@ func (r *receiver) abandon() error {
 // WriteChunk adds a chunk to the snapshot being received and, with the last one, makes it the
 // state.
 func (m *Machine) WriteChunk(w raft.ChunkWrite) error {
+	if w.Own {
+		return m.installSpare(w.Meta)
+	}
 	if len(w.Cursor) == 0 {
 		if err := m.receive.abandon(); err != nil {
 			return err

@@ -145,7 +145,8 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 		m.cache.clear(m.line.index(m.applied.Index))
 		return errors.Join(fmt.Errorf("install snapshot: %w", err), m.receive.abandon())
 	}
-	m.receive, m.st, m.applied = receiver{}, st, a
+	m.receive, m.applied = receiver{}, a
+	m.setStore(st)
 	m.setEpoch(a.Config, line)
 	m.index.Store(a.Index)
 	m.setLine(line)

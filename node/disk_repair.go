@@ -1,0 +1,211 @@
+package node
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"concord/catalog/level"
+	"concord/node/forward"
+	"concord/node/machine"
+	"concord/raft"
+	"concord/wire"
+)
+
+// ErrStartEmpty ends a server that has a log but no state, beside a leader of an earlier release. Such a leader sends
+// its state only to a server that lacks the log, too.
+var ErrStartEmpty = errors.New("this server has no state, and the leader runs an earlier release, which sends one only " +
+	"to an empty server")
+
+// repair replaces a state that is damaged or missing, while the server keeps its log and its vote. See "A damaged
+// state" in DESIGN.md.
+type repair struct {
+	s      *server
+	damage func() error // of the state in use; nil: it cannot have any
+
+	missing bool // there is no state at all
+	paused  bool // the damaged state gets no entries, until its replacement has come
+
+	// The last message of a leader that has no state either.
+	statelessTerm    uint64
+	statelessAt      time.Duration
+	statelessCluster string
+
+	// Each attempt that may fail has a time before which it is not repeated.
+	pauseAt, handOverAt, spareAt time.Duration
+}
+
+// repairRetry is the time between two such attempts. Each costs a pass over the state, or holds up the writes.
+const repairRetry = 15 * time.Second
+
+func newRepair(s *server, disk *Disk) repair {
+	return repair{s: s, damage: disk.StateDamage, missing: disk.Raft.Stateless}
+}
+
+// isStateless tells whether Raft hands out no entries.
+func (r *repair) isStateless() bool { return r.missing || r.paused }
+
+func (r *repair) isNeeded() bool { return r.missing || r.damage != nil && r.damage() != nil }
+
+// sendsOn tells whether a stale read goes to the leader, because this state is getting old and may fail it.
+func (r *repair) sendsOn(req *wire.Request) bool {
+	return r.paused && r.s.hasLeader() && forward.MayMove(req)
+}
+
+// check takes the next step of a repair. It runs with each checkup, and when the leader changes.
+func (r *repair) check() {
+	s := r.s
+	if r.isStateless() && !slices.Equal(s.config.Servers, s.raft.Status().Config.Servers) {
+		s.learnAddresses() // no committed entry tells of it
+	}
+	switch {
+	case r.missing:
+		r.checkMissing()
+	case s.leads() && r.isNeeded():
+		r.handOver()
+	default:
+		r.setPaused(r.isNeeded() && r.leaderCanReplace())
+	}
+}
+
+// leaderCanReplace tells whether the leader has something better than a damaged state, and would send it.
+func (r *repair) leaderCanReplace() bool {
+	s := r.s
+	p := s.checkups.of(s.leader)
+	return s.leader != "" && s.levelOf(s.leader) >= level.Concord5 && s.n.now >= r.pauseAt && !p.condition.Damaged &&
+		!s.reportedTrouble(p).IsStuck()
+}
+
+func (r *repair) setPaused(paused bool) {
+	s := r.s
+	if paused == r.paused {
+		return
+	}
+	r.paused = paused
+	s.raft.SetStateless(s.n.now, paused)
+	if paused {
+		s.n.log(Warn, "server", "fetching the leader's state, because this server's is damaged",
+			"leader", s.nameOf(s.leader))
+	} else if r.isNeeded() {
+		s.n.log(Warn, "server", "going on with the damaged state, until a leader can replace it")
+	}
+}
+
+// isWhole tells whether another server responds, and knows of no damage to its state.
+func (r *repair) isWhole(id raft.ID) bool {
+	p := r.s.checkups.of(id)
+	return p.heard > p.since && !p.missed && !p.condition.Damaged
+}
+
+// handOver gives up the leadership of a damaged server, because only a follower can get a state.
+func (r *repair) handOver() {
+	if s := r.s; s.n.now >= r.handOverAt && s.handOver(r.isWhole) {
+		r.handOverAt = s.n.now + repairRetry
+		s.n.log(Warn, "raft", "transferring leadership because of the damaged state")
+	}
+}
+
+func (r *repair) checkMissing() {
+	s := r.s
+	switch st := s.raft.Status(); {
+	case st.Role == raft.Leader && st.TransferTo == "":
+		r.promoteHolder(&st)
+		r.trySpare(st.Config.Cluster)
+	case s.hasLeader() && s.levelOf(s.leader) < level.Concord5 && r.othersCommit():
+		s.n.env.Stop(ErrStartEmpty)
+	}
+}
+
+// othersCommit tells whether the cluster can do without this server's log.
+func (r *repair) othersCommit() bool {
+	others := slices.DeleteFunc(r.s.config.VoterIDs(), func(id raft.ID) bool { return id == r.s.n.cfg.Raft.ID })
+	all := len(others)
+	return 2*len(slices.DeleteFunc(others, func(id raft.ID) bool { return !r.isWhole(id) })) > all
+}
+
+// promoteHolder gives a vote to a nonvoter that has a state, if no voter has one, so that Raft can hand over to it.
+// Autopilot does not run, because its settings are in the state.
+func (r *repair) promoteHolder(st *raft.Status) {
+	s := r.s
+	holders := slices.DeleteFunc(st.Followers, func(f raft.FollowerStatus) bool {
+		return f.Stateless || f.Match < st.LastIndex || !s.answers(f)
+	})
+	if len(holders) == 0 || slices.ContainsFunc(holders, func(f raft.FollowerStatus) bool { return f.Voter }) {
+		return
+	}
+	holder, _ := st.Config.Server(holders[0].ID)
+	if _, _, err := s.raft.ProposeChange(s.n.now, raft.Change{Type: raft.AddVoter, Server: holder}); err == nil {
+		s.n.log(Warn, "raft", "promoting a server, because no voter has a state", "server", s.nameOf(holder.ID))
+	}
+}
+
+// received notes a leader that has no state. Only a state that was set aside can help then.
+func (r *repair) received(m *raft.Message) {
+	if m.Type != raft.MsgAppend || !m.Stateless || m.Term < r.s.term {
+		return
+	}
+	r.statelessTerm, r.statelessAt = m.Term, r.s.n.now
+	if r.missing || r.s.raft.LastIndex() == 0 && !m.Voter {
+		r.trySpare(m.Cluster)
+	}
+}
+
+// hideStatelessLeader presents a leader without a state as no leader, because it can serve no request and no duty.
+func (r *repair) hideStatelessLeader(c raft.RoleChange) raft.RoleChange {
+	switch {
+	case c.Role == raft.Leader && r.missing:
+		r.s.n.log(Warn, "raft", "leading without a state, only to pass the log on", "term", c.Term)
+	case c.Role != raft.Follower || c.Term != r.statelessTerm:
+		return c
+	}
+	return raft.RoleChange{Role: raft.Follower, Term: c.Term}
+}
+
+// trySpare has the state checked that this server has set aside. The first attempt waits a little, for the admission of
+// an empty server, and because the leader may be about to hand over.
+func (r *repair) trySpare(cluster string) {
+	switch n := r.s.n; {
+	case r.spareAt == 0:
+		r.spareAt = n.now + n.cfg.Raft.ElectionTimeout
+	case n.now >= r.spareAt:
+		r.spareAt, r.statelessCluster = never, cluster
+		n.env.Fetch(FetchTask{Spare: true})
+	}
+}
+
+func (r *repair) onSpareChecked(d *FetchDone) {
+	s := r.s
+	r.spareAt = s.n.now + repairRetry
+	switch cluster := d.Meta.Config.Cluster; {
+	case errors.Is(d.Err, machine.ErrNoSpare):
+	case d.Err != nil:
+		s.n.log(Warn, "server", "the state that was set aside is not whole", "error", d.Err)
+	case cluster != "" && cluster == r.statelessCluster && s.raft.InstallOwn(s.n.now, d.Meta):
+		s.n.log(Warn, "server", "using the state that was set aside, because it is whole and the leader has none",
+			"index", d.Meta.Index)
+	}
+}
+
+// failed notes that a snapshot could not be written. A damaged state goes on meanwhile, so that the log does not grow.
+func (r *repair) failed() { r.pauseAt = r.s.n.now + repairRetry }
+
+// installed ends the repair.
+func (r *repair) installed() {
+	if r.isStateless() {
+		r.s.n.log(Info, "server", "this server has a whole state again")
+	}
+	r.missing, r.paused = false, false
+}
+
+// blocker says why there is no leader, if the voters could elect one, but no server that could win has a state.
+func (r *repair) blocker() Blocker {
+	if !r.missing && !r.s.quorum.lately(r.statelessAt) {
+		return Blocker{}
+	}
+	cause := "no cluster leader, because the server with the newest log has no state"
+	if r.missing {
+		cause = "no cluster leader, and this server has its log but no state"
+	}
+	return Blocker{StateMissing, cause, "start the other servers. If none has a whole state, delete nothing, and see " +
+		"'A data directory is damaged' in the outage guide", nil}
+}
