@@ -52,6 +52,9 @@ func (w *World) stuck() string {
 		if h.state != hostUp {
 			return h.name + " does not run"
 		}
+		if b := h.disk.state.block; b != nil && b.bad {
+			return h.name + " has a damaged state"
+		}
 	}
 	leader := w.leader()
 	if leader == nil {

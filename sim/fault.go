@@ -13,6 +13,8 @@ type nemesis struct {
 	w    *World
 	heal []func()
 	over bool
+	// hopeless tells that the faults have left no whole state that the logs reach back to.
+	hopeless bool
 }
 
 const (

@@ -52,7 +52,11 @@ type disk struct {
 
 func newDisk(h *Host) *disk {
 	make := newEngine(h.w.Options)
-	return &disk{h: h, logs: newLogDisk(), state: &stateDisk{make: make, current: make()}, files: map[string][]byte{}}
+	state := &stateDisk{make: make, current: make()}
+	if h.w.Options.hasFault("state-rot", "state-loss", "log-loss") {
+		state.block = &block{}
+	}
+	return &disk{h: h, logs: newLogDisk(), state: state, files: map[string][]byte{}}
 }
 
 // open recovers everything durable.

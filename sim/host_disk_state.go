@@ -75,19 +75,25 @@ type stateDisk struct {
 	current, fresh engine
 	open           store.Store // in current
 	receiving      store.Store // in fresh
+
+	// Only runs that damage states have these.
+	block, freshBlock *block
+	spare             *stateDisk
 }
 
 func (s *stateDisk) Open() (store.Store, error) {
 	var err error
 	s.open, err = s.current.Open()
-	return s.open, err
+	return withBlock(s.open, s.block), err
 }
 
 func (s *stateDisk) Fresh() (store.Store, error) {
-	s.fresh = s.make()
+	if s.fresh = s.make(); s.block != nil {
+		s.freshBlock = &block{}
+	}
 	var err error
 	s.receiving, err = s.fresh.Open()
-	return s.receiving, err
+	return withBlock(s.receiving, s.freshBlock), err
 }
 
 func (s *stateDisk) Adopt(fresh store.Store) error {
@@ -96,6 +102,7 @@ func (s *stateDisk) Adopt(fresh store.Store) error {
 	}
 	old := s.current
 	s.current, s.open, s.fresh, s.receiving = s.fresh, fresh, nil, nil
+	s.block = s.freshBlock
 	return old.Close()
 }
 
@@ -110,7 +117,7 @@ func (s *stateDisk) Resume(wanted func(store.Store) (bool, error)) (store.Store,
 	}
 	if ok, err := wanted(st); ok || err != nil {
 		s.receiving = st
-		return st, err
+		return withBlock(st, s.freshBlock), err
 	}
 	err = s.fresh.Close()
 	s.fresh = nil
