@@ -93,6 +93,7 @@ type Agent struct {
 	encrypted bool          // gossip is
 	opened    time.Duration // how long it took to open the state of a server
 	failed    atomic.Bool   // the process has to end because of a failure
+	reopens   atomic.Bool   // it ends to take its log back
 	leaving   atomic.Bool
 	bound     atomic.Bool              // a client agent knows its cluster
 	live      atomic.Pointer[Reloaded] // for the reloadable settings that no part keeps itself
@@ -117,7 +118,7 @@ func Start(cfg Config) (*Agent, error) {
 	}
 	for _, step := range []func() error{a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
 		a.checkAbsence, a.openDisk, a.openInitial, a.forgetForeign, a.openSockets, a.listenGRPC,
-		a.openNode, a.startInitial, a.openMesh, a.openReports,
+		a.openNode, a.followRepair, a.startInitial, a.openMesh, a.openReports,
 		a.openAPIs,
 		func() error { return a.serveForeign(consulagents.New(host{a})) },
 	} {
@@ -215,9 +216,7 @@ func unopened(err error) error {
 
 // diskFailed ends the process: a server must not go on with a disk that failed.
 func (a *Agent) diskFailed(err error) {
-	if runner.Damaged(err) && a.data != nil {
-		err = errors.Join(err, a.data.NoteDamage(err))
-	}
+	a.noteDamage(err)
 	a.log.Error("agent: the disk failed, stopping", "error", err)
 	a.fail()
 }
@@ -292,6 +291,7 @@ func (a *Agent) stopRunner() error {
 
 func (a *Agent) watchRunner() {
 	<-a.runner.Stopped()
+	a.noteDamage(a.runner.Err())
 	a.cancel()
 }
 

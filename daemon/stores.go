@@ -9,8 +9,8 @@ import (
 	"concord/node"
 	"concord/node/datadir"
 	"concord/node/recovery"
-	"concord/node/runner"
 	"concord/raft"
+	"concord/store"
 )
 
 // openData opens a server's stores, and gives them the configuration of peers.json if there is one.
@@ -73,37 +73,23 @@ func (a *Agent) hadOthers() bool {
 	return err == nil && len(text) > 0
 }
 
-// openStores opens the log and the state. If they are damaged, or one of them is missing, they are set aside if other
-// servers can have what was in them. This server then has forgotten its votes. So it neither votes nor forms a cluster,
-// until a leader has given it the state (raft/lost.go). Others cannot have it if the cluster is being recovered from
-// this server.
-func (a *Agent) openStores(others bool) error {
-	err := a.data.Check()
-	if err == nil {
-		err = a.data.Damage()
+// openStores opens the log and the state. A server that has set its log aside has forgotten its votes. So it neither
+// votes nor forms a cluster, until a leader has admitted it (raft/lost.go). Others cannot replace its data if the cluster
+// is being recovered from this server.
+func (a *Agent) openStores(others bool) (err error) {
+	a.disk, err = a.data.OpenServer(datadir.Start{NodeID: a.id, Volume: a.cfg.Volume, Log: a.log, OnFatal: a.diskFailed,
+		Alone: !others || a.cfg.Node.Alone() && !a.hadOthers()})
+	if !others && datadir.IsUnusable(err) {
+		return fmt.Errorf("remove peers.json: %w", recovery.Refusal(err))
 	}
-	if err == nil {
-		a.disk, err = a.cfg.Volume.Open(a.data.Server(), a.id, a.diskFailed)
-	}
-	if (runner.Damaged(err) || errors.Is(err, datadir.ErrIncomplete)) && others &&
-		(!a.cfg.Node.Alone() || a.hadOthers()) {
-		a.log.Error("agent: the server's data is damaged: it was moved aside, and this server waits to replicate "+
-			"from the others. If no other server has the data, "+
-			"start with an empty data directory and restore a snapshot",
-			"kept-in", a.data.Aside(), "error", err)
-		removed, failed := a.data.SetAside()
-		if failed != nil {
-			return failed
-		}
-		if len(removed) > 0 {
-			a.log.Warn("agent: removed older copies of damaged data: only the first and the newest are kept. Test the disk",
-				"removed", removed)
-		}
-		a.disk, err = a.cfg.Volume.Open(a.data.Server(), a.id, a.diskFailed)
+	if errors.Is(err, datadir.ErrIrreplaceable) {
+		return fmt.Errorf("%w. `snapshot salvage` saves what is readable. After that, %s", err, store.OnlyServerRemedy)
 	}
 	if err != nil {
 		return err
 	}
+	a.onClose(a.emptyIfAsked)
+	a.cfg.Node.SetAside = a.data.WasDamaged()
 	if a.disk.Empty() && (a.data.WasDamaged() || a.hadOthers()) {
 		a.cfg.Node.Expect, a.cfg.Node.Bootstrap = 0, false
 	}

@@ -37,6 +37,9 @@ const (
 	NoLeader           BlockerKind = "no-leader"
 )
 
+const stateMissingRemedy = "start the other servers. If none has a whole state, delete nothing, and see " +
+	"'A data directory is damaged' in the outage guide"
+
 // String is the cause with its facts.
 func (b Blocker) String() string {
 	var facts []string
@@ -219,6 +222,9 @@ func (b *bootstrap) blocker() Blocker {
 	case len(live) > 0:
 		return Blocker{NoLeader, "other servers already have a cluster, and this server waits to be added",
 			"they need a leader that reaches this server's port for Raft", []any{"servers", strings.Join(live, ", ")}}
+	case n.cfg.SetAside:
+		return Blocker{StateMissing, "no cluster leader, and this server has moved its damaged data aside",
+			stateMissingRemedy, nil}
 	case waits && (len(awaited) > 0 || n.cfg.Alone() || len(set) > 0):
 		facts := []any{"cluster", string(n.identity.Pool)}
 		if len(awaited) > 0 {

@@ -55,6 +55,8 @@ type Config struct {
 	Expect    int
 	// AskFirst: before this server forms a cluster alone, the driver asks other members, and then calls FormCluster.
 	AskFirst bool
+	// SetAside: this server has set damaged data aside. If it is empty, that may be all that is left of its cluster.
+	SetAside bool
 	// RetryJoin has the lines of retry_join. The driver resolves them, and calls SetRetryJoin and Seek.
 	RetryJoin []string
 	// Affiliation is what the agent has saved as SavedCluster.

@@ -206,6 +206,5 @@ func (r *repair) blocker() Blocker {
 	if r.missing {
 		cause = "no cluster leader, and this server has its log but no state"
 	}
-	return Blocker{StateMissing, cause, "start the other servers. If none has a whole state, delete nothing, and see " +
-		"'A data directory is damaged' in the outage guide", nil}
+	return Blocker{StateMissing, cause, stateMissingRemedy, nil}
 }

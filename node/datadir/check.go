@@ -37,23 +37,17 @@ func (d *Dir) checkNameless(asked string) error {
 // names. Call it before the stores are opened, because opening a missing store makes an empty one. A server that has
 // forgotten its votes breaks the cluster's promises.
 func (d *Dir) Check() error {
-	logs, err := listed(filepath.Join(d.Server(), "raft"))
-	if err != nil {
+	if err := d.checkLog(); err != nil {
 		return err
 	}
 	states, err := d.states()
-	if err != nil {
-		return err
+	if err == nil {
+		err = states.check()
 	}
-	if err := checkLog(filepath.Join(d.Server(), "raft"), logs); err != nil {
-		return err
+	if runner.ReadFailed(err) {
+		return incomplete("the state is unreadable: %v", err)
 	}
-	if len(logs) == 0 && states.any {
-		return incomplete("%s is missing or empty, but %s contains state: "+
-			"without the Raft log the server would forget its votes",
-			filepath.Join(d.Server(), "raft"), states.dir)
-	}
-	return states.check()
+	return err
 }
 
 // states describes the folder of the state stores.
@@ -121,7 +115,16 @@ func (s *states) check() error {
 
 // checkLog looks for the newest file of the log, which is never removed. The log itself notices every other missing
 // file.
-func checkLog(path string, files []string) error {
+func (d *Dir) checkLog() error {
+	path := filepath.Join(d.Server(), "raft")
+	files, err := listed(path)
+	if err != nil {
+		return err
+	}
+	if states, err := d.states(); len(files) == 0 && (states.any || IsUnusable(err)) {
+		return incomplete("%s is missing or empty, but %s contains state: "+
+			"without the Raft log the server would forget its votes", path, states.dir)
+	}
 	entries := func(name string) bool { return strings.HasSuffix(name, ".log") }
 	if slices.Contains(files, raftlog.FormatFile) && !slices.ContainsFunc(files, entries) {
 		return incomplete("the raft log in %s has no segment files", path)

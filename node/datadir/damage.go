@@ -11,72 +11,52 @@ import (
 	"concord/store"
 )
 
-// damageFile is there if a running server found that its files are damaged.
+// damageFile is there if the server's state is unusable, or missing.
 const damageFile = "DAMAGED"
 
-// Copies are the folders of a data directory that keep damaged data: the first that was found, and the newest. The
-// first may have what no other server has. Later ones began with the state of the others.
-var Copies = [2]string{"server.damaged", "server.damaged.2"}
+// statelessNote is the text of that file while a server has only its log. Earlier releases refuse to start without a
+// state, but whatever the file says, it makes them set everything aside and recover.
+const statelessNote = "this server has kept its log, and waits for a state"
 
-// Aside is where the damaged data of a server is kept next.
-func (d *Dir) Aside() string {
-	if d.WasDamaged() {
-		return filepath.Join(d.path, Copies[1])
-	}
-	return filepath.Join(d.path, Copies[0])
-}
+func (d *Dir) notePath() string { return filepath.Join(d.Server(), damageFile) }
 
 // NoteDamage makes the next start know of damage that it might not find by itself.
-func (d *Dir) NoteDamage(why error) error {
-	return runner.WriteFile(filepath.Join(d.Server(), damageFile), []byte(why.Error()+"\n"))
+func (d *Dir) NoteDamage(why error) error { return d.writeNote(why.Error()) }
+
+func (d *Dir) writeNote(text string) error {
+	d.noting.Lock()
+	defer d.noting.Unlock()
+	return runner.WriteFile(d.notePath(), []byte(text+"\n"))
 }
 
 // Damage is a store.ErrDamaged if an earlier run has noted damage.
 func (d *Dir) Damage() error {
-	why, err := os.ReadFile(filepath.Join(d.Server(), damageFile))
-	if os.IsNotExist(err) {
+	why, err := os.ReadFile(d.notePath())
+	first, _, _ := strings.Cut(string(why), "\n")
+	if os.IsNotExist(err) || first == statelessNote {
 		return nil
 	}
-	first, _, _ := strings.Cut(string(why), "\n")
 	if _, detail, ok := strings.Cut(first, " ("); ok { // the advice before it may be that of an earlier release
 		first = strings.TrimSuffix(detail, ")")
 	}
 	return errors.Join(fmt.Errorf("%w (found earlier: %s)", store.ErrDamaged, first), err)
 }
 
-// SetAside keeps the server's data for a person who wants to look at it, and leaves none. It returns the older copies
-// that it removed, so that a disk that goes on damaging data is not filled with copies.
-func (d *Dir) SetAside() (removed []string, err error) {
-	to := d.Aside()
-	if to != filepath.Join(d.path, Copies[0]) {
-		if removed, err = d.removeLaterCopies(); err != nil {
-			return removed, err
-		}
+// RecheckDamage is Damage for a server that nobody can send a state. It removes the note if the state reads whole,
+// because a read error may have passed.
+func (d *Dir) RecheckDamage(v runner.Volume) error {
+	if noted := d.Damage(); noted == nil || !v.StateIsWhole(d.Server()) {
+		return noted
 	}
-	return removed, os.Rename(d.Server(), to)
+	return remove(d.notePath())
 }
 
-// removeLaterCopies removes all copies but the first. Earlier versions kept any number.
-func (d *Dir) removeLaterCopies() (removed []string, err error) {
-	entries, err := os.ReadDir(d.path)
-	if err != nil {
-		return nil, err
+// removeStatelessNote leaves a note of new damage in place.
+func (d *Dir) removeStatelessNote() error {
+	d.noting.Lock()
+	defer d.noting.Unlock()
+	if d.Damage() != nil {
+		return nil
 	}
-	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), Copies[0]+".") {
-			continue
-		}
-		path := filepath.Join(d.path, e.Name())
-		if err := os.RemoveAll(path); err != nil {
-			return removed, err
-		}
-		removed = append(removed, path)
-	}
-	return removed, nil
-}
-
-// WasDamaged tells whether data was set aside. The server may have been a member of a cluster then.
-func (d *Dir) WasDamaged() bool {
-	_, err := os.Stat(filepath.Join(d.path, Copies[0]))
-	return err == nil
+	return remove(d.notePath())
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/google/uuid"
@@ -25,6 +26,8 @@ var ErrInUse = errors.New("the data directory is in use by another process")
 type Dir struct {
 	path string
 	lock *os.File
+
+	noting sync.Mutex // guards damageFile
 }
 
 // Open locks the directory, and makes it if it does not exist. Then only the agent's own user may look into it. Open

@@ -245,6 +245,7 @@ func TestDamagedDataIsKept(t *testing.T) {
 		removed, err := d.SetAside()
 		require.NoError(t, err)
 		all = append(all, removed...)
+		require.NoError(t, d.Repaired())
 		require.NoError(t, d.Close())
 	}
 	second := filepath.Join(path, "server.damaged.2")

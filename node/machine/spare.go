@@ -22,6 +22,9 @@ var ErrNoSpare = errors.New("no state was set aside")
 func (m *Machine) CheckSpare() (meta raft.SnapshotMeta, err error) {
 	err = m.withSpare(func(spare store.Store) error {
 		a, _, err := readState(spare)
+		if err == nil {
+			err = checkReceived(spare)
+		}
 		if err != nil {
 			return err
 		}
@@ -29,6 +32,15 @@ func (m *Machine) CheckSpare() (meta raft.SnapshotMeta, err error) {
 		return spare.Scan(nil, nil, func(_, _ []byte) bool { return true })
 	})
 	return meta, err
+}
+
+// checkReceived fails for the first part of a snapshot, which already has the applied index of the whole.
+func checkReceived(r store.Reader) error {
+	_, partial, err := r.Get(keyReceived)
+	if partial {
+		return errors.New("the state is only a part of a snapshot that was being received")
+	}
+	return err
 }
 
 // installSpare copies that state as if a leader sent it, so the original stays as it is.

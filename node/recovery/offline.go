@@ -25,6 +25,8 @@ type Found struct {
 	First, Last uint64
 	// Applied is the index that the state durably contains.
 	Applied uint64
+	// Stateless says that there is no state. Applied is then the index behind which the log begins.
+	Stateless bool
 	// Config is the configuration in force, which came with the entry ConfigIndex.
 	Config      raft.Configuration
 	ConfigIndex uint64
@@ -67,7 +69,7 @@ func open(dir *datadir.Dir) (*Server, error) {
 func (s *Server) Found() Found {
 	st, r := s.disk.Log.State(), s.disk.Initial().Raft
 	f := Found{Term: st.HardState.Term, VotedFor: st.HardState.VotedFor, First: st.FirstIndex, Last: st.LastIndex,
-		Applied: r.Applied, Config: r.Config, ConfigIndex: r.ConfigIndex}
+		Applied: r.Applied, Stateless: r.Stateless, Config: r.Config, ConfigIndex: r.ConfigIndex}
 	for _, e := range r.Entries {
 		if e.Type == raft.EntryConfig {
 			f.Config, f.ConfigIndex = *e.Config, e.Index
@@ -97,6 +99,12 @@ func (s *Server) Plan(servers []raft.Server) (raft.Configuration, error) {
 		return raft.Configuration{}, fmt.Errorf("recovery: %s exists, and the server applies it at its next start: "+
 			"start the server, or remove the file", FilesIn(s.dir.Path()).PeersFile())
 	}
+	if s.Found().Stateless {
+		return raft.Configuration{}, Refusal(datadir.ErrStateless)
+	}
+	if noted := s.dir.Damage(); noted != nil && !(runner.Volume{}).StateIsWhole(s.dir.Server()) {
+		return raft.Configuration{}, Refusal(noted)
+	}
 	if len(servers) == 0 {
 		self, ok := s.Found().Config.Server(s.ID)
 		if !ok {
@@ -110,6 +118,9 @@ func (s *Server) Plan(servers []raft.Server) (raft.Configuration, error) {
 
 // Replace gives the server the configuration.
 func (s *Server) Replace(c raft.Configuration) error {
+	if err := s.dir.RecheckDamage(runner.Volume{}); err != nil {
+		return Refusal(err)
+	}
 	if err := Replace(s.disk.Log, s.disk.Machine, c); err != nil {
 		return err
 	}

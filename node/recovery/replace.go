@@ -14,6 +14,13 @@ import (
 var ErrNothing = errors.New("recovery: this server has no Raft log, so it needs no recovery: recover only the " +
 	"servers that have data, and start this one without peers.json")
 
+// Refusal says what to do about a survivor whose data is unusable. A recovery would make it a voter that has nothing to
+// serve, and would compact the log that a salvage needs.
+func Refusal(why error) error {
+	return fmt.Errorf("a server with unusable data cannot be recovered: recover only the survivors that have a whole "+
+		"state, and start this one empty. First save its newer writes with `snapshot salvage`: %w", why)
+}
+
 // termLeap is how much a recovery raises the term. The majority that elected the last leaders may share no server with
 // one of the new configuration, which could give their terms away again. No server is this many terms behind another:
 // with PreVote only a majority can begin a term, and it does so in an election.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -55,12 +56,14 @@ func OpenDisk(dir, nodeID string, onFatal func(error)) (*Disk, error) {
 	return Volume{}.Open(dir, nodeID, onFatal)
 }
 
-// Volume is where a server's stores are. The zero value is the real disk, and only tests use another.
+// Volume is where a server's stores are. The zero value is the real disk.
 type Volume struct {
 	// FS wraps vfs.Default, and may fail or fill up.
 	FS vfs.FS
 	// LogSizes lets a short log have several segments.
 	LogSizes raftlog.Sizes
+	// Aside has the spare state; nil: there is none.
+	Aside Aside
 }
 
 func (v Volume) fs() vfs.FS { return private{cmp.Or(v.FS, vfs.Default)} }
@@ -70,11 +73,15 @@ func (v Volume) Open(dir, nodeID string, onFatal func(error)) (*Disk, error) {
 	if err := makePrivate(dir); err != nil {
 		return nil, err
 	}
-	log, err := raftlog.OpenSized(v.fs(), filepath.Join(dir, "raft"), v.LogSizes)
+	log, err := v.openLog(dir)
 	if err != nil {
 		return nil, err
 	}
 	return open(log, &diskStores{volume: v, dir: filepath.Join(dir, "state"), onFatal: onFatal}, nodeID)
+}
+
+func (v Volume) openLog(dir string) (*raftlog.Log, error) {
+	return raftlog.OpenSized(v.fs(), filepath.Join(dir, "raft"), v.LogSizes)
 }
 
 func open(log *raftlog.Log, stores machine.Stores, nodeID string) (*Disk, error) {
@@ -94,12 +101,6 @@ func open(log *raftlog.Log, stores machine.Stores, nodeID string) (*Disk, error)
 
 // Empty tells whether the server has never had an entry, nor a snapshot.
 func (d *Disk) Empty() bool { return d.found.Raft.Applied == 0 && len(d.found.Raft.Entries) == 0 }
-
-// Damaged tells whether an error means that the contents of a file have changed. Starting again does not help then.
-func Damaged(err error) bool {
-	var entry *raftlog.CorruptError
-	return errors.As(err, &entry) || errors.Is(err, store.ErrDamaged)
-}
 
 // Close flushes and closes both.
 func (d *Disk) Close() error { return errors.Join(d.Machine.Close(), d.Log.Close()) }
@@ -130,19 +131,29 @@ func (s *diskStores) Open() (store.Store, error) {
 	if err := os.MkdirAll(s.dir, privateFolder); err != nil {
 		return nil, err
 	}
-	text, err := ReadFile(filepath.Join(s.dir, currentFile))
+	err := s.readCurrent()
 	if err == nil {
-		if s.number, err = strconv.Atoi(strings.TrimSpace(string(text))); err != nil {
-			return nil, fmt.Errorf("%s does not name a state: %w: remove the data directory and let the server join again", filepath.Join(s.dir, currentFile), err)
-		}
-	} else if !os.IsNotExist(err) {
-		return nil, err
+		err = s.findFresh()
 	}
-	if err := s.findFresh(); err != nil {
-		return nil, err
+	if err == nil {
+		s.current, err = s.open(s.number)
 	}
-	s.current, err = s.open(s.number)
 	return s.current, err
+}
+
+func (s *diskStores) readCurrent() error {
+	path := filepath.Join(s.dir, currentFile)
+	text, err := ReadFile(path)
+	if os.IsNotExist(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if s.number, err = strconv.Atoi(strings.TrimSpace(string(text))); err != nil {
+		return fmt.Errorf("%s does not name a state: %w", path, err)
+	}
+	return nil
 }
 
 func (s *diskStores) path(number int) string { return filepath.Join(s.dir, strconv.Itoa(number)) }
@@ -154,16 +165,11 @@ func (s *diskStores) open(number int) (store.Store, error) {
 
 // findFresh finds the newest store that was not adopted before a restart, and removes all others.
 func (s *diskStores) findFresh() error {
-	s.fresh = s.number
-	found, err := os.ReadDir(s.dir)
+	numbers, err := s.numbers()
 	if err != nil {
 		return err
 	}
-	for _, f := range found {
-		if n, err := strconv.Atoi(f.Name()); err == nil && f.IsDir() {
-			s.fresh = max(s.fresh, n)
-		}
-	}
+	s.fresh = slices.Max(append(numbers, s.number))
 	return s.removeOthers()
 }
 
@@ -199,12 +205,12 @@ func (s *diskStores) removeOthers() error {
 	return nil
 }
 
-// Fresh opens an empty store beside the current one.
+// Fresh opens an empty store beside the current one, and frees the space of one that was abandoned.
 func (s *diskStores) Fresh() (store.Store, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fresh++
-	if err := os.RemoveAll(s.path(s.fresh)); err != nil {
+	if err := errors.Join(s.removeOthers(), os.RemoveAll(s.path(s.fresh))); err != nil {
 		return nil, err
 	}
 	return s.open(s.fresh)
@@ -222,5 +228,11 @@ func (s *diskStores) Adopt(fresh store.Store) error {
 	}
 	old := s.current
 	s.current, s.number = fresh, s.fresh
-	return errors.Join(old.Close(), s.removeOthers())
+	// The new state counts from here on, so no error may undo it. The old one may be damaged, and the next start removes
+	// whatever is left over.
+	_, _ = old.Close(), s.removeOthers()
+	if s.volume.Aside != nil {
+		_ = s.volume.Aside.Repaired()
+	}
+	return nil
 }

@@ -61,7 +61,8 @@ func TestAdopt(t *testing.T) {
 	fresh, err := s.Fresh()
 	require.NoError(t, err)
 	put(t, fresh, "new")
-	require.Equal(t, []string{"0", "1", "2"}, folders(t, dir))
+	require.Equal(t, []string{"0", "2"}, folders(t, dir), "the abandoned one takes no space")
+	require.NoError(t, old.Close()) // closing it again fails, as that of a damaged store may
 	require.NoError(t, s.Adopt(fresh))
 	require.Equal(t, []string{"2"}, folders(t, dir))
 	require.NoError(t, fresh.Close())

@@ -47,6 +47,7 @@ type Options struct {
 	OnFatal func(error)
 
 	spilling spilling // only tests set it
+	readOnly bool
 }
 
 // spilling says which values of a batch go into a spill: those of some size, once the batch has so many bytes.
@@ -125,7 +126,10 @@ func Open(dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("pebblestore: open %s: %w", dir, errors.Join(explainOpen(dir, err), s.disk.unlock()))
 	}
-	if err = s.removeSpills(); err == nil && counted {
+	if !o.readOnly {
+		err = s.removeSpills()
+	}
+	if err == nil && counted && !o.readOnly {
 		err = s.await(func() error { return s.checkBlobs(blobs) })
 	}
 	if err != nil {
@@ -134,7 +138,9 @@ func Open(dir string, o Options) (*Store, error) {
 	options.EnsureDefaults()
 	s.tableOptions = options.MakeWriterOptions(0, s.db.TableFormat())
 	s.readerOptions = options.MakeReaderOptions()
-	s.absent.begin(s)
+	if !o.readOnly {
+		s.absent.begin(s)
+	}
 	s.reclaimer.ctx, s.reclaimer.stop = context.WithCancel(context.Background())
 	return s, nil
 }
@@ -147,7 +153,7 @@ func (s *Store) options(o Options) *pebble.Options {
 	compactions := newCompactions(s)
 	options := &pebble.Options{
 		FS: s.disk, DisableWAL: true, MemTableSize: o.MemTableSize, MaxOpenFiles: o.MaxOpenFiles,
-		FormatMajorVersion: format,
+		FormatMajorVersion: format, ReadOnly: o.readOnly, DisableConsistencyCheck: o.readOnly,
 		// If the disk falls behind, commits wait for one flush of all full memtables. So few of them keep that wait short.
 		MemTableStopWritesThreshold: 4,
 		// Memtables are small to save memory. A compaction of level 0 may rewrite the whole next level, so it waits for

@@ -134,17 +134,37 @@ func (a *Agent) TryStart() error {
 	a.process, a.stop, a.ended = p, stop, ended
 	go func() {
 		defer close(ended)
-		select {
-		case <-p.Done():
-		case <-ctx.Done():
-		}
-		a.disk.release()
-		a.machine.release()
-		if err := p.Close(); err != nil {
-			rt.Agent.Log.Error("agent: failed to close", "error", err)
+		for p != nil {
+			p = a.runUntil(ctx, p, rt.Agent)
 		}
 	}()
 	return nil
+}
+
+// runUntil closes an agent when it has ended or is stopped. Like the program, it starts another if the agent asks for that.
+func (a *Agent) runUntil(stopped context.Context, p *daemon.Agent, c daemon.Config) (next *daemon.Agent) {
+	select {
+	case <-p.Done():
+	case <-stopped.Done():
+	}
+	a.disk.release()
+	a.machine.release()
+	if err := p.Close(); err != nil {
+		c.Log.Error("agent: failed to close", "error", err)
+		return nil
+	}
+	if !p.Reopens() || stopped.Err() != nil {
+		return nil
+	}
+	next, err := daemon.Start(a.judged(c))
+	if err != nil {
+		c.Log.Error("agent: failed to start again", "error", err)
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.process = next
+	return next
 }
 
 // judged has each step of a server's Raft checked against the specification. Each start has a new judge, because tests

@@ -25,7 +25,7 @@ func damage(w *World, pattern string) {
 
 func removeFolder(w *World, folder string) { require.NoError(w, os.RemoveAll(folder)) }
 
-// A server whose log or state is damaged gets both from the others. It keeps the damaged files, and its place.
+// A server whose log or state is damaged recovers with the help of the others. It keeps the damaged files, and its place.
 func TestDamageHeals(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
@@ -45,7 +45,8 @@ func TestDamageHeals(t *testing.T) {
 		heals(damage, "server/raft/*.log")
 		heals(damage, "server/state/*/MANIFEST-*")
 		heals(removeFolder, "server/raft")
-		require.Equal(w, 3, strings.Count(follower.Log(), "the server's data is damaged"))
+		require.Equal(w, 2, strings.Count(follower.Log(), "the server's data is damaged"))
+		require.Equal(w, 1, strings.Count(follower.Log(), "This server keeps its log"))
 		heals(removeFolder, "server/state") // which is no damage as long as the log has all entries
 		for _, s := range c.Servers {       // a nonvoter without data cannot tell that it has lost any
 			w.await("all servers to vote at "+s.Name, func() bool {
@@ -74,7 +75,7 @@ func TestOnlyServerIsDamaged(t *testing.T) {
 			client.Put("/v1/kv/kept", "value")
 			backup, id := server.DataDir+".snap", client.clusterID()
 			client.run("snapshot", "save", backup)
-			server.Stop()
+			keepOnlyState(server)
 			harm(w, filepath.Join(server.DataDir, "server", files))
 			require.ErrorContains(w, server.TryStart(), "if this is the only server, move its data directory aside, "+
 				"start it with -replaces-cluster set to the cluster's ID, and run `snapshot restore`")

@@ -73,8 +73,12 @@ var dataFiles = []dataFile{
 	{"server/state/CURRENT", "servers", "Once a snapshot has replaced the state: the number of the directory in use."},
 	{"server/state/[0-9]*", "", "**Secret.** The state, with all keys, tokens and the mesh CA: a Pebble database " +
 		"without a write-ahead log. Values of 16 KiB or more are in its '*.blob' files."},
-	{"server.damaged*", "servers", "**Secret.** Up to two corrupt copies of 'server' that were " +
-		"[set aside](guides/outage.md#a-data-directory-is-damaged)."},
+	{"server/DAMAGED", "servers", "Says that the state is unusable, or that the server waits for one. Never remove it."},
+	{"server/STAND-IN", "servers", "Says that the server takes its unreadable log back if the read error passes."},
+	{"server.stand-in", "servers", "Left by a crash while such a log was being moved. The next start removes it."},
+	{"server.damaged*", "servers", "**Secret.** Up to two copies of 'server', or of its state alone, that were " +
+		"[set aside](guides/outage.md#a-data-directory-is-damaged). A copy has the file 'NEEDED' until the server is " +
+		"whole again. What is damaged meanwhile goes into its directory 'later'."},
 	{"services", "", "**Secret.** Services registered over the API, with fingerprints of their tokens. A token that " +
 		"Consul stored here stays, and Consul can read these files." +
 		" Files named `*.tags.tmp` hold [overridden tags](guides/services.md#overridden-tags)."},

@@ -85,6 +85,11 @@ var rules = []rule{
 	{"data-lost", Problem, "There is no leader, and most servers have lost their data. " +
 		"At least one server still has it.",
 		once(blocked(node.DataLost)), nil, recoverTogether},
+	{"state-missing", Problem, "There is no leader, and a server has moved its damaged state aside.",
+		each(blocked(node.StateMissing)), nil,
+		"Delete nothing, and start all servers. If there is still no leader, stop them, run " +
+			"'PROGRAM snapshot salvage -data-dir=DIR FILE' on each, and restore the best file into new servers: see " +
+			"'A data directory is damaged' in the outage guide."},
 	{"waits-for-lost", Problem, "A new server does not bootstrap, " +
 		"because the servers of the old cluster may come back.",
 		each(blocked(node.WaitsForLost)), nil,

@@ -95,6 +95,20 @@ func (c *agentCommand) Run(args []string) int {
 			return 1
 		}
 	}
+	for {
+		code, reopens := c.runOnce(rt, args, signals, log, con)
+		if !reopens {
+			return code
+		}
+		if again, _, err := config.Load(args); err == nil { // so that no reload is undone
+			rt = again
+		}
+	}
+}
+
+// runOnce runs an agent until it ends, and tells whether it has asked for another in its place.
+func (c *agentCommand) runOnce(rt config.Runtime, args []string, signals chan os.Signal, log hclog.Logger,
+	con *console) (code int, reopens bool) {
 	cfg := rt.Agent
 	cfg.Log, cfg.Reload = log, func() (daemon.Reloaded, error) { return readAgain(rt, args, log) }
 	p, err := daemon.Start(cfg)
@@ -103,14 +117,20 @@ func (c *agentCommand) Run(args []string) int {
 		for _, line := range strings.Split(err.Error(), "\n") {
 			c.ui.Error("==> " + line)
 		}
-		return 1
+		return 1, false
 	}
 	c.banner(cfg, p)
 	con.log.open()
 	if rt.AutoReload {
 		go reloadOnChange(p, rt, signals)
 	}
-	code := serve(p, rt, signals, log)
+	code = serve(p, rt, signals, log)
+	if code == reopen {
+		if err = p.Close(); err != nil {
+			log.Error("agent: failed to close", "error", err)
+		}
+		return 1, err == nil
+	}
 	if code != 0 {
 		// After a failure, some part may wait for a disk that never answers. All acknowledged writes are on it.
 		time.AfterFunc(closeTimeout, func() { os.Exit(code) })
@@ -120,7 +140,7 @@ func (c *agentCommand) Run(args []string) int {
 		code = 1
 	}
 	log.Info("agent: Exit code", "code", code)
-	return code
+	return code, false
 }
 
 var (
@@ -225,6 +245,9 @@ func (c *agentCommand) banner(cfg daemon.Config, p *daemon.Agent) {
 		cfg.ServerPort, cfg.SerfPort, cfg.SerfWANPort, p.Encrypted(), n.ACL.Enabled))
 }
 
+// reopen takes the place of an exit code if the process goes on with another agent.
+const reopen = -1
+
 // serve reports when the agent is ready. It waits for a signal, or for the end of the agent, and returns the exit code.
 func serve(p *daemon.Agent, rt config.Runtime, signals <-chan os.Signal, log hclog.Logger) int {
 	starting := readiness(p, rt.Agent.Node.Server, log)
@@ -235,6 +258,9 @@ func serve(p *daemon.Agent, rt config.Runtime, signals <-chan os.Signal, log hcl
 			starting = nil
 			tellSystemd(systemd.SdNotifyReady + "\nSTATUS=")
 		case <-p.Done():
+			if p.Reopens() {
+				return reopen
+			}
 			tellSystemd(systemd.SdNotifyStopping)
 			return p.ExitCode()
 		case s := <-signals:
