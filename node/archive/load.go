@@ -47,16 +47,21 @@ type load struct {
 
 // newLoad keeps its records in files without names, because they have secrets that must not outlive the process.
 func newLoad(dir string) (*load, error) {
-	create := func() (*os.File, error) { return tempFile(dir) }
-	keys, err := create()
+	keys, err := tempFile(dir)
 	if err != nil {
 		return nil, err
 	}
-	st, err := pebblestore.OpenUnnamed(create, pebblestore.Options{MemTableSize: memTableBytes})
+	st, err := TempStore(dir)
 	if err != nil {
 		return nil, errors.Join(err, keys.Close())
 	}
 	return &load{st: st, batch: st.NewBatch(), keys: keyFile{f: keys}, indexes: newIndexes()}, nil
+}
+
+// TempStore opens an empty store in dir, of which nothing outlives the process.
+func TempStore(dir string) (store.Store, error) {
+	create := func() (*os.File, error) { return tempFile(dir) }
+	return pebblestore.OpenUnnamed(create, pebblestore.Options{MemTableSize: memTableBytes})
 }
 
 // RemoveLoads removes the copies of archives that concord.3 and earlier left in a directory when they were killed. No

@@ -108,6 +108,9 @@ func (d *Disk) Close() error { return errors.Join(d.Machine.Close(), d.Log.Close
 // memoryStores gives a machine stores in memory.
 type memoryStores struct{ first store.Store }
 
+// StoresFrom gives a machine a store that is open already.
+func StoresFrom(first store.Store) machine.Stores { return memoryStores{first} }
+
 func (s memoryStores) Open() (store.Store, error) { return s.first, nil }
 func (memoryStores) Fresh() (store.Store, error)  { return memstore.Open(memstore.NewDisk()), nil }
 func (memoryStores) Adopt(store.Store) error      { return nil }

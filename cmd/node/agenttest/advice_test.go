@@ -41,7 +41,7 @@ var (
 	onlySecure   = allSettings[1:2]
 )
 
-var remedies = slices.Concat(quorumRemedies, peersRemedies, serverRemedies, identityRemedies)
+var remedies = slices.Concat(quorumRemedies, peersRemedies, serverRemedies, salvageRemedies, identityRemedies)
 
 // otherTopics has doctor's findings that are not about quorum, identity or recovery.
 var otherTopics = map[string]string{

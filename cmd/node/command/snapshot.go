@@ -40,6 +40,12 @@ var snapshotVerbs = []verb{
 			"that is not UTF-8 is printed in base64, and the line's field Base64 lists its JSON pointer, such as " +
 			"/Data/Value. Base64Names does the same for the names of fields.",
 		example: "snapshot decode backup.snap", setup: none(snapshotDecode)},
+	{name: "snapshot salvage", usage: "-data-dir=<path> FILE", synopsis: "Saves what is readable in a damaged data directory",
+		about: "Writes a snapshot from the data directory of a stopped server, when no server has a whole state. It " +
+			"changes nothing there, and also reads the data that the server has moved aside. It applies the whole log, " +
+			"with writes that may never have been acknowledged. If something is unreadable, it lists that, still writes " +
+			"FILE, and exits with 2. It needs about three times the size of the state beside FILE.",
+		example: "snapshot salvage -data-dir=/var/lib/concord salvage.snap", offline: true, setup: snapshotSalvage},
 }
 
 // fileArgument is the one argument.
@@ -124,13 +130,18 @@ func (c *call) saveTo(ctx context.Context, path string, each func(archive.Record
 		return 0, fmt.Errorf("Error saving snapshot: %w", err)
 	}
 	defer body.Close()
+	return writeVerified(path, io.TeeReader(body, p), each)
+}
+
+// writeVerified is saveTo for an archive from any source.
+func writeVerified(path string, body io.Reader, each func(archive.Record) error) (uint64, error) {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".unverified.tmp*")
 	if err != nil {
 		return 0, fmt.Errorf("Error writing unverified snapshot file: %w", err)
 	}
 	defer os.Remove(f.Name())
 	defer f.Close()
-	m, err := archive.Read(io.TeeReader(body, io.MultiWriter(f, p)), each)
+	m, err := archive.Read(io.TeeReader(body, f), each)
 	if err != nil {
 		return 0, fmt.Errorf("Error verifying snapshot: %w", err)
 	}

@@ -164,7 +164,7 @@ func faulty(t *testing.T) map[string]struct {
 		"services-unchecked": one("The services were not checked: a runs an earlier release.", verdicts,
 			sound(t, "a")[verdicts], "404"),
 		"data-lost":        reports("data-lost"),
-		"state-missing": reports("state-missing"),
+		"state-missing":    reports("state-missing"),
 		"not-bootstrapped": reports("not-bootstrapped"),
 		"no-server":        reports("no-server"),
 		"no-leader":        one("a knows no leader, and no reason for that.", headless...),

@@ -68,6 +68,8 @@ type Remains struct {
 	Entries []raft.Entry
 	// Committed is the index of the log's Mark, or 0. It may lie behind the entries.
 	Committed uint64
+	// LastIndex is where the readable part of the log ends, also if it begins too late for any Entries.
+	LastIndex uint64
 	// Identity is the node that has claimed the log, or empty.
 	Identity string
 }
@@ -78,7 +80,8 @@ func Salvage(fs files.FS, dir string, after uint64) (Remains, error) {
 	r := newRecovery(fs, dir)
 	r.kept = &window[raft.Entry]{first: after + 1}
 	_, err := r.read(nil)
-	return Remains{Entries: r.kept.items, Committed: r.record.mark.Committed.Index, Identity: r.l.identity}, err
+	return Remains{Entries: r.kept.items, Committed: r.record.mark.Committed.Index, Identity: r.l.identity,
+		LastIndex: r.l.s.LastIndex}, err
 }
 
 // Repair moves a log away from its Damage. The log writes its small files again, leaves a damaged segment for a new one,
