@@ -1,6 +1,7 @@
 package pebblestore
 
 import (
+	"errors"
 	"io"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -15,8 +16,11 @@ func OpenReadOnly(dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	for file := range s.db.DebugCurrentVersion().BlobFiles.All() {
-		name := file.Physical.FileNum.String() + ".blob"
+	live := map[string]uint64{}
+	if err := s.listLive(live); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	for name := range live {
 		if _, err := disk.Stat(disk.PathJoin(dir, name)); err != nil {
 			disk.missing = append(disk.missing, name)
 		}
@@ -31,7 +35,7 @@ func OpenReadOnly(dir string, o Options) (*Store, error) {
 	return Open(dir, o)
 }
 
-// readOnlyFS creates no lock file. It also lists the missing blob files, because Pebble panics if it needs one that it
+// readOnlyFS creates no lock file. It also lists the missing files, because Pebble may panic if it needs one that it
 // has not seen when it was opened.
 type readOnlyFS struct {
 	vfs.FS
