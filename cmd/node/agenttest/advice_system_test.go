@@ -22,6 +22,7 @@ var systemTierAdvice = []string{
 	"two-clusters/keep the recovery that is behind/open",
 	"waits-for-lost/give them up/open, replaced",
 	"cluster-gone/set replaces_cluster/open",
+	"state-missing/salvage the states/open",
 }
 
 // The search tier has all cases that TestAdvice leaves out.

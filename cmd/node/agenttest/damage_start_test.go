@@ -40,7 +40,7 @@ func TestStatelessServerGetsAState(t *testing.T) {
 			each(c.Servers, func(a *Agent) { a.Level = leaders })
 			harmed := storeEverywhere(c.Start()).Followers()[0]
 			keepOnlyState(harmed)
-			damage(w, filepath.Join(harmed.DataDir, "server/state/*/MANIFEST-*"))
+			require.NoError(w, os.WriteFile(filepath.Join(harmed.DataDir, "server/state/CURRENT"), nil, 0o600))
 			harmed.Level = level.Newest
 			harmed.Start()
 			w.await("the end of the repair", func() bool {

@@ -106,7 +106,6 @@ func TestSalvageWarnsOfLostRules(t *testing.T) {
 		require.Contains(w, out, "\n  ACL policy ")
 		require.Contains(w, out, "RULES THAT DENY ACCESS MAY BE LOST")
 		require.NotContains(w, out, a.Token)
-		t.Log(out)
 
 		removeFolder(w, a.DataDir)
 		a.Start().awaitLeader()
