@@ -42,19 +42,27 @@ func agree(servers ...*server) bool {
 		}
 		next := servers[round%len(servers)]
 		for range 3 { // a winner then has the time for its heartbeats
-			network := next.Command("wake " + string(next.ID))
-			for i := 0; i < len(network); i++ {
-				if k := slices.IndexFunc(servers, func(s *server) bool { return string(s.ID) == network[i].To }); k >= 0 {
-					network = append(network, servers[k].Receive(network[i])...)
-				}
-			}
+			settle(servers, next.Command("wake "+string(next.ID)))
 		}
-		behind := func(s *server) bool { return s.Applied() != next.Node.LastIndex() }
-		if next.Role().Role == raft.Leader && !slices.ContainsFunc(servers, behind) {
+		if leadsAll(next, servers) {
 			return true
 		}
 	}
 	return false
+}
+
+func settle(servers []*server, network []explore.Message) {
+	for i := 0; i < len(network); i++ {
+		if k := slices.IndexFunc(servers, func(s *server) bool { return string(s.ID) == network[i].To }); k >= 0 {
+			network = append(network, servers[k].Receive(network[i])...)
+		}
+	}
+}
+
+// leadsAll tells whether l leads, and all servers have applied its whole log.
+func leadsAll(l *server, servers []*server) bool {
+	behind := func(s *server) bool { return s.Applied() != l.Node.LastIndex() || s.Node.Status().Stateless }
+	return l.Role().Role == raft.Leader && !slices.ContainsFunc(servers, behind)
 }
 
 // Leaders of all releases may promote a server that has a single entry. It must then vote, although it cannot campaign.
@@ -70,4 +78,45 @@ func TestEarlyPromotionCostsNoElection(t *testing.T) {
 	require.Zero(t, r.Waiting)
 	require.NotZero(t, *w.behind)
 	t.Logf("%+v; b is a voter and behind in %d", r.Counts, *w.behind)
+}
+
+// repair is a world in which each server must get a state again, by its own timers. Only the spare of c is whole.
+type repair struct{ *world }
+
+func (repair) Heal(machines []explore.Machine) error {
+	var servers []*server
+	for _, m := range machines {
+		s := m.(*server)
+		s.HoldDisk, s.HoldReads = false, false
+		servers = append(servers, s)
+	}
+	for range 100 {
+		for _, s := range servers {
+			settle(servers, s.Command(fmt.Sprintf("wait %s 50ms\ntick %[1]s", s.ID)))
+			if s.Role().Role == raft.Leader && !s.HasState() { // this is the part of the agents
+				settle(servers, servers[2].Command("install-own c"))
+				if c, _ := s.Node.Server("c"); c.Suffrage == raft.Nonvoter {
+					settle(servers, s.Command(fmt.Sprintf("change %s add-voter c", s.ID)))
+				}
+			}
+			if leadsAll(s, servers) {
+				return nil
+			}
+		}
+	}
+	return errors.New("Progress: not all servers have got a state")
+}
+
+func TestEachServerGetsAStateAgain(t *testing.T) {
+	t.Parallel()
+	for _, sc := range lostStates() {
+		t.Run(sc.Name, func(t *testing.T) {
+			sc.World = repair{Unjudged(sc).World.(*world)} // TestScenariosHold has judged its steps
+			r, err := explore.Search(t.Context(), sc, explore.Options{})
+			require.NoError(t, err)
+			require.NoError(t, r.Violation, "%s", r.Trace)
+			require.Zero(t, r.Waiting)
+			t.Logf("%+v", r.Counts)
+		})
+	}
 }

@@ -29,7 +29,7 @@ type moves = []explore.Allowance
 
 // Scenarios returns those of Raft.
 func Scenarios() []explore.Scenario {
-	return slices.Concat(elections(), replication(), refills(), membership(), reads(), snapshots())
+	return slices.Concat(elections(), replication(), refills(), membership(), reads(), snapshots(), lostStates())
 }
 
 var may = explore.May
@@ -239,5 +239,39 @@ func snapshots() []explore.Scenario {
 		Setup: elected + "change a remove-server c\ndrop\n" + deposed +
 			"gone b a\nwake b\ndrop to=c\nsettle\nwake b\ndrop to=c",
 		May: moves{may(1, explore.Duplicate), may(1, "crash a; start a")},
+	}}
+}
+
+// lostStates begin when no log has the first entries any more, so that a server cannot make its state again.
+func lostStates() []explore.Scenario {
+	const (
+		compacted = elected + "compact a 3\ncompact b 3\ncompact c 3\n"
+		// bothLost leaves a state only at c. Server a campaigns at its next timeout.
+		bothLost = "lose-state a\nlose-state b\nstart a\nstart b\nwake a\nwake a\n" + unbound
+	)
+	// lastChunk leaves that of a snapshot on its way to b. The snapshot lacks the entry that a proposes then.
+	lastChunk := "wake a\ndrop to=c\n" + strings.Repeat("deliver\n", 4) +
+		"deliver nth=1\ndrop to=a\nhold b disk\nhold a reads\npropose a x\ndrop to=c\n"
+	diskOf := func(id string) explore.Allowance { return may(explore.Freely, "write "+id, "write-chunk "+id) }
+	return []explore.Scenario{{
+		Name: "raft/stateless", About: "a follower gets a state beside an entry, with a slow disk, a crash and a second leader",
+		World: three("cache=1"), Setup: compacted + "lose-state b\nstart b\n" + lastChunk,
+		May: moves{diskOf("b"), may(1, "wait b 200ms", "crash b; start b; wait b 200ms"), may(1, "wake c")},
+	}, {
+		Name: "raft/pause", About: "a follower resumes its state and pauses it again, while a snapshot and an entry arrive",
+		World: three("cache=1"), Setup: compacted + "pause b\n" + lastChunk,
+		May: moves{diskOf("b"), may(1, "resume b"), may(1, "pause b", "crash b; start b")},
+	}, {
+		Name: "raft/stateless-leader", About: "only stateless servers can win, and the winner crashes or finds its own state",
+		World: three("cache=1"),
+		Setup: compacted + "propose a x\ndrop to=c\ndeliver\ndeliver\ndrop\nhold c reads\n" + bothLost + "wake a\ndrop to=b",
+		May:   moves{may(1, "install-own a", "crash a; start a")},
+	}, {
+		Name: "raft/own-state", About: "an empty server installs its old state beside a stateless leader, and crashes",
+		World: three("cache=1"),
+		Setup: compacted + "lose-log c\nstart c\n" + bothLost + "wake a\nsettle\nchange a demote-voter c\nsettle\n" +
+			"hold c disk\nwake a\ndrop to=b",
+		May: moves{diskOf("c"), may(1, "install-own c"), may(1, "crash c; start c", "crash c durable=1; start c"),
+			may(1, "wake c")},
 	}}
 }
