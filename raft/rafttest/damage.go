@@ -57,7 +57,6 @@ func (s *Server) checkKeptLog(meta *raft.SnapshotMeta) {
 	e, _ := s.disk.log().at(meta.Index)
 	invariant.Check(e.Term == meta.Term || meta.Index+1 == s.disk.first,
 		"rafttest: the log that is kept lacks the snapshot's entry %d/%d", meta.Index, meta.Term)
-	invariant.Check(meta.Index >= s.live.index, "rafttest: snapshot %d replaces the newer state %d", meta.Index, s.live.index)
 }
 
 func loseState(_ *Interpreter, _ *command, s *Server) error {

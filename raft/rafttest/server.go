@@ -368,10 +368,12 @@ func (s *Server) WriteChunk() bool {
 			invariant.Check(chunk == chunkName(w.Meta.Index, k), "rafttest: chunk %d of snapshot %d is %q", k, w.Meta.Index, chunk)
 		}
 	}
+	before := s.live.index
 	if w.Done {
 		s.install(&w.Meta, w.KeepsLog)
 	}
 	s.Node.ChunkWritten(s.Now(), *w, nil)
+	invariant.Check(s.live.index >= before, "rafttest: snapshot %d replaces the newer state %d", s.live.index, before)
 	s.pump()
 	return true
 }
