@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/catalog/level"
 	"concord/node/runner"
 	"concord/store/raftlog"
 )
@@ -32,28 +31,23 @@ func storeEverywhere(c *Cluster) *Cluster {
 
 func awaitKept(a *Agent) { a.awaitBody("/v1/kv/kept?stale&raw", "value") }
 
+// e2e.TestDamageBesideConcord4 has a leader of an earlier release.
 func TestStatelessServerGetsAState(t *testing.T) {
 	t.Parallel()
-	for _, leaders := range []uint8{level.Newest, level.Concord4} {
-		Run(t, func(w *World) {
-			c := w.NewCluster(Spec{Servers: 3})
-			each(c.Servers, func(a *Agent) { a.Level = leaders })
-			harmed := storeEverywhere(c.Start()).Followers()[0]
-			keepOnlyState(harmed)
-			require.NoError(w, os.WriteFile(filepath.Join(harmed.DataDir, "server/state/CURRENT"), nil, 0o600))
-			harmed.Level = level.Newest
-			harmed.Start()
-			w.await("the end of the repair", func() bool {
-				_, err := os.Stat(filepath.Join(harmed.DataDir, "server.damaged/NEEDED"))
-				return os.IsNotExist(err)
-			})
-			awaitKept(harmed)
-			require.NoFileExists(w, filepath.Join(harmed.DataDir, "server/DAMAGED"))
-			require.DirExists(w, filepath.Join(harmed.DataDir, "server.damaged/state"))
-			_, err := os.Stat(filepath.Join(harmed.DataDir, "server.damaged/raft"))
-			require.Equal(w, leaders == level.Newest, os.IsNotExist(err), "only an earlier leader costs the log")
+	Run(t, func(w *World) {
+		harmed := storeEverywhere(w.Cluster(Spec{Servers: 3})).Followers()[0]
+		keepOnlyState(harmed)
+		require.NoError(w, os.WriteFile(filepath.Join(harmed.DataDir, "server/state/CURRENT"), nil, 0o600))
+		harmed.Start()
+		w.await("the end of the repair", func() bool {
+			_, err := os.Stat(filepath.Join(harmed.DataDir, "server.damaged/NEEDED"))
+			return os.IsNotExist(err)
 		})
-	}
+		awaitKept(harmed)
+		require.NoFileExists(w, filepath.Join(harmed.DataDir, "server/DAMAGED"))
+		require.DirExists(w, filepath.Join(harmed.DataDir, "server.damaged/state"))
+		require.NoDirExists(w, filepath.Join(harmed.DataDir, "server.damaged/raft"))
+	})
 }
 
 func TestPassingReadErrorCostsNoLog(t *testing.T) {
