@@ -22,7 +22,7 @@ func (s *state) apply(entries []raft.Entry, progress io.Writer) ([]catalog.Loss,
 	for _, e := range entries {
 		progress.Write(e.Data)
 		s.store.touched, s.store.metGap = nil, false
-		_, err := s.machine.Apply([]raft.Entry{e})
+		err := s.try(e)
 		if s.store.metGap || err != nil {
 			for _, k := range s.store.touched {
 				for _, loss := range s.machine.Losses(k, k) {
@@ -41,6 +41,17 @@ func (s *state) apply(entries []raft.Entry, progress io.Writer) ([]catalog.Loss,
 		}
 	}
 	return sorted(slices.Collect(maps.Keys(doubtful))), nil
+}
+
+// try applies one entry. The catalog's invariants need not hold if rows are missing, so a command may panic.
+func (s *state) try(e raft.Entry) (err error) {
+	defer func() {
+		if why := recover(); why != nil {
+			err = fmt.Errorf("apply entry %d: %w: %v", e.Index, catalog.ErrCorrupt, why)
+		}
+	}()
+	_, err = s.machine.Apply([]raft.Entry{e})
+	return err
 }
 
 // watchedStore notes which keys its batches use, and whether a result may depend on a gap.
@@ -99,8 +110,15 @@ func (b watchedBatch) Last(lo, hi []byte) (key, value []byte, ok bool, err error
 	return b.Batch.Last(lo, hi)
 }
 
+// Set drops a malformed row, which a command may make of a missing one. No archive could be written with it.
 func (b watchedBatch) Set(key, value []byte) error {
 	b.s.touch(key)
+	if row := machine.CatalogKey(key); len(b.s.gaps) > 0 && catalog.KnowsTable(row[0]) {
+		if _, err := catalog.Export(row, value); err != nil {
+			b.s.metGap = true
+			return b.Batch.Delete(key)
+		}
+	}
 	return b.Batch.Set(key, value)
 }
 

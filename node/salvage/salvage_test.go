@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand"
 	"os"
 	"path/filepath"
@@ -226,4 +227,26 @@ func TestDamagedLogThatWasSetAside(t *testing.T) {
 	r, missing := s.salvage()
 	require.ElementsMatch(t, []string{"new2", "new3"}, missing)
 	require.True(t, r.MayGrantAccess())
+}
+
+// An index names the services of a bad block. The log goes on past an entry that needs one of them.
+func TestLostServicesAreNamed(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	var services []catalog.Command
+	for i := range 100 {
+		name := fmt.Sprintf("web%02d", i)
+		services = append(services, &catalog.Register{Node: "n", Address: "192.0.2.1", Service: &catalog.NodeService{
+			ID: name, Service: "web", Meta: map[string]string{"noise": string(s.set(name, 200).Value)}}})
+	}
+	s.write(true, services...)
+	s.compact().write(false, &catalog.Deregister{Node: "n", ServiceID: "web50"}, &catalog.Deregister{Node: "n"},
+		s.set("new1", 100))
+	s.flip("web50", ".sst")
+	maps.DeleteFunc(s.keys, func(name, _ string) bool { return name > "web" })
+	r, missing := s.salvage()
+	require.Empty(t, missing)
+	lost := catalog.Loss{Kind: "service", Which: `"web/n/web50"`}
+	require.Contains(t, r.Unreadable, lost)
+	require.Contains(t, r.Doubtful, lost)
 }
