@@ -11,7 +11,7 @@ func (*TxnWrite) home() Home { return HomeHere }
 func (*TxnWrite) permit(*applier, *Rights) error { return nil }
 
 func (q *TxnQuery) redact(s *redactor, value any) any {
-	a := &applier{by: s.Rights}
+	a := &applier{reader: reader{view: emptyState{}}, by: s.Rights} // the query may have writes, which it has refused
 	if denied := failing(q.Ops, a.permitOp); len(denied) > 0 {
 		s.unread = true
 		return &TxnAnswer{Errors: denied}

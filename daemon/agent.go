@@ -82,6 +82,8 @@ type Agent struct {
 	renewer renewer
 	dns     []*dnsapi.Server
 
+	verifier *verifier // nil unless this is a server with a data directory
+
 	dnsOverGRPC *dnsapi.Server
 	http        *httpAPI
 	sharing     atomic.Pointer[httpapi.Server] // the same, for the counts of clients that share reads
@@ -119,7 +121,7 @@ func Start(cfg Config) (*Agent, error) {
 	for _, step := range []func() error{a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
 		a.checkAbsence, a.openDisk, a.openInitial, a.forgetForeign, a.openSockets, a.listenGRPC,
 		a.openNode, a.followRepair, a.startInitial, a.openMesh, a.openReports,
-		a.openAPIs,
+		a.openAPIs, a.startVerifier,
 		func() error { return a.serveForeign(consulagents.New(host{a})) },
 	} {
 		if err := step(); err != nil {
@@ -196,6 +198,8 @@ func (a *Agent) openDisk() error {
 	if a.data == nil {
 		a.disk, err = runner.OpenMemoryWith(a.cfg.State, a.id)
 	} else {
+		a.verifier = &verifier{agent: a, started: time.Now()}
+		a.cfg.Volume.OnDamage, a.cfg.Node.Verification = a.verifier.found, a.verifier.status
 		err = a.openData()
 	}
 	a.cfg.Node.AskFirst = err == nil && a.disk.Empty() && len(a.cfg.LAN.Retry) > 0

@@ -196,6 +196,9 @@ func (r *resolver) askAt(ctx context.Context, token string, at wire.Consistency)
 	case wire.Busy:
 		return nil, epoch, fmt.Errorf("%w: %w: %s", errDown, wire.ErrBusy, resp.Err)
 	}
+	if resp.Why() == wire.ReasonDamaged { // this is no outage, and the down policy may allow what the token denies
+		return nil, epoch, errors.New(resp.Err)
+	}
 	return nil, epoch, fmt.Errorf("%w: %s", errDown, resp.Err)
 }
 

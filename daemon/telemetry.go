@@ -96,10 +96,12 @@ func (r *reports) gauges(set telemetry.Set) {
 	var now time.Duration
 	var members, foreign []swim.Member
 	var denials []local.Denial
+	var files *wire.Verification
 	if err := r.agent.runner.Call(ctx, func(n *node.Node) {
 		st, _ = n.RaftStatus()
 		load, lan, members, foreign = n.Load(), n.GossipStats(), n.Members(), n.ForeignMembers()
 		wan, inWAN = n.WANStats()
+		files = n.Verification()
 		n.WithAgent(func(t time.Duration, s *local.State) { now, denials = t, s.Denials() })
 	}); err != nil {
 		return
@@ -128,6 +130,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	set("rpc.queries_blocking.groups",
 		"Distinct blocking queries that are waiting on this server. Identical ones are evaluated once.", others(load.Groups))
 	set("raft.lease", "1 if this server holds the leader lease, else 0.", one(load.Lease))
+	verificationGauges(set, files)
 	r.threads(set)
 	r.keyRoom(ctx, set)
 	r.members(set, members, foreign)

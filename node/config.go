@@ -46,6 +46,8 @@ type Config struct {
 	Meter func(*wire.Request) Meter
 	// Syncs hears of the requests of this node's own anti-entropy, which no Meter does. It may be nil.
 	Syncs func(*wire.Request)
+	// Verification says what the passes over a server's files have found; nil: there are none.
+	Verification func() *wire.Verification
 	// Appends hears of each raft.MsgAppend that this server sends, and of each response to one. It may be nil.
 	Appends func(now time.Duration, m raft.Message)
 

@@ -116,6 +116,9 @@ func ReadFrom(m *machine.Machine, t *ReadTask) {
 		t.Response.Code, t.Response.Err = wire.Refused, err.Error()
 		return
 	}
+	if errors.Is(err, store.ErrDamaged) {
+		t.Response.Reason = wire.ReasonDamaged
+	}
 	if err != nil {
 		t.Response.Code, t.Response.Err = wire.Failed, err.Error()
 		return

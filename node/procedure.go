@@ -170,7 +170,7 @@ func procedureOf(req *wire.Request) procedure {
 // configuration is the Raft configuration, with this server's knowledge of each server.
 func (s *server) configuration() *wire.Reply {
 	st := s.raft.Status()
-	reply := &wire.Reply{Index: st.ConfigIndex}
+	reply := &wire.Reply{Index: st.ConfigIndex, Verifications: s.verifications()}
 	last := map[raft.ID]uint64{st.ID: st.LastIndex}
 	for _, f := range st.Followers {
 		last[f.ID] = f.Match

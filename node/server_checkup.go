@@ -166,6 +166,7 @@ func (p *checkup) responds(now time.Duration) bool { return now-p.heard < forwar
 // condition is what this server reports to those that check it.
 func (s *server) condition() *wire.Condition {
 	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s), Damaged: s.repair.isNeeded()}
+	c.Verification = s.n.Verification()
 	for _, v := range s.config.Servers {
 		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
 			c.Unreachable = append(c.Unreachable, string(v.ID))

@@ -255,6 +255,8 @@ type Reply struct {
 	Conn uint64
 	// Condition answers WhoAreYou without Waiting. Earlier releases leave it out.
 	Condition *Condition
+	// Verifications come with the Raft configuration.
+	Verifications []Verification
 	// Upgrade answers UpgradeStatus, UpgradeStatusHere and FinishUpgrade.
 	Upgrade *Upgrade
 	// Version tells replies apart, for Request.Seen; 0: nobody can wait for another one.
@@ -270,6 +272,8 @@ type Condition struct {
 	Unreachable []string
 	// Damaged tells that its state is damaged or missing, so that it can send no snapshot.
 	Damaged bool
+	// Verification is nil if the server does not verify its files.
+	Verification *Verification
 }
 
 // Replication tells how a datacenter copies the ACLs or the config entries of the primary one.

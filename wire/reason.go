@@ -31,6 +31,8 @@ const (
 	ReasonUnreadable
 	// ReasonMayBeApplied comes with NotLeader. The server has passed a Repeatable write on before it lost its leader.
 	ReasonMayBeApplied
+	// ReasonDamaged comes with Failed. The server works, but cannot read the part of its state that the query needs.
+	ReasonDamaged
 )
 
 // Why returns the reason for a failure, or 0 if no receiver needs one.

@@ -42,6 +42,8 @@ func (r *Reply) Fields(c *field.Coder) {
 	field.List(c, &r.Ages, func(c *field.Coder, age *time.Duration) { c.Int64((*int64)(age)) })
 	field.Optional(c, &r.Condition)
 	c.Uint64(&r.Conn)
+	c.Rare()
+	field.List(c, &r.Verifications, field.Value)
 }
 
 func (s *Condition) Fields(c *field.Coder) {
@@ -49,13 +51,15 @@ func (s *Condition) Fields(c *field.Coder) {
 	c.Int64((*int64)(&s.ApplyWait))
 	c.Strings(&s.Unreachable)
 	c.Bool(&s.Damaged)
+	field.Optional(c, &s.Verification)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.
 func (r *Reply) Digest() uint64 {
 	same := *r
 	same.Version = 0
-	if r.Health != nil { // it tells how long ago something was, which differs each time
+	same.Verifications = nil // their ages are no news for those who wait for another configuration
+	if r.Health != nil {     // it tells how long ago something was, which differs each time
 		health := *r.Health
 		health.Servers = slices.Clone(health.Servers)
 		for i := range health.Servers {

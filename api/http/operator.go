@@ -36,6 +36,23 @@ type raftServer struct {
 	ProtocolVersion   string
 	Voter             bool
 	LastIndex         uint64
+	Verification      *Verification `json:",omitempty"`
+}
+
+// Verification is a wire.Verification. A server of the Raft configuration has it with ?verification.
+type Verification struct {
+	Age                string
+	Completed, Overdue bool
+	Damaged            []string
+}
+
+func (q *request) verificationOf(id string, all []wire.Verification) *Verification {
+	for _, v := range all {
+		if v.Server == id && q.has("verification") {
+			return &Verification{v.Age.Round(time.Second).String(), v.Completed, v.Overdue, v.DamagedParts()}
+		}
+	}
+	return nil
 }
 
 func readRaftConfiguration(q *request) (any, error) {
@@ -49,8 +66,8 @@ func readRaftConfiguration(q *request) (any, error) {
 	}
 	out := raftAnswer{Servers: []raftServer{}}
 	for _, v := range r.Servers {
-		out.Servers = append(out.Servers,
-			raftServer{v.ID, v.Node, v.Address, v.Leader, v.ProtocolVersion, v.Voter, v.LastIndex})
+		out.Servers = append(out.Servers, raftServer{v.ID, v.Node, v.Address, v.Leader, v.ProtocolVersion, v.Voter,
+			v.LastIndex, q.verificationOf(v.ID, r.Verifications)})
 	}
 	return out, nil
 }

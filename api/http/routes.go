@@ -206,7 +206,7 @@ var routes = []route{
 	{"PUT /v1/snapshot", restoreSnapshot, writes(acl.ACL),
 		"Restores a snapshot, which replaces the state of the cluster", input{"an archive", tarball}, nil},
 
-	{"GET /v1/operator/raft/configuration", readRaftConfiguration, reads(acl.Operator),
+	{"GET /v1/operator/raft/configuration?verification", readRaftConfiguration, reads(acl.Operator),
 		"Lists the servers in the Raft configuration", nothing, raftAnswer{}},
 	{"DELETE /v1/operator/raft/peer?id&address", removeRaftPeer, writes(acl.Operator),
 		"Removes a server from the Raft configuration", nothing, nil},

@@ -58,6 +58,18 @@ groups:
     annotations:
       summary: "The disk of {{ $labels.instance }} is almost full"
       remedy: "Free space or make the file system larger. A server exits when its disk is full."
+  - alert: ConcordDataDamaged
+    expr: consul_disk_damaged == 1 or increase(consul_disk_damage_found[1h]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} has found damage in its data directory"
+      remedy: "Delete nothing, and test the disk. 'concord doctor' says whether the server has repaired the damage."
+  - alert: ConcordDataUnverified
+    expr: consul_disk_unverified_seconds > 86400
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} has not verified all its files for {{ humanizeDuration $value }}"
+      remedy: "Look for 'could not verify' in its log, and test the disk."
   - alert: ConcordFewFiles
     expr: consul_runtime_max_files < 4096 or consul_runtime_open_files / consul_runtime_max_files > 0.8
     for: 1m

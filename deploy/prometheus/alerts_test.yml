@@ -4,6 +4,21 @@ evaluation_interval: 15s
 tests:
 - interval: 1m
   input_series:
+  - {series: 'consul_disk_damaged{instance="a"}', values: '1x10'}
+  - {series: 'consul_disk_damaged{instance="b"}', values: '0x10'}
+  - {series: 'consul_disk_damage_found{instance="b"}', values: '0 1x9'}
+  - {series: 'consul_disk_damaged{instance="c"}', values: '0x10'}
+  - {series: 'consul_disk_unverified_seconds{instance="a"}', values: '90000x10'}
+  - {series: 'consul_disk_unverified_seconds{instance="b"}', values: '60x10'}
+  promql_expr_test:
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordDataDamaged"})
+    eval_time: 3m
+    exp_samples: [{value: 2}]
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordDataUnverified"})
+    eval_time: 3m
+    exp_samples: [{value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'consul_leader_replication_acl_policies_status{instance="a"}', values: '0x10'}
   - {series: 'consul_leader_replication_config_entries_status{instance="a"}', values: '0x10'}
   - {series: 'consul_leader_replication_config_entries_status{instance="b"}', values: '0x10'}

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"concord/node/datadir"
 	"concord/node/runner"
 	"concord/raft"
+	"concord/store/raftlog"
 )
 
 // Server is a stopped server, with its data directory open and locked.
@@ -46,16 +48,22 @@ func Open(dataDir string) (*Server, error) {
 	return s, nil
 }
 
-func open(dir *datadir.Dir) (*Server, error) {
+// serverID fails with ErrNothing if a directory has no server's data.
+func serverID(dir *datadir.Dir) (string, error) {
 	id, err := dir.FoundID()
+	if _, missing := os.Stat(dir.Server()); err == nil && (missing != nil || id == "") {
+		err = cmp.Or(dir.Check(), fmt.Errorf("%w: %s is not the data directory of a server", ErrNothing, dir.Path()))
+	}
+	return id, err
+}
+
+func open(dir *datadir.Dir) (*Server, error) {
+	id, err := serverID(dir)
 	if err != nil {
 		return nil, err
 	}
 	if err := dir.Check(); err != nil {
 		return nil, err
-	}
-	if _, err := os.Stat(dir.Server()); err != nil || id == "" {
-		return nil, fmt.Errorf("%w: %s is not the data directory of a server", ErrNothing, dir.Path())
 	}
 	var failure error
 	disk, err := runner.OpenDisk(dir.Server(), id, func(err error) { failure = err })
@@ -66,8 +74,9 @@ func open(dir *datadir.Dir) (*Server, error) {
 }
 
 // Found reads the facts from the disks.
-func (s *Server) Found() Found {
-	st, r := s.disk.Log.State(), s.disk.Initial().Raft
+func (s *Server) Found() Found { return foundIn(s.disk.Log.State(), s.disk.Initial().Raft) }
+
+func foundIn(st raftlog.State, r raft.InitialState) Found {
 	f := Found{Term: st.HardState.Term, VotedFor: st.HardState.VotedFor, First: st.FirstIndex, Last: st.LastIndex,
 		Applied: r.Applied, Stateless: r.Stateless, Config: r.Config, ConfigIndex: r.ConfigIndex}
 	for _, e := range r.Entries {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -27,6 +28,7 @@ type Disk struct {
 	Log     *raftlog.Log
 	Machine *machine.Machine
 	found   node.Disk
+	stores  machine.Stores
 }
 
 // Initial is what the disk had at start.
@@ -64,6 +66,8 @@ type Volume struct {
 	LogSizes raftlog.Sizes
 	// Aside has the spare state; nil: there is none.
 	Aside Aside
+	// OnDamage hears of new damage that an open state survives. It may be nil.
+	OnDamage func(error)
 }
 
 func (v Volume) fs() vfs.FS { return private{cmp.Or(v.FS, vfs.Default)} }
@@ -85,7 +89,7 @@ func (v Volume) openLog(dir string) (*raftlog.Log, error) {
 }
 
 func open(log *raftlog.Log, stores machine.Stores, nodeID string) (*Disk, error) {
-	d := &Disk{Log: log}
+	d := &Disk{Log: log, stores: stores}
 	err := log.Claim(nodeID)
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
@@ -122,10 +126,11 @@ type diskStores struct {
 	dir     string
 	onFatal func(error)
 
-	mu      sync.Mutex
-	current store.Store
-	number  int // of current
-	fresh   int // of the newest fresh one
+	current atomic.Pointer[store.Store]
+
+	mu     sync.Mutex
+	number int // of current
+	fresh  int // of the newest fresh one
 }
 
 const currentFile = "CURRENT"
@@ -138,10 +143,12 @@ func (s *diskStores) Open() (store.Store, error) {
 	if err == nil {
 		err = s.findFresh()
 	}
-	if err == nil {
-		s.current, err = s.open(s.number)
+	if err != nil {
+		return nil, err
 	}
-	return s.current, err
+	st, err := s.open(s.number)
+	s.current.Store(&st)
+	return st, err
 }
 
 func (s *diskStores) readCurrent() error {
@@ -159,11 +166,15 @@ func (s *diskStores) readCurrent() error {
 	return nil
 }
 
+func (s *diskStores) writeCurrent(number int) error {
+	return WriteFile(filepath.Join(s.dir, currentFile), []byte(strconv.Itoa(number)+"\n"))
+}
+
 func (s *diskStores) path(number int) string { return filepath.Join(s.dir, strconv.Itoa(number)) }
 
 func (s *diskStores) open(number int) (store.Store, error) {
 	return pebblestore.Open(s.path(number), pebblestore.Options{FS: s.volume.fs(), OnFatal: s.onFatal,
-		MaxOpenFiles: descriptors.Own().Store, Splits: machine.Parts()})
+		MaxOpenFiles: descriptors.Own().Store, Splits: machine.Parts(), OnDamage: s.volume.OnDamage})
 }
 
 // findFresh finds the newest store that was not adopted before a restart, and removes all others.
@@ -226,11 +237,11 @@ func (s *diskStores) Adopt(fresh store.Store) error {
 	if err := fresh.Flush(); err != nil {
 		return err
 	}
-	if err := WriteFile(filepath.Join(s.dir, currentFile), []byte(strconv.Itoa(s.fresh)+"\n")); err != nil {
+	if err := s.writeCurrent(s.fresh); err != nil {
 		return err
 	}
-	old := s.current
-	s.current, s.number = fresh, s.fresh
+	old := *s.current.Swap(&fresh)
+	s.number = s.fresh
 	// The new state counts from here on, so no error may undo it. The old one may be damaged, and the next start removes
 	// whatever is left over.
 	_, _ = old.Close(), s.removeOthers()

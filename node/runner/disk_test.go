@@ -32,7 +32,7 @@ func stores(t *testing.T, dir string) (*diskStores, store.Store) {
 	s := &diskStores{dir: dir}
 	current, err := s.Open()
 	require.NoError(t, err)
-	t.Cleanup(func() { s.current.Close() }) // most tests have closed it
+	t.Cleanup(func() { (*s.current.Load()).Close() }) // most tests have closed it
 	return s, current
 }
 

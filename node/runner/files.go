@@ -9,6 +9,7 @@ import (
 
 	"concord/internal/checksum"
 	"concord/internal/durable"
+	"concord/internal/media"
 )
 
 // Files keeps small pieces of data in a folder. Each is replaced as a whole, so that after a crash there is the old or
@@ -42,6 +43,14 @@ func ReadFile(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return p, nil
+}
+
+// Uncache makes the next read of a file come from the disk. That read reports any error.
+func Uncache(path string) {
+	if f, err := os.Open(path); err == nil {
+		media.DropCache(f)
+		_ = f.Close()
+	}
 }
 
 // Write durably replaces the data under the name.

@@ -1,13 +1,10 @@
 package pebblestore
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
-
-	"concord/store"
 )
 
 // A flush writes large values into blob files, and its tables only point to them. So compactions do not copy these
@@ -50,26 +47,19 @@ func (s *Store) blobBytesNear(d keyRange) (sum uint64) {
 	return sum
 }
 
-// blobBytes is the size of the blob files in a directory. Whoever opens it tells if it cannot be read.
-func (d *disk) blobBytes(dir string) (sum uint64, known bool) {
-	names, err := d.List(dir)
-	for _, name := range names {
-		if isBlob(name) {
-			info, err := d.Stat(d.PathJoin(dir, name))
-			if err != nil {
-				return 0, false
-			}
-			sum += uint64(info.Size())
+// checkBlobs notices blob files that are missing or cut off. Pebble checks only its tables when it opens a store, and
+// panics when it needs a blob file that was missing then.
+func (s *Store) checkBlobs() error {
+	p := &pass{s: s}
+	for name, size := range p.liveFiles() {
+		if !isBlob(name) {
+			continue
+		}
+		if f, err := s.openLive(liveFile{name, size}); err == nil {
+			f.Close()
+		} else if p.liveFiles()[name] > 0 { // compactions run already
+			return err
 		}
 	}
-	return sum, err == nil
-}
-
-// checkBlobs notices blob files that are missing or cut off, given the size of those that were there before the store
-// was opened. Pebble checks only its tables. If files that a crash has left make up for the loss, a read notices it.
-func (s *Store) checkBlobs(found uint64) error {
-	if needed := s.db.Metrics().BlobFiles.LiveSize; found < needed && !s.disk.madeBlob.Load() {
-		return fmt.Errorf("%w (its *.blob files lack %d bytes)", store.ErrDamaged, needed-found)
-	}
-	return nil
+	return p.stopped
 }

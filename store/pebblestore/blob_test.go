@@ -67,8 +67,8 @@ func TestSizeCountsTheBlobsOfEarlierRuns(t *testing.T) {
 func TestAStoreThatLacksABlobFileIsRefused(t *testing.T) {
 	t.Parallel()
 	mem, name := withBlob(t)
-	require.NoError(t, mem.Remove(name))
-	for range 2 { // the first attempt must not keep the lock
+	require.NoError(t, mem.Rename(name, "db/000099.blob")) // like one that a crash has left
+	for range 2 {                                          // the first attempt must not keep the lock
 		_, err := Open("db", Options{FS: mem})
 		require.ErrorIs(t, err, store.ErrDamaged)
 	}

@@ -29,8 +29,8 @@ func (s *Store) Damage() error {
 
 // noteDamage records an error if it is one of damage, and returns it.
 func (s *Store) noteDamage(err error) error {
-	if errors.Is(err, store.ErrDamaged) {
-		s.damage.Store(new(err))
+	if errors.Is(err, store.ErrDamaged) && s.damage.Swap(new(err)) == nil && s.onDamage != nil {
+		s.onDamage(err)
 	}
 	return err
 }

@@ -20,7 +20,6 @@ type disk struct {
 	vfs.FS
 	s        *Store
 	writes   atomic.Int64 // in progress
-	madeBlob atomic.Bool  // a blob file was created
 	lock     io.Closer
 	unlocked sync.Once
 }
@@ -80,7 +79,6 @@ func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 		if err := d.s.verifyRewrite(); err != nil {
 			return nil, err
 		}
-		d.madeBlob.Store(true)
 	}
 	f, err := d.create(func() (vfs.File, error) { return d.FS.Create(name, c) })
 	if err == nil && strings.HasPrefix(d.PathBase(name), "MANIFEST-") {

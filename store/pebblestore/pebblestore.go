@@ -45,6 +45,8 @@ type Options struct {
 	// OnFatal is called once, with a *store.FailedError, when the disk of an open store fails, or damage ends it. It must
 	// return soon and not use the store.
 	OnFatal func(error)
+	// OnDamage is called whenever Damage stops being nil, under the same rules.
+	OnDamage func(error)
 
 	spilling spilling // only tests set it
 	readOnly bool
@@ -82,6 +84,7 @@ type Store struct {
 	breaking sync.Once
 
 	damage   atomic.Pointer[error]
+	onDamage func(error)
 	rewrites rewrites
 
 	absent absences
@@ -103,12 +106,11 @@ type Store struct {
 func Open(dir string, o Options) (*Store, error) {
 	o = o.withDefaults()
 	s := &Store{onFatal: o.OnFatal, gate: newGate(), broken: make(chan struct{}), open: map[*snapshot]bool{}}
-	s.disk, s.dir, s.spilling = &disk{FS: o.FS, s: s}, dir, o.spilling
+	s.disk, s.dir, s.spilling, s.onDamage = &disk{FS: o.FS, s: s}, dir, o.spilling, o.OnDamage
 	cache := pebble.NewCache(o.CacheSize)
 	defer cache.Unref()
 	options := s.options(o)
 	options.Cache = cache
-	blobs, counted := s.disk.blobBytes(dir)
 	names, err := o.FS.List(dir)
 	if err == nil {
 		err = s.checkManifest(names, func(int) error { return nil })
@@ -127,13 +129,10 @@ func Open(dir string, o Options) (*Store, error) {
 		return nil, fmt.Errorf("pebblestore: open %s: %w", dir, errors.Join(explainOpen(dir, err), s.disk.unlock()))
 	}
 	if !o.readOnly {
-		err = s.removeSpills()
-	}
-	if err == nil && counted && !o.readOnly {
-		err = s.await(func() error { return s.checkBlobs(blobs) })
+		err = errors.Join(s.removeSpills(), s.checkBlobs())
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("pebblestore: open %s: %w", dir, err), s.db.Close(), s.disk.unlock())
+		return nil, errors.Join(fmt.Errorf("pebblestore: open %s: %w", dir, err), s.await(s.db.Close), s.disk.unlock())
 	}
 	options.EnsureDefaults()
 	s.tableOptions = options.MakeWriterOptions(0, s.db.TableFormat())

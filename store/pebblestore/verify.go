@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -23,9 +22,8 @@ func (s *Store) Verify(ctx context.Context, pace func(bytes int) error) error {
 	before := s.damage.Load()
 	p := &pass{s: s, ctx: ctx, pace: pace}
 	p.manifest()
-	live := p.liveFiles()
-	for _, name := range slices.Sorted(maps.Keys(live)) {
-		err := p.file(liveFile{name, live[name]})
+	for name, size := range p.liveFiles() { // in random order, so that passes that are cut short cover different files
+		err := p.file(liveFile{name, size})
 		// Files are not pinned, because a slow pass would keep their space. So a compaction may have removed this one.
 		if err != nil && p.liveFiles()[name] > 0 {
 			p.note(err)

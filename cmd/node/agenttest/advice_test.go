@@ -57,6 +57,8 @@ var otherTopics = map[string]string{
 	"Consul":   "servers-mixed federation-mixed agents-denied agents-unserved agents-unheard consul-agents",
 	"load": "writes-refused client-floods client-floods-unnamed client-limited clients-scattered requests-stopped " +
 		"limit-idle idempotency-full",
+	"damage, whose remedies verification_test.go follows": "data-damaged data-unverified",
+
 	"the proxies": "proxy-rejects",
 	"the history": "history-short history-pattern history-off",
 }

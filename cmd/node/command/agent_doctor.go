@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"strings"
+	"time"
 
 	"concord/cmd/node/client"
 	"concord/cmd/node/doctor"
@@ -35,6 +36,7 @@ func examine(fs *flag.FlagSet) func(*call) error {
 		"routing, so that a script can gate an upgrade on the exit code.")
 	return func(c *call) error {
 		var found []doctor.Finding
+		var verified string
 		if *dir != "" {
 			if len(c.args) > 0 {
 				return badUsage("give either -data-dir or the addresses of agents, not both")
@@ -42,18 +44,14 @@ func examine(fs *flag.FlagSet) func(*call) error {
 			if err := actAsOwner(*dir); err != nil {
 				return err
 			}
-			found = doctor.Directory(*dir)
+			found, verified = c.examineDirectory(*dir, *asJSON)
 		} else {
 			at.Network = c.http.Network
 			agents, err := agentsAt(at, c.args)
 			if err != nil {
 				return err
 			}
-			diagnose := doctor.Cluster
-			if *skipServices {
-				diagnose = doctor.WithoutServices
-			}
-			found = diagnose(context.Background(), agents)
+			found, verified = doctor.Diagnose(context.Background(), agents, *skipServices)
 		}
 		wrong := false
 		for i := range found {
@@ -63,11 +61,30 @@ func examine(fs *flag.FlagSet) func(*call) error {
 		if err := c.findings(found, *asJSON); err != nil {
 			return err
 		}
+		if verified != "" && !*asJSON {
+			c.ui.Warn(line(verified)) // standard output has only the findings
+		}
 		if wrong {
 			return exit(2)
 		}
 		return nil
 	}
+}
+
+// examineDirectory shows its progress each second unless it is quiet, and returns a last line about it.
+func (c *call) examineDirectory(dir string, quiet bool) (found []doctor.Finding, verified string) {
+	const mib = 1 << 20
+	shown, sum := time.Now(), int64(0)
+	found = doctor.Directory(dir, func(read, total int64) {
+		if sum = read; !quiet && time.Since(shown) >= time.Second {
+			shown = time.Now()
+			c.ui.Warn(fmt.Sprintf("Verifying the files: %d of %d MiB (%d %%)", read/mib, total/mib, 100*read/max(total, 1)))
+		}
+	})
+	if sum > 0 {
+		verified = fmt.Sprintf("Read %.1f MiB to verify the files.", float64(sum)/mib)
+	}
+	return found, verified
 }
 
 // agentsAt are the agents at some addresses, or that of the flags and the environment.

@@ -24,6 +24,7 @@ type directory struct {
 	failed      error // to open it
 	id          raft.ID
 	found       recovery.Found
+	verdict     datadir.Verdict
 	affiliation identity.Affiliation
 	total, free uint64
 	sync        time.Duration // that a small write needs to get to the disk
@@ -32,20 +33,17 @@ type directory struct {
 	damaged     bool // data was set aside
 }
 
-func openDirectory(path string) *directory {
+func openDirectory(path string, progress func(read, total int64)) *directory {
 	d := &directory{path: path}
 	if usage, err := disk.Usage(path); err == nil {
 		d.total, d.free = usage.Total, usage.Free
 	}
 	_, err := os.Stat(recovery.FilesIn(path).PeersFile())
 	d.recovery = err == nil
-	s, err := recovery.Open(path)
-	if err != nil {
-		d.failed = err
+	if d.id, d.found, d.verdict, d.failed = recovery.Inspect(path, progress); d.failed != nil {
 		return d
 	}
-	d.id, d.found, d.affiliation = s.ID, s.Found(), readAffiliation(path)
-	d.failed = s.Close()
+	d.affiliation = readAffiliation(path)
 	d.sync, d.unwritable = timeSync(path)
 	for _, folder := range datadir.Copies {
 		_, err = os.Stat(filepath.Join(path, folder))

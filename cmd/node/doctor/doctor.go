@@ -31,14 +31,11 @@ type Finding struct {
 	Lines bool `json:"-"`
 }
 
-// Cluster asks the agents at some addresses, and returns what is wrong: problems first.
-func Cluster(ctx context.Context, agents map[string]API) []Finding {
-	return new(cluster).diagnose(ctx, agents)
-}
-
-// WithoutServices is Cluster without the findings about the users' services, their checks, tokens and routing.
-func WithoutServices(ctx context.Context, agents map[string]API) []Finding {
-	return (&cluster{skipsServices: true}).diagnose(ctx, agents)
+// Diagnose asks the agents at some addresses, and returns what is wrong: problems first. It also says when the servers
+// have last verified their files. It can skip the findings about the users' services, their checks, tokens and routing.
+func Diagnose(ctx context.Context, agents map[string]API, skipServices bool) (found []Finding, verified string) {
+	c := &cluster{skipsServices: skipServices}
+	return c.diagnose(ctx, agents), c.lastPasses()
 }
 
 func (c *cluster) diagnose(ctx context.Context, agents map[string]API) []Finding {
@@ -73,9 +70,10 @@ func (c *cluster) diagnose(ctx context.Context, agents map[string]API) []Finding
 	return c.withFinish(c.withRecovery(c.clients.withEntry(found)))
 }
 
-// Directory looks at the data directory of a server that does not run. It writes a small file there to time the disk.
-func Directory(path string) []Finding {
-	d := openDirectory(path)
+// Directory reads all files of a server that does not run, and reports its progress in bytes. It changes none, but
+// writes a small file there to time the disk.
+func Directory(path string, progress func(read, total int64)) []Finding {
+	d := openDirectory(path, progress)
 	return examine(func(r *rule) []string {
 		if r.directory == nil {
 			return nil

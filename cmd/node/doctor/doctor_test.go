@@ -45,6 +45,16 @@ func (f fake) Read(_ context.Context, path string, query url.Values) (int, http.
 	return http.StatusOK, nil, []byte(text), nil
 }
 
+func Cluster(ctx context.Context, agents map[string]API) []Finding {
+	found, _ := Diagnose(ctx, agents, false)
+	return found
+}
+
+func WithoutServices(ctx context.Context, agents map[string]API) []Finding {
+	found, _ := Diagnose(ctx, agents, true)
+	return found
+}
+
 // sound is an agent of a cluster in which nothing is wrong, except for what changes say: path, old text, new text.
 func sound(t *testing.T, name string, changes ...string) fake {
 	const at = "2020-01-01T00:00:00Z"
@@ -170,6 +180,11 @@ func faulty(t *testing.T) map[string]struct {
 		"no-leader":        one("a knows no leader, and no reason for that.", headless...),
 		"server-port": one("Gossip reaches the server b, but Raft does not reach 10.0.0.2:8300. Last contact: never.",
 			health, `"LastContact":"20ms"`, `"Address":"10.0.0.2:8300","LastContact":"never"`),
+		"data-damaged": one("The server b has damage in its state and its log. The agent's log names the file. "+
+			"Last complete verification: 5s ago.", configuration, `"Node":"b"`,
+			`"Node":"b","Verification":{"Age":"5s","Completed":true,"Damaged":["state","log"]}`),
+		"data-unverified": one("The server b does not get through its files. Last complete verification: none since its "+
+			"start 25h0m0s ago.", configuration, `"Node":"b"`, `"Node":"b","Verification":{"Age":"25h0m0s","Overdue":true}`),
 		"server-unhealthy": one("The server b is unhealthy: its state is behind. The failure tolerance is 0.",
 			health, `"20ms","Healthy":true`, `"20ms","Reason":"its state is behind"`),
 		"disk-full": one("a has 953 MiB left of 95367 MiB on its disk.", "/v1/agent/host", "50000000000",
@@ -396,6 +411,8 @@ func TestDirectory(t *testing.T) {
 	faults := map[string]func(*directory){
 		"disk-full":       func(d *directory) { d.free = 1 << 20 },
 		"data-unreadable": func(d *directory) { d.failed = datadir.ErrIncomplete },
+		"data-damaged":    func(d *directory) { d.verdict.State, d.found.Stateless = store.ErrDamaged, true },
+		"state-missing":   func(d *directory) { d.found.Stateless = true },
 		"data-newer":      func(d *directory) { d.failed = store.ErrNewer },
 		"data-unwritable": func(d *directory) { d.unwritable = os.ErrPermission },
 		"even-voters": func(d *directory) {

@@ -85,8 +85,8 @@ var rules = []rule{
 	{"data-lost", Problem, "There is no leader, and most servers have lost their data. " +
 		"At least one server still has it.",
 		once(blocked(node.DataLost)), nil, recoverTogether},
-	{"state-missing", Problem, "There is no leader, and a server has moved its damaged state aside.",
-		each(blocked(node.StateMissing)), nil,
+	{"state-missing", Problem, "A server has moved its damaged state aside, and is stopped or has no leader.",
+		each(blocked(node.StateMissing)), statelessDirectory,
 		"Delete nothing, and start all servers. If there is still no leader, stop them, run " +
 			"'PROGRAM snapshot salvage -data-dir=DIR FILE' on each, and restore the best file into new servers: see " +
 			"'A data directory is damaged' in the outage guide."},
@@ -130,11 +130,19 @@ var rules = []rule{
 		"Free some space or enlarge the file system. A server exits when its disk is full."},
 	{"data-newer", Problem, "A newer release wrote the data in the data directory.", nil, newer,
 		"Install the newer release again. The data is intact: do not remove it."},
-	{"data-unreadable", Problem, "The data directory is incomplete or damaged, or cannot be opened.", nil, unreadable,
+	{"data-unreadable", Problem, "The Raft log is incomplete or damaged, or the directory cannot be opened.", nil, unreadable,
 		"Check the path and the owner of the files. If the data is damaged, first make sure that the other servers have " +
 			"a leader. Then move the directory aside, and start the server." + invitation},
 	{"data-unwritable", Problem, "A test file cannot be written.", nil, unwritable,
 		"Make the agent's user the owner of the directory, and check that the file system is not read-only."},
+	{"data-damaged", Warning, "A file of a server is corrupt, cut off, missing or unreadable.",
+		damagedServers, damagedDirectory,
+		"Delete nothing, test the disk, and keep all servers running: each repairs its log, and fetches a whole state " +
+			"from another. If none has one, see 'A data directory is damaged' in the outage guide. For a small file, " +
+			"restart the server: it writes the file again, or its log says what to do."},
+	{"data-unverified", Warning, "A server has not finished verifying its files for more than a day.",
+		unverifiedServers, nil,
+		"Look for 'could not verify' in its log, and remove the cause. Without such a line, test the disk: a read hangs."},
 	{"server-failed", Warning, "Gossip reports a server as failed.", first(failedServers), nil,
 		"If it is running, open the gossip port (TCP and UDP, 8301). Otherwise start it. " +
 			"If it is lost for good, run 'PROGRAM force-leave NAME'."},

@@ -100,6 +100,7 @@ func (m *member) server() bool { return m.Tags["role"] == "consul" }
 type server struct {
 	ID, Node, Address string
 	Voter             bool
+	Verification      *httpapi.Verification
 }
 
 // serverHealth is autopilot's opinion of a server.
@@ -193,7 +194,7 @@ var errDenied = errors.New("permission denied: pass a token with operator:read a
 func read(ctx context.Context, api API, path string, to any) error {
 	var query url.Values
 	if path == configuration {
-		query = url.Values{"stale": {""}} // as the server itself knows it, with or without a leader
+		query = url.Values{"stale": {""}, "verification": {""}} // as the server itself knows it, with or without a leader
 	}
 	err := get(ctx, api, path, query, to)
 	if path == keyrings && errors.Is(err, errDenied) { // a local token may read only this datacenter's keys

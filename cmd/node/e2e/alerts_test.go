@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/ca"
+	"concord/internal/checksum"
 	"concord/internal/golden"
 	"concord/internal/need"
 	"concord/internal/testcluster"
@@ -113,6 +114,19 @@ func startCutOff(t *testing.T) *testcluster.Agent {
 	return p
 }
 
+// startDamaged starts a server with a damaged file, which only the verification reads.
+func startDamaged(t *testing.T) *testcluster.Agent {
+	t.Helper()
+	dir, text := t.TempDir(), checksum.Append([]byte("intact"))
+	text[0] ^= 1
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "serf"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "serf", "unused"), text, 0o600))
+	p := testcluster.NewAgent(t, "damaged", map[string]any{"server": true, "bootstrap_expect": 1, "telemetry": scraped,
+		"data_dir": dir})
+	p.Start()
+	return p
+}
+
 // TestAlertRules has promtool cause each alert with made-up values.
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
@@ -165,6 +179,7 @@ func TestAlerts(t *testing.T) {
 	hasty := regexp.MustCompile(`(?m)^ +for: .*\n`).ReplaceAll(rules, nil)
 	few := bytes.Replace(hasty, []byte("log_entries > 1000000"), []byte("log_entries > 1000"), 1)
 	require.NotEqual(t, hasty, few)
+	few = bytes.Replace(few, []byte("unverified_seconds > 86400"), []byte("unverified_seconds > 1"), 1)
 	require.NoError(t, os.WriteFile(file, few, 0o600))
 	program := next(t) // first, so that no agent runs while it compiles
 	limited, unheard := startLimited(t), startUnheard(t)
@@ -186,7 +201,8 @@ rule_files: [%q]
 scrape_configs:
 - {job_name: concord, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
 - {job_name: others, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
-`, file, targets(c.Servers...), targets(limited, newer, unheard, poor, secondary)))}
+`, file, targets(c.Servers...), targets(limited, newer, unheard, poor, secondary, startDamaged(t))))}
+	f.await("others", "ConcordDataDamaged", "ConcordDataUnverified")
 	f.await("others", "ConcordFewFiles", "ConcordCertificateEnds", "ConcordVersionsMixed", "ConcordUDPLost")
 	f.await("others", "ConcordReplicationFails", "ConcordDatacenterUnreachable", "ConcordPeeringFails")
 	f.await("", "ConcordRootEnds")

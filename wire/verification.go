@@ -1,0 +1,42 @@
+package wire
+
+import (
+	"time"
+
+	"concord/internal/field"
+)
+
+// Verification is what a server knows about its own files. It names none, because WhoAreYou needs no token.
+type Verification struct {
+	Server string // its ID
+	// Age is the time since the last complete pass over all files if one has Completed, and else since the server's start.
+	Age                time.Duration
+	Completed, Overdue bool
+
+	StateDamaged, LogDamaged, SmallFilesDamaged bool
+}
+
+func (v *Verification) Fields(c *field.Coder) {
+	c.String(&v.Server)
+	c.Int64((*int64)(&v.Age))
+	c.Bool(&v.Completed)
+	c.Bool(&v.Overdue)
+	c.Bool(&v.StateDamaged)
+	c.Bool(&v.LogDamaged)
+	c.Bool(&v.SmallFilesDamaged)
+}
+
+// DamagedParts names them for operators.
+func (v *Verification) DamagedParts() []string {
+	parts := []string{}
+	if v.StateDamaged {
+		parts = append(parts, "state")
+	}
+	if v.LogDamaged {
+		parts = append(parts, "log")
+	}
+	if v.SmallFilesDamaged {
+		parts = append(parts, "small files")
+	}
+	return parts
+}
