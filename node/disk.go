@@ -30,6 +30,7 @@ const Remedy = "if the other servers have a quorum, remove the data directory an
 func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 	applied := m.Applied()
 	d := Disk{Applied: applied, Promise: l.Promise(), Receipts: m.Receipts(), StateDamage: m.Damage}
+	d.StateAhead = applied.Index > l.State().LastIndex
 	from := applied.Meta()
 	stateless := from.Index < l.State().Meta.Index
 	if stateless {
@@ -46,6 +47,8 @@ func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 		return Disk{}, err
 	}
 	d.Raft.Receiving, d.Raft.Stateless = m.Receiving(), stateless
+	d.Mark, d.LostLastBatch, d.LogDamage = l.Mark(), l.LostLastBatch(), l.Damage
+	d.Raft.Committed = d.Mark.Committed.Index
 	// If the state cannot be read, the first request reports that. The list only saves calls a wait.
 	if had, _, err := m.Read(&catalog.InitialTokensQuery{}); err == nil {
 		d.InitialTokens = had.Value.([]string)

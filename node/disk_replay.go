@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"concord/node/forward"
 	"concord/raft"
 )
 
@@ -17,6 +18,9 @@ type replay struct {
 	index, term uint64
 	// patience is until when a stale read may wait for a leader to answer instead.
 	patience time.Duration
+	// unconfirmed tells that the stored commit position is the log's end. To get there then shows nothing about the
+	// present, so index is the entry after it.
+	unconfirmed bool
 }
 
 func newReplay(d Disk, patience time.Duration) replay {
@@ -30,6 +34,9 @@ func newReplay(d Disk, patience time.Duration) replay {
 		r.index, r.term = p.Index, p.Term // it was interrupted while it caught up, so its log ends in the distant past
 	}
 	r.applied(d.Raft.Applied, d.Raft.AppliedTerm)
+	if r.unconfirmed = r.index > 0 && r.index == d.Raft.Committed; r.unconfirmed {
+		r.index++
+	}
 	return r
 }
 
@@ -49,6 +56,23 @@ func (s *server) hasApplied(index, term uint64) {
 	s.replay.applied(index, term)
 	s.replay.done = s.replay.done || s.leads() && term == s.term
 }
+
+// confirmReplay ends the wait for another entry if a leader says that there is none.
+func (s *server) confirmReplay() {
+	r := &s.replay
+	r.done = r.done || r.unconfirmed && s.applied+1 >= r.index && s.raft.Fresh() != 0 && !s.repair.missing
+}
+
+// survivesAlone tells whether the state at the stored commit position is the best to be had. That position was recent when
+// the server stopped, and neither it nor any server that it reaches has found a leader since.
+func (s *server) survivesAlone() bool {
+	m := s.marker
+	return s.raft.Fresh() == 0 && s.leaderAddr() == "" && s.n.now >= max(s.replay.patience, m.started+forward.MaxAge) &&
+		m.last.Fresh != 0 && s.applied >= m.last.Committed.Index && !s.repair.missing && !s.checkups.anyHasLeader()
+}
+
+// stateCounts tells whether stale reads may see the state.
+func (s *server) stateCounts() bool { return s.replay.done || s.survivesAlone() }
 
 // servesStale tells whether a stale read ends here. It ends with an answer or, if no server could give one for a while,
 // with an error.

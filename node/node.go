@@ -23,6 +23,7 @@ import (
 	"concord/node/machine"
 	"concord/node/route"
 	"concord/raft"
+	"concord/store/raftlog/wal"
 	"concord/transport"
 	"concord/wire"
 )
@@ -33,6 +34,12 @@ type Disk struct {
 	Applied machine.Applied
 	// Receipts are those of its state. The node only looks into them.
 	Receipts *machine.Receipts
+	// Mark, LostLastBatch and LogDamage are those of its log.
+	Mark          wal.Mark
+	LostLastBatch bool
+	LogDamage     func() error
+	// StateAhead tells that the log ended before the state.
+	StateAhead bool
 	// Promise is the bootstrap promise that it gave before, if any.
 	Promise string
 	// InitialTokens are the fingerprints of the initial management tokens that its state has had.

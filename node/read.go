@@ -35,7 +35,7 @@ func newReads(s *server) *reads {
 // serve finds the index that the state must have reached before the call may be answered.
 func (rs *reads) serve(c *call) {
 	s, r := rs.s, c.Req.Read
-	if r.Consistency == wire.Stale && s.replay.done {
+	if r.Consistency == wire.Stale && s.stateCounts() {
 		rs.run(c)
 		return
 	}

@@ -16,6 +16,9 @@ func (s *server) fresh() time.Duration {
 	if s.repair.missing {
 		return 0
 	}
+	if s.survivesAlone() {
+		return s.marker.fresh()
+	}
 	until, _, committed := s.raft.Lease(s.n.now)
 	fresh := s.raft.Fresh()
 	if until != 0 && (s.applied >= committed || s.n.now-fresh < applyTime) {
@@ -48,8 +51,11 @@ func newAgeWatch(s *server) *ageWatch { return &ageWatch{timer: timer{s.n.now + 
 
 func (w *ageWatch) tick() {
 	n := w.s.n
-	if w.at = n.now + ageInterval; !w.s.replay.done { // until then the leader gets the stale reads
+	if w.at = n.now + ageInterval; !w.s.stateCounts() { // until then the leader gets the stale reads
 		return
+	}
+	if !w.s.replay.done { // no leader will wake the reads that have waited for one
+		n.calls.WakeSoon()
 	}
 	n.calls.CheckOwnAge()
 	before := w.standIn

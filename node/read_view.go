@@ -29,7 +29,8 @@ type ReadView struct {
 	Leads  bool
 	Leader string
 	Fresh  time.Duration
-	// Replayed tells that the state machine has everything that it had before this server's last start.
+	// Replayed tells that the state machine has everything that it had before this server's last start, or all
+	// that a lone survivor can have.
 	Replayed bool
 	// Applying tells that this leader has been applying a commit for unusually long.
 	Applying bool
@@ -77,7 +78,7 @@ func (v *ReadView) MayRelay(req *wire.Request, now time.Duration) bool {
 // publishView tells the driver what has changed for readers. When this server gives up its lease, it calls this before
 // it sends the messages that say so.
 func (s *server) publishView() {
-	v := ReadView{Replayed: s.replay.done, Leads: s.leads(), Leader: string(s.leaderAddr()), Offset: s.n.wall - s.n.now}
+	v := ReadView{Replayed: s.stateCounts(), Leads: s.leads(), Leader: string(s.leaderAddr()), Offset: s.n.wall - s.n.now}
 	v.Replayed = v.Replayed && !s.repair.isStateless()
 	v.Until, v.Sole, v.Committed = s.raft.Lease(s.n.now)
 	v.Fresh = s.fresh()
@@ -87,7 +88,7 @@ func (s *server) publishView() {
 	moved := v.Offset - old.Offset
 	// An extension of the lease can wait a little, and the clocks are read one after the other.
 	same := v.Replayed == old.Replayed && v.Leads == old.Leads && v.Committed == old.Committed && v.Leader == old.Leader && v.Sole == old.Sole && (v.Until == 0) == (old.Until == 0) &&
-		v.Until-old.Until < viewGrain && v.Until >= old.Until && v.Fresh-old.Fresh < viewGrain && moved < clock.Slack/4 && moved > -clock.Slack/4
+		v.Until-old.Until < viewGrain && v.Until >= old.Until && (v.Fresh-old.Fresh).Abs() < viewGrain && moved < clock.Slack/4 && moved > -clock.Slack/4
 	same = same && v.Applying == old.Applying && v.HasStandIn == old.HasStandIn && v.FoundNoStandIn == old.FoundNoStandIn
 	if same {
 		return

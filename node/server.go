@@ -257,6 +257,7 @@ func (s *server) serve(c *call) {
 
 // drain carries out Raft's output, and tells whether there was any.
 func (s *server) drain() bool {
+	s.confirmReplay()
 	s.bootstrap.tellCluster()
 	s.levels.record()
 	s.proposals.flush()

@@ -21,11 +21,12 @@ type checkups struct {
 
 // checkup is what this server knows about another one.
 type checkup struct {
-	// What it reported last. Earlier releases report only left.
+	// What it reported last. Earlier releases report only left and hasLeader.
 	condition wire.Condition
 	age       time.Duration // of its state, while it heard a leader
 	fresh     time.Duration // when its state had all commits; 0: unknown
 	left      bool
+	hasLeader bool
 
 	asked  time.Duration
 	asking bool
@@ -150,6 +151,7 @@ func (p *checkup) note(asked, now time.Duration, resp *wire.Response) {
 	if p.heard, p.left = now, resp.Reply.Left; !p.left && p.since == now { // it has come back, and may leave again
 		p.barrier = 0
 	}
+	p.hasLeader = resp.KnownLeader
 	if resp.Reply.Condition == nil {
 		p.condition, p.age, p.fresh = wire.Condition{}, 0, 0
 		return
@@ -162,6 +164,13 @@ func (p *checkup) note(asked, now time.Duration, resp *wire.Response) {
 
 // responds tells whether the link to the server works. One lost question does not count.
 func (p *checkup) responds(now time.Duration) bool { return now-p.heard < forward.MaxAge }
+
+// anyHasLeader tells whether another server has lately reported a leader.
+func (k *checkups) anyHasLeader() bool {
+	return slices.ContainsFunc(k.s.config.Servers, func(v raft.Server) bool {
+		return k.of(v.ID).hasLeader && k.of(v.ID).responds(k.s.n.now)
+	})
+}
 
 // condition is what this server reports to those that check it.
 func (s *server) condition() *wire.Condition {

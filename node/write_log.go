@@ -27,6 +27,7 @@ func (s *server) persist(t PersistTask, then func()) { s.log.Add(s.n.now, s, t, 
 
 // Persist implements logwriter.Driver.
 func (s *server) Persist(t PersistTask) {
+	s.marker.attach(&t)
 	s.diskWatch.writing()
 	s.n.env.Persist(t)
 }

@@ -83,6 +83,7 @@ func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node
 	} else if err := CheckQuorums(cfg.Quorums, n.configs.all()...); err != nil {
 		return nil, err
 	}
+	n.commitTo(st.Committed)
 	if r := st.Receiving; len(r.Next) > 0 {
 		n.incoming = &incoming{meta: SnapshotMeta{Index: r.Index, Term: r.Term}, term: r.Leader, cursor: r.Next}
 	}
@@ -116,6 +117,9 @@ func (st *InitialState) validate() error {
 	}
 	if st.Applied > 0 && st.AppliedTerm == 0 {
 		return fail("the term of applied entry %d is missing", st.Applied)
+	}
+	if last := st.Applied + uint64(len(st.Entries)); st.Committed > last {
+		return fail("commit index %d lies behind the log's end at %d", st.Committed, last)
 	}
 	term := st.AppliedTerm
 	for i := range st.Entries {
@@ -166,6 +170,9 @@ func (n *Node) advance(now time.Duration) { n.now = max(n.now, now) }
 
 // Term returns the term of the entry at index, if it is still in memory.
 func (n *Node) Term(index uint64) (term uint64, ok bool) { return n.log.term(index) }
+
+// Unapplied returns the entries that were handed out to be written, and are not applied yet. They must not be changed.
+func (n *Node) Unapplied() []Entry { return n.log.slice(n.log.applied+1, n.log.written+1) }
 
 // Compacted tells that the driver deleted the log below firstIndex. The driver may do so up to the applied index, and
 // should keep the entries that followers will soon need (Status). A follower further behind gets a snapshot.

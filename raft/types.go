@@ -299,6 +299,9 @@ type InitialState struct {
 	ConfigIndex uint64
 	// Entries are all entries on disk behind Applied, without gaps.
 	Entries []Entry
+	// Committed, which may be 0, is an index that was committed while this disk durably had its entry. The first Ready
+	// hands out the entries up to it, without a leader.
+	Committed uint64
 	// FirstIndex is the lowest index on disk (LastIndex+1 when the log is empty).
 	FirstIndex uint64
 	// Receiving is the snapshot that was being received, if the driver still has its first chunks.

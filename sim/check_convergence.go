@@ -49,6 +49,9 @@ func (w *World) converge() {
 // Gossip must see all members alive, and the catalog must agree with the agents.
 func (w *World) stuck() string {
 	for _, h := range w.hosts {
+		if h.disk.log != nil && h.disk.log.Damage() != nil {
+			return h.name + " has a damaged log"
+		}
 		if h.state != hostUp {
 			return h.name + " does not run"
 		}

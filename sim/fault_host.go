@@ -50,11 +50,13 @@ func (n *nemesis) powerLoss(r *prng.Rand) string {
 }
 
 // loneStart crashes all servers at once and starts only one at first. It has no quorum, and clients read from it.
-func (n *nemesis) loneStart(r *prng.Rand) string {
+func (n *nemesis) loneStart(r *prng.Rand) string { return n.startOneFirst(r, 2*second, 4*second) }
+
+func (n *nemesis) startOneFirst(r *prng.Rand, lo, hi time.Duration) string {
 	first := n.anyServer(r)
 	for _, h := range n.w.hosts[:n.w.Options.Servers] {
 		if h != first {
-			n.crashFor(r, h, 2*second, 4*second)
+			n.crashFor(r, h, lo, hi)
 		}
 	}
 	return "all but " + n.crashFor(r, first, 50*ms, second) + " stay down"

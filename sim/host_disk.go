@@ -25,6 +25,7 @@ type disk struct {
 	log     *raftlog.Log
 	machine *machine.Machine
 	before  uint64 // the last entry that the machine had applied in earlier lives
+	marked  markFloor
 
 	writes  []node.PersistTask // issued, not being written
 	batch   []node.PersistTask // being written
@@ -81,7 +82,10 @@ func (d *disk) crash() {
 		d.reach(pending[:d.h.rng.IntN(len(pending)+1)])
 	}
 	d.writes, d.batch, d.applies, d.writing, d.busy, d.trap = nil, nil, nil, false, false, 0
-	d.saved = 0
+	if d.log != nil && d.h.doomed { // its log is not repaired yet
+		d.h.w.checks.loses(d.h)
+	}
+	d.saved, d.marked = 0, markFloor{index: d.marked.index}
 	d.logs.crash()
 	d.state.crash(d.h.rng.Chance(1, 2))
 	if d.machine != nil {
@@ -99,6 +103,7 @@ func (d *disk) reach(tasks []node.PersistTask) {
 	}
 	for _, t := range tasks {
 		d.synced.take(t)
+		d.marked.durable(&t)
 		d.issued.trim(t)
 		if t.HardState != nil {
 			d.hard = *t.HardState
@@ -135,6 +140,7 @@ func (h *Host) completed(kind string, f func()) {
 func (h *Host) Persist(t node.PersistTask) {
 	d := h.disk
 	h.w.checks.persisting(h, &t)
+	d.marked.issued(h, &t)
 	h.w.overload.persisting(t.Entries)
 	if len(t.Entries) > 0 {
 		truncates := t.Entries[0].Index <= d.issued.last()
@@ -266,7 +272,7 @@ func (h *Host) Read(t node.ReadTask) {
 	if o := h.w.overload; o != nil && o.floods() && t.Queue == node.ClientReads && t.To.Token == 0 {
 		took += readBacklog
 	}
-	stamped := h.w.Now()
+	stamped, least := h.w.Now(), h.mustHaveReplayed()
 	h.later(took, "read", func() {
 		if h.w.refuses(failedRead) {
 			t.Response.Code, t.Response.Err = wire.Failed, errRefused.Error()
@@ -274,7 +280,7 @@ func (h *Host) Read(t node.ReadTask) {
 			node.ReadFrom(h.disk.machine, &t)
 		}
 		if t.Internal == 0 {
-			h.answers(h.disk.machine.Index())
+			h.answers(h.disk.machine.Index(), least)
 			h.answerRead(t.To, h.disk.machine.Index())
 			h.noteDoubtful(t.Response)
 			h.w.checkAge(h, t.Response, stamped)
@@ -288,11 +294,6 @@ func (h *Host) Read(t node.ReadTask) {
 			h.Send(node.ResponseEnvelope(t.To, t.Response))
 		}
 	})
-}
-
-// answers sees each read that the host answers from its own state.
-func (h *Host) answers(applied uint64) {
-	h.w.checks.verify("replay", h.w.checks.replay.Answered(h.name, applied, h.disk.before))
 }
 
 // Fetch reads the entries or chunks that a follower lacks.

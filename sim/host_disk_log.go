@@ -32,7 +32,11 @@ func (l *logDisk) open() (*raftlog.Log, error) {
 	if l.wrap != nil {
 		fs = l.wrap(fs)
 	}
-	return raftlog.OpenSized(fs, "log", logSizes)
+	log, err := raftlog.OpenSized(fs, "log", logSizes)
+	if err != nil {
+		return nil, err
+	}
+	return log, log.Claim("sim")
 }
 
 func (l *logDisk) crash() { l.fs = l.fs.CrashClone(vfs.CrashCloneCfg{}) }
@@ -97,7 +101,7 @@ type watchedFile struct {
 }
 
 func (w watchedFile) WriteAt(p []byte, at int64) (int, error) {
-	if len(bytes.TrimLeft(p, "\x00")) > 0 { // not room for later
+	if strings.HasSuffix(w.name, ".log") && len(bytes.TrimLeft(p, "\x00")) > 0 { // not room for later
 		w.disk.name, w.disk.at = w.name, at
 	}
 	return w.File.WriteAt(p, at)

@@ -57,7 +57,7 @@ func (h *Host) quick(token uint64, req *wire.Request) {
 	h.later(h.rng.Duration(0, ms), "quick", func() {
 		h.input(func() {
 			if h.view.Allows(req.Read, h.Now(), h.Wall(), index) {
-				h.answers(index)
+				h.answers(index, h.mustHaveReplayed())
 				h.answerRead(node.Origin{Token: token}, index)
 				h.noteDoubtful(t.Response)
 				h.Reply(token, t.Response)

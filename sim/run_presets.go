@@ -23,6 +23,7 @@ var presets = map[string]func(seed uint64) Options{
 	"liveness": liveness,
 	"usurper":  usurper,
 	"turnover": turnover,
+	"survivor": surviving,
 	"starts":   starts,
 	"tokens":   losingTokens,
 	"disks":    losingDisks,
@@ -53,6 +54,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	locks    restores beside locks, lock-delays, and the TTLs of sessions and keys
 //	usurper  servers are cloned, superseded and moved
 //	turnover names, addresses and IDs change hands, wall clocks are set, and machines are suspended
+//	survivor one server returns alone after a power failure, and the logs of running servers are damaged
 //	starts   agents and whole clusters start again beside instances that are dead, hung or drained
 //	tokens   the ACL tokens of agents, services and checks stop being valid
 //	disks    disks are lost at any moment, and in every fourth seed so many that the cluster must stop

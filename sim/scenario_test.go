@@ -118,8 +118,8 @@ func TestAnswersOfALostDiskDoNotCount(t *testing.T) {
 	require.Nil(t, w.failure)
 }
 
-// TestStartWithoutQuorum: a killed server starts again. It answers stale reads only once it has its whole former state,
-// and then it does.
+// TestStartWithoutQuorum: a killed server starts again, without a stored commit position. It answers stale reads only
+// once it has its whole former state, and then it does.
 func TestStartWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	w := quiet(t)
@@ -136,6 +136,7 @@ func TestStartWithoutQuorum(t *testing.T) {
 	for _, h := range w.hosts {
 		h.crash("crashed")
 	}
+	require.NoError(t, first.disk.logs.fs.Remove("log/COMMIT"))
 	first.restart()
 	require.Less(t, first.disk.machine.Index(), first.disk.before, "nothing was lost that has to be replayed")
 	began := w.Now()

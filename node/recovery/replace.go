@@ -8,6 +8,7 @@ import (
 	"concord/node/machine"
 	"concord/raft"
 	"concord/store/raftlog"
+	"concord/store/raftlog/wal"
 )
 
 // ErrNothing says that the server was never part of a cluster, so there is nothing to recover.
@@ -45,6 +46,10 @@ func Replace(l *raftlog.Log, m *machine.Machine, config raft.Configuration) erro
 		return err
 	}
 	config.Cluster = string(id.Recovered())
+	// The new leader may lack entries that the former cluster has committed, and must be able to replace them.
+	if err := l.Write(wal.Task{Mark: &wal.Mark{}}); err != nil {
+		return err
+	}
 	if err := m.ReplaceConfig(config); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"concord/store"
 	"concord/store/memstore"
 	"concord/store/raftlog"
+	"concord/store/raftlog/wal"
 )
 
 type stores struct{ d *memstore.Disk }
@@ -90,6 +91,8 @@ func TestReplace(t *testing.T) {
 		s := build(t, history(t))
 		config := voters("a", "x")
 		l, m := s.open(t)
+		require.NoError(t, l.Claim("a"))
+		require.NoError(t, l.Write(wal.Task{Mark: &wal.Mark{Committed: raft.Position{Index: 1, Term: 1}, Fresh: 1}}))
 		before, err := node.Recover(l, m)
 		require.NoError(t, err)
 		times := rapid.IntRange(1, 2).Draw(t, "times")
@@ -102,6 +105,7 @@ func TestReplace(t *testing.T) {
 		after, err := node.Recover(l, m)
 		require.NoError(t, err)
 		require.Equal(t, raft.HardState{Term: before.Raft.HardState.Term + uint64(times)*termLeap}, after.Raft.HardState)
+		require.Zero(t, after.Mark)
 		require.Equal(t, before.Raft.Applied, after.Raft.Applied)
 		require.Equal(t, before.Raft.AppliedTerm, after.Raft.AppliedTerm)
 		require.Equal(t, before.Raft.ConfigIndex, after.Raft.ConfigIndex)

@@ -110,6 +110,7 @@ func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 	Run(t, func(w *World) {
 		founder, others := halfALog(w)
 		require.NoError(w, os.Remove(filepath.Join(founder.DataDir, "server/raft/ADMISSION")))
+		require.NoError(w, os.Remove(filepath.Join(founder.DataDir, "server/raft/COMMIT")))
 		founder.Start()
 		w.await("the proof at both", func() bool {
 			return strings.Contains(others[0].Log(), "log conflicts") && strings.Contains(others[1].Log(), "log conflicts")

@@ -170,6 +170,9 @@ func (r *runner) Run(args []string) int {
 		return int(code)
 	case errors.As(err, &wrong) && wrong.help:
 		r.ui.Error(wrong.text + "\n" + r.usage())
+	case strings.Contains(err.Error(), "No cluster leader") && f.http.Stale:
+		r.ui.Error(fmt.Sprintf("%v\nRun '%s doctor' to see why. Writes need a leader. So do reads at a server that has no "+
+			"recent state: try each of the other servers.", err, version.Program()))
 	case strings.Contains(err.Error(), "No cluster leader"): // the API has only this text for it, which clients parse
 		r.ui.Error(fmt.Sprintf("%v\nRun '%s doctor' to see why. Commands that only read work without a leader if you add "+
 			"-stale.", err, version.Program()))

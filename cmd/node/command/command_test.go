@@ -190,6 +190,9 @@ func TestAdviceWithoutALeader(t *testing.T) {
 		require.Equal(t, 1, code)
 		require.Regexp(t, `500 \(No cluster leader\)\n.* doctor.* -stale`, errs)
 	}
+	_, _, errs := run(t, a, "", "snapshot", "save", "-stale", t.TempDir()+"/a")
+	require.Contains(t, errs, "try each of the other servers")
+	require.NotContains(t, errs, "add -stale")
 	for leader, warns := range map[string]bool{"false": true, "true": false} {
 		a.answers[peers] = `{"Servers":[{"Node":"n","Leader":` + leader + `}]}`
 		code, _, errs := run(t, a, "", "operator", "raft", "list-peers", "-stale")

@@ -1,0 +1,65 @@
+package node
+
+import (
+	"bytes"
+	"io"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/stretchr/testify/require"
+
+	"concord/catalog"
+	"concord/store"
+	"concord/store/raftlog/wal"
+	"concord/wire"
+)
+
+func (h *host) losesLogFiles() {
+	require.NoError(h.c.t, h.logs.RemoveAll("log"))
+	require.ErrorIs(h.c.t, h.log.Verify(h.c.t.Context(), nil), wal.ErrDamaged)
+}
+
+func TestLogIsRepairedWithoutAQuorum(t *testing.T) {
+	c, _ := idleAfterWrite(t)
+	h := c.boss()
+	for _, other := range c.hosts {
+		other.down = other != h
+	}
+	h.ask(&wire.Request{Command: wire.AppendCommand(nil, &catalog.KVWrite{Op: catalog.KVSet, Key: "b"})})
+	before, tail := h.log.State(), h.server.raft.Unapplied()
+	require.NotEmpty(t, tail)
+	h.losesLogFiles()
+	c.until("it is repaired", func() bool { return h.said("the raft log is whole again") })
+	require.NoError(t, h.log.Verify(t.Context(), nil))
+	c.losePower(0)
+	h.restart()
+	require.Equal(t, before.HardState, h.log.State().HardState)
+	require.Equal(t, tail, h.server.raft.Unapplied())
+}
+
+func TestDamagedLogIsKeptBesideADamagedState(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, 0)
+	h := c.boss()
+	h.server.repair.damage = func() error { return store.ErrDamaged }
+	h.losesLogFiles()
+	c.pass(2 * repairRetry)
+	require.Empty(t, h.put("a").Err)
+	require.EqualValues(t, 1, h.log.State().FirstIndex)
+	h.server.repair.damage = nil
+	c.until("it is repaired", func() bool { return h.log.Damage() == nil })
+}
+
+func TestLostLastBatchIsLogged(t *testing.T) {
+	c, h := idleAfterWrite(t)
+	c.losePower(0)
+	f, err := h.logs.OpenReadWrite("log/0000000000000001.log", vfs.WriteCategoryUnspecified)
+	require.NoError(t, err)
+	p, err := io.ReadAll(f)
+	require.NoError(t, err)
+	_, err = f.WriteAt([]byte{0}, int64(len(bytes.TrimRight(p, "\x00"))-1))
+	require.NoError(t, err)
+	h.judge.ReplaceDisk()
+	h.restart()
+	require.True(t, h.said("the last batch of the raft log"))
+}

@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"context"
+
+	"concord/internal/prng"
+)
+
+var survivorFaultKinds = []faultKind{
+	{"lone-survivor", 4 * second, 8 * second, (*nemesis).loneSurvivor},
+	{"log-rot", 2 * second, 6 * second, (*nemesis).rotLog},
+}
+
+// surviving is the preset in which servers depend on their own logs.
+func surviving(seed uint64) Options {
+	r := prng.New(seed).Fork("options/survivor")
+	o := base("survivor", seed, r)
+	o.Duration, o.FlushBytes, o.Faults.DiskLoss = 30*second, 16<<10<<r.IntN(6), LoseMinority
+	for _, k := range survivorFaultKinds {
+		o.Faults.Every[k.name] = r.Duration(k.lo, k.hi)
+	}
+	for _, kind := range []string{"crash", "crash-writing", "partition", "disk-stall"} {
+		if every := r.Duration(4*second, 12*second); r.Chance(1, 3) {
+			o.Faults.Every[kind] = every
+		}
+	}
+	return o
+}
+
+// loneSurvivor is a lone start that lasts until the server has given up waiting for a leader.
+func (n *nemesis) loneSurvivor(r *prng.Rand) string {
+	if n.w.leader() == nil {
+		return ""
+	}
+	return n.startOneFirst(r, 10*second, 12*second)
+}
+
+// rotLog changes a byte in the log of a running server, whose verification finds it. Until the server has repaired
+// that, a crash may cost it the log.
+func (n *nemesis) rotLog(r *prng.Rand) string {
+	h, w := n.anyServer(r), n.w
+	if h.state != hostUp || h.doomed || !w.mayLoseData(h) {
+		return ""
+	}
+	what, err := h.disk.logs.corrupt(r)
+	w.checks.verify("storage", err)
+	if h.disk.log.Verify(context.Background(), nil) == nil {
+		return ""
+	}
+	h.doomed = true
+	h.awaitLogRepair()
+	return h.name + ": " + what
+}
+
+func (h *Host) awaitLogRepair() {
+	h.later(100*ms, "log repair", func() {
+		if h.disk.log.Damage() != nil {
+			h.awaitLogRepair()
+			return
+		}
+		h.w.checks.verify("storage", h.disk.log.Verify(context.Background(), nil))
+		h.w.cover("log repaired")
+		h.doomed = false
+	})
+}
