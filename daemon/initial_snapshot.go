@@ -52,9 +52,13 @@ func (i *initialSnapshot) refusal(req *wire.Request) *wire.Response {
 	if !i.loading.Load() {
 		return nil
 	}
-	switch req.Procedure.(type) {
+	switch p := req.Procedure.(type) {
 	case *wire.BootstrapPromise, *wire.BootstrapRelease:
 		return nil
+	case *wire.WhoAreYou: // servers authenticate each other with it before they bootstrap
+		if len(p.Waiting) == 0 {
+			return nil
+		}
 	}
 	return &wire.Response{Code: wire.NoLeader, Err: "No cluster leader: the servers have not loaded " + initialFile + " yet"}
 }
