@@ -7,8 +7,10 @@ import (
 )
 
 // ACLComparison finds out what the policies, roles and tokens of a datacenter lack to be those of the primary one. It
-// reads both, page by page and in the order of their keys. So it only keeps what differs.
+// reads both, page by page and in the order of their keys. So of the tokens it only holds those that differ.
 type ACLComparison struct {
+	// Kept must be set before the first page.
+	Kept KeptThrough
 	// Index is that of the state of the primary datacenter.
 	Index uint64
 	// Differing counts the records that must be written or deleted.
@@ -26,7 +28,8 @@ type aclPages struct {
 	key, value []byte // of the record at hand; no key: there is none
 	rest       []byte // of the page
 	cursor     []byte
-	last       bool // there is no further page
+	last       bool       // there is no further page
+	grants     ACLChanges // the policies and roles so far
 }
 
 // Wants tells which page it needs next: one of the primary datacenter or one of this one. Without more it has all.
@@ -49,13 +52,17 @@ func (c *ACLComparison) Add(theirs bool, page *SnapshotPage) {
 	c.advance(p)
 	for c.err == nil && (c.theirs.key != nil || c.theirs.last) && (c.mine.key != nil || c.mine.last) {
 		if c.theirs.key == nil && c.mine.key == nil {
+			g := c.theirs.grants
+			c.Differing += g.Subtract(&c.mine.grants, c.Kept)
+			c.changes.Policies, c.changes.Roles, c.changes.There = g.Policies, g.Roles, g.There
 			return
 		}
 		c.compare()
 	}
 }
 
-// advance goes to the next record with a body: the indexes of names and secrets follow from those.
+// advance goes to the next token, and collects the policies and roles on the way. The indexes
+// of names and secrets follow from those.
 func (c *ACLComparison) advance(p *aclPages) {
 	for p.key = nil; len(p.rest) > 0; {
 		k, v, rest, ok := CutRecord(p.rest)
@@ -63,14 +70,23 @@ func (c *ACLComparison) advance(p *aclPages) {
 			c.err = errors.New("a page of policies, roles and tokens is malformed")
 			return
 		}
-		if p.rest = rest; k[0] == tableTokens || k[0] == tablePolicies || k[0] == tableRoles {
+		switch p.rest = rest; k[0] {
+		case tablePolicies:
+			if policy := part[Policy](c, v); policy != nil {
+				p.grants.Policies = append(p.grants.Policies, *policy)
+			}
+		case tableRoles:
+			if role := part[Role](c, v); role != nil {
+				p.grants.Roles = append(p.grants.Roles, *role)
+			}
+		case tableTokens:
 			p.key, p.value = k, v
 			return
 		}
 	}
 }
 
-// compare looks at the record with the lesser key, or at both that have it.
+// compare looks at the token with the lesser key, or at both that have it.
 func (c *ACLComparison) compare() {
 	order := bytes.Compare(c.theirs.key, c.mine.key)
 	switch {
@@ -80,18 +96,14 @@ func (c *ACLComparison) compare() {
 		order = -1
 	}
 	var theirs, mine []byte
-	table := c.theirs.key
 	if order <= 0 {
 		theirs = c.theirs.value
 	}
 	if order >= 0 {
-		mine, table = c.mine.value, c.mine.key
+		mine = c.mine.value
 	}
-	if order != 0 || !sameBody(theirs, mine) {
-		c.differs(table[0], theirs, mine)
-	}
-	if order <= 0 && table[0] != tableTokens {
-		c.changes.There = append(c.changes.There, string(c.theirs.key))
+	if same := order == 0 && sameBody(theirs, mine); !same || c.Kept != 0 {
+		c.token(part[Token](c, theirs), part[Token](c, mine), same, len(theirs))
 	}
 	if order <= 0 {
 		c.advance(&c.theirs)
@@ -101,33 +113,19 @@ func (c *ACLComparison) compare() {
 	}
 }
 
-// differs notes a record that is not the same on both sides; nil: it is not there.
-func (c *ACLComparison) differs(table byte, theirs, mine []byte) {
-	if table == tableTokens {
-		c.token(part[Token](c, theirs), part[Token](c, mine), len(theirs))
-		return
-	}
-	switch c.Differing++; {
-	case theirs == nil: // There does not have it
-	case table == tablePolicies:
-		if p := part[Policy](c, theirs); p != nil {
-			c.changes.Policies = append(c.changes.Policies, *p)
-		}
-	default:
-		if r := part[Role](c, theirs); r != nil {
-			c.changes.Roles = append(c.changes.Roles, *r)
-		}
-	}
-}
-
-func (c *ACLComparison) token(theirs, mine *Token, size int) {
+// token notes what to do about a token; nil: that side does not have it.
+func (c *ACLComparison) token(theirs, mine *Token, same bool, size int) {
 	there := theirs != nil && !theirs.Local
 	here := mine != nil && !mine.Local && mine.AccessorID != AnonymousID
+	kept := here && c.Kept.Keeps(mine.RaftIndex)
+	if same && !kept || kept && !there || there && mine != nil && c.Kept.KeepsAnonymous(theirs, mine) {
+		return
+	}
 	if there || here {
 		c.Differing++
 	}
 	switch {
-	case there && here:
+	case there && here && !kept:
 		c.changed = append(c.changed, Fingerprint(mine.SecretID))
 	case here:
 		c.changes.Gone = append(c.changes.Gone, Fingerprint(mine.SecretID))

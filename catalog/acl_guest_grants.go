@@ -69,7 +69,15 @@ func (e *Expansion) Evict(tokens []*Token) *CopyACL {
 	if len(c.There) == len(e.Policies)+len(e.Roles) {
 		return nil
 	}
+	c.Policies, c.Roles = renewNames(copiesOf(e.Policies), keep), renewNames(copiesOf(e.Roles), keep)
 	return c
+}
+
+func copiesOf[T any](list []*T) (copies []T) {
+	for _, v := range list {
+		copies = append(copies, *v)
+	}
+	return copies
 }
 
 // replicas are the keys of the records that are not cached.

@@ -2,7 +2,9 @@ package catalog
 
 import (
 	"crypto/sha256"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"concord/catalog/entry"
@@ -46,18 +48,62 @@ func (q *ConfigChangesQuery) digest(r *reader) string {
 	return string(sum.Sum(nil))
 }
 
-// Subtract drops the policies and roles that a replica has already, and counts those that it must write or delete.
-func (c *ACLChanges) Subtract(replica *ACLChanges) (differing int) {
-	c.Policies = lacking(c.Policies, replica.Policies, func(p *Policy) string { return string(body(encode(p))) })
-	c.Roles = lacking(c.Roles, replica.Roles, func(r *Role) string { return string(body(encode(r))) })
-	return len(c.Policies) + len(c.Roles) + len(lacking(replica.There, c.There, itself))
+// Subtract reduces all policies and roles of the primary to what a replica needs. It counts those that the replica must
+// write or delete.
+func (c *ACLChanges) Subtract(replica *ACLChanges, kept KeptThrough) (differing int) {
+	c.There = nil
+	return subtractGrants(&c.Policies, replica.Policies, kept, &c.There) +
+		subtractGrants(&c.Roles, replica.Roles, kept, &c.There)
 }
 
-// Subtract drops the entries that a replica has already, and counts those that it must write or delete.
-func (c *ConfigChanges) Subtract(replica *ConfigChanges) (differing int) {
-	c.Entries = lacking(c.Entries, replica.Entries, func(e *ConfigEntry) string { return e.Text })
-	c.Entries = slices.DeleteFunc(c.Entries, func(e ConfigEntry) bool { return homeOfEntry(e.Kind) == HomeHere })
-	return len(c.Entries) + len(lacking(replica.There, c.kept(), itself))
+// subtractGrants is Subtract for policies or for roles. It adds the keys of those that are not to be deleted to there.
+func subtractGrants[T any, P grantOf[T]](theirs *[]T, own []T, kept KeptThrough, there *[]string) (differing int) {
+	surplus, untouched := map[string]P{}, map[string]bool{}
+	for i := range own {
+		key, _, _ := P(&own[i]).heading()
+		surplus[key] = &own[i]
+	}
+	var writes []T
+	for _, record := range *theirs {
+		key, _, _ := P(&record).heading()
+		mine := surplus[key]
+		delete(surplus, key)
+		if builtIn := strings.HasPrefix(key[1:], reserved); mine == nil || builtIn || !kept.Keeps(*mine.at()) {
+			*there = append(*there, key)
+			untouched[key] = mine != nil && sameBody(encode(P(&record)), encode(mine))
+		}
+		if !untouched[key] {
+			writes = append(writes, record)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(surplus)) {
+		if kept.Keeps(*surplus[key].at()) {
+			*there, untouched[key] = append(*there, key), true
+			delete(surplus, key)
+		}
+	}
+	*theirs = append(renewNames[T, P](own, untouched), writes...)
+	return len(writes) + len(surplus)
+}
+
+// Repair returns the commands by which a replica gets all entries of the primary. It counts those that the replica must
+// write or delete.
+func (c *ConfigChanges) Repair(replica *ConfigChanges, kept KeptThrough) (_ []*CopyConfigEntries, differing int) {
+	needed := ConfigChanges{There: slices.Clone(c.There)}
+	var current []ConfigEntry
+	former := map[string]bool{}
+	for _, e := range replica.Entries {
+		if k := string(e.key()); kept.Keeps(e.RaftIndex) {
+			needed.There, former[k] = append(needed.There, k), true
+		} else {
+			current = append(current, e)
+		}
+	}
+	needed.Entries = slices.DeleteFunc(lacking(c.Entries, current, func(e *ConfigEntry) string { return e.Text }),
+		func(e ConfigEntry) bool { return homeOfEntry(e.Kind) == HomeHere })
+	commands := needed.Commands()
+	createAgain(commands, former)
+	return commands, len(needed.Entries) + len(lacking(replica.There, needed.kept(), itself))
 }
 
 // lacking returns the elements of a list whose content no element of the other one has.

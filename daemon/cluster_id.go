@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node"
 	"concord/node/identity"
@@ -175,8 +176,17 @@ func clusterStats(n *node.Node) map[string]string {
 			add("wan_known", string(r.Known))
 		}
 	}
+	if lost := n.LostCluster(); lost != "" {
+		stats["lost_cluster"] = string(lost)
+	}
 	if b := n.Blocker(); b.Kind != "" {
 		stats["blocker"], stats["blocker_cause"], stats["blocker_remedy"] = string(b.Kind), b.String(), b.Remedy
 	}
 	return stats
+}
+
+// followsPrimary is authority.Config.Follows.
+func (a *Agent) followsPrimary(ctx context.Context, roots *catalog.Answer) bool {
+	follows := make(chan bool, 1)
+	return a.runner.Call(ctx, func(n *node.Node) { follows <- n.FollowsPrimary(roots) }) == nil && <-follows
 }

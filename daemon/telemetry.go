@@ -92,7 +92,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	var st raft.Status
 	var load node.Load
 	var lan, wan gossip.Stats
-	var inWAN bool
+	var inWAN, dataGone bool
 	var now time.Duration
 	var members, foreign []swim.Member
 	var denials []local.Denial
@@ -102,11 +102,15 @@ func (r *reports) gauges(set telemetry.Set) {
 		load, lan, members, foreign = n.Load(), n.GossipStats(), n.Members(), n.ForeignMembers()
 		wan, inWAN = n.WANStats()
 		files = n.Verification()
+		dataGone = n.LostCluster() != ""
 		n.WithAgent(func(t time.Duration, s *local.State) { now, denials = t, s.Denials() })
 	}); err != nil {
 		return
 	}
 	denialGauges(set, denials)
+	set("cluster.data_gone",
+		"1 if the servers have formed a new cluster without the data of the one that client agents knew, else 0.",
+		one(dataGone))
 	set("memberlist.health.score",
 		"Lifeguard's local health score: 0 is healthy, and higher values slow this agent's probes.", float64(lan.Health))
 	tcpOnly.Add(int(lan.FallbackAcks - r.lan.FallbackAcks))

@@ -71,6 +71,9 @@ func replicationGauges(set telemetry.Set, r *wire.Reply) {
 	}
 	if s := r.ConfigReplication; s != nil {
 		gauges("config-entries", "config entries", s)
+		set("leader.replication.primary_emptied",
+			"1 if the primary datacenter has lost its data, so that this one keeps its former replicas, else 0.",
+			one(s.Lost != ""))
 	}
 }
 

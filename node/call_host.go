@@ -58,6 +58,7 @@ func (h callHost) Received(req *wire.Request, resp *wire.Response) {
 		h.n.log(Info, "agent", "the servers' state was replaced: syncing services and checks again")
 		h.n.local.ServerUp(h.n.now)
 	}
+	h.n.identity.reportLoss()
 	if lostOnTheWay(req, resp) {
 		resp.Code, resp.Reason = wire.Refused, wire.ReasonUnreadable
 	}

@@ -10,7 +10,8 @@ import (
 	"concord/wire"
 )
 
-// dutyHost is the server as package duty sees it: a duty.Server, a duty.Roster and a duty.Secondary.
+// dutyHost is the server as package duty sees it: a duty.Server, a duty.Roster, a duty.Secondary and a
+// duty.Federation.
 type dutyHost struct{ s *server }
 
 // firstEntries are all that the log of a new cluster has: its configuration, and the empty entry of its first leader.
@@ -20,7 +21,7 @@ func newDutyHost(s *server) duty.Host {
 	h := dutyHost{s}
 	s.foreign.Ask = func(members []swim.Member) { s.n.env.Foreign(ForeignTask{Ask: members}) }
 	return duty.Host{Server: h, Pool: s.n.lan, Roster: h, Foreign: &s.foreign, Secondary: h, OtherRanges: h.otherRanges,
-		NewLog: func() bool { return s.raft.LastIndex() <= firstEntries }, Rand: s.n.rng}
+		NewLog: func() bool { return s.raft.LastIndex() <= firstEntries }, Rand: s.n.rng, Federation: h}
 }
 
 func (c *Config) duties() duty.Config {

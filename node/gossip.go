@@ -39,13 +39,14 @@ const (
 	tagWANPort    = "wan_join_port"
 	tagGRPC       = "grpc_port"
 	tagGRPCTLS    = "grpc_tls_port"
+	tagLost       = "lost" // the cluster whose data a client agent misses
 	tagRanges     = "vip"
 	roleServer    = "consul"
 	roleClient    = "node"
 )
 
 // InternalTags are those that Consul's members lack, and that its clients are not shown.
-var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagLevel}
+var InternalTags = []string{TagCluster, TagPool, TagRestored, TagReplaces, TagLevel, tagLost}
 
 // tags describes the node to the others.
 func (c Config) tags() map[string]string {
@@ -272,6 +273,7 @@ func (n *Node) onMember(p *pool, ev swim.Event) {
 	if p == n.lan && n.server != nil {
 		n.server.led.Reconciler.OnMember(ev)
 		n.server.bootstrap.onMember(ev)
+		n.identity.reportMissed(ev.Member)
 	}
 	if what := strings.ToLower(strings.TrimPrefix(eventNames[ev.Type], "EventMember")); p == n.wan {
 		n.log(Info, "server", "Handled event for server in area", "event", "member-"+what, "server", ev.Member.Name, "area", "wan")
@@ -296,6 +298,7 @@ func (n *Node) gossipChanged(p *pool) {
 	}
 	if p == n.wan {
 		n.routes.update(p, routesTo(n.federation.routable()))
+		n.server.led.Primary.OnGossip()
 	}
 	n.flood.join(n.now, n.leave.phase != staying)
 	n.calls.Wake()

@@ -19,9 +19,10 @@ import (
 // affiliation connects package identity, which decides which cluster this agent belongs to, with gossip and Raft.
 type affiliation struct {
 	*identity.Agent
-	n       *Node
-	started time.Duration
-	claims  []identity.Server // refused inside gossip, which must not be reentered
+	n        *Node
+	started  time.Duration
+	claims   []identity.Server // refused inside gossip, which must not be reentered
+	reported clusterid.Lost    // in the log
 }
 
 func newAffiliation(n *Node, disk *Disk) (f *affiliation, err error) {
@@ -32,6 +33,9 @@ func newAffiliation(n *Node, disk *Disk) (f *affiliation, err error) {
 	}
 	if cfg.Server && logged == "" && cfg.Alone() && !cfg.AskFirst { // it forms a cluster of its own
 		saved = identity.Affiliation{}
+	}
+	if saved.Primary.Datacenter != cfg.ACL.Primary { // an operator has chosen another primary datacenter
+		saved.Primary = wire.Primary{}
 	}
 	f = &affiliation{n: n, started: n.now}
 	f.Agent, err = identity.New(identity.Config{Name: cfg.Name, Server: cfg.Server, RetryJoin: cfg.RetryJoin,
@@ -87,6 +91,7 @@ func (f *affiliation) onRoster() {
 		}
 		f.advertise()
 	}
+	f.reportLoss()
 }
 
 // onMember passes on a claim about a member of the agent's pool. With old, it is from another member's state.
@@ -145,6 +150,7 @@ func (f *affiliation) tags(base map[string]string, lan bool) map[string]string {
 		set(TagRestored, restored)
 	} else if lan {
 		set(TagPool, cmp.Or(string(f.Cluster), f.Pool.Root()))
+		set(tagLost, string(f.Lost.First()))
 		if _, waits := f.Awaited(); f.Server && !waits {
 			set(TagReplaces, string(f.Pool))
 		} else {

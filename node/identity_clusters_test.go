@@ -219,6 +219,7 @@ func TestWhichReplacementAClientFollows(t *testing.T) {
 			default:
 				client.seeks(server.at(), other.at())
 			}
+			require.Equal(t, name == "the same name", client.said(dataIsGone))
 			if x.follows {
 				client.requireWritesTo(other)
 				return

@@ -28,11 +28,12 @@ type checkup struct {
 	left      bool
 	hasLeader bool
 
-	asked  time.Duration
-	asking bool
-	missed bool          // it has not responded to the last question
-	heard  time.Duration // its last response, or when it entered the configuration
-	since  time.Duration // from when on it has responded without a long gap
+	asked    time.Duration
+	asking   bool
+	answered bool          // at least once
+	missed   bool          // it has not responded to the last question
+	heard    time.Duration // its last response, or when it entered the configuration
+	since    time.Duration // from when on it has responded without a long gap
 
 	// Only a leader knows these: it has lacked the entry after match since owes; 0: it lacks none.
 	match uint64
@@ -75,7 +76,14 @@ func (k *checkups) of(id raft.ID) *checkup {
 	return &checkup{}
 }
 
-func (k *checkups) lead(leadership) {}
+// lead asks at once in a secondary datacenter, because the others may know more about the primary one.
+func (k *checkups) lead(leadership) {
+	if k.s.n.cfg.copiesEntries() {
+		for _, v := range k.s.config.Servers {
+			k.ask(v.ID)
+		}
+	}
+}
 
 func (k *checkups) follow() {
 	for _, p := range k.peers {
@@ -133,6 +141,8 @@ func (k *checkups) check(id raft.ID, p *checkup, done func()) {
 	n.askAt(addr, &wire.WhoAreYou{}, checkupInterval, func(resp *wire.Response) {
 		if p.missed = !isFrom(resp, id); !p.missed {
 			p.note(asked, n.now, resp)
+			p.answered = true
+			k.s.learnPrimary(resp.Reply)
 		}
 		done()
 	})
@@ -176,6 +186,9 @@ func (k *checkups) anyHasLeader() bool {
 func (s *server) condition() *wire.Condition {
 	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s), Damaged: s.repair.isNeeded()}
 	c.Verification = s.n.Verification()
+	if p := s.n.identity.Primary; p.Datacenter != "" {
+		c.Primary = &p
+	}
 	for _, v := range s.config.Servers {
 		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
 			c.Unreachable = append(c.Unreachable, string(v.ID))

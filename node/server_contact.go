@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"concord/node/forward"
+	"concord/raft"
 	"concord/wire"
 )
 
@@ -84,6 +85,7 @@ func (s *server) whoAreYou(c *call, p *wire.WhoAreYou) {
 		Reply: &wire.Reply{Servers: []wire.RaftServer{{ID: s.n.cfg.ID, Node: s.n.cfg.Name}},
 			Cluster: string(s.n.Cluster()), Level: s.n.cfg.Level, Left: s.n.lan.left, Ages: ages, Conn: conn,
 			Condition: condition}})
+	s.checkups.ask(raft.ID(p.AskBack))
 }
 
 // maxWaiting bounds the datacenters in one probe, which needs no token.

@@ -125,7 +125,10 @@ type (
 	}
 	// WhoAreYou asks a server for its ID and name, and for the age of its state (Response.LastContact). Waiting names the
 	// datacenters for which the sender has reads at that server, and asks for Reply.Ages.
-	WhoAreYou struct{ Waiting []string }
+	WhoAreYou struct {
+		Waiting []string
+		AskBack string // the ID of the sender, if that is a server with news in its Condition
+	}
 	// SignLeaf asks for the certificate of a service (/v1/agent/connect/ca/leaf).
 	SignLeaf struct{ Signing *Signing }
 	// SignAuthority asks for the certificate of the authority of another datacenter.
@@ -274,6 +277,8 @@ type Condition struct {
 	Damaged bool
 	// Verification is nil if the server does not verify its files.
 	Verification *Verification
+	// Primary is nil unless it is a server of a secondary datacenter.
+	Primary *Primary
 }
 
 // Replication tells how a datacenter copies the ACLs or the config entries of the primary one.
@@ -285,6 +290,8 @@ type Replication struct {
 	// Succeeded and Failed are when it did so last, in nanoseconds since 1970; 0: never.
 	Succeeded, Failed int64
 	Error             string // of the last failure
+	// Lost is the former cluster of the primary datacenter whose records are kept; empty: there is none.
+	Lost string
 }
 
 // RaftServer is a server in the answer to RaftConfiguration.
@@ -338,7 +345,7 @@ func (p *FireEvent) place(c *columns)          { c.event = &p.Event }
 func (p *Login) place(c *columns)              { c.proof = &p.Proof }
 func (p *LoginURL) place(c *columns)           { c.proof = &p.Proof }
 func (p *TryAuthMethod) place(c *columns)      { c.method = &p.Method }
-func (p *WhoAreYou) place(c *columns)          { c.set = &p.Waiting }
+func (p *WhoAreYou) place(c *columns)          { c.set, c.id = &p.Waiting, &p.AskBack }
 func (p *SignLeaf) place(c *columns)           { c.signing = &p.Signing }
 func (p *SignAuthority) place(c *columns)      { c.signing = &p.Signing }
 func (p *ConfigureAuthority) place(c *columns) { c.authority = &p.Config }

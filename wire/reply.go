@@ -52,6 +52,8 @@ func (s *Condition) Fields(c *field.Coder) {
 	c.Strings(&s.Unreachable)
 	c.Bool(&s.Damaged)
 	field.Optional(c, &s.Verification)
+	c.Rare()
+	field.Optional(c, &s.Primary)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.
@@ -80,6 +82,8 @@ func (r *Replication) Fields(c *field.Coder) {
 	c.Int64(&r.Succeeded)
 	c.Int64(&r.Failed)
 	c.String(&r.Error)
+	c.Rare()
+	c.String(&r.Lost)
 }
 
 func (s *RaftServer) Fields(c *field.Coder) {

@@ -14,6 +14,7 @@ type configReplication struct {
 	LastSuccess      time.Time // when replication last succeeded under this leader
 	LastError        time.Time // when replication last failed under this leader
 	LastErrorMessage string    // why replication last failed
+	LostCluster      string    `json:",omitempty"` // former cluster of the primary datacenter whose records are kept
 }
 
 func readConfigReplication(q *request) (any, error) {
@@ -30,5 +31,5 @@ func readConfigReplication(q *request) (any, error) {
 	if r == nil {
 		return configReplication{}, nil
 	}
-	return configReplication{r.Source, r.Index, secondOf(r.Succeeded), secondOf(r.Failed), r.Error}, nil
+	return configReplication{r.Source, r.Index, secondOf(r.Succeeded), secondOf(r.Failed), r.Error, r.Lost}, nil
 }

@@ -112,6 +112,13 @@ groups:
     annotations:
       summary: "No server responds to {{ humanizePercentage $value }} of the requests from {{ $labels.instance }}"
       remedy: "Run 'concord doctor' beside that agent."
+  - alert: ConcordDataGone
+    expr: max by (job) (consul_cluster_data_gone) == 1 or consul_leader_replication_primary_emptied == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "The servers of a datacenter have formed a new cluster, without the data of the former one"
+      remedy: "Run 'concord doctor', and check that the volumes of the servers are mounted."
   - alert: ConcordReplicationFails
     expr: consul_leader_replication_acl_policies_status == 0 or consul_leader_replication_config_entries_status == 0
     for: 2m

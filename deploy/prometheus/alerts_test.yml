@@ -26,7 +26,13 @@ tests:
   - {series: 'consul_federation_servers{instance="a",datacenter="dc2"}', values: '3x10'}
   - {series: 'consul_peering_healthy{instance="a",peer_name="east"}', values: '0x10'}
   - {series: 'consul_peering_healthy{instance="a",peer_name="west"}', values: '1x10'}
+  - {series: 'consul_cluster_data_gone{instance="a"}', values: '1x10'}
+  - {series: 'consul_cluster_data_gone{instance="b"}', values: '1x10'}
+  - {series: 'consul_leader_replication_primary_emptied{instance="c"}', values: '1x10'}
   promql_expr_test:
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordDataGone"})
+    eval_time: 2m
+    exp_samples: [{value: 2}]
   - expr: count(ALERTS{alertstate="firing",alertname="ConcordReplicationFails"})
     eval_time: 3m
     exp_samples: [{value: 2}]

@@ -49,6 +49,8 @@ type Config struct {
 	// Leads tells whether this server leads. Token is the fingerprint of the token for the primary datacenter.
 	Leads func() bool
 	Token func() string
+	// Follows tells whether an answer of the primary datacenter may replace the roots here; nil: it always may.
+	Follows func(context.Context, *catalog.Answer) bool
 	// Changed is called when the authority has changed, and may fail.
 	Changed func(*catalog.Authority) error
 	// Network leads to Vault; nil: the operating system.
@@ -108,6 +110,9 @@ func (k *Keeper) Run(ctx context.Context) {
 		}
 		if err == nil && k.cfg.Leads() {
 			err = k.tend(ctx, a)
+		}
+		if errors.Is(err, errPrimaryLost) { // the node reports that, and its end need not change any roots
+			err, wait = nil, patient
 		}
 		if err == nil && a == nil {
 			err = errNone

@@ -69,7 +69,7 @@ func (k *Keeper) replace(ctx context.Context, a *catalog.Authority, config *cata
 		return k.rotate(ctx, a, config, p, s)
 	}
 	if (old.Vault != nil || s.Vault != nil) && !keeps {
-		list, active, err := k.primaryRoots(ctx)
+		list, active, err := k.primaryRoots(ctx, a)
 		if err != nil {
 			return err
 		}

@@ -16,10 +16,7 @@ import (
 // follow keeps the authority of another datacenter below the primary one: it has the roots from there, and an
 // intermediate certificate for a key of its own.
 func (k *Keeper) follow(ctx context.Context, a *catalog.Authority) error {
-	list, active, err := k.primaryRoots(ctx)
-	if err != nil {
-		return err
-	}
+	list, active, refusal := k.primaryRoots(ctx, a)
 	config := k.initial()
 	if a != nil && a.Config != nil {
 		config = a.Config
@@ -28,8 +25,8 @@ func (k *Keeper) follow(ctx context.Context, a *catalog.Authority) error {
 	if err != nil {
 		return err
 	}
-	if k.visit(ctx, p); a != nil && !due(a, list) {
-		return nil
+	if k.visit(ctx, p); refusal != nil || a != nil && !due(a, list) { // Vault's token must outlast the primary's trouble
+		return refusal
 	}
 	return k.renew(ctx, a, config, p, list, active)
 }
@@ -40,8 +37,12 @@ func (k *Keeper) initial() *catalog.AuthorityConfig {
 	return &catalog.AuthorityConfig{Provider: k.cfg.Provider, Config: text}
 }
 
-// primaryRoots are the roots of the primary datacenter, and which of them is active.
-func (k *Keeper) primaryRoots(ctx context.Context) (list []*catalog.Root, active int, err error) {
+var errPrimaryLost = errors.New("the primary datacenter has lost its data, so this one keeps its CA: " +
+	"run doctor for the remedies")
+
+// primaryRoots are the roots of the primary datacenter, and which of them is active. own is the authority here, or nil.
+func (k *Keeper) primaryRoots(ctx context.Context, own *catalog.Authority) (
+	list []*catalog.Root, active int, err error) {
 	roots, err := k.askPrimary(ctx, &wire.Request{Read: &wire.Read{Query: &catalog.RootsQuery{}}})
 	if err != nil {
 		return nil, 0, err
@@ -50,6 +51,12 @@ func (k *Keeper) primaryRoots(ctx context.Context) (list []*catalog.Root, active
 	active = slices.IndexFunc(list, func(r *catalog.Root) bool { return r.Active })
 	if active < 0 {
 		return nil, 0, errors.New("the primary datacenter's CA is not initialized yet")
+	}
+	// A new primary may have the same root and trust domain by its configuration, and can then renew the intermediate.
+	replaces := own != nil && len(own.Roots) > 0 &&
+		(own.RootCert != list[active].RootCert || own.ID != list[active].ExternalTrustDomain)
+	if replaces && k.cfg.Follows != nil && !k.cfg.Follows(ctx, roots.Answer) {
+		return nil, 0, errPrimaryLost
 	}
 	return list, active, nil
 }

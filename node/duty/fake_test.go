@@ -10,6 +10,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/prng"
+	"concord/node/clusterid"
 	"concord/swim"
 	"concord/wire"
 )
@@ -40,6 +41,10 @@ type fake struct {
 	token          string // for replication
 	knownToAll     uint8
 	forgotRefusals bool
+
+	gossiped              clusterid.ID // as the primary datacenter
+	saved                 wire.Primary
+	replaying, uninformed bool
 }
 
 type read struct {
@@ -56,7 +61,8 @@ type proposal struct {
 func newFake(cfg Config) (*fake, Leadership) {
 	f := &fake{now: time.Hour, term: 1, agent: Agent{Client: true}, proof: swim.Confirmed, token: "replication"}
 	f.foreign.Ask = func(members []swim.Member) { f.asked = append(f.asked, members) }
-	f.Set = NewSet(cfg, Host{Server: f, Pool: f, Roster: f, Foreign: &f.foreign, Secondary: f, Rand: prng.New(1),
+	f.Set = NewSet(cfg, Host{Server: f, Pool: f, Roster: f, Foreign: &f.foreign, Secondary: f, Federation: f,
+		Rand:   prng.New(1),
 		NewLog: func() bool { return false }, OtherRanges: func() (string, bool) { return "", false }}, false)
 	l, _ := f.Leadership()
 	return f, l
@@ -93,6 +99,17 @@ func (f *fake) SoleVoter() bool                                     { return !f.
 func (f *fake) ReplicationToken() string                            { return f.token }
 func (f *fake) KnownToAll() uint8                                   { return f.knownToAll }
 func (f *fake) ForgetRefusals()                                     { f.forgotRefusals = true }
+
+func (f *fake) PrimaryInGossip() (clusterid.ID, []clusterid.ID) { return f.gossiped, nil }
+func (f *fake) LogEnd() (term, index uint64, known bool)        { return uint64(f.term), 50, !f.replaying }
+func (f *fake) HasAskedOthers() bool                            { return !f.uninformed }
+func (f *fake) SavedPrimary() wire.Primary                      { return f.saved }
+func (f *fake) SavePrimary(p wire.Primary)                      { f.saved = p }
+
+// IsEpochOf takes the number in an epoch for the name of its cluster.
+func (f *fake) IsEpochOf(e catalog.Epoch, id clusterid.ID) bool {
+	return id.Unnamed().WithName(fmt.Sprint(e.Cluster)) == id
+}
 
 var (
 	applied = &wire.Response{Result: &catalog.Result{OK: true}}

@@ -26,6 +26,7 @@ type replica struct {
 	base            // without a deadline while a request is under way, or if there is nothing to replicate
 	secondary       Secondary
 	cache           *TokenCache
+	primary         *PrimaryWatch
 	records         replicated
 	logger, failure string // the component and the message of the log line about a failure
 	// Repaired counts the records that comparisons have changed since this server started.
@@ -42,6 +43,8 @@ type progress struct {
 	epoch catalog.Epoch // that since belongs to
 	seen  uint64        // the index of the last response about changes, which never falls within an epoch
 	why   resyncReason  // of the comparison that is due
+	// kept is what stays although the primary lacks it, as of its last response.
+	kept catalog.KeptThrough
 
 	waiting *wire.Read   // the blocking query that is under way
 	spoilt  resyncReason // what has changed the replicas here since this step began
@@ -130,7 +133,7 @@ func (r *replica) Tick(l Leadership) {
 		r.spoilt = ""
 	}
 	switch r.at = never; {
-	case r.since == 0:
+	case r.since == 0, l.Now() >= r.checkAt && r.kept != 0: // kept records would make the digests differ
 		r.records.compare(l)
 	case l.Now() >= r.checkAt:
 		r.check(l)
@@ -171,11 +174,12 @@ func (r *replica) diverges(resp *wire.Response) bool {
 }
 
 // advance writes the changes in a response. Without an epoch they may be those of a restore, which no index shows.
+// Only a comparison finds the records that are kept.
 func (r *replica) advance(l Leadership, a *catalog.Answer, then func(Leadership)) {
 	switch r.seen = a.Index; {
 	case a.Index <= r.since:
 		then(l)
-	case !a.Epoch.Known() && !r.records.paged():
+	case !a.Epoch.Known() && !r.records.paged(), r.kept != 0:
 		r.records.compare(l)
 	default:
 		r.records.write(l, a, then)
@@ -215,7 +219,9 @@ func (r *replica) check(l Leadership) {
 // readPrimary reads in the primary datacenter, which responds only while it has a leader.
 func (r *replica) readPrimary(l Leadership, q catalog.Query, then func(Leadership, *wire.Response)) {
 	l.Request(r.toPrimary(&wire.Read{Query: q}), func(resp *wire.Response) {
-		r.noteAccess(l, resp)
+		if r.noteAccess(l, resp); l.Lasts() {
+			resp, r.kept = r.primary.admit(resp)
+		}
 		r.onResponse(l, then)(resp)
 	})
 }
@@ -251,7 +257,7 @@ func (r *replica) describe(enabled, tokens bool) *wire.Replication {
 		return nil
 	}
 	status := r.status
-	status.Source, status.Tokens = r.cfg.Primary, tokens
+	status.Source, status.Tokens, status.Lost = r.cfg.Primary, tokens, string(r.primary.Lost())
 	_, status.Running = r.s.Leadership()
 	return &status
 }

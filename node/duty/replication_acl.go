@@ -16,10 +16,10 @@ type ACLReplica struct {
 	rng *prng.Rand
 }
 
-func newACLReplica(b base, cache *TokenCache, h Host) *ACLReplica {
+func newACLReplica(b base, s *Set, h Host) *ACLReplica {
 	r := &ACLReplica{rng: h.Rand}
-	r.replica = replica{base: b, secondary: h.Secondary, cache: cache, records: r, logger: "replication.acl",
-		failure: "ACL replication error (will retry if still leader)"}
+	r.replica = replica{base: b, secondary: h.Secondary, cache: s.TokenCache, primary: s.Primary, records: r,
+		logger: "replication.acl", failure: "ACL replication error (will retry if still leader)"}
 	return r
 }
 
@@ -78,7 +78,7 @@ func (r *ACLReplica) compare(l Leadership) {
 	}
 	r.readBoth(l, func(l Leadership, theirs, own *catalog.Answer) {
 		changes := *theirs.Value.(*catalog.ACLChanges)
-		differing := changes.Subtract(own.Value.(*catalog.ACLChanges))
+		differing := changes.Subtract(own.Value.(*catalog.ACLChanges), r.kept)
 		repair(&r.replica, l, []*catalog.CopyACL{{ACLChanges: changes}}, differing, theirs)
 	})
 }
@@ -102,6 +102,9 @@ func (r *ACLReplica) comparePages(l Leadership, c *catalog.ACLComparison, id str
 	}
 	q := &catalog.SnapshotQuery{ID: id, Cursor: cursor, ACLs: true, Level: level.Newest}
 	read(l, q, func(l Leadership, resp *wire.Response) {
+		if last == nil {
+			c.Kept = r.kept
+		}
 		if c.Add(theirs, resp.Answer.Value.(*catalog.SnapshotPage)); theirs {
 			last = resp.Answer
 		}

@@ -11,14 +11,17 @@ type EntryReplica struct {
 	knows uint8 // see catalog.ConfigChangesQuery
 }
 
-func newEntryReplica(b base, cache *TokenCache, h Host) *EntryReplica {
+func newEntryReplica(b base, s *Set, h Host) *EntryReplica {
 	r := &EntryReplica{}
-	r.replica = replica{base: b, secondary: h.Secondary, cache: cache, records: r, logger: "replication.config_entry",
-		failure: "replication error (will retry if still leader)"}
+	r.replica = replica{base: b, secondary: h.Secondary, cache: s.TokenCache, primary: s.Primary, records: r,
+		logger: "replication.config_entry", failure: "replication error (will retry if still leader)"}
 	return r
 }
 
-func (r *EntryReplica) Lead(Leadership) { r.begin(r.cfg.ReplicatesEntries) }
+func (r *EntryReplica) Lead(Leadership) {
+	r.begin(r.cfg.ReplicatesEntries)
+	r.primary.report()
+}
 
 func (*EntryReplica) paged() bool { return false }
 
@@ -42,9 +45,8 @@ func (r *EntryReplica) write(l Leadership, a *catalog.Answer, then func(Leadersh
 
 func (r *EntryReplica) compare(l Leadership) {
 	r.readBoth(l, func(l Leadership, theirs, own *catalog.Answer) {
-		changes := *theirs.Value.(*catalog.ConfigChanges)
-		differing := changes.Subtract(own.Value.(*catalog.ConfigChanges))
-		repair(&r.replica, l, changes.Commands(), differing, theirs)
+		commands, differing := theirs.Value.(*catalog.ConfigChanges).Repair(own.Value.(*catalog.ConfigChanges), r.kept)
+		repair(&r.replica, l, commands, differing, theirs)
 	})
 }
 

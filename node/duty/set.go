@@ -37,11 +37,12 @@ type Config struct {
 
 // Host has what the duties need. All of them get the Server, and each of the other fields goes to a few.
 type Host struct {
-	Server    Server
-	Pool      Pool
-	Roster    Roster
-	Foreign   *ForeignPool
-	Secondary Secondary
+	Server     Server
+	Pool       Pool
+	Roster     Roster
+	Foreign    *ForeignPool
+	Secondary  Secondary
+	Federation Federation
 	// OtherRanges finds a server that is configured with other virtual IP ranges. Its name may be unknown.
 	OtherRanges func() (name string, found bool)
 	// NewLog reports whether the Raft log is that of a new cluster, and has no command yet.
@@ -62,6 +63,7 @@ type Set struct {
 	EntryReplica                       *EntryReplica
 	TokenCache                         *TokenCache
 	History                            *History
+	Primary                            *PrimaryWatch
 }
 
 // NewSet returns the duties of a server that does not lead yet. history tells whether its state keeps a history.
@@ -76,8 +78,12 @@ func NewSet(cfg Config, h Host, history bool) *Set {
 	s.Tokens = newExpiry(b, table{"tokens", &catalog.TokensQuery{Expiring: true}, tokenTimeouts})
 	s.InitialACLs, s.InitialEntries = &InitialACLs{base: b, rng: h.Rand, newLog: h.NewLog}, &initialEntries{base: b}
 	s.Gateways, s.VirtualIPs = &Gateways{b}, &rangeWriter{base: b, otherRanges: h.OtherRanges}
-	s.TokenCache = &TokenCache{base: b, secondary: h.Secondary}
-	s.ACLReplica, s.EntryReplica = newACLReplica(b, s.TokenCache, h), newEntryReplica(b, s.TokenCache, h)
+	s.Primary = &PrimaryWatch{base: b, host: h.Federation, changed: func() {
+		s.ACLReplica.changedHere(replacedThere)
+		s.EntryReplica.changedHere(replacedThere)
+	}}
+	s.TokenCache = &TokenCache{base: b, primary: s.Primary, secondary: h.Secondary}
+	s.ACLReplica, s.EntryReplica = newACLReplica(b, s, h), newEntryReplica(b, s, h)
 	s.TokenCache.replica = s.ACLReplica
 	s.History = &History{base: b, on: history}
 	return s

@@ -20,6 +20,7 @@ type TokenCache struct {
 	base
 	secondary Secondary
 	replica   *ACLReplica
+	primary   *PrimaryWatch
 	backoff   backoff
 	hashes    map[string]string // of the primary's tokens at the last refresh
 	started   bool              // this leader refreshes the cache
@@ -96,6 +97,9 @@ func (c *TokenCache) lookUp(token string, timeout time.Duration, then func(*cata
 	read := &wire.Read{Query: &catalog.TokensQuery{Secret: token, Expanded: c.replica.lockedOut()}}
 	req := &wire.Request{Read: read, Datacenter: c.cfg.Primary, Token: token, Timeout: timeout}
 	c.s.Request(req, func(resp *wire.Response) {
+		if _, leads := c.s.Leadership(); leads {
+			resp, _ = c.primary.admit(resp)
+		}
 		if resp.Code == wire.OK || resp.Code == wire.Denied {
 			c.reached = c.s.Now()
 		} else {
@@ -199,10 +203,17 @@ func (c *TokenCache) refresh(l Leadership, list []*catalog.Token, hashes map[str
 	if left := c.denyAt() - l.Now(); left > 0 { // a silent primary datacenter must not delay the deletion
 		timeout = min(timeout, left)
 	}
+	kept := c.primary.kept() // a restore there may overtake the response
 	c.lookUp(token, timeout, func(t *catalog.Token, resp *wire.Response) {
+		kept = max(kept, c.primary.kept())
+		former := kept.Keeps(old.RaftIndex) && old.AccessorID != catalog.AnonymousID
 		switch {
 		case !l.Lasts():
 		case !c.InUse(): // replication has begun, and may have a later record
+			next(nil)
+		case former && resp.Code == wire.Denied && !c.cfg.DenyWhenDown,
+			t != nil && kept.KeepsAnonymous(t, old) && (!c.cfg.DenyWhenDown || c.cfg.DefaultAllow):
+			c.prolong(l, old) // the cluster that has issued it is down
 			next(nil)
 		case t == nil && resp.Code == wire.Denied:
 			l.Propose(&catalog.CopyACL{Part: true, ACLChanges: catalog.ACLChanges{Gone: []string{token}}}, next)
@@ -211,11 +222,11 @@ func (c *TokenCache) refresh(l Leadership, list []*catalog.Token, hashes map[str
 		default:
 			hashes[token] = t.ExpandedHash()
 			cached := t.Guest(l.Wall(), old)
-			if c.hashes[token] == hashes[token] && cached.ExpirationTime.Equal(old.ExpirationTime) {
+			if !former && c.hashes[token] == hashes[token] && cached.ExpirationTime.Equal(old.ExpirationTime) {
 				next(nil)
 				return
 			}
-			c.write(l, cached, next)
+			c.store(l, cached, former, next)
 		}
 	})
 }
@@ -263,11 +274,15 @@ func (c *TokenCache) extend(l Leadership, list []*catalog.Token) {
 		c.at = min(c.at, last)
 	}
 	for _, old := range c.denyIfDown(l, list) {
-		if !old.IsGuest() {
-			continue
+		if old.IsGuest() {
+			c.prolong(l, old)
 		}
-		if cached := old.AtHome().Guest(l.Wall(), old); !cached.ExpirationTime.Equal(old.ExpirationTime) {
-			c.write(l, cached, ignore)
-		}
+	}
+}
+
+// prolong keeps a cached token from ending for want of a refresh.
+func (c *TokenCache) prolong(l Leadership, old *catalog.Token) {
+	if cached := old.AtHome().Guest(l.Wall(), old); !cached.ExpirationTime.Equal(old.ExpirationTime) {
+		c.write(l, cached, ignore)
 	}
 }

@@ -7,16 +7,28 @@ import (
 
 // write caches a token. A secondary that cannot replicate also caches its policies and roles.
 func (c *TokenCache) write(l Leadership, t *catalog.Token, then func(*wire.Response)) {
+	c.store(l, t, false, then)
+}
+
+// store is write. With anew it creates the token again, which is then no longer kept (catalog.KeptThrough).
+func (c *TokenCache) store(l Leadership, t *catalog.Token, anew bool, then func(*wire.Response)) {
+	propose := func(stored *catalog.Expansion) {
+		cmd := t.Cache(stored)
+		if anew {
+			cmd.Gone = []string{catalog.Fingerprint(t.SecretID)}
+		}
+		l.Propose(cmd, then)
+	}
 	if t.Expansion == nil || !c.replica.lockedOut() {
-		l.Propose(t.Cache(nil), then)
+		propose(nil)
 		return
 	}
 	c.storedGrants(then, func(stored *catalog.Expansion) {
 		switch {
 		case c.replica.lockedOut():
-			l.Propose(t.Cache(stored), then)
+			propose(stored)
 		case c.InUse(): // replication has begun, and may have later records
-			l.Propose(t.Cache(nil), then)
+			propose(nil)
 		default:
 			then(nil)
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"concord/node/clusterid"
+	"concord/wire"
 )
 
 // Affiliation is what an agent stores about its cluster.
@@ -32,6 +33,10 @@ type Affiliation struct {
 	Digest string           `json:"RetryJoin,omitempty"`
 	// Left tells that the agent has left, and not found its cluster since.
 	Left bool `json:",omitempty"`
+	// Lost are the former clusters of a client agent whose data its present one lacks.
+	Lost clusterid.Lost `json:",omitempty"`
+	// Primary is what a server of a secondary datacenter knows of the primary one.
+	Primary wire.Primary `json:",omitzero"`
 }
 
 // Parse reads what Host.Save has stored, which may be nothing.

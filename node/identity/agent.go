@@ -10,6 +10,7 @@ import (
 	"concord/node/clusterid"
 	"concord/swim"
 	"concord/transport"
+	"concord/wire"
 )
 
 const (
@@ -110,7 +111,7 @@ func New(cfg Config, saved Affiliation, logged clusterid.ID, host Host, now time
 	if a.Pool, a.ReplacedBy = cmp.Or(logged, saved.Cluster, saved.Pool), ""; logged != "" {
 		a.Cluster, a.state = logged, holder
 	} else if cfg.Server {
-		a.Cluster, a.Restored = "", ""
+		a.Cluster, a.Restored, a.Lost, a.Primary = "", "", "", wire.Primary{}
 	}
 	return a, nil
 }
@@ -161,6 +162,9 @@ func (a *Agent) OnServers(now time.Duration, leaving bool) {
 		}
 		if a.Servers = append(a.Servers, v.Name); len(a.RetryJoin) > 0 {
 			a.Addresses, a.Digest = append(a.Addresses, v.Gossip), cmp.Or(a.Digest, digestOf(a.RetryJoin))
+		}
+		if v.Cluster == a.Cluster && a.endsLoss(v) {
+			a.Lost = ""
 		}
 		if v.Restored != "" && !a.HasData() {
 			a.Origins = remember(a.Origins, v.Restored)

@@ -12,11 +12,16 @@ import (
 func (m *Machine) setEpoch(c raft.Configuration, l lineage) {
 	e := catalog.Epoch{Restore: l.floor}
 	if c.Cluster != "" {
-		sum := fnv.New64a()
-		sum.Write([]byte(c.Cluster))
-		e.Cluster = max(1, sum.Sum64())
+		e.Cluster = EpochOfCluster(c.Cluster)
 	}
 	m.epoch.Store(&e)
+}
+
+// EpochOfCluster is the field Cluster in the epochs of the cluster with an ID.
+func EpochOfCluster(id string) uint64 {
+	sum := fnv.New64a()
+	sum.Write([]byte(id))
+	return max(1, sum.Sum64())
 }
 
 // EpochAt is the epoch of the state that a read has just seen, by the index that the read returned. If a restore came

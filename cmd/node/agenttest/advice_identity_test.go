@@ -63,18 +63,17 @@ var identityRemedies = []remedy{
 		}},
 	}},
 
-	{"waits-for-lost", "Start the old servers, or finish their recovery. Only if all are lost for good, set " +
-		"replaces_cluster to that cluster's ID at all new servers, and reload them: SIGHUP needs no token. With secure, " +
-		"empty their data directories and start them instead. They then form an empty cluster: restore a snapshot.", []way{
+	{"waits-for-lost", "Start the old servers, or finish their recovery. Only if all are lost for good, stop the new " +
+		"ones, empty their data directories, and put a backup into each as initial.snap. Then start them with " +
+		"replaces_cluster set to that cluster's ID. Without a backup they form an empty cluster.", []way{
 		{"give them up", onlyReplaced, func(o *operator) {
 			survivors, _, backup := o.leaveReplacementsWaiting()
 			o.drop(survivors...)
-			if o.secure {
-				o.rebuild()
-			} else {
-				o.replaceCluster(o.find(o.what, `cluster: ([^;)]+)`)[0])
+			id := o.find(o.clients[0].Log(), `member of a cluster: cluster=(\S+)`)[0]
+			if !o.secure {
+				require.Equal(o, id, o.find(o.what, `cluster: ([^;)]+)`)[0])
 			}
-			o.restore(backup)
+			o.rebuildFrom(backup, id)
 		}},
 		{"start the old servers", onlyReplaced, func(o *operator) {
 			survivors, lost, _ := o.leaveReplacementsWaiting()

@@ -23,6 +23,9 @@ var systemTierAdvice = []string{
 	"waits-for-lost/give them up/open, replaced",
 	"cluster-gone/set replaces_cluster/open",
 	"state-missing/salvage the states/open",
+	"data-gone/mount the volumes/open",
+	"primary-emptied/restore/open",
+	"primary-emptied/accept the loss/open",
 }
 
 // The search tier has all cases that TestAdvice leaves out.

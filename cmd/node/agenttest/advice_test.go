@@ -41,7 +41,8 @@ var (
 	onlySecure   = allSettings[1:2]
 )
 
-var remedies = slices.Concat(quorumRemedies, peersRemedies, serverRemedies, salvageRemedies, identityRemedies)
+var remedies = slices.Concat(quorumRemedies, peersRemedies, serverRemedies, salvageRemedies, identityRemedies,
+	emptyRemedies)
 
 // otherTopics has doctor's findings that are not about quorum, identity or recovery.
 var otherTopics = map[string]string{

@@ -52,7 +52,8 @@ var dataFiles = []dataFile{
 	{"serf/peers", "", "Address, name and ID of up to 512 members, also failed ones, which the agent rejoins after a restart."},
 	{"serf/event-clock", "", "The Lamport time of the next user event, so that no event is delivered again."},
 	{"serf/cluster", "", "The cluster ID, or only the gossip pool before that, with its servers, seeds and " +
-		"neighbours. On a server that a recovery replaced, also the successor."},
+		"neighbours. On a server that a recovery replaced, also the successor. It also names former clusters whose " +
+		"data is gone, and on a server of a secondary datacenter the cluster of the primary."},
 	{"serf/founded", "client agents", "The cluster ID, if that cluster began with 'dns_config.stale_if_error' " +
 		"on by default."},
 	{"serf/upgraded-from", "", "The release that the server was upgraded from, or 'none'. The cluster keeps " +

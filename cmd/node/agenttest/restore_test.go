@@ -82,7 +82,8 @@ func TestSecondaryFollowsARebuiltPrimary(t *testing.T) {
 		follows("192.0.2.99")
 		archive := primary.Get("/v1/snapshot")
 
-		primary.Config = append(primary.Config, fmt.Sprintf(`retry_join_wan = [%q]`, secondary.IP))
+		primary.Config = append(primary.Config, fmt.Sprintf(`retry_join_wan = [%q]`, secondary.IP),
+			fmt.Sprintf("replaces_cluster = %q", primary.clusterID()))
 		wipe(w, primary)
 		first.Leader()
 		register("198.51.100.1")

@@ -13,6 +13,7 @@ import (
 // links has a sentence for each broken connection to another datacenter or to a peer.
 type links struct {
 	unreachable, replication, peerings []string
+	emptied                            []string // the primary datacenter has lost its data
 	exports                            []string // parts of discovery chains that peers ignore
 	unchecked                          []string // the token may not read them
 }
@@ -71,10 +72,17 @@ func (l *links) checkReplication(ctx context.Context, api API, v *view) {
 
 func (l *links) checkReplicationOf(ctx context.Context, api API, v *view, records, path string) {
 	var s struct {
-		SourceDatacenter, LastErrorMessage string
-		LastSuccess, LastError             time.Time
+		SourceDatacenter, LastErrorMessage, LostCluster string
+		LastSuccess, LastError                          time.Time
 	}
-	if get(ctx, api, path, nil, &s) != nil || !s.LastError.After(s.LastSuccess) {
+	if get(ctx, api, path, nil, &s) != nil {
+		return
+	}
+	if s.LostCluster != "" {
+		l.emptied = append(l.emptied, fmt.Sprintf("The primary datacenter %s has lost its data, so %s keeps its CA and "+
+			"the former records. The lost cluster is %s.", s.SourceDatacenter, v.self.Config.Datacenter, s.LostCluster))
+	}
+	if !s.LastError.After(s.LastSuccess) {
 		return
 	}
 	last := "none under this leader"
@@ -106,5 +114,6 @@ func (l *links) checkPeerings(ctx context.Context, api API) {
 
 func unreachableDatacenters(c *cluster) []string { return c.links.unreachable }
 func failingReplication(c *cluster) []string     { return c.links.replication }
+func emptiedPrimary(c *cluster) []string         { return c.links.emptied }
 func failingPeerings(c *cluster) []string        { return c.links.peerings }
 func uncheckedPeerings(c *cluster) []string      { return c.links.unchecked }

@@ -60,6 +60,16 @@ var rules = []rule{
 		"Start its own servers. If the others replace them, set replaces_cluster to the ID of its cluster at those, and " +
 			"reload them: all client agents then follow. To move only this one, run 'PROGRAM join -switch-cluster " +
 			"ADDRESS' there."},
+	{"data-gone", Problem, "A client agent has followed new servers that lack the data of its former cluster.",
+		first(goneData), nil,
+		"If the servers have started without their volumes, stop all of them, and start them with those: that loses " +
+			"the writes since. Otherwise restore a backup. To accept the loss, set replaces_cluster to the lost cluster " +
+			"at the servers, and reload them."},
+	{"primary-emptied", Problem, "The primary datacenter is a new cluster that has restored no backup.",
+		emptiedPrimary, nil,
+		"Start the primary's servers with their former volumes, or restore a backup there. To accept the loss, set " +
+			"replaces_cluster to the lost cluster at the primary's servers, and reload them: the secondaries then delete " +
+			"their former intentions and ACLs, and take the new CA."},
 	{"credentials-refused", Problem, "With secure, the servers at a client agent's retry_join do not have its token.",
 		each(refusedCredentials), nil,
 		"If these servers replace lost ones, restore a snapshot there. If the agent is newer than the snapshot, or " +
@@ -93,9 +103,9 @@ var rules = []rule{
 	{"waits-for-lost", Problem, "A new server does not bootstrap, " +
 		"because the servers of the old cluster may come back.",
 		each(blocked(node.WaitsForLost)), nil,
-		"Start the old servers, or finish their recovery. Only if all are lost for good, set replaces_cluster to that " +
-			"cluster's ID at all new servers, and reload them: SIGHUP needs no token. With secure, empty their data " +
-			"directories and start them instead. They then form an empty cluster: restore a snapshot."},
+		"Start the old servers, or finish their recovery. Only if all are lost for good, stop the new ones, empty their " +
+			"data directories, and put a backup into each as initial.snap. Then start them with replaces_cluster set to " +
+			"that cluster's ID. Without a backup they form an empty cluster."},
 	{"not-bootstrapped", Problem, "A server has neither a leader nor a Raft configuration.",
 		each(blocked(node.NotBootstrapped)), nil,
 		"Set the same bootstrap_expect on all servers, start that many, and let each join another with retry_join. " +
