@@ -7,6 +7,8 @@ import (
 
 	"concord/acl"
 	"concord/catalog"
+	"concord/node"
+	"concord/node/identity"
 	"concord/wire"
 )
 
@@ -37,6 +39,9 @@ func (x *replicaChecker) command() catalog.Command {
 	x.count++
 	number, text := x.rng.IntN(4), fmt.Sprint("version ", x.count)
 	id, name := fmt.Sprintf("20000000-0000-4000-8000-%012d", number), fmt.Sprint("replica-", number)
+	if number == 0 { // this entry is never deleted, and no later cluster has it
+		name = fmt.Sprint(ofOneCluster, len(x.w.past.clusters))
+	}
 	create, grants := x.rng.Chance(1, 2), catalog.Grants{Policies: []catalog.Link{{ID: id}}}
 	if x.rng.Chance(1, 2) {
 		grants = catalog.Grants{}
@@ -51,6 +56,9 @@ func (x *replicaChecker) command() catalog.Command {
 			&catalog.DeleteRole{ID: id}},
 		{&catalog.WriteToken{Create: create, Token: catalog.Token{AccessorID: id, SecretID: replicaSecret(number),
 			Description: text, Grants: grants}}, &catalog.DeleteToken{AccessorID: id}},
+	}
+	if number == 0 {
+		all[0][1] = all[0][0]
 	}
 	if !x.w.Options.ACLs {
 		all = all[:1]
@@ -77,7 +85,9 @@ func (x *replicaChecker) rest() {
 	}
 	x.w.After(19*second, "replica", -1, func() {
 		theirs, own := x.w.replicated(), x.w.other().replicated()
-		if !slices.Equal(theirs, own) {
+		if p := &x.w.past; len(p.clusters) > 0 && len(p.epochs) == 0 { // it was rebuilt, and has restored nothing
+			x.checkKept(theirs, own)
+		} else if !slices.Equal(theirs, own) {
 			x.w.fail("replicas", "only the primary has %q, and only the secondary %q", without(theirs, own), without(own, theirs))
 		}
 		for what := range x.w.stats.Coverage {
@@ -86,6 +96,42 @@ func (x *replicaChecker) rest() {
 			}
 		}
 	})
+}
+
+const ofOneCluster = "of-cluster-"
+
+// noteKept notes an entry that the secondary datacenter has from this primary, which is about to lose its data. A server
+// that has not heard of the cluster yet would take the next one for its first.
+func (w *World) noteKept() {
+	name, other := fmt.Sprint(ofOneCluster, len(w.past.clusters)), w.other()
+	if other == nil || !other.hasEntry(name) {
+		return
+	}
+	for _, h := range other.hosts {
+		if saved, _ := identity.Parse(h.disk.files[node.SavedCluster]); h.server && saved.Primary.Cluster == "" {
+			return
+		}
+	}
+	w.past.kept = append(w.past.kept, name)
+}
+
+func (w *World) hasEntry(name string) bool {
+	answer, _ := w.readLeader(&catalog.ConfigEntriesQuery{}) // without a leader it has none
+	entries, _ := answer.Value.([]*catalog.ConfigEntry)
+	return slices.ContainsFunc(entries, func(e *catalog.ConfigEntry) bool { return e.Name == name })
+}
+
+// checkKept demands the records of an emptied primary and those of the former ones, unless a restore has removed these.
+func (x *replicaChecker) checkKept(theirs, own []string) {
+	w := x.w
+	if missing := without(theirs, own); len(missing) > 0 {
+		w.fail("replicas", "only the rebuilt primary has %q", missing)
+	}
+	for _, name := range w.past.kept {
+		if len(w.past.restores)+len(w.other().past.restores) == 0 && !w.other().hasEntry(name) {
+			w.fail("replicas", "the secondary has deleted the entry %s for a primary that has lost its data", name)
+		}
+	}
 }
 
 func without(list, others []string) []string {

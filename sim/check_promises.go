@@ -109,7 +109,7 @@ of the data would have given the same answers. Without one, a client read old da
 	"query index":          {Correctness, "The index of the answers to a query never goes back in real time."},
 	"recovery":             {Crash, "A server starts again from what is on its disks."},
 	"replay":               {Correctness, "A server that starts again answers nothing from a state older than the one that it had before. If it finds no leader, it may lack its last seconds."},
-	"replicas":             {Correctness, "A secondary datacenter ends with the records of the primary, also after restores and rebuilds."},
+	"replicas":             {Correctness, "A secondary datacenter ends with the records of the primary, also after restores, and keeps those that an emptied primary has lost."},
 	"same outcome":         {Correctness, "An entry has the same result on every server that applies it."},
 	"same state":           {Correctness, "Servers that have applied the same entries have the same state."},
 	"schedule":             {Correctness, "The schedule of faults names only kinds that exist."},

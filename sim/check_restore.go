@@ -22,6 +22,7 @@ type past struct {
 	restores []*restore
 	clusters []formerCluster // that a rebuild has replaced
 	epochs   []epoch         // that restores began in the present cluster
+	kept     []string        // records of those clusters that the secondary datacenter must keep
 }
 
 // restore is an operator's attempt to restore an archive.

@@ -40,6 +40,11 @@ func restoring(seed uint64) Options {
 			o.Faults.Every[kind] = every
 		}
 	}
+	if r := r.Fork("no backups"); r.Chance(1, 4) { // only then does a rebuilt primary stay empty
+		delete(o.Faults.Every, "save")
+		delete(o.Faults.Every, "restore")
+		o.Faults.Every["rebuild"] = r.Duration(10*second, 15*second)
+	}
 	return o
 }
 
@@ -98,6 +103,7 @@ func (n *nemesis) restoreSteps(r *prng.Rand, x *restore, steps [][]byte) {
 // the WAN pool refuses other names until `force-leave -wan`. Often an operator then restores an archive.
 func (n *nemesis) rebuild(r *prng.Rand) string {
 	w := n.w.worlds[0]
+	w.noteKept()
 	for _, h := range w.hosts {
 		h.crash("rebuilt")
 	}
