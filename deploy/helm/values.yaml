@@ -14,6 +14,9 @@ server:
   # To remove servers, first set this to the new number: the surplus ones restart, and leave the cluster when they stop.
   # Then lower replicas by one in each upgrade, and set this to 0 in the last one.
   shrinkTo: 0
+  # Only to rebuild from a backup: an image with sh and tar, such as busybox. Each server with an empty volume then waits
+  # until you have copied initial.snap there. See docs/guides/outage-kubernetes.md.
+  snapshotImage: ""
   storage: 10Gi
   # Empty: that of the Kubernetes cluster.
   storageClass: ""

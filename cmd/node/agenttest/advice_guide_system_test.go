@@ -38,8 +38,8 @@ func TestOutageGuide(t *testing.T) {
 					if b[1] == "" || in.secure {
 						require.Contains(w, r.runBlock(b[2]), b[3])
 					}
-					if strings.Contains(b[2], "snapshot restore") || strings.Contains(b[2], "server 5") {
-						r.requireWhole() // a procedure ends here
+					if procedureEnd.MatchString(b[2]) {
+						r.requireWhole()
 						checks++
 					}
 				}
@@ -61,6 +61,9 @@ type guideReader struct {
 var (
 	// guideBlock has the groups: only with secure, the commands, what they print.
 	guideBlock = regexp.MustCompile("(?s)(only with secure[^\n]*-->\n *)?```sh\n(.*?) *```\n(?:```text\n(.*?)```)?")
+
+	// procedureEnd finds the last block of a restore, a recovery or a rebuild.
+	procedureEnd = regexp.MustCompile(`snapshot restore|server 5|^concord kv get`)
 
 	shellLoop = regexp.MustCompile(`for n in ([\d ]+); do (.*); done`)
 	hostWords = regexp.MustCompile(`\$\(head -1 data(\d)/node-id\)|\bdata(\d)|127\.0\.0\.1(\d):8300`)
@@ -90,6 +93,13 @@ func (r *guideReader) run(command string) (out string) {
 	case verb == "mkdir", strings.HasPrefix(rest, "snapshot agent"): // it catches signals, which a bubble forbids
 	case verb == "concord":
 		return r.concord(rest)
+	case verb == "install":
+		a := r.numbered(rest, `^-m 600 backup.snap data(\d)/initial.snap$`)[0]
+		if a.Running() { // the guide says to stop and empty the replacements
+			r.moveAside(r.hosts...)
+		}
+		r.placeInitial(filepath.Join(r.dir, "backup.snap"), a)
+		r.keys = slices.Clone(r.saved)
 	case verb == "sleep":
 		time.Sleep(time.Second)
 	case verb == "kill":

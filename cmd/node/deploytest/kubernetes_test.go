@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -94,6 +96,20 @@ func (k *kubernetes) start(ordinal int) {
 	p := k.create(fmt.Sprint("concord-server-", ordinal), k.servers().Spec.Template)
 	k.pods[ordinal] = p
 	k.publish()
+	k.resume(p)
+}
+
+// resume starts the server of a pod, unless an init container still waits for one of some files.
+func (k *kubernetes) resume(p *pod) {
+	exists := func(test []string) bool {
+		_, err := os.Stat(filepath.Join(k.claims["data-"+p.Name], test[1]))
+		return err == nil
+	}
+	for _, c := range specOf(k.w, p.template).InitContainers {
+		if !slices.ContainsFunc(regexp.MustCompile(`\[ -e (\S+) \]`).FindAllStringSubmatch(c.Command[2], -1), exists) {
+			return
+		}
+	}
 	if err := p.TryStart(); err != nil {
 		k.w.Note(fmt.Sprint(p.Name, " does not start: ", err))
 	}

@@ -33,7 +33,8 @@ type httpProbe struct {
 }
 
 type podSpec struct {
-	Containers []struct {
+	InitContainers []struct{ Command []string } `yaml:"initContainers"`
+	Containers     []struct {
 		Args []string
 		Env  []struct {
 			Name      string

@@ -124,7 +124,19 @@ func (o *operator) execute(words []string) (out string) {
 		o.stopped = true
 	case is(`kubectl run .* --overrides=(.*) -- .*`):
 		return o.runPod(last[1], words[slices.Index(words, "--")+1:])
-	case is(`helm upgrade concord deploy/helm --reuse-values(?: -f (\S+))?`):
+	case is(`kubectl cp -c snapshot (\S+) (\S+):/var/lib/concord/(\S+)`):
+		text, err := os.ReadFile(filepath.Join(o.dir, last[1]))
+		require.NoError(o.w, err)
+		writeFiles(o.w, o.claims["data-"+last[2]], map[string]string{last[3]: string(text)})
+	case is(`kubectl exec -c snapshot concord-server-(\d) -- mv (\S+) (\S+)`):
+		volume := o.claims[claimOf(ordinal())]
+		require.False(o.w, o.pods[ordinal()].Running(), "the server has not waited for its snapshot")
+		require.NoError(o.w, os.Rename(filepath.Join(volume, last[2]), filepath.Join(volume, last[3])))
+		o.resume(o.pods[ordinal()])
+	case is(`helm upgrade concord deploy/helm --reuse-values(?: -f (\S+))?(?: --set (\S+))?`):
+		if last[2] != "" {
+			o.values = append(o.values, "--set="+last[2])
+		}
 		if last[1] != "" {
 			o.values = append(o.values, "--values="+filepath.Join(o.dir, last[1]))
 		}
@@ -192,9 +204,10 @@ func TestPageRestoresABackup(t *testing.T) {
 
 		o.lose(0, 1, 2)
 		o.follow("Loss of all servers", 0)
-		o.w.Within(patience, "ready servers", func() bool { return o.unready() == 0 })
-		o.follow("Reach a server", 0)
-		o.follow("Restore a backup", 0)
+		o.follow("Loss of all servers", 1)
+		o.requireWhole("precious")
+		require.NotContains(o.w, o.client.Log(), "is gone")
+		o.follow("Loss of all servers", 2)
 		o.requireWhole("precious")
 	})
 }
@@ -276,6 +289,7 @@ func TestPageNamesTheReplacedCluster(t *testing.T) {
 			operateWith(t, secret, 3, func(w *agenttest.World, o *operator) {
 				o.lose(0, 1, 2)
 				o.values = append(o.values, "--set=server.replicas=1")
+				o.page = strings.ReplaceAll(o.page, " --set server.snapshotImage=busybox", "")
 				o.follow("Loss of all servers", 0)
 				time.Sleep(2 * time.Minute)
 				require.False(w, o.client.ready())

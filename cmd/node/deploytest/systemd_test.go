@@ -2,6 +2,7 @@ package deploytest
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -70,4 +71,13 @@ func TestServersStartInTurnUnderSystemd(t *testing.T) {
 		require.True(w, systemctlStart(c.NewServer()), "an empty server waits until it is promoted")
 		requireVoters(w, c.Clients[0], 4)
 	})
+}
+
+func TestUnitsWaitForTheirVolume(t *testing.T) {
+	t.Parallel()
+	for _, unit := range []string{"concord-server", "concord-client", "concord@"} {
+		head, service, _ := strings.Cut(string(shipped(t, "deploy/systemd/"+unit+".service")), "[Service]")
+		state := regexp.MustCompile(`(?m)^StateDirectory=(.*)`).FindStringSubmatch(service)
+		require.Contains(t, head, "\nRequiresMountsFor=/var/lib/"+state[1]+"\n", unit)
+	}
 }

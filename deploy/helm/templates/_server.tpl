@@ -14,6 +14,21 @@ topologySpreadConstraints:
     whenUnsatisfiable: ScheduleAnyway
     labelSelector:
       matchLabels: {{- include "concord.labels" . | nindent 8 }}
+{{- with .Values.server.snapshotImage }}
+initContainers:
+  - name: snapshot
+    image: {{ quote . }}
+    workingDir: /var/lib/concord
+    # The last pause lets the kubectl exec end that has put the file in place.
+    command: [sh, -c, "until [ -e initial.snap ] || [ -e server ]; do sleep 1; done; sleep 1"]
+    securityContext:
+      allowPrivilegeEscalation: false
+      readOnlyRootFilesystem: true
+      capabilities: {drop: [ALL]}
+    volumeMounts:
+      - {name: data, mountPath: /var/lib/concord}
+    resources: {{- toYaml $.Values.server.resources | nindent 6 }}
+{{- end }}
 containers:
   - name: server
     {{- include "concord.agent" . | nindent 4 }}
