@@ -36,14 +36,20 @@ type raftServer struct {
 	ProtocolVersion   string
 	Voter             bool
 	LastIndex         uint64
-	Verification      *Verification `json:",omitempty"`
+	// Verification says whether the server's files are intact. It comes with ?verification, if the server reports it.
+	Verification *Verification `json:",omitempty"`
 }
 
-// Verification is a wire.Verification. A server of the Raft configuration has it with ?verification.
+// Verification is what a server's passes over its own files have found.
 type Verification struct {
-	Age                string
-	Completed, Overdue bool
-	Damaged            []string
+	// Age is the time since the last complete pass, or else since the server's start.
+	Age string
+	// Completed says that a pass has ended since the server's start.
+	Completed bool
+	// Overdue says that no pass has ended for more than a day.
+	Overdue bool
+	// Damaged has any of "state", "log" and "small files".
+	Damaged []string
 }
 
 func (q *request) verificationOf(id string, all []wire.Verification) *Verification {
