@@ -53,6 +53,7 @@ type disk struct {
 	first   uint64
 	entries []raft.Entry // [0] has index first
 	state   state
+	commit  uint64 // see StoreCommit
 
 	base      raft.SnapshotMeta // of the entries before first
 	stateless bool              // the state is lost, and only names the base
@@ -95,7 +96,7 @@ func (s *Server) Start() {
 	st := raft.InitialState{
 		HardState: s.disk.hs, Applied: s.disk.state.index, AppliedTerm: s.disk.state.term,
 		Config: s.disk.state.config, ConfigIndex: s.disk.state.configIndex, FirstIndex: s.disk.first,
-		Receiving: s.disk.receiving, Stateless: s.disk.stateless,
+		Receiving: s.disk.receiving, Stateless: s.disk.stateless, Committed: s.disk.commit,
 	}
 	if behind := st.Applied + 1; behind >= s.disk.first {
 		if skip := behind - s.disk.first; skip < uint64(len(s.disk.entries)) {
@@ -398,6 +399,12 @@ func (s *Server) install(meta *raft.SnapshotMeta, keepsLog bool) {
 
 // Flush makes the state machine durable.
 func (s *Server) Flush() { s.disk.state = s.live }
+
+// StoreCommit stores the commit index for the next start, as far as the disk has its entries.
+func (s *Server) StoreCommit() {
+	st := s.Node.Status()
+	s.disk.commit = min(st.CommitIndex, st.StableIndex)
+}
 
 // Compact deletes the durable log below first, which must be at most one behind the
 // durable state.

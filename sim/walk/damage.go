@@ -11,7 +11,7 @@ import (
 var damaging = []kind{
 	{1, at(anyone, loseState)}, {1, at(leader, loseState)}, {1, at(anyone, loseLog)}, {2, at(anyone, pause)},
 	{2, at(anyone, resume)}, {2, at(anyone, installSpare)}, {2, at(leader, (*world).findSuccessor)},
-	{2, at(anyone, compact)},
+	{2, at(anyone, compact)}, {4, at(anyone, storeCommit)},
 }
 
 // loseState may take the last state. The cluster may then stop, but must stay safe. A state that only failed to read
@@ -26,6 +26,12 @@ func loseState(w *world, s *rafttest.Server) {
 }
 
 func loseLog(w *world, s *rafttest.Server) { w.loseDisk(s, "lose the log", s.LoseLog) }
+
+// storeCommit lets a server restart with a commit index that is ahead of its state.
+func storeCommit(w *world, s *rafttest.Server) {
+	w.note(s, "store the commit index")
+	s.StoreCommit()
+}
 
 func pause(w *world, s *rafttest.Server) {
 	w.note(s, "pause")
