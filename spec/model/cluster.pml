@@ -17,6 +17,7 @@
 //     SNAPSHOTS   a snapshot is installed in two steps. In one step it would do the same as its entries.
 //     SLOW_VOTES  each vote may be a step of its own, and an admission takes two
 //     COMMIT_FILE a server stores its commit index apart from its log, and restarts with it
+//     FOUND_LOGS  a lost log may become readable again, and its server then takes it back
 //     ROLLBACKS   a disk loses its last entry unnoticed, which is outside the fault model
 #include "common.pml"
 
@@ -30,7 +31,7 @@ mtype = {
   vote_on_disk, own_vote_on_disk, acknowledges_durable, keeps_term_and_vote, keeps_log,
   sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation,
   snapshot_is_news__stateless, voter_has_timer__stateless, own_state_is_needed,
-  snapshot_term_on_disk__own_states, starts_committed
+  snapshot_term_on_disk__own_states, starts_committed, keeps_log__found_logs
 };
 
 #include "cluster_state.pml"
@@ -68,6 +69,9 @@ inline storeCommit(s) {
 
 inline loseDisk() {
   printf("loseDisk %c\n", NAME(self));
+#if FOUND_LOGS
+  copy(ASIDE(self), DISK(self));
+#endif
   stepDown(self);
   term[self] = 0; voted[self] = false; last[self] = 0; storedCommit[self] = 0;
   stateless = stateless & ~ONLY(self);
@@ -76,6 +80,17 @@ inline loseDisk() {
   forming = forming & ~ONLY(self);
   lost = lost | ONLY(self);
   WHEN(LOST_DISKS != ANY, lostDisks++)
+}
+
+// The server gets its former term and vote back, too. The empty disk that has stood in must still have no entry.
+#define MAY_TAKE_LOG_BACK (last[ASIDE(self)] > 0 && RULE(keeps_log__found_logs, last[DISK(self)] == 0))
+
+inline takeLogBack() {
+  printf("takeLogBack %c\n", NAME(self));
+  stepDown(self);
+  copy(DISK(self), ASIDE(self));
+  dropAside(self);
+  restart()
 }
 
 // Elections. There are no timers and no pre-votes: they can only prevent a campaign.
@@ -356,6 +371,9 @@ proctype server() {
   :: STEP_WITH(AMONG_32, MAY_BEGIN_INSTALL, beginInstall)
   :: STEP(installing[self], install())
   :: STEP(installing[self], printf("abandonInstall %c\n", NAME(self)); installing[self] = 0)
+#endif
+#if FOUND_LOGS
+  :: STEP(MAY_TAKE_LOG_BACK, takeLogBack())
 #endif
 #if STATELESS
   :: STEP(MAY_LOSE_STATE, loseState())

@@ -17,7 +17,10 @@
 // A server's log is a prefix of the log of the leader that has made its last entry, so one position describes it. That
 // is Log Matching, which checkAppend checks before a step relies on it.
 #define DISK(s) ((s) + SLOW_DISKS * SERVERS) // where these arrays have the durable state of a server
-byte last[DISK(SERVERS)], term[DISK(SERVERS)], voted[DISK(SERVERS)], admittedAt[DISK(SERVERS)];
+#define ASIDE(s) (DISK(s) + FOUND_LOGS * SERVERS) // and the one that it has lost last
+byte last[ASIDE(SERVERS)], term[ASIDE(SERVERS)], voted[ASIDE(SERVERS)], admittedAt[ASIDE(SERVERS)];
+
+inline dropAside(s) { last[ASIDE(s)] = 0; term[ASIDE(s)] = 0; voted[ASIDE(s)] = false; admittedAt[ASIDE(s)] = 0 }
 
 inline copy(to, from) {
   last[to] = last[from]; term[to] = term[from]; voted[to] = voted[from]; admittedAt[to] = admittedAt[from]
@@ -118,6 +121,9 @@ inline adoptTerm(s, t) {
 
 // States that differ only in what no rule will read again become equal.
 inline forgetDetails(s) {
+#if FOUND_LOGS
+  WHEN(last[ASIDE(s)] == 0 || last[DISK(s)] > 0 && !WAIVED(keeps_log__found_logs), dropAside(s));
+#endif
   WHEN(last[DISK(s)] > 0, forming = forming & ~ONLY(s); lost = lost & ~ONLY(s));
   WHEN(last[DISK(s)] >= admittedAt[s], admittedAt[s] = 0; admittedAt[DISK(s)] = 0);
   for (i : 1 .. TERMS) { WHEN(MATCHED(i, s) > 0 && MATCHED(i, s) <= committed[i], MATCHED(i, s) = 1) }
