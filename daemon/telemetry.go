@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"runtime"
-	"sync"
 	"time"
 
 	"concord/catalog"
@@ -47,12 +46,12 @@ var (
 type reports struct {
 	agent *Agent
 
-	mu    sync.Mutex
-	load  node.Load    // is counted already
-	lan   gossip.Stats // likewise
-	work  runner.Work  // likewise
-	at    time.Time    // when it was counted
-	led   uint64       // is the last term in which this server was the leader
+	turn  chan struct{} // is held while gauges waits for the state; a mutex would stop the clock of a test
+	load  node.Load     // is counted already
+	lan   gossip.Stats  // likewise
+	work  runner.Work   // likewise
+	at    time.Time     // when it was counted
+	led   uint64        // is the last term in which this server was the leader
 	usage usage
 
 	lanTraffic, wanTraffic traffic // are counted already
@@ -66,7 +65,7 @@ func (a *Agent) openReports() error {
 	var err error
 	cfg := a.cfg.Telemetry
 	cfg.Bare = bareGauges
-	a.report, err = telemetry.NewReporter(cfg, (&reports{agent: a}).gauges)
+	a.report, err = telemetry.NewReporter(cfg, (&reports{agent: a, turn: make(chan struct{}, 1)}).gauges)
 	if err != nil {
 		return err
 	}
@@ -78,8 +77,8 @@ func (a *Agent) openReports() error {
 func (r *reports) gauges(set telemetry.Set) {
 	ctx, cancel := context.WithTimeout(r.agent.ctx, 2*time.Second)
 	defer cancel()
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.turn <- struct{}{}
+	defer func() { <-r.turn }()
 	r.runtime(set)
 	r.resources(set)
 	set("xds.server.streams", "Open xDS streams from proxies to this agent.",
