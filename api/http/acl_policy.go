@@ -74,7 +74,15 @@ func writePolicy(q *request) (any, error) {
 	if p.ID, p.Compiled = q.arg, rules; create {
 		p.ID = uuid.NewString()
 	}
-	return writeRecord[catalog.Policy](q, &catalog.WritePolicy{Policy: p, Create: create})
+	written, err := writeRecord[catalog.Policy](q, &catalog.WritePolicy{Policy: p, Create: create})
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range policy.Ignored(p.Rules) { // a strict client would refuse another field in the body
+		q.w.Header().Add("X-Concord-Warning", w.Message)
+		q.s.log.Warn("http: a part of an ACL policy has no effect", "policy", p.Name, "warning", w.Message)
+	}
+	return written, nil
 }
 
 func deletePolicy(q *request) (any, error) {

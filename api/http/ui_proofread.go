@@ -100,6 +100,8 @@ func proofreadPolicy(text []byte) *misprint {
 	wrong := misprintWithoutPlace(err)
 	if err != nil {
 		wrong.Line, wrong.Column = policy.Place(err)
+	} else if ignored := policy.Ignored(string(text)); len(ignored) > 0 {
+		wrong = &misprint{ignored[0].Line, ignored[0].Column, ignored[0].Message}
 	}
 	return wrong
 }

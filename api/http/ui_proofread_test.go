@@ -26,6 +26,8 @@ func TestProofread(t *testing.T) {
 		{"policy", `key "a" { policy = "read" }`, []misprint{}},
 		{"policy", "acl = \"read\"\nkey \"a\" {\n  policy = \"reed\"\n}",
 			[]misprint{{3, 3, `Invalid key policy: "a" has the policy "reed", which must be read, list, write or deny`}}},
+		{"policy", "\nacls = \"deny\"",
+			[]misprint{{2, 1, `The unknown kind of rule "acls" is ignored: it neither grants nor denies anything`}}},
 		{"policy", "\noperator = \"list\"", []misprint{{2, 1, `Invalid operator policy: "list"`}}},
 		{"policy", "node \"a\" {\n",
 			[]misprint{{2, 2, "Failed to parse ACL rules: At 2:2: object expected closing RBRACE got: EOF"}}},

@@ -27,14 +27,17 @@ type Survey struct {
 	Guarded archive.Faults
 	// Replaced are settings of the state before the restore, and what has become of them.
 	Replaced archive.Faults
+	// Revived are tokens that were deleted, and are valid again.
+	Revived archive.Faults
 
+	accessors   []string // of all revived tokens
 	datacenters []string // of Consul's federation
 }
 
 // Of surveys a state. Concord has accepted all that is in its own snapshots, so there it only tells what is missing.
 func Of(state *archive.State) *Survey {
-	s := &surveyor{Survey: Survey{Missing: state.Missing, Replaced: state.Replaced, datacenters: state.Datacenters()},
-		state: state}
+	s := &surveyor{Survey: Survey{Missing: state.Missing, Replaced: state.Replaced, datacenters: state.Datacenters(),
+		Revived: state.Revived, accessors: state.RevivedAccessors}, state: state}
 	if state.OfConsul() {
 		s.entries()
 		s.authMethods()
@@ -43,6 +46,12 @@ func Of(state *archive.State) *Survey {
 	}
 	return &s.Survey
 }
+
+// RevivedHeading begins the last part of a survey, which is no exception from the snapshot.
+const RevivedHeading = "Warning: These tokens are valid again. The agent's log has the accessor IDs of all:"
+
+// accessorsPerLine keeps a line of the log short enough for syslog.
+const accessorsPerLine = 100
 
 // part is a list with its heading for people, and its event for logs.
 type part struct {
@@ -57,6 +66,7 @@ func (s *Survey) parts() []part {
 		{"Restored, but new instances need another permission:", "new instances of restored proxies need mesh:write",
 			s.Guarded},
 		{"Settings from before the restore:", "the snapshot lacks settings from before the restore", s.Replaced},
+		{RevivedHeading, "the restore has made deleted tokens valid again", s.Revived},
 	}, func(p part) bool { return len(p.faults) == 0 })
 }
 
@@ -84,6 +94,9 @@ func (s *Survey) Log(log hclog.Logger, component string) {
 		for _, f := range p.faults {
 			log.Warn(component+": "+p.event, "kind", f.Kind, "count", f.Count, "records", f.Records)
 		}
+	}
+	for ids := range slices.Chunk(s.accessors, accessorsPerLine) {
+		log.Warn(component+": revived tokens: delete those that you had revoked", "accessors", ids)
 	}
 }
 

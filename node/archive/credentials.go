@@ -31,8 +31,6 @@ var (
 	errTokenDropped = errors.New("it was not kept, because an earlier restore may have brought it from another cluster")
 	errTokenRevoked = errors.New("it was deleted since the snapshot, and stays deleted: to admit that agent again, " +
 		"run `invite` on a server, and restart the agent with the new join secret")
-	errTokenRevived = errors.New("the cluster did not have it, and now it is valid: " +
-		"delete it if you had revoked that agent")
 )
 
 // keepCredentials adds the credentials that the cluster has issued to the state, and leaves out revoked ones.
@@ -46,7 +44,7 @@ func (s *State) keepCredentials(ctx context.Context, c Cluster) error {
 	case err != nil && s.Credentials.Optional:
 		s.Replaced.Add(Record{Type: kindToken}.Kind(), "All", fmt.Errorf("they could not be read (%w), so an agent "+
 			"whose token from auto_config is newer than the snapshot has lost it: remove its auto-config.json, and "+
-			"restart it with a valid intro token", err))
+			"restart it with a valid intro token. Tokens that were deleted since the snapshot are valid again", err))
 		return nil
 	case err != nil:
 		return fmt.Errorf("read the agents' tokens, which a restore has to keep: %w", err)
@@ -57,6 +55,7 @@ func (s *State) keepCredentials(ctx context.Context, c Cluster) error {
 	}
 	x.keepIssued(saved.([]*catalog.Token))
 	x.leaveOutRevoked(saved.([]*catalog.Token))
+	x.listRevived(saved.([]*catalog.Token))
 	if len(x.added) > 0 {
 		s.least = index + leap // the writes that come during the restore do not reach it, so it is the restore's index
 	}
@@ -115,7 +114,7 @@ func (x *exchange) keepIssued(saved []*catalog.Token) {
 		issued, same, rival := t.CreateIndex >= x.restored, secrets[t.SecretID], accessors[t.AccessorID]
 		switch {
 		case !issued && same == nil:
-			x.note("", t, errTokenDropped)
+			x.note(t, errTokenDropped)
 		case !issued:
 		case same != nil && same == rival:
 			// The cluster had issued it when it saved the archive, and so all tokens that it had created later.
@@ -128,7 +127,7 @@ func (x *exchange) keepIssued(saved []*catalog.Token) {
 				}
 			}
 			if x.added = append(x.added, t); same == nil {
-				x.note("", t, errTokenKept)
+				x.note(t, errTokenKept)
 			}
 		}
 	}
@@ -144,16 +143,14 @@ func (x *exchange) leaveOutRevoked(saved []*catalog.Token) {
 		case !x.s.Credentials.OfAgent(t) || secrets[t.SecretID] != nil || replaced[t.AccessorID] != nil:
 		case x.own && t.CreateIndex >= x.keptFrom:
 			x.removed = append(x.removed, t)
-			x.note("", t, errTokenRevoked)
-		case x.restored != 0 || x.s.Cluster == "": // the cluster may have had it before
-			x.note("revived ", t, errTokenRevived)
+			x.note(t, errTokenRevoked)
 		}
 	}
 }
 
-// note reports on a token. Each prefix gets a list of its own.
-func (x *exchange) note(prefix string, t *catalog.Token, why error) {
-	x.s.Replaced.Add(prefix+Record{Type: kindToken}.Kind(), titleOf(t.Description, t.AccessorID), why)
+// note reports on a token.
+func (x *exchange) note(t *catalog.Token, why error) {
+	x.s.Replaced.Add(Record{Type: kindToken}.Kind(), titleOf(t.Description, t.AccessorID), why)
 }
 
 func lookUp(tokens []*catalog.Token) (byAccessor, bySecret map[string]*catalog.Token) {

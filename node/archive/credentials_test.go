@@ -69,7 +69,7 @@ func (c withID) restore(t *testing.T, file []byte, credentials *Credentials, wan
 	s.Credentials = credentials
 	require.NoError(t, s.Restore(t.Context(), c))
 	require.ElementsMatch(t, want, c.tokens(t))
-	return fmt.Sprint(s.Replaced)
+	return fmt.Sprint(s.Replaced, s.Revived, s.RevivedAccessors)
 }
 
 func (c withID) tokens(t *testing.T) (all []string) {
@@ -175,4 +175,29 @@ func TestKeptAgentsLeaveTheBootstrapOpen(t *testing.T) {
 	c.restore(t, withTokens(t, "B").save(t), &Credentials{OfAgent: begins("none"), OfCluster: begins("agent")}, "agent")
 	require.Empty(t, c.do(&catalog.BootstrapACL{Token: catalog.Token{AccessorID: uuid.NewString(),
 		SecretID: uuid.NewString()}}).Err)
+}
+
+func TestRestoreListsRevivedTokens(t *testing.T) {
+	t.Parallel()
+	plain := &Credentials{OfAgent: begins("none"), OfCluster: begins("none")}
+	all := []string{"kept"}
+	for i := range maxNamed + 2 {
+		all = append(all, fmt.Sprint("app-", i))
+	}
+	c, rebuilt := withTokens(t, "A", all...), withTokens(t, "B")
+	backup := c.save(t)
+	require.NotContains(t, rebuilt.restore(t, backup, plain, all...), "revived", "a new cluster has revoked nothing")
+	for _, c := range []withID{c, rebuilt} {
+		for _, name := range all[1:] {
+			c.revoke(t, name)
+		}
+		c.issue(t, "app-0=with another secret")
+		report := c.restore(t, backup, plain, all...)
+		require.Regexp(t, `(?s)102 revived .*and 2 more`, report)
+		for _, name := range all[1:] {
+			require.Contains(t, report, uuid.NewSHA1(uuid.NameSpaceDNS, []byte(name)).String())
+			require.NotContains(t, report, uuid.NewSHA1(uuid.NameSpaceURL, []byte(name)).String())
+		}
+		require.NotContains(t, c.restore(t, backup, plain, all...), "revived")
+	}
 }

@@ -17,6 +17,9 @@ type State struct {
 	Missing Faults
 	// Replaced says what Restore has made of settings of the replaced state that should outlast it.
 	Replaced Faults
+	// Revived names the first tokens that Restore has made valid again, and RevivedAccessors has all.
+	Revived          Faults
+	RevivedAccessors []string
 	// Initial tells that this is the first state of a cluster, which has answered nobody yet.
 	Initial bool
 	// Credentials are the tokens that Restore keeps of the state that it replaces; nil: none.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"concord/acl/policy"
 	"concord/catalog"
 )
 
@@ -82,6 +83,17 @@ func (f *policyFlags) fill(c *call, p *shownPolicy) error {
 	return nil
 }
 
+// warnAfter names the rules without an effect, unless the write has failed. It reads them itself, because an agent of
+// an earlier release does not warn.
+func (p *shownPolicy) warnAfter(c *call, failure error) error {
+	if failure == nil {
+		for _, w := range policy.Ignored(p.Rules) {
+			c.ui.Warn("Warning: " + w.Message + ".")
+		}
+	}
+	return failure
+}
+
 func createPolicy(fs *flag.FlagSet) func(*call) error {
 	var f policyFlags
 	f.flags(fs)
@@ -94,7 +106,7 @@ func createPolicy(fs *flag.FlagSet) func(*call) error {
 		if err := f.fill(c, p); err != nil {
 			return err
 		}
-		return policies.create(c, &f.output, p)
+		return p.warnAfter(c, policies.create(c, &f.output, p))
 	}
 }
 
@@ -156,6 +168,6 @@ func updatePolicy(fs *flag.FlagSet) func(*call) error {
 		if err := f.fill(c, p); err != nil {
 			return err
 		}
-		return policies.update(c, &f.output, id, p)
+		return p.warnAfter(c, policies.update(c, &f.output, id, p))
 	}
 }

@@ -204,12 +204,15 @@ func (c *call) restore(from io.Reader) error {
 	defer reportHistory()
 	defer answer.Close()
 	missing, _ := io.ReadAll(io.LimitReader(answer, maxMissing))
-	if len(missing) == 0 {
+	report := strings.TrimSpace(string(missing))
+	if report == "" || strings.HasPrefix(report, survey.RevivedHeading) {
 		c.ui.Output("Restored snapshot")
-		return nil
+	} else {
+		c.ui.Output("Restored snapshot, with exceptions")
 	}
-	c.ui.Output("Restored snapshot, with exceptions")
-	c.ui.Warn(strings.TrimSpace(string(missing)))
+	if report != "" {
+		c.ui.Warn(report)
+	}
 	return nil
 }
 
@@ -228,4 +231,4 @@ func surveyFile(f *os.File) (*survey.Survey, error) {
 }
 
 // maxMissing bounds the list of what was not restored.
-const maxMissing = 64 << 10
+const maxMissing = 1 << 20
