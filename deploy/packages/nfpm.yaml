@@ -29,6 +29,9 @@ contents:
   - {src: "deploy/systemd/*.service", dst: /usr/lib/systemd/system/, file_info: {mode: 0644}}
   - {src: deploy/systemd/90-concord.preset, dst: /usr/lib/systemd/system-preset/90-concord.preset, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/concord/copyright, file_info: {mode: 0644}}
+  # An operator needs the outage guide on the host, with the pages that it links to.
+  - {src: "docs/*.md", dst: /usr/share/doc/concord/, file_info: {mode: 0644}}
+  - {src: "docs/guides/*.md", dst: /usr/share/doc/concord/guides/, file_info: {mode: 0644}}
   # The units make it, too. Other agents start without it, and their user may not create it.
   - {dst: /var/lib/concord, type: dir, file_info: {mode: 0700, owner: concord, group: concord}}
   # Only root changes the settings, and no other user reads them, since there may be keys and tokens.

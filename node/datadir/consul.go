@@ -16,6 +16,11 @@ const takeOver = "To migrate the state, start Consul again and follow the guide 
 	"followers, and run `consul snapshot save -stale consul.snap` on the former leader. Then stop it, " +
 	"rename the directory %s, start this server, and run `snapshot restore consul.snap`."
 
+// startedAgain puts the harmless remedy first. A Consul that starts after the migration forms an empty cluster.
+const startedAgain = "If Consul was started by mistake, as by a reboot, its state lacks your data: do not restore it. " +
+	"Run `systemctl mask --now consul`, move the directory %s aside, and start this server. Only if you had rolled " +
+	"back to Consul on purpose, move the directory server aside instead, and follow the guide \"Migrate from Consul\" again"
+
 // CheckConsul refuses a directory where an empty or an older state would hide that of a Consul server. Call it for a
 // server that may form a new cluster. Concord has its own files in other places, so Consul can start there again.
 func (d *Dir) CheckConsul() error {
@@ -34,8 +39,7 @@ func (d *Dir) CheckConsul() error {
 			" To start without the state, only rename the directory", ErrConsul, found, raft)
 	}
 	if theirs.After(changed(ours)) {
-		return fmt.Errorf("%w: %s is newer than the state of this server. "+takeOver+
-			" To continue with the older state, only rename the directory", ErrConsul, found, raft)
+		return fmt.Errorf("%w: %s is newer than the state of this server. "+startedAgain, ErrConsul, found, raft)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"syscall"
 	"testing"
 	"time"
@@ -286,6 +287,13 @@ func TestStateOfConsul(t *testing.T) {
 	require.NoError(t, check(path), "the server has a state of its own")
 	at(time.Now().Add(time.Minute))
 	require.ErrorContains(t, check(path), "is newer than the state of this server")
+	advice := check(path).Error()
+	require.NotContains(t, advice, "snapshot restore", "Consul's state may be empty")
+	named := regexp.MustCompile(`move the directory (\S+) aside, and start this server`).FindStringSubmatch(advice)
+	require.Len(t, named, 2, advice)
+	require.NoError(t, os.Rename(named[1], named[1]+".aside"))
+	require.NoError(t, check(path))
+	require.DirExists(t, filepath.Join(path, "server", "raft"))
 }
 
 // A child process has a copy of each descriptor between its fork and its exec.
