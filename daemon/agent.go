@@ -80,6 +80,8 @@ type Agent struct {
 	foreign foreign
 	initial initialSnapshot
 	renewer renewer
+	refusal atomic.Pointer[refusal]
+	rival   atomic.Pointer[rival]
 	dns     []*dnsapi.Server
 
 	verifier *verifier // nil unless this is a server with a data directory
@@ -135,6 +137,7 @@ func Start(cfg Config) (*Agent, error) {
 	a.joinAtStart()
 	if a.cfg.Node.Server {
 		go a.followRateLimit()
+		go a.watchRefusals()
 	}
 	if a.cfg.Expiry.Log {
 		go a.watchCertificates()
@@ -152,6 +155,7 @@ func Start(cfg Config) (*Agent, error) {
 		go a.welcomeOperator()
 	} else if a.cfg.Secure {
 		go a.renewer.run(a)
+		go a.watchRivals()
 	}
 	a.log.Info("agent: Consul agent running!") // scripts wait for these words
 	return a, nil

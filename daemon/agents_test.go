@@ -290,7 +290,7 @@ func TestGauges(t *testing.T) {
 	server, client := pair(t, func(*Config) {})
 	gauges := func(a *Agent) map[string]float64 {
 		out := map[string]float64{}
-		r := &reports{agent: a}
+		r := newReports(a)
 		r.gauges(func(name, _ string, value float64, _ ...telemetry.Label) { out[name] = value })
 		return out
 	}

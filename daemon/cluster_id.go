@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -161,7 +162,7 @@ func (a *Agent) resolveAgain(log hclog.Logger, j Joining, wan bool) []netip.Addr
 // clusterStats names the agent's cluster, and the servers of others that it has refused, as NAME@IP=CLUSTER. It
 // also names the servers that it refuses in the WAN pool, and those that refuse it, and why it is in no working
 // cluster.
-func clusterStats(n *node.Node) map[string]string {
+func (a *Agent) clusterStats(n *node.Node) map[string]string {
 	stats := map[string]string{"cluster_id": string(n.Cluster())}
 	add := func(key, item string) { stats[key] = strings.TrimPrefix(stats[key]+","+item, ",") }
 	for _, o := range n.OtherServers() {
@@ -169,6 +170,10 @@ func clusterStats(n *node.Node) map[string]string {
 		if o.Related {
 			add("related_clusters", string(o.Cluster))
 		}
+	}
+	if r := a.rival.Load(); r.recent() && r.Cluster != n.Cluster() {
+		add("other_clusters", fmt.Sprintf("a server that %s reaches@%s=%s", url.QueryEscape(r.witness), r.Server, r.Cluster))
+		add("related_clusters", string(r.Cluster))
 	}
 	for _, r := range n.WANRefusals() {
 		add(map[bool]string{false: "wan_refused", true: "wan_refused_by"}[r.ByIt], r.Server)
@@ -179,7 +184,7 @@ func clusterStats(n *node.Node) map[string]string {
 	if lost := n.LostCluster(); lost != "" {
 		stats["lost_cluster"] = string(lost)
 	}
-	if b := n.Blocker(); b.Kind != "" {
+	if b := a.blocker(n); b.Kind != "" {
 		stats["blocker"], stats["blocker_cause"], stats["blocker_remedy"] = string(b.Kind), b.String(), b.Remedy
 	}
 	return stats

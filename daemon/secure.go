@@ -104,7 +104,8 @@ func (a *Agent) openGatekeeper() (func(net.Conn), error) {
 		return nil, nil
 	}
 	d := &admission.Gatekeeper{Folder: admission.In(a.cfg.DataDir), Datacenter: a.cfg.Node.Datacenter,
-		GossipKey: a.gossipKey, Token: a.tokenFor, TokenOf: a.tokenOf}
+		GossipKey: a.gossipKey, Token: a.tokenFor, TokenOf: a.tokenOf, Cluster: a.clusterID, OnRival: a.noteRival,
+		InQuorum: func() bool { _, is := a.standing(); return is }}
 	return func(c net.Conn) { d.Serve(a.ctx, c) }, d.Open(a.log)
 }
 

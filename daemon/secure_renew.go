@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -42,18 +43,22 @@ type renewer struct {
 
 func (r *renewer) run(a *Agent) {
 	r.agent, r.invitation = a, a.cfg.Invitation
-	r.served, r.certified = time.Now(), time.Now()
+	started, asked := time.Now(), false
+	r.served, r.certified = started, started
 	for pause := renewMin; ; {
 		lost, cutOff := r.look()
 		switch {
 		case a.leaving.Load():
 			return
-		case !cutOff && !r.moving && r.invitation == nil:
-			r.refusal.Store(nil)
-			pause = renewMin
-		default:
+		case cutOff || r.moving || r.invitation != nil:
 			r.report(r.renew(lost), cutOff)
 			pause = min(2*pause, renewMax)
+		case r.served.After(started):
+			r.refusal.Store(nil)
+			pause = renewMin
+		case !asked && time.Since(started) >= renewMin: // whoever has just started the agent wants to know of a refusal
+			asked = true
+			r.report(r.renew(false), false)
 		}
 		if !sleep.For(a.ctx, pause/2+rand.N(pause/2)) {
 			return
@@ -86,13 +91,13 @@ func (a *Agent) hasCertificate() bool {
 // moves the agent to another cluster.
 func (r *renewer) renew(lost bool) error {
 	a := r.agent
-	had, err := admission.In(a.cfg.DataDir).Member()
-	if err != nil || had == nil {
+	renewal, err := a.renewal()
+	if err != nil {
 		return err
 	}
-	addrs, unresolved := a.serversToAsk()
-	renewal := admission.Renewal{Member: had, Node: a.cfg.Node.Name, ID: a.id, Datacenter: a.cfg.Node.Datacenter,
-		Invitation: r.invitation, Network: a.leavingFrom(a.cfg.BindLAN)}
+	had := renewal.Member
+	renewal.Invitation = r.invitation
+	addrs, unresolved := a.gossipAddresses(a.cfg.LAN.Retry)
 	got, from, err := renewal.Ask(a.ctx, addrs)
 	if err != nil {
 		return errors.Join(err, unresolved)
@@ -122,8 +127,18 @@ func (r *renewer) renew(lost bool) error {
 	return err
 }
 
-func (a *Agent) serversToAsk() (addrs []string, err error) {
-	found, err := a.resolve(a.ctx, a.cfg.LAN.Retry, a.cfg.SerfPort)
+// renewal lets this agent prove its membership to servers.
+func (a *Agent) renewal() (*admission.Renewal, error) {
+	m, err := admission.In(a.cfg.DataDir).Member()
+	if m == nil {
+		return nil, cmp.Or(err, errors.New("secure/member.json is missing"))
+	}
+	return &admission.Renewal{Member: m, Node: a.cfg.Node.Name, ID: a.id, Datacenter: a.cfg.Node.Datacenter,
+		Network: a.leavingFrom(a.cfg.BindLAN)}, nil
+}
+
+func (a *Agent) gossipAddresses(hosts []string) (addrs []string, err error) {
+	found, err := a.resolve(a.ctx, hosts, a.cfg.SerfPort)
 	for _, at := range found {
 		addrs = append(addrs, at.String())
 	}
@@ -140,7 +155,7 @@ func (r *renewer) adopt(had, got *admission.Member) (rekeyed bool, err error) {
 	case <-a.ctx.Done():
 		return false, a.ctx.Err()
 	}
-	ring, err := gossip.NewKeyring(got.GossipKey)
+	_, err = gossip.NewKeyring(got.GossipKey) // the agent would not start with an invalid one
 	if err == nil {
 		err = r.signer.Trust(got)
 	}
@@ -154,13 +169,10 @@ func (r *renewer) adopt(had, got *admission.Member) (rekeyed bool, err error) {
 		return false, err
 	}
 	a.tokens.configureAgent(got.Token)
-	err = a.runner.Call(a.ctx, func(n *node.Node) {
-		n.WithAgent(a.tellTokens)
-		if rekeyed = !slices.Contains(n.Keys().LANKeys(), got.GossipKey); rekeyed {
-			n.ReplaceLANKeys(ring)
-		}
-	})
-	return rekeyed, err
+	if err := a.runner.Call(a.ctx, func(n *node.Node) { n.WithAgent(a.tellTokens) }); err != nil {
+		return false, err
+	}
+	return a.useGossipKey(got.GossipKey)
 }
 
 // certify asks for a certificate at once. Agent.enroll may be in a pause of a minute, and takes over after it.

@@ -104,7 +104,7 @@ func (a *Agent) Self(ctx context.Context) (map[string]any, error) {
 		own, known, meta = localStats(n.Agent()), len(n.Datacenters()), n.Agent().Meta()
 		maps.Copy(own, a.renewer.stats())
 		st, _ = n.RaftStatus()
-		holders, identity = holderStats(n.Holders()), clusterStats(n)
+		holders, identity = holderStats(n.Holders()), a.clusterStats(n)
 		leader = string(n.LeaderAddr())
 		n.WithAgent(func(now time.Duration, _ *local.State) { contact = now - st.LastContact })
 	})

@@ -58,6 +58,8 @@ type reports struct {
 	collections            uint32  // of garbage, likewise
 }
 
+func newReports(a *Agent) *reports { return &reports{agent: a, turn: make(chan struct{}, 1)} }
+
 // Metrics reports what the agent counts and times.
 func (a *Agent) Metrics() *telemetry.Reporter { return a.report }
 
@@ -65,7 +67,7 @@ func (a *Agent) openReports() error {
 	var err error
 	cfg := a.cfg.Telemetry
 	cfg.Bare = bareGauges
-	a.report, err = telemetry.NewReporter(cfg, (&reports{agent: a, turn: make(chan struct{}, 1)}).gauges)
+	a.report, err = telemetry.NewReporter(cfg, newReports(a).gauges)
 	if err != nil {
 		return err
 	}

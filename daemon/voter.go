@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	httpapi "concord/api/http"
 	"concord/internal/sleep"
 	"concord/node"
 )
@@ -38,7 +39,12 @@ func (a *Agent) Ready(ctx context.Context, voter bool) error {
 		return errors.New("the servers have not loaded " + initialFile + " yet")
 	}
 	var reason error
-	if err := a.runner.Call(ctx, func(n *node.Node) { reason = n.Ready(voter) }); err != nil {
+	err := a.runner.Call(ctx, func(n *node.Node) {
+		if reason = n.Ready(voter); reason != nil {
+			reason = &httpapi.Unready{Reason: reason, Blocker: a.publicBlocker(n)}
+		}
+	})
+	if err != nil {
 		return err
 	}
 	return reason

@@ -44,6 +44,25 @@ func readSelf(q *request) (any, error)    { return q.agent().Self(q.r.Context())
 func readHost(q *request) (any, error)    { return q.agent().Host(q.r.Context()) }
 func readVersion(q *request) (any, error) { return q.agent().Version(), nil }
 
+// Unready is why an agent is not ready. Blocker is the name of doctor's finding, if the agent knows it. Anybody may
+// learn that name, because such an agent may be unable to check a token.
+type Unready struct {
+	Reason  error
+	Blocker string
+}
+
+func (u *Unready) Error() string { return u.Reason.Error() }
+
+// BlockerHeader has Unready.Blocker.
+const BlockerHeader = "X-Concord-Blocker"
+
+// The blockers that package node does not know, because connections are not its concern.
+const (
+	KeyRefused         = "key-refused"
+	CertificateRefused = "certificate-refused"
+	CredentialsRefused = "credentials-refused"
+)
+
 // readReadiness is the readiness probe. It reads nothing at the servers, so neither a token nor a rate limit fails it.
 func readReadiness(q *request) (any, error) {
 	voter, err := q.flag("voter")
@@ -51,6 +70,9 @@ func readReadiness(q *request) (any, error) {
 		return nil, err
 	}
 	if reason := q.agent().Ready(q.r.Context(), voter); reason != nil {
+		if u := new(Unready); errors.As(reason, &u) && u.Blocker != "" {
+			q.w.Header().Set(BlockerHeader, u.Blocker)
+		}
 		return nil, &status{http.StatusServiceUnavailable, "This agent is not ready: " + reason.Error()}
 	}
 	return true, nil

@@ -10,9 +10,11 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"concord/ca"
+	"concord/node/clusterid"
 	"concord/transport/network"
 )
 
@@ -36,20 +38,26 @@ type question struct {
 	// ByToken tells that a client agent proves its token, and not a join secret. NodeID comes from an agent that runs.
 	ByToken bool   `json:",omitempty"`
 	NodeID  string `json:",omitempty"`
+	// ByAuthority tells that a server proves the key of the agent CA, to get the gossip key.
+	ByAuthority bool `json:",omitempty"`
+	// Compares tells that a client agent only wants to know the cluster. Rival is another one that it has found.
+	Compares bool  `json:",omitempty"`
+	Rival    *Side `json:",omitempty"`
 }
 
 type answer struct {
 	Verdict verdict
-	Proof   []byte  `json:",omitempty"` // comes with wait and welcome, which count only with it
-	ID      string  `json:",omitempty"` // of a server that waits for others itself
-	Member  *Member `json:",omitempty"`
+	Proof   []byte       `json:",omitempty"` // comes with wait and welcome, which count only with it
+	ID      string       `json:",omitempty"` // of a server that waits for others itself
+	Member  *Member      `json:",omitempty"`
+	Cluster clusterid.ID `json:",omitempty"` // for a question that compares
 }
 
 type verdict string
 
 const (
 	welcome     verdict = "welcome"
-	wait        verdict = "wait" // there is no cluster yet
+	wait        verdict = "wait" // there is no working cluster yet
 	closed      verdict = "closed"
 	stranger    verdict = "stranger"
 	noToken     verdict = "no-token" // in place of stranger, for a question by token
@@ -150,6 +158,17 @@ func ask(ctx context.Context, n network.Network, addr string, s Secret, q questi
 		return nil, errVerdict
 	}
 	return a, nil
+}
+
+// askAll puts one question to several agents at once.
+func askAll(addrs []string, ask func(addr string) (*answer, error)) ([]*answer, []error) {
+	answers, errs := make([]*answer, len(addrs)), make([]error, len(addrs))
+	var wg sync.WaitGroup
+	for i, addr := range addrs {
+		wg.Go(func() { answers[i], errs[i] = ask(addr) })
+	}
+	wg.Wait()
+	return answers, errs
 }
 
 // host answers the questions of agents that want to come in.

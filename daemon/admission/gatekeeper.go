@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/internal/loglimit"
+	"concord/node/clusterid"
 )
 
 // maxGuests is how many agents a server lets in at once. Only those count that know the secret, so strangers hold up
@@ -18,7 +19,7 @@ import (
 const maxGuests = 16
 
 // Gatekeeper lets new members in at a running server, while there is an invitation. It tells the
-// cluster's present keys to client agents that prove their token.
+// cluster's present keys to client agents that prove their token, and to servers that prove the key of the CA.
 type Gatekeeper struct {
 	Folder     Folder
 	Datacenter string
@@ -29,6 +30,11 @@ type Gatekeeper struct {
 	Token func(ctx context.Context, node, id string) (string, error)
 	// TokenOf returns the secret that Token has made for a node; empty: the cluster does not have it.
 	TokenOf func(ctx context.Context, node string) (string, error)
+	// InQuorum tells whether this server has a leader, and gossips with most voters. Otherwise its key may be outdated.
+	InQuorum func() bool
+	// Cluster returns this server's. OnRival takes a client agent's report of a second one.
+	Cluster func() clusterid.ID
+	OnRival func(witness string, rival Side)
 
 	host  *host
 	log   *loglimit.Log
@@ -39,7 +45,10 @@ type Gatekeeper struct {
 func (d *Gatekeeper) Open(log hclog.Logger) (err error) {
 	d.log, d.slots = loglimit.New(log), make(chan struct{}, maxGuests)
 	d.host, err = newHost(d.secret, func(ctx context.Context, q *question) answer {
-		if q.ByToken {
+		if q.ByAuthority && !d.InQuorum() {
+			return answer{Verdict: wait}
+		}
+		if q.ByToken || q.ByAuthority {
 			return d.renew(q)
 		}
 		return d.admit(ctx, q)
@@ -50,6 +59,13 @@ func (d *Gatekeeper) Open(log hclog.Logger) (err error) {
 // secret is the one of the open invitation, or of the guest's token. A name without a token gets the same refusal as a
 // wrong proof, so strangers learn no names.
 func (d *Gatekeeper) secret(ctx context.Context, q *question) (s Secret, refusal verdict) {
+	if q.ByAuthority {
+		m, _ := d.Folder.Member() // the next start or reload explains a damaged file
+		if m == nil || m.Server == nil {
+			return s, failed
+		}
+		return secretOf(m.Server.AuthorityKey), ""
+	}
 	if q.ByToken {
 		switch token, err := d.TokenOf(ctx, q.Node); {
 		case err != nil:
@@ -69,7 +85,7 @@ func (d *Gatekeeper) secret(ctx context.Context, q *question) (s Secret, refusal
 	return s, closed
 }
 
-// renew gives a client agent that has proven its token what all members know.
+// renew gives an agent that has proven its membership what all members know.
 func (d *Gatekeeper) renew(q *question) answer {
 	if q.Datacenter != d.Datacenter {
 		return answer{Verdict: otherCenter}
@@ -78,6 +94,12 @@ func (d *Gatekeeper) renew(q *question) answer {
 	if err != nil {
 		d.log.Warn("secure: failed to renew the credentials of an agent", "node", q.Node, "error", err)
 		return answer{Verdict: failed}
+	}
+	if q.Compares {
+		if q.Rival != nil && q.Rival.valid() {
+			d.OnRival(q.Node, *q.Rival)
+		}
+		return answer{Verdict: welcome, Member: &Member{Authority: m.Authority}, Cluster: d.Cluster()}
 	}
 	return answer{Verdict: welcome, Member: &Member{Authority: m.Authority, GossipKey: m.GossipKey}}
 }
@@ -99,7 +121,8 @@ func (d *Gatekeeper) Serve(ctx context.Context, c net.Conn) {
 	switch {
 	case err != nil:
 		d.log.Warn("secure: failed to respond to a joining agent", "from", c.RemoteAddr().String(), "error", err)
-	case verdict == welcome && q.ByToken:
+	case verdict == wait, verdict == welcome && q.Compares: // a member has asked, and got no credentials
+	case verdict == welcome && (q.ByToken || q.ByAuthority):
 		d.log.Tell(hclog.Info, "renewed", "secure: renewed the credentials of an agent", "node", q.Node, "from",
 			c.RemoteAddr().String())
 	case verdict == welcome:

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"sync"
 
 	"concord/transport/network"
 )
@@ -38,7 +37,7 @@ func (s Secret) digest() string {
 // admitted again: a revoked agent still has its old one.
 func (m *Member) HasUsed(s Secret) bool { return m.Used == s.digest() }
 
-// Renewal is a client agent that asks servers for the present credentials of their cluster.
+// Renewal is a member that asks servers for the present credentials of their cluster.
 type Renewal struct {
 	Member               *Member
 	Node, ID, Datacenter string
@@ -51,12 +50,9 @@ type Renewal struct {
 // Ask returns what the member has to keep from now on, and the address that has told it. It proves its token, and uses
 // its invitation only if no server has that. The error wraps ErrUnknown if a server has said so.
 func (r *Renewal) Ask(ctx context.Context, addrs []string) (m *Member, from string, err error) {
-	answers, errs := make([]*answer, len(addrs)), make([]error, len(addrs))
-	var wg sync.WaitGroup
-	for i, addr := range addrs {
-		wg.Go(func() { answers[i], errs[i] = r.ask(ctx, addr, secretOf(r.Member.Token), true) })
-	}
-	wg.Wait()
+	answers, errs := askAll(addrs, func(addr string) (*answer, error) {
+		return r.ask(ctx, addr, secretOf(r.Member.Token), true)
+	})
 	for i, a := range answers {
 		if a != nil && (m == nil || a.Member.Authority == r.Member.Authority) { // it prefers its own cluster
 			m, from = a.Member, addrs[i]
@@ -99,6 +95,27 @@ func (r *Renewal) ask(ctx context.Context, addr string, s Secret, byToken bool) 
 		err = errNameInUse
 	}
 	return nil, fmt.Errorf("%s: %w", addr, err)
+}
+
+// GossipKey returns to a server the key of its cluster's quorum, and the address that has told it; empty: none has.
+// Both sides prove the key of the agent CA. The servers' token would not do, because every snapshot has it.
+func (r *Renewal) GossipKey(ctx context.Context, addrs []string) (key, from string) {
+	q := question{Node: r.Node, Datacenter: r.Datacenter, ByAuthority: true}
+	if got, at := r.welcomes(ctx, addrs, secretOf(r.Member.Server.AuthorityKey), q); len(got) > 0 {
+		return got[0].Member.GossipKey, at[0]
+	}
+	return "", ""
+}
+
+// welcomes returns the responses of those servers that accept a question, with their addresses.
+func (r *Renewal) welcomes(ctx context.Context, addrs []string, s Secret, q question) (got []*answer, at []string) {
+	answers, _ := askAll(addrs, func(addr string) (*answer, error) { return ask(ctx, r.Network, addr, s, q) })
+	for i, a := range answers {
+		if a != nil && a.Verdict == welcome {
+			got, at = append(got, a), append(at, addrs[i])
+		}
+	}
+	return got, at
 }
 
 // Replace keeps the new credentials of a client agent.

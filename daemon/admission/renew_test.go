@@ -80,3 +80,26 @@ func TestRenewalNeedsTheServersProof(t *testing.T) {
 	_, _, err := renewal("known", "secret").Ask(t.Context(), []string{addr})
 	require.ErrorIs(t, err, errProof)
 }
+
+func TestOnlyTheKeyOfTheCAGetsAServerTheGossipKey(t *testing.T) {
+	t.Parallel()
+	cfg := newCrew(t, 1).config(0)
+	require.NoError(t, Enter(t.Context(), cfg))
+	m, err := cfg.Folder.Member()
+	require.NoError(t, err)
+	fetch := func(proof string, inQuorum bool) string {
+		d := &Gatekeeper{Folder: cfg.Folder, Datacenter: "dc1", InQuorum: func() bool { return inQuorum },
+			GossipKey: func() (string, error) { return "newest", nil }}
+		require.NoError(t, d.Open(hclog.NewNullLogger()))
+		addr := listener(t, "127.0.0.1:0", func(c net.Conn) { d.Serve(t.Context(), c) })
+		r := renewal("server", m.Token)
+		r.Member.Server = &Server{AuthorityKey: proof}
+		key, _ := r.GossipKey(t.Context(), []string{addr})
+		return key
+	}
+	require.Equal(t, "newest", fetch(m.Server.AuthorityKey, true))
+	require.Empty(t, fetch(m.Server.AuthorityKey, false), "this server may be the one with the old key")
+	for _, known := range []string{"", m.Token, m.GossipKey, m.Authority} {
+		require.Empty(t, fetch(known, true))
+	}
+}

@@ -56,6 +56,18 @@ func (t *Transport) Start(h transport.Handler) { t.inner.Start(h) }
 // Send queues an envelope for its peer and returns at once. From then on the payload belongs to the transport.
 func (t *Transport) Send(e transport.Envelope) { t.inner.Send(e) }
 
+// The errors of Probe that show a running peer, with which this side cannot authenticate.
+var (
+	ErrSecret      = stream.ErrSecret
+	ErrCertificate = stream.ErrCertificate
+)
+
+// Probe opens a connection as for a message of a class, and closes it. It tells a peer that is down from one that
+// refuses this side, which Send reports alike.
+func (t *Transport) Probe(to transport.Addr, class transport.Class) error {
+	return t.inner.Probe(to, class)
+}
+
 // Waiting is how many bytes of answers wait for the side that opened a connection.
 func (t *Transport) Waiting(conn uint64) int { return t.inner.Waiting(conn) }
 

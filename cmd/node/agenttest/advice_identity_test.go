@@ -52,6 +52,20 @@ var identityRemedies = []remedy{
 			_, old := o.splitByReturn()
 			o.keep(old)
 		}},
+		{"keep the rebuilt cluster", onlySecure, func(o *operator) {
+			old, backup := o.switchServers()
+			both := o.token // the snapshot has it
+			o.logIn()
+			o.restore(backup)
+			o.awaitCluster()
+			each(o.agents, func(a *Agent) { a.Token = both })
+			o.start(old...)
+			o.write(old[0], "at-the-old-one")
+			o.consult(old[0])
+			o.consult(o.clients[0])
+			o.setServers(slices.Concat(o.servers, old)...)
+			o.keep(o.servers[0])
+		}},
 		{"keep the recovery that is behind", allSettings, func(o *operator) {
 			o.form()
 			survivors, _ := o.loseQuorum(2)
@@ -135,6 +149,7 @@ var identityRemedies = []remedy{
 		}},
 		{"invite", onlySecure, func(o *operator) {
 			o.switchServers()
+			o.clients[0].Restart() // it forgets the operator's token
 			o.consult(o.clients[0])
 			o.logIn()
 			o.invite(o.command("invite"))

@@ -16,8 +16,9 @@ import (
 )
 
 const recoverText = "Start every server that still has its data, and ask the doctor again. If there is still no " +
-	"leader, stop all servers that have data. Run 'operator raft recover' on each with the same flags, one -peer for " +
-	"every survivor, and start them as it says. Do not pick one survivor: it may lack acknowledged writes."
+	"leader, make sure that the missing servers are off, and not only cut off. Then stop all servers that have data. " +
+	"Run 'operator raft recover' on each with the same flags, one -peer for every survivor, and start them as it says. " +
+	"Do not pick one survivor: it may lack acknowledged writes."
 
 // waysToAQuorum follow recoverText, and the remedy that a survivor logs.
 func waysToAQuorum(in []setting, logged string) []way {
@@ -30,6 +31,7 @@ func waysToAQuorum(in []setting, logged string) []way {
 			o.form()
 			survivors, _ := o.loseQuorum(surviving)
 			o.logs(survivors[0], logged)
+			o.backUp(survivors[0], "-stale")
 			o.consult(o.clients[0])
 			atClient := o.advice
 			o.consult(survivors[0])
@@ -60,8 +62,17 @@ func waysToAQuorum(in []setting, logged string) []way {
 }
 
 var quorumRemedies = []remedy{
-	{"quorum-lost", recoverText, append(waysToAQuorum(unreplaced,
+	{"quorum-lost", recoverText, append(waysToAQuorum(slices.Concat(unreplaced, onlyCrashed),
 		"start the voters that do not respond; if they are lost for good, see 'operator raft recover -help'"),
+		way{"recover a survivor that cannot check the token", onlySecure, func(o *operator) {
+			o.form()
+			survivors, _ := o.loseQuorum(1)
+			o.losePower(survivors[0])
+			require.NoError(o, os.Remove(filepath.Join(survivors[0].DataDir, "server", "raft", "COMMIT")))
+			o.consult(survivors[0].Start())
+			require.Contains(o, o.what, "has not accepted the token")
+			o.recover(recoverCommand(survivors...), survivors...)
+		}},
 		way{"start all servers", unreplaced, func(o *operator) {
 			o.form()
 			each(o.servers, (*Agent).Crash)
@@ -69,7 +80,7 @@ var quorumRemedies = []remedy{
 			o.consult(o.clients[0])
 			o.start(o.servers...)
 		}})},
-	{"data-lost", recoverText, waysToAQuorum(onlyReplaced,
+	{"data-lost", recoverText, waysToAQuorum(append([]setting{{replaced: true, crashed: true}}, onlyReplaced...),
 		"start others that have it; if there are none, see 'operator raft recover -help'")},
 
 	{"", "If another server still has its data, do not start this one yet. Run this command on every survivor " +
@@ -135,6 +146,14 @@ var quorumRemedies = []remedy{
 			o.consult(o.servers[0])
 			require.Contains(o, o.servers[0].Log(), "raft: no cluster leader")
 			open()
+		}},
+		{"ask the survivor that a replacement names", onlyReplaced, func(o *operator) {
+			o.form()
+			o.loseQuorum(2)
+			o.consult(o.servers[2])
+			o.finding, o.text = "data-lost", recoverText
+			o.consult(o.named(`Ask the doctor at (\w+) too`))
+			o.recoverAsAdvised()
 		}},
 		{"open the port of a new server", onlyOpen, func(o *operator) {
 			o.form()
@@ -211,7 +230,9 @@ var quorumRemedies = []remedy{
 		{"ask a survivor instead of a replacement", []setting{{secure: true, replaced: true}}, func(o *operator) {
 			o.form()
 			survivors, _ := o.loseQuorum(2)
+			open := o.Net.Add(memnet.Rule{From: o.servers[2].Host, Port: 8300, Loss: 1}) // or a survivor checks the token
 			o.consult(o.servers[2])
+			open()
 			o.finding, o.text = "data-lost", recoverText
 			o.consult(survivors[0])
 			o.recoverAsAdvised()

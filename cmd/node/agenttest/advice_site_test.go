@@ -21,11 +21,14 @@ import (
 // setting is a variant of a site.
 type setting struct {
 	secure   bool
-	replaced bool // an empty server with a new name starts for each one that is lost
+	replaced bool       // an empty server with a new name starts for each one that is lost
+	crashed  bool       // the survivors of a lost quorum have lost power too
+	refused  credential // of the server that shutOut is given
 }
 
 func (s setting) String() string {
-	return map[bool]string{false: "open", true: "secure"}[s.secure] + map[bool]string{true: ", replaced"}[s.replaced]
+	return map[bool]string{false: "open", true: "secure"}[s.secure] + map[bool]string{true: ", replaced"}[s.replaced] +
+		map[bool]string{true: ", crashed"}[s.crashed] + strings.TrimSuffix(", "+string(s.refused), ", ")
 }
 
 var allSettings = []setting{{}, {secure: true}, {replaced: true}, {secure: true, replaced: true}}
@@ -62,6 +65,8 @@ func (s *site) newAgent(name string, config ...string) *Agent {
 	a := s.NewAgent(name, append([]string{retryJoin(siteName)}, config...)...)
 	if a.Token = s.token; s.secure {
 		a.Config = append(a.Config, fmt.Sprintf("secure = true, join_secret_file = %q", s.secretFile()))
+	} else if s.refused != "" {
+		a.Config = append(a.Config, withFirstKey, s.certify(a, serverName))
 	}
 	return a
 }
@@ -199,10 +204,21 @@ func (s *site) loseQuorum(surviving int) (survivors, lost []*Agent) {
 		heal()
 	}
 	s.lose(lost...)
+	if s.crashed {
+		each(survivors, s.losePower)
+		s.start(survivors...)
+		time.Sleep(30 * time.Second) // until they have found each other
+	}
 	for _, behind := range survivors[:surviving-1] {
 		require.Equal(s, 404, behind.Try("GET", "/v1/kv/last?stale", "").Status, "%s must be behind", behind.Name)
 	}
 	return survivors, lost
+}
+
+// losePower crashes a server that is too young to have flushed its state. Agent.Crash alone would flush it.
+func (s *site) losePower(a *Agent) {
+	a.Crash()
+	require.NoError(s, os.RemoveAll(filepath.Join(a.DataDir, "server", "state")))
 }
 
 // grow starts further servers.

@@ -39,10 +39,11 @@ var (
 	onlyReplaced = allSettings[2:]
 	onlyOpen     = allSettings[:1]
 	onlySecure   = allSettings[1:2]
+	onlyCrashed  = []setting{{crashed: true}, {secure: true, crashed: true}}
 )
 
 var remedies = slices.Concat(quorumRemedies, peersRemedies, serverRemedies, salvageRemedies, identityRemedies,
-	emptyRemedies)
+	emptyRemedies, refusalRemedies)
 
 // otherTopics has doctor's findings that are not about quorum, identity or recovery.
 var otherTopics = map[string]string{

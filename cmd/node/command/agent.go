@@ -2,12 +2,16 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"encoding/base64"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
 	"net"
+	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -266,6 +270,9 @@ func info(c *call) error {
 func reload(c *call) error {
 	header, err := c.api.Trigger("/v1/agent/reload")
 	if err != nil {
+		if c.needsSignal(err) {
+			err = fmt.Errorf("%w\nTo reload without a token or a certificate, send the agent SIGHUP", err)
+		}
 		return fmt.Errorf("Error reloading: %w", err)
 	}
 	c.ui.Output("Configuration reload triggered")
@@ -273,6 +280,19 @@ func reload(c *call) error {
 		c.ui.Warn("These changed settings take effect only after a restart: " + keys)
 	}
 	return nil
+}
+
+// needsSignal tells whether a reload may have failed for what it is meant to repair: the agent's certificate is invalid,
+// or it has no cluster to check the token with.
+func (c *call) needsSignal(failure error) bool {
+	if errors.As(failure, new(*tls.CertificateVerificationError)) {
+		return true
+	}
+	status := func(path string) int {
+		code, _, _, _ := c.api.Read(context.Background(), path, nil) // 0 without a response
+		return code
+	}
+	return status("/v1/agent/ready") == http.StatusServiceUnavailable && status("/v1/agent/self") != http.StatusOK
 }
 
 func keygen(c *call) error {

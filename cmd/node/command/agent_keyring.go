@@ -8,6 +8,9 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
+
+	httpapi "concord/api/http"
 )
 
 // keyringVerbs: https://developer.hashicorp.com/consul/commands/keyring
@@ -83,7 +86,32 @@ func (f *keyringFlags) change(c *call, query url.Values, method, key, what strin
 	if _, err := c.api.Do(method, "/v1/operator/keyring", query, map[string]string{"Key": key}); err != nil {
 		return fmt.Errorf("error: %w", err)
 	}
+	c.warnOfAbsentMembers()
 	return nil
+}
+
+// maxAbsent bounds the names in that warning.
+const maxAbsent = 10
+
+// warnOfAbsentMembers names the failed members, because a key operation succeeds without them.
+func (c *call) warnOfAbsentMembers() {
+	var members []httpapi.Member
+	if c.api.Get("/v1/agent/members", nil, &members) != nil {
+		return // the key has changed in any case
+	}
+	var names []string
+	for _, m := range members {
+		if m.Status == httpapi.MemberFailed {
+			names = append(names, m.Name)
+		}
+	}
+	if slices.Sort(names); len(names) > maxAbsent {
+		names = append(names[:maxAbsent], fmt.Sprintf("and %d more", len(names)-maxAbsent))
+	}
+	if len(names) > 0 {
+		c.ui.Warn("Warning: These members are down, and have missed this change: " + line(strings.Join(names, ", ")) +
+			". Once their key is removed, they need the new one to rejoin. With secure, they fetch it by themselves.")
+	}
 }
 
 func (f *keyringFlags) show(c *call, query url.Values) error {

@@ -242,7 +242,8 @@ func TestKeyring(t *testing.T) {
 	code, _, errs := run(t, a, "", "keyring", "-remove", "k1")
 	require.Equal(t, 1, code)
 	require.Contains(t, errs, "dc1 (LAN) error: no")
-	require.Equal(t, []string{`POST ` + path + `?relay-factor=2 {"Key":"k2"}`, `PUT ` + path + ` {"Key":"k2"}`, "GET " + path,
+	require.Equal(t, []string{`POST ` + path + `?relay-factor=2 {"Key":"k2"}`, "GET /v1/agent/members",
+		`PUT ` + path + ` {"Key":"k2"}`, "GET /v1/agent/members", "GET " + path,
 		"GET " + path + "?local-only=true", `DELETE ` + path + ` {"Key":"k1"}`}, a.asked)
 	for args, want := range map[string]string{"": "Usage: ", "-list -use k": "Only a single action is allowed",
 		"-list -relay-factor 6": "Relay factor must be in range: [0, 5]", "-use k -local-only": "local-only can only be set for list requests"} {

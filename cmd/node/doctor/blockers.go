@@ -2,10 +2,12 @@ package doctor
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	httpapi "concord/api/http"
 	"concord/node"
 )
 
@@ -15,7 +17,7 @@ func (v *view) blocker() node.BlockerKind {
 	if v.leader != "" && kind != node.TwoClusters {
 		return ""
 	}
-	if (kind == node.QuorumLost || kind == node.DataLost) && v.leftOut() != "" || refusedCredentials(v) != "" {
+	if needsRecovery(kind) && (v.leftOut() != "" || v.ledPeer != "") || refusedCredentials(v) != "" {
 		return "" // the operator gets one remedy, that for the cause
 	}
 	return kind
@@ -29,6 +31,29 @@ func blocked(kind node.BlockerKind) func(*view) string {
 		}
 		return fmt.Sprintf("%s reports: %s.", v.name(), v.self.Stats["consul"]["blocker_cause"])
 	}
+}
+
+// readBlocker asks an agent that has not accepted the token. That may have used up the time for its answers.
+func readBlocker(ctx context.Context, api API) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	defer cancel()
+	_, header, _, _ := api.Read(ctx, "/v1/agent/ready", nil) // without a response there is no header
+	name := header.Get(httpapi.BlockerHeader)
+	if !slices.ContainsFunc(rules, func(r rule) bool { return r.name == name && r.cluster != nil }) {
+		return "" // such as a finding of a later release
+	}
+	return name
+}
+
+// toldWithoutToken finds the agents that tell nothing but the name of a finding.
+func (c *cluster) toldWithoutToken(name string) (out []string) {
+	for _, v := range c.silent {
+		if v.told == name {
+			out = append(out, fmt.Sprintf("The agent at %s is in no working cluster. It has not accepted the token, so it "+
+				"tells only the name of this finding. Its log has the details.", v.address))
+		}
+	}
+	return out
 }
 
 // once is each for a problem of the whole cluster, which one agent is enough to tell.
@@ -47,7 +72,7 @@ func (v *view) unexplained() bool {
 
 func quorumLost(v *view) string {
 	up, down := v.voters()
-	if !v.unexplained() || !v.known[members] || len(down) == 0 || len(up) > len(down) {
+	if !v.unexplained() || v.ledPeer != "" || !v.known[members] || len(down) == 0 || len(up) > len(down) {
 		return blocked(node.QuorumLost)(v)
 	}
 	return fmt.Sprintf("The quorum is lost, so there is no leader. Voters alive: %d of %d. Down: %s.", len(up),
@@ -56,7 +81,14 @@ func quorumLost(v *view) string {
 
 func noLeader(v *view) string {
 	if !v.unexplained() || quorumLost(v) != "" {
-		return blocked(node.NoLeader)(v)
+		text, with := blocked(node.NoLeader)(v), v.self.Stats["consul"]["servers_with_data"]
+		if names := strings.Split(with, ","); text != "" && with != "" && !slices.Contains(names, v.name()) {
+			text += fmt.Sprintf(" Ask the doctor at %s too, which has data and knows whether the quorum is lost.", names[0])
+		}
+		return text
+	}
+	if v.ledPeer != "" {
+		return fmt.Sprintf("%s knows no leader, although %s has one. Do not recover the cluster.", v.name(), v.ledPeer)
 	}
 	return v.name() + " knows no leader, and no reason for that."
 }

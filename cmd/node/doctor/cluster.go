@@ -88,6 +88,7 @@ func (v *view) cutOff() bool { return !v.reaches && !errors.Is(v.alone, errDenie
 func uncheckedToken(c *cluster) (out []string) {
 	for _, v := range c.silent {
 		switch {
+		case v.told != "": // that finding says more
 		case v.unsure:
 			out = append(out, fmt.Sprintf("The agent at %s is running, but knows no leader and cannot check the token (%s).",
 				v.address, v.failed))

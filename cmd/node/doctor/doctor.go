@@ -50,6 +50,7 @@ func (c *cluster) diagnose(ctx context.Context, agents map[string]API) []Finding
 		})
 	}
 	all.Wait()
+	c.compareLeaders()
 	all.Go(func() { c.clients.check(ctx, agents, c.views) })
 	if i := slices.IndexFunc(c.views, func(v *view) bool { return v.leader != "" }); i >= 0 {
 		all.Go(func() { c.links.check(ctx, agents[c.views[i].address], c.views[i]) })
@@ -65,7 +66,7 @@ func (c *cluster) diagnose(ctx context.Context, agents map[string]API) []Finding
 		if r.cluster == nil || c.skipsServices && slices.Contains(aboutServices, r.name) {
 			return nil
 		}
-		return r.cluster(c)
+		return append(r.cluster(c), c.toldWithoutToken(r.name)...)
 	})
 	return c.withFinish(c.withRecovery(c.clients.withEntry(found)))
 }

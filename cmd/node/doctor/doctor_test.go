@@ -37,6 +37,8 @@ func (f fake) Read(_ context.Context, path string, query url.Values) (int, http.
 		return 0, nil, nil, errors.New("connection refused")
 	case text == "403":
 		return http.StatusForbidden, nil, []byte("Permission denied"), nil
+	case path == "/v1/agent/ready":
+		return http.StatusServiceUnavailable, http.Header{"X-Concord-Blocker": {text}}, nil, nil
 	case text == "404":
 		return http.StatusNotFound, nil, nil, nil
 	case path == "/v1/agent/host" && !strings.Contains(text, "CollectionTime"):
@@ -176,11 +178,13 @@ func faulty(t *testing.T) map[string]struct {
 			`"Nodes":[{"Name":"n1","Status":"critical","Reason":{"Node":"n1","Check":"disk"}}]`),
 		"services-unchecked": one("The services were not checked: a runs an earlier release.", verdicts,
 			sound(t, "a")[verdicts], "404"),
-		"data-lost":        reports("data-lost"),
-		"state-missing":    reports("state-missing"),
-		"not-bootstrapped": reports("not-bootstrapped"),
-		"no-server":        reports("no-server"),
-		"no-leader":        one("a knows no leader, and no reason for that.", headless...),
+		"key-refused":         reports("key-refused", gone("b", "c")...),
+		"certificate-refused": reports("certificate-refused"),
+		"data-lost":           reports("data-lost"),
+		"not-bootstrapped":    reports("not-bootstrapped"),
+		"no-server":           reports("no-server"),
+		"no-leader":           one("a knows no leader, and no reason for that.", headless...),
+		"state-missing":       reports("state-missing"),
 		"server-port": one("Gossip reaches the server b, but Raft does not reach 10.0.0.2:8300. Last contact: never.",
 			health, `"LastContact":"20ms"`, `"Address":"10.0.0.2:8300","LastContact":"never"`),
 		"data-damaged": one("The server b has damage in its state and its log. The agent's log names the file. "+

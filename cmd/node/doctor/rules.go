@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	httpapi "concord/api/http"
 	"concord/catalog/health"
 	"concord/internal/descriptors"
 	"concord/node"
@@ -70,11 +71,21 @@ var rules = []rule{
 		"Start the primary's servers with their former volumes, or restore a backup there. To accept the loss, set " +
 			"replaces_cluster to the lost cluster at the primary's servers, and reload them: the secondaries then delete " +
 			"their former intentions and ACLs, and take the new CA."},
-	{"credentials-refused", Problem, "With secure, the servers at a client agent's retry_join do not have its token.",
+	{httpapi.CredentialsRefused, Problem, "With secure, the servers at a client agent's retry_join do not have its token.",
 		each(refusedCredentials), nil,
 		"If these servers replace lost ones, restore a snapshot there. If the agent is newer than the snapshot, or " +
 			"there is none, run 'PROGRAM invite -data-dir=DIR' on one of them, and restart the agent with the new join " +
 			"secret. Then register those of its services again whose tokens are lost."},
+	{httpapi.KeyRefused, Problem, "A server has no leader, and shares no gossip key with another one that is running.",
+		each(blocked(httpapi.KeyRefused)), nil,
+		"Do not recover the cluster. Stop the server that has missed a key rotation, give it the files serf/*.keyring " +
+			"from the data directory of one that has not, and start it. With secure, it fetches the key by itself if the " +
+			"others have a leader."},
+	{httpapi.CertificateRefused, Problem, "A server has no leader, and its TLS handshake with another one fails.",
+		each(blocked(httpapi.CertificateRefused)), nil,
+		"Do not recover the cluster. Check the clocks. Replace each certificate that has expired or is of another CA by " +
+			"one from 'PROGRAM tls cert create -server', and give all servers the same ca_file. Then send them SIGHUP, " +
+			"which needs no token."},
 	{"server-replaced", Problem, "The data directory belongs to a cluster that was recovered without this server.",
 		nil, replaced,
 		"Move the directory aside, and start the server: it joins the recovered cluster. The old data may have writes " +
@@ -113,7 +124,7 @@ var rules = []rule{
 	{"no-server", Problem, "A client agent knows no server, or all servers have left.",
 		each(blocked(node.NoServer)), nil,
 		"Start the servers. Then run 'PROGRAM join ADDRESS' on the client agent, or set retry_join."},
-	{"no-leader", Problem, "There is no leader, although gossip reports a quorum of voters as alive.",
+	{"no-leader", Problem, "An agent has no leader, although another has one, or gossip reports a quorum as alive.",
 		each(noLeader), nil, justStopped + "open the server port (TCP, 8300) between them, and look for 'raft:' in their logs."},
 	{"server-port", Problem, "Autopilot reports a server as reachable by gossip, but not by Raft.",
 		first(closedServerPort), nil,
@@ -217,7 +228,8 @@ var rules = []rule{
 	{"certificate-ends", Warning,
 		"An agent's certificate expires within 14 days, and less than a quarter of its lifetime is left.",
 		each(endingCertificate), nil,
-		"Rotate it: create a new one with 'PROGRAM tls cert create', replace the files, and run 'PROGRAM reload'."},
+		"Rotate it: create a new one with 'PROGRAM tls cert create', replace the files, and run 'PROGRAM reload'. If " +
+			"that fails because the old one has expired, send the agent SIGHUP."},
 	{"root-ends", Warning, "The root certificate of the mesh CA expires within 90 days.", first(endingRoot), nil,
 		"Rotate the root: run 'PROGRAM connect ca set-config' with a new RootPKIPath, RootCert or PrivateKeyType. " +
 			"Services keep working during the rotation."},

@@ -38,12 +38,14 @@ type view struct {
 	failed  string          // why the agent did not answer
 	forbids bool            // it did answer, with a denial
 	unsure  bool            // it did answer, and could not decide about the token
+	told    string          // the name of the finding that it tells without a token
 	denied  []string        // paths that the token may not read, or not in full
 	known   map[string]bool // paths that were answered in full
 	self    self
 	reaches bool  // a server
 	alone   error // why it reaches none
 	leader  string
+	ledPeer string // another agent of its datacenter that has a leader, while this one has none
 	members []member
 	raft    struct{ Servers []server }
 	health  struct {
@@ -147,6 +149,9 @@ func look(ctx context.Context, address string, api API) *view {
 		}
 		v.failed, v.forbids = err.Error(), errors.Is(err, errDenied)
 		v.unsure = errors.Is(err, errInternal) && v.leader == "" // this route needs a server only for the token
+		if v.forbids || v.unsure {
+			v.told = readBlocker(ctx, api)
+		}
 		return v
 	}
 	paths := map[string]any{members: &v.members,

@@ -193,10 +193,12 @@ func TestCredentials(t *testing.T) {
 			a.Send(transport.Envelope{To: addr, Class: transport.Raft, Payload: []byte("x")})
 			if c.err == nil {
 				require.Equal(t, "x", string(gotB.next(t).Payload))
+				require.NoError(t, a.Probe(addr, transport.Raft))
 				return
 			}
 			require.Equal(t, [][]byte{[]byte("x")}, gotA.event(t).Unsent)
 			require.Contains(t, log.String(), c.err.Error())
+			require.ErrorIs(t, a.Probe(addr, transport.Raft), ErrSecret)
 			require.Empty(t, gotB.got)
 		})
 	}
