@@ -82,7 +82,7 @@ var commands = numbered("command", []Command{
 
 	SinceUndo: new(Undo),
 
-	SinceReplacements: nil, // EndTokens.ExpiredBy
+	SinceReplacements: nil, // EndTokens.ExpiredBy and TendHistory.Limit
 }, typeOf)
 
 // SinceHistory is known to the servers that can record changes.
@@ -96,6 +96,9 @@ const SinceUndo = 59
 
 // SinceReplacements is known to the servers that look at both records when one replaces another.
 const SinceReplacements = 60
+
+// SinceHistoryLimit is known to the servers that heed TendHistory.Limit.
+const SinceHistoryLimit = SinceReplacements
 
 const (
 	kindBootstrap   = 17

@@ -89,6 +89,8 @@ type historyHead struct {
 	gaps    []historyGap
 	// limited tells that a limited command has left a gap. No server then runs a release that refuses every undo in a gap.
 	limited bool
+	// maxBudget is the TendHistory.Limit in force; 0: none.
+	maxBudget uint64
 	RaftIndex
 }
 
@@ -127,6 +129,8 @@ func (h *historyHead) Fields(c *field.Coder) {
 	}
 	c.Rare()
 	c.Bool(&h.limited)
+	c.Rare()
+	c.Uint64(&h.maxBudget)
 }
 
 // history is the head, and what follows from the newest records.

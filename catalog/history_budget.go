@@ -1,6 +1,9 @@
 package catalog
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // queue is a range of rows, of which the oldest expire first. The numbers are stored.
 type queue uint8
@@ -92,7 +95,26 @@ func (k *keyChanges) queue(h *history) queue {
 
 func (h *history) reserved(b budget, q queue) uint64 { return h.room(b) / 8 * reservedEighths[q] }
 
-func (h *history) room(b budget) uint64 { return h.MaxBytes / 8 * b.eighths }
+func (h *history) room(b budget) uint64 {
+	return min(b.of(h.MaxBytes), cmp.Or(h.maxBudget, h.MaxBytes))
+}
+
+func (b budget) of(maxBytes uint64) uint64 { return maxBytes / 8 * b.eighths }
+
+// LargestBudget is the share of keys in a history of some MaxBytes.
+func LargestBudget(maxBytes uint64) uint64 { return keyBudget.of(maxBytes) }
+
+// MinHistoryLimit is the least TendHistory.Limit. A lower one counts as this.
+const MinHistoryLimit = 16 << 10
+
+func (a *applier) limitBudgets(limit uint64) {
+	h := a.recording
+	if h.maxBudget, h.dirty = max(limit, MinHistoryLimit), true; h.maxBudget >= LargestBudget(h.MaxBytes) {
+		h.maxBudget = 0
+	}
+	a.expireBytes(0)
+	a.touch(Topic{Kind: TopicHistoryConfig})
+}
 
 // goal is what an expiry leaves of a full budget. It frees a sixteenth, so that it is seldom needed.
 func (h *history) goal(b budget) uint64 { return h.room(b) / 16 * 15 }

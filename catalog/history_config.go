@@ -33,11 +33,15 @@ type TendHistory struct {
 	Found bool
 	// Elected records that the command's agent has become the leader.
 	Elected bool
+	// Limit bounds each budget from now on, because the disks are full. The LargestBudget ends that, and 0 changes nothing.
+	Limit uint64
 }
 
 func (t *TendHistory) Fields(c *field.Coder) {
 	c.Bool(&t.Found)
 	c.Bool(&t.Elected)
+	c.Since(SinceHistoryLimit)
+	c.Uint64(&t.Limit)
 }
 
 func (*TendHistory) validate() error                { return nil }
@@ -53,6 +57,9 @@ func (t *TendHistory) apply(a *applier) Result {
 	}
 	if a.recording == nil {
 		return Result{}
+	}
+	if t.Limit != 0 {
+		a.limitBudgets(t.Limit)
 	}
 	if a.expireAge(); t.Elected {
 		a.note(recordedChange{kind: kindLeader, op: opElect, name: a.origin.Agent})

@@ -23,6 +23,8 @@ type Rehearsed struct {
 	Spare uint64
 	// Rows are for Origin.Rows.
 	Rows string
+	// Weight always says that it adds data, because it brings old values back.
+	Weight Weight
 }
 
 func (*Rehearsal) Fields(*field.Coder)               {}
@@ -31,16 +33,22 @@ func (*Rehearsal) effort() Effort                    { return Light }
 func (*Rehearsal) redact(s *redactor, value any) any { return s.demand(value, acl.ACL, acl.Write, "") }
 func (q *Rehearsal) run(r *reader) Answer            { return Answer{Value: q.rehearse(r)} }
 
-func (q *Rehearsal) rehearse(r *reader) *Rehearsed {
-	stage := &stage{overlay{base: unwritable{View: r.view}}}
+// rehearser returns the applier of a command whose changes go to a stage.
+func (r *reader) rehearser(stage Txn, cmd Command, origin Origin) *applier {
 	a := &applier{reader: reader{view: stage}, txn: stage, index: r.index() + 1, unwatched: true, maxGraves: maxGraves,
-		graveBatch: graveBatch, recorder: recorder{origin: q.Origin, cause: causeOf(q.Command), rehearsing: true}}
+		graveBatch: graveBatch, recorder: recorder{origin: origin, cause: causeOf(cmd), rehearsing: true}}
+	a.origin.Limited = true
+	a.openHistory()
+	return a
+}
+
+func (q *Rehearsal) rehearse(r *reader) *Rehearsed {
 	if err := q.Command.validate(); err != nil {
 		return &Rehearsed{Result: Result{Err: err.Error()}}
 	}
-	a.origin.Limited = true
-	a.openHistory()
-	out := &Rehearsed{Result: q.Command.apply(a), Seen: r.index()}
+	stage := newStage(r)
+	a := r.rehearser(stage, q.Command, q.Origin)
+	out := &Rehearsed{Result: q.Command.apply(a), Seen: r.index(), Weight: a.weight(stage)}
 	if len(a.origin.Rows) <= maxLocated {
 		out.Rows = a.origin.Rows
 	}
@@ -58,7 +66,12 @@ func (q *Rehearsal) rehearse(r *reader) *Rehearsed {
 
 // stage is the state of a rehearsal. It forgets the writes that come with each key, which may be many and large. What a
 // command records does not depend on them, because only a transaction changes a key twice, and it has its own overlay.
-type stage struct{ overlay }
+type stage struct {
+	overlay
+	written uint64 // bytes, also of what it forgets
+}
+
+func newStage(r *reader) *stage { return &stage{overlay: overlay{base: unwritable{View: r.view}}} }
 
 func comesWithKeys(k []byte) bool {
 	switch k[0] {
@@ -69,7 +82,7 @@ func comesWithKeys(k []byte) bool {
 }
 
 func (s *stage) Set(key, value []byte) error {
-	if comesWithKeys(key) {
+	if s.written += uint64(len(key) + len(value)); comesWithKeys(key) {
 		return nil
 	}
 	return s.overlay.Set(key, value)

@@ -120,7 +120,7 @@ func Start(cfg Config) (*Agent, error) {
 		a.log.Warn("agent: the open file limit is low, so few clients can connect at once: raise it, "+
 			"for example with LimitNOFILE=65536 in the systemd unit", "limit", s.Limit, "http_connections", s.Pool)
 	}
-	for _, step := range []func() error{a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
+	for _, step := range []func() error{a.makeRoom, a.openSecure, a.openCerts, a.openAuthority, a.openFiles,
 		a.checkAbsence, a.openDisk, a.openInitial, a.forgetForeign, a.openSockets, a.listenGRPC,
 		a.openNode, a.followRepair, a.startInitial, a.openMesh, a.openReports,
 		a.openAPIs, a.startVerifier,

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"concord/store"
 )
 
 // lastSeen is the file that says when a server ran last. Consul's has the same name and form.
@@ -42,10 +44,16 @@ func (a *Agent) checkAbsence() error {
 		text, _ := json.Marshal(metadata{time.Now().Unix()})
 		return os.WriteFile(path, text, 0o600)
 	}
-	if err := write(); err != nil {
+	writeIfRoom := func() error {
+		if err := write(); !store.IsFull(err) {
+			return err
+		}
+		return nil // an empty file stops no start
+	}
+	if err := writeIfRoom(); err != nil {
 		return err
 	}
-	a.onClose(write)
+	a.onClose(writeIfRoom)
 	go func() {
 		for {
 			select {

@@ -40,7 +40,10 @@ func (h *localTasks) restore() (func(time.Duration, *local.State) error, error) 
 	if err != nil {
 		return nil, err
 	}
-	h.saver = newSaver(store.Apply, h.agent.log)
+	h.saver = newSaver(func(ops []local.PersistOp, now time.Time) []*definitions.SaveError {
+		h.agent.disk.MakeRoom()
+		return store.Apply(ops, now)
+	}, h.agent.log)
 	kept, problems, err := store.Load(time.Now())
 	if err != nil {
 		return nil, err

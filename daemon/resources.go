@@ -1,12 +1,16 @@
 package daemon
 
 import (
+	"context"
 	"os"
+	"path/filepath"
 
 	"github.com/shirou/gopsutil/v4/disk"
 
 	"concord/internal/descriptors"
 	"concord/internal/telemetry"
+	"concord/node"
+	"concord/wire"
 )
 
 // resources tells what an agent can run out of. It leaves out what the system does not tell.
@@ -27,4 +31,24 @@ func (r *reports) resources(set telemetry.Set) {
 		set("disk.total_bytes", "Size of the file system with the data directory.", float64(usage.Total))
 		set("disk.free_bytes", "Free bytes in the data directory's file system.", float64(usage.Free))
 	}
+}
+
+// space tells how near a server is to refusing new data.
+func (r *reports) space(ctx context.Context, set telemetry.Set) {
+	var s *wire.Space
+	if r.agent.runner.Call(ctx, func(n *node.Node) { s = n.Space() }) != nil || s == nil {
+		return
+	}
+	set("disk.room_bytes", "Free bytes that this server has for new data, beyond its reserve and the room for compactions.",
+		float64(s.Room()))
+	set("disk.refusing_writes", "1 if the leader refuses writes that add data, because the servers' disks are full, else 0.",
+		one(s.Refusing))
+}
+
+// makeRoom lets a server write its small files on a disk that another program has filled.
+func (a *Agent) makeRoom() error {
+	if a.cfg.Node.Server && a.cfg.DataDir != "" {
+		a.cfg.Volume.MakeRoom(filepath.Join(a.cfg.DataDir, "server"))
+	}
+	return nil
 }

@@ -138,6 +138,7 @@ func (r *reports) gauges(set telemetry.Set) {
 	verificationGauges(set, files)
 	r.threads(set)
 	r.keyRoom(ctx, set)
+	r.space(ctx, set)
 	r.members(set, members, foreign)
 	r.catalog(ctx, set)
 	r.autopilot(ctx, set, st.Role == raft.Leader)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"concord/node/machine"
@@ -18,6 +19,7 @@ type compaction struct {
 	flushing bool
 	meta     *raft.SnapshotMeta // of a compaction that waits for the term of its last entry
 	sizes    logSizes
+	durable  machine.Applied // as of the last flush
 	// The next flush, and the one under way, leave no trailing entries.
 	nextDropsAll, dropsAll bool
 }
@@ -90,12 +92,33 @@ func (c *compaction) dropAll() {
 	c.flush()
 }
 
+// shrink keeps the log of a server that is short of space at about so many bytes.
+func (c *compaction) shrink(bytes int) {
+	if c.s.repair.isStateless() {
+		return
+	}
+	if c.since >= bytes {
+		c.flush()
+	} else if c.meta == nil && len(c.s.log.Pending) == 0 { // a follower may have caught up since the last flush
+		c.trim(&c.durable, c.s.raft.Status(), 0)
+	}
+}
+
+// awaited are the followers for which entries and snapshots are kept. One with a full disk responds but takes nothing,
+// and must not fill this disk too.
+func (c *compaction) awaited(followers []raft.FollowerStatus) []raft.FollowerStatus {
+	return slices.DeleteFunc(followers, func(f raft.FollowerStatus) bool {
+		reported := &c.s.checkups.of(f.ID).condition
+		return c.s.space.isShort() && max(reported.DiskWait, reported.ApplyWait) >= spaceRetry
+	})
+}
+
 // sending are the followers that are receiving a snapshot. On a thin link, many flushes may pass between two chunks.
 func (c *compaction) sending() (ids []raft.ID) {
 	if !c.s.leads() {
 		return nil
 	}
-	for _, f := range c.s.raft.Status().Followers {
+	for _, f := range c.awaited(c.s.raft.Status().Followers) {
 		if (f.State == progress.Snapshot || f.Stateless) && c.s.n.now-f.LastContact <= logwriter.CatchUpContact {
 			ids = append(ids, f.ID)
 		}
@@ -106,12 +129,15 @@ func (c *compaction) sending() (ids []raft.ID) {
 // flushed compacts the log up to the durable state, but keeps some trailing entries.
 func (c *compaction) flushed(a machine.Applied) {
 	s := c.s
-	c.flushing = false
+	c.flushing, c.durable = false, a
 	st := s.raft.Status()
 	c.sizes.flushed(a.Index, st.FirstIndex)
-	if c.dropsAll && a.Index >= st.FirstIndex {
+	switch {
+	case c.dropsAll && a.Index >= st.FirstIndex:
 		c.drop(a.Meta())
-	} else {
+	case s.space.isShort():
+		c.trim(&a, st, 0)
+	default:
 		c.trim(&a, st, c.trailing(a.Index))
 	}
 	if c.nextDropsAll {
@@ -149,6 +175,7 @@ const maxTrailing = 64
 // neededFrom returns up to where the log may be dropped, at most limit.
 func (c *compaction) neededFrom(st raft.Status, limit uint64) uint64 {
 	s := c.s
+	st.Followers = c.awaited(st.Followers)
 	index := min(limit, logwriter.Droppable(s.n.now, &st))
 	if kept := maxTrailing * s.n.cfg.TrailingLogs; index+kept < limit {
 		s.n.log(Warn, "raft", "a follower catches up more slowly than the log grows; compacting the log anyway, "+

@@ -64,7 +64,7 @@ func (r *repair) check() {
 	case s.leads() && r.isNeeded():
 		r.handOver()
 	default:
-		r.setPaused(r.isNeeded() && r.leaderCanReplace())
+		r.setPaused(r.isNeeded() && r.leaderCanReplace() && (r.paused || s.space.fitsCopy()))
 	}
 }
 

@@ -63,7 +63,7 @@ func PriorityOfDone(d Done) Priority {
 	switch d.(type) {
 	case Persisted:
 		return Vital
-	case *ApplyDone, *FetchDone:
+	case *ApplyDone, *FetchDone, *Measured:
 		return Prompt
 	}
 	return Ordinary

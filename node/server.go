@@ -64,6 +64,7 @@ func newServer(n *Node, disk Disk) (*server, error) {
 	s.trail, s.repair = newAddressTrail(&n.cfg, &disk), newRepair(s, &disk)
 	s.replay.done = s.replay.done && !s.repair.missing
 	s.compact.s, s.heartbeats = s, heartbeats{}
+	s.compact.durable = disk.Applied
 	s.initial = newInitialToken(s, &disk)
 	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)

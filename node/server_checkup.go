@@ -189,6 +189,7 @@ func (s *server) condition() *wire.Condition {
 	if p := s.n.identity.Primary; p.Datacenter != "" {
 		c.Primary = &p
 	}
+	c.Space = s.n.Space()
 	for _, v := range s.config.Servers {
 		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
 			c.Unreachable = append(c.Unreachable, string(v.ID))

@@ -16,12 +16,14 @@ type historyKeeper struct {
 	used, on  bool   // as of the applied state, as is byDefault
 	byDefault bool   // it is on without its config entry
 	maxBytes  uint64 // of its settings
+	keyBytes  uint64 // its budget for keys, which is smaller while the disks are full
 	opening   uint64 // the index of a proposed command that may turn the history on
 	founded   uint64 // the term in which this server has decided whether its cluster is new
 }
 
 func newHistoryKeeper(s *server, a *machine.Applied) *historyKeeper {
-	return &historyKeeper{s: s, used: a.Used, on: a.History, byDefault: a.Founded, maxBytes: a.HistoryBytes}
+	return &historyKeeper{s: s, used: a.Used, on: a.History, byDefault: a.Founded, maxBytes: a.HistoryBytes,
+		keyBytes: a.KeyHistoryBytes}
 }
 
 // applied follows the state.
@@ -29,7 +31,7 @@ func (h *historyKeeper) applied(a *machine.Applied) {
 	if h.on && !a.History && h.s.replay.done {
 		h.s.n.log(Warn, "server", "history is off, and its records are deleted")
 	}
-	h.used, h.on, h.byDefault, h.maxBytes = a.Used, a.History, a.Founded, a.HistoryBytes
+	h.used, h.on, h.byDefault, h.maxBytes, h.keyBytes = a.Used, a.History, a.Founded, a.HistoryBytes, a.KeyHistoryBytes
 	h.s.led.History.OnApplied(h.on, h.s.dedup.ready())
 }
 
@@ -87,8 +89,12 @@ func (h *historyKeeper) mayExceed(command []byte) bool {
 	if wire.IsKVWrite(command) || wire.IsRestore(command) {
 		return false
 	}
+	size := h.maxBytes
+	if h.keyBytes < catalog.LargestBudget(size) {
+		size = h.keyBytes
+	}
 	cmd, err := wire.DecodeCommand(command)
-	return err == nil && catalog.MayExceed(cmd, h.maxBytes)
+	return err == nil && catalog.MayExceed(cmd, size)
 }
 
 // warnTooLarge says what the history has lost to an entry that was beyond its allowance.

@@ -51,6 +51,9 @@ type notes struct {
 	late     bool              // it was refused after its turn had come, and has a reservation
 
 	deletesReplicas bool // see spareReplicas
+
+	weight *catalog.Weight // nil: the spaceGate has not needed it
+	heldAt time.Duration   // since when it waits for space; 0: it does not
 }
 
 func notesOf(c *call) *notes {
@@ -174,12 +177,16 @@ func (p *proposals) propose(queue []*call) {
 				n.calls.Respond(c, refusal)
 				continue
 			}
+			if !p.s.space.gate.admits(c, rehearsed) {
+				continue
+			}
 			entry := p.s.entryOf(c, write, command, len(data), rehearsed)
 			p.logged += uint64(len(entry))
 			calls, data = append(calls, c), append(data, entry)
 		}
 	}
 	first, term, err := p.s.raft.Propose(n.now, data...)
+	p.s.space.ledger.mark(p.s.raft.LastIndex())
 	if err == nil && len(data) > 0 {
 		p.pace.proposed(n.now, p.s.raft.LastIndex())
 	}

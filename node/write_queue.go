@@ -75,9 +75,9 @@ func (b *batch) add(c *call) { b.calls, b.bytes = append(b.calls, c), b.bytes+le
 
 // hasRoom reports whether another command may join the batch. The one that uses the room up may exceed it.
 func (p *proposals) hasRoom() bool {
-	b := &p.s.n.cfg.Bounds
-	return p.unappliedBytes()+p.reserved.bytes+p.batch.bytes < b.UnappliedBytes &&
-		len(p.pending)+len(p.reserved.until)+len(p.batch.calls) < b.UnappliedEntries
+	b, g := &p.s.n.cfg.Bounds, &p.s.space.gate
+	return p.unappliedBytes()+p.reserved.bytes+p.batch.bytes+g.weighingBytes < b.UnappliedBytes &&
+		len(p.pending)+len(p.reserved.until)+len(p.batch.calls)+g.weighing < b.UnappliedEntries
 }
 
 // due reports whether there are commands to propose.

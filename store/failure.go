@@ -31,9 +31,12 @@ type FailedError struct {
 	Told bool
 }
 
+// IsFull tells whether an error of the system says that a disk, or the user's quota on it, is full.
+func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
 // Explain adds advice to errors that a person can mend.
 func Explain(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if IsFull(err) {
 		return fmt.Errorf("%w (%w)", ErrFull, err)
 	}
 	return err

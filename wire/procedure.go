@@ -279,6 +279,8 @@ type Condition struct {
 	Verification *Verification
 	// Primary is nil unless it is a server of a secondary datacenter.
 	Primary *Primary
+	// Space is nil if it has no disk, or cannot measure it.
+	Space *Space
 }
 
 // Replication tells how a datacenter copies the ACLs or the config entries of the primary one.

@@ -33,6 +33,8 @@ const (
 	ReasonMayBeApplied
 	// ReasonDamaged comes with Failed. The server works, but cannot read the part of its state that the query needs.
 	ReasonDamaged
+	// ReasonDisksFull comes with Overloaded. The servers have no room for the write, so an early retry is in vain.
+	ReasonDisksFull
 )
 
 // Why returns the reason for a failure, or 0 if no receiver needs one.

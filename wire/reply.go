@@ -54,6 +54,7 @@ func (s *Condition) Fields(c *field.Coder) {
 	field.Optional(c, &s.Verification)
 	c.Rare()
 	field.Optional(c, &s.Primary)
+	field.Optional(c, &s.Space)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.

@@ -57,7 +57,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "The disk of {{ $labels.instance }} is almost full"
-      remedy: "Free space or make the file system larger. A server exits when its disk is full."
+      remedy: "Free space or make the file system larger. When the disks are full, writes that add data are refused."
   - alert: ConcordDataDamaged
     expr: consul_disk_damaged == 1 or increase(consul_disk_damage_found[1h]) > 0
     labels: {severity: warning}
@@ -70,6 +70,12 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} has not verified all its files for {{ humanizeDuration $value }}"
       remedy: "Look for 'could not verify' in its log, and test the disk."
+  - alert: ConcordGrowthRefused
+    expr: consul_disk_refusing_writes == 1
+    labels: {severity: critical}
+    annotations:
+      summary: "The cluster of {{ $labels.instance }} refuses writes that add data, because its disks are full"
+      remedy: "Delete keys or other files, or enlarge the disks. Writes then resume without a restart."
   - alert: ConcordFewFiles
     expr: consul_runtime_max_files < 4096 or consul_runtime_open_files / consul_runtime_max_files > 0.8
     for: 1m

@@ -105,6 +105,13 @@ tests:
     exp_samples: [{value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'consul_disk_refusing_writes{instance="a"}', values: '0 1x10'}
+  promql_expr_test:
+  - expr: count(ALERTS{alertstate="firing",alertname="ConcordGrowthRefused"})
+    eval_time: 2m
+    exp_samples: [{value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'consul_runtime_open_files{instance="a"}', values: '60000x10'}
   - {series: 'consul_runtime_max_files{instance="a"}', values: '65536x10'}
   promql_expr_test:

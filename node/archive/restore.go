@@ -113,7 +113,7 @@ func (r *restore) step(ctx context.Context, command []byte) error {
 			return nil
 		case resp.Code == wire.OK:
 			return cmp.Or(unknown, errors.New(resp.Result.Err))
-		case resp.Code == wire.Refused, resp.Code == wire.Denied:
+		case resp.Code == wire.Refused, resp.Code == wire.Denied, resp.Why() == wire.ReasonDisksFull:
 			return failure
 		case resp.Code == wire.Unknown:
 			unknown = failure

@@ -59,8 +59,8 @@ type Applied struct {
 	// Used tells that a command has changed the catalog, and History that the catalog records its changes.
 	Used, History bool
 	Founded       bool // see catalog.HistoryConfig
-	// HistoryBytes is the history's MaxBytes.
-	HistoryBytes uint64
+	// HistoryBytes is the history's MaxBytes, and KeyHistoryBytes its present budget for keys.
+	HistoryBytes, KeyHistoryBytes uint64
 	// Newest is the greatest number of a command that was ever applied, and Levels the leaders' last record.
 	Newest uint8
 	Levels wire.Levels
@@ -81,7 +81,10 @@ func (a *Applied) describe(view catalog.View) error {
 	if answer, err = catalog.Run(view, &catalog.HistoryStatusQuery{}); err != nil {
 		return err
 	}
-	a.HistoryBytes = answer.Value.(*catalog.HistoryStatus).MaxBytes
+	status := answer.Value.(*catalog.HistoryStatus)
+	if a.HistoryBytes, a.KeyHistoryBytes = status.MaxBytes, 0; status.Enabled {
+		a.KeyHistoryBytes = status.Budgets[0].MaxBytes
+	}
 	return nil
 }
 
@@ -166,6 +169,9 @@ func (m *Machine) setLine(l lineage) {
 
 // Index is the last applied index. Any goroutine may call it: a later read contains at least that entry.
 func (m *Machine) Index() uint64 { return m.index.Load() }
+
+// OnDisk returns the store in use, which must be on a disk. Any goroutine may call it.
+func (m *Machine) OnDisk() store.OnDisk { return (*m.inUse.Load()).(store.OnDisk) }
 
 // Applied says which entries the state contains. Only the applying goroutine may call it.
 func (m *Machine) Applied() Applied { return m.applied }

@@ -21,6 +21,7 @@ import (
 	"concord/store/memstore"
 	"concord/store/pebblestore"
 	"concord/store/raftlog"
+	"concord/wire"
 )
 
 // Disk has a server's open stores: the Raft log and the state.
@@ -29,6 +30,7 @@ type Disk struct {
 	Machine *machine.Machine
 	found   node.Disk
 	stores  machine.Stores
+	fs      *patientFS // nil: it is in memory
 }
 
 // Initial is what the disk had at start.
@@ -68,12 +70,27 @@ type Volume struct {
 	Aside Aside
 	// OnDamage hears of new damage that an open state survives. It may be nil.
 	OnDamage func(error)
+	// MaxReserve bounds the space that the server keeps from other programs; 0: 32 MiB.
+	MaxReserve int64
 }
 
 func (v Volume) fs() vfs.FS { return private{cmp.Or(v.FS, vfs.Default)} }
 
 // Open is OpenDisk on this volume.
 func (v Volume) Open(dir, nodeID string, onFatal func(error)) (*Disk, error) {
+	fs := &patientFS{FS: cmp.Or(v.FS, vfs.Default), reserve: v.reserveOf(dir)}
+	if _, total := fs.reserve.disk(); total > 0 { // the log frees only whole segments, so a small disk gets small ones
+		v.LogSizes.Segment = cmp.Or(v.LogSizes.Segment, wire.Margin(total)/4)
+	}
+	v.FS = fs
+	d, err := v.openStores(dir, nodeID, onFatal)
+	if err == nil {
+		d.fs = fs
+	}
+	return d, err
+}
+
+func (v Volume) openStores(dir, nodeID string, onFatal func(error)) (*Disk, error) {
 	if err := makePrivate(dir); err != nil {
 		return nil, err
 	}
@@ -107,7 +124,17 @@ func open(log *raftlog.Log, stores machine.Stores, nodeID string) (*Disk, error)
 func (d *Disk) Empty() bool { return d.found.Raft.Applied == 0 && len(d.found.Raft.Entries) == 0 }
 
 // Close flushes and closes both.
-func (d *Disk) Close() error { return errors.Join(d.Machine.Close(), d.Log.Close()) }
+func (d *Disk) Close() error {
+	d.stopWaiting()
+	return errors.Join(d.Machine.Close(), d.Log.Close())
+}
+
+// stopWaiting lets the writes fail that wait for space.
+func (d *Disk) stopWaiting() {
+	if d.fs != nil {
+		d.fs.closed.Store(true)
+	}
+}
 
 // memoryStores gives a machine stores in memory.
 type memoryStores struct{ first store.Store }

@@ -89,6 +89,7 @@ type Runner struct {
 	rounds   rounds
 
 	confirmations confirmations
+	changed       chan struct{} // asks for a measurement of the disk
 
 	proofs    context.Context // of the clients that log in, or want certificates
 	endProofs context.CancelFunc
@@ -189,6 +190,7 @@ func (r *Runner) Credentials() transport.Credentials {
 
 // Start begins to run the node. Earlier deliveries have waited.
 func (r *Runner) Start() {
+	r.watchSpace()
 	r.goWorker(r.loop)
 	for _, w := range r.workers {
 		r.goWorker(w.run)
@@ -236,6 +238,9 @@ func work[T any](r *Runner, f func([]T)) *mailbox[T] {
 func (r *Runner) Stop() error {
 	r.closeInboxes()
 	r.endProofs()
+	if r.opts.Disk != nil {
+		r.opts.Disk.stopWaiting()
+	}
 	r.wg.Wait()
 	if r.opts.Disk == nil {
 		return nil

@@ -57,6 +57,7 @@ func (r *Runner) apply(tasks []node.ApplyTask) {
 		done = append(done, event{done: d})
 	}
 	r.inboxes[node.PriorityOfDone((*node.ApplyDone)(nil))].force(done...)
+	r.spaceChanged()
 }
 
 // flush makes the state durable beside everything else, because it can take long.
@@ -147,6 +148,7 @@ func (r *Runner) save(saves []save) {
 	if r.opts.Files == nil {
 		return
 	}
+	r.opts.Disk.MakeRoom()
 	newest := map[string][]byte{}
 	for _, s := range saves {
 		if t := s.keyring; t != nil {

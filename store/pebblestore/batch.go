@@ -28,7 +28,8 @@ type batch struct {
 	written int    // bytes of all values
 	spill   *spill // nil: they are in memory
 
-	deleted []keyRange // for the reclaimer
+	deleted []keyRange // for the reclaimer, as is churn
+	churn   churn
 }
 
 // NewBatch returns an empty batch, which reads its own writes.
@@ -79,6 +80,7 @@ func (b *batch) Delete(key []byte) error {
 	}
 	b.spill.forget(key)
 	b.writes.put(key, nil, true)
+	b.churn.all += leastBlob
 	return nil
 }
 
@@ -184,11 +186,14 @@ func (b *batch) get(key []byte) ([]byte, bool, error) {
 	case w != nil:
 		return bytes.Clone(w.value), true, nil
 	case b.ranges:
-		return reader{b.s, b.b}.Get(key)
+		value, ok, err := reader{b.s, b.b}.Get(key)
+		b.churn.read(key, value)
+		return value, ok, err
 	case b.s.absent.lacks(key):
 		return nil, false, nil
 	}
 	value, ok, err := b.s.Get(key)
+	b.churn.read(key, value)
 	if !ok && err == nil {
 		b.s.absent.searchedInVain(b.s)
 	}
@@ -246,10 +251,14 @@ func (b *batch) Commit(d store.Durability) error {
 	if err := b.pass(); err != nil {
 		return errors.Join(err, b.Close())
 	}
+	if b.churn.all += int64(b.Len()); b.spill == nil {
+		b.s.unflushed.Add(int64(b.Len()))
+	}
 	if err := b.s.absent.commit(b.b, func() error { return b.s.await(commit) }); err != nil {
 		b.ended = true // but not closed: Pebble may still hold it
 		return fmt.Errorf("pebblestore: commit: %w", b.s.endIfDamaged(b.s.explainRead(err)))
 	}
+	b.s.churned(b.churn)
 	for _, d := range b.deleted {
 		b.s.rangeDeleted(d)
 	}

@@ -97,6 +97,7 @@ type Store struct {
 	readerOptions sstable.ReaderOptions
 
 	reclaimer reclaimer
+	unflushed atomic.Int64 // about the bytes of the commits that are only in memory
 
 	mu   sync.Mutex // guards open
 	open map[*snapshot]bool
@@ -141,6 +142,7 @@ func Open(dir string, o Options) (*Store, error) {
 		s.absent.begin(s)
 	}
 	s.reclaimer.ctx, s.reclaimer.stop = context.WithCancel(context.Background())
+	s.suspectAll()
 	return s, nil
 }
 
@@ -161,6 +163,7 @@ func (s *Store) options(o Options) *pebble.Options {
 		Logger: (*logger)(s),
 		EventListener: &pebble.EventListener{
 			BackgroundError:      compactions.backgroundError,
+			FlushEnd:             s.flushed,
 			CompactionEnd:        compactions.ended,
 			WriteStallBegin:      compactions.stallBegan,
 			WriteStallEnd:        func() { close(compactions.stallEnded) },

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -12,6 +13,8 @@ const (
 	// reclaimDelay is how long after a deletion of a range its files are looked at. What a queue such as the history
 	// drops in that time may stay on disk: its files overlap too little for Pebble to compact them.
 	reclaimDelay = time.Second
+	// shortDelay is that time while the disk is short of space, and writes may wait for it.
+	shortDelay = 50 * time.Millisecond
 	// Deleted ranges are compacted if they take a quarter of the store, within these bounds. That limits how much is
 	// rewritten for each byte that is freed.
 	minReclaim = 1 << 20
@@ -23,8 +26,15 @@ const (
 // keyRange is [lo, hi).
 type keyRange struct{ lo, hi []byte }
 
-// reclaimer frees the disk of deleted ranges. Pebble does that only when later writes fill its memtables and its first
-// level, so an idle store would keep them for ever.
+func (r keyRange) equals(o keyRange) bool { return bytes.Equal(r.lo, o.lo) && bytes.Equal(r.hi, o.hi) }
+
+// with returns the least range that includes both.
+func (r keyRange) with(o keyRange) keyRange {
+	return keyRange{slices.MinFunc([][]byte{r.lo, o.lo}, bytes.Compare), slices.MaxFunc([][]byte{r.hi, o.hi}, bytes.Compare)}
+}
+
+// reclaimer frees the disk of deleted ranges and of large dead values. Pebble does that only when later writes fill its
+// memtables and its first level, so an idle store would keep them for ever.
 type reclaimer struct {
 	ctx  context.Context
 	stop context.CancelFunc
@@ -32,6 +42,13 @@ type reclaimer struct {
 	mu      sync.Mutex
 	deleted []keyRange  // they do not overlap; the latest is last
 	timer   *time.Timer // nil: no look is due
+	busy    bool        // a look is under way
+	churn   churn       // since the last sweep
+	short   bool        // see SetShort, also for room
+	room    int64
+
+	// deadShare is the share of dead bytes that blob files may have while the disk is short of space; nil: the usual one.
+	deadShare atomic.Pointer[float64]
 }
 
 // rangeDeleted notes a committed deletion. It keeps the keys.
@@ -42,18 +59,42 @@ func (s *Store) rangeDeleted(d keyRange) {
 	r.deleted = slices.DeleteFunc(r.deleted, func(old keyRange) bool {
 		touches := bytes.Compare(old.lo, d.hi) <= 0 && bytes.Compare(d.lo, old.hi) <= 0
 		if touches {
-			d.lo = slices.MinFunc([][]byte{d.lo, old.lo}, bytes.Compare)
-			d.hi = slices.MaxFunc([][]byte{d.hi, old.hi}, bytes.Compare)
+			d = d.with(old)
 		}
 		return touches
 	})
 	r.deleted = append(r.deleted[max(0, len(r.deleted)+1-maxDeleted):], d)
-	if r.timer == nil {
-		r.timer = time.AfterFunc(reclaimDelay, s.reclaim)
+	s.lookSoon()
+}
+
+// lookSoon needs the reclaimer's lock.
+func (s *Store) lookSoon() {
+	r, delay := &s.reclaimer, reclaimDelay
+	if r.short {
+		delay = shortDelay
+	}
+	if r.timer == nil && r.ctx.Err() == nil {
+		r.timer = time.AfterFunc(delay, s.look)
 	}
 }
 
-// reclaim compacts the deleted ranges, if that is worth it. A failure has reached the store by other ways.
+// look reclaims, after the last look has ended.
+func (s *Store) look() {
+	r := &s.reclaimer
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.timer = nil; r.busy {
+		s.lookSoon()
+		return
+	}
+	r.busy = true
+	r.mu.Unlock()
+	s.reclaim()
+	r.mu.Lock()
+	r.busy = false
+}
+
+// reclaim sweeps, or compacts the deleted ranges, if that is worth it. A failure has reached the store by other ways.
 func (s *Store) reclaim() {
 	if s.enter() != nil {
 		return
@@ -61,10 +102,16 @@ func (s *Store) reclaim() {
 	defer s.leave()
 	_ = s.await(func() error {
 		dead, size := s.deadRanges()
+		held := s.hasSnapshots() // then the compaction may have to keep what was deleted
+		if keys, due := s.dueSweep(dead, int64(size)); due {
+			if err := s.sweep(keys); err != nil {
+				return err
+			}
+			dead, size = s.deadRanges()
+		}
 		if size < min(max(s.diskUsage()/4, minReclaim), maxReclaim) {
 			return nil
 		}
-		held := s.hasSnapshots() // then the compaction may have to keep what was deleted
 		for _, d := range dead {
 			if !held {
 				s.reclaimer.forget(d)
@@ -83,11 +130,11 @@ func (s *Store) deadRanges() (dead []keyRange, size uint64) {
 	r := &s.reclaimer
 	r.mu.Lock()
 	all := slices.Clone(r.deleted)
-	r.timer = nil
 	r.mu.Unlock()
 	for _, d := range all {
 		if _, _, used, err := s.Last(d.lo, d.hi); err != nil || used {
 			r.forget(d)
+			s.churned(churn{all: maxSweep}) // nobody knows how much of it is dead
 		} else if n, _ := s.db.EstimateDiskUsage(d.lo, d.hi); n > 0 {
 			dead, size = append(dead, d), size+max(n, s.blobBytesNear(d))
 		}
@@ -98,9 +145,7 @@ func (s *Store) deadRanges() (dead []keyRange, size uint64) {
 func (r *reclaimer) forget(d keyRange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.deleted = slices.DeleteFunc(r.deleted, func(old keyRange) bool {
-		return bytes.Equal(old.lo, d.lo) && bytes.Equal(old.hi, d.hi)
-	})
+	r.deleted = slices.DeleteFunc(r.deleted, d.equals)
 }
 
 // close ends the wait for a compaction, and for the next look.

@@ -21,6 +21,9 @@ type rewrites struct {
 
 func (s *Store) separation() pebble.ValueSeparationPolicy {
 	policy := separation()
+	if share := s.reclaimer.deadShare.Load(); share != nil {
+		policy.TargetGarbageRatio = min(policy.TargetGarbageRatio, *share)
+	}
 	if s.rewrites.suspended.Load() {
 		policy.TargetGarbageRatio = 1
 	}

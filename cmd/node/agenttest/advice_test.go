@@ -49,7 +49,7 @@ var remedies = slices.Concat(quorumRemedies, peersRemedies, serverRemedies, salv
 var otherTopics = map[string]string{
 	"the use of doctor": "agent-silent agent-runs no-server-data token-refused token-weak services-unchecked " +
 		"tokens-unchecked peerings-unchecked",
-	"hosts":    "disk-full disk-slow data-unwritable files-few clock-skew log-grows",
+	"hosts":    "disk-full growth-refused disk-slow data-unwritable files-few clock-skew log-grows",
 	"gossip":   "views-differ udp-lost gossip-keys gossip-open",
 	"services": "service-down service-unknown service-degraded service-flapping service-lost node-failing maintenance",
 	"tokens and certificates": "token-stray token-local-manager agent-token-denied service-token-denied acl-open " +

@@ -83,6 +83,7 @@ func (a *Agent) load() (config.Runtime, error) {
 	rt.Agent.Network, rt.Agent.State, rt.Agent.BeforeRequest = a.Host, a.State, a.BeforeRequest
 	rt.Agent.Delays.Sync, rt.Agent.Delays.Apply = a.disk.wait, a.machine.wait
 	rt.Agent.Volume.FS, rt.Agent.Volume.LogSizes = volumeFS{vfs.Default, &a.volume}, a.LogSizes
+	rt.Agent.Volume.MaxReserve = 2 << 20 // the data directories are in memory
 	if a.Level != 0 && a.Level != level.Newest {
 		rt.Agent.Node.Level, rt.Agent.Node.Build = a.Level, "1.22.0+"+level.Name(a.Level)+":"
 	}

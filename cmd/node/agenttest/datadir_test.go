@@ -81,6 +81,8 @@ var dataFiles = []dataFile{
 	{"server.damaged*", "servers", "**Secret.** Up to two copies of 'server', or of its state alone, that were " +
 		"[set aside](guides/outage.md#a-data-directory-is-damaged). A copy has the file 'NEEDED' until the server is " +
 		"whole again. What is damaged meanwhile goes into its directory 'later'."},
+	{"server.reserve", "servers", "Empty files that hold up to 32 MiB of disk space for a " +
+		"[full disk](guides/outage.md#the-disks-are-full). The server makes them again if they are missing."},
 	{"services", "", "**Secret.** Services registered over the API, with fingerprints of their tokens. A token that " +
 		"Consul stored here stays, and Consul can read these files." +
 		" Files named `*.tags.tmp` hold [overridden tags](guides/services.md#overridden-tags)."},

@@ -281,6 +281,13 @@ func fullDisk(v *view) string {
 	return full(v.name(), v.machine.Disk.Free, v.machine.Disk.Total)
 }
 
+func refusedGrowth(v *view) string {
+	if refusing, _ := v.gauge("disk.refusing_writes"); refusing == 0 {
+		return ""
+	}
+	return v.name() + " reports that the servers' disks are full, so writes that add data are refused."
+}
+
 func fewFiles(v *view) string {
 	limit, _ := v.gauge("runtime.max_files")
 	open, _ := v.gauge("runtime.open_files")

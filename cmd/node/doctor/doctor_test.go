@@ -196,6 +196,8 @@ func faulty(t *testing.T) map[string]struct {
 			health, `"20ms","Healthy":true`, `"20ms","Reason":"its state is behind"`),
 		"disk-full": one("a has 953 MiB left of 95367 MiB on its disk.", "/v1/agent/host", "50000000000",
 			"1000000000"),
+		"growth-refused": one("a reports that the servers' disks are full, so writes that add data are refused.",
+			metrics, `raft.fsm_pending","Value":0`, `disk.refusing_writes","Value":1`),
 		"server-failed": one("The server b at 10.0.0.1 has failed.", gone("b")...),
 		"views-differ": {[]fake{sound(t, "a", gone("b")...), sound(t, "b")},
 			"a has marked b as failed, although that agent is running."},

@@ -1,0 +1,81 @@
+package pebblestore
+
+import (
+	"crypto/rand"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/stretchr/testify/require"
+
+	"concord/store"
+)
+
+// changeKeys overwrites every nth of some keys as a command does, or deletes them if the size is 0.
+func changeKeys(t *testing.T, s *Store, keys, nth, size int) {
+	for i := 0; i < keys; i += nth {
+		b, key, value := s.NewBatch(), []byte{byte(i >> 8), byte(i)}, make([]byte, size)
+		_, _, err := b.Get(key)
+		require.NoError(t, err)
+		if rand.Read(value); size == 0 {
+			require.NoError(t, b.Delete(key))
+		} else {
+			require.NoError(t, b.Set(key, value))
+		}
+		require.NoError(t, b.Commit(store.NoSync))
+	}
+}
+
+func megabytesAtRest(s *Store) float64 {
+	time.Sleep(3 * reclaimDelay)
+	return float64(s.Size()) / 1e6
+}
+
+func TestAnIdleStoreFreesSingleLargeValues(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		s, err := Open("db", Options{FS: fs})
+		require.NoError(t, err)
+		for range 3 {
+			changeKeys(t, s, 40, 1, 100_000)
+			require.NoError(t, s.Flush())
+		}
+		require.InDelta(t, 4, megabytesAtRest(s), 0.2)
+		changeKeys(t, s, 40, 1, 0)
+		require.InDelta(t, 0, megabytesAtRest(s), 0.2)
+
+		changeKeys(t, s, 450, 1, 100_000)
+		changeKeys(t, s, 440, 1, 0)
+		require.NoError(t, s.Flush())
+		require.NoError(t, s.Close())
+		s, err = Open("db", Options{FS: fs})
+		require.NoError(t, err)
+		defer s.Close()
+		require.InDelta(t, 1, megabytesAtRest(s), 0.2, "after a restart")
+	})
+}
+
+func TestAStoreThatIsShortOfSpaceFreesAllThatItCan(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{8000, 80_000} {
+		synctest.Test(t, func(t *testing.T) {
+			s, err := Open("db", Options{FS: vfs.NewMem()})
+			require.NoError(t, err)
+			defer s.Close()
+			keys := 8_000_000 / size
+			changeKeys(t, s, keys, 1, size)
+			synctest.Wait()
+			require.InDelta(t, 8e6, s.Usage().Live+s.Usage().Unflushed, 3e5)
+			require.NoError(t, s.Flush())
+			require.Zero(t, s.Usage().Unflushed)
+
+			changeKeys(t, s, keys, 3, 0)
+			s.SetShort(true, 1<<20)
+			require.Greater(t, megabytesAtRest(s), 7.9, "there is no room to rewrite the files")
+			s.SetShort(true, 10<<20)
+			require.Less(t, megabytesAtRest(s), 6.5)
+		})
+	}
+}
