@@ -21,6 +21,8 @@ type SnapshotQuery struct {
 	// Level is the format level of the reader's release. Releases before concord.4 tell none, so the server that
 	// receives their query sets it. 0: the reader is the server itself.
 	Level uint8
+	// Keep leaves the snapshot open after its last page, so that it can be read again from FirstKey.
+	Keep bool
 }
 
 // Range is where the keys of the snapshot begin and end.
@@ -38,6 +40,8 @@ func (q *SnapshotQuery) Fields(c *field.Coder) {
 	c.Bool(&q.ACLs)
 	c.Rare()
 	c.Uint8(&q.Level)
+	c.Rare()
+	c.Bool(&q.Keep)
 }
 
 func (*SnapshotQuery) topics() []Topic               { return nil }
@@ -57,6 +61,8 @@ type SnapshotPage struct {
 	Records []byte
 	// Next is the beginning of the next page; empty: this is the last one.
 	Next []byte
+	// Kept confirms SnapshotQuery.Keep, which releases before concord.5 ignore.
+	Kept bool
 }
 
 // Fields describes a SnapshotPage. Its records alias the message that it is read from.
@@ -65,6 +71,8 @@ func (p *SnapshotPage) Fields(c *field.Coder) {
 	c.Uint64(&p.Term)
 	c.Bytes(&p.Records)
 	c.Bytes(&p.Next)
+	c.Rare()
+	c.Bool(&p.Kept)
 }
 
 // The keys of all tables are in [FirstKey, LastKey).

@@ -20,6 +20,7 @@ type compaction struct {
 	meta     *raft.SnapshotMeta // of a compaction that waits for the term of its last entry
 	sizes    logSizes
 	durable  machine.Applied // as of the last flush
+	closing  int             // see closesSnapshot
 	// The next flush, and the one under way, leave no trailing entries.
 	nextDropsAll, dropsAll bool
 }
@@ -97,12 +98,26 @@ func (c *compaction) shrink(bytes int) {
 	if c.s.repair.isStateless() {
 		return
 	}
-	if c.since >= bytes {
+	if c.since >= bytes || !c.flushing && c.closesSnapshot() {
 		c.flush()
 	} else if c.meta == nil && len(c.s.log.Pending) == 0 { // a follower may have caught up since the last flush
 		c.trim(&c.durable, c.s.raft.Status(), 0)
 	}
 }
+
+// closesSnapshot tells whether a flush is due because a follower has stopped to take its snapshot, which keeps deleted
+// data on this disk. The second flush closes it.
+func (c *compaction) closesSnapshot() bool {
+	sending := c.sending()
+	if c.closing++; !slices.ContainsFunc(c.s.raft.Status().Followers, func(f raft.FollowerStatus) bool {
+		return needsSnapshot(f) && !slices.Contains(sending, f.ID)
+	}) {
+		c.closing = 0
+	}
+	return c.closing == 1 || c.closing == 2
+}
+
+func needsSnapshot(f raft.FollowerStatus) bool { return f.State == progress.Snapshot || f.Stateless }
 
 // awaited are the followers for which entries and snapshots are kept. One with a full disk responds but takes nothing,
 // and must not fill this disk too.
@@ -119,7 +134,7 @@ func (c *compaction) sending() (ids []raft.ID) {
 		return nil
 	}
 	for _, f := range c.awaited(c.s.raft.Status().Followers) {
-		if (f.State == progress.Snapshot || f.Stateless) && c.s.n.now-f.LastContact <= logwriter.CatchUpContact {
+		if needsSnapshot(f) && c.s.n.now-f.LastContact <= logwriter.CatchUpContact {
 			ids = append(ids, f.ID)
 		}
 	}
@@ -151,6 +166,7 @@ func (c *compaction) trim(a *machine.Applied, st raft.Status, keep uint64) {
 	if a.Index < st.FirstIndex+keep {
 		return
 	}
+	st.Followers = c.awaited(st.Followers)
 	index := c.neededFrom(st, a.Index-keep)
 	if index < st.FirstIndex {
 		return
@@ -175,7 +191,6 @@ const maxTrailing = 64
 // neededFrom returns up to where the log may be dropped, at most limit.
 func (c *compaction) neededFrom(st raft.Status, limit uint64) uint64 {
 	s := c.s
-	st.Followers = c.awaited(st.Followers)
 	index := min(limit, logwriter.Droppable(s.n.now, &st))
 	if kept := maxTrailing * s.n.cfg.TrailingLogs; index+kept < limit {
 		s.n.log(Warn, "raft", "a follower catches up more slowly than the log grows; compacting the log anyway, "+

@@ -141,6 +141,7 @@ func (k *checkups) check(id raft.ID, p *checkup, done func()) {
 	n.askAt(addr, &wire.WhoAreYou{}, checkupInterval, func(resp *wire.Response) {
 		if p.missed = !isFrom(resp, id); !p.missed {
 			p.note(asked, n.now, resp)
+			k.s.space.reported(id, p.condition.Space)
 			p.answered = true
 			k.s.learnPrimary(resp.Reply)
 		}

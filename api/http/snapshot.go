@@ -7,6 +7,7 @@ import (
 
 	"concord/api/survey"
 	"concord/node/archive"
+	"concord/store"
 )
 
 // room bounds how many snapshots are saved or restored at once. The function that it returns makes room for the next.
@@ -85,6 +86,10 @@ func (q *request) mayRestore() error {
 }
 
 func archiveFailure(err error) error {
+	if store.IsFull(err) {
+		return &status{http.StatusServiceUnavailable, "this agent's disk has no room for a temporary copy of the " +
+			"snapshot: free some space, or use another agent (" + err.Error() + ")"}
+	}
 	var refused *archive.RequestError
 	if errors.As(err, &refused) {
 		return responseError(refused.Response)

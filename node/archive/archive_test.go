@@ -398,3 +398,26 @@ func TestRefused(t *testing.T) {
 		require.ErrorContains(t, err, c.want, name)
 	}
 }
+
+func TestSaveWithoutRoomForItsFile(t *testing.T) {
+	t.Parallel()
+	for _, pages := range []int{0, 1} {
+		from, to := newCluster(t), newCluster(t)
+		from.fill(30, 100<<10)
+		want := from.dump(t)
+		s, err := saveWhile(t.Context(), from, wire.Default, t.TempDir(), func() bool { pages--; return pages >= 0 })
+		require.NoError(t, err)
+		file, err := s.state.Stat()
+		require.NoError(t, err)
+		require.Zero(t, file.Size())
+
+		from.put("later", "x")
+		var b bytes.Buffer
+		require.NoError(t, s.Write(&b))
+		require.ErrorContains(t, s.Write(io.Discard), machine.ErrSnapshotGone.Error())
+		require.NoError(t, s.Close())
+		_, err = restoreFrom(t.Context(), to, &b, t.TempDir())
+		require.NoError(t, err)
+		require.Equal(t, want, to.dump(t))
+	}
+}

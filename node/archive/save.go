@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/uuid"
 
 	"concord/catalog"
@@ -32,22 +34,37 @@ var errOtherVersion = errors.New("failed to read the snapshot: the servers run a
 // saveAttempts is how often to begin a save: the server that holds the snapshot may stop leading, or fail.
 const saveAttempts = 3
 
-// Saved is a state that was read from a cluster, in a temporary file.
+// Saved is a state that was read from a cluster, in a temporary file. An archive begins with the size of its state. So if
+// the disk has no room for that file, the state is only measured, and read again while the archive is written.
 type Saved struct {
 	Meta Meta
 	// First is the answer with the first page. It tells how fresh the state is.
 	First *wire.Response
 	state *os.File
+	// hasRoom tells whether the file may grow.
+	hasRoom func() bool
+	// reread writes the state; nil: the file has it.
+	reread func(io.Writer) error
 }
 
 // Save reads the state of a cluster at one moment into a temporary file in dir; if dir is empty, in the system's folder
 // for those. With wire.Stale any server may answer.
 func Save(ctx context.Context, c Cluster, mode wire.Consistency, dir string) (*Saved, error) {
+	return saveWhile(ctx, c, mode, dir, func() bool {
+		usage, err := vfs.Default.GetDiskUsage(cmp.Or(dir, os.TempDir()))
+		return err != nil || usage.AvailBytes >= min(usage.TotalBytes/4*3, leftFree)
+	})
+}
+
+// leftFree is what the temporary file leaves of a large disk, so that a backup makes no server refuse writes.
+const leftFree = 512 << 20
+
+func saveWhile(ctx context.Context, c Cluster, mode wire.Consistency, dir string, hasRoom func() bool) (*Saved, error) {
 	f, err := tempFile(dir)
 	if err != nil {
 		return nil, err
 	}
-	s := &Saved{state: f}
+	s := &Saved{state: f, hasRoom: hasRoom}
 	for range saveAttempts {
 		if err = s.read(ctx, c, mode); err == nil {
 			s.Meta.Cluster, _ = clusterOf(ctx, c) // an archive is good without it
@@ -114,21 +131,26 @@ func (s *Saved) read(ctx context.Context, c Cluster, mode wire.Consistency) erro
 	}
 	var w *stateWriter
 	var err error
-	s.First = nil
+	s.First, s.reread = nil, nil
 	for q := firstPage(); ; {
-		resp := c.Do(ctx, &wire.Request{Read: &wire.Read{Query: q, Consistency: mode}})
-		if resp.Code != wire.OK {
-			return &RequestError{resp}
-		}
-		page, ok := resp.Answer.Value.(*catalog.SnapshotPage)
-		if !ok || s.First != nil && page.Index != s.Meta.Index {
-			return errOtherVersion
+		q.Keep = s.reread != nil || !s.hasRoom()
+		resp, page, err := s.page(ctx, c, mode, q)
+		if err != nil {
+			return err
 		}
 		if s.First == nil {
 			id := fmt.Sprintf("%d-%d-%d", page.Term, page.Index, time.Now().UnixMilli())
 			s.First, s.Meta = resp, Meta{Version: Version, ID: id, Index: page.Index, Term: page.Term}
 			w = newStateWriter(s.state, page.Index)
 			if w.t.ttls, err = keyTTLs(ctx, c, mode); err != nil {
+				return err
+			}
+		}
+		if page.Kept && s.reread == nil {
+			first := pageAt(q, []byte{catalog.FirstKey})
+			s.reread = func(to io.Writer) error { return s.copyPages(ctx, c, mode, first, w.t.ttls, to) }
+			w.w.Reset(io.Discard)
+			if err := s.state.Truncate(0); err != nil {
 				return err
 			}
 		}
@@ -146,6 +168,37 @@ func (s *Saved) read(ctx context.Context, c Cluster, mode wire.Consistency) erro
 	return nil
 }
 
+func (s *Saved) page(ctx context.Context, c Cluster, mode wire.Consistency, q *catalog.SnapshotQuery) (*wire.Response,
+	*catalog.SnapshotPage, error) {
+	resp := c.Do(ctx, &wire.Request{Read: &wire.Read{Query: q, Consistency: mode}})
+	if resp.Code != wire.OK {
+		return nil, nil, &RequestError{resp}
+	}
+	page, ok := resp.Answer.Value.(*catalog.SnapshotPage)
+	if !ok || s.First != nil && page.Index != s.Meta.Index {
+		return nil, nil, errOtherVersion
+	}
+	return resp, page, nil
+}
+
+// copyPages writes the state of a snapshot that was kept.
+func (s *Saved) copyPages(ctx context.Context, c Cluster, mode wire.Consistency, q *catalog.SnapshotQuery,
+	ttls map[string]*catalog.KeyTTL, to io.Writer) error {
+	w := newStateWriter(to, s.Meta.Index)
+	for w.t.ttls = ttls; q.Cursor != nil; {
+		_, page, err := s.page(ctx, c, mode, q)
+		if err == nil {
+			err = w.rows(page.Records)
+		}
+		if err != nil {
+			return err
+		}
+		q = pageAt(q, page.Next)
+	}
+	_, err := w.close()
+	return err
+}
+
 // keyTTLs reads the TTLs of keys, which come with these in an archive. The state may have changed since the first page.
 // Then a TTL is not that of the key in the page, and the key has none: its client has just written it, and will again.
 func keyTTLs(ctx context.Context, c Cluster, mode wire.Consistency) (map[string]*catalog.KeyTTL, error) {
@@ -161,8 +214,19 @@ func keyTTLs(ctx context.Context, c Cluster, mode wire.Consistency) (map[string]
 	return byKey, nil
 }
 
-// Write writes the archive.
+// Write writes the archive, once. The context and the cluster of Save must still work.
 func (s *Saved) Write(w io.Writer) error {
+	if s.reread != nil {
+		state, to := io.Pipe()
+		written := make(chan error)
+		go func() {
+			err := Write(w, s.Meta, state)
+			state.CloseWithError(err)
+			written <- err
+		}()
+		to.CloseWithError(s.reread(to))
+		return <-written
+	}
 	if _, err := s.state.Seek(0, io.SeekStart); err != nil {
 		return err
 	}

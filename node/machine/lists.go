@@ -209,7 +209,7 @@ func (s *lists) close(name string) {
 	delete(s.open, name)
 }
 
-// closeIdle closes the lists that nobody reads any more. The state is flushed.
+// closeIdle closes the lists that nobody reads any more.
 func (s *lists) closeIdle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -113,6 +113,7 @@ type Machine struct {
 	whole   turnstile.Turnstile   // before all instances of a service are read
 	sending senders
 	lists   lists
+	idle    idleClock
 	receive receiver
 
 	receipts   Receipts
@@ -169,9 +170,6 @@ func (m *Machine) setLine(l lineage) {
 
 // Index is the last applied index. Any goroutine may call it: a later read contains at least that entry.
 func (m *Machine) Index() uint64 { return m.index.Load() }
-
-// OnDisk returns the store in use, which must be on a disk. Any goroutine may call it.
-func (m *Machine) OnDisk() store.OnDisk { return (*m.inUse.Load()).(store.OnDisk) }
 
 // Applied says which entries the state contains. Only the applying goroutine may call it.
 func (m *Machine) Applied() Applied { return m.applied }
@@ -418,7 +416,9 @@ func (m *Machine) look(read func(view catalog.View, index, floor uint64) error) 
 func (m *Machine) Flush(sending ...raft.ID) func() (Applied, error) {
 	a := m.applied
 	m.sending.closeIdle(sending)
-	m.lists.closeIdle()
+	if !m.idle.runs.Load() {
+		m.closeIdleReaders()
+	}
 	old := m.receive.overtaken(a.Index)
 	return func() (Applied, error) {
 		m.mu.RLock()

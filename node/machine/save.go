@@ -34,7 +34,7 @@ func (m *Machine) readPage(q *catalog.SnapshotQuery) (catalog.Answer, uint64, er
 		return catalog.Answer{}, 0, fmt.Errorf("read snapshot: %w", err)
 	}
 	chunk, err = q.ForReader(chunk)
-	if next == nil || err != nil {
+	if next == nil && !q.Keep || err != nil {
 		s.snap.Close()
 		delete(m.sending.open, to)
 	}
@@ -42,8 +42,23 @@ func (m *Machine) readPage(q *catalog.SnapshotQuery) (catalog.Answer, uint64, er
 		return catalog.Answer{}, 0, err
 	}
 	index := s.line.index(s.meta.Index)
-	page := &catalog.SnapshotPage{Index: index, Term: s.meta.Term, Records: chunk, Next: next}
+	page := &catalog.SnapshotPage{Index: index, Term: s.meta.Term, Records: chunk, Next: next, Kept: q.Keep}
 	return catalog.Answer{Value: page, Index: index}, index, nil
+}
+
+// closeIdleSaves gives the reader of an archive as long as that of a list.
+func (s *senders) closeIdleSaves() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for to, o := range s.open {
+		if to.save == "" {
+			continue
+		}
+		if o.idle++; o.idle > maxIdle {
+			o.snap.Close()
+			delete(s.open, to)
+		}
+	}
 }
 
 // boundSaves closes the save whose last read is longest ago, if there are too many besides the new one.

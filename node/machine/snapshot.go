@@ -111,14 +111,15 @@ func (m *Machine) beginSending(to target) error {
 }
 
 // closeIdle closes the snapshots that nobody reads: their receivers have them, or are gone. An open snapshot keeps
-// overwritten data on the disk. Raft knows which followers still need theirs. The reader of an archive has as long as
-// that of a list.
+// overwritten data on the disk. Raft knows which followers still need theirs.
 func (s *senders) closeIdle(sending []raft.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for to, o := range s.open {
-		o.idle++
-		if o.idle > maxIdle && to.save != "" || o.idle > 1 && to.save == "" && !slices.Contains(sending, to.follower) {
+		if to.save != "" {
+			continue
+		}
+		if o.idle++; o.idle > 1 && !slices.Contains(sending, to.follower) {
 			o.snap.Close()
 			delete(s.open, to)
 		}

@@ -57,14 +57,13 @@ func (r *Runner) spaceChanged() {
 func (r *Runner) measure() time.Duration {
 	d := r.opts.Disk
 	applied := d.Machine.Index()
-	state := d.Machine.OnDisk()
-	usage := state.Usage()
+	usage := d.Machine.Usage()
 	m := &node.Measured{Space: d.fs.reserve.refill(), State: usage.Live + usage.Unflushed}
 	if m.Total == 0 {
 		return amplePause
 	}
 	m.Applied, m.Free, m.Compaction = applied, m.Free-usage.Unflushed, usage.Compaction
-	state.SetShort(m.IsShort(), m.Free-m.Reserve/reserveFiles*keptFromCompaction)
+	d.Machine.SetShort(r.now(), m.IsShort(), m.Free-m.Reserve/reserveFiles*keptFromCompaction)
 	pause := tightPause
 	if m.Room() >= ampleRoom {
 		pause = amplePause

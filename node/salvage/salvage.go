@@ -94,6 +94,9 @@ func (o offline) Do(_ context.Context, req *wire.Request) *wire.Response {
 	if req.Read == nil {
 		return &wire.Response{Reply: &wire.Reply{Cluster: o.machine.Applied().Config.Cluster}}
 	}
+	if q, ok := req.Read.Query.(*catalog.SnapshotQuery); ok {
+		q.Keep = false // the state is closed before the archive is written
+	}
 	task := node.ReadTask{Query: req.Read.Query, Response: &wire.Response{}}
 	node.ReadFrom(o.machine, &task)
 	return task.Response
