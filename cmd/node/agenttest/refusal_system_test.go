@@ -29,6 +29,9 @@ func TestSecureServerReturnsAfterAMissedRotation(t *testing.T) {
 				for _, step := range steps[seen:] {
 					require.Contains(w, at.run("keyring", step), "have missed this change: c1, s3.")
 				}
+				for _, a := range without(s.all(), off...) { // or gossip would still bring them some of the steps
+					a.awaitText("/v1/agent/self", `"query_queue":"0"`, true)
+				}
 				s.start(off...)
 				awaitAlive(lanPool, 5, s.all()...)
 				s.requireWhole("gossip-keys", "server-failed")
