@@ -45,7 +45,7 @@ func isUnused(s raftlog.State) bool {
 
 // CanTakeLogBack tells whether a server that runs on this log would have its former one after a restart.
 func (d *Dir) CanTakeLogBack(v runner.Volume, log *raftlog.Log) bool {
-	return d.hasStandIn() && isUnused(log.State()) && v.LogIsReadable(d.NeededCopy())
+	return d.hasStandIn() && isUnused(log.State()) && log.Promise() == "" && v.LogIsReadable(d.NeededCopy())
 }
 
 // takeLogBack undoes setAsideForNow if it can. It also completes an exchange that a crash has interrupted.
