@@ -27,7 +27,7 @@ func describeValue(b *strings.Builder, at string, v reflect.Value) {
 		fmt.Fprintln(b, text)
 	}
 	switch {
-	case v.IsZero():
+	case v.IsZero(), v.Kind() == reflect.Func: // no file stores a function
 	case v.Type() == reflect.TypeFor[time.Duration]():
 		line(v.Interface())
 	case v.Type().Implements(reflect.TypeFor[encoding.TextMarshaler]()):
