@@ -44,7 +44,7 @@ func diskCells() (cells []diskCell) {
 	for _, target := range slices.Concat(storeTargets, smallTargets()) {
 		cells = append(cells, damageCells(target)...)
 	}
-	return slices.Concat(cells, fullCells(), mixedCells())
+	return slices.Concat(cells, fullCells(), mixedCells(), repairCells(), passingCells())
 }
 
 // damageCells demand a recovery while a quorum of logs and one state are whole.
@@ -106,6 +106,36 @@ func mixedCells() (cells []diskCell) {
 			d.servers = append(d.servers, d.cluster.NewServer())
 			d.restartLater()
 		})
+	}
+	return cells
+}
+
+// repairCells harm the files that a server has written about another fault, before it could reach the others.
+func repairCells() (cells []diskCell) {
+	for _, target := range repairTargets {
+		for _, harm := range target.harms() {
+			cells = append(cells, diskCell{fmt.Sprint("repair/", harm), endsRecovered, false, func(d *diskTrial) {
+				d.inflict(target.after)
+				d.servers[0].Start().Crash()
+				d.inflict(harm)
+			}})
+		}
+	}
+	return cells
+}
+
+// passingCells start all servers with a read error that ends later, as a fault of shared storage does.
+func passingCells() (cells []diskCell) {
+	for _, target := range []diskTarget{newestSegment, liveTable, liveBlob, manifest} {
+		harm := target.unreadable()
+		cells = append(cells, diskCell{fmt.Sprintf("repair/%s/passes", harm), endsRecovered, false, func(d *diskTrial) {
+			d.inflict(harm, harm, harm)
+			d.start()
+			time.Sleep(10 * time.Second)
+			d.readAll()
+			each(d.servers, func(s *Agent) { s.volume.bad.Store(nil) })
+			d.damage = nil
+		}})
 	}
 	return cells
 }

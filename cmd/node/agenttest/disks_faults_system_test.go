@@ -43,7 +43,8 @@ func (t diskTarget) harms() []diskHarm {
 	return harms
 }
 
-func (t diskTarget) flipped() diskHarm { return diskHarm{t, t.blocks[0], flippedBit} }
+func (t diskTarget) flipped() diskHarm    { return diskHarm{t, t.blocks[0], flippedBit} }
+func (t diskTarget) unreadable() diskHarm { return diskHarm{t, t.blocks[0], readError} }
 
 // inflict changes a file in place. It returns a function that tells whether the server still has the damaged bytes.
 func (h diskHarm) inflict(s *Agent, rank int) (remains func() bool) {

@@ -70,12 +70,24 @@ var storeTargets = []diskTarget{
 	{"middle-segment", logSegments, nthFile(1), []diskBlock{recordBlock("last-group", logGroups, -1)}},
 	{"FORMAT", "server/raft/FORMAT", nil, textBlock},
 	{"ADMISSION", "server/raft/ADMISSION", nil, textBlock},
+	{"COMMIT", "server/raft/COMMIT", nil, textBlock},
 	liveTable, liveBlob, historyTable, historyBlob, manifest,
 	{"OPTIONS", stateFolder + "OPTIONS-*", nil, textBlock},
 	{"manifest-marker", stateFolder + "marker.manifest.*", nil, nil},
 	{"format-marker", stateFolder + "marker.format-version.*", nil, nil},
+	{"sync-marker", stateFolder + "synced.*", nil, nil},
 	{"LOCK", stateFolder + "LOCK", nil, nil},
 	{"CURRENT", "server/state/CURRENT", nil, textBlock},
+}
+
+// repairTargets exist only while a server repairs another fault.
+var repairTargets = []struct {
+	diskTarget
+	after diskHarm
+}{
+	{diskTarget{"DAMAGED", "server/DAMAGED", nil, textBlock}, manifest.flipped()},
+	{diskTarget{"STAND-IN", "server/STAND-IN", nil, nil}, newestSegment.unreadable()},
+	{diskTarget{"NEEDED", "server.damaged*/NEEDED", nil, nil}, newestSegment.unreadable()},
 }
 
 // smallTargets are the other files that servers write.
@@ -100,13 +112,17 @@ var notDamaged = map[string]string{
 	"secure/operator-token": "Only people read it.",
 	"snapshot-*.load":       "It is removed unread.",
 	"server/raft/*.spare":   "It is removed unread.",
-	"server.damaged*":       "It is what the other targets become.",
+	"server.stand-in":       "It exists only between two renames.",
+	"server.reserve":        "Its files are empty, and each image lacks their space.",
 	"serf/servers":          "Servers that have formed their cluster together lack it.",
 	"serf/consul-agents":    "It needs agents of Consul, which cannot run in virtual time.",
 }
 
 func TestEveryFileIsDamaged(t *testing.T) {
 	targets := slices.Concat(storeTargets, smallTargets())
+	for _, target := range repairTargets {
+		targets = append(targets, target.diskTarget)
+	}
 	for _, d := range dataFiles {
 		covered := slices.ContainsFunc(targets, func(target diskTarget) bool {
 			return strings.HasPrefix(target.pattern+"/", d.pattern+"/")
