@@ -80,10 +80,14 @@ func (f Folder) Member() (*Member, error) {
 		err = errors.New("a required field is missing")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: restore the file, or remove it and start the agent with a new invitation; "+
-			"a server needs an empty data directory for that", f.member(), err)
+		return nil, f.unusableMember(err)
 	}
 	return m, nil
+}
+
+func (f Folder) unusableMember(why error) error {
+	return fmt.Errorf("%s: %w: restore the file, or remove it and start the agent with a new invitation; "+
+		"a server needs an empty data directory for that", f.member(), why)
 }
 
 // Restore writes the file of the authority again if it is lost. Members keep its text in another file, too.

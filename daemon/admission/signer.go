@@ -47,7 +47,10 @@ func (f Folder) Signer() (*Signer, error) {
 	if err = s.Trust(m); err == nil && m.Server != nil {
 		s.authority, err = ca.Load(ca.Pair{Cert: []byte(m.Authority), Key: []byte(m.Server.AuthorityKey)})
 	}
-	return s, err
+	if err != nil {
+		return nil, f.unusableMember(err)
+	}
+	return s, nil
 }
 
 // Trust accepts the commands of a member's servers from now on, and no others.

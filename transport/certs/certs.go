@@ -219,6 +219,9 @@ func load(s Settings, enrolled *Enrolled, asks bool) (section, error) {
 	case s.CertFile != "":
 		cert, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)
 		if err != nil {
+			if _, named := errors.AsType[*fs.PathError](err); !named {
+				err = fmt.Errorf("%w (in %s or %s)", err, s.CertFile, s.KeyFile)
+			}
 			return out, fmt.Errorf("Failed to load cert/key pair: %w", err)
 		}
 		out.cert = &cert

@@ -215,6 +215,8 @@ func TestSettingsThatCannotWork(t *testing.T) {
 		{Settings{CAPath: "/none"}, "Error loading from /none: lstat /none: no such file or directory"},
 		{Settings{CAFile: empty}, "failed to parse PEM " + empty + ": it has no certificate"},
 		{Settings{CertFile: good.CertFile}, ErrHalf.Error()},
+		{Settings{CertFile: good.CertFile, KeyFile: empty}, "Failed to load cert/key pair: tls: failed to find any PEM " +
+			"data in key input (in " + good.CertFile + " or " + empty + ")"},
 		{Settings{CertFile: "/none.pem", KeyFile: "/none.key"},
 			"Failed to load cert/key pair: open /none.pem: no such file or directory"},
 	} {
