@@ -55,10 +55,10 @@ func (h diskHarm) inflict(s *Agent, rank int) (remains func() bool) {
 		return func() bool { return false } // A start or a read shows whether it is still needed.
 	}
 	if h.fault == readError && !h.target.below("server/raft/") && !h.target.below(stateFolder) {
-		// Small files are read past the volume. Reading a directory fails too, and also for root.
+		// Small files are read past the volume. A link to a directory also opens, fails to read, and can be replaced.
 		require.NoError(w, os.Remove(file))
-		require.NoError(w, os.Mkdir(file, 0o700))
-		return func() bool { info, err := os.Stat(file); return err == nil && info.IsDir() }
+		require.NoError(w, os.Symlink(w.TempDir(), file))
+		return func() bool { _, err := os.Readlink(file); return err == nil }
 	}
 	whole := contentsOf(w, file)
 	place, data := h.block.find(w, whole, rank), slices.Clone(whole)
