@@ -79,7 +79,7 @@ func (d *Dir) states() (states, error) {
 	if os.IsNotExist(err) {
 		return s, nil
 	}
-	if errors.Is(err, checksum.ErrDamaged) {
+	if failed, ok := errors.AsType[*os.PathError](err); ok && failed.Op == "read" || errors.Is(err, checksum.ErrDamaged) {
 		return s, incomplete("%s is damaged, so the current state is unknown", filepath.Join(s.dir, "CURRENT"))
 	}
 	if err != nil {
