@@ -30,9 +30,11 @@ type repair struct {
 	statelessTerm    uint64
 	statelessAt      time.Duration
 	statelessCluster string
+	// damagedTerm is that of the last leader that has told this empty server of damage.
+	damagedTerm uint64
 
 	// Each attempt that may fail has a time before which it is not repeated.
-	pauseAt, handOverAt, spareAt time.Duration
+	pauseAt, handOverAt, spareAt, askAt time.Duration
 }
 
 // repairRetry is the time between two such attempts. Each costs a pass over the state, or holds up the writes.
@@ -139,15 +141,35 @@ func (r *repair) promoteHolder(st *raft.Status) {
 	}
 }
 
-// received notes a leader that has no state. Only a state that was set aside can help then.
+// received notes a leader whose state is missing or damaged. Only a state that was set aside can help then.
 func (r *repair) received(m *raft.Message) {
-	if m.Type != raft.MsgAppend || !m.Stateless || m.Term < r.s.term {
+	if m.Type != raft.MsgAppend || m.Term < r.s.term {
 		return
 	}
-	r.statelessTerm, r.statelessAt = m.Term, r.s.n.now
-	if r.missing || r.s.raft.LastIndex() == 0 && !m.Voter {
+	if m.Stateless {
+		r.statelessTerm, r.statelessAt = m.Term, r.s.n.now
+	}
+	if (r.missing || r.s.raft.LastIndex() == 0 && !m.Voter) && (m.Stateless || r.leaderIsDamaged()) {
 		r.trySpare(m.Cluster)
 	}
+}
+
+// leaderIsDamaged tells what the leader has reported. An empty server has no configuration, and so no checkups. It asks
+// by itself if it has set data aside.
+func (r *repair) leaderIsDamaged() bool {
+	s, term := r.s, r.s.term
+	if r.missing {
+		return s.checkups.of(s.leader).condition.Damaged
+	}
+	if s.n.cfg.SetAside && s.n.now >= r.askAt && s.leaderAddr() != "" {
+		r.askAt = s.n.now + checkupInterval
+		s.n.askAt(s.leaderAddr(), &wire.WhoAreYou{}, checkupInterval, func(resp *wire.Response) {
+			if reply := resp.Reply; reply != nil && reply.Condition != nil && reply.Condition.Damaged {
+				r.damagedTerm = term
+			}
+		})
+	}
+	return term > 0 && r.damagedTerm == term
 }
 
 // hideStatelessLeader presents a leader without a state as no leader, because it can serve no request and no duty.
@@ -181,7 +203,7 @@ func (r *repair) onSpareChecked(d *FetchDone) {
 	case d.Err != nil:
 		s.n.log(Warn, "server", "the state that was set aside is not whole", "error", d.Err)
 	case cluster != "" && cluster == r.statelessCluster && s.raft.InstallOwn(s.n.now, d.Meta):
-		s.n.log(Warn, "server", "using the state that was set aside, because it is whole and the leader has none",
+		s.n.log(Warn, "server", "using the state that was set aside, because it is whole and the leader cannot send one",
 			"index", d.Meta.Index)
 	}
 }

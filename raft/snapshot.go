@@ -22,6 +22,7 @@ type outgoing struct {
 	inflight []sentChunk   // oldest first
 	buffer   int           // bytes that the follower buffers while it writes a chunk
 	reading  *ChunkRead    // outstanding
+	failures int           // of reads
 	// retryAt is when to probe for the chunks in flight. If there are none, it is when to read again after a failure.
 	retryAt time.Duration
 }
@@ -80,6 +81,11 @@ func (n *Node) retrySnapshot(f *follower) {
 	if n.now < s.retryAt || !n.recent(f) {
 		return
 	}
+	if s.failures > 1 && s.reading == nil && f.State() == progress.Snapshot { // this leader's state may be damaged
+		f.snap = nil
+		n.awaitOwnState(f)
+		return
+	}
 	if len(s.inflight) == 0 {
 		n.readChunk(f)
 		return
@@ -99,6 +105,7 @@ func (n *Node) ChunkRead(now time.Duration, r ChunkRead, meta SnapshotMeta, chun
 		s.reading = nil
 		switch {
 		case err != nil:
+			s.failures++
 			s.restart()
 			s.retryAt = n.now + n.cfg.SnapshotTimeout
 		case !bytes.Equal(s.cursor, r.Cursor):

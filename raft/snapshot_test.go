@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -39,6 +40,19 @@ func TestFailedReadOfAChunkRestartsTheSnapshotAfterAPause(t *testing.T) {
 	require.Empty(t, s.chunkReads)
 	s.keepLeading(defaults.SnapshotTimeout, "c")
 	one(t, s.chunkRead(0, nil), raft.MsgSnapshot)
+}
+
+func TestLeaderWithAnUnreadableStateProbesAgain(t *testing.T) {
+	t.Parallel()
+	s := sender(t)
+	var sent []raft.Message
+	for range 2 {
+		s.chunkRead(0, errDisk)
+		sent = s.keepLeading(defaults.SnapshotTimeout*3/2, "c")
+	}
+	require.Empty(t, s.chunkReads)
+	require.True(t, slices.ContainsFunc(sent, func(m raft.Message) bool { return m.To == "c" && m.PrevIndex > 0 }),
+		"only a probe shows that the follower has found a state by itself")
 }
 
 func TestRejectedSnapshotRestartsAtOnce(t *testing.T) {

@@ -101,7 +101,7 @@ func (n *Node) endsTenure() bool {
 	return true
 }
 
-// awaitOwnState keeps probing a follower that needs a snapshot, which a stateless leader cannot send. The follower may
+// awaitOwnState keeps probing a follower that needs a snapshot, which this leader cannot send. The follower may
 // find one by itself.
 func (n *Node) awaitOwnState(f *follower) {
 	match := f.Match
