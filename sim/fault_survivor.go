@@ -19,7 +19,7 @@ func surviving(seed uint64) Options {
 	for _, k := range survivorFaultKinds {
 		o.Faults.Every[k.name] = r.Duration(k.lo, k.hi)
 	}
-	for _, kind := range []string{"crash", "crash-writing", "partition", "disk-stall"} {
+	for _, kind := range []string{"crash", "crash-writing", "partition"} {
 		if every := r.Duration(4*second, 12*second); r.Chance(1, 3) {
 			o.Faults.Every[kind] = every
 		}
@@ -39,7 +39,7 @@ func (n *nemesis) loneSurvivor(r *prng.Rand) string {
 // that, a crash may cost it the log.
 func (n *nemesis) rotLog(r *prng.Rand) string {
 	h, w := n.anyServer(r), n.w
-	if h.state != hostUp || h.doomed || !w.mayLoseData(h) {
+	if h.state != hostUp || h.doomed || h.Now() < logRepairTime || !w.mayLoseData(h) {
 		return ""
 	}
 	what, err := h.disk.logs.corrupt(r)
@@ -48,18 +48,15 @@ func (n *nemesis) rotLog(r *prng.Rand) string {
 		return ""
 	}
 	h.doomed = true
-	h.awaitLogRepair()
+	h.later(logRepairTime, "log repair", h.checkLogRepair)
 	return h.name + ": " + what
 }
 
-func (h *Host) awaitLogRepair() {
-	h.later(100*ms, "log repair", func() {
-		if h.disk.log.Damage() != nil {
-			h.awaitLogRepair()
-			return
-		}
-		h.w.checks.verify("storage", h.disk.log.Verify(context.Background(), nil))
-		h.w.cover("log repaired")
-		h.doomed = false
-	})
+// logRepairTime is how long a repair may take on a disk that is neither slow nor stalled.
+const logRepairTime = 2 * second
+
+func (h *Host) checkLogRepair() {
+	h.w.checks.verify("storage", h.disk.log.Verify(context.Background(), nil))
+	h.w.cover("log repaired")
+	h.doomed = false
 }
