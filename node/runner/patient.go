@@ -88,6 +88,15 @@ func (p *patientFS) Rename(from, to string) error {
 	return p.retry(0, keptForStart, func() error { return p.FS.Rename(from, to) })
 }
 
+// Remove gives the space back to the reserve at once, before another program takes it.
+func (p *patientFS) Remove(name string) error {
+	err := p.FS.Remove(name)
+	if err == nil && p.reserve.drawn.Load() {
+		p.reserve.refill()
+	}
+	return err
+}
+
 func (p *patientFS) Link(from, to string) error {
 	return p.retry(0, keptForStart, func() error { return p.FS.Link(from, to) })
 }

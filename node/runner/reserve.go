@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -22,7 +23,8 @@ type reserve struct {
 	dir   string
 	limit int64
 
-	mu sync.Mutex
+	mu    sync.Mutex
+	drawn atomic.Bool // some of it was released, and the disk has had no room for that since
 }
 
 const (
@@ -41,10 +43,10 @@ func (v Volume) reserveOf(dir string) *reserve {
 // MakeRoom frees a little of the reserve of the stores in a directory if the disk is full, so that the agent can start.
 func (v Volume) MakeRoom(dir string) { v.reserveOf(dir).restoreSlack(0) }
 
-// MakeRoom does the same for the small files of a running server, which get half of the reserve. d may be nil.
+// MakeRoom does the same for the small files of a running server. d may be nil.
 func (d *Disk) MakeRoom() {
 	if d != nil && d.fs != nil {
-		d.fs.reserve.restoreSlack(reserveFiles / 2)
+		d.fs.reserve.restoreSlack(keptFromFlush)
 	}
 }
 
@@ -99,6 +101,7 @@ func (r *reserve) refill() wire.Space {
 			free -= more
 		}
 	}
+	r.drawn.Store(free <= slack)
 	return s
 }
 
@@ -108,6 +111,7 @@ func (r *reserve) release(bytes int64, keptFiles int) bool {
 	defer r.mu.Unlock()
 	for file := reserveFiles - 1; file >= keptFiles; file-- {
 		if has := r.size(file); has > 0 && r.fs.Remove(r.path(file)) == nil {
+			r.drawn.Store(true)
 			if rest := has - bytes - slack; rest > 0 {
 				r.allocate(file, rest)
 			}

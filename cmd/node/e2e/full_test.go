@@ -125,12 +125,12 @@ func TestAnotherProgramFillsTheDisk(t *testing.T) {
 	if concord == "" {
 		return
 	}
-	p := startOnSmallDisks(t, concord, "48m").Servers[0]
+	p := startOnSmallDisks(t, concord, "128m").Servers[0]
 	other, err := os.Create(filepath.Join(p.Dir, "data", "other"))
 	require.NoError(t, err)
 	defer other.Close()
 	fill := func() {
-		_, err := other.Write(make([]byte, 48<<20))
+		_, err := other.Write(make([]byte, 128<<20))
 		require.ErrorIs(t, err, syscall.ENOSPC)
 	}
 	p.Must("PUT", "/v1/kv/large", incompressible())
