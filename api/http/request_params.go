@@ -126,6 +126,8 @@ var parameters = map[string]parameter{
 	"wait":        {"duration", "the timeout of a blocking query", nil},
 	"window":      {"10s, 1m or 15m", "the time that the counts cover; default: 1m", nil},
 	"wan":         {"flag", "use the WAN pool", nil},
+
+	"verification": {"flag", "add what each server has found in its files", nil},
 }
 
 // inPath are the parts of paths that a request fills in.
