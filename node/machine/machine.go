@@ -419,7 +419,7 @@ func (m *Machine) Flush(sending ...raft.ID) func() (Applied, error) {
 	if !m.idle.runs.Load() {
 		m.closeIdleReaders()
 	}
-	old := m.receive.overtaken(a.Index)
+	old := m.receive.overtaken(a.Index, m.Damage() != nil)
 	return func() (Applied, error) {
 		m.mu.RLock()
 		defer m.mu.RUnlock()

@@ -61,11 +61,11 @@ func decodeReceiving(p []byte) (r raft.Receiving, ok bool) {
 		Leader: binary.BigEndian.Uint64(p[16:]), Next: bytes.Clone(p[24:])}, true
 }
 
-// overtaken gives up a snapshot whose entries meanwhile came from the log. One with just the same entries may be
-// the replacement of a damaged state.
-func (r *receiver) overtaken(applied uint64) *receiver {
+// overtaken gives up a snapshot whose entries meanwhile came from the log. If the state is damaged, it keeps one with
+// just the same entries, because that is its replacement.
+func (r *receiver) overtaken(applied uint64, damaged bool) *receiver {
 	old := &receiver{}
-	if r.has.Index < applied {
+	if r.has.Index < applied || r.has.Index == applied && !damaged {
 		*old, *r = *r, *old
 	}
 	return old
