@@ -116,7 +116,21 @@ func (f *Forwarder) onPeerLost(c *Call, in input) {
 		}
 		c.noteUnknown(lost)
 	}
+	if f.hasAnotherSource(c) {
+		f.route(c)
+		return
+	}
 	f.resend(c)
+}
+
+// hasAnotherSource tells whether a client agent's stale read needs no pause before its next attempt, because it needs no
+// election. Each failure marks a link as lost, so it cannot go round in circles.
+func (f *Forwarder) hasAnotherSource(c *Call) bool {
+	if f.isServer() || c.BlockUntil != 0 || !MayMove(c.Req) {
+		return false
+	}
+	next := f.pick(c)
+	return next != "" && !f.host.Local.IsLost(next)
 }
 
 func (f *Forwarder) onNoResponse(c *Call, _ input) {

@@ -96,6 +96,7 @@ var cells = []struct {
 	{cell{sent, peerLost}, toSent + "break agent A", held, ""},
 	{cell{sent, peerLost}, "event agent; break agent A", done, "client 1: Unknown: lost the connection"},
 	{cell{sent, peerLost}, "stall agent A; event agent; break agent A", held, ""},
+	{cell{sent, peerLost}, "stall agent A; stall agent B; stall agent leader; stale agent; break agent A", sent, ""},
 	{cell{sent, recalled}, "stall A agent; get agent; fail agent A", held, ""},
 	{cell{sent, timeout}, "cut A leader; get A; pass 60s", done, "client 1: Failed: no response from leader"},
 	{cell{sent, silence}, "cut agent A; cut agent B; put agent; pass 7s", done, "client 1: Unknown: no response"},

@@ -161,6 +161,8 @@ func (n *node) run(verb string, args []string) {
 	case "get":
 		limit, _ := time.ParseDuration(strings.Join(args, ""))
 		n.request(&wire.Request{Read: &wire.Read{}, Timeout: limit})
+	case "stale":
+		n.request(&wire.Request{Read: &wire.Read{Consistency: wire.Stale}})
 	case "renew":
 		n.request(&wire.Request{Procedure: &wire.RenewSession{}})
 	case "cancel":

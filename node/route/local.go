@@ -145,6 +145,9 @@ func (l *Local) Lost(a transport.Addr) {
 	}
 }
 
+// IsLost tells whether the connection to a server has failed, and no response has come since.
+func (l *Local) IsLost(a transport.Addr) bool { return l.lost[a] }
+
 // Responded notes that the link to a server works.
 func (l *Local) Responded(a transport.Addr) { delete(l.lost, a) }
 
