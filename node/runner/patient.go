@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"concord/store"
+	"concord/store/pebblestore"
 )
 
 // patientFS repeats the writes that find the disk full. It first gives up the reserve, and then waits for space. To the
@@ -24,7 +25,7 @@ type patientFS struct {
 const (
 	// fullPause is the time between two attempts.
 	fullPause = 100 * time.Millisecond
-	// startPatience is how long a compaction waits for a server to run, or to close its stores.
+	// startPatience is how long the rewrite of a blob file waits for a server to run, or to close its stores.
 	startPatience = time.Minute
 )
 
@@ -38,7 +39,7 @@ const (
 
 func keptFrom(c vfs.DiskWriteCategory) int {
 	switch c {
-	case "pebble-compaction", "pebble-blob-file-rewrite":
+	case pebblestore.CompactionWrites, "pebble-blob-file-rewrite":
 		return keptFromCompaction
 	case "pebble-memtable-flush":
 		return keptFromFlush
@@ -47,7 +48,9 @@ func keptFrom(c vfs.DiskWriteCategory) int {
 }
 
 // retry repeats a write of some size while the disk is full. A start takes all of the reserve, and does not wait.
-func (p *patientFS) retry(size, kept int, write func() error) error {
+// Nor does a compaction wait, which the store repeats as a whole.
+func (p *patientFS) retry(size int, c vfs.DiskWriteCategory, write func() error) error {
+	kept := keptFrom(c)
 	for waited := time.Duration(0); ; {
 		err := write()
 		if err == nil || !store.IsFull(err) {
@@ -58,7 +61,7 @@ func (p *patientFS) retry(size, kept int, write func() error) error {
 		switch {
 		case p.reserve.release(int64(size), kept), starts && p.reserve.release(int64(size), 0):
 			continue
-		case starts, p.closed.Load():
+		case starts, p.closed.Load(), c == pebblestore.CompactionWrites:
 			return err
 		case waits != nil:
 			(*waits)(err)
@@ -69,8 +72,8 @@ func (p *patientFS) retry(size, kept int, write func() error) error {
 }
 
 func (p *patientFS) open(c vfs.DiskWriteCategory, open func() (vfs.File, error)) (vfs.File, error) {
-	f := &patientFile{fs: p, kept: keptFrom(c)}
-	if err := p.retry(0, f.kept, func() (err error) { f.File, err = open(); return err }); err != nil {
+	f := &patientFile{fs: p, category: c}
+	if err := p.retry(0, c, func() (err error) { f.File, err = open(); return err }); err != nil {
 		return nil, err
 	}
 	return f, nil
@@ -85,7 +88,7 @@ func (p *patientFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...
 }
 
 func (p *patientFS) Rename(from, to string) error {
-	return p.retry(0, keptForStart, func() error { return p.FS.Rename(from, to) })
+	return p.retry(0, vfs.WriteCategoryUnspecified, func() error { return p.FS.Rename(from, to) })
 }
 
 // Remove gives the space back to the reserve at once, before another program takes it.
@@ -98,21 +101,21 @@ func (p *patientFS) Remove(name string) error {
 }
 
 func (p *patientFS) Link(from, to string) error {
-	return p.retry(0, keptForStart, func() error { return p.FS.Link(from, to) })
+	return p.retry(0, vfs.WriteCategoryUnspecified, func() error { return p.FS.Link(from, to) })
 }
 
 func (p *patientFS) MkdirAll(dir string, perm os.FileMode) error {
-	return p.retry(0, keptForStart, func() error { return p.FS.MkdirAll(dir, perm) })
+	return p.retry(0, vfs.WriteCategoryUnspecified, func() error { return p.FS.MkdirAll(dir, perm) })
 }
 
 type patientFile struct {
 	vfs.File
-	fs   *patientFS
-	kept int
+	fs       *patientFS
+	category vfs.DiskWriteCategory
 }
 
 func (f *patientFile) Write(p []byte) (done int, err error) {
-	err = f.fs.retry(len(p), f.kept, func() error {
+	err = f.fs.retry(len(p), f.category, func() error {
 		n, err := f.File.Write(p[done:])
 		done += n
 		return err
@@ -121,7 +124,7 @@ func (f *patientFile) Write(p []byte) (done int, err error) {
 }
 
 func (f *patientFile) WriteAt(p []byte, at int64) (done int, err error) {
-	err = f.fs.retry(len(p), f.kept, func() error {
+	err = f.fs.retry(len(p), f.category, func() error {
 		n, err := f.File.WriteAt(p[done:], at+int64(done))
 		done += n
 		return err

@@ -15,6 +15,8 @@ const (
 	// The pause after a task that has met damage doubles between these bounds. Pebble would retry at once, for ever.
 	retryPause    = time.Second
 	maxRetryPause = time.Minute
+	// fullPause follows a compaction that has found the disk full.
+	fullPause = 2 * time.Second
 	// stallSublevels is the depth of level 0 at which commits wait for a compaction.
 	stallSublevels = 32
 	// stallRetries is how often compactions are retried for such a commit before the store gives up.
@@ -22,7 +24,7 @@ const (
 )
 
 // compactions is a pebble.CompactionScheduler. Like Pebble's own, it runs one compaction at a time. It also pauses
-// after one that has met damage, which an event listener cannot do: it holds a lock that readers need.
+// after one that has met damage or a full disk. An event listener cannot do that: it holds a lock that readers need.
 type compactions struct {
 	s       *Store
 	db      pebble.DBForCompaction
@@ -70,6 +72,8 @@ func (c *compactions) ended(i pebble.CompactionInfo) {
 	defer c.mu.Unlock()
 	if i.Err == nil {
 		c.pause = 0
+	} else if store.IsFull(i.Err) {
+		c.pause, c.failure = fullPause, i.Err
 	} else if !errors.Is(i.Err, pebble.ErrCancelledCompaction) {
 		c.pause, c.failure = min(max(2*c.pause, retryPause), maxRetryPause), i.Err
 	}
@@ -105,7 +109,7 @@ func (c *compactions) sleep(d time.Duration, wake <-chan struct{}) bool {
 
 // backgroundError takes the errors that no caller gets: those of compactions, and of reading the tables' statistics.
 func (c *compactions) backgroundError(err error) {
-	if !errors.Is(c.s.explainRead(err), store.ErrDamaged) {
+	if !store.IsFull(err) && !errors.Is(c.s.explainRead(err), store.ErrDamaged) {
 		c.s.fail(err)
 	}
 	c.mu.Lock()
@@ -127,7 +131,7 @@ func (c *compactions) watchStall(ended <-chan struct{}) {
 		c.mu.Lock()
 		failure, running := c.failure, c.taken
 		c.mu.Unlock()
-		if failure == nil || len(c.s.db.DebugCurrentVersion().L0SublevelFiles) < stallSublevels {
+		if failure == nil || store.IsFull(failure) || len(c.s.db.DebugCurrentVersion().L0SublevelFiles) < stallSublevels {
 			continue
 		}
 		select {

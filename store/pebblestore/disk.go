@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"concord/store"
 )
 
 // disk is the file system that Pebble sees. An error of a write, a sync or a new file ends the store and never reaches
@@ -66,12 +68,27 @@ func (d *disk) write(do func() error) error {
 	return err
 }
 
-func (d *disk) create(open func() (vfs.File, error)) (f vfs.File, err error) {
-	err = d.write(func() error { f, err = open(); return err })
+// CompactionWrites is the category of the files that a compaction writes.
+const CompactionWrites vfs.DiskWriteCategory = "pebble-compaction"
+
+// writeAs is write, but a compaction learns that the disk is full. Pebble then removes its output, and makes way for
+// the smaller one that a deletion allows.
+func (d *disk) writeAs(c vfs.DiskWriteCategory, do func() error) (err error) {
+	_ = d.write(func() error {
+		if err = do(); c == CompactionWrites && store.IsFull(err) {
+			return nil
+		}
+		return err
+	})
+	return err
+}
+
+func (d *disk) create(c vfs.DiskWriteCategory, open func() (vfs.File, error)) (f vfs.File, err error) {
+	err = d.writeAs(c, func() error { f, err = open(); return err })
 	if err != nil {
 		return nil, err
 	}
-	return &file{File: f, d: d}, nil
+	return &file{File: f, d: d, category: c}, nil
 }
 
 func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
@@ -80,7 +97,7 @@ func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 			return nil, err
 		}
 	}
-	f, err := d.create(func() (vfs.File, error) { return d.FS.Create(name, c) })
+	f, err := d.create(c, func() (vfs.File, error) { return d.FS.Create(name, c) })
 	if err == nil && strings.HasPrefix(d.PathBase(name), "MANIFEST-") {
 		f = &manifestFile{File: f, d: d, name: name}
 	}
@@ -88,15 +105,15 @@ func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 }
 
 func (d *disk) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	return d.create(func() (vfs.File, error) { return d.FS.ReuseForWrite(oldname, newname, c) })
+	return d.create(c, func() (vfs.File, error) { return d.FS.ReuseForWrite(oldname, newname, c) })
 }
 
 func (d *disk) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	return d.create(func() (vfs.File, error) { return d.FS.OpenReadWrite(name, c, opts...) })
+	return d.create(c, func() (vfs.File, error) { return d.FS.OpenReadWrite(name, c, opts...) })
 }
 
 func (d *disk) OpenDir(name string) (vfs.File, error) {
-	return d.create(func() (vfs.File, error) { return d.FS.OpenDir(name) })
+	return d.create(vfs.WriteCategoryUnspecified, func() (vfs.File, error) { return d.FS.OpenDir(name) })
 }
 
 func (d *disk) Link(oldname, newname string) error {
@@ -120,11 +137,12 @@ func (d *disk) Remove(name string) (err error) {
 // file is a file that is written, or a directory that is synced.
 type file struct {
 	vfs.File
-	d *disk
+	d        *disk
+	category vfs.DiskWriteCategory
 }
 
 func (f *file) Write(p []byte) (n int, err error) {
-	err = f.d.write(func() error { n, err = f.File.Write(p); return err })
+	err = f.d.writeAs(f.category, func() error { n, err = f.File.Write(p); return err })
 	return n, err
 }
 

@@ -105,6 +105,7 @@ func (s *Store) reclaim() {
 		held := s.hasSnapshots() // then the compaction may have to keep what was deleted
 		if keys, due := s.dueSweep(dead, int64(size)); due {
 			if err := s.sweep(keys); err != nil {
+				s.churned(churn{all: maxSweep}) // the disk may have had no room, so it stays due
 				return err
 			}
 			dead, size = s.deadRanges()
