@@ -25,6 +25,9 @@ type repair struct {
 
 	missing bool // there is no state at all
 	paused  bool // the damaged state gets no entries, until its replacement has come
+	// bypassed says that the leader serves the reads, because its state is whole and this one is not. That holds also
+	// if no replacement can come.
+	bypassed bool
 
 	// The last message of a leader that has no state either.
 	statelessTerm    uint64
@@ -49,9 +52,12 @@ func (r *repair) isStateless() bool { return r.missing || r.paused }
 
 func (r *repair) isNeeded() bool { return r.missing || r.damage != nil && r.damage() != nil }
 
-// sendsOn tells whether a stale read goes to the leader, because this state is getting old and may fail it.
+// avoidsState tells whether this state is getting old, or may fail a read that the leader can serve.
+func (r *repair) avoidsState() bool { return r.isStateless() || r.bypassed }
+
+// sendsOn tells whether a stale read goes to the leader, although there is a state here.
 func (r *repair) sendsOn(req *wire.Request) bool {
-	return r.paused && r.s.hasLeader() && forward.MayMove(req)
+	return (r.paused || r.bypassed) && r.s.hasLeader() && forward.MayMove(req)
 }
 
 // check takes the next step of a repair. It runs with each checkup, and when the leader changes.
@@ -60,6 +66,7 @@ func (r *repair) check() {
 	if r.isStateless() && !slices.Equal(s.config.Servers, s.raft.Status().Config.Servers) {
 		s.learnAddresses() // no committed entry tells of it
 	}
+	r.bypassed = r.isNeeded() && !s.leads() && r.isWhole(s.leader)
 	switch {
 	case r.missing:
 		r.checkMissing()
@@ -216,7 +223,7 @@ func (r *repair) installed() {
 	if r.isStateless() {
 		r.s.n.log(Info, "server", "this server has a whole state again")
 	}
-	r.missing, r.paused = false, false
+	r.missing, r.paused, r.bypassed = false, false, false
 }
 
 // blocker says why there is no leader, if the voters could elect one, but no server that could win has a state.

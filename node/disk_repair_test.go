@@ -123,6 +123,25 @@ func TestDamagedServersGoOnIfNoneIsWhole(t *testing.T) {
 	}
 }
 
+func TestDamagedServerSendsReadsToAnEarlierLeader(t *testing.T) {
+	t.Parallel()
+	c, leader, damaged, other := withShortLogs(t, func(cfg *Config) { cfg.Level = level.Concord4 })
+	damaged.damageState()
+	c.pass(3 * checkupInterval)
+	require.NoError(t, damaged.Ready(true))
+	for _, consistency := range []wire.Consistency{wire.Stale, wire.Consistent} {
+		req := &wire.Request{Read: &wire.Read{Query: &catalog.KVGetQuery{Key: "old"}, Consistency: consistency}}
+		require.True(t, other.server.serves(req))
+		require.False(t, damaged.server.serves(req))
+		require.NotNil(t, damaged.ask(req).Answer.Value)
+	}
+	require.False(t, damaged.server.view.Replayed, "no read passes the node")
+	leader.crash()
+	other.crash()
+	c.pass(10 * time.Second)
+	require.NotNil(t, damaged.readStaleKey("old").Answer.Value)
+}
+
 func TestServerWithoutAStatePassesOnTheOnlyCopyOfAWrite(t *testing.T) {
 	t.Parallel()
 	c, lost, stateless, behind := withShortLogs(t, func(*Config) {})
