@@ -15,8 +15,8 @@ var ErrDamaged = errors.New("a file of the server's state is damaged: try again,
 
 // OnlyServerRemedy is what an operator can do about lost data that no other server has. No message advises an older
 // copy of the data directory: in a cluster, that would undo the server's votes, and with them acknowledged writes.
-const OnlyServerRemedy = "if this is the only server, move its data directory aside, start it with -replaces-cluster " +
-	"set to the cluster's ID, and run `snapshot restore`"
+const OnlyServerRemedy = "if this is the only server, move its data directory aside, put a snapshot into a new one " +
+	"as initial.snap, and start it with -replaces-cluster set to the cluster's ID"
 
 // ErrNewer says that a newer release wrote what this one does not know.
 var ErrNewer = errors.New("a newer release wrote this server's data, and this release cannot read all of it: " +

@@ -78,12 +78,13 @@ func TestOnlyServerIsDamaged(t *testing.T) {
 			keepOnlyState(server)
 			harm(w, filepath.Join(server.DataDir, "server", files))
 			require.ErrorContains(w, server.TryStart(), "if this is the only server, move its data directory aside, "+
-				"start it with -replaces-cluster set to the cluster's ID, and run `snapshot restore`")
+				"put a snapshot into a new one as initial.snap, and start it with -replaces-cluster set to the cluster's ID")
 
 			require.NoError(w, os.Rename(server.DataDir, server.DataDir+".aside"))
 			server.Config = append(server.Config, fmt.Sprintf("replaces_cluster = %q", id))
-			server.Start().awaitLeader()
-			server.run("snapshot", "restore", backup)
+			require.NoError(w, os.Mkdir(server.DataDir, 0o700))
+			require.NoError(w, os.Rename(backup, filepath.Join(server.DataDir, "initial.snap")))
+			server.Start()
 			client.awaitBody("/v1/kv/kept?raw", "value")
 		})
 	}
