@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
 )
 
 const (
@@ -46,6 +48,9 @@ type reclaimer struct {
 	churn   churn       // since the last sweep
 	short   bool        // see SetShort, also for room
 	room    int64
+
+	// flushedDead is how much of the dead ranges dropWholeTables has flushed. Only the look under way uses it.
+	flushedDead uint64
 
 	// deadShare is the share of dead bytes that blob files may have while the disk is short of space; nil: the usual one.
 	deadShare atomic.Pointer[float64]
@@ -111,7 +116,11 @@ func (s *Store) reclaim() {
 			dead, size = s.deadRanges()
 		}
 		if size < min(max(s.diskUsage()/4, minReclaim), maxReclaim) {
+			s.reclaimer.flushedDead = 0
 			return nil
+		}
+		if s.lacksRoom(int64(size)) {
+			return s.dropWholeTables(size)
 		}
 		for _, d := range dead {
 			if !held {
@@ -123,6 +132,31 @@ func (s *Store) reclaim() {
 		}
 		return nil
 	})
+}
+
+// lacksRoom tells whether a compaction may not fit, with so many bytes in dead ranges. It would then wait for space,
+// and hold up the compactions that later deletions make possible.
+func (s *Store) lacksRoom(deleted int64) bool {
+	m, r := s.db.Metrics(), &s.reclaimer
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.short && !r.fits(m, deleted)
+}
+
+// fits needs the reclaimer's lock.
+func (r *reclaimer) fits(m *pebble.Metrics, deleted int64) bool {
+	return min(largestCompaction(m), m.Total().TablesSize-deleted) <= r.room
+}
+
+// dropWholeTables flushes if the dead ranges have grown to some size. Pebble then removes the tables within them,
+// which takes no room.
+func (s *Store) dropWholeTables(dead uint64) error {
+	r := &s.reclaimer
+	if r.flushedDead = min(r.flushedDead, dead); dead < r.flushedDead+minReclaim {
+		return nil
+	}
+	r.flushedDead = dead
+	return s.db.Flush()
 }
 
 // deadRanges returns the deleted ranges that are still on disk, and their size there. It forgets those that have keys

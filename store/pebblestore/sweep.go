@@ -122,8 +122,7 @@ func (s *Store) dueSweep(dead []keyRange, deleted int64) (keys keyRange, due boo
 	case !r.short && c.large >= max((tables+blobs)/8, minReclaim):
 		r.churn.large = 0
 		return c.keys, true
-	case r.short && c.all+deleted >= min(max(tables/64, minSweep), maxSweep) &&
-		min(largestCompaction(m), tables-deleted) <= r.room:
+	case r.short && c.all+deleted >= min(max(tables/64, minSweep), maxSweep) && r.fits(m, deleted):
 		r.deleted = slices.DeleteFunc(r.deleted, func(d keyRange) bool { return slices.ContainsFunc(dead, d.equals) })
 		if r.churn = (churn{}); r.room >= rewriteRoom {
 			r.deadShare.Store(new(minReclaim / float64(blobs+1)))

@@ -79,3 +79,31 @@ func TestAStoreThatIsShortOfSpaceFreesAllThatItCan(t *testing.T) {
 		})
 	}
 }
+
+func TestADeletedRangeIsCompactedOnlyIfThatFits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, err := Open("db", Options{FS: vfs.NewMem()})
+		require.NoError(t, err)
+		defer s.Close()
+		deleteRange := func(lo, hi byte) {
+			b := s.NewBatch()
+			require.NoError(t, b.DeleteRange([]byte{lo}, []byte{hi}))
+			require.NoError(t, b.Commit(store.NoSync))
+		}
+		changeKeys(t, s, 5*256, 1, 4000)
+		require.NoError(t, s.sweep(everyKey))
+		rewritten := func() uint64 {
+			all := s.db.Metrics().Total()
+			return all.TableBytesCompacted
+		}
+		before := rewritten()
+
+		s.SetShort(true, 1<<20)
+		deleteRange(1, 3)
+		megabytesAtRest(s)
+		require.Equal(t, before, rewritten())
+		deleteRange(0, 5)
+		require.Less(t, megabytesAtRest(s), 0.2)
+	})
+}
