@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -105,7 +106,7 @@ func (r *reader) isEssential(cmd Command, grown int, agent string) bool {
 	switch c := cmd.(type) {
 	case *Register:
 		member, _ := r.check(fold(c.Node), fold(SerfCheckID))
-		return member != nil || strings.EqualFold(agent, c.Node) || small && c.Service == nil && r.node(fold(c.Node)) != nil
+		return member != nil || strings.EqualFold(agent, c.Node) || small && r.addsOnlyChecks(c)
 	case *KVWrite:
 		return small && (c.Op == KVLock || c.Op == KVUnlock || c.Op == KVCAS && c.Flags == semaphoreFlags)
 	case *WriteWithTTL:
@@ -120,6 +121,16 @@ func (r *reader) isEssential(cmd Command, grown int, agent string) bool {
 		return small
 	}
 	return false
+}
+
+// addsOnlyChecks tells whether a registration has neither a new node nor a new instance. Many programs repeat the
+// instance with each result of its check.
+func (r *reader) addsOnlyChecks(c *Register) bool {
+	if c.Service == nil {
+		return r.node(fold(c.Node)) != nil
+	}
+	known, _ := r.service(fold(c.Node), fold(cmp.Or(c.Service.ID, c.Service.Service)))
+	return known != nil && (c.Check != nil || len(c.Checks) > 0)
 }
 
 // scale is a stage that adds up by how much its writes enlarge the data. A deleted range counts as empty, because its

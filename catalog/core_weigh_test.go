@@ -31,6 +31,10 @@ func TestGrowthOfCommands(t *testing.T) {
 	service := func(node string) Command {
 		return &Register{Node: node, Address: "10.0.0.1", Service: &NodeService{ID: "web", Service: "web"}}
 	}
+	failure := func(node string) Command {
+		return &Register{Node: node, Address: "10.0.0.1", Service: &NodeService{ID: "web", Service: "web"},
+			Check: &HealthCheck{Node: node, CheckID: "web", ServiceID: "web", Status: HealthCritical}}
+	}
 	session := func(id string) Command {
 		return &CreateSession{Session: Session{ID: id, Node: "member", Behavior: "release"}}
 	}
@@ -43,7 +47,7 @@ func TestGrowthOfCommands(t *testing.T) {
 	s := newRecorded(t)
 	s.set("old", strings.Repeat("x", 100_000))
 	for _, cmd := range []Command{check("member", SerfCheckID), check("external", "ping"), session(id),
-		kv(KVLock, "held", 10), defaults("web", "http")} {
+		kv(KVLock, "held", 10), defaults("web", "http"), service("Polled")} {
 		require.Empty(t, s.do(cmd).Err)
 	}
 	for want, commands := range map[Growth][]Command{
@@ -51,10 +55,10 @@ func TestGrowthOfCommands(t *testing.T) {
 			kv(KVUnlock, "held", 100_000), &WriteWithTTL{*kv(KVSet, "new", 1), time.Hour},
 			txn(op(TxnLock, "lock", 1), op(TxnSet, "new", 1)), txn(op(TxnDelete, "held", 0), op(TxnSet, "new", 99)),
 			txn(op(TxnDeleteTree, "held", 0), op(TxnSet, "new", 99)), service("external"), check("unknown", "ping"),
-			defaults("db", "tcp")},
+			defaults("db", "tcp"), failure("external")},
 		Essential: {kv(KVLock, "new", 100), kv(KVUnlock, "held", 100), txn(op(TxnLock, "new", 100)), session(otherID),
 			&KVWrite{Op: KVCAS, Key: ".lock", Flags: semaphoreFlags}, service("member"), service("a1"),
-			check("external", "http"), historyEntry(t, `,"MaxBytes":100000`)},
+			check("external", "http"), failure("Polled"), historyEntry(t, `,"MaxBytes":100000`)},
 		Keeps: {kv(KVSet, "old", 100_000), kv(KVSet, "old", 1), kv(KVLock, "old", 100_000), kv(KVUnlock, "held", 10),
 			kv(KVCAS, "old", 200_000), &WriteWithTTL{*kv(KVSet, "old", 100_000), time.Hour}, defaults("web", "grpc"),
 			txn(op(TxnSet, "old", 100_000)), kv(KVSet, "", 1)},
