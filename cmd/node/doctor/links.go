@@ -79,8 +79,7 @@ func (l *links) checkReplicationOf(ctx context.Context, api API, v *view, record
 		return
 	}
 	if s.LostCluster != "" {
-		l.emptied = append(l.emptied, fmt.Sprintf("The primary datacenter %s has lost its data, so %s keeps its CA and "+
-			"the former records. The lost cluster is %s.", s.SourceDatacenter, v.self.Config.Datacenter, s.LostCluster))
+		l.emptied = append(l.emptied, describeLoss(s.SourceDatacenter, v.self.Config.Datacenter, s.LostCluster))
 	}
 	if !s.LastError.After(s.LastSuccess) {
 		return
@@ -114,6 +113,16 @@ func (l *links) checkPeerings(ctx context.Context, api API) {
 
 func unreachableDatacenters(c *cluster) []string { return c.links.unreachable }
 func failingReplication(c *cluster) []string     { return c.links.replication }
-func emptiedPrimary(c *cluster) []string         { return c.links.emptied }
 func failingPeerings(c *cluster) []string        { return c.links.peerings }
 func uncheckedPeerings(c *cluster) []string      { return c.links.unchecked }
+
+func emptiedPrimary(c *cluster) []string {
+	all := slices.Concat(c.links.emptied, c.tokens.emptied)
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func describeLoss(primary, secondary, lost string) string {
+	return fmt.Sprintf("The primary datacenter %s has lost its data, so %s keeps its CA and the former records. "+
+		"The lost cluster is %s.", primary, secondary, lost)
+}

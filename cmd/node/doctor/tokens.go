@@ -18,6 +18,7 @@ type strayTokens struct {
 	found     []string // a sentence for each token that the primary lacks
 	managers  []string // a sentence for each local management token in a secondary
 	unchecked []string // a sentence for each datacenter that could not be compared
+	emptied   []string // a sentence for each that keeps the tokens of a lost primary, which are no strays
 }
 
 type token struct {
@@ -66,6 +67,10 @@ func (s *strayTokens) compare(ctx context.Context, api API, dc string) error {
 	if err := get(ctx, api, "/v1/acl/tokens", in(replication.SourceDatacenter), &inPrimary); err != nil {
 		return err
 	}
+	var kept struct{ LostCluster string }
+	if get(ctx, api, "/v1/internal/config-replication", in(dc), &kept) == nil && kept.LostCluster != "" {
+		s.emptied = append(s.emptied, describeLoss(replication.SourceDatacenter, dc, kept.LostCluster))
+	}
 	known := map[string]bool{}
 	for _, t := range inPrimary {
 		known[t.AccessorID] = true
@@ -75,7 +80,8 @@ func (s *strayTokens) compare(ctx context.Context, api API, dc string) error {
 			s.managers = append(s.managers, fmt.Sprintf("The local token %s (%q, created %s) in %s can read the secrets of "+
 				"the primary's tokens there.", t.AccessorID, t.Description, t.CreateTime.UTC().Format(time.RFC3339), dc))
 		}
-		if t.Local || known[t.AccessorID] || t.AuthMethod != "" { // only the primary issues global tokens at a login
+		// Only the primary issues global tokens at a login.
+		if t.Local || known[t.AccessorID] || t.AuthMethod != "" || kept.LostCluster != "" {
 			continue
 		}
 		origin := "created"
