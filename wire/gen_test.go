@@ -165,7 +165,7 @@ var genRaft = rapid.Custom(func(t *rapid.T) raft.Message {
 		Commit: draw(t, genUint), SentAt: genSeconds(t), Round: draw(t, genUint), Reject: draw(t, genBool), Match: draw(t, genUint),
 		HintIndex: draw(t, genUint), HintTerm: draw(t, genUint), ReadID: draw(t, genUint), Index: draw(t, genUint),
 		Lease: draw(t, genBool), Clock: genSeconds(t), Sure: genSeconds(t), Cluster: draw(t, genText),
-		ToAddress: draw(t, genText), Level: uint8(draw(t, genUint))}
+		ToAddress: draw(t, genText), Level: uint8(draw(t, genUint)), Stateless: draw(t, rapid.Bool())}
 	if entries := draw(t, genList(genEntry)); len(entries) > 0 {
 		m.Entries = entries
 	}

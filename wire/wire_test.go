@@ -134,6 +134,9 @@ func wholeRaft(m raft.Message) []byte {
 	for ; p[3] < 28; p[3]++ {
 		p = msgpack.AppendUint(p, 0)
 	}
+	for ; p[3] < 29; p[3]++ {
+		p = msgpack.AppendBool(p, false)
+	}
 	return p
 }
 
@@ -202,6 +205,10 @@ func wholeCommand(c catalog.Command) []byte {
 		return msgpack.AppendBool(p, false)
 	}
 	if e, ok := c.(*catalog.EndTokens); ok && e.ExpiredBy.IsZero() {
+		p[1]++
+		return msgpack.AppendUint(p, 0)
+	}
+	if h, ok := c.(*catalog.TendHistory); ok && h.Limit == 0 {
 		p[1]++
 		return msgpack.AppendUint(p, 0)
 	}

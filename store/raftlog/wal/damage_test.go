@@ -208,7 +208,7 @@ func TestSalvageOnBothSidesOfDamage(t *testing.T) {
 	for after, want := range map[uint64][]raft.Entry{1: entries[1:4], 4: nil, 5: entries[5:]} {
 		left, err := Salvage(pebblefs.Adapt(disk), "log", after)
 		require.ErrorContains(t, err, "entry 5 is not readable")
-		require.Equal(t, Remains{Entries: want, Committed: 2, Identity: "node"}, left)
+		require.Equal(t, Remains{Entries: want, Committed: 2, LastIndex: l.State().LastIndex, Identity: "node"}, left)
 	}
 }
 
