@@ -159,7 +159,7 @@ var rules = []rule{
 			"a leader. Then move the directory aside, and start the server." + invitation},
 	{"data-unwritable", Problem, "A test file cannot be written.", nil, unwritable,
 		"Make the agent's user the owner of the directory, and check that the file system is not read-only."},
-	{"data-damaged", Warning, "A file of a server is corrupt, cut off, missing or unreadable.",
+	{"data-damaged", Problem, "A file of a server is corrupt, cut off, missing or unreadable.",
 		damagedServers, damagedDirectory,
 		"Delete nothing, test the disk, and keep all servers running: each repairs its log, and fetches a whole state " +
 			"from another. If none has one, salvage soon, and neither write nor delete a key that you cannot read, " +
