@@ -44,6 +44,9 @@ type repair struct {
 const repairRetry = 15 * time.Second
 
 func newRepair(s *server, disk *Disk) repair {
+	if disk.Raft.Stateless {
+		s.n.log(Warn, "server", "this server has its log but no state, and waits for a leader that can send one")
+	}
 	return repair{s: s, damage: disk.StateDamage, missing: disk.Raft.Stateless}
 }
 
