@@ -195,18 +195,21 @@ func (k *space) roomOf(id raft.ID, growth catalog.Growth, cost int64) int64 {
 
 // roomIn is the room on one disk. The writes that go on must leave the room for compactions, or no deletion could free
 // any. But another program may have taken that room already. So the bound is on what they have added themselves.
+// Large overwrites reach it first, so that they cannot stop discovery, and small ones last, because those are the checks.
 func roomIn(disk *wire.Space, growth catalog.Growth, cost int64) int64 {
 	last := disk.Free - disk.Reserve/2
 	if cost <= smallCost {
 		last += disk.Reserve / 4
 	}
-	switch left, margin := max(0, disk.Room())-disk.Grown, wire.Margin(disk.Total); growth {
-	case catalog.Adds:
+	switch left, margin := max(0, disk.Room())-disk.Grown, wire.Margin(disk.Total); {
+	case growth == catalog.Adds:
 		return disk.Room()
-	case catalog.Essential:
-		return min(last-disk.Reserve/8, left+margin/2)
-	case catalog.Keeps:
+	case growth == catalog.Keeps && cost > smallCost:
 		return min(last, left+margin)
+	case growth == catalog.Essential:
+		return min(last-disk.Reserve/8, left+margin+disk.Reserve/8)
+	case growth == catalog.Keeps:
+		return min(last, left+margin+disk.Reserve/4)
 	}
 	return last
 }

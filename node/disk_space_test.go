@@ -138,10 +138,10 @@ func TestWritesThatGoOnLeaveRoomForDeletions(t *testing.T) {
 	h.ask(setKey("old", "1"))
 	c.leaveRoom(noRoom, h)
 	require.Equal(t, wire.OK, register("a").Code)
-	h.measure(-512<<10, 512<<10)
+	h.measure(-1280<<10, 1280<<10)
 	requireDisksFull(t, register("b"))
 	require.Equal(t, wire.OK, h.ask(setKey("old", "2")).Code)
-	h.measure(-1<<20, 1<<20)
+	h.measure(-1536<<10, 1536<<10)
 	requireDisksFull(t, h.ask(setKey("old", "3")))
 	require.Equal(t, wire.OK, h.give(&catalog.KVWrite{Op: catalog.KVDelete, Key: "old"}).Code)
 }
@@ -196,4 +196,24 @@ func TestAStuckFollowerDoesNotFillTheLeader(t *testing.T) {
 	require.LessOrEqual(t, leader.server.raft.Status().FirstIndex, index, "it may only be slow")
 	c.leaveRoom(1<<20, leader)
 	require.Greater(t, leader.server.raft.Status().FirstIndex, index)
+}
+
+func TestLargeOverwritesLeaveRoomForDiscovery(t *testing.T) {
+	t.Parallel()
+	for _, total := range []int64{64 << 20, 1 << 30, 1 << 40} {
+		margin := wire.Margin(total)
+		disk := &wire.Space{Total: total, Reserve: min(2*margin, 32<<20)}
+		disk.Free = disk.Reserve + margin
+		fill := func(growth catalog.Growth, cost int64) (writes int) {
+			for ; roomIn(disk, growth, cost) >= cost; writes++ {
+				disk.Free, disk.Grown = disk.Free-cost, disk.Grown+cost
+			}
+			return writes
+		}
+		require.Zero(t, fill(catalog.Adds, 1000))
+		require.Positive(t, fill(catalog.Keeps, 300_000))
+		for _, growth := range []catalog.Growth{catalog.Essential, catalog.Keeps, catalog.Frees} {
+			require.Greater(t, fill(growth, 1000), 1000, "growth %d on %d bytes", growth, total)
+		}
+	}
 }
