@@ -199,6 +199,8 @@ func (w *stage) Irrelevant() []explore.Field {
 	fields = append(fields, explore.Field{Name: "lab.disk.synced"}, explore.Field{Name: "lab.actor.past"})
 	if w.system.replicated() {
 		fields = append(fields, explore.Field{Name: "segment.Log.head"}, explore.Field{Name: "replica.Request.Read"})
+		// These serve the verification of the log, which replica does not use.
+		fields = append(fields, explore.Field{Name: "segment.Log.found"}, explore.Field{Name: "wal.admissionFile.stored"})
 		// The judge follows the first history that leads to a state. The explorer of Raft alone tries the others.
 		fields = append(fields, explore.Field{Name: "lab.process.judge"}, explore.Field{Name: "raft.Config.Observe"})
 		for _, name := range []string{"applier.gate", "server.counters", "server.ledTerm", "Request.tenure",
