@@ -34,6 +34,8 @@ type appHost struct {
 	saved  map[string]local.CheckDefinition // on the agent's disk
 	barred bool                             // the catalog has learnt that the node is drained or fails
 	sound  bool                             // the catalog has learnt that the host is fit
+	// settledAt is the time until which the catalog may still learn of a hang that has ended.
+	settledAt time.Duration
 }
 
 func appHosts(w *World) (all []actor) {
@@ -84,6 +86,9 @@ func (x *appHost) runChecks() {
 func (x *appHost) cure() {
 	for _, repair := range x.cuts {
 		repair()
+	}
+	if x.defect == appHangs {
+		x.settledAt = x.host.w.Now() + 2*second
 	}
 	x.defect, x.cuts, x.barred, x.sound = fit, nil, false, false
 	x.host.restart()

@@ -50,7 +50,7 @@ func (c *checkers) checkInstances() {
 			c.w.fail("starts leave no gap", "the instance on %s is no longer healthy, though it is fit", a.host.name)
 		}
 		a.barred = !anyServed && (a.defect == drained || a.defect == nodeFails)
-		a.sound = served && a.defect == fit && a.keepsStatuses()
+		a.sound = served && a.defect == fit && c.w.Now() >= a.settledAt && a.keepsStatuses()
 	}
 }
 
