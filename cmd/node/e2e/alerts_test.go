@@ -127,6 +127,19 @@ func startDamaged(t *testing.T) *testcluster.Agent {
 	return p
 }
 
+// startBereft starts a client agent that remembers how it followed servers without the data of their former cluster.
+func startBereft(t *testing.T) *testcluster.Agent {
+	t.Helper()
+	p := testcluster.NewAgent(t, "bereft", map[string]any{"telemetry": scraped})
+	data := filepath.Join(p.Dir, "data")
+	require.NoError(t, os.MkdirAll(filepath.Join(data, "serf"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(data, "node-id"), []byte("2257e384-8ccf-4fd9-80fe-12042cef06fb\n"), 0o600))
+	saved := checksum.Append([]byte(`{"Cluster": "fd9e399a655a9ecf", "Lost": "0a1b2c3d4e5f6071"}` + "\n"))
+	require.NoError(t, os.WriteFile(filepath.Join(data, "serf", "cluster"), saved, 0o600))
+	p.Start()
+	return p
+}
+
 // TestAlertRules has promtool cause each alert with made-up values.
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
@@ -201,8 +214,9 @@ rule_files: [%q]
 scrape_configs:
 - {job_name: concord, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
 - {job_name: others, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, static_configs: [{targets: [%s]}]}
-`, file, targets(c.Servers...), targets(limited, newer, unheard, poor, secondary, startDamaged(t))))}
-	f.await("others", "ConcordDataDamaged", "ConcordDataUnverified")
+`, file, targets(c.Servers...), targets(limited, newer, unheard, poor, secondary, startDamaged(t),
+		startBereft(t))))}
+	f.await("others", "ConcordDataDamaged", "ConcordDataUnverified", "ConcordDataGone")
 	f.await("others", "ConcordFewFiles", "ConcordCertificateEnds", "ConcordVersionsMixed", "ConcordUDPLost")
 	f.await("others", "ConcordReplicationFails", "ConcordDatacenterUnreachable", "ConcordPeeringFails")
 	f.await("", "ConcordRootEnds")
@@ -210,6 +224,12 @@ scrape_configs:
 	for _, name := range faults {
 		f.await("others", disks[name])
 		delete(disks, name)
+	}
+	if _, lacks := disks["disk-full"]; lacks {
+		disks["growth-refused"] = "ConcordGrowthRefused"
+	} else {
+		require.ErrorIs(t, os.WriteFile(filepath.Join(poor.Dir, "data", "other"), make([]byte, 300<<20), 0o600), syscall.ENOSPC)
+		f.await("others", "ConcordGrowthRefused")
 	}
 	changeLeaders(t, c)
 	f.await("concord", "ConcordLeaderChanges")
