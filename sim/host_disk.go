@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"concord/node"
@@ -70,6 +71,9 @@ func (d *disk) open() (node.Disk, error) {
 		return node.Disk{}, err
 	}
 	found, err := node.Recover(d.log, d.machine)
+	if found.Raft.Stateless && d.state.spare == nil { // the repair would hide the bug that has caused this
+		err = errors.New("the log does not reach back to the state, although no fault has taken that")
+	}
 	d.issued = termsOf(found)
 	d.synced, d.hard = d.issued.clone(), found.Raft.HardState
 	return found, err
