@@ -94,6 +94,9 @@ func run(args []string, out io.Writer) int {
 	if c.single {
 		search = c.one
 	}
+	if c.damage {
+		fmt.Fprintln(c.out, "with damaged states:")
+	}
 	code := search()
 	if c.coverage {
 		c.printCoverage()
