@@ -78,9 +78,9 @@ func (a *Agent) sendsWithin(limit time.Duration, path, text string) bool {
 func TestCachedAnswersAgeOnlyWithoutServers(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
-		c := w.Cluster(Spec{Servers: 3, Clients: 1})
-		a := c.Clients[0]
-		for _, path := range []string{"/v1/catalog/datacenters?cached", "/v1/catalog/services?cached"} {
+		c := w.Cluster(Spec{Servers: 3, Clients: 2})
+		for i, path := range []string{"/v1/catalog/datacenters?cached", "/v1/catalog/services?cached"} {
+			a := c.Clients[i] // The other one's connections may still be recovering from their cut.
 			a.Get(path)
 			for pause := 50 * time.Millisecond; pause < 10*time.Second; pause += pause / 2 {
 				time.Sleep(pause)
