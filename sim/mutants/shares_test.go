@@ -46,8 +46,7 @@ func TestPublishedSharesAreThoseOfTheRecords(t *testing.T) {
 	blind := func(m Mutant) bool { return m.FirstAttempt != 0 }
 	judged := func(m Mutant) bool { return verdicts[m.Name].Found() }
 	judgedAtFirst := func(m Mutant) bool { return m.FirstAttempt == ByJudge }
-	foundAtFirst := func(m Mutant) bool { return m.FirstAttempt != ByNothing }
 	recorded := []string{share(own("raft/"), judged), share(own("swim/"), judged), share(known, judged),
-		share(blind, judged), share(blind, foundAtFirst), share(blind, judgedAtFirst)}
+		share(blind, judgedAtFirst)}
 	assert.Equal(t, recorded, regexp.MustCompile(`\d+ of \d+`).FindAllString(text, -1), "the figures of the page, in its order")
 }
