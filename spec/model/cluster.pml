@@ -18,6 +18,7 @@
 //     SLOW_VOTES  each vote may be a step of its own, and an admission takes two
 //     COMMIT_FILE a server stores its commit index apart from its log, and restarts with it
 //     FOUND_LOGS  a lost log may become readable again, and its server then takes it back
+//     LOST_TAILS  one server finds the last entries of its log damaged, and knows where they ended
 //     ROLLBACKS   a disk loses its last entry unnoticed, which is outside the fault model
 #include "common.pml"
 
@@ -31,7 +32,8 @@ mtype = {
   vote_on_disk, own_vote_on_disk, acknowledges_durable, keeps_term_and_vote, keeps_log,
   sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation,
   snapshot_is_news__stateless, voter_has_timer__stateless, own_state_is_needed,
-  snapshot_term_on_disk__own_states, starts_committed, keeps_log__found_logs
+  snapshot_term_on_disk__own_states, starts_committed, keeps_log__found_logs,
+  log_up_to_date__lost_tails, caught_up__lost_tails
 };
 
 #include "cluster_state.pml"
@@ -73,7 +75,7 @@ inline loseDisk() {
   copy(ASIDE(self), DISK(self));
 #endif
   stepDown(self);
-  term[self] = 0; voted[self] = false; last[self] = 0; storedCommit[self] = 0;
+  term[self] = 0; voted[self] = false; last[self] = 0; storedCommit[self] = 0; lostTail[self] = 0;
   stateless = stateless & ~ONLY(self);
   sync(self);
   restart();
@@ -91,6 +93,29 @@ inline takeLogBack() {
   copy(DISK(self), ASIDE(self));
   dropAside(self);
   restart()
+}
+
+// A server keeps its term and its vote when it loses the tail of its log. Nothing could save the only copy of a commit, so
+// another disk must have each. Repeated steps lose more entries.
+#define HOLDS_TAIL(s, of) (s != of && HAS(last[DISK(s)], TERM(last[of]), LENGTH(of)))
+#define COMMITS_TAIL(t)   (t <= TERMS && committed[t % (TERMS + 1)] >= LENGTH(self) && t >= TERM(last[self]))
+#define MAY_LOSE_TAIL     ((torn & ~ONLY(self)) == 0 && LENGTH(self) > 1 && !MAY_SYNC && \
+  (THOSE(HOLDS_TAIL, self) || !COMMITS_TAIL(1) && !COMMITS_TAIL(2) && !COMMITS_TAIL(3)))
+
+inline loseTail() {
+  printf("loseTail %c\n", NAME(self));
+  torn = ONLY(self);
+  lostTail[self] = MAX(lostTail[self], last[self]);
+  last[DISK(self)] = POSITION_IN(TERM(last[self]), LENGTH(self) - 1);
+  storedCommit[self] = 0;
+  restart()
+}
+
+inline forgoTail() {
+  printf("forgoTail %c\n", NAME(self));
+  lostTail[self] = 0;
+  for (j : 0 .. SERVERS - 1) { lostTail[self] = MAX(lostTail[self], last[j]) }
+  skip
 }
 
 // Elections. There are no timers and no pre-votes: they can only prevent a campaign.
@@ -374,6 +399,10 @@ proctype server() {
 #endif
 #if FOUND_LOGS
   :: STEP(MAY_TAKE_LOG_BACK, takeLogBack())
+#endif
+#if LOST_TAILS
+  :: STEP(MAY_LOSE_TAIL, loseTail())
+  :: STEP(MAY_FORGO_TAIL(self), forgoTail())
 #endif
 #if STATELESS
   :: STEP(MAY_LOSE_STATE, loseState())
