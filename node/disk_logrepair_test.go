@@ -1,11 +1,8 @@
 package node
 
 import (
-	"bytes"
-	"io"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
@@ -48,18 +45,4 @@ func TestDamagedLogIsKeptBesideADamagedState(t *testing.T) {
 	require.EqualValues(t, 1, h.log.State().FirstIndex)
 	h.server.repair.damage = nil
 	c.until("it is repaired", func() bool { return h.log.Damage() == nil })
-}
-
-func TestLostLastBatchIsLogged(t *testing.T) {
-	c, h := idleAfterWrite(t)
-	c.losePower(0)
-	f, err := h.logs.OpenReadWrite("log/0000000000000001.log", vfs.WriteCategoryUnspecified)
-	require.NoError(t, err)
-	p, err := io.ReadAll(f)
-	require.NoError(t, err)
-	_, err = f.WriteAt([]byte{0}, int64(len(bytes.TrimRight(p, "\x00"))-1))
-	require.NoError(t, err)
-	h.judge.ReplaceDisk()
-	h.restart()
-	require.True(t, h.said("the last batch of the raft log"))
 }

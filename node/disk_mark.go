@@ -37,6 +37,9 @@ func (m *marker) current() wal.Mark {
 	if term, known := s.raft.Term(s.applied); known && s.applied > mark.Committed.Index {
 		mark.Committed = raft.Position{Index: s.applied, Term: term}
 	}
+	if !mark.Committed.Before(mark.Lost) {
+		mark.Lost = raft.Position{}
+	}
 	switch fresh, heard := s.raft.Fresh(), s.raft.LastContact(); {
 	case fresh != 0 && heard-fresh <= forward.MaxAge:
 		mark.Fresh = s.n.wall - (s.n.now - fresh)

@@ -190,7 +190,7 @@ func (s *server) condition() *wire.Condition {
 	if p := s.n.identity.Primary; p.Datacenter != "" {
 		c.Primary = &p
 	}
-	c.Space = s.n.Space()
+	c.Space, c.LogEnd = s.n.Space(), s.reportedLogEnd()
 	for _, v := range s.config.Servers {
 		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
 			c.Unreachable = append(c.Unreachable, string(v.ID))

@@ -281,7 +281,12 @@ type Condition struct {
 	Primary *Primary
 	// Space is nil if it has no disk, or cannot measure it.
 	Space *Space
+	// LogEnd is nil if it has a leader, or has lost its disk and has not caught up since.
+	LogEnd *LogEnd
 }
+
+// LogEnd is the last entry of a server's Raft log.
+type LogEnd struct{ Index, Term uint64 }
 
 // Replication tells how a datacenter copies the ACLs or the config entries of the primary one.
 type Replication struct {

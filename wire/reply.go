@@ -55,6 +55,13 @@ func (s *Condition) Fields(c *field.Coder) {
 	c.Rare()
 	field.Optional(c, &s.Primary)
 	field.Optional(c, &s.Space)
+	c.Rare()
+	field.Optional(c, &s.LogEnd)
+}
+
+func (e *LogEnd) Fields(c *field.Coder) {
+	c.Uint64(&e.Index)
+	c.Uint64(&e.Term)
 }
 
 // Digest is a Version for a reply. Two replies have the same one if they tell the same.

@@ -224,7 +224,25 @@ func TestDamagedLastBatchIsTornButKnown(t *testing.T) {
 		l = reopen(t, disk)
 		require.Equal(t, lost, l.LostLastBatch())
 		require.Equal(t, last-1, l.State().LastIndex)
-		require.Zero(t, l.Mark())
+		require.Equal(t, Mark{Lost: raft.Position{Index: last, Term: 1}}, l.Mark())
+	}
+}
+
+func TestDamagedLastBatchGivesNoSecondVote(t *testing.T) {
+	t.Parallel()
+	for _, termBefore := range []uint64{8, 9} {
+		_, disk, crashed := crashing()
+		l := marked(t, disk)
+		write(t, l, &raft.HardState{Term: termBefore})
+		require.NoError(t, l.Write(Task{HardState: &raft.HardState{Term: 9, VotedFor: "other"}, Mark: markAt(2)}))
+		flip(t, disk, segmentPath(l.files.Extent().Segment), l.files.Extent().End-1)
+		early := len(*crashed)
+		require.Equal(t, raft.HardState{Term: 9, VotedFor: "node"}, reopen(t, disk).State().HardState)
+		require.Greater(t, len(*crashed), early)
+		for _, disk := range (*crashed)[early:] {
+			hs := reopen(t, disk).State().HardState
+			require.True(t, hs.Term == 9 && hs.VotedFor != "", hs)
+		}
 	}
 }
 

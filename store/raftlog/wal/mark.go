@@ -21,6 +21,9 @@ type Mark struct {
 	Committed raft.Position
 	// Fresh is a time of the wall clock, since 1970, at which no later entry was committed; 0: none is known.
 	Fresh time.Duration
+	// Lost is where the log ended before Open dropped a damaged last batch. The server may have acknowledged those entries,
+	// so it must help no shorter log to win an election. The driver repeats Lost until Committed has reached it.
+	Lost raft.Position
 }
 
 // Mark returns the last mark. It is zero if there is none, if it is damaged, or if an earlier release has written to the
@@ -35,15 +38,23 @@ type markRecord struct {
 	mark      Mark
 	reached   segment.Extent
 	admission raft.Position // a second copy
+	tip       tip
 }
 
-// markBytes are the version, eight numbers and a checksum.
-const markBytes = 1 + 8*8 + 4
+// tip is what a server has to know of a batch that it can no longer read.
+type tip struct {
+	end  raft.Position // of the log
+	term uint64        // of the hard state
+}
+
+// markBytes are the version, 13 numbers and a checksum.
+const markBytes = 1 + 13*8 + 4
 
 func (r markRecord) append(p []byte) []byte {
 	p = append(p, version)
 	for _, n := range [...]uint64{r.mark.Committed.Index, r.mark.Committed.Term, uint64(r.mark.Fresh), r.reached.Segment,
-		uint64(r.reached.Last), uint64(r.reached.End), r.admission.Index, r.admission.Term} {
+		uint64(r.reached.Last), uint64(r.reached.End), r.admission.Index, r.admission.Term,
+		r.mark.Lost.Index, r.mark.Lost.Term, r.tip.end.Index, r.tip.end.Term, r.tip.term} {
 		p = binary.BigEndian.AppendUint64(p, n)
 	}
 	return binary.BigEndian.AppendUint32(p, crc32.Checksum(p, castagnoli))
@@ -70,8 +81,9 @@ func (m *markFile) read() markRecord {
 		return markRecord{}
 	}
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(p[1+8*i:]) }
-	r := markRecord{Mark{raft.Position{Index: n(0), Term: n(1)}, time.Duration(n(2))},
-		segment.Extent{Segment: n(3), Last: int64(n(4)), End: int64(n(5))}, raft.Position{Index: n(6), Term: n(7)}}
+	position := func(i int) raft.Position { return raft.Position{Index: n(i), Term: n(i + 1)} }
+	r := markRecord{Mark{position(0), time.Duration(n(2)), position(8)},
+		segment.Extent{Segment: n(3), Last: int64(n(4)), End: int64(n(5))}, position(6), tip{position(10), n(12)}}
 	if !bytes.HasPrefix(p, r.append(nil)) {
 		return markRecord{}
 	}
@@ -89,6 +101,24 @@ func (m *markFile) close() {
 func (m *markFile) abandon() {
 	m.close()
 	_ = errors.Join(m.fs.Remove(m.path), files.SyncDir(m.fs, filepath.Dir(m.path))) // else the next batch voids it
+}
+
+// resumeMarks stores the record again before any write, because the mark may be void now, or the log shorter. After the
+// loss of a batch it restores the term. The vote in that term is unknown, so it goes to the server itself.
+func (l *Log) resumeMarks(r markRecord) error {
+	if l.lostLastBatch && r.mark.Lost.Before(r.tip.end) {
+		r.mark.Lost = r.tip.end
+	}
+	hs := l.s.HardState
+	// A crash may come between the two writes, so Lost counts too.
+	if lost := l.lostLastBatch || r.mark.Lost.Index > 0; lost && (r.tip.term > hs.Term || hs.Term > 0 && hs.VotedFor == "") {
+		hs.Term, hs.VotedFor = max(hs.Term, r.tip.term), raft.ID(l.identity)
+	}
+	l.tip.term = hs.Term
+	if l.setMark(r.mark); hs == l.s.HardState {
+		return nil
+	}
+	return l.Write(Task{HardState: &hs})
 }
 
 // setMark tells whether it has made a mark durable. It opens the file anew, because that may have been removed.
@@ -114,7 +144,7 @@ func (l *Log) setMark(mark Mark) bool {
 
 func (l *Log) writeMark() error {
 	m := &l.marks
-	_, err := m.f.WriteAt(markRecord{m.mark, l.files.Extent(), *l.admission.stored.Load()}.append(m.buf[:0]), 0)
+	_, err := m.f.WriteAt(markRecord{m.mark, l.files.Extent(), *l.admission.stored.Load(), l.tip}.append(m.buf[:0]), 0)
 	return err
 }
 

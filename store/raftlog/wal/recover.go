@@ -53,7 +53,7 @@ func (r *recovery) read(pace func(int) error) (*segment.Contents, error) {
 	}
 	if p, s := r.record.mark.Committed, &r.l.s; p.Index > s.LastIndex ||
 		p.Index >= s.FirstIndex && r.terms.items[p.Index-r.terms.first] != p.Term {
-		r.record.mark = Mark{}
+		r.record.mark = Mark{Lost: r.record.mark.Lost}
 	}
 	return found, r.readAdmission()
 }
@@ -202,6 +202,7 @@ func (r *recovery) check() error {
 		}
 		before = term
 	}
+	r.l.tip = tip{raft.Position{Index: s.LastIndex, Term: before}, s.HardState.Term}
 	return nil
 }
 

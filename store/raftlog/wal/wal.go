@@ -65,6 +65,7 @@ type Log struct {
 	identity string
 	w        Writer
 	marks    markFile
+	tip      tip
 
 	mu      sync.RWMutex // guards what follows
 	s       State
@@ -99,8 +100,10 @@ func OpenSized(fs files.FS, dir string, sizes Sizes) (*Log, error) {
 	if r.badAdmission != nil {
 		l.files.NoteDamage(segment.NoSegment, r.badAdmission)
 	}
-	if r.record.reached.Segment != 0 { // before any write, because the mark may be void now, or the log shorter
-		l.setMark(r.record.mark)
+	if r.record.reached.Segment != 0 {
+		if err := l.resumeMarks(r.record); err != nil {
+			return nil, errors.Join(err, l.Close())
+		}
 	}
 	return l, nil
 }
@@ -169,7 +172,7 @@ func (l *Log) SetPromise(promise string) error {
 
 // put writes a group of one item.
 func (l *Log) put(kind byte, write func([]byte) []byte) error {
-	_, err := l.write(appendItem(newGroup(nil), kind, write))
+	_, err := l.write(appendItem(newGroup(nil), kind, write), l.tip)
 	return err
 }
 
@@ -183,11 +186,12 @@ func newGroup(p []byte) []byte {
 // emptyGroup is how long a group without items is.
 const emptyGroup = segment.HeaderBytes + 1
 
-func (l *Log) write(group []byte) (segment.Place, error) {
+func (l *Log) write(group []byte, after tip) (segment.Place, error) {
 	at, err := l.files.Append(l.sign(group))
 	if err != nil {
 		return at, fmt.Errorf("raftlog: %w", err)
 	}
+	l.tip = after
 	l.noteExtent()
 	return at, nil
 }
@@ -209,7 +213,12 @@ func (l *Log) CompactTo(meta raft.SnapshotMeta) error {
 
 // beginAt makes the log begin behind a snapshot and end at an index, and drops the files that are no longer needed.
 func (l *Log) beginAt(meta raft.SnapshotMeta, last uint64) error {
-	if err := l.put(kindBegin, func(p []byte) []byte { return encodeBegin(p, &meta, last) }); err != nil {
+	after := l.tip
+	if last == meta.Index {
+		after.end = raft.Position{Index: meta.Index, Term: meta.Term}
+	}
+	group := appendItem(newGroup(nil), kindBegin, func(p []byte) []byte { return encodeBegin(p, &meta, last) })
+	if _, err := l.write(group, after); err != nil {
 		return err
 	}
 	l.mu.Lock()

@@ -13,6 +13,7 @@ type Writer struct {
 	l     *Log
 	group []byte
 	s     State // as it will be
+	lastTerm uint64 // of its last entry
 	// added are the entries, whose locations count from the beginning of the group.
 	added window[location]
 	small int // how many batches in a row had at most keptBytes
@@ -101,6 +102,7 @@ func (l *Log) writeRare(t Task) error {
 func (l *Log) Begin() *Writer {
 	w := &l.w
 	w.l, w.group, w.s, w.added = l, newGroup(w.group), l.State(), window[location]{items: w.added.items[:0]}
+	w.lastTerm = l.tip.end.Term
 	return w
 }
 
@@ -123,7 +125,7 @@ func (w *Writer) Add(hs *raft.HardState, entries []raft.Entry) error {
 			w.added.first = entries[i].Index
 		}
 		w.added.put(entries[i].Index, location{at: uint32(at), n: uint32(len(w.group) - at)})
-		w.s.LastIndex = entries[i].Index
+		w.s.LastIndex, w.lastTerm = entries[i].Index, entries[i].Term
 	}
 	return nil
 }
@@ -164,7 +166,7 @@ func (w *Writer) Commit() error {
 			return err
 		}
 	}
-	place, err := l.write(w.group)
+	place, err := l.write(w.group, tip{raft.Position{Index: w.s.LastIndex, Term: w.lastTerm}, w.s.HardState.Term})
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,8 @@
+package node_test
+
+import (
+	"concord/node"
+	"concord/node/recovery"
+)
+
+func init() { node.ReplaceConfiguration = recovery.Replace }
