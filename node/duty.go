@@ -44,7 +44,7 @@ type duties struct {
 	transfer     *transfer
 	diskWatch    *diskWatch
 	marker       *marker
-	lostTail *lostTail
+	lostTail     *lostTail
 	quorum       *quorum
 	claims       *serverClaims
 	replyWaiters *replyWaiters

@@ -27,6 +27,7 @@ type checkup struct {
 	fresh     time.Duration // when its state had all commits; 0: unknown
 	left      bool
 	hasLeader bool
+	follows   time.Duration // since when it has reported a leader
 
 	asked    time.Duration
 	asking   bool
@@ -140,7 +141,7 @@ func (k *checkups) check(id raft.ID, p *checkup, done func()) {
 	}
 	n.askAt(addr, &wire.WhoAreYou{}, checkupInterval, func(resp *wire.Response) {
 		if p.missed = !isFrom(resp, id); !p.missed {
-			p.note(asked, n.now, resp)
+			p.note(asked, n.now, n.cfg.Raft.HeartbeatInterval, resp)
 			k.s.space.reported(id, p.condition.Space)
 			p.answered = true
 			k.s.learnPrimary(resp.Reply)
@@ -155,12 +156,15 @@ func isFrom(resp *wire.Response, id raft.ID) bool {
 	return r != nil && len(r.Servers) == 1 && r.Servers[0].ID == string(id)
 }
 
-func (p *checkup) note(asked, now time.Duration, resp *wire.Response) {
+func (p *checkup) note(asked, now, heartbeat time.Duration, resp *wire.Response) {
 	if !p.responds(now) {
 		p.since = now
 	}
 	if p.heard, p.left = now, resp.Reply.Left; !p.left && p.since == now { // it has come back, and may leave again
 		p.barrier = 0
+	}
+	if !p.hasLeader {
+		p.follows = now
 	}
 	p.hasLeader = resp.KnownLeader
 	if resp.Reply.Condition == nil {
@@ -168,7 +172,8 @@ func (p *checkup) note(asked, now time.Duration, resp *wire.Response) {
 		return
 	}
 	p.condition, p.fresh = *resp.Reply.Condition, max(0, asked-resp.LastContact)
-	if resp.KnownLeader { // during an election all states age, through no fault of theirs
+	// During an election all states age, through no fault of theirs. The new leader needs two heartbeats to confirm them.
+	if resp.KnownLeader && (now-p.follows > 2*heartbeat || resp.LastContact < max(p.age, forward.MaxAge)) {
 		p.age = resp.LastContact
 	}
 }

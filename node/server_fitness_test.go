@@ -257,3 +257,25 @@ func TestLeaderStaysDuringAnEntryThatTakesLongEverywhere(t *testing.T) {
 	c.pass(20 * time.Second)
 	require.Equal(t, term, c.boss().server.term)
 }
+
+func TestElectionMakesNoServerLag(t *testing.T) {
+	c, _ := idleAfterWrite(t)
+	c.losePower(0)
+	c.onRaftMessage(func(to *host, m *raft.Message, _ func()) bool {
+		if m.Type == raft.MsgAppendReply { // so a checkup follows the leader's first message at once
+			to.later(func() { to.server.checkups.ask(m.From) })
+		}
+		return false
+	})
+	for _, h := range c.hosts {
+		h.restart()
+	}
+	for end := c.now + time.Minute; c.now < end; c.step() {
+		for _, h := range c.hosts {
+			for id, p := range h.server.checkups.peers {
+				require.False(t, h.server.isAiling(p), id)
+			}
+		}
+	}
+	require.Equal(t, 1, c.tolerance())
+}
