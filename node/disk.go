@@ -106,6 +106,9 @@ func ReadFrom(m *machine.Machine, t *ReadTask) {
 	} else {
 		a, applied, err = m.Read(t.Query)
 	}
+	if err != nil {
+		t.Response.Reason = 0 // that of a result would hide the one in the error's text
+	}
 	var denied *catalog.Denied
 	if errors.As(err, &denied) {
 		t.Response.Code, t.Response.Err = wire.Denied, err.Error()

@@ -101,3 +101,22 @@ func TestMarkServesNothingBesideALeader(t *testing.T) {
 	c.pass(3 * time.Second)
 	require.True(t, h.server.view.Replayed, "it needs no new entry for that")
 }
+
+func TestSurvivorTellsThatItLacksTheEndOfItsLog(t *testing.T) {
+	for name, want := range map[string]wire.Reason{"idle": 0, "busy": wire.ReasonIncomplete} {
+		t.Run(name, func(t *testing.T) {
+			c, h := idleAfterWrite(t)
+			c.until("all is marked", func() bool { return h.log.Mark().Committed.Index == h.log.State().LastIndex })
+			if name == "busy" {
+				c.boss().put("b")
+			}
+			c.losePower(0)
+			h.restart()
+			c.pass(time.Minute)
+			resp := h.staleNodes()
+			require.Empty(t, resp.Err)
+			require.Equal(t, want, resp.Reason)
+			require.Equal(t, want, h.server.view.Response(&wire.Read{Consistency: wire.Stale}, c.now).Reason)
+		})
+	}
+}

@@ -71,6 +71,11 @@ func (s *server) survivesAlone() bool {
 		m.last.Fresh != 0 && s.applied >= m.last.Committed.Index && !s.repair.missing && !s.checkups.anyHasLeader()
 }
 
+// isIncomplete tells whether a lone survivor may have served newer data before its restart.
+func (s *server) isIncomplete() bool {
+	return !s.replay.done && s.survivesAlone() && s.applied < max(s.raft.LastIndex(), s.marker.last.Lost.Index)
+}
+
 // stateCounts tells whether stale reads may see the state.
 func (s *server) stateCounts() bool { return s.replay.done || s.survivesAlone() }
 

@@ -154,6 +154,9 @@ func (s *server) stamp(c *call, resp *wire.Response) {
 	if c.Req.Read.Consistency == wire.Stale {
 		resp.LastContact = s.stateAge()
 	}
+	if resp.Code == wire.OK && s.isIncomplete() {
+		resp.Reason = wire.ReasonIncomplete
+	}
 }
 
 // own answers a query to this server itself, with what a client may see; nil: everything.

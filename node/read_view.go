@@ -32,6 +32,8 @@ type ReadView struct {
 	// Replayed tells that the state machine has everything that it had before this server's last start, or all
 	// that a lone survivor can have.
 	Replayed bool
+	// Incomplete tells that results have wire.ReasonIncomplete.
+	Incomplete bool
 	// Applying tells that this leader has been applying a commit for unusually long.
 	Applying bool
 	// HasStandIn tells that a fresher server serves the stale reads, and FoundNoStandIn that one was sought in vain.
@@ -59,6 +61,9 @@ func (v *ReadView) Response(r *wire.Read, now time.Duration) *wire.Response {
 	if r.Consistency == wire.Stale {
 		resp.LastContact = v.Age(now)
 	}
+	if v.Incomplete {
+		resp.Reason = wire.ReasonIncomplete
+	}
 	return resp
 }
 
@@ -81,7 +86,7 @@ func (s *server) publishView() {
 	v := ReadView{Replayed: s.stateCounts(), Leads: s.leads(), Leader: string(s.leaderAddr()), Offset: s.n.wall - s.n.now}
 	v.Replayed = v.Replayed && !s.repair.avoidsState()
 	v.Until, v.Sole, v.Committed = s.raft.Lease(s.n.now)
-	v.Fresh = s.fresh()
+	v.Fresh, v.Incomplete = s.fresh(), s.isIncomplete()
 	v.Applying = v.Until != 0 && v.Fresh != s.n.now
 	v.HasStandIn, v.FoundNoStandIn = s.n.calls.StandIn() != "", s.n.calls.FoundNoStandIn()
 	old := &s.view
@@ -90,7 +95,7 @@ func (s *server) publishView() {
 	same := v.Replayed == old.Replayed && v.Leads == old.Leads && v.Committed == old.Committed && v.Leader == old.Leader && v.Sole == old.Sole && (v.Until == 0) == (old.Until == 0) &&
 		v.Until-old.Until < viewGrain && v.Until >= old.Until && (v.Fresh-old.Fresh).Abs() < viewGrain && moved < clock.Slack/4 && moved > -clock.Slack/4
 	same = same && v.Applying == old.Applying && v.HasStandIn == old.HasStandIn && v.FoundNoStandIn == old.FoundNoStandIn
-	if same {
+	if same && v.Incomplete == old.Incomplete {
 		return
 	}
 	s.view = v

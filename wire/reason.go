@@ -35,6 +35,9 @@ const (
 	ReasonDamaged
 	// ReasonDisksFull comes with Overloaded. The servers have no room for the write, so an early retry is in vain.
 	ReasonDisksFull
+	// ReasonIncomplete comes with OK. A server that has returned alone cannot apply the end of its log, so what the result
+	// lacks may exist.
+	ReasonIncomplete
 )
 
 // Why returns the reason for a failure, or 0 if no receiver needs one.

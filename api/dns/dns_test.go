@@ -444,6 +444,23 @@ func TestMaxStale(t *testing.T) {
 	}
 }
 
+type incomplete struct{ Backend }
+
+func (b incomplete) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	resp := *b.Backend.Do(ctx, req)
+	resp.Reason = wire.ReasonIncomplete
+	return &resp
+}
+
+func TestIncompleteStateDeniesNoName(t *testing.T) {
+	t.Parallel()
+	s := New(Config{AllowStale: true}, incomplete{&fake{services: services()}}, nil)
+	require.NotEmpty(t, answers(t, s, "web.service.consul.", dns.TypeA).Answer)
+	for _, name := range []string{"new.service.consul.", "new.node.consul.", "9.9.9.10.in-addr.arpa."} {
+		require.Equal(t, dns.RcodeServerFailure, answers(t, s, name, dns.TypeANY).Rcode, name)
+	}
+}
+
 // With translate_wan_addrs, what is in another datacenter or at a peer has its WAN addresses.
 func TestAddressesAbroad(t *testing.T) {
 	t.Parallel()

@@ -44,6 +44,8 @@ type query struct {
 	notes     []dns.RR // metadata, which goes along if there is room
 	ecsScope  uint8    // the part of the client's subnet that the answer is for
 
+	incomplete bool // a read has had wire.ReasonIncomplete
+
 	reads  int             // of the catalog
 	source *wire.Request   // the last of them, if another client may have its answer
 	found  *catalog.Answer // by it
@@ -192,6 +194,7 @@ func (q *query) fetch(datacenter string, query catalog.Query) *wire.Response {
 	if resp == nil || q.cfg.tooOld(resp) {
 		resp = ask(wire.Default)
 	}
+	q.incomplete = q.incomplete || resp.Reason == wire.ReasonIncomplete
 	if resp.LastContact > staleAnswer {
 		staleAnswers.Add(1)
 	}
@@ -222,6 +225,10 @@ func (q *query) outOfReach() bool {
 // missing answers that there is no such name. The SOA record must be that of a zone above the name (RFC 2308), and
 // there is none for a reverse lookup.
 func (q *query) missing() {
+	if q.incomplete { // the name may exist, and resolvers would drop what they know of it
+		q.m.Rcode = dns.RcodeServerFailure
+		return
+	}
 	q.m.Rcode = dns.RcodeNameError
 	if q.domain != "" {
 		q.authority = append(q.authority, q.soa())

@@ -10,9 +10,9 @@ import (
 
 // Writer collects writes for one durable batch.
 type Writer struct {
-	l     *Log
-	group []byte
-	s     State // as it will be
+	l        *Log
+	group    []byte
+	s        State  // as it will be
 	lastTerm uint64 // of its last entry
 	// added are the entries, whose locations count from the beginning of the group.
 	added window[location]
