@@ -8,7 +8,7 @@ import (
 )
 
 // lostTail keeps a server whose last batch was damaged from undoing the commits that it has acknowledged in it. See "A
-// damaged last batch" in DESIGN.md.
+// damaged last batch" in datadir/DESIGN.md.
 type lostTail struct {
 	timer
 	anyRole

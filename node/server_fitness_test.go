@@ -262,8 +262,9 @@ func TestElectionMakesNoServerLag(t *testing.T) {
 	c, _ := idleAfterWrite(t)
 	c.losePower(0)
 	c.onRaftMessage(func(to *host, m *raft.Message, _ func()) bool {
-		if m.Type == raft.MsgAppendReply { // so a checkup follows the leader's first message at once
-			to.later(func() { to.server.checkups.ask(m.From) })
+		if m.Type == raft.MsgAppend && to.server.leader == "" { // a checkup follows the leader's first message at once
+			leader := c.boss()
+			leader.later(func() { leader.server.checkups.ask(m.To) })
 		}
 		return false
 	})
