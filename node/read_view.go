@@ -95,7 +95,8 @@ func (s *server) publishView() {
 	same := v.Replayed == old.Replayed && v.Leads == old.Leads && v.Committed == old.Committed && v.Leader == old.Leader && v.Sole == old.Sole && (v.Until == 0) == (old.Until == 0) &&
 		v.Until-old.Until < viewGrain && v.Until >= old.Until && (v.Fresh-old.Fresh).Abs() < viewGrain && moved < clock.Slack/4 && moved > -clock.Slack/4
 	same = same && v.Applying == old.Applying && v.HasStandIn == old.HasStandIn && v.FoundNoStandIn == old.FoundNoStandIn
-	if same && v.Incomplete == old.Incomplete {
+	same = same && v.Incomplete == old.Incomplete
+	if same {
 		return
 	}
 	s.view = v

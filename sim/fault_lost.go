@@ -54,9 +54,9 @@ func (w *World) mayLoseData(h *Host) bool {
 // has caught up.
 func (w *World) keepingData(except *Host) (ids []raft.ID) {
 	for _, h := range w.hosts[:w.Options.Servers] {
-		end := raft.Position{Index: h.disk.synced.last()}
-		end.Term, _ = h.disk.synced.term(end.Index)
-		if h != except && !h.doomed && !h.leaving && end.Term > 0 && !end.Before(h.disk.hard.Admission) {
+		end := h.disk.synced.end()
+		whole := end.Term > 0 && !end.Before(h.disk.hard.Admission) && h.disk.lostTail.Before(end)
+		if h != except && !h.doomed && !h.leaving && whole {
 			ids = append(ids, h.raftID())
 		}
 	}

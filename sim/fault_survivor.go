@@ -4,11 +4,13 @@ import (
 	"context"
 
 	"concord/internal/prng"
+	"concord/store/raftlog/wal"
 )
 
 var survivorFaultKinds = []faultKind{
 	{"lone-survivor", 4 * second, 8 * second, (*nemesis).loneSurvivor},
 	{"log-rot", 2 * second, 6 * second, (*nemesis).rotLog},
+	{"tail-rot", 2 * second, 6 * second, (*nemesis).rotTail},
 }
 
 // surviving is the preset in which servers depend on their own logs.
@@ -59,4 +61,33 @@ func (h *Host) checkLogRepair() {
 	h.w.checks.verify("storage", h.disk.log.Verify(context.Background(), nil))
 	h.w.cover("log repaired")
 	h.doomed = false
+}
+
+// rotTail damages the leader's last batch when only a bare quorum has it. The servers that lack it then return first.
+func (n *nemesis) rotTail(r *prng.Rand) string {
+	w, h := n.w, n.w.leader()
+	if h == nil || w.lasting > 0 || !w.mayLoseData(h) {
+		return ""
+	}
+	servers := w.hosts[:w.Options.Servers]
+	for i := range (len(servers) - 1) / 2 {
+		n.crashFor(r, servers[(h.index+1+i)%len(servers)], second, 2*second)
+	}
+	h.later(r.Duration(200*ms, 800*ms), "tail-rot", func() {
+		d := h.disk
+		if w.lasting == 0 || len(d.batch)+len(d.writes) > 0 || len(w.keepingData(nil)) < len(servers) {
+			return
+		}
+		// A process that is killed leaves its commit file up to date, unlike a power failure.
+		w.checks.verify("storage", d.log.Write(wal.Task{Mark: new(d.log.Mark())}))
+		n.crashFor(r, h, 50*ms, second)
+		w.checks.loses(h)
+		w.checks.verify("storage", d.logs.damageLastWrite())
+		d.lostTail = d.synced.end()
+		w.cover("a last batch is damaged")
+		for _, other := range servers {
+			n.crashFor(r, other, 5*second, 7*second)
+		}
+	})
+	return h.name
 }

@@ -49,6 +49,8 @@ type disk struct {
 	synced logTerms       // the log as it is on the disk
 	hard   raft.HardState // on the disk
 
+	lostTail raft.Position // where the log ended when its last batch was damaged
+
 	judge *rafttest.Judge // of the server that runs on it
 }
 

@@ -83,6 +83,19 @@ func (l *logDisk) corrupt(r *prng.Rand) (what string, err error) {
 	return fmt.Sprintf("%s, byte %d", name, at), f.Sync()
 }
 
+// damageLastWrite changes the header of the last batch.
+func (l *logDisk) damageLastWrite() error {
+	f, err := l.fs.OpenReadWrite(l.name, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err = f.WriteAt([]byte{0xff}, l.at); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
 // watchedFS remembers where the log was last written.
 type watchedFS struct {
 	vfs.FS

@@ -99,3 +99,8 @@ func (d *disk) lastConfig() uint64 {
 	}
 	return 0
 }
+
+func (l *logTerms) end() raft.Position {
+	term, _ := l.term(l.last())
+	return raft.Position{Index: l.last(), Term: term}
+}
