@@ -39,6 +39,8 @@ type Options struct {
 	CacheSize int64
 	// MaxOpenFiles is about how many files are kept open; default 1000. Pebble keeps 64 at least.
 	MaxOpenFiles int
+	// DiskSize is the size of the file system; 0: it is large. A small one gets small files, so that compactions fit.
+	DiskSize int64
 	// Splits are keys, in ascending order, that no file spans. If every commit writes some key, each flushed file
 	// reaches from that key to the others. Then compactions rewrite all that is between them, unless a split is there.
 	Splits [][]byte
@@ -91,6 +93,7 @@ type Store struct {
 	spare  atomic.Pointer[writeSet] // of the last batch
 
 	dir           string
+	fileSize      int64
 	spilling      spilling
 	spills        atomic.Uint64 // counts them, for their names
 	tableOptions  sstable.WriterOptions
@@ -108,6 +111,7 @@ func Open(dir string, o Options) (*Store, error) {
 	o = o.withDefaults()
 	s := &Store{onFatal: o.OnFatal, gate: newGate(), broken: make(chan struct{}), open: map[*snapshot]bool{}}
 	s.disk, s.dir, s.spilling, s.onDamage = &disk{FS: o.FS, s: s}, dir, o.spilling, o.OnDamage
+	s.fileSize = fileSizeOn(o.DiskSize)
 	cache := pebble.NewCache(o.CacheSize)
 	defer cache.Unref()
 	options := s.options(o)
@@ -174,8 +178,7 @@ func (s *Store) options(o Options) *pebble.Options {
 	}
 	options.Experimental.CompactionScheduler = compactions
 	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
-	// A flush of large values would otherwise make eight files for each memtable, and wait for the sync of each.
-	options.TargetFileSizes[0], options.TargetFileSizes[1] = 8<<20, 8<<20
+	s.sizeFiles(options)
 	options.Experimental.ValueSeparationPolicy = s.separation
 	options.Experimental.SpanPolicyFunc = func(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
 		if i := slices.IndexFunc(o.Splits, func(split []byte) bool { return bytes.Compare(first, split) < 0 }); i >= 0 {

@@ -140,12 +140,12 @@ func (s *Store) lacksRoom(deleted int64) bool {
 	m, r := s.db.Metrics(), &s.reclaimer
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.short && !r.fits(m, deleted)
+	return r.short && !s.fits(m, deleted)
 }
 
 // fits needs the reclaimer's lock.
-func (r *reclaimer) fits(m *pebble.Metrics, deleted int64) bool {
-	return min(largestCompaction(m), m.Total().TablesSize-deleted) <= r.room
+func (s *Store) fits(m *pebble.Metrics, deleted int64) bool {
+	return min(s.largestCompaction(m), m.Total().TablesSize-deleted) <= s.reclaimer.room
 }
 
 // dropWholeTables flushes if the dead ranges have grown to some size. Pebble then removes the tables within them,

@@ -14,10 +14,8 @@ import (
 // point to large values are so small that this may never happen. A sweep makes it happen.
 
 const (
-	// compactionRoom is about the largest compaction of a small store: its first level with the next one.
-	compactionRoom = 128 << 20
-	// rewriteRoom is about the size of a blob file.
-	rewriteRoom = 8 << 20
+	// rewriteRoom is about the size of the largest blob file.
+	rewriteRoom = maxFileSize
 	// A store that is short of space is swept for a 64th of its tables, within these bounds.
 	minSweep = 256 << 10
 	maxSweep = 4 << 20
@@ -88,13 +86,7 @@ func (s *Store) Usage() store.Usage {
 		return store.Usage{}
 	}
 	return store.Usage{Live: m.Total().TablesSize + int64(m.BlobFiles.LiveSize), Unflushed: unflushed,
-		Compaction: max(0, largestCompaction(m)-m.Compact.InProgressBytes)}
-}
-
-// largestCompaction is an estimate. Files are larger in the deeper levels of a large store.
-func largestCompaction(m *pebble.Metrics) int64 {
-	tables := m.Total().TablesSize
-	return min(tables, compactionRoom+tables/32)
+		Compaction: max(0, s.largestCompaction(m)-m.Compact.InProgressBytes)}
 }
 
 // SetShort implements store.OnDisk.
@@ -122,7 +114,7 @@ func (s *Store) dueSweep(dead []keyRange, deleted int64) (keys keyRange, due boo
 	case !r.short && c.large >= max((tables+blobs)/8, minReclaim):
 		r.churn.large = 0
 		return c.keys, true
-	case r.short && c.all+deleted >= min(max(tables/64, minSweep), maxSweep) && r.fits(m, deleted):
+	case r.short && c.all+deleted >= min(max(tables/64, minSweep), maxSweep) && s.fits(m, deleted):
 		r.deleted = slices.DeleteFunc(r.deleted, func(d keyRange) bool { return slices.ContainsFunc(dead, d.equals) })
 		if r.churn = (churn{}); r.room >= rewriteRoom {
 			r.deadShare.Store(new(minReclaim / float64(blobs+1)))
