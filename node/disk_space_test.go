@@ -217,3 +217,14 @@ func TestLargeOverwritesLeaveRoomForDiscovery(t *testing.T) {
 		}
 	}
 }
+
+func TestAServerThatWaitsForSpaceIsCalledFull(t *testing.T) {
+	t.Parallel()
+	c := newIdleCluster(t, 3)
+	h := c.besides(c.boss())[0]
+	h.stuck = true
+	c.leaveRoom(noRoom, h)
+	require.Contains(t, c.healthOf(h).Reason, "in time", "it still has its reserve")
+	c.leaveRoom(-testReserve-wire.Margin(testDisk), h)
+	require.EqualValues(t, diskFull, c.healthOf(h).Reason)
+}

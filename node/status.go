@@ -58,6 +58,8 @@ func (n *Node) Ready(voter bool) error {
 		return errors.New("it waits for the replacement of its damaged state")
 	case s.raft.Fresh() == 0 || n.now-s.raft.Fresh() > n.cfg.electionTime()+n.cfg.HoldTimeout:
 		return errors.New("it has no leader, or has not caught up with it")
+	case s.hasStuckDisk() && isExhausted(n.Space()):
+		return errors.New(string(diskFull))
 	case s.hasStuckDisk():
 		return errors.New(string(autopilot.DiskStuck))
 	case n.calls.StandIn() != "":

@@ -267,7 +267,8 @@ func clockSkew(c *cluster) []string {
 
 func slowWrites(v *view) string {
 	s := recent(v.metrics.Samples, "raft.leader.dispatchLog")
-	if s.Mean < float64(slowSync/time.Millisecond) {
+	room, _ := v.gauge("disk.room_bytes")
+	if s.Mean < float64(slowSync/time.Millisecond) || room < 0 { // without room, writes also wait for space
 		return ""
 	}
 	return fmt.Sprintf("Writes to the Raft log of %s take %.0f ms on average, and up to %.0f ms.", v.name(), s.Mean,

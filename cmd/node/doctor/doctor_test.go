@@ -483,3 +483,15 @@ func TestAnswersAreJSON(t *testing.T) {
 		require.True(t, json.Valid([]byte(text)), path)
 	}
 }
+
+func TestFullDisksAreNotTakenForOtherFaults(t *testing.T) {
+	t.Parallel()
+	a := faulty(t)["history-short"].views[0]
+	a[historyStatus] = strings.Replace(a[historyStatus], `"MaxAge"`, `"MaxBytes":8000,"MaxAge"`, 1)
+	const metrics = "/v1/agent/metrics"
+	a[metrics] = strings.Replace(faulty(t)["disk-slow"].views[0][metrics], `raft.fsm_pending","Value":0`,
+		`disk.room_bytes","Value":-1`, 1)
+	found := Cluster(t.Context(), map[string]API{"1": a})
+	require.Len(t, found, 1)
+	require.Contains(t, found[0].What, "because their disks are almost full")
+}

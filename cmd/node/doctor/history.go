@@ -35,7 +35,8 @@ func historyOffIn(dc string) string {
 
 var historyShortRule = rule{"history-short", Warning,
 	"The history's budget for keys is full, and reaches back less than a quarter of MaxAge.", historyShort, nil,
-	"Keys cannot be reverted to an earlier moment. In the history config entry, add the prefix of busy keys " +
+	"Keys cannot be reverted to an earlier moment. If the disks are almost full, free some space. " +
+		"Otherwise, in the history config entry, add the prefix of busy keys " +
 		`to ExcludePrefixes, beside "vault/", or raise MaxBytes. 'PROGRAM history status' shows the budgets.`}
 
 var historyPatternRule = rule{"history-pattern", Warning,
@@ -85,8 +86,13 @@ func (h *history) checkReach(ctx context.Context, api API) {
 			busiest = fmt.Sprintf(" The key %.100q has %d of the latest %d changes.", r.Name, most, len(records))
 		}
 	}
-	h.short = fmt.Sprintf("reaches back only %v, although MaxAge is %v: its budget of %d KiB is full.%s",
-		max(0, time.Since(complete)).Round(time.Second), time.Duration(h.MaxAge), h.Budgets[i].MaxBytes>>10, busiest)
+	budget := h.Budgets[i].MaxBytes
+	why := fmt.Sprintf("its budget of %d KiB is full.%s", budget>>10, busiest)
+	if budget < catalog.LargestBudget(h.MaxBytes) {
+		why = fmt.Sprintf("the servers have cut its budget to %d KiB, because their disks are almost full.", budget>>10)
+	}
+	h.short = fmt.Sprintf("reaches back only %v, although MaxAge is %v: %s",
+		max(0, time.Since(complete)).Round(time.Second), time.Duration(h.MaxAge), why)
 }
 
 func historyShort(c *cluster) (found []string) {
