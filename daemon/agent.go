@@ -127,7 +127,7 @@ func Start(cfg Config) (*Agent, error) {
 		func() error { return a.serveForeign(consulagents.New(host{a})) },
 	} {
 		if err := step(); err != nil {
-			return nil, errors.Join(err, a.Close())
+			return nil, errors.Join(a.explainFullDisk(err), a.Close())
 		}
 	}
 	if err := writePid(cfg.PidFile); err != nil {

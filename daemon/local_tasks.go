@@ -40,9 +40,12 @@ func (h *localTasks) restore() (func(time.Duration, *local.State) error, error) 
 	if err != nil {
 		return nil, err
 	}
-	h.saver = newSaver(func(ops []local.PersistOp, now time.Time) []*definitions.SaveError {
-		h.agent.disk.MakeRoom()
-		return store.Apply(ops, now)
+	h.saver = newSaver(func(ops []local.PersistOp, now time.Time) (failed []*definitions.SaveError) {
+		_ = h.agent.disk.WithRoom(func() error { // all ops are repeated, so that they keep their order
+			failed = store.Apply(ops, now)
+			return joined(failed)
+		})
+		return failed
 	}, h.agent.log)
 	kept, problems, err := store.Load(time.Now())
 	if err != nil {
@@ -86,17 +89,21 @@ func (h *localTasks) saved(ctx context.Context, records []local.Record) error {
 	if len(failed) == 0 {
 		return err
 	}
-	var errs []error
-	for _, err := range failed {
-		errs = append(errs, err)
-	}
-	return errors.Join(append(errs, h.agent.runner.Call(h.agent.ctx, func(n *node.Node) {
+	return errors.Join(joined(failed), h.agent.runner.Call(h.agent.ctx, func(n *node.Node) {
 		n.WithAgent(func(now time.Duration, s *local.State) {
 			for _, err := range failed {
 				s.TakeBack(now, err.Op, err.Kept)
 			}
 		})
-	}))...)
+	}))
+}
+
+func joined(failed []*definitions.SaveError) error {
+	var errs []error
+	for _, err := range failed {
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }
 
 // result takes a check's result.

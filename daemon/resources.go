@@ -52,3 +52,11 @@ func (a *Agent) makeRoom() error {
 	}
 	return nil
 }
+
+// explainFullDisk says how much space a server needs that could not start without it.
+func (a *Agent) explainFullDisk(err error) error {
+	if a.cfg.Node.Server && a.cfg.DataDir != "" {
+		return a.cfg.Volume.ExplainStart(filepath.Join(a.cfg.DataDir, "server"), err)
+	}
+	return err
+}

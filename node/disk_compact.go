@@ -98,9 +98,9 @@ func (c *compaction) shrink(bytes int) {
 	if c.s.repair.isStateless() {
 		return
 	}
-	if c.since >= bytes || !c.flushing && c.closesSnapshot() {
+	if !c.flushing && (c.since >= bytes || c.closesSnapshot()) {
 		c.flush()
-	} else if c.meta == nil && len(c.s.log.Pending) == 0 { // a follower may have caught up since the last flush
+	} else if c.meta == nil && len(c.s.log.Pending) == 0 { // a follower may have caught up, or a flush wait for this space
 		c.trim(&c.durable, c.s.raft.Status(), 0)
 	}
 }

@@ -72,6 +72,9 @@ type Volume struct {
 	OnDamage func(error)
 	// MaxReserve bounds the space that the server keeps from other programs; 0: 32 MiB.
 	MaxReserve int64
+
+	size int64 // of the file system; 0: unknown
+	full bool  // when it was opened
 }
 
 func (v Volume) fs() vfs.FS { return private{cmp.Or(v.FS, vfs.Default)} }
@@ -79,8 +82,13 @@ func (v Volume) fs() vfs.FS { return private{cmp.Or(v.FS, vfs.Default)} }
 // Open is OpenDisk on this volume.
 func (v Volume) Open(dir, nodeID string, onFatal func(error)) (*Disk, error) {
 	fs := &patientFS{FS: cmp.Or(v.FS, vfs.Default), reserve: v.reserveOf(dir)}
-	if _, total := fs.reserve.disk(); total > 0 { // the log frees only whole segments, so a small disk gets small ones
+	if free, total := fs.reserve.disk(); total > 0 {
+		if v.size, v.full = total, free < startRoom; v.full {
+			v.LogSizes.Ahead = fullAhead
+		}
+		// The log frees only whole segments, so a small disk gets small ones. Their zeros must not use up its reserve.
 		v.LogSizes.Segment = cmp.Or(v.LogSizes.Segment, wire.Margin(total)/4)
+		v.LogSizes.Ahead = cmp.Or(v.LogSizes.Ahead, wire.Margin(total)/64)
 	}
 	v.FS = fs
 	d, err := v.openStores(dir, nodeID, onFatal)
@@ -97,6 +105,9 @@ func (v Volume) openStores(dir, nodeID string, onFatal func(error)) (*Disk, erro
 	log, err := v.openLog(dir)
 	if err != nil {
 		return nil, err
+	}
+	if v.full {
+		v.freeUnused(dir)
 	}
 	return open(log, &diskStores{volume: v, dir: filepath.Join(dir, "state"), onFatal: onFatal}, nodeID)
 }
@@ -201,7 +212,7 @@ func (s *diskStores) path(number int) string { return filepath.Join(s.dir, strco
 
 func (s *diskStores) open(number int) (store.Store, error) {
 	return pebblestore.Open(s.path(number), pebblestore.Options{FS: s.volume.fs(), OnFatal: s.onFatal,
-		MaxOpenFiles: descriptors.Own().Store, Splits: machine.Parts(), OnDamage: s.volume.OnDamage})
+		MaxOpenFiles: descriptors.Own().Store, Splits: machine.Parts(), OnDamage: s.volume.OnDamage, DiskSize: s.volume.size})
 }
 
 // findFresh finds the newest store that was not adopted before a restart, and removes all others.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"concord/store"
 	"concord/wire"
 )
 
@@ -30,7 +31,7 @@ type reserve struct {
 const (
 	maxReserve   = 32 << 20
 	reserveFiles = 8
-	// slack is left free for the agent's small files, whose writes are not repeated.
+	// slack is left free for the agent's small files, not all of whose writes are repeated.
 	slack = 128 << 10
 )
 
@@ -41,22 +42,28 @@ func (v Volume) reserveOf(dir string) *reserve {
 }
 
 // MakeRoom frees a little of the reserve of the stores in a directory if the disk is full, so that the agent can start.
-func (v Volume) MakeRoom(dir string) { v.reserveOf(dir).restoreSlack(0) }
-
-// MakeRoom does the same for the small files of a running server. d may be nil.
-func (d *Disk) MakeRoom() {
-	if d != nil && d.fs != nil {
-		d.fs.reserve.restoreSlack(keptFromFlush)
-	}
-}
-
-func (r *reserve) restoreSlack(keptFiles int) {
+func (v Volume) MakeRoom(dir string) {
+	r := v.reserveOf(dir)
 	for range 2 { // the first file may have little left
-		if free, total := r.disk(); total == 0 || free >= slack/2 || !r.release(0, keptFiles) {
+		if free, total := r.disk(); total == 0 || free >= slack/2 || !r.release(0, 0) {
 			return
 		}
 	}
 }
+
+// WithRoom repeats a write of the agent's own files while the disk is full and the reserve can help. It frees more each
+// time, because others write too. d may be nil.
+func (d *Disk) WithRoom(write func() error) error {
+	for size := int64(0); ; size = 2*size + slack {
+		err := write()
+		if !store.IsFull(err) || d == nil || d.fs == nil || size > maxReserve || !d.fs.reserve.release(size, keptFromFlush) {
+			return err
+		}
+	}
+}
+
+// wanted is the size of a whole reserve on a file system of some size.
+func (r *reserve) wanted(total int64) int64 { return min(2*wire.Margin(total), r.limit) }
 
 // disk returns the free and all bytes of the file system, or zeros if it does not tell.
 func (r *reserve) disk() (free, total int64) {
@@ -92,11 +99,16 @@ func (r *reserve) refill() wire.Space {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	free, total := r.disk()
-	s := wire.Space{Total: total, Free: free, Reserve: min(2*wire.Margin(total), r.limit)}
-	for file := range reserveFiles {
-		has := r.size(file)
-		s.Free += has
-		if more := min(s.Reserve/reserveFiles-has, free-slack); more > 0 {
+	s := wire.Space{Total: total, Free: free, Reserve: r.wanted(total)}
+	var sizes [reserveFiles]int64
+	for file := range sizes {
+		sizes[file] = r.size(file)
+		s.Free += sizes[file]
+	}
+	// If the first files took all that there is, it would be out of a running server's reach.
+	share := min(s.Reserve, s.Free) / reserveFiles
+	for file, has := range sizes {
+		if more := min(share-has, free-slack); more > 0 {
 			r.allocate(file, has+more)
 			free -= more
 		}

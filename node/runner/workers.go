@@ -148,11 +148,13 @@ func (r *Runner) save(saves []save) {
 	if r.opts.Files == nil {
 		return
 	}
-	r.opts.Disk.MakeRoom()
+	write := func(name string, data []byte) error {
+		return r.opts.Disk.WithRoom(func() error { return r.opts.Files.Write(name, data) })
+	}
 	newest := map[string][]byte{}
 	for _, s := range saves {
 		if t := s.keyring; t != nil {
-			r.complete(&node.KeyringDone{Task: *t, Err: r.opts.Files.Write(t.Name, t.Data)})
+			r.complete(&node.KeyringDone{Task: *t, Err: write(t.Name, t.Data)})
 			continue
 		}
 		newest[s.name] = s.data
@@ -164,7 +166,7 @@ func (r *Runner) save(saves []save) {
 			continue
 		}
 		begun := telemetry.Now()
-		if err := r.opts.Files.Write(name, data); err != nil {
+		if err := write(name, data); err != nil {
 			r.log.Error("agent: failed to write a file", "name", name, "error", fmt.Sprint(err))
 		} else if t := savedGossip[name]; t != nil {
 			t.Since(begun)

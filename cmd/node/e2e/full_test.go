@@ -8,6 +8,9 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -120,19 +123,24 @@ func TestAWriterFillsTheDisks(t *testing.T) {
 	awaitPut(t, last, "with-the-third-server")
 }
 
+// otherProgram returns a file on an agent's disk, and a function that appends to it until the disk is full.
+func otherProgram(t *testing.T, p *testcluster.Agent) (other *os.File, fill func()) {
+	other, err := os.Create(filepath.Join(p.Dir, "data", "other"))
+	require.NoError(t, err)
+	t.Cleanup(func() { other.Close() })
+	return other, func() {
+		_, err := other.Write(make([]byte, 48<<20))
+		require.ErrorIs(t, err, syscall.ENOSPC)
+	}
+}
+
 func TestAnotherProgramFillsTheDisk(t *testing.T) {
 	concord := ownMachine(t)
 	if concord == "" {
 		return
 	}
-	p := startOnSmallDisks(t, concord, "128m").Servers[0]
-	other, err := os.Create(filepath.Join(p.Dir, "data", "other"))
-	require.NoError(t, err)
-	defer other.Close()
-	fill := func() {
-		_, err := other.Write(make([]byte, 128<<20))
-		require.ErrorIs(t, err, syscall.ENOSPC)
-	}
+	p := startOnSmallDisks(t, concord, "48m").Servers[0]
+	other, fill := otherProgram(t, p)
 	p.Must("PUT", "/v1/kv/large", incompressible())
 	fill()
 	for range 5 {
@@ -149,7 +157,77 @@ func TestAnotherProgramFillsTheDisk(t *testing.T) {
 		p.Start()
 		requireDiscovery(t, p, fmt.Sprint("started-", i))
 	}
+	fill()
+	p.Must("PUT", "/v1/agent/check/register", map[string]any{"Name": "larger than the slack", "TTL": "1h",
+		"Notes": strings.Repeat("x", 150_000)})
 	require.Zero(t, floodDisks(t, p))
 	require.NoError(t, other.Truncate(0))
 	awaitPut(t, p, "after-the-other-file")
+}
+
+// Earlier releases keep no reserve.
+func TestAServerWithoutAReserveStartsOnAFullDisk(t *testing.T) {
+	concord := ownMachine(t)
+	if concord == "" {
+		return
+	}
+	p := startOnSmallDisks(t, concord, "48m").Servers[0]
+	other, fill := otherProgram(t, p)
+	stores := filepath.Join(p.Dir, "data", "server")
+	restart := func() {
+		require.NoError(t, os.RemoveAll(stores+".reserve"))
+		fill()
+		p.Start()
+	}
+	const segment = "raft/0000000000000001.log"
+	for _, unused := range []string{segment, "raft/0000000000000000.spare", "state/0/000900.sst"} {
+		p.Stop(syscall.SIGKILL)
+		require.NoError(t, other.Truncate(0))
+		path := filepath.Join(stores, unused)
+		content, _ := os.ReadFile(path) // only the segment exists
+		require.NoError(t, os.WriteFile(path, append(content, make([]byte, 512<<10)...), 0o600))
+		restart()
+		awaitAnswer(t, p, "GET", "/v1/kv/precious?consistent", nil)
+	}
+
+	p.Stop(syscall.SIGTERM) // which leaves nothing to free
+	restart()
+	var advice []string
+	testcluster.Eventually(t, "the start fails", func() string {
+		if advice = regexp.MustCompile(`free (\d+) MiB on the disk`).FindStringSubmatch(p.Log()); advice == nil || p.Alive() {
+			return "an exit with advice"
+		}
+		return ""
+	})
+	needed, _ := strconv.ParseInt(advice[1], 10, 64)
+	info, err := other.Stat()
+	require.NoError(t, err)
+	require.NoError(t, other.Truncate(info.Size()-needed<<20))
+	p.Start()
+	awaitAnswer(t, p, "GET", "/v1/kv/precious", nil)
+	requireDiscovery(t, p, "web")
+}
+
+// Compactions copy small values, so these need more room beside them than large ones.
+func TestSmallValuesFillMostOfASmallDisk(t *testing.T) {
+	concord := ownMachine(t)
+	if concord == "" {
+		return
+	}
+	p := startOnSmallDisks(t, concord, "48m").Servers[0]
+	const size, batch = 4000, 64
+	var keys []string
+	for len(keys)*size < 27<<20 {
+		var ops []any
+		for values := []byte(incompressible()); len(ops) < batch; values = values[size:] {
+			keys = append(keys, rand.Text())
+			ops = append(ops, map[string]any{"KV": map[string]any{"Verb": "set", "Key": keys[len(keys)-1], "Value": values[:size]}})
+		}
+		awaitAnswer(t, p, "PUT", "/v1/txn", ops)
+	}
+	floodDisks(t, p)
+	for _, key := range keys[:len(keys)/4] { // each file has some of them
+		awaitAnswer(t, p, "DELETE", "/v1/kv/"+key, nil)
+	}
+	awaitPut(t, p, "after-the-deletions")
 }

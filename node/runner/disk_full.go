@@ -1,0 +1,73 @@
+package runner
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"concord/store"
+	"concord/store/pebblestore"
+)
+
+// This file starts a server on a full disk. It may have no reserve, because an earlier release ran there.
+
+const (
+	// startRoom is the free space below which a disk counts as full at a start.
+	startRoom = 2 << 20
+	// fullAhead is how many zeros the log then writes ahead of its end.
+	fullAhead = 16 << 10
+	// maxUnflushed is about the most that a state has only in memory, and so must write again after a start.
+	maxUnflushed = 32 << 20
+)
+
+// freeUnused gives up the space of the stores in a directory that holds no data. The log must be open, because that
+// removes its spare segments and clears its end. Errors are left to the opening of the state, which follows.
+func (v Volume) freeUnused(dir string) {
+	if states := (&diskStores{dir: filepath.Join(dir, "state")}); states.readCurrent() == nil {
+		_ = pebblestore.RemoveLeftovers(states.path(states.number), v.fs())
+	}
+	if all := segments(dir); len(all) > 0 {
+		freeTrailingZeros(filepath.Join(dir, "raft", all[len(all)-1].Name()))
+	}
+}
+
+// segments lists the files of the log in a directory, the newest last.
+func segments(dir string) (all []os.FileInfo) {
+	found, _ := os.ReadDir(filepath.Join(dir, "raft"))
+	for _, f := range found {
+		if info, err := f.Info(); err == nil && filepath.Ext(f.Name()) == ".log" {
+			all = append(all, info)
+		}
+	}
+	return all
+}
+
+// freeTrailingZeros changes neither the size nor the content of a file.
+func freeTrailingZeros(path string) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return
+	}
+	if f, err := os.OpenFile(path, os.O_WRONLY, 0); err == nil {
+		used := len(bytes.TrimRight(content, "\x00"))
+		punchHole(f, int64(used), int64(len(content)-used))
+		_ = f.Close()
+	}
+}
+
+// ExplainStart adds how much space the stores in a directory need, if a start has failed for lack of it. That is their
+// reserve, and what the log has for the state.
+func (v Volume) ExplainStart(dir string, err error) error {
+	if !store.IsFull(err) {
+		return err
+	}
+	var logged int64
+	for _, segment := range segments(dir) {
+		logged += segment.Size()
+	}
+	r := v.reserveOf(dir)
+	_, total := r.disk()
+	return fmt.Errorf("%w: free %d MiB on the disk of %s, but remove none of the agent's files", err,
+		(r.wanted(total)+min(logged, maxUnflushed)+startRoom)>>20, filepath.Dir(dir))
+}
