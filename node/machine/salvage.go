@@ -33,6 +33,15 @@ func PrepareSalvaged(st store.Store) (located bool, err error) {
 	return false, batch.Commit(store.NoSync)
 }
 
+// ReadableIndex is the last entry that a state contains; 0: that is unreadable, or the state is a part of a snapshot.
+func ReadableIndex(r store.Reader) uint64 {
+	a, _, err := readIndex(r)
+	if err != nil || checkReceived(r) != nil {
+		return 0
+	}
+	return a.Index
+}
+
 func newestRecord(view catalog.View) (index uint64, err error) {
 	lo, hi := bounds(false)
 	err = view.Scan(lo, hi, func(k, value []byte) bool {

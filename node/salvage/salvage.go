@@ -81,10 +81,19 @@ func Read(dataDir, tempDir string, progress io.Writer) (*archive.Saved, *Report,
 
 // source returns the folder with the server's last state.
 func source(dir *datadir.Dir) string {
+	if needed := dir.NeededCopy(); needed != "" && hasOvertaken(dir.Server(), needed) {
+		return dir.Server() // an earlier release has refilled it, and has left the mark
+	}
 	if hasTables(dir.Server()) || len(readTail(dir.Server(), raft.Position{}).entries) > 0 {
 		return cmp.Or(dir.NeededCopy(), dir.Server())
 	}
 	return cmp.Or(dir.NewestCopy(), dir.Server()) // earlier releases mark no copy as needed
+}
+
+// hasOvertaken tells whether a server's state is newer than the state and the log of a copy.
+func hasOvertaken(server, copied string) bool {
+	index := appliedIndex(server)
+	return index > appliedIndex(copied) && index > readTail(copied, raft.Position{Index: index}).last
 }
 
 // offline responds to the requests of archive.Save from a state.

@@ -250,3 +250,41 @@ func TestLostServicesAreNamed(t *testing.T) {
 	require.Contains(t, r.Unreadable, lost)
 	require.Contains(t, r.Doubtful, lost)
 }
+
+// withOldCopy returns a server that has gone on since it set its data aside.
+func withOldCopy(t *testing.T) *server {
+	s := newServer(t).compact()
+	require.NoError(t, os.CopyFS(filepath.Join(s.path, datadir.Copies[0]), os.DirFS(filepath.Join(s.path, "server"))))
+	for i := range 5 { // each fills a segment
+		s.write(true, s.set(fmt.Sprint("new", i), 5000))
+	}
+	return s.compact()
+}
+
+func TestOldCopyDoesNotPassForAllData(t *testing.T) {
+	t.Parallel()
+	s := withOldCopy(t)
+	require.NoError(t, os.RemoveAll(filepath.Join(s.path, "server", "state")))
+	r, _ := s.salvage()
+	require.ErrorContains(t, r.LostWrites, "does not continue the state")
+}
+
+// An earlier release that refills the server leaves the mark in the copy.
+func TestNewerStateWinsOverANeededCopy(t *testing.T) {
+	t.Parallel()
+	s := withOldCopy(t)
+	require.NoError(t, os.WriteFile(filepath.Join(s.path, datadir.Copies[0], "NEEDED"), nil, 0o600))
+	r, missing := s.salvage()
+	require.Empty(t, missing)
+	require.True(t, r.IsWhole())
+}
+
+func TestDamagedLastBatchIsReported(t *testing.T) {
+	t.Parallel()
+	s := newServer(t).compact()
+	s.write(false, s.set("new1", 100))
+	s.open(func(disk *runner.Disk) error { return disk.Log.Write(wal.Task{Mark: &wal.Mark{}}) }) // so it is no torn write
+	s.flip("new1", ".log")
+	r, _ := s.salvage()
+	require.ErrorContains(t, r.LostWrites, "the last batch")
+}

@@ -32,6 +32,16 @@ func hasTables(folder string) bool {
 	return len(tables) > 0
 }
 
+// appliedIndex is that of the state in a server's folder; 0: it is unreadable.
+func appliedIndex(folder string) uint64 {
+	st, err := runner.Volume{}.ReadState(folder)
+	if err != nil {
+		return 0
+	}
+	defer st.Close()
+	return machine.ReadableIndex(st)
+}
+
 // emptyState returns a state that must be closed, also after an error.
 func emptyState(tempDir string) (s *state, err error) {
 	s = &state{located: true}

@@ -72,6 +72,8 @@ type Remains struct {
 	LastIndex uint64
 	// Identity is the node that has claimed the log, or empty.
 	Identity string
+	// LostLastBatch is what Log.LostLastBatch would tell.
+	LostLastBatch bool
 }
 
 // Salvage reads the entries behind an index from a log that is not open, as far as they are readable, and changes
@@ -79,9 +81,9 @@ type Remains struct {
 func Salvage(fs files.FS, dir string, after uint64) (Remains, error) {
 	r := newRecovery(fs, dir)
 	r.kept = &window[raft.Entry]{first: after + 1}
-	_, err := r.read(nil)
+	found, err := r.read(nil)
 	return Remains{Entries: r.kept.items, Committed: r.record.mark.Committed.Index, Identity: r.l.identity,
-		LastIndex: r.l.s.LastIndex}, err
+		LastIndex: r.l.s.LastIndex, LostLastBatch: err == nil && found.Torn}, err
 }
 
 // Repair moves a log away from its Damage. The log writes its small files again, leaves a damaged segment for a new one,
