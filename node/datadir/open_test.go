@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/node"
 	"concord/node/runner"
 	"concord/raft"
 	"concord/store/raftlog/wal"
@@ -239,4 +240,40 @@ func TestUnreadableLog(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Such a log looks whole by itself, but lacks votes that the server has given.
+func TestLogThatIsOlderThanTheStateIsSetAside(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, true, peer)
+	s.run(func(disk *runner.Disk) {
+		_, err := disk.Machine.Apply([]raft.Entry{{Index: 3, Term: 3, Type: raft.EntryNoop}})
+		require.NoError(t, err)
+	})
+	alone := s.start
+	alone.Alone = true
+	_, err := s.OpenServer(alone)
+	require.ErrorIs(t, err, node.ErrMismatch)
+	require.ErrorIs(t, err, ErrIrreplaceable)
+	require.False(t, s.WasDamaged())
+
+	for range 2 {
+		require.Zero(t, s.run().HardState)
+	}
+	require.DirExists(t, filepath.Join(s.NeededCopy(), "raft"))
+	s.run(func(disk *runner.Disk) {
+		spare, err := disk.Machine.CheckSpare()
+		require.NoError(t, err)
+		require.EqualValues(t, 3, spare.Index)
+	})
+}
+
+func TestWrongNodeIDSetsNothingAside(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, true, peer)
+	s.note()
+	s.start.NodeID = otherID
+	_, err := s.OpenServer(s.start)
+	require.ErrorContains(t, err, someID)
+	require.False(t, s.WasDamaged())
 }
