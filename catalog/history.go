@@ -32,6 +32,9 @@ type Origin struct {
 	Checks bool
 	// Definitions are those of a deregistered service's checks, from AcceptDefinitions. They need Checks.
 	Definitions string
+	// NoExpiry leaves the expiry of old records to a later command, because it reads them, and they may be damaged. The
+	// leader sets it only once the log has an entry that needs SinceNoExpiry.
+	NoExpiry bool
 }
 
 // Moment is a point in the history. A request names an index or a time, and the state knows both.

@@ -177,6 +177,16 @@ func (*HistoryStatusQuery) run(r *reader) Answer {
 	return Answer{Value: s, Index: h.newest.Index}
 }
 
+// HistoryBounds returns MaxBytes and the present budget for keys, or zeros if the history is off. It reads no record,
+// so that a damaged one keeps no state from opening.
+func HistoryBounds(view View) (all, keys uint64, err error) {
+	r := reader{view: view}
+	if head := find[historyHead](&r, key(tableHistoryHead)); head != nil {
+		all, keys = head.MaxBytes, (&history{historyHead: *head}).room(keyBudget)
+	}
+	return all, keys, r.err
+}
+
 // HistoryEntryKeys returns the range of keys that has the config entry of the history, and no other row.
 func HistoryEntryKeys() (from, to []byte) {
 	from = entryKey(entry.KindHistory, entry.HistoryName)

@@ -17,9 +17,10 @@ import (
 // expire like others, because the latest deletion is the likeliest to be undone.
 func (a *applier) expireBytes(large uint64) {
 	h := a.recording
-	for _, b := range budgets {
+	for first, b := range budgets {
 		used, goal, kept := h.used(b.queues...), h.goal(b), large
-		if used <= h.room(b) {
+		hasEmptyRow := a.spending.budgets[first].dropped && !a.origin.Limited // see writeRecords
+		if used <= h.room(b) || a.origin.NoExpiry && !hasEmptyRow {
 			continue
 		}
 		for _, q := range b.queues {
@@ -75,6 +76,9 @@ func (a *applier) spared(b budget, q queue) uint64 {
 
 // expireAge drops the records that are older than MaxAge.
 func (a *applier) expireAge() {
+	if a.origin.NoExpiry {
+		return
+	}
 	for q := range queueCount {
 		a.expire(q, a.indexAt(a.recording, q, a.origin.Time.Add(-time.Duration(a.recording.MaxAge))))
 	}

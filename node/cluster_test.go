@@ -40,9 +40,18 @@ type cluster struct {
 }
 
 // states are the stores of a machine: the current one, one that a snapshot is written to, and one that was set aside.
-type states struct{ current, fresh, spare *memstore.Disk }
+type states struct {
+	current, fresh, spare *memstore.Disk
+	bad                   *badRows // of the current one, from the next start on
+}
 
-func (s *states) Open() (store.Store, error) { return memstore.Open(s.current), nil }
+func (s *states) Open() (store.Store, error) {
+	st := memstore.Open(s.current)
+	if s.bad != nil {
+		return badStore{badReader{st, s.bad}, innerStore{st}}, nil
+	}
+	return st, nil
+}
 func (s *states) Fresh() (store.Store, error) {
 	s.fresh = memstore.NewDisk()
 	return memstore.Open(s.fresh), nil

@@ -9,6 +9,7 @@ import (
 	"concord/node/forward"
 	"concord/node/machine"
 	"concord/raft"
+	raftquorum "concord/raft/quorum"
 	"concord/wire"
 )
 
@@ -107,6 +108,59 @@ func (r *repair) setPaused(paused bool) {
 func (r *repair) isWhole(id raft.ID) bool {
 	p := r.s.checkups.of(id)
 	return p.heard > p.since && !p.missed && !p.condition.Damaged
+}
+
+// isDamaged tells whether the state of this or another server is known to be damaged or missing.
+func (r *repair) isDamaged(id raft.ID) bool {
+	if id == r.s.n.cfg.Raft.ID {
+		return r.isNeeded()
+	}
+	return r.s.checkups.of(id).condition.Damaged
+}
+
+// mayBeDamaged also holds until a server has verified its files once, because it forgets their damage at a restart.
+func (r *repair) mayBeDamaged(id raft.ID) bool {
+	v := r.s.n.Verification()
+	if p := r.s.checkups.of(id); p.answered {
+		v = p.condition.Verification
+	} else if v != nil && id != r.s.n.cfg.Raft.ID {
+		return true
+	}
+	return r.isDamaged(id) || v != nil && !v.Completed && !v.Overdue
+}
+
+// quorumNeeds tells whether some voters are suspect, and the others that respond are no quorum.
+func (r *repair) quorumNeeds(isSuspect func(raft.ID) bool) bool {
+	s, suspects, others := r.s, 0, 0
+	for _, v := range s.config.Servers {
+		switch {
+		case v.Suffrage != raft.Voter:
+		case isSuspect(v.ID):
+			suspects++
+		case v.ID == s.n.cfg.Raft.ID || s.checkups.of(v.ID).responds(s.n.now):
+			others++
+		}
+	}
+	return suspects > 0 && others < raftquorum.Size(s.config.Voters())
+}
+
+// declines tells whether a stateless server has no memory for the entries of a message. It still takes those without
+// which it might never get a state: the log of a leader that is stateless or has committed nothing yet, and that of a
+// damaged one up to a membership change.
+func (r *repair) declines(m *raft.Message) bool {
+	s := r.s
+	return r.isStateless() && s.raft.LogMemory() > s.n.cfg.Bounds.CommittedBytes && !m.Stateless && m.Sure != 0 &&
+		m.PrevIndex >= s.checkups.of(m.From).condition.PendingConfig
+}
+
+// pendingConfig is for wire.Condition. Such a change may admit or promote the only server with a whole state.
+func (r *repair) pendingConfig() uint64 {
+	if r.s.leads() && r.isNeeded() {
+		if st := r.s.raft.Status(); !st.ConfigCommitted {
+			return st.ConfigIndex
+		}
+	}
+	return 0
 }
 
 // handOver gives up the leadership of a damaged server, because only a follower can get a state.

@@ -14,7 +14,6 @@ import (
 	"concord/raft"
 	"concord/store"
 	"concord/store/memstore"
-	"concord/transport"
 	"concord/wire"
 )
 
@@ -90,9 +89,7 @@ func TestDamagedLeaderIsRepairedBesideADeadServer(t *testing.T) {
 	t.Parallel()
 	c, damaged, whole, dead := withShortLogs(t, func(*Config) {})
 	dead.crash()
-	c.intercept = func(_, _ *host, e transport.Envelope) bool {
-		return e.Class == transport.Raft && wire.RaftType(e.Payload) == raft.MsgSnapshot
-	}
+	c.intercept = isSnapshot
 	damaged.damageState()
 	c.until("it waits for a state", func() bool { return damaged.server.repair.paused })
 	require.Same(t, whole, c.boss())
@@ -107,9 +104,7 @@ func TestDamagedLeaderIsRepairedBesideADeadServer(t *testing.T) {
 func TestDamagedServersGoOnIfNoneIsWhole(t *testing.T) {
 	t.Parallel()
 	c, leader, _, _ := withShortLogs(t, func(*Config) {})
-	c.intercept = func(_, _ *host, e transport.Envelope) bool { // a damaged state cannot be read to its end
-		return e.Class == transport.Raft && wire.RaftType(e.Payload) == raft.MsgSnapshot
-	}
+	c.intercept = isSnapshot // a damaged state cannot be read to its end
 	for _, h := range c.hosts {
 		h.damageState()
 	}
@@ -192,9 +187,7 @@ func TestServersWithoutAStateWaitForOneOfTheirCluster(t *testing.T) {
 func TestServerGivesUpItsLogForAnEarlierLeaderOnlyIfTheOthersCommit(t *testing.T) {
 	t.Parallel()
 	c, leader, stateless, other := withShortLogs(t, func(cfg *Config) { cfg.Level = level.Concord4 })
-	c.intercept = func(_, _ *host, e transport.Envelope) bool { // that release sends none
-		return e.Class == transport.Raft && wire.RaftType(e.Payload) == raft.MsgSnapshot
-	}
+	c.intercept = isSnapshot // that release sends none
 	other.crash()
 	stateless.cfg.Level = level.Concord5
 	stateless.restartWithoutState()
@@ -204,4 +197,76 @@ func TestServerGivesUpItsLogForAnEarlierLeaderOnlyIfTheOthersCommit(t *testing.T
 	other.restart()
 	c.until("it stops", func() bool { return stateless.stopped != nil })
 	require.ErrorIs(t, stateless.stopped, ErrStartEmpty)
+}
+
+func TestDamagedServerFetchesNoStateWithoutRoomForIt(t *testing.T) {
+	t.Parallel()
+	c, _, damaged, _ := withShortLogs(t, func(*Config) {})
+	damaged.measure(someRoom, testDisk)
+	damaged.damageState()
+	c.pass(3 * checkupInterval)
+	require.False(t, damaged.said("fetching the leader's state"))
+	require.NoError(t, damaged.Ready(true))
+
+	c.intercept = isSnapshot
+	damaged.measure(someRoom, someRoom)
+	c.until("it waits for a state", func() bool { return damaged.server.repair.paused })
+	damaged.measure(someRoom/2, someRoom)
+	c.pass(checkupInterval)
+	require.True(t, damaged.server.repair.paused, "the copy itself has taken that room")
+	c.intercept = nil
+	c.awaitRepairs("old")
+}
+
+// withFullServer floods a leader whose quorum needs a stateless server, which gets no snapshot so far.
+func withFullServer(t *testing.T) (c *cluster, leader, full, dead *host) {
+	const bound, size = 32 << 10, 4 << 10
+	c, leader, full, dead = withShortLogs(t, func(cfg *Config) { cfg.Bounds.CommittedBytes = bound })
+	c.intercept = isSnapshot
+	full.restartWithoutState()
+	c.pass(time.Second)
+	dead.crash()
+	for i := range 3 * bound / size {
+		leader.begin(setKey(fmt.Sprint("flood", i), string(make([]byte, size))))
+		c.pass(50 * time.Millisecond)
+	}
+	c.pass(3 * checkupInterval)
+	require.InDelta(t, bound, bytesOf(full.server.raft.Unapplied()), 2*size)
+	return c, leader, full, dead
+}
+
+func TestStatelessServerBoundsItsEntriesWithoutADeadlock(t *testing.T) {
+	t.Parallel()
+	for name, meanwhile := range map[string]func(c *cluster, leader, full, dead *host){
+		"reads go on": func(c *cluster, leader, _, _ *host) {
+			read := &wire.Read{Query: &catalog.KVGetQuery{Key: "flood0"}, Consistency: wire.Consistent}
+			require.NotNil(c.t, leader.ask(&wire.Request{Read: read}).Answer.Value)
+		},
+		"a new leader commits": func(c *cluster, leader, _, _ *host) {
+			leader.crash()
+			leader.restart()
+			c.until("it is ready", func() bool { return leader.server.raft.Status().Ready })
+		},
+		"it passes its log on": func(_ *cluster, leader, full, dead *host) {
+			leader.crash()
+			full.restartWithoutState()
+			dead.restart()
+		},
+		"a damaged leader changes the members": func(c *cluster, leader, _, dead *host) {
+			leader.damageState()
+			index, _, err := leader.server.raft.ProposeChange(leader.now,
+				raft.Change{Type: raft.RemoveServer, Server: raft.Server{ID: dead.cfg.Raft.ID}})
+			require.NoError(c.t, err)
+			c.until("that is committed", func() bool { return leader.server.applied >= index })
+			leader.server.repair.damage = nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, leader, full, dead := withFullServer(t)
+			meanwhile(c, leader, full, dead)
+			c.intercept = nil
+			c.awaitRepairs("old", "flood0")
+		})
+	}
 }

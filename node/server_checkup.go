@@ -196,6 +196,7 @@ func (s *server) condition() *wire.Condition {
 		c.Primary = &p
 	}
 	c.Space, c.LogEnd = s.n.Space(), s.reportedLogEnd()
+	c.PendingConfig = s.repair.pendingConfig()
 	for _, v := range s.config.Servers {
 		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
 			c.Unreachable = append(c.Unreachable, string(v.ID))

@@ -115,8 +115,31 @@ func (h *historyKeeper) origin(c *call) catalog.Origin {
 	h.s.n.origins.sign(&from, false)
 	o := catalog.Origin{Time: h.s.n.wallTime(), Agent: from.Agent, Address: cmp.Or(from.Address, from.For),
 		Checks: h.s.levels.Stored() >= catalog.SinceUndo && !wire.IsKVWrite(c.Req.Command)}
+	o.NoExpiry = h.s.levels.Stored() >= catalog.SinceNoExpiry && h.postponesExpiry(tendsHistory(c))
 	if o.Checks && from.Definitions != "" {
 		o.Definitions = catalog.AcceptDefinitions(c.Req.Subject(), from.Definitions)
 	}
 	return o
+}
+
+// expiresByAge tells whether a command is the history's usual upkeep, which can wait. That for full disks cannot.
+func expiresByAge(cmd catalog.Command) bool {
+	tend, is := cmd.(*catalog.TendHistory)
+	return is && tend.Limit == 0
+}
+
+func tendsHistory(c *call) bool { return notesOf(c).tendsHistory }
+
+// postponesExpiry tells whether a search among old records could stop a quorum of the servers. The expiry by age also
+// waits for their first verification. That by size waits only for known damage, and only while the disks have room.
+func (h *historyKeeper) postponesExpiry(byAge bool) bool {
+	if byAge {
+		return h.s.repair.quorumNeeds(h.s.repair.mayBeDamaged)
+	}
+	return !h.s.space.refusing && h.s.repair.quorumNeeds(h.s.repair.isDamaged)
+}
+
+// withholds tells whether a command of the leader must wait, because an earlier release would ignore Origin.NoExpiry.
+func (h *historyKeeper) withholds(cmd catalog.Command) bool {
+	return expiresByAge(cmd) && h.s.levels.Stored() < catalog.SinceNoExpiry && h.postponesExpiry(true)
 }

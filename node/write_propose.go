@@ -31,6 +31,7 @@ type proposals struct {
 	logged, settled uint64
 	reserved        reservations
 	rehearsals      rehearsals
+	preflight       preflight
 	trails          trails
 	pace            pacer
 }
@@ -51,6 +52,7 @@ type notes struct {
 	late     bool              // it was refused after its turn had come, and has a reservation
 
 	deletesReplicas bool // see spareReplicas
+	tendsHistory    bool // see expiresByAge
 
 	weight *catalog.Weight // nil: the spaceGate has not needed it
 	heldAt time.Duration   // since when it waits for space; 0: it does not
@@ -65,7 +67,7 @@ func notesOf(c *call) *notes {
 
 func newProposals(s *server) *proposals {
 	return &proposals{s: s, pending: map[uint64]proposal{}, changes: map[uint64][]*call{}, trails: trails{},
-		rehearsals: rehearsals{s: s}}
+		rehearsals: rehearsals{s: s}, preflight: preflight{s: s}}
 }
 
 // add takes in a command.
@@ -109,12 +111,16 @@ func (l leadership) proposeFor(c *call, cmd catalog.Command, done func(*wire.Res
 		done(refused(fmt.Sprintf("%T is too large for the log: %d bytes", cmd, len(data))))
 		return
 	}
+	if l.history.withholds(cmd) {
+		done(needsDamagedData())
+		return
+	}
 	req := &wire.Request{Trusted: true, Command: data}
 	if c != nil {
 		req.Origin = c.Req.Origin
 	}
 	l.n.origins.sign(&req.Origin, false)
-	l.n.start(&call{Done: done, Req: req, Term: l.term, Notes: &notes{onBehalf: c}})
+	l.n.start(&call{Done: done, Req: req, Term: l.term, Notes: &notes{onBehalf: c, tendsHistory: expiresByAge(cmd)}})
 }
 
 // insertedCall is a command of the leader that needs a certain place in a batch. Nobody waits for its result.
@@ -146,7 +152,7 @@ func (p *proposals) waits() bool { return p.pace.holds(p.s.n.now, p.s.raft.Commi
 func (p *proposals) flush() {
 	p.reserved.expire(p.s.n.now)
 	if p.admit(); !p.due() || p.waits() || p.s.history.undecided() || p.s.levels.undecided() ||
-		p.s.n.cfg.FaultPoints.Fire("node/late-proposal") {
+		p.s.n.cfg.FaultPoints.Fire("node/late-proposal") || p.preflight.takesBatch() {
 		return
 	}
 	for again := true; again; again = p.backlogMoves() && !p.waits() {

@@ -16,7 +16,7 @@ type Bounds struct {
 	UnappliedBytes, UnappliedEntries int
 	// QueuedBytes bounds the commands that wait at a leader until they are proposed.
 	QueuedBytes int
-	// CommittedBytes bounds the entries that wait for a follower's applier.
+	// CommittedBytes bounds the entries that wait for a follower's applier, or for its state.
 	CommittedBytes int
 }
 
@@ -73,6 +73,19 @@ type batch struct {
 
 func (b *batch) add(c *call) { b.calls, b.bytes = append(b.calls, c), b.bytes+len(c.Req.Command) }
 
+// take removes the first calls, and returns them.
+func (b *batch) take(count int) []*call {
+	taken, rest := b.calls[:count], b.calls[count:]
+	*b = batch{}
+	for _, c := range rest {
+		b.add(c)
+	}
+	for _, c := range taken {
+		notesOf(c).admitted = false
+	}
+	return taken
+}
+
 // hasRoom reports whether another command may join the batch. The one that uses the room up may exceed it.
 func (p *proposals) hasRoom() bool {
 	b, g := &p.s.n.cfg.Bounds, &p.s.space.gate
@@ -111,6 +124,11 @@ func (p *proposals) admit() {
 
 // takeBatch fills the next batch from the backlog, and returns it.
 func (p *proposals) takeBatch() []*call {
+	p.fillBatch()
+	return p.batch.take(len(p.batch.calls))
+}
+
+func (p *proposals) fillBatch() {
 	var refused []*call
 	for p.backlogMoves() {
 		if c := p.backlog.Pop(); p.s.n.now < c.Deadline {
@@ -119,13 +137,7 @@ func (p *proposals) takeBatch() []*call {
 			refused = append(refused, c)
 		}
 	}
-	calls := p.batch.calls
-	p.batch = batch{}
-	for _, c := range calls {
-		notesOf(c).admitted = false
-	}
 	p.refuse(refused)
-	return calls
 }
 
 func (p *proposals) refuse(calls []*call) {
@@ -142,7 +154,7 @@ func tooManyWrites() *wire.Response {
 // declines reports whether a follower ignores a message, because its applier is too far behind for more entries. The
 // leader sends them again, as after any loss. Until then they take none of this server's memory.
 func (s *server) declines(m *raft.Message) bool {
-	return len(m.Entries) > 0 && s.committedBytes > s.n.cfg.Bounds.CommittedBytes
+	return len(m.Entries) > 0 && (s.committedBytes > s.n.cfg.Bounds.CommittedBytes || s.repair.declines(m))
 }
 
 func bytesOf(entries []raft.Entry) (size int) {

@@ -49,6 +49,10 @@ func (n *Node) InstallOwn(now time.Duration, meta SnapshotMeta) bool {
 	return true
 }
 
+// LogMemory is the size of the entries in memory. A stateless server keeps all that it has not applied, so its driver
+// must bound them.
+func (n *Node) LogMemory() int { return n.log.bytes }
+
 // needsState tells whether this server needs a snapshot for its state machine, whatever its log has. An older snapshot
 // would take back what readers have seen, and memory may lack the entries after it.
 func (n *Node) needsState(s *SnapshotMeta) bool {

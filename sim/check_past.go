@@ -23,12 +23,17 @@ type pastModel struct {
 	invariants.Past
 	machine *machine.Machine
 	rows    invariants.SameState
+	// postponedBytes is the largest size of the history after a command for which damage has postponed the expiry.
+	postponedBytes uint64
 }
 
 // addPast gives the model the state after a command.
 func (c *checkers) addPast(e *raft.Entry, out *machine.Outcome) {
 	p := &c.past
 	origin, data := wire.CutOrigin(e.Data)
+	if origin.NoExpiry {
+		c.notePostponedExpiry()
+	}
 	before := p.Newest()
 	s := &invariants.State{Index: e.Index + out.Applied.Offset, Time: origin.Time, Keys: before.Keys,
 		Settings: before.Settings, Restored: out.Restored, Result: &out.Results[0],
@@ -102,6 +107,20 @@ func (c *checkers) pastRead(who string, q *catalog.PastQuery, answer *catalog.An
 	c.w.cover("a read of the past: " + kind)
 }
 
+func (c *checkers) notePostponedExpiry() {
+	status, _, err := c.past.machine.Read(&catalog.HistoryStatusQuery{})
+	if c.verify("storage", err); err == nil {
+		c.past.postponedBytes = max(c.past.postponedBytes, countedBytes(status.Value.(*catalog.HistoryStatus)))
+	}
+}
+
+func countedBytes(s *catalog.HistoryStatus) (sum uint64) {
+	for _, b := range s.Budgets {
+		sum += b.Bytes
+	}
+	return sum
+}
+
 // historyRows is the table of the history's rows in a store.
 const historyRows = 0x0c
 
@@ -113,11 +132,9 @@ func (c *checkers) records(h *Host) {
 		c.verify("storage", err)
 		return
 	}
-	s, counted := status.Value.(*catalog.HistoryStatus), uint64(0)
-	for _, b := range s.Budgets {
-		counted += b.Bytes
-	}
-	if size > counted || counted > s.MaxBytes || size == 0 && counted > 0 { // a purge leaves less than is counted
+	s := status.Value.(*catalog.HistoryStatus)
+	counted, bound := countedBytes(s), max(s.MaxBytes, c.past.postponedBytes)
+	if size > counted || counted > bound || size == 0 && counted > 0 { // a purge leaves less than is counted
 		c.w.fail("history", "at index %d %s has %d bytes of records, and counts %d of %d", index, h.name, size, counted, s.MaxBytes)
 	}
 	c.verify("history", c.past.rows.At(h.name, index, fmt.Sprint(size, sum, s)))

@@ -77,7 +77,8 @@ counts none by itself (Raft, section 5.4.2).`},
 	"foreign agents": {Correctness,
 		"The services of Consul's agents stay while these run, also if servers do not hear their pool."},
 	"history": {Correctness, "A read of keys at an earlier index shows what they were then, and a revert brings that " +
-		"back. Only what the settings let go is missing. All servers have the same records, within MaxBytes."},
+		"back. Only what the settings let go is missing. All servers have the same records, " +
+		"within MaxBytes unless damage postpones their expiry."},
 	"identity":            {Correctness, "No server that answers is removed, no replaced one comes back, no node that runs is deregistered, and invented members stay out of the catalog."},
 	"keyring":             {Correctness, "A gossip key that a member said it has is on its disk. After a rotation every member has the new key alone."},
 	"one authority":       {Correctness, "A cluster has one authority for certificates, the one that came first."},

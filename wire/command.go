@@ -92,6 +92,9 @@ func CutOrigin(entry []byte) (catalog.Origin, []byte) {
 	if more > 0 {
 		o.Definitions, more = r.Str(), more-1
 	}
+	if more > 0 {
+		o.NoExpiry, more = r.Bool(), more-1
+	}
 	if r.Skip(more); r.End() != nil {
 		return catalog.Origin{}, entry
 	}

@@ -71,27 +71,33 @@ func (e *Entry) encodeStamped(s *Stamp, marked bool) {
 // SetOrigin wraps the command for the log of a cluster that records its changes. Only the leader does that:
 // DecodeCommand refuses the result.
 func (e *Entry) SetOrigin(o *catalog.Origin) {
-	kind, fields := byte(catalog.SinceHistory), 6
+	kind, added := byte(catalog.SinceHistory), 0
 	if o.Limited {
 		kind = catalog.SinceAllowance
 	}
-	if o.Checks {
-		fields += 2 + min(1, len(o.Definitions))
-	} else if o.Rows != "" {
-		fields++
+	switch {
+	case o.NoExpiry:
+		added = 4
+	case o.Checks:
+		added = 2 + min(1, len(o.Definitions))
+	case o.Rows != "":
+		added = 1
 	}
-	p := append(msgpack.AppendArray(append(e.origin, Version), fields), kind)
+	p := append(msgpack.AppendArray(append(e.origin, Version), 6+added), kind)
 	p = msgpack.AppendString(msgpack.AppendInt(p, o.Time.UnixNano()), o.Agent)
 	p = msgpack.AppendString(msgpack.AppendString(p, o.Address), o.Token)
 	e.origin = msgpack.AppendBytesHead(p, len(e.head)+len(e.body)+len(e.tail))
-	if o.Rows != "" || o.Checks {
+	if added > 0 {
 		e.tail = msgpack.AppendString(e.tail, o.Rows)
 	}
-	if o.Checks {
-		e.tail = msgpack.AppendBool(e.tail, true)
+	if added > 1 {
+		e.tail = msgpack.AppendBool(e.tail, o.Checks)
 	}
-	if o.Checks && o.Definitions != "" {
+	if added > 2 {
 		e.tail = msgpack.AppendString(e.tail, o.Definitions)
+	}
+	if added > 3 {
+		e.tail = msgpack.AppendBool(e.tail, o.NoExpiry)
 	}
 }
 

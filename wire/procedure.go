@@ -283,6 +283,8 @@ type Condition struct {
 	Space *Space
 	// LogEnd is nil if it has a leader, or has lost its disk and has not caught up since.
 	LogEnd *LogEnd
+	// PendingConfig is the index of the membership change that a damaged leader has yet to commit; 0: there is none.
+	PendingConfig uint64
 }
 
 // LogEnd is the last entry of a server's Raft log.

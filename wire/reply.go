@@ -57,6 +57,8 @@ func (s *Condition) Fields(c *field.Coder) {
 	field.Optional(c, &s.Space)
 	c.Rare()
 	field.Optional(c, &s.LogEnd)
+	c.Rare()
+	c.Uint64(&s.PendingConfig)
 }
 
 func (e *LogEnd) Fields(c *field.Coder) {

@@ -123,6 +123,9 @@ func TestRecordedChanges(t *testing.T) {
 	t.Parallel()
 	from := memory(t)
 	origin := filled(&catalog.Origin{})
+	postponed, _ := wire.CutOrigin(frozen(t, "state/origin-no-expiry", wire.WithOrigin(origin, []byte("command"))))
+	require.Equal(t, origin, &postponed)
+	origin.NoExpiry = false
 	defined, _ := wire.CutOrigin(frozen(t, "state/origin-definitions", wire.WithOrigin(origin, []byte("command"))))
 	require.Equal(t, origin, &defined)
 	origin.Definitions = ""

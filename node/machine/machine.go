@@ -78,14 +78,8 @@ func (a *Applied) describe(view catalog.View) error {
 	}
 	config := answer.Value.(*catalog.HistoryConfig)
 	a.Used, a.History, a.Founded = !unused, config.Enabled, config.Founded
-	if answer, err = catalog.Run(view, &catalog.HistoryStatusQuery{}); err != nil {
-		return err
-	}
-	status := answer.Value.(*catalog.HistoryStatus)
-	if a.HistoryBytes, a.KeyHistoryBytes = status.MaxBytes, 0; status.Enabled {
-		a.KeyHistoryBytes = status.Budgets[0].MaxBytes
-	}
-	return nil
+	a.HistoryBytes, a.KeyHistoryBytes, err = catalog.HistoryBounds(view)
+	return err
 }
 
 // Meta returns a as the description of a snapshot.

@@ -163,7 +163,7 @@ var rules = []rule{
 		damagedServers, damagedDirectory,
 		"Delete nothing, test the disk, and keep all servers running: each repairs its log, and fetches a whole state " +
 			"from another. If none has one, salvage soon, and neither write nor delete a key that you cannot read, " +
-			"because that stops the server: see 'A data directory is damaged' in the outage guide. For a small file, " +
+			"because that can stop a server: see 'A data directory is damaged' in the outage guide. For a small file, " +
 			"restart the server: it writes the file again, or its log says what to do."},
 	{"data-unverified", Warning, "A server has not finished verifying its files for more than a day.",
 		unverifiedServers, nil,
