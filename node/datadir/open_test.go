@@ -277,3 +277,23 @@ func TestWrongNodeIDSetsNothingAside(t *testing.T) {
 	require.ErrorContains(t, err, someID)
 	require.False(t, s.WasDamaged())
 }
+
+// A copy stays marked as needed if an earlier release completes the repair.
+func TestLogReturnsWithItsLatestState(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, true, peer)
+	s.note()
+	s.run(s.installSpare, func(disk *runner.Disk) {
+		entries := []raft.Entry{{Index: 3, Term: 2, Type: raft.EntryNoop}}
+		require.NoError(t, disk.Log.Write(wal.Task{Entries: entries}))
+		_, err := disk.Machine.Apply(entries)
+		require.NoError(t, err)
+		require.NoError(t, disk.Log.CompactTo(disk.Machine.Applied().Meta()))
+	})
+	s.failReads("server/raft/*.log")
+	require.Zero(t, s.run().HardState)
+	s.start.Volume.FS = nil
+	found := s.run()
+	require.False(t, found.Stateless)
+	require.EqualValues(t, 3, found.Applied)
+}

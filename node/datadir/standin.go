@@ -71,7 +71,7 @@ func (d *Dir) takeLogBack(v runner.Volume) error {
 		return nil
 	}
 	if from := d.NeededCopy(); from != "" && !exists(d.Server()) {
-		if err := move(from, d.Server()); err != nil {
+		if err := d.moveBack(from); err != nil {
 			return err
 		}
 	}
@@ -81,4 +81,19 @@ func (d *Dir) takeLogBack(v runner.Volume) error {
 		}
 	}
 	return remove(parked)
+}
+
+// moveBack returns the log of a copy with the state that it had last. If the copy had a state before the log came, that
+// one stays there.
+func (d *Dir) moveBack(from string) error {
+	later, log := filepath.Join(from, laterFolder), filepath.Join(from, "raft")
+	if !exists(filepath.Join(later, "state")) {
+		return move(from, d.Server())
+	}
+	if exists(log) {
+		if err := move(log, filepath.Join(later, "raft")); err != nil {
+			return err
+		}
+	}
+	return move(later, d.Server())
 }
