@@ -168,7 +168,32 @@ func updateToken(q *request) (any, error) {
 		return q.createToken(t)
 	}
 	t.AccessorID = q.arg
+	if q.strict && t.Name == "" && checkID("token", q.arg) == nil {
+		if err := q.keepName(&t); err != nil {
+			return nil, err
+		}
+	}
 	return writeRecord[catalog.Token](q, &catalog.WriteToken{Token: t})
+}
+
+// keepName gives a token its stored name, which a strict client has not seen, and so cannot write back.
+func (q *request) keepName(t *catalog.Token) error {
+	query := &catalog.TokensQuery{Accessor: t.AccessorID}
+	resp := q.do(&wire.Request{Read: &wire.Read{Query: query}})
+	if resp.Code == wire.Denied { // the write is denied too, and names the permission that it lacks
+		return nil
+	}
+	if err := responseError(resp); err != nil {
+		return err
+	}
+	var old *catalog.Token
+	if found := resp.Answer.Value.([]*catalog.Token); len(found) > 0 {
+		old = found[0]
+	} else if old = q.findInPrimary(query); old == nil {
+		return nil
+	}
+	t.Name, t.AuthMethod = old.Name, cmp.Or(t.AuthMethod, old.AuthMethod) // a name that the method implies is not stored
+	return nil
 }
 
 // createToken makes a token, with identifiers if it has none.

@@ -13,7 +13,8 @@ import (
 // clients that refuse unknown fields. The JSON of each must be omitted when it is zero.
 //
 // Settings that only Concord or a later Consul knows are not listed. They appear only where somebody has written them,
-// and a client that wrote the record back without them would delete them.
+// and a client that wrote the record back without them would delete them. Of the listed fields, clients can write only
+// a token's Name, which keepName preserves.
 var addedFields = map[reflect.Type][]string{
 	reflect.TypeFor[catalog.DirEntry]():    {"ModifyTime"},
 	reflect.TypeFor[catalog.HealthCheck](): {"StatusSince"},

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/wire"
 )
 
 func TestAddedFieldsAreOmittedWhenZero(t *testing.T) {
@@ -109,4 +110,28 @@ func TestOrdinaryResponsesAreNotCopied(t *testing.T) {
 	q, e := &request{}, &catalog.DirEntry{ModifyTime: time.Now()}
 	require.Same(t, e, visible(q, e))
 	require.Zero(t, testing.AllocsPerRun(100, func() { e = visible(q, e) }))
+}
+
+func TestStrictClientKeepsTheNameOfAToken(t *testing.T) {
+	t.Parallel()
+	stored := catalog.Token{AccessorID: "11111111-1111-1111-1111-111111111111", Name: "deploy"}
+	f := &fake{respond: func(req *wire.Request) *wire.Response {
+		resp := answer([]*catalog.Token{&stored})
+		if w, writes := req.Asked.(*catalog.WriteToken); writes {
+			stored, resp.Result = w.Token, &catalog.Result{OK: true, Record: resp.Answer}
+		}
+		return resp
+	}}
+	send := func(strict bool, method, body string) string {
+		w := serveFor(t.Context(), Config{ACLs: true, Strict: strict}, f, method, "/v1/acl/token/"+stored.AccessorID, body)
+		require.Equal(t, 200, w.Code, w.Body)
+		return w.Body.String()
+	}
+	read := send(true, "GET", "")
+	require.NotContains(t, read+send(true, "PUT", read), "deploy")
+	require.Equal(t, "deploy", stored.Name)
+	send(true, "PUT", `{"Name": "other"}`)
+	require.Equal(t, "other", stored.Name)
+	send(false, "PUT", read)
+	require.Empty(t, stored.Name, "a client that sees the name can remove it")
 }

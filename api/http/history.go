@@ -77,6 +77,16 @@ func writeHistory[T any](q *request, c catalog.Command) (*T, uint64, error) {
 	return result.Record.Value.(*T), result.Index, nil
 }
 
+// decodeWithDryRun decodes a body, and sets its field dryRun if the URL asks for a dry run.
+func (q *request) decodeWithDryRun(body any, dryRun *bool) error {
+	err := q.decodeAs("Request decode failed", maxBody, body)
+	if err == nil && q.has("dry-run") {
+		*dryRun = true
+		q.trail.noteBody(body)
+	}
+	return err
+}
+
 // names reads the parameters name and prefix.
 func (q *request) names() (catalog.KeyScope, error) {
 	if !q.has("name") {
@@ -160,7 +170,7 @@ func listHistory(q *request) (any, error) {
 		if page.More {
 			h.Set("X-Concord-More", "true")
 		}
-		return page.Records, nil
+		return q.s.withoutBlockedValues(page.Records), nil
 	}
 }
 

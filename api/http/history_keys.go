@@ -145,7 +145,7 @@ type reverted struct {
 
 func revertKeys(q *request) (any, error) {
 	var in revert
-	if err := q.decodeAs("Request decode failed", maxBody, &in); err != nil {
+	if err := q.decodeWithDryRun(&in, &in.DryRun); err != nil {
 		return nil, err
 	}
 	if (in.Prefix == nil) == (in.Key == "") {
@@ -158,6 +158,9 @@ func revertKeys(q *request) (any, error) {
 	c := catalog.RevertKeys{Scope: catalog.KeyScope{Key: in.Key}, At: at, Undo: in.Undo, UnchangedSince: in.UnchangedSince}
 	if in.Prefix != nil {
 		c.Scope = catalog.KeyScope{Key: *in.Prefix, Prefix: true}
+	}
+	if q.s.blocksKeys(c.Scope) {
+		return nil, errSwitchedOff
 	}
 	var done *catalog.Reverted
 	var index uint64

@@ -19,18 +19,25 @@ type undone struct {
 
 func undoChange(q *request) (any, error) {
 	var in undo
-	if err := q.decodeAs("Request decode failed", maxBody, &in); err != nil {
+	if err := q.decodeWithDryRun(&in, &in.DryRun); err != nil {
 		return nil, err
 	}
 	if in.DryRun {
 		q.key = nil // it writes nothing, so it must not use up an idempotency key
 	}
-	done, index, err := writeHistory[catalog.Undone](q, &catalog.Undo{Index: in.Index, DryRun: in.DryRun})
-	if err != nil {
+	if err := q.refuseBlockedUndo(in.Index); err != nil {
 		return nil, err
 	}
+	return q.sendUndo(in)
+}
+
+func (q *request) sendUndo(in undo) (undone, error) {
+	done, index, err := writeHistory[catalog.Undone](q, &catalog.Undo{Index: in.Index, DryRun: in.DryRun})
+	if err != nil {
+		return undone{}, err
+	}
 	if done.Error != nil {
-		return nil, historyError(done.Error)
+		return undone{}, historyError(done.Error)
 	}
 	return undone{index, *done}, nil
 }

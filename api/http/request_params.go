@@ -58,6 +58,7 @@ var parameters = map[string]parameter{
 	"authors":              {"flag", "adds the descriptions of the tokens, with `acl:read`", nil},
 	"deletions":            {"flag", "only deletions; of keys, only writes that did nothing else to keys", nil},
 	"destination":          {"text", "the destination service", nil},
+	"dry-run":              {"flag", "only report what would change, as `DryRun` in the body does", nil},
 	"enable":               {"true or false", "enable or disable maintenance mode", nil},
 	"expanded":             {"flag", "include the token's policies and roles", nil},
 	"filter":               {"expression", "only results that match the expression", nil},

@@ -119,6 +119,7 @@ func TestAuditNamesSubjectsAndOutcomes(t *testing.T) {
 		{"PUT /v1/agent/token/agent", `{"Token":"` + secret + `"}`, "success: agent-token agent here"},
 		{"PUT /v1/agent/maintenance?enable=true", "", "success: node here"},
 		{"PUT /v1/history/undo", `{"DryRun":true}`, "failed: undo-dry-run history 0"},
+		{"PUT /v1/history/undo?dry-run", `{}`, "failed: undo-dry-run history 0"},
 		{"PUT /v1/history/revert", `{"Prefix":"shop/","At":"never"}`, "failed: revert-tree key shop/"},
 		{"PUT /v1/agent/force-leave/n", "", "failed: node n"},
 	} {
