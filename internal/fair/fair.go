@@ -4,7 +4,11 @@
 // other hosts by using many tokens, and the tokens of one host share that host's part.
 package fair
 
-import "container/heap"
+import (
+	"container/heap"
+	"slices"
+	"sort"
+)
 
 // Caller names who an item is from, from the widest group to the narrowest.
 type Caller [4]string
@@ -54,6 +58,19 @@ func (q *Queue[V]) CostOf(group string) int {
 
 // Push adds an item, whose cost must be positive.
 func (q *Queue[V]) Push(from Caller, value V, cost int) {
+	g := q.charge(from, cost)
+	g.items = append(g.items, item[V]{value, cost})
+}
+
+// Insert is Push for callers whose items are sorted. The new one goes before those that are later.
+func (q *Queue[V]) Insert(from Caller, value V, cost int, later func(V) bool) {
+	g := q.charge(from, cost)
+	at := sort.Search(len(g.items), func(i int) bool { return later(g.items[i].value) })
+	g.items = slices.Insert(g.items, at, item[V]{value, cost})
+}
+
+// charge counts a new item, and returns the group of its caller alone.
+func (q *Queue[V]) charge(from Caller, cost int) *group[V] {
 	q.len++
 	g := &q.root
 	g.cost += cost
@@ -64,7 +81,7 @@ func (q *Queue[V]) Push(from Caller, value V, cost int) {
 		}
 		g = m
 	}
-	g.items = append(g.items, item[V]{value, cost})
+	return g
 }
 
 // member returns a member of the group. A new one gets its turn when the others have had as much as it asks for.
@@ -85,6 +102,35 @@ func (g *group[V]) member(name string, cost int) *group[V] {
 func (g *group[V]) turnAfter(cost int) turn {
 	g.last.number++
 	return turn{g.last.at + uint64(cost), g.last.number}
+}
+
+// Peek returns the item whose turn it is. The queue must not be empty.
+func (q *Queue[V]) Peek() V {
+	g := &q.root
+	for g.members != nil {
+		g = g.order[0]
+	}
+	return g.items[0].value
+}
+
+// Remove removes a caller's first item that matches. There must be one.
+func (q *Queue[V]) Remove(from Caller, matches func(V) bool) {
+	q.len--
+	q.root.remove(from[:], matches)
+}
+
+func (g *group[V]) remove(names []string, matches func(V) bool) (cost int) {
+	if len(names) > 0 {
+		m := g.members[names[0]]
+		cost = m.remove(names[1:], matches)
+		g.removed(m, cost)
+		return cost
+	}
+	at := slices.IndexFunc(g.items, func(it item[V]) bool { return matches(it.value) })
+	found := g.items[at]
+	copy(g.items[1:], g.items[:at]) // old items are removed most often, so this moves few
+	g.items[0] = found
+	return g.pop().cost
 }
 
 // Pop removes the item whose turn it is. The queue must not be empty.
