@@ -13,7 +13,8 @@ func (b *builder) httpKeys() []key {
 	return []key{
 		{name: "limits.http_max_conns_per_client", to: &c.MaxConnsPerClient, def: 200,
 			shown: "HTTPMaxConnsPerClient", reloads: true,
-			help: "Maximum number of HTTP connections from one client address; 0: no limit."},
+			help: "Maximum number of HTTP connections from one client address; 0: no limit. Unless it is set, " +
+				"up to 2,000 blocking queries and streams do not count."},
 		{name: "limits.https_handshake_timeout", to: &c.HandshakeTimeout, def: 5 * time.Second,
 			shown: "HTTPSHandshakeTimeout",
 			help:  "Timeout from accepting an HTTPS connection until its first request; 0s: 15s."},
@@ -127,6 +128,8 @@ func (b *builder) checkTimeouts() {
 }
 
 func (b *builder) http() {
+	// A limit that an operator has chosen counts all connections, as in Consul.
+	b.out.Agent.HTTP.ExemptWaiting = !b.given("limits.http_max_conns_per_client")
 	c := &b.out.Agent.HTTP
 	c.DisableCache = !b.useCache
 	b.out.Agent.Node.SessionTTLMin = c.SessionTTLMin

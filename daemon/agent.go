@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
+	"concord/api/admission"
 	dnsapi "concord/api/dns"
 	grpcapi "concord/api/grpc"
 	httpapi "concord/api/http"
@@ -41,23 +42,24 @@ import (
 
 // Agent is a running agent.
 type Agent struct {
-	cfg    Config
-	log    hclog.Logger
-	id     string
-	data   *datadir.Dir // nil with -dev
-	files  *runner.Files
-	disk   *runner.Disk
-	runner *runner.Runner
-	tasks  *localTasks
-	events *events
-	limits *limits
-	keys   keySharing
-	tally  *tally.Table // nil at a client agent
-	uses   *tokenUses   // nil there, too, and without ACLs
-	report *telemetry.Reporter
-	cache  *httpapi.Cache
-	conns  *descriptors.Pool // of all listeners
-	exec   *rexec.Executor   // nil: commands from elsewhere are not run
+	cfg     Config
+	log     hclog.Logger
+	id      string
+	data    *datadir.Dir // nil with -dev
+	files   *runner.Files
+	disk    *runner.Disk
+	runner  *runner.Runner
+	tasks   *localTasks
+	events  *events
+	limits  *limits
+	keys    keySharing
+	tally   *tally.Table // nil at a client agent
+	uses    *tokenUses   // nil there, too, and without ACLs
+	report  *telemetry.Reporter
+	cache   *httpapi.Cache
+	budgets *admission.Limits // for the requests of all clients
+	conns   *descriptors.Pool // of all listeners
+	exec    *rexec.Executor   // nil: commands from elsewhere are not run
 	// tokens are the agent's own ACL tokens, resolver knows what those of clients allow.
 	tokens   *tokens
 	resolver resolver
@@ -115,6 +117,8 @@ func Start(cfg Config) (*Agent, error) {
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
 	a.cache = httpapi.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
 	a.cache.Confirmed = a.confirmed
+	a.budgets = admission.New(admission.Config{RequestTimeout: cfg.Node.RequestTimeout, HoldTimeout: cfg.Node.HoldTimeout,
+		MaxBody: int(max(cfg.HTTP.MaxValue, cfg.HTTP.MaxTxn))})
 	a.conns = descriptors.NewPool(descriptors.Own().Pool)
 	if s := descriptors.Own(); s.Limit < descriptors.Enough {
 		a.log.Warn("agent: the open file limit is low, so few clients can connect at once: raise it, "+

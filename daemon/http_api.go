@@ -36,7 +36,7 @@ func (a *Agent) httpConfig() httpapi.Config {
 	cfg.Domains = []string{a.cfg.DNS.Domain, a.cfg.DNS.AltDomain}
 	cfg.MaxConns, cfg.TempDir, cfg.Cache = descriptors.Own().HTTP, a.cfg.DataDir, a.cache
 	cfg.DownPolicy, cfg.Network, cfg.Descriptors = string(a.cfg.ACL.Down), a.cfg.Network, a.conns
-	cfg.RequestTimeout, cfg.HoldTimeout, cfg.Confirmed = n.RequestTimeout, n.HoldTimeout, a.confirmed
+	cfg.Limits, cfg.Confirmed = a.budgets, a.confirmed
 	if a.cfg.Secure {
 		cfg.Credentials = issuedTokens()
 	} else if n.ACL.Enabled { // a client agent does not know whether the servers have auto_config

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"concord/api/admission"
 	dnsapi "concord/api/dns"
 	httpapi "concord/api/http"
 	"concord/catalog"
@@ -113,9 +114,8 @@ func (a *Agent) tune(c *Reloaded) {
 	a.sockets.server.SetMaxConnsPerIP(c.RPC.connsPerIP())
 	a.report.SetFilter(c.Allowed, c.Blocked)
 	a.cache.SetRate(c.Cache.fetchRate(), c.Cache.FetchBurst)
-	httpConfig := c.HTTP
-	httpConfig.RequestTimeout = c.Node.RequestTimeout
-	a.http.server.Reload(httpConfig)
+	a.budgets.Reload(admission.Config{RequestTimeout: c.Node.RequestTimeout})
+	a.http.server.Reload(c.HTTP)
 	for _, s := range append(slices.Clone(a.dns), a.dnsOverGRPC) {
 		s.Reload(c.DNS)
 	}

@@ -47,7 +47,7 @@ func followLog(q *request) (any, error) {
 	_, _ = to.Write(nil) // the answer begins before there is an entry
 	q.whileAllowed()
 	end()
-	out.Close(2 * patience) // by then a client that does not read has lost its connection
+	out.Close(2 * clientTimeout) // by then a client that does not read has lost its connection
 	return alreadyAnswered{}, nil
 }
 

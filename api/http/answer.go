@@ -91,7 +91,7 @@ var errGone = errors.New("the client stopped reading")
 func (a *sender) send() error {
 	if a.copy != nil {
 		defer a.b.Reset()
-		a.q.conn.resume(a.q.conn.pause()) // others get their turn
+		a.q.conn.resumeEncoding(a.q.conn.pauseEncoding()) // others get their turn
 		_, err := a.copy.Write(a.b.Bytes())
 		return err
 	}
@@ -220,6 +220,6 @@ func (a *sender) sendPiece() error {
 	if a.b.Len() < pieceOfList {
 		return nil
 	}
-	a.q.takeTurns()
+	a.q.conn.startEncoding()
 	return a.send()
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node/blocking"
@@ -206,7 +207,7 @@ func (c *Cache) keep(k *cachedAnswer, resp *wire.Response) {
 		}
 		current = k.current
 	}
-	size := footprint(resp.Answer.Value)
+	size := admission.Footprint(resp.Answer.Value)
 	c.size += size - k.size
 	k.resp, k.size, k.current = resp, size, current
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -99,7 +100,7 @@ func (r *cachedRead) serve(ctx context.Context, want Freshness, hit bool) (_ *wi
 		resp, age := r.await(ctx, want)
 		switch {
 		case resp == nil && ctx.Err() != nil:
-			return errCanceled, false
+			return admission.Canceled, false
 		case resp == nil, hit && resp.Limited(): // that refusal was meant for the client that asked first
 			return r.bypass(ctx, want), false
 		case resp.Code != wire.OK:

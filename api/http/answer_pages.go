@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/wire"
@@ -23,12 +25,8 @@ type pages struct {
 	next  string // the key with which the second page begins
 }
 
-// sizeOfPages is about how much memory an answer in pages takes: a page that is sent, and the next one.
-const sizeOfPages = 2 << 20
-
-// maxPages is how many pages this agent asks for at a time. They share a connection with all short answers, which wait
-// behind what is in its buffers.
-const maxPages = 2
+// lookAgain is the pause before a page is asked for again, and between two looks at the members of a broadcast.
+const lookAgain = 50 * time.Millisecond
 
 // kvEntries returns the keys with a prefix, as a list or as *pages.
 func (q *request) kvEntries() (any, error) {
@@ -73,9 +71,9 @@ func (p *pages) each(send func([]*catalog.DirEntry) error) error {
 			coming, failed = p.read(next)
 		}()
 		err := send(list)
-		had := p.q.conn.pause()
+		had := p.q.conn.pauseEncoding()
 		<-read
-		p.q.conn.resume(had)
+		p.q.conn.resumeEncoding(had)
 		if err = errors.Join(err, failed); err != nil {
 			return err
 		}
@@ -104,7 +102,7 @@ func (p *pages) read(from string) (*catalog.Answer, error) {
 		if ctx.Err() != nil {
 			return nil, errGone
 		}
-		if resp.Code == wire.Refused || resp.Code == wire.Denied || clock()-begun > p.q.s.held.patience {
+		if resp.Code == wire.Refused || resp.Code == wire.Denied || clock()-begun > admission.ResponseTimeout {
 			p.q.s.log.Error("http: list response truncated",
 				"url", p.q.r.URL.Path, "from", p.q.r.RemoteAddr, "error", resp.Err)
 			return nil, errCut
@@ -115,14 +113,10 @@ func (p *pages) read(from string) (*catalog.Answer, error) {
 
 // ask asks the server that keeps the list, in its turn.
 func (p *pages) ask(ctx context.Context, what catalog.Query) *wire.Response {
-	select {
-	case p.q.s.pages <- struct{}{}:
-		defer func() { <-p.q.s.pages }()
-	case <-ctx.Done():
-		return &wire.Response{Code: wire.Unknown}
-	}
-	return detached{p.q.agent(), p.q.s}.Do(ctx,
-		&wire.Request{At: p.at, Read: &wire.Read{Query: what, Consistency: wire.Stale}})
+	return p.q.s.limits.FetchPage(ctx, p.q.caller(), func() *wire.Response {
+		return detached{p.q.agent(), p.q.s}.Do(ctx,
+			&wire.Request{At: p.at, Read: &wire.Read{Query: what, Consistency: wire.Stale}})
+	})
 }
 
 // sendPages encodes and sends pages as one list.

@@ -90,7 +90,8 @@ func TestTurns(t *testing.T) {
 	t.Parallel()
 	const size = 3 << 20 // four of them are more than the system buffers
 	s, addr := listen(t, Config{Datacenter: "dc1"}, paged(t, size, "none"), func(s *Server) {
-		s.conns.turns, s.pages = make(chan struct{}, 1), make(chan struct{}, 1)
+		s.limits.Encoders.SetLimit(1)
+		s.limits.Pages.SetLimit(1)
 	})
 	var slow []*http.Response
 	for range 4 {
@@ -103,7 +104,7 @@ func TestTurns(t *testing.T) {
 		require.NoError(t, err)
 		require.Greater(t, n, int64(4*size))
 	}
-	require.Eventually(t, func() bool { return len(s.conns.turns) == 0 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return s.limits.Encoders.Used() == 0 }, 10*time.Second, time.Millisecond)
 }
 
 // Past keys come in pages, too. A folder whose keys are in several pages is listed once.

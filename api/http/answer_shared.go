@@ -6,6 +6,8 @@ import (
 
 	"github.com/klauspost/compress/gzhttp"
 	"github.com/klauspost/compress/gzip"
+
+	"concord/api/admission"
 )
 
 // largestCopy bounds the answers that are encoded once for all clients, in elements. It is as much as a server caches.
@@ -17,8 +19,8 @@ func (q *request) replyCopy(body any) bool {
 	if q.copies == nil || q.code != 0 {
 		return false
 	}
-	size := footprint(body)
-	if size > largestCopy*entrySize {
+	size := admission.Footprint(body)
+	if size > largestCopy*admission.EntrySize {
 		return false
 	}
 	plain, compressed := "json", "gzip"
@@ -27,7 +29,7 @@ func (q *request) replyCopy(body any) bool {
 	}
 	var p []byte
 	packed := acceptsGzip(q.w)
-	if !packed || size < largeAnswer { // a large one is compressed without a plain copy
+	if !packed || size < admission.LargeResponse { // a large one is compressed without a plain copy
 		if p = q.copies.Of(body, q.form(plain), func() []byte { return q.encodeAll(body) }); p == nil {
 			return false
 		}
@@ -95,7 +97,7 @@ func (q *request) compressAll(body any, plain []byte) []byte {
 
 // encodeTo encodes an answer into memory, piece by piece; false: it has no JSON.
 func (q *request) encodeTo(w io.Writer, body any) bool {
-	defer q.endTurns()
+	defer q.conn.stopEncoding()
 	a := sender{q: q, b: newBuffer(), copy: w}
 	defer freeBuffer(a.b)
 	return a.encode(body) == nil && a.send() == nil

@@ -15,44 +15,49 @@ import (
 	"sync/atomic"
 	"time"
 
+	"concord/api/admission"
+	"concord/internal/budget"
+	"concord/internal/budget/blocking"
 	"concord/internal/descriptors"
 	"concord/internal/framing"
 	"concord/internal/hangup"
 	"concord/internal/loglimit"
 )
 
-// A client's duties: it must send whole requests, and read the answers.
+// A client must send whole requests and read the responses in time.
 const (
-	// patience is how long a client may be late before its connection ends.
-	patience = 15 * time.Second
-	// slowest is how many bytes a second a client must send or read to be in time.
-	slowest = 4 << 10
+	// clientTimeout is how long a client may be late before its connection ends.
+	clientTimeout = 15 * time.Second
+	// minClientRate is how many bytes a second a client must send or read to be in time.
+	minClientRate = 4 << 10
 	// grace is how long a client may be late, or idle, before another one of its address may replace it.
 	grace = time.Second
-	// pieceSize is the size of one write. A client has to read it within its patience. With the headers of TCP
+	// pieceSize is the size of one write. A client has to read it within its timeout. With the headers of TCP
 	// and IP it fits into one packet of the kernel; a full 64 KiB would send a second one for the last few bytes.
 	pieceSize = 63 << 10
-	// usualIdle is how long a connection may be kept between two requests, unless the configuration says otherwise.
-	usualIdle = 2 * time.Minute
+	// defaultIdleTimeout is how long a connection may be kept between two requests, unless the configuration says otherwise.
+	defaultIdleTimeout = 2 * time.Minute
 )
 
 // conns are the connections of clients, at most limit from each address (0: no bound), and from all their share and
 // what they can borrow. If a new one is too many, it replaces a silent one, if there is any. Attackers may have opened
 // the silent ones to shut the others out.
 type conns struct {
-	limit, share int
-	part         *descriptors.Part
-	refusals     chan struct{} // is held while a refused connection is open
-	patience     time.Duration
-	handshake    time.Duration // the patience with a client that has made no request over HTTPS yet
-	header, idle time.Duration // and with one that sends the header of a request, or nothing
-	read, write  time.Duration // how long it may make the server wait for a body, and for a part of an answer; 0: any time
-	log          *loglimit.Log
-	mu           sync.Mutex
-	stalls       stalls
-	tardy        time.Duration // see usualTardy
-	turns        chan struct{} // see newTurns
-	byHost       map[string]map[*conn]struct{}
+	limit, share  int
+	exemptWaiting atomic.Bool // see conn_address.go
+	limits        *admission.Limits
+	agent         string // its name
+	part          *descriptors.Part
+	refusals      chan struct{} // is held while a refused connection is open
+	clientTimeout time.Duration
+	handshake     time.Duration // the timeout for a client that has made no request over HTTPS yet
+	header, idle  time.Duration // and for one that sends the header of a request, or nothing
+	read, write   time.Duration // how long it may make the server wait for a body, and for a part of a response; 0: any time
+	log           *loglimit.Log
+	mu            sync.Mutex
+	stalls        stalls
+	evictAfter    time.Duration // see defaultEvictAfter
+	byHost        map[string]address
 	// Each connection is in one of these. Those that wait for a change are waiting.
 	active, waiting map[*conn]struct{}
 	actives         atomic.Int64 // the length of active, for those that do not hold mu
@@ -63,7 +68,7 @@ func (cs *conns) bound(pool *descriptors.Pool, share int) {
 	cs.share = cmp.Or(share, math.MaxInt32)
 	cs.active, cs.waiting = map[*conn]struct{}{}, map[*conn]struct{}{}
 	cs.refusals = make(chan struct{}, min(maxRefusals, 1+cs.share/reserved))
-	cs.stalls.burst, cs.tardy = longestStall, usualTardy
+	cs.stalls.burst, cs.evictAfter = longestStall, defaultEvictAfter
 	cs.part = pool.Part(cs.share, cs.shed)
 }
 
@@ -79,22 +84,27 @@ type conn struct {
 	of     *conns
 	host   string
 	opened time.Duration
-	// behind is since when the client is late or, if idle, since when it may send a request. 0: the server has to act.
-	behind atomic.Int64
+	// lateSince is since when the client is late or, if idle, since when it may send a request. 0: the server has to act.
+	lateSince atomic.Int64
 	// allowed is how long it may be that.
 	allowed atomic.Int64
 	idle    atomic.Bool
-	// reading tells that the server reads a body. It may have to write that it waits, and the client still owes the
+	// reading tells that the server reads a body. It may have to write that it waits, and the client has yet to send the
 	// body.
 	reading atomic.Bool
-	// shaking tells that the connection is one for HTTPS, and that no request has come yet.
-	shaking atomic.Bool
-	// sent is how many bytes of answers it has taken.
-	sent atomic.Int64
+	// handshaking tells that the connection is one for HTTPS, and that no request has come yet.
+	handshaking atomic.Bool
+	// lag is how far the client is behind in reading its response, without the write that is under way.
+	lag atomic.Int64
+	// queued counts its writes that wait for admission.
+	queued atomic.Int32
 	// interrupted tells that net/http ends a read by a deadline in the past.
 	interrupted atomic.Bool
-	// working tells that a long answer is made for the client, which takes turns with others.
-	working atomic.Bool
+	// encoder is held while a large response is encoded for the client.
+	encoder atomic.Pointer[admission.Encoder]
+	// slot is its claim on the slots of its address; nil: it has none.
+	slot  atomic.Pointer[budget.Claim]
+	slots *blocking.Budget
 	// leaving is its request, from the decision to park that until the end of ServeHTTP.
 	leaving atomic.Pointer[parked]
 	// coming is the length of a body that net/http is about to write, and first the part of it that waits for the rest.
@@ -105,29 +115,34 @@ type conn struct {
 	ahead   ahead
 }
 
-// owes notes that the client has to act within a time. The clock goes first, because endSilent looks at both.
-func (c *conn) owes(allowed time.Duration) {
-	c.behind.Store(int64(clock()))
+// startDeadline notes that the client has to act within a time. The clock goes first, because endSilent looks at both.
+func (c *conn) startDeadline(allowed time.Duration) {
+	c.lateSince.Store(int64(clock()))
 	c.allowed.Store(int64(allowed))
 }
 
-// within is the patience, or less if there is a limit.
+// within is the client timeout, or less if there is a limit.
 func (cs *conns) within(limit time.Duration) time.Duration {
 	if limit > 0 {
-		return min(cs.patience, limit)
+		return min(cs.clientTimeout, limit)
 	}
-	return cs.patience
+	return cs.clientTimeout
+}
+
+// lateFor is how long the server has been waiting for the client; 0: the server has to act.
+func (c *conn) lateFor() time.Duration {
+	if since := c.lateSince.Load(); since != 0 {
+		return clock() - time.Duration(since)
+	}
+	return 0
 }
 
 // silent tells whether the client has been late for longer than a time.
-func (c *conn) silent(patience time.Duration) bool {
-	behind := c.behind.Load()
-	return behind != 0 && clock()-time.Duration(behind) > patience
-}
+func (c *conn) silent(timeout time.Duration) bool { return c.lateFor() > timeout }
 
 // watch closes the connections of clients that are late, until stop is closed.
 func (cs *conns) watch(stop <-chan struct{}) {
-	look := time.NewTicker(min(time.Second, cs.patience/4))
+	look := time.NewTicker(min(time.Second, cs.clientTimeout/4))
 	defer look.Stop()
 	for {
 		select {
@@ -143,7 +158,7 @@ func (cs *conns) endSilent() {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, mine := range cs.byHost {
-		for c := range mine {
+		for c := range mine.conns {
 			if c.silent(time.Duration(c.allowed.Load())) {
 				_ = c.Conn.Close() // net/http notices, and frees its place
 			}
@@ -179,8 +194,11 @@ func (cs *conns) dispensable() (_ *conn, soon bool) {
 	if c := cs.surplus(); c != nil {
 		return c, false
 	}
+	if c := anyAbandoned(cs.sample); c != nil {
+		return c, false
+	}
 	var idle, busy []*conn
-	newcomers, since := 0, clock()-cs.tardy-refusalPause
+	newcomers, since := 0, clock()-cs.evictAfter-refusalPause
 	for c := range cs.sample {
 		if c.idle.Load() {
 			idle = append(idle, c)
@@ -189,7 +207,7 @@ func (cs *conns) dispensable() (_ *conn, soon bool) {
 		}
 	}
 	late, rested := mostSilent(slices.Values(busy), 0), mostSilent(slices.Values(idle), 0)
-	if late != nil && late.silent(cs.tardy) {
+	if late != nil && late.silent(cs.evictAfter) {
 		return late, false
 	}
 	newcomers = newcomers * len(cs.active) / max(1, len(idle)+len(busy))
@@ -201,14 +219,17 @@ func (cs *conns) dispensable() (_ *conn, soon bool) {
 
 // remove frees the place of a connection that still has one. mu is held.
 func (cs *conns) remove(c *conn) {
-	mine := cs.byHost[c.host]
+	mine := cs.byHost[c.host].conns
 	if _, has := mine[c]; !has {
 		return
 	}
 	cs.part.Give()
 	delete(cs.active, c)
 	cs.actives.Store(int64(len(cs.active)))
-	delete(cs.waiting, c)
+	if _, waits := cs.waiting[c]; waits {
+		cs.countWaiting(c.host, -1)
+		delete(cs.waiting, c)
+	}
 	if delete(mine, c); len(mine) == 0 {
 		delete(cs.byHost, c.host)
 	}
@@ -219,10 +240,11 @@ func (c *conn) Close() error {
 	c.of.mu.Lock()
 	c.of.remove(c)
 	c.of.mu.Unlock()
+	c.releaseSlot()
 	return c.Conn.Close()
 }
 
-// CloseWrite lets net/http end an answer before the whole request has come.
+// CloseWrite lets net/http end a response before the whole request has come.
 func (c *conn) CloseWrite() error { return closeWrite(c.Conn) }
 
 func closeWrite(c net.Conn) error {
@@ -236,7 +258,7 @@ func closeWrite(c net.Conn) error {
 func (c *conn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 && c.idle.Load() {
-		c.owes(c.of.header)
+		c.startDeadline(c.of.header)
 		c.idle.Store(false)
 	}
 	return n, err
@@ -244,16 +266,16 @@ func (c *conn) Read(p []byte) (int, error) {
 
 // write writes as long as the client goes on reading.
 func (c *conn) write(p []byte) (n int, err error) {
-	defer c.resume(c.pause())
-	if c.shaking.Load() || c.reading.Load() { // whatever is written, the client still owes its request
+	defer c.resumeEncoding(c.pauseEncoding())
+	if c.handshaking.Load() || c.reading.Load() { // whatever is written, the client has yet to send its request
 		return c.Conn.Write(p)
 	}
 	for begun := clock(); ; {
-		c.owes(c.of.within(c.of.write))
+		c.startDeadline(c.of.within(c.of.write))
 		m, err := c.Conn.Write(p[n:min(len(p), n+pieceSize)])
-		c.sent.Add(int64(m))
+		c.lag.Store(int64(admission.AddLag(time.Duration(c.lag.Load()), c.lateFor(), m)))
 		if n += m; err != nil || n == len(p) {
-			c.behind.Store(0)
+			c.lateSince.Store(0)
 			return n, err
 		}
 		if c.of.write > 0 && clock()-begun > c.of.write {
@@ -275,7 +297,7 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 // changed takes note of a connection that waits for its next request.
 func changed(c net.Conn, state http.ConnState) {
 	if c := under(c); c != nil && state == http.StateIdle {
-		c.owes(c.of.idle)
+		c.startDeadline(c.of.idle)
 		c.idle.Store(true)
 	}
 }
@@ -313,18 +335,27 @@ func connOf(r *http.Request) *conn {
 }
 
 // begin notes that the header of a request has come. Once the whole body has come, the connection may be silent, like
-// that of a client that waits for a change. A short body must come within the patience, a long one piece by piece.
-func (c *conn) begin(r *http.Request) {
-	c.shaking.Store(false)
-	if r.Body == http.NoBody {
-		c.behind.Store(0)
-		return
+// that of a client that waits for a change. A short body must come within the client timeout, a long one piece by piece.
+//
+// It reports false if it has refused the request.
+func (c *conn) begin(w http.ResponseWriter, r *http.Request) bool {
+	c.handshaking.Store(false)
+	c.lateSince.Store(0)
+	c.lag.Store(0)
+	if !c.takeSlot(r) {
+		refuseOfAddress(w)
+		c.startDeadline(linger)
+		return false
 	}
-	c.owes(c.of.within(c.of.read))
-	if r.ContentLength < 0 || r.ContentLength > int64(c.of.patience*slowest/time.Second) || r.Header["Expect"] != nil {
+	if r.Body == http.NoBody {
+		return true
+	}
+	c.startDeadline(c.of.within(c.of.read))
+	if r.ContentLength < 0 || r.ContentLength > int64(c.of.clientTimeout*minClientRate/time.Second) || r.Header["Expect"] != nil {
 		now := clock()
 		r.Body = &body{ReadCloser: r.Body, c: c, due: now, left: now, limit: c.of.read}
 	}
+	return true
 }
 
 // body is the body of a request. Its sender has to keep sending while the server reads.
@@ -340,16 +371,16 @@ type body struct {
 func (b *body) Read(p []byte) (int, error) {
 	begun := clock()
 	b.due += begun - b.left // the server's own work is not the sender's delay
-	b.c.behind.Store(int64(b.due))
+	b.c.lateSince.Store(int64(b.due))
 	b.c.reading.Store(true)
 	n, err := b.ReadCloser.Read(p)
 	b.c.reading.Store(false)
-	b.c.behind.Store(0)
+	b.c.lateSince.Store(0)
 	b.left = clock()
 	if b.waited += b.left - begun; b.limit > 0 && b.waited > b.limit && err == nil {
 		_ = b.c.Conn.Close()
 		return n, os.ErrDeadlineExceeded
 	}
-	b.due = min(b.left, b.due+time.Duration(n)*time.Second/slowest)
+	b.due = min(b.left, b.due+time.Duration(n)*time.Second/minClientRate)
 	return n, err
 }

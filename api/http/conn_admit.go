@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"maps"
 	"net"
 	"net/http"
 	"time"
@@ -16,8 +15,8 @@ import (
 // places. The listener therefore stalls, and leaves the rest of the burst in the system's backlog. Closing a connection
 // instead would hit a writer that is idle, or a request that has not been read yet.
 const (
-	// usualTardy is how long a client may be late before it loses its place to a new one.
-	usualTardy = grace / 2
+	// defaultEvictAfter is how long a client may be late before it loses its place to a new one.
+	defaultEvictAfter = grace / 2
 	// longestStall is how long the listeners may stall beyond half of the time, and stallStep is how long they do at once.
 	longestStall, stallStep = time.Second, time.Millisecond
 )
@@ -48,7 +47,7 @@ func (cs *conns) stall() bool {
 // admit returns the connection, or nil after refusing it.
 func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
 	c := &conn{Conn: from, of: cs}
-	c.shaking.Store(secure != nil)
+	c.handshaking.Store(secure != nil)
 	c.host, _, _ = net.SplitHostPort(from.RemoteAddr().String())
 	cs.mu.Lock()
 	full, silent, soon := cs.placeFor(c.host)
@@ -66,13 +65,10 @@ func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
 		cs.remove(silent)
 	}
 	c.opened = clock()
-	if c.owes(cs.header); secure != nil {
-		c.owes(cs.handshake)
+	if c.startDeadline(cs.header); secure != nil {
+		c.startDeadline(cs.handshake)
 	}
-	if cs.byHost[c.host] == nil {
-		cs.byHost[c.host] = map[*conn]struct{}{}
-	}
-	cs.byHost[c.host][c] = struct{}{}
+	cs.addToAddress(c)
 	cs.active[c] = struct{}{}
 	cs.actives.Store(int64(len(cs.active)))
 	cs.part.Take()
@@ -88,8 +84,8 @@ func (cs *conns) admit(from net.Conn, secure *tls.Config) net.Conn {
 // wait for a free place. mu is held.
 func (cs *conns) placeFor(host string) (full string, silent *conn, soon bool) {
 	switch mine := cs.byHost[host]; {
-	case cs.limit > 0 && len(mine) >= cs.limit:
-		return tooManyOfClient, mostSilent(maps.Keys(mine), grace), false
+	case cs.limit > 0 && len(mine.conns) >= cs.maxOfAddress():
+		return tooManyOfClient, mine.replaceable(), false
 	case len(cs.active)+len(cs.waiting) >= cs.part.Limit():
 		silent, soon = cs.dispensable()
 		return tooManyOfAll, silent, soon
@@ -107,12 +103,29 @@ func (cs *conns) sample(yield func(*conn) bool) {
 	}
 }
 
+// maxPolls bounds the system calls of one search for an abandoned connection.
+const maxPolls = 64
+
+// anyAbandoned returns a connection with a queued write whose client has hung up; nil: it found none.
+func anyAbandoned(all iter.Seq[*conn]) *conn {
+	polls := int32(0)
+	for c := range all {
+		if c.abandoned() {
+			return c
+		}
+		if polls += c.queued.Load(); polls >= maxPolls {
+			break
+		}
+	}
+	return nil
+}
+
 // mostSilent is the connection whose client has been late for longest, and for longer than a time; nil: there is none.
 func mostSilent(all iter.Seq[*conn], atLeast time.Duration) (silent *conn) {
 	first := int64(clock() - atLeast)
 	for c := range all {
-		if behind := c.behind.Load(); behind != 0 && behind < first {
-			silent, first = c, behind
+		if since := c.lateSince.Load(); since != 0 && since < first {
+			silent, first = c, since
 		}
 	}
 	return silent

@@ -82,7 +82,7 @@ const statusLine = "HTTP/1."
 var aheadPauses = [len(statusLine)]time.Duration{0, 0, 5 * time.Millisecond, 100 * time.Millisecond, time.Second,
 	10 * time.Second, time.Minute}
 
-// ahead is the part of a blocking query's response that was sent to find out whether its client has gone.
+// ahead is the part of a waiting request's response that was sent to find out whether its client has gone.
 type ahead struct {
 	to     net.Conn    // above TLS
 	active atomic.Bool // open or sent may be set
@@ -91,7 +91,7 @@ type ahead struct {
 	sent   int
 }
 
-// allow notes that a blocking query begins.
+// allow notes that a request begins to wait.
 func (a *ahead) allow() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -125,6 +125,21 @@ func (a *ahead) gone(answered <-chan struct{}) bool {
 		}
 	}
 	return false
+}
+
+// firstProbe is when a client whose body is left unread gets the first byte. Each further one comes at twice the time.
+const firstProbe = 700 * time.Millisecond
+
+// probe sends such a client the next byte, if that is due.
+func (a *ahead) probe(unread time.Duration) error {
+	a.allow()
+	a.mu.Lock()
+	due := unread >= firstProbe<<a.sent
+	a.mu.Unlock()
+	if !due {
+		return nil
+	}
+	return a.send()
 }
 
 func (a *ahead) send() error {

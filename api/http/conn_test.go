@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -69,15 +70,15 @@ func (s *Server) age(t *testing.T, n int, by time.Duration) {
 	require.Eventually(t, func() bool {
 		s.conns.mu.Lock()
 		defer s.conns.mu.Unlock()
-		mine := s.conns.byHost["127.0.0.1"]
+		mine := s.conns.byHost["127.0.0.1"].conns
 		if len(mine) != n {
 			return false
 		}
 		for c := range mine {
-			if c.behind.Load() == 0 {
+			if c.lateSince.Load() == 0 {
 				continue // it waits for the server
 			}
-			c.behind.Add(-int64(by))
+			c.lateSince.Add(-int64(by))
 		}
 		return true
 	}, 10*time.Second, time.Millisecond)
@@ -89,7 +90,7 @@ func (s *Server) rests(t *testing.T) {
 	require.Eventually(t, func() bool {
 		s.conns.mu.Lock()
 		defer s.conns.mu.Unlock()
-		for c := range s.conns.byHost["127.0.0.1"] {
+		for c := range s.conns.byHost["127.0.0.1"].conns {
 			if !c.idle.Load() {
 				return false
 			}
@@ -146,8 +147,8 @@ func (f *lockFake) Do(ctx context.Context, req *wire.Request) *wire.Response {
 }
 
 func impatient(s *Server) {
-	s.conns.patience = 1500 * time.Millisecond // a busy machine needs some to begin with a request
-	s.conns.header = s.conns.patience
+	s.conns.clientTimeout = 1500 * time.Millisecond // a busy machine needs some to begin with a request
+	s.conns.header = s.conns.clientTimeout
 }
 
 // A client must send its body, and read its answer. Only a client that waits for a change may be silent.
@@ -186,57 +187,13 @@ func TestAnswersHaveToBeRead(t *testing.T) {
 	t.Parallel()
 	s, addr := listen(t, Config{}, &fake{resp: bigList(64, 1<<20)}, impatient)
 	c := client(t, addr, "GET /v1/kv/?recurse HTTP/1.1\r\nHost: x\r\n\r\n")
-	held := func() int {
-		s.held.mu.Lock()
-		defer s.held.mu.Unlock()
-		return s.held.used
-	}
+	held := s.limits.Responses.Used
 	_, err := c.Read(make([]byte, 1))
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, held(), 64<<20)
 	require.Eventually(t, func() bool { return held() == 0 }, 30*time.Second, time.Millisecond)
 	n, _ := io.Copy(io.Discard, c)
 	require.Less(t, n, int64(64<<20))
-}
-
-// An answer for many clients counts once. A client that does not fit in is refused, or takes the place of a very slow
-// one.
-func TestRoomForLargeAnswers(t *testing.T) {
-	t.Parallel()
-	resp := bigList(4, 1<<20)
-	f := &fake{resp: resp}
-	s, addr := listen(t, Config{}, f, func(s *Server) { s.held.limit, s.held.patience = 6<<20, 2*lookAgain })
-	const ask = "GET /v1/kv/?recurse HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
-	theirs, ours := net.Pipe()
-	slow := s.held.take(1, 5<<20, &conn{Conn: ours, of: &s.conns})
-	require.NotNil(t, slow)
-	require.Same(t, slow.value, s.held.take(1, 5<<20, nil).value)
-	refused := func() {
-		r, err := http.ReadResponse(bufio.NewReader(client(t, addr, ask)), nil)
-		require.NoError(t, err)
-		require.Equal(t, http.StatusTooManyRequests, r.StatusCode)
-		require.Equal(t, "1", r.Header.Get("Retry-After"))
-	}
-	refused()
-	s.held.mu.Lock()
-	for r := range s.held.readers {
-		r.since, r.conn = r.since-2*fairTime, slow.conn
-	}
-	s.held.mu.Unlock()
-	refused() // the server did not answer the first one yet
-	slow.conn.sent.Store(2 * fairPace * int64(fairTime/time.Second+1))
-	refused() // it reads, though it takes long
-	slow.conn.sent.Store(1)
-	r, err := http.ReadResponse(bufio.NewReader(client(t, addr, ask)), nil)
-	require.NoError(t, err)
-	require.Equal(t, http.StatusOK, r.StatusCode)
-	n, err := io.Copy(io.Discard, r.Body)
-	require.NoError(t, err)
-	require.Greater(t, n, int64(4<<20))
-	_, err = theirs.Read(make([]byte, 1))
-	require.ErrorIs(t, err, io.EOF, "the slow one is cut off")
-	s.held.give(slow) // as its request does at its end: it changes nothing
-	require.Eventually(t, func() bool { s.held.mu.Lock(); defer s.held.mu.Unlock(); return s.held.used == 0 }, 10*time.Second, time.Millisecond)
 }
 
 // A list that alone takes more than the room for all is sent to its end.
@@ -246,7 +203,7 @@ func TestLongestLists(t *testing.T) {
 	for i := range list {
 		list[i] = &catalog.Node{Node: fmt.Sprint("n", i), Meta: map[string]string{"a": strings.Repeat("x", 10<<10)}}
 	}
-	_, addr := listen(t, Config{}, &fake{resp: answer(list)}, func(s *Server) { s.held.limit = 1 << 20 })
+	_, addr := listen(t, Config{}, &fake{resp: answer(list)}, func(s *Server) { s.limits.Responses.SetLimit(1 << 20) })
 	resp, err := http.Get("http://" + addr + "/v1/catalog/nodes")
 	require.NoError(t, err)
 	defer resp.Body.Close()
@@ -311,7 +268,7 @@ func TestWhatASenderOwes(t *testing.T) {
 		{now - time.Hour, now - time.Hour, now},
 		{now - time.Minute, now, now - time.Minute},
 	} {
-		b := &body{ReadCloser: io.NopCloser(strings.NewReader("abc")), c: &conn{Conn: ours, of: &conns{patience: time.Hour}}, due: c.due, left: c.left}
+		b := &body{ReadCloser: io.NopCloser(strings.NewReader("abc")), c: &conn{Conn: ours, of: &conns{clientTimeout: time.Hour}}, due: c.due, left: c.left}
 		n, err := b.Read(make([]byte, 10))
 		require.NoError(t, err)
 		require.Equal(t, 3, n)
@@ -352,7 +309,7 @@ func TestSlowClientsEnd(t *testing.T) {
 	t.Parallel()
 	theirs, pipe := net.Pipe()
 	go func() { _, _ = io.Copy(io.Discard, theirs) }()
-	c := &conn{Conn: pipe, of: &conns{patience: time.Hour, read: 1, write: 1}}
+	c := &conn{Conn: pipe, of: &conns{clientTimeout: time.Hour, read: 1, write: 1}}
 	for range 3 {
 		_, err := c.Write(make([]byte, pieceSize))
 		require.NoError(t, err)
@@ -432,10 +389,21 @@ func TestIdleClientsStayForLonger(t *testing.T) {
 	require.Equal(t, 404, status1(t, idle))
 }
 
+// watchedWriter calls a function before each write.
+type watchedWriter struct {
+	http.ResponseWriter
+	before func()
+}
+
+func (w watchedWriter) Write(p []byte) (int, error) {
+	w.before()
+	return w.ResponseWriter.Write(p)
+}
+
 // The result of a prepared query is a list of its own, which needs room beside the one that was read.
 func TestRoomForResultsOfQueries(t *testing.T) {
 	t.Parallel()
-	instances := make([]*catalog.CheckServiceNode, largeAnswer/entrySize+1)
+	instances := make([]*catalog.CheckServiceNode, admission.LargeResponse/admission.EntrySize+1)
 	for i := range instances {
 		instances[i] = &catalog.CheckServiceNode{Node: &catalog.Node{}, Service: &catalog.NodeService{}}
 	}
@@ -447,9 +415,10 @@ func TestRoomForResultsOfQueries(t *testing.T) {
 	}}
 	room := func(path string) int {
 		s, w := New(Config{Datacenter: "dc1"}, f, hclog.NewNullLogger()), httptest.NewRecorder()
-		s.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		peak := 0
+		s.ServeHTTP(watchedWriter{w, func() { peak = max(peak, s.limits.Responses.Used()) }}, httptest.NewRequest("GET", path, nil))
 		require.Equal(t, http.StatusOK, w.Code)
-		return s.held.peak
+		return peak
 	}
-	require.Equal(t, room("/v1/health/service/web")+len(instances)*entrySize, room("/v1/query/web/execute"))
+	require.Equal(t, room("/v1/health/service/web")+len(instances)*admission.EntrySize, room("/v1/query/web/execute"))
 }

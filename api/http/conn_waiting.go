@@ -20,19 +20,25 @@ const (
 var errManyWaiting = &status{http.StatusTooManyRequests, "This agent has too many blocking queries and streams: " +
 	"retry later, or raise its open file limit (LimitNOFILE)"}
 
+var errManyWaitingOfClient = &status{http.StatusTooManyRequests, tooManyOfClient}
+
 // maxWaiting is how many connections may wait for a change, if there may be so many in all.
 func (cs *conns) maxWaiting(limit int) int { return max(cs.share, limit-limit/reserved) }
 
 // wait notes that a connection waits for a change, until stopWaiting or its end, unless too many others do.
-func (c *conn) wait() (others int, ok bool) {
+func (c *conn) wait() (others int, refusal *status) {
 	cs := c.of
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	others = len(cs.waiting)
-	if ok = others < cs.maxWaiting(cs.part.Limit()); ok {
-		move(c, cs.active, cs.waiting)
+	switch others = len(cs.waiting); {
+	case cs.exemptWaiting.Load() && cs.byHost[c.host].waiting >= waitingFactor*cs.limit:
+		return 0, errManyWaitingOfClient
+	case others >= cs.maxWaiting(cs.part.Limit()):
+		return 0, errManyWaiting
 	}
-	return others, ok
+	move(c, cs.active, cs.waiting)
+	c.releaseSlot()
+	return others, nil
 }
 
 func (c *conn) stopWaiting() {
@@ -47,8 +53,10 @@ func (c *conn) stopWaiting() {
 // move leaves out a connection that has lost its place.
 func move(c *conn, from, to map[*conn]struct{}) {
 	if _, there := from[c]; there {
+		before := len(c.of.waiting)
 		delete(from, c)
 		to[c] = struct{}{}
+		c.of.countWaiting(c.host, len(c.of.waiting)-before)
 		c.of.actives.Store(int64(len(c.of.active)))
 	}
 }
@@ -58,18 +66,20 @@ func (q *request) admitWaiting() (others int, err error) {
 	if q.conn == nil {
 		return 0, nil
 	}
-	if others, ok := q.conn.wait(); ok {
+	others, refusal := q.conn.wait()
+	if refusal == nil {
 		return others, nil
 	}
-	if q.conn.of.roomy() {
+	if refusal == errManyWaiting && q.conn.of.reserveHalfFree() {
+		q.conn.releaseSlot()
 		sleep.For(q.r.Context(), refusalPause)
 	}
 	q.w.Header().Set("Connection", "close")
-	return 0, errManyWaiting
+	return 0, refusal
 }
 
-// roomy tells whether half of the reserved connections are free.
-func (cs *conns) roomy() bool {
+// reserveHalfFree tells whether half of the reserved connections are free.
+func (cs *conns) reserveHalfFree() bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	limit := cs.part.Limit()

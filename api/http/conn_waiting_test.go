@@ -96,7 +96,7 @@ func burst(t *testing.T, s *Server, requests []string) (conns []net.Conn) {
 
 // unhurried lets the listeners stall for as long as a busy machine needs.
 func unhurried(s *Server) {
-	s.conns.stalls.burst, s.conns.tardy, s.cohorts.gathering = time.Minute, time.Minute, 0
+	s.conns.stalls.burst, s.conns.evictAfter, s.cohorts.gathering = time.Minute, time.Minute, 0
 }
 
 // A burst of blocking queries over the limit costs no other client its connection, whether that is idle or new.

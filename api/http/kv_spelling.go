@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"strings"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/internal/keyname"
 	"concord/wire"
@@ -18,12 +19,12 @@ func (q *request) chooseKey(e *endpoint, m *method) error {
 	if e.before != kvPath || shortestPath(q.r.URL) == "" || hasParentPart(q.arg) {
 		return nil
 	}
-	defer q.conn.excuse()()
+	defer q.conn.pauseDeadline()()
 	name := strings.SplitN(q.r.URL.EscapedPath(), "/", 4)[3]
 	asker := *q // the lookups must leave no trace in the request or its response
 	asker.w, asker.r = &collector{header: http.Header{}}, q.r.WithContext(q.r.Context())
 	short, err := asker.meansShortKey(e, m, name)
-	q.waited = true // the client may have given up meanwhile
+	q.held.NoteDelay() // the client may have given up meanwhile
 	if err != nil || !short {
 		return err
 	}
@@ -48,11 +49,9 @@ func (q *request) meansShortKey(e *endpoint, m *method, name string) (bool, erro
 	if reads && q.conn != nil {
 		q.conn.ahead.allow()
 		defer q.outlastHalfClose()()
-		pass, err := q.admitRead(e)
-		if err != nil {
+		if err := q.admitRead(e); err != nil {
 			return false, err
 		}
-		defer pass.Leave(true)
 	}
 	prefix := reads && q.has("keys") || m.name != http.MethodPut && q.has("recurse")
 	if prefix && !reads && keyname.Widens(name) {
@@ -121,7 +120,7 @@ func (q *request) isStored(name string, prefix bool) (bool, error) {
 
 func (q *request) findKey(name string, prefix bool) *wire.Response {
 	if q.r.Context().Err() != nil { // a server's quick path does not look at the context
-		return errCanceled
+		return admission.Canceled
 	}
 	read := &wire.Read{Query: &catalog.KVGetQuery{Key: unescaped(name)}}
 	if prefix { // the separator shortens the list of a server that does not know First

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/internal/telemetry"
 	"concord/node/prepared"
@@ -180,7 +181,7 @@ func executeQuery(q *request) (any, error) {
 	if err := q.outcome(resp, err); err != nil {
 		return nil, err
 	}
-	if !q.hold(found.Nodes, len(found.Nodes)*entrySize) {
+	if !q.hold(found.Nodes, len(found.Nodes)*admission.EntrySize) {
 		return nil, errNoRoom
 	}
 	// After a failover, the instances are not in the datacenter that the client asked.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/catalog/userevent"
 	"concord/wire"
@@ -149,7 +150,7 @@ func (c *Call) Derived(what catalog.Query, name string, derive func(any) []byte)
 // Shared is a form of what the call has read last, which is made once for all callers with that answer. Nil: nobody
 // else has it, or it is too large.
 func (c *Call) Shared(answer any, form string, make func() []byte) []byte {
-	if c.q.copies == nil || footprint(answer) > largestCopy*entrySize {
+	if c.q.copies == nil || admission.Footprint(answer) > largestCopy*admission.EntrySize {
 		return nil
 	}
 	return c.q.copies.Of(answer, form, make)

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/catalog/filter"
-	"concord/internal/gate"
 	"concord/internal/telemetry"
 	"concord/node/local"
 	"concord/wire"
@@ -45,19 +45,17 @@ type request struct {
 	through string // Caller.Agent
 	atNode  string // of the agent that such a client asked
 
-	readers  []*reader      // of what is held until the request is answered
-	pass     gate.Pass      // of the gate at which a write was admitted
-	copies   catalog.Copies // of what was read; nil: there are none
-	applied  uint64         // what was read has all changes up to this index
-	age      time.Duration  // of the oldest part of what was read
-	next     string         // the key with which the next page of a list begins; empty: there is none
-	from     string         // the address of the server that answered; empty: this one
-	pinned   bool           // see Call.Pin
-	combined bool           // see combine
-	newest   uint64         // the highest index of what was combined
+	held     admission.Request // what it is charged
+	copies   catalog.Copies    // of what was read; nil: there are none
+	applied  uint64            // what was read has all changes up to this index
+	age      time.Duration     // of the oldest part of what was read
+	next     string            // the key with which the next page of a list begins; empty: there is none
+	from     string            // the address of the server that answered; empty: this one
+	pinned   bool              // see Call.Pin
+	combined bool              // see combine
+	newest   uint64            // the highest index of what was combined
 
 	head      bool // the method is HEAD, although handlers see GET
-	waited    bool // it has waited at a gate
 	strict    bool // the response lacks the addedFields
 	notUTF8   bool // the JSON of the body has bytes that decoding replaces
 	inPages   bool // the answer goes to a client while the rest of it is read

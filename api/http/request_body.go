@@ -6,11 +6,13 @@ import (
 	"io"
 	"net/http"
 	"slices"
+
+	"concord/api/admission"
 )
 
 const (
 	// promised is how much of a body is read before it is admitted, and gets memory for its length alone.
-	promised = 16 << 10
+	promised = admission.LargeBody
 	// trust is how many times as much memory a body of known length gets as has come of it. A value of the usual largest
 	// size is so allocated at once.
 	trust = 64
@@ -26,12 +28,17 @@ func (q *request) bodyWithin(limit int64, key string) ([]byte, error) {
 		return nil, tooLarge(fmt.Sprintf("(%d bytes)", n), limit, key)
 	}
 	b, more, err := readUpTo(make([]byte, 0, min(max(n, 0), promised)+1), q.r.Body, n, min(promised, limit)+1)
+	q.held.Arrive() // the time until now was the client's
 	if more && int64(len(b)) <= limit {
 		size := n
 		if n < 0 {
-			size = min(limit, defaultValue)
+			size = limit
 		}
-		if refusal := q.admitBody(size, func() { b, _, err = readUpTo(b, q.r.Body, n, limit+1) }); refusal != nil {
+		refusal := q.admitBody(size, func(rest io.Reader) int {
+			b, _, err = readUpTo(b, rest, n, limit+1)
+			return cap(b)
+		})
+		if refusal != nil {
 			return nil, refusal
 		}
 	}
@@ -44,7 +51,7 @@ func (q *request) bodyWithin(limit int64, key string) ([]byte, error) {
 		return nil, tooLarge("", limit, key)
 	}
 	if q.conn != nil {
-		q.conn.behind.Store(0)
+		q.conn.lateSince.Store(0)
 	}
 	return b, nil
 }

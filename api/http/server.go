@@ -19,6 +19,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"golang.org/x/time/rate"
 
+	"concord/api/admission"
 	"concord/api/audit"
 	"concord/internal/descriptors"
 	"concord/internal/loglimit"
@@ -90,6 +91,8 @@ type Config struct {
 	Debug bool
 	// MaxConnsPerClient bounds the connections of one client address; 0: no bound.
 	MaxConnsPerClient int
+	// ExemptWaiting leaves blocking queries and streams out of that count, up to ten times as many.
+	ExemptWaiting bool
 	// HandshakeTimeout is how long a client may take for its handshake and the beginning of its first request over
 	// HTTPS; 0: as long as for any request.
 	HandshakeTimeout time.Duration
@@ -100,9 +103,8 @@ type Config struct {
 	// client has read a part of the answer. 0: as long as the client goes on. The time in which the client waits does
 	// not count.
 	ReadTimeout, WriteTimeout time.Duration
-	// RequestTimeout is how long a write waits for room at this agent, and HoldTimeout how long if all others fail
-	// meanwhile; 0: the defaults of limits.rpc_client_timeout and performance.rpc_hold_timeout.
-	RequestTimeout, HoldTimeout time.Duration
+	// Limits are the agent's; nil: the server makes its own.
+	Limits *admission.Limits
 	// MaxConns bounds those of all; 0: no bound.
 	MaxConns int
 	// Descriptors lends connections beyond MaxConns; nil: nothing does.
@@ -146,14 +148,12 @@ type Server struct {
 	log      hclog.Logger
 	http     *http.Server
 	conns    conns
-	held     holdings
-	gates    gates
+	limits   *admission.Limits
 	guard    *guard
 	policy   []string        // DefaultPolicy, as the value of a header
 	metrics  *http.Transport // of the metrics proxy
 	// archives is held while a request saves or restores a snapshot, because each is on disk for a while.
 	archives chan struct{}
-	pages    chan struct{} // is held while a page of a list is on its way
 	monitors chan struct{} // is held while a client follows the log
 	feeds    feeds
 	alarms   ageAlarms
@@ -170,13 +170,15 @@ type Server struct {
 func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 	cfg.MaxValue, cfg.MaxTxn = cmp.Or(cfg.MaxValue, defaultValue), cmp.Or(cfg.MaxTxn, defaultValue)
 	cfg.DefaultWait, cfg.MaxWait = cmp.Or(cfg.DefaultWait, 5*time.Minute), cmp.Or(cfg.MaxWait, 10*time.Minute)
+	if cfg.Limits == nil {
+		cfg.Limits = admission.New(admission.Config{})
+	}
 	s := &Server{cfg: cfg, backend: backend, log: log, guard: newGuard(cfg.Headers), archives: make(chan struct{}, maxArchives),
-		monitors: make(chan struct{}, maxMonitors), pages: make(chan struct{}, maxPages),
-		held: newHoldings(), gates: newGates(), metrics: metricsTransport(cfg.Network)}
-	s.conns = conns{handshake: cmp.Or(cfg.HandshakeTimeout, patience),
-		header: cmp.Or(cfg.HeaderTimeout, patience), idle: cmp.Or(cfg.IdleTimeout, usualIdle), read: cfg.ReadTimeout,
-		write: cfg.WriteTimeout, patience: patience, log: loglimit.New(log),
-		byHost: map[string]map[*conn]struct{}{}, turns: newTurns()}
+		monitors: make(chan struct{}, maxMonitors), limits: cfg.Limits, metrics: metricsTransport(cfg.Network)}
+	s.conns = conns{handshake: cmp.Or(cfg.HandshakeTimeout, clientTimeout),
+		header: cmp.Or(cfg.HeaderTimeout, clientTimeout), idle: cmp.Or(cfg.IdleTimeout, defaultIdleTimeout), read: cfg.ReadTimeout,
+		write: cfg.WriteTimeout, clientTimeout: clientTimeout, log: loglimit.New(log),
+		byHost: map[string]address{}, limits: cfg.Limits, agent: cfg.NodeName}
 	s.conns.bound(cfg.Descriptors, cfg.MaxConns)
 	s.cohorts.from, s.cohorts.gathering = parkFrom, longestGathering
 	s.policy = []string{cmp.Or(cfg.DefaultPolicy, "allow")}
@@ -196,13 +198,11 @@ func New(cfg Config, backend Backend, log hclog.Logger) *Server {
 	return s
 }
 
-// Reload takes over MaxConnsPerClient, RequestTimeout, Strict, Dashboards, MetricsProvider and Metrics. Open
+// Reload takes over MaxConnsPerClient, ExemptWaiting, Strict, Dashboards, MetricsProvider and Metrics. Open
 // connections stay.
 func (s *Server) Reload(cfg Config) {
 	s.reloaded.Store(&cfg)
-	s.conns.mu.Lock()
-	defer s.conns.mu.Unlock()
-	s.conns.limit = cfg.MaxConnsPerClient
+	s.conns.limitAddresses(cfg.MaxConnsPerClient, cfg.ExemptWaiting)
 }
 
 // compressed compresses answers of a kilobyte and more, for clients that ask for it.
@@ -236,6 +236,7 @@ func (s *Server) Serve(l net.Listener, secure *tls.Config) error {
 // Close stops accepting, ends blocking reads and streams, and waits for the requests under way.
 func (s *Server) Close(ctx context.Context) error {
 	s.cancel()
+	s.limits.Close()
 	s.feeds.close()
 	if err := s.http.Shutdown(ctx); err != nil {
 		return errors.Join(err, s.http.Close(), s.cohorts.close(ctx))
@@ -253,9 +254,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if c != nil {
 		own := r.Body
-		c.begin(r)
 		defer func() { r.Body = own }() // so net/http knows how much is left, and answers without waiting for it
-		if !c.framing.Admit(w, r) {
+		if !c.begin(w, r) || !c.framing.Admit(w, r) {
 			return
 		}
 	}
@@ -317,7 +317,7 @@ func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpo
 	w.Header()["X-Consul-Default-Acl-Policy"] = s.policy // Consul's web UI shows nothing without it
 	q := &request{s: s, w: w, r: r, conn: c, arg: arg, origin: s.originOf(c, r), strict: s.strictFor(r)}
 	defer q.release()
-	defer q.endTurns()
+	defer q.conn.stopEncoding()
 	if s.switchedOff(r.URL.Path) {
 		s.audited(q, e, func(q *request) { q.answerError(errSwitchedOff) })
 		return
@@ -349,6 +349,9 @@ func (s *Server) serve(c *conn, w http.ResponseWriter, r *http.Request, e *endpo
 	if s.cfg.Tracer != nil {
 		defer q.export(e, m)()
 	}
+	if m.name != http.MethodGet {
+		q.held.Arrive()
+	}
 	if err := q.chooseKey(e, m); err != nil {
 		s.audited(q, e, func(q *request) { q.answerError(err) })
 		return
@@ -368,15 +371,13 @@ func (q *request) answer(e *endpoint, m *method) {
 			return
 		}
 		r.Body, r.ContentLength = http.NoBody, 0
-		q.pass.Leave(true) // a blocking query is copied, and a pass must not be
+		q.release() // a blocking query is copied, and what it holds must not be
 	}
 	if m.name == http.MethodGet && !q.blocks() { // a blocking query takes less memory once it is parked
-		pass, err := q.admitRead(e)
-		if err != nil {
+		if err := q.admitRead(e); err != nil {
 			q.answerError(err)
 			return
 		}
-		defer pass.Leave(true)
 	}
 	if q.blocks() && m.name == http.MethodGet && e.before != streamPath { // a stream waits beyond its handler
 		q.block(e, m)

@@ -62,6 +62,6 @@ func TestHandshakesEnd(t *testing.T) {
 	require.Eventually(t, func() bool { // net/http notices a moment later that a connection has ended
 		s.conns.mu.Lock()
 		defer s.conns.mu.Unlock()
-		return len(s.conns.byHost["127.0.0.1"]) == 1 // of the client that made both requests
+		return len(s.conns.byHost["127.0.0.1"].conns) == 1 // of the client that made both requests
 	}, 20*time.Second, time.Millisecond)
 }

@@ -79,8 +79,8 @@ func restoreSnapshot(q *request) (any, error) {
 
 // mayRestore asks the servers before the body is read. The time that they take is not the client's delay.
 func (q *request) mayRestore() error {
-	if c := q.conn; c != nil && c.behind.Swap(0) != 0 {
-		defer c.owes(c.of.within(c.of.read))
+	if c := q.conn; c != nil && c.lateSince.Swap(0) != 0 {
+		defer c.startDeadline(c.of.within(c.of.read))
 	}
 	return archive.Permitted(q.r.Context(), q)
 }

@@ -69,18 +69,18 @@ func TestSnapshot(t *testing.T) {
 	}
 }
 
-// The connection of a late client is closed, and the servers may need longer than the patience with it.
+// The connection of a late client is closed, and the servers may need longer than its timeout.
 func TestAClientIsNotLateWhileItsRestoreIsAuthorized(t *testing.T) {
 	t.Parallel()
-	c := &conn{of: &conns{patience: patience}}
+	c := &conn{of: &conns{clientTimeout: clientTimeout}}
 	f := &fake{respond: func(*wire.Request) *wire.Response {
-		require.Zero(t, c.behind.Load())
+		require.Zero(t, c.lateSince.Load())
 		return &wire.Response{Code: wire.Denied}
 	}}
 	r := httptest.NewRequest("PUT", "/v1/snapshot", strings.NewReader("archive"))
-	c.begin(r)
+	c.begin(nil, r)
 	s := New(Config{ACLs: true}, f, hclog.NewNullLogger())
 	_, err := restoreSnapshot(&request{s: s, w: httptest.NewRecorder(), r: r, conn: c})
 	require.Equal(t, 403, statusOf(err))
-	require.NotZero(t, c.behind.Load(), "it still owes the body")
+	require.NotZero(t, c.lateSince.Load(), "it still owes the body")
 }

@@ -7,13 +7,13 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/klauspost/compress/gzhttp"
 
+	"concord/api/admission"
 	"concord/api/audit"
 	"concord/wire"
 )
@@ -221,13 +221,12 @@ func (st *stream) send(w *bufio.Writer) error {
 // event writes one event. A large answer counts as one that is being sent, so a client that reads slowly loses its
 // connection if there are too many.
 func (st *stream) event(w *bufio.Writer, id string, name []byte, s *state) error {
-	if len(s.body) >= largeAnswer {
-		held := &st.of.s.held
-		r := held.take(reflect.ValueOf(s.body).Pointer(), len(s.body), under(st.conn))
-		if r == nil {
+	if len(s.body) >= admission.LargeResponse {
+		var held admission.Request
+		defer held.Release()
+		if !st.of.s.limits.Hold(&held, under(st.conn).caller(), s.body, len(s.body)) {
 			return errNoRoom
 		}
-		defer held.give(r)
 	}
 	_, _ = w.Write(appendEvent(w.AvailableBuffer(), id, name, s)) // the writer remembers its errors
 	if len(s.body) == 0 {

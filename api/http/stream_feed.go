@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"concord/api/admission"
 	"concord/internal/sleep"
 	"concord/internal/waittime"
 	"concord/node/blocking"
@@ -402,7 +403,7 @@ func (q *request) state(handle handler, out *collector, room func(size int) bool
 	}()
 	body, err := handle(q)
 	s = &state{status: out.status, body: out.body}
-	if err == nil && !room(footprint(body)) { // many may be encoded at once
+	if err == nil && !room(admission.Footprint(body)) { // many may be encoded at once
 		err = errManyBytes
 	}
 	if _, written := body.(alreadyAnswered); err == nil && !written {
@@ -418,7 +419,7 @@ func (q *request) state(handle handler, out *collector, room func(size int) bool
 
 // encoded returns an answer as JSON: the copy that all clients share, if there is one.
 func (q *request) encoded(body any) (p []byte, err error) {
-	if q.copies != nil && footprint(body) <= largestCopy*entrySize {
+	if q.copies != nil && admission.Footprint(body) <= largestCopy*admission.EntrySize {
 		p = q.copies.Of(body, q.form("json"), func() []byte { return q.encodeAll(body) })
 	}
 	if p == nil {

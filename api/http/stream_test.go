@@ -245,7 +245,7 @@ func TestStreamsHaveToBeRead(t *testing.T) {
 		f.put("large", large+fmt.Sprint(f.index))
 		server.conns.mu.Lock()
 		defer server.conns.mu.Unlock()
-		return len(server.conns.byHost["127.0.0.1"]) == 1
+		return len(server.conns.byHost["127.0.0.1"].conns) == 1
 	}, 30*time.Second, 10*time.Millisecond)
 	f.put("idle", "1")
 	require.Equal(t, "1", idle.next(t).value())

@@ -148,7 +148,7 @@ func (s *Server) follow(p *parked, unread []byte) {
 
 // resume gives a connection back to net/http; false: that is shutting down.
 func (s *Server) resume(p *parked, unread []byte) bool {
-	p.own.owes(s.conns.header)
+	p.own.startDeadline(s.conns.header)
 	p.own.idle.Store(false)
 	l := &once{&resumed{p.conn, unread}}
 	_ = s.http.Serve(l) // it returns when the listener has nothing more

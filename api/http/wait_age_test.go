@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node/blocking"
@@ -80,7 +81,7 @@ func (b *laggingPair) Do(ctx context.Context, req *wire.Request) *wire.Response 
 				Answer: &catalog.Answer{Index: index, Epoch: catalog.Epoch{Cluster: 1}, Value: emptyAnswer(b.t, r.Query)}}
 		}
 		if !sleep.For(ctx, 250*time.Millisecond) {
-			return errCanceled
+			return admission.Canceled
 		}
 	}
 	return &wire.Response{Code: wire.NoLeader}

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"reflect"
 	"runtime"
 	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"concord/api/admission"
 )
 
 // broadcast is the http.ResponseWriter of a cohort. It sends the same bytes to all members.
@@ -20,7 +21,7 @@ import (
 // send pieces at the pace of the slowest. So it goes on with one member, and the others get responses of their own.
 type broadcast struct {
 	s        *Server
-	conn     *conn // stands for all members, when they take turns or room
+	conn     *conn // stands for all members, towards the agent's limits
 	seal     func() []*parked
 	separate func(p *parked, waits bool) // waits: for a change, as it asked
 	asker    string                      // the address of the client in whose name the handler runs
@@ -29,8 +30,8 @@ type broadcast struct {
 	status  int
 	members []*member // nil until the response begins
 	kept    bytes.Buffer
-	room    *reader // for kept; nil: it is small
-	length  int     // of the body, if the header has it; else -1
+	held    admission.Request // for kept, if that is large
+	length  int               // of the body, if the header has it; else -1
 	written int
 	begun   bool // the header is sent
 	ended   bool
@@ -43,10 +44,9 @@ type member struct {
 	*parked
 	writing atomic.Bool
 	failed  bool
-	counted int64 // of its conn.sent
 }
 
-// scissors is the connection that holdings closes if a cohort hardly reads.
+// scissors is the connection that is closed if a cohort hardly reads.
 type scissors struct {
 	net.Conn
 	b *broadcast
@@ -82,7 +82,7 @@ func (b *broadcast) WriteHeader(status int) {
 	all := make([]member, len(sealed))
 	b.status, b.members = status, make([]*member, len(sealed))
 	for i, p := range sealed {
-		all[i].parked, all[i].counted, b.members[i] = p, p.own.sent.Load(), &all[i]
+		all[i].parked, b.members[i] = p, &all[i]
 	}
 	if n, err := strconv.Atoi(b.header.Get("Content-Length")); err == nil {
 		b.length = n
@@ -121,12 +121,12 @@ func (b *broadcast) hasRoom(size int) bool {
 	if len(b.members) < 2 || b.length >= 0 {
 		return false
 	}
-	r := b.s.held.enlarge(b.room, reflect.ValueOf(b).Pointer(), 2*size, b.conn) // so the buffer grows
-	if r != nil {
-		b.room = r
-		b.kept = *bytes.NewBuffer(append(make([]byte, 0, 2*size), b.kept.Bytes()...))
+	from := b.conn.caller()
+	if from.Address = b.asker; !b.s.limits.HoldSpare(&b.held, from, 2*size) { // so the buffer grows
+		return false
 	}
-	return r != nil
+	b.kept = *bytes.NewBuffer(append(make([]byte, 0, 2*size), b.kept.Bytes()...))
+	return true
 }
 
 // finish sends the rest. If the response is not whole, it closes the connections, so that it does not look so.
@@ -143,9 +143,7 @@ func (b *broadcast) finish(whole bool) {
 			m.rest()
 		}
 	}
-	if b.room != nil {
-		b.s.held.give(b.room)
-	}
+	b.held.Release()
 }
 
 // send sends what is kept and p, and tells whether any member has read it.
@@ -153,7 +151,7 @@ func (b *broadcast) send(p []byte, last bool) bool {
 	parts := b.frame(p, last)
 	b.ended = last
 	defer b.kept.Reset()
-	defer b.conn.resume(b.conn.pause())
+	defer b.conn.resumeEncoding(b.conn.pauseEncoding())
 	var read atomic.Bool
 	b.each(b.kept.Len()+len(p), func(m *member) {
 		if last {
@@ -251,34 +249,20 @@ func (b *broadcast) each(size int, write func(*member)) {
 	}
 }
 
-// supervise shows holdings how the members read, and closes the connections of those that are still reading if they
-// must make room.
+// supervise gives the cohort the lag of the fastest member that is still reading. If the cohort is evicted, it closes
+// the connections of all those.
 func (b *broadcast) supervise() {
-	var sent, behind int64
+	least := time.Duration(-1)
 	for _, m := range b.members {
-		now := m.own.sent.Load()
-		if sent, m.counted = sent+now-m.counted, now; !m.writing.Load() {
+		if !m.writing.Load() {
 			continue
 		}
 		if b.cut.Load() {
 			_ = m.own.Close()
 		}
-		behind = max(behind, m.own.behind.Load())
+		if lag := m.own.Lag(); least < 0 || lag < least {
+			least = lag
+		}
 	}
-	b.conn.sent.Add(sent)
-	b.conn.behind.Store(behind)
-}
-
-// enlarge sets the size of a value that is being made, if half of the room is enough for all; nil: it is not. r is the
-// result of the last call for the value, or nil.
-func (h *holdings) enlarge(r *reader, at uintptr, size int, c *conn) *reader {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.used+size > h.limit/2 {
-		return nil
-	}
-	h.remove(r)
-	r = &reader{since: clock(), conn: c, sent: c.sent.Load()}
-	h.enter(r, at, size)
-	return r
+	b.conn.lag.Store(int64(max(0, least)))
 }

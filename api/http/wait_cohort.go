@@ -167,7 +167,7 @@ func (all *cohorts) run(g *cohort, ahead <-chan struct{}, a *asking, header http
 		maps.Copy(w.Header(), header)
 		q.w, q.conn = w, out.conn
 		defer q.release()
-		defer q.endTurns()
+		defer q.conn.stopEncoding()
 		q.respond(a.e, a.m)
 	})).ServeHTTP(out, q.r)
 }

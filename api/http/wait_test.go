@@ -21,6 +21,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/admission"
 	"concord/api/audit"
 	"concord/catalog"
 	"concord/internal/logging"
@@ -167,9 +168,7 @@ func (l *lot) settled() {
 		defer l.cohorts.mu.Unlock()
 		l.conns.mu.Lock()
 		defer l.conns.mu.Unlock()
-		l.held.mu.Lock()
-		defer l.held.mu.Unlock()
-		return len(l.cohorts.newest)+len(l.conns.waiting)+len(l.held.readers)+len(l.conns.turns) == 0
+		return len(l.cohorts.newest)+len(l.conns.waiting)+l.limits.Responses.Used()+l.limits.Encoders.Used() == 0
 	}, time.Minute, time.Millisecond)
 }
 
@@ -273,11 +272,9 @@ func TestMemberThatDoesNotRead(t *testing.T) {
 	read.reply <- answer(list)
 	all[0].readsList(len(list))
 	require.Eventually(t, func() bool {
-		r := l.held.take(1, maxHeld, nil)
-		if r != nil {
-			l.held.give(r)
-		}
-		return r != nil
+		var r admission.Request
+		defer r.Release()
+		return l.limits.Hold(&r, admission.Caller{}, t, admission.ResponseMemory)
 	}, time.Minute, lookAgain)
 	l.settled()
 	resp, err := http.ReadResponse(all[1].r, nil)
@@ -290,7 +287,7 @@ func TestMemberThatDoesNotRead(t *testing.T) {
 func TestMembersOfAHugeResponseAreSeparated(t *testing.T) {
 	t.Parallel()
 	list := manyEntries(3000)
-	l := newLot(t, Config{}, false, func(s *Server) { s.held.limit = 32 << 20 })
+	l := newLot(t, Config{}, false, func(s *Server) { s.limits.Responses.SetLimit(32 << 20) })
 	all, read := l.gather(3, getting(watchList))
 	read.reply <- answer(list)
 	for range all[1:] {

@@ -71,6 +71,9 @@ type Budget struct {
 // New returns a budget of which nothing is used.
 func New(cfg Config) *Budget { return &Budget{cfg: cfg, nextExpiry: never} }
 
+// Limit is the present limit.
+func (b *Budget) Limit() int { return b.cfg.Limit }
+
 // Used is the number of units that all claims hold.
 func (b *Budget) Used() int { return b.used }
 

@@ -15,6 +15,12 @@ func Watch(ctx context.Context, c net.Conn) context.Context { return context.Wit
 
 // Happened asks the system about the connection of a context, if it has one.
 func Happened(ctx context.Context) bool {
-	c, ok := ctx.Value(key{}).(syscall.Conn)
-	return ok && hungUp(c)
+	c, _ := ctx.Value(key{}).(net.Conn)
+	return Of(c)
+}
+
+// Of asks the system about a connection.
+func Of(c net.Conn) bool {
+	socket, ok := c.(syscall.Conn)
+	return ok && hungUp(socket)
 }

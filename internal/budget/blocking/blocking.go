@@ -138,6 +138,13 @@ func (b *Budget) Delay() time.Duration {
 	return b.core.Delay(b.lock())
 }
 
+// Limit is [budget.Budget.Limit].
+func (b *Budget) Limit() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.core.Limit()
+}
+
 // Used is [budget.Budget.Used].
 func (b *Budget) Used() int {
 	b.mu.Lock()

@@ -1,0 +1,116 @@
+package admission
+
+import (
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"concord/internal/budget"
+	"concord/wire"
+)
+
+const (
+	// bodyMemory bounds the bytes of large bodies, unless minBodies of the largest size need more.
+	bodyMemory, minBodies = 64 << 20, 32
+	// uploadLease is how long a body keeps its write's slot while it is read.
+	uploadLease = 25 * time.Millisecond
+	// A body may be evicted if its upload lags by more than maxUploadLag, or another datacenter has not responded to its
+	// write within maxRemoteWait.
+	maxUploadLag, maxRemoteWait = time.Second, 2 * time.Second
+)
+
+// ReadBody admits the rest of a large body, which has at most size bytes in all. It calls read, which returns how many
+// bytes the body then takes. These are charged until Release. The result is a refusal, or nil.
+//
+// The body first takes the slot that its write will need, so that a flood of fast clients stays in their sockets.
+func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Destination, size int, source io.Reader,
+	read func(io.Reader) (size int)) *wire.Response {
+	if r.body != nil { // it is read again, from memory
+		read(source)
+		return nil
+	}
+	w := writer{limits: l, budget: &l.largeWrites[to], client: from.Client, unread: true, clock: r.clock, delayed: r.delayed}
+	s, b := newSlot(w.budget.Budget, &from, uploadLease), &body{limits: l, client: from.Client, source: source}
+	b.Caller, b.Holder = from.name(), b
+	r.slot.release()
+	r.slot, r.body = s, b
+	err := w.acquire(ctx, s.of, &s.Claim, WriteCost+size)
+	if err == nil {
+		err = w.acquire(ctx, l.Bodies, &b.Claim, size)
+	}
+	if err != nil {
+		r.Release()
+		return refusal(err)
+	}
+	waited := w.clock.elapsed()
+	if size = read(b); !l.Bodies.Renew(&b.Claim, size, 0) {
+		return refusal(errOverloaded)
+	}
+	s.of.Renew(&s.Claim, WriteCost+size, shortLease)
+	// The upload is the client's own time.
+	r.clock, r.delayed = clock{time.Now().Add(-waited), w.clock.healthy}, w.delayed
+	return nil
+}
+
+// body is the memory of a large body. It is a budget.Holder.
+type body struct {
+	budget.Claim
+	limits *Limits
+	client Client
+	source io.Reader
+	lag    time.Duration
+
+	mu       sync.Mutex
+	deadline time.Time // of the present wait for the client or another datacenter; zero: there is none
+	abandon  func()    // ends the wait for the datacenter
+}
+
+func (b *body) await(deadline time.Time, abandon func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.deadline, b.abandon = deadline, abandon
+}
+
+func (b *body) Read(p []byte) (int, error) {
+	begun := time.Now()
+	b.await(begun.Add(maxUploadLag-b.lag), nil)
+	defer b.await(time.Time{}, nil)
+	// A read of chunks may not return until it is full, and its progress would be unseen for too long.
+	n, err := b.source.Read(p[:min(len(p), minRate)])
+	b.lag = AddLag(b.lag, time.Since(begun), n)
+	return n, err
+}
+
+// sendRemote sends the body's write to another datacenter.
+func (b *body) sendRemote(ctx context.Context, servers Servers, req *wire.Request) *wire.Response {
+	sending, cancel := context.WithCancel(ctx)
+	defer cancel()
+	b.await(time.Now().Add(maxRemoteWait), cancel)
+	defer b.await(time.Time{}, nil)
+	resp := servers.Do(sending, req)
+	if !served(resp.Code) && sending.Err() != nil && ctx.Err() == nil {
+		return &wire.Response{Code: wire.Unknown, Err: "the outcome of the write is unknown: " +
+			"its datacenter has not responded, and this agent needs the memory for other requests"}
+	}
+	return resp
+}
+
+func (b *body) Stalled() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.deadline.IsZero() {
+		return readerStalled(b.client)
+	}
+	return time.Since(b.deadline)
+}
+
+func (b *body) Evict() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.abandon != nil {
+		b.abandon()
+	} else if b.client != nil {
+		b.client.Disconnect()
+	}
+}

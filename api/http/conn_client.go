@@ -1,0 +1,98 @@
+package httpapi
+
+import (
+	"time"
+
+	"concord/api/admission"
+	"concord/internal/hangup"
+)
+
+// This file shows a connection to the agent's limits. The unexported methods accept a nil connection.
+
+func (c *conn) client() admission.Client {
+	if c == nil {
+		return nil
+	}
+	return c
+}
+
+// caller is for what is charged to the connection, and not to one request.
+func (c *conn) caller() admission.Caller {
+	if c == nil {
+		return admission.Caller{}
+	}
+	return admission.Caller{Agent: c.of.agent, Address: c.host, Client: c}
+}
+
+// Lag implements admission.Client.
+func (c *conn) Lag() time.Duration { return time.Duration(c.lag.Load()) + c.lateFor() }
+
+// Disconnect implements admission.Client. net/http notices, and ends the request.
+func (c *conn) Disconnect() { _ = c.Conn.Close() }
+
+// Queued implements admission.Client.
+func (c *conn) Queued() (end func()) {
+	resume := c.pauseDeadline()
+	c.queued.Add(1)
+	return func() {
+		c.queued.Add(-1)
+		resume()
+	}
+}
+
+// Gone implements admission.Client. If a body fills the socket, the client's FIN is stuck behind it, and only a write
+// reveals that it has closed.
+func (c *conn) Gone(unread time.Duration) bool {
+	return hangup.Of(c.Conn) || c.ahead.probe(unread) != nil || hangup.Of(c.Conn)
+}
+
+// abandoned reports whether the connection has a queued write whose client has hung up.
+func (c *conn) abandoned() bool { return c.queued.Load() > 0 && hangup.Of(c.Conn) }
+
+// pauseDeadline stops the clock of a client that has yet to send its body, while the server does not read.
+func (c *conn) pauseDeadline() (resume func()) {
+	if c == nil {
+		return func() {}
+	}
+	since, begun := c.lateSince.Swap(0), clock()
+	return func() {
+		if since != 0 {
+			c.lateSince.CompareAndSwap(0, since+int64(clock()-begun))
+		}
+	}
+}
+
+// startEncoding makes the rest of a large response wait for an encoder slot, until stopEncoding.
+func (c *conn) startEncoding() {
+	if c != nil && c.encoder.Load() == nil {
+		c.ahead.take(0) // a write by another goroutine would give this one's slot back
+		c.encoder.Store(c.of.limits.StartEncoding(c.caller()))
+	}
+}
+
+func (c *conn) stopEncoding() {
+	if c == nil {
+		return
+	}
+	if e := c.encoder.Swap(nil); e != nil {
+		e.Stop()
+	}
+}
+
+// pauseEncoding gives back the slot, if the connection has one, before a wait for its client or for a server.
+func (c *conn) pauseEncoding() (paused *admission.Encoder) {
+	if c == nil {
+		return nil
+	}
+	if paused = c.encoder.Swap(nil); paused != nil {
+		paused.Pause()
+	}
+	return paused
+}
+
+func (c *conn) resumeEncoding(paused *admission.Encoder) {
+	if paused != nil {
+		paused.Resume()
+		c.encoder.Store(paused)
+	}
+}
