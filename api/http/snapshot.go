@@ -58,6 +58,7 @@ func restoreSnapshot(q *request) (any, error) {
 	} else if now := clock(); q.conn != nil { // a short one, whose client would count as late while the restore runs
 		q.r.Body = &body{ReadCloser: q.r.Body, c: q.conn, due: now, left: now}
 	}
+	q.release() // this stops the clock of the timeouts, because the upload may take any time
 	state, err := archive.LoadFor(q.r.Context(), q, q.r.Body, q.s.cfg.TempDir)
 	if err != nil {
 		return nil, archiveFailure(err)
