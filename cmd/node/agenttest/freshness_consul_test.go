@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"maps"
 	"net"
@@ -44,15 +45,20 @@ var consulQueries = map[changeKind]struct {
 type consulCaller struct {
 	host     *Agent
 	servers  []*Agent
+	tls      *tls.Config // nil: none
 	failures atomic.Int64
 }
 
 // The first byte of a connection selects its protocol.
-const consulRPCByte, consulGRPCByte = 0, 8
+const consulRPCByte, consulTLSByte, consulGRPCByte = 0, 3, 8
 
 func (c *consulCaller) dial(ctx context.Context, protocol byte) (net.Conn, error) {
 	server := c.servers[int(c.failures.Load())%len(c.servers)]
 	conn, err := c.host.Host.Dial(ctx, "tcp", server.rpcAddr(), network.Options{})
+	if err == nil && c.tls != nil {
+		_, err = conn.Write([]byte{consulTLSByte})
+		conn = tls.Client(conn, c.tls)
+	}
 	if err == nil {
 		_, err = conn.Write([]byte{protocol})
 	}

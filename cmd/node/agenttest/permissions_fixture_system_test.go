@@ -10,11 +10,11 @@ import (
 )
 
 // newRouteFixture fills a production-like federation. role is the agent of dc1 to call: "server" or "client".
-func newRouteFixture(w *World, role string) *routeFixture {
+func newRouteFixture(w *World, role string, serverConfig ...string) *routeFixture {
 	metrics := serveHTTP(w, func(out http.ResponseWriter, _ *http.Request) { fmt.Fprint(out, "some metrics") })
 	p := startProduction(w, fmt.Sprintf(`encrypt = %q
 		acl { enable_key_list_policy = true }, ui_config { metrics_proxy { base_url = %q } }`,
-		routecalls.GossipKey, metrics))
+		routecalls.GossipKey, metrics), serverConfig...)
 	server, partner := p.primary.Servers[0], p.peer.Servers[0]
 	agents := map[string]*Agent{"server": server, "client": p.primary.Clients[0], "secondary": p.secondary.Clients[0]}
 	f := &routeFixture{w: w, agent: agents[role], others: agents, tokens: map[string]string{}}

@@ -23,8 +23,9 @@ const (
 )
 
 // startProduction adds a configuration to that of each agent, and waits until the clusters reach each other.
-func startProduction(w *World, config string) *production {
-	p := &production{primary: startGuarded(w, "dc1", nil, config), peer: startGuarded(w, "partner", nil, config)}
+func startProduction(w *World, config string, serverConfig ...string) *production {
+	p := &production{primary: startGuarded(w, "dc1", nil, config, serverConfig...),
+		peer: startGuarded(w, "partner", nil, config)}
 	p.secondary = startGuarded(w, "dc2", p.primary, config)
 	server, partner := p.primary.Servers[0], p.peer.Servers[0]
 	partner.run("peering", "establish", "-name=dc1", "-peering-token="+server.peeringToken("partner"))
@@ -37,7 +38,7 @@ func startProduction(w *World, config string) *production {
 }
 
 // startGuarded starts a server and a client agent, each with a local token that has only the identity of its node.
-func startGuarded(w *World, name string, primary *Cluster, config string) *Cluster {
+func startGuarded(w *World, name string, primary *Cluster, config string, serverConfig ...string) *Cluster {
 	tokens := fmt.Sprintf("tokens { initial_management = %q }", RootToken)
 	if primary != nil {
 		tokens = fmt.Sprintf("enable_token_replication = true, tokens { replication = %q }",
@@ -50,6 +51,7 @@ func startGuarded(w *World, name string, primary *Cluster, config string) *Clust
 	server, client := c.Servers[0], c.Clients[0]
 	server.Name, client.Name = name+"-server", name+"-client"
 	server.Token, client.Token = RootToken, RootToken
+	server.Config = append(server.Config, serverConfig...)
 	server.Start().awaitText("/v1/acl/tokens", "global-management", true)
 	if primary == nil {
 		server.tokenWith("discovery", discoveryRules, anonymousToken)
