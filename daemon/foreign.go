@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"concord/api/admission"
 	httpapi "concord/api/http"
 	"concord/gossip"
 	"concord/node"
@@ -138,6 +139,8 @@ func (h host) HearsLeader(ctx context.Context) bool {
 }
 
 func (h host) NewRelay() *httpapi.Relay { return httpapi.NewRelay(h.httpConfig(), h.Agent, h.log) }
+
+func (h host) Budgets() *admission.ConsulAgents { return h.budgets.ConsulAgents }
 
 func (h host) Dialer() network.Dialer { return h.dialer() }
 

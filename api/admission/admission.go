@@ -25,12 +25,14 @@ type Config struct {
 	MaxBody int
 }
 
-// Limits are the budgets of one agent. Only tests use the exported ones directly.
+// Limits are the budgets of one agent. Only tests use the first four directly.
 type Limits struct {
 	Bodies    *blocking.Budget // bytes of large request bodies
 	Responses *blocking.Budget // bytes of large responses
 	Pages     *blocking.Budget // pages of lists on their way from a server
 	Encoders  *blocking.Budget // large responses that are being encoded
+
+	ConsulAgents *ConsulAgents
 
 	smallWrites, largeWrites [destinations]writeBudget
 	reads                    readBudget
@@ -54,6 +56,8 @@ func New(cfg Config) *Limits {
 		Encoders:  of(max(1, processors/2)),
 		reads:     readBudget{Budget: of(readsAtOnce * processors), base: readsAtOnce * processors, idle: processorsIdle},
 		responses: responses{values: map[uintptr]*sharedValue{}, sizes: map[question]int{}},
+
+		ConsulAgents: newConsulAgents(),
 
 		origin:      time.Now(),
 		holdTimeout: cfg.HoldTimeout,

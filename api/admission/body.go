@@ -32,7 +32,7 @@ func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Desti
 	}
 	w := writer{limits: l, budget: &l.largeWrites[to], client: from.Client, unread: true, clock: r.clock, delayed: r.delayed}
 	s, b := newSlot(w.budget.Budget, &from, uploadLease), &body{limits: l, client: from.Client, source: source}
-	b.Caller, b.Holder = from.name(), b
+	b.Caller, b.Holder = from.Name(), b
 	r.slot.release()
 	r.slot, r.body = s, b
 	err := w.acquire(ctx, s.of, &s.Claim, WriteCost+size)

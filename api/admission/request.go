@@ -16,7 +16,8 @@ type Caller struct {
 	Client                Client // nil: the request has no connection of its own
 }
 
-func (c *Caller) name() fair.Caller { return fair.Caller{c.Agent, c.Address, c.Token, c.Datacenter} }
+// Name is the caller in a fair queue.
+func (c *Caller) Name() fair.Caller { return fair.Caller{c.Agent, c.Address, c.Token, c.Datacenter} }
 
 // Client is the connection of a request. Any goroutine may call Lag and Disconnect.
 type Client interface {
@@ -84,7 +85,7 @@ var slots = sync.Pool{New: func() any { return new(slot) }}
 
 func newSlot(of *blocking.Budget, from *Caller, lease time.Duration) *slot {
 	s := slots.Get().(*slot)
-	s.of, s.Caller, s.Lease = of, from.name(), lease
+	s.of, s.Caller, s.Lease = of, from.Name(), lease
 	return s
 }
 

@@ -53,7 +53,7 @@ type reference struct {
 
 func (l *Limits) newValue(from *Caller) *sharedValue {
 	v := &sharedValue{limits: l, readers: map[*reference]struct{}{}}
-	v.Caller, v.Holder = from.name(), v
+	v.Caller, v.Holder = from.Name(), v
 	return v
 }
 

@@ -100,12 +100,13 @@ func (c clock) elapsed() time.Duration {
 
 func (l *Limits) write(ctx context.Context, r *Request, from *Caller, servers Servers,
 	req *wire.Request) (resp *wire.Response) {
-	to, lease, cost := ToServers, WriteLease, WriteCost+len(req.Command)
+	to, cost := ToServers, WriteCost+len(req.Command)
 	if req.Datacenter != "" || req.Asked != nil && catalog.HomeOf(req.Asked) != catalog.HomeHere {
-		to, lease = ToRemote, shortLease
+		to = ToRemote
 	}
+	large, lease := ClassifyWrite(to, len(req.Command))
 	w := writer{limits: l, budget: &l.smallWrites[to], client: from.Client, clock: r.clock, delayed: r.delayed}
-	if len(req.Command) > LargeBody {
+	if large {
 		w.budget = &l.largeWrites[to]
 	}
 	s := r.takeSlot(w.budget.Budget, from, lease)

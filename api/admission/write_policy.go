@@ -24,6 +24,14 @@ const (
 	failurePoll = 500 * time.Millisecond
 )
 
+// ClassifyWrite says which of its destination's two budgets a command of a size takes, and for how long.
+func ClassifyWrite(to Destination, size int) (large bool, lease time.Duration) {
+	if lease = shortLease; to == ToServers {
+		lease = WriteLease
+	}
+	return size > LargeBody, lease
+}
+
 // Outcomes has the times of the last success and the last failure among the requests of one budget. They tell a long
 // queue from an outage.
 type Outcomes struct{ succeeded, failed time.Duration }

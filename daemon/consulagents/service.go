@@ -6,7 +6,6 @@ import (
 	"concord/daemon/consulagents/pool"
 	"concord/daemon/consulagents/redirect"
 	"concord/daemon/consulagents/rpc"
-	"concord/daemon/consulagents/storm"
 	"concord/daemon/consulagents/subscribe"
 )
 
@@ -22,8 +21,8 @@ type service struct {
 
 func openService(a Agent) (*service, error) {
 	calls := rpc.Config{Relay: a.NewRelay(), Certs: a.Certs(), Log: a.Logger(), Guests: a.Enrolls(), Signer: a,
-		HandshakeTimeout: a.HandshakeTimeout(), Order: storm.New(storm.Reads, storm.Writes), Redirects: redirect.New()}
-	streams := subscribe.New(a, calls.Relay, calls.Order, calls.Redirects, a.Logger())
+		HandshakeTimeout: a.HandshakeTimeout(), Budgets: a.Budgets(), Redirects: redirect.New()}
+	streams := subscribe.New(a, calls.Relay, calls.Budgets, calls.Redirects, a.Logger())
 	calls.GRPC = streams.Serve
 	s := &service{calls: rpc.New(calls), redirects: calls.Redirects}
 	s.ctx, s.close = context.WithCancel(a.Context())

@@ -5,7 +5,7 @@
 // sleeps instead, and only a few of them are runnable.
 //
 // A semaphore around the work would do that too, but long or blocked work would keep others out. A turnstile holds
-// nothing while the work is done. Work that mostly waits needs a [Queue] as well.
+// nothing while the work is done. Work that mostly waits needs a budget (internal/budget) as well.
 package turnstile
 
 import "runtime"

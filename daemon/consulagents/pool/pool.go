@@ -15,8 +15,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"concord/api/admission"
 	"concord/daemon/consulagents/redirect"
-	"concord/daemon/consulagents/room"
 	"concord/internal/loglimit"
 	"concord/internal/sleep"
 	"concord/node"
@@ -30,6 +30,8 @@ import (
 type Server interface {
 	Logger() hclog.Logger
 	Certs() *certs.Store
+	// Budgets are the part of the agent's limits that is for Consul's agents.
+	Budgets() *admission.ConsulAgents
 	// Call runs f on the node's loop.
 	Call(ctx context.Context, f func(*node.Node)) error
 	// StateAge is for how long the server's state may have been missing a commit.
@@ -69,7 +71,6 @@ type Pool struct {
 	search  signal // there is a reason to look for the pool at once
 	resync  atomic.Bool
 	events  seenEvents
-	room    *room.Room // for what streams have sent
 
 	redirects    *redirect.Table
 	cutOff       atomic.Bool // this server's state is old, and it hears no leader
@@ -113,8 +114,6 @@ func isGone(m swim.Member) bool { return !m.State.IsLive() }
 const (
 	// maxTasks bounds the tasks of the node that wait.
 	maxTasks = 1024
-	// allStreams bounds the bytes of all open streams. memberlist reads up to 20 MiB before it checks the key.
-	allStreams = 64 << 20
 	// gather is how long news of members waits for more.
 	gather = 50 * time.Millisecond
 	// refresh is the time between two looks without news. Serf has none for a member that begins to leave.
@@ -127,7 +126,7 @@ const (
 func Open(ctx context.Context, s Server, redirects *redirect.Table) (*Pool, error) {
 	p := &Pool{server: s, log: loglimit.New(s.Logger()), tasks: make(chan node.ForeignTask, maxTasks),
 		changed: make(signal, 1), search: make(signal, 1), hints: map[netip.AddrPort]bool{},
-		strangers: map[netip.AddrPort]peer{}, room: room.New(allStreams), joining: make(chan struct{}, 1)}
+		strangers: map[netip.AddrPort]peer{}, joining: make(chan struct{}, 1)}
 	p.ctx, p.cancel = context.WithCancel(ctx)
 	p.view.Store(&view{stale: make(chan struct{})})
 	p.redirects = redirects
@@ -208,8 +207,8 @@ func (p *Pool) Stream(c net.Conn) {
 	if m.ring != nil && !p.cfg.LAN.AcceptPlaintext {
 		screen = func(c net.Conn) (net.Conn, error) { return c, nil }
 	}
-	share := p.room.Enter(c)
-	if err := cmp.Or(m.port.stream(share.Metered(c, room.All), screen), share.Close()); err != nil {
+	memory := admission.NewConnMemory(p.server.Budgets().GossipMemory, c)
+	if err := cmp.Or(m.port.stream(memory.Metered(c, admission.AllBytes), screen), memory.Close()); err != nil {
 		p.log.Warn("agent.consul_agents: refused a gossip connection", "from", c.RemoteAddr().String(), "error", err)
 	}
 }

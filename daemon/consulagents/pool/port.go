@@ -3,7 +3,6 @@ package pool
 import (
 	"bytes"
 	"context"
-	"errors"
 	"net"
 	"net/netip"
 	"time"
@@ -11,12 +10,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-const (
-	// maxPackets bounds the datagrams that wait for memberlist, maxStreams the connections that it serves.
-	maxPackets, maxStreams = 1024, 128
-	// streamWait is how long a connection waits for its turn.
-	streamWait = 5 * time.Second
-)
+// maxPackets bounds the datagrams that wait for memberlist.
+const maxPackets = 1024
 
 // port is memberlist's share of the port of LAN gossip.
 type port struct {
@@ -24,14 +19,13 @@ type port struct {
 	server  Server
 	packets chan *memberlist.Packet
 	streams chan net.Conn
-	turns   chan struct{}
 	ctx     context.Context // ends with Shutdown
 	cancel  context.CancelFunc
 }
 
 func newPort(addr netip.AddrPort, server Server) *port {
 	p := &port{addr: addr, server: server, packets: make(chan *memberlist.Packet, maxPackets),
-		streams: make(chan net.Conn), turns: make(chan struct{}, maxStreams)}
+		streams: make(chan net.Conn)}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -47,14 +41,12 @@ func (p *port) packet(datagram []byte, from netip.AddrPort) {
 
 // stream returns when memberlist has closed the connection, which it does within its TCPTimeout.
 func (p *port) stream(c net.Conn, screen func(net.Conn) (net.Conn, error)) error {
-	select {
-	case p.turns <- struct{}{}:
-		defer func() { <-p.turns }()
-	case <-time.After(streamWait):
-		return errors.New("too many open connections")
-	}
-	c, err := screen(c)
+	release, err := p.server.Budgets().AdmitGossip(p.ctx, c.RemoteAddr())
 	if err != nil {
+		return err
+	}
+	defer release()
+	if c, err = screen(c); err != nil {
 		return err
 	}
 	ctx, closed := context.WithCancel(p.ctx)

@@ -79,17 +79,20 @@ func (p *Pool) scout(addr netip.AddrPort) report {
 	return p.send(&scout{dialer: p.server.Dialer()}, addr)
 }
 
+// screenTimeout is how long a stream may take to arrive, and then to take its response.
+const screenTimeout = 5 * time.Second
+
 // screen lets a scout read a stream first, and returns it as it came. If gossip needs no key, a stranger could
 // otherwise send a list of members that ends the process: memberlist reads it on a goroutine of its own.
 func (p *Pool) screen(c net.Conn) (net.Conn, error) {
 	var read bytes.Buffer
-	c.SetDeadline(time.Now().Add(streamWait))
+	c.SetDeadline(time.Now().Add(screenTimeout))
 	in := io.TeeReader(io.LimitReader(c, int64(p.cfg.LAN.Swim.MaxState)), &read)
 	r := p.send(&scout{conn: redirected{c, in, io.Discard}}, p.cfg.LAN.Swim.Addr)
 	if errors.Is(r.err, errMalformed) {
 		return nil, r.err
 	}
-	c.SetDeadline(time.Now().Add(streamWait))
+	c.SetDeadline(time.Now().Add(screenTimeout))
 	return redirected{c, &read, c}, nil // memberlist reads one message, and no more than the scout has
 }
 

@@ -64,7 +64,7 @@ func (st *stream) answer(r *request) {
 	var reply any
 	err := c.begin(st, &h)
 	if err == nil {
-		reply, err = c.inTurn(h.ServiceMethod)
+		reply, err = c.admitAndRun(h.ServiceMethod)
 	}
 	if c.unwatch != nil && redirect.Interrupted(c.Context()) {
 		reply, err = nil, redirect.Err
@@ -119,7 +119,7 @@ func (c *call) run(name string) (reply any, err error) {
 	}
 	r.calls().Add(1)
 	if reply, err = r.do(c); err == nil && slices.Contains(provingWrites, name) {
-		c.peer.share.Move(c.server.writers)
+		c.peer.memory.MoveTo(c.server.cfg.Budgets.WriterMemory)
 	}
 	return reply, err
 }
@@ -127,7 +127,7 @@ func (c *call) run(name string) (reply any, err error) {
 // provingWrites succeed only with a permission to write. Whoever has that can fill the memory anyway.
 var provingWrites = []string{"KVS.Apply", "Catalog.Register", "Coordinate.Update"}
 
-// decode reads the arguments. A call that waits then keeps no buffer, but a large one keeps its room.
+// decode reads the arguments. A call that waits then keeps no buffer, but a large one is still charged.
 func (c *call) decode(to any) error {
 	if err := codec.Decode(c.args, to); err != nil {
 		return badArguments(err)

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"concord/daemon/consulagents/room"
 )
 
 // Methods are the names in the table that agents with a certificate may call.
@@ -21,13 +19,13 @@ func GuestMethods() []string {
 // SetPatience is for a server that does not serve yet.
 func (s *Server) SetPatience(d time.Duration) { s.patience = d }
 
-// Idle tells that the server has no stream, and that no request has room.
+// Idle tells that the server has no stream, and that no request is charged.
 func (s *Server) Idle() bool {
-	return s.room.Taken()+s.writers.Taken() == 0 && s.streams.Load() == 0
+	return s.cfg.Budgets.RPCMemory.Used()+s.cfg.Budgets.WriterMemory.Used() == 0 && s.streams.Load() == 0
 }
 
-// SetRoom bounds the bytes of all requests.
-func (s *Server) SetRoom(n int) { s.room = room.New(n) }
+// SetMemory bounds the bytes of all requests.
+func (s *Server) SetMemory(n int) { s.cfg.Budgets.RPCMemory.SetLimit(n) }
 
 // SetOwnStreams bounds the streams of each connection.
 func (s *Server) SetOwnStreams(n int) { s.ownStreams = n }

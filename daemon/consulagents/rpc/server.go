@@ -15,10 +15,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/yamux"
 
+	"concord/api/admission"
 	httpapi "concord/api/http"
 	"concord/daemon/consulagents/redirect"
-	"concord/daemon/consulagents/room"
-	"concord/daemon/consulagents/storm"
 	"concord/internal/loglimit"
 	"concord/transport"
 )
@@ -54,8 +53,8 @@ type Config struct {
 	Relay *httpapi.Relay
 	Certs Certificates
 	Log   hclog.Logger
-	// Order has the queues for anti-entropy.
-	Order *storm.Order
+	// Budgets bound the memory of requests, and the calls of anti-entropy.
+	Budgets *admission.ConsulAgents
 	// Redirects has the agents that should use another server.
 	Redirects *redirect.Table
 	// HandshakeTimeout is limits.rpc_handshake_timeout.
@@ -75,8 +74,6 @@ type Server struct {
 	patience   time.Duration
 	ownStreams int
 	streams    atomic.Int64
-	room       *room.Room // for the bytes of requests
-	writers    *room.Room // takes its place for a connection on which a write has succeeded
 	habits     habits
 	turnstiles turnstiles
 	denial     atomic.Pointer[denial]
@@ -85,15 +82,15 @@ type Server struct {
 // New returns a server.
 func New(cfg Config) *Server {
 	return &Server{cfg: cfg, log: loglimit.New(cfg.Log), patience: patience, ownStreams: maxOwnStreams,
-		room: room.New(allRequests), writers: room.New(allWrites), turnstiles: newTurnstiles()}
+		turnstiles: newTurnstiles()}
 }
 
 // peer is the agent at the other end of a connection.
 type peer struct {
-	conn  net.Conn
-	node  string // that its certificate names, as NAME.DATACENTER; empty: none
-	guest bool
-	share *room.Share // has the bytes of its requests
+	conn   net.Conn
+	node   string // that its certificate names, as NAME.DATACENTER; empty: none
+	guest  bool
+	memory *admission.ConnMemory
 
 	series series
 }
@@ -101,12 +98,12 @@ type peer struct {
 // Serve serves a connection from its first byte on, and closes it. Calls under way end with it.
 func (s *Server) Serve(c net.Conn) {
 	defer c.Close()
-	p := &peer{conn: c, share: s.room.Enter(c)}
+	p := &peer{conn: c, memory: admission.NewConnMemory(s.cfg.Budgets.RPCMemory, c)}
 	kind, err := s.greet(p)
 	if err == nil {
 		err = s.serve(p, kind)
 	}
-	s.refused(p, cmp.Or(p.share.Close(), err))
+	s.refused(p, cmp.Or(p.memory.Close(), err))
 }
 
 // refused tells the operator why a connection ends, unless the agent has ended it.
@@ -176,10 +173,10 @@ func (s *Server) serve(p *peer, kind byte) error {
 	case kind == manyStreams:
 		return s.serveStreams(p)
 	case kind == oneStream && p.guest:
-		return s.serveStream(p, p.share.Metered(&watched{p.conn, s.patience, s.patience}, room.All))
+		return s.serveStream(p, p.memory.Metered(&watched{p.conn, s.patience, s.patience}, admission.AllBytes))
 	case kind == oneStream:
 		idle := s.cfg.Relay.Config().MaxWait + silence
-		return s.serveStream(p, p.share.Metered(&watched{p.conn, idle, s.patience}, room.All))
+		return s.serveStream(p, p.memory.Metered(&watched{p.conn, idle, s.patience}, admission.AllBytes))
 	case kind == snapshot:
 		return s.serveSnapshot(p)
 	case kind == grpc && s.cfg.GRPC != nil:
@@ -198,7 +195,7 @@ func (s *Server) serveStreams(p *peer) error {
 	cfg := yamux.DefaultConfig()
 	cfg.EnableKeepAlive, cfg.LogOutput = false, io.Discard
 	cfg.ConnectionWriteTimeout, cfg.StreamCloseTimeout = s.patience, s.patience
-	metered := p.share.Metered(&watched{p.conn, silence, s.patience}, new(payloads).count)
+	metered := p.memory.Metered(&watched{p.conn, silence, s.patience}, new(payloads).count)
 	session, err := yamux.Server(&framed{Conn: metered}, cfg)
 	if err != nil {
 		return err

@@ -20,11 +20,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/vmihailenco/msgpack/v5"
 
+	"concord/api/admission"
 	httpapi "concord/api/http"
 	"concord/ca"
 	"concord/daemon/consulagents/rpc"
 	"concord/daemon/consulagents/rpc/codec"
-	"concord/daemon/consulagents/storm"
 	"concord/internal/testcluster"
 	"concord/transport/certs"
 )
@@ -105,7 +105,7 @@ func bare(t testing.TB, s *site, cfg rpc.Config) (*rpc.Server, *logText) {
 	cfg.Relay = httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, s.agent, cfg.Log)
 	none, err := certs.Open(certs.Config{Datacenter: "dc1", Domain: "consul"})
 	require.NoError(t, err)
-	cfg.Certs, cfg.Order = none, cmp.Or(cfg.Order, storm.New(storm.Reads, storm.Writes))
+	cfg.Certs, cfg.Budgets = none, cmp.Or(cfg.Budgets, admission.New(admission.Config{}).ConsulAgents)
 	return rpc.New(cfg), log
 }
 
@@ -210,7 +210,7 @@ func TestACallEndsWithItsStream(t *testing.T) {
 	c, _ := piped(t, server, 4)
 	session := streams(t, c)
 	l := openLine(t, session)
-	// A large request has room until its call ends.
+	// A large request is charged until its call ends.
 	require.NoError(t, l.send("KVS.Get", obj{"Key": "a", "MinQueryIndex": 1 << 40, "Filler": make([]byte, 128<<10)}))
 	testcluster.Eventually(t, "the call", func() string { return lacking(fmt.Sprint(server.Idle()), "false") })
 	require.NoError(t, l.Close())

@@ -23,10 +23,6 @@ const (
 	streamCost   = 8 << 10 // what a stream counts for before its first request, and while it reads one
 	guestRequest = 64 << 10
 	maxRequest   = catalog.MaxCommandSize
-	allRequests  = 8 * maxRequest
-	// allWrites is for the connections of writers. An agent may send 256 KiB of each request in a burst before the rest of
-	// any, and yamux has no smaller window. So all these parts have to fit.
-	allWrites = 64 * maxRequest
 )
 
 // header stands before the arguments of a call, and before its reply.
@@ -61,10 +57,10 @@ func (s *Server) serveStream(p *peer, conn net.Conn) error {
 	defer conn.Close()
 	defer cancel()
 	st := &stream{s: s, peer: p, conn: conn, ctx: ctx}
-	p.share.Add(streamCost)
+	p.memory.Add(streamCost)
 	for unused := streamCost; ; unused = 0 {
 		_, err := io.ReadFull(conn, st.first[:])
-		if p.share.Add(-unused); err != nil {
+		if p.memory.Add(-unused); err != nil {
 			return nil
 		}
 		if st.asked.Swap(true) {
@@ -72,9 +68,9 @@ func (s *Server) serveStream(p *peer, conn net.Conn) error {
 		}
 		st.calls.Wait() // an answer may be complete for the agent, and not yet for its writer
 		r := requests.Get().(*request)
-		p.share.Add(smallRequest + streamCost)
+		p.memory.Add(smallRequest + streamCost)
 		err = st.read(r)
-		if p.share.Add(-streamCost); err != nil {
+		if p.memory.Add(-streamCost); err != nil {
 			p.free(r)
 			if errors.Is(err, io.EOF) || errors.Is(err, yamux.ErrConnectionReset) {
 				return nil
@@ -93,9 +89,9 @@ type request struct {
 
 var requests = sync.Pool{New: func() any { return new(request) }}
 
-// free gives back the room for the bytes of a request, and for its small buffer.
+// free releases the bytes of a request, and its small buffer.
 func (p *peer) free(r *request) {
-	p.share.Add(-len(r.p) - smallRequest)
+	p.memory.Add(-len(r.p) - smallRequest)
 	r.p = nil
 	requests.Put(r)
 }

@@ -1,13 +1,9 @@
 package subscribe
 
-import (
-	"time"
+import "time"
 
-	"concord/daemon/consulagents/room"
-)
-
-// SetRoom is for before the first connection.
-func (s *Server) SetRoom(n int) { s.room = room.New(n) }
+// SetMemory is for before the first connection.
+func (s *Server) SetMemory(n int) { s.budgets.GRPCMemory.SetLimit(n) }
 
 // SetStallTime is for before the first connection.
 func (s *Server) SetStallTime(d time.Duration) { s.stall = d }

@@ -121,7 +121,7 @@ func (f *feed) begin(by wire.Origin) {
 	f.stop, f.hurry = stop, hurry
 	f.of.running.Go(func() {
 		if f.datacenter == "" {
-			f.ticket = f.of.s.order.Resume(patient)
+			f.ticket = f.of.s.budgets.AwaitSyncs(patient)
 		}
 		f.follow(ctx)
 	})
@@ -247,15 +247,15 @@ func (f *feed) ask(ctx context.Context, last *state, wait time.Duration) (_ *wir
 	return f.of.s.read(ctx, f.asker, wire.Read{Query: read.Query}), asked
 }
 
-// readStale returns nil if ctx ends before its turn. After a restart all feeds begin at once. Without the queue they
+// readStale returns nil if ctx ends in the queue. After a restart all feeds begin at once. Without the queue they
 // would all wait for the log to be replayed, or be forwarded to the leader.
 func (f *feed) readStale(ctx context.Context, read wire.Read, first bool) *wire.Response {
 	if first && f.datacenter == "" {
-		done, err := f.of.s.order.Read(ctx, f.ticket)
+		release, err := f.of.s.budgets.AdmitSyncRead(ctx, f.ticket)
 		if err != nil {
 			return nil
 		}
-		defer done()
+		defer release()
 	}
 	return f.of.s.read(ctx, f.asker, read)
 }
@@ -307,7 +307,7 @@ func (f *feed) learn(ctx context.Context, last *state, resp *wire.Response, conf
 // one update, and the delay of an agent's change at most doubles. A new subscriber that needs a newer state ends the
 // rest, and so does a change of permissions.
 func (f *feed) yield(ctx context.Context) {
-	rest := min(f.of.s.order.Backlog(), longestBacklog)
+	rest := min(f.of.s.budgets.SyncDelay(), longestBacklog)
 	if rest == 0 {
 		return
 	}
@@ -355,7 +355,7 @@ func (f *feed) trust(ctx context.Context) (*catalog.Trust, error) {
 	return nil, nil
 }
 
-// hold notes how many bytes the feed has for itself, and tells whether there is room for them.
+// hold notes how many bytes the feed has for itself, and tells whether they fit.
 func (f *feed) hold(size int) bool {
 	grown := size - f.own
 	f.own = size

@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/admission"
 	httpapi "concord/api/http"
 	"concord/catalog"
-	"concord/daemon/consulagents/storm"
 	"concord/internal/sleep"
 	"concord/wire"
 )
@@ -43,11 +43,12 @@ func (c *churning) Do(ctx context.Context, req *wire.Request) *wire.Response {
 // follow returns a function that begins to follow a service. The server makes no progress with writes. One arrives each
 // second, and its agent gives up after some time.
 func (c *churning) follow(t *testing.T, patience time.Duration) func(service string) *feed {
-	log, order := hclog.NewNullLogger(), storm.New(storm.Reads, 0)
+	log, budgets := hclog.NewNullLogger(), admission.New(admission.Config{}).ConsulAgents
+	budgets.SyncWrites.SetLimit(0)
 	write := func() {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
-		_, _ = order.Write(ctx, time.Now())
+		_, _ = budgets.AdmitSyncWrite(ctx, time.Now())
 	}
 	go func() {
 		for again := true; again; again = sleep.For(t.Context(), time.Second) {
@@ -56,7 +57,7 @@ func (c *churning) follow(t *testing.T, patience time.Duration) func(service str
 	}()
 	time.Sleep(time.Minute + changeEvery/2)
 	c.began = time.Now()
-	s := New(c, httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, nil, log), order, nil, log)
+	s := New(c, httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, nil, log), budgets, nil, log)
 	t.Cleanup(s.Close)
 	return func(service string) *feed {
 		f := s.feeds.join(asker{}, subject{service: service}, wire.Origin{})
@@ -110,11 +111,12 @@ func TestFewFeedsBeginAtOnce(t *testing.T) {
 		c := &churning{takes: time.Second}
 		follow := c.follow(t, 0)
 		var all []*feed
-		for i := range 10 * storm.Reads {
+		slots := admission.New(admission.Config{}).ConsulAgents.SyncReads.Limit()
+		for i := range 10 * slots {
 			all = append(all, follow(fmt.Sprint("web", i)))
 		}
 		synctest.Wait()
-		require.EqualValues(t, storm.Reads, c.reads.Load())
+		require.EqualValues(t, slots, c.reads.Load())
 		time.Sleep(10*time.Second + 1)
 		for _, f := range all {
 			require.NotZero(t, f.now.Load().version, "the updates of other feeds do not hold it up")

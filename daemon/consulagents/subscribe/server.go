@@ -22,12 +22,11 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
+	"concord/api/admission"
 	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/daemon/consulagents/pb"
 	"concord/daemon/consulagents/redirect"
-	"concord/daemon/consulagents/room"
-	"concord/daemon/consulagents/storm"
 	"concord/internal/loglimit"
 	"concord/internal/telemetry"
 	"concord/internal/turnstile"
@@ -39,7 +38,6 @@ const (
 	maxStreams    = 128 << 10
 	streamsOfConn = 4096 // an agent has one connection, and a stream for each upstream of each of its proxies
 	maxRequest    = 64 << 10
-	allRequests   = 64 << 20
 	streamCost    = 12 << 10 // what a stream counts for until its request is complete
 	maxHeaders    = 16 << 10
 	callsAtOnce   = 1 // the width of each turnstile, for each processor
@@ -61,25 +59,25 @@ type Agent interface {
 
 // Server answers gRPC on the connections that it is given.
 type Server struct {
-	relay   *httpapi.Relay
-	agent   Agent
-	log     *loglimit.Log
-	grpc    *grpc.Server
-	door    door
-	feeds   feeds
-	streams atomic.Int64
-	stall   time.Duration
-	room    *room.Room
+	relay    *httpapi.Relay
+	agent    Agent
+	log      *loglimit.Log
+	grpc     *grpc.Server
+	listener listener
+	feeds    feeds
+	streams  atomic.Int64
+	stall    time.Duration
 	// All agents subscribe at once when a server comes back, and then all lists are encoded.
 	calls, encodings turnstile.Turnstile
-	order            *storm.Order
+	budgets          *admission.ConsulAgents
 	redirects        *redirect.Table
 }
 
-// New returns a server that works until Close. It shares the order with the calls of anti-entropy.
-func New(agent Agent, relay *httpapi.Relay, order *storm.Order, redirects *redirect.Table, log hclog.Logger) *Server {
-	s := &Server{relay: relay, agent: agent, log: loglimit.New(log), stall: stallTime, room: room.New(allRequests),
-		door: door{conns: make(chan net.Conn), closed: make(chan struct{})}, order: order, redirects: redirects}
+// New returns a server that works until Close.
+func New(agent Agent, relay *httpapi.Relay, budgets *admission.ConsulAgents, redirects *redirect.Table,
+	log hclog.Logger) *Server {
+	s := &Server{relay: relay, agent: agent, log: loglimit.New(log), stall: stallTime, budgets: budgets,
+		listener: listener{conns: make(chan net.Conn), closed: make(chan struct{})}, redirects: redirects}
 	s.feeds.s, s.calls, s.encodings = s, turnstile.New(callsAtOnce), turnstile.New(callsAtOnce)
 	s.grpc = grpc.NewServer(grpc.UnknownServiceHandler(s.handle), grpc.ForceServerCodecV2(codec{}),
 		grpc.MaxConcurrentStreams(streamsOfConn), grpc.MaxRecvMsgSize(maxRequest), grpc.MaxHeaderListSize(maxHeaders),
@@ -87,33 +85,33 @@ func New(agent Agent, relay *httpapi.Relay, order *storm.Order, redirects *redir
 		grpc.ReadBufferSize(0), grpc.SharedWriteBuffer(true), // most connections are idle
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingPause, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: silence}))
-	go s.grpc.Serve(&s.door) // it only fails after Close
+	go s.grpc.Serve(&s.listener) // it only fails after Close
 	return s
 }
 
 // Serve answers a connection whose first byte is read, and returns when it has ended.
 func (s *Server) Serve(raw net.Conn) {
-	c := &conn{ended: make(chan struct{}), share: s.room.Enter(raw)}
-	c.Conn = c.share.Metered(raw, c.unfinished)
+	c := &conn{ended: make(chan struct{}), memory: admission.NewConnMemory(s.budgets.GRPCMemory, raw)}
+	c.Conn = c.memory.Metered(raw, c.unfinished)
 	defer func() {
 		c.Close()
-		if err := c.share.Close(); err != nil {
+		if err := c.memory.Close(); err != nil {
 			s.log.Warn("agent: closed the streams of a Consul agent", "from", raw.RemoteAddr().String(), "error", err)
 		}
 	}()
 	select {
-	case s.door.conns <- c:
-	case <-s.door.closed:
+	case s.listener.conns <- c:
+	case <-s.listener.closed:
 	}
 	select {
 	case <-c.ended:
-	case <-s.door.closed:
+	case <-s.listener.closed:
 	}
 }
 
 // Close ends all connections.
 func (s *Server) Close() {
-	s.door.Close()
+	s.listener.Close()
 	s.grpc.Stop()
 	s.feeds.running.Wait()
 }
@@ -210,8 +208,8 @@ func (s *Server) handle(_ any, stream grpc.ServerStream) (err error) {
 	if err != nil {
 		return err
 	}
-	c.conn.share.Add(len(request))
-	defer c.conn.share.Add(-len(request))
+	c.conn.memory.Add(len(request))
+	defer c.conn.memory.Add(-len(request))
 	s.calls.Pass()
 	return m.answer(s, c, request)
 }
@@ -315,35 +313,35 @@ func failure(resp *wire.Response) error {
 	return status.Error(codes.Unavailable, resp.Err)
 }
 
-// door is the listener through which gRPC gets the connections.
-type door struct {
+// listener hands the connections to gRPC.
+type listener struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-func (d *door) Accept() (net.Conn, error) {
+func (l *listener) Accept() (net.Conn, error) {
 	select {
-	case c := <-d.conns:
+	case c := <-l.conns:
 		return c, nil
-	case <-d.closed:
+	case <-l.closed:
 		return nil, net.ErrClosed
 	}
 }
 
-func (d *door) Close() error {
-	d.once.Do(func() { close(d.closed) })
+func (l *listener) Close() error {
+	l.once.Do(func() { close(l.closed) })
 	return nil
 }
 
-func (*door) Addr() net.Addr { return &net.TCPAddr{} }
+func (*listener) Addr() net.Addr { return &net.TCPAddr{} }
 
 // conn tells when it has ended.
 type conn struct {
 	net.Conn
-	ended chan struct{}
-	once  sync.Once
-	share *room.Share
+	ended  chan struct{}
+	once   sync.Once
+	memory *admission.ConnMemory
 
 	mu      sync.Mutex
 	awaited int // calls whose request is not complete
@@ -354,9 +352,9 @@ type conn struct {
 func (c *conn) await(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.share.Add(n * streamCost)
+	c.memory.Add(n * streamCost)
 	if c.awaited += n; c.awaited == 0 {
-		c.share.Add(-c.arrived)
+		c.memory.Add(-c.arrived)
 		c.arrived = 0
 	}
 }

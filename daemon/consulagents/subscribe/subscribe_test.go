@@ -19,12 +19,12 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"concord/api/admission"
 	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/config"
 	"concord/daemon"
 	"concord/daemon/consulagents/pb"
-	"concord/daemon/consulagents/storm"
 	"concord/daemon/consulagents/subscribe"
 	"concord/internal/freeport"
 	"concord/internal/testcluster"
@@ -68,7 +68,7 @@ func start(t *testing.T) *cluster {
 	t.Cleanup(func() { require.NoError(t, a.Close()) })
 	c := &cluster{Agent: a, t: t, http: "http://" + rt.Agent.HTTPAddrs[0]}
 	relay := httpapi.NewRelay(httpapi.Config{Datacenter: "dc1", ACLs: true, Peering: true}, a, log)
-	c.streams = subscribe.New(c, relay, storm.New(storm.Reads, storm.Writes), nil, log)
+	c.streams = subscribe.New(c, relay, admission.New(admission.Config{}).ConsulAgents, nil, log)
 	t.Cleanup(c.streams.Close)
 	testcluster.Eventually(t, "the first token", func() string { return c.try("GET", "/v1/acl/tokens", "") })
 	return c
@@ -346,7 +346,7 @@ func TestStalledReader(t *testing.T) {
 // A client sends requests, and never says that they are complete.
 func TestUnfinishedRequestsAreBounded(t *testing.T) {
 	c := start(t)
-	c.streams.SetRoom(256 << 10)
+	c.streams.SetMemory(256 << 10)
 	c.streams.SetStallTime(time.Hour)
 	ctx, cancel := context.WithTimeout(t.Context(), testcluster.Patience)
 	defer cancel()
@@ -366,7 +366,7 @@ func TestUnfinishedRequestsAreBounded(t *testing.T) {
 // Streams count until their request is complete. An agent's watches do not.
 func TestStreamsWithoutARequestAreBounded(t *testing.T) {
 	c := start(t)
-	c.streams.SetRoom(256 << 10)
+	c.streams.SetMemory(256 << 10)
 	c.streams.SetStallTime(time.Hour)
 	ctx, cancel := context.WithTimeout(t.Context(), testcluster.Patience)
 	defer cancel()

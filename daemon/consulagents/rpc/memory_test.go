@@ -18,7 +18,7 @@ import (
 	"concord/internal/testcluster"
 )
 
-func TestWhoFillsTheRoomIsCutOff(t *testing.T) {
+func TestWhoFillsTheMemoryIsCutOff(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	filler := make([]byte, 200<<10)
@@ -31,7 +31,7 @@ func TestWhoFillsTheRoomIsCutOff(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server, log := bare(t, s, rpc.Config{})
-			server.SetRoom(1 << 20)
+			server.SetMemory(1 << 20)
 			server.SetPatience(testcluster.Patience)
 			conn, ended := piped(t, server, 4)
 			session := streams(t, conn)
@@ -51,11 +51,11 @@ func TestWhoFillsTheRoomIsCutOff(t *testing.T) {
 	}
 }
 
-// An agent may send much more than the room has, one request after the other, and side by side.
-func TestLargeRequestsGiveTheirRoomBack(t *testing.T) {
+// An agent may send much more than the budget has, one request after the other, and side by side.
+func TestLargeRequestsReleaseTheirMemory(t *testing.T) {
 	t.Parallel()
 	server, _ := bare(t, newSite(t), rpc.Config{})
-	server.SetRoom(2 << 20)
+	server.SetMemory(2 << 20)
 	conn, _ := piped(t, server, 4)
 	session, value := streams(t, conn), string(bytes.Repeat([]byte{0}, 300<<10))
 	var wg sync.WaitGroup
@@ -77,7 +77,7 @@ func TestLargeRequestsGiveTheirRoomBack(t *testing.T) {
 func TestAWritersBurstSucceeds(t *testing.T) {
 	t.Parallel()
 	server, _ := bare(t, newSite(t), rpc.Config{})
-	server.SetRoom(1 << 20)
+	server.SetMemory(1 << 20)
 	server.SetPatience(testcluster.Patience)
 	conn, _ := piped(t, server, 4)
 	session := streams(t, conn)

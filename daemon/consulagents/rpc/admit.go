@@ -25,16 +25,16 @@ func newTurnstiles() turnstiles {
 	return turnstiles{turnstile.New(syncsAtOnce), turnstile.New(callsAtOnce), turnstile.New(callsAtOnce)}
 }
 
-// inTurn runs a call when it is its turn, unless the agent has given up by then. The call holds no place while its
-// answer is sent, so an agent that does not read keeps nobody waiting.
-func (c *call) inTurn(method string) (reply any, err error) {
-	switch t, enter := &c.server.turnstiles, c.queueOf(method); {
-	case enter != nil:
-		done, err := enter(c.Context(), c.peer.series.ticket())
+// admitAndRun runs a call once it is admitted, unless the agent has given up by then. The call holds no slot while its
+// response is sent, so an agent that does not read keeps nobody waiting.
+func (c *call) admitAndRun(method string) (reply any, err error) {
+	switch t, admit := &c.server.turnstiles, c.queueOf(method); {
+	case admit != nil:
+		release, err := admit(c.Context(), c.peer.series.ticket())
 		if err != nil {
 			return nil, err
 		}
-		defer done()
+		defer release()
 		defer c.peer.series.served()
 		t.syncs.Pass()
 	case method == "Session.Renew":
@@ -46,17 +46,17 @@ func (c *call) inTurn(method string) (reply any, err error) {
 }
 
 // queueOf returns where a call of anti-entropy waits, and nil for any other. Calls that may wait for a change or for
-// another datacenter would only block places.
-func (c *call) queueOf(method string) func(context.Context, time.Time) (done func(), err error) {
+// another datacenter would only block slots.
+func (c *call) queueOf(method string) func(context.Context, time.Time) (release func(), err error) {
 	if c.Datacenter() != c.config().Datacenter {
 		return nil
 	}
 	switch method {
 	case "Catalog.Register", "Catalog.Deregister":
-		return c.server.cfg.Order.Write
+		return c.server.cfg.Budgets.AdmitSyncWrite
 	case "Catalog.NodeServiceList", "Catalog.NodeServices", "Health.NodeChecks":
 		if c.options.AllowStale && c.options.minIndex() == 0 {
-			return c.server.cfg.Order.Read
+			return c.server.cfg.Budgets.AdmitSyncRead
 		}
 	}
 	return nil

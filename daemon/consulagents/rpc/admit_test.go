@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/admission"
 	"concord/daemon/consulagents/rpc"
-	"concord/daemon/consulagents/storm"
 	"concord/internal/testcluster"
 )
 
@@ -17,12 +17,14 @@ import (
 func TestOtherCallsDoNotWaitBehindAntiEntropy(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	stuck := storm.New(0, 0)
-	server, _ := bare(t, s, rpc.Config{Order: stuck})
+	stuck := admission.New(admission.Config{}).ConsulAgents
+	stuck.SyncReads.SetLimit(0)
+	stuck.SyncWrites.SetLimit(0)
+	server, _ := bare(t, s, rpc.Config{Budgets: stuck})
 	c, _ := piped(t, server, 4)
 	session := streams(t, c)
 	backlog := func(want bool) {
-		require.Eventually(t, func() bool { return stuck.Backlog() > 0 == want }, testcluster.Patience, time.Millisecond)
+		require.Eventually(t, func() bool { return stuck.SyncDelay() > 0 == want }, testcluster.Patience, time.Millisecond)
 	}
 	held := openLine(t, session)
 	require.NoError(t, held.send("Catalog.Register", obj{"Node": "late", "Address": "127.0.0.9"}))
@@ -48,7 +50,7 @@ func TestTheCallsOfOneSyncShareATicket(t *testing.T) {
 		var s rpc.Series
 		first := s.Call(time.Minute)
 		for range rpc.LongestSeries - 1 {
-			require.Equal(t, first, s.Call(time.Minute), "a long wait for its turn is no pause")
+			require.Equal(t, first, s.Call(time.Minute), "a long wait in the queue is no pause")
 		}
 		second := s.Call(0)
 		require.True(t, second.After(first), "an agent that never pauses must not stay in front")
