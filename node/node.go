@@ -222,10 +222,13 @@ func (n *Node) OnDone(d Done) {
 }
 
 // OnRequest takes a request of a caller on this machine. Env.Reply answers it with the token, which must not be 0.
-func (n *Node) OnRequest(token uint64, req *wire.Request) {
+func (n *Node) OnRequest(token uint64, req *wire.Request) { n.OnRequestAfter(0, token, req) }
+
+// OnRequestAfter is OnRequest for a client that has waited already. That time counts towards its timeouts.
+func (n *Node) OnRequestAfter(waited time.Duration, token uint64, req *wire.Request) {
 	invariant.Check(token != 0, "a request without a token")
 	n.begin()
-	n.start(&call{Origin: Origin{Token: token}, Req: req})
+	n.start(&call{Origin: Origin{Token: token, Waited: waited}, Req: req})
 }
 
 // OnCancel tells that the caller of OnRequest no longer waits.

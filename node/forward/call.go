@@ -17,6 +17,8 @@ type Origin struct {
 	// Client is set if the sender has proven to be no server of this datacenter, Remote if it is one of another.
 	Client, Remote bool
 	Meter          Meter // nil: nobody counts the request
+	// Waited is how long the client of a caller on this machine has waited before this call.
+	Waited time.Duration
 }
 
 // Meter counts the response to another node's request, with its encoded size. Any goroutine may call it.
@@ -77,6 +79,7 @@ const (
 
 // times are the limits of a call. Those that other agents see too are on the clock of clock.Clock.Elapsed.
 type times struct {
+	asked     time.Duration // when its client began to wait
 	arrived   time.Duration // by Elapsed
 	startBy   time.Duration // by Elapsed: when it is too late to begin with a relayed write; 0: never
 	notBefore time.Duration // when a write that arrived after a pause of this machine may leave; 0: at once

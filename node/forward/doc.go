@@ -55,7 +55,7 @@
 // response with [wire.Response.Final] speaks for all attempts, and reaches the client as it is. The call ends when
 //
 //   - an attempt fails in a way that is not retried;
-//   - no leader was found, or no server at all was heard, for about [Config.HoldTimeout] (silence.go); or
+//   - no leader was found (leaderless.go), or no server was heard (silence.go), for about [Config.HoldTimeout]; or
 //   - the request's own timeout is over.
 //
 // Reads change nothing, so any agent sends them again. So it does with a [wire.Repeatable] write, which has no

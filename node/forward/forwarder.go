@@ -84,7 +84,7 @@ func (f *Forwarder) Advance(now, wall time.Duration) { f.now, f.wall = now, wall
 // NextDeadline is when Tick is due.
 func (f *Forwarder) NextDeadline() time.Duration {
 	return min(f.timers.Next(), f.wakeAt, f.checkAt, f.doubts.Next(), f.parking.sweepAt, f.liveness.watches.Next(),
-		f.waiting.sweepAt)
+		f.liveness.polls.Next(), f.waiting.sweepAt)
 }
 
 // Tick fires the timers that are due.
@@ -92,6 +92,7 @@ func (f *Forwarder) Tick() {
 	f.checkOverdue()
 	f.checkLevels()
 	f.checkSilences()
+	f.checkPolls()
 	f.sweep()
 	f.parking.expire(f.now)
 	if f.wakeAt <= f.now {
@@ -124,8 +125,10 @@ func (f *Forwarder) Accept(c *Call) {
 		f.tokens[c.Origin.Token] = c
 	}
 	f.identify(c)
-	f.watchSilence(c)
+	c.times.asked = f.now
 	f.renewHold(c)
+	f.deductWait(c)
+	f.watchSilence(c)
 }
 
 // Len is the number of calls that wait for a leader or for a response.

@@ -168,7 +168,7 @@ func (f *Forwarder) resendLate(c *Call, resp *wire.Response) {
 	}
 	c.retries.wasLate = true
 	if f.now-c.attempt.sent > maxConnect {
-		f.renewHold(c)
+		f.prolongHold(c, f.HoldTimeout)
 	}
 	f.route(c)
 }
@@ -186,7 +186,11 @@ func (f *Forwarder) failUnreachable(c *Call, a *attempt, why wire.Reason) bool {
 	default:
 		return false
 	}
-	if c.retries.giveUpAt = cmp.Or(c.retries.giveUpAt, a.sent+f.HoldTimeout); f.now < c.retries.giveUpAt {
+	from := a.sent
+	if c.Origin.Token != 0 {
+		from = min(from, f.holdFrom(c))
+	}
+	if c.retries.giveUpAt = cmp.Or(c.retries.giveUpAt, from+f.HoldTimeout); f.now < c.retries.giveUpAt {
 		return false
 	}
 	f.leave(c)

@@ -88,7 +88,7 @@ func (f *Forwarder) resend(c *Call) {
 		return
 	}
 	if f.now-c.attempt.sent > maxConnect {
-		f.renewHold(c)
+		f.prolongHold(c, f.HoldTimeout)
 	}
 	f.holdBriefly(c)
 }
@@ -163,7 +163,7 @@ func (f *Forwarder) retryUnknown(c *Call, resp *wire.Response) bool {
 	}
 	c.noteUnknown(resp)
 	c.retries.idOnly = true
-	c.times.holdUntil = min(c.Deadline, f.now+max(f.HoldTimeout, maxConnect))
+	f.prolongHold(c, max(f.HoldTimeout, maxConnect))
 	f.holdBriefly(c)
 	return true
 }
@@ -182,7 +182,9 @@ func keepUnknown(c *Call, resp *wire.Response) *wire.Response {
 
 // reply gives the response to whoever made the call.
 func (f *Forwarder) reply(c *Call, resp *wire.Response) {
-	f.release(c)
+	if f.release(c); resp.Code == wire.OK && c.Req.Command != nil {
+		f.liveness.written = f.now
+	}
 	resp = c.Trail.On(keepUnknown(c, resp))
 	switch {
 	case c.Done != nil:
@@ -202,7 +204,8 @@ func (f *Forwarder) reply(c *Call, resp *wire.Response) {
 func (f *Forwarder) release(c *Call) {
 	delete(f.tokens, c.Origin.Token)
 	f.liveness.watches.Remove(c.silence.timer)
-	c.silence.timer = nil
+	f.liveness.polls.Remove(c.silence.poll)
+	c.silence.timer, c.silence.poll = nil, nil
 	for _, id := range c.retries.overdue {
 		delete(f.earlier, id)
 	}

@@ -19,6 +19,10 @@ type liveness struct {
 	local   time.Duration            // a server of this datacenter
 	remote  map[string]time.Duration // a server of each other datacenter; only servers have these
 	probing map[livenessProbe]bool   // the probes under way
+
+	polls           tick.Queue[*Call] // see leaderless.go
+	led, leaderless time.Duration     // when a probe last found a server with a leader, and one without
+	written         time.Duration     // when a write last succeeded
 }
 
 type livenessProbe struct {
@@ -32,6 +36,9 @@ type silenceWatch struct {
 	since  time.Duration // when the watch began, or a server was last heard
 	probed time.Duration // when it first probed after that; 0: it has not
 	noPath bool          // see noteNoPath
+
+	poll   *tick.Item[*Call] // see leaderless.go
+	polled time.Duration     // when the servers were asked for their leader; 0: that comes next
 }
 
 // checksPerSilence is how often a call looks for signs of life before it fails.
@@ -58,7 +65,7 @@ func (f *Forwarder) watchSilence(c *Call) {
 	w := &c.silence
 	if w.timer == nil && (isRenewal(c.Req) || c.Req.Once()) &&
 		(c.Origin.Token != 0 || c.relayed && f.forOtherDatacenter(c.Req)) {
-		w.since = f.now - max(0, c.Write.Age) // a retry has waited that long already
+		w.since = f.now - max(0, c.Write.Age, c.Origin.Waited) // a retry has waited that long already
 		w.timer = f.liveness.watches.Add(max(f.now, w.since+f.silenceLimit(c)/checksPerSilence), c)
 	}
 }
@@ -141,7 +148,9 @@ func (f *Forwarder) probeLiveness(p livenessProbe) {
 	}
 	f.liveness.probing[p] = true
 	f.Probe(p.server, p.datacenter, func(resp *wire.Response) {
-		if delete(f.liveness.probing, p); p.datacenter != "" && resp.Code == wire.OK {
+		if delete(f.liveness.probing, p); p.datacenter == "" {
+			f.noteLeader(resp)
+		} else if resp.Code == wire.OK {
 			f.liveness.remote[p.datacenter] = f.now
 		}
 	})

@@ -39,7 +39,7 @@ const (
 	peerLost                // the connection to its target has broken
 	recalled                // its target is no longer the right server for it
 	timeout                 // it may not wait in this state any longer
-	silence                 // no server has been heard for too long
+	silence                 // no server has been heard for too long, or none that has a leader
 	cancel                  // its client has left
 	events
 )

@@ -26,6 +26,7 @@ import (
 //	put X [large] [key] [dc2]   a client writes at X; with key, all such writes have the same ID
 //	event X, renew X            the same for a write without an ID, and for the renewal of a session
 //	get X [TIMEOUT]             the same for a read
+//	waited D                    the clients of later requests have waited so long before
 //	cancel X N                  the client of request N leaves
 //	commit X, stepdown X        X applies the writes that it is serving, or gives them up with its leadership
 //	bounce X, reroute X         X returns them without having begun
@@ -46,6 +47,7 @@ type world struct {
 	receipts map[wire.WriteID]bool
 	writes   []wire.WriteID // in the order in which they were first seen
 	requests uint64
+	waited   time.Duration
 	lines    []string
 	steps    []transition
 }
@@ -141,6 +143,10 @@ func (w *world) run(command string) []string {
 		d, err := time.ParseDuration(words[1])
 		require.NoError(w.t, err)
 		w.tick(w.now + d)
+	case "waited":
+		d, err := time.ParseDuration(words[1])
+		require.NoError(w.t, err)
+		w.waited = d
 	case "elect":
 		w.elect(words[1])
 	case "cut", "stall", "mend":
@@ -203,7 +209,7 @@ func put(options []string) *wire.Request {
 
 func (n *node) request(req *wire.Request) {
 	n.w.requests++
-	n.start(&Call{Req: req, Origin: Origin{Token: n.w.requests}})
+	n.start(&Call{Req: req, Origin: Origin{Token: n.w.requests, Waited: n.w.waited}})
 }
 
 func (n *node) start(c *Call) {
@@ -376,7 +382,11 @@ func (n *node) Serve(c *Call) {
 		n.serving = append(n.serving, c)
 		return
 	}
-	n.f.Respond(c, &wire.Response{KnownLeader: n.view.Leader != "" && !n.view.CutOff})
+	resp := &wire.Response{KnownLeader: n.view.Leader != "" && !n.view.CutOff}
+	if c.Req.Read == nil && !n.old {
+		resp.Reply = &wire.Reply{Condition: &wire.Condition{}}
+	}
+	n.f.Respond(c, resp)
 }
 
 func (n *node) Replay(c *Call) bool {
