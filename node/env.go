@@ -183,7 +183,11 @@ type ReadTask struct {
 	Time     time.Duration
 	Response *wire.Response
 	Queue    ReadQueue
+	For      Reader // zero: this server itself
 }
+
+// Reader says whose share of a server's workers a read takes.
+type Reader struct{ Agent, Address, Token string }
 
 // ReadQueue says behind which reads a task may wait. A driver has readers of their own for each, so that no write waits
 // behind a flood of reads (DESIGN.md, "Overload").

@@ -135,7 +135,11 @@ func (rs *reads) run(c *call) {
 	c.Trail.End("agree", s.n.now)
 	resp = c.Trail.On(resp)
 	s.n.env.Read(ReadTask{To: c.Origin, Query: c.Req.Read.Query, Client: s.n.Client(c.Req), Time: s.n.wall,
-		Response: resp, Queue: queueOf(c.Req.Read)})
+		Response: resp, Queue: queueOf(c.Req.Read), For: readerOf(c.Req)})
+}
+
+func readerOf(req *wire.Request) Reader {
+	return Reader{req.Origin.Agent, req.Origin.Address, req.Token}
 }
 
 // queueOf is the queue for a read of another agent.
@@ -166,12 +170,12 @@ func (rs *reads) own(client *catalog.Client, q catalog.Query, then func(*ReadTas
 	if catalog.EffortOf(q) == catalog.Heavy {
 		queue = ClientReads
 	}
-	rs.ownIn(queue, client, q, then)
+	rs.ownIn(queue, Reader{}, client, q, then)
 }
 
-func (rs *reads) ownIn(queue ReadQueue, client *catalog.Client, q catalog.Query, then func(*ReadTask)) {
+func (rs *reads) ownIn(queue ReadQueue, reader Reader, client *catalog.Client, q catalog.Query, then func(*ReadTask)) {
 	rs.s.n.env.Read(ReadTask{Internal: rs.internal.add(then), Query: q, Client: client, Time: rs.s.n.wall,
-		Response: &wire.Response{}, Queue: queue})
+		Response: &wire.Response{}, Queue: queue, For: reader})
 }
 
 func (rs *reads) onOwn(t *ReadTask) {

@@ -111,8 +111,8 @@ func (w *watches) evaluate(g *group) {
 	for _, wt := range g.waiters {
 		wt.round = true
 	}
-	id := g.id
-	w.s.reads.ownIn(ClientReads, g.client, g.query, func(t *ReadTask) { w.evaluated(id, t) })
+	id, reader := g.id, readerOf(g.waiters[0].call.Req)
+	w.s.reads.ownIn(ClientReads, reader, g.client, g.query, func(t *ReadTask) { w.evaluated(id, t) })
 }
 
 func (w *watches) evaluated(id uint64, t *ReadTask) {

@@ -8,7 +8,7 @@ import (
 	"concord/wire"
 )
 
-// bystander is a modest client beside the floods. It makes one small write after the other, and renews a session.
+// bystander is a modest client beside the floods. It writes a small key, reads it, and renews a session.
 type bystander struct {
 	*overload
 	host    *Host
@@ -28,6 +28,9 @@ func (x *bystander) begin() {
 	x.ask("registration", command(&catalog.Register{Node: bystanderNode, Address: bystanderAddress}), 0, func() {
 		x.ask("creation of a session", command(create), 0, x.renew)
 		x.write()
+		if !x.host.server { // a server's own clients need no worker
+			x.lookUp()
+		}
 	})
 }
 
@@ -35,6 +38,10 @@ func (x *bystander) write() {
 	x.count++
 	value := fmt.Sprintf("%d.%d", firstFlooder-1-x.host.index, x.count)
 	x.ask("write", set("bystander/"+x.host.name, value), 300*ms, x.write)
+}
+
+func (x *bystander) lookUp() {
+	x.ask("lookup", x.readAtLeader(&catalog.KVGetQuery{Key: "bystander/" + x.host.name}), 300*ms, x.lookUp)
 }
 
 func (x *bystander) renew() {

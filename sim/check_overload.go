@@ -76,6 +76,7 @@ func (o *overload) start() {
 		o.flooders = append(o.flooders, x)
 		w.After(x.rng.Duration(0, min(second, w.Options.Duration/4)), "flood", -1, x.begin)
 	}
+	o.floodWithReads(hosts[len(hosts)-1])
 	if o.calm {
 		for i, h := range hosts {
 			o.suspicions[h] = h.node.GossipStats().Suspicions
@@ -155,7 +156,7 @@ func (o *overload) checkResponse(what string, at *Host, resp *wire.Response, wai
 		o.w.fail("bystander", "a %s at %s has failed after %v: %s", what, at.name, waited, resp.Err)
 	case resp.Result != nil && resp.Result.Err != "":
 		o.w.fail("workload", "a %s at %s was refused: %s", what, at.name, resp.Result.Err)
-	case resp.Answer != nil && len(resp.Answer.Value.([]*catalog.Session)) == 0:
+	case what == "session renewal" && resp.Answer != nil && len(resp.Answer.Value.([]*catalog.Session)) == 0:
 		o.w.fail("bystander", "the session at %s has expired, though it was renewed in time", at.name)
 	}
 }

@@ -46,7 +46,7 @@ var promises = map[string]promise{
 	"restore": {Correctness, "A restore brings back the records that were saved, with their indexes, and no others."},
 	"bounded queues": {Liveness, "However much clients ask for, a server holds a bounded amount of commands " +
 		"that wait to be proposed or applied."},
-	"bystander": {Liveness, "Beside any flood of writes, a modest client gets no error, waits for a bounded time, " +
+	"bystander": {Liveness, "Beside any flood, a modest client gets no error, waits for a bounded time, " +
 		"and keeps its session."},
 	"goodput":        {Liveness, "An overloaded leader mostly works on writes that succeed, and starves no client."},
 	"stable members": {Liveness, "Load alone makes no member suspect another."},

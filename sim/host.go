@@ -67,6 +67,7 @@ type Host struct {
 	role       roleView
 	inherited  uint64 // commit index when it came to lead
 	points     faultPoints
+	workers    readWorkers
 	view       node.ReadView
 	trusts     transport.Credentials
 	services   map[string]local.ServiceDefinition // on its disk
@@ -235,7 +236,7 @@ func (h *Host) boot() error {
 	h.wall, h.mail.reads = virtual.NewClock(), 0
 	h.waiting = map[uint64]func(*wire.Response){}
 	h.role, h.view = roleView{}, node.ReadView{}
-	h.points, h.loop = newFaultPoints(h), newEventLoop(h)
+	h.points, h.loop, h.workers = newFaultPoints(h), newEventLoop(h), newReadWorkers()
 	cfg := h.config()
 	h.configureRelease(&cfg, &found)
 	h.w.Options.CPU.scaleBounds(&cfg)

@@ -269,39 +269,6 @@ func (d *disk) flush(end func() *node.ApplyDone) {
 	}))
 }
 
-// Read answers a query a little later, from the state at that time.
-func (h *Host) Read(t node.ReadTask) {
-	took := h.rng.Duration(0, 200*time.Microsecond)
-	if h.rng.Chance(1, 16) {
-		took += h.rng.Duration(0, 50*ms) // the reader must not miss a change meanwhile
-	}
-	if o := h.w.overload; o != nil && o.floods() && t.Queue == node.ClientReads && t.To.Token == 0 {
-		took += readBacklog
-	}
-	stamped, least := h.w.Now(), h.mustHaveReplayed()
-	h.later(took, "read", func() {
-		if h.w.refuses(failedRead) {
-			t.Response.Code, t.Response.Err = wire.Failed, errRefused.Error()
-		} else {
-			node.ReadFrom(h.disk.machine, &t)
-		}
-		if t.Internal == 0 {
-			h.answers(h.disk.machine.Index(), least)
-			h.answerRead(t.To, h.disk.machine.Index())
-			h.noteDoubtful(t.Response)
-			h.w.checkAge(h, t.Response, stamped)
-		}
-		switch {
-		case t.Internal != 0:
-			h.done(&t)
-		case t.To.Token != 0:
-			h.Reply(t.To.Token, t.Response)
-		default:
-			h.Send(node.ResponseEnvelope(t.To, t.Response))
-		}
-	})
-}
-
 // Fetch reads the entries or chunks that a follower lacks.
 func (h *Host) Fetch(t node.FetchTask) {
 	h.later(h.rng.Duration(50*time.Microsecond, 2*time.Millisecond), "fetch", func() {

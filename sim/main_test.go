@@ -40,8 +40,8 @@ func selected(given map[string]bool, pattern string) string {
 	return pattern
 }
 
-// readers are the tests that read each flag of this package.
-var readers = map[string][]string{"seed": {"TestSeed"}, "preset": {"TestSeed", "TestSmoke"}, "seeds": {"TestSmoke"},
+// flagReaders are the tests that read each flag of this package.
+var flagReaders = map[string][]string{"seed": {"TestSeed"}, "preset": {"TestSeed", "TestSmoke"}, "seeds": {"TestSmoke"},
 	"update": {"TestGolden"}, "interrupt": {"TestInterruptedRepairs"}}
 
 // checkFlags refuses a flag if no test that reads it will run.
@@ -51,7 +51,7 @@ func checkFlags(given map[string]bool, pattern string, short bool) error {
 		matches, _ := regexp.MatchString(pattern, test)
 		return matches && !(short && test == "TestGolden")
 	}
-	for name, tests := range readers {
+	for name, tests := range flagReaders {
 		if given[name] && !slices.ContainsFunc(tests, runs) {
 			return fmt.Errorf("-%s has no effect, because -seed, -run or -short leaves out %s", name,
 				strings.Join(tests, " and "))

@@ -16,9 +16,6 @@ const (
 	committedTime = second
 )
 
-// readBacklog is how long a server's queue for the reads of clients is during the floods. No bystander may wait for it.
-const readBacklog = maxBystanderWait
-
 // stragglerFactor is how many times longer the applier of Options.Straggler takes.
 const stragglerFactor = 3
 

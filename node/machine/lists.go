@@ -14,8 +14,9 @@ import (
 )
 
 // maxLists bounds the long lists that clients read in pages. The one whose last page is longest ago makes room. An open
-// one keeps overwritten data on the disk, and in memory at most a window of the history.
-const maxLists = 256
+// one keeps overwritten data on the disk, and in memory at most a window of the history. One flooded agent reads 64 lists
+// at once, and begins more, so a few such agents must not fill it.
+const maxLists = 4096
 
 // maxWindowBytes bounds the windows of all lists of past keys. A list that has lost its window scans the history again.
 const maxWindowBytes = 32 << 20

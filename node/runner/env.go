@@ -85,19 +85,8 @@ func (e *env) Read(t node.ReadTask) {
 		w.reply <- result{read: &t}
 		return
 	}
-	if t.To.Token != 0 {
-		return // the caller is gone
-	}
-	queue := (*Runner)(e).readQueues()[t.Queue]
-	if t.To.Peer != "" && len(queue) >= cap(queue)/2 {
-		e.Send(node.ResponseEnvelope(t.To, &wire.Response{Code: wire.Busy, Err: "too many reads are queued, " +
-			"try again"}))
-		return // the loop must not wait for reads of others
-	}
-	select {
-	case queue <- t:
-	default: // nor for its own: each group of blocking queries may have one
-		e.excess.force(t)
+	if t.To.Token == 0 { // otherwise the caller is gone
+		(*Runner)(e).schedule(&t)
 	}
 }
 

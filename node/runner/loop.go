@@ -32,7 +32,7 @@ func (r *Runner) handle(e *event) {
 		r.token++
 		e.request.token = r.token
 		r.waiters[r.token] = e.request
-		r.node.OnRequest(r.token, e.request.req)
+		r.node.OnRequestAfter(e.request.waited, r.token, e.request.req)
 	case e.done != nil:
 		r.node.OnDone(e.done)
 	case e.do != nil:
@@ -133,10 +133,8 @@ func (r *Runner) endLoop() {
 		}
 	}
 	close(r.stopped)
-	for _, queue := range r.readQueues() {
-		if queue != nil {
-			close(queue)
-		}
+	if r.reads.started != nil {
+		close(r.reads.started)
 	}
 	for _, w := range r.workers {
 		w.close()

@@ -13,10 +13,11 @@ import (
 
 // waiter is a caller of Do.
 type waiter struct {
-	req   *wire.Request
-	token uint64 // set and read by the loop
-	gone  atomic.Bool
-	reply chan result
+	req    *wire.Request
+	waited time.Duration // by its client, before this call
+	token  uint64        // set and read by the loop
+	gone   atomic.Bool
+	reply  chan result
 }
 
 // result is an answer, or a read that the caller is to carry out itself. The caller has a goroutine of its own, so
@@ -64,7 +65,7 @@ func (r *Runner) await(ctx context.Context, req *wire.Request) result {
 	if w == nil {
 		w = &waiter{reply: make(chan result, 1)}
 	}
-	w.req = req
+	w.req, w.waited = req, waittime.SinceArrival(ctx)
 	if req.Command == nil {
 		defer waittime.Begin(ctx)()
 	}

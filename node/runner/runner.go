@@ -16,6 +16,7 @@ import (
 	"concord/internal/prng"
 	"concord/node"
 	"concord/node/local"
+	"concord/node/readers"
 	"concord/store"
 	"concord/transport"
 	"concord/wire"
@@ -49,7 +50,7 @@ type Options struct {
 	// Certify carries out a procedure of the certificate authority. The context ends with the runner, or with the
 	// time of a write. The commands of the procedure must be made with it.
 	Certify func(context.Context, node.CertifyTask) *wire.Response
-	// ReadWorkers answer the reads in each node.ReadQueue; default 4.
+	// ReadWorkers answer the reads in each pool of package readers; default 4.
 	ReadWorkers int
 	Delays      Delays
 }
@@ -69,7 +70,6 @@ type Runner struct {
 	workers []worker // one for each of the next mailboxes
 	writes  *mailbox[node.PersistTask]
 	applies *mailbox[node.ApplyTask]
-	excess  *mailbox[node.ReadTask]
 	tells   *mailbox[answer]
 	fetches *mailbox[node.FetchTask]
 	hosts   *mailbox[hostJob]
@@ -79,12 +79,11 @@ type Runner struct {
 	token   uint64
 	called  []chan struct{} // calls whose effects are not carried out yet
 
-	reads, agentReads, ownReads chan node.ReadTask
-
 	proposed []proposal // by this leader, and not committed yet; of the loop only
 	work     counts
 	meters   meters
 	pauses   pauses
+	reads    reads
 	large    large
 	rounds   rounds
 
@@ -123,13 +122,10 @@ const (
 	bulkLimit  = 16
 )
 
-// readLimit bounds each queue of reads.
-const readLimit = 4096
-
 // New returns a runner that is not running yet.
 func New(cfg node.Config, opts Options) (*Runner, error) {
 	if opts.ReadWorkers == 0 {
-		opts.ReadWorkers = 4
+		opts.ReadWorkers = readers.DefaultWorkers
 	}
 	r := &Runner{
 		opts: opts, start: time.Now(), log: opts.Log, named: map[string]hclog.Logger{},
@@ -145,8 +141,8 @@ func New(cfg node.Config, opts Options) (*Runner, error) {
 	if opts.Disk != nil {
 		disk = opts.Disk.Initial()
 		r.writes, r.applies, r.fetches, r.tells = work(r, r.write), work(r, r.apply), work(r, r.fetch), work(r, r.tell)
-		queue := func() chan node.ReadTask { return make(chan node.ReadTask, readLimit) }
-		r.reads, r.agentReads, r.ownReads, r.excess = queue(), queue(), queue(), work(r, r.readExcess)
+		r.reads.scheduler = readers.New(opts.ReadWorkers)
+		r.reads.started = make(chan *node.ReadTask, readers.Pools*opts.ReadWorkers)
 	}
 	cfg.LAN.Swim.Wall, cfg.WAN.Swim.Wall = time.Now, time.Now
 	r.meters.attach(&cfg)
@@ -195,13 +191,8 @@ func (r *Runner) Start() {
 	for _, w := range r.workers {
 		r.goWorker(w.run)
 	}
-	if r.opts.Disk == nil {
-		return
-	}
-	for _, queue := range r.readQueues() {
-		for range r.opts.ReadWorkers {
-			r.goWorker(func() { r.readWorker(queue) })
-		}
+	for range cap(r.reads.started) {
+		r.goWorker(r.readWorker)
 	}
 }
 

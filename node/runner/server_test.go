@@ -15,7 +15,9 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/userevent"
+	"concord/internal/waittime"
 	"concord/node"
+	"concord/node/readers"
 	"concord/raft"
 	"concord/transport"
 	"concord/wire"
@@ -201,38 +203,53 @@ func TestFailure(t *testing.T) {
 	}
 }
 
+func TestAWaitBeforeTheCallCounts(t *testing.T) {
+	t.Parallel()
+	r, _ := server(t, memory(t), Options{}) // it does not run, so the request stays in the inbox
+	ctx := waittime.WithArrival(t.Context(), time.Now().Add(-time.Minute))
+	done := make(chan *wire.Response)
+	go func() { done <- r.Do(ctx, set("a")) }()
+	<-r.inbox.ready
+	w := r.inbox.take()[0].request
+	require.GreaterOrEqual(t, w.waited, time.Minute)
+	w.reply <- result{}
+	<-done
+}
+
 // TestTooManyReads: the loop does not wait for the reads of others.
 func TestTooManyReads(t *testing.T) {
 	t.Parallel()
 	r, out := server(t, memory(t), Options{}) // nobody reads: it does not run
-	task := node.ReadTask{To: node.Origin{Peer: "node:other", Conn: 3, ID: 9}, Response: &wire.Response{}}
-	for range cap(r.reads) / 2 {
+	task := node.ReadTask{To: node.Origin{Peer: "node:other", Conn: 3, ID: 9}, Query: &catalog.NodesQuery{}}
+	for range readers.DefaultWorkers + readers.MaxQueued {
 		(*env)(r).Read(task)
 	}
 	require.Empty(t, out)
 	(*env)(r).Read(task)
 	require.Equal(t, wire.Busy, answered(t, out, 9).Code)
-	(*env)(r).Read(node.ReadTask{Internal: 1})
-	require.Len(t, r.reads, cap(r.reads)/2+1, "the node's own reads are not refused")
-	(*env)(r).Read(node.ReadTask{To: node.Origin{Token: 5}})
-	require.Len(t, r.reads, cap(r.reads)/2+1, "its caller is gone")
+	(*env)(r).Read(node.ReadTask{Internal: 1, Query: task.Query})
+	require.Len(t, r.reads.started, readers.DefaultWorkers+1, "the node's own reads are not refused")
+	(*env)(r).Read(node.ReadTask{To: node.Origin{Token: 5}, Query: &catalog.KVKeysQuery{}})
+	require.Len(t, r.reads.started, readers.DefaultWorkers+1, "its caller is gone")
 }
 
 // The readers of clients are busy for good, and their queue is full.
 func TestReadsForWritesPassThoseOfClients(t *testing.T) {
 	t.Parallel()
 	r, out := server(t, memory(t), Options{})
-	for range cap(r.reads) {
-		(*env)(r).Read(node.ReadTask{Internal: 1})
+	for range readers.MaxQueued {
+		(*env)(r).Read(node.ReadTask{Internal: 1, Query: &catalog.NodesQuery{}})
+		(*env)(r).Read(node.ReadTask{To: node.Origin{Peer: "node:other"}, Query: &catalog.NodesQuery{}})
+	}
+	for len(r.reads.started) > 0 {
+		<-r.reads.started
 	}
 	(*env)(r).Read(node.ReadTask{Internal: 2, Queue: node.OwnReads, Query: &catalog.NodesQuery{},
 		Response: &wire.Response{}})
 	(*env)(r).Read(node.ReadTask{To: node.Origin{Peer: "node:other", Conn: 3, ID: 9}, Queue: node.AgentReads,
 		Query: &catalog.NodeChecksQuery{Node: "other"}, Response: &wire.Response{}})
-	for _, queue := range []chan node.ReadTask{r.ownReads, r.agentReads} {
-		close(queue)
-		r.readWorker(queue)
-	}
+	close(r.reads.started)
+	r.readWorker()
 	require.Equal(t, wire.OK, answered(t, out, 9).Code)
 	require.EqualValues(t, 2, r.inbox.take()[0].done.(*node.ReadTask).Internal)
 }
@@ -241,12 +258,13 @@ func TestReadsForWritesPassThoseOfClients(t *testing.T) {
 func TestTheLoopDoesNotWaitForItsOwnReads(t *testing.T) {
 	t.Parallel()
 	r, _ := server(t, memory(t), Options{}) // nobody reads: it does not run
-	for i := range cap(r.reads) + 3 {
+	for i := range 2 * readers.MaxQueued {
 		(*env)(r).Read(node.ReadTask{Internal: uint64(i + 1), Query: &catalog.NodesQuery{}, Response: &wire.Response{}})
 	}
-	r.readExcess(r.excess.take())
+	close(r.reads.started)
+	r.readWorker()
 	done := r.inbox.take()
-	require.Len(t, done, 3)
+	require.Len(t, done, 2*readers.MaxQueued)
 	require.NotNil(t, done[2].done.(*node.ReadTask).Response.Answer)
 }
 

@@ -80,34 +80,6 @@ func (r *Runner) fetch(tasks []node.FetchTask) {
 	}
 }
 
-// readQueues has a queue for each node.ReadQueue. Those of a client agent are nil.
-func (r *Runner) readQueues() [3]chan node.ReadTask {
-	return [...]chan node.ReadTask{node.ClientReads: r.reads, node.AgentReads: r.agentReads, node.OwnReads: r.ownReads}
-}
-
-// readWorker answers the reads in a queue.
-func (r *Runner) readWorker(queue <-chan node.ReadTask) {
-	for t := range queue {
-		r.serveRead(t)
-	}
-}
-
-// readExcess answers the node's own reads for which the other workers had no room.
-func (r *Runner) readExcess(tasks []node.ReadTask) {
-	for _, t := range tasks {
-		r.serveRead(t)
-	}
-}
-
-func (r *Runner) serveRead(t node.ReadTask) {
-	if t.Internal == 0 {
-		r.answer(t)
-		return
-	}
-	r.read(&t)
-	r.complete(&t)
-}
-
 // answer is one of many: for a caller here, or for another node.
 type answer struct {
 	waiter *waiter

@@ -32,5 +32,10 @@ var overload = []Mutant{
 	{Name: "small-writes-bar-large-ones", What: "large writes are not taken while small ones fill the backlog",
 		File: "node/write_queue.go", Preset: "overload", Old: "backlog.CostOf(bulkCallers)", New: "backlog.Cost()"},
 	{Name: "writes-behind-reads", What: "the reads that a write or a renewal needs wait behind those of clients",
-		File: "node/read.go", Preset: "overload", Old: "queue := OwnReads", New: "queue := ClientReads"},
+		File: "node/readers/readers.go", Preset: "overload", Old: "return own\n", New: "return lists\n"},
+	{Name: "lookups-behind-lists", What: "lists can occupy all workers that lookups have",
+		File: "node/readers/readers.go", Preset: "overload", Old: "return lists\n", New: "return lookups\n"},
+	{Name: "reads-in-order-of-arrival", What: "a bystander's lookup waits at a server behind all those of a flood",
+		File: "node/readers/readers.go", Preset: "overload",
+		Old: "fair.Caller{key.agent, key.address, t.For.Token, key.kind}", New: "fair.Caller{}"},
 }
