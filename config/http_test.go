@@ -30,3 +30,9 @@ func TestLimitsOfClients(t *testing.T) {
 	_, _, err := Load([]string{"-dev", "-hcl", `http_config { read_header_timeout = "0s" }`})
 	require.ErrorContains(t, err, "cannot be less than: 1s")
 }
+
+func TestAConfiguredLimitCountsAllConnections(t *testing.T) {
+	t.Parallel()
+	require.True(t, load(t, "-dev").Agent.HTTP.ExemptWaiting)
+	require.False(t, load(t, "-dev", "-hcl", "limits { http_max_conns_per_client = 200 }").Agent.HTTP.ExemptWaiting)
+}

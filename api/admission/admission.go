@@ -101,6 +101,14 @@ func (l *Limits) queue(ctx context.Context, b *blocking.Budget, c *budget.Claim,
 	return b.AcquireWhile(ctx, c, n, check)
 }
 
+// until is the result of a blocking.Check that fails at a deadline.
+func (l *Limits) until(deadline time.Duration, err error) (time.Duration, error) {
+	if left := deadline - l.now(); left > 0 {
+		return left, nil
+	}
+	return 0, err
+}
+
 // refusal is the response to a request whose wait has failed.
 func refusal(err error) *wire.Response {
 	switch {

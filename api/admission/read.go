@@ -46,10 +46,10 @@ func (l *Limits) AdmitRead(ctx context.Context, r *Request, from Caller, kind Re
 	if !s.of.Try(&s.Claim, 1) {
 		s.Caller[len(s.Caller)-1] = fmt.Sprintln(from.Datacenter, kind.Route, kind.Suffix, kind.Consistency, kind.Cached,
 			kind.List)
-		timeout := within(readTimeout, errOverloaded)
+		deadline := l.now() + readTimeout
 		err := l.queue(ctx, s.of, &s.Claim, 1, func() (time.Duration, error) {
 			l.reads.startAdapting()
-			return timeout()
+			return l.until(deadline, errOverloaded)
 		})
 		if err != nil {
 			s.release()
@@ -63,17 +63,6 @@ func (l *Limits) AdmitRead(ctx context.Context, r *Request, from Caller, kind Re
 		r.slot = s
 	}
 	return nil
-}
-
-// within returns a check that fails after a time.
-func within(timeout time.Duration, err error) blocking.Check {
-	deadline := time.Now().Add(timeout)
-	return func() (time.Duration, error) {
-		if left := time.Until(deadline); left > 0 {
-			return left, nil
-		}
-		return 0, err
-	}
 }
 
 // readBudget bounds work that needs the processors. A read may also wait, for a server or a slow client. So the limit

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// ResponseTimeout is how long a request waits for the memory for its response.
+	// ResponseTimeout is how long a request waits for the memory for its response, while the queue stands still.
 	ResponseTimeout = 15 * time.Second
 	// sizeOfPages is about how much memory a list in pages takes: a page that is sent, and the next one.
 	sizeOfPages = 2 << 20
@@ -76,9 +76,13 @@ func (l *Limits) reserve(ctx context.Context, r *Request, c *budget.Claim, size 
 	if r.clock.arrived.IsZero() {
 		r.Arrive()
 	}
-	err := l.queue(ctx, l.Responses, c, size, within(ResponseTimeout, errNoMemory))
 	arrived := r.clock.arrived.Sub(l.origin)
-	r.clock.healthy = l.responses.outcomes.load().HoldFrom(arrived) - arrived
+	progress := func() time.Duration { return l.responses.outcomes.load().HoldFrom(arrived) }
+	latest := arrived + max(ResponseTimeout, time.Duration(l.requestTimeout.Load()))
+	err := l.queue(ctx, l.Responses, c, size, func() (time.Duration, error) {
+		return l.until(min(progress()+ResponseTimeout, latest), errNoMemory)
+	})
+	r.clock.healthy = progress() - arrived
 	return err
 }
 

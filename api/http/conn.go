@@ -98,6 +98,8 @@ type conn struct {
 	lag atomic.Int64
 	// queued counts its writes that wait for admission.
 	queued atomic.Int32
+	// gone tells that one was dropped because the client has hung up. net/http lingers before it closes the connection.
+	gone atomic.Bool
 	// interrupted tells that net/http ends a read by a deadline in the past.
 	interrupted atomic.Bool
 	// encoder is held while a large response is encoded for the client.

@@ -43,11 +43,13 @@ func (c *conn) Queued() (end func()) {
 // Gone implements admission.Client. If a body fills the socket, the client's FIN is stuck behind it, and only a write
 // reveals that it has closed.
 func (c *conn) Gone(unread time.Duration) bool {
-	return hangup.Of(c.Conn) || c.ahead.probe(unread) != nil || hangup.Of(c.Conn)
+	gone := hangup.Of(c.Conn) || c.ahead.probe(unread) != nil || hangup.Of(c.Conn)
+	c.gone.Store(gone)
+	return gone
 }
 
 // abandoned reports whether the connection has a queued write whose client has hung up.
-func (c *conn) abandoned() bool { return c.queued.Load() > 0 && hangup.Of(c.Conn) }
+func (c *conn) abandoned() bool { return c.queued.Load() > 0 && hangup.Of(c.Conn) || c.gone.Load() }
 
 // pauseDeadline stops the clock of a client that has yet to send its body, while the server does not read.
 func (c *conn) pauseDeadline() (resume func()) {

@@ -146,9 +146,9 @@
   section: Requests
   subject: connections that make no progress
   consul: stay open; beyond `http_max_conns_per_client` new ones are refused
-  concord: are closed after 15 s; beyond the limit the longest idle one is closed, and if none is idle, 429. The same holds for requests over HTTP/2, with ten times the limit
+  concord: are closed after 15 s; beyond the limit the longest idle one is closed, and if none is idle, 429
   reason: they would lock out other clients
-  checked: consul-template keeps a connection for each blocking query, and those count as active; Vault uses HTTP/2, for at most max_parallel requests
+  checked: consul-template keeps a connection for each blocking query, and those count as active; Vault keeps at most max_parallel busy
 
 - id: response-memory
   section: Requests
@@ -162,7 +162,7 @@
   section: Requests
   subject: HTTPS
   consul: HTTP/1.1 and HTTP/2
-  concord: HTTP/1.1
+  concord: HTTP/1.1, so each concurrent request takes a connection. Up to 2,000 blocking queries and streams of an address do not count towards its default limit of 200. A configured `http_max_conns_per_client` counts them all
   reason: the guards against slow clients cannot tell a stalled request from one that waits behind others on its connection
   checked: Vault offers HTTP/2 and falls back to HTTP/1.1, where a max_parallel above http_max_conns_per_client gets refusals; consul-template uses HTTP/1.1
 

@@ -1,0 +1,142 @@
+package admission
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"concord/catalog"
+	"concord/internal/waittime"
+	"concord/wire"
+)
+
+var (
+	large   = wire.Request{Command: zeros}
+	healthy = respondAfter(10*time.Millisecond, wire.OK)
+)
+
+func (a *agent) bystander(t *testing.T) time.Duration {
+	return timed(func() { assert.Equal(t, wire.OK, a.put("bystander", newClient(0), large, healthy).Code) })
+}
+
+func TestSlowUploadsHoldBoundedMemoryAndKeepNobodyOut(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		a.crowd(1, func() { assert.Equal(t, wire.OK, a.put("modest", newClient(time.Minute), large, healthy).Code) })
+		a.crowd(400, func() { a.put("flooder", newClient(10*time.Second), large, healthy) })
+		for range 2 {
+			time.Sleep(2 * time.Second)
+			assert.Equal(t, bodyMemory, a.Bodies.Used())
+			assert.Less(t, a.bystander(t), 100*time.Millisecond)
+		}
+	})
+}
+
+func TestUploadsAreEndedOnlyAsALastResort(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		clients int
+		pause   time.Duration
+	}{"a few very slow ones": {60, time.Minute}, "more than fit, at a fair rate": {300, 500 * time.Millisecond}} {
+		withAgent(t, func(t *testing.T, a *agent) {
+			a.crowd(c.clients, func() { assert.Equal(t, wire.OK, a.put("", newClient(c.pause), large, healthy).Code, name) })
+			time.Sleep(2 * time.Second)
+			a.crowd(300, func() { assert.Equal(t, wire.OK, a.put("", newClient(0), large, healthy).Code, name) })
+		})
+	}
+}
+
+func TestWritesForADeadPrimaryTakeNoLocalSlot(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		forPrimary := wire.Request{Command: zeros[:20_000], Asked: &catalog.BootstrapACL{}}
+		a.crowd(300, func() { a.put("", newClient(0), forPrimary, respondAfter(minHold, wire.Unknown)) })
+		assert.Equal(t, 300*20_000, a.Bodies.Used(), "a chunked body counts its real size")
+		assert.Equal(t, 10*time.Millisecond, a.bystander(t))
+	})
+}
+
+func TestAnEvictedWriteSaysThatItsOutcomeIsUnknown(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		a.Bodies.SetLimit(4 * value)
+		var evicted atomic.Int64
+		a.crowd(4, func() {
+			resp := a.put("", newClient(0), wire.Request{Command: zeros, Datacenter: "far"}, respondAfter(time.Minute, wire.OK))
+			if resp.Code == wire.Unknown && strings.Contains(resp.Err, "outcome of the write is unknown") {
+				evicted.Add(1)
+			}
+		})
+		assert.InDelta(t, maxRemoteWait, a.bystander(t), float64(100*time.Millisecond))
+		a.Wait()
+		assert.EqualValues(t, 1, evicted.Load())
+	})
+}
+
+func TestEachWriteOfAnOutageFailsAtItsOwnHoldTimeout(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		leaderless := serversFunc(func(ctx context.Context) *wire.Response {
+			return respondAfter(minHold-waittime.SinceArrival(ctx), wire.NoLeader)(ctx)
+		})
+		for range 10 {
+			a.crowd(20, func() { assert.Equal(t, minHold, timed(func() { a.put("", newClient(0), large, leaderless) })) })
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+func TestAHealthyQueueUsesUpOnlyTheRequestTimeout(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		const timeout = 20500 * time.Millisecond
+		a.Reload(Config{RequestTimeout: timeout})
+		slow := serversFunc(func(ctx context.Context) *wire.Response {
+			assert.Zero(t, waittime.SinceArrival(ctx))
+			return respondAfter(time.Second, wire.OK)(ctx)
+		})
+		var refused atomic.Int64
+		a.crowd(200, func() {
+			begun := time.Now()
+			if resp := a.put("", newClient(0), large, slow); resp.Code != wire.OK {
+				assert.Equal(t, []any{wire.Busy, timeout}, []any{resp.Code, time.Since(begun)})
+				refused.Add(1)
+			}
+		})
+		a.Wait()
+		assert.EqualValues(t, 200-21*8, refused.Load())
+		assert.Equal(t, wire.OK, a.put("", newClient(time.Minute), large, slow).Code, "an upload uses up neither")
+	})
+}
+
+func TestAWaitEndsWithItsClientOrTheAgent(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		a.Bodies.SetLimit(0)
+		c := newClient(0)
+		c.hangUp()
+		require.Equal(t, hangupPoll, timed(func() { require.Same(t, Canceled, a.put("", c, large, nil)) }))
+		require.Zero(t, a.Bodies.Waiting())
+		time.AfterFunc(time.Second, a.Close)
+		require.Equal(t, wire.Overloaded, a.put("", newClient(0), large, nil).Code)
+	})
+}
+
+// It is not parallel, because it counts the allocations of the process.
+func TestAnUncontendedWriteAllocatesNothing(t *testing.T) {
+	l, req, ok := New(Config{}), &wire.Request{Command: zeros[:100]}, &wire.Response{}
+	var servers Servers = serversFunc(func(context.Context) *wire.Response { return ok })
+	var r Request
+	require.Zero(t, testing.AllocsPerRun(100, func() {
+		r.Arrive()
+		l.Fetch(t.Context(), &r, Caller{}, "", req, func() *wire.Response {
+			return l.Send(t.Context(), &r, Caller{}, servers, req)
+		})
+		r.Release()
+	}))
+}
