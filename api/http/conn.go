@@ -161,7 +161,7 @@ func (cs *conns) endSilent() {
 	defer cs.mu.Unlock()
 	for _, mine := range cs.byHost {
 		for c := range mine.conns {
-			if c.silent(time.Duration(c.allowed.Load())) {
+			if c.silent(cs.timeoutOf(c, mine)) {
 				_ = c.Conn.Close() // net/http notices, and frees its place
 			}
 		}

@@ -22,6 +22,9 @@ const (
 	// slotTimeout is how long a request waits for a slot. A watch begins with a read that does not block, so a program
 	// that starts a thousand needs that many slots, each for a moment.
 	slotTimeout = 2 * time.Second
+	// burstFactor extends the handshake timeout of an address that has more connections than slots. A thousand handshakes
+	// at once take seconds on a small machine, and all end at about the same time.
+	burstFactor = 3
 )
 
 // address has the connections of one client address.
@@ -65,6 +68,15 @@ func (cs *conns) maxOfAddress() int {
 		return (1 + waitingFactor) * cs.limit
 	}
 	return cs.limit
+}
+
+// timeoutOf is how long a connection of an address may be late. mu is held.
+func (cs *conns) timeoutOf(c *conn, a address) time.Duration {
+	timeout := time.Duration(c.allowed.Load())
+	if c.handshaking.Load() && cs.exemptWaiting.Load() && len(a.conns) > cs.limit {
+		return burstFactor * timeout
+	}
+	return timeout
 }
 
 // replaceable returns the connection that makes way for a new one of its address; nil: none does.

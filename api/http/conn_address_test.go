@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
@@ -70,4 +71,17 @@ func TestOtherRequestsStillCountTowardsTheLimitOfAnAddress(t *testing.T) {
 	for _, c := range served {
 		require.Equal(t, http.StatusNotFound, status1(t, c))
 	}
+}
+
+func TestABurstOfHandshakesGetsMoreTime(t *testing.T) {
+	t.Parallel()
+	s, addr, _ := secure(t, Config{MaxConnsPerClient: 1, ExemptWaiting: true, HandshakeTimeout: time.Hour}, &fake{})
+	slow, silent := client(t, addr, ""), client(t, addr, "")
+	s.age(t, 2, 2*time.Hour)
+	s.conns.endSilent()
+	require.NoError(t, tls.Client(slow, &tls.Config{InsecureSkipVerify: true}).Handshake())
+	s.age(t, 2, 2*time.Hour)
+	s.conns.endSilent()
+	_, err := io.Copy(io.Discard, silent)
+	require.NoError(t, err)
 }
