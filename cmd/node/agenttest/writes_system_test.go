@@ -75,7 +75,7 @@ func TestWriteFailsSoonAfterTheQuorumIsLost(t *testing.T) {
 				for _, f := range c.Followers() {
 					f.Stop()
 				}
-				r := writer.Do(40*time.Second, "PUT", "/v1/kv/k", "w")
+				r := writer.Do(8*time.Second, "PUT", "/v1/kv/k", "w")
 				require.Equal(w, 500, r.Status, r.Body)
 			})
 		})
