@@ -26,7 +26,8 @@ const (
 )
 
 // renewer gets a client agent of a secure cluster new credentials while it runs: after the servers were rebuilt with
-// other keys, after it has missed a rotation of the gossip key, or for a new invitation. node/DESIGN.md has the rules.
+// other keys, after it has missed a rotation of the gossip key, or for a new invitation.
+// daemon/admission/DESIGN.md has the rules.
 type renewer struct {
 	agent   *Agent
 	signer  *admission.Signer

@@ -7,7 +7,7 @@ import (
 )
 
 // logRepair rids a running server's log of damaged files. It needs no other server, because each entry is in the state
-// or in memory. See "A damaged log" in DESIGN.md.
+// or in memory. See "A damaged log" in datadir/DESIGN.md.
 type logRepair struct {
 	timer
 	anyRole

@@ -9,7 +9,7 @@ import (
 )
 
 // marker stores the commit position now and then, with a write that the log makes anyway. See "The stored commit
-// position" in DESIGN.md.
+// position" in datadir/DESIGN.md.
 type marker struct {
 	timer
 	anyRole

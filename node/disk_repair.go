@@ -19,7 +19,7 @@ var ErrStartEmpty = errors.New("this server has no state, and the leader runs an
 	"to an empty server")
 
 // repair replaces a state that is damaged or missing, while the server keeps its log and its vote. See "A damaged
-// state" in DESIGN.md.
+// state" in datadir/DESIGN.md.
 type repair struct {
 	s      *server
 	damage func() error // of the state in use; nil: it cannot have any

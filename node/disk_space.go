@@ -22,7 +22,7 @@ type Measured struct {
 
 func (m *Measured) tell(n *Node) { n.server.space.measured(m) }
 
-// space is the duty that knows how much room the disks of a quorum have. See "Full disks" in DESIGN.md.
+// space is the duty that knows how much room the disks of a quorum have. See "Full disks" in datadir/DESIGN.md.
 type space struct {
 	timer
 	s   *server

@@ -11,7 +11,7 @@ import (
 	"concord/wire"
 )
 
-// dedup keeps a leader from proposing a write again that has a receipt (DESIGN.md). The forwarder does so for writes
+// dedup keeps a leader from proposing a write again that has a receipt (forward/DESIGN.md). The forwarder does so for writes
 // that have none yet, because they are still running.
 type dedup struct {
 	s        *server

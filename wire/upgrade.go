@@ -47,7 +47,7 @@ func (s *ServerLevel) Fields(c *field.Coder) {
 // any malformed command it has no effect there.
 const kindLevels = 0
 
-// Levels is the entry of the log in which a leader records format levels (node/DESIGN.md). Package node/machine keeps
+// Levels is the entry of the log in which a leader records format levels (node/upgrade/DESIGN.md). Package node/machine keeps
 // the last one.
 type Levels struct {
 	// Allowed is the most that the cluster may write: the level of the release that it was upgraded from, until the

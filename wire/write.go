@@ -15,7 +15,7 @@ import (
 // WriteID names a write in all its attempts, on every hop. The zero value: it has none.
 type WriteID [16]byte
 
-// Write lets the leader apply a request once, however often it comes. node/DESIGN.md describes the protocol.
+// Write lets the leader apply a request once, however often it comes. node/forward/DESIGN.md describes the protocol.
 type Write struct {
 	ID WriteID
 	// Age is how long ago the write began, if an earlier attempt may have been applied; 0: none was.

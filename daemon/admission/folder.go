@@ -1,6 +1,6 @@
 // Package admission lets agents into a closed cluster (secure = true). The first server makes everything that members
 // need. The others get it from a member, and prove with a join secret that they may have it. A client agent that is
-// cut off later asks again, and proves its token. node/DESIGN.md argues why nobody gets in with an expired secret.
+// cut off later asks again, and proves its token. DESIGN.md argues why nobody gets in with an expired secret.
 package admission
 
 import (

@@ -21,7 +21,7 @@ type Secondary interface {
 
 // replica replicates records of the primary datacenter. It begins with a full comparison, and then waits for changes
 // since an index. That index is valid only while neither side's state is replaced, so it compares again in each new
-// epoch. Once a minute, digests show whether anything else has made the two differ (node/DESIGN.md).
+// epoch. Once a minute, digests show whether anything else has made the two differ (DESIGN.md).
 type replica struct {
 	base            // without a deadline while a request is under way, or if there is nothing to replicate
 	secondary       Secondary

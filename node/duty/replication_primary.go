@@ -25,7 +25,7 @@ type Federation interface {
 }
 
 // PrimaryWatch notices that the primary datacenter has become a new cluster without the data of the former one. See
-// "A primary that has lost its data" in node/DESIGN.md.
+// "A primary that has lost its data" in DESIGN.md.
 type PrimaryWatch struct {
 	base
 	host Federation

@@ -59,5 +59,5 @@
 //   - the request's own timeout is over.
 //
 // Reads change nothing, so any agent sends them again. So it does with a [wire.Repeatable] write, which has no
-// deadline, but whose outcome stays unknown in the same way. node/DESIGN.md explains the leader's part.
+// deadline, but whose outcome stays unknown in the same way. DESIGN.md explains the leader's part.
 package forward

@@ -10,7 +10,7 @@ import (
 	"concord/wire"
 )
 
-// A call goes only to a server whose release can read it (node/DESIGN.md). Gossip and Raft say which one that is. They
+// A call goes only to a server whose release can read it (DESIGN.md). Gossip and Raft say which one that is. They
 // may be out of date, so a server that turns out to be older is passed over for the rest of the call.
 
 // levelPatience is how long a read waits for its response before it checks the release of its target.

@@ -11,7 +11,7 @@ import (
 	"concord/wire"
 )
 
-// rounds lets the consistent reads at a leader share one request to the loop (node/DESIGN.md). A round takes no more
+// rounds lets the consistent reads at a leader share one request to the loop (DESIGN.md). A round takes no more
 // reads once its request is made. So the quorum that confirms it is asked after each of them arrived.
 type rounds struct {
 	// ask makes the request of a round.

@@ -1,5 +1,5 @@
 // Package upgrade decides what a cluster may write while its servers run different releases, or may go back to an
-// earlier one (node/DESIGN.md). It works with the format levels of package catalog/level.
+// earlier one (DESIGN.md). It works with the format levels of package catalog/level.
 //
 // Three levels bound a write:
 //
