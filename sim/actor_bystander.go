@@ -52,22 +52,19 @@ func (x *bystander) renew() {
 func (x *bystander) ask(what string, req *wire.Request, pause time.Duration, then func()) {
 	req.Origin.Address = bystanderAddress
 	asked, answered := x.w.Now(), false
-	send := func(leave func()) {
-		x.host.request(req, func(resp *wire.Response) {
-			answered = true
-			leave()
-			x.checkResponse(what, x.host, resp, x.w.Now()-asked)
-			x.w.After(pause, "bystander", -1, func() {
-				if x.floods() {
-					then()
-				}
-			})
+	done := func(resp *wire.Response) {
+		answered = true
+		x.checkResponse(what, x.host, resp, x.w.Now()-asked)
+		x.w.After(pause, "bystander", -1, func() {
+			if x.floods() {
+				then()
+			}
 		})
 	}
 	if req.Command == nil {
-		send(func() {})
+		x.host.request(req, done)
 	} else {
-		x.host.admit(req.Origin, len(req.Command), send)
+		x.host.admit(req.Origin, len(req.Command), func() *wire.Request { return req }, done)
 	}
 	x.w.After(maxBystanderWait, "bystander", -1, func() {
 		if !answered {

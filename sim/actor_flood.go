@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/api/admission"
 	"concord/catalog"
 	"concord/internal/prng"
 	"concord/wire"
@@ -71,42 +72,37 @@ func (x *flooder) writeOnTime() {
 	}
 }
 
-// write waits at the agent's gate. A client that still waits there when the flood ends gives up.
+// write waits for admission at its agent. A client that still waits when the flood ends gives up.
 func (x *flooder) write(then func(ok bool)) {
 	var from wire.Origin
 	if x.id > 0 { // the first flood is one caller with the ordinary clients of its agent, whose writes then queue too
 		from.Address = fmt.Sprintf("2001:db8::%x", x.id)
 	}
 	x.open++
-	x.host.admit(from, x.Bytes, func(leave func()) {
-		x.send(from, func(ok bool) {
-			x.open--
-			leave()
-			then(ok)
-		})
+	x.host.admit(from, x.Bytes, func() *wire.Request { return x.nextWrite(from) }, func(resp *wire.Response) {
+		x.open--
+		if resp.Code == wire.OK {
+			x.w.cover("flood: a write succeeded")
+			x.w.stats.Writes++
+			x.served = x.w.Now()
+			x.goodput += x.w.Options.writeCost(x.Bytes)
+		} else if resp != admission.Canceled {
+			x.w.cover("flood: a write failed: " + kindOfLine(resp.Err))
+			x.failure = resp.Err
+		}
+		then(resp.Code == wire.OK)
 	})
 }
 
-func (x *flooder) send(from wire.Origin, then func(ok bool)) {
+// nextWrite returns nil if the client has given up.
+func (x *flooder) nextWrite(from wire.Origin) *wire.Request {
 	if x.host.state != hostUp || !x.floods() {
-		then(false)
-		return
+		return nil
 	}
 	x.count++
 	value := fmt.Appendf(make([]byte, 0, x.Bytes), "%d.%d", firstFlooder+x.id, x.count)
 	req := command(&catalog.KVWrite{Op: catalog.KVSet, Key: fmt.Sprintf("flood/%d/%d", x.id, x.count%floodKeys),
 		Value: value[:max(len(value), x.Bytes)]})
 	req.Origin = from
-	x.host.request(req, func(resp *wire.Response) {
-		if resp.Code == wire.OK {
-			x.w.cover("flood: a write succeeded")
-			x.w.stats.Writes++
-			x.served = x.w.Now()
-			x.goodput += x.w.Options.writeCost(x.Bytes)
-		} else {
-			x.w.cover("flood: a write failed: " + kindOfLine(resp.Err))
-			x.failure = resp.Err
-		}
-		then(resp.Code == wire.OK)
-	})
+	return req
 }

@@ -78,8 +78,9 @@ type Host struct {
 
 	predecessor *Host // the machine that it has replaced, if both ran for a while
 
+	smallWrites, largeWrites writeBudget // for floods and bystanders
+
 	loop    *eventLoop    // nil: inputs take no time
-	gates   [2]gate       // for floods and bystanders
 	wake    time.Duration // of the tick that is scheduled
 	held    []func()      // inputs that came while paused
 	queued  []func()      // inputs that a slow host has not worked on yet

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"concord/node"
 	"concord/wire"
 )
@@ -18,6 +20,11 @@ func (h *Host) request(req *wire.Request, done func(*wire.Response)) (giveUp fun
 
 // ask makes a request as a local caller does. The caller may give up.
 func (h *Host) ask(req *wire.Request, done func(*wire.Response)) (giveUp func()) {
+	return h.askAfter(0, req, done)
+}
+
+// askAfter is ask for a caller that has used up a part of its timeouts.
+func (h *Host) askAfter(waited time.Duration, req *wire.Request, done func(*wire.Response)) (giveUp func()) {
 	h.token++
 	token, epoch := h.token, h.epoch
 	h.waiting[token] = done
@@ -39,7 +46,7 @@ func (h *Host) ask(req *wire.Request, done func(*wire.Response)) (giveUp func())
 	}
 	h.inputOf(node.PriorityOfRequest(req), len(req.Command), func() {
 		if _, waits := h.waiting[token]; waits { // else it gave up while this host was paused
-			h.node.OnRequest(token, req)
+			h.node.OnRequestAfter(waited, token, req)
 		}
 	})
 	return giveUp

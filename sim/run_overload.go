@@ -46,22 +46,22 @@ func (o Options) writeCost(size int) time.Duration {
 }
 
 // workAhead is how long a large write of a flood may wait by design, and 0 for small ones. Large writes that do not fit
-// into the leader's fair queue wait in their order of arrival, so all that the agents' gates admit may be ahead of it.
+// into the leader's fair queue wait in their order of arrival, so all that the agents admit may be ahead of it.
 // Small writes get as many bytes meanwhile, and each of them counts as a KiB more than its size.
 func (o Options) workAhead(f Flood) time.Duration {
 	if f.Bytes <= forward.Bulk {
 		return 0
 	}
 	var small time.Duration
-	gates := map[int]bool{}
+	agents := map[int]bool{}
 	for _, other := range o.Floods {
 		if other.Bytes > forward.Bulk {
-			gates[other.Host] = true
+			agents[other.Host] = true
 		} else {
 			small = max(small, o.writeCost(other.Bytes)*time.Duration(f.Bytes/(1<<10+other.Bytes)))
 		}
 	}
-	admitted := len(gates) * (1 + o.CPU.bounds().UnappliedBytes/f.Bytes)
+	admitted := len(agents) * (1 + o.CPU.bounds().UnappliedBytes/f.Bytes)
 	return (o.writeCost(f.Bytes) + small) * time.Duration(admitted)
 }
 

@@ -12,9 +12,9 @@ func TestWorkAheadOfALargeWrite(t *testing.T) {
 	small, large := Flood{}, Flood{Bytes: 40 << 10}
 	o := Options{CPU: CPU{Entry: 4 * ms, EntryKiB: ms}, Floods: []Flood{small, large}}
 	require.Zero(t, o.workAhead(small))
-	require.Equal(t, 3*(44*ms+40*4*ms), o.workAhead(large), "a gate admits three")
+	require.Equal(t, 3*(44*ms+40*4*ms), o.workAhead(large), "an agent admits three")
 	for host := range 16 {
 		o.Floods = append(o.Floods, Flood{Host: host, Bytes: large.Bytes})
 	}
-	require.Equal(t, 16*3*204*ms, o.workAhead(large), "two floods at one host share its gate")
+	require.Equal(t, 16*3*204*ms, o.workAhead(large), "two floods at one host share its budget")
 }
