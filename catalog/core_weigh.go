@@ -86,7 +86,9 @@ func (a *applier) weight(s *stage) Weight {
 
 // isDeletion tells whether a command is one of the deletions that may enlarge some record, as by a mark or an output.
 func isDeletion(cmd Command) bool {
-	switch cmd.(type) {
+	switch c := cmd.(type) {
+	case *WriteConfigEntry: // with this one an operator shrinks the history
+		return c.Entry.Kind == entry.KindHistory
 	case *Deregister, *DestroySession, *DeletePeering, *DeleteConfigEntry, *PurgeHistory:
 		return true
 	}
@@ -115,8 +117,8 @@ func (r *reader) isEssential(cmd Command, grown int, agent string) bool {
 		return small && !slices.ContainsFunc(c.Ops, func(op TxnOp) bool {
 			return op.Check == nil && (op.Verb == TxnSet || op.Verb == TxnCAS)
 		})
-	case *WriteConfigEntry: // with these an operator shrinks the history, and slows a writer down
-		return c.Entry.Kind == entry.KindHistory || c.Entry.Kind == entry.KindRateLimit
+	case *WriteConfigEntry: // with this one an operator slows a writer down
+		return c.Entry.Kind == entry.KindRateLimit
 	case *CreateSession, *BootstrapACL, *SetAutopilot:
 		return small
 	}

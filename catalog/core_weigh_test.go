@@ -58,13 +58,13 @@ func TestGrowthOfCommands(t *testing.T) {
 			defaults("db", "tcp"), failure("external")},
 		Essential: {kv(KVLock, "new", 100), kv(KVUnlock, "held", 100), txn(op(TxnLock, "new", 100)), session(otherID),
 			&KVWrite{Op: KVCAS, Key: ".lock", Flags: semaphoreFlags}, service("member"), service("a1"),
-			check("external", "http"), failure("Polled"), historyEntry(t, `,"MaxBytes":100000`)},
+			check("external", "http"), failure("Polled")},
 		Keeps: {kv(KVSet, "old", 100_000), kv(KVSet, "old", 1), kv(KVLock, "old", 100_000), kv(KVUnlock, "held", 10),
 			kv(KVCAS, "old", 200_000), &WriteWithTTL{*kv(KVSet, "old", 100_000), time.Hour}, defaults("web", "grpc"),
 			txn(op(TxnSet, "old", 100_000)), kv(KVSet, "", 1)},
 		Frees: {kv(KVDelete, "old", 0), kv(KVDeleteTree, "", 0), txn(op(TxnDelete, "old", 0), op(TxnSet, "new", 99)),
 			&DestroySession{ID: id}, &Deregister{Node: "member"}, &DeleteConfigEntry{Kind: "service-defaults", Name: "web"},
-			&PurgeHistory{Kind: HistoryKinds[kindKey], Names: KeyScope{Prefix: true}}},
+			&PurgeHistory{Kind: HistoryKinds[kindKey], Names: KeyScope{Prefix: true}}, historyEntry(t, `,"MaxBytes":100000`)},
 	} {
 		for i, cmd := range commands {
 			require.Equal(t, want, s.weigh(cmd).Growth, "command %d, a %T", i, cmd)

@@ -29,6 +29,7 @@ type space struct {
 	own *Measured // nil: nothing is measured
 	// leastState is the least size of the state since this server has had no room.
 	leastState int64
+	replayed   bool // the state had caught up with the log when that was measured
 	// refusing is the leader's decision. Followers copy it, so that an election does not end it.
 	refusing bool
 
@@ -78,8 +79,9 @@ func (k *space) isShort() bool { return k.own != nil && k.own.IsShort() }
 func (k *space) fitsCopy() bool { return k.own == nil || k.own.Free-k.own.Reserve/2 >= k.own.State }
 
 func (k *space) measured(m *Measured) {
-	if k.own == nil || k.own.Room() >= 0 || m.Room() >= 0 || m.State < k.leastState {
-		k.leastState = m.State
+	// What the log adds to the state after a start is not the fault of the writes that go on.
+	if !k.replayed || k.own.Room() >= 0 || m.Room() >= 0 || m.State < k.leastState {
+		k.leastState, k.replayed = m.State, k.s.replay.done
 	}
 	if m.Grown, k.own = m.State-k.leastState, m; m.IsShort() {
 		k.s.compact.shrink(int(m.Reserve / 8))

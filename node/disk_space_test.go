@@ -228,3 +228,32 @@ func TestAServerThatWaitsForSpaceIsCalledFull(t *testing.T) {
 	c.leaveRoom(-testReserve-wire.Margin(testDisk), h)
 	require.EqualValues(t, diskFull, c.healthOf(h).Reason)
 }
+
+func TestFullDisksNameTheUpgradeThatShrinksTheHistory(t *testing.T) {
+	t.Parallel()
+	c := newClusterOf(t, 1, 0, func(cfg *Config) { cfg.HistoryByDefault, cfg.Level = true, catalog.SinceHistoryLimit-1 })
+	h := c.boss()
+	h.runs(level.Newest)
+	c.leaveRoom(noRoom, h)
+	require.Contains(t, h.put("new").Err, "upgrade finish")
+	before := h.server.history.keyBytes
+	require.Empty(t, h.finishes().Err)
+	c.leaveRoom(noRoom, h)
+	require.Less(t, h.server.history.keyBytes, before)
+	require.NotContains(t, h.put("new").Err, "upgrade finish")
+}
+
+func TestReplayUsesUpNoRoomOfTheWritesThatGoOn(t *testing.T) {
+	c, _ := idleAfterWrite(t)
+	c.losePower(0)
+	for _, h := range c.hosts {
+		h.restart()
+		h.measure(noRoom, 0)
+	}
+	c.pass(time.Minute)
+	for _, h := range c.hosts {
+		h.measure(noRoom, testDisk/2)
+	}
+	c.pass(2 * checkupInterval)
+	require.Empty(t, c.boss().put("a").Err)
+}

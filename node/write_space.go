@@ -183,12 +183,19 @@ func (g *spaceGate) release() {
 }
 
 func (g *spaceGate) refuse(c *call) {
-	what := "so writes that add data are refused: "
-	if w := notesOf(c).weight; w.Growth == catalog.Frees && w.Recorded > smallCost {
-		what = "and the history would copy what this write deletes: delete less at once, or lower its MaxBytes. Or "
-	} else if w.Growth != catalog.Adds {
-		what = "and their reserve is used up: "
+	what := "so writes that add data are refused: " + spaceRemedy
+	switch w := notesOf(c).weight; {
+	case w.Growth != catalog.Adds && g.s.space.room(catalog.Frees, 0) < entryCost:
+		what = "and have no room even for a deletion: remove other programs' files, or enlarge the disks"
+	case w.Growth == catalog.Frees && w.Recorded > smallCost:
+		what = "and the history would copy what this write deletes: delete less at once, or lower its MaxBytes. Or " +
+			spaceRemedy
+	case w.Growth != catalog.Adds:
+		what = "and their reserve is used up: " + spaceRemedy
 	}
-	g.s.n.calls.Respond(c, &wire.Response{Code: wire.Overloaded, Reason: wire.ReasonDisksFull, Err: fmt.Sprintf(
-		"the servers' disks are full, %s%s, to free at least %d MiB on each", what, spaceRemedy, max(0, g.lacking(c))>>20+1)})
+	text := fmt.Sprintf("the servers' disks are full, %s, to free at least %d MiB on each", what, max(0, g.lacking(c))>>20+1)
+	if g.s.history.on && g.s.levels.Stored() < catalog.SinceHistoryLimit {
+		text += ". The history keeps deleted values, and gives way only after 'operator upgrade finish'"
+	}
+	g.s.n.calls.Respond(c, &wire.Response{Code: wire.Overloaded, Reason: wire.ReasonDisksFull, Err: text})
 }
