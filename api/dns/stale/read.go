@@ -97,7 +97,7 @@ var seed = maphash.MakeSeed()
 // differ only in their order, and in what ACLs hide.
 func signatureOf(resp *wire.Response) uint64 {
 	a := resp.Answer
-	if a == nil || a.Index == 0 {
+	if a == nil || a.Index == 0 || resp.Reason != 0 {
 		return 0
 	}
 	sum := maphash.Comparable(seed, struct {
@@ -159,7 +159,7 @@ func encode(r *read, resp *wire.Response) []byte {
 	if empty && resp.Answer.Filtered {
 		return nil
 	}
-	return slices.Clone(wire.AppendResponse(nil, &wire.Response{Answer: &catalog.Answer{Value: value}}))
+	return slices.Clone(wire.AppendResponse(nil, &wire.Response{Answer: &catalog.Answer{Value: value}, Reason: resp.Reason}))
 }
 
 // brief leaves out the output and the definitions of checks, and the settings of proxies. They are large, change

@@ -493,3 +493,17 @@ func BenchmarkLookup(b *testing.B) {
 		l.End(true)
 	}
 }
+
+func TestIncompleteAnswerStaysIncomplete(t *testing.T) {
+	bubble(t, func(w *world) {
+		for _, reason := range []wire.Reason{0, wire.ReasonIncomplete, 0} {
+			w.always(&wire.Response{From: "server", Reason: reason,
+				Answer: &catalog.Answer{Value: []*catalog.CheckServiceNode{}, Index: 7}})
+			w.expect("", "new")
+			w.always(noServers)
+			l := w.Lookup(w, 0)
+			require.Equal(w, reason, l.Do(w.Context(), request("new")).Reason)
+			require.True(w, l.Stale())
+		}
+	})
+}
