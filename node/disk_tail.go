@@ -108,7 +108,8 @@ func (t *lostTail) blocker() Blocker {
 	if !end.Before(t.needed) {
 		return Blocker{}
 	}
-	return Blocker{NoLeader, "no cluster leader, and this server waits for one that has the damaged end of its log",
+	return Blocker{NoLeader, "no cluster leader, and this server waits for one that has the damaged end of its log. " +
+		"If all servers are up, see 'A data directory is damaged' in the outage guide",
 		"start the other servers, and open the server port in both directions; to give those writes up, see " +
 			"'operator raft recover -help'", []any{"last-index", end.Index, "needed", t.needed.Index, "may-have-it", t.silent}}
 }

@@ -56,10 +56,15 @@ func Check(ctx context.Context, fs files.FS, dir string, pace func(bytes int) er
 	switch {
 	case err != nil:
 		return err
-	case found.Torn:
+	case r.lacksTail(found):
 		return survivable(errors.New("its last batch is lost"))
 	}
 	return survivable(errors.Join(found.Damage(), r.badAdmission))
+}
+
+// lacksTail tells whether the last batch is damaged, or an earlier start has dropped one that has not come back.
+func (r *recovery) lacksTail(found *segment.Contents) bool {
+	return found.Torn || r.l.tip.end.Before(r.record.mark.Lost)
 }
 
 // Remains is what can be read of a log.
@@ -72,7 +77,7 @@ type Remains struct {
 	LastIndex uint64
 	// Identity is the node that has claimed the log, or empty.
 	Identity string
-	// LostLastBatch is what Log.LostLastBatch would tell.
+	// LostLastBatch tells that the log lacks a last batch that had been durable.
 	LostLastBatch bool
 }
 
@@ -83,7 +88,7 @@ func Salvage(fs files.FS, dir string, after uint64) (Remains, error) {
 	r.kept = &window[raft.Entry]{first: after + 1}
 	found, err := r.read(nil)
 	return Remains{Entries: r.kept.items, Committed: r.record.mark.Committed.Index, Identity: r.l.identity,
-		LastIndex: r.l.s.LastIndex, LostLastBatch: err == nil && found.Torn}, err
+		LastIndex: r.l.s.LastIndex, LostLastBatch: err == nil && r.lacksTail(found)}, err
 }
 
 // Repair moves a log away from its Damage. The log writes its small files again, leaves a damaged segment for a new one,

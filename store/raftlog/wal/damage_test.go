@@ -225,6 +225,7 @@ func TestDamagedLastBatchIsTornButKnown(t *testing.T) {
 		require.Equal(t, lost, l.LostLastBatch())
 		require.Equal(t, last-1, l.State().LastIndex)
 		require.Equal(t, Mark{Lost: raft.Position{Index: last, Term: 1}}, l.Mark())
+		require.ErrorIs(t, checked(t, disk), ErrDamaged)
 	}
 }
 
