@@ -18,7 +18,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/bench/cluster"
 	"concord/internal/sleep"
 )
@@ -70,7 +70,7 @@ func floodOnce(b *testing.B, program cluster.Program, kind string) {
 	}
 	begun := time.Now()
 	require.NoError(b, c.Await(ctx, "top to name the flooder", func(context.Context) error {
-		var report httpapi.ClientReport
+		var report endpoint.ClientReport
 		err := json.Unmarshal(command(nil, "operator", "top", "-format=json"), &report)
 		if err == nil && (len(report.Clients) == 0 || report.Clients[0].Address != flooder) {
 			err = fmt.Errorf("it shows %+v", report.Total)

@@ -166,7 +166,7 @@ func kind(k key) string {
 	if _, text := k.written().(*string); !text {
 		return map[string]string{"*bool": "boolean", "*int": "number", "*uint": "number", "*float64": "number",
 			"*[]string": "list", "*map[string]string": "map",
-			"*[]map[string]interface {}": "list of objects", "*[]httpapi.ProxyHeader": "list of objects"}[fmt.Sprintf("%T",
+			"*[]map[string]interface {}": "list of objects", "*[]endpoint.Header": "list of objects"}[fmt.Sprintf("%T",
 			k.written())]
 	}
 	switch fmt.Sprintf("%T", k.to) {

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/api/admission"
+	"concord/api/call"
 	dnsapi "concord/api/dns"
 	grpcapi "concord/api/grpc"
 	httpapi "concord/api/http"
@@ -56,7 +57,7 @@ type Agent struct {
 	tally   *tally.Table // nil at a client agent
 	uses    *tokenUses   // nil there, too, and without ACLs
 	report  *telemetry.Reporter
-	cache   *httpapi.Cache
+	cache   *call.Cache
 	budgets *admission.Limits // for the requests of all clients
 	conns   *descriptors.Pool // of all listeners
 	exec    *rexec.Executor   // nil: commands from elsewhere are not run
@@ -115,7 +116,7 @@ func Start(cfg Config) (*Agent, error) {
 	a.limits.leads = func() bool { return a.runner.Leads() }
 	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, DNS: cfg.DNS, Cache: cfg.Cache})
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
-	a.cache = httpapi.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
+	a.cache = call.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
 	a.cache.Confirmed = a.confirmed
 	a.budgets = admission.New(admission.Config{RequestTimeout: cfg.Node.RequestTimeout, HoldTimeout: cfg.Node.HoldTimeout,
 		MaxBody: int(max(cfg.HTTP.MaxValue, cfg.HTTP.MaxTxn))})

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/userevent"
 	"concord/gossip"
@@ -114,13 +114,13 @@ func TestBackendOfAPair(t *testing.T) {
 		leader, err := leaderOf(t, a)
 		require.NoError(t, err)
 		require.Equal(t, rpc, leader)
-		require.Equal(t, httpapi.MemberAlive, status(t, a, "client"))
+		require.Equal(t, endpoint.MemberAlive, status(t, a, "client"))
 		wan, err := b.Members(within(t), true)
 		require.NoError(t, err)
 		require.Empty(t, wan)
 		self, err := b.Self(within(t))
 		require.NoError(t, err)
-		require.Equal(t, a.cfg.Node.Name, self["Member"].(httpapi.Member).Name)
+		require.Equal(t, a.cfg.Node.Name, self["Member"].(endpoint.Member).Name)
 		stats := self["Stats"].(map[string]map[string]string)
 		require.Equal(t, "true", stats["serf_lan"]["encrypted"])
 		require.Equal(t, "2", stats["serf_lan"]["members"])
@@ -133,7 +133,7 @@ func TestBackendOfAPair(t *testing.T) {
 		resp := a.Do(within(t), &wire.Request{Read: &wire.Read{Query: &catalog.NodesQuery{}}})
 		require.Equal(t, wire.OK, resp.Code, resp.Err)
 	}
-	list := httpapi.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}}
+	list := endpoint.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}}
 	keys, err := client.As("").Keyring(within(t), list)
 	require.NoError(t, err)
 	require.Len(t, keys, 1)
@@ -175,7 +175,7 @@ func TestLeaving(t *testing.T) {
 		}
 		require.Zero(t, client.ExitCode())
 		require.Equal(t, rejoin, len(client.knownPeers(node.SavedPeers)) == 1)
-		left := func() bool { return status(t, server, "client") == httpapi.MemberLeft }
+		left := func() bool { return status(t, server, "client") == endpoint.MemberLeft }
 		require.Eventually(t, left, soon, 10*time.Millisecond)
 		require.ErrorContains(t, server.ForceLeave(within(t), "nobody", false, false),
 			"No node found with name 'nobody'")
@@ -241,7 +241,7 @@ func TestReload(t *testing.T) {
 		c.Reload = func() (Reloaded, error) { return reloaded, next }
 	})
 	changed := a.ServicesChanged()
-	add := func(a httpapi.AgentState) error { return a.AddService(local.ServiceDefinition{Name: "api"}) }
+	add := func(a endpoint.AgentState) error { return a.AddService(local.ServiceDefinition{Name: "api"}) }
 	require.NoError(t, a.As("").Change(within(t), add))
 	<-changed
 	require.ErrorIs(t, a.Reload(within(t)), next)

@@ -104,12 +104,12 @@ func (a *Agent) peerAddresses(ctx context.Context) (all []string, err error) {
 	return all, err
 }
 
-// Roots implements httpapi.Agent. Everybody may know them.
+// Roots implements endpoint.Agent. Everybody may know them.
 func (c *authorizedAgent) Roots(ctx context.Context, after uint64, wait time.Duration) (authority.RootList, error) {
 	return c.agent.roots.Get(ctx, after, wait)
 }
 
-// Leaf implements httpapi.Agent. The agent may have the certificate already, and the client may have waited for it. So
+// Leaf implements endpoint.Agent. The agent may have the certificate already, and the client may have waited for it. So
 // each client needs the permission, before and after.
 func (c *authorizedAgent) Leaf(ctx context.Context, service string, after uint64, wait time.Duration) (
 	leaf *authority.Leaf, known bool, err error) {

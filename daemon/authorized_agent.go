@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/acl"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/userevent"
 	"concord/gossip"
@@ -22,15 +22,15 @@ import (
 	"concord/wire"
 )
 
-// As returns this agent as far as the client's token allows (httpapi.Backend).
-func (a *Agent) As(secret string) httpapi.Agent { return a.as(secret) }
+// As returns this agent as far as the client's token allows (endpoint.Backend).
+func (a *Agent) As(secret string) endpoint.Agent { return a.as(secret) }
 
 func (a *Agent) as(secret string) *authorizedAgent {
 	return &authorizedAgent{agent: a, token: a.fingerprintOf(cmp.Or(secret, a.tokens.now.Load().Default)),
 		given: secret != "" && a.cfg.Node.ACL.Enabled}
 }
 
-// authorizedAgent is this agent for one client (httpapi.Agent). Each of its methods asks for a permission first, and
+// authorizedAgent is this agent for one client (endpoint.Agent). Each of its methods asks for a permission first, and
 // then lets the agent do it. What the servers do, they ask for themselves.
 type authorizedAgent struct {
 	agent *Agent
@@ -39,7 +39,7 @@ type authorizedAgent struct {
 	from  wire.Origin
 }
 
-// From implements httpapi.Attributed.
+// From implements call.Attributed.
 func (c *authorizedAgent) From(client wire.Origin) { c.from = client }
 
 // rights are those of the client's token.
@@ -114,7 +114,7 @@ func (c *authorizedAgent) Accessor(ctx context.Context) string {
 	return ""
 }
 
-func (c *authorizedAgent) Sees(ctx context.Context) (string, error) {
+func (c *authorizedAgent) PermissionsKey(ctx context.Context) (string, error) {
 	if c.token == "" {
 		return "", nil
 	}
@@ -174,7 +174,7 @@ func (c *authorizedAgent) Log(ctx context.Context) (hclog.Logger, error) {
 	return c.agent.log, nil
 }
 
-// Profiler implements httpapi.Agent. With ACLs it needs no switch.
+// Profiler implements endpoint.Agent. With ACLs it needs no switch.
 func (c *authorizedAgent) Profiler(ctx context.Context) (http.Handler, error) {
 	if !c.agent.cfg.Node.ACL.Enabled && !c.agent.live.Load().HTTP.Debug {
 		return nil, nil
@@ -206,9 +206,9 @@ func (c *authorizedAgent) SetToken(ctx context.Context, name string, secret func
 	return c.agent.setToken(name, text)
 }
 
-func (c *authorizedAgent) Members(ctx context.Context, wan bool) ([]httpapi.Member, bool, error) {
-	return visible(ctx, c, func() ([]httpapi.Member, error) { return c.agent.members(ctx, wan, c.Do) },
-		func(r *catalog.Rights, m *httpapi.Member) bool { return r.Allows(acl.Node, acl.Read, m.Name) })
+func (c *authorizedAgent) Members(ctx context.Context, wan bool) ([]endpoint.Member, bool, error) {
+	return visible(ctx, c, func() ([]endpoint.Member, error) { return c.agent.members(ctx, wan, c.Do) },
+		func(r *catalog.Rights, m *endpoint.Member) bool { return r.Allows(acl.Node, acl.Read, m.Name) })
 }
 
 func (c *authorizedAgent) MembersChanged() <-chan struct{} { return c.agent.MembersChanged() }
@@ -241,7 +241,7 @@ func (c *authorizedAgent) ForceLeave(ctx context.Context, node string, wan, prun
 	return c.agent.forceLeave(ctx, node, wan, prune, c.Do)
 }
 
-func (c *authorizedAgent) Keyring(ctx context.Context, req httpapi.KeyringRequest) ([]httpapi.KeyringResponse, error) {
+func (c *authorizedAgent) Keyring(ctx context.Context, req endpoint.KeyringRequest) ([]endpoint.KeyringResponse, error) {
 	access := acl.Write
 	if req.Op == gossip.ListKeys {
 		access = acl.Read
@@ -336,8 +336,8 @@ func (c *authorizedAgent) ChecksOf(ctx context.Context, s *local.Service) ([]loc
 	return append(own, nodes...), err
 }
 
-// Change implements httpapi.Agent. Each change asks for its permission, when it knows what is there already.
-func (c *authorizedAgent) Change(ctx context.Context, f httpapi.AgentChange) error {
+// Change implements endpoint.Agent. Each change asks for its permission, when it knows what is there already.
+func (c *authorizedAgent) Change(ctx context.Context, f endpoint.AgentChange) error {
 	rights, err := c.rights(ctx)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/userevent"
 	"concord/node/local"
@@ -44,12 +44,12 @@ func closedServer(t *testing.T) *Agent {
 func TestAgentAsksForPermissions(t *testing.T) {
 	t.Parallel()
 	a := closedServer(t)
-	require.NoError(t, a.As(management).Change(within(t), func(a httpapi.AgentState) error {
+	require.NoError(t, a.As(management).Change(within(t), func(a endpoint.AgentState) error {
 		return a.AddService(local.ServiceDefinition{Name: "web", Checks: []local.CheckDefinition{{TTL: time.Minute}}})
 	}))
 	event := userevent.Event{ID: management, Name: "deploy", Version: 1}
 	require.NoError(t, a.As(management).FireEvent(within(t), event))
-	free := map[string]bool{"Token": true, "Sees": true, "Version": true,
+	free := map[string]bool{"Token": true, "PermissionsKey": true, "Version": true,
 		"ServicesChanged": true, "MembersChanged": true, "Roots": true,
 		"Accessor": true, "Rights": true, "From": true, "KeyOwners": true, // the client's own
 		"Clients":     true, // the servers of its datacenter ask
@@ -76,19 +76,19 @@ func TestAgentAsksForPermissions(t *testing.T) {
 		require.Equal(t, reflect.Slice, results[0].Kind(), "%s returns something to a client without a token", name)
 		require.Zero(t, results[0].Len(), name)
 	}
-	for name, change := range map[string]func(httpapi.AgentState) error{
-		"add": func(a httpapi.AgentState) error { return a.AddService(local.ServiceDefinition{Name: "db"}) },
-		"replace": func(a httpapi.AgentState) error {
+	for name, change := range map[string]func(endpoint.AgentState) error{
+		"add": func(a endpoint.AgentState) error { return a.AddService(local.ServiceDefinition{Name: "db"}) },
+		"replace": func(a endpoint.AgentState) error {
 			return a.AddServiceReplacingChecks(local.ServiceDefinition{Name: "db"})
 		},
-		"remove": func(a httpapi.AgentState) error { return a.RemoveService("WEB") },
-		"check": func(a httpapi.AgentState) error {
+		"remove": func(a endpoint.AgentState) error { return a.RemoveService("WEB") },
+		"check": func(a endpoint.AgentState) error {
 			return a.AddCheck(local.CheckDefinition{Name: "disk", TTL: 1})
 		},
-		"uncheck":     func(a httpapi.AgentState) error { return a.RemoveCheck("service:web") },
-		"pass":        func(a httpapi.AgentState) error { return a.SetTTL("service:web", "passing", "") },
-		"maintenance": func(a httpapi.AgentState) error { return a.Maintenance("", true, "") },
-		"pause":       func(a httpapi.AgentState) error { return a.Maintenance("web", true, "") },
+		"uncheck":     func(a endpoint.AgentState) error { return a.RemoveCheck("service:web") },
+		"pass":        func(a endpoint.AgentState) error { return a.SetTTL("service:web", "passing", "") },
+		"maintenance": func(a endpoint.AgentState) error { return a.Maintenance("", true, "") },
+		"pause":       func(a endpoint.AgentState) error { return a.Maintenance("web", true, "") },
 	} {
 		denied := new(catalog.Denied)
 		require.ErrorAs(t, a.As("").Change(within(t), change), &denied, name)

@@ -8,7 +8,7 @@ import (
 	"concord/node/local"
 )
 
-// authorizedChange is the local agent at one moment, for a client with some rights (httpapi.AgentState).
+// authorizedChange is the local agent at one moment, for a client with some rights (endpoint.AgentState).
 type authorizedChange struct {
 	now   time.Duration
 	state *local.State

@@ -73,7 +73,7 @@ func authorityOf(root *catalog.Root) []expiry.Certificate {
 	return append(all, signer)
 }
 
-// Certificates implements httpapi.Agent.
+// Certificates implements endpoint.Agent.
 func (c *authorizedAgent) Certificates(ctx context.Context) (expiry.Report, error) {
 	if err := c.needAgent(ctx, acl.Read); err != nil {
 		return expiry.Report{}, err

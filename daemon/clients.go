@@ -35,7 +35,7 @@ func (a *Agent) count(req *wire.Request, resp *wire.Response) {
 	}
 }
 
-// Count implements httpapi.Tally.
+// Count implements call.Tally.
 func (a *Agent) Count(req *wire.Request, resp *wire.Response, clients ...*wire.Origin) {
 	a.uses.note(req)
 	k, c := tally.Describe(req)
@@ -85,7 +85,7 @@ func (a *Agent) advanceTally() {
 	}
 }
 
-// Clients implements httpapi.Agent. Each server checks the permission itself, and no rate limit is in the way.
+// Clients implements endpoint.Agent. Each server checks the permission itself, and no rate limit is in the way.
 func (c *authorizedAgent) Clients(ctx context.Context, datacenter string, window time.Duration) *wire.Response {
 	if datacenter == "" {
 		return c.agent.collectClients(ctx, c.token, window)

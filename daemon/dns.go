@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
+	"concord/api/call"
 	dnsapi "concord/api/dns"
-	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/internal/descriptors"
 	"concord/wire"
@@ -67,7 +67,7 @@ func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response
 	}
 	// The cache follows an answer with the token of the moment. Another token gets answers of its own.
 	now := &authorizedAgent{agent: c.Agent, token: c.fingerprint()}
-	sees, err := now.Sees(ctx)
+	sees, err := now.PermissionsKey(ctx)
 	var denied *catalog.Denied
 	switch {
 	case errors.As(err, &denied):
@@ -77,7 +77,7 @@ func (c cachedAnswers) Do(ctx context.Context, req *wire.Request) *wire.Response
 	case err != nil:
 		return &wire.Response{Code: wire.Failed, Err: err.Error()}
 	}
-	want := httpapi.Freshness{MaxAge: cfg.Cache.DNSMaxAge}
+	want := call.Freshness{MaxAge: cfg.Cache.DNSMaxAge}
 	if req.Read.Consistency != wire.Stale { // DNS asks so after an answer beyond max_stale, and must not get it again
 		want = want.Prefer(cfg.DNS.MaxStale)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/api/admission"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/gossip"
 	"concord/node"
 	"concord/swim"
@@ -138,7 +138,7 @@ func (h host) HearsLeader(ctx context.Context) bool {
 	return resp.KnownLeader || resp.Code != wire.OK // a server that is too busy to tell must not send its load to others
 }
 
-func (h host) NewRelay() *httpapi.Relay { return httpapi.NewRelay(h.httpConfig(), h.Agent, h.log) }
+func (h host) Relay() *endpoint.Relay { return h.http.server.API().Relay() }
 
 func (h host) Budgets() *admission.ConsulAgents { return h.budgets.ConsulAgents }
 

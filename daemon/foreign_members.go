@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/node"
 	"concord/swim"
@@ -70,7 +70,7 @@ const catalogTime = time.Second
 
 // withForeign adds the foreign agents to the members of the LAN pool. A server has them from their pool. The catalog
 // has the rest, and is only asked if some server is in that pool, or if this one is told to stay out.
-func (a *Agent) withForeign(ctx context.Context, own, heard []swim.Member, do requester) []httpapi.Member {
+func (a *Agent) withForeign(ctx context.Context, own, heard []swim.Member, do requester) []endpoint.Member {
 	serves := func(m swim.Member) bool { return m.Tags[node.TagForeign] != "" && m.State.IsLive() }
 	refuses := a.cfg.ConsulAgents != nil && !*a.cfg.ConsulAgents && a.cfg.Node.Server && !a.cfg.Node.Closed
 	if refuses || slices.ContainsFunc(own, serves) {
@@ -82,7 +82,7 @@ func (a *Agent) withForeign(ctx context.Context, own, heard []swim.Member, do re
 		}
 		heard = append(marked, heard...)
 	}
-	all := map[string]httpapi.Member{}
+	all := map[string]endpoint.Member{}
 	for _, m := range heard {
 		if m.Addr.Port() == 0 {
 			m.Addr = netip.AddrPortFrom(cmp.Or(m.Addr.Addr(), netip.IPv4Unspecified()), uint16(a.cfg.SerfPort))
@@ -92,12 +92,12 @@ func (a *Agent) withForeign(ctx context.Context, own, heard []swim.Member, do re
 		all[m.Name] = shown
 	}
 	for _, m := range own { // a host that changes its agent is in both pools for a while
-		if other, both := all[m.Name]; !both || m.State == swim.StateAlive || other.Status != httpapi.MemberAlive {
+		if other, both := all[m.Name]; !both || m.State == swim.StateAlive || other.Status != endpoint.MemberAlive {
 			all[m.Name] = a.member(m)
 		}
 	}
-	out := slices.AppendSeq([]httpapi.Member{}, maps.Values(all))
-	slices.SortFunc(out, func(a, b httpapi.Member) int { return strings.Compare(a.Name, b.Name) })
+	out := slices.AppendSeq([]endpoint.Member{}, maps.Values(all))
+	slices.SortFunc(out, func(a, b endpoint.Member) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 
@@ -131,8 +131,8 @@ func (a *Agent) forceForeign(ctx context.Context, name string, prune bool, do re
 		return true, err
 	}
 	members, _ := a.members(ctx, false, do) // if it fails, so has the call before
-	i := slices.IndexFunc(members, func(m httpapi.Member) bool { return m.Name == name && m.Tags[node.TagAgent] != "" })
-	if i < 0 || members[i].Status != httpapi.MemberFailed { // one that lives would come back
+	i := slices.IndexFunc(members, func(m endpoint.Member) bool { return m.Name == name && m.Tags[node.TagAgent] != "" })
+	if i < 0 || members[i].Status != endpoint.MemberFailed { // one that lives would come back
 		return i >= 0, nil
 	}
 	cmd := &catalog.Deregister{Node: name, NodeID: members[i].Tags["id"]}

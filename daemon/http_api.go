@@ -24,7 +24,7 @@ type httpAPI struct {
 	listeners []net.Listener
 }
 
-// confirmed is an httpapi.Confirmer. The cache gets it before the runner exists.
+// confirmed is an call.Confirmer. The cache gets it before the runner exists.
 func (a *Agent) confirmed(ctx context.Context, datacenter string) time.Time {
 	return a.runner.Confirmed(ctx, datacenter)
 }

@@ -10,7 +10,7 @@ import (
 	"concord/swim"
 )
 
-// KeyOwners implements httpapi.KeySharer. Clients without a token share the keys of the anonymous one, because the
+// KeyOwners implements call.KeySharer. Clients without a token share the keys of the anonymous one, because the
 // default token may differ at the agent of a retry. An agent of concord.3 knows only those of the default token. So
 // these stay in use while such an agent is a member.
 func (c *authorizedAgent) KeyOwners(ctx context.Context) (owner, other string) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/gossip"
 	"concord/node"
@@ -22,8 +22,8 @@ const keyringWait = 5 * node.KeyringTimeout
 
 // keyringAtServer has a server carry out a key operation. That checks the token again: the key of one pool must not be
 // enough to learn or change those of the others.
-func (c *authorizedAgent) keyringAtServer(ctx context.Context, req httpapi.KeyringRequest) (
-	all []httpapi.KeyringResponse, err error) {
+func (c *authorizedAgent) keyringAtServer(ctx context.Context, req endpoint.KeyringRequest) (
+	all []endpoint.KeyringResponse, err error) {
 	plain := wire.AppendKeyringRequest(nil, &wire.KeyringRequest{Op: uint8(req.Op), Key: req.Key, Relay: int64(req.Relay)})
 	sealed, err := c.agent.inLAN(ctx, (*node.Keys).SealInLAN, plain)
 	if errors.Is(err, gossip.ErrNotEncrypted) { // no key leaves in the clear, and the pool words the refusal
@@ -111,7 +111,7 @@ func (a *Agent) keyringForClient(ctx context.Context, token string, sealed []byt
 	if op.Op != gossip.ListKeys && !mayChange {
 		return refuse(errors.New("a request to list keys cannot change them"))
 	}
-	all, err := a.keyringFor(ctx, token, httpapi.KeyringRequest{KeyRequest: op})
+	all, err := a.keyringFor(ctx, token, endpoint.KeyringRequest{KeyRequest: op})
 	if denied := new(catalog.Denied); errors.As(err, &denied) {
 		return &wire.Response{Code: wire.Denied, Err: err.Error()}
 	}

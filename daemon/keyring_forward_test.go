@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/gossip"
 	"concord/node"
@@ -18,7 +18,7 @@ func TestServerChecksForwardedKeyOperations(t *testing.T) {
 	t.Parallel()
 	server, client := pairWith(t, withACLs)
 	require.Eventually(t, func() bool {
-		_, err := client.As(management).Keyring(within(t), httpapi.KeyringRequest{
+		_, err := client.As(management).Keyring(within(t), endpoint.KeyringRequest{
 			KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}})
 		return err == nil
 	}, soon, 10*time.Millisecond)

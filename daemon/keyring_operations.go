@@ -5,7 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/gossip"
 	"concord/node"
 	"concord/wire"
@@ -13,8 +13,8 @@ import (
 
 // keyringFor carries out a key operation in the WAN pool and in the LAN pools of all datacenters, one after the other.
 // The token has the permission here, and needs it in the other datacenters. A client agent reaches only its own pool.
-func (a *Agent) keyringFor(ctx context.Context, token string, req httpapi.KeyringRequest) (
-	out []httpapi.KeyringResponse, err error) {
+func (a *Agent) keyringFor(ctx context.Context, token string, req endpoint.KeyringRequest) (
+	out []endpoint.KeyringResponse, err error) {
 	var others []consent
 	if !req.LocalOnly {
 		if others, err = a.askConsent(ctx, token, req.Op); err != nil {
@@ -23,7 +23,7 @@ func (a *Agent) keyringFor(ctx context.Context, token string, req httpapi.Keyrin
 	}
 	own := a.cfg.Node.Datacenter
 	add := func(wan bool, dc string, r gossip.KeyResponse) {
-		v := httpapi.KeyringResponse{WAN: wan, Datacenter: dc, Messages: r.Messages, Keys: r.Keys, PrimaryKeys: r.PrimaryKeys,
+		v := endpoint.KeyringResponse{WAN: wan, Datacenter: dc, Messages: r.Messages, Keys: r.Keys, PrimaryKeys: r.PrimaryKeys,
 			NumNodes: r.NumNodes}
 		var notBase64 base64.CorruptInputError
 		switch {
@@ -72,10 +72,10 @@ func (a *Agent) keyringFor(ctx context.Context, token string, req httpapi.Keyrin
 }
 
 // foreignKeys carries out a key operation in the pool of foreign agents, or rehearses it; nil: there is none.
-func (a *Agent) foreignKeys(req gossip.KeyRequest, rehearsal bool) (out []httpapi.KeyringResponse) {
+func (a *Agent) foreignKeys(req gossip.KeyRequest, rehearsal bool) (out []endpoint.KeyringResponse) {
 	a.foreign.with(func(f foreignAgents) {
 		if r, on := f.Keys(req, rehearsal); on {
-			out = []httpapi.KeyringResponse{{Datacenter: a.cfg.Node.Datacenter, Segment: "consul-agents",
+			out = []endpoint.KeyringResponse{{Datacenter: a.cfg.Node.Datacenter, Segment: "consul-agents",
 				Messages: r.Messages, Keys: r.Keys, PrimaryKeys: r.PrimaryKeys, NumNodes: r.NumNodes}}
 			if r.Err != nil {
 				out[0].Error = r.Err.Error()

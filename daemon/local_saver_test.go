@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/node"
 	"concord/node/local"
@@ -29,7 +29,7 @@ func TestHungDiskHoldsUpOnlyChangedDefinitions(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	register := func(name string, check local.CheckDefinition) error {
-		return a.As("").Change(ctx, func(s httpapi.AgentState) error {
+		return a.As("").Change(ctx, func(s endpoint.AgentState) error {
 			return s.AddService(local.ServiceDefinition{Name: name, Checks: []local.CheckDefinition{check}})
 		})
 	}
@@ -46,12 +46,12 @@ func TestHungDiskHoldsUpOnlyChangedDefinitions(t *testing.T) {
 	acknowledged := make(chan error, 3)
 	for range 2 {
 		go func() {
-			acknowledged <- a.As("").Change(ctx, func(s httpapi.AgentState) error { return s.Maintenance("", true, "") })
+			acknowledged <- a.As("").Change(ctx, func(s endpoint.AgentState) error { return s.Maintenance("", true, "") })
 		}()
 		<-hung
 	}
 
-	require.NoError(t, a.As("").Change(ctx, func(s httpapi.AgentState) error {
+	require.NoError(t, a.As("").Change(ctx, func(s endpoint.AgentState) error {
 		return s.SetTTL("service:beat", catalog.HealthPassing, "")
 	}))
 	require.NoError(t, register("beat", ttl), "the disk has this definition already")

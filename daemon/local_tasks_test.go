@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/node"
 	"concord/node/local"
 )
@@ -27,7 +27,7 @@ func TestNothingUnsavedIsAcknowledged(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, a.Close()) }()
 	register := func(port int) error {
-		return a.As("").Change(context.Background(), func(a httpapi.AgentState) error {
+		return a.As("").Change(context.Background(), func(a endpoint.AgentState) error {
 			return a.AddService(local.ServiceDefinition{Name: "web", Port: port})
 		})
 	}

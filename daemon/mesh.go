@@ -89,7 +89,7 @@ func (a *Agent) openMesh() error {
 	return nil
 }
 
-// Proxy implements httpapi.Agent. The client needs the permission before the agent begins to follow anything, and after
+// Proxy implements endpoint.Agent. The client needs the permission before the agent begins to follow anything, and after
 // it has waited.
 func (c *authorizedAgent) Proxy(ctx context.Context, id string, unregistered catalog.Proxy, after uint64,
 	wait time.Duration) (*follow.State, error) {

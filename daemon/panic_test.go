@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	httpapi "concord/api/http"
 	"concord/catalog"
 	"concord/wire"
@@ -29,7 +30,7 @@ func TestPanicEndsOneRequest(t *testing.T) {
 func TestPanicEndsOneRequestOfAWatch(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
-	var buggy struct{ httpapi.Backend } // each of its methods panics
+	var buggy struct{ endpoint.Backend } // each of its methods panics
 	server := httpapi.New(httpapi.Config{Debug: true}, buggy, errorsTo(&log))
 	w := &watches{agent: &Agent{http: &httpAPI{server: server}}}
 	answer, err := w.ask(t.Context(), "/v1/kv/a", nil, "")

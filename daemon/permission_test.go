@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/acl"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/userevent"
 	"concord/gossip"
@@ -28,7 +28,7 @@ func remembering(t *testing.T) *Agent {
 }
 
 // visit is a client whose token has the rules.
-func visit(a *Agent, accessor string, open bool, rules *acl.Rules) httpapi.Agent {
+func visit(a *Agent, accessor string, open bool, rules *acl.Rules) endpoint.Agent {
 	a.resolver.learn(catalog.Fingerprint(accessor), catalog.NewRights(accessor, open, rules), catalog.Epoch{})
 	return a.As(accessor)
 }
@@ -49,47 +49,47 @@ func TestPermissionOfEachMethod(t *testing.T) {
 	t.Parallel()
 	a := remembering(t)
 	ctx := within(t)
-	list := httpapi.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}}
+	list := endpoint.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}}
 	secret := func() (string, error) { return "s", nil }
 	for _, c := range []struct {
 		method string
 		kind   acl.Resource
 		name   string
 		access acl.Access
-		call   func(httpapi.Agent) error
+		call   func(endpoint.Agent) error
 	}{
-		{"Self", acl.Agent, "own", acl.Read, func(a httpapi.Agent) error { return second(a.Self(ctx)) }},
-		{"Metrics", acl.Agent, "own", acl.Read, func(a httpapi.Agent) error { return second(a.Metrics(ctx)) }},
-		{"Certificates", acl.Agent, "own", acl.Read, func(a httpapi.Agent) error { return second(a.Certificates(ctx)) }},
-		{"Log", acl.Agent, "own", acl.Read, func(a httpapi.Agent) error { return second(a.Log(ctx)) }},
-		{"Host", acl.Operator, "", acl.Read, func(a httpapi.Agent) error { return second(a.Host(ctx)) }},
-		{"Profiler", acl.Operator, "", acl.Read, func(a httpapi.Agent) error { return second(a.Profiler(ctx)) }},
-		{"Reload", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error { return second(a.Reload(ctx)) }},
-		{"SetToken", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error { return a.SetToken(ctx, "dns", secret) }},
-		{"Join", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error {
+		{"Self", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Self(ctx)) }},
+		{"Metrics", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Metrics(ctx)) }},
+		{"Certificates", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Certificates(ctx)) }},
+		{"Log", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Log(ctx)) }},
+		{"Host", acl.Operator, "", acl.Read, func(a endpoint.Agent) error { return second(a.Host(ctx)) }},
+		{"Profiler", acl.Operator, "", acl.Read, func(a endpoint.Agent) error { return second(a.Profiler(ctx)) }},
+		{"Reload", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error { return second(a.Reload(ctx)) }},
+		{"SetToken", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error { return a.SetToken(ctx, "dns", secret) }},
+		{"Join", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error {
 			return second(a.Join(ctx, []string{"127.0.0.1:port"}, false))
 		}},
-		{"SwitchCluster", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error {
+		{"SwitchCluster", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error {
 			return a.SwitchCluster(ctx, "127.0.0.1:port")
 		}},
-		{"ForceLeave", acl.Operator, "", acl.Write, func(a httpapi.Agent) error {
+		{"ForceLeave", acl.Operator, "", acl.Write, func(a endpoint.Agent) error {
 			return a.ForceLeave(ctx, "nobody", false, false)
 		}},
-		{"Keyring", acl.Keyring, "", acl.Read, func(a httpapi.Agent) error { return second(a.Keyring(ctx, list)) }},
-		{"Keyring", acl.Keyring, "", acl.Write, func(a httpapi.Agent) error {
-			return second(a.Keyring(ctx, httpapi.KeyringRequest{}))
+		{"Keyring", acl.Keyring, "", acl.Read, func(a endpoint.Agent) error { return second(a.Keyring(ctx, list)) }},
+		{"Keyring", acl.Keyring, "", acl.Write, func(a endpoint.Agent) error {
+			return second(a.Keyring(ctx, endpoint.KeyringRequest{}))
 		}},
-		{"FireEvent", acl.Event, "deploy", acl.Write, func(a httpapi.Agent) error {
+		{"FireEvent", acl.Event, "deploy", acl.Write, func(a endpoint.Agent) error {
 			return a.FireEvent(ctx, userevent.Event{Name: "deploy"})
 		}},
-		{"Instances", acl.Service, "web", acl.Read, func(a httpapi.Agent) error { return second(a.Instances(ctx, "web")) }},
-		{"Leaf", acl.Service, "web", acl.Write, func(a httpapi.Agent) error {
+		{"Instances", acl.Service, "web", acl.Read, func(a endpoint.Agent) error { return second(a.Instances(ctx, "web")) }},
+		{"Leaf", acl.Service, "web", acl.Write, func(a endpoint.Agent) error {
 			short, cancel := context.WithTimeout(ctx, 10*time.Millisecond) // there is no server that could sign it
 			defer cancel()
 			_, _, err := a.Leaf(short, "web", 0, 0)
 			return err
 		}},
-		{"Leave", acl.Agent, "own", acl.Write, func(a httpapi.Agent) error { return a.Leave(ctx) }},
+		{"Leave", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error { return a.Leave(ctx) }},
 	} {
 		enough, less := acl.MayRead, acl.Denied
 		if c.access == acl.Write {
@@ -111,7 +111,7 @@ func TestWhatClientsSee(t *testing.T) {
 	t.Parallel()
 	a := remembering(t)
 	ctx := within(t)
-	require.NoError(t, visit(a, "operator", true, acl.NewRules()).Change(ctx, func(a httpapi.AgentState) error {
+	require.NoError(t, visit(a, "operator", true, acl.NewRules()).Change(ctx, func(a endpoint.AgentState) error {
 		ttl := []local.CheckDefinition{{TTL: time.Minute}}
 		return errors.Join(a.AddService(local.ServiceDefinition{Name: "web", Checks: ttl}),
 			a.AddService(local.ServiceDefinition{Name: "db", Checks: ttl}),
@@ -140,7 +140,7 @@ func TestWhatClientsSee(t *testing.T) {
 		require.Equal(t, c.events, shown(events, more, func(e userevent.Event) string { return e.Name }))
 		members, more, err := a.Members(ctx, false)
 		require.NoError(t, err)
-		require.Equal(t, c.members, shown(members, more, func(m httpapi.Member) string { return m.Name }))
+		require.Equal(t, c.members, shown(members, more, func(m endpoint.Member) string { return m.Name }))
 		require.Error(t, a.SeesAll(ctx), "it needs all nodes and services")
 		require.Equal(t, string(c.kind), a.Accessor(ctx))
 	}
@@ -165,7 +165,7 @@ func TestOneService(t *testing.T) {
 	ctx := within(t)
 	own := visit(a, "writer", false, acl.Merge(just(acl.Service, "web", acl.MayWrite), just(acl.Node, "own", acl.MayWrite)))
 	given := []byte("given")
-	require.NoError(t, own.Change(ctx, func(a httpapi.AgentState) error {
+	require.NoError(t, own.Change(ctx, func(a endpoint.AgentState) error {
 		return errors.Join(a.AddCheck(local.CheckDefinition{Name: "disk", TTL: time.Minute, Token: given}),
 			a.AddService(local.ServiceDefinition{ID: "1", Name: "web", Checks: []local.CheckDefinition{{TTL: time.Minute}}}),
 			a.AddService(local.ServiceDefinition{ID: "2", Name: "web", Token: given,
@@ -206,7 +206,7 @@ func TestCodeForProxiesNeedsMoreThanTheService(t *testing.T) {
 		{Name: "web", Port: 1, Sidecar: &local.ServiceDefinition{Port: 2, Proxy: config.Proxy()}},
 		{Name: "web-proxy", Kind: catalog.KindProxy, Port: 3, Proxy: config.Proxy()},
 	} {
-		add := func(a httpapi.AgentState) error { return a.AddService(def) }
+		add := func(a endpoint.AgentState) error { return a.AddService(def) }
 		require.ErrorContains(t, visit(a, "owner", false, owns).Change(within(t), add), "lacks permission 'mesh:write'")
 		require.NoError(t, visit(a, "manager", false, acl.Merge(owns, manages)).Change(within(t), add))
 		require.NoError(t, visit(a, "owner", false, owns).Change(within(t), add), "it is there already")
@@ -253,7 +253,7 @@ func TestWithoutACLs(t *testing.T) {
 		require.NoError(t, a.SeesAll(within(t)))
 		require.Empty(t, a.Accessor(within(t)))
 		require.Equal(t, catalog.Fingerprint("unknown"), a.Token(), "another datacenter may have ACLs")
-		sees, err := agent.As("").Sees(within(t))
+		sees, err := agent.As("").PermissionsKey(within(t))
 		require.NoError(t, err)
 		require.Empty(t, sees, "clients without a token share cached answers")
 	}
@@ -264,7 +264,7 @@ func TestSees(t *testing.T) {
 	t.Parallel()
 	a := remembering(t)
 	sees := func(accessor string, l acl.Level) string {
-		text, err := visit(a, accessor, false, just(acl.Key, "a", l)).Sees(within(t))
+		text, err := visit(a, accessor, false, just(acl.Key, "a", l)).PermissionsKey(within(t))
 		require.NoError(t, err)
 		return text
 	}

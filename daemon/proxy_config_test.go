@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/node/local"
@@ -18,7 +18,7 @@ import (
 func TestCentralConfiguration(t *testing.T) {
 	t.Parallel()
 	server, client := pair(t, func(c *Config) { c.Node.Agent.ExposeMinPort, c.Node.Agent.ExposeMaxPort = 7, 8 })
-	require.NoError(t, client.As("").Change(within(t), func(a httpapi.AgentState) error {
+	require.NoError(t, client.As("").Change(within(t), func(a endpoint.AgentState) error {
 		return a.AddService(local.ServiceDefinition{Name: "web", Port: 80,
 			Sidecar: &local.ServiceDefinition{Port: 81}, Checks: []local.CheckDefinition{{ID: "alive", Name: "alive",
 				HTTP: "http://127.0.0.1:80/", Interval: time.Hour}}})

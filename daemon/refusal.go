@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/internal/sleep"
 	"concord/node"
 	"concord/transport"
@@ -82,10 +82,10 @@ func refusedBy(peer transport.Addr, err error) node.Blocker {
 	const remedy = "do not recover the cluster, and run 'doctor'"
 	switch {
 	case errors.Is(err, tcp.ErrSecret):
-		return node.Blocker{Kind: httpapi.KeyRefused, Remedy: remedy, Facts: []any{"server", peer},
+		return node.Blocker{Kind: endpoint.KeyRefused, Remedy: remedy, Facts: []any{"server", peer},
 			Cause: "another server is running, but shares no gossip key with this one"}
 	case errors.Is(err, tcp.ErrCertificate):
-		return node.Blocker{Kind: httpapi.CertificateRefused, Remedy: remedy, Facts: []any{"server", peer, "error", err},
+		return node.Blocker{Kind: endpoint.CertificateRefused, Remedy: remedy, Facts: []any{"server", peer, "error", err},
 			Cause: "another server is running, but TLS between the two fails"}
 	}
 	return node.Blocker{}
@@ -104,7 +104,7 @@ func (a *Agent) blocker(n *node.Node) node.Blocker {
 // a log, because that one knows more.
 func (a *Agent) publicBlocker(n *node.Node) string {
 	if a.renewer.refusal.Load() != nil {
-		return httpapi.CredentialsRefused
+		return endpoint.CredentialsRefused
 	}
 	if st, _ := n.RaftStatus(); len(st.Config.Servers) == 0 && !a.cfg.Node.SetAside {
 		return ""

@@ -61,7 +61,7 @@ var everything = catalog.NewRights("", true)
 // errDown tells that no server could say what a token allows.
 var errDown = errors.New("no server is available to resolve the ACL token")
 
-// Rights implements httpapi.Agent. A client may know its own.
+// Rights implements endpoint.Agent. A client may know its own.
 func (c *authorizedAgent) Rights(ctx context.Context) (*catalog.Rights, error) { return c.rights(ctx) }
 
 // rights are those of a token, which is a catalog.Fingerprint. There is no error if and only if the token exists.

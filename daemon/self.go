@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/gossip"
 	"concord/internal/version"
 	"concord/node"
@@ -21,11 +21,11 @@ import (
 )
 
 // Members lists the members of the LAN pool, or those of the WAN pool. A client agent has no WAN pool.
-func (a *Agent) Members(ctx context.Context, wan bool) ([]httpapi.Member, error) {
+func (a *Agent) Members(ctx context.Context, wan bool) ([]endpoint.Member, error) {
 	return a.members(ctx, wan, a.Do)
 }
 
-func (a *Agent) members(ctx context.Context, wan bool, do requester) ([]httpapi.Member, error) {
+func (a *Agent) members(ctx context.Context, wan bool, do requester) ([]endpoint.Member, error) {
 	var own, heard []swim.Member
 	err := a.runner.Call(ctx, func(n *node.Node) {
 		if wan {
@@ -37,10 +37,10 @@ func (a *Agent) members(ctx context.Context, wan bool, do requester) ([]httpapi.
 	return a.withForeign(ctx, own, heard, do), err
 }
 
-var memberStatus = map[swim.State]int{swim.StateAlive: httpapi.MemberAlive, swim.StateSuspect: httpapi.MemberAlive,
-	swim.StateLeaving: httpapi.MemberLeaving, swim.StateDead: httpapi.MemberFailed, swim.StateLeft: httpapi.MemberLeft}
+var memberStatus = map[swim.State]int{swim.StateAlive: endpoint.MemberAlive, swim.StateSuspect: endpoint.MemberAlive,
+	swim.StateLeaving: endpoint.MemberLeaving, swim.StateDead: endpoint.MemberFailed, swim.StateLeft: endpoint.MemberLeft}
 
-func (a *Agent) member(m swim.Member) httpapi.Member {
+func (a *Agent) member(m swim.Member) endpoint.Member {
 	tags := map[string]string{} // in JSON none are {}, not null
 	maps.Copy(tags, m.Tags)
 	for _, internal := range node.InternalTags {
@@ -50,7 +50,7 @@ func (a *Agent) member(m swim.Member) httpapi.Member {
 	if a.cfg.HideBootstrap {
 		delete(tags, "bootstrap")
 	}
-	return httpapi.Member{Name: m.Name, Addr: m.Addr.Addr().String(), Port: m.Addr.Port(), Tags: tags,
+	return endpoint.Member{Name: m.Name, Addr: m.Addr.Addr().String(), Port: m.Addr.Port(), Tags: tags,
 		Status: memberStatus[m.State], Suspect: m.State == swim.StateSuspect,
 		ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/gossip"
 	"concord/node/recovery"
 )
@@ -77,7 +77,7 @@ func TestWANPool(t *testing.T) {
 		{Op: gossip.RemoveKey, Key: keyA}:    "primary key", // is in use
 		{Op: gossip.InstallKey, Key: "AAAA"}: "key size",    // this server asks nobody
 	} {
-		answers, err := a.keyringFor(within(t), "", httpapi.KeyringRequest{KeyRequest: req})
+		answers, err := a.keyringFor(within(t), "", endpoint.KeyringRequest{KeyRequest: req})
 		require.NoError(t, err)
 		require.Len(t, answers, 2, "one for each pool")
 		for i, name := range []string{"own.dc1", "own"} {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/internal/sleep"
 	"concord/node"
 )
@@ -41,7 +41,7 @@ func (a *Agent) Ready(ctx context.Context, voter bool) error {
 	var reason error
 	err := a.runner.Call(ctx, func(n *node.Node) {
 		if reason = n.Ready(voter); reason != nil {
-			reason = &httpapi.Unready{Reason: reason, Blocker: a.publicBlocker(n)}
+			reason = &endpoint.Unready{Reason: reason, Blocker: a.publicBlocker(n)}
 		}
 	})
 	if err != nil {

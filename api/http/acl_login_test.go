@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/cost"
 	"concord/wire"
@@ -28,7 +29,7 @@ const (
 		`MCowBQYDK2VwAyEAO2onvM62pC1io6jQKm8Nc2UyFXcd4kOmOsBIoYtZ2ik=\n-----END PUBLIC KEY-----\n`
 )
 
-func (s *methodServer) As(string) Agent { return s }
+func (s *methodServer) As(string) endpoint.Agent { return s }
 
 func (s *methodServer) Do(_ context.Context, req *wire.Request) *wire.Response {
 	if req.Command != nil {
@@ -60,7 +61,7 @@ func wroteRecord(list any) *wire.Response {
 }
 
 func tryLogin(t testing.TB, s *methodServer, method, path, body string) (int, string) {
-	w := serveFor(t.Context(), Config{ACLs: true}, s, method, path, body)
+	w := serveFor(t.Context(), Config{Config: endpoint.Config{ACLs: true}}, s, method, path, body)
 	return w.Code, w.Body.String()
 }
 
@@ -128,3 +129,7 @@ func FuzzLoginBodies(f *testing.F) {
 		})
 	})
 }
+
+const maxProof = 64 << 10 // as in package endpoint
+
+const maxMeta = 64 // as in package endpoint

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/acl"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/node/machine"
 	consensus "concord/raft"
@@ -40,7 +41,7 @@ func newKeeper(t *testing.T) *keeper {
 }
 
 // As takes a client without a token for an operator, and knows no other.
-func (k *keeper) As(secret string) Agent {
+func (k *keeper) As(secret string) endpoint.Agent {
 	if secret != "" {
 		return stranger{k}
 	}
@@ -75,8 +76,8 @@ func (k *keeper) Do(_ context.Context, req *wire.Request) *wire.Response {
 	return &wire.Response{Answer: &a}
 }
 
-// exchange is a request with what the answer has to be.
-type exchange struct {
+// roundTrip is a request with what the answer has to be.
+type roundTrip struct {
 	request, body string
 	status        int
 	has           string // part of the answer
@@ -84,7 +85,7 @@ type exchange struct {
 }
 
 // converse plays requests one after the other. {name} stands for an ID that an earlier answer had.
-func converse(t *testing.T, k *keeper, all []exchange) {
+func converse(t *testing.T, k *keeper, all []roundTrip) {
 	t.Helper()
 	known := []string{}
 	for _, e := range all {
@@ -105,7 +106,7 @@ const noID = "99999999-2222-4333-8444-555555555555"
 
 func TestPoliciesAndRoles(t *testing.T) {
 	t.Parallel()
-	converse(t, newKeeper(t), []exchange{
+	converse(t, newKeeper(t), []roundTrip{
 		{"PUT /v1/acl/policy", `{"Name":"p","Rules":"key \"a\" { policy = \"read\" }"}`, 200, `"Name":"p"`, "p"},
 		{"PUT /v1/acl/policy", `{"Name":"p"}`, 500, "already exists", ""},
 		{"PUT /v1/acl/policy", `{"Name":"q","ID":"{p}"}`, 400, "Cannot specify the ID", ""},
@@ -139,7 +140,7 @@ func TestPoliciesAndRoles(t *testing.T) {
 
 func TestTokens(t *testing.T) {
 	t.Parallel()
-	converse(t, newKeeper(t), []exchange{
+	converse(t, newKeeper(t), []roundTrip{
 		{"PUT /v1/acl/policy", `{"Name":"p"}`, 200, "", "p"},
 		{"PUT /v1/acl/token", `{"Description":"one","Policies":[{"Name":"p"}]}`, 200, `"ID":"{p}"`, "one"},
 		{"PUT /v1/acl/token", `{"AccessorID":"{one}"}`, 500, "already in use", ""},
@@ -167,7 +168,7 @@ func TestTokens(t *testing.T) {
 func TestAuthMethodsAndRules(t *testing.T) {
 	t.Parallel()
 	config := `"Config":{"JWTValidationPubKeys":["` + somePublic + `"],"ClaimMappings":{"a":"a"}}`
-	converse(t, newKeeper(t), []exchange{
+	converse(t, newKeeper(t), []roundTrip{
 		{"GET /v1/acl/auth-method/m", "", 404, "Requested auth method does not exist", ""},
 		{"PUT /v1/acl/auth-method", `{"Name":"m","Type":"jwt",` + config + `}`, 200, `"Name":"m"`, ""},
 		{"PUT /v1/acl/auth-method", `{"Name":"n","Type":"jwt"}`, 500, "", ""},
@@ -195,7 +196,7 @@ func TestAuthMethodsAndRules(t *testing.T) {
 
 func TestTemplates(t *testing.T) {
 	t.Parallel()
-	converse(t, newKeeper(t), []exchange{
+	converse(t, newKeeper(t), []roundTrip{
 		{"GET /v1/acl/templated-policy/name/builtin/dns", "", 200, `"TemplateName":"builtin/dns"`, ""},
 		{"GET /v1/acl/templated-policy/name/other", "", 400, "Invalid templated policy Name", ""},
 		{"POST /v1/acl/templated-policy/preview/builtin/service", `{"Name":"web"}`, 200, "web-sidecar-proxy", ""},

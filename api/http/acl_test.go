@@ -11,11 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/acl"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
 
-func withACLs(t *testing.T, b Backend, cfg Config, method, path, body string) (int, string) {
+func withACLs(t *testing.T, b endpoint.Backend, cfg Config, method, path, body string) (int, string) {
 	t.Helper()
 	cfg.ACLs, cfg.DefaultPolicy = true, "deny"
 	w := serveFor(t.Context(), cfg, b, method, path, body)
@@ -47,7 +48,7 @@ func TestBootstrapReset(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		made := []*catalog.Token{{SecretID: "s"}}
 		f := &fake{resp: &wire.Response{Result: &catalog.Result{OK: true, Record: &catalog.Answer{Value: made}}}}
-		code, body := withACLs(t, f, Config{ResetFile: file}, http.MethodPut, "/v1/acl/bootstrap", "")
+		code, body := withACLs(t, f, Config{Config: endpoint.Config{ResetFile: file}}, http.MethodPut, "/v1/acl/bootstrap", "")
 		require.Equal(t, http.StatusOK, code, body)
 		require.Contains(t, body, `"ID":"s"`)
 		c, err := wire.DecodeCommand(f.asked.Command)

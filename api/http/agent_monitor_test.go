@@ -12,13 +12,14 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/internal/logging"
 )
 
 func TestMonitor(t *testing.T) {
 	t.Parallel()
 	log := logging.New(hclog.Error, false, io.Discard)
-	s := New(Config{Datacenter: "dc1"}, &fake{log: log}, hclog.NewNullLogger()) // its own lines would come between
+	s := New(Config{Config: inDC1}, &fake{log: log}, hclog.NewNullLogger()) // its own lines would come between
 	server := httptest.NewServer(compressed(s))
 	defer server.Close()
 	follow := func(query string) (int, *bufio.Reader, func()) {
@@ -33,7 +34,7 @@ func TestMonitor(t *testing.T) {
 	defer end()
 	require.Equal(t, 200, code)
 	_, json, endJSON := follow("logjson")
-	for range maxMonitors - 2 {
+	for range endpoint.MaxMonitors - 2 {
 		_, _, end := follow("")
 		defer end()
 	}
@@ -52,5 +53,9 @@ func TestMonitor(t *testing.T) {
 	require.NoError(t, err)
 	require.Regexp(t, `^{"@level":"info","@message":"b","@timestamp":"\S+"}\n$`, line)
 	endJSON()
-	require.Eventually(t, func() bool { return len(s.monitors) < maxMonitors }, 30*time.Second, time.Millisecond, "a client that went away")
+	require.Eventually(t, func() bool {
+		code, _, end := follow("")
+		defer end()
+		return code == http.StatusOK
+	}, 30*time.Second, time.Millisecond, "a client that went away")
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/internal/prng"
 	"concord/node/local"
 )
@@ -36,7 +37,7 @@ func newLocalFake(t *testing.T, services ...local.ServiceDefinition) *localFake 
 	return f
 }
 
-func (f *localFake) As(string) Agent { return f }
+func (f *localFake) As(string) endpoint.Agent { return f }
 
 func (f *localFake) Services(context.Context) ([]local.Service, bool, error) {
 	f.mu.Lock()
@@ -120,7 +121,10 @@ func TestServiceIsWatchedByHash(t *testing.T) {
 	get := func(query string) (port int, hash string) {
 		w := serve(t, f, "GET", "/v1/agent/service/web"+query, "")
 		<-f.asked
-		var s agentService
+		var s struct {
+			Port        int
+			ContentHash string
+		}
 		require.NoError(t, json.Unmarshal(w.Body.Bytes(), &s))
 		require.Equal(t, s.ContentHash, w.Header().Get("X-Consul-Contenthash"))
 		return s.Port, s.ContentHash
@@ -170,13 +174,15 @@ func TestMembersAreFiltered(t *testing.T) {
 
 func TestProxyState(t *testing.T) {
 	t.Parallel()
-	w := serveFor(t.Context(), Config{Connect: true}, &fake{}, "GET", "/v1/agent/connect/state/web-proxy?index=6", "")
+	w := serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, &fake{}, "GET", "/v1/agent/connect/state/web-proxy?index=6", "")
 	require.Equal(t, "7", w.Header().Get("X-Consul-Index"))
 	require.Contains(t, w.Body.String(), `{"Datacenter":"dc1",`)
 	for _, bad := range []string{"x", "{}", `{"Mode":"` + strings.Repeat("x", maxProxyText) + `"}`} {
 		path := "/v1/agent/connect/state/web-proxy?proxy=" + url.QueryEscape(bad)
-		require.Equal(t, 400, serveFor(t.Context(), Config{Connect: true}, &fake{}, "GET", path, "").Code)
+		require.Equal(t, 400, serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, &fake{}, "GET", path, "").Code)
 	}
-	w = serveFor(t.Context(), Config{Connect: true}, &fake{}, "GET", "/v1/agent/connect/state/other", "")
+	w = serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, &fake{}, "GET", "/v1/agent/connect/state/other", "")
 	require.Equal(t, 404, w.Code)
 }
+
+const maxProxyText = 16 << 10 // as in package endpoint

@@ -39,7 +39,7 @@ func TestHealthIsTheSamePretty(t *testing.T) {
 }
 
 func BenchmarkHealth(b *testing.B) {
-	s := New(Config{Datacenter: "dc1"}, &fake{resp: answer(healthy(10))}, hclog.NewNullLogger())
+	s := New(Config{Config: inDC1}, &fake{resp: answer(healthy(10))}, hclog.NewNullLogger())
 	b.ReportAllocs()
 	for b.Loop() {
 		s.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/health/service/web?passing", nil))

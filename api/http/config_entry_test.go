@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/call"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/catalog/level"
@@ -53,7 +55,7 @@ func TestWhatProxiesRefuse(t *testing.T) {
 			return &wire.Response{Result: &catalog.Result{OK: true}}
 		}}
 		method, path, _ := strings.Cut(c.request, " ")
-		w := serveFor(t.Context(), Config{Connect: true}, f, method, path, c.body)
+		w := serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, f, method, path, c.body)
 		require.Equal(t, c.status, w.Code, "%s: %s", c.request, w.Body)
 		require.Contains(t, w.Body.String(), c.want)
 	}
@@ -121,7 +123,7 @@ func TestProtocolBehindTCPListener(t *testing.T) {
 		}}
 		method, path, _ := strings.Cut(c.request, " ")
 		w, r := httptest.NewRecorder(), httptest.NewRequest(method, path, strings.NewReader(c.body))
-		r.Header.Set(keyHeader, "key")
+		r.Header.Set(call.KeyHeader, "key")
 		New(Config{}, f, hclog.NewNullLogger()).ServeHTTP(w, r)
 		require.Equal(t, c.status, w.Code, "%v: %s", c, w.Body)
 		require.Len(t, attempts, c.attempts, c)

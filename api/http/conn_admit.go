@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"concord/api/endpoint"
 )
 
 // At the limit, a burst of new connections is mostly blocking queries that will be refused at once, and so free their
@@ -182,6 +184,6 @@ func respondAndClose(c net.Conn, secure *tls.Config, response []byte) {
 	complete := err == nil && r.Body == http.NoBody
 	_ = c.SetDeadline(time.Now().Add(linger))
 	if _, err := client.Write(response); err == nil && !complete {
-		_, _ = io.CopyN(io.Discard, c, maxBody)
+		_, _ = io.CopyN(io.Discard, c, endpoint.MaxBody)
 	}
 }

@@ -2,14 +2,14 @@ package httpapi
 
 // writeBody writes a whole body. If that overflows the buffer of net/http, the connection joins the two writes, because
 // the second system call would cost a tenth of the request.
-func (q *request) writeBody(p []byte) {
+func (x *exchange) writeBody(p []byte) {
 	// With TLS or HTTP/2, other goroutines write to the connection, too.
-	if c := q.conn; c != nil && len(p) <= pieceSize && q.r.TLS == nil && q.r.ProtoMajor == 1 {
+	if c := x.conn; c != nil && len(p) <= pieceSize && x.r.TLS == nil && x.r.ProtoMajor == 1 {
 		c.ahead.take(0) // no other goroutine may write from now on
 		c.coming = len(p)
 		defer func() { c.coming = 0 }()
 	}
-	_, _ = q.w.Write(p) // who does not read it does not wait for it
+	_, _ = x.w.Write(p) // who does not read it does not wait for it
 }
 
 // Write keeps back a first write that is too short to complete the response, and sends it with the next one.

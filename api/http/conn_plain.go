@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"concord/api/call"
 )
 
 // plain is a connection as net/http sees it: above TLS, if there is any.
@@ -155,14 +157,13 @@ func (a *ahead) send() error {
 
 // outlastHalfClose gives a blocking query a context that ends only if its client has gone. That of net/http ends with
 // the client's sending half.
-func (q *request) outlastHalfClose() (end func()) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(q.r.Context()))
-	c := q.conn
-	stop := context.AfterFunc(q.r.Context(), func() {
+func (c *conn) outlastHalfClose(query *call.Call) (end func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(query.Context()))
+	stop := context.AfterFunc(query.Context(), func() {
 		if c.ahead.gone(ctx.Done()) {
 			cancel()
 		}
 	})
-	q.r = q.r.WithContext(ctx)
+	query.SetContext(ctx)
 	return func() { stop(); cancel() }
 }

@@ -18,12 +18,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/api/admission"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
 
 // listen serves on a port of loopback.
-func listen(t *testing.T, cfg Config, b Backend, change func(*Server)) (s *Server, addr string) {
+func listen(t *testing.T, cfg Config, b endpoint.Backend, change func(*Server)) (s *Server, addr string) {
 	t.Helper()
 	s = New(cfg, b, hclog.NewNullLogger())
 	if change != nil {
@@ -130,11 +131,11 @@ func TestSilentClientsMakeRoom(t *testing.T) {
 
 // lockFake answers reads when the test allows it.
 type lockFake struct {
-	Agent
+	endpoint.Agent
 	asked, release chan struct{}
 }
 
-func (f *lockFake) As(string) Agent { return f }
+func (f *lockFake) As(string) endpoint.Agent { return f }
 
 func (f *lockFake) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	f.asked <- struct{}{}
@@ -296,7 +297,7 @@ func TestBodiesForTheAgentAreBounded(t *testing.T) {
 			for _, length := range []int64{int64(size), -1} {
 				r, w := newRequest(method, path)
 				r.Body, r.ContentLength = io.NopCloser(strings.NewReader(strings.Repeat(" ", size))), length
-				New(Config{Connect: true}, &fake{}, hclog.NewNullLogger()).ServeHTTP(w, r)
+				New(Config{Config: endpoint.Config{Connect: true}}, &fake{}, hclog.NewNullLogger()).ServeHTTP(w, r)
 				require.Equal(t, want, w.Code, "%s: %s", target, w.Body)
 			}
 		}
@@ -326,18 +327,6 @@ func TestSlowClientsEnd(t *testing.T) {
 		_, err := b.Read(make([]byte, 3))
 		require.ErrorIs(t, err, want)
 	}
-}
-
-func TestSnapshotsAtOnceAreBounded(t *testing.T) {
-	t.Parallel()
-	s := New(Config{}, &fake{}, hclog.NewNullLogger())
-	for range maxArchives {
-		s.archives <- struct{}{}
-	}
-	w := httptest.NewRecorder()
-	s.ServeHTTP(w, httptest.NewRequest("GET", "/v1/snapshot", nil))
-	require.Equal(t, http.StatusTooManyRequests, w.Code)
-	require.Equal(t, "1", w.Header().Get("Retry-After"))
 }
 
 // Clients at many addresses cannot shut the others out either. At the bound for all, the most silent one is closed.
@@ -414,7 +403,7 @@ func TestRoomForResultsOfQueries(t *testing.T) {
 		return answer(instances)
 	}}
 	room := func(path string) int {
-		s, w := New(Config{Datacenter: "dc1"}, f, hclog.NewNullLogger()), httptest.NewRecorder()
+		s, w := New(Config{Config: inDC1}, f, hclog.NewNullLogger()), httptest.NewRecorder()
 		peak := 0
 		s.ServeHTTP(watchedWriter{w, func() { peak = max(peak, s.limits.Responses.Used()) }}, httptest.NewRequest("GET", path, nil))
 		require.Equal(t, http.StatusOK, w.Code)

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"concord/api/call"
 	"concord/internal/sleep"
 )
 
@@ -17,16 +18,16 @@ const (
 	refusalPause = time.Second
 )
 
-var errManyWaiting = &status{http.StatusTooManyRequests, "This agent has too many blocking queries and streams: " +
-	"retry later, or raise its open file limit (LimitNOFILE)"}
+var errManyWaiting = call.NewError(http.StatusTooManyRequests, "This agent has too many blocking queries and streams: "+
+	"retry later, or raise its open file limit (LimitNOFILE)")
 
-var errManyWaitingOfClient = &status{http.StatusTooManyRequests, tooManyOfClient}
+var errManyWaitingOfClient = call.NewError(http.StatusTooManyRequests, tooManyOfClient)
 
 // maxWaiting is how many connections may wait for a change, if there may be so many in all.
 func (cs *conns) maxWaiting(limit int) int { return max(cs.share, limit-limit/reserved) }
 
 // wait notes that a connection waits for a change, until stopWaiting or its end, unless too many others do.
-func (c *conn) wait() (others int, refusal *status) {
+func (c *conn) wait() (others int, refusal *call.Error) {
 	cs := c.of
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -62,19 +63,19 @@ func move(c *conn, from, to map[*conn]struct{}) {
 }
 
 // admitWaiting lets the request wait beside so many others, or refuses it. The refusal ends the connection.
-func (q *request) admitWaiting() (others int, err error) {
-	if q.conn == nil {
+func (x *exchange) admitWaiting() (others int, err error) {
+	if x.conn == nil {
 		return 0, nil
 	}
-	others, refusal := q.conn.wait()
+	others, refusal := x.conn.wait()
 	if refusal == nil {
 		return others, nil
 	}
-	if refusal == errManyWaiting && q.conn.of.reserveHalfFree() {
-		q.conn.releaseSlot()
-		sleep.For(q.r.Context(), refusalPause)
+	if refusal == errManyWaiting && x.conn.of.reserveHalfFree() {
+		x.conn.releaseSlot()
+		sleep.For(x.r.Context(), refusalPause)
 	}
-	q.w.Header().Set("Connection", "close")
+	x.w.Header().Set("Connection", "close")
 	return 0, refusal
 }
 

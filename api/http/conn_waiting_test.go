@@ -37,7 +37,7 @@ func TestWaitingClientsLeaveRoom(t *testing.T) {
 		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 		require.NoError(t, err)
 		text, _ := io.ReadAll(resp.Body)
-		require.Equal(t, errManyWaiting.text, string(text))
+		require.Equal(t, errManyWaiting.Text, string(text))
 		require.Equal(t, http.StatusTooManyRequests, resp.StatusCode)
 		require.Equal(t, "1", resp.Header.Get("Retry-After"))
 		require.True(t, resp.Close)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/swim/coordinate"
 	"concord/wire"
@@ -58,7 +59,7 @@ func TestCoordinates(t *testing.T) {
 
 func TestCoordinatesAreRefusedWhenOff(t *testing.T) {
 	t.Parallel()
-	s := New(Config{Datacenter: "dc1", DisableCoordinates: true}, &fake{}, hclog.NewNullLogger())
+	s := New(Config{Config: endpoint.Config{Datacenter: "dc1", DisableCoordinates: true}}, &fake{}, hclog.NewNullLogger())
 	for _, target := range []string{"datacenters", "nodes", "node/n1"} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, httptest.NewRequest("GET", "/v1/coordinate/"+target, nil))
@@ -94,7 +95,7 @@ func TestNear(t *testing.T) {
 		for param, want := range map[string]catalog.Query{"": plain, "near=": plain,
 			"near=n7": &catalog.NearQuery{Query: plain, Node: "n7"}, "near=_agent": &catalog.NearQuery{Query: plain, Node: "here"}} {
 			f := &fake{resp: &wire.Response{Code: wire.NoLeader}}
-			s := New(Config{Datacenter: "dc1", NodeName: "here"}, f, hclog.NewNullLogger())
+			s := New(Config{Config: endpoint.Config{Datacenter: "dc1", NodeName: "here"}}, f, hclog.NewNullLogger())
 			s.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", target+param, nil))
 			require.Equal(t, want, f.asked.Read.Query, target+param)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog/userevent"
 	"concord/wire"
 )
@@ -38,7 +39,7 @@ func (f *eventsFake) FireEvent(_ context.Context, e userevent.Event) error {
 	return f.refuse
 }
 
-func (f *eventsFake) As(string) Agent { return f }
+func (f *eventsFake) As(string) endpoint.Agent { return f }
 
 func (f *eventsFake) Events(context.Context) ([]userevent.Event, bool, <-chan struct{}, error) {
 	f.mu.Lock()
@@ -52,7 +53,7 @@ func (f *eventsFake) Events(context.Context) ([]userevent.Event, bool, <-chan st
 
 func serveEvents(f *eventsFake, method, target, body string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	New(Config{Datacenter: "dc1"}, f, hclog.NewNullLogger()).ServeHTTP(w, httptest.NewRequest(method, target, strings.NewReader(body)))
+	New(Config{Config: inDC1}, f, hclog.NewNullLogger()).ServeHTTP(w, httptest.NewRequest(method, target, strings.NewReader(body)))
 	return w
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -80,7 +81,7 @@ func TestHistoryWritesNoBlockedSubject(t *testing.T) {
 			path, body = "/v1/history/revert", `{"At": 5, `+c.revert+`}`
 		}
 		for _, query := range []string{"?dry-run", ""} {
-			w := serveFor(t.Context(), Config{Blocked: []string{c.blocked}}, undoingServers(c.undo, &writes), "PUT", path+query, body)
+			w := serveFor(t.Context(), Config{Config: endpoint.Config{Blocked: []string{c.blocked}}}, undoingServers(c.undo, &writes), "PUT", path+query, body)
 			require.Equal(t, c.status, w.Code, "%+v: %s", c, w.Body)
 		}
 		require.Equal(t, c.status == 200, writes > 0, c)
@@ -90,7 +91,7 @@ func TestHistoryWritesNoBlockedSubject(t *testing.T) {
 func TestRepeatedUndoBesideBlockedEndpoints(t *testing.T) {
 	t.Parallel()
 	writes := 0
-	s := New(Config{Blocked: []string{"/v1/config"}}, undoingServers(catalog.Undone{Kind: "role", ID: "12"}, &writes), unforgiving())
+	s := New(Config{Config: endpoint.Config{Blocked: []string{"/v1/config"}}}, undoingServers(catalog.Undone{Kind: "role", ID: "12"}, &writes), unforgiving())
 	send := func(key string) int {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("PUT", "/v1/history/undo", strings.NewReader(`{"Index": 5}`))
 		r.Header.Set("Idempotency-Key", key)
@@ -111,7 +112,7 @@ func TestHistoryShowsNoBlockedValue(t *testing.T) {
 		{Kind: "key", Name: "a/", Keys: []catalog.HistoryKey{{Name: "a/b", OldValue: hidden}, {Name: "a/c", OldValue: shown}}},
 	}})}
 	list := func(blocked ...string) string {
-		return serveFor(t.Context(), Config{Blocked: blocked}, f, "GET", "/v1/history?diff", "").Body.String()
+		return serveFor(t.Context(), Config{Config: endpoint.Config{Blocked: blocked}}, f, "GET", "/v1/history?diff", "").Body.String()
 	}
 	body := list("/v1/acl", "/v1/kv/a/b")
 	require.NotContains(t, body, "hidden")

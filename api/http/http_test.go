@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/ca/expiry"
 	"concord/catalog"
 	"concord/catalog/userevent"
@@ -65,16 +66,16 @@ func (f *fake) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	}
 	return f.resp
 }
-func (f *fake) As(string) Agent                              { return f }
-func (f *fake) Token() string                                { return "" }
-func (f *fake) Accessor(context.Context) string              { return "someone" }
-func (f *fake) MayTrace(context.Context) error               { return f.blind }
-func (f *fake) Sees(context.Context) (string, error)         { return "", nil }
-func (f *fake) Self(context.Context) (map[string]any, error) { return map[string]any{"Config": 1}, nil }
-func (f *fake) SeesAll(context.Context) error                { return f.blind }
-func (f *fake) Version() map[string]any                      { return map[string]any{"HumanVersion": "1"} }
-func (f *fake) Ready(context.Context, bool) error            { return nil }
-func (f *fake) Votes(context.Context, uint64) (bool, error)  { return false, nil }
+func (f *fake) As(string) endpoint.Agent                       { return f }
+func (f *fake) Token() string                                  { return "" }
+func (f *fake) Accessor(context.Context) string                { return "someone" }
+func (f *fake) MayTrace(context.Context) error                 { return f.blind }
+func (f *fake) PermissionsKey(context.Context) (string, error) { return "", nil }
+func (f *fake) Self(context.Context) (map[string]any, error)   { return map[string]any{"Config": 1}, nil }
+func (f *fake) SeesAll(context.Context) error                  { return f.blind }
+func (f *fake) Version() map[string]any                        { return map[string]any{"HumanVersion": "1"} }
+func (f *fake) Ready(context.Context, bool) error              { return nil }
+func (f *fake) Votes(context.Context, uint64) (bool, error)    { return false, nil }
 func (f *fake) Rights(context.Context) (*catalog.Rights, error) {
 	return catalog.NewRights("someone", true), nil
 }
@@ -110,12 +111,14 @@ func (f *fake) Reload(context.Context) ([]string, error) { return nil, nil }
 func (f *fake) ForceLeave(context.Context, string, bool, bool) error {
 	return &local.NotFoundError{Message: "no node"}
 }
-func (f *fake) Keyring(context.Context, KeyringRequest) ([]KeyringResponse, error) { return nil, nil }
-func (f *fake) Join(context.Context, []string, bool) (int, error)                  { return 1, nil }
-func (f *fake) SwitchCluster(context.Context, string) error                        { return nil }
-func (f *fake) Members(context.Context, bool) ([]Member, bool, error) {
-	return []Member{{Name: "n1", Addr: "127.0.0.1", Port: 8301, Tags: map[string]string{},
-		Status: MemberAlive}}, false, nil
+func (f *fake) Keyring(context.Context, endpoint.KeyringRequest) ([]endpoint.KeyringResponse, error) {
+	return nil, nil
+}
+func (f *fake) Join(context.Context, []string, bool) (int, error) { return 1, nil }
+func (f *fake) SwitchCluster(context.Context, string) error       { return nil }
+func (f *fake) Members(context.Context, bool) ([]endpoint.Member, bool, error) {
+	return []endpoint.Member{{Name: "n1", Addr: "127.0.0.1", Port: 8301, Tags: map[string]string{},
+		Status: endpoint.MemberAlive}}, false, nil
 }
 
 var web = local.Service{Service: catalog.NodeService{ID: "web1", Service: "web", Tags: []string{},
@@ -149,7 +152,7 @@ func (f *fake) FireEvent(context.Context, userevent.Event) error { return nil }
 func (f *fake) Events(context.Context) ([]userevent.Event, bool, <-chan struct{}, error) {
 	return nil, false, nil, nil
 }
-func (f *fake) Change(_ context.Context, change AgentChange) error {
+func (f *fake) Change(_ context.Context, change endpoint.AgentChange) error {
 	f.local = &agentFake{}
 	return change(f.local)
 }
@@ -195,18 +198,20 @@ func request1(t *testing.T, f *fake, method, target, body string) *httptest.Resp
 }
 
 // serve is request1 with any backend.
-func serve(t *testing.T, f Backend, method, target, body string) *httptest.ResponseRecorder {
+func serve(t *testing.T, f endpoint.Backend, method, target, body string) *httptest.ResponseRecorder {
 	t.Helper()
-	return serveFor(t.Context(), Config{Datacenter: "dc1"}, f, method, target, body)
+	return serveFor(t.Context(), Config{Config: inDC1}, f, method, target, body)
 }
 
 // serveFor serves a client that goes when the context ends.
-func serveFor(ctx context.Context, cfg Config, f Backend, method, target, body string) *httptest.ResponseRecorder {
+func serveFor(ctx context.Context, cfg Config, f endpoint.Backend, method, target, body string) *httptest.ResponseRecorder {
 	s := New(cfg, f, unforgiving())
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(method, target, strings.NewReader(body)).WithContext(ctx))
 	return w
 }
+
+var inDC1 = endpoint.Config{Datacenter: "dc1"}
 
 var written = &wire.Response{Result: &catalog.Result{OK: true, Index: 9}}
 
@@ -230,7 +235,7 @@ func TestAnswers(t *testing.T) {
 		{"kv keys before recurse", "GET", "/v1/kv/a?recurse&keys", "", answer([]string{"a"}), 200, `["a"]`},
 		{"kv put", "PUT", "/v1/kv/a", "v", written, 200, "true"},
 		{"kv cas", "PUT", "/v1/kv/a?cas=x", "v", nil, 500, `strconv.ParseUint: parsing "x": invalid syntax`},
-		{"kv too large", "PUT", "/v1/kv/a", strings.Repeat("x", defaultValue+1), nil, 413, "Request body(524289 bytes) too large, max size: 524288 bytes. See https://developer.hashicorp.com/docs/agent/config/config-files#kv_max_value_size."},
+		{"kv too large", "PUT", "/v1/kv/a", strings.Repeat("x", endpoint.DefaultMaxValue+1), nil, 413, "Request body(524289 bytes) too large, max size: 524288 bytes. See https://developer.hashicorp.com/docs/agent/config/config-files#kv_max_value_size."},
 		{"kv delete", "DELETE", "/v1/kv/a?recurse", "", written, 200, "true"},
 		{"kv method", "POST", "/v1/kv/a", "", nil, 405, "method POST not allowed"},
 		{"no leader", "GET", "/v1/kv/a", "", &wire.Response{Code: wire.NoLeader, Err: "x"}, 500, "No cluster leader"},
@@ -430,7 +435,7 @@ func TestAgentChanges(t *testing.T) {
 func TestACallerThatGoesEndsABlockingRead(t *testing.T) {
 	t.Parallel()
 	f := &fake{block: true, blocked: make(chan struct{}, 1)}
-	s, w := New(Config{Datacenter: "dc1"}, f, hclog.NewNullLogger()), httptest.NewRecorder()
+	s, w := New(Config{Config: inDC1}, f, hclog.NewNullLogger()), httptest.NewRecorder()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan struct{})
@@ -463,7 +468,7 @@ func TestRequestsUnderWayAtTheEndFail(t *testing.T) {
 		httptest.NewRequest("GET", "/v1/kv/a?index=1", nil),
 		httptest.NewRequest("PUT", "/v1/catalog/deregister", strings.NewReader(`{"Node":"n","ServiceID":"s"}`)),
 	} {
-		s := New(Config{Datacenter: "dc1"}, &fake{block: true}, hclog.NewNullLogger())
+		s := New(Config{Config: inDC1}, &fake{block: true}, hclog.NewNullLogger())
 		w := httptest.NewRecorder()
 		require.NoError(t, s.Close(t.Context()))
 		s.ServeHTTP(w, r.WithContext(s.ctx))
@@ -481,7 +486,7 @@ func FuzzRequest(f *testing.F) {
 	f.Add("PUT", "/v1/catalog/register", strings.Repeat(`{"Node":`, 9000))
 	f.Add("PUT", "/v1/event/fire/a?node=(a{10}){10}", "")
 	f.Add("PUT", "/v1/agent/service/register", `{"Name":"web","Check":{"TTL":"5s"}}`)
-	s := New(Config{Datacenter: "dc1"}, &fake{resp: &wire.Response{Code: wire.Failed, Err: "x"}}, unforgiving())
+	s := New(Config{Config: inDC1}, &fake{resp: &wire.Response{Code: wire.Failed, Err: "x"}}, unforgiving())
 	gone, cancel := context.WithCancel(context.Background())
 	cancel() // nobody waits for changes
 	f.Fuzz(func(t *testing.T, method, target, body string) {
@@ -509,7 +514,7 @@ func BenchmarkKV(b *testing.B) {
 		body   string
 	}{"get": {"GET", entry, ""}, "put": {"PUT", written, value}} {
 		b.Run(name, func(b *testing.B) {
-			s := New(Config{Datacenter: "dc1"}, &fake{resp: c.resp}, hclog.NewNullLogger())
+			s := New(Config{Config: inDC1}, &fake{resp: c.resp}, hclog.NewNullLogger())
 			b.ReportAllocs()
 			for b.Loop() {
 				s.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(c.method, "/v1/kv/a", strings.NewReader(c.body)))

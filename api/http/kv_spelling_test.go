@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/api/audit"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/logging"
 	"concord/wire"
@@ -35,7 +36,7 @@ func storing(keys ...string) *fake {
 
 func TestBlockedKeysUnderOtherSpellings(t *testing.T) {
 	t.Parallel()
-	cfg := Config{Blocked: []string{"/v1/kv/app/secret/"}}
+	cfg := Config{Config: endpoint.Config{Blocked: []string{"/v1/kv/app/secret/"}}}
 	for _, method := range []string{"GET", "HEAD", "PUT", "DELETE"} {
 		for _, name := range []string{"app//secret/a", "/app/secret/a", "app/./secret/a", "./app%2Fsecret/a",
 			"app//%73ecret/a", "app//secret/?keys", "app//secret/a?index=1", "app/secret//a"} {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -48,7 +49,7 @@ func TestNamesOfKeys(t *testing.T) {
 		{"PUT", "/v1/txn", op("lock", "a "), false},
 	} {
 		for _, unchecked := range []bool{false, true} {
-			w := serveFor(t.Context(), Config{AnyKeyName: unchecked}, f, c.method, c.target, c.body)
+			w := serveFor(t.Context(), Config{Config: endpoint.Config{AnyKeyName: unchecked}}, f, c.method, c.target, c.body)
 			if c.refused && !unchecked {
 				require.Equal(t, http.StatusBadRequest, w.Code, c.target+c.body)
 				require.Contains(t, w.Body.String(), "disable_kv_key_validation")

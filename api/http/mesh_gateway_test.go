@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -22,7 +23,7 @@ func TestEntrancesOfGateways(t *testing.T) {
 		}
 		return &wire.Response{Answer: &catalog.Answer{Value: v, Index: 1}}
 	}}
-	cfg := Config{Datacenter: "dc1", Connect: true, Domains: []string{"consul.", ""}}
+	cfg := Config{Config: endpoint.Config{Datacenter: "dc1", Connect: true, Domains: []string{"consul.", ""}}}
 	body := serveFor(t.Context(), cfg, f, "GET", "/v1/internal/ui/gateway-services-nodes/gw", "").Body.String()
 	require.Contains(t, body, `"GatewayConfig":{"Addresses":["db.ingress.dc1.consul:80"]}`)
 	require.Contains(t, body, `"GatewayConfig":{"Addresses":["a.example:443","a.example:80"]}`)

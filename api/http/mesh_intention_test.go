@@ -2,14 +2,13 @@ package httpapi
 
 import (
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
-	"concord/internal/cost"
 	"concord/wire"
 )
 
@@ -41,7 +40,7 @@ func TestBodiesOfIntentions(t *testing.T) {
 			}
 			return &wire.Response{Result: &catalog.Result{OK: true}}
 		}}
-		w := serveFor(t.Context(), Config{Connect: true}, f, c.method, c.path, c.body)
+		w := serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, f, c.method, c.path, c.body)
 		require.Equal(t, c.status, w.Code, w.Body)
 		require.Contains(t, w.Body.String(), c.want)
 	}
@@ -66,27 +65,9 @@ func TestIntentionsAreWrittenAgain(t *testing.T) {
 		wrote = append(wrote, w.Entry.Text)
 		return &wire.Response{Result: &catalog.Result{OK: len(wrote) == 3}}
 	}}
-	w := serveFor(t.Context(), Config{Connect: true}, f, http.MethodPut,
+	w := serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, f, http.MethodPut,
 		"/v1/connect/intentions/exact?source=a&destination=b", `{"Action":"allow"}`)
 	require.Equal(t, 200, w.Code, w.Body)
 	require.Len(t, wrote, 3)
 	require.Equal(t, 2, strings.Count(wrote[2], `"Precedence":9`), wrote[2])
-}
-
-func FuzzServiceIn(f *testing.F) {
-	f.Add("spiffe://1.consul/ns/default/dc/dc1/svc/web")
-	f.Add("spiffe://1.consul/ap/a/ns/team/dc/dc1/svc/a%2Fb")
-	f.Add("spiffe://1.consul/agent/client/dc/dc1/id/n")
-	f.Fuzz(func(t *testing.T, text string) {
-		cost.Below(t, func() {
-			who, err := serviceIn(text)
-			if err != nil {
-				return
-			}
-			again := "spiffe://x/ns/" + url.PathEscape(who.Namespace) + "/dc/a/svc/" + url.PathEscape(who.Name)
-			same, err := serviceIn(again)
-			require.NoError(t, err, again)
-			require.Equal(t, []string{who.Namespace, who.Name}, []string{same.Namespace, same.Name})
-		})
-	})
 }

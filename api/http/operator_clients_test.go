@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/wire"
 )
 
@@ -25,13 +26,13 @@ func TestClientsByAddress(t *testing.T) {
 		{Name: "a", Rows: []wire.ClientLoad{load("a", "10.0.0.1", 20, 0), load("a", "127.0.0.1", 10, 0)}},
 		{Name: "b", Rows: []wire.ClientLoad{load("b", "10.0.0.1", 20, 0), load("b", "127.0.0.1", 1, 49<<12)}},
 		{Name: "c", Error: "it is old"}}}}}
-	var report ClientReport
+	var report endpoint.ClientReport
 	require.NoError(t, json.Unmarshal(serve(t, f, "GET", "/v1/operator/clients?by=address", "").Body.Bytes(), &report))
 	var got []any
 	for _, row := range report.Clients {
 		got = append(got, row.Agent, row.Address, row.Share)
 	}
 	require.Equal(t, []any{"b", "127.0.0.1", 0.5, "*", "10.0.0.1", 0.4, "a", "127.0.0.1", 0.1}, got)
-	require.Equal(t, []NoCounts{{"c", "it is old"}}, report.Missing)
+	require.Equal(t, []endpoint.NoCounts{{"c", "it is old"}}, report.Missing)
 	require.Equal(t, 400, serve(t, f, "GET", "/v1/operator/clients?by=color", "").Code)
 }

@@ -8,20 +8,21 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/gossip"
 )
 
 // keyringFake remembers its requests.
 type keyringFake struct {
-	Agent
-	req       KeyringRequest
-	responses []KeyringResponse
+	endpoint.Agent
+	req       endpoint.KeyringRequest
+	responses []endpoint.KeyringResponse
 	err       error
 }
 
-func (f *keyringFake) As(string) Agent { return f }
+func (f *keyringFake) As(string) endpoint.Agent { return f }
 
-func (f *keyringFake) Keyring(_ context.Context, req KeyringRequest) ([]KeyringResponse, error) {
+func (f *keyringFake) Keyring(_ context.Context, req endpoint.KeyringRequest) ([]endpoint.KeyringResponse, error) {
 	f.req = req
 	return f.responses, f.err
 }
@@ -30,15 +31,15 @@ func TestKeyringRequests(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		method, target, body string
-		want                 KeyringRequest
+		want                 endpoint.KeyringRequest
 	}{
-		{"GET", "", "", KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}}},
-		{"GET", "?local-only=true", "", KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}, LocalOnly: true}},
-		{"POST", "?relay-factor=5", `{"Key":"abc"}`, KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.InstallKey, Key: "abc", Relay: 5}}},
-		{"PUT", "", `{"Key":"abc"}`, KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.UseKey, Key: "abc"}}},
+		{"GET", "", "", endpoint.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}}},
+		{"GET", "?local-only=true", "", endpoint.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}, LocalOnly: true}},
+		{"POST", "?relay-factor=5", `{"Key":"abc"}`, endpoint.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.InstallKey, Key: "abc", Relay: 5}}},
+		{"PUT", "", `{"Key":"abc"}`, endpoint.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.UseKey, Key: "abc"}}},
 		{"PUT", "", `{"Key":"abc","Token":"","RelayFactor":2,"LocalOnly":false}`,
-			KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.UseKey, Key: "abc", Relay: 2}}},
-		{"DELETE", "", `{"Key":"abc"}`, KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.RemoveKey, Key: "abc"}}},
+			endpoint.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.UseKey, Key: "abc", Relay: 2}}},
+		{"DELETE", "", `{"Key":"abc"}`, endpoint.KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.RemoveKey, Key: "abc"}}},
 	} {
 		f := &keyringFake{}
 		w := serve(t, f, c.method, "/v1/operator/keyring"+c.target, c.body)
@@ -64,17 +65,17 @@ func TestKeyringRequests(t *testing.T) {
 func TestKeyringList(t *testing.T) {
 	t.Parallel()
 	keys := map[string]int{"k1": 2, "k2": 1}
-	f := &keyringFake{responses: []KeyringResponse{{WAN: true, Datacenter: "dc1", Keys: keys, PrimaryKeys: map[string]int{"k1": 2}, NumNodes: 2}}}
+	f := &keyringFake{responses: []endpoint.KeyringResponse{{WAN: true, Datacenter: "dc1", Keys: keys, PrimaryKeys: map[string]int{"k1": 2}, NumNodes: 2}}}
 	w := serve(t, f, "GET", "/v1/operator/keyring", "")
 	require.JSONEq(t, `[{"WAN":true,"Datacenter":"dc1","Segment":"","Keys":{"k1":2,"k2":1},"PrimaryKeys":{"k1":2},"NumNodes":2}]`, w.Body.String())
-	var again []KeyringResponse
+	var again []endpoint.KeyringResponse
 	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &again))
 	require.Equal(t, f.responses, again)
 }
 
 func TestKeyringErrors(t *testing.T) {
 	t.Parallel()
-	f := &keyringFake{responses: []KeyringResponse{
+	f := &keyringFake{responses: []endpoint.KeyringResponse{
 		{WAN: true, Datacenter: "dc1"},
 		{Datacenter: "dc1", Error: "1/2 nodes reported failure", Messages: map[string]string{"n2": "disk full"}},
 	}}

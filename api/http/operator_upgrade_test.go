@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog/level"
 	"concord/raft/autopilot"
 	"concord/wire"
@@ -47,40 +48,27 @@ func TestTheStatusOfAnUpgradeAsksWhoCanTell(t *testing.T) {
 		query   string
 		want    status
 	}{
-		"only old servers":      {twoServers(true, old, old), "", status{PhaseUnknown, "", "concord.3", false}},
-		"a server without data": {twoServers(false, nil, empty), "", status{PhaseUnknown, "", "", false}},
+		"only old servers":      {twoServers(true, old, old), "", status{endpoint.PhaseUnknown, "", "concord.3", false}},
+		"a server without data": {twoServers(false, nil, empty), "", status{endpoint.PhaseUnknown, "", "", false}},
 		"gossip before a follower": {twoServers(true, old, both), "",
-			status{PhaseUpgrading, "concord.3", "concord.3", false}},
-		"the leader before gossip": {twoServers(true, both, nil), "", status{PhaseReady, "concord.3", "concord.4", true}},
-		"no leader":                {twoServers(false, nil, both), "", status{PhaseReady, "concord.3", "concord.4", false}},
+			status{endpoint.PhaseUpgrading, "concord.3", "concord.3", false}},
+		"the leader before gossip": {twoServers(true, both, nil), "", status{endpoint.PhaseReady, "concord.3", "concord.4", true}},
+		"no leader":                {twoServers(false, nil, both), "", status{endpoint.PhaseReady, "concord.3", "concord.4", false}},
 		"stale": {twoServers(true, nil, both), "?stale",
-			status{PhaseReady, "concord.3", "concord.4", false}},
+			status{endpoint.PhaseReady, "concord.3", "concord.4", false}},
 		"a leader that is gone": {twoServers(true, &wire.Response{Code: wire.NoLeader}, both), "",
-			status{PhaseUpgrading, "concord.3", "concord.3", false}},
+			status{endpoint.PhaseUpgrading, "concord.3", "concord.3", false}},
 		"a server that is unknown": {twoServers(false, nil, tells(level.Concord2, 0)), "",
-			status{PhaseUpgrading, "concord.2", "", false}},
+			status{endpoint.PhaseUpgrading, "concord.2", "", false}},
 		"finished": {twoServers(true, tells(level.Concord4, level.Concord4), nil), "",
-			status{PhaseFinished, "", "concord.4", true}},
+			status{endpoint.PhaseFinished, "", "concord.4", true}},
 		"the next upgrade": {twoServers(false, nil, tells(level.Concord4, level.Newest+1)), "",
-			status{PhaseUpgrading, "concord.4", level.Name(level.Newest + 1), false}},
+			status{endpoint.PhaseUpgrading, "concord.4", level.Name(level.Newest + 1), false}},
 	} {
-		var u Upgrade
+		var u endpoint.Upgrade
 		w := request1(t, x.backend, "GET", "/v1/operator/upgrade"+x.query, "")
 		require.NoError(t, json.Unmarshal(w.Body.Bytes(), &u), "%s: %s", name, w.Body)
 		require.Equal(t, x.want, status{u.Phase, u.RollbackTo, u.Servers[1].Release, u.FromLeader}, name)
-	}
-}
-
-// Releases that share a data format differ only in their versions, and leave nothing to finish.
-func TestTheStatusOfAnUpgradeWithinAFormat(t *testing.T) {
-	t.Parallel()
-	for ofB, shown := range map[string]string{"concord.5": "concord.5", "concord.6": "concord.6", "": "concord.5"} {
-		u := Upgrade{FromLeader: true, Servers: []AgentRelease{{ID: "a", Release: "concord.5", Version: "1.22.0+concord.5"},
-			{ID: "b", Release: ofB, Version: ofB}}}
-		u.addLevels(&wire.Upgrade{Level: level.Concord5, Newest: level.Concord5,
-			Servers: []wire.ServerLevel{{ID: "a", Level: level.Concord5}, {ID: "b", Level: level.Concord5}}})
-		require.Equal(t, []string{PhaseFinished, "concord.5", "", shown},
-			[]string{u.Phase, u.Format, u.RollbackTo, u.Servers[1].Release}, ofB)
 	}
 }
 
@@ -94,21 +82,6 @@ func TestTheStatusOfAnUpgradeNeedsThePermissionUnderOldServers(t *testing.T) {
 		return &wire.Response{Code: wire.Refused, Err: "unknown operator request"}
 	}}
 	require.Equal(t, http.StatusForbidden, request1(t, f, "GET", "/v1/operator/upgrade", "").Code)
-}
-
-func TestMembersInTheStatusOfAnUpgrade(t *testing.T) {
-	t.Parallel()
-	member := func(id, role, build, agent string, status int) Member {
-		return Member{Name: id, Status: status,
-			Tags: map[string]string{"id": id, "role": role, "build": build, "agent": agent}}
-	}
-	u := Upgrade{Servers: []AgentRelease{{ID: "voter"}}}
-	u.addMembers([]Member{member("voter", "consul", "1.22.0+concord.3:abc", "", MemberFailed),
-		member("new", "consul", "1.22.0+concord.2:", "", MemberAlive), member("removed", "consul", "", "", MemberFailed),
-		member("theirs", "node", "1.8.7:abc", "consul", MemberAlive), member("gone", "node", "", "", MemberLeft)})
-	require.Equal(t, Upgrade{Servers: []AgentRelease{{"voter", "voter", "failed", "concord.3", "1.22.0+concord.3"}},
-		NotAdded: []AgentRelease{{"new", "new", "alive", "concord.2", "1.22.0+concord.2"}},
-		Clients:  []AgentRelease{{"theirs", "theirs", "alive", "Consul", "1.8.7"}}}, u)
 }
 
 func TestAFinishedUpgradeIsNoRefusal(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/wire"
 )
 
@@ -23,7 +24,7 @@ func TestPartitionsOfPeerings(t *testing.T) {
 		{`"Meta":{"a":"` + strings.Repeat("x", 513) + `"}`, 500, "Value is too long"},
 	} {
 		f := &fake{resp: &wire.Response{Reply: &wire.Reply{Token: "a token"}}}
-		w := serveFor(t.Context(), Config{Peering: true}, f, "POST", "/v1/peering/token", `{"PeerName":"east",`+c.fields+`}`)
+		w := serveFor(t.Context(), Config{Config: endpoint.Config{Peering: true}}, f, "POST", "/v1/peering/token", `{"PeerName":"east",`+c.fields+`}`)
 		require.Equal(t, c.status, w.Code, c.fields)
 		require.Contains(t, w.Body.String(), c.want)
 	}

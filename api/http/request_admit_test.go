@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/acl/policy"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -22,7 +23,7 @@ type datacenters struct {
 	rights map[string]*catalog.Rights
 }
 
-func (d *datacenters) As(string) Agent { return d }
+func (d *datacenters) As(string) endpoint.Agent { return d }
 
 func (d *datacenters) Rights(context.Context) (*catalog.Rights, error) {
 	if d.rights[""] == nil {
@@ -44,7 +45,7 @@ func rightsOf(t *testing.T, accessor, rules string) *catalog.Rights {
 	return catalog.NewRights(accessor, false, parsed)
 }
 
-var secondary = Config{ACLs: true, Datacenter: "dc2", PrimaryDatacenter: "dc1"}
+var secondary = Config{Config: endpoint.Config{ACLs: true, Datacenter: "dc2", PrimaryDatacenter: "dc1"}}
 
 func TestLongBodiesAreParsedOnlyWithAPermission(t *testing.T) {
 	t.Parallel()
@@ -107,10 +108,10 @@ func TestRulesAreParsedOnlyWithThePermission(t *testing.T) {
 func TestDeepJSONIsRefusedOnEveryRoute(t *testing.T) {
 	t.Parallel()
 	deep := `{"Config":` + strings.Repeat("[", 64) + strings.Repeat("]", 64) + "}"
-	cfg := Config{ACLs: true, Connect: true, Peering: true}
-	for _, r := range routes {
-		method, path, _ := r.parts()
-		if r.takes.text == "" || r.takes.body == anyBytes || r.takes.body == tarball {
+	cfg := Config{Config: endpoint.Config{ACLs: true, Connect: true, Peering: true}}
+	for _, r := range endpoint.Routes() {
+		method, path := r.Method, r.Pattern
+		if _, isJSON := r.TakesBody(); !isJSON {
 			continue
 		}
 		path = argumentInPath.ReplaceAllString(path, noID) + "?source=a&destination=b"
@@ -156,3 +157,5 @@ func TestRegularExpressionsWithFlagsNeedAPermission(t *testing.T) {
 		}
 	}
 }
+
+const shortBody = 16 << 10 // as in package endpoint

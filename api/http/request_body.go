@@ -4,37 +4,55 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 
 	"concord/api/admission"
+	"concord/api/endpoint"
 )
 
 const (
 	// promised is how much of a body is read before it is admitted, and gets memory for its length alone.
 	promised = admission.LargeBody
-	// trust is how many times as much memory a body of known length gets as has come of it. A value of the usual largest
-	// size is so allocated at once.
+	// trust is how many times as much memory a body of known length gets as has come of it. A value of the usual
+	// largest size is so allocated at once.
 	trust = 64
 )
 
-// body reads the request's body, at most limit bytes.
-func (q *request) body(limit int64) ([]byte, error) { return q.bodyWithin(limit, "") }
+// requestBody is the endpoint.Body of an exchange.
+type requestBody struct{ *exchange }
 
-// bodyWithin does the same. A key of the configuration sets the limit, if it has a name.
-func (q *request) bodyWithin(limit int64, key string) ([]byte, error) {
-	n := q.r.ContentLength
-	if n > limit {
-		return nil, tooLarge(fmt.Sprintf("(%d bytes)", n), limit, key)
+func (x requestBody) Empty() bool { return x.r.ContentLength == 0 }
+
+func (x requestBody) Open(authorize func() error) (io.Reader, error) {
+	paused := x.conn != nil && x.conn.lateSince.Swap(0) != 0
+	err := authorize()
+	if paused {
+		x.conn.startDeadline(x.conn.of.within(x.conn.of.read))
 	}
-	b, more, err := readUpTo(make([]byte, 0, min(max(n, 0), promised)+1), q.r.Body, n, min(promised, limit)+1)
-	q.held.Arrive() // the time until now was the client's
+	if err != nil {
+		return nil, err
+	}
+	if b, ok := x.r.Body.(*body); ok {
+		b.limit = 0 // it may be large
+	} else if now := clock(); x.conn != nil { // a short one, whose client would count as late while the handler works
+		x.r.Body = &body{ReadCloser: x.r.Body, c: x.conn, due: now, left: now}
+	}
+	return x.r.Body, nil
+}
+
+func (x requestBody) ReadAll(limit int64, key string) ([]byte, error) {
+	n := x.r.ContentLength
+	if n > limit {
+		return nil, endpoint.TooLarge(fmt.Sprintf("(%d bytes)", n), limit, key)
+	}
+	b, more, err := readUpTo(make([]byte, 0, min(max(n, 0), promised)+1), x.r.Body, n, min(promised, limit)+1)
+	x.call.Arrive() // the time until now was the client's
 	if more && int64(len(b)) <= limit {
 		size := n
 		if n < 0 {
 			size = limit
 		}
-		refusal := q.admitBody(size, func(rest io.Reader) int {
+		refusal := x.call.ReadBody(x.in.Route.Destination(&x.call), int(size), x.r.Body, func(rest io.Reader) int {
 			b, _, err = readUpTo(b, rest, n, limit+1)
 			return cap(b)
 		})
@@ -44,14 +62,14 @@ func (q *request) bodyWithin(limit int64, key string) ([]byte, error) {
 	}
 	switch {
 	case err != nil && n >= 0:
-		return nil, badRequest("Request body is shorter than its length: %v", err)
+		return nil, endpoint.BadRequest("Request body is shorter than its length: %v", err)
 	case err != nil:
-		return nil, badRequest("Failed to read the request body: %v", err)
+		return nil, endpoint.BadRequest("Failed to read the request body: %v", err)
 	case int64(len(b)) > limit:
-		return nil, tooLarge("", limit, key)
+		return nil, endpoint.TooLarge("", limit, key)
 	}
-	if q.conn != nil {
-		q.conn.lateSince.Store(0)
+	if x.conn != nil {
+		x.conn.lateSince.Store(0)
 	}
 	return b, nil
 }
@@ -75,13 +93,4 @@ func readUpTo(b []byte, body io.Reader, n, limit int64) (_ []byte, more bool, _ 
 			return b, true, nil
 		}
 	}
-}
-
-// tooLarge refuses a body beyond a limit, which a key of the configuration may set.
-func tooLarge(size string, limit int64, key string) error {
-	text := fmt.Sprintf("Request body%s too large, max size: %d bytes.", size, limit)
-	if key != "" {
-		text += " See https://developer.hashicorp.com/docs/agent/config/config-files#" + key + "."
-	}
-	return &status{http.StatusRequestEntityTooLarge, text}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -60,9 +61,9 @@ var otherBodies = []string{"/v1/config", "/v1/connect/intentions", "/v1/connect/
 // An unknown field in a write is a typo. Without the field, the write would do something else and still report success.
 func TestUnknownFieldsOfWritesAreRefused(t *testing.T) {
 	t.Parallel()
-	for _, r := range routes {
-		method, path, _ := r.parts()
-		if r.takes.text == "" || strings.HasPrefix(path, "/v1/agent/") || slices.Contains(otherBodies, path) {
+	for _, r := range endpoint.Routes() {
+		method, path := r.Method, r.Pattern
+		if takes, _ := r.TakesBody(); !takes || strings.HasPrefix(path, "/v1/agent/") || slices.Contains(otherBodies, path) {
 			continue
 		}
 		good, known := jsonBodies[path]
@@ -72,7 +73,7 @@ func TestUnknownFieldsOfWritesAreRefused(t *testing.T) {
 				continue
 			}
 			f := &fake{resp: &wire.Response{}}
-			w := serveFor(t.Context(), Config{ACLs: true, Connect: true, Peering: true}, f, method, path,
+			w := serveFor(t.Context(), Config{Config: endpoint.Config{ACLs: true, Connect: true, Peering: true}}, f, method, path,
 				good[:at+1]+`"Servic_ID":"x",`+good[at+1:])
 			require.Equal(t, http.StatusBadRequest, w.Code, "%s: %s", path, w.Body)
 			require.Contains(t, w.Body.String(), `unknown field "Servic_ID"`, path)
@@ -135,7 +136,7 @@ func TestBothSpellingsForceARotation(t *testing.T) {
 	for field, want := range map[string]bool{`"ForceWithoutCrossSigning":true`: true,
 		`"force_without_cross_signing":true`: true, `"force_without_cross_signing":false`: false} {
 		f := &fake{resp: &wire.Response{}}
-		serveFor(t.Context(), Config{Connect: true}, f, http.MethodPut, "/v1/connect/ca/configuration", "{"+field+"}")
+		serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, f, http.MethodPut, "/v1/connect/ca/configuration", "{"+field+"}")
 		require.Equal(t, want, f.asked.Procedure.(*wire.ConfigureAuthority).Config.ForceWithoutCrossSigning, field)
 	}
 }

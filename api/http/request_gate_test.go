@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/api/admission"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/wire"
@@ -30,7 +31,7 @@ type slowServers struct {
 	writes atomic.Int64 // that have begun
 }
 
-func (s *slowServers) As(string) Agent { return s }
+func (s *slowServers) As(string) endpoint.Agent { return s }
 
 func (s *slowServers) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	if req.Command == nil {
@@ -110,7 +111,7 @@ func TestSlowUploadsHoldUpNoWriteForLong(t *testing.T) {
 		for range 100 {
 			body := io.MultiReader(strings.NewReader(strings.Repeat("x", 2*promised)), rest)
 			r := httptest.NewRequest(http.MethodPut, "/v1/kv/a", body)
-			r.ContentLength = defaultValue
+			r.ContentLength = endpoint.DefaultMaxValue
 			a.clients.Go(func() { a.ServeHTTP(httptest.NewRecorder(), r) })
 		}
 		synctest.Wait()
@@ -126,7 +127,7 @@ func TestWritesForADeadDatacenterHoldUpNoOtherForLong(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		servers := &slowServers{fake: &fake{}, took: 5 * time.Second}
-		a, value := flood(servers, 0, 0, nil), strings.Repeat("x", defaultValue)
+		a, value := flood(servers, 0, 0, nil), strings.Repeat("x", endpoint.DefaultMaxValue)
 		for range 100 {
 			a.clients.Go(func() { a.put("/v1/kv/a?dc=other", "", value) })
 		}
@@ -144,7 +145,7 @@ func TestAFloodFailsPromptlyInAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var refused atomic.Int64
 		servers := &slowServers{fake: &fake{}, took: 7 * time.Second, code: wire.NoLeader}
-		flood(servers, 100, defaultValue, func(w *httptest.ResponseRecorder, took time.Duration) {
+		flood(servers, 100, endpoint.DefaultMaxValue, func(w *httptest.ResponseRecorder, took time.Duration) {
 			assert.LessOrEqual(t, took, servers.took)
 			if w.Code != http.StatusInternalServerError {
 				assert.Equal(t, []any{http.StatusTooManyRequests, "1"}, []any{w.Code, w.Header().Get("Retry-After")})

@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/call"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/store/memstore"
 	"concord/wire"
@@ -31,8 +33,8 @@ func newKeyedServers(t *testing.T) *keyedServers {
 	return s
 }
 
-func (s *keyedServers) As(secret string) Agent { s.token = secret; return s }
-func (s *keyedServers) Token() string          { return s.token }
+func (s *keyedServers) As(secret string) endpoint.Agent { s.token = secret; return s }
+func (s *keyedServers) Token() string                   { return s.token }
 
 func (s *keyedServers) Do(_ context.Context, req *wire.Request) *wire.Response {
 	first, found := s.receipts[req.Write.ID]
@@ -64,8 +66,8 @@ func (s *keyedServers) Do(_ context.Context, req *wire.Request) *wire.Response {
 // send asks a new agent each time.
 func (s *keyedServers) send(method, path, body string, keys ...string) *httptest.ResponseRecorder {
 	w, r := httptest.NewRecorder(), httptest.NewRequest(method, path, strings.NewReader(body))
-	r.Header[keyHeader] = keys
-	New(Config{Datacenter: "dc1", NodeName: "n", ACLs: true, Connect: true}, s, hclog.NewNullLogger()).ServeHTTP(w, r)
+	r.Header[call.KeyHeader] = keys
+	New(Config{Config: endpoint.Config{Datacenter: "dc1", NodeName: "n", ACLs: true, Connect: true}}, s, hclog.NewNullLogger()).ServeHTTP(w, r)
 	return w
 }
 
@@ -107,7 +109,7 @@ func TestKeyNamesOneRequestOfOneToken(t *testing.T) {
 
 func TestInvalidKeys(t *testing.T) {
 	t.Parallel()
-	s, longest := newKeyedServers(t), strings.Repeat("k", maxKeyLength)
+	s, longest := newKeyedServers(t), strings.Repeat("k", call.MaxKeyLength)
 	for _, keys := range [][]string{{""}, {`""`}, {longest + "k"}, {"a", "b"}, {"ä"}, {`"d", "d"`},
 		{`"d";v="x","e"`}, {"d, d"}} {
 		require.Equal(t, http.StatusBadRequest, s.send("PUT", "/v1/kv/a", "v", keys...).Code, keys)
@@ -147,7 +149,7 @@ func TestADenialIsNotCalledApplied(t *testing.T) {
 		http.StatusConflict: {Result: denied, Final: true}} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("PUT", "/v1/txn",
 			strings.NewReader(`[{"KV":{"Verb":"delete","Key":"a"}}]`))
-		r.Header.Set(keyHeader, "key")
+		r.Header.Set(call.KeyHeader, "key")
 		servers := &fake{respond: func(*wire.Request) *wire.Response { return resp }}
 		New(Config{}, servers, hclog.NewNullLogger()).ServeHTTP(w, r)
 		require.Equal(t, status, w.Code)

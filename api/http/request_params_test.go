@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/logging"
 	"concord/internal/loglimit"
@@ -39,7 +42,7 @@ func TestDatacenterWinsOverDC(t *testing.T) {
 		}}
 		require.Equal(t, want, serve(t, f, http.MethodDelete, "/v1/kv/app?recurse&"+query, "").Body.String(), query)
 		require.Equal(t, want, serve(t, f, http.MethodGet, "/v1/catalog/services?cached&"+query, "").Body.String(), query)
-		read, err := New(Config{Datacenter: "dc1"}, f, hclog.NewNullLogger()).resolve("/v1/kv/app?" + query)
+		read, err := New(Config{Config: inDC1}, f, hclog.NewNullLogger()).resolve("/v1/kv/app?" + query)
 		require.NoError(t, err)
 		require.Equal(t, want, read.datacenter, query)
 	}
@@ -57,7 +60,7 @@ func consulRoutes(t *testing.T) (all []consulRoute) {
 	require.NoError(t, err)
 	for line := range strings.Lines(string(text)) {
 		if !strings.HasPrefix(line, "#") {
-			f := words(strings.Replace(line, "+read", "stale consistent leader max_stale cached index wait", 1))
+			f := strings.Fields(strings.Replace(line, "+read", "stale consistent leader max_stale cached index wait", 1))
 			all = append(all, consulRoute{f[0], f[1], append(f[2:], "token", "pretty")})
 		}
 	}
@@ -83,7 +86,7 @@ var validBodies = map[string]string{
 func (r consulRoute) send(t *testing.T, query string) (w *httptest.ResponseRecorder, asked []wire.Request) {
 	t.Helper()
 	path := strings.Replace(r.path, "{kind}/", "service-defaults/", 1)
-	path = argument.ReplaceAllString(path, "11111111-1111-1111-1111-111111111111")
+	path = regexp.MustCompile(`\{[a-z]+\}`).ReplaceAllString(path, "11111111-1111-1111-1111-111111111111")
 	body, special := validBodies[r.path]
 	if !special {
 		body = "{}"
@@ -94,10 +97,10 @@ func (r consulRoute) send(t *testing.T, query string) (w *httptest.ResponseRecor
 		defer mu.Unlock()
 		asked = append(asked, *req)
 	}}
-	cfg := Config{Datacenter: "dc1", NodeName: "n", ACLs: true, Connect: true, Peering: true}
-	e, _ := findEndpoint(path)
-	for _, p := range words("source=a destination=b by=source name=a kind= peer=p id=a") { // some routes need them
-		if name, _, _ := strings.Cut(p, "="); slices.Contains(e.method(r.method).params, name) {
+	cfg := Config{Config: endpoint.Config{Datacenter: "dc1", NodeName: "n", ACLs: true, Connect: true, Peering: true}}
+	e, _ := endpoint.Find(path)
+	for _, p := range strings.Fields("source=a destination=b by=source name=a kind= peer=p id=a") { // some routes need them
+		if name, _, _ := strings.Cut(p, "="); slices.Contains(e.Route(r.method).Params, name) {
 			query += "&" + p
 		}
 	}
@@ -113,7 +116,7 @@ type recorder struct {
 	note func(*wire.Request)
 }
 
-func (r recorder) As(string) Agent { return r }
+func (r recorder) As(string) endpoint.Agent { return r }
 
 func (r recorder) Do(_ context.Context, req *wire.Request) *wire.Response {
 	r.note(req)
@@ -126,9 +129,9 @@ func TestConsulsParametersAreServedOrRefused(t *testing.T) {
 	t.Parallel()
 	served, refused := 0, 0
 	for _, r := range consulRoutes(t) {
-		e, _ := findEndpoint(r.path)
+		e, _ := endpoint.Find(r.path)
 		for _, name := range r.params {
-			if slices.Contains(commonNames, name) || slices.Contains(e.method(r.method).params, name) {
+			if e.Route(r.method).CheckKnown(url.Values{name: nil}) == nil {
 				served++
 				continue
 			}
@@ -182,9 +185,9 @@ func TestCommonParametersReachTheServers(t *testing.T) {
 // Clients send one set of options with all requests, so these are refused only where Consul reads them.
 func TestEnterpriseParametersElsewhere(t *testing.T) {
 	t.Parallel()
-	for _, target := range words(`/v1/kv/a?sameness-group=g&authmethod-ns=team /v1/health/service/web?sameness-group=
+	for _, target := range strings.Fields(`/v1/kv/a?sameness-group=g&authmethod-ns=team /v1/health/service/web?sameness-group=
 		/v1/acl/tokens?authmethod-ns=default`) {
-		w := serveFor(t.Context(), Config{ACLs: true}, &fake{resp: noPath}, http.MethodGet, target, "")
+		w := serveFor(t.Context(), Config{Config: endpoint.Config{ACLs: true}}, &fake{resp: noPath}, http.MethodGet, target, "")
 		require.Equal(t, noPath.Err, w.Body.String(), target)
 	}
 }
@@ -224,7 +227,7 @@ func TestIntentionsOfPeers(t *testing.T) {
 		"GET /v1/connect/intentions/match?by=source&name=peer:east/web":        "cannot specify a peer",
 	} {
 		method, target, _ := strings.Cut(request, " ")
-		w := serveFor(t.Context(), Config{Connect: true}, f, method, target, `{"Action":"allow"}`)
+		w := serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, f, method, target, `{"Action":"allow"}`)
 		require.Contains(t, w.Body.String(), want, request)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -86,8 +87,10 @@ func TestParametersWithoutEffectAreRefused(t *testing.T) {
 		require.Equal(t, c.status, w.Code, "%s %s: %s", c.method, c.target, w.Body)
 		require.Contains(t, w.Body.String(), c.want, c.target)
 	}
-	s := New(Config{Datacenter: "dc1"}, &fake{resp: health}, hclog.NewNullLogger())
-	for _, e := range enterprise {
+	s := New(Config{Config: inDC1}, &fake{resp: health}, hclog.NewNullLogger())
+	for _, e := range []struct{ header, what string }{
+		{"X-Consul-Namespace", "Namespaces are"}, {"X-Consul-Partition", "Partitions are"},
+	} {
 		r, w := newRequest("GET", "/v1/catalog/services")
 		r.Header.Set(e.header, "team")
 		s.ServeHTTP(w, r)
@@ -136,7 +139,7 @@ func TestNamesAreServedAsWritten(t *testing.T) {
 			if method == "GET" {
 				f.resp = answer([]string{"there"})
 			}
-			serveFor(t.Context(), Config{AnyKeyName: true}, f, method, "/v1/kv/"+name+"?keys", "v")
+			serveFor(t.Context(), Config{Config: endpoint.Config{AnyKeyName: true}}, f, method, "/v1/kv/"+name+"?keys", "v")
 			plain, err := url.PathUnescape(name)
 			require.NoError(t, err)
 			if method == "GET" {

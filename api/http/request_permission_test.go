@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/userevent"
 	"concord/node/local"
@@ -18,7 +19,7 @@ type revoked struct {
 	asked atomic.Int64
 }
 
-func (f *revoked) As(string) Agent { return f }
+func (f *revoked) As(string) endpoint.Agent { return f }
 
 func (f *revoked) refusal() error {
 	if f.asked.Add(1) > 1 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -46,7 +47,7 @@ func TestMaxStale(t *testing.T) {
 		if target == "/v1/txn?max_stale=1s" {
 			method = http.MethodPut
 		}
-		serveFor(t.Context(), Config{DiscoveryMaxStale: time.Minute}, f, method, target,
+		serveFor(t.Context(), Config{Config: endpoint.Config{DiscoveryMaxStale: time.Minute}}, f, method, target,
 			`[{"KV":{"Verb":"get","Key":"a"}}]`)
 		require.Equal(t, want, asked, target)
 	}

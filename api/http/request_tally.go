@@ -1,63 +1,32 @@
 package httpapi
 
 import (
-	"context"
-	"sync/atomic"
-
+	"concord/api/call"
 	"concord/wire"
 )
 
-// Tally counts the clients of a server. Requests pass it on their way, so the front door adds only those that share a
-// request, or that the cache answers.
-type Tally interface {
-	// Count counts a request and its response once for each client.
-	Count(req *wire.Request, resp *wire.Response, clients ...*wire.Origin)
-}
-
-// audience is the clients for whom one handler runs: a cohort, or those of a feed.
-type audience struct {
-	clients func() []*wire.Origin
-	asked   atomic.Pointer[wire.Request] // the last request of the handler; nil: there was none
-}
-
-// tallied is send at a server, for a request that may not be its client's own.
-func (q *request) tallied(ctx context.Context, agent Agent, req *wire.Request) *wire.Response {
-	req.Token = agent.Token()
-	if a := q.audience; a != nil {
-		req.Counted = true
-		a.asked.Store(&wire.Request{Token: req.Token, Read: req.Read, Procedure: req.Procedure})
-	}
-	resp, hit := q.send(ctx, agent, req)
-	if q.audience != nil && resp.Code != wire.Busy { // a limit refuses only the client that asked
-		q.s.cfg.Tally.Count(req, resp, q.audience.clients()...)
-	} else if hit || req.Counted {
-		q.s.cfg.Tally.Count(req, resp, &q.origin)
-	}
-	return resp
-}
-
 // EachWaiting calls f with each read that parked blocking queries or streams wait for, and with their clients.
 func (s *Server) EachWaiting(f func(req *wire.Request, clients []*wire.Origin)) {
-	all := map[*audience]struct{}{}
+	all := map[*call.Audience]struct{}{}
 	s.cohorts.mu.Lock()
 	for p := range s.cohorts.all {
 		if g := p.cohort; g != nil {
-			all[&g.audience] = struct{}{}
+			all[&g.Audience] = struct{}{}
 			// A cohort that gathers members waits for the same read as the one ahead, which may have asked since.
 			if next := s.cohorts.newest[g.key]; next != nil {
-				next.asked.CompareAndSwap(nil, g.asked.Load())
+				next.Last.CompareAndSwap(nil, g.Last.Load())
 			}
 		}
 	}
 	s.cohorts.mu.Unlock()
 	s.feeds.mu.Lock()
 	for _, feed := range s.feeds.all {
-		all[&feed.audience] = struct{}{}
+		all[&feed.Audience] = struct{}{}
 	}
 	s.feeds.mu.Unlock()
 	for a := range all {
-		if req := a.asked.Load(); req != nil {
-			f(req, a.clients())
+		if req := a.Last.Load(); req != nil {
+			f(req, a.Clients())
 		}
 	}
 }
@@ -77,8 +46,8 @@ func (all *cohorts) origins(g *cohort) []*wire.Origin {
 func (f *feed) origins() []*wire.Origin {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	out := make([]*wire.Origin, len(f.hearing))
-	for i, s := range f.hearing {
+	out := make([]*wire.Origin, len(f.subscribers))
+	for i, s := range f.subscribers {
 		out[i] = &s.st.origin
 	}
 	return out

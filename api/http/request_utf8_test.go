@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -35,7 +37,7 @@ func TestNamesThatAreNotUTF8(t *testing.T) {
 		{"DELETE /v1/kv/caf%E9", written, 200},
 	} {
 		method, target, _ := strings.Cut(c.request, " ")
-		w := serveFor(t.Context(), Config{Connect: true}, &fake{resp: c.resp}, method, target, "")
+		w := serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, &fake{resp: c.resp}, method, target, "")
 		require.Equal(t, c.status, w.Code, "%s: %s", c.request, w.Body)
 		require.Equal(t, c.status == 400, strings.Contains(w.Body.String(), "is not valid UTF-8"), c.request)
 	}
@@ -63,8 +65,21 @@ func TestNamesInJSONThatAreNotUTF8(t *testing.T) {
 				return &wire.Response{Result: &catalog.Result{OK: true, Txn: &catalog.TxnAnswer{}}}
 			}}
 			body := strings.NewReplacer("NAME", name, "NOTE", "caf\xe9").Replace(c.body)
-			w := serveFor(t.Context(), Config{Connect: true}, f, method, target, body)
+			w := serveFor(t.Context(), Config{Config: endpoint.Config{Connect: true}}, f, method, target, body)
 			require.Equal(t, status, w.Code, "%s %q: %s", c.request, body, w.Body)
 		}
 	}
+}
+
+func TestAStreamChecksNamesToo(t *testing.T) {
+	t.Parallel()
+	l := newLot(t, Config{Config: inDC1}, false, func(s *Server) {
+		s.api = endpoint.New(s.ctx, s.cfg.Config, &fake{resp: answer([]*catalog.ServiceNode{})}, unforgiving())
+	})
+	c, err := l.dial()
+	require.NoError(t, err)
+	defer c.Close()
+	e := subscribe(t, c.RemoteAddr().String(), "", "/v1/catalog/service/caf%E9").next(t)
+	require.Equal(t, http.StatusBadRequest, e.Status)
+	require.Contains(t, e.Error, "not valid UTF-8")
 }

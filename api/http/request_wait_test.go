@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/wire"
 )
 
@@ -25,7 +26,7 @@ type poolFake struct {
 
 func newPool() *poolFake { return &poolFake{leader: "10.0.0.1:8300", changed: make(chan struct{})} }
 
-func (f *poolFake) As(string) Agent { return f }
+func (f *poolFake) As(string) endpoint.Agent { return f }
 
 func (f *poolFake) MembersChanged() <-chan struct{} {
 	f.mu.Lock()
@@ -33,10 +34,10 @@ func (f *poolFake) MembersChanged() <-chan struct{} {
 	return f.changed
 }
 
-func (f *poolFake) Members(context.Context, bool) ([]Member, bool, error) {
+func (f *poolFake) Members(context.Context, bool) ([]endpoint.Member, bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return []Member{{Name: "n1", Addr: "10.0.0.1", Port: 8301, Status: MemberAlive, Suspect: f.suspect}}, false, nil
+	return []endpoint.Member{{Name: "n1", Addr: "10.0.0.1", Port: 8301, Status: endpoint.MemberAlive, Suspect: f.suspect}}, false, nil
 }
 
 func (f *poolFake) change(do func()) {
@@ -77,7 +78,7 @@ func TestAnswersWithHashes(t *testing.T) {
 		"/v1/status/leader": {`"10.0.0.1:8300"`, `"10.0.0.2:8300"`},
 	} {
 		f := newPool()
-		_, addr := listen(t, Config{Datacenter: "dc1"}, f, nil)
+		_, addr := listen(t, Config{Config: inDC1}, f, nil)
 		stream := subscribe(t, addr, "", path)
 		read := func() string {
 			for stream.lines.Scan() {
@@ -109,5 +110,5 @@ func TestChangesWithoutEnd(t *testing.T) {
 	for range 3 {
 		require.Equal(t, 200, serve(t, newPool(), "GET", "/v1/status/leader?hash=other", "").Code)
 	}
-	require.GreaterOrEqual(t, time.Since(began), 3*calm)
+	require.GreaterOrEqual(t, time.Since(began), 3*endpoint.MinInterval)
 }

@@ -9,12 +9,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
+
+	"concord/api/endpoint"
 )
 
 func TestAccess(t *testing.T) {
 	t.Parallel()
-	s := New(Config{Datacenter: "dc1", Blocked: []string{"/v1/agent/se", "/v1/nothing", "/debug/pprof/heap"},
-		Writers: []netip.Prefix{netip.MustParsePrefix("10.9.0.0/16"), netip.MustParsePrefix("fd00::/8")}},
+	s := New(Config{Config: endpoint.Config{Datacenter: "dc1", Blocked: []string{"/v1/agent/se", "/v1/nothing", "/debug/pprof/heap"}}, Writers: []netip.Prefix{netip.MustParsePrefix("10.9.0.0/16"), netip.MustParsePrefix("fd00::/8")}},
 		&fake{resp: written, profiler: http.HandlerFunc(func(w http.ResponseWriter,
 			_ *http.Request) {
 			w.WriteHeader(204)

@@ -19,7 +19,7 @@ func TestAudit(t *testing.T) {
 	var out bytes.Buffer
 	log, err := audit.Open([]audit.Sink{{Name: "a", Blocking: true, File: logging.FileConfig{Path: "-"}}}, &out)
 	require.NoError(t, err)
-	s := New(Config{Datacenter: "dc1", Audit: log}, &fake{resp: written}, hclog.NewNullLogger())
+	s := New(Config{Config: inDC1, Audit: log}, &fake{resp: written}, hclog.NewNullLogger())
 	for _, c := range []struct {
 		url    string
 		status int

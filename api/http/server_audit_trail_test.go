@@ -15,13 +15,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/api/audit"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/logging"
 	"concord/wire"
 )
 
 // auditOf makes a request, and returns the last line of the audit log with its response.
-func auditOf(t *testing.T, b Backend, cfg Config, request, body string) (string, audit.Response) {
+func auditOf(t *testing.T, b endpoint.Backend, cfg Config, request, body string) (string, audit.Response) {
 	t.Helper()
 	var out bytes.Buffer
 	var err error
@@ -164,8 +165,8 @@ func TestAuditCoversAllWrites(t *testing.T) {
 	t.Parallel()
 	var silent []string
 	cfg := Config{Writers: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}
-	for _, r := range routes {
-		method, path, _ := r.parts()
+	for _, r := range endpoint.Routes() {
+		method, path := r.Method, r.Pattern
 		if method == http.MethodGet {
 			continue
 		}

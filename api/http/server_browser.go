@@ -36,7 +36,7 @@ func newGuard(headers map[string]string) *guard {
 	return g
 }
 
-// ownNames are the names that this machine knows without asking the DNS, where a stranger could answer. If a file
+// ownNames are the names that this machine knows without asking the DNS, where a stranger could respond. If a file
 // cannot be read, its names are missing, and browsers that use them are refused.
 var ownNames = sync.OnceValue(func() []string {
 	hostname, err := os.Hostname()
@@ -96,7 +96,8 @@ func (g *guard) check(r *http.Request) error {
 			"or allow the origin with Access-Control-Allow-Origin in http_config.response_headers%s", r.Host, forPrograms(h))
 	}
 	// A page can add these to a request to another server only if that server allows it.
-	for _, byProxies := range []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Forwarded", "Via"} {
+	for _, byProxies := range []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip",
+		"Forwarded", "Via"} {
 		if h[byProxies] != nil {
 			return nil
 		}

@@ -61,7 +61,7 @@ func TestPagesOfTheWeb(t *testing.T) {
 			if c.allowed != "" {
 				headers["access-control-allow-origin"] = c.allowed
 			}
-			s := New(Config{Datacenter: "dc1", Headers: headers}, &fake{resp: written}, hclog.NewNullLogger())
+			s := New(Config{Config: inDC1, Headers: headers}, &fake{resp: written}, hclog.NewNullLogger())
 			r := httptest.NewRequest(c.method, "/v1/event/list", nil)
 			r.Host, r.RemoteAddr = c.host, "127.0.0.1:999"
 			local := net.IPv4(127, 0, 0, 1)

@@ -12,10 +12,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
+
+	"concord/api/endpoint"
 )
 
 // secure serves HTTPS with a certificate for example.com, and returns a client that trusts it.
-func secure(t *testing.T, cfg Config, b Backend) (*Server, string, *http.Client) {
+func secure(t *testing.T, cfg Config, b endpoint.Backend) (*Server, string, *http.Client) {
 	t.Helper()
 	model := httptest.NewUnstartedServer(nil)
 	model.StartTLS()

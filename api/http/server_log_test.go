@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net/http/httptest"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -50,9 +49,4 @@ func TestRequestsAreLoggedAtDebug(t *testing.T) {
 	s.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/status/leader", nil))
 	require.Regexp(t, `\[DEBUG\] agent.http: Request finished: method=GET url=/v1/status/leader `+
 		`from=192.0.2.1:1234 latency=`, out.String())
-}
-
-func TestLoggedURLsAreShort(t *testing.T) {
-	t.Parallel()
-	require.Less(t, len(logged(&url.URL{Path: strings.Repeat("x", 1e5)})), 2*maxLogged)
 }

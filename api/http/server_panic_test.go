@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bytes"
 	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -11,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/loglimit"
+	"concord/api/endpoint"
 	"concord/wire"
 )
 
@@ -31,18 +32,18 @@ func (repanic) Write(line []byte) (int, error) {
 }
 
 // buggy has a bug below every handler that asks the servers.
-type buggy struct{ Agent }
+type buggy struct{ endpoint.Agent }
 
-func (b buggy) As(string) Agent                                { return b }
+func (b buggy) As(string) endpoint.Agent                       { return b }
 func (buggy) Token() string                                    { return "" }
-func (buggy) Sees(context.Context) (string, error)             { return "", nil }
+func (buggy) PermissionsKey(context.Context) (string, error)   { return "", nil }
 func (buggy) Do(context.Context, *wire.Request) *wire.Response { panic("a planted bug") }
 
 // newBuggy returns a server with that bug, and the errors that it logs.
 func newBuggy(t *testing.T) (*lot, *lockedBuffer) {
 	log := &lockedBuffer{}
-	return newLot(t, Config{Datacenter: "dc1"}, false, func(s *Server) {
-		s.backend, s.conns.log = buggy{}, loglimit.New(hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Error}))
+	return newLot(t, Config{Config: inDC1}, false, func(s *Server) {
+		s.api = endpoint.New(s.ctx, s.cfg.Config, buggy{}, hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Error}))
 	}), log
 }
 
@@ -60,7 +61,7 @@ func TestPanicEndsOneRequest(t *testing.T) {
 			a := l.ask(getting(path))
 			resp, body := a.response()
 			require.Equal(t, http.StatusInternalServerError, resp.StatusCode)
-			require.Equal(t, errPanic.text, body)
+			require.Equal(t, endpoint.ErrPanic.Text, body)
 			require.NotZero(t, log.count("a planted bug"))
 			require.NotZero(t, log.count("buggy.Do"), "the stack shows the place")
 			require.Zero(t, log.count("secret"))
@@ -78,7 +79,7 @@ func TestPanicInAStream(t *testing.T) {
 	defer c.Close()
 	e := subscribe(t, c.RemoteAddr().String(), "", "/v1/kv/a").next(t)
 	require.Equal(t, http.StatusInternalServerError, e.Status)
-	require.Equal(t, errPanic.text, e.Error)
+	require.Equal(t, endpoint.ErrPanic.Text, e.Error)
 	require.NotZero(t, log.count("a planted bug"))
 }
 
@@ -86,14 +87,13 @@ func TestPanicInAStream(t *testing.T) {
 func TestPanicAfterTheResponseHasBegun(t *testing.T) {
 	t.Parallel()
 	l, log := newBuggy(t)
-	r := httptest.NewRequest("GET", "/v1/snapshot", nil)
-	q := &request{s: l.Server, w: httptest.NewRecorder(), r: r}
+	x := exchangeOf(l.Server, httptest.NewRecorder(), "/v1/snapshot")
 	require.PanicsWithValue(t, http.ErrAbortHandler, func() {
-		defer l.abortOnPanic(r)
-		_, _ = q.invoke(func(q *request) (any, error) {
-			q.w.Header().Set("Content-Type", "application/x-gzip")
+		defer l.abortOnPanic(x.r)
+		_ = x.sendDownload(endpoint.Download{Write: func(w io.Writer) error {
+			_, _ = io.WriteString(w, "a part")
 			panic("a planted bug")
-		})
+		}})
 	})
 	require.Equal(t, 1, log.count("a planted bug"))
 }
@@ -110,4 +110,16 @@ func TestPanicOutsideTheHandler(t *testing.T) {
 		l.ServeHTTP(panickyWriter{httptest.NewRecorder()}, httptest.NewRequest("GET", "/robots.txt", nil))
 	})
 	require.Equal(t, 1, log.count("a planted bug"))
+}
+
+func TestAFailedDownloadDoesNotLookComplete(t *testing.T) {
+	t.Parallel()
+	x := exchangeOf(New(Config{}, &fake{}, unforgiving()), httptest.NewRecorder(), "/v1/snapshot")
+	require.Equal(t, errGone, x.sendDownload(endpoint.Download{Write: func(io.Writer) error { return errGone }}))
+	require.PanicsWithValue(t, http.ErrAbortHandler, func() {
+		_ = x.sendDownload(endpoint.Download{Write: func(w io.Writer) error {
+			_, _ = io.WriteString(w, "a part")
+			return errGone
+		}})
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/api/audit"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/logging"
 	"concord/wire"
@@ -22,14 +23,14 @@ const (
 )
 
 // stranger is an agent for a token that does not exist.
-type stranger struct{ Agent }
+type stranger struct{ endpoint.Agent }
 
 func (stranger) Rights(context.Context) (*catalog.Rights, error) { return nil, catalog.ErrNoToken }
 
 // oneToken is a backend that has only the token plantedSecret.
 type oneToken struct{ *fake }
 
-func (b oneToken) As(secret string) Agent {
+func (b oneToken) As(secret string) endpoint.Agent {
 	if secret != "" && secret != plantedSecret {
 		return stranger{b.fake}
 	}
@@ -43,7 +44,7 @@ func logsOf(t *testing.T, request string) (agent, audited string) {
 	require.NoError(t, err)
 	backend := oneToken{&fake{resp: &wire.Response{Code: wire.Denied, Err: "Permission denied"}}}
 	method, target, _ := strings.Cut(request, " ")
-	New(Config{ACLs: true, Audit: log}, backend, logging.New(hclog.Debug, false, &own)).
+	New(Config{Config: endpoint.Config{ACLs: true}, Audit: log}, backend, logging.New(hclog.Debug, false, &own)).
 		ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(method, target, strings.NewReader("")))
 	return own.String(), records.String()
 }
@@ -69,7 +70,7 @@ func TestMisplacedSecretsAreNotLogged(t *testing.T) {
 
 func TestTheErrorAboutAnAgentsTokenHidesItsName(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, `Token "<hidden>" is unknown`, withoutSecrets(`Token "`+plantedSecret+`" is unknown`))
+	require.Equal(t, `Token "<hidden>" is unknown`, endpoint.Redact(`Token "`+plantedSecret+`" is unknown`))
 }
 
 func TestAuditKeepsWhatIsNoSecret(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -37,7 +38,7 @@ func (b *busy) Do(ctx context.Context, req *wire.Request) *wire.Response {
 	return b.fake.Do(ctx, req)
 }
 
-func (b *busy) As(string) Agent { return b }
+func (b *busy) As(string) endpoint.Agent { return b }
 
 // When the agent ends, clients that wait for a change get the present state, and a write under way is answered.
 func TestClientsGetAnAnswerAtTheEnd(t *testing.T) {

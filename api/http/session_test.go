@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -40,7 +41,7 @@ func TestSessionBodies(t *testing.T) {
 		`{"Node":"n","TTL":"1m"}`: with(func(s *catalog.Session) { s.Node, s.TTL = "n", "1m" }),
 	} {
 		f := &fake{resp: written}
-		s := New(Config{Datacenter: "dc1", NodeName: "here"}, f, hclog.NewNullLogger())
+		s := New(Config{Config: endpoint.Config{Datacenter: "dc1", NodeName: "here"}}, f, hclog.NewNullLogger())
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, httptest.NewRequest("PUT", "/v1/session/create", strings.NewReader(body)))
 		require.Equal(t, 200, w.Code, "%s: %s", body, w.Body)
@@ -108,7 +109,7 @@ func TestSessions(t *testing.T) {
 			`Session TTL 'soon' invalid: time: invalid duration "soon"`},
 		{"PUT", "/v1/session/create", `{"LockDelay":"x"}`, nil, 400, `Request decode failed: time: invalid duration "x"`},
 	} {
-		s := New(Config{Datacenter: "dc1", SessionTTLMin: 10 * time.Second}, &fake{resp: c.resp}, hclog.NewNullLogger())
+		s := New(Config{Config: endpoint.Config{Datacenter: "dc1", SessionTTLMin: 10 * time.Second}}, &fake{resp: c.resp}, hclog.NewNullLogger())
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, httptest.NewRequest(c.method, c.target, strings.NewReader(c.body)))
 		require.Equal(t, c.status, w.Code, "%s %s: %s", c.target, c.body, w.Body)

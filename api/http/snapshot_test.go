@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"bytes"
+	"io"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/node/archive"
 	"concord/wire"
@@ -79,8 +82,30 @@ func TestAClientIsNotLateWhileItsRestoreIsAuthorized(t *testing.T) {
 	}}
 	r := httptest.NewRequest("PUT", "/v1/snapshot", strings.NewReader("archive"))
 	c.begin(nil, r)
-	s := New(Config{ACLs: true}, f, hclog.NewNullLogger())
-	_, err := restoreSnapshot(&request{s: s, w: httptest.NewRecorder(), r: r, conn: c})
-	require.Equal(t, 403, statusOf(err))
+	s := New(Config{Config: endpoint.Config{ACLs: true}}, f, hclog.NewNullLogger())
+	e, _ := endpoint.Find(r.URL.Path)
+	err := s.newExchange(c, httptest.NewRecorder(), r, e.Route(r.Method), "").respond()
+	require.Equal(t, 403, endpoint.StatusOf(err))
 	require.NotZero(t, c.lateSince.Load(), "it still owes the body")
+}
+
+func TestSnapshotsAtOnceAreBounded(t *testing.T) {
+	t.Parallel()
+	s := New(Config{}, &fake{resp: answer(&catalog.SnapshotPage{Index: 7, Term: 2})}, hclog.NewNullLogger())
+	var downloads []endpoint.Download
+	for range endpoint.MaxSnapshots {
+		x := exchangeOf(s, httptest.NewRecorder(), "/v1/snapshot")
+		result, err := s.api.Invoke(&x.call, &x.in)
+		require.NoError(t, err)
+		downloads = append(downloads, result.Body.(endpoint.Download))
+	}
+	w := httptest.NewRecorder()
+	s.ServeHTTP(w, httptest.NewRequest("GET", "/v1/snapshot", nil))
+	require.Equal(t, http.StatusTooManyRequests, w.Code)
+	require.Equal(t, "1", w.Header().Get("Retry-After"))
+
+	for _, d := range downloads {
+		require.NoError(t, d.Write(io.Discard))
+	}
+	require.NoError(t, exchangeOf(s, httptest.NewRecorder(), "/v1/snapshot").respond())
 }

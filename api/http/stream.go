@@ -15,6 +15,7 @@ import (
 
 	"concord/api/admission"
 	"concord/api/audit"
+	"concord/api/call"
 	"concord/wire"
 )
 
@@ -33,7 +34,7 @@ type stream struct {
 	has    progress // belongs to the goroutine that writes
 	// writing says whether a goroutine writes, and whether it has to look again after that.
 	writing atomic.Int32
-	beat    atomic.Bool // the client has to hear something
+	beat    atomic.Bool // a heartbeat is due
 	closed  []func(audit.Response)
 }
 
@@ -42,36 +43,37 @@ type fedRead struct {
 	name []byte    // as JSON
 	read *followed // nil: feed has it
 	feed *feed
-	at   int // in feed.hearing, whose mutex guards it
+	at   int // in feed.subscribers, whose mutex guards it
 }
 
 const (
-	resting = iota
+	idle = iota
 	writing
 	writingOld // what is being written may be old
 )
 
-// begin begins a stream, which goes on after the request.
-func (q *request) begin(named []namedRead) (_ any, err error) {
-	if _, err := q.admitWaiting(); err != nil {
-		return nil, err
+// beginStream begins a stream, which goes on after the request.
+func (x *exchange) beginStream(named []namedRead) (err error) {
+	if _, err := x.admitWaiting(); err != nil {
+		return err
 	}
 	defer func() {
 		if err != nil {
-			q.conn.stopWaiting()
+			x.conn.stopWaiting()
 		}
 	}()
-	agent := q.agent()
-	sees, err := agent.Sees(q.r.Context())
+	agent := x.s.api.Agent(&x.call.Caller)
+	permissions, err := agent.PermissionsKey(x.r.Context())
 	if err != nil {
-		return nil, err
+		return err
 	}
-	host, _, _ := net.SplitHostPort(q.r.RemoteAddr) // empty for a unix socket
-	st := &stream{of: &q.s.feeds, host: host, origin: q.origin, reads: make([]fedRead, len(named)),
-		has: progress{view: viewOf(named, sees), reads: make([]clientHas, 0, len(named))}}
+	host, _, _ := net.SplitHostPort(x.r.RemoteAddr) // empty for a unix socket
+	st := &stream{of: &x.s.feeds, host: host, origin: x.call.Caller.Origin, reads: make([]fedRead, len(named)),
+		has: progress{view: viewOf(named, permissions), reads: make([]clientHas, 0, len(named))}}
 	for i := range named {
 		r := &named[i]
-		r.parsed.origin, r.parsed.strict = q.origin, q.strict
+		r.caller = call.Caller{Secret: x.call.Caller.Secret, Origin: st.origin}
+		r.in.Strict = x.in.Strict
 		name, _ := json.Marshal(r.name) // a text can always be encoded
 		st.reads[i] = fedRead{name: name, read: &r.followed}
 		if r.isLog() {
@@ -82,46 +84,43 @@ func (q *request) begin(named []namedRead) (_ any, err error) {
 			st.share++
 		}
 	}
-	st.has.resume(q.r.Header.Get("Last-Event-ID"))
-	if st.closed, err = q.auditReads(named); err != nil {
-		return nil, err
+	st.has.resume(x.r.Header.Get("Last-Event-ID"))
+	if st.closed, err = x.auditReads(named); err != nil {
+		return err
 	}
 	st.writing.Store(writing) // until there is a connection
-	if err := st.of.join(st, q.secret(), agent.Token()+" "+sees); err != nil {
+	if err := st.of.join(st, agent.Token()+" "+permissions); err != nil {
 		st.account()
-		return nil, err
+		return err
 	}
-	conn, err := q.takeOver()
+	conn, err := x.takeOver()
 	if err != nil {
 		st.end()
-		return nil, err
+		return err
 	}
 	st.of.start(st, conn)
-	return alreadyAnswered{}, nil
+	return nil
 }
 
-// streamPath is where streams are. They take their connection from net/http.
-const streamPath = "/v1/stream"
-
 // takeOver sends the header of a stream, and takes the connection from net/http with its buffers and its goroutine.
-func (q *request) takeOver() (net.Conn, error) {
-	h := q.w.Header()
+func (x *exchange) takeOver() (net.Conn, error) {
+	h := x.w.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no")       // nginx would wait until there is more
-	h.Set("Transfer-Encoding", "identity") // the end of the connection is that of the answer
-	if q.r.Header["Accept-Encoding"] != nil {
+	h.Set("Transfer-Encoding", "identity") // the end of the connection is that of the response
+	if x.r.Header["Accept-Encoding"] != nil {
 		h.Set(gzhttp.HeaderNoCompression, "")
 	}
-	_, _ = q.w.Write([]byte(":\n\n")) // a client learns at once that the stream has begun
-	if err := http.NewResponseController(q.w).Flush(); err != nil {
+	_, _ = x.w.Write([]byte(":\n\n")) // a client learns at once that the stream has begun
+	if err := http.NewResponseController(x.w).Flush(); err != nil {
 		return nil, err
 	}
-	conn, _, err := hijack(q.w)
+	conn, _, err := hijack(x.w)
 	return conn, err
 }
 
-// follow waits until the client has gone, and lets it hear something now and then.
+// follow waits until the client has gone, and sends it heartbeats.
 func (st *stream) follow() {
 	defer st.end()
 	var more [1]byte
@@ -129,7 +128,7 @@ func (st *stream) follow() {
 		if st.conn.SetReadDeadline(time.Now().Add(st.of.heartbeat)) != nil {
 			return
 		}
-		// A client has nothing to say. One that does so nevertheless waits for an answer that will not come.
+		// A client has nothing to say. One that does so nevertheless waits for a response that will not come.
 		if _, err := st.conn.Read(more[:]); !errors.Is(err, os.ErrDeadlineExceeded) {
 			return
 		}
@@ -167,7 +166,7 @@ func (st *stream) wake() {
 		case was == writingOld:
 			return
 		case st.writing.CompareAndSwap(was, was+1):
-			if was == resting {
+			if was == idle {
 				go st.write()
 			}
 			return
@@ -194,7 +193,7 @@ func (st *stream) write() {
 			_ = st.conn.Close() // follow notices, and nothing is written any more
 			return
 		}
-		if st.writing.CompareAndSwap(writing, resting) {
+		if st.writing.CompareAndSwap(writing, idle) {
 			return
 		}
 		st.writing.Store(writing)
@@ -218,14 +217,14 @@ func (st *stream) send(w *bufio.Writer) error {
 	return err
 }
 
-// event writes one event. A large answer counts as one that is being sent, so a client that reads slowly loses its
+// event writes one event. A large response counts as one that is being sent, so a client that reads slowly loses its
 // connection if there are too many.
 func (st *stream) event(w *bufio.Writer, id string, name []byte, s *state) error {
 	if len(s.body) >= admission.LargeResponse {
 		var held admission.Request
 		defer held.Release()
 		if !st.of.s.limits.Hold(&held, under(st.conn).caller(), s.body, len(s.body)) {
-			return errNoRoom
+			return call.ErrNoMemory
 		}
 	}
 	_, _ = w.Write(appendEvent(w.AvailableBuffer(), id, name, s)) // the writer remembers its errors
@@ -239,18 +238,19 @@ func (st *stream) event(w *bufio.Writer, id string, name []byte, s *state) error
 
 // auditReads records that the reads of a stream begin, if there is an audit log. The returned functions record their
 // ends.
-func (q *request) auditReads(all []namedRead) (ends []func(audit.Response), err error) {
-	if q.s.cfg.Audit == nil {
+func (x *exchange) auditReads(all []namedRead) (ends []func(audit.Response), err error) {
+	if x.s.cfg.Audit == nil {
 		return nil, nil
 	}
-	who, public := audit.Auth{Accessor: q.agent().Accessor(q.r.Context())}, q.publicIDs()
+	who := audit.Auth{Accessor: x.s.api.Agent(&x.call.Caller).Accessor(x.r.Context())}
+	public := x.s.api.PublicIDs(&x.call, &x.in)
 	for i := range all {
-		end, err := q.s.cfg.Audit.Begin(who, q.auditRequest(http.MethodGet, all[i].url, public))
+		end, err := x.s.cfg.Audit.Begin(who, x.auditRequest(http.MethodGet, all[i].url, public))
 		if err != nil {
 			for _, end := range ends {
 				end(audit.Response{Status: http.StatusInternalServerError})
 			}
-			return nil, q.s.refuseUnaudited(err)
+			return nil, x.s.refuseUnaudited(err)
 		}
 		ends = append(ends, end)
 	}

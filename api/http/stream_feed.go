@@ -1,27 +1,27 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"net/url"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"concord/api/admission"
+	"concord/api/call"
+	"concord/api/endpoint"
 	"concord/internal/sleep"
 	"concord/internal/waittime"
 	"concord/node/blocking"
 )
 
 const (
-	// maxFeeds bounds the reads that streams follow, maxFed the memory of their answers in bytes.
+	// maxFeeds bounds the reads that streams follow, maxFed the memory of their responses in bytes.
 	maxFeeds = 32 << 10
 	maxFed   = 128 << 20
 	// maxFollowed is how many reads the streams of one client address may follow.
@@ -29,24 +29,25 @@ const (
 	// feedWait is how long a feed waits for a change before it reads again. With servers of earlier releases, a client
 	// may see for so long what a new policy hides.
 	feedWait = time.Minute
-	// perWaking is the least time between two changes for each stream that hears of them. Else one key that changes all
-	// the time would take all of the processor.
-	perWaking = 10 * time.Microsecond
-	// restShare is how many times the processor time of a reading a feed rests after it. So a large list that changes
-	// all the time takes a small part of a core. One that changes now and then is shown at once.
-	restShare = 30
-	// unseenWork is how many times its own work a reading can cost in all. While it waits, the event loop decodes its
-	// response. But it may also wait seconds for a faulty server, and the processor time of those is that of others.
+	// wakeupCost is the least time between two changes for each stream that gets them. Otherwise one key that changes
+	// all the time would take all of the processor.
+	wakeupCost = 10 * time.Microsecond
+	// pauseFactor is how many times the processor time of an evaluation a feed pauses after it. So a large list that
+	// changes all the time takes a small part of a core. One that changes now and then is shown at once.
+	pauseFactor = 30
+	// unseenWork is how many times its own work an evaluation can cost in all. While it waits, the event loop decodes
+	// its response. But it may also wait seconds for a faulty server, and the processor time of those is that of
+	// others.
 	unseenWork = 3
 	// perByte is what it takes to send a byte to one client.
 	perByte = time.Nanosecond
-	// longReading is the least processor time of a reading for which feeds take turns. longestRest is the most that one
-	// rests.
-	longReading = 5 * time.Millisecond
-	longestRest = time.Minute
-	// patientFeed is how many failures in a row a feed keeps to itself while its clients have an answer. An election
-	// takes no longer.
-	patientFeed = 2
+	// costlyEvaluation is the least processor time of an evaluation for which feeds take turns. maxPause is the most
+	// that one pauses.
+	costlyEvaluation = 5 * time.Millisecond
+	maxPause         = time.Minute
+	// hiddenFailures is how many failures in a row a feed keeps to itself while its clients have a response. An
+	// election takes no longer.
+	hiddenFailures = 2
 )
 
 // feeds are the reads that streams follow.
@@ -54,53 +55,52 @@ type feeds struct {
 	s       *Server
 	mu      sync.Mutex
 	all     map[string]*feed // by what the client sees, and the read
-	size    int              // of their answers in bytes
+	size    int              // of their responses in bytes
 	byHost  map[string]int   // followed reads by the address of their clients
-	sizes   map[string]int   // of the answers, by the address of the client that asked first
+	sizes   map[string]int   // of the responses, by the address of the client that asked first
 	streams map[*stream]struct{}
 	closed  bool
 	running sync.WaitGroup // streams
-	free    time.Time      // when all feeds have rested for their long readings
+	free    time.Time      // when all feeds have paused for their costly evaluations
 	// heartbeat is how long a stream may be silent.
 	heartbeat time.Duration
 	// spent is the processor time of this program so far.
 	spent func() time.Duration
 }
 
-// feed follows one read for all streams that have it, with the permissions of one token. It keeps the newest answer
+// feed follows one read for all streams that have it, with the permissions of one token. It keeps the newest response
 // alone, so a client that reads slowly gets that and no queue.
 type feed struct {
-	audience
+	call.Audience
 	of     *feeds
 	key    string
 	host   string // of the client that asked first
 	read   *followed
-	secret string
-	now    atomic.Pointer[state] // nil: there is no answer yet
+	now    atomic.Pointer[state] // nil: there is no response yet
 	shared atomic.Bool           // clients at several addresses have followed it, so no limit for one of them applies
-	size   int                   // of the answer as feeds counts it
+	size   int                   // of the response as feeds counts it
 	// written says that the stream has written the page of a log. There is only one page at a time.
 	written chan struct{}
 
 	// These belong to the goroutine that reads.
-	took  time.Duration // processor time of a reading that does not wait for a change
-	looks bool          // the next reading does not wait, because the last one brought a change
+	took     time.Duration // processor time of an evaluation that does not wait for a change
+	skipWait bool          // the next evaluation does not wait, because the last one brought a change
 
-	mu      sync.Mutex
-	hearing []subscription
-	need    uint64             // a stream has everything up to this index, and wants nothing older
-	again   context.CancelFunc // ends the waiting for a change; nil: nothing waits
+	mu          sync.Mutex
+	subscribers []subscription
+	need        uint64             // a stream has everything up to this index, and wants nothing older
+	cancel      context.CancelFunc // ends the waiting for a change; nil: nothing waits
 }
 
-// subscription is a stream that hears of a feed, because of one of its reads.
+// subscription is a stream that follows a feed, because of one of its reads.
 type subscription struct {
 	st   *stream
 	read int
 }
 
 // join makes a stream follow its reads. Streams share feeds if their clients see the same. So a client that has just
-// lost a permission gets no answer from before.
-func (all *feeds) join(st *stream, secret, sees string) error {
+// lost a permission gets no response from before.
+func (all *feeds) join(st *stream, permissions string) error {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.closed {
@@ -117,31 +117,31 @@ func (all *feeds) join(st *stream, secret, sees string) error {
 	all.streams[st] = struct{}{}
 	for i := range st.reads {
 		r := &st.reads[i]
-		key := sees + " " + r.read.parsed.form(r.read.url.String())
+		key := permissions + " " + formatOf(&r.read.in).key(r.read.url.String())
 		if r.read.isLog() {
 			key = fmt.Sprintf("%p", r)
 		}
 		f, others := all.all[key]
 		if !others {
-			f = &feed{of: all, key: key, host: st.host, read: r.read, secret: secret}
-			all.all[key], f.clients = f, f.origins
+			f = &feed{of: all, key: key, host: st.host, read: r.read}
+			all.all[key], f.Clients = f, f.origins
 		}
 		r.feed, r.read = f, nil
 		if f.add(st, i); f.read.isLog() {
 			f.written = make(chan struct{}, 1)
 			go f.followLog(st.has.reads[i].upTo)
 		} else if !others {
-			go f.next(mark{}, 0)
+			go f.next(cursor{}, 0)
 		}
 	}
 	return nil
 }
 
 var (
-	errManyReads = &status{http.StatusTooManyRequests, "This agent has reached its limit of reads in streams"}
-	errManyBytes = &status{http.StatusTooManyRequests,
-		"The responses in this agent's streams have reached the memory limit: subscribe to less data"}
-	errClosing = &status{http.StatusServiceUnavailable, "This agent is shutting down"}
+	errManyReads = call.NewError(http.StatusTooManyRequests, "This agent has reached its limit of reads in streams")
+	errManyBytes = call.NewError(http.StatusTooManyRequests,
+		"The responses in this agent's streams have reached the memory limit: subscribe to less data")
+	errClosing = call.NewError(http.StatusServiceUnavailable, "This agent is shutting down")
 )
 
 // leave ends what the stream followed.
@@ -186,12 +186,12 @@ func (all *feeds) close() {
 	all.running.Wait()
 }
 
-// add makes a stream hear of changes.
+// add subscribes a stream.
 func (f *feed) add(st *stream, read int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	st.reads[read].at = len(f.hearing)
-	f.hearing = append(f.hearing, subscription{st, read})
+	st.reads[read].at = len(f.subscribers)
+	f.subscribers = append(f.subscribers, subscription{st, read})
 	if st.host != f.host && !f.shared.Swap(true) {
 		if s := f.now.Load(); s == nil || s.status == http.StatusTooManyRequests {
 			f.interrupt()
@@ -204,15 +204,15 @@ func (f *feed) add(st *stream, read int) {
 	}
 }
 
-// remove tells whether nobody hears of changes any more. The last one takes the free place.
+// remove tells whether no subscriber is left. The last one takes the free place.
 func (f *feed) remove(st *stream, read int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	at, last := st.reads[read].at, len(f.hearing)-1
-	f.hearing[at] = f.hearing[last]
-	f.hearing[at].st.reads[f.hearing[at].read].at = at
-	f.hearing[last] = subscription{}
-	if f.hearing = f.hearing[:last]; last == 0 {
+	at, last := st.reads[read].at, len(f.subscribers)-1
+	f.subscribers[at] = f.subscribers[last]
+	f.subscribers[at].st.reads[f.subscribers[at].read].at = at
+	f.subscribers[last] = subscription{}
+	if f.subscribers = f.subscribers[:last]; last == 0 {
 		f.interrupt()
 	}
 	return last == 0
@@ -220,25 +220,25 @@ func (f *feed) remove(st *stream, read int) bool {
 
 // interrupt ends the waiting for a change. mu is held.
 func (f *feed) interrupt() {
-	if f.again != nil {
-		f.again()
+	if f.cancel != nil {
+		f.cancel()
 	}
 }
 
-// mark is where the next read goes on: it waits until the answer has another index or hash.
-type mark struct {
+// cursor is where the next read goes on: it waits until the response has another index or hash.
+type cursor struct {
 	index uint64
 	hash  string
 }
 
 // next reads, tells the streams of a change, and goes on in another goroutine while there are any. A goroutine never
 // gives back much of a stack that grew, and most of its time it waits.
-func (f *feed) next(at mark, failures int) {
+func (f *feed) next(at cursor, failures int) {
 	ctx, again := context.WithCancel(f.of.s.ctx)
 	defer again()
 	f.mu.Lock()
-	f.again = again
-	need, ended := f.need, len(f.hearing) == 0
+	f.cancel = again
+	need, ended := f.need, len(f.subscribers) == 0
 	f.mu.Unlock()
 	if ended || ctx.Err() != nil {
 		return
@@ -246,13 +246,13 @@ func (f *feed) next(at mark, failures int) {
 	last := f.now.Load()
 	wanted := last != nil && need > last.asked
 	from := at
-	if wanted || f.looks {
-		from = mark{}
+	if wanted || f.skipWait {
+		from = cursor{}
 	}
 	began, spent := time.Now(), f.of.spent()
 	measured, waited := waittime.Measure(ctx)
-	s, next := f.ask(measured, from)
-	if ctx.Err() != nil { // a stream needs a newer answer, or none does any more
+	s, next := f.evaluate(measured, from)
+	if ctx.Err() != nil { // a stream needs a newer response, or none does any more
 		go f.next(at, failures)
 		return
 	}
@@ -263,39 +263,39 @@ func (f *feed) next(at mark, failures int) {
 		pause = s.retryAfter(failures)
 		failures = min(failures+1, 10)
 	case next == at && from == at && took < feedWait/2: // nothing has changed, but the read did not wait for it
-		pause = firstRetry
+		pause = call.FirstRetry
 		fallthrough
 	default:
 		failures = 0
 	}
 	told := 0
 	passes := s.status >= 500 || s.status == http.StatusTooManyRequests
-	if !passes || last == nil || failures >= patientFeed {
-		told = f.tell(s, wanted)
+	if !passes || last == nil || failures >= hiddenFailures {
+		told = f.publish(s, wanted)
 	}
 	cost := time.Duration(told*len(s.body)) * perByte
-	if from == (mark{}) {
+	if from == (cursor{}) {
 		took = min(took, f.of.spent()-spent, unseenWork*max(0, took-waited()))
-		f.took = max(took, f.took/2) // an answer that another feed has read costs less than the next one
+		f.took = max(took, f.took/2) // a response that another feed has read costs less than the next one
 		cost += took
 	} else if next != at {
 		cost += f.took
 	}
-	pause = max(pause, time.Duration(told)*perWaking, f.of.turn(cost))
+	pause = max(pause, time.Duration(told)*wakeupCost, f.of.pauseAfter(cost))
 	// A new index alone is no change: an empty list of keys has a higher one after waiting than without.
-	f.looks = next != at && at != (mark{}) && next.hash == "" && !s.same(last)
+	f.skipWait = next != at && at != (cursor{}) && next.hash == "" && !s.same(last)
 	if pause > time.Millisecond {
 		sleep.For(ctx, pause)
 	}
 	go f.next(next, failures)
 }
 
-// retryAfter is the pause after a failed reading, which followed some other failures.
+// retryAfter is the pause after a failed evaluation, which followed some other failures.
 func (s *state) retryAfter(failures int) time.Duration {
 	if s.status >= http.StatusInternalServerError {
-		return min(firstRetry<<failures, blocking.OutageRetry)
+		return min(call.FirstRetry<<failures, blocking.OutageRetry)
 	}
-	return min(firstRetry<<failures, lastRetry)
+	return min(call.FirstRetry<<failures, call.MaxRetry)
 }
 
 // processorTime is what this program has used so far.
@@ -305,10 +305,11 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// turn returns how long a feed rests after a reading. Those with long readings share the time that all may take.
-func (all *feeds) turn(took time.Duration) time.Duration {
-	if took < longReading {
-		return took * restShare
+// pauseAfter returns how long a feed pauses after an evaluation. Those with costly evaluations share the time that all
+// may take.
+func (all *feeds) pauseAfter(took time.Duration) time.Duration {
+	if took < costlyEvaluation {
+		return took * pauseFactor
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -316,17 +317,17 @@ func (all *feeds) turn(took time.Duration) time.Duration {
 	if all.free.Before(now) {
 		all.free = now
 	}
-	pause := min(all.free.Sub(now)+took*restShare, longestRest)
+	pause := min(all.free.Sub(now)+took*pauseFactor, maxPause)
 	all.free = now.Add(pause)
 	return pause
 }
 
-// tell gives the streams a new state, and returns how many hear of it. If it says nothing new, they only do if one of
+// publish gives the streams a new state, and returns how many get it. If it says nothing new, they only do if one of
 // them wanted another state.
-func (f *feed) tell(s *state, wanted bool) int {
+func (f *feed) publish(s *state, wanted bool) int {
 	last := f.now.Load()
 	if !f.of.resize(f, len(s.body)) {
-		s = &state{status: http.StatusTooManyRequests, asked: s.asked, err: errManyBytes.text}
+		s = &state{status: http.StatusTooManyRequests, asked: s.asked, err: errManyBytes.Text}
 	}
 	switch {
 	case last == nil:
@@ -342,14 +343,14 @@ func (f *feed) tell(s *state, wanted bool) int {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for i := range f.hearing {
-		f.hearing[i].st.wake()
+	for i := range f.subscribers {
+		f.subscribers[i].st.wake()
 	}
-	return len(f.hearing)
+	return len(f.subscribers)
 }
 
-// resize notes the size of a feed's answer, and tells whether there is room for it. One client address gets half of the
-// room at most. An answer without room counts as none.
+// resize notes the size of a feed's response, and tells whether there is memory for it. One client address gets half of
+// the memory at most. A response without memory counts as none.
 func (all *feeds) resize(f *feed, size int) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -361,7 +362,7 @@ func (all *feeds) resize(f *feed, size int) bool {
 	return room
 }
 
-// count notes the size of a feed's answer. mu is held.
+// count notes the size of a feed's response. mu is held.
 func (all *feeds) count(f *feed, size int) {
 	all.size += size - f.size
 	if all.sizes[f.host] += size - f.size; all.sizes[f.host] == 0 {
@@ -370,81 +371,57 @@ func (all *feeds) count(f *feed, size int) {
 	f.size = size
 }
 
-// ask reads once. It returns after a change, or after feedWait.
-func (f *feed) ask(ctx context.Context, at mark) (*state, mark) {
-	out := &collector{header: http.Header{}, status: http.StatusOK}
-	q := f.read.parsed
-	defer q.release()
-	q.w, q.r, q.audience = out, q.r.WithContext(ctx), &f.audience
-	if f.shared.Load() {
-		q.origin = q.origin.Shared()
-	}
-	if f.secret != "" {
-		q.r.Header = http.Header{"X-Consul-Token": {f.secret}}
-	}
-	q.minIndex, q.wait = at.index, feedWait+rand.N(feedWait/16)
-	if at.hash != "" {
-		q.params = maps.Clone(q.params)
-		if q.params == nil {
-			q.params = url.Values{}
-		}
-		q.params.Set("hash", at.hash)
-	}
-	return q.state(f.read.handle, out, func(size int) bool { return f.of.resize(f, size) })
-}
-
-// state has a handler answer, and returns the answer and where to go on.
-func (q *request) state(handle handler, out *collector, room func(size int) bool) (s *state, next mark) {
+// evaluate invokes the read once. It returns after a change, or after feedWait.
+func (f *feed) evaluate(ctx context.Context, at cursor) (s *state, next cursor) {
+	api := f.of.s.api
 	defer func() {
-		if why := recover(); why != nil {
-			q.s.logPanic(q.r, why)
-			s, next = &state{status: statusOf(errPanic), err: errPanic.Error()}, mark{}
+		if why := recover(); why != nil { // in the encoding, because Invoke recovers by itself
+			api.LogPanic(http.MethodGet, f.read.url, why)
+			s, next = failedState(endpoint.ErrPanic), cursor{}
 		}
 	}()
-	body, err := handle(q)
-	s = &state{status: out.status, body: out.body}
-	if err == nil && !room(admission.Footprint(body)) { // many may be encoded at once
-		err = errManyBytes
+	var c call.Call
+	f.of.s.begin(ctx, &c, &f.read.query, &f.Audience)
+	defer c.End()
+	if f.shared.Load() {
+		c.Caller.Origin = c.Caller.Origin.Shared()
 	}
-	if _, written := body.(alreadyAnswered); err == nil && !written {
-		s.body, err = q.encoded(body)
-	}
+	c.MinIndex, c.Hash, c.Wait = at.index, at.hash, feedWait+rand.N(feedWait/call.JitterShare)
+	result, err := api.Invoke(&c, &f.read.in)
 	if err != nil {
-		return &state{status: statusOf(err), err: err.Error()}, mark{}
+		return failedState(err), cursor{}
 	}
-	s.index, _ = strconv.ParseUint(out.header.Get("X-Consul-Index"), 10, 64) // 0 if there is a hash in its place
-	s.applied, s.more = q.applied, out.header.Get("X-Concord-More") != ""
-	return s, mark{s.index, out.header.Get("X-Consul-Contenthash")}
+	body, err := f.encode(&c, result.Body)
+	if err != nil {
+		return failedState(err), cursor{}
+	}
+	m := result.Meta
+	return &state{status: cmp.Or(result.Status, http.StatusOK), body: body, index: m.Index, applied: m.Applied,
+		more: m.More}, cursor{m.Index, m.Hash}
 }
 
-// encoded returns an answer as JSON: the copy that all clients share, if there is one.
-func (q *request) encoded(body any) (p []byte, err error) {
-	if q.copies != nil && admission.Footprint(body) <= largestCopy*admission.EntrySize {
-		p = q.copies.Of(body, q.form("json"), func() []byte { return q.encodeAll(body) })
+func failedState(err error) *state { return &state{status: endpoint.StatusOf(err), err: err.Error()} }
+
+// encode returns a result as JSON: the copy that all clients share, if there is one.
+func (f *feed) encode(c *call.Call, body any) ([]byte, error) {
+	if !f.of.resize(f, admission.Footprint(body)) { // many may be encoded at once
+		return nil, errManyBytes
+	}
+	form := formatOf(&f.read.in)
+	switch body := body.(type) {
+	case endpoint.Raw:
+		return body.Bytes, nil
+	case endpoint.SingleKey:
+		return appendKey(nil, form.strict, body.Entry), nil
+	}
+	p := c.Shared(body, form.key("json"), func() []byte { return form.encodeAll(nil, body) })
+	if p == nil {
+		p = form.encodeAll(nil, body)
 	}
 	if p == nil {
-		p = q.encodeAll(body)
+		return nil, errNoJSON
 	}
-	if p == nil {
-		err = errNoJSON
-	}
-	return p, err
+	return p, nil
 }
 
-var errNoJSON = &status{http.StatusInternalServerError, "The response cannot be encoded"}
-
-// collector keeps an answer.
-type collector struct {
-	header http.Header
-	status int
-	body   []byte
-}
-
-func (c *collector) Header() http.Header { return c.header }
-
-func (c *collector) WriteHeader(status int) { c.status = status }
-
-func (c *collector) Write(p []byte) (int, error) {
-	c.body = append(c.body, p...)
-	return len(p), nil
-}
+var errNoJSON = call.NewError(http.StatusInternalServerError, "The response cannot be encoded")

@@ -3,8 +3,6 @@ package httpapi
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strconv"
 	"sync"
 	"testing"
@@ -13,9 +11,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/internal/waittime"
-
+	"concord/api/admission"
+	"concord/api/endpoint"
 	"concord/catalog"
+	"concord/internal/waittime"
+	"concord/wire"
 )
 
 // slowList is a list that takes a while to read.
@@ -38,15 +38,15 @@ func (l *slowList) change() {
 	l.changed = make(chan struct{})
 }
 
-// read answers as a handler does: at once, or after the change that the client waits for.
-func (l *slowList) read(q *request) (any, error) {
+// read responds as a server does: at once, or after the change that the client waits for.
+func (l *slowList) read(ctx context.Context, r wire.Read) *wire.Response {
 	for {
 		l.mu.Lock()
 		index, changed := l.index, l.changed
 		l.mu.Unlock()
-		if uint64(index) > q.minIndex {
+		if uint64(index) > r.MinIndex {
 			if l.waits {
-				defer waittime.Begin(q.r.Context())()
+				defer waittime.Begin(ctx)()
 			}
 			time.Sleep(l.took)
 			l.mu.Lock()
@@ -54,23 +54,35 @@ func (l *slowList) read(q *request) (any, error) {
 			if !l.idle {
 				l.spent += l.took
 			}
-			q.w.Header().Set("X-Consul-Index", strconv.Itoa(index))
-			return index, nil
+			return &wire.Response{Answer: &catalog.Answer{Value: index, Index: uint64(index)}}
 		}
 		select {
 		case <-changed:
-		case <-time.After(q.wait):
-			q.minIndex = 0
-		case <-q.r.Context().Done():
-			return nil, q.r.Context().Err()
+		case <-time.After(r.Wait):
+			r.MinIndex = 0
+		case <-ctx.Done():
+			return admission.Canceled
 		}
 	}
 }
 
+// slowLists is a backend that serves its lists as the services of the gateways 0, 1 and so on.
+type slowLists struct {
+	endpoint.Agent
+	all []*slowList
+}
+
+func (b slowLists) As(string) endpoint.Agent { return b }
+
+func (b slowLists) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	i, _ := strconv.Atoi(req.Read.Query.(*catalog.GatewayServicesQuery).Gateway)
+	return b.all[i].read(ctx, *req.Read)
+}
+
 // followLists makes a stream that writes nothing follow lists until the end of the test.
 func followLists(t *testing.T, lists ...*slowList) *stream {
-	ctx, stop := context.WithCancel(t.Context())
-	all := &feeds{s: &Server{ctx: ctx}, spent: func() (sum time.Duration) {
+	s := New(Config{}, slowLists{all: lists}, unforgiving())
+	all := &feeds{s: s, spent: func() (sum time.Duration) {
 		for _, l := range lists {
 			l.mu.Lock()
 			sum += l.spent
@@ -81,14 +93,15 @@ func followLists(t *testing.T, lists ...*slowList) *stream {
 	st := &stream{of: all}
 	for i, l := range lists {
 		l.index, l.changed = 1, make(chan struct{})
-		r := &http.Request{URL: &url.URL{Path: fmt.Sprint("/", i)}}
-		st.reads = append(st.reads, fedRead{read: &followed{url: r.URL, handle: l.read, parsed: request{s: all.s, r: r}}})
+		r, err := s.resolve(fmt.Sprint("/v1/catalog/gateway-services/", i))
+		require.NoError(t, err)
+		st.reads = append(st.reads, fedRead{read: &r.followed})
 		st.has.add("", 0)
 	}
 	st.writing.Store(writingOld)
-	require.NoError(t, all.join(st, "", ""))
+	require.NoError(t, all.join(st, ""))
 	t.Cleanup(func() {
-		stop()
+		s.cancel()
 		time.Sleep(time.Minute) // a reading may be under way
 	})
 	return st
@@ -152,18 +165,4 @@ func TestFirstChangeIsShownAtOnce(t *testing.T) {
 			require.Equal(t, strconv.Itoa(waits.index), string(st.reads[1].feed.now.Load().body))
 		}
 	})
-}
-
-// Each endpoint for a UI sums up services by itself, from nothing but a name.
-func TestSumOfAService(t *testing.T) {
-	t.Parallel()
-	s := &uiService{Name: "web"}
-	check := &catalog.HealthCheck{Node: "n1", CheckID: "c", Status: catalog.HealthPassing}
-	for _, tag := range []string{"a", "b", "a"} {
-		s.add(&catalog.CheckServiceNode{Node: &catalog.Node{Node: "n1"}, Checks: []*catalog.HealthCheck{check},
-			Service: &catalog.NodeService{Service: "web", Tags: []string{tag}}})
-	}
-	require.Equal(t, []string{"a", "b"}, s.Tags)
-	require.Equal(t, []string{"n1"}, s.Nodes)
-	require.Equal(t, []int{3, 1}, []int{s.InstanceCount, s.ChecksPassing})
 }

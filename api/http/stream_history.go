@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"strconv"
 
+	"concord/api/call"
+	"concord/api/endpoint"
 	"concord/internal/sleep"
 )
 
-// The history is a log: each answer is a page that continues the one before, so a stream may skip none. Its feed
+// The history is a log: each response is a page that continues the one before, so a stream may skip none. Its feed
 // belongs to one read of one stream, and asks for the next page only when the last one is written. So a slow client
 // holds one page, and the servers keep its backlog.
 
@@ -18,7 +20,7 @@ import (
 // record wakes it.
 const logShare = 128
 
-func (r *followed) isLog() bool { return r.url.Path == "/v1/history" }
+func (r *followed) isLog() bool { return r.in.Route.Is(endpoint.Log) }
 
 // addLog adds a read of the history, of which the client has all records up to an index. It has a place of its own in
 // the ID of events, so it resumes exactly there, even if the other reads or the client's permissions have changed.
@@ -30,27 +32,27 @@ func (p *progress) addLog(r *namedRead) {
 	d.log, d.least = true, r.upTo
 }
 
-// followLog gives the stream each page after an index. Without an index, the first page is the read's usual answer.
+// followLog gives the stream each page after an index. Without an index, the first page is the read's usual response.
 func (f *feed) followLog(after uint64) {
 	ctx, end := context.WithCancel(f.of.s.ctx)
 	defer end()
 	f.mu.Lock()
-	if f.again = end; len(f.hearing) == 0 {
+	if f.cancel = end; len(f.subscribers) == 0 {
 		end()
 	}
 	f.mu.Unlock()
 	for failures := 0; ctx.Err() == nil; {
-		s, _ := f.ask(ctx, mark{index: after})
+		s, _ := f.evaluate(ctx, cursor{index: after})
 		if ctx.Err() != nil {
 			return
 		}
 		last := f.now.Load()
-		pause := calm
+		pause := endpoint.MinInterval
 		switch {
 		case s.err != "":
 			if passes := s.status >= 500 || s.status == http.StatusTooManyRequests; !passes || last == nil ||
-				failures >= patientFeed {
-				f.tell(s, false)
+				failures >= hiddenFailures {
+				f.publish(s, false)
 			}
 			pause, failures = s.retryAfter(failures), min(failures+1, 10)
 		case s.index == after && (last == nil || last.err == ""):
@@ -60,7 +62,7 @@ func (f *feed) followLog(after uint64) {
 				pause = 0
 			}
 		default: // there is no memory for the page now
-			pause = lastRetry
+			pause = call.MaxRetry
 		}
 		sleep.For(ctx, pause)
 	}
@@ -70,7 +72,7 @@ func (f *feed) followLog(after uint64) {
 // records that it does not want, which would otherwise expire and look like a gap.
 func (f *feed) handOver(ctx context.Context, s *state) bool {
 	s.page = true
-	if f.tell(s, false); f.now.Load() != s {
+	if f.publish(s, false); f.now.Load() != s {
 		return false
 	}
 	select {

@@ -12,14 +12,14 @@ import (
 	"strings"
 )
 
-// state is what a read answered last. It never changes, so streams share it.
+// state is what a read returned last. It never changes, so streams share it.
 type state struct {
-	version uint64 // of the answer: it grows when the answer is another one
+	version uint64 // of the response: it grows when the response is another one
 	index   uint64 // X-Consul-Index
-	applied uint64 // the answer has all changes up to this index of its datacenter; 0: it says nothing about that
-	asked   uint64 // the answer was read for a client that has all changes up to this index
+	applied uint64 // the response has all changes up to this index of its datacenter; 0: it says nothing about that
+	asked   uint64 // the response was read for a client that has all changes up to this index
 	status  int
-	err     string // why there is no answer; empty: there is one
+	err     string // why there is no response; empty: there is one
 	body    []byte // JSON without line feeds
 	page    bool   // of a log: the client has to get it
 	more    bool   // the next page is ready
@@ -40,7 +40,7 @@ type progress struct {
 
 // clientHas is what the client has of one read.
 type clientHas struct {
-	dc      int    // in progress.dcs; -1: the answers have no index that tells what the client has
+	dc      int    // in progress.dcs; -1: the responses have no index that tells what the client has
 	version uint64 // of the state that it got last; 0: none in this stream
 	upTo    uint64 // it has all changes up to this index of the datacenter
 }
@@ -49,11 +49,11 @@ type clientHas struct {
 type reach struct {
 	name          string
 	least, newest uint64
-	before        uint64 // newest when the stream began: no answer may be older
+	before        uint64 // newest when the stream began: no response may be older
 	log           bool   // it is no datacenter, but one read of the history
 }
 
-// add adds a read of a datacenter, or one whose answers have no index (""). The client has everything up to an index.
+// add adds a read of a datacenter, or one whose responses have no index (""). The client has everything up to an index.
 func (p *progress) add(datacenter string, upTo uint64) {
 	if datacenter == "" {
 		p.reads = append(p.reads, clientHas{dc: -1})
@@ -70,7 +70,7 @@ func (p *progress) add(datacenter string, upTo uint64) {
 	p.reads = append(p.reads, clientHas{dc: at, upTo: upTo})
 }
 
-// wants is the index of the datacenter that the first answer to a read must show.
+// wants is the index of the datacenter that the first response to a read must show.
 func (p *progress) wants(read int) uint64 {
 	if dc := p.reads[read].dc; dc >= 0 {
 		return p.dcs[dc].before
@@ -79,12 +79,12 @@ func (p *progress) wants(read int) uint64 {
 }
 
 // viewOf names reads and what their client may see.
-func viewOf(all []namedRead, sees string) string {
+func viewOf(all []namedRead, permissions string) string {
 	h := fnv.New64a()
 	for i := range all {
 		fmt.Fprintf(h, "%q %q ", all[i].name, all[i].url)
 	}
-	fmt.Fprintf(h, "%q", sees)
+	fmt.Fprintf(h, "%q", permissions)
 	return strconv.FormatUint(h.Sum64(), 36)
 }
 
@@ -108,7 +108,7 @@ func (p *progress) news(read int, s *state) bool {
 		if s.applied < d.before && s.asked < d.before {
 			return false // the client may have a newer one, so the feed asks again
 		}
-		// An answer that is older even now is that of another cluster, or of a server that lags behind.
+		// A response that is older even now is that of another cluster, or of a server that lags behind.
 		lacks = r.upTo == 0 || s.index > r.upTo || s.applied < r.upTo
 	}
 	r.version, r.upTo = s.version, s.applied
@@ -168,7 +168,7 @@ func (p *progress) id() string {
 }
 
 // resume takes over the progress that an ID names. Of an ID of other reads, or of a client that may see something else,
-// it only learns how new answers must be.
+// it only learns how new responses must be.
 func (p *progress) resume(id string) {
 	view, rest, _ := strings.Cut(id, ",")
 	for part := range strings.SplitSeq(rest, ",") {

@@ -19,6 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/api/audit"
+	"concord/api/call"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/cost"
 	"concord/internal/logging"
@@ -27,7 +29,7 @@ import (
 
 // keysFake has keys whose readers wait for a change.
 type keysFake struct {
-	Agent
+	endpoint.Agent
 	mu      sync.Mutex
 	index   uint64
 	keys    map[string]*catalog.DirEntry
@@ -39,11 +41,11 @@ func newKeys() *keysFake {
 	return &keysFake{index: 1, keys: map[string]*catalog.DirEntry{}, changed: make(chan struct{})}
 }
 
-func (f *keysFake) As(string) Agent                      { return f }
-func (f *keysFake) Token() string                        { return "" }
-func (f *keysFake) MayTrace(context.Context) error       { return nil }
-func (f *keysFake) Accessor(context.Context) string      { return "" }
-func (f *keysFake) Sees(context.Context) (string, error) { return "", nil }
+func (f *keysFake) As(string) endpoint.Agent                       { return f }
+func (f *keysFake) Token() string                                  { return "" }
+func (f *keysFake) MayTrace(context.Context) error                 { return nil }
+func (f *keysFake) Accessor(context.Context) string                { return "" }
+func (f *keysFake) PermissionsKey(context.Context) (string, error) { return "", nil }
 
 func (f *keysFake) change(do func()) {
 	f.mu.Lock()
@@ -146,7 +148,7 @@ func TestStream(t *testing.T) {
 	t.Parallel()
 	f := newKeys()
 	f.put("a", "1")
-	server, addr := listen(t, Config{Datacenter: "dc1"}, f, nil)
+	server, addr := listen(t, Config{Config: inDC1}, f, nil)
 	s := subscribe(t, addr, "", "first:/v1/kv/a", "/v1/kv/b")
 	require.ElementsMatch(t, []string{"first", "/v1/kv/b"}, []string{s.next(t).Name, s.next(t).Name})
 	f.put("a", "2")
@@ -171,7 +173,7 @@ func TestStream(t *testing.T) {
 func TestStreamsLoseNothing(t *testing.T) {
 	t.Parallel()
 	f := newKeys()
-	_, addr := listen(t, Config{Datacenter: "dc1"}, f, nil)
+	_, addr := listen(t, Config{Config: inDC1}, f, nil)
 	const writes = 500
 	keys := []string{"a", "b", "c"}
 	var all sync.WaitGroup
@@ -211,7 +213,7 @@ type hastyFake struct {
 	asked chan time.Time
 }
 
-func (f *hastyFake) As(string) Agent { return f }
+func (f *hastyFake) As(string) endpoint.Agent { return f }
 
 func (f *hastyFake) Do(ctx context.Context, _ *wire.Request) *wire.Response {
 	select {
@@ -225,18 +227,18 @@ func (f *hastyFake) Do(ctx context.Context, _ *wire.Request) *wire.Response {
 func TestFeedsPause(t *testing.T) {
 	t.Parallel()
 	f := &hastyFake{newKeys(), make(chan time.Time)}
-	_, addr := listen(t, Config{Datacenter: "dc1"}, f, nil)
+	_, addr := listen(t, Config{Config: inDC1}, f, nil)
 	client(t, addr, "GET /v1/stream?read=/v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n")
 	<-f.asked // the first answer has to come at once
 	second := <-f.asked
-	require.GreaterOrEqual(t, (<-f.asked).Sub(second), firstRetry)
+	require.GreaterOrEqual(t, (<-f.asked).Sub(second), call.FirstRetry)
 }
 
 // A client that does not read loses its connection. One that has nothing to read keeps it.
 func TestStreamsHaveToBeRead(t *testing.T) {
 	t.Parallel()
 	f := newKeys()
-	server, addr := listen(t, Config{Datacenter: "dc1"}, f, impatient)
+	server, addr := listen(t, Config{Config: inDC1}, f, impatient)
 	idle := subscribe(t, addr, "", "/v1/kv/idle")
 	idle.next(t)
 	subscribe(t, addr, "", "/v1/kv/large")
@@ -258,7 +260,7 @@ func TestStreamOverTLS(t *testing.T) {
 	log, err := audit.Open([]audit.Sink{{Name: "a", Blocking: true, File: logging.FileConfig{Path: "-"}}}, &records)
 	require.NoError(t, err)
 	f := newKeys()
-	server, addr, c := secure(t, Config{Datacenter: "dc1", Audit: log}, f)
+	server, addr, c := secure(t, Config{Config: inDC1, Audit: log}, f)
 	server.feeds.heartbeat = 10 * time.Millisecond
 	resp, err := c.Post("https://"+addr+"/v1/stream?token=secret", "application/json",
 		strings.NewReader(`{"Reads":[{"Path":"/v1/kv/a"}]}`))
@@ -285,7 +287,7 @@ func TestStreamOverTLS(t *testing.T) {
 
 func TestReadsThatNoStreamFollows(t *testing.T) {
 	t.Parallel()
-	text, err := json.Marshal(map[string]any{"Reads": make([]asked, maxReads+1)})
+	text, err := json.Marshal(map[string]any{"Reads": make(endpoint.Subscription, 1025)})
 	require.NoError(t, err)
 	for _, c := range []struct{ method, read, want string }{
 		{"GET", "", "Name what to follow, such as ?read=web:/v1/health/service/web"},
@@ -313,33 +315,21 @@ func TestReadsThatNoStreamFollows(t *testing.T) {
 	}
 }
 
-// Streams follow exactly the reads that wait for a change.
-func TestWhatCanBeFollowed(t *testing.T) {
-	t.Parallel()
-	source := readSource(t)
-	rows := source.table(t)
-	for i, r := range routes {
-		method, path, _ := r.parts()
-		if method != http.MethodGet {
-			continue
-		}
-		found := source.reads(rows[i])
-		waits := found.functions["read"] || found.functions["listEvents"] || found.functions["listAgentRoots"] ||
-			found.functions["issueLeaf"] || found.functions["historyQuery"] || found.params["hash"]
-		e, _ := findEndpoint(path)
-		require.Equal(t, waits, e.blocks(), "%s: mend the list blocking", r.request)
-	}
-}
-
 func FuzzFollowedReads(f *testing.F) {
 	for _, text := range []string{"web:/v1/health/service/web?passing&tag=a", "/v1/kv/a%2Fb?index=7",
 		"a:b:/v1/kv/?recurse", ":/", "/v1/agent/service/x?dc=dc2"} {
 		f.Add(text)
 	}
-	s := New(Config{Datacenter: "dc1"}, &fake{}, hclog.NewNullLogger())
+	s := New(Config{Config: inDC1}, &fake{}, hclog.NewNullLogger())
 	f.Fuzz(func(t *testing.T, text string) {
 		cost.Below(t, func() {
-			r, err := s.resolve(splitRead(text).Path)
+			x := exchangeOf(s, nil, "/v1/stream")
+			x.in.Params = url.Values{"read": {text}}
+			result, err := s.api.Invoke(&x.call, &x.in)
+			if err != nil {
+				return
+			}
+			r, err := s.resolve(result.Body.(endpoint.Subscription)[0].Path)
 			if err != nil {
 				return
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -45,7 +46,7 @@ func TestTxnAnswers(t *testing.T) {
 		"no list":         {`{}`, nil, 400, "Failed to parse body: json: cannot unmarshal object into Go value of type"},
 		"no base64":       {`[{"KV":{"Verb":"set","Key":"b","Value":"not base"}}]`, nil, 400, "Failed to parse body: illegal base64 data at input byte 3"},
 		"too many":        {"[" + strings.Repeat("{},", catalog.MaxTxnOps) + "{}]", nil, 413, "Transaction contains too many operations (129 > 128)"},
-		"too large":       {strings.Repeat(" ", defaultValue+1), nil, 413, "Request body(524289 bytes) too large, max size: 524288 bytes. See https://developer.hashicorp.com/docs/agent/config/config-files#txn_max_req_len."},
+		"too large":       {strings.Repeat(" ", endpoint.DefaultMaxValue+1), nil, 413, "Request body(524289 bytes) too large, max size: 524288 bytes. See https://developer.hashicorp.com/docs/agent/config/config-files#txn_max_req_len."},
 		"session":         {`[{"Session":{"Verb":"delete","Session":{"ID":"x"}}}]`, nil, 400, `Failed to parse body: json: unknown field "Session"`},
 		"intention":       {`[{},{"Intention":{}}]`, nil, 400, `Failed to parse body: json: unknown field "Intention"`},
 		"no key":          {`[{"KV":{"Verb":"set"}}]`, nil, 409, `{"Results":null,"Errors":[{"OpIndex":0,"What":"Must provide key"}]}`},

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 )
 
@@ -42,7 +43,7 @@ func TestOwnUI(t *testing.T) {
 // Without files of the operator, the UI is that of Concord.
 func TestUIOfConcord(t *testing.T) {
 	t.Parallel()
-	s := New(Config{UI: true, UIPath: "/x/", Datacenter: "dc9"}, &fake{}, hclog.NewNullLogger())
+	s := New(Config{Config: endpoint.Config{Datacenter: "dc9"}, UI: true, UIPath: "/x/"}, &fake{}, hclog.NewNullLogger())
 	for path, want := range map[string]string{"/x/": "dc9", "/x/app.js": "import"} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
@@ -79,26 +80,26 @@ func TestMetricsProxy(t *testing.T) {
 	}))
 	defer metrics.Close()
 	for _, c := range []struct {
-		proxy  MetricsProxy
+		proxy  endpoint.MetricsProxy
 		path   string
 		status int
 		want   string
 		blind  error
 	}{
-		{MetricsProxy{BaseURL: metrics.URL}, "/any", 403, "ACL not found", catalog.ErrNoToken},
-		{MetricsProxy{}, "/api/v1/query", 404, "Metrics proxy is not enabled", nil},
-		{MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"},
-			Headers: []ProxyHeader{{"X-Team", "red"}}},
+		{endpoint.MetricsProxy{BaseURL: metrics.URL}, "/any", 403, "ACL not found", catalog.ErrNoToken},
+		{endpoint.MetricsProxy{}, "/api/v1/query", 404, "Metrics proxy is not enabled", nil},
+		{endpoint.MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"},
+			Headers: []endpoint.Header{{"X-Team", "red"}}},
 			"/api/v1/query?query=up", 200, "/prom/api/v1/query?query=up red", nil},
-		{MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"}}, "/api/v1/query/x", 403, "", nil},
-		{MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"}},
+		{endpoint.MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"}}, "/api/v1/query/x", 403, "", nil},
+		{endpoint.MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"}},
 			"/api%2Fv1/query/%2e%2e/secret", 403, "", nil},
-		{MetricsProxy{BaseURL: metrics.URL}, "/any", 200, "/any? ", nil},
-		{MetricsProxy{BaseURL: metrics.URL}, "/any?query=up&token=secret&%74oken=secret&match[]=a&match[]=b", 200,
+		{endpoint.MetricsProxy{BaseURL: metrics.URL}, "/any", 200, "/any? ", nil},
+		{endpoint.MetricsProxy{BaseURL: metrics.URL}, "/any?query=up&token=secret&%74oken=secret&match[]=a&match[]=b", 200,
 			"/any?match%5B%5D=a&match%5B%5D=b&query=up ", nil},
-		{MetricsProxy{BaseURL: "http://127.0.0.1:1"}, "/any", 502, "does not respond", nil},
+		{endpoint.MetricsProxy{BaseURL: "http://127.0.0.1:1"}, "/any", 502, "does not respond", nil},
 	} {
-		s := New(Config{Metrics: c.proxy}, &fake{blind: c.blind}, hclog.NewNullLogger())
+		s := New(Config{Config: endpoint.Config{Metrics: c.proxy}}, &fake{blind: c.blind}, hclog.NewNullLogger())
 		r, w := newRequest("GET", "/v1/internal/ui/metrics-proxy"+c.path)
 		for _, name := range []string{"X-Consul-Token", "Cookie", "Authorization"} {
 			r.Header.Set(name, "secret")

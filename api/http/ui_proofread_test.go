@@ -11,6 +11,10 @@ import (
 // An editor learns in which line and column the first mistake is.
 func TestProofread(t *testing.T) {
 	t.Parallel()
+	type misprint struct {
+		Line, Column int
+		Message      string
+	}
 	for _, c := range []struct {
 		language, text string
 		want           []misprint

@@ -9,37 +9,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/wire"
 )
 
-// The first intention about two services decides, whatever comes behind it. Those of other clusters do not count.
-func TestNeighboursHaveTheirIntention(t *testing.T) {
-	t.Parallel()
-	all := []*intention{{SourceName: "web", DestinationName: "db", SourcePeer: "other", Action: "allow"},
-		{SourceName: "web", DestinationName: "api", Permissions: []*entry.Permission{{}}},
-		{SourceName: "*", DestinationName: "db", Action: "deny"}, {SourceName: "*", DestinationName: "*", Action: "allow"}}
-	for _, c := range []struct {
-		destination             string
-		allowed, exact, looksIn bool
-	}{{"db", false, false, false}, {"API", false, true, true}, {"cache", true, false, false}} {
-		n := &neighbour{}
-		n.setIntention(all, "Web", c.destination, false)
-		require.Equal(t, c.allowed, n.Intention.Allowed, c.destination)
-		require.Equal(t, c.exact, n.Intention.HasExact, c.destination)
-		require.Equal(t, c.looksIn, n.Intention.HasPermissions, c.destination)
-	}
-	n := &neighbour{}
-	n.setIntention(nil, "web", "db", true)
-	require.True(t, n.Intention.Allowed && n.Intention.DefaultAllow)
-}
-
 // meshFake is a mesh: edge and door are gateways that lead to api. The proxy of api is transparent, and so is one of
 // the two of web, whose other one names redis and split. There is no split, but a splitter of this name.
 type meshFake struct{ fake }
 
-func (f *meshFake) As(string) Agent { return f }
+func (f *meshFake) As(string) endpoint.Agent { return f }
 
 func (f *meshFake) Do(_ context.Context, req *wire.Request) *wire.Response {
 	node := &catalog.Node{Node: "n"}
@@ -70,7 +50,7 @@ func (f *meshFake) Do(_ context.Context, req *wire.Request) *wire.Response {
 	case *catalog.GatewayServicesQuery:
 		v = []*catalog.GatewayService{{Service: catalog.ServiceName{Name: "api"}}}
 	case *catalog.ConfigEntriesQuery:
-		v = []*catalog.ConfigEntry{{Kind: boundGateway, Name: "door",
+		v = []*catalog.ConfigEntry{{Kind: "bound-api-gateway", Name: "door",
 			Text: `{"Kind": "bound-api-gateway", "Name": "door", "Services": {"api": []}}`}}
 	case *catalog.IntentionsQuery:
 		v = []*catalog.Intention{{Source: "api", Destination: "web", Text: `{"Name": "api", "Action": "allow"}`},
@@ -126,9 +106,9 @@ func TestTopologyNamesTheDefaultPolicy(t *testing.T) {
 	}{
 		{Config{}, "", nil}, // as in Consul
 		{Config{}, "&verdict", true},
-		{Config{IntentionPolicy: "deny"}, "&verdict", false},
-		{Config{ACLs: true, DefaultPolicy: "deny"}, "&verdict", false},
-		{Config{ACLs: true, DefaultPolicy: "deny", IntentionPolicy: "allow"}, "&verdict", true},
+		{Config{Config: endpoint.Config{IntentionPolicy: "deny"}}, "&verdict", false},
+		{Config{Config: endpoint.Config{ACLs: true, DefaultPolicy: "deny"}}, "&verdict", false},
+		{Config{Config: endpoint.Config{ACLs: true, DefaultPolicy: "deny", IntentionPolicy: "allow"}}, "&verdict", true},
 	} {
 		c.cfg.Datacenter = "dc1"
 		w := serveFor(t.Context(), c.cfg, &meshFake{}, "GET", path+c.query, "")

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"concord/api/endpoint"
 	"concord/internal/telemetry"
 	"concord/wire"
 )
@@ -14,60 +15,41 @@ import (
 // and saves memory and work only if there are many.
 const parkFrom = 16
 
-// parkable are the groups of endpoints whose responses end, and depend only on what cohortKey names.
-var parkable = words("kv catalog health session coordinate config discovery-chain connect event")
-
-// blocks tells whether the request waits for a change.
-func (q *request) blocks() bool { return q.minIndex > 0 || q.params.Get("hash") != "" }
-
-// stopBlocking makes the request ask for the present state, as if its wait were over.
-func (q *request) stopBlocking() {
-	q.minIndex = 0
-	q.params.Del("hash")
-}
-
-// block answers a blocking query, or prepares to park it.
-func (q *request) block(e *endpoint, m *method) {
-	others, err := q.admitWaiting()
+// block serves a blocking query, or prepares to park it.
+func (x *exchange) block() error {
+	others, err := x.admitWaiting()
 	if err != nil {
-		q.answerError(err)
-		return
+		return err
 	}
-	if q.conn != nil {
-		q.conn.ahead.allow()
+	if x.conn != nil {
+		x.conn.ahead.allow()
 	}
-	if r := q.r; q.conn != nil && others >= q.s.cohorts.from && r.Proto == "HTTP/1.1" && !r.Close && !q.head &&
-		q.trace == nil && slices.Contains(parkable, groupOf(e.before)) {
-		q.conn.leaving.Store(&parked{own: q.conn, asked: &asking{q, e, m}, answered: make(chan struct{})})
-		return
+	if r := x.r; x.conn != nil && others >= x.s.cohorts.from && r.Proto == "HTTP/1.1" && !r.Close &&
+		r.Method == http.MethodGet && x.call.Trace() == nil && x.in.Route.Is(endpoint.Parkable) {
+		x.conn.leaving.Store(&parked{own: x.conn, exchange: x, responded: make(chan struct{})})
+		return nil
 	}
-	defer q.conn.stopWaiting()
-	if q.conn != nil {
-		defer q.outlastHalfClose()()
+	defer x.conn.stopWaiting()
+	if x.conn != nil {
+		defer x.conn.outlastHalfClose(&x.call)()
 	}
-	q.respond(e, m)
+	x.sendError(x.respond()) // while the context lasts, or the error would not be logged
+	return nil
 }
 
 // parked is a blocking query whose connection is taken from net/http, without its goroutines and buffers. Its cohort
-// answers it. net/http gets the connection back when the next request begins.
+// responds to it. net/http gets the connection back when the next request begins.
 type parked struct {
-	own      *conn
-	conn     net.Conn // the same, or TLS over it
-	asked    *asking  // until it has a cohort
-	cohort   *cohort
-	origin   wire.Origin
-	ends     []func(status int) // of the audit record, the metric and the log line
-	answered chan struct{}
+	own       *conn
+	conn      net.Conn  // the same, or TLS over it
+	exchange  *exchange // until it has a cohort
+	cohort    *cohort
+	origin    wire.Origin
+	ends      []func(status int) // of the audit record, the metric and the log line
+	responded chan struct{}
 }
 
-// asking is a request with its handler.
-type asking struct {
-	q *request
-	e *endpoint
-	m *method
-}
-
-// postpone tells whether the connection's request is about to be parked. If so, end is called when that is answered.
+// postpone tells whether the connection's request is about to be parked. If so, end is called when that is served.
 func (c *conn) postpone(end func(status int)) bool {
 	if !c.parks() {
 		return false
@@ -100,7 +82,7 @@ func (s *Server) park(c *conn, w http.ResponseWriter) {
 	if err != nil {
 		_ = c.Close()
 		p.end(http.StatusInternalServerError)
-		p.rest()
+		p.finish()
 		s.cohorts.exit(p)
 		return
 	}
@@ -134,13 +116,13 @@ func (s *Server) follow(p *parked, unread []byte) {
 		unread = make([]byte, usualRequest)
 		n, err := p.conn.Read(unread)
 		if unread = unread[:n]; n == 0 && err != nil {
-			if p.own.ahead.gone(p.answered) {
+			if p.own.ahead.gone(p.responded) {
 				s.cohorts.leave(p)
 			}
 			break
 		}
 	}
-	<-p.answered
+	<-p.responded
 	if len(unread) == 0 || !s.resume(p, unread) {
 		_ = p.conn.Close()
 	}
@@ -163,11 +145,11 @@ func (p *parked) end(status int) {
 	p.ends = nil
 }
 
-// rest notes that the response is sent, or never will be.
-func (p *parked) rest() {
+// finish notes that the response is sent, or never will be.
+func (p *parked) finish() {
 	p.own.stopWaiting()
 	changed(p.own, http.StateIdle)
-	close(p.answered)
+	close(p.responded)
 }
 
 // resumed is a connection of which something is read already.

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -15,6 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/api/admission"
+	"concord/api/call"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node/blocking"
@@ -51,13 +54,15 @@ func withLaggingPair(t *testing.T, cfg Config, test func(*testing.T, *laggingPai
 			}
 			return time.Now()
 		}
+		cfg.Cache = call.NewCache(t.Context(), math.MaxFloat64, 1)
+		cfg.Cache.Confirmed = cfg.Confirmed
 		b.s = New(cfg, b, hclog.NewNullLogger())
 		defer b.s.cancel()
 		test(t, b)
 	})
 }
 
-func (b *laggingPair) As(string) Agent { return b }
+func (b *laggingPair) As(string) endpoint.Agent { return b }
 
 func (b *laggingPair) stopFollower(datacenter string) {
 	b.stopped.Store(&stoppedFollower{time.Now(), b.index.Load(), datacenter})
@@ -143,7 +148,7 @@ func TestAServerThatIsBehindUndoesNoChange(t *testing.T) {
 func TestAnAnswerAgesWhileItsRefreshIsLimited(t *testing.T) {
 	t.Parallel()
 	withLaggingPair(t, Config{}, func(t *testing.T, b *laggingPair) {
-		b.s.cache.SetRate(0.01, 1)
+		b.s.cfg.Cache.SetRate(0.01, 1)
 		b.cached("", "")
 		b.index.Add(1)
 		require.Equal(t, "MISS index=2 age= contact=0 took=5s", b.cached("index=1", "max-age=5"))
@@ -153,7 +158,7 @@ func TestAnAnswerAgesWhileItsRefreshIsLimited(t *testing.T) {
 
 func TestTheCacheBridgesAnOutageWithinItsBounds(t *testing.T) {
 	t.Parallel()
-	withLaggingPair(t, Config{DiscoveryMaxStale: time.Second}, func(t *testing.T, b *laggingPair) {
+	withLaggingPair(t, Config{Config: endpoint.Config{DiscoveryMaxStale: time.Second}}, func(t *testing.T, b *laggingPair) {
 		b.cached("", "")
 		b.stopFollower("")
 		b.noLeader.Store(true)
@@ -180,7 +185,7 @@ func TestAWaitingQueryKeepsItsBound(t *testing.T) {
 		"/v1/internal/ui/services?stale&max_stale=2s": "",
 	} {
 		for _, changes := range []bool{false, true} {
-			withLaggingPair(t, Config{DiscoveryMaxStale: 2 * time.Second}, func(t *testing.T, b *laggingPair) {
+			withLaggingPair(t, Config{Config: endpoint.Config{DiscoveryMaxStale: 2 * time.Second}}, func(t *testing.T, b *laggingPair) {
 				time.AfterFunc(10*time.Second, func() {
 					if b.stopFollower(""); changes {
 						b.index.Add(1)
@@ -211,7 +216,8 @@ func TestIdleQueriesShareTheirProbes(t *testing.T) {
 		require.EqualValues(t, 50, b.reads.Load())
 		require.Zero(t, b.leaderReads.Load())
 		require.EqualValues(t, 5, b.probes.Load())
-		require.Empty(t, b.s.alarms.all)
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 5, b.probes.Load(), "no alarm is left")
 	})
 }
 
@@ -219,7 +225,7 @@ func TestAQueryOutlastsItsAnswerInTheCache(t *testing.T) {
 	t.Parallel()
 	withLaggingPair(t, Config{}, func(t *testing.T, b *laggingPair) {
 		time.AfterFunc(time.Second, func() {
-			for i := range maxKept {
+			for i := range call.MaxCacheEntries {
 				b.cached(fmt.Sprint("node-meta=a:", i), "")
 			}
 			b.index.Add(1)
@@ -234,9 +240,9 @@ func TestTheCachePollsWhatCannotBlock(t *testing.T) {
 	t.Parallel()
 	withLaggingPair(t, Config{}, func(t *testing.T, b *laggingPair) {
 		req := &wire.Request{Read: &wire.Read{Query: &catalog.AddressQuery{}}}
-		b.s.cache.Read(t.Context(), b, "", req, Freshness{})
-		time.Sleep(3*sampling + time.Second)
-		_, _, age := b.s.cache.Read(t.Context(), b, "", req, Freshness{})
+		b.s.cfg.Cache.Read(t.Context(), b, "", req, call.Freshness{})
+		time.Sleep(3*call.PollInterval + time.Second)
+		_, _, age := b.s.cfg.Cache.Read(t.Context(), b, "", req, call.Freshness{})
 		require.Equal(t, time.Second, age)
 		require.EqualValues(t, 4, b.reads.Load())
 	})
@@ -269,3 +275,5 @@ func TestAListFailsWithTheReadOfItsPeers(t *testing.T) {
 		require.Equal(t, want, serve(t, f, http.MethodGet, "/v1/internal/ui/services", "").Code)
 	}
 }
+
+const followWait = 5 * time.Minute // as in package call

@@ -17,8 +17,8 @@ import (
 
 // broadcast is the http.ResponseWriter of a cohort. It sends the same bytes to all members.
 //
-// It keeps the whole response while there is room, so that each member reads at its own pace. Otherwise it must
-// send pieces at the pace of the slowest. So it goes on with one member, and the others get responses of their own.
+// It keeps the whole response while there is memory, so that each member reads at its own pace. Otherwise it must send
+// pieces at the pace of the slowest. So it goes on with one member, and the others get responses of their own.
 type broadcast struct {
 	s        *Server
 	conn     *conn // stands for all members, towards the agent's limits
@@ -26,17 +26,17 @@ type broadcast struct {
 	separate func(p *parked, waits bool) // waits: for a change, as it asked
 	asker    string                      // the address of the client in whose name the handler runs
 
-	header  http.Header
-	status  int
-	members []*member // nil until the response begins
-	kept    bytes.Buffer
-	held    admission.Request // for kept, if that is large
-	length  int               // of the body, if the header has it; else -1
-	written int
-	begun   bool // the header is sent
-	ended   bool
+	header   http.Header
+	status   int
+	members  []*member // nil until the response begins
+	buffered bytes.Buffer
+	held     admission.Request // for buffered, if that is large
+	length   int               // of the body, if the header has it; else -1
+	written  int
+	begun    bool // the header is sent
+	ended    bool
 
-	cut atomic.Bool // others need the room
+	evicted atomic.Bool // others need the memory
 }
 
 // member is a receiver of a broadcast.
@@ -46,20 +46,20 @@ type member struct {
 	failed  bool
 }
 
-// scissors is the connection that is closed if a cohort hardly reads.
-type scissors struct {
+// evictor is the connection that is closed if a cohort hardly reads.
+type evictor struct {
 	net.Conn
 	b *broadcast
 }
 
-func (s scissors) Close() error {
-	s.b.cut.Store(true)
+func (s evictor) Close() error {
+	s.b.evicted.Store(true)
 	return nil
 }
 
 func newBroadcast(s *Server, seal func() []*parked, separate func(*parked, bool)) *broadcast {
 	b := &broadcast{s: s, seal: seal, separate: separate, header: http.Header{}, length: -1}
-	b.conn = &conn{Conn: scissors{b: b}, of: &s.conns}
+	b.conn = &conn{Conn: evictor{b: b}, of: &s.conns}
 	return b
 }
 
@@ -97,8 +97,8 @@ func (b *broadcast) Write(p []byte) (int, error) {
 		b.header.Set("Content-Type", http.DetectContentType(p))
 	}
 	b.written += len(p)
-	if b.hasRoom(b.kept.Len() + len(p)) {
-		return b.kept.Write(p)
+	if b.canBuffer(b.buffered.Len() + len(p)) {
+		return b.buffered.Write(p)
 	}
 	last := b.written == b.length
 	if !last && len(b.members) > 1 {
@@ -113,9 +113,9 @@ func (b *broadcast) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// hasRoom tells whether so many bytes are to be kept. A body of known length is in memory already.
-func (b *broadcast) hasRoom(size int) bool {
-	if size <= max(pieceOfList, b.kept.Cap()) {
+// canBuffer tells whether so many bytes are to be buffered. A body of known length is in memory already.
+func (b *broadcast) canBuffer(size int) bool {
+	if size <= max(pieceOfList, b.buffered.Cap()) {
 		return true
 	}
 	if len(b.members) < 2 || b.length >= 0 {
@@ -125,7 +125,7 @@ func (b *broadcast) hasRoom(size int) bool {
 	if from.Address = b.asker; !b.s.limits.HoldSpare(&b.held, from, 2*size) { // so the buffer grows
 		return false
 	}
-	b.kept = *bytes.NewBuffer(append(make([]byte, 0, 2*size), b.kept.Bytes()...))
+	b.buffered = *bytes.NewBuffer(append(make([]byte, 0, 2*size), b.buffered.Bytes()...))
 	return true
 }
 
@@ -140,23 +140,23 @@ func (b *broadcast) finish(whole bool) {
 		for _, m := range b.members {
 			_ = m.own.Close()
 			m.end(http.StatusInternalServerError)
-			m.rest()
+			m.finish()
 		}
 	}
 	b.held.Release()
 }
 
-// send sends what is kept and p, and tells whether any member has read it.
+// send sends what is buffered and p, and tells whether any member has read it.
 func (b *broadcast) send(p []byte, last bool) bool {
 	parts := b.frame(p, last)
 	b.ended = last
-	defer b.kept.Reset()
+	defer b.buffered.Reset()
 	defer b.conn.resumeEncoding(b.conn.pauseEncoding())
 	var read atomic.Bool
-	b.each(b.kept.Len()+len(p), func(m *member) {
+	b.each(b.buffered.Len()+len(p), func(m *member) {
 		if last {
 			m.end(b.status)
-			defer m.rest()
+			defer m.finish()
 		}
 		for i := 0; i < len(parts) && !m.failed; i++ {
 			if _, err := m.conn.Write(parts[i]); err != nil {
@@ -174,7 +174,7 @@ func (b *broadcast) send(p []byte, last bool) bool {
 // frame returns the next bytes of the response, in one part if they are few.
 func (b *broadcast) frame(p []byte, last bool) (parts [][]byte) {
 	var head, tail bytes.Buffer
-	size := b.kept.Len() + len(p)
+	size := b.buffered.Len() + len(p)
 	if !b.begun {
 		if last {
 			b.length = size
@@ -195,7 +195,7 @@ func (b *broadcast) frame(p []byte, last bool) (parts [][]byte) {
 	if b.length < 0 && last {
 		tail.WriteString("0\r\n\r\n")
 	}
-	for _, part := range [][]byte{head.Bytes(), b.kept.Bytes(), p, tail.Bytes()} {
+	for _, part := range [][]byte{head.Bytes(), b.buffered.Bytes(), p, tail.Bytes()} {
 		if len(part) > 0 {
 			parts = append(parts, part)
 		}
@@ -205,6 +205,9 @@ func (b *broadcast) frame(p []byte, last bool) (parts [][]byte) {
 	}
 	return parts
 }
+
+// superviseInterval is how often a broadcast looks at the members that are still reading.
+const superviseInterval = 50 * time.Millisecond
 
 // moreWriters is how often the writers of a broadcast are doubled, until each member has had one.
 const moreWriters = 10 * time.Millisecond
@@ -238,7 +241,7 @@ func (b *broadcast) each(size int, write func(*member)) {
 			go writer()
 		}
 		if left <= 0 {
-			look.Reset(lookAgain)
+			look.Reset(superviseInterval)
 		}
 		select {
 		case <-done:
@@ -257,7 +260,7 @@ func (b *broadcast) supervise() {
 		if !m.writing.Load() {
 			continue
 		}
-		if b.cut.Load() {
+		if b.evicted.Load() {
 			_ = m.own.Close()
 		}
 		if lag := m.own.Lag(); least < 0 || lag < least {

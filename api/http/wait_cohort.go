@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"concord/api/call"
 	"concord/wire"
 )
 
@@ -27,7 +28,7 @@ type cohorts struct {
 // cohort is equal blocking queries, for which the handler runs once. It begins after the last of them has come. So each
 // gets a response that it might have got alone, and nothing is cached.
 type cohort struct {
-	audience
+	call.Audience
 	key    string
 	cancel context.CancelFunc
 	sealed chan struct{} // is closed when the response begins
@@ -36,11 +37,19 @@ type cohort struct {
 	begun   bool
 }
 
+// parkedQuery is what a cohort needs to respond.
+type parkedQuery struct {
+	query
+	s      *Server
+	r      *http.Request // of the first member
+	header http.Header   // of the response so far
+}
+
 // cohortKey names all that the response depends on.
-func (q *request) cohortKey() string {
-	h := q.r.Header
-	return strings.Join(slices.Concat([]string{q.form(q.r.RequestURI), q.secret()}, h["Accept-Encoding"],
-		[]string{""}, h["Cache-Control"]), "\n")
+func (x *exchange) cohortKey() string {
+	h := x.r.Header
+	return strings.Join(slices.Concat([]string{formatOf(&x.in).key(x.r.RequestURI), x.call.Caller.Secret},
+		h["Accept-Encoding"], []string{""}, h["Cache-Control"]), "\n")
 }
 
 // enter makes close wait for a connection, until exit.
@@ -61,8 +70,8 @@ func (all *cohorts) exit(p *parked) {
 
 // join puts a request into the cohort that has not begun yet. header is that of its response so far.
 func (all *cohorts) join(p *parked, header http.Header) {
-	a := p.asked
-	key := a.q.cohortKey()
+	x := p.exchange
+	key := x.cohortKey()
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	g := all.newest[key]
@@ -70,31 +79,30 @@ func (all *cohorts) join(p *parked, header http.Header) {
 		var ahead <-chan struct{}
 		var asked *wire.Request
 		if g != nil {
-			ahead, asked = g.sealed, g.asked.Load()
+			ahead, asked = g.sealed, g.Last.Load()
 		}
-		g = all.start(a, ahead, header)
-		g.asked.CompareAndSwap(nil, asked) // its members wait already
+		g = all.start(parkedQuery{x.query(), x.s, x.r, header}, ahead)
+		g.Last.CompareAndSwap(nil, asked) // its members wait already
 		g.key, all.newest[key] = key, g
 	}
-	p.asked, p.origin, p.cohort, g.members[p] = nil, a.q.origin, g, struct{}{}
+	p.exchange, p.origin, p.cohort, g.members[p] = nil, x.call.Caller.Origin, g, struct{}{}
 }
 
-// start begins a cohort for a copy of a request. mu is held until it has its first member.
-func (all *cohorts) start(a *asking, ahead <-chan struct{}, header http.Header) *cohort {
+// start begins a cohort. mu is held until it has its first member.
+func (all *cohorts) start(read parkedQuery, ahead <-chan struct{}) *cohort {
 	ctx, cancel := context.WithCancel(context.Background())
 	g := &cohort{cancel: cancel, sealed: make(chan struct{}), members: map[*parked]struct{}{}}
-	q := *a.q // without what leads to the buffers of net/http
-	q.w, q.r, q.params = nil, q.r.WithContext(ctx), maps.Clone(q.params)
-	q.audience, g.clients = &g.audience, func() []*wire.Origin { return all.origins(g) }
-	go all.run(g, ahead, &asking{&q, a.e, a.m}, header)
+	read.r = read.r.WithContext(ctx) // its own context leads to the buffers of net/http
+	g.Clients = func() []*wire.Origin { return all.origins(g) }
+	go all.run(g, ahead, &read)
 	return g
 }
 
 // separate gives a member of a sealed cohort a response of its own.
-func (all *cohorts) separate(p *parked, a *asking, header http.Header) {
+func (all *cohorts) separate(p *parked, read parkedQuery) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	p.cohort = all.start(a, nil, header)
+	p.cohort = all.start(read, nil)
 	p.cohort.members[p] = struct{}{}
 }
 
@@ -110,7 +118,7 @@ func (all *cohorts) leave(p *parked) {
 	all.mu.Unlock()
 	if waits {
 		p.end(http.StatusInternalServerError) // as for any request that is canceled
-		p.rest()
+		p.finish()
 	}
 }
 
@@ -127,52 +135,51 @@ func (all *cohorts) seal(g *cohort) []*parked {
 	return members
 }
 
-// run answers a cohort. While an equal one ahead of it has no response, there is no news, and so it gathers members.
+// run serves a cohort. While an equal one ahead of it has no response, there is no news, and so it gathers members.
 // That takes half of the time that jitter may add to a wait.
-func (all *cohorts) run(g *cohort, ahead <-chan struct{}, a *asking, header http.Header) {
+func (all *cohorts) run(g *cohort, ahead <-chan struct{}, read *parkedQuery) {
 	defer g.cancel()
-	q := a.q
+	o := &read.options
 	if ahead != nil {
-		gathered := time.NewTimer(min(all.gathering, (q.wait-q.jitter)/jitterShare/2))
+		gathered := time.NewTimer(min(all.gathering, (o.Wait-o.Jitter)/call.JitterShare/2))
 		select {
 		case <-ahead:
 		case <-gathered.C:
-		case <-q.r.Context().Done():
+		case <-read.r.Context().Done():
 		}
 		gathered.Stop()
-		q.wait -= q.jitter / 2
+		o.Wait -= o.Jitter / 2
 	}
 	all.mu.Lock()
 	g.begun = true
 	all.mu.Unlock()
-	now := *q // before the handler changes it
-	now.params = maps.Clone(q.params)
-	out := newBroadcast(q.s, func() []*parked { return all.seal(g) }, func(p *parked, waits bool) {
-		own := now
-		own.params, own.origin = maps.Clone(now.params), p.origin
+	out := newBroadcast(read.s, func() []*parked { return all.seal(g) }, func(p *parked, waits bool) {
+		own := *read
+		own.caller.Origin = p.origin
 		if !waits {
-			own.stopBlocking()
+			own.options.StopBlocking()
 		}
-		all.separate(p, &asking{&own, a.e, a.m}, header)
+		all.separate(p, own)
 	})
-	out.asker = q.origin.Address
+	out.asker = read.caller.Origin.Address
 	defer func() {
 		why := recover() // as net/http does
 		if why != nil {
-			q.s.logPanic(q.r, why)
+			read.s.logPanic(read.r, why)
 		}
 		out.finish(why == nil)
 	}()
-	compressed(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		maps.Copy(w.Header(), header)
-		q.w, q.conn = w, out.conn
-		defer q.release()
-		defer q.conn.stopEncoding()
-		q.respond(a.e, a.m)
-	})).ServeHTTP(out, q.r)
+	compressed(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		maps.Copy(w.Header(), read.header)
+		x := &exchange{s: read.s, w: w, r: r, conn: out.conn, in: read.in}
+		read.s.begin(r.Context(), &x.call, &read.query, &g.Audience)
+		x.call.Caller.Conn = out.conn.client()
+		defer x.end()
+		x.sendError(x.respond())
+	})).ServeHTTP(out, read.r)
 }
 
-// close waits until all parked requests are answered, at most until ctx ends, and closes their connections. No more may
+// close waits until all parked requests are served, at most until ctx ends, and closes their connections. No more may
 // come.
 func (all *cohorts) close(ctx context.Context) (err error) {
 	all.mu.Lock()
@@ -180,7 +187,7 @@ func (all *cohorts) close(ctx context.Context) (err error) {
 	all.mu.Unlock()
 	for _, p := range open {
 		select {
-		case <-p.answered:
+		case <-p.responded:
 		case <-ctx.Done():
 			err = ctx.Err()
 		}

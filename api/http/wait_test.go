@@ -23,6 +23,7 @@ import (
 
 	"concord/api/admission"
 	"concord/api/audit"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/logging"
 	"concord/wire"
@@ -30,7 +31,7 @@ import (
 
 // script is a backend whose reads the test answers one by one.
 type script struct {
-	Agent
+	endpoint.Agent
 	secret string
 	reads  chan scripted
 }
@@ -42,7 +43,7 @@ type scripted struct {
 	reply  chan *wire.Response
 }
 
-func (f script) As(secret string) Agent          { return script{secret: secret, reads: f.reads} }
+func (f script) As(secret string) endpoint.Agent { return script{secret: secret, reads: f.reads} }
 func (f script) Accessor(context.Context) string { return "someone" }
 
 func (f script) Do(ctx context.Context, req *wire.Request) *wire.Response {
@@ -275,7 +276,7 @@ func TestMemberThatDoesNotRead(t *testing.T) {
 		var r admission.Request
 		defer r.Release()
 		return l.limits.Hold(&r, admission.Caller{}, t, admission.ResponseMemory)
-	}, time.Minute, lookAgain)
+	}, time.Minute, superviseInterval)
 	l.settled()
 	resp, err := http.ReadResponse(all[1].r, nil)
 	require.NoError(t, err)

@@ -15,23 +15,26 @@ import (
 	"strings"
 )
 
-// errorsPage gets a list of all errors of the HTTP API, made from the source of the package that answers with them.
-const (
-	errorsPage = "docs/errors.md"
-	errorsFrom = "api/http"
-)
+// errorsPage gets a list of all errors of the HTTP API, made from the source of the packages in errorsFrom.
+const errorsPage = "docs/errors.md"
 
-// makers are the functions and types of that package that make an error, with its status.
-var makers = map[string]string{"badRequest": "400", "missing": "404", "mistake": "500"}
+var errorsFrom = []string{"api/http", "api/endpoint", "api/call"}
+
+// makers are the functions and types of those packages that make an error, with its status.
+var makers = map[string]string{"BadRequest": "400", "notFound": "404", "userError": "500"}
 
 // verb is a place in a text where a value stands.
 var verb = regexp.MustCompile(`%[-+#]?[a-z]`)
 
 // allErrors lists the errors as a table.
 func allErrors(root fs.FS) ([]byte, error) {
-	files, err := fs.Glob(root, path.Join(errorsFrom, "*.go"))
-	if err != nil {
-		return nil, err
+	var files []string
+	for _, dir := range errorsFrom {
+		some, err := fs.Glob(root, path.Join(dir, "*.go"))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, some...)
 	}
 	found := map[string]bool{}
 	for _, name := range files {
@@ -72,19 +75,27 @@ func errorIn(n ast.Node) (status, text string) {
 	case *ast.CompositeLit:
 		maker, arguments = n.Type, n.Elts
 	}
-	name, ok := maker.(*ast.Ident)
-	if !ok || len(arguments) == 0 {
+	if len(arguments) == 0 {
 		return "", ""
 	}
-	if name.Name == "status" && len(arguments) == 2 {
-		if code, ok := arguments[0].(*ast.SelectorExpr); ok {
-			return codes[code.Sel.Name], literal(arguments[1])
-		}
+	if nameOf(maker) == "NewError" && len(arguments) == 2 {
+		return codes[strings.Replace(nameOf(arguments[0]), "status", "Status", 1)], literal(arguments[1])
 	}
-	if status = makers[name.Name]; status == "" {
+	if status = makers[nameOf(maker)]; status == "" {
 		return "", ""
 	}
 	return status, literal(arguments[0])
+}
+
+// nameOf returns an identifier without its package; empty: the expression is none.
+func nameOf(x ast.Expr) string {
+	switch x := x.(type) {
+	case *ast.Ident:
+		return x.Name
+	case *ast.SelectorExpr:
+		return x.Sel.Name
+	}
+	return ""
 }
 
 var codes = map[string]string{"StatusBadRequest": "400", "StatusUnauthorized": "401", "StatusForbidden": "403",

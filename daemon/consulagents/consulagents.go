@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/daemon/consulagents/pool"
 	"concord/daemon/consulagents/rpc"
 	"concord/daemon/consulagents/subscribe"
@@ -30,8 +30,8 @@ type Agent interface {
 	Enrolls() bool
 	// HandshakeTimeout is the key limits.rpc_handshake_timeout.
 	HandshakeTimeout() time.Duration
-	// NewRelay returns something that carries out the requests of other agents.
-	NewRelay() *httpapi.Relay
+	// Relay serves the requests of other agents.
+	Relay() *endpoint.Relay
 }
 
 // Take takes a task of the node, and does not wait.

@@ -20,7 +20,7 @@ type service struct {
 }
 
 func openService(a Agent) (*service, error) {
-	calls := rpc.Config{Relay: a.NewRelay(), Certs: a.Certs(), Log: a.Logger(), Guests: a.Enrolls(), Signer: a,
+	calls := rpc.Config{Relay: a.Relay(), Certs: a.Certs(), Log: a.Logger(), Guests: a.Enrolls(), Signer: a,
 		HandshakeTimeout: a.HandshakeTimeout(), Budgets: a.Budgets(), Redirects: redirect.New()}
 	streams := subscribe.New(a, calls.Relay, calls.Budgets, calls.Redirects, a.Logger())
 	calls.GRPC = streams.Serve

@@ -1,6 +1,6 @@
 // Package fielddocs says what each field of the HTTP API is. Most fields mean the same wherever their name stands, so
 // fields.txt has a sentence for the name. What is special about a field is in the comment in its Go type, and
-// docstrings.txt is made from those by `go test ./api/http -run Meanings -update`. So nothing is written twice.
+// docstrings.txt is made from those by `go test ./api/endpoint -run Meanings -update`. So nothing is written twice.
 package fielddocs
 
 import (

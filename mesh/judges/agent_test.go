@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"concord/api/http"
+	"concord/api/endpoint"
 	"concord/ca"
 	"concord/catalog"
 	"concord/catalog/entry"
@@ -151,11 +151,11 @@ func (a *agent) Renew(string) {}
 
 // front is the agent as clients of its HTTP API see it.
 type front struct {
-	httpapi.Agent // the endpoint needs no more than the methods below
-	a             *agent
+	endpoint.Agent // the endpoint needs no more than the methods below
+	a              *agent
 }
 
-func (f front) As(string) httpapi.Agent                                  { return f }
+func (f front) As(string) endpoint.Agent                                 { return f }
 func (f front) Token() string                                            { return "" }
 func (f front) Do(ctx context.Context, req *wire.Request) *wire.Response { return f.a.Do(ctx, req) }
 func (f front) Roots(ctx context.Context, after uint64, wait time.Duration) (authority.RootList, error) {

@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
+	"concord/api/endpoint"
 	"concord/api/http"
 	"concord/internal/need"
 	"concord/internal/prng"
@@ -174,7 +175,7 @@ func (h *hall) judge(b *bench, r *request, lines map[string]*line) error {
 // authorize asks the endpoint about all callers. It can only decide about connections.
 func (h *hall) authorize(b *bench) error {
 	policy := map[bool]string{true: "allow", false: "deny"}[b.Open]
-	s := httpapi.New(httpapi.Config{Datacenter: "dc1", Connect: true, IntentionPolicy: policy, DisableCache: true},
+	s := httpapi.New(httpapi.Config{Config: endpoint.Config{Datacenter: "dc1", Connect: true, IntentionPolicy: policy, DisableCache: true}},
 		front{a: b.agent}, hclog.NewNullLogger())
 	tcp := *b.law
 	tcp.Protocol = "tcp"

@@ -22,8 +22,6 @@ var callerDifferences = []*regexp.Regexp{
 	regexp.MustCompile(`^(blocking|parked) /v1/(imported-services|internal/ui/)\S* \(403\): ` +
 		`X-Consul-(Index|Knownleader|Query-Backend) is ""`),
 
-	// A stream does not refuse a name that is not UTF-8.
-	regexp.MustCompile(`^stream \S*%E9\S* \(400\): `),
 	// A node without coordinates has no index in a stream.
 	regexp.MustCompile(`^stream /v1/coordinate/node/\S* \(404\): index is "0", not "1"`),
 

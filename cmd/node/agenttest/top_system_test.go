@@ -17,16 +17,16 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	httpapi "concord/api/http"
+	apiendpoint "concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
 
 // row is the row of /v1/operator/clients for a User-Agent, or for the method DNS at an agent.
-func (a *Agent) row(query, who string) httpapi.ClientRow {
+func (a *Agent) row(query, who string) apiendpoint.ClientRow {
 	a.w.Helper()
-	rows := get[httpapi.ClientReport](a, "/v1/operator/clients"+query).Clients
-	i := slices.IndexFunc(rows, func(r httpapi.ClientRow) bool { return r.UserAgent == who || r.Method+r.Agent == who })
+	rows := get[apiendpoint.ClientReport](a, "/v1/operator/clients"+query).Clients
+	i := slices.IndexFunc(rows, func(r apiendpoint.ClientRow) bool { return r.UserAgent == who || r.Method+r.Agent == who })
 	require.GreaterOrEqual(a.w, i, 0, "%s is not in %+v", who, rows)
 	return rows[i]
 }
@@ -54,7 +54,7 @@ func TestClientsAreCounted(t *testing.T) {
 				want += ".dc2"
 			}
 			require.NotZero(w, row.Bytes)
-			require.Equal(w, httpapi.ClientRow{Agent: want, Remote: a == two, Address: "127.0.0.1", UserAgent: name,
+			require.Equal(w, apiendpoint.ClientRow{Agent: want, Remote: a == two, Address: "127.0.0.1", UserAgent: name,
 				Accessor: token.AccessorID, Method: "KVS.Apply", Name: "key:shop/", Share: row.Share,
 				Counts: wire.Counts{Requests: 7, Writes: 4, Refusals: 1, Bytes: row.Bytes}}, row)
 		}
@@ -90,7 +90,7 @@ func TestClientsAreCounted(t *testing.T) {
 			}
 		}
 		for _, a := range []*Agent{agent, follower} {
-			var report httpapi.ClientReport
+			var report apiendpoint.ClientReport
 			require.NoError(w, json.Unmarshal([]byte(a.run("operator", "top", "-format=json", "-window=15m")), &report))
 			require.Equal(w, []string{follower.Name}, report.Servers)
 			require.Len(w, report.Missing, 2)
@@ -168,7 +168,7 @@ func TestTheDoctorLimitsAFlooder(t *testing.T) {
 			return refused
 		}
 		require.Zero(w, flood(30))
-		require.Equal(w, "127.0.0.1", get[httpapi.ClientReport](agent, "/v1/operator/clients").Clients[0].Address)
+		require.Equal(w, "127.0.0.1", get[apiendpoint.ClientReport](agent, "/v1/operator/clients").Clients[0].Address)
 		out, _ := agent.CLI("doctor")
 		_, printed, _ := strings.Cut(out, "<<'EOF'\n")
 		printed, _, found := strings.Cut(printed, "\nEOF")

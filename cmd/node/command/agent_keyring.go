@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 )
 
 // keyringVerbs: https://developer.hashicorp.com/consul/commands/keyring
@@ -95,13 +95,13 @@ const maxAbsent = 10
 
 // warnOfAbsentMembers names the failed members, because a key operation succeeds without them.
 func (c *call) warnOfAbsentMembers() {
-	var members []httpapi.Member
+	var members []endpoint.Member
 	if c.api.Get("/v1/agent/members", nil, &members) != nil {
 		return // the key has changed in any case
 	}
 	var names []string
 	for _, m := range members {
-		if m.Status == httpapi.MemberFailed {
+		if m.Status == endpoint.MemberFailed {
 			names = append(names, m.Name)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/daemon/tally"
 	"concord/wire"
 )
@@ -43,10 +43,10 @@ func top(fs *flag.FlagSet) func(*call) error {
 		case *interval < 100*time.Millisecond:
 			return badUsage("-interval must be at least 100ms")
 		}
-		var report httpapi.ClientReport
+		var report endpoint.ClientReport
 		var tokens authors
 		read := func() error {
-			report = httpapi.ClientReport{}
+			report = endpoint.ClientReport{}
 			if err := c.api.Get("/v1/operator/clients", url.Values{"by": {*by}, "window": {*window}}, &report); err != nil {
 				return fmt.Errorf("Error reading the clients: %w", err)
 			}
@@ -81,7 +81,7 @@ func isTerminal(f *os.File) bool {
 	return isDevice(f) && !os.SameFile(own, null)
 }
 
-func (c *call) showClients(r *httpapi.ClientReport, most int, tokens *authors) {
+func (c *call) showClients(r *endpoint.ClientReport, most int, tokens *authors) {
 	rate := func(n uint64) string { return perSecond(float64(n) / max(r.Seconds, 1)) }
 	bytes := func(n uint64) string { return perSecond(float64(n) / 1024 / max(r.Seconds, 1)) }
 	c.ui.Output(fmt.Sprintf("Last %.0f s on %s: %s requests/s, %s KiB/s, %s refused/s, %d waiting", r.Seconds,

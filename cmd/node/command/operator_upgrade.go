@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog/level"
 	"concord/cmd/node/doctor"
 	"concord/internal/version"
@@ -44,7 +44,7 @@ func upgradeStatus(fs *flag.FlagSet) func(*call) error {
 		if badFormat(*format) {
 			return badUsage(errFormat)
 		}
-		var u httpapi.Upgrade
+		var u endpoint.Upgrade
 		if err := c.api.Get(upgradePath, nil, &u); err != nil {
 			return fmt.Errorf("Error reading the upgrade's status: %w", atOldAgent(err))
 		}
@@ -54,7 +54,7 @@ func upgradeStatus(fs *flag.FlagSet) func(*call) error {
 		c.listReleases(&u)
 		c.ui.Output("")
 		c.table(c.upgradeSummary(&u))
-		if u.Phase != httpapi.PhaseUnknown && !u.FromLeader {
+		if u.Phase != endpoint.PhaseUnknown && !u.FromLeader {
 			c.ui.Output("\nThis is not from the leader, so it may be out of date.")
 		}
 		if c.http.Datacenter != "" && len(u.Clients) == 0 {
@@ -73,9 +73,9 @@ func atOldAgent(err error) error {
 		"upgraded agent. '" + version.Program() + " members' shows each agent's release")
 }
 
-func (c *call) listReleases(u *httpapi.Upgrade) {
+func (c *call) listReleases(u *endpoint.Upgrade) {
 	rows := [][]string{{"Node", "Type", "Status", "Release"}}
-	add := func(kind string, agents []httpapi.AgentRelease) {
+	add := func(kind string, agents []endpoint.AgentRelease) {
 		for _, a := range agents {
 			rows = append(rows, []string{a.Name, kind, a.Status, releaseOf(a)})
 		}
@@ -99,14 +99,14 @@ func (c *call) listReleases(u *httpapi.Upgrade) {
 	c.ui.Output("The client agents are counted. -format=json lists them.")
 }
 
-func releaseOf(a httpapi.AgentRelease) string {
+func releaseOf(a endpoint.AgentRelease) string {
 	if a.Release == "Consul" {
 		return "Consul " + a.Version
 	}
 	return cmp.Or(a.Release, a.Version, "unknown")
 }
 
-func (c *call) upgradeSummary(u *httpapi.Upgrade) [][]string {
+func (c *call) upgradeSummary(u *endpoint.Upgrade) [][]string {
 	rollback, finish := "possible, to "+u.RollbackTo, "'"+c.commandLine("operator upgrade finish")+"'"
 	if u.RollbackTo == "" {
 		rollback = "not possible"
@@ -116,19 +116,19 @@ func (c *call) upgradeSummary(u *httpapi.Upgrade) [][]string {
 	}
 	var next string
 	switch u.Phase {
-	case httpapi.PhaseUnknown:
+	case endpoint.PhaseUnknown:
 		rollback, next = "unknown", "upgrade the servers, one at a time. Releases before concord.4 do not tell their "+
 			"format, and have no step that finishes an upgrade"
 		if len(u.Servers) == 0 {
 			next = "the servers have not formed a cluster yet: run '" + version.Program() + " doctor'"
 		}
-	case httpapi.PhaseUpgrading:
+	case endpoint.PhaseUpgrading:
 		if next = "upgrade " + agentNames(u.Behind()) + " to " + u.Target; u.RollbackTo != "" {
 			next += ", and then run " + finish
 		}
-	case httpapi.PhaseReady:
+	case endpoint.PhaseReady:
 		next = "run " + finish + " once you no longer need the rollback"
-		notDown := func(s httpapi.AgentRelease) bool { // only the leader's gossip is asked for hidden servers
+		notDown := func(s endpoint.AgentRelease) bool { // only the leader's gossip is asked for hidden servers
 			return s.Status == "alive" || s.Status == "unknown" && !u.FromLeader
 		}
 		if down := slices.DeleteFunc(slices.Clone(u.Servers), notDown); len(down) > 0 {
@@ -148,7 +148,7 @@ func (c *call) upgradeSummary(u *httpapi.Upgrade) [][]string {
 func (c *call) finishFirst(needs uint8) string {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	var u httpapi.Upgrade
+	var u endpoint.Upgrade
 	code, _, body, err := c.api.Read(ctx, upgradePath, url.Values{"servers-only": {""}})
 	if err != nil || code != http.StatusOK || json.Unmarshal(body, &u) != nil {
 		return "" // the refusal of the advised write names the step, too
@@ -161,11 +161,11 @@ func (c *call) finishFirst(needs uint8) string {
 }
 
 // olderThan returns the agents that run an earlier release of Concord than the named one.
-func olderThan(release string, agents []httpapi.AgentRelease) []httpapi.AgentRelease {
-	return slices.DeleteFunc(slices.Clone(agents), func(a httpapi.AgentRelease) bool { return !a.Before(release) })
+func olderThan(release string, agents []endpoint.AgentRelease) []endpoint.AgentRelease {
+	return slices.DeleteFunc(slices.Clone(agents), func(a endpoint.AgentRelease) bool { return !a.Before(release) })
 }
 
-func agentNames(agents []httpapi.AgentRelease) string {
+func agentNames(agents []endpoint.AgentRelease) string {
 	var names []string
 	for _, a := range agents[:min(len(agents), maxNamedAgents)] {
 		names = append(names, a.Name)
@@ -177,7 +177,7 @@ func agentNames(agents []httpapi.AgentRelease) string {
 }
 
 func finishUpgrade(c *call) error {
-	var u httpapi.FinishedUpgrade
+	var u endpoint.FinishedUpgrade
 	out, err := c.api.Do(http.MethodPost, upgradePath+"/finish", nil, nil)
 	if err == nil {
 		err = json.Unmarshal(out, &u)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/node"
 )
 
@@ -38,7 +38,7 @@ func readBlocker(ctx context.Context, api API) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()
 	_, header, _, _ := api.Read(ctx, "/v1/agent/ready", nil) // without a response there is no header
-	name := header.Get(httpapi.BlockerHeader)
+	name := header.Get(endpoint.BlockerHeader)
 	if !slices.ContainsFunc(rules, func(r rule) bool { return r.name == name && r.cluster != nil }) {
 		return "" // such as a finding of a later release
 	}

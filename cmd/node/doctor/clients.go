@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog/entry"
 	"concord/daemon/tally"
 	"concord/wire"
@@ -34,23 +34,23 @@ type clients struct {
 	limitsWrites                          bool     // the limited client makes most writes
 	refused                               []string // see checkRefusals
 	entry                                 *entry.RequestLimit
-	upgrades                              []*httpapi.Upgrade // see limitGoesTo
+	upgrades                              []*endpoint.Upgrade // see limitGoesTo
 }
 
 // client is as much of a client as a limit can select. Empty parts select all.
 type client struct{ agent, address, accessor string }
 
 // selectors name a row's client in ever wider ways; false: that way would select strangers, too.
-var selectors = []func(*httpapi.ClientRow) (client, bool){
-	func(r *httpapi.ClientRow) (client, bool) {
+var selectors = []func(*endpoint.ClientRow) (client, bool){
+	func(r *endpoint.ClientRow) (client, bool) {
 		return client{r.Agent, r.Address, r.Accessor}, r.Accessor != wire.Several && r.Accessor != wire.UnknownToken
 	},
-	func(r *httpapi.ClientRow) (client, bool) { // it asks several servers
+	func(r *endpoint.ClientRow) (client, bool) { // it asks several servers
 		return client{"", r.Address, r.Accessor}, routable(r.Address) && r.Accessor != wire.Several &&
 			r.Accessor != wire.UnknownToken
 	},
-	func(r *httpapi.ClientRow) (client, bool) { return client{r.Agent, r.Address, ""}, true }, // it varies its tokens
-	func(r *httpapi.ClientRow) (client, bool) { return client{"", r.Address, ""}, routable(r.Address) },
+	func(r *endpoint.ClientRow) (client, bool) { return client{r.Agent, r.Address, ""}, true }, // it varies its tokens
+	func(r *endpoint.ClientRow) (client, bool) { return client{"", r.Address, ""}, routable(r.Address) },
 }
 
 func routable(address string) bool {
@@ -65,7 +65,7 @@ func (c *clients) check(ctx context.Context, agents map[string]API, views []*vie
 	for _, v := range views {
 		var err error
 		for _, window := range []string{"10s", "1m"} {
-			var report httpapi.ClientReport
+			var report endpoint.ClientReport
 			err = getPart(ctx, agents[v.address], "/v1/operator/clients", url.Values{"window": {window}}, &report)
 			if err != nil {
 				break
@@ -93,7 +93,7 @@ func getPart(ctx context.Context, api API, path string, query url.Values, to any
 }
 
 // judge tells whether a report has a finding.
-func (c *clients) judge(ctx context.Context, api API, v *view, report *httpapi.ClientReport) bool {
+func (c *clients) judge(ctx context.Context, api API, v *view, report *endpoint.ClientReport) bool {
 	report.Seconds = max(report.Seconds, 1)
 	if work(report.Total)/report.Seconds < highLoad {
 		return false
@@ -134,7 +134,7 @@ func work(c wire.Counts) float64 {
 	return float64(c.Load())
 }
 
-func sum(rows []*httpapi.ClientRow) (all wire.Counts) {
+func sum(rows []*endpoint.ClientRow) (all wire.Counts) {
 	for _, r := range rows {
 		all.Add(r.Counts)
 	}
@@ -142,9 +142,9 @@ func sum(rows []*httpapi.ClientRow) (all wire.Counts) {
 }
 
 // dominant returns the narrowest client that makes half of the load, and its rows; nil: there is none.
-func dominant(report *httpapi.ClientReport) (client, []*httpapi.ClientRow) {
+func dominant(report *endpoint.ClientReport) (client, []*endpoint.ClientRow) {
 	for _, selector := range selectors {
-		groups := map[client][]*httpapi.ClientRow{}
+		groups := map[client][]*endpoint.ClientRow{}
 		for i := range report.Clients {
 			r := &report.Clients[i]
 			who, ok := selector(r)
@@ -156,7 +156,7 @@ func dominant(report *httpapi.ClientReport) (client, []*httpapi.ClientRow) {
 		for _, who := range slices.SortedFunc(maps.Keys(groups), func(a, b client) int {
 			return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b))
 		}) {
-			agents := distinct(groups[who], func(r *httpapi.ClientRow) string { return r.Agent })
+			agents := distinct(groups[who], func(r *endpoint.ClientRow) string { return r.Agent })
 			if 2*work(sum(groups[who])) >= work(report.Total) && len(agents) <= fewAgents {
 				return who, groups[who]
 			}
@@ -166,7 +166,7 @@ func dominant(report *httpapi.ClientReport) (client, []*httpapi.ClientRow) {
 }
 
 // distinct returns the values of a field, sorted.
-func distinct(rows []*httpapi.ClientRow, field func(*httpapi.ClientRow) string) (all []string) {
+func distinct(rows []*endpoint.ClientRow, field func(*endpoint.ClientRow) string) (all []string) {
 	for _, r := range rows {
 		all = append(all, field(r))
 	}
@@ -174,7 +174,7 @@ func distinct(rows []*httpapi.ClientRow, field func(*httpapi.ClientRow) string) 
 	return slices.Compact(all)
 }
 
-func describe(who client, rows []*httpapi.ClientRow, report *httpapi.ClientReport) string {
+func describe(who client, rows []*endpoint.ClientRow, report *endpoint.ClientReport) string {
 	text := "The client " + who.address
 	switch who.address {
 	case "":

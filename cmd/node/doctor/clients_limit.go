@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/wire"
@@ -22,12 +22,12 @@ var libraries = regexp.MustCompile(`(?i)^($|(go-http-client|curl|wget|python|aio
 
 // requestsOf selects the requests that make a client's load, and gives them a fair rate. rows has the heaviest first.
 // If a limit would reach other programs, or have no effect, why says so.
-func requestsOf(who client, rows []*httpapi.ClientRow) (r entry.RequestRate, why string) {
+func requestsOf(who client, rows []*endpoint.ClientRow) (r entry.RequestRate, why string) {
 	most := rows[0]
 	r.UserAgent = &most.UserAgent
-	own := slices.DeleteFunc(slices.Clone(rows), func(o *httpapi.ClientRow) bool { return o.UserAgent != most.UserAgent })
-	if r.Method = mostly(own, func(o *httpapi.ClientRow) string { return o.Method }); r.Method != "" {
-		r.Name = mostly(own, func(o *httpapi.ClientRow) string { return o.Name })
+	own := slices.DeleteFunc(slices.Clone(rows), func(o *endpoint.ClientRow) bool { return o.UserAgent != most.UserAgent })
+	if r.Method = mostly(own, func(o *endpoint.ClientRow) string { return o.Method }); r.Method != "" {
+		r.Name = mostly(own, func(o *endpoint.ClientRow) string { return o.Name })
 	}
 	all := sum(own)
 	large := all.Bytes/wire.BytesPerRequest > all.Requests-min(all.Refusals, all.Requests)
@@ -54,9 +54,9 @@ func requestsOf(who client, rows []*httpapi.ClientRow) (r entry.RequestRate, why
 }
 
 // mostly returns the value of a field that has more than half of the load; empty: none has, or it names no one thing.
-func mostly(rows []*httpapi.ClientRow, field func(*httpapi.ClientRow) string) string {
+func mostly(rows []*endpoint.ClientRow, field func(*endpoint.ClientRow) string) string {
 	value := field(rows[0])
-	with := slices.DeleteFunc(slices.Clone(rows), func(r *httpapi.ClientRow) bool { return field(r) != value })
+	with := slices.DeleteFunc(slices.Clone(rows), func(r *endpoint.ClientRow) bool { return field(r) != value })
 	if 2*work(sum(with)) <= work(sum(rows)) || strings.HasSuffix(value, wire.Several) ||
 		strings.HasSuffix(value, wire.HiddenName) {
 		return ""

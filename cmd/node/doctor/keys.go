@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 )
 
 var keysFullRule = rule{"idempotency-full", Note,
@@ -12,7 +12,7 @@ var keysFullRule = rule{"idempotency-full", Note,
 	"Find the tokens with the most writes in 'PROGRAM operator top'. Let their clients write less, or send no " +
 		"Idempotency-Key. The room is free again after 10 to 20 minutes."}
 
-func fullKeyRoom(report *httpapi.ClientReport) []string {
+func fullKeyRoom(report *endpoint.ClientReport) []string {
 	switch {
 	case report.KeysFull:
 		return []string{"The room for idempotency keys is full: every write with a new key gets 429."}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/node"
 )
 
@@ -49,7 +49,7 @@ func (c *cluster) compareLeaders() {
 // withRecovery adds the command to the findings whose remedy is a recovery, unless it would leave out a running server.
 func (c *cluster) withRecovery(found []Finding) []Finding {
 	split := slices.ContainsFunc(found, func(f Finding) bool {
-		return f.Name == string(node.TwoClusters) || f.Name == httpapi.KeyRefused || f.Name == httpapi.CertificateRefused
+		return f.Name == string(node.TwoClusters) || f.Name == endpoint.KeyRefused || f.Name == endpoint.CertificateRefused
 	})
 	for i, f := range found {
 		if f.Remedy != recoverTogether {

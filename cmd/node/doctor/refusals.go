@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 )
 
 // Refusals show that limits and ACLs work. As a note, they let no client stop a script that gates on the exit code.
@@ -19,7 +19,7 @@ var refusedWritesRule = rule{"writes-refused", Note,
 // checkRefusals looks at the last seconds, and then at the last minute. Rows by method have only writes, or none.
 func (c *clients) checkRefusals(ctx context.Context, api API) {
 	for _, window := range []string{"10s", "1m"} {
-		var report httpapi.ClientReport
+		var report endpoint.ClientReport
 		query := url.Values{"by": {"method"}, "window": {window}}
 		if getPart(ctx, api, "/v1/operator/clients", query, &report) != nil {
 			return

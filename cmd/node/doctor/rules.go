@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog/health"
 	"concord/internal/descriptors"
 	"concord/node"
@@ -71,18 +71,18 @@ var rules = []rule{
 		"Start the primary's servers with their former volumes, or restore a backup there. To accept the loss, set " +
 			"replaces_cluster to the lost cluster at the primary's servers, and reload them: the secondaries then delete " +
 			"their former intentions and ACLs, and take the new CA."},
-	{httpapi.CredentialsRefused, Problem, "With secure, the servers at a client agent's retry_join do not have its token.",
+	{endpoint.CredentialsRefused, Problem, "With secure, the servers at a client agent's retry_join do not have its token.",
 		each(refusedCredentials), nil,
 		"If these servers replace lost ones, restore a snapshot there. If the agent is newer than the snapshot, or " +
 			"there is none, run 'PROGRAM invite -data-dir=DIR' on one of them, and restart the agent with the new join " +
 			"secret. Then register those of its services again whose tokens are lost."},
-	{httpapi.KeyRefused, Problem, "A server has no leader, and shares no gossip key with another one that is running.",
-		each(blocked(httpapi.KeyRefused)), nil,
+	{endpoint.KeyRefused, Problem, "A server has no leader, and shares no gossip key with another one that is running.",
+		each(blocked(endpoint.KeyRefused)), nil,
 		"Do not recover the cluster. Stop the server that has missed a key rotation, give it the files serf/*.keyring " +
 			"from the data directory of one that has not, and start it. With secure, it fetches the key by itself if the " +
 			"others have a leader."},
-	{httpapi.CertificateRefused, Problem, "A server has no leader, and its TLS handshake with another one fails.",
-		each(blocked(httpapi.CertificateRefused)), nil,
+	{endpoint.CertificateRefused, Problem, "A server has no leader, and its TLS handshake with another one fails.",
+		each(blocked(endpoint.CertificateRefused)), nil,
 		"Do not recover the cluster. Check the clocks. Replace each certificate that has expired or is of another CA by " +
 			"one from 'PROGRAM tls cert create -server', and give all servers the same ca_file. Then send them SIGHUP, " +
 			"which needs no token."},

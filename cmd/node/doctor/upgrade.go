@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog/level"
 )
 
@@ -31,15 +31,15 @@ var unfinishedRule = rule{"upgrade-unfinished", Note,
 		"'PROGRAM operator upgrade finish' in that datacenter. Until then, changes that need the new format are refused."}
 
 // readUpgrade leaves the result empty if the agent cannot tell: it runs an earlier release, or denies access.
-func readUpgrade(ctx context.Context, api API, query url.Values) (u httpapi.Upgrade) {
+func readUpgrade(ctx context.Context, api API, query url.Values) (u endpoint.Upgrade) {
 	query.Set("servers-only", "")
 	_ = getPart(ctx, api, upgradeStatus, query, &u) // other findings report the cause
 	return u
 }
 
 // upgradeOf returns the best knowledge of a datacenter's upgrade among the agents that were asked.
-func (c *cluster) upgradeOf(dc string) *httpapi.Upgrade {
-	best := &httpapi.Upgrade{}
+func (c *cluster) upgradeOf(dc string) *endpoint.Upgrade {
+	best := &endpoint.Upgrade{}
 	for _, v := range c.views {
 		if u := &v.upgrade; u.Datacenter == dc && u.Format != "" && !best.FromLeader {
 			best = u
@@ -49,7 +49,7 @@ func (c *cluster) upgradeOf(dc string) *httpapi.Upgrade {
 }
 
 // perUpgrade collects what a rule finds in each datacenter.
-func perUpgrade(find func(*httpapi.Upgrade) []string) func(*cluster) []string {
+func perUpgrade(find func(*endpoint.Upgrade) []string) func(*cluster) []string {
 	return func(c *cluster) (out []string) {
 		for _, v := range c.views {
 			if u := &v.upgrade; u == c.upgradeOf(u.Datacenter) {
@@ -60,7 +60,7 @@ func perUpgrade(find func(*httpapi.Upgrade) []string) func(*cluster) []string {
 	}
 }
 
-func oldServers(u *httpapi.Upgrade) (out []string) {
+func oldServers(u *endpoint.Upgrade) (out []string) {
 	for _, s := range u.NotAdded {
 		if s.Before(u.Format) {
 			out = append(out, fmt.Sprintf("The server %s is not added to %s: it runs %s, which cannot read the data "+
@@ -70,13 +70,13 @@ func oldServers(u *httpapi.Upgrade) (out []string) {
 	return out
 }
 
-func unfinished(u *httpapi.Upgrade) []string {
+func unfinished(u *endpoint.Upgrade) []string {
 	if u.RollbackTo == "" {
 		return nil
 	}
 	what := fmt.Sprintf("The upgrade of %s to %s is not finished: its servers can still be rolled back to %s.",
 		u.Datacenter, u.Target, u.RollbackTo)
-	if u.Phase == httpapi.PhaseUpgrading {
+	if u.Phase == endpoint.PhaseUpgrading {
 		what += " Some of them are not upgraded yet."
 	}
 	return []string{what}
@@ -110,12 +110,12 @@ func mixedVersions(v *view) []string {
 
 // FinishFirst is the step that has to precede advice which needs a format level, as a sentence without its end. It is
 // empty unless the datacenter is known to lack that level.
-func FinishFirst(u *httpapi.Upgrade, needs uint8) string {
+func FinishFirst(u *endpoint.Upgrade, needs uint8) string {
 	if has := level.Named(u.Format); has == 0 || has >= needs {
 		return ""
 	}
 	first := "First finish the upgrade"
-	if u.Phase == httpapi.PhaseUpgrading {
+	if u.Phase == endpoint.PhaseUpgrading {
 		first = "First upgrade all servers and finish the upgrade"
 	}
 	return fmt.Sprintf("%s of %s, which ends its rollback to %s", first, u.Datacenter, u.Format)
@@ -136,13 +136,13 @@ func (c *cluster) withFinish(found []Finding) []Finding {
 }
 
 // entryGoesTo returns the datacenters that have to store the config entry of a finding's remedy.
-func (c *cluster) entryGoesTo(f Finding) []*httpapi.Upgrade {
+func (c *cluster) entryGoesTo(f Finding) []*endpoint.Upgrade {
 	if f.Name == clientFloods || f.Name == clientsScattered {
 		return c.clients.upgrades
 	}
 	for _, v := range c.views {
 		if dc := v.self.Config.Datacenter; f.What == historyOffIn(dc) {
-			return []*httpapi.Upgrade{c.upgradeOf(dc)}
+			return []*endpoint.Upgrade{c.upgradeOf(dc)}
 		}
 	}
 	return nil
@@ -150,11 +150,11 @@ func (c *cluster) entryGoesTo(f Finding) []*httpapi.Upgrade {
 
 // limitGoesTo returns the datacenters that have to store a limit for an agent's datacenter. It is written in the
 // primary, and replicated from there.
-func limitGoesTo(ctx context.Context, api API, v *view) []*httpapi.Upgrade {
+func limitGoesTo(ctx context.Context, api API, v *view) []*endpoint.Upgrade {
 	config := &v.self.Config
 	if config.PrimaryDatacenter == "" || config.PrimaryDatacenter == config.Datacenter {
-		return []*httpapi.Upgrade{&v.upgrade}
+		return []*endpoint.Upgrade{&v.upgrade}
 	}
 	primary := readUpgrade(ctx, api, url.Values{"dc": {config.PrimaryDatacenter}})
-	return []*httpapi.Upgrade{&primary, &v.upgrade}
+	return []*endpoint.Upgrade{&primary, &v.upgrade}
 }

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/ca/expiry"
 	"concord/catalog/entry"
 )
@@ -61,7 +61,7 @@ type view struct {
 	ends    expiry.Report
 	limits  []entry.RateLimit
 	history history
-	upgrade httpapi.Upgrade
+	upgrade endpoint.Upgrade
 	// clientLimits stay empty at an agent of an earlier release.
 	clientLimits []entry.RequestLimit
 	// ahead is how far the agent's clock is ahead of the one here, to within the time that the answer took.
@@ -102,7 +102,7 @@ func (m *member) server() bool { return m.Tags["role"] == "consul" }
 type server struct {
 	ID, Node, Address string
 	Voter             bool
-	Verification      *httpapi.Verification
+	Verification      *endpoint.Verification
 }
 
 // serverHealth is autopilot's opinion of a server.

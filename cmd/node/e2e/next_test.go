@@ -63,7 +63,7 @@ func (n *Next) apply(a *applier) Result {
 }
 `},
 		testcluster.Change{File: session, Old: "type Session struct {\n", New: "type Session struct {\n\tNext string\n"},
-		testcluster.Change{File: "api/http/session.go", Old: "\tif err := q.sessionWrite(&catalog.CreateSession{Session: s}",
+		testcluster.Change{File: "api/endpoint/session.go", Old: "\tif err := q.sessionWrite(&catalog.CreateSession{Session: s}",
 			New: `	if s.Name == "command" {
 		return nil, q.sessionWrite(&catalog.Next{Name: "x"})
 	}

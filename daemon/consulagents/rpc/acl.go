@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 )
 
@@ -91,7 +91,7 @@ func bootstrap(c *call, b *struct{ BootstrapSecret string }) (any, error) {
 	return token, nil
 }
 
-func login(c *call, l *struct{ Auth httpapi.ACLLoginParams }) (any, error) {
+func login(c *call, l *struct{ Auth endpoint.ACLLoginParams }) (any, error) {
 	if c.options.Token != "" {
 		return nil, errors.New("do not provide a token when logging in")
 	}

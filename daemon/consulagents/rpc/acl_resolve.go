@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/daemon/consulagents/rpc/codec"
 	"concord/wire"
@@ -43,7 +43,7 @@ func withACLs(do method) method {
 func (c *call) ownToken(secret string, expanded bool) (*catalog.Token, error) {
 	c.As(secret)
 	v, err := c.Read(&catalog.TokensQuery{Secret: catalog.Fingerprint(secret), Expanded: expanded})
-	if err != nil && httpapi.StatusOf(err) != http.StatusForbidden {
+	if err != nil && endpoint.StatusOf(err) != http.StatusForbidden {
 		return nil, err
 	}
 	if found, _ := v.([]*catalog.Token); len(found) > 0 {

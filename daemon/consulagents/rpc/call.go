@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/daemon/consulagents/redirect"
 	"concord/daemon/consulagents/rpc/codec"
 	"concord/internal/msgpack"
@@ -47,7 +47,7 @@ func (o *options) minIndex() uint64 {
 
 // call is a call under way.
 type call struct {
-	*httpapi.Call
+	*endpoint.Relayed
 	options options
 	server  *Server
 	peer    *peer
@@ -96,7 +96,7 @@ func (c *call) begin(st *stream, h *header) error {
 	if o.MinQueryIndex > 0 {
 		ctx, c.unwatch = st.s.cfg.Redirects.Watch(ctx, from)
 	}
-	c.Call = st.s.cfg.Relay.Begin(ctx, known(h.ServiceMethod), httpapi.Caller{Secret: o.Token, Agent: st.peer.node,
+	c.Relayed = st.s.cfg.Relay.Begin(ctx, known(h.ServiceMethod), endpoint.RemoteAgent{Secret: o.Token, Agent: st.peer.node,
 		Address: from.String(), Datacenter: o.Datacenter, Consistency: o.consistency(),
 		MinIndex: o.minIndex(), Wait: o.MaxQueryTime, MaxStale: o.MaxStaleDuration})
 	return nil
@@ -140,7 +140,7 @@ func (c *call) decode(to any) error {
 }
 
 func (c *call) end() {
-	if c.Call != nil {
+	if c.Relayed != nil {
 		c.End()
 	}
 	if c.unwatch != nil {
@@ -152,7 +152,7 @@ func (c *call) end() {
 }
 
 // config is that of this server's HTTP API.
-func (c *call) config() *httpapi.Config { return c.server.cfg.Relay.Config() }
+func (c *call) config() *endpoint.Config { return c.server.cfg.Relay.Config() }
 
 // params are those of a request to an endpoint: the call's filter, and pairs of names and values. Empty values are left
 // out.
@@ -170,8 +170,8 @@ func (c *call) params(pairs ...string) url.Values {
 }
 
 // Meta is about what the call has read.
-func (c *call) Meta() httpapi.Meta {
-	m := c.Call.Meta()
+func (c *call) Meta() endpoint.QueryMeta {
+	m := c.Relayed.Meta()
 	m.Index = max(m.Index, failedIndex+1)
 	return m
 }
@@ -202,7 +202,7 @@ func (c *call) found(field string, value any, err error) (any, error) {
 var done = struct{}{}
 
 // missing tells that an endpoint has found nothing. For Consul's agents that is an empty answer, and no error.
-func missing(err error) bool { return err != nil && httpapi.StatusOf(err) == http.StatusNotFound }
+func missing(err error) bool { return err != nil && endpoint.StatusOf(err) == http.StatusNotFound }
 
 // tryAgain lets an agent repeat a call at another server, even a write.
 const tryAgain = "rate limit exceeded, try again later or against a different server"
@@ -211,10 +211,10 @@ const tryAgain = "rate limit exceeded, try again later or against a different se
 func errorText(err error) string {
 	text := err.Error()
 	switch {
-	case httpapi.StatusOf(err) == http.StatusTooManyRequests && !strings.Contains(text, tryAgain):
+	case endpoint.StatusOf(err) == http.StatusTooManyRequests && !strings.Contains(text, tryAgain):
 		return text + ": " + tryAgain
 	case text == "": // that would look like success
-		return http.StatusText(httpapi.StatusOf(err))
+		return http.StatusText(endpoint.StatusOf(err))
 	}
 	return text
 }

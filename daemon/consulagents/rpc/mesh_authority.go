@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"concord/acl"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/ca"
 	"concord/catalog"
 	"concord/mesh/authority"
@@ -47,7 +47,7 @@ type Signer interface {
 type roots struct {
 	ActiveRootID, TrustDomain string
 	Roots                     []*catalog.Root
-	httpapi.Meta
+	endpoint.QueryMeta
 }
 
 func (c *call) roots() (*roots, error) {
@@ -55,7 +55,7 @@ func (c *call) roots() (*roots, error) {
 		return nil, errors.New("Connect must be enabled in order to use this endpoint")
 	}
 	list, err := readList[*catalog.Root](c, &catalog.RootsQuery{})
-	out := &roots{Roots: authority.Reported(list), Meta: c.Meta()}
+	out := &roots{Roots: authority.Reported(list), QueryMeta: c.Meta()}
 	for _, r := range list {
 		if r.Active {
 			out.ActiveRootID, out.TrustDomain = r.ID, authority.TrustDomain(r.ExternalTrustDomain)
@@ -157,7 +157,7 @@ func sign(c *call, r *signRequest) (any, error) {
 			cert = resp.Reply.Certificate
 		}
 	}
-	if errors.Is(err, authority.ErrRate) || err != nil && httpapi.StatusOf(err) == http.StatusTooManyRequests {
+	if errors.Is(err, authority.ErrRate) || err != nil && endpoint.StatusOf(err) == http.StatusTooManyRequests {
 		return nil, errRateLimited
 	}
 	if err != nil {

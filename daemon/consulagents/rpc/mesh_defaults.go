@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"concord/acl"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/daemon/consulagents/rpc/codec"
@@ -87,7 +87,7 @@ func resolveDefaults(c *call) (any, error) {
 // await waits for other defaults than the agent has. After an answer with a higher index, an agent registers the proxy
 // again, which may reset its checks to critical. Consul gave it failedIndex if there never was an entry, so it keeps
 // that index while there is none.
-func (r *defaultsRequest) await(c *call) (*defaults, httpapi.Meta, error) {
+func (r *defaultsRequest) await(c *call) (*defaults, endpoint.QueryMeta, error) {
 	has := c.options.MinQueryIndex
 	if has == failedIndex {
 		if _, err := r.resolve(c); err == nil && r.noEntries {

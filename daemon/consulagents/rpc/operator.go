@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/daemon/consulagents/rpc/codec"
 	"concord/gossip"
 )
@@ -32,7 +32,7 @@ func removePeer(c *call, p *struct{ ID, Address string }) (any, error) {
 }
 
 func writeAutopilot(c *call, w *struct {
-	Config httpapi.AutopilotConfiguration
+	Config endpoint.AutopilotConfiguration
 	CAS    bool
 }) (any, error) {
 	params := c.params()
@@ -141,7 +141,7 @@ func keyring(c *call, k *struct {
 	case k.RelayFactor > maxRelay:
 		return nil, fmt.Errorf("Relay factor must be in range: [0, %d]", maxRelay)
 	}
-	responses, err := c.Agent().Keyring(c.Context(), httpapi.KeyringRequest{LocalOnly: k.LocalOnly,
+	responses, err := c.Agent().Keyring(c.Context(), endpoint.KeyringRequest{LocalOnly: k.LocalOnly,
 		KeyRequest: gossip.KeyRequest{Op: op, Key: k.Key, Relay: int(k.RelayFactor)}})
 	return c.indexed("Responses", responses, err)
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/daemon/consulagents/rpc/codec"
 	"concord/wire"
@@ -74,7 +74,7 @@ func register(c *call, r *registration) (any, error) {
 		return nil, err
 	}
 	resp, err := c.Do(&wire.Request{Command: wire.AppendCommand(nil, cmd)})
-	if r.Service != nil && ofAgent(cmd) && (err == nil || httpapi.StatusOf(err) == http.StatusForbidden) {
+	if r.Service != nil && ofAgent(cmd) && (err == nil || endpoint.StatusOf(err) == http.StatusForbidden) {
 		c.server.noteRegistration(cmd, err)
 	}
 	switch {

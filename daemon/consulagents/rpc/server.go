@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/yamux"
 
 	"concord/api/admission"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/daemon/consulagents/redirect"
 	"concord/internal/loglimit"
 	"concord/transport"
@@ -50,7 +50,7 @@ type Certificates interface {
 
 // Config has what a server needs.
 type Config struct {
-	Relay *httpapi.Relay
+	Relay *endpoint.Relay
 	Certs Certificates
 	Log   hclog.Logger
 	// Budgets bound the memory of requests, and the calls of anti-entropy.

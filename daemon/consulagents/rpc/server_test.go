@@ -21,7 +21,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"concord/api/admission"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/ca"
 	"concord/daemon/consulagents/rpc"
 	"concord/daemon/consulagents/rpc/codec"
@@ -102,7 +102,7 @@ func TestSettingsForOwnClientsDoNotApply(t *testing.T) {
 func bare(t testing.TB, s *site, cfg rpc.Config) (*rpc.Server, *logText) {
 	log := &logText{}
 	cfg.Log = hclog.New(&hclog.LoggerOptions{Output: log})
-	cfg.Relay = httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, s.agent, cfg.Log)
+	cfg.Relay = endpoint.New(t.Context(), endpoint.Config{Datacenter: "dc1"}, s.agent, cfg.Log).Relay()
 	none, err := certs.Open(certs.Config{Datacenter: "dc1", Domain: "consul"})
 	require.NoError(t, err)
 	cfg.Certs, cfg.Budgets = none, cmp.Or(cfg.Budgets, admission.New(admission.Config{}).ConsulAgents)

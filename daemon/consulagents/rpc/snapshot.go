@@ -6,10 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/daemon/consulagents/rpc/codec"
 )
 
@@ -34,23 +33,17 @@ func (s *Server) serveSnapshot(p *peer) (err error) {
 	if args.Op >= uint(len(snapshotRoutes)) {
 		return codec.Encode(conn, header{Error: fmt.Sprintf("unrecognized snapshot op %d", args.Op)})
 	}
-	c := s.cfg.Relay.Begin(context.Background(), "snapshot", httpapi.Caller{Secret: args.Token, Agent: p.node,
+	c := s.cfg.Relay.Begin(context.Background(), "snapshot", endpoint.RemoteAgent{Secret: args.Token, Agent: p.node,
 		Address: p.conn.RemoteAddr().String(), Datacenter: args.Datacenter, Consistency: args.consistency()})
 	defer c.End()
 	defer func() {
-		if why := recover(); why == http.ErrAbortHandler {
-			err = errors.New("the snapshot was truncated") // the agent's client notices that by its checksums
-		} else if why != nil {
+		if why := recover(); why != nil {
 			s.log.Panicked(panicked, why, "method", "snapshot")
 			err = errors.New("the snapshot's handler panicked")
 		}
 	}()
 	out := &saved{to: conn, call: c}
-	var answer io.Writer = out
-	if args.Op == restoring {
-		answer = io.Discard // what could not be restored is in the log
-	}
-	failed := c.Transfer(snapshotRoutes[args.Op], io.MultiReader(bytes.NewReader(rest), conn), answer)
+	failed := c.Transfer(snapshotRoutes[args.Op], io.MultiReader(bytes.NewReader(rest), conn), out)
 	// The agent reads the reply only when it has sent everything. And with unread bytes, such as those that end TLS, to
 	// close would be to reset the connection, which cuts the archive.
 	_ = p.conn.SetReadDeadline(time.Now().Add(s.patience))
@@ -85,7 +78,7 @@ func readValue(r io.Reader, to any) (rest []byte, err error) {
 // saved sends the reply before the first bytes of an archive.
 type saved struct {
 	to    io.Writer
-	call  *httpapi.Call
+	call  *endpoint.Relayed
 	begun bool
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/api/admission"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/wire"
@@ -57,7 +57,7 @@ func (c *churning) follow(t *testing.T, patience time.Duration) func(service str
 	}()
 	time.Sleep(time.Minute + changeEvery/2)
 	c.began = time.Now()
-	s := New(c, httpapi.NewRelay(httpapi.Config{Datacenter: "dc1"}, nil, log), budgets, nil, log)
+	s := New(c, endpoint.New(t.Context(), endpoint.Config{Datacenter: "dc1"}, nil, log).Relay(), budgets, nil, log)
 	t.Cleanup(s.Close)
 	return func(service string) *feed {
 		f := s.feeds.join(asker{}, subject{service: service}, wire.Origin{})

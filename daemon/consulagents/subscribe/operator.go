@@ -3,11 +3,11 @@ package subscribe
 import (
 	"net/url"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 )
 
 // transferLeader makes another server the leader: the one with the ID in the request, or any.
-func transferLeader(c *httpapi.Call, r fields) (fields, error) {
+func transferLeader(c *endpoint.Relayed, r fields) (fields, error) {
 	const success = 1
 	_, err := c.Endpoint("POST /v1/operator/raft/transfer-leader", "", url.Values{"id": {r.Text(1)}}, nil)
 	return fields{}.WithUint(success, 1), err

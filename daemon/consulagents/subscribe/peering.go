@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/wire"
 )
@@ -26,7 +26,7 @@ const (
 )
 
 // relayed answers a call with one message. What HTTP has in parameters and headers is in the metadata.
-func relayed(answer func(*httpapi.Call, fields) (fields, error)) func(*Server, *call, fields) error {
+func relayed(answer func(*endpoint.Relayed, fields) (fields, error)) func(*Server, *call, fields) error {
 	return func(s *Server, c *call, request fields) error {
 		by, err := callerOf(c.Context())
 		if err != nil {
@@ -50,7 +50,7 @@ func relayed(answer func(*httpapi.Call, fields) (fields, error)) func(*Server, *
 	}
 }
 
-func callerOf(ctx context.Context) (by httpapi.Caller, err error) {
+func callerOf(ctx context.Context) (by endpoint.RemoteAgent, err error) {
 	value := func(name string) string { return strings.Join(metadata.ValueFromIncomingContext(ctx, name), "") }
 	by.Secret = value("x-consul-token")
 	if value("require-consistent") == "true" {
@@ -64,8 +64,8 @@ func callerOf(ctx context.Context) (by httpapi.Caller, err error) {
 	return by, err
 }
 
-// endpoint reads the answer of an endpoint as its clients do. These calls are rare, so JSON is fast enough.
-func endpoint[T any](c *httpapi.Call, partition, route, arg string, body any) (answer T, err error) {
+// invoke reads the answer of an endpoint as its clients do. These calls are rare, so JSON is fast enough.
+func invoke[T any](c *endpoint.Relayed, partition, route, arg string, body any) (answer T, err error) {
 	if err := onlyDefault(partition); err != nil {
 		return answer, err
 	}
@@ -82,7 +82,7 @@ func endpoint[T any](c *httpapi.Call, partition, route, arg string, body any) (a
 
 // trustBundles answers with the index, which agents of 1.14 look for here, and with what the query finds. It does so
 // without peering, too: proxies ask in any case, and twice a second after an error.
-func trustBundles(c *httpapi.Call, q *catalog.TrustQuery, tenants ...string) (fields, error) {
+func trustBundles(c *endpoint.Relayed, q *catalog.TrustQuery, tenants ...string) (fields, error) {
 	if err := onlyDefault(tenants...); err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ func trustBundles(c *httpapi.Call, q *catalog.TrustQuery, tenants ...string) (fi
 }
 
 // listTrustBundles tells a proxy which clusters may call its service. A mesh gateway hears of all.
-func listTrustBundles(c *httpapi.Call, r fields) (fields, error) {
+func listTrustBundles(c *endpoint.Relayed, r fields) (fields, error) {
 	q := &catalog.TrustQuery{Service: r.Text(1)}
 	if r.Text(4) == catalog.KindMeshGateway {
 		q.Service = ""
@@ -108,7 +108,7 @@ func listTrustBundles(c *httpapi.Call, r fields) (fields, error) {
 	return trustBundles(c, q, r.Text(2), r.Text(3))
 }
 
-func readTrustBundle(c *httpapi.Call, r fields) (fields, error) {
+func readTrustBundle(c *endpoint.Relayed, r fields) (fields, error) {
 	if r.Text(1) == "" {
 		return nil, status.Error(codes.InvalidArgument, "missing peer name")
 	}
@@ -138,44 +138,44 @@ func (p *peering) encode() fields {
 			WithTime(3, s.LastHeartbeat).WithTime(4, s.LastReceive).WithTime(5, s.LastSend))
 }
 
-func listPeerings(c *httpapi.Call, r fields) (f fields, _ error) {
-	list, err := endpoint[[]peering](c, r.Text(1), "GET /v1/peerings", "", nil)
+func listPeerings(c *endpoint.Relayed, r fields) (f fields, _ error) {
+	list, err := invoke[[]peering](c, r.Text(1), "GET /v1/peerings", "", nil)
 	for i := range list {
 		f = f.With(1, list[i].encode())
 	}
 	return f.WithUint(2, c.Meta().Index), err
 }
 
-func readPeering(c *httpapi.Call, r fields) (fields, error) {
-	p, err := endpoint[peering](c, r.Text(2), "GET /v1/peering/{peer}", r.Text(1), nil)
-	if err != nil && httpapi.StatusOf(err) == http.StatusNotFound {
+func readPeering(c *endpoint.Relayed, r fields) (fields, error) {
+	p, err := invoke[peering](c, r.Text(2), "GET /v1/peering/{peer}", r.Text(1), nil)
+	if err != nil && endpoint.StatusOf(err) == http.StatusNotFound {
 		return nil, nil
 	}
 	return fields{}.With(1, p.encode()), err
 }
 
-func deletePeering(c *httpapi.Call, r fields) (fields, error) {
-	_, err := endpoint[any](c, r.Text(2), "DELETE /v1/peering/{peer}", r.Text(1), nil)
+func deletePeering(c *endpoint.Relayed, r fields) (fields, error) {
+	_, err := invoke[any](c, r.Text(2), "DELETE /v1/peering/{peer}", r.Text(1), nil)
 	return nil, err
 }
 
-func generateToken(c *httpapi.Call, r fields) (fields, error) {
+func generateToken(c *endpoint.Relayed, r fields) (fields, error) {
 	var addresses []string
 	for _, a := range r.List(6) {
 		addresses = append(addresses, string(a))
 	}
-	token, err := endpoint[struct{ PeeringToken string }](c, r.Text(2), "POST /v1/peering/token", "",
+	token, err := invoke[struct{ PeeringToken string }](c, r.Text(2), "POST /v1/peering/token", "",
 		map[string]any{"PeerName": r.Text(1), "Meta": r.TextMap(5), "ServerExternalAddresses": addresses})
 	return fields{}.WithText(1, token.PeeringToken), err
 }
 
-func establish(c *httpapi.Call, r fields) (fields, error) {
-	_, err := endpoint[any](c, r.Text(3), "POST /v1/peering/establish", "",
+func establish(c *endpoint.Relayed, r fields) (fields, error) {
+	_, err := invoke[any](c, r.Text(3), "POST /v1/peering/establish", "",
 		map[string]any{"PeerName": r.Text(1), "PeeringToken": r.Text(2), "Meta": r.TextMap(4)})
 	return nil, err
 }
 
-func listExported(c *httpapi.Call, r fields) (f fields, _ error) {
+func listExported(c *endpoint.Relayed, r fields) (f fields, _ error) {
 	if err := onlyDefault(r.Text(1)); err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"concord/api/admission"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/daemon/consulagents/pb"
 	"concord/daemon/consulagents/redirect"
@@ -59,7 +59,7 @@ type Agent interface {
 
 // Server answers gRPC on the connections that it is given.
 type Server struct {
-	relay    *httpapi.Relay
+	relay    *endpoint.Relay
 	agent    Agent
 	log      *loglimit.Log
 	grpc     *grpc.Server
@@ -74,7 +74,7 @@ type Server struct {
 }
 
 // New returns a server that works until Close.
-func New(agent Agent, relay *httpapi.Relay, budgets *admission.ConsulAgents, redirects *redirect.Table,
+func New(agent Agent, relay *endpoint.Relay, budgets *admission.ConsulAgents, redirects *redirect.Table,
 	log hclog.Logger) *Server {
 	s := &Server{relay: relay, agent: agent, log: loglimit.New(log), stall: stallTime, budgets: budgets,
 		listener: listener{conns: make(chan net.Conn), closed: make(chan struct{})}, redirects: redirects}

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"concord/api/admission"
-	httpapi "concord/api/http"
+	"concord/api/endpoint"
 	"concord/catalog"
 	"concord/config"
 	"concord/daemon"
@@ -67,7 +67,7 @@ func start(t *testing.T) *cluster {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, a.Close()) })
 	c := &cluster{Agent: a, t: t, http: "http://" + rt.Agent.HTTPAddrs[0]}
-	relay := httpapi.NewRelay(httpapi.Config{Datacenter: "dc1", ACLs: true, Peering: true}, a, log)
+	relay := endpoint.New(t.Context(), endpoint.Config{Datacenter: "dc1", ACLs: true, Peering: true}, a, log).Relay()
 	c.streams = subscribe.New(c, relay, admission.New(admission.Config{}).ConsulAgents, nil, log)
 	t.Cleanup(c.streams.Close)
 	testcluster.Eventually(t, "the first token", func() string { return c.try("GET", "/v1/acl/tokens", "") })

@@ -1,0 +1,38 @@
+package endpoint
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"concord/catalog/level"
+	"concord/wire"
+)
+
+// Releases that share a data format differ only in their versions, and leave nothing to finish.
+func TestTheStatusOfAnUpgradeWithinAFormat(t *testing.T) {
+	t.Parallel()
+	for ofB, shown := range map[string]string{"concord.5": "concord.5", "concord.6": "concord.6", "": "concord.5"} {
+		u := Upgrade{FromLeader: true, Servers: []AgentRelease{{ID: "a", Release: "concord.5", Version: "1.22.0+concord.5"},
+			{ID: "b", Release: ofB, Version: ofB}}}
+		u.addLevels(&wire.Upgrade{Level: level.Concord5, Newest: level.Concord5,
+			Servers: []wire.ServerLevel{{ID: "a", Level: level.Concord5}, {ID: "b", Level: level.Concord5}}})
+		require.Equal(t, []string{PhaseFinished, "concord.5", "", shown},
+			[]string{u.Phase, u.Format, u.RollbackTo, u.Servers[1].Release}, ofB)
+	}
+}
+
+func TestMembersInTheStatusOfAnUpgrade(t *testing.T) {
+	t.Parallel()
+	member := func(id, role, build, agent string, status int) Member {
+		return Member{Name: id, Status: status,
+			Tags: map[string]string{"id": id, "role": role, "build": build, "agent": agent}}
+	}
+	u := Upgrade{Servers: []AgentRelease{{ID: "voter"}}}
+	u.addMembers([]Member{member("voter", "consul", "1.22.0+concord.3:abc", "", MemberFailed),
+		member("new", "consul", "1.22.0+concord.2:", "", MemberAlive), member("removed", "consul", "", "", MemberFailed),
+		member("theirs", "node", "1.8.7:abc", "consul", MemberAlive), member("gone", "node", "", "", MemberLeft)})
+	require.Equal(t, Upgrade{Servers: []AgentRelease{{"voter", "voter", "failed", "concord.3", "1.22.0+concord.3"}},
+		NotAdded: []AgentRelease{{"new", "new", "alive", "concord.2", "1.22.0+concord.2"}},
+		Clients:  []AgentRelease{{"theirs", "theirs", "alive", "Consul", "1.8.7"}}}, u)
+}
