@@ -54,3 +54,10 @@ func TestFewWritesChangeNothing(t *testing.T) {
 		/v1/acl/templated-policy/preview/{name} /v1/internal/acl/authorize /v1/internal/ui/proofread
 		/v1/discovery-chain/{service}`), without)
 }
+
+func TestAnInvalidNameKeepsABareStatus(t *testing.T) {
+	t.Parallel()
+	result, err := invoke(t, "GET", "/v1/internal/ui/node/caf\xe9", (*request).noSuchKey)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusNotFound, result.Status)
+}

@@ -76,7 +76,8 @@ func isEmpty(body any) bool {
 	case reflect.Slice, reflect.Map:
 		return v.Len() == 0
 	case reflect.Struct:
-		return v.IsZero() && v.NumField() > 0
+		_, raw := body.(Raw) // its handler has chosen the status
+		return v.IsZero() && v.NumField() > 0 && !raw
 	}
 	return false
 }

@@ -68,7 +68,7 @@ func (n *Next) apply(a *applier) Result {
 		return nil, q.sessionWrite(&catalog.Next{Name: "x"})
 	}
 	if s.Name == "query" {
-		return q.valueOf(q.query(&catalog.NextQuery{}))
+		return q.call.Read(&catalog.NextQuery{})
 	}
 	if s.Name == "field" {
 		s.Next = "x"
