@@ -181,6 +181,9 @@ func purgeHistory(q *request) (any, error) {
 	if !q.has("prefix") && !q.has("name") {
 		return nil, BadRequest("Say which values to purge, with ?name= or ?prefix=")
 	}
+	if q.has("dry-run") { // its neighbours have one, and a purge cannot be undone
+		return nil, BadRequest("A purge has no dry run: the same request with GET lists the records")
+	}
 	names, err := q.names()
 	if err != nil {
 		return nil, err

@@ -119,3 +119,10 @@ func TestHistoryShowsNoBlockedValue(t *testing.T) {
 	require.Equal(t, 2, strings.Count(body, "shown"))
 	require.Equal(t, 3, strings.Count(list(), "hidden"), "other readers share the records")
 }
+
+func TestPurgeIsNotTakenForADryRun(t *testing.T) {
+	t.Parallel()
+	w := serve(t, undoingServers(catalog.Undone{}, new(0)), "DELETE", "/v1/history?prefix=a&dry-run", "")
+	require.Equal(t, 400, w.Code)
+	require.Contains(t, w.Body.String(), "no dry run")
+}
