@@ -32,6 +32,8 @@ const (
 	shortLease = time.Second
 	// hangupPoll is how often a client is looked at while its body is left unread.
 	hangupPoll = 750 * time.Millisecond
+	// pollSpacing is the mean time between two such looks in a long queue, so that they cost a flood no throughput.
+	pollSpacing = 5 * time.Millisecond
 	// negligibleWait is not taken off the timeouts, which saves most requests an allocation.
 	negligibleWait = 100 * time.Millisecond
 	// lastAttempt is the least time that a write gets once it is sent.
@@ -196,5 +198,5 @@ func (w *writer) check() (again time.Duration, _ error) {
 	if waited := w.clock.elapsed(); waited >= hangupPoll && w.client.Gone(waited) {
 		return 0, context.Canceled
 	}
-	return min(again, hangupPoll), nil
+	return min(again, max(hangupPoll, time.Duration(w.budget.Waiting())*pollSpacing)), nil
 }
