@@ -71,15 +71,11 @@ func (b *writeBudget) planTick() {
 	})
 }
 
-func (x *pendingWrite) patience() time.Duration {
-	h := x.of.h
-	return x.of.outcomes.Patience(h.w.Now(), x.arrived, h.started.RequestTimeout, h.started.HoldTimeout)
-}
-
 var queueTimeout = &wire.Response{Code: wire.Busy, Err: "it timed out in the queue of its agent"}
 
 func (x *pendingWrite) checkTimeout() {
-	switch left := x.patience(); {
+	h := x.of.h
+	switch left := x.of.outcomes.Patience(h.w.Now(), x.arrived, h.started.RequestTimeout, h.started.HoldTimeout); {
 	case x.granted:
 	case left > 0:
 		x.of.after(left, x.checkTimeout)
@@ -89,7 +85,8 @@ func (x *pendingWrite) checkTimeout() {
 }
 
 func (x *pendingWrite) send() {
-	if x.granted = true; x.patience() <= 0 {
+	h := x.of.h
+	if x.granted = true; !x.of.outcomes.MaySend(h.w.Now(), x.arrived, h.started.RequestTimeout, h.started.HoldTimeout) {
 		x.finish(queueTimeout)
 		return
 	}

@@ -174,10 +174,11 @@ func (w *writer) acquire(ctx context.Context, b *blocking.Budget, c *budget.Clai
 	if err := w.limits.queue(ctx, b, c, n, w.check); err != nil {
 		return err
 	}
-	if w.patience() <= 0 {
+	l, outcomes := w.limits, w.budget.outcomes.load()
+	if !outcomes.MaySend(l.now(), arrived, time.Duration(l.requestTimeout.Load()), l.holdTimeout) {
 		return errOverloaded
 	}
-	w.clock.healthy = w.budget.outcomes.load().HoldFrom(arrived) - arrived
+	w.clock.healthy = outcomes.HoldFrom(arrived) - arrived
 	return nil
 }
 

@@ -52,8 +52,7 @@ func served(code wire.Code) bool {
 // HoldFrom returns from when rpc_hold_timeout counts for a request that has queued.
 func (o Outcomes) HoldFrom(arrived time.Duration) time.Duration { return max(arrived, o.succeeded) }
 
-// Patience returns how long a queued write waits before it asks again. If that is not positive, the write is refused,
-// even if its turn has just come.
+// Patience returns how long a queued write waits before it asks again. If that is not positive, the write is refused.
 func (o Outcomes) Patience(now, arrived, requestTimeout, holdTimeout time.Duration) time.Duration {
 	from := o.HoldFrom(arrived)
 	left := from + max(holdTimeout, minHold) - now
@@ -61,4 +60,13 @@ func (o Outcomes) Patience(now, arrived, requestTimeout, holdTimeout time.Durati
 		left = max(left, failurePoll)
 	}
 	return min(left, arrived+requestTimeout-now)
+}
+
+// MaySend reports whether a queued write is sent when its turn comes. In the last moment of an outage it is not,
+// because a certain refusal is better than a late attempt whose outcome is unknown.
+func (o Outcomes) MaySend(now, arrived, requestTimeout, holdTimeout time.Duration) bool {
+	if o.failed > o.HoldFrom(arrived) {
+		now += failurePoll
+	}
+	return o.Patience(now, arrived, requestTimeout, holdTimeout) > 0
 }

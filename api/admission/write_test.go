@@ -91,6 +91,16 @@ func TestEachWriteOfAnOutageFailsAtItsOwnHoldTimeout(t *testing.T) {
 	})
 }
 
+func TestAWriteIsNotSentIntoAnOutageAtItsLastMoment(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		silent := respondAfter(minHold, wire.Unknown)
+		a.crowd(8, func() { a.put("", newClient(0), large, silent) })
+		time.Sleep(100 * time.Millisecond)
+		assert.Equal(t, wire.Busy, a.put("", newClient(0), large, silent).Code)
+	})
+}
+
 func TestAHealthyQueueUsesUpOnlyTheRequestTimeout(t *testing.T) {
 	t.Parallel()
 	withAgent(t, func(t *testing.T, a *agent) {
