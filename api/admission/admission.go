@@ -37,6 +37,8 @@ type Limits struct {
 	smallWrites, largeWrites [destinations]writeBudget
 	reads                    readBudget
 	responses                responses
+	reserved                 atomic.Int64 // the part of Bodies that uploads have not allocated yet
+	muchReserved             int64        // see body.Stalled
 
 	origin         time.Time
 	requestTimeout atomic.Int64
@@ -65,6 +67,7 @@ func New(cfg Config) *Limits {
 	for to := range destinations {
 		l.smallWrites[to].Budget, l.largeWrites[to].Budget = of(WriteLimit), of(WriteLimit)
 	}
+	l.muchReserved = int64(l.Bodies.Limit() / 8)
 	l.closed, l.close = context.WithCancel(context.Background())
 	l.Reload(cfg)
 	return l

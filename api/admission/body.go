@@ -3,6 +3,8 @@ package admission
 import (
 	"context"
 	"io"
+	"math/bits"
+	"strconv"
 	"sync"
 	"time"
 
@@ -15,6 +17,8 @@ const (
 	bodyMemory, minBodies = 64 << 20, 32
 	// uploadLease is how long a body keeps its write's slot while it is read.
 	uploadLease = 25 * time.Millisecond
+	// reservePoll is how often the lag of a body of unknown length is looked at.
+	reservePoll = 200 * time.Millisecond
 	// A body may be evicted if its upload lags by more than maxUploadLag, or another datacenter has not responded to its
 	// write within maxRemoteWait.
 	maxUploadLag, maxRemoteWait = time.Second, 2 * time.Second
@@ -31,8 +35,10 @@ func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Desti
 		return nil
 	}
 	w := writer{limits: l, budget: &l.largeWrites[to], client: from.Client, unread: true, clock: r.clock, delayed: r.delayed}
-	s, b := newSlot(w.budget.Budget, &from, uploadLease), &body{limits: l, client: from.Client, source: source}
+	s, b := newSlot(w.budget.Budget, &from, uploadLease), &body{limits: l, client: from.Client}
+	// All uploads come in at this agent, so the first shares go by size. A crowd of large ones then delays no small one.
 	b.Caller, b.Holder = from.Name(), b
+	b.Caller[0] = strconv.Itoa(bits.Len(uint(size)))
 	r.slot.release()
 	r.slot, r.body = s, b
 	err := w.acquire(ctx, s.of, &s.Claim, WriteCost+size)
@@ -44,7 +50,9 @@ func (l *Limits) ReadBody(ctx context.Context, r *Request, from Caller, to Desti
 		return refusal(err)
 	}
 	waited := w.clock.elapsed()
-	if size = read(b); !l.Bodies.Renew(&b.Claim, size, 0) {
+	u := &upload{ctx: ctx, of: l.Bodies, body: b, source: source, received: LargeBody, limit: size, charged: size}
+	size = read(u)
+	if u.end(); !l.Bodies.Renew(&b.Claim, size, 0) {
 		return refusal(errOverloaded)
 	}
 	s.of.Renew(&s.Claim, WriteCost+size, shortLease)
@@ -58,28 +66,16 @@ type body struct {
 	budget.Claim
 	limits *Limits
 	client Client
-	source io.Reader
-	lag    time.Duration
 
 	mu       sync.Mutex
 	deadline time.Time // of the present wait for the client or another datacenter; zero: there is none
-	abandon  func()    // ends the wait for the datacenter
+	abandon  func()    // ends the wait for the datacenter, or for more memory
 }
 
 func (b *body) await(deadline time.Time, abandon func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.deadline, b.abandon = deadline, abandon
-}
-
-func (b *body) Read(p []byte) (int, error) {
-	begun := time.Now()
-	b.await(begun.Add(maxUploadLag-b.lag), nil)
-	defer b.await(time.Time{}, nil)
-	// A read of chunks may not return until it is full, and its progress would be unseen for too long.
-	n, err := b.source.Read(p[:min(len(p), minRate)])
-	b.lag = AddLag(b.lag, time.Since(begun), n)
-	return n, err
 }
 
 // sendRemote sends the body's write to another datacenter.
@@ -96,7 +92,15 @@ func (b *body) sendRemote(ctx context.Context, servers Servers, req *wire.Reques
 	return resp
 }
 
+// Stalled spares all bodies while much of the memory is only reserved, because that is soon used or freed.
 func (b *body) Stalled() time.Duration {
+	if b.limits.reserved.Load() > b.limits.muchReserved {
+		return 0
+	}
+	return b.overdue()
+}
+
+func (b *body) overdue() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.deadline.IsZero() {

@@ -2,6 +2,8 @@ package admission
 
 import (
 	"context"
+	"io"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -49,6 +51,48 @@ func TestUploadsAreEndedOnlyAsALastResort(t *testing.T) {
 			a.crowd(300, func() { assert.Equal(t, wire.OK, a.put("", newClient(0), large, healthy).Code, name) })
 		})
 	}
+}
+
+// upload reads a body of at most limit bytes in pieces, as a growing buffer does, and tells whether all came.
+func (a *agent) upload(address string, c *fakeClient, limit, pieces int) bool {
+	var r Request
+	defer r.Release()
+	var err error
+	refusal := a.ReadBody(context.Background(), &r, Caller{Address: address, Client: c}, ToAgent, limit, c, func(body io.Reader) int {
+		for i := 0; i < pieces && err == nil; i++ {
+			_, err = body.Read(zeros[:LargeBody])
+		}
+		return (1 + pieces) * LargeBody
+	})
+	return refusal == nil && err == nil
+}
+
+func TestSlowChunkedUploadsAreChargedWhatTheyHold(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		a.crowd(500, func() { assert.True(t, a.upload("", newClient(time.Second), value, 4)) })
+		a.Wait()
+		var whole atomic.Int64
+		a.crowd(500, func() {
+			if a.upload("", newClient(time.Second), value, 30) {
+				whole.Add(1)
+			}
+			assert.LessOrEqual(t, a.Bodies.Used(), bodyMemory+value)
+		})
+		a.Wait()
+		assert.Positive(t, whole.Load(), "more than fit do not wait for each other")
+	})
+}
+
+func TestSlowUploadsOfManyHostsHoldUpNoSmallerOne(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(t *testing.T, a *agent) {
+		for i := range 600 {
+			a.Go(func() { a.put(strconv.Itoa(i/2), newClient(time.Minute), large, healthy) })
+		}
+		time.Sleep(3 * time.Second)
+		assert.Less(t, timed(func() { assert.True(t, a.upload("other", newClient(0), 100_000, 5)) }), 100*time.Millisecond)
+	})
 }
 
 func TestWritesForADeadPrimaryTakeNoLocalSlot(t *testing.T) {

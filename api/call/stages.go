@@ -29,7 +29,8 @@ import (
 //
 // All three share one deadline: limits.rpc_client_timeout (60 s by default) from Arrive, without the time of the
 // upload. While there is no leader, or all writes ahead of it fail, it waits only for performance.rpc_hold_timeout
-// (7 s). A write that times out in the first two places gets 429, and was not applied.
+// (7 s). A write that times out in the first two places gets 429, and was not applied. Before all that, a new
+// HTTP connection may wait 2 s at the limit of its address. A slow upload may be cut off if others need its memory.
 //
 // A read can wait in AdmitRead for a processor (up to an hour), at stage 3 for memory (15 s), and in Agent.Do or the
 // cache for the servers, as a write does. A blocking query also waits there for a change (Options.Wait).
