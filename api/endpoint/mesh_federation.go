@@ -65,7 +65,8 @@ func readFederationState(q *request) (any, error) {
 		return nil, err
 	}
 	if !exists {
-		return q.onlyStatus(http.StatusNotFound)
+		q.result.Status = http.StatusNotFound
+		return nil, nil
 	}
 	meta := queryMetaOf(&q.call.Meta)
 	return &federationAnswer{State: list[0], Index: list[0].ModifyIndex, LastContact: meta.LastContact,

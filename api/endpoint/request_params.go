@@ -49,7 +49,7 @@ var parameters = map[string]parameter{
 	"authors":              {"flag", "adds the descriptions of the tokens, with `acl:read`", 0},
 	"deletions":            {"flag", "only deletions; of keys, only writes that did nothing else to keys", 0},
 	"destination":          {"text", "the destination service", 0},
-	"dry-run":              {"flag", "only report what would change, as `DryRun` in the body does", 0},
+	"dry-run":              {"flag", "only report what would change, as `DryRun` in the body does; a purge refuses it", 0},
 	"enable":               {"true or false", "enable or disable maintenance mode", 0},
 	"expanded":             {"flag", "include the token's policies and roles", 0},
 	"filter":               {"expression", "only results that match the expression", 0},

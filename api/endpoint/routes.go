@@ -30,7 +30,7 @@ var table = []row{
 		is(Blocking, Log),
 		"Lists recorded changes, oldest first: the last ones, or the first after `from` or `index`. A record needs the " +
 			"permission to read its subject, and its origin `operator:read`", nothing, []*catalog.HistoryRecord{}},
-	{"DELETE /v1/history?kind&name&prefix", purgeHistory, writes(acl.Operator), changes("history"),
+	{"DELETE /v1/history?kind&name&prefix&dry-run", purgeHistory, writes(acl.Operator), changes("history"),
 		"Purges old values from the history, by default those of keys", nothing, catalog.Purged{}},
 	{"GET /v1/history/status", readHistoryStatus, reads(acl.Operator), ordinary,
 		"Reads the settings of the history, its size, and how far back it reaches", nothing, catalog.HistoryStatus{}},
