@@ -174,8 +174,7 @@ var rules = []rule{
 	{"server-unhealthy", Warning, "Autopilot reports a running server as stuck, behind, or cut off from another one.",
 		first(unhealthyServers), nil,
 		"Stop no other server while the failure tolerance is 0. If it is cut off, open the server port (TCP, 8300) " +
-			"between the two in both directions. If its disk is full, remove other programs' files or enlarge it. " +
-			"Otherwise, unless it catches up, repair its disk and restart it."},
+			"between the two in both directions. Otherwise, unless it catches up, repair its disk and restart it."},
 	{"service-unknown", Warning, "No visible instance of a service is healthy, and the token may not read all nodes.",
 		servicesThatAre(health.Unknown), nil,
 		"Pass a token with node:read for all nodes in -token, to see whether it has healthy instances elsewhere."},
