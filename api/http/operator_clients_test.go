@@ -33,6 +33,6 @@ func TestClientsByAddress(t *testing.T) {
 		got = append(got, row.Agent, row.Address, row.Share)
 	}
 	require.Equal(t, []any{"b", "127.0.0.1", 0.5, "*", "10.0.0.1", 0.4, "a", "127.0.0.1", 0.1}, got)
-	require.Equal(t, []endpoint.NoCounts{{"c", "it is old"}}, report.Missing)
+	require.Equal(t, []endpoint.NoCounts{{Server: "c", Error: "it is old"}}, report.Missing)
 	require.Equal(t, 400, serve(t, f, "GET", "/v1/operator/clients?by=color", "").Code)
 }

@@ -23,7 +23,7 @@ func TestFreshness(t *testing.T) {
 	for header, want := range map[string]call.Freshness{
 		"":                                {},
 		"must-revalidate":                 {},
-		"max-age=5, Stale-If-Error=7":     {5 * time.Second, 7 * time.Second},
+		"max-age=5, Stale-If-Error=7":     {MaxAge: 5 * time.Second, StaleIfError: 7 * time.Second},
 		"no-cache,max-age=0,private=a,b=": {},
 	} {
 		f, err := parseFreshness(http.Header{"Cache-Control": {header}})

@@ -89,7 +89,7 @@ func TestMetricsProxy(t *testing.T) {
 		{endpoint.MetricsProxy{BaseURL: metrics.URL}, "/any", 403, "ACL not found", catalog.ErrNoToken},
 		{endpoint.MetricsProxy{}, "/api/v1/query", 404, "Metrics proxy is not enabled", nil},
 		{endpoint.MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"},
-			Headers: []endpoint.Header{{"X-Team", "red"}}},
+			Headers: []endpoint.Header{{Name: "X-Team", Value: "red"}}},
 			"/api/v1/query?query=up", 200, "/prom/api/v1/query?query=up red", nil},
 		{endpoint.MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"}}, "/api/v1/query/x", 403, "", nil},
 		{endpoint.MetricsProxy{BaseURL: metrics.URL + "/prom", Paths: []string{"/prom/api/v1/query"}},
