@@ -48,7 +48,8 @@ func TestOthersOvertakeAFlood(t *testing.T) {
 	} {
 		s := flooded(flood, 100)
 		s.Add(other)
-		require.True(t, s.Done(flood, time.Second) == other || s.Done(flood, time.Second) == other, name)
+		next := []*node.ReadTask{s.Done(flood, time.Second), s.Done(flood, time.Second)}
+		require.True(t, next[0] == other || next[1] == other, name)
 	}
 }
 

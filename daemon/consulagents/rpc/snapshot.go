@@ -18,8 +18,6 @@ import (
 // snapshotRoutes are the endpoints by the number of the operation.
 var snapshotRoutes = []string{"GET /v1/snapshot", "PUT /v1/snapshot"}
 
-const restoring = 1
-
 func (s *Server) serveSnapshot(p *peer) (err error) {
 	conn := &watched{p.conn, silence, silence} // the agent's client sets the pace
 	var args struct {
