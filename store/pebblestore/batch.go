@@ -80,7 +80,7 @@ func (b *batch) Delete(key []byte) error {
 	}
 	b.spill.forget(key)
 	b.writes.put(key, nil, true)
-	b.churn.all += leastBlob
+	b.churn.all, b.churn.deleted = b.churn.all+leastBlob, b.churn.deleted+leastBlob
 	return nil
 }
 

@@ -51,6 +51,8 @@ type reclaimer struct {
 
 	// flushedDead is how much of the dead ranges dropWholeTables has flushed. Only the look under way uses it.
 	flushedDead uint64
+	// flushedLater is the same for flushLaterDeletions.
+	flushedLater int64
 
 	// deadShare is the share of dead bytes that blob files may have while the disk is short of space; nil: the usual one.
 	deadShare atomic.Pointer[float64]
@@ -88,6 +90,13 @@ func (s *Store) look() {
 	r := &s.reclaimer
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.busy && r.short { // the timer stays set meanwhile, so this runs alone
+		r.mu.Unlock()
+		s.flushLaterDeletions()
+		r.mu.Lock()
+	} else {
+		r.flushedLater = 0
+	}
 	if r.timer = nil; r.busy {
 		s.lookSoon()
 		return
@@ -97,6 +106,31 @@ func (s *Store) look() {
 	s.reclaim()
 	r.mu.Lock()
 	r.busy = false
+}
+
+// flushLaterDeletions helps a look that waits for a compaction which keeps finding the disk full. That compaction gets
+// smaller only by the deletions that are in files. Each flush deepens level 0, so they must be worth it.
+func (s *Store) flushLaterDeletions() {
+	if s.enter() != nil {
+		return
+	}
+	defer s.leave()
+	_ = s.await(func() error {
+		r := &s.reclaimer
+		_, size := s.deadRanges()
+		step := max(int64(s.diskUsage()/16), minReclaim)
+		r.mu.Lock()
+		dead := int64(size) + r.churn.deleted
+		due := dead >= r.flushedLater+step
+		if due {
+			r.flushedLater = dead
+		}
+		r.mu.Unlock()
+		if !due {
+			return nil
+		}
+		return s.db.Flush()
+	})
 }
 
 // reclaim sweeps, or compacts the deleted ranges, if that is worth it. A failure has reached the store by other ways.

@@ -26,9 +26,10 @@ const (
 // churn estimates the dead bytes that commits have left, without a search for them. It relies on callers that read a
 // large value through the batch which replaces it.
 type churn struct {
-	large int64    // bytes of the large values that were read
-	keys  keyRange // includes their keys, and hi too
-	all   int64    // bytes of all that was read or written, and a guess for each deletion
+	large   int64    // bytes of the large values that were read
+	keys    keyRange // includes their keys, and hi too
+	all     int64    // bytes of all that was read or written, and a guess for each deletion
+	deleted int64    // those guesses alone, which are rather too high
 }
 
 // everyKey includes the keys of all callers.
@@ -47,7 +48,7 @@ func (c *churn) add(more churn) {
 	} else if more.large > 0 {
 		c.keys = c.keys.with(more.keys)
 	}
-	c.large, c.all = c.large+more.large, c.all+more.all
+	c.large, c.all, c.deleted = c.large+more.large, c.all+more.all, c.deleted+more.deleted
 }
 
 // churned notes a commit.
@@ -114,7 +115,7 @@ func (s *Store) dueSweep(dead []keyRange, deleted int64) (keys keyRange, due boo
 	case !r.short && c.large >= max((tables+blobs)/8, minReclaim):
 		r.churn.large = 0
 		return c.keys, true
-	case r.short && c.all+deleted >= min(max(tables/64, minSweep), maxSweep) && s.fits(m, deleted):
+	case r.short && c.all+deleted >= min(max(tables/64, minSweep), maxSweep) && s.fits(m, deleted+c.deleted):
 		r.deleted = slices.DeleteFunc(r.deleted, func(d keyRange) bool { return slices.ContainsFunc(dead, d.equals) })
 		if r.churn = (churn{}); r.room >= rewriteRoom {
 			r.deadShare.Store(new(minReclaim / float64(blobs+1)))

@@ -107,3 +107,39 @@ func TestADeletedRangeIsCompactedOnlyIfThatFits(t *testing.T) {
 		require.Less(t, megabytesAtRest(s), 0.2)
 	})
 }
+
+func TestDeletedKeysMakeASweepFit(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, err := Open("db", Options{FS: vfs.NewMem()})
+		require.NoError(t, err)
+		defer s.Close()
+		changeKeys(t, s, 5*256, 1, 4000)
+		require.NoError(t, s.sweep(everyKey))
+		s.SetShort(true, 1<<20)
+		changeKeys(t, s, 5*256, 1, 0)
+		require.Less(t, megabytesAtRest(s), 0.2)
+	})
+}
+
+func TestDeletionsAreFlushedWhileALookWaits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, err := Open("db", Options{FS: vfs.NewMem()})
+		require.NoError(t, err)
+		defer s.Close()
+		changeKeys(t, s, 5*256, 1, 4000)
+		require.NoError(t, s.db.Flush())
+		megabytesAtRest(s)
+		s.reclaimer.mu.Lock()
+		s.reclaimer.busy = true
+		s.reclaimer.mu.Unlock()
+		s.SetShort(true, 1<<20)
+		for _, keys := range []int{3, 5 * 256, 3} {
+			before := s.db.Metrics().Flush.Count
+			changeKeys(t, s, keys, 1, 0)
+			time.Sleep(time.Second)
+			require.Equal(t, keys > 3, s.db.Metrics().Flush.Count > before, "only a large deletion is worth it: %d", keys)
+		}
+	})
+}
