@@ -3,9 +3,13 @@ package catalog
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
+	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"concord/acl"
 	"concord/catalog/internal/some"
@@ -170,6 +174,9 @@ func put[T any](all map[string]T, id string, i uint64, v T, at func(*T) *RaftInd
 }
 
 func (o *aclOracle) putPolicy(i uint64, p Policy) {
+	if old := o.policies[p.ID].Compiled; reflect.DeepEqual(old, p.Compiled) { // put compares addresses
+		p.Compiled = old
+	}
 	put(o.policies, p.ID, i, p, func(p *Policy) *RaftIndex { return &p.RaftIndex })
 }
 
@@ -365,4 +372,13 @@ func decisions(by *acl.Authorizer) string {
 		}
 	}
 	return b.String()
+}
+
+func TestOracleKeepsTheIndexOfAnUnchangedPolicy(t *testing.T) {
+	t.Parallel()
+	o := newACLOracle()
+	for index := range uint64(2) {
+		o.putPolicy(10+index, Policy{ID: idA, Name: "p", Compiled: acl.NewRules()})
+	}
+	require.EqualValues(t, 10, o.policies[idA].ModifyIndex)
 }
