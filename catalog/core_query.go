@@ -59,6 +59,8 @@ type Answer struct {
 	Digest string
 	// Ends is when the client's token expires, so that nobody may give it the answer later; zero: never.
 	Ends time.Time
+	// Version is that of the list, if the read asks for one. The value may then be the *Changes since another version.
+	Version ListVersion
 	// Copies has encoded copies of the value, if other clients may get the same one; nil: it does not last.
 	Copies Copies
 }
@@ -90,7 +92,7 @@ func (r *reader) answer(q Query, value any) Answer {
 
 func (a *Answer) Fields(c *field.Coder) {
 	c.Uint64(&a.Index)
-	if kind, ok := answers.choose(c, a.Value); ok {
+	if kind, ok := answers.choose(c, a.Value); ok && !a.writeShared(c) {
 		kind.fields(c, &a.Value)
 	}
 	c.Rare()
@@ -105,6 +107,25 @@ func (a *Answer) Fields(c *field.Coder) {
 	describeTime(c, &a.Ends)
 	c.Rare()
 	c.Bool(&a.IndexFromACLs)
+	c.Rare()
+	a.Version.Fields(c)
+}
+
+// writeShared writes changes that are encoded once for all agents that get them, and tells whether it could.
+func (a *Answer) writeShared(c *field.Coder) bool {
+	changes, are := a.Value.(*Changes)
+	if !are || a.Copies == nil || c.Reading() {
+		return false
+	}
+	p := a.Copies.Of(changes, "wire", func() []byte {
+		w := field.Writer(field.Wire, nil)
+		w.Record(changes)
+		return w.Written()
+	})
+	if p != nil {
+		c.Encoded(p)
+	}
+	return p != nil
 }
 
 // Weight is about how many records an answer has.

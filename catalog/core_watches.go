@@ -68,9 +68,11 @@ func (t Topic) OfKeys() bool { return t.Kind == TopicKV || t.Kind == TopicKVTree
 func NoKeys(q Query, a *Answer) bool {
 	switch q.(type) {
 	case *KVListQuery:
-		return len(a.Value.([]*DirEntry)) == 0
+		list, whole := a.Value.([]*DirEntry)
+		return whole && len(list) == 0
 	case *KVKeysQuery:
-		return len(a.Value.([]string)) == 0
+		list, whole := a.Value.([]string)
+		return whole && len(list) == 0
 	}
 	return false
 }

@@ -121,6 +121,9 @@ func (n *Node) onPeerRequest(e *transport.Envelope) {
 	}
 	n.origins.attribute(n.now, &req, e)
 	n.completeSnapshotQuery(&req)
+	if req.Read != nil && n.server != nil && !n.forOtherDatacenter(&req) {
+		n.server.started.checkCopy(n.now, req.Read)
+	}
 	from := Origin{Peer: e.From, Conn: e.Conn, ID: req.ID, Client: e.Sender.Client, Remote: e.Sender.Remote}
 	if n.cfg.Meter != nil {
 		from.Meter = n.cfg.Meter(&req)

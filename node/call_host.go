@@ -47,7 +47,7 @@ func (h callHost) Send(to transport.Addr, req wire.Request, detour bool) {
 
 func (h callHost) Reply(to Origin, resp *wire.Response) {
 	if to.Token != 0 {
-		h.n.env.Reply(to.Token, resp)
+		h.n.env.Reply(to.Token, h.n.lists.Complete(h.n.now, to.Token, resp))
 		return
 	}
 	h.n.env.Send(ResponseEnvelope(to, resp))

@@ -101,9 +101,12 @@ func ReadFrom(m *machine.Machine, t *ReadTask) {
 	var a catalog.Answer
 	var applied uint64
 	var err error
-	if t.Client != nil {
-		a, applied, err = m.ReadFor(*t.Client, time.Unix(0, int64(t.Time)), t.Query)
-	} else {
+	switch now := time.Unix(0, int64(t.Time)); {
+	case t.Copy != nil && catalog.Followable(t.Query):
+		a, applied, err = m.ReadChanges(t.Client, now, t.Query, *t.Copy)
+	case t.Client != nil:
+		a, applied, err = m.ReadFor(*t.Client, now, t.Query)
+	default:
 		a, applied, err = m.Read(t.Query)
 	}
 	if err != nil {

@@ -178,6 +178,7 @@ type ReadTask struct {
 	To       Origin
 	Internal uint64 // the node's own number, when To is zero
 	Query    catalog.Query
+	Copy     *catalog.ListVersion // as in wire.Read
 	// Client gets the answer, as far as it may; nil: it may know everything. Time is the wall clock, as in Env.Clocks.
 	Client   *catalog.Client
 	Time     time.Duration

@@ -19,6 +19,7 @@ import (
 	"concord/internal/tick"
 	"concord/node/clock"
 	"concord/node/forward"
+	"concord/node/lists"
 	"concord/node/local"
 	"concord/node/machine"
 	"concord/node/route"
@@ -70,6 +71,7 @@ type Node struct {
 	routes     routes
 	epochs     epochs
 	calls      *forward.Forwarder
+	lists      *lists.Copies // only a client agent has any
 	coordinate coordinateSender
 	server     *server // nil: a client agent
 	leave      leaving
@@ -88,7 +90,7 @@ func New(cfg Config, env Env, rng *prng.Rand, disk Disk) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, env: env, rng: rng, roster: newRoster()}
+	n := &Node{cfg: cfg, env: env, rng: rng, roster: newRoster(), lists: lists.New(lists.MaxBytes)}
 	n.now, n.wall = env.Clocks()
 	n.clock = clock.New(rng.Fork("clock"))
 	cfg.LAN.Swim.Refuse, cfg.WAN.Swim.Refuse = n.refuseFromLAN, n.refuseFromWAN
@@ -155,7 +157,7 @@ func (n *Node) Config() Config { return n.cfg }
 func (n *Node) NextDeadline() time.Duration {
 	next := min(n.lan.nextDeadline(), n.wan.nextDeadline(), n.flood.at, n.local.NextDeadline(),
 		n.calls.NextDeadline(), n.leave.deadline(), n.coordinate.at, n.identity.NextDeadline(),
-		n.routes.prober.NextDeadline())
+		n.routes.prober.NextDeadline(), n.lists.NextDeadline())
 	if n.server != nil {
 		next = min(next, n.server.nextDeadline())
 	}
@@ -175,6 +177,7 @@ func (n *Node) OnTick() {
 		n.local.Tick(n.now)
 	}
 	n.calls.Tick()
+	n.lists.Tick(n.now)
 	n.routes.tick()
 	n.leaveTick()
 	n.flood.tick(n.now, n.leave.phase != staying)
@@ -228,6 +231,9 @@ func (n *Node) OnRequest(token uint64, req *wire.Request) { n.OnRequestAfter(0, 
 func (n *Node) OnRequestAfter(waited time.Duration, token uint64, req *wire.Request) {
 	invariant.Check(token != 0, "a request without a token")
 	n.begin()
+	if n.server == nil {
+		req = n.lists.Ask(n.now, token, req)
+	}
 	n.start(&call{Origin: Origin{Token: token, Waited: waited}, Req: req})
 }
 
@@ -240,6 +246,7 @@ func (n *Node) OnCancel(token uint64) {
 		n.server.replyWaiters.cancel(token)
 	}
 	n.calls.Cancel(token)
+	n.lists.Cancel(n.now, token)
 }
 
 // WithAgent changes the local agent: its services and checks.

@@ -134,8 +134,8 @@ func (rs *reads) run(c *call) {
 	s.stamp(c, resp)
 	c.Trail.End("agree", s.n.now)
 	resp = c.Trail.On(resp)
-	s.n.env.Read(ReadTask{To: c.Origin, Query: c.Req.Read.Query, Client: s.n.Client(c.Req), Time: s.n.wall,
-		Response: resp, Queue: queueOf(c.Req.Read), For: readerOf(c.Req)})
+	s.n.env.Read(ReadTask{To: c.Origin, Query: c.Req.Read.Query, Copy: c.Req.Read.Copy, Client: s.n.Client(c.Req),
+		Time: s.n.wall, Response: resp, Queue: queueOf(c.Req.Read), For: readerOf(c.Req)})
 }
 
 func readerOf(req *wire.Request) Reader {
@@ -170,12 +170,12 @@ func (rs *reads) own(client *catalog.Client, q catalog.Query, then func(*ReadTas
 	if catalog.EffortOf(q) == catalog.Heavy {
 		queue = ClientReads
 	}
-	rs.ownIn(queue, Reader{}, client, q, then)
+	rs.ownTask(ReadTask{Query: q, Client: client, Queue: queue}, then)
 }
 
-func (rs *reads) ownIn(queue ReadQueue, reader Reader, client *catalog.Client, q catalog.Query, then func(*ReadTask)) {
-	rs.s.n.env.Read(ReadTask{Internal: rs.internal.add(then), Query: q, Client: client, Time: rs.s.n.wall,
-		Response: &wire.Response{}, Queue: queue, For: reader})
+func (rs *reads) ownTask(t ReadTask, then func(*ReadTask)) {
+	t.Internal, t.Time, t.Response = rs.internal.add(then), rs.s.n.wall, &wire.Response{}
+	rs.s.n.env.Read(t)
 }
 
 func (rs *reads) onOwn(t *ReadTask) {

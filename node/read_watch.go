@@ -32,7 +32,8 @@ type group struct {
 	id         uint64
 	key        string
 	query      catalog.Query
-	client     *catalog.Client // who may see the answer
+	copy       *catalog.ListVersion // that its agents have
+	client     *catalog.Client      // who may see the answer
 	waiters    []*waiter
 	evaluating bool
 	dirty      bool            // a topic was touched since the evaluation began
@@ -62,12 +63,12 @@ func (w *watches) add(c *call) {
 		w.s.n.calls.Respond(c, busy())
 		return
 	}
-	client := w.s.n.Client(c.Req)
-	key := string(wire.AppendRequest(nil, &wire.Request{Read: &wire.Read{Query: c.Req.Read.Query}, Token: token(client)}))
+	client, same := w.s.n.Client(c.Req), wire.Read{Query: c.Req.Read.Query, Copy: c.Req.Read.Copy}
+	key := string(wire.AppendRequest(nil, &wire.Request{Read: &same, Token: token(client)}))
 	g := w.groups[key]
 	if g == nil {
 		w.last++
-		g = &group{id: w.last, key: key, query: c.Req.Read.Query, client: client}
+		g = &group{id: w.last, key: key, query: same.Query, copy: same.Copy, client: client}
 		w.groups[key], w.byID[g.id] = g, g
 		w.index.Add(g.id, catalog.Topics(g.query))
 		if client != nil { // without its permission a client must not wait any longer
@@ -112,7 +113,8 @@ func (w *watches) evaluate(g *group) {
 		wt.round = true
 	}
 	id, reader := g.id, readerOf(g.waiters[0].call.Req)
-	w.s.reads.ownIn(ClientReads, reader, g.client, g.query, func(t *ReadTask) { w.evaluated(id, t) })
+	w.s.reads.ownTask(ReadTask{Query: g.query, Copy: g.copy, Client: g.client, Queue: ClientReads, For: reader},
+		func(t *ReadTask) { w.evaluated(id, t) })
 }
 
 func (w *watches) evaluated(id uint64, t *ReadTask) {

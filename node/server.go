@@ -34,6 +34,7 @@ type server struct {
 	offset  uint64 // machine.Applied.Offset
 	dedup   *dedup
 	entry   wire.Entry // see entryOf
+	started startPoint
 	replay  replay
 	compact compaction
 	repair  repair
@@ -60,6 +61,7 @@ type server struct {
 func newServer(n *Node, disk Disk) (*server, error) {
 	s := &server{n: n, role: raft.Follower, term: disk.Raft.HardState.Term, applied: disk.Raft.Applied,
 		offset: disk.Applied.Offset}
+	s.started = startPoint{n.now, s.catalogIndex() + uint64(len(disk.Raft.Entries))}
 	s.addressBook, s.replay = newAddressBook(), newReplay(disk, n.now+n.cfg.HoldTimeout)
 	s.trail, s.repair = newAddressTrail(&n.cfg, &disk), newRepair(s, &disk)
 	s.replay.done = s.replay.done && !s.repair.missing

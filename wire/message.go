@@ -139,6 +139,9 @@ func appendRead(p []byte, q *Read) []byte {
 	if q.Pinned {
 		fields = 8
 	}
+	if q.Copy != nil || q.CopyAge != 0 {
+		fields = 10
+	}
 	p = AppendQuery(msgpack.AppendArray(p, fields), q.Query)
 	p = msgpack.AppendUint(p, uint64(q.Consistency))
 	p = msgpack.AppendUint(p, q.MinIndex)
@@ -155,6 +158,9 @@ func appendRead(p []byte, q *Read) []byte {
 	if fields > 7 {
 		p = msgpack.AppendBool(p, q.Pinned)
 	}
+	if fields > 8 {
+		p = msgpack.AppendInt(codec.AppendOptional(p, q.Copy, appendRecord), int64(q.CopyAge))
+	}
 	return p
 }
 
@@ -165,6 +171,10 @@ func readRead(r *reader) *Read {
 	q.FailoverFrom = codec.Added(r, &more, (*reader).Str)
 	q.ForWrite = codec.Added(r, &more, (*reader).Bool)
 	q.Pinned = codec.Added(r, &more, (*reader).Bool)
+	q.Copy = codec.Added(r, &more, func(r *reader) *catalog.ListVersion {
+		return codec.ReadOptional(r, readRecord[catalog.ListVersion])
+	})
+	q.CopyAge = codec.Added(r, &more, readDuration)
 	r.Skip(more)
 	return q
 }

@@ -38,6 +38,10 @@ type Read struct {
 	ForWrite bool
 	// Pinned makes the first server serve a stale read from its own state, even if a fresher one is in reach.
 	Pinned bool
+	// Copy is the version of the list that the agent has, or the zero one if it has none yet. It then takes changes in the
+	// place of the list. Earlier releases ignore it. CopyAge is how long ago the agent got that version.
+	Copy    *catalog.ListVersion
+	CopyAge time.Duration
 }
 
 // Request is a request of one node to another. Exactly one of Command, Read and Procedure is set.

@@ -229,6 +229,12 @@ func (c *Coder) Record(r Record) {
 	c.record(r)
 }
 
+// Encoded writes one field that another Writer of the same form has written.
+func (c *Coder) Encoded(p []byte) {
+	c.n++
+	c.put(append(c.out[:c.at], p...))
+}
+
 func (c *Coder) record(r Record) {
 	switch c.mode {
 	case writeWire:

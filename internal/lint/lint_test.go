@@ -42,7 +42,7 @@ var folders = func() []string {
 var pure = []string{
 	"acl", "catalog", "catalog/entry", "catalog/filter", "catalog/health", "catalog/template",
 	"catalog/level", "node/upgrade",
-	"mesh/xds", "node/clock", "node/duty", "node/forward", "node/identity", "node/readers", "node/route",
+	"mesh/xds", "node/clock", "node/duty", "node/forward", "node/identity", "node/lists", "node/readers", "node/route",
 	"raft", "raft/autopilot", "raft/progress", "raft/quorum", "raft/rafttest", "swim", "swim/coordinate",
 	"swim/internal/guard",
 	"prng", "internal/checksum", "internal/faultpoint", "internal/field", "internal/formats", "internal/invariant",

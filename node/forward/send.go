@@ -44,7 +44,7 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 	f.bytes, f.bulk = f.bytes+c.attempt.bytes, f.bulk+c.attempt.bulk
 	f.expectResponse(c)
 	f.doubtLevel(c)
-	req.Read = f.forwardedRead(req.Read)
+	req.Read = f.forwardedRead(c)
 	if wait := waitOf(&req); wait != nil {
 		*wait = max(0, c.BlockUntil-f.now)
 	}
@@ -54,11 +54,14 @@ func (f *Forwarder) send(c *Call, target transport.Addr) {
 
 // forwardedRead returns a copy of a read for the next hop. Only the first server that a client agent asks returns a
 // list in pages, because the agent asks that one for the other pages.
-func (f *Forwarder) forwardedRead(r *wire.Read) *wire.Read {
-	if r == nil {
+func (f *Forwarder) forwardedRead(c *Call) *wire.Read {
+	if c.Req.Read == nil {
 		return nil
 	}
-	read := *r
+	read := *c.Req.Read
+	if read.Copy != nil {
+		read.CopyAge += f.elapsed() - c.times.arrived
+	}
 	if f.isServer() {
 		read.Query = catalog.WholeList(read.Query)
 	}

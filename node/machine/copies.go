@@ -3,6 +3,8 @@ package machine
 import (
 	"reflect"
 	"sync"
+
+	"concord/catalog"
 )
 
 // copies are the encoded copies of a kept answer. They belong to its value, which never changes. So a copy cannot be
@@ -73,8 +75,11 @@ func partOf(whole, part any) (bits string, ok bool) {
 	return string(has), found == some.Len()
 }
 
-// same tells whether two values are one in memory. Only lists and maps can be.
+// same tells whether two values are one in memory. Only lists, their changes and maps can be.
 func same(a, b any) bool {
+	if changes, are := a.(*catalog.Changes); are {
+		return b == any(changes)
+	}
 	x, y := reflect.ValueOf(a), reflect.ValueOf(b)
 	if x.Kind() != y.Kind() || x.Type() != y.Type() {
 		return false

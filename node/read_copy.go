@@ -1,0 +1,23 @@
+package node
+
+import (
+	"time"
+
+	"concord/catalog"
+	"concord/wire"
+)
+
+// startPoint is when a server started, and the catalog's index of the last entry that it had then.
+type startPoint struct {
+	at    time.Duration
+	index uint64
+}
+
+// checkCopy makes a read of another agent ask for the whole list, unless this server can vouch for its copy. An operator
+// may have put back an older data directory. The indexes after its end then stand for other changes than they did
+// before, although the epoch is the same.
+func (p startPoint) checkCopy(now time.Duration, r *wire.Read) {
+	if r.Copy != nil && r.Copy.Index > p.index && r.CopyAge > now-p.at {
+		r.Copy, r.CopyAge = &catalog.ListVersion{}, 0
+	}
+}
