@@ -8,13 +8,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"concord/bench/cluster"
+	"concord/internal/descriptors"
 )
 
 // command is what the flags say.
@@ -27,14 +26,16 @@ type command struct {
 func (c *command) flags(help io.Writer) *flag.FlagSet {
 	f := flag.NewFlagSet("scale", flag.ContinueOnError)
 	f.SetOutput(help)
+	usual := Usual(1)
 	f.StringVar(&c.concord, "concord", "", "the `path` of Concord's binary, or none (default: it is built from here)")
 	f.StringVar(&c.consul, "consul", "", "the `path` of Consul's binary, to measure that too")
 	f.StringVar(&c.agents, "agents", "1000", "the `numbers` of client agents, with commas: one run for each")
-	f.IntVar(&c.instances, "instances", 10, "service instances on each agent, each with one check")
-	f.IntVar(&c.watchers, "watchers", 1, "watchers on each agent, each of one service")
-	f.IntVar(&c.opts.PerService, "service-size", 100, "instances of each service")
-	f.Float64Var(&c.opts.Churn, "churn", 1, "the `percentage` of the checks that change each second")
-	f.BoolVar(&c.opts.Blocking, "blocking", false, "watch with blocking queries instead of subscriptions")
+	f.IntVar(&c.instances, "instances", usual.Instances, "service instances on each agent, each with one check")
+	f.IntVar(&c.watchers, "watchers", usual.Watchers, "watchers on each agent, each of one service")
+	f.IntVar(&c.opts.PerService, "service-size", usual.PerService, "instances of each service")
+	f.Float64Var(&c.opts.Churn, "churn", usual.Churn, "the `percentage` of the checks that change each second")
+	f.BoolVar(&c.opts.ConsulAgents, "consul-agents", false, "play Consul's agents against Concord too, and not its own")
+	f.BoolVar(&c.opts.Blocking, "blocking", false, "like -consul-agents, with blocking queries instead of subscriptions")
 	f.DurationVar(&c.opts.Duration, "duration", 10*time.Second, "how long the changes are measured")
 	f.DurationVar(&c.opts.Patience, "patience", 2*time.Minute, "how long each other step may take")
 	f.StringVar(&c.opts.Dir, "dir", "", "the `directory` for the servers' data (default: the temporary one)")
@@ -89,11 +90,6 @@ func (c *command) estates() (list []Estate, _ error) {
 	if c.opts.Patience <= 0 {
 		return nil, errors.New("-patience must be positive")
 	}
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return nil, err
-	}
-	c.opts.Files = int(min(limit.Cur, 4*maxAgents))
 	for text := range strings.SplitSeq(c.agents, ",") {
 		agents, err := strconv.Atoi(text)
 		if err != nil {
@@ -104,7 +100,7 @@ func (c *command) estates() (list []Estate, _ error) {
 		if err := e.Validate(); err != nil {
 			return nil, err
 		}
-		if _, err := e.watchingAgents(c.opts.Files); err != nil {
+		if _, err := e.watchingAgents(descriptors.Own().Limit); err != nil {
 			return nil, err
 		}
 		list = append(list, e)
@@ -138,8 +134,6 @@ func (c *command) programs(ctx context.Context, dir string, progress io.Writer) 
 }
 
 func (c *command) run(ctx context.Context, program cluster.Program, e Estate, progress io.Writer) column {
-	// The agents' garbage would otherwise take processor time from the servers.
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	col, opts := column{program: program, Estate: e}, c.opts
 	opts.Estate, opts.Progress = e, func(line string) { fmt.Fprintf(progress, "%s: %s\n", col.name(), line) }
 	if c.profiles != "" {

@@ -1,5 +1,5 @@
-// Package scale plays the client agents of a large datacenter against real servers. The agents speak the protocol of
-// Consul's client agents at the server port, which both Consul and Concord serve. They do not gossip.
+// Package scale plays the client agents of a large datacenter against real servers. Each product gets agents
+// that speak its own protocol. They do not gossip.
 package scale
 
 import (
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math/rand/v2"
 	"net/netip"
 	"strconv"
 	"time"
@@ -20,8 +21,15 @@ type Estate struct {
 	Watchers   int // each follows one service
 	// Churn is the percentage of the checks that change each second.
 	Churn float64
-	// Blocking makes watchers repeat blocking queries, which return whole lists. Otherwise they subscribe to changes.
+	// ConsulAgents plays Consul's agents against Concord's servers too.
+	ConsulAgents bool
+	// Blocking does so as well, and makes their watchers repeat blocking queries instead of subscribing to changes.
 	Blocking bool
+}
+
+// Usual is the estate of so many agents that the manual describes.
+func Usual(agents int) Estate {
+	return Estate{Agents: agents, Instances: 10 * agents, PerService: 100, Watchers: agents, Churn: 1}
 }
 
 // maxAgents is how many have a loopback address of their own.
@@ -97,6 +105,21 @@ func addressOf(agent int) netip.Addr {
 	return netip.AddrFrom4([4]byte{127, byte(16 + agent>>16), byte(agent >> 8), byte(agent)})
 }
 
+func gossipAddressOf(agent int) netip.AddrPort { return netip.AddrPortFrom(addressOf(agent), 8301) }
+func checkID(instance int) string              { return "service:" + instanceID(instance) }
+
+// statusOf lets a check pass after an even number of changes.
+func statusOf(version int) string { return [2]string{"passing", "critical"}[version%2] }
+
+// randomVector is that of a network coordinate.
+func randomVector() []float64 {
+	vector := make([]float64, 8)
+	for i := range vector {
+		vector[i] = rand.Float64() / 1000
+	}
+	return vector
+}
+
 // outputMark begins the output of each check. The rest names the instance and counts its changes, so the agents find
 // both in a response of any format without decoding it. That leaves the processors to the servers.
 const outputMark = "HTTP GET /health: change "
@@ -153,15 +176,15 @@ func nodeRecord(agent int) *registration {
 		NodeMeta:        map[string]string{"consul-network-segment": "", "rack": "r" + strconv.Itoa(agent/40)}}
 }
 
-// instanceRecord registers an instance with its check, which passes after an even number of changes.
+// instanceRecord registers an instance with its check.
 func (e Estate) instanceRecord(instance, version int) *registration {
 	r := nodeRecord(e.agentOf(instance))
 	s := &service{ID: instanceID(instance), Service: serviceName(e.serviceOf(instance)), Tags: []string{"http", "v1"},
 		Meta: map[string]string{"version": "1.4.2"}, Port: 20000 + instance%10000}
 	s.Weights.Passing, s.Weights.Warning = 1, 1
 	r.Service, r.SkipNodeUpdate = s, true
-	r.Check = &check{Node: r.Node, CheckID: "service:" + s.ID, Name: "Service '" + s.Service + "' check",
-		Status: [2]string{"passing", "critical"}[version%2], Output: output(instance, version), ServiceID: s.ID,
+	r.Check = &check{Node: r.Node, CheckID: checkID(instance), Name: "Service '" + s.Service + "' check",
+		Status: statusOf(version), Output: output(instance, version), ServiceID: s.ID,
 		ServiceName: s.Service, ServiceTags: s.Tags, Type: "http", Interval: "10s"}
 	return r
 }

@@ -17,7 +17,7 @@ type ledger struct {
 // change is one change of a check's status.
 type change struct {
 	due       time.Time // when it was to be made, however late the benchmark was
-	stored    time.Time // when its agent learned that the catalog has it
+	stored    time.Time // when its agent or a watcher learned that the catalog has it
 	delivered time.Time // when the last watcher saw it, or a later change of the same check
 	waiting   int       // watchers
 }
@@ -53,6 +53,9 @@ func (l *ledger) delivered(instance, from, to int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, c := range l.changes[instance][from:to] {
+		if c.stored.IsZero() {
+			c.stored = time.Now()
+		}
 		if c.waiting--; c.waiting == 0 {
 			c.delivered = time.Now()
 		}

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/yamux"
 
@@ -23,8 +24,9 @@ const (
 
 // route leads from an agent's own address to its server.
 type route struct {
-	from   netip.Addr
-	server string
+	from     netip.Addr
+	server   string
+	received *atomic.Uint64 // bytes
 }
 
 func (r route) dial(ctx context.Context, protocol byte) (net.Conn, error) {
@@ -37,7 +39,18 @@ func (r route) dial(ctx context.Context, protocol byte) (net.Conn, error) {
 		c.Close()
 		return nil, err
 	}
-	return c, nil
+	return countedConn{c, r.received}, nil
+}
+
+type countedConn struct {
+	net.Conn
+	received *atomic.Uint64
+}
+
+func (c countedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.received.Add(uint64(n))
+	return n, err
 }
 
 // link is an agent's one connection for RPC. It is opened again when it has ended.

@@ -1,15 +1,16 @@
 package scale
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
-
+	"concord/bench/cluster"
 	"concord/internal/sleep"
 	"concord/internal/turnstile"
 )
@@ -17,20 +18,37 @@ import (
 // play is the agents and watchers of one run.
 type play struct {
 	Estate
-	servers  []string // their addresses for RPC
 	ledger   *ledger
-	agents   []*agent
+	hosts    []*host
 	order    []int // in which the instances change
 	failures failures
 	running  sync.WaitGroup
 }
 
-func newPlay(e Estate, servers []string) *play {
-	p := &play{Estate: e, servers: servers, ledger: newLedger(e), order: rand.New(rand.NewPCG(1, 1)).Perm(e.Instances)}
+func newPlay(e Estate) *play {
+	p := &play{Estate: e, ledger: newLedger(e), order: rand.New(rand.NewPCG(1, 1)).Perm(e.Instances)}
 	for i := range e.Agents {
-		p.agents = append(p.agents, p.newAgent(i))
+		p.hosts = append(p.hosts, &host{play: p, number: i, first: e.firstOf(i), changed: make(chan struct{}, 1),
+			synced: make([]int, e.firstOf(i+1)-e.firstOf(i))})
 	}
 	return p
+}
+
+// host is what the agents of both products have.
+type host struct {
+	*play
+	number  int
+	first   int           // of its instances
+	changed chan struct{} // holds a token when one of its checks has changed
+	synced  []int         // the version of each instance that it has passed on, or absent
+}
+
+// fleet is the agents of one product. Agents and watchers run until ctx ends, and left tells how many are not ready yet.
+type fleet interface {
+	startAgents(ctx context.Context) (left func() int)
+	startWatchers(ctx context.Context) (left func() int, _ error)
+	// received counts the bytes from the servers so far.
+	received() uint64
 }
 
 // failures counts the calls that failed.
@@ -44,6 +62,12 @@ func (f *failures) note(err error) {
 		f.count.Add(1)
 		f.last.Store(&err)
 	}
+}
+
+// Write takes an error from the log of an agent.
+func (f *failures) Write(line []byte) (int, error) {
+	f.note(errors.New(string(bytes.TrimSpace(line))))
+	return len(line), nil
 }
 
 // starting is how many agents or watchers start at the same time. retrying is the width of their turnstile.
@@ -73,33 +97,6 @@ func (p *play) start(ctx context.Context, n int, actor func(number int, ready fu
 	return func() int { return n - int(started.Load()) }
 }
 
-func (p *play) startAgents(ctx context.Context) (left func() int) {
-	return p.start(ctx, p.Agents, func(i int, ready func()) error { return p.agents[i].run(ctx, ready) })
-}
-
-// startWatchers spreads the watchers over the first so many agents.
-func (p *play) startWatchers(ctx context.Context, hosts int) (left func() int, err error) {
-	watchers := make([]*watcher, p.Watchers)
-	for i := range watchers {
-		watchers[i] = p.newWatcher(i)
-	}
-	if p.Blocking {
-		return p.start(ctx, p.Watchers, func(i int, ready func()) error {
-			return watchers[i].block(ctx, &p.agents[i%hosts].link, ready)
-		}), nil
-	}
-	conns := make([]*grpc.ClientConn, hosts)
-	for i := range conns {
-		if conns[i], err = p.agents[i].subscriptions(p.Estate); err != nil {
-			return nil, err
-		}
-		context.AfterFunc(ctx, func() { conns[i].Close() })
-	}
-	return p.start(ctx, p.Watchers, func(i int, ready func()) error {
-		return watchers[i].subscribe(ctx, conns[i%hosts], ready)
-	}), nil
-}
-
 // spareFiles are for all else that the process opens.
 const spareFiles = 256
 
@@ -119,7 +116,10 @@ func (e Estate) watchingAgents(files int) (int, error) {
 // flip changes a check, and tells its agent.
 func (p *play) flip(instance int, due time.Time) {
 	p.ledger.flip(instance, due)
-	p.agents[p.agentOf(instance)].wake()
+	select {
+	case p.hosts[p.agentOf(instance)].changed <- struct{}{}:
+	default:
+	}
 }
 
 // churn changes checks at a fixed rate, whether or not the servers keep up, until stop is called.
@@ -138,13 +138,12 @@ func (p *play) churn(ctx context.Context) (stop func()) {
 }
 
 // awaitWrite tries to write a key at each server until one succeeds. The result is 1 until then.
-func (p *play) awaitWrite(ctx context.Context) (left func() int) {
+func (p *play) awaitWrite(ctx context.Context, servers []*cluster.Process) (left func() int) {
 	var written atomic.Bool
-	for _, server := range p.servers {
+	for _, server := range servers {
 		p.running.Go(func() {
-			l := &link{route: route{addressOf(0), server}}
 			for again := true; again && !written.Load(); again = sleep.For(ctx, pollInterval) {
-				if writeKey(ctx, l) == nil {
+				if server.Call(ctx, "PUT", "/v1/kv/scale", nil, nil) == nil {
 					written.Store(true)
 				}
 			}
@@ -156,15 +155,4 @@ func (p *play) awaitWrite(ctx context.Context) (left func() int) {
 		}
 		return 1
 	}
-}
-
-func writeKey(ctx context.Context, l *link) error {
-	s, err := l.open(ctx)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	_, err = s.call("KVS.Apply", map[string]any{"Datacenter": datacenter, "Op": "set",
-		"DirEnt": map[string]any{"Key": "scale"}})
-	return err
 }

@@ -1,6 +1,7 @@
 package scale
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -25,6 +26,7 @@ var rows = []struct {
 	figure func(column) string
 }{
 	{"version", func(c column) string { return c.program.Version }},
+	{"played agents", func(c column) string { return cmp.Or(c.Played, noFigure) }},
 	{"instances", func(c column) string { return fmt.Sprint(c.Instances) }},
 	{"watchers", func(c column) string { return fmt.Sprint(c.Watchers) }},
 	{"connections of the watchers", func(c column) string { return fmt.Sprint(c.WatchingAgents) }},
@@ -35,9 +37,8 @@ var rows = []struct {
 	{"changes that a watcher missed", steady("%d", func(c column) any { return c.Missed })},
 	{"leader's CPU, cores", steady("%.2f", func(c column) any { return c.LeaderCores })},
 	{"CPU of all servers, cores", steady("%.2f", func(c column) any { return c.ServerCores })},
-	{"CPU of all servers for a stored change, ms", steady("%.2f", func(c column) any {
-		return 1000 * c.ServerCores / c.Stored
-	})},
+	{"CPU of all servers for a stored change, ms", steady("%.2f", func(c column) any { return c.ChangeCPU() })},
+	{"bytes to agents for a change and watcher", steady("%.0f", func(c column) any { return c.Bytes })},
 	{"CPU of the played agents, cores", steady("%.2f", func(c column) any { return c.OwnCores })},
 	{"leader's memory, MiB", steady("%.0f", func(c column) any { return c.LeaderMiB })},
 	{"change to last watcher, p50, ms", func(c column) string { return milliseconds(c.P50) }},

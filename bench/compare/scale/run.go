@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"concord/bench/cluster"
+	"concord/internal/descriptors"
 	"concord/internal/sleep"
 )
 
@@ -19,19 +21,22 @@ type Options struct {
 	Estate
 	Duration time.Duration // for which the changes are measured
 	Patience time.Duration // for each other step
-	Files    int           // that the process may open
 	Dir      string        // for the servers' data; empty: among the temporary files
 	Profile  string        // the file for a CPU profile of the leader while checks change; empty: none
 	Progress func(line string)
+	// Measure, if not nil, runs the part in which the changes are measured.
+	Measure func(part func() error) error
 }
 
 // Result has the figures of the steps that were completed. The others are zero.
 type Result struct {
+	Played         string // which agents
 	WatchingAgents int
 	Load           time.Duration // until all agents had registered everything
 
 	Offered, Stored          float64 // changes each second
 	LeaderCores, ServerCores float64 // the second is that of all servers together
+	Bytes                    float64 // from the servers to the agents, for each stored change and each of its watchers
 	OwnCores                 float64
 	LeaderMiB                float64
 	Failures                 int           // of calls, until the changes had arrived
@@ -40,7 +45,11 @@ type Result struct {
 	UntilWrite, UntilCurrent time.Duration // from the restart
 }
 
+// ChangeCPU is the processor time of all servers for a stored change, in milliseconds.
+func (r Result) ChangeCPU() float64 { return 1000 * r.ServerCores / r.Stored }
+
 const (
+	serverCount      = 3
 	pollInterval     = 10 * time.Millisecond
 	progressInterval = 3 * time.Second
 )
@@ -49,40 +58,70 @@ const (
 type run struct {
 	*play
 	Result
+	fleet   fleet
 	opts    Options
 	cluster *cluster.Cluster
 }
 
-// Run plays an estate against three new servers. If they do not survive, the error names the step.
-func Run(ctx context.Context, program cluster.Program, opts Options) (_ Result, err error) {
-	r := &run{opts: opts}
-	if r.WatchingAgents, err = opts.watchingAgents(opts.Files); err != nil {
-		return r.Result, err
-	}
+// Run is Play with three new servers.
+func Run(ctx context.Context, program cluster.Program, opts Options) (Result, error) {
 	config := map[string]any{"enable_debug": opts.Profile != ""}
-	if program.Product == cluster.Concord {
+	if program.Product == cluster.Concord && !opts.playsConcord(program) {
 		config["consul_agents"] = true
 	}
-	r.cluster, err = cluster.Start(ctx, program, cluster.Options{Servers: 3, Dir: opts.Dir, DefaultTimers: true,
+	c, err := cluster.Start(ctx, program, cluster.Options{Servers: serverCount, Dir: opts.Dir, DefaultTimers: true,
 		Config: config})
 	if err != nil {
-		return r.Result, err
+		return Result{}, err
 	}
-	defer r.cluster.Close()
-	var servers []string
-	for _, s := range r.cluster.Servers {
-		servers = append(servers, s.RPC)
+	defer c.Close()
+	return Play(ctx, c, opts)
+}
+
+func (e Estate) playsConcord(servers cluster.Program) bool {
+	return servers.Product == cluster.Concord && !e.ConsulAgents && !e.Blocking
+}
+
+// Play plays an estate against servers. If they do not survive, the error names the step.
+func Play(ctx context.Context, c *cluster.Cluster, opts Options) (_ Result, err error) {
+	if err := opts.Validate(); err != nil {
+		return Result{}, err
 	}
-	r.play = newPlay(opts.Estate, servers)
+	if opts.Measure == nil {
+		opts.Measure = func(part func() error) error { return part() }
+	}
+	defer debug.FreeOSMemory() // now, and not during the next measurement
+	// The agents' garbage would otherwise take processor time from the servers.
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	r := &run{play: newPlay(opts.Estate), opts: opts, cluster: c}
 	ctx, cancel := context.WithCancel(ctx)
 	defer r.running.Wait()
 	defer cancel()
-	for _, step := range []func(context.Context) error{r.load, r.steady, r.restart} {
+	for _, step := range []func(context.Context) error{r.createFleet, r.load, r.steady, r.restart} {
 		if err = step(ctx); err != nil {
 			break
 		}
 	}
 	return r.Result, err
+}
+
+func (r *run) createFleet(ctx context.Context) (err error) {
+	files := descriptors.Own().Limit
+	if r.WatchingAgents, err = r.watchingAgents(files); err != nil {
+		return err
+	}
+	if !r.playsConcord(r.cluster.Program) {
+		r.Played, r.fleet = "Consul's", newConsulFleet(r.play, r.cluster.Servers, r.WatchingAgents)
+		return nil
+	}
+	if r.Played, r.WatchingAgents = "Concord's", min(r.Agents, r.Watchers); r.tethered(files) {
+		r.Played += ", each with one server"
+	}
+	servers, err := readPool(ctx, r.cluster)
+	if err == nil {
+		r.fleet, err = newConcordFleet(ctx, r.play, servers, r.tethered(files))
+	}
+	return err
 }
 
 // await waits until nothing is left, and reports the progress.
@@ -113,11 +152,13 @@ func (r *run) await(ctx context.Context, what string, left func() int) error {
 
 func (r *run) load(ctx context.Context) error {
 	began := time.Now()
-	if err := r.await(ctx, "registering the agents", r.startAgents(ctx)); err != nil {
+	if err := r.await(ctx, "registering the agents", r.fleet.startAgents(ctx)); err != nil {
 		return err
 	}
 	r.Load = time.Since(began)
-	left, err := r.startWatchers(ctx, r.WatchingAgents)
+	// Concord's agents follow their registrations with a full sync, which is no cost of the later changes.
+	sleep.For(ctx, 2*r.retryStagger())
+	left, err := r.fleet.startWatchers(ctx)
 	if err != nil {
 		return err
 	}
@@ -128,6 +169,7 @@ func (r *run) load(ctx context.Context) error {
 type sample struct {
 	leader, servers, own time.Duration // of CPU
 	at                   time.Time
+	received             uint64
 	made, failed         int
 }
 
@@ -142,6 +184,7 @@ func (r *run) sampleAfter(ctx context.Context, d time.Duration, leader *cluster.
 	}
 	s.leader, s.servers, s.own = leader.CPU(), r.cluster.CPU(), cluster.CPU(os.Getpid())
 	s.at, s.made, s.failed = time.Now(), r.ledger.made(), int(r.failures.count.Load())
+	s.received = r.fleet.received()
 	return s, nil
 }
 
@@ -160,7 +203,11 @@ func (r *run) steady(ctx context.Context) error {
 	}
 	var profiling errgroup.Group
 	profiling.Go(func() error { return r.profile(ctx, leader) })
-	to, err := r.sampleAfter(ctx, r.opts.Duration, leader)
+	var to sample
+	err = r.opts.Measure(func() (err error) {
+		to, err = r.sampleAfter(ctx, r.opts.Duration, leader)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -211,6 +258,7 @@ func (r *run) noteCost(from, to sample) {
 			r.Stored += 1 / seconds
 		}
 	}
+	r.Bytes = float64(to.received-from.received) / (r.Stored * seconds) * float64(r.services()) / float64(r.Watchers)
 	r.LeaderCores = (to.leader - from.leader).Seconds() / seconds
 	r.ServerCores = (to.servers - from.servers).Seconds() / seconds
 	r.OwnCores = (to.own - from.own).Seconds() / seconds
@@ -239,7 +287,7 @@ func (r *run) restart(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := r.await(ctx, "waiting for a write after the restart", r.awaitWrite(ctx)); err != nil {
+	if err := r.await(ctx, "waiting for a write after the restart", r.awaitWrite(ctx, r.cluster.Servers)); err != nil {
 		return err
 	}
 	r.UntilWrite = time.Since(began)

@@ -25,7 +25,8 @@ func TestMain(m *testing.M) {
 // Concord has all figures, and a Consul that exits is reported without failing the command.
 func TestATinyEstate(t *testing.T) {
 	t.Parallel()
-	for _, watch := range []string{"-blocking=false", "-blocking"} {
+	for watch, played := range map[string]string{"-blocking=false": "Concord's", "-consul-agents": "Consul's",
+		"-blocking": "Consul's"} {
 		t.Run(watch, func(t *testing.T) {
 			t.Parallel()
 			data, consul := t.TempDir(), filepath.Join(t.TempDir(), "consul")
@@ -35,6 +36,7 @@ func TestATinyEstate(t *testing.T) {
 				"-agents=7", "-instances=3", "-service-size=7", "-churn=50", "-duration=500ms"}, &out, &progress)
 			require.NoError(t, err, "%s", &progress)
 			require.Contains(t, out.String(), "| changes that a watcher missed | 0 | - |")
+			require.Contains(t, out.String(), "| played agents | "+played+" | - |")
 			require.Regexp(t, `restart to all watchers current, s \| [0-9.]+ \| - \|`, out.String())
 			require.NotContains(t, out.String(), "| - | - |")
 			require.Contains(t, out.String(), "Consul, 7 agents: did not finish")

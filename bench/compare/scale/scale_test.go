@@ -52,8 +52,8 @@ func TestAChangeIsMissingUntilItsLastWatcher(t *testing.T) {
 		services := number("services")
 		e := Estate{Agents: number("agents"), PerService: number("size"), Watchers: services + number("more") - 1}
 		e.Instances = services * e.PerService
-		p, instance := newPlay(e, []string{"unused"}), rapid.IntRange(0, e.Instances-1).Draw(t, "instance")
-		owner := p.agents[p.agentOf(instance)]
+		p, instance := newPlay(e), rapid.IntRange(0, e.Instances-1).Draw(t, "instance")
+		owner := p.hosts[p.agentOf(instance)]
 		require.True(t, owner.first <= instance && instance < owner.first+len(owner.synced))
 		p.flip(instance, time.Now())
 		p.flip(instance, time.Now())

@@ -5,21 +5,68 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"google.golang.org/grpc"
+
+	"concord/bench/cluster"
 )
 
-// agent keeps the catalog's records of one node in line with the ledger, by anti-entropy: it sends each change at once,
-// and compares everything now and then, and after each failure.
-type agent struct {
+// consulFleet imitates client agents of Consul, which the servers of both products serve.
+type consulFleet struct {
 	*play
-	link
-	number  int
-	first   int           // of its instances
-	changed chan struct{} // holds a token when one of its checks has changed
+	agents   []*consulAgent
+	watching int // so many of the first agents have the watchers
+	bytes    atomic.Uint64
+}
 
-	loaded  bool  // its first records are in the catalog
-	hasNode bool  // in the catalog
-	synced  []int // the version of each instance in the catalog, or absent
+func newConsulFleet(p *play, servers []*cluster.Process, watching int) *consulFleet {
+	f := &consulFleet{play: p, watching: watching}
+	for i, h := range p.hosts {
+		a := &consulAgent{host: h}
+		a.route = route{addressOf(i), servers[i%len(servers)].RPC, &f.bytes}
+		f.agents = append(f.agents, a)
+	}
+	return f
+}
+
+func (f *consulFleet) received() uint64 { return f.bytes.Load() }
+
+func (f *consulFleet) startAgents(ctx context.Context) (left func() int) {
+	return f.start(ctx, f.Agents, func(i int, ready func()) error { return f.agents[i].run(ctx, ready) })
+}
+
+func (f *consulFleet) startWatchers(ctx context.Context) (left func() int, err error) {
+	watchers := make([]*watcher, f.Watchers)
+	for i := range watchers {
+		watchers[i] = f.newWatcher(i)
+	}
+	if f.Blocking {
+		return f.start(ctx, f.Watchers, func(i int, ready func()) error {
+			return watchers[i].block(ctx, &f.agents[i%f.watching].link, ready)
+		}), nil
+	}
+	conns := make([]*grpc.ClientConn, f.watching)
+	for i := range conns {
+		if conns[i], err = f.agents[i].subscriptions(f.Estate); err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { conns[i].Close() })
+	}
+	return f.start(ctx, f.Watchers, func(i int, ready func()) error {
+		return watchers[i].subscribe(ctx, conns[i%f.watching], ready)
+	}), nil
+}
+
+// consulAgent keeps the catalog's records of one node in line with the ledger, by anti-entropy: it sends each change at
+// once, and compares everything now and then, and after each failure.
+type consulAgent struct {
+	*host
+	link
+
+	loaded  bool // its first records are in the catalog
+	hasNode bool // in the catalog
 }
 
 const (
@@ -28,23 +75,8 @@ const (
 	txnOps = 64
 )
 
-func (p *play) newAgent(number int) *agent {
-	a := &agent{play: p, number: number, first: p.firstOf(number), changed: make(chan struct{}, 1)}
-	a.synced = make([]int, p.firstOf(number+1)-a.first)
-	a.route = route{addressOf(number), p.servers[number%len(p.servers)]}
-	return a
-}
-
-// wake makes the agent look for changes.
-func (a *agent) wake() {
-	select {
-	case a.changed <- struct{}{}:
-	default:
-	}
-}
-
 // run calls inSync each time that the catalog has all that the agent has. It returns after a failure.
-func (a *agent) run(ctx context.Context, inSync func()) error {
+func (a *consulAgent) run(ctx context.Context, inSync func()) error {
 	s, err := a.open(ctx)
 	if err != nil {
 		return err
@@ -77,7 +109,7 @@ func (a *agent) run(ctx context.Context, inSync func()) error {
 
 // load registers the node and its instances in transactions, before any check has changed. A real agent registers them
 // one by one, which takes longer.
-func (a *agent) load(s *stream) error {
+func (a *consulAgent) load(s *stream) error {
 	type record = map[string]any
 	n := nodeRecord(a.number)
 	ops := []record{{"Node": record{"Verb": "set", "Node": record{"ID": n.ID, "Node": n.Node, "Address": n.Address,
@@ -101,7 +133,7 @@ func (a *agent) load(s *stream) error {
 }
 
 // compare reads what the catalog has of the node.
-func (a *agent) compare(s *stream) error {
+func (a *consulAgent) compare(s *stream) error {
 	q := query{Datacenter: datacenter, Node: nodeName(a.number), AllowStale: true}
 	var list struct {
 		NodeServices struct{ Node *struct{} }
@@ -125,7 +157,7 @@ func (a *agent) compare(s *stream) error {
 }
 
 // push registers what the catalog lacks.
-func (a *agent) push(s *stream) error {
+func (a *consulAgent) push(s *stream) error {
 	if !a.hasNode {
 		if _, err := s.call("Catalog.Register", nodeRecord(a.number)); err != nil {
 			return err
@@ -146,12 +178,8 @@ func (a *agent) push(s *stream) error {
 }
 
 // sendCoordinate does not repeat a call that fails, as real agents do not.
-func (a *agent) sendCoordinate(s *stream) {
-	vector := make([]float64, 8)
-	for i := range vector {
-		vector[i] = rand.Float64() / 1000
-	}
+func (a *consulAgent) sendCoordinate(s *stream) {
 	_, err := s.call("Coordinate.Update", map[string]any{"Datacenter": datacenter, "Node": nodeName(a.number),
-		"Coord": map[string]any{"Vec": vector, "Error": 0.2, "Height": 1e-5}})
+		"Coord": map[string]any{"Vec": randomVector(), "Error": 0.2, "Height": 1e-5}})
 	a.failures.note(err)
 }
