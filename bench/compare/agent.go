@@ -19,7 +19,7 @@ session_prefix "" { policy = "write" }
 // agentWork is a row on the path that applications take: by HTTPS and with a token, through a client agent.
 func agentWork(name, title string, size int, run func(*trial, context.Context) error) *work {
 	return &work{name: name, title: title + ", through a client agent with TLS and ACLs", size: size, run: run, main: rate,
-		servers: 3, defaultTimers: true, secure: true, aims: keepsRate}
+		servers: 3, defaultTimers: true, secure: true}
 }
 
 // startApplication adds a client agent, and lets the load enter there.

@@ -80,7 +80,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 
 func (b *bench) checkOutputs() error {
 	if b.page != "" {
-		if _, _, err := cutPage(b.page); err != nil {
+		if _, _, err := cutPage(b.page, beginMarker); err != nil {
 			return err
 		}
 	}

@@ -24,10 +24,9 @@ const (
 )
 
 // floodWork is a row in which far more clients ask than the servers can serve at once.
-func floodWork(name, title string, clients int, run func(*trial, context.Context) error, aims ...aim) *work {
+func floodWork(name, title string, clients int, run func(*trial, context.Context) error) *work {
 	return &work{name: name, title: title, size: clients, run: run, main: rate, servers: 3, defaultTimers: true,
-		also: []metric{peakMemory, worstWait, bystanderErrors, elections, refused, failed},
-		aims: append(aims, aim{worstWait, consul, 5}, aim{bystanderErrors, "", 0})}
+		also: []metric{peakMemory, worstWait, bystanderErrors, elections, refused, failed}}
 }
 
 func putLarge(keys int) func(*httpClient, int) error {

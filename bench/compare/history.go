@@ -10,10 +10,10 @@ import (
 // historyRows is the name for all rows that measure Concord with and without its history.
 const historyRows = "history"
 
-// historyWork is a row whose aim is that the history costs at most a tenth of the rate.
+// historyWork is a row that shows what the history costs.
 func historyWork(name, title string, servers, size int, run func(*trial, context.Context) error) *work {
 	return &work{name: historyRows + "-" + name, title: title, size: size, run: run, main: rate, servers: servers,
-		history: true, onRequest: true, aims: []aim{{rate, noHistory, 0.9}}}
+		history: true, onRequest: true}
 }
 
 // setHistory does not rely on the default, so that the two sides of a row differ for certain.
@@ -42,16 +42,15 @@ func (t *trial) overwrites(ctx context.Context) error {
 
 // history is the table of the rows that measure the history.
 func (r *results) history() string {
-	lines := [][]string{{"cost of the history", "unit", "with it", "without it", "aim"}}
+	lines := [][]string{{"cost of the history", "unit", "with it", "without it"}}
 	for _, w := range r.works() {
 		if !w.history {
 			continue
 		}
-		cells := func(title string, m metric, verdict string) []string {
-			return []string{title, string(m), r.cell(w, concord, m), r.cell(w, noHistory, m), verdict}
+		cells := func(title string, m metric) []string {
+			return []string{title, string(m), r.cell(w, concord, m), r.cell(w, noHistory, m)}
 		}
-		lines = append(lines, cells(r.title(w), rate, w.aims[0].String()+": "+r.verdict(w, w.aims[0])),
-			cells("", serverCPU, ""), cells("", p99, ""))
+		lines = append(lines, cells(r.title(w), rate), cells("", serverCPU), cells("", p99))
 	}
 	return table(lines)
 }

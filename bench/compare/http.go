@@ -39,9 +39,10 @@ type httpClient struct {
 	request []byte
 
 	// Of the last response:
-	body  bytes.Buffer
-	size  int64
-	index uint64
+	body     bytes.Buffer
+	size     int64
+	index    uint64
+	streamed bool // the agent got it by a subscription
 }
 
 func newHTTP(ctx context.Context, address string) *httpClient {
@@ -135,7 +136,7 @@ func (h *httpClient) readHead() (r head, err error) {
 		return r, fmt.Errorf("%q is no status line", line)
 	}
 	r.status, err = strconv.Atoi(string(line[9:12]))
-	for h.index = 0; err == nil; {
+	for h.index, h.streamed = 0, false; err == nil; {
 		if line, err = h.in.ReadSlice('\n'); err != nil || len(line) <= len("\r\n") {
 			break
 		}
@@ -149,6 +150,8 @@ func (h *httpClient) readHead() (r head, err error) {
 			r.closes = string(value) == "close"
 		case "Retry-After":
 			r.retryAfter, err = strconv.Atoi(string(value))
+		case "X-Consul-Query-Backend":
+			h.streamed = string(value) == "streaming"
 		case "X-Consul-Index":
 			h.index, err = strconv.ParseUint(string(value), 10, 64)
 		}

@@ -52,7 +52,7 @@ var subcommands = map[string]func(ctx context.Context, args []string) error{
 	"scale": func(ctx context.Context, args []string) error { return scale.Main(ctx, args, os.Stdout, os.Stderr) },
 }
 
-// The load for which the aims hold.
+// The load that the manual describes.
 const (
 	usualClients = 64
 	usualScale   = 1

@@ -74,6 +74,23 @@ func TestLargeValuesFloodsAndTheSecurePath(t *testing.T) {
 	}
 }
 
+func TestRealAndPlayedAgentsHaveAllFigures(t *testing.T) {
+	t.Parallel()
+	saved := filepath.Join(t.TempDir(), "raw.json")
+	var progress bytes.Buffer
+	err := run(t.Context(), []string{"-concord", testcluster.Program(t), "-rows=follow100,fleet1000", "-rounds=1",
+		"-time=2s", "-scale=0.03", "-dir", t.TempDir(), "-save", saved}, io.Discard, &progress)
+	require.NoError(t, err, "%s", &progress)
+	r, err := loadResults(saved)
+	require.NoError(t, err)
+	require.Len(t, r.works(), 2)
+	for _, w := range r.works() {
+		for _, m := range w.metrics(w.main) {
+			require.Positive(t, r.figure(w.name, concord, m).median, "%s: %s", w.name, m)
+		}
+	}
+}
+
 func TestAddKeepsTheRowsOfAnEarlierRun(t *testing.T) {
 	t.Parallel()
 	saved := filepath.Join(t.TempDir(), "raw.json")

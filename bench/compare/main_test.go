@@ -77,7 +77,8 @@ func TestReport(t *testing.T) {
 	add("get", concord, rate, 40_000, 20_000, 35_000)
 	add("get", consul, rate, 10_000, 10_000, 10_000)
 	add("get", concord, serverCPU, 30)
-	add("http", machine, serverCPU, 20)
+	add("history-put1", concord, rate, 8800)
+	add("history-put1", noHistory, rate, 10_000)
 	add("watch-key", concord, elapsed, 50)
 	add("watch-key", consul, elapsed, 100)
 	add("leader-vanishes", concord, elapsed, 1500)
@@ -86,47 +87,15 @@ func TestReport(t *testing.T) {
 	r.Samples = append(r.Samples, sample{Row: "consistent", Role: concord, Round: 1, Errors: 7, FirstError: "broken"})
 	text := strings.Join(strings.Fields(r.markdown()), " ")
 	for _, want := range []string{
-		"| 35,000 (20,000–40,000) | 10,000, **3.50×** (2.00–4.00) | 3× Consul: met, not in each round |",
-		"the bare handler's: **missed** with 1.50×",
-		"| 50 | 100, **2.00×** | 1/3 of Consul's: **missed** |", "1/3 of Consul's: not measured",
-		"at most 2,000: met",
-		"| 900, errors: 7 | 100, **9.00×** | 3× Consul: **missed**, by errors |", `The first: "broken"`,
+		"| 35,000 (20,000–40,000) | 10,000, **3.50×** (2.00–4.00) |",
+		"| CPU µs | 30 | |", "| 8,800 | 10,000, **0.88×** |",
+		"| 50 | 100, **2.00×** |",
+		"| ms | 1,500 | |",
+		"| 900, errors: 7 | 100, **9.00×** |", `The first: "broken"`,
 	} {
 		require.Contains(t, text, want)
 	}
 	require.ErrorContains(t, r.failures(), "consistent")
-}
-
-func TestMissedAimsStandBesideTheirLimits(t *testing.T) {
-	t.Parallel()
-	r := &results{Clients: usualClients, Scale: usualScale}
-	add := func(row string, who role, values map[metric]float64) {
-		r.Samples = append(r.Samples, sample{Row: row, Role: who, Values: values})
-	}
-	for _, row := range []string{"put1", "put3", "get", "consistent"} {
-		add(row, concord, map[metric]float64{rate: 10_000, serverCPU: 80})
-		add(row, consul, map[metric]float64{rate: map[bool]float64{false: 3000, true: 5000}[row == "consistent"]})
-		add(row, etcd, map[metric]float64{rate: 8000})
-	}
-	add(bareAloneRow, machine, map[metric]float64{rate: 18_000, serverCPU: 50, clientCPU: 30})
-	add(bareStoredRow, machine, map[metric]float64{rate: 12_000})
-	add(bareConsistentRow, machine, map[metric]float64{rate: 16_000})
-	add(bareGetRow, machine, map[metric]float64{rate: 20_000, serverCPU: 52, clientCPU: 28})
-	add(bareRow, machine, map[metric]float64{serverCPU: 40})
-	add("history-put1", concord, map[metric]float64{rate: 8800})
-	add("history-put1", noHistory, map[metric]float64{rate: 10_000})
-	text := strings.Join(strings.Fields(r.markdown()), " ")
-	for _, want := range []string{
-		"three servers | operations/s | 3× etcd | 1.25× | 1.50× | bare durable PUT, with two followers and Pebble | **out of reach** |",
-		"three servers | operations/s | 3× Consul | 2.00× | 3.20× | bare GET, confirmed by one of two followers | not ruled out |",
-		"one server | operations/s | 4.5× Consul | 3.33× | 6.00× | bare durable PUT, with Pebble | not ruled out |",
-		"one server | operations/s | 3× etcd | 1.25× | 2.25× | bare durable PUT, with Pebble | **out of reach** |",
-		"the bare handler's | 2.00× | 1.30× | bare GET, with Consul's headers and body | **out of reach** |",
-		"| 8,800 | 10,000, **0.88×** | loses at most 10 %: **missed** |",
-	} {
-		require.Contains(t, text, want)
-	}
-	require.Equal(t, 1, strings.Count(r.reach(), "3× Consul"), "the others are met")
 }
 
 // syncedFile ends each sync with the result that it is sent.

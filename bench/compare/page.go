@@ -11,9 +11,10 @@ import (
 	"concord/sim/study/report"
 )
 
-// A page has its table and chart between these lines.
+// A page has each table between one of the first two lines and the last.
 const (
 	beginMarker = "<!-- bench/compare writes from here: do not edit -->\n"
+	fleetMarker = "<!-- bench/compare writes the fleet from here: do not edit -->\n"
 	endMarker   = "<!-- to here -->\n"
 )
 
@@ -32,11 +33,13 @@ func floodLines(row, label string) []pageLine {
 		{row, worstWait, detail + "bystander's worst wait"}}
 }
 
-// pageSections are what a user who chooses the product wants to know. The terminal shows all other figures.
-var pageSections = []struct {
+type pageSection struct {
 	title string
 	lines []pageLine
-}{
+}
+
+// pageSections are what a user who chooses the product wants to know. The terminal shows all other figures.
+var pageSections = []pageSection{
 	{"At the leader", []pageLine{
 		{"put3", rate, "PUT"}, {"put3", p99, detail + "p99"},
 		{"put3-paced", p99, "PUT at 1,000/s, p99"},
@@ -68,22 +71,52 @@ var pageSections = []struct {
 	}},
 }
 
+func followLines(row, label string) []pageLine {
+	return []pageLine{{row, changeCPU, label + ": server's CPU"}, {row, agentCPU, detail + "each agent's CPU"},
+		{row, sentBytes, detail + "sent to each agent"}}
+}
+
+func fleetLines(row, label string) []pageLine {
+	return []pageLine{{row, changeCPU, label + ": servers' CPU"}, {row, sentBytes, detail + "sent for each watcher"},
+		{row, storedShare, detail + "changes stored in time"}, {row, p99, detail + "until the last watcher, p99"},
+		{row, memory, detail + "leader's memory"}, {row, recovery, detail + "all current after a restart"}}
+}
+
+// fleetSections have a table of their own, so that they can be measured without the others.
+var fleetSections = []pageSection{
+	{"One change, real agents", slices.Concat(followLines("follow100", "100 instances"),
+		followLines("follow1000", "1,000 instances"), followLines("follow10000", "10,000 instances"))},
+	{"One change, played agents", slices.Concat(fleetLines("fleet1000", "1,000 agents"),
+		fleetLines("fleet3000", "3,000 agents"), fleetLines("fleet10000", "10,000 agents"))},
+}
+
 var pageUnits = map[metric]string{rate: "ops/s", elapsed: "ms", p99: "ms", worstWait: "ms", memory: "MiB",
-	peakMemory: "MiB", diskBytes: "B/B"}
+	peakMemory: "MiB", diskBytes: "B/B", changeCPU: "ms", agentCPU: "ms", sentBytes: "bytes", storedShare: "%",
+	recovery: "s"}
 
 var errUnusual = errors.New("-page describes the usual load: measure without -clients, -rate, -scale and -profile")
 
-// writePage replaces the text between the markers, and writes the chart beside the page.
+// writePage replaces each table for which there are results, and writes the chart beside the page.
 func (r *results) writePage(path string) error {
 	if r.Clients != usualClients || r.Rate != 0 || r.Scale != usualScale || r.Profiled {
 		return errUnusual
 	}
-	before, after, err := cutPage(path)
+	if err := r.writeTable(path, fleetMarker, r.pageTable(fleetSections), nil); err != nil {
+		return err
+	}
+	return r.writeTable(path, beginMarker, r.pageTable(pageSections), r.bars())
+}
+
+func (r *results) writeTable(path, marker, table string, bars []report.Bar) error {
+	if table == "" {
+		return nil
+	}
+	before, after, err := cutPage(path, marker)
 	if err != nil {
 		return err
 	}
-	parts := []string{r.pageTable(), r.pageCaption(), r.warnings(append(r.peers(), concord))}
-	if bars := r.bars(); bars != nil {
+	parts := []string{table, r.pageCaption(), r.warnings(append(r.peers(), concord))}
+	if bars != nil {
 		file := strings.TrimSuffix(path, filepath.Ext(path)) + ".svg"
 		chart := report.Bars("How many times as good Concord is",
 			fmt.Sprintf("median, least and most; rounds: %d", r.Rounds), "ratio: above 1, Concord is better", bars)
@@ -92,18 +125,18 @@ func (r *results) writePage(path string) error {
 		}
 		parts = append(parts, fmt.Sprintf("![The ratios of the table, with their spread](%s)\n", filepath.Base(file)))
 	}
-	return os.WriteFile(path, []byte(before+beginMarker+"\n"+paragraphs(parts...)+"\n"+endMarker+after), 0o644)
+	return os.WriteFile(path, []byte(before+marker+"\n"+paragraphs(parts...)+"\n"+endMarker+after), 0o644)
 }
 
-func cutPage(path string) (before, after string, err error) {
+func cutPage(path, marker string) (before, after string, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", "", fmt.Errorf("-page: %w", err)
 	}
-	before, rest, _ := strings.Cut(string(text), beginMarker)
+	before, rest, _ := strings.Cut(string(text), marker)
 	_, after, found := strings.Cut(rest, endMarker)
 	if !found {
-		return "", "", fmt.Errorf("-page: %s needs these two lines:\n%s%s", path, beginMarker, endMarker)
+		return "", "", fmt.Errorf("-page: %s needs these two lines:\n%s%s", path, marker, endMarker)
 	}
 	return before, after, nil
 }
@@ -113,13 +146,13 @@ func (r *results) peers() []role {
 	return slices.DeleteFunc([]role{consul, etcd}, func(who role) bool { return r.Programs[who].Product == "" })
 }
 
-func (r *results) pageTable() string {
+func (r *results) pageTable(sections []pageSection) string {
 	sides := append([]role{concord}, r.peers()...)
 	lines := [][]string{{"work", "unit"}}
 	for _, who := range sides {
 		lines[0] = append(lines[0], products[who])
 	}
-	for _, section := range pageSections {
+	for _, section := range sections {
 		heading := make([]string, len(lines[0]))
 		heading[0] = "**" + unbroken(section.title) + "**"
 		for _, l := range section.lines {

@@ -22,26 +22,43 @@ func read(t *testing.T, path string) string {
 func pageOf(t *testing.T, r *results, text string) (page, chart string) {
 	path := filepath.Join(t.TempDir(), "figures.md")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
+	chart = strings.TrimSuffix(path, "md") + "svg"
+	require.NoError(t, os.WriteFile(chart, nil, 0o644))
 	require.NoError(t, r.writePage(path))
-	return read(t, path), read(t, strings.TrimSuffix(path, "md")+"svg")
+	return read(t, path), read(t, chart)
 }
 
 func TestTheManualShowsTheSavedResults(t *testing.T) {
 	t.Parallel()
-	r, err := loadResults("figures.json")
-	require.NoError(t, err)
-	have := read(t, "../../docs/figures.md")
-	want, _ := pageOf(t, r, have)
-	require.Equal(t, want, have, "run: go run ./bench/compare -load bench/compare/figures.json -page docs/figures.md")
+	files, _ := filepath.Glob("*.json")
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		r, err := loadResults(file)
+		require.NoError(t, err)
+		have := read(t, "../../docs/figures.md")
+		want, _ := pageOf(t, r, have)
+		require.Equal(t, want, have, "run: go run ./bench/compare -load bench/compare/%s -page docs/figures.md", file)
+	}
+}
+
+func TestTheFleetLeavesTheOtherTableAlone(t *testing.T) {
+	t.Parallel()
+	r, other := flooded(), beginMarker+"kept\n"+endMarker
+	r.Samples = []sample{{Row: "follow100", Role: concord, Values: map[metric]float64{sentBytes: 100}},
+		{Row: "follow100", Role: consul, Values: map[metric]float64{sentBytes: 200}}}
+	page, chart := pageOf(t, r, other+fleetMarker+endMarker)
+	require.Contains(t, page, other+fleetMarker)
+	require.Contains(t, page, unbroken("200 (2.0×)"))
+	require.Empty(t, chart)
 }
 
 func TestEachLineOfThePageIsMeasured(t *testing.T) {
 	t.Parallel()
-	for _, section := range pageSections {
+	for i, section := range slices.Concat(pageSections, fleetSections) {
 		for _, l := range section.lines {
 			chosen, err := chooseWorks(l.row)
 			require.NoError(t, err)
-			require.False(t, chosen[0].onRequest, l.row)
+			require.Equal(t, i >= len(pageSections), chosen[0].onRequest, l.row)
 			require.Contains(t, chosen[0].metrics(chosen[0].main), l.metric, l.row)
 			require.Contains(t, pageUnits, l.metric)
 		}
@@ -67,7 +84,7 @@ func flooded() *results {
 	return r
 }
 
-func TestThePageHasPeersButNoAimsOrCommits(t *testing.T) {
+func TestThePageHasPeersButNoCommits(t *testing.T) {
 	t.Parallel()
 	page, chart := pageOf(t, flooded(), "before\n"+beginMarker+"stale\n"+endMarker+"after\n")
 	require.Contains(t, page, unbroken("1,200 (4.0×)"))
@@ -80,17 +97,16 @@ func TestThePageHasPeersButNoAimsOrCommits(t *testing.T) {
 		require.Contains(t, text, want)
 	}
 	require.Contains(t, chart, "2,000 writers of 100 KB")
-	for _, unwanted := range []string{"stale", "0123abcd", "4567cdef", "missed", "Recovery"} {
+	for _, unwanted := range []string{"stale", "0123abcd", "4567cdef", "Recovery"} {
 		require.NotContains(t, text+chart, unwanted)
 	}
 }
 
-func TestOneElectionMissesTheAimOfAFlood(t *testing.T) {
+func TestTheReportShowsCountsOfZero(t *testing.T) {
 	t.Parallel()
 	text := strings.Join(strings.Fields(flooded().markdown()), " ")
 	for _, want := range []string{
-		"| elections | 0.5 (0–1) | | | at most 0: **missed** |", "| bystander's errors | 0 | | 2 | at most 0: met |",
-		"0.8× the rate without a flood: **missed** with 0.70×", "1/3 of Consul's: met",
+		"| elections | 0.5 (0–1) | | |", "| bystander's errors | 0 | | 2 |",
 	} {
 		require.Contains(t, text, want)
 	}

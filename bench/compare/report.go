@@ -19,11 +19,11 @@ func (b *bench) publish(r *results) error {
 	return r.writePage(b.page)
 }
 
-// markdown is the report for the terminal, which has all figures and the aims.
+// markdown is the report for the terminal, which has all figures.
 func (r *results) markdown() string {
 	return paragraphs(fmt.Sprintf("Measured on %s with %s. Rounds: %d. Each load: %s s, %d clients.\n",
 		r.Date, r.Machine, r.Rounds, r.seconds(), r.Clients),
-		r.summary(), r.costs(), r.limits(), r.reach(), r.history(), r.profiles(), r.warnings(allRoles))
+		r.summary(), r.costs(), r.limits(), r.history(), r.profiles(), r.warnings(allRoles))
 }
 
 func paragraphs(parts ...string) string {
@@ -75,20 +75,14 @@ func (r *results) columns(cell func(role) string) (cells []string) {
 	return cells
 }
 
-// summary has a line for the main metric of each row, and for each other one that has an aim.
+// summary has a line for each metric of each row.
 func (r *results) summary() string {
-	lines := [][]string{slices.Concat([]string{"work", "unit"}, r.columns(r.name), []string{"aim"})}
+	lines := [][]string{slices.Concat([]string{"work", "unit"}, r.columns(r.name))}
 	for _, w := range r.works() {
 		title := r.title(w)
 		for _, m := range w.metrics(r.main(w)) {
-			var verdicts []string
-			for _, a := range w.aims {
-				if a.metric == m {
-					verdicts = append(verdicts, a.String()+": "+r.verdict(w, a))
-				}
-			}
 			if cells := r.columns(func(who role) string { return r.cell(w, who, m) }); w.servers > 0 && !w.history {
-				lines = append(lines, slices.Concat([]string{title, string(m)}, cells, []string{strings.Join(verdicts, "; ")}))
+				lines = append(lines, slices.Concat([]string{title, string(m)}, cells))
 			}
 			title = ""
 		}
@@ -121,66 +115,6 @@ func (s spread) bounds(show func(float64) string) string {
 		return ""
 	}
 	return " (" + show(s.low) + "–" + show(s.high) + ")"
-}
-
-func (a aim) String() string {
-	switch {
-	case a.against == "":
-		return "at most " + count(a.factor)
-	case a.against == unflooded:
-		return fmt.Sprintf("%v× the rate without a flood", a.factor)
-	case a.against == base && a.factor == 1:
-		return "as good as the base"
-	case a.against == base:
-		return "no loss"
-	case a.against == noHistory:
-		return fmt.Sprintf("loses at most %.0f %%", 100*(1-a.factor))
-	case a.against == machine:
-		return fmt.Sprintf("at most %v× the bare handler's", 1/a.factor)
-	case a.metric == rate:
-		return fmt.Sprintf("%v× %s", a.factor, products[a.against])
-	case a.factor == 1:
-		return "below " + products[a.against] + "'s"
-	}
-	return fmt.Sprintf("1/%v of %s's", a.factor, products[a.against])
-}
-
-func (r *results) verdict(w *work, a aim) string {
-	got, least := r.lead(w.name, a.against, a.metric), a.factor
-	if own := r.figure(w.name, concord, a.metric); a.against == "" && own.median > 0 {
-		got, least = spread{a.factor / own.median, a.factor / own.high, a.factor / own.low}, 1
-	}
-	verdict, rounds := "met", r.values(w.name, concord, a.metric)
-	switch failed, _ := r.errorsOf(w.name, concord); {
-	case failed > 0:
-		return "**missed**, by errors"
-	case len(rounds) == 0 || got.median == 0 && !a.metric.counts():
-		return "not measured"
-	case !r.usual(w):
-		return "not for this load"
-	case a.metric.counts(): // One election is too many, whatever the median is.
-		if r.figure(w.name, concord, a.metric).high > a.factor {
-			return "**missed**"
-		}
-		return verdict
-	case got.median < least:
-		verdict = "**missed**"
-	}
-	if a.against == unflooded {
-		verdict += fmt.Sprintf(" with %.2f×", got.median)
-	}
-	if a.against == machine {
-		verdict += fmt.Sprintf(" with %.2f×", 1/got.median)
-	}
-	if got.low < least && least <= got.high {
-		verdict += ", not in each round"
-	}
-	return verdict
-}
-
-// usual tells whether a row had the load for which its aims hold.
-func (r *results) usual(w *work) bool {
-	return (w.size == 0 || r.Scale == usualScale) && (w.main != rate || r.Rate == 0 && r.Clients == usualClients)
 }
 
 var costMetrics = []metric{p50, p99, serverCPU, clientCPU, memory}

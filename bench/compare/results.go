@@ -22,8 +22,6 @@ const (
 	machine role = "machine"
 	// noHistory is Concord with its history turned off.
 	noHistory role = "concord without history"
-	// unflooded is Concord in the row of large values, which has the usual number of clients.
-	unflooded role = "concord without a flood"
 )
 
 // program is the role whose binary plays this one.
@@ -41,7 +39,7 @@ var (
 		concord: cluster.Concord, base: cluster.Concord, consul: cluster.Consul, etcd: cluster.Etcd}
 )
 
-// metric is a figure with its unit. Less is better, except for the rate.
+// metric is a figure with its unit. Less is better, except for the rate and the stored share.
 type metric string
 
 const (
@@ -57,6 +55,12 @@ const (
 	peakMemory metric = "peak MiB"            // resident, of the server that led at first
 	diskBytes  metric = "disk bytes per byte" // that a server writes, for each byte of keys and values
 	worstWait  metric = "bystander's worst ms"
+
+	changeCPU   metric = "servers' CPU ms"   // for each change
+	agentCPU    metric = "agent's CPU ms"    // of one client agent, for each change
+	sentBytes   metric = "bytes"             // from the servers, for each change and watcher
+	storedShare metric = "% stored"          // of the changes that were offered in the same time
+	recovery    metric = "s after a restart" // until all watchers are current
 
 	bystanderErrors metric = "bystander's errors"
 	elections       metric = "elections"
@@ -93,7 +97,7 @@ func (s sample) failed() bool    { return s.Errors > 0 }
 func (s sample) String() string {
 	var parts []string
 	for _, m := range []metric{rate, elapsed, p99, serverCPU, memory, peakMemory, diskBytes, worstWait, bystanderErrors,
-		elections, refused, failed} {
+		elections, refused, failed, sentBytes, changeCPU, agentCPU, storedShare, recovery} {
 		if s.has(m) {
 			parts = append(parts, count(s.Values[m])+" "+string(m))
 		}
@@ -215,26 +219,12 @@ func (r *results) figure(row string, who role, m metric) spread {
 
 // lead tells how many times as good as another Concord is. It compares within each round.
 func (r *results) lead(row string, other role, m metric) spread {
-	return leadOf(r.values(row, concord, m), r.rival(row, other, m), m)
-}
-
-// rival returns the values that those of a row are compared with.
-func (r *results) rival(row string, other role, m metric) map[int]float64 {
-	switch other {
-	case machine:
-		row = bareRow
-	case unflooded:
-		row, other = largeRow, concord
-	}
-	return r.values(row, other, m)
-}
-
-func leadOf(ours, theirs map[int]float64, m metric) spread {
+	ours, theirs := r.values(row, concord, m), r.values(row, other, m)
 	var ratios []float64
 	for round, own := range ours {
 		switch their := theirs[round]; {
 		case own == 0 || their == 0:
-		case m == rate:
+		case m == rate || m == storedShare:
 			ratios = append(ratios, own/their)
 		default:
 			ratios = append(ratios, their/own)

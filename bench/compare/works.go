@@ -20,8 +20,6 @@ type work struct {
 	run   func(*trial, context.Context) error
 	main  metric
 	also  []metric // further figures that the table shows
-	aims  []aim
-	limit string // the row of the bare handler that does the least of this work
 
 	servers       int // 0: it measures the machine
 	defaultTimers bool
@@ -33,20 +31,12 @@ type work struct {
 	onRequest     bool
 }
 
-// aim is met if Concord is at least factor times as good as the other, in the median. Without another, factor is the
-// most that the metric may be.
-type aim struct {
-	metric  metric
-	against role
-	factor  float64
-}
-
 // noLoss is the least ratio to another commit that may be noise.
 const noLoss = 0.9
 
 // The rows of bare handlers.
 const (
-	bareRow    = "http" // what an aim against the machine refers to
+	bareRow    = "http"
 	bareUDPRow = "udp"
 	bareGetRow = "http-get"
 	barePutRow = "http-put"
@@ -57,73 +47,63 @@ const (
 	bareConsistentRow = "http-consistent"
 )
 
-var keepsRate = []aim{{rate, base, noLoss}}
-
 // works is the table. To add a row, add it here.
 var works = []*work{
 	{name: "put3", title: "durable PUT, three servers", run: (*trial).puts, main: rate, servers: 3, etcd: true,
-		limit: bareStoredRow, aims: []aim{{rate, consul, 3}, {rate, etcd, 3}, {p99, consul, 2}, {p99, etcd, 2},
-			{p99, base, 1}, {serverCPU, base, 1}}},
+		also: []metric{p99, serverCPU}},
 	{name: bareStoredRow, title: "bare durable PUT, with two followers and Pebble", run: (*trial).barePuts, main: rate},
 	{name: bareReplicatedRow, title: "bare durable PUT, with two followers", run: (*trial).barePuts, main: rate},
 	{name: bareAloneRow, title: "bare durable PUT, with Pebble", run: (*trial).barePuts, main: rate},
 	{name: barePutRow, title: "bare durable PUT, with group commit", run: (*trial).barePuts, main: rate},
-	{name: "put1", title: "durable PUT, one server", run: (*trial).puts, main: rate, servers: 1, etcd: true,
-		limit: bareAloneRow, aims: []aim{{rate, consul, 4.5}, {rate, etcd, 3}}},
+	{name: "put1", title: "durable PUT, one server", run: (*trial).puts, main: rate, servers: 1, etcd: true},
 	{name: "put3-paced", title: "durable PUT, three servers, open loop", run: (*trial).puts, main: p99, servers: 3,
 		etcd: true, rate: 1000},
 	{name: "fsync", title: "append 4 KiB and fsync, one writer", run: (*trial).fsync, main: rate},
 	{name: bareRow, title: "bare `net/http` handler", run: (*trial).bareHTTP, main: rate},
 	{name: "get", title: "GET, # keys, one server", size: 10_000, run: gets(false), main: rate, servers: 1, etcd: true,
-		limit: bareGetRow, aims: []aim{{rate, consul, 3}, {serverCPU, machine, 1 / 1.25}}},
+		also: []metric{serverCPU}},
 	{name: bareGetRow, title: "bare GET, with Consul's headers and body", run: (*trial).bareGets, main: rate},
 	{name: "consistent", title: "`consistent` GET, # keys, three servers", size: 10_000, run: gets(true), main: rate,
-		servers: 3, etcd: true, limit: bareConsistentRow, aims: []aim{{rate, consul, 3}}},
+		servers: 3, etcd: true},
 	{name: bareConsistentRow, title: "bare GET, confirmed by one of two followers", run: (*trial).bareGets, main: rate},
 	agentWork("agent-put", "durable PUT", 0, (*trial).puts),
 	agentWork("agent-get", "GET, # keys", 10_000, gets(false)),
 	agentWork("agent-health", "health of # instances", 10, (*trial).health),
 	{name: largeRow, title: "PUT of 100 KB over # keys", size: largeKeys, run: (*trial).largePuts, main: rate, servers: 3,
-		defaultTimers: true, etcd: true, also: []metric{serverCPU, peakMemory, diskBytes, elections},
-		aims: []aim{{rate, consul, 2}, {rate, etcd, 1}}},
-	floodWork("flood-large", "# writers of 100 KB", 2000, (*trial).floodLarge,
-		aim{rate, unflooded, 0.8}, aim{elections, "", 0}, aim{peakMemory, consul, 3}),
+		defaultTimers: true, etcd: true, also: []metric{serverCPU, peakMemory, diskBytes, elections}},
+	floodWork("flood-large", "# writers of 100 KB", 2000, (*trial).floodLarge),
 	floodWork("flood-small", "# writers of 256 bytes", 5000, (*trial).floodSmall),
 	floodWork("flood-read", "# readers of 100 KB", 2000, (*trial).floodReads),
 	floodWork("flood-agents", "# writers of 100 KB, through four client agents", 2000, (*trial).floodAgents),
 	{name: "watch-key", title: "# blocking queries on a key woken", size: 5000, run: (*trial).watchKey, main: elapsed,
-		servers: 1, aims: []aim{{elapsed, consul, 3}, {memory, consul, 3}}},
+		servers: 1, also: []metric{memory}},
 	{name: "watch-service", title: "# blocking queries on a service woken", size: 5000, main: elapsed, servers: 1,
 		run:  func(t *trial, ctx context.Context) error { return t.watchService(ctx, t.sized(t.work.size), 1) },
-		aims: []aim{{elapsed, consul, 3}, {memory, consul, 3}}},
+		also: []metric{memory}},
 	{name: "memory", title: "loading # keys", size: 100_000, run: (*trial).memoryOfKeys, main: memory, servers: 1,
-		etcd: true, aims: []aim{{memory, etcd, 1}, {diskBytes, "", 3}}},
+		etcd: true, also: []metric{diskBytes}},
 	{name: "leader-vanishes", title: "the leader's machine vanishes", run: failover((*cluster.Process).Freeze),
-		main: elapsed, servers: 3, etcd: true, waits: true, defaultTimers: true, aims: []aim{{elapsed, "", 2000}}},
+		main: elapsed, servers: 3, etcd: true, waits: true, defaultTimers: true},
 	{name: "host-vanishes", title: "a vanished host leaves DNS", run: (*trial).hostVanishes, main: elapsed, servers: 3,
-		waits: true, defaultTimers: true, aims: []aim{{elapsed, consul, 2}}},
+		waits: true, defaultTimers: true},
 	{name: "leader-killed", title: "the leader is killed", run: failover(kill), main: elapsed, servers: 3, etcd: true,
-		waits: true, aims: []aim{{elapsed, base, noLoss}}},
-	{name: "health10", title: "health of # instances", size: 10, run: (*trial).health, main: rate, servers: 1,
-		aims: keepsRate},
-	{name: "health1000", title: "health of # instances", size: 1000, run: (*trial).health, main: rate, servers: 1,
-		aims: keepsRate},
+		waits: true},
+	{name: "health10", title: "health of # instances", size: 10, run: (*trial).health, main: rate, servers: 1},
+	{name: "health1000", title: "health of # instances", size: 1000, run: (*trial).health, main: rate, servers: 1},
 	{name: bareUDPRow, title: "UDP echo", run: (*trial).bareUDP, main: rate},
-	{name: "dns-a", title: "DNS A, # instances", size: 3, run: lookups(dns.TypeA), main: rate, servers: 1,
-		aims: keepsRate},
-	{name: "dns-srv", title: "DNS SRV, # instances", size: 30, run: lookups(dns.TypeSRV), main: rate, servers: 1,
-		aims: keepsRate},
-	{name: "register1", title: "registration, one server", run: (*trial).registrations, main: rate, servers: 1,
-		aims: keepsRate},
-	{name: "register3", title: "registration, three servers", run: (*trial).registrations, main: rate, servers: 3,
-		aims: keepsRate},
+	{name: "dns-a", title: "DNS A, # instances", size: 3, run: lookups(dns.TypeA), main: rate, servers: 1},
+	{name: "dns-srv", title: "DNS SRV, # instances", size: 30, run: lookups(dns.TypeSRV), main: rate, servers: 1},
+	{name: "register1", title: "registration, one server", run: (*trial).registrations, main: rate, servers: 1},
+	{name: "register3", title: "registration, three servers", run: (*trial).registrations, main: rate, servers: 3},
 	{name: "folders", title: "`?keys&separator=/` over # keys", size: 1_000_000, run: (*trial).folders, main: elapsed,
 		servers: 1, onRequest: true},
 	{name: "watch-wide", title: "300 blocking queries on # instances woken", size: 10_000, main: elapsed, servers: 1,
 		run:       func(t *trial, ctx context.Context) error { return t.watchService(ctx, 300, t.sized(t.work.size)) },
 		onRequest: true},
 	{name: "restore", title: "restore of # keys, with a service and 4 checks for every 20", size: 1_000_000,
-		run: (*trial).restore, main: elapsed, servers: 1, onRequest: true, aims: []aim{{elapsed, "", 10_000}}},
+		run: (*trial).restore, main: elapsed, servers: 1, onRequest: true},
+	followWork(100), followWork(1000), followWork(10_000),
+	fleetWork(1000), fleetWork(3000), fleetWork(10_000),
 	historyWork("put1", "PUT of new keys, one server", 1, 0, (*trial).puts),
 	historyWork("put3", "PUT of new keys, three servers", 3, 0, (*trial).puts),
 	historyWork("overwrite1", "PUT over # keys, one server", 1, 10_000, (*trial).overwrites),
@@ -147,13 +127,7 @@ func (w *work) paced(given int) int { return cmp.Or(given, w.rate) }
 
 // metrics returns the figures that the table shows, the main one first.
 func (w *work) metrics(main metric) []metric {
-	metrics := append([]metric{main}, w.also...)
-	for _, a := range w.aims {
-		if !slices.Contains(metrics, a.metric) {
-			metrics = append(metrics, a.metric)
-		}
-	}
-	return metrics
+	return append([]metric{main}, slices.DeleteFunc(slices.Clone(w.also), func(m metric) bool { return m == main })...)
 }
 
 func (w *work) label(scale float64) string {
