@@ -428,12 +428,13 @@ func (g *Guarded) refuse(a *applier) *Result {
 // CommandCache keeps what commands would read from the state again and again. It belongs to one state.
 type CommandCache struct {
 	rights map[Client]*Rights // of clients that have sent commands, until a token or a policy changes
-	alive  map[Topic]bool     // topics whose record is no grave
+	alive  map[Topic]uint64   // topics whose record is no grave, with its index
 
 	history     *history // nil: it is off
 	historyRead bool
 
-	spare applier
+	elements []touchedElement // of the last command
+	spare    applier
 }
 
 // maxCached bounds the clients in a CommandCache, and the topics.

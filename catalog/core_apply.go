@@ -51,6 +51,8 @@ type applier struct {
 	topics    []Topic
 	// live has the topics touched so far, except those of live keys; false if they were retired afterwards.
 	live map[Topic]bool
+	// elements are the nodes, instances and checks touched so far.
+	elements []touchedElement
 
 	// bare is a node that the command made, as part of a key. It has no check yet, and no service but the command's. So
 	// nothing needs to look for them.
@@ -100,6 +102,10 @@ func ApplyAt(format uint8, txn Txn, index uint64, origin Origin, cmd Command, kn
 	defer a.recycle()
 	a.format, a.view, a.txn, a.index, a.known, a.origin = format, txn, txn, index, known, origin
 	a.maxGraves, a.graveBatch = maxGraves, graveBatch
+	if known != nil {
+		a.elements = known.elements[:0]
+		defer func() { known.elements = a.elements }()
+	}
 	return a.apply(cmd)
 }
 

@@ -48,17 +48,17 @@ func (r *reader) topicsIndex(topics []Topic) uint64 {
 	return index
 }
 
-// touch records that the topic changed now.
-func (a *applier) touch(t Topic) {
+// touch records that the topic changed now. It returns the index that the topic's record had, or 0 if there was none.
+func (a *applier) touch(t Topic) (before uint64) {
 	if a.unwatched {
-		return
+		return 0
 	}
 	if a.known != nil && (t.Kind == TopicToken || t.Kind == TopicPolicies || t.Kind == TopicRoles) {
 		a.known.rights = nil
 	}
 	live, again := a.live[t]
 	if live {
-		return
+		return a.index
 	}
 	if !again {
 		a.topics = append(a.topics, t)
@@ -67,11 +67,15 @@ func (a *applier) touch(t Topic) {
 		a.live = make(map[Topic]bool)
 	}
 	a.live[t] = true
-	if a.known == nil || !a.known.alive[t] {
-		a.removeGrave(t)
-		a.setAlive(t)
+	if a.known != nil {
+		before = a.known.alive[t]
 	}
+	if before == 0 {
+		before = a.removeGrave(t)
+	}
+	a.setAlive(t)
 	a.set(indexKey(t), encodeIndex(indexRecord{index: a.index}))
+	return before
 }
 
 // touchSince is touch for a change that the releases before a format level overlook. Until the data has that level, it
@@ -90,24 +94,25 @@ func (a *applier) setAlive(t Topic) {
 		return
 	}
 	if a.known.alive == nil {
-		a.known.alive = map[Topic]bool{}
+		a.known.alive = map[Topic]uint64{}
 	} else if len(a.known.alive) >= maxCached {
 		clear(a.known.alive)
 	}
-	a.known.alive[t] = true
+	a.known.alive[t] = a.index
 }
 
-// removeGrave removes a topic from its class's graves, if it is there.
-func (a *applier) removeGrave(t Topic) {
+// removeGrave removes a topic from its class's graves, if it is there. It returns the index of its record, or 0.
+func (a *applier) removeGrave(t Topic) uint64 {
 	old := lookup(&a.reader, indexKey(t), decodeIndex)
 	if !old.dead {
-		return
+		return old.index
 	}
 	class := graveClass(t.Kind)
 	stats := a.graves(class)
 	stats.count--
 	a.delete(graveKey(t, old.index))
 	a.set(key(tableGraveStats, string(rune(class))), encodeGraveStats(stats))
+	return old.index
 }
 
 // retire records that the subject of the topic no longer exists.
@@ -169,6 +174,9 @@ func (a *applier) dropOldGraves(class TopicKind, stats *graveStats) {
 	}
 	a.deleteRange(lo, graveIndexKey(class, stats.floor+1))
 	stats.count -= uint64(len(dead))
+	if class == TopicKV {
+		a.topics = append(a.topics, Topic{Kind: TopicKeyFloor})
+	}
 }
 
 // An indexRecord is the last change of a topic. If it is dead, its subject no longer exists, and the record will be

@@ -55,6 +55,7 @@ const (
 	TopicHistory                            // the records of the history; it has no index of its own
 	TopicHistoryConfig                      // whether the history is on
 	TopicGrant                              // a deleted ACL policy or role; it has only a tombstone, and no watchers
+	TopicKeyFloor                           // graves of keys were forgotten, which may raise the index of any prefix; it has no record
 	topicKinds
 )
 

@@ -5,19 +5,30 @@ import "fmt"
 // KeyRange is the keys of the KV store in [From, To). An empty To stands for the end.
 type KeyRange struct{ From, To string }
 
+func rangeOfPrefix(prefix string) KeyRange {
+	return KeyRange{From: prefix, To: string(prefixEnd(key(tableKV, prefix))[1:])}
+}
+
+// end is the first key of the state behind the range.
+func (keys KeyRange) end() []byte {
+	if keys.To == "" {
+		return prefixEnd(key(tableKV))
+	}
+	return key(tableKV, keys.To)
+}
+
 // NewestFinder is a View that finds the last change in a range without reading all of its keys.
 type NewestFinder interface {
 	// Newest returns the greatest ModifyIndex in a range, or floor if that is greater.
 	Newest(keys KeyRange, floor uint64) (uint64, error)
+	// Newer returns the parts of a range that may have a ModifyIndex above floor.
+	Newer(keys KeyRange, floor uint64) []KeyRange
 }
 
 // EachModifyIndex calls fn for each key in a range, in ascending order. The name is only valid during the call.
 func EachModifyIndex(view View, keys KeyRange, fn func(name []byte, index uint64)) error {
-	r, end := &reader{view: view}, prefixEnd(key(tableKV))
-	if keys.To != "" {
-		end = key(tableKV, keys.To)
-	}
-	r.scanRange(key(tableKV, keys.From), end, func(k, record []byte) bool {
+	r := &reader{view: view}
+	r.scanRange(key(tableKV, keys.From), keys.end(), func(k, record []byte) bool {
 		index, err := entryModifyIndex(record)
 		if err != nil {
 			r.fail(fmt.Errorf("%w: KV entry %q", err, k[1:]))
@@ -32,7 +43,7 @@ func EachModifyIndex(view View, keys KeyRange, fn func(name []byte, index uint64
 // prefixIndex returns the last index at which a key with a prefix was written or deleted. It is at least 1.
 func (r *reader) prefixIndex(prefix string) uint64 {
 	index := r.deletedIndex(prefix, true)
-	keys := KeyRange{From: prefix, To: string(prefixEnd(key(tableKV, prefix))[1:])}
+	keys := rangeOfPrefix(prefix)
 	var err error
 	if finder, ok := r.view.(NewestFinder); ok {
 		index, err = finder.Newest(keys, index)

@@ -49,6 +49,9 @@ func Page(view View, rights *Rights, now time.Time, q *KVListQuery, size int) (A
 	if r.err != nil {
 		return Answer{}, fmt.Errorf("catalog: read a page of a list: %w", r.err)
 	}
+	if q.From == "" && a.Next == "" {
+		a.Version.Index = a.Index // Redact may replace it with that of the permissions
+	}
 	return Redact(rights, now, own, a)
 }
 

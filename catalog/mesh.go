@@ -256,26 +256,26 @@ func (s *NodeService) gatewayTopic() (Topic, bool) {
 }
 
 // touchMesh touches the topic of the service that an instance serves in the mesh, or that of gateways.
-func (a *applier) touchMesh(s *NodeService) {
+func (a *applier) touchMesh(s *NodeService, name elementName) {
 	if t, ok := s.gatewayTopic(); ok {
 		a.touch(t)
 	}
 	if to := s.destination(); to != "" {
-		a.touch(topicMesh(to))
+		a.touchElement(topicMesh(to), name)
 	}
 }
 
 // enterMesh lists an instance under the service that it serves in the mesh.
-func (a *applier) enterMesh(node string, s *NodeService) {
+func (a *applier) enterMesh(node string, s *NodeService, name elementName) {
 	if to := s.destination(); to != "" {
 		a.set(key(tableMesh, fold(to), node, fold(s.ID)), serviceKey(node, s))
 	}
-	a.touchMesh(s)
+	a.touchMesh(s, name)
 }
 
 // leaveMesh undoes that.
-func (a *applier) leaveMesh(node string, s *NodeService) {
-	a.touchMesh(s)
+func (a *applier) leaveMesh(node string, s *NodeService, name elementName) {
+	a.touchMesh(s, name)
 	to := s.destination()
 	if to == "" {
 		return
@@ -288,14 +288,14 @@ func (a *applier) leaveMesh(node string, s *NodeService) {
 }
 
 // replaceInMesh takes an instance out of the lists in which its replacement does not take its place.
-func (a *applier) replaceInMesh(node string, old, s *NodeService) {
+func (a *applier) replaceInMesh(node string, old, s *NodeService, name elementName) {
 	from, to := old.destination(), s.destination()
 	stays := fold(from) == fold(to)
 	if a.format < SinceReplacements { // earlier releases also take "σ" and "ς" for one name, unlike the table's keys
 		stays = strings.EqualFold(from, to)
 	}
 	if !stays { // otherwise, leaving could free the service's virtual address
-		a.leaveMesh(node, old)
+		a.leaveMesh(node, old, name)
 	} else if t, ok := old.gatewayTopic(); ok {
 		a.touchSince(SinceReplacements, t)
 	}

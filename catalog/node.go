@@ -275,14 +275,15 @@ func (a *applier) writeNode(plan *nodePlan) {
 	if n.ID != "" {
 		a.set(key(tableNodeIDs, strings.ToLower(n.ID)), []byte(part))
 	}
-	a.touch(Topic{Kind: TopicNodes})
+	a.touchElement(Topic{Kind: TopicNodes}, elementName{node: n.Node})
 	a.touchNode(n)
 	if plan.current == nil {
 		return // it has no services yet
 	}
+	a.touchElement(Topic{Kind: TopicNodes}, elementName{node: plan.current.Node})
 	for _, s := range a.nodeServices(part) {
-		a.touch(topicService(s.Service))
-		a.touchMesh(s)
+		a.touchElement(topicService(s.Service), instanceName(plan.current, s))
+		a.touchMesh(s, instanceName(plan.current, s))
 	}
 }
 
@@ -302,7 +303,7 @@ func (a *applier) deleteNode(n *Node) {
 	a.retire(topicNodeSessions(n.Node))
 	a.noteDeregistration(nodeChange(n.Node), n, checks)
 	a.delete(key(tableNodes, part))
-	a.touch(Topic{Kind: TopicNodes})
+	a.touchElement(Topic{Kind: TopicNodes}, elementName{node: n.Node})
 	a.touchNode(n)
 	a.retire(topicNode(n.Node))
 	a.retire(topicNodeChecks(n.Node))

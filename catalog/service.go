@@ -253,17 +253,9 @@ type instance struct {
 // instances returns the instances of a service that have the tags, on nodes with that metadata,
 // by node and service ID.
 func (r *reader) instances(service string, tags []string, meta map[string]string) []instance {
-	return r.instancesOn(anyNode, service, tags, meta)
-}
-
-// anyNode stands for all nodes where a node is given as a part.
-const anyNode = ""
-
-// instancesOn returns only those on a node.
-func (r *reader) instancesOn(node, service string, tags []string, meta map[string]string) []instance {
 	prefix := key(tableServices, fold(service))
 	var list []instance
-	r.scan(key(tableServices, fold(service), node), func(k, record []byte) bool {
+	r.scan(prefix, func(k, record []byte) bool {
 		s := read[NodeService](r, record)
 		if s != nil && hasTags(s.Tags, tags) {
 			list = append(list, instance{service: s, suffix: string(k[len(prefix):])})
@@ -392,16 +384,20 @@ func (a *applier) putService(n *Node, s *NodeService) {
 	moved := old != nil && string(primary) != string(oldKey)
 	if moved {
 		a.delete(oldKey)
-		a.touch(topicService(old.Service))
 	}
 	a.setRecord(primary, s)
 	a.set(key(tableNodeServices, part, fold(s.ID)), primary)
 	a.forgetService(part, s)
+	name := instanceAt(n.Node, s)
 	if old != nil {
-		a.replaceInMesh(part, old, s)
+		name = instanceName(n, old)
+		a.touchElement(topicService(old.Service), name)
+		a.replaceInMesh(part, old, s, name)
 	}
-	a.enterMesh(part, s)
-	a.touch(topicService(s.Service))
+	a.enterMesh(part, s, name)
+	if old == nil || moved {
+		a.touchElement(topicService(s.Service), instanceAt(n.Node, s))
+	}
 	a.touchNode(n)
 	a.touch(Topic{Kind: TopicInstances})
 	if old != nil && old.Service == s.Service && slices.Equal(old.Tags, s.Tags) {
@@ -435,10 +431,10 @@ func (a *applier) deleteService(n *Node, s *NodeService) {
 	a.delete(serviceKey(part, s))
 	a.delete(key(tableNodeServices, part, fold(s.ID)))
 	a.forgetService(part, s)
-	a.leaveMesh(part, s)
+	a.leaveMesh(part, s, instanceName(n, s))
 	a.countTags(nil, s)
 	a.touch(Topic{Kind: TopicInstances})
-	a.touch(topicService(s.Service))
+	a.touchElement(topicService(s.Service), instanceName(n, s))
 	a.touchNode(n)
 	a.retireService(s.Service)
 }

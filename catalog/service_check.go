@@ -359,13 +359,14 @@ func (a *applier) touchCheck(node string, c *HealthCheck, s *NodeService) {
 	if a.unwatched {
 		return // without reading the services of the node
 	}
-	a.touch(Topic{Kind: TopicChecks})
+	name := elementName{c.Node, c.ServiceID, c.CheckID, c.ServiceName}
+	a.touchElement(Topic{Kind: TopicChecks}, name)
 	a.touch(topicChecks(c.Status))
 	a.touch(topicNodeChecks(c.Node))
 	if c.ServiceID != "" {
-		a.touch(topicServiceChecks(c.ServiceName))
+		a.touchElement(topicServiceChecks(c.ServiceName), name)
 		if s != nil {
-			a.touchMesh(s)
+			a.touchMesh(s, name)
 		}
 		return
 	}
@@ -376,8 +377,8 @@ func (a *applier) touchCheck(node string, c *HealthCheck, s *NodeService) {
 		a.servicesTouched[node] = true
 	}
 	for _, s := range a.nodeServices(node) {
-		a.touch(topicServiceHealth(s.Service))
-		a.touchMesh(s)
+		a.touchElement(topicServiceHealth(s.Service), instanceAt(c.Node, s))
+		a.touchMesh(s, instanceAt(c.Node, s))
 	}
 }
 

@@ -55,11 +55,16 @@ func (q *HealthServiceQuery) topics() []Topic {
 	if q.Mesh || q.Ingress {
 		return meshTopics(q.Service)
 	}
-	list := []Topic{topicService(q.Service), topicServiceChecks(q.Service), topicServiceHealth(q.Service)}
+	list := healthTopics(q.Service)
 	if q.Merged {
 		list = append(list, gatewayTopics()...) // those of the entries with defaults are among them
 	}
 	return list
+}
+
+// healthTopics are those of a service's own instances, with their nodes and checks.
+func healthTopics(service string) []Topic {
+	return []Topic{topicService(service), topicServiceChecks(service), topicServiceHealth(service)}
 }
 
 func (*HealthServiceQuery) effort() Effort { return Kept }
@@ -77,14 +82,18 @@ func (q *HealthServiceQuery) redact(s *redactor, value any) any {
 }
 
 func (q *HealthServiceQuery) run(r *reader) Answer {
-	list := r.healthService(q)
+	return r.answer(q, q.merge(r, r.healthService(q)))
+}
+
+// merge gives instances the settings of the configuration entries, if the query asks for that.
+func (q *HealthServiceQuery) merge(r *reader, list []*CheckServiceNode) []*CheckServiceNode {
 	if q.Merged {
 		state := &entryState{reader: r, read: map[string]entry.Entry{}}
 		for _, i := range list {
 			i.Service = MergeCentralConfig(state, i.Service)
 		}
 	}
-	return r.answer(q, list)
+	return list
 }
 
 // keyedCheck is a check with the part of its key behind the service.
@@ -99,19 +108,14 @@ func (r *reader) healthService(q *HealthServiceQuery) []*CheckServiceNode {
 	if q.Mesh || q.Ingress {
 		return r.healthMesh(q)
 	}
-	return r.healthOn(q, anyNode)
-}
-
-// healthOn does so for the instances on a node.
-func (r *reader) healthOn(q *HealthServiceQuery, part string) []*CheckServiceNode {
 	list := []*CheckServiceNode{}
-	instances := r.instancesOn(part, q.Service, q.Tags, q.NodeMeta)
+	instances := r.instances(q.Service, q.Tags, q.NodeMeta)
 	if len(instances) == 0 {
 		return list
 	}
 	var checks []keyedCheck
 	prefix := key(tableChecks, fold(q.Service))
-	r.scan(key(tableChecks, fold(q.Service), part), func(k, record []byte) bool {
+	r.scan(prefix, func(k, record []byte) bool {
 		checks = append(checks, keyedCheck{string(k[len(prefix):]), read[HealthCheck](r, record)})
 		return true
 	})

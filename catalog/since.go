@@ -2,11 +2,7 @@ package catalog
 
 import (
 	"fmt"
-	"iter"
-	"maps"
 	"reflect"
-	"slices"
-	"strings"
 
 	"concord/acl"
 	"concord/internal/field"
@@ -42,8 +38,14 @@ func Inner(q Query) Query {
 	return q
 }
 
-func (q *SinceQuery) topics() []Topic { return q.Query.topics() }
-func (*SinceQuery) effort() Effort    { return Heavy }
+func (q *SinceQuery) topics() []Topic {
+	if _, ofKeys := PrefixOf(q.Query); ofKeys {
+		return append(q.Query.topics(), Topic{Kind: TopicKeyFloor})
+	}
+	return q.Query.topics()
+}
+
+func (*SinceQuery) effort() Effort { return Heavy }
 
 func (q *SinceQuery) run(r *reader) Answer {
 	answer := q.Query.run(r)
@@ -141,140 +143,56 @@ func (s *Changes) Choose(choose func(list any) any) *Changes {
 	return chosen
 }
 
-// redact drops what the client may not see. It hears of a removal only if it could see what was removed.
+// redact drops what the client may not see. It hears of a removal only if it could see what was removed. Changes that
+// it may see whole stay the same value, whose encoding all such clients share.
 func (q *SinceQuery) redact(s *redactor, value any) any {
 	all := value.(*Changes)
-	seen := &Changes{Since: all.Since, Changed: q.Query.redact(s, all.Changed)}
-	seen.Removed = visible(all.Removed, func(r Removed) bool {
-		may := func(kind acl.Resource, name string) bool { return name == "" || s.Allows(kind, acl.Read, name) }
-		return may(acl.Key, r.Key) && (r.Prefix == "" || s.may.ReadsWithin(r.Prefix)) && may(acl.Node, r.Node) &&
-			may(acl.Service, r.Service)
-	})
-	return seen
+	seen := Changes{Since: all.Since, Changed: q.Query.redact(s, all.Changed), Removed: all.Removed}
+	if keys, ok := q.Query.(*KVKeysQuery); !ok || keys.rights == nil { // else the keys of each folder have decided
+		seen.Removed = visible(all.Removed, func(r Removed) bool {
+			may := func(kind acl.Resource, name string) bool { return name == "" || s.Allows(kind, acl.Read, name) }
+			return may(acl.Key, r.Key) && (r.Prefix == "" || s.may.ReadsWithin(r.Prefix)) && may(acl.Node, r.Node) &&
+				may(acl.Service, r.Service)
+		})
+	}
+	if Followable(q.Query) && seen.weight() == all.weight() { // the elements of other results may be redacted inside
+		return all
+	}
+	return new(seen)
 }
 
-// Since answers a query for changes from the past, which has all that was touched after the query's index. ok is false
-// if the client needs the whole list. whole is the answer to q.Query, which may not be newer than the view. Keys need
-// none: what it takes to find their changes does not depend on how many keys there are.
-func Since(view View, q *SinceQuery, whole Answer, past iter.Seq[Touch]) (answer Answer, ok bool, err error) {
-	r := &reader{view: view}
-	answer = whole
+// Held describes the copy of a list that a reader holds.
+type Held struct {
+	Index    uint64 // one at which the list had its content
+	MaxBytes int    // about how many bytes of changed KV entries the reader takes
+
+	// Exact tells that Index and Filtered are those of a ListVersion. The answer then has the index of the whole list.
+	Exact, Filtered bool
+}
+
+// Since answers with the *Changes of a list, or without a value if the reader needs the whole list.
+func Since(view View, q Query, held Held, past Past) (a Answer, err error) {
+	f, restore := &changeFinder{reader: &reader{view: view}, past: past, since: held.Index}, uint64(0)
+	if v, ok := view.(Restored); ok {
+		restore = v.RestoreIndex()
+	}
+	if f.since < restore || f.since > f.index() { // the reader has seen another history, or a faster server
+		return Answer{}, nil
+	}
 	var changes *Changes
-	switch of := q.Query.(type) {
-	case *KVListQuery:
-		changes, answer.Index, answer.Filtered = r.entriesSince(of, past)
-	case *KVKeysQuery:
-		changes, answer.Index = r.namesSince(of, past)
-	default:
-		changes = r.recordsSince(of, whole.Value, past)
-	}
-	if r.err != nil {
-		return Answer{}, false, fmt.Errorf("catalog: find changes for %T: %w", q.Query, r.err)
-	}
-	if changes == nil {
-		return Answer{}, false, nil
-	}
-	changes.Since, answer.Value, answer.Copies = q.Since, changes, nil
-	answer.Index = max(answer.Index, q.Since) // the list may have changed earlier: then the client knows
-	return answer, true, nil
-}
-
-// touchedKeys are the keys of a list that were written or deleted.
-type touchedKeys struct {
-	names map[string]bool
-	trees map[string]bool // deleted as a whole
-	index uint64          // of the last touch
-}
-
-// keysSince returns nil if the whole list was deleted.
-func keysSince(prefix string, past iter.Seq[Touch]) *touchedKeys {
-	t := &touchedKeys{names: map[string]bool{}, trees: map[string]bool{}}
-	for touch := range past {
-		name := string(touch.Key[1:])
-		switch {
-		case touch.Tree && strings.HasPrefix(prefix, name):
-			return nil
-		case !strings.HasPrefix(name, prefix):
-			continue
-		case touch.Tree:
-			t.trees[name] = true
-		default:
-			t.names[name] = true
+	if prefix, ofKeys := PrefixOf(q); ofKeys {
+		if changes, a = f.keyChanges(q, held); held.Exact && a.Index == restore {
+			a.Index = f.prefixIndex(prefix) // the restore may have kept a lower one
 		}
-		t.index = touch.Index
+	} else {
+		changes, a.Index = f.records(q), f.topicsIndex(q.topics())
 	}
-	return t
-}
-
-func (r *reader) entriesSince(q *KVListQuery, past iter.Seq[Touch]) (_ *Changes, index uint64, hidden bool) {
-	t := keysSince(q.Prefix, past)
-	if t == nil {
-		return nil, 0, false
+	if f.err != nil {
+		return Answer{}, fmt.Errorf("catalog: find changes for %T: %w", q, f.err)
 	}
-	changes, list := &Changes{Removed: []Removed{}}, []*DirEntry{}
-	for _, tree := range slices.Sorted(maps.Keys(t.trees)) {
-		changes.Removed = append(changes.Removed, Removed{Prefix: tree})
+	if changes == nil || f.unknown {
+		return Answer{}, nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(t.names)) {
-		if !q.reads(acl.Key, name) {
-			hidden = hidden || r.hasKey(name)
-			continue
-		}
-		if e, ok := r.entry(name); ok {
-			list = append(list, &e)
-			continue
-		}
-		changes.Removed = append(changes.Removed, Removed{Key: name})
-	}
-	changes.Changed = list
-	return changes, t.index, hidden
-}
-
-// namesSince does the same for names that end at a separator. Such a name is there while any key begins so.
-func (r *reader) namesSince(q *KVKeysQuery, past iter.Seq[Touch]) (*Changes, uint64) {
-	t := keysSince(q.Prefix, past)
-	if t == nil {
-		return nil, 0
-	}
-	changes, list := &Changes{Removed: []Removed{}}, []string{}
-	names := map[string]bool{} // true: it ends at a separator
-	for tree := range t.trees {
-		if name, cut := q.cut(tree); cut {
-			names[name] = true
-		}
-	}
-	for _, tree := range slices.Sorted(maps.Keys(t.trees)) {
-		if _, cut := q.cut(tree); !cut {
-			changes.Removed = append(changes.Removed, Removed{Prefix: tree})
-		}
-	}
-	for key := range t.names {
-		name, cut := q.cut(key)
-		names[name] = cut
-	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		there := names[name] && r.exists(key(tableKV, name))
-		if !names[name] {
-			_, there = r.get(key(tableKV, name))
-		}
-		if there {
-			list = append(list, name)
-			continue
-		}
-		changes.Removed = append(changes.Removed, Removed{Key: name})
-	}
-	changes.Changed = list
-	return changes, t.index
-}
-
-// cut returns a key as the list has it, and whether that ends at a separator.
-func (q *KVKeysQuery) cut(key string) (name string, cut bool) {
-	if q.Separator == "" {
-		return key, false
-	}
-	i := strings.Index(key[len(q.Prefix):], q.Separator)
-	if i < 0 {
-		return key, false
-	}
-	return key[:len(q.Prefix)+i+len(q.Separator)], true
+	changes.Since, a.Value = f.since, changes
+	return a, nil
 }

@@ -14,7 +14,7 @@ type ListVersion struct {
 	// Index is one at which the list had this content; 0: there is no version.
 	Index uint64
 	Epoch Epoch
-	// Rights is equal for the clients that may see the same, and empty for those that may see the whole list.
+	// Rights is equal for the clients that may see the same, and empty for those whose rules could hide nothing.
 	Rights string
 	// Filtered is that of the Answer.
 	Filtered bool
@@ -46,24 +46,15 @@ func Followable(q Query) bool {
 func Patch(q Query, earlier any, changes *Changes) (list, dropped any) {
 	switch earlier := earlier.(type) {
 	case []*CheckServiceNode:
-		of, _ := q.(*HealthServiceQuery)
-		mesh := of != nil && (of.Mesh || of.Ingress)
-		return patch(earlier, changes, func(i *CheckServiceNode) string { return placeOfInstance(i, mesh) })
+		if of, ok := q.(*HealthServiceQuery); ok {
+			return patch(earlier, changes, of.placeOf)
+		}
 	case []*DirEntry:
 		return patch(earlier, changes, func(e *DirEntry) string { return e.Key })
 	case []string:
 		return patch(earlier, changes, func(name string) string { return name })
 	}
 	return nil, nil
-}
-
-// placeOfInstance sorts instances as their list does. In the mesh, gateways come last, in the order of their names.
-func placeOfInstance(i *CheckServiceNode, mesh bool) string {
-	gateway := ""
-	if mesh && (i.Service.Kind == KindTerminatingGateway || i.Service.Kind == KindIngressGateway) {
-		gateway = i.Service.Service
-	}
-	return fold(gateway) + fold(i.Node.Node) + fold(i.Service.ID)
 }
 
 // places are those at which a list may have the element of this name. The name of an instance does not tell its kind.

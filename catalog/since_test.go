@@ -1,8 +1,8 @@
 package catalog
 
 import (
-	"bytes"
 	"maps"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -82,7 +82,13 @@ func someRights() []*Rights {
 // TestChangesLeadToTheList applies changes to old copies of every list, for several tokens and filters.
 func TestChangesLeadToTheList(t *testing.T) {
 	t.Parallel()
-	lists := slices.DeleteFunc(CoreQueries(), func(q Query) bool { return (&SinceQuery{Query: q}).Class() == Forgotten })
+	lists := slices.DeleteFunc(CoreQueries(), func(q Query) bool {
+		switch q.(type) {
+		case *NodesQuery, *ServiceNodesQuery, *NodeChecksQuery, *ServiceChecksQuery, *StateChecksQuery:
+			return false
+		}
+		return !Followable(q)
+	})
 	rapid.Check(t, func(t *rapid.T) {
 		m, o := newMachine(), newOracle()
 		var followers []*follower
@@ -94,16 +100,16 @@ func TestChangesLeadToTheList(t *testing.T) {
 				}
 			}
 		}
-		past, index, now := map[Class][]Touch{}, uint64(10), time.Now()
+		past, index, now := map[Topic][]Touch{}, uint64(10), time.Now()
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
 			index++
 			cmd := drawCommand(t, o, index)
 			b := m.store.NewBatch()
-			noting := &TouchRecorder{Txn: b, Index: index, Note: func(of Class, touch Touch) {
-				touch.Was = bytes.Clone(touch.Was)
-				past[of] = append(past[of], touch)
-			}}
-			_, _, err := Apply(noting, index, cmd, nil)
+			var known CommandCache
+			_, _, err := Apply(b, index, cmd, &known)
+			known.EachTouch(func(of Topic, _ uint64, name string) {
+				past[of] = append(past[of], Touch{Index: index, Name: name})
+			})
 			require.NoError(t, err)
 			require.NoError(t, b.Commit(store.NoSync))
 			o.apply(index, cmd)
@@ -117,21 +123,19 @@ func TestChangesLeadToTheList(t *testing.T) {
 	})
 }
 
-func (f *follower) ask(t *rapid.T, m *machine, past map[Class][]Touch, index uint64, now time.Time) {
+func (f *follower) ask(t *rapid.T, m *machine, past map[Topic][]Touch, index uint64, now time.Time) {
 	q := &SinceQuery{Query: f.query, Since: f.index}
 	whole := m.run(t, f.query)
 	answer, ok := m.run(t, q), false
 	if f.index > 0 {
-		after := func(yield func(Touch) bool) {
-			for _, touch := range past[q.Class()] {
-				if touch.Index > f.index && !yield(touch) {
-					return
-				}
-			}
+		after := func(of Topic, since uint64) ([]Touch, bool) { // the state tells the touches of keys
+			return visible(past[of], func(touch Touch) bool { return touch.Index > since }), !of.Prefix
 		}
-		changes, known, err := Since(m.store, q, whole, after)
+		changes, err := Since(m.store, f.query, Held{Index: f.index, MaxBytes: math.MaxInt}, after)
 		require.NoError(t, err)
-		if ok = known; ok {
+		_, ofKeys := PrefixOf(f.query)
+		require.True(t, ofKeys || changes.Value != nil, "%#v has no changes", f.query)
+		if ok = changes.Value != nil; ok {
 			require.GreaterOrEqual(t, max(f.index, whole.Index), changes.Index)
 			answer = changes
 		}

@@ -15,7 +15,7 @@ func (c *TxnWrite) apply(a *applier) Result {
 	a.fail(t.err)
 	if a.err == nil && len(answer.Errors) == 0 {
 		a.fail(over.commit())
-		a.topics, a.recorder = t.topics, t.recorder
+		a.topics, a.elements, a.recorder = t.topics, t.elements, t.recorder
 		if a.known != nil {
 			a.known.alive = nil // some may have been buried
 		}

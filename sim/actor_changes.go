@@ -135,17 +135,15 @@ func (c *changeReader) noteState(h *Host) {
 	c.rule.Was(index, c.notedText)
 }
 
-// sameAsWhole compares a refreshed list of instances with one that is read whole, as a merged one always is. Merging
-// changes only proxies and gateways.
+// sameAsWhole compares a refreshed list of instances with one that is read whole.
 func sameAsWhole(m *machine.Machine, q catalog.Query, list any) error {
-	if !catalog.Refreshable(q) {
+	health, refreshed := q.(*catalog.HealthServiceQuery)
+	if !refreshed {
 		return nil
 	}
-	merged := *q.(*catalog.HealthServiceQuery)
-	merged.Merged = true
-	whole, _, err := m.Read(&merged)
+	whole, _, err := m.Evaluate(q)
 	if err == nil && !reflect.DeepEqual(list, whole.Value) {
-		return fmt.Errorf("service %q is read as %s, and stored as %s", merged.Service, listText(elements(list)),
+		return fmt.Errorf("service %q is read as %s, and stored as %s", health.Service, listText(elements(list)),
 			listText(elements(whole.Value)))
 	}
 	return err

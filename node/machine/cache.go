@@ -9,7 +9,7 @@ import (
 )
 
 // cache keeps the answers of queries until their data changes, so that a frequent lookup is evaluated once. It is for
-// queries whose effort is catalog.Kept.
+// queries whose effort is catalog.Kept, and for the changes of lists.
 //
 // A cached answer is always that of the present state. It watches its topics from before its evaluation, and is dropped
 // before the store has a change of them. So writes to other topics neither spoil an evaluation nor hide an answer, and
@@ -53,7 +53,11 @@ type evaluator func(catalog.Query) (a catalog.Answer, applied uint64, err error)
 
 // read returns the answer to a query with the index of its state. It calls evaluate, unless another reader has done so.
 func (c *cache) read(q catalog.Query, evaluate evaluator) (catalog.Answer, uint64, error) {
-	key := cacheKey(q)
+	return c.readAs(cacheKey(q), q, evaluate)
+}
+
+// readAs is read for an answer that depends on more than the query. Its key has the rest behind the query's.
+func (c *cache) readAs(key []byte, q catalog.Query, evaluate evaluator) (catalog.Answer, uint64, error) {
 	c.mu.RLock()
 	e, applied := c.find(key), c.applied
 	c.mu.RUnlock()
@@ -122,6 +126,9 @@ func (c *cache) put(key string, q catalog.Query, e *cached) {
 	w := maxWeight + 1
 	if e.err == nil {
 		w = e.answer.Weight() + len(key)>>10 // clients choose how long a query is
+		if changes, are := e.answer.Value.(*catalog.Changes); are {
+			w += 1 + changes.Bytes()>>10
+		}
 	}
 	if w <= maxWeight {
 		e.answer.Copies = &copies{cache: c, key: key, id: e.id, value: e.answer.Value}

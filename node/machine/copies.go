@@ -75,10 +75,11 @@ func partOf(whole, part any) (bits string, ok bool) {
 	return string(has), found == some.Len()
 }
 
-// same tells whether two values are one in memory. Only lists, their changes and maps can be.
+// same tells whether two values are one in memory. Only lists, their changes, rights and maps can be.
 func same(a, b any) bool {
-	if changes, are := a.(*catalog.Changes); are {
-		return b == any(changes)
+	switch a.(type) {
+	case *catalog.Changes, *catalog.Rights:
+		return a == b
 	}
 	x, y := reflect.ValueOf(a), reflect.ValueOf(b)
 	if x.Kind() != y.Kind() || x.Type() != y.Type() {

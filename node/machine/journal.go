@@ -1,145 +1,190 @@
 package machine
 
 import (
-	"encoding/binary"
-	"iter"
 	"slices"
+	"sort"
+	"strings"
 	"sync"
-	"sync/atomic"
 
 	"concord/catalog"
 )
 
-// journal remembers which records the last entries touched, so that a client can ask for what has changed in a list
-// (catalog/DESIGN.md). It does not remember what was in them. Each server has its own, in memory.
+// journal remembers which elements of each list the last commands touched, so that a reader can ask for what has
+// changed (catalog/DESIGN.md). It does not remember what was in them. Each server has its own, in memory.
 //
-// A reader takes a snapshot of the state, and then looks into the journal. Touches are in it before the state has them.
-// So it has all that the snapshot shows. More does no harm, because changes may come twice.
-//
-// It begins when a client first asks, because a registration costs a tenth more with it.
+// A reader takes a snapshot of the state, and then looks into the journal. Touches are in it before the state has them,
+// so it has all that the snapshot shows.
 type journal struct {
-	asked atomic.Bool // a client has asked for changes
 	mu    sync.Mutex
-	open  bool
-	books [2]book // by class of records, so that many writes of keys do not push out the nodes
+	noted uint64 // the index of the last command
+
+	// The books are apart, so that many writes of keys do not push out the services.
+	records book // has a chain for each topic that was touched
+	keys    book // has one for each prefix that is read by its changes
+
+	followed catalog.Watches // those prefixes
+	byID     map[uint64]*chain
+	lastID   uint64
 }
 
-// begin tells whether to note the touches of the entries behind an index.
-func (j *journal) begin(applied uint64) bool {
-	if !j.asked.Load() {
-		return false
-	}
-	j.mu.Lock()
-	open := j.open
-	j.open = true
-	j.mu.Unlock()
-	if !open {
-		j.reset(applied)
-	}
-	return true
-}
-
-// book has the touches of one class in pages, the oldest first.
+// book has touches by their topics. It turns whenever half of its size was written, and then forgets those from before
+// the previous turn.
 type book struct {
-	from  uint64 // touches up to this index are forgotten, or never were in it
-	pages []page
-	size  int
+	chains  map[catalog.Topic]*chain
+	from    uint64 // no touch after this index was forgotten
+	turned  uint64 // the index of the last turn
+	written int    // bytes since then
 }
 
-type page struct {
-	last uint64 // index of its last touch
-	text []byte // is only appended to, so that readers can go on without the lock
+// chain has all touches of a topic after an index. That may be long before the book's, if the topic was quiet.
+type chain struct {
+	from    uint64
+	touches []catalog.Touch // only appended to or replaced, so that readers can go on without the lock
+
+	id   uint64 // of a prefix
+	read bool   // since the last turn
 }
 
 const (
-	pageSize = 64 << 10
-	bookSize = 4 << 20 // some 80,000 touches
+	bookSize = 8 << 20 // some 80,000 touches
+	// touchSize and chainSize are about the memory of each, without its name.
+	touchSize = 64
+	chainSize = 160
+	// Each write of a key is looked up once for each length of a followed prefix, and a deleted tree visits them all.
+	maxFollowedLength = 256
+	maxFollowed       = 1 << 14
 )
 
 // reset forgets everything, because the state of an index came from elsewhere than its log.
 func (j *journal) reset(index uint64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for i := range j.books {
-		j.books[i] = book{from: index}
-	}
+	j.noted, j.records = index, newBook(index)
+	j.forgetKeys()
 }
 
-func (j *journal) book(of catalog.Class) *book { return &j.books[of-catalog.OfKeys] }
+func newBook(index uint64) book {
+	return book{chains: map[catalog.Topic]*chain{}, from: index, turned: index}
+}
 
-// add notes a touch.
-func (j *journal) add(of catalog.Class, t catalog.Touch) {
+func (j *journal) forgetKeys() {
+	j.keys, j.followed, j.byID = newBook(j.noted), catalog.Watches{}, map[uint64]*chain{}
+}
+
+// note takes what the command of an index has touched.
+func (j *journal) note(index uint64, topics []catalog.Topic, known *catalog.CommandCache) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	b := j.book(of)
-	need := 3*binary.MaxVarintLen64 + 1 + len(t.Key) + len(t.Was)
-	if n := len(b.pages); n == 0 || cap(b.pages[n-1].text)-len(b.pages[n-1].text) < need {
-		b.turn(max(pageSize, need))
-	}
-	p := &b.pages[len(b.pages)-1]
-	p.last = t.Index
-	p.text = binary.AppendUvarint(p.text, t.Index)
-	tree := byte(0)
-	if t.Tree {
-		tree = 1
-	}
-	p.text = append(binary.AppendUvarint(append(p.text, tree), uint64(len(t.Key))), t.Key...)
-	p.text = append(binary.AppendUvarint(p.text, uint64(len(t.Was))), t.Was...)
-}
-
-// turn begins a page, and tears out the oldest ones if the book is too thick.
-func (b *book) turn(size int) {
-	for len(b.pages) > 0 && b.size+size > bookSize {
-		b.from = b.pages[0].last
-		b.size -= cap(b.pages[0].text)
-		b.pages = slices.Delete(b.pages, 0, 1)
-	}
-	text := make([]byte, 0, size)
-	b.pages = append(b.pages, page{text: text})
-	b.size += cap(text)
-}
-
-// since returns the touches after an index; false: some of them are forgotten.
-func (j *journal) since(of catalog.Class, index uint64) (iter.Seq[catalog.Touch], bool) {
-	if of == catalog.Forgotten {
-		return nil, false
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	b := j.book(of)
-	if index < b.from || !j.open {
-		return nil, false
-	}
-	var pages []page
-	if at := slices.IndexFunc(b.pages, func(p page) bool { return p.last > index }); at >= 0 {
-		pages = slices.Clone(b.pages[at:])
-	}
-	return func(yield func(catalog.Touch) bool) {
-		for _, p := range pages {
-			for rest := p.text; len(rest) > 0; {
-				var t catalog.Touch
-				if t, rest = cutTouch(rest); t.Index > index && !yield(t) {
-					return
-				}
-			}
+	j.noted = index
+	known.EachTouch(func(t catalog.Topic, before uint64, name string) {
+		c := j.records.chains[t]
+		if c == nil {
+			c = j.records.begin(t, before)
 		}
-	}, true
+		j.records.add(c, catalog.Touch{Index: index, Name: name})
+	})
+	for i, t := range topics {
+		if !t.OfKeys() {
+			continue
+		}
+		for _, id := range j.followed.Touched(topics[i : i+1]) {
+			j.keys.add(j.byID[id], catalog.Touch{Index: index, Name: strings.Clone(t.Name), Tree: t.Kind == catalog.TopicKVTree})
+		}
+	}
+	j.turn(&j.records)
+	j.turn(&j.keys)
 }
 
-func cutTouch(p []byte) (t catalog.Touch, rest []byte) {
-	number := func() uint64 {
-		v, n := binary.Uvarint(p)
-		p = p[n:]
-		return v
+func (b *book) begin(t catalog.Topic, from uint64) *chain {
+	c := &chain{from: from}
+	t.Name = strings.Clone(t.Name) // it may be part of a long command
+	b.chains[t] = c
+	b.written += chainSize + len(t.Name)
+	return c
+}
+
+func (b *book) add(c *chain, t catalog.Touch) {
+	if n := len(c.touches); n == 0 || c.touches[n-1] != t {
+		c.touches = append(c.touches, t)
+		b.written += touchSize + len(t.Name)
 	}
-	bytes := func() []byte {
-		n := number()
-		b := p[:n:n]
-		p = p[n:]
-		return b
+}
+
+// after returns the place of the first touch after an index.
+func (c *chain) after(index uint64) int {
+	return sort.Search(len(c.touches), func(i int) bool { return c.touches[i].Index > index })
+}
+
+// turn turns a book if that is due. A prefix that is written but not read is no longer followed.
+func (j *journal) turn(b *book) {
+	if b.written < bookSize/2 {
+		return
 	}
-	t.Index = number()
-	t.Tree, p = p[0] == 1, p[1:]
-	t.Key, t.Was = bytes(), bytes()
-	return t, p
+	for t, c := range b.chains {
+		old := c.after(b.turned)
+		switch {
+		case old == 0:
+		case t.Prefix && !c.read:
+			delete(b.chains, t)
+			delete(j.byID, c.id)
+			j.followed.Remove(c.id)
+		case !t.Prefix && old == len(c.touches):
+			delete(b.chains, t)
+		default:
+			c.from, c.touches = c.touches[old-1].Index, slices.Concat(c.touches[old:])
+		}
+		c.read = false
+	}
+	b.from, b.turned, b.written = b.turned, j.noted, 0
+}
+
+func topicOfPrefix(prefix string) catalog.Topic {
+	return catalog.Topic{Kind: catalog.TopicKV, Name: prefix, Prefix: true}
+}
+
+// follow notes the touches of a prefix from now on.
+func (j *journal) follow(prefix string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(prefix) > maxFollowedLength || j.keys.chains[topicOfPrefix(prefix)] != nil {
+		return
+	}
+	if len(j.byID) >= maxFollowed { // those that are still read begin again, from the state
+		j.forgetKeys()
+	}
+	t := topicOfPrefix(strings.Clone(prefix))
+	c := j.keys.begin(t, j.noted)
+	j.lastID++
+	c.id, j.byID[j.lastID] = j.lastID, c
+	j.followed.Add(c.id, []catalog.Topic{t})
+}
+
+// wasQuiet learns from a reader that nothing has touched a prefix after one index, up to another.
+func (j *journal) wasQuiet(prefix string, after, upTo uint64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if c := j.keys.chains[topicOfPrefix(prefix)]; c != nil && c.from <= upTo {
+		c.from = min(c.from, after)
+	}
+}
+
+// upTo returns the past of the state at an index.
+func (j *journal) upTo(applied uint64) catalog.Past {
+	return func(t catalog.Topic, since uint64) ([]catalog.Touch, bool) {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		b := &j.records
+		if t.Prefix {
+			b = &j.keys
+		}
+		c, known := b.chains[t], !t.Prefix && since >= b.from
+		if c == nil {
+			return nil, known
+		}
+		// A book that begins after the state may be of another one, which a restore is about to put in its place.
+		if c.read = true; !known && (since < c.from || applied < b.from) {
+			return nil, false
+		}
+		return c.touches[c.after(since):c.after(applied)], true
+	}
 }

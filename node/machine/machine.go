@@ -101,10 +101,8 @@ type Machine struct {
 	bases   bases
 	journal journal
 	ranges  ranges
-	noting  catalog.TouchRecorder // of the applying goroutine
-	notes   bool                  // the same: whether the journal is in use
-	turns   chan struct{}         // held while lists of keys are read
-	whole   turnstile.Turnstile   // before all instances of a service are read
+	turns   chan struct{}       // held while lists of keys are read
+	whole   turnstile.Turnstile // before all instances of a service are read
 	sending senders
 	lists   lists
 	idle    idleClock
@@ -142,12 +140,11 @@ func OpenChunked(stores Stores, chunkBytes int) (*Machine, error) {
 		return nil, errors.Join(err, st.Close())
 	}
 	m.cache.clear(m.line.index(m.applied.Index))
-	m.bases.reset(m.line.index(m.applied.Index))
+	m.bases.reset()
 	m.journal.reset(m.line.index(m.applied.Index))
 	m.ranges.span = 1 + chunkBytes>>10
 	m.ranges.reset(m.line.index(m.applied.Index))
 	m.keyChanges.reset(m.line.index(m.applied.Index))
-	m.noting.Note = m.journal.add
 	m.index.Store(m.applied.Index)
 	m.setLine(m.line)
 	m.setEpoch(m.applied.Config, m.line)
@@ -208,7 +205,6 @@ func (m *Machine) applyBatch(entries []raft.Entry, results []catalog.Result) (Ou
 	defer batch.Close()
 	out := Outcome{Results: results, Applied: m.applied}
 	next, line := &out.Applied, m.line
-	m.notes = m.journal.begin(line.index(next.Index))
 	for i := range entries {
 		if batch.Len() >= fullBatch {
 			out.Results = out.Results[:i]
@@ -244,7 +240,7 @@ func (m *Machine) applyBatch(entries []raft.Entry, results []catalog.Result) (Ou
 		m.journal.reset(line.index(next.Index))
 		m.ranges.reset(line.index(next.Index))
 		m.keyChanges.reset(line.index(next.Index))
-		m.bases.reset(line.index(next.Index))
+		m.bases.reset()
 	}
 	if out.Restored || next.ConfigIndex != m.applied.ConfigIndex {
 		m.setEpoch(next.Config, line)
@@ -318,14 +314,10 @@ func (m *Machine) command(out *Outcome, batch store.Batch, line *lineage, i int,
 		out.Foreign = true
 	}
 	txn := line.txn(batch)
-	if m.notes {
-		m.noting.Txn, m.noting.Index = txn, line.index(e.Index)
-		txn = &m.noting
-	}
 	r, topics, err := catalog.ApplyAt(out.Applied.Newest, txn, line.index(e.Index), e.Origin, cmd, &m.known)
 	m.ranges.touch(line.index(e.Index), topics)
 	m.keyChanges.note(line.index(e.Index), topics)
-	m.bases.note(line.index(e.Index), topics)
+	m.journal.note(line.index(e.Index), topics, &m.known)
 	if out.Topics == nil { // the commands of a batch are mostly alike
 		out.Topics = slices.Grow(out.Topics, min(len(topics)*(len(out.Results)-i), 1<<10))
 	}
@@ -348,7 +340,7 @@ func (m *Machine) Read(q catalog.Query) (catalog.Answer, uint64, error) {
 		return m.readSince(q)
 	}
 	if view, _ := catalog.PageOf(q); view != "" {
-		return m.readList(nil, time.Time{}, q)
+		return unversioned(m.readList(nil, time.Time{}, q))
 	}
 	switch catalog.EffortOf(q) {
 	case catalog.Light:
@@ -359,7 +351,7 @@ func (m *Machine) Read(q catalog.Query) (catalog.Answer, uint64, error) {
 		defer func() { <-m.turns }()
 		return m.Evaluate(q)
 	}
-	return m.cache.read(q, m.refresh)
+	return unversioned(m.cache.read(q, m.refresh))
 }
 
 // readNear sorts an answer that other readers share, so that its records are in memory once. Coordinates may be newer

@@ -174,6 +174,14 @@ func (v *rangedView) Newest(keys catalog.KeyRange, floor uint64) (uint64, error)
 	return floor, nil
 }
 
+// Newer implements catalog.NewestFinder.
+func (v *rangedView) Newer(keys catalog.KeyRange, floor uint64) (parts []catalog.KeyRange) {
+	for _, part := range v.ranges.within(keys, floor, v.applied) {
+		parts = append(parts, part.KeyRange)
+	}
+	return parts
+}
+
 // scan returns the greatest ModifyIndex in a range, and tells the ranges what it has seen.
 func (v *rangedView) scan(keys catalog.KeyRange) (newest uint64, err error) {
 	piece, count := bounded{KeyRange: keys}, 0

@@ -68,49 +68,15 @@ func TestNoBaseOutlivesItsState(t *testing.T) {
 	}
 }
 
-// A reader's snapshot may lack a command that was noted before the reader asked for a base.
-func TestAListFromBeforeTheNotesIsNoBase(t *testing.T) {
-	t.Parallel()
-	var all bases
-	all.reset(1)
-	all.note(2, catalog.Topics(lookup))
-	all.get("web", lookup, 1)
-	all.put("web", 1, []*catalog.CheckServiceNode{})
-	list, _ := all.get("web", lookup, 2)
-	require.Nil(t, list)
-}
-
 func TestBasesAreBounded(t *testing.T) {
 	t.Parallel()
 	var all bases
-	all.reset(1)
+	all.reset()
 	list := make([]*catalog.CheckServiceNode, maxBases/10)
-	for i := range 30 {
-		all.get(fmt.Sprint(i), lookup, 1)
-		all.put(fmt.Sprint(i), 1, list)
+	for i := range 60 {
+		all.put(fmt.Sprint(i/2), 1, list)
 	}
 	require.Len(t, all.byKey, 9)
-	for i := range len(list) + spareNodes + 1 {
-		all.note(2, append(catalog.Topics(lookup), catalog.Topic{Kind: catalog.TopicNode, Name: fmt.Sprint(i)}))
-	}
-	require.Empty(t, all.byKey, "nobody asks, and all nodes have changed")
-	require.Zero(t, all.weight)
-}
-
-func TestBasesThatNobodyReadsAreDropped(t *testing.T) {
-	t.Parallel()
-	m := machineOn(t, newDisks())
-	flap := func(i int) { do(t, m, checked("n", []string{catalog.HealthPassing, catalog.HealthCritical}[i%2])) }
-	do(t, m, checked("steady", catalog.HealthPassing))
-	steady := current(t, m)[0]
-	for i := range 4 * spareNodes {
-		flap(i)
-		require.Same(t, steady, current(t, m)[1], "a base that is read stays")
-	}
-	for i := range 4 * spareNodes {
-		flap(i)
-	}
-	require.Empty(t, m.bases.byKey)
 }
 
 func TestLongQueriesCountForTheirMemory(t *testing.T) {

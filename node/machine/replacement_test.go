@@ -94,7 +94,6 @@ func TestTheChangesOfAMergedListFollowTheEntries(t *testing.T) {
 	t.Parallel()
 	m := atFormat(t, level.Concord5)
 	q := &catalog.SinceQuery{Query: &catalog.ServiceNodesQuery{Service: "edge", Merged: true}}
-	answerOf(t, m, q) // the journal begins
 	q.Since = do(t, m, edge(catalog.KindProxy, "edge")).Index
 	do(t, m, edgeEntry("service-defaults", `"Protocol":"grpc"`))
 	changed := answerOf(t, m, q).Value.(*catalog.Changes).Changed.([]*catalog.ServiceNode)

@@ -10,7 +10,7 @@ import (
 // state: a client never sees what was written while it was not allowed to.
 func (m *Machine) ReadFor(c catalog.Client, now time.Time, q catalog.Query) (catalog.Answer, uint64, error) {
 	if view, _ := catalog.PageOf(q); view != "" {
-		return m.readList(&c, now, q)
+		return unversioned(m.readList(&c, now, q))
 	}
 	query := &catalog.RightsQuery{Client: c.ForQuery(q)}
 	before, known, err := m.Read(query)

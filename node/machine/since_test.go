@@ -2,7 +2,6 @@ package machine
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -42,7 +41,7 @@ func TestChangesOrTheWholeList(t *testing.T) {
 		require.Equal(t, m.Index(), applied)
 	}
 	set := func(key string) { do(t, m, &catalog.KVWrite{Op: catalog.KVSet, Key: key}) }
-	expect("all:", 0) // the journal begins with the first client
+	expect("all:", 0)
 	set("k1")
 	known := m.Index()
 	set("k2")
@@ -62,13 +61,12 @@ func TestChangesOrTheWholeList(t *testing.T) {
 	what, _ := changes(t, other.Read, known)
 	require.Equal(t, " k3", what)
 	what, _ = changes(t, other.Read, known-1)
-	require.Equal(t, "all: k2 k3", what, "an installed snapshot has no past")
+	require.Equal(t, " k3", what, "the state tells what came before an installed snapshot")
 
 	_, err := m.Flush()()
 	require.NoError(t, err)
-	known = m.Index()
 	m = machineOn(t, stores)
-	expect("all: k2", known) // the restart has forgotten the past
+	expect(" -k1 k2", 1)
 
 	s := save(t, m, "archive")
 	for _, c := range s.steps("again", 1) {
@@ -76,31 +74,6 @@ func TestChangesOrTheWholeList(t *testing.T) {
 	}
 	expect("all: k2", known)
 	expect("", m.Index())
-}
-
-// TestJournalIsBounded: many writes of keys push out older ones, but no nodes.
-func TestJournalIsBounded(t *testing.T) {
-	t.Parallel()
-	m := machineOn(t, newDisks())
-	_, err := m.Apply([]raft.Entry{registration(1, 80)})
-	require.NoError(t, err)
-	m.journal.asked.Store(true) // as after the first client
-	long := strings.Repeat("x", catalog.MaxKeySize-10)
-	for i := range 2 * bookSize / len(long) {
-		do(t, m, &catalog.KVWrite{Op: catalog.KVSet, Key: fmt.Sprintf("%s%d", long, i)})
-		size := 0
-		for _, p := range m.journal.books[0].pages {
-			size += cap(p.text)
-		}
-		require.LessOrEqual(t, size, bookSize)
-	}
-	what, _ := changes(t, m.Read, 1)
-	require.Equal(t, "all:", what)
-	what, _ = changes(t, m.Read, m.Index()-100)
-	require.Equal(t, "", what)
-	a, _, err := m.Read(&catalog.SinceQuery{Query: lookup, Since: 1})
-	require.NoError(t, err)
-	require.Equal(t, &catalog.Changes{Since: 1, Changed: []*catalog.CheckServiceNode{}, Removed: []catalog.Removed{}}, a.Value)
 }
 
 // TestChangesOfRights: what a client may see since a moment has not changed at that moment, so it gets the whole list.

@@ -155,7 +155,7 @@ func (m *Machine) adopt(meta raft.SnapshotMeta) error {
 	m.journal.reset(line.index(a.Index))
 	m.ranges.reset(line.index(a.Index))
 	m.keyChanges.reset(line.index(a.Index))
-	m.bases.reset(line.index(a.Index))
+	m.bases.reset()
 	m.known.Reset()
 	m.rows = cachedRows{}
 	return m.receipts.load(st, a.Index)

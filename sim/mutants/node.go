@@ -136,9 +136,7 @@ var watching = []Mutant{
 	{Name: "range-keeps-bound", What: "a write does not raise the bound of its range of keys",
 		File: "node/machine/ranges.go", Old: "		rs.all[i].newest = index\n", New: ""},
 	{Name: "instances-not-refreshed", What: "a list of instances keeps those of a node that has changed",
-		File: "catalog/service_refresh.go", Old: "t.Kind == TopicNode || t.Kind", New: "t.Kind"},
-	{Name: "instances-of-another-state", What: "after a snapshot a server refreshes its old lists of instances",
-		File: "node/machine/snapshot.go", Old: "	m.bases.reset(line.index(a.Index))\n", New: ""},
+		File: "catalog/since_instances.go", Old: "f.touched(topics...)", New: "f.touched(topics[1:]...)"},
 }
 
 var gossip = []Mutant{
@@ -238,10 +236,9 @@ var permissions = []Mutant{
 	{Name: "peer-outlives-peering", What: "what another cluster showed stays when the peering ends",
 		File: "catalog/peering.go", Old: "		a.dropImported(d.Name)\n", New: ""},
 	{Name: "change-lost", What: "the newest change is missing in answers that have only changes", File: "node/machine/journal.go",
-		Old: "t.Index > index && !yield(t)", New: "t.Index > index+1 && !yield(t)"},
-	{Name: "deletion-forgotten", What: "answers that have only changes do not name what was deleted", File: "catalog/since_touch.go",
-		Old: "func (n *TouchRecorder) Delete(key []byte) error {\n	if err := n.note(key); err != nil {",
-		New: "func (n *TouchRecorder) Delete(key []byte) error {\n	if err := error(nil); err != nil {"},
+		Old: "c.after(since):", New: "c.after(min(since+1, applied)):"},
+	{Name: "deletion-forgotten", What: "answers that have only changes do not name what was deleted", File: "catalog/since.go",
+		Old: "	changes.Since, a.Value = f.since, changes\n", New: "	changes.Since, changes.Removed, a.Value = f.since, nil, changes\n"},
 	{Name: "past-of-another-state", What: "after a snapshot a server goes on with its old memory of changes", File: "node/machine/snapshot.go",
 		Old: "	m.journal.reset(line.index(a.Index))\n", New: ""},
 }
