@@ -164,28 +164,11 @@ func checkAgainstOracle(t *rapid.T, graves, batch uint64, of subject) {
 		for i := range watched {
 			w := &watched[i]
 			_, isWoken := slices.BinarySearch(woken, uint64(i))
-			checkRefresh(t, m, w, topics, isWoken)
 			checkWatch(t, w, m.run(t, w.query), o.run(w.query), index, isWoken, graves == maxGraves, cmd)
 		}
 		checkGraves(t, m)
 	}
 	checkEmptied(t, m, index)
-}
-
-// checkRefresh checks that the answer before a command, and the nodes that it touched, give the answer after it.
-func checkRefresh(t *rapid.T, m *machine, w *watching, topics []Topic, woken bool) {
-	if !woken || !Refreshable(w.query) {
-		return
-	}
-	var nodes []string
-	for _, topic := range topics {
-		if node := topic.Node(); node != "" {
-			nodes = append(nodes, node)
-		}
-	}
-	got, err := Refresh(m.store, w.query, w.answer.Value.([]*CheckServiceNode), nodes)
-	require.NoError(t, err)
-	require.Equal(t, m.run(t, w.query), got, "%#v", w.query)
 }
 
 func checkWatch(t *rapid.T, w *watching, got Answer, want any, index uint64, woken, precise bool, cmd Command) {

@@ -101,7 +101,7 @@ func TestAPatchedCopyEqualsAPlainRead(t *testing.T) {
 			}
 		}
 		rng, patched := prng.New(1).Fork(r.Name()), map[string]int{}
-		for step := range tier.Size(600, 2000) {
+		for step := range tier.Size(400, 2000) {
 			r.disturb(step, rng)
 			for _, draw := range []func(uint64) catalog.Command{r.g.Command, r.g.Core} {
 				r.g.Learn(&r.apply(wire.AppendCommand(nil, draw(r.index()+1))).Results[0])

@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,10 +31,7 @@ func edge(kind, destination string) catalog.Command {
 	return &catalog.Register{Node: "n", Address: "192.0.2.1", Service: s}
 }
 
-func edgeEntry(kind, fields string) catalog.Command {
-	text := fmt.Sprintf(`{"Kind":%q,"Name":"edge",%s}`, kind, fields)
-	return &catalog.WriteConfigEntry{Entry: catalog.ConfigEntry{Kind: kind, Name: "edge", Text: text}}
-}
+func edgeEntry(kind, fields string) catalog.Command { return entryOf(kind, "edge", fields) }
 
 func TestAReplacedGatewayLeavesItsLists(t *testing.T) {
 	t.Parallel()

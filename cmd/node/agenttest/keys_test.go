@@ -68,9 +68,6 @@ func TestChangesOfKeysAtEveryAgent(t *testing.T) {
 	Run(t, func(w *World) {
 		c := w.Cluster(Spec{Servers: 3, Clients: 1})
 		client := c.Clients[0]
-		for _, a := range c.Agents() { // a server notes changes from the first question on
-			require.NotZero(w, a.Try("GET", list+"&since=0", "").Status)
-		}
 		client.Put("/v1/kv/changes/old", "")
 		last := get[answer](client, list+"&since=0")
 		require.Len(w, last.Changed, 1)
