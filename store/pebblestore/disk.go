@@ -101,6 +101,10 @@ func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if err == nil && strings.HasPrefix(d.PathBase(name), "MANIFEST-") {
 		f = &manifestFile{File: f, d: d, name: name}
 	}
+	// A compaction must learn of a full disk from a write: Pebble may leave a file open if its last sync fails.
+	if err == nil && isBlob(name) && c != CompactionWrites {
+		f = newBufferedFile(f)
+	}
 	return f, err
 }
 
