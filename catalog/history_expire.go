@@ -39,7 +39,10 @@ func (a *applier) free(b budget, bytes uint64, spare bool) {
 			unreserved[q] = a.unreserved(b, q)
 		}
 	}
-	until := leastIndex(h.begin.Index-1, a.index, func(index uint64) bool {
+	// Each step reads rows with their old values, so the search begins where evenly spread rows would end it.
+	oldest := max(h.begin.Index, h.expired[b.queues[0]].Index)
+	guess := oldest + uint64(float64(a.index-oldest)*float64(bytes)/float64(h.used(b.queues...)))
+	until := leastIndexNear(guess, h.begin.Index-1, a.index, func(index uint64) bool {
 		freed := uint64(0)
 		for _, q := range b.queues {
 			if row, ok := a.lastRow(q, min(index, unreserved[q])); ok {
@@ -58,6 +61,9 @@ func (a *applier) unreserved(b budget, q queue) uint64 {
 	h, reserved := a.recording, a.recording.reserved(b, q)
 	if h.used(q) <= reserved {
 		return 0
+	}
+	if reserved == 0 {
+		return lastIndex
 	}
 	return a.search(h, q, func(row *historyRow) bool { return row.end >= h.end[q]-reserved })
 }

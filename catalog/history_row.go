@@ -203,6 +203,18 @@ func leastIndex(lacks, found uint64, has func(index uint64) bool) uint64 {
 	return found
 }
 
+// leastIndexNear is leastIndex with a guess. A good one saves most steps, and a bad one at most doubles them.
+func leastIndexNear(guess, lacks, found uint64, has func(index uint64) bool) uint64 {
+	for step := uint64(1); lacks < guess && guess < found; step *= 2 {
+		if has(guess) {
+			found, guess = guess, guess-min(guess, step)
+		} else {
+			lacks, guess = guess, guess+step
+		}
+	}
+	return leastIndex(lacks, found, has)
+}
+
 // indexAt returns the greatest index up to which a queue has no row after a time, lastIndex if it has none at all.
 func (r *reader) indexAt(h *history, q queue, t time.Time) uint64 {
 	if later := r.search(h, q, func(row *historyRow) bool { return row.moment().Time.After(t) }); later != 0 {
