@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"concord/catalog"
@@ -50,6 +51,9 @@ func (w *simulation) makeActors() {
 		all = overloadWorkloads
 	case w.run.Turnover:
 		all = turnoverWorkloads
+	}
+	if w.run.Lists {
+		all = append(slices.Clip(all), listActors)
 	}
 	for _, workload := range all {
 		for _, d := range w.worlds {

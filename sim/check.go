@@ -41,6 +41,7 @@ type checkers struct {
 	stranger     invariants.Stranger
 	replay       invariants.Replay
 	commits      invariants.Commits
+	wholeLists   map[listResult]bool
 	events       invariants.Events
 	foreign      invariants.Foreign
 	identity     invariants.Identity

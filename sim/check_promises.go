@@ -57,7 +57,7 @@ var promises = map[string]promise{
 	"commit quorum": {Correctness, `What a leader takes for committed is on the disks of a quorum of its voters. Of earlier terms' entries it
 counts none by itself (Raft, section 5.4.2).`},
 	"configuration entries": {Correctness, "Configuration entries never contradict each other, whatever is written in whichever order."},
-	"copies":                {Correctness, "A client that asks for the changes of a list alone has what the list has."},
+	"copies":                {Correctness, "A client or agent that asks for the changes of a list alone has what the list has."},
 	"coordinates":           {Correctness, "A network coordinate is always valid, belongs to a known node, and moves no farther at once than a sample may move it."},
 	"core":                  {Crash, "No assertion in the code of a node fails."},
 	"datacenter":            {Correctness, "What is asked of one datacenter is done there and nowhere else, and each pool has the members that belong in it."},

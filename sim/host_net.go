@@ -48,6 +48,7 @@ func (h *Host) receive(e transport.Envelope) {
 		if h.refusesUnknown(&e) {
 			return
 		}
+		h.skipCopy(&e)
 		h.receivesRequest(&e)
 		h.onMessage(e)
 	})

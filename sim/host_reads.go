@@ -63,6 +63,7 @@ func (h *Host) prepareRead(t *node.ReadTask) (finish func()) {
 			t.Response.Code, t.Response.Err = wire.Failed, errRefused.Error()
 		} else {
 			node.ReadFrom(h.disk.machine, t)
+			h.noteWholeList(t)
 		}
 		if t.Internal == 0 {
 			h.answers(h.disk.machine.Index(), least)

@@ -86,3 +86,14 @@ func (h *Host) refusesUnknown(e *transport.Envelope) bool {
 	}
 	return false
 }
+
+// skipCopy takes the version of an agent's copy out of a read, if the host's release does not know that field.
+func (h *Host) skipCopy(e *transport.Envelope) {
+	if h.w.upgrade == nil || !h.server || h.w.upgrade.Runs(h.raftID()) >= level.Concord5 || !isRPC(e, requestMark) {
+		return
+	}
+	if req, err := wire.DecodeRequest(e.Payload[1:]); err == nil && req.Read != nil && req.Read.Copy != nil {
+		req.Read.Copy, req.Read.CopyAge = nil, 0
+		e.Payload = wire.AppendRequest([]byte{requestMark}, &req)
+	}
+}

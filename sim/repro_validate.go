@@ -57,6 +57,9 @@ func (o Options) validate() error {
 		errs = append(errs, errors.New("options.upkeep needs restores, and none of clusters, liveness_ns, "+
 			"raft_multiplier and upgrade: change these, or remove it"))
 	}
+	if o.Lists && (o.Agents == 0 || o.Clusters) {
+		errs = append(errs, errors.New("options.lists needs agents, and no clusters: change these, or remove it"))
+	}
 	if o.Ailing && (o.Restores || o.Clusters || o.Liveness > 0 || len(o.Floods) > 0 || o.Upgrade.From != "") {
 		errs = append(errs, errors.New("options.ailing cannot be combined with restores, clusters, liveness_ns, floods "+
 			"or upgrade: remove one"))

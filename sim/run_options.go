@@ -63,6 +63,8 @@ type Options struct {
 	// Upkeep runs clients in rounds, with records of all kinds, and sets deadlines for what leaders and agents have to do
 	// in between. It needs Restores.
 	Upkeep bool `json:"upkeep,omitempty"`
+	// Lists adds readers of lists at the client agents, whose copies must equal the servers' whole results.
+	Lists bool `json:"lists,omitempty"`
 	// Ailing replaces most workloads with checks that a server that is half alive misleads no reader and no operator.
 	Ailing bool `json:"ailing,omitempty"`
 	// Procedures replaces most workloads with writes that are no commands, such as changes of the CA.

@@ -33,6 +33,7 @@ var presets = map[string]func(seed uint64) Options{
 	"upgrade":  upgrading,
 	"overload": overloaded,
 	"upkeep":   upkeep,
+	"lists":    followingLists,
 }
 
 // Presets lists the names that Preset knows.
@@ -65,6 +66,7 @@ func Presets() []string { return slices.Sorted(maps.Keys(presets)) }
 //	upgrade  an earlier release founds the cluster, and an operator upgrades it, rolls back and finishes
 //	overload floods of writes exhaust the processors, and bystanders must be served
 //	upkeep   records of all kinds change, work is refused, and leaders and agents must complete it in time
+//	lists    client agents follow lists by their changes, through restores, upgrades and changed permissions
 func Preset(name string, seed uint64) (Options, error) {
 	draw, ok := presets[name]
 	if !ok {

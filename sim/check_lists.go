@@ -1,0 +1,79 @@
+package sim
+
+import (
+	"encoding/json"
+	"strings"
+	"time"
+
+	"concord/catalog"
+	"concord/node"
+	"concord/node/machine"
+	"concord/wire"
+)
+
+// A client agent makes its results from copies and changes. Each must equal the whole list that a server would have
+// sent: with the same index and epoch, for the same token. So whenever a server reads a list, the checker reads it too,
+// from the store alone.
+
+// listResult is a query with its token and its answer, as they are encoded.
+type listResult struct{ query, token, answer string }
+
+func (w *World) listResult(q catalog.Query, token string, a catalog.Answer) listResult {
+	if !w.Options.ACLs {
+		token = ""
+	}
+	return listResult{string(wire.AppendQuery(nil, q)), token, string(wire.AppendResponse(nil, &wire.Response{Answer: &a}))}
+}
+
+// noteWholeList follows each read of a server.
+func (h *Host) noteWholeList(t *node.ReadTask) {
+	w := h.w
+	if !w.run.Lists || t.Response.Code != wire.OK || !catalog.Followable(t.Query) {
+		return
+	}
+	whole, err := readWholeList(h.disk.machine, t)
+	if err != nil {
+		w.fail("copies", "%s serves %T, although its store says: %v", h.name, t.Query, err)
+		return
+	}
+	if _, partial := t.Response.Answer.Value.(*catalog.Changes); partial {
+		w.cover("a client agent got the changes of a list")
+	}
+	token := ""
+	if t.Client != nil {
+		token = t.Client.Token
+	}
+	if w.checks.wholeLists == nil {
+		w.checks.wholeLists = map[listResult]bool{}
+	}
+	w.checks.wholeLists[w.listResult(t.Query, token, whole)] = true
+}
+
+// readWholeList uses neither the caches nor the journal.
+func readWholeList(m *machine.Machine, t *node.ReadTask) (catalog.Answer, error) {
+	var rights *catalog.Rights
+	if t.Client != nil {
+		found, _, err := m.Evaluate(&catalog.RightsQuery{Client: t.Client.ForQuery(t.Query)})
+		if err != nil {
+			return found, err
+		}
+		rights = found.Value.(*catalog.Rights)
+	}
+	q := catalog.AsSeenBy(rights, t.Query)
+	a, applied, err := m.Evaluate(q)
+	if a.Epoch = m.EpochAt(applied); err != nil || t.Client == nil {
+		return a, err
+	}
+	return catalog.Redact(rights, time.Unix(0, int64(t.Time)), q, a)
+}
+
+// checkCopy takes the response of a client agent to the read of a list in this datacenter.
+func (w *World) checkCopy(h *Host, req *wire.Request, resp *wire.Response) {
+	switch q := req.Read.Query; {
+	case strings.Contains(resp.Err, "report this bug"):
+		w.fail("copies", "%s fails to read %T%+v: %s", h.name, q, q, resp.Err)
+	case resp.Code == wire.OK && !w.checks.wholeLists[w.listResult(q, req.Token, *resp.Answer)]:
+		text, _ := json.Marshal(resp.Answer) // lists always have a JSON form
+		w.fail("copies", "%s has a result of %T%+v that no server had for that token: %s", h.name, q, q, text)
+	}
+}
