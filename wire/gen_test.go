@@ -104,6 +104,9 @@ var genRequest = rapid.Custom(func(t *rapid.T) Request {
 	case 1:
 		q.Read = &Read{Query: draw(t, genQuery), Consistency: Consistency(draw(t, rapid.ByteRange(0, 2))), MinIndex: draw(t, genUint), Wait: genSeconds(t)}
 		q.Read.Cluster = draw(t, genUint)
+		if draw(t, genBool) {
+			q.Read.Copy, q.Read.CopyAge = &draw(t, genAnswer).Version, genSeconds(t)
+		}
 	case 2:
 		q.Procedure = draw(t, genProcedure)
 	}

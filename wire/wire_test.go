@@ -387,7 +387,7 @@ func TestDeregisterOfFormerReleases(t *testing.T) {
 // TestOfLaterReleases adds an unknown field to answers and results.
 func TestOfLaterReleases(t *testing.T) {
 	filtered := rapid.Map(genAnswer, func(a *catalog.Answer) *catalog.Answer { // else its last field is left out
-		a.Digest, a.Ends, a.IndexFromACLs = "digest", time.Unix(7, 0).UTC(), true
+		a.Digest, a.Ends, a.Version.Filtered = "digest", time.Unix(7, 0).UTC(), true
 		return a
 	})
 	extended(t, "answer", filtered, appendRecord, readAnswer)

@@ -78,9 +78,6 @@ func New(limit int) *Copies {
 		reads: map[uint64]read{}}
 }
 
-// Bytes is about the memory that the copies take.
-func (c *Copies) Bytes() int { return c.used }
-
 // Ask returns the request to send in the place of a caller's. Complete or Cancel must follow, with the same number.
 func (c *Copies) Ask(now time.Duration, caller uint64, req *wire.Request) *wire.Request {
 	if req.Read == nil || !catalog.Followable(req.Read.Query) {

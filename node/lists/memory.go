@@ -100,7 +100,7 @@ func (c *Copies) endRead(now time.Duration, r *reader) {
 // These are about the bytes of each thing in memory, besides its texts.
 const (
 	readerSize   = 768
-	instanceSize = 640
+	instanceSize = 416
 	checkSize    = 448
 	entrySize    = 144
 	textSize     = 24
