@@ -13,11 +13,14 @@ type startPoint struct {
 	index uint64
 }
 
+// copyTransit allows for the time on the network, which the age of a copy lacks. The server's downtime adds to it.
+const copyTransit = 25 * time.Millisecond
+
 // checkCopy makes a read of another agent ask for the whole list, unless this server can vouch for its copy. An operator
 // may have put back an older data directory. The indexes after its end then stand for other changes than they did
 // before, although the epoch is the same.
 func (p startPoint) checkCopy(now time.Duration, r *wire.Read) {
-	if r.Copy != nil && r.Copy.Index > p.index && r.CopyAge > now-p.at {
+	if r.Copy != nil && r.Copy.Index > p.index && r.CopyAge+copyTransit > now-p.at {
 		r.Copy, r.CopyAge = &catalog.ListVersion{}, 0
 	}
 }
