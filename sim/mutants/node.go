@@ -232,7 +232,7 @@ var permissions = []Mutant{
 	{Name: "write-beats-deny", What: "a policy that allows something counts more than one that forbids it", File: "acl/rules.go",
 		Old: "return Rule{max(r.Policy, other.Policy), max(r.Intentions, other.Intentions)}", New: "return Rule{max(r.Policy, other.Policy) % Denied, 0}"},
 	{Name: "reads-without-client", What: "a read that need not wait does not ask for permissions", File: "node/read.go",
-		Old: "Client: s.n.Client(c.Req), Time: s.n.wall,", New: ""},
+		Old: " Client: s.n.Client(c.Req),", New: ""},
 	{Name: "peer-outlives-peering", What: "what another cluster showed stays when the peering ends",
 		File: "catalog/peering.go", Old: "		a.dropImported(d.Name)\n", New: ""},
 	{Name: "change-lost", What: "the newest change is missing in answers that have only changes", File: "node/machine/journal.go",

@@ -6,6 +6,6 @@ import "slices"
 func All() []Mutant {
 	return slices.Concat(elections, replication, reads, membership, snapshots, storage, proposals, data, watching, gossip,
 		duties, events, connections, datacenters, poolsOnly, secrets, identity, permissions, exactlyOnce, foreign,
-		restores, history, syncTokens, starts, addresses, upgrades, overload, upkeep, ailing, stateless, damagedStates,
+		restores, history, syncTokens, starts, addresses, upgrades, overload, upkeep, ailing, lists, stateless, damagedStates,
 		published, blind)
 }
