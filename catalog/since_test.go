@@ -107,7 +107,7 @@ func TestChangesLeadToTheList(t *testing.T) {
 			b := m.store.NewBatch()
 			var known CommandCache
 			_, _, err := Apply(b, index, cmd, &known)
-			known.EachTouch(func(of Topic, _ uint64, name string) {
+			known.EachTouch(true, func(of Topic, _ uint64, name string) {
 				past[of] = append(past[of], Touch{Index: index, Name: name})
 			})
 			require.NoError(t, err)

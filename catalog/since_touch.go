@@ -58,13 +58,20 @@ func (a *applier) touchElement(t Topic, name elementName) {
 	a.elements = append(a.elements, touchedElement{t, before, name})
 }
 
+// ClusterWide tells whether a topic is that of all nodes, or of all checks. No list of instances depends on those.
+func (t Topic) ClusterWide() bool { return t.Kind == TopicNodes || t.Kind == TopicChecks }
+
 // EachTouch calls fn for the nodes, instances and checks that the last command has touched, with a Touch.Name. The
 // topic had not changed since the index before. Keys need no such call, because each has a topic of its own.
-func (k *CommandCache) EachTouch(fn func(t Topic, before uint64, name string)) {
-	packed := ""
-	for i, e := range k.elements {
-		if i == 0 || e.name != k.elements[i-1].name {
-			packed = e.name.pack()
+// Without clusterWide it leaves out those topics.
+func (k *CommandCache) EachTouch(clusterWide bool, fn func(t Topic, before uint64, name string)) {
+	last, packed := elementName{}, ""
+	for _, e := range k.elements {
+		if !clusterWide && e.topic.ClusterWide() {
+			continue
+		}
+		if e.name != last {
+			last, packed = e.name, e.name.pack()
 		}
 		fn(e.topic, e.before, packed)
 	}

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"concord/catalog"
 )
@@ -15,6 +16,9 @@ import (
 // A reader takes a snapshot of the state, and then looks into the journal. Touches are in it before the state has them,
 // so it has all that the snapshot shows.
 type journal struct {
+	// clusterWide tells that a client has used ?since. Nobody else needs those topics, which have half of all touches.
+	clusterWide atomic.Bool
+
 	mu    sync.Mutex
 	noted uint64 // the index of the last command
 
@@ -76,7 +80,7 @@ func (j *journal) note(index uint64, topics []catalog.Topic, known *catalog.Comm
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.noted = index
-	known.EachTouch(func(t catalog.Topic, before uint64, name string) {
+	known.EachTouch(j.clusterWide.Load(), func(t catalog.Topic, before uint64, name string) {
 		c := j.records.chains[t]
 		if c == nil {
 			c = j.records.begin(t, before)
@@ -177,7 +181,7 @@ func (j *journal) upTo(applied uint64) catalog.Past {
 		if t.Prefix {
 			b = &j.keys
 		}
-		c, known := b.chains[t], !t.Prefix && since >= b.from
+		c, known := b.chains[t], !t.Prefix && !t.ClusterWide() && since >= b.from
 		if c == nil {
 			return nil, known
 		}

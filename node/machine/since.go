@@ -8,6 +8,7 @@ import (
 
 // readSince answers with what has changed in a list if that is known, and with the whole list otherwise.
 func (m *Machine) readSince(q *catalog.SinceQuery) (catalog.Answer, uint64, error) {
+	m.journal.clusterWide.Store(true)
 	a, applied, err := m.evaluateChanges(q.Query, catalog.Held{Index: q.Since, MaxBytes: math.MaxInt})
 	if a.Value != nil || err != nil {
 		a.Index, a.Version = max(a.Index, q.Since), catalog.ListVersion{} // the client knows of an earlier change

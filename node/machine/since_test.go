@@ -76,6 +76,20 @@ func TestChangesOrTheWholeList(t *testing.T) {
 	expect("", m.Index())
 }
 
+func TestNodesAreNotedFromTheFirstQuestionOn(t *testing.T) {
+	t.Parallel()
+	m := machineOn(t, memory{})
+	nodesSince := func(index uint64) any {
+		return answerOf(t, m, &catalog.SinceQuery{Query: &catalog.NodesQuery{}, Since: index}).Value.(*catalog.Changes).Changed
+	}
+	do(t, m, checked("a", catalog.HealthPassing))
+	do(t, m, checked("b", catalog.HealthPassing))
+	require.Len(t, nodesSince(1), 2)
+	do(t, m, checked("c", catalog.HealthPassing))
+	require.Len(t, nodesSince(1), 3)
+	require.Len(t, nodesSince(2), 1)
+}
+
 // TestChangesOfRights: what a client may see since a moment has not changed at that moment, so it gets the whole list.
 func TestChangesOfRights(t *testing.T) {
 	t.Parallel()
