@@ -51,15 +51,7 @@ func (r *versionedRead) read() (a catalog.Answer, applied uint64, settled bool, 
 	if err != nil {
 		return a, known, false, err
 	}
-	own, ok := catalog.AsSeenBy(r.rights, catalog.WholeList(r.query)), false
-	if r.canResume(own) {
-		if a, applied, err = r.sharedChanges(own); err == nil && a.Value.(*catalog.Changes).Since != 0 {
-			a, ok, err = catalog.RedactChanges(r.rights, r.now, own, a, r.have)
-		}
-	}
-	if err == nil && !ok {
-		a, applied, err = r.wholeList(own)
-	}
+	a, applied, err = r.changesOrList(catalog.AsSeenBy(r.rights, catalog.WholeList(r.query)))
 	if err != nil || a.Next != "" { // a page has the rights of its own moment, and no version
 		return a, applied, true, err
 	}
@@ -72,6 +64,30 @@ func (r *versionedRead) read() (a catalog.Answer, applied uint64, settled bool, 
 	r.version.Index, r.version.Filtered = max(a.Version.Index, r.version.Epoch.Restore), a.Filtered
 	a.Version = r.version
 	return a, applied, a.Version.Index <= applied && a.Version.Epoch == *r.epoch.Load(), nil
+}
+
+// changesOrList returns the redacted changes if they are known, and otherwise what wholeList does.
+func (r *versionedRead) changesOrList(own catalog.Query) (catalog.Answer, uint64, error) {
+	if !r.canResume(own) {
+		return r.wholeList(own)
+	}
+	changes, applied, err := r.sharedChanges(own)
+	if err != nil {
+		return changes, applied, err
+	}
+	if changes.Value.(*catalog.Changes).Since == 0 {
+		return r.wholeList(own)
+	}
+	changes, complete, err := catalog.RedactChanges(r.rights, r.now, own, changes, r.have)
+	if complete || err != nil {
+		return changes, applied, err
+	}
+	// Only the whole list tells whether it still hides anything, but the agent does not need it for that.
+	whole, applied, err := r.wholeList(own)
+	if whole.Version.Index == changes.Version.Index && whole.Next == "" {
+		whole.Value, whole.Copies = changes.Value, changes.Copies
+	}
+	return whole, applied, err
 }
 
 func (r *versionedRead) readRights() (catalog.Answer, uint64, error) {

@@ -54,6 +54,15 @@ func TestAClientAgentReceivesOnlyChanges(t *testing.T) {
 		client.lookup("web.service.consul.", dns.TypeA)
 		cheap("DNS", func() { require.NotEmpty(w, client.lookup("web.service.consul.", dns.TypeA).Answer) })
 
+		server.Put("/v1/acl/policy", `{"Name": "one-host",
+			"Rules": "node \"host\" { policy = \"read\" } service \"web\" { policy = \"read\" }"}`)
+		narrow := lists[0] + "&token=" + server.create("/v1/acl/token", `{"Policies": [{"Name": "one-host"}]}`).SecretID
+		filtered := func() string { return client.Must("GET", narrow, "").Header.Get("X-Consul-Results-Filtered-By-ACLs") }
+		server.Put("/v1/catalog/register", `{"Node": "hidden", "Address": "192.0.2.2", "Service": {"Service": "web"}}`)
+		require.Equal(w, "true", filtered())
+		server.Put("/v1/catalog/deregister", `{"Node": "hidden"}`)
+		cheap("the last hidden instance leaves", func() { require.Empty(w, filtered()) })
+
 		readAll := func() {
 			for _, list := range lists {
 				require.True(w, server.Get(list) == client.Get(list), list)
