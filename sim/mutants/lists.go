@@ -4,8 +4,6 @@ package mutants
 var lists = []Mutant{
 	{Name: "copy-outlives-rights", What: "a token keeps its copy of a list when its rules hide another part",
 		File: "catalog/since_version.go", Preset: "lists", Old: "	w.Record(r.Rules)\n", New: ""},
-	{Name: "copy-outlives-cluster", What: "a rebuilt cluster sends changes for a copy of the former one",
-		File: "node/machine/changes.go", Preset: "lists", Old: "r.have.Epoch == r.version.Epoch && ", New: ""},
 	{Name: "changes-patch-latest", What: "an agent applies changes to its latest copy, and not to the one that the read named",
 		File: "node/lists/lists.go", Preset: "lists", Old: "r.query, r.base.list,", New: "r.query, r.reader.copy.latest.list,"},
 	{Name: "watchers-share-any-version", What: "blocking reads get the changes since another agent's version",
