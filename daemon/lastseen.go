@@ -20,6 +20,8 @@ const seeEvery = time.Hour
 
 type metadata struct {
 	LastSeenUnix int64 `json:"last_seen_unix"`
+	// StartedUnixNano is when that run began. Consul and earlier releases skip it, and leave it out.
+	StartedUnixNano int64 `json:"started_unix_nano,omitempty"`
 }
 
 // checkAbsence refuses to start a server that was away for longer than the configuration allows.
@@ -40,8 +42,12 @@ func (a *Agent) checkAbsence() error {
 				a.cfg.RejoinAgeMax)
 		}
 	}
+	started := time.Now().UnixNano()
+	if was.StartedUnixNano > 0 {
+		a.cfg.Node.SinceFormerStart = time.Duration(started - was.StartedUnixNano)
+	}
 	write := func() error {
-		text, _ := json.Marshal(metadata{time.Now().Unix()})
+		text, _ := json.Marshal(metadata{time.Now().Unix(), started})
 		return os.WriteFile(path, text, 0o600)
 	}
 	writeIfRoom := func() error {

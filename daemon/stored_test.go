@@ -26,7 +26,7 @@ func TestStoredFiles(t *testing.T) {
 	given, err := openTokens(Tokens{}, filepath.Join(dir, "acl-tokens.json"))
 	require.NoError(t, err)
 	require.NoError(t, given.set("agent", "secret"))
-	seen, err := json.Marshal(metadata{1798096499})
+	seen, err := json.Marshal(metadata{LastSeenUnix: 1798096499})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, lastSeen), seen, 0o600))
 	files, err := runner.OpenFiles(filepath.Join(dir, "serf"))

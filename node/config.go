@@ -118,6 +118,8 @@ type Config struct {
 	Level uint8
 	// FormerLevel is that of the release which this server was upgraded from (SavedFormer); 0: none.
 	FormerLevel uint8
+	// SinceFormerStart is how long ago this server last started from its data directory; 0: unknown.
+	SinceFormerStart time.Duration
 	// TrailingLogs is how many entries stay behind a compaction, for followers that are a little late. Of large
 	// ones fewer stay, unless it is above the default.
 	TrailingLogs uint64

@@ -61,7 +61,7 @@ type server struct {
 func newServer(n *Node, disk Disk) (*server, error) {
 	s := &server{n: n, role: raft.Follower, term: disk.Raft.HardState.Term, applied: disk.Raft.Applied,
 		offset: disk.Applied.Offset}
-	s.started = startPoint{n.now, s.catalogIndex() + uint64(len(disk.Raft.Entries))}
+	s.started = startPoint{n.now, n.now - n.cfg.SinceFormerStart, s.catalogIndex() + uint64(len(disk.Raft.Entries))}
 	s.addressBook, s.replay = newAddressBook(), newReplay(disk, n.now+n.cfg.HoldTimeout)
 	s.trail, s.repair = newAddressTrail(&n.cfg, &disk), newRepair(s, &disk)
 	s.replay.done = s.replay.done && !s.repair.missing

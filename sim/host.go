@@ -173,6 +173,7 @@ func (h *Host) config() node.Config {
 		c.Meta = map[string]string{"consul-version": c.Build}
 	}
 	c.FaultPoints = h.faultPoint
+	c.SinceFormerStart = longest // no cluster here is put back to older disks, so copies of lists may outlast any restarts
 	c.Coordinates = node.CoordinateConfig{Interval: time.Second, Period: 500 * time.Millisecond, BatchSize: 2, MaxBatches: 1}
 	if o.Liveness > 0 { // frequent updates would move an agent away from a bad server, and hide that its clients do not
 		c.Coordinates = node.CoordinateConfig{Interval: 40 * time.Second}

@@ -38,7 +38,7 @@ var dataFiles = []dataFile{
 		"were asked for, and the 'Meta' of their services. It may be removed while the agent is stopped."},
 	{"snapshot-*.load", "all agents", "**Secret.** The copy of a snapshot that an old agent was restoring when " +
 		"it was killed. The agent removes it when it starts."},
-	{"server_metadata.json", "", "When the server last ran, for 'server_rejoin_age_max'."},
+	{"server_metadata.json", "", "When the server last ran, for 'server_rejoin_age_max', and when it started."},
 	{"secure/ca.pem", "", "With 'secure': the certificate of the agent CA."},
 	{"secure/member.json", "", "**Secret.** With 'secure': the gossip key and the agent token. On a server also the " +
 		"private key of the agent CA, and its token is a management token."},

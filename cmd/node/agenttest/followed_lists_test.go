@@ -91,10 +91,13 @@ func TestACopyEndsWhenAnOlderDataDirectoryIsPutBack(t *testing.T) {
 		restart(server.DataDir, backup)
 		server.Put("/v1/kv/app/lost", "")
 		require.Contains(w, client.Get("/v1/kv/app/?keys"), "lost")
+		require.Contains(w, client.Get("/v1/kv/app/?recurse"), "lost")
 		restart(backup, server.DataDir)
 		for i := range 10 {
 			server.Put(fmt.Sprint("/v1/kv/app/", i), "")
 		}
 		require.Equal(w, server.Get("/v1/kv/app/?keys"), client.Get("/v1/kv/app/?keys"))
+		restart(server.DataDir, backup)
+		require.Equal(w, server.Get("/v1/kv/app/?recurse"), client.Get("/v1/kv/app/?recurse"), "after a second restart")
 	})
 }
