@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -50,6 +51,17 @@ type oneLane struct{ *tcp.Transport }
 func (t oneLane) Send(e transport.Envelope) {
 	e.Lane = transport.Ordinary
 	t.Transport.Send(e)
+}
+
+// ownAddress dials from the address of an agent. On a busy machine, network.Bound would fall back to that of the servers.
+type ownAddress struct {
+	network.Network
+	from netip.Addr
+}
+
+func (n ownAddress) Dial(ctx context.Context, protocol, address string, o network.Options) (net.Conn, error) {
+	o.From = n.from
+	return n.Network.Dial(ctx, protocol, address, o)
 }
 
 // newConcordFleet starts agents that have not joined yet. They end with ctx.
@@ -114,8 +126,7 @@ func (a *concordAgent) open(log hclog.Logger) (err error) {
 	if err != nil {
 		return err
 	}
-	a.socket, err = tcp.New(tcp.Config{Advertise: cfg.RPCAddr,
-		Network: network.Bound{Network: network.Or(nil), From: addressOf(a.number)}})
+	a.socket, err = tcp.New(tcp.Config{Advertise: cfg.RPCAddr, Network: ownAddress{network.Or(nil), addressOf(a.number)}})
 	return err
 }
 
@@ -170,8 +181,15 @@ func (a *concordAgent) run(ctx context.Context, ready func()) error {
 func (a *concordAgent) join(ctx context.Context) error {
 	err := a.runner.Call(ctx, func(n *node.Node) {
 		n.Join([]netip.AddrPort{a.seed}, func(r swim.JoinResult) { a.failures.note(r.Err) })
-		n.WithAgent(func(now time.Duration, s *local.State) { s.Resume(now) })
 	})
+	for alone := true; alone && err == nil; {
+		sleep.For(ctx, pollInterval)
+		err = a.runner.Call(ctx, func(n *node.Node) {
+			if alone = len(n.KnownServers()) == 0; !alone {
+				n.WithAgent(func(now time.Duration, s *local.State) { s.Resume(now) })
+			}
+		})
+	}
 	for lacks := true; lacks && err == nil; {
 		sleep.For(ctx, 20*pollInterval)
 		err = a.withState(ctx, func(_ time.Duration, s *local.State) {
