@@ -77,7 +77,7 @@ func (f *Forwarder) holdForComparison(c *Call, s *suspicion, age time.Duration) 
 	}
 	f.renewHold(c)
 	f.enter(c, held, c.Deadline)
-	f.held = append(f.held, c)
+	f.held.add(c)
 	f.wakeBy(s.holdUntil)
 	return true
 }

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"container/list"
 	"time"
 
 	"concord/internal/tick"
@@ -52,6 +53,7 @@ type Call struct {
 	routine bool  // it is a probe whose timeout alone is no reason to avoid its server
 	times   times
 	timer   *tick.Item[*Call] // ends a wait in any state but serving and done
+	place   *list.Element     // among the held calls
 	attempt attempt           // the latest one, also after it has ended
 	retries retries
 	silence silenceWatch

@@ -47,7 +47,8 @@ func (f *Forwarder) stopRunning(c *Call) {
 
 // onFirstEnded holds a duplicate until the next tick, so that the first attempt gets its response first.
 func (f *Forwarder) onFirstEnded(c *Call, _ input) {
-	c.state, f.held = held, append(f.held, c)
+	c.state = held
+	f.held.add(c)
 	f.WakeSoon()
 }
 

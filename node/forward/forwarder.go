@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"slices"
 	"time"
 
 	"concord/internal/faultpoint"
@@ -50,7 +49,7 @@ type Forwarder struct {
 
 	timers  tick.Queue[*Call]
 	tokens  map[uint64]*Call // the calls that a caller on this machine can cancel
-	held    []*Call
+	held    heldCalls
 	wakeAt  time.Duration // when to route the held calls again, even if no leader has appeared
 	sent    map[uint64]*Call
 	bytes   int                       // of the commands of the sent calls
@@ -144,7 +143,7 @@ func (f *Forwarder) EachBlocking(visit func(*wire.Request)) {
 			visit(c.Req)
 		}
 	}
-	for _, c := range f.held {
+	for c := range f.held.all {
 		if waitOf(c.Req) != nil {
 			visit(c.Req)
 		}
@@ -167,9 +166,7 @@ func (f *Forwarder) leave(c *Call) {
 		delete(f.sent, c.attempt.id)
 		f.bytes, f.bulk = f.bytes-c.attempt.bytes, f.bulk-c.attempt.bulk
 	case held:
-		if i := slices.Index(f.held, c); i >= 0 { // it is absent if Wake has taken the list
-			f.held = slices.Delete(f.held, i, i+1)
-		}
+		f.held.remove(c)
 	}
 	f.timers.Remove(c.timer)
 	c.state, c.timer = serving, nil

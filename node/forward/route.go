@@ -138,7 +138,7 @@ func (f *Forwarder) hold(c *Call) {
 		until = min(until, f.now+c.times.startBy-f.elapsed())
 	}
 	f.enter(c, held, until)
-	f.held = append(f.held, c)
+	f.held.add(c)
 }
 
 // holdBriefly holds a call, and routes it again after a pause even if no leader has appeared. Its duplicates wait as

@@ -138,8 +138,8 @@ func (f *Forwarder) Cancel(token uint64) {
 
 // Wake routes the held calls again, because there may be a server for them now.
 func (f *Forwarder) Wake() {
-	calls := f.held
-	f.held, f.wakeAt = nil, never
+	calls := f.held.take()
+	f.wakeAt = never
 	for _, c := range calls {
 		f.step(c, wake, input{})
 	}

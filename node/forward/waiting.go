@@ -113,7 +113,7 @@ func (f *Forwarder) sweep() {
 			f.countReader(f.sourceOf(c), c)
 		}
 	}
-	for _, c := range f.held {
+	for c := range f.held.all {
 		f.noteWaiting(c)
 	}
 	for _, server := range slices.Sorted(maps.Keys(w.sources)) {

@@ -412,7 +412,7 @@ func (w *world) requireEmpty() {
 	for _, n := range w.nodes {
 		f := n.f
 		require.Equal(w.t, never, f.NextDeadline(), n.name)
-		require.Zero(w.t, len(f.tokens)+len(f.held)+len(f.sent)+len(f.earlier)+len(f.running)+len(f.liveness.probing)+
+		require.Zero(w.t, len(f.tokens)+f.held.order.Len()+len(f.sent)+len(f.earlier)+len(f.running)+len(f.liveness.probing)+
 			len(f.parking.writes)+f.bytes, "%s keeps %+v", n.name, f)
 	}
 }

@@ -160,7 +160,7 @@ var duties = []Mutant{
 		Old: "			l.services[id] = &service{record: *stored[id], deleted: true}\n", New: "			continue\n",
 		Missed: "no simulated run shows it; TestLeavesTheLeadersRecords in node/local finds it"},
 	{Name: "held-requests-forgotten", What: "requests that wait for a leader are not tried again when there is one", File: "node/forward/step.go",
-		Preset: "liveness", Old: "	calls := f.held\n	f.held, f.wakeAt = nil, never\n", New: "	calls := f.held[:0]\n	f.wakeAt = never\n"},
+		Preset: "liveness", Old: "	calls := f.held.take()\n", New: "	var calls []*Call\n"},
 	{Name: "departure-missed", What: "of two voters, one that has left stays if the other has missed its gossip",
 		File: "node/server_membership.go", Old: "		m.askIfLeft(st)\n", New: "",
 		Missed: "seeds let no server of two leave; TestOneOfTwoLeavesWhileTheOtherRestarts in node finds it"},
