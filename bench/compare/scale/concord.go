@@ -6,13 +6,13 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"concord/catalog"
 	"concord/internal/sleep"
+	"concord/internal/turnstile"
 	"concord/internal/version"
 	"concord/node"
 	"concord/node/blocking"
@@ -29,7 +29,8 @@ import (
 // concordFleet is client agents of Concord. Each has the node, the event loop and the transport of a real one.
 type concordFleet struct {
 	*play
-	agents []*concordAgent
+	agents  []*concordAgent
+	crowded bool
 }
 
 type concordAgent struct {
@@ -37,20 +38,6 @@ type concordAgent struct {
 	runner *runner.Runner
 	socket *tcp.Transport
 	seed   netip.AddrPort // which it joins
-}
-
-// connectionsOfAgent is the most that an agent opens: an ordinary and an urgent one to each server.
-const connectionsOfAgent = 2 * serverCount
-
-// tethered tells that the process has too few files for that. Each agent then has one connection, to one server.
-func (e Estate) tethered(files int) bool { return files-spareFiles < connectionsOfAgent*e.Agents }
-
-// oneLane sends all requests over the same connection.
-type oneLane struct{ *tcp.Transport }
-
-func (t oneLane) Send(e transport.Envelope) {
-	e.Lane = transport.Ordinary
-	t.Transport.Send(e)
 }
 
 // ownAddress dials from the address of an agent. On a busy machine, network.Bound would fall back to that of the servers.
@@ -65,8 +52,8 @@ func (n ownAddress) Dial(ctx context.Context, protocol, address string, o networ
 }
 
 // newConcordFleet starts agents that have not joined yet. They end with ctx.
-func newConcordFleet(ctx context.Context, p *play, all pool, tethered bool) (*concordFleet, error) {
-	f := &concordFleet{play: p}
+func newConcordFleet(ctx context.Context, p *play, all pool, crowded bool) (*concordFleet, error) {
+	f := &concordFleet{play: p, crowded: crowded}
 	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: &p.failures, DisableTime: true})
 	for i, h := range p.hosts {
 		gossip, server := all, all.servers[i%len(all.servers)]
@@ -75,7 +62,7 @@ func newConcordFleet(ctx context.Context, p *play, all pool, tethered bool) (*co
 			return nil, err
 		}
 		var socket runner.Socket = a.socket
-		if tethered {
+		if crowded {
 			socket, gossip.servers = oneLane{a.socket}, []*swim.Update{server}
 		}
 		a.runner.Attach(socket, transport.RPC)
@@ -96,8 +83,11 @@ func (f *concordFleet) startAgents(ctx context.Context) (left func() int) {
 }
 
 func (f *concordFleet) startWatchers(ctx context.Context) (left func() int, _ error) {
+	// Real agents have their own processors. If thousands were runnable here, each write would miss its deadline before it
+	// has left. So watchers ask again only as fast as this process can, and their wait counts as delay.
+	turns := turnstile.New(1)
 	return f.start(ctx, f.Watchers, func(i int, ready func()) error {
-		return f.agents[i%f.Agents].watch(ctx, f.newWatcher(i), ready)
+		return f.agents[i%f.Agents].watch(ctx, f.newWatcher(i), turns, ready)
 	}), nil
 }
 
@@ -190,14 +180,31 @@ func (a *concordAgent) join(ctx context.Context) error {
 			}
 		})
 	}
-	for lacks := true; lacks && err == nil; {
-		sleep.For(ctx, 20*pollInterval)
-		err = a.withState(ctx, func(_ time.Duration, s *local.State) {
-			s.SetClusterSize(a.Agents) // which its pauses grow with, and which gossip would tell
-			lacks = slices.ContainsFunc(s.Checks(), func(c local.Check) bool { return !c.InSync })
+	// Its pauses grow with the size of the cluster, which gossip would tell.
+	return errors.Join(err, a.awaitSync(ctx),
+		a.withState(ctx, func(_ time.Duration, s *local.State) { s.SetClusterSize(a.Agents) }))
+}
+
+// awaitSync returns when the catalog has had each check of the agent.
+func (a *concordAgent) awaitSync(ctx context.Context) error {
+	for next, end := a.first, a.first+len(a.synced); ; {
+		err := a.withState(ctx, func(_ time.Duration, s *local.State) {
+			for next < end && inSync(s, next) {
+				next++
+			}
 		})
+		if err != nil || next == end {
+			return err
+		}
+		if !sleep.For(ctx, 5*pollInterval) {
+			return ctx.Err()
+		}
 	}
-	return err
+}
+
+func inSync(s *local.State, instance int) bool {
+	c, _ := s.Check(checkID(instance))
+	return c.InSync
 }
 
 // report gives the agent the new results of its checks.
@@ -212,7 +219,7 @@ func (a *concordAgent) report(now time.Duration, s *local.State) {
 		s.Note("")
 		a.failures.note(s.UpdateCheck(now, checkID(instance), statusOf(version), output(instance, version)))
 		s.Await(func() {
-			if c, _ := s.Check(checkID(instance)); c.InSync {
+			if inSync(s, instance) {
 				a.ledger.stored(instance, version)
 			}
 		})
@@ -227,7 +234,7 @@ func (a *concordAgent) sendCoordinate(ctx context.Context) {
 }
 
 // watch follows a service with stale blocking queries until ctx ends.
-func (a *concordAgent) watch(ctx context.Context, w *watcher, complete func()) error {
+func (a *concordAgent) watch(ctx context.Context, w *watcher, turns turnstile.Turnstile, complete func()) error {
 	q := blocking.Query{Do: a.runner.Do, Retry: a.retryStagger(), Read: wire.Read{Consistency: wire.Stale,
 		Wait: 5 * time.Minute, Query: &catalog.HealthServiceQuery{Service: serviceName(w.service)}}}
 	var last []*catalog.CheckServiceNode
@@ -246,6 +253,7 @@ func (a *concordAgent) watch(ctx context.Context, w *watcher, complete func()) e
 			}
 		}
 		last = list
+		turns.Pass()
 	}
 	return ctx.Err()
 }

@@ -71,7 +71,7 @@ func (f *failures) Write(line []byte) (int, error) {
 }
 
 // starting is how many agents or watchers start at the same time. retrying is the width of their turnstile.
-const starting, retrying = 256, 16
+const starting, retrying = 64, 16
 
 // start runs n actors until ctx ends, each again after a failure. An actor calls ready when it has started. The result
 // tells how many have not yet.

@@ -114,12 +114,12 @@ func (r *run) createFleet(ctx context.Context) (err error) {
 		r.Played, r.fleet = "Consul's", newConsulFleet(r.play, r.cluster.Servers, r.WatchingAgents)
 		return nil
 	}
-	if r.Played, r.WatchingAgents = "Concord's", min(r.Agents, r.Watchers); r.tethered(files) {
-		r.Played += ", each with one server"
+	if r.Played, r.WatchingAgents = "Concord's", min(r.Agents, r.Watchers); r.crowded(files) {
+		r.Played += ", crowded"
 	}
 	servers, err := readPool(ctx, r.cluster)
 	if err == nil {
-		r.fleet, err = newConcordFleet(ctx, r.play, servers, r.tethered(files))
+		r.fleet, err = newConcordFleet(ctx, r.play, servers, r.crowded(files))
 	}
 	return err
 }
@@ -277,6 +277,10 @@ func (r *run) noteDelays(changes []change) {
 // restart measures the recovery, while the checks go on changing. At the first write it changes a check of each
 // service. A watcher is current when it has seen that change and all earlier ones.
 func (r *run) restart(ctx context.Context) error {
+	resume := func() {}
+	if f, own := r.fleet.(*concordFleet); own && f.crowded {
+		resume = f.suspend(ctx)
+	}
 	defer r.churn(ctx)()
 	began := time.Now()
 	for _, s := range r.cluster.Servers {
@@ -295,6 +299,7 @@ func (r *run) restart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	resume()
 	for service := range r.services() {
 		r.flip(service, time.Now()) // its first instance has the same number
 	}

@@ -48,6 +48,25 @@ func TestATinyEstate(t *testing.T) {
 	}
 }
 
+func TestCrowdedAgentsReturnAfterARestart(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	program, err := cluster.Open(ctx, cluster.Concord, testcluster.Program(t))
+	require.NoError(t, err)
+	c, err := cluster.Start(ctx, program, cluster.Options{Servers: 1, Dir: t.TempDir()})
+	require.NoError(t, err)
+	defer c.Close()
+	servers, err := readPool(ctx, c)
+	require.NoError(t, err)
+	r := &run{play: newPlay(Usual(10)), cluster: c, opts: Options{Patience: cluster.Patience, Progress: func(string) {}}}
+	t.Cleanup(r.running.Wait)
+	r.fleet, err = newConcordFleet(ctx, r.play, servers, true)
+	require.NoError(t, err)
+	require.NoError(t, r.load(ctx))
+	require.NoError(t, r.restart(ctx))
+}
+
 func TestAChangeOfTheLeaderIsAnErrorWithItsReason(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
