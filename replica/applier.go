@@ -25,6 +25,9 @@ type applier struct {
 	batching Batching // the machine, or nil
 	durable  Durable  // the machine, or nil
 	results  *wal.Log // the receipts of a durable machine, by the index of their entry
+	recalled *sums    // of those that a start has read, until the event loop takes them
+	bulk     Bulk     // the machine, or nil
+	bulkSize int
 
 	logBytes int64     // of all entries that were applied since the start
 	outcomes []outcome // of the last run
@@ -48,6 +51,11 @@ func newApplier(machine StateMachine, o Options) *applier {
 	a := &applier{machine: machine, gate: gate.New(o.ConcurrentReads)}
 	a.batching, _ = machine.(Batching)
 	a.durable, _ = machine.(Durable)
+	if bulk, ok := machine.(Bulk); ok {
+		if a.bulkSize = bulk.BulkSize(machine); a.bulkSize > 0 {
+			a.bulk = bulk
+		}
+	}
 	return a
 }
 
@@ -66,10 +74,13 @@ func (a *applier) change(f func() error) error {
 func (a *applier) run(entries []raft.Entry) error {
 	return a.change(func() (err error) {
 		before := a.Commands
-		for i := range entries {
-			if err = a.apply(&entries[i], a.execute); err != nil || a.hurry.Load() {
+		for len(entries) > 0 {
+			if entries, err = a.applyNext(entries); err != nil || a.hurry.Load() {
 				break
 			}
+		}
+		if errors.Is(err, errBulk) {
+			return err
 		}
 		return errors.Join(err, a.endBatch(before))
 	})
@@ -104,21 +115,17 @@ func (a *applier) apply(e *raft.Entry, execute func(batch []byte) ([]byte, error
 
 // execute passes the commands of a batch to the machine. It gets a copy, because the log shares the entry.
 func (a *applier) execute(batch []byte) (receipt []byte, err error) {
-	id := batchID(batch)
-	receipt, end := id[:], len(id)
+	r := newReceipt(batch)
 	for commands := bytes.Clone(batch[commandsAt:]); len(commands) > 0; {
 		var command []byte
 		command, commands, _ = cutField(commands)
 		a.Commands++
-		result := a.machine.Apply(a.Commands, command)
-		if receipt = appendField(receipt, result); len(result) > 0 {
-			end = len(receipt)
-		}
+		r.add(a.machine.Apply(a.Commands, command))
 		if a.hurry.Load() && !a.pause() {
 			return nil, errInterrupted
 		}
 	}
-	return receipt[:end], nil
+	return r.bytes(), nil
 }
 
 // pause comes between two commands of a long job, and tells whether to continue. Without a transaction, the state is

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"time"
 
 	"concord/raft"
@@ -16,8 +15,7 @@ type applying struct {
 	busy  bool
 	begun time.Duration // of the job
 
-	sums      sums
-	checked   uint64        // up to where this leader's stamps have checksums
+	comparison
 	stampedAt time.Duration // when this server made or applied the last stamp
 }
 
@@ -40,7 +38,7 @@ func (s *server) onCommitted(entries []raft.Entry) {
 
 // useMachine gives an idle state machine its next job.
 func (s *server) useMachine() {
-	if s.busy || s.transfers.installing || s.stopped || s.startSnapshotJob() ||
+	if s.busy || s.transfers.installing || s.stopped || s.doubt != nil || s.startSnapshotJob() ||
 		s.backlog.last.Index <= s.applied.Meta.Index {
 		return
 	}
@@ -53,7 +51,7 @@ func (s *server) useMachine() {
 			}
 		}
 		return a.run(entries)
-	}, s.onApplied)
+	}, s.onRun)
 }
 
 // machineJob runs work that uses the applier. Its error stops the server.
@@ -77,17 +75,12 @@ func (s *server) onApplied() {
 	for i := range a.outcomes {
 		o := &a.outcomes[i]
 		if o.entry.Type == raft.EntryCommand {
-			if err := s.compare(o.stamp); err != nil {
-				s.stop(fmt.Errorf("entry %d: %w", o.entry.Index, err))
-				return
-			}
 			s.commands.settle(batchID(o.entry.Data), o.receipt)
 			s.snapshots.noteBatch(&o.entry)
 			if !s.leads() {
 				s.stampedAt = s.now
 			}
 		}
-		s.sums.add(o.entry.Index, o.receipt)
 	}
 	s.applied = a.summary
 	s.backlog.drop(s.applied.Meta.Index)
@@ -99,28 +92,13 @@ func (s *server) onApplied() {
 	}
 }
 
-// compare checks this server's results against the leader's, as far as it has applied the same entries itself.
-func (s *server) compare(st stamp) error {
-	sum, known := s.sums.between(st.from, st.to)
-	s.sums.forget(st.to)
-	if !known || sum == st.sum {
-		return nil
-	}
-	err := fmt.Errorf("entries %d to %d: %w", st.from+1, st.to, ErrDiverged)
-	if !s.cfg.AllowDivergence {
-		return err
-	}
-	s.warn("the results differ from the leader's", "error", err)
-	return nil
-}
-
 // adopt continues from a state that was loaded or installed. Raft hands out the entries behind committed.
 func (s *server) adopt(saved snapshot, committed raft.SnapshotMeta) {
 	s.directory.learn(s.applied.Meta.Config, committed.Config, s.self.ID)
 	s.applied, s.stampedAt = s.applier.summary, s.now
 	s.backlog = backlog{last: committed, fresh: s.backlog.fresh, soonFresh: s.backlog.fresh}
 	s.copies = newCopies(&s.applier.ledger)
-	s.sums = sums{first: s.applied.Meta.Index, running: []uint64{0}}
+	s.restartComparison()
 	s.snapshots.marks = nil
 	s.snapshotted(saved)
 }

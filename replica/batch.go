@@ -96,6 +96,27 @@ func stampOf(entry []byte) stamp {
 
 // A receipt is the ID of a batch, and the result of each command as a field. Empty results at the end are left out.
 
+// growingReceipt is a receipt that still gets results.
+type growingReceipt struct {
+	data []byte
+	end  int // of the last result that is not empty
+}
+
+func newReceipt(batch []byte) growingReceipt {
+	id := batchID(batch)
+	return growingReceipt{id[:], len(id)}
+}
+
+func (r *growingReceipt) add(results ...[]byte) {
+	for _, result := range results {
+		if r.data = appendField(r.data, result); len(result) > 0 {
+			r.end = len(r.data)
+		}
+	}
+}
+
+func (r *growingReceipt) bytes() []byte { return r.data[:r.end] }
+
 func receiptID(receipt []byte) receipts.ID { return receipts.ID(receipt) }
 
 func resultsOf(receipt []byte) []byte { return receipt[len(receipts.ID{}):] }

@@ -132,7 +132,7 @@ func (s *server) sendCommands() {
 			c.due = min(c.due, p.due)
 		}
 	}
-	for len(c.waiting.calls) > 0 && s.maySeal() {
+	for len(c.waiting.calls) > 0 && !s.stalls.disputed && s.maySeal() {
 		if p := c.seal(s.cfg.messageBytes(), s.stalls.reason()); len(p.calls) > 0 {
 			c.pending, c.bytes = append(c.pending, p), c.bytes+len(p.batch)
 			s.send(p)
@@ -217,6 +217,9 @@ func (s *server) onForward(p []byte) error {
 
 // propose writes the leader's decision and stamp into a batch, and gives it to the log.
 func (s *server) propose(batch []byte) error {
+	if s.doubt != nil || s.stalls.disputed {
+		return errDisputed
+	}
 	st := stamp{tick: s.now - s.stampedAt, from: max(s.checked, s.sums.first), to: s.applied.Meta.Index}
 	st.sum, _ = s.sums.between(st.from, st.to)
 	setNotBefore(batch, s.copies.decide(batch))

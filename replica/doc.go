@@ -42,6 +42,8 @@
 //   - A [Durable] one keeps its state and its index on disk, so a start restores nothing. Each batch costs one more
 //     sync. examples/jobs has one on bbolt.
 //
+// Each kind may also be [Bulk], and then gets several commands in one call.
+//
 // A leader hands over if a write to its log takes an election timeout, or if its machine makes no progress for five
 // while another voter's does. The log, Status.Stalled and the errors of calls then say so.
 //
@@ -120,12 +122,28 @@
 //
 // # Divergence
 //
-// The servers compare checksums of their results. One that differs from the leader stops with [ErrDiverged] at the next
-// command. A difference that no result shows stays unseen here: the lab finds those.
+// The servers compare checksums of their results, at the next command. A difference that no result shows stays unseen
+// here: the lab finds those. A server that differs from the leader asks the voters for their results:
 //
-// The leader may be the wrong one, so delete no folder yet. Fix the machine, and start all servers with
+//   - If a majority of the voters agrees, those that differ from it stop with [ErrDiverged], also the leader. The
+//     majority goes on, also after restarts. A sole voter is a majority.
+//   - If no majority is known to agree, those that differ from the leader stop. They wait ten election timeouts for a
+//     voter that is silent or stuck, and longer for one that catches up. A voter knows the results of its last 65,536
+//     entries, but none from before a snapshot that it has started from.
+//
+// Meanwhile the server serves no command, read or backup, and neither does a leader that has no quorum without it.
+// Status.Stalled says so. Before the difference is found, the callers at a wrong server get wrong results.
+//
+// A restart repairs a machine in memory that has failed once, unless a snapshot has the failure: that would go unseen. A
+// Durable machine keeps its wrong state. So if the majority runs and is right, move the stopped server's folder aside,
+// and start it with an empty one.
+//
+// Otherwise any server may be the wrong one, so delete no folder yet. Fix the machine, and start all servers with
 // Options.AllowDivergence. Compare their states with [Replica.ReadStale]. Transfer leadership to a right one, and start
 // the wrong ones with empty folders, one at a time. Turn the option off when each has taken another snapshot.
+//
+// A server of concord.4 or earlier does not vote. It stops at each leader's checksum that differs from its own, also
+// in the replay after a rollback. As a wrong leader it serves until the others depose it or stop.
 //
 // # Limits
 //

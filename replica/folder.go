@@ -35,6 +35,8 @@ type record struct {
 	Former raft.ID `json:",omitempty"`
 	// Committed is an entry of the log that is known to be committed.
 	Committed raft.SnapshotMeta `json:",omitzero"`
+	// Verdicts overrule the checksums of wrong leaders in the log.
+	Verdicts verdicts `json:",omitempty"`
 	// Unfinished is the call, Form or Recover, that has begun to rewrite the folder.
 	Unfinished string `json:",omitempty"`
 }

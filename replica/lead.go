@@ -65,7 +65,7 @@ type leadership struct {
 // beginDuties starts the duties that have not run in this leader's term, once it has applied an entry of that.
 func (s *server) beginDuties() {
 	l, term := &s.leadership, s.applied.Meta.Term
-	if !s.leadsIn(term) {
+	if !s.leadsIn(term) || s.stalls.disputed {
 		return
 	}
 	l.waiting.calls = slices.DeleteFunc(l.waiting.calls, func(c *protocol.Call) bool {

@@ -44,6 +44,20 @@ type Batching interface {
 	EndBatch(last uint64) error
 }
 
+// Bulk is a StateMachine that needs several commands at once before it has their results. Most machines that want one
+// transaction for many commands are simpler as a [Batching] one. A machine may be both.
+type Bulk interface {
+	StateMachine
+	// BulkSize returns the most commands for one ApplyBulk. With 0 the server calls Apply instead. It is asked at the
+	// start, and gets Config.Machine, so that it can decline if that only embeds it and has its own Apply.
+	BulkSize(configured StateMachine) int
+	// ApplyBulk is Apply for the commands from the index first on, with one result for each. Each server cuts the
+	// commands differently, so neither the state nor a result may depend on the cut.
+	//
+	// An error stops this server, and no other. No read and no EndBatch follows it.
+	ApplyBulk(first uint64, commands [][]byte) (results [][]byte, err error)
+}
+
 // Durable is a machine that keeps its state on disk. The server then restarts without a Restore, and asks for a
 // Snapshot only for a follower or a backup.
 //

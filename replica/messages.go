@@ -24,7 +24,7 @@ const (
 // maxControlBytes bounds the work of decoding a control.
 const maxControlBytes = 64 << 10
 
-// control is a rare message about membership. Receivers ignore types and fields that they do not know.
+// control is a rare message about membership or results. Receivers ignore types and fields that they do not know.
 type control struct {
 	Type controlType
 	From raft.ID
@@ -60,6 +60,10 @@ type control struct {
 	// Index, in an offer, is the last entry that the leader has applied.
 	Index uint64 `json:",omitempty"`
 
+	// Vote is the sender's own, in a poll and in its response. Verdicts are all that it knows.
+	Vote     *vote    `json:",omitempty"`
+	Verdicts verdicts `json:",omitempty"`
+
 	sender addr
 }
 
@@ -77,6 +81,9 @@ const (
 	removedControl   controlType = "removed"   // the receiver was removed
 	offerControl     controlType = "offer"     // the leader's state machine is stuck
 	acceptControl    controlType = "accept"    // the response of a voter whose machine works
+	pollControl      controlType = "poll"      // the sender is in doubt about its results
+	voteControl      controlType = "vote"      // the response to a poll
+	verdictControl   controlType = "verdict"   // a majority has overruled a leader's results
 	removeControl    controlType = "remove"    // to the leader
 	transferControl  controlType = "transfer"  // to the leader
 )
@@ -247,6 +254,8 @@ func (s *server) dispatch(c *control) {
 		s.onOffer(c)
 	case acceptControl:
 		s.onAccept(c)
+	case pollControl, voteControl, verdictControl:
+		s.onComparison(c)
 	case removeControl, transferControl:
 		s.onOrder(c)
 	}

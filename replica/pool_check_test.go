@@ -74,7 +74,7 @@ func (m *poolMachine) Apply(index uint64, command []byte) []byte {
 		q.applied, c.log = true, append(c.log, number)
 	}
 	m.check(m.unchecked || c.log[index-1] == number, "servers agree on each index: %s differs at %d", m.address, index)
-	return resultOf(index, number)
+	return m.flaw.spoil(index, resultOf(index, number))
 }
 
 // resultOf is empty for some commands, because receipts leave such results out.
@@ -236,7 +236,8 @@ func (h *poolHost) apply(r *Replica, term uint64) bool {
 	h.countIf(errors.Is(err, ErrNotLeader), "refused ApplyIn")
 	switch q, index := &h.commands[number], slices.Index(c.log, number)+1; {
 	case err == nil:
-		h.check(index > 0 && bytes.Equal(result, resultOf(uint64(index), number)), "results are right: %d", number)
+		h.check(index > 0 && (bytes.Equal(result, resultOf(uint64(index), number)) || h.flaw.shown),
+			"results are right: %d", number)
 		for h.count("acknowledged command"); len(c.acknowledged) < index; {
 			c.acknowledged = append(c.acknowledged, h.time.Now())
 		}

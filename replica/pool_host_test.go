@@ -29,6 +29,7 @@ type poolHost struct {
 	born     time.Duration // the origin of its clock
 
 	joined, removable, gone bool
+	flaw                    flaw
 	applied                 int // the most commands that it has had
 
 	server   *server // the last one
@@ -112,6 +113,9 @@ func (h *poolHost) input(f func()) {
 		h.check(h.removable || h.cluster.replaced, "only the operator removes a running server: %s", h.address)
 		h.countIf(h.cluster.replaced, "an old server learns of a recovery")
 		h.lose()
+	case errors.Is(h.failure, ErrDiverged) && h.flaw.shown:
+		h.flaw.stops++
+		h.stop()
 	case h.disk.dead || h.failure != nil:
 		h.check(h.disk.dead || errors.Is(h.failure, errInjected), "%s stops only at a fault: %v", h.address, h.failure)
 		h.countIf(h.machine.installs > h.server.counters.InstalledSnapshots, "failure in an installation")

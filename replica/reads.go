@@ -53,7 +53,7 @@ func (s *server) onReadIndex(state raft.ReadState) {
 
 func (s *server) serveReads() {
 	r := &s.reads
-	if s.cluster() == "" {
+	if s.cluster() == "" || s.stalls.disputed {
 		return
 	}
 	s.serve(r.stale.take())

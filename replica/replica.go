@@ -24,9 +24,9 @@ var (
 	// ErrRemoved stops a server that was removed from its cluster, by Remove or by a recovery.
 	ErrRemoved = errors.New("this server was removed from its cluster: to join again, start it with an empty folder, " +
 		"and with present members as its Peers")
-	// ErrDiverged stops a server whose results differ from those of the leader.
-	ErrDiverged = errors.New("the state machine's results differ from the leader's, and either may be wrong: keep all " +
-		"folders, and see \"Divergence\" in the documentation of package replica")
+	// ErrDiverged stops a server whose results differ from those of a majority or, if none agrees, of the leader.
+	ErrDiverged = errors.New("the state machine's results differ from another server's, and either may be wrong: keep " +
+		"all folders, and see \"Divergence\" in the documentation of package replica")
 )
 
 // Replica is one server of a cluster. It is safe for concurrent use. Do not call it from the state machine, or from

@@ -178,6 +178,7 @@ func (s *server) Flush() {
 	if s.raft.NextDeadline() <= s.now {
 		s.raft.Tick(s.now)
 	}
+	differencesDue := s.settleDifferences()
 	s.seek()
 	s.pilot()
 	s.sweep()
@@ -197,7 +198,7 @@ func (s *server) Flush() {
 		due = s.watchStalls()
 	}
 	s.backlog.noteFresh(s.raft.Fresh(), s.raft.CommitIndex(), s.applied.Meta.Index)
-	if due = min(due, s.claim(), s.due()); due != protocol.Never {
+	if due = min(due, differencesDue, s.claim(), s.due()); due != protocol.Never {
 		due -= s.now
 	}
 	s.env.SetTimer(due)

@@ -26,6 +26,10 @@ type transfers struct {
 }
 
 func (s *server) readChunk(r raft.ChunkRead) {
+	if s.doubtsSnapshot() {
+		s.raft.ChunkRead(s.now, r, raft.SnapshotMeta{}, nil, nil, false, errDisputed)
+		return
+	}
 	t, name := &s.transfers, snapshotName
 	t.sweepAt = min(t.sweepAt, s.now+s.cfg.Raft.ElectionTimeout)
 	if s.applier.durable != nil {

@@ -23,6 +23,7 @@ type stalls struct {
 	disk, machine, backup stall.Watch
 	movedAt               time.Duration // when the state machine was last seen to make progress
 	steps                 uint64        // the applier's count then
+	disputed              bool          // the server proposes and reads nothing until its results are confirmed
 }
 
 // reason says what is stuck; "": nothing.
@@ -32,6 +33,8 @@ func (w *stalls) reason() string {
 		return diskStuck
 	case w.machine.Stuck():
 		return machineStuck
+	case w.disputed:
+		return resultsDisputed
 	case w.backup.Stuck():
 		return backupStuck
 	}

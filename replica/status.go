@@ -23,7 +23,8 @@ type Status struct {
 	// Staleness bounds the age of a ReadStale that follows: the state has every command that was acknowledged so long
 	// before. It is the largest Duration until the server has caught up with a leader since its start.
 	Staleness time.Duration
-	// Stalled says what is stuck: the disk, the state machine or a Backup. It is empty while all work.
+	// Stalled says what is stuck: the disk, the state machine or a Backup, or that results are in dispute. It is empty
+	// while all work.
 	Stalled  string
 	Counters Counters
 	// Raft has the terms, the log and, at the leader, the progress of each follower.

@@ -2,7 +2,7 @@ package replica
 
 import "hash/crc32"
 
-// maxSums bounds the checksums that wait for the stamp of a leader whose machine is behind.
+// maxSums bounds the checksums from before the last run. They wait for the stamp or the poll of a server that is behind.
 const maxSums = 1 << 16
 
 // sums are running checksums of the results, one for each entry from first on.
@@ -13,22 +13,24 @@ type sums struct {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func (s *sums) add(index uint64, receipt []byte) {
-	s.running = append(s.running, s.running[len(s.running)-1]+uint64(crc32.Checksum(receipt, castagnoli))*(2*index+1))
-	if len(s.running) > maxSums {
-		s.forget(s.first + 1)
+func newSums(first uint64) sums { return sums{first: first, running: []uint64{0}} }
+
+func (s *sums) last() uint64 { return s.first + uint64(len(s.running)) - 1 }
+
+// addAll takes a run. It forgets old checksums first, so that even the stamps of a long run find theirs.
+func (s *sums) addAll(run []outcome) {
+	if excess := len(s.running) - maxSums; excess > 0 {
+		s.first, s.running = s.first+uint64(excess), s.running[excess:]
+	}
+	for i := range run {
+		sum := uint64(crc32.Checksum(run[i].receipt, castagnoli)) * (2*run[i].entry.Index + 1)
+		s.running = append(s.running, s.running[len(s.running)-1]+sum)
 	}
 }
 
 func (s *sums) between(from, to uint64) (sum uint64, known bool) {
-	if from < s.first || from > to || to-s.first >= uint64(len(s.running)) {
+	if from < s.first || from > to || to > s.last() {
 		return 0, false
 	}
 	return s.running[to-s.first] - s.running[from-s.first], true
-}
-
-func (s *sums) forget(before uint64) {
-	if before > s.first && before-s.first < uint64(len(s.running)) {
-		s.first, s.running = before, s.running[before-s.first:]
-	}
 }

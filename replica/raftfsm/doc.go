@@ -35,8 +35,11 @@
 // from the imported snapshot, and Term stays that snapshot's. AppendedAt is zero and Extensions is nil, so put a time
 // into the command itself.
 //
-// A [raft.BatchingFSM] gets ApplyBatch instead of Apply, as it does from hashicorp/raft, but with one command at a
-// time. No FSM learns of changes of membership: StoreConfiguration of a [raft.ConfigurationStore] is never called.
+// A [raft.BatchingFSM] gets ApplyBatch instead of Apply, as it does from hashicorp/raft, with the commands that wait.
+// Each server cuts its batches differently, and encodes the responses after each batch. If a response depends on the
+// cut, or points to memory that a later command changes, set [Options.MaxBatch] to 1. The lab finds both.
+//
+// No FSM learns of changes of membership: StoreConfiguration of a [raft.ConfigurationStore] is never called.
 //
 // Persist runs while later commands are applied. The snapshot fails if Snapshot or Persist returns an error, if a write
 // to the sink fails, or if Persist cancels the sink before it has closed it. Release is called once.
@@ -58,8 +61,24 @@
 // A value that JSON would not carry gives [ErrResponse] instead, such as a struct with an unexported field or with a
 // field of type error. The command has been applied all the same. [Options.Convert] replaces such values.
 //
-// All servers must return the same response, down to the text of an error, or they stop with [replica.ErrDiverged].
-// hashicorp/raft does not check that. So let Convert drop what is local, such as a measured time or a path.
+// All servers must return the same response, down to the text of an error. One that differs from the majority stops
+// with [replica.ErrDiverged], also the leader, so its clients must turn to another. hashicorp/raft does not check that.
+// Let Convert drop what is local, such as a measured time or a path.
+//
+// # Failures of one server
+//
+// Do not drop an error of the FSM's own storage: that server would go on without the command. Return [Fail] from the FSM
+// or from Convert. The server then stops before a caller, a read or a snapshot sees its state, and applies the command
+// again at its next start:
+//
+//	Convert: func(response any) any {
+//		if err, ok := response.(error); ok && errors.Is(err, syscall.ENOSPC) {
+//			return raftfsm.Fail(err)
+//		}
+//		return response
+//	}
+//
+// A panic of the FSM ends the process, as it does with hashicorp/raft.
 //
 // # Moving data from hashicorp/raft
 //
@@ -72,6 +91,9 @@
 // An FSM that needs its own SnapshotStore does not run: the sink and the reader of Restore are plain streams, and the
 // sink's ID names no file. Neither does one that calls its *raft.Raft, or that needs Extensions, as go-raftchunking
 // does for large commands. An FSM with its state on disk is restored at each start, like any other.
+//
+// A type that embeds a Machine gets each command through its Apply. It has batches, and Fail stops its server, only if
+// it has its own BulkSize of [replica.Bulk].
 //
 // Apply must not wait for Persist or Release. The lab calls all three in one goroutine, so it would hang.
 //

@@ -14,12 +14,15 @@ import (
 // Options adapt an FSM that needs more than the defaults. Give all servers the same.
 type Options struct {
 	// Convert replaces each response of the FSM before it is encoded, on every server. It may return nil, a []byte, an
-	// error, or a value for JSON. It must be deterministic.
+	// error, or a value for JSON. It must be deterministic, except that it may return [Fail] to stop this server.
 	Convert func(response any) any
 	// SkipEmpty is for an FSM that cannot snapshot or restore its empty state. The machine then calls neither Snapshot
 	// nor Restore for the state before the first command. So the FSM must be empty at each start, on disk too, and
 	// existing data must come through [Machine.Import]: other servers would not get it otherwise.
 	SkipEmpty bool
+	// MaxBatch is the most commands that a [raft.BatchingFSM] gets at once. The default is 64. Set it to 1 if the
+	// responses depend on how the batches are cut.
+	MaxBatch int
 }
 
 // Machine is an FSM as a [replica.StateMachine].
@@ -32,7 +35,7 @@ type Machine[F raft.FSM] struct {
 	used    bool // the FSM has had a command or a Restore
 }
 
-var _ replica.StateMachine = (*Machine[raft.FSM])(nil)
+var _ replica.Bulk = (*Machine[raft.FSM])(nil)
 
 // origin is where in hashicorp/raft's log the machine began. It is replicated with the state.
 type origin struct{ Index, Term uint64 }
@@ -52,25 +55,6 @@ func (m *Machine[F]) Import(meta *raft.SnapshotMeta, state io.Reader) error {
 		return errors.New("raftfsm: the FSM already has state: call Import on a new machine, before it starts")
 	}
 	return m.restore(origin{meta.Index, meta.Term}, state)
-}
-
-// Apply passes a command to the FSM, and encodes its response for [Response].
-func (m *Machine[F]) Apply(index uint64, command []byte) []byte {
-	m.used = true
-	entry := &raft.Log{Index: m.origin.Index + index, Term: m.origin.Term, Type: raft.LogCommand, Data: command}
-	var response any
-	if batching, ok := any(m.FSM).(raft.BatchingFSM); !ok {
-		response = m.FSM.Apply(entry)
-	} else if responses := batching.ApplyBatch([]*raft.Log{entry}); len(responses) == 1 {
-		response = responses[0]
-	} else {
-		return fmt.Appendf([]byte{lostResult}, "ApplyBatch must return one response for each entry, and returned %d "+
-			"for one", len(responses))
-	}
-	if m.options.Convert != nil {
-		response = m.options.Convert(response)
-	}
-	return encode(response)
 }
 
 // Snapshot takes a snapshot of the FSM. If that fails, WriteTo returns the error. WriteTo works once, and then releases

@@ -13,20 +13,52 @@ type observed struct {
 	p        *process
 	snapshot io.WriterTo // that is not released yet
 	isOpen   bool
-	inBatch  bool // an EndBatch is still to come, or has failed
+	inBatch  bool // an EndBatch is still to come, or the machine has failed
 }
 
 func (o *observed) Apply(index uint64, command []byte) []byte {
-	a := application{server: o.p.env.Self, index: index, command: string(command[8:]),
-		id: commandID{binary.BigEndian.Uint32(command), binary.BigEndian.Uint32(command[4:])}}
-	_, o.inBatch = o.StateMachine.(replica.Batching)
+	a := o.begin(index, command)
 	result := o.StateMachine.Apply(index, command[8:])
+	o.end(a, result)
+	return result
+}
+
+func (o *observed) BulkSize(replica.StateMachine) int {
+	if bulk, ok := o.StateMachine.(replica.Bulk); ok {
+		return bulk.BulkSize(bulk)
+	}
+	return 0
+}
+
+func (o *observed) ApplyBulk(first uint64, commands [][]byte) ([][]byte, error) {
+	begun := make([]application, len(commands))
+	for i, command := range commands {
+		begun[i], commands[i] = o.begin(first+uint64(i), command), command[8:]
+	}
+	results, err := o.StateMachine.(replica.Bulk).ApplyBulk(first, commands)
+	if err != nil || len(results) != len(begun) {
+		o.inBatch = true
+		return results, err
+	}
+	for i, a := range begun {
+		o.end(a, results[i])
+	}
+	return results, nil
+}
+
+// begin copies a command before the machine may change it.
+func (o *observed) begin(index uint64, command []byte) application {
+	_, o.inBatch = o.StateMachine.(replica.Batching)
+	return application{server: o.p.env.Self, index: index, command: string(command[8:]),
+		id: commandID{binary.BigEndian.Uint32(command), binary.BigEndian.Uint32(command[4:])}}
+}
+
+func (o *observed) end(a application, result []byte) {
 	a.result = string(result)
-	o.p.applied, o.p.commands = append(o.p.applied, a), int(index)
+	o.p.applied, o.p.commands = append(o.p.applied, a), int(a.index)
 	if h, ok := o.p.env.Host.(*host); ok { // commands take time, so a server may interrupt a batch
 		h.clock.Change(h.w.time.Now(), h.clock.Rate(), h.diskDelay/4)
 	}
-	return result
 }
 
 func (o *observed) Snapshot() io.WriterTo {
