@@ -3,6 +3,7 @@ package protocol
 import (
 	"context"
 	"sync"
+	"time"
 )
 
 // Caller passes requests to a node, and waits for their responses.
@@ -22,6 +23,8 @@ type Call struct {
 	Request any
 	// Responder is set by the host.
 	Responder Responder
+	// Deadline is when the client will give up, by the node's clock. It is 0 if the host knows of no such time.
+	Deadline time.Duration
 
 	mu    sync.Mutex
 	ended bool

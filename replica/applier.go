@@ -63,6 +63,9 @@ func newApplier(machine StateMachine, o Options) *applier {
 func (a *applier) change(f func() error) error {
 	a.gate.Lock()
 	defer a.gate.Unlock()
+	if a.hurry.Load() { // it has waited for a slow read, whose end is progress
+		a.steps.Add(1)
+	}
 	err := f()
 	if err != nil {
 		a.gate.Shut()

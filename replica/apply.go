@@ -22,11 +22,14 @@ type applying struct {
 // onCommitted takes entries from Raft. Now and then it saves their index, so that a restart need not load a long
 // backlog into Raft's memory.
 func (s *server) onCommitted(entries []raft.Entry) {
-	b := &s.backlog
+	b, before := &s.backlog, s.backlog.last
 	for i := range entries {
 		if b.add(&entries[i], s.cfg.windowBytes()); entries[i].Type == raft.EntryCommand {
-			s.commands.committed(entries[i].Data)
+			s.onBatchCommitted(entries[i].Data)
 		}
+	}
+	if b.last.ConfigIndex != before.ConfigIndex {
+		s.onConfig(before.Config)
 	}
 	s.raft.Applied(s.now, b.last.Index)
 	s.copies.trim(b.last.Index)
@@ -44,6 +47,7 @@ func (s *server) useMachine() {
 	}
 	a, log, first := s.applier, s.log, s.applied.Meta.Index+1
 	entries, readUpTo := s.backlog.next(s.applied.Meta.Index)
+	entries = s.beginRun(entries)
 	s.machineJob(func() (err error) {
 		if entries == nil {
 			if entries, err = log.Entries(first, readUpTo, min(runBytes, s.cfg.windowBytes())); err != nil {
@@ -51,7 +55,10 @@ func (s *server) useMachine() {
 			}
 		}
 		return a.run(entries)
-	}, s.onRun)
+	}, func() {
+		s.endRun()
+		s.onRun()
+	})
 }
 
 // machineJob runs work that uses the applier. Its error stops the server.
@@ -84,9 +91,6 @@ func (s *server) onApplied() {
 	}
 	s.applied = a.summary
 	s.backlog.drop(s.applied.Meta.Index)
-	if s.applied.Meta.ConfigIndex != before.ConfigIndex {
-		s.onConfig(before.Config)
-	}
 	if s.applied.Meta.Term != before.Term {
 		s.commands.endTermsBefore(s.applied.Meta.Term)
 	}
@@ -94,9 +98,9 @@ func (s *server) onApplied() {
 
 // adopt continues from a state that was loaded or installed. Raft hands out the entries behind committed.
 func (s *server) adopt(saved snapshot, committed raft.SnapshotMeta) {
-	s.directory.learn(s.applied.Meta.Config, committed.Config, s.self.ID)
+	s.directory.learn(s.members(), committed.Config, s.self.ID)
 	s.applied, s.stampedAt = s.applier.summary, s.now
-	s.backlog = backlog{last: committed, fresh: s.backlog.fresh, soonFresh: s.backlog.fresh}
+	s.backlog = backlog{last: committed, removed: s.applied.Removed, fresh: s.backlog.fresh, soonFresh: s.backlog.fresh}
 	s.copies = newCopies(&s.applier.ledger)
 	s.restartComparison()
 	s.snapshots.marks = nil

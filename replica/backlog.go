@@ -21,6 +21,8 @@ type backlog struct {
 	bytes  int               // of the window
 	// unmarked is by how many bytes last is beyond the commit index that the folder knows.
 	unmarked int
+	commands int       // in all entries
+	removed  []raft.ID // as in the ledger, but as of last
 
 	// The state had all that was committed at the time fresh. That will hold for soonFresh when freshAt is applied.
 	fresh, soonFresh time.Duration
@@ -33,10 +35,27 @@ func (b *backlog) add(e *raft.Entry, limit int) {
 	if n := len(b.window); n == 0 || b.window[n-1].Index+1 == e.Index && b.bytes+sizeOf(e) <= limit {
 		b.window, b.bytes = append(b.window, *e), b.bytes+sizeOf(e)
 	}
-	if e.Type == raft.EntryConfig {
-		b.last.Config, b.last.ConfigIndex = *e.Config, e.Index
+	if b.count(e, &b.last.Config); e.Type == raft.EntryConfig {
+		b.last.ConfigIndex = e.Index
 	}
 	b.last.Index, b.last.Term, b.unmarked = e.Index, e.Term, b.unmarked+sizeOf(e)
+}
+
+// count notes the commands of an entry and the servers that it removes, and advances the configuration before it.
+func (b *backlog) count(e *raft.Entry, config *raft.Configuration) {
+	if b.commands += commandsIn(e); e.Type == raft.EntryConfig {
+		b.removed, *config = withRemoved(b.removed, *config, *e.Config), *e.Config
+	}
+}
+
+func commandsIn(e *raft.Entry) (n int) {
+	if e.Type != raft.EntryCommand || len(e.Data) < commandsAt+stampBytes {
+		return 0
+	}
+	for p := e.Data[commandsAt : len(e.Data)-stampBytes]; len(p) > 0; n++ {
+		_, p, _ = cutField(p)
+	}
+	return n
 }
 
 // next returns the entries that follow an index. If the window lacks them, it returns up to where the log has to be

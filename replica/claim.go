@@ -51,7 +51,7 @@ func (s *server) inquire(cluster string, sender addr) {
 
 func (s *server) sendClaim(to addr) {
 	if s.cluster() != "" {
-		member := len(s.directory.at(s.backlog.last.Config, to)) > 0
+		member := len(s.directory.at(s.members(), to)) > 0
 		s.sendControl(to, control{Type: claimControl, Server: s.view.Leader, Member: member})
 	}
 }
@@ -100,7 +100,7 @@ func (s *server) claim() time.Duration {
 // members claim its address while the leader is silent, and the leader does once that server is removed. With a name,
 // a cluster of one server claims its Peers, to reveal that Form was called there, too.
 func (s *server) claimed(silence time.Duration) (targets []addr, from time.Duration) {
-	config, founders := s.backlog.last.Config, s.applied.Founders
+	config, founders := s.members(), s.applied.Founders
 	if len(founders) == 0 {
 		founders = s.env.Peers
 	}

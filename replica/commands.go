@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -24,6 +25,7 @@ const (
 // commands are the calls of Apply at this server. It applies the log, too, so it needs no response from the leader.
 type commands struct {
 	waiting callList
+	timed   bool       // one of those may have a deadline
 	pending []*pending // ordered by ID
 	bytes   int        // of pending
 	due     time.Duration
@@ -33,10 +35,11 @@ type commands struct {
 
 // pending is a batch that was sent, and is not applied here yet.
 type pending struct {
-	batch []byte
-	calls []*protocol.Call
-	due   time.Duration // when to send it again
-	sent  int
+	batch  []byte
+	calls  []*protocol.Call
+	due    time.Duration // when to send it again
+	sent   int
+	sealed time.Duration
 	// term is that of ApplyIn, in which alone the batch may enter the log; 0: any.
 	term      uint64
 	committed bool // a copy waits for the state machine
@@ -51,13 +54,7 @@ func (c *commands) resend(p *pending) { p.committed, p.due, c.due = false, 0, 0 
 
 // onRole sends all batches to the next leader. This server no longer leads in any earlier term.
 func (c *commands) onRole() {
-	c.waiting.calls = slices.DeleteFunc(c.waiting.calls, func(call *protocol.Call) bool {
-		bound := requestOf(call).term != 0
-		if bound {
-			call.Refuse(ErrNotLeader)
-		}
-		return bound
-	})
+	c.waiting.calls = slices.DeleteFunc(c.waiting.calls, refuseBound)
 	c.keep(func(p *pending) bool {
 		if p.term != 0 && p.sent == 0 {
 			p.refuseTerm()
@@ -68,6 +65,14 @@ func (c *commands) onRole() {
 		}
 		return true
 	})
+}
+
+// refuseBound refuses a call if it is one of ApplyIn.
+func refuseBound(call *protocol.Call) (bound bool) {
+	if bound = requestOf(call).term != 0; bound {
+		call.Refuse(ErrNotLeader)
+	}
+	return bound
 }
 
 // endTermsBefore refuses the batches of ApplyIn that were not applied before an entry of a later term.
@@ -88,14 +93,37 @@ func (p *pending) refuseTerm() {
 	}
 }
 
-// committed stops the retries of a batch that waits for the state machine.
-func (c *commands) committed(entry []byte) {
+// onBatchCommitted stops the retries of a batch that waits for the state machine.
+func (s *server) onBatchCommitted(entry []byte) {
 	if len(entry) < commandsAt {
 		return
 	}
-	if i, own := c.find(batchID(entry)); own {
-		c.pending[i].committed, c.pending[i].due = true, protocol.Never
+	if i, own := s.commands.find(batchID(entry)); own {
+		p, commits := s.commands.pending[i], &s.admission.commits
+		p.committed, p.due = true, protocol.Never
+		commits[0], commits[1] = s.now-p.sealed, commits[0]
 	}
+}
+
+// uncommitted counts the commands that were sent after the last committed batch.
+func (c *commands) uncommitted() (n int) {
+	for i := len(c.pending) - 1; i >= 0 && !c.pending[i].committed; i-- {
+		n += len(c.pending[i].calls)
+	}
+	return n
+}
+
+// firstDeadline returns the first deadline after a time among this server's callers of a batch.
+func (c *commands) firstDeadline(id receipts.ID, after time.Duration) time.Duration {
+	first := protocol.Never
+	if i, own := c.find(id); own {
+		for _, call := range c.pending[i].calls {
+			if call.Deadline > after {
+				first = min(first, call.Deadline)
+			}
+		}
+	}
+	return first
 }
 
 func (c *commands) find(id receipts.ID) (int, bool) {
@@ -118,7 +146,7 @@ func (c *commands) keep(f func(*pending) bool) {
 // sendCommands sends the batches that are due, and new ones.
 func (s *server) sendCommands() {
 	c := &s.commands
-	if s.view.Leader == "" || s.cluster() == "" {
+	if s.expireHeld(); s.view.Leader == "" || s.cluster() == "" {
 		return
 	}
 	if c.due <= s.now {
@@ -132,29 +160,40 @@ func (s *server) sendCommands() {
 			c.due = min(c.due, p.due)
 		}
 	}
-	for len(c.waiting.calls) > 0 && !s.stalls.disputed && s.maySeal() {
-		if p := c.seal(s.cfg.messageBytes(), s.stalls.reason()); len(p.calls) > 0 {
-			c.pending, c.bytes = append(c.pending, p), c.bytes+len(p.batch)
-			s.send(p)
-			c.due = min(c.due, p.due)
-		}
+	if !s.stalls.disputed && s.maySeal() {
+		s.sendWaiting()
 	}
 }
 
 // maySeal tells whether to send a new batch now. A leader's could not be written before its present write ends. So it
 // waits, and grows.
 func (s *server) maySeal() bool {
-	c, lag := &s.commands, s.backlog.last.Index-s.applied.Meta.Index
-	return c.bytes < maxPendingBytes && !(s.leads() && s.writing) && (lag <= maxLag || len(c.pending) == 0)
+	return s.commands.bytes < maxPendingBytes && !(s.leads() && s.writing)
+}
+
+func (s *server) sendWaiting() {
+	c, most := &s.commands, math.MaxInt
+	oneAtATime := s.backlog.last.Index-s.applied.Meta.Index > maxLag
+	if s.admitCommands() { // a deadline bounds the backlog
+		most, oneAtATime = s.batchCommands(), false
+	}
+	for len(c.waiting.calls) > 0 && s.maySeal() && !(oneAtATime && len(c.pending) > 0) {
+		if p := c.seal(most, s.cfg.messageBytes(), s.stalled()); len(p.calls) > 0 {
+			c.pending, c.bytes, p.sealed = append(c.pending, p), c.bytes+len(p.batch), s.now
+			s.send(p)
+			c.due = min(c.due, p.due)
+		}
+	}
+	c.timed = c.timed && len(c.waiting.calls) > 0
 }
 
 // seal makes a batch of the oldest calls that have the same term. why is the reason for which they will wait, if any.
-func (c *commands) seal(maxBytes int, why string) *pending {
+func (c *commands) seal(maxCommands, maxBytes int, why string) *pending {
 	count, size, term := 0, 0, requestOf(c.waiting.calls[0]).term
 	for _, call := range c.waiting.calls {
 		q := requestOf(call)
 		n := len(q.Command) + binary.MaxVarintLen32
-		if count > 0 && size+n > maxBytes || q.term != term {
+		if count > 0 && size+n > maxBytes || count == maxCommands || q.term != term {
 			break
 		}
 		count, size = count+1, size+n

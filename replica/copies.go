@@ -122,10 +122,14 @@ func decided(batch []byte) bool {
 
 // readCopies notes the entries that the log has at a start. It does not keep a long backlog in memory.
 func (s *server) readCopies() error {
+	config := s.applied.Meta.Config
 	for next, last := s.applied.Meta.Index+1, s.log.State().LastIndex; next <= last; {
 		entries, err := s.log.Entries(next, last, runBytes)
 		if err != nil {
 			return err
+		}
+		for i := 0; i < len(entries) && entries[i].Index <= s.backlog.last.Index; i++ {
+			s.backlog.count(&entries[i], &config)
 		}
 		s.copies.add(entries...)
 		s.copies.trim(s.backlog.last.Index)

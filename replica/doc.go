@@ -44,8 +44,23 @@
 //
 // Each kind may also be [Bulk], and then gets several commands in one call.
 //
-// A leader hands over if a write to its log takes an election timeout, or if its machine makes no progress for five
-// while another voter's does. The log, Status.Stalled and the errors of calls then say so.
+// # Slow machines and overload
+//
+// Each server estimates its machine's lag: the time that it needs for the committed commands. From five election
+// timeouts on, the machine is far behind. The log, Status.Stalled and the errors of calls then say so. A leader hands
+// over if its machine is stuck or stays far behind while another voter's does much better, also after a Transfer to it. So
+// does one whose write to its log takes an election timeout. In a program that does not call Lead, a leader that falls
+// behind during its term stays, because it delays only its own callers.
+//
+// A command that its server would apply only after the deadline of its context stays out of the log. It is sent if the
+// lag falls in time, and otherwise fails at its deadline without ErrUnknownOutcome. So an overloaded machine works
+// for callers that still wait, and later deadlines win. A command without a deadline is always sent.
+//
+// The estimate rests on recent commands, with a margin of about a tenth, or more if their cost varies. A sudden
+// slowdown still leaves the outcome unknown for the commands that are already in the log.
+//
+// Add, Remove and Transfer follow the committed log, and wait for no command. Call Read if you need the state
+// afterwards. Only a server that is installing a snapshot must first finish that.
 //
 // # Leadership
 //

@@ -23,21 +23,22 @@ type goal struct {
 	server raft.ID
 	begun  time.Duration
 	peers  []addr // of the server to add
+	why    string // it may take long
 }
 
 // named returns the members that a caller may mean by an address or an ID.
 func (s *server) named(server addr) []raft.Server {
-	if member, ok := s.applied.Meta.Config.Server(raft.ID(server)); ok {
+	if member, ok := s.members().Server(raft.ID(server)); ok {
 		return []raft.Server{member}
 	}
 	// A follower's directory may have an address from a late message, so it counts only until the leader has one.
-	members := slices.DeleteFunc(slices.Clone(s.applied.Meta.Config.Servers), func(member raft.Server) bool {
+	members := slices.DeleteFunc(slices.Clone(s.members().Servers), func(member raft.Server) bool {
 		return recordedAddress(member) != server
 	})
 	if len(members) > 0 {
 		return members
 	}
-	return s.directory.at(s.applied.Meta.Config, server)
+	return s.directory.at(s.members(), server)
 }
 
 // heard notes which server runs at an invited address. A member there may be its predecessor.
@@ -49,9 +50,9 @@ func (gs *goals) heard(c *control) {
 	}
 }
 
-// addGoal begins a call, when this server's state is at least as new as the call.
+// addGoal begins a call, when this server's committed log is at least as new as the call.
 func (s *server) addGoal(c *protocol.Call) {
-	q, config := requestOf(c), s.applied.Meta.Config
+	q, config := requestOf(c), s.members()
 	var member raft.Server
 	members := s.named(q.address)
 	if len(members) > 0 {
@@ -86,7 +87,7 @@ func (s *server) addGoal(c *protocol.Call) {
 		why = "the removal waits for a quorum of the remaining voters or for a promotion, and may still take effect"
 	}
 	if why != "" {
-		explain(c, cmp.Or(s.stalls.reason(), why))
+		g.why = why
 		s.goals.open, s.goals.due = append(s.goals.open, g), s.now
 	}
 }
@@ -107,8 +108,26 @@ func (s *server) pursueGoals() {
 	}
 	gs.due = s.now + 2*s.cfg.Raft.HeartbeatInterval
 	for _, g := range gs.open {
+		why := g.why
+		if requestOf(g.call).kind == addRequest && s.stalls.backup.Stuck() { // the new server needs a snapshot
+			why = backupStuck
+		}
+		explain(g.call, cmp.Or(s.whyOrdersWait(), why))
 		s.ask(g)
 	}
+}
+
+// whyOrdersWait is "" if the server knows of no obstacle to Add, Remove and Transfer.
+func (s *server) whyOrdersWait() string {
+	switch {
+	case s.stalls.disk.Stuck():
+		return diskStuck
+	case s.transfers.installing || s.transfers.last != nil:
+		return "this server lacks the log until its state machine has restored the leader's snapshot: call another server"
+	case s.view.Leader == "":
+		return s.whyNoLeader()
+	}
+	return ""
 }
 
 func (s *server) reached(g goal) bool {
@@ -120,7 +139,7 @@ func (s *server) reached(g goal) bool {
 			return (member.ID == g.server || silent) && (member.Suffrage == raft.Voter || staysNonvoter(member.ID))
 		})
 	case q.kind == removeRequest:
-		_, member := s.applied.Meta.Config.Server(g.server)
+		_, member := s.members().Server(g.server)
 		return !member
 	case q.address == "":
 		return s.view.Leader != "" && s.view.Leader != g.server
@@ -150,7 +169,7 @@ func (s *server) ask(g goal) {
 // knownPeer returns one of the other Peers of an invited server at which this cluster has or has had a member.
 func (s *server) knownPeer(g goal) addr {
 	for _, peer := range g.peers {
-		removed := slices.ContainsFunc(s.applied.Removed, func(id raft.ID) bool { return firstAddress(id) == peer })
+		removed := slices.ContainsFunc(s.backlog.removed, func(id raft.ID) bool { return firstAddress(id) == peer })
 		if peer != requestOf(g.call).address && (removed || len(s.named(peer)) > 0) {
 			return peer
 		}

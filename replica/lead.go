@@ -79,6 +79,13 @@ func (s *server) beginDuties() {
 	})
 }
 
+// lagDelaysDuties tells whether this leader has a duty, or could not begin one. Otherwise its lag delays only its own
+// callers, and an election would not help them.
+func (s *server) lagDelaysDuties() bool {
+	l := &s.leadership
+	return s.applied.Meta.Term < s.view.Term || len(l.running)+len(l.waiting.calls) > 0
+}
+
 func (l *leadership) end(cause error) {
 	for _, t := range l.running {
 		t.cancel(cause)

@@ -57,10 +57,16 @@ func (l *ledger) keep(index uint64, receipt []byte) {
 
 // configure replaces the configuration, and notes the servers that it no longer has.
 func (s *summary) configure(index uint64, config raft.Configuration) {
-	for _, member := range s.Meta.Config.Servers {
-		if _, stays := config.Server(member.ID); !stays {
-			s.Removed = append(slices.Clip(s.Removed[max(0, len(s.Removed)+1-maxRemoved):]), member.ID)
+	s.Removed = withRemoved(s.Removed, s.Meta.Config, config)
+	s.Meta.Config, s.Meta.ConfigIndex = config, index
+}
+
+// withRemoved returns a list with the servers that a change of the configuration removes. The old list stays as it is.
+func withRemoved(removed []raft.ID, before, after raft.Configuration) []raft.ID {
+	for _, member := range before.Servers {
+		if _, stays := after.Server(member.ID); !stays {
+			removed = append(slices.Clip(removed[max(0, len(removed)+1-maxRemoved):]), member.ID)
 		}
 	}
-	s.Meta.Config, s.Meta.ConfigIndex = config, index
+	return removed
 }

@@ -20,13 +20,16 @@ type membership struct {
 	leaving   map[raft.ID]time.Duration // since when the leader waits to take a voter's vote
 }
 
-// settled returns the status of a leader that has applied its configuration, and all of earlier terms.
+// members is the committed configuration. The state machine may be far behind it.
+func (s *server) members() raft.Configuration { return s.backlog.last.Config }
+
+// settled returns the status of a leader that has committed its configuration, and all of earlier terms.
 func (s *server) settled() (st raft.Status, ok bool) {
-	if !s.leads() || s.applied.Meta.Term != s.view.Term {
+	if !s.leads() || s.backlog.last.Term != s.view.Term {
 		return st, false
 	}
 	st = s.raft.Status()
-	return st, st.Role == raft.Leader && st.ConfigIndex == s.applied.Meta.ConfigIndex
+	return st, st.Role == raft.Leader && st.ConfigIndex == s.backlog.last.ConfigIndex
 }
 
 func (s *server) responds(f *raft.FollowerStatus) bool {
@@ -91,19 +94,19 @@ func (s *server) isMeant(hello *control) bool {
 	}
 	return len(hello.Peers) == 0 && s.name() == "" || len(hello.Peers) > 0 && slices.Equal(hello.Peers, s.applied.Founders) ||
 		slices.ContainsFunc(hello.Peers, func(peer addr) bool {
-			return peer != hello.sender && len(s.directory.at(s.applied.Meta.Config, peer)) > 0
+			return peer != hello.sender && len(s.directory.at(s.members(), peer)) > 0
 		})
 }
 
 // onConfig tells the servers that a new configuration no longer has.
 func (s *server) onConfig(before raft.Configuration) {
-	config := s.applied.Meta.Config
+	config := s.members()
 	for _, member := range before.Servers {
 		if _, stays := config.Server(member.ID); !stays && s.leads() {
 			s.sendControl(s.directory.of(member.ID), control{Type: removedControl, To: member.ID})
 		}
 	}
-	s.directory.forget(s.applied.Removed)
+	s.directory.forget(s.backlog.removed)
 	s.directory.learn(before, config, s.self.ID)
 	s.membership.due = s.now
 	s.env.Log.Info("replica: new membership", "server", s.env.Self, "voters", s.directory.all(config, raft.Voter),
@@ -169,7 +172,7 @@ func (s *server) pilot() {
 	if s.now < m.due {
 		return
 	}
-	config := s.applied.Meta.Config
+	config := s.members()
 	m.lost = slices.DeleteFunc(m.lost, func(id raft.ID) bool { return !config.HasVoter(id) })
 	var moved, demoted raft.ID
 	staged := false

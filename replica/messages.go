@@ -57,7 +57,7 @@ type control struct {
 	// Term and Time are the leader's. A hello repeats those of its last challenge.
 	Term uint64        `json:",omitempty"`
 	Time time.Duration `json:",omitempty"`
-	// Index, in an offer, is the last entry that the leader has applied.
+	// Index, in an offer, is the entry that a successor must be beyond. Time is then the leader's lag; 0: it is stuck.
 	Index uint64 `json:",omitempty"`
 
 	// Vote is the sender's own, in a poll and in its response. Verdicts are all that it knows.
@@ -79,7 +79,7 @@ const (
 	claimControl     controlType = "claim"     // the receiver's address is, or was, that of a member
 	challengeControl controlType = "challenge" // the receiver must show that it has its address now
 	removedControl   controlType = "removed"   // the receiver was removed
-	offerControl     controlType = "offer"     // the leader's state machine is stuck
+	offerControl     controlType = "offer"     // the leader's state machine is stuck or far behind
 	acceptControl    controlType = "accept"    // the response of a voter whose machine works
 	pollControl      controlType = "poll"      // the sender is in doubt about its results
 	voteControl      controlType = "vote"      // the response to a poll
@@ -219,7 +219,7 @@ func (s *server) onControl(moved addr, p []byte) error {
 	case c.sender == "" || c.From == "":
 		return errors.New("it has no sender")
 	case c.To != "" && c.To != s.self.ID || c.From == s.self.ID:
-	case c.Type == helloControl && slices.Contains(s.applied.Removed, c.From):
+	case c.Type == helloControl && slices.Contains(s.backlog.removed, c.From):
 		// After a recovery the sender has the old cluster's ID, and would drop a message with the new one.
 		s.sendControl(c.sender, control{Type: removedControl, To: c.From, Cluster: c.Cluster})
 	case !s.foreign(c.Cluster):

@@ -229,8 +229,10 @@ func (c *poolClient) Call(_ context.Context, request any) (any, error) {
 	if h.endpoint == nil {
 		return nil, ErrStopped
 	}
+	timeout := h.unit + h.upTo(longestCall-1)
+	call.Deadline = h.Now() + timeout
 	h.later(0, func() { h.server.OnRequest(call) })
-	if c.sleep(h.unit + h.upTo(longestCall-1)); call.Abandon() {
+	if c.sleep(timeout); call.Abandon() {
 		return nil, context.DeadlineExceeded
 	}
 	return c.response, c.err

@@ -34,9 +34,13 @@ type server struct {
 
 	applying
 	stalls     stalls
+	lagging    lagging
+	admission  admission
 	commands   commands
 	copies     copies
 	reads      reads
+	orders     reads // have their own rounds, because those of reads may all wait for the machine
+	lastReadID uint64
 	leadership leadership
 	snapshots  snapshots
 	transfers  transfers
@@ -53,7 +57,7 @@ func open(env *protocol.Env, cfg Config) (protocol.Node, error) {
 	s := &server{now: env.Now(), warned: map[string]time.Duration{}, nextHeartbeat: map[raft.ID]time.Duration{},
 		directory: directory{}}
 	s.commands = commands{session: env.Rand.Uint64(), due: protocol.Never}
-	s.reads.lastID = env.Rand.Uint64() // a response may arrive after a restart
+	s.lastReadID = env.Rand.Uint64() // a response may arrive after a restart
 	s.membership.due, s.goals.due, s.transfers.sweepAt = protocol.Never, protocol.Never, protocol.Never
 	err := openFolder(env, cfg, func(f *folder) error {
 		s.folder = f
@@ -120,12 +124,17 @@ func (s *server) OnRequest(c *protocol.Call) {
 	case leadRequest:
 		s.leadership.waiting.add(c)
 		return
+	case addRequest, removeRequest, transferRequest:
+		s.orders.waiting.add(c)
+		explain(c, s.whyOrdersWait())
+		return
 	case applyRequest:
 		if q.term != 0 && !s.leadsIn(q.term) {
 			c.Refuse(ErrNotLeader)
 			return
 		}
 		s.commands.waiting.add(c)
+		s.commands.timed = s.commands.timed || c.Deadline != 0
 	case staleRequest:
 		s.reads.stale.add(c)
 	default:
@@ -138,23 +147,23 @@ func (s *server) OnRequest(c *protocol.Call) {
 
 // whyCallsWait is "" if the server knows of no obstacle.
 func (s *server) whyCallsWait() string {
-	if why := s.stalls.reason(); why != "" || s.view.Leader != "" {
-		return why
+	if s.stalls.reason() != "" || s.view.Leader != "" {
+		return s.stalled()
 	}
 	return s.whyNoLeader()
 }
 
 // explainAll notes why the calls wait that need a leader, the disk or the state machine.
 func (s *server) explainAll(why string) {
-	calls := slices.Concat(s.commands.waiting.calls, s.reads.waiting.calls, s.reads.stale.calls, s.backups)
+	calls := slices.Concat(s.commands.waiting.calls, s.reads.calls(), s.backups)
 	for _, p := range s.commands.pending {
 		calls = append(calls, p.calls...)
 	}
-	for _, g := range s.goals.open {
-		calls = append(calls, g.call)
+	for _, h := range s.admission.held {
+		calls = append(calls, h.Call)
 	}
-	for _, round := range s.reads.rounds {
-		calls = append(calls, round.calls...)
+	for _, c := range s.orders.calls() {
+		explain(c, s.whyOrdersWait())
 	}
 	for _, c := range calls {
 		explain(c, why)
@@ -165,7 +174,7 @@ func (s *server) OnTimer() {}
 
 func (s *server) OnPeerEvent(e transport.Event) {
 	s.now = s.env.Now()
-	for _, member := range s.directory.at(s.backlog.last.Config, e.Peer) {
+	for _, member := range s.directory.at(s.members(), e.Peer) {
 		s.raft.PeerUnreachable(s.now, member.ID)
 		if e.Type == transport.Refused && member.ID == s.view.Leader {
 			s.raft.LeaderConnectionLost(s.now)
@@ -190,11 +199,13 @@ func (s *server) Flush() {
 		}
 		s.writeLog()
 		s.serveReads()
+		s.serveOrders()
 		s.useMachine()
 		s.beginDuties()
 		s.pursueGoals()
 		s.sendCommands()
-		s.askForReads()
+		s.askForReads(&s.reads)
+		s.askForReads(&s.orders)
 		due = s.watchStalls()
 	}
 	s.backlog.noteFresh(s.raft.Fresh(), s.raft.CommitIndex(), s.applied.Meta.Index)
@@ -206,14 +217,10 @@ func (s *server) Flush() {
 
 func (s *server) due() time.Duration {
 	due := min(s.raft.NextDeadline(), s.membership.due, s.goals.due, s.transfers.sweepAt, s.retryDue())
-	switch {
-	case s.view.Leader == "":
+	if s.view.Leader == "" {
 		return min(due, s.seeker.due)
-	case len(s.reads.waiting.calls) > 0:
-		return min(due, s.commands.due, s.reads.retryAt)
-	default:
-		return min(due, s.commands.due)
 	}
+	return min(due, s.commands.due, s.reads.due(), s.orders.due())
 }
 
 func (s *server) carryOut(rd raft.Ready) {
@@ -259,6 +266,8 @@ func (s *server) onRole(c raft.RoleChange) {
 	clear(s.nextHeartbeat)
 	s.leadership.end(ErrNotLeader)
 	s.commands.onRole()
+	s.admission.onRole()
+	s.orders.retryAt, s.lagging.takers = 0, nil
 	s.reads.retryAt, s.transfers.waiting = 0, nil
 	s.membership = membership{due: s.now}
 }

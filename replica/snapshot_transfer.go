@@ -126,7 +126,7 @@ func (s *server) install() {
 	s.transfers.last = nil
 	var saved snapshot
 	var restoring error
-	s.transfers.installing = true
+	s.transfers.installing, s.begun = true, s.now
 	s.env.Log.Info("replica: installing the leader's snapshot", "server", s.env.Self, "index", w.Meta.Index)
 	s.storeJob(func(store *snapshotStore) error {
 		err := store.writeChunk(&w)

@@ -13,9 +13,10 @@ import (
 const machineTimeouts = 5
 
 const (
-	diskStuck    = "a write to this server's log has not completed: is its disk stuck?"
-	machineStuck = "this server's state machine makes no progress: is one of its methods, or a read, stuck?"
-	backupStuck  = "a Backup holds the state machine's snapshot, and replication waits for it: is its writer stuck?"
+	diskStuck     = "a write to this server's log has not completed: is its disk stuck?"
+	machineStuck  = "this server's state machine makes no progress: is one of its methods, or a read, stuck?"
+	machineBehind = "this server's state machine is far behind the log: is it too slow for the load?"
+	backupStuck   = "a Backup holds the state machine's snapshot, and replication waits for it: is its writer stuck?"
 )
 
 // stalls watches the work that the event loop waits for.
@@ -41,6 +42,14 @@ func (w *stalls) reason() string {
 	return ""
 }
 
+// stalled says what is stuck or far behind; "": nothing.
+func (s *server) stalled() string {
+	if why := s.stalls.reason(); why != "" || !s.lagging.behind {
+		return why
+	}
+	return machineBehind
+}
+
 func (s *server) diskMoved() {
 	if s.stalls.disk.Moved() {
 		s.env.Log.Info("replica: writes to the log complete again", "server", s.env.Self)
@@ -55,7 +64,7 @@ func (s *server) machineMoved() {
 
 // watchStalls returns when to look again.
 func (s *server) watchStalls() time.Duration {
-	return min(s.watchDisk(), s.watchMachine(), s.watchBackup())
+	return min(s.watchDisk(), s.watchMachine(), s.watchLag(), s.watchBackup())
 }
 
 // watchBackup only reports, because nothing can end a Write of the caller.
@@ -98,11 +107,7 @@ func (s *server) watchMachine() time.Duration {
 		w.steps = steps
 		s.machineMoved()
 	}
-	if s.watch(&w.machine, w.movedAt, machineTimeouts*s.cfg.Raft.ElectionTimeout, machineStuck) {
-		for _, to := range s.directory.all(s.backlog.last.Config, raft.Voter) {
-			s.sendControl(to, control{Type: offerControl, Term: s.view.Term, Index: s.applied.Meta.Index})
-		}
-	}
+	s.watch(&w.machine, w.movedAt, s.lagLimit(), machineStuck) // watchLag offers the leadership
 	return min(w.machine.Due(), s.now+s.cfg.Raft.ElectionTimeout)
 }
 
@@ -120,22 +125,10 @@ func (s *server) watch(w *stall.Watch, since, limit time.Duration, what string) 
 	return offer
 }
 
-// onOffer accepts the leadership of a server whose machine is stuck, unless this one's may be stuck at the same entry.
-func (s *server) onOffer(c *control) {
-	works := !s.busy || s.applied.Meta.Index > c.Index
-	if works && s.stalls.reason() == "" && !s.transfers.installing {
-		s.sendControl(c.sender, control{Type: acceptControl, To: c.From, Term: c.Term})
+func (s *server) giveWay(st *raft.Status, to raft.ID) (begun bool) {
+	if begun = s.handOver(st, to); begun {
+		s.env.Log.Warn("replica: transferring leadership because this server is stuck or far behind", "server", s.env.Self,
+			"reason", s.stalled())
 	}
-}
-
-func (s *server) onAccept(c *control) {
-	if st := s.raft.Status(); s.leadsIn(c.Term) && s.stalls.machine.Stuck() {
-		s.giveWay(&st, c.From)
-	}
-}
-
-func (s *server) giveWay(st *raft.Status, to raft.ID) {
-	if s.handOver(st, to) {
-		s.env.Log.Warn("replica: transferring leadership because this server is stuck", "server", s.env.Self)
-	}
+	return begun
 }

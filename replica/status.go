@@ -16,15 +16,15 @@ type Status struct {
 	Cluster string
 	// Leader is empty if the server knows none.
 	Leader string
-	// Voters and Nonvoters are the members as of the applied state, sorted. Both are empty until the server has joined.
+	// Voters and Nonvoters are the members as of the committed log, sorted. Both are empty until the server has joined.
 	Voters, Nonvoters []string
 	// Commands is the index of the last applied command.
 	Commands uint64
 	// Staleness bounds the age of a ReadStale that follows: the state has every command that was acknowledged so long
 	// before. It is the largest Duration until the server has caught up with a leader since its start.
 	Staleness time.Duration
-	// Stalled says what is stuck: the disk, the state machine or a Backup, or that results are in dispute. It is empty
-	// while all work.
+	// Stalled says what is stuck: the disk, the state machine or a Backup. It also says if the machine is far
+	// behind, or results are in dispute. It is empty while all work.
 	Stalled  string
 	Counters Counters
 	// Raft has the terms, the log and, at the leader, the progress of each follower.
@@ -56,10 +56,10 @@ func (r *Replica) Status(ctx context.Context) (Status, error) {
 
 func (s *server) status() Status {
 	st := Status{Address: string(s.env.Self), Cluster: s.name(), Leader: string(s.directory.of(s.view.Leader)),
-		Commands: s.applied.Commands, Staleness: s.staleness(), Stalled: s.stalls.reason(), Counters: s.counters,
+		Commands: s.applied.Commands, Staleness: s.staleness(), Stalled: s.stalled(), Counters: s.counters,
 		Raft: s.raft.Status()}
 	st.Raft.AppliedIndex = s.applied.Meta.Index
-	for _, member := range s.applied.Meta.Config.Servers {
+	for _, member := range s.members().Servers {
 		if address := string(recordedAddress(member)); member.Suffrage == raft.Voter {
 			st.Voters = append(st.Voters, address)
 		} else {

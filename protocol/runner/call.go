@@ -80,6 +80,9 @@ func (r *Runner) Call(ctx context.Context, request any) (any, error) {
 	}
 	w := r.responders.get(r)
 	call := &protocol.Call{Request: request, Responder: w}
+	if deadline, ok := ctx.Deadline(); ok {
+		call.Deadline = deadline.Sub(r.host.start)
+	}
 	w.call.Store(call)
 	got := r.await(ctx, w, call)
 	w.call.Store(nil)

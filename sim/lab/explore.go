@@ -204,7 +204,8 @@ func (w *stage) Irrelevant() []explore.Field {
 		// The judge follows the first history that leads to a state. The explorer of Raft alone tries the others.
 		fields = append(fields, explore.Field{Name: "lab.process.judge"}, explore.Field{Name: "raft.Config.Observe"})
 		for _, name := range []string{"applier.gate", "server.counters", "server.ledTerm", "Request.tenure",
-			"leadership.running", "applying.begun", "stalls.movedAt"} {
+			"leadership.running", "applying.begun", "stalls.movedAt", "lagging.speed", "lagging.checkAt",
+			"admission.commits", "pending.sealed"} {
 			fields = append(fields, explore.Field{Name: "replica." + name})
 		}
 	}

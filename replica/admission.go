@@ -1,0 +1,141 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sort"
+	"time"
+
+	"concord/protocol"
+)
+
+const notAdmitted = "the command was not sent, because this server's state machine is too far behind to apply it in time"
+
+// admission holds back the commands that the state machine would apply only after their deadlines. They are in no log,
+// so they fail for certain. They fail only at their deadlines, because the machine may do better than expected.
+type admission struct {
+	held    []heldCall // ordered by deadline
+	pruneAt time.Duration
+	// commits are how long this server's last batches took to commit. The shorter counts: one may span an election.
+	commits [2]time.Duration
+}
+
+type heldCall struct {
+	*protocol.Call
+	timeout time.Duration // that it had left when it was first held
+}
+
+func (a *admission) hold(c *protocol.Call, now time.Duration) {
+	i := sort.Search(len(a.held), func(i int) bool { return a.held[i].Deadline > c.Deadline })
+	a.held = slices.Insert(a.held, i, heldCall{c, c.Deadline - now})
+}
+
+// latest is the held command that is the first to fit.
+func (a *admission) latest() heldCall { return a.held[len(a.held)-1] }
+
+// hasTime tells whether a held command has most of its time left.
+func (a *admission) hasTime(now time.Duration) bool {
+	return len(a.held) > 0 && a.latest().Deadline-now > a.latest().timeout/2
+}
+
+// onRole refuses the commands of ApplyIn.
+func (a *admission) onRole() {
+	a.held = slices.DeleteFunc(a.held, func(h heldCall) bool { return refuseBound(h.Call) })
+}
+
+// expireHeld drops the commands whose deadlines have passed, and now and then those whose callers have given up.
+func (s *server) expireHeld() {
+	a := &s.admission
+	for len(a.held) > 0 && a.held[0].Deadline <= s.now {
+		a.held[0].Refuse(context.DeadlineExceeded)
+		a.held[0], a.held = heldCall{}, a.held[1:]
+		s.warn("refusing commands that the state machine would apply after their deadlines", "lag", s.lag())
+	}
+	if len(a.held) > 0 && s.now >= a.pruneAt {
+		a.pruneAt = s.now + s.cfg.Raft.ElectionTimeout
+		a.held = slices.DeleteFunc(a.held, func(h heldCall) bool { return abandoned(h.Call) })
+	}
+}
+
+// negligibleLag is the lag below which no deadline is looked at.
+func (s *server) negligibleLag() time.Duration { return s.cfg.Raft.HeartbeatInterval / 8 }
+
+// admitCommands leaves those commands waiting that may be sent now, and holds the others. It tells whether the machine
+// lags, and a command was found to meet its deadline all the same.
+func (s *server) admitCommands() (timely bool) {
+	a, waiting := &s.admission, &s.commands.waiting
+	if len(a.held) == 0 && !s.commands.timed {
+		return false
+	}
+	f := forecast{estimate: s.estimate(), lag: s.lag(), committed: s.backlog.commands, sent: s.commands.uncommitted(),
+		commit: min(a.commits[0], a.commits[1]), servers: len(s.members().Servers)}
+	if n := f.sent + len(waiting.calls); len(a.held) == 0 && f.committed+n <= f.trusted &&
+		f.lag+f.work(n) < s.negligibleLag() {
+		return false
+	}
+	why := cmp.Or(s.stalls.reason(), notAdmitted)
+	waiting.calls = slices.DeleteFunc(waiting.calls, func(c *protocol.Call) bool {
+		left := c.Deadline - s.now
+		if c.Deadline != 0 && !f.fits(left, a.rivals(left)) {
+			explain(c, why)
+			a.hold(c, s.now)
+			return true
+		}
+		f.sent, timely = f.sent+1, timely || c.Deadline != 0
+		return false
+	})
+	for n := len(a.held); n > 0; n-- {
+		// Only a command can show that the machine has recovered, so an idle one gets one whatever the estimate says.
+		h, probe := a.latest(), f.lag == 0 && f.committed+f.sent == 0 && a.hasTime(s.now)
+		if !abandoned(h.Call) {
+			if !probe && !f.fits(h.Deadline-s.now-f.commit-h.timeout/32, n-1) {
+				break
+			}
+			waiting.add(h.Call)
+			f.sent, timely = f.sent+1, true
+		}
+		a.held = slices.Delete(a.held, n-1, n)
+	}
+	s.commands.timed = timely
+	return timely
+}
+
+// rivals is how many held commands could take the place of one with a timeout. Those with far shorter ones could not.
+func (a *admission) rivals(timeout time.Duration) int {
+	if len(a.held) == 0 || a.latest().timeout < timeout-timeout/8 {
+		return 0
+	}
+	return len(a.held)
+}
+
+// forecast says when this server would have applied one more command.
+type forecast struct {
+	estimate
+	lag, commit time.Duration
+	// These commands are ahead of it. Those that are only sent are this server's own.
+	committed, sent int
+	servers         int
+}
+
+// fits tells whether that is within a time.
+func (f *forecast) fits(left time.Duration, rivals int) bool {
+	ahead, sent := f.committed+f.sent, f.work(f.sent)
+	wait := f.lag + max(sent, min(f.commit, f.lag))
+	// The other servers may have the same burst, and this one learns of theirs up to two commits later.
+	unseen := 2 * time.Duration(f.servers-1) * max(0, sent-f.commit)
+	// While others wait for its place, a wider margin costs no throughput. Some then wait at the other servers, too.
+	spare := min(wait/2, f.work(rivals)) + time.Duration(f.servers-1)*min(f.commit, f.work(rivals))
+	return ahead < f.trusted && wait+f.transaction+f.cost+f.margin(ahead)+max(unseen, spare) <= left
+}
+
+// batchCommands bounds a batch for a machine that lags, because its first result waits for its last. Before the first
+// run, a command may take as long as any that is not stuck.
+func (s *server) batchCommands() int {
+	budget, cost := s.negligibleLag(), max(s.estimate().cost, 1)
+	if s.estimate().measured == 0 {
+		budget, cost = max(0, s.commands.waiting.calls[0].Deadline-s.now), s.lagLimit()
+	}
+	return int(min(1+budget/cost, math.MaxInt32))
+}
