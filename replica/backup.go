@@ -6,41 +6,81 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
+
+	"concord/protocol/runner"
+	"concord/replica/internal/detach"
 )
 
 // Backup writes a snapshot with every command that was acknowledged before the call. It has a checksum, and [Form]
 // makes a new cluster of it. After an error, discard what was written.
 //
-// Commands are applied meanwhile. But until Backup returns, this server takes and installs no other snapshot, so one
-// with a Durable machine sends none to a follower. Neither ctx nor Close can end a Write that blocks: give w a deadline
-// of its own.
+// The snapshot is a new one of the machine, and no file of the folder. Commands are applied meanwhile. But this server
+// takes and installs no other snapshot, so one with a Durable machine sends none to a follower.
+//
+// Backup returns within about a second when ctx ends or the server stops. If a Write still blocks after half of that, w
+// gets a deadline in the past if it has SetWriteDeadline, as connections and HTTP responses do. Any other Write is left
+// running with its own copy of the bytes, and no further one follows. The error says so. Then do only what w allows
+// beside a Write, such as closing a pipe. Under another host than package runner, Backup waits for each Write.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
-	q := &Request{kind: backupRequest}
-	_, err := r.call(ctx, q)
-	if q.loan == nil {
+	writing, cancel := context.WithCancel(ctx)
+	defer cancel()
+	l := &loan{cancel: cancel}
+	if _, err := r.call(ctx, &Request{kind: backupRequest, loan: l}); err != nil || l.view == nil {
+		r.giveBack(ctx, l)
 		return err
 	}
-	defer func() {
-		q.loan.view.release()
-		q.loan.returned.Done()
-		_, _ = r.Status(context.WithoutCancel(ctx)) // any input lets the server notice
-	}()
-	if err != nil {
+	write := func(w io.Writer) error {
+		defer r.giveBack(ctx, l)
+		_, err := l.view.WriteTo(contextWriter{writing, w})
 		return err
 	}
-	if _, err = q.loan.view.WriteTo(contextWriter{ctx, w}); errors.Is(err, errInterrupted) {
-		err = ErrStopped
+	var err error
+	if _, concurrent := r.server.(*runner.Runner); concurrent {
+		err = detach.Copy(writing, w, write)
+	} else { // a simulation must own all goroutines
+		err = write(w)
 	}
-	if err != nil {
-		return fmt.Errorf("replica: write a backup: %w", err)
+	switch {
+	case err == nil:
+		return nil
+	case l.view.interrupted.Load() && ctx.Err() == nil:
+		return fmt.Errorf("replica: write a backup: %w: %v", ErrStopped, err)
 	}
-	return nil
+	return fmt.Errorf("replica: write a backup: %w", err)
 }
 
-// loan is a snapshot that the caller of Backup writes in its own goroutine.
+// loan is a snapshot that a call of Backup writes.
 type loan struct {
-	view     *contents
-	returned *sync.WaitGroup
+	cancel   context.CancelFunc
+	view     *contents // nil until the server has lent one
+	returned sync.WaitGroup
+}
+
+func (r *Replica) giveBack(ctx context.Context, l *loan) {
+	if l.view != nil {
+		l.view.release()
+		l.returned.Done()
+		_, _ = r.Status(context.WithoutCancel(ctx)) // any input lets the server notice
+	}
+}
+
+// loanPatience is how long Close waits for the WriteTo of a backup, whose writes all fail by then.
+const loanPatience = 3 * time.Second
+
+// awaitLoan waits until no backup uses the machine. If one is stuck in the machine's own code, it keeps the applier from
+// releasing the snapshot and from closing the machine, which could unmap the memory that it reads.
+func (s *server) awaitLoan() error {
+	if s.loan == nil || detach.Within(loanPatience, s.loan.returned.Wait) {
+		return nil
+	}
+	a := s.applier
+	err := errors.New("replica: the WriteTo of a snapshot has not returned, so the state machine is still in use")
+	if a.results != nil {
+		err = errors.Join(err, a.results.Close())
+	}
+	a.view, a.results = nil, nil
+	return err
 }
 
 type contextWriter struct {
@@ -61,8 +101,9 @@ func (s *server) lend(view *contents) {
 	s.backups = s.backups[1:]
 	s.snapshots.view, s.snapshots.lent, s.snapshots.lentAt = view, true, s.now
 	if !call.Waiting(func() {
-		s.loans.Add(1)
-		requestOf(call).loan = &loan{view, &s.loans}
+		s.loan = requestOf(call).loan
+		s.loan.view = view
+		s.loan.returned.Add(1)
 	}) {
 		s.storeJob(func(*snapshotStore) error {
 			view.release()

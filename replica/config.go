@@ -36,6 +36,8 @@ type Config struct {
 	Peers []string
 	// Log gets elections, changes of membership and problems; nil: slog.Default().
 	Log *slog.Logger
+	// Floor is only for [Form] and [Recover].
+	Floor Floor
 	Options
 }
 
@@ -115,7 +117,7 @@ func (c *Config) validate(env *protocol.Env) error {
 	case c.Nonvoter && c.Cluster == "" && slices.Contains(env.Peers, env.Self):
 		return errors.New("a Nonvoter cannot be one of the first servers: take its own address out of its Peers")
 	}
-	return errors.Join(validateMachine(c.Machine), c.Options.validate())
+	return errors.Join(validateMachine(c.Machine), c.Floor.validate(), c.Options.validate())
 }
 
 // Protocol returns the server as a node for any host of package protocol, which supplies Dir, Transport, Peers and Log

@@ -116,14 +116,41 @@
 //   - At least one server has its folder: call [Recover] on the newest.
 //   - You have what [Replica.Backup] wrote: pass it to [Form].
 //
-// Recover and Form continue the indexes of commands and terms. Those that were issued after the backup, or that
-// only lost servers knew, are issued again. Never start a server from a copy of its folder: that undoes its votes.
+// Wherever this page or an error asks for an empty folder, move the old one aside, and keep it until you have checked the
+// cluster's state. Never start a server from a copy of its folder: that undoes its votes.
+//
+// Terms and indexes may be in use as fencing tokens, so Recover and Form from a backup skip a million terms and 10^12
+// indexes. Store both in 64 bits. A token is still issued twice in these cases:
+//
+//   - You restore the same backup again, or any state from before the last restore. Set Config.Floor to the highest term
+//     and index that were issued.
+//   - The lost cluster had advanced by more than that step, or you call Form without a backup. Set the [Floor], too.
+//   - Your machine counts its own tokens. Derive them from the index instead.
+//
+// # Old servers after a recovery
+//
+// Old servers learn of a recovery if they find the recovered cluster at the address of a member or, while they have no
+// leader, of a peer.
+//
+// If the old cluster has a leader then, or is only in an election, it keeps running, also through later restarts. Both
+// clusters accept writes, and log a warning. Take a Backup of both, keep one, and let the other's servers join it with
+// empty folders.
+//
+// Old servers that have had no leader since their start, or for 25 election timeouts, elect none, and stop after ten more.
+// The error is [ErrRemoved] if the recovered log was at least as new as their own. Otherwise it is [ErrReplaced], and the
+// folder may have the only copy of acknowledged commands. You can then
+//
+//   - continue the old cluster: stop the recovered servers, and start a quorum of the old ones; or
+//   - keep the new one: to read what it lacks, call Recover on the old folder at an unused address, without Peers.
 //
 // # Snapshots and disk space
 //
 // When the log has grown by Options.SnapshotBytes, a server writes a snapshot in the background, and drops the entries
 // that the one before covers. A snapshot that fails is deleted and retried, and the log grows meanwhile. On Linux, a
 // large one fails before it takes the last 4 MiB of the disk. A write to the log that fails stops the server.
+//
+// A leader verifies a snapshot before it sends it. It logs a damaged or missing one, and replaces it from its machine.
+// Otherwise only Start finds such damage, and then refuses the folder.
 //
 // For a machine in memory, leave room for two snapshots, and a log of three times SnapshotBytes or three snapshots,
 // whichever is more. A Durable machine needs its own files and that log. While a follower gets a snapshot, the leader
@@ -167,6 +194,11 @@
 // Servers of concord.4 work with this release, and each can be rolled back. But in the entries of a leader of concord.4
 // or earlier, the size of results can decide whether a command is applied. So change results in a rollout of their own:
 // after all servers run this release and have applied a command, and when you will not roll it back any more.
+//
+// Recover and Form of concord.4 skip no terms and indexes, but its servers follow those that this release has skipped.
+// After a recovery by this release, an old voter of concord.4 stops only if its cluster has shown no leader and its folder
+// has nothing to lose. Stop the other old servers yourself. If both sides run concord.4, even a cluster with a leader
+// stops with ErrRemoved: keep its folders.
 //
 // Servers of concord.3 work too. Upgrade all of them before you use Cluster, Nonvoter or Move. concord.3 cannot start
 // from the folder of a Durable machine, or from one that Form, Recover or Move has changed. It forms no cluster

@@ -63,10 +63,10 @@ func (a *applier) restartResults() error {
 // catchUp advances the ledger of a checkpoint to the commands that the machine has, without calling the machine.
 func (a *applier) catchUp(log *wal.Log, commands uint64) error {
 	switch {
-	case commands < a.Commands:
+	case commands < a.lastCommand():
 		return fmt.Errorf("%w: its Open returned %d, but it had synced %d commands", errMachineMismatch, commands,
 			a.Commands)
-	case commands == a.Commands:
+	case commands <= a.Commands:
 		return a.restartResults()
 	}
 	a.recalled = new(newSums(a.Meta.Index))

@@ -31,8 +31,8 @@ type folder struct {
 type record struct {
 	ID      raft.ID
 	Address addr
-	// Former is the server's ID in the cluster that Recover has replaced.
-	Former raft.ID `json:",omitempty"`
+	// Neighbours are the clusters that a recovery has split from this one, and that were seen running beside it.
+	Neighbours []string `json:",omitempty"`
 	// Committed is an entry of the log that is known to be committed.
 	Committed raft.SnapshotMeta `json:",omitzero"`
 	// Verdicts overrule the checksums of wrong leaders in the log.
@@ -53,10 +53,10 @@ func openFolder(env *protocol.Env, cfg Config, use func(*folder) error) error {
 		return err
 	}
 	if names, _ := env.Files.List(env.Dir); slices.Contains(names, wal.FormatFile) {
-		return fmt.Errorf("folder %s has the Raft log of another program: give the server an empty folder", env.Dir)
+		return fmt.Errorf("folder %s has the Raft log of another program: give the server an empty folder elsewhere", env.Dir)
 	}
 	f := &folder{env: env, store: &snapshotStore{disk: env.Files, dir: env.Dir},
-		cfg:     Config{Cluster: cfg.Cluster, Nonvoter: cfg.Nonvoter, Options: cfg.Options},
+		cfg:     Config{Cluster: cfg.Cluster, Nonvoter: cfg.Nonvoter, Floor: cfg.Floor, Options: cfg.Options},
 		applier: newApplier(cfg.Machine, cfg.Options)}
 	err := f.store.removeLeftovers()
 	if err == nil {
@@ -106,9 +106,9 @@ func (f *folder) checkOwner() error {
 	case self.ID == "":
 	case self.Address != f.env.Self:
 		return fmt.Errorf("it belongs to the server at %q, and this is %q: if that server has moved here, call Move; if "+
-			"the folder is a copy, start with an empty one", self.Address, f.env.Self)
+			"the folder is a copy, start with an empty one"+keepFolder, self.Address, f.env.Self)
 	case staysNonvoter(self.ID) != f.cfg.Nonvoter:
-		return fmt.Errorf("it was made with Nonvoter set to %t: to change the role, start with an empty folder",
+		return fmt.Errorf("it was made with Nonvoter set to %t: to change the role, start with an empty folder"+keepFolder,
 			!f.cfg.Nonvoter)
 	}
 	return nil
@@ -136,7 +136,7 @@ func (f *folder) load() (saved snapshot, err error) {
 			return a.restore(h.ledger, state)
 		case a.durable == nil:
 			return errors.New("its state is in the files of a Durable machine, and this Machine is none: to change the " +
-				"kind of machine, start with an empty folder, one server at a time")
+				"kind of machine, start with an empty folder, one server at a time" + keepFolder)
 		}
 		a.ledger = h.ledger
 		return a.catchUp(f.log, f.opened)
@@ -175,6 +175,9 @@ func (f *folder) committed() raft.SnapshotMeta {
 	return state
 }
 
+// keepFolder follows each advice to start with an empty folder. No server can tell that the others have its commands.
+const keepFolder = "; move the old folder aside and keep it, because it may have the only copy of some commands"
+
 // advise adds what to do to an error that shows a damaged folder.
 func advise(err error) error {
 	if _, corrupt := errors.AsType[*wal.CorruptError](err); corrupt || errors.Is(err, wal.ErrMismatch) ||
@@ -191,5 +194,5 @@ func (e damagedError) Unwrap() error { return e.error }
 
 func (e damagedError) Error() string {
 	what, _, _ := strings.Cut(e.error.Error(), ": if a quorum")
-	return what + ": if a quorum of the other servers runs, start this one with an empty folder"
+	return what + ": if a quorum of the other servers runs, start this one with an empty folder" + keepFolder
 }

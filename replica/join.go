@@ -129,6 +129,9 @@ func (s *server) onStatus(c *control) {
 	if c.To == "" { // Add waits for the ID of the server that it has invited
 		s.sendControl(c.sender, control{Type: statusControl, To: c.From, Server: s.view.Leader})
 	}
+	if c.Cluster != "" && c.Cluster == s.cluster() {
+		s.onMembersStatus(c)
+	}
 	k, isPeer := &s.seeker, slices.Contains(s.env.Peers, c.sender)
 	if isPeer && c.To != "" {
 		k.responded = s.now
@@ -170,16 +173,11 @@ func (s *server) onChallenge(c *control) {
 	}
 }
 
-func (s *server) onRemoved(c *control) {
-	if c.To == s.self.ID {
-		s.goals.removed(c.To)
-		s.stop(ErrRemoved)
-	}
-}
-
 func (s *server) whyNoLeader() string {
 	k, peers := &s.seeker, s.env.Peers
 	switch {
+	case s.abstains():
+		return "there is no leader, and this server elects none because its cluster was recovered elsewhere"
 	case s.cluster() != "":
 		return fmt.Sprintf("there is no leader: a quorum of the voters %v must run and reach each other; if their disks "+
 			"are lost for good, call Recover", s.directory.all(s.raft.Status().Config, raft.Voter))

@@ -26,6 +26,10 @@ type summary struct {
 	Name string `json:",omitempty"`
 	// Founders are the Peers with which the cluster was formed. concord.3 did not keep them.
 	Founders []addr `json:",omitempty"`
+	// Kept is the end of the log from which this cluster was recovered, and Gap what the last restore has skipped. A
+	// snapshot of concord.4 has neither.
+	Kept logEnd `json:",omitzero"`
+	Gap  gap    `json:",omitzero"`
 }
 
 const (

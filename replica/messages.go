@@ -54,6 +54,12 @@ type control struct {
 	Member bool `json:",omitempty"`
 	// Knows, in an invitation, is one of the receiver's Peers at which the cluster has or has had a member.
 	Knows addr `json:",omitempty"`
+	// Successor is the ID of the sender's cluster, which was recovered from the receiver's with the log up to Kept.
+	Successor string `json:",omitempty"`
+	Kept      logEnd `json:",omitzero"`
+	// Neighbours, in a status, are those of the sender's record. Led says that it has lost its leader only lately.
+	Neighbours []string `json:",omitempty"`
+	Led        bool     `json:",omitempty"`
 	// Term and Time are the leader's. A hello repeats those of its last challenge.
 	Term uint64        `json:",omitempty"`
 	Time time.Duration `json:",omitempty"`
@@ -78,6 +84,7 @@ const (
 	inquiryControl   controlType = "inquiry"   // the sender has no cluster, and has got a message from the receiver's
 	claimControl     controlType = "claim"     // the receiver's address is, or was, that of a member
 	challengeControl controlType = "challenge" // the receiver must show that it has its address now
+	replacedControl  controlType = "replaced"  // the receiver's cluster has a successor
 	removedControl   controlType = "removed"   // the receiver was removed
 	offerControl     controlType = "offer"     // the leader's state machine is stuck or far behind
 	acceptControl    controlType = "accept"    // the response of a voter whose machine works
@@ -147,6 +154,13 @@ func (s *server) sendControl(to addr, c control) {
 	if address := s.directory.of(c.Server); address != firstAddress(c.Server) {
 		c.Moved = address
 	}
+	if c.Type == statusControl {
+		c.Neighbours, c.Led = s.self.Neighbours, s.view.Leader == "" && s.now < s.succession.ledUntil
+	}
+	s.sendAsIs(to, c)
+}
+
+func (s *server) sendAsIs(to addr, c control) {
 	p, _ := json.Marshal(c) // it has only strings and numbers
 	s.env.SendOn(transport.Urgent, to, append(s.newMessage(), p...))
 }
@@ -172,11 +186,15 @@ func (s *server) OnMessage(from addr, message []byte) {
 	}
 }
 
+// keepOneCluster is the remedy for two clusters that were meant to be one.
+const keepOneCluster = "take a Backup of both, because each may have commands that the other lacks. Then keep one, " +
+	"and start the other's servers with empty folders" + keepFolder
+
 var (
 	errOtherCluster = errors.New("it is from another cluster: check the Peers of both, and remove the dead members " +
 		"whose addresses were reused")
 	errNamesake = errors.New("it is from another cluster of the same name: Form or Recover was called at more than one " +
-		"server, or the old servers still run. Keep one cluster, and start the other's servers with empty folders")
+		"server, or the old servers still run: " + keepOneCluster)
 )
 
 // foreign tells whether both this server and a sender have a cluster, and not the same.
@@ -190,12 +208,13 @@ func (s *server) onRaft(moved addr, p []byte) error {
 	switch {
 	case err != nil:
 		return err
-	case s.foreign(m.Cluster) && m.To == s.self.Former && slices.Contains(s.applied.Removed, m.From):
-		// The sender still counts on this very server, so two clusters would acknowledge writes.
-		s.sendControl(sender, control{Type: removedControl, To: m.From, Cluster: m.Cluster})
+	case s.succeeds(m.Cluster, m.From):
+		s.counters.DroppedMessages++
+		s.onPredecessor(&m, sender)
 	case s.foreign(m.Cluster):
 		return errOtherCluster
 	case s.cluster() == "" && !s.accepts(&m, sender):
+	case s.abstains() && isOfElection(&m):
 	case m.To == s.self.ID:
 		s.heard(m.From, sender)
 		s.raft.Step(s.now, m)
@@ -219,8 +238,11 @@ func (s *server) onControl(moved addr, p []byte) error {
 	case c.sender == "" || c.From == "":
 		return errors.New("it has no sender")
 	case c.To != "" && c.To != s.self.ID || c.From == s.self.ID:
+	case c.Type == claimControl && slices.Contains(s.succession.strangers, c.From):
+		s.onStrangersClaim(&c)
+	case c.Type == helloControl && s.succeeds(c.Cluster, c.From):
+		s.sendControl(c.sender, s.replacement(c.Cluster, c.From))
 	case c.Type == helloControl && slices.Contains(s.backlog.removed, c.From):
-		// After a recovery the sender has the old cluster's ID, and would drop a message with the new one.
 		s.sendControl(c.sender, control{Type: removedControl, To: c.From, Cluster: c.Cluster})
 	case !s.foreign(c.Cluster):
 		s.dispatch(&c)
@@ -248,7 +270,7 @@ func (s *server) dispatch(c *control) {
 		s.onClaim(c)
 	case challengeControl:
 		s.onChallenge(c)
-	case removedControl:
+	case removedControl, replacedControl:
 		s.onRemoved(c)
 	case offerControl:
 		s.onOffer(c)

@@ -18,8 +18,9 @@ import (
 // Form prepares a folder as the only voter of a new cluster, which gets a new ID. Start the server afterwards with the
 // same Config, and let the others join with empty folders.
 //
-// The cluster begins with what [Replica.Backup] wrote, and continues its index. If from is nil, it begins with the
-// present state of the Machine. If the folder already has a cluster, the error wraps [fs.ErrExist].
+// The cluster begins with what [Replica.Backup] wrote, and its terms and indexes continue far ahead, as [Floor] says. If
+// from is nil, it begins with the present state of the Machine. If the folder already has a cluster, the
+// error wraps [fs.ErrExist].
 //
 // Call Form once, at one server, and not as a part of each start: after the loss of a disk, it would form a second
 // cluster. Like Recover and Move, it takes the address from the Transport, and neither starts nor closes that.
@@ -29,16 +30,18 @@ func Form(cfg Config, from io.Reader) error {
 
 // Recover makes the folder of a stopped server the only voter of a successor of its cluster, after the quorum is lost
 // for good. The server may be a nonvoter, and may have a new address. Start it afterwards, and let the others join with
-// empty folders.
+// empty folders. Keep their old ones, and a copy of this one: Recover cannot be undone.
 //
 // Recover applies the whole log, also commands that were never acknowledged, or that a later leader has dropped. What
 // only the lost servers had is lost. So choose the survivor with the highest Raft.LastTerm in its Status, and among
 // those the highest Raft.LastIndex.
 //
 // The successor has a new ID, so the old servers cannot disturb it. Keep them stopped all the same, because a quorum of
-// them would continue the old cluster. They stop with [ErrRemoved] only if they find the successor at the address of a
-// member or a peer: a leader at the survivor's own, and a server without a leader at any. For that reason, rehearse on
-// a copy only at other addresses. Config.Nonvoter must be unset.
+// them may continue the old cluster: see "Old servers after a recovery" in the package comment. Rehearse on a copy only
+// at other addresses. Config.Nonvoter must be unset.
+//
+// Terms and indexes continue far ahead, as [Floor] says. A Durable machine gets its new index by a Snapshot and a
+// Restore, so its disk needs room for those.
 func Recover(cfg Config) error { return offline(cfg, (*folder).recover) }
 
 // Move lets the folder of a stopped server start at the address of the Transport. The server keeps its ID and its
@@ -109,11 +112,7 @@ func (f *folder) begin(call string) error {
 	if f.cfg.Nonvoter {
 		return fmt.Errorf("%s makes the server the only voter: unset Nonvoter, here and at its next start", call)
 	}
-	former := f.self.ID
-	if f.self.Unfinished != "" {
-		former = f.self.Former
-	}
-	f.self = record{ID: newID(f.env, false), Address: f.env.Self, Former: former, Unfinished: call}
+	f.self = record{ID: newID(f.env, false), Address: f.env.Self, Unfinished: call}
 	if f.log.Identity() == "" {
 		if err := f.log.Claim(string(f.self.ID)); err != nil {
 			return err
@@ -122,13 +121,32 @@ func (f *folder) begin(call string) error {
 	return f.save(0)
 }
 
-// successor returns the first state of a new cluster that continues the indexes and terms of an earlier state.
-func (f *folder) successor(of summary) ledger {
+// successor returns the first state of a new cluster, whose indexes and terms are above those of an earlier state.
+func (f *folder) successor(of summary, floor Floor) (ledger, error) {
 	index, term := of.Meta.Index+1, max(of.Meta.Term, f.log.State().HardState.Term)+1
 	voter := raft.Server{ID: f.self.ID, Address: string(f.env.Self), Suffrage: raft.Voter}
 	of.configure(index, raft.Configuration{Cluster: randomName(f.env), Servers: []raft.Server{voter}})
 	of.Meta.Index, of.Meta.Term, of.Expired = index, term, of.Clock
-	return ledger{summary: of}
+	err := floor.raise(&of)
+	return ledger{summary: of}, err
+}
+
+// saveSuccessor saves the machine's present state as the first of a new cluster. A durable machine and its checkpoint
+// cannot change their index in one step. So it gets a new one from a full snapshot, which is restored again after a crash.
+func (f *folder) saveSuccessor(of summary, floor Floor) (err error) {
+	a := f.applier
+	if a.ledger, err = f.successor(of, floor); err != nil {
+		return err
+	}
+	if err := f.save(a.Meta.Term); err != nil {
+		return err
+	}
+	if a.durable == nil || a.Commands == of.Commands {
+		_, err = f.saveState()
+	} else if err = f.store.write(snapshotName, a.capture()); err == nil {
+		_, err = f.load()
+	}
+	return err
 }
 
 // finish lets the log begin behind the saved state, and the folder start.
@@ -148,7 +166,7 @@ func (f *folder) finish(what string) error {
 func (f *folder) form(from io.Reader) error {
 	taken, err := f.hasCluster()
 	if taken && f.self.Unfinished != formCall {
-		return fmt.Errorf("it has a cluster's data (%w): Start it, or give Form an empty folder", fs.ErrExist)
+		return fmt.Errorf("it has a cluster's data (%w): Start it, or give Form an empty folder"+keepFolder, fs.ErrExist)
 	}
 	if err == nil {
 		err = f.begin(formCall)
@@ -164,8 +182,7 @@ func (f *folder) form(from io.Reader) error {
 		first.Founders = []addr{f.env.Self}
 	}
 	if from == nil {
-		f.applier.ledger = f.successor(first)
-		_, err = f.saveState()
+		err = f.saveSuccessor(first, Floor{Term: f.cfg.Floor.Term, Index: f.cfg.Floor.Index, NoStep: true})
 	} else {
 		err = f.restoreBackup(first, from)
 	}
@@ -182,10 +199,13 @@ func (f *folder) restoreBackup(first summary, from io.Reader) error {
 	if err == nil && h.checkpoint {
 		err = errCorruptSnapshot
 	}
+	c := &contents{state: state, interrupted: &f.applier.interrupted}
 	if err == nil {
-		first.Commands, first.Meta.Index, first.Meta.Term = h.Commands, h.Meta.Index, h.Meta.Term
-		err = f.store.write(snapshotName, &contents{ledger: f.successor(first), state: state,
-			interrupted: &f.applier.interrupted})
+		first.Commands, first.Gap, first.Meta.Index, first.Meta.Term = h.Commands, h.Gap, h.Meta.Index, h.Meta.Term
+		c.ledger, err = f.successor(first, f.cfg.Floor)
+	}
+	if err == nil {
+		err = f.store.write(snapshotName, c)
 	}
 	if errors.Is(err, errCorruptSnapshot) {
 		return errors.New("the backup is damaged, cut short, or not one that Backup wrote: to begin with other data, " +
@@ -228,11 +248,8 @@ func (f *folder) recover() error {
 	if err != nil {
 		return err
 	}
-	a.ledger = f.successor(a.summary)
-	if err := f.save(a.Meta.Term); err != nil {
-		return err
-	}
-	if _, err := f.saveState(); err != nil {
+	a.Kept = logEnd{a.Meta.Config.Cluster, a.Meta.Term, a.Meta.Index}
+	if err := f.saveSuccessor(a.summary, f.cfg.Floor); err != nil {
 		return err
 	}
 	return f.finish("recovered the cluster")

@@ -24,7 +24,7 @@ func (c *cluster) backup(name string) []byte {
 	return b.Bytes()
 }
 
-func TestBackupContinuesTheIndex(t *testing.T) {
+func TestBackupFormsANewCluster(t *testing.T) {
 	withBothKinds(t, func(t *testing.T, c *cluster) {
 		c.startAll()
 		c.add("a", 40)
@@ -39,7 +39,7 @@ func TestBackupContinuesTheIndex(t *testing.T) {
 		c.requireCount(42, "x", "y", "z")
 		c.requireCount(40, abc...)
 		st := c.status("z")
-		require.EqualValues(t, 42, st.Commands)
+		require.EqualValues(t, indexStep+42, st.Commands)
 		require.Greater(t, st.Raft.Term, old.Raft.Term)
 		require.NotEqual(t, old.Raft.Config.Cluster, st.Raft.Config.Cluster)
 	})
@@ -76,7 +76,7 @@ func TestInterruptedBackupsHoldNothing(t *testing.T) {
 		require.ErrorIs(t, a.Backup(c.ctx(), writerFunc(func([]byte) (int, error) { return 0, full })), full)
 		slow := writerFunc(func(p []byte) (int, error) {
 			c.add("a", 1)
-			pass(2 * time.Minute)
+			<-t.Context().Done()
 			return len(p), nil
 		})
 		require.ErrorIs(t, a.Backup(c.ctx(), slow), context.DeadlineExceeded)
@@ -111,7 +111,7 @@ func TestRecoveryFromOneDisk(t *testing.T) {
 					c.add("a", 1)
 					c.awaitVoters("b", "a", "b", to)
 					c.requireCount(101, "a", "b", to)
-					require.EqualValues(t, 101, c.status("b").Commands)
+					require.EqualValues(t, indexStep+101, c.status("b").Commands)
 				})
 			})
 		}
@@ -135,23 +135,6 @@ func TestRecoveryShutsOutTheOldServers(t *testing.T) {
 		c.lose("a")
 		c.start("a", "c")
 		c.requireCount(6, "a", "c")
-	})
-}
-
-func TestRecoveryStopsAnOldLeader(t *testing.T) {
-	withCluster(t, func(t *testing.T, c *cluster) {
-		c.startAll()
-		c.lead("a")
-		c.add("c", 5)
-		c.stop("c")
-		require.NoError(t, c.offline("c", Recover))
-		c.start("c")
-		pass(5 * time.Second)
-		for _, name := range []string{"a", "b"} {
-			_, err := c.servers[name].Apply(c.ctx(), nil)
-			require.ErrorIs(t, err, ErrRemoved)
-		}
-		c.requireCount(5, "c")
 	})
 }
 

@@ -22,6 +22,7 @@ type poolCluster struct {
 	// founding lasts until all first servers without a name have joined. A replaced cluster must elect no leader.
 	founding, replaced bool
 
+	steps        uint64 // by which restores have raised its indexes
 	safety       safety.Checker
 	log          []uint32        // the numbers of its commands
 	acknowledged []time.Duration // when each index, or a later one, was first acknowledged
@@ -60,12 +61,19 @@ func (h *poolHost) newMachine() StateMachine {
 	return [machineKinds]StateMachine{m, batchingMachine{m}, durableMachine{batchingMachine{m}}}[h.kind]
 }
 
+// counted is the number of commands up to an index, without the steps of restores.
+func counted(index uint64) int { return int(index % indexStep) }
+
 func (m *poolMachine) Apply(index uint64, command []byte) []byte {
 	if m.failed = m.failed || m.canFail && m.faulty(300); m.failed {
 		return []byte("garbage")
 	}
 	number, c := binary.BigEndian.Uint32(command), m.cluster
 	m.state = append(m.state, number)
+	if !m.unchecked {
+		m.check(index/indexStep == c.steps, "servers agree on the steps of restores: %s gets %d", m.address, index)
+	}
+	index %= indexStep
 	m.check(index == uint64(len(m.state)), "indexes count the commands: %s gets %d as %d", m.address, len(m.state), index)
 	if q := &m.commands[number]; !m.unchecked && len(m.state) > len(c.log) {
 		m.check(q.cluster == c, "a command stays in its cluster: %d is applied at %s", number, m.address)
@@ -122,7 +130,7 @@ func (m batchingMachine) EndBatch(last uint64) error {
 	if m.countIf(m.failed, "failed EndBatch"); m.failed {
 		return errInjected
 	}
-	m.check(last == uint64(len(m.state)), "EndBatch gets the last index: %s", m.address)
+	m.check(counted(last) == len(m.state), "EndBatch gets the last index: %s", m.address)
 	return nil
 }
 
@@ -131,15 +139,16 @@ func (m durableMachine) EndBatch(last uint64) error {
 		return err
 	}
 	return m.disk.operate(func() error {
-		m.disk.batches = append(m.disk.batches, m.state)
+		m.disk.batches = append(m.disk.batches, poolBatch{m.state, last})
 		return nil
 	})
 }
 
 func (m durableMachine) Open(string) (uint64, error) {
-	m.state, m.opened = slices.Clip(m.disk.batches[len(m.disk.batches)-1]), true
+	saved := m.disk.batches[len(m.disk.batches)-1]
+	m.state, m.opened = slices.Clip(saved.state), true
 	m.countIf(len(m.state) > 0 && len(m.state) < m.applied, "a durable machine has lost batches")
-	return uint64(len(m.state)), nil
+	return saved.last, nil
 }
 
 func (m durableMachine) Sync() error {
@@ -181,9 +190,9 @@ func (h *poolHost) checkServer() {
 	}
 	if c.id == "" {
 		h.check(!h.ids[s.cluster()], "each cluster has a new ID: %s", h.address)
-		c.id, h.ids[s.cluster()] = s.cluster(), true
+		c.id, c.steps, h.ids[s.cluster()] = s.cluster(), s.applied.Commands/indexStep, true
 	}
-	h.joined, h.applied = true, max(h.applied, int(s.applied.Commands))
+	h.joined, h.applied = true, max(h.applied, counted(s.applied.Commands))
 	if s.cluster() != c.id {
 		h.violate("a server is in the cluster that it is meant for: %s with the Peers %v", h.address, h.peers)
 	}
@@ -195,7 +204,7 @@ func (h *poolHost) checkServer() {
 	if b := &s.backlog; len(b.window) > 1 && b.bytes > s.cfg.windowBytes() {
 		h.violate("the window is bounded: %s has %d bytes", h.address, b.bytes)
 	}
-	if next := int(s.applied.Commands); next < len(c.acknowledged) && h.time.Now()-c.acknowledged[next] > s.staleness() {
+	if next := counted(s.applied.Commands); next < len(c.acknowledged) && h.time.Now()-c.acknowledged[next] > s.staleness() {
 		h.violate("Staleness is a bound: %s says %v, and is %v behind", h.address, s.staleness(),
 			h.time.Now()-c.acknowledged[next])
 	}
@@ -312,7 +321,7 @@ func (h *poolHost) checkedRecover(f *folder) error {
 	}
 	now, state := f.applier.summary, h.machine.state
 	h.check(now.Meta.Index > saved.Index+uint64(len(entries)) && now.Meta.Term > log.HardState.Term &&
-		now.Commands == uint64(len(state)), "Recover continues the indexes: %s", h.address)
+		counted(now.Commands) == len(state) && now.Commands/indexStep > h.cluster.steps, "Recover raises the indexes: %s", h.address)
 	h.check(len(state) >= h.applied, "Recover keeps what was applied: %s", h.address)
 	h.checkState(state[:h.applied])
 	h.check(len(slices.Compact(slices.Sorted(slices.Values(state)))) == len(state), "Recover applies a command once")

@@ -20,15 +20,20 @@ type poolDisk struct {
 	files.FS
 	memory *vfs.MemFS
 	// batches are the states of a durable machine since its last Sync.
-	batches [][]uint32
+	batches []poolBatch
 
 	successes, failures int  // the next operations
 	fatal, dead         bool // the first failure ends the process; it has
 }
 
+type poolBatch struct {
+	state []uint32
+	last  uint64
+}
+
 func newPoolDisk() *poolDisk {
 	memory := vfs.NewCrashableMem()
-	return &poolDisk{FS: pebblefs.Adapt(memory), memory: memory, batches: [][]uint32{nil}}
+	return &poolDisk{FS: pebblefs.Adapt(memory), memory: memory, batches: []poolBatch{{}}}
 }
 
 // failSoon lets one of the next operations end the process, or a few of them fail as on a full disk.
@@ -49,7 +54,7 @@ func (d *poolDisk) restart(rng *prng.Rand) {
 	if d.failures, d.dead = 0, false; rng.Chance(1, 2) {
 		d.syncSome(rng, "/")
 		d.memory = d.memory.CrashClone(vfs.CrashCloneCfg{}) // its own choice of survivors follows the order of a map
-		d.FS, d.batches = pebblefs.Adapt(d.memory), [][]uint32{pick(rng, d.batches)}
+		d.FS, d.batches = pebblefs.Adapt(d.memory), []poolBatch{pick(rng, d.batches)}
 	}
 }
 

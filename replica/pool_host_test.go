@@ -109,7 +109,7 @@ func (h *poolHost) input(f func()) {
 		h.server.Flush()
 	}
 	switch {
-	case errors.Is(h.failure, ErrRemoved):
+	case errors.Is(h.failure, ErrRemoved), errors.Is(h.failure, ErrReplaced) && h.cluster.replaced:
 		h.check(h.removable || h.cluster.replaced, "only the operator removes a running server: %s", h.address)
 		h.countIf(h.cluster.replaced, "an old server learns of a recovery")
 		h.lose()
@@ -166,6 +166,9 @@ func (h *poolHost) Background(work, done func()) {
 func (h *poolHost) SendOn(lane transport.Lane, to addr, message []byte) {
 	if h.failure != nil || h.disk.dead || h.revives() {
 		return
+	}
+	if h.tamper != nil {
+		message = h.tamper(message)
 	}
 	e := transport.Envelope{From: h.address, To: to, Class: transport.Raft, Lane: lane, Payload: message}
 	if h.endpoint.Send(e); h.faulty(100) || message[0] != raftMessage && h.faulty(10) {

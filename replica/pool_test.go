@@ -71,6 +71,7 @@ type pool struct {
 	calm    bool // the faults have ended
 	patient bool // the operator mostly leaves three servers alone, so that they get to hold elections
 	covered map[string]int
+	tamper  func(message []byte) []byte // nil: messages stay as they are
 
 	hosts    []*poolHost
 	commands []poolCommand

@@ -21,9 +21,14 @@ var (
 	ErrStopped = runner.ErrStopped
 	// ErrNotLeader refuses a command of ApplyIn that will never be applied. It is also the cause of a duty's cancellation.
 	ErrNotLeader = errors.New("this server is not the leader of that term")
-	// ErrRemoved stops a server that was removed from its cluster, by Remove or by a recovery.
+	// ErrRemoved stops a server that was removed from its cluster, by Remove or by a recovery from a log that
+	// was at least as new as its own.
 	ErrRemoved = errors.New("this server was removed from its cluster: to join again, start it with an empty folder, " +
-		"and with present members as its Peers")
+		"and with present members as its Peers" + keepFolder)
+	// ErrReplaced stops a server whose cluster has no leader, and was recovered from a log that may be older than its own.
+	ErrReplaced = errors.New("this server's cluster has no leader, and was replaced by Recover. Keep this folder: it may " +
+		"have the only copy of acknowledged commands. To continue the old cluster, stop the recovered servers, and start " +
+		"the old ones again; otherwise see \"Old servers after a recovery\" in the documentation of package replica")
 	// ErrDiverged stops a server whose results differ from those of a majority or, if none agrees, of the leader.
 	ErrDiverged = errors.New("the state machine's results differ from another server's, and either may be wrong: keep " +
 		"all folders, and see \"Divergence\" in the documentation of package replica")
@@ -60,11 +65,11 @@ type Request struct {
 	address addr
 	term    uint64 // of ApplyIn, or the last one of Lead
 	tenure  *tenure
+	loan    *loan
 	kind    requestKind
 	// The server sets these only while the caller waits.
 	sent bool   // the command may be in a log
 	why  string // it waits
-	loan *loan
 }
 
 type requestKind uint8
@@ -171,7 +176,10 @@ func (r *Replica) Transfer(ctx context.Context, server string) error {
 
 var errOtherHost = errors.New("replica: this server was not started by Start, so only its host can stop it")
 
-// Close stops the server, which stays a member. It waits for the reads that run, and cuts a snapshot short.
+// Close stops the server, which stays a member. It waits for the reads that run, and for a method of the machine.
+// It cuts a snapshot or a backup short. If the WriteTo of a backup's snapshot still runs after three seconds, Close returns
+// an error, and leaves a Durable machine open.
+//
 // At the leader, call Transfer first to spare the others an election.
 func (r *Replica) Close() error {
 	if r.runner == nil {
@@ -180,7 +188,7 @@ func (r *Replica) Close() error {
 	return r.runner.Close()
 }
 
-// Wait waits until the server has stopped. It returns nil after Close, and otherwise the reason: ErrRemoved,
+// Wait waits until the server has stopped. It returns nil after Close, and otherwise the reason: ErrRemoved, ErrReplaced,
 // ErrDiverged, or the failure of the disk or of the state machine.
 func (r *Replica) Wait() error {
 	if r.runner == nil {

@@ -1,9 +1,9 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"concord/protocol"
@@ -45,8 +45,9 @@ type server struct {
 	snapshots  snapshots
 	transfers  transfers
 	backups    []*protocol.Call // wait for a snapshot
-	loans      sync.WaitGroup   // the backups that are being written
+	loan       *loan            // of the backup that is being written
 	seeker     seeker
+	succession succession
 	claimAt    time.Duration
 	membership membership
 	goals      goals
@@ -188,6 +189,7 @@ func (s *server) Flush() {
 		s.raft.Tick(s.now)
 	}
 	differencesDue := s.settleDifferences()
+	s.stayIfLed()
 	s.seek()
 	s.pilot()
 	s.sweep()
@@ -250,7 +252,7 @@ func (s *server) carryOut(rd raft.Ready) {
 	}
 	if rd.Contradicted != "" {
 		s.stop(fmt.Errorf("the log of the leader %s contradicts committed entries here: was a folder restored from a "+
-			"backup? Start this server with an empty folder", s.directory.of(rd.Contradicted)))
+			"backup? To follow that leader, start this server with an empty folder"+keepFolder, s.directory.of(rd.Contradicted)))
 	}
 }
 
@@ -268,7 +270,7 @@ func (s *server) onRole(c raft.RoleChange) {
 	s.commands.onRole()
 	s.admission.onRole()
 	s.orders.retryAt, s.lagging.takers = 0, nil
-	s.reads.retryAt, s.transfers.waiting = 0, nil
+	s.reads.retryAt, s.transfers.waiting, s.transfers.held = 0, nil, nil
 	s.membership = membership{due: s.now}
 }
 
@@ -317,10 +319,12 @@ func (s *server) background(work func() error, done func(error)) {
 func (s *server) Interrupt() {
 	s.applier.interrupt()
 	s.leadership.end(ErrStopped)
+	if s.loan != nil {
+		s.loan.cancel()
+	}
 }
 
 // Close is called by the host when no work runs any more.
 func (s *server) Close() error {
-	s.loans.Wait()
-	return s.close()
+	return errors.Join(s.awaitLoan(), s.close())
 }

@@ -36,6 +36,7 @@ type snapshots struct {
 	marks    []raft.SnapshotMeta // of the recent ones: where the log can be cut
 	failures int                 // in a row
 	retryAt  time.Duration
+	damaged  bool // the folder's snapshot must be replaced
 
 	// undecided is the last applied batch that lacks a leader's decision, and cover an index that is due for a snapshot.
 	undecided, cover uint64
@@ -71,7 +72,7 @@ func (s *server) storeJob(work func(*snapshotStore) error, done func(error)) {
 func (s *server) startSnapshotJob() bool {
 	sn := &s.snapshots
 	if sn.lent && sn.view.released.Load() {
-		sn.view, sn.lent = nil, false
+		sn.view, sn.lent, s.loan = nil, false, nil
 	}
 	if sn.view != nil {
 		return false
@@ -80,7 +81,7 @@ func (s *server) startSnapshotJob() bool {
 	switch s.applier.view = nil; {
 	case s.transfers.last != nil:
 		s.install()
-	case (s.applier.logBytes >= sn.dueAt || sn.marks[len(sn.marks)-1].Index < sn.cover) && s.now >= sn.retryAt:
+	case (sn.damaged || s.applier.logBytes >= sn.dueAt || sn.marks[len(sn.marks)-1].Index < sn.cover) && s.now >= sn.retryAt:
 		s.takeSnapshot()
 	case len(s.transfers.waiting) > 0 && s.now >= sn.retryAt:
 		s.export()
@@ -118,6 +119,7 @@ func (s *server) takeSnapshot() {
 			s.counters.Snapshots++
 			s.snapshotted(snapshot{c.Meta, c.size, logBytes})
 			s.compact(1)
+			s.readChunks(&s.transfers.waiting)
 		})
 	}
 	if a.durable == nil {
@@ -142,18 +144,24 @@ func (s *server) writeSnapshot(name string, c *contents, written func()) {
 			written()
 			return
 		}
-		pause := s.cfg.Raft.ElectionTimeout << min(sn.failures, maxRetryShift)
-		sn.failures, sn.retryAt = sn.failures+1, s.now+s.env.Rand.Duration(pause, 2*pause)
+		s.pauseSnapshots(sn.failures)
+		sn.failures++
 		s.counters.FailedSnapshots++
 		s.warn("a snapshot has failed, and the log grows until a retry succeeds", "error", err)
 		s.compact(0)
 	})
 }
 
+// pauseSnapshots delays the next snapshot after a failure, the longer the more came before.
+func (s *server) pauseSnapshots(earlier int) {
+	pause := s.cfg.Raft.ElectionTimeout << min(earlier, maxRetryShift)
+	s.snapshots.retryAt = s.now + s.env.Rand.Duration(pause, 2*pause)
+}
+
 // snapshotted notes a durable snapshot, and draws when the next one is due.
 func (s *server) snapshotted(saved snapshot) {
 	sn, interval := &s.snapshots, min(max(s.cfg.SnapshotBytes, saved.size), 1<<61)
-	sn.marks = append(sn.marks, saved.meta)
+	sn.marks, sn.damaged = append(sn.marks, saved.meta), false
 	sn.dueAt = saved.logBytes + interval - interval/4 + int64(s.env.Rand.Uint64()%uint64(interval/2+1))
 }
 

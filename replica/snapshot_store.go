@@ -98,16 +98,19 @@ func (st *snapshotStore) read(use func(h header, size int64, state io.Reader) er
 	return use(h, size, bufio.NewReaderSize(io.NewSectionReader(f, total-checksumBytes-size, size), 32<<10))
 }
 
-// beginSending opens a file for a follower.
+// beginSending opens a file for a follower, and verifies it.
 func (st *snapshotStore) beginSending(name string, to raft.ID) error {
 	st.closeSending(func(id raft.ID) bool { return id == to })
 	f, err := st.disk.Open(st.path(name))
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errUnusable, err)
 	}
-	h, _, err := readSnapshot(fromStart(f))
+	h, _, err := verify(f)
 	if err != nil {
-		return errors.Join(err, f.Close())
+		if err = errors.Join(err, f.Close()); name == outgoingName { // its replacement needs the room
+			err = errors.Join(err, st.remove(name))
+		}
+		return fmt.Errorf("%w %s: %w", errUnusable, st.path(name), err)
 	}
 	st.sending = append(st.sending, sending{to, h.Meta, f})
 	return nil

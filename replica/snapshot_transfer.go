@@ -18,11 +18,32 @@ type transfers struct {
 	waiting  []raft.ChunkRead
 	exported uint64 // the index of that file; 0: there is none
 
+	replacements int // of damaged files, since one was last whole
+	attempts     map[raft.ID]attempts
+	held         []raft.ChunkRead // wait for the pause between two attempts
+	refused      bool             // this server has refused a snapshot, and installed none since
+
 	sweepAt time.Duration    // when to close the files that no follower needs any more
 	last    *raft.ChunkWrite // the last chunk from the leader, while it waits for the state machine
 	// installing keeps other jobs from the machine. It is not watched for stalls: a large snapshot takes long to sync and
 	// to restore, and a leader installs none.
 	installing bool
+}
+
+func (s *server) hasFileToSend() bool {
+	if s.applier.durable == nil {
+		return !s.snapshots.damaged
+	}
+	return s.transfers.exported != 0 && s.transfers.exported+1 >= s.raft.Status().FirstIndex
+}
+
+// readChunks empties a list of reads that have waited. Each may have to wait again.
+func (s *server) readChunks(list *[]raft.ChunkRead) {
+	reads := *list
+	*list = nil
+	for _, r := range reads {
+		s.readChunk(r)
+	}
 }
 
 func (s *server) readChunk(r raft.ChunkRead) {
@@ -33,10 +54,15 @@ func (s *server) readChunk(r raft.ChunkRead) {
 	t, name := &s.transfers, snapshotName
 	t.sweepAt = min(t.sweepAt, s.now+s.cfg.Raft.ElectionTimeout)
 	if s.applier.durable != nil {
-		if name = outgoingName; len(r.Cursor) == 0 && (t.exported == 0 || t.exported+1 < s.raft.Status().FirstIndex) {
-			t.waiting = append(t.waiting, r)
-			return
-		}
+		name = outgoingName
+	}
+	begins := len(r.Cursor) == 0
+	if begins && !s.hasFileToSend() {
+		t.waiting = append(t.waiting, r)
+		return
+	}
+	if begins && !s.mayBegin(r) {
+		return
 	}
 	var meta raft.SnapshotMeta
 	var data, next []byte
@@ -45,7 +71,13 @@ func (s *server) readChunk(r raft.ChunkRead) {
 		meta, data, next, err = store.readChunk(name, r, size)
 		return err
 	}, func(err error) {
-		if err != nil {
+		switch {
+		case errors.Is(err, errUnusable):
+			s.replaceSnapshot(r, err)
+			return
+		case err == nil && begins:
+			t.replacements = 0
+		case err != nil:
 			s.warn("cannot read the snapshot for a follower, and will retry", "follower", s.directory.of(r.For),
 				"error", err)
 		}
@@ -59,11 +91,8 @@ func (s *server) export() {
 	s.capture(func(c *contents) {
 		s.writeSnapshot(outgoingName, c, func() {
 			t := &s.transfers
-			waiting := t.waiting
-			t.exported, t.waiting, t.sweepAt = c.Meta.Index, nil, s.now+s.cfg.Raft.ElectionTimeout
-			for _, r := range waiting {
-				s.readChunk(r)
-			}
+			t.exported, t.sweepAt = c.Meta.Index, s.now+s.cfg.Raft.ElectionTimeout
+			s.readChunks(&t.waiting)
 		})
 	})
 }
@@ -80,6 +109,7 @@ func (s *server) sweep() {
 			receivers = append(receivers, f.ID)
 		}
 	}
+	defer s.retryHeld(receivers)
 	unused := len(receivers) == 0 && t.exported != 0
 	if t.sweepAt = s.now + s.cfg.Raft.ElectionTimeout; len(receivers) == 0 {
 		t.sweepAt, t.exported = protocol.Never, 0
@@ -112,6 +142,7 @@ func (s *server) writeChunk(w raft.ChunkWrite) {
 func (s *server) chunkWritten(w raft.ChunkWrite, err error) {
 	switch {
 	case errors.Is(err, errCorruptSnapshot):
+		s.transfers.refused = true
 		s.warn("refused the leader's snapshot, and will get it again", "error", err)
 	case err != nil:
 		s.stop(err)
@@ -127,7 +158,9 @@ func (s *server) install() {
 	var saved snapshot
 	var restoring error
 	s.transfers.installing, s.begun = true, s.now
-	s.env.Log.Info("replica: installing the leader's snapshot", "server", s.env.Self, "index", w.Meta.Index)
+	if !s.transfers.refused {
+		s.env.Log.Info("replica: installing the leader's snapshot", "server", s.env.Self, "index", w.Meta.Index)
+	}
 	s.storeJob(func(store *snapshotStore) error {
 		err := store.writeChunk(&w)
 		if err == nil {
@@ -149,7 +182,7 @@ func (s *server) install() {
 
 func (s *server) installed(w raft.ChunkWrite, saved snapshot) {
 	seen := s.applied.Clock
-	s.transfers.installing = false
+	s.transfers.installing, s.transfers.refused = false, false
 	s.adopt(saved, saved.meta)
 	s.counters.InstalledSnapshots++
 	s.env.Log.Info("replica: installed the leader's snapshot", "server", s.env.Self, "commands", s.applied.Commands)

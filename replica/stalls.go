@@ -67,7 +67,7 @@ func (s *server) watchStalls() time.Duration {
 	return min(s.watchDisk(), s.watchMachine(), s.watchLag(), s.watchBackup())
 }
 
-// watchBackup only reports, because nothing can end a Write of the caller.
+// watchBackup only reports, because the caller's context decides how long a backup may take.
 func (s *server) watchBackup() time.Duration {
 	w, t := &s.stalls.backup, &s.transfers
 	if s.snapshots.lent && (t.last != nil || len(t.waiting) > 0) {

@@ -35,7 +35,8 @@ type Status struct {
 type Counters struct {
 	// LeaderChanges are the terms in which the server has known a leader.
 	LeaderChanges uint64
-	// Snapshots are those that let the log be compacted. Each of the FailedSnapshots is retried.
+	// Snapshots are those that let the log be compacted. FailedSnapshots could not be written, or were found
+	// damaged. Each is retried.
 	Snapshots, FailedSnapshots uint64
 	// InstalledSnapshots came from a leader.
 	InstalledSnapshots uint64

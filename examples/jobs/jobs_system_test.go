@@ -164,6 +164,16 @@ func requireJobs(all []*process, last int) {
 	}
 }
 
+// requireRestored demands the jobs up to a number, and that the next one gets a number that no lost job had.
+func requireRestored(all []*process, last int) {
+	next := fmt.Sprint(1_000_000_000_001 + uint64(last))
+	require.Equal(all[2].t, next, all[2].want(http.StatusOK, http.MethodPost, "/jobs", "new"))
+	for _, p := range all {
+		require.Equal(p.t, next+" new", p.want(http.StatusOK, http.MethodGet, "/jobs/"+next, ""))
+	}
+	requireJobs(all, last)
+}
+
 func TestLeaseOutlivesItsLeaderAndExpiresOnce(t *testing.T) {
 	t.Parallel()
 	all := newCluster(t)
@@ -203,8 +213,7 @@ func TestBackupFormsANewCluster(t *testing.T) {
 	first.operate("form", file)
 	first.refuses("it has a cluster's data", "form")
 	all := grow(first)
-	all[2].putJobs(6, 6)
-	requireJobs(all, 6)
+	requireRestored(all, 5)
 	requireJobs(old, 7)
 }
 
@@ -219,8 +228,7 @@ func TestRecoveryFromOneFolderAtANewAddress(t *testing.T) {
 	survivor.dir = old[2].dir
 	survivor.operate("recover")
 	all := grow(survivor)
-	all[1].putJobs(6, 7)
-	requireJobs(all, 7)
+	requireRestored(all, 5)
 }
 
 func TestServerMoves(t *testing.T) {

@@ -81,22 +81,27 @@ func excuses(t *testing.T) map[string][]string {
 // test runs the release's tests of a package in the release's folder, where their data is, and returns their number.
 func (tr trees) test(t *testing.T, pkg string, excused []string) (ran int) {
 	program, leftOut := tr.compile(t, pkg)
-	cmd := exec.CommandContext(t.Context(), program, "-test.v=test2json", "-test.timeout=9m",
-		fmt.Sprint("-test.short=", tier.Size(true, false)))
-	cmd.Dir = filepath.Join(tr.release, pkg)
-	out, err := cmd.CombinedOutput()
+	run := func(selection string) ([]byte, error) {
+		cmd := exec.CommandContext(t.Context(), program, "-test.v=test2json", "-test.timeout=9m", selection,
+			fmt.Sprint("-test.short=", tier.Size(true, false)))
+		cmd.Dir = filepath.Join(tr.release, pkg)
+		return cmd.CombinedOutput()
+	}
+	out, err := run("-test.skip=^" + strings.Join(excused, "$|^") + "$")
 	require.Regexp(t, `(?m)^\x16(PASS|FAIL)$`, string(out), "the tests did not end: %v", err)
 	verdicts, printed := readResults(string(out))
 	for _, name := range slices.Sorted(maps.Keys(verdicts)) {
 		if verdicts[name] != "SKIP" && !strings.Contains(name, "/") {
 			ran++
 		}
-		if verdicts[name] == "FAIL" && !slices.Contains(excused, name) && !failsBelow(verdicts, name) {
+		if verdicts[name] == "FAIL" && !failsBelow(verdicts, name) {
 			t.Errorf("the release's %s fails with today's code:\n%s", name, printed[name])
 		}
 	}
-	for _, name := range excused {
-		assert.Contains(t, []string{"FAIL", "SKIP"}, verdicts[name], "%s does not fail: remove it from excused.txt", name)
+	for _, name := range excused { // each runs alone, because a panic would end the other tests
+		out, err := run("-test.run=^" + name + "$")
+		verdicts, _ := readResults(string(out))
+		assert.True(t, err != nil || verdicts[name] == "SKIP", "%s does not fail: remove it from excused.txt", name)
 	}
 	t.Logf("%d tests ran, and %d no longer compile: %s", ran, len(leftOut), leftOut)
 	require.NotZero(t, ran)

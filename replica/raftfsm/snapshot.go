@@ -26,7 +26,7 @@ func (h *header) explain(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w; if the cluster is new and its FSM cannot snapshot or restore an empty state, set "+
-		"Options.SkipEmpty and use new folders", err)
+		"Options.SkipEmpty and use new folders, but keep the old ones", err)
 }
 
 // snapshot is a raft.FSMSnapshot as an io.WriterTo.
