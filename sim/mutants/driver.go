@@ -6,7 +6,7 @@ var Driver = []Mutant{
 	{Name: "retry-applied", What: "a batch that is in the log twice is applied twice", File: "replica/ledger.go",
 		Old: "l.receipt(batchID(batch)) == nil && notBefore(batch) > l.Expired", New: "true"},
 	{Name: "read-before-apply", What: "a read does not wait until its index is applied", File: "replica/reads.go",
-		Old: " && round.index <= s.applied.Meta.Index", New: ""},
+		Old: " && round.index <= upTo", New: ""},
 	{Name: "receipts-not-saved", What: "a snapshot has no receipts", File: "replica/snapshot_file.go",
 		Old: "	header, _ := json.Marshal(&c.ledger)",
 		New: "	saved := c.ledger\n	saved.Receipts = ledger{}.Receipts\n	header, _ := json.Marshal(&saved)"},

@@ -7,7 +7,7 @@ var SharedPool = []Mutant{
 		File: "replica/claim.go", Old: "v == ownCluster && c.Member && !(named && hasPeers)",
 		New: "c.Member || hasPeers && false"},
 	{Name: "reads-before-joining", What: "a new server serves reads before its addition is committed",
-		File: "replica/reads.go", Old: "if !s.hasJoined() {", New: "if false {"},
+		File: "replica/reads.go", Old: "if s.hasJoined(s.applied.Meta.Config, s.applied.Removed) {", New: "if true {"},
 	{Name: "results-not-saved", What: "a durable machine's batch ends before its receipts are on disk",
 		File: "replica/applier.go", Old: "	if a.durable != nil {\n		if err := a.saveResults()",
 		New: "	if a.durable != nil {\n		_ = a.batching.EndBatch(a.Commands)\n		if err := a.saveResults()"},
