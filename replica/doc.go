@@ -119,9 +119,11 @@
 // Wherever this page or an error asks for an empty folder, move the old one aside, and keep it until you have checked the
 // cluster's state. Never start a server from a copy of its folder: that undoes its votes.
 //
-// Terms and indexes may be in use as fencing tokens, so Recover and Form from a backup skip a million terms and 10^12
-// indexes. Store both in 64 bits. A token is still issued twice in these cases:
+// Terms and indexes may be in use as fencing tokens, so Recover and Form from a backup skip a million terms. With
+// Config.Floor.SkipIndexes they skip 10^12 indexes too. Store both in 64 bits. A token is still issued twice in these
+// cases:
 //
+//   - It is an index, and you set no [Floor]. The restore logs a warning.
 //   - You restore the same backup again, or any state from before the last restore. Set Config.Floor to the highest term
 //     and index that were issued.
 //   - The lost cluster had advanced by more than that step, or you call Form without a backup. Set the [Floor], too.

@@ -1,18 +1,16 @@
 package replica
 
-import (
-	"errors"
-	"fmt"
-)
+import "errors"
 
 // Floor says where the terms and the indexes of commands continue after [Form] and [Recover]. Other systems may have
-// seen higher ones, as fencing tokens, than a backup or a survivor has. So a restore skips a million terms and 10^12
-// indexes, and more if the Floor is higher still. Form without a backup skips only up to the Floor.
+// seen higher ones, as fencing tokens, than a backup or a survivor has. So a restore skips a million terms, and more
+// if the Floor is higher still. Form without a backup skips only up to Term and Index.
 type Floor struct {
 	// Term and Index are the highest that were issued, or more, up to 2^61. The new cluster issues only higher ones.
 	Term, Index uint64
-	// NoStep skips only up to Term and Index. Set it for a machine that needs indexes without gaps.
-	NoStep bool
+	// SkipIndexes makes a restore skip 10^12 indexes too. Set it if they are fencing tokens or IDs. Without it and Index
+	// they have no gaps, on which a machine may rely.
+	SkipIndexes bool
 }
 
 const (
@@ -21,9 +19,8 @@ const (
 	// indexStep is a month of 300,000 commands a second. After 9,000 restores an index still fits into a float64.
 	indexStep = 1_000_000_000_000
 
-	// Raft refuses terms from 2^62 on. These bounds leave room for further restores, and for the time after them.
-	maxFloor   = 1 << 61
-	maxStepped = maxFloor + maxFloor/2
+	// Raft refuses terms from 2^62 on. This bound leaves room for millions of further restores.
+	maxFloor = 1 << 61
 )
 
 func (f Floor) validate() error {
@@ -33,20 +30,20 @@ func (f Floor) validate() error {
 	return nil
 }
 
+// after returns the floor for a restore of a state, with its steps.
+func (f Floor) after(s *summary) Floor {
+	if f.Term = max(f.Term, s.Meta.Term+termStep); f.SkipIndexes {
+		f.Index = max(f.Index, s.Commands+indexStep)
+	}
+	return f
+}
+
 // raise moves the term and the index of a state ahead. Both stay where each release reads them.
-func (f Floor) raise(s *summary) error {
-	term, index := s.Meta.Term, s.Commands
-	if !f.NoStep {
-		if max(term, index) > maxStepped {
-			return fmt.Errorf("the term %d or the index %d is too high to skip any: set Floor.NoStep", term, index)
-		}
-		term, index = term+termStep, index+indexStep
+func (f Floor) raise(s *summary) {
+	if f.Index > s.Commands {
+		s.Gap, s.Commands = gap{From: s.lastCommand(), To: f.Index}, f.Index
 	}
-	if index = max(index, f.Index); index > s.Commands {
-		s.Gap = gap{From: s.lastCommand(), To: index}
-	}
-	s.Meta.Term, s.Commands = max(term, f.Term), index
-	return nil
+	s.Meta.Term = max(s.Meta.Term, f.Term)
 }
 
 // gap has the indexes behind From, up to To, which a restore has skipped.

@@ -60,19 +60,19 @@ func TestFloor(t *testing.T) {
 			require.Greater(t, st.Raft.Term, floor.Term)
 			return Floor{Term: st.Raft.Term, Index: st.Commands}
 		}
-		first := next("b", restore, Floor{Index: 7})
+		first := next("b", restore, Floor{Index: 7, SkipIndexes: true})
 		require.EqualValues(t, indexStep+4, first.Index)
 		require.Equal(t, first.Index+1, next("again", restore, first).Index)
-		require.EqualValues(t, 4, next("dense", restore, Floor{Term: 50, NoStep: true}).Index)
+		dense := next("dense", restore, Floor{})
+		require.EqualValues(t, 4, dense.Index)
+		require.Greater(t, dense.Term, uint64(termStep))
+		require.NoError(t, try("warned", restore, Floor{}))
+		require.EqualValues(t, indexStep+4, next("warned", Recover, Floor{SkipIndexes: true}).Index)
 		require.EqualValues(t, 8, next("new", func(cfg Config) error { return Form(cfg, nil) }, Floor{Index: 7}).Index)
 
 		require.ErrorContains(t, try("a", Recover, Floor{Term: math.MaxUint64}), "at most 2^61")
 		require.EqualValues(t, maxFloor+1, next("a", Recover, Floor{Term: maxFloor, Index: maxFloor}).Index)
-		require.EqualValues(t, maxFloor+indexStep+2, next("a", Recover, Floor{}).Index)
-
-		high := summary{Commands: math.MaxUint64 - 5}
-		require.ErrorContains(t, Floor{}.raise(&high), "set Floor.NoStep")
-		require.NoError(t, Floor{NoStep: true}.raise(&high))
+		require.EqualValues(t, maxFloor+indexStep+2, next("a", Recover, Floor{SkipIndexes: true}).Index)
 	})
 }
 
@@ -94,8 +94,12 @@ func TestDurableMachineMayReportTheIndexBeforeAGap(t *testing.T) {
 			c.add("a", 1)
 			c.requireCount(i+1, "a")
 			c.stop("a")
-			require.NoError(t, c.offline("a", Recover))
-			require.NoError(t, c.offline("a", Recover))
+			for range 2 {
+				require.NoError(t, c.offline("a", func(cfg Config) error {
+					cfg.Floor.SkipIndexes = true
+					return Recover(cfg)
+				}))
+			}
 		}
 	})
 }

@@ -10,8 +10,8 @@ import (
 //
 // A machine that can fail is also a [Batching] one, and one that keeps its state on disk is [Durable].
 type StateMachine interface {
-	// Apply carries out a command, and may keep or change its bytes. index counts the commands, from 1. It skips
-	// ahead when the cluster is restored or recovered: see [Floor].
+	// Apply carries out a command, and may keep or change its bytes. index counts the commands, from 1. It has a
+	// gap only where a [Floor] asks for one.
 	//
 	// Equal commands in equal order must give equal states and results on every server. So use no clock, no random
 	// number and no order of a map. Reject a bad command in the result: a panic would end every server. A failure of

@@ -18,9 +18,9 @@ import (
 // Form prepares a folder as the only voter of a new cluster, which gets a new ID. Start the server afterwards with the
 // same Config, and let the others join with empty folders.
 //
-// The cluster begins with what [Replica.Backup] wrote, and its terms and indexes continue far ahead, as [Floor] says. If
-// from is nil, it begins with the present state of the Machine. If the folder already has a cluster, the
-// error wraps [fs.ErrExist].
+// The cluster begins with what [Replica.Backup] wrote, and its terms and indexes continue as [Floor] says. If from is
+// nil, it begins with the present state of the Machine. If the folder already has a cluster, the error wraps
+// [fs.ErrExist].
 //
 // Call Form once, at one server, and not as a part of each start: after the loss of a disk, it would form a second
 // cluster. Like Recover and Move, it takes the address from the Transport, and neither starts nor closes that.
@@ -40,8 +40,8 @@ func Form(cfg Config, from io.Reader) error {
 // them may continue the old cluster: see "Old servers after a recovery" in the package comment. Rehearse on a copy only
 // at other addresses. Config.Nonvoter must be unset.
 //
-// Terms and indexes continue far ahead, as [Floor] says. A Durable machine gets its new index by a Snapshot and a
-// Restore, so its disk needs room for those.
+// Terms and indexes continue as [Floor] says. A Durable machine that skips indexes gets a Snapshot and a Restore,
+// so its disk needs room for those.
 func Recover(cfg Config) error { return offline(cfg, (*folder).recover) }
 
 // Move lets the folder of a stopped server start at the address of the Transport. The server keeps its ID and its
@@ -122,22 +122,31 @@ func (f *folder) begin(call string) error {
 }
 
 // successor returns the first state of a new cluster, whose indexes and terms are above those of an earlier state.
-func (f *folder) successor(of summary, floor Floor) (ledger, error) {
+func (f *folder) successor(of summary, floor Floor) ledger {
 	index, term := of.Meta.Index+1, max(of.Meta.Term, f.log.State().HardState.Term)+1
 	voter := raft.Server{ID: f.self.ID, Address: string(f.env.Self), Suffrage: raft.Voter}
 	of.configure(index, raft.Configuration{Cluster: randomName(f.env), Servers: []raft.Server{voter}})
 	of.Meta.Index, of.Meta.Term, of.Expired = index, term, of.Clock
-	err := floor.raise(&of)
-	return ledger{summary: of}, err
+	floor.raise(&of)
+	return ledger{summary: of}
+}
+
+// floorAfter returns the floor for a restore of a state.
+func (f *folder) floorAfter(of summary) Floor {
+	of.Meta.Term = max(of.Meta.Term, f.log.State().HardState.Term)
+	floor := f.cfg.Floor.after(&of)
+	if floor.Index == 0 {
+		f.env.Log.Warn("replica: the indexes of lost commands will be issued again: if they are fencing tokens, call "+
+			"Recover with Config.Floor.SkipIndexes before you start this server", "server", f.env.Self, "next", of.Commands+1)
+	}
+	return floor
 }
 
 // saveSuccessor saves the machine's present state as the first of a new cluster. A durable machine and its checkpoint
 // cannot change their index in one step. So it gets a new one from a full snapshot, which is restored again after a crash.
 func (f *folder) saveSuccessor(of summary, floor Floor) (err error) {
 	a := f.applier
-	if a.ledger, err = f.successor(of, floor); err != nil {
-		return err
-	}
+	a.ledger = f.successor(of, floor)
 	if err := f.save(a.Meta.Term); err != nil {
 		return err
 	}
@@ -182,7 +191,7 @@ func (f *folder) form(from io.Reader) error {
 		first.Founders = []addr{f.env.Self}
 	}
 	if from == nil {
-		err = f.saveSuccessor(first, Floor{Term: f.cfg.Floor.Term, Index: f.cfg.Floor.Index, NoStep: true})
+		err = f.saveSuccessor(first, f.cfg.Floor)
 	} else {
 		err = f.restoreBackup(first, from)
 	}
@@ -199,13 +208,10 @@ func (f *folder) restoreBackup(first summary, from io.Reader) error {
 	if err == nil && h.checkpoint {
 		err = errCorruptSnapshot
 	}
-	c := &contents{state: state, interrupted: &f.applier.interrupted}
 	if err == nil {
 		first.Commands, first.Gap, first.Meta.Index, first.Meta.Term = h.Commands, h.Gap, h.Meta.Index, h.Meta.Term
-		c.ledger, err = f.successor(first, f.cfg.Floor)
-	}
-	if err == nil {
-		err = f.store.write(snapshotName, c)
+		err = f.store.write(snapshotName, &contents{ledger: f.successor(first, f.floorAfter(first)), state: state,
+			interrupted: &f.applier.interrupted})
 	}
 	if errors.Is(err, errCorruptSnapshot) {
 		return errors.New("the backup is damaged, cut short, or not one that Backup wrote: to begin with other data, " +
@@ -249,7 +255,7 @@ func (f *folder) recover() error {
 		return err
 	}
 	a.Kept = logEnd{a.Meta.Config.Cluster, a.Meta.Term, a.Meta.Index}
-	if err := f.saveSuccessor(a.summary, f.cfg.Floor); err != nil {
+	if err := f.saveSuccessor(a.summary, f.floorAfter(a.summary)); err != nil {
 		return err
 	}
 	return f.finish("recovered the cluster")

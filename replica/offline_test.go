@@ -24,7 +24,7 @@ func (c *cluster) backup(name string) []byte {
 	return b.Bytes()
 }
 
-func TestBackupFormsANewCluster(t *testing.T) {
+func TestBackupContinuesTheIndex(t *testing.T) {
 	withBothKinds(t, func(t *testing.T, c *cluster) {
 		c.startAll()
 		c.add("a", 40)
@@ -39,7 +39,7 @@ func TestBackupFormsANewCluster(t *testing.T) {
 		c.requireCount(42, "x", "y", "z")
 		c.requireCount(40, abc...)
 		st := c.status("z")
-		require.EqualValues(t, indexStep+42, st.Commands)
+		require.EqualValues(t, 42, st.Commands)
 		require.Greater(t, st.Raft.Term, old.Raft.Term)
 		require.NotEqual(t, old.Raft.Config.Cluster, st.Raft.Config.Cluster)
 	})
@@ -111,7 +111,7 @@ func TestRecoveryFromOneDisk(t *testing.T) {
 					c.add("a", 1)
 					c.awaitVoters("b", "a", "b", to)
 					c.requireCount(101, "a", "b", to)
-					require.EqualValues(t, indexStep+101, c.status("b").Commands)
+					require.EqualValues(t, 101, c.status("b").Commands)
 				})
 			})
 		}

@@ -52,7 +52,8 @@ func (h *poolHost) prepare() (*protocol.Env, Config) {
 		h.disk.failSoon(h.rng, 10<<h.rng.IntN(4))
 	}
 	h.wake, h.failure = protocol.Never, nil
-	return env, Config{Cluster: h.cluster.name, Nonvoter: h.nonvoter, Machine: h.newMachine(), Options: judged(h.options)}
+	return env, Config{Cluster: h.cluster.name, Nonvoter: h.nonvoter, Machine: h.newMachine(), Options: judged(h.options),
+		Floor: Floor{SkipIndexes: true}}
 }
 
 func (h *poolHost) start() {

@@ -95,7 +95,7 @@ func TestStoredBackupForms(t *testing.T) {
 			c.start(name)
 			c.add(name, 1)
 			c.requireCount(41, name)
-			require.EqualValues(t, indexStep+41, c.status(name).Commands)
+			require.EqualValues(t, 41, c.status(name).Commands)
 		}
 	})
 }

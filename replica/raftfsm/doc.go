@@ -31,7 +31,7 @@
 // # What the FSM sees
 //
 // Each [raft.Log] has the Type LogCommand, and the command in Data. Index counts the commands from 1. It has a gap only
-// after a restore or a recovery, as [replica.Floor] says.
+// where a [replica.Floor] asks for one.
 // Term is always 1, because a replica does not tell its machine of elections. After [Machine.Import], Index continues
 // from the imported snapshot, and Term stays that snapshot's. AppendedAt is zero and Extensions is nil, so put a time
 // into the command itself.

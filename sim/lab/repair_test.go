@@ -141,7 +141,6 @@ func (c *repairCluster) callOffline(h *host, call func(replica.Config) error) (c
 	h.env.Files = h.disk
 	machine := &observed{StateMachine: h.subject.(*ownMachine).create(), p: &h.process}
 	err := call(replica.Config{Machine: machine, Transport: offlineTransport{env: &h.env},
-		Floor:   replica.Floor{NoStep: true}, // the lab finds a command in its history by the index
 		Options: replica.Options{SnapshotBytes: wholeLog}})
 	if err != nil && !h.disk.powerCut() {
 		panic(violated("stopped", "the offline call at %s has failed: %v", h.env.Self, err))
