@@ -136,6 +136,18 @@ func TestVerdictOutlivesTheVotersResults(t *testing.T) {
 	})
 }
 
+func TestRemovalDoesNotCountOnAServerInDoubt(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		slow := c.hook("c")
+		c.startVoters("abc")
+		slow.delay.Store(int64(4 * time.Second))
+		c.differ(map[string]string{"b": "!"})
+		require.Error(t, c.servers["a"].Remove(c.ctx(), "c"))
+		c.requireDiverged("b")
+		c.requireCount(2, "a", "c")
+	})
+}
+
 func TestDoubtWhileTheThirdServerIsDown(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*cluster){

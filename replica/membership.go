@@ -50,11 +50,11 @@ func (s *server) keepsQuorum(st *raft.Status, without raft.ID) bool {
 		m.leaving[without] = s.now
 	}
 	responding := 0
-	if without != s.self.ID {
+	if without != s.self.ID && s.doubt == nil {
 		responding++
 	}
 	for _, f := range st.Followers {
-		if f.Voter && f.ID != without && s.responds(&f) && f.LastContact > m.leaving[without] {
+		if f.ID != without && s.supports(&f) && f.LastContact > m.leaving[without] {
 			responding++
 		}
 	}

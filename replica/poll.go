@@ -165,11 +165,17 @@ func (s *server) dependsOnDissenters() bool {
 	}
 	st, supporters := s.raft.Status(), 1
 	for _, f := range st.Followers {
-		if _, dissents := s.dissent[f.ID]; f.Voter && !dissents && s.responds(&f) {
+		if s.supports(&f) {
 			supporters++
 		}
 	}
 	return supporters < quorum.Size(st.Config.Voters())
+}
+
+// supports tells whether a leader can count on a follower's vote. One with other results responds, but may soon stop.
+func (s *server) supports(f *raft.FollowerStatus) bool {
+	_, dissents := s.dissent[f.ID]
+	return f.Voter && !dissents && s.responds(f)
 }
 
 // doubtsSnapshot tells whether the snapshot that a follower would get has entries whose results are in doubt.
