@@ -20,6 +20,8 @@ type admission struct {
 	pruneAt time.Duration
 	// commits are how long this server's last batches took to commit. The shorter counts: one may span an election.
 	commits [2]time.Duration
+	// waryUntil is some time after a command of this server was last applied too late.
+	waryUntil time.Duration
 }
 
 type heldCall struct {
@@ -70,7 +72,7 @@ func (s *server) admitCommands() (timely bool) {
 		return false
 	}
 	f := forecast{estimate: s.estimate(), lag: s.lag(), committed: s.backlog.commands, sent: s.commands.uncommitted(),
-		commit: min(a.commits[0], a.commits[1]), servers: len(s.members().Servers)}
+		commit: min(a.commits[0], a.commits[1]), servers: len(s.members().Servers), wary: s.now < a.waryUntil}
 	if n := f.sent + len(waiting.calls); len(a.held) == 0 && f.committed+n <= f.trusted &&
 		f.lag+f.work(n) < s.negligibleLag() {
 		return false
@@ -78,23 +80,25 @@ func (s *server) admitCommands() (timely bool) {
 	why := cmp.Or(s.stalls.reason(), notAdmitted)
 	waiting.calls = slices.DeleteFunc(waiting.calls, func(c *protocol.Call) bool {
 		left := c.Deadline - s.now
-		if c.Deadline != 0 && !f.fits(left, a.rivals(left)) {
+		judged := c.Deadline != 0 && !f.cannotWait(left, left)
+		if judged && !f.fits(left, a.rivals(left)) {
 			explain(c, why)
 			a.hold(c, s.now)
 			return true
 		}
-		f.sent, timely = f.sent+1, timely || c.Deadline != 0
+		f.sent, timely = f.sent+1, timely || judged
 		return false
 	})
 	for n := len(a.held); n > 0; n-- {
 		// Only a command can show that the machine has recovered, so an idle one gets one whatever the estimate says.
 		h, probe := a.latest(), f.lag == 0 && f.committed+f.sent == 0 && a.hasTime(s.now)
 		if !abandoned(h.Call) {
-			if !probe && !f.fits(h.Deadline-s.now-f.commit-h.timeout/32, n-1) {
+			judged := !f.cannotWait(h.Deadline-s.now, h.timeout)
+			if judged && !probe && !f.fits(h.Deadline-s.now-f.commit-h.timeout/32, n-1) {
 				break
 			}
 			waiting.add(h.Call)
-			f.sent, timely = f.sent+1, true
+			f.sent, timely = f.sent+1, timely || judged
 		}
 		a.held = slices.Delete(a.held, n-1, n)
 	}
@@ -117,6 +121,24 @@ type forecast struct {
 	// These commands are ahead of it. Those that are only sent are this server's own.
 	committed, sent int
 	servers         int
+	wary            bool
+}
+
+const (
+	// It may take so many commits and runs until fits has let all of a harmless burst through.
+	learningCommits, learningRuns = 8, 32
+	// waryTimeouts is for how many election timeouts a missed deadline counts as a sign of overload.
+	waryTimeouts = 30
+)
+
+// cannotWait tells whether to send a command although it may not fit. Its timeout is too short for those steps, so holding
+// it would make it fail at a machine that shows no sign of overload.
+func (f *forecast) cannotWait(left, timeout time.Duration) bool {
+	steps, need := learningCommits*f.commit+learningRuns*f.shared, f.shared
+	if f.shared == 0 {
+		need = f.work(f.sent + 1)
+	}
+	return !f.wary && timeout < steps && f.lag <= left/2 && max(f.lag, f.commit)+need <= left
 }
 
 // fits tells whether that is within a time.

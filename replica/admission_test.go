@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/tier"
@@ -157,6 +159,57 @@ func TestBurstSharesSlowTransactions(t *testing.T) {
 						require.NoError(t, c.a.ask(commandOf(1), 2*time.Second))
 					}
 					require.Equal(t, tally{done: 500}, c.a.burst(500, 2*time.Second))
+				}
+			})
+		})
+	}
+}
+
+func TestBurstWithoutTimeForSteps(t *testing.T) {
+	for _, earlier := range []int{0, 5, 70} {
+		for name, o := range map[string]overload{
+			"far":      {delay: 40 * ms},
+			"batching": {kind: timedBatching, transaction: 100 * ms},
+		} {
+			t.Run(fmt.Sprint(name, " ", earlier), func(t *testing.T) {
+				withTimedCluster(t, o.kind, func(c *timedCluster) {
+					c.net.Quality.Latency += o.delay
+					c.b.transaction = o.transaction
+					for range earlier {
+						require.NoError(t, c.b.ask(commandOf(1), time.Second))
+					}
+					require.Equal(t, tally{done: 1000}, c.b.burst(1000, 450*ms))
+				})
+			})
+		}
+	}
+}
+
+func TestBurstSharesTheWaitForARead(t *testing.T) {
+	for _, concurrent := range []bool{false, true} {
+		t.Run(fmt.Sprint(concurrent), func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *cluster) {
+				c.options = Options{ConcurrentReads: concurrent}
+				c.startVoters("abc")
+				b := c.servers["b"]
+				var callers sync.WaitGroup
+				defer callers.Wait()
+				callers.Go(func() {
+					for range 100 {
+						assert.NoError(t, b.ReadStale(c.ctx(), func() { pass(20 * ms) }))
+					}
+				})
+				for range 40 {
+					pass(ms)
+					c.add("b", 1)
+				}
+				for range 500 {
+					callers.Go(func() {
+						ctx, cancel := context.WithTimeout(t.Context(), 200*ms)
+						defer cancel()
+						_, err := b.Apply(ctx, nil)
+						assert.NoError(t, err)
+					})
 				}
 			})
 		})

@@ -31,6 +31,7 @@ type applier struct {
 
 	logBytes int64     // of all entries that were applied since the start
 	outcomes []outcome // of the last run
+	waited   bool      // the last change had to wait for a read
 	view     *contents // the last snapshot of the machine, until the event loop has seen it released
 
 	gate *gate.Gate
@@ -61,7 +62,7 @@ func newApplier(machine StateMachine, o Options) *applier {
 
 // change runs f with the machine to itself. After an error the state is unknown, so no read may see it any more.
 func (a *applier) change(f func() error) error {
-	a.gate.Lock()
+	a.waited = a.gate.Lock()
 	defer a.gate.Unlock()
 	if a.hurry.Load() { // it has waited for a slow read, whose end is progress
 		a.steps.Add(1)

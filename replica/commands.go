@@ -126,6 +126,12 @@ func (c *commands) firstDeadline(id receipts.ID, after time.Duration) time.Durat
 	return first
 }
 
+// lastTimeout is how much time the callers of the newest batch had when it was sent.
+func (c *commands) lastTimeout() time.Duration {
+	p := c.pending[len(c.pending)-1]
+	return c.firstDeadline(batchID(p.batch), 0) - p.sealed
+}
+
 func (c *commands) find(id receipts.ID) (int, bool) {
 	return slices.BinarySearchFunc(c.pending, id, func(p *pending, id receipts.ID) int {
 		return bytes.Compare(p.batch[idAt:notBeforeAt], id[:])

@@ -57,7 +57,8 @@
 // for callers that still wait, and later deadlines win. A command without a deadline is always sent.
 //
 // The estimate rests on recent commands, with a margin of about a tenth, or more if their cost varies. A sudden
-// slowdown still leaves the outcome unknown for the commands that are already in the log.
+// slowdown still leaves the outcome unknown for the commands that are already in the log. So can the first excessive
+// burst, if its timeout is less than 8 commits and 32 transactions take.
 //
 // Add, Remove and Transfer follow the committed log, and wait for no command. Call Read if you need the state
 // afterwards. Only a server that is installing a snapshot must first finish that.

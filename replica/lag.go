@@ -51,6 +51,9 @@ func (s *server) beginRun(entries []raft.Entry) []raft.Entry {
 		return entries
 	}
 	e, commands, end := s.estimate(), 0, protocol.Never
+	if s.now >= s.admission.waryUntil && e.shared > 0 && s.commands.lastTimeout() < maxCuts*e.shared {
+		return entries // the cuts themselves could take all of that time
+	}
 	for i := range entries {
 		n := commandsIn(&entries[i])
 		work := e.transaction + e.work(commands+n)
@@ -70,12 +73,15 @@ const recoveryFactor = 16
 
 // endRun measures the job that has just applied entries.
 func (s *server) endRun() {
-	l, run := &s.lagging, timedRun{took: s.now - s.begun}
+	l, run := &s.lagging, timedRun{took: s.now - s.begun, waited: s.applier.waited}
 	for i := range s.applier.outcomes {
 		o := &s.applier.outcomes[i]
 		n := commandsIn(&o.entry)
 		if s.backlog.commands -= n; len(o.receipt) > 0 {
 			run.commands += n
+			if s.commands.firstDeadline(batchID(o.entry.Data), 0) < s.now {
+				s.admission.waryUntil = s.now + s.timeouts(waryTimeouts)
+			}
 		}
 	}
 	run.partial = run.commands < l.running

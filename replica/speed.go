@@ -21,6 +21,7 @@ type timedRun struct {
 	commands int
 	took     time.Duration
 	partial  bool // it ended early, so its time says nothing about its size
+	waited   bool // for a read
 }
 
 func (r timedRun) cost() time.Duration { return r.took / time.Duration(max(r.commands, 1)) }
@@ -37,6 +38,7 @@ type estimate struct {
 	cost        time.Duration // of one command
 	variance    float64       // of that
 	transaction time.Duration // what each run takes besides
+	shared      time.Duration // how much of a run may be independent of its size, whether or not that has shown yet
 	measured    int           // how many commands it rests on
 	trusted     int           // for how many it holds
 	batching    bool          // the cost rises when deadlines make the runs shorter
@@ -68,11 +70,20 @@ func (sp *speed) recent(runs []timedRun, batching bool) (_ []timedRun, enough bo
 }
 
 func (sp *speed) estimate(batching bool) estimate {
-	if sp.cached.trusted == 0 && batching {
+	if sp.cached.trusted != 0 {
+		return sp.cached
+	}
+	if batching {
 		sp.cached = sp.perTransaction()
 	}
 	if sp.cached.trusted == 0 {
 		sp.cached = sp.perCommand(batching)
+	}
+	if sp.count > 0 && (batching || sp.at(0).waited) {
+		sp.cached.shared = sp.at(0).took
+		for age := range min(sp.count, maxRuns) {
+			sp.cached.shared = min(sp.cached.shared, sp.at(age).took)
+		}
 	}
 	return sp.cached
 }

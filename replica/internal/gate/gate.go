@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 )
 
 // ErrShut refuses a read of a machine that has failed or was closed.
@@ -18,6 +19,7 @@ type Gate struct {
 	shared  bool
 	turn    chan struct{} // has a token while somebody holds the gate alone, or passes through it
 	readers sync.WaitGroup
+	sharing atomic.Int64 // how many those are
 	shut    chan struct{}
 	once    sync.Once
 }
@@ -27,10 +29,12 @@ func New(shared bool) *Gate {
 	return &Gate{shared: shared, turn: make(chan struct{}, 1), shut: make(chan struct{})}
 }
 
-// Lock waits until the readers that came earlier have finished, and keeps out later ones.
-func (g *Gate) Lock() {
+// Lock waits until the readers that came earlier have finished, and keeps out later ones. It tells whether there were any.
+func (g *Gate) Lock() (waited bool) {
+	waited = len(g.turn) > 0 || g.sharing.Load() > 0
 	g.turn <- struct{}{}
 	g.readers.Wait()
+	return waited
 }
 
 // Unlock admits the next in line.
@@ -46,8 +50,10 @@ func (g *Gate) Read(ctx context.Context, f func()) error {
 	}
 	if g.shared {
 		g.readers.Add(1)
+		g.sharing.Add(1)
 		g.Unlock()
 		defer g.readers.Done()
+		defer g.sharing.Add(-1)
 	} else {
 		defer g.Unlock()
 	}
