@@ -6,9 +6,11 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/errgroup"
 
 	"concord/catalog"
 	"concord/internal/sleep"
@@ -35,9 +37,10 @@ type concordFleet struct {
 
 type concordAgent struct {
 	*host
-	runner *runner.Runner
-	socket *tcp.Transport
-	seed   netip.AddrPort // which it joins
+	runner  *runner.Runner
+	socket  *tcp.Transport
+	seed    netip.AddrPort // which it joins
+	servers int            // how many it finds there
 }
 
 // ownAddress dials from the address of an agent. On a busy machine, network.Bound would fall back to that of the servers.
@@ -65,6 +68,7 @@ func newConcordFleet(ctx context.Context, p *play, all pool, crowded bool) (*con
 		if crowded {
 			socket, gossip.servers = oneLane{a.socket}, []*swim.Update{server}
 		}
+		a.servers = len(gossip.servers)
 		a.runner.Attach(socket, transport.RPC)
 		a.runner.Attach(&gossip, transport.Gossip, transport.GossipStream)
 		a.runner.Start()
@@ -78,8 +82,26 @@ func newConcordFleet(ctx context.Context, p *play, all pool, crowded bool) (*con
 	return f, nil
 }
 
+// startAgents first lets one agent register the instances of all, which is several times faster. The others then find
+// their records in the catalog.
 func (f *concordFleet) startAgents(ctx context.Context) (left func() int) {
-	return f.start(ctx, f.Agents, func(i int, ready func()) error { return f.agents[i].run(ctx, ready) })
+	var registered atomic.Int64
+	loaded := make(chan struct{})
+	f.running.Go(func() {
+		defer close(loaded)
+		f.failures.note(f.agents[0].join(ctx))
+		var loading errgroup.Group
+		loading.SetLimit(4 * starting)
+		for _, a := range f.agents {
+			loading.Go(func() error { defer registered.Add(1); return a.registerThrough(ctx, f.agents[0].runner) })
+		}
+		f.failures.note(loading.Wait())
+	})
+	unready := f.start(ctx, f.Agents, func(i int, ready func()) error {
+		<-loaded
+		return f.agents[i].run(ctx, ready)
+	})
+	return func() int { return divideUp(f.Agents-int(registered.Load())+unready(), 2) }
 }
 
 func (f *concordFleet) startWatchers(ctx context.Context) (left func() int, _ error) {
@@ -136,6 +158,23 @@ func (a *concordAgent) define(now time.Duration, s *local.State) (err error) {
 	return err
 }
 
+func (a *concordAgent) registerThrough(ctx context.Context, other *runner.Runner) error {
+	var commands [][]byte
+	err := a.withState(ctx, func(_ time.Duration, s *local.State) {
+		n := nodeRecord(a.number)
+		for _, c := range s.Checks() {
+			instance, _ := s.Service(c.Check.ServiceID)
+			commands = append(commands, wire.AppendCommand(nil, &catalog.Register{ID: n.ID, Node: n.Node, Address: n.Address,
+				Datacenter: datacenter, TaggedAddresses: n.TaggedAddresses, NodeMeta: n.NodeMeta, Service: &instance.Service,
+				Check: &c.Check}))
+		}
+	})
+	for _, command := range commands {
+		err = errors.Join(err, node.ResponseError(other.Do(ctx, &wire.Request{Command: command})))
+	}
+	return err
+}
+
 func (a *concordAgent) withState(ctx context.Context, f func(time.Duration, *local.State)) error {
 	return a.runner.Call(ctx, func(n *node.Node) { n.WithAgent(f) })
 }
@@ -175,14 +214,15 @@ func (a *concordAgent) join(ctx context.Context) error {
 	for alone := true; alone && err == nil; {
 		sleep.For(ctx, pollInterval)
 		err = a.runner.Call(ctx, func(n *node.Node) {
-			if alone = len(n.KnownServers()) == 0; !alone {
-				n.WithAgent(func(now time.Duration, s *local.State) { s.Resume(now) })
+			if alone = len(n.KnownServers()) < a.servers; !alone {
+				n.WithAgent(func(now time.Duration, s *local.State) {
+					s.SetClusterSize(a.Agents) // which its pauses grow with, and which gossip would tell
+					s.Resume(now)
+				})
 			}
 		})
 	}
-	// Its pauses grow with the size of the cluster, which gossip would tell.
-	return errors.Join(err, a.awaitSync(ctx),
-		a.withState(ctx, func(_ time.Duration, s *local.State) { s.SetClusterSize(a.Agents) }))
+	return errors.Join(err, a.awaitSync(ctx))
 }
 
 // awaitSync returns when the catalog has had each check of the agent.

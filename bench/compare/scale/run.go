@@ -156,8 +156,6 @@ func (r *run) load(ctx context.Context) error {
 		return err
 	}
 	r.Load = time.Since(began)
-	// Concord's agents follow their registrations with a full sync, which is no cost of the later changes.
-	sleep.For(ctx, 2*r.retryStagger())
 	left, err := r.fleet.startWatchers(ctx)
 	if err != nil {
 		return err
