@@ -212,6 +212,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 		"remote.latency_ns": {"", remote}, "remote.fast": {"", remote}, "tokens": {"", "acls=true"},
 		"faults.disk_loss": {`"minority"`, `schedule=[{"kind":"power-loss"},{"kind":"wipe","at_ns":"10ms"}]`},
 		"locks":            {"", "restores=true"},
+		"lists":            {"", "agents=1"},
 		"faults.impatient": {"", `schedule=[{"kind":"twin"}]`},
 		"floods":           {flood, cpu}, "straggler": {"", cpu + " floods=" + flood}, "upkeep": {"", "restores=true"},
 	}
