@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"math"
 	"reflect"
 
 	"concord/acl"
@@ -13,6 +14,8 @@ import (
 type SinceQuery struct {
 	Query Query  // for the list
 	Since uint64 // the index of the state that the client knows; 0: it knows none
+
+	narrow bool // as in Held; it is in no message
 }
 
 func (q *SinceQuery) Fields(c *field.Coder) {
@@ -54,6 +57,8 @@ func (q *SinceQuery) run(r *reader) Answer {
 
 // AsSeenBy implements Personal. The changes of folders are found from all keys, and redacted by the folders' names.
 func (q SinceQuery) AsSeenBy(rights *Rights) Query {
+	prefix, ofKeys := PrefixOf(q.Query)
+	q.narrow = ofKeys && viewerOfTree(rights, prefix).rights != nil
 	if keys, ok := q.Query.(*KVKeysQuery); !ok || keys.Separator == "" {
 		q.Query = AsSeenBy(rights, q.Query)
 	}
@@ -165,9 +170,15 @@ func (q *SinceQuery) redact(s *redactor, value any) any {
 type Held struct {
 	Index    uint64 // one at which the list had its content
 	MaxBytes int    // about how many bytes of changed KV entries the reader takes
+	Narrow   bool   // it may not read all keys of the prefix
 
 	// Exact tells that Index and Filtered are those of a ListVersion. The answer then has the index of the whole list.
 	Exact, Filtered bool
+}
+
+// Held describes the copy of the query's client.
+func (q *SinceQuery) Held() Held {
+	return Held{Index: q.Since, MaxBytes: math.MaxInt, Narrow: q.narrow}
 }
 
 // Since answers with the *Changes of a list, or without a value if the reader needs the whole list.

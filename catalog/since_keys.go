@@ -24,10 +24,10 @@ type keyChangeFinder struct {
 func (f *changeFinder) keyChanges(q Query, held Held) (changes *Changes, _ Answer) {
 	var k *keyChangeFinder
 	if list, ok := q.(*KVListQuery); ok {
-		k = f.keys(KVKeysQuery{Prefix: list.Prefix, viewer: list.viewer})
+		k = f.keys(KVKeysQuery{Prefix: list.Prefix, viewer: list.viewer}, held.Narrow)
 		changes = k.entries(held.MaxBytes)
 	} else {
-		k = f.keys(*q.(*KVKeysQuery))
+		k = f.keys(*q.(*KVKeysQuery), held.Narrow)
 		changes = k.listedNames()
 	}
 	// Only the whole list tells whether another hidden key is left, and which index a prefix without keys has.
@@ -38,13 +38,13 @@ func (f *changeFinder) keyChanges(q Query, held Held) (changes *Changes, _ Answe
 }
 
 // keys returns a finder that has collected the touched names.
-func (f *changeFinder) keys(list KVKeysQuery) *keyChangeFinder {
+func (f *changeFinder) keys(list KVKeysQuery, narrow bool) *keyChangeFinder {
 	floor := f.graves(TopicKV).floor
 	k := &keyChangeFinder{changeFinder: f, list: list, index: max(f.since, floor), names: map[string]bool{},
 		removed: []Removed{}}
 	touches, known := f.past(list.topics()[0], f.since)
 	if !known && f.since >= floor {
-		touches, known = f.storedTouches(list.Prefix)
+		touches, known = f.storedTouches(list.Prefix, narrow)
 	}
 	if f.unknown = !known || len(touches) > maxTouches; f.unknown {
 		return k
@@ -115,24 +115,28 @@ func (k *keyChangeFinder) listedNames() *Changes {
 	return &Changes{Changed: list, Removed: k.removed}
 }
 
-// maxSearchedKeys bounds the keys that storedTouches looks at.
-const maxSearchedKeys = 4 * maxTouches
+// maxSearchedKeys bounds the keys that storedTouches looks at. A narrow reader gets far fewer, because most may be
+// hidden from it, and its whole list skips those.
+const maxSearchedKeys, maxNarrowSearch = 4 * maxTouches, 32
 
 // storedTouches finds the last touch of each key in the state alone: by its ModifyIndex, or by its grave. No grave
 // after since may have been forgotten.
-func (f *changeFinder) storedTouches(prefix string) (touches []Touch, known bool) {
+func (f *changeFinder) storedTouches(prefix string, narrow bool) (touches []Touch, known bool) {
 	if f.prefixIndex(prefix) <= f.since {
 		return nil, true
 	}
 	if f.treeIndex(prefix) > f.since {
 		return nil, false
 	}
-	searched := 0
+	searched, most := 0, maxSearchedKeys
+	if narrow {
+		most = maxNarrowSearch
+	}
 	add := func(name []byte, index uint64, tree bool) bool {
 		if searched++; index > f.since {
 			touches = append(touches, Touch{Index: index, Name: string(name), Tree: tree})
 		}
-		return searched <= maxSearchedKeys && len(touches) <= maxTouches
+		return searched <= most && len(touches) <= maxTouches
 	}
 	for _, kind := range []TopicKind{TopicKV, TopicKVTree} {
 		head := len(indexKey(Topic{Kind: kind}))
@@ -145,11 +149,14 @@ func (f *changeFinder) storedTouches(prefix string) (touches []Touch, known bool
 		parts = finder.Newer(parts[0], f.since)
 	}
 	for _, part := range parts {
+		if searched > most {
+			break
+		}
 		f.scanRange(key(tableKV, part.From), part.end(), func(k, record []byte) bool {
 			return add(k[1:], decoded(f.reader, record, entryModifyIndex), false)
 		})
 	}
-	return touches, searched <= maxSearchedKeys
+	return touches, searched <= most
 }
 
 // cut returns a key as the list has it, and whether that ends at a separator.

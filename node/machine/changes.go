@@ -130,7 +130,7 @@ func (r *versionedRead) sharedChanges(own catalog.Query) (catalog.Answer, uint64
 	key, held := cacheKey(q), catalog.Held{Index: q.Since, Exact: true, MaxBytes: maxChangedBytes}
 	if _, ofKeys := catalog.PrefixOf(own); ofKeys {
 		view, _ := catalog.PageOf(r.query)
-		if held.Filtered = r.have.Filtered; view != "" {
+		if held.Filtered, held.Narrow = r.have.Filtered, r.version.Rights != ""; view != "" {
 			held.MaxBytes = r.chunkBytes
 		}
 		key = append(strconv.AppendBool(strconv.AppendBool(key, view != ""), held.Filtered), r.version.Rights...)

@@ -1,15 +1,11 @@
 package machine
 
-import (
-	"math"
-
-	"concord/catalog"
-)
+import "concord/catalog"
 
 // readSince answers with what has changed in a list if that is known, and with the whole list otherwise.
 func (m *Machine) readSince(q *catalog.SinceQuery) (catalog.Answer, uint64, error) {
 	m.journal.clusterWide.Store(true)
-	a, applied, err := m.evaluateChanges(q.Query, catalog.Held{Index: q.Since, MaxBytes: math.MaxInt})
+	a, applied, err := m.evaluateChanges(q.Query, q.Held())
 	if a.Value != nil || err != nil {
 		a.Index, a.Version = max(a.Index, q.Since), catalog.ListVersion{} // the client knows of an earlier change
 		return a, applied, err
@@ -23,12 +19,14 @@ func (m *Machine) readSince(q *catalog.SinceQuery) (catalog.Answer, uint64, erro
 // evaluateChanges reads the changes of a list from a snapshot, with the index of their version. The answer has no
 // value if the reader needs the whole list.
 func (m *Machine) evaluateChanges(q catalog.Query, held catalog.Held) (a catalog.Answer, applied uint64, err error) {
+	prefix, ofKeys := catalog.PrefixOf(q)
+	if ofKeys && (held.Index != 0 || held.Narrow) { // the first changes of the others can come from the state
+		m.journal.follow(prefix)
+	}
 	if held.Index == 0 {
 		return a, 0, nil
 	}
-	prefix, ofKeys := catalog.PrefixOf(q)
 	if ofKeys {
-		m.journal.follow(prefix)
 		m.turns <- struct{}{} // their values may be as large as a list
 		defer func() { <-m.turns }()
 	}
