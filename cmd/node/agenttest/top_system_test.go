@@ -155,6 +155,7 @@ func TestTheDoctorLimitsAFlooder(t *testing.T) {
 		c := w.Cluster(Spec{Servers: 1, Clients: 1, Config: `client_addr = "0.0.0.0"`})
 		agent, neighbor := c.Clients[0], c.Servers[0].HTTP
 		agent.Put("/v1/kv/shop/a", strings.Repeat("x", 400<<10))
+		agent.Put("/v1/kv/shop/b", strings.Repeat("x", 400<<10)) // Of a single page, the server would send only changes.
 		flood := func(lists int) (refused int) {
 			for range lists {
 				if agent.Try("GET", "/v1/kv/shop/?recurse", "").Status == http.StatusTooManyRequests {
