@@ -192,7 +192,7 @@ func finishUpgrade(c *call) error {
 		say("Finished the upgrade: %s now has the data format of %s.", u.Datacenter, u.Format)
 		say("Its servers can no longer be rolled back to %s.", cmp.Or(u.FormerFormat, "an earlier release"))
 	}
-	if old := olderThan(u.Format, u.Clients); len(old) > 0 {
+	if old := olderThan(u.Target, u.Clients); len(old) > 0 {
 		say("These client agents still run an earlier release, and keep working: %s.", agentNames(old))
 	}
 	var all []string

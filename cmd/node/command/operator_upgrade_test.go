@@ -23,7 +23,8 @@ func TestUpgradeOfALargePool(t *testing.T) {
 	a := &agent{answers: map[string]string{
 		"GET " + upgradePath: `{"Datacenter":"dc1","Phase":"unknown","Servers":[{"Name":"s","Status":"unknown"}],` +
 			clients + `}`,
-		"POST " + upgradePath + "/finish": `{"Format":"concord.4","FormerFormat":"concord.3",` + clients + `}`}}
+		"POST " + upgradePath + "/finish": `{"Format":"concord.4","Target":"concord.4","FormerFormat":"concord.3",` +
+			clients + `}`}}
 	_, out, _ := run(t, a, "", "operator", "upgrade", "status")
 	require.Contains(t, out, `Node  Type    Status   Release
 s     server  unknown  unknown
