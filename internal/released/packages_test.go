@@ -33,7 +33,7 @@ var everyTime = []string{"raft", "swim", "replica", "gossip/runner", "transport/
 // TestPackages runs the release's tests of the offered packages and of the examples.
 func TestPackages(t *testing.T) {
 	t.Parallel()
-	tr := checkOut(t)
+	tr := checkOut(t, lastRelease(t))
 	packages, excused := tr.packages(t), excuses(t)
 	for pkg := range excused {
 		assert.Contains(t, packages, pkg, "excused.txt names a package without tests")

@@ -18,11 +18,14 @@ import (
 // trees are the folders of today's sources and of the release's.
 type trees struct{ today, release string }
 
-// checkOut writes the files of the release into a temporary folder.
-func checkOut(t *testing.T) trees {
+// lastRelease is the commit of the last release.
+func lastRelease(t *testing.T) string { return strings.TrimSpace(read(t, "../../.ci/released")) }
+
+// checkOut writes the files of a release into a temporary folder.
+func checkOut(t *testing.T, release string) trees {
 	today, err := filepath.Abs("../..")
 	require.NoError(t, err)
-	commit := need.Commit(t, strings.TrimSpace(read(t, today, ".ci/released")))
+	commit := need.Commit(t, release)
 	tr := trees{today, t.TempDir()}
 	output(t, today, "sh", "-c", `git archive "$1" | tar x -C "$2"`, "sh", commit, tr.release)
 	return tr

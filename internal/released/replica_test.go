@@ -22,8 +22,14 @@ import (
 // results expire within seconds, which must not change which commands a replay applies.
 func TestReplicaUpgradesAndRollsBack(t *testing.T) {
 	t.Parallel()
+	const concord4 = "bcd704fe" // the last release whose leaders do not decide which batches are applied
+	for _, release := range []string{concord4, lastRelease(t)} {
+		t.Run(release, func(t *testing.T) { upgradeAndRollBack(t, checkOut(t, release)) })
+	}
+}
+
+func upgradeAndRollBack(t *testing.T, tr trees) {
 	const short, long = 8, 4000
-	tr := checkOut(t)
 	old, today := buildReplica(t, tr.release), buildReplica(t, tr.today)
 	c := &replicas{t: t, dir: t.TempDir()}
 	for i := range c.addresses {

@@ -41,7 +41,7 @@ func stored(t *testing.T, archive []byte) (all []catalog.Portable) {
 	return all
 }
 
-// The last release saved testdata/released.snap. It has records of all kinds that clients could write there. Today's
+// An earlier release saved testdata/released.snap. It has records of all kinds that clients could write there. Today's
 // servers refuse some of them, such as headers that no proxy takes. All go on.
 func TestReleasedRecordsStay(t *testing.T) {
 	t.Parallel()
