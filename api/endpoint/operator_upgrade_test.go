@@ -12,13 +12,18 @@ import (
 // Releases that share a data format differ only in their versions, and leave nothing to finish.
 func TestTheStatusOfAnUpgradeWithinAFormat(t *testing.T) {
 	t.Parallel()
-	for ofB, shown := range map[string]string{"concord.5": "concord.5", "concord.6": "concord.6", "": "concord.5"} {
-		u := Upgrade{FromLeader: true, Servers: []AgentRelease{{ID: "a", Release: "concord.5", Version: "1.22.0+concord.5"},
+	for ofB, want := range map[string]struct{ phase, shown string }{
+		"concord.5":  {PhaseUpgrading, "concord.5"},
+		"concord.6":  {PhaseFinished, "concord.6"},
+		"concord.99": {PhaseFinished, "concord.99"},
+		"":           {PhaseFinished, "concord.5"},
+	} {
+		u := Upgrade{FromLeader: true, Servers: []AgentRelease{{ID: "a", Release: "concord.6", Version: "1.22.0+concord.6"},
 			{ID: "b", Release: ofB, Version: ofB}}}
 		u.addLevels(&wire.Upgrade{Level: level.Concord5, Newest: level.Concord5,
 			Servers: []wire.ServerLevel{{ID: "a", Level: level.Concord5}, {ID: "b", Level: level.Concord5}}})
-		require.Equal(t, []string{PhaseFinished, "concord.5", "", shown},
-			[]string{u.Phase, u.Format, u.RollbackTo, u.Servers[1].Release}, ofB)
+		require.Equal(t, []string{want.phase, "concord.5", "concord.6", "", want.shown},
+			[]string{u.Phase, u.Format, u.Target, u.RollbackTo, u.Servers[1].Release}, ofB)
 	}
 }
 

@@ -40,6 +40,7 @@ var releases = []Release{
 	{Name: "concord.3", Level: Concord3, Query: 60, Answer: 47, Procedure: 30, Tables: []byte{0x0b, 0x0c, 0x35}},
 	{Name: "concord.4", Level: Concord4, Query: 60, Answer: 48, Procedure: 33},
 	{Name: "concord.5", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
+	{Name: "concord.6", Level: Concord5, Query: 60, Answer: 48, Procedure: 33},
 }
 
 func span(first, last byte) (all []byte) {

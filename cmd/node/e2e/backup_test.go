@@ -15,9 +15,9 @@ import (
 	"concord/internal/testcluster"
 )
 
-// earlierReleases are the commits of concord.1 to concord.4. The programs of a test have the same order, and end with
+// earlierReleases are the commits of concord.1 to concord.5. The programs of a test have the same order, and end with
 // that of this module.
-var earlierReleases = []string{"f236d751", withoutHistory, "86bf591a", "bcd704fe"}
+var earlierReleases = []string{"f236d751", withoutHistory, "86bf591a", "bcd704fe", "b3d9e022"}
 
 const tooOldForBackups = "the agent's release is too old for this cluster's snapshots"
 
@@ -110,8 +110,8 @@ func refusesToRestore(t *testing.T, p *testcluster.Agent, file, why string) {
 // TestBackupsAtAgentsOfAllReleases has a new cluster, with all the records that concord.2 does not know.
 func TestBackupsAtAgentsOfAllReleases(t *testing.T) {
 	t.Parallel()
-	programs, dir := programsOfAllReleases(t), t.TempDir()
-	server := backupAgent(t, "server", programs[4], nil)
+	programs, now, dir := programsOfAllReleases(t), len(earlierReleases), t.TempDir()
+	server := backupAgent(t, "server", programs[now], nil)
 	fillForBackup(t, server)
 	server.Must("PUT", "/v1/config", map[string]any{"Kind": "history", "ExcludePrefixes": []string{"secret/"}})
 	server.Must("PUT", "/v1/config", `{"Kind": "control-plane-request-limit", "Name": "a", "Mode": "disabled"}`)
@@ -131,35 +131,37 @@ func TestBackupsAtAgentsOfAllReleases(t *testing.T) {
 		mustRun(t, p, "snapshot", "save", "-stale", fileOf(p)+".stale")
 	}
 	for _, p := range agents[:2] {
-		refusesToRestore(t, p, fileOf(agents[4]), tooOldForBackups)
+		refusesToRestore(t, p, fileOf(agents[now]), tooOldForBackups)
 	}
 	for _, p := range agents[1:] {
 		restoresWhole(t, server, fileOf(p)+".stale", want)
-		restoresWhole(t, agents[4], fileOf(p), want)
+		restoresWhole(t, agents[now], fileOf(p), want)
 		server.Must("DELETE", "/v1/config/history/global", nil)
 		require.Contains(t, string(server.Must("GET", "/v1/history/status", nil)), `"Enabled":true`, "by default")
 	}
-	restoresWhole(t, agents[3], fileOf(agents[4]), want)
+	for _, p := range agents[3:now] {
+		restoresWhole(t, p, fileOf(agents[now]), want)
+	}
 	for _, p := range []*testcluster.Agent{agents[2], backupAgent(t, "way-back", programs[2], nil)} {
 		require.Contains(t, mustRun(t, p, "snapshot", "restore", fileOf(agents[1])), "Not restored:\n3 Index")
 		restoresWhole(t, p, fileOf(agents[2]), want)
-		restoresWhole(t, p, fileOf(agents[4]), want)
+		restoresWhole(t, p, fileOf(agents[now]), want)
 	}
 }
 
 // TestBackupsDuringAnUpgrade saves before and after an upgrade, and restores before and after the rollback.
 func TestBackupsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	programs := programsOfAllReleases(t)
+	programs, now := programsOfAllReleases(t), len(earlierReleases)
 	founded := filepath.Join(t.TempDir(), "founded.snap")
 	other := backupAgent(t, "other", programs[2], nil)
 	fillForBackup(t, other)
 	mustRun(t, other, "snapshot", "save", founded)
-	for i, former := range programs[:4] {
+	for i, former := range programs[:now] {
 		t.Run(fmt.Sprint("concord.", i+1), func(t *testing.T) {
 			t.Parallel()
 			server := backupAgent(t, "server", former, nil)
-			old, current := backupAgent(t, "old", former, server), backupAgent(t, "current", programs[4], server)
+			old, current := backupAgent(t, "old", former, server), backupAgent(t, "current", programs[now], server)
 			fillForBackup(t, server)
 			want, dir := backedUp(t, server), t.TempDir()
 			saveAt := func(p *testcluster.Agent, name string) string {
@@ -170,7 +172,7 @@ func TestBackupsDuringAnUpgrade(t *testing.T) {
 			restoresWhole(t, server, saveAt(server, "before"), want)
 			early := saveAt(current, "early")
 
-			restartWith(server, programs[4])
+			restartWith(server, programs[now])
 			files, upgraded := []string{saveAt(old, "old"), saveAt(current, "current")}, backedUp(t, server)
 			for _, file := range append(files, early) {
 				restoresWhole(t, current, file, upgraded)
@@ -191,7 +193,7 @@ func TestBackupsDuringAnUpgrade(t *testing.T) {
 			}
 			restoresWhole(t, server, files[1], want)
 
-			restartWith(server, programs[4])
+			restartWith(server, programs[now])
 			mustRun(t, server, "operator", "upgrade", "finish")
 			mustRun(t, server, "snapshot", "restore", founded)
 		})

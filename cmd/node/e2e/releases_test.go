@@ -26,6 +26,7 @@ const (
 	concord2 = "concord.2"
 	concord3 = "concord.3"
 	concord4 = "concord.4"
+	concord5 = "concord.5"
 	today    = "today"
 )
 
