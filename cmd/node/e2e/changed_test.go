@@ -12,40 +12,78 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/catalog/level"
+	"concord/internal/changes"
 	"concord/internal/need"
-	"concord/internal/testcluster"
 )
 
-// TestChangedBehaviour runs the script of each line under "Changed" in the changelog. The last release shows that the
-// script is one that a user could have, and today's program that it still works.
+// TestChangedBehaviour runs the script of each line under "Changed" in the changelog, and of each upgrade note. The
+// release before the change shows that the script is one that a user could have. The last release and today's program
+// show that it still works. If its note corrects a wrong result, today's program must no longer give that.
 func TestChangedBehaviour(t *testing.T) {
 	t.Parallel()
 	need.Programs(t, "bash", "ip", "curl")
-	m, sources := releasedManual(t), t.TempDir()
-	archive := filepath.Join(sources, "sources.tar")
-	m.git(t, "archive", "-o", archive, m.commit)
-	untar, out := startAlone(t.Context(), t, sources, "tar x --no-same-owner -f sources.tar")
-	require.NoError(t, untar.Wait(), "%s", out)
-	releases := map[string][]string{
-		"released": {"PROGRAM=" + released(t, m.commit), "SOURCES=" + sources},
-		today:      {"PROGRAM=" + testcluster.Program(t), "SOURCES=" + m.root},
-	}
-	prelude, err := os.ReadFile("testdata/changed.sh")
+	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
-	scripts, err := filepath.Glob("testdata/changed/*.sh")
+	scripts, err := changes.Read(os.DirFS(root))
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)
-	for _, path := range scripts {
-		script, err := os.ReadFile(path)
+	rows, sources := level.Releases(), map[string]string{today: root}
+	last := rows[len(rows)-2].Name
+	for name, script := range scripts {
+		text, err := os.ReadFile(filepath.Join(root, changes.Folder, name))
 		require.NoError(t, err)
-		for release, env := range releases {
-			t.Run(strings.TrimSuffix(filepath.Base(path), ".sh")+"/"+release, func(t *testing.T) {
+		releases := []string{script.Before, today}
+		if !script.Corrects && last != script.Before {
+			releases = append(releases, last)
+		}
+		for _, release := range releases {
+			if sources[release] == "" {
+				sources[release] = sourcesOf(t, release)
+			}
+			files := sources[release]
+			t.Run(strings.TrimSuffix(name, ".sh")+"/"+release, func(t *testing.T) {
 				t.Parallel()
-				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-				defer cancel()
-				cmd, out := startAlone(ctx, t, t.TempDir(), string(prelude)+string(script), env...)
-				require.NoError(t, cmd.Wait(), "%s", out)
+				code, out := runChanged(t, string(text), "PROGRAM="+programOf(t, release), "SOURCES="+files)
+				require.NoError(t, script.Judge(release == today, code, out), "%s", out)
 			})
 		}
 	}
+}
+
+// Only a check that has run to its end, and is false, shows that a wrong result is gone.
+func TestChangedBehaviourTellsAccidents(t *testing.T) {
+	t.Parallel()
+	need.Programs(t, "bash", "ip")
+	for script, want := range map[string]int{
+		"wrong [ 1 = 1 ]":                                     0,
+		"wrong [ 1 = 2 ]; true":                               changes.Corrected,
+		"false; wrong [ 1 = 2 ]":                              1,
+		"wrong no-such-program":                               127,
+		"wrong await eval 'SECONDS=$((SECONDS + 60)); false'": 124,
+	} {
+		code, out := runChanged(t, script, "PROGRAM=unused")
+		require.Equal(t, want, code, "%s", out)
+	}
+}
+
+// sourcesOf returns a folder with the files of a release.
+func sourcesOf(t *testing.T, release string) string {
+	require.Contains(t, releaseCommits, release)
+	dir := t.TempDir()
+	gitOutput(t, "archive", "-o", filepath.Join(dir, "sources.tar"), need.Commit(t, releaseCommits[release]))
+	untar, out := startAlone(t.Context(), t, dir, "tar x --no-same-owner -f sources.tar")
+	require.NoError(t, untar.Wait(), "%s", out)
+	return dir
+}
+
+// runChanged runs a script after the prelude. The exit code is -1 if it took too long.
+func runChanged(t *testing.T, script string, env ...string) (code int, output string) {
+	prelude, err := os.ReadFile("testdata/changed.sh")
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	cmd, out := startAlone(ctx, t, t.TempDir(), string(prelude)+script, append(env, "LC_ALL=C")...)
+	_ = cmd.Wait() // the exit code tells
+	return cmd.ProcessState.ExitCode(), out.String()
 }

@@ -6,11 +6,11 @@ mkdir bin
 ln -s "$PROGRAM" bin/concord
 PATH=$PWD/bin:$PATH
 
-# await repeats a command until it succeeds.
+# await repeats a command until it succeeds. It gives up with the exit code of "timeout".
 await() {
   local end=$((SECONDS + 60))
   until "$@"; do
-    [ $SECONDS -lt $end ] || return 1
+    [ $SECONDS -lt $end ] || return 124
     sleep 0.2
   done
 }
@@ -20,6 +20,15 @@ exits() {
   local code=0
   "${@:2}" || code=$?
   [ "$code" = "$1" ]
+}
+
+# wrong runs the check for the wrong result that an upgrade note corrects. Only the exit code 1 says that the result is
+# gone, and ends the script with changes.Corrected. Any other failure is an accident.
+wrong() {
+  local code=0
+  "$@" || code=$?
+  [ $code != 1 ] || exit 222
+  return $code
 }
 
 # dev starts an in-memory server with further flags, and waits until it leads.
