@@ -17,7 +17,7 @@ const bareLogSize = 16 << 20
 type bareDisk struct {
 	file  files.File
 	at    int
-	state *pebblestore.Store // nil: it keeps no keys
+	state pebblestore.Store // nil: it keeps no keys
 }
 
 // createBareDisk fills the file first, as the logs of servers do, so that a sync has no metadata to write.

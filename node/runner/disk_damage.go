@@ -64,7 +64,7 @@ func (v Volume) LogIsReadable(dir string) bool {
 
 // ReadState opens the state below dir so that no file changes, even if some are damaged. Without a valid CURRENT it
 // takes the oldest store, because a newer one may be only a part of a snapshot.
-func (v Volume) ReadState(dir string) (*pebblestore.Store, error) {
+func (v Volume) ReadState(dir string) (pebblestore.Store, error) {
 	s := &diskStores{dir: filepath.Join(dir, "state")}
 	numbers, err := s.numbers()
 	if err != nil {
@@ -101,9 +101,5 @@ func (s *diskStores) Spare() (store.Store, error) {
 	if s.volume.Aside == nil || s.volume.Aside.NewestCopy() == "" {
 		return nil, nil
 	}
-	st, err := s.volume.ReadState(s.volume.Aside.NewestCopy())
-	if err != nil {
-		return nil, err
-	}
-	return st, nil
+	return s.volume.ReadState(s.volume.Aside.NewestCopy())
 }

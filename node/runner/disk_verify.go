@@ -21,7 +21,7 @@ func (d *Disk) VerifyState(ctx context.Context, pace func(bytes int) error) erro
 	}
 	for {
 		st := stores.current.Load()
-		if err := (*st).(*pebblestore.Store).Verify(ctx, pace); st == stores.current.Load() {
+		if err := (*st).(pebblestore.Store).Verify(ctx, pace); st == stores.current.Load() {
 			return err
 		}
 	}

@@ -32,7 +32,7 @@ const (
 )
 
 // begin gives an empty store its filter at once, because that takes no scan.
-func (a *absences) begin(s *Store) {
+func (a *absences) begin(s *pebbleStore) {
 	empty := true
 	if s.Scan(nil, nil, func(_, _ []byte) bool { empty = false; return false }) == nil && empty {
 		a.filter.Store(newKeyFilter(0))
@@ -67,14 +67,14 @@ func (a *absences) commit(b *pebble.Batch, do func() error) error {
 }
 
 // searchedInVain notes that Pebble was asked for a key that it does not have.
-func (a *absences) searchedInVain(s *Store) {
+func (a *absences) searchedInVain(s *pebbleStore) {
 	if a.inVain.Add(1) == max(leastInVain, a.scanned.Load()) {
 		go a.scan(s)
 	}
 }
 
 // scan makes a new filter. If a read fails, the old one stays, because the new one would lack keys.
-func (a *absences) scan(s *Store) {
+func (a *absences) scan(s *pebbleStore) {
 	f := newKeyFilter(s.Size())
 	a.commits.Lock()
 	busy := a.filling != nil
@@ -123,7 +123,7 @@ func (f *keyFilter) mayHave(key []byte) bool {
 }
 
 // addAll adds the keys of a store, and counts them.
-func (f *keyFilter) addAll(s *Store) (keys int64, err error) {
+func (f *keyFilter) addAll(s *pebbleStore) (keys int64, err error) {
 	for from, more := []byte(nil), true; more && err == nil; {
 		more = false
 		err = s.Scan(from, nil, func(key, _ []byte) bool {

@@ -17,7 +17,7 @@ import (
 func TestConformanceWithAFilter(t *testing.T) {
 	t.Parallel()
 	storetest.Run(t, func(tb testing.TB) store.Store {
-		s := opener(Options{FS: vfs.NewMem()})(tb).(*Store)
+		s := opener(Options{FS: vfs.NewMem()})(tb).(*pebbleStore)
 		s.absent.scan(s)
 		return s
 	}, false)
@@ -26,7 +26,7 @@ func TestConformanceWithAFilter(t *testing.T) {
 // A key that a filter misses would be made a second time, and this server would differ from the others.
 func TestNoKeyIsMissedWhileFiltersAreMade(t *testing.T) {
 	t.Parallel()
-	s := opener(Options{FS: vfs.NewMem()})(t).(*Store)
+	s := opener(Options{FS: vfs.NewMem()})(t).(*pebbleStore)
 	defer s.Close()
 	var scans sync.WaitGroup
 	defer scans.Wait()
@@ -64,7 +64,7 @@ func TestNoKeyIsMissedWhileFiltersAreMade(t *testing.T) {
 // A new filter lacks the keys that were deleted, and an old one those that are new.
 func TestSnapshotsKeepTheirFilter(t *testing.T) {
 	t.Parallel()
-	s := opener(Options{FS: vfs.NewMem()})(t).(*Store)
+	s := opener(Options{FS: vfs.NewMem()})(t).(*pebbleStore)
 	defer s.Close()
 	var snapshots []store.Snapshot
 	for i := range 3 {
@@ -88,14 +88,14 @@ func TestSnapshotsKeepTheirFilter(t *testing.T) {
 func TestSearchesInVainMakeAFilter(t *testing.T) {
 	t.Parallel()
 	o := Options{FS: vfs.NewMem()}
-	s, err := Open("db", o)
+	s, err := openStore("db", o)
 	require.NoError(t, err)
 	require.NoError(t, commit(s, "there", []byte("1")))
 	require.NoError(t, s.Flush())
 	require.True(t, s.absent.lacks([]byte("other")), "a new store has one at once")
 	require.False(t, s.absent.lacks([]byte("there")))
 	require.NoError(t, s.Close())
-	s, err = Open("db", o)
+	s, err = openStore("db", o)
 	require.NoError(t, err)
 	defer s.Close()
 	b := s.NewBatch()

@@ -16,7 +16,7 @@ var ErrNoLog = errors.New("pebblestore: without a write-ahead log there are no s
 // batch keeps its writes in a map until Pebble needs them: for a range, or for the commit. So only the last of several
 // writes of a key gets there, and in the order of the keys, in which a memtable takes them fastest.
 type batch struct {
-	s     *Store
+	s     *pebbleStore
 	b     *pebble.Batch
 	ended bool
 	// unread is the error of a read that failed. The writes may depend on it, so the batch cannot commit.
@@ -33,7 +33,7 @@ type batch struct {
 }
 
 // NewBatch returns an empty batch, which reads its own writes.
-func (s *Store) NewBatch() store.Batch {
+func (s *pebbleStore) NewBatch() store.Batch {
 	ws := s.spare.Swap(nil)
 	if ws == nil {
 		ws = newWriteSet()
@@ -42,7 +42,7 @@ func (s *Store) NewBatch() store.Batch {
 }
 
 // NewWriteBatch returns an empty batch that cannot be read from, and so costs less.
-func (s *Store) NewWriteBatch() store.Batch { return &batch{s: s, b: s.db.NewBatch()} }
+func (s *pebbleStore) NewWriteBatch() store.Batch { return &batch{s: s, b: s.db.NewBatch()} }
 
 func (b *batch) Set(key, value []byte) error {
 	switch {
@@ -165,7 +165,7 @@ func (b *batch) noteRead(err error) error {
 	return b.unread
 }
 
-func (s *Store) endIfDamaged(err error) error {
+func (s *pebbleStore) endIfDamaged(err error) error {
 	if !errors.Is(err, store.ErrDamaged) {
 		return err
 	}

@@ -12,13 +12,13 @@ import (
 
 // BenchmarkCommit has no disk: what is left is the store's own work.
 func BenchmarkCommit(b *testing.B) {
-	s, err := Open("db", Options{FS: vfs.NewMem()})
+	s, err := openStore("db", Options{FS: vfs.NewMem()})
 	require.NoError(b, err)
 	defer s.Close()
 	benchCommits(b, s)
 }
 
-func benchCommits(b *testing.B, s *Store) {
+func benchCommits(b *testing.B, s *pebbleStore) {
 	value, key := make([]byte, 256), make([]byte, 9)
 	b.ReportAllocs()
 	for i := uint64(0); b.Loop(); i++ {
@@ -30,7 +30,7 @@ func benchCommits(b *testing.B, s *Store) {
 }
 
 func BenchmarkGet(b *testing.B) {
-	s, err := Open("db", Options{FS: vfs.NewMem()})
+	s, err := openStore("db", Options{FS: vfs.NewMem()})
 	require.NoError(b, err)
 	defer s.Close()
 	require.NoError(b, commit(s, "k", make([]byte, 256)))

@@ -29,7 +29,7 @@ func separation() pebble.ValueSeparationPolicy {
 func isBlob(name string) bool { return strings.HasSuffix(name, ".blob") }
 
 // diskUsage is the size of all files. Pebble's own sum leaves out the blob files that it found when it was opened.
-func (s *Store) diskUsage() uint64 {
+func (s *pebbleStore) diskUsage() uint64 {
 	m := s.db.Metrics()
 	m.BlobFiles.Local.LiveSize = m.BlobFiles.LiveSize
 	return m.DiskSpaceUsage()
@@ -37,7 +37,7 @@ func (s *Store) diskUsage() uint64 {
 
 // blobBytesNear is the size of the values of all tables that reach into a range and point into blob files. Pebble's
 // estimate for a part of such a table may be far too low. These tables are small, so it costs little to compact them.
-func (s *Store) blobBytesNear(d keyRange) (sum uint64) {
+func (s *pebbleStore) blobBytesNear(d keyRange) (sum uint64) {
 	levels, _ := s.db.SSTables(pebble.WithKeyRangeFilter(d.lo, d.hi), pebble.WithProperties())
 	for _, table := range slices.Concat(levels...) {
 		if table.Properties.NumValuesInBlobFiles > 0 {
@@ -49,7 +49,7 @@ func (s *Store) blobBytesNear(d keyRange) (sum uint64) {
 
 // checkBlobs notices blob files that are missing or cut off. Pebble checks only its tables when it opens a store, and
 // panics when it needs a blob file that was missing then.
-func (s *Store) checkBlobs() error {
+func (s *pebbleStore) checkBlobs() error {
 	p := &pass{s: s}
 	for name, size := range p.liveFiles() {
 		if !isBlob(name) {

@@ -27,7 +27,7 @@ func largeValue() []byte {
 // withBlob returns a disk with a closed store, and the name of the blob file that has the values of its keys, 0 to 9.
 func withBlob(t *testing.T) (mem *vfs.MemFS, name string) {
 	mem = vfs.NewMem()
-	s, err := Open("db", Options{FS: mem})
+	s, err := openStore("db", Options{FS: mem})
 	require.NoError(t, err)
 	for i := range 10 {
 		require.NoError(t, commit(s, fmt.Sprint(i), largeValue()))
@@ -43,7 +43,7 @@ func withBlob(t *testing.T) (mem *vfs.MemFS, name string) {
 }
 
 // dropMost leaves only the first large value, and compacts. That reads no value, but Pebble then rewrites the file.
-func dropMost(t *testing.T, s *Store) {
+func dropMost(t *testing.T, s *pebbleStore) {
 	b := s.NewBatch()
 	require.NoError(t, b.DeleteRange([]byte("1"), []byte("a")))
 	require.NoError(t, b.Commit(store.NoSync))
@@ -54,7 +54,7 @@ func TestSizeCountsTheBlobsOfEarlierRuns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mem, _ := withBlob(t)
-		s, err := Open("db", Options{FS: mem})
+		s, err := openStore("db", Options{FS: mem})
 		require.NoError(t, err)
 		defer s.Close()
 		require.EqualValues(t, 10, s.Size()/leastBlob)
@@ -69,7 +69,7 @@ func TestAStoreThatLacksABlobFileIsRefused(t *testing.T) {
 	mem, name := withBlob(t)
 	require.NoError(t, mem.Rename(name, "db/000099.blob")) // like one that a crash has left
 	for range 2 {                                          // the first attempt must not keep the lock
-		_, err := Open("db", Options{FS: mem})
+		_, err := openStore("db", Options{FS: mem})
 		require.ErrorIs(t, err, store.ErrDamaged)
 	}
 }
@@ -93,13 +93,15 @@ func TestDamagedBlob(t *testing.T) {
 		"footer":  overwrite(func(size int64) int64 { return size - 10 }),
 		"removed": func(t *testing.T, mem vfs.FS, name string) { require.NoError(t, mem.Remove(name)) },
 	} {
-		for by, meet := range map[string]func(*testing.T, *Store){
+		for by, meet := range map[string]func(*testing.T, *pebbleStore){
 			"rewrite": dropMost,
-			"Get": func(t *testing.T, s *Store) {
+			"Get": func(t *testing.T, s *pebbleStore) {
 				_, _, err := s.Get([]byte("0"))
 				require.ErrorIs(t, err, store.ErrDamaged)
 			},
-			"Scan": func(t *testing.T, s *Store) { require.ErrorIs(t, s.Scan([]byte("0"), nil, nil), store.ErrDamaged) },
+			"Scan": func(t *testing.T, s *pebbleStore) {
+				require.ErrorIs(t, s.Scan([]byte("0"), nil, nil), store.ErrDamaged)
+			},
 		} {
 			t.Run(what+"/"+by, func(t *testing.T) {
 				t.Parallel()
@@ -152,7 +154,7 @@ func TestDamageDuringARewriteEndsTheStore(t *testing.T) {
 		return nil
 	}))
 	told := make(chan error, 1)
-	s, err := Open("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
+	s, err := openStore("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
 	require.NoError(t, err)
 	defer s.Close()
 	dropMost(t, s)
@@ -168,7 +170,7 @@ func TestLargeValuesAreWrittenAboutOnce(t *testing.T) {
 	const keys, rounds, writes = 200, 4, 400
 	random := mathrand.New(mathrand.NewPCG(1, 2))
 	for range rounds {
-		s, err := Open("db", Options{FS: fs, MemTableSize: 256 << 10})
+		s, err := openStore("db", Options{FS: fs, MemTableSize: 256 << 10})
 		require.NoError(t, err)
 		for i := range writes {
 			key := fmt.Sprint(random.IntN(keys))
@@ -189,7 +191,7 @@ func TestLargeValuesAreWrittenAboutOnce(t *testing.T) {
 	require.Less(t, float64(written.Load())/(rounds*writes*leastBlob), 1.8)
 }
 
-func remove(s *Store, key string) error {
+func remove(s *pebbleStore, key string) error {
 	b := s.NewWriteBatch()
 	if err := b.Delete([]byte(key)); err != nil {
 		return err

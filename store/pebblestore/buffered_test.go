@@ -16,7 +16,7 @@ func TestLargeValuesAreDurableAfterFewWrites(t *testing.T) {
 	t.Parallel()
 	var calls atomic.Int64
 	mem := vfs.NewCrashableMem()
-	s, err := Open("db", Options{FS: errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	s, err := openStore("db", Options{FS: errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if flushFaults["blob write"].hits(op) {
 			calls.Add(1)
 		}
@@ -35,7 +35,7 @@ func TestLargeValuesAreDurableAfterFewWrites(t *testing.T) {
 	require.NoError(t, s.Flush())
 	require.Less(t, calls.Load(), int64(values), "without the buffer, each value takes two")
 
-	crashed, err := Open("db", Options{FS: mem.CrashClone(vfs.CrashCloneCfg{})})
+	crashed, err := openStore("db", Options{FS: mem.CrashClone(vfs.CrashCloneCfg{})})
 	require.NoError(t, err)
 	defer crashed.Close()
 	for i := range values {

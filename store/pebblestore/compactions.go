@@ -26,7 +26,7 @@ const (
 // compactions is a pebble.CompactionScheduler. Like Pebble's own, it runs one compaction at a time. It also pauses
 // after one that has met damage or a full disk. An event listener cannot do that: it holds a lock that readers need.
 type compactions struct {
-	s       *Store
+	s       *pebbleStore
 	db      pebble.DBForCompaction
 	retry   chan struct{} // ends a pause
 	closing chan struct{}
@@ -41,7 +41,7 @@ type compactions struct {
 	stallEnded chan struct{} // Pebble's lock guards it
 }
 
-func newCompactions(s *Store) *compactions {
+func newCompactions(s *pebbleStore) *compactions {
 	return &compactions{s: s, retry: make(chan struct{}), closing: make(chan struct{})}
 }
 

@@ -48,7 +48,7 @@ func TestACompactionWithoutRoomFreesItsOutput(t *testing.T) {
 	for _, x := range []struct{ value, room int }{{4000, 0}, {4000, 100}, {4000, 200_000}, {20_000, 0}, {20_000, 100}} {
 		synctest.Test(t, func(t *testing.T) {
 			disk := &crampedFS{FS: vfs.NewMem()}
-			s, err := Open("db", Options{FS: disk})
+			s, err := openStore("db", Options{FS: disk})
 			require.NoError(t, err)
 			value := make([]byte, x.value)
 			for round := range 3 {

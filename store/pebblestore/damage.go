@@ -20,7 +20,7 @@ import (
 
 // Damage returns a store.ErrDamaged from the moment that a read, a compaction or Verify meets damage, until a later
 // Verify finds none. The store serves all that it can still read. Damage takes no lock.
-func (s *Store) Damage() error {
+func (s *pebbleStore) Damage() error {
 	if damage := s.damage.Load(); damage != nil {
 		return *damage
 	}
@@ -28,7 +28,7 @@ func (s *Store) Damage() error {
 }
 
 // noteDamage records an error if it is one of damage, and returns it.
-func (s *Store) noteDamage(err error) error {
+func (s *pebbleStore) noteDamage(err error) error {
 	if errors.Is(err, store.ErrDamaged) && s.damage.Swap(new(err)) == nil && s.onDamage != nil {
 		s.onDamage(err)
 	}

@@ -26,8 +26,8 @@ import (
 func unpaced(int) error { return nil }
 
 // openWorking opens a store that must still commit, flush and close when the test ends.
-func openWorking(t *testing.T, fs vfs.FS) *Store {
-	s, err := Open("db", Options{FS: fs})
+func openWorking(t *testing.T, fs vfs.FS) *pebbleStore {
+	s, err := openStore("db", Options{FS: fs})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, errors.Join(commit(s, "last", nil), s.Flush(), s.Close())) })
 	return s
@@ -78,7 +78,7 @@ func clone(t *testing.T, fs vfs.FS) *vfs.MemFS {
 // of the older one, and has every kind of block. The values compress well, so the files are short.
 func layered(t *testing.T) (*vfs.MemFS, map[string]string) {
 	mem, want := vfs.NewMem(), map[string]string{}
-	s, err := Open("db", Options{FS: mem})
+	s, err := openStore("db", Options{FS: mem})
 	require.NoError(t, err)
 	set := func(keys, fill string, size int) {
 		for _, key := range strings.Split(keys, "") {
@@ -173,7 +173,7 @@ func TestOnlyLostDataIsDamage(t *testing.T) {
 		require.False(t, ok)
 		closed := breakableOver(clone(t, whole), fault{"MANIFEST", reads})
 		closed.fail(cause)
-		_, opened := Open("db", Options{FS: closed})
+		_, opened := openStore("db", Options{FS: closed})
 		for _, err := range []error{read, opened, s.Verify(t.Context(), unpaced)} {
 			require.ErrorContains(t, err, cause.Error())
 			require.Equal(t, damage, errors.Is(err, store.ErrDamaged), err)
@@ -193,7 +193,7 @@ func TestABatchWithAFailedReadDoesNotCommit(t *testing.T) {
 		for _, cause := range []error{syscall.EIO, syscall.ENOMEM} {
 			synctest.Test(t, func(t *testing.T) { // it also fails if Close leaves Pebble running
 				fs, told := breakableOver(clone(t, whole), fault{".blob", reads}), make(chan error, 2)
-				s, err := Open("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
+				s, err := openStore("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
 				require.NoError(t, err)
 				fs.fail(cause)
 				b := s.NewBatch()
@@ -233,7 +233,7 @@ func TestFailingCompactionsNeitherSpinNorLeak(t *testing.T) {
 func TestAStallBehindDamageEndsTheStore(t *testing.T) {
 	t.Parallel()
 	fs, told := newBreakable(fault{".sst", reads}), make(chan error, 2)
-	s, err := Open("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
+	s, err := openStore("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
 	require.NoError(t, err)
 	fs.fail(syscall.EIO)
 	flushes := 0
@@ -248,7 +248,7 @@ func TestAStallBehindDamageEndsTheStore(t *testing.T) {
 // requireRefused checks that Open reports damage, and deletes no data.
 func requireRefused(t *testing.T, fs vfs.FS, what ...any) {
 	before := append(named(t, fs, ".sst"), named(t, fs, ".blob")...)
-	_, err := Open("db", Options{FS: fs})
+	_, err := openStore("db", Options{FS: fs})
 	require.ErrorIs(t, err, store.ErrDamaged, fmt.Sprint(what...))
 	require.Subset(t, named(t, fs, ""), before)
 }
@@ -284,7 +284,7 @@ func TestACrashIsNoDamage(t *testing.T) {
 		return nil
 	}))
 	for range 2 {
-		s, err := Open("db", Options{FS: fs})
+		s, err := openStore("db", Options{FS: fs})
 		require.NoError(t, err)
 		for range 2 { // the long key makes records that span blocks
 			require.NoError(t, errors.Join(commit(s, strings.Repeat("k", manifestBlock/3), nil), s.Flush()))
@@ -313,7 +313,7 @@ func TestEachLostFile(t *testing.T) {
 		for missing, damaged := range map[bool]bool{true: damage.ifMissing, false: damage.ifOverwritten} {
 			synctest.Test(t, func(t *testing.T) {
 				mem := clone(t, whole)
-				s, err := Open("db", Options{FS: mem})
+				s, err := openStore("db", Options{FS: mem})
 				require.NoError(t, err)
 				require.Zero(t, requireRightOrDamaged(t, s, want)) // now all is cached
 				synctest.Wait()

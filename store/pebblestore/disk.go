@@ -16,11 +16,11 @@ import (
 // disk is the file system that Pebble sees. An error of a write, a sync or a new file ends the store and never reaches
 // Pebble. Pebble would try a flush again without end, and meet some errors while it holds a lock that readers need.
 //
-// So the goroutine that met the error stays where it is, outside those locks, and its callers are woken (Store.await).
+// So the goroutine that met the error stays where it is, outside those locks, and its callers are woken (see await).
 // A store that has failed writes no more, so that its directory may be opened again.
 type disk struct {
 	vfs.FS
-	s        *Store
+	s        *pebbleStore
 	writes   atomic.Int64 // in progress
 	lock     io.Closer
 	unlocked sync.Once

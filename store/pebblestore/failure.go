@@ -11,7 +11,7 @@ import (
 )
 
 // end ends the use of the store: later calls get the error. Pebble still works, and can be closed.
-func (s *Store) end(err error) {
+func (s *pebbleStore) end(err error) {
 	failed := &store.FailedError{Err: store.Explain(s.noteDamage(err)), Told: s.onFatal != nil && s.opened.Load()}
 	if s.failed.CompareAndSwap(nil, failed) && failed.Told {
 		s.onFatal(failed)
@@ -19,13 +19,13 @@ func (s *Store) end(err error) {
 }
 
 // fail is end for a Pebble that cannot go on. It also wakes all waiting callers.
-func (s *Store) fail(err error) {
+func (s *pebbleStore) fail(err error) {
 	s.end(err)
 	s.breaking.Do(func() { close(s.broken) })
 }
 
 // failure returns why the store failed, nil if it did not.
-func (s *Store) failure() error {
+func (s *pebbleStore) failure() error {
 	if f := s.failed.Load(); f != nil {
 		return f
 	}
@@ -45,7 +45,7 @@ func explainOpen(dir string, err error) error {
 }
 
 // explainRead replaces the error of one of Pebble's reads with one that says what to do.
-func (s *Store) explainRead(err error) error {
+func (s *pebbleStore) explainRead(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (s *Store) explainRead(err error) error {
 }
 
 // usable tells why the store takes no calls.
-func (s *Store) usable() error {
+func (s *pebbleStore) usable() error {
 	err := s.enter()
 	if err == nil {
 		s.leave()
@@ -70,7 +70,7 @@ func (s *Store) usable() error {
 }
 
 // enter begins a call, which leave ends. If the store takes no calls, it tells why.
-func (s *Store) enter() error {
+func (s *pebbleStore) enter() error {
 	if !s.gate.enter() {
 		return store.ErrClosed
 	}
@@ -81,11 +81,11 @@ func (s *Store) enter() error {
 	return nil
 }
 
-func (s *Store) leave() { s.gate.leave() }
+func (s *pebbleStore) leave() { s.gate.leave() }
 
 // await runs f, which may wait for the disk. It returns when f does or when the store fails, because calls that wait
 // inside Pebble then never return. After a *store.FailedError f may still be running: do not reuse what it uses.
-func (s *Store) await(f func() error) error {
+func (s *pebbleStore) await(f func() error) error {
 	done := make(chan error, 1)
 	go func() {
 		// Pebble panics, with locks held, when it cannot begin a new log.
@@ -109,7 +109,7 @@ func (s *Store) await(f func() error) error {
 }
 
 // logger takes Pebble's log lines.
-type logger Store
+type logger pebbleStore
 
 func (*logger) Infof(string, ...any)  {}
 func (*logger) Errorf(string, ...any) {}
@@ -117,6 +117,6 @@ func (*logger) Errorf(string, ...any) {}
 // Fatalf is what Pebble calls when it cannot go on. It must not return, because Pebble would go on as if nothing had
 // happened. fail wakes the callers that wait for that goroutine.
 func (l *logger) Fatalf(format string, args ...any) {
-	(*Store)(l).fail(fmt.Errorf(format, args...))
+	(*pebbleStore)(l).fail(fmt.Errorf(format, args...))
 	select {}
 }

@@ -96,7 +96,7 @@ func within(t *testing.T, what string, f func() error) error {
 	}
 }
 
-func commit(s *Store, key string, value []byte) error {
+func commit(s *pebbleStore, key string, value []byte) error {
 	b := s.NewWriteBatch()
 	if err := b.Set([]byte(key), value); err != nil {
 		return err
@@ -106,7 +106,7 @@ func commit(s *Store, key string, value []byte) error {
 
 // requireFailed checks that err says why s failed, that OnFatal was called once, and that each call returns the same
 // error.
-func requireFailed(t *testing.T, s *Store, err, cause error, told chan error) {
+func requireFailed(t *testing.T, s *pebbleStore, err, cause error, told chan error) {
 	t.Helper()
 	var failed *store.FailedError
 	require.ErrorAs(t, err, &failed)
@@ -144,7 +144,7 @@ func TestFaults(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%v", name, cause), func(t *testing.T) {
 				t.Parallel()
 				fs, told := newBreakable(f), make(chan error, 10)
-				s, err := Open("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
+				s, err := openStore("db", Options{FS: fs, OnFatal: func(err error) { told <- err }})
 				require.NoError(t, err)
 				require.NoError(t, commit(s, "durable", nil))
 				require.NoError(t, s.Flush())
@@ -155,7 +155,7 @@ func TestFaults(t *testing.T) {
 				err = within(t, "Flush", s.Flush)
 				require.NoError(t, within(t, "Snapshot.Close", snap.Close))
 				requireFailed(t, s, err, cause, told)
-				again, err := Open("db", Options{FS: fs.crashed(1)})
+				again, err := openStore("db", Options{FS: fs.crashed(1)})
 				require.NoError(t, err)
 				defer again.Close()
 				_, ok, err := again.Get([]byte("durable"))
@@ -173,7 +173,7 @@ func TestStalledWriters(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			fs, told := newBreakable(f), make(chan error, 10)
-			s, err := Open("db", Options{FS: fs, MemTableSize: 64 << 10, OnFatal: func(err error) { told <- err }})
+			s, err := openStore("db", Options{FS: fs, MemTableSize: 64 << 10, OnFatal: func(err error) { told <- err }})
 			require.NoError(t, err)
 			fs.fail(syscall.EIO)
 			for i := 0; err == nil; i++ {
@@ -189,7 +189,7 @@ func TestStalledWriters(t *testing.T) {
 func TestEveryCallerIsTold(t *testing.T) {
 	t.Parallel()
 	fs := newBreakable(flushFaults["table sync"])
-	s, err := Open("db", Options{FS: fs})
+	s, err := openStore("db", Options{FS: fs})
 	require.NoError(t, err)
 	fs.fail(syscall.EIO)
 	require.NoError(t, commit(s, "x", nil))
@@ -208,7 +208,7 @@ func TestEveryCallerIsTold(t *testing.T) {
 func TestReopenAfterFailure(t *testing.T) {
 	t.Parallel()
 	fs := newBreakable(flushFaults["anything"])
-	s, err := Open("db", Options{FS: fs})
+	s, err := openStore("db", Options{FS: fs})
 	require.NoError(t, err)
 	require.NoError(t, commit(s, "flushed", nil))
 	require.NoError(t, s.Flush())
@@ -217,7 +217,7 @@ func TestReopenAfterFailure(t *testing.T) {
 	require.ErrorIs(t, s.Flush(), store.ErrFull)
 	require.ErrorIs(t, s.Close(), store.ErrFull)
 	fs.cause.Store(nil)
-	again, err := Open("db", Options{FS: fs})
+	again, err := openStore("db", Options{FS: fs})
 	require.NoError(t, err)
 	defer again.Close()
 	_, ok, err := again.Get([]byte("flushed"))
@@ -241,14 +241,14 @@ func TestOpenOnABrokenDisk(t *testing.T) {
 				}
 				return nil
 			}))
-			var s *Store
-			err := within(t, "Open", func() (err error) { s, err = Open("db", Options{FS: fs}); return err })
+			var s *pebbleStore
+			err := within(t, "Open", func() (err error) { s, err = openStore("db", Options{FS: fs}); return err })
 			if err == nil {
 				within(t, "Close", s.Close)
 				return
 			}
 			require.ErrorIs(t, err, syscall.EIO)
-			again, err := Open("db", Options{FS: mem})
+			again, err := openStore("db", Options{FS: mem})
 			require.NoError(t, err)
 			require.NoError(t, again.Close())
 		})
@@ -259,7 +259,7 @@ func TestOpenOnABrokenDisk(t *testing.T) {
 func TestDamagedTable(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	s, err := Open("db", Options{FS: mem})
+	s, err := openStore("db", Options{FS: mem})
 	require.NoError(t, err)
 	require.NoError(t, commit(s, "k", make([]byte, 5000)))
 	require.NoError(t, s.Flush())
@@ -275,7 +275,7 @@ func TestDamagedTable(t *testing.T) {
 			require.NoError(t, f.Close())
 		}
 	}
-	s, err = Open("db", Options{FS: mem})
+	s, err = openStore("db", Options{FS: mem})
 	require.NoError(t, err)
 	defer s.Close()
 	err = within(t, "Get", func() error { _, _, err := s.Get([]byte("k")); return err })
@@ -293,7 +293,7 @@ func TestFull(t *testing.T) {
 		}
 		return nil
 	}))
-	_, err := Open("db", Options{FS: fs})
+	_, err := openStore("db", Options{FS: fs})
 	require.ErrorIs(t, err, store.ErrFull)
 	require.NotErrorIs(t, err, store.ErrDamaged)
 }

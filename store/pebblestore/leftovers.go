@@ -15,7 +15,7 @@ func RemoveLeftovers(dir string, disk vfs.FS) error {
 		return err
 	}
 	defer lock.Close()
-	s, err := OpenReadOnly(dir, Options{FS: disk})
+	s, err := openReadOnly(dir, Options{FS: disk})
 	if err != nil {
 		return err
 	}

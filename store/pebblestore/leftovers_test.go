@@ -16,7 +16,7 @@ func TestOnlyLeftoversAreRemoved(t *testing.T) {
 		require.NoError(t, err)
 		return slices.Sorted(slices.Values(names))
 	}
-	s, err := Open("db", Options{FS: fs})
+	s, err := openStore("db", Options{FS: fs})
 	require.NoError(t, err)
 	changeKeys(t, s, 3, 1, leastBlob)
 	require.NoError(t, s.Flush())

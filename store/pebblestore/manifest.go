@@ -66,7 +66,7 @@ func (f *manifestFile) noteSynced() {
 
 // checkManifest reads the markers and the MANIFEST, given the names in the store's directory. It calls pace, which may
 // end it, with the size of each read.
-func (s *Store) checkManifest(names []string, pace func(bytes int) error) error {
+func (s *pebbleStore) checkManifest(names []string, pace func(bytes int) error) error {
 	hasData := slices.ContainsFunc(names, isTable) || slices.ContainsFunc(names, isBlob)
 	var current string
 	for _, marker := range []string{"format-version", "manifest"} {

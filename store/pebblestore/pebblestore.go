@@ -73,8 +73,17 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Store is an open store.
-type Store struct {
+// Store is an open store. It is an interface because a package that can reach *pebble.DB through any type, even by an
+// unexported field, compiles Pebble's generic types again. That takes seconds for each such package.
+type Store interface {
+	store.Store
+	// Verify reads all files, and reports their damage.
+	Verify(ctx context.Context, pace func(bytes int) error) error
+	// Salvage passes each readable record to keep, and returns the ranges of keys that it could not read.
+	Salvage(keep func(key, value []byte) error) ([]Gap, error)
+}
+
+type pebbleStore struct {
 	db      *pebble.DB
 	disk    *disk
 	onFatal func(error)
@@ -107,9 +116,22 @@ type Store struct {
 }
 
 // Open opens the store in dir, which is made if it does not exist.
-func Open(dir string, o Options) (*Store, error) {
+//
+//go:noinline
+func Open(dir string, o Options) (Store, error) { return asStore(openStore(dir, o)) }
+
+// asStore returns a nil interface with an error. Its callers are marked noinline, because inlining them would show
+// pebbleStore to other packages.
+func asStore(s *pebbleStore, err error) (Store, error) {
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func openStore(dir string, o Options) (*pebbleStore, error) {
 	o = o.withDefaults()
-	s := &Store{onFatal: o.OnFatal, gate: newGate(), broken: make(chan struct{}), open: map[*snapshot]bool{}}
+	s := &pebbleStore{onFatal: o.OnFatal, gate: newGate(), broken: make(chan struct{}), open: map[*snapshot]bool{}}
 	s.disk, s.dir, s.spilling, s.onDamage = &disk{FS: o.FS, s: s}, dir, o.spilling, o.OnDamage
 	s.fileSize = fileSizeOn(o.DiskSize)
 	cache := pebble.NewCache(o.CacheSize)
@@ -154,7 +176,7 @@ func Open(dir string, o Options) (*Store, error) {
 // one. So raise it one release after all can read it.
 const format = pebble.FormatValueSeparation
 
-func (s *Store) options(o Options) *pebble.Options {
+func (s *pebbleStore) options(o Options) *pebble.Options {
 	compactions := newCompactions(s)
 	options := &pebble.Options{
 		FS: s.disk, DisableWAL: true, MemTableSize: o.MemTableSize, MaxOpenFiles: o.MaxOpenFiles,
@@ -190,7 +212,7 @@ func (s *Store) options(o Options) *pebble.Options {
 }
 
 // Flush returns once everything committed before is durable.
-func (s *Store) Flush() error {
+func (s *pebbleStore) Flush() error {
 	if err := s.enter(); err != nil {
 		return err
 	}
@@ -202,7 +224,7 @@ func (s *Store) Flush() error {
 }
 
 // Size is the approximate number of bytes on disk; 0 if the store is closed or has failed.
-func (s *Store) Size() uint64 {
+func (s *pebbleStore) Size() uint64 {
 	if s.enter() != nil {
 		return 0
 	}
@@ -216,7 +238,7 @@ func (s *Store) Size() uint64 {
 
 // Close waits for the calls in progress and releases the directory. Unflushed data may be lost. If the store has
 // failed, it returns the reason.
-func (s *Store) Close() error {
+func (s *pebbleStore) Close() error {
 	s.reclaimer.close()
 	if !s.gate.shut() {
 		return store.ErrClosed

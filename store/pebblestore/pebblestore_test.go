@@ -24,7 +24,7 @@ func opener(o Options) storetest.Open {
 		} else {
 			o.FS, dir = vfs.NewMem(), "db"
 		}
-		s, err := Open(dir, o)
+		s, err := openStore(dir, o)
 		require.NoError(tb, err)
 		return s
 	}
@@ -45,7 +45,7 @@ func TestConformance(t *testing.T) {
 
 func TestNoFileSpansASplit(t *testing.T) {
 	t.Parallel()
-	s, err := Open("db", Options{FS: vfs.NewMem(), Splits: [][]byte{[]byte("c"), []byte("e"), []byte("x")}})
+	s, err := openStore("db", Options{FS: vfs.NewMem(), Splits: [][]byte{[]byte("c"), []byte("e"), []byte("x")}})
 	require.NoError(t, err)
 	defer s.Close()
 	b := s.NewBatch()
@@ -72,7 +72,7 @@ func TestCrash(t *testing.T) {
 
 func crash(t *rapid.T) {
 	fs := vfs.NewCrashableMem()
-	s, err := Open("db", Options{FS: fs, spilling: rapid.SampledFrom([]spilling{{}, early}).Draw(t, "spilling")})
+	s, err := openStore("db", Options{FS: fs, spilling: rapid.SampledFrom([]spilling{{}, early}).Draw(t, "spilling")})
 	require.NoError(t, err)
 	model := map[string]string{}
 	states, durable := [][]string{{}}, 0
@@ -89,7 +89,7 @@ func crash(t *rapid.T) {
 	seed := rapid.Uint64().Draw(t, "seed")
 	image := fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rapid.SampledFrom([]int{0, 50, 100}).Draw(t, "kept"), RNG: rand.New(rand.NewPCG(seed, 1))})
 	require.NoError(t, s.Close())
-	again, err := Open("db", Options{FS: image})
+	again, err := openStore("db", Options{FS: image})
 	require.NoError(t, err)
 	defer again.Close()
 	found := storetest.Dump(t, again)
@@ -100,12 +100,12 @@ func crash(t *rapid.T) {
 func TestLocked(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, err := Open(dir, Options{})
+	s, err := openStore(dir, Options{})
 	require.NoError(t, err)
-	_, err = Open(dir, Options{})
+	_, err = openStore(dir, Options{})
 	require.ErrorIs(t, err, ErrLocked)
 	require.NoError(t, s.Close())
-	s, err = Open(dir, Options{})
+	s, err = openStore(dir, Options{})
 	require.NoError(t, err)
 	require.NoError(t, s.Close())
 }
@@ -113,20 +113,20 @@ func TestLocked(t *testing.T) {
 func TestDamage(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, err := Open(dir, Options{})
+	s, err := openStore(dir, Options{})
 	require.NoError(t, err)
 	require.NoError(t, s.Close())
 	found, err := filepath.Glob(filepath.Join(dir, "MANIFEST-*"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(found[0], []byte("nonsense"), 0o644))
-	_, err = Open(dir, Options{})
+	_, err = openStore(dir, Options{})
 	require.ErrorContains(t, err, dir)
 	require.ErrorIs(t, err, store.ErrDamaged)
 }
 
 func TestSyncIsRefused(t *testing.T) {
 	t.Parallel()
-	s, err := Open("db", Options{FS: vfs.NewMem()})
+	s, err := openStore("db", Options{FS: vfs.NewMem()})
 	require.NoError(t, err)
 	defer s.Close()
 	b := s.NewBatch()
@@ -140,14 +140,14 @@ func TestSyncIsRefused(t *testing.T) {
 func TestFormat(t *testing.T) {
 	t.Parallel()
 	mem := vfs.NewMem()
-	s, err := Open("db", Options{FS: mem})
+	s, err := openStore("db", Options{FS: mem})
 	require.NoError(t, err)
 	require.EqualValues(t, 24, s.db.FormatMajorVersion())
 	require.NoError(t, s.Close())
 	f, err := mem.Create("db/marker.format-version.000999.099", vfs.WriteCategoryUnspecified)
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
-	_, err = Open("db", Options{FS: mem})
+	_, err = openStore("db", Options{FS: mem})
 	require.ErrorIs(t, err, store.ErrNewer)
 	require.NotContains(t, err.Error(), "remove")
 }

@@ -11,7 +11,7 @@ import (
 
 // reader is what a DB, a Snapshot and a Batch have in common.
 type reader struct {
-	s *Store
+	s *pebbleStore
 	r pebble.Reader
 }
 
@@ -91,14 +91,14 @@ func (r reader) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
 }
 
 // Get returns a copy of the value of key.
-func (s *Store) Get(key []byte) ([]byte, bool, error) { return reader{s, s.db}.Get(key) }
+func (s *pebbleStore) Get(key []byte) ([]byte, bool, error) { return reader{s, s.db}.Get(key) }
 
 // Scan calls fn for each key in [lo, hi) in order.
-func (s *Store) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+func (s *pebbleStore) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	return reader{s, s.db}.Scan(lo, hi, fn)
 }
 
 // Last returns copies of the greatest key in [lo, hi) and its value.
-func (s *Store) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
+func (s *pebbleStore) Last(lo, hi []byte) (key, value []byte, ok bool, err error) {
 	return reader{s, s.db}.Last(lo, hi)
 }

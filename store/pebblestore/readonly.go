@@ -9,10 +9,14 @@ import (
 
 // OpenReadOnly opens a store that nobody writes to, and changes none of its files. A table or blob file that is missing
 // or cut off fails only the reads that need it.
-func OpenReadOnly(dir string, o Options) (*Store, error) {
+//
+//go:noinline
+func OpenReadOnly(dir string, o Options) (Store, error) { return asStore(openReadOnly(dir, o)) }
+
+func openReadOnly(dir string, o Options) (*pebbleStore, error) {
 	disk := readOnlyFS{FS: o.withDefaults().FS}
 	o.FS, o.readOnly = disk, true
-	s, err := Open(dir, o)
+	s, err := openStore(dir, o)
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +36,7 @@ func OpenReadOnly(dir string, o Options) (*Store, error) {
 		return nil, err
 	}
 	o.FS = disk
-	return Open(dir, o)
+	return openStore(dir, o)
 }
 
 // readOnlyFS creates no lock file. It also lists the missing files, because Pebble may panic if it needs one that it

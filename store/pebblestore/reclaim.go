@@ -59,7 +59,7 @@ type reclaimer struct {
 }
 
 // rangeDeleted notes a committed deletion. It keeps the keys.
-func (s *Store) rangeDeleted(d keyRange) {
+func (s *pebbleStore) rangeDeleted(d keyRange) {
 	r := &s.reclaimer
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,7 +75,7 @@ func (s *Store) rangeDeleted(d keyRange) {
 }
 
 // lookSoon needs the reclaimer's lock.
-func (s *Store) lookSoon() {
+func (s *pebbleStore) lookSoon() {
 	r, delay := &s.reclaimer, reclaimDelay
 	if r.short {
 		delay = shortDelay
@@ -86,7 +86,7 @@ func (s *Store) lookSoon() {
 }
 
 // look reclaims, after the last look has ended.
-func (s *Store) look() {
+func (s *pebbleStore) look() {
 	r := &s.reclaimer
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,7 +110,7 @@ func (s *Store) look() {
 
 // flushLaterDeletions helps a look that waits for a compaction which keeps finding the disk full. That compaction gets
 // smaller only by the deletions that are in files. Each flush deepens level 0, so they must be worth it.
-func (s *Store) flushLaterDeletions() {
+func (s *pebbleStore) flushLaterDeletions() {
 	if s.enter() != nil {
 		return
 	}
@@ -134,7 +134,7 @@ func (s *Store) flushLaterDeletions() {
 }
 
 // reclaim sweeps, or compacts the deleted ranges, if that is worth it. A failure has reached the store by other ways.
-func (s *Store) reclaim() {
+func (s *pebbleStore) reclaim() {
 	if s.enter() != nil {
 		return
 	}
@@ -170,7 +170,7 @@ func (s *Store) reclaim() {
 
 // lacksRoom tells whether a compaction may not fit, with so many bytes in dead ranges. It would then wait for space,
 // and hold up the compactions that later deletions make possible.
-func (s *Store) lacksRoom(deleted int64) bool {
+func (s *pebbleStore) lacksRoom(deleted int64) bool {
 	m, r := s.db.Metrics(), &s.reclaimer
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -178,13 +178,13 @@ func (s *Store) lacksRoom(deleted int64) bool {
 }
 
 // fits needs the reclaimer's lock.
-func (s *Store) fits(m *pebble.Metrics, deleted int64) bool {
+func (s *pebbleStore) fits(m *pebble.Metrics, deleted int64) bool {
 	return min(s.largestCompaction(m), m.Total().TablesSize-deleted) <= s.reclaimer.room
 }
 
 // dropWholeTables flushes if the dead ranges have grown to some size. Pebble then removes the tables within them,
 // which takes no room.
-func (s *Store) dropWholeTables(dead uint64) error {
+func (s *pebbleStore) dropWholeTables(dead uint64) error {
 	r := &s.reclaimer
 	if r.flushedDead = min(r.flushedDead, dead); dead < r.flushedDead+minReclaim {
 		return nil
@@ -195,7 +195,7 @@ func (s *Store) dropWholeTables(dead uint64) error {
 
 // deadRanges returns the deleted ranges that are still on disk, and their size there. It forgets those that have keys
 // again.
-func (s *Store) deadRanges() (dead []keyRange, size uint64) {
+func (s *pebbleStore) deadRanges() (dead []keyRange, size uint64) {
 	r := &s.reclaimer
 	r.mu.Lock()
 	all := slices.Clone(r.deleted)

@@ -20,7 +20,7 @@ func TestAnIdleStoreFreesDeletedRanges(t *testing.T) {
 
 func freesDeletedRanges(t *testing.T, size int) {
 	synctest.Test(t, func(t *testing.T) {
-		s, err := Open("db", Options{FS: vfs.NewMem()})
+		s, err := openStore("db", Options{FS: vfs.NewMem()})
 		require.NoError(t, err)
 		defer s.Close()
 		const piece = 128 << 10

@@ -19,7 +19,7 @@ type rewrites struct {
 	suspended atomic.Bool
 }
 
-func (s *Store) separation() pebble.ValueSeparationPolicy {
+func (s *pebbleStore) separation() pebble.ValueSeparationPolicy {
 	policy := separation()
 	if share := s.reclaimer.deadShare.Load(); share != nil {
 		policy.TargetGarbageRatio = min(policy.TargetGarbageRatio, *share)
@@ -30,12 +30,12 @@ func (s *Store) separation() pebble.ValueSeparationPolicy {
 	return policy
 }
 
-func (s *Store) rewriteBegan(i pebble.BlobFileRewriteInfo) {
+func (s *pebbleStore) rewriteBegan(i pebble.BlobFileRewriteInfo) {
 	s.rewrites.input.Store(&liveFile{i.Input.DiskFileNum.String() + ".blob", i.Input.Size})
 }
 
 // verifyRewrite is called before a blob file is created.
-func (s *Store) verifyRewrite() error {
+func (s *pebbleStore) verifyRewrite() error {
 	if s.rewrites.input.Load() == nil || !inRewrite() {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (s *Store) verifyRewrite() error {
 }
 
 // haltRewrite ends the store if a rewrite cannot read what was verified a moment ago. Other readers get their error.
-func (s *Store) haltRewrite(err error) {
+func (s *pebbleStore) haltRewrite(err error) {
 	if inRewrite() {
 		s.fail(err)
 		select {} // as after a failed write
@@ -56,7 +56,7 @@ func (s *Store) haltRewrite(err error) {
 }
 
 // rewriteEnded takes the error of a rewrite, of which Pebble tells nobody else.
-func (s *Store) rewriteEnded(i pebble.BlobFileRewriteInfo) {
+func (s *pebbleStore) rewriteEnded(i pebble.BlobFileRewriteInfo) {
 	switch {
 	case errors.Is(s.explainRead(i.Err), store.ErrDamaged):
 		s.rewrites.suspended.Store(true)

@@ -21,7 +21,7 @@ type Gap struct{ First, Last []byte }
 //
 // A scan cannot do this: it merges all tables, so one bad block would hide each key in its range. Salvage takes the keys
 // from one table at a time, and looks each up. The filters then lead most lookups past the bad block.
-func (s *Store) Salvage(keep func(key, value []byte) error) ([]Gap, error) {
+func (s *pebbleStore) Salvage(keep func(key, value []byte) error) ([]Gap, error) {
 	levels, err := s.db.SSTables()
 	v := salvager{s: s, keep: keep, err: err}
 	for _, table := range slices.Concat(levels...) {
@@ -31,7 +31,7 @@ func (s *Store) Salvage(keep func(key, value []byte) error) ([]Gap, error) {
 }
 
 type salvager struct {
-	s    *Store
+	s    *pebbleStore
 	keep func(key, value []byte) error
 	gaps []Gap
 	err  error // one that is no damage
@@ -126,7 +126,7 @@ func keysOf(r *sstable.Reader) (sstable.Iterator, error) {
 	return r.NewIter(sstable.NoTransforms, nil, nil, sstable.DebugHandlesBlobContext)
 }
 
-func (s *Store) readTable(t *pebble.SSTableInfo) (r *sstable.Reader, err error) {
+func (s *pebbleStore) readTable(t *pebble.SSTableInfo) (r *sstable.Reader, err error) {
 	f, err := s.disk.Open(s.disk.PathJoin(s.dir, t.BackingSSTNum.String()+".sst"))
 	if err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ func fileSizeOn(disk int64) int64 {
 	return min(max(disk/filesPerDisk, minFileSize), maxFileSize)
 }
 
-func (s *Store) sizeFiles(o *pebble.Options) {
+func (s *pebbleStore) sizeFiles(o *pebble.Options) {
 	o.TargetFileSizes[0], o.TargetFileSizes[1] = s.fileSize, s.fileSize
 	o.LBaseMaxBytes = compactionFiles / 2 * s.fileSize
 	if s.fileSize < maxFileSize {
@@ -33,7 +33,7 @@ func (s *Store) sizeFiles(o *pebble.Options) {
 
 // largestCompaction is an estimate. One compaction may take all above the last level, which a sweep empties, or some
 // files of that level. Those are larger in a large store, and in one from a larger disk or an earlier release.
-func (s *Store) largestCompaction(m *pebble.Metrics) int64 {
+func (s *pebbleStore) largestCompaction(m *pebble.Metrics) int64 {
 	tables, last := m.Total().TablesSize, &m.Levels[len(m.Levels)-1]
 	file := max(s.fileSize, last.TablesSize/max(1, last.TablesCount))
 	input := min(max(tables-last.TablesSize, compactionFiles*file), compactionFiles*maxFileSize)

@@ -7,7 +7,7 @@ import (
 )
 
 type snapshot struct {
-	s    *Store
+	s    *pebbleStore
 	p    *pebble.Snapshot
 	gate gate
 	keys *keyFilter // has all of its keys; nil: there is none
@@ -15,7 +15,7 @@ type snapshot struct {
 
 // NewSnapshot returns the store as it is now. Its Close waits for the reads in progress, so that none of them may
 // call it.
-func (s *Store) NewSnapshot() (store.Snapshot, error) {
+func (s *pebbleStore) NewSnapshot() (store.Snapshot, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
 	}
@@ -74,14 +74,14 @@ func (s *snapshot) Close() error {
 	return s.s.await(s.p.Close)
 }
 
-func (s *Store) hasSnapshots() bool {
+func (s *pebbleStore) hasSnapshots() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.open) > 0
 }
 
 // closeSnapshots closes those that are open still; nobody reads from them any more.
-func (s *Store) closeSnapshots() (err error) {
+func (s *pebbleStore) closeSnapshots() (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for snap := range s.open {

@@ -24,7 +24,7 @@ import (
 // The batch has these keys with empty values. To commit, it writes all its changes into one sstable, which Pebble
 // ingests atomically.
 type spill struct {
-	s      *Store
+	s      *pebbleStore
 	name   string
 	file   vfs.File
 	size   int64
@@ -40,7 +40,7 @@ type extent struct {
 // spillPrefix begins the names of a spill's files, which Pebble ignores.
 const spillPrefix = "spill-"
 
-func (s *Store) newSpill() (*spill, error) {
+func (s *pebbleStore) newSpill() (*spill, error) {
 	p := &spill{s: s, name: s.disk.PathJoin(s.dir, fmt.Sprint(spillPrefix, s.spills.Add(1))), values: map[string]extent{}}
 	return p, s.onDisk(func() (err error) {
 		p.file, err = s.disk.Create(p.name, vfs.WriteCategoryUnspecified)
@@ -49,7 +49,7 @@ func (s *Store) newSpill() (*spill, error) {
 }
 
 // onDisk is await for a call from outside the store.
-func (s *Store) onDisk(f func() error) error {
+func (s *pebbleStore) onDisk(f func() error) error {
 	if err := s.enter(); err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (s *Store) onDisk(f func() error) error {
 }
 
 // removeSpills removes what a crash has left.
-func (s *Store) removeSpills() error {
+func (s *pebbleStore) removeSpills() error {
 	names, err := s.disk.List(s.dir)
 	for _, name := range names {
 		if strings.HasPrefix(name, spillPrefix) {

@@ -20,7 +20,7 @@ func TestALargeBatchIsNotHeldInMemory(t *testing.T) {
 		require.NoError(t, err)
 		return found
 	}
-	s, err := Open(dir, Options{spilling: spilling{after: limit, least: 256}})
+	s, err := openStore(dir, Options{spilling: spilling{after: limit, least: 256}})
 	require.NoError(t, err)
 	value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, size) }
 	fill := func() *batch {
@@ -40,7 +40,7 @@ func TestALargeBatchIsNotHeldInMemory(t *testing.T) {
 	require.NoError(t, s.Close())
 	require.NoError(t, abandoned.spill.file.Close())
 	require.NotEmpty(t, spills())
-	s, err = Open(dir, Options{})
+	s, err = openStore(dir, Options{})
 	require.NoError(t, err)
 	defer s.Close()
 	require.Empty(t, spills())

@@ -52,7 +52,7 @@ func (c *churn) add(more churn) {
 }
 
 // churned notes a commit.
-func (s *Store) churned(c churn) {
+func (s *pebbleStore) churned(c churn) {
 	r := &s.reclaimer
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,7 +62,7 @@ func (s *Store) churned(c churn) {
 }
 
 // suspectAll makes up for the count that a restart has lost. If most bytes are in blob files, a sweep costs little.
-func (s *Store) suspectAll() {
+func (s *pebbleStore) suspectAll() {
 	c := churn{all: unknown}
 	if m := s.db.Metrics(); m.BlobFiles.LiveSize > max(maxReclaim, uint64(m.Total().TablesSize)) {
 		c.large, c.keys = unknown, everyKey
@@ -71,12 +71,12 @@ func (s *Store) suspectAll() {
 }
 
 // flushed takes the end of a flush. Its input is a little larger than the batches in it.
-func (s *Store) flushed(i pebble.FlushInfo) {
+func (s *pebbleStore) flushed(i pebble.FlushInfo) {
 	s.unflushed.Add(-min(s.unflushed.Load(), int64(i.InputBytes)))
 }
 
 // Usage implements store.OnDisk.
-func (s *Store) Usage() store.Usage {
+func (s *pebbleStore) Usage() store.Usage {
 	if s.enter() != nil {
 		return store.Usage{}
 	}
@@ -91,7 +91,7 @@ func (s *Store) Usage() store.Usage {
 }
 
 // SetShort implements store.OnDisk.
-func (s *Store) SetShort(short bool, room int64) {
+func (s *pebbleStore) SetShort(short bool, room int64) {
 	r := &s.reclaimer
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -106,7 +106,7 @@ func (s *Store) SetShort(short bool, room int64) {
 }
 
 // dueSweep returns the keys to sweep, if that is worth it and has room. The dead ranges have so many bytes.
-func (s *Store) dueSweep(dead []keyRange, deleted int64) (keys keyRange, due bool) {
+func (s *pebbleStore) dueSweep(dead []keyRange, deleted int64) (keys keyRange, due bool) {
 	m, r := s.db.Metrics(), &s.reclaimer
 	tables, blobs := m.Total().TablesSize, int64(m.BlobFiles.LiveSize)
 	r.mu.Lock()
@@ -127,7 +127,7 @@ func (s *Store) dueSweep(dead []keyRange, deleted int64) (keys keyRange, due boo
 
 // sweep moves the tables with some keys into the last level. It takes one at a time, because Pebble would compact a
 // range in one piece, and need room for a copy of it.
-func (s *Store) sweep(keys keyRange) error {
+func (s *pebbleStore) sweep(keys keyRange) error {
 	if err := s.db.Flush(); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // changeKeys overwrites every nth of some keys as a command does, or deletes them if the size is 0.
-func changeKeys(t *testing.T, s *Store, keys, nth, size int) {
+func changeKeys(t *testing.T, s *pebbleStore, keys, nth, size int) {
 	for i := 0; i < keys; i += nth {
 		b, key, value := s.NewBatch(), []byte{byte(i >> 8), byte(i)}, make([]byte, size)
 		_, _, err := b.Get(key)
@@ -27,7 +27,7 @@ func changeKeys(t *testing.T, s *Store, keys, nth, size int) {
 	}
 }
 
-func megabytesAtRest(s *Store) float64 {
+func megabytesAtRest(s *pebbleStore) float64 {
 	time.Sleep(3 * reclaimDelay)
 	return float64(s.Size()) / 1e6
 }
@@ -36,7 +36,7 @@ func TestAnIdleStoreFreesSingleLargeValues(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
-		s, err := Open("db", Options{FS: fs})
+		s, err := openStore("db", Options{FS: fs})
 		require.NoError(t, err)
 		for range 3 {
 			changeKeys(t, s, 40, 1, 100_000)
@@ -50,7 +50,7 @@ func TestAnIdleStoreFreesSingleLargeValues(t *testing.T) {
 		changeKeys(t, s, 440, 1, 0)
 		require.NoError(t, s.Flush())
 		require.NoError(t, s.Close())
-		s, err = Open("db", Options{FS: fs})
+		s, err = openStore("db", Options{FS: fs})
 		require.NoError(t, err)
 		defer s.Close()
 		require.InDelta(t, 1, megabytesAtRest(s), 0.2, "after a restart")
@@ -61,7 +61,7 @@ func TestAStoreThatIsShortOfSpaceFreesAllThatItCan(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{8000, 80_000} {
 		synctest.Test(t, func(t *testing.T) {
-			s, err := Open("db", Options{FS: vfs.NewMem()})
+			s, err := openStore("db", Options{FS: vfs.NewMem()})
 			require.NoError(t, err)
 			defer s.Close()
 			keys := 8_000_000 / size
@@ -83,7 +83,7 @@ func TestAStoreThatIsShortOfSpaceFreesAllThatItCan(t *testing.T) {
 func TestADeletedRangeIsCompactedOnlyIfThatFits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, err := Open("db", Options{FS: vfs.NewMem()})
+		s, err := openStore("db", Options{FS: vfs.NewMem()})
 		require.NoError(t, err)
 		defer s.Close()
 		deleteRange := func(lo, hi byte) {
@@ -111,7 +111,7 @@ func TestADeletedRangeIsCompactedOnlyIfThatFits(t *testing.T) {
 func TestDeletedKeysMakeASweepFit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, err := Open("db", Options{FS: vfs.NewMem()})
+		s, err := openStore("db", Options{FS: vfs.NewMem()})
 		require.NoError(t, err)
 		defer s.Close()
 		changeKeys(t, s, 5*256, 1, 4000)
@@ -125,7 +125,7 @@ func TestDeletedKeysMakeASweepFit(t *testing.T) {
 func TestDeletionsAreFlushedWhileALookWaits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, err := Open("db", Options{FS: vfs.NewMem()})
+		s, err := openStore("db", Options{FS: vfs.NewMem()})
 		require.NoError(t, err)
 		defer s.Close()
 		changeKeys(t, s, 5*256, 1, 4000)

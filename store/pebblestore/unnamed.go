@@ -16,7 +16,7 @@ import (
 func OpenUnnamed(create func() (*os.File, error), o Options) (store.Store, error) {
 	fs := &unnamedFS{FS: vfs.NewMem(), create: create, tables: map[string]*os.File{}}
 	o.FS = fs
-	s, err := Open("store", o)
+	s, err := openStore("store", o)
 	if err != nil {
 		return nil, errors.Join(err, fs.close())
 	}
@@ -24,11 +24,11 @@ func OpenUnnamed(create func() (*os.File, error), o Options) (store.Store, error
 }
 
 type unnamedStore struct {
-	*Store
+	*pebbleStore
 	fs *unnamedFS
 }
 
-func (s unnamedStore) Close() error { return errors.Join(s.Store.Close(), s.fs.close()) }
+func (s unnamedStore) Close() error { return errors.Join(s.pebbleStore.Close(), s.fs.close()) }
 
 // unnamedFS has an empty file in memory for each table or blob file, which stands for an open file. Pebble writes these
 // once, from the beginning, and neither renames nor links them.

@@ -45,7 +45,7 @@ func TestUnnamedStore(t *testing.T) {
 	}))
 	require.Equal(t, keys, found)
 	large := largeValue()
-	require.NoError(t, commit(st.(unnamedStore).Store, "large", large))
+	require.NoError(t, commit(st.(unnamedStore).pebbleStore, "large", large))
 	require.NoError(t, st.Flush())
 	got, _, err := st.Get([]byte("large"))
 	require.NoError(t, err)

@@ -18,7 +18,7 @@ import (
 // Verify reads every file of the store from the disk, past all caches. After each read it calls pace, which may wait,
 // or end the pass with an error. A complete pass returns nil, which ends an earlier Damage, or the first
 // store.ErrDamaged. Close does not wait for it, and makes it return store.ErrClosed.
-func (s *Store) Verify(ctx context.Context, pace func(bytes int) error) error {
+func (s *pebbleStore) Verify(ctx context.Context, pace func(bytes int) error) error {
 	before := s.damage.Load()
 	p := &pass{s: s, ctx: ctx, pace: pace}
 	p.manifest()
@@ -43,7 +43,7 @@ func (s *Store) Verify(ctx context.Context, pace func(bytes int) error) error {
 
 // pass is one call of Verify.
 type pass struct {
-	s       *Store
+	s       *pebbleStore
 	ctx     context.Context
 	pace    func(bytes int) error
 	damage  error // the first
@@ -100,7 +100,7 @@ func (p *pass) liveFiles() map[string]uint64 {
 
 // listLive adds the files of Pebble's current version, which is the only list of the blob files. A version may be read
 // only while an iterator holds it.
-func (s *Store) listLive(sizes map[string]uint64) error {
+func (s *pebbleStore) listLive(sizes map[string]uint64) error {
 	version := s.db.DebugCurrentVersion()
 	holder, err := s.db.NewIter(nil)
 	if err != nil {
@@ -122,7 +122,7 @@ func (s *Store) listLive(sizes map[string]uint64) error {
 }
 
 // openLive opens a file by its name, because an open handle would hide that it is missing.
-func (s *Store) openLive(live liveFile) (*checkedFile, error) {
+func (s *pebbleStore) openLive(live liveFile) (*checkedFile, error) {
 	f, err := openChecked(s.disk.FS, s.disk.PathJoin(s.dir, live.name))
 	if err == nil && uint64(f.info.Size()) != live.size {
 		err = fmt.Errorf("it has %d bytes instead of %d", f.info.Size(), live.size)

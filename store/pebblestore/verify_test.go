@@ -38,16 +38,16 @@ func TestVerifyFindsAFlippedBitAnywhere(t *testing.T) {
 func TestVerifyRaisesNoFalseAlarm(t *testing.T) {
 	t.Parallel()
 	whole, _ := layered(t)
-	for want, event := range map[error]func(*Store) error{
-		nil: func(s *Store) error {
+	for want, event := range map[error]func(*pebbleStore) error{
+		nil: func(s *pebbleStore) error {
 			defer s.db.TestOnlyWaitForCleaning()
 			return errors.Join(remove(s, "h"), remove(s, "i"), s.db.Compact(t.Context(), []byte("a"), []byte("z"), false))
 		},
-		store.ErrClosed:  func(s *Store) error { return errors.Join(s.Close(), s.disk.FS.RemoveAll("db")) },
-		context.Canceled: func(*Store) error { return context.Canceled },
+		store.ErrClosed:  func(s *pebbleStore) error { return errors.Join(s.Close(), s.disk.FS.RemoveAll("db")) },
+		context.Canceled: func(*pebbleStore) error { return context.Canceled },
 	} {
 		for after, happened := 1, true; happened; after++ {
-			s, err := Open("db", Options{FS: clone(t, whole)})
+			s, err := openStore("db", Options{FS: clone(t, whole)})
 			require.NoError(t, err)
 			reads := 0
 			err = s.Verify(t.Context(), func(int) error {
