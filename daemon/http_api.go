@@ -127,4 +127,10 @@ func (d *httpAPI) addr() net.Addr {
 	return d.listeners[0].Addr()
 }
 
-func (d *httpAPI) close() error { return d.server.Close(d.agent.closing()) }
+func (d *httpAPI) close() error {
+	err := d.server.Close(d.agent.closing())
+	for _, l := range d.listeners {
+		l.Close() // The server has closed only those whose goroutine has begun to serve.
+	}
+	return err
+}
