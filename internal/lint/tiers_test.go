@@ -16,6 +16,8 @@ var (
 	// startsProcess matches what starts a process, or skips without one.
 	startsProcess = regexp.MustCompile(`exec\.Command|os\.StartProcess|exampletest\.(Command|Consoles)|` +
 		`testcluster\.(Program|Start|NewAgent)|need\.(Go|Program|Python|Node|Root|Flag|Commit|Missing|PartMissing)`)
+	// testBody matches the function of a test, unless that has only one line.
+	testBody = regexp.MustCompile(`(?ms)^func Test[^\n]*\{\n.*?^}`)
 	startsGo = regexp.MustCompile(`exec\.Command(Context)?\(([^"\n]*, )?"go"`)
 )
 
@@ -41,8 +43,8 @@ func TestFirstTierStaysInItsProcess(t *testing.T) {
 	}
 }
 
-// With the tag system, .ci/run runs only the tests in files that have it, and those of packages whose test files call
-// need.Optional. Any other test must do the same with the tag as without it.
+// With the tag system, .ci/run runs only the tests in files that have it, those that call tier.Sample, and those of
+// packages whose test files call need.Optional. Any other test must do the same with the tag as without it.
 func TestTagSystemChangesNoOtherTest(t *testing.T) {
 	t.Parallel()
 	for name, text := range goFiles(t) {
@@ -51,6 +53,8 @@ func TestTagSystemChangesNoOtherTest(t *testing.T) {
 		case name == "internal/lint/tiers_test.go" || name == "internal/need/need.go" || filepath.Dir(name) == "internal/tier":
 		case strings.Contains(text, "tier.System"):
 			t.Errorf("%s: instead of tier.System, use need.Optional or a file with //go:build system", name)
+		case samplesOutsideTests(text) > 0:
+			t.Errorf("%s: call tier.Sample in the function of a test, or `.ci/run all` does not run its full size", name)
 		case !isTest && (strings.Contains(text, "need.Optional") || namesSystem.MatchString(text)):
 			t.Errorf("%s: only test files may call need.Optional or depend on the tag system", name)
 		case namesSystem.MatchString(text) && !systemTag.MatchString(text):
@@ -59,6 +63,17 @@ func TestTagSystemChangesNoOtherTest(t *testing.T) {
 			t.Errorf("%s: an init function could change the tests of the first tier", name)
 		}
 	}
+}
+
+// samplesOutsideTests counts the calls of tier.Sample that are not in the function of a test.
+func samplesOutsideTests(text string) int {
+	return strings.Count(testBody.ReplaceAllString(text, ""), "tier.Sample(")
+}
+
+func TestSamplesOutsideTestsAreFound(t *testing.T) {
+	t.Parallel()
+	const body = "() {\n\ttier.Sample(1, 2)\n}\n"
+	assert.Equal(t, 2, samplesOutsideTests("func TestA"+body+"func helper"+body+"var n = tier.Sample(1, 2)\n"))
 }
 
 // `go test` passes a package without a word if a build constraint hides its tests, so a wrong one must not get in.

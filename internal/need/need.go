@@ -25,6 +25,7 @@ import (
 const (
 	mayLack  = "CONCORD_MAY_LACK"
 	skipFile = "CONCORD_SKIPS"
+	noBuilds = "CONCORD_NO_SLOW_BUILDS"
 )
 
 // Program returns the path of a program.
@@ -111,6 +112,15 @@ func Commit(t testing.TB, name string) string {
 		Missing(t, "history", "this copy of the repository does not have %s", name)
 	}
 	return strings.TrimSpace(string(out))
+}
+
+// SlowBuild asks for the time to compile the whole agent once more, as another release. The gate leaves such tests to
+// `.ci/run all`.
+func SlowBuild(t testing.TB, release string) {
+	t.Helper()
+	if os.Getenv(noBuilds) != "" {
+		Missing(t, "slow-builds", "it would build %s, and %s is set", release, noBuilds)
+	}
 }
 
 // Missing ends a test that cannot run without what, which is one word. .ci/lacking has a probe for each such word.

@@ -51,7 +51,7 @@ func discover(root fs.FS) ([]kind, error) {
 		// A seed of whole agents does not replay, so a share has none. An hour takes up to four seeds: hence the 0.
 		{"agents", "cluster-hours", 0, []job{{"faults", 1,
 			"go test -C cmd/sim/torture -timeout=0 -run=WholeAgents -agents.seed=$SEED0 -agents.hours=$SIZE"}}},
-		// .ci/run checks these on every commit, so a share has none.
+		// `.ci/run all` checks these, so a share has none.
 		{"planted", "", 0, []job{{"simulator", 1, "go run ./cmd/sim mutants -check"},
 			{"tests", 1, "go test -C sim/mutants -timeout=0 -tags=system"}}},
 	}, nil

@@ -59,6 +59,7 @@ func OfRelease(release string) Change {
 // ProgramWith builds the binary with changes to its sources.
 func ProgramWith(t testing.TB, changes ...Change) string {
 	t.Helper()
+	need.SlowBuild(t, "a changed agent")
 	dir := t.TempDir()
 	root, err := exec.Command(need.Go(t), "list", "-m", "-f", "{{.Dir}}", "concord").Output()
 	require.NoError(t, err)

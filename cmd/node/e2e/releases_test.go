@@ -43,6 +43,11 @@ func programOf(t *testing.T, release string) string {
 func released(t *testing.T, release string) string {
 	t.Helper()
 	commit := need.Commit(t, release)
+	last, err := os.ReadFile("../../../.ci/released")
+	require.NoError(t, err)
+	if !strings.HasPrefix(commit, strings.TrimSpace(string(last))) {
+		need.SlowBuild(t, release)
+	}
 	building, _ := releaseLocks.LoadOrStore(commit, new(sync.Mutex))
 	building.(*sync.Mutex).Lock()
 	defer building.(*sync.Mutex).Unlock()
