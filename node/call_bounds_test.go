@@ -15,6 +15,7 @@ import (
 	"concord/catalog"
 	"concord/internal/loglimit"
 	"concord/internal/prng"
+	"concord/internal/tier"
 	"concord/raft"
 	"concord/transport"
 	"concord/wire"
@@ -184,8 +185,7 @@ func TestStrangersCannotFillTheLog(t *testing.T) {
 	w := &obedient{}
 	n := leader(t, w)
 	w.lines = map[string]int{}
-	const rounds = 3000
-	for i := range rounds {
+	for i := range tier.Sample(300, 3000) {
 		for _, m := range attacks(i) {
 			n.OnMessage(m)
 			n.OnPeerEvent(transport.Event{Type: transport.Refused, Class: m.Class, Peer: m.From})

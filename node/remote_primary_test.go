@@ -13,6 +13,7 @@ import (
 	"concord/acl"
 	"concord/catalog"
 	"concord/catalog/level"
+	"concord/internal/tier"
 	"concord/node/local"
 	"concord/swim"
 	"concord/swim/coordinate"
@@ -258,7 +259,7 @@ func wasRefused(resp *wire.Response) bool {
 // management token it gets into the log of its home, once, and into no other.
 func TestEveryCommandAtASecondary(t *testing.T) {
 	t.Parallel()
-	for _, replicateTokens := range []bool{false, true} {
+	for _, replicateTokens := range tier.Sample([]bool{true}, []bool{false, true}) {
 		f := newFederation(t, replicateTokens)
 		weak := numberedToken(9, false, onlyOther)
 		f.must("dc1", &catalog.WriteToken{Create: true, Token: weak})

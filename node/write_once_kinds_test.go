@@ -98,7 +98,7 @@ func outcomeOf(resp *wire.Response) string {
 
 func TestEveryCommandIsAppliedAtMostOnce(t *testing.T) {
 	t.Parallel()
-	for _, format := range []uint8{level.Concord4, level.Newest} {
+	for _, format := range tier.Sample([]uint8{level.Newest}, []uint8{level.Concord4, level.Newest}) {
 		t.Run(level.Name(format), func(t *testing.T) { everyCommandAppliesOnce(t, format) })
 	}
 }

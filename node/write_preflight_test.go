@@ -12,6 +12,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/level"
+	"concord/internal/tier"
 	"concord/raft"
 	"concord/store"
 	"concord/transport"
@@ -144,7 +145,7 @@ func (h *host) overfillHistory() (refusal *wire.Response) {
 
 func TestExpiryByAgeStopsNoDamagedServer(t *testing.T) {
 	t.Parallel()
-	for _, format := range []uint8{level.Concord4, level.Concord5} {
+	for _, format := range tier.Sample([]uint8{level.Concord5}, []uint8{level.Concord4, level.Concord5}) {
 		for _, verified := range []bool{false, true} {
 			for _, texts := range [][]string{{"cold"}, {"elsewhere", "cold", "cold"}, {"cold", "cold", "elsewhere"}} {
 				t.Run(fmt.Sprint(format, verified, texts), func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/level"
+	"concord/internal/tier"
 	"concord/node"
 	"concord/raft"
 	"concord/sim/interrupt"
@@ -54,7 +55,7 @@ func TestInterruptionsFindAnElectionWithHalfALog(t *testing.T) {
 		}
 		c.catchUp()
 	}, func(o *Options) { o.Unjudged = true })}
-	for _, shape := range interrupt.Redundant {
+	for _, shape := range tier.Sample(interrupt.Redundant[:1], interrupt.Redundant) {
 		cases, err := forgetful.Cases(shape)
 		require.NoError(t, err)
 		require.True(t, slices.ContainsFunc(cases, func(c interrupt.Case) bool {

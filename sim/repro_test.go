@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/textfile"
+	"concord/internal/tier"
 )
 
 // readOptions also returns the warnings as an error.
@@ -228,7 +229,7 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 	require.NoError(t, err)
 	plain, err := hash("")
 	require.NoError(t, err)
-	for _, path := range pathsOf("", reflect.TypeFor[Options]()) {
+	for i, path := range pathsOf("", reflect.TypeFor[Options]()) {
 		if leafOf(path).Kind() == reflect.Struct && path != "quorums" {
 			continue
 		}
@@ -242,6 +243,9 @@ func TestEachOptionChangesTheRunOrCausesAWarning(t *testing.T) {
 			r := Run(o, nil)
 			require.Equal(t, plain, r.Hash)
 			require.Zero(t, r.Stats.Raft.Steps+r.Stats.Swim.Steps)
+			continue
+		}
+		if i%tier.Sample(4, 1) != 0 {
 			continue
 		}
 		t.Run(path, func(t *testing.T) {

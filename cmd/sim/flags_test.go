@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"concord/internal/tier"
 )
 
 // call runs the command in an empty folder, and returns what it prints and the names of the files that it writes.
@@ -125,8 +127,8 @@ func TestNoFlagIsIgnoredInSilence(t *testing.T) {
 		require.Greater(t, len(flags), 5, help)
 		plain, plainErrors := observe(t, mode.args...)
 		require.NotContains(t, plainErrors, "warning")
-		for _, name := range slices.Sorted(maps.Keys(flags)) {
-			if slices.Contains(strings.Fields(mode.unseen), name) {
+		for i, name := range slices.Sorted(maps.Keys(flags)) {
+			if slices.Contains(strings.Fields(mode.unseen), name) || i%tier.Sample(6, 1) != 0 {
 				continue
 			}
 			args := append(slices.Clone(mode.args), "-"+name+"="+flags[name])

@@ -41,8 +41,8 @@ func goFiles(t *testing.T) map[string]string {
 func TestNoSkipIsHidden(t *testing.T) {
 	t.Parallel()
 	for path, text := range goFiles(t) {
-		if !strings.Contains(text, `"testing"`) || strings.HasPrefix(path, "internal/need/") ||
-			path == "internal/lint/skips_test.go" {
+		if !strings.Contains(text, `"testing"`) || !strings.Contains(text, ".Skip") ||
+			strings.HasPrefix(path, "internal/need/") || path == "internal/lint/skips_test.go" {
 			continue
 		}
 		for _, known := range notSkips {
@@ -79,7 +79,7 @@ func TestCIKnowsWhatTestsNeed(t *testing.T) {
 			for _, name := range names {
 				what := map[string]string{"Python": "python:", "Node": "node:"}[call[1]] + name[1]
 				if !slices.Contains(known, what) && !strings.HasPrefix(path, "internal/need/") {
-					t.Errorf("%s needs %s: add it to .ci/lacking, and let .ci/run or .ci/programs install it", path, what)
+					t.Errorf("%s needs %s: add it to .ci/lacking, and let .ci/steps or .ci/programs install it", path, what)
 				}
 			}
 		}

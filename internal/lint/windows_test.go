@@ -47,6 +47,9 @@ func TestSocketErrorsAreComparedInOnePlace(t *testing.T) {
 	t.Parallel()
 	compared := regexp.MustCompile(`(errors\.Is\([\w.]+,|[=!]=) syscall\.E(CONN|ADDR|NET|HOST|MSGSIZE)\w*`)
 	for _, s := range sources(t) {
+		if !strings.Contains(s.text, "syscall.E") { // the pattern has no literal prefix, so it is slow
+			continue
+		}
 		if found := compared.FindString(s.text); found != "" && !s.test && s.dir != "sim/memnet" {
 			t.Errorf("%s has %s: use socketerr.Is", s.path, found)
 		}

@@ -34,7 +34,11 @@ func exhaust(t *testing.T, sc explore.Scenario, o explore.Options) explore.Resul
 	return r
 }
 
-// large scenarios take a second or more, so only the search tier explores them.
+// medium scenarios take some seconds, so the first tier leaves them to the system tier.
+var medium = strings.Fields(`raft/election swim/lost-incarnation swim/death swim/force-leave swim/reused-address
+	swim/events`)
+
+// Only the search tier explores large scenarios.
 var large = strings.Fields(`raft/conflict raft/three-terms raft/from-nothing raft/takeover raft/pipeline raft/crash
 	raft/lost-disk raft/rival-changes raft/nonvoters raft/read raft/no-prevote raft/two-reads raft/compaction
 	raft/two-disks swim/probe swim/refute swim/leave`)
@@ -50,7 +54,7 @@ func TestScenariosSettle(t *testing.T) {
 func TestScenariosHold(t *testing.T) {
 	t.Parallel()
 	for _, sc := range scenarios {
-		if slices.Contains(large, sc.Name) && !tier.Search {
+		if slices.Contains(tier.Size(large, nil), sc.Name) || slices.Contains(tier.Sample(medium, nil), sc.Name) {
 			continue
 		}
 		t.Run(sc.Name, func(t *testing.T) {

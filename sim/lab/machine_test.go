@@ -63,7 +63,8 @@ func failureFrom(t *testing.T, s *System, first uint64) *Run {
 
 func TestMistakesAreFoundAndShrunk(t *testing.T) {
 	t.Parallel()
-	// Few seeds find these mistakes, so the first tier begins with one that did.
+	// Few seeds find these mistakes, so the system tier begins with one that did. They take long to shrink, so the
+	// first tier leaves them out.
 	begin := tier.Size(map[string]uint64{"leader": 19, "fallback": 11}, nil)
 	for mistake, want := range map[string]string{
 		"field":    "snapshot: Snapshot or Restore leaves out",
@@ -77,6 +78,9 @@ func TestMistakesAreFoundAndShrunk(t *testing.T) {
 		"clock":    "use the clock?",
 		"panic":    "panic: nothing to evict",
 	} {
+		if tier.Sample(begin[mistake] != 0, false) {
+			continue
+		}
 		t.Run(mistake, func(t *testing.T) {
 			t.Parallel()
 			failed := failureFrom(t, storeSystem(mistake).withBubble(t), cmp.Or(begin[mistake], 1))

@@ -119,7 +119,7 @@ func TestLoadUnderLoss(t *testing.T) {
 func TestHostile(t *testing.T) {
 	long(t)
 	t.Parallel()
-	for _, s := range upTo(tier.Size[uint64](5, 20)) {
+	for _, s := range upTo(tier.Size(tier.Sample[uint64](1, 5), 20)) {
 		r := Mode{Hostile: true}.Run(s, nil)
 		require.NoError(t, r.Err())
 		require.Len(t, r.Met, len(attacks), "each kind of attack was made")

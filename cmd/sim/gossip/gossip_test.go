@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"concord/internal/tier"
 	"concord/sim/pool"
 
 	"github.com/stretchr/testify/require"
@@ -48,6 +49,9 @@ func TestEachFlagChangesTheRunOrCausesAWarning(t *testing.T) {
 		again, _ := output(t, mode)
 		require.Equal(t, plain, again)
 		new(flags).define().VisitAll(func(fl *flag.Flag) {
+			if tier.Sample(fl.Name != "loss" && fl.Name != "set", false) {
+				return
+			}
 			args := mode + " -" + fl.Name + "=" + others[fl.Name]
 			switch {
 			case fl.Name == "quiet-pool":

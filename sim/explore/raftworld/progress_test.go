@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/internal/tier"
 	"concord/raft"
 	"concord/sim/explore"
 )
@@ -109,7 +110,7 @@ func (repair) Heal(machines []explore.Machine) error {
 
 func TestEachServerGetsAStateAgain(t *testing.T) {
 	t.Parallel()
-	for _, sc := range lostStates() {
+	for _, sc := range tier.Sample(lostStates()[:1], lostStates()) {
 		t.Run(sc.Name, func(t *testing.T) {
 			sc.World = repair{Unjudged(sc).World.(*world)} // TestScenariosHold has judged its steps
 			r, err := explore.Search(t.Context(), sc, explore.Options{})
