@@ -75,21 +75,29 @@ func (g gate) fails(line, step string) string {
 
 func TestAllGoesOnWithTheStepsThatHaveNotPassed(t *testing.T) {
 	g := newGate(t)
-	out := g.passes(`first='echo "root a.TestB" >>$CONCORD_SKIPS; echo "skipped: a part"' .ci/run`,
-		"prepare", "first", "background")
+	out := g.passes(`first='echo "root a.TestB" >>$CONCORD_SKIPS' .ci/run`, "prepare", "first", "background")
 	require.Contains(t, out, "only `.ci/run all` has: last\n")
 
 	// The step "last" interrupts the run.
 	out, _, err := g.run(`last='kill $$; cat ../never' .ci/run all`)
 	require.EqualError(t, err, "exit status 143", out)
+	require.NotContains(t, g.passes("CONCORD_MAY_LACK=root .ci/run list"), "passed")
 	require.Regexp(t, `first +gate,all +passed\n.*\nlast +all +\n`, g.passes(".ci/run list"))
 
 	out = g.passes(".ci/run all", "last")
-	require.Contains(t, out, "skipped: a part\nskipped: a.TestB needs root\n", "an earlier step's skips are still listed")
+	require.Contains(t, out, "skipped: a.TestB needs root\n", "an earlier step's skips are still listed")
 	require.Contains(t, g.passes(".ci/run all"), "--- last: has passed on this commit")
 
 	g.fails("first=false .ci/run first", "first")
 	g.passes(".ci/run all", "prepare", "first")
+}
+
+func TestAllRepeatsAStepThatHasSkippedAPart(t *testing.T) {
+	g := newGate(t)
+	require.Contains(t, g.passes(`prepare='echo skipped: a program' .ci/run`, "prepare", "first", "background"),
+		"=== not run\nskipped: a program\n")
+	g.passes(`last='echo skipped: a part' .ci/run all`, "prepare", "first", "background", "last")
+	g.passes(".ci/run all", "last")
 }
 
 func TestAnyChangeMakesAllBeginAgain(t *testing.T) {
@@ -99,7 +107,7 @@ func TestAnyChangeMakesAllBeginAgain(t *testing.T) {
 		g.passes(change+" && .ci/run all", "prepare", "first", "background", "last")
 	}
 	require.Contains(t, g.passes(`first='echo d >new' .ci/run first`, "prepare", "first"), "files changed during the run")
-	require.NotContains(t, g.passes("echo c >new && .ci/run list"), "passed")
+	require.NotRegexp(t, "first.*passed", g.passes(".ci/run list && echo c >new && .ci/run list"))
 }
 
 // Nobody opens the pipe "never" for writing, so a run that waited for its reader would not end.
@@ -115,6 +123,7 @@ func TestAFailureEndsTheRunAtOnce(t *testing.T) {
 	out := g.fails(`first='fail_at ^FAIL sh -c "echo FAIL; echo more; cat ../never"' .ci/run first`, "first")
 	require.Contains(t, out, "FAIL\nmore\n")
 	g.fails(`first='fail_at ^FAIL false' .ci/run first`, "first")
+	g.fails(`first='kill -KILL 0' .ci/run first`, "first")
 }
 
 func TestUnknownStepsAreRefused(t *testing.T) {
