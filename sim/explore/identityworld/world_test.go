@@ -16,9 +16,6 @@ var large = []string{"identity/recovery", "identity/staging", "identity/replaces
 func TestRulesHoldInEveryOrder(t *testing.T) {
 	t.Parallel()
 	for _, sc := range tier.Size(slices.DeleteFunc(Scenarios(), isLarge), Scenarios()) {
-		if tier.Sample(sc.Name == "identity/drill", false) {
-			continue
-		}
 		t.Run(sc.Name, func(t *testing.T) {
 			t.Parallel()
 			r, err := explore.Search(t.Context(), sc, explore.Options{})
