@@ -67,13 +67,13 @@ func TestTagSystemChangesNoOtherTest(t *testing.T) {
 
 // samplesOutsideTests counts the calls of tier.Sample that are not in the function of a test.
 func samplesOutsideTests(text string) int {
-	return strings.Count(testBody.ReplaceAllString(text, ""), "tier.Sample(")
+	return strings.Count(testBody.ReplaceAllString(text, ""), "tier.Sample")
 }
 
 func TestSamplesOutsideTestsAreFound(t *testing.T) {
 	t.Parallel()
 	const body = "() {\n\ttier.Sample(1, 2)\n}\n"
-	assert.Equal(t, 2, samplesOutsideTests("func TestA"+body+"func helper"+body+"var n = tier.Sample(1, 2)\n"))
+	assert.Equal(t, 2, samplesOutsideTests("func TestA"+body+"func helper"+body+"var n = tier.Sample[int](1, 2)\n"))
 }
 
 // `go test` passes a package without a word if a build constraint hides its tests, so a wrong one must not get in.
