@@ -10,7 +10,6 @@ import (
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node"
-	"concord/node/local"
 	"concord/node/runner"
 	"concord/wire"
 )
@@ -27,7 +26,6 @@ func (a *Agent) Leave(ctx context.Context) error {
 	if err := a.mayLeave(ctx); err != nil {
 		return err
 	}
-	a.fetchTags(ctx)
 	a.leaving.Store(true)
 	a.foreign.with(foreignAgents.Leave)
 	result := make(chan error, 2) // an overdue departure may still succeed
@@ -83,17 +81,6 @@ func (a *Agent) finishLeave() {
 	a.log.Info("agent: left the cluster")
 	// Let the answer reach the caller before this process ends.
 	time.AfterFunc(100*time.Millisecond, a.cancel)
-}
-
-// fetchTags has the tags saved that others have just changed, before the catalog forgets them.
-func (a *Agent) fetchTags(ctx context.Context) {
-	ctx, fetched := context.WithTimeout(ctx, syncWait)
-	defer fetched()
-	if a.runner.Call(ctx, func(n *node.Node) {
-		n.WithAgent(func(now time.Duration, s *local.State) { s.FetchTags(now, fetched) })
-	}) == nil {
-		<-ctx.Done()
-	}
 }
 
 // departureHold bounds how long a watcher waits for the end of an agent that leaves. If it failed sooner, it could ask

@@ -370,13 +370,6 @@
   concord: never healthy
   reason: watchers act on each response
 
-- id: overridden-tags-saved
-  section: Services and checks
-  subject: tags that were set through `enable_tag_override`, after the agent has left and started again
-  consul: those of the definition
-  concord: kept, unless the definition has other tags or another name
-  reason: a graceful restart should do no more harm than a crash
-
 - id: watchers-of-leaving-agent
   section: Services and checks
   subject: a blocking query for services at a client agent that leaves

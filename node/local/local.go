@@ -71,9 +71,7 @@ type service struct {
 	absent     bool // since the last full sync it was withdrawn, or the catalog has said that it lacks it
 	stranded   bool // since the last full sync the log has said that it cannot be withdrawn
 	contested  bool // another service has had its ID in another case
-
-	retagged  bool       // its definition has new tags, which replace those in the catalog in spite of EnableTagOverride
-	savedTags *SavedTags // nil: the disk has none
+	retagged   bool // its definition has new tags, which replace those in the catalog in spite of EnableTagOverride
 
 	attempts          // to register it
 	removal  attempts // to deregister or withdraw it

@@ -67,8 +67,6 @@ const (
 	PersistCheck
 	// PersistCheckState is the state of a TTL check.
 	PersistCheckState
-	// PersistTags are the tags of a service with EnableTagOverride.
-	PersistTags
 )
 
 // PersistOp writes one record under its ID, or removes it if it has no content.
@@ -78,13 +76,12 @@ type PersistOp struct {
 	Service *ServiceDefinition
 	Check   *CheckDefinition
 	State   *CheckState
-	Tags    *SavedTags
 	Standby Standby
 }
 
 // Removes tells whether the op has no content.
 func (op *PersistOp) Removes() bool {
-	return op.Service == nil && op.Check == nil && op.State == nil && op.Tags == nil
+	return op.Service == nil && op.Check == nil && op.State == nil
 }
 
 // Standby are the definitions whose IDs differ from another only in case, the oldest first.
@@ -126,7 +123,6 @@ type Persisted struct {
 	Services []ServiceDefinition
 	Checks   []CheckDefinition
 	Standby  Standby
-	Tags     []SavedTags
 	States   map[string]CheckState // by check ID
 	// StatesLost tells that there were more states, which could not be read.
 	StatesLost bool

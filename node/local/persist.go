@@ -71,10 +71,6 @@ func (l *State) persistOp(k persistKey) PersistOp {
 		}
 	case PersistCheckState:
 		op.State = l.state(k.id)
-	case PersistTags:
-		if s := l.service(k.id); s != nil {
-			op.Tags = s.savedTags
-		}
 	}
 	l.addStandby(&op)
 	return op
@@ -169,9 +165,6 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 	}
 	for _, def := range slices.Concat(p.Checks, p.Standby.Checks) {
 		l.restoreCheck(def)
-	}
-	for _, saved := range p.Tags {
-		l.restoreTags(saved)
 	}
 	for _, id := range sortedKeys(p.States) {
 		l.restoreState(keyOf(id), p.States[id])

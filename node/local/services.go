@@ -141,7 +141,7 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 		record = s.record // its tags may be the catalog's
 	default:
 		s.inSync, s.published, s.contested = false, false, s.contested && !s.deleted
-		s.retagged = s.retagged || !s.deleted && def.retags(s.def.Name, s.def.Tags)
+		s.retagged = !s.deleted && (s.retagged || def.Name != s.def.Name || !slices.Equal(def.Tags, s.def.Tags))
 	}
 	if !s.inSync {
 		s.caller = l.sync.await.caller
@@ -210,7 +210,6 @@ func (l *State) dropService(id key) {
 		}
 	}
 	l.persistService(id)
-	l.saveTags(s)
 	l.enqueue(group{groupService, id})
 	l.forgetChecks(func(c standbyCheck) bool { return c.def.ServiceID == s.def.ID })
 	l.dropSidecars(s.def.ID)

@@ -44,8 +44,7 @@ type syncer struct {
 	watch      uint64 // the Op that watches this node's services in the catalog, or 0
 	watchAfter uint64
 	comparedAt time.Duration
-	resumed    bool     // the first full sync is over
-	afterFull  []func() // they wait for the end of a full sync that has not begun yet
+	resumed    bool // the first full sync is over
 
 	deniedReads int           // full syncs in a row that could not read the catalog with the agent's token
 	resendAt    time.Duration // from when such a full sync writes everything again
@@ -67,7 +66,6 @@ type syncer struct {
 // flight is a request under way, with its contents.
 type flight struct {
 	read    bool
-	after   []func() // they wait for the end of this read
 	group   group
 	service *catalog.NodeService
 	checks  []catalog.HealthCheck
@@ -179,9 +177,8 @@ func (l *State) dispatch() {
 		if len(s.flights) == 0 {
 			s.wantFull, s.reading = false, true
 			l.timers.clear(timerKey{kind: timerFullSync})
-			l.send(&flight{read: true, after: s.afterFull, token: l.tokens.Agent}, nil,
+			l.send(&flight{read: true, token: l.tokens.Agent}, nil,
 				&catalog.NodeServicesQuery{Node: l.cfg.Node}, &catalog.NodeChecksQuery{Node: l.cfg.Node})
-			s.afterFull = nil
 		}
 		return
 	}
@@ -264,9 +261,6 @@ func (l *State) Replied(now time.Duration, id uint64, reply Reply) {
 	if f.read {
 		l.sync.reading = false
 		l.compared(reply)
-		for _, done := range f.after {
-			done()
-		}
 	} else {
 		delete(l.sync.busy, f.group)
 		l.requeue(f.group)
@@ -338,8 +332,7 @@ func (l *State) registered(f *flight) {
 		s := l.services[f.group.id]
 		s.inSync, s.absent = !s.deleted && sameService(s.public(), f.service), false
 		if s.inSync {
-			s.published, s.caller = true, ""
-			l.saveTags(s)
+			s.published, s.caller, s.retagged = true, "", false
 		}
 		own, _ := l.serviceToken(s)
 		s.accepted(f.token, own)

@@ -85,8 +85,7 @@ var dataFiles = []dataFile{
 	{"server.reserve", "servers", "Empty files that hold up to 32 MiB of disk space for a " +
 		"[full disk](guides/outage.md#the-disks-are-full). The server makes them again if they are missing."},
 	{"services", "", "**Secret.** Services registered over the API, with fingerprints of their tokens. A token that " +
-		"Consul stored here stays, and Consul can read these files." +
-		" Files named `*.tags.tmp` hold [overridden tags](guides/services.md#overridden-tags)."},
+		"Consul stored here stays, and Consul can read these files."},
 	{"checks/state", "", "The last status of each TTL check."},
 	{"checks", "", "**Secret.** Checks registered over the API, likewise. Here and in 'services', unreadable " +
 		"files are moved to the subdirectory 'corrupt'."},

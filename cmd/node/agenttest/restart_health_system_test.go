@@ -149,13 +149,13 @@ func TestDrainedInstancesAreNeverHealthyWhenTheyReturn(t *testing.T) {
 	})
 }
 
-func TestLeavingAgentKeepsTagsAndTheListsOfItsWatchers(t *testing.T) {
+func TestLeavingAgentForgetsTagsAndKeepsTheListsOfItsWatchers(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
 		c := w.Cluster(Spec{Servers: 1, Clients: 1,
-			ClientConfig: `service { name = "web", id = "file", enable_tag_override = true }`})
+			ClientConfig: `service { name = "web", id = "file", tags = ["replica"], enable_tag_override = true }`})
 		server, a := c.Servers[0], c.Clients[0]
-		a.Put("/v1/agent/service/register", `{"Name": "web", "ID": "api", "EnableTagOverride": true}`)
+		a.Put("/v1/agent/service/register", `{"Name": "web", "ID": "api", "Tags": ["replica"], "EnableTagOverride": true}`)
 		server.awaitLen(passingWeb, 2)
 		plain, cached := a.watchLengths(passingWeb), a.watchLengths(passingWeb+"&cached")
 		defer plain()
@@ -170,7 +170,7 @@ func TestLeavingAgentKeepsTagsAndTheListsOfItsWatchers(t *testing.T) {
 		require.Equal(w, []int{2}, cached())
 		server.awaitLen(passingWeb, 0)
 		a.Start()
-		server.awaitLen(passingWeb+"&tag=primary", 2)
+		server.awaitLen(passingWeb+"&tag=replica", 2)
 	})
 }
 

@@ -80,8 +80,7 @@ func (s *Store) readAll(kind local.PersistKind) (all map[string]*found, problems
 	}
 	all = map[string]*found{}
 	for _, entry := range entries {
-		hasTags := strings.HasSuffix(entry.Name(), tagsSuffix)
-		if entry.IsDir() || hasTags != (kind == local.PersistTags) || strings.HasSuffix(entry.Name(), copySuffix) {
+		if entry.IsDir() || strings.HasSuffix(entry.Name(), copySuffix) {
 			continue
 		}
 		name := filepath.Join(s.dir(kind), entry.Name())
@@ -135,8 +134,6 @@ func (f *file) addTo(p *local.Persisted, now time.Time) {
 		p.Services = append(p.Services, f.Service.ServiceDefinition)
 	case f.Check != nil:
 		p.Checks = append(p.Checks, *f.Check)
-	case f.Tags != nil:
-		p.Tags = append(p.Tags, *f.Tags)
 	default:
 		p.States[f.State.CheckID] = local.CheckState{
 			Status: f.State.Status, Output: f.State.Output, Remaining: f.State.Expires.Sub(now),
@@ -212,8 +209,6 @@ func (f *file) id(kind local.PersistKind) string {
 		return f.Check.ID
 	case kind == local.PersistCheckState && f.State != nil:
 		return f.State.CheckID
-	case kind == local.PersistTags && f.Tags != nil:
-		return f.Tags.ServiceID
 	}
 	return ""
 }

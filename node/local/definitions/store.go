@@ -3,8 +3,6 @@
 // In the data directory, services/HASH and checks/HASH hold one definition each. checks/state/HASH holds the state of a
 // TTL check. HASH is the SHA-256 of the ID. A file is replaced as a whole or not at all, even when the power fails, and
 // ends in a checksum. Consul reads these files, too, and this package reads Consul's (consul.go).
-//
-// services/HASH.tags.tmp holds the tags of a service that others may change.
 package definitions
 
 import (
@@ -33,18 +31,14 @@ const (
 	// asideFolder has the files that cannot be read. Consul looks into no folder, and would not start with some of them.
 	asideFolder   = "corrupt"
 	corruptSuffix = ".corrupt" // of such files of earlier releases
-	// tagsSuffix makes Consul skip a file of tags. Releases up to concord.4 remove it, which is right: they would not
-	// keep it up to date, so after a rollback the next upgrade would bring back old tags.
-	tagsSuffix = ".tags" + durable.TempSuffix
 )
 
-// file is what a file holds: one of Service, Check, State and Tags.
+// file is what a file holds: one of Service, Check and State.
 type file struct {
 	Version int                    `json:"version"`
 	Service *service               `json:"service,omitempty"`
 	Check   *local.CheckDefinition `json:"check,omitempty"`
 	State   *state                 `json:"state,omitempty"`
-	Tags    *local.SavedTags       `json:"tags,omitempty"`
 	// Standby are further definitions, whose IDs differ only in case. Releases up to concord.3 ignore them.
 	Standby local.Standby `json:"standby,omitzero"`
 	forConsul
@@ -98,27 +92,33 @@ func ownFiles(dir string) ([]fs.DirEntry, error) {
 }
 
 // tidy removes files that a crash left half written, and puts those aside that an earlier release could not read.
+// It also removes HASH.tags.tmp, where concord.5 saves overridden tags. A rollback would bring those back, so their
+// removal has to survive a power failure.
 func tidy(dir string) error {
+	removed := false
 	names, err := ownFiles(dir)
 	for _, e := range names {
 		path := filepath.Join(dir, e.Name())
 		switch {
-		case e.IsDir(), strings.HasSuffix(path, tagsSuffix):
+		case e.IsDir():
 		case strings.HasSuffix(path, corruptSuffix):
 			_, failed := setAside(path)
 			err = errors.Join(err, failed)
 		case strings.HasSuffix(path, durable.TempSuffix) && !strings.HasSuffix(path, copySuffix):
-			err = errors.Join(err, remove(path))
+			removed, err = true, errors.Join(err, remove(path))
 		}
+	}
+	if removed {
+		err = errors.Join(err, durable.SyncDir(dir))
 	}
 	return err
 }
 
-var kinds = [...]local.PersistKind{local.PersistService, local.PersistCheck, local.PersistCheckState, local.PersistTags}
+var kinds = [...]local.PersistKind{local.PersistService, local.PersistCheck, local.PersistCheckState}
 
 func (s *Store) dir(kind local.PersistKind) string {
 	switch kind {
-	case local.PersistService, local.PersistTags:
+	case local.PersistService:
 		return filepath.Join(s.root, "services")
 	case local.PersistCheck:
 		return filepath.Join(s.root, "checks")
@@ -127,11 +127,7 @@ func (s *Store) dir(kind local.PersistKind) string {
 }
 
 func (s *Store) path(kind local.PersistKind, id string) string {
-	path := s.hashed(kind, strings.ToLower(id))
-	if kind == local.PersistTags {
-		path += tagsSuffix
-	}
-	return path
+	return s.hashed(kind, strings.ToLower(id))
 }
 
 func (s *Store) hashed(kind local.PersistKind, id string) string {
@@ -190,7 +186,7 @@ func (s *Store) failure(op local.PersistOp, err error) *SaveError {
 }
 
 func (s *Store) apply(op local.PersistOp, now time.Time) error {
-	f := file{Check: op.Check, Tags: op.Tags, Standby: op.Standby}
+	f := file{Check: op.Check, Standby: op.Standby}
 	if op.Service != nil {
 		f.Service = &service{ServiceDefinition: *op.Service}
 	}
@@ -202,8 +198,8 @@ func (s *Store) apply(op local.PersistOp, now time.Time) error {
 		return errors.Join(remove(path), s.copyChecks(path, nil))
 	}
 	err := s.save(path, &f)
-	if err != nil && !f.defines() {
-		_ = os.Remove(path) // an outdated state may make a check healthy, and outdated tags may name a second primary
+	if err != nil && f.State != nil {
+		_ = os.Remove(path) // a missing state makes a check critical, an outdated one may make it healthy
 	}
 	return err
 }
@@ -216,14 +212,11 @@ func (s *Store) save(path string, f *file) error {
 	if err == nil {
 		err = update(path, checksum.Append(data), f.State == nil)
 	}
-	if err != nil || !f.defines() {
+	if err != nil || f.State != nil {
 		return err
 	}
 	return s.copyChecks(path, f.checks())
 }
-
-// defines tells whether a file holds a definition.
-func (f *file) defines() bool { return f.Service != nil || f.Check != nil }
 
 // checks are the definitions of checks in a file.
 func (f *file) checks() []local.CheckDefinition {

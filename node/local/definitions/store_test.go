@@ -210,3 +210,20 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// After a rollback, concord.5 would register the tags in such a file, however old they are.
+func TestOpenRemovesSavedTags(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := open(t, dir)
+	require.Empty(t, s.Apply([]local.PersistOp{{Kind: local.PersistService, ID: "web", Service: web()}}, noon))
+	tags := s.path(local.PersistService, "web") + ".tags.tmp"
+	require.NoError(t, os.WriteFile(tags, []byte(`{"version":1,"tags":{"ServiceID":"Web","Current":["primary"]}}`), 0o600))
+
+	s = open(t, dir)
+	require.NoFileExists(t, tags)
+	p, problems, err := s.Load(noon)
+	require.NoError(t, err)
+	require.Empty(t, problems)
+	require.Equal(t, []local.ServiceDefinition{*web()}, p.Services)
+}
