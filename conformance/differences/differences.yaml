@@ -360,7 +360,7 @@
   section: Services and checks
   subject: a check that the agent runs, after a quick restart
   consul: has its initial status until its first result
-  concord: keeps its status for up to 8 s, and is then critical until its first result
+  concord: keeps its status for up to 8 s, or for a longer timeout if its initial status is `passing`, and is then critical until its first result
   reason: a restart should cause no gap, and an application that hangs should get no traffic
 
 - id: node-health-first

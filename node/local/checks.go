@@ -70,6 +70,9 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 		def.ServiceID = s.record.ID
 	}
 	record := def.record(l.cfg.Node, svc, bundled)
+	if l.reviving {
+		record.Status = catalog.HealthCritical
+	}
 	if fromConfig && !bundled {
 		record.Type = "" // as in Consul
 	}

@@ -81,3 +81,22 @@ type CheckDefinition struct {
 	// Token is the catalog.Fingerprint of the ACL token that registers the check; empty: the service's, or one of Tokens.
 	Token []byte `json:",omitempty"`
 }
+
+const (
+	// MaxStagger bounds how long the first run of a check waits, whatever its interval.
+	MaxStagger = time.Second
+
+	defaultTimeout       = 10 * time.Second
+	defaultScriptTimeout = 30 * time.Second
+)
+
+// RunTimeout is how long a run of the check may take.
+func (d *CheckDefinition) RunTimeout() time.Duration {
+	switch {
+	case d.Timeout > 0:
+		return d.Timeout
+	case len(d.Args) > 0:
+		return defaultScriptTimeout
+	}
+	return defaultTimeout
+}

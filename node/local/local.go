@@ -38,6 +38,7 @@ type State struct {
 	standbyChecks   []standbyCheck
 
 	aliasesStale bool // a check changed that an alias may follow
+	reviving     bool // checks that are added now were registered earlier, and start as critical
 	sync         syncer
 
 	exposing map[key]exposing // by the proxies that do it
@@ -92,6 +93,8 @@ type check struct {
 	contested  bool   // another check has had its ID in another case
 	flight     uint64 // the Op that carries it, or 0
 	stored     string // its status in the catalog; empty: not known, or the catalog has another definition
+
+	extended time.Duration // what was added to firstResultWait
 
 	attempts // to register it or, once it is deleted, to deregister it
 

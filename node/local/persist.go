@@ -156,7 +156,7 @@ func (op *PersistOp) exactID() string {
 // everything that was accepted once, whatever the present rules for registrations are. If a service or check is also in
 // the configuration, that one counts, and the other is removed from the disk.
 func (l *State) Restore(now time.Duration, p Persisted) {
-	l.now = now
+	l.now, l.reviving = now, true
 	for _, def := range p.Standby.Services {
 		l.restoreService(def, true)
 	}
@@ -166,6 +166,7 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 	for _, def := range slices.Concat(p.Checks, p.Standby.Checks) {
 		l.restoreCheck(def)
 	}
+	l.reviving = false
 	for _, id := range sortedKeys(p.States) {
 		l.restoreState(keyOf(id), p.States[id])
 	}
@@ -185,9 +186,6 @@ func (l *State) restoreService(def ServiceDefinition, standby bool) {
 	case standby:
 		l.serviceStandsBy(def, false)
 	default:
-		for i := range def.Checks {
-			def.Checks[i].Status = catalog.HealthCritical
-		}
 		l.putService(def, false, keepAll)
 	}
 }
@@ -207,7 +205,6 @@ func (l *State) restoreCheck(def CheckDefinition) {
 	case l.check(keyOf(def.ID)) != nil:
 		l.checkStandsBy(standbyCheck{def: def})
 	default:
-		def.Status = catalog.HealthCritical
 		l.putCheck(def, false, false)
 	}
 }

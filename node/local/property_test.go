@@ -255,9 +255,7 @@ func names(l *State) []string {
 		all = append(all, fmt.Sprintf("%s %+v %v", s.Service.ID, s.Definition, s.FromConfig))
 	}
 	for _, c := range l.Checks() {
-		def := c.Definition
-		def.Status = ""
-		all = append(all, fmt.Sprintf("%s of %q: %+v", c.Check.CheckID, c.Check.ServiceID, def))
+		all = append(all, fmt.Sprintf("%s of %q: %+v", c.Check.CheckID, c.Check.ServiceID, c.Definition))
 	}
 	sort.Strings(all)
 	return all

@@ -14,6 +14,15 @@ import (
 // as a vanished host stays healthy. The first run begins within a second, and has the rest.
 const firstResultWait = 8 * time.Second
 
+// extraWait is how much longer a check has whose definition trusts it without a result: until its first run times out.
+func (d *CheckDefinition) extraWait() time.Duration {
+	if d.Status != catalog.HealthPassing || !d.runs() {
+		return 0
+	}
+	timeout := min(d.RunTimeout(), tick.Never/2) // the deadline must not overflow
+	return max(0, MaxStagger+timeout-firstResultWait)
+}
+
 // resume gives checks without a result the status that they had before the agent started. Otherwise a short restart
 // would make them critical, which takes instances out of discovery and invalidates sessions.
 func (l *State) resume(stored []*catalog.HealthCheck) {
@@ -56,10 +65,15 @@ func (l *State) firstResultDue(c *check) {
 	if !c.untried || c.def.Kind() == KindTTL {
 		return
 	}
+	if more := c.def.extraWait() - c.extended; more > 0 {
+		c.extended += more
+		l.timers.set(timerKey{timerFirstResult, c.timers()}, l.now+more)
+		return
+	}
 	c.untried = false
 	if c.record.Status != catalog.HealthCritical {
 		l.setStatus(c, catalog.HealthCritical,
-			c.def.limit(fmt.Sprintf("The check has had no result within %v of the agent's start", firstResultWait)))
+			c.def.limit(fmt.Sprintf("The check has had no result within %v of the agent's start", firstResultWait+c.extended)))
 		c.critical = false
 	}
 }

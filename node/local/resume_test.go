@@ -1,6 +1,7 @@
 package local
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -117,11 +118,76 @@ func TestResumedStatusExpiresWithoutAResult(t *testing.T) {
 	}
 }
 
+func TestCheckThatStartsAsPassingHasItsTimeout(t *testing.T) {
+	t.Parallel()
+	const passing, warning, critical = catalog.HealthPassing, catalog.HealthWarning, catalog.HealthCritical
+	for name, x := range map[string]struct {
+		check CheckDefinition
+		wait  time.Duration
+	}{
+		"a long timeout":  {CheckDefinition{TCP: "x:1", Status: passing, Timeout: time.Minute}, 61 * time.Second},
+		"a short timeout": {CheckDefinition{TCP: "x:1", Status: passing, Timeout: time.Second}, 8 * time.Second},
+		"the default":     {CheckDefinition{TCP: "x:1", Status: passing}, 11 * time.Second},
+		"a script":        {CheckDefinition{Args: []string{"x"}, Status: passing}, 31 * time.Second},
+		"another status":  {CheckDefinition{TCP: "x:1", Status: warning, Timeout: time.Minute}, 8 * time.Second},
+	} {
+		x.check.ID, x.check.Name, x.check.ServiceID, x.check.Interval = "c", "c", "web", time.Hour
+		with, without := []ServiceDefinition{webService(x.check)}, []ServiceDefinition{webService()}
+		for source, load := range map[string]func(*world){
+			"configured":             func(w *world) { w.do(w.local.LoadConfigServices(0, with, nil)) },
+			"saved with its service": func(w *world) { w.local.Restore(0, Persisted{Services: with}) },
+			"saved alone": func(w *world) {
+				w.local.Restore(0, Persisted{Services: without, Checks: []CheckDefinition{x.check}})
+			},
+		} {
+			for _, stored := range []string{passing, warning, critical} {
+				cfg := testConfig()
+				cfg.ScriptChecks = true
+				w := newWorld(t, cfg, 1)
+				w.oracle = restartedWith(t, CheckDefinition{TTL: time.Hour}, stored).oracle
+				load(w)
+				w.serve()
+				w.advance(x.wait - 1)
+				require.Equal(t, stored, w.oracle.checks["c"].Status, "%s, %s", name, source)
+				w.advance(1)
+				require.Equal(t, critical, w.oracle.checks["c"].Status, "%s, %s", name, source)
+				if stored != critical {
+					require.Contains(t, w.status("c"), "within "+x.wait.String())
+				}
+			}
+		}
+	}
+}
+
+func TestNewDefinitionDoesNotShortenTheWaitForAResult(t *testing.T) {
+	t.Parallel()
+	check := CheckDefinition{ID: "c", TCP: "x:1", Interval: time.Hour, Status: catalog.HealthPassing, Timeout: math.MaxInt64}
+	w := restartedWith(t, check, catalog.HealthPassing)
+	w.advance(time.Minute)
+	check.Timeout = time.Second
+	w.do(w.local.LoadConfigServices(w.now, []ServiceDefinition{webService(check)}, nil))
+	w.advance(time.Minute)
+	require.Equal(t, catalog.HealthPassing, w.oracle.checks["c"].Status)
+}
+
+// Its registration may be long ago. But the next start still needs the initial status.
+func TestSavedCheckIsCriticalAndKeepsItsDefinition(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, testConfig(), 1)
+	w.local.Restore(0, Persisted{Services: []ServiceDefinition{webService(
+		CheckDefinition{ID: "c", TCP: "x:1", Interval: time.Hour, Status: catalog.HealthPassing},
+		CheckDefinition{ID: "other", TTL: time.Hour})}})
+	w.serve()
+	require.Equal(t, catalog.HealthCritical, w.oracle.checks["c"].Status)
+	w.do(w.local.RemoveCheck(0, "other"))
+	require.Equal(t, catalog.HealthPassing, w.disk[persistKey{PersistService, "web"}].Service.Checks[0].Status)
+}
+
 func TestLateFirstSyncResumesNothing(t *testing.T) {
 	t.Parallel()
-	for _, initial := range []string{"", catalog.HealthPassing} {
+	for initial, wait := range map[string]time.Duration{"": firstResultWait, catalog.HealthPassing: 11 * time.Second} {
 		w := restartedWith(t, CheckDefinition{TCP: "x:1", Interval: time.Hour, Status: initial}, catalog.HealthPassing)
-		w.advance(firstResultWait)
+		w.advance(wait)
 		require.Equal(t, catalog.HealthCritical, w.oracle.checks["c"].Status)
 	}
 }

@@ -191,6 +191,8 @@ func (l *State) removeCheck(id string) {
 // promote activates what stands by for a free ID. A service waits until the catalog has forgotten the former one,
 // which its token may not be allowed to replace. A check is critical until its next result.
 func (l *State) promote() {
+	l.reviving = true
+	defer func() { l.reviving = false }()
 	for _, s := range slices.Backward(slices.Clone(l.standbyServices)) {
 		id := keyOf(s.def.ID)
 		if l.services[id] == nil {
@@ -201,7 +203,6 @@ func (l *State) promote() {
 	for _, c := range slices.Backward(slices.Clone(l.standbyChecks)) {
 		id := keyOf(c.def.ID)
 		if l.check(id) == nil && l.standbyService(c.def.ServiceID) == nil {
-			c.def.Status = catalog.HealthCritical
 			if l.putCheck(c.def, c.bundled, c.fromConfig); c.bundled {
 				l.persistService(keyOf(c.def.ServiceID))
 			}

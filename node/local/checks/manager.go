@@ -22,11 +22,7 @@ import (
 )
 
 const (
-	defaultTimeout       = 10 * time.Second
-	defaultScriptTimeout = 30 * time.Second
-	defaultDockerHost    = "unix:///var/run/docker.sock"
-	// maxStagger bounds how long the first run of a check waits, whatever its interval.
-	maxStagger = time.Second
+	defaultDockerHost = "unix:///var/run/docker.sock"
 	// firstRetry is the pause after the first failure of a new check that connects to its service. It doubles until it is
 	// the interval. Proxies and services start after their registration, and should not wait a whole interval for their
 	// clients.
@@ -199,7 +195,7 @@ var connects = map[string]bool{local.KindTCP: true, local.KindHTTP: true, local.
 // loop runs a check at its interval. The first run is staggered and the others have some jitter, so that the checks of
 // an agent do not all run at once.
 func (m *Manager) loop(ctx context.Context, def *local.CheckDefinition, p probe, notify Notify) {
-	wait, early := m.cfg.Jitter(min(def.Interval, maxStagger)), firstRetry
+	wait, early := m.cfg.Jitter(min(def.Interval, local.MaxStagger)), firstRetry
 	if !connects[def.Kind()] {
 		early = def.Interval
 	}
@@ -239,7 +235,7 @@ func (m *Manager) once(ctx context.Context, def *local.CheckDefinition, p probe,
 		return "", "", false
 	}
 	defer release()
-	deadline := time.Now().Add(timeout(def))
+	deadline := time.Now().Add(def.RunTimeout())
 	limited, cancel := context.WithDeadline(lifetime, deadline)
 	defer cancel()
 	status, output = p.run(limited)
@@ -247,15 +243,4 @@ func (m *Manager) once(ctx context.Context, def *local.CheckDefinition, p probe,
 		m.log.Warn("agent: killed a running script check, because the agent stops", "check", def.ID)
 	}
 	return status, output, !time.Now().Before(deadline) // a socket can notice the deadline before the context does
-}
-
-// timeout is how long a run of the check may take.
-func timeout(def *local.CheckDefinition) time.Duration {
-	switch {
-	case def.Timeout > 0:
-		return def.Timeout
-	case len(def.Args) > 0:
-		return defaultScriptTimeout
-	}
-	return defaultTimeout
 }

@@ -191,7 +191,7 @@ func TestIntervals(t *testing.T) {
 	defer m.Close()
 	notify, results := collect()
 	m.Start(local.CheckDefinition{ID: "c", TCP: l.Addr().String(), Interval: time.Hour}, notify)
-	require.Equal(t, maxStagger/2, <-c.waits, "the first run is staggered, but not by much")
+	require.Equal(t, local.MaxStagger/2, <-c.waits, "the first run is staggered, but not by much")
 	for range 3 {
 		c.fire <- time.Time{}
 		require.Equal(t, "passing", (<-results).status)

@@ -56,7 +56,7 @@ func captured(out *subprocess.Tail) string {
 }
 
 func timedOut(def *local.CheckDefinition, out *subprocess.Tail) string {
-	text := fmt.Sprintf("Timed out (%v) running check", timeout(def))
+	text := fmt.Sprintf("Timed out (%v) running check", def.RunTimeout())
 	if out.Total > 0 {
 		text += "\n\n" + captured(out)
 	}
