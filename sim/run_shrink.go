@@ -32,9 +32,9 @@ func Shrink(failed Report, budget time.Duration, progress func(string)) Repro {
 	return Repro{Options: s.best.Options, Invariant: s.best.Failure.Invariant, Message: s.best.Failure.Message, Hash: s.best.Hash, Runs: s.runs}
 }
 
-// try runs o and keeps it if it fails in the same way.
+// try runs o and keeps it if it fails in the same way. Invalid options could crash the run, and would not replay.
 func (s *shrinker) try(o Options) bool {
-	if time.Now().After(s.deadline) {
+	if time.Now().After(s.deadline) || o.validate() != nil {
 		return false
 	}
 	s.runs++
@@ -118,7 +118,7 @@ func (s *shrinker) knobs() {
 		o := s.best.Options
 		before := fmt.Sprint(o)
 		turn(&o)
-		if fmt.Sprint(o) != before && o.validateFloods() == nil { // a flood needs its host
+		if fmt.Sprint(o) != before {
 			s.try(o)
 		}
 	}
