@@ -10,9 +10,6 @@ import (
 	"concord/replica"
 )
 
-// defaultMaxBatch is hashicorp/raft's default of MaxAppendEntries, by which it cuts its batches.
-const defaultMaxBatch = 64
-
 // Fail returns a response that stops this server, and no other. Return it, not wrapped, from the FSM or from
 // [Options.Convert] for a failure that the other servers do not share, such as a full disk. [replica.Replica.Wait] then
 // returns an error that wraps err, and no caller gets a response of that batch from this server.
@@ -42,7 +39,7 @@ func (m *Machine[F]) BulkSize(configured replica.StateMachine) int {
 	if _, batches := any(m.FSM).(raft.BatchingFSM); !batches {
 		return 1
 	}
-	return max(1, cmp.Or(m.options.MaxBatch, defaultMaxBatch))
+	return max(1, m.options.MaxBatch)
 }
 
 // ApplyBulk passes commands to the FSM, in one batch if that is a [raft.BatchingFSM]. Its error is that of [Fail].

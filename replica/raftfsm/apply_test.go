@@ -83,7 +83,7 @@ func TestLabCutsBatches(t *testing.T) {
 		tellsSize bool
 		maxBatch  int
 		want      string
-	}{{false, 0, "nothing"}, {true, 0, "determinism: "}, {true, 1, "nothing"}} {
+	}{{false, 64, "nothing"}, {true, 64, "determinism: "}, {true, 0, "nothing"}, {true, 1, "nothing"}} {
 		system := lab.Machine(func() machine {
 			return raftfsm.New(batchingBank{newBank(), tt.tellsSize}, raftfsm.Options{MaxBatch: tt.maxBatch})
 		}, lab.Operations[machine]{

@@ -36,9 +36,9 @@
 // from the imported snapshot, and Term stays that snapshot's. AppendedAt is zero and Extensions is nil, so put a time
 // into the command itself.
 //
-// A [raft.BatchingFSM] gets ApplyBatch instead of Apply, as it does from hashicorp/raft, with the commands that wait.
-// Each server cuts its batches differently, and encodes the responses after each batch. If a response depends on the
-// cut, or points to memory that a later command changes, set [Options.MaxBatch] to 1. The lab finds both.
+// A [raft.BatchingFSM] gets ApplyBatch instead of Apply, as it does from hashicorp/raft, but with one command at a time.
+// [Options.MaxBatch] asks for larger batches. Each server cuts those differently, and encodes the responses after each
+// batch. So no response may then depend on the cut, or point to memory that a later command changes. The lab finds both.
 //
 // No FSM learns of changes of membership: StoreConfiguration of a [raft.ConfigurationStore] is never called.
 //

@@ -20,8 +20,8 @@ type Options struct {
 	// nor Restore for the state before the first command. So the FSM must be empty at each start, on disk too, and
 	// existing data must come through [Machine.Import]: other servers would not get it otherwise.
 	SkipEmpty bool
-	// MaxBatch is the most commands that a [raft.BatchingFSM] gets at once. The default is 64. Set it to 1 if the
-	// responses depend on how the batches are cut.
+	// MaxBatch is the most commands that a [raft.BatchingFSM] gets at once. The default is 1, and hashicorp/raft's
+	// is 64. Raise it only if no response depends on how the batches are cut, or points to memory that a command changes.
 	MaxBatch int
 }
 
