@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,7 +91,7 @@ func (h *host) resume() {
 	h.settle()
 }
 
-// maxDowntime bounds the time until a node runs again after a failure of its disk.
+// maxDowntime bounds the time until a node runs again after it has failed.
 const maxDowntime = time.Second
 
 // settle looks at what inputs have left behind.
@@ -120,8 +121,23 @@ func (h *host) settle() {
 	case errors.Is(failure, replica.ErrRemoved) && !h.wanted:
 		h.runs = false
 	default:
-		w.fail(violated("stopped", "%s has stopped: %v", h.env.Self, failure))
+		h.supervise(failure)
 	}
+}
+
+// maxRestarts is how often a run restarts nodes that have stopped themselves.
+const maxRestarts = 5
+
+// supervise restarts a node that has stopped itself. The run has failed, and goes on to show what harm follows.
+func (h *host) supervise(failure error) {
+	w := h.w
+	w.time.Logf("%s has stopped: %v", h.env.Self, failure)
+	w.stopped = cmp.Or(w.stopped, violated("stopped", "%s has stopped: %v", h.env.Self, failure))
+	if w.restarts++; w.restarts > maxRestarts {
+		w.fail(w.stopped)
+		return
+	}
+	w.time.After(h.rng.Duration(0, maxDowntime), "restart", h.index, h.up)
 }
 
 func (h *host) hasSynced() {

@@ -12,6 +12,9 @@
 // node restarts at once, the one that has just responded is cut off while its predecessor comes back, or copies of old
 // messages arrive. Many seeds have a dozen of those in a row, with requests in between.
 //
+// A node that stops itself fails the test. The lab first restarts it, as a supervisor does, and reports a wrong response
+// that follows in place of the stop.
+//
 // Test shrinks a failing run to the few requests and faults that matter, prints them, and draws them on a page.
 //
 //	go test             # the seeds 1 to 100

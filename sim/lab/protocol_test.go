@@ -26,7 +26,7 @@ func (n *lone) OnRequest(c *protocol.Call) {
 	value, writes := strings.CutPrefix(c.Request.(string), "write ")
 	switch {
 	case n.mistake == "silent":
-	case n.mistake == "stops":
+	case n.mistake == "stops", n.mistake == "forgets" && writes && n.Value != "":
 		n.env.Stop(errors.New("no more"))
 	case n.mistake == "spins":
 		n.env.SetTimer(0)
@@ -41,7 +41,7 @@ func (n *lone) OnRequest(c *protocol.Call) {
 		c.Refuse(errors.New("it was not written"))
 	default:
 		n.Value = value
-		if n.mistake != "volatile" {
+		if n.mistake != "volatile" && n.mistake != "forgets" {
 			n.env.Save(n)
 		}
 		c.Respond("ok")
@@ -69,6 +69,20 @@ func TestMistakesOfProtocols(t *testing.T) {
 		require.Equal(t, property, firstFailure(t, loneSystem(mistake)).Shrink().Violation.Property, mistake)
 	}
 	require.ErrorContains(t, firstFailure(t, loneSystem("spins")).Violation, "do messages or timers multiply?")
+}
+
+func TestNodeThatStopsIsRestarted(t *testing.T) {
+	t.Parallel()
+	s := loneSystem("forgets")
+	s.Without = Crashes
+	var found []string
+	for seed := range uint64(5) {
+		run, err := s.Run(1 + seed)
+		require.NoError(t, err)
+		require.NotNil(t, run.Violation)
+		found = append(found, run.Violation.Property)
+	}
+	require.Contains(t, found, "linearizability", "only the restart loses the value")
 }
 
 func TestFaultsCanBeLeftOut(t *testing.T) {

@@ -34,6 +34,8 @@ type world struct {
 	effects   []effect // see witness
 	safety    running.Checker
 	tracer    *tracer
+	stopped   *Violation // of the first node that has stopped itself
+	restarts  int        // of such nodes
 
 	// loses, if not nil, sees each message that is about to arrive, and tells whether a fault has taken it.
 	loses func(to *host, e transport.Envelope) bool
@@ -67,6 +69,9 @@ func (w *world) play(thorough bool) *Run { return w.playScript(w.live, thorough)
 func (w *world) playScript(script func(), thorough bool) *Run {
 	s, run := w.system, w.run
 	w.guard(script)
+	if w.stopped != nil { // it came before any other violation
+		run.Violation = w.stopped
+	}
 	w.tracer = nil // the rest only cleans up
 	h := &history{bubble: s.bubble}
 	for _, host := range w.hosts {
