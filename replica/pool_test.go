@@ -48,7 +48,10 @@ func TestTwoClustersShareAPool(t *testing.T) {
 		runPool(t, *poolSeed, covered)
 		return
 	}
-	for seed := *poolFirst; seed < *poolFirst+*poolSeeds; seed++ {
+	// The rarest case comes once in about 16 seeds, so further seeds run until it has.
+	const spare = 200
+	end := *poolFirst + *poolSeeds
+	for seed := *poolFirst; seed < end || len(covered) < len(poolCoverage) && seed < end+spare; seed++ {
 		if hash := runPool(t, seed, covered); seed%50 == 1 {
 			require.Equal(t, hash, runPool(t, seed, map[string]int{}), "seed %d is not deterministic", seed)
 		}

@@ -84,6 +84,9 @@ func (tr trees) test(t *testing.T, pkg string, excused []string) (ran int) {
 	run := func(selection string) ([]byte, error) {
 		cmd := exec.CommandContext(t.Context(), program, "-test.v=test2json", "-test.timeout=9m", selection,
 			fmt.Sprint("-test.short=", tier.Size(true, false)))
+		if pkg == "replica" { // Its 24 seeds must reach a rare case, which they miss after one change in five.
+			cmd.Args = append(cmd.Args, "-pool.seeds=96")
+		}
 		cmd.Dir = filepath.Join(tr.release, pkg)
 		return cmd.CombinedOutput()
 	}
