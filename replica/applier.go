@@ -22,11 +22,11 @@ var errInterrupted = errors.New("the server stops")
 type applier struct {
 	ledger
 	machine  StateMachine
-	batching Batching // the machine, or nil
-	durable  Durable  // the machine, or nil
-	results  *wal.Log // the receipts of a durable machine, by the index of their entry
-	recalled *sums    // of those that a start has read, until the event loop takes them
-	bulk     Bulk     // the machine, or nil
+	batching Batching     // the machine, or nil
+	durable  Durable      // the machine, or nil
+	results  *wal.Log     // the receipts of a durable machine, by the index of their entry
+	recalled recollection // of the state that was loaded, until the event loop takes it
+	bulk     Bulk         // the machine, or nil
 	bulkSize int
 
 	logBytes int64     // of all entries that were applied since the start

@@ -17,6 +17,8 @@ type applying struct {
 
 	comparison
 	stampedAt time.Duration // when this server made or applied the last stamp
+	// unsavedVerdicts keep a doubt from ending. After a restart, no replay could find them again.
+	unsavedVerdicts int
 }
 
 // onCommitted takes entries from Raft. Now and then it saves their index, so that a restart need not load a long

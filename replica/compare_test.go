@@ -111,11 +111,13 @@ func TestRestartAfterAVerdict(t *testing.T) {
 	})
 }
 
-func TestReplaysOverruleAVerdict(t *testing.T) {
+func TestReplaysOverruleNoVerdict(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.startVoters("abc")
 		c.differ(map[string]string{"b": "!", "c": "!"})
 		c.requireDiverged("a")
+		c.requireStopsAgain(abc...)
+		c.options.AllowDivergence = true
 		c.restartAll(abc...)
 		c.add("a", 2)
 		pass(3 * time.Second)
@@ -183,6 +185,9 @@ func TestDoubtWhileTheThirdServerIsDown(t *testing.T) {
 		"it stays down": func(c *cluster) {
 			pass(doubtTimeouts * time.Second)
 			c.requireDiverged("b")
+			c.requireStopsAgain("a", "b")
+			require.ErrorContains(c.t, c.servers["a"].Wait(), "AllowDivergence")
+			c.options.AllowDivergence = true
 			c.restartAll("a", "b")
 			c.requireCount(2, "a", "b")
 		},

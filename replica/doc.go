@@ -173,19 +173,23 @@
 //   - If a majority of the voters agrees, those that differ from it stop with [ErrDiverged], also the leader. The
 //     majority goes on, also after restarts. A sole voter is a majority.
 //   - If no majority is known to agree, those that differ from the leader stop. They wait ten election timeouts for a
-//     voter that is silent or stuck, and longer for one that catches up. A voter knows the results of its last 65,536
-//     entries, but none from before a snapshot that it has started from.
+//     voter that is silent or stuck, and longer for one that catches up.
+//   - A server votes only on entries that were new when it applied them: not on those that it had at its start, got in
+//     a snapshot, or that precede its addition. So servers that restart with a program that misreads the log stop, and
+//     you can go back to the earlier version. They also stop if they restart before they have outvoted a wrong leader.
 //
 // Meanwhile the server serves no command, read or backup, and neither does a leader that has no quorum without it.
 // Status.Stalled says so. Before the difference is found, the callers at a wrong server get wrong results.
 //
-// A restart repairs a machine in memory that has failed once, unless a snapshot has the failure: that would go unseen. A
-// Durable machine keeps its wrong state. So if the majority runs and is right, move the stopped server's folder aside,
-// and start it with an empty one.
+// A restart compares again, by the checksums of the server's last 65,536 entries. A server whose replay now agrees goes
+// on. One whose snapshot or Durable machine holds the differing results stops again. Then, if the majority runs and is
+// right, move that server's folder aside, and start it with an empty one. Recover compares nothing.
 //
 // Otherwise any server may be the wrong one, so delete no folder yet. Fix the machine, and start all servers with
 // Options.AllowDivergence. Compare their states with [Replica.ReadStale]. Transfer leadership to a right one, and start
 // the wrong ones with empty folders, one at a time. Turn the option off when each has taken another snapshot.
+//
+// A server of concord.5 also votes with its replays, and its snapshots have no checksums of results.
 //
 // A server of concord.4 or earlier does not vote. It stops at each leader's checksum that differs from its own, also
 // in the replay after a rollback. As a wrong leader it serves until the others depose it or stop.
@@ -193,6 +197,9 @@
 // # Limits
 //
 // Whoever the transport admits is trusted, so give it a secret or TLS. A name guards against mistakes, not attackers.
+//
+// The estimate of the lag takes all commands for equally expensive. So beside slow commands, a burst of cheap ones can
+// fail at deadlines that it would have met. Give those a longer deadline, or none.
 //
 // Servers of concord.4 work with this release, and each can be rolled back. But in the entries of a leader of concord.4
 // or earlier, the size of results can decide whether a command is applied. So change results in a rollout of their own:

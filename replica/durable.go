@@ -69,7 +69,6 @@ func (a *applier) catchUp(log *wal.Log, commands uint64) error {
 	case commands <= a.Commands:
 		return a.restartResults()
 	}
-	a.recalled = new(newSums(a.Meta.Index))
 	for a.Commands < commands {
 		next, last := a.Meta.Index+1, min(log.State().LastIndex, a.results.State().LastIndex)
 		if next > last || next < max(log.State().FirstIndex, a.results.State().FirstIndex) {
@@ -83,7 +82,7 @@ func (a *applier) catchUp(log *wal.Log, commands uint64) error {
 		for i := 0; err == nil && i < len(entries) && a.Commands < commands; i++ {
 			err = a.apply(&entries[i], func(batch []byte) ([]byte, error) { return a.recall(batch, saved[i].Data) })
 		}
-		a.recalled.addAll(a.outcomes)
+		a.recalled.add(a.outcomes)
 		if a.forgetOutcomes(); err != nil {
 			return err
 		}

@@ -131,6 +131,7 @@ func (f *folder) load() (saved snapshot, err error) {
 		}
 		h.Name = cmp.Or(h.Name, f.cfg.Cluster)
 		saved, restored = snapshot{h.Meta, size, a.logBytes}, !h.checkpoint
+		a.recalled = recollection{sums: decodeSums(h.Sums, h.Meta.Index)}
 		switch {
 		case restored:
 			return a.restore(h.ledger, state)
@@ -158,6 +159,7 @@ func (f *folder) saveState() (snapshot, error) {
 	}
 	c, err := a.checkpoint(0)
 	if err == nil {
+		c.sums = a.recalled.sums
 		err = f.store.write(snapshotName, c)
 	}
 	if err == nil {

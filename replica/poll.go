@@ -18,6 +18,9 @@ const doubtTimeouts = 10
 const resultsDisputed = "the results of this server's state machine differ from another's, and it waits for a " +
 	"majority to decide: do all voters run?"
 
+const replayAdvice = ". Results that were replayed after a restart do not count. If the program has changed, go back to " +
+	"the earlier version; if this server's results are right, start it with Options.AllowDivergence"
+
 var errDisputed = errors.New(resultsDisputed)
 
 // doubt is the state of a server whose results differ from a checksum. It polls the voters for theirs. Meanwhile it
@@ -32,8 +35,9 @@ type doubt struct {
 // vote is a server's own checksum of the entries behind From, up to To. A poll has that of its sender.
 type vote struct {
 	From, To uint64
-	Known    bool   `json:",omitempty"`
-	Sum      uint64 `json:",omitempty"`
+	// Known says that the vote counts: the server has the sum, and not from a replay.
+	Known bool   `json:",omitempty"`
+	Sum   uint64 `json:",omitempty"`
 	// Progress is not zero if the server has yet to apply these entries. It grows while its machine works.
 	Progress uint64 `json:",omitempty"`
 }
@@ -42,7 +46,7 @@ func (s *server) beginDoubt(against checksum, own uint64) {
 	s.env.Log.Warn("replica: the results differ from another server's, so this one asks the voters for theirs",
 		"server", s.env.Self, "first", against.From+1, "last", against.To)
 	s.doubt = &doubt{against: against, begun: s.now, deadline: s.doubtDeadline(),
-		votes: map[raft.ID]vote{s.self.ID: {From: against.From, To: against.To, Known: true, Sum: own}}}
+		votes: map[raft.ID]vote{s.self.ID: {From: against.From, To: against.To, Known: s.witnessed(against.From), Sum: own}}}
 }
 
 func (s *server) doubtDeadline() time.Duration {
@@ -71,12 +75,13 @@ func (s *server) onComparison(c *control) {
 
 func (s *server) onPoll(c *control) {
 	own := vote{From: c.Vote.From, To: c.Vote.To}
-	own.Sum, own.Known = s.sums.between(own.From, own.To)
+	sum, known := s.sums.between(own.From, own.To)
+	own.Sum, own.Known = sum, known && s.witnessed(own.From)
 	if s.sums.first <= own.From && s.sums.last() < own.To {
 		own.Progress = s.sums.last() + s.applier.steps.Load()
 	}
 	s.sendControl(c.sender, control{Type: voteControl, To: c.From, Vote: &own, Verdicts: s.self.Verdicts})
-	if own.Known && own.Sum != c.Vote.Sum {
+	if known && sum != c.Vote.Sum {
 		if s.dissent == nil {
 			s.dissent = map[raft.ID]time.Duration{}
 		}
@@ -86,7 +91,7 @@ func (s *server) onPoll(c *control) {
 
 // settleDifferences does what is due about results that differ, and returns when to do so again.
 func (s *server) settleDifferences() time.Duration {
-	for s.doubt != nil && s.countVotes() {
+	for s.doubt != nil && s.unsavedVerdicts == 0 && s.countVotes() {
 		s.doubt = nil
 		s.compare()
 	}
@@ -127,11 +132,10 @@ func (s *server) countVotes() (cleared bool) {
 		verdict := d.against
 		verdict.Sum, verdict.Round = own, verdict.Round+1
 		s.saveVerdict(verdict)
-		return true
 	case most >= majority:
 		s.stop(fmt.Errorf("a majority of the voters agrees on other results for %w", d.against.diverged()))
 	case !awaited || s.now >= d.deadline:
-		s.stop(fmt.Errorf("no majority of the voters is known to agree on %w", d.against.diverged()))
+		s.stop(fmt.Errorf("no majority of the voters is known to agree on %w"+replayAdvice, d.against.diverged()))
 	}
 	return false
 }

@@ -117,6 +117,9 @@ func (h *poolHost) input(f func()) {
 	case errors.Is(h.failure, ErrDiverged) && h.flaw.shown:
 		h.flaw.stops++
 		h.stop()
+	case errors.Is(h.failure, ErrDiverged) && h.lacksWitnesses():
+		h.options.AllowDivergence = true // as the error advises
+		h.stop()
 	case h.disk.dead || h.failure != nil:
 		h.check(h.disk.dead || errors.Is(h.failure, errInjected), "%s stops only at a fault: %v", h.address, h.failure)
 		h.countIf(h.machine.installs > h.server.counters.InstalledSnapshots, "failure in an installation")

@@ -75,6 +75,8 @@ type pool struct {
 	patient bool // the operator mostly leaves three servers alone, so that they get to hold elections
 	covered map[string]int
 	tamper  func(message []byte) []byte // nil: messages stay as they are
+	// forgotten is the last entry with which a right server has restarted, so that it cannot vote on it.
+	forgotten uint64
 
 	hosts    []*poolHost
 	commands []poolCommand

@@ -98,6 +98,7 @@ func (s *server) resume() error {
 		}
 	}
 	s.now = s.env.Now()
+	s.replayed = s.log.State().LastIndex
 	s.adopt(saved, committed)
 	if err := s.readCopies(); err != nil {
 		return err

@@ -138,6 +138,9 @@ func (s *server) takeSnapshot() {
 func (s *server) writeSnapshot(name string, c *contents, written func()) {
 	sn := &s.snapshots
 	sn.view = c
+	if !s.cfg.AllowDivergence { // otherwise the operator accepts this state, and may turn the option off afterwards
+		c.sums = s.sums
+	}
 	s.storeJob(func(store *snapshotStore) error { return store.write(name, c) }, func(err error) {
 		if sn.view = nil; err == nil {
 			sn.failures = 0

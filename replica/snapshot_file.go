@@ -15,7 +15,8 @@ import (
 )
 
 // A snapshot is a line with its format, a line with the ledger, the machine's bytes, and a CRC-32C of all. The folder,
-// a follower and a backup get the same. A checkpoint lacks the machine's bytes, which a durable machine keeps itself.
+// a follower and a backup share that format. A checkpoint lacks the machine's bytes, which a durable machine keeps
+// itself.
 const (
 	snapshotFormat   = "concord replica snapshot 1\n"
 	checkpointFormat = "concord replica checkpoint 1\n"
@@ -27,6 +28,7 @@ var errCorruptSnapshot = errors.New("the snapshot is corrupt")
 // contents is a snapshot or a checkpoint that is still to be written.
 type contents struct {
 	ledger
+	sums        sums
 	checkpoint  bool
 	state       io.WriterTo
 	interrupted *atomic.Bool
@@ -44,8 +46,8 @@ func (c *contents) WriteTo(w io.Writer) (int64, error) {
 	}
 	sum := crc32.New(castagnoli)
 	out := &watchedWriter{w: bufio.NewWriterSize(io.MultiWriter(w, sum), 32<<10), interrupted: c.interrupted}
-	header, _ := json.Marshal(&c.ledger) // it has only strings and numbers
-	_, _ = fmt.Fprintf(out, "%s%s\n", format, header)
+	line, _ := json.Marshal(header{ledger: c.ledger, Sums: c.sums.encodeAt(c.Meta.Index)}) // it has only strings and numbers
+	_, _ = fmt.Fprintf(out, "%s%s\n", format, line)
 	headerBytes := out.n
 	if _, err := state.WriteTo(out); err != nil {
 		return out.n, err
@@ -88,6 +90,8 @@ func (w *watchedWriter) Write(p []byte) (int, error) {
 // header is what comes before the machine's bytes.
 type header struct {
 	ledger
+	// Sums are the checksums of the last results that have led to this state. concord.5 neither writes nor reads them.
+	Sums       []byte `json:",omitempty"`
 	checkpoint bool
 }
 
@@ -111,7 +115,7 @@ func readHeader(r *bufio.Reader) (h header, err error) {
 	}
 	line, err := r.ReadBytes('\n')
 	if err == nil {
-		err = json.Unmarshal(line, &h.ledger)
+		err = json.Unmarshal(line, &h)
 	}
 	w := &h.Receipts
 	if err = errors.Join(err, w.Old.Verify(verifyReceipt), w.Young.Verify(verifyReceipt)); err != nil {

@@ -1,6 +1,9 @@
 package replica
 
-import "hash/crc32"
+import (
+	"encoding/binary"
+	"hash/crc32"
+)
 
 // maxSums bounds the checksums from before the last run. They wait for the stamp or the poll of a server that is behind.
 const maxSums = 1 << 16
@@ -33,4 +36,30 @@ func (s *sums) between(from, to uint64) (sum uint64, known bool) {
 		return 0, false
 	}
 	return s.running[to-s.first] - s.running[from-s.first], true
+}
+
+const sumBytes = 8
+
+// encodeAt returns the checksums for a snapshot at an index, or nothing if they are those of another state.
+func (s *sums) encodeAt(index uint64) (p []byte) {
+	if len(s.running) < 2 || s.last() != index {
+		return nil
+	}
+	for _, sum := range s.running {
+		p = binary.BigEndian.AppendUint64(p, sum)
+	}
+	return p
+}
+
+// decodeSums reads the checksums of a snapshot at an index.
+func decodeSums(p []byte, index uint64) sums {
+	n := uint64(len(p) / sumBytes)
+	if n == 0 || n-1 > index {
+		return newSums(index)
+	}
+	s := sums{first: index - (n - 1), running: make([]uint64, n)}
+	for i := range s.running {
+		s.running[i] = binary.BigEndian.Uint64(p[i*sumBytes:])
+	}
+	return s
 }

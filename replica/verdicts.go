@@ -48,7 +48,8 @@ func (s *server) saveVerdict(verdict checksum) {
 	s.env.Log.Error("replica: a majority of the voters has overruled a leader's results: has a state machine failed, or "+
 		"is it not deterministic?", "server", s.env.Self, "term", verdict.Term, "first", verdict.From+1, "last", verdict.To)
 	s.self.Verdicts, s.announceAt = s.self.Verdicts.with(verdict), s.now
-	s.writes.Add(s.now, s, wal.Task{Promise: s.self.encode()}, nil)
+	s.unsavedVerdicts++
+	s.writes.Add(s.now, s, wal.Task{Promise: s.self.encode()}, func() { s.unsavedVerdicts-- })
 }
 
 func (s *server) learnVerdicts(others verdicts) {

@@ -31,3 +31,13 @@ var SharedPool = []Mutant{
 	{Name: "staleness-ignores-backlog", What: "Staleness takes committed entries for applied", File: "replica/status.go",
 		Old: "fresh = s.backlog.fresh", New: "_ = fresh"},
 }
+
+// Restarts are bugs in how package replica compares results after a restart. The same simulation has to find them.
+var Restarts = []Mutant{
+	{Name: "receipts-not-compared", What: "a durable machine that restarts passes the stamps that it has stopped at",
+		File: "replica/durable.go", Old: "a.recalled.add(", New: "a.recalled.sums.addAll("},
+	{Name: "sums-not-saved", What: "a snapshot hides the wrong results that it holds", File: "replica/snapshot.go",
+		Old: "		c.sums = s.sums\n", New: ""},
+	{Name: "replays-vote", What: "servers that replay the log overrule its stamps", File: "replica/compare.go",
+		Old: "return known && replays == 0", New: "return known && replays == 0 || true"},
+}

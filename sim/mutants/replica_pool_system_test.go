@@ -2,9 +2,14 @@
 
 package mutants
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 func TestSharedPoolFindsTheBugsOfReplica(t *testing.T) {
-	plantInTests(t, "./replica", SharedPool).hunt(SharedPool, sign{failedSeed.pattern, "-pool.seed=%s"},
+	p := plantInTests(t, "./replica", slices.Concat(SharedPool, Restarts))
+	p.hunt(Restarts, failedTest, "-test.run=SupervisorHides")
+	p.hunt(SharedPool, sign{failedSeed.pattern, "-pool.seed=%s"},
 		"-test.run=TwoClustersShareAPool", "-pool.seeds=2000")
 }

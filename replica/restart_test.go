@@ -1,0 +1,155 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// requireStopsAgain restarts servers as a supervisor does. None may serve a read meanwhile.
+func (c *cluster) requireStopsAgain(names ...string) {
+	c.t.Helper()
+	for range 2 {
+		c.restartAll(names...)
+		for _, name := range names {
+			require.ErrorIs(c.t, c.servers[name].Read(c.ctx(), func() {}), ErrDiverged, name)
+		}
+	}
+}
+
+// applyLarge applies a command after which each server of startVoters takes a snapshot.
+func (c *cluster) applyLarge(at string) {
+	_, err := c.servers[at].Apply(c.ctx(), make([]byte, 3*c.options.SnapshotBytes/2))
+	require.NoError(c.t, err)
+	pass(time.Second / 2)
+	require.NotZero(c.t, c.status(at).Counters.Snapshots)
+}
+
+func TestRestartComparesAgain(t *testing.T) {
+	withBothKinds(t, func(t *testing.T, c *cluster) {
+		c.startVoters("abc")
+		c.differ(map[string]string{"b": "!"})
+		c.requireDiverged("b")
+		if c.durable {
+			c.requireStopsAgain("b")
+			return
+		}
+		c.restartAll("b")
+		c.add("b", 2)
+		c.requireCount(4, abc...)
+	})
+}
+
+func TestDurableMachineThatLostItsWrongResultStarts(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.durable = true
+		c.onDisk("b").forgetful = true
+		c.startVoters("abc")
+		c.differ(map[string]string{"b": "!"})
+		c.requireDiverged("b")
+		c.restartAll("b")
+		c.add("b", 2)
+		c.requireCount(4, abc...)
+	})
+}
+
+func TestSnapshotHidesNoDifference(t *testing.T) {
+	t.Parallel()
+	for role, wrong := range map[string]string{"leader": "a", "follower": "b"} {
+		t.Run(role, func(t *testing.T) {
+			withBothKinds(t, func(t *testing.T, c *cluster) {
+				c.startVoters("abc")
+				require.NoError(t, c.servers[wrong].Read(c.ctx(), func() { c.counters[wrong].suffix = "!" }))
+				c.applyLarge(wrong)
+				require.NoError(t, c.servers[wrong].Read(c.ctx(), func() { c.counters[wrong].suffix = "" }))
+				c.add("c", 1)
+				pass(time.Second)
+				c.requireDiverged(wrong)
+				c.requireStopsAgain(wrong)
+
+				c.options.AllowDivergence = true
+				c.restartAll(wrong)
+				c.applyLarge(wrong)
+				c.options.AllowDivergence = false
+				c.restartAll(wrong)
+				c.add(wrong, 2)
+				c.requireCount(5, abc...)
+			})
+		})
+	}
+}
+
+func TestFaultyVersionOverrulesNothing(t *testing.T) {
+	t.Parallel()
+	for name, names := range map[string][]string{"one server": {"a"}, "three servers": abc} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *cluster) {
+				c.startVoters("abc"[:len(names)])
+				c.add("a", 5)
+				c.requireCount(5, names...)
+				install := func(suffix string) {
+					for _, name := range names {
+						c.counters[name] = &counter{suffix: suffix}
+					}
+				}
+				install("!")
+				c.requireStopsAgain(names...)
+				require.ErrorContains(t, c.servers["a"].Wait(), "AllowDivergence")
+				install("")
+				c.restartAll(names...)
+				c.add("a", 2)
+				c.requireCount(7, names...)
+			})
+		})
+	}
+}
+
+// The machines of the new servers are so slow that they are voters before they meet the first stamp.
+func TestNewServersOverruleNoEarlierResults(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.startVoters("a")
+		c.add("a", 2)
+		for _, name := range abc[1:] {
+			c.hook(name).delay.Store(int64(20 * time.Second))
+			c.counters[name].suffix = "!"
+			c.start(name, "a")
+		}
+		c.awaitVoters("a", abc...)
+		pass(time.Minute)
+		c.requireDiverged("b", "c")
+		require.EqualValues(t, 2, c.status("a").Commands)
+	})
+}
+
+func TestRestartedServersOutvoteALeaderOnNewEntries(t *testing.T) {
+	withBothKinds(t, func(t *testing.T, c *cluster) {
+		c.startVoters("abc")
+		c.add("a", 2)
+		c.restartAll(abc...)
+		c.lead("a")
+		c.differ(map[string]string{"a": "!"})
+		c.requireDiverged("a")
+		c.requireCount(4, "b", "c")
+	})
+}
+
+// Commands arrive after the leader has replayed a wrong result, and before it meets the stamp of that.
+func TestFaultyReplayLeavesNoStamp(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		slow := c.hook("a")
+		c.startVoters("a")
+		c.add("a", 3)
+		c.stop("a")
+		c.counters["a"].suffix = "!"
+		slow.delay.Store(int64(4 * time.Second))
+		r := c.start("a")
+		pass(7 * time.Second)
+		_, err := r.Apply(t.Context(), nil)
+		require.ErrorIs(t, err, ErrDiverged)
+		c.stop("a")
+		c.counters["a"].suffix = ""
+		c.start("a")
+		c.requireCount(4, "a")
+	})
+}
