@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -44,6 +45,9 @@ func TestChangedBehaviour(t *testing.T) {
 			files := sources[release]
 			t.Run(strings.TrimSuffix(name, ".sh")+"/"+release, func(t *testing.T) {
 				t.Parallel()
+				if strings.Contains(string(text), raftfsmModule) {
+					fetchImports(t, filepath.Join(files, raftfsmModule))
+				}
 				code, out := runChanged(t, string(text), "PROGRAM="+programOf(t, release), "SOURCES="+files)
 				require.NoError(t, script.Judge(release == today, code, out), "%s", out)
 			})
@@ -65,6 +69,14 @@ func TestChangedBehaviourTellsAccidents(t *testing.T) {
 		code, out := runChanged(t, script, "PROGRAM=unused")
 		require.Equal(t, want, code, "%s", out)
 	}
+}
+
+const raftfsmModule = "replica/raftfsm"
+
+// fetchImports downloads the modules that a package needs, because a script has no network.
+func fetchImports(t *testing.T, dir string) {
+	out, err := exec.CommandContext(t.Context(), need.Go(t), "list", "-C", dir, "-deps").CombinedOutput()
+	require.NoError(t, err, "%s", out)
 }
 
 // sourcesOf returns a folder with the files of a release.
