@@ -89,7 +89,7 @@ func (a *Agent) openStores(others bool) (err error) {
 		return err
 	}
 	a.onClose(a.emptyIfAsked)
-	a.cfg.Node.SetAside = a.data.WasDamaged()
+	a.cfg.Node.SetAside, a.cfg.Node.SpareState = a.data.WasDamaged(), a.data.HasSpareState()
 	if a.disk.Empty() && (a.data.WasDamaged() || a.hadOthers()) {
 		a.cfg.Node.Expect, a.cfg.Node.Bootstrap = 0, false
 	}

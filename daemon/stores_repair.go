@@ -58,8 +58,13 @@ func (a *Agent) noteDamage(why error) {
 	}
 }
 
-// emptyIfAsked sets the closed log aside, if only an empty server can get a state.
+// emptyIfAsked clears the way for the leader's state, once the stores are closed. It deletes the old state if the disk
+// has room for only one, and sets the log aside if only an empty server can get one.
 func (a *Agent) emptyIfAsked() error {
+	if errors.Is(a.Err(), node.ErrDropState) {
+		a.log.Warn("agent: this server is deleting its old state, and restarting with its Raft log", "reason", a.Err())
+		return a.data.DropState(a.cfg.Volume)
+	}
 	if !errors.Is(a.Err(), node.ErrStartEmpty) {
 		return nil
 	}
@@ -71,5 +76,6 @@ func (a *Agent) emptyIfAsked() error {
 // Reopens tells, once Done is closed, that the agent has ended only to change its stores. The caller closes it, and
 // starts another in its place.
 func (a *Agent) Reopens() bool {
-	return !a.leaving.Load() && !a.failed.Load() && (a.reopens.Load() || errors.Is(a.Err(), node.ErrStartEmpty))
+	asked := errors.Is(a.Err(), node.ErrStartEmpty) || errors.Is(a.Err(), node.ErrDropState)
+	return !a.leaving.Load() && !a.failed.Load() && (a.reopens.Load() || asked)
 }

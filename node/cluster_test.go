@@ -43,6 +43,8 @@ type cluster struct {
 type states struct {
 	current, fresh, spare *memstore.Disk
 	bad                   *badRows // of the current one, from the next start on
+	full                  bool     // no snapshot fits
+	discarded             int
 }
 
 func (s *states) Open() (store.Store, error) {
@@ -382,7 +384,9 @@ func (h *host) Apply(t ApplyTask) {
 			h.commands = append(h.commands, e.Data)
 		}
 	}
-	require.NoError(h.c.t, d.Err)
+	if t.Chunk == nil || !h.state.full {
+		require.NoError(h.c.t, d.Err)
+	}
 	h.later(func() { h.OnDone(d) })
 }
 

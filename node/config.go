@@ -59,6 +59,8 @@ type Config struct {
 	AskFirst bool
 	// SetAside: this server has set damaged data aside. If it is empty, that may be all that is left of its cluster.
 	SetAside bool
+	// SpareState: a state that was set aside awaits its replacement, and would go with ErrDropState.
+	SpareState bool
 	// RetryJoin has the lines of retry_join. The driver resolves them, and calls SetRetryJoin and Seek.
 	RetryJoin []string
 	// Affiliation is what the agent has saved as SavedCluster.

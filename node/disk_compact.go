@@ -1,6 +1,7 @@
 package node
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -20,9 +21,16 @@ type compaction struct {
 	meta     *raft.SnapshotMeta // of a compaction that waits for the term of its last entry
 	sizes    logSizes
 	durable  machine.Applied // as of the last flush
-	closing  int             // see closesSnapshot
+	open     map[raft.ID]openSnapshot
 	// The next flush, and the one under way, leave no trailing entries.
 	nextDropsAll, dropsAll bool
+}
+
+// openSnapshot is one that the state keeps for a follower. It holds deleted data on this disk, until the second flush
+// that finds it idle.
+type openSnapshot struct {
+	readAt time.Duration
+	idle   bool
 }
 
 const (
@@ -84,6 +92,13 @@ func (c *compaction) flush() {
 	c.dropsAll, c.nextDropsAll = c.nextDropsAll, false
 	c.sizes.total += int64(c.since)
 	c.flushing, c.since, c.entries, c.last = true, 0, 0, n.now
+	for _, id := range c.unwanted() {
+		if o := c.open[id]; o.idle {
+			delete(c.open, id)
+		} else {
+			c.open[id] = openSnapshot{o.readAt, true}
+		}
+	}
 	n.env.Apply(ApplyTask{Flush: true, Sending: c.sending()})
 }
 
@@ -98,23 +113,17 @@ func (c *compaction) shrink(bytes int) {
 	if c.s.repair.isStateless() {
 		return
 	}
-	if !c.flushing && (c.since >= bytes || c.closesSnapshot()) {
+	if !c.flushing && (c.since >= bytes || len(c.unwanted()) > 0) {
 		c.flush()
 	} else if c.meta == nil && len(c.s.log.Pending) == 0 { // a follower may have caught up, or a flush wait for this space
 		c.trim(&c.durable, c.s.raft.Status(), 0)
 	}
 }
 
-// closesSnapshot tells whether a flush is due because a follower has stopped to take its snapshot, which keeps deleted
-// data on this disk. The second flush closes it.
-func (c *compaction) closesSnapshot() bool {
+// unwanted are the servers that have their open snapshots by now, or have stopped to take them.
+func (c *compaction) unwanted() []raft.ID {
 	sending := c.sending()
-	if c.closing++; !slices.ContainsFunc(c.s.raft.Status().Followers, func(f raft.FollowerStatus) bool {
-		return needsSnapshot(f) && !slices.Contains(sending, f.ID)
-	}) {
-		c.closing = 0
-	}
-	return c.closing == 1 || c.closing == 2
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.open)), func(id raft.ID) bool { return slices.Contains(sending, id) })
 }
 
 func needsSnapshot(f raft.FollowerStatus) bool { return f.State == progress.Snapshot || f.Stateless }
@@ -122,10 +131,28 @@ func needsSnapshot(f raft.FollowerStatus) bool { return f.State == progress.Snap
 // awaited are the followers for which entries and snapshots are kept. One with a full disk responds but takes nothing,
 // and must not fill this disk too.
 func (c *compaction) awaited(followers []raft.FollowerStatus) []raft.FollowerStatus {
-	return slices.DeleteFunc(followers, func(f raft.FollowerStatus) bool {
-		reported := &c.s.checkups.of(f.ID).condition
-		return c.s.space.isShort() && max(reported.DiskWait, reported.ApplyWait) >= spaceRetry
-	})
+	if !c.s.space.isShort() {
+		return followers
+	}
+	return slices.DeleteFunc(followers, c.takesNothing)
+}
+
+// takesNothing has less patience the fuller this disk is, because a follower may only be restarting, or have a thin link.
+func (c *compaction) takesNothing(f raft.FollowerStatus) bool {
+	s, p, disk := c.s, c.s.checkups.of(f.ID), c.s.space.own
+	var idle time.Duration
+	if needsSnapshot(f) {
+		idle = s.n.now - c.open[f.ID].readAt
+	} else if p.owes != 0 && p.match == f.Match {
+		idle = s.n.now - p.owes
+	}
+	switch {
+	case max(p.condition.DiskWait, p.condition.ApplyWait) >= spaceRetry:
+		return true
+	case disk.Free < disk.Reserve:
+		return idle > s.maxSilence() || !s.answers(f)
+	}
+	return idle >= spaceRetry && (s.space.refusing || disk.Room() < 0)
 }
 
 // sending are the followers that are receiving a snapshot. On a thin link, many flushes may pass between two chunks.

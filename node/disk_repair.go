@@ -21,8 +21,9 @@ var ErrStartEmpty = errors.New("this server has no state, and the leader runs an
 // repair replaces a state that is damaged or missing, while the server keeps its log and its vote. See "A damaged
 // state" in datadir/DESIGN.md.
 type repair struct {
-	s      *server
-	damage func() error // of the state in use; nil: it cannot have any
+	s         *server
+	damage    func() error // of the state in use; nil: it cannot have any
+	logDamage func() error
 
 	missing bool // there is no state at all
 	paused  bool // the damaged state gets no entries, until its replacement has come
@@ -36,9 +37,10 @@ type repair struct {
 	statelessCluster string
 	// damagedTerm is that of the last leader that has told this empty server of damage.
 	damagedTerm uint64
+	shortage    shortage
 
 	// Each attempt that may fail has a time before which it is not repeated.
-	pauseAt, handOverAt, spareAt, askAt time.Duration
+	pauseAt, handOverAt, spareAt, askAt, dropAt time.Duration
 }
 
 // repairRetry is the time between two such attempts. Each costs a pass over the state, or holds up the writes.
@@ -48,7 +50,7 @@ func newRepair(s *server, disk *Disk) repair {
 	if disk.Raft.Stateless {
 		s.n.log(Warn, "server", "this server has its log but no state, and waits for a leader that can send one")
 	}
-	return repair{s: s, damage: disk.StateDamage, missing: disk.Raft.Stateless}
+	return repair{s: s, damage: disk.StateDamage, logDamage: disk.LogDamage, missing: disk.Raft.Stateless}
 }
 
 // isStateless tells whether Raft hands out no entries.
@@ -205,11 +207,13 @@ func (r *repair) promoteHolder(st *raft.Status) {
 	}
 }
 
-// received notes a leader whose state is missing or damaged. Only a state that was set aside can help then.
+// received notes a leader whose state is missing or damaged. Only a state that was set aside can help then. The
+// leader's messages also drive makeRoom, because check does not run at an empty server.
 func (r *repair) received(m *raft.Message) {
 	if m.Type != raft.MsgAppend || m.Term < r.s.term {
 		return
 	}
+	r.makeRoom()
 	if m.Stateless {
 		r.statelessTerm, r.statelessAt = m.Term, r.s.n.now
 	}

@@ -79,9 +79,9 @@ func (k *space) isShort() bool { return k.own != nil && k.own.IsShort() }
 func (k *space) fitsCopy() bool { return k.own == nil || k.own.Free-k.own.Reserve/2 >= k.own.State }
 
 func (k *space) measured(m *Measured) {
-	// What the log adds to the state after a start is not the fault of the writes that go on.
+	// What the log or a snapshot adds to the state after a start is not the fault of the writes that go on.
 	if !k.replayed || k.own.Room() >= 0 || m.Room() >= 0 || m.State < k.leastState {
-		k.leastState, k.replayed = m.State, k.s.replay.done
+		k.leastState, k.replayed = m.State, k.s.replay.done && m.Applied > 0
 	}
 	if m.Grown, k.own = m.State-k.leastState, m; m.IsShort() {
 		k.s.compact.shrink(int(m.Reserve / 8))

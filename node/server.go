@@ -66,7 +66,7 @@ func newServer(n *Node, disk Disk) (*server, error) {
 	s.trail, s.repair = newAddressTrail(&n.cfg, &disk), newRepair(s, &disk)
 	s.replay.done = s.replay.done && !s.repair.missing
 	s.compact.s, s.heartbeats = s, heartbeats{}
-	s.compact.durable = disk.Applied
+	s.compact.durable, s.compact.open = disk.Applied, map[raft.ID]openSnapshot{}
 	s.initial = newInitialToken(s, &disk)
 	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
@@ -347,6 +347,7 @@ func (s *server) onFetched(d *FetchDone) {
 		s.raft.LogRead(s.n.now, *r, d.Entries, d.Err)
 		return
 	}
+	s.compact.open[d.Task.Chunk.For] = openSnapshot{readAt: s.n.now}
 	s.raft.ChunkRead(s.n.now, *d.Task.Chunk, d.Meta, d.Data, d.Next, d.Done, d.Err)
 }
 

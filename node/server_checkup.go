@@ -190,7 +190,8 @@ func (k *checkups) anyHasLeader() bool {
 
 // condition is what this server reports to those that check it.
 func (s *server) condition() *wire.Condition {
-	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s), Damaged: s.repair.isNeeded()}
+	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s)}
+	c.Damaged = s.repair.isNeeded() || s.repair.lacksRoom()
 	c.Verification = s.n.Verification()
 	if p := s.n.identity.Primary; p.Datacenter != "" {
 		c.Primary = &p

@@ -25,6 +25,13 @@ func (w *applyWatch) wait(s *server) time.Duration {
 	return s.n.now - w.since
 }
 
+// tookChunk counts a part of a snapshot as progress, or a leader that is short of space would keep no log to follow it.
+func (w *applyWatch) tookChunk(now time.Duration) {
+	if w.since != 0 {
+		w.since, w.overtaken = now, 0
+	}
+}
+
 // check runs in any role, so that a stuck server that wins an election hands over at once.
 func (w *applyWatch) check(s *server) {
 	now := s.n.now

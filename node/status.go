@@ -55,7 +55,7 @@ func (n *Node) Ready(voter bool) error {
 	case s == nil:
 		return nil
 	case s.repair.isStateless():
-		return errors.New("it waits for the replacement of its damaged state")
+		return errors.New("it waits for the replacement of its missing or damaged state")
 	case s.raft.Fresh() == 0 || n.now-s.raft.Fresh() > n.cfg.electionTime()+n.cfg.HoldTimeout:
 		return errors.New("it has no leader, or has not caught up with it")
 	case s.hasStuckDisk() && isExhausted(n.Space()):

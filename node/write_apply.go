@@ -7,6 +7,7 @@ import (
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/internal/invariant"
+	"concord/node/machine"
 	"concord/store"
 )
 
@@ -85,6 +86,11 @@ func (s *server) onChunkWritten(d *ApplyDone) {
 	if d.Err != nil {
 		s.n.log(Warn, "raft", "failed to write a snapshot chunk", "error", d.Err)
 		s.repair.failed()
+	} else {
+		s.applyWatch.tookChunk(s.n.now)
+	}
+	if errors.Is(d.Err, machine.ErrNoRoom) {
+		s.repair.foundNoRoom(&w)
 	}
 	if d.Err != nil || !w.Done {
 		s.raft.ChunkWritten(s.n.now, w, d.Err)
@@ -101,7 +107,7 @@ func (s *server) onInstalled(d *ApplyDone) {
 	w := *d.Task.Chunk
 	meta := w.Meta
 	s.n.log(Info, "raft", "installed remote snapshot", "index", meta.Index, "term", meta.Term)
-	s.compact.since = 0
+	s.compact.since, s.compact.durable = 0, d.Applied
 	s.repair.installed()
 	s.dedup.applied(meta.Term, true)
 	s.offset = d.Applied.Offset

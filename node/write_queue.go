@@ -154,6 +154,9 @@ func tooManyWrites() *wire.Response {
 // declines reports whether a follower ignores a message, because its applier is too far behind for more entries. The
 // leader sends them again, as after any loss. Until then they take none of this server's memory.
 func (s *server) declines(m *raft.Message) bool {
+	if m.Type == raft.MsgSnapshot {
+		return s.repair.lacksRoom()
+	}
 	return len(m.Entries) > 0 && (s.committedBytes > s.n.cfg.Bounds.CommittedBytes || s.repair.declines(m))
 }
 

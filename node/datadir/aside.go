@@ -10,6 +10,7 @@ import (
 
 	"concord/internal/durable"
 	"concord/internal/nesting"
+	"concord/node/runner"
 )
 
 // Copies are the folders of a data directory that keep damaged data: the first that was found, and the newest. The
@@ -100,6 +101,34 @@ func (d *Dir) setStateAside(why error) (removed []string, err error) {
 		return removed, err
 	}
 	return removed, d.writeNote(statelessNote)
+}
+
+// HasSpareState tells whether DropState would free space in a copy.
+func (d *Dir) HasSpareState() bool { return len(d.spareStates()) > 0 }
+
+// spareStates are in the copy whose replacement is not whole yet. Other copies are the operator's.
+func (d *Dir) spareStates() []string {
+	needed := d.NeededCopy()
+	if needed == "" || nesting.HasAgent(needed) {
+		return nil
+	}
+	return slices.DeleteFunc([]string{filepath.Join(needed, laterFolder), filepath.Join(needed, "state")},
+		func(path string) bool { return !exists(path) })
+}
+
+// DropState deletes the closed state, and the one that was set aside for this repair. The log stays. A crash leaves each
+// of them whole or gone, because any start removes the folders beside the current state.
+func (d *Dir) DropState(v runner.Volume) error {
+	v.MakeRoom(d.Server())
+	for _, path := range d.spareStates() {
+		if err := move(path, filepath.Join(d.Server(), "state", "dropped-"+filepath.Base(path))); err != nil {
+			return err
+		}
+	}
+	if err := d.writeNote(statelessNote); err != nil {
+		return err
+	}
+	return v.DropState(d.Server())
 }
 
 // moveIfLacking moves the log or the state into a copy that has none.

@@ -409,7 +409,7 @@ func (m *Machine) Flush(sending ...raft.ID) func() (Applied, error) {
 	return func() (Applied, error) {
 		m.mu.RLock()
 		defer m.mu.RUnlock()
-		if err := errors.Join(m.st.Flush(), old.abandon()); err != nil {
+		if err := errors.Join(m.st.Flush(), old.discard(m.stores)); err != nil {
 			return Applied{}, fmt.Errorf("flush state: %w", err)
 		}
 		return a, nil

@@ -14,6 +14,17 @@ import (
 // many again.
 const durableChunks = 16
 
+// ErrNoRoom says that a snapshot does not fit on the disk. What had arrived of it is removed.
+var ErrNoRoom = errors.New("the disk has no room for the snapshot")
+
+// Limited are Stores on a disk that may fill up.
+type Limited interface {
+	// Fits tells whether a fresh store may take so many more bytes.
+	Fits(fresh store.Store, bytes int) bool
+	// Discard frees the space of a fresh store that is closed.
+	Discard(fresh store.Store)
+}
+
 // receiver is the snapshot being received. Each chunk is written together with the place of the next one. So whatever
 // part of it survives a crash, it says itself where to go on.
 type receiver struct {
@@ -88,6 +99,14 @@ func (r *receiver) abandon() error {
 	return st.Close()
 }
 
+// discard is abandon, and frees the space at once.
+func (r *receiver) discard(stores Stores) error {
+	if disk, ok := stores.(Limited); ok && r.st != nil {
+		defer disk.Discard(r.st)
+	}
+	return r.abandon()
+}
+
 // WriteChunk adds a chunk to the snapshot being received and, with the last one, makes it the
 // state.
 func (m *Machine) WriteChunk(w raft.ChunkWrite) error {
@@ -107,6 +126,9 @@ func (m *Machine) WriteChunk(w raft.ChunkWrite) error {
 	r := &m.receive
 	if r.st == nil || r.has.Index != w.Meta.Index || !bytes.Equal(r.has.Next, w.Cursor) {
 		return fmt.Errorf("receive snapshot: chunk does not follow on the last one: %w", ErrSnapshotGone)
+	}
+	if disk, ok := m.stores.(Limited); ok && !disk.Fits(r.st, len(w.Chunk)) {
+		return errors.Join(ErrNoRoom, r.discard(m.stores))
 	}
 	if err := r.write(w); err != nil {
 		return errors.Join(err, r.abandon())

@@ -73,8 +73,9 @@ type Volume struct {
 	// MaxReserve bounds the space that the server keeps from other programs; 0: 32 MiB.
 	MaxReserve int64
 
-	size int64 // of the file system; 0: unknown
-	full bool  // when it was opened
+	size    int64 // of the file system; 0: unknown
+	full    bool  // when it was opened
+	reserve *reserve
 }
 
 func (v Volume) fs() vfs.FS { return private{cmp.Or(v.FS, vfs.Default)} }
@@ -90,7 +91,7 @@ func (v Volume) Open(dir, nodeID string, onFatal func(error)) (*Disk, error) {
 		v.LogSizes.Segment = cmp.Or(v.LogSizes.Segment, wire.Margin(total)/4)
 		v.LogSizes.Ahead = cmp.Or(v.LogSizes.Ahead, wire.Margin(total)/64)
 	}
-	v.FS = fs
+	v.FS, v.reserve = fs, fs.reserve
 	d, err := v.openStores(dir, nodeID, onFatal)
 	if err == nil {
 		d.fs = fs
@@ -169,6 +170,8 @@ type diskStores struct {
 	mu     sync.Mutex
 	number int // of current
 	fresh  int // of the newest fresh one
+	// filling is that one, until it is adopted.
+	filling store.Store
 }
 
 const currentFile = "CURRENT"
@@ -234,6 +237,7 @@ func (s *diskStores) Resume(wanted func(store.Store) (bool, error)) (store.Store
 	}
 	if st, err := s.open(s.fresh); err == nil {
 		if ok, err := wanted(st); ok && err == nil {
+			s.filling = st
 			return st, nil
 		}
 		_ = st.Close() // it is removed
@@ -258,20 +262,22 @@ func (s *diskStores) removeOthers() error {
 }
 
 // Fresh opens an empty store beside the current one, and frees the space of one that was abandoned.
-func (s *diskStores) Fresh() (store.Store, error) {
+func (s *diskStores) Fresh() (_ store.Store, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fresh++
 	if err := errors.Join(s.removeOthers(), os.RemoveAll(s.path(s.fresh))); err != nil {
 		return nil, err
 	}
-	return s.open(s.fresh)
+	s.filling, err = s.open(s.fresh)
+	return s.filling, err
 }
 
 // Adopt makes the newest fresh store the current one.
 func (s *diskStores) Adopt(fresh store.Store) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.filling = nil
 	if err := fresh.Flush(); err != nil {
 		return err
 	}

@@ -2,15 +2,20 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"concord/store"
 	"concord/store/pebblestore"
 )
 
-// This file starts a server on a full disk. It may have no reserve, because an earlier release ran there.
+// This file starts a server on a full disk, and gives it a snapshot there. It may have no reserve, because an earlier
+// release ran there.
 
 const (
 	// startRoom is the free space below which a disk counts as full at a start.
@@ -70,4 +75,49 @@ func (v Volume) ExplainStart(dir string, err error) error {
 	_, total := r.disk()
 	return fmt.Errorf("%w: free %d MiB on the disk of %s, but remove none of the agent's files", err,
 		(r.wanted(total)+min(logged, maxUnflushed)+startRoom)>>20, filepath.Dir(dir))
+}
+
+// Fits implements machine.Limited. A snapshot that waited for space would hold up the log, and so the deletion that
+// makes the next one smaller. It may take as much of the reserve as a compaction.
+func (s *diskStores) Fits(fresh store.Store, bytes int) bool {
+	unflushed := func(st store.Store) int64 { return st.(store.OnDisk).Usage().Unflushed }
+	fits := func() bool {
+		needed := int64(bytes) + unflushed(fresh) + unflushed(*s.current.Load())
+		disk := s.volume.reserve.refill()
+		return disk.Total == 0 || disk.Free-needed >= disk.Reserve/reserveFiles*keptFromCompaction
+	}
+	return fits() || unflushed(fresh) > 0 && fresh.Flush() == nil && fits() // files are compressed
+}
+
+// Discard implements machine.Limited.
+func (s *diskStores) Discard(fresh store.Store) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if fresh == s.filling {
+		s.filling = nil
+		_ = os.RemoveAll(s.path(s.fresh)) // the next snapshot or start tries again
+	}
+}
+
+// DropState replaces the closed state below dir with an empty one, by the steps that install a snapshot.
+func (v Volume) DropState(dir string) error {
+	s := &diskStores{volume: v, dir: filepath.Join(dir, "state")}
+	s.volume.FS = &patientFS{FS: cmp.Or(v.FS, vfs.Default), reserve: v.reserveOf(dir)}
+	if err := s.readCurrent(); err != nil {
+		return err
+	}
+	s.fresh = s.number
+	empty, err := s.Fresh()
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(empty.Flush(), empty.Close()); err != nil {
+		return err
+	}
+	v.MakeRoom(dir)
+	if err := s.writeCurrent(s.fresh); err != nil {
+		return err
+	}
+	s.number = s.fresh
+	return s.removeOthers()
 }

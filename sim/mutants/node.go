@@ -7,7 +7,7 @@ var storage = []Mutant{
 		Old: "	r.l.index.put(e.Index, at)\n	r.terms.put(e.Index, e.Term)\n	s.LastIndex = e.Index\n",
 		New: "	if s.LastIndex >= e.Index {\n		r.l.index.items[e.Index-r.l.index.first], r.terms.items[e.Index-r.terms.first] = at, e.Term\n		return nil\n	}\n	r.l.index.put(e.Index, at)\n	r.terms.put(e.Index, e.Term)\n	s.LastIndex = e.Index\n"},
 	{Name: "flush-lies", What: "the state is reported as durable, but is not", File: "node/machine/machine.go",
-		Old: "errors.Join(m.st.Flush(), old.abandon())", New: "errors.Join(old.abandon())"},
+		Old: "errors.Join(m.st.Flush(), old.discard(m.stores))", New: "errors.Join(old.discard(m.stores))"},
 	{Name: "answers-before-replay", What: "a server that starts again answers stale reads from its last flush", File: "node/disk_replay.go",
 		Old: "r.done = r.done || r.index > 0 && (index >= r.index || term > r.term)", New: "r.done = true"},
 	{Name: "survivor-hides-outage", What: "a lone survivor counts the age of its state from its start", Preset: "survivor",

@@ -142,6 +142,7 @@ func passingCells() (cells []diskCell) {
 
 // fullCells fill disks from outside. The next file that grows is a segment, or what a flush writes, or a small file.
 func fullCells() (cells []diskCell) {
+	cells = fullRepairCells()
 	for _, spread := range allSpreads {
 		add := func(name string, size, flushAfter int) {
 			cells = append(cells, diskCell{fmt.Sprintf("full/%s/%s", name, spread), endsRecovered, false, func(d *diskTrial) {
