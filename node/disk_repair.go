@@ -37,6 +37,7 @@ type repair struct {
 	statelessCluster string
 	// damagedTerm is that of the last leader that has told this empty server of damage.
 	damagedTerm uint64
+	spareTerm   uint64 // see trySpare
 	shortage    shortage
 
 	// Each attempt that may fail has a time before which it is not repeated.
@@ -178,7 +179,7 @@ func (r *repair) checkMissing() {
 	switch st := s.raft.Status(); {
 	case st.Role == raft.Leader && st.TransferTo == "":
 		r.promoteHolder(&st)
-		r.trySpare(st.Config.Cluster)
+		r.trySpare(st.Config.Cluster, st.Term)
 	case s.hasLeader() && s.levelOf(s.leader) < level.Concord5 && r.othersCommit():
 		s.n.env.Stop(ErrStartEmpty)
 	}
@@ -218,7 +219,7 @@ func (r *repair) received(m *raft.Message) {
 		r.statelessTerm, r.statelessAt = m.Term, r.s.n.now
 	}
 	if (r.missing || r.s.raft.LastIndex() == 0 && !m.Voter) && (m.Stateless || r.leaderIsDamaged()) {
-		r.trySpare(m.Cluster)
+		r.trySpare(m.Cluster, m.Term)
 	}
 }
 
@@ -251,12 +252,12 @@ func (r *repair) hideStatelessLeader(c raft.RoleChange) raft.RoleChange {
 	return raft.RoleChange{Role: raft.Follower, Term: c.Term}
 }
 
-// trySpare has the state checked that this server has set aside. The first attempt waits a little, for the admission of
+// trySpare has the state checked that this server has set aside. In each term it waits a little, for the admission of
 // an empty server, and because the leader may be about to hand over.
-func (r *repair) trySpare(cluster string) {
+func (r *repair) trySpare(cluster string, term uint64) {
 	switch n := r.s.n; {
-	case r.spareAt == 0:
-		r.spareAt = n.now + n.cfg.Raft.ElectionTimeout
+	case r.spareTerm != term:
+		r.spareTerm, r.spareAt = term, max(r.spareAt, n.now+n.cfg.Raft.ElectionTimeout)
 	case n.now >= r.spareAt:
 		r.spareAt, r.statelessCluster = never, cluster
 		n.env.Fetch(FetchTask{Spare: true})
