@@ -7,6 +7,7 @@
 //     TERMS       terms after the founding, at most 3. One more election is checked, but has no effect.
 //     ENTRIES     the length of a log, at most 7
 //     LOST_DISKS  how often a disk is lost, or set aside as damaged. ANY is no limit.
+//     LOST_TAILS  how often a server finds the end of its log damaged, and knows where that was. ANY is no limit.
 //     STATELESS   how many servers may be without a state at once. It needs SNAPSHOTS.
 //
 // It sets each of these to 1 or 0:
@@ -18,7 +19,6 @@
 //     SLOW_VOTES  each vote may be a step of its own, and an admission takes two
 //     COMMIT_FILE a server stores its commit index apart from its log, and restarts with it
 //     FOUND_LOGS  a lost log may become readable again, and its server then takes it back
-//     LOST_TAILS  one server finds the last entries of its log damaged, and knows where they ended
 //     ROLLBACKS   a disk loses its last entry unnoticed, which is outside the fault model
 #include "common.pml"
 
@@ -32,8 +32,7 @@ mtype = {
   vote_on_disk, own_vote_on_disk, acknowledges_durable, keeps_term_and_vote, keeps_log,
   sends_own_snapshot, snapshot_is_news, snapshot_term_on_disk, no_installation,
   snapshot_is_news__stateless, voter_has_timer__stateless, own_state_is_needed,
-  snapshot_term_on_disk__own_states, starts_committed, keeps_log__found_logs,
-  log_up_to_date__lost_tails, caught_up__lost_tails
+  snapshot_term_on_disk__own_states, starts_committed, keeps_log__found_logs, keeps_log__lost_tails
 };
 
 #include "cluster_state.pml"
@@ -75,7 +74,7 @@ inline loseDisk() {
   copy(ASIDE(self), DISK(self));
 #endif
   stepDown(self);
-  term[self] = 0; voted[self] = false; last[self] = 0; storedCommit[self] = 0; lostTail[self] = 0;
+  term[self] = 0; voted[self] = false; last[self] = 0; storedCommit[self] = 0;
   stateless = stateless & ~ONLY(self);
   sync(self);
   restart();
@@ -95,27 +94,18 @@ inline takeLogBack() {
   restart()
 }
 
-// A server keeps its term and its vote when it loses the tail of its log. Nothing could save the only copy of a commit, so
-// another disk must have each. Repeated steps lose more entries.
-#define HOLDS_TAIL(s, of) (s != of && HAS(last[DISK(s)], TERM(last[of]), LENGTH(of)))
-#define COMMITS_TAIL(t)   (t <= TERMS && committed[t % (TERMS + 1)] >= LENGTH(self) && t >= TERM(last[self]))
-#define MAY_LOSE_TAIL     ((torn & ~ONLY(self)) == 0 && LENGTH(self) > 1 && !MAY_SYNC && \
-  (THOSE(HOLDS_TAIL, self) || !COMMITS_TAIL(1) && !COMMITS_TAIL(2) && !COMMITS_TAIL(3)))
+// A server keeps its term and its vote when it loses the tail of its log, and the former end becomes its admission. Any
+// older log may remain, because the lost write may have replaced entries. Even the last copy of a commit may go.
+#define MAY_LOSE_TAIL(p) (lostTails < LOST_TAILS && !MAY_SYNC && p < last[self] && INDEX(p) > 0 && INDEX(p) <= ENTRIES && \
+  ENTRY(TERM(p), INDEX(p)) && TERM_AT(TERM(p), INDEX(p)) == TERM(p))
 
-inline loseTail() {
-  printf("loseTail %c\n", NAME(self));
-  torn = ONLY(self);
-  lostTail[self] = MAX(lostTail[self], last[self]);
-  last[DISK(self)] = POSITION_IN(TERM(last[self]), LENGTH(self) - 1);
+inline loseTail(p) {
+  printf("loseTail %c after %d of term %d\n", NAME(self), INDEX(p), TERM(p));
+  WHEN(!WAIVED(keeps_log__lost_tails), admittedAt[DISK(self)] = MAX(admittedAt[self], last[self]));
+  last[DISK(self)] = p;
   storedCommit[self] = 0;
-  restart()
-}
-
-inline forgoTail() {
-  printf("forgoTail %c\n", NAME(self));
-  lostTail[self] = 0;
-  for (j : 0 .. SERVERS - 1) { lostTail[self] = MAX(lostTail[self], last[j]) }
-  skip
+  restart();
+  WHEN(LOST_TAILS != ANY, lostTails++)
 }
 
 // Elections. There are no timers and no pre-votes: they can only prevent a campaign.
@@ -401,8 +391,7 @@ proctype server() {
   :: STEP(MAY_TAKE_LOG_BACK, takeLogBack())
 #endif
 #if LOST_TAILS
-  :: STEP(MAY_LOSE_TAIL, loseTail())
-  :: STEP(MAY_FORGO_TAIL(self), forgoTail())
+  :: STEP_WITH(AMONG_32, MAY_LOSE_TAIL, loseTail)
 #endif
 #if STATELESS
   :: STEP(MAY_LOSE_STATE, loseState())

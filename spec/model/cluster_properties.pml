@@ -59,20 +59,19 @@ inline noteResponses() {
 #define STANDS(s) (CAUGHT_UP(s) && IN(s, VOTERS_SINCE(TERM(last[s]), INDEX(newest), LENGTH(s))))
 #define STAND_INS(s) (WAIVED(voters_campaign__when_asked) -> 0 : VOTERS(s) & ~supporters)
 
-#define LACKS_TAIL(s, _) !REACHES(s, lostTail[s])
+#define LACKS_TAIL(s, _) (LOST_TAILS && !REACHES(s, admittedAt[s]))
 #define WHOLE            (~lost & ~THOSE(LACKS_TAIL, 0))
 
 // The fault model promises a leader if a majority has its whole logs, in each configuration that may be in force.
-// A cluster whose only entry is lost with its first founder has not been founded.
+// A cluster that has committed nothing, and whose first entry is in no whole log, has not been founded.
 //
 // Some server must have a state. The winner need not be that one: it has a quorum with disks, so it can commit, give that
 // server its log and a vote, and hand over. Those are the steps of any leader.
 inline checkProgress() {
   candidates = 0; winners = 0;
-  promised = QUORUM(WHOLE, VOTERS_AT(TERM(newest), INDEX(newest))) && (INDEX(newest) > 1 || THOSE(REACHES, newest));
+  promised = QUORUM(WHOLE, VOTERS_AT(TERM(newest), INDEX(newest))) && (INDEX(newest) > 1 || WHOLE & THOSE(REACHES, newest));
   promised = promised && ALL & ~stateless;
   for (j : 0 .. SERVERS - 1) {
-    promised = promised && !MAY_FORGO_TAIL(j); // the state after that step is checked instead
     if
     :: REACHES(j, newest) ->
       findSupporters(j);

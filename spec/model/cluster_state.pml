@@ -52,8 +52,7 @@ byte storedCommit[SERVERS];
 #if !LOST_TAILS
 hidden
 #endif
-byte lostTail[SERVERS],  // where the log ended before its damage
-     torn;               // the server that has had such damage
+byte lostTails;
 byte forming;            // the founders that may vote with an empty log
 byte lost;               // the servers that have lost their disks, and have stored no entry since
 byte promoted;           // the servers that are voters in any entry
@@ -92,17 +91,13 @@ hidden byte i, j, k, n, common, supporters;
 #define BLANK(s)  (last[s] == 0 && !IN(s, forming))
 
 #define REACHES(s, end)    (last[s] >= end)
-#define CAUGHT_UP(s)       (RULE(caught_up, REACHES(s, admittedAt[s])) && RULE(caught_up__lost_tails, REACHES(s, lostTail[s])))
-#define IS_REFILLING(s, _) (IN(s, lost) || !REACHES(s, admittedAt[s]))
+#define CAUGHT_UP(s)       RULE(caught_up, REACHES(s, admittedAt[s]))
 #define HAS_TIMER(s)       !(WAIVED(voter_has_timer__stateless) && IN(s, stateless))
 #define RESPONDS(s, t)     (term[s] <= t && RULE(disk_not_lost__heartbeats, !BLANK(s)))
 
-// A server gives up the entries that nobody has. One that has lost its disk may have had them, so it must catch up first.
-#define MAY_FORGO_TAIL(s) (lostTail[s] && !THOSE(REACHES, lostTail[s]) && !THOSE(IS_REFILLING, 0))
-
 // Whether s would vote for candidate c in a new term.
 #define SUPPORTS(s, c) (RULE(disk_not_lost__votes, !BLANK(s)) && RULE(log_up_to_date, REACHES(c, last[s])) && \
-  RULE(candidate_caught_up, REACHES(c, admittedAt[s])) && RULE(log_up_to_date__lost_tails, REACHES(c, lostTail[s])))
+  RULE(candidate_caught_up, REACHES(c, admittedAt[s])))
 
 inline findSupporters(c) { supporters = ONLY(c) | THOSE(SUPPORTS, c) }
 
@@ -128,13 +123,16 @@ inline adoptTerm(s, t) {
   WHEN(t > term[s], term[s] = t; voted[s] = false; question[s] = 0)
 }
 
+// The end of a lost tail need not be committed, so a leader may cut a log that has reached it below it again.
+#define IS_FINAL(p) (!LOST_TAILS || INDEX(p) <= committed[TERM(p)])
+
 // States that differ only in what no rule will read again become equal.
 inline forgetDetails(s) {
 #if FOUND_LOGS
   WHEN(last[ASIDE(s)] == 0 || last[DISK(s)] > 0 && !WAIVED(keeps_log__found_logs), dropAside(s));
 #endif
   WHEN(last[DISK(s)] > 0, forming = forming & ~ONLY(s); lost = lost & ~ONLY(s));
-  WHEN(last[DISK(s)] >= admittedAt[s], admittedAt[s] = 0; admittedAt[DISK(s)] = 0);
+  WHEN(last[DISK(s)] >= admittedAt[s] && IS_FINAL(admittedAt[s]), admittedAt[s] = 0; admittedAt[DISK(s)] = 0);
   for (i : 1 .. TERMS) { WHEN(MATCHED(i, s) > 0 && MATCHED(i, s) <= committed[i], MATCHED(i, s) = 1) }
   skip
 }

@@ -45,7 +45,7 @@ var harms = []struct{ run, property, guards string }{
 		"snapshot_term_on_disk__own_states"},
 	{"cluster ENTRIES=2 SLOW_DISKS COMMIT_FILE", "State Machine Safety", "starts_committed"},
 	{"cluster TERMS=1 ENTRIES=5 LOST_DISKS=1 COMMANDS FOUND_LOGS", "Leader Completeness", "keeps_log__found_logs"},
-	{"cluster TERMS=1 ENTRIES=2 LOST_TAILS", "Leader Completeness", "log_up_to_date__lost_tails caught_up__lost_tails"},
+	{"cluster TERMS=1 ENTRIES=2 LOST_TAILS", "Leader Completeness", "keeps_log__lost_tails"},
 	{"leases", "Fresh Reads", "promise_kept__campaigns promise_kept__votes promise_kept__restarts lease_from_quorum " +
 		"lease_from_quorum__drift"},
 	{"leases TRANSFERS=1", "Fresh Reads", "promise_kept__late_campaigns promise_kept__late_votes " +
