@@ -81,6 +81,6 @@ func (n *Node) rejectAppend(m *Message) {
 	index, term := n.log.lastNotAfter(m.PrevIndex, m.PrevTerm)
 	n.reply(Message{
 		Type: MsgAppendReply, To: m.From, SentAt: m.SentAt, Round: m.Round, Reject: true,
-		PrevIndex: m.PrevIndex, HintIndex: max(index, n.log.committed), HintTerm: term,
+		PrevIndex: m.PrevIndex, HintIndex: max(index, n.log.committed), HintTerm: term, LastIndex: n.catchUpTo(),
 	})
 }

@@ -51,7 +51,6 @@ func (n *Node) heardLeader(m *Message) {
 	p := &n.promise
 	p.news.heard(m, n.now, p.lastContact)
 	p.lastContact, p.suspect, n.countedOn = n.now, false, false
-	n.timeoutsPassed = 0
 	n.resetElectionTimer()
 	if m.Transfer || !n.cfg.has(Leases) {
 		return // the leader asks for no lease
@@ -121,7 +120,7 @@ func (n *Node) electionTimeout() {
 		n.resetElectionTimer() // its log is about to be replaced by a longer one
 		return
 	}
-	if n.catchingUp() || !countedOn && n.letsOthersWin() {
+	if n.catchingUp() {
 		n.becomeFollower(n.hs.Term, "")
 		n.resetElectionTimer()
 		return

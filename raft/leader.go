@@ -67,7 +67,7 @@ func (n *Node) becomeLeader() {
 	n.timers.Clear(timerElection)
 	n.lead = &leadership{termStart: n.log.last() + 1, leaseAfter: n.now - 1}
 	n.incoming = nil
-	n.timeoutsPassed, n.lead.since = 0, n.now
+	n.lead.since = n.now
 	// Only a sole voter gets here before its promise has ended. It would then refuse to vote for its own successor.
 	n.promise.until, n.promise.restartUntil = min(n.promise.until, n.now), min(n.promise.restartUntil, n.now)
 	for _, e := range n.log.slice(n.log.committed+1, n.log.last()+1) {

@@ -87,8 +87,18 @@ func (n *Node) beginLog() {
 	}
 }
 
-// lacksAdmission tells whether a log that ends with the given entry lacks some that were committed when this server
-// was admitted. The server may have acknowledged those before it lost its disk, so it must not help such a log to win.
+// admitLostEnd makes the former end of a damaged log the position of this server's admission. A cluster's only server
+// goes on without the entries, because nobody could bring them back. A sole voter with nonvoters does not, because the
+// lost entries may have promoted one of them.
+func (n *Node) admitLostEnd(lost Position) {
+	alone := n.soleVoter() && len(n.config().Servers) == 1 && !n.catchingUp()
+	if !alone && n.hs.Admission.Before(lost) {
+		n.hs.Admission = lost
+	}
+}
+
+// lacksAdmission tells whether a log that ends with the given entry lacks some that this server may have acknowledged
+// before it lost its disk, or the end of its log. It must not help such a log to win.
 // The position is void while its own log is empty: a crash has come between the two writes.
 func (n *Node) lacksAdmission(index, term uint64) bool {
 	return n.log.last() > 0 && Position{Index: index, Term: term}.Before(n.hs.Admission)
@@ -98,14 +108,23 @@ func (n *Node) lacksAdmission(index, term uint64) bool {
 // says: the first part of a log has those of long ago, in which it may even be the sole voter.
 func (n *Node) catchingUp() bool { return n.lacksAdmission(n.log.last(), n.log.lastTerm()) }
 
-// lostData starts again with a follower that does not have what it acknowledged, and tells the driver. The leader sends
-// it nothing until the next heartbeat.
-func (n *Node) lostData(f *follower) {
+// catchUpTo is the index of the admission while the log has not reached it, and otherwise 0.
+func (n *Node) catchUpTo() uint64 {
+	if n.catchingUp() {
+		return n.hs.Admission.Index
+	}
+	return 0
+}
+
+// lostData starts again with a follower that does not have what it acknowledged, and sends it nothing until the next
+// heartbeat. The driver is told unless the follower's admission covers the loss: such a follower still votes as if it had
+// the entries, so a demotion could only cost the quorum.
+func (n *Node) lostData(f *follower, m *Message) {
+	if (m.Lost || m.LastIndex < max(f.Match, 1)) && !slices.Contains(n.out.lost, f.id) {
+		n.out.lost = append(n.out.lost, f.id)
+	}
 	f.Progress = progress.New(n.log.last()+1, n.cfg.MaxInflight)
 	n.suspend(f)
 	f.snap, f.reading, f.known, f.sentCommit = nil, nil, entryID{n.log.last(), n.log.lastTerm()}, 0
 	f.ackedAt = longAgo
-	if !slices.Contains(n.out.lost, f.id) {
-		n.out.lost = append(n.out.lost, f.id)
-	}
 }

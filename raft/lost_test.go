@@ -109,3 +109,29 @@ func TestShorterLogOfALaterTermHasReachedAnAdmission(t *testing.T) {
 	t.Parallel()
 	require.False(t, raft.Position{Index: 1, Term: 3}.Before(raft.Position{Index: 9, Term: 2}))
 }
+
+func TestLostEndBecomesTheAdmission(t *testing.T) {
+	t.Parallel()
+	lost := raft.Position{Index: 10, Term: 1}
+	self, other := raft.Server{ID: "a", Suffrage: raft.Voter}, raft.Server{ID: "b", Suffrage: raft.Voter}
+	for name, x := range map[string]struct {
+		servers        []raft.Server
+		admitted, want uint64
+	}{
+		"a voter":                   {[]raft.Server{self, other}, 0, 10},
+		"with a later admission":    {[]raft.Server{self, other}, 12, 12},
+		"beside a nonvoter":         {[]raft.Server{self, {ID: "b", Suffrage: raft.Nonvoter}}, 0, 10},
+		"before its own addition":   {[]raft.Server{other}, 0, 10},
+		"a founder that catches up": {[]raft.Server{self}, 8, 10},
+		"a cluster's only server":   {[]raft.Server{self}, 0, 0},
+	} {
+		st := applied(5, 1)
+		st.Config.Servers, st.Lost, st.HardState.Admission = x.servers, lost, raft.Position{Index: x.admitted, Term: 1}
+		n, err := raft.New(raft.Config{ID: "a"}, st, nil, 0)
+		require.NoError(t, err, name)
+		require.Equal(t, x.want, n.Status().CatchUpTo, name)
+		if x.want == lost.Index {
+			require.Equal(t, lost, n.Ready().HardState.Admission, name)
+		}
+	}
+}

@@ -52,12 +52,7 @@ func (n *Node) retire() {
 // standInFor lets a nonvoter campaign at its next timeout, if it must refuse a candidate that has all committed entries.
 // That candidate has a promotion of this server which a later leader has replaced. It may need this vote, and the other
 // voters may need the candidate's, so that only this server can win. It then retires after its first commit.
-//
-// A stateless server that must refuse a candidate no longer lets others win, because its log may be the only one that can.
 func (n *Node) standInFor(m *Message) {
-	if n.stateless && !n.log.upToDate(m.LastIndex, m.LastTerm) {
-		n.timeoutsPassed = statelessPatience
-	}
 	term, _ := n.log.term(n.log.committed)
 	stale := Position{Index: m.LastIndex, Term: m.LastTerm}.Before(Position{Index: n.log.committed, Term: term})
 	if stale || n.lead != nil || n.blank(m) || n.configs.hasVoter(n.cfg.ID) || n.log.upToDate(m.LastIndex, m.LastTerm) {

@@ -44,8 +44,7 @@ type Node struct {
 	incoming  *incoming   // snapshot being received
 	asking    asking      // reads forwarded to the leader
 
-	stateless      bool // see SetStateless
-	timeoutsPassed int  // see letsOthersWin
+	stateless bool // see SetStateless
 
 	out     outbox
 	garbage uint64
@@ -88,6 +87,8 @@ func New(cfg Config, st InitialState, rand *prng.Rand, now time.Duration) (*Node
 		n.incoming = &incoming{meta: SnapshotMeta{Index: r.Index, Term: r.Term}, term: r.Leader, cursor: r.Next}
 	}
 	n.out.hsWritten, n.out.hsDurable = n.hs, n.hs
+	n.admitLostEnd(st.Lost)
+	st.HardState = n.hs // An observer sees the admission that binds this server.
 	n.out.reported = RoleChange{Role: Follower, Term: n.hs.Term}
 	if n.hs.Term > 0 && cfg.has(Leases) {
 		// This server may have promised its leader a lease just before it went down.

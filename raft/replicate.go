@@ -155,7 +155,7 @@ func (n *Node) onAppendReply(m *Message) {
 		return
 	}
 	if m.Lost || m.Reject && m.PrevIndex <= f.Match && m.SentAt > f.matchedAt {
-		n.lostData(f)
+		n.lostData(f, m)
 		return
 	}
 	n.heard(f, m)

@@ -9,9 +9,6 @@ import (
 // Votes and acknowledgements rest on the log alone. So a server whose state machine is damaged stays a full member of
 // each quorum, and only needs a snapshot before it can apply entries again. Until then it is stateless.
 
-// statelessPatience is how many election timeouts a stateless server lets pass, so that one with a state wins first.
-const statelessPatience = 2
-
 // statelessTenure is for how many election timeouts a stateless server leads at most.
 const statelessTenure = 10
 
@@ -67,15 +64,6 @@ func (n *Node) installBesideLog(meta SnapshotMeta) {
 	n.log.evict()
 }
 
-// letsOthersWin counts an election timeout that a stateless server lets pass, and tells whether it does.
-func (n *Node) letsOthersWin() bool {
-	if !n.stateless || n.timeoutsPassed >= statelessPatience {
-		return false
-	}
-	n.timeoutsPassed++
-	return true
-}
-
 // offerState begins a snapshot for a follower that asks for one. Entries go on beside it, because the quorum may need
 // this follower.
 func (n *Node) offerState(f *follower, m *Message) {
@@ -101,7 +89,7 @@ func (n *Node) endsTenure() bool {
 		return false
 	}
 	n.becomeFollower(n.hs.Term, "")
-	n.timeoutsPassed = -statelessPatience
+	n.timers.Set(timerElection, n.timers.At(timerElection)+2*n.cfg.ElectionTimeout)
 	return true
 }
 

@@ -36,7 +36,6 @@ func sendsAny(sent []raft.Message, kind raft.MessageType) bool {
 
 func leadingWithoutState(t *testing.T) *server {
 	s := withoutState(t)
-	require.False(t, sendsAny(append(s.tick(), s.tick()...), raft.MsgPreVote))
 	s.lead()
 	return s
 }
@@ -133,6 +132,7 @@ func TestStatelessLeaderGivesOthersATurn(t *testing.T) {
 		s.askForState("b", 1)
 	}
 	require.Equal(t, raft.Follower, s.status().Role)
+	require.Greater(t, s.n.NextDeadline(), s.now+2*defaults.ElectionTimeout, "the others time out first")
 }
 
 func TestInstallOwn(t *testing.T) {

@@ -105,9 +105,7 @@ func (n *Node) Status() Status {
 		LastContact: n.promise.news.last, Garbage: n.garbage, Stateless: n.stateless,
 		VotedFor: n.hs.VotedFor, ElectionDeadline: n.timers.At(timerElection),
 	}
-	if n.catchingUp() {
-		s.CatchUpTo = n.hs.Admission.Index
-	}
+	s.CatchUpTo = n.catchUpTo()
 	if n.role == Candidate || n.role == PreCandidate {
 		for _, server := range cur.config.Servers {
 			if n.votes.from[server.ID] {

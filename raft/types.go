@@ -33,9 +33,9 @@ type Entry struct {
 type HardState struct {
 	Term     uint64
 	VotedFor ID // empty: nobody in this term
-	// Admission is the last entry that was committed when this server was admitted with an empty log; zero: it is one of
-	// the first servers of its cluster. It must be on disk no later than the Entries of the same Ready. A driver that
-	// does not keep it lets a server that has lost its log vote with a part of it.
+	// Admission is how far a log must reach to get this server's help in an election: the last entry that was committed
+	// when it was admitted with an empty log, or an InitialState.Lost. It must be on disk no later than the Entries of the
+	// same Ready. A driver that does not keep it lets a server that has lost its log vote with a part of it.
 	Admission Position
 }
 
@@ -144,7 +144,7 @@ type Message struct {
 	Term uint64
 
 	// MsgPreVote, MsgVote: the candidate's last entry (section 5.4.1). A MsgAppend without entries has a LastIndex if
-	// it probes whether the entries up to there have arrived.
+	// it probes whether the entries up to there have arrived. A rejection has one if its sender knows that it lacks them.
 	LastIndex, LastTerm uint64
 	// Transfer, of MsgVote: the leader asked for this election, so leases do not delay it. Of MsgAppend and MsgSnapshot:
 	// the leader is handing over, and asks for no lease.
@@ -263,7 +263,8 @@ type Ready struct {
 	// RoleChange is set when role, term or leader changed, for logs and reactions.
 	RoleChange *RoleChange
 	// Lost are followers that do not have on disk what they had acknowledged, or voters that have nothing at all. The
-	// driver should make such a voter a nonvoter. It may become a voter again once it has caught up.
+	// driver should make such a voter a nonvoter. It may become a voter again once it has caught up. A follower
+	// that knows what it has lost (InitialState.Lost) is not among them.
 	Lost []ID
 	// Contradicted is a leader whose log contradicts entries that are committed here, and which is therefore of another
 	// cluster; empty: none. The core neither follows it nor responds to it. With its present data, this server cannot be
@@ -302,6 +303,10 @@ type InitialState struct {
 	// Committed, which may be 0, is an index that was committed while this disk durably had its entry. The first Ready
 	// hands out the entries up to it, without a leader.
 	Committed uint64
+	// Lost is where the log ended before damage took its last entries; zero: none are lost. It becomes the server's
+	// HardState.Admission, unless the cluster has no other server. The term and the vote must not be lost. If no entry is
+	// left, the server has lost its disk, and its driver must not call MayForm.
+	Lost Position
 	// FirstIndex is the lowest index on disk (LastIndex+1 when the log is empty).
 	FirstIndex uint64
 	// Receiving is the snapshot that was being received, if the driver still has its first chunks.

@@ -23,6 +23,20 @@ func (s *Server) LoseLog() {
 	s.disk.spare = spare
 }
 
+// LoseTail crashes the server, and takes the last entry of its log, unless the state on its disk has that. The server
+// still knows where the log has ended.
+func (s *Server) LoseTail() {
+	s.Crash(0)
+	d, last := &s.disk, len(s.disk.entries)-1
+	if last < 0 || d.entries[last].Index <= d.state.index {
+		return
+	}
+	if end := (raft.Position{Index: d.entries[last].Index, Term: d.entries[last].Term}); d.lost.Before(end) {
+		d.lost = end
+	}
+	d.entries, d.commit = d.entries[:last:last], 0
+}
+
 func (s *Server) newestState() raft.SnapshotMeta {
 	if s.disk.stateless || s.live.index == 0 {
 		return s.disk.spare
@@ -61,6 +75,11 @@ func (s *Server) checkKeptLog(meta *raft.SnapshotMeta) {
 
 func loseState(_ *Interpreter, _ *command, s *Server) error {
 	s.LoseState()
+	return nil
+}
+
+func loseTail(_ *Interpreter, _ *command, s *Server) error {
+	s.LoseTail()
 	return nil
 }
 

@@ -235,6 +235,7 @@ var commands = map[string]func(*Interpreter, *command) error{
 
 	"lose-state":  on(loseState),  // lose-state a: it crashes, and sets its state aside
 	"lose-log":    on(loseLog),    // lose-log a: the same, and it loses its log and its vote
+	"lose-tail":   on(loseTail),   // lose-tail a: it crashes, and finds its last entry damaged
 	"install-own": on(installOwn), // install-own a: the state that it has set aside
 	"pause":       on(setPaused),  // pause a: it applies nothing, and asks for a snapshot
 	"resume":      on(setPaused),  // resume a

@@ -53,7 +53,8 @@ type disk struct {
 	first   uint64
 	entries []raft.Entry // [0] has index first
 	state   state
-	commit  uint64 // see StoreCommit
+	commit  uint64        // see StoreCommit
+	lost    raft.Position // see LoseTail
 
 	base      raft.SnapshotMeta // of the entries before first
 	stateless bool              // the state is lost, and only names the base
@@ -96,7 +97,7 @@ func (s *Server) Start() {
 	st := raft.InitialState{
 		HardState: s.disk.hs, Applied: s.disk.state.index, AppliedTerm: s.disk.state.term,
 		Config: s.disk.state.config, ConfigIndex: s.disk.state.configIndex, FirstIndex: s.disk.first,
-		Receiving: s.disk.receiving, Stateless: s.disk.stateless, Committed: s.disk.commit,
+		Receiving: s.disk.receiving, Stateless: s.disk.stateless, Committed: s.disk.commit, Lost: s.disk.lost,
 	}
 	if behind := st.Applied + 1; behind >= s.disk.first {
 		if skip := behind - s.disk.first; skip < uint64(len(s.disk.entries)) {

@@ -13,7 +13,7 @@ var stateless = []Mutant{
 	{Name: "own-state-drops-admission", What: "a server that installs its old state forgets that it has to catch up",
 		File: "raft/stateless.go", Old: "	n.beginLog()\n", New: ""},
 	{Name: "stateless-never-campaigns", What: "a stateless server does not campaign, although only its log can win",
-		File: "raft/stateless.go", Old: "!n.stateless || n.timeoutsPassed >= statelessPatience", New: "!n.stateless",
+		File: "raft/election.go", Old: "if n.catchingUp() {", New: "if n.catchingUp() || n.stateless {",
 		Missed: "it costs only progress; TestWalks in raft finds it"},
 	{Name: "stateless-leader-stays", What: "a stateless leader whose log is too short gives no other server a turn",
 		File: "raft/leader.go", Old: "if n.endsTenure() {", New: "if false {",

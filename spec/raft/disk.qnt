@@ -57,10 +57,11 @@ module disk {
   pure def keepsTermAndVote(s: Server, disk: Disk): Rule = rule("keeps-term-and-vote",
     disk.term > s.disk.term or disk.term == s.disk.term and (s.disk.vote == "" or disk.vote == s.disk.vote))
 
-  /// A server restarts with all entries that were on its disk, or with the snapshot that it was installing.
-  /// (paper figure 2)
+  /// A server restarts with all entries that were on its disk, with an admission that covers them, or with the snapshot
+  /// that it was installing. (paper figure 2)
   pure def keepsLog(s: Server, disk: Disk): Rule = rule("keeps-log",
-    disk.log.has(s.log.pointAt(s.disk.last)) or s.installing != NO_POINT and disk.log.has(s.installing))
+    val end = s.log.pointAt(s.disk.last)
+    disk.log.has(end) or disk.admittedAt.asUpToDateAs(end) or s.installing != NO_POINT and disk.log.has(s.installing))
 
   /// A server restarts with a commit index only if it has committed that entry, and the same entry is on its disk.
   /// DEPARTURE: in figure 2 the commit index is volatile. A stored one lets a server apply its log without a leader. But

@@ -56,11 +56,11 @@ var keepsTermAndVote = rule("keeps-term-and-vote", safety, "paper figure 2",
 	})
 
 var keepsLog = rule("keeps-log", safety, "paper figure 2",
-	"A server restarts with all entries that were on its disk, or with the snapshot that it was installing.",
+	"A server restarts with all entries that were on its disk, with an admission that covers them, or with the snapshot "+
+		"that it was installing.",
 	func(s *Server, a *Args) bool {
-		found := &a.Disk.Log
-		return found.has(Point{s.disk.last, s.log.run(max(s.disk.last, s.log.Base.Index)).Term}) ||
-			s.installing != Point{} && found.has(s.installing)
+		found, end := &a.Disk.Log, Point{s.disk.last, s.log.run(max(s.disk.last, s.log.Base.Index)).Term}
+		return found.has(end) || a.Disk.AdmittedAt.asUpToDateAs(end) || s.installing != Point{} && found.has(s.installing)
 	})
 
 var startsCommitted = rule("starts-committed", safety, "thesis 3.8",

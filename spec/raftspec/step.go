@@ -124,7 +124,7 @@ type Disk struct {
 	Vote string
 	// Log is the whole log at a start. In a write it has the entries that replace those behind its Base, if any.
 	Log Log
-	// AdmittedAt, at a start, is the position of the admission with which the log began; zero: none, or unknown.
+	// AdmittedAt, at a start, is the position of the server's admission, or the lost end of its log; zero: none, or unknown.
 	AdmittedAt Point
 	// Commit, at a start, is the commit index that the server has stored; 0: none.
 	Commit uint64

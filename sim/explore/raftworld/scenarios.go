@@ -111,6 +111,10 @@ func replication() []explore.Scenario {
 		World: three(""), Setup: elected + unbound + "propose a x", Alike: followers,
 		May: moves{may(1, "wipe *; start *"), takeover, release},
 	}, {
+		Name: "raft/lost-tail", About: "an entry, a damaged last entry at any server, and a second leader",
+		World: three(""), Setup: elected + unbound + "propose a x", Alike: followers,
+		May: moves{may(1, "lose-tail *; start *; wait * 200ms"), takeover},
+	}, {
 		Name: "raft/readmission", About: "a voter has lost its disk, and gets the log again as a nonvoter, entry by entry",
 		World: three("max-entries=1"),
 		Setup: elected + unbound + "propose a x\ndrop to=c\ndeliver\ndeliver\nwipe b\nstart b\ndeliver\ndeliver\n" +
