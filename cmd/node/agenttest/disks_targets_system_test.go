@@ -71,6 +71,7 @@ var storeTargets = []diskTarget{
 	{"FORMAT", "server/raft/FORMAT", nil, textBlock},
 	{"ADMISSION", "server/raft/ADMISSION", nil, textBlock},
 	{"COMMIT", "server/raft/COMMIT", nil, textBlock},
+	{"COMMIT.copy", "server/raft/COMMIT.copy", nil, textBlock},
 	liveTable, liveBlob, historyTable, historyBlob, manifest,
 	{"OPTIONS", stateFolder + "OPTIONS-*", nil, textBlock},
 	{"manifest-marker", stateFolder + "marker.manifest.*", nil, nil},

@@ -12,7 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/raft"
 	"concord/sim/memnet"
+	"concord/store/files"
+	"concord/store/raftlog/wal"
 )
 
 // halfALog returns a cluster of three that s1 has founded alone, and in which the key env is "new". One bit of the log
@@ -109,8 +112,12 @@ func TestQuorumKeepsItsHistoryBesideAnother(t *testing.T) {
 	t.Parallel()
 	Run(t, func(w *World) {
 		founder, others := halfALog(w)
-		require.NoError(w, os.Remove(filepath.Join(founder.DataDir, "server/raft/ADMISSION")))
-		require.NoError(w, os.Remove(filepath.Join(founder.DataDir, "server/raft/COMMIT")))
+		log, err := wal.Open(files.OS, filepath.Join(founder.DataDir, "server/raft"))
+		require.NoError(w, err)
+		hard := log.State().HardState
+		hard.Admission = raft.Position{}
+		require.NoError(w, log.Write(wal.Task{HardState: &hard, Mark: &wal.Mark{}}))
+		require.NoError(w, log.Close())
 		founder.Start()
 		w.await("the proof at both", func() bool {
 			return strings.Contains(others[0].Log(), "log conflicts") && strings.Contains(others[1].Log(), "log conflicts")

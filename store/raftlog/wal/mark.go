@@ -2,27 +2,23 @@ package wal
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
-	"errors"
 	"hash/crc32"
-	"path/filepath"
 	"time"
 
 	"concord/raft"
-	"concord/store/files"
 	"concord/store/raftlog/internal/segment"
 )
 
 // Mark is what a server knew about commits at some time. A driver may store one now and then, with Task.Mark. From the
-// first one on, Open also notices if the log has lost its end.
+// first one on, Open also notices if the log has lost its end, or all records of where that is.
 type Mark struct {
 	// Committed is an entry that was committed, and durable in this log.
 	Committed raft.Position
 	// Fresh is a time of the wall clock, since 1970, at which no later entry was committed; 0: none is known.
 	Fresh time.Duration
 	// Lost is where the log ended before Open dropped a damaged last batch. The server may have acknowledged those entries,
-	// so it must help no shorter log to win an election. The driver repeats Lost until Committed has reached it.
+	// so Resume passes it on as raft.InitialState.Lost. The driver repeats Lost until Committed has reached it.
 	Lost raft.Position
 }
 
@@ -33,7 +29,7 @@ func (l *Log) Mark() Mark { return l.marks.mark }
 // LostLastBatch tells that Open has taken the last batch for a torn write, although it had been durable.
 func (l *Log) LostLastBatch() bool { return l.lostLastBatch }
 
-// markRecord is the content of the file.
+// markRecord is the content of the file COMMIT.
 type markRecord struct {
 	mark      Mark
 	reached   segment.Extent
@@ -60,24 +56,9 @@ func (r markRecord) append(p []byte) []byte {
 	return binary.BigEndian.AppendUint32(p, crc32.Checksum(p, castagnoli))
 }
 
-// markFile keeps the mark in a file that earlier releases ignore. It is overwritten in place, so it needs no new space.
-// The log works without it, so no failure of it is an error.
-type markFile struct {
-	fs   files.FS
-	path string
-	f    files.File // nil: the log keeps no mark
-	mark Mark
-	buf  [markBytes]byte
-}
-
-func newMarkFile(disk files.FS, dir string) markFile {
-	return markFile{fs: disk, path: filepath.Join(dir, "COMMIT")}
-}
-
-// read returns the zero record unless there is a whole one of this version.
-func (m *markFile) read() markRecord {
-	p, err := files.Read(m.fs, m.path)
-	if err != nil || len(p) < markBytes {
+// decodeRecord returns the zero record unless p begins with a whole one of this version.
+func decodeRecord(p []byte) markRecord {
+	if len(p) < markBytes {
 		return markRecord{}
 	}
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(p[1+8*i:]) }
@@ -90,17 +71,14 @@ func (m *markFile) read() markRecord {
 	return r
 }
 
-func (m *markFile) close() {
-	if m.f != nil {
-		_ = m.f.Close() // nothing relies on what was not synced
-		m.f = nil
-	}
-}
+func (r markRecord) isKnown() bool { return r.reached.Segment != 0 }
 
-// abandon removes a file that can no longer be kept up to date. The next mark makes a new one.
-func (m *markFile) abandon() {
-	m.close()
-	_ = errors.Join(m.fs.Remove(m.path), files.SyncDir(m.fs, filepath.Dir(m.path))) // else the next batch voids it
+// further returns the record that says more of the log's end. No record ever says too much.
+func (r markRecord) further(other markRecord) markRecord {
+	if other.reached.Covers(segment.Place{Segment: r.reached.Segment, At: r.reached.End}) {
+		return other
+	}
+	return r
 }
 
 // resumeMarks stores the record again before any write, because the mark may be void now, or the log shorter. After the
@@ -121,46 +99,28 @@ func (l *Log) resumeMarks(r markRecord) error {
 	return l.Write(Task{HardState: &hs})
 }
 
-// setMark tells whether it has made a mark durable. It opens the file anew, because that may have been removed.
+// setMark tells whether it has made a mark durable.
 func (l *Log) setMark(mark Mark) bool {
-	m := &l.marks
-	m.close()
-	m.mark = mark
-	f, err := m.fs.OpenReadWrite(m.path)
-	if err != nil {
-		m.abandon()
-		return false
-	}
-	m.f = f
-	size, err := f.Size()
-	if err = cmp.Or(err, l.writeMark(), f.SyncData()); err == nil && size == 0 {
-		err = files.SyncDir(m.fs, filepath.Dir(m.path))
-	}
-	if err != nil {
-		m.abandon()
-	}
-	return err == nil
+	l.marks.mark = mark
+	return l.marks.store(l.record())
 }
 
-func (l *Log) writeMark() error {
-	m := &l.marks
-	_, err := m.f.WriteAt(markRecord{m.mark, l.files.Extent(), *l.admission.stored.Load(), l.tip}.append(m.buf[:0]), 0)
-	return err
+func (l *Log) record() markRecord {
+	return markRecord{l.marks.mark, l.files.Extent(), *l.admission.stored.Load(), l.tip}
 }
 
-// noteExtent records the log's new end without a sync. So the record is exact after anything but a power failure.
-func (l *Log) noteExtent() {
-	if l.marks.f != nil && l.writeMark() != nil {
-		l.marks.abandon()
-	}
-}
+// maxSignatures is how many signatures a group has if its writer keeps both files of the mark.
+const maxSignatures = 2
 
-// sign shows that the writer of a group keeps the mark up to date. After a power failure, a log reaches beyond its
-// record just as it does after months under an earlier release. The signature is a repeated identity at the end of the
-// group, which those releases accept, and never write.
+// sign shows which files the writer of a group keeps up to date: once for COMMIT, as concord.5 does, and once more if it
+// keeps the copy too. After a power failure, a log reaches beyond its record just as it does after months under an earlier
+// release. A signature is a repeated identity at the end of the group, which all releases accept.
 func (l *Log) sign(group []byte) []byte {
-	if l.marks.f == nil || l.identity == "" {
-		return group
+	for _, f := range [maxSignatures]*markFile{&l.marks.commit, &l.marks.copy} {
+		if f.f == nil || l.identity == "" {
+			break
+		}
+		group = appendItem(group, kindIdentity, func(p []byte) []byte { return append(p, l.identity...) })
 	}
-	return appendItem(group, kindIdentity, func(p []byte) []byte { return append(p, l.identity...) })
+	return group
 }

@@ -22,6 +22,9 @@ type recovery struct {
 	dir   string
 
 	record       markRecord
+	marked       segment.Extent      // an unsigned group behind this voids the record's mark
+	noRecord     error               // why there is none
+	signatures   int                 // of the last group
 	badAdmission error               // damage that the record has made up for
 	kept         *window[raft.Entry] // the entries for Salvage
 	interrupted  bool                // a gap has followed them
@@ -34,8 +37,10 @@ type recovery struct {
 
 func newRecovery(fs files.FS, dir string) *recovery {
 	l := &Log{s: State{FirstIndex: 1}, index: window[location]{first: 1}, admission: newAdmissionFile(fs, dir),
-		marks: newMarkFile(fs, dir)}
-	return &recovery{l: l, terms: window[uint64]{first: 1}, dir: dir, record: l.marks.read()}
+		marks: newMarkFiles(fs, dir)}
+	r := &recovery{l: l, terms: window[uint64]{first: 1}, dir: dir}
+	r.record, r.marked, r.noRecord = l.marks.read()
+	return r
 }
 
 // read reads and checks the whole log, and changes no file.
@@ -51,6 +56,9 @@ func (r *recovery) read(pace func(int) error) (*segment.Contents, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
+	if r.noRecord != nil && r.signatures == maxSignatures { // The same damage may have taken any number of batches.
+		return nil, r.noRecord
+	}
 	if p, s := r.record.mark.Committed, &r.l.s; p.Index > s.LastIndex ||
 		p.Index >= s.FirstIndex && r.terms.items[p.Index-r.terms.first] != p.Term {
 		r.record.mark = Mark{Lost: r.record.mark.Lost}
@@ -58,12 +66,12 @@ func (r *recovery) read(pace func(int) error) (*segment.Contents, error) {
 	return found, r.readAdmission()
 }
 
-// readAdmission falls back on the record's copy. That is current if the mark names an entry, because a server is admitted
-// before its first.
+// readAdmission falls back on the record's copy if the file is damaged or missing. A copy of zero counts only if the mark
+// names an entry, because a server is admitted before its first.
 func (r *recovery) readAdmission() error {
 	file, copied := r.l.admission, r.record.admission
 	p, err := file.read()
-	if r.record.mark.Committed.Index > 0 && (err != nil || p == raft.Position{}) {
+	if (r.record.mark.Committed.Index > 0 || copied.Index > 0) && (err != nil || file.isMissing()) {
 		if damage := file.check(copied); segment.IsDamage(damage) {
 			p, err, r.badAdmission = copied, nil, damage
 		}
@@ -96,9 +104,11 @@ func (r *recovery) group(g segment.Group) error {
 		return nil
 	}
 	r.any, r.awaitsHead = true, r.awaitsHead && !g.Head
-	signed := false
+	signatures := 0
 	err := items(g.Bytes, func(kind byte, at int, p []byte) error {
-		signed = kind == kindIdentity
+		if kind == kindIdentity {
+			signatures++
+		}
 		ok := true
 		l := r.l
 		switch kind {
@@ -121,8 +131,14 @@ func (r *recovery) group(g segment.Group) error {
 		}
 		return nil
 	})
-	if !signed && !g.Head && !r.record.reached.Covers(g.Place) {
-		r.record.mark = Mark{}
+	if g.Head {
+		return err
+	}
+	if r.signatures = signatures; signatures == 0 && !r.marked.Covers(g.Place) {
+		r.record.mark.Committed, r.record.mark.Fresh = raft.Position{}, 0
+		if !r.record.reached.Covers(g.Place) {
+			r.record.mark = Mark{}
+		}
 	}
 	return err
 }

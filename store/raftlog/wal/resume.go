@@ -36,6 +36,11 @@ func (l *Log) Resume(state raft.SnapshotMeta) (raft.InitialState, error) {
 	if err == nil && s.LastIndex > state.Index {
 		st.Entries, err = l.Entries(state.Index+1, s.LastIndex, math.MaxInt)
 	}
+	if lost := l.marks.mark.Lost; err == nil {
+		if has, err = l.Contains(raft.SnapshotMeta{Index: lost.Index, Term: lost.Term}); !has {
+			st.Lost = lost
+		}
+	}
 	return st, err
 }
 

@@ -64,7 +64,7 @@ type Log struct {
 	// These are of the writing goroutine.
 	identity string
 	w        Writer
-	marks    markFile
+	marks    markFiles
 	tip      tip
 
 	mu      sync.RWMutex // guards what follows
@@ -100,7 +100,7 @@ func OpenSized(fs files.FS, dir string, sizes Sizes) (*Log, error) {
 	if r.badAdmission != nil {
 		l.files.NoteDamage(segment.NoSegment, r.badAdmission)
 	}
-	if r.record.reached.Segment != 0 {
+	if r.record.isKnown() {
 		if err := l.resumeMarks(r.record); err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
@@ -191,8 +191,9 @@ func (l *Log) write(group []byte, after tip) (segment.Place, error) {
 	if err != nil {
 		return at, fmt.Errorf("raftlog: %w", err)
 	}
-	l.tip = after
-	l.noteExtent()
+	if l.tip = after; l.marks.isKept() {
+		l.marks.note(l.record())
+	}
 	return at, nil
 }
 
@@ -231,6 +232,12 @@ func (l *Log) dropUnneeded() error {
 	oldest := l.files.Extent().Segment
 	if len(l.index.items) > 0 {
 		oldest = l.index.items[0].segment
+	}
+	// Open survives damage to the last batch, so that must not be the one which makes the files unnecessary.
+	if l.marks.isKept() && l.files.Oldest() < oldest {
+		if err := l.SetPromise(l.promise); err != nil {
+			return err
+		}
 	}
 	if err := l.files.Drop(oldest); err != nil {
 		return fmt.Errorf("raftlog: %w", err)

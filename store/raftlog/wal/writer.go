@@ -132,7 +132,7 @@ func (w *Writer) Add(hs *raft.HardState, entries []raft.Entry) error {
 
 // reserve makes room for entries at once. Appending them one by one would copy a large batch about five times.
 func (w *Writer) reserve(entries []raft.Entry) {
-	size := len(w.group) + sizeOf(entries) + itemHeader + len(w.l.identity) // the last two are the signature
+	size := len(w.group) + sizeOf(entries) + maxSignatures*(itemHeader+len(w.l.identity))
 	if size > cap(w.group) {
 		w.group = append(make([]byte, 0, max(size, 2*len(w.group), cap(w.group)*5/4)), w.group...)
 	}

@@ -107,6 +107,9 @@ func (l *Log) Extent() Extent {
 	return Extent{c.number, c.last, c.end}
 }
 
+// Oldest is the number of the first segment. It is for the writing goroutine.
+func (l *Log) Oldest() uint64 { return l.files[0].number }
+
 // Append writes a group, whose bytes are p from HeaderBytes on. Once they are durable it returns their place. It
 // changes the part of p before them. If the disk fails, the error is a *store.FailedError, and the group may or may not
 // be there when the log is opened again.

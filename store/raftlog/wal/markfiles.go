@@ -1,0 +1,130 @@
+package wal
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"concord/store/files"
+	"concord/store/raftlog/internal/segment"
+)
+
+// markFiles keep the mark and the log's end in two files. They are overwritten in place, so they need no new space.
+// The log works without them, so no failed write is an error.
+//
+// COMMIT has one record. COMMIT.copy has it twice, around a divider that never changes. A power failure may tear all
+// three records, but leaves the divider. A run of damaged bytes that reaches both records of the copy takes it too.
+type markFiles struct {
+	fs           files.FS
+	commit, copy markFile
+	mark         Mark
+	buf          [copyBytes]byte
+}
+
+type markFile struct {
+	path string
+	f    files.File // nil: it is not kept up to date
+}
+
+const (
+	divider   = "raft log end"
+	copyBytes = markBytes + len(divider) + markBytes
+)
+
+func newMarkFiles(disk files.FS, dir string) markFiles {
+	path := filepath.Join(dir, "COMMIT")
+	return markFiles{fs: disk, commit: markFile{path: path}, copy: markFile{path: path + ".copy"}}
+}
+
+// read returns the best record, and where the log ended when its mark was written last. Without a record it also returns
+// an error, unless a power failure explains that.
+func (m *markFiles) read() (r markRecord, marked segment.Extent, err error) {
+	p, commitErr := files.Read(m.fs, m.commit.path)
+	first := decodeRecord(p)
+	p, copyErr := files.Read(m.fs, m.copy.path)
+	r = first.further(decodeRecord(p)).further(decodeRecord(p[min(len(p), copyBytes-markBytes):]))
+	// The copy is not synced with each mark, so it may name a commit that a recovery has given up.
+	r.mark.Committed, r.mark.Fresh = first.mark.Committed, first.mark.Fresh
+	if r.isKnown() || len(p) >= copyBytes && string(p[markBytes:][:len(divider)]) == divider {
+		return r, first.reached, nil
+	}
+	for _, err := range []error{commitErr, copyErr} {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return r, first.reached, fmt.Errorf("raftlog: %w", err)
+		}
+	}
+	return r, first.reached, &CorruptError{Reason: m.commit.path + " and its copy are both damaged or missing, so its end is unknown"}
+}
+
+func (m *markFiles) isKept() bool { return m.commit.f != nil || m.copy.f != nil }
+
+// encode returns the contents of both files.
+func (m *markFiles) encode(r markRecord) (commit, copied []byte) {
+	commit = r.append(m.buf[:0])
+	return commit, append(append(commit, divider...), commit...)
+}
+
+// store writes a record, and tells whether it is durable. The copy costs a sync only when it is new to this process.
+func (m *markFiles) store(r markRecord) bool {
+	commit, copied := m.encode(r)
+	m.abandonFailed(m.renew(&m.commit, commit, true), m.renew(&m.copy, copied, m.copy.f == nil))
+	return m.commit.f != nil
+}
+
+// renew opens a file anew, because it may have been removed, and writes it.
+func (m *markFiles) renew(file *markFile, p []byte, sync bool) error {
+	file.close()
+	f, err := m.fs.OpenReadWrite(file.path)
+	if err != nil {
+		return err
+	}
+	file.f = f
+	size, err := f.Size()
+	isNew := size < int64(len(p))
+	if err = cmp.Or(err, file.write(p)); err == nil && (sync || isNew) {
+		err = f.SyncData()
+	}
+	if err == nil && isNew {
+		err = files.SyncDir(m.fs, filepath.Dir(file.path))
+	}
+	return err
+}
+
+// note writes a record without a sync. So it is exact after anything but a power failure.
+func (m *markFiles) note(r markRecord) {
+	commit, copied := m.encode(r)
+	m.abandonFailed(m.commit.write(commit), m.copy.write(copied))
+}
+
+// abandonFailed gives up the files whose writes have failed, until the next mark. A stale COMMIT could name a wrong
+// commit, so it goes. A stale copy stays, because the signed batches require one of the files.
+func (m *markFiles) abandonFailed(commitErr, copyErr error) {
+	if copyErr != nil {
+		m.copy.close()
+	}
+	if commitErr != nil {
+		m.commit.close()
+		_ = errors.Join(m.fs.Remove(m.commit.path), files.SyncDir(m.fs, filepath.Dir(m.commit.path))) // else the next batch voids it
+	}
+}
+
+func (m *markFiles) close() {
+	m.commit.close()
+	m.copy.close()
+}
+
+func (f *markFile) write(p []byte) (err error) {
+	if f.f != nil {
+		_, err = f.f.WriteAt(p, 0)
+	}
+	return err
+}
+
+func (f *markFile) close() {
+	if f.f != nil {
+		_ = f.f.Close() // nothing relies on what was not synced
+		f.f = nil
+	}
+}
