@@ -8,6 +8,15 @@ import (
 	"concord/store/raftlog/wal"
 )
 
+// watchLogEnd stores a mark, by which the next start can tell a damaged last batch from a torn write.
+func (s *server) watchLogEnd(lost raft.Position) error {
+	if s.log.LostLastBatch() || s.log.State().LastIndex < lost.Index {
+		s.env.Log.Error("replica: the last batch of the log was damaged: test the disk. Its commands are lost unless another "+
+			"server has them. If all servers run and elect no leader, Recover gives them up", "server", s.env.Self)
+	}
+	return s.log.Write(wal.Task{Mark: &wal.Mark{Lost: lost}})
+}
+
 // Persist implements logwriter.Driver.
 func (s *server) Persist(t wal.Task) {
 	s.unsaved = append(s.unsaved, t)

@@ -97,6 +97,9 @@ func (s *server) resume() error {
 			return err
 		}
 	}
+	if err := s.watchLogEnd(initial.Lost); err != nil {
+		return err
+	}
 	s.now = s.env.Now()
 	s.replayed = s.log.State().LastIndex
 	s.adopt(saved, committed)
@@ -109,7 +112,7 @@ func (s *server) resume() error {
 	if s.raft, err = raft.New(cfg, initial, s.env.Rand.Fork("raft"), s.now); err != nil {
 		return err
 	}
-	s.raft.MayForm(s.now, true) // an empty log under this ID has never had entries
+	s.raft.MayForm(s.now, initial.Lost.Index == 0) // an empty log under this ID has then never had entries
 	return nil
 }
 
