@@ -73,8 +73,8 @@ func (n *Node) Blocker() Blocker {
 	if s != nil && s.repair.blocker().Kind != "" {
 		return s.repair.blocker()
 	}
-	if s != nil && s.lostTail.blocker().Kind != "" {
-		return s.lostTail.blocker()
+	if s != nil && s.lostEndBlocker().Kind != "" {
+		return s.lostEndBlocker()
 	}
 	if st, _ := n.RaftStatus(); st.CatchUpTo > 0 { // its configuration is too old to tell who could elect a leader
 		return Blocker{NoLeader, "no cluster leader, and this server cannot become one, because it has only a part of the log",

@@ -46,6 +46,13 @@ func Recover(l *raftlog.Log, m *machine.Machine) (Disk, error) {
 	if err != nil {
 		return Disk{}, err
 	}
+	if d.Raft.Lost.Index > 0 && l.State().LastIndex == 0 {
+		// Nothing is left, so the disk is lost. Its bootstrap vote would let the server vote with an empty log.
+		d.Promise, d.Raft.Lost = "", raft.Position{}
+		if err := l.Write(wal.Task{Promise: &d.Promise, Mark: &wal.Mark{}}); err != nil {
+			return Disk{}, err
+		}
+	}
 	d.Raft.Receiving, d.Raft.Stateless = m.Receiving(), stateless
 	d.Mark, d.LostLastBatch, d.LogDamage = l.Mark(), l.LostLastBatch(), l.Damage
 	d.Raft.Committed = d.Mark.Committed.Index

@@ -11,7 +11,9 @@ import (
 
 	"concord/node/machine"
 	"concord/raft"
+	"concord/store/memstore"
 	"concord/store/raftlog"
+	"concord/store/raftlog/wal"
 )
 
 // damageLastBatch changes a byte in the log of a server that is down.
@@ -22,7 +24,6 @@ func (h *host) damageLastBatch() {
 	require.NoError(h.c.t, err)
 	_, err = f.WriteAt([]byte{0}, int64(len(bytes.TrimRight(p, "\x00"))-1))
 	require.NoError(h.c.t, err)
-	h.judge.ReplaceDisk()
 }
 
 // stoppedAfterWrite returns a cluster that is down. Only the holders have the key "last", in their last batch.
@@ -74,17 +75,58 @@ func TestDamagedLastBatchLosesNoWrite(t *testing.T) {
 	}
 }
 
-func TestLastBatchThatNobodyHasIsGivenUp(t *testing.T) {
+func TestLastBatchThatNobodyHasWaitsForTheOperator(t *testing.T) {
 	c, holders, behind := stoppedAfterWrite(t)
 	for _, h := range holders {
 		h.damageLastBatch()
 		h.restart()
 	}
-	c.requireNoLeaderFor(time.Minute)
 	behind.restart()
+	c.requireNoLeaderFor(time.Minute)
+	require.NotNil(t, behind.server.condition().LogEnd, "servers of concord.5 ask for it")
+	c.recoverWith(holders[0], holders[1], behind)
 	c.awaitWrites()
 	require.True(t, c.boss().hasKey("a"))
-	require.True(t, holders[0].said("no server has the damaged end") || holders[1].said("no server has the damaged end"))
+}
+
+func TestDamagedCommitFileHidesNoDamagedLastBatch(t *testing.T) {
+	c, holders, behind := stoppedAfterWrite(t)
+	holders[1].damageLastBatch()
+	require.NoError(t, holders[1].logs.Remove("log/COMMIT"))
+	holders[1].restart()
+	behind.restart()
+	c.requireNoLeaderFor(time.Minute)
+	holders[0].restart()
+	c.awaitWrites()
+	require.True(t, c.boss().hasKey("last"))
+}
+
+func TestServerThatKnowsItsLossKeepsItsVote(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 0)
+	leader := c.boss()
+	damaged, down := c.besides(leader)[0], c.besides(leader)[1]
+	down.crash()
+	require.True(t, leader.put("last").Result.OK)
+	damaged.crash()
+	damaged.damageLastBatch()
+	damaged.restart()
+	require.NotZero(t, damaged.server.lostUpTo())
+	c.awaitWrites()
+	require.Equal(t, 3, leader.server.config.Voters())
+	require.False(t, leader.said("has lost its raft log"))
+}
+
+func TestFounderThatLostAllEntriesHasNoBootstrapVote(t *testing.T) {
+	t.Parallel()
+	m, err := machine.Open(memory{memstore.NewDisk()})
+	require.NoError(t, err)
+	l, err := raftlog.Open(vfs.NewMem(), "log")
+	require.NoError(t, err)
+	require.NoError(t, l.Write(wal.Task{Promise: new("founders"), Mark: &wal.Mark{Lost: raft.Position{Index: 2, Term: 2}}}))
+	d, err := Recover(l, m)
+	require.NoError(t, err)
+	require.Empty(t, d.Promise+l.Promise())
 }
 
 // ReplaceConfiguration is recovery.Replace. An external test sets it, because that package imports this one.
@@ -127,8 +169,10 @@ func TestOnlyServerStartsWithoutItsLastBatch(t *testing.T) {
 	h.put("last")
 	c.losePower(0)
 	h.damageLastBatch()
+	h.judge.ReplaceDisk() // It gives the entries up, as a recovery does.
 	h.restart()
 	c.awaitWrites()
+	require.True(t, h.said("the cluster has no other server"))
 	require.True(t, h.said("the last batch of the raft log"))
 }
 

@@ -56,6 +56,8 @@ type server struct {
 	recruiter  recruiter
 	applyWatch applyWatch
 	duties
+
+	givenUpTo uint64 // see reportLostEnd
 }
 
 func newServer(n *Node, disk Disk) (*server, error) {
@@ -70,12 +72,12 @@ func newServer(n *Node, disk Disk) (*server, error) {
 	s.initial = newInitialToken(s, &disk)
 	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
-	holdSoleVoter(&disk.Raft, n.cfg.Raft.ID, disk.Mark.Lost)
 	r, err := raft.New(n.cfg.Raft, disk.Raft, n.rng.Fork("raft"), n.now)
 	if err != nil {
 		return nil, fmt.Errorf("raft: %w", err)
 	}
 	s.raft = r
+	s.reportLostEnd(disk.Raft.Lost)
 	s.raft.MayForm(n.now, disk.Promise != "")
 	s.learnAddresses()
 	s.n.log(Info, "raft", "entering follower state: term="+fmt.Sprint(s.term))
@@ -198,7 +200,7 @@ func (s *server) onRaft(e transport.Envelope) {
 	if hear := s.n.cfg.Appends; hear != nil && m.Type == raft.MsgAppendReply {
 		hear(s.n.now, m)
 	}
-	if !s.declines(&m) && !s.lostTail.drops(&m) {
+	if !s.declines(&m) {
 		s.step(&m)
 	}
 }
@@ -316,9 +318,6 @@ func (s *server) send(m *raft.Message) {
 	to := s.addrs[m.To]
 	if to == "" {
 		return // nobody knows where it is; gossip will tell
-	}
-	if s.lostTail.drops(m) {
-		return
 	}
 	m.Cluster, m.ToAddress = string(s.n.Cluster()), s.meantFor(m, to)
 	m.Level = s.n.cfg.Level

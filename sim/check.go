@@ -267,10 +267,15 @@ func (c *checkers) hardState(h *Host, hs raft.HardState) {
 
 // loses is called before a server's disk is taken away.
 func (c *checkers) loses(h *Host) {
-	c.votes.Wiped(h.raftID())
 	if h.disk.judge != nil {
 		h.disk.judge.ReplaceDisk()
 	}
+	c.losesEntries(h)
+}
+
+// losesEntries is loses for a server that keeps its disk, so the judge holds it to what it has acknowledged.
+func (c *checkers) losesEntries(h *Host) {
+	c.votes.Wiped(h.raftID())
 	c.lost[h.raftID()] = h.disk.synced.clone()
 }
 

@@ -81,7 +81,7 @@ func (n *nemesis) rotTail(r *prng.Rand) string {
 		// A process that is killed leaves its commit file up to date, unlike a power failure.
 		w.checks.verify("storage", d.log.Write(wal.Task{Mark: new(d.log.Mark())}))
 		n.crashFor(r, h, 50*ms, second)
-		w.checks.loses(h)
+		w.checks.losesEntries(h)
 		w.checks.verify("storage", d.logs.damageLastWrite())
 		d.lostTail = d.synced.end()
 		w.cover("a last batch is damaged")

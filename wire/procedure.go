@@ -281,7 +281,7 @@ type Condition struct {
 	Primary *Primary
 	// Space is nil if it has no disk, or cannot measure it.
 	Space *Space
-	// LogEnd is nil if it has a leader, or has lost its disk and has not caught up since.
+	// LogEnd is nil if it has a leader, or has lost entries and has not caught up since. Only concord.5 reads it.
 	LogEnd *LogEnd
 	// PendingConfig is the index of the membership change that a damaged leader has yet to commit; 0: there is none.
 	PendingConfig uint64

@@ -14,6 +14,8 @@ type Verification struct {
 	Completed, Overdue bool
 
 	StateDamaged, LogDamaged, SmallFilesDamaged bool
+	// LostUpTo is the index at which its log ended before damage, while it lacks those entries; otherwise 0.
+	LostUpTo uint64
 }
 
 func (v *Verification) Fields(c *field.Coder) {
@@ -24,6 +26,8 @@ func (v *Verification) Fields(c *field.Coder) {
 	c.Bool(&v.StateDamaged)
 	c.Bool(&v.LogDamaged)
 	c.Bool(&v.SmallFilesDamaged)
+	c.Rare()
+	c.Uint64(&v.LostUpTo)
 }
 
 // DamagedParts names them for operators.

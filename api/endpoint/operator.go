@@ -51,12 +51,14 @@ type Verification struct {
 	Overdue bool
 	// Damaged has any of "state", "log" and "small files".
 	Damaged []string
+	// LostUpTo is the index at which the Raft log ended before damage, while the server lacks those entries.
+	LostUpTo uint64 `json:",omitempty"`
 }
 
 func (q *request) verificationOf(id string, all []wire.Verification) *Verification {
 	for _, v := range all {
 		if v.Server == id && q.has("verification") {
-			return &Verification{v.Age.Round(time.Second).String(), v.Completed, v.Overdue, v.DamagedParts()}
+			return &Verification{v.Age.Round(time.Second).String(), v.Completed, v.Overdue, v.DamagedParts(), v.LostUpTo}
 		}
 	}
 	return nil

@@ -127,14 +127,14 @@ func (d *Dir) readLog(s Start) (found raft.InitialState, err error) {
 // isAlone also knows a cluster that has shrunk to this server. A server that is catching up has a configuration of long
 // ago, which does not count.
 func (s Start) isAlone(found raft.InitialState) bool {
-	config, last := found.Config, found.Applied
+	config, last := found.Config, raft.Position{Index: found.Applied, Term: found.AppliedTerm}
 	for _, e := range found.Entries {
-		if last = e.Index; e.Config != nil {
+		if last = (raft.Position{Index: e.Index, Term: e.Term}); e.Config != nil {
 			config = *e.Config
 		}
 	}
 	others := slices.ContainsFunc(config.Servers, func(v raft.Server) bool { return string(v.ID) != s.NodeID })
-	return s.Alone || !others && last >= found.HardState.Admission.Index
+	return s.Alone || !others && !last.Before(found.HardState.Admission)
 }
 
 func irreplaceable(why error) error { return errors.Join(why, ErrIrreplaceable) }

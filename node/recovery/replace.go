@@ -69,11 +69,15 @@ func Replace(l *raftlog.Log, m *machine.Machine, config raft.Configuration) erro
 	return w.Commit()
 }
 
-// Lacks warns if a server was still catching up, and so is known to lack committed entries. Otherwise it is empty.
+// Lacks warns if a server is known to lack entries that may be committed. Otherwise it is empty.
 func Lacks(st raft.InitialState) string {
 	end, needed := raft.Position{Index: st.Applied, Term: st.AppliedTerm}, st.HardState.Admission
 	if k := len(st.Entries); k > 0 {
 		end = raft.Position{Index: st.Entries[k-1].Index, Term: st.Entries[k-1].Term}
+	}
+	if end.Index > 0 && end.Before(st.Lost) && !st.Lost.Before(needed) {
+		return fmt.Sprintf("damage has taken the end of this server's log, after index %d and up to %d. The recovery gives "+
+			"those writes up, unless it includes a server that has them", end.Index, st.Lost.Index)
 	}
 	if end.Index == 0 || !end.Before(needed) {
 		return ""

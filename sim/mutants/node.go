@@ -13,7 +13,7 @@ var storage = []Mutant{
 	{Name: "survivor-hides-outage", What: "a lone survivor counts the age of its state from its start", Preset: "survivor",
 		File: "node/disk_mark.go", Old: "		return at\n", New: "		return m.started + 1\n"},
 	{Name: "lost-tail-votes", What: "a server whose last batch was damaged helps a shorter log to win", Preset: "survivor",
-		File: "node/disk_tail.go", Old: ".Before(t.needed)\n}\n\n// tick", New: ".Before(raft.Position{})\n}\n\n// tick"},
+		File: "raft/node.go", Old: "	n.admitLostEnd(st.Lost)\n", New: ""},
 	{Name: "log-repair-keeps-damage", What: "the repair of a log does not compact past the damage", Preset: "survivor",
 		File: "node/disk_logrepair.go", Old: "s.compact.dropAll()", New: ""},
 	{Name: "end-unchecked", What: "a damaged file of the log counts as ending there", File: "store/raftlog/internal/segment/group.go",

@@ -29,6 +29,8 @@ var systemTierAdvice = []string{
 	"two-clusters/keep the rebuilt cluster/secure",
 	"credentials-refused/invite/secure",
 	"state-missing/salvage the states/open",
+	"log-end-lost/give the writes up/secure",
+	"log-end-lost/restart the only server/open",
 	"data-gone/mount the volumes/open",
 	"primary-emptied/restore/open",
 	"primary-emptied/accept the loss/open",

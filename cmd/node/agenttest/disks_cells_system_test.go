@@ -44,7 +44,7 @@ func diskCells() (cells []diskCell) {
 	for _, target := range slices.Concat(storeTargets, smallTargets()) {
 		cells = append(cells, damageCells(target)...)
 	}
-	return slices.Concat(cells, fullCells(), mixedCells(), repairCells(), passingCells())
+	return slices.Concat(cells, fullCells(), mixedCells(), pairCells(), repairCells(), passingCells())
 }
 
 // damageCells demand a recovery while a quorum of logs and one state are whole.
@@ -60,8 +60,6 @@ func damageCells(target diskTarget) (cells []diskCell) {
 			demand := endsStopped
 			if spread.servers <= tolerated {
 				demand = endsRecovered
-			} else if harm.block.name == lastBatch.name {
-				demand = endsTorn
 			}
 			cells = append(cells, diskCell{fmt.Sprintf("%s/%s/%s", row, harm, spread), demand, target.needsSecure(),
 				inflicting(spread.running, slices.Repeat([]diskHarm{harm}, spread.servers)...)})

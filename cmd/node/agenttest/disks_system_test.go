@@ -76,7 +76,7 @@ func TestDiskTrialFindsALostWrite(t *testing.T) {
 // unselected draws the sample by names, so that a new cell does not change which others are in it.
 func unselected() func(diskCell) bool {
 	pattern := regexp.MustCompile(*diskPattern)
-	oneIn := map[string]uint32{"log": 16, "state": 16, "other": 40, "full": 6, "mixed": 2, "repair": 3}
+	oneIn := map[string]uint32{"log": 16, "state": 16, "other": 40, "full": 6, "mixed": 2, "pair": 16, "repair": 3}
 	return func(c diskCell) bool {
 		return !pattern.MatchString(c.name) || *diskPattern == "" && crc32.ChecksumIEEE([]byte(c.name))%oneIn[c.row()] != 0
 	}

@@ -26,12 +26,11 @@ const (
 	endsRecovered   diskOutcome = iota // All servers vote, return all data, and have no damaged file in use.
 	endsServing                        // All servers run and writes succeed, but some damage remains.
 	endsStopped                        // A server or the cluster is out of service, and an error says why.
-	endsTorn                           // The last write is lost, because its damage looked like a torn write.
 	endsUnexplained                    // There is no such error, or the process panicked or hung.
 	endsWrong                          // A read returned wrong data, or lacked an acknowledged write.
 )
 
-var diskOutcomes = [...]string{"recovered", "serving", "stopped safely", "last batch lost", "unexplained", "wrong"}
+var diskOutcomes = [...]string{"recovered", "serving", "stopped safely", "unexplained", "wrong"}
 
 func (o diskOutcome) String() string { return diskOutcomes[o] }
 
@@ -145,11 +144,15 @@ func (d *diskTrial) startHealthy() {
 func (d *diskTrial) inflict(harms ...diskHarm) {
 	synctest.Wait()
 	for rank, h := range harms {
-		d.causes = append(d.causes, regexp.QuoteMeta(filepath.Base(h.target.fileOf(d.servers[rank], rank))))
-		d.damage = append(d.damage, h.inflict(d.servers[rank], rank))
-		if h.block.name == lastBatch.name {
-			d.torn = d.ledger.Last
-		}
+		d.harm(rank, h)
+	}
+}
+
+func (d *diskTrial) harm(rank int, h diskHarm) {
+	d.causes = append(d.causes, regexp.QuoteMeta(filepath.Base(h.target.fileOf(d.servers[rank], rank))))
+	d.damage = append(d.damage, h.inflict(d.servers[rank], rank))
+	if h.block.name == lastBatch.name {
+		d.torn = d.ledger.Last
 	}
 }
 
@@ -174,10 +177,7 @@ func (d *diskTrial) readAt(s *Agent, read ledgerRead) bool {
 	switch {
 	case !answered:
 		d.Note(fmt.Sprintf("%v at %s: %d %.200s", read, s.Name, r.Status, r.Body))
-	case invented == nil && slices.Equal(lost, []string{d.torn}):
-		if !read.has("stale") {
-			d.record(endsTorn, "%v at %s lacks %s", read, s.Name, d.torn)
-		}
+	case invented == nil && slices.Equal(lost, []string{d.torn}) && read.has("stale"): // No leader has brought it back yet.
 	case lost != nil || invented != nil:
 		d.record(endsWrong, "%v at %s lacks %v, and has wrong %v", read, s.Name, lost, invented)
 	}

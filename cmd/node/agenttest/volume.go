@@ -28,7 +28,7 @@ func (a *Agent) FailReads(path string, from, to int64) (heal func()) {
 	a.w.Cleanup(func() { f.Close() })
 	info, err := f.Stat()
 	require.NoError(a.w, err)
-	a.volume.bad.Store(&badRange{info, from, to})
+	a.volume.bad.Store(&badRange{info, from, to, a.volume.bad.Load()})
 	return func() { a.volume.bad.Store(nil) }
 }
 
@@ -48,6 +48,7 @@ func (l *diskLimit) free() int64 { return max(0, l.capacity-allocated(l.dir)) }
 type badRange struct {
 	file     fs.FileInfo
 	from, to int64
+	next     *badRange
 }
 
 // allocated is the space of all files in a directory. It skips those that are removed meanwhile.
@@ -150,15 +151,19 @@ func (f *volumeFile) Preallocate(at, length int64) error {
 }
 
 func (f *volumeFile) checkRead(at int64, length int) error {
-	bad := f.bad.Load()
-	if bad == nil || at >= bad.to || at+int64(length) <= bad.from {
-		return nil
+	for bad := f.bad.Load(); bad != nil; bad = bad.next {
+		if at >= bad.to || at+int64(length) <= bad.from {
+			continue
+		}
+		info, err := f.Stat()
+		if err != nil {
+			return err
+		}
+		if sameFile(info, bad.file) {
+			return &fs.PathError{Op: "read", Path: info.Name(), Err: syscall.EIO}
+		}
 	}
-	info, err := f.Stat()
-	if err == nil && sameFile(info, bad.file) {
-		return &fs.PathError{Op: "read", Path: info.Name(), Err: syscall.EIO}
-	}
-	return err
+	return nil
 }
 
 func (f *volumeFile) checkGrowth(end int64) error {

@@ -51,6 +51,15 @@ func damagedServers(c *cluster) (out []string) {
 	return out
 }
 
+func shortenedLogs(c *cluster) (out []string) {
+	for _, s := range c.verifiedServers() {
+		if index := s.Verification.LostUpTo; index > 0 {
+			out = append(out, fmt.Sprintf("The server %s has lost the last writes in its Raft log, up to index %d.", s.Node, index))
+		}
+	}
+	return out
+}
+
 func unverifiedServers(c *cluster) (out []string) {
 	for _, s := range c.verifiedServers() {
 		if s.Verification.Overdue {

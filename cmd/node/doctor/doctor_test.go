@@ -190,6 +190,8 @@ func faulty(t *testing.T) map[string]struct {
 		"data-damaged": one("The server b has damage in its state and its log. The agent's log names the file. "+
 			"Last complete verification: 5s ago.", configuration, `"Node":"b"`,
 			`"Node":"b","Verification":{"Age":"5s","Completed":true,"Damaged":["state","log"]}`),
+		"log-end-lost": one("The server b has lost the last writes in its Raft log, up to index 7.", configuration, `"Node":"b"`,
+			`"Node":"b","Verification":{"Age":"5s","LostUpTo":7}`),
 		"data-unverified": one("The server b does not get through its files. Last complete verification: none since its "+
 			"start 25h0m0s ago.", configuration, `"Node":"b"`, `"Node":"b","Verification":{"Age":"25h0m0s","Overdue":true}`),
 		"server-unhealthy": one("The server b is unhealthy: its state is behind. The failure tolerance is 0.",

@@ -103,8 +103,8 @@ var rules = []rule{
 			"service:read and keyring:read."},
 	{"quorum-lost", Problem, "There is no leader, and gossip reports at least half of the voters as down.",
 		once(quorumLost), nil, recoverTogether},
-	{"data-lost", Problem, "There is no leader, and most servers have lost their data. " +
-		"At least one server still has it.",
+	{"data-lost", Problem, "There is no leader, and most servers have lost their data, or some the end of their logs. " +
+		"At least one server still has data.",
 		once(blocked(node.DataLost)), nil, recoverTogether},
 	{"state-missing", Problem, "A server has moved its damaged state aside, and is stopped or has no leader.",
 		each(blocked(node.StateMissing)), statelessDirectory,
@@ -165,6 +165,11 @@ var rules = []rule{
 			"from another. If none has one, salvage soon, and neither write nor delete a key that you cannot read, " +
 			"because that can stop a server: see 'A data directory is damaged' in the outage guide. For a small file, " +
 			"restart the server: it writes the file again, or its log says what to do."},
+	{"log-end-lost", Problem, "The last batch of a server's Raft log was damaged, and no leader has brought it back.",
+		shortenedLogs, nil,
+		"Test its disk, and start all servers: one that has the writes brings them back. If there is still no leader, " +
+			"ask the doctor at that server for the 'PROGRAM operator raft recover' that gives them up. A cluster's only server " +
+			"has given them up: repeat your last writes, and restart it to clear this finding."},
 	{"data-unverified", Warning, "A server has not finished verifying its files for more than a day.",
 		unverifiedServers, nil,
 		"Look for 'could not verify' in its log, and remove the cause. Without such a line, test the disk: a read hangs."},
