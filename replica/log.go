@@ -10,7 +10,7 @@ import (
 
 // watchLogEnd stores a mark, by which the next start can tell a damaged last batch from a torn write.
 func (s *server) watchLogEnd(lost raft.Position) error {
-	if s.log.LostLastBatch() || s.log.State().LastIndex < lost.Index {
+	if s.log.LostLastBatch() {
 		s.env.Log.Error("replica: the last batch of the log was damaged: test the disk. Its commands are lost unless another "+
 			"server has them. If all servers run and elect no leader, Recover gives them up", "server", s.env.Self)
 	}

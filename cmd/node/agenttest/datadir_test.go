@@ -68,7 +68,7 @@ var dataFiles = []dataFile{
 	{"raft/peers.info", "", "Instructions for writing 'peers.json'."},
 	{"raft/peers.json", "servers", "Written by an operator: a [recovery](guides/outage.md) to run at the next start."},
 	{"server/raft/FORMAT", "", "The format version of the Raft log."},
-	{"server/raft/ADMISSION", "servers", "On a server that joined with an empty log, or lost its log's end: " +
+	{"server/raft/ADMISSION", "servers", "On a server that joined with an empty log, or lost the end of its log: " +
 		"the index and term up to which it [must catch up](../raft/DESIGN.md#a-voter-that-lost-its-disk) before it campaigns. Never remove it."},
 	{"server/raft/COMMIT", "", "The [stored commit position](../node/datadir/DESIGN.md#the-stored-commit-position), and where the log ends."},
 	{"server/raft/COMMIT.copy", "", "A copy of `COMMIT`. A log that has lost both files counts as corrupt."},

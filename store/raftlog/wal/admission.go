@@ -45,11 +45,6 @@ func (f *admissionFile) read() (p raft.Position, err error) {
 	return p, nil
 }
 
-func (f *admissionFile) isMissing() bool {
-	_, err := files.Read(f.fs, f.path)
-	return errors.Is(err, fs.ErrNotExist)
-}
-
 func (f *admissionFile) damage() error { return &segment.DamagedError{Reason: f.path + " is damaged"} }
 
 // check compares the file with what it should say.

@@ -73,14 +73,6 @@ func decodeRecord(p []byte) markRecord {
 
 func (r markRecord) isKnown() bool { return r.reached.Segment != 0 }
 
-// further returns the record that says more of the log's end. No record ever says too much.
-func (r markRecord) further(other markRecord) markRecord {
-	if other.reached.Covers(segment.Place{Segment: r.reached.Segment, At: r.reached.End}) {
-		return other
-	}
-	return r
-}
-
 // resumeMarks stores the record again before any write, because the mark may be void now, or the log shorter. After the
 // loss of a batch it restores the term. The vote in that term is unknown, so it goes to the server itself.
 func (l *Log) resumeMarks(r markRecord) error {

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 
 	"concord/store/files"
-	"concord/store/raftlog/internal/segment"
 )
 
 // markFiles keep the mark and the log's end in two files. They are overwritten in place, so they need no new space.
@@ -38,24 +37,30 @@ func newMarkFiles(disk files.FS, dir string) markFiles {
 	return markFiles{fs: disk, commit: markFile{path: path}, copy: markFile{path: path + ".copy"}}
 }
 
-// read returns the best record, and where the log ended when its mark was written last. Without a record it also returns
-// an error, unless a power failure explains that.
-func (m *markFiles) read() (r markRecord, marked segment.Extent, err error) {
+// read returns the best record. Without one it returns an error, unless a power failure explains that.
+func (m *markFiles) read() (markRecord, error) {
 	p, commitErr := files.Read(m.fs, m.commit.path)
-	first := decodeRecord(p)
+	if r := decodeRecord(p); r.isKnown() { // The copy may be older, because concord.5 writes only COMMIT.
+		return r, nil
+	}
 	p, copyErr := files.Read(m.fs, m.copy.path)
-	r = first.further(decodeRecord(p)).further(decodeRecord(p[min(len(p), copyBytes-markBytes):]))
+	r := cmp.Or(decodeRecord(p), decodeRecord(p[min(len(p), copyBytes-markBytes):]))
 	// The copy is not synced with each mark, so it may name a commit that a recovery has given up.
-	r.mark.Committed, r.mark.Fresh = first.mark.Committed, first.mark.Fresh
+	r.mark = Mark{Lost: r.mark.Lost}
 	if r.isKnown() || len(p) >= copyBytes && string(p[markBytes:][:len(divider)]) == divider {
-		return r, first.reached, nil
+		return r, nil
 	}
 	for _, err := range []error{commitErr, copyErr} {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return r, first.reached, fmt.Errorf("raftlog: %w", err)
+			return r, fmt.Errorf("raftlog: %w", err)
 		}
 	}
-	return r, first.reached, &CorruptError{Reason: m.commit.path + " and its copy are both damaged or missing, so its end is unknown"}
+	return r, &CorruptError{Reason: m.commit.path + " and its copy are both damaged or missing, so its end is unknown"}
+}
+
+func isMissing(disk files.FS, path string) bool {
+	_, err := files.Read(disk, path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 func (m *markFiles) isKept() bool { return m.commit.f != nil || m.copy.f != nil }
@@ -82,12 +87,16 @@ func (m *markFiles) renew(file *markFile, p []byte, sync bool) error {
 	}
 	file.f = f
 	size, err := f.Size()
-	isNew := size < int64(len(p))
+	isNew := err == nil && size < int64(len(p))
 	if err = cmp.Or(err, file.write(p)); err == nil && (sync || isNew) {
 		err = f.SyncData()
 	}
 	if err == nil && isNew {
 		err = files.SyncDir(m.fs, filepath.Dir(file.path))
+	}
+	if err != nil && isNew {
+		file.close()
+		_ = m.fs.Remove(file.path) // A part of a file would look like damage.
 	}
 	return err
 }

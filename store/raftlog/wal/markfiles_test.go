@@ -114,8 +114,10 @@ func TestLogOfConcord5NeedsNoRecord(t *testing.T) {
 	l := marked(t, disk)
 	l.marks.copy.close() // It now writes as that release does.
 	write(t, l, &admitted)
-	require.NoError(t, disk.Remove(copyPath))
 	require.NoError(t, disk.Remove(commitPath))
+	overwrite(t, disk, copyPath, nil)
+	require.ErrorAs(t, checked(t, disk), new(*CorruptError), "the copy shows that a later release has had the log")
+	require.NoError(t, disk.Remove(copyPath))
 	require.Equal(t, l.State(), reopen(t, disk).State())
 }
 
@@ -127,4 +129,15 @@ func TestLastBatchAfterACompactionDoesNotCostTheLog(t *testing.T) {
 	want := all(t, l)
 	zeroLastBatch(t, disk, l)
 	require.Equal(t, want, all(t, reopen(t, disk)))
+}
+
+// After a rollback, concord.5 drops a damaged batch, and leaves the copy ahead of the log.
+func TestStaleCopyDoesNotOverruleCommit(t *testing.T) {
+	t.Parallel()
+	disk := vfs.NewMem()
+	zeroLastBatch(t, disk, marked(t, disk))
+	stale := fileOf(t, disk, copyPath)
+	require.NoError(t, reopen(t, disk).Write(Task{Mark: markAt(3)}))
+	overwrite(t, disk, copyPath, stale)
+	require.Equal(t, *markAt(3), reopen(t, disk).Mark())
 }

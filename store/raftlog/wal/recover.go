@@ -22,7 +22,6 @@ type recovery struct {
 	dir   string
 
 	record       markRecord
-	marked       segment.Extent      // an unsigned group behind this voids the record's mark
 	noRecord     error               // why there is none
 	signatures   int                 // of the last group
 	badAdmission error               // damage that the record has made up for
@@ -39,7 +38,7 @@ func newRecovery(fs files.FS, dir string) *recovery {
 	l := &Log{s: State{FirstIndex: 1}, index: window[location]{first: 1}, admission: newAdmissionFile(fs, dir),
 		marks: newMarkFiles(fs, dir)}
 	r := &recovery{l: l, terms: window[uint64]{first: 1}, dir: dir}
-	r.record, r.marked, r.noRecord = l.marks.read()
+	r.record, r.noRecord = l.marks.read()
 	return r
 }
 
@@ -56,7 +55,8 @@ func (r *recovery) read(pace func(int) error) (*segment.Contents, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	if r.noRecord != nil && r.signatures == maxSignatures { // The same damage may have taken any number of batches.
+	// The damage that has taken the records may have taken any number of batches, even all that are signed twice.
+	if m := &r.l.marks; r.noRecord != nil && r.any && (r.signatures == maxSignatures || !isMissing(m.fs, m.copy.path)) {
 		return nil, r.noRecord
 	}
 	if p, s := r.record.mark.Committed, &r.l.s; p.Index > s.LastIndex ||
@@ -71,7 +71,7 @@ func (r *recovery) read(pace func(int) error) (*segment.Contents, error) {
 func (r *recovery) readAdmission() error {
 	file, copied := r.l.admission, r.record.admission
 	p, err := file.read()
-	if (r.record.mark.Committed.Index > 0 || copied.Index > 0) && (err != nil || file.isMissing()) {
+	if (r.record.mark.Committed.Index > 0 || copied.Index > 0) && (err != nil || isMissing(file.fs, file.path)) {
 		if damage := file.check(copied); segment.IsDamage(damage) {
 			p, err, r.badAdmission = copied, nil, damage
 		}
@@ -134,11 +134,8 @@ func (r *recovery) group(g segment.Group) error {
 	if g.Head {
 		return err
 	}
-	if r.signatures = signatures; signatures == 0 && !r.marked.Covers(g.Place) {
-		r.record.mark.Committed, r.record.mark.Fresh = raft.Position{}, 0
-		if !r.record.reached.Covers(g.Place) {
-			r.record.mark = Mark{}
-		}
+	if r.signatures = signatures; signatures == 0 && !r.record.reached.Covers(g.Place) {
+		r.record.mark = Mark{}
 	}
 	return err
 }
