@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -151,5 +152,28 @@ func TestFaultyReplayLeavesNoStamp(t *testing.T) {
 		c.counters["a"].suffix = ""
 		c.start("a")
 		c.requireCount(4, "a")
+	})
+}
+
+func TestEntriesThatReplaceAnOldTailAreNoReplay(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.startVoters("abc")
+		c.stop("b")
+		c.stop("c")
+		for range 10 {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+			_, err := c.servers["a"].Apply(ctx, []byte("+1"))
+			cancel()
+			require.Error(t, err)
+		}
+		c.stop("a")
+		c.start("b", abc...)
+		require.NoError(t, c.start("c", abc...).Transfer(c.ctx(), "b"))
+		c.start("a", abc...)
+		pass(2 * time.Second)
+		c.differ(map[string]string{"b": "!"})
+		pass(2 * doubtTimeouts * time.Second)
+		c.requireCount(2, "a", "c")
+		c.requireDiverged("b")
 	})
 }

@@ -251,6 +251,9 @@ func (s *server) carryOut(rd raft.Ready) {
 	if rd.ChunkWrite != nil {
 		s.writeChunk(*rd.ChunkWrite)
 	}
+	if len(rd.Entries) > 0 { // They are new, also where they replace entries that the folder had at the start.
+		s.replayed = min(s.replayed, rd.Entries[0].Index-1)
+	}
 	for _, id := range rd.Lost {
 		s.onLost(id)
 	}
