@@ -79,8 +79,6 @@ module elections {
 
   pure def reachesAdmission(s: Server, end: Point): bool = s.last() == 0 or end.asUpToDateAs(s.admittedAt)
 
-  pure def asUpToDateAs(p: Point, q: Point): bool = p.term > q.term or p.term == q.term and p.index >= q.index
-
   /// A server raises its term only with the pre-votes of a quorum, or when its leader asks it to. (thesis 9.6 and 3.10)
   pure def preVoteQuorum(s: Server, m: Message): Rule = rule("pre-vote-quorum",
     if (m.kind != "") m.kind == "TimeoutNow" and m.term == s.term

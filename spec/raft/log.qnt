@@ -50,6 +50,8 @@ module log {
   /// Whether the log contains the entry. Those before `base` are committed, so all logs agree on them.
   pure def has(l: Log, p: Point): bool = p.index <= l.lastIndex() and not(differ(l.termAt(p.index), p.term))
 
+  pure def asUpToDateAs(p: Point, q: Point): bool = p.term > q.term or p.term == q.term and p.index >= q.index
+
   /// The configuration in force at an index.
   pure def configAt(l: Log, index: int): Config =
     l.configs.foldl(NO_CONFIG, (older, c) => if (c.index <= index) c else older)
