@@ -77,8 +77,9 @@ func (a *Agent) hadOthers() bool {
 // votes nor forms a cluster, until a leader has admitted it (raft/lost.go). Others cannot replace its data if the cluster
 // is being recovered from this server.
 func (a *Agent) openStores(others bool) (err error) {
+	only := a.cfg.Node.Alone() && !a.hadOthers()
 	a.disk, err = a.data.OpenServer(datadir.Start{NodeID: a.id, Volume: a.cfg.Volume, Log: a.log, OnFatal: a.diskFailed,
-		Alone: !others || a.cfg.Node.Alone() && !a.hadOthers()})
+		Alone: !others || only, OnlyServer: only})
 	if !others && datadir.IsUnusable(err) {
 		return fmt.Errorf("remove peers.json: %w", recovery.Refusal(err))
 	}

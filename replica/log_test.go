@@ -57,3 +57,18 @@ func TestRecoverGivesUpADamagedLastBatch(t *testing.T) {
 		c.requireNextCount("a", "2")
 	})
 }
+
+func TestRecoverRepairsAnOnlyServerWithoutItsRecords(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", "a")
+		c.add("a", 2)
+		c.stop("a")
+		for _, name := range []string{"COMMIT", "COMMIT.copy"} {
+			require.NoError(t, os.Remove(filepath.Join(c.dir, "a", "log", name)))
+		}
+		require.ErrorContains(t, c.offline("a", Move), "its end is unknown")
+		require.NoError(t, c.offline("a", Recover))
+		c.start("a")
+		c.requireNextCount("a", "3")
+	})
+}

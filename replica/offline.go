@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -42,7 +43,16 @@ func Form(cfg Config, from io.Reader) error {
 //
 // Terms and indexes continue as [Floor] says. A Durable machine that skips indexes gets a Snapshot and a Restore,
 // so its disk needs room for those.
-func Recover(cfg Config) error { return offline(cfg, (*folder).recover) }
+//
+// Recover also repairs a cluster's only server whose log has lost all records of its end.
+func Recover(cfg Config) error {
+	return withoutNetwork(cfg, func(env *protocol.Env) error {
+		if env.Files != nil && wal.GiveUpEnd(env.Files, filepath.Join(env.Dir, "log")) {
+			env.Log.Error("replica: the log has lost COMMIT and its copy, so it may lack its last commands: test the disk")
+		}
+		return withFolder(env, cfg, (*folder).recover)
+	})
+}
 
 // Move lets the folder of a stopped server start at the address of the Transport. The server keeps its ID and its
 // vote, so never move a copy of a folder. It must reach one member at a known address or through its Peers. Start no
@@ -54,15 +64,19 @@ type simulated interface{ SimulatedEnv() *protocol.Env }
 
 // offline works on a locked folder, without a network.
 func offline(cfg Config, work func(*folder) error) error {
+	return withoutNetwork(cfg, func(env *protocol.Env) error { return withFolder(env, cfg, work) })
+}
+
+func withoutNetwork(cfg Config, work func(*protocol.Env) error) error {
 	if lab, ok := cfg.Transport.(simulated); ok {
-		return withFolder(lab.SimulatedEnv(), cfg, work)
+		return work(lab.SimulatedEnv())
 	}
 	host := runner.Config{Dir: cfg.Dir, Peers: cfg.Peers, Log: cfg.Log}
 	if cfg.Transport != nil {
 		host.Transport = unplugged(cfg.Transport.Address())
 	}
 	r, err := runner.Start(host, func(env *protocol.Env) (protocol.Node, error) {
-		return unplugged(env.Self), withFolder(env, cfg, work)
+		return unplugged(env.Self), work(env)
 	})
 	if err == nil {
 		err = r.Close()

@@ -29,6 +29,8 @@ type Start struct {
 	OnFatal func(error)
 	// Alone says that no other server can replace this one's data.
 	Alone bool
+	// OnlyServer says that this server has formed its cluster, and has known no other since.
+	OnlyServer bool
 }
 
 // OpenServer opens the log and the state. It sets aside what is unusable, if something can replace that. Otherwise it
@@ -37,6 +39,10 @@ func (d *Dir) OpenServer(s Start) (*runner.Disk, error) {
 	s.Volume.Aside = d
 	if err := d.takeLogBack(s.Volume); err != nil {
 		return nil, err
+	}
+	if s.OnlyServer && s.Volume.GiveUpLogEnd(d.Server()) {
+		s.Log.Error("agent: the Raft log has lost COMMIT and its copy, so it may lack its last writes. The cluster has no " +
+			"other server, so this one goes on. Test the disk")
 	}
 	disk, err := d.openAsItIs(s)
 	if IsUnusable(err) {

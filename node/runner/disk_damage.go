@@ -13,8 +13,10 @@ import (
 	"concord/internal/descriptors"
 	"concord/internal/media"
 	"concord/store"
+	"concord/store/files/pebblefs"
 	"concord/store/pebblestore"
 	"concord/store/raftlog"
+	"concord/store/raftlog/wal"
 )
 
 // Aside is the data that a server has set aside (package datadir).
@@ -47,6 +49,11 @@ func (v Volume) WithLog(dir string, use func(*raftlog.Log) error) error {
 		return err
 	}
 	return errors.Join(use(log), log.Close())
+}
+
+// GiveUpLogEnd is wal.GiveUpEnd for the log below dir.
+func (v Volume) GiveUpLogEnd(dir string) bool {
+	return wal.GiveUpEnd(pebblefs.Adapt(v.fs()), filepath.Join(dir, "raft"))
 }
 
 // LogIsReadable tells whether the disk returns all bytes of the log below dir. It does not check them.

@@ -30,17 +30,26 @@ var logEndRemedies = []remedy{
 			o.recoverAsAdvised()
 			o.repeatLastWrite()
 		}},
-		{"restart the only server", onlyOpen, func(o *operator) {
-			only := o.servers[0]
-			only.Config = append(only.Config, "bootstrap_expect = 1")
-			o.setServers(only)
-			o.damageLastWrite(only)
-			o.start(only)
-			o.repeatLastWrite()
-			o.consult(o.clients[0])
-			only.Restart()
+		{"restart the only server", onlyOpen, func(o *operator) { o.restartOnlyServer() }},
+		{"restart the only server without its records", onlyOpen, func(o *operator) {
+			o.restartOnlyServer("COMMIT", "COMMIT.copy")
 		}},
 	}},
+}
+
+// restartOnlyServer follows the advice for a server that has lost its last write, and some files of its log.
+func (o *operator) restartOnlyServer(lostFiles ...string) {
+	only := o.servers[0]
+	only.Config = append(only.Config, "bootstrap_expect = 1")
+	o.setServers(only)
+	o.damageLastWrite(only)
+	for _, name := range lostFiles {
+		require.NoError(o, os.Remove(filepath.Join(only.DataDir, "server/raft", name)))
+	}
+	o.start(only)
+	o.repeatLastWrite()
+	o.consult(o.clients[0])
+	only.Restart()
 }
 
 const lastKey = "in-the-last-batch"

@@ -31,6 +31,7 @@ var systemTierAdvice = []string{
 	"state-missing/salvage the states/open",
 	"log-end-lost/give the writes up/secure",
 	"log-end-lost/restart the only server/open",
+	"log-end-lost/restart the only server without its records/open",
 	"data-gone/mount the volumes/open",
 	"primary-emptied/restore/open",
 	"primary-emptied/accept the loss/open",

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,6 +66,33 @@ func Check(ctx context.Context, fs files.FS, dir string, pace func(bytes int) er
 // lacksTail tells whether the last batch is damaged, or an earlier start has dropped one that has not come back.
 func (r *recovery) lacksTail(found *segment.Contents) bool {
 	return found.Torn || r.l.tip.end.Before(r.record.mark.Lost)
+}
+
+// GiveUpEnd lets a log open again whose only fault is that it has lost all records of where it ends, and tells whether
+// it has done so. The log then counts as having lost one entry, although it may lack any number, or none. That is only
+// safe for a cluster's only server, so a log whose configuration has others stays corrupt. The caller must know by
+// other means that the missing entries have added no server. The log must not be open.
+func GiveUpEnd(fs files.FS, dir string) bool {
+	r := newRecovery(fs, dir)
+	if _, corrupt := errors.AsType[*CorruptError](r.noRecord); !corrupt {
+		return false
+	}
+	if _, err := r.read(nil); !errors.Is(err, r.noRecord) {
+		return false
+	}
+	r = newRecovery(fs, dir)
+	r.noRecord = nil
+	l, err := r.open(Sizes{})
+	if err != nil {
+		return false
+	}
+	defer l.Close()
+	st, err := l.InitialState()
+	for _, e := range st.Entries {
+		st.Config = *cmp.Or(e.Config, &st.Config)
+	}
+	lost := raft.Position{Index: l.s.LastIndex + 1, Term: st.HardState.Term}
+	return err == nil && len(st.Config.Servers) == 1 && l.setMark(Mark{Lost: lost})
 }
 
 // Remains is what can be read of a log.

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -13,8 +14,8 @@ import (
 // markFiles keep the mark and the log's end in two files. They are overwritten in place, so they need no new space.
 // The log works without them, so no failed write is an error.
 //
-// COMMIT has one record. COMMIT.copy has it twice, around a divider that never changes. A power failure may tear all
-// three records, but leaves the divider. A run of damaged bytes that reaches both records of the copy takes it too.
+// COMMIT has one record. COMMIT.copy has it twice, the second time with a checksum in each byte. A power failure may
+// tear all three records, but only mixes old bytes with new ones. So those checksums tell it from damage.
 type markFiles struct {
 	fs           files.FS
 	commit, copy markFile
@@ -27,10 +28,32 @@ type markFile struct {
 	f    files.File // nil: it is not kept up to date
 }
 
-const (
-	divider   = "raft log end"
-	copyBytes = markBytes + len(divider) + markBytes
-)
+const copyBytes = 3 * markBytes
+
+// checkedNibbles has a byte for each half of one: its four bits, and their inverted CRC-4. Any two differ in 3 bits or more.
+const checkedNibbles = "\x0f\x1c\x29\x3a\x43\x50\x65\x76\x84\x97\xa2\xb1\xc8\xdb\xee\xfd"
+
+func appendChecked(p, record []byte) []byte {
+	for _, b := range record {
+		p = append(p, checkedNibbles[b>>4], checkedNibbles[b&15])
+	}
+	return p
+}
+
+// secondRecord returns the bytes of the copy's second record, or nil if one is damaged or missing.
+func secondRecord(copied []byte) []byte {
+	if len(copied) < copyBytes {
+		return nil
+	}
+	checked, record := copied[markBytes:copyBytes], make([]byte, markBytes)
+	for i := range record {
+		record[i] = checked[2*i]&0xf0 | checked[2*i+1]>>4
+	}
+	if !bytes.Equal(checked, appendChecked(nil, record)) {
+		return nil
+	}
+	return record
+}
 
 func newMarkFiles(disk files.FS, dir string) markFiles {
 	path := filepath.Join(dir, "COMMIT")
@@ -44,10 +67,11 @@ func (m *markFiles) read() (markRecord, error) {
 		return r, nil
 	}
 	p, copyErr := files.Read(m.fs, m.copy.path)
-	r := cmp.Or(decodeRecord(p), decodeRecord(p[min(len(p), copyBytes-markBytes):]))
+	second := secondRecord(p)
+	r := cmp.Or(decodeRecord(p), decodeRecord(second))
 	// The copy is not synced with each mark, so it may name a commit that a recovery has given up.
 	r.mark = Mark{Lost: r.mark.Lost}
-	if r.isKnown() || len(p) >= copyBytes && string(p[markBytes:][:len(divider)]) == divider {
+	if r.isKnown() || second != nil {
 		return r, nil
 	}
 	for _, err := range []error{commitErr, copyErr} {
@@ -68,7 +92,7 @@ func (m *markFiles) isKept() bool { return m.commit.f != nil || m.copy.f != nil 
 // encode returns the contents of both files.
 func (m *markFiles) encode(r markRecord) (commit, copied []byte) {
 	commit = r.append(m.buf[:0])
-	return commit, append(append(commit, divider...), commit...)
+	return commit, appendChecked(commit, commit)
 }
 
 // store writes a record, and tells whether it is durable. The copy costs a sync only when it is new to this process.

@@ -48,7 +48,8 @@ func TestNoDamageToSmallFilesHidesALostEnd(t *testing.T) {
 			combination /= len(kinds)
 		}
 		l, err := Open(pebblefs.Adapt(disk), "log")
-		if done[commitPath] != "" && done[copyPath] != "" && done[copyPath] != "flipped" {
+		// The other harms spare the first third of the copy, which is a whole record.
+		if done[commitPath] != "" && (done[copyPath] == "removed" || done[copyPath] == "emptied") {
 			require.ErrorAs(t, err, new(*CorruptError), done)
 			continue
 		}
@@ -62,13 +63,59 @@ func TestPowerFailureMayTearAllRecordsAndTheBatch(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewMem()
 	l := marked(t, disk)
-	flip(t, disk, segmentPath(3), l.files.Extent().End-1)
-	flip(t, disk, commitPath, markBytes-1)
-	flip(t, disk, copyPath, markBytes-1)
-	flip(t, disk, copyPath, int64(copyBytes-1))
+	old := fileOf(t, disk, copyPath)
+	write(t, l, nil, entry(l.State().LastIndex+1, 1, "a"))
+	zeroLastBatch(t, disk, l)
+	torn := fileOf(t, disk, copyPath)
+	for i := 0; i < len(torn); i += 2 {
+		torn[i] = old[i]
+	}
+	overwrite(t, disk, commitPath, torn[:markBytes])
+	overwrite(t, disk, copyPath, torn)
 	st := initialState(t, reopen(t, disk))
 	require.Len(t, st.Entries, int(l.State().LastIndex)-1)
 	require.Zero(t, st.Lost)
+}
+
+func TestFlippedBitsInAllRecordsAreNoPowerFailure(t *testing.T) {
+	t.Parallel()
+	disk := vfs.NewMem()
+	zeroLastBatch(t, disk, marked(t, disk))
+	flip(t, disk, commitPath, 20)
+	flip(t, disk, copyPath, 20)
+	p := fileOf(t, disk, copyPath)
+	require.ErrorContains(t, checked(t, disk), "its last batch is lost", "one record is left")
+	for at := markBytes; at < len(p); at++ {
+		overwrite(t, disk, copyPath, p[:at])
+		require.ErrorAs(t, checked(t, disk), new(*CorruptError), "cut at byte %d", at)
+		for _, bits := range []byte{1, 2, 4, 8, 16, 32, 64, 128, 0x11, 0xff, p[at], ^p[at]} {
+			damaged := slices.Clone(p)
+			damaged[at] ^= bits
+			overwrite(t, disk, copyPath, damaged)
+			require.ErrorAs(t, checked(t, disk), new(*CorruptError), "bits %x of byte %d", bits, at)
+		}
+	}
+}
+
+func TestOnlyALogOfOneServerGivesUpItsEnd(t *testing.T) {
+	t.Parallel()
+	for _, servers := range [][]raft.Server{nil, config.Servers[:1], config.Servers} {
+		disk := vfs.NewMem()
+		l := marked(t, disk)
+		require.NoError(t, l.CompactTo(raft.SnapshotMeta{Index: l.State().LastIndex - 1, Term: 1,
+			Config: raft.Configuration{Servers: servers}}))
+		require.False(t, GiveUpEnd(pebblefs.Adapt(disk), "log"), "the end is known")
+		require.NoError(t, disk.Remove(commitPath))
+		overwrite(t, disk, copyPath, nil)
+		require.Equal(t, len(servers) == 1, GiveUpEnd(pebblefs.Adapt(disk), "log"))
+		if len(servers) != 1 {
+			require.ErrorAs(t, checked(t, disk), new(*CorruptError))
+			continue
+		}
+		st := initialState(t, reopen(t, disk))
+		require.Equal(t, all(t, l), st.Entries)
+		require.Equal(t, l.State().LastIndex+1, st.Lost.Index)
+	}
 }
 
 func TestAbandonedFilesDoNotCostTheLog(t *testing.T) {

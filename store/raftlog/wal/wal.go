@@ -86,7 +86,10 @@ func Open(fs files.FS, dir string) (*Log, error) { return OpenSized(fs, dir, Siz
 
 // OpenSized is Open with files of other sizes than usual, which may change each time.
 func OpenSized(fs files.FS, dir string, sizes Sizes) (*Log, error) {
-	r := newRecovery(fs, dir)
+	return newRecovery(fs, dir).open(sizes)
+}
+
+func (r *recovery) open(sizes Sizes) (*Log, error) {
 	found, err := r.read(nil)
 	if err != nil {
 		return nil, err
