@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"concord/catalog/level"
 	"concord/node/machine"
 	"concord/raft"
 	"concord/store/memstore"
@@ -115,6 +116,20 @@ func TestServerThatKnowsItsLossKeepsItsVote(t *testing.T) {
 	c.awaitWrites()
 	require.Equal(t, 3, leader.server.config.Voters())
 	require.False(t, leader.said("has lost its raft log"))
+}
+
+func TestOnlyAServerBeforeConcord5IsDemotedAtTheCostOfTheQuorum(t *testing.T) {
+	t.Parallel()
+	for release, voters := range map[uint8]int{level.Concord4: 2, level.Concord5: 3} {
+		c := newClusterOf(t, 3, 0, func(cfg *Config) { cfg.Level = release })
+		leader := c.boss()
+		damaged, down := c.besides(leader)[0], c.besides(leader)[1]
+		down.crash()
+		c.pass(time.Second)
+		leader.later(func() { leader.server.quorum.onLost(damaged.cfg.Raft.ID) })
+		c.until("the leader has decided", func() bool { return leader.said("server has lost") })
+		require.Equal(t, voters, leader.server.config.Voters())
+	}
 }
 
 func TestFounderThatLostAllEntriesHasNoBootstrapVote(t *testing.T) {

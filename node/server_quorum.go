@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"concord/catalog/level"
 	"concord/raft"
 	"concord/transport"
 )
@@ -183,6 +184,14 @@ func (q *quorum) whyCampaign() string {
 // those that it has forgotten. As a nonvoter it catches up, and then autopilot makes it a voter again.
 func (q *quorum) onLost(id raft.ID) {
 	s := q.s
+	empty := q.empty[id]
+	delete(q.empty, id)
+	// A server of concord.5 knows what its damaged last batch had, but does not tell. Only an earlier one forgets.
+	if !empty && s.config.HasVoter(id) && s.levelOf(id) >= level.Concord5 && !q.holdsWithout(id) {
+		s.n.log(Error, "raft", "server has lost the end of its raft log; it stays a voter, because the quorum needs it",
+			"server", s.nameOf(id), "id", string(id))
+		return
+	}
 	if !q.lost[id] {
 		q.lost[id] = true
 		s.n.log(Error, "raft", "server has lost its raft log; it is a nonvoter until it has caught up",
@@ -190,8 +199,6 @@ func (q *quorum) onLost(id raft.ID) {
 	}
 	// An empty or superseded server neither votes nor acknowledges, so its demotion can wait until it can commit. The
 	// server may be a clone, and the quorum may need the real one.
-	empty := q.empty[id]
-	delete(q.empty, id)
 	if !s.config.HasVoter(id) || empty && !q.holdsWithout(id) {
 		return
 	}
