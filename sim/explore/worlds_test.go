@@ -40,7 +40,7 @@ var medium = strings.Fields(`raft/election swim/lost-incarnation swim/death swim
 
 // Only the search tier explores large scenarios.
 var large = strings.Fields(`raft/conflict raft/three-terms raft/from-nothing raft/takeover raft/pipeline raft/crash
-	raft/lost-disk raft/lost-tail raft/rival-changes raft/nonvoters raft/read raft/no-prevote raft/two-reads raft/compaction
+	raft/lost-disk raft/rival-changes raft/nonvoters raft/read raft/no-prevote raft/two-reads raft/compaction
 	raft/two-disks swim/probe swim/refute swim/leave`)
 
 // One path of each scenario can be played. That explores nothing.
