@@ -77,9 +77,8 @@ func (a *Agent) hadOthers() bool {
 // votes nor forms a cluster, until a leader has admitted it (raft/lost.go). Others cannot replace its data if the cluster
 // is being recovered from this server.
 func (a *Agent) openStores(others bool) (err error) {
-	only := a.cfg.Node.Alone() && !a.hadOthers()
 	a.disk, err = a.data.OpenServer(datadir.Start{NodeID: a.id, Volume: a.cfg.Volume, Log: a.log, OnFatal: a.diskFailed,
-		Alone: !others || only, OnlyServer: only})
+		Alone: !others || a.cfg.Node.Alone() && !a.hadOthers(), Bootstraps: a.cfg.Node.Alone()})
 	if !others && datadir.IsUnusable(err) {
 		return fmt.Errorf("remove peers.json: %w", recovery.Refusal(err))
 	}

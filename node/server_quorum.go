@@ -186,7 +186,8 @@ func (q *quorum) onLost(id raft.ID) {
 	s := q.s
 	empty := q.empty[id]
 	delete(q.empty, id)
-	// A server of concord.5 knows what its damaged last batch had, but does not tell. Only an earlier one forgets.
+	// A server of concord.5 knows what its damaged last batch had, but does not tell. Within the fault model, only an
+	// earlier one forgets.
 	if !empty && s.config.HasVoter(id) && s.levelOf(id) >= level.Concord5 && !q.holdsWithout(id) {
 		s.n.log(Error, "raft", "server has lost the end of its raft log; it stays a voter, because the quorum needs it",
 			"server", s.nameOf(id), "id", string(id))

@@ -29,8 +29,8 @@ type Start struct {
 	OnFatal func(error)
 	// Alone says that no other server can replace this one's data.
 	Alone bool
-	// OnlyServer says that this server has formed its cluster, and has known no other since.
-	OnlyServer bool
+	// Bootstraps says that this server is set to form a cluster by itself, and so keeps node.SavedServers.
+	Bootstraps bool
 }
 
 // OpenServer opens the log and the state. It sets aside what is unusable, if something can replace that. Otherwise it
@@ -40,10 +40,7 @@ func (d *Dir) OpenServer(s Start) (*runner.Disk, error) {
 	if err := d.takeLogBack(s.Volume); err != nil {
 		return nil, err
 	}
-	if s.OnlyServer && s.Volume.GiveUpLogEnd(d.Server()) {
-		s.Log.Error("agent: the Raft log has lost COMMIT and its copy, so it may lack its last writes. The cluster has no " +
-			"other server, so this one goes on. Test the disk")
-	}
+	d.giveUpUnknownEnd(s)
 	disk, err := d.openAsItIs(s)
 	if IsUnusable(err) {
 		if err = d.giveUp(s, err); err == nil {
@@ -64,6 +61,7 @@ func (d *Dir) OpenServer(s Start) (*runner.Disk, error) {
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
+	d.noteOnlyServer(s, disk.Initial().Raft)
 	return disk, nil
 }
 
@@ -130,9 +128,12 @@ func (d *Dir) readLog(s Start) (found raft.InitialState, err error) {
 	return found, err
 }
 
-// isAlone also knows a cluster that has shrunk to this server. A server that is catching up has a configuration of long
-// ago, which does not count.
-func (s Start) isAlone(found raft.InitialState) bool {
+// isAlone also knows a cluster that has shrunk to this server.
+func (s Start) isAlone(found raft.InitialState) bool { return s.Alone || s.isSoleMember(found) }
+
+// isSoleMember tells whether the log names no other server. One that is catching up has a configuration of long ago,
+// which does not count.
+func (s Start) isSoleMember(found raft.InitialState) bool {
 	config, last := found.Config, raft.Position{Index: found.Applied, Term: found.AppliedTerm}
 	for _, e := range found.Entries {
 		if last = (raft.Position{Index: e.Index, Term: e.Term}); e.Config != nil {
@@ -140,7 +141,7 @@ func (s Start) isAlone(found raft.InitialState) bool {
 		}
 	}
 	others := slices.ContainsFunc(config.Servers, func(v raft.Server) bool { return string(v.ID) != s.NodeID })
-	return s.Alone || !others && !last.Before(found.HardState.Admission)
+	return !others && !last.Before(found.HardState.Admission)
 }
 
 func irreplaceable(why error) error { return errors.Join(why, ErrIrreplaceable) }

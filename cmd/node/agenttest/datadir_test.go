@@ -71,7 +71,7 @@ var dataFiles = []dataFile{
 	{"server/raft/ADMISSION", "servers", "On a server that joined with an empty log, or lost the end of its log: " +
 		"the index and term up to which it [must catch up](../raft/DESIGN.md#a-voter-that-lost-its-disk) before it campaigns. Never remove it."},
 	{"server/raft/COMMIT", "", "The [stored commit position](../node/datadir/DESIGN.md#the-stored-commit-position), and where the log ends."},
-	{"server/raft/COMMIT.copy", "", "A copy of `COMMIT`. A log that has lost both files counts as corrupt."},
+	{"server/raft/COMMIT.copy", "", "A copy of `COMMIT`. A log that has lost both files counts as corrupt, unless the cluster has no other server."},
 	{"server/raft/*.log", "", "**Secret.** Segments of the Raft log, with the term, the vote and the bootstrap vote."},
 	{"server/raft/*.spare", "servers", "**Secret.** Compacted segments that an earlier release left. The server removes them."},
 	{"server/state/CURRENT", "servers", "Once a snapshot has replaced the state: the number of the directory in use."},

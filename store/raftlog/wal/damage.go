@@ -80,6 +80,15 @@ func GiveUpEnd(fs files.FS, dir string) bool {
 	if _, err := r.read(nil); !errors.Is(err, r.noRecord) {
 		return false
 	}
+	s := r.l.s
+	config := &s.Meta.Config
+	found, _ := Salvage(fs, dir, s.Meta.Index) // Its error is that of the first reading.
+	for _, e := range found.Entries {
+		config = cmp.Or(e.Config, config)
+	}
+	if uint64(len(found.Entries)) != s.LastIndex-s.Meta.Index || len(config.Servers) != 1 {
+		return false
+	}
 	r = newRecovery(fs, dir)
 	r.noRecord = nil
 	l, err := r.open(Sizes{})
@@ -87,12 +96,7 @@ func GiveUpEnd(fs files.FS, dir string) bool {
 		return false
 	}
 	defer l.Close()
-	st, err := l.InitialState()
-	for _, e := range st.Entries {
-		st.Config = *cmp.Or(e.Config, &st.Config)
-	}
-	lost := raft.Position{Index: l.s.LastIndex + 1, Term: st.HardState.Term}
-	return err == nil && len(st.Config.Servers) == 1 && l.setMark(Mark{Lost: lost})
+	return l.setMark(Mark{Lost: raft.Position{Index: s.LastIndex + 1, Term: s.HardState.Term}})
 }
 
 // Remains is what can be read of a log.

@@ -79,7 +79,8 @@ func (m *markFiles) read() (markRecord, error) {
 			return r, fmt.Errorf("raftlog: %w", err)
 		}
 	}
-	return r, &CorruptError{Reason: m.commit.path + " and its copy are both damaged or missing, so its end is unknown"}
+	return r, &CorruptError{Reason: m.commit.path + " and its copy are both damaged or missing, so its end is unknown " +
+		"(a cluster's only server may start all the same: an agent at once, and one of replica after Recover)"}
 }
 
 func isMissing(disk files.FS, path string) bool {
