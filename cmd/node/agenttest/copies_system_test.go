@@ -207,6 +207,8 @@ func (p *planter) queries() {
 // subjects gives the remaining routes something to show.
 func (p *planter) subjects() {
 	a := p.client
+	// This route waits for gossip in three pools, which often takes longer than fetch does.
+	p.reads = append(p.reads, []string{"/v1/operator", "GET", "/v1/operator/keyring", ""})
 	p.arguments["role"] = []string{a.create("/v1/acl/role", `{"Name":"web"}`).ID}
 	p.arguments["policy"] = []string{a.create("/v1/acl/policy", `{"Name":"web"}`).ID}
 	a.Put("/v1/agent/service/register", `{"Name":"mesh","Port":80,"Connect":{"SidecarService":{}}}`)
