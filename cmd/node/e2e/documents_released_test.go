@@ -151,7 +151,8 @@ func requireAccepted(t *testing.T, bin, dir, line string) {
 		}
 		stop()
 	}()
-	if err := cmd.Wait(); err != nil && cmd.ProcessState.Exited() {
+	// Wait also fails if a program succeeds just as it is stopped.
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() > 0 {
 		require.Regexp(t, pastArguments, out.String(), "%v", err)
 	}
 }
