@@ -178,7 +178,7 @@
 //     a snapshot, or that precede its addition. So servers that restart with a program that misreads the log stop, and
 //     you can go back to the earlier version. They also stop if they restart before they have outvoted a wrong leader.
 //     The last commands before a restart may never be compared, because only the next one brings their checksum. A
-//     server that saves a misread command before it meets that checksum also stops with the earlier version.
+//     Durable machine that has saved a misread command also stops with the earlier version, so upgrade one at a time.
 //
 // Meanwhile the server serves no command, read or backup, and neither does a leader that has no quorum without it.
 // Status.Stalled says so. Before the difference is found, the callers at a wrong server get wrong results.

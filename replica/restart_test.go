@@ -19,6 +19,13 @@ func (c *cluster) requireStopsAgain(names ...string) {
 	}
 }
 
+// installVersion gives servers a machine for their next start, whose results have a suffix.
+func (c *cluster) installVersion(suffix string, names ...string) {
+	for _, name := range names {
+		c.counters[name] = &counter{suffix: suffix}
+	}
+}
+
 // applyLarge applies a command after which each server of startVoters takes a snapshot.
 func (c *cluster) applyLarge(at string) {
 	_, err := c.servers[at].Apply(c.ctx(), make([]byte, 3*c.options.SnapshotBytes/2))
@@ -89,15 +96,10 @@ func TestFaultyVersionOverrulesNothing(t *testing.T) {
 				c.startVoters("abc"[:len(names)])
 				c.add("a", 5)
 				c.requireCount(5, names...)
-				install := func(suffix string) {
-					for _, name := range names {
-						c.counters[name] = &counter{suffix: suffix}
-					}
-				}
-				install("!")
+				c.installVersion("!", names...)
 				c.requireStopsAgain(names...)
 				require.ErrorContains(t, c.servers["a"].Wait(), "AllowDivergence")
-				install("")
+				c.installVersion("", names...)
 				c.restartAll(names...)
 				c.add("a", 2)
 				c.requireCount(7, names...)
@@ -175,5 +177,27 @@ func TestEntriesThatReplaceAnOldTailAreNoReplay(t *testing.T) {
 		pass(2 * doubtTimeouts * time.Second)
 		c.requireCount(2, "a", "c")
 		c.requireDiverged("b")
+	})
+}
+
+// A snapshot falls due between a misread command and the stamp that has its checksum. The command is larger than the cache,
+// so its index is saved as committed, and the replay pauses behind it until there is a leader.
+func TestFaultyReplayLeavesNoSnapshot(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.options.Raft.CacheBytes = 4 << 10
+		c.startVoters("a")
+		_, err := c.servers["a"].Apply(c.ctx(), make([]byte, 16<<10))
+		require.NoError(t, err)
+		pass(time.Second)
+		c.add("a", 2)
+		c.requireCount(3, "a")
+		c.options.SnapshotBytes = 1 << 10
+		c.installVersion("!", "a")
+		c.requireStopsAgain("a")
+		c.installVersion("", "a")
+		c.restartAll("a")
+		c.requireCount(3, "a")
+		pass(time.Second)
+		require.NotZero(t, c.status("a").Counters.Snapshots, "the snapshot follows the replay")
 	})
 }

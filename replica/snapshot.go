@@ -81,7 +81,7 @@ func (s *server) startSnapshotJob() bool {
 	switch s.applier.view = nil; {
 	case s.transfers.last != nil:
 		s.install()
-	case (sn.damaged || s.applier.logBytes >= sn.dueAt || sn.marks[len(sn.marks)-1].Index < sn.cover) && s.now >= sn.retryAt:
+	case (sn.damaged || s.snapshotIsDue()) && s.now >= sn.retryAt:
 		s.takeSnapshot()
 	case len(s.transfers.waiting) > 0 && s.now >= sn.retryAt:
 		s.export()
@@ -91,6 +91,16 @@ func (s *server) startSnapshotJob() bool {
 		return false
 	}
 	return true
+}
+
+// snapshotIsDue is false during a replay into memory. The next entry may show that the program has misread a command, and
+// then the earlier program needs the old snapshot. A durable machine has changed its files by then anyway.
+func (s *server) snapshotIsDue() bool {
+	sn := &s.snapshots
+	if s.applier.durable == nil && s.applied.Meta.Index < s.replayed {
+		return false
+	}
+	return s.applier.logBytes >= sn.dueAt || sn.marks[len(sn.marks)-1].Index < sn.cover
 }
 
 // retryDue is when a failed snapshot is tried again.
