@@ -36,3 +36,18 @@ func TestLogWithoutRecordsNeedsProofOfAnOnlyServer(t *testing.T) {
 		})
 	}
 }
+
+// Without bootstrap, the node does not list the servers that join.
+func TestStartWithoutBootstrapEndsTheProof(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, true)
+	require.NoError(t, os.MkdirAll(s.in("serf"), 0o700))
+	for _, bootstraps := range []bool{true, false} {
+		s.start.Alone, s.start.Bootstraps = bootstraps, bootstraps
+		s.run(func(disk *runner.Disk) { require.NoError(t, disk.Log.Write(wal.Task{Mark: &wal.Mark{}})) })
+	}
+	s.overwrite("server/raft/COMMIT*")
+	s.start.Alone, s.start.Bootstraps = true, true
+	_, err := s.OpenServer(s.start)
+	require.ErrorIs(t, err, ErrIrreplaceable)
+}

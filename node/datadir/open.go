@@ -58,10 +58,12 @@ func (d *Dir) OpenServer(s Start) (*runner.Disk, error) {
 	default:
 		err = d.removeStatelessNote()
 	}
+	if err == nil {
+		err = d.noteOnlyServer(s, disk.Initial().Raft)
+	}
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
-	d.noteOnlyServer(s, disk.Initial().Raft)
 	return disk, nil
 }
 
