@@ -20,12 +20,17 @@ func (c *cluster) stopWithDamagedCommand(damaged ...string) {
 	c.stop("b")
 	c.stop("a")
 	for _, name := range damaged {
-		path := filepath.Join(c.dir, name, "log", "0000000000000001.log")
-		log, err := os.ReadFile(path)
-		require.NoError(c.t, err)
-		log[bytes.LastIndex(log, []byte("+1"))] ^= 1
-		require.NoError(c.t, os.WriteFile(path, log, 0o600))
+		c.damageLast(name, "+1")
 	}
+}
+
+// damageLast flips a bit in the last occurrence of a text in the log of a stopped server.
+func (c *cluster) damageLast(name, text string) {
+	path := filepath.Join(c.dir, name, "log", "0000000000000001.log")
+	log, err := os.ReadFile(path)
+	require.NoError(c.t, err)
+	log[bytes.LastIndex(log, []byte(text))] ^= 1
+	require.NoError(c.t, os.WriteFile(path, log, 0o600))
 }
 
 func (c *cluster) requireNextCount(name, want string) {
@@ -60,13 +65,22 @@ func TestRecoverGivesUpADamagedLastBatch(t *testing.T) {
 
 func TestRecoverRepairsAnOnlyServerWithoutItsRecords(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
-		c.start("a", "a")
+		c.startVoters("a")
 		c.add("a", 2)
 		c.stop("a")
 		for _, name := range []string{"COMMIT", "COMMIT.copy"} {
 			require.NoError(t, os.Remove(filepath.Join(c.dir, "a", "log", name)))
 		}
 		require.ErrorContains(t, c.offline("a", Move), "its end is unknown")
+
+		// The lost entries may have added servers, so this one must never lead under its old ID.
+		c.nonvoters["a"] = true
+		require.ErrorContains(t, c.offline("a", Recover), "unset Nonvoter")
+		c.nonvoters["a"] = false
+		c.damageLast("a", "Unfinished")
+		require.ErrorContains(t, c.offline("a", func(cfg Config) error { return offline(cfg, (*folder).checkOwner) }),
+			"Recover has not finished")
+
 		require.NoError(t, c.offline("a", Recover))
 		c.start("a")
 		c.requireNextCount("a", "3")

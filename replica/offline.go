@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -47,11 +48,22 @@ func Form(cfg Config, from io.Reader) error {
 // Recover also repairs a cluster's only server whose log has lost all records of its end.
 func Recover(cfg Config) error {
 	return withoutNetwork(cfg, func(env *protocol.Env) error {
-		if env.Files != nil && wal.GiveUpEnd(env.Files, filepath.Join(env.Dir, "log")) {
+		if env.Files != nil && wal.GiveUpEnd(env.Files, filepath.Join(env.Dir, "log"), requireRecovery) {
 			env.Log.Error("replica: the log has lost COMMIT and its copy, so it may lack its last commands: test the disk")
 		}
 		return withFolder(env, cfg, (*folder).recover)
 	})
+}
+
+// requireRecovery keeps a folder from starting until Recover has finished. Its log may have lost the entries that added
+// other servers, so under its old ID it could lead beside them.
+func requireRecovery(log *wal.Log) error {
+	f := folder{log: log}
+	if err := f.readRecord(); err != nil {
+		return err
+	}
+	f.self.Unfinished = cmp.Or(f.self.Unfinished, recoverCall)
+	return errors.Join(f.save(0), f.save(0)) // It is written twice, because a start drops a damaged last batch.
 }
 
 // Move lets the folder of a stopped server start at the address of the Transport. The server keeps its ID and its

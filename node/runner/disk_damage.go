@@ -53,7 +53,7 @@ func (v Volume) WithLog(dir string, use func(*raftlog.Log) error) error {
 
 // GiveUpLogEnd is wal.GiveUpEnd for the log below dir.
 func (v Volume) GiveUpLogEnd(dir string) bool {
-	return wal.GiveUpEnd(pebblefs.Adapt(v.fs()), filepath.Join(dir, "raft"))
+	return wal.GiveUpEnd(pebblefs.Adapt(v.fs()), filepath.Join(dir, "raft"), nil)
 }
 
 // LogIsReadable tells whether the disk returns all bytes of the log below dir. It does not check them.

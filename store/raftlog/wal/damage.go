@@ -70,9 +70,11 @@ func (r *recovery) lacksTail(found *segment.Contents) bool {
 
 // GiveUpEnd lets a log open again whose only fault is that it has lost all records of where it ends, and tells whether
 // it has done so. The log then counts as having lost one entry, although it may lack any number, or none. That is only
-// safe for a cluster's only server, so a log whose configuration has others stays corrupt. The caller must know by
-// other means that the missing entries have added no server. The log must not be open.
-func GiveUpEnd(fs files.FS, dir string) bool {
+// safe for a cluster's only server, so a log whose configuration has others stays corrupt. The log must not be open.
+//
+// The missing entries may have added servers. A caller that cannot rule that out passes a function fence, which writes
+// something that keeps the server from running. The log does not open again before that has succeeded.
+func GiveUpEnd(fs files.FS, dir string, fence func(*Log) error) bool {
 	r := newRecovery(fs, dir)
 	if _, corrupt := errors.AsType[*CorruptError](r.noRecord); !corrupt {
 		return false
@@ -96,6 +98,9 @@ func GiveUpEnd(fs files.FS, dir string) bool {
 		return false
 	}
 	defer l.Close()
+	if fence != nil && fence(l) != nil {
+		return false
+	}
 	return l.setMark(Mark{Lost: raft.Position{Index: s.LastIndex + 1, Term: s.HardState.Term}})
 }
 

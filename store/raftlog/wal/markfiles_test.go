@@ -104,10 +104,12 @@ func TestOnlyALogOfOneServerGivesUpItsEnd(t *testing.T) {
 		l := marked(t, disk)
 		require.NoError(t, l.CompactTo(raft.SnapshotMeta{Index: l.State().LastIndex - 1, Term: 1,
 			Config: raft.Configuration{Servers: servers}}))
-		require.False(t, GiveUpEnd(pebblefs.Adapt(disk), "log"), "the end is known")
+		require.False(t, GiveUpEnd(pebblefs.Adapt(disk), "log", nil), "the end is known")
 		require.NoError(t, disk.Remove(commitPath))
 		overwrite(t, disk, copyPath, nil)
-		require.Equal(t, len(servers) == 1, GiveUpEnd(pebblefs.Adapt(disk), "log"))
+		require.False(t, GiveUpEnd(pebblefs.Adapt(disk), "log", func(*Log) error { return ErrDamaged }))
+		require.ErrorAs(t, checked(t, disk), new(*CorruptError), "the fence has failed")
+		require.Equal(t, len(servers) == 1, GiveUpEnd(pebblefs.Adapt(disk), "log", nil))
 		if len(servers) != 1 {
 			require.ErrorAs(t, checked(t, disk), new(*CorruptError))
 			continue
