@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,11 +23,14 @@ import (
 type agent struct {
 	answers map[string]string // by "METHOD /path"
 	asked   []string
+	asking  sync.Mutex // Some commands, such as debug, send several requests at once.
 }
 
 func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
+	a.asking.Lock()
 	a.asked = append(a.asked, strings.TrimSpace(fmt.Sprintf("%s %s %s", r.Method, r.URL.RequestURI(), body)))
+	a.asking.Unlock()
 	answer, ok := a.answers[r.Method+" "+r.URL.Path]
 	if !ok {
 		http.Error(w, "no answer for "+r.URL.Path, http.StatusNotFound)
