@@ -55,6 +55,11 @@ func (a *Agent) recoverStores(config raft.Configuration) error {
 	if lacks := recovery.Lacks(a.disk.Initial().Raft); lacks != "" {
 		a.log.Warn("server: " + lacks)
 	}
+	if len(config.Servers) > 1 && a.disk.BeforeOthers != nil {
+		if err := a.disk.BeforeOthers(); err != nil {
+			return err
+		}
+	}
 	err := recovery.Replace(a.disk.Log, a.disk.Machine, config)
 	if errors.Is(err, recovery.ErrNothing) && len(config.Servers) > 1 {
 		a.log.Warn("server: this server has no Raft log, and waits for the other servers in peers.json to elect a leader")

@@ -59,7 +59,7 @@ func (d *Dir) OpenServer(s Start) (*runner.Disk, error) {
 		err = d.removeStatelessNote()
 	}
 	if err == nil {
-		err = d.noteOnlyServer(s, disk.Initial().Raft)
+		err = d.noteOnlyServer(s, disk)
 	}
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())

@@ -17,6 +17,7 @@ import (
 	"concord/internal/descriptors"
 	"concord/node"
 	"concord/node/machine"
+	"concord/raft"
 	"concord/store"
 	"concord/store/memstore"
 	"concord/store/pebblestore"
@@ -28,9 +29,28 @@ import (
 type Disk struct {
 	Log     *raftlog.Log
 	Machine *machine.Machine
-	found   node.Disk
-	stores  machine.Stores
-	fs      *patientFS // nil: it is in memory
+	// BeforeOthers, if set, must succeed before the log names more than one server.
+	BeforeOthers func() error
+
+	found  node.Disk
+	stores machine.Stores
+	fs     *patientFS // nil: it is in memory
+}
+
+// Write stores one batch in the log.
+func (d *Disk) Write(tasks ...node.PersistTask) error {
+	if d.BeforeOthers != nil && slices.ContainsFunc(tasks, namesOthers) {
+		if err := d.BeforeOthers(); err != nil {
+			return err
+		}
+		d.BeforeOthers = nil
+	}
+	return d.Log.Write(tasks...)
+}
+
+func namesOthers(t node.PersistTask) bool {
+	return t.Reset != nil && len(t.Reset.Config.Servers) > 1 ||
+		slices.ContainsFunc(t.Entries, func(e raft.Entry) bool { return e.Config != nil && len(e.Config.Servers) > 1 })
 }
 
 // Initial is what the disk had at start.

@@ -26,7 +26,7 @@ func delay(f func()) {
 func (r *Runner) write(tasks []node.PersistTask) {
 	begun := time.Now()
 	delay(r.opts.Delays.Sync)
-	if err := r.opts.Disk.Log.Write(tasks...); err != nil {
+	if err := r.opts.Disk.Write(tasks...); err != nil {
 		r.fail(err)
 		return
 	}

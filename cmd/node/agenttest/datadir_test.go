@@ -60,6 +60,7 @@ var dataFiles = []dataFile{
 	{"serf/upgraded-from", "", "The release that the server was upgraded from, or 'none'. The cluster keeps " +
 		"its format until the [upgrade is finished](guides/upgrade.md#finish-the-upgrade)."},
 	{"serf/servers", "", "With 'bootstrap': the servers that have joined, so that no second cluster is formed."},
+	{"serf/only-server", "", "With 'bootstrap': says that the cluster has no other server. It is removed before one is added."},
 	{"serf/remote-incarnation", "", "The incarnation of the server in the WAN pool."},
 	{"serf/remote-peers", "", "Up to 512 members of the WAN pool, in the same form."},
 	{"serf/consul-agents", "servers", "The addresses of Consul agents, while the server serves them."},

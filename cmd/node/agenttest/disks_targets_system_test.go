@@ -116,6 +116,7 @@ var notDamaged = map[string]string{
 	"server.stand-in":       "It exists only between two renames.",
 	"server.reserve":        "Its files are empty, and each image lacks their space.",
 	"serf/servers":          "Servers that have formed their cluster together lack it.",
+	"serf/only-server":      "A cluster of several servers lacks it.",
 	"serf/consul-agents":    "It needs agents of Consul, which cannot run in virtual time.",
 }
 
