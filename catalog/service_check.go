@@ -55,9 +55,9 @@ type HealthCheck struct {
 	Type        string
 	Definition  CheckDefinition `bexpr:"-"`
 	RaftIndex   `bexpr:"-"`
-	Interval    string `bexpr:"-"`
-	Timeout     string `bexpr:"-"`
-	ExposedPort int    `bexpr:"-"`         // where a proxy lets the check through
+	Interval    string
+	Timeout     string
+	ExposedPort int    // where a proxy lets the check through
 	PeerName    string `json:",omitempty"` // in answers about another cluster
 	// StatusSince is when the check got its status, if the history was on then.
 	StatusSince time.Time `json:",omitzero" bexpr:"-" archive:"-"`

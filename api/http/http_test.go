@@ -400,6 +400,9 @@ func TestFilters(t *testing.T) {
 		{"/v1/health/service/web", `Checks.Status==passing`, health, "web1", "web2"},
 		{"/v1/health/service/web", `Service.TaggedAddresses.wan.Port==8080`, health, "web1", "web2"},
 		{"/v1/health/node/a", `Status==critical`, answer([]*catalog.HealthCheck{check}), "[]", "passing"},
+		{"/v1/health/state/any", `Interval=="10s" and Timeout=="1s" and ExposedPort==21500`, answer([]*catalog.HealthCheck{
+			check, {CheckID: "timed", Interval: "10s", Timeout: "1s", ExposedPort: 21500}}), "timed", "passing"},
+		{"/v1/health/service/web", `Checks.ExposedPort==0`, health, "web1", "web2"},
 		{"/v1/health/state/any", `CheckID==c`, answer([]*catalog.HealthCheck{check}), "passing", "[]"},
 	} {
 		w := request1(t, &fake{resp: c.resp}, "GET", c.path+"?filter="+url.QueryEscape(c.filter), "")
