@@ -48,7 +48,9 @@ func (r *Rights) readsNothingOf(q Query) bool {
 	}
 	none := func(kind acl.Resource) bool { return lacks(kind, acl.Read) }
 	switch q := Inner(q).(type) {
-	case *NodesQuery, *NodeServicesQuery, *AddressQuery, *NodeChecksQuery, *StateChecksQuery, *CoordinatesQuery:
+	case *NodeServicesQuery:
+		return q.Instance == "" && none(acl.Node)
+	case *NodesQuery, *AddressQuery, *NodeChecksQuery, *StateChecksQuery, *CoordinatesQuery:
 		return none(acl.Node)
 	case *ServiceNodesQuery, *ServiceChecksQuery, *HealthServiceQuery, *InstancesQuery:
 		return none(acl.Node) || none(acl.Service)

@@ -111,12 +111,17 @@ func (r *reader) listNodes(q *NodesQuery) []*Node {
 type NodeServicesQuery struct {
 	Node   string
 	Merged bool // as in a ServiceNodesQuery
+	// Instance is the ID of the only service that is wanted. The client needs service:read on it instead of node:read, and
+	// gets only the name of the node. Servers of earlier releases ignore it, so pick the result with NodeServices.Instance.
+	Instance string
 }
 
 func (q *NodeServicesQuery) Fields(c *field.Coder) {
 	c.String(&q.Node)
 	c.Rare()
 	c.Bool(&q.Merged)
+	c.Rare()
+	c.String(&q.Instance)
 }
 
 func (q *NodeServicesQuery) topics() []Topic {
@@ -126,9 +131,32 @@ func (q *NodeServicesQuery) topics() []Topic {
 	return []Topic{topicNode(q.Node)}
 }
 
-func (*NodeServicesQuery) effort() Effort                { return Kept }
-func (*NodeServicesQuery) redact(s *redactor, v any) any { return s.nodeServices(v.(*NodeServices)) }
-func (q *NodeServicesQuery) run(r *reader) Answer        { return r.answer(q, r.nodeWithServices(q)) }
+func (*NodeServicesQuery) effort() Effort         { return Kept }
+func (q *NodeServicesQuery) run(r *reader) Answer { return r.answer(q, r.nodeWithServices(q)) }
+
+func (q *NodeServicesQuery) redact(s *redactor, v any) any {
+	n := v.(*NodeServices)
+	if q.Instance == "" || n == nil {
+		return s.nodeServices(n)
+	}
+	one := n.Instance(q.Instance)
+	if one == nil {
+		return &NodeServices{Node: &Node{}}
+	}
+	return s.demand(&NodeServices{Node: &Node{Node: n.Node.Node}, Services: map[string]*NodeService{one.ID: one}},
+		acl.Service, acl.Read, one.Service)
+}
+
+// Instance returns the service with an ID, whatever its case; nil: there is none.
+func (n *NodeServices) Instance(id string) *NodeService {
+	id = fold(id)
+	for _, s := range n.Services {
+		if fold(s.ID) == id {
+			return s
+		}
+	}
+	return nil
+}
 
 func (r *reader) nodeWithServices(q *NodeServicesQuery) *NodeServices {
 	n := r.node(fold(q.Node))
@@ -140,7 +168,13 @@ func (r *reader) nodeWithServices(q *NodeServicesQuery) *NodeServices {
 	}
 	services := make(map[string]*NodeService)
 	state := &entryState{reader: r, read: map[string]entry.Entry{}}
-	for _, s := range r.nodeServices(fold(n.Node)) {
+	var wanted []*NodeService
+	if q.Instance == "" {
+		wanted = r.nodeServices(fold(n.Node))
+	} else if s, _ := r.service(fold(n.Node), fold(q.Instance)); s != nil {
+		wanted = append(wanted, s)
+	}
+	for _, s := range wanted {
 		if q.Merged {
 			s = MergeCentralConfig(state, s)
 		}

@@ -45,8 +45,10 @@ func (s services) GetEnvoyBootstrapParams(ctx context.Context, r *pbdataplane.Ge
 	if node == "" {
 		return nil, status.Error(codes.InvalidArgument, "Node ID or name required to lookup the service")
 	}
+	//lint:ignore SA1019 older dataplanes only set this
+	id := cmp.Or(r.ServiceId, r.ProxyId)
 	resp := s.backend.Do(ctx, secretOf(ctx), &wire.Request{Read: &wire.Read{
-		Query: &catalog.NodeServicesQuery{Node: node, Merged: true}}})
+		Query: &catalog.NodeServicesQuery{Node: node, Merged: true, Instance: id}}})
 	if err := failure(resp); err != nil {
 		return nil, err
 	}
@@ -54,8 +56,7 @@ func (s services) GetEnvoyBootstrapParams(ctx context.Context, r *pbdataplane.Ge
 	if found == nil {
 		return nil, status.Error(codes.NotFound, "node not found")
 	}
-	//lint:ignore SA1019 older dataplanes only set this
-	one := found.Services[cmp.Or(r.ServiceId, r.ProxyId)]
+	one := found.Instance(id)
 	if one == nil {
 		return nil, status.Error(codes.NotFound, "Service not found")
 	}

@@ -148,9 +148,9 @@ func (b *builder) registration() (s *catalog.NodeService, err error) {
 			Mesh: catalog.Mesh{Proxy: b.p.Proxy}}, nil
 	}
 	if b.p.Node != "" {
-		from := b.read("", &catalog.NodeServicesQuery{Node: b.p.Node})
+		from := b.read("", &catalog.NodeServicesQuery{Node: b.p.Node, Instance: b.p.ID})
 		if n := derive(from, "", func(n *catalog.NodeServices) *catalog.NodeServices { return n }); n != nil {
-			s = n.Services[b.p.ID]
+			s = n.Instance(b.p.ID)
 		}
 		err = b.failure(from)
 	} else {

@@ -192,7 +192,7 @@ func TestTheLimitOfOneClientDoesNotRefuseAnother(t *testing.T) {
 // The short keys leave out the fields that DNS does not set. A new field needs a decision.
 func TestKeysTellQueriesApart(t *testing.T) {
 	require.Equal(t, 8, reflect.TypeFor[catalog.HealthServiceQuery]().NumField())
-	require.Equal(t, 2, reflect.TypeFor[catalog.NodeServicesQuery]().NumField())
+	require.Equal(t, 3, reflect.TypeFor[catalog.NodeServicesQuery]().NumField())
 	seen := map[string]bool{}
 	for _, q := range []catalog.Query{&catalog.NodeServicesQuery{Node: "a"}, &catalog.HealthServiceQuery{Service: "a"},
 		&catalog.HealthServiceQuery{Service: "a", PassingOnly: true}, &catalog.HealthServiceQuery{Service: "a", Mesh: true},
