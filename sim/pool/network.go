@@ -62,7 +62,9 @@ func (w *World) delay(from, to *Host) time.Duration {
 	return d
 }
 
-func (w *World) blocked(from, to *Host) bool { return w.net.IsCut(link(from, to)) }
+func (w *World) blocked(from, to *Host) bool {
+	return w.net.IsCut(link(from, to)) || w.net.Severed(w.route(from, to))
+}
 
 // lineLasts is how long a connection stays open that nobody uses (tcp.Config.IdleTimeout).
 const lineLasts = 5 * time.Minute
@@ -99,7 +101,7 @@ func (w *World) endLines(h *Host) {
 			end := &letter{from: l.from, life: l.life, stream: true, ended: true, to: h.addr}
 			at := w.Now() + w.delay(from, h)
 			if w.LoseStreams {
-				at += w.retransmit(end)
+				at += w.retransmit(end, w.route(h, from))
 			}
 			if !end.lost {
 				w.carry(end, at)
@@ -133,7 +135,7 @@ func (w *World) Post(from *Host, s *gossip.Send) {
 		w.sent.Streams++
 		w.sent.StreamBytes += uint64(len(s.Payload))
 		queued := w.net.Enqueue(w.route(from, to), len(s.Payload)) - w.Now()
-		w.carry(m, leave+queued+w.net.Delay(w.route(from, to))+w.retransmit(m))
+		w.carry(m, leave+queued+w.net.Delay(w.route(from, to))+w.retransmit(m, w.route(from, to)))
 		return
 	}
 	if from.Walled && to != nil {
@@ -157,8 +159,8 @@ func (w *World) drop(m *letter, why string) {
 }
 
 // retransmit draws how long a stream takes to make up for loss, and whether it times out.
-func (w *World) retransmit(m *letter) time.Duration {
-	d, allLost := w.net.Retransmissions()
+func (w *World) retransmit(m *letter, l virtual.Link) time.Duration {
+	d, allLost := w.net.Retransmissions(l)
 	m.lost = allLost && w.LoseStreams
 	return d
 }

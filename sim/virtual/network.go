@@ -43,6 +43,8 @@ type Network struct {
 	lossy map[int]uint64         // percent of the packets to a host that are lost
 	noUDP map[int]int            // number of firewalls that drop a host's datagrams
 
+	impairments []*Impairment
+
 	delays    [2]time.Duration // the result of Datagram
 	endpoints map[transport.Addr]*endpoint
 	last      map[flow]time.Duration // when the last envelope of a lane arrives
@@ -79,7 +81,7 @@ func (n *Network) Lose(host int, percent uint64) (undo func()) { return add(n.lo
 func (n *Network) BlockUDP(host int) (undo func()) { return add(n.noUDP, host, 1) }
 
 // IsCut tells whether a partition blocks a link.
-func (n *Network) IsCut(l Link) bool { return n.cuts[l] > 0 }
+func (n *Network) IsCut(l Link) bool { return n.cuts[l] > 0 || n.Severed(l) }
 
 // Connected tells whether no partition blocks a link in either direction.
 func (n *Network) Connected(l Link) bool { return !n.IsCut(l) && !n.IsCut(l.Reverse()) }
@@ -93,6 +95,11 @@ func (n *Network) Hinders(host int) bool {
 	}
 	for l, by := range n.slow {
 		if by > 0 && l.touches(host) {
+			return true
+		}
+	}
+	for _, i := range n.impairments {
+		if i.From.Has(host) || i.To.Has(host) {
 			return true
 		}
 	}
@@ -112,19 +119,19 @@ func (n *Network) Latency() time.Duration {
 // Delay draws how long a packet takes on a link, apart from queues.
 func (n *Network) Delay(l Link) time.Duration {
 	if n.Matrix != nil {
-		return n.Matrix.Between(l).Draw(n.rng) + n.slow[l]
+		return n.Matrix.Between(l).Draw(n.rng) + n.addedDelay(l)
 	}
-	return n.Latency() + n.slow[l]
+	return n.Latency() + n.addedDelay(l)
 }
 
 // RoundTrip draws the Delay there and back.
 func (n *Network) RoundTrip(l Link) time.Duration { return n.Delay(l) + n.Delay(l.Reverse()) }
 
-// Loses draws whether a packet falls to Lose. That takes a draw also for a share of 0, so that runs which differ only
-// in the share stay comparable.
+// Loses draws whether a packet falls to Lose or to an Impairment. Lose takes a draw also for a share of 0, so that runs
+// which differ only in the share stay comparable.
 func (n *Network) Loses(l Link) bool {
 	percent, lossy := n.lossy[l.To]
-	return lossy && n.rng.Chance(percent, 100)
+	return lossy && n.rng.Chance(percent, 100) || n.addedLoss(l)
 }
 
 // lost draws whether a packet falls to the loss of all links.
@@ -135,12 +142,12 @@ func (n *Network) lost() bool {
 	return n.rng.Chance(n.Quality.LossPercent, 100)
 }
 
-// Retransmissions draws how long a connection takes to make up for LossPercent: its sender waits 200 ms, 400 ms, ...
-// for an acknowledgement. allLost tells that each of six tries was lost, which takes 12.6 s.
-func (n *Network) Retransmissions() (d time.Duration, allLost bool) {
+// Retransmissions draws how long a connection takes to make up for the loss of the Quality and of Impairments: its
+// sender waits 200 ms, 400 ms, ... for an acknowledgement. allLost tells that each of six tries was lost, in 12.6 s.
+func (n *Network) Retransmissions(l Link) (d time.Duration, allLost bool) {
 	lossy := n.Quality.LossPercent+n.Quality.LossPPM > 0
 	for wait := 200 * time.Millisecond; wait < 10*time.Second; wait *= 2 {
-		if !lossy || !n.lost() {
+		if (!lossy || !n.lost()) && !n.addedLoss(l) {
 			return d, false
 		}
 		d += wait
