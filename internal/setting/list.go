@@ -44,9 +44,9 @@ func placeOf(name string) int {
 	return -1
 }
 
-// span returns the places of the choice's first and last server, if its Servers tell them.
-func (c Choice) span() (first, last int, ok bool) {
-	from, to, isRange := strings.Cut(c.Servers, "-")
+// Places returns those of the first and the last server of a name such as a, or of a range such as n0-n9.
+func Places(servers string) (first, last int, ok bool) {
+	from, to, isRange := strings.Cut(servers, "-")
 	if !isRange {
 		to = from
 	}
@@ -55,7 +55,7 @@ func (c Choice) span() (first, last int, ok bool) {
 }
 
 func (c Choice) names(server string) bool {
-	first, last, ok := c.span()
+	first, last, ok := Places(c.Servers)
 	return c.Servers == server || ok && first <= placeOf(server) && placeOf(server) <= last
 }
 
@@ -107,7 +107,7 @@ func (l List) For(servers ...string) List {
 // CheckOverrides reports a choice that a later one contradicts for all of its servers.
 func (l List) CheckOverrides() error {
 	for i, c := range l {
-		first, last, ok := c.span()
+		first, last, ok := Places(c.Servers)
 		for _, later := range l[i+1:] {
 			covers := later.Servers == c.Servers || ok && later.names(Numbered(first)) && later.names(Numbered(last))
 			if covers && later.Name == c.Name && later.Value != c.Value {
@@ -133,7 +133,7 @@ func (l List) Reaches(c Choice, servers int) bool {
 // CheckServers reports a choice for a server that is not among those.
 func (l List) CheckServers(servers []string) error {
 	return l.check(strings.Join(servers, ", "), func(c Choice) bool {
-		first, last, ok := c.span()
+		first, last, ok := Places(c.Servers)
 		return slices.Contains(servers, c.Servers) || ok && len(List{c}.For(servers...)) > last-first
 	})
 }
@@ -142,7 +142,7 @@ func (l List) CheckServers(servers []string) error {
 func (l List) CheckCount(servers int) error {
 	known := fmt.Sprintf("a to %c, or n0 to %s", min('a'+servers-1, 'z'), Numbered(servers-1))
 	return l.check(known, func(c Choice) bool {
-		_, last, ok := c.span()
+		_, last, ok := Places(c.Servers)
 		return ok && last < servers
 	})
 }

@@ -85,7 +85,7 @@ func (n Network) HostsIn(region string, hosts int) (in []int, _ error) {
 
 // Quality has the loss. The latency is in Latency.Matrix.
 func (n Network) Quality() virtual.Quality {
-	return virtual.Quality{LossPPM: uint64(math.Round(float64(n.Loss) * 1e4))}
+	return virtual.Quality{LossPPM: n.Loss.ppm()}
 }
 
 // Apply gives a network these settings, for the hosts from 0 on.
@@ -111,6 +111,8 @@ func (p *Percent) UnmarshalText(text []byte) error {
 	}
 	return nil
 }
+
+func (p Percent) ppm() uint64 { return uint64(math.Round(float64(p) * 1e4)) }
 
 func (p Percent) String() string { return strconv.FormatFloat(float64(p), 'f', -1, 64) }
 

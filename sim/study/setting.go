@@ -1,6 +1,7 @@
 package study
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 
@@ -13,7 +14,10 @@ type Setting = setting.Field
 const presetName = "preset"
 
 func (s *Subject) schema() setting.Schema {
-	return setting.Schema{Names: s.Names, Meanings: s.Meanings, Rules: s.Rules}
+	meanings := map[string]string{
+		eventsName: "instead of a scenario: TIME VERB WHO [VALUE] [for D] [every D], such as '1s crash n0; 2s cut n1>all'"}
+	maps.Copy(meanings, s.Meanings)
+	return setting.Schema{Names: s.Names, Meanings: meanings, Rules: s.Rules}
 }
 
 // Settings lists the subject's settings, apart from the preset.

@@ -30,6 +30,9 @@ func (s *Subject) setup(values Pairs, files func(name string) (string, error)) (
 	if err := setting.OneOf(presetName, preset, presets); err != nil {
 		return nil, nil, err
 	}
+	if values.Has(eventsName) && values.Has("scenario") && s.CheckName(eventsName) == nil {
+		return nil, nil, errors.New("scenario and events are both given: a scenario stands for events, so leave one out")
+	}
 	setup, settings := s.Presets[slices.Index(presets, preset)].New(), s.Settings()
 	var single setting.List
 	for _, p := range values.Without(presetName) {
@@ -41,7 +44,9 @@ func (s *Subject) setup(values Pairs, files func(name string) (string, error)) (
 		if i < 0 {
 			return nil, nil, s.CheckName(p.Name)
 		}
-		if err := store(settings[i], setup, p.Value, files); err != nil {
+		if err := store(settings[i], setup, p.Value, files); err != nil && p.Name == eventsName {
+			return nil, nil, err // it quotes the one event, and the list may be long
+		} else if err != nil {
 			return nil, nil, fmt.Errorf("%s=%s: %w", p.Name, p.Value, err)
 		}
 	}
@@ -91,6 +96,7 @@ func (s *Subject) defaults(setup Setup, given Pairs) (all Pairs) {
 	twin.Elem().Set(reflect.ValueOf(setup).Elem())
 	idle, _ := sift(twin.Interface().(Setup).Resolve(func(string) bool { return true }))
 	idle = append(idle, NoEffect{Setting: direction.setting}, NoEffect{Setting: unit.setting}) // see Network.Reading
+	idle = append(idle, NoEffect{Setting: eventsName})                                         // the scenario stands for them
 	if !given.Has(presetName) {
 		all = Pairs{{presetName, s.Presets[0].Name}}
 	}

@@ -6,9 +6,12 @@
 package study
 
 import (
+	"fmt"
 	"math"
+	"slices"
 
 	"concord/internal/setting"
+	"concord/sim/trace"
 )
 
 // Subject is something to study.
@@ -79,6 +82,12 @@ type Explained interface {
 	Assumptions() []string
 }
 
+// Drawable is a Setup whose runs may report a Violation.
+type Drawable interface {
+	// Trace repeats the run of a seed, and returns what led to its violation.
+	Trace(seed uint64) ([]trace.Event, error)
+}
+
 // NoEffect is the error of a given setting that cannot change a run. A study refuses the setting unless it matters in
 // another cell, so that "-fanout=5 -vary extra-gossip=on,off" runs.
 type NoEffect struct{ Setting, Needs string }
@@ -89,15 +98,34 @@ func (e NoEffect) Error() string { return e.Setting + " has no effect here: it n
 // reports their mean or a percentile. A run leaves out the measures that do not apply to its settings.
 type Result struct {
 	Values map[string]float64
-	// Series have the same times for all seeds.
+	// Series have the same times for all seeds, but may end early after a violation.
 	Series map[string][]Point
 	// Drawn has the settings that the seed chose, such as the leader's region. Reports split the runs by them.
 	Drawn Pairs
 	// Hash is that of the trace. It depends on what happened, never directly on the settings.
 	Hash string
+
+	// Checked names the safety properties that the run was checked for. Without any, it has no verdict.
+	Checked string
+	// Violation is the first one, or nil.
+	Violation *Violation
+	// Warnings are sentences about what may make the figures misleading. Reports count the runs that have each.
+	Warnings []string
+	// Marks are the events that the plots of its series show.
+	Marks Events
 }
 
-// Point is the value of a measure at a time.
+// Violation is a safety property that a run has broken, and how.
+type Violation struct{ Property, Detail string }
+
+// Warn adds a warning, unless the result has it.
+func (r *Result) Warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(r.Warnings, text) {
+		r.Warnings = append(r.Warnings, text)
+	}
+}
+
+// Point is the value of a measure at a time, which is negative during the warm-up.
 type Point struct{ Seconds, Value float64 }
 
 // Never is the value of a measure whose event had not happened when the run ended. Such a run is censored.
