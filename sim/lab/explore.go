@@ -196,7 +196,7 @@ func (w *stage) Start(name string) explore.Machine {
 
 func (w *stage) Irrelevant() []explore.Field {
 	fields := []explore.Field{{Name: "lab.process.subject"}, {Name: "lab.client.co"}} // the code, and where it stands
-	fields = append(fields, explore.Field{Name: "lab.disk.synced"}, explore.Field{Name: "lab.actor.past"})
+	fields = append(fields, explore.Field{Name: "memdisk.Disk.synced"}, explore.Field{Name: "lab.actor.past"})
 	if w.system.replicated() {
 		fields = append(fields, explore.Field{Name: "segment.Log.head"}, explore.Field{Name: "replica.Request.Read"})
 		// These serve the verification of the log, which replica does not use.

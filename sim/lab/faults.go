@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"concord/prng"
+	"concord/sim/memdisk"
 	"concord/sim/virtual"
 )
 
@@ -143,7 +144,7 @@ func crash(_ *world, h *host, r *prng.Rand) (string, func()) {
 	again, after := r.Chance(1, 3), r.IntN(maxFuse/4)
 	return fmt.Sprintf("%s loses power", h.env.Self), func() {
 		if again && h.node == nil {
-			h.disk.failAfter(after, errPowerCut)
+			h.disk.FailAfter(after, memdisk.ErrPowerCut)
 		}
 		h.up()
 	}
@@ -158,7 +159,7 @@ func kill(_ *world, h *host, _ *prng.Rand) (string, func()) {
 }
 
 func crashInWrite(_ *world, h *host, r *prng.Rand) (string, func()) {
-	return planFailure(h, r, errPowerCut, "%s will lose power after %d more operations of its disk")
+	return planFailure(h, r, memdisk.ErrPowerCut, "%s will lose power after %d more operations of its disk")
 }
 
 func fullDisk(_ *world, h *host, r *prng.Rand) (string, func()) {
@@ -166,11 +167,11 @@ func fullDisk(_ *world, h *host, r *prng.Rand) (string, func()) {
 }
 
 func planFailure(h *host, r *prng.Rand, err error, format string) (string, func()) {
-	if h.disk.failure != nil {
+	if h.disk.Failure != nil {
 		return "", nil
 	}
 	after := r.IntN(maxFuse)
-	h.disk.failAfter(after, err)
+	h.disk.FailAfter(after, err)
 	return fmt.Sprintf(format, h.env.Self, after), nil
 }
 

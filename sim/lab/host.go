@@ -12,6 +12,7 @@ import (
 	"concord/prng"
 	"concord/protocol"
 	"concord/replica"
+	"concord/sim/memdisk"
 	"concord/sim/trace"
 	"concord/sim/virtual"
 	"concord/transport"
@@ -48,7 +49,7 @@ func (h *host) up() {
 	}
 	w := h.w
 	h.life++
-	h.disk.beforeWrite = h.beforeWrite
+	h.disk.BeforeWrite = h.beforeWrite
 	h.wake, h.woken = protocol.Never, protocol.Never
 	if w.time.Log != nil {
 		h.env.Log = slog.New(slog.NewTextHandler(logLines{h}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
@@ -96,7 +97,7 @@ const maxDowntime = time.Second
 
 // settle looks at what inputs have left behind.
 func (h *host) settle() {
-	synced := h.disk.takeSynced()
+	synced := h.disk.TakeSynced()
 	h.hasSent = false
 	h.w.tracer.settle(h, synced)
 	h.collect()
@@ -106,17 +107,17 @@ func (h *host) settle() {
 	if h.alive() || h.net == nil {
 		return
 	}
-	w, failure, failed, powerCut := h.w, h.failure, h.disk.failed, h.disk.powerCut()
+	w, failure, failed, powerCut := h.w, h.failure, h.disk.Failed, h.disk.PowerCut()
 	h.down(powerCut)
 	switch {
-	case failed == betweenOperations:
-		h.disk.repair()
+	case failed == memdisk.BetweenOperations:
+		h.disk.Repair()
 		w.time.After(0, "restart", h.index, h.up)
 	case failed != "":
 		downtime := h.rng.Duration(0, maxDowntime).Truncate(time.Millisecond)
 		w.run.Stats.DiskFailures[failed]++
-		w.note("down", fmt.Sprintf("%s is down for %v, at %q: %v", h.env.Self, downtime, failed, h.disk.failure), downtime)
-		h.disk.repair()
+		w.note("down", fmt.Sprintf("%s is down for %v, at %q: %v", h.env.Self, downtime, failed, h.disk.Failure), downtime)
+		h.disk.Repair()
 		w.time.After(downtime, "restart", h.index, h.up)
 	case errors.Is(failure, replica.ErrRemoved) && !h.wanted:
 		h.runs = false
@@ -270,7 +271,7 @@ func (h *host) Background(work, done func()) {
 	h.later(h.roll("").Duration(0, usualDiskTime+h.diskDelay), "work", func() {
 		work()
 		kind := trace.Timer
-		if h.disk.takeSynced() {
+		if h.disk.TakeSynced() {
 			kind = trace.Sync
 			h.hasSynced()
 		}

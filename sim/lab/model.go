@@ -9,7 +9,9 @@ import (
 	lin "concord/linearizability"
 	"concord/prng"
 	"concord/protocol"
+	"concord/sim/memdisk"
 	"concord/sim/trace"
+	"concord/store/files"
 )
 
 // Model is what a protocol promises: to behave like one copy of an object that handles one request at a time.
@@ -163,8 +165,8 @@ func (o *ownProtocol) status(p *process) *trace.Status {
 	if s, ok := p.node.(fmt.Stringer); ok {
 		return &trace.Status{Text: printable(s.String())}
 	}
-	if saved := p.disk.names[folder+"/state.json"]; saved != nil {
-		return &trace.Status{Text: "saved " + printable(string(saved.data))}
+	if saved, err := files.Read(p.disk, memdisk.Dir+"/state.json"); err == nil {
+		return &trace.Status{Text: "saved " + printable(string(saved))}
 	}
 	return nil
 }

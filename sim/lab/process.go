@@ -9,6 +9,7 @@ import (
 	"concord/protocol"
 	"concord/raft/rafttest"
 	"concord/replica"
+	"concord/sim/memdisk"
 )
 
 // process is a machine with its node and the clients that call it. Seeds and the explorer share it, and each brings
@@ -34,7 +35,7 @@ type process struct {
 
 func newProcess(s subject, self protocol.Addr, peers []protocol.Addr) process {
 	return process{subject: s, disk: newDisk(),
-		env: protocol.Env{Self: self, Peers: peers, Dir: folder, Log: slog.New(slog.DiscardHandler)}}
+		env: protocol.Env{Self: self, Peers: peers, Dir: memdisk.Dir, Log: slog.New(slog.DiscardHandler)}}
 }
 
 // start begins a life of the node.
@@ -50,7 +51,7 @@ func (p *process) start(host protocol.Host, random, tuning *prng.Rand) {
 }
 
 // alive tells whether the node's effects still count.
-func (p *process) alive() bool { return p.failure == nil && !p.disk.powerCut() }
+func (p *process) alive() bool { return p.failure == nil && !p.disk.PowerCut() }
 
 // Stop implements protocol.Host.
 func (p *process) Stop(err error) {

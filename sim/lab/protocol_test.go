@@ -10,6 +10,7 @@ import (
 
 	"concord/prng"
 	"concord/protocol"
+	"concord/store/files"
 )
 
 // lone is a register on one node.
@@ -147,7 +148,9 @@ func TestCrashKeepsOnlyWhatWasSyncedForCertain(t *testing.T) {
 		names, err := d.List("/data")
 		require.NoError(t, err)
 		require.Len(t, names, 1)
-		outcomes[names[0]+string(d.names["/data/"+names[0]].data)] = true
+		data, err := files.Read(d, "/data/"+names[0])
+		require.NoError(t, err)
+		outcomes[names[0]+string(data)] = true
 	}
 	require.Equal(t, map[string]bool{"fa": true, "fab": true, "fabc": true, "ga": true, "gab": true, "gabc": true},
 		outcomes)

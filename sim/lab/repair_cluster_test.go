@@ -128,7 +128,7 @@ func (c *repairCluster) fill() {
 }
 
 func (c *repairCluster) watchDisk(h *host) {
-	h.disk.step = func(what, name string, done bool) {
+	h.disk.Step = func(what, name string, done bool) {
 		if what += " " + filepath.Base(name); done {
 			c.steps.AfterWrite(h.index, what)
 		} else {
@@ -159,10 +159,10 @@ func (c *repairCluster) Crash(server int) (start func()) {
 	h := c.hosts[server]
 	ran := h.runs
 	h.runs = false
-	h.disk.cutPower()
+	h.disk.CutPower()
 	c.time.After(0, "crash", server, h.settle)
 	return func() {
-		h.disk.repair()
+		h.disk.Repair()
 		h.runs = ran
 		h.up()
 	}

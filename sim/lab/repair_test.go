@@ -142,10 +142,10 @@ func (c *repairCluster) callOffline(h *host, call func(replica.Config) error) (c
 	machine := &observed{StateMachine: h.subject.(*ownMachine).create(), p: &h.process}
 	err := call(replica.Config{Machine: machine, Transport: offlineTransport{env: &h.env},
 		Options: replica.Options{SnapshotBytes: wholeLog}})
-	if err != nil && !h.disk.powerCut() {
+	if err != nil && !h.disk.PowerCut() {
 		panic(violated("stopped", "the offline call at %s has failed: %v", h.env.Self, err))
 	}
-	return !h.disk.powerCut()
+	return !h.disk.PowerCut()
 }
 
 // offlineTransport leads an offline call to a host's virtual disk.

@@ -54,10 +54,10 @@ func moveIsolation(w *world, h *host, r *prng.Rand) (string, func()) {
 
 // restart cuts the power at this very moment. The node is back before its peers can miss it.
 func restart(w *world, h *host, _ *prng.Rand) (string, func()) {
-	if h.node == nil || !h.alive() || h.disk.failure != nil {
+	if h.node == nil || !h.alive() || h.disk.Failure != nil {
 		return "", nil
 	}
-	h.disk.cutPower()
+	h.disk.CutPower()
 	w.time.After(0, "restart", h.index, h.settle)
 	return fmt.Sprintf("%s loses power and starts again at once", h.env.Self), nil
 }

@@ -130,8 +130,8 @@ func (w *world) live() {
 	}
 	w.net.Quality = virtual.Quality{Latency: w.net.Quality.Latency}
 	for _, h := range w.hosts {
-		if h.disk.failed == "" {
-			h.disk.repair()
+		if h.disk.Failed == "" {
+			h.disk.Repair()
 		}
 	}
 	w.tell("all faults have ended")
