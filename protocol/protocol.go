@@ -14,7 +14,7 @@
 // The network may lose, delay, reorder and duplicate messages, but does not change them. A node may crash at any
 // moment. It then starts again with only what it has saved.
 //
-// The folder examples has Paxos, ABD and primary-backup. Package concord/replica is a Node, too.
+// The folder examples has Paxos, Multi-Paxos, ABD and primary-backup. Package concord/replica is a Node, too.
 package protocol
 
 import (
@@ -39,8 +39,8 @@ type Addr = transport.Addr
 // Protocol starts a node, for the first time or after a crash.
 type Protocol func(*Env) (Node, error)
 
-// Node is one machine's part in a protocol. It may also be a [Flusher], a [PeerWatcher], an [Interrupter] or an
-// io.Closer.
+// Node is one machine's part in a protocol. It may also be a [Flusher], a [PeerWatcher], an [Interrupter], a [Leader]
+// or an io.Closer.
 type Node interface {
 	// OnMessage takes a message, which then belongs to the node.
 	OnMessage(from Addr, message []byte)
@@ -59,6 +59,20 @@ type PeerWatcher interface{ OnPeerEvent(transport.Event) }
 // Interrupter is a Node whose background work can end early. A host that waits for that work when the node stops
 // calls Interrupt first. No input follows it, but the work may still run beside it.
 type Interrupter interface{ Interrupt() }
+
+// Leader is a Node of a protocol that has leaders. A study sends its requests to the leader, and aims faults at it.
+type Leader interface {
+	// Leads returns the highest term, ballot or view that the node knows, and whether it takes itself for the leader.
+	Leads() (term uint64, leads bool)
+}
+
+// Timeouts are those of a protocol with elections. A study gives a protocol the same ones as Raft.
+type Timeouts struct {
+	// A node campaigns after a random time without a leader, from Election to Election+Spread.
+	Election, Spread time.Duration
+	// Heartbeat is the time between two heartbeats.
+	Heartbeat time.Duration
+}
 
 // Never is a timer that does not fire.
 const Never = time.Duration(math.MaxInt64)
