@@ -22,6 +22,15 @@ func FindsTheBug(t *testing.T, bug *bool, system *lab.System, bounds lab.Bounds)
 	was := *bug
 	*bug = true
 	defer func() { *bug = was }()
+	SeedsFindTheBug(t, system)
+	found, err := system.Explore(t.Context(), bounds)
+	require.NoError(t, err)
+	t.Logf("among %d states:\n%s", found.States, found.Trace)
+	require.ErrorContains(t, found.Violation, "linearizability")
+}
+
+// SeedsFindTheBug demands that one of the first seeds is not linearizable, and is shrunk.
+func SeedsFindTheBug(t *testing.T, system *lab.System) {
 	for seed := uint64(1); ; seed++ {
 		require.LessOrEqual(t, seed, uint64(100), "no seed finds the bug")
 		run, err := system.Run(seed)
@@ -34,10 +43,6 @@ func FindsTheBug(t *testing.T, bug *bool, system *lab.System, bounds lab.Bounds)
 			break
 		}
 	}
-	found, err := system.Explore(t.Context(), bounds)
-	require.NoError(t, err)
-	t.Logf("among %d states:\n%s", found.States, found.Trace)
-	require.ErrorContains(t, found.Violation, "linearizability")
 }
 
 const beMain = "CONCORD_EXAMPLE"
