@@ -231,6 +231,12 @@ func (h *Host) Move() {
 	h.addr = h.w.newAddr(h.index)
 }
 
+// MoveBack gives the machine an address that it had before.
+func (h *Host) MoveBack(to netip.AddrPort) {
+	h.w.owners[numberOf(h.addr)] = nobody
+	h.addr, h.w.owners[numberOf(to)] = to, int32(h.index)
+}
+
 // Forget deletes its disk, and with wipe also the node's ID.
 func (h *Host) Forget(wipe bool) {
 	h.kept = disk{}

@@ -19,8 +19,6 @@ type condition struct {
 	needs    string
 }
 
-func (s *Setup) is(scenarios ...string) bool { return slices.Contains(scenarios, s.Scenario) }
-
 // has tells whether a rule is in effect.
 func (s *Setup) has(r swim.Rules) bool { return s.Without&(r|r.Needs()) == 0 }
 
@@ -43,13 +41,16 @@ func (s *Setup) checkEffects(given func(string) bool) error {
 func (s *Setup) ofScenario() []condition {
 	const troubles = "loss, slow members, a limit of bandwidth, or a round trip near the probe timeout"
 	slow, far := s.Slow > 0, 2*s.Latency.Longest()+longestTrip(s)
-	troubled := slow || s.Loss > 0 || s.Bandwidth > 0 || s.ProbeTimeout <= far
-	mistaken, failing := troubled || s.is(partition), troubled || s.is(failure, kill, partition)
+	troubled := slow || s.Loss > 0 || s.Bandwidth > 0 || s.ProbeTimeout <= far ||
+		s.Events.Has(study.Cut, study.Delay, study.Loss)
+	mistaken := troubled || s.script.Has(study.Cut) || s.restarts()
+	failing := mistaken || s.script.Has(study.Crash, study.Kill)
 	return []condition{
 		{"tombstone-timeout leave-timeout join-timeout event-buffer query-buffer max-event max-query max-response", false,
 			"user events, queries, departures or joins that time out, which no scenario has"},
+		{"scenario", s.Events == nil, "a run without events"},
 		{"join-interval", s.is(joins), "scenario=joins"},
-		{"warm-up", !s.is(joins), "a pool that has formed, not scenario=joins"},
+		{"warm-up", s.formed(), "a pool that has formed, not scenario=joins or a join of all members"},
 		{"cut", s.is(partition), "scenario=partition"},
 		{"slow-by anomaly respite lag pauses", slow, "slow members, such as slow=4"},
 		{"anomaly respite", s.SlowBy != lag, "slow-by=block or mute"},
@@ -58,13 +59,16 @@ func (s *Setup) ofScenario() []condition {
 		{"probe-timeout indirect-checks suspicion suspicion-mult suspicion-max-mult confirmations dynamic-suspicion " +
 			"smooth-suspicion buddy nacks repeats tcp-pings hurry gossip-to-the-dead reconnects reconnect-interval " +
 			"reconnect-timeout",
-			failing, "probes that fail: scenario=failure, kill or partition, or " + troubles},
-		{"local-health awareness-max rejoin corrections", mistaken, "false suspicions: scenario=partition, or " + troubles},
-		{"max-packet max-state", mistaken || s.is(joins), "much news: scenario=joins or partition, or " + troubles},
+			failing, "probes that fail: scenario=failure, kill or partition, such an event, or " + troubles},
+		{"local-health awareness-max rejoin corrections", mistaken,
+			"false suspicions: scenario=partition, a cut, a restart, or " + troubles},
+		{"max-packet max-state", mistaken || s.is(joins) || len(s.Events) > 0,
+			"much news: scenario=joins or partition, or " + troubles},
 		{"push-pull-interval", failing || s.Duration > 0 || s.PushPullInterval < 20*s.ProbeInterval,
 			"a longer run, such as duration=1m"},
 		{"tcp-fallback", troubled, troubles},
-		{"refusals", s.is(kill) || mistaken && !s.has(swim.Rejoin), "a process that ends: scenario=kill"},
+		{"refusals", s.script.Has(study.Kill) || mistaken && !s.has(swim.Rejoin),
+			"a process that ends: scenario=kill, or the event kill"},
 		{"gossip-to-the-dead reconnect-interval reconnect-timeout", s.Duration > 0 || s.is(partition),
 			"a run that goes on after a failure: scenario=partition, or a duration"},
 		{"max-packet", s.Members >= 16, "at least 16 members, to fill a packet"},

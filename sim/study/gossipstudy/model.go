@@ -3,6 +3,7 @@ package gossipstudy
 import (
 	"fmt"
 
+	"concord/sim/study"
 	"concord/sim/virtual"
 )
 
@@ -18,9 +19,18 @@ func (s *Setup) Assumptions() []string {
 	add(s.Bandwidth > 0, "All packets of a host share one queue in each direction. Headers take no bandwidth.",
 		fmt.Sprintf("The queue drops a datagram that would wait more than %v. A message over TCP waits.",
 			virtual.MaxQueueDelay))
-	add(s.Loss > 0,
+	add(s.Loss > 0 || s.script.Has(study.Loss),
 		"Packets are lost independently. TCP retransmits after 200 ms, 400 ms and so on, and tries six times.")
-	add(s.is(kill), "A member with a connection to the killed process finds it refused after one round trip.")
-	add(!s.is(joins), "The pool has formed before the measurement, without loss or a limit of bandwidth.")
+	add(s.script.Has(study.Kill),
+		"A member with a connection to the killed process finds it refused after one round trip.")
+	add(s.formed(), "The pool has formed before the measurement, without loss or a limit of bandwidth.")
+	add(s.Events.Has(study.Loss), "A message over TCP is one packet, without a handshake or acknowledgements to lose.")
+	add(s.Events.Has(study.Cut), "A cut in one direction stops TCP in both.")
+	add(s.Events.Has(study.Cut, study.Delay, study.Loss),
+		"A running member is healthy whatever happens to its links, so its failure is a false positive.")
+	add(s.Events.Has(study.Crash, study.Kill, study.Update),
+		"Detection and dissemination count from a member's first failure or update, and are means over such members.")
+	add(s.restarts(), "A member restarts with its address and incarnation. A failure not detected by then is censored.")
+	add(s.restarts() || s.Events.Has(study.Join), "A member that starts joins one running member, if possible in reach.")
 	return all
 }

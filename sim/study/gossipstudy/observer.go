@@ -1,24 +1,18 @@
 package gossipstudy
 
 import (
-	"slices"
-
 	"concord/gossip"
 	"concord/sim/pool"
-	"concord/sim/study"
 	"concord/sim/virtual"
 	"concord/swim"
 )
 
-// observer notes when members learn the news about one of them, and whom they declare failed. Times are in seconds.
+// observer notes when members learn news, and whom they declare failed.
 type observer struct {
 	w    *pool.World
 	slow int
 
-	about     *pool.Host              // nil: there is no news
-	known     func(*swim.Member) bool // tells whether a belief has the news
-	knew      []float64               // when each healthy member first had it, or study.Never
-	suspected float64                 // when the first of them suspected that member
+	watched []*news
 
 	declared                  []bool // failed, by any member
 	mistakes, healthyMistakes float64
@@ -33,12 +27,6 @@ func (o *observer) reset() {
 	o.mistakes, o.healthyMistakes = 0, 0
 	all, failed := o.probes()
 	o.probed, o.unanswered = o.probed-all, o.unanswered-failed
-}
-
-// watch looks out for news about the last member.
-func (o *observer) watch(known func(*swim.Member) bool) {
-	o.about, o.known, o.suspected = o.w.Hosts[len(o.w.Hosts)-1], known, study.Never
-	o.knew = slices.Repeat([]float64{study.Never}, len(o.w.Hosts))
 }
 
 func (o *observer) healthy(h *pool.Host) bool { return h.Up() && h.Index() >= o.slow }
@@ -68,6 +56,11 @@ func (o *observer) probes() (all, failed float64) {
 
 // Died implements pool.Observer.
 func (o *observer) Died(h *pool.Host) {
+	for _, n := range o.watched {
+		if !n.outdated {
+			n.ignorant[h.Index()] = false
+		}
+	}
 	s := h.Pool.Stats()
 	o.probed, o.unanswered = o.probed+float64(s.ProbesAnswered+s.ProbesFailed), o.unanswered+float64(s.ProbesFailed)
 }
@@ -80,13 +73,9 @@ func (o *observer) Did(h *pool.Host, out *gossip.Output) {
 	if out.Stop != nil {
 		o.w.After(0, "stop", virtual.NoHost, h.Crash)
 	}
-	if o.about != nil && o.about != h && o.healthy(h) && len(out.Events)+len(out.Notices) > 0 {
-		m, _ := h.Pool.Member(o.about.Name())
-		if m.State == swim.StateSuspect {
-			o.suspected = min(o.suspected, o.w.Now().Seconds())
-		}
-		if o.known(&m) {
-			o.knew[h.Index()] = min(o.knew[h.Index()], o.w.Now().Seconds())
+	if len(out.Events)+len(out.Notices) > 0 {
+		for _, n := range o.watched {
+			n.ask(h, o.w.Now())
 		}
 	}
 	for i := range out.Events {

@@ -22,9 +22,10 @@ const (
 type Setup struct {
 	// A member changes its tags (update). Its machine vanishes (failure), or its process ends (kill). Nothing happens
 	// (rest). Members join one after the other (joins). The pool is cut into halves for a while (partition).
-	Scenario string        `options:"update,failure,kill,rest,joins,partition" about:"what happens; see the measures"`
-	Members  int           `about:"size of the pool; a run of 10,000 takes 6 GiB of memory"`
-	Duration time.Duration `about:"how long to measure; 0: until all know, at most 300 periods; rest and joins: 60"`
+	Scenario string `options:"update,failure,kill,rest,joins,partition" about:"what happens; see the measures"`
+	Events   study.Events
+	Members  int           `about:"size of the pool, with those that join; a run of 10,000 takes 6 GiB of memory"`
+	Duration time.Duration `about:"how long to measure; 0: until all know, at most 300 periods; rest, joins, events: 60 after the last"`
 	WarmUp   time.Duration `about:"time before it, without loss, limit of bandwidth or slow members; 8 periods"`
 
 	JoinInterval time.Duration `about:"joins: time between two of them"`
@@ -43,6 +44,7 @@ type Setup struct {
 	swim.Config
 
 	single setting.List // the settings for single members
+	script study.Events // the user's events, or those of the scenario
 }
 
 // maxMembers bounds the memory, which grows with its square. maxFactor keeps timeouts from overflowing.
@@ -50,11 +52,15 @@ const maxMembers, maxFactor = 10000, 1000
 
 // Resolve implements study.Setup.
 func (s *Setup) Resolve(given func(string) bool) error {
+	if s.Members < 2 || s.Members > maxMembers {
+		return fmt.Errorf("members must be 2 to %d, not %d", maxMembers, s.Members)
+	}
+	s.script = s.expand()
 	if given("probe-interval") && !given("probe-timeout") {
 		s.ProbeTimeout = s.ProbeInterval / 2
 	}
 	if !given("warm-up") {
-		s.WarmUp = 8 * s.ProbeInterval // guards have connected, and the digests of the start are compared
+		s.WarmUp = s.settling()
 	}
 	if !given("lag") && s.SlowBy == lag {
 		s.Lag = time.Second
@@ -68,11 +74,15 @@ func (s *Setup) Resolve(given func(string) bool) error {
 	if s.GossipToTheDead == 0 {
 		s.GossipToTheDead = swim.None
 	}
-	if s.Duration == 0 && s.is(rest, joins) {
-		s.Duration = s.joining() + 60*s.ProbeInterval
+	if s.Duration == 0 && (s.is(rest, joins) || s.Events != nil) {
+		s.Duration = s.lastEvent() + 60*s.ProbeInterval
 	}
-	return errors.Join(s.checkEffects(given), s.validate(given))
+	return errors.Join(s.checkEffects(given), s.validate(given),
+		s.Events.Check(study.Scope{Hosts: s.Members, Verbs: verbs, Duration: s.Duration}))
 }
+
+// settling is the time after which guards have connected, and the digests of the start are compared.
+func (s *Setup) settling() time.Duration { return 8 * s.ProbeInterval }
 
 // SetServers implements study.Uneven.
 func (s *Setup) SetServers(single setting.List) error {
@@ -99,7 +109,6 @@ func (s *Setup) validate(given func(string) bool) error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	need(s.Members >= 2 && s.Members <= maxMembers, "members must be 2 to %d, not %d", maxMembers, s.Members)
 	need(s.Slow == 0 || s.Slow <= s.Members-2, "slow must leave two healthy members: at most %d", s.Members-2)
 	need(s.Anomaly.Min >= time.Millisecond && s.Respite.Min > 0, "anomaly must be at least 1ms, and respite positive")
 	need(s.JoinInterval <= time.Hour && s.ProbeInterval <= time.Hour, "join-interval and probe-interval may be at most 1h")
@@ -111,7 +120,10 @@ func (s *Setup) validate(given func(string) bool) error {
 		s.PushPullInterval >= time.Millisecond && s.ReconnectInterval >= time.Millisecond,
 		"probe-interval, gossip-interval, push-pull-interval and reconnect-interval must be at least 1ms")
 	need(s.Confirmations > 0 || !given("confirmations"), "confirmations cannot be 0: write dynamic-suspicion=off")
-	need(!s.is(joins) || s.Duration > s.joining(), "duration must be longer than the joins, which take %v", s.joining())
+	last := s.lastEvent()
+	need(!s.is(joins) || s.Duration > last, "duration must be longer than the joins, which take %v", last)
+	need(s.Events == nil || s.WarmUp <= study.MaxDuration, "with events, warm-up may be at most %gh",
+		study.MaxDuration.Hours())
 	need(!s.is(partition) || s.Duration == 0 || s.Duration > s.Cut, "duration must be longer than the cut, %v", s.Cut)
 	cfg := s.config()
 	cfg.Name, cfg.Addr = "n", netip.MustParseAddrPort("10.0.0.1:1")
@@ -126,12 +138,4 @@ func (s *Setup) config() swim.Config {
 	c := s.Config
 	c.MaxEvent, c.MaxQuery, c.MaxResponse = 1, 1, 1
 	return c
-}
-
-// joining is the time from the first member's start to the last one's.
-func (s *Setup) joining() time.Duration {
-	if !s.is(joins) {
-		return 0
-	}
-	return time.Duration(s.Members-1) * s.JoinInterval
 }

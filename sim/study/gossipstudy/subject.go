@@ -1,11 +1,14 @@
-// Package gossipstudy is the subject "gossip" of studies: a pool of real members in sim/pool, in one of a few
-// scenarios.
+// Package gossipstudy is the subject "gossip" of studies: a pool of real members in sim/pool, under timed events.
 //
 //	subject.go   the presets, and what settings and measures mean
-//	setup.go     the settings of a scenario, and their limits
+//	setup.go     the settings of a run, and their limits
 //	model.go     what each report says about the model
 //	effect.go    which settings can matter in which run
-//	run.go       the scenarios
+//	scenario.go  the events that each scenario stands for
+//	run.go       the steps of a run
+//	member.go    what events do to a member
+//	news.go      how long an update or a failure takes to be known
+//	series.go    the measures over time
 //	observer.go  what the members learn, and their mistakes
 //	internet.go  a synthetic Internet, and the error of coordinates
 package gossipstudy
@@ -80,11 +83,11 @@ var Subject = &study.Subject{
 	Measures: []study.Measure{
 		{Name: "dissemination", Unit: "s", About: "update: until all healthy members know"},
 		{Name: "dissemination-half", Unit: "s", About: "update: until half of them know"},
-		{Name: "detection", Unit: "s", About: "failure, kill: until a healthy member first suspects or declares it"},
+		{Name: "detection", Unit: "s", About: "failure, crash, kill: until a healthy member first suspects or declares it"},
 		{Name: "detection-periods", About: "the same in whole periods, as SWIM's formula counts them"},
-		{Name: "first-failed", Unit: "s", About: "failure, kill: until a healthy member first declares it failed"},
-		{Name: "all-failed", Unit: "s", About: "failure, kill: until all healthy members have"},
-		{Name: "recovery", Unit: "s", About: "partition: from its end until all healthy members list each other"},
+		{Name: "first-failed", Unit: "s", About: "failure, crash, kill: until a healthy member first declares it failed"},
+		{Name: "all-failed", Unit: "s", About: "failure, crash, kill: until all healthy members have"},
+		{Name: "recovery", Unit: "s", About: "from the end of the last fault until all healthy members list each other"},
 		{Name: "stay", Unit: "members", About: "running members that nobody ever declared failed"},
 		{Name: "false-positives", About: "times that any member declared a healthy one failed: FP of Lifeguard"},
 		{Name: "false-positives-healthy", About: "those at healthy members: FP- of Lifeguard"},
@@ -92,11 +95,17 @@ var Subject = &study.Subject{
 		{Name: "messages", Unit: "per member and s", About: "datagrams, and messages over TCP"},
 		{Name: "tcp-messages", Unit: "per member and s", About: "only those over TCP"},
 		{Name: "bytes", Unit: "per member and s", About: "their payload"},
-		{Name: "coordinate-error", Unit: "%", About: "rest: median error of the estimated round trips, at the end"},
-		{Name: "coordinate-error-over-time", Unit: "%", About: "rest: the same during the run", OverTime: true},
+		{Name: "coordinate-error", Unit: "%", About: "rest, events: median error of the estimated round trips, at the end"},
+		{Name: "coordinate-error-over-time", Unit: "%", About: "rest, events: the same during the run", OverTime: true},
 		{Name: "group-size", Unit: "members", About: "joins: running members that nobody has declared failed so far",
 			OverTime: true},
 		{Name: "dropped", Unit: "datagrams", About: "with a bandwidth: those that found the queue of a link full"},
+		{Name: "view-size", Unit: "members", OverTime: true,
+			About: "with events or a duration: those that a running member takes for alive or suspect; the median view"},
+		{Name: "view-size-min", Unit: "members", About: "the smallest view of a running member", OverTime: true},
+		{Name: "view-size-max", Unit: "members", About: "the largest view of a running member", OverTime: true},
+		{Name: "view-size-mean", Unit: "members", About: "the mean of view-size from time zero on"},
+		{Name: "view-size-dip", Unit: "members", About: "the lowest view-size from time zero on"},
 	},
 }
 
