@@ -47,6 +47,9 @@ var verbs = map[Verb]grammar{
 	Update:  {example: "1s update n0"},
 }
 
+// IsCondition tells whether the verb changes the network or a disk, which only "for" can end.
+func (v Verb) IsCondition() bool { return verbs[v].links || v == Disk }
+
 // Event is something that happens to a cluster: TIME VERB WHO [VALUE] [for D] [every D].
 type Event struct {
 	// At counts from time zero. For and Every are 0 for an event that does not end, or does not repeat.
@@ -65,19 +68,19 @@ type Events []Event
 
 const eventsName = "events"
 
+var eventText = regexp.MustCompile(`[^,;\s][^,;\n]*`)
+
 // ParseEvents reads events between commas, semicolons or line breaks.
 func ParseEvents(text string) (Events, error) {
 	all := Events{}
 	if strings.TrimSpace(text) == "none" {
 		return all, nil
 	}
-	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ';' || r == '\n' }) {
-		if item = strings.TrimSpace(item); item == "" {
-			continue
-		}
+	items := eventText.FindAllString(text, -1)
+	for i, item := range items {
 		var e Event
 		if err := e.parse(item); err != nil {
-			return nil, eventError(len(all), item, e.Verb, err)
+			return nil, eventError(i, len(items), strings.TrimSpace(item), e.Verb, err)
 		}
 		all = append(all, e)
 	}
@@ -87,11 +90,15 @@ func ParseEvents(text string) (Events, error) {
 	return all, nil
 }
 
-func eventError(place int, text string, v Verb, err error) error {
+func eventError(place, among int, text string, v Verb, err error) error {
 	if _, known := verbs[v]; !known {
 		v = Crash
 	}
-	return fmt.Errorf("event %d, %.80q: %w (an example: '%s')", place+1, text, err, verbs[v].example)
+	which := "event"
+	if among > 1 {
+		which = fmt.Sprintf("event %d of %d,", place+1, among)
+	}
+	return fmt.Errorf("%s %.80q: %w (an example: '%s')", which, text, err, verbs[v].example)
 }
 
 var spacedSign = regexp.MustCompile(`\s*([/>+])\s*`)
@@ -157,12 +164,12 @@ func (e *Event) parseTimes(words []string) error {
 			return fmt.Errorf("%s needs a positive time with its unit", clause[0])
 		}
 	}
-	switch g := verbs[e.Verb]; {
-	case e.For > 0 && !g.ends:
+	switch {
+	case e.For > 0 && !verbs[e.Verb].ends:
 		return fmt.Errorf("%s does not last: leave out for", e.Verb)
 	case e.Every > 0 && e.Verb == Join:
 		return errors.New("a host joins once: leave out every")
-	case e.Every > 0 && (e.For >= e.Every || e.For == 0 && (g.links || g.value)):
+	case e.Every > 0 && (e.For >= e.Every || e.For == 0 && e.Verb.IsCondition()):
 		return errors.New("it must end before it repeats: give for a shorter time than every")
 	}
 	return nil

@@ -43,9 +43,9 @@ func (all Events) Check(in Scope) error {
 		}
 		if err != nil {
 			if !slices.Contains(in.Verbs, e.Verb) {
-				return eventError(i, e.String(), Crash, err)
+				return eventError(i, len(all), e.String(), Crash, err)
 			}
-			return eventError(i, e.String(), e.Verb, err)
+			return eventError(i, len(all), e.String(), e.Verb, err)
 		}
 	}
 	return nil

@@ -73,6 +73,9 @@ var (
 // explain says an error of the YAML library in terms of the file.
 func explain(problem string) error {
 	if m := unknownKey.FindStringSubmatch(problem); m != nil {
+		if m[2] == eventsName {
+			return fmt.Errorf("%s: events is a setting: put it under settings or set, as in {events: [1s crash n0]}", m[1])
+		}
 		var keys []string
 		for _, v := range []any{Study{}, Variant{}, Effort{}, Quantity{}, Plot{}, Published{}} {
 			for _, f := range reflect.VisibleFields(reflect.TypeOf(v)) {

@@ -75,7 +75,17 @@ func (p *Pairs) UnmarshalYAML(n *yaml.Node) error {
 	}
 	for pair := range slices.Chunk(n.Content, 2) {
 		name, values := pair[0].Value, make([]string, 1)
-		if pair[1].Decode(&values[0]) != nil && pair[1].Decode(&values) != nil || len(values) == 0 || values[0] == "" {
+		stray, _ := ParseEvents(name) // a comma between braces makes an event a name
+		switch {
+		case name == eventsName:
+			var err error
+			if values[0], err = eventsOf(pair[1], ",", ";"); err != nil {
+				return err
+			}
+		case len(stray) > 0:
+			return fmt.Errorf("line %d: %q stands alone: write a list, such as events: [1s crash n0, 2s restart n0]",
+				pair[0].Line, name)
+		case pair[1].Decode(&values[0]) != nil && pair[1].Decode(&values) != nil, len(values) == 0, values[0] == "":
 			return fmt.Errorf("line %d: %q needs a value, or a list of values", pair[0].Line, name)
 		}
 		if p.Has(name) {
@@ -84,6 +94,41 @@ func (p *Pairs) UnmarshalYAML(n *yaml.Node) error {
 		*p = append(*p, Pair{name, strings.Join(values, ",")})
 	}
 	return nil
+}
+
+// eventsOf returns the text of events, and checks their syntax while their lines are known. It has a separator for each
+// level of lists, because each value of a dimension may be a list itself.
+func eventsOf(n *yaml.Node, separators ...string) (string, error) {
+	if n.Alias != nil {
+		n = n.Alias
+	}
+	if n.Kind == yaml.ScalarNode {
+		// Among the values of a dimension, one may be none.
+		values := slices.DeleteFunc(strings.Split(n.Value, ","), func(v string) bool { return strings.TrimSpace(v) == "none" })
+		if _, err := ParseEvents(strings.Join(values, ",")); err != nil && len(values) > 0 {
+			return "", fmt.Errorf("line %d, column %d: %w", n.Line, n.Column, err)
+		}
+		if len(separators) < 2 { // an item of a list stays one value
+			return strings.ReplaceAll(n.Value, ",", ";"), nil
+		}
+		return n.Value, nil
+	}
+	if n.Kind != yaml.SequenceNode || len(n.Content) == 0 || len(separators) == 0 {
+		return "", fmt.Errorf("line %d: write none, or events as text, such as [1s crash n0, 2s restart n0]", n.Line)
+	}
+	var items []string
+	size := 0
+	for _, item := range n.Content {
+		text, err := eventsOf(item, separators[1:]...)
+		if size += len(text); size > maxFile { // aliases can multiply a short file
+			err = fmt.Errorf("line %d: the events are longer than %d MiB: repeat one with every", n.Line, maxFile>>20)
+		}
+		if err != nil {
+			return "", err
+		}
+		items = append(items, text)
+	}
+	return strings.Join(items, separators[0]+" "), nil
 }
 
 // MarshalYAML writes a mapping.

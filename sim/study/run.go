@@ -25,7 +25,7 @@ func (p *Plan) Run(ctx context.Context, parallel int, progress func(done int)) e
 	work := func() {
 		for job := int(begun.Add(1)) - 1; job < p.Total() && ctx.Err() == nil; job = int(begun.Add(1)) - 1 {
 			o := outcome{job: job}
-			o.result, o.err = p.once(p.Cells[job%len(p.Cells)], p.From+uint64(job/len(p.Cells)))
+			o.result, o.err = p.Cells[job%len(p.Cells)].Run(p.From + uint64(job/len(p.Cells)))
 			select {
 			case outcomes <- o:
 			case <-ctx.Done():
@@ -58,7 +58,8 @@ func (p *Plan) Workers(parallel int) int {
 	return max(1, min(parallel, p.Total()))
 }
 
-func (p *Plan) once(c *Cell, seed uint64) (r Result, err error) {
+// Run simulates one seed.
+func (c *Cell) Run(seed uint64) (r Result, err error) {
 	defer func() {
 		if broken := recover(); broken != nil { // an invariant of the protocol
 			err = fmt.Errorf("%v", broken)
