@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"regexp"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -164,23 +163,9 @@ func (o options) page(r *recorded.Recording, findings []lin.Finding) *lin.Report
 	return &lin.Report{Title: "History " + filepath.Base(o.path), Verdict: errors.Join(listed...),
 		Undecided: len(wrong) == 0 && len(open) > 0, Findings: findings, Spans: r.Spans, Notes: r.Notes,
 		Promise: "each operation takes effect at one moment between its request and its response (Herlihy and Wing, 1990).",
-		Replay:  "go run ./cmd/sim check " + quoted(o.args),
+		Replay:  "go run ./cmd/sim check " + arguments.Quoted(o.args...),
 		Facts: [][2]string{{"format", r.Format}, {"operations", fmt.Sprint(operations)},
 			{"objects", fmt.Sprint(len(findings))}}}
-}
-
-var plainWord = regexp.MustCompile(`^[\w./=:+-]+$`)
-
-// quoted writes arguments for a shell.
-func quoted(args []string) string {
-	var words []string
-	for _, word := range args {
-		if !plainWord.MatchString(word) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		words = append(words, word)
-	}
-	return strings.Join(words, " ")
 }
 
 // tell prints the verdict, and returns the exit code.

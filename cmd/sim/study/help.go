@@ -18,8 +18,9 @@ const usage = `Usage: {program} study SUBJECT [options]
       $ go run ./cmd/{program} study gossip -members=256 -loss=10 -vary fanout=0..6 -seeds=30 -out fanout
       $ go run ./cmd/{program} study raft -latency=five-regions.csv -vary election-timeout=150ms..2s -vary prevote=on,off
       $ go run ./cmd/{program} study fanout/gossip.study.yaml -out again
+      $ go run ./cmd/{program} study raft -events='0s crash leader for 2s; 4s delay all 20ms' -duration=6s -seeds=5
 
-  Exit codes: 0 done, 1 a run failed, 2 bad usage, 130 interrupted. Finished runs are always kept.
+  Exit codes: 0 done, even if unsafe, 1 a run failed, 2 bad usage, 130 interrupted. Finished runs are always kept.
 `
 
 // wrapped matches what fits into one line of a description, if more follows.

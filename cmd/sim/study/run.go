@@ -29,13 +29,7 @@ const interrupted = 130
 func Run(name string, plan *study.Plan, dir string, parallel int) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if now := commit(); plan.Commit != now {
-		if plan.Commit != "" {
-			fmt.Fprintf(os.Stderr, "The study file is from commit %s, and this is %s: the results may differ.\n",
-				study.Printable(plan.Commit), now)
-		}
-		plan.Commit = now
-	}
+	noteCommit(plan)
 	repeat := report.File{Name: name + repeatSuffix}
 	again := repeats(dir, name, plan)
 	var err error
@@ -48,7 +42,7 @@ func Run(name string, plan *study.Plan, dir string, parallel int) int {
 	limitMemory(plan, parallel)
 	failure := watch(ctx, name, plan, parallel)
 	stop()
-	files := append(report.Files(name, plan), repeat)
+	files := append(report.Files(name, plan, drawCommand(filepath.Join(dir, repeat.Name))), repeat)
 	fmt.Println(files[0].Text)
 	if failure != nil && again && hasMore(dir, files[1]) {
 		fmt.Fprintln(os.Stderr, "The earlier results in", study.Printable(dir), "have more runs, and stay.")
@@ -70,6 +64,17 @@ func Run(name string, plan *study.Plan, dir string, parallel int) int {
 		return complain(fmt.Errorf("no run measured %s: choose another measure or scenario", names), 2)
 	}
 	return 0
+}
+
+// noteCommit gives a plan the commit of this program, and warns if it had another.
+func noteCommit(plan *study.Plan) {
+	if now := commit(); plan.Commit != now {
+		if plan.Commit != "" {
+			fmt.Fprintf(os.Stderr, "The study file is from commit %s, and this is %s: the results may differ.\n",
+				study.Printable(plan.Commit), now)
+		}
+		plan.Commit = now
+	}
 }
 
 // limitMemory keeps the collector from letting large pools grow ninefold. Their memory grows with the square of their

@@ -55,12 +55,17 @@ func Main(args []string) int {
 	if err != nil {
 		return arguments.Code(err)
 	}
-	if len(words) > 0 {
+	if len(words) > 0 && (c.given["events"] || c.changes.Vary.Has("events")) {
+		return c.refuse(fmt.Errorf("%q is no option: put events in quotes, as in -events='1s crash n0'", words[0]))
+	} else if len(words) > 0 {
 		return c.refuse(fmt.Errorf("%q is no option: write -NAME=VALUE, or -vary NAME=A,B without spaces", words[0]))
 	}
 	plan, err := c.plan()
 	if err != nil {
 		return c.refuse(err)
+	}
+	if c.given["draw"] {
+		return c.drawViolation(plan)
 	}
 	if c.sampled {
 		plan.About = strings.TrimSpace(plan.About + "\nThe latencies of " + sampleName + " are synthetic, not measured.")
@@ -88,7 +93,7 @@ type command struct {
 	measures  []string
 	sampled   bool // it uses the built-in matrix
 
-	out            string
+	out, draw      string
 	from           uint64
 	parallel       int
 	quick, patient bool
@@ -130,6 +135,7 @@ func (c *command) define() {
 	f.IntVar(&c.changes.Seeds, "seeds", c.study.Seeds, "number of runs for each combination of settings")
 	f.Uint64Var(&c.from, "from", c.study.From, "first seed")
 	f.StringVar(&c.out, "out", "", "`directory` for the results (default a new one in figures)")
+	f.StringVar(&c.draw, "draw", "", "only draw the violation of the run `ROW:SEED`, beside the study file or in -out")
 	f.IntVar(&c.parallel, "parallel", runtime.GOMAXPROCS(0), "number of runs at a time")
 	f.BoolVar(&c.quick, "quick", false, "apply the study file's section 'quick'")
 	f.BoolVar(&c.patient, "patient", false, "apply the study file's section 'patient'")

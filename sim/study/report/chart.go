@@ -17,12 +17,16 @@ type chart struct {
 	x, y                axis
 	curves              []*curve
 	marks               []mark
+	lanes               []lane
+	// verdict and cautions stand below the plot.
+	verdict  string
+	cautions []string
 }
 
 type axis struct {
 	label string
 	log   bool
-	// origin is where bars begin. The y axis shows it in any case.
+	// origin is where bars begin. The y axis shows it, unless that would hide the effect of events.
 	origin float64
 	// ticks, if not nil, are the places to label. names are their labels, if they are not numbers.
 	ticks []float64
@@ -37,6 +41,7 @@ type curve struct {
 type point struct {
 	x float64
 	stats.Estimate
+	unsafe bool
 }
 
 // mark is a published figure. It holds for each x if that is NaN.
@@ -74,10 +79,17 @@ func (r report) chart(plot study.Plot) *chart {
 		for _, cell := range cells {
 			c.curves = append(c.curves, overTime(name(cell), cell, q))
 		}
+		c.lanes = lanes(cells, c.curves)
 	default:
 		place = c.layOut(along, cells)
 		for _, cell := range cells {
-			c.add(name(cell), point{place[cell.Label.Get(along.Name)], r.estimate(q, cell)})
+			c.add(name(cell), point{place[cell.Label.Get(along.Name)], r.estimate(q, cell), isUnsafe(cell)})
+		}
+	}
+	c.verdict, c.cautions = verdict(cells), r.cautions(cells)
+	for i, cell := range cells {
+		if isUnsafe(cell) && (kind == "cdf" || kind == "series") {
+			c.curves[i].note += " " + unsafeMark
 		}
 	}
 	for _, f := range r.Published {
@@ -188,7 +200,7 @@ func cumulative(name string, values, grid []float64) *curve {
 	}
 	for i, x := range grid {
 		if all.Runs > 0 && (i == 0 || i == len(grid)-1 || upTo(i-1) != upTo(i+1)) {
-			c.points = append(c.points, point{x, stats.Share(upTo(i), all.Runs)})
+			c.points = append(c.points, point{x, stats.Share(upTo(i), all.Runs), false})
 		}
 	}
 	return c
@@ -208,7 +220,7 @@ func overTime(name string, cell *study.Cell, q study.Quantity) *curve {
 	slices.Sort(times)
 	c := &curve{name: name}
 	for _, t := range times {
-		c.points = append(c.points, point{t, stats.Of(q.Statistic, at[t])})
+		c.points = append(c.points, point{t, stats.Of(q.Statistic, at[t]), false})
 	}
 	return c
 }

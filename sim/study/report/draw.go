@@ -38,6 +38,8 @@ var (
 		line: draw.LineStyle{Color: color.Black, Width: 1, Dashes: []vg.Length{4, 3}}}
 	censoredPoint = pen{name: "k/n: k of n runs censored",
 		glyph: draw.GlyphStyle{Color: color.Black, Radius: 4, Shape: draw.PyramidGlyph{}}}
+	unsafePoint = pen{name: unsafeMark, glyph: draw.GlyphStyle{Color: alarm, Radius: 7, Shape: draw.SquareGlyph{}}}
+	alarm       = color.NRGBA{190, 0, 0, 255}
 )
 
 // cross is bolder than the library's.
@@ -59,9 +61,10 @@ func (p pen) Thumbnail(on *draw.Canvas) {
 }
 
 func (c *chart) legend() (pens []pen) {
-	censored := false
+	censored, unsafe := false, false
 	for i, curve := range c.curves {
 		censored = censored || slices.ContainsFunc(curve.points, func(p point) bool { return p.Censored > 0 })
+		unsafe = unsafe || slices.ContainsFunc(curve.points, func(p point) bool { return p.unsafe })
 		if p := curvePen(i); curve.name+curve.note != "" {
 			if p.name = curve.name + curve.note; c.kind == "bars" {
 				p.line.Width, p.line.Dashes = 7, nil
@@ -77,6 +80,9 @@ func (c *chart) legend() (pens []pen) {
 	}
 	if censored && c.kind == "lines" {
 		pens = append(pens, censoredPoint)
+	}
+	if unsafe && c.kind == "lines" {
+		pens = append(pens, unsafePoint)
 	}
 	return pens
 }
@@ -105,6 +111,7 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 	if f.sideways {
 		f.x, f.y = f.y, f.x
 	}
+	c.drawLanes(f)
 	for i, curve := range c.curves {
 		points := slices.DeleteFunc(slices.Clone(curve.points), func(p point) bool { return math.IsNaN(p.Value) })
 		switch c.kind {
@@ -166,7 +173,9 @@ func (f frame) dots(p pen, points []point, nth int) {
 		case at.x < f.x.Min:
 			f.FillText(note, beside, "at "+short(at.x))
 		}
-		f.DrawGlyphNoClip(glyph, place)
+		if f.DrawGlyphNoClip(glyph, place); at.unsafe {
+			f.DrawGlyphNoClip(unsafePoint.glyph, place)
+		}
 	}
 }
 
@@ -214,6 +223,9 @@ func (f frame) bars(p pen, points []point, shift, thickness float64) {
 		if at.Censored > 0 {
 			at.Low = math.NaN()
 			label = cell(at.Estimate)
+		}
+		if at.unsafe {
+			label, note.Color = label+" "+unsafeMark, alarm
 		}
 		if note.YAlign = draw.YCenter; place.X+note.Width(label) > f.Max.X+10 {
 			note.Color, place = color.White, f.at(at.x, f.origin).Add(vg.Point{X: 4})

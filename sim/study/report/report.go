@@ -18,8 +18,8 @@ import (
 type File struct{ Name, Text string }
 
 // Files returns the results of the runs that have ended. The first file has the tables, and the second the runs.
-func Files(name string, p *study.Plan) []File {
-	r := report{p}
+func Files(name string, p *study.Plan, draw DrawCommand) []File {
+	r := report{p, draw}
 	files := []File{{name + ".txt", r.text()}, {name + "-runs.csv", r.runs()}}
 	if slices.ContainsFunc(r.measured(), func(m study.Measure) bool { return m.OverTime }) {
 		files = append(files, File{name + "-series.csv", r.series()})
@@ -44,7 +44,10 @@ func Names(name string, p *study.Plan) []string {
 	return names
 }
 
-type report struct{ *study.Plan }
+type report struct {
+	*study.Plan
+	draw DrawCommand
+}
 
 // any tells whether a run has a value of a measure that passes a test.
 func (r report) any(measure string, ok func(float64) bool) bool {
@@ -147,7 +150,7 @@ func (r report) runs() string {
 	for _, d := range drawn {
 		heads = append(heads, d.Name)
 	}
-	return r.csv(append(heads, "censored", "hash"), func(c *study.Cell, row func(...string)) {
+	return r.csv(append(heads, "censored", "hash"), func(c *study.Cell, row csvRow) {
 		var values [][]float64
 		for _, m := range measures {
 			values = append(values, c.Values(m.Name))
@@ -165,35 +168,46 @@ func (r report) runs() string {
 			for _, d := range drawn {
 				cells = append(cells, plain(study.Printable(run.Drawn.Get(d.Name))))
 			}
-			row(append(cells, strings.Join(censored, " "), run.Hash)...)
+			row(run, append(cells, strings.Join(censored, " "), run.Hash)...)
 		}
 	})
 }
 
 // series has a row for each point of a measure over time.
 func (r report) series() string {
-	return r.csv([]string{"seed", "measure", "seconds", "value"}, func(c *study.Cell, row func(...string)) {
+	return r.csv([]string{"seed", "measure", "seconds", "value"}, func(c *study.Cell, row csvRow) {
 		for i, run := range c.Runs {
 			for k := 0; run != nil && k < len(r.Of.Measures); k++ {
 				name := r.Of.Measures[k].Name
 				for _, p := range run.Series[name] {
-					row(fmt.Sprint(r.From+uint64(i)), name, exact(p.Seconds), exact(p.Value))
+					row(run, fmt.Sprint(r.From+uint64(i)), name, exact(p.Seconds), exact(p.Value))
 				}
 			}
 		}
 	})
 }
 
-func (r report) csv(heads []string, rows func(c *study.Cell, row func(...string))) string {
+// csvRow writes a row about a run, between its label and its verdict.
+type csvRow func(run *study.Result, cells ...string)
+
+func (r report) csv(heads []string, rows func(c *study.Cell, row csvRow)) string {
 	var b strings.Builder
-	w := csv.NewWriter(&b)
+	w, checked := csv.NewWriter(&b), count(hasVerdict, r.Cells...) > 0
+	if checked {
+		heads = append(heads, "verdict")
+	}
 	_ = w.Write(append(r.dimensionNames(), heads...)) // into memory
 	for _, c := range r.Cells {
 		label := values(c.Label)
 		for i, v := range label {
 			label[i] = plain(v)
 		}
-		rows(c, func(cells ...string) { _ = w.Write(slices.Concat(label, cells)) })
+		rows(c, func(run *study.Result, cells ...string) {
+			if checked {
+				cells = append(cells, runVerdict(run))
+			}
+			_ = w.Write(slices.Concat(label, cells))
+		})
 	}
 	w.Flush()
 	return b.String()

@@ -30,7 +30,7 @@ func results(t *testing.T, file string) (table, runs string) {
 	p, err := plan(file)
 	require.NoError(t, err)
 	require.NoError(t, p.Run(context.Background(), 1, func(int) {}))
-	r := report{p}
+	r := report{Plan: p}
 	return r.text(), r.runs()
 }
 

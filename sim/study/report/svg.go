@@ -30,7 +30,7 @@ var compact = strings.NewReplacer("\n\t", " ",
 
 // svg lays out the title, the plot and the legend.
 func (c *chart) svg() string {
-	const margin, plotWidth, line = 10, 500, 14
+	const margin, plotWidth, line, footLine = 10, 500, 14, 12
 	p := c.plot()
 	legend, legendWidth := plot.NewLegend(), vg.Length(0)
 	legend.TextStyle, legend.Top, legend.Left = style(10), true, true
@@ -45,20 +45,39 @@ func (c *chart) svg() string {
 		height = max(60+vg.Length(len(c.x.names)*(12+12*len(c.curves))), line*vg.Length(len(entries)+1))
 		width += 100
 	}
-	title, method := wrap(c.title, style(13), width), wrap(c.method, style(9), width)
+	title, method := wrap(c.title, style(13), width), wrap(clip(c.method, 900), style(9), width)
 	head := style(13).Height(title) + style(9).Height(method) + line
-	canvas := vgsvg.New(width+2*margin, height+head+2*margin)
+	footer, above := c.footer(width), vg.Length(laneHeight*len(c.lanes))
+	foot := footLine * vg.Length(len(footer))
+	canvas := vgsvg.New(width+2*margin, height+head+above+foot+2*margin)
 	page := draw.New(canvas)
 	page.SetColor(color.White)
 	page.Fill(page.Rectangle.Path())
 	page = draw.Crop(page, margin, -margin, margin, -margin)
 	page.FillText(style(13), vg.Point{X: margin, Y: page.Max.Y - style(13).Height(title)}, title)
 	page.FillText(style(9), vg.Point{X: margin, Y: page.Max.Y - head + line - 3}, method)
-	drawPlot(p, draw.Crop(page, 0, -legendWidth, 0, -head))
-	legend.Draw(draw.Crop(page, width-legendWidth+18, 0, 0, -head))
+	for i, words := range footer {
+		note := style(9)
+		if c.cautions != nil {
+			note.Color = alarm
+		}
+		page.FillText(note, vg.Point{X: margin, Y: margin + foot - footLine*vg.Length(i+1) - 3}, words)
+	}
+	drawPlot(p, draw.Crop(page, 0, -legendWidth, foot, -head-above))
+	legend.Draw(draw.Crop(page, width-legendWidth+18, 0, 0, -head-above))
 	var b strings.Builder
 	_, _ = canvas.WriteTo(&b) // into memory
 	return compact.Replace(b.String())
+}
+
+// footer returns the lines below the plot.
+func (c *chart) footer(width vg.Length) (lines []string) {
+	for _, words := range append([]string{c.verdict}, c.cautions...) {
+		if words != "" {
+			lines = append(lines, strings.Split(wrap(words, style(9), width), "\n")...)
+		}
+	}
+	return lines
 }
 
 // drawPlot draws the label of a logarithmic y axis itself. The library would shrink the plot to make room for it.
@@ -104,7 +123,11 @@ func (c *chart) plot() *plot.Plot {
 		x, y, grid.Horizontal.Color = y, x, nil
 	}
 	c.x.apply(x, xs, 0.04)
-	c.y.apply(y, append(ys, c.y.origin), 0.1)
+	// A view that shrinks from 1,000 members to 990 would look flat on an axis from 0.
+	if ys = slices.DeleteFunc(ys, math.IsNaN); c.lanes == nil || len(ys) == 0 || slices.Min(ys) < 0.8*slices.Max(ys) {
+		ys = append(ys, c.y.origin)
+	}
+	c.y.apply(y, ys, 0.1)
 	switch c.kind {
 	case "bars":
 		x.Min, x.Max, x.Scale = -0.5, float64(len(c.x.names))-0.5, plot.InvertedScale{Normalizer: plot.LinearScale{}}

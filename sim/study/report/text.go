@@ -24,7 +24,7 @@ func (r report) text() string {
 	}
 	head = append(head, study.Printable(r.method()))
 	parts := slices.Concat([]string{strings.Join(head, "\n"), r.assumptions()}, r.tables(r.Cells), r.byDrawn(),
-		r.published(), r.notes())
+		r.published(), r.verdicts(), r.notes())
 	return strings.Join(parts, "\n\n") + "\n"
 }
 
@@ -79,12 +79,12 @@ func (r report) tables(cells []*study.Cell) (tables []string) {
 		for _, c := range cells {
 			column = append(column, cell(r.estimate(q, c)))
 		}
-		if len(rows[0]) > len(r.Dimensions) && width(align(beside(rows, column))) > pageWidth {
-			tables, rows = append(tables, align(rows)), labels
+		if len(rows[0]) > len(r.Dimensions) && width(align(withVerdicts(beside(rows, column), cells))) > pageWidth {
+			tables, rows = append(tables, align(withVerdicts(rows, cells))), labels
 		}
 		rows = beside(rows, column)
 	}
-	return append(tables, align(rows))
+	return append(tables, align(withVerdicts(rows, cells)))
 }
 
 func beside(rows [][]string, column []string) (wider [][]string) {
@@ -145,7 +145,9 @@ func (r report) published() []string {
 			if !slices.Contains(heads, head) {
 				heads = append(heads, head)
 			}
-			found[i][head] = compared(r.estimate(quantity(f), c), f)
+			if found[i][head] = compared(r.estimate(quantity(f), c), f); isUnsafe(c) {
+				found[i][head] += " " + unsafeMark
+			}
 		}
 	}
 	rows := [][]string{slices.Concat([]string{"figure", "where", "published"}, heads, []string{"source"})}
@@ -196,16 +198,8 @@ func compared(e stats.Estimate, f study.Published) string {
 
 // notes say what a reader must know before trusting the table.
 func (r report) notes() (notes []string) {
-	missing := 0
-	for _, c := range r.Cells {
-		for _, run := range c.Runs {
-			if run == nil {
-				missing++
-			}
-		}
-	}
-	if missing > 0 {
-		notes = append(notes, fmt.Sprintf("Incomplete: only %d of %d runs have ended.", r.Total()-missing, r.Total()))
+	if done := count(ended, r.Cells...); done < r.Total() {
+		notes = append(notes, fmt.Sprintf("Incomplete: only %d of %d runs have ended.", done, r.Total()))
 	}
 	censored := func(m study.Measure) bool { return r.any(m.Name, func(v float64) bool { return v == study.Never }) }
 	if slices.ContainsFunc(r.Of.Measures, censored) {
@@ -214,7 +208,7 @@ func (r report) notes() (notes []string) {
 	for _, m := range Unmeasured(r.Plan) {
 		notes = append(notes, fmt.Sprintf("Warning: no run measured %s. It does not apply to these settings.", m))
 	}
-	notes = append(notes, r.doubts()...)
+	notes = slices.Concat(notes, r.warnings(r.Cells), r.doubts())
 	for _, twins := range r.Twins() {
 		var labels []string
 		for _, c := range twins {
@@ -277,7 +271,7 @@ func emptyRegions(setup study.Setup) string {
 
 // Unmeasured returns the measures that the study asks for, but no run reports.
 func Unmeasured(p *study.Plan) (names []string) {
-	r := report{p}
+	r := report{Plan: p}
 	for _, q := range p.Table {
 		names = append(names, q.Measure)
 	}
