@@ -1,6 +1,7 @@
 package raftstudy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,7 +11,6 @@ import (
 	"concord/prng"
 	"concord/raft"
 	"concord/sim/study"
-	"concord/sim/trace"
 	"concord/sim/virtual"
 )
 
@@ -19,24 +19,37 @@ type cluster struct {
 	*virtual.Timeline
 	*setup
 	rng     *prng.Rand
-	net     *virtual.Network // its hosts are the indexes of the servers
-	servers []*server
-	result  study.Result
+	net     *virtual.Network
+	hosts   []*host
+	servers []*server // the programs of the hosts, if they run Raft
+	clients *clients
+	roles   study.Roles
+	player  *study.Player // nil before time zero
 
 	// ideal makes messages and disks take no time, for what is not measured.
 	ideal    bool
-	withheld func(*raft.Message) bool   // tells whether the scenario keeps a message back; may be nil
-	ready    func(*server, *raft.Ready) // sees each Ready; may be nil
-	watch    func(*server)              // sees each server whose state may have changed; may be nil
+	withheld func(*raft.Message) bool // tells whether the scenario keeps a message back; may be nil
 	lanes    map[lane]*connection
 	links    *virtual.Network // has only the limits of bandwidth; nil: there are none
 	encoded  []byte
 
-	began                  time.Duration // of the measurement
-	term                   uint64        // the highest then
+	watchers   []func(*server) // see each server whose state may have changed
+	succession *succession     // nil until the leader has crashed
+	newcomers  []*server       // that have asked to join
+	verdict    verdict
+	drawing    *drawing // nil: the run is not drawn
+	last       []func() // see atEnd
+
+	commits                bool          // something has been committed
+	began, ends            time.Duration // of the measurement; forever until it begins
+	term                   uint64        // the highest when it began
 	messages, bytes, syncs int
 	dropped                int
+	result                 study.Result
+	err                    error
 }
+
+const forever = raft.Never
 
 // idOf has two digits, so that IDs sort as the indexes do.
 func idOf(index int) raft.ID { return raft.ID(fmt.Sprintf("%02d", index)) }
@@ -53,34 +66,52 @@ func members(count int) (c raft.Configuration) {
 	return c
 }
 
-// newCluster returns an ideal cluster whose leader has brought all followers up to date. The seed picks that leader
-// from those that may lead.
-func newCluster(s *setup, rng *prng.Rand) (*cluster, error) {
-	c := &cluster{Timeline: virtual.NewTimeline(), setup: s, rng: rng, ideal: true, lanes: map[lane]*connection{},
-		result: study.Result{Values: map[string]float64{}}}
-	c.net = virtual.NewNetwork(c.Timeline, rng.Fork("network"))
-	c.net.Matrix = s.Latency.Matrix
-	state, err := s.firstState()
-	if err != nil {
-		return nil, err
+func newCluster(s *setup, seed uint64) *cluster {
+	c := &cluster{Timeline: virtual.NewTimeline(), setup: s, rng: prng.New(seed), ideal: true, began: forever,
+		ends: forever, lanes: map[lane]*connection{}, result: study.Result{Values: map[string]float64{}}}
+	c.net = virtual.NewNetwork(c.Timeline, c.rng.Fork("network"))
+	c.net.Matrix, c.clients = s.Latency.Matrix, &clients{c: c}
+	if s.program == nil {
+		c.startChecks()
 	}
-	for range s.Servers {
-		if err := c.add(state); err != nil {
-			return nil, err
+	for range s.Servers + s.joiners() {
+		c.addHost()
+	}
+	return c
+}
+
+// fail ends the run with an error.
+func (c *cluster) fail(err error) {
+	c.err = cmp.Or(c.err, err)
+	c.Stop()
+}
+
+// atEnd calls f when the last response has come.
+func (c *cluster) atEnd(f func()) { c.last = append(c.last, f) }
+
+// found starts the servers, and waits until a leader has brought all followers up to date.
+func (c *cluster) found() {
+	for _, h := range c.hosts {
+		if err := h.start(); err != nil {
+			c.fail(err)
+			return
+		}
+		if c.program != nil {
+			h.finishInput()
 		}
 	}
-	if s.Scenario == join {
-		if err := c.add(raft.InitialState{}); err != nil {
-			return nil, err
-		}
+	if c.leaderless {
+		return
 	}
-	return c, c.electFirst(c.servers[s.mayLead[rng.Fork("leader").IntN(len(s.mayLead))]])
+	if err := c.electFirst(c.hosts[c.mayLead[c.rng.Fork("leader").IntN(len(c.mayLead))]]); err != nil {
+		c.fail(err)
+	}
 }
 
 // electFirst lets a server campaign before all others. In a variant of Raft, they may refuse it and elect another.
-func (c *cluster) electFirst(first *server) error {
+func (c *cluster) electFirst(first *host) error {
 	const attempts = 20
-	first.drain() // the timers of the others start with its first message
+	first.finishInput() // the timers of the others start with its first message
 	cfg := c.configOf(first.index)
 	if !c.until(attempts*(cfg.ElectionTimeout+cfg.ElectionSpread), func() bool { return c.leader() != nil }) {
 		return errors.New("a new cluster has no leader")
@@ -96,59 +127,26 @@ func (c *cluster) electFirst(first *server) error {
 	return nil
 }
 
-// settle ends the ideal time, and lets heartbeats take their real time. Nothing is lost yet.
-func (c *cluster) settle() {
-	c.ideal = false
-	c.run(c.settleTime())
-}
-
-// begin starts the measurement, the trace, the loss and the bandwidth's limit.
-func (c *cluster) begin() {
-	c.net.Quality = c.Quality()
-	if c.Bandwidth > 0 {
-		c.links = virtual.NewNetwork(c.Timeline, nil)
-		c.Apply(c.links, len(c.servers))
-	}
-	c.Trace = trace.New()
-	c.began, c.term, c.messages, c.bytes, c.syncs = c.Now(), c.highestTerm(), 0, 0, 0
-}
-
 func (c *cluster) highestTerm() (term uint64) {
-	for _, s := range c.servers {
-		term = max(term, s.view.Term)
+	for _, h := range c.hosts {
+		term = max(term, h.role().term)
 	}
 	return term
 }
 
-// reportTroubles reports the elections and the dropped messages since begin.
-func (c *cluster) reportTroubles() {
-	c.result.Values["terms"] = float64(c.highestTerm() - c.term)
-	if c.links != nil {
-		c.result.Values["dropped"] = float64(c.dropped)
-	}
-}
-
-// await reports a measure as never, until the returned function is first called.
-func (c *cluster) await(measure string) (happens func()) {
-	c.result.Values[measure] = study.Never
-	return func() { c.result.Values[measure] = min(c.result.Values[measure], millis(c.Now()-c.began)) }
-}
-
-func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-
 // leader returns the running leader with the highest term, or nil.
-func (c *cluster) leader() (leader *server) {
-	for _, s := range c.servers {
-		if !s.down && s.view.Role == raft.Leader && (leader == nil || s.view.Term > leader.view.Term) {
-			leader = s
+func (c *cluster) leader() (leader *host) {
+	for _, h := range c.hosts {
+		if !h.down && h.role().leads && (leader == nil || h.role().term > leader.role().term) {
+			leader = h
 		}
 	}
 	return leader
 }
 
 // others returns the first servers, except one.
-func (c *cluster) others(one *server) []*server {
-	return slices.DeleteFunc(slices.Clone(c.servers[:c.Servers]), func(s *server) bool { return s == one })
+func (c *cluster) others(one *host) []*host {
+	return slices.DeleteFunc(slices.Clone(c.hosts[:c.Servers]), func(h *host) bool { return h == one })
 }
 
 // until lets time pass until ok holds, and tells whether that was within d.

@@ -3,10 +3,8 @@ package raftstudy
 import (
 	"time"
 
-	"concord/raft"
 	"concord/sim/virtual"
 	"concord/transport/tcp"
-	"concord/wire/raftwire"
 )
 
 // transportLimits has the bounds of a real connection's queue.
@@ -34,39 +32,43 @@ type connection struct {
 }
 
 type frame struct {
-	raft.Message
-	size int
+	message any
+	size    int
+	drawn   uint64 // its ID in a drawing
 }
 
-func (c *cluster) send(from *server, messages []raft.Message) {
-	for _, m := range messages {
-		if c.withheld != nil && c.withheld(&m) {
-			continue
-		}
-		to := c.server(m.To)
-		c.encoded = raftwire.Append(c.encoded[:0], &m)
-		c.Note("send", uint64(m.Type), uint64(to.index), m.Term, m.PrevIndex, m.Commit, uint64(len(c.encoded)))
-		l := lane{virtual.Link{From: from.index, To: to.index}, m.Urgent()}
-		if c.lanes[l] == nil {
-			c.lanes[l] = &connection{lane: l}
-		}
-		// TCP sends next to nothing to a peer that does not acknowledge, so such messages take no bandwidth.
-		if f := (frame{m, len(c.encoded)}); c.links == nil || c.net.IsCut(l.Link) || to.down {
-			c.travel(c.lanes[l], f)
-		} else {
-			c.enqueue(c.lanes[l], f)
+func (h *host) send(to int, message any, size int, urgent bool) {
+	c, l := h.c, lane{virtual.Link{From: h.index, To: to}, urgent}
+	if c.lanes[l] == nil {
+		c.lanes[l] = &connection{lane: l}
+	}
+	// TCP sends next to nothing to a peer that does not acknowledge, so such messages take no bandwidth.
+	if f := (frame{message, size, c.drawing.send(h, to, message)}); c.links == nil || c.net.IsCut(l.Link) || c.hosts[to].down {
+		c.travel(c.lanes[l], f)
+	} else {
+		c.enqueue(c.lanes[l], f)
+	}
+}
+
+// closeConnections loses the messages that still wait at a host.
+func (c *cluster) closeConnections(h *host) {
+	for l, conn := range c.lanes {
+		if l.From == h.index {
+			conn.queue = nil
+			delete(c.lanes, l)
 		}
 	}
 }
 
-// enqueue drops a message if the queue is full. Like the real transport, it reports the first of a series to Raft.
+// enqueue drops a message if the queue is full. Like the real transport, it reports the first of a series.
 func (c *cluster) enqueue(conn *connection, f frame) {
 	wasFull := conn.full
 	conn.full = len(conn.queue) >= transportLimits.QueueLen || conn.waiting+f.size > transportLimits.QueueBytes
 	if conn.full {
+		c.drawing.drop(f, "the queue is full")
 		if c.dropped++; !wasFull {
-			from := c.servers[conn.From]
-			from.after(0, "queue full", func() { from.PeerUnreachable(c.Now(), f.To) })
+			from := c.hosts[conn.From]
+			from.after(0, "queue full", func() { from.refused(conn.To) })
 		}
 		return
 	}
@@ -94,16 +96,20 @@ func (c *cluster) takeTurn(conn *connection) {
 // travel takes a message that has left its sender to the receiver, unless it is lost.
 func (c *cluster) travel(conn *connection, f frame) {
 	c.messages, c.bytes = c.messages+1, c.bytes+f.size
-	from, to, delays := c.servers[conn.From], c.servers[conn.To], []time.Duration{0}
+	from, to, delays := c.hosts[conn.From], c.hosts[conn.To], []time.Duration{0}
 	if !c.ideal {
 		delays = c.net.Datagram(conn.Link, f.size)
 	}
 	if len(delays) == 0 || c.net.IsCut(conn.Link) {
+		c.drawing.drop(f, "the link is cut or loses packets")
 		return
 	}
 	conn.arrives = max(conn.arrives, c.Now()+delays[0])
-	to.after(conn.arrives-c.Now(), "message", func() { to.Step(c.Now(), f.Message) })
-	if to.refuses {
-		from.after(c.net.RoundTrip(conn.Link), "refused", func() { from.PeerUnreachable(c.Now(), to.id) })
+	to.after(conn.arrives-c.Now(), "message", func() {
+		c.drawing.deliver(f)
+		to.receive(conn.From, f.message)
+	})
+	if to.down && to.killed {
+		from.after(c.net.RoundTrip(conn.Link), "refused", func() { from.refused(conn.To) })
 	}
 }

@@ -30,51 +30,58 @@ func (s *setup) refuseIneffective(given func(string) bool) error {
 
 func (s *setup) conditions() []condition {
 	var (
-		is        = func(scenario string) bool { return s.Scenario == scenario }
+		is, joins = s.is, s.joiners() > 0
 		elections = s.mayElect()
 		reads     = s.Load.Reads > 0
 		entries   = s.Load.Writes > 0 || reads && s.Load.ReadMode == byLog
 		leased    = reads && s.Load.ReadMode == byLease
-		killed    = is(failover) && s.Failover.Crash == "process"
+		killed    = is(failover) && s.Failover.Crash == "process" || s.Events.Has(study.Kill)
 		differ    = is(failover) && s.Failover.Logs == "different"
-		catchUp   = entries || differ || is(join)
+		catchUp   = entries || differ || joins
+		deposes   = is(partition) || s.unreliable()
 		leases    = s.has(raft.Leases)
 		// All followers lose their leader together, so none that hears it is asked for its vote after a pre-vote.
-		calmCrash = is(failover) && !killed && !s.unreliable() && len(s.Latency.Matrix) == 1
+		calmCrash = is(failover) && !killed && !s.unreliable() && !s.hasLoad() && len(s.Latency.Matrix) == 1
 		// A promise ends before the election timeout, for which stickiness already keeps a follower from voting.
 		promises = leased || killed || elections && (!s.has(raft.Stickiness) || !is(failover))
 	)
+	const underLoad = ", which a failover has only with warm-up"
 	const anElection = "an election, such as in scenario=failover or partition, or under loss"
 	const aPromise = "reads with read-mode=lease, crash=process, or an election with stickiness=off"
 	return []condition{
 		{"crash logs timers", is(failover), "scenario=failover"},
 		{"failures", is(failover) || is(join), "scenario=failover or join"},
-		{"writes reads", !is(failover), "scenario=load, join or partition"},
-		{"write-bytes", s.Load.Writes > 0 || s.Join.LogEntries > 0 && s.Join.SnapshotBytes == 0, "writes, in scenario=load, join or partition"},
-		{"read-mode read-at", reads, "reads, in scenario=load, join or partition"},
+		{"scenario", s.Events == nil, "a run without events"},
+		{"writes reads", !is(failover) || s.WarmUp > 0, "scenario=load, join or partition, events, or warm-up=1s"},
+		{"clients", s.hasLoad(), "writes or reads" + underLoad},
+		{"think-time client-timeout", s.hasLoad() && s.Load.Clients > 0, "clients"},
+		{"keys", s.Load.Writes > 0 && reads, "writes and reads" + underLoad},
+		{"route", s.hasLoad() && !s.leaderless && deposes, "requests, and a leader that may be deposed, as by a cut"},
+		{"write-bytes", s.Load.Writes > 0 || s.Join.LogEntries > 0 && s.Join.SnapshotBytes == 0, "writes" + underLoad},
+		{"read-mode read-at", reads, "reads" + underLoad},
 		{"leader-region", s.RegionOf(0) != "", "a CSV file as latency"},
 		{"cut heal", is(partition), "scenario=partition"},
-		{"log-entries snapshot-bytes last-contact-threshold max-trailing-logs server-stabilization-time", is(join),
-			"scenario=join"},
-		{"cleanup-dead-servers", is(join) && s.Failover.Failures > 0, "scenario=join with failures"},
-		{"min-quorum", is(join) && s.Failover.Failures > 0 && s.Autopilot.CleanupDeadServers,
+		{"log-entries snapshot-bytes last-contact-threshold max-trailing-logs server-stabilization-time", joins,
+			"scenario=join, or an event join"},
+		{"cleanup-dead-servers", joins && s.crashes(), "scenario=join with failures"},
+		{"min-quorum", joins && s.crashes() && s.Autopilot.CleanupDeadServers,
 			"scenario=join with failures and cleanup-dead-servers=on"},
 		{"snapshot-timeout", s.Join.SnapshotBytes > 0, "scenario=join with snapshot-bytes"},
-		{"latency loss bandwidth heartbeat-interval", s.Servers > 1 || is(join), "more than one server"},
+		{"latency loss bandwidth heartbeat-interval", s.Servers > 1 || joins, "more than one server"},
 		{"election-spread prevote candidate-sync timer-reset", elections, anElection},
 		{"stickiness", elections && (!calmCrash || !s.has(raft.PreVote)),
 			"a candidate while others hear a leader, such as with scenario=partition cut=link prevote=off"},
 		{"check-quorum", elections && (!is(failover) || s.unreliable()),
 			"a leader that may lose its quorum, such as in scenario=partition, or under loss"},
-		{"fast-failover", killed, "scenario=failover with crash=process"},
+		{"fast-failover", killed, "scenario=failover with crash=process, or an event kill"},
 		{"leases", promises, aPromise},
 		{"lease-timeout", leases && promises, "leases=on, and " + aPromise},
 		{"max-clock-drift-percent", leases && leased, "leases=on, and reads with read-mode=lease"},
 		{"max-append-bytes max-append-entries max-inflight max-inflight-bytes cache-bytes", catchUp,
 			"writes, scenario=join, or logs=different"},
-		{"max-uncommitted-bytes", entries, "writes, in scenario=load, join or partition"},
-		{"commit-notice", catchUp || s.unreliable() || is(failover) || is(partition), "writes"},
-		{"fast-backtracking", differ || is(join) || entries && elections, "logs that differ, such as with logs=different"},
+		{"max-uncommitted-bytes", entries, "writes" + underLoad},
+		{"commit-notice", catchUp || s.unreliable() || is(failover) || is(partition) || s.crashes(), "writes"},
+		{"fast-backtracking", differ || joins || entries && elections, "logs that differ, such as with logs=different"},
 		{"own-term-commit", differ || entries && elections, "an election with logs that differ, such as logs=different"},
 	}
 }
@@ -82,10 +89,15 @@ func (s *setup) conditions() []condition {
 // unreliable tells whether messages may be lost, or late enough for a timeout.
 func (s *setup) unreliable() bool {
 	late := s.Raft.HeartbeatInterval + 2*s.Latency.Longest() + s.Disk.Max
-	return s.Loss > 0 || s.Bandwidth > 0 || late >= s.Raft.ElectionTimeout
+	return s.Loss > 0 || s.Bandwidth > 0 || late >= s.Raft.ElectionTimeout ||
+		s.Events.Has(study.Cut, study.Delay, study.Loss, study.Disk)
 }
 
 // mayElect tells whether the first leader may be challenged.
 func (s *setup) mayElect() bool {
-	return s.Scenario == failover || s.Scenario == partition || s.Failover.Failures > 0 || s.unreliable()
+	return s.is(failover) || s.is(partition) || s.crashes() || s.unreliable()
+}
+
+func (s *setup) crashes() bool {
+	return s.Failover.Failures > 0 || s.Events.Has(study.Crash, study.Kill)
 }

@@ -1,6 +1,10 @@
 package raftstudy
 
-import "fmt"
+import (
+	"fmt"
+
+	"concord/sim/study"
+)
 
 // Assumptions is that of study.Explained.
 func (s *setup) Assumptions() []string {
@@ -15,14 +19,24 @@ func (s *setup) Assumptions() []string {
 		"A host's connections share its bandwidth in turns. Messages wait at the sender, as with TCP. Headers take none.",
 		fmt.Sprintf("As in the real transport, a connection's queue drops what exceeds %d messages or %d MiB.",
 			transportLimits.QueueLen, transportLimits.QueueBytes>>20))
-	add(s.Loss > 0 || s.Scenario == partition,
+	add(s.Loss > 0 || s.is(partition) || s.Events.Has(study.Cut, study.Loss),
 		"Unlike TCP, the network does not retransmit a lost message. Only Raft does.")
 	add(s.LeaderRegion == anyRegion && s.RegionOf(0) != "",
 		"The seed chooses the first leader, so the first table mixes regions. leader-region fixes one.")
-	add(s.Load.Writes+s.Load.Reads > 0,
+	add(s.hasLoad() && s.Load.Clients == 0,
 		"Clients are at their server. They send at their rate, however many requests wait, and do not retry.",
 		"A request that has no response after twice the duration has failed, and is in no latency.")
-	add(s.Scenario == partition, "The partition begins just after a heartbeat has arrived.")
-	add(s.Failover.Failures > 0 && s.Scenario == join, "Autopilot knows of failed servers at once.")
+	add(s.hasLoad() && s.Load.Clients > 0,
+		"Clients are at their server, and await each response. writes and reads give only the mix of their requests.",
+		fmt.Sprintf("A client gives up at its timeout, or with route=newest-leader at an election. It then pauses for up to %v more.",
+			maxBackoff))
+	add(s.hasLoad() && s.mayElect() && !s.leaderless && s.Load.Route == toNewest,
+		"Clients know the newest leader at once. With route=any-leader they also reach a deposed one.")
+	add(s.WarmUp == 0, "The cluster is idle until time zero.")
+	add(s.WarmUp > 0 && (s.Loss > 0 || s.Bandwidth > 0), "The settings loss and bandwidth apply from time zero on.")
+	add(s.is(partition) && s.WarmUp == 0, "The partition begins just after a heartbeat has arrived.")
+	add(s.program == nil && s.Events.Has(study.Crash, study.Kill),
+		"A server that restarts has what it had synced or applied, and takes no time to load it.")
+	add(s.crashes() && s.joiners() > 0, "Autopilot knows of failed servers at once.")
 	return all
 }

@@ -45,6 +45,7 @@ func TestEverySettingChangesTheRunOrIsRefused(t *testing.T) {
 			"cleanup-dead-servers=off failures=1 server-stabilization-time=100ms", "quorums=5/2"}),
 		"partition": slices.Concat(busy, []string{"stickiness=off cut=link prevote=off leases=off duration=2s",
 			"fast-backtracking=off cut=follower heal=700ms prevote=off election-timeout=200ms",
+			"route=any-leader check-quorum=off",
 			"own-term-commit=off cut=hub max-append-entries=1 max-inflight=1 duration=3s"}),
 	} {
 		t.Run(scenario, func(t *testing.T) {

@@ -6,26 +6,18 @@ import (
 	"strings"
 	"time"
 
-	"concord/internal/invariant"
 	"concord/internal/setting"
-	"concord/prng"
 	"concord/raft"
 	"concord/raft/autopilot"
 	"concord/sim/study"
 )
 
-// The scenarios.
-const (
-	failover  = "failover"
-	load      = "load"
-	join      = "join"
-	partition = "partition"
-)
-
 type setup struct {
-	Scenario string        `options:"failover,load,join,partition" about:"what happens to the cluster"`
+	Scenario string `options:"failover,load,join,partition" about:"what happens to the cluster"`
+	Events   study.Events
+	WarmUp   time.Duration `about:"time under load before time zero, from the first commit on; with events 1s by default"`
 	Servers  int           `about:"number of voters"`
-	Duration time.Duration `about:"simulated time of a run; a failover ends earlier if it succeeds"`
+	Duration time.Duration `about:"simulated time from time zero on; a failover without load ends earlier if it succeeds"`
 	study.Network
 	LeaderRegion string `about:"region of the first leader, with a matrix of latencies; any: the seed chooses a server"`
 
@@ -41,15 +33,21 @@ type setup struct {
 	preset  raft.Config
 	single  setting.List // the settings for single servers
 	mayLead []int        // the indexes of the servers that may be the first leader
+
+	program    func(*host) program // nil: Raft
+	leaderless bool                // the program cannot tell whether it leads
 }
 
 const anyRegion = "any"
 
 // Bounds that keep a run within minutes, and within the memory of a small machine.
 const (
-	maxServers  = 99
-	maxMessages = 2e7
-	maxBytes    = 1e11
+	maxServers    = 99
+	maxMessages   = 2e7
+	maxBytes      = 1e11
+	maxWriteBytes = 8 << 20
+	maxClients    = 10_000
+	maxKeys       = 1_000_000
 )
 
 // Resolve is that of study.Setup.
@@ -58,12 +56,16 @@ func (s *setup) Resolve(given func(string) bool) error {
 	if s.Raft.MaxClockDriftPercent == 0 {
 		s.Raft.MaxClockDriftPercent = raft.None
 	}
-	if s.Scenario == failover {
+	if s.Events != nil && !given("warm-up") {
+		s.WarmUp = time.Second
+	}
+	if s.is(failover) && s.WarmUp == 0 {
 		s.Load.Writes, s.Load.Reads = 0, 0
-	} else if !given("failures") {
+	}
+	if s.Events != nil || !s.is(failover) && !given("failures") {
 		s.Failover.Failures = 0
 	}
-	if s.Scenario != join {
+	if s.joiners() == 0 {
 		s.Join = joinSettings{}
 	}
 	s.Raft.Quorums = s.QuorumSizes
@@ -83,12 +85,7 @@ func (s *setup) placeLeader() (err error) {
 }
 
 // Size is that of study.Sized.
-func (s *setup) Size() (string, int) {
-	if s.Scenario == join {
-		return "servers", s.Servers + 1
-	}
-	return "servers", s.Servers
-}
+func (s *setup) Size() (string, int) { return "servers", s.Servers + s.joiners() }
 
 // SetServers is that of study.Uneven.
 func (s *setup) SetServers(single setting.List) error {
@@ -138,6 +135,9 @@ var settingNames = strings.NewReplacer("raft: ", "", "ElectionTimeout", "electio
 
 func (s *setup) validate() error {
 	least := map[string]int{failover: 2, load: 1, join: 1, partition: 3}[s.Scenario]
+	if s.Events != nil {
+		least = 1
+	}
 	if s.Load.ReadAt == "follower" {
 		least = max(least, 2)
 	}
@@ -146,20 +146,25 @@ func (s *setup) validate() error {
 		return fmt.Errorf("servers must be %d to %d for these settings", least, maxServers)
 	case s.Duration <= 0 || s.Raft.ElectionTimeout <= 0:
 		return errors.New("duration and election-timeout must be positive")
-	case s.Failover.Failures >= s.Servers || s.Scenario == failover && s.Failover.Failures == 0:
+	case s.Failover.Failures >= s.Servers || s.is(failover) && s.Failover.Failures == 0:
 		return errors.New("failures must be fewer than the servers, and at least 1 in a failover")
-	case s.Load.ReadMode == byLog && s.Load.ReadAt == "follower":
-		return errors.New("only the leader appends to the log: use read-at=leader, or another read-mode")
+	case s.WarmUp > 0 && s.prepared():
+		return errors.New("load would disturb what logs=different and timers=fresh prepare: leave out those or warm-up")
+	case s.WarmUp > study.MaxDuration:
+		return fmt.Errorf("warm-up must be at most %v", study.MaxDuration)
 	case s.Partition.Heal >= s.Duration:
 		return errors.New("heal must be shorter than duration, or none")
 	case max(s.QuorumSizes.Election, s.QuorumSizes.Commit) > s.Servers:
 		return fmt.Errorf("quorums=%v needs more than %d servers", s.QuorumSizes, s.Servers)
 	}
+	if err := errors.Join(s.Load.validate(), s.validateEvents()); err != nil {
+		return err
+	}
 	cfg := s.Raft.WithDefaults()
 	cfg.ID = "any"
 	configurations := []raft.Configuration{members(s.Servers)}
-	if s.Scenario == join {
-		configurations = append(configurations, members(s.Servers+1))
+	for i := range s.joiners() {
+		configurations = append(configurations, members(s.Servers+i+1))
 	}
 	if err := errors.Join(cfg.Validate(), raft.CheckQuorums(cfg.Quorums, configurations...)); err != nil {
 		return errors.New(settingNames.Replace(err.Error()))
@@ -167,15 +172,32 @@ func (s *setup) validate() error {
 	return s.checkSize(cfg)
 }
 
+func (s *setup) validateEvents() error {
+	if s.Events == nil {
+		return nil
+	}
+	for i, index := range s.Events.Joining(maxServers + 1) {
+		if index != s.Servers+i {
+			return fmt.Errorf("events: the servers that join follow the first %d without a gap, as in '1s join %s'",
+				s.Servers, setting.Numbered(s.Servers))
+		}
+	}
+	return s.Events.Check(study.Scope{Hosts: s.Servers + s.joiners(), Roles: true, Duration: s.Duration,
+		Verbs: []study.Verb{study.Crash, study.Kill, study.Restart, study.Cut, study.Delay, study.Loss, study.Disk, study.Join}})
+}
+
 func (s *setup) checkSize(cfg raft.Config) error {
-	seconds, servers := (s.Duration + 3*s.settleTime()).Seconds(), float64(s.Servers)
-	entries := float64(s.Duration.Seconds()*s.Load.Writes) + float64(s.Join.LogEntries)
-	rounds := seconds/cfg.HeartbeatInterval.Seconds() + float64(s.Duration.Seconds()*s.Load.Reads) + entries
+	loaded, servers := (s.WarmUp + s.Duration).Seconds(), float64(s.Servers+max(0, s.joiners()-1))
+	writes, reads := s.rates()
+	entries := float64(loaded*writes) + float64(s.Join.LogEntries)
+	rounds := (loaded+(3*s.settleTime()).Seconds())/cfg.HeartbeatInterval.Seconds() + float64(loaded*reads) + entries
 	switch {
+	case 2*rounds*servers > maxMessages && s.Load.Clients > 0:
+		return errors.New("a run would have too many messages: lower duration, warm-up or clients, or raise think-time")
 	case 2*rounds*servers > maxMessages:
 		return errors.New("a run would have too many messages: lower duration, servers, writes, reads or log-entries, " +
 			"or raise heartbeat-interval")
-	case s.Load.WriteBytes > 8<<20:
+	case s.Load.WriteBytes > maxWriteBytes:
 		return errors.New("write-bytes must be at most 8388608")
 	case float64(entries*servers*float64(s.Load.WriteBytes))+float64(s.Join.SnapshotBytes) > maxBytes:
 		return errors.New("a run would send too much: lower duration, writes, write-bytes, log-entries or snapshot-bytes")
@@ -189,23 +211,3 @@ func (s *setup) settleTime() time.Duration {
 }
 
 func (s *setup) has(rule raft.Rules) bool { return s.Raft.Without&rule == 0 }
-
-// Run is that of study.Setup.
-func (s *setup) Run(seed uint64) (result study.Result, err error) {
-	defer func() { // a rule that is switched off may be one that Raft needs
-		if p := recover(); p != nil {
-			violation, ok := p.(invariant.Violation)
-			if !ok {
-				panic(p)
-			}
-			err = fmt.Errorf("an invariant is violated: %s", violation.Message)
-		}
-	}()
-	c, err := newCluster(s, prng.New(seed))
-	if err != nil {
-		return result, err
-	}
-	map[string]func(){failover: c.failover, load: c.load, join: c.join, partition: c.partition}[s.Scenario]()
-	c.result.Hash = c.Hash()
-	return c.result, nil
-}

@@ -14,7 +14,7 @@ import (
 // Subject is a cluster of Raft.
 var Subject = &study.Subject{
 	Name:  "raft",
-	About: "a cluster of Raft: failover, steady load, a server that joins, partitions",
+	About: "a cluster of Raft: failover, steady load, a server that joins, partitions, or your own events",
 	Presets: []study.Preset{
 		{Name: "concord", About: "the defaults of package raft", New: preset(raft.Config{})},
 		{Name: "paper", About: "figure 2 of the Raft paper, with timeouts of 150-300 ms", New: preset(raft.Paper())},
@@ -58,8 +58,8 @@ var Subject = &study.Subject{
 		{Name: "no-leader", Unit: "ms", About: "time from the crash until all running servers follow a new leader"},
 		{Name: "elected", Unit: "ms", About: "time from the crash until that leader won its election"},
 		{Name: "first-commit", Unit: "ms", About: "time from the crash until a new leader has committed an entry"},
-		{Name: "caught-up", Unit: "ms", About: "time until the new server has the log as it was when it joined"},
-		{Name: "promoted", Unit: "ms", About: "time until the new server is a voter"},
+		{Name: "caught-up", Unit: "ms", About: "time until the first new server has the log as it was when it joined"},
+		{Name: "promoted", Unit: "ms", About: "time until the first new server is a voter"},
 		{Name: "removed", Unit: "ms", About: "time until the failed servers are removed"},
 		{Name: "outage", Unit: "ms", About: "longest time without a committed write, at most the duration"},
 		{Name: "commit", Unit: "ms", About: "mean latency of the writes that succeeded"},
@@ -74,6 +74,8 @@ var Subject = &study.Subject{
 		{Name: "syncs", Unit: "per s", About: "writes to the disks of all servers"},
 		{Name: "throughput", Unit: "per s", About: "committed writes over time; in a table, commits", OverTime: true},
 		{Name: "dropped", Unit: "messages", About: "with a bandwidth: those that found the queue of their connection full"},
+		{Name: "read-outage", Unit: "ms", About: "longest time without a successful read, at most the duration"},
+		{Name: "read-throughput", Unit: "per s", About: "successful reads over time; in a table, their mean rate", OverTime: true},
 	},
 }
 
@@ -90,8 +92,9 @@ func preset(cfg raft.Config) func() study.Setup {
 			Network: study.Network{Latency: study.Uniform(100*time.Microsecond, 300*time.Microsecond)},
 			Disk:    study.Between(time.Millisecond, 3*time.Millisecond),
 			Raft:    cfg, preset: cfg, Autopilot: autopilot.DefaultConfig(),
-			Failover:  failoverSettings{Failures: 1, Crash: "host", Logs: "equal", Timers: "running"},
-			Load:      loadSettings{Writes: 100, WriteBytes: 100, Reads: 100, ReadMode: byLease, ReadAt: "leader"},
+			Failover: failoverSettings{Failures: 1, Crash: "host", Logs: "equal", Timers: "running"},
+			Load: loadSettings{Writes: 100, WriteBytes: 100, Reads: 100, ReadMode: byLease, ReadAt: "leader",
+				Keys: 1, Route: toNewest, ThinkTime: time.Millisecond, ClientTimeout: 5 * time.Second},
 			Join:      joinSettings{LogEntries: 1000},
 			Partition: partitionSettings{Cut: "leader"},
 		}

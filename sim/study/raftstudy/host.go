@@ -1,0 +1,129 @@
+package raftstudy
+
+import (
+	"time"
+
+	"concord/internal/setting"
+	"concord/prng"
+	"concord/sim/trace"
+	"concord/sim/virtual"
+)
+
+// program is what runs on a host: Raft, or another protocol. It outlives a crash, because it has the disk's contents.
+type program interface {
+	// start begins a life. After a crash, it drops what was not synced.
+	start() error
+	role() role
+	receive(from int, message any)
+	// refused tells that a message did not reach a peer, and closed that the peer's process has ended.
+	refused(peer int)
+	closed(peer int)
+	// request ends in a call of cluster.respond: now, later or never.
+	request(*request)
+	// flush follows the start and each input.
+	flush()
+	// describe and status are for a drawing.
+	describe(message any) trace.Detail
+	status() trace.Status
+}
+
+// role is what a server believes of itself.
+type role struct {
+	term  uint64
+	leads bool
+}
+
+// host is a machine with a disk and a link.
+type host struct {
+	program
+	c         *cluster
+	index     int
+	name      string
+	rng, disk *prng.Rand
+
+	down   bool
+	killed bool // only its process ended last, so it refuses connections while it is down
+	epoch  int  // rises when it stops or starts
+	was    role // after its last input
+}
+
+func (c *cluster) addHost() {
+	index := len(c.hosts)
+	h := &host{c: c, index: index, name: nameOf(index), rng: c.rng.Fork(string(idOf(index)))}
+	h.disk, c.hosts = h.rng.Fork("disk"), append(c.hosts, h)
+	if c.program != nil {
+		h.program = c.program(h)
+	} else {
+		h.program = newServer(h)
+	}
+}
+
+func nameOf(index int) string {
+	if index < 26 {
+		return string(rune('a' + index))
+	}
+	return setting.Numbered(index)
+}
+
+// after gives the program an input later, if it runs until then.
+func (h *host) after(d time.Duration, kind string, input func()) {
+	epoch := h.epoch
+	h.c.After(d, kind, h.index, func() {
+		if !h.down && h.epoch == epoch {
+			h.c.drawing.input(h, kind)
+			input()
+			h.finishInput()
+		}
+	})
+}
+
+func (h *host) finishInput() {
+	h.flush()
+	was := h.was
+	h.was = h.role()
+	h.c.drawing.state(h, h.was != was)
+	if h.was != was && h == h.c.leader() {
+		h.c.clients.redirect()
+	}
+}
+
+// diskTime draws the time of a read or a write.
+func (h *host) diskTime() time.Duration {
+	if h.c.ideal {
+		return 0
+	}
+	return h.c.player.Disk(h.index, h.c.Disk).Draw(h.disk)
+}
+
+func (h *host) syncTime() time.Duration {
+	h.c.syncs++
+	return h.diskTime()
+}
+
+func (h *host) stop(killed bool) {
+	c := h.c
+	h.down, h.killed = true, killed
+	h.epoch++
+	c.closeConnections(h)
+	c.drawing.add(trace.Crash, h)
+	if !killed || c.program == nil && !h.role().leads { // Raft watches only the connection to its leader
+		return
+	}
+	for _, peer := range c.hosts {
+		if l := (virtual.Link{From: h.index, To: peer.index}); !peer.down && c.net.Connected(l) {
+			// The connection is closed, and the next one is refused.
+			peer.after(c.net.Delay(l)+c.net.RoundTrip(l), "refused", func() { peer.closed(h.index) })
+		}
+	}
+}
+
+func (h *host) restart() {
+	h.down = false
+	h.epoch++
+	h.c.drawing.add(trace.Start, h)
+	if err := h.start(); err != nil {
+		h.c.fail(err)
+		return
+	}
+	h.finishInput()
+}

@@ -1,0 +1,132 @@
+package raftstudy
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"concord/raft"
+	"concord/sim/study"
+	"concord/sim/trace"
+	"concord/sim/trace/safety"
+)
+
+const staleRead = "stale read"
+
+// verdict checks Raft for figure 3 of its paper, and for stale reads. The log orders the writes, so that needs no search.
+type verdict struct {
+	figure3   safety.Checker
+	keyOf     map[raft.Position]int // of each write
+	registers map[int]*register     // by key
+	applied   uint64                // by any server
+	leases    map[*server]lease     // the last by which each has read
+	step      uint64                // of the timeline, at the violation
+}
+
+// register has the indexes of the committed writes of a key.
+type register struct {
+	writes []uint64
+	known  uint64 // the newest that a response has acknowledged or shown, so that all later reads must see it
+}
+
+type lease struct {
+	term  uint64
+	until time.Duration
+}
+
+func (c *cluster) startChecks() {
+	c.verdict = verdict{keyOf: map[raft.Position]int{}, registers: map[int]*register{}, leases: map[*server]lease{}}
+	if c.result.Checked = "figure 3"; c.checksReads() {
+		c.result.Checked += " and stale reads"
+	}
+}
+
+// checksReads tells whether a read can be stale. One that goes through the log cannot, as long as figure 3 holds.
+func (s *setup) checksReads() bool {
+	return s.Load.Writes > 0 && s.Load.Reads > 0 && s.Load.ReadMode != byLog
+}
+
+// violate keeps the first violation. The run goes on, so that an unsafe variant has its figures too.
+func (c *cluster) violate(property, detail string, servers ...string) {
+	if c.result.Violation == nil {
+		c.result.Violation, c.verdict.step = &study.Violation{Property: property, Detail: detail}, c.Timeline.Events()
+		c.drawing.violation(property+": "+detail, servers)
+	}
+}
+
+func (v *verdict) register(key int) *register {
+	if v.registers[key] == nil {
+		v.registers[key] = &register{}
+	}
+	return v.registers[key]
+}
+
+// checkState sees a server after it has stored and applied a Ready.
+func (s *server) checkState(rd *raft.Ready) {
+	v := &s.c.verdict
+	if s.c.result.Violation != nil || len(rd.Entries)+len(rd.Committed) == 0 && rd.RoleChange == nil {
+		return
+	}
+	state := trace.Status{Role: s.view.Role.String(), Term: s.view.Term, Log: s.runs(), Commit: s.applied.Index}
+	if broken := v.figure3.State(safety.Source{Server: s.name}, &state); broken != nil {
+		s.c.violate(broken.Property.Name, broken.Detail, broken.Servers...)
+	}
+	for _, e := range rd.Committed {
+		if e.Index <= v.applied {
+			continue
+		}
+		v.applied = e.Index
+		if key, writes := v.keyOf[raft.Position{Index: e.Index, Term: e.Term}]; writes {
+			v.register(key).writes = append(v.register(key).writes, e.Index)
+		}
+	}
+}
+
+// runs describes the log. It searches for the end of each term, because a log may have millions of entries.
+func (s *storage) runs() (runs []trace.Run) {
+	for rest := s.log; len(rest) > 0; {
+		term, count := rest[0].Term, len(rest)
+		if rest[count-1].Term != term {
+			count = sort.Search(count, func(i int) bool { return rest[i].Term != term })
+		}
+		runs, rest = append(runs, trace.Run{Term: term, First: rest[0].Index, Last: rest[count-1].Index}), rest[count:]
+	}
+	return runs
+}
+
+// checkRead sees a read that the server answers from its present state.
+func (s *server) checkRead(r *request) {
+	if s.applied.Index < r.mustSee {
+		s.c.violate(staleRead, fmt.Sprintf("%s reads key %d at index %d, but a client knew of its write in entry %d "+
+			"before the read began.", s.name, r.key, s.applied.Index, r.mustSee), s.name)
+	}
+	key := s.c.verdict.register(r.key)
+	if seen, _ := slices.BinarySearch(key.writes, s.applied.Index+1); seen > 0 {
+		key.known = max(key.known, key.writes[seen-1])
+	}
+}
+
+// checkWrite sees an acknowledged write, and at once reads its key at each other leader. So the verdict on a lease
+// depends neither on the clients' route nor on their luck. These reads send nothing, and are in no measure.
+func (s *server) checkWrite(w *request) {
+	c, key := s.c, s.c.verdict.register(w.key)
+	key.known = max(key.known, w.index)
+	for _, other := range c.servers {
+		if other != s && !other.down && other.role().leads {
+			if index, ok := other.localRead(w.key); ok && index <= other.applied.Index {
+				other.checkRead(&request{key: w.key, mustSee: key.known})
+			}
+		} else if l := c.verdict.leases[other]; other != s && l.term < w.term && c.Now() < l.until {
+			delete(c.verdict.leases, other)
+			c.result.Warn("This may be unsafe: a new leader acknowledged a write before the old leader's lease had expired. " +
+				"The old one had crashed or stepped down by then. Cut it off with check-quorum=off, so that it still reads.")
+		}
+	}
+}
+
+func (s *server) noteLease() {
+	if until, sole, index := s.Lease(s.c.Now()); index > 0 && !sole {
+		s.c.verdict.leases[s] = lease{s.view.Term, until}
+	}
+}

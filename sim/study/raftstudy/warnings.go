@@ -1,0 +1,40 @@
+package raftstudy
+
+import (
+	"slices"
+
+	"concord/sim/study"
+)
+
+// warnIfStarting is called at time zero.
+func (c *cluster) warnIfStarting() {
+	const starting = "The measures include the cluster's start, because it had committed nothing at time zero. "
+	switch {
+	case !c.commits && c.WarmUp == 0:
+		c.result.Warn(starting + "Add warm-up=1s, which waits for a commit.")
+	case !c.commits:
+		c.result.Warn(starting + "The warm-up waited in vain: raise duration, writes or election-timeout.")
+	case c.leader() == nil && !c.leaderless:
+		c.result.Warn("No server led at time zero, so the measures include an election that no event caused. " +
+			"Raise election-timeout.")
+	}
+}
+
+// warnIfIdle spares the failovers from a prepared state, which must be idle. The assumptions say so.
+func (c *cluster) warnIfIdle(events study.Events) {
+	idle := func(e study.Event) bool { return e.Verb != study.Join && c.began+e.At <= c.clients.busySince() }
+	if !slices.ContainsFunc(events, idle) || c.prepared() {
+		return
+	}
+	remedy := "Raise writes."
+	if c.WarmUp == 0 {
+		remedy = "For a fault under load, add warm-up=1s."
+	}
+	c.result.Warn("A fault met an idle cluster: no request was under way, and the newest entry was old. %s", remedy)
+}
+
+func (c *cluster) warnIfNobodyWasDeposed() {
+	if c.hasLoad() && c.Load.Route != toNewest && !c.clients.metDeposed {
+		c.result.Warn("route=any-leader had no effect: no request came while two servers took themselves for the leader.")
+	}
+}
