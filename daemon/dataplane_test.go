@@ -29,6 +29,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"concord/acl"
 	"concord/catalog"
 	"concord/mesh/xds"
 	"concord/wire"
@@ -194,6 +195,57 @@ func TestDataplane(t *testing.T) {
 	}
 	_, err = plane.GetEnvoyBootstrapParams(with(login.Token.SecretId), wanted)
 	require.Equal(t, codes.Unauthenticated, grpcstatus.Code(err), "%v", err)
+}
+
+// As in Consul, a dataplane needs no permission on its node, and the case of its ID does not matter.
+func TestDataplaneWithoutNodeRead(t *testing.T) {
+	t.Parallel()
+	a := start(t, "server", func(c *Config) {
+		withACLs(c)
+		c.Node.Server, c.Node.Bootstrap, c.Connect.Enabled = true, true, true
+		c.GRPC = GRPCListener{Addrs: []string{freeAddr(t)}}
+	})
+	admin := a.As(management)
+	require.Eventually(t, func() bool { return admin.Accessor(within(t)) != "" }, soon, 10*time.Millisecond)
+	const token, nodeID = "20000000-0000-4000-8000-000000000003", "20000000-0000-4000-8000-000000000004"
+	rules := acl.NewRules()
+	rules.AddPrefix(acl.Service, "web", acl.Rule{Policy: acl.MayWrite})
+	proxy := func(id, of string) catalog.Command {
+		return &catalog.Register{ID: nodeID, Node: "pod", Address: "10.0.0.1", Service: &catalog.NodeService{ID: id,
+			Kind: catalog.KindProxy, Service: of + "-sidecar-proxy", Port: 20000,
+			Mesh: catalog.Mesh{Proxy: (&catalog.ProxyConfig{DestinationServiceName: of}).Proxy()}}}
+	}
+	for _, cmd := range []catalog.Command{proxy("Web-1", "web"), proxy("db-1", "db"),
+		&catalog.WritePolicy{Create: true, Policy: catalog.Policy{ID: token, Name: "web", Compiled: rules}},
+		&catalog.WriteToken{Create: true, Token: catalog.Token{AccessorID: token, SecretID: token,
+			Grants: catalog.Grants{Policies: []catalog.Link{{ID: token}}}}}} {
+		require.NoError(t, admin.Do(within(t), &wire.Request{Command: wire.AppendCommand(nil, cmd)}).Failure(nil))
+	}
+	conn, err := grpc.NewClient(a.cfg.GRPC.Addrs[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	require.NoError(t, err)
+	defer conn.Close()
+	ctx, plane := grpcmeta.AppendToOutgoingContext(within(t), "x-consul-token", token), pbdataplane.NewDataplaneServiceClient(conn)
+
+	params, err := plane.GetEnvoyBootstrapParams(ctx, &pbdataplane.GetEnvoyBootstrapParamsRequest{ProxyId: "wEB-1",
+		NodeSpec: &pbdataplane.GetEnvoyBootstrapParamsRequest_NodeId{NodeId: nodeID}})
+	require.NoError(t, err)
+	require.Equal(t, "web pod", params.Identity+" "+params.NodeName)
+	first, err := clusters(t, conn, ctx, "pod", "wEB-1")
+	require.NoError(t, err)
+	require.Equal(t, "local_app", first.Resources[0].Name)
+	for _, c := range []struct{ node, id, want string }{{"pod", "db-1", "PermissionDenied.*service:read"},
+		{"pod", "web-2", "NotFound.*Service not found"}, {"other", "web-1", "NotFound.*node not found"}} {
+		_, err := plane.GetEnvoyBootstrapParams(ctx, &pbdataplane.GetEnvoyBootstrapParamsRequest{ProxyId: c.id,
+			NodeSpec: &pbdataplane.GetEnvoyBootstrapParamsRequest_NodeName{NodeName: c.node}})
+		require.Regexp(t, c.want, err)
+	}
+	_, err = clusters(t, conn, ctx, "pod", "db-1")
+	require.Equal(t, codes.PermissionDenied, grpcstatus.Code(err), "%v", err)
+
+	resp := a.As(token).Do(ctx, &wire.Request{Read: &wire.Read{Query: &catalog.NodeServicesQuery{Node: "pod", Instance: "web-1"}}})
+	found := resp.Answer.Value.(*catalog.NodeServices)
+	require.Equal(t, &catalog.Node{Node: "pod"}, found.Node, "the rest of the node stays hidden")
+	require.Len(t, found.Services, 1)
 }
 
 // clusters asks for configuration as an Envoy does that a dataplane has started.
