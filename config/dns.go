@@ -38,7 +38,7 @@ func (b *builder) dnsKeys() []key {
 		{name: "dns_config.enable_truncate", to: &c.EnableTruncate, reloads: true, shown: "DNSEnableTruncate",
 			help: "Set the truncation bit when records are omitted, so that clients retry over TCP."},
 		{name: "dns_config.udp_answer_limit", to: &c.UDPAnswerLimit, def: 3, reloads: true, shown: "DNSUDPAnswerLimit",
-			help: "Maximum number of records in a UDP response to a client without EDNS; 0: as many as fit."},
+			help: "Maximum number of instances in a UDP response to a client without EDNS; 0: as many as fit."},
 		{name: "dns_config.a_record_limit", to: &c.ARecordLimit, reloads: true, shown: "DNSARecordLimit",
 			help: "Maximum number of address records in a response; 0: no limit."},
 		{name: "dns_config.enable_additional_node_meta_txt", to: &b.metaTXT, def: true, reloads: true,

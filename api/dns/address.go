@@ -3,7 +3,6 @@ package dnsapi
 import (
 	"encoding/hex"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -124,29 +123,4 @@ func (q *query) datacenter() string {
 		return q.dc
 	}
 	return q.cfg.Datacenter
-}
-
-// passed tells whether the answer has already followed a host name.
-func (q *query) passed(name string) bool {
-	return slices.ContainsFunc(q.trail, func(t string) bool { return strings.EqualFold(name, t) || strings.EqualFold(name, t[:len(t)-1]) })
-}
-
-// follow returns the addresses that a host name leads to, with the CNAMEs on the way. It looks up our own names here.
-// They never go to a recursor, which might send them back.
-func (q *query) follow(target string, kind uint16) []dns.RR {
-	if *q.links == 0 {
-		return nil
-	}
-	*q.links--
-	name := strings.ToLower(target)
-	if q.cfg.ours(name) == "" {
-		return q.resolve(target, kind)
-	}
-	next := &query{s: q.s, backend: q.backend, cfg: q.cfg, req: q.req, m: new(dns.Msg), tcp: q.tcp, client: q.client,
-		asked: target, name: name, kind: kind, trail: slices.Clip(q.trail), links: q.links}
-	next.find()
-	if next.m.Rcode == dns.RcodeServerFailure || next.m.Rcode == dns.RcodeRefused {
-		q.m.Rcode = next.m.Rcode
-	}
-	return slices.DeleteFunc(next.answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeTXT })
 }

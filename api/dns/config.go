@@ -22,7 +22,7 @@ type Backend interface {
 	Quick(req *wire.Request) *wire.Response
 }
 
-// MaxUDPAnswers is the most records in an answer to a client without EDNS.
+// MaxUDPAnswers is the most instances in an answer to a client without EDNS.
 const MaxUDPAnswers = 8
 
 // Config has the settings of the front door. Durations are whole seconds where DNS counts in seconds.
@@ -47,7 +47,7 @@ type Config struct {
 	MaxStale   time.Duration
 	// TranslateWAN gives the WAN addresses of nodes and services in other datacenters.
 	TranslateWAN bool
-	// UDPAnswerLimit is the most records in an answer to a client without EDNS, at most MaxUDPAnswers.
+	// UDPAnswerLimit is the most instances in an answer to a client without EDNS, at most MaxUDPAnswers.
 	UDPAnswerLimit int
 	// ARecordLimit is the most A or AAAA records of a service in any answer; 0: no limit.
 	ARecordLimit int

@@ -48,7 +48,7 @@ func (f *fake) Do(_ context.Context, req *wire.Request) *wire.Response {
 	if f.silent > 0 && req.Read.Consistency == wire.Stale {
 		return &wire.Response{Answer: &catalog.Answer{Value: []*catalog.CheckServiceNode{}, Index: 1}, LastContact: f.silent}
 	}
-	if req.Datacenter != "" && req.Datacenter != "dc2" {
+	if req.Datacenter != "" && req.Datacenter != "dc1" && req.Datacenter != "dc2" {
 		return &wire.Response{Code: wire.NoPath, Err: "No path to datacenter"}
 	}
 	answer := func(v any) *wire.Response { return &wire.Response{Answer: &catalog.Answer{Value: v, Index: 1}} }
@@ -85,7 +85,7 @@ func (f *fake) Do(_ context.Context, req *wire.Request) *wire.Response {
 	case *catalog.NearQuery:
 		return f.Do(context.Background(), &wire.Request{Read: &wire.Read{Query: q.Query}, Datacenter: req.Datacenter})
 	case *catalog.HealthServiceQuery:
-		if q.Service == "abroad" && req.Datacenter != "dc2" {
+		if q.Service == "abroad" && req.Datacenter != "dc2" || q.Service == "home" && req.Datacenter == "dc2" {
 			return answer([]*catalog.CheckServiceNode{})
 		}
 		if q.Service == "broken" {
@@ -124,6 +124,7 @@ func services() map[string][]*catalog.CheckServiceNode {
 		"_jobs":  {instance("j", "", 80, catalog.HealthPassing, "A.b.c")},
 		"dead":   {instance("d", "", 80, catalog.HealthCritical)},
 		"many":   many,
+		"home":   {on("near", "10.1.0.1")},
 		"abroad": {on("far", "10.2.0.1")},
 		"twice":  {on("n7", "10.0.0.7"), on("n7", "10.0.0.7")},
 		"rows":   {on("n1", "10.0.0.1"), on("n2", "10.0.0.2"), on("n3", "10.0.0.3"), on("n4", "10.0.0.4")},

@@ -225,7 +225,7 @@ func (q *query) order(list []*catalog.CheckServiceNode) iter.Seq[*catalog.CheckS
 }
 
 // hosts answers with the addresses of the instances, each once. A name can have only one CNAME, and no other record
-// beside it. So an instance whose address is a name counts only if no instance has an IP address.
+// beside it. So the first instance whose address is a name counts, and only if no instance has an IP address.
 func (q *query) hosts(instances []*catalog.CheckServiceNode, ttl time.Duration) {
 	alias, numeric, most := "", false, q.worthwhile()
 	if limit := q.cfg.ARecordLimit; limit > 0 {
@@ -242,7 +242,9 @@ func (q *query) hosts(instances []*catalog.CheckServiceNode, ttl time.Duration) 
 		for _, kind := range kinds {
 			addr, _ := q.instanceAddress(i, kind)
 			if !isIP(addr) {
-				alias = addr
+				if alias == "" {
+					alias = q.aliasTarget(addr)
+				}
 				continue
 			}
 			numeric = true
@@ -257,8 +259,8 @@ func (q *query) hosts(instances []*catalog.CheckServiceNode, ttl time.Duration) 
 			}
 		}
 	}
-	if !numeric {
-		q.host(alias, ttl)
+	if !numeric && alias != "" {
+		q.alias(alias, ttl)
 	}
 }
 
@@ -278,9 +280,8 @@ func (q *query) host(addr string, ttl time.Duration) {
 		}
 		return
 	}
-	if target, ok := hostName(addr); ok && !q.passed(target) {
-		q.answer = append(q.answer, &dns.CNAME{Hdr: q.header(q.asked, dns.TypeCNAME, ttl), Target: target})
-		q.answer = append(q.answer, q.follow(target, q.addressKind())...)
+	if target := q.aliasTarget(addr); target != "" {
+		q.alias(target, ttl)
 	}
 }
 
@@ -295,6 +296,7 @@ func (q *query) servers(instances []*catalog.CheckServiceNode, ttl time.Duration
 	seen := make(map[place]bool, n)
 	q.answer, q.beside, q.ends = make([]dns.RR, 0, n), make([]dns.RR, 0, n), make([]int, 0, n)
 	notes := !q.cfg.DisableNodeMetaTXT && len(instances) < most // there is no room for them in an answer that is cut
+	var budget targetBudget
 	for i := range q.order(instances) {
 		addr, own := q.instanceAddress(i, q.kind)
 		node, named := q.nodeName(i.Node.Node)
@@ -313,7 +315,7 @@ func (q *query) servers(instances []*catalog.CheckServiceNode, ttl time.Duration
 		seen[at] = true
 		switch {
 		case err != nil:
-			q.beside = append(q.beside, q.follow(target, dns.TypeANY)...)
+			q.addTarget(target, &budget)
 		case target == node:
 			q.beside = q.nodeRecords(q.beside, target, i.Node, ttl)
 		default:

@@ -25,14 +25,18 @@ func (q *query) prepared(labels []string) {
 		q.failed(resp)
 		return
 	}
+	if err == nil && len(found.Nodes) == 0 && found.Failure != nil {
+		q.failed(found.Failure)
+		return
+	}
 	if err != nil || len(found.Nodes) == 0 {
 		q.missing()
 		return
 	}
-	if found.Datacenter != q.cfg.Datacenter {
-		q.dc = found.Datacenter // the names of its nodes say so
+	q.dc, q.peer = found.Datacenter, found.PeerName // the names of its nodes say so
+	if q.dc == q.cfg.Datacenter {
+		q.dc = ""
 	}
-	q.peer = found.PeerName
 	ttl, given := found.Query.DNS.Lifetime()
 	if !given {
 		ttl = q.cfg.serviceTTL(found.Query.Service.Service)

@@ -24,6 +24,12 @@ func preparedQueries(name string) []*catalog.PreparedQuery {
 		q.Service = catalog.ServiceQuery{Service: "rows", Near: "_ip"}
 	case "none":
 		q.Service = catalog.ServiceQuery{Service: "dead"}
+	case "home", "abroad", "dead":
+		q.Service = catalog.ServiceQuery{Service: name}
+		q.Service.Failover.Datacenters = []string{"cut-off", "dc1", "dc2"}
+	case "nowhere":
+		q.Service = catalog.ServiceQuery{Service: "dead"}
+		q.Service.Failover.Datacenters = []string{"dc9", "dc2"}
 	default:
 		return []*catalog.PreparedQuery{}
 	}
@@ -45,6 +51,10 @@ func TestPreparedQueries(t *testing.T) {
 		{"_a.b._tcp.query.consul.", dns.TypeSRV, 0,
 			[]string{"_a.b._tcp.query.consul. 5 IN SRV 1 5 80 Node1.node.dc1.consul."}},
 		{"late.query.consul.", dns.TypeSRV, 0, []string{"late.query.consul. 9 IN SRV 1 1 80 far.node.dc2.consul."}},
+		{"home.query.dc2.consul.", dns.TypeSRV, 0, []string{"home.query.dc2.consul. 0 IN SRV 1 1 80 near.node.dc1.consul."}},
+		{"abroad.query.consul.", dns.TypeA, 0, []string{"abroad.query.consul. 0 IN A 10.2.0.1"}},
+		{"dead.query.consul.", dns.TypeA, dns.RcodeServerFailure, []string{}},
+		{"nowhere.query.consul.", dns.TypeA, dns.RcodeNameError, []string{}},
 		{"none.query.consul.", dns.TypeA, dns.RcodeNameError, []string{}},
 		{"unknown.query.consul.", dns.TypeA, dns.RcodeNameError, []string{}},
 		{"web.query.dc9.consul.", dns.TypeA, dns.RcodeNameError, []string{}},

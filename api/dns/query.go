@@ -11,9 +11,6 @@ import (
 	"concord/wire"
 )
 
-// maxLinks bounds the host names that are looked up to answer one question.
-const maxLinks = 16
-
 // query finds the records of one name.
 type query struct {
 	s       *Server
@@ -38,9 +35,11 @@ type query struct {
 
 	m         *dns.Msg // the answer, of which only the header is filled in here
 	answer    []dns.RR
+	whole     int // how many of its first records are one instance's chain of CNAMEs and addresses; 0: it has no CNAME
 	authority []dns.RR
 	beside    []dns.RR // the addresses of hosts that the answer names
 	ends      []int    // where the records beside each answer end; empty: they are beside all
+	bulky     []int    // the answers whose target is a host name with several records beside it
 	notes     []dns.RR // metadata, which goes along if there is room
 	ecsScope  uint8    // the part of the client's subnet that the answer is for
 

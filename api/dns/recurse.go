@@ -41,11 +41,10 @@ func (q *query) pass(resp *dns.Msg) {
 	}
 }
 
-// resolve asks the recursors for the addresses of an outside name, and returns nothing if they do not know it. After
-// one failure it tries no further names of this question.
-func (q *query) resolve(name string, kind uint16) []dns.RR {
+// resolve asks the recursors for the addresses of an outside name, and returns nothing if they do not know it.
+func (q *query) resolve(name string, kind uint16) ([]dns.RR, error) {
 	if len(q.cfg.Recursors) == 0 {
-		return nil
+		return nil, nil
 	}
 	if kind == dns.TypeANY {
 		kind = dns.TypeA
@@ -54,14 +53,14 @@ func (q *query) resolve(name string, kind uint16) []dns.RR {
 	if err == nil && resp.Truncated { // RFC 2181, section 9
 		if whole, failed := q.exchange("tcp", name, kind, nil); failed == nil {
 			resp = whole
+		} else if !slices.ContainsFunc(resp.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == kind }) {
+			err = failed
 		}
 	}
 	if err != nil {
-		q.s.strangers.Warn("dns: failed to resolve the address of an instance", "name", name, "error", err)
-		*q.links = 0
-		return nil
+		return nil, err
 	}
-	return resp.Answer
+	return resp.Answer, nil
 }
 
 // network is how the client has asked. If an answer to it is cut, it asks again over TCP.

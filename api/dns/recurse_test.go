@@ -130,7 +130,7 @@ func TestRecursorsThatSendQuestionsBack(t *testing.T) {
 	require.Equal(t, dns.RcodeServerFailure, ask(t, addr, "udp", "example.com.", dns.TypeA, 0).Rcode)
 	require.EqualValues(t, 1, asked.Load())
 	r := ask(t, addr, "udp", "name.service.consul.", dns.TypeA, 0)
-	require.Equal(t, []string{"name.service.consul. 0 IN CNAME elsewhere.example.com."}, shown(r.Answer))
+	require.Equal(t, dns.RcodeServerFailure, r.Rcode)
 	require.EqualValues(t, 2, asked.Load())
 }
 
@@ -191,6 +191,8 @@ func TestQuestionsShareAnAnswer(t *testing.T) {
 // What a recursor cuts off over UDP, it tells over TCP. Otherwise a name with many addresses would have none.
 func TestCutAnswersOfRecursors(t *testing.T) {
 	t.Parallel()
+	var overTCP atomic.Bool
+	overTCP.Store(true)
 	many := func(w dns.ResponseWriter, r *dns.Msg) {
 		m := new(dns.Msg).SetReply(r)
 		for range 41 {
@@ -198,6 +200,8 @@ func TestCutAnswersOfRecursors(t *testing.T) {
 		}
 		if w.LocalAddr().Network() == "udp" {
 			m.Truncated, m.Answer = true, nil
+		} else if !overTCP.Load() {
+			m = failing(r)
 		}
 		w.WriteMsg(m)
 	}
@@ -219,7 +223,9 @@ func TestCutAnswersOfRecursors(t *testing.T) {
 	}
 	addr, _ := startWith(t, Config{Recursors: []string{l.Addr().String()}}, services())
 	require.Len(t, ask(t, addr, "udp", "name.service.consul.", dns.TypeA, 4096).Answer, 1+41)
-	require.Len(t, ask(t, addr, "udp", "name.service.consul.", dns.TypeA, 0).Answer, 3, "the usual limit")
+	require.Equal(t, "NOERROR TC 1 CNAME 27 A", summary(ask(t, addr, "udp", "name.service.consul.", dns.TypeA, 0)))
+	overTCP.Store(false)
+	require.Equal(t, "SERVFAIL", summary(ask(t, addr, "udp", "name.service.consul.", dns.TypeA, 0)))
 }
 
 // The log names each recursor that did not help, in one line.

@@ -9,8 +9,8 @@ import (
 // maxDatagram is the largest payload of a UDP packet.
 const maxDatagram = 65507
 
-// room is the largest answer that the client can take. It is a size and, without EDNS, a number of records (0: any).
-func (q *query) room() (size, records int) {
+// room is the largest answer that the client can take. It is a size and, without EDNS, a number of instances (0: any).
+func (q *query) room() (size, instances int) {
 	if q.tcp {
 		return dns.MaxMsgSize, 0
 	}
@@ -36,14 +36,17 @@ func (q *query) worthwhile() int {
 }
 
 // encode writes the answer. If the client cannot take all of it, it leaves out metadata first, and then the last
-// records with their addresses.
+// records with their addresses. A chain counts as one record, and if it is cut, the client must ask again over TCP.
 func (q *query) encode() ([]byte, error) {
 	size, records := q.room()
+	if records > 0 && q.whole > 0 {
+		records += q.whole - 1
+	}
 	m := q.m
 	all := len(q.answer)
 	most, compress := all, m.Compress
 	if records > 0 && all > records {
-		most, m.Compress = records, false // Consul reckons so where it counts
+		most, m.Compress = records, compress && q.whole > 0 // where Consul counts instances, it reckons uncompressed
 	} else {
 		for _, notes := range [][]dns.RR{q.notes, nil} {
 			m.Answer, m.Ns = q.answer, q.authority
@@ -60,13 +63,17 @@ func (q *query) encode() ([]byte, error) {
 			m.Extra = append(m.Extra, q.beside[:q.ends[n-1]]...)
 		}
 	}
-	n := sort.Search(most, func(i int) bool {
+	overflows := func(i int) bool {
 		keep(i + 1)
 		return m.Len() > size
-	})
+	}
+	n := sort.Search(most, overflows)
+	for n < most && q.dropTarget(n) {
+		n = sort.Search(most, overflows)
+	}
 	keep(n)
 	m.Compress = compress
-	m.Truncated = m.Truncated || n == 0 || n < all && (q.cfg.EnableTruncate || q.domain == "")
+	m.Truncated = m.Truncated || n < max(q.whole, 1) || n < all && (q.cfg.EnableTruncate || q.domain == "")
 	return m.Pack()
 }
 

@@ -46,6 +46,9 @@ type Result struct {
 	Datacenter string // that was asked last; empty: a peer was
 	PeerName   string
 	Failovers  int // how many other datacenters and peers were asked
+	// Failure is the first failed request of the failover; nil: there was none. With one, instances may exist although
+	// Nodes is empty.
+	Failure *wire.Response
 }
 
 // Explain returns the query that answers a name, with its variables filled in. If the response is not OK, it says why
@@ -199,10 +202,16 @@ func (r *run) wants(i *catalog.CheckServiceNode) bool {
 // failOver asks other datacenters and peers, one after the other, until one has instances. It passes over those that do
 // not answer.
 func (r *run) failOver(result *Result) {
-	for _, t := range r.targets() {
+	var targets []catalog.QueryFailoverTarget
+	targets, result.Failure = r.targets()
+	for _, t := range targets {
 		result.Failovers++
 		result.PeerName, result.Datacenter = t.Peer, t.Datacenter
-		if nodes, _ := r.instances(t, nil); len(nodes) > 0 {
+		nodes, resp := r.instances(t, nil)
+		if resp.Code != wire.OK && result.Failure == nil {
+			result.Failure = resp
+		}
+		if len(nodes) > 0 {
 			result.Nodes = nodes
 			return
 		}
@@ -210,20 +219,22 @@ func (r *run) failOver(result *Result) {
 }
 
 // targets are the places to ask, each once: the nearest datacenters, and then those that the query names. Datacenters
-// that nobody knows are left out.
-func (r *run) targets() (list []catalog.QueryFailoverTarget) {
+// that nobody knows are left out. So are all of them if they cannot be listed, and then failure says why.
+func (r *run) targets() (list []catalog.QueryFailoverTarget, failure *wire.Response) {
 	f := &r.query.Failover
 	wanted := slices.Clone(f.Targets)
 	for _, dc := range f.Datacenters {
 		wanted = append(wanted, catalog.QueryFailoverTarget{Datacenter: dc})
 	}
 	if len(wanted) == 0 && f.NearestN == 0 {
-		return nil
+		return nil, nil
 	}
 	var others []string
 	if resp := r.ask("", &wire.Request{Procedure: &wire.Datacenters{}}); resp.Code == wire.OK {
 		own := func(dc string) bool { return dc == r.client.Datacenter }
 		others = slices.DeleteFunc(slices.Clone(resp.Reply.Datacenters), own)
+	} else if f.NearestN > 0 || slices.ContainsFunc(wanted, func(t catalog.QueryFailoverTarget) bool { return t.Peer == "" }) {
+		failure = resp
 	}
 	for _, dc := range others[:min(f.NearestN, len(others))] {
 		list = append(list, catalog.QueryFailoverTarget{Datacenter: dc})
@@ -233,5 +244,5 @@ func (r *run) targets() (list []catalog.QueryFailoverTarget) {
 			list = append(list, t)
 		}
 	}
-	return list[:min(len(list), maxFailovers)]
+	return list[:min(len(list), maxFailovers)], failure
 }

@@ -154,3 +154,19 @@ func TestExplain(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, wire.NoLeader, resp.Code)
 }
+
+func TestAFailoverWithoutTheListOfDatacentersHasFailed(t *testing.T) {
+	t.Parallel()
+	servers := &cluster{queries: []*catalog.PreparedQuery{{Name: "q",
+		Service: catalog.ServiceQuery{Service: "web", Failover: catalog.QueryFailoverOptions{NearestN: 1}}}}}
+	failure := &wire.Response{Code: wire.Failed}
+	r, resp, err := Execute(func(dc string, req *wire.Request) *wire.Response {
+		if req.Procedure != nil {
+			return failure
+		}
+		return servers.ask(dc, req)
+	}, "q", Client{Datacenter: "dc1"})
+	require.NoError(t, err)
+	require.Equal(t, wire.OK, resp.Code, "over HTTP the result is an empty list, as in Consul")
+	require.Same(t, failure, r.Failure)
+}
