@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"os"
 	"sync"
@@ -16,6 +17,7 @@ import (
 
 	"concord/catalog"
 	"concord/internal/descriptors"
+	"concord/internal/interfaces"
 	"concord/internal/loglimit"
 	"concord/node/local"
 	"concord/transport/network"
@@ -50,6 +52,8 @@ type Config struct {
 	Metadata bool
 	// Barred tells the addresses that they do not ask otherwise. It is set by tests.
 	Barred func(netip.Addr) bool
+	// Interfaces is interfaces.Addrs, or a test's.
+	Interfaces func() (active, rest []net.Addr, err error)
 	// UnitState asks for the state of a unit of systemd, or is a test's.
 	UnitState func(ctx context.Context, unit string) (string, error)
 }
@@ -64,6 +68,9 @@ func (c Config) WithDefaults() Config {
 		c.Jitter = jitter
 	}
 	c.DockerHost = cmp.Or(c.DockerHost, os.Getenv("DOCKER_HOST"), defaultDockerHost)
+	if c.Interfaces == nil {
+		c.Interfaces = interfaces.Addrs
+	}
 	if c.UnitState == nil {
 		c.UnitState = systemdState
 	}

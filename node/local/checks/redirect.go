@@ -30,6 +30,7 @@ type checkedServer struct {
 	address endpoint // in the check's URL
 	virtual endpoint // in its header Host, by which the server knows itself
 	dialer  network.Dialer
+	cfg     *Config
 }
 
 // endpoint is a host and a port, in one spelling.
@@ -48,7 +49,7 @@ func newCheckedServer(def *local.CheckDefinition, cfg *Config) *checkedServer {
 	if err != nil {
 		u = new(url.URL) // each run reports the error, before it dials
 	}
-	return &checkedServer{scheme: u.Scheme, address: endpointOf(u), dialer: dialer(cfg),
+	return &checkedServer{scheme: u.Scheme, address: endpointOf(u), dialer: dialer(cfg), cfg: cfg,
 		virtual: endpointOf(&url.URL{Scheme: u.Scheme, Host: cmp.Or(header(def).Get("Host"), u.Host)})}
 }
 
@@ -76,7 +77,23 @@ func (s *checkedServer) isCalled(ctx context.Context, host string) bool {
 	other, _ := names.LookupIP(ctx, host)
 	return slices.ContainsFunc(own, func(a netip.Addr) bool {
 		return slices.ContainsFunc(other, func(b netip.Addr) bool { return a.Unmap() == b.Unmap() })
-	})
+	}) || s.bothHere(own, other)
+}
+
+// bothHere tells whether the server and the target of a redirect are both on the agent's host, the only one whose
+// addresses are all known. Any of the server's addresses may be dialled, so each must be here.
+func (s *checkedServer) bothHere(server, target []netip.Addr) bool {
+	active, rest, _ := s.cfg.Interfaces() // after an error, only loopback addresses count
+	assigned := slices.Concat(active, rest)
+	here := func(ip netip.Addr) bool {
+		ip = ip.Unmap()
+		return ip.IsLoopback() || ip.IsUnspecified() || slices.ContainsFunc(assigned, func(a net.Addr) bool {
+			n, ok := a.(*net.IPNet)
+			return ok && n.IP.Equal(ip.AsSlice())
+		})
+	}
+	elsewhere := func(ip netip.Addr) bool { return !here(ip) }
+	return len(server) > 0 && !slices.ContainsFunc(server, elsewhere) && slices.ContainsFunc(target, here)
 }
 
 // dial connects to the host in the check's URL, whatever a redirect calls it. So a name cannot resolve to the server

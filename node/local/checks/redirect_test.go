@@ -31,7 +31,8 @@ func (s switchboard) Dial(_ context.Context, _, address string, _ network.Option
 }
 
 func (switchboard) LookupIP(_ context.Context, host string) ([]netip.Addr, error) {
-	if known, ok := map[string]string{"web.test": "192.0.2.1", "shop.test": "192.0.2.9"}[host]; ok {
+	if known, ok := map[string]string{"web.test": "192.0.2.1", "shop.test": "192.0.2.9",
+		"own.test": "127.0.1.1"}[host]; ok {
 		host = known
 	}
 	ip, err := netip.ParseAddr(host)
@@ -53,6 +54,9 @@ func TestRedirects(t *testing.T) {
 	plain, secure := httptest.NewServer(handler), httptest.NewTLSServer(handler)
 	defer plain.Close()
 	defer secure.Close()
+	own := func() (active, rest []net.Addr, err error) {
+		return []net.Addr{&net.IPNet{IP: net.IPv4(192, 0, 2, 7), Mask: net.CIDRMask(24, 32)}}, nil, nil
+	}
 	for _, c := range []struct{ url, host, to, dialled, seenAs string }{
 		{"http://192.0.2.1:80", "", "http://192.0.2.1/", "192.0.2.1:80", "192.0.2.1"},
 		{"https://192.0.2.1", "", "https://192.0.2.1:443/", "192.0.2.1:443", "192.0.2.1:443"},
@@ -64,7 +68,17 @@ func TestRedirects(t *testing.T) {
 		{"http://192.0.2.1:8080", "shop.test", "http://shop.test/", "192.0.2.1:8080", "shop.test"},
 		{"http://192.0.2.1:8080", "shop.test", "http://shop.test:8080/", "192.0.2.1:8080", "shop.test:8080"},
 		{"http://192.0.2.1:8080", "shop.test", "https://shop.test/", "192.0.2.1:443", "shop.test"},
+		{"http://127.0.0.1", "", "http://127.0.1.1/", "127.0.0.1:80", "127.0.1.1"},
+		{"http://[::1]", "", "http://own.test/", "[::1]:80", "own.test"},
+		{"http://127.0.0.1", "", "http://192.0.2.7/", "127.0.0.1:80", "192.0.2.7"},
+		{"http://192.0.2.7", "", "https://own.test/", "192.0.2.7:443", "own.test"},
+		{"http://127.0.0.1", "", "http://0.0.0.0/", "127.0.0.1:80", "0.0.0.0"},
 
+		{url: "http://127.0.0.1", to: "http://127.0.1.1:8500/"},
+		{url: "http://127.0.0.1", to: "http://192.0.2.1/"},
+		{url: "http://192.0.2.1", to: "http://127.0.0.1/"},
+		{url: "http://192.0.2.1", to: "http://192.0.2.7/"},
+		{url: "http://unknown.test", to: "http://127.0.0.1/"},
 		{url: "http://192.0.2.1:8080", host: "shop.test", to: "http://shop.test:8500/"},
 		{url: "http://192.0.2.1:8080", to: "http://192.0.2.1/"},
 		{url: "http://192.0.2.1", to: "http://192.0.2.2/"},
@@ -73,7 +87,7 @@ func TestRedirects(t *testing.T) {
 		{url: "https://192.0.2.1", to: "https://192.0.2.1:8443/"},
 	} {
 		board := switchboard{plain: plain, secure: secure, dialled: make(chan string, 2)}
-		r := runWith(t, Config{Network: board}, check{HTTP: c.url + "/?to=" + c.to, TLSSkipVerify: true,
+		r := runWith(t, Config{Network: board, Interfaces: own}, check{HTTP: c.url + "/?to=" + c.to, TLSSkipVerify: true,
 			Header: map[string][]string{"host": {c.host}}})
 		<-board.dialled
 		if c.dialled == "" {
