@@ -77,7 +77,6 @@ type state struct {
 	applied   uint64 // the list has all changes up to this index
 	confirmed uint64 // it is as new as the leader's was after this many wishes
 	err       error  // it ends the feed
-	denied    bool   // err says that the token is gone
 	outdated  chan struct{}
 }
 
@@ -215,7 +214,7 @@ func (f *feed) follow(ctx context.Context) {
 		}
 		// Without a first answer the client needs the error at once: it would answer with an empty list.
 		if last.version == 0 || resp.Code == wire.Denied || time.Since(failing) > patience {
-			f.publish(&state{err: err, denied: resp.Code == wire.Denied})
+			f.publish(&state{err: err})
 			return
 		}
 		sleep.For(ctx, retryPause)
@@ -261,8 +260,13 @@ func (f *feed) readStale(ctx context.Context, read wire.Read, first bool) *wire.
 }
 
 // doubtful tells whether the answer of any server is not enough. One that lags may lack a token or a whole service, and
-// clients would drop all their connections for that.
+// clients would drop all their connections for that. Without a leader, a first answer is the best that there is: a
+// subscriber without a list has nothing to lose, and feed.since protects one that has a newer list.
 func doubtful(resp *wire.Response, last *state) bool {
+	leaderless := resp.Consistency == wire.Stale && !resp.KnownLeader // a refusal before the read has neither field
+	if last.version == 0 && leaderless && resp.Reason != wire.ReasonIncomplete {
+		return false
+	}
 	if resp.Code != wire.OK {
 		return resp.Code == wire.Denied
 	}

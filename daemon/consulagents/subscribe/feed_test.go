@@ -123,3 +123,46 @@ func TestFewFeedsBeginAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// staleOnly is a server that has one response to stale reads, and cannot reach a leader for others.
+type staleOnly wire.Response
+
+func (s *staleOnly) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	if req.Read.Consistency != wire.Stale {
+		return &wire.Response{Code: wire.NoLeader}
+	}
+	if req.Read.MinIndex > 0 {
+		<-ctx.Done()
+	}
+	return (*wire.Response)(s)
+}
+
+func TestFirstAnswersWithoutALeader(t *testing.T) {
+	for name, c := range map[string]struct {
+		server  staleOnly
+		index   uint64
+		failure string
+	}{
+		"a new subscriber":       {},
+		"one with an older list": {index: 4},
+		"one with a newer list":  {index: 9, failure: "No cluster leader"},
+		"an incomplete state":    {server: staleOnly{Reason: wire.ReasonIncomplete}, failure: "No cluster leader"},
+		"a leader is known":      {server: staleOnly{KnownLeader: true}, failure: "No cluster leader"},
+		"an unknown token":       {server: staleOnly{Code: wire.Denied, Err: "ACL not found"}, failure: "ACL not found"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c.server.Consistency, c.server.Applied, c.server.Answer = wire.Stale, 5, &catalog.Answer{Index: 5}
+			log := hclog.NewNullLogger()
+			s := New(&c.server, endpoint.New(t.Context(), endpoint.Config{Datacenter: "dc1"}, nil, log).Relay(),
+				admission.New(admission.Config{}).ConsulAgents, nil, log)
+			defer s.Close()
+			f := s.feeds.join(asker{}, subject{service: "none"}, wire.Origin{})
+			defer s.feeds.leave(f)
+			if _, err := f.since(t.Context(), c.index); c.failure == "" {
+				require.NoError(t, err, name)
+			} else {
+				require.ErrorContains(t, err, c.failure, name)
+			}
+		})
+	}
+}

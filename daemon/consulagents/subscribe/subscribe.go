@@ -86,6 +86,11 @@ func (s *Server) subscribe(c *call, request fields) error {
 	}
 	has, err := f.since(c.Context(), sub.index)
 	if err != nil {
+		// Until it has the headers, an agent retries in silence, and answers the blocking queries that time out with the
+		// list that it has. That only helps if it has one, and if another server may succeed.
+		if c.Context().Err() == nil && (sub.index == 0 || status.Code(err) == codes.Unknown) {
+			_ = c.SendHeader(nil) // it fails only if the stream has ended
+		}
 		return err
 	}
 	index := has.index
@@ -97,9 +102,6 @@ func (s *Server) subscribe(c *call, request fields) error {
 	}
 	for {
 		now, err := f.after(c.Context(), has)
-		if now != nil && now.denied { // after other errors an agent goes on answering with what it has
-			return status.Error(codes.Aborted, status.Convert(err).Message())
-		}
 		if err != nil {
 			return err
 		}

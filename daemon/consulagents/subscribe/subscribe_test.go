@@ -276,8 +276,13 @@ func TestPermissions(t *testing.T) {
 	c.register("b", "2")
 	v.next(map[string]string{"b": "2"})
 	require.Empty(t, c.try("DELETE", "/v1/acl/token"+token, ""))
-	require.Equal(t, codes.Aborted, status.Code(v.failure()), "only this makes an agent forget the instances")
-	require.ErrorContains(t, c.open(web(limited, 0)).failure(), "ACL not found")
+	for _, v := range []*view{v, c.open(web(limited, 0)), c.open(web(limited, v.index))} {
+		err := v.failure()
+		require.ErrorContains(t, err, "ACL not found")
+		require.Equal(t, codes.Unknown, status.Code(err), "after Aborted an agent would answer with an empty list")
+		header, _ := v.stream.Header()
+		require.NotNil(t, header, "without headers an agent would retry in silence")
+	}
 }
 
 // A server that lags takes back nothing. After a restore, clients get indexes above those that they have.
