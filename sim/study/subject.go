@@ -49,6 +49,8 @@ type Measure struct {
 	Name, Unit, About string
 	// OverTime tells that it is in Result.Series. Unless Result.Values has it too, its value is the last of the series.
 	OverTime bool
+	// Appended puts its column of the CSV file behind the hash, so that the columns of earlier releases keep their places.
+	Appended bool
 }
 
 // Setup has a value for each setting.

@@ -74,8 +74,10 @@ var Subject = &study.Subject{
 		{Name: "syncs", Unit: "per s", About: "writes to the disks of all servers"},
 		{Name: "throughput", Unit: "per s", About: "committed writes over time; in a table, commits", OverTime: true},
 		{Name: "dropped", Unit: "messages", About: "with a bandwidth: those that found the queue of their connection full"},
-		{Name: "read-outage", Unit: "ms", About: "longest time without a successful read, at most the duration"},
-		{Name: "read-throughput", Unit: "per s", About: "successful reads over time; in a table, their mean rate", OverTime: true},
+		{Name: "read-outage", Unit: "ms", Appended: true,
+			About: "longest time without a successful read, at most the duration"},
+		{Name: "read-throughput", Unit: "per s", Appended: true,
+			About: "successful reads over time; in a table, their mean rate", OverTime: true},
 	},
 }
 

@@ -142,33 +142,44 @@ func (r report) describe(q study.Quantity) string {
 // runs has a row for each run, with the values of its dimensions, its seed, its measures, what the seed chose,
 // and its hash.
 func (r report) runs() string {
-	measures, heads := r.measured(), []string{"seed"}
+	measures, drawn := r.measured(), r.drawn()
+	arrange := func(seed string, ofMeasures []string, rest ...string) []string {
+		first := []string{seed}
+		for k, m := range measures {
+			if m.Appended {
+				rest = append(rest, ofMeasures[k])
+			} else {
+				first = append(first, ofMeasures[k])
+			}
+		}
+		return append(first, rest...)
+	}
+	var heads, choices []string
 	for _, m := range measures {
 		heads = append(heads, strings.TrimSuffix(m.Name+" ("+m.Unit+")", " ()"))
 	}
-	drawn := r.drawn()
 	for _, d := range drawn {
-		heads = append(heads, d.Name)
+		choices = append(choices, d.Name)
 	}
-	return r.csv(append(heads, "censored", "hash"), func(c *study.Cell, row csvRow) {
+	return r.csv(arrange("seed", heads, append(choices, "censored", "hash")...), func(c *study.Cell, row csvRow) {
 		var values [][]float64
 		for _, m := range measures {
 			values = append(values, c.Values(m.Name))
 		}
 		for i, run := range c.Runs {
-			cells, censored := []string{fmt.Sprint(r.From + uint64(i))}, []string{}
+			if run == nil {
+				continue
+			}
+			var cells, censored, chosen []string
 			for k, m := range measures {
 				if cells = append(cells, exact(values[k][i])); values[k][i] == study.Never {
 					censored = append(censored, m.Name)
 				}
 			}
-			if run == nil {
-				continue
-			}
 			for _, d := range drawn {
-				cells = append(cells, plain(study.Printable(run.Drawn.Get(d.Name))))
+				chosen = append(chosen, plain(study.Printable(run.Drawn.Get(d.Name))))
 			}
-			row(run, append(cells, strings.Join(censored, " "), run.Hash)...)
+			row(run, arrange(fmt.Sprint(r.From+uint64(i)), cells, append(chosen, strings.Join(censored, " "), run.Hash)...)...)
 		}
 	})
 }

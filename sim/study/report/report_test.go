@@ -60,7 +60,7 @@ func TestTheLeadersRegionIsShownAndCanBeChosen(t *testing.T) {
 	t.Parallel()
 	table, runs := results(t, far+"}")
 	assert.Regexp(t, `by leader-region:\n.*\n.*\na +20\nb +20\nc +40\n`, table)
-	assert.Regexp(t, `,leader-region,censored,hash\n(?s:.*)\n\d+,40,.*,c,,`, runs)
+	assert.Regexp(t, `,leader-region,censored,hash,verdict\n(?s:.*)\n\d+,40,.*,c,,`, runs)
 
 	table, runs = results(t, far+"}\nvary: {leader-region: [C, a]}")
 	assert.Regexp(t, `\nC +40\na +20\n`, table)
@@ -78,4 +78,12 @@ func TestTheLastValueOfASeriesIsCalledThat(t *testing.T) {
 	t.Parallel()
 	table, _ := results(t, "{subject: gossip, seeds: 1, settings: {scenario: joins, members: 3}}")
 	assert.Contains(t, table, "group-size (last value)")
+}
+
+func TestNewColumnsFollowTheReleasedOnes(t *testing.T) {
+	t.Parallel()
+	_, runs := results(t, "{subject: raft, seeds: 1, settings: {scenario: load, duration: 1s}}")
+	assert.Regexp(t, `^seed,.*,censored,hash,read-throughput .*,verdict\n1,.*,,\w{32},[\d.,]+,safe\n`, runs)
+	_, runs = results(t, "{subject: gossip, seeds: 1, settings: {scenario: rest, members: 3}}")
+	assert.Contains(t, runs, ",censored,hash,view-size ")
 }
