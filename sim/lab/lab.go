@@ -29,6 +29,8 @@
 // [Explore] takes the same [System]. It tries every order of the messages, timers and crashes of a few requests, and
 // prints the shortest way to a violation.
 //
+// Package concord/cmd/sim/labstudy measures a protocol beside Raft, and plots both.
+//
 // docs/tutorial.md goes from an empty folder to a bug that is found, shrunk and drawn.
 package lab
 

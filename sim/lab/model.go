@@ -3,7 +3,6 @@ package lab
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	lin "concord/linearizability"
@@ -11,6 +10,7 @@ import (
 	"concord/protocol"
 	"concord/sim/memdisk"
 	"concord/sim/trace"
+	"concord/sim/trace/labtrace"
 	"concord/store/files"
 )
 
@@ -81,10 +81,7 @@ func (o *ownProtocol) draw(r *prng.Rand, number int) string { return o.model.Req
 func (o *ownProtocol) stop(*process) {}
 
 func (o *ownProtocol) kind(request string) string {
-	if word := messageType.FindStringSubmatch(request); word != nil {
-		return strings.TrimRight(word[1], "0123456789")
-	}
-	return ""
+	return strings.TrimRight(labtrace.FirstWord(request), "0123456789")
 }
 
 // kindSamples is how many requests are drawn to learn their kinds.
@@ -148,17 +145,7 @@ func (o *ownProtocol) perform(c *client) {
 
 func (o *ownProtocol) describe(message []byte) string { return printable(string(message)) }
 
-// detail takes the first word of a message for its type, as in "prepare 3" or {"Type":"prepare"}.
-func (o *ownProtocol) detail(message []byte) trace.Detail {
-	text := o.describe(message)
-	d := trace.Detail{Type: "message", Text: text}
-	if word := messageType.FindStringSubmatch(text); word != nil {
-		d.Type = word[1]
-	}
-	return d
-}
-
-var messageType = regexp.MustCompile(`^(?:\{"\w+":")?([A-Za-z][\w-]{0,19})\b`)
+func (o *ownProtocol) detail(message []byte) trace.Detail { return labtrace.Describe(message) }
 
 // status is the node's String, or else what it has given to Env.Save.
 func (o *ownProtocol) status(p *process) *trace.Status {

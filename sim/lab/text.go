@@ -5,7 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"concord/sim/trace/labtrace"
 )
 
 // text is how the lab compares and prints a response: as fmt.Sprint does, but it follows pointers.
@@ -48,15 +49,4 @@ func deepText(v reflect.Value, depth int) string {
 	return fmt.Sprint(parts)
 }
 
-// maxPrinted bounds the bytes of a message, a command or a result in a trace.
-const maxPrinted = 200
-
-func printable(s string) string {
-	if len(s) > maxPrinted {
-		return fmt.Sprintf("%s... (%d bytes)", printable(s[:maxPrinted]), len(s))
-	}
-	if s == "" || !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-		return fmt.Sprintf("%q", s)
-	}
-	return s
-}
+func printable(s string) string { return labtrace.Printable(s) }

@@ -1,6 +1,7 @@
 package arguments
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -13,8 +14,13 @@ import (
 // name the one that the user has built. Only a main function sets it.
 var Program = "sim"
 
+// Package is what 'go run' takes for a program that is not in cmd, but in the user's module.
+var Package string
+
 // Named replaces each {program} in a text. Parse does so in a usage.
-func Named(text string) string { return strings.ReplaceAll(text, "{program}", Program) }
+func Named(text string) string {
+	return strings.NewReplacer("./cmd/{program}", cmp.Or(Package, "./cmd/"+Program), "{program}", Program).Replace(text)
+}
 
 // NewFlags returns an empty set of flags for a command of the program.
 func NewFlags(command string) *flag.FlagSet {

@@ -21,7 +21,7 @@ func drawCommand(file string) report.DrawCommand {
 		file = "./" + file
 	}
 	return func(row int, seed uint64) string {
-		return fmt.Sprintf("go run ./cmd/%s study %s -draw=%d:%d", arguments.Program, arguments.Quoted(file), row, seed)
+		return arguments.Named("go run ./cmd/{program} study ") + fmt.Sprintf("%s -draw=%d:%d", arguments.Quoted(file), row, seed)
 	}
 }
 

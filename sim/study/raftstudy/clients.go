@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"concord/prng"
+	"concord/protocol"
 	"concord/sim/virtual"
 )
 
@@ -44,6 +45,8 @@ type request struct {
 	measured, ended bool
 	term, index     uint64 // of its entry in Raft's log; a read may have only an index
 	mustSee         uint64 // see register.known
+
+	call *protocol.Call // at a node of the lab
 }
 
 func (l *clients) start() {
@@ -162,6 +165,9 @@ func (l *clients) route(r *request) *host {
 func (c *cluster) respond(r *request, ok bool) {
 	if r.ended {
 		return
+	}
+	if r.call != nil {
+		r.call.Abandon()
 	}
 	l, backoff := c.clients, maxBackoff
 	if r.ended = true; r.measured {

@@ -37,6 +37,7 @@ type cluster struct {
 	succession *succession     // nil until the leader has crashed
 	newcomers  []*server       // that have asked to join
 	verdict    verdict
+	history    *history // of a protocol of the lab
 	drawing    *drawing // nil: the run is not drawn
 	last       []func() // see atEnd
 

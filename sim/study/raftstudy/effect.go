@@ -18,7 +18,7 @@ type condition struct {
 // refuseIneffective reports the given settings that cannot change a run.
 func (s *setup) refuseIneffective(given func(string) bool) error {
 	var problems []error
-	for _, c := range s.conditions() {
+	for _, c := range append(s.ownConditions(), s.conditions()...) {
 		for name := range strings.FieldsSeq(c.settings) {
 			if given(name) && !c.met {
 				problems = append(problems, study.NoEffect{Setting: name, Needs: c.needs})

@@ -20,7 +20,7 @@ func (s *setup) Assumptions() []string {
 		fmt.Sprintf("As in the real transport, a connection's queue drops what exceeds %d messages or %d MiB.",
 			transportLimits.QueueLen, transportLimits.QueueBytes>>20))
 	add(s.Loss > 0 || s.is(partition) || s.Events.Has(study.Cut, study.Loss),
-		"Unlike TCP, the network does not retransmit a lost message. Only Raft does.")
+		"Unlike TCP, the network does not retransmit a lost message. Only the protocol does.")
 	add(s.LeaderRegion == anyRegion && s.RegionOf(0) != "",
 		"The seed chooses the first leader, so the first table mixes regions. leader-region fixes one.")
 	add(s.hasLoad() && s.Load.Clients == 0,
@@ -38,5 +38,5 @@ func (s *setup) Assumptions() []string {
 	add(s.program == nil && s.Events.Has(study.Crash, study.Kill),
 		"A server that restarts has what it had synced or applied, and takes no time to load it.")
 	add(s.crashes() && s.joiners() > 0, "Autopilot knows of failed servers at once.")
-	return all
+	return append(all, s.ownAssumptions()...)
 }

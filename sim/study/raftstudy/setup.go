@@ -13,6 +13,7 @@ import (
 )
 
 type setup struct {
+	Protocol string
 	Scenario string `options:"failover,load,join,partition" about:"what happens to the cluster"`
 	Events   study.Events
 	WarmUp   time.Duration `about:"time under load before time zero, from the first commit on; with events 1s by default"`
@@ -34,6 +35,8 @@ type setup struct {
 	single  setting.List // the settings for single servers
 	mayLead []int        // the indexes of the servers that may be the first leader
 
+	protocols  []Protocol          // that it may choose from
+	own        Protocol            // the chosen one
 	program    func(*host) program // nil: Raft
 	leaderless bool                // the program cannot tell whether it leads
 }
@@ -69,7 +72,11 @@ func (s *setup) Resolve(given func(string) bool) error {
 		s.Join = joinSettings{}
 	}
 	s.Raft.Quorums = s.QuorumSizes
-	return errors.Join(s.refuseIneffective(given), s.validate(), s.placeLeader())
+	err := errors.Join(s.validate(), s.placeLeader())
+	if err == nil {
+		err = s.chooseProtocol()
+	}
+	return errors.Join(s.refuseIneffective(given), err)
 }
 
 func (s *setup) placeLeader() (err error) {

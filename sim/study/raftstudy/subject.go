@@ -21,6 +21,7 @@ var Subject = &study.Subject{
 	},
 	Names: map[string]string{"ID": "-", "QuorumSizes": "quorums"},
 	Meanings: map[string]string{
+		"protocol": "what the servers run; docs/protocols.md says how to add your own",
 		"election-timeout": "shortest time without a leader before a campaign; the spread, the heartbeat interval and " +
 			"the lease timeout scale with it unless they are given",
 		"cut": "leader, follower: it is isolated; link: that between the two; deaf-: it can only send; hub: only one " +
@@ -90,7 +91,7 @@ func preset(cfg raft.Config) func() study.Setup {
 	cfg.ElectionSpread = cfg.ElectionTimeout
 	return func() study.Setup {
 		return &setup{
-			Scenario: failover, Servers: 5, Duration: 20 * time.Second, LeaderRegion: anyRegion,
+			Protocol: raftName, Scenario: failover, Servers: 5, Duration: 20 * time.Second, LeaderRegion: anyRegion,
 			Network: study.Network{Latency: study.Uniform(100*time.Microsecond, 300*time.Microsecond)},
 			Disk:    study.Between(time.Millisecond, 3*time.Millisecond),
 			Raft:    cfg, preset: cfg, Autopilot: autopilot.DefaultConfig(),

@@ -1,0 +1,214 @@
+package raftstudy
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"slices"
+	"time"
+
+	"concord/protocol"
+	"concord/sim/memdisk"
+	"concord/sim/trace"
+	"concord/sim/trace/labtrace"
+	"concord/transport"
+)
+
+// maxInputsAtOnce ends a run in which the time no longer passes.
+const maxInputsAtOnce = 500_000
+
+// idealDelay is that of a message before the first leader is elected. With none, an endless exchange would stop the time.
+const idealDelay = 100 * time.Microsecond
+
+// ownNode runs a protocol of the lab on a host. It is the program of that host, and the protocol.Host of the node.
+//
+// A sync returns at once, and moves the node's clock ahead to its end. Later effects and inputs wait until then.
+type ownNode struct {
+	h     *host
+	files *memdisk.Disk
+	life
+}
+
+// life is what a crash loses.
+type life struct {
+	node               protocol.Node
+	inputs             []func()
+	busy, diskBusy     time.Duration // until when
+	blocked            bool          // an event at the end of busy will take the inputs
+	timer, nextWake    time.Duration
+	lastInput          time.Duration
+	inputsAtThatMoment int
+}
+
+func newOwnNode(h *host) program {
+	o := &ownNode{h: h, files: memdisk.New()}
+	o.files.Step = func(_, name string, synced bool) {
+		if synced && !o.files.IsDir(name) { // so Env.Save costs what a write to Raft's log does
+			o.diskBusy = max(o.diskBusy, o.Now()) + h.syncTime()
+			o.busy = o.diskBusy
+		}
+	}
+	if h.index == 0 {
+		h.c.checkResponses()
+	}
+	return o
+}
+
+func (o *ownNode) start() error {
+	h := o.h
+	if !h.killed {
+		o.files.LoseNames(nil)
+		o.files.LoseWrites(nil)
+	}
+	o.life = life{timer: forever, nextWake: forever, inputs: []func(){func() {}}} // Flush follows the start
+	env := &protocol.Env{Host: o, Self: protocol.Addr(h.name), Rand: h.rng.Fork(fmt.Sprint("life ", h.epoch)),
+		Log: slog.New(slog.DiscardHandler), Files: o.files, Dir: memdisk.Dir}
+	for _, peer := range h.c.hosts {
+		env.Peers = append(env.Peers, protocol.Addr(peer.name))
+	}
+	slices.Sort(env.Peers)
+	node, err := h.c.protocolOf(h.index)(env)
+	if err != nil || node == nil {
+		return fmt.Errorf("%s cannot start: %w", h.name, cmp.Or(err, errors.New("the protocol returned no node")))
+	}
+	o.node = node
+	return nil
+}
+
+func (o *ownNode) role() (r role) {
+	if leader, ok := o.node.(protocol.Leader); ok {
+		r.term, r.leads = leader.Leads()
+	}
+	return r
+}
+
+func (o *ownNode) input(f func()) { o.inputs = append(o.inputs, f) }
+
+// flush passes the node all inputs that wait, unless it is blocked in a sync.
+func (o *ownNode) flush() {
+	now := o.h.c.Now()
+	if o.blocked || len(o.inputs) == 0 {
+		return
+	}
+	if o.inputsAtThatMoment++; o.lastInput != now {
+		o.lastInput, o.inputsAtThatMoment = now, 0
+	}
+	if o.inputsAtThatMoment > maxInputsAtOnce || o.h.c.Timeline.Events() > 3*maxMessages {
+		o.Stop(errors.New("it takes too many steps: look for a timer of 0, or for messages that cause each other"))
+	}
+	for _, input := range o.inputs {
+		input()
+	}
+	o.inputs = o.inputs[:0]
+	if f, ok := o.node.(protocol.Flusher); ok {
+		f.Flush()
+	}
+	if o.blocked = o.busy > now; o.blocked {
+		o.h.after(o.busy-now, "sync", func() { o.blocked = false })
+	}
+}
+
+// effect carries something out after the syncs before it, and a further delay.
+func (o *ownNode) effect(delay time.Duration, f func()) {
+	if wait := o.Now() + delay - o.h.c.Now(); wait > 0 {
+		o.h.after(wait, "effect", f)
+	} else {
+		f()
+	}
+}
+
+func (o *ownNode) receive(from int, message any) {
+	o.input(func() { o.node.OnMessage(protocol.Addr(o.h.c.hosts[from].name), slices.Clone(message.([]byte))) })
+}
+
+func (o *ownNode) refused(peer int) { o.peerEvent(transport.Unreachable, peer) }
+func (o *ownNode) closed(peer int)  { o.peerEvent(transport.Refused, peer) }
+
+func (o *ownNode) peerEvent(kind transport.EventType, peer int) {
+	if w, ok := o.node.(protocol.PeerWatcher); ok {
+		o.input(func() {
+			w.OnPeerEvent(transport.Event{Type: kind, Class: transport.Raft, Peer: protocol.Addr(nameOf(peer))})
+		})
+	}
+}
+
+func (o *ownNode) Now() time.Duration { return max(o.h.c.Now(), o.busy) }
+
+func (o *ownNode) SetTimer(after time.Duration) {
+	o.timer = o.Now() + min(max(0, after), forever-o.Now())
+	o.planWake()
+}
+
+// planWake adds no event for a timer that is only postponed.
+func (o *ownNode) planWake() {
+	c, at := o.h.c, o.timer
+	if at >= o.nextWake {
+		return
+	}
+	o.nextWake = at
+	o.h.after(at-c.Now(), "timer", func() {
+		if o.nextWake == at {
+			o.nextWake = forever
+			o.input(o.wake)
+		}
+	})
+}
+
+func (o *ownNode) wake() {
+	switch c := o.h.c; {
+	case o.timer > o.Now():
+		o.planWake()
+	case c.ideal && !slices.Contains(c.mayLead, o.h.index): // a node in leader-region shall campaign first
+		o.SetTimer(c.Raft.HeartbeatInterval)
+	default:
+		o.timer = forever
+		o.node.OnTimer()
+	}
+}
+
+func (o *ownNode) SendOn(lane transport.Lane, addr protocol.Addr, message []byte) {
+	h, delay := o.h, time.Duration(0)
+	if h.c.ideal {
+		delay = idealDelay
+	}
+	to := slices.IndexFunc(h.c.hosts, func(peer *host) bool { return peer.name == string(addr) })
+	h.c.Note("send", uint64(to), uint64(crc32.ChecksumIEEE(message)))
+	switch {
+	case len(message) > transport.MaxStream:
+		o.Stop(fmt.Errorf("it sent %d bytes, and a transport carries at most %d", len(message), transport.MaxStream))
+	case to == h.index:
+		o.effect(time.Microsecond, func() { o.receive(to, message) })
+	case to >= 0: // a message to an unknown address is lost
+		o.effect(delay, func() { h.send(to, message, len(message), lane == transport.Urgent) })
+	}
+}
+
+func (o *ownNode) Background(work, done func()) {
+	c := o.h.c
+	o.h.after(o.Now()-c.Now(), "work", func() {
+		foreground := o.busy
+		o.busy = c.Now()
+		work()
+		o.h.after(o.busy-c.Now(), "sync", func() { o.input(done) })
+		o.busy = foreground
+	})
+}
+
+func (o *ownNode) Stop(err error) {
+	o.h.c.fail(fmt.Errorf("%s has stopped: %w", o.h.name, cmp.Or(err, errors.New("it gave no reason"))))
+}
+
+func (o *ownNode) describe(message any) trace.Detail { return labtrace.Describe(message.([]byte)) }
+
+func (o *ownNode) status() trace.Status {
+	status := trace.Status{Term: o.role().term}
+	if o.role().leads {
+		status.Role = "leader"
+	}
+	if s, ok := o.node.(fmt.Stringer); ok {
+		status.Text = labtrace.Printable(s.String())
+	}
+	return status
+}

@@ -1,0 +1,82 @@
+package raftstudy
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"concord/protocol"
+)
+
+const linearizability = "linearizability"
+
+// checkResponses gives a run its verdict. Only a read can show that a write is lost.
+func (c *cluster) checkResponses() {
+	c.history = newHistory()
+	c.result.Checked = linearizability
+	c.atEnd(func() {
+		if l := c.clients; c.result.Violation == nil && (len(l.reads.at) == 0 || len(l.writes.at) == 0) {
+			c.result.Checked = ""
+			c.result.Warn("Safety was not checked: for a protocol of the lab, both writes and reads must succeed.")
+		}
+	})
+}
+
+// ownRequest is a request of lab.Register at a node.
+type ownRequest struct {
+	*request
+	o     *ownNode
+	start int    // in the history
+	value string // of a write
+}
+
+func (o *ownNode) request(r *request) {
+	c := o.h.c
+	q := &ownRequest{request: r, o: o, start: c.history.tick()}
+	r.call = &protocol.Call{Request: "read", Responder: q}
+	if !r.read {
+		q.value = strconv.FormatUint(r.id, 10)
+		c.history.offer(q.value)
+		r.call.Request = "write " + c.padded(q.value)
+	}
+	o.input(func() { o.node.OnRequest(r.call) })
+}
+
+// padded fills a value up to write-bytes.
+func (s *setup) padded(value string) string {
+	return value + strings.Repeat(".", max(0, s.Load.WriteBytes-len(value)))
+}
+
+// Finish implements protocol.Responder.
+func (q *ownRequest) Finish(response any, refusal error) {
+	if p, ok := response.([]byte); ok {
+		response = string(p)
+	}
+	h, text := q.o.h, fmt.Sprint(response)
+	q.o.effect(0, func() {
+		if h.c.respond(q.request, refusal == nil); h.c.result.Violation != nil {
+			return
+		}
+		if err := q.check(text, refusal != nil); err != nil {
+			h.c.violate(linearizability, fmt.Sprintf("At %s, %v.", h.name, err), h.name)
+		}
+	})
+}
+
+func (q *ownRequest) check(response string, refused bool) error {
+	c := q.o.h.c
+	switch value := strings.TrimRight(response, "."); {
+	case refused && q.read:
+		return nil
+	case refused:
+		return c.history.refuse(q.value)
+	case !q.read && response != "ok":
+		return fmt.Errorf(`the response to a write is %.40q, and lab.Register has "ok"`, response)
+	case !q.read:
+		return c.history.end(q.start, q.value)
+	case response != "" && (value == "" || response != c.padded(value)):
+		return errUnwritten(response)
+	default:
+		return c.history.end(q.start, value)
+	}
+}

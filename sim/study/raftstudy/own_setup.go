@@ -1,0 +1,119 @@
+package raftstudy
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"concord/internal/setting"
+	"concord/protocol"
+	"concord/raft"
+	"concord/sim/study"
+)
+
+// Protocol is one of the lab, which can run in Raft's place. Package concord/cmd/sim/labstudy describes it.
+type Protocol struct {
+	Name         string
+	Start        protocol.Protocol
+	WithTimeouts func(protocol.Timeouts) protocol.Protocol
+}
+
+const raftName = "raft"
+
+// maxOwnBytes bounds the written values at all nodes. Raft's servers share theirs, and those of the lab cannot.
+const maxOwnBytes = 2e8
+
+// With returns the subject with further values for the setting protocol.
+func With(protocols ...Protocol) *study.Subject {
+	s := *Subject
+	s.Meanings, s.Presets = maps.Clone(s.Meanings), slices.Clone(s.Presets)
+	s.Meanings["protocol"] += " (" + strings.Join(namesOf(protocols), ", ") + ")"
+	for i, p := range s.Presets {
+		s.Presets[i].New = func() study.Setup {
+			one := p.New().(*setup)
+			one.protocols = protocols
+			return one
+		}
+	}
+	return &s
+}
+
+func namesOf(protocols []Protocol) []string {
+	names := []string{raftName}
+	for _, p := range protocols {
+		names = append(names, p.Name)
+	}
+	return names
+}
+
+// chooseProtocol needs valid settings, because it starts a node to learn whether that can lead.
+func (s *setup) chooseProtocol() error {
+	i := slices.IndexFunc(s.protocols, func(p Protocol) bool { return p.Name == s.Protocol })
+	writes, _ := s.rates()
+	switch {
+	case i < 0:
+		return setting.OneOf("protocol", s.Protocol, namesOf(s.protocols))
+	case s.joiners() > 0:
+		return errors.New("only Raft lets a server join: leave out the join, or the other protocols")
+	case s.prepared() || s.is(partition) && s.Partition.Cut == "stale-hub":
+		return errors.New("logs=different, timers=fresh and cut=stale-hub prepare a state of Raft: use events instead")
+	case !s.hasLoad():
+		return fmt.Errorf("%s is measured by its responses, so it needs writes or reads, and in a failover warm-up=1s",
+			s.Protocol)
+	case writes*(s.WarmUp+s.Duration).Seconds()*float64(s.Servers*s.Load.WriteBytes) > maxOwnBytes:
+		return errors.New("the nodes would store more than 200 MB: lower duration, writes, clients or write-bytes")
+	}
+	s.own, s.program = s.protocols[i], newOwnNode
+	probe := newCluster(s, 0).hosts[0].program.(*ownNode)
+	err := probe.start()
+	_, leads := probe.node.(protocol.Leader)
+	s.leaderless = !leads
+	return err
+}
+
+// protocolOf returns what starts the node of a server.
+func (s *setup) protocolOf(server int) protocol.Protocol {
+	if s.own.WithTimeouts == nil {
+		return s.own.Start
+	}
+	cfg := s.configOf(server).WithDefaults()
+	return s.own.WithTimeouts(protocol.Timeouts{Election: cfg.ElectionTimeout, Spread: max(0, cfg.ElectionSpread),
+		Heartbeat: cfg.HeartbeatInterval})
+}
+
+// ownConditions names the settings that a protocol of the lab does not get.
+func (s *setup) ownConditions() []condition {
+	if s.program == nil {
+		return nil
+	}
+	const timeouts = "election-timeout election-spread heartbeat-interval"
+	ofRaft := []string{"quorums", "read-mode", "keys", "logs", "timers"}
+	for _, one := range Subject.Settings() {
+		if one.Owner == reflect.TypeFor[raft.Config]() && !slices.Contains(strings.Fields(timeouts), one.Name) {
+			ofRaft = append(ofRaft, one.Name)
+		}
+	}
+	return []condition{
+		{strings.Join(ofRaft, " "), false, "protocol=raft"},
+		{"preset " + timeouts, s.own.WithTimeouts != nil, "protocol=raft, or one that has WithTimeouts"},
+		{"leader-region read-at route", !s.leaderless, "a protocol whose nodes have the method Leads"},
+	}
+}
+
+func (s *setup) ownAssumptions() []string {
+	if s.program == nil {
+		return nil
+	}
+	all := []string{"A protocol of the lab has one key, and none of Raft's rules. It does its own batching and encoding.",
+		"Each sync of one of its files takes the disk's time, and blocks the node unless it runs in the background."}
+	if s.own.WithTimeouts == nil {
+		all = append(all, s.Protocol+" has its own timeouts.")
+	}
+	if s.leaderless {
+		all = append(all, s.Protocol+" names no leader. Requests go to any running node, and an event's leader is a.")
+	}
+	return all
+}
