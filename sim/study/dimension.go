@@ -88,6 +88,9 @@ func dimension(of Pair) (Dimension, error) {
 	d := Dimension{Name: of.Name}
 	for item := range strings.SplitSeq(of.Value, ",") {
 		values, err := expand(strings.TrimSpace(item))
+		if err != nil && of.Name == eventsName {
+			err = errors.New("timelines have no ranges or gaps: write each in full, as in '0s loss n0 10, 0s loss n0 40'")
+		}
 		for _, v := range values {
 			if d.Index(v) >= 0 {
 				err = fmt.Errorf("%s is given twice", v)

@@ -43,7 +43,7 @@ var verbs = map[Verb]grammar{
 	Delay:   {links: true, value: true, ends: true, example: "1s delay n0/all 50ms for 2s"},
 	Loss:    {links: true, value: true, ends: true, example: "1s loss n0>all 80 for 2s"},
 	Disk:    {value: true, ends: true, example: "1s disk n0 100ms for 2s"},
-	Join:    {example: "1s join n2"},
+	Join:    {example: "1s join n5"},
 	Update:  {example: "1s update n0"},
 }
 

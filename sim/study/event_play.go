@@ -141,7 +141,7 @@ func (p *Player) Disk(host int, usual Span) Span {
 	}
 	for _, a := range slices.Backward(p.disks) {
 		if slices.Contains(a.hosts, host) {
-			a.diskUsed = true
+			a.diskUsed = a.diskUsed || a.Time != usual || len(p.disks) > 1
 			return a.Time
 		}
 	}
@@ -159,14 +159,14 @@ func (p *Player) Report(r *Result) {
 }
 
 func (a *act) flaw() string {
-	state := cmp.Or(map[Verb]string{Restart: "down", Join: "waiting to join"}[a.Verb], "running")
+	state := cmp.Or(map[Verb]string{Restart: "down", Join: "able to join"}[a.Verb], "running")
 	switch {
 	case a.begun == 0:
 		return "had no effect: the run had ended"
 	case a.links != nil && !a.links.Hit:
 		return "had no effect: it changed the fate of no message"
 	case a.Verb == Disk && !a.diskUsed:
-		return "had no effect: it applied to no operation of a disk"
+		return "had no effect: it changed no operation of a disk"
 	case a.missed == a.begun:
 		return "had no effect: none of its hosts was " + state
 	case a.missed > 0:

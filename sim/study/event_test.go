@@ -32,7 +32,7 @@ func TestEachExampleIsValidAndSurvivesPrinting(t *testing.T) {
 		texts = append(texts, g.example)
 	}
 	for _, text := range texts {
-		events, err := checked(text, anyEvent)
+		events, err := checked(text, Scope{6, anyEvent.Verbs, true, time.Minute})
 		require.NoError(t, err)
 		again, err := ParseEvents(events.String())
 		require.NoError(t, err)
@@ -100,6 +100,8 @@ func TestEventsInAStudyFile(t *testing.T) {
 	d, err := dimension(s.Vary[0])
 	require.NoError(t, err)
 	assert.Equal(t, []string{"none", "0s kill a; 1s kill b", "0s cut a; 1s cut b"}, d.Values)
+	_, err = dimension(Pair{"events", "0s disk a 1ms..9ms"})
+	assert.ErrorContains(t, err, "write each in full")
 
 	for text, want := range map[string]string{
 		"settings:\n  events:\n  - 0s kill a\n  - 1s kil b": `line 5, column 5: event "1s kil b"`,
@@ -191,6 +193,7 @@ func TestAnEventWithoutEffectCausesAWarning(t *testing.T) {
 		"0s cut c/d":                 "no message",
 		"0s loss a 0":                "no message",
 		"0s cut a; 0s delay a 1s":    "^The event '0s delay a 1s' had no effect",
+		"0s disk a none":             "no operation of a disk",
 		"0s disk b 1s":               "no operation of a disk",
 		"0s crash c; 1s kill leader": "^The event '1s kill leader' had no effect: none of its hosts was running",
 		"0s crash c; 1s restart a":   "was down",
