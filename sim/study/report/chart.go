@@ -18,9 +18,10 @@ type chart struct {
 	curves              []*curve
 	marks               []mark
 	lanes               []lane
-	// verdict and cautions stand below the plot.
+	// verdict and cautions stand below the plot, in red if it shows an unsafe combination.
 	verdict  string
 	cautions []string
+	unsafe   bool
 }
 
 type axis struct {
@@ -86,7 +87,7 @@ func (r report) chart(plot study.Plot) *chart {
 			c.add(name(cell), point{place[cell.Label.Get(along.Name)], r.estimate(q, cell), isUnsafe(cell)})
 		}
 	}
-	c.verdict, c.cautions = verdict(cells), r.cautions(cells)
+	c.verdict, c.cautions, c.unsafe = verdict(cells), r.cautions(cells), slices.ContainsFunc(cells, isUnsafe)
 	for i, cell := range cells {
 		if isUnsafe(cell) && (kind == "cdf" || kind == "series") {
 			c.curves[i].note += " " + unsafeMark

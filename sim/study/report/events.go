@@ -52,7 +52,10 @@ func lanes(cells []*study.Cell, curves []*curve) (all []lane) {
 			for _, k := range owners[e] {
 				names = append(names, curves[k].name)
 			}
-			if l.label += " (" + strings.Join(names, " | ") + ")"; len(names) == 1 {
+			if !cells[0].Label.Has("events") { // otherwise the legend has the events of each curve
+				l.label += " (" + strings.Join(names, " | ") + ")"
+			}
+			if len(names) == 1 {
 				l.ink = colors[owners[e][0]%len(colors)]
 			}
 		}

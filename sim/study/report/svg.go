@@ -43,7 +43,11 @@ func (c *chart) svg() string {
 	width, height := plotWidth+legendWidth, max(290, line*vg.Length(len(entries)+1))
 	if c.kind == "bars" {
 		height = max(60+vg.Length(len(c.x.names)*(12+12*len(c.curves))), line*vg.Length(len(entries)+1))
-		width += 100
+		names := vg.Length(300) // a list of events can be longer than the usual room
+		for _, name := range c.x.names {
+			names = max(names, style(10).Width(name))
+		}
+		width += names - 200
 	}
 	title, method := wrap(c.title, style(13), width), wrap(clip(c.method, 900), style(9), width)
 	head := style(13).Height(title) + style(9).Height(method) + line
@@ -58,7 +62,7 @@ func (c *chart) svg() string {
 	page.FillText(style(9), vg.Point{X: margin, Y: page.Max.Y - head + line - 3}, method)
 	for i, words := range footer {
 		note := style(9)
-		if c.cautions != nil {
+		if c.unsafe {
 			note.Color = alarm
 		}
 		page.FillText(note, vg.Point{X: margin, Y: margin + foot - footLine*vg.Length(i+1) - 3}, words)

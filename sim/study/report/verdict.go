@@ -87,7 +87,7 @@ func verdict(cells []*study.Cell) string {
 func (r report) violation(c *study.Cell) (summary, detail, command string) {
 	i := slices.IndexFunc(c.Runs, violates)
 	v, seed := c.Runs[i].Violation, r.From+uint64(i)
-	summary = fmt.Sprintf("%s%s: seed %d violates %s.", cellVerdict(c), r.among([]*study.Cell{c}), seed, v.Property)
+	summary = fmt.Sprintf("%s%s: seed %d fails the check '%s'.", cellVerdict(c), r.among([]*study.Cell{c}), seed, v.Property)
 	return study.Printable(summary), study.Printable(v.Detail), study.Printable(r.draw(slices.Index(r.Cells, c)+1, seed))
 }
 

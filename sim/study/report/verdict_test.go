@@ -65,8 +65,8 @@ plots:
 - {name: series, measure: size}
 - {name: safe, measure: size, where: {risk: 1}}`)
 	for text, times := range map[string]int{"UNSAFE in 2 of 4 runs\n": 2, "UNSAFE in 2 of 2 runs\n": 2, "%) UNSAFE": 1,
-		"of (risk=2): seed 2 violates freshness.\n  b read an old value\n  Draw it: draw 2:2\n": 1,
-		"Warning: in 2 of 4 runs of (risk=2): It was idle.":                                     1} {
+		"of (risk=2): seed 2 fails the check 'freshness'.\n  b read an old value\n  Draw it: draw 2:2\n": 1,
+		"Warning: in 2 of 4 runs of (risk=2): It was idle.":                                              1} {
 		assert.Equal(t, times, strings.Count(files["x.txt"], text), "%s in\n%s", text, files["x.txt"])
 	}
 	for name, mark := range map[string]string{"lines": "> ", "bars": ">980 ", "cdf": "risk=2 ", "series": "risk=2 "} {
