@@ -48,8 +48,8 @@ func (c *command) drawViolation(plan *study.Plan) int {
 	if err != nil {
 		return complain(err, 1)
 	}
-	title := study.Printable(fmt.Sprintf("%v violates %s", cell.Label.With(study.Pair{Name: "seed", Value: seedText}),
-		result.Violation.Property))
+	title := study.Printable(fmt.Sprintf("%v fails the check '%s'",
+		cell.Label.With(study.Pair{Name: "seed", Value: seedText}), result.Violation.Property))
 	fmt.Printf("%s: %s\n", title, study.Printable(result.Violation.Detail))
 	dir := cmp.Or(c.out, c.dir)
 	events, err := setup.Trace(seed)

@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,11 +60,18 @@ func Run(name string, plan *study.Plan, dir string, parallel int) int {
 		return complain(errors.New("interrupted: the files have the runs that ended"), interrupted)
 	case failure != nil:
 		return complain(failure, 1)
+	case slices.ContainsFunc(plan.Cells, brokeOff):
+		return complain(errors.New("a run broke off after a violation: draw it with the command below the table"), 1)
 	case len(lacking) > 0:
 		names := strings.Join(lacking, ", ")
 		return complain(fmt.Errorf("no run measured %s: choose another measure or scenario", names), 2)
 	}
 	return 0
+}
+
+// brokeOff tells whether a violation has left a run without measures.
+func brokeOff(c *study.Cell) bool {
+	return slices.ContainsFunc(c.Runs, func(r *study.Result) bool { return r != nil && r.Violation != nil && r.Values == nil })
 }
 
 // noteCommit gives a plan the commit of this program, and warns if it had another.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -47,11 +48,19 @@ func (f folder) run(code int, line string) string {
 	f.Helper()
 	self, err := os.Executable()
 	require.NoError(f, err)
-	cmd := exec.Command(self, strings.Fields(line)...)
+	cmd := exec.Command(self, shellWords(line)...)
 	cmd.Dir, cmd.Env = f.dir, append(os.Environ(), "RUN_STUDY=1")
 	out, _ := cmd.CombinedOutput()
 	require.Equal(f, code, cmd.ProcessState.ExitCode(), "%s\n%s", line, out)
 	return string(out)
+}
+
+// shellWords splits a line at the spaces outside of single quotes.
+func shellWords(line string) (words []string) {
+	for _, word := range regexp.MustCompile(`(?:'[^']*'|\S)+`).FindAllString(line, -1) {
+		words = append(words, strings.ReplaceAll(word, "'", ""))
+	}
+	return words
 }
 
 func (f folder) write(name, text string) {

@@ -18,6 +18,7 @@ type toy struct {
 	Config
 	Ignored int    `about:"changes nothing"`
 	Fails   uint64 `about:"the seed that panics"`
+	Breaks  uint64 `about:"the seed that a violation ends"`
 	Hangs   uint64 `about:"the seed that never ends"`
 }
 
@@ -66,6 +67,9 @@ func (t *toy) Resolve(given func(string) bool) (err error) {
 func (t *toy) Run(seed uint64) (study.Result, error) {
 	if seed == t.Fails {
 		panic("broken invariant")
+	}
+	if seed == t.Breaks {
+		return study.Result{Violation: &study.Violation{Property: "order"}}, nil
 	}
 	if seed == t.Hangs {
 		hanging <- struct{}{}

@@ -1,0 +1,53 @@
+//go:build system
+
+package study
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/base64"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// A lease that outlasts the election timeout of the other servers is unsafe.
+func TestThePrintedCommandDrawsTheViolation(t *testing.T) {
+	f := newFolder(t)
+	out := f.run(0, "raft -servers=3 -events='0s cut leader' -duration=3s -set a.election-timeout=5s "+
+		"-vary a.lease-timeout=300ms,4s -measure=outage -seeds=6 -from=3 -out 'my study'")
+	assert.Regexp(t, `\n300ms .* no violation\n4s .* UNSAFE in \d of 6 runs\n`, out)
+	command := regexp.MustCompile(`Draw it: go run ./cmd/sim study (.*-draw=2:(\d+))\n`).FindStringSubmatch(out)
+	require.NotNil(t, command, out)
+	assert.Contains(t, f.run(0, command[1]), "fails the check 'stale read'")
+	page, err := os.ReadFile(filepath.Join(f.dir, "my study", "raft-violation-2-"+command[2]+".html"))
+	require.NoError(t, err)
+	packed := regexp.MustCompile(`H4sI[^"]+`).Find(page) // the beginning of gzip in Base64
+	unpacked, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(packed)))
+	require.NoError(t, err)
+	events, err := io.ReadAll(unpacked)
+	require.NoError(t, err)
+	assert.Contains(t, string(events), "stale read: a reads key")
+
+	assert.Contains(t, f.run(1, "'my study/raft.study.yaml' -draw=1:"+command[2]), "has no violation")
+	assert.Contains(t, f.run(2, "'my study/raft.study.yaml' -draw=3:1"), "from 1 to 2")
+	assert.Contains(t, f.run(2, "gossip -draw=1:1"), "no violations to draw")
+}
+
+func TestARunThatAViolationEndsHasFailed(t *testing.T) {
+	assert.Regexp(t, `(?s)UNSAFE in 1 of 1 runs.*broke off`, newFolder(t).run(1, "toy -breaks=1 -seeds=1 -measure=sent"))
+}
+
+func TestASavedStudyRepeatsItsEvents(t *testing.T) {
+	f := newFolder(t)
+	f.write("s.yaml", "{subject: raft, seeds: 2, settings: {duration: 2s}, vary: {events: [none, [0s kill a, 1s loss b>c 5%]]}}")
+	f.run(0, "s.yaml -measure=throughput -out first")
+	f.run(0, "first/s.study.yaml -out second")
+	assert.Equal(t, f.files("first"), f.files("second"))
+	assert.Contains(t, f.run(2, "raft -events=0s crash a"), "put events in quotes")
+}
