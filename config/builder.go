@@ -41,6 +41,7 @@ type builder struct {
 	tokenTTL, policyTTL, roleTTL                                                                   time.Duration
 	httpOn, httpsOn                                                                                string
 	client, onDNS, onGRPC, onGRPCTLS                                                               []netip.Addr
+	tagged                                                                                         map[string]string
 	lan4, lan6, wan4, wan6                                                                         netip.Addr
 	httpPort, httpsPort, dnsPort, grpcPort, grpcTLSPort, raftProtocol, raftMultiplier, segmentSize int
 	consulAgents                                                                                   bool

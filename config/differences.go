@@ -47,3 +47,19 @@ func (b *builder) flagsOverHCL() (warnings []string) {
 	}
 	return warnings
 }
+
+// warnOfEmptyAddresses warns of each listener that only an empty address turns off.
+func (b *builder) warnOfEmptyAddresses() {
+	for _, l := range []struct {
+		name            string
+		port, addresses int
+	}{
+		{"http", b.httpPort, len(strings.Fields(b.httpOn))}, {"https", b.httpsPort, len(strings.Fields(b.httpsOn))},
+		{"dns", b.dnsPort, len(b.onDNS)}, {"grpc", b.grpcPort, len(b.onGRPC)}, {"grpc_tls", b.grpcTLSPort, len(b.onGRPCTLS)},
+	} {
+		if b.given("addresses."+l.name) && l.addresses == 0 && l.port > 0 && len(b.client) > 0 {
+			b.warn("addresses.%[1]s is empty, so its listener is off%[2]s, which uses client_addr: remove the key. If it is "+
+				"meant to be off, set ports.%[1]s to -1", l.name, unlikeConsul)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -93,9 +94,14 @@ func (b *builder) addresses() {
 	if len(b.client) == 0 {
 		b.warn("client_addr is empty, client services (DNS, HTTP, HTTPS, GRPC) will not be listening for connections")
 	}
+	b.warnOfEmptyAddresses()
 	onHTTP := b.client
 	if b.given("addresses.http") {
 		onHTTP, p.HTTPSockets.Paths = b.sockets("addresses.http", b.httpOn)
+	}
+	if b.httpPort < 0 && len(p.HTTPSockets.Paths) > 0 {
+		b.warn("addresses.http opens its Unix socket although ports.http is disabled%s: to turn HTTP off, remove the "+
+			"address. To serve only the socket, name no other address and remove ports.http", unlikeConsul)
 	}
 	p.HTTPAddrs = b.listen(onHTTP, &b.httpPort)
 	onHTTPS := b.client
@@ -220,6 +226,8 @@ func (b *builder) wanKeys() []key {
 		{name: "advertise_addr_ipv6", to: &b.lan6, help: "The node's tagged address lan_ipv6."},
 		{name: "advertise_addr_wan_ipv4", to: &b.wan4, help: "The node's tagged address wan_ipv4."},
 		{name: "advertise_addr_wan_ipv6", to: &b.wan6, help: "The node's tagged address wan_ipv6."},
+		{name: "tagged_addresses", to: &b.tagged,
+			help: "Further tagged addresses of the node. The advertised addresses take precedence for their own tags."},
 	}
 }
 
@@ -245,6 +253,14 @@ func (b *builder) wan() {
 			tagged[t.tag] = t.written.String()
 		case t.usual.IsValid() && t.usual.Is6() == v6:
 			tagged[t.tag] = t.usual.String()
+		}
+	}
+	for _, tag := range slices.Sorted(maps.Keys(b.tagged)) {
+		if advertised, taken := tagged[tag]; !taken {
+			tagged[tag] = b.tagged[tag]
+		} else if advertised != b.tagged[tag] {
+			b.warn("tagged_addresses: %s has no effect, because the advertised address %s takes precedence: set %s",
+				tag, advertised, strings.Replace("advertise_addr_"+tag, "_lan", "", 1))
 		}
 	}
 	p.Node.Agent.TaggedAddresses = tagged

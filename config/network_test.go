@@ -25,3 +25,30 @@ func TestKubernetesWithoutANamespace(t *testing.T) {
 		require.Len(t, warnings, count, line)
 	}
 }
+
+func TestListenersThatDifferFromConsulsAreReported(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"http", "https", "dns", "grpc", "grpc_tls"} {
+		empty := "addresses { " + name + ` = "" }`
+		_, warnings := loadTexts(t, empty, "ports { "+name+" = 9000 }")
+		require.Len(t, warnings, 1, name)
+		require.Contains(t, warnings[0], "addresses."+name+" is empty")
+		_, warnings = loadTexts(t, empty, "ports { "+name+" = -1 }")
+		require.Empty(t, warnings, "that is what the warning advises")
+	}
+	for port, count := range map[string]int{"ports { http = -1 }": 1, "": 0} {
+		rt, warnings := loadTexts(t, `addresses { http = "unix:///a" }`, port)
+		require.Len(t, warnings, count)
+		require.Equal(t, []string{"/a"}, rt.Agent.HTTPSockets.Paths)
+		require.Empty(t, rt.Agent.HTTPAddrs)
+	}
+}
+
+func TestFurtherTaggedAddresses(t *testing.T) {
+	t.Parallel()
+	rt, warnings, err := Load([]string{"-dev", "-hcl", `tagged_addresses { storage = "10.1.1.1", wan = "10.2.2.2" }`})
+	require.NoError(t, err)
+	require.Subset(t, rt.Agent.Node.Agent.TaggedAddresses, map[string]string{"storage": "10.1.1.1", "wan": "127.0.0.1"})
+	require.Len(t, warnings, 1)
+	require.Contains(t, warnings[0], "set advertise_addr_wan")
+}

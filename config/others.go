@@ -74,7 +74,7 @@ func (b *builder) pointlessKeys() []key {
 				other("check_deregister_interval_min", time.Minute, "CheckDeregisterIntervalMin"),
 				other("check_reap_interval", 30*time.Second, "CheckReapInterval"),
 				other("segment_limit", 64, "SegmentLimit"), other("segment_name_limit", 64, ""),
-				other("snapshot_agent", map[string]any(nil), ""), other("tagged_addresses", map[string]string(nil), "")})...),
+				other("snapshot_agent", map[string]any(nil), "")})...),
 		group(pointless, "agents do not ask their servers whether ACLs are enabled",
 			secrets("acl.disabled_ttl acl_disabled_ttl")...),
 		group(pointless, "Concord has no update check",
