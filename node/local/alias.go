@@ -82,7 +82,7 @@ func follow(d *CheckDefinition, node string, checks []*catalog.HealthCheck, foun
 	}
 	for _, c := range checks {
 		switch {
-		case c.CheckID == d.ID || c.ServiceID != "" && keyOf(c.ServiceID) != keyOf(d.AliasService):
+		case c.ServiceID != "" && keyOf(c.ServiceID) != keyOf(d.AliasService):
 		case c.Status == catalog.HealthCritical:
 			return c.Status, fmt.Sprintf("Aliased check %q failing: %s", c.Name, c.Output)
 		case c.Status == catalog.HealthWarning:
@@ -148,6 +148,9 @@ func (l *State) polled(p poll, reply Reply) {
 	}
 	if err != nil {
 		return
+	}
+	if keyOf(c.def.AliasNode) == keyOf(l.cfg.Node) { // An alias must not follow itself.
+		checks = slices.DeleteFunc(slices.Clone(checks), func(h *catalog.HealthCheck) bool { return h.CheckID == c.def.ID })
 	}
 	status, output, found := followRemote(&c.def, node, checks)
 	// Servers do not tell the anonymous token that they have left something out.

@@ -3,6 +3,7 @@ package local
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -148,4 +149,15 @@ func TestSeparateAliasBorrowsNoTokenFromItsService(t *testing.T) {
 	require.Equal(t, farHidden, g.aliasAfterPoll())
 	g.l.SetTokens(g.now, Tokens{Default: string(tokenNamed("web"))})
 	require.Equal(t, farWarning, g.aliasAfterPoll())
+}
+
+func TestAliasFollowsARemoteCheckWithItsOwnID(t *testing.T) {
+	t.Parallel()
+	for node, want := range map[string]string{"other": "critical", "N1": "passing"} {
+		w := start(t, testConfig())
+		w.oracle.other = map[string]*catalog.HealthCheck{"c": {CheckID: "c", Status: catalog.HealthCritical}}
+		w.do(w.local.AddCheck(0, CheckDefinition{Name: "c", AliasNode: node}))
+		w.advance(time.Minute)
+		require.Equal(t, want, w.oracle.checks["c"].Status, node)
+	}
 }
