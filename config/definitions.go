@@ -144,7 +144,12 @@ func (b *builder) reached(file, name string, def *local.ServiceDefinition) {
 // fits tells whether the catalog has a place for a service. If it has none for the sidecar alone, that is taken out.
 func (b *builder) fits(file, name string, def *local.ServiceDefinition) bool {
 	service, sidecar := def.Unfit(b.out.Agent.Node.Server)
+	skipped := &b.out.Agent.SkippedServices
+	if def.Sidecar != nil && (service != nil || sidecar != nil) {
+		*skipped = append(*skipped, def.SidecarID())
+	}
 	if service != nil {
+		*skipped = append(*skipped, def.Key())
 		b.warnings = append(b.warnings, fmt.Sprintf("%s is skipped: %s (%s)", name, logging.OneLine(service.Error()), file))
 	} else if sidecar != nil {
 		def.Sidecar = nil

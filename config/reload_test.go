@@ -133,3 +133,12 @@ func TestReplacesClusterNeedsAServerAndAnID(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestReloadNamesSkippedServices(t *testing.T) {
+	t.Parallel()
+	rt, _ := loadTexts(t, `service { name = "a", kind = "connect-proxy" }`,
+		`service { name = "b", port = 1, connect { sidecar_service { id = "c" } } }`)
+	reloaded, err := rt.Reloaded(rt)
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "b-sidecar-proxy", "b"}, reloaded.SkippedServices)
+}

@@ -124,6 +124,8 @@ type Config struct {
 
 	Services []local.ServiceDefinition
 	Checks   []local.CheckDefinition
+	// SkippedServices are the IDs of those that the files define, but that are refused.
+	SkippedServices []string
 	// MetadataChecks lets HTTP checks ask the metadata services of clouds.
 	MetadataChecks bool
 	// Watches all have a handler.

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// saveRetry is the pause between attempts to save maintenance mode.
+	// saveRetry is the pause between attempts to save maintenance mode or the assigned ports.
 	saveRetry = 10 * time.Second
 	// heartbeatWait is how long a write may take before heartbeats no longer wait for the disk. While they do, a status
 	// that was acknowledged survives a crash of the agent.
@@ -127,6 +127,10 @@ func (s *saver) written(r *saving, err *definitions.SaveError) {
 		}
 	case op.Kind == local.PersistCheckState:
 		s.log.Warn("agent: failed to save the status of a TTL check, which a restart would lose", "error", err)
+	case op.Kind == local.PersistPorts:
+		s.retryLater(r)
+		s.log.Warn("agent: failed to save the ports of sidecars and exposed checks, which a restart could change",
+			"error", err, "retry", saveRetry)
 	case op.Check != nil && op.Check.Kind() == local.KindMaintenance:
 		s.retryLater(r)
 		s.log.Warn("agent: maintenance mode is enabled, but would not survive a restart: free some disk space",

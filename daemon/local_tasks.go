@@ -31,6 +31,7 @@ func newLocalTasks(a *Agent) *localTasks {
 // local agent.
 func (h *localTasks) restore() (func(time.Duration, *local.State) error, error) {
 	configured := func(now time.Duration, s *local.State) error {
+		s.SetSkipped(h.agent.cfg.SkippedServices)
 		return s.LoadConfigServices(now, h.agent.cfg.Services, h.agent.cfg.Checks)
 	}
 	if h.agent.data == nil {
@@ -55,9 +56,11 @@ func (h *localTasks) restore() (func(time.Duration, *local.State) error, error) 
 		h.agent.log.Error("agent: skipped a saved service or check definition", "error", problem)
 	}
 	return func(now time.Duration, s *local.State) error {
-		err := configured(now, s)
+		if err := configured(now, s); err != nil {
+			return err // Restore would delete the maintenance mode of the services that are missing.
+		}
 		s.Restore(now, kept)
-		return err
+		return nil
 	}, nil
 }
 

@@ -37,6 +37,8 @@ type Reloaded struct {
 	Checks        []local.CheckDefinition
 	Watches       []*watch.Watch
 	ConfigEntries []catalog.ConfigEntry
+	// SkippedServices are those of Config.
+	SkippedServices []string
 	// DiscardOutput tells to keep none of the output of checks.
 	DiscardOutput bool
 
@@ -91,6 +93,7 @@ func (a *Agent) Reload(ctx context.Context) error {
 			s.SetMeta(now, c.Meta)
 		}
 		s.DiscardOutput(c.DiscardOutput)
+		s.SetSkipped(c.SkippedServices)
 		err := s.LoadConfigServices(now, c.Services, c.Checks)
 		a.tellTokens(now, s)
 		return err

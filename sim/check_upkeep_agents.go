@@ -76,7 +76,10 @@ func (x *upkeepChecker) agentExpiries(h *Host) {
 		if after := c.Definition.DeregisterCriticalServiceAfter; c.Check.Status != catalog.HealthCritical {
 			x.pending("expiry", c.Definition.TTL+retryTime, "%s still has the %s", h.name, checkText(&c.Check))
 		} else if after > 0 && c.Check.ServiceID != "" {
-			x.pending("expiry", after+retryTime, "%s keeps the service of the %s", h.name, checkText(&c.Check))
+			// Each registration has other tags or notes, and starts the period again with the next failure.
+			s, _ := h.node.Agent().Service(c.Check.ServiceID)
+			x.pending("expiry", c.Definition.TTL+after+retryTime, "%s keeps the service %v of the %s", h.name,
+				s.Definition.Tags, checkText(&c.Check))
 		}
 	}
 }

@@ -87,7 +87,7 @@ func (d *Dir) verifySmallFiles(nodeID string, pace func(int) error) error {
 	if err == nil && strings.TrimSpace(string(id)) != nodeID {
 		return fmt.Errorf("%w: write the node's ID, %s, into %s again", errSmallFile, nodeID, d.idFile())
 	}
-	for _, folder := range []string{"serf", "services", "checks", "checks/state"} {
+	for _, folder := range []string{"serf", "services", "services/ports", "checks", "checks/state"} {
 		entries, unlisted := os.ReadDir(filepath.Join(d.path, folder))
 		if !errors.Is(unlisted, fs.ErrNotExist) {
 			err = cmp.Or(err, unlisted)

@@ -21,6 +21,7 @@ func (l *State) AddCheck(now time.Duration, def CheckDefinition) error {
 		return &NotFoundError{fmt.Sprintf("ServiceID %q does not exist", def.ServiceID)}
 	}
 	l.putCheck(def, false, false)
+	l.noteRegistration(keyOf(def.ID))
 	l.persistCheck(keyOf(def.ID))
 	l.settle()
 	return nil
@@ -61,6 +62,7 @@ func (l *State) prepareCheck(def CheckDefinition, fromConfig bool) (CheckDefinit
 
 // putCheck makes a prepared check part of the local state.
 func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
+	l.release(func(held CheckDefinition) bool { return held.ID == def.ID })
 	if !l.placeCheck(standbyCheck{def, bundled, fromConfig}) {
 		return
 	}
@@ -77,24 +79,19 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 		record.Type = "" // as in Consul
 	}
 	id := keyOf(def.ID)
-	c := l.checks[id]
+	c, before := l.checks[id], l.predecessorOf(id)
 	var was group
 	if c != nil {
 		was = c.group()
 	}
 	switch {
 	case c == nil:
-		c = &check{untried: true}
+		c = &check{progress: progress{untried: true}}
 		l.checks[id] = c
 	case c.deleted:
 		l.leaveService(c)
 		*c = check{flight: c.flight, moved: c.moved}
-	default: // a check that is registered again must not flap
-		record.Status, record.Output, record.ExposedPort = c.record.Status, c.record.Output, c.record.ExposedPort
-		c.inSync, c.denied = c.inSync && sameCheck(&c.record, &record), nil
-		if !sameCheck(&c.record, &record) {
-			c.stored = ""
-		}
+	default:
 		l.leaveService(c)
 		if c.bundled && c.record.ServiceID != "" && (!bundled || keyOf(c.record.ServiceID) != keyOf(record.ServiceID)) {
 			l.persistService(keyOf(c.record.ServiceID))
@@ -106,12 +103,15 @@ func (l *State) putCheck(def CheckDefinition, bundled, fromConfig bool) {
 	if c.def.Kind() == KindTTL && def.Kind() != KindTTL {
 		l.persistState(id)
 	}
+	old := c.record
 	c.record, c.def, c.bundled, c.fromConfig, c.deleted = record, def, bundled, fromConfig, false
+	l.inherit(c, before)
+	if c.denied = nil; !sameCheck(&old, &c.record) {
+		c.inSync, c.stored = false, ""
+	}
 	if !c.inSync {
 		c.caller = l.sync.await.caller
 	}
-	// The first result counts at once, however many later ones take.
-	c.successes, c.failures = def.SuccessBeforePassing, def.FailuresBeforeCritical
 	c.moved = c.moved || was != group{} && was != c.group()
 	l.joinService(c)
 	l.startCheck(c)
@@ -333,9 +333,13 @@ func (l *State) noteCritical(c *check, status string) {
 		c.critical = false
 		return
 	}
-	if !c.critical {
+	if !c.critical || c.criticalSince > l.now {
 		c.critical, c.criticalSince = true, l.now
 	}
+	l.scheduleReap(c)
+}
+
+func (l *State) scheduleReap(c *check) {
 	reap := timerKey{kind: timerReap}
 	if c.reapable() && l.timers.at(reap) > l.now+l.cfg.ReapInterval {
 		l.timers.set(reap, l.now+l.cfg.ReapInterval)

@@ -59,31 +59,34 @@ type exposing struct {
 
 // expose decides which checks run through a proxy. A check keeps its port as long as it does.
 func (l *State) expose() {
-	if len(l.exposing)+len(l.exposed) == 0 {
+	if len(l.exposing)+len(l.exposed)+len(l.reserved) == 0 {
 		return
 	}
-	next, taken := map[key]exposure{}, map[int]bool{}
+	next, taken := map[key]exposure{}, portSet{}
 	for _, id := range sortedKeys(l.exposing) {
 		for _, check := range l.members[l.exposing[id].service] {
 			if c := l.check(check); c != nil && c.def.exposable() {
-				next[check] = exposure{l.exposing[id].host, l.exposed[check].port}
-				taken[l.exposed[check].port] = true
+				port := cmp.Or(l.exposed[check].port, l.reserved[check])
+				next[check], taken[port] = exposure{l.exposing[id].host, port}, true
 			}
 		}
 	}
-	port := l.cfg.ExposeMinPort
+	avoided := maps.Clone(taken)
+	for _, port := range l.reserved {
+		avoided[port] = true
+	}
+	low, high := l.cfg.ExposeMinPort, l.cfg.ExposeMaxPort
 	for _, id := range sortedKeys(next) {
 		e := next[id]
-		for e.port == 0 && port > 0 && port <= l.cfg.ExposeMaxPort {
-			if !taken[port] {
-				e.port = port
-			}
-			port++
+		if e.port == 0 {
+			e.port = cmp.Or(avoided.firstFree(low, high), taken.firstFree(low, high))
+			taken[e.port], avoided[e.port] = true, true
 		}
 		if next[id] = e; e.port == 0 {
 			delete(next, id) // it runs as without a proxy
 		}
 	}
+	maps.DeleteFunc(l.reserved, func(id key, port int) bool { return taken[port] || l.check(id) == nil })
 	old := l.exposed
 	l.exposed = next
 	all := maps.Clone(next)

@@ -32,7 +32,12 @@ type State struct {
 	nodeChecks map[key]struct{}  // the checks that belong to no service
 	aliases    []key             // the local alias checks, ascending
 	orphans    []CheckDefinition // checks of the configuration that wait for their service
+	held       []CheckDefinition // saved checks that wait for a skipped or unrestored service
 	timers     *schedule
+
+	skipped      map[key]bool         // services of the configuration that are refused
+	unrestored   map[key]bool         // saved services that are unreadable or refused
+	beforeReload map[key]*predecessor // only during a reload
 
 	standbyServices []standbyService // the oldest first
 	standbyChecks   []standbyCheck
@@ -44,6 +49,9 @@ type State struct {
 	exposing map[key]exposing // by the proxies that do it
 	told     map[key]struct{} // the proxies for which a configuration entry says it
 	exposed  map[key]exposure // by the checks that run through proxies
+	reserved map[key]int      // the ports of checks that did so before the start, and do not yet again
+	portless []string         // the sidecars for which the configuration names no port, in its order
+	ports    AssignedPorts    // as on disk
 
 	running      map[key]CheckDefinition // what the driver runs
 	runnersDirty map[key]struct{}
@@ -87,20 +95,14 @@ type check struct {
 	deleted    bool
 	inSync     bool
 	deferred   bool   // only its output is not in sync
-	untried    bool   // nothing has set its status since it was added
 	doubted    bool   // the catalog may have lost it since it was stored
 	moved      bool   // the catalog may have it as a check of another service
 	contested  bool   // another check has had its ID in another case
 	flight     uint64 // the Op that carries it, or 0
 	stored     string // its status in the catalog; empty: not known, or the catalog has another definition
 
-	extended time.Duration // what was added to firstResultWait
-
 	attempts // to register it or, once it is deleted, to deregister it
-
-	successes, failures int // results in a row; at first as many as it takes
-	critical            bool
-	criticalSince       time.Duration
+	progress
 }
 
 // group is what one sync covers: the node, a service with its checks, or a check of the node.
@@ -137,7 +139,7 @@ func New(cfg Config, rng *prng.Rand, now time.Duration) *State {
 		services: map[key]*service{}, checks: map[key]*check{}, members: map[key][]key{},
 		nodeChecks: map[key]struct{}{}, timers: newSchedule(), sync: newSyncer(),
 		exposing: map[key]exposing{}, running: map[key]CheckDefinition{}, runnersDirty: map[key]struct{}{},
-		persistSet: map[persistKey]uint64{},
+		persistSet: map[persistKey]uint64{}, unrestored: map[key]bool{},
 	}
 }
 
@@ -182,6 +184,9 @@ func (l *State) settle() {
 	l.promote()
 	if l.aliasesStale {
 		l.expose()
+	}
+	if l.out.ServicesChanged {
+		l.savePorts()
 	}
 	l.refreshAliases()
 	l.dispatch()

@@ -240,7 +240,7 @@ func TestRestore(t *testing.T) {
 		removed = append(removed, op.ID)
 	}
 	require.Subset(t, removed, []string{"db", "gone"})
-	require.NotContains(t, removed, "lost", "its service may come back")
+	require.Contains(t, removed, "lost", "its service is gone")
 	require.Len(t, l.Services(), 2)
 	w.now = 20 * time.Second
 	l.Tick(w.now)

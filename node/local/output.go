@@ -67,6 +67,8 @@ const (
 	PersistCheck
 	// PersistCheckState is the state of a TTL check.
 	PersistCheckState
+	// PersistPorts is the one record of the AssignedPorts.
+	PersistPorts
 )
 
 // PersistOp writes one record under its ID, or removes it if it has no content.
@@ -76,12 +78,13 @@ type PersistOp struct {
 	Service *ServiceDefinition
 	Check   *CheckDefinition
 	State   *CheckState
+	Ports   *AssignedPorts
 	Standby Standby
 }
 
 // Removes tells whether the op has no content.
 func (op *PersistOp) Removes() bool {
-	return op.Service == nil && op.Check == nil && op.State == nil
+	return op.Service == nil && op.Check == nil && op.State == nil && op.Ports == nil
 }
 
 // Standby are the definitions whose IDs differ from another only in case, the oldest first.
@@ -126,6 +129,9 @@ type Persisted struct {
 	States   map[string]CheckState // by check ID
 	// StatesLost tells that there were more states, which could not be read.
 	StatesLost bool
+	// Unreadable are the IDs of the services of Checks whose own records could not be read.
+	Unreadable []string
+	Ports      AssignedPorts
 }
 
 // Service is a local service as it is now.

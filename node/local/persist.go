@@ -59,7 +59,7 @@ func (l *State) persistOp(k persistKey) PersistOp {
 		}
 		def := s.def
 		for _, id := range l.members[k.id] {
-			if c := l.check(id); c != nil && c.bundled {
+			if c := l.check(id); c != nil && c.bundled && !c.fromConfig {
 				def.Checks = append(def.Checks, c.def)
 			}
 		}
@@ -68,6 +68,15 @@ func (l *State) persistOp(k persistKey) PersistOp {
 		if c := l.check(k.id); c != nil && !c.bundled && !c.fromConfig {
 			def := c.def
 			op.Check = &def
+		}
+		for _, def := range l.held {
+			if keyOf(def.ID) == k.id {
+				op.Standby.Checks = append(op.Standby.Checks, def)
+			}
+		}
+	case PersistPorts:
+		if ports := l.ports; len(ports.Sidecars)+len(ports.Exposed) > 0 {
+			op.Ports = &ports
 		}
 	case PersistCheckState:
 		op.State = l.state(k.id)
@@ -154,9 +163,12 @@ func (op *PersistOp) exactID() string {
 
 // Restore adds the services and checks from the disk when the agent starts, after LoadConfigServices. It keeps
 // everything that was accepted once, whatever the present rules for registrations are. If a service or check is also in
-// the configuration, that one counts, and the other is removed from the disk.
+// the configuration, that one counts, and the other is removed from the disk. So is a check whose service is gone.
 func (l *State) Restore(now time.Duration, p Persisted) {
 	l.now, l.reviving = now, true
+	for _, id := range p.Unreadable {
+		l.unrestored[keyOf(id)] = true
+	}
 	for _, def := range p.Standby.Services {
 		l.restoreService(def, true)
 	}
@@ -167,6 +179,10 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 		l.restoreCheck(def)
 	}
 	l.reviving = false
+	l.ports = p.Ports
+	l.restoreSidecarPorts(&p)
+	l.restoreExposedPorts(p.Ports.Exposed)
+	l.savePorts()
 	for _, id := range sortedKeys(p.States) {
 		l.restoreState(keyOf(id), p.States[id])
 	}
@@ -178,9 +194,17 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 
 func (l *State) restoreService(def ServiceDefinition, standby bool) {
 	def, err := l.completeService(def)
+	configured := func(d CheckDefinition) bool {
+		c, _ := l.Check(d.ID)
+		return c.FromConfig && c.Definition.ID == d.ID
+	}
+	if err == nil && len(extract(&def.Checks, configured)) > 0 {
+		l.persistService(keyOf(def.ID))
+	}
 	switch {
 	case err != nil:
 		l.log(LevelWarn, "Failed to restore a persisted service, keeping its file", "service", def.ID, "error", err)
+		l.unrestored[keyOf(def.ID)] = true
 	case l.hasService(def.ID):
 		l.persistService(keyOf(def.ID))
 	case standby:
@@ -197,10 +221,12 @@ func (l *State) restoreCheck(def CheckDefinition) {
 		def = def.normalize(l.cfg)
 	}
 	switch _, hasService := l.Service(def.ServiceID); {
-	case def.ServiceID != "" && !hasService:
-		l.log(LevelWarn, "Failed to restore a persisted check, keeping its file: there is no such service",
-			"check", def.ID, "service", def.ServiceID)
 	case l.hasCheck(def.ID):
+		l.persistCheck(keyOf(def.ID))
+	case !hasService && l.mayReturn(def.ServiceID):
+		l.hold(def)
+	case !hasService && def.ServiceID != "":
+		l.log(LevelWarn, "Deleted a saved check, because its service is gone", "check", def.ID, "service", def.ServiceID)
 		l.persistCheck(keyOf(def.ID))
 	case l.check(keyOf(def.ID)) != nil:
 		l.checkStandsBy(standbyCheck{def: def})

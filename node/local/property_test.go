@@ -213,21 +213,7 @@ func requireRunners(t require.TestingT, w *world) {
 // configuration.
 func requireRestorable(t require.TestingT, w *world) {
 	again := newWorld(t, w.local.cfg, 2)
-	var p Persisted
-	p.States = map[string]CheckState{}
-	for _, op := range w.disk {
-		p.Standby.Add(op.Standby)
-		switch op.Kind {
-		case PersistService:
-			p.Services = append(p.Services, *op.Service)
-		case PersistCheck:
-			p.Checks = append(p.Checks, *op.Check)
-		case PersistCheckState:
-			p.States[op.ID] = *op.State
-		}
-	}
-	sort.Slice(p.Services, func(i, j int) bool { return p.Services[i].ID < p.Services[j].ID })
-	sort.Slice(p.Checks, func(i, j int) bool { return p.Checks[i].ID < p.Checks[j].ID })
+	p := w.persisted()
 	var configured []ServiceDefinition
 	var configuredChecks []CheckDefinition
 	for _, s := range w.local.Services() {

@@ -50,6 +50,7 @@ func (l *State) addServiceInput(now time.Duration, def ServiceDefinition, k keep
 	}
 	for _, def := range all {
 		l.putService(def, false, k)
+		l.noteRegistration(l.members[keyOf(def.ID)]...)
 		l.persistService(keyOf(def.ID))
 	}
 	l.settle()
@@ -155,7 +156,7 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 	for _, c := range checks {
 		l.putCheck(c, true, fromConfig)
 	}
-	l.adoptOrphans(id)
+	l.adopt(id, k)
 	l.renameInChecks(s)
 	l.aliasesStale = true
 	l.out.ServicesChanged = true
@@ -205,7 +206,10 @@ func (l *State) dropService(id key) {
 	s := l.services[id]
 	s.deleted, s.inSync, s.removal = true, false, attempts{caller: l.sync.await.caller}
 	for _, checkID := range slices.Clone(l.members[id]) {
-		if l.check(checkID) != nil {
+		if c := l.check(checkID); c != nil {
+			if c.fromConfig && !c.bundled {
+				l.orphans = append(l.orphans, c.def)
+			}
 			l.dropCheck(checkID)
 		}
 	}
@@ -225,14 +229,12 @@ func (l *State) dropService(id key) {
 func (l *State) LoadConfigServices(now time.Duration, services []ServiceDefinition, checks []CheckDefinition) error {
 	l.now = now
 	var errs []error
-	serviceIDs, checkIDs := map[string]bool{}, map[string]bool{}
 	prepared := make([]ServiceDefinition, 0, len(services))
 	for _, def := range services {
 		def, err := l.prepareService(def, true)
 		if err != nil {
 			errs = append(errs, invalid("service %q: %v", def.Name, err))
 		}
-		serviceIDs[def.ID] = true
 		prepared = append(prepared, def)
 	}
 	checks = slices.Clone(checks)
@@ -241,21 +243,25 @@ func (l *State) LoadConfigServices(now time.Duration, services []ServiceDefiniti
 		if err != nil {
 			errs = append(errs, invalid("check %q: %v", cmp.Or(def.Name, def.ID), err))
 		}
-		checkIDs[def.ID] = true
 		checks[i] = def
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
 	checks = withRivals(checks, (*CheckDefinition).Key)
-	prepared, err := l.withSidecars(withRivals(prepared, (*ServiceDefinition).Key), true)
+	prepared = withRivals(prepared, (*ServiceDefinition).Key)
+	all, err := l.withSidecars(prepared, true)
 	if err != nil {
 		return err
 	}
-	for i := range prepared {
-		serviceIDs[prepared[i].ID] = true
+	l.replaceConfigured(all, checks)
+	l.portless = nil
+	for _, def := range prepared {
+		// Another definition may have the sidecar's ID.
+		if s, _ := l.Service(def.SidecarID()); def.Sidecar != nil && def.Sidecar.needsPort() && s.Definition.SidecarOf != "" {
+			l.portless = append(l.portless, def.SidecarID())
+		}
 	}
-	l.replaceConfigured(prepared, checks, serviceIDs, checkIDs)
 	l.settle()
 	return nil
 }
@@ -276,26 +282,43 @@ func (c Config) AcceptCheck(def CheckDefinition) error {
 	return err
 }
 
-func (l *State) replaceConfigured(services []ServiceDefinition, checks []CheckDefinition, serviceIDs,
-	checkIDs map[string]bool) {
+// dropUnconfigured removes the services and checks that came from the configuration, and have no place in the new one.
+func (l *State) dropUnconfigured(services []ServiceDefinition, checks []CheckDefinition) {
+	serviceKeys, serviceIDs, checkIDs := map[key]bool{}, map[string]bool{}, map[string]bool{}
+	for _, def := range services {
+		serviceKeys[keyOf(def.ID)], serviceIDs[def.ID] = true, true
+		for _, c := range def.Checks {
+			checkIDs[c.ID] = true
+		}
+	}
+	l.reviewHeld(serviceKeys)
 	for _, s := range l.Services() {
 		if id := s.Service.ID; s.FromConfig && !serviceIDs[id] && l.hasService(id) { // a sidecar goes with its parent
 			l.removeService(id)
 		}
 	}
-	l.forgetChecks(func(c standbyCheck) bool { return c.fromConfig && !c.bundled && !checkIDs[c.def.ID] })
-	for _, id := range sortedKeys(l.checks) {
-		if c := l.check(id); c != nil && c.fromConfig && !c.bundled && !checkIDs[c.def.ID] {
-			l.dropCheck(id)
+	for _, def := range checks {
+		if _, there := l.Service(def.ServiceID); there || def.ServiceID == "" || serviceKeys[keyOf(def.ServiceID)] {
+			checkIDs[def.ID] = true
 		}
 	}
+	for _, c := range l.Checks() {
+		if c.FromConfig && !checkIDs[c.Definition.ID] {
+			l.removeCheck(c.Definition.ID)
+		}
+	}
+	l.orphans = nil
+}
+
+func (l *State) replaceConfigured(services []ServiceDefinition, checks []CheckDefinition) {
+	defer l.rememberChecks()()
+	l.dropUnconfigured(services, checks)
 	for _, def := range services {
 		if s := l.service(keyOf(def.ID)); s != nil && !s.fromConfig {
 			l.persistService(keyOf(def.ID))
 		}
 		l.putService(def, true, keepSeparate)
 	}
-	l.orphans = nil
 	for _, def := range checks {
 		if _, there := l.Service(def.ServiceID); def.ServiceID != "" && !there {
 			l.log(LevelWarn, "Check waits until its service is registered", "check", def.ID, "service", def.ServiceID)
@@ -307,15 +330,4 @@ func (l *State) replaceConfigured(services []ServiceDefinition, checks []CheckDe
 		}
 		l.putCheck(def, false, true)
 	}
-}
-
-// adoptOrphans adds the configured checks that waited for this service.
-func (l *State) adoptOrphans(serviceID key) {
-	for _, def := range l.orphans {
-		if keyOf(def.ServiceID) == serviceID {
-			l.putCheck(def, false, true)
-			l.persistCheck(keyOf(def.ID))
-		}
-	}
-	l.orphans = slices.DeleteFunc(l.orphans, func(d CheckDefinition) bool { return keyOf(d.ServiceID) == serviceID })
 }

@@ -15,7 +15,8 @@ import (
 // removes it with its parent (https://developer.hashicorp.com/consul/docs/connect/proxies/deploy-sidecar-services).
 
 const (
-	sidecarSuffix = "-sidecar-proxy"
+	sidecarSuffix    = "-sidecar-proxy"
+	sidecarListening = "Connect Sidecar Listening"
 	// sidecarInterval is how often the agent looks whether a sidecar listens.
 	sidecarInterval = 10 * time.Second
 )
@@ -53,13 +54,16 @@ func (l *State) BringsCode(def ServiceDefinition) bool {
 // Key is the ID that the service will have.
 func (d *ServiceDefinition) Key() string { return cmp.Or(d.ID, d.Name) }
 
+// SidecarID is the ID that the service's sidecar will have.
+func (d *ServiceDefinition) SidecarID() string { return d.Key() + sidecarSuffix }
+
 // Key is the ID that the check will have.
 func (d *CheckDefinition) Key() string { return cmp.Or(d.ID, d.Name) }
 
 // withSidecars returns prepared services, and behind each the sidecar that it asks for.
 func (l *State) withSidecars(services []ServiceDefinition, fromConfig bool) ([]ServiceDefinition, error) {
 	var all []ServiceDefinition
-	for _, parent := range services {
+	for i, parent := range services {
 		asked := parent.Sidecar
 		parent.Sidecar = nil
 		all = append(all, parent)
@@ -70,7 +74,7 @@ func (l *State) withSidecars(services []ServiceDefinition, fromConfig bool) ([]S
 		if err := s.faults(true); err != nil {
 			return nil, invalid("Failed Validation: %v", err)
 		}
-		if err := l.portForSidecar(&s, all); err != nil {
+		if err := l.portForSidecar(&s, all, services[i+1:]); err != nil {
 			return nil, err
 		}
 		if len(s.Checks) == 0 {
@@ -95,7 +99,7 @@ func (l *State) loopback() string {
 
 // sidecarOf fills in what the sidecar takes from its parent.
 func sidecarOf(parent *ServiceDefinition, s ServiceDefinition, loopback string) ServiceDefinition {
-	s.ID, s.SidecarOf = parent.ID+sidecarSuffix, parent.ID
+	s.ID, s.SidecarOf = parent.SidecarID(), parent.ID
 	fallback(&s.Name, parent.Name+sidecarSuffix)
 	fallback(&s.Kind, catalog.KindProxy)
 	fallback(&s.Address, parent.Address)
@@ -126,55 +130,14 @@ func sidecarOf(parent *ServiceDefinition, s ServiceDefinition, loopback string) 
 	return s
 }
 
-// portForSidecar chooses the least port of the range that no service has. A sidecar keeps the one that it has already.
-// Those in coming will soon be registered, too.
-func (l *State) portForSidecar(s *ServiceDefinition, coming []ServiceDefinition) error {
-	low, high := l.cfg.SidecarMinPort, l.cfg.SidecarMaxPort
-	if s.Port != 0 || s.SocketPath != "" {
-		return nil
-	}
-	if low < 1 || high < low {
-		return fmt.Errorf("no port provided for sidecar_service and auto-assignment disabled in config")
-	}
-	if old, _ := l.Service(s.ID); old.Service.ID == s.ID && old.Service.Port >= low && old.Service.Port <= high {
-		s.Port = old.Service.Port
-		return nil
-	}
-	taken := map[int]bool{}
-	for _, other := range l.services {
-		taken[other.record.Port] = taken[other.record.Port] || !other.deleted
-		for _, p := range other.record.Ports {
-			taken[p.Port] = taken[p.Port] || !other.deleted
-		}
-	}
-	for _, other := range l.standbyServices {
-		coming = append(slices.Clip(coming), other.def)
-	}
-	for i := range coming {
-		taken[coming[i].Port] = true
-		for _, p := range coming[i].Ports {
-			taken[p.Port] = true
-		}
-	}
-	for port := low; port <= high; port++ {
-		if !taken[port] {
-			s.Port = port
-			return nil
-		}
-	}
-	return fmt.Errorf("no port provided for sidecar_service and none left in the configured range [%d, %d]", low, high)
-}
-
 // sidecarChecks are those of a sidecar that has none: whether it listens, and how its parent is.
 func sidecarChecks(parent, s *ServiceDefinition, loopback string) []CheckDefinition {
 	alias := CheckDefinition{Name: "Connect Sidecar Aliasing " + parent.ID, AliasService: parent.ID}
 	if s.Port == 0 {
 		return []CheckDefinition{alias}
 	}
-	address := s.Address
-	fallback(&address, loopback)
-	address = net.JoinHostPort(address, strconv.Itoa(s.Port))
-	listens := CheckDefinition{Name: "Connect Sidecar Listening", TCP: address, Interval: sidecarInterval}
+	address := net.JoinHostPort(cmp.Or(s.Address, s.Proxy.Config().LocalServiceAddress, loopback), strconv.Itoa(s.Port))
+	listens := CheckDefinition{Name: sidecarListening, TCP: address, Interval: sidecarInterval}
 	return []CheckDefinition{listens, alias}
 }
 

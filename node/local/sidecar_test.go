@@ -133,3 +133,12 @@ func TestVirtualAddressIsNoChange(t *testing.T) {
 	stored.TaggedAddresses["lan"] = catalog.ServiceAddress{}
 	require.False(t, sameService(&own, &stored))
 }
+
+func TestSidecarWithoutAnAddressIsCheckedAtThatOfItsService(t *testing.T) {
+	t.Parallel()
+	proxy := catalog.ProxyConfig{LocalServiceAddress: "127.0.0.7"}
+	for address, want := range map[string]string{"": "127.0.0.7:21000", "127.0.0.8": "127.0.0.8:21000"} {
+		x := install(t, withSidecar("web", ServiceDefinition{Address: address, Proxy: proxy.Proxy()}))
+		require.Equal(t, want, x.runners["service:web-sidecar-proxy:1"].TCP)
+	}
+}

@@ -286,3 +286,25 @@ func start(t *testing.T, cfg Config) *world {
 	w.serve()
 	return w
 }
+
+// persisted is what a new agent finds on the disk.
+func (w *world) persisted() Persisted {
+	var p Persisted
+	p.States = map[string]CheckState{}
+	for _, op := range w.disk {
+		p.Standby.Add(op.Standby)
+		switch op.Kind {
+		case PersistService:
+			p.Services = append(p.Services, *op.Service)
+		case PersistCheck:
+			p.Checks = append(p.Checks, *op.Check)
+		case PersistPorts:
+			p.Ports = *op.Ports
+		case PersistCheckState:
+			p.States[op.ID] = *op.State
+		}
+	}
+	sort.Slice(p.Services, func(i, j int) bool { return p.Services[i].ID < p.Services[j].ID })
+	sort.Slice(p.Checks, func(i, j int) bool { return p.Checks[i].ID < p.Checks[j].ID })
+	return p
+}

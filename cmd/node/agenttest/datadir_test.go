@@ -87,7 +87,8 @@ var dataFiles = []dataFile{
 	{"server.reserve", "servers", "Empty files that hold up to 32 MiB of disk space for a " +
 		"[full disk](guides/outage.md#the-disks-are-full). The server makes them again if they are missing."},
 	{"services", "", "**Secret.** Services registered over the API, with fingerprints of their tokens. A token that " +
-		"Consul stored here stays, and Consul can read these files."},
+		"Consul stored here stays, and Consul can read these files. " +
+		"The file 'ports/assigned' has the ports that the agent has chosen for sidecars and exposed checks."},
 	{"checks/state", "", "The last status of each TTL check."},
 	{"checks", "", "**Secret.** Checks registered over the API, likewise. Here and in 'services', unreadable " +
 		"files are moved to the subdirectory 'corrupt'."},

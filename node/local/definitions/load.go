@@ -61,7 +61,39 @@ func (s *Store) Load(now time.Time) (p local.Persisted, problems []error, err er
 	if err := s.removeOldCopies(); err != nil {
 		problems = append(problems, fmt.Errorf("definitions: %w", err))
 	}
+	if p.Ports, err = s.loadPorts(); err != nil {
+		problems = append(problems, err)
+	}
+	p.Unreadable = s.unreadable(&p)
 	return p, problems, nil
+}
+
+// unreadable returns the services of the loaded checks that were not loaded themselves, although they have a file.
+func (s *Store) unreadable(p *local.Persisted) (ids []string) {
+	seen := map[string]bool{"": true}
+	for _, def := range p.Services {
+		seen[def.ID] = true
+	}
+	for _, def := range slices.Concat(p.Checks, p.Standby.Checks) {
+		if !seen[def.ServiceID] && s.hasFile(def.ServiceID) {
+			ids = append(ids, def.ServiceID)
+		}
+		seen[def.ServiceID] = true
+	}
+	return ids
+}
+
+// hasFile tells whether a service has a file under our name or Consul's, even one that was set aside.
+func (s *Store) hasFile(id string) bool {
+	for _, path := range []string{s.path(local.PersistService, id), s.hashed(local.PersistService, id)} {
+		aside := filepath.Join(filepath.Dir(path), asideFolder, filepath.Base(path))
+		for _, name := range []string{path, aside, aside + corruptSuffix} {
+			if _, err := os.Lstat(name); !errors.Is(err, os.ErrNotExist) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // found is a definition on the disk.

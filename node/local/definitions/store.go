@@ -122,6 +122,8 @@ func (s *Store) dir(kind local.PersistKind) string {
 		return filepath.Join(s.root, "services")
 	case local.PersistCheck:
 		return filepath.Join(s.root, "checks")
+	case local.PersistPorts:
+		return filepath.Join(s.root, "services", "ports")
 	}
 	return filepath.Join(s.root, "checks", "state")
 }
@@ -186,6 +188,9 @@ func (s *Store) failure(op local.PersistOp, err error) *SaveError {
 }
 
 func (s *Store) apply(op local.PersistOp, now time.Time) error {
+	if op.Kind == local.PersistPorts {
+		return s.savePorts(op.Ports)
+	}
 	f := file{Check: op.Check, Standby: op.Standby}
 	if op.Service != nil {
 		f.Service = &service{ServiceDefinition: *op.Service}

@@ -227,3 +227,38 @@ func TestOpenRemovesSavedTags(t *testing.T) {
 	require.Empty(t, problems)
 	require.Equal(t, []local.ServiceDefinition{*web()}, p.Services)
 }
+
+func TestAssignedPorts(t *testing.T) {
+	t.Parallel()
+	s := open(t, t.TempDir())
+	expect := func(want local.AssignedPorts, failures int) {
+		p, problems, err := open(t, s.root).Load(noon)
+		require.NoError(t, err)
+		require.Len(t, problems, failures)
+		require.Equal(t, want, p.Ports)
+	}
+	ports := local.AssignedPorts{Sidecars: map[string]int{"a": 1}, Exposed: map[string]int{"b": 2}, Shared: []int{1}}
+	require.Empty(t, s.Apply([]local.PersistOp{{Kind: local.PersistPorts, Ports: &ports}}, noon))
+	expect(ports, 0)
+	require.NoError(t, os.Truncate(s.portsPath(), 20))
+	expect(local.AssignedPorts{}, 1)
+	require.Empty(t, s.Apply([]local.PersistOp{{Kind: local.PersistPorts}}, noon))
+	expect(local.AssignedPorts{}, 0)
+}
+
+func TestUnreadableServiceIsNotTakenForGone(t *testing.T) {
+	t.Parallel()
+	for _, content := range []string{`{"version": 99}`, `{"ver`} {
+		s := open(t, t.TempDir())
+		for _, id := range []string{"Web", "gone"} {
+			require.Empty(t, s.Apply([]local.PersistOp{
+				{Kind: local.PersistCheck, ID: id, Check: &local.CheckDefinition{ID: id, ServiceID: id}}}, noon))
+		}
+		require.NoError(t, os.WriteFile(s.path(local.PersistService, "Web"), []byte(content), 0o600))
+		for range 2 {
+			p, _, err := s.Load(noon)
+			require.NoError(t, err)
+			require.Equal(t, []string{"Web"}, p.Unreadable)
+		}
+	}
+}
