@@ -6,8 +6,8 @@
 //	PREFIX/SESSION/NODE/out/00000 pieces of output in order; an empty one says that it still runs
 //	PREFIX/SESSION/NODE/exit      the exit code
 //
-// Once the job is gone the operator no longer waits, and the agent writes nothing more. The operator's session holds
-// all these keys, so they vanish with it.
+// Once the job is gone the operator no longer waits, and the agent writes nothing more, but the command runs to its
+// end. The operator's session holds all these keys, so they vanish with it.
 package rexec
 
 import (
@@ -25,6 +25,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"concord/catalog"
+	"concord/internal/sleep"
 	"concord/wire"
 )
 
@@ -32,11 +33,14 @@ import (
 const (
 	// MaxJobs is how many jobs run at once. Further ones end with an exit code of 255.
 	MaxJobs = 8
-	// MaxTime is how long a job may run, MaxOutput how many bytes it may print.
+	// MaxTime is how long a job may run, MaxOutput how many bytes of its output are reported.
 	MaxTime   = time.Hour
 	MaxOutput = 1 << 20
 	// leastWait is the least time between two signs of life, because each is a write of the whole cluster.
 	leastWait = 100 * time.Millisecond
+	// A write of a result is retried after retryWait, for up to retryTime, which outlasts a failover.
+	retryWait = 500 * time.Millisecond
+	retryTime = time.Minute
 	// maxName is how long the names of prefix and session may be.
 	maxName = 256
 )
@@ -138,11 +142,7 @@ type job struct {
 // errGone tells that the operator no longer waits.
 var errGone = errors.New("the job is gone")
 
-// Reasons for a job to end early.
-var (
-	errTooMuch = fmt.Errorf("it printed more than %d bytes", MaxOutput)
-	errTooLong = fmt.Errorf("it ran for longer than %v", MaxTime)
-)
+var errTooLong = fmt.Errorf("it ran for longer than %v", MaxTime)
 
 // refuse tells the operator that too many jobs are running.
 func (j *job) refuse() {
@@ -167,16 +167,18 @@ func (j *job) run() {
 		return
 	}
 	j.x.log.Info("agent: remote exec", "job", j.base, "command", spec.what())
-	code, err := j.execute(spec)
-	if errors.Is(err, errGone) {
-		j.x.log.Info("agent: stopped a remote exec job that its caller abandoned", "job", j.base)
-		return
+	out, exited, code := new(output), make(chan struct{}), 0
+	go func() {
+		defer close(exited)
+		code = j.execute(spec, out)
+	}()
+	if err = j.report(ctx, out, spec.Wait, exited); err == nil {
+		err = j.deliver(ctx, "exit", strconv.AppendInt(nil, int64(code), 10))
 	}
+	<-exited
 	if err != nil {
-		j.x.log.Warn("agent: remote exec", "job", j.base, "error", err)
-	}
-	if err := j.put(ctx, "exit", strconv.AppendInt(nil, int64(code), 10)); err != nil && !errors.Is(err, errGone) {
-		j.x.log.Error("agent: failed to report the exit code of a remote exec job", "job", j.base, "error", err)
+		out.take() // a process in the background would keep the buffer alive
+		j.x.log.Warn("agent: failed to report the result of a remote exec job", "job", j.base, "exit_code", code, "error", err)
 	}
 }
 
@@ -221,6 +223,17 @@ func readSpec(text []byte) (*Spec, error) {
 	}
 	s.Wait = min(max(s.Wait, leastWait), MaxTime)
 	return &s, nil
+}
+
+// deliver is put with retries. They are safe, because each writes the same value to the same key.
+func (j *job) deliver(ctx context.Context, name string, value []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, retryTime)
+	defer cancel()
+	for {
+		if err := j.put(ctx, name, value); err == nil || errors.Is(err, errGone) || !sleep.For(ctx, retryWait) {
+			return err
+		}
+	}
 }
 
 // put writes a key of this node's, as long as the job is there.

@@ -49,41 +49,46 @@ func TestLongOutputComesInPieces(t *testing.T) {
 	require.LessOrEqual(t, len(s.await(t, "_rexec/long/n1/out/00000")), pieceSize)
 }
 
-func TestTooMuchOutputEndsAJob(t *testing.T) {
+func TestSurplusOutputIsDropped(t *testing.T) {
 	t.Parallel()
 	x, s := start(t)
-	begin(t, x, s, "much", Spec{Command: "yes"})
-	require.Equal(t, "255", s.await(t, "_rexec/much/n1/exit"))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := strings.Builder{}
-	for key, value := range s.keys {
-		if strings.Contains(key, "/out/") {
-			all.WriteString(value)
-		}
-	}
-	require.LessOrEqual(t, all.Len(), MaxOutput+100)
-	require.Contains(t, all.String(), "killed: it printed more than 1048576 bytes")
+	begin(t, x, s, "much", Spec{Command: "seq 500000 && exit 7"})
+	require.Equal(t, "7", s.await(t, "_rexec/much/n1/exit"))
+	require.Equal(t, "\noutput beyond 1048576 bytes is dropped; the command keeps running\n", s.output("much")[MaxOutput:])
 }
 
-// A silent job gives signs of life. When nobody waits for it any more, it is killed with all its children.
-func TestJobsEndWhenNobodyWaits(t *testing.T) {
+// gated returns a command that waits for open, prints much, and then creates the file done.
+func gated(t *testing.T) (command, done string, open func()) {
+	dir := t.TempDir()
+	return "cd " + dir + "; while [ ! -e open ]; do sleep 0.05; done; seq 500000 && : >done", filepath.Join(dir, "done"),
+		func() { require.NoError(t, os.WriteFile(filepath.Join(dir, "open"), nil, 0o600)) }
+}
+
+// A silent job gives signs of life. When nobody waits for it any more, it still runs to its end.
+func TestJobsFinishWhenNobodyWaits(t *testing.T) {
 	t.Parallel()
 	x, s := start(t)
-	pid := filepath.Join(t.TempDir(), "pid")
-	begin(t, x, s, "idle", Spec{Command: "sleep 1000 & echo $! >" + pid + "; wait", Wait: 10 * time.Millisecond})
+	command, done, open := gated(t)
+	begin(t, x, s, "idle", Spec{Command: command, Wait: 10 * time.Millisecond})
 	require.Empty(t, s.await(t, "_rexec/idle/n1/out/00001"))
 	s.mu.Lock()
 	delete(s.keys, "_rexec/idle/job")
 	s.mu.Unlock()
+	open()
 	x.wg.Wait()
-	text, err := os.ReadFile(pid)
-	require.NoError(t, err)
-	_, err = os.Stat("/proc/" + strings.TrimSpace(string(text)) + "/fd/0")
-	require.Error(t, err, "the child still runs")
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	require.FileExists(t, done)
 	require.NotContains(t, s.keys, "_rexec/idle/n1/exit")
+}
+
+func TestAProcessInTheBackgroundMayPrintAfterItsJob(t *testing.T) {
+	t.Parallel()
+	x, s := start(t)
+	command, done, open := gated(t)
+	begin(t, x, s, "left", Spec{Command: "(" + command + ") &"})
+	code := s.await(t, "_rexec/left/n1/exit")
+	open()
+	require.Eventually(t, func() bool { _, err := os.Stat(done); return err == nil }, time.Minute, 20*time.Millisecond)
+	require.Equal(t, "0", code)
 }
 
 func TestTooManyJobs(t *testing.T) {

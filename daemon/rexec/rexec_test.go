@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -172,16 +173,13 @@ func TestBadJobs(t *testing.T) {
 
 func TestOutputIsBounded(t *testing.T) {
 	t.Parallel()
-	pieces := make(chan []byte, 1)
-	var why error
-	o := output{pieces: pieces, left: 3, kill: func(err error) { why = err }}
-	n, err := o.Write([]byte("abc"))
-	require.NoError(t, err)
-	require.Equal(t, 3, n)
-	require.Equal(t, "abc", string(<-pieces))
-	_, err = o.Write([]byte("d"))
-	require.ErrorIs(t, err, errTooMuch)
-	require.ErrorIs(t, why, errTooMuch)
+	var o output
+	for _, size := range []int{MaxOutput - 1, 2, MaxOutput} {
+		n, err := o.Write(make([]byte, size))
+		require.NoError(t, err)
+		require.Equal(t, size, n)
+	}
+	require.Equal(t, "\x00\noutput beyond 1048576 bytes is dropped; the command keeps running\n", string(o.take()[MaxOutput-1:]))
 }
 
 // servers give the same answer to everything.
@@ -195,7 +193,7 @@ func (s *servers) Do(context.Context, *wire.Request) *wire.Response {
 	return s.answer
 }
 
-// When a result cannot be written, the job is killed, and nothing more is written.
+// A result that cannot be written is retried for a bounded time, unless its job is gone.
 func TestAnswersToResults(t *testing.T) {
 	t.Parallel()
 	txn := func(a *catalog.TxnAnswer) *wire.Response { return &wire.Response{Result: &catalog.Result{Txn: a}} }
@@ -207,19 +205,48 @@ func TestAnswersToResults(t *testing.T) {
 		"the servers run a different version ":  txn(nil),
 		"the servers run a different version  ": {Result: &catalog.Result{Err: "unknown verb", Txn: &catalog.TxnAnswer{}}},
 	} {
-		s := &servers{answer: answer}
-		var why error
-		x := New("n1", s, hclog.NewNullLogger())
-		told := teller{j: &job{x: x, base: "_rexec/a"}, kill: func(err error) { why = err }}
-		told.put(nil)
-		told.put(nil)
-		if want == "" {
-			require.NoError(t, why)
-			require.Equal(t, 2, s.asked)
-		} else {
-			require.EqualError(t, why, strings.TrimSpace(want))
-			require.Equal(t, 1, s.asked)
-		}
-		x.Close()
+		synctest.Test(t, func(t *testing.T) {
+			s := &servers{answer: answer}
+			j := &job{x: New("n1", s, hclog.NewNullLogger()), base: "_rexec/a"}
+			defer j.x.Close()
+			err := j.deliver(t.Context(), "exit", nil)
+			if want == "" {
+				require.NoError(t, err)
+			} else {
+				require.EqualError(t, err, strings.TrimSpace(want))
+			}
+			require.Equal(t, want == "" || want == errGone.Error(), s.asked == 1)
+		})
 	}
+}
+
+// leaderless is a store that has no leader before a certain time.
+type leaderless struct {
+	*store
+	until time.Time
+}
+
+func (l leaderless) Do(ctx context.Context, req *wire.Request) *wire.Response {
+	if time.Now().Before(l.until) {
+		return &wire.Response{Code: wire.NoLeader, Err: "No cluster leader"}
+	}
+	return l.store.Do(ctx, req)
+}
+
+func TestOutputSurvivesAFailover(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := leaderless{newStore(), time.Now().Add(20 * time.Second)}
+		s.set("_rexec/a/job", "")
+		j := &job{x: New("n1", s, hclog.NewNullLogger()), base: "_rexec/a", session: jobSession}
+		defer j.x.Close()
+		out, exited := new(output), make(chan struct{})
+		fmt.Fprint(out, "before ")
+		time.AfterFunc(5*time.Second, func() {
+			fmt.Fprint(out, "during")
+			close(exited)
+		})
+		require.NoError(t, j.report(t.Context(), out, time.Second, exited))
+		require.Equal(t, "before during", s.output("a"))
+	})
 }

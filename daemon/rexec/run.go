@@ -4,49 +4,67 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"syscall"
 	"time"
 
+	"concord/internal/sleep"
 	"concord/internal/subprocess"
 )
 
-const (
-	// pieceSize is the most output in one key; pieceTime is how long output waits for more.
-	pieceSize = 4 << 10
-	pieceTime = 500 * time.Millisecond
-	// outputGrace is how long to wait for the output after a command has ended.
-	outputGrace = 5 * time.Second
-)
+// outputGrace is how long to wait for the output after a command has ended.
+const outputGrace = 5 * time.Second
 
-// execute runs the command and writes its output. The exit code is 255 if the command did not end by itself.
-func (j *job) execute(s *Spec) (int, error) {
+// execute runs the command, and closes its output. The exit code is 255 if the command did not end by itself.
+func (j *job) execute(s *Spec, out *output) int {
 	ctx, stop := context.WithTimeoutCause(j.x.ctx, MaxTime, errTooLong)
 	defer stop()
-	ctx, kill := context.WithCancelCause(ctx)
-	defer kill(nil)
+	err := j.runCommand(ctx, s, out)
+	code, remark := 255, ""
+	var exit *exec.ExitError
+	switch {
+	case err == nil:
+		code = 0
+	case ctx.Err() != nil:
+		err = context.Cause(ctx)
+		remark = fmt.Sprintf("\nkilled: %v\n", err)
+	case !errors.As(err, &exit):
+		remark = fmt.Sprintln(err)
+	case exit.ExitCode() >= 0:
+		code, err = exit.ExitCode(), nil
+	}
+	if err != nil {
+		j.x.log.Warn("agent: remote exec", "job", j.base, "error", err)
+	}
+	out.close(remark)
+	return code
+}
+
+// runCommand has its own pipe, and reads it as long as any process has it open. Package exec would close it soon after
+// the first process exits, and SIGPIPE would kill those in the background.
+func (j *job) runCommand(ctx context.Context, s *Spec, out io.Writer) error {
 	cmd, clean, err := command(ctx, s)
 	if err != nil {
-		return 255, err
+		return err
 	}
 	defer clean()
-	t := &teller{j: j, ctx: ctx, kill: kill, pieces: make(chan []byte), done: make(chan struct{})}
-	cmd.Stdout = &output{pieces: t.pieces, left: MaxOutput, kill: kill}
-	cmd.Stderr = cmd.Stdout // one writer for both, so that their output comes in order
-	go t.run(s.Wait)
-	err = cmd.Run()
-	t.end(err)
-	var exit *exec.ExitError
-	switch cause := context.Cause(ctx); {
-	case cause != nil:
-		return 255, cause
-	case err == nil:
-		return 0, nil
-	case errors.As(err, &exit) && exit.ExitCode() >= 0:
-		return exit.ExitCode(), nil
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
 	}
-	return 255, err
+	reading, stop := context.WithCancel(j.x.ctx)
+	context.AfterFunc(reading, func() { r.Close() })
+	go func() {
+		defer stop()
+		_, _ = io.Copy(out, r) // fails when the agent shuts down
+	}()
+	cmd.Stdout, cmd.Stderr = w, w
+	err = cmd.Run()
+	w.Close()
+	sleep.For(reading, outputGrace)
+	return err
 }
 
 // command makes the command, in a process group of its own, so that all of it can be killed.
@@ -82,87 +100,4 @@ func writeScript(text []byte) (string, error) {
 		return "", err
 	}
 	return f.Name(), nil
-}
-
-// output takes a command's output.
-type output struct {
-	pieces chan<- []byte
-	left   int
-	kill   context.CancelCauseFunc
-}
-
-// Write passes on a copy. If there was too much, it kills the command.
-func (o *output) Write(p []byte) (int, error) {
-	if o.left -= len(p); o.left < 0 {
-		o.kill(errTooMuch)
-		return 0, errTooMuch
-	}
-	o.pieces <- append([]byte{}, p...) // the teller takes everything, to the end
-	return len(p), nil
-}
-
-// teller writes the output of a command to the KV store, and signs of life.
-type teller struct {
-	j       *job
-	ctx     context.Context // of the command
-	kill    context.CancelCauseFunc
-	pieces  chan []byte
-	done    chan struct{}
-	waiting []byte
-	count   int
-	failed  bool // it writes nothing more
-}
-
-// run writes pieces until they end.
-func (t *teller) run(life time.Duration) {
-	defer close(t.done)
-	timer := time.NewTimer(life)
-	defer timer.Stop()
-	for {
-		select {
-		case p, more := <-t.pieces:
-			if !more {
-				return
-			}
-			if len(t.waiting) == 0 {
-				timer.Reset(min(pieceTime, life))
-			}
-			t.waiting = append(t.waiting, p...)
-			for len(t.waiting) >= pieceSize {
-				t.put(t.waiting[:pieceSize])
-				t.waiting = t.waiting[pieceSize:]
-			}
-		case <-timer.C:
-			t.put(t.waiting)
-			t.waiting = nil
-			timer.Reset(life)
-		}
-	}
-}
-
-// put writes a piece. If that is not possible it kills the command, because nobody would know what it did.
-func (t *teller) put(p []byte) {
-	if t.failed {
-		return
-	}
-	if err := t.j.put(t.j.x.ctx, fmt.Sprintf("out/%05x", t.count), p); err != nil {
-		t.failed = true
-		t.kill(err)
-	}
-	t.count++
-}
-
-// end writes the rest, and why the command did not end by itself, if it did not.
-func (t *teller) end(err error) {
-	close(t.pieces)
-	<-t.done
-	var exit *exec.ExitError
-	if cause := context.Cause(t.ctx); cause != nil {
-		t.waiting = fmt.Appendf(t.waiting, "\nkilled: %v\n", cause)
-	} else if err != nil && !errors.As(err, &exit) {
-		t.waiting = fmt.Appendf(t.waiting, "%v\n", err)
-	}
-	if len(t.waiting) > 0 {
-		t.put(t.waiting)
-	}
 }

@@ -21,7 +21,8 @@ var eventVerbs = []verb{
 		example: "watch -type=service -service=web ./reload.sh", setup: watchVerb},
 	{name: "exec", usage: "[options] [-|command...]", synopsis: "Runs a command on remote agents",
 		about: "Runs a command on all agents that match the filters, and shows its output. With -, the script is read " +
-			"from standard input. Only agents with disable_remote_exec = false take part.",
+			"from standard input. Only agents with disable_remote_exec = false take part. A command keeps running " +
+			"if exec is interrupted or gives up. Its agent kills it after one hour, and drops output beyond 1 MiB.",
 		example: "exec -service=web uptime", setup: remoteExec},
 }
 
@@ -30,7 +31,7 @@ type eventFilter struct{ node, service, tag string }
 
 func (f *eventFilter) flags(fs *flag.FlagSet) {
 	fs.StringVar(&f.node, "node", "", "Regular expression to filter on node names.")
-	fs.StringVar(&f.service, "service", "", "Regular expression to filter on service instances.")
+	fs.StringVar(&f.service, "service", "", "Regular expression to filter on the names and IDs of service instances.")
 	fs.StringVar(&f.tag, "tag", "", "Regular expression to filter on service tags. Must be used with -service.")
 }
 

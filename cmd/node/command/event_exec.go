@@ -42,7 +42,7 @@ func remoteExec(fs *flag.FlagSet) func(*call) error {
 	filter.flags(fs)
 	prefix := fs.String("prefix", "_rexec", "Prefix in the KV store to use for request data.")
 	shell := fs.Bool("shell", true, "Use a shell to run the command.")
-	wait := fs.Duration("wait", time.Second, "Period to wait with no responses before terminating execution.")
+	wait := fs.Duration("wait", 2*time.Second, "Period to wait with no responses before giving up. Commands keep running.")
 	waitRepl := fs.Duration("wait-repl", 200*time.Millisecond, "Period to wait for replication before firing event.")
 	verbose := fs.Bool("verbose", false, "Enables verbose output.")
 	return func(c *call) error {
@@ -88,7 +88,7 @@ func (c *call) execSpec(shell bool) (rexec.Spec, error) {
 	return rexec.Spec{Args: c.args}, nil
 }
 
-// run sends the job, shows the results, and deletes the job in the end. Agents that still run it then end it.
+// run sends the job, shows the results, and deletes the job in the end. Agents that still run it then drop its output.
 func (x *execution) run(ctx context.Context, spec rexec.Spec, e rexec.Event, filter eventFilter, waitRepl time.Duration) (err error) {
 	job, err := json.Marshal(spec)
 	if err != nil {
@@ -121,7 +121,11 @@ func (x *execution) run(ctx context.Context, spec rexec.Spec, e rexec.Event, fil
 		return fmt.Errorf("Failed to fire event: %w", err)
 	}
 	x.say("Fired remote execution event: " + id)
-	return x.follow(ctx)
+	err = x.follow(ctx)
+	if x.exited < x.acked {
+		x.c.ui.Warn(fmt.Sprintf("The command may still be running on %d node(s).", x.acked-x.exited))
+	}
+	return err
 }
 
 func (x *execution) say(text string) {
@@ -155,10 +159,10 @@ func (x *execution) follow(ctx context.Context) error {
 			if x.seen[key] {
 				continue
 			}
-			x.seen[key], last = true, time.Now()
 			if err := x.show(ctx, strings.TrimPrefix(key, x.base+"/")); err != nil {
 				return err
 			}
+			x.seen[key], last = true, time.Now()
 		}
 	}
 }

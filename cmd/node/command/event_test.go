@@ -113,7 +113,7 @@ func TestExecCleansUp(t *testing.T) {
 	require.Equal(t, 1, c.Run([]string{"-http-addr", server.URL, "-wait-repl=0s", "true"}))
 	require.Equal(t, []string{
 		`PUT /v1/session/create {"Behavior":"delete","Name":"Remote Exec","TTL":"15s"}`,
-		`PUT /v1/kv/_rexec/` + id + `/job?acquire=` + id + ` {"Command":"true","Args":null,"Wait":1000000000}`,
+		`PUT /v1/kv/_rexec/` + id + `/job?acquire=` + id + ` {"Command":"true","Args":null,"Wait":2000000000}`,
 		`PUT /v1/event/fire/_rexec {"Prefix":"_rexec","Session":"` + id + `"}`,
 		`DELETE /v1/kv/_rexec/` + id + `?recurse=`,
 		`PUT /v1/session/destroy/` + id,
