@@ -86,8 +86,8 @@ func (g *group) kill(first *os.Process) error {
 	return windows.TerminateJobObject(g.job, 1)
 }
 
-// outlives tells whether a process is left after the end of the first. In doubt there is one.
-func (g *group) outlives(*os.Process) bool {
+// Alive tells whether a process of the group is left. In doubt there is one.
+func (c *Cmd) Alive() bool {
 	var info struct { // JOBOBJECT_BASIC_ACCOUNTING_INFORMATION
 		_                        [4]int64
 		_, _, activeProcesses, _ uint32
@@ -95,7 +95,7 @@ func (g *group) outlives(*os.Process) bool {
 	var pinned runtime.Pinner // the call takes the address as a number
 	pinned.Pin(&info)
 	defer pinned.Unpin()
-	err := windows.QueryInformationJobObject(g.job, windows.JobObjectBasicAccountingInformation,
+	err := windows.QueryInformationJobObject(c.group.job, windows.JobObjectBasicAccountingInformation,
 		uintptr(unsafe.Pointer(&info)), uint32(unsafe.Sizeof(info)), nil)
 	return err != nil || info.activeProcesses > 0
 }

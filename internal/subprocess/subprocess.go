@@ -40,27 +40,6 @@ func (c *Cmd) Run() error {
 	return c.Wait()
 }
 
-// End asks the group to end, and kills what is left of it after patience: a shell may end before its programs. It
-// returns the result of Wait, which the caller sends to ended.
-func (c *Cmd) End(patience time.Duration, ended <-chan error) error {
-	c.group.terminate(c.Process)
-	late := time.Now().Add(patience)
-	select {
-	case err := <-ended:
-		for c.group.outlives(c.Process) {
-			if time.Now().After(late) {
-				c.group.kill(c.Process)
-				break
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
-		return err
-	case <-time.After(patience):
-		c.group.kill(c.Process)
-		return <-ended
-	}
-}
-
 // Tail keeps the last Max bytes of what is written to it.
 type Tail struct {
 	Max   int

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"concord/client"
+	"concord/internal/sleep"
 )
 
 // Client is a connection to one agent.
@@ -24,8 +25,9 @@ type Client struct {
 	token          string
 	user, password string
 	http           *http.Client
-	query          url.Values // sent with every request
-	plain          bool       // see Plain
+	query          url.Values      // sent with every request
+	plain          bool            // see Plain
+	lifetime       context.Context // see Until; nil: unlimited
 }
 
 // New returns a client of the agent that the options name.
@@ -88,6 +90,31 @@ func (c *Client) Plain() *Client {
 	return &plain
 }
 
+// Until returns a client whose requests, except for streams, are cancelled when ctx ends.
+func (c *Client) Until(ctx context.Context) *Client {
+	limited := *c
+	limited.lifetime = ctx
+	return &limited
+}
+
+// both returns a context that ends with either of two, and has that one's cause.
+func both(a, b context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(a)
+	stop := context.AfterFunc(b, func() { cancel(context.Cause(b)) })
+	return ctx, func() { stop(); cancel(nil) }
+}
+
+// After calls f a while after ctx has ended, unless stop is called before.
+func After(ctx context.Context, delay time.Duration, f func()) (stop func()) {
+	armed, disarm := context.WithCancel(context.Background())
+	forget := context.AfterFunc(ctx, func() {
+		if sleep.For(armed, delay) {
+			f()
+		}
+	})
+	return func() { forget(); disarm() }
+}
+
 // Path adds the parameters of all requests to a path, which may have some.
 func (c *Client) Path(path string) string {
 	if len(c.query) == 0 {
@@ -145,6 +172,11 @@ func (c *Client) Delete(path string, query url.Values) (http.Header, error) {
 // whole makes a request and reads the whole answer.
 func (c *Client) whole(ctx context.Context, method, path string, query url.Values, body io.Reader) ([]byte, http.Header,
 	error) {
+	if c.lifetime != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = both(ctx, c.lifetime)
+		defer cancel()
+	}
 	resp, err := c.send(ctx, c.http, method, path, query, body)
 	if err != nil {
 		return nil, nil, err

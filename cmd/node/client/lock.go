@@ -2,9 +2,11 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -25,11 +27,16 @@ const (
 	lockWait  = 15 * time.Second // how long one request waits until another client frees a lock
 	lockDelay = time.Second      // between two attempts at a lock that nobody holds, while its lock-delay lasts
 	lostRetry = 2 * time.Second  // between two looks at a lock while its state is not known
+
+	// AttemptGrace is how long an attempt to acquire may go on after its caller has stopped waiting.
+	AttemptGrace = 5 * time.Second
 )
 
 var (
 	// ErrInUse says that a key of a lock or semaphore stays, because another client uses it.
 	ErrInUse = errors.New("in use by another client")
+	// ErrLost says that the servers no longer list this client as a holder.
+	ErrLost = errors.New("no longer held")
 
 	errLockUse      = errors.New("Existing key does not match lock use")
 	errSemaphoreUse = errors.New("Existing key does not match semaphore use")
@@ -37,10 +44,11 @@ var (
 
 // Exclusion is a Lock or a Semaphore.
 type Exclusion interface {
-	// Acquire waits until this client holds it, or ctx ends.
+	// Acquire waits until this client holds it, or ctx ends. It makes one attempt even if ctx has ended, and so may
+	// succeed after that.
 	Acquire(ctx context.Context) error
-	// Watch returns when it is lost, or when ctx ends.
-	Watch(ctx context.Context)
+	// Watch returns why the holder must stop working, or nil when ctx ends.
+	Watch(ctx context.Context) error
 	// Release gives it back.
 	Release() error
 	// Clean removes its key, unless another client uses it: ErrInUse.
@@ -96,30 +104,47 @@ func (s *Session) hold(ctx context.Context, key string, flags uint64) (bool, err
 // look tells whether a session still holds something, and the index to wait with for the next change.
 type look func(ctx context.Context, index uint64) (held bool, next uint64, err error)
 
-// watch returns when the session has ended, ctx has, or held says no. It forgives some errors in a row.
-func (s *Session) watch(ctx context.Context, retries int, held look) {
-	ctx, stop := context.WithCancel(ctx)
+// acquire runs take, which waits for other holders with one context, and makes its attempts with another that lasts
+// longer: a cancelled write may still be applied.
+func (s *Session) acquire(ctx context.Context, take func(waiting, attempt context.Context) error) error {
+	waiting, stop := both(ctx, s.valid)
+	defer stop()
+	attempt, cancel := context.WithCancel(s.valid)
+	defer cancel()
+	defer After(ctx, AttemptGrace, cancel)()
+	err := take(waiting, attempt)
+	if err == nil {
+		err = s.awaitLease(attempt)
+	}
+	return cmp.Or(context.Cause(s.valid), err)
+}
+
+// watch returns why the holder must stop working, or nil when ctx ends. It forgives some errors in a row.
+func (s *Session) watch(ctx context.Context, retries int, held look) error {
+	leased, stop := both(ctx, s.valid)
 	defer stop()
 	go func() {
-		select {
-		case <-s.lost:
-			stop()
-		case <-ctx.Done():
+		defer stop()
+		for s.Lease() > 0 && sleep.For(leased, s.Lease()) {
 		}
 	}()
 	failed := 0
-	for index := uint64(0); ctx.Err() == nil; {
-		ok, next, err := held(ctx, index)
+	for index := uint64(0); ; {
+		ok, next, err := held(leased, index)
 		switch {
-		case err == nil && !ok:
-			return
+		case ctx.Err() != nil:
+			return nil
+		case s.valid.Err() != nil || err == nil && !ok:
+			return ErrLost
+		case leased.Err() != nil:
+			return ErrNotRenewed
 		case err == nil:
 			failed, index = 0, next
 		case failed == retries:
-			return
+			return fmt.Errorf("failed to monitor the lock: %w", err)
 		default:
 			failed, index = failed+1, 0
-			sleep.For(ctx, lostRetry)
+			sleep.For(leased, lostRetry)
 		}
 	}
 }
@@ -138,30 +163,38 @@ func NewLock(s *Session, prefix string, retries int) *Lock {
 
 // Acquire waits until this client holds the lock, or ctx ends.
 func (l *Lock) Acquire(ctx context.Context) error {
-	for index := uint64(0); ; {
-		found, next, err := l.Session.c.entries(ctx, l.Key, false, index)
-		switch {
-		case err != nil:
-			return err
-		case len(found) > 0 && found[0].Flags != lockFlags:
-			return errLockUse
-		case len(found) > 0 && found[0].Session != "":
-			index = next
-			continue
+	mayHold := false
+	err := l.Session.acquire(ctx, func(waiting, attempt context.Context) error {
+		for read, index := attempt, uint64(0); ; read = waiting {
+			found, next, err := l.Session.c.entries(read, l.Key, false, index)
+			switch {
+			case err != nil:
+				return err
+			case len(found) > 0 && found[0].Flags != lockFlags:
+				return errLockUse
+			case len(found) > 0 && found[0].Session != "":
+				index = next
+				continue
+			}
+			if ok, err := l.Session.hold(attempt, l.Key, lockFlags); ok || err != nil {
+				mayHold = true
+				return err
+			}
+			index = 0
+			if !sleep.For(waiting, lockDelay) {
+				return waiting.Err()
+			}
 		}
-		if ok, err := l.Session.hold(ctx, l.Key, lockFlags); ok || err != nil {
-			return err
-		}
-		index = 0
-		if !sleep.For(ctx, lockDelay) {
-			return ctx.Err()
-		}
+	})
+	if err != nil && mayHold {
+		_ = l.Release() // otherwise the end of the session would start the lock-delay
 	}
+	return err
 }
 
-// Watch returns when the lock is lost, or when ctx ends.
-func (l *Lock) Watch(ctx context.Context) {
-	l.Session.watch(ctx, l.Retries, func(ctx context.Context, index uint64) (bool, uint64, error) {
+// Watch returns why the holder must stop working, or nil when ctx ends.
+func (l *Lock) Watch(ctx context.Context) error {
+	return l.Session.watch(ctx, l.Retries, func(ctx context.Context, index uint64) (bool, uint64, error) {
 		found, next, err := l.Session.c.entries(ctx, l.Key, false, index)
 		return len(found) > 0 && found[0].Session == l.Session.ID, next, err
 	})

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,6 +25,8 @@ type Semaphore struct {
 type places struct {
 	Limit   int
 	Holders map[string]bool
+
+	contending bool // whether this client still has its own key, without which others disregard its place
 }
 
 func (s *Semaphore) key() string { return path.Join(s.Prefix, ".lock") }
@@ -47,6 +50,7 @@ func (s *Semaphore) look(ctx context.Context, index uint64) (in places, modified
 	}
 	live := map[string]bool{}
 	for _, e := range all {
+		in.contending = in.contending || e.Session == s.Session.ID
 		if e.Session != "" && in.Holders[e.Session] {
 			live[e.Session] = true
 		}
@@ -65,32 +69,39 @@ func (s *Semaphore) store(ctx context.Context, in places, modified uint64) (bool
 }
 
 // Acquire waits until there is a place for this client, or ctx ends.
-func (s *Semaphore) Acquire(ctx context.Context) error {
-	if ok, err := s.Session.hold(ctx, s.own(), semaphoreFlags); err != nil || !ok {
-		return fmt.Errorf("failed to make contender entry: %w", err)
+func (s *Semaphore) Acquire(ctx context.Context) error { return s.Session.acquire(ctx, s.take) }
+
+func (s *Semaphore) take(waiting, attempt context.Context) error {
+	if ok, err := s.Session.hold(attempt, s.own(), semaphoreFlags); err != nil || !ok {
+		return fmt.Errorf("failed to make contender entry: %w", cmp.Or(err, ErrInUse))
 	}
-	for index := uint64(0); ; {
-		in, modified, next, err := s.look(ctx, index)
+	for read, index := attempt, uint64(0); ; {
+		in, modified, next, err := s.look(read, index)
 		switch {
 		case err != nil:
 			return err
 		case in.Limit != s.Limit:
 			return fmt.Errorf("semaphore limit conflict (lock: %d, local: %d)", in.Limit, s.Limit)
+		case !in.contending:
+			return errors.New("the contender entry is gone: it was deleted, or its session was invalidated")
+		case in.Holders[s.Session.ID]:
+			return nil
 		case len(in.Holders) >= in.Limit:
-			index = next
+			read, index = waiting, next
 			continue
 		}
 		in.Holders[s.Session.ID] = true
-		if ok, err := s.store(ctx, in, modified); ok || err != nil {
+		if _, err := s.store(attempt, in, modified); err != nil {
 			return err
 		}
-		index = 0 // another client was faster
+		// Only the next read tells, because the write succeeds even if the session has just been invalidated.
+		read, index = attempt, 0
 	}
 }
 
-// Watch returns when the place is lost, or when ctx ends.
-func (s *Semaphore) Watch(ctx context.Context) {
-	s.Session.watch(ctx, s.Retries, func(ctx context.Context, index uint64) (bool, uint64, error) {
+// Watch returns why the holder must stop working, or nil when ctx ends.
+func (s *Semaphore) Watch(ctx context.Context) error {
+	return s.Session.watch(ctx, s.Retries, func(ctx context.Context, index uint64) (bool, uint64, error) {
 		in, _, next, err := s.look(ctx, index)
 		return in.Holders[s.Session.ID], next, err
 	})

@@ -7,26 +7,36 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"concord/internal/sleep"
 )
 
 const (
-	sessionTTL   = 15 * time.Second
-	renewalRetry = time.Second // after a renewal without an answer
+	sessionTTL      = 15 * time.Second
+	renewalInterval = 2 * time.Second // leaves most of sessionSafe for an outage
+	renewalRetry    = time.Second     // after a renewal without an answer
 
 	// sessionSafe is how long a holder goes on without a renewal. The rest of the TTL is for its command to end.
 	sessionSafe = sessionTTL - 5*time.Second
 )
 
+var (
+	// ErrNotRenewed says that a session may be about to expire.
+	ErrNotRenewed = fmt.Errorf("the session was not renewed for %v", sessionSafe)
+
+	errInvalidated = errors.New("the session has expired or was destroyed")
+)
+
 // Session is a session that the client renews until End.
 type Session struct {
-	ID   string
-	c    *Client
-	lost chan struct{} // closed when the session has ended, or may have
-	stop context.CancelFunc
-	done chan struct{} // closed when nobody renews it any more
+	ID      string
+	c       *Client
+	renewed atomic.Pointer[time.Time] // when the last successful renewal was sent
+	valid   context.Context           // ends when the servers no longer know the session, or with End
+	stop    context.CancelCauseFunc
+	done    chan struct{} // closed when nobody renews it any more
 }
 
 // NewSession creates a session. Its behavior says what becomes of its keys at its end: release or delete.
@@ -44,13 +54,13 @@ func (c *Client) NewSession(name, behavior string) (*Session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("failed to create session: %w", err)
 	}
-	s := &Session{c: c, lost: make(chan struct{}), done: make(chan struct{})}
+	s := &Session{c: c, done: make(chan struct{})}
 	if err := json.Unmarshal(out, s); err != nil {
 		return nil, fmt.Errorf("failed to create session: %w", err)
 	}
-	var ctx context.Context
-	ctx, s.stop = context.WithCancel(context.Background())
-	go s.renew(ctx, asked.Add(sessionSafe))
+	s.renewed.Store(&asked)
+	s.valid, s.stop = context.WithCancelCause(context.Background())
+	go s.renew()
 	return s, nil
 }
 
@@ -70,34 +80,43 @@ func (c *Client) healthyServer() (string, error) {
 	return servers[0].Node.Node, nil
 }
 
-// renew keeps the session. It cannot end before the time until, which each renewal moves.
-func (s *Session) renew(ctx context.Context, until time.Time) {
+// renew keeps the session through any outage. Only a holder has a reason to give up earlier.
+func (s *Session) renew() {
 	defer close(s.done)
-	for wait := sessionTTL / 3; ; {
-		if !sleep.For(ctx, wait) {
-			return
-		}
+	for wait := renewalInterval; sleep.For(s.valid, wait); {
 		asked := time.Now()
-		request, cancel := context.WithDeadline(ctx, until)
+		request, cancel := context.WithTimeout(s.valid, sessionSafe)
 		_, _, err := s.c.whole(request, http.MethodPut, "/v1/session/renew/"+s.ID, nil, nil)
 		cancel()
 		switch {
 		case err == nil:
-			until, wait = asked.Add(sessionSafe), sessionTTL/3
-		case ctx.Err() != nil:
-			return
-		case missing(err) || !time.Now().Before(until):
-			close(s.lost)
+			s.renewed.Store(&asked)
+			wait = renewalInterval - time.Since(asked)
+		case missing(err):
+			s.stop(errInvalidated)
 			return
 		default:
-			wait = min(renewalRetry, time.Until(until))
+			wait = renewalRetry - time.Since(asked)
 		}
 	}
 }
 
+// Lease returns how much longer a holder may work without another renewal.
+func (s *Session) Lease() time.Duration { return sessionSafe - time.Since(*s.renewed.Load()) }
+
+// awaitLease waits until enough of the lease is left to begin work. After an outage, that takes a renewal.
+func (s *Session) awaitLease(ctx context.Context) error {
+	for late := time.Now().Add(sessionTTL); s.Lease() < sessionSafe/2; {
+		if time.Now().After(late) || !sleep.For(ctx, renewalRetry/10) {
+			return ErrNotRenewed
+		}
+	}
+	return nil
+}
+
 // End ends the session, and frees what it holds.
 func (s *Session) End() error {
-	s.stop()
+	s.stop(nil)
 	<-s.done
 	return s.c.Put("/v1/session/destroy/"+s.ID, nil, nil)
 }

@@ -30,8 +30,10 @@ func TestSessionsAreLostEarly(t *testing.T) {
 		began := time.Now()
 		s, err := (&Client{http: &http.Client{Transport: frozen{}}}).NewSession("a", "release")
 		require.NoError(t, err)
-		<-s.lost
+		require.ErrorIs(t, NewLock(s, "a", 100).Watch(t.Context()), ErrNotRenewed)
 		require.LessOrEqual(t, time.Since(began), sessionTTL-5*time.Second)
+		require.NoError(t, s.valid.Err(), "only the servers end a session")
+		s.stop(nil)
 		<-s.done
 	})
 }

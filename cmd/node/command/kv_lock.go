@@ -13,14 +13,15 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/cmd/node/cli"
 	"concord/cmd/node/client"
-	"concord/internal/subprocess"
 )
 
 var lockVerbs = []verb{{
 	name: "lock", usage: "[options] PREFIX CHILD...", synopsis: "Runs a command while holding a lock",
 	about: "Acquires a lock under a prefix of the KV store, runs a command, and releases the lock. If the lock is " +
-		"lost, the command gets SIGTERM, and SIGKILL after 5 seconds. With -n above 1, the lock is a semaphore.",
+		"lost, the command gets SIGTERM, and SIGKILL after 5 seconds, and the exit code is 1. With -n above 1, the " +
+		"lock is a semaphore.",
 	example: "lock -try=30s service/backup ./backup.sh", setup: lock}}
 
 // lockFlags are the flags of the verb.
@@ -35,7 +36,7 @@ func lock(fs *flag.FlagSet) func(*call) error {
 	var f lockFlags
 	fs.IntVar(&f.limit, "n", 1, "Maximum number of concurrent holders. All holders must use the same value.")
 	fs.StringVar(&f.name, "name", "", "Name of the session; by default derived from the command and the prefix.")
-	fs.DurationVar(&f.try, "try", 0, "Timeout for acquiring the lock; 0: wait indefinitely.")
+	fs.DurationVar(&f.try, "try", 0, "How long to wait for another holder; 0: indefinitely. One attempt is always made.")
 	fs.DurationVar(&f.timeout, "timeout", 0, "The same as -try.")
 	fs.IntVar(&f.retries, "monitor-retry", 3,
 		"Number of consecutive errors to tolerate while monitoring the lock, before it is considered lost.")
@@ -54,136 +55,123 @@ func lock(fs *flag.FlagSet) func(*call) error {
 		case f.retries < 0:
 			return errors.New("Number for 'monitor-retry' must be >= 0")
 		}
-		if err := c.api.Get("/v1/agent/self", nil, new(any)); err != nil {
-			return fmt.Errorf("Error querying Consul agent: %w", err)
-		}
-		return c.locked(&f, strings.Trim(c.args[0], "/"), c.args[1:])
+		l := &locker{lockFlags: f, ui: c.ui, prefix: strings.Trim(c.args[0], "/"), child: c.args[1:]}
+		return l.run(c.api)
 	}
 }
 
-// locked runs the command under a session of its own.
-func (c *call) locked(f *lockFlags, prefix string, child []string) error {
-	say := func(string) {}
-	if f.verbose {
-		say = c.ui.Output
+// These bound the wait for an agent that does not respond. The session's TTL then frees the lock.
+const (
+	// acquirePatience begins when -try has passed or a signal has come. It covers the last attempt and the cleanup.
+	acquirePatience = client.AttemptGrace + 2*time.Second
+	// releasePatience begins when the command has exited after a signal or the loss of the lock.
+	releasePatience = 10 * time.Second
+)
+
+var errGaveUp = errors.New("Shutdown triggered or timeout during lock acquisition")
+
+// locker is one run of the verb.
+type locker struct {
+	lockFlags
+	ui     cli.UI
+	prefix string
+	child  []string
+
+	session *client.Session
+	lock    client.Exclusion
+}
+
+func (l *locker) say(text string) {
+	if l.verbose {
+		l.ui.Output(text)
 	}
-	behavior := catalog.BehaviorRelease
-	if f.limit > 1 {
-		behavior = catalog.BehaviorDelete
+}
+
+func shutdownSignals() []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) { // as nohup does
+		return []os.Signal{os.Interrupt, syscall.SIGTERM}
 	}
-	name := cmp.Or(f.name, fmt.Sprintf("lock for '%s' at '%s'", strings.Join(child, " "), prefix))
-	s, err := c.api.NewSession(name, behavior)
-	if err != nil {
-		return fmt.Errorf("Lock acquisition failed: %w", err)
-	}
-	defer s.End() // if nobody hears it, the TTL ends the session
-	var l client.Exclusion = client.NewLock(s, prefix, f.retries)
-	if f.limit > 1 {
-		say(fmt.Sprintf("Setting up semaphore (limit %d) at prefix: %s", f.limit, prefix))
-		l = &client.Semaphore{Session: s, Prefix: prefix, Limit: f.limit, Retries: f.retries}
-	} else {
-		say("Setting up lock at path: " + prefix + "/.lock")
-	}
-	ends := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // as nohup does
-		ends = append(ends, syscall.SIGHUP)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), ends...)
+	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
+}
+
+// run runs the command under a session of its own.
+func (l *locker) run(api *client.Client) error {
+	signalled, stop := signal.NotifyContext(context.Background(), shutdownSignals()...)
 	defer stop()
-	say("Attempting lock acquisition")
-	if err := acquire(ctx, l, cmp.Or(f.try, f.timeout)); err != nil {
+	ctx, shutdown := context.WithCancel(signalled)
+	defer shutdown()
+	requests, cancel := context.WithCancelCause(context.Background())
+	abandon := func() { cancel(errors.New("the agent did not respond in time")) }
+	defer abandon()
+	if err := l.acquire(ctx, api.Until(requests), abandon); err != nil {
 		return err
 	}
-	failed := c.runLocked(ctx, f, l, child, say)
-	if err := l.Release(); err != nil {
-		return fmt.Errorf("Lock release failed: %w", err)
+	failed, aborted := l.runChild(ctx)
+	if aborted != nil {
+		shutdown()
 	}
-	switch err := l.Clean(); {
-	case errors.Is(err, client.ErrInUse):
-		say("Cleanup aborted, lock in use")
-	case err != nil:
-		return fmt.Errorf("Lock cleanup failed: %w", err)
-	default:
-		say("Cleanup succeeded")
-	}
-	if failed && f.childStatus {
+	defer client.After(ctx, releasePatience, abandon)()
+	defer l.session.End() // if nobody hears it, the TTL ends the session
+	switch err := l.release(); {
+	case err != nil && errors.Is(aborted, client.ErrLost): // both say the same
+		return err
+	case err != nil || aborted != nil:
+		return errors.Join(aborted, err)
+	case failed && l.childStatus:
 		return exit(2)
 	}
 	return nil
 }
 
-func acquire(ctx context.Context, l client.Exclusion, patience time.Duration) error {
-	if patience > 0 {
+// acquire creates the session, and waits for the lock. If it fails, it leaves neither behind.
+func (l *locker) acquire(ctx context.Context, api *client.Client, abandon func()) (err error) {
+	if patience := cmp.Or(l.try, l.timeout); patience > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, patience)
 		defer cancel()
 	}
-	err := l.Acquire(ctx)
-	if err != nil && ctx.Err() != nil {
-		return errors.New("Shutdown triggered or timeout during lock acquisition")
+	defer client.After(ctx, acquirePatience, abandon)()
+	if err := api.Get("/v1/agent/self", nil, new(any)); err != nil {
+		return fmt.Errorf("Error querying Consul agent: %w", err)
 	}
-	if err != nil {
+	behavior := catalog.BehaviorRelease
+	if l.limit > 1 {
+		behavior = catalog.BehaviorDelete
+	}
+	name := cmp.Or(l.name, fmt.Sprintf("lock for '%s' at '%s'", strings.Join(l.child, " "), l.prefix))
+	if l.session, err = api.NewSession(name, behavior); err != nil {
 		return fmt.Errorf("Lock acquisition failed: %w", err)
+	}
+	if l.limit > 1 {
+		l.say(fmt.Sprintf("Setting up semaphore (limit %d) at prefix: %s", l.limit, l.prefix))
+		l.lock = &client.Semaphore{Session: l.session, Prefix: l.prefix, Limit: l.limit, Retries: l.retries}
+	} else {
+		l.say("Setting up lock at path: " + l.prefix + "/.lock")
+		l.lock = client.NewLock(l.session, l.prefix, l.retries)
+	}
+	l.say("Attempting lock acquisition")
+	if err = l.lock.Acquire(ctx); err == nil {
+		return nil
+	}
+	defer l.session.End()
+	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx))) {
+		return errGaveUp
+	}
+	return fmt.Errorf("Lock acquisition failed: %w", err)
+}
+
+// release fails unless the lock is still held. It is acquired only once, so it was then held all the time.
+func (l *locker) release() error {
+	if err := l.lock.Release(); err != nil {
+		return fmt.Errorf("Lock release failed: %w", err)
+	}
+	switch err := l.lock.Clean(); {
+	case errors.Is(err, client.ErrInUse):
+		l.say("Cleanup aborted, lock in use")
+	case err != nil:
+		return fmt.Errorf("Lock cleanup failed: %w", err)
+	default:
+		l.say("Cleanup succeeded")
 	}
 	return nil
 }
-
-// runLocked runs the command until it ends, the lock is lost, or ctx ends. It tells whether the command failed.
-func (c *call) runLocked(ctx context.Context, f *lockFlags, l client.Exclusion, child []string, say func(string)) bool {
-	say("Starting handler")
-	cmd := lockedCommand(f, child)
-	releaseGroup, err := cmd.Start()
-	if err != nil {
-		c.ui.Error("Error starting handler: " + err.Error())
-		return true
-	}
-	defer releaseGroup()
-	release, err := cmd.Guard()
-	if err != nil {
-		say("The child will keep running if this process is killed: " + err.Error())
-		release = func() {}
-	}
-	defer release()
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
-	watching, stop := context.WithCancel(ctx)
-	lost := make(chan struct{})
-	go func() {
-		defer close(lost)
-		l.Watch(watching)
-	}()
-	select {
-	case err = <-ended:
-		say("Child terminated, releasing lock")
-	case <-lost:
-		if ctx.Err() != nil {
-			say("Shutdown triggered, killing child")
-		} else {
-			say("Lock lost, killing child")
-		}
-		err = cmd.End(killPatience, ended)
-	}
-	stop()
-	<-lost
-	if err != nil {
-		c.ui.Error("Error running handler: " + err.Error())
-	}
-	return err != nil
-}
-
-func lockedCommand(f *lockFlags, child []string) *subprocess.Cmd {
-	if f.shell {
-		child = subprocess.Shell(strings.Join(child, " "))
-	}
-	cmd := subprocess.Command(context.Background(), 0, child...)
-	cmd.Env = append(os.Environ(), "CONSUL_LOCK_HELD=true")
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	cmd.Foreground = f.passStdin && isDevice(os.Stdin)
-	if f.passStdin {
-		cmd.Stdin = os.Stdin
-	}
-	return cmd
-}
-
-// killPatience is how long a command may take to end by itself.
-const killPatience = 5 * time.Second

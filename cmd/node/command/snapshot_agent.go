@@ -132,7 +132,9 @@ func (b *backup) lead(ctx context.Context) error {
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
-		l.Watch(leading)
+		if err := l.Watch(leading); err != nil {
+			b.log.Warn("Lost leadership", "error", err)
+		}
 		stop()
 	}()
 	defer func() { stop(); <-watched }()

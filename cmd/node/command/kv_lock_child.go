@@ -1,0 +1,93 @@
+package command
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"time"
+
+	"concord/cmd/node/client"
+	"concord/internal/subprocess"
+	"concord/internal/subprocess/watchdog"
+)
+
+// killPatience is how long a command may take to end by itself.
+const killPatience = 5 * time.Second
+
+// runChild runs the command until it exits, the lock is lost, or ctx ends. It tells whether the command failed, and
+// why it was skipped, or terminated for the sake of the lock.
+func (l *locker) runChild(ctx context.Context) (failed bool, aborted error) {
+	l.say("Starting handler")
+	if ctx.Err() != nil {
+		return false, errGaveUp
+	}
+	if l.session.Lease() <= 0 { // printing can block for any time
+		return false, fmt.Errorf("Lock acquisition failed: %w", client.ErrNotRenewed)
+	}
+	cmd := l.command()
+	release, err := cmd.Start()
+	if err != nil {
+		l.ui.Error("Error starting handler: " + err.Error())
+		return true, nil
+	}
+	err, lost := l.supervise(ctx, cmd)
+	if expired := release(); expired {
+		lost = fmt.Errorf("%w while this process was stopped", client.ErrNotRenewed)
+	}
+	if err != nil {
+		l.ui.Error("Error running handler: " + err.Error())
+	}
+	if lost != nil {
+		aborted = fmt.Errorf("Lock considered lost, so the command was terminated: %w", lost)
+	}
+	return err != nil, aborted
+}
+
+// supervise waits for the command, and terminates it if the lock is lost or ctx ends.
+func (l *locker) supervise(ctx context.Context, cmd *watchdog.Cmd) (result, lost error) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, shutdownSignals()...)
+	running, exited := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		defer exited()
+		result = cmd.Command.Wait()
+	})
+	lost = l.lock.Watch(running)
+	// Ctrl-C also reaches the command, which may exit before ctx ends. Stop delivers a signal that is under way.
+	signal.Stop(signals)
+	switch {
+	case lost != nil:
+		wg.Go(cmd.End) // does not wait for the message, which a full pipe blocks
+		l.say("Lock lost, killing child")
+	case ctx.Err() != nil || len(signals) > 0:
+		wg.Go(cmd.End)
+		l.say("Shutdown triggered, killing child")
+	default:
+		if cmd.Command.ProcessState.ExitCode() < 0 { // a killed shell leaves its program running
+			cmd.End()
+		}
+		l.say("Child terminated, releasing lock")
+	}
+	wg.Wait()
+	return result, lost
+}
+
+func (l *locker) command() *watchdog.Cmd {
+	args := l.child
+	if l.shell {
+		args = subprocess.Shell(strings.Join(args, " "))
+	}
+	cmd := subprocess.Command(context.Background(), 0, args...)
+	cmd.Env = append(os.Environ(), "CONSUL_LOCK_HELD=true")
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	if l.passStdin {
+		cmd.Stdin = os.Stdin
+	}
+	return &watchdog.Cmd{Command: cmd, Patience: killPatience, Lease: l.session.Lease, Unwatched: func(err error) {
+		l.ui.Warn("The child will keep running if this process is killed or stopped: " + err.Error())
+	}}
+}

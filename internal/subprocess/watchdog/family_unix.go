@@ -1,0 +1,115 @@
+//go:build unix
+
+package watchdog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/shirou/gopsutil/v4/common"
+	"github.com/shirou/gopsutil/v4/process"
+	"golang.org/x/sys/unix"
+)
+
+// maxScans bounds the pursuit of a process that keeps forking.
+const maxScans = 10
+
+// family is the processes of a command. A daemon leaves it by starting a session of its own.
+type family struct {
+	Owner   int // has started the command, and is no member
+	Session int
+	Group   int    // is 0 if the command shares this program's process group
+	Mark    uint64 // is inherited by all processes of the command, and so identifies orphans
+	Members []int  // has those that were last seen, each before the children that were found through it
+}
+
+// ownProcesses overrides HOST_PROC, with which a container would read the process IDs of its host.
+func ownProcesses() context.Context {
+	return context.WithValue(context.Background(), common.EnvKey, common.EnvMap{common.HostProcEnvKey: "/proc"})
+}
+
+func hasStatus(pid int, status string) bool {
+	all, _ := (&process.Process{Pid: int32(pid)}).StatusWithContext(ownProcesses()) // one that is gone has none
+	return slices.Contains(all, status)
+}
+
+func (f *family) outsideSession(pid int) bool {
+	session, err := unix.Getsid(pid)
+	return err != nil || session != f.Session
+}
+
+func (f *family) inGroup(pid int) bool {
+	group, err := unix.Getpgid(pid)
+	return err == nil && f.Group != 0 && group == f.Group
+}
+
+// variable has the mark in its name, so that a nested command carries both marks.
+func (f *family) variable() string { return fmt.Sprintf("CONCORD_WATCHDOG_%d=1", f.Mark) }
+
+func (f *family) marked(p *process.Process) bool {
+	env, _ := p.EnvironWithContext(ownProcesses()) // fails for the process of another user
+	return slices.Contains(env, f.variable()) || stamped(int(p.Pid), f.Mark)
+}
+
+// scan updates the members, and tells whether there are new ones.
+func (f *family) scan() (grown bool) {
+	f.Members = slices.DeleteFunc(f.Members, func(pid int) bool { return unix.Kill(pid, 0) == unix.ESRCH })
+	ctx, before, children := ownProcesses(), len(f.Members), map[int][]int{}
+	all, _ := process.PidsWithContext(ctx) // without a list, signals still reach the first process and its group
+	for _, id := range all {
+		pid, p := int(id), &process.Process{Pid: id}
+		if pid <= 0 || pid == f.Owner || f.outsideSession(pid) || slices.Contains(f.Members, pid) {
+			continue
+		}
+		if f.inGroup(pid) || f.marked(p) {
+			f.Members = append(f.Members, pid)
+		} else if parent, err := p.PpidWithContext(ctx); err == nil {
+			children[int(parent)] = append(children[int(parent)], pid)
+		}
+	}
+	for i := 0; i < len(f.Members); i++ {
+		f.Members = append(f.Members, children[f.Members[i]]...)
+	}
+	return len(f.Members) > before
+}
+
+// signal reaches each member once. Parents come first, or a shell would go on to its next command.
+func (f *family) signal(s unix.Signal) {
+	if f.Group != 0 {
+		unix.Kill(-f.Group, s)
+	}
+	for _, pid := range f.Members {
+		if !f.inGroup(pid) {
+			unix.Kill(pid, s)
+		}
+	}
+}
+
+// pursue repeats a signal for the members that are forked meanwhile.
+func (f *family) pursue(s unix.Signal) {
+	f.scan()
+	for range maxScans {
+		if f.signal(s); !f.scan() {
+			return
+		}
+	}
+}
+
+func (f *family) pause()  { f.pursue(unix.SIGSTOP) }
+func (f *family) resume() { f.signal(unix.SIGCONT) }
+func (f *family) kill()   { f.pursue(unix.SIGKILL) }
+
+// terminate signals only once, to spare what a handler starts. Pausing first would close the gap after the last scan,
+// but a script that exited meanwhile would orphan a stopped group, and all of that would get SIGHUP.
+func (f *family) terminate() {
+	for i := 0; i < maxScans && f.scan(); i++ {
+	}
+	f.signal(unix.SIGTERM)
+	f.resume()
+}
+
+func (f *family) alive() bool {
+	runs := func(pid int) bool { return !hasStatus(pid, process.Zombie) && unix.Kill(pid, 0) != unix.ESRCH }
+	return slices.ContainsFunc(f.Members, runs) || f.scan()
+}
