@@ -13,6 +13,9 @@ var transportLimits = tcp.Config{}.WithDefaults()
 // segmentBytes is the payload of one TCP packet on Ethernet.
 const segmentBytes = 1448
 
+// Linux has these bounds for TCP's retransmission timeout.
+const minRTO, maxRTO = 200 * time.Millisecond, 2 * time.Minute
+
 // lane names a connection. As in the real transport, urgent messages have one of their own.
 type lane struct {
 	virtual.Link
@@ -29,6 +32,8 @@ type connection struct {
 	waiting int  // bytes of the queue
 	passed  int  // those of its first frame that have passed the link
 	full    bool // the last message found no room
+
+	stalled []frame // a message that awaits its retransmission, and those behind it
 }
 
 type frame struct {
@@ -54,7 +59,7 @@ func (h *host) send(to int, message any, size int, urgent bool) {
 func (c *cluster) closeConnections(h *host) {
 	for l, conn := range c.lanes {
 		if l.From == h.index {
-			conn.queue = nil
+			conn.queue, conn.stalled = nil, nil
 			delete(c.lanes, l)
 		}
 	}
@@ -96,15 +101,50 @@ func (c *cluster) takeTurn(conn *connection) {
 // travel takes a message that has left its sender to the receiver, unless it is lost.
 func (c *cluster) travel(conn *connection, f frame) {
 	c.messages, c.bytes = c.messages+1, c.bytes+f.size
-	from, to, delays := c.hosts[conn.From], c.hosts[conn.To], []time.Duration{0}
-	if !c.ideal {
-		delays = c.net.Datagram(conn.Link, f.size)
+	switch {
+	case len(conn.stalled) == 0:
+		c.transmit(conn, 0, f)
+	case len(conn.stalled) < transportLimits.QueueLen:
+		conn.stalled = append(conn.stalled, f)
+	default:
+		c.dropped++
+		c.drawing.drop(f, "the queue is full")
 	}
-	if len(delays) == 0 || c.net.IsCut(conn.Link) {
-		c.drawing.drop(f, "the link is cut or loses packets")
+}
+
+// transmit sends messages that share one fate, and have been lost so many times.
+func (c *cluster) transmit(conn *connection, losses int, frames ...frame) {
+	delays, cut := []time.Duration{0}, c.net.IsCut(conn.Link)
+	if !c.ideal {
+		delays = c.net.Datagram(conn.Link, frames[0].size)
+	}
+	if conn.stalled = nil; len(delays) == 0 && c.Retransmit && !cut {
+		conn.stalled = append(conn.stalled, frames...)
+		c.hosts[conn.From].after(c.retransmissionTime(conn.Link, losses), "retransmit", func() {
+			c.transmit(conn, losses+1, conn.stalled...)
+		})
 		return
 	}
-	conn.arrives = max(conn.arrives, c.Now()+delays[0])
+	for _, f := range frames {
+		if len(delays) == 0 || cut {
+			c.drawing.drop(f, "the link is cut or loses packets")
+		} else {
+			c.deliver(conn, f, delays[0])
+		}
+	}
+}
+
+// retransmissionTime is first that of a tail loss probe (RFC 8985), and then a timeout that doubles (RFC 6298).
+func (c *cluster) retransmissionTime(l virtual.Link, earlier int) time.Duration {
+	if earlier == 0 {
+		return 2 * c.net.RoundTrip(l)
+	}
+	return min(maxRTO, (minRTO+c.net.RoundTrip(l))<<min(earlier-1, 10))
+}
+
+func (c *cluster) deliver(conn *connection, f frame, delay time.Duration) {
+	from, to := c.hosts[conn.From], c.hosts[conn.To]
+	conn.arrives = max(conn.arrives, c.Now()+delay)
 	to.after(conn.arrives-c.Now(), "message", func() {
 		c.drawing.deliver(f)
 		to.receive(conn.From, f.message)

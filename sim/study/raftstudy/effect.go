@@ -60,6 +60,7 @@ func (s *setup) conditions() []condition {
 		{"write-bytes", s.Load.Writes > 0 || s.Join.LogEntries > 0 && s.Join.SnapshotBytes == 0, "writes" + underLoad},
 		{"read-mode read-at", reads, "reads" + underLoad},
 		{"leader-region", s.RegionOf(0) != "", "a CSV file as latency"},
+		{"retransmit", s.loses(), "loss, as a setting or an event"},
 		{"cut heal", is(partition), "scenario=partition"},
 		{"log-entries snapshot-bytes last-contact-threshold max-trailing-logs server-stabilization-time", joins,
 			"scenario=join, or an event join"},
@@ -97,6 +98,8 @@ func (s *setup) unreliable() bool {
 func (s *setup) mayElect() bool {
 	return s.is(failover) || s.is(partition) || s.crashes() || s.unreliable()
 }
+
+func (s *setup) loses() bool { return s.Loss > 0 || s.Events.Has(study.Loss) }
 
 func (s *setup) crashes() bool {
 	return s.Failover.Failures > 0 || s.Events.Has(study.Crash, study.Kill)

@@ -106,7 +106,7 @@ func (h *host) stop(killed bool) {
 	h.epoch++
 	c.closeConnections(h)
 	c.drawing.add(trace.Crash, h)
-	if !killed || c.program == nil && !h.role().leads { // Raft watches only the connection to its leader
+	if !killed || c.is(failover) && h.index != c.roles.Leader { // in that scenario only the leader is missed
 		return
 	}
 	for _, peer := range c.hosts {

@@ -19,7 +19,10 @@ func (s *setup) Assumptions() []string {
 		"A host's connections share its bandwidth in turns. Messages wait at the sender, as with TCP. Headers take none.",
 		fmt.Sprintf("As in the real transport, a connection's queue drops what exceeds %d messages or %d MiB.",
 			transportLimits.QueueLen, transportLimits.QueueBytes>>20))
-	add(s.Loss > 0 || s.is(partition) || s.Events.Has(study.Cut, study.Loss),
+	retransmits := s.Retransmit && s.loses()
+	add(retransmits, "A lost message holds up its connection for two round trips, and if lost again for 200 ms, 400 ms and so on.",
+		"Each message is one packet, there is no congestion window, and a cut drops messages for good.")
+	add(!retransmits && (s.loses() || s.is(partition) || s.Events.Has(study.Cut)),
 		"Unlike TCP, the network does not retransmit a lost message. Only the protocol does.")
 	add(s.LeaderRegion == anyRegion && s.RegionOf(0) != "",
 		"The seed chooses the first leader, so the first table mixes regions. leader-region fixes one.")
@@ -32,6 +35,8 @@ func (s *setup) Assumptions() []string {
 			maxBackoff))
 	add(s.hasLoad() && s.mayElect() && !s.leaderless && s.Load.Route == toNewest,
 		"Clients know the newest leader at once. With route=any-leader they also reach a deposed one.")
+	add(s.checksReads() && s.crashes() && !s.unreliable(),
+		"A crash leaves no deposed leader that could read stale data. To test that, cut the leader off.")
 	add(s.WarmUp == 0, "The cluster is idle until time zero.")
 	add(s.WarmUp > 0 && (s.Loss > 0 || s.Bandwidth > 0), "The settings loss and bandwidth apply from time zero on.")
 	add(s.is(partition) && s.WarmUp == 0, "The partition begins just after a heartbeat has arrived.")

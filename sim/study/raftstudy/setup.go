@@ -20,6 +20,7 @@ type setup struct {
 	Servers  int           `about:"number of voters"`
 	Duration time.Duration `about:"simulated time from time zero on; a failover without load ends earlier if it succeeds"`
 	study.Network
+	Retransmit   bool   `about:"as in TCP, a lost message is sent again, and holds up those behind it; off: it is gone"`
 	LeaderRegion string `about:"region of the first leader, with a matrix of latencies; any: the seed chooses a server"`
 
 	Disk        study.Span    `about:"time of a write with its fsync, or of a read: 5ms, a range such as 12ms-17ms, or none"`
