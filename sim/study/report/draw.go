@@ -117,7 +117,7 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 		switch c.kind {
 		case "bars":
 			thickness := 0.8 / float64(len(c.curves))
-			f.bars(curvePen(i), points, thickness*(float64(i)+0.5)-0.4, thickness)
+			f.bars(curvePen(i), curve.points, thickness*(float64(i)+0.5)-0.4, thickness)
 		case "lines":
 			f.line(curvePen(i), points)
 			f.dots(curvePen(i), points, i)
@@ -207,7 +207,7 @@ func (f frame) bars(p pen, points []point, shift, thickness float64) {
 	for _, at := range points {
 		at.x += shift
 		from, to, end := at.x-thickness*0.45, at.x+thickness*0.45, at.Value
-		if at.Value == study.Never {
+		if at.Value == study.Never || math.IsNaN(at.Value) {
 			end = 0
 		}
 		f.FillPolygon(p.glyph.Color,
@@ -223,6 +223,8 @@ func (f frame) bars(p pen, points []point, shift, thickness float64) {
 		if at.Censored > 0 {
 			at.Low = math.NaN()
 			label = cell(at.Estimate)
+		} else if math.IsNaN(at.Value) {
+			label = "no value"
 		}
 		if at.unsafe {
 			label, note.Color = label+" "+unsafeMark, alarm

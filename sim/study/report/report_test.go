@@ -87,3 +87,13 @@ func TestNewColumnsFollowTheReleasedOnes(t *testing.T) {
 	_, runs = results(t, "{subject: gossip, seeds: 1, settings: {scenario: rest, members: 3}}")
 	assert.Contains(t, runs, ",censored,hash,view-size ")
 }
+
+func TestABarWithoutAValueDoesNotLookLikeZero(t *testing.T) {
+	t.Parallel()
+	p, err := plan("{subject: raft, seeds: 1, settings: {duration: 2s}, vary: {scenario: [load, failover]}}")
+	require.NoError(t, err)
+	require.NoError(t, p.Run(t.Context(), 1, func(int) {}))
+	plot := report{Plan: p}.chart(study.Plot{Quantity: study.Quantity{Measure: "commit"}}).svg()
+	assert.Equal(t, 1, strings.Count(plot, ">no value<"))
+	assert.NotContains(t, plot, "NaN")
+}
