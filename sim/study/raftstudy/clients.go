@@ -117,8 +117,8 @@ func (l *clients) send(r *request) {
 	if c.Now() >= c.ends {
 		return
 	}
-	if l.sent++; r.by != nil && l.sent*uint64(c.Servers) > maxMessages {
-		c.fail(errors.New("the clients have sent too many requests: lower duration or clients, or raise think-time"))
+	if l.sent++; l.sent*uint64(c.Servers) > maxMessages {
+		c.fail(errors.New("the clients have sent too many requests: lower duration, writes, reads or clients"))
 	}
 	r.id, r.sent, r.measured = l.sent, c.Now(), c.began != forever
 	if r.measured {
