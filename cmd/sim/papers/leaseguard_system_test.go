@@ -69,10 +69,10 @@ func TestLeaseGuard(t *testing.T) {
 
 	const study = "study raft -seeds=3 -preset=paper -servers=3 -duration=1500ms -scenario=partition "
 	for settings, want := range map[string]string{
-		"-warm-up=1s -lease-guard=1s -defer-commits=on -inherit-reads=on -keys=5 -route=any-leader": "no violation",
+		"-warm-up=1s -lease-guard=1s -defer-commits=on -inherit-reads=on -keys=5 -route=any-leader": "Verdict: no violation",
 
-		"-warm-up=1s -unchecked-reads=on":                            "stale read: ",
-		"-warm-up=1s -lease-guard=1s -skip-wait=on":                  "stale read: ",
+		"-warm-up=1s -unchecked-reads=on":                            "fails the check 'stale read'",
+		"-warm-up=1s -lease-guard=1s -skip-wait=on":                  "fails the check 'stale read'",
 		"-warm-up=1s -lease-guard=1s -skip-wait=on -check-quorum=on": "may be unsafe",
 		"-lease-guard=1s": "include the cluster's start",
 	} {
