@@ -63,6 +63,21 @@ func TestOwnProtocol(t *testing.T) {
 	requireShown(t, blocks(page, "text")[0], m.run(strings.TrimSpace(blocks(page, "sh")[0])+" || true"))
 }
 
+// TestOwnProtocolInAStudy goes on with that page, and then draws the violation of an unsafe protocol.
+func TestOwnProtocolInAStudy(t *testing.T) {
+	needOtherModules(t)
+	m := newModule(t)
+	require.Contains(t, m.run(blocks(read(t, "../docs/protocols.md"), "sh")[1]), "5 checked for linearizability")
+	for _, plot := range []string{"throughput", "read"} {
+		require.Regexp(t, `(?s)>[^<]*raft<.*>[^<]*abd<`, read(t, m.dir+"/crash/"+plot+".svg"))
+	}
+	m.write("bug.go", "package main\nfunc init() { *bug = true }\n")
+	table := m.run("go run . study raft -protocol=abd -events='0s delay a>c-e 20ms' -writes=20 -reads=200 -disk=none " +
+		"-duration=10s -seeds=3 -measure=read")
+	require.Contains(t, table, "UNSAFE")
+	require.Contains(t, m.run(regexp.MustCompile(`go run .* -draw=\S+`).FindString(table)), "-violation-1-1.html")
+}
+
 func TestExamplesAreShort(t *testing.T) {
 	t.Parallel()
 	for example, most := range map[string]int{"counter": 50, "kv": 199, "paxos": 199, "abd": 199, "primarybackup": 199,

@@ -112,6 +112,9 @@ func (s *setup) ownAssumptions() []string {
 	if s.own.WithTimeouts == nil {
 		all = append(all, s.Protocol+" has its own timeouts.")
 	}
+	if s.crashes() {
+		all = append(all, "Only Raft has the measures no-leader, elected and first-commit. Compare protocols by outage.")
+	}
 	if s.leaderless {
 		all = append(all, s.Protocol+" names no leader. Requests go to any running node, and an event's leader is a.")
 	}
