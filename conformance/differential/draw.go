@@ -33,6 +33,8 @@ var themes = [][]topic{
 	{proxies, proxies, gateways, gateways, meshReads, meshReads, meshReads, catalogWrites, entries},
 	{commands, commands, keys, catalogWrites, registrations, cluster},
 	{adminCommands, adminCommands, acls, intentions, cluster},
+	{hostNames, failovers, catalogWrites, names},
+	{aliases, secondRegistrations, registrations, agentReads, discovery},
 }
 
 // sequences draws up to some forty operations. One sequence in disruptEvery also has a disruption; 0: none.

@@ -180,6 +180,9 @@ func (s *side) send(method, agent, path, token string, body []byte) (int, http.H
 	if token != "" {
 		req.Header.Set("X-Consul-Token", s.variables[token])
 	}
+	if removesAlias.MatchString(path) {
+		defer s.wakeAliases(agent)()
+	}
 	resp, err := s.client.Do(req)
 	if err != nil {
 		return 0, nil, nil, err
