@@ -32,6 +32,10 @@ func (e *CorruptError) Unwrap() error { return e.Err }
 // ErrVersion is wrapped by the error about a file from a newer version. The file stays where it is, for that version.
 var ErrVersion = errors.New("the file has an unknown version")
 
+func unknownVersion(v int) error {
+	return fmt.Errorf("%w: it is %d, and this release supports %d: run a newer release", ErrVersion, v, version)
+}
+
 // Load returns the saved definitions; now is the wall clock. It leaves out files that it cannot use, and lists them in
 // problems, *CorruptErrors among them. err means that it could read nothing. Files of Consul and of earlier releases
 // get the present form.
@@ -62,7 +66,8 @@ func (s *Store) Load(now time.Time) (p local.Persisted, problems []error, err er
 		problems = append(problems, fmt.Errorf("definitions: %w", err))
 	}
 	if p.Ports, err = s.loadPorts(); err != nil {
-		problems = append(problems, err)
+		problems = append(problems, fmt.Errorf("definitions: %s is unreadable, so sidecars and exposed checks may "+
+			"get other ports: %w", s.portsPath(), err))
 	}
 	p.Unreadable = s.unreadable(&p)
 	return p, problems, nil
@@ -223,8 +228,7 @@ func (s *Store) parse(data []byte) (*file, error) {
 		return s.parseConsuls(data)
 	}
 	if of.Version < 0 || of.Version > version {
-		return nil, fmt.Errorf("%w: it is %d, and this release supports %d: run a newer release",
-			ErrVersion, of.Version, version)
+		return nil, unknownVersion(of.Version)
 	}
 	var f file
 	err := json.Unmarshal(data, &f)

@@ -1,9 +1,9 @@
 package definitions
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -41,24 +41,24 @@ func (s *Store) savePorts(ports *local.AssignedPorts) error {
 	return update(s.portsPath(), checksum.Append(data), true)
 }
 
-func (s *Store) loadPorts() (local.AssignedPorts, error) {
-	var f portsFile
+// loadPorts sets a damaged file aside. An agent that assigns no more ports would otherwise report it for ever.
+func (s *Store) loadPorts() (none local.AssignedPorts, err error) {
 	data, err := os.ReadFile(s.portsPath())
 	if errors.Is(err, fs.ErrNotExist) {
-		return f.AssignedPorts, nil
+		return none, nil
+	} else if err != nil {
+		return none, err
 	}
-	if err == nil {
-		data, err = checksum.Open(data)
-	}
-	if err == nil {
+	var f portsFile
+	if data, err = checksum.Open(data); err == nil {
 		err = json.Unmarshal(data, &f)
 	}
-	if err == nil && f.Version != version {
-		err = ErrVersion
-	}
-	if err != nil {
-		return local.AssignedPorts{}, fmt.Errorf("definitions: %s is unreadable, so sidecars and exposed checks may "+
-			"get other ports: %w", s.portsPath(), err)
+	switch {
+	case f.Version > version:
+		return none, unknownVersion(f.Version)
+	case err != nil || f.Version < 1:
+		_, failed := setAside(s.portsPath())
+		return none, errors.Join(cmp.Or(err, errNoVersion), failed)
 	}
 	return f.AssignedPorts, nil
 }

@@ -242,6 +242,10 @@ func TestAssignedPorts(t *testing.T) {
 	expect(ports, 0)
 	require.NoError(t, os.Truncate(s.portsPath(), 20))
 	expect(local.AssignedPorts{}, 1)
+	expect(local.AssignedPorts{}, 0)
+	require.NoError(t, os.WriteFile(s.portsPath(), []byte(`{"version": 99, "sidecars": []}`), 0o600))
+	expect(local.AssignedPorts{}, 1)
+	require.FileExists(t, s.portsPath(), "a newer release can read it")
 	require.Empty(t, s.Apply([]local.PersistOp{{Kind: local.PersistPorts}}, noon))
 	expect(local.AssignedPorts{}, 0)
 }
