@@ -80,6 +80,9 @@ type CheckDefinition struct {
 
 	// Token is the catalog.Fingerprint of the ACL token that registers the check; empty: the service's, or one of Tokens.
 	Token []byte `json:",omitempty"`
+
+	// TCPFallback is dialled if TCP fails. It is no key: only the agent sets it, for a runner.
+	TCPFallback string `json:"-"`
 }
 
 const (

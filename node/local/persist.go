@@ -95,6 +95,7 @@ func (l *State) runnerChange(id key, out *Output) {
 		if def = c.def; l.exposed[id].port > 0 {
 			def = def.through(l.exposed[id])
 		}
+		def.TCPFallback = l.sidecarFallback(&def)
 	}
 	if runs && needed && reflect.DeepEqual(old, def) {
 		return

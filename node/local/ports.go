@@ -159,7 +159,7 @@ func (l *State) moveSidecar(id string, port int) {
 	}
 	c, _ := l.Check("service:" + id + ":1")
 	listens := c.Definition
-	if host, at, _ := net.SplitHostPort(listens.TCP); listens.Name == sidecarListening && at == strconv.Itoa(def.Port) {
+	if host := listens.listeningAt(&def); host != "" {
 		listens.TCP = net.JoinHostPort(host, strconv.Itoa(port))
 		def.Checks = []CheckDefinition{listens}
 	}

@@ -136,9 +136,32 @@ func sidecarChecks(parent, s *ServiceDefinition, loopback string) []CheckDefinit
 	if s.Port == 0 {
 		return []CheckDefinition{alias}
 	}
-	address := net.JoinHostPort(cmp.Or(s.Address, s.Proxy.Config().LocalServiceAddress, loopback), strconv.Itoa(s.Port))
+	address := net.JoinHostPort(cmp.Or(s.Address, loopback), strconv.Itoa(s.Port))
 	listens := CheckDefinition{Name: sidecarListening, TCP: address, Interval: sidecarInterval}
 	return []CheckDefinition{listens, alias}
+}
+
+// listeningAt returns the host that a sidecar's default check dials, or "" for any other check.
+func (d *CheckDefinition) listeningAt(sidecar *ServiceDefinition) string {
+	host, port, _ := net.SplitHostPort(d.TCP)
+	if sidecar.SidecarOf == "" || d.Name != sidecarListening || port != strconv.Itoa(sidecar.Port) {
+		return ""
+	}
+	return host
+}
+
+// sidecarFallback is the second address of the default check of a sidecar that has no address, or "". Consul dials
+// local_service_address and earlier releases dial loopback, so a proxy may listen on either. The definition keeps
+// loopback for a rollback.
+func (l *State) sidecarFallback(d *CheckDefinition) string {
+	s := l.service(keyOf(d.ServiceID))
+	if s == nil || s.def.Address != "" || d.listeningAt(&s.def) != l.loopback() {
+		return ""
+	}
+	if host := s.def.Proxy.Config().LocalServiceAddress; host != "" && host != l.loopback() {
+		return net.JoinHostPort(host, strconv.Itoa(s.def.Port))
+	}
+	return ""
 }
 
 // dropSidecars removes the proxies that were registered with a service. In earlier releases, its ID may have changed

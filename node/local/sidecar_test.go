@@ -134,11 +134,22 @@ func TestVirtualAddressIsNoChange(t *testing.T) {
 	require.False(t, sameService(&own, &stored))
 }
 
-func TestSidecarWithoutAnAddressIsCheckedAtThatOfItsService(t *testing.T) {
+func TestSidecarWithoutAnAddressIsAlsoCheckedAtThatOfItsService(t *testing.T) {
 	t.Parallel()
-	proxy := catalog.ProxyConfig{LocalServiceAddress: "127.0.0.7"}
-	for address, want := range map[string]string{"": "127.0.0.7:21000", "127.0.0.8": "127.0.0.8:21000"} {
-		x := install(t, withSidecar("web", ServiceDefinition{Address: address, Proxy: proxy.Proxy()}))
-		require.Equal(t, want, x.runners["service:web-sidecar-proxy:1"].TCP)
+	for _, c := range []struct{ own, service, first, second string }{
+		{"", "127.0.0.7", "127.0.0.1:21000", "127.0.0.7:21000"},
+		{"", "", "127.0.0.1:21000", ""},
+		{"127.0.0.1", "127.0.0.7", "127.0.0.1:21000", ""},
+		{"127.0.0.8", "127.0.0.7", "127.0.0.8:21000", ""},
+	} {
+		proxy := catalog.ProxyConfig{LocalServiceAddress: c.service}
+		def := withSidecar("web", ServiceDefinition{Address: c.own, Proxy: proxy.Proxy()})
+		registered := install(t)
+		registered.do(registered.local.AddService(0, def))
+		registered.restart()
+		for _, x := range []*installation{install(t, def), registered} {
+			runner := x.runners["service:web-sidecar-proxy:1"]
+			require.Equal(t, []string{c.first, c.second}, []string{runner.TCP, runner.TCPFallback})
+		}
 	}
 }

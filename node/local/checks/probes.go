@@ -116,8 +116,8 @@ func header(def *local.CheckDefinition) http.Header {
 // tcpProbe passes if a connection can be made
 // (https://developer.hashicorp.com/consul/docs/services/usage/checks#tcp-checks).
 type tcpProbe struct {
-	protocol, addr string
-	dial           dialFunc
+	protocol, addr, fallback string
+	dial                     dialFunc
 }
 
 type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -130,16 +130,21 @@ func newTCP(def *local.CheckDefinition, cfg *Config) probe {
 	if def.TCPUseTLS {
 		protocol, dialer.TLS = "TCP+TLS", tlsConfig(def, cfg, hostOf(def.TCP))
 	}
-	return &tcpProbe{protocol, def.TCP, dialer.DialContext}
+	return &tcpProbe{protocol, def.TCP, def.TCPFallback, dialer.DialContext}
 }
 
 func (p *tcpProbe) run(ctx context.Context) (status, output string) {
-	conn, err := p.dial(ctx, "tcp", p.addr)
+	addr := p.addr
+	conn, err := p.dial(ctx, "tcp", addr)
+	if err != nil && p.fallback != "" {
+		addr = p.fallback
+		conn, err = p.dial(ctx, "tcp", addr)
+	}
 	if err != nil {
 		return catalog.HealthCritical, err.Error()
 	}
 	_ = conn.Close()
-	return catalog.HealthPassing, fmt.Sprintf("%s connect %s: Success", p.protocol, p.addr)
+	return catalog.HealthPassing, fmt.Sprintf("%s connect %s: Success", p.protocol, addr)
 }
 
 // udpProbe sends an empty datagram and waits for any answer
