@@ -36,8 +36,8 @@ type predecessor struct {
 
 // predecessorOf returns the check that has this key, or had it when the present reload began, or nil.
 func (l *State) predecessorOf(id key) *predecessor {
-	if p := l.beforeReload[id]; p != nil {
-		return p
+	if l.beforeReload != nil { // Of two definitions in the files, the first must not decide the status.
+		return l.beforeReload[id]
 	}
 	if c := l.check(id); c != nil {
 		return &predecessor{*c, l.timers.at(timerKey{timerFirstResult, c.timers()})}
@@ -47,10 +47,11 @@ func (l *State) predecessorOf(id key) *predecessor {
 
 // rememberChecks lets a reload remove a check in one place and define it in another, without a loss of its state.
 func (l *State) rememberChecks() (forget func()) {
-	l.beforeReload = map[key]*predecessor{}
+	before := map[key]*predecessor{}
 	for id := range l.checks {
-		l.beforeReload[id] = l.predecessorOf(id)
+		before[id] = l.predecessorOf(id)
 	}
+	l.beforeReload = before
 	return func() { l.beforeReload = nil }
 }
 
@@ -72,7 +73,7 @@ func (l *State) inherit(c *check, p *predecessor) {
 		// The first result counts at once, however many later ones take.
 		c.successes, c.failures = c.def.SuccessBeforePassing, c.def.FailuresBeforeCritical
 	}
-	// A check that is critical from the start needs no saved state, and restoring one would count as a failure.
+	// A check that is critical from the start needs no saved state.
 	if c.def.Kind() == KindTTL && (c.record.Status != catalog.HealthCritical || c.def.Status != catalog.HealthCritical) {
 		l.persistState(c.key())
 	}

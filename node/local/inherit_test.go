@@ -84,3 +84,10 @@ func TestRestartBeforeTheFirstHeartbeatIsNoFailure(t *testing.T) {
 		require.Equal(t, status+": ", x.status("c"))
 	}
 }
+
+func TestLastDefinitionInTheFilesGivesTheInitialStatus(t *testing.T) {
+	t.Parallel()
+	x := install(t, webService(CheckDefinition{ID: "c", TTL: time.Hour, Status: catalog.HealthPassing}),
+		ServiceDefinition{Name: "z", Checks: []CheckDefinition{{ID: "c", TTL: time.Hour}}})
+	require.Equal(t, "critical: ", x.status("c"))
+}

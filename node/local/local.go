@@ -32,6 +32,7 @@ type State struct {
 	nodeChecks map[key]struct{}  // the checks that belong to no service
 	aliases    []key             // the local alias checks, ascending
 	orphans    []CheckDefinition // checks of the configuration that wait for their service
+	configured []CheckDefinition // checks of the configuration outside its services
 	held       []CheckDefinition // saved checks that wait for a skipped or unrestored service
 	timers     *schedule
 

@@ -179,6 +179,11 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 	for _, def := range slices.Concat(p.Checks, p.Standby.Checks) {
 		l.restoreCheck(def)
 	}
+	for _, def := range l.configured { // Before its own service was there, it may have found that ID in another case.
+		if c, _ := l.Check(def.ID); l.hasService(def.ServiceID) && c.Definition.ServiceID != def.ServiceID {
+			l.putCheck(def, false, true)
+		}
+	}
 	l.reviving = false
 	l.ports = p.Ports
 	l.restoreSidecarPorts(&p)
@@ -221,7 +226,13 @@ func (l *State) restoreCheck(def CheckDefinition) {
 	if !isMaintenance(def.ID) {
 		def = def.normalize(l.cfg)
 	}
-	switch _, hasService := l.Service(def.ServiceID); {
+	// In earlier releases a registration could change the case of an ID. In the files, that is another service.
+	s, hasService := l.Service(def.ServiceID)
+	if hasService && s.Service.ID != def.ServiceID {
+		hasService = !s.FromConfig && !l.mayReturn(def.ServiceID)
+		l.persistCheck(keyOf(def.ID))
+	}
+	switch {
 	case l.hasCheck(def.ID):
 		l.persistCheck(keyOf(def.ID))
 	case !hasService && l.mayReturn(def.ServiceID):

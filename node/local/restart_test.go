@@ -23,6 +23,7 @@ type installation struct {
 	skipped    []string
 	unreadable []string // saved services
 	central    []string // proxies that expose checks because of a configuration entry
+	rivals     bool     // IDs may differ only in case
 }
 
 func install(t require.TestingT, services ...ServiceDefinition) *installation {
@@ -59,6 +60,9 @@ func (x *installation) restart() {
 func (x *installation) view() map[string]string {
 	all := map[string]string{}
 	add := func(name string, fromConfig bool, values ...any) {
+		if x.rivals { // A start chooses anew which rival is active, so only the definition must stay.
+			values = values[:1]
+		}
 		text, err := json.Marshal(values)
 		require.NoError(x.t, err)
 		if fromConfig {
@@ -74,7 +78,7 @@ func (x *installation) view() map[string]string {
 		if kind := c.Definition.Kind(); kind != KindTTL && kind != KindMaintenance {
 			c.Check.Status = "" // It waits for a result.
 		}
-		add("check "+id, c.FromConfig, c.Check.Status, c.Check.ExposedPort, c.Standby, c.Definition, x.runners[id])
+		add("check "+id, c.FromConfig, c.Definition, c.Check.Status, c.Check.ExposedPort, c.Standby, x.runners[id])
 	}
 	return all
 }
@@ -93,18 +97,27 @@ var (
 	drawProbe = rapid.SampledFrom([]string{"c1", "c2", "c3", "c4", "c5"})
 )
 
-func drawLastingCheck(t *rapid.T) CheckDefinition {
+func (x *installation) drawID(t *rapid.T, ids *rapid.Generator[string], label string) string {
+	id := ids.Draw(t, label)
+	if x.rivals && id != "" && rapid.Bool().Draw(t, "capital") {
+		return strings.ToUpper(id[:1]) + id[1:]
+	}
+	return id
+}
+
+func (x *installation) drawLastingCheck(t *rapid.T) CheckDefinition {
 	def := rapid.SampledFrom([]CheckDefinition{{HTTP: "http://localhost/", Interval: time.Hour}, {TTL: time.Hour},
 		{TTL: time.Hour, Status: catalog.HealthPassing}}).Draw(t, "kind")
-	def.ID, def.Name, def.ServiceID = drawProbe.Draw(t, "check"), "check", drawOwner.Draw(t, "of")
+	def.ID, def.Name, def.ServiceID = x.drawID(t, drawProbe, "check"), "check", x.drawID(t, drawOwner, "of")
 	return def
 }
 
-func drawMeshService(t *rapid.T) ServiceDefinition {
+func (x *installation) drawMeshService(t *rapid.T) ServiceDefinition {
 	exposes := catalog.ProxyConfig{Expose: catalog.Expose{Checks: true}}
-	return ServiceDefinition{Name: drawApp.Draw(t, "service"), Port: rapid.SampledFrom([]int{80, 21000}).Draw(t, "port"),
+	return ServiceDefinition{Name: x.drawID(t, drawApp, "service"),
+		Port:    rapid.SampledFrom([]int{80, 21000}).Draw(t, "port"),
 		Sidecar: rapid.SampledFrom([]*ServiceDefinition{{}, nil, {Proxy: exposes.Proxy()}, {Port: 21001}}).Draw(t, "sidecar"),
-		Checks:  rapid.SliceOfN(rapid.Custom(drawLastingCheck), 0, 2).Draw(t, "checks")}
+		Checks:  rapid.SliceOfN(rapid.Custom(x.drawLastingCheck), 0, 2).Draw(t, "checks")}
 }
 
 // request changes the agent over the API, and tells whether that has replaced or removed a definition of the files.
@@ -112,21 +125,21 @@ func (x *installation) request(t *rapid.T) (overrides bool) {
 	l, before := x.local, x.view()
 	switch rapid.IntRange(0, 6).Draw(t, "request") {
 	case 0:
-		x.do(l.AddService(0, drawMeshService(t)))
+		x.do(l.AddService(0, x.drawMeshService(t)))
 	case 1:
-		_ = l.Maintenance(0, drawOwner.Draw(t, "of"), rapid.Bool().Draw(t, "on"), "", nil)
+		_ = l.Maintenance(0, x.drawID(t, drawOwner, "of"), rapid.Bool().Draw(t, "on"), "", nil)
 	case 2:
-		s, _ := l.Service(drawApp.Draw(t, "service"))
+		s, _ := l.Service(x.drawID(t, drawApp, "service"))
 		_ = l.RemoveService(0, s.Service.ID)
 		return s.FromConfig
 	case 3:
-		_ = l.AddCheck(0, drawLastingCheck(t))
+		_ = l.AddCheck(0, x.drawLastingCheck(t))
 	case 4:
-		_ = l.RemoveCheck(0, drawProbe.Draw(t, "check"))
+		_ = l.RemoveCheck(0, x.drawID(t, drawProbe, "check"))
 	case 5:
-		_ = l.UpdateCheck(0, drawProbe.Draw(t, "check"), drawStatus.Draw(t, "status"), "")
+		_ = l.UpdateCheck(0, x.drawID(t, drawProbe, "check"), drawStatus.Draw(t, "status"), "")
 	case 6:
-		x.do(l.AddServiceReplacingChecks(0, drawMeshService(t)))
+		x.do(l.AddServiceReplacingChecks(0, x.drawMeshService(t)))
 	}
 	after := x.view()
 	maps.DeleteFunc(before, func(name, _ string) bool { return !strings.HasPrefix(name, "file") || after[name] != "" })
@@ -134,8 +147,8 @@ func (x *installation) request(t *rapid.T) (overrides bool) {
 }
 
 func (x *installation) edit(t *rapid.T) {
-	x.services = rapid.SliceOfN(rapid.Custom(drawMeshService), 0, 3).Draw(t, "services")
-	x.checks = slices.DeleteFunc(rapid.SliceOfN(rapid.Custom(drawLastingCheck), 0, 2).Draw(t, "checks"),
+	x.services = rapid.SliceOfN(rapid.Custom(x.drawMeshService), 0, 3).Draw(t, "services")
+	x.checks = slices.DeleteFunc(rapid.SliceOfN(rapid.Custom(x.drawLastingCheck), 0, 2).Draw(t, "checks"),
 		func(c CheckDefinition) bool { // The configuration warns of an ID that it has twice.
 			return slices.ContainsFunc(x.services, func(s ServiceDefinition) bool {
 				return slices.ContainsFunc(s.Checks, func(d CheckDefinition) bool { return d.ID == c.ID })
@@ -147,18 +160,28 @@ func (x *installation) edit(t *rapid.T) {
 // A restart changes nothing, except that it applies the files, as a reload does.
 func TestRestartChangesNothing(t *testing.T) {
 	t.Parallel()
+	checkRestarts(t, false)
+}
+
+func TestRestartKeepsIDsThatDifferInCase(t *testing.T) {
+	t.Parallel()
+	checkRestarts(t, true)
+}
+
+func checkRestarts(t *testing.T, rivals bool) {
 	rapid.Check(t, func(t *rapid.T) {
 		x, unapplied := install(t), false
+		x.rivals = rivals
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
 			switch step := rapid.SampledFrom([]string{"request", "edit", "request", "reload", "restart", "expose",
 				"request"}).Draw(t, "step"); {
 			case step == "request":
-				unapplied = x.request(t) || unapplied
+				unapplied = x.request(t) || unapplied || rivals // A new rival may be the service that a file's check names.
 			case step == "edit":
 				x.edit(t)
 				unapplied = true
 			case step == "expose":
-				x.central = []string{drawApp.Draw(t, "service") + sidecarSuffix}
+				x.central = []string{x.drawID(t, drawApp, "service") + sidecarSuffix}
 				x.local.Expose(0, x.central)
 			case step == "reload":
 				x.reload()
@@ -237,5 +260,49 @@ func TestSidecarAvoidsSavedServicesWithoutARecordOfItsPort(t *testing.T) {
 		require.Equal(t, "127.0.0.1:21002", x.runners["service:web-sidecar-proxy:1"].TCP)
 		x.disk[persistKey{PersistPorts, portsID}].Ports.Sidecars["web-sidecar-proxy"] = former
 		x.requireSameAfterRestart()
+	}
+}
+
+func TestRestartDoesNotReviveAnExpiredTTL(t *testing.T) {
+	t.Parallel()
+	x := install(t, webService(CheckDefinition{ID: "c", TTL: time.Minute, Status: catalog.HealthPassing}))
+	x.advance(time.Minute)
+	for range 2 {
+		x.restart()
+		require.Equal(t, "critical: TTL expired", x.status("c"))
+	}
+	x.do(x.local.SetTTL(x.now, "c", catalog.HealthPassing, ""))
+	x.requireSameAfterRestart()
+}
+
+// An earlier release saves no state before the first heartbeat.
+func TestUnknownStateOfATTLIsNoFailure(t *testing.T) {
+	t.Parallel()
+	x := install(t)
+	x.do(x.local.AddService(0, webService(CheckDefinition{ID: "c", TTL: time.Hour, Status: catalog.HealthPassing,
+		DeregisterCriticalServiceAfter: time.Minute})))
+	delete(x.disk, persistKey{PersistCheckState, "c"})
+	x.restart()
+	x.restart()
+	x.advance(time.Hour)
+	require.True(t, x.local.hasService("web"))
+	x.advance(2 * time.Minute)
+	require.False(t, x.local.hasService("web"))
+}
+
+func TestMaintenanceDoesNotPassToAnIDInAnotherCase(t *testing.T) {
+	t.Parallel()
+	both := []ServiceDefinition{{Name: "web"}, {Name: "Web"}}
+	for _, apply := range []func(*installation){(*installation).reload, (*installation).restart} {
+		for _, skipped := range [][]string{nil, {"Web"}} {
+			x := install(t, both...)
+			x.do(x.local.Maintenance(0, "Web", true, "", nil))
+			x.services, x.skipped = both[:1], skipped
+			apply(x)
+			require.Empty(t, x.checkIDs())
+			x.services, x.skipped = both, nil
+			apply(x)
+			require.Equal(t, skipped != nil, x.local.hasCheck(ServiceMaintenancePrefix+"Web"))
+		}
 	}
 }

@@ -127,6 +127,7 @@ func labelRune(r rune) bool {
 func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 	l.forgetChecks(func(c standbyCheck) bool { return c.def.ServiceID == def.ID && k.drops(c.def.ID, c.bundled) })
 	if !l.placeService(def, fromConfig) {
+		l.adopt(def.ID, k)
 		return
 	}
 	checks := def.Checks
@@ -156,7 +157,7 @@ func (l *State) putService(def ServiceDefinition, fromConfig bool, k keep) {
 	for _, c := range checks {
 		l.putCheck(c, true, fromConfig)
 	}
-	l.adopt(id, k)
+	l.adopt(def.ID, k)
 	l.renameInChecks(s)
 	l.aliasesStale = true
 	l.out.ServicesChanged = true
@@ -255,7 +256,7 @@ func (l *State) LoadConfigServices(now time.Duration, services []ServiceDefiniti
 		return err
 	}
 	l.replaceConfigured(all, checks)
-	l.portless = nil
+	l.configured, l.portless = checks, nil
 	for _, def := range prepared {
 		// Another definition may have the sidecar's ID.
 		if s, _ := l.Service(def.SidecarID()); def.Sidecar != nil && def.Sidecar.needsPort() && s.Definition.SidecarOf != "" {
@@ -291,7 +292,7 @@ func (l *State) dropUnconfigured(services []ServiceDefinition, checks []CheckDef
 			checkIDs[c.ID] = true
 		}
 	}
-	l.reviewHeld(serviceKeys)
+	l.reviewHeld(serviceIDs)
 	for _, s := range l.Services() {
 		if id := s.Service.ID; s.FromConfig && !serviceIDs[id] && l.hasService(id) { // a sidecar goes with its parent
 			l.removeService(id)

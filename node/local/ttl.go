@@ -49,23 +49,36 @@ func (l *State) ttlExpired(c *check) {
 	l.persistState(c.key())
 }
 
-// state returns the state of a TTL check for the disk: nothing once it has expired.
+// state returns the state of a TTL check for the disk. It has no time left if the TTL has expired, or if the check is
+// critical without a failure since its registration: the next start must not count that as one.
 func (l *State) state(id key) *CheckState {
 	c := l.check(id)
 	if c == nil || c.def.Kind() != KindTTL {
 		return nil
 	}
 	at := l.timers.at(timerKey{timerTTL, c.timers()})
-	if at == tick.Never {
-		return nil
+	if at == tick.Never || c.record.Status == catalog.HealthCritical && (!c.critical || c.criticalSince > l.now) {
+		if !c.fromConfig || c.def.Status == catalog.HealthCritical {
+			return nil // It starts as critical anyway.
+		}
+		at = l.now
 	}
 	return &CheckState{Status: c.record.Status, Output: c.record.Output, Remaining: at - l.now}
 }
 
-// restoreState gives a TTL check the state that it had before a restart, for the rest of its time.
+// restoreState gives a TTL check the state that it had before a restart, for the rest of its time. After that a
+// critical check stays critical, because the initial status of its file would revive a dead service.
 func (l *State) restoreState(id key, s CheckState) {
 	c := l.check(id)
-	if c == nil || c.def.Kind() != KindTTL || s.Remaining <= 0 || !ValidStatus(s.Status) {
+	if c == nil || c.def.Kind() != KindTTL || !ValidStatus(s.Status) {
+		l.persistState(id)
+		return
+	}
+	if s.Remaining <= 0 {
+		if s.Status == catalog.HealthCritical && c.record.Status != s.Status {
+			l.putStatus(c, s.Status, s.Output)
+			c.critical = false // It has a whole TTL for its first heartbeat.
+		}
 		l.persistState(id)
 		return
 	}

@@ -30,11 +30,11 @@ func (l *State) hold(def CheckDefinition) {
 
 // reviewHeld precedes a reload that defines these services. It holds the checks of those that are now skipped, and
 // deletes the checks of those that are gone for good.
-func (l *State) reviewHeld(defined map[key]bool) {
-	l.release(func(d CheckDefinition) bool { return !l.mayReturn(d.ServiceID) && !defined[keyOf(d.ServiceID)] })
+func (l *State) reviewHeld(defined map[string]bool) {
+	l.release(func(d CheckDefinition) bool { return !l.mayReturn(d.ServiceID) && !defined[d.ServiceID] })
 	for _, c := range l.Checks() {
 		id := c.Check.ServiceID
-		if s, _ := l.Service(id); s.FromConfig && !c.FromConfig && l.skipped[keyOf(id)] && !defined[keyOf(id)] {
+		if s, _ := l.Service(id); s.FromConfig && !c.FromConfig && l.skipped[keyOf(id)] && !defined[id] {
 			l.hold(c.Definition)
 		}
 	}
@@ -50,16 +50,16 @@ func (l *State) release(which func(CheckDefinition) bool) []CheckDefinition {
 }
 
 // adopt adds the checks that have waited for this service.
-func (l *State) adopt(serviceID key, k keep) {
-	waited := func(d CheckDefinition) bool { return keyOf(d.ServiceID) == serviceID }
+func (l *State) adopt(id string, k keep) {
+	waited := func(d CheckDefinition) bool { return keyOf(d.ServiceID) == keyOf(id) }
 	for _, def := range extract(&l.orphans, waited) {
 		l.putCheck(def, false, true)
 		l.persistCheck(keyOf(def.ID))
 	}
-	delete(l.unrestored, serviceID)
+	delete(l.unrestored, keyOf(id))
 	reviving := l.reviving
 	l.reviving = true
-	for _, def := range l.release(waited) {
+	for _, def := range l.release(func(d CheckDefinition) bool { return d.ServiceID == id }) {
 		if !k.drops(def.ID, false) {
 			l.restoreCheck(def)
 		}
