@@ -33,6 +33,8 @@ import (
 const (
 	// MaxJobs is how many jobs run at once. Further ones end with an exit code of 255.
 	MaxJobs = 8
+	// maxAbandoned is how many jobs that no longer report run besides those. They cost no buffer and no writes.
+	maxAbandoned = 256
 	// MaxTime is how long a job may run, MaxOutput how many bytes of its output are reported.
 	MaxTime   = time.Hour
 	MaxOutput = 1 << 20
@@ -67,20 +69,22 @@ type Servers interface {
 
 // Executor runs the jobs of an agent.
 type Executor struct {
-	node    string
-	servers Servers
-	log     hclog.Logger
-	slots   chan struct{}
-	refused chan struct{}   // holds the jobs without a slot whose operators are being told
-	ctx     context.Context // ends with the agent
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
-	closing sync.Mutex
+	node      string
+	servers   Servers
+	log       hclog.Logger
+	slots     chan struct{}
+	abandoned chan struct{}   // holds the jobs that have given up their slots
+	refused   chan struct{}   // holds the jobs without a slot whose operators are being told
+	ctx       context.Context // ends with the agent
+	cancel    context.CancelFunc
+	wg        sync.WaitGroup
+	closing   sync.Mutex
 }
 
 // New returns an Executor of the named node.
 func New(node string, servers Servers, log hclog.Logger) *Executor {
-	x := &Executor{node: node, servers: servers, log: log, slots: make(chan struct{}, MaxJobs), refused: make(chan struct{}, MaxJobs)}
+	x := &Executor{node: node, servers: servers, log: log, slots: make(chan struct{}, MaxJobs), refused: make(chan struct{}, MaxJobs),
+		abandoned: make(chan struct{}, maxAbandoned)}
 	x.ctx, x.cancel = context.WithCancel(context.Background())
 	return x
 }
@@ -105,10 +109,10 @@ func (x *Executor) Start(payload []byte) {
 	if x.ctx.Err() != nil {
 		return
 	}
-	j := &job{x: x, base: path.Join(e.Prefix, e.Session)}
+	j := &job{x: x, base: path.Join(e.Prefix, e.Session), place: x.slots}
 	select {
 	case x.slots <- struct{}{}:
-		x.wg.Go(func() { defer func() { <-x.slots }(); j.run() })
+		x.wg.Go(func() { defer func() { <-j.place }(); j.run() })
 		return
 	default:
 	}
@@ -135,8 +139,9 @@ func readEvent(payload []byte) (e Event, err error) {
 // job is a job that runs here.
 type job struct {
 	x       *Executor
-	base    string // PREFIX/SESSION
-	session string // holds the job; empty: none does
+	base    string        // PREFIX/SESSION
+	session string        // holds the job; empty: none does
+	place   chan struct{} // counts the job while it runs
 }
 
 // errGone tells that the operator no longer waits.
@@ -175,10 +180,22 @@ func (j *job) run() {
 	if err = j.report(ctx, out, spec.Wait, exited); err == nil {
 		err = j.deliver(ctx, "exit", strconv.AppendInt(nil, int64(code), 10))
 	}
-	<-exited
 	if err != nil {
-		out.take() // a process in the background would keep the buffer alive
+		out.close("")
+		out.take()
+		j.makeRoom(exited)
+		<-exited
 		j.x.log.Warn("agent: failed to report the result of a remote exec job", "job", j.base, "exit_code", code, "error", err)
+	}
+}
+
+// makeRoom gives up the job's slot, so that endless commands do not keep out the one that would end them.
+func (j *job) makeRoom(exited <-chan struct{}) {
+	select {
+	case j.x.abandoned <- struct{}{}:
+		<-j.place
+		j.place = j.x.abandoned
+	case <-exited:
 	}
 }
 

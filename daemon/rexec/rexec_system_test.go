@@ -107,6 +107,27 @@ func TestTooManyJobs(t *testing.T) {
 	require.NotContains(t, s.keys, "_rexec/late/n1/ack")
 }
 
+// Commands such as "tail -f" stay after Ctrl-C. They must not keep out the command that ends them.
+func TestAbandonedJobsMakeRoom(t *testing.T) {
+	t.Parallel()
+	x, s := start(t)
+	x.abandoned = make(chan struct{}, MaxJobs)
+	pids := filepath.Join(t.TempDir(), "pids")
+	for i := range MaxJobs + 1 {
+		session := string(rune('a' + i))
+		begin(t, x, s, session, Spec{Command: "echo $$ >>" + pids + "; echo begun; exec sleep 1000", Wait: leastWait})
+		require.Eventually(t, func() bool { return s.output(session) == "begun\n" }, time.Minute, 10*time.Millisecond)
+		s.mu.Lock()
+		delete(s.keys, "_rexec/"+session+"/job")
+		s.mu.Unlock()
+		require.Eventually(t, func() bool { return len(x.slots) == i/MaxJobs }, time.Minute, 10*time.Millisecond)
+	}
+	begin(t, x, s, "kill", Spec{Command: "kill $(cat " + pids + ")"})
+	require.Equal(t, "0", s.await(t, "_rexec/kill/n1/exit"))
+	x.wg.Wait()
+	require.Zero(t, len(x.slots)+len(x.abandoned))
+}
+
 // An operator sees a line soon, and does not wait until there are more or the job ends.
 func TestOutputComesSoon(t *testing.T) {
 	t.Parallel()
