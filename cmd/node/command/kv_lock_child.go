@@ -27,13 +27,16 @@ func (l *locker) runChild(ctx context.Context) (failed bool, aborted error) {
 	if l.session.Lease() <= 0 { // printing can block for any time
 		return false, fmt.Errorf("Lock acquisition failed: %w", client.ErrNotRenewed)
 	}
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, shutdownSignals()...)
+	defer signal.Stop(signals)
 	cmd := l.command()
 	release, err := cmd.Start()
 	if err != nil {
 		l.ui.Error("Error starting handler: " + err.Error())
 		return true, nil
 	}
-	err, lost := l.supervise(ctx, cmd)
+	err, lost := l.supervise(ctx, cmd, signals)
 	if expired := release(); expired {
 		lost = fmt.Errorf("%w while this process was stopped", client.ErrNotRenewed)
 	}
@@ -47,23 +50,31 @@ func (l *locker) runChild(ctx context.Context) (failed bool, aborted error) {
 }
 
 // supervise waits for the command, and terminates it if the lock is lost or ctx ends.
-func (l *locker) supervise(ctx context.Context, cmd *watchdog.Cmd) (result, lost error) {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, shutdownSignals()...)
-	running, exited := context.WithCancel(ctx)
+func (l *locker) supervise(ctx context.Context, cmd *watchdog.Cmd, signals chan os.Signal) (result, lost error) {
+	running, exited := context.WithCancel(context.Background())
+	undisturbed, disturb := context.WithCancel(running)
+	defer context.AfterFunc(ctx, disturb)()
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer exited()
 		result = cmd.Command.Wait()
 	})
-	lost = l.lock.Watch(running)
+	lost = l.lock.Watch(undisturbed)
 	// Ctrl-C also reaches the command, which may exit before ctx ends. Stop delivers a signal that is under way.
 	signal.Stop(signals)
+	close(signals)
+	received := <-signals
+	if lost == nil && received == os.Interrupt && cmd.Command.Foreground {
+		// SIGTERM would break off the cleanup that Ctrl-C has begun.
+		cleanup, cancel := context.WithTimeout(running, killPatience)
+		defer cancel()
+		lost = l.lock.Watch(cleanup)
+	}
 	switch {
 	case lost != nil:
 		wg.Go(cmd.End) // does not wait for the message, which a full pipe blocks
 		l.say("Lock lost, killing child")
-	case ctx.Err() != nil || len(signals) > 0:
+	case ctx.Err() != nil || received != nil:
 		wg.Go(cmd.End)
 		l.say("Shutdown triggered, killing child")
 	default:

@@ -32,6 +32,11 @@ eval "$ALSO"
 wait; exec 9>&-; flock busy touch finished
 `
 
+// tidyWork cleans up after a signal, unless it gets a second one.
+const tidyWork = `trap 'trap - TERM; sleep 0.5 && echo 1 >cleaned; exit' INT TERM
+sh -c 'echo 1 >ready; exec flock -s gate true' & wait
+`
+
 // lockJob is one run of `lock` in the table.
 type lockJob struct {
 	t                *testing.T
@@ -132,7 +137,8 @@ func (j *lockJob) limit() int {
 func (j *lockJob) spawn(terminal *os.File, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(j.t.Context(), args[0], args[1:]...)
 	cmd.Dir, cmd.SysProcAttr = j.dir, &syscall.SysProcAttr{Setsid: true, Setctty: terminal != nil}
-	cmd.Env = append(os.Environ(), "CONSUL_HTTP_ADDR="+j.agent.HTTPAddr(), "SHELL=/bin/sh", "HISTFILE=")
+	cmd.Env = append(os.Environ(), "CONSUL_HTTP_ADDR="+j.agent.HTTPAddr(), "SHELL=/bin/sh", "HISTFILE=",
+		"LOCK="+testcluster.Program(j.t))
 	if terminal != nil {
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
 	}
@@ -170,6 +176,7 @@ func (j *lockJob) start(e *lockEvent) {
 		e.also, testcluster.Program(j.t), j.limit(), e.flags, j.prefix)
 	require.NoError(j.t, os.WriteFile(filepath.Join(j.dir, "job"), []byte(job), 0o600))
 	require.NoError(j.t, os.WriteFile(filepath.Join(j.dir, "work"), []byte(lockedWork), 0o600))
+	require.NoError(j.t, os.WriteFile(filepath.Join(j.dir, "tidy"), []byte(tidyWork), 0o600))
 	var err error
 	j.gate, err = os.Create(filepath.Join(j.dir, "gate"))
 	require.NoError(j.t, err)

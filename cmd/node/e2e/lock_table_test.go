@@ -39,6 +39,9 @@ type lockStep = func(*lockJob)
 func lockEvents() []lockEvent {
 	const plain, script, pipeline = "sh job", "bash -c 'sh job; exit $?'", "sh job | cat"
 	const prompt = "stty -echo </dev/tty; echo 1 >asked; head -n1 </dev/tty >answer"
+	const cleanup = ". ./tidy"
+	const nested = `"$LOCK" lock "inner$PWD" ". ./tidy"`
+	const likeSu = `setsid -w sh -c "echo 1 >ready; flock -s gate true"`
 	do := func(steps ...lockStep) []lockStep { return steps }
 	press := func(keys string) lockStep { return func(j *lockJob) { j.press(keys) } }
 	send := func(s syscall.Signal) lockStep {
@@ -51,6 +54,7 @@ func lockEvents() []lockEvent {
 			}
 		}
 	}
+	written := func(name string) lockStep { return holding(func(j *lockJob) { j.number(name) }) }
 	state := func(states string) lockStep {
 		return func(j *lockJob) {
 			if j.awaitState(j.number("lock.pid"), states); j.holds {
@@ -77,8 +81,11 @@ func lockEvents() []lockEvent {
 		{name: "lost agent", outage: lostAgent, abrupt: true, waiter: 1, holder: 1},
 		{name: "failover", outage: lostLeader, waiter: ok, holder: ok},
 		{name: "SIGTERM is ignored", also: `trap "" TERM; echo 1 >deaf; flock -s gate true`, flags: "-child-exit-code",
-			steps: do(holding(func(j *lockJob) { j.number("deaf") }), send(syscall.SIGTERM)), waiter: 1, holder: 2},
+			steps: do(written("deaf"), send(syscall.SIGTERM)), waiter: 1, holder: 2},
+		{name: "SIGINT in a terminal", typed: plain, steps: do(send(syscall.SIGINT)), waiter: 1},
+		{name: "child in its own session", also: likeSu, steps: do(written("ready"), send(syscall.SIGTERM)), waiter: 1},
 		{name: "SIGTERM", steps: do(send(syscall.SIGTERM)), waiter: 1},
+		{name: "nested lock", also: nested, steps: do(written("ready"), send(syscall.SIGTERM), written("cleaned")), waiter: 1},
 		{name: "SIGINT", steps: do(send(syscall.SIGINT)), waiter: 1},
 		{name: "SIGHUP", steps: do(send(syscall.SIGHUP)), waiter: 1},
 		{name: "SIGHUP under nohup", typed: "nohup sh job", steps: do(send(syscall.SIGHUP)), waiter: ok, holder: ok},
@@ -91,6 +98,7 @@ func lockEvents() []lockEvent {
 		{name: "Ctrl-Z in a script", typed: script, steps: do(ctrlZ, stopped, fg), waiter: ok, holder: ok},
 		{name: "Ctrl-Z in a pipeline", typed: pipeline, steps: do(ctrlZ, stopped, fg), waiter: ok, holder: ok},
 		{name: "Ctrl-C", typed: plain, steps: do(ctrlC), waiter: 1},
+		{name: "Ctrl-C with a cleanup", typed: plain, also: cleanup, steps: do(written("ready"), ctrlC, written("cleaned")), waiter: 1},
 		{name: "Ctrl-C in a script", typed: script, steps: do(ctrlC), waiter: 1},
 		{name: "closed terminal", typed: plain, steps: do(func(j *lockJob) { j.terminal.Close() }), waiter: lockVanishes, holder: lockVanishes},
 		{name: "prompt in a script", typed: script, also: prompt, steps: do(answer, ctrlC), waiter: 1},
@@ -145,7 +153,7 @@ func lostLeader(t *testing.T) (*testcluster.Agent, func([]*lockJob)) {
 // TestLockTable runs each event against a lock and a semaphore, each while it waits and while it holds.
 func TestLockTable(t *testing.T) {
 	t.Parallel()
-	need.Programs(t, "bash", "flock", "timeout")
+	need.Programs(t, "bash", "flock", "setsid", "timeout")
 	shared := startLockServer(t, true) // the strict TTL leaves a holder the least time
 	// The rows mostly wait, so more of them run at once than t.Parallel would allow.
 	var wg sync.WaitGroup

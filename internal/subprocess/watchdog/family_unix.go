@@ -5,7 +5,9 @@ package watchdog
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 
 	"github.com/shirou/gopsutil/v4/common"
 	"github.com/shirou/gopsutil/v4/process"
@@ -15,9 +17,12 @@ import (
 // maxScans bounds the pursuit of a process that keeps forking.
 const maxScans = 10
 
-// family is the processes of a command. A daemon leaves it by starting a session of its own.
+const variablePrefix = "CONCORD_WATCHDOG_"
+
+// family is the processes of a command. A daemon leaves it when it has a session of its own and is an orphan.
 type family struct {
 	Owner   int // has started the command, and is no member
+	First   int // is 0 until the command has started
 	Session int
 	Group   int    // is 0 if the command shares this program's process group
 	Mark    uint64 // is inherited by all processes of the command, and so identifies orphans
@@ -45,11 +50,17 @@ func (f *family) inGroup(pid int) bool {
 }
 
 // variable has the mark in its name, so that a nested command carries both marks.
-func (f *family) variable() string { return fmt.Sprintf("CONCORD_WATCHDOG_%d=1", f.Mark) }
+func (f *family) variable() string { return fmt.Sprintf("%s%d=1", variablePrefix, f.Mark) }
 
-func (f *family) marked(p *process.Process) bool {
-	env, _ := p.EnvironWithContext(ownProcesses()) // fails for the process of another user
-	return slices.Contains(env, f.variable()) || stamped(int(p.Pid), f.Mark)
+func (f *family) marked(pid int) bool {
+	return slices.Contains(environ(pid), f.variable()) || stamped(pid, f.Mark)
+}
+
+// supervised tells whether another member passes SIGTERM on to this one, as su, sudo and a nested Cmd do.
+func (f *family) supervised(pid int) bool {
+	return pid != f.First && f.outsideSession(pid) || slices.ContainsFunc(environ(pid), func(v string) bool {
+		return strings.HasPrefix(v, variablePrefix) && v != f.variable() && !slices.Contains(os.Environ(), v)
+	})
 }
 
 // scan updates the members, and tells whether there are new ones.
@@ -59,10 +70,10 @@ func (f *family) scan() (grown bool) {
 	all, _ := process.PidsWithContext(ctx) // without a list, signals still reach the first process and its group
 	for _, id := range all {
 		pid, p := int(id), &process.Process{Pid: id}
-		if pid <= 0 || pid == f.Owner || f.outsideSession(pid) || slices.Contains(f.Members, pid) {
+		if pid <= 0 || pid == f.Owner || slices.Contains(f.Members, pid) {
 			continue
 		}
-		if f.inGroup(pid) || f.marked(p) {
+		if f.inGroup(pid) || !f.outsideSession(pid) && f.marked(pid) {
 			f.Members = append(f.Members, pid)
 		} else if parent, err := p.PpidWithContext(ctx); err == nil {
 			children[int(parent)] = append(children[int(parent)], pid)
@@ -80,7 +91,7 @@ func (f *family) signal(s unix.Signal) {
 		unix.Kill(-f.Group, s)
 	}
 	for _, pid := range f.Members {
-		if !f.inGroup(pid) {
+		if !f.inGroup(pid) && (s != unix.SIGTERM || !f.supervised(pid)) {
 			unix.Kill(pid, s)
 		}
 	}
@@ -96,9 +107,24 @@ func (f *family) pursue(s unix.Signal) {
 	}
 }
 
-func (f *family) pause()  { f.pursue(unix.SIGSTOP) }
-func (f *family) resume() { f.signal(unix.SIGCONT) }
-func (f *family) kill()   { f.pursue(unix.SIGKILL) }
+func (f *family) pause() { f.pursue(unix.SIGSTOP) }
+func (f *family) kill()  { f.pursue(unix.SIGKILL) }
+
+// wake continues children first, because su and sudo stop themselves when they see a stopped child.
+func (f *family) wake() {
+	for _, pid := range slices.Backward(f.Members) {
+		unix.Kill(pid, unix.SIGCONT)
+	}
+	if f.Group != 0 {
+		unix.Kill(-f.Group, unix.SIGCONT)
+	}
+}
+
+// resume forgets the children, because other processes may have their IDs by the next scan.
+func (f *family) resume() {
+	f.wake()
+	f.Members = slices.DeleteFunc(f.Members, func(pid int) bool { return pid != f.First })
+}
 
 // terminate signals only once, to spare what a handler starts. Pausing first would close the gap after the last scan,
 // but a script that exited meanwhile would orphan a stopped group, and all of that would get SIGHUP.
@@ -106,7 +132,7 @@ func (f *family) terminate() {
 	for i := 0; i < maxScans && f.scan(); i++ {
 	}
 	f.signal(unix.SIGTERM)
-	f.resume()
+	f.wake()
 }
 
 func (f *family) alive() bool {

@@ -69,7 +69,7 @@ func (c *Cmd) start() error {
 	if _, err := cmd.Start(); err != nil { // a process group needs no release
 		return err
 	}
-	c.family.Members = []int{cmd.Process.Pid}
+	c.family.First, c.family.Members = cmd.Process.Pid, []int{cmd.Process.Pid}
 	if !cmd.Foreground {
 		c.family.Group = cmd.Process.Pid
 	}
