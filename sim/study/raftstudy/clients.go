@@ -23,6 +23,7 @@ type clients struct {
 	measured, pending int // requests from time zero on, and those of them that have not ended
 	writes, reads     successes
 	metDeposed        bool
+	sparedDeposed     bool // a read went to the newest leader by rule, while another server took itself for the leader
 }
 
 type successes struct {
@@ -150,6 +151,8 @@ func (l *clients) route(r *request) *host {
 			to = able[l.routes.IntN(len(able))]
 			l.metDeposed = l.metDeposed || len(able) > 1
 		}
+	} else if r.read && c.Load.ReadAt != "follower" && !l.sparedDeposed {
+		l.sparedDeposed = slices.ContainsFunc(c.hosts, func(h *host) bool { return h != to && !h.down && h.role().leads })
 	}
 	if to == nil || !r.read || c.Load.ReadAt != "follower" {
 		return to

@@ -39,7 +39,6 @@ type cluster struct {
 	verdict    verdict
 	history    *history // of a protocol of the lab
 	drawing    *drawing // nil: the run is not drawn
-	last       []func() // see atEnd
 
 	commits                bool          // something has been committed
 	began, ends            time.Duration // of the measurement; forever until it begins
@@ -86,9 +85,6 @@ func (c *cluster) fail(err error) {
 	c.err = cmp.Or(c.err, err)
 	c.Stop()
 }
-
-// atEnd calls f when the last response has come.
-func (c *cluster) atEnd(f func()) { c.last = append(c.last, f) }
 
 // found starts the servers, and waits until a leader has brought all followers up to date.
 func (c *cluster) found() {

@@ -53,6 +53,7 @@ func (c *cluster) reportSuccesses(throughput, outage string, times []time.Durati
 	}
 	if !c.is(load) {
 		c.result.Values[outage] = millis(min(c.Duration, max(longest, c.ends-last)))
+		c.warnIfUnended(outage, c.ends-last, longest)
 	}
 }
 

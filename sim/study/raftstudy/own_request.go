@@ -14,12 +14,6 @@ const linearizability = "linearizability"
 func (c *cluster) checkResponses() {
 	c.history = newHistory()
 	c.result.Checked = linearizability
-	c.atEnd(func() {
-		if l := c.clients; c.result.Violation == nil && (len(l.reads.at) == 0 || len(l.writes.at) == 0) {
-			c.result.Checked = ""
-			c.result.Warn("Safety was not checked: for a protocol of the lab, both writes and reads must succeed.")
-		}
-	})
 }
 
 // ownRequest is a request of lab.Register at a node.

@@ -40,9 +40,7 @@ func (c *cluster) simulate() {
 	}
 	c.warnIfIdle(events)
 	c.warnIfNobodyWasDeposed()
-	for _, f := range c.last {
-		f()
-	}
+	c.qualifyVerdict()
 }
 
 // conclude also ends a run that has panicked. A rule that is switched off may be one that Raft needs, and a server

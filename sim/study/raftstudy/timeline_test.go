@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"concord/sim/study"
@@ -131,5 +132,33 @@ func TestBadTimelinesAreRefused(t *testing.T) {
 	} {
 		_, err := withEvents(c.settings, c.events)
 		require.ErrorContains(t, err, c.want, "%+v", c)
+	}
+}
+
+func TestAVerdictClaimsOnlyWhatTheRunTried(t *testing.T) {
+	t.Parallel()
+	const all = "figure 3 and stale reads"
+	const spared = all + ", but not at the deposed leader: add route=any-leader"
+	for settings, want := range map[string]string{
+		"":                                      all,
+		"reads=0.0001":                          "figure 3",
+		"writes=0.0001":                         "figure 3",
+		"read-mode=log":                         "figure 3",
+		"leases=off":                            spared,
+		"read-mode=read-index":                  spared,
+		"read-mode=read-index route=any-leader": all,
+		"read-mode=read-index read-at=follower": all,
+	} {
+		assert.Equal(t, want, play(t, "check-quorum=off "+settings, "0s cut leader", 1).Checked, settings)
+	}
+	assert.Equal(t, all, play(t, "read-mode=read-index", "0s crash leader", 1).Checked)
+}
+
+func TestAnOutageThatHasNotEndedIsNoRecovery(t *testing.T) {
+	t.Parallel()
+	for events, warnings := range map[string]int{"1s crash all": 1, "1s crash leader": 0, "none": 0} {
+		text := strings.Join(play(t, "", events, 1).Warnings, "\n")
+		assert.Equal(t, warnings, strings.Count(text, "The outage had not ended"), events)
+		assert.Equal(t, warnings, strings.Count(text, "The read-outage had not ended"), events)
 	}
 }

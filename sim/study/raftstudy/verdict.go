@@ -12,7 +12,7 @@ import (
 	"concord/sim/trace/safety"
 )
 
-const staleRead = "stale read"
+const figure3, staleRead = "figure 3", "stale read"
 
 // verdict checks Raft for figure 3 of its paper, and for stale reads. The log orders the writes, so that needs no search.
 type verdict struct {
@@ -37,8 +37,25 @@ type lease struct {
 
 func (c *cluster) startChecks() {
 	c.verdict = verdict{keyOf: map[raft.Position]int{}, registers: map[int]*register{}, leases: map[*server]lease{}}
-	if c.result.Checked = "figure 3"; c.checksReads() {
+	if c.result.Checked = figure3; c.checksReads() {
 		c.result.Checked += " and stale reads"
+	}
+}
+
+// qualifyVerdict takes back what a run without a violation had no chance to show.
+func (c *cluster) qualifyVerdict() {
+	l, ofRaft := c.clients, c.program == nil
+	unread := len(l.reads.at) == 0 || len(l.writes.at) == 0
+	probed := ofRaft && c.Load.ReadMode == byLease && c.has(raft.Leases) // by checkWrite
+	switch {
+	case c.result.Violation != nil:
+	case ofRaft && (unread || !c.checksReads()):
+		c.result.Checked = figure3
+	case unread:
+		c.result.Checked = ""
+		c.result.Warn("Safety was not checked: for a protocol of the lab, both writes and reads must succeed.")
+	case l.sparedDeposed && !probed:
+		c.result.Checked += ", but not at the deposed leader: add route=any-leader"
 	}
 }
 

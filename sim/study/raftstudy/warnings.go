@@ -2,6 +2,7 @@ package raftstudy
 
 import (
 	"slices"
+	"time"
 
 	"concord/sim/study"
 )
@@ -36,5 +37,12 @@ func (c *cluster) warnIfIdle(events study.Events) {
 func (c *cluster) warnIfNobodyWasDeposed() {
 	if c.hasLoad() && c.Load.Route != toNewest && !c.clients.metDeposed {
 		c.result.Warn("route=any-leader had no effect: no request came while two servers took themselves for the leader.")
+	}
+}
+
+// warnIfUnended is for a last gap that would pass for the time of a recovery. One of the whole duration does not.
+func (c *cluster) warnIfUnended(outage string, last, longestBefore time.Duration) {
+	if last > max(longestBefore, c.Raft.ElectionTimeout) && last < c.Duration {
+		c.result.Warn("The %s had not ended when the run did, so it is only a lower bound.", outage)
 	}
 }
