@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"image/color"
 	"math"
@@ -117,7 +118,7 @@ func (c *chart) Plot(on draw.Canvas, p *plot.Plot) {
 		switch c.kind {
 		case "bars":
 			thickness := 0.8 / float64(len(c.curves))
-			f.bars(curvePen(i), curve.points, thickness*(float64(i)+0.5)-0.4, thickness)
+			f.bars(curvePen(i), curve.points, thickness*(float64(i)+0.5)-0.4, thickness, c.marks)
 		case "lines":
 			f.line(curvePen(i), points)
 			f.dots(curvePen(i), points, i)
@@ -203,7 +204,7 @@ func (f frame) band(ink color.NRGBA, points []point) {
 	f.FillPolygon(ink, append(low, high...))
 }
 
-func (f frame) bars(p pen, points []point, shift, thickness float64) {
+func (f frame) bars(p pen, points []point, shift, thickness float64, marks []mark) {
 	for _, at := range points {
 		at.x += shift
 		from, to, end := at.x-thickness*0.45, at.x+thickness*0.45, at.Value
@@ -229,9 +230,21 @@ func (f frame) bars(p pen, points []point, shift, thickness float64) {
 		if at.unsafe {
 			label, note.Color = label+" "+unsafeMark, alarm
 		}
+		place = f.pastMarks(place, note.Width(label), marks)
 		if note.YAlign = draw.YCenter; place.X+note.Width(label) > f.Max.X+10 {
 			note.Color, place = color.White, f.at(at.x, f.origin).Add(vg.Point{X: 4})
 		}
 		f.FillText(note, place, label)
 	}
+}
+
+// pastMarks moves a label to the right until no published point covers it.
+func (f frame) pastMarks(label vg.Point, width vg.Length, marks []mark) vg.Point {
+	room := 2 * publishedPoint.glyph.Radius
+	for _, m := range slices.SortedFunc(slices.Values(marks), func(a, b mark) int { return cmp.Compare(a.y, b.y) }) {
+		if d := f.at(m.x, m.y).Sub(label); max(d.Y, -d.Y) < room && d.X > -room && d.X < width+room {
+			label.X += d.X + room
+		}
+	}
+	return label
 }
