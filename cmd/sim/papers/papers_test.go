@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -69,4 +70,17 @@ func TestTheReleasedCommandsWriteTheReleasedFiles(t *testing.T) {
 	repeat, err := os.ReadFile(filepath.Join(dir, "reads.study.yaml"))
 	require.NoError(t, err)
 	assert.Contains(t, string(repeat), "from: 1000001\n")
+}
+
+// Otherwise 'papers all -out docs/papers' would replace the results of another study, such as a patched one.
+func TestTheManualsTablesAreFromTheseStudies(t *testing.T) {
+	t.Parallel()
+	all, err := experiments()
+	require.NoError(t, err)
+	unwrap := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	for _, e := range all {
+		table, err := os.ReadFile("../../../docs/papers/" + e.name + ".txt")
+		require.NoError(t, err)
+		assert.Contains(t, unwrap(string(table)), unwrap(e.About), e.name)
+	}
 }
