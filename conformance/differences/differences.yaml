@@ -261,6 +261,13 @@
   reason: '`kv put ../agent/leave` must not stop the agent, and stored keys must work'
   checked: Vault writes the names that its users choose, and Concord accepts more of them than Consul
 
+- id: lock-lost
+  section: Keys, sessions and locks
+  subject: '`lock` loses its lock; it cannot renew its session for 10 s, also after Ctrl-Z'
+  consul: terminates only the first process, and exits with 0; lets the command go on
+  concord: terminates the command with its children, and exits with 1
+  reason: the command must end before another client can get the lock
+
 - id: renamed-service
   section: Services and checks
   subject: a renamed service
@@ -400,6 +407,41 @@
   concord: the agent keeps both; only the one that was registered last runs its checks and is in the catalog, until it is deregistered
   reason: the catalog takes them for one ID, and must not alternate
   checked: a program that uses one spelling for each ID is not concerned
+
+- id: check-counters-stay
+  section: Services and checks
+  subject: the first result of an unchanged check after a reload or a second registration
+  consul: counts at once
+  concord: counts towards `failures_before_critical` and the other thresholds, like any other
+  reason: deployments reload agents just when probes are likely to fail
+
+- id: ttl-before-first-heartbeat
+  section: Services and checks
+  subject: a TTL check that was registered as passing, after a restart before its first heartbeat
+  consul: critical
+  concord: keeps its status for the rest of its TTL
+  reason: a restart should cause no gap
+
+- id: assigned-ports-stay
+  section: Services and checks
+  subject: the automatic port of a sidecar in a file, after a reload or restart
+  consul: is assigned again, and may be that of another sidecar
+  concord: stays
+  reason: the proxy still listens there
+
+- id: expired-ttl-stays-critical
+  section: Services and checks
+  subject: a critical TTL check of a file whose TTL has expired, after a restart
+  consul: has the initial `status` of its file
+  concord: stays critical until its next heartbeat
+  reason: a restart must not revive a dead service
+
+- id: sidecar-check-on-loopback
+  section: Services and checks
+  subject: the default check of a sidecar without an address
+  consul: dials `local_service_address`
+  concord: dials loopback, and `local_service_address` if that fails
+  reason: released setups may have a proxy that listens only on loopback
 
 - id: unbound-audiences
   section: ACLs and login
@@ -640,10 +682,10 @@
 
 - id: dns-servfail
   section: DNS
-  subject: an unreachable datacenter, or an unknown token
-  consul: NXDOMAIN
+  subject: an unreachable datacenter, also in a prepared query's failover; an unknown token; a failed lookup of an instance's host name
+  consul: NXDOMAIN; for the host name, a CNAME without an address
   concord: SERVFAIL
-  reason: the name may exist
+  reason: the name may exist, and clients would drop their last addresses
 
 - id: dns-unasked-records
   section: DNS
@@ -665,6 +707,13 @@
   consul: followed up to a limit
   concord: resolved to the node's address
   reason: clients get an address
+
+- id: dns-whole-chain
+  section: DNS
+  subject: '`udp_answer_limit`, when an instance''s host name leads to several records'
+  consul: counts records, and may cut off the address
+  concord: counts instances, and sets the TC bit if the records of one do not fit
+  reason: a client cannot use CNAMEs without an address
 
 - id: rejoin-age
   section: Clusters
@@ -794,7 +843,6 @@
   concord: 'refused, with the name of the field'
   reason: 'definitions have the same types as in the API'
 
-
 - id: config-unsupported
   section: Commands and configuration
   subject: 'a Unix socket in `addresses.grpc` or `addresses.grpc_tls`, the CA provider `aws-pca`, or a provider in `retry_join` that the binary [lacks](limits.md)'
@@ -841,7 +889,7 @@
   section: Commands and configuration
   subject: '`""` for a key in `addresses`'
   consul: listens on `client_addr`
-  concord: does not listen
+  concord: does not listen, and warns
   reason: an upgrade of Concord must not open an API that was off
   checked: Nomad finds the DNS address in DNSAddrs, which lists the real listeners
 
@@ -882,6 +930,27 @@
   consul: prints one line
   concord: 'also prints the count and [the command that undoes it](guides/history.md#undo-a-deletion) to standard error'
   reason: a mistake must be noticed, and scripts read standard output
+
+- id: socket-without-port
+  section: Commands and configuration
+  subject: a Unix socket in `addresses.http`, with `ports.http = -1`
+  consul: opens no socket
+  concord: opens it, with a warning
+  reason: released setups may rely on it; `migrate check` names such keys
+
+- id: event-service-name
+  section: Commands and configuration
+  subject: '`-service` of `exec` and `event`'
+  consul: matches the ID of an instance
+  concord: matches its ID or its service's name, so it can reach more nodes
+  reason: an operator names a service, and IDs are often generated
+
+- id: exec-limits
+  section: Commands and configuration
+  subject: a command of `exec` that prints more than 1 MiB; that runs for an hour, or while its agent shuts down
+  consul: all output is stored; it runs on
+  concord: the rest is dropped; it is killed
+  reason: the work of an agent and the writes to the servers are bounded
 
 - id: deny-closes-connections
   section: The service mesh
