@@ -87,6 +87,9 @@ func (q *query) addTarget(target string, b *targetBudget) {
 	if b.size += smallest + len(target); b.size > size || instances > 0 && len(q.answer) >= instances || now.After(b.until) {
 		return
 	}
+	if len(q.beside) > dns.MaxMsgSize/smallestAddress { // each target may be a service with thousands of instances
+		return
+	}
 	records := q.follow(target, dns.TypeANY).records
 	if q.beside = append(q.beside, records...); len(records) > 1 {
 		q.bulky = append(q.bulky, len(q.answer))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -156,4 +157,37 @@ func TestTimeoutsOfTargetsDoNotAddUp(t *testing.T) {
 		require.Equal(t, "NOERROR 10 SRV", summary(lookUp(t, s, "web.service", dns.TypeSRV, 1232)))
 		require.Equal(t, s.cfg.Load().QueryTimeout, time.Since(began))
 	})
+}
+
+func TestLookupsOfTargetsEndWhenNoMessageHoldsMore(t *testing.T) {
+	t.Parallel()
+	var pool []string
+	for i := range 1500 {
+		pool = append(pool, fmt.Sprintf("10.0.%d.%d", i/256, i%256))
+	}
+	web := hosted(slices.Repeat([]string{"pool.service.consul"}, 100)...)
+	for i, instance := range web {
+		instance.Service.Port += i
+	}
+	f := &fake{services: map[string][]*catalog.CheckServiceNode{"web": web, "pool": hosted(pool...)}}
+	r := lookUp(t, New(Config{Datacenter: "dc1", QueryTimeout: time.Hour}, f, nil), "web.service", dns.TypeSRV, 65000)
+	require.Equal(t, "NOERROR 100 SRV 3000 A", summary(r))
+	require.EqualValues(t, 1+3, f.reads.Load())
+}
+
+func TestOneTargetWithSeveralWeights(t *testing.T) {
+	t.Parallel()
+	for _, addr := range []string{"db.test", "10.0.0.9"} {
+		weighted := func(node string, weight int) *catalog.CheckServiceNode {
+			i := on(node, "10.0.0.1")
+			i.Service.Address, i.Service.Weights = addr, &catalog.Weights{Passing: weight}
+			return i
+		}
+		s := New(Config{Datacenter: "dc1"}, &fake{services: map[string][]*catalog.CheckServiceNode{
+			"apart": {weighted("a", 1), weighted("b", 5)}, "equal": {weighted("a", 5), weighted("b", 5)},
+			"together": {weighted("a", 1), weighted("a", 5)}}}, nil)
+		for name, want := range map[string]int{"apart": 2, "equal": 1, "together": 1} {
+			require.Len(t, lookUp(t, s, name+".service", dns.TypeSRV, 0).Answer, want, "%s at %s", name, addr)
+		}
+	}
 }

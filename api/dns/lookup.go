@@ -287,13 +287,14 @@ func (q *query) host(addr string, ttl time.Duration) {
 
 // servers answers with SRV records. The addresses of their targets and the metadata of their nodes come beside them.
 func (q *query) servers(instances []*catalog.CheckServiceNode, ttl time.Duration) {
-	type place struct {
-		target string
-		port   int
+	type place struct { // with a node or with a weight
+		target, node string
+		port         int
+		weight       uint16
 	}
 	most := q.worthwhile()
 	n := min(len(instances), most)
-	seen := make(map[place]bool, n)
+	seen := make(map[place]bool, 2*n)
 	q.answer, q.beside, q.ends = make([]dns.RR, 0, n), make([]dns.RR, 0, n), make([]int, 0, n)
 	notes := !q.cfg.DisableNodeMetaTXT && len(instances) < most // there is no room for them in an answer that is cut
 	var budget targetBudget
@@ -307,12 +308,13 @@ func (q *query) servers(instances []*catalog.CheckServiceNode, ttl time.Duration
 		} else if own || !named || q.abroad() && addr != i.Node.Address { // elsewhere the node's name has its LAN address
 			target = q.addressName(ip)
 		}
-		port := q.portOf(i.Service)
-		at := place{target, port}
-		if !ok || seen[at] {
+		// As in Consul, a node counts once for a target and port. Equal records are sent once (RFC 2181, section 5).
+		port, weight := q.portOf(i.Service), weightOf(i)
+		at, record := place{target: target, port: port, node: i.Node.Node}, place{target: target, port: port, weight: weight}
+		if !ok || seen[at] || seen[record] {
 			continue
 		}
-		seen[at] = true
+		seen[at], seen[record] = true, true
 		switch {
 		case err != nil:
 			q.addTarget(target, &budget)
@@ -321,7 +323,7 @@ func (q *query) servers(instances []*catalog.CheckServiceNode, ttl time.Duration
 		default:
 			q.beside = append(q.beside, q.address(target, addr, dns.TypeANY, ttl))
 		}
-		q.answer = append(q.answer, &dns.SRV{Hdr: q.header(q.asked, dns.TypeSRV, ttl), Priority: 1, Weight: weightOf(i),
+		q.answer = append(q.answer, &dns.SRV{Hdr: q.header(q.asked, dns.TypeSRV, ttl), Priority: 1, Weight: weight,
 			Port: uint16(port), Target: target})
 		q.ends = append(q.ends, len(q.beside))
 		if len(q.answer) == most {

@@ -9,6 +9,9 @@ import (
 // maxDatagram is the largest payload of a UDP packet.
 const maxDatagram = 65507
 
+// smallestAddress is the size of a compressed A record.
+const smallestAddress = 16
+
 // room is the largest answer that the client can take. It is a size and, without EDNS, a number of instances (0: any).
 func (q *query) room() (size, instances int) {
 	if q.tcp {
@@ -31,8 +34,7 @@ func (q *query) worthwhile() int {
 	if records > 0 {
 		return records + 1
 	}
-	const smallest = 16 // an address, compressed
-	return size/smallest + 1
+	return size/smallestAddress + 1
 }
 
 // encode writes the answer. If the client cannot take all of it, it leaves out metadata first, and then the last
