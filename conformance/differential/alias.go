@@ -9,7 +9,7 @@ import (
 const aliasedNode = "aliased"
 
 // removesAlias matches the paths that deregister a service with such a check.
-var removesAlias = regexp.MustCompile(`^/v1/agent/service/deregister/(pay|shop)$`)
+var removesAlias = regexp.MustCompile(`^/v1/agent/service/deregister/(pay|checkout)$`)
 
 // wakeAliases adds and removes a check of the aliased node until stop is called, and at least once on each side.
 // Consul removes an alias check only when its blocking query returns, which would otherwise take a minute.

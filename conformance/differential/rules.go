@@ -21,10 +21,12 @@ const (
 //
 //	on REGEXP      the operations that the following lines are about, as operation.String prints them
 //	allow REGEXP   a difference in their responses, as difference.String prints it
+//	outage REGEXP  the same, but only while the primary's server is stopped
 //	never          they are not run, because they would leave the two sides in different states
 type rule struct {
 	name      string
 	on, allow *regexp.Regexp // allow is nil for "never"
+	outage    bool
 }
 
 type rules []rule
@@ -44,13 +46,14 @@ func readRules(files ...string) (all rules, err error) {
 				r = rule{name: word}
 			case word == "on" && r.name != "":
 				r.on, err = regexp.Compile(pattern)
-			case word == "allow" && r.on != nil && pattern != "":
+			case (word == "allow" || word == "outage") && r.on != nil && pattern != "":
+				r.outage = word == "outage"
 				r.allow, err = regexp.Compile(pattern)
 				all = append(all, r)
 			case word == "never" && r.on != nil:
 				all = append(all, rule{name: r.name, on: r.on})
 			default:
-				err = fmt.Errorf("%q is out of place: write a name, then on, then allow or never", word)
+				err = fmt.Errorf("%q is out of place: write a name, then on, then allow, outage or never", word)
 			}
 			if err != nil {
 				return nil, fmt.Errorf("%s:%d: %w", file, i+1, err)

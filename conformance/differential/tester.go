@@ -148,7 +148,7 @@ func (t *tester) excuse(o operation, d difference) string {
 	if d.place == settling && d.concord == string(missing) {
 		return "Consul not settling"
 	}
-	return t.rules.excuse(o, d)
+	return slices.DeleteFunc(slices.Clone(t.rules), func(r rule) bool { return r.outage && !t.concord.away }).excuse(o, d)
 }
 
 func succeeded(status string) bool { return status == "200" || status == "0" }

@@ -145,3 +145,14 @@ func TestCompare(t *testing.T) {
 		require.Equal(t, want, strings.Join(got, "\n"))
 	}
 }
+
+func TestServfailIsExcusedOnlyInAnOutage(t *testing.T) {
+	t.Parallel()
+	intended, err := readRules(intendedFile)
+	require.NoError(t, err)
+	o := operation{verb: lookup, target: "web.query.consul A", at: "dc2-client"}
+	for away, want := range map[bool]string{true: "dns-servfail", false: ""} {
+		judge := &tester{rules: intended, concord: &side{away: away}}
+		require.Equal(t, want, judge.excuse(o, difference{"status", "SERVFAIL", "NXDOMAIN"}))
+	}
+}

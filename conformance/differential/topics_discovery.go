@@ -52,7 +52,7 @@ func failovers(d *drawer) []operation {
 // aliases registers an alias check of another node, whose check may have the same ID. Concord polls the target, so the
 // alias is deregistered before the target changes.
 func aliases(d *drawer) []operation {
-	id := d.word("pay pay shop")
+	id := d.word("pay pay checkout")
 	target := object{"Node": aliasedNode, "Address": "192.0.2.7", "Service": object{"Service": "pay"}, "Checks": []object{
 		{"CheckID": "service:pay", "Name": "up", "ServiceID": "pay", "Status": d.status(), "Output": "text"},
 		{"CheckID": "disk", "Name": "disk", "Status": one(d, "passing", d.status())}}}
