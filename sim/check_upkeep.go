@@ -26,9 +26,13 @@ type upkeepChecker struct {
 	w      *World
 	events uint64        // the sum of elections, starts and restores at the last look
 	synced map[*Host]int // how many restores there had been when the catalog last had all records of an agent
+
+	wasHealthy map[string]bool // by the registration of a check
 }
 
-func upkeepCheckers(w *World) []actor { return []actor{&upkeepChecker{w: w, synced: map[*Host]int{}}} }
+func upkeepCheckers(w *World) []actor {
+	return []actor{&upkeepChecker{w: w, synced: map[*Host]int{}, wasHealthy: map[string]bool{}}}
+}
 
 func (x *upkeepChecker) start() {
 	x.w.After(second, "upkeep", -1, x.start)

@@ -73,13 +73,18 @@ func checkText(c *catalog.HealthCheck) string {
 // agentExpiries lists the TTLs of an agent's checks. Each update has another output, and so starts another task.
 func (x *upkeepChecker) agentExpiries(h *Host) {
 	for _, c := range h.node.Agent().Checks() {
+		// Each registration has other tags or notes.
+		s, _ := h.node.Agent().Service(c.Check.ServiceID)
+		registration := fmt.Sprint([]any{h.name, c.Check.CheckID, c.Check.Notes, s.Definition.Tags})
 		if after := c.Definition.DeregisterCriticalServiceAfter; c.Check.Status != catalog.HealthCritical {
+			x.wasHealthy[registration] = true
 			x.pending("expiry", c.Definition.TTL+retryTime, "%s still has the %s", h.name, checkText(&c.Check))
 		} else if after > 0 && c.Check.ServiceID != "" {
-			// Each registration has other tags or notes, and starts the period again with the next failure.
-			s, _ := h.node.Agent().Service(c.Check.ServiceID)
-			x.pending("expiry", c.Definition.TTL+after+retryTime, "%s keeps the service %v of the %s", h.name,
-				s.Definition.Tags, checkText(&c.Check))
+			if !x.wasHealthy[registration] {
+				after += c.Definition.TTL // after a registration, the period begins only when a heartbeat is overdue
+			}
+			x.pending("expiry", after+retryTime, "%s keeps the service %v of the %s", h.name, s.Definition.Tags,
+				checkText(&c.Check))
 		}
 	}
 }
