@@ -104,6 +104,18 @@ func TestMeasuresCountFromTheirEvents(t *testing.T) {
 	assert.NotContains(t, play(t, "", "0s cut n0 for 1s every 9s").Values, "recovery")
 }
 
+func TestALongRunSeesMembersFlap(t *testing.T) {
+	t.Parallel()
+	const flap = "0s kill n0 for 3s every 4s"
+	short, long := play(t, "members=4 duration=400s", flap), play(t, "members=4 duration=3992s", flap)
+	assert.Empty(t, short.Warnings)
+	assert.InDelta(t, short.Values["view-size-mean"], long.Values["view-size-mean"], 0.1)
+	assert.InDelta(t, 3, long.Values["view-size-dip"], 0)
+	assert.Len(t, long.Series["view-size"], maxViewPoints+1)
+	require.Len(t, long.Warnings, 1)
+	assert.Contains(t, long.Warnings[0], "a point every 4s")
+}
+
 func TestWarnings(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ settings, events, want string }{

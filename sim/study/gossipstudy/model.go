@@ -5,6 +5,7 @@ import (
 
 	"concord/sim/study"
 	"concord/sim/virtual"
+	"concord/swim"
 )
 
 // Assumptions implements study.Explained.
@@ -32,5 +33,8 @@ func (s *Setup) Assumptions() []string {
 		"Detection and dissemination count from a member's first failure or update, and are means over such members.")
 	add(s.restarts(), "A member restarts with its address and incarnation. A failure not detected by then is censored.")
 	add(s.restarts() || s.Events.Has(study.Join), "A member that starts joins one running member, if possible in reach.")
+	add(s.Events.Has(study.Crash, study.Kill, study.Join), "Rates per member also count members that are not running.")
+	add(s.Events != nil && s.has(swim.PushPull) && !s.has(swim.Digests),
+		"A member's first periodic push/pull comes in the second half of push-pull-interval, counted from its start.")
 	return all
 }

@@ -26,7 +26,7 @@ type run struct {
 	player            *study.Player // nil before time zero
 	members           []member
 	updates, failures []*news
-	samples           []sample // those to come
+	samplers          []*sampler // those that have not ended
 }
 
 // patience is for how many periods a run without a duration waits until all know.
@@ -60,7 +60,6 @@ func (s *Setup) Run(seed uint64) (study.Result, error) {
 	}
 	r.sumUp(r.w.Sent().Minus(sent))
 	r.sumUpNews()
-	r.sumUpViews()
 	if !s.is(joins) { // a mark for each member would hide the plot
 		r.player.Report(&r.Result)
 	}

@@ -11,15 +11,18 @@ import (
 const (
 	// points is the number of steps of a series.
 	points = 20
-	// maxViewPoints bounds those of the views, which need one in each period to show members that flap.
+	// maxViewPoints bounds those of the views, which are measured in each period to see members that flap.
 	maxViewPoints = 1000
 )
 
-// sample is a planned measurement. It is no event of the world, because it must follow all events of its time.
-type sample struct {
-	at   time.Duration // from time zero
-	take func()
+// sampler is a repeated measurement. It is no event of the world, because it must follow all events of its time.
+type sampler struct {
+	next, last int // in steps from time zero
+	step       time.Duration
+	take       func()
 }
+
+func (s *sampler) due() time.Duration { return time.Duration(s.next) * s.step }
 
 // planSeries needs a duration, because all seeds must have the same times.
 func (r *run) planSeries() {
@@ -36,27 +39,41 @@ func (r *run) planSeries() {
 	if r.script.Has(study.Join) {
 		r.plan(0, points, r.Duration/points, func() { r.record("group-size", r.stay()) })
 	}
-	before := min(r.began, r.Duration)
-	step := max(1, min(r.ProbeInterval, r.Duration/points), (before+r.Duration)/maxViewPoints)
-	r.plan(-int(before/step), int(r.Duration/step), step, r.recordViews)
-	slices.SortStableFunc(r.samples, func(a, b sample) int { return cmp.Compare(a.at, b.at) })
+	r.planViews()
+}
+
+func (r *run) planViews() {
+	before, step := min(r.began, r.Duration), max(1, min(r.ProbeInterval, r.Duration/points))
+	shown := step * (1 + (before+r.Duration-1)/step/maxViewPoints)
+	if shown > step && slices.ContainsFunc(r.Events, func(e study.Event) bool { return 0 < e.For && e.For < shown }) {
+		r.Warn("The series of view sizes have a point every %v, and can miss a shorter event: lower duration.", shown)
+	}
+	r.plan(-int(before/shown), int(r.Duration/shown), shown, r.recordViews)
+
+	// These do not come from the series, whose points may all fall between the repetitions of an event.
+	sum, count, lowest := 0.0, 0.0, study.Never
+	r.plan(0, int(r.Duration/step), step, func() {
+		_, median, _ := r.viewSizes()
+		sum, count, lowest = sum+median, count+1, min(lowest, median)
+		r.Values["view-size-mean"], r.Values["view-size-dip"] = sum/count, lowest
+	})
 }
 
 func (r *run) plan(first, last int, step time.Duration, take func()) {
-	for i := first; i <= last; i++ {
-		r.samples = append(r.samples, sample{time.Duration(i) * step, take})
-	}
+	r.samplers = append(r.samplers, &sampler{first, last, step, take})
 }
 
 // runUntil lets time pass, and takes the samples on the way. Those of time zero wait for its events.
 func (r *run) runUntil(end time.Duration) {
-	for ; len(r.samples) > 0; r.samples = r.samples[1:] {
-		next := r.samples[0]
-		if r.began+next.at > end || next.at == 0 && r.player == nil {
+	for len(r.samplers) > 0 {
+		s := slices.MinFunc(r.samplers, func(a, b *sampler) int { return cmp.Compare(a.due(), b.due()) })
+		if r.began+s.due() > end || s.due() == 0 && r.player == nil {
 			break
 		}
-		r.w.Run(r.began + next.at - r.w.Now())
-		next.take()
+		r.w.Run(r.began + s.due() - r.w.Now())
+		s.take()
+		s.next++
+		r.samplers = slices.DeleteFunc(r.samplers, func(s *sampler) bool { return s.next > s.last })
 	}
 	r.w.Run(end - r.w.Now())
 }
@@ -66,6 +83,13 @@ func (r *run) record(name string, value float64) {
 }
 
 func (r *run) recordViews() {
+	smallest, median, largest := r.viewSizes()
+	r.record("view-size", median)
+	r.record("view-size-min", smallest)
+	r.record("view-size-max", largest)
+}
+
+func (r *run) viewSizes() (smallest, median, largest float64) {
 	var sizes []float64
 	for _, h := range r.w.Hosts {
 		if h.Up() {
@@ -73,22 +97,7 @@ func (r *run) recordViews() {
 		}
 	}
 	if slices.Sort(sizes); sizes == nil {
-		sizes = []float64{0}
+		return 0, 0, 0
 	}
-	r.record("view-size", sizes[len(sizes)/2])
-	r.record("view-size-min", sizes[0])
-	r.record("view-size-max", sizes[len(sizes)-1])
-}
-
-// sumUpViews describes the whole series, because the last size of a view that swings says little.
-func (r *run) sumUpViews() {
-	sum, count, lowest := 0.0, 0.0, study.Never
-	for _, p := range r.Series["view-size"] {
-		if p.Seconds >= 0 {
-			sum, count, lowest = sum+p.Value, count+1, min(lowest, p.Value)
-		}
-	}
-	if count > 0 {
-		r.Values["view-size-mean"], r.Values["view-size-dip"] = sum/count, lowest
-	}
+	return sizes[0], sizes[len(sizes)/2], sizes[len(sizes)-1]
 }

@@ -87,7 +87,7 @@ var Subject = &study.Subject{
 		{Name: "detection-periods", About: "the same in whole periods, as SWIM's formula counts them"},
 		{Name: "first-failed", Unit: "s", About: "failure, crash, kill: until a healthy member first declares it failed"},
 		{Name: "all-failed", Unit: "s", About: "failure, crash, kill: until all healthy members have"},
-		{Name: "recovery", Unit: "s", About: "from the end of the last fault until all healthy members list each other"},
+		{Name: "recovery", Unit: "s", About: "from the last end of a fault until all healthy members list each other"},
 		{Name: "stay", Unit: "members", About: "running members that nobody ever declared failed"},
 		{Name: "false-positives", About: "times that any member declared a healthy one failed: FP of Lifeguard"},
 		{Name: "false-positives-healthy", About: "those at healthy members: FP- of Lifeguard"},
