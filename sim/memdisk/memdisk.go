@@ -33,6 +33,8 @@ type Disk struct {
 	BeforeWrite func() // if not nil, it precedes each operation, and may cut the power
 	// Step does the same, and also follows each sync.
 	Step func(what, name string, done bool)
+	// BeginSync, if not nil, lets syncs take time. Each becomes durable only by its finish, which must follow the earlier ones.
+	BeginSync func(dir bool, finish func())
 }
 
 // renaming gives a name to a file, takes one from it, or both at once.
@@ -174,12 +176,6 @@ func (d *Disk) find(name string) (*inode, error) {
 	return nil, &fs.PathError{Op: "open", Path: filepath.ToSlash(name), Err: fs.ErrNotExist}
 }
 
-// IsDir tells whether a name is that of a directory.
-func (d *Disk) IsDir(name string) bool {
-	file := d.names[clean(name)]
-	return file != nil && file.dir
-}
-
 func (d *Disk) Open(name string) (files.File, error) {
 	file, err := d.find(name)
 	if err != nil {
@@ -289,18 +285,27 @@ func (f *openFile) Sync() error {
 		defer d.Step("sync", f.name, true)
 	}
 	d.synced = true
-	for _, w := range f.unsyncedWrites {
-		f.synced = w.to(f.synced)
-	}
-	if f.unsyncedWrites = nil; !f.dir {
-		return nil
-	}
+	writes, renames := f.unsyncedWrites, []renaming(nil)
+	f.unsyncedWrites = nil
 	d.renames = slices.DeleteFunc(d.renames, func(r renaming) bool {
-		here := path.Dir(r.name()) == f.name
+		here := f.dir && path.Dir(r.name()) == f.name
 		if here {
-			r.apply(d.durable)
+			renames = append(renames, r)
 		}
 		return here
 	})
+	finish := func() {
+		for _, w := range writes {
+			f.synced = w.to(f.synced)
+		}
+		for _, r := range renames {
+			r.apply(d.durable)
+		}
+	}
+	if d.BeginSync != nil {
+		d.BeginSync(f.dir, finish)
+	} else {
+		finish()
+	}
 	return nil
 }

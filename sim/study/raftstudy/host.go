@@ -41,10 +41,11 @@ type host struct {
 	name      string
 	rng, disk *prng.Rand
 
-	down   bool
-	killed bool // only its process ended last, so it refuses connections while it is down
-	epoch  int  // rises when it stops or starts
-	was    role // after its last input
+	down    bool
+	stopped time.Duration // when it last went down
+	killed  bool          // only its process ended last, so it refuses connections while it is down
+	epoch   int           // rises when it stops or starts
+	was     role          // after its last input
 }
 
 func (c *cluster) addHost() {
@@ -102,7 +103,7 @@ func (h *host) syncTime() time.Duration {
 
 func (h *host) stop(killed bool) {
 	c := h.c
-	h.down, h.killed = true, killed
+	h.down, h.killed, h.stopped = true, killed, c.Now()
 	h.epoch++
 	c.closeConnections(h)
 	c.drawing.add(trace.Crash, h)

@@ -24,7 +24,8 @@ const idealDelay = 100 * time.Microsecond
 
 // ownNode runs a protocol of the lab on a host. It is the program of that host, and the protocol.Host of the node.
 //
-// A sync returns at once, and moves the node's clock ahead to its end. Later effects and inputs wait until then.
+// A sync returns at once, and moves the node's clock ahead to its end. Later effects and inputs wait until then, and
+// a crash before then undoes it.
 type ownNode struct {
 	h     *host
 	files *memdisk.Disk
@@ -40,25 +41,43 @@ type life struct {
 	timer, nextWake    time.Duration
 	lastInput          time.Duration
 	inputsAtThatMoment int
+	syncs              []pendingSync // oldest first
+}
+
+type pendingSync struct {
+	ends   time.Duration
+	finish func()
 }
 
 func newOwnNode(h *host) program {
 	o := &ownNode{h: h, files: memdisk.New()}
-	o.files.Step = func(_, name string, synced bool) {
-		if synced && !o.files.IsDir(name) { // so Env.Save costs what a write to Raft's log does
-			o.diskBusy = max(o.diskBusy, o.Now()) + h.syncTime()
-			o.busy = o.diskBusy
-		}
-	}
+	o.files.BeginSync = o.beginSync
 	if h.index == 0 {
 		h.c.checkResponses()
 	}
 	return o
 }
 
+func (o *ownNode) beginSync(dir bool, finish func()) {
+	o.finishSyncs(o.h.c.Now())
+	if o.diskBusy = max(o.diskBusy, o.Now()); !dir { // so Env.Save costs what a write to Raft's log does
+		o.diskBusy += o.h.syncTime()
+	}
+	o.busy, o.syncs = o.diskBusy, append(o.syncs, pendingSync{o.diskBusy, finish})
+}
+
+func (o *ownNode) finishSyncs(until time.Duration) {
+	for ; len(o.syncs) > 0 && o.syncs[0].ends <= until; o.syncs = o.syncs[1:] {
+		o.syncs[0].finish()
+	}
+}
+
 func (o *ownNode) start() error {
 	h := o.h
-	if !h.killed {
+	if h.killed {
+		o.finishSyncs(forever)
+	} else {
+		o.finishSyncs(h.stopped)
 		o.files.LoseNames(nil)
 		o.files.LoseWrites(nil)
 	}

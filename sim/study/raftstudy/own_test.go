@@ -32,6 +32,10 @@ func (n *lone) OnRequest(c *protocol.Call) {
 	case "background":
 		n.env.Background(func() { n.env.Save(value) }, func() { c.Respond("ok") })
 		return
+	case "hasty":
+		n.env.Background(func() { n.env.Save(value) }, func() {})
+	case "panics":
+		panic("lost")
 	case "unsynced":
 		f, _ := n.env.Files.Create(n.env.Dir + "/state.json")
 		_, _ = f.Write([]byte(`"` + value + `"`))
@@ -93,6 +97,12 @@ func TestOwnProtocolGetsAVerdict(t *testing.T) {
 	const crashes, kills = "0s crash a for 10ms every 50ms", "0s kill a for 10ms every 50ms"
 	for _, c := range []struct{ flaw, settings, events, want string }{
 		{"sound", "", crashes, ""},
+		{"sound", "disk=8ms", crashes, ""},
+		{"background", "disk=8ms clients=1", crashes, ""},
+		{"hasty", "disk=8ms", kills, ""},
+		{"hasty", "disk=8ms", crashes, "had replaced it"},
+		{"hasty", "disk=8ms", "0s crash a for 200ms every 250ms", "had replaced it"},
+		{"hasty", "disk=none", crashes, ""},
 		{"unsynced", "", kills, ""},
 		{"unsynced", "", crashes, `a read returned "", although`},
 		{"sound", "servers=2", "none", "had replaced it"},
@@ -114,7 +124,8 @@ func TestOwnProtocolGetsAVerdict(t *testing.T) {
 
 func TestOwnProtocolThatBreaksEndsTheRun(t *testing.T) {
 	t.Parallel()
-	for flaw, want := range map[string]string{"stops": "a has stopped: tired", "spins": "a timer of 0"} {
+	for flaw, want := range map[string]string{"stops": "a has stopped: tired", "spins": "a timer of 0",
+		"panics": "own_test.go:"} {
 		s, err := loneSetup(flaw, "", "none")
 		require.NoError(t, err)
 		_, err = s.Run(1)

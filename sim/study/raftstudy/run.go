@@ -2,6 +2,8 @@ package raftstudy
 
 import (
 	"fmt"
+	"runtime"
+	"strings"
 	"time"
 
 	"concord/internal/invariant"
@@ -55,9 +57,26 @@ func (c *cluster) conclude() {
 		c.result.Values, c.result.Series, c.err = nil, nil, nil
 	case ok:
 		c.err = fmt.Errorf("an invariant is violated: %s", broken.Message)
+	case c.err == nil && c.program != nil:
+		c.err = fmt.Errorf("panic: %v, at %s", p, panicPlace())
 	case c.err == nil:
 		panic(p)
 	}
+}
+
+// panicPlace names the innermost calls, for a deferred function. An error is one line, so a whole stack would not fit.
+func panicPlace() string {
+	var places []string
+	for skip := 2; len(places) < 3; skip++ {
+		pc, file, line, ok := runtime.Caller(skip)
+		if !ok {
+			break
+		}
+		if name := runtime.FuncForPC(pc).Name(); !strings.HasPrefix(strings.TrimPrefix(name, "internal/"), "runtime") {
+			places = append(places, fmt.Sprintf("%s:%d", file, line))
+		}
+	}
+	return strings.Join(places, ", from ")
 }
 
 // castRoles decides whom the events mean by leader and follower.
