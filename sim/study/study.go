@@ -77,7 +77,7 @@ type Plot struct {
 	Where Pairs `yaml:"where,omitempty"`
 	// Log is x, y or xy, for logarithmic axes.
 	Log string `yaml:"log,omitempty"`
-	// UpTo, if not 0, is where the horizontal axis of a cdf ends.
+	// UpTo, if not 0, is where the axis of the measure ends, in a cdf or a series.
 	UpTo float64 `yaml:"up-to,omitempty"`
 }
 

@@ -113,6 +113,8 @@ type Result struct {
 	Violation *Violation
 	// Warnings are sentences about what may make the figures misleading. Reports count the runs that have each.
 	Warnings []string
+	// Caveats has the warning that concerns only one measure, by its name. Plots of other measures leave it out.
+	Caveats map[string]string
 	// Marks are the events that the plots of its series show.
 	Marks Events
 }

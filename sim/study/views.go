@@ -150,8 +150,8 @@ func (p *Plan) checkPlot(plot *Plot) error {
 		return errors.New("a cdf shows all runs: leave out the statistic")
 	case (kind == "cdf" || kind == "series") && (plot.X != "" || plot.PercentOf != nil):
 		return fmt.Errorf("a %s has neither x nor percent-of", kind)
-	case kind != "cdf" && plot.UpTo != 0, !(plot.UpTo >= 0) || math.IsInf(plot.UpTo, 0):
-		return errors.New("up-to must be a positive number, and is only for a cdf")
+	case kind != "cdf" && kind != "series" && plot.UpTo != 0, !(plot.UpTo >= 0) || math.IsInf(plot.UpTo, 0):
+		return errors.New("up-to must be a positive number, and is only for a cdf or a series")
 	}
 	return nil
 }

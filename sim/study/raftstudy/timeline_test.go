@@ -10,6 +10,7 @@ import (
 
 	"concord/sim/study"
 	"concord/sim/study/raftstudy"
+	"concord/sim/study/report"
 )
 
 func withEvents(settings, events string) (study.Setup, error) {
@@ -157,8 +158,25 @@ func TestAVerdictClaimsOnlyWhatTheRunTried(t *testing.T) {
 func TestAnOutageThatHasNotEndedIsNoRecovery(t *testing.T) {
 	t.Parallel()
 	for events, warnings := range map[string]int{"1s crash all": 1, "1s crash leader": 0, "none": 0} {
-		text := strings.Join(play(t, "", events, 1).Warnings, "\n")
-		assert.Equal(t, warnings, strings.Count(text, "The outage had not ended"), events)
-		assert.Equal(t, warnings, strings.Count(text, "The read-outage had not ended"), events)
+		caveats := play(t, "", events, 1).Caveats
+		assert.Equal(t, warnings, strings.Count(caveats["outage"], "The outage had not ended"), events)
+		assert.Equal(t, warnings, strings.Count(caveats["read-outage"], "The read-outage had not ended"), events)
 	}
+}
+
+func TestOnlyPlotsOfAnOutageWarnThatItHasNotEnded(t *testing.T) {
+	t.Parallel()
+	s, err := study.Parse(`subject: raft
+seeds: 1
+settings: {servers: 3, duration: 2s, events: 1s crash all}
+plots: [{measure: outage}, {measure: throughput}, {measure: read-outage, percent-of: {measure: outage}}]`)
+	require.NoError(t, err)
+	p, err := s.Plan([]*study.Subject{raftstudy.Subject}, nil)
+	require.NoError(t, err)
+	require.NoError(t, p.Run(t.Context(), 1, func(int) {}))
+	warnings := map[string]int{}
+	for _, f := range report.Files("x", p, nil) {
+		warnings[f.Name] = strings.Count(f.Text, "had not ended")
+	}
+	assert.Subset(t, warnings, map[string]int{"x.txt": 2, "outage.svg": 1, "throughput.svg": 0, "read-outage.svg": 2})
 }

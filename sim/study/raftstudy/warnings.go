@@ -43,6 +43,6 @@ func (c *cluster) warnIfNobodyWasDeposed() {
 // warnIfUnended is for a last gap that would pass for the time of a recovery. One of the whole duration does not.
 func (c *cluster) warnIfUnended(outage string, last, longestBefore time.Duration) {
 	if last > max(longestBefore, c.Raft.ElectionTimeout) && last < c.Duration {
-		c.result.Warn("The %s had not ended when the run did, so it is only a lower bound.", outage)
+		c.result.Caveats[outage] = "The " + outage + " had not ended when the run did, so it is only a lower bound."
 	}
 }

@@ -29,6 +29,8 @@ type axis struct {
 	log   bool
 	// origin is where bars begin. The y axis shows it, unless that would hide the effect of events.
 	origin float64
+	// upTo, if not 0, is where the y axis of a series ends.
+	upTo float64
 	// ticks, if not nil, are the places to label. names are their labels, if they are not numbers.
 	ticks []float64
 	names []string
@@ -80,14 +82,14 @@ func (r report) chart(plot study.Plot) *chart {
 		for _, cell := range cells {
 			c.curves = append(c.curves, overTime(name(cell), cell, q))
 		}
-		c.lanes = lanes(cells, c.curves)
+		c.lanes, c.y.upTo = lanes(cells, c.curves), plot.UpTo
 	default:
 		place = c.layOut(along, cells)
 		for _, cell := range cells {
 			c.add(name(cell), point{place[cell.Label.Get(along.Name)], r.estimate(q, cell), isUnsafe(cell)})
 		}
 	}
-	c.verdict, c.cautions, c.unsafe = verdict(cells), r.cautions(cells), slices.ContainsFunc(cells, isUnsafe)
+	c.verdict, c.cautions, c.unsafe = verdict(cells), r.cautions(cells, q), slices.ContainsFunc(cells, isUnsafe)
 	for i, cell := range cells {
 		if isUnsafe(cell) && (kind == "cdf" || kind == "series") {
 			c.curves[i].note += " " + unsafeMark

@@ -1,6 +1,8 @@
 package report
 
 import (
+	"cmp"
+	"fmt"
 	"image/color"
 	"math"
 	"slices"
@@ -76,12 +78,30 @@ func (c *chart) svg() string {
 
 // footer returns the lines below the plot.
 func (c *chart) footer(width vg.Length) (lines []string) {
-	for _, words := range append([]string{c.verdict}, c.cautions...) {
+	for _, words := range append([]string{c.cutOff(), c.verdict}, c.cautions...) {
 		if words != "" {
 			lines = append(lines, strings.Split(wrap(words, style(9), width), "\n")...)
 		}
 	}
 	return lines
+}
+
+// cutOff names the peaks beyond the y axis, because they lie on its edge.
+func (c *chart) cutOff() string {
+	var peaks []string
+	for _, curve := range c.curves {
+		if c.y.upTo == 0 || curve.points == nil {
+			continue
+		}
+		peak := slices.MaxFunc(curve.points, func(a, b point) int { return cmp.Compare(a.Value, b.Value) })
+		if peak.Value > c.y.upTo {
+			peaks = append(peaks, cmp.Or(curve.name, "the curve")+" reaches "+short(peak.Value))
+		}
+	}
+	if peaks == nil {
+		return ""
+	}
+	return fmt.Sprintf("Cut off at %s: %s.", short(c.y.upTo), strings.Join(peaks, "; "))
 }
 
 // drawPlot draws the label of a logarithmic y axis itself. The library would shrink the plot to make room for it.
@@ -128,7 +148,7 @@ func (c *chart) plot() *plot.Plot {
 	}
 	c.x.apply(x, xs, 0.04)
 	// A view that shrinks from 1,000 members to 990 would look flat on an axis from 0.
-	if ys = slices.DeleteFunc(ys, math.IsNaN); c.lanes == nil || len(ys) == 0 || slices.Min(ys) < 0.8*slices.Max(ys) {
+	if ys = slices.DeleteFunc(ys, math.IsNaN); c.lanes == nil || c.y.upTo > 0 || len(ys) == 0 || slices.Min(ys) < 0.8*slices.Max(ys) {
 		ys = append(ys, c.y.origin)
 	}
 	c.y.apply(y, ys, 0.1)
@@ -152,7 +172,8 @@ func (a axis) apply(to *plot.Axis, values []float64, spare float64) {
 	if len(values) == 0 {
 		values = []float64{1}
 	}
-	least, most := slices.Min(values), slices.Max(values)
+	most := cmp.Or(a.upTo, slices.Max(values))
+	least := min(most, slices.Min(values))
 	if a.log {
 		room := max(math.Pow(most/least, spare), 1.1)
 		to.Scale, to.Min, to.Max = plot.LogScale{}, least/room, most*room
@@ -165,6 +186,7 @@ func (a axis) apply(to *plot.Axis, values []float64, spare float64) {
 			to.Min = 0
 		}
 	}
+	to.Max = cmp.Or(a.upTo, to.Max)
 	to.Tick.Marker = plot.ConstantTicks(a.labels(to))
 }
 

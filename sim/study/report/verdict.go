@@ -107,7 +107,7 @@ func (r report) verdicts() []string {
 }
 
 // cautions stand below a plot of some cells, because a plot is often seen without its table.
-func (r report) cautions(cells []*study.Cell) (lines []string) {
+func (r report) cautions(cells []*study.Cell, q study.Quantity) (lines []string) {
 	const most = 8
 	for _, c := range cells {
 		if isUnsafe(c) {
@@ -115,7 +115,7 @@ func (r report) cautions(cells []*study.Cell) (lines []string) {
 			lines = append(lines, summary, "Draw it: "+command)
 		}
 	}
-	if lines = append(lines, r.warnings(cells)...); len(lines) > most {
+	if lines = append(lines, r.warnings(cells, q.Measure, q.PercentOf.Get("measure"))...); len(lines) > most {
 		return append(lines[:most], "More violations or warnings stand below the table.")
 	}
 	return lines

@@ -100,3 +100,12 @@ func TestAScenarioExcludesEvents(t *testing.T) {
 	_, err := flawedPlan(t, "settings: {scenario: load}\nvariants: [{name: a}, {name: b, set: {events: 0s crash a}}]")
 	assert.ErrorContains(t, err, "with b: scenario and events are both given")
 }
+
+func TestUpToCutsOffASeriesAndSaysSo(t *testing.T) {
+	t.Parallel()
+	plot := flawedFiles(t, "vary: {risk: [1, 90]}\nplots: [{measure: size, up-to: 1010}]")["size.svg"]
+	assert.Contains(t, plot, ">Cut off at 1010: risk=90 reaches 1180.<")
+	assert.NotContains(t, plot, ">1200<")
+	_, err := flawedPlan(t, "plots: [{measure: size, kind: bars, up-to: 1}]")
+	assert.ErrorContains(t, err, "only for a cdf or a series")
+}

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"concord/sim/study"
@@ -37,9 +38,17 @@ func tally(cells []*study.Cell, texts func(*study.Result) []string) (all []*rema
 	return all
 }
 
-// warnings are those of the runs of some cells.
-func (r report) warnings(cells []*study.Cell) (lines []string) {
-	for _, m := range tally(cells, func(run *study.Result) []string { return run.Warnings }) {
+// warnings are those of the runs of some cells, with their caveats about the named measures, or else about all.
+func (r report) warnings(cells []*study.Cell, measures ...string) (lines []string) {
+	texts := func(run *study.Result) (all []string) {
+		for _, m := range r.Of.Measures {
+			if text, ok := run.Caveats[m.Name]; ok && (measures == nil || slices.Contains(measures, m.Name)) {
+				all = append(all, text)
+			}
+		}
+		return append(all, run.Warnings...)
+	}
+	for _, m := range tally(cells, texts) {
 		lines = append(lines, study.Printable(fmt.Sprintf("Warning: in %d of %d runs%s: %s", m.runs,
 			count(ended, m.cells...), r.among(m.cells), m.text)))
 	}

@@ -12,7 +12,7 @@ variants:
 table: [{measure: read-outage, statistic: median}, {measure: outage, statistic: median}, {measure: failed, statistic: median}]
 plots:
   - {name: leaseguard-reads, title: Reads during a failover, measure: read-throughput}
-  - {name: leaseguard-writes, title: Writes during a failover, measure: throughput}
+  - {name: leaseguard-writes, title: Writes during a failover, measure: throughput, up-to: 2000}
 published:
   - {measure: read-outage, statistic: median, where: {variant: quorum check}, value: 551, source: the authors' run}
   - {measure: outage, statistic: median, where: {variant: quorum check}, value: 551, source: the authors' run}
