@@ -78,4 +78,10 @@ func TestLeaseGuard(t *testing.T) {
 	} {
 		require.Contains(t, output(t, t.TempDir(), workbench, strings.Fields(study+settings)...), want, settings)
 	}
+
+	// CheckQuorum hides the flaw only while the leader steps down in time.
+	late := output(t, t.TempDir(), workbench, append(strings.Fields("study raft -seeds=5 -servers=3 -duration=2s -leases=off "+
+		"-lease-guard=1s -vary skip-wait=on,off"), "-events=0s delay all>leader 300ms; 500ms cut leader")...)
+	require.Regexp(t, `UNSAFE .*skip-wait=on.*'stale read'`, late)
+	require.NotRegexp(t, `UNSAFE .*skip-wait=off`, late)
 }
