@@ -136,15 +136,22 @@ func (q *NodeServicesQuery) run(r *reader) Answer { return r.answer(q, r.nodeWit
 
 func (q *NodeServicesQuery) redact(s *redactor, v any) any {
 	n := v.(*NodeServices)
-	if q.Instance == "" || n == nil {
+	if q.Instance == "" {
 		return s.nodeServices(n)
 	}
-	one := n.Instance(q.Instance)
-	if one == nil {
-		return &NodeServices{Node: &Node{}}
+	if n != nil {
+		if one := n.Instance(q.Instance); one != nil && s.Allows(acl.Service, acl.Read, one.Service) {
+			return &NodeServices{Node: &Node{Node: n.Node.Node}, Services: map[string]*NodeService{one.ID: one}}
+		}
 	}
-	return s.demand(&NodeServices{Node: &Node{Node: n.Node.Node}, Services: map[string]*NodeService{one.ID: one}},
-		acl.Service, acl.Read, one.Service)
+	// What is missing must look like what is hidden, or any client could find out which nodes and instances exist.
+	if err := s.NeedAll(acl.Service, acl.Read); err != nil {
+		s.denied = Deny(strings.TrimSuffix(err.Error(), ".") + ". If it may read the service, check the node and the service ID.")
+	}
+	if n == nil && s.NeedAll(acl.Node, acl.Read) == nil {
+		return n
+	}
+	return &NodeServices{Node: &Node{}}
 }
 
 // Instance returns the service with an ID, whatever its case; nil: there is none.

@@ -208,7 +208,9 @@ func TestDataplaneWithoutNodeRead(t *testing.T) {
 	admin := a.As(management)
 	require.Eventually(t, func() bool { return admin.Accessor(within(t)) != "" }, soon, 10*time.Millisecond)
 	const token, nodeID = "20000000-0000-4000-8000-000000000003", "20000000-0000-4000-8000-000000000004"
-	rules := acl.NewRules()
+	const allServices = "20000000-0000-4000-8000-000000000005"
+	rules, wide := acl.NewRules(), acl.NewRules()
+	wide.AddPrefix(acl.Service, "", acl.Rule{Policy: acl.MayRead})
 	rules.AddPrefix(acl.Service, "web", acl.Rule{Policy: acl.MayWrite})
 	proxy := func(id, of string) catalog.Command {
 		return &catalog.Register{ID: nodeID, Node: "pod", Address: "10.0.0.1", Service: &catalog.NodeService{ID: id,
@@ -216,6 +218,9 @@ func TestDataplaneWithoutNodeRead(t *testing.T) {
 			Mesh: catalog.Mesh{Proxy: (&catalog.ProxyConfig{DestinationServiceName: of}).Proxy()}}}
 	}
 	for _, cmd := range []catalog.Command{proxy("Web-1", "web"), proxy("db-1", "db"),
+		&catalog.WritePolicy{Create: true, Policy: catalog.Policy{ID: allServices, Name: "all", Compiled: wide}},
+		&catalog.WriteToken{Create: true, Token: catalog.Token{AccessorID: allServices, SecretID: allServices,
+			Grants: catalog.Grants{Policies: []catalog.Link{{ID: allServices}}}}},
 		&catalog.WritePolicy{Create: true, Policy: catalog.Policy{ID: token, Name: "web", Compiled: rules}},
 		&catalog.WriteToken{Create: true, Token: catalog.Token{AccessorID: token, SecretID: token,
 			Grants: catalog.Grants{Policies: []catalog.Link{{ID: token}}}}}} {
@@ -233,12 +238,24 @@ func TestDataplaneWithoutNodeRead(t *testing.T) {
 	first, err := clusters(t, conn, ctx, "pod", "wEB-1")
 	require.NoError(t, err)
 	require.Equal(t, "local_app", first.Resources[0].Name)
-	for _, c := range []struct{ node, id, want string }{{"pod", "db-1", "PermissionDenied.*service:read"},
-		{"pod", "web-2", "NotFound.*Service not found"}, {"other", "web-1", "NotFound.*node not found"}} {
-		_, err := plane.GetEnvoyBootstrapParams(ctx, &pbdataplane.GetEnvoyBootstrapParamsRequest{ProxyId: c.id,
-			NodeSpec: &pbdataplane.GetEnvoyBootstrapParamsRequest_NodeName{NodeName: c.node}})
-		require.Regexp(t, c.want, err)
+	refusal := func(secret, node, id string) string {
+		_, err := plane.GetEnvoyBootstrapParams(grpcmeta.AppendToOutgoingContext(within(t), "x-consul-token", secret),
+			&pbdataplane.GetEnvoyBootstrapParamsRequest{ProxyId: id,
+				NodeSpec: &pbdataplane.GetEnvoyBootstrapParamsRequest_NodeName{NodeName: node}})
+		require.Error(t, err)
+		return err.Error()
 	}
+	for secret, want := range map[string]string{token: "PermissionDenied.*service:read", "": "PermissionDenied.*service:read",
+		allServices: "NotFound.*Service not found"} {
+		missing := refusal(secret, "pod", "web-2")
+		require.Regexp(t, want, missing)
+		require.Equal(t, missing, refusal(secret, "other", "web-1"), "it must not learn which nodes exist")
+		if secret != allServices {
+			require.Equal(t, missing, refusal(secret, "pod", "db-1"), "it must not learn which proxies exist")
+		}
+	}
+	require.Regexp(t, "NotFound.*Service not found", refusal(management, "pod", "web-2"))
+	require.Regexp(t, "NotFound.*node not found", refusal(management, "other", "web-1"))
 	_, err = clusters(t, conn, ctx, "pod", "db-1")
 	require.Equal(t, codes.PermissionDenied, grpcstatus.Code(err), "%v", err)
 
