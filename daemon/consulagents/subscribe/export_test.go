@@ -17,3 +17,6 @@ func (s *Server) Feeds() (n int) {
 	}
 	return n
 }
+
+// Crowd takes all streams that the server allows.
+func (s *Server) Crowd() { s.streams.Add(maxStreams) }

@@ -122,9 +122,11 @@ type method struct {
 	calls  func() *telemetry.Counter
 }
 
+const subscribePath = "/subscribe.StateChangeSubscription/Subscribe"
+
 // methods are those that client agents call, by their paths.
 var methods = map[string]method{
-	"/subscribe.StateChangeSubscription/Subscribe": counted("Subscribe", redirectable((*Server).subscribe)),
+	subscribePath: counted("Subscribe", redirectable((*Server).subscribe)),
 
 	peeringService + "TrustBundleListByService": counted("TrustBundleListByService", redirectable(relayed(listTrustBundles))),
 	peeringService + "TrustBundleRead":          counted("TrustBundleRead", redirectable(relayed(readTrustBundle))),
@@ -150,8 +152,8 @@ func counted(name string, answer func(*Server, *call, fields) error) method {
 	})}
 }
 
-// redirectable is for the reads that agents follow. After ABORTED an agent turns to another server, and subscribes there
-// without an error for its clients.
+// redirectable is for the reads that agents follow. After UNAVAILABLE an agent keeps its list, and turns to another
+// server. ABORTED would spare its watchers the error, but they could get an empty list until that server responds.
 func redirectable(read func(*Server, *call, fields) error) func(*Server, *call, fields) error {
 	return func(s *Server, c *call, request fields) (err error) {
 		ctx, release := s.redirects.Watch(c.ctx, c.conn.RemoteAddr())
@@ -160,7 +162,7 @@ func redirectable(read func(*Server, *call, fields) error) func(*Server, *call, 
 			err = read(s, c, request)
 		}
 		if redirect.Interrupted(ctx) {
-			return status.Error(codes.Aborted, redirect.Err.Error())
+			return status.Error(codes.Unavailable, redirect.Err.Error())
 		}
 		return err
 	}
@@ -200,13 +202,16 @@ func (s *Server) handle(_ any, stream grpc.ServerStream) (err error) {
 		return status.Errorf(codes.Unimplemented, "Concord servers do not support %s for Consul agents", name)
 	}
 	m.calls().Add(1)
-	defer s.streams.Add(-1)
-	if s.streams.Add(1) > maxStreams {
-		return errCrowded
-	}
 	request, err := c.receive()
 	if err != nil {
 		return err
+	}
+	if name == subscribePath {
+		defer func() { c.endSilentRetries(request, err) }()
+	}
+	defer s.streams.Add(-1)
+	if s.streams.Add(1) > maxStreams {
+		return errCrowded
 	}
 	c.conn.memory.Add(len(request))
 	defer c.conn.memory.Add(-len(request))

@@ -86,11 +86,6 @@ func (s *Server) subscribe(c *call, request fields) error {
 	}
 	has, err := f.since(c.Context(), sub.index)
 	if err != nil {
-		// Until it has the headers, an agent retries in silence, and answers the blocking queries that time out with the
-		// list that it has. That only helps if it has one, and if another server may succeed.
-		if c.Context().Err() == nil && (sub.index == 0 || status.Code(err) == codes.Unknown) {
-			_ = c.SendHeader(nil) // it fails only if the stream has ended
-		}
 		return err
 	}
 	index := has.index
@@ -113,6 +108,15 @@ func (s *Server) subscribe(c *call, request fields) error {
 			}
 		}
 		has = now
+	}
+}
+
+// endSilentRetries makes an agent report that its subscription has failed. Until it has the headers, it retries in
+// silence, and answers the blocking queries that time out with the list that it has. That only helps if it has one, and
+// if another server may succeed.
+func (c *call) endSilentRetries(request fields, err error) {
+	if sub, _ := parseSubscription(request); sub.index == 0 || status.Code(err) == codes.Unknown {
+		_ = c.SendHeader(nil) // it fails only if they are sent already, or the stream has ended
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -25,6 +26,7 @@ import (
 	"concord/config"
 	"concord/daemon"
 	"concord/daemon/consulagents/pb"
+	"concord/daemon/consulagents/redirect"
 	"concord/daemon/consulagents/subscribe"
 	"concord/internal/freeport"
 	"concord/internal/testcluster"
@@ -48,6 +50,8 @@ type cluster struct {
 	// lagging answers stale reads of instances, as a server would that lags; nil: it does not.
 	lagging atomic.Pointer[wire.Response]
 	waiting atomic.Int32 // blocking reads
+
+	redirects *redirect.Table
 }
 
 func start(t *testing.T) *cluster {
@@ -66,9 +70,9 @@ func start(t *testing.T) *cluster {
 	a, err := daemon.Start(rt.Agent)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, a.Close()) })
-	c := &cluster{Agent: a, t: t, http: "http://" + rt.Agent.HTTPAddrs[0]}
+	c := &cluster{Agent: a, t: t, http: "http://" + rt.Agent.HTTPAddrs[0], redirects: redirect.New()}
 	relay := endpoint.New(t.Context(), endpoint.Config{Datacenter: "dc1", ACLs: true, Peering: true}, a, log).Relay()
-	c.streams = subscribe.New(c, relay, admission.New(admission.Config{}).ConsulAgents, nil, log)
+	c.streams = subscribe.New(c, relay, admission.New(admission.Config{}).ConsulAgents, c.redirects, log)
 	t.Cleanup(c.streams.Close)
 	testcluster.Eventually(t, "the first token", func() string { return c.try("GET", "/v1/acl/tokens", "") })
 	return c
@@ -282,6 +286,30 @@ func TestPermissions(t *testing.T) {
 		require.Equal(t, codes.Unknown, status.Code(err), "after Aborted an agent would answer with an empty list")
 		header, _ := v.stream.Header()
 		require.NotNil(t, header, "without headers an agent would retry in silence")
+	}
+}
+
+func TestRedirectLeavesNoEmptyList(t *testing.T) {
+	c := start(t)
+	c.register("a", "1")
+	v := c.subscribe(root, 0)
+	c.redirects.Add(netip.MustParseAddr("127.0.0.1"), time.Hour)
+	require.Equal(t, codes.Unavailable, status.Code(v.failure()), "after Aborted an agent would erase its list")
+	c.requireTurnedAway(codes.Unavailable)
+}
+
+func TestLimitOfStreamsLeavesNoEmptyList(t *testing.T) {
+	c := start(t)
+	c.streams.Crowd()
+	c.requireTurnedAway(codes.ResourceExhausted)
+}
+
+func (c *cluster) requireTurnedAway(code codes.Code) {
+	for _, index := range []uint64{0, 1} {
+		v := c.open(web(root, index))
+		require.Equal(c.t, code, status.Code(v.failure()))
+		header, _ := v.stream.Header()
+		require.Equal(c.t, index == 0, header != nil, "only an agent that has a list may retry in silence")
 	}
 }
 
