@@ -186,7 +186,7 @@ func (l *State) settle() {
 	if l.aliasesStale {
 		l.expose()
 	}
-	if l.out.ServicesChanged {
+	if l.out.ServicesChanged || !l.activeRivals().equal(l.ports.Active) {
 		l.savePorts()
 	}
 	l.refreshAliases()

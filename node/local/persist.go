@@ -75,7 +75,7 @@ func (l *State) persistOp(k persistKey) PersistOp {
 			}
 		}
 	case PersistPorts:
-		if ports := l.ports; len(ports.Sidecars)+len(ports.Exposed) > 0 {
+		if ports := l.ports; !ports.empty() {
 			op.Ports = &ports
 		}
 	case PersistCheckState:
@@ -176,6 +176,7 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 	for _, def := range p.Services {
 		l.restoreService(def, false)
 	}
+	l.reactivateServices(p.Ports.Active.Services)
 	for _, def := range slices.Concat(p.Checks, p.Standby.Checks) {
 		l.restoreCheck(def)
 	}
@@ -184,6 +185,8 @@ func (l *State) Restore(now time.Duration, p Persisted) {
 			l.putCheck(def, false, true)
 		}
 	}
+	l.reactivateChecks(p.Ports.Active.Checks)
+	l.promote()
 	l.reviving = false
 	l.ports = p.Ports
 	l.restoreSidecarPorts(&p)

@@ -16,6 +16,12 @@ type AssignedPorts struct {
 	Exposed  map[string]int `json:"exposed,omitempty"`  // by the IDs of checks, in lower case
 	// Shared are the ports of Sidecars that another service has asked for since, perhaps at another address.
 	Shared []int `json:"shared,omitempty"`
+	// Active depends on that order too, and decides which checks are exposed.
+	Active ActiveRivals `json:"active,omitzero"`
+}
+
+func (p *AssignedPorts) empty() bool {
+	return len(p.Sidecars)+len(p.Exposed)+len(p.Active.Services)+len(p.Active.Checks) == 0
 }
 
 // portsID is the ID of the only record of the kind PersistPorts.
@@ -97,7 +103,7 @@ func (l *State) portForSidecar(s *ServiceDefinition, earlier, later []ServiceDef
 
 // savePorts has the assigned ports saved if they have changed.
 func (l *State) savePorts() {
-	p := AssignedPorts{Sidecars: map[string]int{}, Exposed: map[string]int{}}
+	p := AssignedPorts{Sidecars: map[string]int{}, Exposed: map[string]int{}, Active: l.activeRivals()}
 	var taken portSet
 	if len(l.portless) > 0 {
 		taken = l.takenPorts(l.portless)
@@ -118,7 +124,7 @@ func (l *State) savePorts() {
 		p.Exposed[string(id)] = e.port
 	}
 	if old := l.ports; !maps.Equal(p.Sidecars, old.Sidecars) || !maps.Equal(p.Exposed, old.Exposed) ||
-		!slices.Equal(p.Shared, old.Shared) {
+		!slices.Equal(p.Shared, old.Shared) || !p.Active.equal(old.Active) {
 		l.ports = p
 		l.persist(persistKey{PersistPorts, portsID})
 	}

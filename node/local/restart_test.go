@@ -60,9 +60,6 @@ func (x *installation) restart() {
 func (x *installation) view() map[string]string {
 	all := map[string]string{}
 	add := func(name string, fromConfig bool, values ...any) {
-		if x.rivals { // A start chooses anew which rival is active, so only the definition must stay.
-			values = values[:1]
-		}
 		text, err := json.Marshal(values)
 		require.NoError(x.t, err)
 		if fromConfig {

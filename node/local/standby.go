@@ -203,13 +203,65 @@ func (l *State) promote() {
 	for _, c := range slices.Backward(slices.Clone(l.standbyChecks)) {
 		id := keyOf(c.def.ID)
 		if l.check(id) == nil && l.standbyService(c.def.ServiceID) == nil {
-			if l.putCheck(c.def, c.bundled, c.fromConfig); c.bundled {
-				l.persistService(keyOf(c.def.ServiceID))
-			}
+			l.activateCheck(c)
 		}
 		if active := l.check(id); active != nil {
 			active.contested = true
 		}
+	}
+}
+
+// ActiveRivals are the sorted IDs for which others stand by. A service of the API is left out, because its record tells.
+type ActiveRivals struct {
+	Services []string `json:"services,omitempty"`
+	Checks   []string `json:"checks,omitempty"`
+}
+
+func (a ActiveRivals) equal(b ActiveRivals) bool {
+	return slices.Equal(a.Services, b.Services) && slices.Equal(a.Checks, b.Checks)
+}
+
+func (l *State) activeRivals() (a ActiveRivals) {
+	for _, rival := range l.standbyServices {
+		if s := l.service(keyOf(rival.def.ID)); s != nil && s.fromConfig {
+			a.Services = append(a.Services, s.def.ID)
+		}
+	}
+	for _, rival := range l.standbyChecks {
+		if c := l.check(keyOf(rival.def.ID)); c != nil {
+			a.Checks = append(a.Checks, c.def.ID)
+		}
+	}
+	slices.Sort(a.Services)
+	slices.Sort(a.Checks)
+	return ActiveRivals{slices.Compact(a.Services), slices.Compact(a.Checks)}
+}
+
+// reactivateServices gives services the place that they had before the restart. Their checks follow in promote.
+func (l *State) reactivateServices(ids []string) {
+	for _, id := range ids {
+		if s := l.standbyService(id); s != nil && s.fromConfig {
+			l.putService(s.def, false, keepAll) // only a registration displaces a rival
+			l.service(keyOf(id)).fromConfig = true
+		}
+	}
+}
+
+// reactivateChecks is reactivateServices for checks.
+func (l *State) reactivateChecks(ids []string) {
+	for _, id := range ids {
+		if c := l.standbyCheck(id); c != nil && l.standbyService(c.def.ServiceID) == nil {
+			if rival := l.check(keyOf(id)); rival != nil {
+				l.displaceCheck(rival)
+			}
+			l.activateCheck(*c)
+		}
+	}
+}
+
+func (l *State) activateCheck(c standbyCheck) {
+	if l.putCheck(c.def, c.bundled, c.fromConfig); c.bundled {
+		l.persistService(keyOf(c.def.ServiceID))
 	}
 }
 
