@@ -27,7 +27,8 @@ type diskImage struct {
 
 const diskConfig = `disable_coordinates = true, raft_trailing_logs = 4, raft_snapshot_interval = "5s"
 	performance { raft_multiplier = 1 }, autopilot { server_stabilization_time = "1s" }
-	acl { enable_token_persistence = true }`
+	acl { enable_token_persistence = true }
+	services = [{ name = "api", port = 80, connect { sidecar_service { check { ttl = "1h" } } } }]`
 
 const imageSecret = "YSBqb2luIHNlY3JldCBmb3IgdGVzdHMsIDMyIGJ5dGU="
 

@@ -32,6 +32,8 @@ func (e *CorruptError) Unwrap() error { return e.Err }
 // ErrVersion is wrapped by the error about a file from a newer version. The file stays where it is, for that version.
 var ErrVersion = errors.New("the file has an unknown version")
 
+func isNewer(err error) bool { return errors.Is(err, ErrVersion) || errors.Is(err, checksum.ErrNewer) }
+
 func unknownVersion(v int) error {
 	return fmt.Errorf("%w: it is %d, and this release supports %d: run a newer release", ErrVersion, v, version)
 }
@@ -69,6 +71,7 @@ func (s *Store) Load(now time.Time) (p local.Persisted, problems []error, err er
 		problems = append(problems, fmt.Errorf("definitions: %s is unreadable, so sidecars and exposed checks may "+
 			"get other ports: %w", s.portsPath(), err))
 	}
+	s.newerPorts = isNewer(err)
 	p.Unreadable = s.unreadable(&p)
 	return p, problems, nil
 }
@@ -187,7 +190,7 @@ func (s *Store) read(kind local.PersistKind, path string) (*file, error) {
 	if data, err = checksum.Open(data); err == nil {
 		f, err = s.parse(data)
 	}
-	if errors.Is(err, ErrVersion) || errors.Is(err, errUnread) {
+	if isNewer(err) || errors.Is(err, errUnread) {
 		return nil, fmt.Errorf("definitions: %s: %w", path, err)
 	}
 	if err == nil && f.id(kind) == "" {

@@ -22,8 +22,11 @@ type portsFile struct {
 
 func (s *Store) portsPath() string { return filepath.Join(s.dir(local.PersistPorts), "assigned") }
 
-// savePorts removes the file if ports is nil.
+// savePorts removes the file if ports is nil. It leaves the file of a newer release alone, which Load has reported.
 func (s *Store) savePorts(ports *local.AssignedPorts) error {
+	if s.newerPorts {
+		return nil
+	}
 	err := os.Mkdir(s.dir(local.PersistPorts), 0o700)
 	if err == nil {
 		err = durable.SyncDir(s.dir(local.PersistService))
@@ -54,6 +57,8 @@ func (s *Store) loadPorts() (none local.AssignedPorts, err error) {
 		err = json.Unmarshal(data, &f)
 	}
 	switch {
+	case errors.Is(err, checksum.ErrNewer):
+		return none, err
 	case f.Version > version:
 		return none, unknownVersion(f.Version)
 	case err != nil || f.Version < 1:

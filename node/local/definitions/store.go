@@ -3,7 +3,7 @@
 // In the data directory, services/HASH and checks/HASH hold one definition each. checks/state/HASH holds the state of a
 // TTL check. HASH is the SHA-256 of the ID. A file is replaced as a whole or not at all, even when the power fails, and
 // ends in a checksum. Consul reads these files, too, and this package reads Consul's (consul.go).
-// services/ports/assigned holds the ports that the agent has chosen (ports.go).
+// services/ports/assigned holds the ports and the active rivals that the agent has chosen (ports.go).
 package definitions
 
 import (
@@ -59,6 +59,8 @@ type Store struct {
 	// copies are the paths of the copies for Consul, by the path of the record that has the check. owners is the reverse.
 	copies map[string][]string
 	owners map[string]string
+
+	newerPorts bool // a newer release wrote the file of the ports
 }
 
 func newStore(root string) *Store {

@@ -243,11 +243,33 @@ func TestAssignedPorts(t *testing.T) {
 	require.NoError(t, os.Truncate(s.portsPath(), 20))
 	expect(local.AssignedPorts{}, 1)
 	expect(local.AssignedPorts{}, 0)
-	require.NoError(t, os.WriteFile(s.portsPath(), []byte(`{"version": 99, "sidecars": []}`), 0o600))
-	expect(local.AssignedPorts{}, 1)
-	require.FileExists(t, s.portsPath(), "a newer release can read it")
-	require.Empty(t, s.Apply([]local.PersistOp{{Kind: local.PersistPorts}}, noon))
+	require.Empty(t, s.Apply([]local.PersistOp{{Kind: local.PersistPorts, Ports: &ports}, {Kind: local.PersistPorts}}, noon))
 	expect(local.AssignedPorts{}, 0)
+}
+
+func TestPortsOfANewerReleaseStay(t *testing.T) {
+	t.Parallel()
+	const newer = `{"version": 99, "sidecars": []}`
+	s := open(t, t.TempDir())
+	write := local.PersistOp{Kind: local.PersistPorts, Ports: &local.AssignedPorts{Sidecars: map[string]int{"a": 1}}}
+	require.Empty(t, s.Apply([]local.PersistOp{write}, noon))
+	require.NoError(t, os.WriteFile(s.portsPath(), []byte(newer), 0o600))
+	for _, op := range []local.PersistOp{write, {Kind: local.PersistPorts}} {
+		_, problems, err := s.Load(noon)
+		require.NoError(t, err)
+		require.Len(t, problems, 1)
+		require.ErrorIs(t, problems[0], ErrVersion)
+		require.Empty(t, s.Apply([]local.PersistOp{op}, noon))
+		kept, err := os.ReadFile(s.portsPath())
+		require.NoError(t, err)
+		require.Equal(t, newer, string(kept))
+	}
+
+	require.NoError(t, os.Remove(s.portsPath()))
+	_, problems, _ := s.Load(noon)
+	require.Empty(t, problems)
+	require.Empty(t, s.Apply([]local.PersistOp{write}, noon))
+	require.FileExists(t, s.portsPath())
 }
 
 func TestUnreadableServiceIsNotTakenForGone(t *testing.T) {
