@@ -1,5 +1,5 @@
 // Package redirect ends the calls of those of Consul's agents that should use another server. Their protocols cannot
-// name a server, but after certain errors an agent repeats its call at the next one.
+// name a server, but after certain errors an agent repeats its call at the next one, and its client notices nothing.
 package redirect
 
 import (

@@ -152,8 +152,8 @@ func counted(name string, answer func(*Server, *call, fields) error) method {
 	})}
 }
 
-// redirectable is for the reads that agents follow. After UNAVAILABLE an agent keeps its list, and turns to another
-// server. ABORTED would spare its watchers the error, but they could get an empty list until that server responds.
+// redirectable is for the reads that agents follow. After ABORTED an agent turns to another server, and subscribes there
+// without an error for its clients.
 func redirectable(read func(*Server, *call, fields) error) func(*Server, *call, fields) error {
 	return func(s *Server, c *call, request fields) (err error) {
 		ctx, release := s.redirects.Watch(c.ctx, c.conn.RemoteAddr())
@@ -162,7 +162,7 @@ func redirectable(read func(*Server, *call, fields) error) func(*Server, *call, 
 			err = read(s, c, request)
 		}
 		if redirect.Interrupted(ctx) {
-			return status.Error(codes.Unavailable, redirect.Err.Error())
+			return status.Error(codes.Aborted, redirect.Err.Error())
 		}
 		return err
 	}

@@ -289,13 +289,13 @@ func TestPermissions(t *testing.T) {
 	}
 }
 
-func TestRedirectLeavesNoEmptyList(t *testing.T) {
+func TestRedirectIsNotRetriedInSilence(t *testing.T) {
 	c := start(t)
 	c.register("a", "1")
 	v := c.subscribe(root, 0)
 	c.redirects.Add(netip.MustParseAddr("127.0.0.1"), time.Hour)
-	require.Equal(t, codes.Unavailable, status.Code(v.failure()), "after Aborted an agent would erase its list")
-	c.requireTurnedAway(codes.Unavailable)
+	require.Equal(t, codes.Aborted, status.Code(v.failure()), "any other code would fail the agent's waiting queries")
+	c.requireTurnedAway(codes.Aborted)
 }
 
 func TestLimitOfStreamsLeavesNoEmptyList(t *testing.T) {
