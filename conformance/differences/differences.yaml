@@ -1207,3 +1207,10 @@
   concord: needs `service:write`
   reason: the private key is a secret
   checked: consul-template's caLeaf needs service:write in Consul too, unless another client has filled the cache
+
+- id: dataplane-unknown-proxy
+  section: The service mesh
+  subject: a dataplane's unknown node or proxy ID, with a token that may not read all services
+  consul: '`NOT_FOUND`'
+  concord: '`PERMISSION_DENIED`, as for a proxy that it may not read'
+  reason: any token could find out which nodes and proxies exist
