@@ -6,7 +6,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/shirou/gopsutil/v4/common"
@@ -34,9 +36,15 @@ func ownProcesses() context.Context {
 	return context.WithValue(context.Background(), common.EnvKey, common.EnvMap{common.HostProcEnvKey: "/proc"})
 }
 
+// seesOwnProcesses is false in a PID namespace that has kept the /proc of its host, where each ID means another process.
+func seesOwnProcesses() bool {
+	self, err := os.Readlink("/proc/self")
+	return runtime.GOOS != "linux" || err == nil && self == strconv.Itoa(os.Getpid())
+}
+
 func hasStatus(pid int, status string) bool {
 	all, _ := (&process.Process{Pid: int32(pid)}).StatusWithContext(ownProcesses()) // one that is gone has none
-	return slices.Contains(all, status)
+	return slices.Contains(all, status) && seesOwnProcesses()
 }
 
 func (f *family) outsideSession(pid int) bool {
@@ -66,6 +74,9 @@ func (f *family) supervised(pid int) bool {
 // scan updates the members, and tells whether there are new ones.
 func (f *family) scan() (grown bool) {
 	f.Members = slices.DeleteFunc(f.Members, func(pid int) bool { return unix.Kill(pid, 0) == unix.ESRCH })
+	if !seesOwnProcesses() {
+		return false
+	}
 	ctx, before, children := ownProcesses(), len(f.Members), map[int][]int{}
 	all, _ := process.PidsWithContext(ctx) // without a list, signals still reach the first process and its group
 	for _, id := range all {
@@ -137,5 +148,6 @@ func (f *family) terminate() {
 
 func (f *family) alive() bool {
 	runs := func(pid int) bool { return !hasStatus(pid, process.Zombie) && unix.Kill(pid, 0) != unix.ESRCH }
-	return slices.ContainsFunc(f.Members, runs) || f.scan()
+	return slices.ContainsFunc(f.Members, runs) || f.scan() ||
+		!seesOwnProcesses() && f.Group != 0 && unix.Kill(-f.Group, 0) == nil
 }

@@ -62,7 +62,7 @@ func (c *Cmd) Start() (release func() (expired bool), err error) {
 
 func (c *Cmd) start() error {
 	cmd := c.Command
-	cmd.Env, cmd.Foreground = append(cmd.Environ(), c.family.variable()), hasTerminal()
+	cmd.Env, cmd.Foreground = append(cmd.Environ(), c.family.variable()), hasTerminal() && seesOwnProcesses()
 	if cmd.Foreground {
 		defer stamp(c.family.Mark)()
 	}

@@ -4,7 +4,7 @@ await concord lock job true
 exec 8>gate
 flock 8
 echo 'exec 9>$1; flock 9; touch $1.begun; flock -s gate true' >work
-concord lock job 'setsid -f sh work daemon; setsid sh work child & wait' 8>&- &
+unshare --mount-proc concord lock job 'setsid -f sh work daemon; setsid sh work child & wait' 8>&- &
 holder=$!
 await test -e daemon.begun -a -e child.begun
 kill $holder
