@@ -5,6 +5,7 @@ package report
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,5 +27,8 @@ func TestOnlyTheSimulatorLinksGonum(t *testing.T) {
 	offered, err := os.ReadFile("../../../.ci/offered")
 	require.NoError(t, err)
 	require.True(t, gonum("./cmd/sim"))
-	require.False(t, gonum(append(strings.Fields(string(offered)), "./cmd/concord", "./cmd/node")...))
+	const plots = "./cmd/sim/labstudy" // This is "sim study" for a user's protocol, so drawing is its job.
+	require.True(t, gonum(plots))
+	others := slices.DeleteFunc(strings.Fields(string(offered)), func(pattern string) bool { return pattern == plots })
+	require.False(t, gonum(append(others, "./cmd/concord", "./cmd/node")...))
 }
