@@ -63,7 +63,7 @@ func (j *Judge) JudgeRecorded(r *Recorded) *spec.Violation {
 		if m.Type == ReadIndex && j.server.last() == 0 { // a trace does not tell a read from a request for admission
 			j.learn(askLeader, Args{Message: m})
 		}
-		if j.save(r, j.needs(m)); r.Strict && m.Type == Vote {
+		if j.saveUpTo(r, j.needs(m), j.promised(m)); r.Strict && m.Type == Vote {
 			j.save(r, needsTerm)
 		}
 		if slices.Contains(r.Waited, i) {
@@ -265,8 +265,18 @@ func (j *Judge) needs(m *Message) need {
 	return 0
 }
 
+// promised is the last index that a message needs on the disk. Entries behind an acknowledged one may still be unwritten.
+func (j *Judge) promised(m *Message) uint64 {
+	if m.Type == AppendReply {
+		return min(m.Index, j.server.last())
+	}
+	return j.server.last()
+}
+
 // save writes and syncs what the trace has on the disk, and those needed parts of which it tells nothing.
-func (j *Judge) save(r *Recorded, needed need) {
+func (j *Judge) save(r *Recorded, needed need) { j.saveUpTo(r, needed, j.server.last()) }
+
+func (j *Judge) saveUpTo(r *Recorded, needed need, index uint64) {
 	s := &j.server
 	disk := s.disk
 	if r.Saved != nil {
@@ -277,7 +287,7 @@ func (j *Judge) save(r *Recorded, needed need) {
 	if r.Durable != nil && r.State.Log.conflict(&s.log) == 0 {
 		disk.last = max(disk.last, min(*r.Durable, s.last()))
 	} else if needed&needsLog != 0 {
-		disk.last = s.last()
+		disk.last = max(disk.last, index)
 	}
 	if disk == s.disk {
 		return

@@ -61,6 +61,23 @@ func TestOnlyPromisesWaitForTheDisk(t *testing.T) {
 		state("b", "leader", 3, `,"vote":"b"`+disk)), "it leads")
 }
 
+func TestACrashMayUndoEntriesBehindTheAcknowledged(t *testing.T) {
+	t.Parallel()
+	const voters = `,"voters":["a","b","c"]`
+	restarts := func(match, kept int) string {
+		return upTo(0, state("b", "follower", 1, logTo(1, 0)+voters),
+			fromC("b", 1, "Append", 1, `,"prev":{"index":1,"term":1},"entries":[{"term":1,"first":2,"last":3}]`),
+			state("b", "follower", 1, logTo(3, 0)+voters),
+			send("b", "c", 2, "AppendReply", 1, fmt.Sprintf(`,"reject":false,"match":%d`, match)),
+			`{"kind":"start","node":"b"}`, state("b", "follower", 1, logTo(kept, 0)+voters))
+	}
+	assertRule(t, "", restarts(0, 1), "it has acknowledged no entry")
+	assertRule(t, "", restarts(1, 1), "it has acknowledged no new entry")
+	assertRule(t, "", restarts(2, 2), "it has acknowledged one of two")
+	assertRule(t, "keeps-log", restarts(2, 1), "it has lost that one")
+	assertRule(t, "keeps-log", restarts(3, 2), "it has acknowledged both")
+}
+
 func TestALeaseOfUnknownLengthIsNotJudged(t *testing.T) {
 	t.Parallel()
 	reads := func(settings string, lease bool, index int) string {
