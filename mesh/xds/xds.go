@@ -19,6 +19,18 @@ type Resource struct {
 	Body    []byte // the encoded message
 	// Children are resources of the type's Child that the client forgets when it gets another version of this one.
 	Children []string
+	// Parts are resources of the same type that must work before this one replaces an earlier version, such as the
+	// clusters of an aggregate cluster.
+	Parts []string
+
+	provisional bool
+	inherited   bool // the client has got it on an earlier stream
+}
+
+// MakeProvisional marks a resource that stands in for one which is not known yet. A client that has brought a version
+// from an earlier stream keeps that, until this resource changes.
+func (r *Resource) MakeProvisional() {
+	r.Version, r.provisional = r.Version+"-provisional", true
 }
 
 // Snapshot has all resources of a proxy by type and name. Streams share it, so nobody changes it.
@@ -33,6 +45,11 @@ type Type struct {
 	// Needed types come before others, which refer to them. What is gone of them goes last, after DrainTime.
 	Needed bool
 	Child  string
+}
+
+// isChild tells whether the resources of a type belong to those of another.
+func (t Type) isChild() bool {
+	return slices.ContainsFunc(types, func(parent Type) bool { return parent.Child == t.URL })
 }
 
 const prefix = "type.googleapis.com/envoy."
@@ -99,12 +116,16 @@ type Stream struct {
 	// expected are children of new resources, such as the endpoints of a new cluster. An Envoy asks for them once it has
 	// accepted the parent, and does not use that before.
 	expected map[string]struct{}
+	// owed are the children of the resources that the client has got, until these are sent too. An Envoy applies no
+	// further change while it waits for one, so it also gets a child that has left the snapshot meanwhile.
+	owed     map[string]*Resource
 	refusals []Refusal // that still stand, the oldest first
 }
 
 // New returns the state of a stream that has just begun.
 func New(incremental bool) *Stream {
-	return &Stream{incremental: incremental, subscribed: map[string]*subscription{}, expected: map[string]struct{}{}}
+	return &Stream{incremental: incremental, subscribed: map[string]*subscription{}, expected: map[string]struct{}{},
+		owed: map[string]*Resource{}}
 }
 
 // Update says what the proxy's configuration is from now on.
@@ -156,7 +177,7 @@ func (s *Stream) Receive(r *Request) (*Refusal, error) {
 	if len(sub.names) > MaxNames {
 		return nil, ErrNames
 	}
-	if s.Expects() && slices.ContainsFunc(types, func(t Type) bool { return t.Child == r.Type }) {
+	if s.Expects() && sub.isChild() {
 		maps.DeleteFunc(s.expected, func(name string, _ struct{}) bool { return sub.names[name] })
 	}
 	return refusal, nil
@@ -199,8 +220,10 @@ func (s *Stream) Next(now time.Duration) *Response {
 
 // respond returns what a client lacks of a type, and with removals also what it has too much.
 func (s *Stream) respond(sub *subscription, now time.Duration, removals bool) *Response {
-	all := s.now[sub.URL]
+	all := s.offered(sub)
+	sub.keepInherited(all)
 	changed, removed := sub.lacks(all)
+	changed = slices.DeleteFunc(changed, func(name string) bool { return s.awaitsParts(sub, all[name]) })
 	if sub.Needed {
 		removed = sub.drained(removed, now)
 	}
@@ -215,6 +238,7 @@ func (s *Stream) respond(sub *subscription, now time.Duration, removals bool) *R
 		changed, removed = changed[:min(sub.most, len(changed))], nil
 	}
 	for _, name := range removed {
+		s.release(sub.has[name])
 		delete(sub.dropped, name)
 		if sub.has[name] = nil; !sub.names[name] {
 			delete(sub.has, name)
@@ -223,6 +247,9 @@ func (s *Stream) respond(sub *subscription, now time.Duration, removals bool) *R
 	r := &Response{Type: sub.URL}
 	for _, name := range changed {
 		s.forget(sub, all[name])
+		if sub.isChild() {
+			delete(s.owed, name)
+		}
 		delete(sub.dropped, name)
 		sub.has[name] = all[name]
 		r.Resources = append(r.Resources, all[name])
@@ -248,7 +275,11 @@ func (s *Stream) forget(parents *subscription, r *Resource) {
 		return
 	}
 	sub := s.subscribed[parents.Child]
+	s.release(parents.has[r.Name])
 	for _, name := range r.Children {
+		if child := s.now[parents.Child][name]; child != nil {
+			s.owed[name] = child
+		}
 		switch {
 		case sub != nil && sub.names[name]:
 			delete(sub.has, name)
@@ -258,154 +289,46 @@ func (s *Stream) forget(parents *subscription, r *Resource) {
 	}
 }
 
-// subscription is what a client wants of one type, and has.
-type subscription struct {
-	Type
-	all   bool // it wants all resources
-	named bool // it has said what it wants; before that, no name means all
-	names map[string]bool
-	// dropped are names that an incremental client has dropped while it wants all resources. It cannot know whether it
-	// still has these, so it hears of them.
-	dropped map[string]bool
-	// has are the resources that the client got, or refused. nil: it knows that there is none of the name.
-	has    map[string]*Resource
-	gone   map[string]time.Duration // since when the client has resources too much
-	last   string                   // the nonce of the last response
-	flight *flight                  // the last response until the client answers it
-	// most bounds the resources of a response; 0: there is no bound. A client may drop a whole response because of one
-	// bad resource. Smaller and smaller responses find that one, and let the others through.
-	most int
-}
-
-// flight has the names in a response.
-type flight struct{ changed, removed []string }
-
-// answered notes the answer to the last response. One to an earlier response says nothing new.
-func (s *subscription) answered(r *Request, incremental bool) *Refusal {
-	f := s.flight
-	if f == nil || r.Nonce != s.last {
-		return nil
+// release notes that the client no longer has a resource, and so waits for none of its children. r may be nil.
+func (s *Stream) release(r *Resource) {
+	if r == nil {
+		return
 	}
-	s.flight = nil
-	switch {
-	case r.Error == "":
-		return nil
-	case (incremental || !s.Whole) && len(f.changed) > 0 && len(f.changed)+len(f.removed) > 1:
-		s.most = max(1, len(f.changed)/2)
-		for _, name := range f.changed {
-			delete(s.has, name)
-		}
-		for _, name := range f.removed {
-			s.has[name] = &Resource{Name: name}
-		}
-		return nil
-	}
-	return &Refusal{Type: s.URL, Names: slices.Concat(f.changed, f.removed), Reason: r.Error}
-}
-
-// change adds and drops names. A client that asks for a name again may have lost the resource.
-func (s *subscription) change(r *Request, first bool) {
-	s.all = s.all || first && s.Whole && len(r.Subscribe) == 0
-	for _, name := range r.Unsubscribe {
-		if delete(s.names, name); name == anyName {
-			s.all = false
-			maps.DeleteFunc(s.has, func(name string, _ *Resource) bool { return !s.names[name] })
-		}
-		delete(s.has, name)
-		if s.all && name != anyName {
-			s.dropped[name] = true
-		}
-	}
-	for _, name := range r.Subscribe {
-		if name == anyName {
-			s.all = true
-			continue
-		}
-		s.names[name] = true
-		delete(s.has, name)
-	}
-	if first {
-		for name, version := range r.Versions {
-			s.has[name] = &Resource{Name: name, Version: version}
-		}
+	for _, name := range r.Children {
+		delete(s.owed, name)
 	}
 }
 
-// replace takes over the names that a client of the state of the world wants.
-func (s *subscription) replace(names []string) {
-	s.named = s.named || len(names) > 0
-	s.all = s.Whole && !s.named || slices.Contains(names, anyName)
-	before := s.names
-	s.names = make(map[string]bool, len(names))
-	for _, name := range names {
-		if name != anyName {
-			s.names[name] = true
-		}
-		if !before[name] && !s.all {
-			delete(s.has, name)
-		}
+// offered are the resources of a type that the client can get.
+func (s *Stream) offered(sub *subscription) map[string]*Resource {
+	all := s.now[sub.URL]
+	if len(s.owed) == 0 || !sub.isChild() {
+		return all
 	}
-	maps.DeleteFunc(s.has, func(name string, _ *Resource) bool { return !s.all && !s.names[name] })
+	both := maps.Clone(s.owed)
+	maps.Copy(both, all)
+	return both
 }
 
-// lacks returns the names of the resources that the client has to get, and of those that it has to drop.
-func (s *subscription) lacks(now map[string]*Resource) (changed, removed []string) {
-	lacks := func(name string) bool {
-		has, r := s.has[name], now[name]
-		return r != nil && (has == nil || has.Version != r.Version)
-	}
-	for name := range s.names {
-		if lacks(name) {
-			changed = append(changed, name)
-		} else if _, told := s.has[name]; !told {
-			removed = append(removed, name)
+// awaitsParts tells whether a resource would replace one that works, while the client cannot use one of its parts yet.
+// A client that asks by name learns of the parts only from the resource itself.
+func (s *Stream) awaitsParts(sub *subscription, r *Resource) bool {
+	return sub.all && sub.has[r.Name] != nil && slices.ContainsFunc(r.Parts, func(name string) bool {
+		part, has := s.now[sub.URL][name], sub.has[name]
+		if part == nil {
+			return false
 		}
-	}
-	if s.all {
-		for name := range now {
-			if !s.names[name] && lacks(name) {
-				changed = append(changed, name)
-			}
-		}
-	}
-	for name, has := range s.has {
-		if has != nil && now[name] == nil {
-			removed = append(removed, name)
-		}
-	}
-	for name := range s.dropped {
-		if s.all && s.has[name] == nil && now[name] == nil {
-			removed = append(removed, name)
-		}
-	}
-	slices.Sort(changed)
-	slices.Sort(removed)
-	return changed, removed
+		return has == nil || has.Version != part.Version ||
+			slices.ContainsFunc(part.Children, func(child string) bool { return s.awaitsChild(sub, child) })
+	})
 }
 
-// drained returns the resources that no connection can need any more, of those that are gone. A client that asks for
-// something that it never had hears at once that there is none.
-func (s *subscription) drained(removed []string, now time.Duration) (out []string) {
-	gone := map[string]time.Duration{}
-	for _, name := range removed {
-		since, known := s.gone[name]
-		if !known {
-			since = now
-		}
-		if gone[name] = since; s.has[name] == nil || now-since >= DrainTime {
-			out = append(out, name)
-		}
+// awaitsChild tells whether the client has yet to ask for a child, to get it, or to acknowledge it.
+func (s *Stream) awaitsChild(parents *subscription, name string) bool {
+	if _, expected := s.expected[name]; expected {
+		return true
 	}
-	s.gone = gone
-	return out
-}
-
-// whole are all resources that the client has, in the order of their names.
-func (s *subscription) whole() (list []*Resource) {
-	for _, name := range slices.Sorted(maps.Keys(s.has)) {
-		if r := s.has[name]; r != nil {
-			list = append(list, r)
-		}
-	}
-	return list
+	sub := s.subscribed[parents.Child]
+	return sub != nil && sub.names[name] &&
+		(s.owed[name] != nil || sub.flight != nil && slices.Contains(sub.flight.changed, name))
 }

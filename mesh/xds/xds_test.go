@@ -100,7 +100,8 @@ func (c *talk) next() string {
 	return text
 }
 
-// snapshot has resources such as "c:a=1". The endpoints of a cluster are its children.
+// snapshot has resources such as "c:a=1". The endpoints of a cluster are its children. "c:a=1/p/q" is an aggregate
+// of the clusters p and q, and "c:a=1?" is provisional.
 func snapshot(all ...string) Snapshot {
 	now := Snapshot{}
 	for _, one := range all {
@@ -109,9 +110,16 @@ func snapshot(all ...string) Snapshot {
 		if now[letters[letter]] == nil {
 			now[letters[letter]] = map[string]*Resource{}
 		}
+		version, parts, aggregate := strings.Cut(version, "/")
+		version, provisional := strings.CutSuffix(version, "?")
 		r := &Resource{Name: name, Version: version}
-		if letter == "c" {
+		if aggregate {
+			r.Parts = strings.Split(parts, "/")
+		} else if letter == "c" {
 			r.Children = []string{name}
+		}
+		if provisional {
+			r.MakeProvisional()
 		}
 		now[letters[letter]][name] = r
 	}
@@ -258,6 +266,91 @@ func TestConversations(t *testing.T) {
 			< c -z
 			> c ok
 			<`},
+		"a cluster changes before the client says which endpoints it has": {steps: `
+			now c:a=2 e:a=1
+			> c a=1
+			< c a=2
+			> e +a a=1
+			< e a=1
+			> e ok
+			> c ok
+			<`},
+		"the last stream may have ended between a cluster and its endpoints": {steps: `
+			now c:a=2 e:a=1
+			> c a=2
+			> e +a a=1
+			< e a=1
+			> e ok
+			<`},
+		"a new cluster gets its endpoints, although both are gone by then": {steps: `
+			now c:a=1 e:a=1
+			> c
+			< c a=1
+			now
+			> e +a
+			< e a=1
+			> e ok
+			> c ok
+			<
+			later
+			< c -a
+			> c ok
+			< e -a`},
+		"an aggregate replaces a cluster once its parts are warm": {steps: `
+			now c:a=1 e:a=1 l:x=1
+			> c a=1
+			> e +a
+			> l x=1
+			< e a=1
+			> e ok
+			now c:a=2/p/q c:p=1 c:q=1 e:p=1 e:q=1 l:x=2
+			< c p=1 q=1
+			> c ok
+			<
+			> e +p +q
+			< e p=1 q=1
+			<
+			> e ok
+			< c a=2
+			<
+			> c ok
+			< l x=2`},
+		"an aggregate does not wait for a client that never asks for endpoints": {steps: `
+			now c:a=2/p c:p=1 e:p=1
+			> c a=1
+			< c p=1
+			> c ok
+			<
+			hurry
+			< c a=2`},
+		"a new aggregate comes with its parts": {steps: `
+			now c:a=1/p c:p=1 e:p=1
+			> c
+			< c a=1 p=1`},
+		"a client keeps its cluster and endpoints while these are unknown": {steps: `
+			now c:a=2? e:a=0? c:b=1? e:b=0? l:x=2
+			> c a=1
+			> e +a a=1
+			> l x=1
+			< c b=1-provisional
+			> c ok
+			> e +b
+			< e b=0-provisional
+			> e ok
+			< l x=2
+			> l ok
+			<
+			now c:a=2 e:a=1 c:b=1? e:b=0? l:x=2
+			< c a=2
+			< e a=1`},
+		"a later change reaches a cluster whose endpoints are unknown": {steps: `
+			now c:a=2? e:a=0?
+			> c a=1
+			> e +a a=1
+			<
+			now c:a=3? e:a=0?
+			< c a=3-provisional
+			< e a=0-provisional`},
 		"a name that does not exist, and then does": {steps: `
 			now e:a=1
 			> e +b
