@@ -5,12 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/mesh/envoy/envoytest"
 	"concord/mesh/state"
+	"concord/mesh/xds"
 )
 
 // kind is a proxy like one of the recorded scenarios, but with another setting.
@@ -292,6 +294,28 @@ func TestSharedInstances(t *testing.T) {
 	require.Equal(t, 1, strings.Count(string(text), `"10.9.9.9"`))
 	require.Equal(t, 1, strings.Count(string(text), `"10.96.0.7"`))
 	require.Contains(t, string(text), `"10.96.0.7","prefix_len":32},{"address_prefix":"240.0.0.1"`)
+}
+
+// Envoy drains the connections of a filter chain that changes.
+func TestAnotherDialedInstanceChangesNoChain(t *testing.T) {
+	t.Parallel()
+	p := load(t, "testdata/states/transparent.json")
+	chains := func(addresses ...string) (texts []string) {
+		var list []state.Endpoint
+		for _, at := range addresses {
+			list = append(list, state.Endpoint{Address: at, Port: 1, Healthy: true, DialedDirectly: true})
+		}
+		p.Upstreams[0].Endpoints["api.default.default.dc1"] = list
+		all, problems := Build(p)
+		require.Empty(t, problems)
+		for _, c := range all[xds.Listener]["outbound_listener:127.0.0.1:15001"].(*listener.Listener).FilterChains {
+			texts = append(texts, c.String())
+		}
+		return texts
+	}
+	one := chains("10.9.9.1")
+	require.Contains(t, strings.Join(one, " "), "10.9.9.1")
+	require.Subset(t, chains("10.9.9.1", "10.9.9.2"), one)
 }
 
 // untyped leaves out the names of types, which make parts long.

@@ -83,7 +83,10 @@ func (b *builder) caught(u *state.Upstream, taken addresses) (chains []*listener
 		c := b.toAddress("passthrough~" + t.Name)
 		c.TransportSocket = b.toTarget(t)
 		b.add(c)
-		chains = append(chains, forAddresses(direct, b.pipe(b.statsOf(u), c.Name)))
+		// Envoy drains a chain that changes, so with a common one each new instance would cut the connections to the others.
+		for _, address := range direct {
+			chains = append(chains, forAddresses([]string{address}, b.pipe(b.statsOf(u), c.Name)))
+		}
 	}
 	return chains
 }
