@@ -172,13 +172,16 @@ func (b *builder) served(s *state.Served, change func(*cluster.Cluster)) {
 }
 
 // reach adds a cluster with its instances. Envoy can be told addresses apart from the cluster, but no DNS names: those
-// it looks up itself. It returns the instances as Envoy gets them.
+// it looks up itself. It returns the instances as Envoy gets them. Unknown ones are left out, and Snapshot makes up
+// for them.
 func (b *builder) reach(c *cluster.Cluster, list []state.Endpoint) *endpoint.ClusterLoadAssignment {
 	isName := func(e state.Endpoint) bool { return e.SocketPath == "" && !isIP(e.Address) }
 	if !slices.ContainsFunc(list, isName) {
 		all := instances(c.Name, list)
 		b.add(c)
-		b.add(all)
+		if list != nil {
+			b.add(all)
+		}
 		return all
 	}
 	kind := cluster.Cluster_STRICT_DNS

@@ -1,10 +1,13 @@
 package envoy
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	aggregate "github.com/envoyproxy/go-control-plane/envoy/extensions/clusters/aggregate/v3"
+	"google.golang.org/protobuf/proto"
 
 	"concord/mesh/xds"
 )
@@ -13,23 +16,41 @@ import (
 // what is the same there.
 func Snapshot(all Resources) xds.Snapshot {
 	out := xds.Snapshot{}
-	for url, byName := range all {
-		out[url] = make(map[string]*xds.Resource, len(byName))
+	for _, byName := range all {
 		for name, m := range byName {
-			body, err := Encode(m)
-			if err != nil { // Build has checked them
+			r := encodeInto(out, name, m)
+			c, ok := m.(*cluster.Cluster)
+			if r == nil || !ok {
 				continue
 			}
-			sum := sha256.Sum256(body)
-			r := &xds.Resource{Name: name, Version: hex.EncodeToString(sum[:8]), Body: body}
-			if c, ok := m.(*cluster.Cluster); ok && c.GetType() == cluster.Cluster_EDS {
-				r.Children = []string{c.Name}
-				if service := c.EdsClusterConfig.GetServiceName(); service != "" {
-					r.Children[0] = service
-				}
+			if parts := new(aggregate.ClusterConfig); c.GetClusterType().GetTypedConfig().UnmarshalTo(parts) == nil {
+				r.Parts = parts.Clusters
 			}
-			out[url][name] = r
+			if c.GetType() != cluster.Cluster_EDS {
+				continue
+			}
+			child := cmp.Or(c.EdsClusterConfig.GetServiceName(), c.Name)
+			r.Children = []string{child}
+			// Envoy forgets a cluster's endpoints with each version of it, so it can keep the two only together.
+			if all[xds.Endpoint][child] == nil && c.EdsClusterConfig.GetEdsConfig().GetAds() != nil {
+				r.MakeProvisional()
+				encodeInto(out, child, instances(child, nil)).MakeProvisional()
+			}
 		}
 	}
 	return out
+}
+
+// encodeInto adds a resource to a snapshot. It returns nil if that cannot be encoded, which Build has ruled out.
+func encodeInto(out xds.Snapshot, name string, m proto.Message) *xds.Resource {
+	body, err := Encode(m)
+	if err != nil {
+		return nil
+	}
+	url, sum := TypeURL(m), sha256.Sum256(body)
+	if out[url] == nil {
+		out[url] = map[string]*xds.Resource{}
+	}
+	out[url][name] = &xds.Resource{Name: name, Version: hex.EncodeToString(sum[:8]), Body: body}
+	return out[url][name]
 }

@@ -77,7 +77,10 @@ func (p *Proxy) enter(s *state.Proxy, ports []int,
 		bounds, health := limits(name)
 		limited.Config = map[string]any{"limits": bounds, "passive_health_check": health}
 		if slices.ContainsFunc(u.Chain.EnvoyExtensions, isFunction) {
-			limited.Endpoints = nil
+			limited.Endpoints = map[string][]state.Endpoint{}
+			for id := range u.Chain.Targets {
+				limited.Endpoints[id] = []state.Endpoint{}
+			}
 			e.note(errors.New("only Envoy can invoke an AWS Lambda function"), "the gateway does not route to %q", name)
 		}
 		up := p.behind[name]

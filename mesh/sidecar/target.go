@@ -183,9 +183,13 @@ func dial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // set tells the target where its instances are now, and how to connect to them.
+// set says how to connect from now on, and where. The target keeps its instances while the endpoints are unknown.
 func (t *target) set(r *reach, s balance.Settings, endpoints []state.Endpoint) {
 	if old := t.now.Swap(r); old != nil && old.who != r.who {
 		t.web.CloseIdleConnections() // they have the certificate before
+	}
+	if endpoints == nil {
+		return
 	}
 	var list []balance.Endpoint
 	for _, e := range endpoints {

@@ -56,7 +56,11 @@ func (u *upstream) set(who *identity, s *state.Upstream) error {
 		next.targets[id] = t
 	}
 	if s.Chain == nil {
-		add("", &reach{identities: s.Identities, timeout: o.milliseconds("connect_timeout_ms", connectTimeout)}, nil)
+		identities := s.Identities
+		if s.Endpoints[""] == nil && old != nil && old.targets[""] != nil { // They belong to the instances that it keeps.
+			identities = old.targets[""].now.Load().identities
+		}
+		add("", &reach{identities: identities, timeout: o.milliseconds("connect_timeout_ms", connectTimeout)}, nil)
 		u.now.Store(next)
 		return nil
 	}

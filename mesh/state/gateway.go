@@ -84,9 +84,12 @@ func (p *Proxy) Ways() map[string][]Endpoint {
 		}
 	}
 	for _, e := range g.Exported {
+		instances, served := ways[ServerName("", e.Service, p.Datacenter, p.TrustDomain)]
+		if !served {
+			instances = []Endpoint{}
+		}
 		for _, peer := range e.Peers {
-			ways[catalog.PeerServerName(e.Service, peer, p.TrustDomain)] =
-				ways[ServerName("", e.Service, p.Datacenter, p.TrustDomain)]
+			ways[catalog.PeerServerName(e.Service, peer, p.TrustDomain)] = instances
 		}
 	}
 	for datacenter, gateways := range g.Datacenters {

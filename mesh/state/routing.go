@@ -85,7 +85,7 @@ func EndpointsOf(list []*catalog.CheckServiceNode, wan, onlyPassing bool) []Endp
 // Through are the gateways on the way to instances; nil: nobody knows those yet. While none of them is healthy, no
 // gateway helps: then proxies fail over to another target.
 func Through(gateways, instances []Endpoint) []Endpoint {
-	if instances == nil {
+	if gateways == nil || instances == nil {
 		return nil
 	}
 	serves := slices.ContainsFunc(instances, func(e Endpoint) bool { return e.Healthy })

@@ -125,7 +125,8 @@ type Upstream struct {
 	Destination *entry.Destination `json:",omitempty"`
 }
 
-// Endpoint is an address that serves a service in the mesh, or outside of it.
+// Endpoint is an address that serves a service in the mesh, or outside of it. A nil list of endpoints is not known
+// yet, as after the agent's restart, so a proxy keeps the list that it has. A known list is never nil.
 type Endpoint struct {
 	Address    string
 	Port       int
