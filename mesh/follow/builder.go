@@ -16,26 +16,27 @@ import (
 
 // builder computes the state of a proxy from what is known. It asks for what it needs, and so finds out what to follow.
 type builder struct {
-	p    *proxy
-	used map[string]*source
-	// waits tells that something has no answer yet, and lacks that the proxy cannot do without that. err says why it is
-	// not there.
-	waits, lacks bool
-	err          error
+	p       *proxy
+	used    map[string]*source
+	unknown unknowns
+	// last is the state that this one continues. It is nil for the first one, which waits for all its configuration.
+	last *state.Proxy
+	// chains are those that the upstreams follow in this state.
+	chains map[upstreamID]*entry.Chain
+	// err says that the client may not have something that the proxy cannot do without.
+	err error
 	// ignores tells that the proxy cannot follow the router or splitter of a peer.
 	ignores bool
 }
 
 // source returns the read of that name.
-func (b *builder) source(key string, ask asker) *source {
+func (b *builder) source(key string, of subject, ask asker) *source {
 	s := b.used[key]
 	if s == nil {
-		s = b.p.f.source(b.p, key, ask)
+		s = b.p.f.source(b.p, key, of, ask)
 		b.used[key] = s
 	}
-	if _, answered, _ := s.now(); !answered {
-		b.waits = true
-	}
+	b.unknown.note(s)
 	return s
 }
 
@@ -47,11 +48,11 @@ func (b *builder) read(datacenter string, q catalog.Query) *source {
 func (b *builder) readAs(token, datacenter string, q catalog.Query) *source {
 	agent := b.p.f.agent
 	key := string(wire.AppendQuery([]byte(token+"\x00"+datacenter+"\x00"), q))
-	return b.source(key, func(ctx context.Context, after uint64) (any, uint64, error) {
+	return b.source(key, subjectOf(datacenter, q), func(ctx context.Context, after uint64) (any, uint64, error) {
 		resp := agent.Do(ctx, &wire.Request{Token: token, Datacenter: datacenter,
 			Read: &wire.Read{Query: q, Consistency: wire.Stale, MinIndex: after, Wait: readWait}})
 		if resp.Code != wire.OK {
-			return nil, 0, &authority.Refusal{Response: resp}
+			return nil, 0, errorOf(resp)
 		}
 		return resp.Answer.Value, max(1, resp.Answer.Index), nil
 	})
@@ -99,7 +100,6 @@ func (b *builder) build() (*state.Proxy, error) {
 	}
 	s, err := b.registration()
 	if s == nil {
-		b.lacks = err == nil
 		return nil, err
 	}
 	merged := catalog.MergeCentralConfig(b, s)
@@ -112,6 +112,7 @@ func (b *builder) build() (*state.Proxy, error) {
 	} else { // no agent is there to say it
 		p.Registration.IPv6 = state.IsIPv6(s.Address)
 	}
+	b.resume(p)
 	b.roots(p)
 	p.Mesh = find[entry.Mesh](b, "mesh", "mesh")
 	switch s.Kind {
@@ -134,10 +135,18 @@ func (b *builder) build() (*state.Proxy, error) {
 	return p, nil
 }
 
-// need notes that the proxy cannot begin without a value.
+// resume finds the state that p continues.
+func (b *builder) resume(p *state.Proxy) {
+	if last := b.p.state; last != nil && continues(last.Proxy, &p.Registration) { // only this goroutine writes it
+		b.last = last.Proxy
+	}
+}
+
+// need notes that the proxy gets no state if a read is denied or refused. Call it after the value is taken, so that a
+// denial in between is not mistaken for an absent value.
 func (b *builder) need(s *source) {
-	if value, _, err := s.now(); value == nil {
-		b.lacks, b.err = b.lacks || err == nil, cmp.Or(b.err, err)
+	if _, _, err := s.now(); isAnswer(err) {
+		b.err = cmp.Or(b.err, err)
 	}
 }
 
@@ -154,7 +163,7 @@ func (b *builder) registration() (s *catalog.NodeService, err error) {
 		}
 		err = b.failure(from)
 	} else {
-		from := b.source("services", b.p.f.services())
+		from := b.source("services", configuration, b.p.f.services())
 		all := derive(from, "", func(all map[string]*catalog.NodeService) map[string]*catalog.NodeService { return all })
 		if s, err = all[b.p.ID], b.failure(from); s == nil {
 			// It may have been registered a moment ago. The source hears of that, too, and wakes the proxy then.
@@ -197,12 +206,12 @@ func (f *Follower) services() asker {
 }
 
 func (b *builder) roots(p *state.Proxy) {
-	from := b.source("roots", func(ctx context.Context, after uint64) (any, uint64, error) {
+	from := b.source("roots", configuration, func(ctx context.Context, after uint64) (any, uint64, error) {
 		list, err := b.p.f.agent.Roots(ctx, after, readWait)
 		return list.List, list.Index, err
 	})
-	b.need(from)
 	p.Roots = derive(from, "", authority.Reported)
+	b.need(from)
 	for _, r := range p.Roots {
 		if r.Active {
 			p.TrustDomain = authority.TrustDomain(r.ExternalTrustDomain)
@@ -214,7 +223,7 @@ func (b *builder) roots(p *state.Proxy) {
 func (b *builder) leaf(service string) (*authority.Leaf, *source) {
 	token, agent := b.p.Token, b.p.f.agent
 	key := fmt.Sprintf("leaf %x %s", token, service)
-	from := b.source(key, func(ctx context.Context, after uint64) (any, uint64, error) {
+	from := b.source(key, configuration, func(ctx context.Context, after uint64) (any, uint64, error) {
 		l, err := agent.Leaf(ctx, token, service, after, readWait)
 		if err != nil {
 			return nil, 0, err
@@ -227,18 +236,17 @@ func (b *builder) leaf(service string) (*authority.Leaf, *source) {
 // access says who may connect to a service. While that is not known, nobody may.
 func (b *builder) access(service string) (state.Access, *source) {
 	from := b.read("", &catalog.IntentionsQuery{Destination: service, Proxy: true})
-	value, _, _ := from.now()
-	return state.Access{DefaultAllow: value != nil && b.p.f.cfg.DefaultAllow,
-		Intentions: derive(from, "access", b.accessOf)}, from
+	return derive(from, "access", b.accessOf), from
 }
 
-func (b *builder) accessOf(list []*catalog.Intention) (out []state.Intention) {
+func (b *builder) accessOf(list []*catalog.Intention) state.Access {
+	a := state.Access{DefaultAllow: b.p.f.cfg.DefaultAllow}
 	for _, i := range list {
 		s, jwt := i.Unfold()
 		b.strict(i, s.Permissions)
-		out = append(out, state.Intention{Source: s, JWT: jwt})
+		a.Intentions = append(a.Intentions, state.Intention{Source: s, JWT: jwt})
 	}
-	return out
+	return a
 }
 
 // sidecar adds what the proxy of a service has to know.

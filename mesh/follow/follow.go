@@ -168,7 +168,7 @@ func (v *View) Next(ctx context.Context, after uint64, wait time.Duration) (*Sta
 var errNothing = errors.New("the proxy's configuration has not arrived from the servers yet: try again")
 
 // linger is how long an agent goes on to follow a proxy that nobody asks for. So a proxy can start again while all
-// servers are away.
+// servers are away, and one that retries its first request does not begin all reads again.
 const linger = 5 * time.Minute
 
 // Close ends the view.
@@ -180,7 +180,7 @@ func (v *View) Close() {
 		return
 	}
 	wait := linger
-	if s, _ := v.Now(); s == nil || s.Err != nil { // a stranger may name any number of proxies that nobody has
+	if !v.p.exists.Load() { // a stranger may name any number of proxies that nobody has
 		wait = 0
 	}
 	v.p.end = time.AfterFunc(wait, func() { f.end(v.p) })
@@ -197,14 +197,20 @@ func (f *Follower) end(p *proxy) {
 }
 
 // source returns what follows a read for a proxy, and begins to follow it if it is new.
-func (f *Follower) source(p *proxy, key string, ask asker) *source {
+func (f *Follower) source(p *proxy, key string, of subject, ask asker) *source {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	s := f.sources[key]
 	if s == nil {
 		ctx, cancel := context.WithCancel(f.ctx)
-		s = &source{ask: ask, cancel: cancel, users: map[*proxy]struct{}{}}
+		s = &source{ask: ask, subject: of, cancel: cancel, users: map[*proxy]struct{}{}}
 		f.sources[key] = s
+		if of == remoteEndpoints {
+			time.AfterFunc(patience, func() {
+				s.overdue.Store(true)
+				f.wake(s)
+			})
+		}
 		go s.follow(ctx, func() { f.wake(s) })
 	}
 	s.users[p] = struct{}{}

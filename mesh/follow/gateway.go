@@ -14,7 +14,6 @@ import (
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/internal/sleep"
-	"concord/mesh/authority"
 	"concord/mesh/state"
 	"concord/wire"
 )
@@ -38,11 +37,24 @@ func (b *builder) called(p *state.Proxy, names []string, overTCP map[string]bool
 	}
 }
 
+// ingress adds what an ingress gateway has to know. It keeps its last listeners until the services behind the next ones
+// are known.
 func (b *builder) ingress(p *state.Proxy) {
-	b.own(p, p.Registration.Service)
-	p.Ingress = &state.Ingress{Entry: find[entry.IngressGateway](b, catalog.KindIngressGateway, p.Registration.Service),
-		Services: b.linked(p.Registration.Service)}
+	name := p.Registration.Service
+	b.own(p, name)
+	complete := b.complete(func() {
+		p.Ingress = &state.Ingress{Entry: find[entry.IngressGateway](b, catalog.KindIngressGateway, name),
+			Services: b.linked(name)}
+		b.behindIngress(p)
+	})
 	b.certify(p)
+	if !complete && b.last != nil {
+		p.Ingress, p.Upstreams = b.last.Ingress, nil
+		b.behindIngress(p)
+	}
+}
+
+func (b *builder) behindIngress(p *state.Proxy) {
 	overTCP := map[string]bool{}
 	for _, s := range p.Ingress.Services {
 		overTCP[s.Service.Name] = overTCP[s.Service.Name] || s.Protocol == "tcp"
@@ -72,35 +84,39 @@ func (b *builder) certify(p *state.Proxy) {
 	}
 }
 
+// api adds what an API gateway has to know. It keeps its last routes until all of the next ones are known: without a
+// route, its requests would match another one, whose filters may not ask for a token.
 func (b *builder) api(p *state.Proxy) {
-	name := p.Registration.Service
-	b.own(p, name)
+	b.own(p, p.Registration.Service)
+	complete := b.complete(func() {
+		p.API = b.bound(p.Registration.Service)
+		b.behindAPI(p)
+	})
+	if !complete && b.last != nil {
+		p.API, p.Upstreams = b.last.API, nil
+		b.behindAPI(p)
+	}
+}
+
+// bound reads the entry of an API gateway, and the routes and certificates that are bound to it.
+func (b *builder) bound(name string) *state.API {
 	g := &state.API{Entry: find[entry.APIGateway](b, "api-gateway", name),
 		Bound: find[entry.BoundAPIGateway](b, "bound-api-gateway", name), HTTPRoutes: map[string]*entry.HTTPRoute{},
 		TCPRoutes: map[string]*entry.TCPRoute{}, Certificates: map[string]*entry.InlineCertificate{},
 		FileCertificates: map[string]*entry.FileSystemCertificate{}}
-	if p.API = g; g.Bound == nil {
-		return
+	if g.Bound == nil {
+		return g
 	}
 	bound := *g.Bound
 	bound.Listeners, bound.Guarded = slices.Concat(bound.Listeners, bound.Guarded), nil
 	g.Bound = &bound
-	names := p.Consulted()
 	for _, l := range g.Bound.Listeners {
 		for _, ref := range slices.Concat(l.Routes, l.Certificates) {
 			switch e := b.Entry(ref.Kind, ref.Name).(type) {
 			case *entry.HTTPRoute:
 				g.HTTPRoutes[ref.Name] = b.readableRules(e)
-				for _, r := range e.Rules {
-					for _, s := range r.Services {
-						names = append(names, s.Name)
-					}
-				}
 			case *entry.TCPRoute:
 				g.TCPRoutes[ref.Name] = e
-				for _, s := range e.Services {
-					names = append(names, s.Name)
-				}
 			case *entry.InlineCertificate:
 				g.Certificates[ref.Name] = e
 			case *entry.FileSystemCertificate:
@@ -108,32 +124,74 @@ func (b *builder) api(p *state.Proxy) {
 			}
 		}
 	}
+	return g
+}
+
+func (b *builder) behindAPI(p *state.Proxy) {
+	if p.API.Bound == nil {
+		return
+	}
+	names := p.Consulted()
+	for _, route := range p.API.HTTPRoutes {
+		for _, r := range route.Rules {
+			for _, s := range r.Services {
+				names = append(names, s.Name)
+			}
+		}
+	}
+	for _, route := range p.API.TCPRoutes {
+		for _, s := range route.Services {
+			names = append(names, s.Name)
+		}
+	}
 	b.called(p, names, nil)
 }
 
+// terminating adds what a terminating gateway has to know. A new service is left out until all about it is known,
+// because its entries may ask for an extension that authorizes its callers.
 func (b *builder) terminating(p *state.Proxy) {
 	p.Terminating = &state.Terminating{}
-	for _, link := range b.linked(p.Registration.Service) {
-		leaf, from := b.leaf(link.Service.Name)
-		access, _ := b.access(link.Service.Name)
-		access.Peers = b.callers(p, link.Service.Name)
-		if leaf != nil { // else the gateway cannot stand for the service
-			b.providers(p, &access)
-			p.Terminating.Services = append(p.Terminating.Services, &state.Outside{Link: link, Leaf: leaf, Access: access,
-				Served: *b.reached(link.Service.Name, false)})
-		} else if _, _, err := from.now(); err != nil {
-			p.Terminating.Uncertified = append(p.Terminating.Uncertified,
-				fmt.Sprintf("the gateway does not route to %q, because it cannot get a certificate: %v",
-					link.Service.Name, err))
+	served := map[string]bool{}
+	if b.last != nil {
+		for _, s := range b.last.Terminating.Services {
+			served[s.Name] = true
 		}
 	}
+	for _, link := range b.linked(p.Registration.Service) {
+		var s *state.Outside
+		complete := b.complete(func() { s = b.standFor(p, link) })
+		if s != nil && (complete || b.last == nil || served[s.Name]) {
+			p.Terminating.Services = append(p.Terminating.Services, s)
+		}
+	}
+}
+
+// standFor returns a service of a terminating gateway, or nil if the gateway lacks its certificate.
+func (b *builder) standFor(p *state.Proxy, link *catalog.GatewayService) *state.Outside {
+	name := link.Service.Name
+	leaf, from := b.leaf(name)
+	access, _ := b.access(name)
+	access.Peers = b.callers(p, name)
+	if leaf == nil {
+		if _, _, err := from.now(); err != nil {
+			p.Terminating.Uncertified = append(p.Terminating.Uncertified,
+				fmt.Sprintf("the gateway does not route to %q, because it cannot get a certificate: %v", name, err))
+		}
+		return nil
+	}
+	b.providers(p, &access)
+	return &state.Outside{Link: link, Leaf: leaf, Access: access, Served: *b.reached(name, false)}
 }
 
 func (b *builder) meshGateway(p *state.Proxy) {
 	g := &state.MeshGateway{Datacenters: map[string][]state.Endpoint{}, Imported: map[string][]state.Endpoint{}}
 	p.MeshGateway = g
 	for _, name := range b.served() {
-		g.Services = append(g.Services, b.reached(name, true))
+		// Without its resolver, a service would get the calls for its default subset at all instances.
+		unread := b.unknown.configuration
+		if s := b.reached(name, true); b.unknown.configuration == unread {
+			g.Services = append(g.Services, s)
+		}
 	}
 	for _, datacenter := range b.datacenters() {
 		if datacenter != p.Datacenter {
@@ -197,13 +255,13 @@ const betweenLists = 10 * time.Second
 // datacenters are those that the servers know.
 func (b *builder) datacenters() []string {
 	agent := b.p.f.agent
-	from := b.source("datacenters", func(ctx context.Context, after uint64) (any, uint64, error) {
+	from := b.source("datacenters", configuration, func(ctx context.Context, after uint64) (any, uint64, error) {
 		if after > 0 { // nothing tells of changes
 			sleep.For(ctx, betweenLists)
 		}
 		resp := agent.Do(ctx, &wire.Request{Procedure: &wire.Datacenters{}})
 		if resp.Code != wire.OK {
-			return nil, 0, &authority.Refusal{Response: resp}
+			return nil, 0, errorOf(resp)
 		}
 		return slices.Sorted(slices.Values(resp.Reply.Datacenters)), after + 1, nil
 	})

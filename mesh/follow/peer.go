@@ -49,7 +49,7 @@ func (b *builder) abroad(p *state.Proxy, t *entry.ChainTarget) []state.Endpoint 
 	}
 	q := &catalog.PeerQuery{Peer: t.Peer,
 		Query: &catalog.HealthServiceQuery{Service: t.Service, Mesh: !b.plain()}}
-	return derive(b.read("", q), "", func(list []*catalog.CheckServiceNode) []state.Endpoint {
+	return endpointsOf(b.read("", q), "", func(list []*catalog.CheckServiceNode) []state.Endpoint {
 		return state.EndpointsOf(list, true, false)
 	})
 }

@@ -1,15 +1,23 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"concord/catalog/entry"
 )
 
-// patience is how long a proxy waits for all that it needs. Then it goes on without what no server says.
-const patience = 3 * time.Second
+const (
+	// patience is how long a proxy's first state waits for endpoints, and how long another datacenter may take to respond.
+	patience = 3 * time.Second
+	// grace is how long a later state waits for new reads, so that an ordinary change arrives in one piece. It is short,
+	// because that state may have a deny.
+	grace = 300 * time.Millisecond
+)
 
 // proxy follows one proxy or gateway.
 type proxy struct {
@@ -22,6 +30,9 @@ type proxy struct {
 	used    map[string]*source // by key
 	named   string             // the DNS names for which it has asked for another certificate
 	ignores atomic.Bool        // as in builder
+	exists  atomic.Bool        // it is registered, and the client has not been denied its state
+	// chains are those that the upstreams followed in the last build.
+	chains map[upstreamID]*entry.Chain
 
 	mu      sync.Mutex
 	state   *State
@@ -31,24 +42,26 @@ type proxy struct {
 // run computes the state again whenever something that it depends on changes.
 func (p *proxy) run(ctx context.Context) {
 	defer p.uses(nil)
-	var since time.Time // when something began to be missing
+	var missing lack
+	var since time.Time // when missing last changed
 	for ctx.Err() == nil {
-		b := &builder{p: p, used: map[string]*source{}}
+		b := &builder{p: p, used: map[string]*source{}, chains: map[upstreamID]*entry.Chain{}}
 		next := &State{}
 		next.Proxy, next.Err = b.build()
 		p.uses(b.used)
+		p.chains = b.chains
 		p.ignores.Store(b.ignores)
-		var late <-chan time.Time
-		switch {
-		case !b.waits:
-			since = time.Time{}
-		case since.IsZero():
-			since = time.Now()
+		p.exists.Store(next.Proxy != nil)
+		if now := b.lack(); now != missing {
+			missing, since = now, time.Now()
 		}
-		switch left := patience - time.Since(since); {
-		case b.waits && left > 0:
+		if missing == firstConfiguration {
+			next = &State{Err: cmp.Or(next.Err, b.unknown.cause)}
+		}
+		var late <-chan time.Time
+		if left := missing.delay() - time.Since(since); left > 0 {
 			late = time.After(left)
-		case !b.waits || !b.lacks:
+		} else if next.Proxy != nil || next.Err != nil {
 			p.tell(next)
 		}
 		select {
@@ -57,6 +70,42 @@ func (p *proxy) run(ctx context.Context) {
 		case <-late:
 		}
 	}
+}
+
+// lack is what a state that was just built is missing.
+type lack int
+
+const (
+	nothing lack = iota
+	// firstConfiguration is missing in a first state. The proxy never gets that state, and is only told why it waits.
+	firstConfiguration
+	// firstEndpoints are all that a first state is missing.
+	firstEndpoints
+	// laterReads are missing in a later state, which has the last version of the parts that depend on them.
+	laterReads
+)
+
+func (b *builder) lack() lack {
+	switch {
+	case b.unknown.total() == 0:
+		return nothing
+	case b.last != nil:
+		return laterReads
+	case b.unknown.configuration > 0:
+		return firstConfiguration
+	}
+	return firstEndpoints
+}
+
+// delay is how long a state waits for what it is missing.
+func (l lack) delay() time.Duration {
+	switch l {
+	case nothing:
+		return 0
+	case laterReads:
+		return grace
+	}
+	return patience
 }
 
 // tell makes a state the present one, if it is another one.

@@ -15,6 +15,7 @@ const ListenerPrefix = "grpc/server?address="
 func (b *builder) direct() (*state.Proxy, error) {
 	p := &state.Proxy{Datacenter: b.p.f.cfg.Datacenter,
 		Registration: state.Registration{Kind: state.KindDirect, Service: b.p.As}}
+	b.resume(p)
 	if b.p.As != "" {
 		b.roots(p)
 	}
@@ -34,7 +35,10 @@ func (b *builder) direct() (*state.Proxy, error) {
 		b.need(from)
 		p.Access = access
 	}
-	return p, b.err
+	if b.err != nil {
+		return nil, b.err
+	}
+	return p, nil
 }
 
 // plain tells whether the proxy is a program without a certificate. Such a one reaches the services themselves, and not

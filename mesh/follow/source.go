@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"concord/internal/sleep"
@@ -28,9 +29,11 @@ type asker func(ctx context.Context, after uint64) (value any, index uint64, err
 
 // source is one read that proxies follow. While it fails, it keeps the last value.
 type source struct {
-	ask    asker
-	cancel context.CancelFunc
-	users  map[*proxy]struct{} // the Follower's lock guards them
+	ask     asker
+	subject subject
+	cancel  context.CancelFunc
+	users   map[*proxy]struct{} // the Follower's lock guards them
+	overdue atomic.Bool         // another datacenter has had its time to respond
 
 	mu       sync.Mutex
 	answered bool // there is a value, or a reason why there is none
@@ -91,14 +94,15 @@ func (s *source) take(value any) bool {
 	return true
 }
 
-// fail notes an error, and tells whether that changes anything. The last value counts until the client loses its
-// permission.
+// fail notes an error, and tells whether that changes anything. The last answer stands while reads fail, and a value
+// until the client loses its permission.
 func (s *source) fail(err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var refusal *authority.Refusal
 	lost := errors.As(err, &refusal) && refusal.Response.Code == wire.Denied
-	if s.answered && !lost && s.err == nil || s.err != nil && s.err.Error() == err.Error() {
+	stands := s.answered && s.err == nil && !lost || isAnswer(s.err) && !isAnswer(err)
+	if stands || s.err != nil && s.err.Error() == err.Error() {
 		return false
 	}
 	if s.answered, s.err = true, err; lost {

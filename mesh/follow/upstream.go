@@ -19,16 +19,34 @@ import (
 	"concord/wire"
 )
 
-// upstream finds the instances that an upstream leads to.
+// upstream finds the instances that an upstream leads to. It follows its last chain until the next one is known, and
+// the endpoints of that one's targets too.
 func (b *builder) upstream(p *state.Proxy, u catalog.Upstream) *state.Upstream {
-	up := &state.Upstream{Upstream: u, Endpoints: map[string][]state.Endpoint{}}
 	if u.DestinationType == "prepared_query" {
+		up := &state.Upstream{Upstream: u, Endpoints: map[string][]state.Endpoint{}}
 		if f := b.found(&u); f != nil {
 			up.Endpoints[""], up.Identities = f.list, f.identities(p.TrustDomain)
 		}
 		return up
 	}
-	if up.Chain = b.chain(&u, p.TrustDomain); up.Chain == nil {
+	var chain *entry.Chain
+	var up *state.Upstream
+	complete := b.complete(func() {
+		chain = b.chain(&u, p.TrustDomain)
+		up = b.along(p, u, chain)
+	})
+	id := idOf(&u)
+	if last := b.p.chains[id]; !complete && b.last != nil && last != nil {
+		chain, up = last, b.along(p, u, last)
+	}
+	b.chains[id] = chain
+	return up
+}
+
+// along is an upstream that follows a chain, with the present endpoints of its targets. The chain may be nil.
+func (b *builder) along(p *state.Proxy, u catalog.Upstream, chain *entry.Chain) *state.Upstream {
+	up := &state.Upstream{Upstream: u, Chain: chain, Endpoints: map[string][]state.Endpoint{}}
+	if chain == nil {
 		return up
 	}
 	if p.Registration.IPv6 {
@@ -81,7 +99,7 @@ func (b *builder) endpoints(p *state.Proxy, t *entry.ChainTarget, mode string) [
 // instances are those that a query finds, as far as they belong to a subset.
 func (b *builder) instances(datacenter string, q *catalog.HealthServiceQuery, of entry.Subset) []state.Endpoint {
 	key := fmt.Sprintf("%t %s", of.OnlyPassing, of.Filter)
-	own := derive(b.read(datacenter, q), key, func(list []*catalog.CheckServiceNode) []state.Endpoint {
+	own := endpointsOf(b.read(datacenter, q), key, func(list []*catalog.CheckServiceNode) []state.Endpoint {
 		if of != (entry.Subset{}) && q.Mesh {
 			list = slices.DeleteFunc(slices.Clone(list), leadsOut)
 		}
@@ -95,7 +113,10 @@ func (b *builder) instances(datacenter string, q *catalog.HealthServiceQuery, of
 	if of == (entry.Subset{}) || !q.Mesh {
 		return own
 	}
-	if out := b.outsideSubset(datacenter, q, of); len(out) > 0 {
+	switch out := b.outsideSubset(datacenter, q, of); {
+	case own == nil || out == nil:
+		return nil
+	case len(out) > 0:
 		return slices.Concat(own, out)
 	}
 	return own
@@ -107,14 +128,14 @@ func leadsOut(i *catalog.CheckServiceNode) bool {
 }
 
 // outsideSubset are the gateways on the way to the instances of a subset that are outside the mesh. These instances
-// have to fit the subset, and not the gateways.
+// have to fit the subset, and not the gateways. The result is nil while it is unknown.
 func (b *builder) outsideSubset(datacenter string, q *catalog.HealthServiceQuery, of entry.Subset) []state.Endpoint {
-	gateways := derive(b.read(datacenter, q), "out", func(list []*catalog.CheckServiceNode) []state.Endpoint {
+	gateways := endpointsOf(b.read(datacenter, q), "out", func(list []*catalog.CheckServiceNode) []state.Endpoint {
 		list = slices.DeleteFunc(slices.Clone(list), func(i *catalog.CheckServiceNode) bool { return !leadsOut(i) })
 		return state.EndpointsOf(list, datacenter != "", false)
 	})
 	if len(gateways) == 0 {
-		return nil
+		return gateways
 	}
 	return state.Through(gateways, b.instances(datacenter, &catalog.HealthServiceQuery{Service: q.Service}, of))
 }
@@ -122,7 +143,7 @@ func (b *builder) outsideSubset(datacenter string, q *catalog.HealthServiceQuery
 // gateways are the mesh gateways of a datacenter.
 func (b *builder) gateways(datacenter string) []state.Endpoint {
 	from := b.read(datacenter, &catalog.MeshGatewaysQuery{})
-	return derive(from, "", func(list []*catalog.CheckServiceNode) []state.Endpoint {
+	return endpointsOf(from, "", func(list []*catalog.CheckServiceNode) []state.Endpoint {
 		return state.EndpointsOf(list, datacenter != "", false)
 	})
 }
@@ -254,7 +275,7 @@ func MayCall(intentions []*catalog.Intention, service string, otherwise bool) bo
 // server may be 5 s behind before its readers leave it. Both must fit into 10 s.
 const betweenRuns = 4 * time.Second
 
-// found are the instances that a prepared query finds.
+// found are the instances that a prepared query finds, or nil while they are unknown.
 func (b *builder) found(u *catalog.Upstream) *found {
 	f, token, name, datacenter := b.p.f, b.p.Token, u.DestinationName, u.Datacenter
 	ask := func(ctx context.Context, after uint64) (any, uint64, error) {
@@ -275,7 +296,7 @@ func (b *builder) found(u *catalog.Upstream) *found {
 		case err != nil:
 			return nil, 0, err
 		case resp.Code != wire.OK:
-			return nil, 0, &authority.Refusal{Response: resp}
+			return nil, 0, errorOf(resp)
 		}
 		list := state.EndpointsOf(result.Nodes, result.Datacenter != f.cfg.Datacenter, false)
 		slices.SortFunc(list, func(a, b state.Endpoint) int {
@@ -284,8 +305,11 @@ func (b *builder) found(u *catalog.Upstream) *found {
 		})
 		return &found{list, result.Nodes}, after + 1, nil
 	}
-	return derive(b.source(fmt.Sprintf("query %x %q %s", token, datacenter, name), ask), "",
-		func(f *found) *found { return f })
+	from := b.source(fmt.Sprintf("query %x %q %s", token, datacenter, name), remoteEndpoints, ask)
+	if _, _, err := from.now(); isAnswer(err) {
+		return &found{list: []state.Endpoint{}}
+	}
+	return derive(from, "", func(f *found) *found { return f })
 }
 
 // found is what a prepared query finds.
