@@ -56,13 +56,14 @@ func missesLeader(err error) bool {
 // Bounds of the pause between two attempts, as multiples of Config.Retry.
 const briefPause, longestPause = 2, 60
 
-// nextPause follows an attempt that has failed after some time. It stays brief while no leader is found, because the next
-// one may have news at once. It grows after refusals, and after short connections, each of which transfers everything.
+// nextPause follows an attempt that has failed after some time. It stays brief while no leader is found or a restore is
+// awaited, because news may come at once. It grows after refusals, and after short connections, each of which transfers
+// everything.
 func (k *Keeper) nextPause(last, lasted time.Duration, err error) time.Duration {
 	switch {
 	case lasted > longestPause*k.cfg.Retry, errors.Is(err, os.ErrDeadlineExceeded):
 		return k.cfg.Retry
-	case missesLeader(err), errors.Is(err, errDeposed):
+	case missesLeader(err), errors.Is(err, errDeposed), errors.Is(err, errUnknown):
 		return briefPause * k.cfg.Retry
 	}
 	return min(2*last, longestPause*k.cfg.Retry)
@@ -121,7 +122,7 @@ func (k *Keeper) call(ctx context.Context, p *catalog.Peering, hello *frame, exi
 	exits = slices.Repeat(exits, min(max(1, len(p.PeerServerAddresses)), maxTries))
 	for begun := time.Now(); len(exits) > 0; {
 		conn, welcome, err := k.findLeader(ctx, d, exits, hello)
-		if final(ctx, err) {
+		if final(ctx, err) || errors.Is(err, errUnknown) {
 			return conn, welcome, err
 		}
 		if hello.Token == "" || time.Since(begun) > routeTime {
@@ -169,9 +170,13 @@ func (k *Keeper) findLeader(ctx context.Context, d *network.Dialer, addresses []
 			case errors.Is(err, errElsewhere):
 				again = append(again, conn.address)
 			}
-			if !errors.Is(failure, errProtocol) { // that says more than an address that is out of reach
+			// These two say more than a follower, or an address that is out of reach.
+			if !errors.Is(failure, errProtocol) && !errors.Is(failure, errUnknown) {
 				failure = err
 			}
+		}
+		if errors.Is(failure, errUnknown) { // only a leader says so
+			break
 		}
 		addresses = again
 	}
@@ -190,6 +195,8 @@ func (w *wire) introduce(ctx context.Context, hello *frame) (*frame, error) {
 	case err != nil:
 	case welcome.Ended:
 		err = errEnded
+	case welcome.Unknown:
+		err = errUnknown
 	case welcome.Elsewhere:
 		err = fmt.Errorf("%w: %.200q", errElsewhere, welcome.Refused)
 	case welcome.Refused != "":
@@ -278,15 +285,15 @@ func (k *Keeper) admit(hello *frame) (*catalog.Peering, *frame) {
 	if !k.speaksForCluster() {
 		return nil, &frame{Refused: "this server is not the leader: try the other servers", Elsewhere: true}
 	}
-	all, err := k.peerings(k.ctx, "")
+	r, err := k.register(k.ctx)
 	if err != nil {
 		return nil, &frame{Refused: "this server cannot read its state: try again", Elsewhere: true}
 	}
-	i := slices.IndexFunc(all, func(p *catalog.Peering) bool { return p.ID == hello.Peering && !p.Dials() })
+	i := slices.IndexFunc(r.all, func(p *catalog.Peering) bool { return p.ID == hello.Peering && !p.Dials() })
 	if i < 0 {
-		return nil, &frame{Ended: true}
+		return nil, r.absent(hello.Peering)
 	}
-	p := all[i]
+	p := r.all[i]
 	switch {
 	case matches(hello.Key, p.Key):
 	case matches(hello.Token, p.Token) && hello.Key != "":

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"concord/catalog"
 	"concord/mesh/state"
 	messages "concord/wire"
@@ -30,7 +28,9 @@ func (k *Keeper) establish(ctx context.Context, r *messages.PeerRequest) error {
 	}
 	p := *old
 	if p.PeerID != t.PeerID { // a new ID drops the imported services
-		p.ID = uuid.NewString()
+		if p.ID, err = k.newID(ctx); err != nil {
+			return err
+		}
 	}
 	if r.Meta != nil {
 		p.Meta = r.Meta

@@ -45,6 +45,8 @@ type frame struct {
 	AllAddresses bool
 	// Relay, in the first frame, asks a follower to pass the connection on to its leader.
 	Relay bool
+	// Unknown, beside Elsewhere, says that the sender has never had the peering. A restore may bring it.
+	Unknown bool
 }
 
 func (f *frame) Fields(c *field.Coder) {
@@ -70,6 +72,8 @@ func (f *frame) Fields(c *field.Coder) {
 	c.Bool(&f.AllAddresses)
 	c.Rare()
 	c.Bool(&f.Relay)
+	c.Rare()
+	c.Bool(&f.Unknown)
 }
 
 func (f *frame) encode() []byte {

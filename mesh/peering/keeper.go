@@ -15,7 +15,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
 	"concord/ca"
@@ -70,6 +69,8 @@ type Keeper struct {
 	links  map[string]*link // by the names of the peerings
 	failed map[string]string
 	work   sync.WaitGroup
+	// marking is this cluster, once this leader has found that it marks its IDs. That outlasts the last marked peering.
+	marking uint64
 
 	signing  chan struct{} // is a lock. Its holder reads the state, which takes long at a server that is stuck.
 	cert     *tls.Certificate
@@ -148,6 +149,7 @@ func (k *Keeper) hangUp() {
 		l.stop(errDeposed)
 	}
 	clear(k.failed)
+	k.marking = 0 // the next leader may run an earlier release
 }
 
 // idle is how long a read waits for a change.
@@ -288,7 +290,10 @@ func (k *Keeper) makeToken(ctx context.Context, r *messages.PeerRequest) (string
 	case err != nil:
 		return "", err
 	case p == nil:
-		p = &catalog.Peering{ID: uuid.NewString(), Name: r.Name, State: catalog.PeeringPending}
+		p = &catalog.Peering{Name: r.Name, State: catalog.PeeringPending}
+		if p.ID, err = k.newID(ctx); err != nil {
+			return "", err
+		}
 	case p.Dials():
 		return "", fmt.Errorf("this cluster is already the dialing side of the peering %q: delete that peering first",
 			r.Name)

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/url"
 	"slices"
@@ -45,6 +46,7 @@ type cluster struct {
 
 	t         *testing.T
 	name      string
+	id        uint64 // as in its epochs
 	authority *ca.Authority
 	domain    string
 	address   string
@@ -61,7 +63,7 @@ func newCluster(t *testing.T, name string) *cluster {
 	t.Helper()
 	m, err := machine.Open(memory{})
 	require.NoError(t, err)
-	c := &cluster{t: t, name: name, domain: name + "-id", m: m, changed: make(chan struct{}),
+	c := &cluster{t: t, name: name, id: rand.Uint64() | 1, domain: name + "-id", m: m, changed: make(chan struct{}),
 		beat: 50 * time.Millisecond}
 	var pair ca.Pair
 	c.authority, pair, err = ca.New(ca.Root{CommonName: name, Valid: ca.Day,
@@ -182,7 +184,7 @@ func (c *cluster) Do(ctx context.Context, req *messages.Request) *messages.Respo
 	for {
 		c.mu.Lock()
 		a, applied, err := c.m.Read(req.Read.Query)
-		a.Epoch = c.m.EpochAt(applied)
+		a.Epoch = catalog.Epoch{Cluster: c.id, Restore: c.m.EpochAt(applied).Restore}
 		changed := c.changed
 		c.mu.Unlock()
 		if _, ok := req.Read.Query.(*catalog.PeeringsQuery); ok && req.Read.Wait == idle {
@@ -440,7 +442,7 @@ func TestHostilePeer(t *testing.T) {
 		_, _, err = east.now().call(t.Context(), &catalog.Peering{PeerID: hello.Peering, PeerCAPems: parsed.CA,
 			Key:            hello.Key,
 			PeerServerName: parsed.ServerName, PeerServerAddresses: parsed.ServerAddresses}, &frame{}, nil)
-		require.ErrorIs(t, err, errEnded)
+		require.ErrorIs(t, err, errUnknown)
 	}
 }
 
