@@ -1132,6 +1132,13 @@
   concord: unreachable
   reason: it exposes everything; they include the agent
 
+- id: gateway-panic
+  section: The service mesh
+  subject: a mesh or terminating gateway's Envoy, while most instances of a service are unhealthy
+  consul: also dials the unhealthy ones (Envoy's panic mode)
+  concord: dials only healthy ones, and fails the call if there is none
+  reason: sidecars and the built-in gateways do the same
+
 - id: virtual-address-of-intention
   section: The service mesh
   subject: a service that only intentions name; one whose last instance is gone, while its proxy stays

@@ -36,6 +36,7 @@ func (b *builder) destinations() (chains []*listener.FilterChain) {
 			name := b.DestinationName(u.DestinationName, at)
 			c := b.discovered(name, cmp.Or(time.Duration(t.ConnectTimeout), usualTimeout))
 			c.CircuitBreakers, c.OutlierDetection = limits(s.Limits), passiveHealth(s.PassiveHealthCheck)
+			c.CommonLbConfig = noPanic()
 			c.TransportSocket = b.outbound(name, b.identity(b.Datacenter, u.DestinationName))
 			b.reach(c, u.Endpoints[t.ID])
 			if entry.SpeaksHTTP(u.Chain.Protocol) {
@@ -74,7 +75,7 @@ func startTarget(c *entry.Chain) string {
 // leave adds a cluster that connects to an address outside the mesh.
 func (b *builder) leave(s *state.Outside, at string) {
 	c := b.fixedCluster(b.DestinationName(s.Name, at), address(at, s.Destination().Port), s.Protocol)
-	c.OutlierDetection = &cluster.OutlierDetection{}
+	c.OutlierDetection, c.CommonLbConfig = &cluster.OutlierDetection{}, noPanic()
 	if !isIP(at) {
 		c.ClusterDiscoveryType = &cluster.Cluster_Type{Type: cluster.Cluster_LOGICAL_DNS}
 		//lint:ignore SA1019 Envoy before 1.35 does not know the field that replaces it

@@ -18,6 +18,6 @@ func (b *builder) forServers(place string) (chains []*listener.FilterChain) {
 // serverClusters adds the clusters that these chains lead to.
 func (b *builder) serverClusters() {
 	for _, name := range slices.Sorted(maps.Keys(b.MeshGateway.Exposed)) {
-		b.reach(b.discovered(name, usualTimeout), b.MeshGateway.Exposed[name])
+		b.reach(b.passage(name, usualTimeout), b.MeshGateway.Exposed[name])
 	}
 }

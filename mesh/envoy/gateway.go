@@ -62,6 +62,9 @@ func forNames(names []string, filters ...*listener.Filter) *listener.FilterChain
 }
 
 // meshGateway passes connections on to the service or datacenter that they name. It does not decrypt them.
+//
+// Envoy drains the connections of a filter chain that changes. So each name has a chain of its own, which no other
+// peer, export or import concerns.
 func (b *builder) meshGateway() {
 	g := b.MeshGateway
 	if g == nil {
@@ -73,11 +76,7 @@ func (b *builder) meshGateway() {
 	for _, p := range b.places() {
 		l := b.listen(p.name, p.Address, p.Port, core.TrafficDirection_UNSPECIFIED)
 		l.ListenerFilters = []*listener.ListenerFilter{b.readsNames()}
-		for _, e := range g.Exported {
-			if len(e.Peers) > 0 {
-				l.FilterChains = append(l.FilterChains, b.forPeers(e))
-			}
-		}
+		l.FilterChains = b.forPeers()
 		for _, dc := range others {
 			l.FilterChains = append(l.FilterChains, forNames([]string{"*." + name(dc)},
 				b.pipe("mesh_gateway_remote."+p.name+"."+dc, name(dc))))
@@ -91,11 +90,13 @@ func (b *builder) meshGateway() {
 				b.pipe("mesh_gateway_remote_peering_servers."+peer, peer)))
 		}
 		l.FilterChains = append(l.FilterChains, b.forServers(p.name)...)
-		l.FilterChains = append(l.FilterChains, forNames(b.localNames(), b.byName("mesh_gateway_local."+p.name)...))
+		for _, names := range b.localNames() {
+			l.FilterChains = append(l.FilterChains, forNames([]string{names}, b.byName("mesh_gateway_local."+p.name)...))
+		}
 		b.add(l)
 	}
 	for _, dc := range others {
-		c := b.discovered(name(dc), milliseconds(b.settings.ConnectTimeoutMs))
+		c := b.passage(name(dc), milliseconds(b.settings.ConnectTimeoutMs))
 		b.keepAlive(c)
 		b.reach(c, g.Datacenters[dc])
 	}
@@ -103,14 +104,14 @@ func (b *builder) meshGateway() {
 		b.served(s, nil)
 	}
 	if len(g.Servers) > 0 {
-		b.reach(b.discovered(servers, usualTimeout), g.Servers)
+		b.reach(b.passage(servers, usualTimeout), g.Servers)
 	}
 	for _, peer := range peers {
-		b.reach(b.discovered(peer, usualTimeout), g.PeerServers[peer])
+		b.reach(b.passage(peer, usualTimeout), g.PeerServers[peer])
 	}
 	b.serverClusters()
 	for _, name := range slices.Sorted(maps.Keys(g.Imported)) {
-		b.reach(b.discovered(name, milliseconds(b.settings.ConnectTimeoutMs)), g.Imported[name])
+		b.reach(b.passage(name, milliseconds(b.settings.ConnectTimeoutMs)), g.Imported[name])
 	}
 }
 
@@ -128,14 +129,25 @@ func (b *builder) localNames() []string {
 	return unique(names)
 }
 
-// forPeers lets other clusters get to a service that they may use. They ask for it by another name.
-func (b *builder) forPeers(e *catalog.Exported) *listener.FilterChain {
-	var names []string
-	for _, peer := range e.Peers {
-		names = append(names, catalog.PeerServerName(e.Service, peer, b.TrustDomain))
+// forPeers lets other clusters get to the services that they may use. They ask for them by other names.
+func (b *builder) forPeers() (chains []*listener.FilterChain) {
+	taken := map[string]bool{} // an export may spell a service in two ways, and Envoy refuses two chains for a name
+	for _, e := range b.MeshGateway.Exported {
+		prefix := "mesh_gateway_local_peered." + e.Service + ".default.default." + b.Datacenter
+		for _, peer := range e.Peers {
+			if name := catalog.PeerServerName(e.Service, peer, b.TrustDomain); !taken[name] {
+				chains, taken[name] = append(chains, forNames([]string{name}, b.pipe(prefix, b.sni("", e.Service)))), true
+			}
+		}
 	}
-	prefix := "mesh_gateway_local_peered." + e.Service + ".default.default." + b.Datacenter
-	return forNames(names, b.pipe(prefix, b.sni("", e.Service)))
+	return chains
+}
+
+// passage is a cluster of a gateway. Like those of a sidecar, it never uses an unhealthy instance.
+func (b *builder) passage(name string, timeout time.Duration) *cluster.Cluster {
+	c := b.discovered(name, timeout)
+	c.CommonLbConfig = noPanic()
+	return c
 }
 
 // keepAlive finds out that the other end of a long way is gone.
@@ -160,7 +172,7 @@ func (b *builder) served(s *state.Served, change func(*cluster.Cluster)) {
 	r := cmp.Or(s.Resolver, &entry.ServiceResolver{})
 	timeout := cmp.Or(time.Duration(r.ConnectTimeout), milliseconds(b.settings.ConnectTimeoutMs))
 	for _, subset := range s.Subsets() {
-		c := b.discovered(b.sni(subset, s.Name), timeout)
+		c := b.passage(b.sni(subset, s.Name), timeout)
 		if change != nil {
 			choose(c, r.LoadBalancer)
 			change(c)

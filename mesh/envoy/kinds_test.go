@@ -185,7 +185,10 @@ var kinds = []kind{
 		p.MeshGateway.Imported = map[string][]state.Endpoint{"db.default.default.dc1.external.east.consul": {{
 			Address: "192.0.2.9", Port: 443, Healthy: true}}}
 	}, map[string]string{"Listener default:127.0.0.1:8446": `"filter_chain_match":{"server_names":[` +
-		`"api.default.default.east.external.$uuid1.consul","api.default.default.west.external.$uuid1.consul"]},"filters":[{` +
+		`"api.default.default.east.external.$uuid1.consul"]},"filters":[{` +
+		`"name":"envoy.filters.network.tcp_proxy","typed_config":{"cluster":"api.default.dc1.internal.$uuid1.consul",` +
+		`"stat_prefix":"mesh_gateway_local_peered.api.default.default.dc1"}}]},{"filter_chain_match":{"server_names":[` +
+		`"api.default.default.west.external.$uuid1.consul"]},"filters":[{` +
 		`"name":"envoy.filters.network.tcp_proxy","typed_config":{"cluster":"api.default.dc1.internal.$uuid1.consul",` +
 		`"stat_prefix":"mesh_gateway_local_peered.api.default.default.dc1"}}]},{"filter_chain_match":{"server_names":[` +
 		`"server.dc1.peering.$uuid1.consul"]}`,
