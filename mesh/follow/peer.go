@@ -47,9 +47,16 @@ func (b *builder) abroad(p *state.Proxy, t *entry.ChainTarget) []state.Endpoint 
 	for _, trust := range b.trust(&catalog.TrustQuery{Peer: t.Peer}) {
 		know(p, trust)
 	}
-	q := &catalog.PeerQuery{Peer: t.Peer,
-		Query: &catalog.HealthServiceQuery{Service: t.Service, Mesh: !b.plain()}}
-	return endpointsOf(b.read("", q), "", func(list []*catalog.CheckServiceNode) []state.Endpoint {
+	return b.shownBy(t.Peer, t.Service)
+}
+
+func (b *builder) readAbroad(peer, service string) *source {
+	return b.read("", &catalog.PeerQuery{Peer: peer, Query: &catalog.HealthServiceQuery{Service: service, Mesh: !b.plain()}})
+}
+
+// shownBy are the endpoints of a peer's service, for sidecars and gateways alike.
+func (b *builder) shownBy(peer, service string) []state.Endpoint {
+	return endpointsOf(b.readAbroad(peer, service), "", func(list []*catalog.CheckServiceNode) []state.Endpoint {
 		return state.EndpointsOf(list, true, false)
 	})
 }
@@ -65,20 +72,18 @@ func (b *builder) leaving(p *state.Proxy, mode string, list []state.Endpoint) []
 // imported are the proxies or gateways that lead to the services of another cluster, by the names that clients ask for.
 func (b *builder) imported(t *catalog.Trust) map[string][]state.Endpoint {
 	from := b.read("", &catalog.PeerQuery{Peer: t.Peer, Query: &catalog.InstancesQuery{}})
-	return derive(from, t.NameThere+" "+t.Domain, func(list []*catalog.ServiceNode) map[string][]state.Endpoint {
-		all := map[string][]state.Endpoint{}
-		for _, i := range list {
-			name := t.ServerName(i.ServiceProxy.Config().DestinationServiceName)
-			if i.ServiceKind != catalog.KindProxy || name == "" {
-				continue
-			}
-			i = i.WithWANAddress()
-			// There are no checks here. Envoy finds out itself which of them answer.
-			all[name] = append(all[name], state.Endpoint{Address: cmp.Or(i.ServiceAddress, i.Address), Port: i.ServicePort,
-				Healthy: true, Weight: 1})
+	all := map[string][]state.Endpoint{}
+	for _, service := range derive(from, "proxied", proxied) {
+		if name := t.ServerName(service); name != "" {
+			all[name] = b.shownBy(t.Peer, service)
 		}
-		return all
-	})
+	}
+	return all
+}
+
+// proxied are the names of the services that have a proxy.
+func proxied(all []*catalog.ServiceNode) []string {
+	return namesOf(all, func(s *catalog.ServiceNode) string { return s.ServiceProxy.Config().DestinationServiceName })
 }
 
 // peerServers are the servers of the clusters that this one dials. A peer chooses the name in its token, so only names
