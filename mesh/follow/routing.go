@@ -49,8 +49,9 @@ type graft struct {
 	owned bool // the chain is a copy
 }
 
-// continueAbroad gives an upstream a chain of its own if a peer routes one of its targets.
+// continueAbroad gives an upstream a chain of its own if a peer routes one of its targets, or it needs TCP.
 func (b *builder) continueAbroad(p *state.Proxy, up *state.Upstream) {
+	b.keepTCP(p, up)
 	if b.plain() || len(p.Peers) == 0 || up.Chain.Default && up.Config["envoy_cluster_json"] != nil {
 		return
 	}

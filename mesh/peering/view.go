@@ -32,7 +32,7 @@ type view struct {
 func (k *Keeper) see(ctx context.Context, service string) (*view, error) {
 	v := &view{k: k, followed: map[catalog.Query]uint64{}}
 	own := follow[instances](ctx, v, &catalog.ExportQuery{Service: service})
-	// That query also changes with the gateways, and with the entries that give a service a chain of its own.
+	// That query also changes with the gateways, and with the entries that give a service a protocol or a chain.
 	gateways, _, err := read[instances](ctx, k, &catalog.MeshGatewaysQuery{})
 	if err != nil {
 		return nil, err
@@ -43,15 +43,31 @@ func (k *Keeper) see(ctx context.Context, service string) (*view, error) {
 	if v.err != nil {
 		return nil, v.err
 	}
-	switch chain, err := compiled.Unfold(); {
-	case err != nil:
+	chain, err := compiled.Unfold()
+	if err != nil {
 		v.omitted = "all its routing, because its config entries conflict: " + compiled.Err
-	case chain.Default:
+		return v, nil
+	}
+	if v.instances = speaking(chain.Protocol, v.instances); chain.Default {
 		delete(v.followed, q) // most services then cost one blocking query
-	default:
+	} else {
 		v.route(ctx, chain, state.EndpointsOf(gateways, true, false))
 	}
 	return v, v.err
+}
+
+// speaking returns a copy in which the proxies name the protocol of their service. Every release can store it there.
+func speaking(protocol string, list instances) instances {
+	list = slices.Clone(list)
+	for n, i := range list {
+		if i.Service.Kind == catalog.KindProxy {
+			s, c := *i.Service, i.Service.Proxy.Config()
+			c.Config = map[string]any{"protocol": protocol}
+			s.Proxy = c.Proxy()
+			list[n] = &catalog.CheckServiceNode{Node: i.Node, Service: &s, Checks: i.Checks}
+		}
+	}
+	return list
 }
 
 // route adds the chain of the service, with the endpoints of its targets.
@@ -60,7 +76,7 @@ func (v *view) route(ctx context.Context, chain *entry.Chain, gateways []state.E
 	if v.omitted = strings.Join(omitted, "; "); err != nil || direct(seen) {
 		return
 	}
-	r := &state.Routing{Chain: seen, Endpoints: map[string][]state.Endpoint{}}
+	r := &state.Routing{Chain: seen, Endpoints: map[string][]state.Endpoint{}, Protocol: seen.Protocol}
 	for id, t := range seen.Targets {
 		var of entry.Subset
 		if whole := chain.Targets[id]; whole != nil {

@@ -77,3 +77,35 @@ func TestPeerGetsRouting(t *testing.T) {
 	require.Empty(t, v.routing, "nothing is left for a peer to follow")
 	require.Equal(t, "its target api in the datacenter dc2", v.omitted)
 }
+
+// A peer learns the protocol of a service from its proxies or gateways, and from its routing.
+func TestPeerGetsProtocol(t *testing.T) {
+	t.Parallel()
+	east, west := newCluster(t, "east"), newCluster(t, "west")
+	east.sidecar("db", 1, catalog.HealthPassing)
+	east.resolver("api", `"Redirect":{"Service":"db"}`)
+	east.exports("west", "api", "db")
+	require.Empty(t, west.establish("east", east.token("west")))
+	speaks := func(protocol string, port int) {
+		t.Helper()
+		require.EventuallyWithT(t, func(c *assert.CollectT) {
+			list, _, err := read[instances](t.Context(), west.now(),
+				&catalog.PeerQuery{Peer: "east", Query: &catalog.HealthServiceQuery{Service: "db", Mesh: true}})
+			require.NoError(c, err)
+			require.Len(c, list, 1)
+			require.Equal(c, port, list[0].Service.Port)
+			require.Equal(c, map[string]any{"protocol": protocol}, list[0].Service.Proxy.Config().Config)
+			routed, _, err := read[[]*catalog.Imported](t.Context(), west.now(), &catalog.RoutingQuery{Peer: "east"})
+			require.NoError(c, err)
+			require.Len(c, routed, 1)
+			require.Contains(c, routed[0].Routing, `},"Protocol":"`+protocol+`"}`)
+		}, 20*time.Second, 5*time.Millisecond)
+	}
+	speaks("tcp", 1)
+	east.apply(&catalog.Register{Node: "g", Address: "192.0.2.1",
+		Service: &catalog.NodeService{Service: "gateway", Kind: catalog.KindMeshGateway, Port: 443}})
+	speaks("tcp", 443)
+	require.Empty(t, east.apply(&catalog.WriteConfigEntry{Entry: catalog.ConfigEntry{Kind: "proxy-defaults", Name: "global",
+		Text: `{"Kind":"proxy-defaults","Name":"global","Config":{"protocol":"grpc"}}`}}).Err)
+	speaks("grpc", 443)
+}

@@ -17,6 +17,8 @@ type Routing struct {
 	Chain *entry.Chain // see entry.Chain.ForPeers
 	// Endpoints are the proxies of each target, by its ID, or the mesh gateways that lead there.
 	Endpoints map[string][]Endpoint
+	// Protocol is that of the chain, if callers may rely on it. Earlier releases send none.
+	Protocol string `json:",omitempty"`
 }
 
 // Text is the routing as catalog.Imported has it.
@@ -42,7 +44,7 @@ func ReadRouting(i *catalog.Imported) (*Routing, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Routing{Chain: chain, Endpoints: map[string][]Endpoint{}}
+	r := &Routing{Chain: chain, Endpoints: map[string][]Endpoint{}, Protocol: sent.Protocol}
 	for id := range chain.Targets {
 		r.Endpoints[id] = ForPeers(sent.Endpoints[id])
 	}

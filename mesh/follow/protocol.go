@@ -1,0 +1,91 @@
+package follow
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"concord/catalog"
+	"concord/catalog/entry"
+	"concord/mesh/state"
+)
+
+// keepTCP stops a sidecar from parsing the calls to a peer's TCP service as HTTP only because of this cluster's
+// defaults. A chain with a router, a splitter or a local target is about an HTTP service here, and stays as it is.
+func (b *builder) keepTCP(p *state.Proxy, up *state.Upstream) {
+	start := up.Chain.Nodes[up.Chain.StartNode]
+	if p.Registration.Kind != catalog.KindProxy || !entry.SpeaksHTTP(up.Chain.Protocol) || start.Resolver == nil {
+		return
+	}
+	known := false
+	for _, t := range up.Chain.Targets {
+		if t.Peer == "" {
+			return
+		}
+		protocol, shown := b.protocolAbroad(t)
+		if known = known || shown; shown && protocol != "tcp" {
+			return
+		}
+	}
+	if !known && !b.wasTCP(up) || b.choosesProtocol(p, up) {
+		return
+	}
+	c := *up.Chain
+	if c.Protocol != "http" { // another upstream may need the cluster of that name to speak HTTP/2
+		c.CustomizationHash += "tcp"
+	}
+	c.Protocol, up.Chain = "tcp", &c
+}
+
+// protocolAbroad is what a peer says that its service speaks. Earlier releases say nothing, and neither does a service
+// that is not shown at the moment.
+func (b *builder) protocolAbroad(t *entry.ChainTarget) (protocol string, shown bool) {
+	if r := b.routings(t.Peer, t.Service)[strings.ToLower(t.Service)]; r != nil {
+		return r.Protocol, true
+	}
+	first := derive(b.readAbroad(t.Peer, t.Service), "protocol", func(list []*catalog.CheckServiceNode) *string {
+		i := slices.IndexFunc(list, func(i *catalog.CheckServiceNode) bool { return i.Service.Kind == catalog.KindProxy })
+		if i < 0 {
+			return nil
+		}
+		protocol, _ := list[i].Service.Proxy.Config().Config["protocol"].(string)
+		return &protocol
+	})
+	return *cmp.Or(first, new(string)), first != nil
+}
+
+// wasTCP tells what the proxy was told last. A listener that changes cuts its connections, so it stays while imports
+// are missing, as after a restore.
+func (b *builder) wasTCP(up *state.Upstream) bool {
+	last := b.p.state // only this goroutine writes it
+	return last != nil && last.Proxy != nil && slices.ContainsFunc(last.Proxy.Upstreams, func(u *state.Upstream) bool {
+		return sameDestination(&u.Upstream, &up.Upstream) && u.Chain != nil && u.Chain.Protocol == "tcp"
+	})
+}
+
+func sameDestination(a, b *catalog.Upstream) bool {
+	return a.DestinationName == b.DestinationName && a.DestinationPeer == b.DestinationPeer && a.Datacenter == b.Datacenter
+}
+
+// choosesProtocol tells whether somebody has set the protocol of this very upstream. Its Config does not tell, because
+// the defaults are merged into that.
+func (b *builder) choosesProtocol(p *state.Proxy, up *state.Upstream) bool {
+	defaults := func(service string) *entry.ServiceDefaults {
+		return cmp.Or(find[entry.ServiceDefaults](b, "service-defaults", service), &entry.ServiceDefaults{})
+	}
+	if up.Config["envoy_listener_json"] != nil || up.DestinationPeer == "" && defaults(up.DestinationName).Protocol != "" {
+		return true
+	}
+	own := cmp.Or(defaults(p.Registration.Config.DestinationServiceName).UpstreamConfig, &entry.Upstreams{})
+	for _, o := range append([]*entry.UpstreamConfig{own.Defaults}, own.Overrides...) {
+		if o != nil && o.Protocol != "" && o.Peer == up.DestinationPeer &&
+			(o.Name == "" || strings.EqualFold(o.Name, up.DestinationName)) {
+			return true
+		}
+	}
+	s, _ := b.registration() // build has reported the error
+	return s != nil && slices.ContainsFunc(s.Proxy.Config().Upstreams, func(u catalog.Upstream) bool {
+		protocol, _ := u.Config["protocol"].(string)
+		return protocol != "" && (sameDestination(&u, &up.Upstream) || u.DestinationName == "*" && up.CentrallyConfigured)
+	})
+}
