@@ -17,17 +17,12 @@ func (b *builder) keepTCP(p *state.Proxy, up *state.Upstream) {
 	if p.Registration.Kind != catalog.KindProxy || !entry.SpeaksHTTP(up.Chain.Protocol) || start.Resolver == nil {
 		return
 	}
-	known := false
 	for _, t := range up.Chain.Targets {
 		if t.Peer == "" {
 			return
 		}
-		protocol, shown := b.protocolAbroad(t)
-		if known = known || shown; shown && protocol != "tcp" {
-			return
-		}
 	}
-	if !known && !b.wasTCP(up) || b.choosesProtocol(p, up) {
+	if b.choosesProtocol(p, up) || !b.tcpAbroad(up) {
 		return
 	}
 	c := *up.Chain
@@ -37,13 +32,27 @@ func (b *builder) keepTCP(p *state.Proxy, up *state.Upstream) {
 	c.Protocol, up.Chain = "tcp", &c
 }
 
+// tcpAbroad tells whether all targets of an upstream speak TCP, as far as their peers show them.
+func (b *builder) tcpAbroad(up *state.Upstream) bool {
+	known, other := false, false
+	for _, t := range up.Chain.Targets {
+		protocol, shown := b.protocolAbroad(t)
+		known, other = known || shown, other || shown && protocol != "tcp"
+	}
+	return !other && (known || b.wasTCP(up))
+}
+
 // protocolAbroad is what a peer says that its service speaks. Earlier releases say nothing, and neither does a service
 // that is not shown at the moment.
 func (b *builder) protocolAbroad(t *entry.ChainTarget) (protocol string, shown bool) {
 	if r := b.routings(t.Peer, t.Service)[strings.ToLower(t.Service)]; r != nil {
 		return r.Protocol, true
 	}
-	first := derive(b.readAbroad(t.Peer, t.Service), "protocol", func(list []*catalog.CheckServiceNode) *string {
+	var from *source
+	if !b.complete(func() { from = b.readAbroad(t.Peer, t.Service) }) {
+		b.unknown.configuration++ // here the listener depends on the endpoints
+	}
+	first := derive(from, "protocol", func(list []*catalog.CheckServiceNode) *string {
 		i := slices.IndexFunc(list, func(i *catalog.CheckServiceNode) bool { return i.Service.Kind == catalog.KindProxy })
 		if i < 0 {
 			return nil
@@ -57,8 +66,7 @@ func (b *builder) protocolAbroad(t *entry.ChainTarget) (protocol string, shown b
 // wasTCP tells what the proxy was told last. A listener that changes cuts its connections, so it stays while imports
 // are missing, as after a restore.
 func (b *builder) wasTCP(up *state.Upstream) bool {
-	last := b.p.state // only this goroutine writes it
-	return last != nil && last.Proxy != nil && slices.ContainsFunc(last.Proxy.Upstreams, func(u *state.Upstream) bool {
+	return b.last != nil && slices.ContainsFunc(b.last.Upstreams, func(u *state.Upstream) bool {
 		return sameDestination(&u.Upstream, &up.Upstream) && u.Chain != nil && u.Chain.Protocol == "tcp"
 	})
 }

@@ -138,3 +138,21 @@ func TestProtocolOfPeersService(t *testing.T) {
 		})
 	}
 }
+
+// After the agent's restart, a guessed protocol would replace the listener that a running proxy has.
+func TestFirstStateWaitsForProtocolOfPeer(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, a *flaky) {
+		a.peerWithEast()
+		a.importDB("tcp", "", "passing")
+		a.write(&entry.ProxyDefaults{Head: entry.Head{Kind: "proxy-defaults", Name: "global"},
+			Config: map[string]any{"protocol": "http"}})
+		a.local("web", catalog.ProxyConfig{DestinationServiceName: "web",
+			Upstreams: []catalog.Upstream{{DestinationName: "db", DestinationPeer: "east", LocalBindPort: 1}}})
+		a.fail(limited, readsOf[*catalog.PeerQuery](nil))
+		v := follow(t, a.f, Key{ID: "web"})
+		require.Nil(t, after(time.Minute, v))
+		a.fail(nil, nil)
+		require.Equal(t, "tcp", after(time.Minute, v).Upstreams[0].Chain.Protocol)
+	})
+}
