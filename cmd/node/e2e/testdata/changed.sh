@@ -37,4 +37,16 @@ dev() {
   await eval 'curl -s http://127.0.0.1:8500/v1/status/leader | grep :8300'
 }
 
+# xds writes what the Envoy with an ID gets of a type, such as config.cluster.v3.Cluster, into the file "resources".
+xds() {
+  local url=type.googleapis.com/envoy.$2
+  byte() { printf "\\x$(printf %x "$1")"; }
+  { # A gRPC frame with a DiscoveryRequest. The stream ends with its input, so that stays open until the response is there.
+    printf '\0\0\0\0' && byte $((6 + ${#1} + ${#url}))
+    printf '\x12' && byte $((2 + ${#1})) && printf '\n' && byte ${#1} && printf '%s"' "$1" && byte ${#url} && printf %s "$url"
+    await grep -qsaF "$url" resources
+  } | curl -sSN --http2-prior-knowledge -H 'Content-Type: application/grpc' -X POST -T . -o resources \
+    http://127.0.0.1:8502/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources
+}
+
 set -x
