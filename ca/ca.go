@@ -27,6 +27,7 @@ var (
 	ErrLifetime  = errors.New("a certificate must be valid for at least a day")
 	errShort     = errors.New("a certificate must be valid for at least an hour")
 	ErrOutlived  = errors.New("the CA certificate has expired: create a new one")
+	errLast      = errors.New("the CA certificate has a path length of 0, so it cannot certify another CA")
 	errNotSigner = errors.New("the key cannot sign")
 )
 
@@ -232,7 +233,7 @@ func (a *Authority) sign(t *x509.Certificate, key crypto.PublicKey) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
+	return encodeCertificate(der), nil
 }
 
 // newSerial is a random number, because two authorities must not have the same one.

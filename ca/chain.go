@@ -6,19 +6,21 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 )
 
-// CrossSign certifies the key of another root. So who trusts only this authority also trusts what the other one signs,
-// if it gets this certificate with it.
+// CrossSign certifies a copy of another root. So who trusts only this authority also trusts what the other one signs,
+// if it gets this certificate with it. Verifiers find the copy by the exact name and key ID of the original
+// (RFC 5280, 4.2.1.2).
 func (a *Authority) CrossSign(root []byte, now time.Time) ([]byte, error) {
-	other, err := Parse(root)
+	t, err := Parse(root)
 	if err != nil {
 		return nil, err
 	}
-	return a.certify(other.Subject, other.URIs, other.PublicKey, other.NotAfter, now)
+	// These are about the original's issuer.
+	t.SignatureAlgorithm, t.OCSPServer, t.IssuingCertificateURL, t.CRLDistributionPoints = 0, nil, nil, nil
+	return a.certify(t, now)
 }
 
 // Delegate makes an authority below this one, for the key of a request. It ends with this one at the latest.
@@ -27,28 +29,31 @@ func (a *Authority) Delegate(request []byte, name string, valid time.Duration, n
 	if err != nil {
 		return nil, err
 	}
-	return a.certify(pkix.Name{CommonName: name}, a.cert.URIs, key, now.Add(valid), now)
-}
-
-// certify signs for the key of an authority.
-func (a *Authority) certify(name pkix.Name, uris []*url.URL, key any, end, now time.Time) ([]byte, error) {
-	if !now.Before(a.cert.NotAfter) {
-		return nil, ErrOutlived
-	}
-	serial, err := newSerial()
-	if err != nil {
-		return nil, err
-	}
 	id, err := keyID(key)
 	if err != nil {
 		return nil, err
 	}
-	if end.After(a.cert.NotAfter) {
-		end = a.cert.NotAfter
+	return a.certify(&x509.Certificate{Subject: pkix.Name{CommonName: name}, URIs: a.cert.URIs, PublicKey: key,
+		SubjectKeyId: id, NotAfter: now.Add(valid), BasicConstraintsValid: true, IsCA: true,
+		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature}, now)
+}
+
+// certify signs the certificate of another authority.
+func (a *Authority) certify(t *x509.Certificate, now time.Time) (_ []byte, err error) {
+	switch {
+	case !now.Before(a.cert.NotAfter):
+		return nil, ErrOutlived
+	case a.cert.MaxPathLenZero:
+		return nil, errLast
 	}
-	return a.sign(&x509.Certificate{SerialNumber: serial, Subject: name, URIs: uris, NotBefore: now.Add(-backdated),
-		NotAfter: end, BasicConstraintsValid: true, IsCA: true, SubjectKeyId: id,
-		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature}, key)
+	if t.SerialNumber, err = newSerial(); err != nil {
+		return nil, err
+	}
+	if t.NotBefore = now.Add(-backdated); t.NotAfter.After(a.cert.NotAfter) {
+		t.NotAfter = a.cert.NotAfter
+	}
+	t.AuthorityKeyId = a.cert.SubjectKeyId // Go sets it only if the two have different names
+	return a.sign(t, t.PublicKey)
 }
 
 // Parse reads the first certificate of a PEM text.

@@ -78,6 +78,37 @@ func requireTrust(t *testing.T, root, chain, leaf []byte, trusted bool) {
 	require.Equal(t, trusted, err == nil, "%s", out)
 }
 
+// The copy of an intermediate ends the chains of what that signs, and of nothing else that its issuer has signed.
+func TestAnchor(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	company, root, err := New(Root{CommonName: "Company", Valid: Day}, now)
+	require.NoError(t, err)
+	below := func(kind KeyKind) (cert, leaf []byte) {
+		own, err := Request(kind)
+		require.NoError(t, err)
+		cert, err = company.Delegate(own.Cert, "Mesh", Day, now)
+		require.NoError(t, err)
+		signer, err := Load(Pair{cert, own.Key})
+		require.NoError(t, err)
+		pair, err := signer.Issue(Leaf{DNS: []string{"web"}, Valid: time.Hour}, now)
+		require.NoError(t, err)
+		return cert, pair.Cert
+	}
+	sibling, stranger := below(KeyKind{})
+	for _, kind := range []KeyKind{{}, {Type: RSA}} {
+		cert, leaf := below(kind)
+		anchor := Anchor(string(cert))
+		require.Equal(t, anchor, Anchor(string(cert)))
+		requireTrust(t, []byte(anchor), nil, leaf, true)
+		requireTrust(t, []byte(anchor), append(sibling, root.Cert...), stranger, false)
+	}
+	for _, text := range []string{string(root.Cert), "", "no certificate"} {
+		require.Equal(t, text, Anchor(text))
+		require.Equal(t, text, First(text))
+	}
+}
+
 // Another datacenter signs with an authority of its own, below that of the first.
 func TestDelegation(t *testing.T) {
 	t.Parallel()

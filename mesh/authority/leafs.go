@@ -3,6 +3,7 @@ package authority
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"concord/ca"
 	"concord/ca/expiry"
 	"concord/catalog"
+	"concord/internal/sleep"
 	"concord/wire"
 )
 
@@ -41,21 +43,24 @@ type Leafs struct {
 
 // held is a certificate that the agent has.
 type held struct {
-	leaf    *Leaf
-	root    string        // the active one when it was signed
-	renewAt time.Time     // when the agent asks for the next one
-	next    chan struct{} // closed when there is another one
-	used    time.Time
-	end     expiry.Certificate
+	leaf     *Leaf
+	root     string        // the active one when it was signed
+	cluster  string        // whose trust domain it has
+	renewAt  time.Time     // when the agent asks for the next one
+	next     chan struct{} // closed when there is another one
+	used     time.Time
+	failures int // of renewals, since it was signed or the root changed
+	end      expiry.Certificate
 }
 
 const (
 	maxLeafs = 4096
 	// rootSpread is the time in which all services get new certificates after the authority got another root.
 	rootSpread = 30 * time.Second
-	// leafRetry is the pause after a failure, while the old certificate is still good.
-	leafRetry   = 30 * time.Second
-	signTimeout = 10 * time.Second
+	// The pause after a failure grows from leafRetryMin to leafRetry, while the old certificate has not expired.
+	leafRetryMin = time.Second
+	leafRetry    = 30 * time.Second
+	signTimeout  = 10 * time.Second
 )
 
 // NewLeafs returns the certificates of an agent, which has none yet.
@@ -80,7 +85,7 @@ func (l *Leafs) Get(ctx context.Context, token, service string, after uint64, wa
 		if h.leaf.ModifyIndex > after || !now.Before(end) {
 			return h.leaf, first && after > 0 && h.leaf.ModifyIndex > after, nil
 		}
-		alarm := time.NewTimer(min(end.Sub(now), max(h.renewAt.Sub(now), 0)))
+		alarm := time.NewTimer(min(end.Sub(now), sleep.Toward(h.renewAt)))
 		select {
 		case <-ctx.Done():
 			alarm.Stop()
@@ -105,20 +110,20 @@ func (l *Leafs) fresh(ctx context.Context, token, service string) (h held, chang
 	}
 	l.mu.Lock()
 	if old := l.known[service]; old != nil {
-		if old.root != active.ID {
-			soon := time.Now()
-			// After a restore its root may be gone, so that nobody trusts the certificate.
-			if slices.ContainsFunc(roots.List, func(r *catalog.Root) bool { return r.ID == old.root }) {
-				soon = soon.Add(rand.N(rootSpread))
+		if old.root != active.ID || old.cluster != active.ExternalTrustDomain {
+			var spread time.Duration
+			// After a restore its root or its trust domain may be gone, so that nobody trusts the certificate.
+			if old.cluster == active.ExternalTrustDomain &&
+				slices.ContainsFunc(roots.List, func(r *catalog.Root) bool { return r.ID == old.root }) {
+				spread = rand.N(rootSpread)
 			}
-			if old.root = active.ID; soon.Before(old.renewAt) {
-				old.renewAt = soon
-			}
+			old.root, old.cluster, old.failures = active.ID, active.ExternalTrustDomain, 0
+			old.renewAt = time.Now().Add(min(spread, sleep.Left(old.renewAt)))
 		}
 		old.used, h = time.Now(), *old
 	}
 	l.mu.Unlock()
-	if h.leaf != nil && time.Now().Before(h.renewAt) {
+	if h.leaf != nil && sleep.Left(h.renewAt) > 0 {
 		return h, changed, nil
 	}
 	made := l.asking.DoChan(service, func() (any, error) {
@@ -136,10 +141,27 @@ func (l *Leafs) fresh(ctx context.Context, token, service string) (h held, chang
 		if h.leaf == nil || time.Now().After(h.leaf.ValidBefore) {
 			return h, nil, res.Err
 		}
-		h.renewAt = time.Now().Add(leafRetry)
+		h.renewAt = time.Now().Add(min(retryAfter(h.failures), time.Until(h.leaf.ValidBefore)))
 		l.postpone(service, h.renewAt)
 		return h, changed, nil
 	}
+}
+
+// retryAfter is the pause after a failure that follows some others. It is random, because a rate limit refuses many
+// services at once.
+func retryAfter(failures int) time.Duration {
+	pause := min(leafRetryMin<<min(failures, 8), leafRetry)
+	return pause - rand.N(pause/2)
+}
+
+// renewAfter is how long the agent keeps a new certificate. Its clock may be far from that of the servers, so a
+// certificate can seem to last longer than it does, or to have expired already. The next one would be no better then.
+func renewAfter(cert *x509.Certificate) time.Duration {
+	life := min(time.Until(cert.NotAfter), cert.NotAfter.Sub(cert.NotBefore))
+	if life <= 0 {
+		return leafRetry - rand.N(leafRetry/2)
+	}
+	return max(life/10*6+rand.N(life/10*3+1), leafRetryMin)
 }
 
 func (l *Leafs) postpone(service string, at time.Time) {
@@ -165,7 +187,11 @@ func (l *Leafs) Renew(service string) {
 func (l *Leafs) renew(ctx context.Context, token, service string, root *catalog.Root) (*held, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), signTimeout) // others may wait for it, too
 	defer cancel()
-	own, err := ca.Request(keyOf(root))
+	kind := keyBelow(root)
+	if kind.Type == ca.EC {
+		kind.Bits = 256 // Envoys accept no other elliptic curve from each other, whatever the root has
+	}
+	own, err := ca.Request(kind)
 	if err != nil {
 		return nil, err
 	}
@@ -184,22 +210,12 @@ func (l *Leafs) renew(ctx context.Context, token, service string, root *catalog.
 	leaf := &Leaf{SerialNumber: ca.Hex(cert.SerialNumber.Bytes()), CertPEM: resp.Reply.Certificate,
 		PrivateKeyPEM: string(own.Key), Service: service, ServiceURI: cert.URIs[0].String(), ValidAfter: cert.NotBefore,
 		ValidBefore: cert.NotAfter}
-	life := time.Until(cert.NotAfter)
-	h := &held{leaf: leaf, root: root.ID, renewAt: time.Now().Add(life*6/10 + rand.N(life*3/10+1)),
+	h := &held{leaf: leaf, root: root.ID, cluster: root.ExternalTrustDomain, renewAt: time.Now().Add(renewAfter(cert)),
 		next: make(chan struct{}), used: time.Now(), end: expiry.Of(expiry.Leaf, "service", service, cert)}
 	h.end.AutoRenewable = true
 	copied := *h
 	l.keep(service, h)
 	return &copied, nil
-}
-
-// keyOf is the kind of key that a service gets. Envoys accept no other elliptic curve from each other, whatever the
-// root has.
-func keyOf(root *catalog.Root) ca.KeyKind {
-	if root.PrivateKeyType == ca.EC {
-		return ca.KeyKind{Type: ca.EC, Bits: 256}
-	}
-	return ca.KeyKind{Type: root.PrivateKeyType, Bits: root.PrivateKeyBits}
 }
 
 // keep replaces the certificate of a service, and tells those who wait for the next one.

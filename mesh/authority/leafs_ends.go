@@ -55,5 +55,6 @@ func (l *Leafs) count(service string, err error) {
 	}
 	if h != nil {
 		h.end.RenewalFailure = f
+		h.failures++
 	}
 }

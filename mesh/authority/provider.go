@@ -74,9 +74,19 @@ func keepsKeys(a *catalog.Authority, old, next *Settings, force bool) bool {
 	case old.Vault != nil || next.Vault != nil:
 		return old.Vault != nil && next.Vault != nil && old.Vault.SameKeys(next.Vault) && !force
 	case next.PrivateKey != "":
-		return same(next.PrivateKey, a.PrivateKey) && (next.RootCert == "" || same(next.RootCert, a.RootCert))
+		return same(next.PrivateKey, a.PrivateKey) && (next.RootCert == "" || sameRoot(next.RootCert, a.RootCert))
 	}
 	return old.PrivateKey == "" && old.kind().WithDefaults() == next.kind().WithDefaults()
+}
+
+// keyBelow is the kind of key for a certificate below a root: the root's own, if the CA makes such keys, and else the
+// usual one of its type.
+func keyBelow(root *catalog.Root) ca.KeyKind {
+	kind := ca.KeyKind{Type: root.PrivateKeyType, Bits: root.PrivateKeyBits}
+	if kind.Check() != nil {
+		kind.Bits = 0
+	}
+	return kind
 }
 
 // builtIn has its key in the state of the cluster.
@@ -176,6 +186,18 @@ func (p *inVault) delegate(ctx context.Context, a *catalog.Authority, request []
 }
 
 func (p *inVault) crossSign(ctx context.Context, a *catalog.Authority, root []byte) (string, error) {
+	signer, err := ca.Parse([]byte(a.RootCert))
+	if err != nil {
+		return "", err
+	}
+	other, err := ca.Parse(root)
+	if err != nil {
+		return "", err
+	}
+	// Vault signs no intermediate, and keeps the authority key ID of a root that has the same name as its own.
+	if root, err = ca.SelfIssued(other, signer.SubjectKeyId); err != nil {
+		return "", err
+	}
 	cert, err := p.client.CrossSign(ctx, root)
 	if err != nil {
 		return "", err

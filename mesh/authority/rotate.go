@@ -98,26 +98,38 @@ func (k *Keeper) rotate(ctx context.Context, a *catalog.Authority, config *catal
 	if err != nil {
 		return err
 	}
+	active, leaf := activeOf(a.Roots), ""
+	if active == nil {
+		return errNone
+	}
+	// The leader's own renewals pass the stored configuration, and nobody would see their refusal.
+	chosen := config != a.Config && active.ID != root.ID
+	if chosen {
+		if leaf, err = try(ctx, p, own, root); err != nil {
+			return err
+		}
+	}
+	between, err := k.bridge(ctx, a, active, root, config.ForceWithoutCrossSigning)
+	if err != nil {
+		return err
+	}
+	root.IntermediateCerts = append(own.above(), between...)
+	if chosen && !config.ForceWithoutCrossSigning {
+		if err := k.tryRotation(ctx, leaf, active, root); err != nil {
+			return err
+		}
+	}
 	next := *a
 	next.Config, next.Roots = config, nil
-	root.IntermediateCerts = own.above()
 	for _, r := range a.Roots {
-		switch {
-		case r.Active:
-			between, err := k.bridge(ctx, a, r, root, config.ForceWithoutCrossSigning)
-			if err != nil {
-				return err
-			}
-			root.IntermediateCerts = append(root.IntermediateCerts, between...)
-			if r.ID == root.ID {
-				root.LeafCertTTL = max(root.LeafCertTTL, r.LeafCertTTL)
-				continue
-			}
-			old := *r
+		old := *r
+		if r.Active {
 			old.Active, old.RotatedOutAt = false, time.Now()
+		}
+		if r.ID != root.ID {
 			next.Roots = append(next.Roots, &old)
-		case r.ID != root.ID:
-			next.Roots = append(next.Roots, r)
+		} else if r.Active {
+			root.LeafCertTTL = max(root.LeafCertTTL, r.LeafCertTTL)
 		}
 	}
 	next.Roots = append(next.Roots, root)
@@ -126,7 +138,7 @@ func (k *Keeper) rotate(ctx context.Context, a *catalog.Authority, config *catal
 		return err
 	}
 	news := "authority: CA rotated to new root under provider"
-	if old := activeOf(a.Roots); old != nil && old.ID == root.ID {
+	if active.ID == root.ID {
 		news = "authority: renewed the intermediate certificate"
 	}
 	k.cfg.Log.Info(news, "provider", config.Provider, "root", root.ID)
@@ -134,6 +146,8 @@ func (k *Keeper) rotate(ctx context.Context, a *catalog.Authority, config *catal
 }
 
 func same(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }
+
+func sameRoot(a, b string) bool { return ca.First(a) == ca.First(b) }
 
 // bridge are the certificates that lead from the next root to the present one, and on to those before it.
 func (k *Keeper) bridge(ctx context.Context, a *catalog.Authority, active, next *catalog.Root, force bool) ([]string,
@@ -144,8 +158,10 @@ func (k *Keeper) bridge(ctx context.Context, a *catalog.Authority, active, next 
 	switch {
 	case active.ID == next.ID:
 		return before, nil
-	case force:
+	case force || expired(active):
 		return nil, nil
+	case a.Config.Provider == BuiltIn: // a former secondary datacenter cross-signs with its intermediate
+		before = active.IntermediateCerts
 	}
 	p, _, err := k.configured(a.Config)
 	if err != nil {
@@ -153,8 +169,7 @@ func (k *Keeper) bridge(ctx context.Context, a *catalog.Authority, active, next 
 	}
 	cross, err := p.crossSign(ctx, a, []byte(next.RootCert))
 	if err != nil {
-		return nil, fmt.Errorf("the current root cannot cross-sign the new one: %w; with ForceWithoutCrossSigning, "+
-			"services may reject each other until all have the new root", err)
+		return nil, crossSignError(err)
 	}
 	return append([]string{cross}, before...), nil
 }

@@ -54,18 +54,19 @@ func (k *Keeper) primaryRoots(ctx context.Context, own *catalog.Authority) (
 	}
 	// A new primary may have the same root and trust domain by its configuration, and can then renew the intermediate.
 	replaces := own != nil && len(own.Roots) > 0 &&
-		(own.RootCert != list[active].RootCert || own.ID != list[active].ExternalTrustDomain)
+		(!sameRoot(own.RootCert, list[active].RootCert) || own.ID != list[active].ExternalTrustDomain)
 	if replaces && k.cfg.Follows != nil && !k.cfg.Follows(ctx, roots.Answer) {
 		return nil, 0, errPrimaryLost
 	}
 	return list, active, nil
 }
 
-// due tells whether the primary datacenter has other roots by now, or half of the intermediate certificate's life is
-// over.
+// due tells whether the primary datacenter has other roots or another trust domain by now, or half of the intermediate
+// certificate's life is over.
 func due(a *catalog.Authority, roots []*catalog.Root) bool {
 	return halfOver(a.IntermediateCert) || !slices.EqualFunc(a.Roots, roots, func(own, other *catalog.Root) bool {
-		return own.ID == other.ID && own.Active == other.Active
+		return own.ID == other.ID && own.Active == other.Active && own.ExternalTrustDomain == other.ExternalTrustDomain &&
+			!hasMore(own)
 	})
 }
 
@@ -79,7 +80,7 @@ func halfOver(text string) bool {
 func (k *Keeper) renew(ctx context.Context, a *catalog.Authority, now *catalog.AuthorityConfig, p provider,
 	roots []*catalog.Root, active int) error {
 	root := *roots[active]
-	own, err := p.request(ctx, ca.KeyKind{Type: root.PrivateKeyType, Bits: root.PrivateKeyBits})
+	own, err := p.request(ctx, keyBelow(&root))
 	if err != nil {
 		return err
 	}
