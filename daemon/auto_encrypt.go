@@ -180,23 +180,37 @@ func (e *enroller) sign(ctx context.Context, q *enrollRequest) ([]byte, error) {
 func (a *Agent) enroll() {
 	for pause := enrollRetryMin; ; {
 		life, ok := a.insistOnCertificate()
-		got, wait := time.Now(), life/2+rand.N(life/4+1)
-		if !ok || !sleep.For(a.ctx, min(wait, pause)) {
+		got, wait := time.Now(), enrollAfter(life, pause)
+		if !ok || !sleep.For(a.ctx, min(wait, pause)) || !a.awaitRenewal(got.Add(wait)) {
 			return
-		}
-		select {
-		case <-a.ctx.Done():
-			return
-		case <-a.certs.Doubts():
-			if !sleep.For(a.ctx, rand.N(enrollSpread)) {
-				return
-			}
-		case <-time.After(wait - pause):
 		}
 		if pause = min(4*pause, enrollRetryMax); time.Since(got) > enrollQuiet {
 			pause = enrollRetryMin
 		}
 	}
+}
+
+// enrollAfter is how long the agent keeps a new certificate. That may have expired already, with its root or by this
+// host's clock.
+func enrollAfter(life, pause time.Duration) time.Duration {
+	if life <= 0 {
+		return pause
+	}
+	return life/2 + rand.N(life/4+1)
+}
+
+// awaitRenewal returns at a time, or soon after a doubt; false: the agent ends.
+func (a *Agent) awaitRenewal(at time.Time) bool {
+	for sleep.Left(at) > 0 {
+		select {
+		case <-a.ctx.Done():
+			return false
+		case <-a.certs.Doubts():
+			return sleep.For(a.ctx, rand.N(enrollSpread))
+		case <-time.After(sleep.Toward(at)):
+		}
+	}
+	return true
 }
 
 // insistOnCertificate asks until it gets one, and returns how long that is valid; false: the agent ends.
@@ -329,6 +343,7 @@ func (a *Agent) present(got *Certified) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	return time.Until(cert.Leaf.NotAfter), a.certs.Use(certs.Enrolled{Cert: &cert, Servers: []byte(got.ServerAuthorities),
+	life := min(time.Until(cert.Leaf.NotAfter), cert.Leaf.NotAfter.Sub(cert.Leaf.NotBefore)) // the clock may be late
+	return life, a.certs.Use(certs.Enrolled{Cert: &cert, Servers: []byte(got.ServerAuthorities),
 		VerifyServerHostname: got.VerifyServerHostname})
 }

@@ -91,6 +91,28 @@ func TestEnrollment(t *testing.T) {
 		cert.Leaf.URIs[0].String())
 }
 
+// A certificate may have expired when it arrives, or seem to last for decades, if this host's clock is wrong.
+func TestEnrollmentAtAnotherTime(t *testing.T) {
+	t.Parallel()
+	_, cfg := certified(t)
+	client := start(t, "client", func(c *Config) {
+		c.TLS = cfg
+		c.TLS.Enroll = true
+	})
+	for _, offset := range []time.Duration{-4 * ca.Day, 20000 * ca.Day} {
+		then := time.Now().Add(offset)
+		signer, _, err := ca.New(ca.Root{Valid: ca.Day}, then)
+		require.NoError(t, err)
+		pair, err := signer.Issue(ca.Leaf{DNS: []string{"localhost"}, Valid: ca.Day}, then)
+		require.NoError(t, err)
+		life, err := client.present(&Certified{Cert: string(pair.Cert), Key: string(pair.Key)})
+		require.NoError(t, err)
+		wait := enrollAfter(life, enrollRetryMin)
+		require.GreaterOrEqual(t, wait, enrollRetryMin)
+		require.Less(t, wait, ca.Day)
+	}
+}
+
 // A guest gets nothing but an answer to its question, and without the gossip key not even that.
 func TestWhatGuestsMayAsk(t *testing.T) {
 	t.Parallel()
