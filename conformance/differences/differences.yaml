@@ -1038,6 +1038,20 @@
   concord: dropped
   reason: callers could impersonate others
 
+- id: other-trust-domain
+  section: The service mesh
+  subject: a caller whose certificate leads to the mesh's root, but names an agent or another cluster's trust domain
+  consul: Envoy applies the default intention policy
+  concord: refused
+  reason: no intention can deny such a caller
+
+- id: root-chain
+  section: The service mesh
+  subject: the chain above a mesh root that is an intermediate
+  consul: listed with the root, and trusted
+  concord: neither
+  reason: every other CA of the company could sign for the mesh
+
 - id: rewrite-traversal
   section: The service mesh
   subject: '`/public../x`, with a rewrite of `/public` to `/static/`; a path with dot segments at an ingress gateway'

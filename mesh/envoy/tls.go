@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"concord/ca"
 	"concord/catalog/entry"
 	"concord/mesh/authority"
 	"concord/mesh/state"
@@ -36,13 +38,13 @@ func (b *builder) socket(context proto.Message) *core.TransportSocket {
 		ConfigType: &core.TransportSocket_TypedConfig{TypedConfig: b.pack(context)}}
 }
 
-// bundle has the roots of the mesh.
-func (b *builder) bundle() *core.DataSource {
+// roots are those of the mesh.
+func (b *builder) roots() []string {
 	roots := make([]string, len(b.Roots))
 	for i, r := range b.Roots {
 		roots[i] = r.RootCert
 	}
-	return bundle(roots)
+	return roots
 }
 
 func bundle(roots []string) *core.DataSource {
@@ -55,7 +57,7 @@ func bundle(roots []string) *core.DataSource {
 
 // trust accepts certificates below the roots of the mesh that have one of the identities; none: any.
 func (b *builder) trust(identities ...string) *tls.CertificateValidationContext {
-	return trust(b.bundle(), identities...)
+	return trust(bundle(b.roots()), identities...)
 }
 
 func trust(roots *core.DataSource, identities ...string) *tls.CertificateValidationContext {
@@ -88,26 +90,48 @@ func (b *builder) inbound(leaf *authority.Leaf, protocol string, a *state.Access
 	return b.socket(&tls.DownstreamTlsContext{CommonTlsContext: c, RequireClientCertificate: wrapperspb.Bool(true)})
 }
 
-// callers accepts certificates of services in the mesh, and in other clusters that may use the service. Those can only
-// name services of their own trust domains. The authority also signs for agents, which are no services.
+// callers accepts certificates of services in the mesh, and in other clusters that may use the service. Each can only
+// name services of its own trust domain, even if it has the same root as another. The authority also signs for agents,
+// which are no services.
 func (b *builder) callers(a *state.Access) *tls.CertificateValidationContext {
-	services := []*tls.SubjectAltNameMatcher{{SanType: tls.SubjectAltNameMatcher_URI,
-		Matcher: matching(identityPattern("[^/]+", "*"))}}
+	servicesOf := func(domain string) []*tls.SubjectAltNameMatcher {
+		return []*tls.SubjectAltNameMatcher{{SanType: tls.SubjectAltNameMatcher_URI,
+			Matcher: matching(identityPattern(domain, "*"))}}
+	}
 	if len(a.Peers) == 0 {
 		v := b.trust()
-		v.MatchTypedSubjectAltNames = services
+		v.MatchTypedSubjectAltNames = servicesOf(domainPattern(b.TrustDomain))
 		return v
 	}
-	all := &tls.SPIFFECertValidatorConfig{TrustDomains: []*tls.SPIFFECertValidatorConfig_TrustDomain{
-		{Name: b.TrustDomain, TrustBundle: b.bundle()}}}
+	all := &tls.SPIFFECertValidatorConfig{}
+	addDomain(all, b.TrustDomain, b.roots())
+	addDomain(all, strings.ToLower(b.TrustDomain), b.roots()) // as Consul writes it, and this validator compares exactly
 	for _, name := range a.Peers {
 		if p := b.Peers[name]; p != nil {
-			all.TrustDomains = append(all.TrustDomains, &tls.SPIFFECertValidatorConfig_TrustDomain{Name: p.Domain,
-				TrustBundle: bundle(p.Roots)})
+			addDomain(all, p.Domain, p.Roots)
 		}
 	}
-	return &tls.CertificateValidationContext{MatchTypedSubjectAltNames: services,
+	return &tls.CertificateValidationContext{MatchTypedSubjectAltNames: servicesOf("[^/]+"),
 		CustomValidatorConfig: &core.TypedExtensionConfig{Name: "envoy.tls.cert_validator.spiffe", TypedConfig: b.pack(all)}}
+}
+
+// domainPattern matches a trust domain. Capitals do not count in it.
+func domainPattern(domain string) string { return "(?i:" + regexp.QuoteMeta(domain) + ")" }
+
+// addDomain lets some roots sign for a trust domain, unless it has others: Envoy rejects a second entry. Unlike Envoy's
+// usual validator, this one ends no chain at a root that is an intermediate.
+func addDomain(to *tls.SPIFFECertValidatorConfig, name string, roots []string) {
+	for _, d := range to.TrustDomains {
+		if d.Name == name {
+			return
+		}
+	}
+	anchors := make([]string, len(roots))
+	for i, r := range roots {
+		anchors[i] = ca.Anchor(r)
+	}
+	to.TrustDomains = append(to.TrustDomains, &tls.SPIFFECertValidatorConfig_TrustDomain{Name: name,
+		TrustBundle: bundle(anchors)})
 }
 
 // toTarget connects to the instances of a target, which may be in another cluster.

@@ -184,8 +184,8 @@ var noise = map[string]any{"locality": map[string]any{}, "health_check_config": 
 
 var uuid = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
 
-// anyService is what only Concord asks of callers: Consul also lets in the certificates of agents.
-const anyService = "^spiffe://[^/]+/ns/default/dc/[^/]+/svc/[^/]+$"
+// anyService is what only Concord asks of callers: Consul also lets in agents, and other trust domains.
+var anyService = regexp.MustCompile(`\^spiffe://\(\?i:[^)]+\)` + regexp.QuoteMeta("/ns/default/dc/[^/]+/svc/[^/]+$"))
 
 var anyCase = regexp.MustCompile(`/svc/\(\?i:([^)]*)\)\$`)
 
@@ -209,7 +209,7 @@ func tidy(v any) any {
 			switch {
 			case noise[key] != nil && reflect.DeepEqual(value, noise[key]):
 			case key == "load_balancing_weight" && value == 0.0:
-			case strings.Contains(fmt.Sprint(value), anyService) && key == "match_typed_subject_alt_names":
+			case key == "match_typed_subject_alt_names" && anyService.MatchString(fmt.Sprint(value)):
 			case key == "forward_client_cert_details" && value == "APPEND_FORWARD": // Consul lets callers add to it
 				out[key] = "SANITIZE_SET"
 			case key == "routes":
