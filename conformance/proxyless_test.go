@@ -3,6 +3,8 @@ package conformance
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -27,6 +29,7 @@ import (
 	rpcstatus "google.golang.org/grpc/status"
 	"google.golang.org/grpc/xds"
 
+	"concord/ca"
 	"concord/internal/testcluster"
 )
 
@@ -122,7 +125,11 @@ func program(t *testing.T, agent *testcluster.Agent, service, address string) []
 // server asks the intentions.
 func TestProxylessMesh(t *testing.T) {
 	t.Parallel()
-	agent := testcluster.NewAgent(t, "server-1", map[string]any{"server": true, "bootstrap_expect": 1})
+	_, root, err := ca.New(ca.Root{CommonName: "Example", Valid: 10 * ca.Day}, time.Now())
+	require.NoError(t, err)
+	shared := map[string]any{"server": true, "bootstrap_expect": 1, "connect": map[string]any{
+		"ca_config": map[string]any{"root_cert": string(root.Cert), "private_key": string(root.Key)}}}
+	agent := testcluster.NewAgent(t, "server-1", shared)
 	port := strconv.Itoa(testcluster.FreePort(t))
 	agent.Args = append(agent.Args, "-grpc-port", port)
 	agent.Start()
@@ -190,6 +197,23 @@ func TestProxylessMesh(t *testing.T) {
 	defer plain.Close()
 	_, err = grpc_health_v1.NewHealthClient(plain).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{})
 	require.Equal(t, codes.Unavailable, rpcstatus.Code(err), "a client without a certificate: %v", err)
+
+	// No intention concerns a service of another cluster with the same root, and the default allows.
+	other := testcluster.NewAgent(t, "other", shared)
+	other.Start()
+	other.WaitForLeader()
+	var leaf api.LeafCert
+	testcluster.Eventually(t, "a certificate of the other cluster", func() string {
+		_, _, text, err := other.Try("GET", "/v1/agent/connect/ca/leaf/web", nil)
+		if err != nil || json.Unmarshal(text, &leaf) != nil {
+			return fmt.Sprint(string(text), err)
+		}
+		return ""
+	})
+	foreign, err := tls.X509KeyPair([]byte(leaf.CertPEM), []byte(leaf.PrivateKeyPEM))
+	require.NoError(t, err)
+	require.Equal(t, "PermissionDenied", ask(l.Addr().String(), grpc.WithTransportCredentials(credentials.NewTLS(
+		&tls.Config{Certificates: []tls.Certificate{foreign}, InsecureSkipVerify: true})))())
 
 	allow[0].Name = "cron"
 	write(&api.ServiceIntentionsConfigEntry{Kind: api.ServiceIntentions, Name: "shop", Sources: allow})

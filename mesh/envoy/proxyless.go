@@ -9,6 +9,7 @@ import (
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpoint "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	rbac "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	httprbac "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
 	router "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
@@ -65,8 +66,12 @@ func (b *builder) programListener(d state.ProgramListener) {
 		Domains: []string{"*"}, Routes: []*route.Route{{Match: anyRequest(),
 			Action: &route.Route_NonForwardingAction{NonForwardingAction: &route.NonForwardingAction{}}}}}}}
 	rules, _ := b.rules(b.Access, true)
+	// A server with gRPC cannot check a caller's name in the handshake, as an Envoy does.
+	services := &rbac.RBAC{Policies: map[string]*rbac.Policy{"services": {Permissions: []*rbac.Permission{anything()},
+		Principals: []*rbac.Principal{principal(domainPattern(b.TrustDomain), "*")}}}}
 	m := &hcm.HttpConnectionManager{RouteSpecifier: &hcm.HttpConnectionManager_RouteConfig{RouteConfig: routes},
 		StatPrefix: publicListener, HttpFilters: []*hcm.HttpFilter{
+			b.filter("trust_domain", &httprbac.RBAC{Rules: services}),
 			b.filter("envoy.filters.http.rbac", &httprbac.RBAC{Rules: rules}),
 			b.filter("envoy.filters.http.router", &router.Router{})}}
 	only := chain(b.network("envoy.filters.network.http_connection_manager", m))

@@ -108,13 +108,13 @@ func (r *ruler) from(in *state.Intention) *rbac.Principal {
 	if decided {
 		return nil
 	}
-	domain := regexp.QuoteMeta(r.TrustDomain)
+	domain := domainPattern(r.TrustDomain)
 	if in.Peer != "" {
 		p := r.Peers[in.Peer]
-		if p == nil {
+		if p == nil || strings.EqualFold(p.Domain, r.TrustDomain) { // after a restore, its callers would be our own
 			return nil
 		}
-		domain = regexp.QuoteMeta(p.Domain)
+		domain = domainPattern(p.Domain)
 	}
 	ids := []*rbac.Principal{principal(domain, in.Name)}
 	if in.Name == "*" {

@@ -14,6 +14,7 @@ import (
 
 	"concord/ca"
 	"concord/catalog"
+	"concord/catalog/entry"
 	"concord/mesh/authority"
 	"concord/mesh/state"
 )
@@ -60,6 +61,9 @@ func TestOtherTrustDomains(t *testing.T) {
 		export(exported, "east.consul", east.root.RootCert)
 		export(capitals, "east.consul", east.root.RootCert)
 		export(restored, liveDomain, east.root.RootCert) // a restore can give a cluster the domain of its peer
+		denying := sidecar(liveDomain)
+		denying.Access.Intentions = []state.Intention{{Source: entry.Source{Name: "web", Action: "deny"}}}
+		restored.Access.Intentions = []state.Intention{{Source: entry.Source{Name: "web", Peer: "east", Action: "deny"}}}
 		v.start()
 		names := map[*state.Proxy]string{exit: exit.Exits(exit.Terminating.Services[0])[0].Names[0]}
 		for i, p := range []*state.Proxy{local, exit, exported, restored, capitals} {
@@ -75,5 +79,6 @@ func TestOtherTrustDomains(t *testing.T) {
 			assert.Equal(t, p == exported || p == capitals, admits("east.consul", east.ca), i)
 		}
 		assert.True(t, v.admits(local, "", leafIn(t, strings.ToUpper(liveDomain), v.ca)))
+		assert.False(t, v.admits(denying, "", leafIn(t, strings.ToUpper(liveDomain), v.ca)))
 	})
 }

@@ -197,6 +197,7 @@ func plain(text string) string {
 	text = uuid.ReplaceAllString(text, "$$uuid1")
 	// The patterns of the recorded Consul did not escape the trust domain yet, and take capitals for other letters.
 	text = strings.ReplaceAll(text, `$uuid1\.`, "$uuid1.")
+	text = strings.ReplaceAll(text, "spiffe://(?i:$uuid1.consul)", "spiffe://$uuid1.consul")
 	return anyCase.ReplaceAllString(text, "/svc/$1$$")
 }
 
