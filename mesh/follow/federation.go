@@ -8,7 +8,7 @@ import (
 
 // exposedServers are those of this datacenter at their server ports, by the names that other servers ask for.
 func (b *builder) exposedServers(datacenter string) map[string][]state.Endpoint {
-	from := b.read("", &catalog.HealthServiceQuery{Service: catalog.ConsulServiceName})
+	from := b.shaping(b.read("", &catalog.HealthServiceQuery{Service: catalog.ConsulServiceName}))
 	return derive(from, "exposed", func(list []*catalog.CheckServiceNode) map[string][]state.Endpoint {
 		all, anyOne := map[string][]state.Endpoint{}, certs.AtGateways(certs.AnyServer, datacenter)
 		for _, s := range list {

@@ -210,7 +210,7 @@ func (b *builder) meshGateway(p *state.Proxy) {
 
 // servers are those of this cluster, at the ports where other clusters connect to them.
 func (b *builder) servers() []state.Endpoint {
-	from := b.read("", &catalog.HealthServiceQuery{Service: catalog.ConsulServiceName})
+	from := b.shaping(b.read("", &catalog.HealthServiceQuery{Service: catalog.ConsulServiceName}))
 	return derive(from, "peers", func(list []*catalog.CheckServiceNode) (all []state.Endpoint) {
 		for _, s := range list {
 			if port, err := strconv.Atoi(s.Service.Meta["grpc_tls_port"]); err == nil {

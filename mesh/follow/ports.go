@@ -17,9 +17,16 @@ type offer struct {
 	gateway bool // it is a terminating gateway, which leads only to the default port
 }
 
+func (b *builder) readOffers(datacenter, service string) *source {
+	return b.read(datacenter, &catalog.HealthServiceQuery{Service: service, Mesh: true})
+}
+
 // offers are the instances of a service in a datacenter; nil: nobody knows them yet.
 func (b *builder) offers(datacenter, service string) []offer {
-	from := b.read(datacenter, &catalog.HealthServiceQuery{Service: service, Mesh: true})
+	from := b.readOffers(datacenter, service)
+	if _, _, err := from.now(); isAnswer(err) {
+		return []offer{}
+	}
 	return derive(from, "ports", func(list []*catalog.CheckServiceNode) []offer {
 		all := make([]offer, len(list))
 		for n, i := range list {
@@ -51,6 +58,7 @@ func (b *builder) portUpstream(p *state.Proxy, u catalog.Upstream, virtual ...st
 	if datacenter == p.Datacenter {
 		datacenter = ""
 	}
+	b.shaping(b.readOffers(datacenter, u.DestinationName)) // the default port has other clusters
 	all := b.offers(datacenter, u.DestinationName)
 	list, asDefault := serving(all, u.DestinationPort)
 	if asDefault > 0 && asDefault == len(all) {

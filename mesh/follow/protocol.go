@@ -48,10 +48,7 @@ func (b *builder) protocolAbroad(t *entry.ChainTarget) (protocol string, shown b
 	if r := b.routings(t.Peer, t.Service)[strings.ToLower(t.Service)]; r != nil {
 		return r.Protocol, true
 	}
-	var from *source
-	if !b.complete(func() { from = b.readAbroad(t.Peer, t.Service) }) {
-		b.unknown.configuration++ // here the listener depends on the endpoints
-	}
+	from := b.shaping(b.readAbroad(t.Peer, t.Service))
 	first := derive(from, "protocol", func(list []*catalog.CheckServiceNode) *string {
 		i := slices.IndexFunc(list, func(i *catalog.CheckServiceNode) bool { return i.Service.Kind == catalog.KindProxy })
 		if i < 0 {

@@ -94,6 +94,18 @@ func (b *builder) complete(part func()) bool {
 	return b.unknown.total() == before
 }
 
+// shaping counts a read of endpoints as configuration, because they decide which listeners or clusters a proxy has. Call
+// it before the value is taken.
+func (b *builder) shaping(s *source) *source {
+	var own unknowns
+	if own.note(s); own.total() > 0 {
+		_, _, err := s.now()
+		b.unknown.configuration++
+		b.unknown.cause = cmp.Or(b.unknown.cause, err)
+	}
+	return s
+}
+
 // endpointsOf is derive for endpoints. They are nil only while they are unknown, and proxies then keep those that
 // they have. After a denial there are none.
 func endpointsOf(s *source, key string, make func([]*catalog.CheckServiceNode) []state.Endpoint) []state.Endpoint {

@@ -207,6 +207,52 @@ func TestFirstStateGoesWithoutEndpoints(t *testing.T) {
 	})
 }
 
+// Some endpoints decide which filter chains or clusters a proxy has, so it could not keep its own in their place.
+func TestFirstStateWaitsForEndpointsThatShapeIt(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		reads string
+		setUp func(*flaky)
+	}{
+		"federated servers": {catalog.ConsulServiceName, func(a *flaky) {
+			a.gateway(catalog.KindMeshGateway)
+			a.services["gw"].Meta = map[string]string{catalog.MetaFederation: "1"}
+		}},
+		"peering servers": {catalog.ConsulServiceName, func(a *flaky) {
+			a.gateway(catalog.KindMeshGateway)
+			a.write(&entry.Mesh{Head: headOf("mesh", "mesh"), Peering: &entry.MeshPeering{PeerThroughMeshGateways: true}})
+		}},
+		"named port": {"api", func(a *flaky) { a.local("gw", callsPort) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inBubble(t, func(t *testing.T, a *flaky) {
+				c.setUp(a)
+				a.fail(limited, healthReads(c.reads))
+				v := follow(t, a.f, Key{ID: "gw"})
+				require.Nil(t, after(time.Hour, v))
+				s, _ := v.Now()
+				require.EqualError(t, s.Err, limited.Err)
+				a.fail(nil, nil)
+				require.NotNil(t, after(time.Minute, v))
+			})
+		})
+	}
+}
+
+var callsPort = catalog.ProxyConfig{DestinationServiceName: "web",
+	Upstreams: []catalog.Upstream{{DestinationName: "api", DestinationPort: "admin", LocalBindPort: 1}}}
+
+func TestDeniedPortHasNoEndpoints(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, a *flaky) {
+		a.local("web-proxy", callsPort)
+		a.fail(&wire.Response{Code: wire.Denied}, healthReads("api"))
+		p := after(0, follow(t, a.f, Key{ID: "web-proxy"}))
+		require.Equal(t, []state.Endpoint{}, p.PortUpstreams[0].Endpoints[apiTarget])
+	})
+}
+
 // The built-in proxy asks again after an error. Under a rate limit it would never start if all reads began anew.
 func TestReadsOutlastAFailedRequest(t *testing.T) {
 	t.Parallel()
