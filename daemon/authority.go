@@ -68,7 +68,7 @@ func (a *Agent) trustAuthority(now *catalog.Authority) error {
 		return nil
 	}
 	var all strings.Builder
-	for _, r := range now.Roots {
+	for _, r := range authority.Reported(now.Roots) {
 		all.WriteString(r.RootCert)
 	}
 	return a.certs.TrustClients([]byte(all.String()))

@@ -86,7 +86,7 @@ func listRoots(q *request) (any, error) {
 		return rootsBody(listOfRoots(v)), err
 	}
 	var chain []byte
-	for _, r := range listOfRoots(v) {
+	for _, r := range authority.Reported(listOfRoots(v)) {
 		chain = append(chain, r.RootCert...)
 	}
 	return Raw{Type: "application/pem-certificate-chain", Bytes: chain}, nil

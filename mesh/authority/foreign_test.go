@@ -113,7 +113,8 @@ func TestRotationAfterExpiry(t *testing.T) {
 	require.Empty(t, c.useProvider(BuiltIn, object{}, false))
 }
 
-// Proxies, peers and servers trust every certificate in a root's text, and join those texts into bundles.
+// Clients trust every certificate in a root's text, and join those texts into bundles. The stored text stays, because
+// the Envoys of earlier releases, here and at peers, need the chain for an export.
 func TestOnlyTheRootIsTrusted(t *testing.T) {
 	t.Parallel()
 	settings := foreign(t, nil, nil)
@@ -121,10 +122,10 @@ func TestOnlyTheRootIsTrusted(t *testing.T) {
 	for _, text := range []string{root + foreign(t, nil, nil)["RootCert"].(string), strings.TrimSpace(root)} {
 		settings["RootCert"] = text
 		c := storedWith(t, settings)
-		require.Eventually(t, func() bool { return c.roots(t)[0].RootCert == root }, 10*time.Second, time.Millisecond)
+		require.Equal(t, root, Reported(c.roots(t))[0].RootCert)
 		require.Empty(t, c.useProvider(BuiltIn, settings, false))
 		require.Len(t, c.roots(t), 1)
-		require.Equal(t, root, c.roots(t)[0].RootCert)
+		require.Equal(t, text, c.roots(t)[0].RootCert)
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -205,8 +204,6 @@ func (k *Keeper) tend(ctx context.Context, a *catalog.Authority) error {
 		return k.inherit(ctx, a)
 	case a.Config == nil || len(a.Roots) == 0:
 		return k.adopt(ctx, a)
-	case slices.ContainsFunc(a.Roots, hasMore): // Consul or an earlier release stored it
-		return k.write(ctx, a)
 	}
 	if next := prune(a, time.Now()); next != nil {
 		return k.write(ctx, next)
@@ -236,19 +233,8 @@ func (k *Keeper) visit(ctx context.Context, p provider) {
 // errRace says that another server has changed the authority at the same time.
 var errRace = errors.New("the CA configuration was changed concurrently: try again")
 
-// hasMore tells whether the text of a root is anything but its one certificate.
-func hasMore(r *catalog.Root) bool { return r.RootCert != ca.First(r.RootCert) }
-
-// write stores roots without their chains. Whoever trusts a root trusts all certificates in its text, and a company's
-// own root has signed other CAs, too.
 func (k *Keeper) write(ctx context.Context, a *catalog.Authority) error {
 	cmd := &catalog.WriteAuthority{Authority: *a}
-	cmd.Authority.RootCert, cmd.Authority.Roots = ca.First(a.RootCert), nil
-	for _, r := range a.Roots {
-		own := *r
-		own.RootCert = ca.First(r.RootCert)
-		cmd.Authority.Roots = append(cmd.Authority.Roots, &own)
-	}
 	if err := catalog.Prepare(cmd); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"concord/ca"
 	"concord/catalog"
 	"concord/internal/sleep"
 	"concord/node/blocking"
@@ -33,9 +34,19 @@ type RootList struct {
 	epoch catalog.Epoch
 }
 
-// Reported returns roots as clients get them, with the low 31 bits of their random serial numbers. Consul counts its
-// serial numbers, so its clients may read them into signed integers of 32 bits.
+// Reported returns roots as clients get them, without their chains. A client trusts each certificate in a root's text,
+// and the company's CA above a root has signed other CAs, too.
 func Reported(stored []*catalog.Root) []*catalog.Root {
+	list := WithChains(stored)
+	for _, r := range list {
+		r.RootCert = ca.First(r.RootCert)
+	}
+	return list
+}
+
+// WithChains returns roots as Consul's agents get them, whose Envoys need the chains for an export. The roots have the
+// low 31 bits of their random serial numbers, because Consul's clients may read these into signed integers of 32 bits.
+func WithChains(stored []*catalog.Root) []*catalog.Root {
 	list := slices.Clone(stored)
 	for i, r := range list {
 		own := *r

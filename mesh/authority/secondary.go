@@ -65,8 +65,7 @@ func (k *Keeper) primaryRoots(ctx context.Context, own *catalog.Authority) (
 // certificate's life is over.
 func due(a *catalog.Authority, roots []*catalog.Root) bool {
 	return halfOver(a.IntermediateCert) || !slices.EqualFunc(a.Roots, roots, func(own, other *catalog.Root) bool {
-		return own.ID == other.ID && own.Active == other.Active && own.ExternalTrustDomain == other.ExternalTrustDomain &&
-			!hasMore(own)
+		return own.ID == other.ID && own.Active == other.Active && own.ExternalTrustDomain == other.ExternalTrustDomain
 	})
 }
 

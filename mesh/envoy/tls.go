@@ -47,10 +47,11 @@ func (b *builder) roots() []string {
 	return roots
 }
 
+// bundle has roots without their chains, which a peer may send with them.
 func bundle(roots []string) *core.DataSource {
 	var all strings.Builder
 	for _, r := range roots {
-		all.WriteString(strings.TrimRight(r, "\n") + "\n")
+		all.WriteString(strings.TrimRight(ca.First(r), "\n") + "\n")
 	}
 	return inline(all.String())
 }

@@ -92,9 +92,10 @@ func TestForeignRoots(t *testing.T) {
 					require.Equal(t, k.leaf, kindOfKey(t, r.leaf.CertPEM))
 					_, above, _ := strings.Cut(r.remote.CertPEM, "-----END CERTIFICATE-----\n")
 					require.Equal(t, k.intermediate, kindOfKey(t, above))
-					assert.NoError(t, o.verify(t, r.root.RootCert, r.leaf, r.remote, r.later))
+					reported := authority.Reported([]*catalog.Root{r.root})[0].RootCert
+					assert.NoError(t, o.verify(t, reported, r.leaf, r.remote, r.later))
 					assert.NoError(t, o.verify(t, r.before.RootCert, r.leaf, r.remote), "cross-signed")
-					assert.Error(t, o.verify(t, r.root.RootCert, stranger))
+					assert.Error(t, o.verify(t, reported, stranger))
 					all = append(all, r)
 				})
 			}

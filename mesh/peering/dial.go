@@ -139,7 +139,7 @@ func (k *Keeper) call(ctx context.Context, p *catalog.Peering, hello *frame, exi
 func (k *Keeper) dialer(serverName string, roots []string) *network.Dialer {
 	trusted := x509.NewCertPool()
 	for _, pem := range roots {
-		trusted.AppendCertsFromPEM([]byte(pem))
+		trusted.AppendCertsFromPEM([]byte(ca.First(pem)))
 	}
 	return &network.Dialer{Network: k.cfg.Network, Timeout: callTime, TLS: &tls.Config{RootCAs: trusted,
 		ServerName: serverName, NextProtos: []string{Protocol}, MinVersion: tls.VersionTLS13}}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"concord/ca"
 	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/internal/spelling"
@@ -38,7 +39,7 @@ type trust struct {
 func newTrust(domain, datacenter string, roots []string) (*trust, error) {
 	t := &trust{domain, datacenter, x509.NewCertPool()}
 	for _, r := range roots {
-		if !t.roots.AppendCertsFromPEM([]byte(r)) {
+		if !t.roots.AppendCertsFromPEM([]byte(ca.First(r))) { // a peer may send a root with its chain
 			return nil, fmt.Errorf("a root certificate of %q cannot be read", domain)
 		}
 	}

@@ -55,7 +55,7 @@ func (c *call) roots() (*roots, error) {
 		return nil, errors.New("Connect must be enabled in order to use this endpoint")
 	}
 	list, err := readList[*catalog.Root](c, &catalog.RootsQuery{})
-	out := &roots{Roots: authority.Reported(list), QueryMeta: c.Meta()}
+	out := &roots{Roots: authority.WithChains(list), QueryMeta: c.Meta()}
 	for _, r := range list {
 		if r.Active {
 			out.ActiveRootID, out.TrustDomain = r.ID, authority.TrustDomain(r.ExternalTrustDomain)
