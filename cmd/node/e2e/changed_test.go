@@ -23,7 +23,7 @@ import (
 // show that it still works. If its note corrects a wrong result, today's program must no longer give that.
 func TestChangedBehaviour(t *testing.T) {
 	t.Parallel()
-	need.Programs(t, "bash", "ip", "curl")
+	need.Programs(t, "bash", "ip", "curl", "openssl")
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 	scripts, err := changes.Read(os.DirFS(root))
