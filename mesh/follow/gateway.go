@@ -37,18 +37,15 @@ func (b *builder) called(p *state.Proxy, names []string, overTCP map[string]bool
 	}
 }
 
-// ingress adds what an ingress gateway has to know. It keeps its last listeners until the services behind the next ones
-// are known.
+// ingress adds what an ingress gateway has to know. It keeps its last listeners for a while, until the services behind
+// the next ones are known.
 func (b *builder) ingress(p *state.Proxy) {
 	name := p.Registration.Service
 	b.own(p, name)
-	complete := b.complete(func() {
-		p.Ingress = &state.Ingress{Entry: find[entry.IngressGateway](b, catalog.KindIngressGateway, name),
-			Services: b.linked(name)}
-		b.behindIngress(p)
-	})
+	p.Ingress = &state.Ingress{Entry: find[entry.IngressGateway](b, catalog.KindIngressGateway, name),
+		Services: b.linked(name)}
 	b.certify(p)
-	if !complete && b.last != nil {
+	if warm := b.complete(func() { b.behindIngress(p) }); b.last != nil && !warm && !b.overdue {
 		p.Ingress, p.Upstreams = b.last.Ingress, nil
 		b.behindIngress(p)
 	}
@@ -85,14 +82,12 @@ func (b *builder) certify(p *state.Proxy) {
 }
 
 // api adds what an API gateway has to know. It keeps its last routes until all of the next ones are known: without a
-// route, its requests would match another one, whose filters may not ask for a token.
+// route, its requests would match another one, whose filters may not ask for a token. For the services behind them it
+// waits only a while, because the change may be one that shuts callers out.
 func (b *builder) api(p *state.Proxy) {
 	b.own(p, p.Registration.Service)
-	complete := b.complete(func() {
-		p.API = b.bound(p.Registration.Service)
-		b.behindAPI(p)
-	})
-	if !complete && b.last != nil {
+	read := b.complete(func() { p.API = b.bound(p.Registration.Service) })
+	if warm := b.complete(func() { b.behindAPI(p) }); b.last != nil && (!read || !warm && !b.overdue) {
 		p.API, p.Upstreams = b.last.API, nil
 		b.behindAPI(p)
 	}

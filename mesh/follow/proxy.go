@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// patience is how long a proxy's first state waits for endpoints, and how long another datacenter may take to respond.
+	// patience is how long a first state waits for endpoints, a gateway's change for the services behind it, and anything
+	// for another datacenter.
 	patience = 3 * time.Second
 	// grace is how long a later state waits for new reads, so that an ordinary change arrives in one piece. It is short,
 	// because that state may have a deny.
@@ -46,6 +47,7 @@ func (p *proxy) run(ctx context.Context) {
 	var since time.Time // when missing last changed
 	for ctx.Err() == nil {
 		b := &builder{p: p, used: map[string]*source{}, chains: map[upstreamID]*entry.Chain{}}
+		b.overdue = missing == laterReads && time.Since(since) >= patience
 		next := &State{}
 		next.Proxy, next.Err = b.build()
 		p.uses(b.used)
@@ -63,6 +65,9 @@ func (p *proxy) run(ctx context.Context) {
 			late = time.After(left)
 		} else if next.Proxy != nil || next.Err != nil {
 			p.tell(next)
+			if missing == laterReads && !b.overdue {
+				late = time.After(patience - time.Since(since))
+			}
 		}
 		select {
 		case <-ctx.Done():

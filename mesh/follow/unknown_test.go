@@ -380,9 +380,11 @@ func TestGatewayAddsAServiceOnceItIsKnown(t *testing.T) {
 			chain := readsOf(func(q *catalog.ChainQuery) bool { return q.Service == "new" })
 			a.fail(limited, func(req *wire.Request) bool { return chain(req) || entryReads("service-defaults", "new")(req) })
 			link("db", "new")
-			p := after(time.Minute, v)
+			p := after(patience/2, v)
 			require.True(t, serves(p, "db"), kind)
 			require.False(t, serves(p, "new"), kind)
+			require.Equal(t, kind == catalog.KindIngressGateway, serves(after(time.Minute, v), "new"),
+				"only the listeners of an ingress gateway do not depend on the service's entries")
 			if kind == catalog.KindTerminatingGateway {
 				a.write(denyAll("db"))
 				require.Len(t, after(time.Second, v).Terminating.Services[0].Access.Intentions, 1)
@@ -414,5 +416,10 @@ func TestAPIGatewayKeepsItsRoutes(t *testing.T) {
 		require.Len(t, p.Upstreams[0].Endpoints[apiTarget], 2)
 		a.fail(nil, nil)
 		require.Contains(t, after(time.Minute, v).API.TCPRoutes, "new")
+
+		a.fail(limited, healthReads("other"))
+		a.write(&entry.TCPRoute{Head: headOf("tcp-route", "new"), Services: []entry.TCPService{{Name: "other"}}})
+		require.Equal(t, "api", after(patience/2, v).API.TCPRoutes["new"].Services[0].Name)
+		require.Equal(t, "other", after(patience, v).API.TCPRoutes["new"].Services[0].Name, "the change may be a deny")
 	})
 }
