@@ -557,3 +557,13 @@ func TestPeeringsInArchives(t *testing.T) {
 	_, err = Record{kindPeering, appendValue(nil, reflect.ValueOf("\x0a\x01x"))}.take()
 	require.ErrorIs(t, err, errPeering)
 }
+
+func TestArchivesKeepTheRootsOfPeers(t *testing.T) {
+	t.Parallel()
+	p := &catalog.Peering{ID: uuid.NewString(), Name: "b", State: catalog.PeeringActive, Key: "k",
+		TrustDomain: "b.consul", TrustRoots: []string{"old", "new"}, NameThere: "a"}
+	kind, v := new(translator).portable(p)
+	taken, err := Record{kind, appendValue(nil, reflect.ValueOf(v))}.take()
+	require.NoError(t, err)
+	require.Equal(t, []catalog.Portable{p}, taken)
+}

@@ -42,6 +42,11 @@ type peering struct {
 	PeerServerAddresses []string
 	Token, Key          string
 	catalog.RaftIndex
+	// Without these, proxies would refuse the peer after a restore until it is connected again. Earlier releases
+	// ignore them.
+	TrustDomain string   `archive:"rare"`
+	TrustRoots  []string `archive:"rare"`
+	NameThere   string   `archive:"rare"`
 }
 
 // peeringStates are Consul's, by their numbers.
@@ -50,7 +55,7 @@ var peeringStates = []string{"UNDEFINED", catalog.PeeringPending, catalog.Peerin
 
 func newPeering(p *catalog.Peering) *peering {
 	return &peering{p.ID, p.Name, p.Meta, max(0, slices.Index(peeringStates, p.State)), p.Remote, p.PeerID, p.PeerCAPems,
-		p.PeerServerName, p.PeerServerAddresses, p.Token, p.Key, p.RaftIndex}
+		p.PeerServerName, p.PeerServerAddresses, p.Token, p.Key, p.RaftIndex, p.TrustDomain, p.TrustRoots, p.NameThere}
 }
 
 func takeIndex(value []byte) ([]catalog.Portable, error) {
@@ -92,5 +97,6 @@ func (p *peering) take() ([]catalog.Portable, error) {
 	}
 	return []catalog.Portable{&catalog.Peering{ID: p.ID, Name: p.Name, Meta: p.Meta, State: peeringStates[p.State],
 		Remote: p.Remote, PeerID: p.PeerID, PeerCAPems: p.PeerCAPems, PeerServerName: p.PeerServerName,
-		PeerServerAddresses: p.PeerServerAddresses, RaftIndex: p.RaftIndex, Token: p.Token, Key: p.Key}}, nil
+		PeerServerAddresses: p.PeerServerAddresses, RaftIndex: p.RaftIndex, Token: p.Token, Key: p.Key,
+		TrustDomain: p.TrustDomain, TrustRoots: p.TrustRoots, NameThere: p.NameThere}}, nil
 }
