@@ -50,13 +50,19 @@ func (b *builder) read(datacenter string, q catalog.Query) *source {
 func (b *builder) readAs(token, datacenter string, q catalog.Query) *source {
 	agent := b.p.f.agent
 	key := string(wire.AppendQuery([]byte(token+"\x00"+datacenter+"\x00"), q))
+	var restored refill
 	return b.source(key, subjectOf(datacenter, q), func(ctx context.Context, after uint64) (any, uint64, error) {
-		resp := agent.Do(ctx, &wire.Request{Token: token, Datacenter: datacenter,
-			Read: &wire.Read{Query: q, Consistency: wire.Stale, MinIndex: after, Wait: readWait}})
-		if resp.Code != wire.OK {
-			return nil, 0, errorOf(resp)
+		for wait := readWait; ; {
+			resp := agent.Do(ctx, &wire.Request{Token: token, Datacenter: datacenter,
+				Read: &wire.Read{Query: q, Consistency: wire.Stale, MinIndex: after, Wait: wait}})
+			if resp.Code != wire.OK {
+				return nil, 0, errorOf(resp)
+			}
+			after = max(1, resp.Answer.Index)
+			if wait = restored.withholds(q, resp.Answer); wait == 0 {
+				return resp.Answer.Value, after, nil
+			}
 		}
-		return resp.Answer.Value, max(1, resp.Answer.Index), nil
 	})
 }
 
