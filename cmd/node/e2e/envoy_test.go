@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -45,7 +46,9 @@ type envoyMesh struct {
 // operator at the client agents. Without an Envoy, all proxies are built in.
 func productionMeshes(t *testing.T, envoy string, o testcluster.ProductionOptions) map[string]*envoyMesh {
 	grpc, all := testcluster.FreePort(t), map[string]*envoyMesh{}
-	o.Config = map[string]any{"ports": map[string]any{"grpc": grpc}, "gossip_wan": map[string]any{"preset": "fast"}}
+	config := map[string]any{"ports": map[string]any{"grpc": grpc}, "gossip_wan": map[string]any{"preset": "fast"}}
+	maps.Copy(config, o.Config)
+	o.Config = config
 	for _, d := range testcluster.StartProduction(t, o).Datacenters() {
 		all[d.Name] = &envoyMesh{t: t, dc: d, server: d.Servers[0], client: d.Client.As(testcluster.ManagementToken),
 			program: envoy, grpc: grpc, admin: map[string]string{}, builtIn: map[string]bool{}}

@@ -14,15 +14,19 @@ import (
 	"concord/internal/testcluster"
 )
 
-// startGateway starts the mesh gateway of a datacenter by the command that users have, with the permissions
-// that the guide names.
-func (m *envoyMesh) startGateway() {
-	name := "gateway-of-" + m.dc.Name
-	m.dc.CreatePolicy(name, `service "mesh-gateway" { policy = "write" }
+// agentOfGateway returns the client agent as a mesh or API gateway sees it, with the permissions that the guide names.
+func (m *envoyMesh) agentOfGateway(id, service string) *testcluster.Agent {
+	name := id + "-of-" + m.dc.Name
+	m.dc.CreatePolicy(name, `service "`+service+`" { policy = "write" }
 		service_prefix "" { policy = "read" }
 		node_prefix "" { policy = "read" }
 		mesh = "read"`)
-	at, agent := freeAddress(m.t), m.client.As(m.dc.CreateToken(name, true, name))
+	return m.client.As(m.dc.CreateToken(name, true, name))
+}
+
+// startGateway starts the mesh gateway of a datacenter by the command that users have.
+func (m *envoyMesh) startGateway() {
+	at, agent := freeAddress(m.t), m.agentOfGateway("gateway", "mesh-gateway")
 	if m.program != "" {
 		m.envoy(agent, "mesh-gateway", "-gateway", "mesh", "-register", "-address", at, "-wan-address", at)
 		return
