@@ -272,23 +272,33 @@ func TestReadsOutlastAFailedRequest(t *testing.T) {
 // While the reads for a change fail, the upstream stays as it is, and all else still changes at once.
 func TestUpstreamKeepsItsChain(t *testing.T) {
 	t.Parallel()
-	redirect := &entry.ServiceResolver{Head: headOf("service-resolver", "api"), Redirect: &entry.Redirect{Service: "next"}}
-	abroad := &entry.ServiceResolver{Head: headOf("service-resolver", "api"), Redirect: &entry.Redirect{Datacenter: "dc2"}}
+	redirect := func(to entry.Redirect) func(*flaky) {
+		return func(a *flaky) {
+			a.write(&entry.ServiceResolver{Head: headOf("service-resolver", "api"), Redirect: &to})
+		}
+	}
+	overHTTP := func(a *flaky) {
+		c := calls
+		c.Upstreams = slices.Clone(c.Upstreams)
+		c.Upstreams[0].Config = map[string]any{"protocol": "http"}
+		a.local("web-proxy", c)
+	}
 	for name, c := range map[string]struct {
-		change entry.Entry
+		change func(*flaky)
 		reads  func(*wire.Request) bool
 	}{
-		"the next chain":  {&entry.ServiceDefaults{Head: headOf("service-defaults", "api"), Protocol: "http"}, readsOf(func(q *catalog.ChainQuery) bool { return q.Protocol != "" })},
-		"its endpoints":   {redirect, healthReads("next")},
-		"those elsewhere": {abroad, func(req *wire.Request) bool { return req.Datacenter != "" }},
+		"the next chain": {overHTTP, readsOf(func(q *catalog.ChainQuery) bool { return q.Protocol != "" })},
+		"its endpoints":  {redirect(entry.Redirect{Service: "next"}), healthReads("next")},
+		"those elsewhere": {redirect(entry.Redirect{Datacenter: "dc2"}),
+			func(req *wire.Request) bool { return req.Datacenter != "" }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inBubble(t, func(t *testing.T, a *flaky) {
 				v := follow(t, a.f, Key{ID: "web-proxy"})
-				after(time.Second, v)
+				kept := after(time.Second, v).Upstreams[0].Chain
 				a.fail(limited, c.reads)
-				a.write(c.change)
+				c.change(a)
 				a.write(denyAll("web"))
 				a.write(&entry.ServiceDefaults{Head: headOf("service-defaults", "web"), MaxInboundConnections: 7})
 				a.register("n3", "api", "passing", nil)
@@ -298,7 +308,7 @@ func TestUpstreamKeepsItsChain(t *testing.T) {
 				require.EqualValues(t, 2, p.Leaf.ModifyIndex)
 				require.EqualValues(t, 7, p.Registration.Config.Config["max_inbound_connections"])
 				require.Len(t, p.Upstreams[0].Endpoints[apiTarget], 2)
-				kept := p.Upstreams[0].Chain
+				require.Same(t, kept, p.Upstreams[0].Chain)
 				require.Same(t, kept, after(time.Hour, v).Upstreams[0].Chain)
 
 				a.fail(nil, nil)
