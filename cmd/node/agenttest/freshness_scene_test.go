@@ -146,6 +146,9 @@ func (s *scene) fillCatalog() {
 	s.peer.awaitLen("/v1/health/service/db?peer=dc1", changeRounds+1)
 }
 
+// usualHold is the default of rpc_hold_timeout.
+const usualHold = 7 * time.Second
+
 // changeAll makes the four changes of a round at once.
 func (s *scene) changeAll(round int) {
 	mark := roundMark(round)
@@ -158,6 +161,12 @@ func (s *scene) changeAll(round int) {
 	} {
 		all.Go(func() {
 			resp := s.bystander.Do(time.Minute, r.method, r.path, r.body)
+			if s.victim == s.leader && round == 1 && !resp.OK() && resp.Took >= usualHold {
+				// A leader that hears nobody still sends heartbeats for up to 3 s, and the followers then wait for up to 6 s.
+				// The agent gives up before that, as promised, but the cluster must commit again in time.
+				s.w.Logf("%v has outlasted rpc_hold_timeout", kind)
+				resp = s.bystander.Do(freshWithin-resp.Took, r.method, r.path, r.body)
+			}
 			assert.True(s.w, resp.OK(), "%v: %d %s", kind, resp.Status, resp.Body)
 			s.commits[kind][round] = time.Now()
 		})
