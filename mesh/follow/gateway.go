@@ -247,9 +247,13 @@ func (b *builder) reached(name string, mesh bool) *state.Served {
 // betweenLists is how often a gateway asks for the datacenters.
 const betweenLists = 10 * time.Second
 
-// datacenters are those that the servers know.
+// keepDatacenter is how long a gateway still leads to a datacenter that is no longer listed. A server that has
+// restarted lists none until it has rejoined the WAN pool, although their gateways work.
+const keepDatacenter = 10 * time.Minute
+
+// datacenters are those that the servers know, or knew a short time ago.
 func (b *builder) datacenters() []string {
-	agent := b.p.f.agent
+	agent, listed := b.p.f.agent, map[string]time.Time{}
 	from := b.source("datacenters", configuration, func(ctx context.Context, after uint64) (any, uint64, error) {
 		if after > 0 { // nothing tells of changes
 			sleep.For(ctx, betweenLists)
@@ -258,7 +262,11 @@ func (b *builder) datacenters() []string {
 		if resp.Code != wire.OK {
 			return nil, 0, errorOf(resp)
 		}
-		return slices.Sorted(slices.Values(resp.Reply.Datacenters)), after + 1, nil
+		for _, name := range resp.Reply.Datacenters {
+			listed[name] = time.Now()
+		}
+		maps.DeleteFunc(listed, func(_ string, at time.Time) bool { return time.Since(at) > keepDatacenter })
+		return slices.Sorted(maps.Keys(listed)), after + 1, nil
 	})
 	return derive(from, "", func(list []string) []string { return list })
 }

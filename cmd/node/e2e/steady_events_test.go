@@ -201,7 +201,13 @@ func (w *meshWorld) restartEvents() []meshEvent {
 const longerThanPatience = 6 * time.Second
 
 func (w *meshWorld) outageEvents() []meshEvent {
-	return []meshEvent{{name: "the agent restarts without servers", losses: w.drains(1, leafInChain, homePaths...), do: func() {
+	return []meshEvent{{name: "the server restarts, and does not reach dc2", do: func() {
+		require.NoError(w.t, w.dc2.server.Freeze())
+		restartAs(w.dc1.server.Binary, syscall.SIGQUIT, w.dc1.server)
+		w.callers.flush(11 * time.Second) // a mesh gateway asks for the datacenters every 10 s
+		require.NoError(w.t, w.dc2.server.Resume())
+		w.awaitClusters()
+	}}, {name: "the agent restarts without servers", losses: w.drains(1, leafInChain, homePaths...), do: func() {
 		w.dc1.server.Stop(syscall.SIGQUIT)
 		w.restartAgents(func() {
 			w.callers.flush(longerThanPatience)
