@@ -75,8 +75,9 @@ func WithPort(domains []string, port int) []string {
 // Limits returns a function that finds the limits for a service: its own, or those for all services of the gateway.
 // Either may be nil.
 func (g *Ingress) Limits() func(service string) (*entry.UpstreamLimits, *entry.PassiveHealthCheck) {
-	d, own := cmp.Or(g.Entry.Defaults, &entry.IngressLimits{}), map[string]*entry.IngressLimits{}
-	for _, at := range g.Entry.Listeners {
+	e := cmp.Or(g.Entry, &entry.IngressGateway{}) // a gateway may run without one
+	d, own := cmp.Or(e.Defaults, &entry.IngressLimits{}), map[string]*entry.IngressLimits{}
+	for _, at := range e.Listeners {
 		for _, o := range at.Services {
 			own[spelling.Fold(o.Name)] = &entry.IngressLimits{MaxConnections: cmp.Or(o.MaxConnections, d.MaxConnections),
 				MaxPendingRequests:    cmp.Or(o.MaxPendingRequests, d.MaxPendingRequests),
