@@ -424,12 +424,19 @@ const steps = {
     assert((await page.locator("tr").count()) < 100, "rows beyond the screen have elements");
     const frames = 50,
       scroll = async frames => {
+        const create = document.createElement;
+        let rows = 0;
+        document.createElement = tag => ((rows += Number(tag === "tr")), create.call(document, tag));
         for (let i = 0; i < frames; i++) {
           scrollBy(0, 200);
           await new Promise(done => requestAnimationFrame(done));
         }
+        delete document.createElement;
+        return rows;
       };
-    const each = (await work(() => page.evaluate(scroll, frames))) / frames;
+    // Each frame brings about five rows into view, and the screen with its margins has some forty.
+    const built = (await page.evaluate(scroll, frames)) / frames;
+    assert(built > 2 && built < 10, `a frame builds ${built} rows while the user scrolls`);
     await page.keyboard.press("End");
     await page.locator("long-table a").last().click(); // and back: the list is where it was
     await page.getByLabel("Breadcrumb").waitFor();
@@ -439,7 +446,6 @@ const steps = {
       await page.getByLabel("Search").fill("many-09999");
       await page.getByRole("link", { name: "many-09999" }).waitFor();
     });
-    await quick("a frame while the user scrolls", each, 16);
     await quick("a search", search, 200);
   },
 
