@@ -91,6 +91,13 @@ func startAlone(t testing.TB, program string, old bool, more object) *side {
 			return s.ask(operation{verb: "GET", target: path, at: alone, token: "management"}).emptiness()
 		}), "%s of %s", path, program)
 	}
+	// The leader registers the node first, and only the agent's first sync adds its addresses and metadata.
+	require.NoError(t, await(patience, func() error {
+		if r := s.ask(operation{verb: "GET", target: "catalog/nodes", at: alone, token: "management"}); !strings.Contains(r.text, `"lan"`) {
+			return fmt.Errorf("%d %s", r.status, r.text)
+		}
+		return nil
+	}), "the first sync of %s", program)
 	return s
 }
 
