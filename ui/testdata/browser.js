@@ -168,11 +168,10 @@ const steps = {
 
   async "the keyboard alone is enough"() {
     await open("overview", "leads");
-    const first = await work(async () => {
-      await page.reload(); // Tab begins at the top again
-      await sees("leads");
-    });
-    await quick("the first view", first, 300);
+    await page.reload(); // Tab begins at the top again
+    await sees("leads");
+    const elements = await page.evaluate(() => created.length);
+    assert(elements > 20 && elements < 1000, `the first view builds ${elements} elements`);
     const reached = [];
     for (let i = 0; i < 30; i++) {
       await page.keyboard.press("Tab");
@@ -424,29 +423,24 @@ const steps = {
     assert((await page.locator("tr").count()) < 100, "rows beyond the screen have elements");
     const frames = 50,
       scroll = async frames => {
-        const create = document.createElement;
-        let rows = 0;
-        document.createElement = tag => ((rows += Number(tag === "tr")), create.call(document, tag));
         for (let i = 0; i < frames; i++) {
           scrollBy(0, 200);
           await new Promise(done => requestAnimationFrame(done));
         }
-        delete document.createElement;
-        return rows;
       };
     // Each frame brings about five rows into view, and the screen with its margins has some forty.
-    const built = (await page.evaluate(scroll, frames)) / frames;
+    const built = (await rowsBuilt(() => page.evaluate(scroll, frames))) / frames;
     assert(built > 2 && built < 10, `a frame builds ${built} rows while the user scrolls`);
     await page.keyboard.press("End");
     await page.locator("long-table a").last().click(); // and back: the list is where it was
     await page.getByLabel("Breadcrumb").waitFor();
     await page.goBack();
     await page.waitForFunction(() => scrollY > 100000);
-    const search = await work(async () => {
+    const found = await rowsBuilt(async () => {
       await page.getByLabel("Search").fill("many-09999");
       await page.getByRole("link", { name: "many-09999" }).waitFor();
     });
-    await quick("a search", search, 200);
+    assert(found > 0 && found < 100, `a search builds ${found} rows`);
   },
 
   async "suspicion and a change of leader reach the page by themselves"() {
@@ -526,39 +520,19 @@ async function look(place, pictured = false) {
   await page.setViewportSize(desktop);
 }
 
-/** work is the time in ms that the page computes while f runs. What else the machine does does not count. */
-async function work(f) {
-  const session = await page.context().newCDPSession(page);
-  const spent = async () =>
-    (await session.send("Performance.getMetrics")).metrics.find(m => m.name === "TaskDuration").value * 1000;
-  await session.send("Performance.enable", { timeDomain: "threadTicks" });
-  const before = await spent();
-  await f();
-  const ms = Math.round((await spent()) - before);
-  await session.detach();
-  return ms;
+/** recordElements runs in each page, and lists the tags of the elements that it builds. Unlike time, that does not vary. */
+function recordElements() {
+  const create = document.createElement;
+  globalThis.created = [];
+  document.createElement = tag => (created.push(tag), create.call(document, tag));
 }
 
-/**
- * quick checks that something takes at most so many ms of work, on a machine where a large table takes 70 ms. So it does
- * not depend on the machine.
- */
-async function quick(what, ms, most) {
-  const table = () => {
-    const box = document.createElement("div");
-    document.body.append(box);
-    for (let i = 0; i < 2000; i++) {
-      const row = document.createElement("p");
-      row.append(...["a", "b", "c"].map(text => Object.assign(document.createElement("b"), { textContent: text + i })));
-      box.append(row);
-    }
-    const height = box.offsetHeight;
-    box.remove();
-    return height;
-  };
-  const unit = (await work(() => page.evaluate(table))) / 70;
-  console.log(`${what} takes ${ms} ms of work, where a large table takes ${Math.round(70 * unit)} ms`);
-  assert(ms < most * unit, what + " takes too much work");
+/** rowsBuilt counts the rows of tables that the page builds while f runs. */
+async function rowsBuilt(f) {
+  const rows = () => page.evaluate(() => created.filter(tag => tag === "tr").length);
+  const before = await rows();
+  await f();
+  return (await rows()) - before;
 }
 
 /** accessible has axe look for serious faults, if it is installed. */
@@ -598,6 +572,7 @@ async function shot(place) {
   const browser = await chromium.launch({ executablePath });
   try {
     page = await browser.newPage({ viewport: desktop });
+    await page.addInitScript(recordElements);
     page.setDefaultTimeout(60000); // events come long before, but the machine may be busy
     const faults = [];
     page.on("pageerror", e => faults.push(e.stack));
