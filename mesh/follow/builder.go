@@ -21,8 +21,8 @@ type builder struct {
 	unknown unknowns
 	// last is the state that this one continues. It is nil for the first one, which waits for all its configuration.
 	last *state.Proxy
-	// overdue tells that the states have lacked some reads for so long that a gateway's change no longer waits for them.
-	overdue bool
+	// held tells that a gateway's change waits for the services behind it, and overdue that it has waited long enough.
+	held, overdue bool
 	// chains are those that the upstreams follow in this state.
 	chains map[upstreamID]*entry.Chain
 	// err says that the client may not have something that the proxy cannot do without.

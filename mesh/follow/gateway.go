@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,10 +46,16 @@ func (b *builder) ingress(p *state.Proxy) {
 	p.Ingress = &state.Ingress{Entry: find[entry.IngressGateway](b, catalog.KindIngressGateway, name),
 		Services: b.linked(name)}
 	b.certify(p)
-	if warm := b.complete(func() { b.behindIngress(p) }); b.last != nil && !warm && !b.overdue {
+	if warm := b.complete(func() { b.behindIngress(p) }); b.last != nil && !warm && b.holds(p.Ingress, b.last.Ingress) {
 		p.Ingress, p.Upstreams = b.last.Ingress, nil
 		b.behindIngress(p)
 	}
+}
+
+// holds tells whether a gateway has a change that may still wait for the services behind it, and notes that.
+func (b *builder) holds(next, last any) bool {
+	b.held = !b.overdue && !reflect.DeepEqual(next, last)
+	return b.held
 }
 
 func (b *builder) behindIngress(p *state.Proxy) {
@@ -87,7 +94,8 @@ func (b *builder) certify(p *state.Proxy) {
 func (b *builder) api(p *state.Proxy) {
 	b.own(p, p.Registration.Service)
 	read := b.complete(func() { p.API = b.bound(p.Registration.Service) })
-	if warm := b.complete(func() { b.behindAPI(p) }); b.last != nil && (!read || !warm && !b.overdue) {
+	warm := b.complete(func() { b.behindAPI(p) })
+	if b.last != nil && (!read || !warm && b.holds(p.API, b.last.API)) {
 		p.API, p.Upstreams = b.last.API, nil
 		b.behindAPI(p)
 	}

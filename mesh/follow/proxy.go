@@ -45,15 +45,21 @@ func (p *proxy) run(ctx context.Context) {
 	defer p.uses(nil)
 	var missing lack
 	var since time.Time // when missing last changed
+	var due time.Time   // when a gateway's change stops waiting; zero: none waits
 	for ctx.Err() == nil {
 		b := &builder{p: p, used: map[string]*source{}, chains: map[upstreamID]*entry.Chain{}}
-		b.overdue = missing == laterReads && time.Since(since) >= patience
+		b.overdue = !due.IsZero() && time.Until(due) <= 0
 		next := &State{}
 		next.Proxy, next.Err = b.build()
 		p.uses(b.used)
 		p.chains = b.chains
 		p.ignores.Store(b.ignores)
 		p.exists.Store(next.Proxy != nil)
+		if !b.held {
+			due = time.Time{}
+		} else if due.IsZero() {
+			due = time.Now().Add(patience)
+		}
 		if now := b.lack(); now != missing {
 			missing, since = now, time.Now()
 		}
@@ -65,8 +71,8 @@ func (p *proxy) run(ctx context.Context) {
 			late = time.After(left)
 		} else if next.Proxy != nil || next.Err != nil {
 			p.tell(next)
-			if missing == laterReads && !b.overdue {
-				late = time.After(patience - time.Since(since))
+			if b.held {
+				late = time.After(time.Until(due))
 			}
 		}
 		select {

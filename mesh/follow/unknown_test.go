@@ -433,3 +433,26 @@ func TestAPIGatewayKeepsItsRoutes(t *testing.T) {
 		require.Equal(t, "other", after(patience, v).API.TCPRoutes["new"].Services[0].Name, "the change may be a deny")
 	})
 }
+
+// One backend whose reads keep failing must not use up the wait of the changes that follow.
+func TestEachChangeOfAGatewayWaitsForItsBackends(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, a *flaky) {
+		lead := func(route, service string) {
+			a.write(&entry.TCPRoute{Head: headOf("tcp-route", route), Services: []entry.TCPService{{Name: service}}})
+		}
+		a.gateway(catalog.KindAPIGateway)
+		lead("one", "api")
+		lead("two", "api")
+		a.write(&entry.BoundAPIGateway{Head: headOf("bound-api-gateway", "gw"), Listeners: []entry.BoundListener{
+			{Name: "l", Routes: []entry.Reference{{Kind: "tcp-route", Name: "one"}, {Kind: "tcp-route", Name: "two"}}}}})
+		v := follow(t, a.f, Key{ID: "gw"})
+		require.NotNil(t, after(time.Second, v))
+		a.fail(limited, readsOf(func(q *catalog.ChainQuery) bool { return q.Service != "api" }))
+		for _, route := range []string{"one", "two"} {
+			lead(route, "new-"+route)
+			require.Equal(t, "api", after(patience/2, v).API.TCPRoutes[route].Services[0].Name, route)
+			require.Equal(t, "new-"+route, after(patience, v).API.TCPRoutes[route].Services[0].Name, route)
+		}
+	})
+}
