@@ -69,6 +69,7 @@ func newLot(t *testing.T, cfg Config, secure bool, changes ...func(*Server)) *lo
 	l := &lot{t: t, reads: make(chan scripted, 100)}
 	l.Server = New(cfg, script{reads: l.reads}, hclog.NewNullLogger())
 	l.cohorts.from, l.cohorts.gathering = 0, time.Hour
+	l.conns.clientTimeout = time.Hour // the clients take turns in one goroutine, so the last one waits for all others
 	for _, change := range changes {
 		change(l.Server)
 	}
