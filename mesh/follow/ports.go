@@ -150,7 +150,7 @@ func (b *builder) reachablePorts(p *state.Proxy) {
 
 // terminated are the named ports of a service behind a terminating gateway.
 func (b *builder) terminated(service string) []offer {
-	from := b.read("", &catalog.HealthServiceQuery{Service: service})
+	from := b.shaping(b.read("", &catalog.HealthServiceQuery{Service: service}))
 	return derive(from, "own ports", func(list []*catalog.CheckServiceNode) (all []offer) {
 		for _, i := range list {
 			all = append(all, offer{ports: i.Service.Ports})

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -72,10 +73,8 @@ func TestNamedPorts(t *testing.T) {
 	require.Equal(t, []string{"10.0.0.5"}, addressesOf(p.PortUpstreams[3]))
 }
 
-// A terminating gateway leads only to the default port, so a transparent proxy refuses the numbers of the others.
-func TestNamedPortsBehindGateway(t *testing.T) {
-	t.Parallel()
-	a, f := start(t)
+// callsBehindGateway registers a transparent proxy whose upstream has named ports, and is behind a terminating gateway.
+func (a *fake) callsBehindGateway(id string) {
 	a.apply(&catalog.Register{Node: "n2", Address: "10.0.0.2", Service: &catalog.NodeService{Service: "api", Port: 80,
 		Ports: catalog.Ports{{Name: "web", Port: 80, Default: true}, {Name: "admin", Port: 81}}}})
 	a.apply(&catalog.Register{Node: "n3", Address: "10.0.0.3",
@@ -84,7 +83,27 @@ func TestNamedPortsBehindGateway(t *testing.T) {
 		Services: []entry.LinkedService{{Name: "api"}}})
 	transparent := calls
 	transparent.Mode = "transparent"
-	a.local("p", transparent)
+	a.local(id, transparent)
+}
+
+// A terminating gateway leads only to the default port, so a transparent proxy refuses the numbers of the others.
+func TestNamedPortsBehindGateway(t *testing.T) {
+	t.Parallel()
+	a, f := start(t)
+	a.callsBehindGateway("p")
 	p := await(t, follow(t, f, Key{ID: "p"}), func(s *State) bool { return s.Proxy != nil }).Proxy
 	require.Equal(t, []int{81}, p.Upstreams[0].OtherPorts)
+}
+
+// Without the instances, the proxy would pass a call for another port to the default one.
+func TestFirstStateWaitsForPortsBehindGateway(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, a *flaky) {
+		a.callsBehindGateway("p")
+		a.fail(limited, readsOf(func(q *catalog.HealthServiceQuery) bool { return !q.Mesh }))
+		v := follow(t, a.f, Key{ID: "p"})
+		require.Nil(t, after(time.Hour, v))
+		a.fail(nil, nil)
+		require.Equal(t, []int{81}, after(time.Minute, v).Upstreams[0].OtherPorts)
+	})
 }
