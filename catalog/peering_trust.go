@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -90,12 +91,14 @@ func (w *WriteTrust) validate() error {
 // prepare looks at the certificates. Only the leader does that, because releases may differ in what they can read.
 func (w *WriteTrust) prepare() error {
 	for _, root := range w.Trust.Roots {
-		block, rest := pem.Decode([]byte(root))
-		if block == nil || len(strings.TrimSpace(string(rest))) > 0 {
-			return errTrust
-		}
-		if cert, err := x509.ParseCertificate(block.Bytes); err != nil || !cert.IsCA {
-			return errors.Join(errTrust, err)
+		for rest, more := []byte(root), true; more; more = len(bytes.TrimSpace(rest)) > 0 { // it may have its chain
+			var block *pem.Block
+			if block, rest = pem.Decode(rest); block == nil {
+				return errTrust
+			}
+			if cert, err := x509.ParseCertificate(block.Bytes); err != nil || !cert.IsCA {
+				return errors.Join(errTrust, err)
+			}
 		}
 	}
 	return nil

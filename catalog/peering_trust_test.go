@@ -59,3 +59,16 @@ func TestTrustHasOneOwner(t *testing.T) {
 		require.ErrorIs(t, Prepare(&WriteTrust{idA, bad}), errTrust)
 	}
 }
+
+// A root that is an intermediate may come with its chain. Those who trust it take only the first certificate.
+func TestPeersRootMayHaveItsChain(t *testing.T) {
+	t.Parallel()
+	_, pair, err := ca.New(ca.Root{CommonName: "root", Valid: ca.Day}, time.Now())
+	require.NoError(t, err)
+	root := string(pair.Cert)
+	prepare := func(text string) error { return Prepare(&WriteTrust{idA, Trust{Domain: "a", Roots: []string{text}}}) }
+	require.NoError(t, prepare(root+root))
+	for _, bad := range []string{"", root + "x", root + string(pair.Key)} {
+		require.ErrorIs(t, prepare(bad), errTrust)
+	}
+}
