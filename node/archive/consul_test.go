@@ -558,12 +558,20 @@ func TestPeeringsInArchives(t *testing.T) {
 	require.ErrorIs(t, err, errPeering)
 }
 
+// Earlier releases refuse a record with a field that they do not know, and must not lose the peering for its roots.
 func TestArchivesKeepTheRootsOfPeers(t *testing.T) {
 	t.Parallel()
 	p := &catalog.Peering{ID: uuid.NewString(), Name: "b", State: catalog.PeeringActive, Key: "k",
 		TrustDomain: "b.consul", TrustRoots: []string{"old", "new"}, NameThere: "a"}
-	kind, v := new(translator).portable(p)
-	taken, err := Record{kind, appendValue(nil, reflect.ValueOf(v))}.take()
+	var records []Record
+	to := translator{each: func(r Record) error {
+		records = append(records, Record{r.Type, slices.Clone(r.Value)})
+		return nil
+	}}
+	require.NoError(t, to.record(p))
+	require.NotRegexp(t, "Trust|NameThere", string(records[0].Value))
+	require.Equal(t, "peerings", records[0].Ignored())
+	taken, err := records[len(records)-1].take()
 	require.NoError(t, err)
 	require.Equal(t, []catalog.Portable{p}, taken)
 }

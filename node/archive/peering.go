@@ -21,6 +21,8 @@ type index struct {
 	RequestLimit *catalog.ConfigEntry
 	// History is the entry of that kind.
 	History *catalog.ConfigEntry `archive:"rare"`
+	// PeerRoots is in a record of its own, after that with the Peering.
+	PeerRoots *trusted `archive:"rare"`
 }
 
 const (
@@ -42,11 +44,24 @@ type peering struct {
 	PeerServerAddresses []string
 	Token, Key          string
 	catalog.RaftIndex
-	// Without these, proxies would refuse the peer after a restore until it is connected again. Earlier releases
-	// ignore them.
-	TrustDomain string   `archive:"rare"`
-	TrustRoots  []string `archive:"rare"`
-	NameThere   string   `archive:"rare"`
+}
+
+// trusted is a peering with the peer's roots, without which proxies would refuse the peer after a restore until it is
+// connected again. Earlier releases refuse a record with these fields, so it follows one without them, and replaces it.
+type trusted struct {
+	Peering     peering
+	TrustDomain string
+	TrustRoots  []string
+	NameThere   string
+}
+
+func (t *trusted) take() ([]catalog.Portable, error) {
+	all, err := t.Peering.take()
+	if err == nil {
+		p := all[0].(*catalog.Peering)
+		p.TrustDomain, p.TrustRoots, p.NameThere = t.TrustDomain, t.TrustRoots, t.NameThere
+	}
+	return all, err
 }
 
 // peeringStates are Consul's, by their numbers.
@@ -55,7 +70,7 @@ var peeringStates = []string{"UNDEFINED", catalog.PeeringPending, catalog.Peerin
 
 func newPeering(p *catalog.Peering) *peering {
 	return &peering{p.ID, p.Name, p.Meta, max(0, slices.Index(peeringStates, p.State)), p.Remote, p.PeerID, p.PeerCAPems,
-		p.PeerServerName, p.PeerServerAddresses, p.Token, p.Key, p.RaftIndex, p.TrustDomain, p.TrustRoots, p.NameThere}
+		p.PeerServerName, p.PeerServerAddresses, p.Token, p.Key, p.RaftIndex}
 }
 
 func takeIndex(value []byte) ([]catalog.Portable, error) {
@@ -65,6 +80,8 @@ func takeIndex(value []byte) ([]catalog.Portable, error) {
 		return nil, err
 	case i.Peering != nil:
 		return i.Peering.take()
+	case i.PeerRoots != nil:
+		return i.PeerRoots.take()
 	case i.History != nil:
 		return []catalog.Portable{i.History}, nil
 	case i.Key == foundingIndex:
@@ -97,6 +114,5 @@ func (p *peering) take() ([]catalog.Portable, error) {
 	}
 	return []catalog.Portable{&catalog.Peering{ID: p.ID, Name: p.Name, Meta: p.Meta, State: peeringStates[p.State],
 		Remote: p.Remote, PeerID: p.PeerID, PeerCAPems: p.PeerCAPems, PeerServerName: p.PeerServerName,
-		PeerServerAddresses: p.PeerServerAddresses, RaftIndex: p.RaftIndex, Token: p.Token, Key: p.Key,
-		TrustDomain: p.TrustDomain, TrustRoots: p.TrustRoots, NameThere: p.NameThere}}, nil
+		PeerServerAddresses: p.PeerServerAddresses, RaftIndex: p.RaftIndex, Token: p.Token, Key: p.Key}}, nil
 }

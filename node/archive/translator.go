@@ -31,6 +31,10 @@ func (t *translator) row(k, value []byte) error {
 	if t.markers.note(k, from); from == nil || err != nil {
 		return err
 	}
+	return t.record(from)
+}
+
+func (t *translator) record(from catalog.Portable) error {
 	switch v := from.(type) {
 	case *catalog.ConfigEntry:
 		switch v.Kind {
@@ -56,6 +60,12 @@ func (t *translator) row(k, value []byte) error {
 	case *catalog.VirtualAddresses:
 		t.virtual.add(v)
 		return nil
+	case *catalog.Peering:
+		if err := t.emit(t.portable(v)); err != nil || v.TrustDomain == "" {
+			return err
+		}
+		return t.emit(kindIndex, &index{Key: "peering-roots", Value: v.ModifyIndex,
+			PeerRoots: &trusted{*newPeering(v), v.TrustDomain, v.TrustRoots, v.NameThere}})
 	}
 	return t.emit(t.portable(from))
 }
