@@ -64,20 +64,21 @@ func (b *builder) discovered(name string, timeout time.Duration) *cluster.Cluste
 		OutlierDetection:     &cluster.OutlierDetection{}}
 }
 
-// limits bound the connections and requests to a cluster. 0 means "not set": Envoy would let nothing through.
+// limits bound the connections and requests to a cluster.
 func limits(l *entry.UpstreamLimits) *cluster.CircuitBreakers {
 	if l == nil {
 		return &cluster.CircuitBreakers{}
 	}
-	number := func(n *int) *wrapperspb.UInt32Value {
-		if n == nil || *n <= 0 {
+	number := func(n int) *wrapperspb.UInt32Value {
+		if n == 0 {
 			return nil
 		}
-		return wrapperspb.UInt32(uint32(min(int64(*n), math.MaxUint32)))
+		return wrapperspb.UInt32(uint32(min(int64(n), math.MaxUint32)))
 	}
+	most := decide.LimitsOf(l)
 	return &cluster.CircuitBreakers{Thresholds: []*cluster.CircuitBreakers_Thresholds{{
-		MaxConnections: number(l.MaxConnections), MaxPendingRequests: number(l.MaxPendingRequests),
-		MaxRequests: number(l.MaxConcurrentRequests)}}}
+		MaxConnections: number(most.Connections), MaxPendingRequests: number(most.Pending),
+		MaxRequests: number(most.Requests)}}}
 }
 
 // passiveHealth says when an instance that fails gets nothing for a while.

@@ -65,43 +65,47 @@ func (b *builder) toNode(c *entry.Chain, key string, d *entry.RouteDestination, 
 	n := c.Nodes[key]
 	a := &route.RouteAction{}
 	out := &route.Route{Match: m, Action: &route.Route_Route{Route: a}}
-	var wait time.Duration
+	var resolvers []*entry.ChainResolver
 	switch {
 	case n == nil:
 	case n.Resolver != nil:
 		a.ClusterSpecifier = &route.RouteAction_Cluster{Cluster: clusterName(c, c.Targets[n.Resolver.Target])}
-		wait = n.Resolver.RequestTimeout
+		resolvers = append(resolvers, n.Resolver)
 	default:
 		a.ClusterSpecifier = &route.RouteAction_WeightedClusters{WeightedClusters: shares(c, n)}
 		for _, s := range n.Splits {
 			if r := c.Nodes[s.NextNode]; r != nil && r.Resolver != nil {
-				wait = max(wait, r.Resolver.RequestTimeout)
+				resolvers = append(resolvers, r.Resolver)
 			}
 		}
-	}
-	if wait > 0 {
-		a.Timeout = durationpb.New(wait)
 	}
 	if n != nil {
 		a.HashPolicy = hashes(n.LoadBalancer)
 	}
+	as(d, a, resolvers...)
 	if d != nil {
-		as(d, a)
 		out.RequestHeadersToAdd, out.RequestHeadersToRemove = changes(d.RequestHeaders)
 		out.ResponseHeadersToAdd, out.ResponseHeadersToRemove = changes(d.ResponseHeaders)
 	}
 	return out
 }
 
-// as treats requests as the destination of a route says.
-func as(d *entry.RouteDestination, a *route.RouteAction) {
+// within gives a route its timeouts. For Envoy, 0 switches one off.
+func within(a *route.RouteAction, t decide.Timeouts) {
+	if t.Request != 0 {
+		a.Timeout = durationpb.New(max(0, t.Request))
+	}
+	if t.Idle != 0 {
+		a.IdleTimeout = durationpb.New(max(0, t.Idle))
+	}
+}
+
+// as treats requests as the destination of a route says, which may be nil, and else as the resolvers behind it say.
+func as(d *entry.RouteDestination, a *route.RouteAction, to ...*entry.ChainResolver) {
+	if within(a, decide.RouteTimeouts(d, to...)); d == nil {
+		return
+	}
 	a.PrefixRewrite = d.PrefixRewrite
-	if d.RequestTimeout > 0 {
-		a.Timeout = durationpb.New(time.Duration(d.RequestTimeout))
-	}
-	if d.IdleTimeout > 0 {
-		a.IdleTimeout = durationpb.New(time.Duration(d.IdleTimeout))
-	}
 	on := slices.Clone(d.RetryOn)
 	if d.RetryOnConnectFailure {
 		on = append(on, "connect-failure")

@@ -17,7 +17,7 @@ type settings struct {
 	BindAddress               string
 	BindPort                  int
 	LocalConnectTimeoutMs     int
-	LocalRequestTimeoutMs     *int // 0: requests may take any time
+	LocalRequestTimeoutMs     *int
 	LocalIdleTimeoutMs        *int
 	MaxInboundConnections     int
 	BalanceInboundConnections string

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"concord/catalog/entry"
+	"concord/mesh/decide"
 	"concord/mesh/state"
 )
 
@@ -62,6 +63,7 @@ func (b *builder) outside(s *state.Outside, names []string) *listener.FilterChai
 	filters := []*listener.Filter{b.connections(s.Access), b.pipe(stats, name)}
 	if entry.SpeaksHTTP(s.Protocol) {
 		to := toCluster(name)
+		within(to, decide.ExitTimeouts(s.Resolver))
 		if s.Link.AutoHostRewrite {
 			to.HostRewriteSpecifier = &route.RouteAction_AutoHostRewrite{AutoHostRewrite: wrapperspb.Bool(true)}
 		}

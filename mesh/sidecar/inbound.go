@@ -36,7 +36,7 @@ type app struct {
 	protocol         string
 	target           *target
 	address          string
-	timeout          time.Duration // for a request; 0: the usual one
+	timeouts         decide.Timeouts
 	sanitize         bool          // the service is not told who calls
 	plain            bool          // callers without TLS may connect, too
 	handshakeTimeout time.Duration // how long a caller may take to say who it is
@@ -96,13 +96,11 @@ func (in *inbound) set(who *identity, s *state.Proxy) error {
 		return err
 	}
 	next := &app{name: c.DestinationServiceName, identity: who, protocol: o.text("protocol", "tcp"),
-		timeout: o.milliseconds("local_request_timeout_ms", 0), plain: c.MutualTLSMode == entry.Permissive,
+		timeouts:         decide.LocalTimeouts(o.optional("local_request_timeout_ms"), o.optional("local_idle_timeout_ms")),
+		plain:            c.MutualTLSMode == entry.Permissive,
 		normalization:    newNormalization(s),
 		handshakeTimeout: o.milliseconds("handshake_timeout_ms", handshakeTimeout),
 		sanitize:         s.Mesh != nil && s.Mesh.HTTP != nil && s.Mesh.HTTP.SanitizeXForwardedClientCert}
-	if o.number("local_request_timeout_ms", -1) == 0 {
-		next.timeout = unlimited
-	}
 	old := in.app.Load()
 	if old == nil {
 		old = &app{}
@@ -306,5 +304,5 @@ func (in *inbound) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	f := &forward{p: in.p, name: local, protocol: a.protocol, candidates: candidates{targets: []*target{a.target}}}
-	f.serve(w, out, a.timeout)
+	f.serveWithin(w, out, a.timeouts)
 }

@@ -32,7 +32,7 @@ func flagsOf(err error) string {
 		return "NR"
 	case errors.As(err, &none):
 		return "UH"
-	case errors.Is(err, errBusy), errors.Is(err, errFull):
+	case overflows(err):
 		return "UO"
 	case errors.Is(err, context.Canceled):
 		return "DC"
@@ -58,7 +58,7 @@ func (p *Proxy) refuse(w http.ResponseWriter, r *http.Request, err error) int {
 		code, grpc, text = http.StatusBadRequest, "13", err.Error()
 	case errors.Is(err, errNoRoute):
 		code, grpc, text = http.StatusNotFound, "12", err.Error()
-	case errors.As(err, &none), errors.Is(err, errBusy), errors.Is(err, errFull):
+	case errors.As(err, &none), overflows(err):
 		text = err.Error()
 	}
 	noted(w, func(r *record) { r.flags, r.detail = flagsOf(err), err.Error() })

@@ -24,7 +24,6 @@ var (
 	errBadBody = errors.New("the body of the request is malformed or incomplete")
 	errNoRoute = errors.New("no route matches the request")
 	errRefused = errors.New("the service refused the request, and it cannot be retried")
-	errBusy    = errors.New("the upstream's request limit is reached")
 )
 
 // ServeHTTP passes a request on to the service that its chain leads to.
@@ -56,14 +55,7 @@ func (u *upstream) follow(w http.ResponseWriter, r *http.Request, now *ways, way
 	}
 	f := &forward{p: u.p, name: u.name, way: way, protocol: now.protocol, candidates: candidates{
 		targets: now.order(way.Resolver.Resolver), key: keyOf(way.Balance, w, r)}}
-	var limit time.Duration
-	if way.Route != nil {
-		limit, f.timeouts.idle = time.Duration(way.Route.RequestTimeout), time.Duration(way.Route.IdleTimeout)
-	}
-	if limit == 0 {
-		limit = way.Resolver.Resolver.RequestTimeout
-	}
-	f.serve(w, r, max(0, limit))
+	f.serveWithin(w, r, decide.RouteTimeouts(way.Route, way.Resolver.Resolver))
 }
 
 // keyOf is what a request has in common with others that go to the same instance.
@@ -115,6 +107,12 @@ type forward struct {
 	challenge []string // the response's Proxy-Authenticate, which ReverseProxy drops
 }
 
+// serveWithin is serve with the timeouts that an operator has set.
+func (f *forward) serveWithin(w http.ResponseWriter, r *http.Request, t decide.Timeouts) {
+	f.timeouts.idle = t.Idle
+	f.serve(w, r, t.Request)
+}
+
 // RoundTrip implements http.RoundTripper. It tries further instances if one cannot be reached, and sends the request
 // again as its route says.
 func (f *forward) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -138,7 +136,7 @@ func (f *forward) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, why
 		}
 		var away *unreachable
-		if errors.As(err, &away) && !errors.Is(err, errFull) && len(f.tried) < maxAttempts && body.rewind() {
+		if errors.As(err, &away) && len(f.tried) < maxAttempts && body.rewind() {
 			last = err // nothing was sent, so it does no harm to ask another one
 			continue
 		}
@@ -161,10 +159,14 @@ func (f *forward) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // try sends the request to one instance.
 func (f *forward) try(t *target, m *balance.Member, r *http.Request, body *kept) (*http.Response, error) {
-	if most := t.now.Load().limits.requests; int(t.busy.Add(1)) > most && most > 0 {
-		t.busy.Add(-1)
+	r, leave, err := t.admit(r, m.Endpoint.Address, func() {
+		if r.Body != nil { // Only the end of the body starts the request timeout, and lets the server see the client leave.
+			go io.CopyN(io.Discard, body.reader(), replayed)
+		}
+	})
+	if err != nil {
 		m.Done(time.Now(), balance.Unknown)
-		return nil, errBusy
+		return nil, err
 	}
 	var out *http.Request
 	if r.Body == nil {
@@ -177,13 +179,13 @@ func (f *forward) try(t *target, m *balance.Member, r *http.Request, body *kept)
 	res, err := t.roundTrip(out)
 	done := func(o balance.Outcome) func() {
 		return sync.OnceFunc(func() {
-			t.busy.Add(-1)
 			m.Done(time.Now(), o)
+			leave()
 		})
 	}
 	var away *unreachable
 	switch {
-	case r.Context().Err() != nil && context.Cause(r.Context()) != errTimeout || errors.Is(err, errFull):
+	case r.Context().Err() != nil && context.Cause(r.Context()) != errTimeout:
 		done(balance.Unknown)()
 	case errors.As(err, &away):
 		done(balance.Unreachable)()
@@ -195,6 +197,11 @@ func (f *forward) try(t *target, m *balance.Member, r *http.Request, body *kept)
 		res.Body = f.watch(res.Body, done(balance.Failed))
 	default:
 		res.Body = f.watch(res.Body, done(balance.Served))
+	}
+	if err == nil && res.StatusCode == http.StatusSwitchingProtocols {
+		// ReverseProxy does not close an upgrade that it refuses, which would keep its turn for ever.
+		upgraded := res.Body
+		context.AfterFunc(r.Context(), func() { upgraded.Close() })
 	}
 	return res, err
 }
@@ -227,7 +234,7 @@ func (w *watched) Read(p []byte) (int, error) {
 }
 
 func (w *watched) Close() error {
-	w.done()
+	defer w.done() // The next request may have the connection only after this one.
 	return w.ReadCloser.Close()
 }
 

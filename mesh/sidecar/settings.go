@@ -8,26 +8,30 @@ import (
 
 	"concord/catalog/entry"
 	"concord/mesh/balance"
+	"concord/mesh/decide"
 )
 
 // options are settings in the Config of a proxy or upstream. People write them in files of several kinds, so a number
 // may be a text.
 type options map[string]any
 
-// number returns a setting that is a number; otherwise: what holds without it.
-func (o options) number(name string, otherwise int) int {
+// optional returns a setting that is a number; nil: there is none.
+func (o options) optional(name string) *int {
 	switch v := o[name].(type) {
 	case float64:
-		return int(v)
+		return new(int(v))
 	case int:
-		return v
+		return &v
 	case string:
 		if n, err := strconv.Atoi(v); err == nil {
-			return n
+			return &n
 		}
 	}
-	return otherwise
+	return nil
 }
+
+// number returns a setting that is a number; otherwise: what holds without it.
+func (o options) number(name string, otherwise int) int { return *cmp.Or(o.optional(name), &otherwise) }
 
 // text returns a setting that is a text.
 func (o options) text(name, otherwise string) string {
@@ -68,9 +72,10 @@ func (o options) part(name string) options {
 }
 
 // limits are what the upstream may be asked at once.
-func (o options) limits() limits {
+func (o options) limits() decide.Limits {
 	l := o.part("limits")
-	return limits{connections: l.number("max_connections", 0), requests: l.number("max_concurrent_requests", 0)}
+	return decide.LimitsOf(&entry.UpstreamLimits{MaxConnections: l.optional("max_connections"),
+		MaxPendingRequests: l.optional("max_pending_requests"), MaxConcurrentRequests: l.optional("max_concurrent_requests")})
 }
 
 // health says when an instance of the upstream gets no connections for a while.

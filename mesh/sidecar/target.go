@@ -16,6 +16,7 @@ import (
 
 	"concord/internal/socketerr"
 	"concord/mesh/balance"
+	"concord/mesh/decide"
 	"concord/mesh/state"
 )
 
@@ -23,9 +24,12 @@ import (
 type target struct {
 	pool balance.Pool
 	now  atomic.Pointer[reach]
-	open atomic.Int64 // connections
+	open atomic.Int64 // connections of TCP clients
 	busy atomic.Int64 // requests
 	web  *http.Transport
+
+	pooled census // the connections of web
+	queue  requestQueue
 }
 
 // reach says how to connect to the instances.
@@ -38,7 +42,7 @@ type reach struct {
 	otherHosts    []string // where the service itself may be, at the same port, if it refuses at its address
 	port          string   // the named port that it has to serve; empty: the default one
 	timeout       time.Duration
-	limits        limits
+	limits        decide.Limits
 
 	// A terminating gateway has these.
 	link    *origination // nil: the instances speak no TLS
@@ -68,9 +72,6 @@ func (r *reach) host(given, instance string) string {
 	return name
 }
 
-// limits bound what a proxy asks of a target.
-type limits struct{ connections, requests int }
-
 const (
 	connectTimeout = 5 * time.Second
 	idlePool       = 90 * time.Second
@@ -80,12 +81,10 @@ const (
 // errProtocol is the error of an instance that has not heard yet that the service speaks another protocol now.
 var errProtocol = errors.New("the instance does not speak HTTP/2 yet")
 
-var errFull = errors.New("the upstream's connection limit is reached")
-
 func newTarget(protocol string) *target {
 	t := new(target)
 	t.web = transport(protocol, func(ctx context.Context, host string) (net.Conn, error) {
-		c, err := t.dial(ctx, addressOf(host))
+		c, err := t.dialForRequests(ctx, addressOf(host))
 		if err != nil {
 			return nil, &unreachable{err}
 		}
@@ -128,13 +127,10 @@ func addressOf(host string) string {
 	return host
 }
 
-// dial connects to an instance, and finds out whether it is the service that was wanted.
-func (t *target) dial(ctx context.Context, address string) (net.Conn, error) {
+// connect connects to an instance, and finds out whether it is the service that was wanted. It calls closed when a
+// connection ends, also after a failed handshake.
+func (t *target) connect(ctx context.Context, address string, closed func()) (net.Conn, error) {
 	r := t.now.Load()
-	if r.limits.connections > 0 && int(t.open.Add(1)) > r.limits.connections {
-		t.open.Add(-1)
-		return nil, errFull
-	}
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	plain, err := dial(ctx, address)
@@ -145,10 +141,9 @@ func (t *target) dial(ctx context.Context, address string) (net.Conn, error) {
 		}
 	}
 	if err != nil {
-		t.left(r)
 		return nil, err
 	}
-	counted := &guarded{Conn: plain, closed: func() { t.left(r) }}
+	counted := &guarded{Conn: plain, closed: closed}
 	encryption := r.encryption()
 	if encryption == nil {
 		return counted, nil
@@ -167,13 +162,6 @@ func (t *target) dial(ctx context.Context, address string) (net.Conn, error) {
 	return c, nil
 }
 
-// left counts a connection that has ended.
-func (t *target) left(r *reach) {
-	if r.limits.connections > 0 {
-		t.open.Add(-1)
-	}
-}
-
 func dial(ctx context.Context, address string) (net.Conn, error) {
 	var d net.Dialer
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
@@ -182,12 +170,12 @@ func dial(ctx context.Context, address string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", address)
 }
 
-// set tells the target where its instances are now, and how to connect to them.
 // set says how to connect from now on, and where. The target keeps its instances while the endpoints are unknown.
 func (t *target) set(r *reach, s balance.Settings, endpoints []state.Endpoint) {
 	if old := t.now.Swap(r); old != nil && old.who != r.who {
 		t.web.CloseIdleConnections() // they have the certificate before
 	}
+	t.queue.set(r.limits)
 	if endpoints == nil {
 		return
 	}

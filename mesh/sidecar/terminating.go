@@ -37,6 +37,7 @@ type outside struct {
 type exit struct {
 	upstream
 	balancer *entry.LoadBalancer
+	timeouts decide.Timeouts
 }
 
 // terminate makes the proxy a terminating gateway.
@@ -121,7 +122,7 @@ func (g *terminating) standFor(s *state.Proxy, o *state.Outside, old *outside) (
 		a := &app{name: o.Name, identity: next.who, protocol: o.Protocol, target: before.target, sanitize: true,
 			handshakeTimeout: handshakeTimeout, tokens: g.tokens, normalization: newNormalization(s),
 			headers: g.p.gatewayHeaders(cmp.Or(o.Defaults, &entry.ServiceDefaults{}).MaxRequestHeadersKB),
-			exit:    &exit{upstream{p: g.p, name: o.Name}, resolver.LoadBalancer}}
+			exit:    &exit{upstream{p: g.p, name: o.Name}, resolver.LoadBalancer, decide.ExitTimeouts(o.Resolver)}}
 		if a.target == nil || before.protocol != a.protocol || old.link != next.link { // no old connection will do
 			a.target = newTarget(a.protocol)
 		}
@@ -164,5 +165,5 @@ func (g *terminating) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (e *exit) serve(w http.ResponseWriter, r *http.Request) {
 	now := e.now.Load()
 	f := &forward{p: e.p, name: e.name, protocol: now.protocol, candidates: *now.plain(keyOf(e.balancer, w, r))}
-	f.serve(w, r, 0)
+	f.serveWithin(w, r, e.timeouts)
 }

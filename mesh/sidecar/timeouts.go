@@ -11,8 +11,6 @@ const (
 	requestTimeout = 15 * time.Second
 	// uploadTimeout is how long an upload may stall before the response begins, as with Envoy.
 	uploadTimeout = 5 * time.Minute
-	// unlimited is the request timeout of an operator who has switched it off.
-	unlimited time.Duration = -1
 )
 
 // timeouts cancel a request that takes too long. As with Envoy, the service's time begins when the request is complete,
@@ -20,7 +18,7 @@ const (
 type timeouts struct {
 	whole  time.Duration // for the whole response
 	head   time.Duration // for its headers
-	idle   time.Duration // for silence in both directions
+	idle   time.Duration // for silence in both directions; negative: an upload may stall, too
 	cancel context.CancelCauseFunc
 
 	mu                 sync.Mutex
@@ -40,7 +38,7 @@ func (t *timeouts) sent(all bool) {
 		t.set(&t.silence, t.idle, errTimeout)
 	case t.idle > 0:
 		t.set(&t.silence, t.idle, errStalled)
-	case t.whole+t.head > 0:
+	case t.idle == 0 && t.whole+t.head > 0:
 		t.set(&t.silence, uploadTimeout, errStalled)
 	}
 	if all && (t.whole > 0 || !t.responded) {

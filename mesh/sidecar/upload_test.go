@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/mesh/balance"
+	"concord/mesh/decide"
 	"concord/mesh/state"
 )
 
@@ -187,7 +188,8 @@ func TestTimeouts(t *testing.T) {
 		"a stalled upload":              {uploadTimeout + time.Second, 0, 0, 0, http.StatusRequestTimeout},
 		"a slow service":                {time.Minute, requestTimeout + time.Second, 0, 0, http.StatusGatewayTimeout},
 		"a slow service, route timeout": {time.Minute, 3 * time.Second, 2 * time.Second, 0, http.StatusGatewayTimeout},
-		"no timeout":                    {0, time.Hour, unlimited, 0, http.StatusOK},
+		"no timeout":                    {0, time.Hour, decide.NoTimeout, 0, http.StatusOK},
+		"no idle timeout":               {uploadTimeout + time.Second, 0, 0, decide.NoTimeout, http.StatusOK},
 		"never idle for long":           {time.Second, time.Second, 0, 2 * time.Second, http.StatusOK},
 		"an idle client":                {3 * time.Second, 0, 0, 2 * time.Second, http.StatusRequestTimeout},
 		"an idle service":               {time.Second, 3 * time.Second, 0, 2 * time.Second, http.StatusGatewayTimeout},
