@@ -1,6 +1,7 @@
 package entry
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -10,36 +11,41 @@ import (
 // Bind works out which routes and certificates belong to which listeners of API gateways. It returns the gateways and
 // routes with their new status, and a bound-api-gateway for each gateway. Conditions that have changed get the time.
 func Bind(s State, now time.Time) []Entry {
-	b := &binder{State: s, now: now, bound: map[string]*BoundAPIGateway{}, gateways: map[string]*APIGateway{},
-		guarded: map[port]bool{}}
-	var all []Entry
-	for _, e := range s.All(kindAPIGateway) {
-		all = append(all, b.gateway(e.(*APIGateway)))
-	}
+	b := &binder{State: s, now: now, gateways: map[string]*APIGateway{}, wanted: map[string][]*binding{}}
+	var gateways, routes, bound []Entry
+	var bindings []*binding
 	for _, e := range s.All(kindHTTPRoute) {
 		r := *e.(*HTTPRoute)
-		var services []string
+		one := &binding{Head: &r.Head, parents: r.Parents, status: &r.Status, http: &r, protocol: "http", sds: r.SDS(),
+			guarded: guarded(r)}
 		for _, rule := range r.Rules {
 			for _, service := range rule.Services {
-				services = append(services, service.Name)
+				one.services = append(one.services, service.Name)
 			}
 		}
-		r.Status = b.route(&binding{&r.Head, services, "http", r.SDS(), guarded(r)}, r.Status, r.Parents)
-		all = append(all, &r)
+		routes, bindings = append(routes, &r), append(bindings, one)
 	}
 	for _, e := range s.All(kindTCPRoute) {
 		r := *e.(*TCPRoute)
-		var services []string
+		one := &binding{Head: &r.Head, parents: r.Parents, status: &r.Status, protocol: "tcp", sds: r.SDS(),
+			guarded: guarded(r)}
 		for _, service := range r.Services {
-			services = append(services, service.Name)
+			one.services = append(one.services, service.Name)
 		}
-		r.Status = b.route(&binding{&r.Head, services, "tcp", r.SDS(), guarded(r)}, r.Status, r.Parents)
-		all = append(all, &r)
+		routes, bindings = append(routes, &r), append(bindings, one)
 	}
-	for _, name := range sortedKeys(b.bound) {
-		all = append(all, b.apart(name))
+	for _, r := range bindings {
+		b.accept(r)
 	}
-	return all
+	for _, e := range s.All(kindAPIGateway) {
+		g := *e.(*APIGateway)
+		b.gateways[g.Name] = &g
+		gateways, bound = append(gateways, &g), append(bound, b.gateway(&g))
+	}
+	for _, r := range bindings {
+		b.report(r)
+	}
+	return slices.Concat(gateways, routes, bound)
 }
 
 // Bound is the kind of entries that only Bind makes.
@@ -85,52 +91,72 @@ type binder struct {
 	State
 	now      time.Time
 	gateways map[string]*APIGateway
-	bound    map[string]*BoundAPIGateway
-	guarded  map[port]bool // those that agents of earlier releases must not open
+	wanted   map[string][]*binding // the valid routes, by the gateways that they name
 }
 
-// port is one of a gateway. Its listeners share certificates and routes.
-type port struct {
-	gateway string
-	number  int
-}
-
-// binding is what a route asks of listeners.
+// binding is what a route asks of listeners, and what it gets.
 type binding struct {
 	*Head
+	parents  []Reference
+	status   *Status    // the earlier one, until report replaces it
+	http     *HTTPRoute // nil: it is a tcp-route
 	services []string
 	protocol string
 	sds      *SDS
 	guarded  bool
+
+	valid     Condition
+	claims    map[Reference]*claim // by listener
+	conflicts []Condition
 }
 
-// apart is what belongs to a gateway, with the guarded listeners in a list of their own.
-func (b *binder) apart(gateway string) *BoundAPIGateway {
-	out := *b.bound[gateway]
-	out.Listeners = nil
-	for i, l := range b.bound[gateway].Listeners {
-		if b.guarded[port{gateway, b.gateways[gateway].Listeners[i].Port}] {
-			out.Guarded = append(out.Guarded, l)
-		} else {
-			out.Listeners = append(out.Listeners, l)
+func (r *binding) reference() Reference { return Reference{Kind: r.Kind, Name: r.Name} }
+
+func (g *APIGateway) reference(l *APIListener) Reference {
+	return Reference{Kind: kindAPIGateway, Name: g.Name, SectionName: l.Name}
+}
+
+// covers tells whether the parent of a route is a listener, or its whole gateway.
+func (p Reference) covers(listener Reference) bool {
+	return p.Name == listener.Name && (p.SectionName == "" || p.SectionName == listener.SectionName)
+}
+
+// accept decides whether a route is valid. Only then do its gateways consider it.
+func (b *binder) accept(r *binding) {
+	r.valid = Condition{Type: "Accepted", Status: "True", Reason: "Accepted", Message: "route is valid"}
+	if len(r.services) == 0 {
+		r.valid.Status, r.valid.Reason = "False", "NoUpstreamServicesTargeted"
+		r.valid.Message = "route must target at least one upstream service"
+	}
+	for _, service := range r.services {
+		if speaks := Protocol(b, service); SpeaksHTTP(speaks) != (r.protocol == "http") {
+			r.valid.Status, r.valid.Reason = "False", "InvalidDiscoveryChain"
+			r.valid.Message = "route protocol does not match targeted service protocol"
 		}
 	}
-	return &out
+	if r.valid.Status == "False" {
+		r.parents = nil
+	}
+	r.claims = map[Reference]*claim{}
+	for _, p := range r.parents {
+		if !slices.Contains(b.wanted[p.Name], r) {
+			b.wanted[p.Name] = append(b.wanted[p.Name], r)
+		}
+	}
 }
 
-func (b *binder) gateway(e *APIGateway) *APIGateway {
-	g := *e
+// gateway gives a gateway its new status, and returns what belongs to its listeners.
+func (b *binder) gateway(g *APIGateway) *BoundAPIGateway {
 	bound := &BoundAPIGateway{Head: Head{Kind: kindBound, Name: g.Name}, Services: map[string][]Reference{}}
 	valid := Condition{Type: "Accepted", Status: "True", Reason: "Accepted", Message: "gateway is valid"}
 	var conditions []Condition
-	for _, l := range g.Listeners {
-		at := Reference{Kind: kindAPIGateway, Name: g.Name, SectionName: l.Name}
+	ports := b.ports(g)
+	for i := range g.Listeners {
+		l := &g.Listeners[i]
+		at, p := g.reference(l), ports[l.Port]
 		found := Condition{Type: "ResolvedRefs", Status: "True", Reason: "ResolvedRefs", Message: "resolved refs",
 			Resource: at}
-		listener := BoundListener{Name: l.Name}
-		if guarded(l) || guarded(APIGateway{TLS: g.TLS}) {
-			b.guarded[port{g.Name, l.Port}] = true
-		}
+		listener := BoundListener{Name: l.Name, Routes: p.routes(l)}
 		for _, c := range l.TLS.Certificates {
 			if b.Entry(c.Kind, c.Name) != nil {
 				listener.Certificates = append(listener.Certificates, Reference{Kind: c.Kind, Name: c.Name})
@@ -141,13 +167,32 @@ func (b *binder) gateway(e *APIGateway) *APIGateway {
 			valid = Condition{Type: "Accepted", Status: "False", Reason: "InvalidCertificates",
 				Message: "gateway references invalid certificates"}
 		}
-		bound.Listeners = append(bound.Listeners, listener)
-		conditions = append(conditions, found, Condition{Type: "Conflicted", Status: "False", Reason: "NoConflict",
-			Message: "listener has no route conflicts", Resource: at})
+		if p.guarded {
+			bound.Guarded = append(bound.Guarded, listener)
+		} else {
+			bound.Listeners = append(bound.Listeners, listener)
+		}
+		conflict := Condition{Type: "Conflicted", Status: "False", Reason: "NoConflict",
+			Message: "listener has no route conflicts", Resource: at}
+		if p.contested {
+			conflict = routeConflict(at, "TCP-based listeners currently only support binding a single route")
+		}
+		conditions = append(conditions, found, conflict)
+	}
+	for _, r := range b.wanted[g.Name] {
+		served := r.unserved(g, Reference{Name: g.Name}) == ""
+		for _, service := range r.services {
+			if served && !slices.Contains(bound.Services[service], r.reference()) {
+				bound.Services[service] = append(bound.Services[service], r.reference())
+			}
+		}
 	}
 	g.Status = b.status(g.Status, append([]Condition{valid}, conditions...))
-	b.gateways[g.Name], b.bound[g.Name] = &g, bound
-	return &g
+	return bound
+}
+
+func routeConflict(listener Reference, message string) Condition {
+	return Condition{Type: "Conflicted", Status: "True", Reason: "RouteConflict", Message: message, Resource: listener}
 }
 
 // status keeps the times of conditions that have not changed.
@@ -164,27 +209,14 @@ func (b *binder) status(old Status, now []Condition) Status {
 	return Status{now}
 }
 
-func (b *binder) route(r *binding, old Status, parents []Reference) Status {
-	valid := Condition{Type: "Accepted", Status: "True", Reason: "Accepted", Message: "route is valid"}
-	if len(r.services) == 0 {
-		valid.Status, valid.Reason = "False", "NoUpstreamServicesTargeted"
-		valid.Message = "route must target at least one upstream service"
-	}
-	for _, service := range r.services {
-		if speaks := Protocol(b, service); SpeaksHTTP(speaks) != (r.protocol == "http") {
-			valid.Status, valid.Reason = "False", "InvalidDiscoveryChain"
-			valid.Message = "route protocol does not match targeted service protocol"
-		}
-	}
-	conditions := []Condition{valid}
-	if valid.Status == "False" {
-		parents = nil
-	}
-	for _, p := range parents {
+// report gives a route its new status.
+func (b *binder) report(r *binding) {
+	conditions := []Condition{r.valid}
+	for _, p := range r.parents {
 		c := Condition{Type: "Bound", Status: "False", Reason: "GatewayNotFound",
 			Message: "gateway was not found", Resource: p}
 		if g := b.gateways[p.Name]; g != nil {
-			if why := b.attach(g, p.SectionName, r); why != "" {
+			if why := r.unserved(g, p); why != "" {
 				c.Reason, c.Message = "FailedToBind", why
 			} else {
 				c.Status, c.Reason, c.Message = "True", "Bound", "successfully bound route"
@@ -192,38 +224,26 @@ func (b *binder) route(r *binding, old Status, parents []Reference) Status {
 		}
 		conditions = append(conditions, c)
 	}
-	return b.status(old, conditions)
+	*r.status = b.status(*r.status, append(conditions, r.conflicts...))
 }
 
-// attach puts a route to the listeners of a gateway that it can have, or tells why there is none.
-func (b *binder) attach(g *APIGateway, section string, r *binding) (why string) {
-	bound, route := b.bound[g.Name], Reference{Kind: r.Kind, Name: r.Name}
-	why = fmt.Sprintf("failed to bind route %s to gateway %s with listener '%s'", r.Name, g.Name, section)
-	attached := false
-	for i, l := range g.Listeners {
-		switch sds := g.SDSOf(&l, r.sds); {
-		case section != "" && section != l.Name:
-		case SpeaksHTTP(l.Protocol) != (r.protocol == "http"):
-			why = fmt.Sprintf("failed to bind route %s to gateway %s: listener %s is not a %s listener", r.Name, g.Name, l.Name,
-				r.protocol)
-		case sds != nil && sds.ClusterName == "":
-			why = fmt.Sprintf("failed to bind route %s to gateway %s: its TLS.SDS needs a ClusterName, because listener %s "+
-				"has none", r.Name, g.Name, l.Name)
+// unserved tells why none of the listeners of a parent serves a route; "": one does.
+func (r *binding) unserved(g *APIGateway, parent Reference) string {
+	var why, otherProtocol string
+	for i := range g.Listeners {
+		l := &g.Listeners[i]
+		switch c := r.claims[g.reference(l)]; {
+		case !parent.covers(g.reference(l)):
+		case c == nil:
+			otherProtocol = fmt.Sprintf("listener %s is not a %s listener", l.Name, r.protocol)
+		case c.unserved == "":
+			return ""
 		default:
-			if r.guarded {
-				b.guarded[port{g.Name, l.Port}] = true
-			}
-			bound.Listeners[i].Routes = append(bound.Listeners[i].Routes, route)
-			attached = true
+			why = c.unserved
 		}
 	}
-	if !attached {
-		return why
+	if why = cmp.Or(why, otherProtocol); why == "" {
+		return fmt.Sprintf("failed to bind route %s to gateway %s with listener '%s'", r.Name, g.Name, parent.SectionName)
 	}
-	for _, service := range r.services {
-		if !slices.Contains(bound.Services[service], route) {
-			bound.Services[service] = append(bound.Services[service], route)
-		}
-	}
-	return ""
+	return fmt.Sprintf("failed to bind route %s to gateway %s: %s", r.Name, g.Name, why)
 }

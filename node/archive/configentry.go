@@ -75,6 +75,12 @@ func takeConfigEntry(value []byte) ([]catalog.Portable, error) {
 	e.ID().Kind = name // some types of Consul have no field for it
 	at := catalog.RaftIndex{CreateIndex: e.ID().CreateIndex, ModifyIndex: e.ID().ModifyIndex}
 	hash := e.ID().Hash
+	var status string
+	if r, ok := e.(*entry.TCPRoute); ok && len(r.Status.Conditions) > 0 { // it tells which route a listener has served
+		if status, err = entry.StatusOf(r); err != nil {
+			return nil, err
+		}
+	}
 	if err := entry.Restore(e); err != nil {
 		return nil, err
 	}
@@ -82,7 +88,7 @@ func takeConfigEntry(value []byte) ([]catalog.Portable, error) {
 	if err != nil {
 		return nil, err
 	}
-	record.RaftIndex = at
+	record.RaftIndex, record.Status = at, status
 	record.KeepHash(hash)
 	return []catalog.Portable{record}, nil
 }
