@@ -36,6 +36,8 @@ type APIHost struct {
 	Domains  []string
 	Rules    []APIRule // the first one that fits counts
 	Encrypts bool      // a route has a certificate for it
+
+	first *entry.HTTPRoute // the route whose spelling it has
 }
 
 // APIRule is for requests of one form.
@@ -89,6 +91,7 @@ func (p *APIPort) listen(s *state.Proxy, l *entry.APIListener, bound *entry.Boun
 		if r := s.API.HTTPRoutes[ref.Name]; r != nil && entry.SpeaksHTTP(l.Protocol) {
 			p.take(s, l, r)
 		}
+		// entry.Bind leaves a port one tcp-route. Under a leader of an earlier release, the last one counts.
 		if r := s.API.TCPRoutes[ref.Name]; r != nil && l.Protocol == "tcp" && len(r.Services) > 0 {
 			p.Service = r.Services[0].Name
 			p.certify("*", s.API.Entry.SDSOf(l, r.SDS()))
@@ -98,38 +101,25 @@ func (p *APIPort) listen(s *state.Proxy, l *entry.APIListener, bound *entry.Boun
 
 // take adds the rules of a route to the hosts that they are for.
 func (p *APIPort) take(s *state.Proxy, l *entry.APIListener, r *entry.HTTPRoute) {
-	hosts, sds := r.Hostnames, s.API.Entry.SDSOf(l, r.SDS())
-	if len(hosts) == 0 {
-		hosts = []string{cmp.Or(l.Hostname, "*")}
-	}
-	for _, host := range hosts {
-		if l.Hostname != "" && l.Hostname != "*" && !within(host, l.Hostname) {
-			continue
-		}
-		at := slices.IndexFunc(p.Hosts, func(h *APIHost) bool { return h.Domains[0] == host })
+	sds := s.API.Entry.SDSOf(l, r.SDS())
+	for _, host := range l.Hosts(r) {
+		// Routes share a host however they spell it. One that spells it in two ways is told of that mistake.
+		at := slices.IndexFunc(p.Hosts, func(h *APIHost) bool {
+			return h.Domains[0] == host || h.first != r && strings.EqualFold(h.Domains[0], host)
+		})
 		if at < 0 {
-			at, p.Hosts = len(p.Hosts), append(p.Hosts, &APIHost{Domains: state.WithPort([]string{host}, p.Port),
+			at, p.Hosts = len(p.Hosts), append(p.Hosts, &APIHost{first: r, Domains: state.WithPort([]string{host}, p.Port),
 				Name: fmt.Sprintf("%s-%s-%x", s.Registration.Service, l.Name, crc32.ChecksumIEEE([]byte(host)))})
 		}
 		h := p.Hosts[at]
 		h.Encrypts = h.Encrypts || sds != nil
 		p.certify(host, sds)
 		for i := range r.Rules {
-			matches := r.Rules[i].Matches
-			if len(matches) == 0 {
-				matches = []entry.HTTPRouteMatch{{}}
-			}
-			for _, m := range matches {
+			for _, m := range r.Rules[i].Forms() {
 				h.Rules = append(h.Rules, APIRule{m, &r.Rules[i]})
 			}
 		}
 	}
-}
-
-// within tells whether a host name is the one of a listener, or fits its wildcard.
-func within(host, wanted string) bool {
-	rest, wild := strings.CutPrefix(wanted, "*")
-	return strings.EqualFold(host, wanted) || wild && strings.HasSuffix(strings.ToLower(host), strings.ToLower(rest))
 }
 
 // precedes puts the rule for the most precise form of requests first: the one with the longest path, then the one with

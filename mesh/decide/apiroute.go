@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"concord/catalog/entry"
 	"concord/mesh/state"
@@ -34,6 +35,51 @@ func (r *APIRule) Parts(g *state.Proxy) (parts []*APIPart, total float64) {
 // Followed are the routes for the requests of a rule that a service gets. They lead to nodes of its chain. problems say
 // what is left out.
 func (r *APIRule) Followed(p *APIPart) (out []entry.ChainRoute, problems []error) {
+	for _, r := range r.of(p.Service).Unslashed() {
+		routes, left := r.through(p)
+		out, problems = append(out, routes...), append(problems, left...)
+	}
+	return out, problems
+}
+
+// lineBreaks are what Envoy refuses in a path, together with all other routes. No write checks those of a service.
+var lineBreaks = strings.NewReplacer("\n", "%0A", "\r", "%0D", "\x00", "%00")
+
+// of is the rule as it applies to one of its services, whose own filters count first. A rewrite without a path does not
+// undo that of the rule, which may hide other paths.
+func (r *APIRule) of(s *entry.HTTPService) *APIRule {
+	rule, own := *r.HTTPRule, &s.Filters
+	f := &rule.Filters
+	if own.URLRewrite != nil && own.URLRewrite.Path != "" {
+		f.URLRewrite = &entry.URLRewrite{Path: lineBreaks.Replace(own.URLRewrite.Path)}
+	}
+	f.RetryFilter = cmp.Or(own.RetryFilter, f.RetryFilter)
+	if t := own.TimeoutFilter; t != nil {
+		usual := cmp.Or(f.TimeoutFilter, t)
+		f.TimeoutFilter = &entry.TimeoutFilter{RequestTimeout: cmp.Or(t.RequestTimeout, usual.RequestTimeout),
+			IdleTimeout: cmp.Or(t.IdleTimeout, usual.IdleTimeout)}
+	}
+	return &APIRule{r.match, &rule}
+}
+
+// Overridden tells whether a service has filters that take the place of those of its rule.
+func (r *APIRule) Overridden(p *APIPart) bool {
+	f := &p.Service.Filters
+	return f.URLRewrite != nil || f.RetryFilter != nil || f.TimeoutFilter != nil || overrides(f.Headers, r.Filters.Headers) ||
+		overrides(p.Service.ResponseFilters.Headers, r.ResponseFilters.Headers)
+}
+
+// overrides tells whether a service gives a value to a header that its rule sets or removes.
+func overrides(service, rule []entry.HTTPHeaderFilter) bool {
+	own, usual := Merged(service, nil), Merged(rule, nil)
+	given := slices.AppendSeq(slices.Collect(maps.Keys(own.Set)), maps.Keys(own.Add))
+	return slices.ContainsFunc(slices.AppendSeq(usual.Remove, maps.Keys(usual.Set)), func(name string) bool {
+		return slices.ContainsFunc(given, func(other string) bool { return strings.EqualFold(name, other) })
+	})
+}
+
+// through follows a rule into the chain of a service.
+func (r *APIRule) through(p *APIPart) (out []entry.ChainRoute, problems []error) {
 	start := p.Chain.Nodes[p.Chain.StartNode]
 	if start == nil || start.Type != "router" {
 		return []entry.ChainRoute{{NextNode: p.Chain.StartNode,

@@ -33,15 +33,13 @@ func (x *APIRouter) Add(rule *APIRule, parts []*APIPart, total float64) (problem
 	if len(parts) == 0 {
 		add(&entry.Route{Match: rule.Form()}, apiRoute{upTo: 1})
 	}
-	for _, rule := range rule.Unslashed() {
-		upTo := 0.0
-		for _, p := range parts {
-			upTo += p.Weight
-			routes, left := rule.Followed(p)
-			problems = append(problems, left...)
-			for _, r := range routes {
-				add(r.Definition, apiRoute{route{to: r.NextNode}, &Chain{Entry: p.Chain}, p.DestinationName, upTo / total})
-			}
+	upTo := 0.0
+	for _, p := range parts {
+		upTo += p.Weight
+		routes, left := rule.Followed(p)
+		problems = append(problems, left...)
+		for _, r := range routes {
+			add(r.Definition, apiRoute{route{to: r.NextNode}, &Chain{Entry: p.Chain}, p.DestinationName, upTo / total})
 		}
 	}
 	return problems

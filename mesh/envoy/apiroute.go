@@ -32,26 +32,26 @@ func (b *builder) apiRoutes(r *decide.APIRule) (out []*route.Route) {
 	if len(r.Services) > 0 && len(parts) == 0 { // no other rule may take the requests
 		return unavailable(r)
 	}
-	for _, r := range r.Unslashed() {
-		if len(parts) > 1 && !slices.ContainsFunc(parts, routed) {
+	if len(parts) > 1 && !slices.ContainsFunc(parts, routed) && !slices.ContainsFunc(parts, r.Overridden) {
+		for _, r := range r.Unslashed() {
 			out = append(out, b.divided(r, parts, total))
-			continue
 		}
-		upTo := 0.0
-		for i, p := range parts {
-			upTo += p.Weight
-			ways, problems := r.Followed(p)
-			b.noteAll(problems)
-			for _, way := range ways {
-				one := b.toNode(p.Chain, way.NextNode, way.Definition.Destination, requestMatch(way.Definition.Match))
-				if len(parts) > 1 {
-					independent(one)
-				}
-				if i < len(parts)-1 {
-					share(one, upTo/total)
-				}
-				out = append(out, one)
+		return out
+	}
+	upTo := 0.0
+	for i, p := range parts {
+		upTo += p.Weight
+		ways, problems := r.Followed(p)
+		b.noteAll(problems)
+		for _, way := range ways {
+			one := b.toNode(p.Chain, way.NextNode, way.Definition.Destination, requestMatch(way.Definition.Match))
+			if len(parts) > 1 {
+				independent(one)
 			}
+			if i < len(parts)-1 {
+				share(one, upTo/total)
+			}
+			out = append(out, one)
 		}
 	}
 	return out
@@ -88,7 +88,7 @@ func independent(r *route.Route) {
 	}
 }
 
-// divided routes the requests of a rule to several services without a router or splitter.
+// divided routes the requests of a rule to several services without a router or splitter, which it treats alike.
 func (b *builder) divided(r *decide.APIRule, parts []*decide.APIPart, total float64) *route.Route {
 	const whole = 10000 // hundredths of a percent. What rounding leaves over goes to the first service.
 	clusters, rest := &route.WeightedCluster{}, uint32(whole)
