@@ -20,10 +20,10 @@ func (b *builder) apiHost(h *decide.APIHost) *route.VirtualHost {
 	return out
 }
 
-// routed tells whether a service has a router or splitter.
+// routed tells whether a service needs routes of its own: for a router, a splitter, or the timeout of its resolver.
 func routed(p *decide.APIPart) bool {
 	n := p.Chain.Nodes[p.Chain.StartNode]
-	return n == nil || n.Resolver == nil
+	return n == nil || n.Resolver == nil || n.Resolver.RequestTimeout > 0
 }
 
 // apiRoutes route the requests of a rule to its services, as their routers and splitters say.

@@ -83,3 +83,17 @@ func TestFiltersOfServices(t *testing.T) {
 		require.Equal(t, want, got, own)
 	}
 }
+
+// The timeout of a resolver also holds if its service shares a rule with another one.
+func TestResolverTimeoutsOfServices(t *testing.T) {
+	t.Parallel()
+	r := written(t, routeText("r", "", `{"Services":[{"Name":"a"},{"Name":"b"}]}`)).(*entry.HTTPRoute)
+	b := &builder{Proxy: trialAPI(trialListener(), r)}
+	c := b.UpstreamOf("a").Chain
+	c.Nodes[c.StartNode].Resolver.RequestTimeout = time.Minute
+	ports, _ := decide.APIPorts(b.Proxy)
+	routes := b.apiRoutes(&ports[0].Hosts[0].Rules[0])
+	require.Len(t, routes, 2)
+	require.Equal(t, time.Minute, routes[0].GetRoute().Timeout.AsDuration())
+	require.Nil(t, routes[1].GetRoute().Timeout)
+}
