@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strings"
 
 	"concord/catalog/entry"
 	"concord/internal/spelling"
@@ -100,12 +99,10 @@ func (m *merger) merge(list []Upstream, transparent bool) []Upstream {
 			m.places[name] = append(m.places[name], i)
 		}
 	}
-	named := map[string]bool{}
+	named := map[UpstreamKey]bool{}
 	for i := range list {
 		if u := &list[i]; u.DestinationType != "prepared_query" {
-			if u.DestinationPort == "" {
-				named[strings.ToLower(u.DestinationName)] = true
-			}
+			named[u.Key("")] = true
 			m.complete(u)
 		}
 	}
@@ -114,11 +111,11 @@ func (m *merger) merge(list []Upstream, transparent bool) []Upstream {
 	}
 	names := []string{}
 	for _, o := range m.upstreams.Overrides {
-		if o != nil && o.Peer == "" && !named[strings.ToLower(o.Name)] {
+		if o != nil && o.Peer == "" && !named[LocalUpstream(o.Name)] {
 			names = append(names, o.Name)
 		}
 	}
-	if !named[anyService] { // an agent may have added it already
+	if !named[LocalUpstream(anyService)] { // an agent may have added it already
 		names = append(names, anyService)
 	}
 	for _, name := range names {
@@ -145,12 +142,14 @@ func (m *merger) complete(u *Upstream) {
 	places := slices.Concat(m.places[""], m.places[spelling.Fold(u.DestinationName)])
 	slices.Sort(places)
 	for _, i := range places {
-		o := m.settings[i]
-		if o.Peer != u.DestinationPeer {
+		o, defaults := m.settings[i], i == 0
+		if o.Peer != u.DestinationPeer && (!defaults || o.Peer != "") { // defaults without a peer are for all upstreams
 			continue
 		}
 		gateway = cmp.Or(o.MeshGateway.Mode, gateway)
-		setNonZero(config, "protocol", o.Protocol)
+		if !defaults || u.DestinationPeer == "" { // they say nothing about what a peer's service speaks
+			setNonZero(config, "protocol", o.Protocol)
+		}
 		setNonZero(config, "connect_timeout_ms", o.ConnectTimeoutMs)
 		setNonZero(config, "envoy_listener_json", o.EnvoyListenerJSON)
 		setNonZero(config, "envoy_cluster_json", o.EnvoyClusterJSON)

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,4 +41,27 @@ func TestProxiesWithTheirEntries(t *testing.T) {
 		"db":{"protocol":"http","connect_timeout_ms":7}}`)
 	query.Merged = false
 	require.NotContains(t, m.run(t, query).Value.([]*CheckServiceNode)[0].Service.Proxy, "grpc")
+}
+
+func TestUpstreamDefaultsApplyToPeersWithoutTheirProtocol(t *testing.T) {
+	t.Parallel()
+	m := newMachine()
+	proxy := withService("n", "web-proxy")
+	proxy.Service.Kind = KindProxy
+	proxy.Service.Proxy = (&ProxyConfig{DestinationServiceName: "web", Mode: "transparent", Upstreams: []Upstream{
+		{DestinationName: "db", DestinationPeer: "east", LocalBindPort: 1},
+		{DestinationName: "db", DestinationPeer: "west", LocalBindPort: 2}}}).Proxy()
+	for i, c := range []Command{proxy, written("service-defaults", "web", `"UpstreamConfig":{
+		"Defaults":{"Protocol":"http","ConnectTimeoutMs":5,"MeshGateway":{"Mode":"local"}},
+		"Overrides":[{"Name":"db","ConnectTimeoutMs":7},{"Name":"db","Peer":"west","Protocol":"grpc"}]}`)} {
+		result, _ := m.apply(t, uint64(10+i), c)
+		require.Empty(t, result.Err)
+	}
+	var got []string
+	merged := m.run(t, &HealthServiceQuery{Service: "web-proxy", Merged: true}).Value.([]*CheckServiceNode)[0]
+	for _, u := range merged.Service.Proxy.Config().Upstreams {
+		got = append(got, fmt.Sprintf("%s@%s %v %v %s", u.DestinationName, u.DestinationPeer, u.Config["protocol"],
+			u.Config["connect_timeout_ms"], u.MeshGateway.Mode))
+	}
+	require.Equal(t, []string{"db@east <nil> 5 local", "db@west grpc 5 local", "db@ http 7 local", "*@ http 5 local"}, got)
 }
