@@ -115,7 +115,7 @@ func (r *reader) servicesOfGateway(e *ConfigEntry, only string) (list []*Gateway
 		for _, l := range fields.Listeners {
 			fits := func(name string) bool { return r.mayBeOffered(name) && entry.Protocol(state, name) == l.Protocol }
 			for _, s := range l.Services {
-				add(s.Name, func() []string { return r.servicesIn(tableMesh) }, fits,
+				add(s.Name, r.meshServices, fits,
 					GatewayService{Port: l.Port, Protocol: l.Protocol, Hosts: s.Hosts})
 			}
 		}
@@ -137,31 +137,57 @@ func (r *reader) mayBeOffered(service string) bool {
 	return r.exists(key(tableMesh, fold(service))) && r.exists(key(tableServices, fold(service)))
 }
 
-// outsideServices are the services that terminating gateways can lead to.
-func (r *reader) outsideServices() []string {
-	names := r.servicesIn(tableServices)
+// meshServices are the services in the mesh, spelled as in the certificate of their first instance. Envoy compares
+// that name exactly.
+func (r *reader) meshServices() (names []string) {
+	for _, name := range r.servicesIn(tableMesh) {
+		var primary []byte
+		r.scan(key(tableMesh, fold(name)), func(_, value []byte) bool {
+			primary = slices.Clone(value)
+			return false
+		})
+		if s := find[NodeService](r, primary); s != nil {
+			names = append(names, s.destination())
+		}
+	}
+	return names
+}
+
+// outsideServices are the services that terminating gateways can lead to, spelled as they are registered.
+func (r *reader) outsideServices() (names []string) {
+	registered := map[string]bool{}
+	for _, folded := range r.servicesIn(tableServices) {
+		if name := r.outsideName(folded); name != "" {
+			names, registered[folded] = append(names, name), true
+		}
+	}
 	for _, e := range r.configEntries("service-defaults") {
-		if !slices.Contains(names, strings.ToLower(e.Name)) {
+		if !registered[strings.ToLower(e.Name)] {
 			names = append(names, e.Name)
 		}
 	}
 	return names
 }
 
+// outsideName is the name of a service as its first instance outside the mesh has it. Empty: there is no such instance.
+func (r *reader) outsideName(service string) (name string) {
+	r.scan(key(tableServices, fold(service)), func(_, record []byte) bool {
+		if s := read[NodeService](r, record); s != nil && s.Kind == "" && !s.Connect.Native {
+			name = s.Service
+		}
+		return name == ""
+	})
+	return name
+}
+
 // serviceKind tells how a service can be reached without the mesh: it has an instance of its own ("service"), or an
 // address in its entry ("destination"). Empty: it cannot.
-func (r *reader) serviceKind(service string) (kind string) {
+func (r *reader) serviceKind(service string) string {
 	if strings.EqualFold(service, ConsulServiceName) {
 		return ""
 	}
-	r.scan(key(tableServices, fold(service)), func(_, record []byte) bool {
-		if s := read[NodeService](r, record); s != nil && s.Kind == "" && !s.Connect.Native {
-			kind = "service"
-		}
-		return kind == ""
-	})
-	if kind != "" {
-		return kind
+	if r.outsideName(service) != "" {
+		return "service"
 	}
 	if e := r.configEntry("service-defaults", service); e != nil {
 		if d, ok := e.Entry().(*entry.ServiceDefaults); ok && d.Destination != nil {

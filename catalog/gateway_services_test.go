@@ -74,3 +74,26 @@ func TestGatewaysLead(t *testing.T) {
 	require.Contains(t, do(&Register{Node: "g", SkipNodeUpdate: true, Check: critical}), anyGateway)
 	require.Equal(t, index, m.run(t, watched).Index)
 }
+
+func TestWildcardsYieldTheRegisteredSpelling(t *testing.T) {
+	t.Parallel()
+	m := newMachine()
+	proxy := withService("n", "shop-proxy")
+	proxy.Service.Kind, proxy.Service.Proxy = KindProxy, (&ProxyConfig{DestinationServiceName: "Shop"}).Proxy()
+	for i, c := range []Command{proxy, withService("n", "Shop"), withService("n", "Billing"),
+		written("proxy-defaults", "global", `"Config":{"protocol":"http"}`),
+		written("service-defaults", "BILLING", `"Protocol":"http"`),
+		written("service-defaults", "Far", `"Destination":{"Addresses":["far.example"],"Port":443}`),
+		written("terminating-gateway", "exit", `"Services":[{"Name":"*"}]`),
+		written("ingress-gateway", "edge", `"Listeners":[{"Port":80,"Protocol":"http","Services":[{"Name":"*"}]}]`)} {
+		result, _ := m.apply(t, uint64(10+i), c)
+		require.Empty(t, result.Err)
+	}
+	for gateway, want := range map[string][]string{"edge": {"Shop"}, "exit": {"Billing", "Far", "Shop"}} {
+		var got []string
+		for _, g := range m.run(t, &GatewayServicesQuery{Gateway: gateway}).Value.([]*GatewayService) {
+			got = append(got, g.Service.Name)
+		}
+		require.Equal(t, want, got)
+	}
+}
