@@ -110,11 +110,11 @@ func (b *builder) build() (*state.Proxy, error) {
 	if s == nil {
 		return nil, err
 	}
-	merged := catalog.MergeCentralConfig(b, s)
+	config, global := b.withDefaults(s)
 	cfg := &b.p.f.cfg
 	p := &state.Proxy{Datacenter: cfg.Datacenter, Registration: state.Registration{Node: cmp.Or(b.p.Node, cfg.Node),
 		ID: s.ID, Kind: s.Kind, Service: s.Service, Address: s.Address, Port: s.Port, SocketPath: s.SocketPath,
-		TaggedAddresses: s.TaggedAddresses, Config: merged.Proxy.Config(), NodeAddress: cfg.Address}}
+		TaggedAddresses: s.TaggedAddresses, Config: config, GlobalExtensions: global, NodeAddress: cfg.Address}}
 	if b.p.Node == "" {
 		p.Registration.IPv6, p.Registration.NoIPv4 = cfg.IPv6, cfg.NoIPv4
 	} else { // no agent is there to say it

@@ -104,3 +104,29 @@ func (r *entryReader) listed(kind, name string) entry.Entry {
 	}
 	return nil
 }
+
+// withDefaults merges the config entries into a running proxy, and returns the positions of the extensions that come
+// from proxy-defaults. They follow those of the registration.
+func (b *builder) withDefaults(s *catalog.NodeService) (c catalog.ProxyConfig, global []int) {
+	entries := pinnedDefaults{b, b.Entry("proxy-defaults", "global")}
+	if all, ok := entries.global.(*entry.ProxyDefaults); ok && len(all.EnvoyExtensions) > 0 {
+		own := len(s.Proxy.Config().EnvoyExtensions)
+		for i := range all.EnvoyExtensions {
+			global = append(global, own+i)
+		}
+	}
+	return catalog.MergeCentralConfig(entries, s).Proxy.Config(), global
+}
+
+// pinnedDefaults are entries whose proxy-defaults do not change between two reads.
+type pinnedDefaults struct {
+	entry.Entries
+	global entry.Entry
+}
+
+func (p pinnedDefaults) Entry(kind, name string) entry.Entry {
+	if kind == "proxy-defaults" {
+		return p.global
+	}
+	return p.Entries.Entry(kind, name)
+}

@@ -120,7 +120,7 @@ func caughtAt(u *state.Upstream, virtual []string) *state.Upstream {
 // reachablePorts adds the named ports of the services that a transparent proxy may call.
 func (b *builder) reachablePorts(p *state.Proxy) {
 	for _, u := range p.Upstreams {
-		if u.Chain == nil || u.DestinationPeer != "" || u.Datacenter != "" && u.Datacenter != p.Datacenter {
+		if u.Chain == nil || u.Key(p.Datacenter) != catalog.LocalUpstream(u.DestinationName) {
 			continue
 		}
 		all := b.offers("", u.DestinationName)

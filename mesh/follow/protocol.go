@@ -63,13 +63,9 @@ func (b *builder) protocolAbroad(t *entry.ChainTarget) (protocol string, shown b
 // wasTCP tells what the proxy was told last. A listener that changes cuts its connections, so it stays while imports
 // are missing, as after a restore.
 func (b *builder) wasTCP(up *state.Upstream) bool {
-	return b.last != nil && slices.ContainsFunc(b.last.Upstreams, func(u *state.Upstream) bool {
-		return sameDestination(&u.Upstream, &up.Upstream) && u.Chain != nil && u.Chain.Protocol == "tcp"
+	return b.last != nil && slices.ContainsFunc(b.last.AllUpstreams(), func(u *state.Upstream) bool {
+		return u.Key(b.last.Datacenter) == up.Key(b.last.Datacenter) && u.Chain != nil && u.Chain.Protocol == "tcp"
 	})
-}
-
-func sameDestination(a, b *catalog.Upstream) bool {
-	return a.DestinationName == b.DestinationName && a.DestinationPeer == b.DestinationPeer && a.Datacenter == b.Datacenter
 }
 
 // choosesProtocol tells whether somebody has set the protocol of this very upstream. Its Config does not tell, because
@@ -82,15 +78,21 @@ func (b *builder) choosesProtocol(p *state.Proxy, up *state.Upstream) bool {
 		return true
 	}
 	own := cmp.Or(defaults(p.Registration.Config.DestinationServiceName).UpstreamConfig, &entry.Upstreams{})
-	for _, o := range append([]*entry.UpstreamConfig{own.Defaults}, own.Overrides...) {
-		if o != nil && o.Protocol != "" && o.Peer == up.DestinationPeer &&
-			(o.Name == "" || strings.EqualFold(o.Name, up.DestinationName)) {
+	if d := own.Defaults; d != nil && d.Protocol != "" && d.Peer == "" && up.DestinationPeer == "" {
+		return true
+	}
+	for _, o := range own.Overrides {
+		if o != nil && o.Protocol != "" && o.Peer == up.DestinationPeer && strings.EqualFold(o.Name, up.DestinationName) {
 			return true
 		}
+	}
+	key := up.Key(p.Datacenter)
+	if up.CentrallyConfigured { // a named port that the registration lacks has the settings of its service
+		key.Port = ""
 	}
 	s, _ := b.registration() // build has reported the error
 	return s != nil && slices.ContainsFunc(s.Proxy.Config().Upstreams, func(u catalog.Upstream) bool {
 		protocol, _ := u.Config["protocol"].(string)
-		return protocol != "" && (sameDestination(&u, &up.Upstream) || u.DestinationName == "*" && up.CentrallyConfigured)
+		return protocol != "" && (u.Key(p.Datacenter) == key || u.DestinationName == "*" && up.CentrallyConfigured)
 	})
 }

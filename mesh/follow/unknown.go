@@ -3,7 +3,6 @@ package follow
 import (
 	"cmp"
 	"errors"
-	"strings"
 
 	"concord/catalog"
 	"concord/mesh/authority"
@@ -124,12 +123,11 @@ func continues(last *state.Proxy, r *state.Registration) bool {
 
 // upstreamID identifies an upstream from one state to the next.
 type upstreamID struct {
-	kind, name, port, datacenter, peer string
-	address, socket                    string
-	localPort                          int
+	catalog.UpstreamKey
+	address, socket string
+	localPort       int
 }
 
-func idOf(u *catalog.Upstream) upstreamID {
-	return upstreamID{u.DestinationType, strings.ToLower(u.DestinationName), u.DestinationPort, u.Datacenter,
-		u.DestinationPeer, u.LocalBindAddress, u.LocalBindSocketPath, u.LocalBindPort}
+func idOf(p *state.Proxy, u *catalog.Upstream) upstreamID {
+	return upstreamID{u.Key(p.Datacenter), u.LocalBindAddress, u.LocalBindSocketPath, u.LocalBindPort}
 }

@@ -35,7 +35,7 @@ func (b *builder) upstream(p *state.Proxy, u catalog.Upstream) *state.Upstream {
 		chain = b.chain(&u, p.TrustDomain)
 		up = b.along(p, u, chain)
 	})
-	id := idOf(&u)
+	id := idOf(p, &u)
 	if last := b.p.chains[id]; !complete && b.last != nil && last != nil {
 		chain, up = last, b.along(p, u, last)
 	}
@@ -180,30 +180,31 @@ func namesOf(all []*catalog.ServiceNode, name func(*catalog.ServiceNode) string)
 // reachable adds the services that a transparent proxy may call although its registration does not name them. What its
 // entries say about "*" counts for them.
 func (b *builder) reachable(p *state.Proxy) {
-	own, named := p.Registration.Config.DestinationServiceName, map[string]bool{}
+	own, named := p.Registration.Config.DestinationServiceName, map[catalog.UpstreamKey]bool{}
 	var rest catalog.Upstream
 	for _, u := range p.Registration.Config.Upstreams {
-		switch {
-		case u.DestinationPeer != "": // this cluster may have a service of that name, too
-			continue
-		case u.DestinationPort != "": // it does not lead to the default port
-			continue
-		case u.DestinationName == "*":
+		if u.DestinationName == "*" {
 			rest = u
-			continue
 		}
-		named[strings.ToLower(u.DestinationName)] = true
 	}
+	// The merge of the entries does not know the datacenter, so it repeats an upstream that names this one.
+	p.Upstreams = slices.DeleteFunc(p.Upstreams, func(u *state.Upstream) bool {
+		key := u.Key(p.Datacenter)
+		repeated := named[key] && u.CentrallyConfigured
+		named[key] = true
+		return repeated
+	})
 	from := b.read("", &catalog.IntentionsQuery{Source: own})
 	intentions := derive(from, "access", func(list []*catalog.Intention) []*catalog.Intention { return list })
 	outside := b.outside()
 	for _, name := range slices.Concat(b.inMesh(), b.behindGateways(), b.routed(), slices.Sorted(maps.Keys(outside))) {
-		if strings.EqualFold(name, own) || named[strings.ToLower(name)] || !MayCall(intentions, name, p.Access.DefaultAllow) {
+		key := catalog.LocalUpstream(name)
+		if strings.EqualFold(name, own) || named[key] || !MayCall(intentions, name, p.Access.DefaultAllow) {
 			continue
 		}
 		u := rest
 		u.DestinationName, u.CentrallyConfigured = name, true
-		named[strings.ToLower(name)] = true
+		named[key] = true
 		up := b.upstream(p, u)
 		up.Destination = outside[name]
 		p.Upstreams = append(p.Upstreams, up)

@@ -80,6 +80,8 @@ type Registration struct {
 	// Config has the settings of the configuration entries, too. Its exposed paths have those of checks, if the proxy
 	// exposes checks.
 	Config catalog.ProxyConfig
+	// GlobalExtensions are the positions in Config.EnvoyExtensions of those that come from proxy-defaults.
+	GlobalExtensions []int `json:"-"`
 	// NodeAddress is where the health checks of the agent come from.
 	NodeAddress string
 	// IPv6 tells that the usual addresses are of that family. NoIPv4 tells that the machine has none of the other.
