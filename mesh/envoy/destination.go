@@ -3,11 +3,13 @@ package envoy
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
 
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -31,7 +33,7 @@ func (b *builder) destinations() (chains []*listener.FilterChain) {
 		if t == nil {
 			continue
 		}
-		s := b.upstreamSettings(u)
+		s, done := b.upstreamSettings(u), b.buildForUpstream(u)
 		for _, at := range u.Destination.Addresses {
 			name := b.DestinationName(u.DestinationName, at)
 			c := b.discovered(name, cmp.Or(time.Duration(t.ConnectTimeout), usualTimeout))
@@ -52,6 +54,7 @@ func (b *builder) destinations() (chains []*listener.FilterChain) {
 			only.FilterChainMatch.DestinationPort = wrapperspb.UInt32(uint32(u.Destination.Port))
 			chains = append(chains, only)
 		}
+		done()
 	}
 	for _, port := range slices.Sorted(maps.Keys(hosts)) {
 		name := "destination." + strconv.Itoa(port) + "." + b.sni("", "~http")
@@ -62,6 +65,48 @@ func (b *builder) destinations() (chains []*listener.FilterChain) {
 		chains = append(chains, only)
 	}
 	return chains
+}
+
+// atDestinationPorts repeats the filter chains of the mesh for each port that those of destinations have. Envoy chooses
+// by the port first and does not go back, so a destination would hide the whole mesh at its port.
+func (b *builder) atDestinationPorts(mesh, outside []*listener.FilterChain) (chains []*listener.FilterChain) {
+	ports := map[uint32]bool{}
+	for _, c := range outside {
+		ports[c.FilterChainMatch.DestinationPort.GetValue()] = true
+	}
+	for _, port := range slices.Sorted(maps.Keys(ports)) {
+		named := b.destinationIPs(int(port))
+		for _, c := range mesh {
+			ranges := slices.DeleteFunc(slices.Clone(c.FilterChainMatch.PrefixRanges), func(r *core.CidrRange) bool {
+				ip, _ := netip.ParseAddr(r.AddressPrefix)
+				return named[ip]
+			})
+			if len(ranges) > 0 {
+				again := chain(slices.Clone(c.Filters)...)
+				again.FilterChainMatch = &listener.FilterChainMatch{DestinationPort: wrapperspb.UInt32(port),
+					PrefixRanges: ranges}
+				chains = append(chains, again)
+			}
+		}
+	}
+	return chains
+}
+
+// destinationIPs are those that destinations name with a port. They keep that port, even if an instance of the mesh is
+// on the same host. Envoy would refuse a listener with two chains for both.
+func (b *builder) destinationIPs(port int) map[netip.Addr]bool {
+	all := map[netip.Addr]bool{}
+	for _, u := range b.Upstreams {
+		if u.Destination == nil || u.Destination.Port != port {
+			continue
+		}
+		for _, at := range u.Destination.Addresses {
+			if ip, err := netip.ParseAddr(at); err == nil {
+				all[ip] = true
+			}
+		}
+	}
+	return all
 }
 
 // startTarget is the first target of a chain.

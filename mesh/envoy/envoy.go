@@ -74,6 +74,11 @@ type builder struct {
 
 	logOutput *anypb.Any // the packed logger, which all listeners and filters share
 
+	building origin // of the resources that are added now
+	origins  map[resourceID]origin
+	// requestFilters are those that take the requests to each upstream.
+	requestFilters map[*listener.Filter]*state.Upstream
+
 	strict      bool // an entry is about to be written, so settings without an effect are refused
 	anyProtocol bool // the entry also counts for proxies that speak another protocol
 }
@@ -104,6 +109,7 @@ func (b *builder) add(m proto.Message) {
 		b.out[url] = map[string]proto.Message{}
 	}
 	b.out[url][name] = m
+	b.noteOrigin(resourceID{url, name})
 }
 
 func nameOf(m proto.Message) string {

@@ -60,7 +60,7 @@ func (b *builder) sent(headers []header) (all []*core.HeaderValue, err error) {
 // reachServer returns the cluster of a server. One beside the proxy gets a cluster of its own, with the name local.
 func (b *builder) reachServer(s *server, local string, grpc bool) (string, error) {
 	if name := s.Service.Name; name != "" {
-		if u := b.UpstreamOf(name); u != nil {
+		if u := b.serverUpstream(name); u != nil {
 			if t := u.Chain.Targets[startTarget(u.Chain)]; t != nil {
 				return b.speakingGRPC(clusterName(u.Chain, t), grpc && !entry.SpeaksHTTP(u.Chain.Protocol)), nil
 			}

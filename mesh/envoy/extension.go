@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	lua "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
 	hcm "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -20,6 +19,10 @@ import (
 type extension struct {
 	*entry.EnvoyExtension
 	common
+
+	global        bool       // it comes from proxy-defaults
+	unreadable    bool       // nobody knows what it is for
+	failedPatches directions // those of the patches that could not be applied
 }
 
 // common are the arguments that all extensions have.
@@ -30,6 +33,9 @@ type common struct {
 	InsertOptions position
 }
 
+// direction is the one that the arguments name, in lower case.
+func (c *common) direction() string { return strings.ToLower(cmp.Or(c.ListenerType, c.Listener)) }
+
 // check tells why no proxy has what the extension is for.
 func (c *extension) check() error {
 	kinds := []string{"", catalog.KindProxy, catalog.KindAPIGateway, catalog.KindIngressGateway,
@@ -37,7 +43,7 @@ func (c *extension) check() error {
 	if !slices.Contains(kinds, c.ProxyType) {
 		return fmt.Errorf("there is no ProxyType %s", c.ProxyType)
 	}
-	direction := strings.ToLower(cmp.Or(c.ListenerType, c.Listener))
+	direction := c.direction()
 	if !slices.Contains([]string{"", "inbound", "outbound"}, direction) &&
 		(direction != "any" || c.Name != entry.ExtProcExtension) {
 		return fmt.Errorf("there is no ListenerType %s", direction)
@@ -52,8 +58,7 @@ type tenancy struct{ Namespace, Partition string }
 // that decides about requests. After a typo it might not be asked, and all would pass.
 func (b *builder) arguments(x *extension, to any) error {
 	unknown, err := fillKnown(x.Arguments, to)
-	guards := x.Name == entry.ExtAuthzExtension || x.Name == entry.ExtProcExtension
-	if err != nil || !b.strict || !guards || len(unknown) == 0 {
+	if err != nil || !b.strict || !x.decides() || len(unknown) == 0 {
 		return err
 	}
 	slices.Sort(unknown)
@@ -74,7 +79,7 @@ var extensions = map[string]func(*builder, *extension) error{
 	entry.ExtAuthzExtension:       (*builder).askOutside,
 	entry.ExtProcExtension:        (*builder).processOutside,
 	"builtin/wasm":                (*builder).runWasm,
-	"builtin/property-override":   (*builder).override,
+	overrideExtension:             (*builder).override,
 	"builtin/otel-access-logging": (*builder).logToCollector,
 	// It is for those who call the service.
 	lambdaExtension: func(*builder, *extension) error { return nil },
@@ -83,13 +88,13 @@ var extensions = map[string]func(*builder, *extension) error{
 // extend changes the resources as the extensions of the service want it, one after the other.
 func (b *builder) extend() {
 	b.functions()
-	for _, fields := range b.Registration.Config.EnvoyExtensions {
-		x := extension{EnvoyExtension: &entry.EnvoyExtension{}}
+	for i, fields := range b.Registration.Config.EnvoyExtensions {
+		x := extension{EnvoyExtension: &entry.EnvoyExtension{}, global: slices.Contains(b.Registration.GlobalExtensions, i)}
 		err := fill(fields, x.EnvoyExtension)
 		if err == nil {
 			err = fill(x.Arguments, &x.common)
 		}
-		if err == nil && b.strict {
+		if x.unreadable = err != nil; err == nil && b.strict {
 			err = x.check()
 		}
 		if err == nil && cmp.Or(x.ProxyType, catalog.KindProxy) != b.Registration.Kind {
@@ -100,8 +105,8 @@ func (b *builder) extend() {
 		} else if err == nil {
 			err = errors.New("there is no such extension")
 		}
-		if b.note(err, "the extension %s of %s", x.Name, b.Registration.ID) && x.Required {
-			delete(b.out, TypeURL(&listener.Listener{})) // it may be what keeps others out
+		if err != nil && !b.idle(&x) && b.note(err, "the extension %s of %s", x.Name, b.Registration.ID) && x.Required {
+			b.shut(&x)
 		}
 	}
 }
@@ -122,7 +127,7 @@ func (b *builder) runLua(x *extension) error {
 // insert puts a filter into the listeners that an extension is for: one for requests where there are requests, else one
 // for connections, which usually goes before another filter; "": it comes first. Either may be nil.
 func (b *builder) insert(x *extension, request *hcm.HttpFilter, connection *listener.Filter, before string) error {
-	return b.eachChain(x, func(c *listener.FilterChain) (fits bool, err error) {
+	err := b.eachChain(x, func(c *listener.FilterChain) (fits bool, err error) {
 		if m, at := manager(c); m != nil && request != nil {
 			m.HttpFilters, err = put(m.HttpFilters, request, x.InsertOptions.or("envoy.filters.http.router"))
 			c.Filters[at] = b.network(c.Filters[at].Name, m)
@@ -133,6 +138,10 @@ func (b *builder) insert(x *extension, request *hcm.HttpFilter, connection *list
 		}
 		return false, nil
 	})
+	if errors.Is(err, errNoListener) && connection == nil && b.meetsTCP(x) {
+		return nil
+	}
+	return err
 }
 
 // eachChain calls a function for the filter chains that an extension is for. It fails if none fits.
@@ -140,31 +149,32 @@ func (b *builder) eachChain(x *extension, change func(*listener.FilterChain) (fi
 	some := false
 	var errs []error
 	for _, l := range b.listenersFor(x) {
-		for _, c := range slices.Concat(l.FilterChains, []*listener.FilterChain{l.DefaultFilterChain}) {
-			if c != nil {
-				fits, err := change(c)
-				some, errs = some || fits, append(errs, err)
-			}
+		for _, c := range chainsOf(l) {
+			fits, err := change(c)
+			some, errs = some || fits, append(errs, err)
 		}
 	}
 	if !some && !b.anyProtocol {
-		errs = append(errs, errors.New("no listener matches it"))
+		errs = append(errs, errNoListener)
 	}
 	return errors.Join(errs...)
 }
 
-// listenersFor are the listeners that an extension is for. Those of an API gateway lead into the mesh, but for servers
-// that decide about requests they are where these come in.
-func (b *builder) listenersFor(x *extension) (all []*listener.Listener) {
-	wanted, direction := strings.ToLower(cmp.Or(x.ListenerType, x.Listener)), core.TrafficDirection_INBOUND
-	if wanted == "outbound" {
-		direction = core.TrafficDirection_OUTBOUND
+// directionsFor are those of the listeners that an extension is for. Those of an API gateway lead into the mesh, but
+// for servers that decide about requests they are where these come in.
+func (b *builder) directionsFor(x *extension) directions {
+	if x.direction() == "any" && x.Name == entry.ExtProcExtension || b.API != nil && x.decides() {
+		return inward | outward
 	}
-	both := wanted == "any" && x.Name == entry.ExtProcExtension ||
-		b.API != nil && (x.Name == entry.ExtAuthzExtension || x.Name == entry.ExtProcExtension)
+	return directionOf(x.direction())
+}
+
+// listenersFor are the listeners that an extension is for.
+func (b *builder) listenersFor(x *extension) (all []*listener.Listener) {
+	wanted := b.directionsFor(x)
 	for _, m := range b.out[TypeURL(&listener.Listener{})] {
 		l, _ := m.(*listener.Listener)
-		if (both || l.TrafficDirection == direction) && !strings.HasPrefix(l.Name, exposedPath) {
+		if (wanted == inward|outward || declared(l) == wanted) && b.origins[idOf(l)].role != exposedRole {
 			all = append(all, l)
 		}
 	}

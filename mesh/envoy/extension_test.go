@@ -101,7 +101,11 @@ func TestWrongExtensions(t *testing.T) {
 			require.Equal(t, len(want[TypeURL(patchable["listener"])]), len(got[TypeURL(patchable["listener"])]))
 			p.Registration.Config.EnvoyExtensions[0]["Required"] = true
 			got, _ = Build(p)
-			require.Empty(t, got[TypeURL(patchable["listener"])])
+			if name == "no such extension" { // nobody knows its direction
+				require.Empty(t, listenersOf(got))
+			} else {
+				require.Equal(t, []string{"api"}, listenersOf(got))
+			}
 		})
 	}
 }

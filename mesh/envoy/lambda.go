@@ -78,7 +78,7 @@ func (b *builder) function(u *state.Upstream, x *entry.EnvoyExtension) error {
 	calls := &extension{EnvoyExtension: x, common: common{ListenerType: "outbound"}}
 	return b.eachChain(calls, func(c *listener.FilterChain) (fits bool, err error) {
 		m, at := manager(c)
-		if m == nil || m.StatPrefix != b.statsOf(u) {
+		if m == nil || b.requestFilters[c.Filters[at]] != u {
 			return false, nil
 		}
 		m.StripPortMode = &hcm.HttpConnectionManager_StripAnyHostPort{StripAnyHostPort: true}

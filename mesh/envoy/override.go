@@ -21,9 +21,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"concord/catalog/entry"
-	"concord/mesh/state"
+	"concord/catalog"
 )
+
+const overrideExtension = "builtin/property-override"
 
 // service names one in arguments.
 type service struct {
@@ -65,26 +66,45 @@ func (b *builder) override(x *extension) error {
 	}
 	var errs []error
 	for _, p := range a.Patches {
-		kind := patchable[p.ResourceFilter.ResourceType]
-		if kind == nil {
-			errs = append(errs, fmt.Errorf("there is no ResourceType %q", p.ResourceFilter.ResourceType))
-			continue
+		if err := b.patchAll(p); err != nil {
+			errs, x.failedPatches = append(errs, err), x.failedPatches|p.direction()
 		}
-		// Nothing may have to be changed now, but a wrong path is always worth a note.
-		only := proto.Clone(kind)
-		if err := cmp.Or(p.apply(only), b.closed(p, only)); err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		of := b.out[TypeURL(kind)]
-		for _, name := range slices.Sorted(maps.Keys(of)) {
-			if b.patches(p, name) {
-				m, err := b.patched(p, of[name])
-				if err == nil {
-					of[name] = m
-				}
-				errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// direction is that of the resources which a patch changes. Unlike extensions, patches are outbound by default.
+func (p *patch) direction() directions {
+	if strings.EqualFold(p.ResourceFilter.TrafficDirection, "inbound") {
+		return inward
+	}
+	return outward
+}
+
+// patchAll changes the resources that a patch is for.
+func (b *builder) patchAll(p *patch) error {
+	kind := patchable[p.ResourceFilter.ResourceType]
+	if kind == nil {
+		return fmt.Errorf("there is no ResourceType %q", p.ResourceFilter.ResourceType)
+	}
+	// Nothing may have to be changed now, but a wrong path is always worth a note.
+	only := proto.Clone(kind)
+	if err := cmp.Or(p.apply(only), b.closed(p, only)); err != nil {
+		return err
+	}
+	var errs []error
+	var called []catalog.UpstreamKey
+	for _, s := range p.ResourceFilter.Services {
+		called = append(called, b.called(s.Name)...)
+	}
+	of := b.out[TypeURL(kind)]
+	for _, name := range slices.Sorted(maps.Keys(of)) {
+		if b.patches(p, called, of[name]) {
+			m, err := b.patched(p, of[name])
+			if err == nil {
+				of[name] = m
 			}
+			errs = append(errs, err)
 		}
 	}
 	return errors.Join(errs...)
@@ -177,30 +197,16 @@ func (b *builder) patched(p *patch, old proto.Message) (proto.Message, error) {
 	return m, err
 }
 
-// patches tells whether a patch is for the resource of a name.
-func (b *builder) patches(p *patch, name string) bool {
-	f := &p.ResourceFilter
-	inbound := name == localApp || strings.HasPrefix(name, publicListener)
-	if strings.EqualFold(f.TrafficDirection, "inbound") {
-		return inbound
+// patches tells whether a patch is for a resource. called are the upstreams that its services stand for.
+func (b *builder) patches(p *patch, called []catalog.UpstreamKey, m proto.Message) bool {
+	switch role := b.origins[idOf(m)].role; {
+	case p.direction() == inward:
+		return role == publicRole
+	case role == publicRole || role == exposedRole:
+		return false
 	}
-	return !inbound && !strings.HasPrefix(name, exposedPath) && (len(f.Services) == 0 ||
-		slices.ContainsFunc(f.Services, func(s service) bool { return b.leadsTo(name, s.Name) }))
-}
-
-// leadsTo tells whether the resource of a name belongs to an upstream.
-func (b *builder) leadsTo(resource, service string) bool {
-	return slices.ContainsFunc(b.Upstreams, func(u *state.Upstream) bool {
-		if !strings.EqualFold(u.DestinationName, service) {
-			return false
-		}
-		own := upstreamName(&u.Upstream)
-		if resource == own || strings.HasPrefix(resource, own+":") {
-			return true
-		}
-		return u.Chain != nil && slices.ContainsFunc(slices.Collect(maps.Values(u.Chain.Targets)),
-			func(t *entry.ChainTarget) bool { return strings.HasSuffix(resource, t.Name) })
-	})
+	return len(p.ResourceFilter.Services) == 0 ||
+		slices.ContainsFunc(b.upstreamsOf(m), func(k catalog.UpstreamKey) bool { return slices.Contains(called, k) })
 }
 
 // apply changes a resource.

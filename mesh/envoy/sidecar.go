@@ -46,6 +46,7 @@ func (b *builder) sidecar() {
 
 // localCluster leads to the service itself.
 func (b *builder) localCluster() {
+	defer b.buildFor(origin{role: publicRole})()
 	if b.custom(b.settings.LocalClusterJSON, "envoy_local_cluster_json", &cluster.Cluster{}, nil) {
 		return
 	}
@@ -70,6 +71,7 @@ func (b *builder) addLocal(local *cluster.Cluster) {
 
 // public is where other proxies connect to.
 func (b *builder) public() {
+	defer b.buildFor(origin{role: publicRole})()
 	s, r, http := &b.settings, &b.Registration, entry.SpeaksHTTP(b.settings.protocol())
 	l := &listener.Listener{}
 	if b.parse(s.PublicListenerJSON, "envoy_public_listener_json", l) {
@@ -199,6 +201,7 @@ func (b *builder) expose(p catalog.ExposePath) {
 		only.FilterChainMatch = &listener.FilterChainMatch{SourcePrefixRanges: b.checkers()}
 	}
 	l.FilterChains = []*listener.FilterChain{only}
+	defer b.buildFor(origin{role: exposedRole})()
 	b.add(l)
 }
 

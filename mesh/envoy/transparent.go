@@ -34,8 +34,10 @@ func (b *builder) transparent() {
 			l.FilterChains = append(l.FilterChains, b.caught(u, taken)...)
 		}
 	}
-	if more := b.destinations(); len(more) > 0 {
-		l.FilterChains = append(l.FilterChains, more...)
+	outside := b.destinations()
+	l.FilterChains = slices.Concat(l.FilterChains, outside, b.atDestinationPorts(l.FilterChains, outside))
+	// The filter waits for a client's first bytes, which stalls each protocol in which the server speaks first.
+	if slices.ContainsFunc(outside, func(c *listener.FilterChain) bool { return c.FilterChainMatch.ServerNames != nil }) {
 		l.ListenerFilters = append(l.ListenerFilters, b.readsNames())
 	}
 	slices.SortStableFunc(l.FilterChains, func(a, b *listener.FilterChain) int {
@@ -67,6 +69,7 @@ func (b *builder) toAddress(name string) *cluster.Cluster {
 // caught are the filter chains for connections to an upstream: to its virtual addresses, and to those of instances that
 // clients may dial directly.
 func (b *builder) caught(u *state.Upstream, taken addresses) (chains []*listener.FilterChain) {
+	defer b.buildForUpstream(u)()
 	s := b.upstreamSettings(u)
 	if virtual := taken.claim(u.VirtualAddresses()); len(virtual) > 0 {
 		to := ""

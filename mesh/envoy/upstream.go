@@ -21,6 +21,7 @@ import (
 
 // upstream makes a service reachable at the address that the registration says.
 func (b *builder) upstream(u *state.Upstream) {
+	defer b.buildForUpstream(u)()
 	s := b.upstreamSettings(u)
 	if u.Destination != nil {
 		return // only transparent proxies know how to get there
@@ -93,11 +94,17 @@ func (b *builder) toUpstream(u *state.Upstream, s *upstreamSettings, to string) 
 	} else {
 		b.add(b.routesOf(name, b.host(name, []string{"*"}, u.Chain)))
 	}
-	return b.requests(d)
+	f := b.requests(d)
+	if b.requestFilters == nil {
+		b.requestFilters = map[*listener.Filter]*state.Upstream{}
+	}
+	b.requestFilters[f] = u
+	return f
 }
 
 // upstreamClusters adds the clusters of an upstream, and returns the name of the first one.
 func (b *builder) upstreamClusters(u *state.Upstream, s *upstreamSettings) (first string) {
+	defer b.buildForUpstream(u)()
 	if u.Chain == nil {
 		return b.queryCluster(u, s)
 	}
