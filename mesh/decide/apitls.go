@@ -23,6 +23,10 @@ type APICertificate struct {
 	SDS    *entry.SDS
 	Inline *entry.InlineCertificate
 	Files  *entry.FileSystemCertificate
+
+	// Rivals are files that may be for some of these hosts. Only the gateway can read the names in them, so it shows the
+	// one whose name fits best, and this certificate if none does.
+	Rivals []APICertificate
 }
 
 // secret is a certificate that an SDS server has for a host name.
@@ -91,6 +95,7 @@ func (p *APIPort) certified(g *state.API) {
 	for _, host := range slices.Sorted(maps.Keys(p.secrets)) {
 		add(APICertificate{Name: p.secrets[host].CertResource, SDS: &p.secrets[host].SDS}, host)
 	}
+	var files []APICertificate
 	for _, ref := range p.named {
 		c := APICertificate{Name: ref.Name}
 		var hosts []string
@@ -98,16 +103,31 @@ func (p *APIPort) certified(g *state.API) {
 			c.Inline, hosts = e, namesIn(e.Certificate)
 		} else {
 			c.Files = g.FileCertificates[ref.Name]
+			if !slices.ContainsFunc(files, func(f APICertificate) bool { return f.Name == c.Name }) {
+				files = append(files, c)
+			}
 		}
 		if len(hosts) == 0 || len(p.named) == 1 && !taken["*"] {
 			hosts = []string{"*"}
 		}
-		if hosts[0] == "*" && taken["*"] {
+		if hosts[0] == "*" && taken["*"] && (c.Files == nil || p.secrets["*"] != nil) {
 			p.problems = append(p.problems, fmt.Errorf("certificate %q of listener %q: %w", ref.Name, p.Name, errNoNames))
 		}
 		add(c, hosts...)
 	}
+	for i := range p.Certificates {
+		p.Certificates[i].compete(files)
+	}
 	add(APICertificate{Name: "default", SDS: p.SDS}, "*")
+}
+
+// compete lets files take hosts from a certificate that has them only by a wildcard. One of an SDS server keeps all.
+func (c *APICertificate) compete(files []APICertificate) {
+	if c.SDS == nil && slices.ContainsFunc(c.Hosts, func(host string) bool { return strings.HasPrefix(host, "*") }) {
+		c.Rivals = slices.DeleteFunc(slices.Clone(files), func(f APICertificate) bool {
+			return c.Files != nil && f.Name == c.Name
+		})
+	}
 }
 
 var (

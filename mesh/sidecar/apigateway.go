@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"concord/catalog/entry"
 	"concord/mesh/decide"
@@ -118,23 +119,48 @@ type certificateFiles map[[2]string]*reread[*tls.Certificate]
 
 // certificates returns what chooses the certificate for the name that a client wants.
 func (e *entrances) certificates(all []decide.APICertificate) (chooser, error) {
-	var hosts decide.Hosts[func() *tls.Certificate]
+	var hosts decide.Hosts[[]func() *tls.Certificate]
 	for _, c := range all {
 		get, err := e.certificate(&c)
 		if err != nil {
 			return nil, fmt.Errorf("the certificate %q: %w", c.Name, err)
 		}
+		choice := []func() *tls.Certificate{get}
+		for _, rival := range c.Rivals {
+			if get, err := e.certificate(&rival); !e.note(err, "the certificate %q is left out", rival.Name) {
+				choice = append(choice, get)
+			}
+		}
 		for _, host := range c.Hosts {
-			hosts.Add(host, get)
+			hosts.Add(host, choice)
 		}
 	}
 	return func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		get, _ := hosts.Find(hello.ServerName)
-		if get == nil {
+		choice, _ := hosts.Find(hello.ServerName)
+		if len(choice) == 0 || choice[0] == nil {
 			return nil, errSDS
 		}
-		return get(), nil
+		return fittest(hello, choice), nil
 	}, nil
+}
+
+// fittest is the first certificate with the name that a client wants, or else with a wildcard for it, or else the first.
+func fittest(hello *tls.ClientHelloInfo, choice []func() *tls.Certificate) *tls.Certificate {
+	if len(choice) == 1 {
+		return choice[0]()
+	}
+	var wild *tls.Certificate
+	for _, get := range choice {
+		c := get()
+		if hello.SupportsCertificate(c) != nil {
+			continue
+		}
+		if slices.ContainsFunc(c.Leaf.DNSNames, func(name string) bool { return strings.EqualFold(name, hello.ServerName) }) {
+			return c
+		}
+		wild = cmp.Or(wild, c)
+	}
+	return cmp.Or(wild, choice[0]())
 }
 
 // certificate returns what has a certificate at any time; nil: only an SDS server has it.
