@@ -30,8 +30,10 @@ func (b *builder) apiGateway() {
 	}
 	ports, problems := decide.APIPorts(b.Proxy)
 	b.noteAll(problems)
-	for _, p := range ports {
-		b.apiListener(p, clusters)
+	for _, host := range b.entranceHosts() {
+		for _, p := range ports {
+			b.apiListener(host, p, clusters)
+		}
 	}
 }
 
@@ -45,8 +47,8 @@ func (b *builder) apiSettings(u *state.Upstream) *upstreamSettings {
 	return s
 }
 
-func (b *builder) apiListener(p *decide.APIPort, clusters map[string]string) {
-	port, host := strconv.Itoa(p.Port), cmp.Or(b.settings.BindAddress, b.Registration.Address)
+func (b *builder) apiListener(host string, p *decide.APIPort, clusters map[string]string) {
+	port := strconv.Itoa(p.Port)
 	var l *listener.Listener
 	var to func(name string) *listener.Filter
 	if p.Protocol == "tcp" {
@@ -123,10 +125,13 @@ func (b *builder) certified(p *decide.APIPort, to func(string) *listener.Filter)
 		switch {
 		case one.SDS != nil:
 			c = fromServer(one.SDS, p.Versions)
-		case one.Inline != nil:
+		case one.Inline != nil && len(one.Rivals) == 0:
 			c.TlsCertificates = certificate(inline(one.Inline.Certificate), inline(one.Inline.PrivateKey))
-		case one.Files != nil:
-			c.TlsCertificates = certificate(file(one.Files.Certificate), file(one.Files.PrivateKey))
+		case one.Inline != nil || one.Files != nil:
+			// Envoy chooses among these by the names in them, and else takes the first.
+			for _, each := range append([]decide.APICertificate{one}, one.Rivals...) {
+				c.TlsCertificateSdsSecretConfigs = append(c.TlsCertificateSdsSecretConfigs, b.watched(secretOf(&each)))
+			}
 		default:
 			c = ownCertificate(b.Leaf, p.Versions)
 			c.ValidationContextType = &tls.CommonTlsContext_ValidationContext{ValidationContext: b.trust()}
@@ -141,4 +146,16 @@ func (b *builder) certified(p *decide.APIPort, to func(string) *listener.Filter)
 		chains = append(chains, only)
 	}
 	return chains
+}
+
+// secretOf is the certificate of an entry. An inline one needs that form beside files, because a TLS context has either
+// secrets or certificates of its own.
+func secretOf(c *decide.APICertificate) *tls.Secret {
+	pair := func(name string, chain, key *core.DataSource) *tls.Secret {
+		return &tls.Secret{Name: name, Type: &tls.Secret_TlsCertificate{TlsCertificate: certificate(chain, key)[0]}}
+	}
+	if c.Files != nil {
+		return pair(c.Name, file(c.Files.Certificate), file(c.Files.PrivateKey))
+	}
+	return pair("inline-certificate/"+c.Name, inline(c.Inline.Certificate), inline(c.Inline.PrivateKey))
 }

@@ -195,14 +195,14 @@ func TestRefusedProcessors(t *testing.T) {
 		strings.Replace(inMesh, `"api-gateway"`, `"connect-proxy","ListenerType":"any"`, 1)))))
 }
 
-// fromFiles has a cluster find its secrets in files, because no agent sends them.
-func (v *live) fromFiles(c *cluster.Cluster, all Resources) {
-	var context envoytls.UpstreamTlsContext
-	if c.TransportSocket.GetTypedConfig().UnmarshalTo(&context) != nil {
+// fromFiles has a TLS context find the agent's secrets in files, because no agent sends them.
+func (v *live) fromFiles(socket *core.TransportSocket, all Resources) {
+	context, err := socket.GetTypedConfig().UnmarshalNew()
+	if err != nil {
 		return
 	}
-	eachPart(&context, func(part proto.Message) {
-		if s, is := part.(*envoytls.SdsSecretConfig); is {
+	eachPart(context, func(part proto.Message) {
+		if s, is := part.(*envoytls.SdsSecretConfig); is && s.SdsConfig.GetAds() != nil {
 			secret, err := protojson.Marshal((&builder{}).pack(all[TypeURL(&envoytls.Secret{})][s.Name]))
 			require.NoError(v.t, err)
 			text, err := json.Marshal(map[string][]json.RawMessage{"resources": {secret}})
@@ -213,5 +213,5 @@ func (v *live) fromFiles(c *cluster.Cluster, all Resources) {
 				PathConfigSource: &core.PathConfigSource{Path: path}}
 		}
 	})
-	c.TransportSocket = (&builder{}).socket(&context)
+	socket.ConfigType = (&builder{}).socket(context).ConfigType
 }

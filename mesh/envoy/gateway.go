@@ -28,25 +28,27 @@ type place struct {
 
 // places are the addresses that a mesh gateway or terminating gateway listens at.
 func (b *builder) places() (list []place) {
-	r, s := &b.Registration, &b.settings
-	add := func(name string, at catalog.ServiceAddress) {
-		at.Address = cmp.Or(at.Address, r.Everywhere())
-		if !slices.ContainsFunc(list, func(p place) bool { return p.ServiceAddress == at }) {
-			list = append(list, place{name, at})
-		}
-	}
-	if !s.NoDefaultBind {
-		add("default", catalog.ServiceAddress{Address: r.Address, Port: r.Port})
-	}
-	if s.BindTaggedAddresses {
-		for _, name := range slices.Sorted(maps.Keys(r.TaggedAddresses)) {
-			add(name, r.TaggedAddresses[name])
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.BindAddresses)) {
-		add(name, s.BindAddresses[name])
+	r := &b.Registration
+	all, err := r.Places(catalog.ServiceAddress{Address: r.Address, Port: r.Port})
+	b.noteBinding(err)
+	for _, p := range all {
+		list = append(list, place{p.Name, p.ServiceAddress})
 	}
 	return list
+}
+
+// entranceHosts are those that an ingress gateway or API gateway listens at.
+func (b *builder) entranceHosts() []string {
+	hosts, err := b.Registration.EntranceHosts()
+	b.noteBinding(err)
+	return hosts
+}
+
+// noteBinding refuses no entry, because the registration of a gateway may add the addresses that the entry lacks.
+func (b *builder) noteBinding(err error) {
+	if !b.strict {
+		b.note(err, "the Config of %s", b.Registration.ID)
+	}
 }
 
 // readsNames lets filter chains match the name that a client wants by SNI.

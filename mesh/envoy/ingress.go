@@ -1,7 +1,6 @@
 package envoy
 
 import (
-	"cmp"
 	"strconv"
 	"time"
 
@@ -29,27 +28,28 @@ func (b *builder) ingressGateway() {
 			clusters[u.DestinationName] = b.upstreamClusters(u, s)
 		}
 	}
-	for i := range b.Ingress.Entry.Listeners {
-		b.ingressListener(&b.Ingress.Entry.Listeners[i], clusters)
+	for _, host := range b.entranceHosts() {
+		for i := range b.Ingress.Entry.Listeners {
+			b.ingressListener(host, &b.Ingress.Entry.Listeners[i], clusters)
+		}
 	}
 }
 
-func (b *builder) ingressListener(at *entry.IngressListener, clusters map[string]string) {
+func (b *builder) ingressListener(host string, at *entry.IngressListener, clusters map[string]string) {
 	sites := b.Sites(at)
 	if len(sites) == 0 {
 		return
 	}
-	r := &b.Registration
 	if !entry.SpeaksHTTP(at.Protocol) {
 		u := sites[0].Upstream
-		l := b.listen(u.DestinationName, cmp.Or(b.settings.BindAddress, r.Address), at.Port, core.TrafficDirection_OUTBOUND)
+		l := b.listen(u.DestinationName, host, at.Port, core.TrafficDirection_OUTBOUND)
 		c := chain(b.pipe(b.statsOf(u), clusters[u.DestinationName]))
 		c.TransportSocket = b.fromOutside(at, nil)
 		l.FilterChains = []*listener.FilterChain{c}
 		b.add(l)
 		return
 	}
-	l := b.listen(at.Protocol, cmp.Or(b.settings.BindAddress, r.Address), at.Port, core.TrafficDirection_OUTBOUND)
+	l := b.listen(at.Protocol, host, at.Port, core.TrafficDirection_OUTBOUND)
 	port := strconv.Itoa(at.Port)
 	var hosts []*route.VirtualHost
 	for _, s := range sites {

@@ -163,7 +163,7 @@ func (v *live) startEnvoy() {
 				continue
 			}
 			known[name] = true
-			v.fromFiles(c, all)
+			v.fromFiles(c.TransportSocket, all)
 			if list, ok := all[TypeURL(&endpoint.ClusterLoadAssignment{})][c.Name]; ok {
 				c.LoadAssignment, c.EdsClusterConfig = list.(*endpoint.ClusterLoadAssignment), nil
 				c.ClusterDiscoveryType = &cluster.Cluster_Type{Type: cluster.Cluster_STATIC}
@@ -175,6 +175,7 @@ func (v *live) startEnvoy() {
 		for _, m := range all[TypeURL(&listener.Listener{})] {
 			l := m.(*listener.Listener)
 			for _, c := range chainsOf(l) {
+				v.fromFiles(c.TransportSocket, all)
 				if m, at := manager(c); m.GetRds() != nil {
 					routes := all[TypeURL(&route.RouteConfiguration{})][m.GetRds().RouteConfigName]
 					m.RouteSpecifier = &hcm.HttpConnectionManager_RouteConfig{RouteConfig: routes.(*route.RouteConfiguration)}

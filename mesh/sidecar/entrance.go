@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 
@@ -54,6 +53,7 @@ var errSDS = errors.New("only Envoy supports certificates from SDS: remove TLS.S
 type entrances struct {
 	p      *Proxy
 	s      *state.Proxy
+	hosts  []string // where the gateway listens
 	wanted services
 	ways   map[string]*ways
 	files  certificateFiles
@@ -68,6 +68,9 @@ func (p *Proxy) enter(s *state.Proxy, ports []int,
 		return nil, err
 	}
 	e := &entrances{p: p, s: s, wanted: services{}, ways: map[string]*ways{}, files: certificateFiles{}}
+	hosts, err := s.Registration.EntranceHosts()
+	e.hosts = hosts
+	e.note(err, "the Config of %s", s.Registration.ID)
 	behind := map[string]*upstream{}
 	for _, u := range s.Upstreams {
 		if u.Chain == nil {
@@ -93,7 +96,7 @@ func (p *Proxy) enter(s *state.Proxy, ports []int,
 	}
 	p.behind = behind
 	if port := s.Registration.Port; port != 0 && !slices.Contains(ports, port) {
-		e.wanted[e.address(port)] = func(service) (service, error) { return ready{}, nil }
+		e.listen(port, func(service) (service, error) { return ready{}, nil })
 	}
 	return e, nil
 }
@@ -108,10 +111,11 @@ func (e *entrances) note(err error, what string, args ...any) bool {
 	return err != nil
 }
 
-func (e *entrances) address(port int) address {
-	r := &e.s.Registration
-	return address{network: "tcp", at: net.JoinHostPort(options(r.Config.Config).text("bind_address", r.Address),
-		strconv.Itoa(port))}
+// listen wants a port at each host of the gateway.
+func (e *entrances) listen(port int, change func(old service) (service, error)) {
+	for _, at := range uncovered(atPort(e.hosts, port)) {
+		e.wanted[at] = change
+	}
 }
 
 // add opens a port, if it leads anywhere.
@@ -121,14 +125,14 @@ func (e *entrances) add(port int, g *gate) {
 	}
 	g.behind, g.ways, g.normalization = e.p.behind, e.ways, newNormalization(e.s)
 	g.headers = cmp.Or(g.headers, e.p.gatewayHeaders(0))
-	e.wanted[e.address(port)] = func(old service) (service, error) {
+	e.listen(port, func(old service) (service, error) {
 		next, ok := old.(*entrance)
 		if !ok || next.now.Load().terms != g.terms {
 			next = &entrance{p: e.p}
 		}
 		next.now.Store(g)
 		return next, nil
-	}
+	})
 }
 
 // clientVersions are those of TLS. Clients outside the mesh may be old, so an entry can allow what no proxy needs.

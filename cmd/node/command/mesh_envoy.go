@@ -105,7 +105,8 @@ func (f *envoyFlags) gatewayFlags(fs *flag.FlagSet) {
 	fs.StringVar(&f.lan, "address", "",
 		"With -register: LAN address of the gateway. An ingress gateway serves its readiness probe there.")
 	fs.StringVar(&f.wan, "wan-address", "", "With -register: address at which other datacenters reach the gateway.")
-	fs.Var(&f.binds, "bind-address", "With -register: address to listen on, as NAME=IP:PORT. Can be repeated.")
+	fs.Var(&f.binds, "bind-address", "With -register: address to listen on, as NAME=IP:PORT. Can be repeated. "+
+		"Ingress and API gateways take the ports from their config entry.")
 	fs.StringVar(&f.reap, "deregister-after-critical", "6h",
 		"Deregister the gateway after its check has been critical for this long.")
 	fs.BoolVar(&f.exposeServers, "expose-servers", false, exposeHelp+" It needs -register.")
@@ -217,7 +218,8 @@ func (f *envoyFlags) configuration(c *call) ([]byte, error) {
 }
 
 // ready is the address that answers probes; empty: none. An ingress gateway has one at its -address, where port 0 is
-// any free port: Nomad starts several gateways on a machine so.
+// any free port: Nomad starts several gateways on a machine so. Without a host there, it has one at its
+// registered address, unless it is not to listen there: its machine may not have that address.
 func (f *envoyFlags) ready(r *state.Registration) (string, error) {
 	switch {
 	case f.readyAddress != "" && f.readyPort != 0:
@@ -226,7 +228,12 @@ func (f *envoyFlags) ready(r *state.Registration) (string, error) {
 		return "", nil
 	}
 	at, err := gatewayAddress(f.lan)
-	return net.JoinHostPort(cmp.Or(at.Address, r.Address, r.Loopbacks()[0]), strconv.Itoa(at.Port)), err
+	registered := r.Address
+	binding, _ := r.Binding() // the agent reports malformed settings
+	if hosts, _ := r.EntranceHosts(); binding.NoDefaultBind && !slices.Contains(hosts, registered) {
+		registered = ""
+	}
+	return net.JoinHostPort(cmp.Or(at.Address, registered, r.Loopbacks()[0]), strconv.Itoa(at.Port)), err
 }
 
 // proxy asks how the proxy is registered.
@@ -250,7 +257,7 @@ func (f *envoyFlags) proxy(c *call) (*state.Proxy, error) {
 		if s.ID == f.id && s.Kind != "" {
 			return &state.Proxy{Datacenter: node.Node.Datacenter, Registration: state.Registration{ID: s.ID, Kind: s.Kind,
 				Service: s.Service, Address: s.Address, Port: s.Port, Config: s.Proxy.Config(),
-				IPv6: state.IsIPv6(s.Address)}}, nil
+				TaggedAddresses: s.TaggedAddresses, IPv6: state.IsIPv6(s.Address)}}, nil
 		}
 	}
 	return nil, fmt.Errorf("Proxy service with ID %q not found", f.id)

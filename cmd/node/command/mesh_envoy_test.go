@@ -53,6 +53,13 @@ func TestWhereProbesAreAnswered(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
+	for bound, want := range map[string]string{"0.0.0.0": "127.0.0.1:8443", "10.0.0.1": "10.0.0.1:8443"} {
+		ingress.Config.Config = map[string]any{"envoy_gateway_no_default_bind": true,
+			"envoy_gateway_bind_addresses": map[string]any{"a": map[string]any{"Address": bound}}}
+		got, err := (&envoyFlags{}).ready(ingress)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
 	got, err := (&envoyFlags{lan: ":9"}).ready(&state.Registration{Kind: catalog.KindMeshGateway})
 	require.NoError(t, err)
 	require.Empty(t, got, "a mesh gateway has its own listener there")
