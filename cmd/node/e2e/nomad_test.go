@@ -31,6 +31,7 @@ var nomadWith = flag.String("nomad-with", "", "path of a Consul that TestNomad r
 const (
 	nomadAPI = "http://" + machineAddress + ":4646"
 	entrance = "http://" + machineAddress + ":8081" // the ingress gateway of testdata/nomad/shop.hcl
+	bridged  = "http://" + machineAddress + ":8082" // its instance in a bridge network
 	// nomadRules are what Nomad's own agents need.
 	nomadRules = `agent_prefix "" { policy = "read" }
 		node_prefix "" { policy = "read" }
@@ -225,9 +226,10 @@ func (s *nomadSite) logins() (all []string) {
 
 func (s *nomadSite) services(t *testing.T) {
 	s.runShop(t, "v1")
-	for _, service := range []string{"files?tag=live", "api?tag=v1", "api-sidecar-proxy", "entrance", "exit"} {
+	for _, service := range []string{"files?tag=live", "api?tag=v1", "api-sidecar-proxy", "exit"} {
 		s.finds(t, service, 1)
 	}
+	s.finds(t, "entrance", 2)
 	var checks []string
 	for _, c := range testcluster.Get[[]struct{ Name, Type string }](s.agent,
 		with(management, "/v1/health/state/any")) {
@@ -271,6 +273,7 @@ func (s *nomadSite) mesh(t *testing.T) {
 	s.allow("entrance", "api")
 	s.allow("api", "db")
 	shows(t, entrance+"/db", "rows")
+	shows(t, bridged+"/db", "rows")
 	s.allow("another", "db")
 	seldom(t, "the terminating gateway refuses api", func() string {
 		if status, body, err := get(entrance+"/db", nil); status != http.StatusBadGateway {

@@ -122,6 +122,40 @@ job "shop" {
     }
   }
 
+  # This instance is registered with the address of the machine, which its own network does not have.
+  group "bridged-ingress" {
+    network {
+      mode = "bridge"
+      port "in" {
+        static = 8082
+        to     = 8081
+      }
+    }
+    service {
+      name = "entrance"
+      port = "in"
+      connect {
+        gateway {
+          proxy {}
+          ingress {
+            listener {
+              port = 8081
+              service { name = "api" }
+            }
+          }
+        }
+        sidecar_task {
+          driver = "raw_exec"
+          config {
+            command  = var.envoy
+            work_dir = "${NOMAD_ALLOC_DIR}/.."
+            args     = local.envoy_args
+          }
+        }
+      }
+    }
+  }
+
   group "terminating" {
     network {
       mode = "bridge"
