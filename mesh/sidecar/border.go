@@ -2,9 +2,7 @@ package sidecar
 
 import (
 	"errors"
-	"fmt"
 
-	"concord/internal/decode"
 	"concord/mesh/state"
 )
 
@@ -22,20 +20,4 @@ func (p *Proxy) border(s *state.Proxy, listeners func(*state.Proxy) (services, e
 	}
 	wanted, err := listeners(s)
 	return errors.Join(book, err, p.open(wanted))
-}
-
-// extended names an extension that an Envoy would run as this gateway. It may be what keeps others out.
-func extended(r *state.Registration) error {
-	for _, fields := range r.Config.EnvoyExtensions {
-		var x struct {
-			Name      string
-			Arguments struct{ ProxyType string }
-		}
-		_, err := decode.Options{Weak: true, AnySpelling: true, Flat: true}.Into(&x, fields)
-		if err != nil || x.Arguments.ProxyType == r.Kind {
-			return fmt.Errorf("the gateway accepts no connections, because only Envoy can run its extension %s: "+
-				"remove it from EnvoyExtensions, or use connect envoy", x.Name)
-		}
-	}
-	return nil
 }

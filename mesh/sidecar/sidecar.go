@@ -77,11 +77,9 @@ func (p *Proxy) Set(s *state.Proxy) error {
 	case s.API != nil:
 		return p.border(s, p.api)
 	}
-	if err := p.withoutExtensions(&s.Registration); err != nil {
-		return errors.Join(err, p.open(nil))
-	}
+	closed, guarded := p.withoutExtensions(s)
 	if err := p.identify(s); err != nil {
-		return err
+		return errors.Join(guarded, err)
 	}
 	book := p.keepBook(s.Registration.Config.AccessLogs)
 	p.metrics.of(cmp.Or(s.Registration.Config.DestinationServiceName, s.Registration.Service))
@@ -127,7 +125,7 @@ func (p *Proxy) Set(s *state.Proxy) error {
 			return e, nil
 		}
 	}
-	return errors.Join(book, p.open(wanted))
+	return errors.Join(guarded, book, p.open(without(wanted, closed)))
 }
 
 // lead makes the proxy a mesh gateway, which needs no certificate.

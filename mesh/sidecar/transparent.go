@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strconv"
 	"sync/atomic"
 
+	"concord/catalog"
 	"concord/mesh/state"
 )
 
@@ -21,9 +21,15 @@ type transparent struct {
 
 // destinations are the services of the mesh by their addresses.
 type destinations struct {
-	upstreams map[string]*upstream // by name, and by the address of a single instance
+	upstreams map[caught]*upstream
 	at        map[netip.Addr]*upstream
 	meshOnly  bool // connections to other addresses are refused
+}
+
+// caught identifies an upstream, or a single instance of it that clients dial directly.
+type caught struct {
+	catalog.UpstreamKey
+	instance string
 }
 
 const usualOutbound = 15001
@@ -37,9 +43,9 @@ func transparentAddresses(r *state.Registration) []address {
 }
 
 func (t *transparent) set(who *identity, s *state.Proxy) error {
-	old, next := t.now.Load(), &destinations{upstreams: map[string]*upstream{}, at: map[netip.Addr]*upstream{}}
+	old, next := t.now.Load(), &destinations{upstreams: map[caught]*upstream{}, at: map[netip.Addr]*upstream{}}
 	next.meshOnly = s.Mesh != nil && s.Mesh.TransparentProxy.MeshDestinationsOnly
-	add := func(key string, u *state.Upstream, addresses ...string) error {
+	add := func(key caught, u *state.Upstream, addresses ...string) error {
 		up := &upstream{p: t.p, name: u.Label()}
 		if old != nil && old.upstreams[key] != nil {
 			up = old.upstreams[key]
@@ -63,8 +69,11 @@ func (t *transparent) set(who *identity, s *state.Proxy) error {
 			t.p.log.Warn("only Envoy routes the addresses of a Destination to its terminating gateway: "+
 				"they are treated like any address outside the mesh", "service", u.DestinationName)
 		}
-		key := strconv.Quote(u.DestinationName) + u.DestinationPort
-		if err := add(key, u, u.VirtualAddresses()...); err != nil {
+		key, virtual := u.Key(s.Datacenter), u.VirtualAddresses()
+		if key.Datacenter != "" { // its chain has the addresses of the local service of that name
+			virtual = nil
+		}
+		if err := add(caught{key, ""}, u, virtual...); err != nil {
 			return err
 		}
 		for id, list := range u.Endpoints {
@@ -74,7 +83,7 @@ func (t *transparent) set(who *identity, s *state.Proxy) error {
 				}
 				alone := *u
 				alone.Endpoints = map[string][]state.Endpoint{id: {e}}
-				if err := add(place(e), &alone, e.Address); err != nil {
+				if err := add(caught{key, place(e)}, &alone, e.Address); err != nil {
 					return err
 				}
 			}
