@@ -61,6 +61,10 @@ var kinds = []kind{
 		setting("local_request_timeout_ms", 2345)(p)
 		setting("local_idle_timeout_ms", 0)(p)
 	}, map[string]string{public: `"route":{"cluster":"local_app","idle_timeout":"0s","timeout":"2.345s"}`}},
+	{"negative timeouts of requests", "http-upstream-client", func(p *state.Proxy) {
+		setting("local_request_timeout_ms", -1)(p)
+		setting("local_idle_timeout_ms", -1)(p)
+	}, map[string]string{public: `"route":{"cluster":"local_app","idle_timeout":"0s","timeout":"0s"}`}},
 	{"limits of requests", "http-upstream-client", func(p *state.Proxy) {
 		p.RateLimits = &entry.RateLimits{InstanceLevel: entry.InstanceRateLimits{RequestsPerSecond: 7,
 			Routes: []entry.RouteRateLimit{{PathPrefix: "/a", RequestsMaxBurst: 9}}}}

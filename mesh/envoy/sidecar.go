@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -21,6 +20,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/entry"
+	"concord/mesh/decide"
 )
 
 const (
@@ -130,12 +130,7 @@ func (b *builder) toService(http bool, app string) (filters []*listener.Filter) 
 		return append(filters, b.pipe(publicListener, app))
 	}
 	to := toCluster(app)
-	if ms := b.settings.LocalRequestTimeoutMs; ms != nil && *ms >= 0 {
-		to.Timeout = durationpb.New(time.Duration(*ms) * time.Millisecond)
-	}
-	if ms := b.settings.LocalIdleTimeoutMs; ms != nil && *ms >= 0 {
-		to.IdleTimeout = durationpb.New(time.Duration(*ms) * time.Millisecond)
-	}
+	within(to, decide.LocalTimeouts(b.settings.LocalRequestTimeoutMs, b.settings.LocalIdleTimeoutMs))
 	routes := everything(publicListener, publicListener, to)
 	return append(filters, b.requests(&httpOptions{protocol: b.settings.protocol(), prefix: publicListener, routes: routes,
 		filters: b.throttle(routes, b.requestRules()), tracing: b.tracing(), change: b.readRequests}))
