@@ -86,14 +86,25 @@ func writeConfig(q *request) (any, error) {
 		return nil, BadRequest("%v", err)
 	}
 	written, err := q.writeEntry(e)
-	if h, ok := fields.(*entry.History); ok && written == true { // a program's response has no place for warnings
+	if written == true {
+		q.logWarnings(fields)
+	}
+	return written, err
+}
+
+// logWarnings tells the operator, because a program's response has no place for warnings.
+func (q *request) logWarnings(e entry.Entry) {
+	for _, warning := range entry.IdleFields(e) {
+		q.api.limited.Hint(hclog.Warn, "idle fields", "agent.http: A field of a config entry has no effect",
+			"kind", e.ID().Kind, "name", Truncate(entry.Name(e)), "warning", Truncate(warning))
+	}
+	if h, ok := e.(*entry.History); ok {
 		for _, mistake := range entry.ExclusionMistakes(h.ExcludePrefixes) {
 			q.api.limited.Hint(hclog.Warn, "exclusions",
 				"agent.http: The history config entry may not exclude what it should",
 				"warning", Truncate(mistake))
 		}
 	}
-	return written, err
 }
 
 // storable folds an entry, unless it is too large. That is much cheaper to find out than whether proxies can use it.

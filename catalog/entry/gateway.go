@@ -261,7 +261,7 @@ type LinkedService struct {
 	CAFile                 string `json:",omitempty"`
 	CertFile               string `json:",omitempty"`
 	KeyFile                string `json:",omitempty"`
-	SNI                    string `json:",omitempty"`
+	SNI                    string `json:",omitempty"` // It has no effect without CAFile.
 	DisableAutoHostRewrite bool   `json:",omitempty"`
 }
 

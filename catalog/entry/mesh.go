@@ -106,7 +106,7 @@ func (s *ExportedService) Peers() (names []string) {
 
 // ServiceConsumer may use a service.
 type ServiceConsumer struct {
-	Partition     string `json:",omitempty"`
+	Partition     string `json:",omitempty"` // It has no effect.
 	Peer          string `json:",omitempty"`
 	SamenessGroup string `json:",omitempty"`
 }

@@ -103,8 +103,8 @@ type EnvoyExtension struct {
 	Name          string
 	Required      bool
 	Arguments     map[string]any
-	ConsulVersion string
-	EnvoyVersion  string
+	ConsulVersion string // It has no effect.
+	EnvoyVersion  string // It has no effect.
 }
 
 // extensions are the names of those that Consul has.
@@ -122,8 +122,8 @@ func checkExtensions(all []EnvoyExtension) error {
 
 // FailoverPolicy says in which order a proxy tries the targets of a failover.
 type FailoverPolicy struct {
-	Mode    string   `json:",omitempty"` // "sequential" or "order-by-locality"
-	Regions []string `json:",omitempty"`
+	Mode    string   `json:",omitempty"` // "sequential", or "order-by-locality", which has no effect
+	Regions []string `json:",omitempty"` // They have no effect.
 }
 
 func (p *FailoverPolicy) check() error {

@@ -220,23 +220,3 @@ func Idle(e Entry) string {
 	}
 	return ""
 }
-
-// Warnings name the settings of a valid entry that do not do what their author may expect.
-func Warnings(e Entry) (all []string) {
-	if why := Idle(e); why != "" {
-		all = append(all, why)
-	}
-	if h, ok := e.(*History); ok {
-		all = append(all, ExclusionMistakes(h.ExcludePrefixes)...)
-	}
-	if limit, ok := e.(*RequestLimit); ok {
-		limit.eachRate(func(category, name string, rate *float64) {
-			if *rate == 0 {
-				all = append(all, name+" = 0 means no limit. Only in Overrides does 0 reject all requests.")
-			} else if slices.Contains(idleCategories, category) {
-				all = append(all, name+" has no effect, because no request counts in that category.")
-			}
-		})
-	}
-	return all
-}

@@ -46,7 +46,7 @@ type Redirect struct {
 type Failover struct {
 	Service       string           `json:",omitempty"`
 	ServiceSubset string           `json:",omitempty"`
-	Namespace     string           `json:",omitempty"`
+	Namespace     string           `json:",omitempty"` // Another value has no effect.
 	Datacenters   []string         `json:",omitempty"`
 	Targets       []FailoverTarget `json:",omitempty"`
 	Policy        *FailoverPolicy  `json:",omitempty"`
@@ -57,8 +57,8 @@ type Failover struct {
 type FailoverTarget struct {
 	Service       string `json:",omitempty"`
 	ServiceSubset string `json:",omitempty"`
-	Partition     string `json:",omitempty"`
-	Namespace     string `json:",omitempty"`
+	Partition     string `json:",omitempty"` // Another value has no effect.
+	Namespace     string `json:",omitempty"` // Another value has no effect.
 	Datacenter    string `json:",omitempty"`
 	Peer          string `json:",omitempty"`
 }

@@ -19,8 +19,8 @@ type Split struct {
 	Weight          float32
 	Service         string           `json:",omitempty"`
 	ServiceSubset   string           `json:",omitempty"`
-	Namespace       string           `json:",omitempty"`
-	Partition       string           `json:",omitempty"`
+	Namespace       string           `json:",omitempty"` // Another value has no effect.
+	Partition       string           `json:",omitempty"` // Another value has no effect.
 	RequestHeaders  *HeaderModifiers `json:",omitempty"`
 	ResponseHeaders *HeaderModifiers `json:",omitempty"`
 }
@@ -130,8 +130,8 @@ type QueryParam struct {
 type RouteDestination struct {
 	Service               string           `json:",omitempty"`
 	ServiceSubset         string           `json:",omitempty"`
-	Namespace             string           `json:",omitempty"`
-	Partition             string           `json:",omitempty"`
+	Namespace             string           `json:",omitempty"` // Another value has no effect.
+	Partition             string           `json:",omitempty"` // Another value has no effect.
 	PrefixRewrite         string           `json:",omitempty"`
 	RequestTimeout        Span             `json:",omitempty"`
 	IdleTimeout           Span             `json:",omitempty"`
