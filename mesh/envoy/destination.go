@@ -127,5 +127,6 @@ func (b *builder) leave(s *state.Outside, at string) {
 		c.DnsRefreshRate = durationpb.New(10 * time.Second)
 	}
 	c.TransportSocket = b.linkTLS(s)
+	b.keepAlive(c)
 	b.add(c)
 }

@@ -50,6 +50,7 @@ func (b *builder) terminatingGateway() {
 		}
 		b.served(&s.Served, func(c *cluster.Cluster) {
 			c.TransportSocket = b.linkTLS(s)
+			b.keepAlive(c)
 			if speaksHTTP2(s.Protocol) {
 				b.speakHTTP2(c)
 			}
