@@ -35,6 +35,7 @@ const retirement = 10 * time.Second
 type Proxy struct {
 	log     *loglimit.Log
 	metrics *metrics
+	listen  func(network, address, mode string) (net.Listener, error)
 	book    atomic.Pointer[logbook]
 
 	mu        sync.Mutex
@@ -44,8 +45,9 @@ type Proxy struct {
 	behind    map[string]*upstream // the services behind the entrances of a gateway
 	files     certificateFiles     // of those entrances
 
-	headers int  // the limit for those of a request in bytes; 0: the usual one
-	serves  bool // Run said so
+	headers int    // the limit for those of a request in bytes; 0: the usual one
+	ignored string // the settings that the last warning named
+	serves  bool   // Run said so
 }
 
 // address is where a listener is.
@@ -53,7 +55,7 @@ type address struct{ network, at, mode string }
 
 // New returns a proxy that listens nowhere yet.
 func New(log hclog.Logger) *Proxy {
-	return &Proxy{log: loglimit.New(log), metrics: newMetrics(), listeners: map[address]*listener{}}
+	return &Proxy{log: loglimit.New(log), metrics: newMetrics(), listeners: map[address]*listener{}, listen: listen}
 }
 
 // Metrics serves what the proxy counts, in the format of Prometheus.
@@ -67,6 +69,7 @@ func (p *Proxy) Set(s *state.Proxy) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.headers = options(s.Registration.Config.Config).headerLimit()
+	p.warnOfIgnored(s)
 	switch {
 	case s.MeshGateway != nil:
 		return p.lead(s)
@@ -189,7 +192,7 @@ func (p *Proxy) open(wanted map[address]func(service) (service, error)) error {
 		if l != nil {
 			p.retire(at)
 		}
-		socket, err := listen(at.network, at.at, at.mode)
+		socket, err := p.listen(at.network, at.at, at.mode)
 		if err != nil {
 			failed = append(failed, err)
 			continue
