@@ -39,8 +39,12 @@ func gatewaysBindTheirAddresses(t *testing.T, v *live) {
 		Entry: &entry.IngressGateway{Listeners: []entry.IngressListener{{Port: ingress.Registration.Port, Protocol: "tcp",
 			Services: []entry.IngressService{{Name: "shop"}}}}},
 		Services: []*catalog.GatewayService{{Port: ingress.Registration.Port, Service: catalog.ServiceName{Name: "shop"}}}}
+	exit, exitAt := v.proxy(catalog.KindTerminatingGateway, "exit")
+	exit.Terminating = &state.Terminating{Services: []*state.Outside{{Link: &catalog.GatewayService{}, Leaf: v.leaf("db"),
+		Access: state.Access{DefaultAllow: true}, Served: state.Served{Name: "db", Protocol: "tcp",
+			Endpoints: map[string][]state.Endpoint{"": {{Address: "127.0.0.1", Port: v.app, Healthy: true, Weight: 1}}}}}}}
 	second := v.port()
-	for _, g := range []*state.Proxy{api, ingress} {
+	for _, g := range []*state.Proxy{api, ingress, exit} {
 		r := &g.Registration
 		r.Address, r.Config.Config = "192.0.2.10", map[string]any{"envoy_gateway_no_default_bind": true,
 			"envoy_mesh_gateway_bind_addresses": map[string]any{
@@ -52,6 +56,12 @@ func gatewaysBindTheirAddresses(t *testing.T, v *live) {
 	for _, at := range []string{apiAt, ingressAt} {
 		_, body := v.plain(at).get("/")
 		require.Equal(t, "shop /", body)
+	}
+	for _, at := range []string{exitAt, loopbackAt(second)} {
+		require.Eventually(t, func() bool {
+			status, _ := v.from("web", at, state.ServerName("", "db", "dc1", liveDomain)).get("/")
+			return status == 200
+		}, time.Minute, 20*time.Millisecond, at)
 	}
 }
 

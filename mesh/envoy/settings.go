@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"concord/catalog"
 	"concord/catalog/entry"
 	"concord/internal/decode"
+	"concord/mesh/state"
 )
 
 // settings are those in the Config of a proxy or gateway that Envoy's configuration depends on. A setting's name is
@@ -29,15 +29,14 @@ type settings struct {
 	ListenerTracingJSON string `mapstructure:"envoy_listener_tracing_json"`
 
 	// Gateways have these.
-	ConnectTimeoutMs    int
-	BindTaggedAddresses bool                              `mapstructure:"envoy_gateway_bind_tagged_addresses"`
-	BindAddresses       map[string]catalog.ServiceAddress `mapstructure:"envoy_gateway_bind_addresses"`
-	NoDefaultBind       bool                              `mapstructure:"envoy_gateway_no_default_bind"`
-	DNSDiscoveryType    string                            `mapstructure:"envoy_dns_discovery_type"`
-	KeepAlive           bool                              `mapstructure:"envoy_gateway_remote_tcp_enable_keepalive"`
-	KeepAliveTime       int                               `mapstructure:"envoy_gateway_remote_tcp_keepalive_time"`
-	KeepAliveInterval   int                               `mapstructure:"envoy_gateway_remote_tcp_keepalive_interval"`
-	KeepAliveProbes     int                               `mapstructure:"envoy_gateway_remote_tcp_keepalive_probes"`
+	state.Binding // so that a malformed one is refused at the write
+
+	ConnectTimeoutMs  int
+	DNSDiscoveryType  string `mapstructure:"envoy_dns_discovery_type"`
+	KeepAlive         bool   `mapstructure:"envoy_gateway_remote_tcp_enable_keepalive"`
+	KeepAliveTime     int    `mapstructure:"envoy_gateway_remote_tcp_keepalive_time"`
+	KeepAliveInterval int    `mapstructure:"envoy_gateway_remote_tcp_keepalive_interval"`
+	KeepAliveProbes   int    `mapstructure:"envoy_gateway_remote_tcp_keepalive_probes"`
 
 	// API gateways have these.
 	NoServerHeader bool   `mapstructure:"envoy_suppress_envoy_headers"`

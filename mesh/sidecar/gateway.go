@@ -23,23 +23,7 @@ type gateway struct {
 	now atomic.Pointer[map[string]*upstream] // by the names in state.Proxy.Ways
 }
 
-// errPlaces is about settings of Envoys that have several addresses.
-var errPlaces = errors.New("the built-in gateway listens on its own address only: " +
-	"remove the settings that begin with envoy_gateway_, or use Envoy")
-
-func onePlace(s *state.Proxy) error {
-	for name := range s.Registration.Config.Config {
-		if strings.HasPrefix(name, "envoy_gateway_") && !strings.Contains(name, "keepalive") {
-			return errPlaces
-		}
-	}
-	return nil
-}
-
 func (g *gateway) set(s *state.Proxy) error {
-	if err := onePlace(s); err != nil {
-		return err
-	}
 	next, old := map[string]*upstream{}, g.now.Load()
 	for name, endpoints := range s.Ways() {
 		up := &upstream{p: g.p, name: name}

@@ -80,7 +80,13 @@ func TestMeshGateway(t *testing.T) {
 	require.Equal(t, "refused", ask("api.default.dc1.internal."+domain))
 	require.Equal(t, "dc2", ask("api.default.dc2.internal."+domain))
 	next.Registration.Config.Config = map[string]any{"envoy_gateway_no_default_bind": true}
-	require.ErrorIs(t, p.Set(&next), errPlaces)
+	require.ErrorIs(t, p.Set(&next), state.ErrNowhere)
+	_, err = net.Dial("tcp", at)
+	require.Error(t, err)
+	next.Registration.Config.Config = map[string]any{"envoy_gateway_bind_addresses": map[string]any{
+		"all": map[string]any{"Address": "0.0.0.0", "Port": s.Registration.Port}}} // which covers its own address
+	require.NoError(t, p.Set(&next))
+	require.Equal(t, "dc2", ask("api.default.dc2.internal."+domain))
 }
 
 // A mesh gateway closes the connections of strangers, whatever they send, and goes on.

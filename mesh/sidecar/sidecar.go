@@ -135,14 +135,12 @@ func (p *Proxy) Set(s *state.Proxy) error {
 func (p *Proxy) lead(s *state.Proxy) error {
 	book := p.keepBook(s.Registration.Config.AccessLogs)
 	p.metrics.of(s.Registration.Service)
-	at, _ := publicAddress(s)
-	return errors.Join(book, p.open(map[address]func(service) (service, error){at: func(old service) (service, error) {
-		g, ok := old.(*gateway)
-		if !ok {
-			g = &gateway{p: p}
-		}
-		return g, g.set(s)
-	}}))
+	g := running(p, &gateway{p: p})
+	if err := g.set(s); err != nil {
+		return errors.Join(book, err)
+	}
+	wanted, err := atPlaces(s, g)
+	return errors.Join(book, err, p.open(wanted))
 }
 
 // identify takes the certificates of a state, if they are others.

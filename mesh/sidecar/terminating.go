@@ -42,20 +42,12 @@ type exit struct {
 
 // terminate makes the proxy a terminating gateway.
 func (p *Proxy) terminate(s *state.Proxy) (services, error) {
-	if err := onePlace(s); err != nil {
-		return nil, err
-	}
 	if why := s.Terminating.Uncertified; len(why) > 0 {
 		p.log.Warn("the gateway skips some services", "error", strings.Join(why, "; "))
 	}
-	at, _ := publicAddress(s)
-	g := &terminating{p: p}
-	if l := p.listeners[at]; l != nil {
-		if old, ok := l.service.(*terminating); ok {
-			g = old
-		}
-	}
-	return services{at: func(service) (service, error) { return g, nil }}, g.set(s)
+	g := running(p, &terminating{p: p})
+	wanted, err := atPlaces(s, g)
+	return wanted, errors.Join(err, g.set(s))
 }
 
 // set leaves out the services that the gateway cannot stand for. It ends the connections that lead nowhere any more.
