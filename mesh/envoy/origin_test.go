@@ -118,3 +118,19 @@ func TestDestinationsDoNotHideTheMesh(t *testing.T) {
 		"5432 2000::1 240.0.0.1", "5432 10.0.0.1"}, got)
 	require.Len(t, l.ListenerFilters, 1, "no chain needs the name in TLS, so nothing waits for a client's first bytes")
 }
+
+func TestTargetMayHaveTheSpellingOfAGateway(t *testing.T) {
+	t.Parallel()
+	p := calling(map[string]catalog.Upstream{"billing": {DestinationName: "billing"}})
+	u := p.Upstreams[0]
+	accepted := func() string {
+		all, problems := Build(p)
+		require.Empty(t, problems)
+		return string(all[TypeURL(&cluster.Cluster{})]["billing"].(*cluster.Cluster).TransportSocket.GetTypedConfig().Value)
+	}
+	require.NotContains(t, accepted(), "/svc/Billing")
+	target := u.Chain.Targets[startTarget(u.Chain)]
+	u.Spellings = map[string][]string{target.ID: {"Billing"}}
+	require.Contains(t, accepted(), "/svc/Billing")
+	require.Contains(t, accepted(), "/svc/"+target.Service)
+}

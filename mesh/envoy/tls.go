@@ -136,9 +136,13 @@ func addDomain(to *tls.SPIFFECertValidatorConfig, name string, roots []string) {
 }
 
 // toTarget connects to the instances of a target, which may be in another cluster.
-func (b *builder) toTarget(t *entry.ChainTarget) *core.TransportSocket {
+func (b *builder) toTarget(u *state.Upstream, t *entry.ChainTarget) *core.TransportSocket {
 	if t.Peer == "" {
-		return b.outbound(t.SNI, b.identity(t.Datacenter, t.Service))
+		identities := []string{b.identity(t.Datacenter, t.Service)}
+		for _, name := range u.Spellings[t.ID] {
+			identities = append(identities, b.identity(t.Datacenter, name))
+		}
+		return b.outbound(t.SNI, identities...)
 	}
 	p := b.Peers[t.Peer]
 	if p == nil { // nobody has such a certificate

@@ -84,7 +84,7 @@ func (b *builder) caught(u *state.Upstream, taken addresses) (chains []*listener
 			continue
 		}
 		c := b.toAddress("passthrough~" + t.Name)
-		c.TransportSocket = b.toTarget(t)
+		c.TransportSocket = b.toTarget(u, t)
 		b.add(c)
 		// Envoy drains a chain that changes, so with a common one each new instance would cut the connections to the others.
 		for _, address := range direct {

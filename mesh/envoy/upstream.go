@@ -111,7 +111,7 @@ func (b *builder) upstreamClusters(u *state.Upstream, s *upstreamSettings) (firs
 	c := &cluster.Cluster{}
 	if u.Chain.Default && b.parse(s.ClusterJSON, "envoy_cluster_json of "+u.DestinationName, c) {
 		if t := u.Chain.Targets[u.Chain.Nodes[u.Chain.StartNode].Resolver.Target]; c.TransportSocket == nil && t != nil {
-			c.TransportSocket = b.toTarget(t)
+			c.TransportSocket = b.toTarget(u, t)
 		}
 		b.add(c)
 		return c.Name
@@ -187,7 +187,7 @@ func (b *builder) target(u *state.Upstream, s *upstreamSettings, n *entry.ChainN
 	if speaksHTTP2(u.Chain.Protocol) {
 		b.speakHTTP2(c)
 	}
-	if c.TransportSocket = b.toTarget(t); u.Port != "" {
+	if c.TransportSocket = b.toTarget(u, t); u.Port != "" {
 		c.TransportSocket = b.offering(c.TransportSocket, state.PortProtocols(u.Port)...)
 	}
 	all := b.reach(c, u.Endpoints[t.ID])

@@ -56,6 +56,7 @@ func (b *builder) along(p *state.Proxy, u catalog.Upstream, chain *entry.Chain) 
 		if list := b.endpoints(p, t, u.MeshGateway.Mode); list != nil {
 			up.Endpoints[id] = list
 		}
+		b.addSpellings(p, up, t)
 	}
 	b.continueAbroad(p, up)
 	return up

@@ -120,6 +120,9 @@ type Upstream struct {
 	// Endpoints are the instances of each target of the chain, by its ID, or the mesh gateways that lead there. Those
 	// of a prepared query have the ID "". A target that is missing is not known yet.
 	Endpoints map[string][]Endpoint `json:",omitempty"`
+	// Spellings are the names that a terminating gateway may have in its certificate for a target in lower case, by the
+	// target's ID.
+	Spellings map[string][]string `json:",omitempty"`
 	// Identities are the SPIFFE IDs that the instances of a prepared query have.
 	Identities []string `json:",omitempty"`
 	// Destination is where the service is outside the mesh, for transparent proxies. Its endpoints are terminating
