@@ -63,11 +63,25 @@ func (r *route) way(path string) Way {
 	return w
 }
 
+// percentSigns finds each one, with its two digits if it begins an escape.
+var percentSigns = regexp.MustCompile(`%(?:[[:xdigit:]]{2})?`)
+
+// wellFormed encodes the percent signs that begin no escape. With one of them, a request would keep its own path.
+func wellFormed(path string) string {
+	return percentSigns.ReplaceAllStringFunc(path, func(found string) string {
+		if found == "%" {
+			return "%25"
+		}
+		return found
+	})
+}
+
 // Rewrite changes the path of a request as its route says.
 func (w *Way) Rewrite(r *http.Request) {
 	if w.Route == nil || w.Route.PrefixRewrite == "" {
 		return
 	}
 	prefix, _, _ := strings.Cut(w.Route.PrefixRewrite, "?")
-	setPath(r.URL, "/"+strings.TrimLeft(escape(prefix)+w.rest, "/")) // with two slashes it could be the name of a host
+	prefix = wellFormed(escape(prefix))
+	setPath(r.URL, "/"+strings.TrimLeft(prefix+w.rest, "/")) // with two slashes it could be the name of a host
 }
