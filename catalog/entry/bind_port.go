@@ -9,7 +9,7 @@ import (
 
 // port is one of a gateway. Its listeners share certificates and routes.
 type port struct {
-	claims    []*claim // in the order in which proxies take them: by listener, and then by name
+	claims    []*claim // in the order in which proxies take them, listener by listener
 	guarded   bool     // agents of earlier releases must not open it
 	contested bool     // several tcp-routes want it
 
@@ -26,9 +26,13 @@ type claim struct {
 
 // conflict notes in the status of the route what another one has taken. The first conflict at a listener is enough.
 func (c *claim) conflict(message string) {
-	if !slices.ContainsFunc(c.conflicts, func(o Condition) bool { return o.Resource == c.at }) {
+	if !c.conflicted() {
 		c.conflicts = append(c.conflicts, routeConflict(c.at, message))
 	}
+}
+
+func (c *claim) conflicted() bool {
+	return slices.ContainsFunc(c.conflicts, func(o Condition) bool { return o.Resource == c.at })
 }
 
 // ports decides what each port of a gateway serves.
@@ -44,11 +48,14 @@ func (b *binder) ports(g *APIGateway) map[int]*port {
 		b.listen(ports[l.Port], g, l)
 	}
 	before, _ := b.Entry(kindBound, g.Name).(*BoundAPIGateway)
+	before = cmp.Or(before, &BoundAPIGateway{})
 	for _, p := range all {
 		if len(p.claims) > 0 && p.claims[0].http == nil {
-			p.keepOne(cmp.Or(before, &BoundAPIGateway{}))
+			p.keepOne(before)
 		} else {
+			p.sort(bySeniority(before))
 			p.share(g)
+			p.sort(conflictedLast)
 		}
 		for _, c := range p.claims {
 			p.guarded, p.certified = p.guarded || c.guarded, p.certified || c.sds != nil
@@ -150,12 +157,21 @@ func (c *claim) standing(before *BoundAPIGateway) standing {
 			return inBoundEntry
 		}
 	}
-	bound, conflicted := false, false
+	return c.reported()
+}
+
+func (c *claim) wasBound() bool {
+	return slices.ContainsFunc(c.status.Conditions, func(was Condition) bool {
+		return was.Type == "Bound" && was.Status == "True" && was.Resource.covers(c.at)
+	})
+}
+
+// reported is the standing that the earlier status of the route shows.
+func (c *claim) reported() standing {
+	conflicted := false
 	for _, was := range c.status.Conditions {
 		switch {
 		case was.Status != "True" || was.Resource.Name != c.at.Name:
-		case was.Type == "Bound":
-			bound = bound || was.Resource.covers(c.at)
 		case was.Type == "Conflicted" && was.Resource == c.at:
 			return unbound
 		case was.Type == "Conflicted":
@@ -163,12 +179,58 @@ func (c *claim) standing(before *BoundAPIGateway) standing {
 		}
 	}
 	switch {
-	case !bound:
+	case !c.wasBound():
 		return unbound
 	case conflicted:
 		return partlyBound
 	}
 	return whollyBound
+}
+
+// sort orders the routes within each listener. Equal ones keep their order.
+func (p *port) sort(compare func(x, y *claim) int) {
+	for from, to := 0, 1; to <= len(p.claims); to++ {
+		if to == len(p.claims) || p.claims[to].listener != p.claims[from].listener {
+			slices.SortStableFunc(p.claims[from:to], compare)
+			from = to
+		}
+	}
+}
+
+// bySeniority puts first the routes that have had all their matches, so that a new one takes none of them. The others
+// keep their earlier order. A snapshot lacks that, but tells which of them have had any match.
+func bySeniority(before *BoundAPIGateway) func(x, y *claim) int {
+	fromEnd := map[[2]string]int{} // negative, so that a route which was not listed comes last
+	for _, l := range slices.Concat(before.Listeners, before.Guarded) {
+		for i, r := range l.Routes {
+			fromEnd[[2]string{l.Name, r.Name}] = i - len(l.Routes)
+		}
+	}
+	rank := func(c *claim) []int {
+		place := fromEnd[[2]string{c.listener.Name, c.Name}]
+		switch {
+		case c.reported() > unbound:
+			return nil
+		case c.wasBound():
+			return []int{place, 0}
+		}
+		return []int{place, 1}
+	}
+	return func(x, y *claim) int { return slices.Compare(rank(x), rank(y)) }
+}
+
+// conflictedLast restores the order of names, which decides between different matches of the same precedence. Only a
+// route with a conflict stays behind the others, so each match keeps its owner.
+func conflictedLast(x, y *claim) int {
+	switch {
+	case x.conflicted() && y.conflicted():
+		return 0
+	case x.conflicted():
+		return 1
+	case y.conflicted():
+		return -1
+	}
+	return strings.Compare(x.Name, y.Name)
 }
 
 // share finds what the routes of an HTTP port take from each other. Proxies use the first of two equal matches for a

@@ -178,3 +178,33 @@ func TestWhatIsNotServedIsNotBound(t *testing.T) {
 	l.write(kindFile, "c", `"Certificate":"/c","PrivateKey":"/k"`)
 	l.says(kindHTTPRoute, "c", saysBound)
 }
+
+func TestAMatchStaysWithItsRoute(t *testing.T) {
+	t.Parallel()
+	l := &leader{t: t}
+	l.write("service-defaults", "web", `"Protocol":"http"`)
+	l.write(kindAPIGateway, "g", `"Listeners":[{"Name":"l","Port":1,"Protocol":"http"}]`)
+	route := func(name string, paths ...string) {
+		matches := `{"Path":{"Match":"prefix","Value":"` + strings.Join(paths, `"}},{"Path":{"Match":"prefix","Value":"`) + `"}}`
+		l.write(kindHTTPRoute, name, `"Parents":[{"Name":"g"}],"Rules":[{"Matches":[`+matches+`],"Services":[{"Name":"web"}]}]`)
+	}
+	route("z", "/shop")
+	route("y", "/other")
+	l.serves("l:y", "l:z")
+	route("m", "/shop", "/cart")
+	route("a", "/cart")
+	for range 2 {
+		l.serves("l:y", "l:z", "l:m", "l:a")
+		l.says(kindHTTPRoute, "z", saysBound)
+		l.says(kindHTTPRoute, "m", saysBound+" RouteConflict")
+		l.says(kindHTTPRoute, "a", saysBeaten)
+		l.bind()
+	}
+	l.forget(kindBound, "g") // as in a snapshot
+	l.bind()
+	l.serves("l:y", "l:z", "l:m", "l:a")
+
+	l.forget(kindHTTPRoute, "z")
+	l.bind()
+	l.serves("l:m", "l:y", "l:a")
+}

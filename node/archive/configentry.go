@@ -76,8 +76,8 @@ func takeConfigEntry(value []byte) ([]catalog.Portable, error) {
 	at := catalog.RaftIndex{CreateIndex: e.ID().CreateIndex, ModifyIndex: e.ID().ModifyIndex}
 	hash := e.ID().Hash
 	var status string
-	if r, ok := e.(*entry.TCPRoute); ok && len(r.Status.Conditions) > 0 { // it tells which route a listener has served
-		if status, err = entry.StatusOf(r); err != nil {
+	if hasRouteStatus(e) {
+		if status, err = entry.StatusOf(e); err != nil {
 			return nil, err
 		}
 	}
@@ -91,4 +91,15 @@ func takeConfigEntry(value []byte) ([]catalog.Portable, error) {
 	record.RaftIndex, record.Status = at, status
 	record.KeepHash(hash)
 	return []catalog.Portable{record}, nil
+}
+
+// hasRouteStatus tells whether an entry is a route with a status. That shows which of two routes a listener has served.
+func hasRouteStatus(e entry.Entry) bool {
+	switch r := e.(type) {
+	case *entry.TCPRoute:
+		return len(r.Status.Conditions) > 0
+	case *entry.HTTPRoute:
+		return len(r.Status.Conditions) > 0
+	}
+	return false
 }
