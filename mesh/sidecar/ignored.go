@@ -15,7 +15,7 @@ import (
 var ignoredKeys = []string{"balance_inbound_connections", "balance_outbound_connections", "xds_fetch_timeout_ms",
 	"local_service_address", "upstreams"}
 
-// heededKeys are the keys for Envoy that the built-in proxy reads too, if only to refuse them.
+// heededKeys are the keys for Envoy that the built-in proxy reads too.
 var heededKeys = []string{"envoy_gateway_bind_addresses", "envoy_gateway_bind_tagged_addresses",
 	"envoy_gateway_no_default_bind", "envoy_server_header_name", "envoy_suppress_envoy_headers"}
 
@@ -45,10 +45,7 @@ func ignored(s *state.Proxy) []string {
 	}
 	for _, config := range configs {
 		for key := range config {
-			heeded := slices.Contains(heededKeys, key)
-			if s.Ingress != nil || s.API != nil {
-				heeded = slices.Contains(heededKeys, strings.Replace(key, "envoy_mesh_gateway_", "envoy_gateway_", 1))
-			}
+			heeded := slices.Contains(heededKeys, strings.Replace(key, "envoy_mesh_gateway_", "envoy_gateway_", 1))
 			note(slices.Contains(ignoredKeys, key) || strings.HasPrefix(key, "envoy_") && !heeded, key)
 		}
 	}
