@@ -960,6 +960,21 @@
   reason: a deny must take effect
   checked: Nomad writes no intentions, routers or resolvers, and the other four no config entries
 
+- id: intention-precedence
+  section: The service mesh
+  subject: the intentions `* => db` and `web => *`, for a call from `web` to `db`
+  consul: Envoy lets `web => *` decide
+  concord: '`* => db` decides'
+  reason: an exact destination has the higher precedence, as Consul documents
+  checked: Nomad writes no intentions, routers or resolvers, and the other four no config entries
+
+- id: permissive-port
+  section: The service mesh
+  subject: '`MutualTLSMode = "permissive"` on a sidecar that is not transparent'
+  consul: has no effect
+  concord: the built-in proxy forwards calls without TLS on its own port, whatever the intentions say; Envoy refuses them
+  reason: the mode accepts connections without mTLS, and released setups may rely on it
+
 - id: jwt-required
   section: The service mesh
   subject: an intention that requires a JWT
@@ -1080,9 +1095,51 @@
   section: The service mesh
   subject: a `Required` extension that fails
   consul: blocks all updates
-  concord: removes the listeners
+  concord: removes the listeners of its direction
   reason: it may enforce access control
   checked: Nomad passes on a job's proxy settings, and adds none of these
+
+- id: extension-without-listener
+  section: The service mesh
+  subject: a `Required` extension that fits no listener of its direction
+  consul: is skipped
+  concord: fails, unless that direction has no listener, or it is a Lua or HTTP Wasm script of `proxy-defaults` that meets TCP
+  reason: traffic would pass unchecked
+
+- id: destination-port
+  section: The service mesh
+  subject: a `Destination` with the port of a call in the mesh
+  consul: hides the virtual IPs at that port
+  concord: hides only its own addresses
+  reason: the mesh must stay reachable
+
+- id: extension-versions
+  section: The service mesh
+  subject: '`ConsulVersion` and `EnvoyVersion` of an extension'
+  consul: it is skipped with other versions
+  concord: it always applies, and the write warns
+  reason: it may enforce access control
+
+- id: second-tcp-route
+  section: The service mesh
+  subject: two `tcp-route` entries for one port
+  consul: closes the port, and calls both bound
+  concord: keeps serving the first; the other is not bound
+  reason: a conflict must not stop what runs
+
+- id: shadowed-http-route
+  section: The service mesh
+  subject: an `http-route` whose matches all belong to other routes
+  consul: '`Bound`'
+  concord: not bound
+  reason: it gets no requests
+
+- id: service-filters
+  section: The service mesh
+  subject: the filters of a service in an `http-route`
+  consul: ignores `RetryFilter` and `TimeoutFilter`, and `URLRewrite` if the rule has several services; a `URLRewrite` without a `Path` undoes the rule's
+  concord: applies them; keeps the rule's
+  reason: both references list these fields
 
 - id: header-operators
   section: The service mesh
