@@ -197,6 +197,6 @@ func (b *builder) merge(sources []source, warnings []string, problems Problems) 
 	b.written, b.warnings = b.startable(merged)
 	b.warnings = append(warnings, b.warnings...)
 	b.build()
-	b.warnings = slices.Concat(b.warnings, b.switchesLeftOff(), b.flagsOverHCL())
+	b.warnings = slices.Concat(b.warnings, b.switchesLeftOff(), b.verifiedGRPC(), b.flagsOverHCL())
 	return b.out, b.warnings, b.problems().orNil()
 }

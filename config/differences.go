@@ -39,6 +39,23 @@ func (b *builder) switchesLeftOff() (warnings []string) {
 	return warnings
 }
 
+// verifiedGRPC warns if the deprecated verify_incoming is all that the configuration says about gRPC's clients. That key
+// is older than mTLS for gRPC, so Consul turns that off wherever it finds the key, whatever tls.defaults has.
+func (b *builder) verifiedGRPC() []string {
+	p := &b.out.Agent
+	if len(p.GRPCTLS.Addrs) == 0 || !p.TLS.GRPC.VerifyIncoming || b.given("tls.grpc.verify_incoming") {
+		return nil
+	}
+	for _, s := range slices.Backward(b.sources) {
+		if slices.Contains(s.deprecated, "verify_incoming") {
+			return []string{fmt.Sprintf("ports.grpc_tls requires a client certificate%s, where verify_incoming (%s) leaves "+
+				"gRPC open: set tls.grpc.verify_incoming to false to serve Envoys, dataplanes and peers that have none, or "+
+				"to true to keep requiring one", unlikeConsul, s.at("verify_incoming"))}
+		}
+	}
+	return nil
+}
+
 // flagsOverHCL warns of each flag that overrides -hcl.
 func (b *builder) flagsOverHCL() (warnings []string) {
 	for _, o := range overrides(b.sources, source.isHCLFlag) {

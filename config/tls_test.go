@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -36,5 +37,40 @@ func TestPlaintextGRPCWithAutoEncryptWarns(t *testing.T) {
 			"-hcl", `ca_file = "ca", auto_encrypt { tls = true }`})
 		require.NoError(t, err)
 		require.Equal(t, warns, strings.Contains(strings.Join(warnings, "\n"), "ports.grpc is plaintext"), more)
+	}
+}
+
+// Consul keeps the deprecated verify_incoming away from gRPC. The warning comes only where a client would notice that.
+func TestDeprecatedVerifyIncomingWarnsOfGRPC(t *testing.T) {
+	t.Parallel()
+	const old, port = "verify_incoming = true\n", "ports { grpc_tls = 8503 }\n"
+	const successor = "tls { defaults { verify_incoming = true } }\n"
+	for text, warns := range map[string]bool{
+		old + port:             true,
+		old + "server = true":  true,
+		old + successor + port: true,
+		"verify_incoming = false\n" + successor + port: true,
+
+		old:              false,
+		successor + port: false,
+		old + "server = true, ports { grpc_tls = -1 }":                    false,
+		old + port + "tls { grpc { verify_incoming = true } }":            false,
+		old + port + "tls { grpc { verify_incoming = false } }":           false,
+		old + port + "tls { defaults { verify_incoming = false } }":       false,
+		port + "verify_incoming = false":                                  false,
+		port + "verify_incoming_rpc = true, verify_incoming_https = true": false,
+	} {
+		path := file(t, "a.hcl", fmt.Sprintf("data_dir = %q, bind_addr = \"127.0.0.1\"\n%s", t.TempDir(), text))
+		_, ofAgent, err := Load([]string{"-config-file", path})
+		require.NoError(t, err, text)
+		ofValidate, err := Validate([]string{path}, "")
+		require.NoError(t, err, text)
+		ofMigration, err := Differences([]string{"-config-file", path})
+		require.NoError(t, err, text)
+		for _, warnings := range [][]string{ofAgent, ofValidate, ofMigration} {
+			all := strings.Join(warnings, "\n")
+			require.Equal(t, warns, strings.Contains(all, "set tls.grpc.verify_incoming to false"), "%s: %s", text, all)
+			require.Equal(t, warns, strings.Contains(all, "a.hcl:2"), "%s: %s", text, all)
+		}
 	}
 }

@@ -36,5 +36,6 @@ func unreadSettings(d *datacenter) string {
 		return ""
 	}
 	return "No agent's arguments and files were read. Unlike in Consul, other flags override -hcl, acl.enabled = false " +
-		"overrides acl_datacenter, and acl_replication_token does not turn token replication on."
+		"overrides acl_datacenter, acl_replication_token does not turn token replication on, and the top-level " +
+		"verify_incoming also applies to gRPC."
 }
