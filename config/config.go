@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +14,6 @@ import (
 	"concord/daemon/admission"
 	"concord/internal/logging"
 	"concord/internal/typo"
-	"concord/transport/certs"
 )
 
 // Runtime is the complete and valid configuration of an agent, in the types of its parts.
@@ -32,7 +32,7 @@ type Runtime struct {
 	AutoReload bool
 
 	dev     bool
-	paths   []string // of its files and folders
+	files   fingerprints // from before anything had read them
 	sources []source
 	written map[string]any // by key, without what secure and auto_config add
 	// fallbacks are the keys that are read as before concord.6, each with the problem that it would have otherwise.
@@ -55,6 +55,7 @@ func fromArguments(args []string, anyHost bool) (Runtime, []string, error) {
 	if fs.NArg() > 0 {
 		return Runtime{}, nil, fmt.Errorf("Unexpected extra arguments: %v", fs.Args())
 	}
+	files := fingerprintsOf(filesOfConfig(o.files))
 	sources, warnings, problems := o.sources()
 	// Flags win over files, so their lists come first, and their other values last.
 	lists, rest := flags().split()
@@ -62,27 +63,9 @@ func fromArguments(args []string, anyHost bool) (Runtime, []string, error) {
 	b := newBuilder(o.dev)
 	b.filesOnly = anyHost
 	rt, warnings, err := b.merge(sources, warnings, problems)
-	rt.paths = o.files
+	rt.files = fingerprintsOf(filesOfTLS(rt.Agent.TLS))
+	maps.Copy(rt.files, files)
 	return rt, warnings, err
-}
-
-// Fingerprint changes when a file of the configuration or a certificate does, or the list of files in a folder.
-func (r Runtime) Fingerprint() string {
-	var b strings.Builder
-	paths := slices.Clone(r.paths)
-	for _, s := range []certs.Settings{r.Agent.TLS.RPC, r.Agent.TLS.HTTPS, r.Agent.TLS.GRPC} {
-		paths = append(paths, s.CAFile, s.CAPath, s.CertFile, s.KeyFile)
-	}
-	paths = slices.DeleteFunc(paths, func(path string) bool { return path == "" })
-	for _, path := range paths {
-		inside, _ := filepath.Glob(filepath.Join(path, "*")) // of a folder
-		for _, name := range append(inside, path) {
-			if info, err := os.Stat(name); err == nil {
-				fmt.Fprintln(&b, name, info.Size(), info.ModTime().UnixNano())
-			}
-		}
-	}
-	return b.String()
 }
 
 // ErrFormat tells that a format of configuration files is unknown.

@@ -654,23 +654,6 @@ func TestSecretsAreNotShown(t *testing.T) {
 	}
 }
 
-// The fingerprint changes with each file, and with the list of files in a folder.
-func TestFingerprint(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	alone := file(t, "a.hcl", `log_level = "info"`)
-	cert := file(t, "cert.pem", "")
-	rt := load(t, "-config-dir", dir, "-config-file", alone, "-auto-reload-config", "-hcl", `cert_file = "`+cert+`"`)
-	require.True(t, rt.AutoReload)
-	seen := map[string]bool{rt.Fingerprint(): true}
-	for _, name := range []string{filepath.Join(dir, "b.hcl"), alone, cert} {
-		require.NoError(t, os.WriteFile(name, []byte(`log_level = "debug"`), 0o600))
-		require.False(t, seen[rt.Fingerprint()], name)
-		seen[rt.Fingerprint()] = true
-	}
-	require.True(t, seen[rt.Fingerprint()])
-}
-
 func FuzzParse(f *testing.F) {
 	f.Add(sampleJSON, true)
 	f.Add(sampleHCL, false)

@@ -114,7 +114,7 @@ func Start(cfg Config) (*Agent, error) {
 	a.reloading <- struct{}{} // until all parts exist, because HTTP is served before that
 	a.cfg.TLS.Enroll = cfg.TLS.Enroll || cfg.Introduction != nil
 	a.limits.leads = func() bool { return a.runner.Leads() }
-	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, DNS: cfg.DNS, Cache: cfg.Cache})
+	a.live.Store(&Reloaded{Debug: cfg.Debug, HTTP: cfg.HTTP, DNS: cfg.DNS, Cache: cfg.Cache, TLS: cfg.TLS})
 	a.ctx, a.cancel = context.WithCancel(network.NewContext(context.Background(), cfg.Network))
 	a.cache = call.NewCache(a.ctx, cfg.Cache.fetchRate(), cfg.Cache.FetchBurst)
 	a.cache.Confirmed = a.confirmed

@@ -109,6 +109,9 @@ func (a *Agent) Reload(ctx context.Context) error {
 // NeedsRestart names the keys that the last reload found changed and could not take over.
 func (a *Agent) NeedsRestart() []string { return a.live.Load().Restart }
 
+// TLS is the TLS configuration that is in force.
+func (a *Agent) TLS() certs.Config { return a.live.Load().TLS }
+
 // tune takes over the settings that cannot be refused.
 func (a *Agent) tune(c *Reloaded) {
 	a.live.Store(c)

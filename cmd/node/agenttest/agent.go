@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/level"
@@ -117,12 +118,13 @@ func (a *Agent) TryStart() error {
 	if err != nil {
 		return err
 	}
+	files := rt.Watcher()
 	rt.Agent.Reload = func() (daemon.Reloaded, error) {
 		again, err := a.load()
 		if err != nil {
 			return daemon.Reloaded{}, err
 		}
-		return rt.Reloaded(again)
+		return files.Reloaded(again)
 	}
 	p, err := daemon.Start(a.judged(rt.Agent))
 	if err != nil {
@@ -136,10 +138,20 @@ func (a *Agent) TryStart() error {
 	go func() {
 		defer close(ended)
 		for p != nil {
+			reloadOnChange(files, p, rt.Agent.Log)
 			p = a.runUntil(ctx, p, rt.Agent)
 		}
 	}()
 	return nil
+}
+
+// reloadOnChange serves auto_reload_config until the agent ends, as the program does.
+func reloadOnChange(files *config.Watcher, p *daemon.Agent, log hclog.Logger) {
+	go files.Run(p, func() {
+		if err := p.Reload(context.Background()); err != nil {
+			log.Error("agent: failed to reload", "error", err)
+		}
+	})
 }
 
 // runUntil closes an agent when it has ended or is stopped. Like the program, it starts another if the agent asks for that.

@@ -111,8 +111,8 @@ func (c *agentCommand) Run(args []string) int {
 // runOnce runs an agent until it ends, and tells whether it has asked for another in its place.
 func (c *agentCommand) runOnce(rt config.Runtime, args []string, signals chan os.Signal, log hclog.Logger,
 	con *console) (code int, reopens bool) {
-	cfg := rt.Agent
-	cfg.Log, cfg.Reload = log, func() (daemon.Reloaded, error) { return readAgain(rt, args, log) }
+	cfg, files := rt.Agent, rt.Watcher()
+	cfg.Log, cfg.Reload = log, func() (daemon.Reloaded, error) { return readAgain(files, args, log) }
 	p, err := daemon.Start(cfg)
 	if err != nil {
 		con.log.open()
@@ -124,9 +124,7 @@ func (c *agentCommand) runOnce(rt config.Runtime, args []string, signals chan os
 	}
 	c.banner(cfg, p)
 	con.log.open()
-	if rt.AutoReload {
-		go reloadOnChange(p, rt, signals)
-	}
+	go files.Run(p, func() { signals <- syscall.SIGHUP })
 	code = serve(p, rt, signals, log)
 	if code == reopen {
 		if err = p.Close(); err != nil {
@@ -254,34 +252,6 @@ func serve(p *daemon.Agent, rt config.Runtime, signals <-chan os.Signal, log hcl
 	}
 }
 
-// reloadOnChange asks for a reload when the files of the configuration have changed, and have then been the same for a
-// second. It compares them each second, because network file systems do not tell of changes.
-func reloadOnChange(p *daemon.Agent, rt config.Runtime, signals chan<- os.Signal) {
-	files := watched{loaded: rt.Fingerprint()}
-	for {
-		select {
-		case <-p.Done():
-			return
-		case <-time.After(time.Second):
-		}
-		if files.changed(rt.Fingerprint()) {
-			signals <- syscall.SIGHUP
-		}
-	}
-}
-
-// watched has fingerprints of the configuration's files: as they were loaded, and as they were a second ago.
-type watched struct{ loaded, before string }
-
-// changed tells whether the files differ from what was loaded, and nobody is writing them any more.
-func (w *watched) changed(now string) bool {
-	settled := now == w.before && now != w.loaded
-	if w.before = now; settled {
-		w.loaded = now
-	}
-	return settled
-}
-
 // closeTimeout bounds the end of an agent that failed.
 const closeTimeout = 5 * time.Second
 
@@ -312,7 +282,7 @@ func leaveGracefully(p *daemon.Agent, signals <-chan os.Signal, log hclog.Logger
 }
 
 // readAgain reads the configuration of a running agent again.
-func readAgain(running config.Runtime, args []string, log hclog.Logger) (daemon.Reloaded, error) {
+func readAgain(files *config.Watcher, args []string, log hclog.Logger) (daemon.Reloaded, error) {
 	again, warnings, err := config.Load(args)
 	if err != nil {
 		return daemon.Reloaded{}, err
@@ -321,5 +291,5 @@ func readAgain(running config.Runtime, args []string, log hclog.Logger) (daemon.
 		log.Warn("agent: " + w)
 	}
 	logOverrides(again, log)
-	return running.Reloaded(again)
+	return files.Reloaded(again)
 }

@@ -67,7 +67,7 @@ func served(t *testing.T, settings string, signals ...os.Signal) (int, string) {
 	out := &lines{}
 	log := hclog.New(&hclog.LoggerOptions{Output: out, Level: hclog.Info})
 	cfg := rt.Agent
-	cfg.Log, cfg.Reload = log, func() (daemon.Reloaded, error) { return readAgain(rt, args, log) }
+	cfg.Log, cfg.Reload = log, func() (daemon.Reloaded, error) { return readAgain(rt.Watcher(), args, log) }
 	p, err := daemon.Start(cfg)
 	require.NoError(t, err)
 	queue := make(chan os.Signal, len(signals))
@@ -123,18 +123,18 @@ func TestReadAgain(t *testing.T) {
 	require.NoError(t, err)
 	out := &lines{}
 	log := hclog.New(&hclog.LoggerOptions{Output: out})
-	again, err := readAgain(rt, args, log)
+	again, err := readAgain(rt.Watcher(), args, log)
 	require.NoError(t, err)
 	require.Equal(t, hclog.Warn, again.LogLevel)
 	require.Len(t, again.Services, 1)
 	require.Empty(t, out.String())
 	require.NoError(t, os.WriteFile(args[3], []byte(`datacenter = "dc2"  ui = true`), 0o600))
-	again, err = readAgain(rt, args, log)
+	again, err = readAgain(rt.Watcher(), args, log)
 	require.NoError(t, err)
 	require.Contains(t, again.Restart, "datacenter")
 	require.Contains(t, out.String(), "The 'ui' field is deprecated")
 	require.NoError(t, os.WriteFile(args[3], []byte(`datacenter = true`), 0o600))
-	_, err = readAgain(rt, args, log)
+	_, err = readAgain(rt.Watcher(), args, log)
 	require.Error(t, err)
 }
 
@@ -270,17 +270,4 @@ func TestLogFile(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(text), "begun")
 	require.Equal(t, string(text), out.String())
-}
-
-// Files are read again once they have stayed the same for a second.
-func TestChangedFiles(t *testing.T) {
-	t.Parallel()
-	w := watched{loaded: "a"}
-	var reloads string
-	for i, now := range strings.Split("a a b c c c b b a b a a", " ") {
-		if w.changed(now) {
-			reloads += fmt.Sprint(" ", i, now)
-		}
-	}
-	require.Equal(t, " 4c 7b 11a", reloads)
 }

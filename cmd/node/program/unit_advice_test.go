@@ -30,7 +30,7 @@ func TestOverriddenSettingsAreLogged(t *testing.T) {
 		rt, _, err := config.Load(args)
 		require.NoError(t, err)
 		out := &lines{}
-		_, err = readAgain(rt, args, hclog.New(&hclog.LoggerOptions{Output: out}))
+		_, err = readAgain(rt.Watcher(), args, hclog.New(&hclog.LoggerOptions{Output: out}))
 		require.NoError(t, err)
 		require.Equal(t, c.logged != "", strings.Contains(out.String(), "c.hcl:2"), "%v: %s", c, out)
 		require.Contains(t, out.String(), c.logged)
