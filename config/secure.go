@@ -85,7 +85,7 @@ func (b *builder) close() {
 
 func (b *builder) secure() {
 	p := &b.out.Agent
-	p.Node.Closed = p.Secure
+	p.Node.Closed, p.TLS.AnyDomain = p.Secure, p.Secure
 	if !p.Secure {
 		if b.joinSecret != "" || b.joinSecretFile != "" {
 			b.fail("join_secret and join_secret_file have no effect without secure = true")

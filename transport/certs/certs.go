@@ -63,6 +63,8 @@ type Config struct {
 	Enrolls, Enroll bool
 	// Introduces lets agents ask that have no gossip key yet either (auto_config).
 	Introduces bool
+	// AnyDomain accepts the name of a server in any domain. It is for a CA that signs only for the servers of one cluster.
+	AnyDomain bool
 }
 
 // Store has the certificates that are in use now.
@@ -351,6 +353,8 @@ func (s *Store) Outgoing(datacenter string) *tls.Config {
 	if !now.rpc.VerifyServerHostname {
 		c.InsecureSkipVerify = true // in place of it, and without a name:
 		c.VerifyConnection = func(peer tls.ConnectionState) error { return verify(peer, now.rpc.roots, "") }
+	} else if now.cfg.AnyDomain {
+		now.acceptAnyDomain(c, datacenter)
 	}
 	return c
 }

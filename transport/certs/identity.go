@@ -49,7 +49,7 @@ func (s *Store) Identify(class transport.Class, peer tls.ConnectionState) (who t
 	if !now.rpc.VerifyServerHostname || who.Client {
 		return who, nil
 	}
-	name := now.serverName("")
+	name := now.demandedName("", peer)
 	err = verify(peer, now.rpc.roots, name)
 	if who.Client = err != nil; who.Client && class == transport.Raft {
 		return who, fmt.Errorf("%w, and the peer has no certificate for %s: %w", errNotServer, name, err)
