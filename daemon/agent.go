@@ -94,6 +94,7 @@ type Agent struct {
 	sharing     atomic.Pointer[httpapi.Server] // the same, for the counts of clients that share reads
 	grpc        []grpcListeners
 	watches     *watches
+	lookups     lookups
 
 	ctx       context.Context // ends with the process
 	cancel    context.CancelFunc

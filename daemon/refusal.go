@@ -34,7 +34,7 @@ func (a *Agent) watchRefusals() {
 			last = time.Now()
 			a.refusal.Store(nil)
 		} else if wrongKey := a.probe(peers); a.cfg.Secure && (wrongKey || time.Since(last) >= cutOffAfter) {
-			a.fetchGossipKey(peers)
+			a.fetchGossipKey()
 		}
 		if !sleep.For(a.ctx, probePause) {
 			return

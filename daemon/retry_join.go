@@ -84,13 +84,18 @@ func (s *memberSearch) join(ctx context.Context) (int, error) {
 
 // ask looks up one line.
 func (s *memberSearch) ask(ctx context.Context, line int) {
-	a := answer{line: line, addrs: s.agent.discover(ctx, s.log, s.lines[line:line+1])}
-	if len(a.addrs) == 0 {
-		a.err = errNobody
-	} else {
-		a.seeds, a.err = s.agent.resolve(ctx, a.addrs, s.agent.poolPort(s.wan))
-	}
+	a := s.agent.lookUp(ctx, s.log, s.lines[line], s.wan)
+	a.line = line
 	s.answers <- a
+}
+
+// lookUp returns the addresses that a line of retry_join stands for.
+func (a *Agent) lookUp(ctx context.Context, log hclog.Logger, line string, wan bool) answer {
+	got := answer{addrs: a.discover(ctx, log, []string{line}), err: errNobody}
+	if len(got.addrs) > 0 {
+		got.seeds, got.err = a.resolve(ctx, got.addrs, a.poolPort(wan))
+	}
+	return got
 }
 
 // next waits for an address, and a moment longer for further ones. There is none if all lines have an answer, or at the

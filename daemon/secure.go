@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,22 +51,15 @@ func Enter(ctx context.Context, cfg *Config, secret admission.Secret) error {
 		expect = 1
 	}
 	a := &Agent{cfg: *cfg, log: cfg.Log}
+	ctx, cancel := context.WithCancel(ctx) // for the lookups that are still under way
+	defer cancel()
 	return admission.Enter(ctx, admission.Config{Folder: admission.In(cfg.DataDir), Secret: secret, Node: cfg.Node.Name,
 		Datacenter: cfg.Node.Datacenter, Domain: cfg.DNS.Domain, Server: cfg.Node.Server, Expect: expect,
 		Listen: net.JoinHostPort(cfg.BindLAN.String(), port), Advertise: cfg.Advertise, Log: cfg.Log,
-		Network: a.leavingFrom(cfg.BindLAN),
-		Join: func(ctx context.Context) (out []string, err error) {
-			for _, one := range cfg.LAN.Retry {
-				found, err := a.resolve(ctx, []string{one}, cfg.SerfPort)
-				if err != nil {
-					return nil, err
-				}
-				slices.SortFunc(found, netip.AddrPort.Compare) // DNS gives each server another order
-				for _, at := range found {
-					out = append(out, at.String())
-				}
-			}
-			return out, nil
+		Addresses: cfg.subject().Addresses, Network: a.leavingFrom(cfg.BindLAN),
+		Join: func(ctx context.Context) ([]string, error) {
+			at := a.addressesToAsk(ctx, false) // the invitation is for the cluster at retry_join
+			return at.named, at.missing
 		}})
 }
 
@@ -90,12 +82,15 @@ func forgetCluster(cfg *Config) error {
 	return nil
 }
 
-// openSecure restores the file of the authority in a closed cluster, if that is lost.
+// openSecure writes the files of a secure cluster that follow from secure/member.json, if they are lost or outdated.
 func (a *Agent) openSecure() error {
 	if !a.cfg.Secure {
 		return nil
 	}
-	return admission.In(a.cfg.DataDir).Restore()
+	if err := admission.In(a.cfg.DataDir).Restore(); err != nil || !a.cfg.Node.Server {
+		return err
+	}
+	return a.certifyServer()
 }
 
 // openGatekeeper returns what lets new members into a closed cluster; nil: this agent does not.

@@ -88,7 +88,7 @@ func (a *Agent) hasCertificate() bool {
 	})
 }
 
-// renew asks the servers at retry_join, and uses what they give. As long as its own servers live, only an invitation
+// renew asks the servers, and uses what they give. As long as its own servers live, only an invitation
 // moves the agent to another cluster.
 func (r *renewer) renew(lost bool) error {
 	a := r.agent
@@ -98,10 +98,11 @@ func (r *renewer) renew(lost bool) error {
 	}
 	had := renewal.Member
 	renewal.Invitation = r.invitation
-	addrs, unresolved := a.gossipAddresses(a.cfg.LAN.Retry)
-	got, from, err := renewal.Ask(a.ctx, addrs)
+	// The saved servers would keep an agent that is to move in their own cluster.
+	at := a.addressesToAsk(a.ctx, r.invitation == nil && !r.moving)
+	got, from, err := renewal.Ask(a.ctx, at.named, at.saved...)
 	if err != nil {
-		return errors.Join(err, unresolved)
+		return errors.Join(err, at.missing)
 	}
 	if got.Authority != had.Authority && !lost && r.invitation == nil {
 		return nil
@@ -136,14 +137,6 @@ func (a *Agent) renewal() (*admission.Renewal, error) {
 	}
 	return &admission.Renewal{Member: m, Node: a.cfg.Node.Name, ID: a.id, Datacenter: a.cfg.Node.Datacenter,
 		Network: a.leavingFrom(a.cfg.BindLAN)}, nil
-}
-
-func (a *Agent) gossipAddresses(hosts []string) (addrs []string, err error) {
-	found, err := a.resolve(a.ctx, hosts, a.cfg.SerfPort)
-	for _, at := range found {
-		addrs = append(addrs, at.String())
-	}
-	return addrs, err
 }
 
 // adopt stores credentials and puts them to use. It tells whether the gossip key is a new one. The file of the member

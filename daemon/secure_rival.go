@@ -50,8 +50,7 @@ func (a *Agent) watchRivals() {
 		inPool := func(addr string) bool { return live[addr] }
 		former = slices.Concat(own, slices.DeleteFunc(former, inPool))
 		former = former[:min(len(former), maxFormerServers)]
-		named, _ := a.gossipAddresses(a.cfg.LAN.Retry) // retryJoin logs the names that do not resolve
-		others := slices.DeleteFunc(append(named, former...), inPool)
+		others := slices.DeleteFunc(append(a.addressesToAsk(a.ctx, false).named, former...), inPool)
 		slices.Sort(others)
 		if renewal, err := a.renewal(); err == nil {
 			if side := renewal.FindRival(a.ctx, own, slices.Compact(others)); side != nil {

@@ -1,29 +1,20 @@
 package daemon
 
 import (
-	"net"
 	"slices"
 
 	"concord/gossip"
 	"concord/node"
-	"concord/transport"
 )
 
 // fetchGossipKey lets a server of a secure cluster return after it has missed a rotation of the gossip key.
-func (a *Agent) fetchGossipKey(peers []transport.Addr) {
+func (a *Agent) fetchGossipKey() {
 	renewal, err := a.renewal()
 	if err != nil || renewal.Member.Server == nil {
 		return
 	}
-	hosts := slices.Clone(a.cfg.LAN.Retry)
-	for _, peer := range peers { // the first server of a cluster may have no retry_join
-		if host, _, err := net.SplitHostPort(string(peer)); err == nil {
-			hosts = append(hosts, host)
-		}
-	}
-	addrs, _ := a.gossipAddresses(hosts) // retryJoin logs the names that do not resolve
-	slices.Sort(addrs)
-	key, from := renewal.GossipKey(a.ctx, slices.Compact(addrs))
+	at := a.addressesToAsk(a.ctx, true)
+	key, from := renewal.GossipKey(a.ctx, slices.Concat(at.named, at.saved))
 	if key == "" {
 		return
 	}

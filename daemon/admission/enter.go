@@ -33,7 +33,9 @@ type Config struct {
 	// Listen is where a server hears of others that wait for the cluster. Advertise is its address in its certificate.
 	Listen    string
 	Advertise netip.Addr
-	// Join returns the addresses of the agents to ask, in the same order on all servers.
+	// Addresses are further ones for its certificate.
+	Addresses []netip.Addr
+	// Join returns the addresses of the agents to ask, in the same order on all servers. With an error, some are missing.
 	Join func(context.Context) ([]string, error)
 	// Network has the sockets; nil: the operating system.
 	Network network.Network
@@ -75,7 +77,8 @@ func Enter(ctx context.Context, cfg Config) error {
 		m, err := e.round(ctx)
 		if m != nil {
 			m.Used = cfg.Secret.digest()
-			return cfg.Folder.save(m, certified{cfg.Node, cfg.Datacenter, cfg.Domain, cfg.Advertise})
+			return cfg.Folder.save(m, Subject{cfg.Node, cfg.Datacenter, cfg.Domain,
+				append([]netip.Addr{cfg.Advertise}, cfg.Addresses...)})
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -93,20 +96,19 @@ func Enter(ctx context.Context, cfg Config) error {
 	}
 }
 
-// round asks everyone once. The error is why there is no member yet.
+// round asks everyone once. The error is why there is no member yet. While addresses are missing, nobody is known to be
+// the first, so this server neither begins a cluster nor follows another.
 func (e *entry) round(ctx context.Context) (*Member, error) {
-	all, err := e.Join(ctx)
-	if err != nil {
-		return nil, err
-	}
+	all, unresolved := e.Join(ctx)
 	first := len(all) == 0
 	var errs, refusals []error // the first have all, the others what agents of a cluster said
-	for i, addr := range all {
+	for c := range connectEach(ctx, e.Network, all) {
+		addr, leads := c.addr, c.addr == all[0] && unresolved == nil
 		q := question{Node: e.Node, Datacenter: e.Datacenter, Server: e.Server}
-		if i == 0 {
+		if leads {
 			q.Leader = e.leader
 		}
-		a, err := ask(ctx, e.Network, addr, e.Secret, q)
+		a, err := c.ask(ctx, e.Secret, q)
 		switch {
 		case err != nil:
 			errs = append(errs, fmt.Errorf("%s: %w", addr, err))
@@ -116,12 +118,15 @@ func (e *entry) round(ctx context.Context) (*Member, error) {
 		case a.Member != nil:
 			return a.Member, nil
 		case a.ID == e.id:
-			first = first || i == 0
-		case i == 0:
+			first = first || leads
+		case leads:
 			e.leader = a.ID
 			errs = append(errs, fmt.Errorf("%s, the first server in retry_join, has not bootstrapped the cluster yet",
 				addr))
 		}
+	}
+	if unresolved != nil {
+		return nil, errors.Join(append(errs, unresolved)...)
 	}
 	if !first || e.Expect == 0 {
 		if len(errs) == 0 {

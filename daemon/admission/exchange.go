@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"time"
 
 	"concord/ca"
@@ -125,16 +124,19 @@ func proves(proof []byte, s Secret, side string, c tls.ConnectionState) bool {
 func ask(ctx context.Context, n network.Network, addr string, s Secret, q question) (*answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
-	// Proofs take the place of a certificate.
-	d := network.Dialer{Network: n, TLS: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS13,
-		NextProtos: []string{protocol}}}
-	nc, err := d.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
+	return connect(ctx, n, addr).ask(ctx, s, q)
+}
+
+// ask puts the question, and closes the connection.
+func (to connection) ask(ctx context.Context, s Secret, q question) (_ *answer, err error) {
+	if to.err != nil {
+		return nil, to.err
 	}
-	defer nc.Close()
-	defer context.AfterFunc(ctx, func() { nc.Close() })()
-	c := nc.(*tls.Conn)
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	c := to.conn.(*tls.Conn)
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
 	if q.Proof, err = prove(s, asks, c.ConnectionState()); err != nil {
 		return nil, err
 	}
@@ -158,17 +160,6 @@ func ask(ctx context.Context, n network.Network, addr string, s Secret, q questi
 		return nil, errVerdict
 	}
 	return a, nil
-}
-
-// askAll puts one question to several agents at once.
-func askAll(addrs []string, ask func(addr string) (*answer, error)) ([]*answer, []error) {
-	answers, errs := make([]*answer, len(addrs)), make([]error, len(addrs))
-	var wg sync.WaitGroup
-	for i, addr := range addrs {
-		wg.Go(func() { answers[i], errs[i] = ask(addr) })
-	}
-	wg.Wait()
-	return answers, errs
 }
 
 // host answers the questions of agents that want to come in.

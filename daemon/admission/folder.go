@@ -9,14 +9,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"concord/ca"
 	"concord/internal/durable"
 	"concord/internal/nesting"
 )
@@ -110,29 +108,21 @@ func (f Folder) Restore() error {
 	return durable.WriteFile(f.Authority(), []byte(m.Authority))
 }
 
-// certified describes the certificate of a server.
-type certified struct {
-	node, datacenter, domain string
-	address                  netip.Addr
-}
-
 // save keeps what makes this agent a member. After a crash it is either one or not.
-func (f Folder) save(m *Member, own certified) error {
+func (f Folder) save(m *Member, own Subject) error {
 	if err := os.MkdirAll(string(f), 0o700); err != nil {
 		return err
 	}
 	files := [][2]string{{f.Authority(), m.Authority}}
 	if m.Server != nil {
-		pair, err := own.issue(m)
-		if err != nil {
+		if _, err := f.certify(m, own); err != nil {
 			return err
 		}
 		invitation, err := json.Marshal(&m.Server.Invitation)
 		if err != nil {
 			return err
 		}
-		files = append(files, [2]string{f.Certificate(), string(pair.Cert)}, [2]string{f.Key(), string(pair.Key)},
-			[2]string{f.invitation(), string(invitation)})
+		files = append(files, [2]string{f.invitation(), string(invitation)})
 	}
 	kept := *m
 	if m.Server != nil { // the invitation has a file of its own, and ends
@@ -148,21 +138,6 @@ func (f Folder) save(m *Member, own certified) error {
 		}
 	}
 	return durable.SyncDir(filepath.Dir(string(f)))
-}
-
-// lifetime is that of the authority and of the servers' certificates. The key of the authority lies beside these, so
-// they would be no safer if they ended sooner.
-const lifetime = 10 * 365 * ca.Day
-
-func (c *certified) issue(m *Member) (ca.Pair, error) {
-	authority, err := ca.Load(ca.Pair{Cert: []byte(m.Authority), Key: []byte(m.Server.AuthorityKey)})
-	if err != nil {
-		return ca.Pair{}, fmt.Errorf("the cluster's agent CA: %w", err)
-	}
-	name := "server." + c.datacenter + "." + strings.Trim(c.domain, ".")
-	return authority.Issue(ca.Leaf{CommonName: name, DNS: []string{name, c.node + "." + name, "localhost"},
-		IPs:    []netip.Addr{c.address, netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()},
-		Server: true, Client: true, Valid: lifetime}, time.Now())
 }
 
 // Invitation lets those in who know its secret.

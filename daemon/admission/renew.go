@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 
 	"concord/transport/network"
 )
@@ -18,6 +19,7 @@ var ErrUnknown = errors.New("the servers at retry_join do not have this agent's 
 
 var (
 	errNoAddress      = errors.New("retry_join has no address")
+	errFormer         = errors.New("the server at this saved address is of another cluster, or lacks this agent's token")
 	errEarlierRelease = errors.New("the remote agent runs a release that cannot renew credentials: upgrade it")
 	errNameInUse      = errors.New("this agent's name is in use: if no other node has it, " +
 		"delete the ACL token 'Agent of NAME', which is not this agent's")
@@ -49,13 +51,21 @@ type Renewal struct {
 
 // Ask returns what the member has to keep from now on, and the address that has told it. It proves its token, and uses
 // its invitation only if no server has that. The error wraps ErrUnknown if a server has said so.
-func (r *Renewal) Ask(ctx context.Context, addrs []string) (m *Member, from string, err error) {
-	answers, errs := askAll(addrs, func(addr string) (*answer, error) {
+//
+// Saved addresses are not the operator's choice, and may belong to another cluster by now. So only a server with the
+// member's own CA counts there.
+func (r *Renewal) Ask(ctx context.Context, addrs []string, saved ...string) (m *Member, from string, err error) {
+	all := slices.Concat(addrs, saved)
+	own := func(a *answer) bool { return a.Member.Authority == r.Member.Authority }
+	answers, errs := askAll(ctx, all, own, func(ctx context.Context, addr string) (*answer, error) {
 		return r.ask(ctx, addr, secretOf(r.Member.Token), true)
 	})
 	for i, a := range answers {
-		if a != nil && (m == nil || a.Member.Authority == r.Member.Authority) { // it prefers its own cluster
-			m, from = a.Member, addrs[i]
+		switch isSaved := i >= len(addrs); {
+		case a != nil && (own(a) || m == nil && !isSaved): // it prefers its own cluster
+			m, from = a.Member, all[i]
+		case isSaved && (a != nil || errors.Is(errs[i], ErrUnknown)):
+			errs[i] = fmt.Errorf("%s: %w", all[i], errFormer)
 		}
 	}
 	var unknown error
@@ -101,15 +111,18 @@ func (r *Renewal) ask(ctx context.Context, addr string, s Secret, byToken bool) 
 // Both sides prove the key of the agent CA. The servers' token would not do, because every snapshot has it.
 func (r *Renewal) GossipKey(ctx context.Context, addrs []string) (key, from string) {
 	q := question{Node: r.Node, Datacenter: r.Datacenter, ByAuthority: true}
-	if got, at := r.welcomes(ctx, addrs, secretOf(r.Member.Server.AuthorityKey), q); len(got) > 0 {
+	if got, at := r.welcomes(ctx, addrs, secretOf(r.Member.Server.AuthorityKey), q, true); len(got) > 0 {
 		return got[0].Member.GossipKey, at[0]
 	}
 	return "", ""
 }
 
-// welcomes returns the responses of those servers that accept a question, with their addresses.
-func (r *Renewal) welcomes(ctx context.Context, addrs []string, s Secret, q question) (got []*answer, at []string) {
-	answers, _ := askAll(addrs, func(addr string) (*answer, error) { return ask(ctx, r.Network, addr, s, q) })
+// welcomes returns the responses of those servers that accept a question, with their addresses. If one is enough, it
+// does not wait for silent ones after that.
+func (r *Renewal) welcomes(ctx context.Context, addrs []string, s Secret, q question,
+	oneIsEnough bool) (got []*answer, at []string) {
+	answers, _ := askAll(ctx, addrs, func(a *answer) bool { return oneIsEnough && a.Verdict == welcome },
+		func(ctx context.Context, addr string) (*answer, error) { return ask(ctx, r.Network, addr, s, q) })
 	for i, a := range answers {
 		if a != nil && a.Verdict == welcome {
 			got, at = append(got, a), append(at, addrs[i])
@@ -119,4 +132,4 @@ func (r *Renewal) welcomes(ctx context.Context, addrs []string, s Secret, q ques
 }
 
 // Replace keeps the new credentials of a client agent.
-func (f Folder) Replace(m *Member) error { return f.save(m, certified{}) }
+func (f Folder) Replace(m *Member) error { return f.save(m, Subject{}) }

@@ -36,7 +36,7 @@ func (r *Renewal) FindRival(ctx context.Context, own, others []string) *Side {
 // compare reports a side to servers. It returns those that have the agent's own CA, or those that have another.
 func (r *Renewal) compare(ctx context.Context, addrs []string, own bool, report *Side) (found *Side, at []string) {
 	q := question{Node: r.Node, Datacenter: r.Datacenter, ByToken: true, Compares: true, Rival: report}
-	got, from := r.welcomes(ctx, addrs, secretOf(r.Member.Token), q)
+	got, from := r.welcomes(ctx, addrs, secretOf(r.Member.Token), q, false)
 	for i, a := range got {
 		server, _ := netip.ParseAddrPort(from[i]) // valid notices a failure
 		side := &Side{a.Cluster, server.Addr()}

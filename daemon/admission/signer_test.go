@@ -23,7 +23,7 @@ func TestCommandsOfServers(t *testing.T) {
 	require.NoError(t, err)
 	member.Server = nil
 	guest := In(t.TempDir())
-	require.NoError(t, guest.save(member, certified{}))
+	require.NoError(t, guest.save(member, Subject{}))
 	client, err := guest.Signer()
 	require.NoError(t, err)
 	require.ErrorIs(t, client.MaySign(), errServersSign)
