@@ -42,13 +42,30 @@ var refusalRemedies = []remedy{
 				o.consult(o.servers[0].Start())
 				o.bringBack(lost...)
 			}})},
-	{"certificate-refused", "Do not recover the cluster. Check the clocks. Replace each certificate that has expired " +
+	{"certificate-refused", "Do not recover the cluster. Check the clocks. With secure, restart the server: it issues " +
+		"its own certificate. Without secure, replace each certificate that has expired " +
 		"or is of another CA by one from 'tls cert create -server', and give all servers the same ca_file. Then send " +
 		"them SIGHUP, which needs no token.",
-		waysPastARefusal(refusedCertificates, refusedCertificates, func(o *operator, refused, _ *Agent) {
+		append(waysPastARefusal(refusedCertificates, refusedCertificates, func(o *operator, refused, _ *Agent) {
 			o.certify(refused, serverName)
 			require.NoError(o, refused.Process().Reload(o.Context()))
-		})},
+		}), way{"restart the server", onlySecure, (*operator).restartWithForeignCertificate})},
+}
+
+func (o *operator) restartWithForeignCertificate() {
+	o.form()
+	a := o.followers()[0]
+	authority, _, err := ca.New(ca.Root{CommonName: "Other CA", Valid: 2 * ca.Day}, time.Now())
+	require.NoError(o, err)
+	pair, err := authority.Issue(ca.Leaf{CommonName: serverName, DNS: []string{serverName}, Valid: ca.Day}, time.Now())
+	require.NoError(o, err)
+	require.NoError(o, os.WriteFile(filepath.Join(a.DataDir, "secure", "server.pem"), pair.Cert, 0o600))
+	require.NoError(o, os.WriteFile(filepath.Join(a.DataDir, "secure", "server-key.pem"), pair.Key, 0o600))
+	require.NoError(o, a.Process().Reload(o.Context()))
+	a.Host.ResetConnections()
+	o.consult(a)
+	a.Stop()
+	a.Start()
 }
 
 // waysPastARefusal repair a server beside a leader, and beside the only other survivor.

@@ -26,6 +26,7 @@ var systemTierAdvice = []string{
 	"key-refused/repair the server that returns/open, old key",
 	"key-refused/repair a survivor, and recover/secure, old key",
 	"certificate-refused/repair the server that returns/open, expired certificate",
+	"certificate-refused/restart the server/secure",
 	"two-clusters/keep the rebuilt cluster/secure",
 	"credentials-refused/invite/secure",
 	"state-missing/salvage the states/open",

@@ -83,8 +83,9 @@ var rules = []rule{
 			"others have a leader."},
 	{endpoint.CertificateRefused, Problem, "A server has no leader, and its TLS handshake with another one fails.",
 		each(blocked(endpoint.CertificateRefused)), nil,
-		"Do not recover the cluster. Check the clocks. Replace each certificate that has expired or is of another CA by " +
-			"one from 'PROGRAM tls cert create -server', and give all servers the same ca_file. Then send them SIGHUP, " +
+		"Do not recover the cluster. Check the clocks. With secure, restart the server: it issues its own certificate. " +
+			"Without secure, replace each certificate that has expired or is of another CA by one from " +
+			"'PROGRAM tls cert create -server', and give all servers the same ca_file. Then send them SIGHUP, " +
 			"which needs no token."},
 	{"server-replaced", Problem, "The data directory belongs to a cluster that was recovered without this server.",
 		nil, replaced,
@@ -237,7 +238,8 @@ var rules = []rule{
 	{"certificate-ends", Warning,
 		"An agent's certificate expires within 14 days, and less than a quarter of its lifetime is left.",
 		each(endingCertificate), nil,
-		"Rotate it: create a new one with 'PROGRAM tls cert create', replace the files, and run 'PROGRAM reload'. If " +
+		"With secure, a client agent renews its own, and logs why that fails. Without secure, rotate it: create a new " +
+			"one with 'PROGRAM tls cert create', replace the files, and run 'PROGRAM reload'. If " +
 			"that fails because the old one has expired, send the agent SIGHUP."},
 	{"root-ends", Warning, "The root certificate of the mesh CA expires within 90 days.", first(endingRoot), nil,
 		"Rotate the root: run 'PROGRAM connect ca set-config' with a new RootPKIPath, RootCert or PrivateKeyType. " +
