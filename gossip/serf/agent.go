@@ -79,6 +79,7 @@ func Start(cfg Config, log *logs.Log) (_ *Agent, err error) {
 		return nil, err
 	}
 	a.log.Printf(logs.Info, "agent: Concord gossip agent starting")
+	a.warnOfMounts()
 	a.wg.Go(a.work)
 	a.server = ipc.NewServer(l, a, cfg.RPCAuth, log)
 	a.wg.Go(a.rejoin)

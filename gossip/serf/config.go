@@ -221,7 +221,7 @@ func (c *Config) scripts() ([]script.Script, error) {
 
 // bindAddr is where to listen for members.
 func (c *Config) bindAddr() (netip.AddrPort, error) {
-	addr, err := parseAddr(c.Bind)
+	addr, err := parseAddr(c.Bind, DefaultPort)
 	if err != nil {
 		return addr, fmt.Errorf("Invalid bind address: %w", err)
 	}
@@ -246,14 +246,14 @@ func (c *Config) bindAddr() (netip.AddrPort, error) {
 // advertised is the address to tell others, for an agent that listens at bind.
 func (c *Config) advertised(bind netip.AddrPort) (netip.AddrPort, error) {
 	if c.Advertise != "" {
-		addr, err := parseAddr(c.Advertise)
+		addr, err := parseAddr(c.Advertise, bind.Port())
 		if err != nil {
 			return addr, fmt.Errorf("Invalid advertise address: %w", err)
 		}
-		if !strings.HasSuffix(c.Advertise, ":"+strconv.Itoa(int(addr.Port()))) {
-			addr = netip.AddrPortFrom(addr.Addr(), bind.Port())
+		if !strings.HasPrefix(c.Advertise, ":") || !addr.Addr().IsUnspecified() {
+			return addr, nil
 		}
-		return addr, nil
+		bind = netip.AddrPortFrom(bind.Addr(), addr.Port()) // only the port is given
 	}
 	if !bind.Addr().IsUnspecified() {
 		return bind, nil
@@ -262,16 +262,26 @@ func (c *Config) advertised(bind netip.AddrPort) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(ip, bind.Port()), err
 }
 
-// parseAddr reads an IP with or without a port.
-func parseAddr(s string) (netip.AddrPort, error) {
-	if addr, err := netip.ParseAddrPort(s); err == nil {
-		return addr, nil
+// parseAddr reads a host with or without a port. As in Serf, an empty host means all addresses, a port may be the name
+// of a service, and a host name stands for its first address, of IPv4 if it has one.
+func parseAddr(s string, port uint16) (netip.AddrPort, error) {
+	host, service := splitPort(s, port)
+	if host == "" {
+		host = "0.0.0.0"
 	}
-	ip, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(s, "["), "]"))
+	found, err := net.ResolveTCPAddr("tcp", net.JoinHostPort(host, service))
 	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("%q must be an IP or IP:port", s)
+		return netip.AddrPort{}, err
 	}
-	return netip.AddrPortFrom(ip, DefaultPort), nil
+	return netip.AddrPortFrom(found.AddrPort().Addr().Unmap(), uint16(found.Port)), nil
+}
+
+// splitPort divides an address into its host and its port, which is the given one if the address has none.
+func splitPort(s string, port uint16) (host, service string) {
+	if host, service, err := net.SplitHostPort(s); err == nil {
+		return host, service
+	}
+	return strings.TrimSuffix(strings.TrimPrefix(s, "["), "]"), strconv.Itoa(int(port))
 }
 
 // interfaceAddrs are the addresses of a network interface, those of IPv4 first.

@@ -117,7 +117,7 @@ func TestRefusals(t *testing.T) {
 		"-profile mars":                         "Unknown profile: mars",
 		"-log-level loud":                       "Unknown log level: LOUD",
 		"-event-handler foo=bar":                "Invalid event script",
-		"-bind nowhere":                         "Invalid bind address",
+		"-bind no..where":                       "Invalid bind address",
 		"-iface nothing0":                       "Invalid network interface",
 		"-tag x":                                "Invalid tag: 'x'",
 		"-retry-max -1":                         "must not be negative",
@@ -149,8 +149,10 @@ func TestCorrections(t *testing.T) {
 
 func TestAddresses(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]string{"10.0.0.1": "10.0.0.1:7946", "10.0.0.1:1": "10.0.0.1:1", "::1": "[::1]:7946", "[::1]": "[::1]:7946", "[::1]:5": "[::1]:5"} {
-		got, err := parseAddr(text)
+	for text, want := range map[string]string{"10.0.0.1": "10.0.0.1:7946", "10.0.0.1:1": "10.0.0.1:1", "::1": "[::1]:7946", "[::1]": "[::1]:7946", "[::1]:5": "[::1]:5",
+		":5": "0.0.0.0:5", "localhost": "127.0.0.1:7946", "localhost:5": "127.0.0.1:5", "10.0.0.1:": "10.0.0.1:0",
+		"10.0.0.1:http": "10.0.0.1:80", "[::]": "[::]:7946", "[::ffff:10.0.0.1]:5": "10.0.0.1:5"} {
+		got, err := parseAddr(text, DefaultPort)
 		require.NoError(t, err)
 		require.Equal(t, want, got.String(), text)
 	}
@@ -160,19 +162,28 @@ func TestAddresses(t *testing.T) {
 	told, err := c.advertised(bind)
 	require.NoError(t, err)
 	require.Equal(t, "10.0.0.9:55", told.String(), "an address without a port has that of the socket")
+	for text, want := range map[string]string{"localhost": "127.0.0.1:55", "localhost:7": "127.0.0.1:7", ":7": "10.0.0.1:7"} {
+		c.Advertise = text
+		told, err = c.advertised(bind)
+		require.NoError(t, err)
+		require.Equal(t, want, told.String(), text)
+	}
 	lo, err := nettest.LoopbackInterface()
 	require.NoError(t, err)
 	c = Config{Bind: "0.0.0.0:55", Interface: lo.Name}
 	bind, err = c.bindAddr()
 	require.NoError(t, err)
 	require.Equal(t, "127.0.0.1:55", bind.String())
-	for text, want := range map[string]string{"web": "web 9", "web:5": "web 5", "::1": "::1 9", "[::1]:5": "::1 5", "[::1]": "::1 9"} {
+	for text, want := range map[string]string{"web": "web 9", "web:5": "web 5", "::1": "::1 9", "[::1]:5": "::1 5", "[::1]": "::1 9",
+		"one/web": "web 9", "one/web:5": "web 5", "one/::1": "::1 9", "a:b/[::1]:5": "::1 5"} {
 		host, port, err := splitHost(text, 9)
 		require.NoError(t, err)
 		require.Equal(t, want, fmt.Sprint(host, " ", port), text)
 	}
-	_, _, err = splitHost("web:http", 9)
-	require.Error(t, err)
+	for _, text := range []string{"web:http", "/web:5"} {
+		_, _, err = splitHost(text, 9)
+		require.Error(t, err, text)
+	}
 }
 
 // FuzzMerge reads any configuration file.

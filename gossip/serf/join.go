@@ -102,11 +102,16 @@ func (a *Agent) resolve(ctx context.Context, names []string) (addrs []netip.Addr
 	return addrs, errs
 }
 
+// splitHost reads [NODE/]HOST[:PORT]. Serf does not compare the node's name with that of the member that responds, so it
+// has no effect here either.
 func splitHost(name string, port uint16) (string, uint16, error) {
-	host, text, err := net.SplitHostPort(name)
-	if err != nil {
-		return strings.Trim(name, "[]"), port, nil
+	node, address, named := strings.Cut(name, "/")
+	if !named {
+		address = name
+	} else if node == "" {
+		return "", 0, fmt.Errorf("Failed to resolve %s: the node name before the slash is empty", name)
 	}
+	host, text := splitPort(address, port)
 	n, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
 		return "", 0, fmt.Errorf("Failed to resolve %s: %q is not a valid port", name, text)

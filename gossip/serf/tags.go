@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"time"
 
 	"concord/gossip"
-	"concord/internal/durable"
 	"concord/swim"
 )
 
@@ -77,22 +75,4 @@ func (a *Agent) keepTags(tags map[string]string) error {
 		return fmt.Errorf("Failed to write tags file: %w", err)
 	}
 	return nil
-}
-
-// replaceFile writes a file beside the old one and gives it its name, durably.
-func replaceFile(path string, data []byte, mode os.FileMode) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		os.Remove(f.Name())
-		return err
-	}
-	return durable.SyncDir(filepath.Dir(path))
 }

@@ -1,0 +1,77 @@
+package serf
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"concord/gossip/serf/logs"
+	"concord/internal/durable"
+)
+
+const mountRemedy = "the file is a mount point, so it cannot be replaced: mount its directory instead, and restart the agent"
+
+// replaceFile writes a file beside the old one and gives it its name, durably.
+func replaceFile(path string, data []byte, mode os.FileMode) error {
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
+	if err != nil {
+		return explainMount(path, err) // such as in a container whose root is read-only
+	}
+	_, err = f.Write(data)
+	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
+	if err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		os.Remove(f.Name())
+		return explainMount(path, err)
+	}
+	return durable.SyncDir(filepath.Dir(path))
+}
+
+// explainMount adds the remedy to an error, if the cause is that the file is mounted by itself.
+func explainMount(path string, err error) error {
+	if errors.Is(err, syscall.EBUSY) || isMountPoint(path) {
+		return fmt.Errorf("%s (%w)", mountRemedy, err)
+	}
+	return err
+}
+
+// warnOfMounts tells at the start which changes will fail, because one such member blocks a key rotation of the pool.
+func (a *Agent) warnOfMounts() {
+	if isMountPoint(a.cfg.KeyringFile) {
+		a.log.Printf(logs.Warn, "agent: Keys cannot be changed in %s: %s", a.cfg.KeyringFile, mountRemedy)
+	}
+	if isMountPoint(a.cfg.TagsFile) {
+		a.log.Printf(logs.Warn, "agent: Tags cannot be changed in %s: %s", a.cfg.TagsFile, mountRemedy)
+	}
+}
+
+// isMountPoint tells whether something is mounted at the path itself. Only Linux tells that.
+func isMountPoint(path string) bool {
+	if path == "" {
+		return false
+	}
+	mounts, unknown := os.ReadFile("/proc/self/mountinfo")
+	path, err := filepath.Abs(path)
+	if unknown != nil || err != nil {
+		return false
+	}
+	dir, err := filepath.EvalSymlinks(filepath.Dir(path)) // a link to a mount point can be replaced
+	return err == nil && listsMount(string(mounts), filepath.Join(dir, filepath.Base(path)))
+}
+
+// listsMount looks for a mount point in the format of proc_pid_mountinfo(5).
+func listsMount(mounts, path string) bool {
+	const mountPoint = 4
+	path = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, `\`, `\134`).Replace(path)
+	for line := range strings.Lines(mounts) {
+		if fields := strings.Split(line, " "); len(fields) > mountPoint && fields[mountPoint] == path {
+			return true
+		}
+	}
+	return false
+}
