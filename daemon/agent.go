@@ -84,8 +84,10 @@ type Agent struct {
 	initial initialSnapshot
 	renewer renewer
 	refusal atomic.Pointer[refusal]
-	rival   atomic.Pointer[rival]
-	dns     []*dnsapi.Server
+	// otherWANKeys is the last result of watchWANKeys.
+	otherWANKeys atomic.Pointer[string]
+	rival        atomic.Pointer[rival]
+	dns          []*dnsapi.Server
 
 	verifier *verifier // nil unless this is a server with a data directory
 
@@ -144,6 +146,7 @@ func Start(cfg Config) (*Agent, error) {
 	if a.cfg.Node.Server {
 		go a.followRateLimit()
 		go a.watchRefusals()
+		go a.watchWANKeys()
 	}
 	if a.cfg.Expiry.Log {
 		go a.watchCertificates()

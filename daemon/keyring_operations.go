@@ -4,10 +4,13 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
+	"slices"
 
 	"concord/api/endpoint"
 	"concord/gossip"
 	"concord/node"
+	"concord/swim"
 	"concord/wire"
 )
 
@@ -36,6 +39,8 @@ func (a *Agent) keyringFor(ctx context.Context, token string, req endpoint.Keyri
 				name += "." + own
 			}
 			v.Error, v.Messages = "1/1 nodes reported failure", map[string]string{name: r.Err.Error()}
+		case req.Op == gossip.InstallKey && r.NumResp > r.NumErr: // it is not rehearsed
+			v.Error = fmt.Sprintf("%v: the key was installed on %d of them", r.Err, r.NumResp-r.NumErr)
 		default:
 			v.Error = r.Err.Error()
 		}
@@ -68,7 +73,25 @@ func (a *Agent) keyringFor(ctx context.Context, token string, req endpoint.Keyri
 		}
 		add(false, c.datacenter, r)
 	}
-	return out, nil
+	if req.Op == gossip.ListKeys {
+		return out, nil
+	}
+	return append(out, a.leftDatacenters(ctx)...), nil
+}
+
+// leftDatacenters have a response without nodes. They miss a change of keys, although they may return.
+func (a *Agent) leftDatacenters(ctx context.Context) (out []endpoint.KeyringResponse) {
+	var present []string
+	var members []swim.Member
+	if a.runner.Call(ctx, func(n *node.Node) { present, members = n.Datacenters(), n.WANMembers() }) != nil {
+		return nil // the keys have changed in any case
+	}
+	for _, m := range members {
+		if dc := m.Tags["dc"]; dc != "" && !slices.Contains(present, dc) {
+			present, out = append(present, dc), append(out, endpoint.KeyringResponse{Datacenter: dc})
+		}
+	}
+	return out
 }
 
 // foreignKeys carries out a key operation in the pool of foreign agents, or rehearses it; nil: there is none.

@@ -104,6 +104,14 @@ func (k *Keys) publish(env Env) {
 	env.Trust(c)
 }
 
+// WANSecret is what a connection proves with the primary key of the WAN pool; false if that pool has no keys.
+func (k *Keys) WANSecret() (transport.Secret, bool) {
+	if k.wan == nil || k.wan.Keyring() == nil {
+		return transport.Secret{}, false
+	}
+	return k.wan.Keyring().Derive(rpcPurpose)[0], true
+}
+
 // KeyringRequest is a request for a key operation in the LAN pool of another datacenter. The network does not encrypt
 // requests, so this one is sealed with the key of the WAN pool, which all servers have.
 func (k *Keys) KeyringRequest(datacenter string, req gossip.KeyRequest) (*wire.Request, error) {

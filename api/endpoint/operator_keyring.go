@@ -13,7 +13,8 @@ import (
 
 // keyrings has the keyrings of the gossip pools.
 type keyrings interface {
-	// Keyring runs a key operation in the gossip pools. The response for each pool has its errors.
+	// Keyring runs a key operation in the gossip pools. The response for each pool has its errors. After a change,
+	// a datacenter that has left has a response without nodes.
 	Keyring(ctx context.Context, req KeyringRequest) ([]KeyringResponse, error)
 }
 
@@ -33,6 +34,16 @@ type KeyringResponse struct {
 	PrimaryKeys map[string]int
 	NumNodes    int
 	Error       string `json:",omitempty"`
+}
+
+func (r *KeyringResponse) pool() string {
+	switch {
+	case r.WAN:
+		return "WAN"
+	case r.Segment != "":
+		return r.Datacenter + " (LAN) [" + r.Segment + "]"
+	}
+	return r.Datacenter + " (LAN)"
 }
 
 // maxKeyringBody bounds the body of a request in bytes.
@@ -55,10 +66,37 @@ func (q *request) changeKeys(op gossip.KeyOp) error {
 	if err := q.decodeAs("Request decode failed", maxKeyringBody, &body); err != nil {
 		return err
 	}
-	_, err := q.keyring(KeyringRequest{LocalOnly: body.LocalOnly,
+	responses, err := q.keyring(KeyringRequest{LocalOnly: body.LocalOnly,
 		KeyRequest: gossip.KeyRequest{Op: op, Key: body.Key, Relay: int(body.RelayFactor)}})
+	var changed, missed, left []string
+	for _, r := range responses {
+		switch {
+		case r.Error != "":
+			missed = append(missed, r.pool())
+		case r.NumNodes == 0 && !r.WAN && r.Segment == "":
+			missed, left = append(missed, r.pool()), append(left, r.Datacenter)
+		default:
+			changed = append(changed, r.pool())
+		}
+	}
+	if len(left) > 0 {
+		q.addHeader(MissedHeader, strings.Join(left, ", "))
+	}
+	if err != nil && len(changed) > 0 { // an error alone reads as if nothing had happened
+		return fmt.Errorf("%wThe key was %s in: %s. These have missed the change, or a part of it: %s. Repeat the command "+
+			"when they can take part. If a datacenter returns only after the rotation, run 'doctor' at one of its servers",
+			err, keyChanges[op], strings.Join(changed, ", "), strings.Join(missed, ", "))
+	}
 	return err
 }
+
+// MissedHeader lists the datacenters that have missed a change of keys because all their servers have left. That is no
+// error.
+const MissedHeader = "X-Concord-Missed-Datacenters"
+
+// keyChanges say what an operation does to its key.
+var keyChanges = map[gossip.KeyOp]string{gossip.InstallKey: "installed", gossip.UseKey: "made the primary key",
+	gossip.RemoveKey: "removed"}
 
 func listKeys(q *request) (any, error) {
 	return q.keyring(KeyringRequest{KeyRequest: gossip.KeyRequest{Op: gossip.ListKeys}})
@@ -104,13 +142,7 @@ func keyringErrors(responses []KeyringResponse) error {
 		if r.Error == "" {
 			continue
 		}
-		pool := r.Datacenter + " (LAN)"
-		if r.WAN {
-			pool = "WAN"
-		} else if r.Segment != "" {
-			pool += " [" + r.Segment + "]"
-		}
-		lines = append(lines, fmt.Sprintf("%s error: %s", pool, r.Error))
+		lines = append(lines, fmt.Sprintf("%s error: %s", r.pool(), r.Error))
 		for _, node := range slices.Sorted(maps.Keys(r.Messages)) {
 			lines = append(lines, fmt.Sprintf("%s: %s", node, r.Messages[node]))
 		}

@@ -81,7 +81,10 @@ func TestKeyringErrors(t *testing.T) {
 	}}
 	w := serve(t, f, "PUT", "/v1/operator/keyring", `{"Key":"abc"}`)
 	require.Equal(t, 500, w.Code)
-	require.Equal(t, "2 errors occurred:\n\t* dc1 (LAN) error: 1/2 nodes reported failure\n\t* n2: disk full\n\n", w.Body.String())
+	require.Equal(t, "2 errors occurred:\n\t* dc1 (LAN) error: 1/2 nodes reported failure\n\t* n2: disk full\n\n"+
+		"The key was made the primary key in: WAN. These have missed the change, or a part of it: dc1 (LAN). Repeat the "+
+		"command when they can take part. If a datacenter returns only after the rotation, run 'doctor' at one of its servers",
+		w.Body.String())
 	f = &keyringFake{err: errors.New("keyring operations must run against a server node")}
 	w = serve(t, f, "GET", "/v1/operator/keyring", "")
 	require.Equal(t, 500, w.Code)

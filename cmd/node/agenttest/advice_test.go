@@ -61,6 +61,8 @@ var otherTopics = map[string]string{
 		"limit-idle idempotency-full",
 	"damage, whose remedies verification_test.go follows": "data-damaged data-unverified",
 
+	"keys, whose remedy keyring_absent_test.go follows": "wan-key-differs",
+
 	"the proxies": "proxy-rejects",
 	"the history": "history-short history-pattern history-off",
 }

@@ -141,6 +141,12 @@ func (e *StatusError) Error() string {
 // Do makes a request and returns the body of a successful answer. It sends in, if that is not nil: bytes as they are,
 // anything else as JSON.
 func (c *Client) Do(method, path string, query url.Values, in any) ([]byte, error) {
+	out, _, err := c.DoWithHeader(method, path, query, in)
+	return out, err
+}
+
+// DoWithHeader is Do, and also returns the header of the answer.
+func (c *Client) DoWithHeader(method, path string, query url.Values, in any) ([]byte, http.Header, error) {
 	var body io.Reader
 	switch v := in.(type) {
 	case nil:
@@ -149,12 +155,11 @@ func (c *Client) Do(method, path string, query url.Values, in any) ([]byte, erro
 	default:
 		text, err := json.Marshal(v)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		body = bytes.NewReader(text)
 	}
-	out, _, err := c.whole(context.Background(), method, path, query, body)
-	return out, err
+	return c.whole(context.Background(), method, path, query, body)
 }
 
 // Trigger makes a PUT without a body, and returns the header of the answer.

@@ -83,8 +83,13 @@ func (f *keyringFlags) run(c *call) error {
 
 func (f *keyringFlags) change(c *call, query url.Values, method, key, what string) error {
 	c.ui.Output("==> " + what)
-	if _, err := c.api.Do(method, "/v1/operator/keyring", query, map[string]string{"Key": key}); err != nil {
+	_, header, err := c.api.DoWithHeader(method, "/v1/operator/keyring", query, map[string]string{"Key": key})
+	if err != nil {
 		return fmt.Errorf("error: %w", err)
+	}
+	if left := header.Get(endpoint.MissedHeader); left != "" {
+		c.ui.Warn("Warning: These datacenters have left, and have missed this change: " + line(left) +
+			". All others have made it. If one returns after the rotation, run 'doctor' at one of its servers.")
 	}
 	c.warnOfAbsentMembers()
 	return nil
@@ -99,9 +104,16 @@ func (c *call) warnOfAbsentMembers() {
 	if c.api.Get("/v1/agent/members", nil, &members) != nil {
 		return // the key has changed in any case
 	}
-	var names []string
+	var names, inWAN []string
 	for _, m := range members {
-		if m.Status == endpoint.MemberFailed {
+		if inWAN = append(inWAN, m.Name+"."+m.Tags["dc"]); m.Status == endpoint.MemberFailed {
+			names = append(names, m.Name)
+		}
+	}
+	var servers []endpoint.Member
+	_ = c.api.Get("/v1/agent/members", url.Values{"wan": {"1"}}, &servers) // a client agent knows none
+	for _, m := range servers {
+		if m.Status == endpoint.MemberFailed && !slices.Contains(inWAN, m.Name) {
 			names = append(names, m.Name)
 		}
 	}

@@ -242,6 +242,8 @@ func faulty(t *testing.T) map[string]struct {
 			`"Stats":{"consul":{"consul_agents_mixed":"the pool has a server"},`),
 		"federation-mixed": one("a has refused a Consul server at 10.0.0.9:8302 in the WAN pool.", self, `"Stats":{`,
 			`"Stats":{"consul":{"consul_in_wan":"10.0.0.9:8302"},`),
+		"wan-key-differs": one("a and the server at 10.2.0.1 in dc2 use different gossip keys", self, `"Stats":{`,
+			`"Stats":{"consul":{"wan_other_keys":"dc2=10.2.0.1"},`, leader+"?dc=dc2", "10.2.0.1:8300", "403"),
 		"agents-denied": one("a has denied the registration of web.", self, `"Stats":{`,
 			`"Stats":{"consul":{"consul_agents_denied":"web"},`),
 		"agents-unserved": one("These servers do not serve Consul agents: a, b.", members,

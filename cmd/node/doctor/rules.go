@@ -186,9 +186,10 @@ var rules = []rule{
 		"Pass a token with node:read for all nodes in -token, to see whether it has healthy instances elsewhere."},
 	{"node-failing", Warning, "A check of a node that is not a failed server fails.", failingNodes, nil,
 		"DNS omits the node's services. Repair it, or run 'PROGRAM force-leave NAME' if it is gone for good."},
+	wanKeyRule,
 	{"datacenter-unreachable", Warning, "A federated datacenter does not respond or has no leader, " +
-		"or the primary was never joined.", unreachableDatacenters, nil,
-		"Run 'PROGRAM members -wan', and 'PROGRAM doctor' in that datacenter. Open ports 8300 and 8302 between all " +
+		"or the primary was never joined.", unexplainedDatacenters, nil,
+		"Run 'PROGRAM members -wan', and 'PROGRAM doctor' at a server of each side. Open ports 8300 and 8302 between all " +
 			"servers, which must all run Concord. If it is gone for good, run 'PROGRAM force-leave -wan NAME.DATACENTER'."},
 	{"peering-fails", Warning, "A peering is not connected, or the peer has deleted it.", failingPeerings, nil,
 		"Look for 'peering:' in the logs of both leaders. The dialling cluster must reach the other's ports.grpc_tls " +

@@ -1,0 +1,119 @@
+package agenttest
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const secondKey = "AAECAwQFBgcICQoLDA0ODw=="
+
+// twoDatacenters have a server each, and the first key.
+func twoDatacenters(w *World, s Spec) (one, client, two *Agent) {
+	s.Servers, s.Clients, s.Config = 1, 1, withFirstKey
+	first := w.Cluster(s)
+	s.Datacenter, s.Prefix, s.Primary, s.Clients = "dc2", "dc2-", first, 0
+	one, two = first.Servers[0], w.Cluster(s).Servers[0]
+	awaitAlive(wanPool, 2, one, two)
+	return one, first.Clients[0], two
+}
+
+// A rotation goes on without a datacenter, and says so. When that returns, doctor's remedy brings it back.
+func TestRotationWithoutADatacenter(t *testing.T) {
+	t.Parallel()
+	steps := [][]string{{"-install", secondKey, "installed"}, {"-use", secondKey, "made the primary key"},
+		{"-remove", firstKey, "removed"}}
+	for name, c := range map[string]struct {
+		spec         Spec
+		missesFrom   int
+		left, byFile bool
+	}{
+		"failed":        {spec: Spec{TLS: true}},
+		"left":          {left: true},
+		"after install": {missesFrom: 1},
+		"by the file":   {byFile: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			Run(t, func(w *World) {
+				one, client, two := twoDatacenters(w, c.spec)
+				for _, step := range steps[:c.missesFrom] {
+					one.run("keyring", step[0], step[1])
+				}
+				two.Crash()
+				awaitAlive(wanPool, 1, one)
+				if c.left {
+					one.run("force-leave", "-wan", two.Name+".dc2")
+				}
+				for _, step := range steps[c.missesFrom:] {
+					if c.left {
+						require.Contains(w, client.run("keyring", step[0], step[1]), "have left, and have missed this change: dc2.")
+						continue
+					}
+					out := client.refuses("keyring", step[0], step[1])
+					require.Contains(w, out, "The key was "+step[2]+" in: WAN, dc1 (LAN). "+
+						"These have missed the change, or a part of it: dc2 (LAN).")
+					require.NotContains(w, out, step[1])
+				}
+				if !c.left {
+					require.Contains(w, one.finding("datacenter-unreachable").Remedy, "Open ports")
+				}
+				require.Nil(w, one.finding("wan-key-differs"))
+
+				two.Start().awaitLeader()
+				for _, a := range []*Agent{one, two} {
+					a.awaitFinding("wan-key-differs")
+					require.Nil(w, a.finding("datacenter-unreachable"))
+				}
+				followKeyRemedy(w, one, two, c.byFile)
+				for _, a := range []*Agent{one, two} {
+					a.awaitText("/v1/agent/self", "wan_other_keys", false)
+					require.NotContains(w, a.run("keyring", "-list"), firstKey)
+					require.NotContains(w, a.Log(), secondKey)
+				}
+				one.run("kv", "put", "-datacenter=dc2", "a", "b")
+				two.run("kv", "put", "-datacenter=dc1", "a", "b")
+			})
+		})
+	}
+}
+
+// followKeyRemedy runs the commands that doctor prints.
+func followKeyRemedy(w *World, rotated, missed *Agent, byFile bool) {
+	remedy := missed.finding("wan-key-differs").Remedy
+	commands := regexp.MustCompile(`'\S+ ([^']+)'`).FindAllStringSubmatch(remedy, -1)
+	require.Len(w, commands, 5, remedy)
+	key := regexp.MustCompile(`(\S+) \[`).FindStringSubmatch(rotated.run(strings.Fields(commands[0][1])...))[1]
+	if byFile {
+		file := regexp.MustCompile(`serf/\S+`).FindString(remedy)
+		missed.Stop()
+		require.NoError(w, os.WriteFile(filepath.Join(missed.DataDir, file), []byte(rotated.file(file)), 0o600))
+		missed.Start().awaitLeader()
+	}
+	fill := strings.NewReplacer("NEW", key, "OLD", firstKey, "ADDRESS", rotated.IP.String())
+	for i, command := range commands[1:] {
+		out, code := missed.CLI(strings.Fields(fill.Replace(command[1]))...)
+		require.True(w, code == 0 || i < 2 && strings.Contains(out, "a part of it: dc1 (LAN)."), "%s: %s", command[1], out)
+	}
+	awaitAlive(wanPool, 2, rotated, missed)
+}
+
+// A datacenter that runs behind closed ports gets the advice about ports, also after a rotation.
+func TestClosedPortsAreNotBlamedOnTheKey(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		one, _, two := twoDatacenters(w, Spec{})
+		one.run("keyring", "-install", secondKey)
+		one.run("keyring", "-use", secondKey)
+		two.CutFrom(one)
+		awaitAlive(wanPool, 1, one, two)
+		for _, a := range []*Agent{one, two} {
+			a.awaitFinding("datacenter-unreachable")
+			require.Nil(w, a.finding("wan-key-differs"))
+		}
+	})
+}
