@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -64,6 +65,7 @@ func TestRotationWithoutADatacenter(t *testing.T) {
 				}
 				require.Nil(w, one.finding("wan-key-differs"))
 
+				time.Sleep(2 * time.Minute) // until gossip no longer repeats the commands to the failed server
 				two.Start().awaitLeader()
 				for _, a := range []*Agent{one, two} {
 					a.awaitFinding("wan-key-differs")
