@@ -117,8 +117,9 @@ func (a *Agent) withOtherKeys(absent []absentServer, secret transport.Secret, un
 	return strings.Join(slices.DeleteFunc(slices.Compact(found), func(s string) bool { return s == "" }), ",")
 }
 
-// addWANKeyStats adds what doctor has to know.
-func (a *Agent) addWANKeyStats(stats map[string]string) {
+// addPoolStats adds what doctor has to know about those that the gossip pools keep out.
+func (a *Agent) addPoolStats(stats map[string]string) {
+	a.foreign.addStats(stats)
 	if found := a.otherWANKeys.Load(); found != nil && *found != "" {
 		stats["wan_other_keys"] = *found
 	}

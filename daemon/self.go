@@ -122,8 +122,7 @@ func (a *Agent) Self(ctx context.Context) (map[string]any, error) {
 	maps.Copy(stats["consul"], holders)
 	maps.Copy(stats["consul"], identity)
 	a.addRejectionStats(own)
-	a.foreign.addStats(stats["consul"])
-	a.addWANKeyStats(stats["consul"])
+	a.addPoolStats(stats["consul"])
 	if inWAN {
 		stats["serf_wan"] = serfStats(wanCounters.Alive+wanCounters.Failed+wanCounters.Left, wanCounters, encryptedWAN)
 	}
