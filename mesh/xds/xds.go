@@ -44,6 +44,9 @@ type Type struct {
 	Whole bool
 	// Needed types come before others, which refer to them. What is gone of them goes last, after DrainTime.
 	Needed bool
+	// Single types have one resource in each response. An Envoy accepts a secret that it has refused before without
+	// another look, so smaller responses could not find the bad one afterwards.
+	Single bool
 	Child  string
 }
 
@@ -64,7 +67,7 @@ const (
 )
 
 var types = []Type{
-	{URL: Secret, Needed: true},
+	{URL: Secret, Needed: true, Single: true},
 	{URL: Cluster, Whole: true, Needed: true, Child: Endpoint},
 	{URL: Endpoint, Needed: true},
 	{URL: Listener, Whole: true},
@@ -233,6 +236,9 @@ func (s *Stream) respond(sub *subscription, now time.Duration, removals bool) *R
 	if len(changed)+len(removed) == 0 {
 		sub.most = 0
 		return nil
+	}
+	if sub.Single {
+		sub.most = 1
 	}
 	if sub.most > 0 && len(changed) > 0 {
 		changed, removed = changed[:min(sub.most, len(changed))], nil
