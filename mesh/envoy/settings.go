@@ -67,7 +67,7 @@ func fillKnown(config map[string]any, to any) (unknown []string, err error) {
 		return nil, nil
 	}
 	keys, err := decode.Options{Weak: true, AnySpelling: true, Flat: true,
-		Hooks: []decode.Hook{decode.Durations}}.Into(to, config)
+		Hooks: []decode.Hook{decode.Durations, state.AddressBlocks}}.Into(to, config)
 	return keys.Unknown, err
 }
 

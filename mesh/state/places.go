@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -30,8 +31,18 @@ func (r *Registration) Binding() (b Binding, err error) {
 			config[name] = value
 		}
 	}
-	_, err = decode.Options{Weak: true, AnySpelling: true}.Into(&b, config)
+	_, err = decode.Options{Weak: true, AnySpelling: true, Hooks: []decode.Hook{AddressBlocks}}.Into(&b, config)
 	return b, err
+}
+
+// AddressBlocks is the decode.Hook for an address in a list of its own. Programs that turn HCL into JSON write each
+// block so.
+func AddressBlocks(from, to reflect.Type, v any) (any, error) {
+	if list := reflect.ValueOf(v); to == reflect.TypeFor[catalog.ServiceAddress]() && from.Kind() == reflect.Slice &&
+		list.Len() == 1 {
+		return list.Index(0).Interface(), nil
+	}
+	return v, nil
 }
 
 // Place is an address that a gateway listens at.

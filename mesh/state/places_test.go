@@ -22,6 +22,7 @@ func TestEntranceHosts(t *testing.T) {
 
 		only + `"bind_address":"10.0.0.9","envoy_gateway_bind_addresses":{"a":{"Port":1}}`:     {"0.0.0.0"},
 		`"envoy_mesh_gateway_no_default_bind":true,"envoy_mesh_gateway_bind_addresses":` + two: {"10.0.0.2"},
+		only + `"envoy_gateway_bind_addresses":[{"a":[{"address":"10.0.0.2","port":1}]}]`:      {"10.0.0.2"},
 		`"envoy_mesh_gateway_no_default_bind":true,"envoy_gateway_no_default_bind":false`:      {"10.0.0.1"},
 		only + `"envoy_mesh_gateway_bind_tagged_addresses":true`:                               {"10.0.0.1", "10.0.0.3"},
 	} {
