@@ -218,8 +218,7 @@ func (f *envoyFlags) configuration(c *call) ([]byte, error) {
 }
 
 // ready is the address that answers probes; empty: none. An ingress gateway has one at its -address, where port 0 is
-// any free port: Nomad starts several gateways on a machine so. Without a host there, it has one at its
-// registered address, unless it is not to listen there: its machine may not have that address.
+// any free port: Nomad starts several gateways on a machine so.
 func (f *envoyFlags) ready(r *state.Registration) (string, error) {
 	switch {
 	case f.readyAddress != "" && f.readyPort != 0:
@@ -228,12 +227,23 @@ func (f *envoyFlags) ready(r *state.Registration) (string, error) {
 		return "", nil
 	}
 	at, err := gatewayAddress(f.lan)
-	registered := r.Address
+	own, _ := net.InterfaceAddrs() // without them, loopback is the safe choice
+	return net.JoinHostPort(cmp.Or(at.Address, probedHost(r, own), r.Loopbacks()[0]), strconv.Itoa(at.Port)), err
+}
+
+// probedHost is the registered address of an ingress gateway; empty: its settings keep it from listening there. One that
+// binds all addresses listens there only if that is among the machine's own, which it is not behind NAT.
+func probedHost(r *state.Registration, own []net.Addr) string {
 	binding, _ := r.Binding() // the agent reports malformed settings
-	if hosts, _ := r.EntranceHosts(); binding.NoDefaultBind && !slices.Contains(hosts, registered) {
-		registered = ""
+	hosts, _ := r.EntranceHosts()
+	local := slices.ContainsFunc(own, func(a net.Addr) bool {
+		n, ok := a.(*net.IPNet)
+		return ok && n.IP.Equal(net.ParseIP(r.Address))
+	})
+	if !binding.NoDefaultBind || slices.Contains(hosts, r.Address) || local && slices.Contains(hosts, r.Everywhere()) {
+		return r.Address
 	}
-	return net.JoinHostPort(cmp.Or(at.Address, registered, r.Loopbacks()[0]), strconv.Itoa(at.Port)), err
+	return ""
 }
 
 // proxy asks how the proxy is registered.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"net"
 	"strings"
 	"testing"
 
@@ -53,7 +54,7 @@ func TestWhereProbesAreAnswered(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	for bound, want := range map[string]string{"0.0.0.0": "127.0.0.1:8443", "10.0.0.1": "10.0.0.1:8443"} {
+	for bound, want := range map[string]string{"10.0.0.2": "127.0.0.1:8443", "10.0.0.1": "10.0.0.1:8443"} {
 		ingress.Config.Config = map[string]any{"envoy_gateway_no_default_bind": true,
 			"envoy_gateway_bind_addresses": map[string]any{"a": map[string]any{"Address": bound}}}
 		got, err := (&envoyFlags{}).ready(ingress)
@@ -63,6 +64,21 @@ func TestWhereProbesAreAnswered(t *testing.T) {
 	got, err := (&envoyFlags{lan: ":9"}).ready(&state.Registration{Kind: catalog.KindMeshGateway})
 	require.NoError(t, err)
 	require.Empty(t, got, "a mesh gateway has its own listener there")
+}
+
+// A gateway that binds all addresses is still probed at its registered one, unless it is behind NAT.
+func TestProbesOfAGatewayThatBindsAllAddresses(t *testing.T) {
+	t.Parallel()
+	own := []net.Addr{&net.IPNet{IP: net.ParseIP("10.0.0.1")}, &net.IPNet{IP: net.ParseIP("fd00::1")}}
+	for _, c := range []struct{ registered, bound, want string }{
+		{"10.0.0.1", "0.0.0.0", "10.0.0.1"}, {"fd00::1", "::", "fd00::1"},
+		{"192.0.2.10", "0.0.0.0", ""}, {"fd00::1", "0.0.0.0", ""}, {"10.0.0.1", "10.0.0.2", ""},
+	} {
+		r := &state.Registration{Address: c.registered, IPv6: state.IsIPv6(c.registered)}
+		r.Config.Config = map[string]any{"envoy_gateway_no_default_bind": true,
+			"envoy_gateway_bind_addresses": map[string]any{"a": map[string]any{"Address": c.bound}}}
+		require.Equal(t, c.want, probedHost(r, own), c)
+	}
 }
 
 // Open connections soon follow a change of the intentions, unless the user wants it otherwise.
