@@ -192,6 +192,7 @@ var answers = []answer{
 	{"/v1/internal/rpc/methods", []string{}},
 	{"/v1/internal/config-replication", nil},
 	{"/v1/agent/metrics/certificates", nil},
+	{"/v1/agent/handshakes", nil},
 
 	{"/v1/peering/east", &api.Peering{}},
 	{"/v1/peerings", []*api.Peering{}},

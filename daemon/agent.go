@@ -142,6 +142,7 @@ func Start(cfg Config) (*Agent, error) {
 		return nil, errors.Join(err, a.Close())
 	}
 	<-a.reloading
+	a.warnOfOwnCertificate()
 	a.joinAtStart()
 	if a.cfg.Node.Server {
 		go a.followRateLimit()

@@ -185,14 +185,14 @@ func (c *authorizedAgent) Profiler(ctx context.Context) (http.Handler, error) {
 	return profiler, nil
 }
 
-func (c *authorizedAgent) Reload(ctx context.Context) (restart []string, err error) {
+func (c *authorizedAgent) Reload(ctx context.Context) (restart, warnings []string, err error) {
 	if err := c.needAgent(ctx, acl.Write); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if err := c.agent.Reload(ctx); err != nil {
-		return nil, err
+	if warnings, err = c.agent.reload(ctx); err != nil {
+		return nil, nil, err
 	}
-	return c.agent.NeedsRestart(), nil
+	return c.agent.NeedsRestart(), warnings, nil
 }
 
 func (c *authorizedAgent) SetToken(ctx context.Context, name string, secret func() (string, error)) error {

@@ -56,26 +56,42 @@ type Reloaded struct {
 
 // Reload reads the configuration again, and takes over all that needs no restart.
 func (a *Agent) Reload(ctx context.Context) error {
+	_, err := a.reload(ctx)
+	return err
+}
+
+// reload is Reload, and returns the warnings about TLS that it has logged.
+func (a *Agent) reload(ctx context.Context) (warnings []string, _ error) {
 	if a.cfg.Reload == nil {
-		return errors.New("this agent has no configuration to reload")
+		return nil, errors.New("this agent has no configuration to reload")
 	}
 	select { // otherwise the reload that has read older files could end last
 	case a.reloading <- struct{}{}:
 		defer func() { <-a.reloading }()
 	case <-ctx.Done():
-		return fmt.Errorf("reload: %w", ctx.Err())
+		return nil, fmt.Errorf("reload: %w", ctx.Err())
 	}
 	c, err := a.cfg.Reload()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if c.DNS, err = a.dnsConfig(c.DNS); err != nil {
-		return err
+		return nil, err
 	}
 	c.TLS.Enroll = a.cfg.TLS.Enroll // auto_config sets it, too
+	usedTLS := a.usesTLS()
 	if err := a.certs.Reload(c.TLS); err != nil {
-		return err
+		return nil, err
 	}
+	err = a.takeOver(c)
+	if usedTLS || a.usesTLS() { // the certificates are in use, even if something else was refused
+		warnings = append(a.warnOfOwnCertificate(), a.warnOfHandshakes(ctx)...)
+	}
+	return warnings, err
+}
+
+// takeOver is the part of a reload that follows the certificates.
+func (a *Agent) takeOver(c Reloaded) error {
 	a.log.Info("agent: Reloading configuration...")
 	if len(c.Restart) > 0 {
 		a.log.Warn("agent: some changed settings take effect only after a restart", "settings", c.Restart)
@@ -88,7 +104,7 @@ func (a *Agent) Reload(ctx context.Context) error {
 	if err := a.runner.Call(a.ctx, func(n *node.Node) { refused = n.Reload(c.Node) }); err != nil || refused != nil {
 		return fmt.Errorf("reload: %w", errors.Join(err, refused))
 	}
-	err = a.change(a.ctx, "", func(now time.Duration, s *local.State) error {
+	err := a.change(a.ctx, "", func(now time.Duration, s *local.State) error {
 		if c.Meta != nil {
 			s.SetMeta(now, c.Meta)
 		}

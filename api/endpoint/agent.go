@@ -36,8 +36,10 @@ type self interface {
 	SeesAll(ctx context.Context) error
 	// Host is the body of /v1/agent/host.
 	Host(ctx context.Context) (any, error)
-	// Reload reads the configuration again, and returns the changed keys that need a restart.
-	Reload(ctx context.Context) (restart []string, err error)
+	// Reload reads the configuration again, and returns the changed keys that need a restart, and warnings.
+	Reload(ctx context.Context) (restart, warnings []string, err error)
+	// Handshakes opens a connection to each server, and returns those that fail because of TLS.
+	Handshakes(ctx context.Context) ([]Handshake, error)
 	// SetToken gives the agent another ACL token of its own. It calls secret once the client may do that.
 	SetToken(ctx context.Context, name string, secret func() (string, error)) error
 }
@@ -82,7 +84,10 @@ func readReadiness(q *request) (any, error) {
 
 // reloadAgent tells in a header what needs a restart, because Consul's response has no body.
 func reloadAgent(q *request) (any, error) {
-	restart, err := q.agent().Reload(q.ctx())
+	restart, warnings, err := q.agent().Reload(q.ctx())
+	for _, warning := range warnings {
+		q.addHeader(WarningHeader, warning)
+	}
 	if len(restart) > 0 {
 		q.addHeader("X-Concord-Needs-Restart", strings.Join(restart, ", "))
 	}

@@ -148,8 +148,11 @@ var table = []row{
 	{"GET /v1/agent/host", readHost, reads(acl.Operator), is(ofAgent),
 		"Reads memory, CPU and disk of this host", nothing, object{}},
 	{"PUT /v1/agent/reload", reloadAgent, writes(acl.Agent), changes("node", ofAgent),
-		"Reloads the configuration files. The header `X-Concord-Needs-Restart` lists changed keys that need a restart",
+		"Reloads the configuration files. The header `X-Concord-Needs-Restart` lists changed keys that need a restart, " +
+			"and each `X-Concord-Reload-Warning` tells of a certificate that is refused",
 		nothing, nil},
+	{"GET /v1/agent/handshakes", readHandshakes, reads(acl.Agent), is(ofAgent),
+		"Opens a connection to each live server, and lists those whose TLS handshake fails", nothing, []Handshake{}},
 	{"PUT /v1/agent/maintenance?enable&reason", maintainNode, writes(acl.Node), changes("node", ofAgent),
 		"Enables or disables maintenance mode for this node", nothing, nil},
 	{"GET /v1/agent/monitor?loglevel&logjson", followLog, reads(acl.Agent), is(ofAgent),

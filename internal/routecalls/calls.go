@@ -155,6 +155,7 @@ var agentCalls = []Call{
 	{Request: "GET /v1/agent/metrics"},
 	{Request: "GET /v1/agent/metrics/stream", Endless: true},
 	{Request: "GET /v1/agent/metrics/certificates"},
+	{Request: "GET /v1/agent/handshakes"},
 	{Request: "GET /v1/agent/members", Shows: "dc1-server"},
 	{Request: "PUT /v1/agent/join/$gossip"},
 	{Request: "PUT /v1/agent/switch-cluster/$gossip"},

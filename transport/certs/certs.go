@@ -368,6 +368,11 @@ var errNoPeerCert = errors.New("it presented none")
 
 // verify checks that one of the authorities signed the peer's certificate, for a name if there is one.
 func verify(peer tls.ConnectionState, roots *x509.CertPool, name string) error {
+	return verifyFor(x509.ExtKeyUsageAny, peer, roots, name)
+}
+
+// verifyFor is verify for one use of the certificate.
+func verifyFor(use x509.ExtKeyUsage, peer tls.ConnectionState, roots *x509.CertPool, name string) error {
 	if len(peer.PeerCertificates) == 0 {
 		return errNoPeerCert
 	}
@@ -376,7 +381,7 @@ func verify(peer tls.ConnectionState, roots *x509.CertPool, name string) error {
 		between.AddCert(cert)
 	}
 	_, err := peer.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, DNSName: name,
-		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		KeyUsages: []x509.ExtKeyUsage{use}})
 	return err
 }
 

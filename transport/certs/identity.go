@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 
 	"concord/transport"
@@ -36,8 +35,8 @@ func AgentURI(trustDomain, datacenter, node string) *url.URL {
 // TLS, so what its certificate says can only take rights away.
 func (s *Store) Identify(class transport.Class, peer tls.ConnectionState) (who transport.Identity, err error) {
 	now := s.now.Load()
-	if ofMesh(peer) {
-		return who, errService
+	if err := now.checkMesh(peer); err != nil {
+		return who, err
 	}
 	if err := now.checkGateway(class, peer); err != nil {
 		return who, err
@@ -56,13 +55,6 @@ func (s *Store) Identify(class transport.Class, peer tls.ConnectionState) (who t
 	}
 	who.Remote = who.Client && now.anyServer(peer)
 	return who, nil
-}
-
-// ofMesh tells whether a certificate names something other than an agent (SPIFFE).
-func ofMesh(peer tls.ConnectionState) bool {
-	return len(peer.PeerCertificates) > 0 && slices.ContainsFunc(peer.PeerCertificates[0].URIs, func(u *url.URL) bool {
-		return u.Scheme == "spiffe" && !strings.HasPrefix(u.Path, agentsPath)
-	})
 }
 
 // nodeIn is the node that a certificate names, as NAME.DATACENTER; empty: it names none.

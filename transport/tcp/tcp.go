@@ -12,6 +12,8 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"net/netip"
+	"time"
 
 	"concord/transport"
 	"concord/transport/internal/stream"
@@ -67,6 +69,20 @@ var (
 func (t *Transport) Probe(to transport.Addr, class transport.Class) error {
 	return t.inner.Probe(to, class)
 }
+
+// Inspect is Probe for an address in a datacenter (empty: this one), and returns what the peer has shown in TLS.
+func (t *Transport) Inspect(to transport.Addr, datacenter string, class transport.Class) (tls.ConnectionState, error) {
+	return t.inner.Inspect(to, datacenter, class)
+}
+
+// Lasting tells whether connections with a peer are in use (empty: with anybody), and how long it is until a Renew at
+// either side closes the first of them; 0: none does.
+func (t *Transport) Lasting(with transport.Addr) (open bool, left time.Duration) {
+	return t.inner.Lasting(with)
+}
+
+// Holdouts are the hosts that still send over connections from before the last Renew, because they cannot open others.
+func (t *Transport) Holdouts() []netip.Addr { return t.inner.Holdouts() }
 
 // Waiting is how many bytes of answers wait for the side that opened a connection.
 func (t *Transport) Waiting(conn uint64) int { return t.inner.Waiting(conn) }

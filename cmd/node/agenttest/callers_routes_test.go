@@ -68,6 +68,7 @@ var readRoutes = map[string]readRoute{
 	"agent/metrics":                       {varies: true},
 	"agent/metrics/stream":                {varies: true},
 	"agent/metrics/certificates":          {},
+	"agent/handshakes":                    {},
 	"agent/members":                       {streams: true},
 	"agent/services":                      {},
 	"agent/service/{service}":             {streams: true},

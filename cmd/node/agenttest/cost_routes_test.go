@@ -195,6 +195,7 @@ var costlyAgentCalls = calls(
 	"GET /v1/agent/metrics",
 	"GET /v1/agent/metrics/stream",
 	"GET /v1/agent/metrics/certificates",
+	"GET /v1/agent/handshakes",
 	"GET /v1/agent/members",
 	"GET /v1/agent/services",
 	"GET /v1/agent/service/own",

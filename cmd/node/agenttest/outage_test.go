@@ -30,6 +30,7 @@ var localCalls = []localCall{
 	{request: "GET /v1/agent/metrics"},
 	{request: "GET /v1/agent/metrics/stream"},
 	{request: "GET /v1/agent/metrics/certificates"},
+	{request: "GET /v1/agent/handshakes"},
 	{request: "PUT /v1/agent/reload"},
 	{request: "PUT /v1/agent/join/$neighbour"},
 	{request: "PUT /v1/agent/force-leave/c2"},

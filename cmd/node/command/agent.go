@@ -18,6 +18,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"concord/api/endpoint"
 )
 
 // clusterVerbs are about the agent and its pool.
@@ -278,6 +280,9 @@ func reload(c *call) error {
 	c.ui.Output("Configuration reload triggered")
 	if keys := header.Get("X-Concord-Needs-Restart"); keys != "" {
 		c.ui.Warn("These changed settings take effect only after a restart: " + keys)
+	}
+	for _, warning := range header.Values(endpoint.WarningHeader) {
+		c.ui.Warn("Warning: " + warning)
 	}
 	return nil
 }

@@ -87,6 +87,7 @@ var rules = []rule{
 			"Without secure, replace each certificate that has expired or is of another CA by one from " +
 			"'PROGRAM tls cert create -server', and give all servers the same ca_file. Then send them SIGHUP, " +
 			"which needs no token."},
+	handshakeRule,
 	{"server-replaced", Problem, "The data directory belongs to a cluster that was recovered without this server.",
 		nil, replaced,
 		"Move the directory aside, and start the server: it joins the recovered cluster. The old data may have writes " +

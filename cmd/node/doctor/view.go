@@ -62,7 +62,8 @@ type view struct {
 	limits  []entry.RateLimit
 	history history
 	upgrade endpoint.Upgrade
-	// clientLimits stay empty at an agent of an earlier release.
+	// handshakes and clientLimits stay empty at an agent of an earlier release.
+	handshakes   []endpoint.Handshake
 	clientLimits []entry.RequestLimit
 	// ahead is how far the agent's clock is ahead of the one here, to within the time that the answer took.
 	ahead, within time.Duration
@@ -158,7 +159,7 @@ func look(ctx context.Context, address string, api API) *view {
 		configuration: &v.raft, "/v1/operator/autopilot/health": &v.health,
 		keyrings: &v.keys, "/v1/agent/metrics": &v.metrics,
 		"/v1/agent/metrics/certificates": &v.ends, rateLimits: &v.limits, historyStatus: &v.history.HistoryStatus,
-		requestLimits: &v.clientLimits}
+		requestLimits: &v.clientLimits, handshakes: &v.handshakes}
 	if v.leader == "" {
 		delete(paths, "/v1/operator/autopilot/health") // only a leader knows it, and the agent would wait for one
 		delete(paths, rateLimits)

@@ -25,6 +25,7 @@ type conn struct {
 	// old tells the side that dialled that the other one wants another connection. retired tells that there is one, and
 	// that this one ends with the last answer.
 	old, retired atomic.Bool
+	closes       atomic.Int64 // when the side that accepted it closes it after a Renew, by the same clock; 0: never
 	// gateway is the one that this side dialled, and name is what it asked for there; empty: it dialled the peer.
 	gateway, name string
 	used          chan struct{} // holds a token when the side that dialled has written

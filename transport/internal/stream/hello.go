@@ -68,7 +68,8 @@ var (
 		"start all agents with the same key (encrypt)")
 	errNeedsTLS  = errors.New("the remote agent requires TLS: give this agent a certificate and set verify_outgoing")
 	errNotServer = errors.New("the remote agent accepts this from servers only: " +
-		"give this server a certificate from tls cert create -server")
+		"give this server a certificate from tls cert create -server " +
+		"(or it takes the certificate for that of a service, by its SPIFFE ID: its log has the cause)")
 	errForged   = errors.New("the remote agent failed to authenticate with the gossip key")
 	errHTTP     = errors.New("an HTTP server responds at this address, not a member: the default gossip port is 8301")
 	errNoAnswer = errors.New("the connection was closed without a response: the remote agent has just stopped, " +

@@ -17,18 +17,27 @@ var (
 
 // Probe opens a connection as for a message of a class, and closes it.
 func (t *Transport) Probe(to transport.Addr, class transport.Class) error {
-	p := &peer{t: t, key: key{addr: to, class: class}}
+	_, err := t.Inspect(to, "", class)
+	return err
+}
+
+// Inspect is Probe for an address in a datacenter (empty: this one), and returns what the peer has shown in TLS.
+func (t *Transport) Inspect(to transport.Addr, dc string, class transport.Class) (shown tls.ConnectionState, _ error) {
+	p := &peer{t: t, key: key{addr: to, class: class, dc: dc}}
 	c, err := p.connect(versionOf(class))
 	switch {
 	case err == nil:
+		if s := c.secure.Load(); s != nil {
+			shown = s.ConnectionState()
+		}
 		t.goodbye(c, t.cfg.HelloTimeout)
 		t.drop(c)
 	case errors.Is(err, errRefused), errors.Is(err, errNoSecret):
-		return fmt.Errorf("%w: %w", ErrSecret, err)
+		return shown, fmt.Errorf("%w: %w", ErrSecret, err)
 	case isAlert(err), errors.Is(err, errNeedsTLS), errors.Is(err, errNotServer),
 		errors.As(err, new(*tls.CertificateVerificationError)),
 		errors.As(err, new(x509.CertificateInvalidError)), errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("%w: %w", ErrCertificate, err)
+		return shown, fmt.Errorf("%w: %w", ErrCertificate, err)
 	}
-	return err
+	return shown, err
 }

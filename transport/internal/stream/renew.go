@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"net/netip"
+	"slices"
 	"time"
 
 	"concord/transport"
@@ -14,6 +16,7 @@ func (t *Transport) Renew() {
 	began := t.now()
 	t.renewed.Store(began)
 	for _, c := range t.olderThan(began) {
+		c.closes.CompareAndSwap(0, began+int64(t.cfg.RenewTimeout))
 		if c.introduced.Load() {
 			t.askForAnother(c)
 		}
@@ -27,6 +30,46 @@ func (t *Transport) Renew() {
 			}
 		}
 	})
+}
+
+// Lasting tells whether connections with a peer are in use (empty: with anybody), and how long it is until a Renew at
+// either side closes the first of them; 0: none does. Those that the peer has opened are known by its host.
+func (t *Transport) Lasting(with transport.Addr) (open bool, left time.Duration) {
+	at, _ := netip.ParseAddrPort(string(with)) // no connection has the zero address
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for c := range t.conns {
+		theirs := with == "" || c.id != 0 && c.from == at.Addr() || c.id == 0 && c.RemoteAddr().String() == string(with)
+		if !theirs || c.retired.Load() || c.sent.Load()+c.got.Load() == 0 {
+			continue
+		}
+		open = true
+		if d := time.Duration(c.closes.Load() - t.now()); d > 0 && (left == 0 || d < left) {
+			left = d
+		}
+	}
+	return open, left
+}
+
+const (
+	// renewGrace is how long messages may be under way that were sent before a peer heard of a Renew.
+	renewGrace = 3 * time.Second
+	// holdoutFor is how long a message over an old connection counts. The peer may have been repaired since.
+	holdoutFor = 15 * time.Second
+)
+
+// Holdouts are the hosts that still send over connections from before the last Renew. A peer does so only after it has
+// failed to open another one. Unlike a failed handshake, that cannot come from a stranger.
+func (t *Transport) Holdouts() (hosts []netip.Addr) {
+	renewed := t.renewed.Load()
+	since := max(renewed+int64(renewGrace), t.now()-int64(holdoutFor))
+	for _, c := range t.olderThan(renewed) {
+		if c.heard.Load() > since {
+			hosts = append(hosts, c.from)
+		}
+	}
+	slices.SortFunc(hosts, netip.Addr.Compare)
+	return slices.Compact(hosts)
 }
 
 // olderThan are the connections that others opened before a time.
@@ -53,6 +96,9 @@ func (t *Transport) askForAnother(c *conn) {
 
 // renewal hears that the other side asks for another connection. Only the side that dialled can open one.
 func (t *Transport) renewal(c *conn) {
+	if c.id == 0 { // the other side is taken to have the same timeout
+		c.closes.CompareAndSwap(0, t.now()+int64(t.cfg.RenewTimeout))
+	}
 	if c.id == 0 && !c.old.Swap(true) && t.cfg.TLS != nil {
 		t.cfg.TLS.Doubt()
 	}
