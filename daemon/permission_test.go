@@ -61,10 +61,14 @@ func TestPermissionOfEachMethod(t *testing.T) {
 		{"Self", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Self(ctx)) }},
 		{"Metrics", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Metrics(ctx)) }},
 		{"Certificates", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Certificates(ctx)) }},
+		{"Handshakes", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Handshakes(ctx)) }},
 		{"Log", acl.Agent, "own", acl.Read, func(a endpoint.Agent) error { return second(a.Log(ctx)) }},
 		{"Host", acl.Operator, "", acl.Read, func(a endpoint.Agent) error { return second(a.Host(ctx)) }},
 		{"Profiler", acl.Operator, "", acl.Read, func(a endpoint.Agent) error { return second(a.Profiler(ctx)) }},
-		{"Reload", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error { return second(a.Reload(ctx)) }},
+		{"Reload", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error {
+			_, _, err := a.Reload(ctx)
+			return err
+		}},
 		{"SetToken", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error { return a.SetToken(ctx, "dns", secret) }},
 		{"Join", acl.Agent, "own", acl.Write, func(a endpoint.Agent) error {
 			return second(a.Join(ctx, []string{"127.0.0.1:port"}, false))
