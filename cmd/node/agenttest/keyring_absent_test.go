@@ -119,3 +119,22 @@ func TestClosedPortsAreNotBlamedOnTheKey(t *testing.T) {
 		}
 	})
 }
+
+// While gossip still takes a silent datacenter for alive, the WAN pool refuses what the LAN pool does.
+func TestKeysBesideASilentDatacenter(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		one, _, two := twoDatacenters(w, Spec{})
+		one.run("keyring", "-install", secondKey)
+		one.Config = append(one.Config, `gossip_wan { probe_interval = "10m" }`)
+		one.Restart()
+		one.awaitLeader()
+		awaitAlive(wanPool, 2, one, two)
+		two.CutFrom(one)
+		r := one.Do(patience, "PUT", "/v1/operator/keyring", `{"Key": "`+secondKey+`"}`)
+		require.Equal(w, 500, r.Status)
+		require.Contains(w, r.Body, "The key was made the primary key in: dc1 (LAN). "+
+			"These have missed the change, or a part of it: WAN, dc2 (LAN).")
+		require.Contains(w, one.run("keyring", "-list-primary", "-local-only"), secondKey)
+	})
+}
