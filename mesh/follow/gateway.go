@@ -151,19 +151,26 @@ func (b *builder) behindAPI(p *state.Proxy) {
 }
 
 // terminating adds what a terminating gateway has to know. A new service is left out until all about it is known,
-// because its entries may ask for an extension that authorizes its callers.
+// because its entries may ask for an extension that authorizes its callers. One whose spelling changes keeps the former
+// one until then.
 func (b *builder) terminating(p *state.Proxy) {
 	p.Terminating = &state.Terminating{}
-	served := map[string]bool{}
+	served := map[string]*catalog.GatewayService{}
 	if b.last != nil {
 		for _, s := range b.last.Terminating.Services {
-			served[s.Name] = true
+			served[strings.ToLower(s.Name)] = s.Link
 		}
 	}
 	for _, link := range b.linked(p.Registration.Service) {
 		var s *state.Outside
 		complete := b.complete(func() { s = b.standFor(p, link) })
-		if s != nil && (complete || b.last == nil || served[s.Name]) {
+		last := served[strings.ToLower(link.Service.Name)]
+		if !complete && last != nil && last.Service != link.Service {
+			former := *link
+			former.Service = last.Service
+			s = b.standFor(p, &former)
+		}
+		if s != nil && (complete || b.last == nil || last != nil) {
 			p.Terminating.Services = append(p.Terminating.Services, s)
 		}
 	}

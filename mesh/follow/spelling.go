@@ -9,11 +9,10 @@ import (
 	"concord/mesh/state"
 )
 
-// addSpellings notes how the instances behind a terminating gateway spell a target that is in lower case. The gateway's
-// wildcard has its certificate for such a spelling, and Envoy compares that exactly. Releases up to concord.5 had it
-// for the name in lower case, so upstreams of that time rely on it.
+// addSpellings notes the other spellings of a target that a terminating gateway's wildcard may have its certificate for,
+// because Envoy compares that exactly. It is that of an instance, or lower case while any agent runs concord.5 or earlier.
 func (b *builder) addSpellings(p *state.Proxy, up *state.Upstream, t *entry.ChainTarget) {
-	if t.Peer != "" || b.plain() || t.Service != strings.ToLower(t.Service) {
+	if t.Peer != "" || b.plain() {
 		return
 	}
 	datacenter := t.Datacenter
@@ -26,15 +25,14 @@ func (b *builder) addSpellings(p *state.Proxy, up *state.Upstream, t *entry.Chai
 		return
 	}
 	from := b.read(datacenter, &catalog.HealthServiceQuery{Service: t.Service})
-	names := derive(from, "capitals", func(list []*catalog.CheckServiceNode) (names []string) {
+	names := derive(from, "spellings", func(list []*catalog.CheckServiceNode) (names []string) {
 		for _, i := range list {
-			if name := i.Service.Service; name != t.Service {
-				names = append(names, name)
-			}
+			names = append(names, i.Service.Service, strings.ToLower(i.Service.Service))
 		}
 		slices.Sort(names)
 		return slices.Compact(names)
 	})
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == t.Service })
 	if len(names) == 0 {
 		return
 	}

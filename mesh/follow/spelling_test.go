@@ -1,6 +1,8 @@
 package follow
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -8,6 +10,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/entry"
+	"concord/wire"
 )
 
 func TestUpstreamInLowerCaseKnowsTheSpellingAtTheGateway(t *testing.T) {
@@ -21,5 +24,39 @@ func TestUpstreamInLowerCaseKnowsTheSpellingAtTheGateway(t *testing.T) {
 		a.write(&entry.TerminatingGateway{Head: headOf(catalog.KindTerminatingGateway, "gate"),
 			Services: []entry.LinkedService{{Name: "*"}}})
 		require.Equal(t, map[string][]string{apiTarget: {"API"}}, after(time.Minute, v).Upstreams[0].Spellings)
+	})
+}
+
+// The wildcard changes its spelling when the last agent of an earlier release is upgraded.
+func TestASpellingMayChangeAtTheGateway(t *testing.T) {
+	t.Parallel()
+	inBubble(t, func(t *testing.T, a *flaky) {
+		runs := func(version string) {
+			a.apply(&catalog.Register{Node: "n3", Address: "10.0.0.3", NodeMeta: map[string]string{"consul-version": version},
+				Service: &catalog.NodeService{Service: "Billing", Port: 80}})
+		}
+		runs("1.22.0+concord.5")
+		a.apply(&catalog.Register{Node: "n4", Address: "10.0.0.4",
+			Service: &catalog.NodeService{Kind: catalog.KindTerminatingGateway, Service: "gw", Port: 1}})
+		a.write(&entry.TerminatingGateway{Head: headOf(catalog.KindTerminatingGateway, "gw"),
+			Services: []entry.LinkedService{{Name: "*"}}})
+		a.write(&entry.ServiceResolver{Head: headOf("service-resolver", "api"), Redirect: &entry.Redirect{Service: "Billing"}})
+		caller := after(time.Minute, follow(t, a.f, Key{ID: "web-proxy"})).Upstreams[0]
+		require.Equal(t, [][]string{{"billing"}}, slices.Collect(maps.Values(caller.Spellings)))
+
+		a.gateway(catalog.KindTerminatingGateway)
+		v := follow(t, a.f, Key{ID: "gw"})
+		certified := func() (names []string) {
+			for _, s := range after(time.Minute, v).Terminating.Services {
+				names = append(names, s.Leaf.Service)
+			}
+			return names
+		}
+		require.Contains(t, certified(), "billing")
+		a.fail(limited, func(req *wire.Request) bool { _, is := req.Procedure.(*wire.SignLeaf); return is })
+		runs("1.22.0+concord.6")
+		require.Contains(t, certified(), "billing", "the next certificate is not there yet")
+		a.fail(nil, nil)
+		require.Contains(t, certified(), "Billing")
 	})
 }

@@ -120,7 +120,7 @@ type Upstream struct {
 	// Endpoints are the instances of each target of the chain, by its ID, or the mesh gateways that lead there. Those
 	// of a prepared query have the ID "". A target that is missing is not known yet.
 	Endpoints map[string][]Endpoint `json:",omitempty"`
-	// Spellings are the names that a terminating gateway may have in its certificate for a target in lower case, by the
+	// Spellings are the names that a terminating gateway may have in its certificate for a target beside its own, by the
 	// target's ID.
 	Spellings map[string][]string `json:",omitempty"`
 	// Identities are the SPIFFE IDs that the instances of a prepared query have.
