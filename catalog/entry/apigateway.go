@@ -215,6 +215,20 @@ type BoundAPIGateway struct {
 	// Listeners with security settings that an agent may not know until it is upgraded. Such an agent does not see
 	// them here, and so leaves them closed.
 	Guarded []BoundListener `json:",omitempty"`
+	// Digests of the TCP ports, matches and certificates that each route has, by its name. It keeps them in a conflict.
+	// The API leaves them out.
+	Served map[string][]string `json:",omitempty"`
+}
+
+// withoutServed cuts the last field off the text of a bound-api-gateway. Other texts stay as they are.
+func withoutServed(text string) string {
+	if !strings.HasPrefix(text, `{"Kind":"`+kindBound+`"`) {
+		return text
+	}
+	if rest, _, found := strings.Cut(text, `,"Served":{`); found {
+		return rest + "}"
+	}
+	return text
 }
 
 // BoundListener is a listener with its routes and certificates.

@@ -151,6 +151,7 @@ func (b *binder) gateway(g *APIGateway) *BoundAPIGateway {
 	valid := Condition{Type: "Accepted", Status: "True", Reason: "Accepted", Message: "gateway is valid"}
 	var conditions []Condition
 	ports := b.ports(g)
+	bound.Served = served(ports)
 	for i := range g.Listeners {
 		l := &g.Listeners[i]
 		at, p := g.reference(l), ports[l.Port]
@@ -180,9 +181,9 @@ func (b *binder) gateway(g *APIGateway) *BoundAPIGateway {
 		conditions = append(conditions, found, conflict)
 	}
 	for _, r := range b.wanted[g.Name] {
-		served := r.unserved(g, Reference{Name: g.Name}) == ""
+		used := r.unserved(g, Reference{Name: g.Name}) == ""
 		for _, service := range r.services {
-			if served && !slices.Contains(bound.Services[service], r.reference()) {
+			if used && !slices.Contains(bound.Services[service], r.reference()) {
 				bound.Services[service] = append(bound.Services[service], r.reference())
 			}
 		}

@@ -2,6 +2,8 @@ package entry
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,9 +11,12 @@ import (
 
 // port is one of a gateway. Its listeners share certificates and routes.
 type port struct {
+	number    int
 	claims    []*claim // in the order in which proxies take them, listener by listener
 	guarded   bool     // agents of earlier releases must not open it
 	contested bool     // several tcp-routes want it
+
+	owners map[string]*binding // the route that gets each thing that only one can have, by its key
 
 	lacks, certified bool // a listener names certificates; the port has one
 }
@@ -22,6 +27,8 @@ type claim struct {
 	listener *APIListener
 	at       Reference // the listener
 	unserved string    // why the route gets no traffic there
+
+	behind []*binding // the routes that have something which it wants
 }
 
 // conflict notes in the status of the route what another one has taken. The first conflict at a listener is enough.
@@ -42,7 +49,7 @@ func (b *binder) ports(g *APIGateway) map[int]*port {
 	for i := range g.Listeners {
 		l := &g.Listeners[i]
 		if ports[l.Port] == nil {
-			ports[l.Port] = &port{}
+			ports[l.Port] = &port{number: l.Port, owners: map[string]*binding{}}
 			all = append(all, ports[l.Port])
 		}
 		b.listen(ports[l.Port], g, l)
@@ -53,9 +60,7 @@ func (b *binder) ports(g *APIGateway) map[int]*port {
 		if len(p.claims) > 0 && p.claims[0].http == nil {
 			p.keepOne(before)
 		} else {
-			p.sort(bySeniority(before))
-			p.share(g)
-			p.sort(conflictedLast)
+			p.share(g, before)
 		}
 		for _, c := range p.claims {
 			p.guarded, p.certified = p.guarded || c.guarded, p.certified || c.sds != nil
@@ -96,6 +101,32 @@ func (b *binder) listen(p *port, g *APIGateway, l *APIListener) {
 	}
 }
 
+// servedKey stands for something that a port gives to only one route. It is short, because each is stored.
+func servedKey(port int, host, what string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %s", port, strings.ToLower(host), what))
+	return base64.RawURLEncoding.EncodeToString(sum[:9])
+}
+
+// Serves tells whether a route has what a key stands for.
+func (g *BoundAPIGateway) Serves(route, key string) bool {
+	_, found := slices.BinarySearch(g.Served[route], key)
+	return found
+}
+
+// served lists what each route has got at the ports of a gateway.
+func served(ports map[int]*port) map[string][]string {
+	all := map[string][]string{}
+	for _, p := range ports {
+		for key, r := range p.owners {
+			all[r.Name] = append(all[r.Name], key)
+		}
+	}
+	for _, keys := range all {
+		slices.Sort(keys)
+	}
+	return all
+}
+
 // routes are those that proxies get for a listener.
 func (p *port) routes(l *APIListener) (all []Reference) {
 	for _, c := range p.claims {
@@ -121,13 +152,14 @@ func (l *APIListener) Hosts(r *HTTPRoute) []string {
 // keepOne leaves a TCP port to the route that it serves already, and else to the oldest one. Earlier releases bound all
 // routes, and served the last one.
 func (p *port) keepOne(before *BoundAPIGateway) {
-	kept := p.claims[0]
+	kept, key := p.claims[0], servedKey(p.number, "", "connections")
 	for _, c := range p.claims[1:] {
-		own, best := c.standing(before), kept.standing(before)
+		own, best := c.standing(before, key), kept.standing(before, key)
 		if own > best || own == best && (own > unbound || c.CreateIndex < kept.CreateIndex) {
 			kept = c
 		}
 	}
+	p.owners[key] = kept.binding
 	p.claims = slices.DeleteFunc(p.claims, func(c *claim) bool {
 		if c.binding == kept.binding {
 			return false
@@ -140,7 +172,7 @@ func (p *port) keepOne(before *BoundAPIGateway) {
 	})
 }
 
-// standing is how sure it is that a listener has served a route until now. A snapshot has no bound-api-gateway, and a
+// standing is how sure it is that a port has served a route until now. A snapshot has no bound-api-gateway, and a
 // listener may have been renamed, so the earlier status of the route counts, too.
 type standing int
 
@@ -148,13 +180,17 @@ const (
 	unbound     standing = iota
 	partlyBound          // it was bound, but had a conflict at another listener of the gateway
 	whollyBound
-	inBoundEntry
+	atListener // the bound-api-gateway lists it for the listener, which may have had another port
+	atPort
 )
 
-func (c *claim) standing(before *BoundAPIGateway) standing {
+func (c *claim) standing(before *BoundAPIGateway, key string) standing {
+	if before.Serves(c.Name, key) {
+		return atPort
+	}
 	for _, l := range slices.Concat(before.Listeners, before.Guarded) {
 		if l.Name == c.listener.Name && slices.Contains(l.Routes, c.reference()) {
-			return inBoundEntry
+			return atListener
 		}
 	}
 	return c.reported()
@@ -185,109 +221,4 @@ func (c *claim) reported() standing {
 		return partlyBound
 	}
 	return whollyBound
-}
-
-// sort orders the routes within each listener. Equal ones keep their order.
-func (p *port) sort(compare func(x, y *claim) int) {
-	for from, to := 0, 1; to <= len(p.claims); to++ {
-		if to == len(p.claims) || p.claims[to].listener != p.claims[from].listener {
-			slices.SortStableFunc(p.claims[from:to], compare)
-			from = to
-		}
-	}
-}
-
-// bySeniority puts first the routes that have had all their matches, so that a new one takes none of them. The others
-// keep their earlier order. A snapshot lacks that, but tells which of them have had any match.
-func bySeniority(before *BoundAPIGateway) func(x, y *claim) int {
-	fromEnd := map[[2]string]int{} // negative, so that a route which was not listed comes last
-	for _, l := range slices.Concat(before.Listeners, before.Guarded) {
-		for i, r := range l.Routes {
-			fromEnd[[2]string{l.Name, r.Name}] = i - len(l.Routes)
-		}
-	}
-	rank := func(c *claim) []int {
-		place := fromEnd[[2]string{c.listener.Name, c.Name}]
-		switch {
-		case c.reported() > unbound:
-			return nil
-		case c.wasBound():
-			return []int{place, 0}
-		}
-		return []int{place, 1}
-	}
-	return func(x, y *claim) int { return slices.Compare(rank(x), rank(y)) }
-}
-
-// conflictedLast restores the order of names, which decides between different matches of the same precedence. Only a
-// route with a conflict stays behind the others, so each match keeps its owner.
-func conflictedLast(x, y *claim) int {
-	switch {
-	case x.conflicted() && y.conflicted():
-		return 0
-	case x.conflicted():
-		return 1
-	case y.conflicted():
-		return -1
-	}
-	return strings.Compare(x.Name, y.Name)
-}
-
-// share finds what the routes of an HTTP port take from each other. Proxies use the first of two equal matches for a
-// host, and the first of two certificates.
-func (p *port) share(g *APIGateway) {
-	owners, certifiers := map[[2]string]*binding{}, map[string]*claim{}
-	for _, c := range p.claims {
-		forms, served := c.http.forms(), false
-		why := "proxies cannot compile its regular expressions: correct them"
-		for _, host := range c.listener.Hosts(c.http) {
-			host = strings.ToLower(host)
-			for _, form := range forms {
-				owner := cmp.Or(owners[[2]string{host, form}], c.binding)
-				if owners[[2]string{host, form}] = owner; owner == c.binding {
-					served = true
-					continue
-				}
-				why = fmt.Sprintf("the route %s has the same match for the host %q at listener %s, and gets the requests: "+
-					"change one of the matches", owner.Name, host, c.listener.Name)
-				c.conflict(why)
-			}
-			if c.sds == nil {
-				continue
-			}
-			first := cmp.Or(certifiers[host], c)
-			if certifiers[host] = first; *g.SDSOf(first.listener, first.sds) != *g.SDSOf(c.listener, c.sds) {
-				c.conflict(fmt.Sprintf("the route %s has another TLS.SDS for the host %q, which clients get: give both the "+
-					"same certificate", first.Name, host))
-			}
-		}
-		if !served {
-			c.unserved = why
-		}
-	}
-}
-
-// forms are the matches of a route that proxies can use. Equal ones have the same text.
-func (r *HTTPRoute) forms() (all []string) {
-	for _, rule := range r.Rules {
-		if len(rule.Services) == 0 {
-			continue
-		}
-		for _, m := range rule.Forms() {
-			if Readable(m) {
-				m.Path = PathMatch{Match: cmp.Or(m.Path.Match, "prefix"), Value: cmp.Or(m.Path.Value, "/")}
-				m.Headers, m.Query = append([]TextMatch{}, m.Headers...), append([]TextMatch{}, m.Query...) // never nil
-				all = append(all, fmt.Sprintf("%#v", m))
-			}
-		}
-	}
-	return all
-}
-
-// Forms are the matches of a rule. One without any is for all requests.
-func (r *HTTPRule) Forms() []HTTPRouteMatch {
-	if len(r.Matches) == 0 {
-		return []HTTPRouteMatch{{}}
-	}
-	return r.Matches
 }

@@ -36,8 +36,11 @@ func (l *leader) write(kind, name, fields string) {
 	e := accepted(l.t, kind, name, fields)
 	l.index++
 	e.ID().CreateIndex = l.index
-	if old, ok := l.Entry(kind, name).(*TCPRoute); ok {
+	switch old := l.Entry(kind, name).(type) {
+	case *TCPRoute:
 		e.(*TCPRoute).CreateIndex, e.(*TCPRoute).Status = old.CreateIndex, old.Status
+	case *HTTPRoute:
+		e.(*HTTPRoute).CreateIndex, e.(*HTTPRoute).Status = old.CreateIndex, old.Status
 	}
 	l.put(e)
 	l.bind()
@@ -133,7 +136,7 @@ func TestTheServedRouteSurvivesTheUpgrade(t *testing.T) {
 			l.Entry(kindTCPRoute, name).(*TCPRoute).Status = Status{}
 		}
 		before := &l.Entry(kindBound, "g").(*BoundAPIGateway).Listeners[0]
-		before.Routes = nil
+		before.Routes, l.Entry(kindBound, "g").(*BoundAPIGateway).Served = nil, nil
 		for _, e := range l.All(kindTCPRoute) {
 			r := e.(*TCPRoute)
 			r.Status = Status{[]Condition{{Type: "Bound", Status: "True", Resource: r.Parents[0]}}}
@@ -179,15 +182,130 @@ func TestWhatIsNotServedIsNotBound(t *testing.T) {
 	l.says(kindHTTPRoute, "c", saysBound)
 }
 
-func TestAMatchStaysWithItsRoute(t *testing.T) {
-	t.Parallel()
+const oneDoor = `"Listeners":[{"Name":"l","Port":1,"Protocol":"http"}]`
+
+func withWeb(t *testing.T, listeners string) *leader {
 	l := &leader{t: t}
 	l.write("service-defaults", "web", `"Protocol":"http"`)
-	l.write(kindAPIGateway, "g", `"Listeners":[{"Name":"l","Port":1,"Protocol":"http"}]`)
-	route := func(name string, paths ...string) {
-		matches := `{"Path":{"Match":"prefix","Value":"` + strings.Join(paths, `"}},{"Path":{"Match":"prefix","Value":"`) + `"}}`
-		l.write(kindHTTPRoute, name, `"Parents":[{"Name":"g"}],"Rules":[{"Matches":[`+matches+`],"Services":[{"Name":"web"}]}]`)
+	l.write(kindAPIGateway, "g", listeners)
+	return l
+}
+
+func (l *leader) routeAt(name, listener, hosts string, paths ...string) {
+	matches := `{"Path":{"Match":"prefix","Value":"` + strings.Join(paths, `"}},{"Path":{"Match":"prefix","Value":"`) + `"}}`
+	l.write(kindHTTPRoute, name, `"Parents":[{"Name":"g","SectionName":"`+listener+`"}],"Hostnames":[`+hosts+
+		`],"Rules":[{"Matches":[`+matches+`],"Services":[{"Name":"web"}]}]`)
+}
+
+func (l *leader) route(name string, paths ...string) { l.routeAt(name, "", "", paths...) }
+
+// keeps checks the routes of all listeners and the status of some: now, after another round, and after a restore.
+func (l *leader) keeps(kind string, says map[string]string, serves ...string) {
+	l.t.Helper()
+	for round := range 3 {
+		l.serves(serves...)
+		for name, want := range says {
+			l.says(kind, name, want)
+		}
+		if round == 1 {
+			l.forget(kindBound, "g")
+		}
+		l.bind()
 	}
+}
+
+const saysPartly = saysBound + " RouteConflict"
+
+func TestAnEditTakesNoMatch(t *testing.T) {
+	t.Parallel()
+	t.Run("path", func(t *testing.T) {
+		l := withWeb(t, oneDoor)
+		l.route("a", "/a")
+		l.route("z", "/z")
+		l.route("a", "/z")
+		l.route("z", "/z", "/more")
+		l.keeps(kindHTTPRoute, map[string]string{"a": saysBeaten, "z": saysBound}, "l:z", "l:a")
+	})
+	t.Run("hostnames", func(t *testing.T) {
+		l := withWeb(t, oneDoor)
+		l.routeAt("a", "", `"a.example"`, "/")
+		l.routeAt("z", "", `"z.example"`, "/")
+		l.routeAt("a", "", `"a.example","Z.example"`, "/")
+		l.keeps(kindHTTPRoute, map[string]string{"a": saysPartly, "z": saysBound}, "l:z", "l:a")
+	})
+	t.Run("of a route with a conflict", func(t *testing.T) {
+		l := withWeb(t, oneDoor)
+		l.route("a", "/a")
+		l.route("z", "/z")
+		l.route("m", "/m", "/z")
+		l.route("a", "/a", "/m")
+		l.keeps(kindHTTPRoute, map[string]string{"a": saysPartly, "m": saysPartly, "z": saysBound}, "l:z", "l:m", "l:a")
+	})
+	t.Run("of each other", func(t *testing.T) {
+		l := withWeb(t, oneDoor)
+		l.route("a", "/a")
+		l.route("z", "/z", "/a")
+		l.route("a", "/a", "/z")
+		l.says(kindHTTPRoute, "a", saysPartly)
+		l.says(kindHTTPRoute, "z", saysPartly)
+	})
+	t.Run("at another listener of the port", func(t *testing.T) {
+		l := withWeb(t, `"Listeners":[{"Name":"l","Port":2,"Protocol":"http"},{"Name":"m","Port":1,"Protocol":"http"}]`)
+		l.routeAt("a", "l", "", "/")
+		l.routeAt("z", "m", "", "/")
+		l.write(kindAPIGateway, "g", `"Listeners":[{"Name":"l","Port":1,"Protocol":"http"},{"Name":"m","Port":1,"Protocol":"http"}]`)
+		l.keeps(kindHTTPRoute, map[string]string{"a": saysBeaten, "z": saysBound}, "l:a", "m:z")
+	})
+}
+
+func TestAnEditTakesNoCertificate(t *testing.T) {
+	t.Parallel()
+	l := withWeb(t, oneDoor)
+	route := func(name, host string) {
+		l.write(kindHTTPRoute, name, `"Parents":[{"Name":"g"}],"Hostnames":["`+host+`"],"Rules":[{"Matches":[{"Path":`+
+			`{"Match":"prefix","Value":"/`+name+`"}}],"Services":[{"Name":"web","TLS":{"SDS":{"ClusterName":"sds","CertResource":"`+
+			name+`"}}}]}]`)
+	}
+	route("a", "a.example")
+	route("z", "z.example")
+	route("a", "z.example")
+	l.says(kindHTTPRoute, "a", saysPartly)
+	l.says(kindHTTPRoute, "z", saysBound)
+}
+
+// Earlier releases bound all routes with a match, and served the first name.
+func TestTheServedMatchSurvivesTheUpgrade(t *testing.T) {
+	t.Parallel()
+	l := withWeb(t, oneDoor)
+	l.route("z", "/")
+	l.route("a", "/")
+	for _, e := range l.All(kindHTTPRoute) {
+		r := e.(*HTTPRoute)
+		r.Status = Status{[]Condition{{Type: "Bound", Status: "True", Resource: r.Parents[0]}}}
+	}
+	l.put(&BoundAPIGateway{Head: Head{Kind: kindBound, Name: "g"}, Listeners: []BoundListener{{Name: "l",
+		Routes: []Reference{{Kind: kindHTTPRoute, Name: "a"}, {Kind: kindHTTPRoute, Name: "z"}}}}})
+	l.bind()
+	l.keeps(kindHTTPRoute, map[string]string{"a": saysBound, "z": saysBeaten}, "l:a", "l:z")
+}
+
+func TestMergedListenersGetTheRouteOfThePort(t *testing.T) {
+	t.Parallel()
+	const apart = `"Listeners":[{"Name":"l","Port":1,"Protocol":"tcp"},{"Name":"m","Port":2,"Protocol":"tcp"}]`
+	for port, want := range map[string][3]string{"1": {"l:db", "db", "scratch"}, "2": {"m:scratch", "scratch", "db"}} {
+		l := &leader{t: t}
+		l.write(kindAPIGateway, "g", apart)
+		l.pipe("db", "l")
+		l.pipe("scratch", "m")
+		l.write(kindAPIGateway, "g", strings.NewReplacer("1", port, "2", port).Replace(apart))
+		l.keeps(kindTCPRoute, map[string]string{want[1]: saysBound, want[2]: saysBeaten}, want[0])
+	}
+}
+
+func TestAMatchStaysWithItsRoute(t *testing.T) {
+	t.Parallel()
+	l := withWeb(t, oneDoor)
+	route := l.route
 	route("z", "/shop")
 	route("y", "/other")
 	l.serves("l:y", "l:z")
@@ -206,5 +324,20 @@ func TestAMatchStaysWithItsRoute(t *testing.T) {
 
 	l.forget(kindHTTPRoute, "z")
 	l.bind()
-	l.serves("l:m", "l:y", "l:a")
+	l.serves("l:m", "l:a", "l:y")
+}
+
+func TestTheAPIShowsNoDigests(t *testing.T) {
+	t.Parallel()
+	l := &leader{t: t}
+	l.write(kindAPIGateway, "g", onePipe)
+	l.pipe("Served", "l")
+	bound := l.Entry(kindBound, "g").(*BoundAPIGateway)
+	require.NotEmpty(t, bound.Served)
+	stored, err := Text(bound)
+	require.NoError(t, err)
+	bound.Served = nil
+	want, err := Text(bound)
+	require.NoError(t, err)
+	require.Equal(t, want, Shown(stored))
 }

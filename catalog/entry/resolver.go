@@ -101,6 +101,7 @@ type CookieConfig struct {
 // Shown is the text of an entry, or of a chain, as clients get it. Consul's own read the TTL of a cookie as a number of
 // nanoseconds, and other durations as text. Stored entries have text, because earlier releases only read that.
 func Shown(text string) string {
+	text = withoutServed(text)
 	if !strings.Contains(text, `"CookieConfig"`) {
 		return text
 	}

@@ -28,6 +28,8 @@ type APIPort struct {
 	secrets  map[string]*secret // certificates of SDS servers, by host name
 	lacks    bool               // a listener names certificates, which may not be there
 	problems []error
+
+	kept map[string]*entry.HTTPRule // the rule that gets the requests of a match, by entry.MatchKey
 }
 
 // APIHost is a host name with the rules for its requests.
@@ -59,7 +61,7 @@ func APIPorts(s *state.Proxy) (all []*APIPort, problems []error) {
 			continue
 		}
 		if ports[l.Port] == nil {
-			ports[l.Port] = &APIPort{APIListener: l, secrets: map[string]*secret{}}
+			ports[l.Port] = &APIPort{APIListener: l, secrets: map[string]*secret{}, kept: map[string]*entry.HTTPRule{}}
 		}
 		ports[l.Port].listen(s, l, &g.Bound.Listeners[at])
 	}
@@ -67,6 +69,9 @@ func APIPorts(s *state.Proxy) (all []*APIPort, problems []error) {
 		p := ports[port]
 		slices.SortFunc(p.Hosts, func(x, y *APIHost) int { return strings.Compare(x.Name, y.Name) })
 		for _, h := range p.Hosts {
+			h.Rules = slices.DeleteFunc(h.Rules, func(r APIRule) bool {
+				return cmp.Or(p.kept[entry.MatchKey(port, h.Domains[0], r.match)], r.HTTPRule) != r.HTTPRule
+			})
 			slices.SortStableFunc(h.Rules, precedes)
 		}
 		if p.lacks && len(p.named)+len(p.secrets) == 0 {
@@ -117,6 +122,10 @@ func (p *APIPort) take(s *state.Proxy, l *entry.APIListener, r *entry.HTTPRoute)
 		for i := range r.Rules {
 			for _, m := range r.Rules[i].Forms() {
 				h.Rules = append(h.Rules, APIRule{m, &r.Rules[i]})
+				// The order of the routes cannot tell this if they have different listeners, or each has a match of the other.
+				if key := entry.MatchKey(p.Port, host, m); len(r.Rules[i].Services) > 0 && s.API.Bound.Serves(r.Name, key) {
+					p.kept[key] = cmp.Or(p.kept[key], &r.Rules[i])
+				}
 			}
 		}
 	}
