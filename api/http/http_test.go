@@ -105,9 +105,10 @@ func (f *fake) Proxy(_ context.Context, id string, _ catalog.Proxy, after uint64
 	}
 	return &follow.State{Index: after + 1, Proxy: &mesh.Proxy{Datacenter: "dc1"}}, nil
 }
-func (f *fake) Host(context.Context) (any, error)        { return map[string]any{"Errors": nil}, nil }
-func (f *fake) Leave(context.Context) error              { return nil }
-func (f *fake) Reload(context.Context) ([]string, error) { return nil, nil }
+func (f *fake) Host(context.Context) (any, error)                        { return map[string]any{"Errors": nil}, nil }
+func (f *fake) Leave(context.Context) error                              { return nil }
+func (f *fake) Reload(context.Context) (_, _ []string, _ error)          { return nil, nil, nil }
+func (f *fake) Handshakes(context.Context) ([]endpoint.Handshake, error) { return nil, nil }
 func (f *fake) ForceLeave(context.Context, string, bool, bool) error {
 	return &local.NotFoundError{Message: "no node"}
 }
