@@ -794,6 +794,20 @@
   concord: each datacenter serves its own
   reason: no stale addresses
 
+- id: agent-spiffe-id
+  section: Clusters
+  subject: an agent's certificate with a SPIFFE ID that is in `.consul`, has the path of a service or gateway, or may be from the mesh CA
+  consul: accepted
+  concord: refused, unless the ID is an agent's
+  reason: no service of this mesh or of a peer may pass for an agent
+
+- id: partial-key-change
+  section: Clusters
+  subject: a change of gossip keys that fails in some pools
+  consul: lists the errors
+  concord: also names the pools that have changed
+  reason: an error alone reads as if nothing had happened
+
 - id: cert-without-key
   section: Commands and configuration
   subject: '`cert_file` without `key_file`'
@@ -884,6 +898,13 @@
   consul: turns ACLs on; turns token replication on
   concord: both stay off, with a warning
   reason: released setups may rely on it; `migrate check` names such keys
+
+- id: old-verify-incoming
+  section: Commands and configuration
+  subject: the deprecated top-level `verify_incoming = true`, without `tls.grpc.verify_incoming`
+  consul: does not apply to `ports.grpc_tls`
+  concord: that port also requires a client certificate, with a warning
+  reason: an upgrade of Concord must not open a port that was closed; `migrate check` names the key
 
 - id: empty-address
   section: Commands and configuration
@@ -1052,6 +1073,13 @@
   consul: kept, before the real one
   concord: dropped
   reason: callers could impersonate others
+
+- id: terminating-client-cert
+  section: The service mesh
+  subject: '`X-Forwarded-Client-Cert` behind a terminating gateway'
+  consul: names the caller
+  concord: the gateway does not add it
+  reason: not implemented
 
 - id: other-trust-domain
   section: The service mesh
