@@ -152,7 +152,8 @@ func (s *Store) update(f func()) (changed bool, err error) {
 
 // same tells whether connections would have to prove the same.
 func (s *section) same(o *section) bool {
-	if (s.cert == nil) != (o.cert == nil) || s.cert != nil && !bytes.Equal(s.cert.Certificate[0], o.cert.Certificate[0]) {
+	if (s.cert == nil) != (o.cert == nil) ||
+		s.cert != nil && !slices.EqualFunc(s.cert.Certificate, o.cert.Certificate, bytes.Equal) {
 		return false
 	}
 	return s.Settings == o.Settings && bytes.Equal(s.pem, o.pem)

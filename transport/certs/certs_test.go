@@ -183,6 +183,22 @@ func TestReload(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// A peer can refuse a certificate without its intermediate, so a repair of the chain is a change like any other.
+func TestChainIsAChange(t *testing.T) {
+	t.Parallel()
+	a := newAuthority(t)
+	own := a.settings("a")
+	s, changes := open(t, own), 0
+	s.Changed = func() { changes++ }
+	leaf, err := os.ReadFile(own.CertFile)
+	require.NoError(t, err)
+	signer, err := os.ReadFile(own.CAFile)
+	require.NoError(t, err)
+	a.write("a", append(leaf, signer...))
+	require.NoError(t, s.Reload(s.cfg))
+	require.Equal(t, 1, changes)
+}
+
 // Kubernetes mounts a folder whose files are links, and has links to folders beside them.
 func TestMountedAuthorities(t *testing.T) {
 	t.Parallel()
