@@ -59,12 +59,13 @@ const (
 )
 
 // Holdouts are the hosts that still send over connections from before the last Renew. A peer does so only after it has
-// failed to open another one. Unlike a failed handshake, that cannot come from a stranger.
+// failed to open another one. Unlike a failed handshake, that cannot come from a stranger. Consul's agents do not count,
+// because nobody asks them for another connection.
 func (t *Transport) Holdouts() (hosts []netip.Addr) {
 	renewed := t.renewed.Load()
 	since := max(renewed+int64(renewGrace), t.now()-int64(holdoutFor))
 	for _, c := range t.olderThan(renewed) {
-		if c.heard.Load() > since {
+		if c.introduced.Load() && c.heard.Load() > since {
 			hosts = append(hosts, c.from)
 		}
 	}
