@@ -49,6 +49,9 @@ func (p *peer) connectAround(version byte) (*conn, error) {
 			p.t.cfg.Detours.Silent(gateway)
 		}
 		err = errors.Join(err, fmt.Errorf("gateway %s: %v", gateway, failure))
+		if refusesCertificate(failure) && !errors.Is(err, ErrCertificate) { // TLS ends at the peer, and not at the gateway
+			err = errors.Join(err, ErrCertificate)
+		}
 	}
 	if p.t.ctx.Err() == nil {
 		p.t.log.Warn("transport: cannot reach a server of another datacenter through any gateway",

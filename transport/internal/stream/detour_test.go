@@ -63,6 +63,32 @@ func TestWhoGetsThroughAGateway(t *testing.T) {
 	}
 }
 
+// TLS ends at the server, so a refused certificate shows through a gateway. A gateway that is down is no such refusal.
+func TestInspectThroughAGateway(t *testing.T) {
+	t.Parallel()
+	own, name := issuer(t), certs.AtGateways("A", "dc1")
+	named := func(s *certs.Settings) { s.VerifyIncoming, s.VerifyServerHostname = true, true }
+	port, err := freeport.Find()
+	require.NoError(t, err)
+	closed := fmt.Sprint("127.0.0.1:", port)
+	inspect := func(gateways ...string) error {
+		tr, _, _ := open(t, Config{TLS: own("server", named), Detours: oneDetour{Detour{gateways, name}, make(chan string, 8)}})
+		_, err := tr.Inspect(transport.Addr(closed), "dc1", transport.RPC)
+		return err
+	}
+	server := func(c Config) string {
+		c.Names = []transport.Addr{transport.Addr(name)}
+		_, _, addr := open(t, c)
+		return string(addr)
+	}
+	require.NoError(t, inspect(closed, server(Config{TLS: own("server", named)})))
+	require.ErrorIs(t, inspect(closed, server(Config{TLS: issuer(t)("server", named)})), ErrCertificate)
+	require.ErrorIs(t, inspect(closed, server(Config{TLS: own("client", named)})), ErrCertificate)
+	err = inspect(closed)
+	require.Error(t, err)
+	require.NotErrorIs(t, err, ErrCertificate)
+}
+
 // hanging is a gateway that takes all bytes, and passes them on until it hangs.
 type hanging struct {
 	io.Writer

@@ -34,10 +34,15 @@ func (t *Transport) Inspect(to transport.Addr, dc string, class transport.Class)
 		t.drop(c)
 	case errors.Is(err, errRefused), errors.Is(err, errNoSecret):
 		return shown, fmt.Errorf("%w: %w", ErrSecret, err)
-	case isAlert(err), errors.Is(err, errNeedsTLS), errors.Is(err, errNotServer),
-		errors.As(err, new(*tls.CertificateVerificationError)),
-		errors.As(err, new(x509.CertificateInvalidError)), errors.As(err, new(x509.UnknownAuthorityError)):
+	case refusesCertificate(err):
 		return shown, fmt.Errorf("%w: %w", ErrCertificate, err)
 	}
 	return shown, err
+}
+
+// refusesCertificate tells whether a connection has failed because of what one side has shown in TLS.
+func refusesCertificate(err error) bool {
+	return isAlert(err) || errors.Is(err, errNeedsTLS) || errors.Is(err, errNotServer) ||
+		errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(x509.HostnameError)) ||
+		errors.As(err, new(x509.CertificateInvalidError)) || errors.As(err, new(x509.UnknownAuthorityError))
 }
