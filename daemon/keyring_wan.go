@@ -26,8 +26,7 @@ const undecryptedLasts = 2 * time.Minute
 // absentServer is a server of another datacenter that is not alive in the WAN pool.
 type absentServer struct {
 	datacenter string
-	addr       netip.AddrPort // for RPC
-	member     bool           // if not, its port is assumed to be the same as this server's
+	addr       netip.AddrPort // for RPC; unless it is a member, its port is assumed to be the same as this server's
 }
 
 // watchWANKeys finds the servers of other datacenters that are cut off by their gossip keys, for doctor.
@@ -72,12 +71,12 @@ func (a *Agent) absentServers(members []swim.Member, saved []swim.Peer) (out []a
 		dc := m.Tags["dc"]
 		federated = federated || dc != own
 		if p, err := strconv.ParseUint(m.Tags["port"], 10, 16); err == nil && dc != own && !m.State.IsLive() {
-			out = append(out, absentServer{dc, netip.AddrPortFrom(m.Addr.Addr(), uint16(p)), true})
+			out = append(out, absentServer{dc, netip.AddrPortFrom(m.Addr.Addr(), uint16(p))})
 		}
 	}
 	for _, p := range saved {
 		if dc := p.Name[strings.LastIndex(p.Name, ".")+1:]; dc != own {
-			out = append(out, absentServer{dc, netip.AddrPortFrom(p.Addr.Addr(), port), false})
+			out = append(out, absentServer{dc, netip.AddrPortFrom(p.Addr.Addr(), port)})
 		}
 	}
 	if federated || len(out) > 0 || len(a.cfg.WAN.Retry) == 0 {
@@ -90,14 +89,14 @@ func (a *Agent) absentServers(members []swim.Member, saved []swim.Peer) (out []a
 	named, _ := a.resolve(a.ctx, a.cfg.WAN.Retry, a.cfg.SerfWANPort) // retryJoin logs the names that do not resolve
 	for _, at := range named {
 		if !slices.ContainsFunc(members, func(m swim.Member) bool { return m.Addr == at }) {
-			out = append(out, absentServer{dc, netip.AddrPortFrom(at.Addr(), port), false})
+			out = append(out, absentServer{dc, netip.AddrPortFrom(at.Addr(), port)})
 		}
 	}
 	return out
 }
 
 // withOtherKeys lists the servers that show one of the two signs, as DATACENTER=IP. Undecrypted messages have no proven
-// sender, so they count only against a server that responds, or that cannot be asked.
+// sender, so they count only against a server that responds, or is behind mesh gateways.
 func (a *Agent) withOtherKeys(absent []absentServer, secret transport.Secret, undecrypted bool) string {
 	found := make([]string, len(absent))
 	var all sync.WaitGroup
@@ -107,7 +106,7 @@ func (a *Agent) withOtherKeys(absent []absentServer, secret transport.Secret, un
 			if !a.cfg.Federation.Enabled { // behind mesh gateways, an address alone leads nowhere
 				err = a.sockets.server.ProbeSecret(transport.Addr(s.addr.String()), s.datacenter, secret)
 			}
-			if errors.Is(err, tcp.ErrSecret) || undecrypted && (err == nil || !s.member) {
+			if errors.Is(err, tcp.ErrSecret) || undecrypted && err == nil {
 				found[i] = s.datacenter + "=" + s.addr.Addr().String()
 			}
 		})
