@@ -74,8 +74,8 @@ func (r *routes) onProbed(s route.Server, resp *wire.Response) {
 	responds := resp.Code == wire.OK && who != nil && len(who.Servers) == 1 && who.Servers[0].ID == s.ID &&
 		clusterid.ID(s.Cluster).Matches(clusterid.ID(who.Cluster))
 	if responds && !s.Live && r.reports.due(r.now(), "responds "+s.Name) {
-		r.log(Warn, "rpc", "a server responds to requests, but has failed in gossip: open its gossip port for UDP and TCP",
-			"server", s.Name, "address", string(s.Addr))
+		r.log(Warn, "rpc", "a server responds to requests, but has failed in gossip: open its gossip port for UDP and TCP, "+
+			"unless 'doctor' finds that the gossip keys differ", "server", s.Name, "address", string(s.Addr))
 	}
 	if !r.prober.Probed(r.now(), s, responds) {
 		return

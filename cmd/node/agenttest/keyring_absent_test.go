@@ -36,12 +36,17 @@ func TestRotationWithoutADatacenter(t *testing.T) {
 		"failed":        {spec: Spec{TLS: true}},
 		"left":          {left: true},
 		"after install": {missesFrom: 1},
-		"by the file":   {byFile: true},
+		"with ACLs":     {spec: Spec{ACL: true}},
+		"by the file":   {spec: Spec{ACL: true}, byFile: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			Run(t, func(w *World) {
 				one, client, two := twoDatacenters(w, c.spec)
+				token := "-token=" + one.Token
+				if c.spec.ACL {
+					two.awaitText("/v1/acl/tokens", "Initial Management Token", true) // it is replicated
+				}
 				for _, step := range steps[:c.missesFrom] {
 					one.run("keyring", step[0], step[1])
 				}
@@ -61,15 +66,25 @@ func TestRotationWithoutADatacenter(t *testing.T) {
 					require.NotContains(w, out, step[1])
 				}
 				if !c.left {
-					require.Contains(w, one.finding("datacenter-unreachable").Remedy, "Open ports")
+					require.Contains(w, one.finding("datacenter-unreachable", token).Remedy, "Open ports")
 				}
-				require.Nil(w, one.finding("wan-key-differs"))
+				require.Nil(w, one.finding("wan-key-differs", token))
 
 				time.Sleep(2 * time.Minute) // until gossip no longer repeats the commands to the failed server
 				two.Start().awaitLeader()
 				for _, a := range []*Agent{one, two} {
-					a.awaitFinding("wan-key-differs")
-					require.Nil(w, a.finding("datacenter-unreachable"))
+					a.awaitFinding("wan-key-differs", token)
+					require.Nil(w, a.finding("datacenter-unreachable", token))
+				}
+				if c.missesFrom > 0 { // the two still share a key for requests
+					w.await("the log to name the keys", func() bool {
+						return strings.Contains(one.Log(), "unless 'doctor' finds that the gossip keys differ")
+					})
+				}
+				if c.byFile { // the server that has missed the rotation also lacks this token
+					two.Token = strings.TrimSpace(regexp.MustCompile(`SecretID:(.*)`).FindStringSubmatch(
+						one.run("acl", "token", "create", "-policy-name=global-management"))[1])
+					two.refuses("keyring", "-install", secondKey)
 				}
 				followKeyRemedy(w, one, two, c.byFile)
 				for _, a := range []*Agent{one, two} {
@@ -86,7 +101,7 @@ func TestRotationWithoutADatacenter(t *testing.T) {
 
 // followKeyRemedy runs the commands that doctor prints.
 func followKeyRemedy(w *World, rotated, missed *Agent, byFile bool) {
-	remedy := missed.finding("wan-key-differs").Remedy
+	remedy := rotated.finding("wan-key-differs", "-token="+rotated.Token).Remedy
 	commands := regexp.MustCompile(`'\S+ ([^']+)'`).FindAllStringSubmatch(remedy, -1)
 	require.Len(w, commands, 5, remedy)
 	key := regexp.MustCompile(`(\S+) \[`).FindStringSubmatch(rotated.run(strings.Fields(commands[0][1])...))[1]
@@ -95,6 +110,10 @@ func followKeyRemedy(w *World, rotated, missed *Agent, byFile bool) {
 		missed.Stop()
 		require.NoError(w, os.WriteFile(filepath.Join(missed.DataDir, file), []byte(rotated.file(file)), 0o600))
 		missed.Start().awaitLeader()
+		w.await("the token to be known", func() bool {
+			_, code := missed.CLI("acl", "token", "read", "-self")
+			return code == 0
+		})
 	}
 	fill := strings.NewReplacer("NEW", key, "OLD", firstKey, "ADDRESS", rotated.IP.String())
 	for i, command := range commands[1:] {
@@ -136,5 +155,45 @@ func TestKeysBesideASilentDatacenter(t *testing.T) {
 		require.Contains(w, r.Body, "The key was made the primary key in: dc1 (LAN). "+
 			"These have missed the change, or a part of it: WAN, dc2 (LAN).")
 		require.Contains(w, one.run("keyring", "-list-primary", "-local-only"), secondKey)
+	})
+}
+
+// Messages with another key say nothing about a server that does not respond, because anybody may have sent them.
+func TestAStrangersKeyIsNotBlamedOnAnAbsentDatacenter(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		one, _, two := twoDatacenters(w, Spec{})
+		one.Crash()
+		two.Crash()
+		two.Start().awaitLeader()
+		stranger := w.Cluster(Spec{Datacenter: "dc9", Prefix: "dc9-", Servers: 1, Encrypt: true,
+			ServerConfig: "retry_join_wan = " + addresses([]*Agent{two})}).Servers[0]
+		stranger.awaitFinding("wan-key-differs")
+		time.Sleep(time.Minute) // several rounds of probes
+		require.Contains(w, two.Log(), "encrypted with a key that is not in")
+		require.Nil(w, two.finding("wan-key-differs"))
+		require.NotNil(w, two.finding("datacenter-unreachable"))
+	})
+}
+
+// A change of keys names the failed servers of a datacenter that still responds, and counts those that have made it.
+func TestKeysBesideAbsentMembers(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		first := w.Cluster(Spec{Servers: 1, Clients: 1, Config: withFirstKey})
+		second := w.Cluster(Spec{Datacenter: "dc2", Prefix: "dc2-", Primary: first, Servers: 3, Config: withFirstKey,
+			ServerConfig: "autopilot { cleanup_dead_servers = false }"})
+		one, gone := first.Servers[0], second.Followers()[0]
+		awaitAlive(wanPool, 4, one)
+		gone.Crash()
+		awaitAlive(wanPool, 3, one)
+		require.Contains(w, one.run("keyring", "-install", secondKey), gone.Name+".dc2")
+
+		one.Config = append(one.Config, `gossip_lan { probe_interval = "10m" }`)
+		one.Restart()
+		one.awaitLeader()
+		awaitAlive(lanPool, 2, one)
+		first.Clients[0].Crash()
+		require.Contains(w, one.refuses("keyring", "-install", secondKey), "the key was installed on 1 of them")
 	})
 }
