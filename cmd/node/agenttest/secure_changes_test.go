@@ -3,6 +3,7 @@ package agenttest
 import (
 	"context"
 	"net/netip"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -106,5 +107,42 @@ func TestSavedServerGivesTheGossipKey(t *testing.T) {
 		a.Config[0] = retryJoin("gone.invalid")
 		s.write(a.Start(), "after")
 		a.awaitLog("new_gossip_key=true")
+	})
+}
+
+// An invitation is for the cluster at retry_join, so the agent's present servers must not use it up.
+func TestUnusedInvitationWaitsForRetryJoin(t *testing.T) {
+	withSecureSite(t, func(s *site) {
+		a := s.clients[0]
+		before := a.file("secure", "member.json")
+		a.Crash()
+		require.NoError(s, os.WriteFile(s.secretFile(), []byte(a.run("keygen")), 0o600))
+		a.Config[0] = retryJoin("later.example")
+		s.write(a.Start(), "after")
+		time.Sleep(time.Minute) // several renewals
+		require.True(s, before == a.file("secure", "member.json"), "the invitation was used")
+
+		s.Net.SetName("later.example", s.servers[0].IP)
+		s.await("the invitation to be used", func() bool { return before != a.file("secure", "member.json") })
+	})
+}
+
+// This is what the remedy of certificate-ends promises with secure.
+func TestSecureClientRenewsItsCertificate(t *testing.T) {
+	t.Parallel()
+	Run(t, func(w *World) {
+		s := newSite(w, setting{secure: true}, 3)
+		for _, a := range s.servers {
+			a.Config = append(a.Config, `connect { ca_config { leaf_cert_ttl = "1h" } }`)
+		}
+		s.form()
+		a := s.clients[0]
+		each(s.servers, func(a *Agent) { a.Crash() })
+		before := len(a.Log())
+		time.Sleep(50 * time.Minute)
+		require.Contains(s, a.Log()[before:], "failed to get a certificate from the servers")
+		s.start(s.servers...)
+		s.await("a new certificate", func() bool { return strings.Contains(a.Log()[before:], "received a certificate") })
+		require.Nil(s, a.finding("certificate-ends", "-token="+s.token))
 	})
 }
