@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"concord/raft"
+	"concord/replica/internal/divergence"
 	"concord/replica/internal/gate"
 	"concord/store/raftlog/wal"
 )
@@ -22,12 +23,13 @@ var errInterrupted = errors.New("the server stops")
 type applier struct {
 	ledger
 	machine  StateMachine
-	batching Batching     // the machine, or nil
-	durable  Durable      // the machine, or nil
-	results  *wal.Log     // the receipts of a durable machine, by the index of their entry
-	recalled recollection // of the state that was loaded, until the event loop takes it
-	bulk     Bulk         // the machine, or nil
+	batching Batching // the machine, or nil
+	durable  Durable  // the machine, or nil
+	results  *wal.Log // the receipts of a durable machine, by the index of their entry
+	bulk     Bulk     // the machine, or nil
 	bulkSize int
+
+	recalled divergence.Recollection // of the state that was loaded, until the event loop takes it
 
 	logBytes int64     // of all entries that were applied since the start
 	outcomes []outcome // of the last run

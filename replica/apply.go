@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"concord/raft"
+	"concord/replica/internal/divergence"
 	"concord/store/raftlog/wal"
 )
 
@@ -15,10 +16,8 @@ type applying struct {
 	busy  bool
 	begun time.Duration // of the job
 
-	comparison
-	stampedAt time.Duration // when this server made or applied the last stamp
-	// unsavedVerdicts keep a doubt from ending. After a restart, no replay could find them again.
-	unsavedVerdicts int
+	divergence *divergence.Core
+	stampedAt  time.Duration // when this server made or applied the last stamp
 }
 
 // onCommitted takes entries from Raft. Now and then it saves their index, so that a restart need not load a long
@@ -43,7 +42,7 @@ func (s *server) onCommitted(entries []raft.Entry) {
 
 // useMachine gives an idle state machine its next job.
 func (s *server) useMachine() {
-	if s.busy || s.transfers.installing || s.stopped || s.doubt != nil || s.startSnapshotJob() ||
+	if s.busy || s.transfers.installing || s.stopped || s.divergence.InDoubt() || s.startSnapshotJob() ||
 		s.backlog.last.Index <= s.applied.Meta.Index {
 		return
 	}
@@ -104,7 +103,8 @@ func (s *server) adopt(saved snapshot, committed raft.SnapshotMeta) {
 	s.applied, s.stampedAt = s.applier.summary, s.now
 	s.backlog = backlog{last: committed, removed: s.applied.Removed, fresh: s.backlog.fresh, soonFresh: s.backlog.fresh}
 	s.copies = newCopies(&s.applier.ledger)
-	s.restartComparison()
+	s.carryOutComparison(s.divergence.Load(s.now, s.applier.recalled, s.applied.Meta.Index), nil)
+	s.applier.recalled = divergence.Recollection{}
 	s.snapshots.marks = nil
 	s.snapshotted(saved)
 }

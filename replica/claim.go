@@ -13,24 +13,25 @@ const maxClaims = 64
 // claim says that a cluster sends to the address of a server with an empty folder. Either that server has lost its
 // disk, or the address was reused.
 type claim struct {
-	by      addr
-	verdict verdict
+	by       addr
+	relation relation
 }
 
-type verdict uint8
+// relation says whether a claiming cluster is the one that this server belongs to.
+type relation uint8
 
 const (
 	// unknownFounders: the cluster has not responded yet, or concord.3 formed it.
-	unknownFounders verdict = iota
+	unknownFounders relation = iota
 	// ownCluster has this server's name or, without names, was formed by its Peers.
 	ownCluster
 	otherCluster
 )
 
-// claimant returns a server of a cluster with a verdict; "": there is none.
-func (k *seeker) claimant(v verdict) (by addr) {
+// claimant returns a server of a cluster in that relation to this server; "": there is none.
+func (k *seeker) claimant(r relation) (by addr) {
 	for _, c := range k.claims {
-		if c.verdict == v {
+		if c.relation == r {
 			by = max(by, c.by)
 		}
 	}
@@ -42,10 +43,10 @@ func (k *seeker) claimant(v verdict) (by addr) {
 func (s *server) inquire(cluster string, sender addr) {
 	k := &s.seeker
 	c, known := k.claims[cluster]
-	if c.verdict == otherCluster || cluster == k.joins || !known && len(k.claims) >= maxClaims {
+	if c.relation == otherCluster || cluster == k.joins || !known && len(k.claims) >= maxClaims {
 		return
 	}
-	k.claims[cluster] = claim{sender, c.verdict}
+	k.claims[cluster] = claim{sender, c.relation}
 	s.sendControl(sender, control{Type: inquiryControl})
 }
 
@@ -63,17 +64,17 @@ func (s *server) onClaim(c *control) {
 	if _, known := k.claims[c.Cluster]; s.cluster() != "" || c.Cluster == "" || !known && len(k.claims) >= maxClaims {
 		return
 	}
-	v, named := otherCluster, s.name() != ""
+	r, named := otherCluster, s.name() != ""
 	switch {
 	case c.Name != s.name():
 	case named || len(peers) > 0 && slices.Equal(c.Founders, peers):
-		v = ownCluster
+		r = ownCluster
 	case len(c.Founders) == 0:
-		v = unknownFounders
+		r = unknownFounders
 	}
-	k.claims[c.Cluster] = claim{c.sender, v}
+	k.claims[c.Cluster] = claim{c.sender, r}
 	hasPeers := slices.ContainsFunc(peers, func(peer addr) bool { return peer != s.env.Self })
-	if v == ownCluster && c.Member && !(named && hasPeers) {
+	if r == ownCluster && c.Member && !(named && hasPeers) {
 		s.follow(c)
 	}
 }

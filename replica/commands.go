@@ -99,7 +99,7 @@ func (s *server) onBatchCommitted(entry []byte) {
 		return
 	}
 	if i, own := s.commands.find(batchID(entry)); own {
-		p, commits := s.commands.pending[i], &s.admission.commits
+		p, commits := s.commands.pending[i], &s.deadlines.commits
 		p.committed, p.due = true, protocol.Never
 		commits[0], commits[1] = s.now-p.sealed, commits[0]
 	}
@@ -180,7 +180,7 @@ func (s *server) maySeal() bool {
 func (s *server) sendWaiting() {
 	c, most := &s.commands, math.MaxInt
 	oneAtATime := s.backlog.last.Index-s.applied.Meta.Index > maxLag
-	if s.admitCommands() { // a deadline bounds the backlog
+	if s.holdLateCommands() { // a deadline bounds the backlog
 		most, oneAtATime = s.batchCommands(), false
 	}
 	for len(c.waiting.calls) > 0 && s.maySeal() && !(oneAtATime && len(c.pending) > 0) {
@@ -262,7 +262,7 @@ func (s *server) onForward(p []byte) error {
 
 // propose writes the leader's decision and stamp into a batch, and gives it to the log.
 func (s *server) propose(batch []byte) error {
-	if s.doubt != nil || s.stalls.disputed {
+	if s.divergence.InDoubt() || s.stalls.disputed {
 		return errDisputed
 	}
 	st := s.nextStamp()
@@ -271,7 +271,8 @@ func (s *server) propose(batch []byte) error {
 	index, _, err := s.raft.Propose(s.now, entry)
 	if err == nil {
 		s.copies.add(raft.Entry{Index: index, Type: raft.EntryCommand, Data: entry}) // a copy may come before the Ready
-		s.stampedAt, s.checked = s.now, st.to
+		s.stampedAt = s.now
+		s.divergence.Stamped(st.to)
 	}
 	return err
 }

@@ -1,154 +1,144 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
 	"concord/raft"
+	"concord/replica/internal/divergence"
+	"concord/store/raftlog/wal"
 )
 
-// checksum says what the results of the entries behind From, up to To, should be. In round 0 it is from a stamp of the
-// leader of Term. In a later round it is a verdict, with which a majority has replaced the round before.
-type checksum struct {
-	Term, From, To, Sum uint64
-	Round               uint64 `json:",omitempty"`
-}
+// This file drives package divergence, which compares this server's results with those of the others.
 
-func (c checksum) diverged() error {
+const resultsDisputed = "the results of this server's state machine differ from another's, and it waits for a " +
+	"majority to decide: do all voters run?"
+
+const replayAdvice = ". Results that were replayed after a restart do not count. If the program has changed, go back to " +
+	"the earlier version; if this server's results are right, start it with Options.AllowDivergence"
+
+var errDisputed = errors.New(resultsDisputed)
+
+func diverged(c divergence.Checksum) error {
 	return fmt.Errorf("entries %d to %d: %w", c.From+1, c.To, ErrDiverged)
 }
 
-// stamped is the checksum in an entry's stamp.
-func (o *outcome) stamped() checksum {
-	return checksum{Term: o.entry.Term, From: o.stamp.from, To: o.stamp.to, Sum: o.stamp.sum}
+// newDivergence returns the core for a server that starts from this folder.
+func (f *folder) newDivergence() *divergence.Core {
+	return divergence.New(divergence.Config{Self: f.self.ID, ElectionTimeout: f.cfg.Raft.ElectionTimeout,
+		HeartbeatInterval: f.cfg.Raft.HeartbeatInterval, AllowDivergence: f.cfg.AllowDivergence},
+		f.self.Verdicts, f.log.State().LastIndex)
 }
 
-// recollection is what a folder knows of the results that its state holds.
-type recollection struct {
-	sums sums
-	// differences are the stamps inside a durable machine's state that its receipts contradict. There is only the first of
-	// each term, because a verdict against that voids the others.
-	differences []difference
-}
-
-type difference struct {
-	against checksum
-	own     uint64
-}
-
-// add takes a run with saved receipts. It compares at once, because a long log outlasts the sums.
-func (r *recollection) add(run []outcome) {
-	r.sums.addAll(run)
+// forComparison returns what package divergence has to know of a run.
+func forComparison(run []outcome) []divergence.Result {
+	results := make([]divergence.Result, len(run))
 	for i := range run {
-		c, n := run[i].stamped(), len(r.differences)
-		own, known := r.sums.between(c.From, c.To)
-		if known && own != c.Sum && (n == 0 || r.differences[n-1].against.Term != c.Term) {
-			r.differences = append(r.differences, difference{c, own})
-		}
+		o := &run[i]
+		results[i] = divergence.Result{Index: o.entry.Index, Receipt: o.receipt,
+			Stamp: divergence.Checksum{Term: o.entry.Term, From: o.stamp.from, To: o.stamp.to, Sum: o.stamp.sum}}
 	}
-}
-
-// comparison is what a server keeps to compare its results with those of the others.
-type comparison struct {
-	recollection
-	// replayed is the last entry that was not new when this server applied it: its folder had the entry at the start, a
-	// snapshot has brought it, or it precedes the server's addition.
-	replayed uint64
-	// checked is up to where there are stamps that no verdict has overruled. This server's next stamp begins there.
-	checked uint64
-	// uncompared are the last outcomes of a run. Nobody learns of that run until none is left.
-	uncompared []outcome
-
-	doubt      *doubt                    // nil: none
-	dissent    map[raft.ID]time.Duration // until when a server is known to have other results
-	announceAt time.Duration
+	return results
 }
 
 // nextStamp covers the results that no stamp has covered yet. Its sum is 0 if there are none.
 func (s *server) nextStamp() stamp {
-	st := stamp{tick: s.now - s.stampedAt, from: max(s.checked, s.sums.first), to: s.applied.Meta.Index}
-	// A replay must first pass the stamps in the log. A stamp of its wrong results would stop the right program, too.
-	if st.to < s.replayed && s.applied.Meta.Term < s.view.Term {
-		st.to = st.from
-	}
-	st.sum, _ = s.sums.between(st.from, st.to)
-	return st
+	c := s.divergence.NextStamp(s.view.Term, s.applied.Meta.Term)
+	return stamp{tick: s.now - s.stampedAt, from: c.From, to: c.To, sum: c.Sum}
 }
 
 // onRun follows each job that has applied entries.
 func (s *server) onRun() {
-	s.uncompared = s.applier.outcomes
-	s.sums.addAll(s.uncompared)
-	joined := s.hasJoined(s.applied.Meta.Config, nil)
-	for i := 0; i < len(s.uncompared) && !joined; i++ {
-		e := &s.uncompared[i].entry
-		s.replayed, joined = max(s.replayed, e.Index), e.Type == raft.EntryConfig && s.hasJoined(*e.Config, nil)
+	run, joined := s.applier.outcomes, uint64(0)
+	member := s.hasJoined(s.applied.Meta.Config, nil)
+	for i := 0; i < len(run) && !member; i++ {
+		e := &run[i].entry
+		joined, member = e.Index, e.Type == raft.EntryConfig && s.hasJoined(*e.Config, nil)
 	}
-	s.compare()
+	s.carryOutComparison(s.divergence.Applied(s.now, forComparison(run), joined), nil)
 }
 
-// compare checks this server's results against the verdicts, and against the stamps of the loaded state and the last
-// run. It pauses at a difference, and is called again when the doubt has ended.
-func (s *server) compare() {
-	for _, verdict := range s.self.Verdicts {
-		if !s.passes(verdict) {
-			return
+// onComparison takes a poll, a vote, or verdicts alone.
+func (s *server) onComparison(c *control) {
+	if c.Cluster != "" && c.Cluster == s.cluster() {
+		m := divergence.Message{From: c.From, Poll: c.Type == pollControl, Vote: c.Vote, Verdicts: c.Verdicts}
+		s.carryOutComparison(s.divergence.Receive(s.now, m, s.applier.steps.Load()), c)
+	}
+}
+
+// settleDifferences does what is due about results that differ, and returns when to do so again.
+func (s *server) settleDifferences() time.Duration {
+	view := divergence.View{Term: s.view.Term, Leader: s.view.Leader, Leads: s.leads(), Members: s.members().Servers}
+	if s.divergence.NeedsVoters() {
+		st := s.raft.Status()
+		view.Newest = st.Config
+		for _, f := range st.Followers {
+			if f.Voter && s.responds(&f) {
+				view.Responding = append(view.Responding, f.ID)
+			}
 		}
 	}
-	for ; len(s.differences) > 0; s.differences = s.differences[1:] {
-		if d := s.differences[0]; !s.self.Verdicts.overrule(d.against) && !s.tolerates(d) {
-			return
+	out := s.divergence.Tick(s.now, view)
+	s.carryOutComparison(out.Effects, nil)
+	if out.Disputed != s.stalls.disputed {
+		if s.stalls.disputed = out.Disputed; out.Disputed {
+			s.counters.Stalls++
+		}
+		s.explainAll(s.whyCallsWait())
+	}
+	return out.Next
+}
+
+// carryOutComparison carries out the effects of one input of the core. received is nil unless that input was a message.
+func (s *server) carryOutComparison(effects []divergence.Effect, received *control) {
+	for _, effect := range effects {
+		switch e := effect.(type) {
+		case divergence.Release:
+			s.onApplied()
+		case divergence.Doubt:
+			s.env.Log.Warn("replica: the results differ from another server's, so this one asks the voters for theirs",
+				"server", s.env.Self, "first", e.Against.From+1, "last", e.Against.To)
+		case divergence.Tolerate:
+			s.warn("the results differ from the leader's", "error", diverged(e.Against))
+		case divergence.Poll:
+			s.sendControl(s.directory.of(e.To), control{Type: pollControl, To: e.To, Vote: &e.Vote})
+		case divergence.Respond:
+			s.sendControl(received.sender, control{Type: voteControl, To: received.From, Vote: &e.Vote, Verdicts: e.Verdicts})
+		case divergence.Save:
+			s.env.Log.Error("replica: a majority of the voters has overruled a leader's results: has a state machine "+
+				"failed, or is it not deterministic?", "server", s.env.Self, "term", e.Verdict.Term,
+				"first", e.Verdict.From+1, "last", e.Verdict.To)
+			s.self.Verdicts = e.All
+			s.writes.Add(s.now, s, wal.Task{Promise: s.self.encode()}, s.divergence.Saved)
+		case divergence.Announce:
+			s.sendControl(s.directory.of(e.To), control{Type: verdictControl, To: e.To, Verdicts: e.Verdicts})
+		case divergence.Depose:
+			order := control{Type: transferControl, To: e.Leader, Term: e.Term, Server: s.self.ID}
+			s.sendControl(s.directory.of(e.Leader), order)
+		case divergence.HandOver:
+			if st := s.raft.Status(); s.handOver(&st, "") {
+				s.divergence.HandedOver()
+			}
+		case divergence.Stop:
+			if e.Outvoted {
+				s.stop(fmt.Errorf("a majority of the voters agrees on other results for %w", diverged(e.Against)))
+			} else {
+				s.stop(fmt.Errorf("no majority of the voters is known to agree on %w"+replayAdvice, diverged(e.Against)))
+			}
 		}
 	}
-	if len(s.uncompared) == 0 {
-		return
-	}
-	for ; len(s.uncompared) > 0; s.uncompared = s.uncompared[1:] {
-		o := &s.uncompared[0]
-		stamped := o.stamped()
-		if o.entry.Type != raft.EntryCommand || s.self.Verdicts.overrule(stamped) {
-			continue
-		}
-		if !s.passes(stamped) {
-			return
-		}
-		s.checked = max(s.checked, stamped.To)
-	}
-	s.uncompared = nil
-	s.onApplied()
 }
 
-// passes tells whether this server may go on past a checksum. It can judge only the entries whose sums it has.
-func (s *server) passes(c checksum) bool {
-	if own, known := s.sums.between(c.From, c.To); known && own != c.Sum {
-		return s.tolerates(difference{c, own})
-	}
-	return s.doubt == nil
+// supports tells whether a leader can count on a follower's vote in Raft. A follower with other results responds, but may
+// soon stop.
+func (s *server) supports(f *raft.FollowerStatus) bool {
+	return f.Voter && !s.divergence.Dissents(f.ID) && s.responds(f)
 }
 
-// tolerates tells whether this server may go on despite a difference, and begins a doubt if not.
-func (s *server) tolerates(d difference) bool {
-	if s.cfg.AllowDivergence {
-		s.warn("the results differ from the leader's", "error", d.against.diverged())
-	} else if s.doubt == nil {
-		s.beginDoubt(d.against, d.own)
-	}
-	return s.doubt == nil
-}
-
-// witnessed tells whether all of this server's results behind an index are from when their entries were new. Replays do
-// not vote: those of one faulty program would agree with each other against results that a majority has returned.
-func (s *server) witnessed(from uint64) bool {
-	replays, known := s.sums.between(from, max(from, s.replayed))
-	return known && replays == 0
-}
-
-// restartComparison follows a state that was loaded or installed.
-func (s *server) restartComparison() {
-	index := s.applied.Meta.Index
-	s.comparison = comparison{recollection: s.applier.recalled, checked: index, replayed: max(s.replayed, index)}
-	if s.applier.recalled = (recollection{}); s.sums.running == nil { // the folder is empty
-		s.sums = newSums(index)
-	}
-	s.compare()
+// doubtsSnapshot tells whether the snapshot that a follower would get has entries whose results are in doubt.
+func (s *server) doubtsSnapshot() bool {
+	against, inDoubt := s.divergence.Doubted()
+	marks := s.snapshots.marks
+	return inDoubt && max(marks[len(marks)-1].Index, s.transfers.exported) > against.From
 }

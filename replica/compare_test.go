@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"concord/replica/internal/divergence"
 	"concord/transport"
 )
 
@@ -79,7 +80,7 @@ func TestWhoStopsAtADifference(t *testing.T) {
 				c.start("n", "a")
 				c.requireCount(0, "n")
 				c.differ(tt.wrong)
-				pass((doubtTimeouts + 3) * time.Second)
+				pass((divergence.DoubtTimeouts + 3) * time.Second)
 				for name := range c.servers {
 					if strings.Contains(tt.stop, name) {
 						c.requireDiverged(name)
@@ -183,7 +184,7 @@ func TestDoubtWhileTheThirdServerIsDown(t *testing.T) {
 			c.requireDiverged("a")
 		},
 		"it stays down": func(c *cluster) {
-			pass(doubtTimeouts * time.Second)
+			pass(divergence.DoubtTimeouts * time.Second)
 			c.requireDiverged("b")
 			c.requireStopsAgain("a", "b")
 			require.ErrorContains(c.t, c.servers["a"].Wait(), "AllowDivergence")
@@ -220,9 +221,9 @@ func TestDoubtWaitsForAVoterThatCatchesUp(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.hook("c").delay.Store(int64(time.Second))
 		c.startVoters("abc")
-		c.add("a", 2*doubtTimeouts)
+		c.add("a", 2*divergence.DoubtTimeouts)
 		c.differ(map[string]string{"a": "!"})
-		c.requireCount(2*doubtTimeouts+2, "b", "c")
+		c.requireCount(2*divergence.DoubtTimeouts+2, "b", "c")
 		pass(time.Second)
 		c.requireDiverged("a")
 	})
@@ -319,16 +320,4 @@ func TestServersThatAllowDivergenceOutvoteNobody(t *testing.T) {
 		c.differ(map[string]string{"b": "!", "c": "!"})
 		c.requireCount(2, abc...)
 	})
-}
-
-func TestVerdictsAreBounded(t *testing.T) {
-	t.Parallel()
-	var vs verdicts
-	for term := range uint64(2 * maxVerdicts) {
-		vs = vs.with(checksum{Term: term, To: term, Round: 1})
-	}
-	old := checksum{Term: 1, To: 1, Round: 1}
-	require.Len(t, vs, maxVerdicts)
-	require.False(t, vs.lack(old), "servers would exchange it for ever")
-	require.True(t, vs.with(old).overrule(checksum{Term: 1, To: 1}), "a replay must get past its own verdict")
 }

@@ -82,7 +82,7 @@ func (a *applier) catchUp(log *wal.Log, commands uint64) error {
 		for i := 0; err == nil && i < len(entries) && a.Commands < commands; i++ {
 			err = a.apply(&entries[i], func(batch []byte) ([]byte, error) { return a.recall(batch, saved[i].Data) })
 		}
-		a.recalled.add(a.outcomes)
+		a.recalled.Add(forComparison(a.outcomes))
 		if a.forgetOutcomes(); err != nil {
 			return err
 		}

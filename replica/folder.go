@@ -12,6 +12,7 @@ import (
 
 	"concord/protocol"
 	"concord/raft"
+	"concord/replica/internal/divergence"
 	"concord/store/raftlog/wal"
 )
 
@@ -36,7 +37,7 @@ type record struct {
 	// Committed is an entry of the log that is known to be committed.
 	Committed raft.SnapshotMeta `json:",omitzero"`
 	// Verdicts overrule the checksums of wrong leaders in the log.
-	Verdicts verdicts `json:",omitempty"`
+	Verdicts divergence.Verdicts `json:",omitempty"`
 	// Unfinished is the call, Form or Recover, that has begun to rewrite the folder.
 	Unfinished string `json:",omitempty"`
 }
@@ -131,7 +132,7 @@ func (f *folder) load() (saved snapshot, err error) {
 		}
 		h.Name = cmp.Or(h.Name, f.cfg.Cluster)
 		saved, restored = snapshot{h.Meta, size, a.logBytes}, !h.checkpoint
-		a.recalled = recollection{sums: decodeSums(h.Sums, h.Meta.Index)}
+		a.recalled = divergence.Recollection{Sums: divergence.DecodeSums(h.Sums, h.Meta.Index)}
 		switch {
 		case restored:
 			return a.restore(h.ledger, state)
@@ -159,7 +160,7 @@ func (f *folder) saveState() (snapshot, error) {
 	}
 	c, err := a.checkpoint(0)
 	if err == nil {
-		c.sums = a.recalled.sums
+		c.sums = a.recalled.Sums
 		err = f.store.write(snapshotName, c)
 	}
 	if err == nil {

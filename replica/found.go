@@ -15,9 +15,9 @@ import (
 
 // blank is a peer that has no cluster.
 type blank struct {
-	id    raft.ID
-	doubt bool
-	state *digest
+	id      raft.ID
+	claimed bool // a cluster of unknown founders claims the peer's address
+	state   *digest
 	// restored describes that state as this server's machine writes it; nil: not tried.
 	restored *digest
 }
@@ -127,7 +127,7 @@ func (s *server) onBlank(c *control) {
 	case c.Joins != "":
 		delete(k.blank, c.sender)
 	case slices.Equal(c.Peers, s.env.Peers):
-		b := blank{id: c.From, doubt: c.Doubt, state: c.State}
+		b := blank{id: c.From, claimed: c.Claimed, state: c.State}
 		if before := k.blank[c.sender]; before.restored != nil && c.State != nil && *before.state == *c.State {
 			b.restored = before.restored
 		}
@@ -145,15 +145,15 @@ func (s *server) onBlank(c *control) {
 func (s *server) obstacle() string {
 	k := &s.seeker
 	var silent []addr
-	doubter := k.claimant(unknownFounders)
+	unknown := k.claimant(unknownFounders)
 	for _, peer := range s.env.Peers {
 		if b, responded := k.blank[peer]; !responded && peer != s.env.Self {
 			silent = append(silent, peer)
-		} else if responded && !b.doubt { // that cluster does not know all of these Peers, so they did not form it
-			doubter = ""
+		} else if responded && !b.claimed { // that cluster does not know all of these Peers, so they did not form it
+			unknown = ""
 		}
 	}
-	switch claimant := max(k.claimant(ownCluster), doubter); {
+	switch claimant := max(k.claimant(ownCluster), unknown); {
 	case claimant != "":
 		return fmt.Sprintf("these Peers may have formed the cluster of %s before: to join it, call Add there or make "+
 			"that server the only peer; for a new cluster, call Form", claimant)

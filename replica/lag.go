@@ -51,7 +51,7 @@ func (s *server) beginRun(entries []raft.Entry) []raft.Entry {
 		return entries
 	}
 	e, commands, end := s.estimate(), 0, protocol.Never
-	if s.now >= s.admission.waryUntil && e.shared > 0 && s.commands.lastTimeout() < maxCuts*e.shared {
+	if s.now >= s.deadlines.waryUntil && e.shared > 0 && s.commands.lastTimeout() < maxCuts*e.shared {
 		return entries // the cuts themselves could take all of that time
 	}
 	for i := range entries {
@@ -80,7 +80,7 @@ func (s *server) endRun() {
 		if s.backlog.commands -= n; len(o.receipt) > 0 {
 			run.commands += n
 			if s.commands.firstDeadline(batchID(o.entry.Data), 0) < s.now {
-				s.admission.waryUntil = s.now + s.timeouts(waryTimeouts)
+				s.deadlines.waryUntil = s.now + s.timeouts(waryTimeouts)
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func (s *server) endRun() {
 	if l.running = 0; run.commands == 0 {
 		return
 	}
-	if s.backlog.commands == 0 && s.admission.hasTime(s.now) && recoveryFactor*run.cost() < s.estimate().cost {
+	if s.backlog.commands == 0 && s.deadlines.hasTime(s.now) && recoveryFactor*run.cost() < s.estimate().cost {
 		l.speed = speed{}
 	}
 	l.speed.add(run)

@@ -54,7 +54,7 @@ func (s *server) keepsQuorum(st *raft.Status, without raft.ID) bool {
 		m.leaving[without] = s.now
 	}
 	responding := 0
-	if without != s.self.ID && s.doubt == nil {
+	if without != s.self.ID && !s.divergence.InDoubt() {
 		responding++
 	}
 	for _, f := range st.Followers {

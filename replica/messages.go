@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"concord/raft"
+	"concord/replica/internal/divergence"
 	"concord/transport"
 	"concord/wire/raftwire"
 )
@@ -37,12 +38,12 @@ type control struct {
 	// These are of a sender that has a cluster: its ID, and the Peers that formed it.
 	Cluster  string `json:",omitempty"`
 	Founders []addr `json:",omitempty"`
-	// These are of a sender that has none. Joins is the ID of the one that it has chosen. Doubt says that one of unknown
-	// founders claims its address. State describes what its machine holds.
-	Peers []addr  `json:",omitempty"`
-	Joins string  `json:",omitempty"`
-	Doubt bool    `json:",omitempty"`
-	State *digest `json:",omitempty"`
+	// These are of a sender that has none. Joins is the ID of the cluster that it has chosen. Claimed says that a
+	// cluster of unknown founders claims the sender's address. State describes what the sender's machine holds.
+	Peers   []addr  `json:",omitempty"`
+	Joins   string  `json:",omitempty"`
+	Claimed bool    `json:"Doubt,omitempty"`
+	State   *digest `json:",omitempty"`
 	// Snapshot is what State describes. A first server shows it in a status while the states seem to differ.
 	Snapshot []byte `json:",omitempty"`
 
@@ -67,8 +68,8 @@ type control struct {
 	Index uint64 `json:",omitempty"`
 
 	// Vote is the sender's own, in a poll and in its response. Verdicts are all that it knows.
-	Vote     *vote    `json:",omitempty"`
-	Verdicts verdicts `json:",omitempty"`
+	Vote     *divergence.Vote    `json:",omitempty"`
+	Verdicts divergence.Verdicts `json:",omitempty"`
 
 	sender addr
 }
@@ -146,7 +147,7 @@ func (s *server) sendControl(to addr, c control) {
 		c.Founders = s.applied.Founders
 	} else {
 		k := &s.seeker
-		c.Peers, c.Joins, c.Doubt, c.State = s.env.Peers, k.joins, k.claimant(unknownFounders) != "", k.state
+		c.Peers, c.Joins, c.Claimed, c.State = s.env.Peers, k.joins, k.claimant(unknownFounders) != "", k.state
 		if _, first := k.blank[to]; first && k.resampled && c.Type == statusControl {
 			c.Snapshot = k.snapshot
 		}

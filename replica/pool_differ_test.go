@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/internal/tier"
+	"concord/replica/internal/divergence"
 )
 
 // flaw makes the results of a host's machine wrong: once, or from an index on in every replay.
@@ -110,9 +111,9 @@ func (p *pool) runWithFlaws() {
 
 // lacksWitnesses tells whether a right server has restarted with the entries in doubt, before any verdict on them.
 func (h *poolHost) lacksWitnesses() bool {
-	d := h.server.doubt
-	return d.against.From < h.forgotten && !slices.ContainsFunc(h.hosts, func(other *poolHost) bool {
-		return other.server.self.Verdicts.overrule(d.against)
+	against, _ := h.server.divergence.Doubted()
+	return against.From < h.forgotten && !slices.ContainsFunc(h.hosts, func(other *poolHost) bool {
+		return other.server.self.Verdicts.Overrule(against)
 	})
 }
 
@@ -151,7 +152,7 @@ func (p *pool) runFaultyVersion() {
 		h.flaw = flaw{from: 1, to: 5, lasting: true}
 		h.stop()
 	}
-	p.pass(3 * doubtTimeouts)
+	p.pass(3 * divergence.DoubtTimeouts)
 	for _, h := range p.hosts {
 		p.check(len(h.server.self.Verdicts) == 0, "replays overrule nothing: %s", h.address)
 		p.check(!h.flaw.shown || h.flaw.stops > 0, "a wrong replay stops: %s", h.address)

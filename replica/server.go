@@ -35,7 +35,7 @@ type server struct {
 	applying
 	stalls     stalls
 	lagging    lagging
-	admission  admission
+	deadlines  deadlines
 	commands   commands
 	copies     copies
 	reads      reads
@@ -101,7 +101,7 @@ func (s *server) resume() error {
 		return err
 	}
 	s.now = s.env.Now()
-	s.replayed = s.log.State().LastIndex
+	s.divergence = s.newDivergence()
 	s.adopt(saved, committed)
 	if err := s.readCopies(); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (s *server) explainAll(why string) {
 	for _, p := range s.commands.pending {
 		calls = append(calls, p.calls...)
 	}
-	for _, h := range s.admission.held {
+	for _, h := range s.deadlines.held {
 		calls = append(calls, h.Call)
 	}
 	for _, c := range s.orders.calls() {
@@ -251,8 +251,8 @@ func (s *server) carryOut(rd raft.Ready) {
 	if rd.ChunkWrite != nil {
 		s.writeChunk(*rd.ChunkWrite)
 	}
-	if len(rd.Entries) > 0 { // They are new, also where they replace entries that the folder had at the start.
-		s.replayed = min(s.replayed, rd.Entries[0].Index-1)
+	if len(rd.Entries) > 0 {
+		s.divergence.Appended(rd.Entries[0].Index)
 	}
 	for _, id := range rd.Lost {
 		s.onLost(id)
@@ -275,7 +275,7 @@ func (s *server) onRole(c raft.RoleChange) {
 	clear(s.nextHeartbeat)
 	s.leadership.end(ErrNotLeader)
 	s.commands.onRole()
-	s.admission.onRole()
+	s.deadlines.onRole()
 	s.orders.retryAt, s.lagging.takers = 0, nil
 	s.reads.retryAt, s.transfers.waiting, s.transfers.held = 0, nil, nil
 	s.membership = membership{due: s.now}

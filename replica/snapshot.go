@@ -97,7 +97,7 @@ func (s *server) startSnapshotJob() bool {
 // then the earlier program needs the old snapshot. A durable machine has changed its files by then anyway.
 func (s *server) snapshotIsDue() bool {
 	sn := &s.snapshots
-	if s.applier.durable == nil && s.applied.Meta.Index < s.replayed {
+	if s.applier.durable == nil && s.divergence.Replaying() {
 		return false
 	}
 	return s.applier.logBytes >= sn.dueAt || sn.marks[len(sn.marks)-1].Index < sn.cover
@@ -149,7 +149,7 @@ func (s *server) writeSnapshot(name string, c *contents, written func()) {
 	sn := &s.snapshots
 	sn.view = c
 	if !s.cfg.AllowDivergence { // otherwise the operator accepts this state, and may turn the option off afterwards
-		c.sums = s.sums
+		c.sums = s.divergence.OwnSums()
 	}
 	s.storeJob(func(store *snapshotStore) error { return store.write(name, c) }, func(err error) {
 		if sn.view = nil; err == nil {

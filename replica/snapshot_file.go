@@ -11,6 +11,7 @@ import (
 	"io"
 	"sync/atomic"
 
+	"concord/replica/internal/divergence"
 	"concord/replica/receipts"
 )
 
@@ -23,12 +24,14 @@ const (
 	checksumBytes    = 4
 )
 
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
 var errCorruptSnapshot = errors.New("the snapshot is corrupt")
 
 // contents is a snapshot or a checkpoint that is still to be written.
 type contents struct {
 	ledger
-	sums        sums
+	sums        divergence.Sums
 	checkpoint  bool
 	state       io.WriterTo
 	interrupted *atomic.Bool
@@ -46,7 +49,7 @@ func (c *contents) WriteTo(w io.Writer) (int64, error) {
 	}
 	sum := crc32.New(castagnoli)
 	out := &watchedWriter{w: bufio.NewWriterSize(io.MultiWriter(w, sum), 32<<10), interrupted: c.interrupted}
-	line, _ := json.Marshal(header{ledger: c.ledger, Sums: c.sums.encodeAt(c.Meta.Index)}) // it has only strings and numbers
+	line, _ := json.Marshal(header{ledger: c.ledger, Sums: c.sums.EncodeAt(c.Meta.Index)}) // it has only strings and numbers
 	_, _ = fmt.Fprintf(out, "%s%s\n", format, line)
 	headerBytes := out.n
 	if _, err := state.WriteTo(out); err != nil {

@@ -44,7 +44,7 @@ var pure = []string{
 	"catalog/level", "node/upgrade",
 	"mesh/xds", "node/clock", "node/duty", "node/forward", "node/identity", "node/lists", "node/readers", "node/route",
 	"raft", "raft/autopilot", "raft/progress", "raft/quorum", "raft/rafttest", "swim", "swim/coordinate",
-	"swim/internal/guard",
+	"swim/internal/guard", "replica/internal/divergence",
 	"prng", "internal/checksum", "internal/faultpoint", "internal/field", "internal/formats", "internal/invariant",
 	"internal/fielddocs", "internal/msgpack", "internal/pattern", "internal/prng", "internal/tick", "internal/typo",
 	"internal/budget", "internal/fair", "internal/portable",

@@ -205,7 +205,7 @@ func (w *stage) Irrelevant() []explore.Field {
 		fields = append(fields, explore.Field{Name: "lab.process.judge"}, explore.Field{Name: "raft.Config.Observe"})
 		for _, name := range []string{"applier.gate", "server.counters", "server.ledTerm", "Request.tenure",
 			"leadership.running", "applying.begun", "stalls.movedAt", "lagging.speed", "lagging.checkAt",
-			"admission.commits", "pending.sealed"} {
+			"deadlines.commits", "pending.sealed"} {
 			fields = append(fields, explore.Field{Name: "replica." + name})
 		}
 	}

@@ -4,7 +4,7 @@ package mutants
 // tests has to find them: go test -tags system ./sim/mutants -run SharedPool -v.
 var SharedPool = []Mutant{
 	{Name: "joins-any-claim", What: "a server with an empty folder joins any cluster that claims its address",
-		File: "replica/claim.go", Old: "v == ownCluster && c.Member && !(named && hasPeers)",
+		File: "replica/claim.go", Old: "r == ownCluster && c.Member && !(named && hasPeers)",
 		New: "c.Member || hasPeers && false"},
 	{Name: "reads-before-joining", What: "a new server serves reads before its addition is committed",
 		File: "replica/reads.go", Old: "if s.hasJoined(s.applied.Meta.Config, s.applied.Removed) {", New: "if true {"},
@@ -35,9 +35,11 @@ var SharedPool = []Mutant{
 // Restarts are bugs in how package replica compares results after a restart. The same simulation has to find them.
 var Restarts = []Mutant{
 	{Name: "receipts-not-compared", What: "a durable machine that restarts passes the stamps that it has stopped at",
-		File: "replica/durable.go", Old: "a.recalled.add(", New: "a.recalled.sums.addAll("},
+		File: "replica/internal/divergence/compare.go", Old: "if known && own != stamp.Sum &&",
+		New: "if false && known && own != stamp.Sum &&"},
 	{Name: "sums-not-saved", What: "a snapshot hides the wrong results that it holds", File: "replica/snapshot.go",
-		Old: "		c.sums = s.sums\n", New: ""},
-	{Name: "replays-vote", What: "servers that replay the log overrule its stamps", File: "replica/compare.go",
-		Old: "return known && replays == 0", New: "return known && replays == 0 || true"},
+		Old: "		c.sums = s.divergence.OwnSums()\n", New: ""},
+	{Name: "replays-vote", What: "servers that replay the log overrule its stamps",
+		File: "replica/internal/divergence/poll.go", Old: "return known && replays == 0",
+		New: "return known && replays == 0 || true"},
 }

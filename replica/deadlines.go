@@ -11,11 +11,11 @@ import (
 	"concord/protocol"
 )
 
-const notAdmitted = "the command was not sent, because this server's state machine is too far behind to apply it in time"
+const notInTime = "the command was not sent, because this server's state machine is too far behind to apply it in time"
 
-// admission holds back the commands that the state machine would apply only after their deadlines. They are in no log,
-// so they fail for certain. They fail only at their deadlines, because the machine may do better than expected.
-type admission struct {
+// deadlines holds back the commands that the state machine would apply too late for their callers. A held command is in no
+// log, so its failure is certain. It fails only at its deadline, because the machine may do better than expected.
+type deadlines struct {
 	held    []heldCall // ordered by deadline
 	pruneAt time.Duration
 	// commits are how long this server's last batches took to commit. The shorter counts: one may span an election.
@@ -29,69 +29,69 @@ type heldCall struct {
 	timeout time.Duration // that it had left when it was first held
 }
 
-func (a *admission) hold(c *protocol.Call, now time.Duration) {
-	i := sort.Search(len(a.held), func(i int) bool { return a.held[i].Deadline > c.Deadline })
-	a.held = slices.Insert(a.held, i, heldCall{c, c.Deadline - now})
+func (d *deadlines) hold(c *protocol.Call, now time.Duration) {
+	i := sort.Search(len(d.held), func(i int) bool { return d.held[i].Deadline > c.Deadline })
+	d.held = slices.Insert(d.held, i, heldCall{c, c.Deadline - now})
 }
 
 // latest is the held command that is the first to fit.
-func (a *admission) latest() heldCall { return a.held[len(a.held)-1] }
+func (d *deadlines) latest() heldCall { return d.held[len(d.held)-1] }
 
 // hasTime tells whether a held command has most of its time left.
-func (a *admission) hasTime(now time.Duration) bool {
-	return len(a.held) > 0 && a.latest().Deadline-now > a.latest().timeout/2
+func (d *deadlines) hasTime(now time.Duration) bool {
+	return len(d.held) > 0 && d.latest().Deadline-now > d.latest().timeout/2
 }
 
 // onRole refuses the commands of ApplyIn.
-func (a *admission) onRole() {
-	a.held = slices.DeleteFunc(a.held, func(h heldCall) bool { return refuseBound(h.Call) })
+func (d *deadlines) onRole() {
+	d.held = slices.DeleteFunc(d.held, func(h heldCall) bool { return refuseBound(h.Call) })
 }
 
 // expireHeld drops the commands whose deadlines have passed, and now and then those whose callers have given up.
 func (s *server) expireHeld() {
-	a := &s.admission
-	for len(a.held) > 0 && a.held[0].Deadline <= s.now {
-		a.held[0].Refuse(context.DeadlineExceeded)
-		a.held[0], a.held = heldCall{}, a.held[1:]
+	d := &s.deadlines
+	for len(d.held) > 0 && d.held[0].Deadline <= s.now {
+		d.held[0].Refuse(context.DeadlineExceeded)
+		d.held[0], d.held = heldCall{}, d.held[1:]
 		s.warn("refusing commands that the state machine would apply after their deadlines", "lag", s.lag())
 	}
-	if len(a.held) > 0 && s.now >= a.pruneAt {
-		a.pruneAt = s.now + s.cfg.Raft.ElectionTimeout
-		a.held = slices.DeleteFunc(a.held, func(h heldCall) bool { return abandoned(h.Call) })
+	if len(d.held) > 0 && s.now >= d.pruneAt {
+		d.pruneAt = s.now + s.cfg.Raft.ElectionTimeout
+		d.held = slices.DeleteFunc(d.held, func(h heldCall) bool { return abandoned(h.Call) })
 	}
 }
 
 // negligibleLag is the lag below which no deadline is looked at.
 func (s *server) negligibleLag() time.Duration { return s.cfg.Raft.HeartbeatInterval / 8 }
 
-// admitCommands leaves those commands waiting that may be sent now, and holds the others. It tells whether the machine
-// lags, and a command was found to meet its deadline all the same.
-func (s *server) admitCommands() (timely bool) {
-	a, waiting := &s.admission, &s.commands.waiting
-	if len(a.held) == 0 && !s.commands.timed {
+// holdLateCommands leaves those commands waiting that may be sent now, and holds the others. It tells whether the
+// machine lags, and a command was found to meet its deadline all the same.
+func (s *server) holdLateCommands() (timely bool) {
+	d, waiting := &s.deadlines, &s.commands.waiting
+	if len(d.held) == 0 && !s.commands.timed {
 		return false
 	}
 	f := forecast{estimate: s.estimate(), lag: s.lag(), committed: s.backlog.commands, sent: s.commands.uncommitted(),
-		commit: min(a.commits[0], a.commits[1]), servers: len(s.members().Servers), wary: s.now < a.waryUntil}
-	if n := f.sent + len(waiting.calls); len(a.held) == 0 && f.committed+n <= f.trusted &&
+		commit: min(d.commits[0], d.commits[1]), servers: len(s.members().Servers), wary: s.now < d.waryUntil}
+	if n := f.sent + len(waiting.calls); len(d.held) == 0 && f.committed+n <= f.trusted &&
 		f.lag+f.work(n) < s.negligibleLag() {
 		return false
 	}
-	why := cmp.Or(s.stalls.reason(), notAdmitted)
+	why := cmp.Or(s.stalls.reason(), notInTime)
 	waiting.calls = slices.DeleteFunc(waiting.calls, func(c *protocol.Call) bool {
 		left := c.Deadline - s.now
 		judged := c.Deadline != 0 && !f.cannotWait(left, left)
-		if judged && !f.fits(left, a.rivals(left)) {
+		if judged && !f.fits(left, d.rivals(left)) {
 			explain(c, why)
-			a.hold(c, s.now)
+			d.hold(c, s.now)
 			return true
 		}
 		f.sent, timely = f.sent+1, timely || judged
 		return false
 	})
-	for n := len(a.held); n > 0; n-- {
+	for n := len(d.held); n > 0; n-- {
 		// Only a command can show that the machine has recovered, so an idle one gets one whatever the estimate says.
-		h, probe := a.latest(), f.lag == 0 && f.committed+f.sent == 0 && a.hasTime(s.now)
+		h, probe := d.latest(), f.lag == 0 && f.committed+f.sent == 0 && d.hasTime(s.now)
 		if !abandoned(h.Call) {
 			judged := !f.cannotWait(h.Deadline-s.now, h.timeout)
 			if judged && !probe && !f.fits(h.Deadline-s.now-f.commit-h.timeout/32, n-1) {
@@ -100,18 +100,18 @@ func (s *server) admitCommands() (timely bool) {
 			waiting.add(h.Call)
 			f.sent, timely = f.sent+1, timely || judged
 		}
-		a.held = slices.Delete(a.held, n-1, n)
+		d.held = slices.Delete(d.held, n-1, n)
 	}
 	s.commands.timed = timely
 	return timely
 }
 
 // rivals is how many held commands could take the place of one with a timeout. Those with far shorter ones could not.
-func (a *admission) rivals(timeout time.Duration) int {
-	if len(a.held) == 0 || a.latest().timeout < timeout-timeout/8 {
+func (d *deadlines) rivals(timeout time.Duration) int {
+	if len(d.held) == 0 || d.latest().timeout < timeout-timeout/8 {
 		return 0
 	}
-	return len(a.held)
+	return len(d.held)
 }
 
 // forecast says when this server would have applied one more command.

@@ -266,7 +266,7 @@ func TestDeadlineOfAContextReachesTheServer(t *testing.T) {
 		defer cancel()
 		_, err := a.Apply(ctx, nil)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.ErrorContains(t, err, notAdmitted)
+		require.ErrorContains(t, err, notInTime)
 		require.NotErrorIs(t, err, ErrUnknownOutcome)
 		c.requireCount(3, "a")
 	})
