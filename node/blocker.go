@@ -70,8 +70,8 @@ func (n *Node) Blocker() Blocker {
 			"that were not", "stop them, and give them the same peers.json or 'operator raft recover'",
 			[]any{"not-recovered", others}}
 	}
-	if s != nil && s.repair.blocker().Kind != "" {
-		return s.repair.blocker()
+	if s != nil && s.statelessBlocker().Kind != "" {
+		return s.statelessBlocker()
 	}
 	if s != nil && s.lostEndBlocker().Kind != "" {
 		return s.lostEndBlocker()

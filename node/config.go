@@ -11,6 +11,7 @@ import (
 	"concord/gossip"
 	"concord/internal/faultpoint"
 	"concord/node/clusterid"
+	"concord/node/disks"
 	"concord/node/identity"
 	"concord/node/local"
 	"concord/raft"
@@ -153,7 +154,7 @@ func (c Config) WithDefaults() Config {
 		c.FlushBytes = 64 << 20
 	}
 	if c.TrailingLogs == 0 {
-		c.TrailingLogs = defaultTrailingLogs
+		c.TrailingLogs = disks.DefaultTrailingLogs
 	}
 	if c.Datacenter == "" {
 		c.Datacenter = "dc1"

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog"
+	"concord/node/disks"
 	"concord/store"
 	"concord/store/raftlog/wal"
 	"concord/wire"
@@ -38,11 +39,11 @@ func TestDamagedLogIsKeptBesideADamagedState(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 0)
 	h := c.boss()
-	h.server.repair.damage = func() error { return store.ErrDamaged }
+	h.server.repair.StateDamage = func() error { return store.ErrDamaged }
 	h.losesLogFiles()
-	c.pass(2 * repairRetry)
+	c.pass(2 * disks.RepairRetry)
 	require.Empty(t, h.put("a").Err)
 	require.EqualValues(t, 1, h.log.State().FirstIndex)
-	h.server.repair.damage = nil
+	h.server.repair.StateDamage = nil
 	c.until("it is repaired", func() bool { return h.log.Damage() == nil })
 }

@@ -45,7 +45,7 @@ func withShortLogs(t *testing.T, configure func(*Config)) (c *cluster, leader, s
 
 func (h *host) damageState() {
 	damaged := h.state.current
-	h.server.repair.damage = func() error {
+	h.server.repair.StateDamage = func() error {
 		if h.state.current == damaged {
 			return store.ErrDamaged
 		}
@@ -75,7 +75,7 @@ func (c *cluster) awaitRepairs(keys ...string) {
 		if h.down {
 			continue
 		}
-		c.until(h.cfg.Name+" is repaired", func() bool { return !h.server.repair.isNeeded() && h.Ready(true) == nil })
+		c.until(h.cfg.Name+" is repaired", func() bool { return !h.server.repair.IsNeeded() && h.Ready(true) == nil })
 		for _, key := range keys {
 			a, _, err := h.machine.Read(&catalog.KVGetQuery{Key: key})
 			require.NoError(c.t, err)
@@ -91,7 +91,7 @@ func TestDamagedLeaderIsRepairedBesideADeadServer(t *testing.T) {
 	dead.crash()
 	c.intercept = isSnapshot
 	damaged.damageState()
-	c.until("it waits for a state", func() bool { return damaged.server.repair.paused })
+	c.until("it waits for a state", func() bool { return damaged.server.repair.IsStateless() })
 	require.Same(t, whole, c.boss())
 	require.True(t, damaged.put("meanwhile").Result.OK)
 	require.NotNil(t, damaged.readStaleKey("meanwhile").Answer.Value)
@@ -210,10 +210,10 @@ func TestDamagedServerFetchesNoStateWithoutRoomForIt(t *testing.T) {
 
 	c.intercept = isSnapshot
 	damaged.measure(someRoom, someRoom)
-	c.until("it waits for a state", func() bool { return damaged.server.repair.paused })
+	c.until("it waits for a state", func() bool { return damaged.server.repair.IsStateless() })
 	damaged.measure(someRoom/2, someRoom)
 	c.pass(checkupInterval)
-	require.True(t, damaged.server.repair.paused, "the copy itself has taken that room")
+	require.True(t, damaged.server.repair.IsStateless(), "the copy itself has taken that room")
 	c.intercept = nil
 	c.awaitRepairs("old")
 }
@@ -258,7 +258,7 @@ func TestStatelessServerBoundsItsEntriesWithoutADeadlock(t *testing.T) {
 				raft.Change{Type: raft.RemoveServer, Server: raft.Server{ID: dead.cfg.Raft.ID}})
 			require.NoError(c.t, err)
 			c.until("that is committed", func() bool { return leader.server.applied >= index })
-			leader.server.repair.damage = nil
+			leader.server.repair.StateDamage = nil
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -60,20 +60,20 @@ func (s *server) hasApplied(index, term uint64) {
 // confirmReplay ends the wait for another entry if a leader says that there is none.
 func (s *server) confirmReplay() {
 	r := &s.replay
-	r.done = r.done || r.unconfirmed && s.applied+1 >= r.index && s.raft.Fresh() != 0 && !s.repair.missing
+	r.done = r.done || r.unconfirmed && s.applied+1 >= r.index && s.raft.Fresh() != 0 && !s.repair.IsMissing()
 }
 
 // survivesAlone tells whether the state at the stored commit position is the best to be had. That position was recent when
 // the server stopped, and neither it nor any server that it reaches has found a leader since.
 func (s *server) survivesAlone() bool {
-	m := s.marker
-	return s.raft.Fresh() == 0 && s.leaderAddr() == "" && s.n.now >= max(s.replay.patience, m.started+forward.MaxAge) &&
-		m.last.Fresh != 0 && s.applied >= m.last.Committed.Index && !s.repair.missing && !s.checkups.anyHasLeader()
+	mark := s.marker.Last()
+	return s.raft.Fresh() == 0 && s.leaderAddr() == "" && s.n.now >= max(s.replay.patience, s.marker.Started()+forward.MaxAge) &&
+		mark.Fresh != 0 && s.applied >= mark.Committed.Index && !s.repair.IsMissing() && !s.checkups.anyHasLeader()
 }
 
 // isIncomplete tells whether a lone survivor may have served newer data before its restart.
 func (s *server) isIncomplete() bool {
-	return !s.replay.done && s.survivesAlone() && s.applied < max(s.raft.LastIndex(), s.marker.last.Lost.Index)
+	return !s.replay.done && s.survivesAlone() && s.applied < max(s.raft.LastIndex(), s.marker.Last().Lost.Index)
 }
 
 // stateCounts tells whether stale reads may see the state.

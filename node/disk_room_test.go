@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"concord/catalog/level"
+	"concord/node/disks"
 	"concord/node/machine"
 	"concord/raft"
 	"concord/raft/autopilot"
@@ -60,7 +61,7 @@ func TestFollowerWithoutRoomGivesUpItsStateOnce(t *testing.T) {
 
 	full.restartWithoutState()
 	full.stopped, full.state.full = nil, true
-	c.pass(4 * repairRetry)
+	c.pass(4 * disks.RepairRetry)
 	require.NoError(t, full.stopped)
 	require.InDelta(t, 4, full.state.discarded, 1)
 	full.state.full = false
@@ -133,7 +134,7 @@ func TestFullLeaderKeepsNothingForASnapshotThatHasEnded(t *testing.T) {
 		leader := c.boss()
 		leader.cfg.FlushBytes = 1 << 30
 		behind.restart()
-		c.pass(spaceRetry)
+		c.pass(disks.SpaceRetry)
 		index := leader.put("later").Result.Index
 		c.leaveRoom(noRoom, leader)
 		require.Greater(t, leader.server.raft.Status().FirstIndex, index)
@@ -150,8 +151,8 @@ func TestAServerThatTakesChunksIsNotStuck(t *testing.T) {
 	c.intercept = isSnapshot
 	h.restartWithoutState()
 	leader.put("new")
-	c.pass(2 * spaceRetry)
-	require.Greater(t, h.server.condition().ApplyWait, spaceRetry)
+	c.pass(2 * disks.SpaceRetry)
+	require.Greater(t, h.server.condition().ApplyWait, disks.SpaceRetry)
 	h.OnDone(&ApplyDone{Task: ApplyTask{Chunk: &raft.ChunkWrite{}}})
 	require.Zero(t, h.server.condition().ApplyWait)
 }

@@ -10,6 +10,7 @@ import (
 
 	"concord/catalog"
 	"concord/catalog/level"
+	"concord/node/disks"
 	"concord/wire"
 )
 
@@ -44,7 +45,7 @@ func (h *host) give(cmd catalog.Command) *wire.Response {
 func requireDisksFull(t *testing.T, resp *wire.Response) {
 	t.Helper()
 	require.Equal(t, wire.Overloaded, resp.Code, resp.Err)
-	require.Contains(t, resp.Err, spaceRemedy)
+	require.Contains(t, resp.Err, disks.SpaceRemedy)
 }
 
 func TestFullDisksRefuseOnlyGrowth(t *testing.T) {
@@ -179,7 +180,7 @@ func TestTheHistoryYieldsToADeletion(t *testing.T) {
 			continue
 		}
 		require.Equal(t, &catalog.TreeDeletion{Keys: 8}, resp.Result.Tree)
-		c.pass(spaceRetry)
+		c.pass(disks.SpaceRetry)
 		c.leaveRoom(1<<30, h)
 		require.Equal(t, usual, h.server.history.keyBytes)
 	}
@@ -192,30 +193,10 @@ func TestAStuckFollowerDoesNotFillTheLeader(t *testing.T) {
 	c.follower().stuck = true
 	index := leader.ask(setKey("a", strings.Repeat("x", 500_000))).Result.Index
 	leader.measure(1<<20, 0)
-	c.pass(spaceRetry / 2)
+	c.pass(disks.SpaceRetry / 2)
 	require.LessOrEqual(t, leader.server.raft.Status().FirstIndex, index, "it may only be slow")
 	c.leaveRoom(1<<20, leader)
 	require.Greater(t, leader.server.raft.Status().FirstIndex, index)
-}
-
-func TestLargeOverwritesLeaveRoomForDiscovery(t *testing.T) {
-	t.Parallel()
-	for _, total := range []int64{64 << 20, 1 << 30, 1 << 40} {
-		margin := wire.Margin(total)
-		disk := &wire.Space{Total: total, Reserve: min(2*margin, 32<<20)}
-		disk.Free = disk.Reserve + margin
-		fill := func(growth catalog.Growth, cost int64) (writes int) {
-			for ; roomIn(disk, growth, cost) >= cost; writes++ {
-				disk.Free, disk.Grown = disk.Free-cost, disk.Grown+cost
-			}
-			return writes
-		}
-		require.Zero(t, fill(catalog.Adds, 1000))
-		require.Positive(t, fill(catalog.Keeps, 300_000))
-		for _, growth := range []catalog.Growth{catalog.Essential, catalog.Keeps, catalog.Frees} {
-			require.Greater(t, fill(growth, 1000), 1000, "growth %d on %d bytes", growth, total)
-		}
-	}
 }
 
 func TestAServerThatWaitsForSpaceIsCalledFull(t *testing.T) {

@@ -21,7 +21,7 @@ func (s *server) reportLostEnd(lost raft.Position) {
 
 // lostUpTo is where the log has ended, if it still lacks those entries or has given them up since the start; otherwise 0.
 func (s *server) lostUpTo() uint64 {
-	if lost := s.marker.last.Lost; s.logEnd().Before(lost) {
+	if lost := s.marker.Last().Lost; s.logEnd().Before(lost) {
 		return lost.Index
 	}
 	return s.givenUpTo
@@ -34,7 +34,7 @@ func (s *server) lostEndBlocker() Blocker {
 	for _, v := range s.config.Servers {
 		p := s.checkups.of(v.ID)
 		reports := p.responds(s.n.now) && p.condition.Verification != nil && p.condition.Verification.LostUpTo > 0
-		if reports || v.ID == s.n.cfg.Raft.ID && s.logEnd().Before(s.marker.last.Lost) {
+		if reports || v.ID == s.n.cfg.Raft.ID && s.logEnd().Before(s.marker.Last().Lost) {
 			names = append(names, s.nameOf(v.ID))
 		}
 	}

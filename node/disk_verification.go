@@ -8,7 +8,7 @@ func (n *Node) Verification() *wire.Verification {
 		return nil
 	}
 	v := n.cfg.Verification()
-	v.Server, v.StateDamaged, v.LostUpTo = n.cfg.ID, n.server.repair.isNeeded(), n.server.lostUpTo()
+	v.Server, v.StateDamaged, v.LostUpTo = n.cfg.ID, n.server.repair.IsNeeded(), n.server.lostUpTo()
 	return v
 }
 

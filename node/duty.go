@@ -43,7 +43,6 @@ type duties struct {
 	replacement  *replacement
 	transfer     *transfer
 	diskWatch    *diskWatch
-	marker       *marker
 	quorum       *quorum
 	claims       *serverClaims
 	replyWaiters *replyWaiters
@@ -51,7 +50,6 @@ type duties struct {
 	silence      *silence
 	checkups     *checkups
 	levels       *levels
-	space        *space
 	led          *duty.Set // the leader's duties, except autopilot
 
 	list []serverDuty
@@ -62,13 +60,13 @@ func newDuties(s *server, disk Disk) duties {
 	d := duties{bootstrap: newBootstrap(s, disk), autopilot: newPilot(s), transfer: newTransfer(s),
 		diskWatch: newDiskWatch(s), quorum: newQuorum(s), claims: newServerClaims(s), replyWaiters: newReplyWaiters(s),
 		contact: newLeaderContact(s), silence: newSilence(s), levels: newLevels(s, &disk.Applied), led: led,
-		replacement: newReplacement(s, &disk), checkups: newCheckups(s), space: newSpace(s), marker: newMarker(s, &disk)}
+		replacement: newReplacement(s, &disk), checkups: newCheckups(s)}
 	only := func(d duty.Duty) serverDuty { return leaderOnly{s, d} }
 	d.list = []serverDuty{d.bootstrap, only(led.Reconciler), only(d.autopilot), d.transfer, only(led.Coordinates),
 		d.diskWatch, d.quorum, only(led.Sessions), only(led.LockDelays), only(led.Keys), only(led.Tokens),
 		only(led.InitialACLs), only(led.ACLReplica), only(led.InitialEntries), only(led.EntryReplica), only(led.Gateways),
 		d.claims, d.replyWaiters, only(led.TokenCache), only(led.VirtualIPs), d.contact, d.silence, only(led.History),
-		d.levels, d.replacement, newAgeWatch(s), d.checkups, d.marker, newLogRepair(s, &disk), d.space}
+		d.levels, d.replacement, newAgeWatch(s), d.checkups}
 	return d
 }
 

@@ -94,7 +94,7 @@ func (s *server) permit(c *call, d demand, then func()) {
 // its stand-in, or the leader.
 func (s *server) readRights(client *catalog.Client, then func(*wire.Response)) {
 	q := &catalog.RightsQuery{Client: *client}
-	if s.n.calls.StandIn() != "" || s.repair.avoidsState() {
+	if s.n.calls.StandIn() != "" || s.repair.AvoidsState() {
 		s.n.ask(&wire.Request{Token: client.Token, Read: &wire.Read{Query: q, Consistency: wire.Stale}}, then)
 		return
 	}

@@ -13,11 +13,11 @@ const applyTime = 250 * time.Millisecond
 
 // fresh is the last time at which this server's state had all commits, or 0 if that is unknown.
 func (s *server) fresh() time.Duration {
-	if s.repair.missing {
+	if s.repair.IsMissing() {
 		return 0
 	}
 	if s.survivesAlone() {
-		return s.marker.fresh()
+		return s.marker.Fresh(s.n.now, s.n.wall)
 	}
 	until, _, committed := s.raft.Lease(s.n.now)
 	fresh := s.raft.Fresh()

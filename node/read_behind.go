@@ -32,7 +32,7 @@ func (rs *reads) behind() bool {
 		return false
 	}
 	fresh := s.raft.Fresh()
-	return s.diskIsSlow() || s.n.now < rs.forwardUntil || fresh == 0 || s.repair.avoidsState() ||
+	return s.diskIsSlow() || s.n.now < rs.forwardUntil || fresh == 0 || s.repair.AvoidsState() ||
 		s.raft.LastContact()-fresh > maxLag*s.n.cfg.Raft.HeartbeatInterval
 }
 

@@ -84,7 +84,7 @@ func (v *ReadView) MayRelay(req *wire.Request, now time.Duration) bool {
 // it sends the messages that say so.
 func (s *server) publishView() {
 	v := ReadView{Replayed: s.stateCounts(), Leads: s.leads(), Leader: string(s.leaderAddr()), Offset: s.n.wall - s.n.now}
-	v.Replayed = v.Replayed && !s.repair.avoidsState()
+	v.Replayed = v.Replayed && !s.repair.AvoidsState()
 	v.Until, v.Sole, v.Committed = s.raft.Lease(s.n.now)
 	v.Fresh, v.Incomplete = s.fresh(), s.isIncomplete()
 	v.Applying = v.Until != 0 && v.Fresh != s.n.now

@@ -36,8 +36,8 @@ type server struct {
 	entry   wire.Entry // see entryOf
 	started startPoint
 	replay  replay
-	compact compaction
-	repair  repair
+	diskParts
+	gate spaceGate
 
 	committedBytes int // of the entries that the applier has
 
@@ -65,13 +65,16 @@ func newServer(n *Node, disk Disk) (*server, error) {
 		offset: disk.Applied.Offset}
 	s.started = startPoint{n.now, n.now - n.cfg.SinceFormerStart, s.catalogIndex() + uint64(len(disk.Raft.Entries))}
 	s.addressBook, s.replay = newAddressBook(), newReplay(disk, n.now+n.cfg.HoldTimeout)
-	s.trail, s.repair = newAddressTrail(&n.cfg, &disk), newRepair(s, &disk)
-	s.replay.done = s.replay.done && !s.repair.missing
-	s.compact.s, s.heartbeats = s, heartbeats{}
-	s.compact.durable, s.compact.open = disk.Applied, map[raft.ID]openSnapshot{}
+	s.trail, s.diskParts = newAddressTrail(&n.cfg, &disk), newDiskParts(n.now, &disk)
+	if disk.Raft.Stateless {
+		n.log(Warn, "server", "this server has its log but no state, and waits for a leader that can send one")
+	}
+	s.replay.done = s.replay.done && !s.repair.IsMissing()
+	s.gate, s.heartbeats = spaceGate{s: s, slow: map[reservation]slowWeight{}}, heartbeats{}
 	s.initial = newInitialToken(s, &disk)
 	s.dedup, s.history, s.lookups = newDedup(s, disk.Receipts), newHistoryKeeper(s, &disk.Applied), newTokenLookups(s)
 	s.proposals, s.reads, s.watches, s.duties = newProposals(s), newReads(s), newWatches(s), newDuties(s, disk)
+	n.reportDamagedLog(&disk)
 	r, err := raft.New(n.cfg.Raft, disk.Raft, n.rng.Fork("raft"), n.now)
 	if err != nil {
 		return nil, fmt.Errorf("raft: %w", err)
@@ -95,7 +98,7 @@ func (s *server) nextDeadline() time.Duration {
 		raftAt = s.raft.NextDeadline()
 	}
 	return min(raftAt, s.recheckAt, s.watches.queue.Next(), s.reads.timers.Next(), s.duties.deadline(),
-		s.proposals.deadline())
+		s.disksDeadline(), s.proposals.deadline())
 }
 
 func (s *server) tick() {
@@ -107,6 +110,7 @@ func (s *server) tick() {
 	s.watches.expire()
 	s.reads.expire()
 	s.duties.tick(now)
+	s.tickDisks(now)
 }
 
 // leads tells whether this server is the leader.
@@ -194,7 +198,9 @@ func (s *server) onRaft(e transport.Envelope) {
 	s.quorum.received(&m, e.From)
 	s.checkMeant(&m)
 	s.replay.heard(&m)
-	s.repair.received(&m)
+	if m.Type == raft.MsgAppend {
+		s.carryOut(s.repair.OnAppend(s.diskFacts(), &m))
+	}
 	s.heartbeats.received(&m)
 	s.levels.received(&m)
 	if hear := s.n.cfg.Appends; hear != nil && m.Type == raft.MsgAppendReply {
@@ -226,7 +232,8 @@ func (s *server) onPeerLost(ev transport.Event) {
 
 // serves tells whether a request can be served here and need not be sent on.
 func (s *server) serves(req *wire.Request) bool {
-	if req.Read != nil && req.Read.Consistency == wire.Stale && s.servesStale() && !s.repair.sendsOn(req) {
+	if req.Read != nil && req.Read.Consistency == wire.Stale && s.servesStale() &&
+		!(s.repair.PrefersLeader() && s.hasLeader() && forward.MayMove(req)) {
 		return true
 	}
 	if r := req.Read; r != nil && r.Consistency != wire.Stale && r.MinIndex == 0 && !isPage(r) &&
@@ -273,8 +280,10 @@ func (s *server) drain() bool {
 	}
 	rd := s.raft.Ready()
 	if rd.RoleChange != nil {
-		s.onRole(s.repair.hideStatelessLeader(*rd.RoleChange))
-		s.repair.check()
+		change, effects := s.repair.OnRole(*rd.RoleChange)
+		s.carryOut(effects)
+		s.onRole(change)
+		s.checkRepair()
 	}
 	s.publishView()
 	for i := range rd.Messages {
@@ -335,18 +344,18 @@ func (s *server) send(m *raft.Message) {
 
 func (s *server) onFetched(d *FetchDone) {
 	if d.Task.Spare {
-		s.repair.onSpareChecked(d)
+		s.onSpareChecked(d)
 		return
 	}
 	if r := d.Task.Log; r != nil && r.For == s.n.cfg.Raft.ID {
-		s.compact.fetched(d)
+		s.carryOut(s.compact.OnTermRead(d.Entries, d.Err))
 		return
 	}
 	if r := d.Task.Log; r != nil {
 		s.raft.LogRead(s.n.now, *r, d.Entries, d.Err)
 		return
 	}
-	s.compact.open[d.Task.Chunk.For] = openSnapshot{readAt: s.n.now}
+	s.compact.OnChunkRead(s.n.now, d.Task.Chunk.For)
 	s.raft.ChunkRead(s.n.now, *d.Task.Chunk, d.Meta, d.Data, d.Next, d.Done, d.Err)
 }
 
@@ -357,9 +366,8 @@ func (s *server) noteCommitted(entries []raft.Entry) {
 			s.learnAddresses()
 		}
 		s.n.identity.onCommitted(entries[i].Data)
-		s.compact.since += len(entries[i].Data) + 64
 	}
-	s.compact.entries += len(entries)
+	s.compact.OnCommitted(entries)
 }
 
 var roleNames = map[raft.Role]string{raft.Follower: "follower", raft.PreCandidate: "pre-candidate",
@@ -434,6 +442,7 @@ func (s *server) gainedLeadership() {
 	for _, d := range s.duties.list {
 		d.lead(l)
 	}
+	s.space.OnLead(s.n.now)
 }
 
 // lostLeadership ends everything that only a leader does, and sends the waiting calls to the next leader.
@@ -444,6 +453,8 @@ func (s *server) lostLeadership() {
 	for _, d := range s.duties.list {
 		d.follow()
 	}
+	s.space.OnStepDown()
+	s.gate.release()
 	s.reads.reroute()
 	s.watches.reroute()
 }

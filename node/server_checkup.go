@@ -100,7 +100,7 @@ func (k *checkups) tick() {
 	}
 	s.diskWatch.probe()
 	s.applyWatch.check(s)
-	s.repair.check()
+	s.checkRepair()
 	st := s.raft.Status()
 	for _, f := range st.Followers {
 		p := k.of(f.ID)
@@ -142,7 +142,9 @@ func (k *checkups) check(id raft.ID, p *checkup, done func()) {
 	n.askAt(addr, &wire.WhoAreYou{}, checkupInterval, func(resp *wire.Response) {
 		if p.missed = !isFrom(resp, id); !p.missed {
 			p.note(asked, n.now, n.cfg.Raft.HeartbeatInterval, resp)
-			k.s.space.reported(id, p.condition.Space)
+			if k.s.space.OnReport(id, p.condition.Space, k.s.leader, k.s.leads()) {
+				k.s.reviewSpace()
+			}
 			p.answered = true
 			k.s.learnPrimary(resp.Reply)
 		}
@@ -191,13 +193,13 @@ func (k *checkups) anyHasLeader() bool {
 // condition is what this server reports to those that check it.
 func (s *server) condition() *wire.Condition {
 	c := &wire.Condition{DiskWait: s.diskWatch.wait(), ApplyWait: s.applyWatch.wait(s)}
-	c.Damaged = s.repair.isNeeded() || s.repair.lacksRoom()
+	c.Damaged = s.repair.IsNeeded() || s.repair.LacksRoom(s.n.now, s.term)
 	c.Verification = s.n.Verification()
 	if p := s.n.identity.Primary; p.Datacenter != "" {
 		c.Primary = &p
 	}
 	c.Space, c.LogEnd = s.n.Space(), s.reportedLogEnd()
-	c.PendingConfig = s.repair.pendingConfig()
+	c.PendingConfig = s.pendingConfig()
 	for _, v := range s.config.Servers {
 		if p := s.checkups.peers[v.ID]; p != nil && !p.responds(s.n.now) {
 			c.Unreachable = append(c.Unreachable, string(v.ID))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"concord/node/disks"
 	"concord/node/forward"
 	"concord/raft"
 	"concord/raft/autopilot"
@@ -16,13 +17,10 @@ import (
 // diskFull is the trouble of a server that is stuck because it waits for space.
 const diskFull autopilot.Trouble = "its disk is full"
 
-// isExhausted tells whether so little is left of a reserve that writes may wait. disk may be nil.
-func isExhausted(disk *wire.Space) bool { return disk != nil && disk.Free < disk.Reserve/2 }
-
 // troubleIn judges a server by its own account.
 func (s *server) troubleIn(c *wire.Condition, age time.Duration) autopilot.Trouble {
 	switch {
-	case max(c.DiskWait, c.ApplyWait) >= s.maxSilence() && isExhausted(c.Space):
+	case max(c.DiskWait, c.ApplyWait) >= s.maxSilence() && disks.IsExhausted(c.Space):
 		return diskFull
 	case c.DiskWait >= s.maxSilence():
 		return autopilot.DiskStuck

@@ -62,7 +62,7 @@ func (q *quorum) lately(at time.Duration) bool {
 func (q *quorum) onConflict(leader raft.ID) {
 	if !q.hasOtherHistory(leader) {
 		// After a crash, only the durable state shows which entries were committed. That leader could overwrite the rest.
-		q.s.compact.flush()
+		q.s.carryOut(q.s.compact.Flush(q.s.diskFacts()))
 	}
 	q.conflict, q.conflictAt, q.conflictConfig = leader, q.s.n.now, q.s.raft.Status().ConfigIndex
 	q.s.n.logBlocker(false)

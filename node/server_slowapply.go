@@ -44,7 +44,7 @@ func (w *applyWatch) check(s *server) {
 		}
 		return
 	}
-	if s.repair.isStateless() { // it waits on purpose
+	if s.repair.IsStateless() { // it waits on purpose
 		return
 	}
 	fresher := func(id raft.ID) bool { return s.checkups.of(id).fresh > w.since }

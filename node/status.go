@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 
+	"concord/node/disks"
 	"concord/node/forward"
 	"concord/node/local"
 	"concord/node/machine"
@@ -28,7 +29,7 @@ func (n *Node) Votes(applied uint64) (votes, known bool) {
 	if s == nil {
 		return false, true
 	}
-	fit := !s.hasStuckDisk() && !s.repair.isStateless()
+	fit := !s.hasStuckDisk() && !s.repair.IsStateless()
 	return s.leader != "" && s.isVoter() && !s.replacement.pending && fit, s.catalogIndex() >= applied
 }
 
@@ -54,11 +55,11 @@ func (n *Node) Ready(voter bool) error {
 		return errors.New("it has no contact with a server")
 	case s == nil:
 		return nil
-	case s.repair.isStateless():
+	case s.repair.IsStateless():
 		return errors.New("it waits for the replacement of its missing or damaged state")
 	case s.raft.Fresh() == 0 || n.now-s.raft.Fresh() > n.cfg.electionTime()+n.cfg.HoldTimeout:
 		return errors.New("it has no leader, or has not caught up with it")
-	case s.hasStuckDisk() && isExhausted(n.Space()):
+	case s.hasStuckDisk() && disks.IsExhausted(n.Space()):
 		return errors.New(string(diskFull))
 	case s.hasStuckDisk():
 		return errors.New(string(autopilot.DiskStuck))

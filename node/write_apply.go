@@ -16,11 +16,11 @@ func (s *server) onApplied(d *ApplyDone) {
 	case d.Task.Chunk != nil:
 		s.onChunkWritten(d)
 	case d.Task.Flush:
-		s.compact.flushed(d.Applied)
+		s.carryOut(s.compact.OnFlushed(s.diskFacts(), d.Applied.Meta()))
 	default:
 		s.onEntriesApplied(d)
 	}
-	s.compact.maybeFlush()
+	s.maybeFlush()
 }
 
 func (s *server) onEntriesApplied(d *ApplyDone) {
@@ -85,12 +85,12 @@ func (s *server) onChunkWritten(d *ApplyDone) {
 	}
 	if d.Err != nil {
 		s.n.log(Warn, "raft", "failed to write a snapshot chunk", "error", d.Err)
-		s.repair.failed()
+		s.repair.OnChunkFailed(s.n.now)
 	} else {
 		s.applyWatch.tookChunk(s.n.now)
 	}
 	if errors.Is(d.Err, machine.ErrNoRoom) {
-		s.repair.foundNoRoom(&w)
+		s.carryOut(s.repair.OnNoRoom(s.diskFacts(), &w))
 	}
 	if d.Err != nil || !w.Done {
 		s.raft.ChunkWritten(s.n.now, w, d.Err)
@@ -107,8 +107,8 @@ func (s *server) onInstalled(d *ApplyDone) {
 	w := *d.Task.Chunk
 	meta := w.Meta
 	s.n.log(Info, "raft", "installed remote snapshot", "index", meta.Index, "term", meta.Term)
-	s.compact.since, s.compact.durable = 0, d.Applied
-	s.repair.installed()
+	s.compact.OnInstalled(d.Applied.Meta())
+	s.carryOut(s.repair.OnInstalled())
 	s.dedup.applied(meta.Term, true)
 	s.offset = d.Applied.Offset
 	s.history.applied(&d.Applied)

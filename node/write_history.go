@@ -134,9 +134,9 @@ func tendsHistory(c *call) bool { return notesOf(c).tendsHistory }
 // waits for their first verification. That by size waits only for known damage, and only while the disks have room.
 func (h *historyKeeper) postponesExpiry(byAge bool) bool {
 	if byAge {
-		return h.s.repair.quorumNeeds(h.s.repair.mayBeDamaged)
+		return h.s.repair.QuorumNeedsUnverified(h.s.members(), h.s.n.Verification())
 	}
-	return !h.s.space.refusing && h.s.repair.quorumNeeds(h.s.repair.isDamaged)
+	return !h.s.space.IsRefusing() && h.s.repair.QuorumNeedsDamaged(h.s.members())
 }
 
 // withholds tells whether a command of the leader must wait, because an earlier release would ignore Origin.NoExpiry.

@@ -27,7 +27,9 @@ func (s *server) persist(t PersistTask, then func()) { s.log.Add(s.n.now, s, t, 
 
 // Persist implements logwriter.Driver.
 func (s *server) Persist(t PersistTask) {
-	s.marker.attach(&t)
+	if s.marker.OnWrite(s.n.now, t.Probe) {
+		t.Mark = new(s.marker.Next(s.progress()))
+	}
 	s.diskWatch.writing()
 	s.n.env.Persist(t)
 }

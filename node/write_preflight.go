@@ -23,7 +23,7 @@ func (f *preflight) takesBatch() bool {
 	case !s.leads():
 		return false
 	case f.running:
-	case s.repair.isNeeded():
+	case s.repair.IsNeeded():
 		if s.applied == s.raft.LastIndex() { // what a command reads depends on all those before it
 			f.begin()
 		}

@@ -183,7 +183,7 @@ func (p *proposals) propose(queue []*call) {
 				n.calls.Respond(c, refusal)
 				continue
 			}
-			if !p.s.space.gate.admits(c, rehearsed) {
+			if !p.s.gate.admits(c, rehearsed) {
 				continue
 			}
 			entry := p.s.entryOf(c, write, command, len(data), rehearsed)
@@ -192,7 +192,7 @@ func (p *proposals) propose(queue []*call) {
 		}
 	}
 	first, term, err := p.s.raft.Propose(n.now, data...)
-	p.s.space.ledger.mark(p.s.raft.LastIndex())
+	p.s.space.OnProposed(p.s.raft.LastIndex())
 	if err == nil && len(data) > 0 {
 		p.pace.proposed(n.now, p.s.raft.LastIndex())
 	}

@@ -88,7 +88,7 @@ func (b *batch) take(count int) []*call {
 
 // hasRoom reports whether another command may join the batch. The one that uses the room up may exceed it.
 func (p *proposals) hasRoom() bool {
-	b, g := &p.s.n.cfg.Bounds, &p.s.space.gate
+	b, g := &p.s.n.cfg.Bounds, &p.s.gate
 	return p.unappliedBytes()+p.reserved.bytes+p.batch.bytes+g.weighingBytes < b.UnappliedBytes &&
 		len(p.pending)+len(p.reserved.until)+len(p.batch.calls)+g.weighing < b.UnappliedEntries
 }
@@ -155,9 +155,9 @@ func tooManyWrites() *wire.Response {
 // leader sends them again, as after any loss. Until then they take none of this server's memory.
 func (s *server) declines(m *raft.Message) bool {
 	if m.Type == raft.MsgSnapshot {
-		return s.repair.lacksRoom()
+		return s.repair.LacksRoom(s.n.now, s.term)
 	}
-	return len(m.Entries) > 0 && (s.committedBytes > s.n.cfg.Bounds.CommittedBytes || s.repair.declines(m))
+	return len(m.Entries) > 0 && (s.committedBytes > s.n.cfg.Bounds.CommittedBytes || s.declinesForRepair(m))
 }
 
 func bytesOf(entries []raft.Entry) (size int) {

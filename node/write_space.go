@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"concord/catalog"
+	"concord/node/disks"
 	"concord/node/forward"
 	"concord/wire"
 )
@@ -28,21 +29,17 @@ type slowWeight struct {
 	until  time.Duration
 }
 
-const (
-	// entryCost is about what any entry takes besides its data: its origin, its receipt, and indexes.
-	entryCost = 512
-
-	spaceRemedy = "delete keys or other files, or enlarge the disks"
-)
+// entryCost is about what any entry takes besides its data: its origin, its receipt, and indexes.
+const entryCost = 512
 
 // admits reports whether a command may be proposed now, and then enters its cost into the ledger. Otherwise the gate
 // responds to the call, or queues it again later. rehearsed may be nil.
 func (g *spaceGate) admits(c *call, rehearsed *catalog.Rehearsed) bool {
-	k, noted, size := g.s.space, notesOf(c), int64(len(c.Req.Command))
+	k, noted, size := &g.s.space, notesOf(c), int64(len(c.Req.Command))
 	usual := 3*size + entryCost // for the log, the state and the history
-	isUpkeep := c.Term != 0 && c.Req.Task == 0 && noted.onBehalf == nil && (usual <= smallCost || !isReplication(c))
-	if isUpkeep || k.ampleUntil == unlimited || !k.refusing && k.ledger.total+usual < k.ampleUntil {
-		k.ledger.total += usual
+	isUpkeep := c.Term != 0 && c.Req.Task == 0 && noted.onBehalf == nil && (usual <= disks.SmallCost || !isReplication(c))
+	if isUpkeep || k.IsAmple(usual) {
+		k.Charge(usual)
 		return true
 	}
 	if noted.weight == nil {
@@ -53,7 +50,7 @@ func (g *spaceGate) admits(c *call, rehearsed *catalog.Rehearsed) bool {
 	}
 	switch {
 	case g.lacking(c) <= 0:
-		k.ledger.total += g.cost(c)
+		k.Charge(g.cost(c))
 		noted.weight, noted.heldAt = nil, 0 // after an election the call may come here again
 		return true
 	case noted.weight.Denial != nil:
@@ -118,7 +115,7 @@ func (g *spaceGate) weigh(c *call) {
 			w.Growth = max(w.Growth, catalog.Essential)
 		}
 		if s.n.now-begun > forward.MaxTransit/4 && c.Write.HasID() {
-			g.slow[reservationOf(c)] = slowWeight{w, c.Req.Token, s.n.now + 2*spacePatience}
+			g.slow[reservationOf(c)] = slowWeight{w, c.Req.Token, s.n.now + 2*disks.SpacePatience}
 		}
 		notesOf(c).weight = w
 		s.proposals.batch.add(c)
@@ -133,19 +130,14 @@ func (g *spaceGate) cost(c *call) int64 {
 
 // lacking is how many more bytes the disks need for a weighed command.
 func (g *spaceGate) lacking(c *call) int64 {
-	k, growth, cost := g.s.space, notesOf(c).weight.Growth, g.cost(c)
-	room := k.room(growth, cost)
-	if growth == catalog.Adds && k.refusing {
-		return max(1, cost-room, k.resumeRoom()-room)
-	}
-	return cost - room
+	return g.s.space.Lacking(g.s.members(), notesOf(c).weight.Growth, g.cost(c))
 }
 
 // isHopeless tells whether the servers have reclaimed what they can for a command that does not fit.
 func (g *spaceGate) isHopeless(c *call) bool {
 	noted := notesOf(c)
-	return g.s.space.refusing && noted.weight.Growth == catalog.Adds ||
-		noted.heldAt != 0 && g.s.n.now-noted.heldAt >= spacePatience
+	return g.s.space.IsRefusing() && noted.weight.Growth == catalog.Adds ||
+		noted.heldAt != 0 && g.s.n.now-noted.heldAt >= disks.SpacePatience
 }
 
 func (g *spaceGate) hold(c *call) {
@@ -153,7 +145,7 @@ func (g *spaceGate) hold(c *call) {
 		noted.heldAt = g.s.n.now
 	}
 	g.held, g.heldBytes = append(g.held, c), g.heldBytes+callBytes+len(c.Req.Command)
-	g.s.space.by(g.s.n.now + spaceInterval)
+	g.s.space.OnHeld(g.s.n.now)
 }
 
 func (g *spaceGate) waitsFor(d time.Duration) bool {
@@ -174,7 +166,7 @@ func (g *spaceGate) release() {
 			taken += g.cost(c)
 			s.proposals.queue = append(s.proposals.queue, c)
 		case g.isHopeless(c): // in the queue it would be late, and its next attempt would wait anew
-			s.space.refuseGrowth()
+			s.carryOut(s.space.RefuseGrowth(s.members()))
 			g.refuse(c)
 		default:
 			g.hold(c)
@@ -183,15 +175,15 @@ func (g *spaceGate) release() {
 }
 
 func (g *spaceGate) refuse(c *call) {
-	what := "so writes that add data are refused: " + spaceRemedy
+	what := "so writes that add data are refused: " + disks.SpaceRemedy
 	switch w := notesOf(c).weight; {
-	case w.Growth != catalog.Adds && g.s.space.room(catalog.Frees, 0) < entryCost:
+	case w.Growth != catalog.Adds && g.s.space.Room(g.s.members(), catalog.Frees, 0) < entryCost:
 		what = "and have no room even for a deletion: remove other programs' files, or enlarge the disks"
-	case w.Growth == catalog.Frees && w.Recorded > smallCost:
+	case w.Growth == catalog.Frees && w.Recorded > disks.SmallCost:
 		what = "and the history would copy what this write deletes: delete less at once, or lower its MaxBytes. Or " +
-			spaceRemedy
+			disks.SpaceRemedy
 	case w.Growth != catalog.Adds:
-		what = "and their reserve is used up: " + spaceRemedy
+		what = "and their reserve is used up: " + disks.SpaceRemedy
 	}
 	text := fmt.Sprintf("the servers' disks are full, %s, to free at least %d MiB on each", what, max(0, g.lacking(c))>>20+1)
 	if g.s.history.on && g.s.levels.Stored() < catalog.SinceHistoryLimit {

@@ -41,7 +41,7 @@ var folders = func() []string {
 // and randomness are arguments.
 var pure = []string{
 	"acl", "catalog", "catalog/entry", "catalog/filter", "catalog/health", "catalog/template",
-	"catalog/level", "node/upgrade",
+	"catalog/level", "node/disks", "node/upgrade",
 	"mesh/xds", "node/clock", "node/duty", "node/forward", "node/identity", "node/lists", "node/readers", "node/route",
 	"raft", "raft/autopilot", "raft/progress", "raft/quorum", "raft/rafttest", "swim", "swim/coordinate",
 	"swim/internal/guard", "replica/internal/divergence",

@@ -16,11 +16,11 @@ var storage = []Mutant{
 	{Name: "answers-before-replay", What: "a server that starts again answers stale reads from its last flush", File: "node/disk_replay.go",
 		Old: "r.done = r.done || r.index > 0 && (index >= r.index || term > r.term)", New: "r.done = true"},
 	{Name: "survivor-hides-outage", What: "a lone survivor counts the age of its state from its start", Preset: "survivor",
-		File: "node/disk_mark.go", Old: "		return at\n", New: "		return m.started + 1\n"},
+		File: "node/disks/mark.go", Old: "		return at\n", New: "		return m.started + 1\n"},
 	{Name: "lost-tail-votes", What: "a server whose last batch was damaged helps a shorter log to win", Preset: "survivor",
 		File: "raft/node.go", Old: "	n.admitLostEnd(st.Lost)\n", New: ""},
 	{Name: "log-repair-keeps-damage", What: "the repair of a log does not compact past the damage", Preset: "survivor",
-		File: "node/disk_logrepair.go", Old: "s.compact.dropAll()", New: ""},
+		File: "node/disks/logrepair.go", Old: "return []Effect{DropApplied{}}", New: ""},
 	{Name: "end-unchecked", What: "a damaged file of the log counts as ending there", File: "store/raftlog/internal/segment/group.go",
 		Old: "return last, end, headedAfter(data, segment, end), nil", New: "return last, end, false, nil",
 		Missed: "the checkers let a server with a damaged disk lose entries; " +

@@ -147,6 +147,6 @@ var snapshots = []Mutant{
 		Missed: "no walk or seed was seen to reach that step; TestGolden in raft finds it"},
 	{Name: "snapshot-chunk-lost", What: "the last chunk of a snapshot is not written", File: "node/machine/receive.go",
 		Old: "	if err := r.write(w); err != nil {\n", New: "	if w.Done && len(w.Cursor) > 0 {\n\t\treturn m.adopt(w.Meta)\n\t}\n	if err := r.write(w); err != nil {\n"},
-	{Name: "compacts-too-much", What: "the log is compacted up to its end", File: "node/disk_compact.go",
-		Old: "index := c.neededFrom(st, a.Index-keep)\n", New: "index := c.neededFrom(st, a.Index+keep)\n"},
+	{Name: "compacts-too-much", What: "the log is compacted up to its end", File: "node/disks/compaction.go",
+		Old: "limit := c.durable.Index - keep\n", New: "limit := c.durable.Index + keep\n"},
 }
